@@ -123,7 +123,7 @@ func applyNoteToLane(l *Lane, e Entry) {
 		l.RecentlyNotedEvents = appendAndKeepRecent(l.RecentlyNotedEvents, toSeenDeploymentEvent(*e.Deployment))
 	}
 	if e.NoteTopic == NoteTopicNoPlan {
-		l.Ledger = l.Ledger.afterUnwatchedDeployment(*e.Deployment)
+		l.Ledger = l.Ledger.withUnwatchedDeploymentApplied(*e.Deployment)
 	}
 	if e.NoteTopic == NoteTopicFalseAlarm {
 		l.Ledger = l.Ledger.withFalseAlarmAndQuarantineEnded(e.NotedEndedWatchSeq)
@@ -378,6 +378,6 @@ func applyRollbackEnd(l *Lane, e Entry) {
 	newOpenWatchApplier(func(w *Watch, e Entry) { w.RollbackResult, w.RollbackEndedAt = e.RollbackResult, e.At })(l, e)
 	if w := l.OpenWatch; w != nil && w.RollbackIntent != nil && w.HasRollbackOrFallbackSucceeded() && !w.RollbackIntent.RunsFallbackInsteadOfRollback {
 		// The time of the intent counts: what went live after it is newer than the target.
-		l.Ledger = l.Ledger.afterRollback(w.RollbackIntent.Subject, w.RollbackIntendedAt)
+		l.Ledger = l.Ledger.withRollbackApplied(w.RollbackIntent.Subject, w.RollbackIntendedAt)
 	}
 }

@@ -131,7 +131,7 @@ func (l Lane) newWatchOpenedEntry(d rules.Deployment, plan *rules.Plan, in LaneI
 	if d.Version != ledger.LiveVersion && (d.Step == rules.DeploymentRolledBackToVersion || ledger.isTargetOfLastUnconfirmedRollback(d.Version)) {
 		ledger = ledger.withQuarantinedVersion(ledger.LiveVersion)
 	}
-	ledger = ledger.afterDeployment(d)
+	ledger = ledger.withDeploymentApplied(d)
 	e.Ledger = &ledger
 	return e
 }
@@ -139,7 +139,7 @@ func (l Lane) newWatchOpenedEntry(d rules.Deployment, plan *rules.Plan, in LaneI
 func (l Lane) newWatchEndOnDeploymentCancelEntry(in LaneInput) Entry {
 	w, d := l.OpenWatch, in.DeploymentEvent.Deployment
 	text := "The deployment was cancelled."
-	ledger := l.Ledger.afterCancelledDeployment(w.Deployment)
+	ledger := l.Ledger.withDeploymentCancelled(w.Deployment)
 	if w.IsRollbackDeployment { // people stay with the version that they wanted to leave
 		ledger = ledger.withTrustRestored(l.Ledger.ReplacedVersion)
 	}

@@ -42,7 +42,7 @@ func drawDeploymentOrVerdict(t *rapid.T, l watcher.Lane, now time.Time, p *rules
 }
 
 func TestRollbackNeverGoesToVersionThatPeopleLeft(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) { checkLaneInvariants(t, drawRandomPlan(t), drawDeploymentOrVerdict) })
+	rapid.Check(t, func(t *rapid.T) { checkLaneInvariantsOnRandomInputs(t, drawRandomPlan(t), drawDeploymentOrVerdict) })
 }
 
 // redeploy deploys a version that was deployed before.

@@ -283,11 +283,11 @@ func (h *laneInvariantChecker) checkDecision(t *rapid.T, before watcher.Lane, e 
 }
 
 func TestLaneKeepsInvariantsForRandomInputs(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) { checkLaneInvariants(t, drawRandomPlan(t), drawRandomInput) })
+	rapid.Check(t, func(t *rapid.T) { checkLaneInvariantsOnRandomInputs(t, drawRandomPlan(t), drawRandomInput) })
 }
 
-// checkLaneInvariants submits random inputs to a lane and checks every entry that it writes.
-func checkLaneInvariants(t *rapid.T, p *rules.Plan, drawInput func(*rapid.T, watcher.Lane, time.Time, *rules.Plan) watcher.LaneInput) {
+// checkLaneInvariantsOnRandomInputs submits random inputs to a lane and checks every entry that it writes.
+func checkLaneInvariantsOnRandomInputs(t *rapid.T, p *rules.Plan, drawInput func(*rapid.T, watcher.Lane, time.Time, *rules.Plan) watcher.LaneInput) {
 	l := &laneHarness{t: t, Lane: watcher.Lane{ID: watchertest.CheckoutLaneID}, now: time.Date(2026, 1, 2, 3, 0, 0, 0, time.UTC)}
 	h := &laneInvariantChecker{decidedWatches: map[uint64]bool{}, watchesWithRollbackIntent: map[uint64]bool{}, watchesWithEndedRollback: map[uint64]bool{}, rolledBackVersions: map[string]bool{}, passedVersions: map[string]bool{}, versionsLeftByPeople: map[string]bool{}}
 	raw := watcher.Lane{ID: watchertest.CheckoutLaneID} // folds the entries without a round trip through JSON

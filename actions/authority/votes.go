@@ -121,7 +121,7 @@ func (q Question) AgreedChoice() (VoteChoice, bool) {
 		return ChoiceKeepVersion, true
 	}
 	for _, choice := range []VoteChoice{ChoiceKeepVersion, ChoiceRollBack} {
-		if q.isQuorumMetByPeople(func(person string) bool {
+		if q.isAnyQuorumMetByPeopleMatching(func(person string) bool {
 			return slices.ContainsFunc(q.Votes, func(v Vote) bool { return v.Choice == choice && v.Person == person })
 		}) {
 			return choice, true
@@ -232,7 +232,7 @@ func (q Question) groupNames() []string {
 // canReachQuorum says whether enough people may vote, after all escalations.
 func (q Question) canReachQuorum() bool {
 	q.EscalationLevel = len(q.MatchedAuthority.Escalations)
-	return q.isQuorumMetByPeople(func(person string) bool { return !q.isPersonBarred(person) })
+	return q.isAnyQuorumMetByPeopleMatching(func(person string) bool { return !q.isPersonBarred(person) })
 }
 
 func (q Question) canAnyoneVeto() bool {
@@ -255,9 +255,9 @@ func (q Question) isPersonAsked(person string) bool {
 	return false
 }
 
-// isQuorumMetByPeople says whether the people who count meet the authority's requirement, or that of
+// isAnyQuorumMetByPeopleMatching says whether the people who count meet the authority's requirement, or that of
 // an escalation. No one can answer a question that requires no one.
-func (q Question) isQuorumMetByPeople(counts func(person string) bool) bool {
+func (q Question) isAnyQuorumMetByPeopleMatching(counts func(person string) bool) bool {
 	return slices.ContainsFunc(append(q.AlternativeQuorums(), q.RequiredVotesByGroup()), func(needs map[string]int) bool {
 		return len(needs) > 0 && rules.HasEnoughEligibleVoters(needs, q.PeopleByGroup, counts)
 	})

@@ -12,7 +12,7 @@ import (
 	"github.com/bakewatch/bakewatch/rules"
 )
 
-func newQuestion(changes ...func(*authority.Question)) authority.Question {
+func newQuestionAwaitingVotes(changes ...func(*authority.Question)) authority.Question {
 	q := authority.Question{
 		QuestionSeq:      7,
 		MatchedAuthority: rules.AuthorityClause{Power: rules.PowerAsk, RequiredVotesByGroup: map[string]int{"oncall": 1}, VoteTimeout: rules.Duration(10 * time.Minute)},
@@ -46,27 +46,27 @@ func TestWhichVotesCount(t *testing.T) {
 		vote     authority.Vote
 		want     error
 	}{
-		"roll back":                  {newQuestion(), newVote("ben", authority.ChoiceRollBack), nil},
-		"keep":                       {newQuestion(), newVote("eve", authority.ChoiceKeepVersion), nil},
-		"an older question":          {newQuestion(), authority.Vote{QuestionSeq: 6, Person: "ben", Choice: authority.ChoiceKeepVersion}, authority.ErrVoteForOtherQuestion},
-		"no question":                {newQuestion(), authority.Vote{Person: "ben", Choice: authority.ChoiceKeepVersion}, authority.ErrVoteForOtherQuestion},
-		"an unknown choice":          {newQuestion(), newVote("ben", "maybe"), authority.ErrInvalidChoice},
-		"no choice":                  {newQuestion(), newVote("ben", ""), authority.ErrInvalidChoice},
-		"an unknown person":          {newQuestion(), newVote("trent", authority.ChoiceKeepVersion), authority.ErrVoterNotAsked},
-		"no person":                  {newQuestion(), newVote("", authority.ChoiceKeepVersion), authority.ErrVoterNotAsked},
-		"a group that isn't asked":   {newQuestion(), newVote("mallory", authority.ChoiceRollBack), authority.ErrVoterNotAsked},
-		"the deployer: roll back":    {newQuestion(), newVote("ana", authority.ChoiceRollBack), authority.ErrVoterBarred},
-		"the deployer: keep":         {newQuestion(), newVote("ana", authority.ChoiceKeepVersion), authority.ErrVoterBarred},
-		"the same vote again":        {newQuestion(benKeeps), newVote("ben", authority.ChoiceKeepVersion), authority.ErrAlreadyVoted},
-		"a changed vote":             {newQuestion(benKeeps), newVote("ben", authority.ChoiceRollBack), authority.ErrAlreadyVoted},
-		"after another person":       {newQuestion(benKeeps), newVote("eve", authority.ChoiceRollBack), nil},
-		"withdraw":                   {newQuestion(benKeeps), newVote("ben", authority.ChoiceWithdrawVote), nil},
-		"withdraw without a vote":    {newQuestion(benKeeps), newVote("eve", authority.ChoiceWithdrawVote), authority.ErrNoVoteToWithdraw},
-		"more time":                  {newQuestion(), newVote("eve", authority.ChoiceMoreVotingTime), nil},
-		"more time again":            {newQuestion().WithVoteApplied(newVote("ben", authority.ChoiceMoreVotingTime)), newVote("eve", authority.ChoiceMoreVotingTime), authority.ErrMoreTimeAlreadyAsked},
-		"no one is asked":            {newQuestion(withRequiredVotesForQuestion(nil)), newVote("ben", authority.ChoiceRollBack), authority.ErrVoterNotAsked},
-		"the second group":           {newQuestion(withRequiredVotesForQuestion(map[string]int{"oncall": 1, "owners": 1})), newVote("zoe", authority.ChoiceKeepVersion), nil},
-		"a group that has no people": {newQuestion(withRequiredVotesForQuestion(map[string]int{"ghosts": 1})), newVote("ben", authority.ChoiceKeepVersion), authority.ErrVoterNotAsked},
+		"roll back":                  {newQuestionAwaitingVotes(), newVote("ben", authority.ChoiceRollBack), nil},
+		"keep":                       {newQuestionAwaitingVotes(), newVote("eve", authority.ChoiceKeepVersion), nil},
+		"an older question":          {newQuestionAwaitingVotes(), authority.Vote{QuestionSeq: 6, Person: "ben", Choice: authority.ChoiceKeepVersion}, authority.ErrVoteForOtherQuestion},
+		"no question":                {newQuestionAwaitingVotes(), authority.Vote{Person: "ben", Choice: authority.ChoiceKeepVersion}, authority.ErrVoteForOtherQuestion},
+		"an unknown choice":          {newQuestionAwaitingVotes(), newVote("ben", "maybe"), authority.ErrInvalidChoice},
+		"no choice":                  {newQuestionAwaitingVotes(), newVote("ben", ""), authority.ErrInvalidChoice},
+		"an unknown person":          {newQuestionAwaitingVotes(), newVote("trent", authority.ChoiceKeepVersion), authority.ErrVoterNotAsked},
+		"no person":                  {newQuestionAwaitingVotes(), newVote("", authority.ChoiceKeepVersion), authority.ErrVoterNotAsked},
+		"a group that isn't asked":   {newQuestionAwaitingVotes(), newVote("mallory", authority.ChoiceRollBack), authority.ErrVoterNotAsked},
+		"the deployer: roll back":    {newQuestionAwaitingVotes(), newVote("ana", authority.ChoiceRollBack), authority.ErrVoterBarred},
+		"the deployer: keep":         {newQuestionAwaitingVotes(), newVote("ana", authority.ChoiceKeepVersion), authority.ErrVoterBarred},
+		"the same vote again":        {newQuestionAwaitingVotes(benKeeps), newVote("ben", authority.ChoiceKeepVersion), authority.ErrAlreadyVoted},
+		"a changed vote":             {newQuestionAwaitingVotes(benKeeps), newVote("ben", authority.ChoiceRollBack), authority.ErrAlreadyVoted},
+		"after another person":       {newQuestionAwaitingVotes(benKeeps), newVote("eve", authority.ChoiceRollBack), nil},
+		"withdraw":                   {newQuestionAwaitingVotes(benKeeps), newVote("ben", authority.ChoiceWithdrawVote), nil},
+		"withdraw without a vote":    {newQuestionAwaitingVotes(benKeeps), newVote("eve", authority.ChoiceWithdrawVote), authority.ErrNoVoteToWithdraw},
+		"more time":                  {newQuestionAwaitingVotes(), newVote("eve", authority.ChoiceMoreVotingTime), nil},
+		"more time again":            {newQuestionAwaitingVotes().WithVoteApplied(newVote("ben", authority.ChoiceMoreVotingTime)), newVote("eve", authority.ChoiceMoreVotingTime), authority.ErrMoreTimeAlreadyAsked},
+		"no one is asked":            {newQuestionAwaitingVotes(withRequiredVotesForQuestion(nil)), newVote("ben", authority.ChoiceRollBack), authority.ErrVoterNotAsked},
+		"the second group":           {newQuestionAwaitingVotes(withRequiredVotesForQuestion(map[string]int{"oncall": 1, "owners": 1})), newVote("zoe", authority.ChoiceKeepVersion), nil},
+		"a group that has no people": {newQuestionAwaitingVotes(withRequiredVotesForQuestion(map[string]int{"ghosts": 1})), newVote("ben", authority.ChoiceKeepVersion), authority.ErrVoterNotAsked},
 	} {
 		t.Run(name, func(t *testing.T) {
 			if err := c.question.CheckVote(c.vote); !errors.Is(err, c.want) {
@@ -159,11 +159,11 @@ func TestOneMoreVoteIsRequiredIfTheDeployerIsUnknown(t *testing.T) {
 		question authority.Question
 		want     map[string]int
 	}{
-		"known":                                 {newQuestion(), map[string]int{"oncall": 1}},
-		"unknown":                               {newQuestion(withNobodyBarred), map[string]int{"oncall": 2}},
-		"unknown, but the group has one person": {newQuestion(withNobodyBarred, withRequiredVotesForQuestion(map[string]int{"bystanders": 1})), map[string]int{"bystanders": 1}},
-		"unknown, two groups":                   {newQuestion(withNobodyBarred, withRequiredVotesForQuestion(map[string]int{"oncall": 2, "owners": 1})), map[string]int{"oncall": 3, "owners": 2}},
-		"unknown, and the group is too small":   {newQuestion(withNobodyBarred, withRequiredVotesForQuestion(map[string]int{"owners": 5})), map[string]int{"owners": 5}},
+		"known":                                 {newQuestionAwaitingVotes(), map[string]int{"oncall": 1}},
+		"unknown":                               {newQuestionAwaitingVotes(withNobodyBarred), map[string]int{"oncall": 2}},
+		"unknown, but the group has one person": {newQuestionAwaitingVotes(withNobodyBarred, withRequiredVotesForQuestion(map[string]int{"bystanders": 1})), map[string]int{"bystanders": 1}},
+		"unknown, two groups":                   {newQuestionAwaitingVotes(withNobodyBarred, withRequiredVotesForQuestion(map[string]int{"oncall": 2, "owners": 1})), map[string]int{"oncall": 3, "owners": 2}},
+		"unknown, and the group is too small":   {newQuestionAwaitingVotes(withNobodyBarred, withRequiredVotesForQuestion(map[string]int{"owners": 5})), map[string]int{"owners": 5}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			if got := c.question.RequiredVotesByGroup(); !maps.Equal(got, c.want) {
@@ -195,11 +195,11 @@ func TestAPolicysVotesAreRequiredAfterAnEscalation(t *testing.T) {
 }
 
 func TestTheDeadlineCountsFromTheFirstConfirmedDelivery(t *testing.T) {
-	if at, hasDeadline := newQuestion().CurrentLevelDeadline(); hasDeadline || !at.IsZero() {
+	if at, hasDeadline := newQuestionAwaitingVotes().CurrentLevelDeadline(); hasDeadline || !at.IsZero() {
 		t.Errorf("without a delivery the deadline is %s", at)
 	}
 	delivered := time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC)
-	q := newQuestion(func(q *authority.Question) {
+	q := newQuestionAwaitingVotes(func(q *authority.Question) {
 		q.CurrentLevelDeliveredAt, q.AskedAt = delivered, delivered.Add(-time.Hour)
 	})
 	if at, hasDeadline := q.CurrentLevelDeadline(); !hasDeadline || !at.Equal(delivered.Add(10*time.Minute)) {

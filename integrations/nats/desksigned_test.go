@@ -29,8 +29,8 @@ func newSigningKey(t testing.TB) signing.PrivateKey {
 	return key
 }
 
-// authenticatedFakeDesk identifies people by their keys and counts refused requests.
-type authenticatedFakeDesk struct {
+// signatureCheckingFakeDesk identifies people by their keys and counts refused requests.
+type signatureCheckingFakeDesk struct {
 	*fakeDesk
 	conn                *nats.Conn
 	cfg                 nats.DeskServerConfig
@@ -38,9 +38,9 @@ type authenticatedFakeDesk struct {
 	refusedRequestCount atomic.Int32
 }
 
-func newAuthenticatedFakeDesk(t testing.TB, store string, ana signing.PrivateKey) *authenticatedFakeDesk {
+func newAuthenticatedFakeDesk(t testing.TB, store string, ana signing.PrivateKey) *signatureCheckingFakeDesk {
 	t.Helper()
-	b := &authenticatedFakeDesk{fakeDesk: &fakeDesk{}, conn: startEmbeddedServerAndConnect(t, store)}
+	b := &signatureCheckingFakeDesk{fakeDesk: &fakeDesk{}, conn: startEmbeddedServerAndConnect(t, store)}
 	b.peopleDirectory.Store(&authority.PeopleDirectory{PeopleByName: map[string]authority.PersonIdentifiers{"ana": {NKeys: []string{ana.PublicKey()}}}})
 	b.cfg = nats.DeskServerConfig{
 		Desk: b, SignedClusterName: "main",
@@ -65,7 +65,7 @@ func newSignedDisarmRequest(t testing.TB, key signing.PrivateKey, cluster string
 }
 
 // sendRequestAndReadError returns the code and text of the error, if any.
-func (b *authenticatedFakeDesk) sendRequestAndReadError(t testing.TB, msg *client.Msg) (code, text string) {
+func (b *signatureCheckingFakeDesk) sendRequestAndReadError(t testing.TB, msg *client.Msg) (code, text string) {
 	t.Helper()
 	b.lastCallText = ""
 	reply, err := b.conn.RawConn().RequestMsgWithContext(t.Context(), msg)

@@ -32,7 +32,7 @@ func checkStream(want requiredStream, have *jetstream.StreamInfo, external bool)
 	case JournalStreamName:
 		f.checkJournalStream(want, have.Config)
 	case FactStreamName:
-		f.checkFactStream(want, have.Config)
+		f.checkFactStoreStream(want, have.Config)
 	default:
 		f.checkEventStream(want, have.Config)
 	}
@@ -66,7 +66,7 @@ func (f *streamProblems) checkJournalStream(want requiredStream, have jetstream.
 	}
 }
 
-func (f *streamProblems) checkFactStream(want requiredStream, have jetstream.StreamConfig) {
+func (f *streamProblems) checkFactStoreStream(want requiredStream, have jetstream.StreamConfig) {
 	if !have.AllowMsgTTL {
 		f.addError("stream %s doesn't allow message TTLs, which a standby needs to replace a crashed daemon; "+
 			"set allow_msg_ttl (NATS 2.11 or later)", want.Name)

@@ -20,7 +20,7 @@ type evidence struct {
 	limitBrokenSince            time.Time          // zero: it is not broken
 	lastObservedAt              time.Time
 	lastEvaluation              rules.Evaluation
-	past                        *pastState // nil: it wasn't read
+	past                        *limitCheckBeforeDeployment // nil: it wasn't read
 }
 
 type timedObservation struct {

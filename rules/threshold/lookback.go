@@ -75,7 +75,7 @@ func (e *evidenceWithLookBack) NextBaselineRequest() (rules.BaselineRequest, boo
 // LearnBaseline implements rules.EvidenceNeedingBaseline.
 func (e *evidenceWithLookBack) LearnBaseline(results [][]rules.QueryResult, bad []rules.TimeRange) {
 	e.hasLearnedPast = true
-	e.past = &pastState{version: e.replacedDeployment.Version}
+	e.past = &limitCheckBeforeDeployment{version: e.replacedDeployment.Version}
 	config := e.Config
 	config.RuleSettings.WarmUpDuration, config.GracePeriodAfterDeployment, config.VersionHasOwnSeries = 0, 0, true
 	replayed := (&Rule{config}).newEvidence(e.replacedDeployment, e.baselineRequest.From.Add(-e.baselineRequest.Step))
@@ -96,15 +96,15 @@ func (e *evidenceWithLookBack) LearnBaseline(results [][]rules.QueryResult, bad 
 	}
 }
 
-// pastState is how the limit was kept before the deployment.
-type pastState struct {
+// limitCheckBeforeDeployment is how the limit was kept before the deployment.
+type limitCheckBeforeDeployment struct {
 	version                string // may be empty
 	wasMeasured, hasFailed bool   // hasFailed: Prometheus gave no usable answer at some instant
 	// worstAboveMax and worstBelowMin are the values of breaches; nil: there was none.
 	worstAboveMax, worstBelowMin *float64
 }
 
-func (p *pastState) add(e rules.Evaluation, limits Limits) {
+func (p *limitCheckBeforeDeployment) add(e rules.Evaluation, limits Limits) {
 	p.hasFailed = p.hasFailed || e.Verdict == rules.VerdictBlind
 	if e.MeasuredValue == nil || e.MaxPower < rules.PowerAuto { // a missing count that was taken for zero proves nothing
 		return
@@ -150,7 +150,7 @@ func (e *evidence) considerPast(evaluation *rules.Evaluation) {
 	}
 }
 
-func (p *pastState) describeBreachBeforeDeployment(value float64, unit quantity.Unit) string {
+func (p *limitCheckBeforeDeployment) describeBreachBeforeDeployment(value float64, unit quantity.Unit) string {
 	if p.version == "" {
 		return "It was already broken before the deployment: " + quantity.Format(value, unit) + "."
 	}

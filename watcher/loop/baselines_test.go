@@ -56,7 +56,7 @@ func runTestWithInstantCountingSampler(t *testing.T, p *rules.Plan, l *queriedIn
 	}}, play)
 }
 
-func evaluateBadValueAsBreach(_ time.Time, value float64) rules.Evaluation {
+func evaluateValueAboveOneAsBreach(_ time.Time, value float64) rules.Evaluation {
 	if value > 1 {
 		return rules.Evaluation{Verdict: rules.VerdictBreached, MaxPower: rules.PowerAuto, Reason: "5% of requests fail."}
 	}
@@ -65,7 +65,7 @@ func evaluateBadValueAsBreach(_ time.Time, value float64) rules.Evaluation {
 
 // newRuleWithWeekBaseline returns a rule that needs a week of requests as its baseline.
 func newRuleWithWeekBaseline(log *evidenceCallLog) scriptedRule {
-	return scriptedRule{name: "errors", baselineRequestsFunc: newPrecedingWeekRequestFunc("requests"), evaluate: evaluateBadValueAsBreach, callLog: log}
+	return scriptedRule{name: "errors", baselineRequestsFunc: newPrecedingWeekRequestFunc("requests"), evaluate: evaluateValueAboveOneAsBreach, callLog: log}
 }
 
 const baselineInstantsPerWeek = 7*24*60 + 1
@@ -75,7 +75,7 @@ func TestBaselineIsQueriedOncePerService(t *testing.T) {
 	errs, latency := &evidenceCallLog{}, &evidenceCallLog{}
 	built := []rules.Rule{
 		newRuleWithWeekBaseline(errs),
-		scriptedRule{name: "latency", baselineRequestsFunc: newPrecedingWeekRequestFunc("requests"), evaluate: evaluateBadValueAsBreach, callLog: latency},
+		scriptedRule{name: "latency", baselineRequestsFunc: newPrecedingWeekRequestFunc("requests"), evaluate: evaluateValueAboveOneAsBreach, callLog: latency},
 	}
 	runTestWithInstantCountingSampler(t, watchertest.NewPlan(watchertest.WithRules("errors", "latency")), l, built, func(s *ownerHarness) {
 		// Both deployments must be in the same hour.
@@ -99,7 +99,7 @@ func TestBaselineIsQueriedOncePerService(t *testing.T) {
 
 func TestVersionSpecificBaselineIsQueriedForEachVersion(t *testing.T) {
 	l := newQueriedInstantCountingSampler()
-	runTestWithInstantCountingSampler(t, watchertest.NewPlan(), l, []rules.Rule{scriptedRule{name: "errors", baselineRequestsFunc: newPrecedingWeekRequestFunc(`x{v="$version"}`), evaluate: evaluateBadValueAsBreach, callLog: &evidenceCallLog{}}}, func(s *ownerHarness) {
+	runTestWithInstantCountingSampler(t, watchertest.NewPlan(), l, []rules.Rule{scriptedRule{name: "errors", baselineRequestsFunc: newPrecedingWeekRequestFunc(`x{v="$version"}`), evaluate: evaluateValueAboveOneAsBreach, callLog: &evidenceCallLog{}}}, func(s *ownerHarness) {
 		s.deployAndAnnounce("2.3.9")
 		s.advanceFakeTime(time.Minute)
 		s.deployAndAnnounce("2.3.10")
@@ -112,7 +112,7 @@ func TestVersionSpecificBaselineIsQueriedForEachVersion(t *testing.T) {
 
 func TestUnusedBaselineIsEvictedAfterAnHour(t *testing.T) {
 	l := newQueriedInstantCountingSampler()
-	b := scriptedRule{name: "errors", evaluate: evaluateBadValueAsBreach, callLog: &evidenceCallLog{}, baselineRequestsFunc: func(d rules.Deployment) []rules.BaselineRequest {
+	b := scriptedRule{name: "errors", evaluate: evaluateValueAboveOneAsBreach, callLog: &evidenceCallLog{}, baselineRequestsFunc: func(d rules.Deployment) []rules.BaselineRequest {
 		past := newPrecedingWeekRequestFunc("requests")(d)
 		past[0].To = time.Unix(1_000_000_000, 0) // the same for all deployments
 		past[0].From = past[0].To.Add(-time.Hour)
@@ -176,7 +176,7 @@ func TestWatchEndsUndecidedWhilePrometheusIsDown(t *testing.T) {
 func TestEvaluationsWaitForBaselineAndCatchUpInOrder(t *testing.T) {
 	l, b := newQueriedInstantCountingSampler(), &evidenceCallLog{}
 	var ready time.Time // when queries for bytes begin to succeed
-	rule := scriptedRule{name: "errors", evaluate: evaluateBadValueAsBreach, callLog: b, baselineRequestsFunc: func(d rules.Deployment) []rules.BaselineRequest {
+	rule := scriptedRule{name: "errors", evaluate: evaluateValueAboveOneAsBreach, callLog: b, baselineRequestsFunc: func(d rules.Deployment) []rules.BaselineRequest {
 		return append(newPrecedingWeekRequestFunc("requests")(d), newPrecedingWeekRequestFunc("bytes")(d)...)
 	}}
 	answer := l.resultAt
@@ -262,7 +262,7 @@ func TestFailingBaselineIsQueriedOncePerInterval(t *testing.T) {
 		c.Sampler = sampler
 		withRulesInsteadOfPlan(
 			newRuleWithWeekBaseline(&evidenceCallLog{}),
-			scriptedRule{name: "latency", evaluate: evaluateBadValueAsBreach, callLog: &evidenceCallLog{}},
+			scriptedRule{name: "latency", evaluate: evaluateValueAboveOneAsBreach, callLog: &evidenceCallLog{}},
 		)(c)
 	}}
 	runHarnessTest(t, s, func(s *ownerHarness) {
@@ -385,7 +385,7 @@ func isBadPeriodOfDeployment(p rules.TimeRange, deployedAt time.Time) bool {
 
 func TestVerificationBaselineExcludesRolledBackVersion(t *testing.T) {
 	l, b := newQueriedInstantCountingSampler(), &evidenceCallLog{}
-	rule := scriptedRuleWithVerifier{scriptedRule{name: "errors", baselineRequestsFunc: newPrecedingWeekRequestFunc("requests"), evaluate: evaluateBadValueAsBreach, evaluateVerification: evaluateBadValueAsBreach, callLog: b}}
+	rule := scriptedRuleWithVerifier{scriptedRule{name: "errors", baselineRequestsFunc: newPrecedingWeekRequestFunc("requests"), evaluate: evaluateValueAboveOneAsBreach, evaluateVerification: evaluateValueAboveOneAsBreach, callLog: b}}
 	runTestWithInstantCountingSampler(t, watchertest.NewPlan(), l, []rules.Rule{rule}, func(s *ownerHarness) {
 		s.deployAndPass("2.3.9")
 		s.advanceFakeTime(time.Hour)
@@ -447,7 +447,7 @@ func TestConcurrentBaselineQueriesAreLimited(t *testing.T) {
 	}
 	runHarnessTest(t, &ownerHarness{fakeServiceAndPrometheus: l.fakeServiceAndPrometheus, plan: watchertest.NewPlan(), modifyConfigOfEveryReplica: func(c *loop.Config) {
 		c.Sampler = sampler
-		withRulesInsteadOfPlan(scriptedRule{name: "errors", baselineRequestsFunc: wants, evaluate: evaluateBadValueAsBreach, callLog: b})(c)
+		withRulesInsteadOfPlan(scriptedRule{name: "errors", baselineRequestsFunc: wants, evaluate: evaluateValueAboveOneAsBreach, callLog: b})(c)
 	}}, func(s *ownerHarness) {
 		for i := range 10 {
 			s.deployAndAnnounce("1", func(d *rules.Deployment) { d.Service = strings.Repeat("s", i+1) })
@@ -471,7 +471,7 @@ func TestRuleThatCannotLearnItsBaselineIsBlind(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			l := newQueriedInstantCountingSampler()
-			var rule rules.Rule = scriptedRule{name: "errors", baselineRequestsFunc: wants, evaluate: evaluateBadValueAsBreach, callLog: &evidenceCallLog{}}
+			var rule rules.Rule = scriptedRule{name: "errors", baselineRequestsFunc: wants, evaluate: evaluateValueAboveOneAsBreach, callLog: &evidenceCallLog{}}
 			if name == "it panics" {
 				rule = panickingBaselineRule{rule}
 			}
@@ -489,8 +489,8 @@ func TestRuleWithoutBaselineRequestsIsEvaluated(t *testing.T) {
 	none := func(rules.Deployment) []rules.BaselineRequest { return nil }
 	empty := func(rules.Deployment) []rules.BaselineRequest { return []rules.BaselineRequest{{}} }
 	built := []rules.Rule{
-		scriptedRule{name: "errors", baselineRequestsFunc: none, evaluate: evaluateBadValueAsBreach, callLog: &evidenceCallLog{}},
-		scriptedRule{name: "latency", baselineRequestsFunc: empty, evaluate: evaluateBadValueAsBreach, callLog: &evidenceCallLog{}},
+		scriptedRule{name: "errors", baselineRequestsFunc: none, evaluate: evaluateValueAboveOneAsBreach, callLog: &evidenceCallLog{}},
+		scriptedRule{name: "latency", baselineRequestsFunc: empty, evaluate: evaluateValueAboveOneAsBreach, callLog: &evidenceCallLog{}},
 	}
 	runTestWithInstantCountingSampler(t, watchertest.NewPlan(watchertest.WithRules("errors", "latency")), l, built, func(s *ownerHarness) {
 		s.deployAndPass("2.3.9")
@@ -514,7 +514,7 @@ func (panickingBaselineLearner) LearnBaseline([][]rules.QueryResult, []rules.Tim
 func TestBaselineCacheStaysBoundedForManyServices(t *testing.T) {
 	l, b := newQueriedInstantCountingSampler(), &evidenceCallLog{}
 	most := 0
-	rule := scriptedRule{name: "errors", baselineRequestsFunc: newPrecedingWeekRequestFunc(`x{s="$service"}`), evaluate: evaluateBadValueAsBreach, callLog: b}
+	rule := scriptedRule{name: "errors", baselineRequestsFunc: newPrecedingWeekRequestFunc(`x{s="$service"}`), evaluate: evaluateValueAboveOneAsBreach, callLog: b}
 	s := &ownerHarness{fakeServiceAndPrometheus: l.fakeServiceAndPrometheus, plan: watchertest.NewPlan(), modifyConfigOfEveryReplica: func(c *loop.Config) {
 		c.Sampler = l
 		withRulesInsteadOfPlan(rule)(c)
@@ -546,7 +546,7 @@ func TestBaselineLargerThanCacheIsStillLearned(t *testing.T) {
 		}
 		return past
 	}
-	runTestWithInstantCountingSampler(t, watchertest.NewPlan(), l, []rules.Rule{scriptedRule{name: "errors", baselineRequestsFunc: wants, evaluate: evaluateBadValueAsBreach, callLog: b}}, func(s *ownerHarness) {
+	runTestWithInstantCountingSampler(t, watchertest.NewPlan(), l, []rules.Rule{scriptedRule{name: "errors", baselineRequestsFunc: wants, evaluate: evaluateValueAboveOneAsBreach, callLog: b}}, func(s *ownerHarness) {
 		s.deployAndAnnounce("2.3.9")
 		s.advanceFakeTime(time.Minute)
 		if len(b.snapshot().learnedResultsByCall) != 1 || len(b.snapshot().learnedResultsByCall[0]) != 52 {

@@ -20,8 +20,8 @@ func simulateOutageBadPerThousand(service string, at time.Time) float64 {
 	return 10
 }
 
-// deployBeforeOutage lets 2.3.9 pass, then deploys 2.4.0 ten minutes before the outage.
-func (s *ownerHarness) deployBeforeOutage() (mark string) {
+// deployBeforeSharedOutage lets 2.3.9 pass, then deploys 2.4.0 ten minutes before the outage.
+func (s *ownerHarness) deployBeforeSharedOutage() (mark string) {
 	s.t.Helper()
 	s.deployAndPass("2.3.9")
 	s.advanceFakeTime(39 * time.Minute)
@@ -42,7 +42,7 @@ func TestSharedOutageCausesNoRollbackWithAffectedReferenceService(t *testing.T) 
 	} {
 		t.Run(name, func(t *testing.T) {
 			runTestWithReferenceServices(t, newSimulatedRequestCountSampler(simulateOutageBadPerThousand), newPlanWithReferenceServices(test.borrows...), func(s *ownerHarness) {
-				mark := s.deployBeforeOutage()
+				mark := s.deployBeforeSharedOutage()
 				s.advanceFakeTime(2 * time.Hour)
 				s.expectJournalSince(mark, test.want)
 			})
@@ -94,7 +94,7 @@ func TestReferenceServiceIsIgnoredDuringItsOwnDeployment(t *testing.T) {
 	for name, toggle := range map[string]bool{"of a version": false, "of a feature flag": true} {
 		t.Run(name, func(t *testing.T) {
 			runTestWithReferenceServices(t, newSimulatedRequestCountSampler(simulateOutageBadPerThousand), newPlanWithReferenceServices("search"), func(s *ownerHarness) {
-				mark := s.deployBeforeOutage()
+				mark := s.deployBeforeSharedOutage()
 				s.advanceFakeTime(7 * time.Minute)
 				s.deployAndAnnounce("7.0.0", func(d *rules.Deployment) {
 					if d.Service = "search"; toggle {
@@ -156,7 +156,7 @@ func TestThresholdBreachSharedByReferenceServiceIsNotRolledBack(t *testing.T) {
 	p := newPlanWithReferenceServices("search")
 	p.Rules[0].Options = []byte("0.05")
 	runTestWithReferenceServices(t, newSimulatedRequestCountSampler(simulateOutageBadPerThousand), p, func(s *ownerHarness) {
-		mark := s.deployBeforeOutage()
+		mark := s.deployBeforeSharedOutage()
 		s.advanceFakeTime(15 * time.Minute)
 		if said := s.evaluationsJSON(); !strings.Contains(said, `"verdict":"breached"`) || !strings.Contains(said, "ambient") || !strings.Contains(said, "search is affected as well") {
 			t.Errorf("%s", said)
@@ -175,7 +175,7 @@ func TestBreachMessageMentionsReferenceServices(t *testing.T) {
 		return 700
 	})
 	runTestWithReferenceServices(t, w, newPlanWithReferenceServices("search"), func(s *ownerHarness) {
-		s.deployBeforeOutage()
+		s.deployBeforeSharedOutage()
 		s.advanceFakeTime(time.Hour)
 		for i, e := range s.journal.entries {
 			if e.Kind != watcher.EntryRulingChanged {

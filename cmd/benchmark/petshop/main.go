@@ -71,7 +71,7 @@ func convertFolder(in, out string, every int64) error {
 	if err := writeRecording(out, "noissue", healthy, slow); err != nil {
 		return err
 	}
-	deployments := append([][]string{{"time", "bad", "recording", "name"}}, goodDeploymentCSVLines(healthy, every)...)
+	deployments := append([][]string{{"time", "bad", "recording", "name"}}, inventGoodDeploymentsAsCSVLines(healthy, every)...)
 	issues, err := filepath.Glob(filepath.Join(in, "train", "issue_*"))
 	if err != nil {
 		return err
@@ -94,8 +94,8 @@ func convertFolder(in, out string, every int64) error {
 	return writeCSVLines(filepath.Join(out, "incidents.csv"), deployments)
 }
 
-// goodDeploymentCSVLines returns the lines of incidents.csv for the good deployments.
-func goodDeploymentCSVLines(healthy []metricsRow, every int64) (lines [][]string) {
+// inventGoodDeploymentsAsCSVLines returns the lines of incidents.csv for the good deployments.
+func inventGoodDeploymentsAsCSVLines(healthy []metricsRow, every int64) (lines [][]string) {
 	end := healthy[len(healthy)-1].startUnixSeconds + secondsPerMetricsRow
 	for at := healthy[0].startUnixSeconds + minSecondsRecordedBeforeDeployment; at+minSecondsRecordedAfterDeployment <= end; at += every {
 		lines = append(lines, []string{strconv.FormatInt(at, 10), "no", "noissue", ""})

@@ -23,7 +23,7 @@ type outcome struct {
 }
 
 // judgeDeployment decides like a default plan whose rule may roll back.
-func (c Scenario) judgeDeployment(d simulatedDeployment) outcome {
+func (c Scenario) judgeDeployment(d countsAroundDeployment) outcome {
 	threshold := rules.RequiredMeanEValue(0)
 	startup := newStartupTolerance(d)
 	step := max(minJudgedIntervalSeconds, c.evaluationSeconds)
@@ -81,13 +81,13 @@ func newJudgeSetup(model eprocess.Model, isKnown, hasOldVersion bool, threshold 
 	return setup
 }
 
-func estimateUsualErrors(d simulatedDeployment, step int) (eprocess.Model, bool) {
+func estimateUsualErrors(d countsAroundDeployment, step int) (eprocess.Model, bool) {
 	minutes := removeCountsAfterReleases(d.historyByMinute, d.earlierDeploymentSecondsAgo, 60)
 	scale := eprocess.Scale{LooksPerMinute: 60 / float64(step), Row: max(1, float64(step)/60), Worse: rules.DefaultRegressionMargin.AddTo}
 	return eprocess.Estimate(minutes[:len(minutes)-ignoredSecondsOfHistory/60], scale)
 }
 
-func wasAlreadyBad(d simulatedDeployment, model eprocess.Model, threshold float64, evaluationSeconds, perStep int) bool {
+func wasAlreadyBad(d countsAroundDeployment, model eprocess.Model, threshold float64, evaluationSeconds, perStep int) bool {
 	counts := removeCountsAfterReleases(d.lastHalfHour, d.earlierDeploymentSecondsAgo, evaluationSeconds)
 	counts = counts[:len(counts)-ignoredSecondsOfHistory/evaluationSeconds]
 	return eprocess.Before(model, sumEvery(counts, perStep), threshold) >= threshold
@@ -109,7 +109,7 @@ func removeCountsAfterReleases(counts []eprocess.Counts, releases []int, seconds
 const maxStartupsToLearnFrom = 20 // as many as the journal keeps
 
 // newStartupTolerance learns from the first minutes after earlier deployments.
-func newStartupTolerance(d simulatedDeployment) compare.StartupTolerance {
+func newStartupTolerance(d countsAroundDeployment) compare.StartupTolerance {
 	tolerance := compare.StartupTolerance{WarmUpDuration: warmUpSeconds * time.Second}
 	for _, secondsAgo := range d.earlierDeploymentSecondsAgo {
 		first := len(d.historyByMinute) - (secondsAgo+59)/60

@@ -15,8 +15,8 @@ const (
 	longestColdStart       = 360  // seconds
 )
 
-// simulatedDeployment is what was counted before and after a deployment.
-type simulatedDeployment struct {
+// countsAroundDeployment is what was counted before and after a deployment.
+type countsAroundDeployment struct {
 	historyByMinute                    []eprocess.Counts
 	lastHalfHour                       []eprocess.Counts // before the deployment, by evaluation
 	newVersionCounts, oldVersionCounts []eprocess.Counts // by evaluation; oldVersionCounts is empty if it is gone
@@ -36,7 +36,7 @@ type simulation struct {
 	earlierDeploymentSteps     []int     // steps of earlier deployments
 }
 
-func (c Scenario) simulateDeployment(seed, number uint64) simulatedDeployment {
+func (c Scenario) simulateDeployment(seed, number uint64) countsAroundDeployment {
 	s := c.newSimulation(simulator.NewRandomStream(seed, number))
 	s.applyBackground()
 	s.deployEarlierVersions()
@@ -54,7 +54,7 @@ func (c Scenario) simulateDeployment(seed, number uint64) simulatedDeployment {
 		s.loseCounts(newVersionCounts)
 	}
 	perEvaluation := c.evaluationSeconds / s.stepSeconds
-	d := simulatedDeployment{newVersionCounts: sumEvery(newVersionCounts, perEvaluation), oldVersionCounts: sumEvery(oldVersionCounts, perEvaluation)}
+	d := countsAroundDeployment{newVersionCounts: sumEvery(newVersionCounts, perEvaluation), oldVersionCounts: sumEvery(oldVersionCounts, perEvaluation)}
 	minutes, lastHalfHour := s.countHistory()
 	d.historyByMinute, d.lastHalfHour = minutes, sumEvery(lastHalfHour, perEvaluation)
 	if c.background == missedScrapes {
