@@ -8,9 +8,7 @@ VERSION   ?= $(shell git describe --tags --always --dirty 2>/dev/null || echo un
 LDFLAGS   := -s -w -X main.version=$(VERSION)
 FUZZTIME  ?= 1m
 BENCH     ?= .
-# What make quality is told besides: -update, -runs=N, -cells='10/s .* drift'; and
-# quality-full, to be stopped and gone on with, and to take less in full than everything:
-# -keep=FOLDER, -controls='none|1:1', -rest (all that is not chosen as make quality does)
+# Flags of the benchmark, such as -update, -runs=N or -cells='^cold start'. See go run ./cmd/benchmark -help.
 QUALITY   ?=
 
 # Pure packages start no goroutine, so the race detector would find nothing there.
@@ -21,7 +19,7 @@ LONG       = $(shell grep -rl --include='*_test.go' '^//go:build long' . | xargs
 FUZZ       = $(shell grep -ro --include='*_test.go' '^func Fuzz[A-Za-z0-9_]*' . | sed -E 's|/[^/]*:func |:|' | sort -u)
 
 .DEFAULT_GOAL := help
-.PHONY: help build test test-race test-long bench intake quality quality-full quality-tune worlds fuzz lint fmt
+.PHONY: help build test test-race test-long bench intake quality quality-full quality-tune fuzz lint fmt
 
 help: ## Show this list
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-12s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -47,11 +45,8 @@ intake: ## Measure how fast events are taken in, beside this machine's raw synce
 quality: ## Measure how well deployments are decided, beside other tools (QUALITY=-update writes the page)
 	@$(GO) run ./cmd/benchmark $(QUALITY)
 
-quality-full: ## The same from 10,000 healthy deployments of every kind; about 65 minutes of one core
+quality-full: ## The same from thousands of deployments of every kind; about two hours of one core
 	@$(GO) run ./cmd/benchmark -full $(QUALITY)
-
-worlds: ## Measure decisions about cold starts, flapping versions and other unusual conditions (QUALITY=-update writes the page)
-	@$(GO) run ./cmd/benchmark -worlds $(QUALITY)
 
 quality-tune: ## Tune the other tools of make quality anew
 	$(GO) run ./cmd/benchmark -tune

@@ -49,8 +49,14 @@ func PeriodAroundDeployment(announcedAt time.Time) TimeRange {
 // StartupRecordMinutes is how long a version's start is recorded.
 const StartupRecordMinutes = 6
 
-// StartupBadRatios is the share of bad events in each of the first StartupRecordMinutes after a version went live.
-type StartupBadRatios []float64
+// StartupRecord says how a version did in its first StartupRecordMinutes.
+type StartupRecord struct {
+	// ColdSharesByMinute has the share of bad events in each minute that was clearly worse than usual, and 0 for the others.
+	// It is nil if the start was clean.
+	ColdSharesByMinute []float64 `json:"cold,omitempty"`
+	// CleanInARow counts the clean starts up to this one. Those soon after a cold start don't count.
+	CleanInARow int `json:"clean,omitempty"`
+}
 
 // OverlapsAny reports whether the range shares any time with one of the periods.
 func (r TimeRange) OverlapsAny(periods []TimeRange) bool {
@@ -59,9 +65,9 @@ func (r TimeRange) OverlapsAny(periods []TimeRange) bool {
 
 // EvidenceUsingStartups is evidence that judges a young version by how earlier ones started.
 type EvidenceUsingStartups interface {
-	// LearnStartups takes the records of earlier versions that were healthy afterwards. It is called before the
+	// LearnStartups takes the records of earlier versions that were healthy afterwards, oldest first. It is called before the
 	// first evaluation.
-	LearnStartups(earlier []StartupBadRatios)
+	LearnStartups(earlier []StartupRecord)
 }
 
 // EvidenceNeedingBaseline is evidence that needs to know what was normal before the deployment. Its owner

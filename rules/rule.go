@@ -51,7 +51,7 @@ type Evaluation struct {
 	// IsProvenHealthy means that there is enough evidence to end the bake early.
 	IsProvenHealthy bool `json:"proved,omitempty"`
 	// Startup is how the version started, once it has; nil: not yet, or the rule doesn't count it.
-	Startup StartupBadRatios `json:"startup,omitempty"`
+	Startup *StartupRecord `json:"first_minutes,omitempty"`
 	// SequentialTest is nil for a rule with a plain limit.
 	SequentialTest *SequentialTest `json:"test,omitempty"`
 	// Comparisons are in the order of the plan.

@@ -1,5 +1,5 @@
 // Command benchmark measures how well Bakewatch and other tools decide about deployments, and writes
-// docs/decision-quality.md. Run it in the top folder of the repository, with `make quality` or `make quality-full`.
+// docs/decision-quality-tables.md. Run it in the top folder of the repository, with `make quality` or `make quality-full`.
 package main
 
 import (
@@ -11,35 +11,46 @@ import (
 	"path/filepath"
 	"regexp"
 	"runtime"
+	"runtime/debug"
 	"slices"
 	"sync"
 	"time"
 
 	"github.com/bakewatch/bakewatch/cmd/benchmark/quality"
 	"github.com/bakewatch/bakewatch/cmd/benchmark/simulator"
+	"github.com/bakewatch/bakewatch/cmd/benchmark/worlds"
 )
 
 var (
-	isFullRun                     = flag.Bool("full", false, "simulate 10,000 healthy deployments of each service instead of a few")
-	shouldUpdateReport            = flag.Bool("update", false, "write docs/decision-quality.md")
+	isFullRun                     = flag.Bool("full", false, "simulate thousands of healthy deployments of each service instead of a few")
+	shouldUpdateReport            = flag.Bool("update", false, "write "+reportPath)
 	deploymentsPerServiceOverride = flag.Int("runs", 0, "simulate so many healthy and bad deployments of each service")
-	serviceProfileFilter          = flag.String("cells", "", "simulate only services that match this regexp, such as '10/s p0=0.001 drift'")
+	serviceProfileFilter          = flag.String("cells", "", "simulate only services that match this regexp, such as '10/s p0=0.001 drift' or '^cold start'")
 	finishedPartsFolder           = flag.String("keep", "", "store finished parts in this folder, so that an interrupted run can go on")
 	shouldOnlyTuneTools           = flag.Bool("tune", false, "tune the other tools and write both settings.go")
-
-	shouldOnlyJudgeUnusualWorlds = flag.Bool("worlds", false, "simulate cold starts, flapping versions and other unusual conditions; with -update, write docs/decision-quality-worlds.md")
 
 	recordingsFolder = flag.String("incidents", "", "compare with other tools on the recordings in this folder (see docs/replay.md)")
 )
 
+const reportPath = "docs/decision-quality-tables.md"
+
+const reportFormat = `# Decision quality: all tables
+
+[Decision quality](decision-quality.md) explains these figures, and how to generate this page.
+
+## Missed targets
+
+%s%s## Conditions that meet their target or have none
+
+%s%s`
+
 func main() {
 	flag.Parse()
+	debug.SetGCPercent(2000) // simulations make much garbage and keep little
 	run := runBenchmarkAndOutputReport
 	switch {
 	case *shouldOnlyTuneTools:
 		run = tuneToolsAndWriteSettings
-	case *shouldOnlyJudgeUnusualWorlds:
-		run = judgeUnusualWorldsAndOutputReport
 	case *recordingsFolder != "":
 		run = func() error { return compareToolsOnRecordedDeployments(*recordingsFolder, os.Stdout) }
 	}
@@ -70,10 +81,10 @@ func runBenchmarkAndOutputReport() error {
 				return 0
 			}
 			healthy, _ := chooseDeploymentCounts(s, simulator.ControlNone)
-			if !*isFullRun {
-				healthy /= 4 // three rules take long to simulate
+			if *isFullRun && slices.Contains(quality.UsualConditionNoiseKinds, s.Noise) {
+				return healthy
 			}
-			return healthy
+			return healthy / 4 // three rules take long to simulate
 		},
 	}
 	if *finishedPartsFolder != "" {
@@ -81,12 +92,24 @@ func runBenchmarkAndOutputReport() error {
 			return err
 		}
 	}
-	page := quality.RunBenchmark(c).MarkdownReport(c.Seed, !*isFullRun)
+	tools := quality.RunBenchmark(c)
+	field := worlds.Config{Seed: c.Seed, HealthyDeploymentsPerScenario: chooseDeploymentCountPerWorld(), CellPattern: pattern, WorkerCount: c.WorkerCount}.Run()
+	page := fmt.Sprintf(reportFormat, field.MissedTargetsMarkdown(), tools.TargetsMarkdown(c.Seed, !*isFullRun), field.OtherCellsMarkdown(), tools.ComparisonMarkdown(c.Seed))
 	if !*shouldUpdateReport {
 		fmt.Print(page)
 		return nil
 	}
-	return os.WriteFile("docs/decision-quality.md", []byte(page), 0o644)
+	return os.WriteFile(reportPath, []byte(page), 0o644)
+}
+
+func chooseDeploymentCountPerWorld() int {
+	switch {
+	case *deploymentsPerServiceOverride > 0:
+		return *deploymentsPerServiceOverride
+	case *isFullRun:
+		return 2000
+	}
+	return 100
 }
 
 // chooseDeploymentCounts returns how many deployments to simulate of a service: healthy ones, and bad ones of each
@@ -97,9 +120,11 @@ func chooseDeploymentCounts(s quality.ServiceProfile, control simulator.ControlK
 	case *deploymentsPerServiceOverride > 0:
 		return *deploymentsPerServiceOverride, *deploymentsPerServiceOverride
 	case *isFullRun && hasTarget:
-		return 10_000, 1000
+		return 4000, 1000
+	case *isFullRun && slices.Contains(quality.UsualConditionNoiseKinds, s.Noise):
+		return 4000, 300
 	case *isFullRun:
-		return 10_000, 300
+		return 2000, 300
 	case hasTarget && (control == simulator.ControlNone || control == simulator.ControlOldVersionSameTraffic):
 		return 240, 60
 	case slices.Contains(quality.UsualConditionNoiseKinds, s.Noise):

@@ -59,25 +59,25 @@ func (o *Options) BuildRule(setting rules.RuleSettings) (rules.Rule, error) {
 	if err := errors.Join(errUses, errPer, errScope); err != nil {
 		return nil, err
 	}
-	counters := compare.Counters{Scope: scope, Source: setting.PrometheusName, Part: uses, Whole: per}
+	counters := compare.CounterPair{Scope: scope, PrometheusName: setting.PrometheusName, Part: uses, Whole: per}
 	if setting.EvaluationMethod == "threshold" {
 		return o.newThresholdOnlyRule(counters, setting)
 	}
-	goal := compare.Limit(o.MinUsesPerSession)
+	goal := compare.OptionalLimit(o.MinUsesPerSession)
 	if goal != nil && *goal >= maxTestableGoal {
 		return nil, &rules.ConfigKeyError{Key: "min", Hint: `set judge = "threshold"`, Err: fmt.Errorf("a statistical test needs a goal below %s, not %s", quantity.Format(maxTestableGoal, quantity.UnitRatio), o.MinUsesPerSession)}
 	}
-	return compare.Choose(compare.Choice{
+	return compare.NewTestOrLimitRule(compare.TestOrLimitConfig{
 		Config: compare.Config{
-			Setting: setting, Subject: "uses", Of: "sessions", Symptom: "use it", Fewer: true, Limit: goal, OnlyNew: skipVerificationReason,
-			Scope: scope, Selectors: counters.Selectors(), Ask: counters.Ask,
-			Read: func(got []rules.QueryResult, _ float64) (threshold.Observation, error) {
+			Settings: setting, CountedEventsNoun: "uses", TotalEventsNoun: "sessions", SymptomVerb: "use it", FewerIsWorse: true, Limit: goal, NoVerificationReason: skipVerificationReason,
+			Scope: scope, Selectors: counters.Selectors(), BuildQueries: counters.BuildQueries,
+			ReadResults: func(got []rules.QueryResult, _ float64) (threshold.Observation, error) {
 				observation, err := readUsesAndSessions(got)
 				observation.BadEvents = observation.GoodEvents
 				return observation, err
 			},
 		},
-		MinRequests: o.MinSessions, MinKey: "min_sessions", LimitKey: "min",
+		MinRequests: o.MinSessions, MinRequestsKey: "min_sessions", LimitKey: "min",
 	})
 }
 
@@ -87,7 +87,7 @@ const (
 	skipVerificationReason = "The goal is only for the new version."
 )
 
-func (o *Options) newThresholdOnlyRule(counters compare.Counters, setting rules.RuleSettings) (rules.Rule, error) {
+func (o *Options) newThresholdOnlyRule(counters compare.CounterPair, setting rules.RuleSettings) (rules.Rule, error) {
 	if o.MinUsesPerSession.IsZero() {
 		return nil, threshold.NewMissingLimitError("min")
 	}
@@ -107,7 +107,7 @@ func (o *Options) newThresholdOnlyRule(counters compare.Counters, setting rules.
 		SkipRollbackVerificationReason: skipVerificationReason,
 		VersionHasOwnSeries:            counters.Scope.AllSelectorsReadNewVersionOnly(counters.Selectors()...),
 		BuildQueries: func(d rules.Deployment) []rules.Query {
-			return counters.Ask(promql.DeployedVersionArm(d), setting.EvaluationInterval)
+			return counters.BuildQueries(promql.DeployedVersionArm(d), setting.EvaluationInterval)
 		},
 		ReadResults: readUsesAndSessions,
 	})

@@ -231,8 +231,8 @@ func TestUseMustGrowByTheImprovementMargin(t *testing.T) {
 		"unchanged":            {30, 30, rules.VerdictBreached, " It must be 1.5x better, but is not. Since the deployment: 30%."},
 		"less":                 {3, 30, rules.VerdictBreached, " It must be 1.5x better, but is not. Since the deployment: 3%."},
 		"more, but not enough": {43, 30, rules.VerdictInconclusive, " It must be 1.5x better, but is not. Since the deployment: 43%."},
-		"as much as required":  {46, 30, rules.VerdictHealthy, " It must be 1.5x better. "},
-		"twice as much":        {60, 30, rules.VerdictHealthy, " It must be 1.5x better, and is."},
+		"as much as required":  {46, 30, rules.VerdictHealthy, " It must be 1.5x better, and is so far."},
+		"twice as much":        {60, 30, rules.VerdictHealthy, " It must be 1.5x better, and is so far."},
 		"nearly all before":    {90, 80, rules.VerdictNoData, "Nothing can be 1.5x better than 80%."},
 	} {
 		for control, label := range map[rules.ControlGroupKind]string{rules.ControlPreviousVersion: "1, same minutes: ", rules.ControlBeforeDeployment: "Usual: "} {

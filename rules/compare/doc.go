@@ -1,13 +1,8 @@
-// Package compare is the judge of comparisons: bad events as a share of all, or at a rate,
-// against the service's own history, a control beside the version, and a limit, by a test
-// that may be looked at as often as one likes (package eprocess). The kinds of rules share it.
+// Package compare is the rule behind all kinds that compare a version with the service's history, with controls and with a
+// limit. It turns query results into counts for package eprocess, and its findings into verdicts and reasons.
 //
-// Where the plan asks for an improvement (improve.go) the question is turned round: is
-// it proved that the version is not as much better?
+// Missing data is never taken for health or for a breach. A control without data doesn't count, and if there is nothing left
+// to compare with, the rule has no data.
 //
-// It is pure and knows no PromQL of its own. What is missing is said, and is never
-// taken for health or for a breach: a control without data does not count, and with
-// none left the rule has no data.
-//
-// Start reading at Config (rule.go), then evidence.See (evidence.go) and past (past.go).
+// Start reading at Config, then evidence.go and verdict.go.
 package compare

@@ -15,15 +15,15 @@ import (
 	"github.com/bakewatch/bakewatch/rules/threshold"
 )
 
-// asked returns what the evidence wants of the past, one line a request, each answered
+// listBaselineRequests returns what the evidence wants of the past, one line a request, each answered
 // with the same counts at every instant.
-func asked(t *testing.T, c compare.Config, at time.Time, each counts) (lines []string) {
+func listBaselineRequests(t *testing.T, c compare.Config, at time.Time, each counts) (lines []string) {
 	t.Helper()
-	rule, err := compare.New(c)
+	rule, err := compare.NewRule(c)
 	if err != nil {
 		t.Fatal(err)
 	}
-	d := deployment()
+	d := newTestDeployment()
 	d.OccurredAt = at
 	e := rule.NewEvidence(d).(rules.EvidenceNeedingBaseline)
 	for {
@@ -33,7 +33,7 @@ func asked(t *testing.T, c compare.Config, at time.Time, each counts) (lines []s
 		}
 		lines = append(lines, fmt.Sprintf("%s to %s by %s", want.From.Sub(at), want.To.Sub(at), want.Step))
 		results := make([][]rules.QueryResult, len(want.Queries))
-		for i, r := range each.results() {
+		for i, r := range each.queryResults() {
 			results[i] = slices.Repeat([]rules.QueryResult{r}, want.InstantCount())
 		}
 		e.LearnBaseline(results, nil)
@@ -41,53 +41,53 @@ func asked(t *testing.T, c compare.Config, at time.Time, each counts) (lines []s
 }
 
 func TestThePastEndsFiveMinutesBeforeTheDeployment(t *testing.T) {
-	at := live.Add(9*time.Minute + 7*time.Second) // the long reads end at a full ten minutes, for all to share
+	at := deployedAt.Add(9*time.Minute + 7*time.Second) // the long reads end at a full ten minutes, for all to share
 	day, week, last := "-24h8m7s to -9m7s by 1m0s", "-168h8m7s to -24h9m7s by 1m0s", "-34m52s to -5m7s by 15s"
-	fast := config()
-	fast.Setting.EvaluationInterval = rules.Duration(time.Second)
+	fast := newTestConfig()
+	fast.Settings.EvaluationInterval = rules.Duration(time.Second)
 	for name, test := range map[string]struct {
 		config compare.Config
 		each   counts
 		want   []string
 	}{
-		"few bad events":         {config(), counts{0, 10}, []string{day, week, last}},
-		"400 of them a day":      {config(), counts{400.0001 / 1440, 10}, []string{day, last}},
-		"not quite so many":      {config(), counts{399. / 1440, 10}, []string{day, week, last}},
+		"few bad events":         {newTestConfig(), counts{0, 10}, []string{day, week, last}},
+		"400 of them a day":      {newTestConfig(), counts{400.0001 / 1440, 10}, []string{day, last}},
+		"not quite so many":      {newTestConfig(), counts{399. / 1440, 10}, []string{day, week, last}},
 		"an evaluation a second": {fast, counts{5, 10}, []string{day, "-34m59s to -5m0s by 1s"}},
 	} {
-		if got := asked(t, test.config, at, test.each); !slices.Equal(got, test.want) {
+		if got := listBaselineRequests(t, test.config, at, test.each); !slices.Equal(got, test.want) {
 			t.Errorf("%s: asks for\n%s\nwant\n%s", name, strings.Join(got, "\n"), strings.Join(test.want, "\n"))
 		}
 	}
 }
 
 func TestTheMinutesUntilItMayHaveBeenLiveAreOfTheHistory(t *testing.T) {
-	s := newService(0.002, 300)
-	d := deployment()
-	d.OccurredAt = live.Add(14 * time.Minute)
-	s.past = func(at time.Time) counts {
-		if at.After(live) {
+	s := newSimulatedService(0.002, 300)
+	d := newTestDeployment()
+	d.OccurredAt = deployedAt.Add(14 * time.Minute)
+	s.historyAt = func(at time.Time) counts {
+		if at.After(deployedAt) {
 			return counts{2, 300}
 		}
 		return counts{1, 300}
 	}
-	e := begin(t, config(), d, s)
-	answer := e.AddQueryResultsAndEvaluate(d.OccurredAt.Add(interval), slices.Concat(counts{1, 300}.results(), counts{1, 300}.results()))
+	e := newEvidenceWithHistory(t, newTestConfig(), d, s)
+	answer := e.AddQueryResultsAndEvaluate(d.OccurredAt.Add(interval), slices.Concat(counts{1, 300}.queryResults(), counts{1, 300}.queryResults()))
 	before := answer.Comparisons[1]
 	if looks := before.ControlTotalEvents / 300; looks != 5760 || before.ControlBadEvents != looks+36 {
 		t.Errorf("%v bad of %v: 36 looks since the last ten minutes had one more", before.ControlBadEvents, before.ControlTotalEvents)
 	}
 }
 
-// marked is a rule that finds in the history what tells bad from good.
-func marked() compare.Config {
-	c := config()
-	c.Mark.Ask = func(arm promql.ComparisonArm) []rules.Query {
+// configWithLearnedCutoff is a rule that finds in the history what tells bad from good.
+func configWithLearnedCutoff() compare.Config {
+	c := newTestConfig()
+	c.LearnedCutoff.BuildQueries = func(arm promql.ComparisonArm) []rules.Query {
 		return []rules.Query{{PrometheusName: "main", PromQLTemplate: "quantile", PlaceholderValues: arm.Deployment.PlaceholderValues()}}
 	}
-	c.Mark.Name = func(mark float64) string { return fmt.Sprintf("requests slower than %v s", mark) }
-	c.Read = func(got []rules.QueryResult, mark float64) (threshold.Observation, error) {
-		look, err := read(got, mark)
+	c.LearnedCutoff.DescribeSymptom = func(mark float64) string { return fmt.Sprintf("requests slower than %v s", mark) }
+	c.ReadResults = func(got []rules.QueryResult, mark float64) (threshold.Observation, error) {
+		look, err := readTestResults(got, mark)
 		look.BadEvents *= mark // so that it shows
 		return look, err
 	}
@@ -109,15 +109,15 @@ func TestWhatTellsBadFromGoodIsAskedForFirst(t *testing.T) {
 		"an error":      {[][]rules.QueryResult{{{Err: rules.NewQueryError(rules.QueryResultPartial, "a store is down")}}}, "a store is down"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			rule, err := compare.New(marked())
+			rule, err := compare.NewRule(configWithLearnedCutoff())
 			if err != nil {
 				t.Fatal(err)
 			}
-			d := deployment()
-			d.OccurredAt = live.Add(9 * time.Minute)
+			d := newTestDeployment()
+			d.OccurredAt = deployedAt.Add(9 * time.Minute)
 			e := rule.NewEvidence(d).(rules.EvidenceNeedingBaseline)
 			want, more := e.NextBaselineRequest()
-			if !more || want.InstantCount() != 1 || !want.From.Equal(live) || want.Queries[0].PromQLTemplate != "quantile" {
+			if !more || want.InstantCount() != 1 || !want.From.Equal(deployedAt) || want.Queries[0].PromQLTemplate != "quantile" {
 				t.Fatalf("wants %+v, %v", want, more)
 			}
 			e.LearnBaseline(test.answer, nil)
@@ -125,9 +125,9 @@ func TestWhatTellsBadFromGoodIsAskedForFirst(t *testing.T) {
 				t.Fatalf("wants more: %v", more)
 			}
 			if test.why == "" {
-				learned(t, e, newService(0.01, 300))
+				answerBaselineRequests(t, e, newSimulatedService(0.01, 300))
 			}
-			answer := e.AddQueryResultsAndEvaluate(d.OccurredAt.Add(interval), slices.Concat(counts{4, 300}.results(), counts{4, 300}.results()))
+			answer := e.AddQueryResultsAndEvaluate(d.OccurredAt.Add(interval), slices.Concat(counts{4, 300}.queryResults(), counts{4, 300}.queryResults()))
 			if test.why != "" {
 				if answer.Verdict != rules.VerdictNoData || !strings.Contains(answer.Reason, test.why) {
 					t.Errorf("%+v", answer)
@@ -142,28 +142,28 @@ func TestWhatTellsBadFromGoodIsAskedForFirst(t *testing.T) {
 }
 
 func TestWhyThereIsNoHistoryIsSaid(t *testing.T) {
-	c := config()
-	c.Read = func([]rules.QueryResult, float64) (threshold.Observation, error) {
+	c := newTestConfig()
+	c.ReadResults = func([]rules.QueryResult, float64) (threshold.Observation, error) {
 		return threshold.Observation{}, rules.NewQueryError(rules.QueryResultPartial, "a store is down")
 	}
-	rule, err := compare.New(c)
+	rule, err := compare.NewRule(c)
 	if err != nil {
 		t.Fatal(err)
 	}
-	answer, _ := bake(learned(t, rule.NewEvidence(deployment()), newService(0.01, 300)), 1, func(int) []counts { return []counts{{1, 100}, {1, 100}} })
+	answer, _ := evaluateUntilBreach(answerBaselineRequests(t, rule.NewEvidence(newTestDeployment()), newSimulatedService(0.01, 300)), 1, func(int) []counts { return []counts{{1, 100}, {1, 100}} })
 	if answer.Verdict != rules.VerdictBlind || answer.Reason != "Prometheus gives no usable answer: a store is down." {
 		t.Errorf("%+v", answer)
 	}
 }
 
 func TestAnAnswerCountsItsWindow(t *testing.T) {
-	s := newService(0.01, 300)
+	s := newSimulatedService(0.01, 300)
 	for looks, want := range map[int]struct {
 		total  float64
 		window time.Duration
 	}{1: {300, interval}, 19: {19 * 300, 19 * interval}, 20: {6000, 5 * time.Minute}, 40: {6000, 5 * time.Minute}} {
-		e := begin(t, config(), deployment(), s)
-		answer, _ := bake(e, looks, func(int) []counts { return []counts{{3, 300}, {6, 600}} })
+		e := newEvidenceWithHistory(t, newTestConfig(), newTestDeployment(), s)
+		answer, _ := evaluateUntilBreach(e, looks, func(int) []counts { return []counts{{3, 300}, {6, 600}} })
 		if answer.TotalEvents != want.total || answer.BadEvents != want.total/100 || time.Duration(answer.Window) != want.window || *answer.MeasuredValue != 0.01 {
 			t.Errorf("after %d looks: %+v", looks, answer)
 		}
@@ -171,40 +171,40 @@ func TestAnAnswerCountsItsWindow(t *testing.T) {
 			t.Errorf("after %d looks beside it: %+v", looks, beside)
 		}
 	}
-	c := config()
-	c.Setting.Window = rules.Duration(time.Second) // shorter than a look
-	if answer, _ := bake(begin(t, c, deployment(), s), 5, func(int) []counts { return []counts{{3, 300}, {6, 600}} }); answer.TotalEvents != 300 {
+	c := newTestConfig()
+	c.Settings.Window = rules.Duration(time.Second) // shorter than a look
+	if answer, _ := evaluateUntilBreach(newEvidenceWithHistory(t, c, newTestDeployment(), s), 5, func(int) []counts { return []counts{{3, 300}, {6, 600}} }); answer.TotalEvents != 300 {
 		t.Errorf("%+v", answer)
 	}
 }
 
 func TestAHealthyVersionIsProvedSo(t *testing.T) {
-	s := newService(0.002, 300)
-	answer, at := bake(begin(t, config(), deployment(), s), 60, func(int) []counts { return []counts{s.look(1), s.look(1)} })
+	s := newSimulatedService(0.002, 300)
+	answer, at := evaluateUntilBreach(newEvidenceWithHistory(t, newTestConfig(), newTestDeployment(), s), 60, func(int) []counts { return []counts{s.drawCounts(1), s.drawCounts(1)} })
 	if at != 0 || answer.Verdict != rules.VerdictHealthy || !answer.IsProvenHealthy || answer.Attribution.Cause != "" {
 		t.Errorf("after %d looks: %+v", at, answer)
 	}
 }
 
 func TestTheOnsetIsWhenItBecameWorse(t *testing.T) {
-	s := newService(0.002, 300)
-	e := begin(t, config(), deployment(), s).(rules.OnsetDetector)
+	s := newSimulatedService(0.002, 300)
+	e := newEvidenceWithHistory(t, newTestConfig(), newTestDeployment(), s).(rules.OnsetDetector)
 	if at, known := e.Onset(); known {
 		t.Errorf("before the first look it began at %s", at)
 	}
-	_, breached := bake(e, bakeLooks, func(k int) []counts {
+	_, breached := evaluateUntilBreach(e, evaluationsPerBake, func(k int) []counts {
 		if k < 40 {
 			return []counts{{1, 300}, {1, 300}}
 		}
 		return []counts{{90, 300}, {1, 300}}
 	})
-	if at, known := e.Onset(); breached == 0 || !known || !at.Equal(live.Add(40*interval)) {
-		t.Errorf("breached after %d looks, it began %s after the deployment, %v", breached, at.Sub(live), known)
+	if at, known := e.Onset(); breached == 0 || !known || !at.Equal(deployedAt.Add(40*interval)) {
+		t.Errorf("breached after %d looks, it began %s after the deployment, %v", breached, at.Sub(deployedAt), known)
 	}
 }
 
 func TestACurveIsHeldAgainstWhatTheRuleIs(t *testing.T) {
-	s := newService(0.01, 300)
+	s := newSimulatedService(0.01, 300)
 	limit := 0.05
 	for name, test := range map[string]struct {
 		limit *float64
@@ -215,10 +215,10 @@ func TestACurveIsHeldAgainstWhatTheRuleIs(t *testing.T) {
 		"history and limit": {&limit, []rules.ControlGroupKind{rules.ControlBeforeDeployment}, func(l float64) bool { return l > 0.01 && l < 0.02 }},
 		"limit":             {&limit, []rules.ControlGroupKind{}, func(l float64) bool { return l == limit }},
 	} {
-		c := config()
-		c.Limit, c.Setting.ControlGroups = test.limit, test.to
-		e := begin(t, c, deployment(), s)
-		bake(e, 3, func(int) []counts { return []counts{s.look(1)} })
+		c := newTestConfig()
+		c.Limit, c.Settings.ControlGroups = test.limit, test.to
+		e := newEvidenceWithHistory(t, c, newTestDeployment(), s)
+		evaluateUntilBreach(e, 3, func(int) []counts { return []counts{s.drawCounts(1)} })
 		if got := e.(rules.Plottable).Curve().Limit; !test.want(got) {
 			t.Errorf("%s: %v", name, got)
 		}
@@ -227,44 +227,44 @@ func TestACurveIsHeldAgainstWhatTheRuleIs(t *testing.T) {
 
 // With compare_to = ["previous"] the history tells what noise is normal, and nothing else.
 func TestAHistoryThatIsNotToBeComparedWithExcusesNothing(t *testing.T) {
-	s := newService(0.1, 300)
-	c := config()
-	c.Setting.ControlGroups = []rules.ControlGroupKind{rules.ControlPreviousVersion}
-	c.LoadTest = compare.Tested(eprocess.Counts{Total: 1000, Bad: 500}) // nor one that the plan does not name
-	answer, at := bake(begin(t, c, deployment(), s), bakeLooks, func(int) []counts { return []counts{{24, 300}, {1, 300}} })
+	s := newSimulatedService(0.1, 300)
+	c := newTestConfig()
+	c.Settings.ControlGroups = []rules.ControlGroupKind{rules.ControlPreviousVersion}
+	c.ReadLoadTestCounts = compare.FixedLoadTestCounts(eprocess.Counts{Total: 1000, Bad: 500}) // nor one that the plan does not name
+	answer, at := evaluateUntilBreach(newEvidenceWithHistory(t, c, newTestDeployment(), s), evaluationsPerBake, func(int) []counts { return []counts{{24, 300}, {1, 300}} })
 	if at == 0 || len(answer.Comparisons) != 1 {
 		t.Errorf("a version 24 times as bad as the one before, and better than ever, after %d looks: %+v", at, answer)
 	}
 }
 
 func TestALoadTestWithoutABadEventLeavesRoomForAFew(t *testing.T) {
-	s := newService(0.002, 300)
-	c := config()
-	c.Setting.ControlGroups = []rules.ControlGroupKind{rules.ControlLoadTest}
-	c.Setting.LoadTestSummary = &rules.LoadTestSummary{RequestCount: 1000}
-	c.LoadTest = compare.Tested(eprocess.Counts{Total: 1000})
-	e := begin(t, c, deployment(), s)
-	if answer, at := bake(e, bakeLooks, func(k int) []counts { return []counts{{float64(k % 8 / 7), 300}} }); at != 0 {
+	s := newSimulatedService(0.002, 300)
+	c := newTestConfig()
+	c.Settings.ControlGroups = []rules.ControlGroupKind{rules.ControlLoadTest}
+	c.Settings.LoadTestSummary = &rules.LoadTestSummary{RequestCount: 1000}
+	c.ReadLoadTestCounts = compare.FixedLoadTestCounts(eprocess.Counts{Total: 1000})
+	e := newEvidenceWithHistory(t, c, newTestDeployment(), s)
+	if answer, at := evaluateUntilBreach(e, evaluationsPerBake, func(k int) []counts { return []counts{{float64(k % 8 / 7), 300}} }); at != 0 {
 		t.Errorf("one of 2400 is a breach after %d looks: %+v", at, answer)
 	}
-	if answer, at := bake(begin(t, c, deployment(), s), bakeLooks, func(int) []counts { return []counts{{60, 300}} }); at == 0 {
+	if answer, at := evaluateUntilBreach(newEvidenceWithHistory(t, c, newTestDeployment(), s), evaluationsPerBake, func(int) []counts { return []counts{{60, 300}} }); at == 0 {
 		t.Errorf("one of five is none: %+v", answer)
 	}
 }
 
 func TestResultsThatAreMissingAreNotUnderstood(t *testing.T) {
-	e := begin(t, config(), deployment(), newService(0.002, 300))
-	answer := e.AddQueryResultsAndEvaluate(live.Add(interval), counts{1, 100}.results())
+	e := newEvidenceWithHistory(t, newTestConfig(), newTestDeployment(), newSimulatedService(0.002, 300))
+	answer := e.AddQueryResultsAndEvaluate(deployedAt.Add(interval), counts{1, 100}.queryResults())
 	if answer.Verdict != rules.VerdictBlind || answer.Reason != "Prometheus gives no usable answer: 2 results for 4 queries." {
 		t.Errorf("%+v", answer)
 	}
 }
 
 func TestEachControlIsReadFromItsOwnResults(t *testing.T) {
-	s := newService(0.002, 300)
-	c := config()
-	c.Setting.ControlGroups = []rules.ControlGroupKind{rules.ControlLastWeek, rules.ControlPreviousVersion}
-	answer, _ := bake(begin(t, c, deployment(), s), 1, func(int) []counts { return []counts{{1, 100}, {2, 200}, {3, 300}} })
+	s := newSimulatedService(0.002, 300)
+	c := newTestConfig()
+	c.Settings.ControlGroups = []rules.ControlGroupKind{rules.ControlLastWeek, rules.ControlPreviousVersion}
+	answer, _ := evaluateUntilBreach(newEvidenceWithHistory(t, c, newTestDeployment(), s), 1, func(int) []counts { return []counts{{1, 100}, {2, 200}, {3, 300}} })
 	if a, b := answer.Comparisons[0], answer.Comparisons[1]; a.ControlKind != rules.ControlLastWeek || a.ControlBadEvents != 2 || b.ControlKind != rules.ControlPreviousVersion || b.ControlTotalEvents != 300 {
 		t.Errorf("%+v", answer.Comparisons)
 	}
@@ -275,7 +275,7 @@ func TestEachControlIsReadFromItsOwnResults(t *testing.T) {
 
 // The version's own series begin with it, unless it ran here before.
 func TestALookThatBeganBeforeTheDeploymentCountsWhereTheVersionIsNew(t *testing.T) {
-	s := newService(0.01, 300)
+	s := newSimulatedService(0.01, 300)
 	for name, test := range map[string]struct {
 		change func(*rules.Deployment)
 		counts bool
@@ -284,15 +284,15 @@ func TestALookThatBeganBeforeTheDeploymentCountsWhereTheVersionIsNew(t *testing.
 		"again": {func(d *rules.Deployment) { d.ShouldWatchAgain = true }, false},
 		"same":  {func(d *rules.Deployment) { d.PreviousVersion = d.Version }, false},
 	} {
-		d := deployment()
-		d.OccurredAt = live.Add(7 * time.Second)
+		d := newTestDeployment()
+		d.OccurredAt = deployedAt.Add(7 * time.Second)
 		test.change(&d)
-		rule, err := compare.New(config())
+		rule, err := compare.NewRule(newTestConfig())
 		if err != nil {
 			t.Fatal(err)
 		}
-		e := learned(t, rule.NewEvidence(d), s)
-		looked := e.AddQueryResultsAndEvaluate(live.Add(interval), slices.Repeat(counts{1, 100}.results(), len(rule.Queries(d))/2))
+		e := answerBaselineRequests(t, rule.NewEvidence(d), s)
+		looked := e.AddQueryResultsAndEvaluate(deployedAt.Add(interval), slices.Repeat(counts{1, 100}.queryResults(), len(rule.Queries(d))/2))
 		if (looked.TotalEvents == 100) != test.counts || (looked.Reason == "The version was not live yet.") == test.counts {
 			t.Errorf("%s: %+v", name, looked)
 		}
@@ -300,16 +300,16 @@ func TestALookThatBeganBeforeTheDeploymentCountsWhereTheVersionIsNew(t *testing.
 }
 
 func TestTheStakesAreSpreadOverTheBake(t *testing.T) {
-	s := newService(0.002, 300)
-	e := begin(t, config(), deployment(), s)
-	bake(e, 60, func(int) []counts { return []counts{{0.6, 300}, none} })
-	calm := e.AddQueryResultsAndEvaluate(live.Add(61*interval), slices.Concat(counts{0.6, 300}.results(), none.results())).SequentialTest.EValue
+	s := newSimulatedService(0.002, 300)
+	e := newEvidenceWithHistory(t, newTestConfig(), newTestDeployment(), s)
+	evaluateUntilBreach(e, 60, func(int) []counts { return []counts{{0.6, 300}, missingCounts} })
+	calm := e.AddQueryResultsAndEvaluate(deployedAt.Add(61*interval), slices.Concat(counts{0.6, 300}.queryResults(), missingCounts.queryResults())).SequentialTest.EValue
 	if calm < 0.09 || calm > 0.12 {
 		t.Errorf("half of the last fifth is not staked yet, and the wealth is %v", calm)
 	}
 	looks := 0
 	for wealth := calm; wealth < rules.RequiredMeanEValue(0) && looks < 20; looks++ {
-		wealth = e.AddQueryResultsAndEvaluate(live.Add(time.Duration(62+looks)*interval), slices.Concat(counts{60, 300}.results(), none.results())).SequentialTest.EValue
+		wealth = e.AddQueryResultsAndEvaluate(deployedAt.Add(time.Duration(62+looks)*interval), slices.Concat(counts{60, 300}.queryResults(), missingCounts.queryResults())).SequentialTest.EValue
 	}
 	if looks > 5 {
 		t.Errorf("what sets in within the bake is found after %d looks", looks)
@@ -317,19 +317,19 @@ func TestTheStakesAreSpreadOverTheBake(t *testing.T) {
 }
 
 func TestATargetIsHeldAgainstThePlansOwnLimitWithoutAHistory(t *testing.T) {
-	c := config()
+	c := newTestConfig()
 	limit := 0.05
 	c.Limit = &limit
-	rule, err := compare.New(c)
+	rule, err := compare.NewRule(c)
 	if err != nil {
 		t.Fatal(err)
 	}
-	e := rule.NewVerificationEvidence(deployment())
+	e := rule.NewVerificationEvidence(newTestDeployment())
 	if _, wants := e.(rules.EvidenceNeedingBaseline).NextBaselineRequest(); wants {
 		t.Error("it wants a history")
 	}
 	for times, want := range map[float64]rules.Verdict{0: rules.VerdictHealthy, 4: rules.VerdictBreached} { // of 80 requests in 20 looks
-		answer, _ := bake(rule.NewVerificationEvidence(deployment()), 20, func(int) []counts { return []counts{{times, 4}, none} })
+		answer, _ := evaluateUntilBreach(rule.NewVerificationEvidence(newTestDeployment()), 20, func(int) []counts { return []counts{{times, 4}, missingCounts} })
 		if answer.Verdict != want || times == 0 && answer.TotalEvents != 80 {
 			t.Errorf("%v of 4: %+v", times, answer)
 		}
@@ -337,16 +337,16 @@ func TestATargetIsHeldAgainstThePlansOwnLimitWithoutAHistory(t *testing.T) {
 }
 
 func TestACurveHoldsWhatWasCounted(t *testing.T) {
-	s := newService(0.002, 300)
-	e := begin(t, config(), deployment(), s)
-	looks := []counts{{3, 300}, {0, 0}, none, {1, 3}}
-	bake(e, len(looks), func(k int) []counts { return []counts{looks[k], none} })
+	s := newSimulatedService(0.002, 300)
+	e := newEvidenceWithHistory(t, newTestConfig(), newTestDeployment(), s)
+	looks := []counts{{3, 300}, {0, 0}, missingCounts, {1, 3}}
+	evaluateUntilBreach(e, len(looks), func(k int) []counts { return []counts{looks[k], missingCounts} })
 	curve := e.(rules.Plottable).Curve()
-	if !slices.Equal(curve.NewVersionBadRatios, []float64{0.01, -1, -1, 0.333}) || curve.ControlBadRatios != nil || !curve.From.Equal(live.Add(interval)) {
+	if !slices.Equal(curve.NewVersionBadRatios, []float64{0.01, -1, -1, 0.333}) || curve.ControlBadRatios != nil || !curve.From.Equal(deployedAt.Add(interval)) {
 		t.Errorf("%+v", curve)
 	}
-	e = begin(t, config(), deployment(), s)
-	bake(e, 122, func(k int) []counts { return []counts{{float64(k % 2), 1}, {1, 4}} })
+	e = newEvidenceWithHistory(t, newTestConfig(), newTestDeployment(), s)
+	evaluateUntilBreach(e, 122, func(k int) []counts { return []counts{{float64(k % 2), 1}, {1, 4}} })
 	curve = e.(rules.Plottable).Curve()
 	if len(curve.NewVersionBadRatios) != 61 || curve.NewVersionBadRatios[0] != 0.5 || curve.NewVersionBadRatios[60] != 0.5 || curve.ControlBadRatios[60] != 0.25 || time.Duration(curve.Step) != 2*interval {
 		t.Errorf("%d points: %+v", len(curve.NewVersionBadRatios), curve)
@@ -354,26 +354,26 @@ func TestACurveHoldsWhatWasCounted(t *testing.T) {
 }
 
 func TestTheArithmeticIsSaidInOneSentence(t *testing.T) {
-	s := newService(0.002, 300)
-	s.past = func(time.Time) counts { return counts{1, 100} }
-	c := config()
-	c.Read = func(got []rules.QueryResult, mark float64) (threshold.Observation, error) {
-		look, err := read(got, mark)
+	s := newSimulatedService(0.002, 300)
+	s.historyAt = func(time.Time) counts { return counts{1, 100} }
+	c := newTestConfig()
+	c.ReadResults = func(got []rules.QueryResult, mark float64) (threshold.Observation, error) {
+		look, err := readTestResults(got, mark)
 		look.Note = "Measured at the next edge."
 		return look, err
 	}
-	answer, _ := bake(begin(t, c, deployment(), s), 1, func(int) []counts { return []counts{{1, 100}, none} })
+	answer, _ := evaluateUntilBreach(newEvidenceWithHistory(t, c, newTestDeployment(), s), 1, func(int) []counts { return []counts{{1, 100}, missingCounts} })
 	if want := "Errors: 1% (1 of 100). Usual: 1%. Measured at the next edge. 1 has no data. Evidence: 0.65 to 1, needed: 300."; answer.Reason != want {
 		t.Errorf("says  %s\nwant  %s", answer.Reason, want)
 	}
-	c = config()
-	c.Setting.ControlGroups = []rules.ControlGroupKind{rules.ControlPreviousVersion}
-	answer, _ = bake(begin(t, c, deployment(), s), 1, func(int) []counts { return []counts{{0, 0}, {1, 100}} })
+	c = newTestConfig()
+	c.Settings.ControlGroups = []rules.ControlGroupKind{rules.ControlPreviousVersion}
+	answer, _ = evaluateUntilBreach(newEvidenceWithHistory(t, c, newTestDeployment(), s), 1, func(int) []counts { return []counts{{0, 0}, {1, 100}} })
 	if want := "There were no requests. 1, same minutes: 1% (1 of 100). Evidence: 1 to 1, needed: 300."; answer.Reason != want {
 		t.Errorf("says  %s\nwant  %s", answer.Reason, want)
 	}
-	s = newService(0.002, 300)
-	answer, _ = bake(begin(t, config(), deployment(), s), 40, func(k int) []counts { return []counts{{250, 300}, none} })
+	s = newSimulatedService(0.002, 300)
+	answer, _ = evaluateUntilBreach(newEvidenceWithHistory(t, newTestConfig(), newTestDeployment(), s), 40, func(k int) []counts { return []counts{{250, 300}, missingCounts} })
 	if !strings.Contains(answer.Reason, "Evidence: ") || answer.Verdict != rules.VerdictBreached {
 		t.Errorf("says %s", answer.Reason)
 	}

@@ -9,14 +9,14 @@ import (
 
 // People who are asked first must be able to rely on the time that they are told.
 func TestAutomaticRollbackComesWhenItWasForecast(t *testing.T) {
-	c := config()
-	c.Setting.WarmUpDuration = rules.Duration(5 * time.Minute)
-	s := newService(0.002, 300)
-	e := begin(t, c, deployment(), s)
+	c := newTestConfig()
+	c.Settings.WarmUpDuration = rules.Duration(5 * time.Minute)
+	s := newSimulatedService(0.002, 300)
+	e := newEvidenceWithHistory(t, c, newTestDeployment(), s)
 	var forecast time.Time
-	for k := range bakeLooks {
-		at := live.Add(time.Duration(k+1) * interval)
-		got := append(counts{60, 300}.results(), none.results()...)
+	for k := range evaluationsPerBake {
+		at := deployedAt.Add(time.Duration(k+1) * interval)
+		got := append(counts{60, 300}.queryResults(), missingCounts.queryResults()...)
 		evaluation := e.AddQueryResultsAndEvaluate(at, got)
 		if evaluation.SequentialTest.EValue < rules.RequiredMeanEValue(0) {
 			continue

@@ -5,81 +5,90 @@ import (
 
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/promql"
+	"github.com/bakewatch/bakewatch/rules/threshold"
 )
 
-// verification holds the target of a rollback against a plain limit: the plan's, or
-// twice what is normal for the service. Of a rate the limit is what must not go unseen, if
-// that is more.
-type verification struct {
-	Config
-	past
+// recoveredFactor times the baseline's null counts as recovered, because the last evaluations still show some of the trouble.
+const recoveredFactor = 2
+
+// verificationEvidence holds the target of a rollback to a plain limit: the plan's, or one from the service's history.
+type verificationEvidence struct {
+	historyLoader
 	deployment rules.Deployment
-	limits     rules.Evidence
-	begun      bool
+	hasStarted bool
+	// The target may start cold too. It has recovered if it keeps the limit either from its start or after its warm-up.
+	sinceStart, sinceWarmUp rules.Evidence // nil: there is no limit
 }
 
-var _ rules.EvidenceNeedingBaseline = (*verification)(nil)
-
-// NextBaselineRequest implements rules.Historical: a limit of the plan needs no history.
-func (v *verification) NextBaselineRequest() (rules.BaselineRequest, bool) {
-	if v.Limit != nil && v.Mark.Ask == nil {
-		return rules.BaselineRequest{}, false
+// NewVerificationEvidence implements rules.RuleWithOwnRollbackVerification.
+func (r *Rule) NewVerificationEvidence(d rules.Deployment) rules.Evidence {
+	c := &r.config
+	if c.NoVerificationReason != "" {
+		return threshold.NewInapplicableEvidence(c.Settings.Name, c.NoVerificationReason)
 	}
-	return v.past.NextBaselineRequest()
+	v := &verificationEvidence{historyLoader: newHistoryLoader(c, d), deployment: d}
+	if c.PlainLimitRule != nil || c.Limit != nil && !c.learnsCutoff() {
+		v.nextPart = historyComplete
+	}
+	return v
 }
 
-// timesNormal is what is still taken for recovered: what was broken shortly before
-// still shows in the last looks.
-const timesNormal = 2
-
-// AddQueryResultsAndEvaluate folds one look.
-func (v *verification) AddQueryResultsAndEvaluate(at time.Time, got []rules.QueryResult) rules.Evaluation {
-	if !v.begun {
-		v.begun = true
-		v.limits = v.begin()
+// AddQueryResultsAndEvaluate implements rules.Evidence. It ignores the results of controls.
+func (v *verificationEvidence) AddQueryResultsAndEvaluate(at time.Time, got []rules.QueryResult) rules.Evaluation {
+	if !v.hasStarted {
+		v.hasStarted = true
+		v.startLimitEvidence()
 	}
-	got = got[:min(len(got), len(v.Ask(promql.DeployedVersionArm(v.deployment), v.Setting.EvaluationInterval)))]
-	if v.limits == nil {
-		return v.unlimited(at, got)
+	got = got[:min(len(got), len(v.config.evaluationQueries(promql.DeployedVersionArm(v.deployment))))]
+	if v.sinceWarmUp == nil {
+		return v.evaluateWithoutLimit(at, got)
 	}
-	return v.limits.AddQueryResultsAndEvaluate(at, got)
-}
-
-// unlimited answers where there is no limit to keep. Healthy is what shows that the
-// target is live, so it takes requests that the target has served.
-func (v *verification) unlimited(at time.Time, got []rules.QueryResult) rules.Evaluation {
-	answer := rules.Evaluation{
-		RuleName: v.Setting.Name, EvaluatedInstant: at, MaxPower: rules.PowerAuto, Verdict: rules.VerdictLowTraffic,
-		Reason: "There is no limit to check. " + v.why,
-	}
-	if v.unmarked() {
-		return answer
-	}
-	look, err := readLook(v.Config, got, v.mark, &v.beyond, nil)
-	switch {
-	case err != nil:
-		answer.Verdict, answer.Reason = rules.VerdictForError(err), rules.DescribeQueryError(err)
-	case look.Total > 0:
-		answer.Verdict, answer.BadEvents, answer.TotalEvents = rules.VerdictHealthy, look.Bad, look.Total
-	}
-	return answer
-}
-
-func (v *verification) begin() rules.Evidence {
-	limit := v.Limit
-	if limit == nil {
-		model, known := v.model()
-		v.forget()
-		if !known && v.Rate == nil {
-			return nil
+	result := v.sinceWarmUp.AddQueryResultsAndEvaluate(at, got)
+	if v.sinceStart != nil {
+		if early := v.sinceStart.AddQueryResultsAndEvaluate(at, got); early.Verdict == rules.VerdictHealthy && result.Verdict != rules.VerdictBreached {
+			return early
 		}
-		limit = new(max(timesNormal*model.Null, v.large()))
 	}
-	limited := Choice{Config: v.Config, Bad: v.mark, MinRequests: v.fewestToVerify()}
-	limited.Limit, limited.Setting.MinBreachDuration, limited.Setting.EvaluationMethod = limit, 0, "threshold"
-	rule, err := limited.limited()
-	if err != nil {
-		return nil
+	return result
+}
+
+func (v *verificationEvidence) startLimitEvidence() {
+	if v.config.PlainLimitRule != nil {
+		v.sinceWarmUp = v.config.PlainLimitRule.NewVerificationEvidence(v.deployment)
+		return
 	}
-	return rule.NewEvidence(v.deployment)
+	c := TestOrLimitConfig{Config: *v.config, FixedCutoff: v.cutoff}
+	c.Settings.MinBreachDuration, c.Settings.EvaluationMethod = 0, "threshold"
+	switch baseline, hasHistory := v.estimateBaselineAndFreeRows(); {
+	case c.Limit != nil:
+	case c.Rate != nil: // without a minimum of its own, it would wait until one event is within the limit
+		c.Limit, c.MinRequests = new(max(recoveredFactor*baseline.NullShare, c.Rate.LargeRegressionRate)), 1
+	case hasHistory:
+		c.Limit = new(recoveredFactor * baseline.NullShare)
+	}
+	if rule, err := c.newPlainLimitRule(); err == nil {
+		v.sinceWarmUp = rule.NewEvidence(v.deployment)
+	}
+	c.Settings.WarmUpDuration = 0
+	if rule, err := c.newPlainLimitRule(); err == nil && c.testsForHigherBadShare() {
+		v.sinceStart = rule.NewEvidence(v.deployment)
+	}
+}
+
+// evaluateWithoutLimit says healthy only once the target has served requests, which shows that it is live.
+func (v *verificationEvidence) evaluateWithoutLimit(at time.Time, got []rules.QueryResult) rules.Evaluation {
+	result := rules.Evaluation{
+		RuleName: v.config.Settings.Name, EvaluatedInstant: at, MaxPower: rules.PowerAuto, Verdict: rules.VerdictLowTraffic,
+		Reason: "There is no limit to check. " + v.missingReason,
+	}
+	if v.isCutoffUnknown() {
+		return result
+	}
+	switch counts, err := v.reader.readCounts(v.config, got, v.cutoff); {
+	case err != nil:
+		result.Verdict, result.Reason = rules.VerdictForError(err), rules.DescribeQueryError(err)
+	case counts.Total > 0:
+		result.Verdict, result.BadEvents, result.TotalEvents = rules.VerdictHealthy, counts.Bad, counts.Total
+	}
+	return result
 }

@@ -62,10 +62,10 @@ func (c restartRuleBuilder) newLimitRule(setting rules.RuleSettings, limit float
 
 func (c restartRuleBuilder) controlGroupComparisonConfig(setting rules.RuleSettings) compare.Config {
 	return compare.Config{
-		Setting: setting, Subject: "restarts", Of: "pods",
-		Rate:  &compare.Rate{Unit: quantity.UnitPerPodSecond, Large: crashLoopRestartsPerPodSecond, Fewest: minHistoryPodSeconds},
-		Scope: c.seriesScope, Selectors: []*promql.Selector{c.restartsSelector}, Ask: c.buildRestartsAndPodSecondsQueries,
-		Read: func(got []rules.QueryResult, _ float64) (threshold.Observation, error) {
+		Settings: setting, CountedEventsNoun: "restarts", TotalEventsNoun: "pods",
+		Rate:  &compare.RateConfig{Unit: quantity.UnitPerPodSecond, LargeRegressionRate: crashLoopRestartsPerPodSecond, MinHistoryTotal: minHistoryPodSeconds},
+		Scope: c.seriesScope, Selectors: []*promql.Selector{c.restartsSelector}, BuildQueries: c.buildRestartsAndPodSecondsQueries,
+		ReadResults: func(got []rules.QueryResult, _ float64) (threshold.Observation, error) {
 			return readRestartsAndPodSeconds(got)
 		},
 	}
@@ -77,6 +77,6 @@ func (c restartRuleBuilder) newComparisonRuleGatedByLimit(setting rules.RuleSett
 	if err != nil {
 		return nil, err
 	}
-	compared.Gate = gate
-	return compare.New(compared)
+	compared.PlainLimitRule = gate
+	return compare.NewRule(compared)
 }

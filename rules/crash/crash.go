@@ -62,7 +62,7 @@ func (o *Options) BuildRule(setting rules.RuleSettings) (rules.Rule, error) {
 	case setting.EvaluationMethod == "threshold", limited && setting.ControlGroups == nil:
 		return counter.newLimitRule(setting, o.MaxRestarts.Value())
 	case !limited:
-		return compare.New(counter.controlGroupComparisonConfig(setting))
+		return compare.NewRule(counter.controlGroupComparisonConfig(setting))
 	case len(setting.ControlGroups) == 0:
 		return nil, &rules.ConfigKeyError{Key: "compare_to", Hint: "remove it to use max alone", Err: errors.New("there is nothing to compare with")}
 	}

@@ -1,20 +1,20 @@
-// Package eprocess tells a regression from noise by betting against "nothing got
-// worse". The wealth of the bets may be looked at as often as one likes: while
-// nothing is worse it ever reaches w with a probability of at most 1/w (an e-process;
-// Ville 1939, Shafer and Vovk 2019, Ramdas et al. 2023).
+// Package eprocess tells a regression from noise.
 //
-// Real traffic is not binomial: errors come in clusters, rates drift. So the bets are
-// ratios of beta-binomial likelihoods whose parameters come from the service's own
-// history. Then the guarantee holds as far as the model does; what it keeps in
-// simulation and on recorded incidents is printed in docs/decision-quality.md.
+// An e-value measures the evidence against "nothing got worse". It starts at 1, and each step of about 15 seconds
+// multiplies it by a likelihood ratio. If nothing got worse, it ever reaches x with a probability of at most 1/x, however
+// often you check (an e-process: Ville 1939, Ramdas et al. 2023).
 //
-// Where an improvement is asked for the bets are against "it is as much better", and
-// begin with what has changed nothing (improve.go, improving.go, partner.go).
+// Real errors come in clusters, and their rate drifts. So the likelihoods are beta-binomial, with parameters from the
+// service's history. The guarantee is as good as this model; docs/decision-quality.md has the measurements.
 //
-// The package knows counts and nothing else: no query, no clock, no rule. It never
-// takes a look that is missing for one without errors.
+// The package knows only counts: no query, no clock, no rule. Read it in this order:
 //
-// Start reading at Estimate (history.go), then Detector (detector.go), Versus
-// (versus.go) and Judge (judge.go), which puts them together for a Setup (setup.go)
-// and says what came of it as a Finding (finding.go).
+//	baseline.go      what is normal for the service
+//	startup.go       what a version may do while it warms up
+//	process.go       how evidence adds up
+//	baselinetest.go  is the version worse than normal, or above its limit?
+//	waiting.go       how long must that last?
+//	controltest.go   is it worse than the old version in the same minutes?
+//	judge.go         feeds all tests
+//	finding.go       what follows from them
 package eprocess

@@ -5,60 +5,32 @@ import (
 	"slices"
 )
 
-// run is how many minutes what comes again and again may take to come again: a container
-// that crashes in a loop is started again after at most five.
-const run = 5
+// rowsPerCrashLoop is five minutes, the longest that Kubernetes waits before it restarts a container.
+const rowsPerCrashLoop = 5
 
-// EstimateRate is Estimate for what seldom happens, but may then happen again and again,
-// as crashes do, in totals that are a time. The last day tells too little of how it comes,
-// so no counts of looks are needed: what comes one by one, as far as all the minutes tell,
-// is judged look by look, what comes together within a minute by minutes, and what comes in
-// runs by five minutes.
-func EstimateRate(minutes []Counts, scale Scale) (m Model, ok bool) {
-	row := scale.Row
-	if row == 0 {
-		row = 1
+// EstimateRateBaseline is EstimateBaseline for rare events that may repeat, such as crashes, where totals are a time. It also
+// learns whether they come one by one, within one row, or within five.
+func EstimateRateBaseline(rows []Counts, o BaselineOptions) (b Baseline, ok bool) {
+	stepsPerRow := o.StepsPerMinute * o.rowMinutes()
+	o.MinutesPerRow = rowsPerCrashLoop * o.rowMinutes()
+	groups := SumInGroups(rows, rowsPerCrashLoop)
+	if b, ok = EstimateBaseline(groups, o); !ok {
+		return b, false
 	}
-	looks := scale.LooksPerMinute * row // in a row
-	scale.Row = run * row
-	return estimate(inRuns(minutes), scale, func(runs []Counts, kept []bool, p float64) int {
-		return max(1, int(math.Round(looks*float64(rowsTogether(minutes, runs, kept, p)))))
-	})
-}
-
-// inRuns adds up the rows of each run, as far as they are known.
-func inRuns(rows []Counts) []Counts {
-	runs := make([]Counts, 0, len(rows)/run+1)
-	for part := range slices.Chunk(rows, run) {
-		sum := Missing
-		for _, c := range part {
-			switch {
-			case !c.Known():
-			case sum.Known():
-				sum = sum.plus(c)
-			default:
-				sum = c
-			}
+	usualGroups := withoutOutliers(lastDaysWithEnoughBadEvents(groups, o))
+	usualRows := slices.Clone(rows[(len(groups)-len(usualGroups))*rowsPerCrashLoop:])
+	for i := range usualRows {
+		if !usualGroups[i/rowsPerCrashLoop].IsKnown() {
+			usualRows[i] = MissingCounts
 		}
-		runs = append(runs, sum)
 	}
-	return runs
-}
-
-// rowsTogether returns how many rows belong together, as far as those tell whose runs are
-// kept; 0: not even the looks of one do.
-func rowsTogether(rows, runs []Counts, kept []bool, p float64) int {
-	rows = rows[max(0, (len(rows)+run-1)/run-len(runs))*run:]
-	known := make([]bool, len(rows))
-	for i, c := range rows {
-		known[i] = c.Known() && kept[i/run]
+	// A cluster fits into a shorter period if that has most of the dispersion of the longer one.
+	ofRows, ofGroups := sumDifferences(usualRows, b.UsualShare), sumDifferences(usualGroups, b.UsualShare)
+	if most := 0.7*ofGroups.excess/max(1, ofGroups.variance) - 0.05; most > 0 {
+		if ofRows.excess < most*ofRows.variance {
+			stepsPerRow *= rowsPerCrashLoop
+		}
+		b.StepsPerCluster = max(1, int(math.Round(stepsPerRow)))
 	}
-	alone, perRow, perRun := spread{}, differences(rows, known, p), differences(runs, kept, p)
-	switch {
-	case alone.as(perRun):
-		return 0
-	case perRow.as(perRun):
-		return 1
-	}
-	return run
+	return b, true
 }

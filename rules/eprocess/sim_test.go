@@ -7,55 +7,55 @@ import (
 	"gonum.org/v1/gonum/stat/distuv"
 )
 
-// scene makes counts of a service as it may be: so many requests a second, of which a
+// simulatedService makes counts of a service as it may be: so many requests a second, of which a
 // share is bad, in clusters, with a rate that drifts.
-type scene struct {
-	random  *rand.Rand
-	rate    float64 // requests a second
-	share   float64
-	cluster float64 // dispersion within one look; 1: none
-	drift   float64 // standard deviation of the logarithm of the share, over hours
-	state   float64
+type simulatedService struct {
+	random            *rand.Rand
+	requestsPerSecond float64 // requests a second
+	badShare          float64
+	dispersion        float64 // dispersion within one look; 1: none
+	drift             float64 // standard deviation of the logarithm of the share, over hours
+	driftState        float64
 }
 
-// looksPerMinute of all scenes.
-const looksPerMinute = 4
+// stepsPerMinute of all scenes.
+const stepsPerMinute = 4
 
-func newScene(seed uint64, rate, share, cluster, drift float64) *scene {
-	s := &scene{random: rand.New(rand.NewPCG(seed, 7)), rate: rate, share: share, cluster: cluster, drift: drift}
-	s.state = s.random.NormFloat64()
+func newSimulatedService(seed uint64, rate, share, cluster, drift float64) *simulatedService {
+	s := &simulatedService{random: rand.New(rand.NewPCG(seed, 7)), requestsPerSecond: rate, badShare: share, dispersion: cluster, drift: drift}
+	s.driftState = s.random.NormFloat64()
 	return s
 }
 
-// look returns the counts of a look of 15 s in which the share is so many times the usual.
-func (s *scene) look(times float64) Counts {
+// drawStep returns the counts of a look of 15 s in which the share is so many times the usual.
+func (s *simulatedService) drawStep(times float64) Counts {
 	keep := math.Exp(-15.0 / 3600)
-	s.state = keep*s.state + math.Sqrt(1-keep*keep)*s.random.NormFloat64()
-	p := min(1, s.share*times*math.Exp(s.drift*s.state-s.drift*s.drift/2))
-	n := poisson(s.random, s.rate*15)
-	return Counts{Total: n, Bad: s.bad(n, p)}
+	s.driftState = keep*s.driftState + math.Sqrt(1-keep*keep)*s.random.NormFloat64()
+	p := min(1, s.badShare*times*math.Exp(s.drift*s.driftState-s.drift*s.drift/2))
+	n := drawPoisson(s.random, s.requestsPerSecond*15)
+	return Counts{Total: n, Bad: s.drawBadEvents(n, p)}
 }
 
-func (s *scene) bad(n, p float64) float64 {
+func (s *simulatedService) drawBadEvents(n, p float64) float64 {
 	if n == 0 {
 		return 0
 	}
-	if s.cluster > 1 {
-		size := precision(n, s.cluster)
+	if s.dispersion > 1 {
+		size := betaPrecision(n, s.dispersion)
 		p = distuv.Beta{Alpha: max(1e-9, p*size), Beta: max(1e-9, (1-p)*size), Src: s.random}.Rand()
 	}
-	return binomial(s.random, n, p)
+	return drawBinomial(s.random, n, p)
 }
 
-// past returns a history: minutes of so many days, and the looks of the last one.
-func (s *scene) past(days int) (minutes, looks []Counts) {
-	all := days * minutesOfDay
+// drawHistory returns a history: minutes of so many days, and the looks of the last one.
+func (s *simulatedService) drawHistory(days int) (minutes, looks []Counts) {
+	all := days * minutesPerDay
 	for m := range all {
 		var minute Counts
-		for range looksPerMinute {
-			c := s.look(1)
-			minute = minute.plus(c)
-			if m >= all-minutesOfDay {
+		for range stepsPerMinute {
+			c := s.drawStep(1)
+			minute = minute.Plus(c)
+			if m >= all-minutesPerDay {
 				looks = append(looks, c)
 			}
 		}
@@ -64,14 +64,14 @@ func (s *scene) past(days int) (minutes, looks []Counts) {
 	return minutes, looks
 }
 
-func poisson(random *rand.Rand, mean float64) float64 {
+func drawPoisson(random *rand.Rand, mean float64) float64 {
 	if mean > 500 {
 		return max(0, math.Round(mean+math.Sqrt(mean)*random.NormFloat64()))
 	}
 	return distuv.Poisson{Lambda: mean, Src: random}.Rand()
 }
 
-func binomial(random *rand.Rand, n, p float64) float64 {
+func drawBinomial(random *rand.Rand, n, p float64) float64 {
 	if p <= 0 || math.IsNaN(p) {
 		return 0
 	}
@@ -91,6 +91,6 @@ func binomial(random *rand.Rand, n, p float64) float64 {
 	return distuv.Binomial{N: n, P: p, Src: random}.Rand()
 }
 
-var usual = Scale{LooksPerMinute: looksPerMinute, Worse: func(p float64) float64 { return 1.25 * p }}
+var errorOptions = BaselineOptions{StepsPerMinute: stepsPerMinute, AddRegressionMargin: func(p float64) float64 { return 1.25 * p }}
 
-var halfHour = Bets{Threshold: 300, Looks: 120}
+var halfHourBake = TestSettings{RequiredEValue: 300, StepsPerBake: 120}

@@ -5,61 +5,61 @@ import (
 	"testing"
 )
 
-// borrowing is the setup of a version without a control of its own that borrows another service.
-func borrowing(model Model) Setup {
-	s := alone(model)
-	s.Borrows = true
+// configWithReferenceServices is the setup of a version without a control of its own that borrows another service.
+func configWithReferenceServices(model Baseline) JudgeConfig {
+	s := configWithoutControl(model)
+	s.HasReferenceServices = true
 	return s
 }
 
-// station folds the looks of a service that is borrowed.
-type station struct{ Station }
+// referenceRecorder folds the looks of a service that is borrowed.
+type referenceRecorder struct{ ReferenceService }
 
-func (s *station) raised(look Counts) float64 {
-	s.Looks = append(s.Looks, look)
-	by, _ := Raised(nil, s.Station)
+func (s *referenceRecorder) addAndEstimateIncrease(look Counts) float64 {
+	s.RecentCounts = append(s.RecentCounts, look)
+	by, _ := EstimateSharedIncrease(nil, s.ReferenceService)
 	return by
 }
 
-// busy are the looks of a version with plenty of traffic.
-var busy = []Counts{{1e6, 0}}
+// busyVersionCounts are the looks of a version with plenty of traffic.
+var busyVersionCounts = []Counts{{1e6, 0}}
 
 func TestWhatOthersSufferRaisesTheNull(t *testing.T) {
-	others := Station{Looks: []Counts{{100, 0}, {100, 5}, {100, 5}, {100, 5}, {100, 5}}, Normal: normal(0.001)}
-	if raised, ok := Raised(busy, others); !ok || raised < 0.05 || raised > 0.1 {
+	others := ReferenceService{RecentCounts: []Counts{{100, 0}, {100, 5}, {100, 5}, {100, 5}, {100, 5}}, Baseline: exactBaseline(0.001)}
+	if raised, ok := EstimateSharedIncrease(busyVersionCounts, others); !ok || raised < 0.05 || raised > 0.1 {
 		t.Errorf("raised by %v", raised)
 	}
-	well := Station{Looks: []Counts{{1e6, 1000}, {1e6, 1000}, {1e6, 1000}, {1e6, 1000}}, Normal: normal(0.001)}
-	if raised, ok := Raised(busy, well); !ok || raised > 0.0001 {
+	well := ReferenceService{RecentCounts: []Counts{{1e6, 1000}, {1e6, 1000}, {1e6, 1000}, {1e6, 1000}}, Baseline: exactBaseline(0.001)}
+	if raised, ok := EstimateSharedIncrease(busyVersionCounts, well); !ok || raised > 0.0001 {
 		t.Errorf("a healthy service raises by %v", raised)
 	}
 }
 
 func TestServicesWithoutEnoughEventsRaiseNothing(t *testing.T) {
-	for name, stations := range map[string][]Station{
+	for name, stations := range map[string][]ReferenceService{
 		"none at all":         nil,
-		"nothing known":       {{Looks: []Counts{Missing, {0, 0}}, Normal: normal(0.001)}},
-		"a few, all bad":      {{Looks: []Counts{{5, 5}, {5, 5}, {5, 5}, {5, 5}}, Normal: normal(0.001)}},
-		"many, but long ago":  {{Looks: []Counts{{1000, 900}, Missing, Missing, Missing, Missing}, Normal: normal(0.001)}},
-		"two of a few events": {{Looks: []Counts{{10, 10}}, Normal: normal(0.001)}, {Looks: []Counts{{10, 10}}, Normal: normal(0.001)}},
+		"nothing known":       {{RecentCounts: []Counts{MissingCounts, {0, 0}}, Baseline: exactBaseline(0.001)}},
+		"a few, all bad":      {{RecentCounts: []Counts{{5, 5}, {5, 5}, {5, 5}, {5, 5}}, Baseline: exactBaseline(0.001)}},
+		"many, but long ago":  {{RecentCounts: []Counts{{1000, 900}, MissingCounts, MissingCounts, MissingCounts, MissingCounts}, Baseline: exactBaseline(0.001)}},
+		"two of a few events": {{RecentCounts: []Counts{{10, 10}}, Baseline: exactBaseline(0.001)}, {RecentCounts: []Counts{{10, 10}}, Baseline: exactBaseline(0.001)}},
 	} {
-		if raised, ok := Raised(busy, stations...); ok || raised != 0 {
+		if raised, ok := EstimateSharedIncrease(busyVersionCounts, stations...); ok || raised != 0 {
 			t.Errorf("%s: raised by %v", name, raised)
 		}
 	}
 }
 
 func TestAVersionOfFewEventsIsExcusedByAsFew(t *testing.T) {
-	other := Station{Looks: []Counts{{2, 1}, {1, 0}, {2, 1}, {1, 0}}, Normal: normal(0.001)}
+	other := ReferenceService{RecentCounts: []Counts{{2, 1}, {1, 0}, {2, 1}, {1, 0}}, Baseline: exactBaseline(0.001)}
 	for name, test := range map[string]struct {
 		version []Counts
 		want    bool
 	}{
-		"as few":             {[]Counts{{2, 0}, {2, 0}, Missing, {2, 0}}, true},
+		"as few":             {[]Counts{{2, 0}, {2, 0}, MissingCounts, {2, 0}}, true},
 		"many":               {[]Counts{{20, 0}, {20, 0}, {20, 0}, {20, 0}}, false},
 		"many, but long ago": {[]Counts{{1e6, 0}, {2, 0}, {2, 0}, {2, 0}, {2, 0}}, true},
 	} {
-		if _, ok := Raised(test.version, other); ok != test.want {
+		if _, ok := EstimateSharedIncrease(test.version, other); ok != test.want {
 			t.Errorf("%s: %v", name, ok)
 		}
 	}
@@ -67,35 +67,35 @@ func TestAVersionOfFewEventsIsExcusedByAsFew(t *testing.T) {
 
 // Base rates differ: a service that falls silent must not leave the others' rates for a rise.
 func TestServicesOfDifferentRatesAreHeldAgainstTheirOwn(t *testing.T) {
-	quiet := Station{Looks: []Counts{{1e6, 1000}}, Normal: normal(0.001)}
-	noisy := Station{Looks: []Counts{{1e6, 50000}}, Normal: normal(0.05)}
-	for name, stations := range map[string][]Station{"both": {quiet, noisy}, "one is silent": {{Normal: quiet.Normal}, noisy}} {
-		if raised, _ := Raised(busy, stations...); raised > 0.001 {
+	quiet := ReferenceService{RecentCounts: []Counts{{1e6, 1000}}, Baseline: exactBaseline(0.001)}
+	noisy := ReferenceService{RecentCounts: []Counts{{1e6, 50000}}, Baseline: exactBaseline(0.05)}
+	for name, stations := range map[string][]ReferenceService{"both": {quiet, noisy}, "one is silent": {{Baseline: quiet.Baseline}, noisy}} {
+		if raised, _ := EstimateSharedIncrease(busyVersionCounts, stations...); raised > 0.001 {
 			t.Errorf("%s: raised by %v", name, raised)
 		}
 	}
-	quiet.Looks[0].Bad += 10000
-	if raised, _ := Raised(busy, quiet, noisy); math.Abs(raised-1.25*0.005) > 0.0005 {
+	quiet.RecentCounts[0].Bad += 10000
+	if raised, _ := EstimateSharedIncrease(busyVersionCounts, quiet, noisy); math.Abs(raised-1.25*0.005) > 0.0005 {
 		t.Errorf("one percent of half of the events raises by %v", raised)
 	}
 }
 
 func TestASharedOutageIsNoBreachWhereAnotherServiceIsBorrowed(t *testing.T) {
 	const runs = 200
-	alarms := func(setup Setup) (n, excused int) {
+	alarms := func(setup JudgeConfig) (n, excused int) {
 		for seed := range uint64(runs) {
-			version, other := newScene(seed, 20, 0.001, 1, 0), &station{Station{Normal: normal(0.001)}}
-			elsewhere := newScene(seed+1000, 20, 0.001, 1, 0)
+			version, other := newSimulatedService(seed, 20, 0.001, 1, 0), &referenceRecorder{ReferenceService{Baseline: exactBaseline(0.001)}}
+			elsewhere := newSimulatedService(seed+1000, 20, 0.001, 1, 0)
 			j, breached := NewJudge(setup), false
-			for k := range halfHour.Looks {
+			for k := range halfHourBake.StepsPerBake {
 				times := 1.0
 				if k >= 40 && k < 60 {
 					times = 20
 				}
-				j.See(version.look(times), nil, other.raised(elsewhere.look(times)))
+				j.AddStep(version.drawStep(times), nil, other.addAndEstimateIncrease(elsewhere.drawStep(times)))
 				f := j.Finding()
-				breached = breached || f.Wealth >= halfHour.Threshold
-				if k == 50 && f.Excused && f.Held && f.Suspicious(halfHour.Threshold) {
+				breached = breached || f.EValue >= halfHourBake.RequiredEValue
+				if k == 50 && f.IsExplainedByReferenceServices && f.IsOnHold && f.IsSuspicious(halfHourBake.RequiredEValue) {
 					excused++
 				}
 			}
@@ -105,22 +105,22 @@ func TestASharedOutageIsNoBreachWhereAnotherServiceIsBorrowed(t *testing.T) {
 		}
 		return n, excused
 	}
-	if n, _ := alarms(alone(normal(0.001))); n < runs*9/10 {
+	if n, _ := alarms(configWithoutControl(exactBaseline(0.001))); n < runs*9/10 {
 		t.Errorf("without it only %d of %d are blamed: the outage is none", n, runs)
 	}
-	if n, excused := alarms(borrowing(normal(0.001))); n > 0 || excused < runs*9/10 {
+	if n, excused := alarms(configWithReferenceServices(exactBaseline(0.001))); n > 0 || excused < runs*9/10 {
 		t.Errorf("%d of %d are blamed, %d excused", n, runs, excused)
 	}
 }
 
 func TestWhatIsWorseThanTheWeatherIsFound(t *testing.T) {
 	for seed := range uint64(50) {
-		version, other := newScene(seed, 20, 0.001, 1, 0), &station{Station{Normal: normal(0.001)}}
-		elsewhere := newScene(seed+1000, 20, 0.001, 1, 0)
-		j, at := NewJudge(borrowing(normal(0.001))), 0
-		for k := 0; k < halfHour.Looks && at == 0; k++ {
-			j.See(version.look(100), nil, other.raised(elsewhere.look(10)))
-			if j.Finding().Wealth >= halfHour.Threshold {
+		version, other := newSimulatedService(seed, 20, 0.001, 1, 0), &referenceRecorder{ReferenceService{Baseline: exactBaseline(0.001)}}
+		elsewhere := newSimulatedService(seed+1000, 20, 0.001, 1, 0)
+		j, at := NewJudge(configWithReferenceServices(exactBaseline(0.001))), 0
+		for k := 0; k < halfHourBake.StepsPerBake && at == 0; k++ {
+			j.AddStep(version.drawStep(100), nil, other.addAndEstimateIncrease(elsewhere.drawStep(10)))
+			if j.Finding().EValue >= halfHourBake.RequiredEValue {
 				at = k + 1
 			}
 		}
@@ -132,13 +132,13 @@ func TestWhatIsWorseThanTheWeatherIsFound(t *testing.T) {
 
 // A control that runs in the same minutes knows better than another service.
 func TestAControlOfItsOwnIsNotOverruledByAnotherService(t *testing.T) {
-	setup := borrowing(normal(0.001))
-	setup.Controls = []Model{normal(0.001)}
-	version, control := newScene(1, 20, 0.001, 1, 0), newScene(2, 20, 0.001, 1, 0)
+	setup := configWithReferenceServices(exactBaseline(0.001))
+	setup.ControlBaselines = []Baseline{exactBaseline(0.001)}
+	version, control := newSimulatedService(1, 20, 0.001, 1, 0), newSimulatedService(2, 20, 0.001, 1, 0)
 	j, at := NewJudge(setup), 0
 	for k := 0; k < 20 && at == 0; k++ {
-		j.See(version.look(30), []Counts{control.look(1)}, 0.5)
-		if f := j.Finding(); f.Wealth >= halfHour.Threshold && !f.Borrows {
+		j.AddStep(version.drawStep(30), []Counts{control.drawStep(1)}, 0.5)
+		if f := j.Finding(); f.EValue >= halfHourBake.RequiredEValue && !f.UsesReferenceServices {
 			at = k + 1
 		}
 	}
@@ -150,21 +150,21 @@ func TestAControlOfItsOwnIsNotOverruledByAnotherService(t *testing.T) {
 // The old version serves while the new one is rolled out, and is gone in the middle of an outage.
 func TestAnOutageStaysExcusedWhenTheControlIsGone(t *testing.T) {
 	for _, borrows := range []bool{false, true} {
-		setup := beside(normal(0.001))
-		setup.Borrows = borrows
-		version, control := newScene(1, 20, 0.001, 1, 0), newScene(2, 20, 0.001, 1, 0)
-		elsewhere, other := newScene(3, 20, 0.001, 1, 0), &station{Station{Normal: normal(0.001)}}
+		setup := configWithControl(exactBaseline(0.001))
+		setup.HasReferenceServices = borrows
+		version, control := newSimulatedService(1, 20, 0.001, 1, 0), newSimulatedService(2, 20, 0.001, 1, 0)
+		elsewhere, other := newSimulatedService(3, 20, 0.001, 1, 0), &referenceRecorder{ReferenceService{Baseline: exactBaseline(0.001)}}
 		j, breached := NewJudge(setup), false
 		for k := range 60 {
-			times, beside := 1.0, Missing
+			times, beside := 1.0, MissingCounts
 			if k >= 10 {
 				times = 20
 			}
 			if k < 15 {
-				beside = control.look(times)
+				beside = control.drawStep(times)
 			}
-			j.See(version.look(times), []Counts{beside}, other.raised(elsewhere.look(times)))
-			breached = breached || j.Finding().Wealth >= halfHour.Threshold
+			j.AddStep(version.drawStep(times), []Counts{beside}, other.addAndEstimateIncrease(elsewhere.drawStep(times)))
+			breached = breached || j.Finding().EValue >= halfHourBake.RequiredEValue
 		}
 		if breached == borrows {
 			t.Errorf("borrows: %v, breached: %v", borrows, breached)
@@ -175,14 +175,14 @@ func TestAnOutageStaysExcusedWhenTheControlIsGone(t *testing.T) {
 // What was a week ago does not know the weather of today.
 func TestAControlOfAnotherTimeDoesNotKeepFromBorrowing(t *testing.T) {
 	for _, elsewhen := range []bool{false, true} {
-		setup := beside(normal(0.001))
-		setup.Borrows, setup.Elsewhen = true, []bool{elsewhen}
-		version, then := newScene(1, 20, 0.001, 1, 0), newScene(2, 20, 0.001, 1, 0)
-		elsewhere, other := newScene(3, 20, 0.001, 1, 0), &station{Station{Normal: normal(0.001)}}
+		setup := configWithControl(exactBaseline(0.001))
+		setup.HasReferenceServices, setup.IsControlFromThePast = true, []bool{elsewhen}
+		version, then := newSimulatedService(1, 20, 0.001, 1, 0), newSimulatedService(2, 20, 0.001, 1, 0)
+		elsewhere, other := newSimulatedService(3, 20, 0.001, 1, 0), &referenceRecorder{ReferenceService{Baseline: exactBaseline(0.001)}}
 		j, breached := NewJudge(setup), false
 		for range 60 {
-			j.See(version.look(20), []Counts{then.look(1)}, other.raised(elsewhere.look(20)))
-			breached = breached || j.Finding().Wealth >= halfHour.Threshold
+			j.AddStep(version.drawStep(20), []Counts{then.drawStep(1)}, other.addAndEstimateIncrease(elsewhere.drawStep(20)))
+			breached = breached || j.Finding().EValue >= halfHourBake.RequiredEValue
 		}
 		if breached == elsewhen {
 			t.Errorf("of another time: %v, breached: %v", elsewhen, breached)
@@ -191,13 +191,13 @@ func TestAControlOfAnotherTimeDoesNotKeepFromBorrowing(t *testing.T) {
 }
 
 func TestALimitIsNotRaisedByWhatOthersSuffer(t *testing.T) {
-	setup := borrowing(normal(0.001))
-	setup.Limit, setup.Limited = 0.005, true
-	s, j := newScene(1, 100, 0.02, 1, 0), NewJudge(setup)
+	setup := configWithReferenceServices(exactBaseline(0.001))
+	setup.Limit, setup.HasLimit = 0.005, true
+	s, j := newSimulatedService(1, 100, 0.02, 1, 0), NewJudge(setup)
 	for range 20 {
-		j.See(s.look(1), nil, 0.5)
+		j.AddStep(s.drawStep(1), nil, 0.5)
 	}
-	if f := j.Finding(); f.Limit < halfHour.Threshold || f.History >= halfHour.Threshold || !f.Excused {
+	if f := j.Finding(); f.LimitEValue < halfHourBake.RequiredEValue || f.BaselineEValue >= halfHourBake.RequiredEValue || !f.IsExplainedByReferenceServices {
 		t.Errorf("%+v", f)
 	}
 }

@@ -48,14 +48,14 @@ func (o *Options) BuildRule(setting rules.RuleSettings) (rules.Rule, error) {
 	if err := errors.Join(errBad, errAll, errScope); err != nil {
 		return nil, err
 	}
-	counters := compare.Counters{Scope: scope, Source: setting.PrometheusName, Part: bad, Whole: all}
+	counters := compare.CounterPair{Scope: scope, PrometheusName: setting.PrometheusName, Part: bad, Whole: all}
 	checked := counting.EventCounters{Scope: scope, PrometheusName: setting.PrometheusName, BadSelector: bad, TotalSelector: all}
-	return compare.Choose(compare.Choice{
+	return compare.NewTestOrLimitRule(compare.TestOrLimitConfig{
 		Config: compare.Config{
-			Setting: setting, Subject: "errors", Of: "requests", Symptom: "fail", Limit: compare.Limit(o.MaxErrorRatio),
-			Scope: scope, Selectors: counters.Selectors(), Ask: checked.BuildQueries, Read: newCheckedReader(checked),
-			LoadTest: newLoadTestCountsFunc(setting.LoadTestSummary),
-			Space:    counters.Space,
+			Settings: setting, CountedEventsNoun: "errors", TotalEventsNoun: "requests", SymptomVerb: "fail", Limit: compare.OptionalLimit(o.MaxErrorRatio),
+			Scope: scope, Selectors: counters.Selectors(), BuildQueries: checked.BuildQueries, ReadResults: newCheckedReader(checked),
+			ReadLoadTestCounts: newLoadTestCountsFunc(setting.LoadTestSummary),
+			NewInstanceLocator: counters.NewInstanceLocator,
 		},
 		MinRequests: o.MinRequests, LimitKey: "max",
 	})
@@ -63,7 +63,7 @@ func (o *Options) BuildRule(setting rules.RuleSettings) (rules.Rule, error) {
 
 // newCheckedReader reads the counts unless the plan selects the wrong series.
 func newCheckedReader(checked counting.EventCounters) func([]rules.QueryResult, float64) (threshold.Observation, error) {
-	read := compare.ReadBad("errors", "requests")
+	read := compare.NewBadAndTotalReader("errors", "requests")
 	return func(got []rules.QueryResult, unused float64) (threshold.Observation, error) {
 		if err := checked.CheckMetrics(got); err != nil {
 			return threshold.Observation{}, err
@@ -76,5 +76,5 @@ func newLoadTestCountsFunc(s *rules.LoadTestSummary) func(float64) (eprocess.Cou
 	if s == nil {
 		return nil
 	}
-	return compare.Tested(eprocess.Counts{Total: s.RequestCount, Bad: s.ErrorCount})
+	return compare.FixedLoadTestCounts(eprocess.Counts{Total: s.RequestCount, Bad: s.ErrorCount})
 }

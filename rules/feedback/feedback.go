@@ -122,13 +122,13 @@ func (o *Options) newComplaintsRule(scope promql.SeriesScope, setting rules.Rule
 	if err := errors.Join(errComplaints, errPer); err != nil {
 		return nil, err
 	}
-	counters := compare.Counters{Scope: scope, Source: setting.PrometheusName, Part: complaints, Whole: per}
-	return compare.Choose(compare.Choice{
+	counters := compare.CounterPair{Scope: scope, PrometheusName: setting.PrometheusName, Part: complaints, Whole: per}
+	return compare.NewTestOrLimitRule(compare.TestOrLimitConfig{
 		Config: compare.Config{
-			Setting: setting, Subject: "complaints", Of: "sessions", Symptom: "have complaints", Limit: compare.Limit(o.MaxComplaintToSessionRatio),
-			Scope: scope, Selectors: counters.Selectors(), Ask: counters.Ask, Read: compare.ReadBad("complaints", "sessions"),
-			Space: counters.Space,
+			Settings: setting, CountedEventsNoun: "complaints", TotalEventsNoun: "sessions", SymptomVerb: "have complaints", Limit: compare.OptionalLimit(o.MaxComplaintToSessionRatio),
+			Scope: scope, Selectors: counters.Selectors(), BuildQueries: counters.BuildQueries, ReadResults: compare.NewBadAndTotalReader("complaints", "sessions"),
+			NewInstanceLocator: counters.NewInstanceLocator,
 		},
-		MinRequests: o.MinSessions, MinKey: "min_sessions", LimitKey: "max",
+		MinRequests: o.MinSessions, MinRequestsKey: "min_sessions", LimitKey: "max",
 	})
 }

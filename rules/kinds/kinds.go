@@ -67,11 +67,11 @@ func buildRule(plan rules.Plan, spec rules.RuleSpec) (rules.Rule, error) {
 	if !compares {
 		return nil, errors.New("it compares nothing, so it can't use reference services")
 	}
-	lent := make([]compare.Lent, len(spec.ReferenceServices))
+	lent := make([]compare.ReferenceRule, len(spec.ReferenceServices))
 	for i, service := range spec.ReferenceServices {
 		lent[i] = buildRuleOfReferenceService(plan, service)
 	}
-	borrowing, err := comparing.Borrow(lent)
+	borrowing, err := comparing.WithReferenceServices(lent)
 	if err != nil {
 		return nil, err
 	}
@@ -80,19 +80,19 @@ func buildRule(plan rules.Plan, spec rules.RuleSpec) (rules.Rule, error) {
 
 // buildRuleOfReferenceService builds the rule of a reference service, with this plan's interval and
 // Prometheus.
-func buildRuleOfReferenceService(plan rules.Plan, service rules.ReferenceService) compare.Lent {
-	lent := compare.Lent{Service: service.Service, Missing: service.MissingReason}
+func buildRuleOfReferenceService(plan rules.Plan, service rules.ReferenceService) compare.ReferenceRule {
+	lent := compare.ReferenceRule{Service: service.Service, MissingReason: service.MissingReason}
 	switch {
-	case lent.Missing != "":
+	case lent.MissingReason != "":
 		return lent
 	case service.RuleSpec == nil:
-		lent.Missing = "Its rule is unknown."
+		lent.MissingReason = "Its rule is unknown."
 		return lent
 	}
 	plan.SeriesSelection = service.SeriesSelection
 	rule, err := buildRuleIgnoringReferences(plan, *service.RuleSpec)
 	if err != nil {
-		lent.Missing = "Its rule can't be built: " + err.Error() + "."
+		lent.MissingReason = "Its rule can't be built: " + err.Error() + "."
 	}
 	lent.Rule = rule
 	return lent

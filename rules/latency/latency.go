@@ -91,28 +91,28 @@ func (o *Options) BuildRule(setting rules.RuleSettings) (rules.Rule, error) {
 	if tested.derivedLimitSeconds > 0 {
 		limit, symptom = tested.derivedLimitSeconds, o.describeSymptom(tested.derivedLimitSeconds, "the load test")
 	}
-	choice := compare.Choice{
+	choice := compare.TestOrLimitConfig{
 		Config: compare.Config{
-			Setting: setting, Subject: "slow requests", Of: "requests", Symptom: symptom,
+			Settings: setting, CountedEventsNoun: "slow requests", TotalEventsNoun: "requests", SymptomVerb: symptom,
 			Scope: scope, Selectors: []*promql.Selector{selector},
-			Ask: newQueryBuilder(scope, selector, setting.PrometheusName, limit),
-			Read: func(got []rules.QueryResult, mark float64) (threshold.Observation, error) {
+			BuildQueries: newQueryBuilder(scope, selector, setting.PrometheusName, limit),
+			ReadResults: func(got []rules.QueryResult, mark float64) (threshold.Observation, error) {
 				return parseSlowAndTotalRequests(got, limit, cmp.Or(mark, limit))
 			},
-			Space: func(mark float64) rules.AffectedInstanceLocatorFuncs {
+			NewInstanceLocator: func(mark float64) rules.AffectedInstanceLocatorFuncs {
 				return newAffectedInstanceLocator(scope, selector, setting.PrometheusName, cmp.Or(limit, mark))
 			},
-			LoadTest: tested.countRequestsAboveLimit,
+			ReadLoadTestCounts: tested.countRequestsAboveLimit,
 		},
-		MinRequests: o.MinRequests, LimitKey: "max", Bad: limit,
+		MinRequests: o.MinRequests, LimitKey: "max", FixedCutoff: limit,
 	}
 	if !o.MaxLatencyAtQuantile.IsZero() {
 		choice.Limit = new(ratioAboveQuantile(o.Quantile))
-		choice.UsualMark = o.newLimitFinderForLastDay(scope, selector, setting.PrometheusName)
+		choice.AdditionalLearnedCutoff = o.newLimitFinderForLastDay(scope, selector, setting.PrometheusName)
 	} else if limit == 0 {
-		choice.Mark = o.newLimitFinderForLastDay(scope, selector, setting.PrometheusName)
+		choice.LearnedCutoff = o.newLimitFinderForLastDay(scope, selector, setting.PrometheusName)
 	}
-	return compare.Choose(choice)
+	return compare.NewTestOrLimitRule(choice)
 }
 
 // newQueryBuilder returns the queries whose results parseSlowAndTotalRequests reads. The limit is 0 if it is
@@ -129,12 +129,12 @@ func newQueryBuilder(scope promql.SeriesScope, selector *promql.Selector, source
 }
 
 // newLimitFinderForLastDay uses the service's quantile of the last day as the limit.
-func (o *Options) newLimitFinderForLastDay(scope promql.SeriesScope, selector *promql.Selector, source string) compare.Mark {
-	return compare.Mark{
-		Ask: func(arm promql.ComparisonArm) []rules.Query {
+func (o *Options) newLimitFinderForLastDay(scope promql.SeriesScope, selector *promql.Selector, source string) compare.LearnedCutoff {
+	return compare.LearnedCutoff{
+		BuildQueries: func(arm promql.ComparisonArm) []rules.Query {
 			return scope.BuildQueriesFromTemplates(source, arm.Deployment, scope.HistogramOfArm(selector, arm).ClassicQuantileExpr(o.Quantile, rules.Duration(24*time.Hour)))
 		},
-		Name: func(mark float64) string { return o.describeSymptom(mark, "the last day") },
+		DescribeSymptom: func(mark float64) string { return o.describeSymptom(mark, "the last day") },
 	}
 }
 

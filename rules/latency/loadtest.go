@@ -33,14 +33,14 @@ func (o *Options) readLoadTestAsControl(setting rules.RuleSettings) (loadTestCon
 		if !known {
 			return loadTestControl{}, newMissingLoadTestQuantileError(*test, fmt.Sprintf("how many requests took longer than %s", o.MaxLatencyAtQuantile), "set a higher max, or add lower percentiles to the summary")
 		}
-		return loadTestControl{countRequestsAboveLimit: compare.Tested(counts)}, nil
+		return loadTestControl{countRequestsAboveLimit: compare.FixedLoadTestCounts(counts)}, nil
 	case alone:
 		longest, known := test.LatencyAtQuantile(o.Quantile)
 		if !known {
 			return loadTestControl{}, newMissingLoadTestQuantileError(*test, formatPercentile(o.Quantile), "set a lower quantile or max, or add higher percentiles to the summary")
 		}
 		counts := eprocess.Counts{Total: test.RequestCount, Bad: ratioAboveQuantile(o.Quantile) * test.RequestCount}
-		return loadTestControl{countRequestsAboveLimit: compare.Tested(counts), derivedLimitSeconds: longest}, nil
+		return loadTestControl{countRequestsAboveLimit: compare.FixedLoadTestCounts(counts), derivedLimitSeconds: longest}, nil
 	}
 	return loadTestControl{countRequestsAboveLimit: slow}, nil
 }

@@ -76,15 +76,15 @@ func buildRulesWithReferenceServices(p rules.Plan) (built []rules.Rule, err erro
 		if err != nil {
 			return nil, err
 		}
-		var lent []compare.Lent
+		var lent []compare.ReferenceRule
 		for _, s := range spec.ReferenceServices {
 			theirs, err := newComparisonRule(p, spec)
 			if err != nil {
 				return nil, err
 			}
-			lent = append(lent, compare.Lent{Service: s.Service, Rule: theirs})
+			lent = append(lent, compare.ReferenceRule{Service: s.Service, Rule: theirs})
 		}
-		if rule, err = rule.Borrow(lent); err != nil {
+		if rule, err = rule.WithReferenceServices(lent); err != nil {
 			return nil, err
 		}
 		built = append(built, rule)
@@ -100,17 +100,17 @@ func newComparisonRule(p rules.Plan, spec rules.RuleSpec) (*compare.Rule, error)
 			return nil, err
 		}
 	}
-	return compare.New(compare.Config{
-		Limit:   limit,
-		Setting: rules.RuleSettings{RuleSpec: spec, EvaluationInterval: p.EvaluationInterval, PrometheusName: p.PrometheusName, BakeDuration: p.BakeDuration},
-		Subject: "errors", Of: "requests",
-		Ask: func(arm promql.ComparisonArm, step rules.Duration) (queries []rules.Query) {
+	return compare.NewRule(compare.Config{
+		Limit:             limit,
+		Settings:          rules.RuleSettings{RuleSpec: spec, EvaluationInterval: p.EvaluationInterval, PrometheusName: p.PrometheusName, BakeDuration: p.BakeDuration},
+		CountedEventsNoun: "errors", TotalEventsNoun: "requests",
+		BuildQueries: func(arm promql.ComparisonArm, step rules.Duration) (queries []rules.Query) {
 			for _, what := range []string{"errors", "requests"} {
 				queries = append(queries, rules.Query{PrometheusName: p.PrometheusName, PromQLTemplate: what + ":" + time.Duration(step).String() + `{service="$service"}`, PlaceholderValues: arm.Deployment.PlaceholderValues()})
 			}
 			return queries
 		},
-		Read: func(got []rules.QueryResult, _ float64) (threshold.Observation, error) {
+		ReadResults: func(got []rules.QueryResult, _ float64) (threshold.Observation, error) {
 			if len(got[0].Samples) == 0 || len(got[1].Samples) == 0 {
 				return threshold.Observation{}, rules.NewQueryError(rules.QueryResultEmpty, "no series")
 			}

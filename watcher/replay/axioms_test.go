@@ -190,7 +190,7 @@ func TestIdleMinutesOnlyDelayTheOutcome(t *testing.T) {
 	})
 }
 
-func TestCleanerPastNeverDelaysDetectionByMoreThanAMinute(t *testing.T) {
+func TestCleanerPastNeverDelaysDetectionByMoreThanOneStep(t *testing.T) {
 	checkRandomDeployments(t, func(t *testing.T, d randomDeployment) {
 		d.bakeRows = d.drawRows(propertyTestRowsPerBake, math.Pow(10, -2*d.random.Float64()))
 		detected, _ := timesToAct(d.judge(t))
@@ -199,14 +199,13 @@ func TestCleanerPastNeverDelaysDetectionByMoreThanAMinute(t *testing.T) {
 		for i, row := range d.historyRows {
 			d.historyRows[i].Bad = min(row.Bad, drawPoisson(d.random, row.Bad*kept))
 		}
-		if withCleanerPast, _ := timesToAct(d.judge(t)); withCleanerPast > detected+time.Minute {
+		if withCleanerPast, _ := timesToAct(d.judge(t)); withCleanerPast > detected+max(15*time.Second, d.evaluationInterval) {
 			t.Errorf("detected after %s, with %g of the earlier errors after %s", detected, kept, withCleanerPast)
 		}
 	})
 }
 
-func TestEvaluationIntervalsAgreeWithinTwoMinutes(t *testing.T) {
-	// An evaluation tolerates what a version may do at its start. One of a minute tolerates more, so it is a minute later.
+func TestEvaluationIntervalsAgreeWithinOneLongEvaluation(t *testing.T) {
 	checkRandomDeployments(t, func(t *testing.T, d randomDeployment) {
 		if d.requestsPerRow < 5 {
 			return // chance decides
@@ -217,7 +216,7 @@ func TestEvaluationIntervalsAgreeWithinTwoMinutes(t *testing.T) {
 			detected, _ := timesToAct(d.judge(t))
 			earliest, latest = min(earliest, detected), max(latest, detected)
 		}
-		if latest > (earliest+time.Minute-1).Truncate(time.Minute)+2*time.Minute {
+		if latest > (earliest+time.Minute-1).Truncate(time.Minute)+time.Minute {
 			t.Errorf("detected after %s to %s", earliest, latest)
 		}
 	})

@@ -1,10 +1,12 @@
 package replay
 
 import (
+	"slices"
 	"strings"
 	"time"
 
 	"github.com/bakewatch/bakewatch/rules"
+	"github.com/bakewatch/bakewatch/rules/eprocess"
 )
 
 const recordingSourceName = "recording"
@@ -89,25 +91,25 @@ func (r ServiceRecording) periodsLeftOutOfBaselines() (periods []rules.TimeRange
 	return periods
 }
 
-// startupsBefore returns how known good versions started before the instant, by the counts of one measure.
-func (m RecordedMeasure) startupsBefore(at time.Time, known []DeploymentToReplay) (startups []rules.StartupBadRatios) {
-	for _, d := range known {
-		if d.IsBad || !d.DeployedAt.Before(at) {
+// startupsBefore returns how known good versions started before the instant, each compared with the minutes that followed.
+func (m RecordedMeasure) startupsBefore(at time.Time, known []DeploymentToReplay) []rules.StartupRecord {
+	var warmUp eprocess.WarmUp
+	for _, d := range slices.SortedFunc(slices.Values(known), func(a, b DeploymentToReplay) int { return a.DeployedAt.Compare(b.DeployedAt) }) {
+		minutes := make([]eprocess.Counts, max(0, min(30, at.Sub(d.DeployedAt)/time.Minute)))
+		if d.IsBad || len(minutes) <= rules.StartupRecordMinutes {
 			continue
 		}
-		var startup rules.StartupBadRatios
-		for minute := range rules.StartupRecordMinutes {
-			from := d.DeployedAt.Add(time.Duration(minute) * time.Minute)
+		for i := range minutes {
+			from := d.DeployedAt.Add(time.Duration(i) * time.Minute)
 			counts, _ := m.TimeSeries.CountsBetween(from, from.Add(time.Minute))
-			if share, ok := counts.BadShare(); ok {
-				startup = append(startup, share)
-			}
+			minutes[i] = eprocess.Counts(counts)
 		}
-		if len(startup) == rules.StartupRecordMinutes {
-			startups = append(startups, startup)
+		usual := eprocess.NewBaselineFromSample(eprocess.Sum(minutes[rules.StartupRecordMinutes:]), rules.DefaultRegressionMargin.AddTo, eprocess.Baseline{}, false)
+		if record := warmUp.RecordStartup(minutes[:rules.StartupRecordMinutes], usual); record != nil {
+			warmUp.EarlierStartups = append(warmUp.EarlierStartups, *record)
 		}
 	}
-	return startups
+	return warmUp.EarlierStartups
 }
 
 const maxBaselineRequestsPerRule = 10

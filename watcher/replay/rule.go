@@ -9,12 +9,12 @@ import (
 
 // buildRuleForMeasure returns the rule that compares a measure with what was recorded before the deployment.
 func buildRuleForMeasure(m RecordedMeasure, setting rules.RuleSettings) (rules.Rule, error) {
-	return compare.New(compare.Config{
-		Setting: setting, Subject: m.RuleName, Of: "requests", Symptom: map[string]string{"errors": "fail"}[m.RuleName],
-		Ask: func(_ promql.ComparisonArm, step rules.Duration) []rules.Query {
+	return compare.NewRule(compare.Config{
+		Settings: setting, CountedEventsNoun: m.RuleName, TotalEventsNoun: "requests", SymptomVerb: map[string]string{"errors": "fail"}[m.RuleName],
+		BuildQueries: func(_ promql.ComparisonArm, step rules.Duration) []rules.Query {
 			return []rules.Query{newCountsQuery(m.RuleName, step)}
 		},
-		Read: func(got []rules.QueryResult, _ float64) (threshold.Observation, error) {
+		ReadResults: func(got []rules.QueryResult, _ float64) (threshold.Observation, error) {
 			counts, err := readCountsFromQueryResults(got)
 			return threshold.Observation{BadEvents: counts.Bad, TotalEvents: counts.Total}, err
 		},

@@ -34,13 +34,13 @@ func (s CountsSeries) badEventDispersion(unhealthy []rules.TimeRange) float64 {
 		c := eprocess.Counts(row.EventCounts)
 		for _, span := range unhealthy {
 			if span.From.Before(row.To) && span.To.After(row.From) {
-				c = eprocess.Missing
+				c = eprocess.MissingCounts
 			}
 		}
 		counts = append(counts, c)
 	}
-	scale := eprocess.Scale{LooksPerMinute: float64(time.Minute) / float64(s.UsualRowDuration), Row: s.UsualRowDuration.Minutes(), Worse: func(p float64) float64 { return p }}
-	model, ok := eprocess.Estimate(counts, scale)
+	scale := eprocess.BaselineOptions{StepsPerMinute: float64(time.Minute) / float64(s.UsualRowDuration), MinutesPerRow: s.UsualRowDuration.Minutes(), AddRegressionMargin: func(p float64) float64 { return p }}
+	model, ok := eprocess.EstimateBaseline(counts, scale)
 	if !ok {
 		return 1
 	}

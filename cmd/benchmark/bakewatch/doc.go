@@ -2,5 +2,5 @@
 // (rules/eprocess), the combination of rules (rules.CombineTestsAndMarkBreaches) and the state machine (watcher.Lane).
 // Only Prometheus, the journal and people are missing.
 //
-// Start reading at NewDetectorFactory (rulestate.go), then at laneDriver (lane.go).
+// Start reading at production.go, then lane.go. rulestate.go is a shortcut for the millions of deployments of package quality.
 package bakewatch

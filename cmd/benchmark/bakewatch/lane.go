@@ -30,7 +30,7 @@ func (w *SimulatedWatch) ObserveAndCheckAlarm(scrapes ...simulator.ScrapeDelta) 
 
 // WatchOutcome is what became of the watch so far.
 type WatchOutcome struct {
-	Passed, PassedEarly             bool          // PassedEarly: before the end of the bake
+	Passed                          bool
 	VerdictOfUnhealthyRuleAtBakeEnd rules.Verdict // of the first rule that wasn't healthy at the end of the bake
 	RolledBackWithoutAsking         bool
 }
@@ -105,15 +105,13 @@ func (l *laneDriver) applyEvaluations(secondsSinceDeployment int, evaluations []
 	isBakeOver := secondsSinceDeployment >= simulator.BakeSeconds
 	canChangeState := isBakeOver
 	for i, e := range evaluations {
-		mayPassEarly := e.Verdict == rules.VerdictHealthy && secondsSinceDeployment >= 5*60
-		canChangeState = canChangeState || e.Verdict != l.lastVerdicts[i] || mayPassEarly || e.Verdict == rules.VerdictBreached
+		canChangeState = canChangeState || e.Verdict != l.lastVerdicts[i] || e.Verdict == rules.VerdictBreached
 		l.lastVerdicts[i] = e.Verdict
 	}
 	if !canChangeState {
 		return false
 	}
 	alarm = l.recordEvaluations(simulatedDeploymentTime.Add(time.Duration(secondsSinceDeployment)*time.Second), evaluations)
-	l.watchOutcome.PassedEarly = l.watchOutcome.Passed && !isBakeOver
 	if isBakeOver && !l.watchOutcome.Passed {
 		for _, e := range evaluations {
 			verdict := e.Verdict

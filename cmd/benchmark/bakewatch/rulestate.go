@@ -1,7 +1,6 @@
 package bakewatch
 
 import (
-	"math"
 	"time"
 
 	"github.com/bakewatch/bakewatch/cmd/benchmark/simulator"
@@ -9,22 +8,25 @@ import (
 	"github.com/bakewatch/bakewatch/rules/eprocess"
 )
 
-// eprocessModelSettings tolerates what worse_by tolerates by default.
-var eprocessModelSettings = eprocess.Scale{LooksPerMinute: simulator.ScrapesPerMinute, Worse: rules.DefaultRegressionMargin.AddTo}
+// defaultBaselineOptions tolerates what worse_by tolerates by default.
+var defaultBaselineOptions = eprocess.BaselineOptions{StepsPerMinute: simulator.ScrapesPerMinute, AddRegressionMargin: rules.DefaultRegressionMargin.AddTo}
 
 type learnedHistory struct {
-	eprocessModel          eprocess.Model
-	isModelKnown           bool
-	wasBadBeforeDeployment bool // in the 30 minutes before it
+	baseline       eprocess.Baseline
+	hasBaseline    bool
+	earlierTrouble eprocess.EarlierTrouble
 }
 
 func learnHistory(h *simulator.ServiceHistory) learnedHistory {
 	const ignoredMinutes = int(rules.MaxDeployAnnouncementDelay / time.Minute)
-	scrapes, minutes := toEprocessCountsList(h.LastDayCountsByScrape), toEprocessCountsList(h.CountsByMinute)
+	scrapes, minutes := toEprocessCountsList(h.LastDayCountsByScrape[len(h.LastDayCountsByScrape)-2*simulator.ScrapesPerBake:]), toEprocessCountsList(h.CountsByMinute)
 	scrapes, minutes = scrapes[:len(scrapes)-ignoredMinutes*simulator.ScrapesPerMinute], minutes[:len(minutes)-ignoredMinutes]
-	m, ok := eprocess.Estimate(minutes, eprocessModelSettings)
+	m, ok := eprocess.EstimateBaseline(minutes, defaultBaselineOptions)
+	if !ok {
+		return learnedHistory{}
+	}
 	last := scrapes[max(0, len(scrapes)-simulator.ScrapesPerBake):]
-	return learnedHistory{m, ok, ok && eprocess.Before(m, last, rules.RequiredMeanEValue(0)) >= rules.RequiredMeanEValue(0)}
+	return learnedHistory{m, ok, m.FindEarlierTrouble(last, rules.RequiredMeanEValue(0))}
 }
 
 func toEprocessCountsList(counts []simulator.RequestCounts) []eprocess.Counts {
@@ -67,79 +69,80 @@ func NewSimulatedWatchFactory(histories []*simulator.ServiceHistory) func(simula
 	}
 }
 
-// simulatedRule does what the production rule does, without PromQL and reasons.
+// simulatedRule does what the production rule does for a service that is known to start cleanly, but many times as fast.
 // TestBenchmarkJudgesLikeTheProductionRule compares the two.
 type simulatedRule struct {
-	eprocessJudge          *eprocess.Judge
-	controlKind            simulator.ControlKind
-	wasBadBeforeDeployment bool
-	otherServiceHistory    learnedHistory
-	newVersionCounts       []eprocess.Counts
-	otherServiceCounts     []eprocess.Counts
-	hasNewVersionRequests  bool
-	ownHistory             learnedHistory
-	sumOfNewVersionCounts  eprocess.Counts
+	eprocessJudge         *eprocess.Judge
+	controlKind           simulator.ControlKind
+	otherServiceHistory   learnedHistory
+	newVersionCounts      []eprocess.Counts
+	otherServiceCounts    []eprocess.Counts
+	hasNewVersionRequests bool
+	ownHistory            learnedHistory
+	countsSinceWarmUp     eprocess.Counts
 }
 
 func newSimulatedRule(control simulator.ControlKind, own, other learnedHistory) *simulatedRule {
-	setup := eprocess.Setup{
-		Bets:    eprocess.Bets{Threshold: rules.RequiredMeanEValue(0), Looks: simulator.ScrapesPerBake},
-		History: own.eprocessModel, Known: own.isModelKnown, Matters: eprocessModelSettings.Worse(own.eprocessModel.Level),
+	setup := eprocess.JudgeConfig{
+		TestSettings: eprocess.TestSettings{RequiredEValue: rules.RequiredMeanEValue(0), StepsPerBake: simulator.ScrapesPerBake},
+		History:      own.baseline, HasHistory: own.hasBaseline, SmallestRegressionShare: defaultBaselineOptions.AddRegressionMargin(own.baseline.UsualShare),
 	}
-	setup.Borrows = control == simulator.ControlOtherService && other.isModelKnown
-	if own.isModelKnown {
-		setup.Nulls = []eprocess.Model{own.eprocessModel}
+	setup.HasReferenceServices = control == simulator.ControlOtherService && other.hasBaseline
+	if own.hasBaseline {
+		setup.Baselines = []eprocess.Baseline{own.baseline}
 		if control.OldToNewTrafficRatio() > 0 {
-			setup.Controls = setup.Nulls // the history is the old version's
+			setup.ControlBaselines = setup.Baselines // the history is the old version's
 		}
 	}
-	return &simulatedRule{eprocessJudge: eprocess.NewJudge(setup), controlKind: control, wasBadBeforeDeployment: own.wasBadBeforeDeployment, otherServiceHistory: other, ownHistory: own}
+	return &simulatedRule{eprocessJudge: eprocess.NewJudge(setup), controlKind: control, otherServiceHistory: other, ownHistory: own}
 }
 
 func (r *simulatedRule) observeScrape(s simulator.ScrapeDelta) {
-	version, raised := eprocess.Missing, 0.0
-	controls := []eprocess.Counts{eprocess.Missing}
+	version, sharedIncrease := eprocess.MissingCounts, 0.0
+	controls := []eprocess.Counts{eprocess.MissingCounts}
 	if !s.IsMissing {
 		version, controls[0] = toEprocessCounts(s.NewVersionCounts), toEprocessCounts(s.OldVersionCounts)
 		r.newVersionCounts = append(r.newVersionCounts, version)
-		r.sumOfNewVersionCounts.Total += version.Total
-		r.sumOfNewVersionCounts.Bad += version.Bad
+		if time.Duration(s.SecondsSinceDeployment)*time.Second > defaultWarmUp {
+			r.countsSinceWarmUp = r.countsSinceWarmUp.Plus(version)
+		}
 		r.otherServiceCounts = append(r.otherServiceCounts, toEprocessCounts(s.OtherServiceCounts))
 		r.hasNewVersionRequests = r.hasNewVersionRequests || s.NewVersionCounts.Total > 0
 	}
-	if r.controlKind == simulator.ControlOtherService && r.otherServiceHistory.isModelKnown {
-		raised, _ = eprocess.Raised(r.newVersionCounts, eprocess.Station{Looks: r.otherServiceCounts, Normal: r.otherServiceHistory.eprocessModel})
+	if r.controlKind == simulator.ControlOtherService && r.otherServiceHistory.hasBaseline {
+		sharedIncrease, _ = eprocess.EstimateSharedIncrease(r.newVersionCounts, eprocess.ReferenceService{RecentCounts: r.otherServiceCounts, Baseline: r.otherServiceHistory.baseline})
 	}
-	r.eprocessJudge.See(version, controls, raised)
+	r.eprocessJudge.AddStep(version, controls, sharedIncrease)
 }
 
 // fillEvaluation writes the rule's evaluation, before rules.CombineTestsAndMarkBreaches combines it with others.
 func (r *simulatedRule) fillEvaluation(e *rules.Evaluation) {
-	f := r.eprocessJudge.Finding()
-	e.Verdict, e.IsProvenHealthy, e.MaxPower, e.BakeEndVerdictIfInconclusive = rules.VerdictInconclusive, f.Proved, rules.PowerAuto, rules.VerdictLowTraffic
+	const scrapesPerWindow = 5 * simulator.ScrapesPerMinute
+	f, window := r.eprocessJudge.Finding(), eprocess.SumLast(r.newVersionCounts, scrapesPerWindow)
+	if len(r.newVersionCounts) >= scrapesPerWindow {
+		r.ownHistory.earlierTrouble.ForgetIfOver(window, r.ownHistory.baseline)
+	}
+	e.Verdict, e.IsProvenHealthy, e.MaxPower, e.BakeEndVerdictIfInconclusive = rules.VerdictInconclusive, f.IsProvenHealthy, rules.PowerAuto, rules.VerdictLowTraffic
 	switch {
 	case !r.hasNewVersionRequests:
 		e.Verdict, e.BakeEndVerdictIfInconclusive = rules.VerdictNoData, rules.VerdictNoData
-	case f.Suspicious(rules.RequiredMeanEValue(0)), !f.Borrows && r.ownHistory.isModelKnown && r.ownHistory.eprocessModel.IsUnusual(r.sumOfNewVersionCounts):
+	case f.IsSuspicious(rules.RequiredMeanEValue(0)), !f.UsesReferenceServices && r.ownHistory.hasBaseline && r.ownHistory.baseline.IsUnusual(r.countsSinceWarmUp):
 		e.BakeEndVerdictIfInconclusive = rules.VerdictInconclusive
-	case f.Proved:
+	case f.IsProvenHealthy:
 		e.Verdict = rules.VerdictHealthy
 	}
-	if f.Telling && e.BakeEndVerdictIfInconclusive == rules.VerdictLowTraffic {
+	if f.HasEnoughTraffic && e.BakeEndVerdictIfInconclusive == rules.VerdictLowTraffic {
 		e.BakeEndVerdictIfInconclusive = rules.VerdictHealthy
 	}
-	if f.Weak(rules.RequiredMeanEValue(0)) {
+	if f.BadStepsUntilRollback > 0 || r.ownHistory.earlierTrouble.IsOngoing && f.HasNoUsableControl {
 		e.MaxPower = rules.PowerAsk
 	}
-	if r.wasBadBeforeDeployment {
+	if r.ownHistory.earlierTrouble.ExplainsShare(window.BadShare()) {
 		e.Attribution.Cause = rules.CauseAffectsAllVersions
 		e.MaxPower = min(e.MaxPower, e.Attribution.Cause.MaxPower())
 	}
 	if e.SequentialTest == nil {
 		e.SequentialTest = &rules.SequentialTest{}
 	}
-	e.SequentialTest.EValue = f.Wealth
-	if math.IsNaN(f.Wealth) {
-		e.SequentialTest.EValue = 0
-	}
+	e.SequentialTest.EValue = f.EValue
 }

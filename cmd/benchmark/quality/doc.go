@@ -4,5 +4,5 @@
 //
 // The result depends only on the seed and the number of deployments. Nothing here reads a clock.
 //
-// Start reading at RunBenchmark (run.go), then at AlarmTallies.MarkdownReport (report.go).
+// Start reading at RunBenchmark (run.go), then at report.go.
 package quality

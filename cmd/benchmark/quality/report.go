@@ -3,6 +3,7 @@ package quality
 import (
 	"fmt"
 	"math"
+	"slices"
 	"strings"
 	"time"
 
@@ -11,13 +12,9 @@ import (
 	"github.com/bakewatch/bakewatch/rules/quantity"
 )
 
-const introSectionText = `# Decision quality
+const introSectionText = `## Next to other tools
 
-How often does Bakewatch blame a healthy version, and how fast does it find a bad one? These figures come from simulated deployments,
-judged by the code that runs in production.
-
-## What is simulated
-
+These services are known to start cleanly, so the warm-up tolerates nothing.
 Services get 0.1 to 1,000 requests a second, and 0.1% or 1% of them fail. Bad versions fail 5 to 200 times as often, up to 95%. Each
 deployment is watched for 30 minutes, with an evaluation every 15 seconds. Bakewatch knows up to seven days of the service's past.
 
@@ -54,32 +51,25 @@ Tuned tools can still beat it, because its false alarms are limited by proof, an
 
 `
 
-const targetsSectionText = `## Targets
-
-Each false alarm rate is that of the worst combination of service, condition and control, with its 95% confidence interval. *Unclear*
+const targetsSectionText = `In the [comparison with other tools](#next-to-other-tools), each false alarm rate is that of the worst combination of service, condition and control, with its 95% confidence interval. *Unclear*
 means that the interval includes the target.
 
 `
 
-const falseAlarmsSectionText = `## False alarms
+const falseAlarmsSectionText = `### False alarms
 
 Per 1,000 healthy deployments, over all services. Mann-Whitney has a 1:1 control. The oracle and the other tools have no control.
 
 `
 
-const detectionSectionText = `## Detection
+const detectionSectionText = `### Detection
 
 The median time until the alarm, and the share of bad versions without an alarm, over all services and error rates. If the old version is
 gone, Bakewatch asks first and rolls back by itself later.
 
 `
 
-const earlyPassesParagraphFormat = `At most %s%% of the bad versions pass before the end of the bake. Healthy ones can do so if there is enough traffic (clean, no control):
-%s.
-
-`
-
-const comparisonSectionText = `## Detection compared with other tools
+const comparisonSectionText = `### Detection compared with other tools
 
 Conditions are clean, and there is no control (Mann-Whitney: 1:1). Of the tools with the same kind of setting, you see only the fastest.
 Look up its false alarms above.
@@ -90,37 +80,32 @@ tolerates 1.25 times the usual errors (` + "`worse_by`" + `).
 
 `
 
-const detectionLimitsSectionText = `## What no method can do
-
-- At 1 request a second, a version with 1% errors has about seven clusters of errors in 30 minutes. With drift, even the oracle misses a
-  third of such versions.
-- Without a control, a blip looks like a bad version until it ends. Waiting is the only remedy: about 50 false alarms in 1,000 after 45s,
-  2 after 5m30s.
-- At 0.1 requests a second, a control of the same size has two to four errors in 30 minutes. That is too few to compare with.
-- Without a control, an outage of everything looks like a bad version.
-
+// sampleSizesFormat takes the fewest healthy and bad deployments of a service, and the two seeds.
+const sampleSizesFormat = `The comparison with other tools rests on at least %s healthy and %s bad deployments of each kind (seed %d). The tools were tuned on others (seed %d).
 `
 
-// repeatInstructionsFormat takes the fewest healthy and bad deployments of a service, and the two seeds.
-const repeatInstructionsFormat = `## Repeat it
-
-` + "`make quality-full QUALITY=-update`" + ` writes this page, in about an hour of CPU time. ` + "`make quality`" + ` prints a quick version.
-
-The figures rest on at least %s healthy and %s bad deployments of each kind (seed %d). The tools were tuned on others (seed %d).
-`
-
-// MarkdownReport returns docs/decision-quality.md. With poolServices, targets are checked for all services
+// TargetsMarkdown returns the table of targets, the missed ones first. With poolServices, targets are checked for all services
 // together, because small runs have too few deployments of each.
-func (r AlarmTallies) MarkdownReport(seed uint64, poolServices bool) string {
+func (r AlarmTallies) TargetsMarkdown(seed uint64, poolServices bool) string {
+	rows := r.targetRows(seed, poolServices)
+	rank := func(row []string) int {
+		return slices.Index([]string{formatTargetStatus(false), "unclear", formatTargetStatus(true)}, row[len(row)-1])
+	}
+	slices.SortStableFunc(rows, func(a, b []string) int { return rank(a) - rank(b) })
+	w := &strings.Builder{}
+	w.WriteString(targetsSectionText)
+	writeMarkdownTable(w, []string{"", "target", "measured", ""}, rows)
+	return w.String()
+}
+
+// ComparisonMarkdown returns the section that compares Bakewatch with other tools.
+func (r AlarmTallies) ComparisonMarkdown(seed uint64) string {
 	w := &strings.Builder{}
 	w.WriteString(introSectionText)
-	w.WriteString(targetsSectionText)
-	writeMarkdownTable(w, []string{"", "target", "measured", ""}, r.targetRows(seed, poolServices))
 	r.writeFalseAlarms(w)
 	r.writeDetectionByCondition(w)
 	r.writeDetectionByTool(w)
-	w.WriteString(detectionLimitsSectionText)
-	fmt.Fprintf(w, repeatInstructionsFormat, quantity.FormatNumber(r.fewestDeploymentsInBakewatchTally(true)), quantity.FormatNumber(r.fewestDeploymentsInBakewatchTally(false)), seed, uint64(TuningSeed))
+	fmt.Fprintf(w, sampleSizesFormat, quantity.FormatNumber(r.fewestDeploymentsInBakewatchTally(true)), quantity.FormatNumber(r.fewestDeploymentsInBakewatchTally(false)), seed, uint64(TuningSeed))
 	return w.String()
 }
 
@@ -170,7 +155,6 @@ func (r AlarmTallies) writeDetectionByCondition(w *strings.Builder) {
 		head = append(head, string(control))
 	}
 	var rows [][]string
-	mostPassedEarly := 0.0
 	for _, noise := range simulator.NoiseKindsToBenchmark() {
 		row := []string{string(noise)}
 		for _, control := range simulator.ControlKindsToBenchmark() {
@@ -186,25 +170,12 @@ func (r AlarmTallies) writeDetectionByCondition(w *strings.Builder) {
 				text += "; rollback: " + formatSeconds(rollback)
 			}
 			row = append(row, text)
-			mostPassedEarly = max(mostPassedEarly, sum.earlyPassShare())
 		}
 		rows = append(rows, row)
 	}
 	w.WriteString(detectionSectionText)
 	writeMarkdownTable(w, head, rows)
-
-	var healthy []string
-	for _, rate := range simulator.RequestRatesToBenchmark() {
-		sum := &AlarmTally{}
-		for _, p0 := range simulator.HealthyErrorRatesToBenchmark() {
-			sum.AddTally(r.tallyOrEmpty(AlarmTallyKey{simulator.DeploymentCase{RequestsPerSecond: rate, HealthyErrorRate: p0, ErrorRateFactor: 1, NoiseKind: simulator.NoiseClean, Control: simulator.ControlNone}, DetectorBakewatch}))
-		}
-		healthy = append(healthy, fmt.Sprintf("%s%% at %s/s", formatRounded(100*sum.earlyPassShare()), quantity.FormatNumber(rate)))
-	}
-	fmt.Fprintf(w, earlyPassesParagraphFormat, formatRounded(100*mostPassedEarly), strings.Join(healthy, ", "))
 }
-
-func (t *AlarmTally) earlyPassShare() float64 { return ratioOrZero(t.EarlyPasses, t.Deployments) }
 
 func (r AlarmTallies) writeDetectionByTool(w *strings.Builder) {
 	var rows [][]string

@@ -46,7 +46,7 @@ func TestReport(t *testing.T) {
 		{clustered, DetectorOracle}:                newTestTallyWithAlarms(100, 100, 1),
 		{clustered, "flagger"}:                     newTestTallyWithAlarms(100, 100, 100), // doesn't count for speed
 	}
-	lines := strings.Split(r.MarkdownReport(1, false), "\n")
+	lines := strings.Split(r.TargetsMarkdown(1, false)+r.ComparisonMarkdown(1), "\n")
 	for _, want := range []string{
 		"| false alarms: usual conditions, no control | at most 1 in 1,000 | 2 (0.5–7.3): 10/s, 1%, drift, no control | unclear |",
 		"| false alarms: usual conditions, any control | at most 1 in 1,000 | 4 (2.6–6.2): 10/s, 1%, drift, 9:1 | **missed** |",
@@ -60,20 +60,20 @@ func TestReport(t *testing.T) {
 			t.Errorf("the report lacks the line\n%s", want)
 		}
 	}
-	if want := "| false alarms: usual conditions, no control | at most 1 in 1,000 | 1 (0.3–3.6): all services, drift, no control | met |"; !strings.Contains(r.MarkdownReport(1, true), want) {
+	if want := "| false alarms: usual conditions, no control | at most 1 in 1,000 | 1 (0.3–3.6): all services, drift, no control | met |"; !strings.Contains(r.TargetsMarkdown(1, true), want) {
 		t.Errorf("the report on all services together lacks the line\n%s", want)
 	}
 }
 
 // Only a run of an hour can write the page, so the texts are changed in both places.
 func TestPageHasTheTextsOfTheReport(t *testing.T) {
-	page, err := os.ReadFile("../../../docs/decision-quality.md")
+	page, err := os.ReadFile("../../../docs/decision-quality-tables.md")
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, text := range []string{introSectionText, targetsSectionText, falseAlarmsSectionText, detectionSectionText, comparisonSectionText, detectionLimitsSectionText} {
+	for _, text := range []string{introSectionText, targetsSectionText, falseAlarmsSectionText, detectionSectionText, comparisonSectionText} {
 		if !strings.Contains(string(page), text) {
-			t.Errorf("docs/decision-quality.md lacks\n%s", text)
+			t.Errorf("docs/decision-quality-tables.md lacks\n%s", text)
 		}
 	}
 }

@@ -207,6 +207,5 @@ func runDetectorUntilRollback(d simulator.DetectorRun, scrapes []simulator.Scrap
 			break
 		}
 	}
-	o.passedEarly = isBakewatch && watch.Outcome().PassedEarly
 	return o
 }

@@ -5,7 +5,6 @@ import "github.com/bakewatch/bakewatch/cmd/benchmark/simulator"
 // AlarmTally counts what one detector did with the deployments of a cell.
 type AlarmTally struct {
 	Deployments, Alarms int
-	EarlyPasses         int // before the end of the bake; only Bakewatch does that
 
 	// How many alarms, and rollbacks without asking, came at which scrape, from 1 on.
 	AlarmsByScrape, RollbacksByScrape [simulator.ScrapesPerBake + 1]int
@@ -15,14 +14,10 @@ type AlarmTally struct {
 type deploymentOutcome struct {
 	alarmScrapeNumber                 int // from 1 on; 0: no alarm
 	rollbackWithoutAskingScrapeNumber int // 0: none
-	passedEarly                       bool
 }
 
 func (t *AlarmTally) addOutcome(o deploymentOutcome) {
 	t.Deployments++
-	if o.passedEarly {
-		t.EarlyPasses++
-	}
 	if o.alarmScrapeNumber > 0 {
 		t.Alarms++
 		t.AlarmsByScrape[o.alarmScrapeNumber]++
@@ -36,7 +31,6 @@ func (t *AlarmTally) addOutcome(o deploymentOutcome) {
 func (t *AlarmTally) AddTally(o *AlarmTally) {
 	t.Deployments += o.Deployments
 	t.Alarms += o.Alarms
-	t.EarlyPasses += o.EarlyPasses
 	for i := range o.AlarmsByScrape {
 		t.AlarmsByScrape[i] += o.AlarmsByScrape[i]
 		t.RollbacksByScrape[i] += o.RollbacksByScrape[i]

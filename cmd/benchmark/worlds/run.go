@@ -30,10 +30,12 @@ func (c Scenario) String() string {
 // Config says what to simulate.
 type Config struct {
 	Seed                          uint64
-	HealthyDeploymentsPerScenario int // of each cell; of bad ones, a fifth and at least 40 are enough
+	HealthyDeploymentsPerScenario int
 	CellPattern                   *regexp.Regexp
 	WorkerCount                   int
 }
+
+func (c Config) badDeploymentsPerScenario() int { return max(40, c.HealthyDeploymentsPerScenario/10) }
 
 // Run simulates and judges all deployments.
 func (c Config) Run() Report {
@@ -71,19 +73,22 @@ func newCell(world World, requestsPerSecond float64, hasOldVersion bool) Scenari
 func (c Config) runCell(cell Scenario) cellResult {
 	deployments := c.HealthyDeploymentsPerScenario
 	if cell.fault != nil {
-		deployments = max(40, deployments/5)
+		deployments = c.badDeploymentsPerScenario()
+	} else if cell.goal == calmTarget {
+		deployments *= 2 // the strictest target needs a narrower confidence interval
 	}
 	r := cellResult{Scenario: cell, deploymentCount: deployments}
 	seed := c.Seed ^ uint64(crc32.ChecksumIEEE([]byte(cell.String())))<<20
 	for number := range uint64(deployments) {
-		o := cell.judgeDeployment(cell.simulateDeployment(seed, number))
-		if o.secondsToQuestion > 0 {
-			r.secondsToQuestion = append(r.secondsToQuestion, o.secondsToQuestion-cell.faultStart)
+		counts, faultStart := cell.simulateDeployment(seed, number)
+		o := counts.JudgeWithDefaultPlan()
+		if o.SecondsToQuestion > 0 {
+			r.secondsToQuestion = append(r.secondsToQuestion, o.SecondsToQuestion-faultStart)
 		}
-		if o.secondsToRollback > 0 {
-			r.secondsToRollback = append(r.secondsToRollback, o.secondsToRollback-cell.faultStart)
+		if o.SecondsToRollback > 0 {
+			r.secondsToRollback = append(r.secondsToRollback, o.SecondsToRollback-faultStart)
 		}
-		if o.isCalledHealthy {
+		if o.Passed {
 			r.calledHealthy++
 		}
 	}

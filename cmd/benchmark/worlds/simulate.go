@@ -2,26 +2,21 @@ package worlds
 
 import (
 	"math"
+	"slices"
+	"time"
 
+	"github.com/bakewatch/bakewatch/cmd/benchmark/bakewatch"
 	"github.com/bakewatch/bakewatch/cmd/benchmark/simulator"
 	"github.com/bakewatch/bakewatch/rules/eprocess"
 )
 
 const (
 	daySeconds             = 86_400
-	bakeSeconds            = 1800
+	watchSeconds           = 3 * simulator.BakeSeconds // a bake is extended twice at most
 	usualErrorRate         = 0.003
-	secondsBetweenReleases = 7200 // of services that are deployed often
-	longestColdStart       = 360  // seconds
+	minutesBetweenReleases = 60
+	longestColdStart       = 360 // seconds
 )
-
-// countsAroundDeployment is what was counted before and after a deployment.
-type countsAroundDeployment struct {
-	historyByMinute                    []eprocess.Counts
-	lastHalfHour                       []eprocess.Counts // before the deployment, by evaluation
-	newVersionCounts, oldVersionCounts []eprocess.Counts // by evaluation; oldVersionCounts is empty if it is gone
-	earlierDeploymentSecondsAgo        []int             // seconds before this one
-}
 
 // simulation holds what to expect in each step of the history and of the bake.
 type simulation struct {
@@ -33,13 +28,13 @@ type simulation struct {
 	errorRateByStep            []float64 // of all versions
 	brokenClientRequestsByStep []float64 // failing requests that one client sends besides
 	newVersionErrorRateByStep  []float64 // error rate in each step of the bake, besides errorRate
-	earlierDeploymentSteps     []int     // steps of earlier deployments
 }
 
-func (c Scenario) simulateDeployment(seed, number uint64) countsAroundDeployment {
+// simulateDeployment also returns how many seconds after the deployment a bad version begins to fail.
+func (c Scenario) simulateDeployment(seed, number uint64) (d bakewatch.CountsAroundDeployment, faultStart int) {
 	s := c.newSimulation(simulator.NewRandomStream(seed, number))
 	s.applyBackground()
-	s.deployEarlierVersions()
+	d.EarlierDeploymentMinutesAgo = s.deployEarlierVersions()
 	s.deployNewVersion()
 
 	newVersionCounts, oldVersionCounts := make([]eprocess.Counts, len(s.newVersionErrorRateByStep)), []eprocess.Counts(nil)
@@ -54,16 +49,14 @@ func (c Scenario) simulateDeployment(seed, number uint64) countsAroundDeployment
 		s.loseCounts(newVersionCounts)
 	}
 	perEvaluation := c.evaluationSeconds / s.stepSeconds
-	d := countsAroundDeployment{newVersionCounts: sumEvery(newVersionCounts, perEvaluation), oldVersionCounts: sumEvery(oldVersionCounts, perEvaluation)}
-	minutes, lastHalfHour := s.countHistory()
-	d.historyByMinute, d.lastHalfHour = minutes, sumEvery(lastHalfHour, perEvaluation)
+	d.EvaluationInterval = time.Duration(c.evaluationSeconds) * time.Second
+	d.NewVersion, d.OldVersion = eprocess.SumInGroups(newVersionCounts, perEvaluation), eprocess.SumInGroups(oldVersionCounts, perEvaluation)
+	minutes, lastHour := s.countHistory()
+	d.HistoryByMinute, d.RecentHistory = minutes, eprocess.SumInGroups(lastHour, perEvaluation)
 	if c.background == missedScrapes {
-		s.missScrapes(d.newVersionCounts)
+		s.missScrapes(d.NewVersion)
 	}
-	for _, step := range s.earlierDeploymentSteps {
-		d.earlierDeploymentSecondsAgo = append(d.earlierDeploymentSecondsAgo, (s.historySteps-step)*s.stepSeconds)
-	}
-	return d
+	return d, s.stepSeconds * max(0, slices.IndexFunc(s.newVersionErrorRateByStep, func(rate float64) bool { return rate > 0 }))
 }
 
 func (c Scenario) newSimulation(random simulator.RandomStream) *simulation {
@@ -76,9 +69,9 @@ func (c Scenario) newSimulation(random simulator.RandomStream) *simulation {
 		days = 5 // the rule reads more than a day if there were few errors
 	}
 	s.historySteps = days * daySeconds / s.stepSeconds
-	steps := s.historySteps + bakeSeconds/s.stepSeconds
+	steps := s.historySteps + watchSeconds/s.stepSeconds
 	s.requestsByStep, s.errorRateByStep, s.brokenClientRequestsByStep = make([]float64, steps), make([]float64, steps), make([]float64, steps)
-	s.newVersionErrorRateByStep = make([]float64, bakeSeconds/s.stepSeconds)
+	s.newVersionErrorRateByStep = make([]float64, watchSeconds/s.stepSeconds)
 	for i := range steps {
 		s.requestsByStep[i], s.errorRateByStep[i] = c.requestsPerSecond*float64(s.stepSeconds), errorRate
 	}
@@ -158,18 +151,17 @@ func (s *simulation) applyDrift() {
 	}
 }
 
-// deployEarlierVersions lets healthy versions start in the history.
-func (s *simulation) deployEarlierVersions() {
-	if !s.coldStart.isDeployedOften {
-		return
-	}
-	interval := s.convertSecondsToSteps(secondsBetweenReleases)
-	for release := s.random.IntN(interval); release < s.historySteps-s.convertSecondsToSteps(600); release += interval {
-		s.earlierDeploymentSteps = append(s.earlierDeploymentSteps, release)
+// deployEarlierVersions lets healthy versions start in the history, and returns when.
+func (s *simulation) deployEarlierVersions() (minutesAgo []int) {
+	last := 15 + s.random.IntN(minutesBetweenReleases)
+	for ago := last + (s.earlierDeployments-1)*minutesBetweenReleases; ago >= last; ago -= minutesBetweenReleases {
+		minutesAgo = append(minutesAgo, ago)
+		rates := s.errorRateByStep[s.historySteps-ago*60/s.stepSeconds:]
 		for i, share := range s.drawColdStart() {
-			s.errorRateByStep[release+i] = combineErrorRates(s.errorRateByStep[release+i], share)
+			rates[i] = combineErrorRates(rates[i], share)
 		}
 	}
+	return minutesAgo
 }
 
 // deployNewVersion lets the new version start, and fail if it is bad.
@@ -206,8 +198,10 @@ func (s *simulation) drawColdStart() []float64 {
 	for i := range rates {
 		second := (float64(i) + 0.5) * float64(s.stepSeconds)
 		switch {
-		case second >= duration, c.shape == coldStartBriefOutage && second >= duration/5:
-		case c.shape == coldStartConstant, c.shape == coldStartBriefOutage:
+		case c.shape == coldStartBriefOutage: // it may end within a step
+			rates[i] = peak * min(1, max(0, duration/5/float64(s.stepSeconds)-float64(i)))
+		case second >= duration:
+		case c.shape == coldStartConstant:
 			rates[i] = peak
 		case c.shape == coldStartExponentialFading:
 			rates[i] = peak * math.Exp(-3*second/duration)
@@ -218,17 +212,17 @@ func (s *simulation) drawColdStart() []float64 {
 	return rates
 }
 
-// countHistory returns the minutes before the deployment, and the steps of the last half hour. Older steps are
+// countHistory returns the minutes before the deployment, and the steps of the last hour. Older steps are
 // drawn as whole minutes, which saves most of the time.
-func (s *simulation) countHistory() (minutes, lastHalfHour []eprocess.Counts) {
-	stepsPerMinute, recent := 60/s.stepSeconds, s.historySteps-1800/s.stepSeconds
+func (s *simulation) countHistory() (minutes, lastHour []eprocess.Counts) {
+	stepsPerMinute, recent := 60/s.stepSeconds, s.historySteps-3600/s.stepSeconds
 	for step := 0; step < recent; step += stepsPerMinute {
 		minutes = append(minutes, s.drawRequestCountsOfSteps(step, step+stepsPerMinute))
 	}
 	for step := recent; step < s.historySteps; step++ {
-		lastHalfHour = append(lastHalfHour, s.drawRequestCountsOfSteps(step, step+1))
+		lastHour = append(lastHour, s.drawRequestCountsOfSteps(step, step+1))
 	}
-	return append(minutes, sumEvery(lastHalfHour, stepsPerMinute)...), lastHalfHour
+	return append(minutes, eprocess.SumInGroups(lastHour, stepsPerMinute)...), lastHour
 }
 
 // drawRequestCountsOfSteps draws what all versions count from one step until before another.
@@ -268,10 +262,10 @@ func (s *simulation) loseCounts(counts []eprocess.Counts) {
 
 // missScrapes removes 3% of the counts, and some in a row.
 func (s *simulation) missScrapes(counts []eprocess.Counts) {
-	gap, length := s.random.IntN(len(counts)), 4+s.random.IntN(12)
+	gap, length := s.random.IntN(simulator.ScrapesPerBake), 4+s.random.IntN(12)
 	for i := range counts {
 		if s.random.Float64() < 0.03 || i >= gap && i < gap+length {
-			counts[i] = eprocess.Missing
+			counts[i] = eprocess.MissingCounts
 		}
 	}
 }
@@ -299,21 +293,3 @@ func (s *simulation) forRandomEvents(perDay float64, happen func(step int)) {
 
 // combineErrorRates returns how many requests fail for at least one of two independent reasons.
 func combineErrorRates(a, b float64) float64 { return 1 - (1-a)*(1-b) }
-
-// sumEvery adds up so many counts each, as far as they are known. Incomplete sums at the end are left out.
-func sumEvery(counts []eprocess.Counts, size int) []eprocess.Counts {
-	sums := make([]eprocess.Counts, 0, len(counts)/size)
-	for ; len(counts) >= size; counts = counts[size:] {
-		sum, isKnown := eprocess.Counts{}, false
-		for _, c := range counts[:size] {
-			if c.Known() {
-				sum.Total, sum.Bad, isKnown = sum.Total+c.Total, sum.Bad+c.Bad, true
-			}
-		}
-		if !isKnown {
-			sum = eprocess.Missing
-		}
-		sums = append(sums, sum)
-	}
-	return sums
-}

@@ -9,15 +9,15 @@ import (
 
 // World is one kind of service and deployment.
 type World struct {
-	Name              string
-	background        background
-	hasNoErrorsBefore bool // else 0.3% of requests fail usually
-	coldStart         coldStart
-	fault             fault // nil: the version is healthy
-	faultStart        int   // seconds after the deployment
-	isAnnouncedLate   bool  // 1 to 3 minutes after the version went live
-	evaluationSeconds int   // between evaluations; 0: 15
-	goal              goal
+	Name               string
+	background         background
+	hasNoErrorsBefore  bool // else 0.3% of requests fail usually
+	coldStart          coldStart
+	fault              fault // nil: the version is healthy
+	earlierDeployments int   // healthy ones, one each hour
+	isAnnouncedLate    bool  // 1 to 3 minutes after the version went live
+	evaluationSeconds  int   // between evaluations; 0: 15
+	goal               goal
 }
 
 // goal is what a judge should reach. Zero values aren't checked.
@@ -48,10 +48,8 @@ const (
 
 // coldStart is the errors that vanish within 2 to 5 minutes of a deployment.
 type coldStart struct {
-	minPeak, maxPeak float64 // share of requests; both 0: versions start cleanly
-	shape            coldStartShape
-	// isDeployedOften says that the history has a deployment every two hours.
-	isDeployedOften         bool
+	minPeak, maxPeak        float64 // share of requests; both 0: versions start cleanly
+	shape                   coldStartShape
 	affectedDeploymentShare float64 // of deployments; 0: all
 }
 
@@ -116,24 +114,25 @@ func AllWorlds() []World {
 		{Name: "no error ever", hasNoErrorsBefore: true, background: steady, goal: calmTarget},
 		{Name: "no error ever, idle periods", hasNoErrorsBefore: true, background: idlePeriods, goal: calmTarget},
 		{Name: "cold start, level 3–30%", background: dailyCycle, coldStart: coldStart{minPeak: 0.03, maxPeak: 0.3, shape: coldStartConstant}, goal: coldTarget},
+		{Name: "cold start, level 3–30%, at each of 20 deployments", background: dailyCycle, coldStart: coldStart{minPeak: 0.03, maxPeak: 0.3, shape: coldStartConstant}, earlierDeployments: 20, goal: coldTarget},
 		{Name: "cold start, fast fading 5–50%", background: dailyCycle, coldStart: coldStart{minPeak: 0.05, maxPeak: 0.5, shape: coldStartExponentialFading}, goal: coldTarget},
-		{Name: "cold start, 15–60 s outage", background: dailyCycle, coldStart: coldStart{minPeak: 0.5, maxPeak: 1, shape: coldStartBriefOutage}, goal: coldTarget},
+		{Name: "cold start, 50–100% for 24–60 s", background: dailyCycle, coldStart: coldStart{minPeak: 0.5, maxPeak: 1, shape: coldStartBriefOutage}, goal: coldTarget},
 
 		{Name: "100% fail", background: dailyCycle, fault: newConstantFault(1), goal: outageTarget},
 		{Name: "20% fail", background: dailyCycle, fault: newConstantFault(0.2), goal: failing20PercentGoal},
 		{Name: "5% fail", background: dailyCycle, fault: newConstantFault(0.05), goal: failing5PercentGoal},
 		{Name: "1% fail", background: dailyCycle, fault: newConstantFault(0.01)},
-		{Name: "100% fail, earlier starts were clean", background: dailyCycle, coldStart: coldStart{isDeployedOften: true}, fault: newConstantFault(1), goal: outageTarget},
-		{Name: "20% fail, earlier starts were clean", background: dailyCycle, coldStart: coldStart{isDeployedOften: true}, fault: newConstantFault(0.2), goal: goal{secondsToQuestion: 60, secondsToRollback: 90, findsAll: true}},
-		{Name: "5% fail, earlier starts were clean", background: dailyCycle, coldStart: coldStart{isDeployedOften: true}, fault: newConstantFault(0.05), goal: goal{secondsToQuestion: 90, secondsToRollback: 120, findsAll: true}},
 		{Name: "100% fail, no error before", hasNoErrorsBefore: true, background: steady, fault: newConstantFault(1), goal: outageTarget},
 		{Name: "5% fail, no error before", hasNoErrorsBefore: true, background: steady, fault: newConstantFault(0.05), goal: failing5PercentGoal},
-		{Name: "100% fail from minute 10", background: dailyCycle, fault: failingFrom(600, 1), faultStart: 600, goal: outageTarget},
+		{Name: "100% fail from minute 10", background: dailyCycle, fault: failingFrom(600, 1), goal: outageTarget},
 		{Name: "fails 30 s of 2 min", background: dailyCycle, fault: flapping(30, 120, 1), goal: flappingFaultGoal},
 		{Name: "fails 20 s of 1 min", background: dailyCycle, fault: flapping(20, 60, 1), goal: flappingFaultGoal},
 		{Name: "fails 45 s of 5 min", background: dailyCycle, fault: flapping(45, 300, 1), goal: flappingFaultGoal},
-		{Name: "leak from minute 8", background: dailyCycle, fault: newLeakFault(8), faultStart: 480, goal: goal{findsAll: true}},
-		{Name: "leak from minute 20", background: dailyCycle, fault: newLeakFault(20), faultStart: 1200, goal: goal{findsAll: true}},
+		{Name: "leak from minute 8", background: dailyCycle, fault: newLeakFault(8), goal: goal{findsAll: true}},
+		{Name: "leak from minute 20", background: dailyCycle, fault: newLeakFault(20), goal: goal{findsAll: true}},
+		{Name: "100% fail, autoscaling", background: autoscaling, fault: newConstantFault(1), goal: outageTarget},
+		{Name: "20% fail, autoscaling", background: autoscaling, fault: newConstantFault(0.2), goal: goal{findsAll: true}},
+		{Name: "leak from minute 8, one broken client", background: brokenClient, fault: newLeakFault(8), goal: goal{findsAll: true}},
 		{Name: "20% fail, idle periods", background: idlePeriods, fault: newConstantFault(0.2)},
 		{Name: "5% fail, announced late", background: dailyCycle, fault: newConstantFault(0.05), isAnnouncedLate: true, goal: failing5PercentGoal},
 		{Name: "100% fail, announced late", background: dailyCycle, fault: newConstantFault(1), isAnnouncedLate: true, goal: outageTarget},
@@ -147,10 +146,18 @@ func AllWorlds() []World {
 	for _, peak := range [][2]float64{{0.01, 0.05}, {0.1, 0.5}} {
 		cold, name := coldStart{minPeak: peak[0], maxPeak: peak[1]}, fmt.Sprintf("cold start, %g–%g%%", 100*peak[0], 100*peak[1])
 		all = append(all, World{Name: name + ", deployed rarely", background: dailyCycle, coldStart: cold, goal: coldTarget})
-		cold.isDeployedOften = true
-		all = append(all, World{Name: name + ", deployed often", background: dailyCycle, coldStart: cold, goal: coldTarget})
+		all = append(all, World{Name: name + ", at each of 20 deployments", background: dailyCycle, coldStart: cold, earlierDeployments: 20, goal: coldTarget})
 		cold.affectedDeploymentShare = 0.1
-		all = append(all, World{Name: name + ", one in ten", background: dailyCycle, coldStart: cold, goal: coldTarget})
+		for _, n := range []int{10, 25, 40} {
+			all = append(all, World{Name: fmt.Sprintf("%s, at a tenth of %d deployments", name, n), background: dailyCycle, coldStart: cold, earlierDeployments: n, goal: coldTarget})
+		}
+	}
+	for _, n := range []int{10, 40} {
+		suffix := fmt.Sprintf(" after %d clean starts", n)
+		all = append(all,
+			World{Name: "20% fail" + suffix, background: dailyCycle, earlierDeployments: n, fault: newConstantFault(0.2), goal: goal{secondsToQuestion: 60, secondsToRollback: 90, findsAll: true}},
+			World{Name: "5% fail" + suffix, background: dailyCycle, earlierDeployments: n, fault: newConstantFault(0.05), goal: goal{secondsToQuestion: 90, secondsToRollback: 120, findsAll: true}},
+		)
 	}
 	for _, seconds := range []int{5, 60} {
 		suffix := fmt.Sprintf(", evaluated every %d s", seconds)

@@ -22,8 +22,8 @@ func TestClearCasesMeetTheirTargets(t *testing.T) {
 func TestRowsThatMissTheirTargetComeFirst(t *testing.T) {
 	met, missed := newCell(World{Name: "met", goal: coldTarget}, 10, false), newCell(World{Name: "missed", goal: coldTarget}, 10, false)
 	r := Report{results: []cellResult{{Scenario: met, deploymentCount: 300}, {Scenario: missed, deploymentCount: 300, secondsToQuestion: make([]int, 30)}}}
-	page := r.Markdown()
-	if first, second := strings.Index(page, "| missed | 10"), strings.Index(page, "| met | 10"); first < 0 || first > second {
-		t.Errorf("%s", page)
+	first, second := r.MissedTargetsMarkdown(), r.OtherCellsMarkdown()
+	if !strings.Contains(first, "| missed | 10") || strings.Contains(first, "| met | 10") || !strings.Contains(second, "| met | 10") {
+		t.Errorf("%s%s", first, second)
 	}
 }

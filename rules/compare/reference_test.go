@@ -11,51 +11,51 @@ import (
 	"github.com/bakewatch/bakewatch/rules/compare"
 )
 
-// skies is checkout, and the service that it borrows.
-type skies struct {
-	checkout, search *service
+// referenceScenario is checkout, and the service that it borrows.
+type referenceScenario struct {
+	checkout, search *simulatedService
 	limit            *float64
 	previous         string
 	bad              []rules.TimeRange // of search
 }
 
-func newSkies() *skies {
-	return &skies{checkout: newService(0.002, 300), search: newService(0.001, 400)}
+func newReferenceScenario() *referenceScenario {
+	return &referenceScenario{checkout: newSimulatedService(0.002, 300), search: newSimulatedService(0.001, 400)}
 }
 
-// of answers for the service that a query is about.
-func (s *skies) of(q rules.Query, at time.Time) counts {
+// countsForQuery answers for the service that a query is about.
+func (s *referenceScenario) countsForQuery(q rules.Query, at time.Time) counts {
 	if q.PlaceholderValues["service"] == "search" {
-		return s.search.past(at)
+		return s.search.historyAt(at)
 	}
-	return s.checkout.past(at)
+	return s.checkout.historyAt(at)
 }
 
-// begin begins evidence that borrows search, and knows its past.
-func (s *skies) begin(t *testing.T) rules.EvidenceNeedingBaseline {
+// newEvidence begins evidence that borrows search, and knows its past.
+func (s *referenceScenario) newEvidence(t *testing.T) rules.EvidenceNeedingBaseline {
 	t.Helper()
-	own := config()
+	own := newTestConfig()
 	own.Limit = s.limit
-	rule, err := compare.New(own)
+	rule, err := compare.NewRule(own)
 	if err != nil {
 		t.Fatal(err)
 	}
-	theirs, err := compare.New(config())
+	theirs, err := compare.NewRule(newTestConfig())
 	if err != nil {
 		t.Fatal(err)
 	}
-	borrowing, err := rule.Borrow([]compare.Lent{{Service: "search", Rule: theirs}})
+	borrowing, err := rule.WithReferenceServices([]compare.ReferenceRule{{Service: "search", Rule: theirs}})
 	if err != nil {
 		t.Fatal(err)
 	}
-	d := deployment()
+	d := newTestDeployment()
 	d.PreviousVersion = s.previous
 	e := borrowing.NewEvidence(d).(rules.EvidenceNeedingBaseline)
 	e.(rules.EvidenceWithReferenceServices).SetUnusableReferencePeriods("search", rules.UnusableReferencePeriods{BadVersionPeriods: s.bad})
-	return s.learn(t, e)
+	return s.answerBaselineRequests(t, e)
 }
 
-func (s *skies) learn(t *testing.T, e rules.EvidenceNeedingBaseline) rules.EvidenceNeedingBaseline {
+func (s *referenceScenario) answerBaselineRequests(t *testing.T, e rules.EvidenceNeedingBaseline) rules.EvidenceNeedingBaseline {
 	t.Helper()
 	for range 10 {
 		want, more := e.NextBaselineRequest()
@@ -64,11 +64,11 @@ func (s *skies) learn(t *testing.T, e rules.EvidenceNeedingBaseline) rules.Evide
 		}
 		results := make([][]rules.QueryResult, len(want.Queries))
 		for at := want.From; !at.After(want.To); at = at.Add(want.Step) {
-			c := s.of(want.Queries[0], at)
+			c := s.countsForQuery(want.Queries[0], at)
 			if want.Step > interval { // a row of several looks: their sum would take long to draw
 				c.bad, c.total = c.bad*float64(want.Step/interval), c.total*float64(want.Step/interval)
 			}
-			for i, r := range c.results() {
+			for i, r := range c.queryResults() {
 				results[i] = append(results[i], r)
 			}
 		}
@@ -78,8 +78,8 @@ func (s *skies) learn(t *testing.T, e rules.EvidenceNeedingBaseline) rules.Evide
 	return nil
 }
 
-// outage is how many times the usual is bad: twenty minutes of trouble from the tenth on.
-func outage(look int) float64 {
+// errorFactorDuringOutage is how many times the usual is bad: twenty minutes of trouble from the tenth on.
+func errorFactorDuringOutage(look int) float64 {
 	if look >= 40 {
 		return 20
 	}
@@ -87,14 +87,16 @@ func outage(look int) float64 {
 }
 
 func TestAnOutageThatABorrowedServiceSharesIsNoBreach(t *testing.T) {
-	s := newSkies()
-	alone := config()
-	d := deployment()
+	s := newReferenceScenario()
+	alone := newTestConfig()
+	d := newTestDeployment()
 	d.PreviousVersion = ""
-	if _, at := bake(begin(t, alone, d, s.checkout), bakeLooks, func(k int) []counts { return []counts{s.checkout.look(outage(k))} }); at == 0 {
+	if _, at := evaluateUntilBreach(newEvidenceWithHistory(t, alone, d, s.checkout), evaluationsPerBake, func(k int) []counts { return []counts{s.checkout.drawCounts(errorFactorDuringOutage(k))} }); at == 0 {
 		t.Fatal("without it the outage is no breach")
 	}
-	answer, at := bake(s.begin(t), bakeLooks, func(k int) []counts { return []counts{s.checkout.look(outage(k)), s.search.look(2 * outage(k))} })
+	answer, at := evaluateUntilBreach(s.newEvidence(t), evaluationsPerBake, func(k int) []counts {
+		return []counts{s.checkout.drawCounts(errorFactorDuringOutage(k)), s.search.drawCounts(2 * errorFactorDuringOutage(k))}
+	})
 	if at != 0 || answer.BakeEndVerdictIfInconclusive != rules.VerdictInconclusive || answer.IsProvenHealthy {
 		t.Fatalf("after %d looks: %+v", at, answer)
 	}
@@ -110,8 +112,8 @@ func TestAnOutageThatABorrowedServiceSharesIsNoBreach(t *testing.T) {
 
 func TestWhatIsWorseThanTheWeatherIsABreach(t *testing.T) {
 	for name, weather := range map[string]float64{"fair": 1, "bad": 30} {
-		s := newSkies()
-		answer, at := bake(s.begin(t), bakeLooks, func(int) []counts { return []counts{s.checkout.look(60), s.search.look(weather)} })
+		s := newReferenceScenario()
+		answer, at := evaluateUntilBreach(s.newEvidence(t), evaluationsPerBake, func(int) []counts { return []counts{s.checkout.drawCounts(60), s.search.drawCounts(weather)} })
 		if at == 0 || at > 10 || strings.Contains(answer.Reason, "search by ") != (weather > 1) {
 			t.Errorf("%s weather, after %d looks: %+v", name, at, answer)
 		}
@@ -119,8 +121,8 @@ func TestWhatIsWorseThanTheWeatherIsABreach(t *testing.T) {
 }
 
 func TestInFairWeatherNothingIsSaidOfIt(t *testing.T) {
-	s := newSkies()
-	answer, at := bake(s.begin(t), bakeLooks, func(int) []counts { return []counts{s.checkout.look(1), s.search.look(1)} })
+	s := newReferenceScenario()
+	answer, at := evaluateUntilBreach(s.newEvidence(t), evaluationsPerBake, func(int) []counts { return []counts{s.checkout.drawCounts(1), s.search.drawCounts(1)} })
 	if at != 0 || answer.BakeEndVerdictIfInconclusive != rules.VerdictHealthy && answer.Verdict != rules.VerdictHealthy || strings.Contains(answer.Reason, "search") {
 		t.Errorf("after %d looks: %+v", at, answer)
 	}
@@ -138,21 +140,21 @@ func TestAServiceThatCannotTellDoesNotSpeakAndTheVerdictSaysSo(t *testing.T) {
 		past   counts
 		want   string
 	}{
-		"no series":           {none.results(), rules.UnusableReferencePeriods{}, counts{1, 400}, "No series of requests."},
-		"no number":           {counts{-5, 400}.results(), rules.UnusableReferencePeriods{}, counts{1, 400}, ""},
+		"no series":           {missingCounts.queryResults(), rules.UnusableReferencePeriods{}, counts{1, 400}, "No series of requests."},
+		"no number":           {counts{-5, 400}.queryResults(), rules.UnusableReferencePeriods{}, counts{1, 400}, ""},
 		"a failed query":      {rest(rules.QueryResult{Err: rules.NewQueryError(rules.QueryTimedOut, "too slow")}), rules.UnusableReferencePeriods{}, counts{1, 400}, "Prometheus gives no usable answer: too slow."},
-		"hardly any requests": {counts{3, 3}.results(), rules.UnusableReferencePeriods{}, counts{1, 400}, "It has too little traffic."},
-		"its own deployment":  {counts{200, 400}.results(), rules.UnusableReferencePeriods{PeriodsAffectedByOwnDeployments: []rules.TimeRange{{From: live.Add(-time.Hour), To: live.Add(time.Hour)}}}, counts{1, 400}, "Its last deployment has not passed."},
-		"no history":          {counts{200, 400}.results(), rules.UnusableReferencePeriods{}, none, "There is no history."},
+		"hardly any requests": {counts{3, 3}.queryResults(), rules.UnusableReferencePeriods{}, counts{1, 400}, "It has too little traffic."},
+		"its own deployment":  {counts{200, 400}.queryResults(), rules.UnusableReferencePeriods{PeriodsAffectedByOwnDeployments: []rules.TimeRange{{From: deployedAt.Add(-time.Hour), To: deployedAt.Add(time.Hour)}}}, counts{1, 400}, "Its last deployment has not passed."},
+		"no history":          {counts{200, 400}.queryResults(), rules.UnusableReferencePeriods{}, missingCounts, "There is no history."},
 	} {
 		t.Run(name, func(t *testing.T) {
-			s := newSkies()
-			s.search.past = func(time.Time) counts { return test.past }
-			e := s.begin(t)
+			s := newReferenceScenario()
+			s.search.historyAt = func(time.Time) counts { return test.past }
+			e := s.newEvidence(t)
 			e.(rules.EvidenceWithReferenceServices).SetUnusableReferencePeriods("search", test.tell)
 			answer, at := rules.Evaluation{}, 0
 			for k := 0; k < 20 && at == 0; k++ {
-				answers := []rules.Evaluation{e.AddQueryResultsAndEvaluate(live.Add(time.Duration(k+1)*interval), slices.Concat(s.checkout.look(20).results(), test.search))}
+				answers := []rules.Evaluation{e.AddQueryResultsAndEvaluate(deployedAt.Add(time.Duration(k+1)*interval), slices.Concat(s.checkout.drawCounts(20).queryResults(), test.search))}
 				rules.CombineTestsAndMarkBreaches(answers, 0)
 				if answer = answers[0]; answer.Verdict == rules.VerdictBreached {
 					at = k + 1
@@ -170,12 +172,12 @@ func TestAServiceThatCannotTellDoesNotSpeakAndTheVerdictSaysSo(t *testing.T) {
 
 // A service that was bad alone for a while, by its own deployment, speaks again afterwards.
 func TestAServiceSpeaksAgainOnceItsDeploymentHasPassed(t *testing.T) {
-	s := newSkies()
-	e := s.begin(t)
-	e.(rules.EvidenceWithReferenceServices).SetUnusableReferencePeriods("search", rules.UnusableReferencePeriods{PeriodsAffectedByOwnDeployments: []rules.TimeRange{{From: live, To: live.Add(5 * time.Minute)}}})
+	s := newReferenceScenario()
+	e := s.newEvidence(t)
+	e.(rules.EvidenceWithReferenceServices).SetUnusableReferencePeriods("search", rules.UnusableReferencePeriods{PeriodsAffectedByOwnDeployments: []rules.TimeRange{{From: deployedAt, To: deployedAt.Add(5 * time.Minute)}}})
 	said := []string{}
 	for k := range 40 {
-		answer := e.AddQueryResultsAndEvaluate(live.Add(time.Duration(k+1)*interval), slices.Concat(s.checkout.look(1).results(), s.search.look(1).results()))
+		answer := e.AddQueryResultsAndEvaluate(deployedAt.Add(time.Duration(k+1)*interval), slices.Concat(s.checkout.drawCounts(1).queryResults(), s.search.drawCounts(1).queryResults()))
 		if w := answer.ReferenceObservations; len(said) == 0 || said[len(said)-1] != w[0].NotComparedReason {
 			said = append(said, w[0].NotComparedReason)
 		}
@@ -186,23 +188,25 @@ func TestAServiceSpeaksAgainOnceItsDeploymentHasPassed(t *testing.T) {
 }
 
 func TestServicesThatAreMissedByTheOutageExcuseNothing(t *testing.T) {
-	s := newSkies()
-	_, at := bake(s.begin(t), bakeLooks, func(k int) []counts { return []counts{s.checkout.look(outage(k)), s.search.look(1)} })
+	s := newReferenceScenario()
+	_, at := evaluateUntilBreach(s.newEvidence(t), evaluationsPerBake, func(k int) []counts {
+		return []counts{s.checkout.drawCounts(errorFactorDuringOutage(k)), s.search.drawCounts(1)}
+	})
 	if at < 41 || at > 46 {
 		t.Errorf("after %d looks", at)
 	}
 }
 
 func TestWhatTheServiceCountedWhileItsOwnVersionsWereBadIsNotNormalThere(t *testing.T) {
-	s := newSkies()
-	s.bad = []rules.TimeRange{{From: live.Add(-20 * time.Hour), To: live.Add(-time.Hour)}}
-	s.search.past = func(at time.Time) counts {
+	s := newReferenceScenario()
+	s.bad = []rules.TimeRange{{From: deployedAt.Add(-20 * time.Hour), To: deployedAt.Add(-time.Hour)}}
+	s.search.historyAt = func(at time.Time) counts {
 		if s.bad[0].Contains(at) {
 			return counts{80, 400}
 		}
 		return counts{0.4, 400}
 	}
-	answer, _ := bake(s.begin(t), 1, func(int) []counts { return []counts{s.checkout.look(1), s.search.look(1)} })
+	answer, _ := evaluateUntilBreach(s.newEvidence(t), 1, func(int) []counts { return []counts{s.checkout.drawCounts(1), s.search.drawCounts(1)} })
 	if level := answer.ReferenceObservations[0].UsualBadShare; level > 0.002 {
 		t.Errorf("the level is %v", level)
 	}
@@ -210,13 +214,15 @@ func TestWhatTheServiceCountedWhileItsOwnVersionsWereBadIsNotNormalThere(t *test
 
 // The old version serves in the same minutes: it knows better than another service.
 func TestWhileAControlOfItsOwnSpeaksNothingIsBorrowed(t *testing.T) {
-	s := newSkies()
+	s := newReferenceScenario()
 	s.previous = "1"
-	answer, at := bake(s.begin(t), bakeLooks, func(int) []counts { return []counts{s.checkout.look(30), s.checkout.look(1), s.search.look(60)} })
+	answer, at := evaluateUntilBreach(s.newEvidence(t), evaluationsPerBake, func(int) []counts {
+		return []counts{s.checkout.drawCounts(30), s.checkout.drawCounts(1), s.search.drawCounts(60)}
+	})
 	if at == 0 || at > 5 || answer.ReferenceObservations != nil || strings.Contains(answer.Reason, "search") {
 		t.Errorf("after %d looks: %+v", at, answer)
 	}
-	answer, at = bake(s.begin(t), 20, func(int) []counts { return []counts{s.checkout.look(30), none, s.search.look(60)} })
+	answer, at = evaluateUntilBreach(s.newEvidence(t), 20, func(int) []counts { return []counts{s.checkout.drawCounts(30), missingCounts, s.search.drawCounts(60)} })
 	if at != 0 || len(answer.ReferenceObservations) != 1 || !strings.Contains(answer.Reason, "search by ") {
 		t.Errorf("once it is gone, after %d looks: %+v", at, answer)
 	}
@@ -224,37 +230,39 @@ func TestWhileAControlOfItsOwnSpeaksNothingIsBorrowed(t *testing.T) {
 
 // A limit is absolute; but who is to blame may be told by the weather.
 func TestALimitIsProvedInAnyWeatherAndTheWeatherIsSaidToShareIt(t *testing.T) {
-	s := newSkies()
+	s := newReferenceScenario()
 	s.limit = new(0.01)
-	answer, at := bake(s.begin(t), bakeLooks, func(int) []counts { return []counts{s.checkout.look(20), s.search.look(40)} })
+	answer, at := evaluateUntilBreach(s.newEvidence(t), evaluationsPerBake, func(int) []counts { return []counts{s.checkout.drawCounts(20), s.search.drawCounts(40)} })
 	if at == 0 || !answer.ReferenceObservations[0].ExplainsBreach || !strings.Contains(answer.Reason, "Only the limit counts: other services got worse as well. Other services got worse in the same minutes: search by ") {
 		t.Errorf("after %d looks: %+v", at, answer)
 	}
-	if answer, at = bake(s.begin(t), bakeLooks, func(int) []counts { return []counts{s.checkout.look(100), s.search.look(40)} }); at == 0 || answer.ReferenceObservations[0].ExplainsBreach {
+	if answer, at = evaluateUntilBreach(s.newEvidence(t), evaluationsPerBake, func(int) []counts { return []counts{s.checkout.drawCounts(100), s.search.drawCounts(40)} }); at == 0 || answer.ReferenceObservations[0].ExplainsBreach {
 		t.Errorf("what is proved to be worse than the weather is shared: after %d looks: %+v", at, answer)
 	}
-	s.limit, s.search.rate = new(0.002), 40_000
-	s.search.past = func(time.Time) counts { return counts{40, 40_000} }
-	if answer, at = bake(s.begin(t), bakeLooks, func(int) []counts { return []counts{s.checkout.look(16), s.search.look(11)} }); at == 0 || answer.ReferenceObservations[0].IncreaseAboveNormal == 0 || answer.ReferenceObservations[0].ExplainsBreach {
+	s.limit, s.search.requestsPerEvaluation = new(0.002), 40_000
+	s.search.historyAt = func(time.Time) counts { return counts{40, 40_000} }
+	if answer, at = evaluateUntilBreach(s.newEvidence(t), evaluationsPerBake, func(int) []counts { return []counts{s.checkout.drawCounts(16), s.search.drawCounts(11)} }); at == 0 || answer.ReferenceObservations[0].IncreaseAboveNormal == 0 || answer.ReferenceObservations[0].ExplainsBreach {
 		t.Errorf("what is three times the rise elsewhere is shared: after %d looks: %+v", at, answer)
 	}
 }
 
 func TestSeveralServicesAreNamedEachWithItsRise(t *testing.T) {
-	s := newSkies()
-	rule, err := compare.New(config())
+	s := newReferenceScenario()
+	rule, err := compare.NewRule(newTestConfig())
 	if err != nil {
 		t.Fatal(err)
 	}
-	lent := []compare.Lent{{Service: "cart", Missing: "There is no plan of it."}, {Service: "search", Rule: rule}, {Service: "mail", Rule: rule}}
-	borrowing, err := rule.Borrow(lent)
+	lent := []compare.ReferenceRule{{Service: "cart", MissingReason: "There is no plan of it."}, {Service: "search", Rule: rule}, {Service: "mail", Rule: rule}}
+	borrowing, err := rule.WithReferenceServices(lent)
 	if err != nil {
 		t.Fatal(err)
 	}
-	d := deployment()
+	d := newTestDeployment()
 	d.PreviousVersion = ""
-	e := s.learn(t, borrowing.NewEvidence(d).(rules.EvidenceNeedingBaseline))
-	answer, _ := bake(e, 20, func(int) []counts { return []counts{s.checkout.look(10), s.search.look(20), s.checkout.look(10)} })
+	e := s.answerBaselineRequests(t, borrowing.NewEvidence(d).(rules.EvidenceNeedingBaseline))
+	answer, _ := evaluateUntilBreach(e, 20, func(int) []counts {
+		return []counts{s.checkout.drawCounts(10), s.search.drawCounts(20), s.checkout.drawCounts(10)}
+	})
 	if !strings.Contains(answer.Reason, "search by ") || !strings.Contains(answer.Reason, " points, mail by ") || !strings.Contains(answer.Reason, "Not compared with cart. There is no plan of it.") {
 		t.Errorf("%s", answer.Reason)
 	}
@@ -264,25 +272,25 @@ func TestSeveralServicesAreNamedEachWithItsRise(t *testing.T) {
 }
 
 func TestOnlyWhatIsBorrowedIsOptionalToAsk(t *testing.T) {
-	rule, err := compare.New(config())
+	rule, err := compare.NewRule(newTestConfig())
 	if err != nil {
 		t.Fatal(err)
 	}
-	borrowing, err := rule.Borrow([]compare.Lent{{Service: "search", Rule: rule}})
+	borrowing, err := rule.WithReferenceServices([]compare.ReferenceRule{{Service: "search", Rule: rule}})
 	if err != nil {
 		t.Fatal(err)
 	}
-	for i, q := range borrowing.Queries(deployment()) {
+	for i, q := range borrowing.Queries(newTestDeployment()) {
 		if q.IsOptional != (q.PlaceholderValues["service"] == "search") || q.IsOptional != (i >= 4) {
 			t.Errorf("query %d: %+v", i, q)
 		}
 	}
-	e := borrowing.NewEvidence(deployment()).(rules.EvidenceNeedingBaseline)
+	e := borrowing.NewEvidence(newTestDeployment()).(rules.EvidenceNeedingBaseline)
 	var optional []bool
 	for want, more := e.NextBaselineRequest(); more; want, more = e.NextBaselineRequest() {
 		optional = append(optional, want.IsOptional())
 		results := make([][]rules.QueryResult, len(want.Queries))
-		for i, r := range (counts{1, 300}).results() {
+		for i, r := range (counts{1, 300}).queryResults() {
 			results[i] = slices.Repeat([]rules.QueryResult{r}, want.InstantCount())
 		}
 		e.LearnBaseline(results, nil)
@@ -293,19 +301,19 @@ func TestOnlyWhatIsBorrowedIsOptionalToAsk(t *testing.T) {
 }
 
 func TestAHistoryThatCannotBeReadIsNotAskedForAgain(t *testing.T) {
-	rule, err := compare.New(config())
+	rule, err := compare.NewRule(newTestConfig())
 	if err != nil {
 		t.Fatal(err)
 	}
-	borrowing, err := rule.Borrow([]compare.Lent{{Service: "search", Rule: rule}})
+	borrowing, err := rule.WithReferenceServices([]compare.ReferenceRule{{Service: "search", Rule: rule}})
 	if err != nil {
 		t.Fatal(err)
 	}
-	e := borrowing.NewEvidence(deployment()).(rules.EvidenceNeedingBaseline)
+	e := borrowing.NewEvidence(newTestDeployment()).(rules.EvidenceNeedingBaseline)
 	asked := 0
 	for want, more := e.NextBaselineRequest(); more && asked < 20; want, more = e.NextBaselineRequest() {
 		results := make([][]rules.QueryResult, len(want.Queries))
-		for i, r := range (counts{1, 300}).results() {
+		for i, r := range (counts{1, 300}).queryResults() {
 			if want.IsOptional() {
 				asked++
 				r = rules.QueryResult{Err: rules.NewQueryError(rules.QueryTimedOut, "too slow")}
@@ -314,38 +322,38 @@ func TestAHistoryThatCannotBeReadIsNotAskedForAgain(t *testing.T) {
 		}
 		e.LearnBaseline(results, nil)
 	}
-	answer := e.AddQueryResultsAndEvaluate(live.Add(interval), slices.Concat(counts{1, 300}.results(), none.results(), counts{1, 300}.results()))
+	answer := e.AddQueryResultsAndEvaluate(deployedAt.Add(interval), slices.Concat(counts{1, 300}.queryResults(), missingCounts.queryResults(), counts{1, 300}.queryResults()))
 	if asked != 2 || !strings.Contains(answer.Reason, "Not compared with search. Its history was not read. Prometheus gives no usable answer: too slow.") {
 		t.Errorf("asked %d queries: %s", asked, answer.Reason)
 	}
 }
 
 func TestWhatIsWantedCannotBeBorrowed(t *testing.T) {
-	c := config()
-	c.Fewer = true
-	rule, err := compare.New(c)
+	c := newTestConfig()
+	c.FewerIsWorse = true
+	rule, err := compare.NewRule(c)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := rule.Borrow([]compare.Lent{{Service: "search", Rule: rule}}); err == nil {
+	if _, err := rule.WithReferenceServices([]compare.ReferenceRule{{Service: "search", Rule: rule}}); err == nil {
 		t.Error("it borrows")
 	}
 }
 
 // Counters that come back after hours are not taken for an outage.
 func TestTheFirstDataOfAServiceAfterAGapSaysNothing(t *testing.T) {
-	s := newSkies()
-	e := s.begin(t)
+	s := newReferenceScenario()
+	e := s.newEvidence(t)
 	var rose []int
 	for k := range 8 {
-		search := none
+		search := missingCounts
 		if k >= 4 {
-			search = s.search.look(1)
+			search = s.search.drawCounts(1)
 		}
 		if k == 4 {
 			search = counts{1e6, 1e6}
 		}
-		if answer := e.AddQueryResultsAndEvaluate(live.Add(time.Duration(k+1)*interval), slices.Concat(s.checkout.look(1).results(), search.results())); answer.ReferenceObservations[0].IncreaseAboveNormal > 0 {
+		if answer := e.AddQueryResultsAndEvaluate(deployedAt.Add(time.Duration(k+1)*interval), slices.Concat(s.checkout.drawCounts(1).queryResults(), search.queryResults())); answer.ReferenceObservations[0].IncreaseAboveNormal > 0 {
 			rose = append(rose, k)
 		}
 	}

@@ -1,0 +1,112 @@
+package compare
+
+import (
+	"github.com/bakewatch/bakewatch/rules"
+	"github.com/bakewatch/bakewatch/rules/eprocess"
+)
+
+// NextBaselineRequest implements rules.EvidenceNeedingBaseline. The service's own history comes before those of its references.
+func (e *evidence) NextBaselineRequest() (rules.BaselineRequest, bool) {
+	if s := e.referenceServiceToLoad(); s != nil {
+		request, _ := s.history.NextBaselineRequest()
+		markOptional(request.Queries)
+		return request, true
+	}
+	return e.history.NextBaselineRequest()
+}
+
+// LearnBaseline implements rules.EvidenceNeedingBaseline.
+func (e *evidence) LearnBaseline(results [][]rules.QueryResult, excluded []rules.TimeRange) {
+	if s := e.referenceServiceToLoad(); s != nil {
+		s.learnHistory(results)
+		return
+	}
+	e.history.LearnBaseline(results, excluded)
+}
+
+func (e *evidence) referenceServiceToLoad() *referenceService {
+	for _, s := range e.referenceServices {
+		if e.history.isComplete() && s.unusableReason == "" && !s.history.isComplete() {
+			return s
+		}
+	}
+	return nil
+}
+
+// LearnStartups implements rules.EvidenceUsingStartups.
+func (e *evidence) LearnStartups(earlier []rules.StartupRecord) { e.warmUp.EarlierStartups = earlier }
+
+// startJudge turns what is known from before the deployment into the judge's configuration.
+func (e *evidence) startJudge() {
+	lastHalfHour, c := e.history.lastHalfHour, &e.judgeConfig
+	*c = eprocess.JudgeConfig{TestSettings: e.testSettings(), FewerIsWorse: e.FewerIsWorse, HasReferenceServices: len(e.referenceServices) > 0}
+	if c.History, c.HasHistory = e.history.estimateBaselineAndFreeRows(); c.HasHistory {
+		e.earlierTrouble = c.History.FindEarlierTrouble(eprocess.SumInGroups(lastHalfHour, e.evaluationsPerStep()), c.RequiredEValue)
+	}
+	c.SmallestRegressionShare = e.addRegressionMargin(c.History.UsualShare)
+	if e.Limit != nil {
+		c.Limit, c.HasLimit, e.shownNullShare = *e.Limit, true, *e.Limit
+	}
+	if e.Rate != nil {
+		c.LargeRegressionRate = e.Rate.LargeRegressionRate
+	}
+	if e.requiresImprovement() {
+		c.ApplyRequiredImprovement = e.applyRequiredImprovement
+	}
+	e.baselineCounts = map[rules.ControlGroupKind]eprocess.Counts{}
+	for _, kind := range e.controlKinds(e.deployment) {
+		if kind == rules.ControlBeforeDeployment || kind == rules.ControlLoadTest {
+			e.missingControlReasons[kind] = e.addBaselineOrSayWhyNot(kind)
+		}
+	}
+	for _, control := range e.controls {
+		c.ControlBaselines = append(c.ControlBaselines, e.historyOrAssumedBaseline())
+		c.IsControlFromThePast = append(c.IsControlFromThePast, control.kind == rules.ControlLastWeek)
+	}
+	for _, s := range e.referenceServices {
+		s.estimateBaseline()
+	}
+	e.judge = eprocess.NewJudge(*c)
+}
+
+func (e *evidence) addBaselineOrSayWhyNot(kind rules.ControlGroupKind) (missingReason string) {
+	c := &e.judgeConfig
+	baseline := c.History
+	if kind == rules.ControlLoadTest {
+		sample, ok := e.ReadLoadTestCounts(e.history.cutoff)
+		if !ok {
+			return "The load test's summary lacks the needed numbers."
+		}
+		baseline = eprocess.NewBaselineFromSample(sample, e.addRegressionMargin, c.History, c.HasHistory)
+	} else if !c.HasHistory {
+		return e.history.missingReason
+	}
+	shown, testability := baseline, eprocess.ImprovementTestable
+	if e.requiresImprovement() {
+		shown, testability = baseline.WithRequiredImprovement(e.applyRequiredImprovement)
+	}
+	if testability != eprocess.ImprovementTestable {
+		return e.describeUntestableImprovement(testability, baseline.SampleCounts.BadShare())
+	}
+	if len(c.Baselines) == 0 {
+		e.shownNullShare = shown.NullShare
+	}
+	c.Baselines, e.baselineCounts[kind] = append(c.Baselines, baseline), baseline.SampleCounts
+	return ""
+}
+
+// historyOrAssumedBaseline falls back on the limit, and then on a guess. The comparison with a control doesn't depend on that.
+func (e *evidence) historyOrAssumedBaseline() eprocess.Baseline {
+	share := 0.01
+	switch {
+	case e.judgeConfig.HasHistory:
+		return e.judgeConfig.History
+	case e.Limit != nil:
+		share = *e.Limit
+	case e.Rate != nil:
+		share = e.Rate.LargeRegressionRate / 10
+	}
+	b := eprocess.NewFixedBaseline(share, eprocess.Baseline{}, false)
+	b.FewerIsWorse = e.FewerIsWorse
+	return b
+}

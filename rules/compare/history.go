@@ -1,0 +1,178 @@
+package compare
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/bakewatch/bakewatch/rules"
+	"github.com/bakewatch/bakewatch/rules/eprocess"
+	"github.com/bakewatch/bakewatch/rules/promql"
+	"github.com/bakewatch/bakewatch/rules/threshold"
+)
+
+const (
+	minHistoryEvents = 100
+	// minWantedHistoryEvents is needed because nothing can be used less than a feature that was never used.
+	minWantedHistoryEvents = 20
+	noHistoryReason        = "There is no history."
+)
+
+// historyLoader reads what a service counted before a deployment, one request at a time.
+type historyLoader struct {
+	config   *Config
+	arm      promql.ComparisonArm
+	end      time.Time // the last instant that is surely before the deployment
+	nextPart historyPart
+	reader   countReader
+
+	cutoff        float64
+	missingReason string
+	rows          []eprocess.Counts
+	lastHalfHour  []eprocess.Counts // by evaluation
+}
+
+type historyPart uint8
+
+// The parts, in the order in which they are read.
+const (
+	historyCutoff historyPart = iota
+	historyLastDay
+	historyRestOfWeek // only if the last day has few bad events
+	historyLastHalfHour
+	historyComplete
+)
+
+func newHistoryLoader(c *Config, d rules.Deployment) historyLoader {
+	h := historyLoader{config: c, arm: promql.WholeServiceArm(d), end: d.OccurredAt.Add(-rules.MaxDeployAnnouncementDelay), nextPart: historyLastDay}
+	switch {
+	case c.learnsCutoff():
+		h.nextPart = historyCutoff
+	case c.Rate != nil: // a day never has enough
+		h.nextPart = historyRestOfWeek
+	}
+	return h
+}
+
+// roundedEnd is where the long requests end, so that watches of one service can share them.
+func (h *historyLoader) roundedEnd() time.Time {
+	return h.end.Truncate(max(10*time.Minute, h.config.evaluationInterval()))
+}
+
+func (h *historyLoader) rowDuration() time.Duration {
+	return max(time.Minute, h.config.evaluationInterval())
+}
+
+func (h *historyLoader) isComplete() bool { return h.nextPart == historyComplete }
+
+func (h *historyLoader) isCutoffUnknown() bool { return h.config.learnsCutoff() && h.cutoff == 0 }
+
+// NextBaselineRequest implements rules.EvidenceNeedingBaseline.
+func (h *historyLoader) NextBaselineRequest() (rules.BaselineRequest, bool) {
+	const day = 24 * time.Hour
+	to, step := h.roundedEnd(), h.rowDuration()
+	from := to.Add(-day)
+	switch h.nextPart {
+	case historyCutoff:
+		return rules.BaselineRequest{Queries: h.config.LearnedCutoff.BuildQueries(h.arm), From: to, To: to, Step: h.config.evaluationInterval()}, true
+	case historyLastDay:
+	case historyRestOfWeek:
+		if from = to.Add(-7 * day); h.config.Rate == nil {
+			to = to.Add(-day)
+		}
+	case historyLastHalfHour:
+		step = h.config.evaluationInterval()
+		to = h.end.Truncate(step)
+		from = to.Add(-30 * time.Minute)
+	case historyComplete:
+		return rules.BaselineRequest{}, false
+	}
+	return rules.BaselineRequest{Queries: h.config.BuildQueries(h.arm, rules.Duration(step)), From: from.Add(step), To: to, Step: step}, true
+}
+
+// LearnBaseline implements rules.EvidenceNeedingBaseline.
+func (h *historyLoader) LearnBaseline(results [][]rules.QueryResult, excluded []rules.TimeRange) {
+	request, _ := h.NextBaselineRequest()
+	switch h.nextPart {
+	case historyCutoff:
+		h.learnCutoff(results)
+	case historyLastDay, historyRestOfWeek:
+		h.rows = append(h.readRows(request, results, excluded), h.rows...)
+		if h.nextPart++; eprocess.Sum(h.rows).Bad >= eprocess.EnoughBadEvents {
+			h.nextPart = historyLastHalfHour
+		}
+	case historyLastHalfHour:
+		h.lastHalfHour, h.nextPart = h.readRows(request, results, excluded), historyComplete
+		sinceRoundedEnd := lastItems(h.lastHalfHour, max(0, int(request.To.Sub(h.roundedEnd())/request.Step)))
+		h.rows = append(h.rows, eprocess.SumInGroups(sinceRoundedEnd, int(h.rowDuration()/request.Step))...)
+	case historyComplete:
+	}
+}
+
+func lastItems[T any](items []T, n int) []T { return items[max(0, len(items)-n):] }
+
+func (h *historyLoader) learnCutoff(results [][]rules.QueryResult) {
+	h.nextPart = historyComplete
+	if len(results) == 0 || len(results[0]) == 0 {
+		h.missingReason = "The history was not read."
+		return
+	}
+	cutoff, isKnown, err := threshold.ReadSingleValueIfAny(results[0][0], "the quantile of the history")
+	switch {
+	case results[0][0].Err != nil:
+		h.missingReason = rules.DescribeQueryError(results[0][0].Err)
+	case err != nil || !isKnown || cutoff <= 0:
+		h.missingReason = noHistoryReason
+	default:
+		h.cutoff, h.nextPart = cutoff, historyLastDay
+	}
+}
+
+// readRows returns the counts of each instant. They are missing where there is no data, and in the excluded periods.
+func (h *historyLoader) readRows(request rules.BaselineRequest, results [][]rules.QueryResult, excluded []rules.TimeRange) []eprocess.Counts {
+	rows, got := make([]eprocess.Counts, request.InstantCount()), make([]rules.QueryResult, 0, len(results))
+	for i := range rows {
+		rows[i], got = eprocess.MissingCounts, got[:0]
+		for _, ofQuery := range results {
+			if i < len(ofQuery) {
+				got = append(got, ofQuery[i])
+			}
+		}
+		at := request.From.Add(time.Duration(i) * request.Step)
+		if len(got) < max(1, len(results)) || (rules.TimeRange{From: at.Add(-request.Step), To: at}).OverlapsAny(excluded) {
+			continue
+		}
+		var err error
+		if rows[i], err = h.reader.readCounts(h.config, got, h.cutoff); err == nil {
+			continue
+		}
+		if failure, ok := errors.AsType[*rules.QueryError](err); !ok || failure.Reason != rules.QueryResultEmpty {
+			h.missingReason = rules.DescribeQueryError(err)
+		}
+	}
+	return rows
+}
+
+// estimateBaselineAndFreeRows sets missingReason if there is no baseline. The rows take about 250 KB.
+func (h *historyLoader) estimateBaselineAndFreeRows() (b eprocess.Baseline, ok bool) {
+	c, rows := h.config, h.rows
+	h.rows, h.lastHalfHour = nil, nil
+	estimate, minTotal := eprocess.EstimateBaseline, float64(minHistoryEvents)
+	if c.Rate != nil {
+		estimate, minTotal = eprocess.EstimateRateBaseline, c.Rate.MinHistoryTotal
+	}
+	b, ok = estimate(rows, eprocess.BaselineOptions{
+		StepsPerMinute: 1 / c.stepDuration().Minutes(), MinutesPerRow: h.rowDuration().Minutes(),
+		AddRegressionMargin: c.addRegressionMargin, FewerIsWorse: c.FewerIsWorse,
+	})
+	switch {
+	case !ok || b.SampleCounts.Total < minTotal:
+		h.missingReason = cmp.Or(h.missingReason, noHistoryReason)
+	case c.FewerIsWorse && b.SampleCounts.Bad < minWantedHistoryEvents:
+		h.missingReason = fmt.Sprintf("There were hardly any %s before.", c.CountedEventsNoun)
+	default:
+		return b, true
+	}
+	return eprocess.Baseline{}, false
+}

@@ -1,0 +1,74 @@
+package compare
+
+import (
+	"time"
+
+	"github.com/bakewatch/bakewatch/rules"
+)
+
+// twoCutoffEvidence judges the same events by the plan's cutoff and by the one that is usual for the service. With the first
+// alone, requests could get many times slower unnoticed.
+type twoCutoffEvidence struct {
+	*evidence                     // the one of the two that gave the last evaluation, for its onset and curve
+	atPlanCutoff, atLearnedCutoff *evidence
+}
+
+// NextBaselineRequest implements rules.EvidenceNeedingBaseline.
+func (e *twoCutoffEvidence) NextBaselineRequest() (rules.BaselineRequest, bool) {
+	if r, ok := e.atPlanCutoff.NextBaselineRequest(); ok {
+		return r, true
+	}
+	r, ok := e.atLearnedCutoff.NextBaselineRequest()
+	markOptional(r.Queries) // the plan's cutoff works without them
+	return r, ok
+}
+
+// LearnBaseline implements rules.EvidenceNeedingBaseline.
+func (e *twoCutoffEvidence) LearnBaseline(results [][]rules.QueryResult, excluded []rules.TimeRange) {
+	if _, ok := e.atPlanCutoff.NextBaselineRequest(); ok {
+		e.atPlanCutoff.LearnBaseline(results, excluded)
+		return
+	}
+	e.atLearnedCutoff.LearnBaseline(results, excluded)
+}
+
+// SetUnusableReferencePeriods implements rules.EvidenceWithReferenceServices.
+func (e *twoCutoffEvidence) SetUnusableReferencePeriods(service string, periods rules.UnusableReferencePeriods) {
+	e.atPlanCutoff.SetUnusableReferencePeriods(service, periods)
+	e.atLearnedCutoff.SetUnusableReferencePeriods(service, periods)
+}
+
+// AddQueryResultsAndEvaluate returns the graver of the two evaluations, with the mean of their e-values.
+func (e *twoCutoffEvidence) AddQueryResultsAndEvaluate(at time.Time, got []rules.QueryResult) rules.Evaluation {
+	result, other := e.atPlanCutoff.AddQueryResultsAndEvaluate(at, got), e.atLearnedCutoff.AddQueryResultsAndEvaluate(at, got)
+	e.evidence = e.atPlanCutoff
+	if result.SequentialTest == nil || other.SequentialTest == nil {
+		return result
+	}
+	other.Startup = result.Startup // only the plan's cutoff is the same for all versions
+	if e.isGraverThan(other, result) {
+		result, other, e.evidence = other, result, e.atLearnedCutoff
+	}
+	result.SequentialTest = &rules.SequentialTest{EValue: (result.SequentialTest.EValue + other.SequentialTest.EValue) / 2}
+	if result.IsProvenHealthy && !other.IsProvenHealthy {
+		result.Verdict, result.IsProvenHealthy = rules.VerdictInconclusive, false
+	}
+	if other.BakeEndVerdictIfInconclusive == rules.VerdictInconclusive {
+		result.BakeEndVerdictIfInconclusive = rules.VerdictInconclusive
+	}
+	return result
+}
+
+// isGraverThan compares what the evaluations justify, and then their evidence.
+func (e *twoCutoffEvidence) isGraverThan(a, b rules.Evaluation) bool {
+	justified := func(x rules.Evaluation) rules.Power {
+		if x.Verdict == rules.VerdictBreached || x.SequentialTest.EValue >= e.requiredEValue() {
+			return x.MaxPower
+		}
+		return rules.PowerNone
+	}
+	if justified(a) != justified(b) {
+		return justified(a) > justified(b)
+	}
+	return a.SequentialTest.EValue > b.SequentialTest.EValue
+}

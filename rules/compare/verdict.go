@@ -1,0 +1,150 @@
+package compare
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/bakewatch/bakewatch/rules"
+	"github.com/bakewatch/bakewatch/rules/eprocess"
+)
+
+func (e *evidence) newEvaluation(verdict rules.Verdict, reason string) rules.Evaluation {
+	return rules.Evaluation{
+		RuleName: e.Settings.Name, Verdict: verdict, Reason: reason, MaxPower: rules.PowerAuto, EvaluatedInstant: e.lastResultAt,
+		Unit: string(e.unit()), Limit: e.Limit, PromQL: e.versionQueries.QueryTextByIndex(e.versionReader.lastObservation.ShownQueryIndex),
+	}
+}
+
+// evaluateFinding leaves it to rules.CombineTestsAndMarkBreaches to say whether the evidence is enough for a breach.
+func (e *evidence) evaluateFinding(f eprocess.Finding) rules.Evaluation {
+	result := e.newEvaluation(rules.VerdictInconclusive, "")
+	e.fillInWindowCounts(&result)
+	result.Comparisons, result.ReferenceObservations = e.listComparisons(f), e.listReferenceObservations(f)
+	switch {
+	case e.FewerIsWorse && e.doesAnyPartExceedTotal():
+		result.Verdict = rules.VerdictNoData
+		result.Reason = fmt.Sprintf(`There are more %s than %s, so a statistical test does not work. Set judge = "threshold".`, e.CountedEventsNoun, e.TotalEventsNoun)
+		return result
+	case !e.hasBaselineOrControl(f) && e.Limit == nil:
+		result.Verdict, result.Reason = rules.VerdictNoData, "There is nothing to compare with."+describeMissingComparisons(result)
+		return result
+	}
+	result.SequentialTest = &rules.SequentialTest{EValue: f.EValue}
+	result.BakeEndVerdictIfInconclusive = e.verdictAtBakeEnd(f)
+	if f.IsProvenHealthy && result.BakeEndVerdictIfInconclusive != rules.VerdictInconclusive {
+		result.Verdict, result.IsProvenHealthy = rules.VerdictHealthy, true
+	}
+	switch isProven := f.EValue >= e.requiredEValue(); {
+	case !isProven && e.hasStayedUnusual(f):
+		result.Verdict, result.MaxPower = rules.VerdictBreached, rules.PowerAsk
+	case e.versionReader.lastObservation.IsMissingCountTakenAsZero, e.mayBeGrowingEarlierTrouble(f):
+		result.MaxPower = rules.PowerAsk
+	case f.BadStepsUntilRollback > 0:
+		if result.MaxPower = rules.PowerAsk; isProven {
+			result.AutoRollbackExpectedAt = e.forecastRollback(f)
+		}
+	}
+	if e.didTroubleBeginBeforeDeployment() {
+		result.Attribution = rules.BreachAttribution{Cause: rules.CauseAffectsAllVersions, Reasons: []string{beganBeforeReason}}
+	}
+	if e.testsForHigherBadShare() && e.versionAge() >= rules.StartupRecordMinutes*time.Minute {
+		result.Startup = e.warmUp.RecordStartup(e.startupMinutes[:], e.historyOrAssumedBaseline())
+	}
+	result.Reason = e.buildReason(result, f)
+	return result
+}
+
+func (e *evidence) fillInWindowCounts(result *rules.Evaluation) {
+	counts := e.windowCountsOfArm(versionArmIndex)
+	result.Window = rules.Duration(time.Duration(len(e.window)) * e.evaluationInterval())
+	result.BadEvents, result.TotalEvents = counts.Bad, counts.Total
+	if e.FewerIsWorse {
+		result.BadEvents, result.GoodEvents = 0, counts.Bad
+	}
+	if counts.Total > 0 {
+		result.MeasuredValue = new(counts.BadShare())
+	}
+}
+
+func (e *evidence) doesAnyPartExceedTotal() bool {
+	return e.versionReader.doesPartExceedTotal() || e.history.reader.doesPartExceedTotal() ||
+		slices.ContainsFunc(e.controls, func(c queriedControl) bool { return c.reader.doesPartExceedTotal() })
+}
+
+func (e *evidence) hasBaselineOrControl(f eprocess.Finding) bool {
+	return len(e.judgeConfig.Baselines) > 0 || !f.HasNoUsableControl
+}
+
+// verdictAtBakeEnd is healthy only if there is no doubt. That nothing was proven isn't enough.
+func (e *evidence) verdictAtBakeEnd(f eprocess.Finding) rules.Verdict {
+	switch {
+	case f.IsSuspicious(e.requiredEValue()), e.isLimitBrokenOnAverage(), !f.UsesReferenceServices && e.isUnusual(e.countsSinceWarmUp),
+		e.requiresImprovement() && !e.hasBaselineOrControl(f):
+		return rules.VerdictInconclusive
+	case !f.HasEnoughTraffic:
+		return rules.VerdictLowTraffic
+	case f.MissesImprovement:
+		return rules.VerdictInconclusive
+	}
+	return rules.VerdictHealthy
+}
+
+func (e *evidence) isLimitBrokenOnAverage() bool {
+	switch {
+	case e.Limit == nil, e.countsSinceWarmUp.Total == 0:
+		return false
+	case e.FewerIsWorse:
+		return e.countsSinceWarmUp.BadShare() < *e.Limit
+	}
+	return e.countsSinceWarmUp.BadShare() > *e.Limit
+}
+
+// isUnusual reports whether the counts have many times the usual bad events.
+func (e *evidence) isUnusual(c eprocess.Counts) bool {
+	return e.judgeConfig.HasHistory && !e.FewerIsWorse && !e.requiresImprovement() && e.judgeConfig.History.IsUnusual(c)
+}
+
+// hasStayedUnusual reports whether whole extensions of the bake were unusual, so that people must decide. A service with known
+// episodes of trouble may have one in an extension by chance.
+func (e *evidence) hasStayedUnusual(f eprocess.Finding) bool {
+	return !f.UsesReferenceServices && e.unusualExtensionsInARow > min(1, e.judgeConfig.History.MaxEpisodeSteps)
+}
+
+// addToExtension sums up each extension of the bake. It isn't unusual if a control did at least half as badly.
+func (e *evidence) addToExtension(c versionAndControlCounts) {
+	bake := time.Duration(e.Settings.BakeDuration)
+	if bake <= 0 || e.versionAge() <= bake {
+		return
+	}
+	sum := e.extensionCounts.plus(c)
+	if e.extensionCounts = sum; int(e.versionAge()/bake) <= e.completedExtensions+1 {
+		return
+	}
+	e.completedExtensions, e.extensionCounts = e.completedExtensions+1, versionAndControlCounts{}
+	if e.unusualExtensionsInARow++; !e.isUnusual(sum.version) || sum.version.BadShare() <= 2*sum.firstControl.BadShare() {
+		e.unusualExtensionsInARow = 0
+	}
+}
+
+func (e *evidence) didTroubleBeginBeforeDeployment() bool {
+	if !e.testsForHigherBadShare() {
+		return e.earlierTrouble.WasBreached
+	}
+	return e.earlierTrouble.ExplainsShare(e.windowCountsOfArm(versionArmIndex).BadShare())
+}
+
+// mayBeGrowingEarlierTrouble reports whether only the history shows that the version is worse than a service already in trouble.
+func (e *evidence) mayBeGrowingEarlierTrouble(f eprocess.Finding) bool {
+	return e.earlierTrouble.IsOngoing && f.HasNoUsableControl && !e.didTroubleBeginBeforeDeployment()
+}
+
+// forecastRollback returns when the evidence allows a rollback without a question, if the trouble goes on.
+func (e *evidence) forecastRollback(f eprocess.Finding) time.Time {
+	lastStepEnd := e.versionAge() - time.Duration(len(e.unfinishedStep))*e.evaluationInterval()
+	age := lastStepEnd + time.Duration(f.BadStepsUntilRollback)*e.stepDuration()
+	if f.RollbackWaitsForWarmUp && e.warmUp.ToleranceAt(lastStepEnd-e.stepDuration()).Share > 0 {
+		age = max(age, e.warmUp.Duration+2*min(e.stepDuration(), minStepDuration))
+	}
+	return e.deployment.OccurredAt.Add(age)
+}

@@ -1,0 +1,83 @@
+package eprocess
+
+import (
+	"math"
+	"slices"
+	"time"
+
+	"github.com/bakewatch/bakewatch/rules"
+)
+
+// Tolerance is what a version may do in one step without being blamed. Cold caches and connections fail for reasons that pass.
+type Tolerance struct {
+	// Share of the events may be bad besides the usual ones. It is 0 once the version is warm.
+	Share float64
+	// IgnoresTotalFailure judges a step in which nearly all events are bad like any other.
+	IgnoresTotalFailure bool
+}
+
+func (t Tolerance) isTotalFailure(c Counts) bool {
+	return !t.IgnoresTotalFailure && c.BadShare() >= totalFailureShare
+}
+
+// WarmUp tolerates much at first and nothing after Duration. How much depends on how earlier versions started.
+type WarmUp struct {
+	Duration        time.Duration
+	EarlierStartups []rules.StartupRecord // of healthy versions, oldest first
+}
+
+const (
+	// cleanStartupsForNoTolerance is how many clean starts in a row show that the next one will be clean. If one start in
+	// ten is cold, 35 clean ones and then a cold one have a probability of 0.9³⁵ · 0.1, or 2.5 in 1,000.
+	cleanStartupsForNoTolerance = 35
+	// rememberedStartups is for how many deployments a cold start is expected again.
+	rememberedStartups = 20
+)
+
+func (w WarmUp) recentStartups() []rules.StartupRecord {
+	return w.EarlierStartups[max(0, len(w.EarlierStartups)-rememberedStartups):]
+}
+
+func (w WarmUp) cleanStartupsInARow() int {
+	if len(w.EarlierStartups) == 0 {
+		return 0
+	}
+	return w.EarlierStartups[len(w.EarlierStartups)-1].CleanInARow
+}
+
+// ToleranceAt returns the tolerance at this age of the version. For an unknown service, the share is (1 − age/Duration)². Each
+// clean start lowers it. It is at least twice what an earlier version needed at about this age.
+func (w WarmUp) ToleranceAt(age time.Duration) Tolerance {
+	if age = max(0, age); age >= w.Duration {
+		return Tolerance{}
+	}
+	minute, needed := int(age/time.Minute), 0.0
+	for _, startup := range w.recentStartups() {
+		for i := max(0, minute-1); i <= minute+1 && i < len(startup.ColdSharesByMinute); i++ {
+			needed = max(needed, startup.ColdSharesByMinute[i])
+		}
+	}
+	timeLeft := 1 - age.Seconds()/w.Duration.Seconds()
+	doubt := 1 - float64(w.cleanStartupsInARow())/cleanStartupsForNoTolerance
+	return Tolerance{Share: min(1, max(doubt*timeLeft*timeLeft, 2*needed)), IgnoresTotalFailure: needed >= totalFailureShare*minSecondsToBreach/60}
+}
+
+// RecordStartup describes a version's first minutes, for the versions after it. It returns nil if they show nothing: they
+// had no trouble, but one of them had no events either.
+func (w WarmUp) RecordStartup(minutes []Counts, usual Baseline) *rules.StartupRecord {
+	shares, logEvidence := make([]float64, len(minutes)), 0.0
+	for i, c := range minutes {
+		if ofMinute := usual.logEvidenceOfTrouble(c); ofMinute > 0 {
+			shares[i], logEvidence = math.Ceil(1e4*c.BadShare())/1e4, logEvidence+ofMinute
+		}
+	}
+	switch {
+	case logEvidence >= minEpisodeLogEvidence:
+		return &rules.StartupRecord{ColdSharesByMinute: shares}
+	case slices.ContainsFunc(minutes, func(c Counts) bool { return !c.hasEvents() }):
+		return nil
+	case slices.ContainsFunc(w.recentStartups(), func(s rules.StartupRecord) bool { return s.ColdSharesByMinute != nil }):
+		return &rules.StartupRecord{}
+	}
+	return &rules.StartupRecord{CleanInARow: w.cleanStartupsInARow() + 1}
+}
