@@ -7,13 +7,13 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"net/http"
 	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"regexp"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -38,9 +38,9 @@ func TestStories(t *testing.T) {
 	testscript.RunT(simultaneousScriptsT{t, &running}, testscript.Params{
 		Dir: "testdata/stories", Setup: createEmptyStory,
 		Cmds: map[string]func(*testscript.TestScript, bool, []string){
-			"history": addPastPeriodInStory, "start": startDaemonInStory, "stop": stopDaemonInStory,
+			"history": addPastPeriodInStory, "start": startDaemonInStory, "shutdown": stopDaemonInStory,
 			"deploy": deployInStory, "serve": changeBehaviorInStory, "relabel": relabelServiceInStory,
-			"live": expectLiveVersionInStory, "notified": expectNotificationInStory,
+			"live": expectLiveVersionInStory, "notified": expectNotificationInStory, "api": printAPIResponseInStory,
 			"eventually": retryUntilSuccessInTestScript, "exits": runAndExpectExitCodeInTestScript,
 		},
 	})
@@ -130,10 +130,10 @@ func startDaemonInStory(ts *testscript.TestScript, neg bool, args []string) {
 	waitUntilInTestScript(ts, "the daemon answers", func() bool { return ts.Exec("bakewatch", "list") == nil })
 }
 
-// stopDaemonInStory is the command "stop". The services go on.
+// stopDaemonInStory is the command "shutdown". The services go on. ("stop" is testscript's own, and ends a script as passed.)
 func stopDaemonInStory(ts *testscript.TestScript, neg bool, args []string) {
 	if neg || len(args) > 0 {
-		ts.Fatalf("usage: stop")
+		ts.Fatalf("usage: shutdown")
 	}
 	storyStateOfScript(ts).daemon.stopGracefully()
 }
@@ -305,8 +305,24 @@ func expectLiveVersionInStory(ts *testscript.TestScript, neg bool, args []string
 	}
 }
 
-// expectNotificationInStory is the command "[!] notified page|chat REGEXP". It waits for such a notification. With !, it fails if
-// there was one.
+// printAPIResponseInStory is the command "api PATH".
+func printAPIResponseInStory(ts *testscript.TestScript, neg bool, args []string) {
+	if neg || len(args) != 1 {
+		ts.Fatalf("usage: api PATH")
+	}
+	address := regexp.MustCompile(`bakewatch is running.*?(127\.0\.0\.1:\d+)`).FindStringSubmatch(storyStateOfScript(ts).daemon.output.String())
+	if address == nil {
+		ts.Fatalf("the daemon hasn't logged its address")
+	}
+	response, err := http.Get("http://" + address[1] + args[0])
+	ts.Check(err)
+	defer response.Body.Close()
+	_, err = io.Copy(ts.Stdout(), response.Body)
+	ts.Check(err)
+}
+
+// expectNotificationInStory is the command "[!] notified page|chat REGEXP". It waits for such a notification, and prints
+// all that match. With !, it fails if there was one.
 func expectNotificationInStory(ts *testscript.TestScript, neg bool, args []string) {
 	if len(args) != 2 || args[0] != "page" && args[0] != "chat" {
 		ts.Fatalf("usage: [!] notified page|chat REGEXP")
@@ -314,7 +330,11 @@ func expectNotificationInStory(ts *testscript.TestScript, neg bool, args []strin
 	pattern, err := regexp.Compile("(?s)" + args[1])
 	ts.Check(err)
 	s := storyStateOfScript(ts)
-	wasNotified := func() bool { return s.pager.hasMessage(actions.Audience(args[0]), pattern) }
+	wasNotified := func() bool {
+		texts := s.pager.findMessageTexts(actions.Audience(args[0]), pattern)
+		fmt.Fprint(ts.Stdout(), strings.Join(texts, "\n"))
+		return len(texts) > 0
+	}
 	if !neg {
 		waitUntilInTestScript(ts, fmt.Sprintf("%s is notified of %s", args[0], args[1]), wasNotified)
 	} else if wasNotified() {
@@ -322,10 +342,13 @@ func expectNotificationInStory(ts *testscript.TestScript, neg bool, args []strin
 	}
 }
 
-func (p *fakePager) hasMessage(audience actions.Audience, pattern *regexp.Regexp) bool {
+func (p *fakePager) findMessageTexts(audience actions.Audience, pattern *regexp.Regexp) (texts []string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return slices.ContainsFunc(p.receivedMessages, func(m actions.Message) bool {
-		return m.Audience == audience && pattern.MatchString(m.Title+"\n"+m.PlainText())
-	})
+	for _, m := range p.receivedMessages {
+		if text := m.PlainText(); m.Audience == audience && pattern.MatchString(text) {
+			texts = append(texts, text)
+		}
+	}
+	return texts
 }
