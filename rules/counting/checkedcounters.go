@@ -4,6 +4,7 @@ import (
 	"maps"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/bakewatch/bakewatch/rules"
@@ -48,9 +49,17 @@ func (c EventCounters) labelsRequiredOfTotal() []string {
 	return c.BadSelector.LabelsWithRequiredValue()
 }
 
+// recordedRateNamePattern matches how recording rules name rates by convention, such as job:requests:rate5m.
+var recordedRateNamePattern = regexp.MustCompile(`:(\w+_)?(i?rate|increase)(_?\d+[smhdw])?$`)
+
 // CheckMetrics returns a *rules.QueryError (QueryWrongMetric) if the results of BuildQueries show that the plan
 // selects the wrong series.
 func (c EventCounters) CheckMetrics(got []rules.QueryResult) error {
+	for _, metric := range []string{c.TotalSelector.MetricName(), c.BadSelector.MetricName()} {
+		if recordedRateNamePattern.MatchString(metric) {
+			return rules.NewQueryError(rules.QueryWrongMetric, "by its name, %s is a recorded rate, not a counter. Select the counter behind it, or use a rule of kind query", metric)
+		}
+	}
 	if err := CheckIsCounter(got[1].Samples, c.TotalSelector.MetricName()); err != nil {
 		return err
 	}
@@ -100,13 +109,25 @@ func (c EventCounters) overlookedServerErrorLabel(series map[string]string) (fou
 	for _, name := range httpStatusLabels {
 		switch {
 		case !serverErrorPattern.MatchString(series[name]):
-		case c.BadSelector.HasMatcherFor(name):
+		case c.BadSelector.HasMatcherFor(name) && c.canSelectStatusWrittenLike(name, series[name]):
 			return ""
 		default:
 			found = name
 		}
 	}
 	return found
+}
+
+// canSelectStatusWrittenLike reports whether errors accepts any HTTP status in the example's form: a code such as 500,
+// or a class such as 5xx.
+func (c EventCounters) canSelectStatusWrittenLike(label, example string) bool {
+	digits := len(strings.TrimRight(example, "xX"))
+	for status := 100; status < 600; status++ {
+		if c.BadSelector.AcceptsLabelValue(label, strconv.Itoa(status)[:digits]+example[digits:]) {
+			return true
+		}
+	}
+	return false
 }
 
 func sortedLabelNames(series []rules.Sample) []string {

@@ -36,6 +36,10 @@ func TestAWrongErrorsSelectorIsNoData(t *testing.T) {
 			[]string{`r_total{v="2",code="200"}`, `r_total{v="2",code="500"}`},
 			rules.VerdictNoData, `r_total has series with code="500"`,
 		},
+		"a class where the metric has codes":  {`r_total{code="5xx"}`, []string{`r_total{v="2",code="500"}`}, rules.VerdictNoData, `series with code="500"`},
+		"codes where the metric has classes":  {`r_total{code=~"5[0-9]+"}`, []string{`r_total{v="2",code="5xx"}`}, rules.VerdictNoData, `series with code="5xx"`},
+		"another code on purpose":             {`r_total{code="429"}`, []string{`r_total{v="2",code="500"}`}, rules.VerdictHealthy, "0% of requests fail"},
+		"another class on purpose":            {`r_total{code="4xx"}`, []string{`r_total{v="2",code="5xx"}`}, rules.VerdictHealthy, "0% of requests fail"},
 		"no error yet":                        {`r_total{code=~"5.."}`, []string{`r_total{v="2",code="200"}`}, rules.VerdictHealthy, "0% of requests fail"},
 		"no error yet in a metric of its own": {`failures_total`, []string{`r_total{v="2",code="200"}`}, rules.VerdictHealthy, "0% of requests fail"},
 		"a label that only errors have":       {`r_total{error_type!=""}`, []string{`r_total{v="2"}`}, rules.VerdictHealthy, "0% of requests fail"},
@@ -93,6 +97,22 @@ func TestWhatIsNoCounterIsNotJudged(t *testing.T) {
 					t.Errorf("%v, %s", got.Verdict, got.Reason)
 				}
 			})
+		}
+	}
+}
+
+// A steady or rising rate never falls, so only its name shows what it is.
+func TestRecordedRateIsRecognizedByItsName(t *testing.T) {
+	for metric, isRate := range map[string]bool{
+		"job:requests:rate1m": true, "job:requests:sum_irate": true, "job:requests:increase5m": true,
+		"job:requests:sum": false, "job:rate_limited_total": false, "job:requests:migrate": false,
+	} {
+		server, o := promtest.NewInProcessServer(t), newOptions()
+		addGrowingCounter(t, server, metric+`{code="500"}`, 4, 200)
+		o.ErrorsSelector, o.RequestsSelector = metric+`{code="500"}`, metric
+		got := server.EvaluateRuleRepeatedly(t, promtest.BuildRule(t, o, promtest.NewRuleSettings("5xx")), 4)[3]
+		if isRate != (got.Verdict == rules.VerdictNoData && strings.Contains(got.Reason, "not a counter")) {
+			t.Errorf("%s: %v, %s", metric, got.Verdict, got.Reason)
 		}
 	}
 }

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/prometheus/prometheus/model/labels"
 )
 
 // maxResetsInHalfAnHour is how often a counter may fall. A process in a crash loop restarts about ten times,
@@ -40,4 +42,9 @@ func (s *Selector) LabelsWithRequiredValue() []string {
 	}
 	slices.Sort(names)
 	return slices.Compact(names)
+}
+
+// AcceptsLabelValue reports whether no matcher excludes this value of the label.
+func (s *Selector) AcceptsLabelValue(label, value string) bool {
+	return !slices.ContainsFunc(s.matchers, func(m *labels.Matcher) bool { return m.Name == label && !m.Matches(value) })
 }
