@@ -318,3 +318,15 @@ func TestAHistogramReadWhileItChangesHasNoSlowRequests(t *testing.T) {
 		t.Errorf("%v of %v are slow: %s", got.BadEvents, got.TotalEvents, got.Reason)
 	}
 }
+
+func TestRequestCountedEarlyBeforeTheWindowIsNotSlow(t *testing.T) {
+	server := promtest.NewInProcessServer(t)
+	for i := range 24 {
+		second, total := float64(15*i)-5, float64(10*i)
+		server.AddSamples(t, `d_seconds_bucket{le="0.5"}`, promtest.Sample{SecondsAfterDeployment: second, Value: total + float64(i%3%2)})
+		server.AddSamples(t, `d_seconds_bucket{le="+Inf"}`, promtest.Sample{SecondsAfterDeployment: second, Value: total})
+	}
+	if got := evaluateAndReturnLast(t, server, buildRule(t, newOptions(), rules.SeriesSelection{}), 21); got.BadEvents != 0 {
+		t.Error(got.Reason)
+	}
+}

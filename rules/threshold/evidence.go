@@ -16,6 +16,7 @@ type evidence struct {
 	queries    counting.QueryTextCache
 
 	countsSinceDeploymentFilter counting.CountsSinceDeploymentFilter
+	badEventCarryOver           counting.BadEventCarryOver
 	windowObservations          []timedObservation // in order
 	limitBrokenSince            time.Time          // zero: it is not broken
 	lastObservedAt              time.Time
@@ -49,6 +50,9 @@ func (e *evidence) addAndEvaluateResults(at time.Time, got []rules.QueryResult) 
 		evaluation.Limit = e.Limits.Min
 	}
 	observation, err := e.readObservation(got)
+	if err == nil && e.MeasureKind == MeasureBadRatio { // also during the warm-up, whose last scrape may be ahead
+		observation.BadEvents = e.badEventCarryOver.CapBadEventsAtTotal(observation.BadEvents-observation.GoodEventsCountedEarly, max(observation.TotalEvents, observation.BadEvents))
+	}
 	isFirstAfterGap := e.MeasureKind != MeasureCurrentValue && e.countsSinceDeploymentFilter.UpdateAndCheckFirstAfterGap(at, err == nil)
 	if reason, early := e.countsSinceDeploymentFilter.TooEarlyReason(at); early {
 		evaluation.Reason = reason
@@ -134,11 +138,10 @@ func (e *evidence) setEvaluationCountsAndGetMeasure(evaluation *rules.Evaluation
 		return latest.Value
 	}
 	for _, o := range e.windowObservations {
-		evaluation.BadEvents += o.BadEvents - o.GoodEventsCountedEarly
+		evaluation.BadEvents += o.BadEvents
 		evaluation.TotalEvents += o.TotalEvents
 		evaluation.GoodEvents += o.GoodEvents
 	}
-	evaluation.BadEvents = max(0, evaluation.BadEvents)
 	evaluation.Window = rules.Duration(time.Duration(len(e.windowObservations)) * e.evaluationInterval())
 	switch e.MeasureKind {
 	case MeasureBadEvents:
