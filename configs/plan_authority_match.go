@@ -28,7 +28,9 @@ func (l *planLoader) warnIfAuthorityCannotMatch(t strict.Table, a rules.Authorit
 		t.AddWarning("attribution", fmt.Sprintf("with these causes, decide = %q means %q", a.Power, most), `remove attribution, or set it to "this deployment"`)
 	}
 	for i, earlier := range p.Authorities {
-		if authorityCoversOther(earlier, a) {
+		// If Bakewatch must ask in spite of auto, it takes the voters from a later authority.
+		suppliesVoters := earlier.Power == rules.PowerAuto && a.Power >= rules.PowerAsk && len(a.RequiredVotesByGroup) > 0
+		if !suppliesVoters && authorityCoversOther(earlier, a) {
 			addAuthorityNeverMatchesWarning(t, "", fmt.Sprintf("authority %d comes first and matches the same", i+1))
 			return
 		}

@@ -384,3 +384,14 @@ func drawRandomValidPlanTOML(r *rapid.T) string {
 	}).Draw(r, "authority")
 	return text + notifySectionTOML
 }
+
+func TestAuthorityAfterAutoNamesWhoIsAskedFirst(t *testing.T) {
+	const auto = "\n[[authority]]\ndecide = 'auto'\n"
+	const ask = "\n[[authority]]\ndecide = 'ask'\nneeds = { oncall = 1 }\nwithin = '10m'\nsilence = 'keep'\n"
+	for authorities, isUnused := range map[string]bool{auto + ask: false, auto + auto: true, auto + ask + ask: true} {
+		_, problems := loadPlans(t, minimalDaemonTOML, map[string]string{"a.toml": planHeaderTOML + thresholdRuleTOML + authorities + notifySectionTOML})
+		if strings.Contains(problems.String(), "can never match") != isUnused {
+			t.Errorf("%s\n%s", authorities, problems)
+		}
+	}
+}
