@@ -28,7 +28,7 @@ func (f AutoRollbackForecast) Describe(formatTime func(time.Time) string) string
 }
 
 // FormatTimeInUTC returns "16:53 UTC", for readers whose time zone is unknown.
-func FormatTimeInUTC(t time.Time) string { return t.UTC().Round(time.Minute).Format("15:04 UTC") }
+func FormatTimeInUTC(t time.Time) string { return t.UTC().Format("15:04 UTC") }
 
 // forecastOverdueTolerance is how long an expected time stays valid: the decisive evaluation comes a little later.
 const forecastOverdueTolerance = time.Minute

@@ -66,3 +66,9 @@ func addBreachThatIsCertainAt(c *authority.RulingInput, at time.Time, severity r
 	c.Evaluations = append(c.Evaluations, breach)
 	c.Plan.Rules = append(c.Plan.Rules, rules.RuleSpec{Name: "latency", EnforcementMode: rules.ModeEnforce, Severity: severity})
 }
+
+func TestAnnouncedMinuteIsNeverAfterTheRollback(t *testing.T) {
+	if got := authority.FormatTimeInUTC(time.Date(2026, 5, 4, 16, 53, 45, 0, time.UTC)); got != "16:53 UTC" {
+		t.Error(got)
+	}
+}
