@@ -88,10 +88,18 @@ func FindLikelyBreachCause(f BreachFacts) rules.BreachAttribution {
 		return newAttribution(rules.CauseUnknown, "", nonEmptyReasons(spread.singleInstanceReason), speaksFor, others)
 	case len(speaksFor) > 0:
 		a := newAttribution(rules.CauseThisDeployment, "", speaksFor, f.onsetAfterDeploymentReasons(), others)
-		a.HasHealthyControl = true
+		a.HasHealthyControl = f.healthyControlReason() != "" || !f.isPreviousVersionMissing()
 		return a
 	}
 	return f.attributeByTime(best, others)
+}
+
+// isPreviousVersionMissing reports whether the rule couldn't compare with the previous version. Counts by instance
+// may still include that version's last requests, from before the trouble.
+func (f BreachFacts) isPreviousVersionMissing() bool {
+	return slices.ContainsFunc(f.Comparisons, func(c rules.ComparisonResult) bool {
+		return c.ControlKind == rules.ControlPreviousVersion && c.MissingReason != ""
+	})
 }
 
 func (f BreachFacts) attributeByTime(best outsideSuspect, others []string) rules.BreachAttribution {

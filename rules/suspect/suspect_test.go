@@ -287,3 +287,14 @@ func TestEarlierTroubleAllowsAtMostAQuestion(t *testing.T) {
 		}
 	})
 }
+
+// The estimated onset may be early enough to include the last requests of a version that was gone before the trouble.
+func TestReplacedVersionDoesNotRuleOutASharedOutage(t *testing.T) {
+	gone := withComparisons(rules.ComparisonResult{ControlKind: rules.ControlPreviousVersion, MissingReason: "2.3.9 has no data."})
+	if a := suspect.FindLikelyBreachCause(newBreachFacts(withOnlyNewVersionAffected, gone)); !suspect.CanBeSharedOutage(a) {
+		t.Errorf("without the old version: %+v", a)
+	}
+	if a := suspect.FindLikelyBreachCause(newBreachFacts(withOnlyNewVersionAffected, withPreviousVersionHealthy)); suspect.CanBeSharedOutage(a) {
+		t.Errorf("beside the old version: %+v", a)
+	}
+}
