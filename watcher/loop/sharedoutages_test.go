@@ -51,7 +51,7 @@ func (p *simulatedTroubleSampler) QueryInstant(_ context.Context, at time.Time, 
 	defer p.mu.Unlock()
 	results := make([]rules.QueryResult, len(queries))
 	for i, q := range queries {
-		if strings.Contains(q.PromQLTemplate, "label_replace") {
+		if strings.Contains(q.PromQLTemplate, "bakewatch_part") {
 			results[i] = p.compareServices(at, q.PromQLTemplate)
 			continue
 		}
@@ -210,6 +210,9 @@ func TestSharedOutageLeadsToOneQuestionForAllServices(t *testing.T) {
 			m, audiences := messages.BuildMessageAboutLastEntry(own)
 			if len(audiences) == 2 {
 				paged = append(paged, m.PlainText())
+			}
+			if strings.Contains(m.PlainText(), "counts for all") != (e.JoinedQuestion == nil) {
+				t.Errorf("only the first question's answer counts for all:\n%s", m.PlainText())
 			}
 		}
 		if len(paged) != 1 || len(s.unattendedRollbacks()) > 0 {

@@ -95,7 +95,7 @@ func DescribePowerLimit(limit authority.PowerLimit) string {
 }
 
 var effectTextByMaxPower = map[rules.Power]string{
-	rules.PowerNone: "Only recording it", rules.PowerNotify: "Not rolling back", rules.PowerAsk: "Asking first", rules.PowerVeto: "Waiting for objections first",
+	rules.PowerNone: "Only recording it", rules.PowerNotify: "Not rolling back now", rules.PowerAsk: "Asking first", rules.PowerVeto: "Waiting for objections first",
 }
 
 // actionTextByPower continues "Bakewatch would".
@@ -162,18 +162,21 @@ func fillQuestionMessage(m *actions.Message, e messageContext, left time.Duratio
 	m.Lines = append(m.Lines, describeVoteCount(w.Question)+" "+explainBarredVoters(w.Question))
 	m.Question = newMessageQuestion(w)
 	if outage := w.Ruling.BreachAttribution().SharedOutage; outage != nil {
-		putSharedOutageFirst(m, *outage)
+		putSharedOutageFirst(m, *outage, w.LinkedQuestion == nil)
 	}
 }
 
 // putSharedOutageFirst makes the outage the headline. What is asked about this service follows.
-func putSharedOutageFirst(m *actions.Message, outage rules.SharedOutage) {
+func putSharedOutageFirst(m *actions.Message, outage rules.SharedOutage, isFirstQuestion bool) {
 	whatIsAsked := m.Title
+	if isFirstQuestion {
+		whatIsAsked += " The answer counts for all deployments that this outage puts in question."
+	}
 	m.Title = m.Environment + ": " + strings.TrimSuffix(outage.String(), ".")
 	details := slices.DeleteFunc(m.Lines, func(line string) bool { return strings.Contains(line, outage.String()) })
 	m.Lines = append([]string{
 		"Nothing is rolled back automatically. First check what these services share, such as a database or a release.",
-		whatIsAsked + " The answer counts for all deployments that this outage puts in question.",
+		whatIsAsked,
 		"If only " + m.Service + " stays bad when the others have recovered, it is judged as usual.",
 	}, details...)
 }
