@@ -115,6 +115,8 @@ type WatchView struct {
 	// AutoRollbackExpectedAt is when Bakewatch rolls back without votes if the breach goes on; zero: it doesn't, or
 	// that isn't known.
 	AutoRollbackExpectedAt time.Time `json:"rolls_back_at,omitzero"`
+	// NoTrafficText says that the version gets no requests, and which versions do, in full sentences.
+	NoTrafficText string `json:"no_traffic,omitempty"`
 }
 
 // RolloutStageView is the rollout stage that is being watched.

@@ -130,7 +130,10 @@ const (
 	NoteTopicRollbackFloorLifted      NoteTopic = "floor-lifted"    // a cancelled version made no irreversible change
 	NoteTopicMetricsLost              NoteTopic = "blind"           // no usable data for the plan's blind_for
 	NoteTopicMetricsBack              NoteTopic = "sees-again"
-	NoteTopicRolloutSlow              NoteTopic = "still-rolling" // not finished after the plan's roll_out
+	NoteTopicRolloutSlow              NoteTopic = "still-rolling"   // not finished after the plan's roll_out
+	NoteTopicTrafficOnOtherVersions   NoteTopic = "no-traffic"      // the version gets no requests after its rollout
+	NoteTopicTrafficStopped           NoteTopic = "traffic-stopped" // no version gets requests
+	NoteTopicTrafficArrived           NoteTopic = "traffic-arrived"
 	NoteTopicBakeExtended             NoteTopic = "extended"
 	NoteTopicStagePassed              NoteTopic = "stage-passed"
 	NoteTopicStageHeld                NoteTopic = "stage-held" // the stage's bake ended without a pass

@@ -9,7 +9,7 @@ import (
 )
 
 // LaneInput is what NextEntry decides on. At most one of DeploymentEvent, EvaluationRound, Vote, the
-// requests, NotificationDelivery and RollbackResult is set; with none, only time has passed.
+// requests, NotificationDelivery, RollbackResult and VersionTraffic is set; with none, only time has passed.
 type LaneInput struct {
 	Now                  time.Time
 	DeploymentEvent      *DeploymentEventWithPlan
@@ -21,6 +21,7 @@ type LaneInput struct {
 	FalseAlarmReport     *PersonRequest
 	NotificationDelivery *NotificationDelivery
 	RollbackResult       *actions.RollbackResult
+	VersionTraffic       rules.VersionTraffic // of the open watch
 
 	ActiveSafetyGuards ActiveSafetyGuards
 	OnCall             OnCallPeople

@@ -62,6 +62,9 @@ type Watch struct {
 	AreMetricsLost bool
 	IsRolloutSlow  bool
 
+	LastTrafficNoteTopic NoteTopic // empty: there was no such note
+	NoTrafficText        string    // of that note, while the version gets no requests
+
 	RollbackDecision          *RollbackDecision
 	RollbackIntent            *actions.RollbackIntent
 	RollbackIntentSeq         uint64

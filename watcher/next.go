@@ -54,6 +54,7 @@ var nextEntryFuncs = []func(Lane, LaneInput) (Entry, bool){
 	Lane.newStagePassOrHoldEntry,
 	Lane.newWatchEndOrBakeExtensionEntry,
 	Lane.newMissingDataOrSlowRolloutEntry,
+	Lane.newTrafficNote,
 	Lane.newVerdictsEntryIfDue,
 }
 

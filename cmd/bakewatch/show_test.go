@@ -51,6 +51,7 @@ func newTestWatchesInAllStates() []struct {
 		{"stage on hold", atStage(func(s *watcher.RolloutStageView) { s.BakeEndsAt = testNow.Add(-time.Minute) })},
 		{"baking", newBakingTestWatch()},
 		{"baking, disarmed", with(newBakingTestWatch(), func(w *watcher.WatchView) { w.DisarmedReason = "moving (ana)" })},
+		{"baking, no requests", with(newBakingTestWatch(), func(w *watcher.WatchView) { w.NoTrafficText = "2.4.0 gets no requests. All traffic is on 2.3.9." })},
 		{"baking, too little traffic", with(newBakingTestWatch(), func(w *watcher.WatchView) {
 			w.Evaluations = append(w.Evaluations, rules.Evaluation{RuleName: "5xx", Verdict: rules.VerdictLowTraffic, Reason: "2 requests in 5m, 100 are needed."})
 		})},

@@ -63,6 +63,9 @@ func (s watchSummarizer) rulingOrEmpty() authority.Ruling {
 // reasonOfBreachOrMissingData returns the reason of the breached rule or, without a breach, of a rule that may be
 // breached soon or lacks data.
 func (s watchSummarizer) reasonOfBreachOrMissingData() string {
+	if ruling := s.rulingOrEmpty(); s.NoTrafficText != "" && (len(ruling.Reasons) == 0 || ruling.IsForMissingData) {
+		return s.NoTrafficText
+	}
 	if reasons := s.rulingOrEmpty().Reasons; len(reasons) > 0 {
 		return reasons[0]
 	}

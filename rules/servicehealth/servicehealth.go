@@ -1,7 +1,7 @@
 // Package servicehealth tells which services got worse, with one query for all of them. It needs neither
-// a deployment nor a watch, only the services' plans.
+// a deployment nor a watch, only the services' plans. It also tells whether a new version gets requests.
 //
-// Start reading at NewComparison.
+// Start reading at NewComparison or NewTrafficCheck.
 package servicehealth
 
 import (

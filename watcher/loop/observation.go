@@ -24,6 +24,7 @@ type watchEvaluator struct {
 	consecutiveHealthyRoundCount int       // consecutive rounds without a breach
 	healthyRoundsCountedUntil    time.Time // the last instant counted in consecutiveHealthyRoundCount
 	metricsLostSince             time.Time
+	nextTrafficCheckAt           time.Time // farFuture: a check is running, or none is needed
 }
 
 // ruleState is the evidence of one rule, and how far it has been evaluated.

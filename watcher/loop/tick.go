@@ -23,7 +23,11 @@ func (o *Owner) tick(ctx context.Context, now time.Time) {
 			_ = o.applyInputAndStartRollback(ctx, id, watcher.LaneInput{})
 		}
 		if h.OpenWatch != nil && h.OpenWatch.AreRulesEvaluatedNow() {
-			_ = o.runAndSuspendLaneOnRepeatedPanic(ctx, h, func() error { missed += o.batchDueRulesOrSubmitIfNoneDue(ctx, h, now, batches); return nil })
+			_ = o.runAndSuspendLaneOnRepeatedPanic(ctx, h, func() error {
+				missed += o.batchDueRulesOrSubmitIfNoneDue(ctx, h, now, batches)
+				o.startTrafficCheckIfDue(h, now)
+				return nil
+			})
 		}
 	}
 	for b, members := range batches {

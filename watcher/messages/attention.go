@@ -28,13 +28,19 @@ func attentionStateAfterEntry(level actions.MessageLevel, e messageContext) acti
 		return actions.AttentionResolved
 	case e.Kind == watcher.EntryNoted && e.NoteTopic == watcher.NoteTopicMetricsBack && !hasOtherPageReason(e.watchAfter):
 		return actions.AttentionResolved
+	case e.Kind == watcher.EntryNoted && hasTrafficStopped(e.watchBefore) && !hasOtherPageReason(e.watchAfter):
+		return actions.AttentionResolved
 	}
 	return byLevel
 }
 
 // hasOtherPageReason reports whether the watch has another reason for a page.
 func hasOtherPageReason(w *watcher.Watch) bool {
-	return w != nil && (w.Question != nil || w.RollbackDecision != nil || w.IsBreached() || w.AreMetricsLost)
+	return w != nil && (w.Question != nil || w.RollbackDecision != nil || w.IsBreached() || w.AreMetricsLost || hasTrafficStopped(w))
+}
+
+func hasTrafficStopped(w *watcher.Watch) bool {
+	return w != nil && w.LastTrafficNoteTopic == watcher.NoteTopicTrafficStopped
 }
 
 // outcomeNeedsNoAttention reports whether no person has to look at the outcome.

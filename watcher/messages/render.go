@@ -188,6 +188,9 @@ var levelAndAudiencesByNoteTopic = map[watcher.NoteTopic]struct {
 	watcher.NoteTopicMetricsLost:              {actions.LevelUrgent, pageAndChatAudiences},
 	watcher.NoteTopicMetricsBack:              {actions.LevelGood, chatAudienceOnly},
 	watcher.NoteTopicRolloutSlow:              {actions.LevelWarning, chatAudienceOnly},
+	watcher.NoteTopicTrafficOnOtherVersions:   {actions.LevelWarning, chatAudienceOnly},
+	watcher.NoteTopicTrafficStopped:           {actions.LevelUrgent, pageAndChatAudiences},
+	watcher.NoteTopicTrafficArrived:           {actions.LevelGood, chatAudienceOnly},
 	watcher.NoteTopicBakeExtended:             {actions.LevelWarning, chatAudienceOnly},
 	watcher.NoteTopicStagePassed:              {actions.LevelGood, chatAudienceOnly},
 	watcher.NoteTopicStageHeld:                {actions.LevelWarning, chatAudienceOnly},
@@ -217,6 +220,9 @@ func renderNote(m *actions.Message, e messageContext) []actions.Audience {
 	}
 	if e.NoteTopic == watcher.NoteTopicAutoRollbackRescheduled {
 		m.Lines = append(m.Lines, "To see what is asked and what you can do: bakewatch show "+m.Watch)
+	}
+	if e.NoteTopic == watcher.NoteTopicTrafficOnOtherVersions || e.NoteTopic == watcher.NoteTopicTrafficStopped {
+		m.Lines = append(m.Lines, "Bakewatch keeps watching, and can't judge a version without requests. Check the rollout, and that Prometheus scrapes it. Details: bakewatch show "+m.Watch)
 	}
 	return to.audiences
 }

@@ -1,0 +1,36 @@
+package promql
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/prometheus/prometheus/model/labels"
+
+	"github.com/bakewatch/bakewatch/rules"
+)
+
+// SeriesOfAllVersions returns the series of the whole service, even if the selector has a matcher such as v="$version".
+// It also returns the label that holds the version, or "".
+func (s SeriesScope) SeriesOfAllVersions(selector *Selector) (all Series, versionLabel string) {
+	selector, versionLabel = selector.WithDefaultMatchers(s.labelMatchers...), s.versionLabel
+	selector.matchers = slices.DeleteFunc(selector.matchers, func(m *labels.Matcher) bool {
+		if m.Value == "$version" {
+			versionLabel = m.Name
+		}
+		return m.Value == "$version" || m.Value == "$slot"
+	})
+	return Series{selector: selector, ignoresRenames: true}, versionLabel
+}
+
+// IncreaseByLabelExpr is SummedIncreaseExpr for each value of the label, or for all series if the label is "".
+func (s Series) IncreaseByLabelExpr(label string, span rules.Duration) string {
+	if label == "" {
+		return s.SummedIncreaseExpr(span)
+	}
+	return fmt.Sprintf("sum by (%s) (%s)", quoteLabelIfNeeded(label), s.increaseExpr(span))
+}
+
+// AnyIncreaseExpr has a result only if a series increased during the span. That includes series that have ended since.
+func (s Series) AnyIncreaseExpr(span rules.Duration) string {
+	return fmt.Sprintf("%s > 0 or sum(increase(%s[%s])%s) > 0", s.SummedIncreaseExpr(span), s.selector, span, s.versionFilterSetOperators)
+}

@@ -1,0 +1,63 @@
+package watcher
+
+import (
+	"fmt"
+	"regexp"
+
+	"github.com/bakewatch/bakewatch/rules"
+)
+
+// NeedsTrafficCheck reports whether the version should get requests by now, and no note says that it does.
+func (w *Watch) NeedsTrafficCheck() bool {
+	return !w.BakeStartedAt.IsZero() && w.RollbackDecision == nil && w.LastTrafficNoteTopic != NoteTopicTrafficArrived
+}
+
+// newTrafficNote notes that the version gets no requests, and when that changes. It doesn't change what Bakewatch decides.
+func (l Lane) newTrafficNote(in LaneInput) (Entry, bool) {
+	w := l.OpenWatch
+	if w == nil || !w.NeedsTrafficCheck() {
+		return Entry{}, false
+	}
+	e, version := Entry{Kind: EntryNoted}, w.Deployment.Version
+	switch state := in.VersionTraffic.State; {
+	case state == rules.TrafficOnOtherVersions:
+		e.NoteTopic, e.Text = NoteTopicTrafficOnOtherVersions, fmt.Sprintf("%s gets no requests. All traffic is on %s.", version, formatVersionLabels(in.VersionTraffic.OtherVersions))
+	case state == rules.TrafficStopped:
+		e.NoteTopic, e.Text = NoteTopicTrafficStopped, version+" gets no requests, and neither does any other version. The service had steady traffic before the deployment."
+	case state == rules.TrafficOnNewVersion && w.LastTrafficNoteTopic != "":
+		e.NoteTopic, e.Text = NoteTopicTrafficArrived, version+" gets requests now."
+	default:
+		return Entry{}, false
+	}
+	return e, e.NoteTopic != w.LastTrafficNoteTopic
+}
+
+func applyTrafficNote(w *Watch, e Entry) {
+	w.LastTrafficNoteTopic, w.NoTrafficText = e.NoteTopic, e.Text
+	if e.NoteTopic == NoteTopicTrafficArrived {
+		w.NoTrafficText = ""
+	}
+}
+
+const maxNamedOtherVersions = 3
+
+var plainVersionPattern = regexp.MustCompile(`^[\w.+-]{1,64}$`)
+
+// formatVersionLabels returns "1.0.0 and 1.0.1". Labels can hold any text, so it quotes and shortens unusual values.
+func formatVersionLabels(values []string) string {
+	if len(values) == 0 || len(values) > maxNamedOtherVersions {
+		return "other versions"
+	}
+	names := make([]string, len(values))
+	for i, value := range values {
+		switch {
+		case value == "":
+			names[i] = "instances without a version label"
+		case plainVersionPattern.MatchString(value):
+			names[i] = value
+		default:
+			names[i] = fmt.Sprintf("%.64q", value)
+		}
+	}
+	return rules.JoinAnd(names)
+}
