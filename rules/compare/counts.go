@@ -62,6 +62,10 @@ func sumCountsOfArm(evaluations []evaluationCounts, arm int) eprocess.Counts {
 	return sum
 }
 
+func (e *evidence) windowDuration() time.Duration {
+	return time.Duration(len(e.window)) * e.evaluationInterval()
+}
+
 func (e *evidence) windowCountsOfArm(arm int) eprocess.Counts {
 	return eprocess.Counts{}.Plus(sumCountsOfArm(e.window, arm))
 }

@@ -157,7 +157,9 @@ func (e *evidence) listCaveats(result rules.Evaluation, f eprocess.Finding) (cav
 	if f.MayBeBlip {
 		caveats = append(caveats, "Not counted as a breach yet: this service has recovered from such spikes before.")
 	}
-	caveats = append(caveats, result.Attribution.Reasons...)
+	if e.FewerIsWorse || e.windowCountsOfArm(versionArmIndex).BadShare() > e.judgeConfig.History.UsualShare {
+		caveats = append(caveats, result.Attribution.Reasons...)
+	}
 	if e.mayBeGrowingEarlierTrouble(f) {
 		caveats = append(caveats, "The service was already in trouble before the deployment, but much less.")
 	}

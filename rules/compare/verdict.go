@@ -28,6 +28,9 @@ func (e *evidence) evaluateFinding(f eprocess.Finding) rules.Evaluation {
 		return result
 	case !e.hasBaselineOrControl(f) && e.Limit == nil:
 		result.Verdict, result.Reason = rules.VerdictNoData, "There is nothing to compare with."+describeMissingComparisons(result)
+		if f.HasFailedTotally && result.MeasuredValue != nil {
+			result.Verdict, result.MaxPower, result.Reason = rules.VerdictBreached, rules.PowerAsk, e.buildReason(result, f)
+		}
 		return result
 	}
 	result.SequentialTest = &rules.SequentialTest{EValue: f.EValue}
@@ -45,10 +48,10 @@ func (e *evidence) evaluateFinding(f eprocess.Finding) rules.Evaluation {
 			result.AutoRollbackExpectedAt = e.forecastRollback(f)
 		}
 	}
-	if e.didTroubleBeginBeforeDeployment() {
+	if e.didTroubleBeginBeforeDeployment(f) {
 		result.Attribution = rules.BreachAttribution{Cause: rules.CauseAffectsAllVersions, Reasons: []string{beganBeforeReason}}
 	}
-	if e.testsForHigherBadShare() && e.versionAge() >= rules.StartupRecordMinutes*time.Minute {
+	if e.testsForHigherBadShare() && e.timeServing() >= rules.StartupRecordMinutes*time.Minute {
 		result.Startup = e.warmUp.RecordStartup(e.startupMinutes[:], e.historyOrAssumedBaseline())
 	}
 	result.Reason = e.buildReason(result, f)
@@ -57,7 +60,7 @@ func (e *evidence) evaluateFinding(f eprocess.Finding) rules.Evaluation {
 
 func (e *evidence) fillInWindowCounts(result *rules.Evaluation) {
 	counts := e.windowCountsOfArm(versionArmIndex)
-	result.Window = rules.Duration(time.Duration(len(e.window)) * e.evaluationInterval())
+	result.Window = rules.Duration(e.windowDuration())
 	result.BadEvents, result.TotalEvents = counts.Bad, counts.Total
 	if e.FewerIsWorse {
 		result.BadEvents, result.GoodEvents = 0, counts.Bad
@@ -127,7 +130,13 @@ func (e *evidence) addToExtension(c versionAndControlCounts) {
 	}
 }
 
-func (e *evidence) didTroubleBeginBeforeDeployment() bool {
+// didTroubleBeginBeforeDeployment is false if the old version has recovered and the new one is proven to be worse.
+func (e *evidence) didTroubleBeginBeforeDeployment(f eprocess.Finding) bool {
+	for i, c := range f.Controls {
+		if c.IsUsable && !c.IsAffected && c.EValue >= e.requiredEValue() && !e.judgeConfig.IsControlFromThePast[i] {
+			return false
+		}
+	}
 	if !e.testsForHigherBadShare() {
 		return e.earlierTrouble.WasBreached
 	}
@@ -136,15 +145,15 @@ func (e *evidence) didTroubleBeginBeforeDeployment() bool {
 
 // mayBeGrowingEarlierTrouble reports whether only the history shows that the version is worse than a service already in trouble.
 func (e *evidence) mayBeGrowingEarlierTrouble(f eprocess.Finding) bool {
-	return e.earlierTrouble.IsOngoing && f.HasNoUsableControl && !e.didTroubleBeginBeforeDeployment()
+	return e.earlierTrouble.IsOngoing && f.HasNoUsableControl && !e.didTroubleBeginBeforeDeployment(f)
 }
 
 // forecastRollback returns when the evidence allows a rollback without a question, if the trouble goes on.
 func (e *evidence) forecastRollback(f eprocess.Finding) time.Time {
-	lastStepEnd := e.versionAge() - time.Duration(len(e.unfinishedStep))*e.evaluationInterval()
+	lastStepEnd := e.timeServing() - time.Duration(len(e.unfinishedStep))*e.evaluationInterval()
 	age := lastStepEnd + time.Duration(f.BadStepsUntilRollback)*e.stepDuration()
 	if f.RollbackWaitsForWarmUp && e.warmUp.ToleranceAt(lastStepEnd-e.stepDuration()).Share > 0 {
 		age = max(age, e.warmUp.Duration+2*min(e.stepDuration(), minStepDuration))
 	}
-	return e.deployment.OccurredAt.Add(age)
+	return e.deployment.OccurredAt.Add(e.timeUntilFirstEvent + age)
 }

@@ -66,7 +66,7 @@ func clampShare(share float64) float64 { return max(minShare, min(maxNullShare, 
 // EstimateBaseline learns what is normal from up to seven days of rows, oldest first. ok is false if they have no events.
 func EstimateBaseline(rows []Counts, o BaselineOptions) (b Baseline, ok bool) {
 	rows = lastDaysWithEnoughBadEvents(rows, o)
-	usualRows := withoutOutliers(rows)
+	usualRows := withoutOutliers(withoutOutages(rows))
 	sample := Sum(usualRows)
 	if !sample.hasEvents() {
 		return Baseline{}, false

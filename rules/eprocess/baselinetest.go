@@ -1,6 +1,9 @@
 package eprocess
 
-import "math"
+import (
+	"math"
+	"slices"
+)
 
 // baselineTest tests whether the share of bad events is worse than a baseline's null.
 type baselineTest struct {
@@ -19,10 +22,11 @@ type baselineTest struct {
 
 // onsetEstimate is the most likely start of a regression of one size (the CUSUM of Page 1954).
 type onsetEstimate struct {
-	step          int
-	logEvidence   float64 // since that step
-	badSteps      int     // worse than the null, since that step
-	badStepCounts Counts
+	step           int
+	logEvidence    float64 // since that step
+	badSteps       int     // clearly worse than the null
+	badWarmUpSteps int     // of these
+	badStepCounts  Counts
 }
 
 // totalFailureRun counts the last steps in a row in which nearly all events were bad.
@@ -59,10 +63,11 @@ func (t *baselineTest) addStep(c Counts, sharedIncrease float64, tolerance Toler
 	with, without := newNullLikelihood(after, lenientNull, precision), newNullLikelihood(before, lenientNull, precision)
 	var logRatios valuesBySize
 	for i, factor := range t.factors {
-		share := t.baseline.worsenShare(lenientNull, factor)
-		logRatios[i] = with.logRatioOf(share) - without.logRatioOf(share)
+		if share := t.baseline.worsenShare(lenientNull, factor); tolerance.Share < 1 {
+			logRatios[i] = with.logRatioOf(share) - without.logRatioOf(share)
+		}
 	}
-	t.updateOnsets(c, t.addLogRatios(logRatios, usualMinGain, tolerance.Share > 0), t.baseline.timesWorse(c.BadShare(), null) > 1, tolerance.Share > 0)
+	t.updateOnsets(c, t.addLogRatios(logRatios, usualMinGain, tolerance.Share > 0), null, tolerance.Share > 0)
 
 	if t.baseline.FewerIsWorse || !tolerance.isTotalFailure(c) || null >= totalFailureShare/2 {
 		t.totalFailure = totalFailureRun{}
@@ -73,16 +78,23 @@ func (t *baselineTest) addStep(c Counts, sharedIncrease float64, tolerance Toler
 	t.totalFailure.logEvidence += min(t.maxLogGain, logLikelihoodRatio(c, totalFailureShare, null, precision))
 }
 
-func (t *baselineTest) updateOnsets(c Counts, logGains valuesBySize, isAboveNull, isWarmingUp bool) {
+func (t *baselineTest) updateOnsets(c Counts, logGains valuesBySize, null float64, isWarmingUp bool) {
+	isToleratedTrouble, hasGained := isWarmingUp && c.BadShare() > 2*null, slices.Max(logGains[:]) > 0
 	for i, logGain := range logGains {
 		o := &t.onsets[i]
 		if o.logEvidence < 0 {
-			*o = onsetEstimate{step: t.steps - 1}
+			*o = onsetEstimate{}
+		}
+		if o.logEvidence == 0 && 2*o.badSteps < t.stepsWithEvents { // tolerated trouble leaves no evidence, but has an onset
+			o.step = t.steps - 1
 		}
 		o.logEvidence += logGain
-		// Stray errors before the trouble must not make it look longer. The warm-up has too little evidence to tell them apart.
-		if isAboveNull && (isWarmingUp || o.logEvidence >= 0.4*math.Log(t.RequiredEValue)) {
+		// Stray errors before the trouble must not make it look longer.
+		if isToleratedTrouble || hasGained && o.logEvidence >= 0.4*math.Log(t.RequiredEValue) {
 			o.badSteps, o.badStepCounts = o.badSteps+1, o.badStepCounts.Plus(c)
+			if isWarmingUp {
+				o.badWarmUpSteps++
+			}
 		}
 	}
 	t.afterBlip.addOrReset(logGains, t.badStepsSinceOnset() > t.stepsToOutlastBlip())
@@ -114,11 +126,16 @@ func (t *baselineTest) mostLikelySize() (size int, hasOnset bool) {
 	return size, t.onsets[size].logEvidence > 0 || t.totalFailure.steps > 0
 }
 
-// badStepsSinceOnset counts from the earliest onset of any size.
+// badStepsSinceOnset counts from the earliest onset of any size. A cold start that has ended doesn't count.
 func (t *baselineTest) badStepsSinceOnset() (steps int) {
-	for _, o := range t.onsets {
-		if o.logEvidence > 0 {
+	countsWarmUp := t.isBadSinceFirstStep()
+	for i := range t.onsets {
+		switch o := &t.onsets[i]; {
+		case o.logEvidence <= 0:
+		case countsWarmUp:
 			steps = max(steps, o.badSteps)
+		default:
+			steps = max(steps, o.badSteps-o.badWarmUpSteps)
 		}
 	}
 	return steps

@@ -2,7 +2,8 @@ package eprocess
 
 // EarlierTrouble is how a service did in the half hour before a deployment. The zero value had no trouble.
 type EarlierTrouble struct {
-	// WasBreached says that it was proven worse than its baseline at some time, and IsOngoing that it still was at the end.
+	// WasBreached says that it was proven worse than its baseline and did not clearly recover. IsOngoing says that
+	// the proof still held at the end.
 	WasBreached, IsOngoing bool
 	maxExplainedShare      float64
 }
@@ -18,16 +19,22 @@ func (b Baseline) FindEarlierTrouble(steps []Counts, requiredEValue float64) (t 
 	}
 	switch lastTenMinutes := SumLast(steps, len(steps)/3); {
 	case t.WasBreached:
-		t.maxExplainedShare = 3 * max(lastTenMinutes.BadShare(), SumLast(steps, len(steps)/15).BadShare())
+		if last := SumLast(steps, len(steps)/6); !t.IsOngoing && last.hasEvents() && b.timesWorse(last.BadShare(), b.UsualShare) < 2 {
+			return EarlierTrouble{} // the last five minutes were normal
+		}
+		share := max(lastTenMinutes.BadShare(), SumLast(steps, len(steps)/15).BadShare())
+		t.maxExplainedShare = b.worsenShare(share, 3)
 	case lastTenMinutes.Bad >= minBadEvents && lastTenMinutes.BadShare() >= 2*b.UsualShare:
 		// The test may not prove this, because the same trouble is part of its baseline.
-		t.maxExplainedShare = 2 * lastTenMinutes.BadShare()
+		t.maxExplainedShare = b.worsenShare(lastTenMinutes.BadShare(), 2)
 	}
 	return t
 }
 
 // ExplainsShare reports whether the minutes before the deployment were clearly bad, and this share of bad events isn't much higher.
-func (t EarlierTrouble) ExplainsShare(share float64) bool { return share < t.maxExplainedShare }
+func (t EarlierTrouble) ExplainsShare(share float64) bool {
+	return t.maxExplainedShare > 0 && share <= t.maxExplainedShare
+}
 
 // ForgetIfOver takes the counts of at least five minutes after the deployment. If they are normal, although the trouble would have
 // shown in them, later trouble is new.

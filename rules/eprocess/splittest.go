@@ -29,6 +29,11 @@ func (t *splitTest) addStep(version, control Counts, isWarmingUp bool) {
 	// Where bad events are rare, a clean step takes little anyway, and each event must count fully.
 	minGain := usualMinGain * min(1, t.controlSum.BadShare()*version.Total)
 	t.addLogRatios(logRatios, minGain, isWarmingUp)
+	if !isWarmingUp && logRatios[0] <= 0 { // without bad events in either arm, the evidence of a cold start would never fade
+		for i, afterWarmUp := range t.eValuesAfterWarmUp {
+			t.eValues[i] = max(afterWarmUp, usualMinGain*t.eValues[i])
+		}
+	}
 	t.versionSum, t.controlSum = t.versionSum.Plus(version), t.controlSum.Plus(control)
 }
 

@@ -62,6 +62,20 @@ func (w WarmUp) ToleranceAt(age time.Duration) Tolerance {
 	return Tolerance{Share: min(1, max(doubt*timeLeft*timeLeft, 2*needed)), IgnoresTotalFailure: needed >= totalFailureShare*minSecondsToBreach/60}
 }
 
+// MeanToleranceBetween returns the tolerance of a step. A short one gets that of its start, and a long one the mean.
+func (w WarmUp) MeanToleranceBetween(fromAge, toAge time.Duration) (mean Tolerance) {
+	parts := (toAge - fromAge) / (15 * time.Second)
+	if parts < 2 {
+		return w.ToleranceAt(fromAge)
+	}
+	for i := range parts {
+		t := w.ToleranceAt(fromAge + (toAge-fromAge)*(2*i+1)/(2*parts))
+		mean.Share, mean.IgnoresTotalFailure = mean.Share+t.Share, mean.IgnoresTotalFailure || t.IgnoresTotalFailure
+	}
+	mean.Share /= float64(parts)
+	return mean
+}
+
 // RecordStartup describes a version's first minutes, for the versions after it. It returns nil if they show nothing: they
 // had no trouble, but one of them had no events either.
 func (w WarmUp) RecordStartup(minutes []Counts, usual Baseline) *rules.StartupRecord {

@@ -32,7 +32,7 @@ func (e *freshEvidence) isEnough(s TestSettings) bool {
 
 // isBadSinceFirstStep allows for one step that began before the version was live, and for one in four that is clean by chance.
 func (t *baselineTest) isBadSinceFirstStep() bool {
-	return 4*t.badStepsSinceOnset() >= 3*(t.stepsWithEvents-1)
+	return slices.ContainsFunc(t.onsets[:], func(o onsetEstimate) bool { return o.logEvidence > 0 && 4*o.badSteps >= 3*(t.stepsWithEvents-1) })
 }
 
 // stepsToOutlastBlip returns for how long the service has had such trouble and recovered. Blips count whatever their size. Longer

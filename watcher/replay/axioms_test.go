@@ -91,8 +91,8 @@ func drawPoisson(random *rand.Rand, mean float64) (count float64) {
 	return count
 }
 
-// newWatch returns a watch that has not evaluated anything yet. The deployment is announced so late.
-func (d randomDeployment) newWatch(t *testing.T, announcementDelay time.Duration) *replayedWatch {
+// newWatch returns a watch that has not evaluated anything yet.
+func (d randomDeployment) newWatch(t *testing.T) *replayedWatch {
 	t.Helper()
 	series, from := CountsSeries{UsualRowDuration: propertyTestRowDuration}, propertyTestDeploymentTime.Add(-propertyTestHistoryDuration)
 	for _, counts := range slices.Concat(d.historyRows, d.bakeRows) {
@@ -105,7 +105,7 @@ func (d randomDeployment) newWatch(t *testing.T, announcementDelay time.Duration
 	config := Config{BakeDuration: propertyTestBakeDuration, EvaluationInterval: d.evaluationInterval}
 	w := &replayedWatch{
 		config: config, recording: recording, plan: config.buildPlan(recording),
-		deploymentResult: DeploymentResult{Deployment: DeploymentToReplay{Name: "2.4.0", DeployedAt: propertyTestDeploymentTime.Add(announcementDelay)}},
+		deploymentResult: DeploymentResult{Deployment: DeploymentToReplay{Name: "2.4.0", DeployedAt: propertyTestDeploymentTime}},
 	}
 	if err := w.startRulesDetectorsAndWatch(); err != nil {
 		t.Fatal(err)
@@ -121,7 +121,7 @@ func (w *replayedWatch) evaluateBetween(from, to time.Duration) {
 
 func (d randomDeployment) judge(t *testing.T) DeploymentResult {
 	t.Helper()
-	w := d.newWatch(t, 0)
+	w := d.newWatch(t)
 	w.evaluateBetween(0, propertyTestBakeDuration)
 	return w.deploymentResult
 }
@@ -244,13 +244,13 @@ func TestVersionWithManyTimesTheUsualErrorsNeverPasses(t *testing.T) {
 
 func TestLateAnnouncementIsJudgedLikeOneInTime(t *testing.T) {
 	checkRandomDeployments(t, func(t *testing.T, d randomDeployment) {
-		d.bakeRows = d.drawRows(propertyTestRowsPerBake, min(1, (5+20*d.random.Float64())*max(d.usualBadShare, 0.01)))
-		inTime, late := d.newWatch(t, 0), d.newWatch(t, time.Duration(1+d.random.IntN(3))*time.Minute)
-		inTime.evaluateBetween(0, 25*time.Minute)
-		late.evaluateBetween(0, 25*time.Minute)
-		detected, _ := timesToAct(inTime.deploymentResult)
-		if detectedLate, _ := timesToAct(late.deploymentResult); detectedLate > detected+2*time.Minute {
-			t.Errorf("detected %s after an announcement in time, %s after a late one", detected, detectedLate)
+		share := min(1, (5+20*d.random.Float64())*max(d.usualBadShare, 0.01))
+		d.bakeRows = d.drawRows(propertyTestRowsPerBake, share)
+		inTime := d.judge(t)
+		unannounced := d.drawRows((1+d.random.IntN(5))*propertyTestRowsPerMinute, share)
+		copy(d.historyRows[len(d.historyRows)-len(unannounced):], unannounced)
+		if late := d.judge(t); !reflect.DeepEqual(late, inTime) {
+			t.Errorf("announced %d rows late: %+v\nin time: %+v", len(unannounced), late, inTime)
 		}
 	})
 }
@@ -259,7 +259,7 @@ func TestRestartChangesNothing(t *testing.T) {
 	checkRandomDeployments(t, func(t *testing.T, d randomDeployment) {
 		d.bakeRows = d.drawTroubledBake()
 		restartAfter := time.Duration(1+d.random.IntN(29)) * time.Minute
-		restarted, forgotten := d.newWatch(t, 0), d.newWatch(t, 0)
+		restarted, forgotten := d.newWatch(t), d.newWatch(t)
 		restarted.evaluateBetween(0, restartAfter)
 		forgotten.evaluateBetween(0, restartAfter)
 		restarted.ruleEvidence = forgotten.ruleEvidence

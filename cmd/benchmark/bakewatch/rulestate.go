@@ -119,7 +119,7 @@ func (r *simulatedRule) observeScrape(s simulator.ScrapeDelta) {
 func (r *simulatedRule) fillEvaluation(e *rules.Evaluation) {
 	const scrapesPerWindow = 5 * simulator.ScrapesPerMinute
 	f, window := r.eprocessJudge.Finding(), eprocess.SumLast(r.newVersionCounts, scrapesPerWindow)
-	if len(r.newVersionCounts) >= scrapesPerWindow {
+	if len(r.newVersionCounts) >= scrapesPerWindow && !f.IsSuspicious(rules.RequiredMeanEValue(0)) {
 		r.ownHistory.earlierTrouble.ForgetIfOver(window, r.ownHistory.baseline)
 	}
 	e.Verdict, e.IsProvenHealthy, e.MaxPower, e.BakeEndVerdictIfInconclusive = rules.VerdictInconclusive, f.IsProvenHealthy, rules.PowerAuto, rules.VerdictLowTraffic
@@ -137,7 +137,8 @@ func (r *simulatedRule) fillEvaluation(e *rules.Evaluation) {
 	if f.BadStepsUntilRollback > 0 || r.ownHistory.earlierTrouble.IsOngoing && f.HasNoUsableControl {
 		e.MaxPower = rules.PowerAsk
 	}
-	if r.ownHistory.earlierTrouble.ExplainsShare(window.BadShare()) {
+	isControlBetter := !f.HasNoUsableControl && !f.Controls[0].IsAffected && f.Controls[0].EValue >= rules.RequiredMeanEValue(0)
+	if !isControlBetter && r.ownHistory.earlierTrouble.ExplainsShare(window.BadShare()) {
 		e.Attribution.Cause = rules.CauseAffectsAllVersions
 		e.MaxPower = min(e.MaxPower, e.Attribution.Cause.MaxPower())
 	}
