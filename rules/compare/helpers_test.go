@@ -17,16 +17,16 @@ const interval = 15 * time.Second
 
 var deployedAt = time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
 
-// counts are the events of one arm at one look; nil results where nil.
+// counts are the events of one arm in one evaluation. A total of NaN gives empty query results.
 type counts struct{ bad, total float64 }
 
 var missingCounts = counts{math.NaN(), math.NaN()}
 
-// simulatedService answers what the rule asks, in the order in which it asks.
+// simulatedService draws the counts for a rule's queries.
 type simulatedService struct {
 	random                *rand.Rand
-	badShare              float64 // of bad requests, usually
-	requestsPerEvaluation float64 // requests a look
+	badShare              float64 // the usual one
+	requestsPerEvaluation float64
 	historyAt             func(at time.Time) counts
 }
 
@@ -36,11 +36,11 @@ func newSimulatedService(share, rate float64) *simulatedService {
 	return s
 }
 
-// drawCounts returns the counts of one look in which so many times the usual are bad.
-func (s *simulatedService) drawCounts(times float64) counts {
+// drawCounts returns the counts of one evaluation in which the usual share is multiplied by the factor.
+func (s *simulatedService) drawCounts(factor float64) counts {
 	c := counts{total: s.requestsPerEvaluation}
 	for range int(s.requestsPerEvaluation) {
-		if s.random.Float64() < s.badShare*times {
+		if s.random.Float64() < s.badShare*factor {
 			c.bad++
 		}
 	}
@@ -93,33 +93,33 @@ func newTestDeployment() rules.Deployment {
 	return rules.Deployment{Service: "checkout", Environment: "production", Version: "2", PreviousVersion: "1", Strategy: rules.StrategyCanary, OccurredAt: deployedAt}
 }
 
-// newEvidenceWithHistory begins the evidence and answers all that it wants to know of the past.
-func newEvidenceWithHistory(t *testing.T, c compare.Config, d rules.Deployment, s *simulatedService, bad ...rules.TimeRange) rules.EvidenceNeedingBaseline {
+// newEvidenceWithHistory returns evidence that has loaded the service's history.
+func newEvidenceWithHistory(t *testing.T, c compare.Config, d rules.Deployment, s *simulatedService, excluded ...rules.TimeRange) rules.EvidenceNeedingBaseline {
 	t.Helper()
 	rule, err := compare.NewRule(c)
 	if err != nil {
 		t.Fatal(err)
 	}
-	return answerBaselineRequests(t, rule.NewEvidence(d), s, bad...)
+	return answerBaselineRequests(t, rule.NewEvidence(d), s, excluded...)
 }
 
-func answerBaselineRequests(t testing.TB, e rules.Evidence, s *simulatedService, bad ...rules.TimeRange) rules.EvidenceNeedingBaseline {
+func answerBaselineRequests(t testing.TB, e rules.Evidence, s *simulatedService, excluded ...rules.TimeRange) rules.EvidenceNeedingBaseline {
 	t.Helper()
 	evidence, ok := e.(rules.EvidenceNeedingBaseline)
 	if !ok {
-		t.Fatal("the evidence wants no history")
+		t.Fatal("the evidence requests no history")
 	}
 	for range 10 {
-		want, more := evidence.NextBaselineRequest()
+		request, more := evidence.NextBaselineRequest()
 		if !more {
 			return evidence
 		}
-		results := make([][]rules.QueryResult, len(want.Queries))
-		at := want.From
-		for range want.InstantCount() {
+		results := make([][]rules.QueryResult, len(request.Queries))
+		at := request.From
+		for range request.InstantCount() {
 			c := s.historyAt(at)
-			if want.Step > interval && !math.IsNaN(c.total) { // a row of several looks
-				for range int(want.Step/interval) - 1 {
+			if request.Step > interval && !math.IsNaN(c.total) { // a row of several evaluations
+				for range int(request.Step/interval) - 1 {
 					more := s.historyAt(at)
 					c.bad, c.total = c.bad+more.bad, c.total+more.total
 				}
@@ -127,27 +127,27 @@ func answerBaselineRequests(t testing.TB, e rules.Evidence, s *simulatedService,
 			for i, r := range c.queryResults() {
 				results[i] = append(results[i], r)
 			}
-			at = at.Add(want.Step)
+			at = at.Add(request.Step)
 		}
-		evidence.LearnBaseline(results, bad)
+		evidence.LearnBaseline(results, excluded)
 	}
-	t.Fatal("it never knows enough")
+	t.Fatal("the baseline requests never end")
 	return nil
 }
 
-// evaluateUntilBreach folds looks until one is a breach, or so many; it returns the last answer and
-// after how many looks the breach was.
-func evaluateUntilBreach(e rules.Evidence, looks int, arms func(look int) []counts) (answer rules.Evaluation, breached int) {
-	for k := range looks {
+// evaluateUntilBreach stops at a breach, or after the given number of evaluations. It returns the last evaluation
+// and how many it took to reach the breach, or 0 without one.
+func evaluateUntilBreach(e rules.Evidence, evaluationCount int, arms func(evaluation int) []counts) (result rules.Evaluation, breachedAfter int) {
+	for k := range evaluationCount {
 		var results []rules.QueryResult
 		for _, c := range arms(k) {
 			results = append(results, c.queryResults()...)
 		}
-		answers := []rules.Evaluation{e.AddQueryResultsAndEvaluate(deployedAt.Add(time.Duration(k+1)*interval), results)}
-		rules.CombineTestsAndMarkBreaches(answers, 0)
-		if answer = answers[0]; answer.Verdict == rules.VerdictBreached {
-			return answer, k + 1
+		evaluations := []rules.Evaluation{e.AddQueryResultsAndEvaluate(deployedAt.Add(time.Duration(k+1)*interval), results)}
+		rules.CombineTestsAndMarkBreaches(evaluations, 0)
+		if result = evaluations[0]; result.Verdict == rules.VerdictBreached {
+			return result, k + 1
 		}
 	}
-	return answer, 0
+	return result, 0
 }

@@ -32,7 +32,7 @@ func configWithWarmUp() compare.Config {
 	return c
 }
 
-// run returns when people are asked, when the version may be rolled back, the first forecast of that, and the last evaluation.
+// run returns the times of the question and the rollback, the first forecast of the rollback, and the last evaluation.
 func (c timingCase) run(t *testing.T) (question, rollback, forecast int, last rules.Evaluation) {
 	s, config := newSimulatedService(0.002, 300), configWithWarmUp()
 	config.Limit = c.limit
@@ -82,6 +82,7 @@ func TestQuestionAndRollbackComeInTimeAndAsForecast(t *testing.T) {
 		"the same as an earlier one":       {failures: periods{{0, 300, 0.2}}, startups: []rules.StartupRecord{{ColdSharesByMinute: []float64{0.2, 0.2, 0.2, 0.2, 0, 0}}}},
 		"outage as at an earlier start":    {failures: periods{{0, 90, 1}}, startups: []rules.StartupRecord{{ColdSharesByMinute: []float64{1, 0.5, 0, 0, 0, 0}}}},
 		"cold start with late traffic":     {failures: periods{{0, 420, -1}, {420, 540, 0.2}}},
+		"as bad as the job, on and off":    {failures: periods{nightlyJob, {0, 60, 0.05}, {240, bakeSeconds, 0.05}}, question: 300, rollback: 480},
 		"job like last night's":            {failures: periods{nightlyJob, {600, 1200, 0.05}}},
 		"much worse than last night's job": {failures: periods{nightlyJob, {600, 1200, 0.3}}, question: 660, rollback: 780},
 		"failure after an earlier spike":   {failures: periods{{-1500, -1380, 0.5}, {0, bakeSeconds, 1}}, question: 45, rollback: 60},
@@ -137,14 +138,14 @@ func newEvidenceWithoutHistory(t *testing.T) rules.Evidence {
 	return newEvidenceWithHistory(t, configWithWarmUp(), newTestDeployment(), s)
 }
 
-func TestTotalFailureIsAskedAboutWithNothingToCompareWith(t *testing.T) {
-	got, at := evaluateUntilBreach(newEvidenceWithoutHistory(t), evaluationsPerBake, func(int) []counts { return []counts{{300, 300}, missingCounts} })
-	if at != 4 || got.MaxPower != rules.PowerAsk || !strings.Contains(got.Reason, "100%") {
-		t.Errorf("%s at evaluation %d: %s", got.MaxPower, at, got.Reason)
+func TestTotalFailureRaisesQuestionWithNothingToCompareWith(t *testing.T) {
+	got, breachedAfter := evaluateUntilBreach(newEvidenceWithoutHistory(t), evaluationsPerBake, func(int) []counts { return []counts{{300, 300}, missingCounts} })
+	if breachedAfter != 4 || got.MaxPower != rules.PowerAsk || !strings.Contains(got.Reason, "100%") {
+		t.Errorf("%s at evaluation %d: %s", got.MaxPower, breachedAfter, got.Reason)
 	}
 }
 
-func TestColdStartIsForgottenBesideAControlWithoutErrors(t *testing.T) {
+func TestColdStartEvidenceFadesWithErrorFreeControl(t *testing.T) {
 	e := newEvidenceWithoutHistory(t)
 	var got rules.Evaluation
 	for i := range evaluationsPerBake {

@@ -11,10 +11,11 @@ type baselineTest struct {
 	baseline Baseline
 	factors  valuesBySize
 
-	cluster         clusterSum
-	steps           int
-	stepsWithEvents int
-	onsets          [regressionSizeCount]onsetEstimate
+	cluster           clusterSum
+	steps             int
+	stepsWithEvents   int
+	firstThreeMinutes Counts
+	onsets            [regressionSizeCount]onsetEstimate
 	// The evidence from when the trouble has lasted longer than a blip, and long enough for a rollback.
 	afterBlip, afterWaiting freshEvidence
 	totalFailure            totalFailureRun
@@ -22,11 +23,12 @@ type baselineTest struct {
 
 // onsetEstimate is the most likely start of a regression of one size (the CUSUM of Page 1954).
 type onsetEstimate struct {
-	step           int
-	logEvidence    float64 // since that step
-	badSteps       int     // clearly worse than the null
-	badWarmUpSteps int     // of these
-	badStepCounts  Counts
+	earlierStepsWithEvents int
+	step                   int
+	logEvidence            float64 // since that step
+	badSteps               int     // clearly worse than the null
+	badWarmUpSteps         int     // of these
+	badStepCounts          Counts
 }
 
 // totalFailureRun counts the last steps in a row in which nearly all events were bad.
@@ -55,7 +57,9 @@ func (t *baselineTest) addStep(c Counts, sharedIncrease float64, tolerance Toler
 	if !c.hasEvents() {
 		return
 	}
-	t.stepsWithEvents++
+	if t.stepsWithEvents++; t.stepsWithEvents <= t.stepsInSeconds(180) {
+		t.firstThreeMinutes = t.firstThreeMinutes.Plus(c)
+	}
 	null := min(maxNullShare, t.baseline.NullShare+sharedIncrease)
 	lenientNull := min(maxNullShare, null+tolerance.Share)
 	precision := t.baseline.precisionOfStep(c.Total, 1-null/lenientNull)
@@ -86,7 +90,7 @@ func (t *baselineTest) updateOnsets(c Counts, logGains valuesBySize, null float6
 			*o = onsetEstimate{}
 		}
 		if o.logEvidence == 0 && 2*o.badSteps < t.stepsWithEvents { // tolerated trouble leaves no evidence, but has an onset
-			o.step = t.steps - 1
+			o.step, o.earlierStepsWithEvents = t.steps-1, t.stepsWithEvents-1
 		}
 		o.logEvidence += logGain
 		// Stray errors before the trouble must not make it look longer.
@@ -97,7 +101,8 @@ func (t *baselineTest) updateOnsets(c Counts, logGains valuesBySize, null float6
 			}
 		}
 	}
-	t.afterBlip.addOrReset(logGains, t.badStepsSinceOnset() > t.stepsToOutlastBlip())
+	episodeSteps, isLikeEpisode := t.stepsIfLikeKnownEpisode()
+	t.afterBlip.addOrReset(logGains, t.badStepsSinceOnset() > t.baseline.MaxBlipSteps && (!isLikeEpisode || episodeSteps > t.baseline.MaxEpisodeSteps))
 	// Fresh evidence takes two steps, so it counts from two steps before the time is up.
 	t.afterWaiting.addOrReset(logGains, t.badStepsSinceOnset()+2 > t.stepsToWaitForRollback())
 }

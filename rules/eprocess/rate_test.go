@@ -6,64 +6,64 @@ import (
 	"testing"
 )
 
-// weekOfRestarts returns a week of minutes of so many pods, of which some crash at these minutes.
-func weekOfRestarts(pods float64, crashed map[int]float64) []Counts {
+// weekOfRestarts returns a row for each minute of a week. The totals are pod-seconds.
+func weekOfRestarts(pods float64, restartsByMinute map[int]float64) []Counts {
 	minutes := make([]Counts, 7*minutesPerDay)
 	for i := range minutes {
-		minutes[i] = Counts{Total: 60 * pods, Bad: crashed[i]}
+		minutes[i] = Counts{Total: 60 * pods, Bad: restartsByMinute[i]}
 	}
 	return minutes
 }
 
-func TestWhatNeverHappenedMayStillHappen(t *testing.T) {
+func TestRateBaselineIsAboveZeroWithoutRestarts(t *testing.T) {
 	const seconds = 3 * 7 * 86400.0
-	m, ok := EstimateRateBaseline(weekOfRestarts(3, nil), errorOptions)
-	if !ok || m.UsualShare != 0.5/(seconds+1) || m.StepsPerCluster != 1 || m.MaxBlipSteps != 0 {
-		t.Errorf("%+v", m)
+	baseline, ok := EstimateRateBaseline(weekOfRestarts(3, nil), errorOptions)
+	if !ok || baseline.UsualShare != 0.5/(seconds+1) || baseline.StepsPerCluster != 1 || baseline.MaxBlipSteps != 0 {
+		t.Errorf("%+v", baseline)
 	}
-	if m.NullShare < m.ShareConfidenceBound || m.ShareConfidenceBound < 2/seconds || m.ShareConfidenceBound > 6/seconds {
-		t.Errorf("a week without one is normal up to %v, which is %v in a week", m.NullShare, m.NullShare*seconds)
+	if baseline.NullShare < baseline.ShareConfidenceBound || baseline.ShareConfidenceBound < 2/seconds || baseline.ShareConfidenceBound > 6/seconds {
+		t.Errorf("the null is %v, or %v restarts a week", baseline.NullShare, baseline.NullShare*seconds)
 	}
 	if _, ok := EstimateRateBaseline(nil, errorOptions); ok {
-		t.Error("no minutes tell something")
+		t.Error("got a baseline from no rows")
 	}
 }
 
-// scatterRestarts returns so many things that happen in a week, each so many times, minutes apart.
-func scatterRestarts(things, times, apart int) map[int]float64 {
+// scatterRestarts spreads clusters of restarts over a week, and returns the restarts by minute.
+func scatterRestarts(clusters, restartsPerCluster, minutesApart int) map[int]float64 {
 	random := rand.New(rand.NewPCG(1, 2))
-	at := map[int]float64{}
-	for range things {
+	restartsByMinute := map[int]float64{}
+	for range clusters {
 		minute := random.IntN(7*minutesPerDay-60) / rowsPerCrashLoop * rowsPerCrashLoop
-		for i := range times {
-			at[minute+i*apart]++
+		for i := range restartsPerCluster {
+			restartsByMinute[minute+i*minutesApart]++
 		}
 	}
-	return at
+	return restartsByMinute
 }
 
-func TestHowRareThingsComeIsLearntFromTheWholeWeek(t *testing.T) {
+func TestRateBaselineLearnsClusterLength(t *testing.T) {
 	for name, test := range map[string]struct {
-		crashed map[int]float64
-		block   int
+		restartsByMinute map[int]float64
+		stepsPerCluster  int
 	}{
-		"one by one":                    {scatterRestarts(40, 1, 0), 1},
-		"several in a minute":           {scatterRestarts(40, 3, 0), stepsPerMinute},
-		"in runs of minutes":            {scatterRestarts(40, 4, 1), rowsPerCrashLoop * stepsPerMinute},
-		"in runs, but a few":            {scatterRestarts(4, 4, 1), rowsPerCrashLoop * stepsPerMinute},
-		"one by one, and one run":       {func() map[int]float64 { at := scatterRestarts(60, 1, 0); at[3] += 2; return at }(), 1},
-		"in runs longer than one takes": {scatterRestarts(40, 3, 8), 1}, // five minutes apart they are not told from others
+		"one by one":                  {scatterRestarts(40, 1, 0), 1},
+		"several in a minute":         {scatterRestarts(40, 3, 0), stepsPerMinute},
+		"in crash loops":              {scatterRestarts(40, 4, 1), rowsPerCrashLoop * stepsPerMinute},
+		"in a few crash loops":        {scatterRestarts(4, 4, 1), rowsPerCrashLoop * stepsPerMinute},
+		"one by one, and one cluster": {func() map[int]float64 { at := scatterRestarts(60, 1, 0); at[3] += 2; return at }(), 1},
+		"in slow crash loops":         {scatterRestarts(40, 3, 8), 1}, // restarts more than five minutes apart count as unrelated
 	} {
-		m, ok := EstimateRateBaseline(weekOfRestarts(3, test.crashed), errorOptions)
-		if !ok || m.StepsPerCluster != test.block {
-			t.Errorf("%s: %d looks belong together, want %d: %+v", name, m.StepsPerCluster, test.block, m)
+		baseline, ok := EstimateRateBaseline(weekOfRestarts(3, test.restartsByMinute), errorOptions)
+		if !ok || baseline.StepsPerCluster != test.stepsPerCluster {
+			t.Errorf("%s: %d steps per cluster, want %d: %+v", name, baseline.StepsPerCluster, test.stepsPerCluster, baseline)
 		}
 	}
 }
 
-func TestLooksLongerThanAMinuteAreTheRowsOfTheWeek(t *testing.T) {
-	scale := errorOptions
-	scale.StepsPerMinute, scale.MinutesPerRow = 0.5, 2
+func TestRateBaselineSupportsStepsLongerThanAMinute(t *testing.T) {
+	options := errorOptions
+	options.StepsPerMinute, options.MinutesPerRow = 0.5, 2
 	rows := make([]Counts, 7*minutesPerDay/2)
 	for i := range rows {
 		rows[i].Total = 360
@@ -71,76 +71,76 @@ func TestLooksLongerThanAMinuteAreTheRowsOfTheWeek(t *testing.T) {
 	for i := range 30 {
 		rows[100*i].Bad, rows[100*i+1].Bad, rows[100*i+2].Bad = 1, 1, 1
 	}
-	if m, _ := EstimateRateBaseline(rows, scale); m.StepsPerCluster != rowsPerCrashLoop {
-		t.Errorf("%d looks belong together: %+v", m.StepsPerCluster, m)
+	if baseline, _ := EstimateRateBaseline(rows, options); baseline.StepsPerCluster != rowsPerCrashLoop {
+		t.Errorf("%d steps per cluster: %+v", baseline.StepsPerCluster, baseline)
 	}
 }
 
-func TestMinutesWithoutPodsAreGapsInARate(t *testing.T) {
+func TestRateBaselineSkipsMissingMinutes(t *testing.T) {
 	minutes := weekOfRestarts(3, scatterRestarts(40, 1, 0))
-	whole, _ := EstimateRateBaseline(minutes, errorOptions)
+	withoutGaps, _ := EstimateRateBaseline(minutes, errorOptions)
 	for i := range minutes {
 		if i%2 == 0 {
 			minutes[i] = MissingCounts
 		}
 	}
-	half, ok := EstimateRateBaseline(minutes, errorOptions)
-	if !ok || half.SampleCounts.Total != whole.SampleCounts.Total/2 || math.Abs(half.UsualShare/whole.UsualShare-1) > 0.7 {
-		t.Errorf("%+v of half of %+v", half, whole)
+	withGaps, ok := EstimateRateBaseline(minutes, errorOptions)
+	if !ok || withGaps.SampleCounts.Total != withoutGaps.SampleCounts.Total/2 || math.Abs(withGaps.UsualShare/withoutGaps.UsualShare-1) > 0.7 {
+		t.Errorf("with gaps %+v, without %+v", withGaps, withoutGaps)
 	}
 }
 
-// crashLoopRate is what the judge must be able to see: a restart every five minutes.
+// crashLoopRate is the regression that must be noticed: a restart every five minutes.
 const crashLoopRate = 1.0 / 300
 
-// countStepsToRuleOutCrashLoop returns how many looks at so many calm pods it takes until a loop would have
-// been seen, and until it is proved that there is none; 0: more than there are.
-func countStepsToRuleOutCrashLoop(t *testing.T, pods float64) (telling, proved int) {
+// countStepsToRuleOutCrashLoop returns after how many steps without restarts a crash loop would have been noticed,
+// and after how many the version is proven healthy. 0 means not within the bake.
+func countStepsToRuleOutCrashLoop(t *testing.T, pods float64) (enoughTrafficStep, provenHealthyStep int) {
 	t.Helper()
-	m, _ := EstimateRateBaseline(weekOfRestarts(pods, nil), errorOptions)
-	j := NewJudge(JudgeConfig{TestSettings: halfHourBake, History: m, HasHistory: true, Baselines: []Baseline{m}, SmallestRegressionShare: 1.25 * m.UsualShare, LargeRegressionRate: crashLoopRate})
+	baseline, _ := EstimateRateBaseline(weekOfRestarts(pods, nil), errorOptions)
+	j := NewJudge(JudgeConfig{TestSettings: halfHourBake, History: baseline, HasHistory: true, Baselines: []Baseline{baseline}, SmallestRegressionShare: 1.25 * baseline.UsualShare, LargeRegressionRate: crashLoopRate})
 	for k := 1; k <= halfHourBake.StepsPerBake; k++ {
 		j.AddStep(Counts{Total: 15 * pods}, nil, 0)
 		f := j.Finding()
-		if f.HasEnoughTraffic && telling == 0 {
-			telling = k
+		if f.HasEnoughTraffic && enoughTrafficStep == 0 {
+			enoughTrafficStep = k
 		}
-		if f.IsProvenHealthy && proved == 0 {
-			proved = k
-		}
-	}
-	return telling, proved
-}
-
-func TestALoopThatCouldNotBeSeenYetIsNotRuledOut(t *testing.T) {
-	for pods, test := range map[float64]struct{ telling, proved int }{1: {60, 0}, 3: {20, 50}, 30: {2, 5}} {
-		// Three restarts must be due for the first, and none of them be there for the second.
-		if telling, proved := countStepsToRuleOutCrashLoop(t, pods); telling < test.telling || telling > test.telling+2 || proved > test.proved || proved < test.proved-10 {
-			t.Errorf("%v pods: it would have been seen after %d looks, want %d, and is ruled out after %d, want %d", pods, telling, test.telling, proved, test.proved)
+		if f.IsProvenHealthy && provenHealthyStep == 0 {
+			provenHealthyStep = k
 		}
 	}
+	return enoughTrafficStep, provenHealthyStep
 }
 
-// A service that crashes all day long is judged by that day.
-func TestTheFewestDaysWithEnoughAreTakenOfARateToo(t *testing.T) {
+func TestRulingOutCrashLoopTakesLongerWithFewerPods(t *testing.T) {
+	for pods, test := range map[float64]struct{ enoughTrafficStep, provenHealthyStep int }{1: {60, 0}, 3: {20, 50}, 30: {2, 5}} {
+		// The traffic is enough once a crash loop would have caused three restarts. A proof of health takes longer.
+		if enoughTrafficStep, provenHealthyStep := countStepsToRuleOutCrashLoop(t, pods); enoughTrafficStep < test.enoughTrafficStep || enoughTrafficStep > test.enoughTrafficStep+2 || provenHealthyStep > test.provenHealthyStep || provenHealthyStep < test.provenHealthyStep-10 {
+			t.Errorf("%v pods: enough traffic after %d steps, want %d; proven healthy after %d, want %d", pods, enoughTrafficStep, test.enoughTrafficStep, provenHealthyStep, test.provenHealthyStep)
+		}
+	}
+}
+
+// If the last day has enough restarts, earlier days don't count.
+func TestRateBaselineUsesFewestDaysWithEnoughRestarts(t *testing.T) {
 	const day = minutesPerDay
-	crashed := map[int]float64{}
+	restartsByMinute := map[int]float64{}
 	for i := range day {
-		if crashed[6*day+i] = float64((i + 1) % 2); i%rowsPerCrashLoop == 0 {
-			crashed[i]++ // of the first day, in runs
-			crashed[i+2]++
+		if restartsByMinute[6*day+i] = float64((i + 1) % 2); i%rowsPerCrashLoop == 0 {
+			restartsByMinute[i]++ // the first day has crash loops
+			restartsByMinute[i+2]++
 		}
 	}
-	m, _ := EstimateRateBaseline(weekOfRestarts(3, crashed), errorOptions)
-	if m.SampleCounts != (Counts{Total: 3 * 86400, Bad: day / 2}) || m.StepsPerCluster != 1 {
-		t.Errorf("%+v", m)
+	baseline, _ := EstimateRateBaseline(weekOfRestarts(3, restartsByMinute), errorOptions)
+	if baseline.SampleCounts != (Counts{Total: 3 * 86400, Bad: day / 2}) || baseline.StepsPerCluster != 1 {
+		t.Errorf("%+v", baseline)
 	}
 }
 
-func TestAStormOfCrashesTellsNothingOfHowTheyUsuallyCome(t *testing.T) {
-	crashed := scatterRestarts(40, 4, 1) // in runs
-	crashed[5000] += 100                 // within a minute
-	if m, _ := EstimateRateBaseline(weekOfRestarts(3, crashed), errorOptions); m.StepsPerCluster != rowsPerCrashLoop*stepsPerMinute || m.SampleCounts.Bad > 160 {
-		t.Errorf("%+v", m)
+func TestBurstOfRestartsDoesNotChangeClusterLength(t *testing.T) {
+	restartsByMinute := scatterRestarts(40, 4, 1) // crash loops
+	restartsByMinute[5000] += 100                 // within a minute
+	if baseline, _ := EstimateRateBaseline(weekOfRestarts(3, restartsByMinute), errorOptions); baseline.StepsPerCluster != rowsPerCrashLoop*stepsPerMinute || baseline.SampleCounts.Bad > 160 {
+		t.Errorf("%+v", baseline)
 	}
 }

@@ -35,18 +35,24 @@ func (t *baselineTest) isBadSinceFirstStep() bool {
 	return slices.ContainsFunc(t.onsets[:], func(o onsetEstimate) bool { return o.logEvidence > 0 && 4*o.badSteps >= 3*(t.stepsWithEvents-1) })
 }
 
-// stepsToOutlastBlip returns for how long the service has had such trouble and recovered. Blips count whatever their size. Longer
-// episodes count only for trouble that isn't much worse, and that didn't begin with the deployment.
-func (t *baselineTest) stepsToOutlastBlip() int {
+// stepsIfLikeKnownEpisode returns how long the trouble has lasted, and whether it may be an episode such as the service has
+// recovered from before. It isn't if it is much worse, or if it began with the deployment.
+func (t *baselineTest) stepsIfLikeKnownEpisode() (steps int, isLikeEpisode bool) {
 	b := &t.baseline
-	if size, _ := t.mostLikelySize(); !t.isBadSinceFirstStep() && b.timesWorse(t.onsets[size].badStepCounts.BadShare(), b.WorstEpisodeShare) <= 3 {
-		return max(b.MaxBlipSteps, b.MaxEpisodeSteps)
+	if b.MaxEpisodeSteps == 0 {
+		return 0, false
 	}
-	return b.MaxBlipSteps
+	size, _ := t.mostLikelySize()
+	o := &t.onsets[size]
+	// With few bad events, the onset seems to be after the warm-up. The first minutes show that it was earlier.
+	beganWithDeployment := t.isBadSinceFirstStep() ||
+		o.earlierStepsWithEvents < t.stepsInSeconds(600) && b.timesWorse(t.firstThreeMinutes.BadShare(), b.NullShare) > 2
+	return t.stepsWithEvents - o.earlierStepsWithEvents, !beganWithDeployment && b.timesWorse(o.badStepCounts.BadShare(), b.WorstEpisodeShare) <= 3
 }
 
 func (t *baselineTest) mayBeBlip() bool {
-	return t.stepsToOutlastBlip() > 0 && !t.afterBlip.isEnough(t.TestSettings) && !t.hasFailedTotallyForSeconds(totalFailureSecondsToRollBack)
+	_, isLikeEpisode := t.stepsIfLikeKnownEpisode()
+	return (t.baseline.MaxBlipSteps > 0 || isLikeEpisode) && !t.afterBlip.isEnough(t.TestSettings) && !t.hasFailedTotallyForSeconds(totalFailureSecondsToRollBack)
 }
 
 func (t *baselineTest) stepsToWaitForRollback() int {
