@@ -314,3 +314,16 @@ func TestFeatureFlagThatIsSwitchedOnAgainIsRolledBack(t *testing.T) {
 		t.Errorf("rolled back to %q", got)
 	}
 }
+
+// A version that is rolled back for a cold start leaves no record of it. Without this, the next one would be rolled back too.
+func TestFalseAlarmEndsARunOfCleanStarts(t *testing.T) {
+	for isFalseAlarm, want := range map[bool]int{false: 40, true: 0} {
+		startups := watcher.Ledger{PastWatches: []watcher.PastWatch{
+			{Outcome: watcher.OutcomePassed, Startups: map[string]rules.StartupRecord{"errors": {CleanInARow: 40}}},
+			{Outcome: watcher.OutcomeRolledBack, IsFalseAlarm: isFalseAlarm},
+		}}.StartupsOfHealthyVersions("errors")
+		if got := startups[len(startups)-1].CleanInARow; got != want {
+			t.Errorf("false alarm: %v, clean starts in a row: %d, want %d", isFalseAlarm, got, want)
+		}
+	}
+}
