@@ -82,6 +82,10 @@ func EstimateBaseline(rows []Counts, o BaselineOptions) (b Baseline, ok bool) {
 	b.setNull(driftFactor, SumLast(rows, o.rowsInMinutes(30)), o)
 	if !b.FewerIsWorse {
 		b.NullShare = clampShare(max(b.NullShare, b.shareIfAllWereClusters(usualRows)))
+		if lastHours := SumLast(usualRows, o.rowsInMinutes(120)); eventsPerPeriod < 1 && lastHours.hasEvents() {
+			// There are too few bad events to measure drift, but this may be the worse part of the day.
+			b.NullShare = clampShare(max(b.NullShare, o.AddRegressionMargin(min(2*b.UsualShare, lowerShareBound(lastHours, b.Dispersion, z90)))))
+		}
 	}
 	b.learnEpisodes(rows, o)
 	return b, true

@@ -3,7 +3,7 @@ package eprocess
 import "math"
 
 const (
-	// minControlEValue is the evidence with which a control confirms a breach, or counts as affected itself.
+	// minControlEValue is the evidence with which a control counts as affected itself, or as better than the version.
 	minControlEValue = 10
 	// minControlTrafficRatio is the part of the version's traffic that is always enough for a control. A drained slot that
 	// gets only health checks has less.
@@ -15,9 +15,10 @@ const (
 // controlTest compares the version with a control, such as the old version in the same minutes.
 type controlTest struct {
 	splitTest
-	sensitivityTest splitTest     // gets what the split would be with a regression that must be noticed
-	ownTest         *baselineTest // is the control worse than usual itself?
-	hasBaseline     bool          // else ownTest rests on a guess
+	sensitivityTest  splitTest     // gets what the split would be with a regression that must be noticed
+	ownTest          *baselineTest // is the control worse than usual itself?
+	hasBaseline      bool          // else ownTest rests on a guess
+	confirmingEValue float64       // with which the control confirms a breach
 
 	totals        controlTotals
 	totalsAtOnset [regressionSizeCount]controlTotals
@@ -35,7 +36,12 @@ type controlTotals struct {
 
 func newControlTest(c JudgeConfig, control Baseline) *controlTest {
 	split := splitTest{mixtureProcess: newMixtureProcess(c.TestSettings), noise: control, applyRequiredImprovement: c.ApplyRequiredImprovement}
-	return &controlTest{splitTest: split, sensitivityTest: split, ownTest: newBaselineTest(control, c.TestSettings), hasBaseline: c.HasHistory || c.HasLimit}
+	t := &controlTest{splitTest: split, sensitivityTest: split, ownTest: newBaselineTest(control, c.TestSettings), hasBaseline: c.HasHistory || c.HasLimit}
+	// With few errors, a shared outage sometimes spares the control by chance. Crashes come too slowly to wait for as much.
+	if t.confirmingEValue = 2 * minControlEValue; c.LargeRegressionRate > 0 {
+		t.confirmingEValue = minControlEValue
+	}
+	return t
 }
 
 // addStep takes a step that onsetTest, the version's own test, has already seen.
@@ -88,7 +94,7 @@ func (t *controlTest) finding(onsetTest *baselineTest) ControlFinding {
 	version, control := t.totals.version.minus(start.version), t.totals.control.minus(start.control)
 	// The evidence from shared trouble outlasts it. A little chance must not turn that into a breach.
 	didControlDoBetter := t.noise.timesWorse(version.BadShare(), control.BadShare()) >= 2
-	f.confirmsBreach = eValue >= minControlEValue && didControlDoBetter || f.EValue >= max(minControlEValue, t.RequiredEValue)
+	f.confirmsBreach = eValue >= t.confirmingEValue && didControlDoBetter || f.EValue >= max(minControlEValue, t.RequiredEValue)
 
 	stepsServing := t.totals.stepsWithData - start.stepsWithData - t.stepsSinceShutdown()
 	switch {

@@ -77,16 +77,17 @@ func (w WarmUp) MeanToleranceBetween(fromAge, toAge time.Duration) (mean Toleran
 }
 
 // RecordStartup describes a version's first minutes, for the versions after it. It returns nil if they show nothing: they
-// had no trouble, but one of them had no events either.
+// had no trouble, but one of them had no events either. A cold start takes much less evidence than a breach. Otherwise
+// weak ones would count as clean, and the next, slightly stronger one would be blamed.
 func (w WarmUp) RecordStartup(minutes []Counts, usual Baseline) *rules.StartupRecord {
-	shares, logEvidence := make([]float64, len(minutes)), 0.0
+	shares, isCold := make([]float64, len(minutes)), false
 	for i, c := range minutes {
-		if ofMinute := usual.logEvidenceOfTrouble(c); ofMinute > 0 {
-			shares[i], logEvidence = math.Ceil(1e4*c.BadShare())/1e4, logEvidence+ofMinute
+		if usual.logEvidenceOfTrouble(c) > 0 {
+			shares[i], isCold = math.Ceil(1e4*c.BadShare())/1e4, true
 		}
 	}
 	switch {
-	case logEvidence >= minEpisodeLogEvidence:
+	case isCold:
 		return &rules.StartupRecord{ColdSharesByMinute: shares}
 	case slices.ContainsFunc(minutes, func(c Counts) bool { return !c.hasEvents() }):
 		return nil
