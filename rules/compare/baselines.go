@@ -43,6 +43,9 @@ func (e *evidence) startJudge() {
 	if c.History, c.HasHistory = e.history.estimateBaselineAndFreeRows(); c.HasHistory {
 		e.earlierTrouble = c.History.FindEarlierTrouble(eprocess.SumInGroups(lastHalfHour, e.evaluationsPerStep()), c.RequiredEValue)
 	}
+	for _, counts := range lastHalfHour {
+		e.warmUpStart.serviceTraffic.add(counts)
+	}
 	c.SmallestRegressionShare = e.addRegressionMargin(c.History.UsualShare)
 	if e.Limit != nil {
 		c.Limit, c.HasLimit, e.shownNullShare = *e.Limit, true, *e.Limit

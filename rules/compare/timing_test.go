@@ -18,11 +18,17 @@ type timingCase struct {
 	question, rollback int
 }
 
-// failurePeriod is in seconds after the deployment. A negative share means that there are no requests.
+// failurePeriod is in seconds after the deployment.
 type failurePeriod struct {
 	from, to int
 	share    float64
 }
+
+// Shares that stand for other traffic.
+const (
+	noRequests       = -1
+	onlyHealthChecks = -2
+)
 
 const bakeSeconds = 1800
 
@@ -40,8 +46,10 @@ func (c timingCase) run(t *testing.T) (question, rollback, forecast int, last ru
 		for _, p := range c.failures {
 			switch second := int(at.Sub(deployedAt).Seconds()); {
 			case second <= p.from || second > p.to:
-			case p.share < 0:
+			case p.share == noRequests:
 				return counts{}
+			case p.share == onlyHealthChecks:
+				return counts{0, 2}
 			default:
 				return counts{300 * p.share, 300}
 			}
@@ -81,7 +89,11 @@ func TestQuestionAndRollbackComeInTimeAndAsForecast(t *testing.T) {
 		"the same above a limit":           {failures: periods{{0, 300, 0.2}}, limit: new(0.01), question: 240},
 		"the same as an earlier one":       {failures: periods{{0, 300, 0.2}}, startups: []rules.StartupRecord{{ColdSharesByMinute: []float64{0.2, 0.2, 0.2, 0.2, 0, 0}}}},
 		"outage as at an earlier start":    {failures: periods{{0, 90, 1}}, startups: []rules.StartupRecord{{ColdSharesByMinute: []float64{1, 0.5, 0, 0, 0, 0}}}},
-		"cold start with late traffic":     {failures: periods{{0, 420, -1}, {420, 540, 0.2}}},
+		"cold start with late traffic":     {failures: periods{{0, 420, noRequests}, {420, 540, 0.2}}},
+		"cold start after health checks":   {failures: periods{{0, 600, onlyHealthChecks}, {600, 720, 0.3}, {720, 810, 0.08}}},
+		"20% fail after health checks":     {failures: periods{{0, 600, onlyHealthChecks}, {600, bakeSeconds, 0.2}}, question: 840, rollback: 930},
+		"all fail after health checks":     {failures: periods{{0, 600, onlyHealthChecks}, {600, bakeSeconds, 1}}, question: 645, rollback: 660},
+		"20% fail at a peak of traffic":    {failures: periods{{-3600, 600, onlyHealthChecks}, {600, bakeSeconds, 0.2}}, question: 645, rollback: 780},
 		"as bad as the job, on and off":    {failures: periods{nightlyJob, {0, 60, 0.05}, {240, bakeSeconds, 0.05}}, question: 300, rollback: 480},
 		"job like last night's":            {failures: periods{nightlyJob, {600, 1200, 0.05}}},
 		"much worse than last night's job": {failures: periods{nightlyJob, {600, 1200, 0.3}}, question: 660, rollback: 780},
@@ -109,12 +121,19 @@ func TestQuestionAndRollbackComeInTimeAndAsForecast(t *testing.T) {
 	}
 }
 
-func TestColdStartEndsARunOfCleanOnes(t *testing.T) {
+func TestVersionThatFailsInItsSecondWarmUpDoesNotPass(t *testing.T) {
+	_, _, _, last := timingCase{failures: []failurePeriod{{0, 1500, onlyHealthChecks}, {1500, 1600, 0.2}}}.run(t)
+	if last.BakeEndVerdictIfInconclusive != rules.VerdictInconclusive {
+		t.Errorf("%s: %s", last.BakeEndVerdictIfInconclusive, last.Reason)
+	}
+}
+
+func TestWeakColdStartEndsARunOfCleanOnes(t *testing.T) {
 	startups := []rules.StartupRecord{{CleanInARow: 7}}
 	for i, step := range []struct {
 		share           float64
 		wantCleanInARow int
-	}{{0, 8}, {0.2, 0}, {0, 0}} {
+	}{{0, 8}, {0.01, 0}, {0, 0}} {
 		_, _, _, last := timingCase{failures: []failurePeriod{{0, 60, step.share}}, startups: startups}.run(t)
 		if s := last.Startup; s == nil || s.CleanInARow != step.wantCleanInARow || (s.ColdSharesByMinute != nil) != (step.share > 0) {
 			t.Fatalf("start %d: %+v", i, s)

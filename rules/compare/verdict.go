@@ -83,7 +83,7 @@ func (e *evidence) hasBaselineOrControl(f eprocess.Finding) bool {
 func (e *evidence) verdictAtBakeEnd(f eprocess.Finding) rules.Verdict {
 	switch {
 	case f.IsSuspicious(e.requiredEValue()), e.isLimitBrokenOnAverage(), !f.UsesReferenceServices && e.isUnusual(e.countsSinceWarmUp),
-		e.requiresImprovement() && !e.hasBaselineOrControl(f):
+		e.requiresImprovement() && !e.hasBaselineOrControl(f), e.isInSecondWarmUp() && e.isUnusual(e.windowCountsOfArm(versionArmIndex)):
 		return rules.VerdictInconclusive
 	case !f.HasEnoughTraffic:
 		return rules.VerdictLowTraffic
@@ -155,5 +155,5 @@ func (e *evidence) forecastRollback(f eprocess.Finding) time.Time {
 	if f.RollbackWaitsForWarmUp && e.warmUp.ToleranceAt(lastStepEnd-e.stepDuration()).Share > 0 {
 		age = max(age, e.warmUp.Duration+2*min(e.stepDuration(), minStepDuration))
 	}
-	return e.deployment.OccurredAt.Add(e.timeUntilFirstEvent + age)
+	return e.deployment.OccurredAt.Add(e.warmUpStart.age + age)
 }
