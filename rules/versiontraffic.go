@@ -17,4 +17,8 @@ const (
 	TrafficOnNewVersion                        // at least one request
 	TrafficOnOtherVersions                     // all requests
 	TrafficStopped                             // no version gets requests, although the service usually does
+
+	// These are for plans in which no rule counts requests. A query's value doesn't prove requests.
+	TrafficQueryFindsNewVersion
+	TrafficQueryFindsOnlyPreviousVersion
 )

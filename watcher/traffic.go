@@ -26,6 +26,10 @@ func (l Lane) newTrafficNote(in LaneInput) (Entry, bool) {
 		e.NoteTopic, e.Text = NoteTopicTrafficStopped, version+" gets no requests, and neither does any other version. The service had steady traffic before the deployment."
 	case state == rules.TrafficOnNewVersion && w.LastTrafficNoteTopic != "":
 		e.NoteTopic, e.Text = NoteTopicTrafficArrived, version+" gets requests now."
+	case state == rules.TrafficQueryFindsOnlyPreviousVersion:
+		e.NoteTopic, e.Text = NoteTopicTrafficOnOtherVersions, fmt.Sprintf("%s may get no requests. The plan's query finds nothing for it, only for %s.", version, w.Deployment.PreviousVersion)
+	case state == rules.TrafficQueryFindsNewVersion && w.LastTrafficNoteTopic != "":
+		e.NoteTopic, e.Text = NoteTopicTrafficArrived, "The plan's query finds "+version+" now."
 	default:
 		return Entry{}, false
 	}

@@ -32,5 +32,22 @@ func (s Series) IncreaseByLabelExpr(label string, span rules.Duration) string {
 
 // AnyIncreaseExpr has a result only if a series increased during the span. That includes series that have ended since.
 func (s Series) AnyIncreaseExpr(span rules.Duration) string {
-	return fmt.Sprintf("%s > 0 or sum(increase(%s[%s])%s) > 0", s.SummedIncreaseExpr(span), s.selector, span, s.versionFilterSetOperators)
+	estimated := s.eventCountExpr(fmt.Sprintf("increase(%s[%s])", s.selector, span))
+	return fmt.Sprintf("%s > 0 or sum(%s%s) > 0", s.SummedIncreaseExpr(span), estimated, s.versionFilterSetOperators)
+}
+
+// HistogramCountsExpr applies buildExpr to the counters of a histogram's observations, native or else classic.
+// The series have the histogram's name without a suffix.
+func (s Series) HistogramCountsExpr(buildExpr func(Series) string) string {
+	native, classic := s, s
+	native.isNativeHistogram, native.ignoresRenames = true, true
+	classic.selector = s.selector.WithMetricName(s.selector.MetricName() + "_count")
+	return fmt.Sprintf("(%s) or (%s)", buildExpr(native), buildExpr(classic))
+}
+
+func (s Series) eventCountExpr(valueExpr string) string {
+	if s.isNativeHistogram {
+		return "histogram_count(" + valueExpr + ")"
+	}
+	return valueExpr
 }

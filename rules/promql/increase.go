@@ -26,7 +26,8 @@ type Series struct {
 	lastValueLookback         string         // how old the last value may be; empty: Prometheus' default
 	// ignoresRenames saves the server the search for renamed series. A baseline has thousands of instants, and
 	// leaves out short spikes.
-	ignoresRenames bool
+	ignoresRenames    bool
+	isNativeHistogram bool // its observations are counted
 }
 
 // WithSeriesEndedInLastDay includes series that ended in the last day. Scanners, for example, only
@@ -94,7 +95,7 @@ func (s Series) SumExpr() string { return fmt.Sprintf("sum(%s)", s.valuesExpr())
 type valueExprFunc func(span string, ago rules.Duration) string
 
 func (s Series) lastValueExpr(span string, ago rules.Duration) string {
-	return fmt.Sprintf("last_over_time(%s[%s]%s)", s.selector, span, formatOffsetModifier(s.timeOffset+ago))
+	return s.eventCountExpr(fmt.Sprintf("last_over_time(%s[%s]%s)", s.selector, span, formatOffsetModifier(s.timeOffset+ago)))
 }
 
 func formatOffsetModifier(ago rules.Duration) string {

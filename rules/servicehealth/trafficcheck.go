@@ -8,6 +8,7 @@ import (
 
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/promql"
+	"github.com/bakewatch/bakewatch/rules/query"
 )
 
 // TrafficCheck finds out whether a version gets requests after its rollout, and which versions get them instead.
@@ -15,6 +16,8 @@ type TrafficCheck struct {
 	// Queries are for the version's requests, the service's recent requests, and its usual requests.
 	Queries      []rules.Query
 	versionLabel string
+	// usesQueryRule means that Queries are a query rule's instead: for the version, and for the previous one.
+	usesQueryRule bool
 }
 
 const (
@@ -32,51 +35,97 @@ func FirstTrafficCheckDelay(plan rules.Plan) time.Duration {
 }
 
 // NewTrafficCheck returns the check for one instant. It returns false for a feature toggle, which has no requests of its
-// own, and if no rule counts the service's requests.
+// own, and if no rule counts the service's requests or queries the version.
 func NewTrafficCheck(plan rules.Plan, d rules.Deployment, rolloutFinishedAt, at time.Time) (TrafficCheck, bool) {
 	scope, err := promql.NewSeriesScope(plan.SeriesSelection)
-	requests := findRequestsSelector(plan)
-	if err != nil || requests == nil || d.Strategy == rules.StrategyFeatureToggle {
+	requests, isHistogram := findRequestsSelector(plan)
+	if err != nil || d.Strategy == rules.StrategyFeatureToggle {
 		return TrafficCheck{}, false
+	}
+	if requests == nil {
+		return newQueryRuleCheck(plan, scope, d, at)
+	}
+	count := func(s promql.Series, buildExpr func(promql.Series) string) string {
+		if isHistogram {
+			return s.HistogramCountsExpr(buildExpr)
+		}
+		return buildExpr(s)
 	}
 	// The first scrapes after the rollout still count requests from before it. A window spans at least two scrapes.
 	delay := FirstTrafficCheckDelay(plan)
 	window := max(roundToSeconds(delay*2/3), 2*plan.EvaluationInterval)
 	sinceRollout := max(roundToSeconds(at.Sub(rolloutFinishedAt)-delay/3), window)
 	all, versionLabel := scope.SeriesOfAllVersions(requests)
+	own := count(scope.SeriesOfDeployment(requests, d), func(s promql.Series) string { return s.AnyIncreaseExpr(sinceRollout) })
+	recent := count(all, func(s promql.Series) string { return s.IncreaseByLabelExpr(versionLabel, window) + " > 0" })
+	total := count(all, func(s promql.Series) string { return s.SummedIncreaseExpr(window) + " > 0" })
 	usual := fmt.Sprintf("quantile_over_time(0.25, (%s or vector(0))[%s:%s] offset %s) >= %d",
-		all.SummedIncreaseExpr(window), usualTrafficWindows*window, window, roundToSeconds(at.Sub(d.OccurredAt)), minUsualRequests)
+		total, usualTrafficWindows*window, window, roundToSeconds(at.Sub(d.OccurredAt)), minUsualRequests)
 	queries := slices.Concat(
-		scope.BuildQueriesFromTemplates(plan.PrometheusName, d, scope.SeriesOfDeployment(requests, d).AnyIncreaseExpr(sinceRollout)),
-		scope.BuildQueriesFromTemplates(plan.PrometheusName, promql.WholeServiceArm(d).Deployment, all.IncreaseByLabelExpr(versionLabel, window)+" > 0", usual))
+		scope.BuildQueriesFromTemplates(plan.PrometheusName, d, own),
+		scope.BuildQueriesFromTemplates(plan.PrometheusName, promql.WholeServiceArm(d).Deployment, recent, usual))
 	return TrafficCheck{Queries: queries, versionLabel: versionLabel}, true
+}
+
+// newQueryRuleCheck asks whether the first query with $version has had a value since the deployment, for the version
+// and for the previous one.
+func newQueryRuleCheck(plan rules.Plan, scope promql.SeriesScope, d rules.Deployment, at time.Time) (TrafficCheck, bool) {
+	previous := d
+	previous.Version = d.PreviousVersion
+	for _, spec := range plan.Rules {
+		var options query.Options
+		if d.PreviousVersion == "" || spec.Kind != query.NewRuleKind().Name || spec.EnforcementMode == rules.ModeShadow || json.Unmarshal(spec.Options, &options) != nil {
+			continue
+		}
+		template, err := promql.DurationPlaceholderValues{Window: spec.Window, EvaluationInterval: plan.EvaluationInterval}.ParseTemplate(options.Expr)
+		if err != nil || !template.UsesPlaceholder("version") {
+			continue
+		}
+		// The comparison drops NaN, such as 0/0.
+		expr := fmt.Sprintf("count_over_time((vector(-Inf) <= %s)[%s:%s])", template.ScalarExpr(), roundToSeconds(at.Sub(d.OccurredAt)), plan.EvaluationInterval)
+		queries := slices.Concat(scope.BuildQueriesFromTemplates(plan.PrometheusName, d, expr), scope.BuildQueriesFromTemplates(plan.PrometheusName, previous, expr))
+		return TrafficCheck{Queries: queries, usesQueryRule: true}, true
+	}
+	return TrafficCheck{}, false
 }
 
 func roundToSeconds(d time.Duration) rules.Duration { return rules.Duration(d.Round(time.Second)) }
 
-// findRequestsSelector returns the first counter of requests in the plan's rules, else the count of the first histogram,
+// findRequestsSelector returns the first counter of requests in the plan's rules, else the first histogram,
 // else nil. It skips rules in shadow mode and rules on metrics of other exporters.
-func findRequestsSelector(plan rules.Plan) *promql.Selector {
-	var histogramCount *promql.Selector
+func findRequestsSelector(plan rules.Plan) (selector *promql.Selector, isHistogram bool) {
 	for _, spec := range plan.Rules {
 		var options struct{ Requests, Histogram string }
 		if spec.EnforcementMode == rules.ModeShadow || spec.PlanSeriesSelectionUse == rules.IgnorePlanSeriesSelection || json.Unmarshal(spec.Options, &options) != nil {
 			continue
 		}
 		if requests, err := promql.ParseSelector(options.Requests); err == nil {
-			return requests
+			return requests, false
 		}
-		if histogram, err := promql.ParseSelector(options.Histogram); err == nil && histogramCount == nil {
-			histogramCount = histogram.WithMetricName(histogram.MetricName() + "_count")
+		if histogram, err := promql.ParseSelector(options.Histogram); err == nil && selector == nil {
+			selector = histogram
 		}
 	}
-	return histogramCount
+	return selector, selector != nil
+}
+
+func readQueryRuleCheck(own, previous rules.QueryResult) rules.TrafficState {
+	switch {
+	case own.Err == nil && len(own.Samples) > 0:
+		return rules.TrafficQueryFindsNewVersion
+	case own.Err == nil && previous.Err == nil && len(previous.Samples) > 0:
+		return rules.TrafficQueryFindsOnlyPreviousVersion
+	}
+	return rules.TrafficUnknown
 }
 
 // ReadTraffic reads the results of Queries. A failed query is never taken for missing requests.
 func (c TrafficCheck) ReadTraffic(results []rules.QueryResult) (traffic rules.VersionTraffic) {
 	if len(results) != len(c.Queries) {
 		return traffic
+	}
+	if c.usesQueryRule {
+		return rules.VersionTraffic{State: readQueryRuleCheck(results[0], results[1])}
 	}
 	switch own, recent, usual := results[0], results[1], results[2]; {
 	case own.Err == nil && len(own.Samples) > 0:

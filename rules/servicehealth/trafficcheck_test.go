@@ -6,6 +6,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/prometheus/prometheus/model/histogram"
+
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/internal/promtest"
 	"github.com/bakewatch/bakewatch/rules/servicehealth"
@@ -27,6 +29,10 @@ func addServingPeriods(t *testing.T, s *promtest.InProcessServer, periods []serv
 		for _, metric := range []string{"http_requests_total", "request_seconds_count", "build_info"} {
 			s.AddSamples(t, fmt.Sprintf(`%s{job="shop",instance="%d",version=%q}`, metric, i, p.version), samples...)
 		}
+		for _, sample := range samples {
+			s.AddHistogramSample(t, fmt.Sprintf(`native_seconds{job="shop",instance="%d",version=%q}`, i, p.version), sample.SecondsAfterDeployment,
+				&histogram.FloatHistogram{Count: sample.Value, ZeroCount: sample.Value})
+		}
 	}
 }
 
@@ -36,6 +42,11 @@ func TestTrafficCheckTellsWhereRequestsGo(t *testing.T) {
 	noLabel := func(p *rules.Plan) { p.SeriesSelection.VersionLabel = "" }
 	placeholder := func(p *rules.Plan) { noLabel(p); p.SeriesSelection.LabelMatchers["version"] = "$version" }
 	histogram := func(p *rules.Plan) { p.Rules = newPlan("shop", "latency", `{"histogram":"request_seconds"}`).Rules }
+	native := func(p *rules.Plan) { p.Rules = newPlan("shop", "latency", `{"histogram":"native_seconds"}`).Rules }
+	query := func(p *rules.Plan) {
+		p.Rules = newPlan("shop", "query", `{"expr":"sum(rate(http_requests_total{version=\"$version\"}[$window]))"}`).Rules
+		p.Rules[0].Window = rules.Duration(time.Minute)
+	}
 	join := func(p *rules.Plan) {
 		p.SeriesSelection = rules.SeriesSelection{VersionJoin: &rules.VersionJoin{MetricName: "build_info", SharedLabels: []string{"instance"}, VersionLabel: "version"}}
 	}
@@ -63,6 +74,14 @@ func TestTrafficCheckTellsWhereRequestsGo(t *testing.T) {
 		"no label, nothing serves":    {[]servingPeriod{stopped}, noLabel, 90, rules.TrafficStopped, nil},
 		"a matcher with $version":     {[]servingPeriod{old}, placeholder, 90, rules.TrafficOnOtherVersions, []string{"1"}},
 		"only a histogram":            {[]servingPeriod{old}, histogram, 90, rules.TrafficOnOtherVersions, []string{"1"}},
+		"native":                      {[]servingPeriod{old, {version, 0, 90, 0}}, native, 90, rules.TrafficOnOtherVersions, []string{"1"}},
+		"native, it serves":           {[]servingPeriod{old, serving}, native, 90, rules.TrafficOnNewVersion, nil},
+		"native, scaled to 0":         {[]servingPeriod{stopped, {version, 0, 120, 1}}, native, 900, rules.TrafficOnNewVersion, nil},
+		"native, nothing serves":      {[]servingPeriod{stopped}, native, 90, rules.TrafficStopped, nil},
+		"query":                       {[]servingPeriod{old}, query, 90, rules.TrafficQueryFindsOnlyPreviousVersion, nil},
+		"query, it serves":            {[]servingPeriod{old, serving}, query, 90, rules.TrafficQueryFindsNewVersion, nil},
+		"query, nothing serves":       {[]servingPeriod{stopped}, query, 90, rules.TrafficQueryFindsOnlyPreviousVersion, nil},
+		"query, a new service":        {nil, query, 90, rules.TrafficUnknown, nil},
 		"join":                        {[]servingPeriod{old}, join, 90, rules.TrafficOnOtherVersions, nil},
 		"join, it serves":             {[]servingPeriod{old, serving}, join, 90, rules.TrafficOnNewVersion, nil},
 		"the other slot":              {[]servingPeriod{old}, slots, 90, rules.TrafficOnOtherVersions, nil},
@@ -74,7 +93,7 @@ func TestTrafficCheckTellsWhereRequestsGo(t *testing.T) {
 			if test.changePlan != nil {
 				test.changePlan(&plan)
 			}
-			d := rules.Deployment{Service: "shop", Version: version, Slot: "green", OccurredAt: promtest.DeploymentTime}
+			d := rules.Deployment{Service: "shop", Version: version, PreviousVersion: "1", Slot: "green", OccurredAt: promtest.DeploymentTime}
 			check, _ := servicehealth.NewTrafficCheck(plan, d, d.OccurredAt, at)
 			results := s.RunQueries(t, at, check.Queries)
 			if got := check.ReadTraffic(results); got.State != test.want || !slices.Equal(got.OtherVersions, test.others) {

@@ -34,7 +34,7 @@ func (o *Owner) startTrafficCheckIfDue(h *laneState, now time.Time) {
 				return
 			}
 			err := o.applyInputAndStartRollback(ctx, h.ID, watcher.LaneInput{VersionTraffic: traffic})
-			if err != nil || traffic.State != rules.TrafficOnNewVersion {
+			if err != nil || traffic.State != rules.TrafficOnNewVersion && traffic.State != rules.TrafficQueryFindsNewVersion {
 				s.nextTrafficCheckAt = now.Add(s.interval)
 			}
 		})
