@@ -88,17 +88,17 @@ func FindLikelyBreachCause(f BreachFacts) rules.BreachAttribution {
 		return newAttribution(rules.CauseUnknown, "", nonEmptyReasons(spread.singleInstanceReason), speaksFor, others)
 	case len(speaksFor) > 0:
 		a := newAttribution(rules.CauseThisDeployment, "", speaksFor, f.onsetAfterDeploymentReasons(), others)
-		a.HasHealthyControl = f.healthyControlReason() != "" || !f.isPreviousVersionMissing()
+		a.HasHealthyControl = f.healthyControlReason() != "" || f.isComparedWithPreviousVersion()
 		return a
 	}
 	return f.attributeByTime(best, others)
 }
 
-// isPreviousVersionMissing reports whether the rule couldn't compare with the previous version. Counts by instance
-// may still include that version's last requests, from before the trouble.
-func (f BreachFacts) isPreviousVersionMissing() bool {
+// isComparedWithPreviousVersion is false if that version is gone, and for plain limits. Counts by instance
+// may then still include that version's last requests, from before the trouble.
+func (f BreachFacts) isComparedWithPreviousVersion() bool {
 	return slices.ContainsFunc(f.Comparisons, func(c rules.ComparisonResult) bool {
-		return c.ControlKind == rules.ControlPreviousVersion && c.MissingReason != ""
+		return c.ControlKind == rules.ControlPreviousVersion && c.MissingReason == ""
 	})
 }
 

@@ -298,3 +298,11 @@ func TestReplacedVersionDoesNotRuleOutASharedOutage(t *testing.T) {
 		t.Errorf("beside the old version: %+v", a)
 	}
 }
+
+func TestCountsByInstanceAloneDoNotRuleOutASharedOutage(t *testing.T) {
+	f := newBreachFacts(withInstanceEventCounts(newInstanceEventCountsFromPairs(50, 50, 50, 50), newInstanceEventCountsFromPairs(0, 200)))
+	f.HasPlainLimit = true
+	if a := suspect.FindLikelyBreachCause(f); a.Cause != rules.CauseThisDeployment || !suspect.CanBeSharedOutage(a) {
+		t.Errorf("%+v", a)
+	}
+}
