@@ -201,7 +201,7 @@ func (h *laneState) unexplainedBreachBeganAt() (began time.Time, is bool) {
 	case w == nil:
 		return time.Time{}, false
 	case w.RollbackDecision == nil && h.watchEvaluator.isCurrentForWatch(w):
-		return h.watchEvaluator.unexplainedBreachBeganAt()
+		return h.watchEvaluator.unexplainedBreachBeganAt(w.Plan)
 	}
 	for _, a := range w.Ruling.Evaluations {
 		spec, _ := w.Plan.FindRule(a.RuleName)
@@ -214,18 +214,26 @@ func (h *laneState) unexplainedBreachBeganAt() (began time.Time, is bool) {
 
 // unexplainedBreachBeganAt includes breaches of this moment that no round has reported yet: services that break
 // together must see each other before the first ruling.
-func (s *watchEvaluator) unexplainedBreachBeganAt() (began time.Time, is bool) {
+func (s *watchEvaluator) unexplainedBreachBeganAt(plan rules.Plan) (began time.Time, is bool) {
 	for i, f := range s.ruleStates {
 		last := rules.Evaluation{}
 		if i < len(s.lastEvaluations) {
 			last = s.lastEvaluations[i]
 		}
-		isBreached := last.Verdict == rules.VerdictBreached || f.lastEvaluation.Verdict == rules.VerdictBreached
+		isBreached := last.Verdict == rules.VerdictBreached || f.lastEvaluation.Verdict == rules.VerdictBreached || f.isBeyondPlainLimit(plan)
 		if onset := f.breachOnset(); isBreached && !f.isShadow && !last.Attribution.HasHealthyControl && !onset.IsZero() {
 			return onset, true
 		}
 	}
 	return time.Time{}, false
+}
+
+// isBeyondPlainLimit reports whether a limit is broken, even if not yet for long enough. It leaves out the kinds of
+// rules whose limits a healthy rollout breaks for a while, such as up.
+func (f *ruleState) isBeyondPlainLimit(plan rules.Plan) bool {
+	spec, _ := plan.FindRule(f.ruleName)
+	return spec.MinBreachDuration > 0 && slices.Contains([]string{"error-rate", "latency", "query"}, spec.Kind) &&
+		f.lastEvaluation.SequentialTest == nil && !f.breachTracker.troubleStartedAt.IsZero()
 }
 
 // servicesDependingOn returns the services that name this one in depends_on, directly or through others.
