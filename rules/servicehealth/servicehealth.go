@@ -161,9 +161,9 @@ func (s serviceSeries) increaseExpr(selectorText, metricSuffix string) (func(win
 	if err != nil {
 		return nil, err
 	}
-	series := s.scope.SeriesOfArm(selector.WithMetricName(selector.MetricName()+metricSuffix), promql.WholeServiceArm(s.serviceAndEnvironment))
+	series := s.scope.SeriesOfArm(selector, promql.WholeServiceArm(s.serviceAndEnvironment))
 	bind := func(window, ago rules.Duration) (string, error) {
-		bound, err := promql.BindTemplate(series.EstimatedIncreaseExpr(window, ago), s.scope.PlaceholderValues(s.serviceAndEnvironment))
+		bound, err := promql.BindTemplate(series.EstimatedIncreaseExpr(metricSuffix, window, ago), s.scope.PlaceholderValues(s.serviceAndEnvironment))
 		return promql.EscapeDollars(bound), err
 	}
 	if _, err := bind(rules.Duration(time.Minute), 0); err != nil {

@@ -7,6 +7,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/prometheus/prometheus/model/histogram"
+
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/internal/promtest"
 	"github.com/bakewatch/bakewatch/rules/servicehealth"
@@ -47,11 +49,15 @@ func TestServicesThatGotWorseAreFoundWithOneQuery(t *testing.T) {
 		addCounter(t, s, fmt.Sprintf(`request_seconds_sum{job=%q}`, service), 10*secondsPerRequest[0], 10*secondsPerRequest[1])
 		addCounter(t, s, fmt.Sprintf(`request_seconds_count{job=%q}`, service), 10, 10)
 	}
+	for second := -1800.0; second <= 60; second += 15 {
+		count := 10 * (second + 1800)
+		s.AddHistogramSample(t, `request_seconds{job="slow-native"}`, second, &histogram.FloatHistogram{Count: count, ZeroCount: count, Sum: count/10 + 20*max(0, second)})
+	}
 	var plans []rules.Plan
 	for _, service := range []string{"fails", "fine", "always-bad", "hiccup", "without-data"} {
 		plans = append(plans, newPlan(service, "error-rate", errorRateOptions))
 	}
-	for _, service := range []string{"slow", "fast"} {
+	for _, service := range []string{"slow", "fast", "slow-native"} {
 		plans = append(plans, newPlan(service, "latency", `{"histogram":"request_seconds","quantile":0.99}`))
 	}
 	plans = append(plans, newPlan("needs-a-version", "error-rate", `{"errors":"e{v=\"$version\"}","requests":"r"}`), newPlan("other", "crash", `{}`))
@@ -63,12 +69,12 @@ func TestServicesThatGotWorseAreFoundWithOneQuery(t *testing.T) {
 	for _, test := range []struct {
 		errorShare float64 // of the deployed service
 		want       []string
-	}{{0.02, []string{"fails", "hiccup", "slow"}}, {1, []string{"fails", "slow"}}} {
+	}{{0.02, []string{"fails", "hiccup", "slow", "slow-native"}}, {1, []string{"fails", "slow", "slow-native"}}} {
 		if got := servicehealth.ServicesThatGotWorse(changes, test.errorShare, func(string) bool { return false }); !slices.Equal(got, test.want) {
 			t.Errorf("with %g of errors: %q, want %q", test.errorShare, got, test.want)
 		}
 	}
-	if got := servicehealth.ServicesThatGotWorse(changes, 1, func(service string) bool { return service == "fails" }); !slices.Equal(got, []string{"slow"}) {
+	if got := servicehealth.ServicesThatGotWorse(changes, 1, func(service string) bool { return service == "fails" }); !slices.Equal(got, []string{"slow", "slow-native"}) {
 		t.Errorf("with an exclusion: %q", got)
 	}
 }
