@@ -102,7 +102,7 @@ func TestCalendarIsActiveAt(t *testing.T) {
 func TestPolicyProblems(t *testing.T) {
 	const daemonTOML = minimalDaemonTOML + "[group.oncall]\npeople = ['ana', 'ben', 'cem']\n[calendar.night]\nhours = ['22:00-06:00']\n"
 	for name, test := range map[string]struct{ text, problem string }{
-		"all keys":     {"[[policy]]\nname = 'x'\nservices = ['a']\nenvironments = ['p']\nstrategies = ['canary']\ntier = [1, 2]\nlabels = { pci = 'true' }\ncalendar = ['night']\nmost = 'ask'\nneeds = { oncall = 2 }", ""},
+		"all keys":     {assignCheckoutTOML + "[[policy]]\nname = 'x'\nservices = ['a']\nplans = ['a/**']\nstrategies = ['canary']\ntier = [1, 2]\nlabels = { pci = 'true' }\ncalendar = ['night']\nmost = 'ask'\nneeds = { oncall = 2 }", ""},
 		"most = none":  {"[[policy]]\nmost = 'none'", ""},
 		"missing most": {"[[policy]]\nname = 'pci'", `:9:3: policy "pci": most is required; set the most that plans may allow: "none"`},
 		"unknown power": {
@@ -115,6 +115,9 @@ func TestPolicyProblems(t *testing.T) {
 		"needs of 0":                     {"[[policy]]\nmost = 'ask'\nneeds = { oncall = 0 }", "needs.oncall must be 1 or more, not 0"},
 		"unknown calendar":               {"[[policy]]\nmost = 'ask'\ncalendar = ['nigt']", `calendar: there is no [calendar.nigt] in the daemon's file; did you mean "night"?`},
 		"unknown tier":                   {"[[policy]]\nmost = 'ask'\ntier = [5]", "tier must be 1 (most critical) to 4, not 5"},
+		"unknown assigned tier":          {"[[assign]]\ntier = 5", "tier must be 1 (most critical) to 4, not 5"},
+		"nothing assigned":               {"[[assign]]\nservices = ['a']", "nothing is assigned"},
+		"invalid glob":                   {"[[policy]]\nmost = 'ask'\nservices = ['a[']", "is not a valid glob"},
 		"unknown strategy":               {"[[policy]]\nmost = 'ask'\nstrategies = ['canari']", `did you mean "canary"?`},
 		"empty list of services":         {"[[policy]]\nmost = 'ask'\nservices = []", "services must not be empty"},
 		"duplicate name":                 {"[[policy]]\nname = 'x'\nmost = 'ask'\n[[policy]]\nname = 'x'\nmost = 'ask'", `:13:8: policy "x": name: another policy is also named "x"`},
@@ -123,21 +126,6 @@ func TestPolicyProblems(t *testing.T) {
 		"key that only authorities have": {"[[policy]]\nmost = 'ask'\nrules = ['x']", `unknown key "rules"`},
 	} {
 		t.Run(name, func(t *testing.T) { expectDaemonConfigProblem(t, daemonTOML+test.text, test.problem, false) })
-	}
-}
-
-func TestPlansContainPoliciesThatMayApply(t *testing.T) {
-	for policy, meets := range map[string]bool{
-		"": true, "services = ['checkout']": true, "services = ['search', 'basket']": false,
-		"environments = ['eu', 'us']": true, "environments = ['us']": false, "tier = [1]": true, "tier = [2]": false,
-		"labels = { pci = 'true' }": true, "labels = { pci = 'false' }": false, "labels = { eventual = 'x' }": true,
-		"strategies = ['canary']": true,
-	} {
-		daemonTOML := minimalDaemonTOML + "[[policy]]\nmost = 'ask'\n" + policy
-		plan := loadOnePlan(t, daemonTOML, planHeaderTOML+"environments = ['eu']\ntier = 1\nlabels = { pci = 'true' }\n"+thresholdRuleTOML+notifySectionTOML)
-		if (len(plan.PowerLimitPolicies) == 1) != meets {
-			t.Errorf("%s: %v", policy, plan.PowerLimitPolicies)
-		}
 	}
 }
 

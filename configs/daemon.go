@@ -16,6 +16,8 @@ type DaemonConfig struct {
 	ClusterName string   `toml:"cluster" doc:"Name of this Bakewatch in published events."`
 	ShadowMode  bool     `toml:"shadow" doc:"Only record, whatever the plans say."`
 
+	KnownEnvironments []string `toml:"environments" doc:"All your environments. In any other, the policies of all environments apply."`
+
 	PlanDefaults                      DefaultablePlanSettings    `toml:"defaults" doc:"Defaults for all plans."`
 	NATS                              NATSConfig                 `toml:"nats" doc:"Event bus and journal. Embedded unless url is set."`
 	PrometheusSectionDecodedElsewhere decodedElsewhere           `toml:"prometheus" doc:"Prometheus servers, by name."`
@@ -29,6 +31,7 @@ type DaemonConfig struct {
 	ScheduleSectionDecodedElsewhere decodedElsewhere                   `toml:"schedule" doc:"Access to on-call schedules, by provider."`
 	CalendarSectionDecodedElsewhere decodedElsewhere                   `toml:"calendar" doc:"Times at which other rules apply, by name."`
 	PolicySectionDecodedElsewhere   decodedElsewhere                   `toml:"policy" doc:"Limits that plans can't exceed."`
+	AssignSectionDecodedElsewhere   decodedElsewhere                   `toml:"assign" doc:"Tiers and labels that plans can't change."`
 
 	ChannelSectionDecodedElsewhere  decodedElsewhere `toml:"channel" doc:"Where messages go, by name."`
 	ExecutorSectionDecodedElsewhere decodedElsewhere `toml:"executor" doc:"What runs rollbacks, by name."`
@@ -46,9 +49,11 @@ type DaemonConfig struct {
 	UnsupportedTemplateKey unsupportedKeyMarker `toml:"template" doc:"What plans can extend."`
 	UnsupportedReadyKey    unsupportedKeyMarker `toml:"ready" doc:"Conditions for a deployment."`
 
-	instrumentationPresets  map[string]instrumentationPreset
-	localRequirements       []strict.HostRequirement
-	policyServicesLocations []Problem // the position of each policy's services
+	instrumentationPresets map[string]instrumentationPreset
+	localRequirements      []strict.HostRequirement
+	policySelectors        []planSelector // of each policy
+	assignments            []tierAndLabelAssignment
+	assignmentSelectors    []planSelector // of each assignment
 }
 
 // ChannelOrExecutorConfig is one [channel.NAME] or [executor.NAME].

@@ -131,6 +131,9 @@ func explainPowerLimitPolicies(p rules.Plan) (lines []string) {
 			continue
 		}
 		text := fmt.Sprintf("Policy %q", policy.Name)
+		if len(policy.KnownEnvironments) > 0 {
+			policy.Environments = append(slices.Clone(policy.Environments), "an unknown environment")
+		}
 		if conditions := describeAuthorityConditions(rules.AuthorityClause{
 			Environments: policy.Environments, DeploymentStrategies: policy.DeploymentStrategies, Tiers: policy.Tiers, Labels: policy.Labels, CalendarNames: policy.CalendarNames,
 		}); conditions != "" {

@@ -64,7 +64,9 @@ func (d *DaemonConfig) makePathRelativeToDaemonConfig(file string) string {
 	if d == nil {
 		return file
 	}
-	if rel, err := filepath.Rel(filepath.Dir(d.FilePath), file); err == nil {
+	folder, folderErr := filepath.Abs(filepath.Dir(d.FilePath))
+	absolute, fileErr := filepath.Abs(file)
+	if rel, err := filepath.Rel(folder, absolute); err == nil && folderErr == nil && fileErr == nil {
 		return filepath.ToSlash(rel)
 	}
 	return file

@@ -117,6 +117,7 @@ func (s *LoadedConfig) addLastGoodPlan(d *DaemonConfig, c ComponentCatalog, p ru
 			return
 		}
 	}
+	p = d.withAssignedTierAndLabels(p)
 	d.copyDaemonSettingsToPlan(&p) // only the plan's own settings stay old
 	if _, hash, err := encodeAndHashPlan(p); err == nil {
 		p.Hash = hash

@@ -69,6 +69,7 @@ func (d *DaemonConfig) loadSections(root strict.Table, c ComponentCatalog) {
 	d.checkGroupsAndPeople(root)
 	d.checkChannelsWithSignedLinks(root.TablesByName("channel"))
 	d.loadCalendarSections(root)
+	d.loadAssignSections(root)
 	d.loadPolicySections(root)
 	d.checkEventSigners(root.Subtable("trust").WithSectionName("trust"))
 	if hasNoNotificationChannels(d.ChannelsForMessagesWithoutPlan) {

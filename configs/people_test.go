@@ -212,8 +212,11 @@ weekdays = ["saturday:sunday"]
 hours = ["12:00-13:00"]
 [budget]
 lane = "2 in 24h"
+[[assign]]
+labels = { pci = "false" }
 [[policy]]
 name = "pci"
+services = ["check*"]
 labels = { pci = "true" }
 calendar = ["weekend"]
 most = "ask"

@@ -110,8 +110,8 @@ func (l *planLoader) warnIfPolicyMakesQuorumUnreachable(t strict.Table, needs ma
 	if l.daemonConfig == nil || t.FileErrorCount() > 0 {
 		return
 	}
-	for _, policy := range l.daemonConfig.PowerLimitPolicies {
-		if len(policy.MinVotesPerQuestionByGroup) == 0 || !policyMayApply(policy, l.resolvedPlan) {
+	for _, policy := range l.daemonConfig.policiesForPlan(l.resolvedPlan) {
+		if len(policy.MinVotesPerQuestionByGroup) == 0 {
 			continue
 		}
 		together := maps.Clone(needs)

@@ -13,12 +13,7 @@ func (d *DaemonConfig) copyDaemonSettingsToPlan(p *rules.Plan) {
 	if !p.HasOwnRollbackBudget {
 		p.UnattendedRollbackBudget = d.UnattendedRollbackBudgets.PerLane
 	}
-	p.PowerLimitPolicies = nil
-	for _, policy := range d.PowerLimitPolicies {
-		if policyMayApply(policy, *p) {
-			p.PowerLimitPolicies = append(p.PowerLimitPolicies, policy)
-		}
-	}
+	p.PowerLimitPolicies = d.policiesForPlan(*p)
 	p.PeopleByGroup, p.OnCallScheduleByGroup, p.PagingChannelsByGroup = nil, nil, nil
 	for _, name := range groupsNamedByPlan(*p) {
 		g, known := d.VoterGroups[name]

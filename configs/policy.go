@@ -12,6 +12,7 @@ import (
 
 // loadPolicySections reads every [[policy]].
 func (d *DaemonConfig) loadPolicySections(root strict.Table) {
+	environments := slices.Concat(d.KnownEnvironments, d.PlanDefaults.CoveredEnvironments)
 	for i, t := range root.TableArray("policy") {
 		p := rules.PowerLimitPolicy{Name: strconv.Itoa(i + 1)}
 		t.Decode(&p)
@@ -19,13 +20,20 @@ func (d *DaemonConfig) loadPolicySections(root strict.Table) {
 			t = t.WithSectionName(fmt.Sprintf("policy %q", strict.ShortenText(p.Name)))
 		}
 		d.checkPowerLimitPolicy(t, p)
+		d.warnIfPolicyIsWiderThanWritten(t, p)
 		d.PowerLimitPolicies = append(d.PowerLimitPolicies, p)
-		d.policyServicesLocations = append(d.policyServicesLocations, t.NewProblemAtKey("services"))
+		d.policySelectors = append(d.policySelectors, d.newPlanSelector(t, p.PlanGlobs, p.Services))
+		environments = append(environments, p.Environments...)
+	}
+	for i, p := range d.PowerLimitPolicies {
+		if len(p.Environments) > 0 {
+			d.PowerLimitPolicies[i].KnownEnvironments = slices.Compact(slices.Sorted(slices.Values(environments)))
+		}
 	}
 }
 
 func (d *DaemonConfig) checkPowerLimitPolicy(t strict.Table, p rules.PowerLimitPolicy) {
-	for _, key := range []string{"services", "environments", "strategies", "tier", "calendar"} {
+	for _, key := range []string{"environments", "strategies", "tier", "calendar"} {
 		addErrorIfListEmpty(t, key)
 	}
 	if slices.ContainsFunc(d.PowerLimitPolicies, func(o rules.PowerLimitPolicy) bool { return o.Name == p.Name }) {
@@ -34,6 +42,11 @@ func (d *DaemonConfig) checkPowerLimitPolicy(t strict.Table, p rules.PowerLimitP
 	for i, tier := range p.Tiers {
 		if tier < 1 || tier > 4 {
 			t.AddError(fmt.Sprintf("tier.%d", i), fmt.Sprintf("tier must be 1 (most critical) to 4, not %d", tier), "")
+		}
+	}
+	for i, name := range p.Environments {
+		if len(d.KnownEnvironments) > 0 && !slices.Contains(d.KnownEnvironments, name) {
+			t.AddError(fmt.Sprintf("environments.%d", i), fmt.Sprintf("environments: %q is not among those at the top of this file", strict.ShortenText(name)), strict.DidYouMeanHint(name, d.KnownEnvironments))
 		}
 	}
 	d.checkCalendarsExist(t, p.CalendarNames)
@@ -56,37 +69,26 @@ func (d *DaemonConfig) checkCalendarsExist(t strict.Table, names []string) {
 	}
 }
 
-// policyMayApply reports whether the policy can match a deployment of the plan. Labels and
-// strategies of the event are unknown, so they may match.
-func policyMayApply(p rules.PowerLimitPolicy, plan rules.Plan) bool {
-	return (len(p.Services) == 0 || slices.Contains(p.Services, plan.Service)) &&
-		(len(p.Environments) == 0 || len(plan.CoveredEnvironments) == 0 || slices.ContainsFunc(p.Environments, plan.CoversEnvironment)) &&
-		(len(p.Tiers) == 0 || slices.Contains(p.Tiers, plan.Tier)) &&
-		mayDeploymentHaveLabels(plan.Labels, p.Labels)
-}
-
-// mayDeploymentHaveLabels reports whether a deployment can have the labels. Events can add labels that the
-// plan doesn't set.
-func mayDeploymentHaveLabels(plan, wanted map[string]string) bool {
-	for label, value := range wanted {
-		if own, isSet := plan[label]; isSet && own != value {
-			return false
+// policiesForPlan returns the policies that can match a deployment of the plan.
+func (d *DaemonConfig) policiesForPlan(plan rules.Plan) (policies []rules.PowerLimitPolicy) {
+	for i := range d.PowerLimitPolicies {
+		if p, mayApply := d.resolvePolicyForPlan(i, plan); mayApply {
+			policies = append(policies, p)
 		}
 	}
-	return true
+	return policies
 }
 
-// policyServicesWithoutPlanWarnings warns of policies for services without a plan, because a misspelled name
-// protects nothing.
-func (d *DaemonConfig) policyServicesWithoutPlanWarnings(plans []rules.Plan) (problems Problems) {
-	for i, policy := range d.PowerLimitPolicies {
-		for _, service := range policy.Services {
-			if !slices.ContainsFunc(plans, func(p rules.Plan) bool { return p.Service == service }) {
-				p := d.policyServicesLocations[i]
-				p.Message, p.IsWarning = fmt.Sprintf("services: there is no plan for %q", strict.ShortenText(service)), true
-				problems = append(problems, p)
-			}
-		}
-	}
-	return problems
+// resolvePolicyForPlan leaves only the matchers that depend on the deployment. A plan's own tier and labels can bring
+// it under a policy, but never out of one. So a tier or label that the daemon's file assigns to no one matches every plan.
+func (d *DaemonConfig) resolvePolicyForPlan(policyIndex int, plan rules.Plan) (p rules.PowerLimitPolicy, mayApply bool) {
+	p, assigned := d.PowerLimitPolicies[policyIndex], d.withoutOwnTierAndLabels(plan)
+	mayApply = d.policySelectors[policyIndex].matches(plan) &&
+		(len(plan.CoveredEnvironments) == 0 || slices.ContainsFunc(plan.CoveredEnvironments, p.AppliesInEnvironment)) &&
+		(len(p.Tiers) == 0 || !d.assignsTiers() || slices.Contains(p.Tiers, assigned.Tier) || slices.Contains(p.Tiers, plan.Tier))
+	p.PlanGlobs, p.Services, p.Tiers, p.Labels = nil, nil, nil, maps.Clone(p.Labels)
+	maps.DeleteFunc(p.Labels, func(name, value string) bool {
+		return !d.assignsLabel(name) || assigned.Labels[name] == value || plan.Labels[name] == value
+	})
+	return p, mayApply
 }

@@ -42,6 +42,7 @@ func (r *referencePageWriter) writeDaemonConfigPart(c ComponentCatalog) {
 	}
 	r.writeSection("### `[calendar.NAME]`", "A calendar is on if every key that is set has a matching value.", pointerTo(calendarSectionDefaults()))
 	r.writeSection("### `[[policy]]`", "All policies that match apply. Matchers that aren't set match everything.", &rules.PowerLimitPolicy{})
+	r.writeSection("### `[[assign]]`", "Later ones win. Matchers that aren't set match everything.", &tierAndLabelAssignment{})
 	r.writeSection("### `[preset.NAME]`", "", &instrumentationPreset{})
 	for _, kind := range c.ExecutorKinds {
 		r.writeSection(fmt.Sprintf("### `[executor.NAME]` with `use = %q`", kind.Name), "", kind.NewDefaultOptions())

@@ -38,6 +38,7 @@ func DaemonConfigJSONSchema(c ComponentCatalog) ([]byte, error) {
 	policy := schemaWithRequiredKeys(strict.GenerateSchema(&rules.PowerLimitPolicy{}), "most")
 	schemaProperties(policy)["most"].(strict.JSONSchemaMap)["enum"] = append([]string{rules.PowerNone.String()}, rules.PowerNone.ValidValues()...) //nolint:forcetypeassert // every property is one
 	properties["policy"] = tableArraySchema(properties["policy"], policy)
+	properties["assign"] = tableArraySchema(properties["assign"], strict.GenerateSchema(&tierAndLabelAssignment{}))
 	return encodeSchema(schemaWithRequiredKeys(daemon, "plans", "prometheus"), "The daemon's file of Bakewatch")
 }
 

@@ -2,6 +2,7 @@ package rules
 
 import (
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -60,16 +61,25 @@ func (VoteTimeoutAction) ValidValues() []string {
 // matcher matches everything.
 type PowerLimitPolicy struct {
 	Name                 string               `json:"name,omitempty" toml:"name" doc:"Name in rulings. Default: its number."`
-	Services             []string             `json:"services,omitempty" toml:"services" doc:"Services of the plans."`
+	Services             []string             `json:"services,omitempty" toml:"services" doc:"Services, or globs such as \"pay-*\"."`
+	PlanGlobs            []string             `json:"-" toml:"plans" doc:"Globs of the plans' files."`
 	Environments         []string             `json:"environments,omitempty" toml:"environments" doc:"Environments of the deployment."`
 	DeploymentStrategies []DeploymentStrategy `json:"strategies,omitempty" toml:"strategies" doc:"Deployment strategies."`
-	Tiers                []int                `json:"tier,omitempty" toml:"tier" doc:"Tiers of the plan."`
-	Labels               map[string]string    `json:"labels,omitempty" toml:"labels" doc:"Labels of the plan or the event."`
+	Tiers                []int                `json:"tier,omitempty" toml:"tier" doc:"Tiers from [[assign]] or the plan."`
+	Labels               map[string]string    `json:"labels,omitempty" toml:"labels" doc:"Labels from [[assign]], the plan or the event."`
 	CalendarNames        []string             `json:"calendar,omitempty" toml:"calendar" doc:"One of them must be on."`
+	// KnownEnvironments are all that the daemon's file names, if Environments is set.
+	KnownEnvironments []string `json:"known_environments,omitempty" toml:"-"`
 
 	MaxPower Power `json:"most" toml:"most" doc:"The most that plans may allow, or \"none\". Required."`
 	// MinVotesPerQuestionByGroup is added to what the plan requires.
 	MinVotesPerQuestionByGroup map[string]int `json:"needs,omitempty" toml:"needs" doc:"People whom every question needs. Without them, nothing is decided."`
+}
+
+// AppliesInEnvironment is also true for an unknown environment, which may be another spelling of any known one.
+func (p PowerLimitPolicy) AppliesInEnvironment(name string) bool {
+	isUnknown := len(p.KnownEnvironments) > 0 && !slices.Contains(p.KnownEnvironments, name)
+	return len(p.Environments) == 0 || slices.Contains(p.Environments, name) || isUnknown
 }
 
 // UnattendedRollbackBudget limits how many rollbacks happen without a person in a period. The zero

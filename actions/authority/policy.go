@@ -32,18 +32,25 @@ func findPolicyPowerLimits(c RulingInput) (limits []PowerLimit) {
 		if len(p.MinVotesPerQuestionByGroup) > 0 && limit.MaxPower > rules.PowerAsk {
 			limit.MaxPower, limit.Reason = rules.PowerAsk, fmt.Sprintf("The policy %q requires %s to agree.", name, rules.DescribeRequiredVotes(p.MinVotesPerQuestionByGroup))
 		}
+		if !isEmptyOrContains(p.Environments, c.Deployment.Environment) {
+			limit.Reason += " It applies because the daemon's file doesn't name this environment."
+		}
 		limits = append(limits, limit)
 	}
 	return limits
 }
 
 func policyApplies(c RulingInput, p rules.PowerLimitPolicy) bool {
+	for name, value := range p.Labels {
+		if c.Plan.Labels[name] != value && c.Deployment.Labels[name] != value { // neither can deny what the other says
+			return false
+		}
+	}
 	return isEmptyOrContains(p.Services, c.Deployment.Service) &&
-		isEmptyOrContains(p.Environments, c.Deployment.Environment) &&
+		p.AppliesInEnvironment(c.Deployment.Environment) &&
 		isEmptyOrContains(p.DeploymentStrategies, c.Deployment.Strategy) &&
 		isEmptyOrContains(p.Tiers, c.Plan.Tier) &&
-		matchesCalendarCondition(p.CalendarNames, c) &&
-		doesPlanOrEventHaveLabels(p.Labels, c.Plan.Labels, c.Deployment.Labels)
+		matchesCalendarCondition(p.CalendarNames, c)
 }
 
 // policyRequiredVotesByGroup returns how many people of each group the applying policies require together.
