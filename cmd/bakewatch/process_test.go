@@ -133,7 +133,12 @@ func startBakewatchTestProcess(t testing.TB, folder string, log *testProcessOutp
 	if err != nil {
 		t.Fatal(err)
 	}
-	cmd := exec.Command(self, args...)
+	return startTestProgram(t, self, folder, log, env, args...)
+}
+
+func startTestProgram(t testing.TB, program, folder string, log *testProcessOutput, env []string, args ...string) *testProcess {
+	t.Helper()
+	cmd := exec.Command(program, args...)
 	cmd.Dir, cmd.Stdout, cmd.Stderr = folder, log, log
 	cmd.Env = append(os.Environ(), append(env, runAsDaemonEnvVar+"=1")...)
 	if err := cmd.Start(); err != nil {
