@@ -1,10 +1,6 @@
 package actions
 
 import (
-	"cmp"
-	"maps"
-	"net/url"
-	"slices"
 	"strings"
 	"unicode"
 )
@@ -29,20 +25,4 @@ func TruncateText(text string, limit int) string {
 		return string(runes[:limit-1]) + "…"
 	}
 	return text
-}
-
-// Link is a link to a web page.
-type Link struct{ Label, Address string }
-
-// WebLinks returns the message's links, sorted by label. It leaves out what isn't an http or https
-// URL, because links come from events.
-func (m Message) WebLinks() (links []Link) {
-	for _, label := range slices.Sorted(maps.Keys(m.Links)) {
-		parsed, err := url.Parse(m.Links[label])
-		if err != nil || parsed.Scheme != "https" && parsed.Scheme != "http" || parsed.Host == "" {
-			continue
-		}
-		links = append(links, Link{cmp.Or(ToPrintableSingleLine(label), "link"), parsed.String()})
-	}
-	return links
 }

@@ -25,8 +25,6 @@ func (d *Daemon) newLinkSigner(ctx context.Context) (*web.LinkSigner, error) {
 // voteLinkTTL is longer than any question stays open.
 const voteLinkTTL = 7 * 24 * time.Hour
 
-const voteLinkLabel = "Answer here"
-
 // addVoteLink adds a link for voting to a question. If the channel reaches only one person, the
 // link identifies that person. Otherwise it leads to a page that requires a login. If that fails,
 // the question is sent without a link.
@@ -41,8 +39,9 @@ func (d *Daemon) addVoteLink(ctx context.Context, channel configs.ChannelOrExecu
 	if address == "" {
 		return m
 	}
-	links := map[string]string{voteLinkLabel: address}
+	links := map[string]string{}
 	maps.Copy(links, m.Links)
+	links[actions.AnswerLinkLabel] = address
 	m.Links = links
 	return m
 }
