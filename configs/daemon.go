@@ -17,6 +17,8 @@ type DaemonConfig struct {
 	ShadowMode  bool     `toml:"shadow" doc:"Only record, whatever the plans say."`
 
 	KnownEnvironments []string `toml:"environments" doc:"All your environments. In any other, the policies of all environments apply."`
+	Bots              []string `toml:"bots" doc:"Names under which pipelines deploy. They are no people, so the release's authors count instead."`
+	ArmGroupNames     []string `toml:"arm_groups" doc:"Groups that may arm rollbacks, or disarm them for more than 4h. Default: all groups."`
 
 	PlanDefaults                      DefaultablePlanSettings    `toml:"defaults" doc:"Defaults for all plans."`
 	NATS                              NATSConfig                 `toml:"nats" doc:"Event bus and journal. Embedded unless url is set."`

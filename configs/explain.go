@@ -62,7 +62,7 @@ func formatLabels(labels map[string]string) string {
 
 // explainAuthoritiesAndCalendars explains who decides, and the calendars that this mentions.
 func (e *planExplainer) explainAuthoritiesAndCalendars(p rules.Plan) {
-	text := strings.Join(ExplainPlanAuthorities(p), "\n")
+	text := strings.Join(append(ExplainPlanAuthorities(p), ExplainQuorumsForCI(p)...), "\n")
 	e.writeLine("%s", text)
 	for _, name := range slices.Sorted(maps.Keys(p.Calendars)) {
 		if strings.Contains(text, name) {

@@ -20,6 +20,8 @@ func (d *DaemonConfig) checkGroupsAndPeople(root strict.Table) {
 	for name, t := range persons {
 		d.checkPerson(t, name)
 	}
+	d.checkBots(root)
+	d.checkArmGroups(root)
 	d.checkOIDCLogins(persons)
 	d.checkDuplicateIdentifiers(persons)
 }

@@ -300,7 +300,7 @@ func TestWarningAboutTooFewVoters(t *testing.T) {
 	const ask, veto = "decide = 'ask'\nsilence = 'keep'\n", "decide = 'veto'\n"
 	for name, test := range map[string]struct{ daemon, authority, want string }{
 		"enough":                         {daemonTOML, ask + "needs = { oncall = 1 }\n", ""},
-		"everyone in a group":            {daemonTOML, ask + "needs = { oncall = 2 }\n", "so too few people are left if ana or ben deployed, and Bakewatch will only notify"},
+		"everyone in a group":            {daemonTOML, ask + "needs = { oncall = 2 }\n", "so too few people are left to keep a version if ana or ben deployed it"},
 		"everyone in two groups":         {daemonTOML, ask + "needs = { oncall = 1, lead = 1 }\n", "if ana or ben deployed"},
 		"fallback with one person":       {daemonTOML, ask + "needs = { duty = 1 }\n", "if ana deployed"},
 		"escalation to another group":    {daemonTOML, ask + "needs = { lead = 1 }\nescalate = [{ to = 'cto', within = '5m' }]\n", ""},

@@ -28,6 +28,7 @@ func (d *DaemonConfig) copyDaemonSettingsToPlan(p *rules.Plan) {
 			setMapEntry(&p.PagingChannelsByGroup, name, g.PagingChannels)
 		}
 	}
+	p.Bots = d.Bots
 	p.Calendars = nil
 	named := calendarsNamedByPlan(*p)
 	for name, calendar := range d.Calendars {

@@ -96,7 +96,7 @@ func sufficientVoteSets(a rules.AuthorityClause) (alternatives []map[string]int)
 }
 
 // warnIfQuorumNeedsDeployer warns if too few people are left when one of them deployed, because
-// deployers can't vote.
+// deployers can't vote keep.
 func (d *DaemonConfig) warnIfQuorumNeedsDeployer(t strict.Table, a rules.AuthorityClause) {
 	people, alternatives := map[string]bool{}, sufficientVoteSets(a)
 	for _, votes := range alternatives {
@@ -114,7 +114,7 @@ func (d *DaemonConfig) warnIfQuorumNeedsDeployer(t strict.Table, a rules.Authori
 		}
 	}
 	if len(needed) > 0 {
-		t.AddWarning("needs", fmt.Sprintf("needs: deployers can't vote, so too few people are left if %s deployed, and Bakewatch will only notify", rules.JoinOr(needed)),
+		t.AddWarning("needs", fmt.Sprintf("needs: deployers can't vote keep, so too few people are left to keep a version if %s deployed it", rules.JoinOr(needed)),
 			"lower the numbers, or add people to the groups")
 	}
 }

@@ -45,6 +45,8 @@ type Plan struct {
 	// PeopleByGroup has every group that Authorities and PowerLimitPolicies name. For a group with an
 	// on-call schedule, these are the people to ask if the schedule is unavailable.
 	PeopleByGroup map[string][]string `json:"groups,omitempty"`
+	// Bots are those of the daemon's file.
+	Bots BotNames `json:"bots,omitempty"`
 	// OnCallScheduleByGroup are by group: a service and the schedule's ID, such as "pagerduty:PABC".
 	OnCallScheduleByGroup map[string]string `json:"schedules,omitempty"`
 	// PagingChannelsByGroup are by group.

@@ -1,5 +1,22 @@
 package rules
 
+import (
+	"maps"
+	"slices"
+)
+
+// RaiseRequiredVotes returns one more vote of each group, as far as there are enough different people.
+func RaiseRequiredVotes(needs map[string]int, groups map[string][]string) map[string]int {
+	needs = maps.Clone(needs)
+	for _, group := range slices.Sorted(maps.Keys(needs)) {
+		needs[group]++
+		if !HasEnoughEligibleVoters(needs, groups, func(string) bool { return true }) {
+			needs[group]--
+		}
+	}
+	return needs
+}
+
 // HasEnoughEligibleVoters reports whether enough people of each group may vote. Each person counts for one group
 // only.
 func HasEnoughEligibleVoters(needs map[string]int, groups map[string][]string, mayVote func(person string) bool) bool {

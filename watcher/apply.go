@@ -129,6 +129,7 @@ func applyNoteToLane(l *Lane, e Entry) {
 		l.Ledger = l.Ledger.withFalseAlarmAndQuarantineEnded(e.NotedEndedWatchSeq)
 	}
 	applyRollbackFloorNoteToLane(l, e)
+	l.ArmingHistory = l.ArmingHistory.withNoteApplied(e)
 	apply, known := noteAppliers[e.NoteTopic]
 	if !known && e.MustBeUnderstood {
 		l.SuspendedReason = fmt.Sprintf("Entry %d (note %q) was written by a newer version of Bakewatch.", e.Seq, e.NoteTopic)
@@ -255,8 +256,9 @@ func (w *Watch) applyLaterDeploymentStep(d rules.Deployment, at time.Time) {
 	w.IsRollbackDeployment = w.IsRollbackDeployment || d.Step == rules.DeploymentRolledBackToVersion
 	w.startStageIfNew(d, at)
 	w.startBakeIfLive(d, at)
-	if w.Question != nil {
-		q := w.Question.WithVotersBarredAndVotesRemoved(barredVoters(w.Deployment))
+	// Only older versions of Bakewatch journaled new names during a question.
+	if w.Question != nil && len(w.barredVoters()) > len(w.Question.BarredVoters) {
+		q := w.Question.WithVotersBarredAndVotesRemoved(w.barredVoters())
 		w.Question = &q
 	}
 }
@@ -303,7 +305,7 @@ func (w *Watch) startBakeIfLive(d rules.Deployment, at time.Time) {
 }
 
 // mergeDeploymentStep adds a later step to the deployment. Everyone whom any step names as deployer or
-// author is kept, because none of them may vote.
+// author is kept, because none of them may keep the version.
 func mergeDeploymentStep(d, step rules.Deployment) rules.Deployment {
 	d.Step, d.StageName, d.Slot = step.Step, cmp.Or(step.StageName, d.StageName), cmp.Or(step.Slot, d.Slot)
 	d.DeployedBy, d.Release = cmp.Or(d.DeployedBy, step.DeployedBy), cmp.Or(d.Release, step.Release)
@@ -329,13 +331,7 @@ func applyRulingAndReplaceQuestion(w *Watch, e Entry) {
 		return
 	}
 	w.Stage = w.Stage.withPassWithdrawn()
-	w.Question = &authority.Question{
-		QuestionSeq: e.Seq, IsVetoCountdown: e.Ruling.Power == rules.PowerVeto, MatchedAuthority: e.Ruling.MatchedAuthority, PolicyRequiredVotesByGroup: e.Ruling.PolicyRequiredVotesByGroup, PeopleByGroup: e.Ruling.AskedPeopleByGroup,
-		BarredVoters: barredVoters(w.Deployment), AskedAt: e.At, CurrentLevelAskedAt: e.At, CurrentLevelNotificationSeq: e.Seq,
-	}
-	if e.Ruling.AskedPeopleByGroup == nil {
-		w.Question.PeopleByGroup = w.Plan.PeopleByGroup
-	}
+	w.Question = w.newQuestion(*e.Ruling, e.Seq, e.At)
 }
 
 // applyReminderOrEscalation records the reminder. An escalation restarts the deadline.
@@ -350,15 +346,6 @@ func applyReminderOrEscalation(w *Watch, e Entry) {
 	q := *w.Question
 	q.EscalationLevel, q.CurrentLevelAskedAt, q.CurrentLevelNotificationSeq, q.CurrentLevelDeliveredAt = q.EscalationLevel+1, e.At, e.Seq, time.Time{}
 	w.Question = &q
-}
-
-// barredVoters returns the deployer and the authors of the release, who may not vote.
-func barredVoters(d rules.Deployment) []string {
-	people := slices.Clone(d.Authors)
-	if d.DeployedBy != "" {
-		people = append(people, d.DeployedBy)
-	}
-	return people
 }
 
 func applyVote(w *Watch, e Entry) {

@@ -27,7 +27,7 @@ type Desk interface {
 	// RecordVote records a vote on the open question. The vote's proof says who voted;
 	// Person is ignored.
 	RecordVote(ctx context.Context, ref WatchRef, vote authority.Vote) (WatchView, error)
-	// CancelWatch ends an open watch.
+	// CancelWatch ends an open watch. During a question, the person's vote to keep must be enough to end that.
 	CancelWatch(ctx context.Context, ref WatchRef, by authority.IdentityProof, reason string) (WatchView, error)
 	// OpenRollbackQuestion opens a question whether to roll back. If the requester may vote, the
 	// request counts as the first vote.
@@ -50,6 +50,7 @@ type RollbackArmingOrder struct {
 	RequesterProof       authority.IdentityProof `json:"by"`
 	DisarmedReason       string                  `json:"reason,omitempty"`
 	AllowsUnknownService bool                    `json:"force,omitempty"` // accept an unknown service
+	DisarmDuration       rules.Duration          `json:"for,omitempty"`   // 0: authority.EmergencyDisarmDuration
 }
 
 // AllServicesWildcard stands for every service. No service has this name.

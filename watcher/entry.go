@@ -71,7 +71,7 @@ type Entry struct {
 	Evaluations          []rules.Evaluation      `json:"answers,omitempty"`    // verdicts, verified, opened, closed
 	Ruling               *authority.Ruling       `json:"ruling,omitempty"`     // ruled, decided
 	JoinedQuestion       *JoinedQuestionRef      `json:"joins,omitempty"`      // ruled
-	Vote                 *authority.Vote         `json:"vote,omitempty"`       // voted; noted: a refused vote
+	Vote                 *authority.Vote         `json:"vote,omitempty"`       // voted; noted: a refused vote or order
 	Reminder             *Reminder               `json:"reminder,omitempty"`   // reminded
 	BudgetCharge         *RollbackBudgetCharge   `json:"spent,omitempty"`      // spent
 	RollbackDecision     *RollbackDecision       `json:"decision,omitempty"`   // decided
@@ -83,6 +83,9 @@ type Entry struct {
 	Text                 string                  `json:"text,omitempty"`       // noted, verified, closed: full sentences; opened: the question that closes
 	ServiceRecovered     bool                    `json:"ok,omitempty"`         // verified: the target is live and healthy
 	Outcome              WatchOutcome            `json:"outcome,omitempty"`    // closed; opened: of the superseded watch
+
+	Order        *authority.Vote `json:"order,omitempty"`  // closed, noted: the person's order that led to it
+	ArmingChange *ArmingChange   `json:"arming,omitempty"` // noted, without a topic
 
 	AutoRollbackForecast *authority.AutoRollbackForecast `json:"auto_rollback,omitempty"` // noted: the ruling's new forecast
 }

@@ -31,7 +31,7 @@ func (l Lane) newEntryInResponseToDeploymentEvent(in LaneInput) (Entry, bool) {
 	case w != nil && w.RollbackDecision == nil && d.Version == w.Deployment.Version && d.Step == rules.DeploymentCancelled:
 		return l.newWatchEndOnDeploymentCancelEntry(in), true
 	case w != nil && w.concernsEvent(d):
-		return Entry{Kind: EntryStepReported, Deployment: &d}, true
+		return l.newDeploymentStepEntry(d, in), true
 	case d.Step == rules.DeploymentCancelled:
 		return Entry{}, false // its deployment isn't watched
 	case l.isOutdatedEvent(d):

@@ -60,6 +60,7 @@ type JoinableQuestion struct {
 // PersonRequest is what a person asks for.
 type PersonRequest struct {
 	RequestedBy        string
+	Proof              authority.IdentityProof
 	Reason             string
 	FalseAlarmWatchSeq uint64 // of a false alarm report: the watch that was wrong
 }

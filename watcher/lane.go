@@ -21,6 +21,7 @@ type Lane struct {
 	// SuspendedReason says why this replica doesn't act on the lane. Empty: it does.
 	SuspendedReason         string
 	BudgetLaneChargeEntries []Entry
+	ArmingHistory           ArmingHistory // only in the budget's lane
 
 	recentNotificationDeliveries []NotificationDelivery // since the last watch opened or closed, newest last
 }

@@ -624,19 +624,11 @@ func TestLaneHandlesQuestionsAndRulings(t *testing.T) {
 			l.submitInput(watcher.LaneInput{NotificationDelivery: &watcher.NotificationDelivery{Channel: "pager", Audience: actions.AudiencePage, NotifiedEntrySeq: l.OpenWatch.Question.QuestionSeq}})
 			assertEntryLabelsOfSteps(t, "the deadline", l.advanceClock(11*time.Minute).submitVerdicts(rules.VerdictBreached), "")
 		}},
-		"no question is asked if everyone deployed or wrote the version": {watchertest.NewPlan(watchertest.WithQuestionNeedingOneVote(rules.RollBackOnVoteTimeout)), func(t *testing.T, l *laneHarness) {
-			l.plan.PeopleByGroup["oncall"] = []string{"Ana"}
-			l.deployAndPass("2.3.9").submitDeploymentEvent("2.4.0", rules.DeploymentFinished)
-			assertEntryLabelsOfSteps(t, "breached", l.advanceClock(time.Minute).submitVerdicts(rules.VerdictBreached), "ruled")
-			if l.OpenWatch.Question != nil || l.OpenWatch.Ruling.Power != rules.PowerNotify || !l.OpenWatch.Ruling.IsNotifyOnlyDueToSafetyGuards() {
-				t.Errorf("ruling %+v", l.OpenWatch.Ruling)
-			}
-		}},
-		"the deployer of any step can't vote": {watchertest.NewPlan(watchertest.WithQuestionNeedingOneVote(rules.KeepOnVoteTimeout)), func(t *testing.T, l *laneHarness) {
+		"the deployer of any step can't vote keep": {watchertest.NewPlan(watchertest.WithQuestionNeedingOneVote(rules.KeepOnVoteTimeout)), func(t *testing.T, l *laneHarness) {
 			l.deployAndPass("2.3.9").submitDeploymentEvent("2.4.0", rules.DeploymentStarted)
 			l.advanceClock(time.Second).submitDeploymentEvent("2.4.0", rules.DeploymentFinished, withDeployedBy("robot"))
 			l.advanceClock(time.Minute).submitVerdicts(rules.VerdictBreached)
-			assertEntryLabelsOfSteps(t, "the one who started it", l.castVote("ana", authority.ChoiceRollBack), "refused", "another", l.castVote("ben", authority.ChoiceRollBack), "voted decided intended")
+			assertEntryLabelsOfSteps(t, "the one who started it", l.castVote("ana", authority.ChoiceKeepVersion), "refused", "another", l.castVote("ben", authority.ChoiceRollBack), "voted decided intended")
 		}},
 		"votes given while disarmed don't roll back a deployment that turns out to be a rollback": {watchertest.NewPlan(watchertest.WithQuestionNeedingOneVote(rules.KeepOnVoteTimeout)), func(t *testing.T, l *laneHarness) {
 			l.deployBreachAndOpenQuestion()

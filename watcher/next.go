@@ -1,7 +1,6 @@
 package watcher
 
 import (
-	"fmt"
 	"slices"
 	"time"
 
@@ -97,14 +96,6 @@ func (l Lane) newRollbackEndEntry(in LaneInput) (Entry, bool) {
 	return Entry{Kind: EntryRollbackEnded, RollbackResult: in.RollbackResult}, true
 }
 
-func (l Lane) newWatchCancellationEntry(in LaneInput) (Entry, bool) {
-	w := l.OpenWatch
-	if in.CancelRequest == nil || w == nil || w.RollbackDecision != nil {
-		return Entry{}, false
-	}
-	return l.newWatchClosedEntry(in.Now, OutcomeCancelled, fmt.Sprintf("%s cancelled the watch: %s.", in.CancelRequest.RequestedBy, in.CancelRequest.Reason)), true
-}
-
 // newBreachRulingEntry asks the authority what follows from the current evaluations.
 func (l Lane) newBreachRulingEntry(in LaneInput) (Entry, bool) {
 	w := l.OpenWatch
@@ -129,7 +120,7 @@ func (l Lane) newBreachRulingEntry(in LaneInput) (Entry, bool) {
 
 func (l Lane) rulingInput(in LaneInput, evaluations []rules.Evaluation) authority.RulingInput {
 	w := l.OpenWatch
-	barred := barredVoters(w.Deployment)
+	barred := w.barredVoters()
 	groups, fallbackReasons := in.OnCall.onCallOrPlanPeopleByGroup(w.Plan, barred)
 	c := authority.RulingInput{
 		Deployment: w.Deployment, Plan: w.Plan, Evaluations: evaluations, RollbackTarget: w.RollbackTarget, BarredVoters: barred, Now: in.Now,

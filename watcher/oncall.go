@@ -17,7 +17,7 @@ type OnCallPeople struct {
 }
 
 // onCallOrPlanPeopleByGroup returns the people to ask, by group, and why some groups use the people in the plan
-// instead of those on call. That happens if too few people on call may vote.
+// instead of those on call. That happens if too few people on call may vote keep.
 func (r OnCallPeople) onCallOrPlanPeopleByGroup(p rules.Plan, barred []string) (groups map[string][]string, fallbackReasons map[string]string) {
 	if len(r.PeopleByGroup) == 0 {
 		return p.PeopleByGroup, r.FallbackReasonsByGroup
@@ -25,12 +25,18 @@ func (r OnCallPeople) onCallOrPlanPeopleByGroup(p rules.Plan, barred []string) (
 	groups, fallbackReasons = map[string][]string{}, map[string]string{}
 	maps.Copy(groups, p.PeopleByGroup)
 	maps.Copy(fallbackReasons, r.FallbackReasonsByGroup)
+	isBarred := func(person string) bool {
+		return slices.ContainsFunc(barred, func(b string) bool { return strings.EqualFold(b, person) })
+	}
 	for group, people := range r.PeopleByGroup {
-		mayVote := slices.DeleteFunc(slices.Clone(people), func(person string) bool {
-			return slices.ContainsFunc(barred, func(b string) bool { return strings.EqualFold(b, person) })
-		})
+		mayVote := slices.DeleteFunc(slices.Clone(people), isBarred)
 		if needed := maxVotesNeededFromGroup(p, group); len(mayVote) < needed {
-			fallbackReasons[group] = fmt.Sprintf("On call and allowed to vote: %s. Votes needed: %d.", cmp.Or(rules.JoinAnd(mayVote), "no one"), needed)
+			fallbackReasons[group] = fmt.Sprintf("On call and allowed to vote keep: %s. Votes needed: %d.", cmp.Or(rules.JoinAnd(mayVote), "no one"), needed)
+			for _, person := range people {
+				if isBarred(person) && !slices.Contains(groups[group], person) { // they may still roll back
+					groups[group] = append(slices.Clip(groups[group]), person)
+				}
+			}
 			continue
 		}
 		groups[group] = people

@@ -68,8 +68,8 @@ func TestFallbackGroupIsAskedWhenOnCallPeopleCannotVote(t *testing.T) {
 	}{
 		"one person is on call":                         {1, newOnCall("zoe"), []string{"zoe"}, ""},
 		"one of two people on call deployed it":         {1, newOnCall("zoe", "ana"), []string{"zoe", "ana"}, ""},
-		"the only person on call deployed it":           {1, newOnCall("Ana"), fallback, "On call and allowed to vote: no one. Votes needed: 1."},
-		"more votes are needed than people are on call": {2, newOnCall("zoe"), fallback, "On call and allowed to vote: zoe. Votes needed: 2."},
+		"the only person on call deployed it":           {1, newOnCall("Ana"), append(slices.Clip(fallback), "Ana"), "On call and allowed to vote keep: no one. Votes needed: 1."},
+		"more votes are needed than people are on call": {2, newOnCall("zoe"), fallback, "On call and allowed to vote keep: zoe. Votes needed: 2."},
 		"the schedule is unknown":                       {1, watcher.OnCallPeople{FallbackReasonsByGroup: map[string]string{"oncall": "PagerDuty doesn't answer."}}, fallback, "PagerDuty doesn't answer."},
 		"only another group's schedule is unknown":      {1, watcher.OnCallPeople{PeopleByGroup: map[string][]string{"oncall": {"zoe"}}, FallbackReasonsByGroup: map[string]string{"other": "PagerDuty doesn't answer."}}, []string{"zoe"}, ""},
 	} {

@@ -3,6 +3,7 @@ package watcher_test
 import (
 	"encoding/json"
 	"fmt"
+	"reflect"
 	"slices"
 	"strings"
 	"testing"
@@ -136,12 +137,15 @@ func (h *laneInvariantChecker) checkAndRecordEntry(t *rapid.T, before watcher.La
 		h.recordVersionLeftByPeople(before.Ledger, *e.Deployment)
 		h.lastBreachedRoundAt = time.Time{}
 	case watcher.EntryStepReported:
+		if q := before.OpenWatch.Question; q != nil && !reflect.DeepEqual(q, before.WithEntryApplied(e).OpenWatch.Question) {
+			t.Fatalf("an event changed the open question: %+v", e.Deployment)
+		}
 		if e.Deployment.Version == h.watchedDeployment.Version {
 			h.recordDeploymentEvent(*e.Deployment)
 			h.recordStage(*e.Deployment, e.At)
 		}
 	case watcher.EntryVoted:
-		if slices.Contains(h.barredVoters, e.Vote.Person) {
+		if e.Vote.Choice == authority.ChoiceKeepVersion && slices.Contains(h.barredVoters, e.Vote.Person) {
 			t.Fatalf("%s may not vote, but did. Involved: %v", e.Vote.Person, h.barredVoters)
 		}
 	case watcher.EntryWatchClosed:

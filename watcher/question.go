@@ -33,7 +33,7 @@ func (l Lane) newVoteOrRefusalEntry(in LaneInput) (Entry, bool) {
 	case in.Vote.Person == "" && !isOpen:
 		return Entry{}, false
 	}
-	return w.newVoteRefusalNote(*in.Vote, err)
+	return newVoteRefusalNote(w.OpenQuestionRefusedVotes, *in.Vote, err)
 }
 
 // CheckVote returns nil if the vote counts now, or the reason why it doesn't.

@@ -8,7 +8,7 @@ import (
 	"github.com/bakewatch/bakewatch/actions/authority"
 )
 
-// RefusedVote is a vote that doesn't count.
+// RefusedVote is a vote or an order that doesn't count.
 type RefusedVote struct {
 	Vote   authority.Vote
 	Reason string
@@ -29,9 +29,9 @@ const (
 )
 
 // newVoteRefusalNote journals a refused vote once, within the limits.
-func (w *Watch) newVoteRefusalNote(v authority.Vote, err error) (Entry, bool) {
+func newVoteRefusalNote(earlier []RefusedVote, v authority.Vote, err error) (Entry, bool) {
 	r := RefusedVote{Vote: truncateVote(v), Reason: actions.TruncateText(actions.ToPrintableSingleLine(err.Error()), maxRefusalReasonLength)}
-	if w.hasRecordedRefusal(r) || !w.mayRecordRefusal(r) {
+	if hasRecordedRefusal(earlier, r) || !mayRecordRefusal(earlier, r) {
 		return Entry{}, false
 	}
 	return Entry{Kind: EntryNoted, NoteTopic: NoteTopicVoteRefused, Vote: &r.Vote, Text: r.Reason}, true
@@ -45,19 +45,19 @@ func truncateVote(v authority.Vote) authority.Vote {
 	return v
 }
 
-func (w *Watch) hasRecordedRefusal(now RefusedVote) bool {
-	return slices.ContainsFunc(w.OpenQuestionRefusedVotes, func(r RefusedVote) bool {
+func hasRecordedRefusal(earlier []RefusedVote, now RefusedVote) bool {
+	return slices.ContainsFunc(earlier, func(r RefusedVote) bool {
 		return r.Vote.Person == now.Vote.Person && r.Vote.Proof == now.Vote.Proof && r.Vote.Choice == now.Vote.Choice && r.Reason == now.Reason
 	})
 }
 
-func (w *Watch) mayRecordRefusal(now RefusedVote) bool {
+func mayRecordRefusal(earlier []RefusedVote, now RefusedVote) bool {
 	for _, limit := range []int{maxRecordedRefusalsWithoutIdentity, maxRecordedRefusalsOfStrangers, maxRecordedRefusalsInTotal} {
 		if limit < now.maxRecordedRefusalsOfSenderKind() {
 			continue
 		}
 		recorded := 0
-		for _, r := range w.OpenQuestionRefusedVotes {
+		for _, r := range earlier {
 			if r.maxRecordedRefusalsOfSenderKind() <= limit {
 				recorded++
 			}
@@ -79,7 +79,7 @@ func (r RefusedVote) maxRecordedRefusalsOfSenderKind() int {
 	return maxRecordedRefusalsWithoutIdentity
 }
 
-// UnprovenVote is a vote whose sender couldn't prove an identity. Don't trust its fields.
+// UnprovenVote is a vote or an order whose sender couldn't prove an identity. Don't trust its fields.
 type UnprovenVote struct {
 	QuestionSeq uint64 // 0: the open one
 	Choice      authority.VoteChoice
@@ -99,7 +99,7 @@ func (u UnprovenVote) RefusalError() error {
 // ToAnonymousVote returns what may be journaled: no name, proof or reason.
 func (u UnprovenVote) ToAnonymousVote() authority.Vote {
 	v := authority.Vote{QuestionSeq: u.QuestionSeq}
-	if slices.Contains(authority.AllVoteChoices(), u.Choice) {
+	if slices.Contains(authority.AllVoteChoices(), u.Choice) || u.Choice.IsOrder() {
 		v.Choice = u.Choice
 	}
 	return v

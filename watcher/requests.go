@@ -53,9 +53,9 @@ func (l Lane) rulingOnRollbackRequest(in LaneInput) (authority.Ruling, error) {
 
 func (l Lane) newFalseAlarmEntry(in LaneInput) (Entry, bool) {
 	report := in.FalseAlarmReport
-	if report == nil || l.Ledger.wasWatchFalseAlarm(report.FalseAlarmWatchSeq) || l.OpenWatch != nil && l.OpenWatch.Seq == report.FalseAlarmWatchSeq {
+	if report == nil || l.CheckFalseAlarmReport(in) != nil {
 		return Entry{}, false
 	}
 	text := fmt.Sprintf("%s reported watch %d as a false alarm: %s.", report.RequestedBy, report.FalseAlarmWatchSeq, report.Reason)
-	return Entry{Kind: EntryNoted, NoteTopic: NoteTopicFalseAlarm, NotedEndedWatchSeq: report.FalseAlarmWatchSeq, Text: text}, true
+	return Entry{Kind: EntryNoted, NoteTopic: NoteTopicFalseAlarm, NotedEndedWatchSeq: report.FalseAlarmWatchSeq, Text: text, Order: report.toOrder(authority.OrderReportFalseAlarm, in.Now)}, true
 }

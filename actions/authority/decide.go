@@ -134,16 +134,16 @@ func (r *Ruling) resolveAuthorityAndRequiredVotes(c RulingInput, evaluation rule
 	r.MatchedAuthority.RequiredVotesByGroup = maxRequiredVotesByGroup(r.MatchedAuthority.RequiredVotesByGroup, required)
 }
 
-// recordVotersOrLowerPower writes down who is asked. A countdown that no one may stop becomes a question,
+// recordVotersOrLowerPower writes down who is asked. If no one may object, only votes can roll back,
 // and a question that too few people may answer becomes a notification.
 func (r *Ruling) recordVotersOrLowerPower(c RulingInput) {
 	r.PolicyRequiredVotesByGroup = policyRequiredVotesByGroup(c)
 	q := Question{MatchedAuthority: r.MatchedAuthority, PolicyRequiredVotesByGroup: r.PolicyRequiredVotesByGroup, PeopleByGroup: c.onCallOrPlanPeopleByGroup(), BarredVoters: c.BarredVoters}
-	if r.Power == rules.PowerVeto && !q.canAnyoneVeto() {
+	if (r.Power == rules.PowerVeto || r.ActionOnVoteTimeout() == rules.RollBackOnVoteTimeout) && !q.canAnyoneObject() {
 		r.limitPowerForLackOfVoters(rules.PowerAsk, "Everyone who could object deployed or wrote this version.")
 	}
 	if r.Power == rules.PowerAsk && !q.canReachQuorum() {
-		r.limitPowerForLackOfVoters(rules.PowerNotify, "Too few people may vote, because the others deployed or wrote this version.")
+		r.limitPowerForLackOfVoters(rules.PowerNotify, "The groups have too few people for the votes that are needed.")
 	}
 	if !r.asksOrAllowsVeto() {
 		return

@@ -13,6 +13,7 @@ import (
 const (
 	UndeliveredPowerLimitName = "unheard"
 	BudgetPowerLimitName      = "budget"
+	DisarmedPowerLimitName    = "disarmed"
 
 	ruleModePowerLimitName     = "mode"
 	ruleSeverityPowerLimitName = "severity"
@@ -87,7 +88,7 @@ func findSafetyPowerLimits(c RulingInput) (limits []PowerLimit) {
 		limit("same again", rules.PowerNotify, c.Deployment.Version+" was rolled back here before.")
 	}
 	if c.RollbacksDisarmedReason != "" {
-		limit("disarmed", rules.PowerNotify, "Rollbacks are disarmed: "+strings.TrimSuffix(c.RollbacksDisarmedReason, ".")+".")
+		limit(DisarmedPowerLimitName, rules.PowerNotify, "Rollbacks are disarmed: "+strings.TrimSuffix(c.RollbacksDisarmedReason, ".")+".")
 	}
 	limit("blind or skewed", rules.PowerAsk, c.ClockSkewReason)
 	limit(BudgetPowerLimitName, rules.PowerAsk, c.BudgetSpentReason)

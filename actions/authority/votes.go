@@ -51,7 +51,7 @@ type Question struct {
 	// PolicyRequiredVotesByGroup must be met even after an escalation.
 	PolicyRequiredVotesByGroup map[string]int
 	PeopleByGroup              map[string][]string // when it was asked
-	BarredVoters               []string            // the deployer and the authors of the release
+	BarredVoters               []string            // the deployer and the authors, who can't vote to keep
 	AskedAt                    time.Time
 	Votes                      []Vote
 	MoreTimeVote               *Vote // nil until someone asks for more time
@@ -71,23 +71,24 @@ var (
 	ErrVoteForOtherQuestion = errors.New("the vote is for another question")
 	ErrInvalidChoice        = errors.New("the answer must be roll-back, keep, withdraw or looking")
 	ErrVoterNotAsked        = errors.New("not one of the people asked")
-	ErrVoterBarred          = errors.New("deployed or wrote this version and can't vote on it")
+	ErrVoterBarred          = errors.New("deployed or wrote this version and can't keep it")
 	ErrAlreadyVoted         = errors.New("has already voted: withdraw that vote first")
 	ErrNoVoteToWithdraw     = errors.New("has no vote to withdraw")
 	ErrMoreTimeAlreadyAsked = errors.New("more time was already requested")
 )
 
 // CheckVote returns nil if the vote counts, or why it doesn't. It is the only place that decides
-// this, whichever way the vote came.
+// this, whichever way the vote came. The deployer and the authors may always answer roll-back. It adds to
+// the quorum only if they are asked, or an event could appoint voters.
 func (q Question) CheckVote(v Vote) error {
 	switch {
 	case v.QuestionSeq != q.QuestionSeq:
 		return fmt.Errorf("%w: answer question %d, not %d", ErrVoteForOtherQuestion, q.QuestionSeq, v.QuestionSeq)
 	case !slices.Contains(AllVoteChoices(), v.Choice):
 		return fmt.Errorf("%w, not %q", ErrInvalidChoice, v.Choice)
-	case !q.isPersonAsked(v.Person):
+	case !q.IsPersonAsked(v.Person) && (!q.isPersonBarred(v.Person) || v.Choice == ChoiceMoreVotingTime):
 		return fmt.Errorf("%s is %w", v.Person, ErrVoterNotAsked)
-	case q.isPersonBarred(v.Person):
+	case v.Choice == ChoiceKeepVersion && q.isPersonBarred(v.Person):
 		return fmt.Errorf("%s %w", v.Person, ErrVoterBarred)
 	case v.Choice == ChoiceMoreVotingTime && q.MoreTimeVote != nil:
 		return fmt.Errorf("%w by %s", ErrMoreTimeAlreadyAsked, q.MoreTimeVote.Person)
@@ -131,21 +132,17 @@ func (q Question) AgreedChoice() (VoteChoice, bool) {
 }
 
 // RequiredVotesByGroup returns how many people of each group must agree. If neither the deployer nor
-// the authors are known, it is one more (as far as the group has one), because a voter may be
+// the authors are known, it is one more (as far as there are enough different people), because a voter may be
 // the deployer.
 func (q Question) RequiredVotesByGroup() map[string]int {
 	return q.raiseRequiredVotesIfDeployerUnknown(q.MatchedAuthority.RequiredVotesByGroup)
 }
 
-func (q Question) raiseRequiredVotesIfDeployerUnknown(of map[string]int) map[string]int {
-	needs := maps.Clone(of)
+func (q Question) raiseRequiredVotesIfDeployerUnknown(needs map[string]int) map[string]int {
 	if len(q.BarredVoters) > 0 {
-		return needs
+		return maps.Clone(needs)
 	}
-	for group, n := range needs {
-		needs[group] = max(n, min(n+1, len(q.PeopleByGroup[group])))
-	}
-	return needs
+	return rules.RaiseRequiredVotes(needs, q.PeopleByGroup)
 }
 
 // AlternativeQuorums returns what is required of each group that was asked by an escalation.
@@ -232,11 +229,11 @@ func (q Question) groupNames() []string {
 // canReachQuorum says whether enough people may vote, after all escalations.
 func (q Question) canReachQuorum() bool {
 	q.EscalationLevel = len(q.MatchedAuthority.Escalations)
-	return q.isAnyQuorumMetByPeopleMatching(func(person string) bool { return !q.isPersonBarred(person) })
+	return q.isAnyQuorumMetByPeopleMatching(func(string) bool { return true })
 }
 
-func (q Question) canAnyoneVeto() bool {
-	for group := range q.MatchedAuthority.RequiredVotesByGroup {
+func (q Question) canAnyoneObject() bool {
+	for _, group := range q.groupNames() {
 		if slices.ContainsFunc(q.PeopleByGroup[group], func(person string) bool { return !q.isPersonBarred(person) }) {
 			return true
 		}
@@ -244,7 +241,8 @@ func (q Question) canAnyoneVeto() bool {
 	return false
 }
 
-func (q Question) isPersonAsked(person string) bool {
+// IsPersonAsked says whether the person is in a group that has been asked so far.
+func (q Question) IsPersonAsked(person string) bool {
 	for _, needs := range append(q.AlternativeQuorums(), q.MatchedAuthority.RequiredVotesByGroup) {
 		for group := range needs {
 			if slices.Contains(q.PeopleByGroup[group], person) {

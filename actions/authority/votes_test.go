@@ -55,7 +55,8 @@ func TestWhichVotesCount(t *testing.T) {
 		"an unknown person":          {newQuestionAwaitingVotes(), newVote("trent", authority.ChoiceKeepVersion), authority.ErrVoterNotAsked},
 		"no person":                  {newQuestionAwaitingVotes(), newVote("", authority.ChoiceKeepVersion), authority.ErrVoterNotAsked},
 		"a group that isn't asked":   {newQuestionAwaitingVotes(), newVote("mallory", authority.ChoiceRollBack), authority.ErrVoterNotAsked},
-		"the deployer: roll back":    {newQuestionAwaitingVotes(), newVote("ana", authority.ChoiceRollBack), authority.ErrVoterBarred},
+		"the deployer: roll back":    {newQuestionAwaitingVotes(), newVote("ana", authority.ChoiceRollBack), nil},
+		"an order as an answer":      {newQuestionAwaitingVotes(), newVote("ben", authority.OrderCancelWatch), authority.ErrInvalidChoice},
 		"the deployer: keep":         {newQuestionAwaitingVotes(), newVote("ana", authority.ChoiceKeepVersion), authority.ErrVoterBarred},
 		"the same vote again":        {newQuestionAwaitingVotes(benKeeps), newVote("ben", authority.ChoiceKeepVersion), authority.ErrAlreadyVoted},
 		"a changed vote":             {newQuestionAwaitingVotes(benKeeps), newVote("ben", authority.ChoiceRollBack), authority.ErrAlreadyVoted},
@@ -111,7 +112,7 @@ func TestAgreedChoice(t *testing.T) {
 
 // computeExpectedChoice tries every way to fill the required seats with the voters.
 func computeExpectedChoice(q authority.Question, voters map[authority.VoteChoice][]string) authority.VoteChoice {
-	for _, person := range append(slices.Clone(voters[authority.ChoiceKeepVersion]), voters[authority.ChoiceRollBack]...) {
+	for _, person := range voters[authority.ChoiceKeepVersion] {
 		if slices.Contains(q.BarredVoters, person) {
 			return "a barred person voted: " + authority.VoteChoice(person)
 		}
@@ -127,11 +128,13 @@ func computeExpectedChoice(q authority.Question, voters map[authority.VoteChoice
 		for _, way := range ways {
 			var seats []string
 			for group, n := range way {
-				if len(q.BarredVoters) == 0 && n < len(q.PeopleByGroup[group]) {
-					n++ // the deployer is unknown
-				}
 				for range n {
 					seats = append(seats, group)
+				}
+			}
+			for _, group := range slices.Sorted(maps.Keys(way)) {
+				if more := append(slices.Clip(seats), group); len(q.BarredVoters) == 0 && canFillRequiredVotes(more, []string{"ben", "eve", "ana", "zoe", "max"}, q.PeopleByGroup) {
+					seats = more // the deployer is unknown
 				}
 			}
 			if len(seats) > 0 && canFillRequiredVotes(seats, voters[choice], q.PeopleByGroup) {
@@ -162,7 +165,7 @@ func TestOneMoreVoteIsRequiredIfTheDeployerIsUnknown(t *testing.T) {
 		"known":                                 {newQuestionAwaitingVotes(), map[string]int{"oncall": 1}},
 		"unknown":                               {newQuestionAwaitingVotes(withNobodyBarred), map[string]int{"oncall": 2}},
 		"unknown, but the group has one person": {newQuestionAwaitingVotes(withNobodyBarred, withRequiredVotesForQuestion(map[string]int{"bystanders": 1})), map[string]int{"bystanders": 1}},
-		"unknown, two groups":                   {newQuestionAwaitingVotes(withNobodyBarred, withRequiredVotesForQuestion(map[string]int{"oncall": 2, "owners": 1})), map[string]int{"oncall": 3, "owners": 2}},
+		"unknown, two groups of four people":    {newQuestionAwaitingVotes(withNobodyBarred, withRequiredVotesForQuestion(map[string]int{"oncall": 2, "owners": 1})), map[string]int{"oncall": 3, "owners": 1}},
 		"unknown, and the group is too small":   {newQuestionAwaitingVotes(withNobodyBarred, withRequiredVotesForQuestion(map[string]int{"owners": 5})), map[string]int{"owners": 5}},
 	} {
 		t.Run(name, func(t *testing.T) {

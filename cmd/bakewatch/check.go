@@ -224,9 +224,13 @@ func (p *cliProgram) printConfigCheckResultAsText(found configCheckResult, c con
 			out.printLine(noStyle, "%s", strings.TrimSuffix(line, "\n"))
 		}
 	}
-	if c.explainPlans {
-		for _, plan := range found.validPlans {
+	for _, plan := range found.validPlans {
+		if c.explainPlans {
 			fmt.Fprint(p.stdout, newComponentCatalog().ExplainPlan(plan))
+			continue
+		}
+		for _, line := range configs.ExplainQuorumsForCI(plan) {
+			out.printLine(noStyle, "%s: %s", plan.Service, line)
 		}
 	}
 	warnings := 0
@@ -248,6 +252,7 @@ type configCheckJSONReport struct {
 type checkedPlanJSONReport struct {
 	Service              string      `json:"service"`
 	File                 string      `json:"file"`
+	QuorumsForCI         []string    `json:"ci_quorums,omitempty"`
 	ResolvedPlan         *rules.Plan `json:"plan,omitempty"`  // with --explain: with all defaults applied
 	AuthorityExplanation []string    `json:"calls,omitempty"` // with --explain
 }
@@ -265,7 +270,7 @@ type configProblemJSONReport struct {
 func (f configCheckResult) toJSONReport(c configCheckOptions) configCheckJSONReport {
 	report := configCheckJSONReport{HasPassed: !f.hasFailed(c.failOnWarnings), ValidPlans: []checkedPlanJSONReport{}, Problems: []configProblemJSONReport{}}
 	for _, plan := range f.validPlans {
-		one := checkedPlanJSONReport{Service: plan.Service, File: plan.File}
+		one := checkedPlanJSONReport{Service: plan.Service, File: plan.File, QuorumsForCI: configs.ExplainQuorumsForCI(plan)}
 		if c.explainPlans {
 			one.ResolvedPlan, one.AuthorityExplanation = &plan, configs.ExplainPlanAuthorities(plan)
 		}

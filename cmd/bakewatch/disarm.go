@@ -11,6 +11,8 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/bakewatch/bakewatch/actions/authority"
+	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
 )
 
@@ -19,31 +21,40 @@ type rollbackArmingOptions struct {
 	service, personName, disarmedReason     string
 	useLocalDisarmFile, allowUnknownService bool
 	disarmFile                              string
+	disarmDuration                          rules.Duration
 }
 
 func newDisarmRollbacksCommand(p *cliProgram) *cobra.Command {
-	var a rollbackArmingOptions
+	a := rollbackArmingOptions{disarmDuration: rules.Duration(authority.EmergencyDisarmDuration)}
 	cmd := &cobra.Command{
 		Use:   "disarm",
 		Short: "Forbid rollbacks, for all services or one; Bakewatch only notifies you",
 		Long: `Forbid rollbacks, for all services or one. Bakewatch continues to watch, but only notifies you.
+Every affected team is notified. The order expires after 4 hours. Only people in the daemon's
+arm_groups may disarm for longer.
 
 If NATS is down, use --local on the daemon's machine. It creates the file "disarm" in the daemon's
 store or, with an external NATS, next to the daemon's file. Nothing is rolled back while that file
-exists.`,
+exists, and it doesn't expire.`,
 		Example: `  bakewatch disarm --reason "moving the database"
-  bakewatch disarm --service checkout --reason "load test"
+  bakewatch disarm --service checkout --for 30m --reason "load test"
   bakewatch disarm --local --reason "NATS is down"`,
 		Args: requireExactArguments(),
 		RunE: p.toCobraRunFunc(func(cmd *cobra.Command, _ []string) error {
 			if a.useLocalDisarmFile || a.disarmFile != "" {
 				return p.writeDisarmFileAndPrintReport(a)
 			}
+			if a.disarmDuration <= 0 {
+				return newUsageError("--for must be longer than 0s")
+			}
 			return p.withDaemonClient(cmd.Context(), func(daemon *daemonClient) error { return p.disarmRollbacks(cmd.Context(), daemon, a) })
 		}),
 	}
 	a.addFlags(p, cmd)
 	cmd.Flags().StringVar(&a.disarmedReason, "reason", "", "why; shown in notifications")
+	cmd.Flags().Var(&a.disarmDuration, "for", "how long, such as 30m or 2d")
+	cmd.MarkFlagsMutuallyExclusive("for", "local")
+	cmd.MarkFlagsMutuallyExclusive("for", "file")
 	_ = cmd.MarkFlagRequired("reason") // fails only for an unknown flag
 	return p.addConnectionFlags(cmd)
 }
@@ -53,8 +64,9 @@ func newArmRollbacksCommand(p *cliProgram) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "arm",
 		Short: "Allow rollbacks again",
-		Long:  `Allow rollbacks again. Use the same flags as for "bakewatch disarm".`,
-		Args:  requireExactArguments(),
+		Long: `Allow rollbacks again. You must be in one of the daemon's arm_groups. Use the same --service or
+--local as for "bakewatch disarm".`,
+		Args: requireExactArguments(),
 		RunE: p.toCobraRunFunc(func(cmd *cobra.Command, _ []string) error {
 			if a.useLocalDisarmFile || a.disarmFile != "" {
 				return p.removeDisarmFileAndPrintReport(a)
@@ -84,14 +96,14 @@ func (p *cliProgram) disarmRollbacks(ctx context.Context, daemon *daemonClient, 
 	if err != nil {
 		return err
 	}
-	err = daemon.desk.DisarmRollbacks(ctx, watcher.RollbackArmingOrder{Service: a.service, RequesterProof: by, DisarmedReason: a.disarmedReason, AllowsUnknownService: a.allowUnknownService})
+	err = daemon.desk.DisarmRollbacks(ctx, watcher.RollbackArmingOrder{Service: a.service, RequesterProof: by, DisarmedReason: a.disarmedReason, DisarmDuration: a.disarmDuration, AllowsUnknownService: a.allowUnknownService})
 	switch {
 	case errors.Is(err, watcher.ErrRefused):
 		return withForceHintIfRefused(err)
 	case err != nil:
 		return withErrorHint(err, "if NATS is down, run this on the daemon's machine: bakewatch disarm --local --reason …")
 	}
-	return p.printRollbackArmingReport(rollbackArmingReport{IsArmed: false, Service: a.service, DisarmedReason: a.disarmedReason, ChangedBy: by.Subject})
+	return p.printRollbackArmingReport(rollbackArmingReport{IsArmed: false, Service: a.service, DisarmedReason: a.disarmedReason, DisarmDuration: a.disarmDuration, ChangedBy: by.Subject})
 }
 
 func (p *cliProgram) armRollbacks(ctx context.Context, daemon *daemonClient, a rollbackArmingOptions) error {
@@ -115,7 +127,7 @@ func withForceHintIfRefused(err error) error {
 	if !errors.Is(err, watcher.ErrRefused) {
 		return err
 	}
-	return withHintOrSigningHint(err, "nothing was changed; to do it anyway, add --force")
+	return withHintOrSigningHint(err, "nothing was changed; if only the service is unknown, add --force")
 }
 
 // rollbackDisarmFilePath returns the absolute path of the file that disarms the daemon on this machine, so that the
@@ -164,11 +176,12 @@ func fileExists(file string) bool {
 
 // rollbackArmingReport is what disarm and arm print.
 type rollbackArmingReport struct {
-	IsArmed        bool   `json:"armed"`
-	Service        string `json:"service,omitempty"` // empty: all
-	DisarmedReason string `json:"reason,omitempty"`
-	ChangedBy      string `json:"by,omitempty"`
-	DisarmFile     string `json:"file,omitempty"`
+	IsArmed        bool           `json:"armed"`
+	Service        string         `json:"service,omitempty"` // empty: all
+	DisarmedReason string         `json:"reason,omitempty"`
+	DisarmDuration rules.Duration `json:"for,omitempty"`
+	ChangedBy      string         `json:"by,omitempty"`
+	DisarmFile     string         `json:"file,omitempty"`
 }
 
 func (p *cliProgram) printRollbackArmingReport(state rollbackArmingReport) error {
@@ -188,6 +201,9 @@ func (p *cliProgram) printRollbackArmingReport(state rollbackArmingReport) error
 		return nil
 	}
 	out.printLine(yellowStyle, "Rollbacks are disarmed for %s: %s. Bakewatch only notifies you.", of, strings.TrimSuffix(state.DisarmedReason, "."))
+	if state.DisarmDuration > 0 {
+		out.printLine(noStyle, "This order expires in %s. It doesn't shorten an earlier one.", state.DisarmDuration)
+	}
 	out.printLine(noStyle, "To allow them again: %s", arm)
 	return nil
 }

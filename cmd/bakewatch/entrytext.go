@@ -16,6 +16,8 @@ import (
 // may lack any field.
 func formatJournalEntry(e watcher.Entry) string {
 	switch {
+	case e.Vote != nil && e.Vote.Choice.IsOrder():
+		return fmt.Sprintf("Refused an order (%s) by %s: %s", e.Vote.Choice, formatVoter(*e.Vote), e.Text)
 	case e.NoteTopic == watcher.NoteTopicVoteRefused && e.Vote != nil:
 		return fmt.Sprintf("Refused a vote (%s) by %s. %s", e.Vote.Choice, formatVoter(*e.Vote), e.Text)
 	case e.Vote != nil:
@@ -49,7 +51,7 @@ func formatJournalEntry(e watcher.Entry) string {
 		}
 		return text
 	case e.Kind == watcher.EntryStepReported && e.Deployment != nil:
-		return joinNonEmpty(" ", e.Deployment.Version+":", string(e.Deployment.Step), e.Deployment.StageName)
+		return joinNonEmpty(" ", e.Deployment.Version+":", string(e.Deployment.Step), e.Deployment.StageName) + prefixNonEmpty(". ", e.Text)
 	}
 	return cmp.Or(e.Text, string(e.Kind))
 }

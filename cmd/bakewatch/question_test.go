@@ -214,8 +214,8 @@ func TestQuestionFromPageToRollback(t *testing.T) {
 		told := strings.Join(chat.EphemeralMessages(), "\n")
 		return strings.Contains(told, "Not counted: ") && strings.Contains(told, "U_EVE")
 	})
-	if code, out := bakewatch("answer", "shop", "roll-back", "--as", "ana"); code == 0 || !strings.Contains(out, "can't vote") {
-		t.Errorf("ana voted on her own deployment: %d\n%s", code, out)
+	if code, out := bakewatch("answer", "shop", "keep", "--as", "ana"); code == 0 || !strings.Contains(out, "can't keep") {
+		t.Errorf("ana voted to keep her own deployment: %d\n%s", code, out)
 	}
 	if code, out := bakewatch("answer", "shop", "roll-back", "--as", "ben", "--reason", "customers complain"); code != 0 {
 		t.Errorf("answer: %d\n%s", code, out)

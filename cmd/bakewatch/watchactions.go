@@ -14,8 +14,10 @@ type deskWatchActionFunc func(ctx context.Context, ref watcher.WatchRef, by auth
 
 func newCancelWatchCommand(p *cliProgram) *cobra.Command {
 	return p.setUpWatchActionCommand(&cobra.Command{
-		Use:     "cancel SERVICE|ID",
-		Short:   "Stop watching a deployment; it stays live",
+		Use:   "cancel SERVICE|ID",
+		Short: "Stop watching a deployment; it stays live",
+		Long: `Stop watching a deployment. It stays live. During a question or countdown, you can cancel only if
+your vote to keep would end it.`,
 		Example: `  bakewatch cancel checkout --reason "load test"`,
 	}, func(desk watcher.Desk) deskWatchActionFunc { return desk.CancelWatch }, nil)
 }
@@ -25,7 +27,7 @@ func newRequestRollbackCommand(p *cliProgram) *cobra.Command {
 		Use:   "rollback SERVICE|ID --reason WHY",
 		Short: "Ask for a rollback of the version that is being watched",
 		Long: `Ask for a rollback of the version that is being watched. As after a breach, the people whom the plan
-names must agree. If you are one of them, this is your vote, unless you deployed the version.`,
+names must agree. If you are one of them, this is your vote.`,
 		Example: `  bakewatch rollback checkout --reason "customers can't pay"`,
 	}, func(desk watcher.Desk) deskWatchActionFunc { return desk.OpenRollbackQuestion }, nil)
 	_ = cmd.MarkFlagRequired("reason") // fails only for an unknown flag

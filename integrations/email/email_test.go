@@ -138,8 +138,8 @@ by <script>alert(1)</script> and {{.}} & more
 Needs 2 of oncall within 10m. Without an answer, nothing is rolled back.
 keep: bakewatch answer 12 keep
 
-<img>: https://x.example/%22onclick=1
 runbook: https://wiki.example/x?a=1&b=<2>
+<img> (x.example): https://x.example/%22onclick=1
 
 -- 
 checkout · production · 2.4.0 → 2.3.9 · team-checkout · 12

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"strings"
 	"time"
 
 	"github.com/nats-io/nats.go/micro"
@@ -53,11 +54,17 @@ func newUnprovenSenderError(err error) error {
 	return fmt.Errorf("%w: the request %w: %w", watcher.ErrRefused, authority.ErrIdentityNotProven, err)
 }
 
-// recordVoteIfRefusedAsUnproven records a vote that was refused because its sender is unknown.
+// recordVoteIfRefusedAsUnproven records a vote or an order that was refused because its sender is unknown.
 func (s *deskServer) recordVoteIfRefusedAsUnproven(ctx context.Context, req micro.Request, request any, err error) {
-	vote, ok := request.(voteRequest)
-	if !ok || !errors.Is(err, authority.ErrIdentityNotProven) {
+	if !errors.Is(err, authority.ErrIdentityNotProven) {
 		return
+	}
+	vote, isVote := request.(voteRequest)
+	if !isVote { // methods are named like their orders
+		vote.Vote.Choice = authority.VoteChoice(strings.TrimPrefix(req.Subject(), apiSubjectPrefix+"."))
+	}
+	if action, ok := request.(watchActionRequest); ok {
+		vote.WatchRef = action.WatchRef
 	}
 	unproven := watcher.UnprovenVote{QuestionSeq: vote.Vote.QuestionSeq, Choice: vote.Vote.Choice, IdentityProofError: cmp.Or(signing.SentinelErrorWrappedBy(err), authority.ErrIdentityNotProven)}
 	if key, ok := signing.ClaimedPublicKey(req.Headers()); ok {

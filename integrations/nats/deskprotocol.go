@@ -54,9 +54,10 @@ type (
 	}
 	rollbackArmingRequest struct {
 		unsignedRequestSenderInfo
-		Service              string `json:"service,omitempty"`
-		Reason               string `json:"reason,omitempty"`
-		AllowsUnknownService bool   `json:"force,omitempty"`
+		Service              string         `json:"service,omitempty"`
+		Reason               string         `json:"reason,omitempty"`
+		AllowsUnknownService bool           `json:"force,omitempty"`
+		DisarmDuration       rules.Duration `json:"for,omitempty"`
 	}
 	emptyRequestOrReply struct{}
 )
@@ -74,7 +75,7 @@ func (r watchActionRequest) reason() string    { return r.Reason }
 func (r rollbackArmingRequest) reason() string { return r.Reason }
 
 func (r rollbackArmingRequest) toArmingOrder(by authority.IdentityProof) watcher.RollbackArmingOrder {
-	return watcher.RollbackArmingOrder{Service: r.Service, RequesterProof: by, DisarmedReason: r.Reason, AllowsUnknownService: r.AllowsUnknownService}
+	return watcher.RollbackArmingOrder{Service: r.Service, RequesterProof: by, DisarmedReason: r.Reason, AllowsUnknownService: r.AllowsUnknownService, DisarmDuration: r.DisarmDuration}
 }
 
 // Error codes in replies, with the meaning they have in HTTP.

@@ -79,7 +79,7 @@ func TestSignatureIdentifiesSender(t *testing.T) {
 	ana := newSigningKey(t)
 	b := newAuthenticatedFakeDesk(t, t.TempDir(), ana)
 	serveDesk(t, b.conn, b.cfg)
-	if code, text := b.sendRequestAndReadError(t, newSignedDisarmRequest(t, ana, "main", time.Now())); code != "" || b.lastCallText != "disarm { signature "+ana.PublicKey()+" moving false}" {
+	if code, text := b.sendRequestAndReadError(t, newSignedDisarmRequest(t, ana, "main", time.Now())); code != "" || b.lastCallText != "disarm { signature "+ana.PublicKey()+" moving false 0s}" {
 		t.Errorf("got error %s %s, call %q", code, text, b.lastCallText)
 	}
 	for name, deskClient := range map[string]watcher.Desk{
@@ -98,10 +98,10 @@ func TestSignatureIdentifiesSender(t *testing.T) {
 					_, err := deskClient.CancelWatch(t.Context(), ref, authority.NewClaimedLocalNameProof("zoe"), "why")
 					return err
 				},
-				"disarm { " + by + " why false}": func() error {
+				"disarm { " + by + " why false 0s}": func() error {
 					return deskClient.DisarmRollbacks(t.Context(), watcher.RollbackArmingOrder{DisarmedReason: "why"})
 				},
-				"arm {checkout " + by + "  true}": func() error {
+				"arm {checkout " + by + "  true 0s}": func() error {
 					return deskClient.ArmRollbacks(t.Context(), watcher.RollbackArmingOrder{Service: "checkout", AllowsUnknownService: true, RequesterProof: authority.NewClaimedLocalNameProof("zoe")})
 				},
 			} {
@@ -310,7 +310,7 @@ func TestUnprovenVoteIsRecorded(t *testing.T) {
 	}
 	for name, test := range map[string]struct {
 		msg  *client.Msg
-		want string // empty: nothing is recorded
+		want string
 	}{
 		"another body": {changed(signed(ana, "answer", vote, now), func(m *client.Msg) {
 			m.Data = bytes.Replace(m.Data, []byte("a secret"), []byte("another"), 1)
@@ -319,7 +319,7 @@ func TestUnprovenVoteIsRecorded(t *testing.T) {
 		"a replay":            {accepted, "checkout 9 keep the key " + ana.PublicKey() + ": signature was used before"},
 		"an unknown key":      {signed(eve, "answer", vote, now), "checkout 9 keep the key " + eve.PublicKey() + ": doesn't identify a person"},
 		"an invalid key":      {changed(signed(eve, "answer", vote, now), func(m *client.Msg) { m.Header.Set(signing.HeaderPublicKey, "\x1b[2J ana") }), "checkout 9 keep : invalid signature"},
-		"another request":     {signed(eve, "cancel", `{"ref":{"name":"checkout"},"reason":"x"}`, now), ""},
+		"an order":            {signed(eve, "cancel", `{"ref":{"name":"checkout"},"reason":"x"}`, now), "checkout 0 cancel the key " + eve.PublicKey() + ": doesn't identify a person"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			recorded = nil

@@ -11,6 +11,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/bakewatch/bakewatch/actions/authority"
+	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
 )
 
@@ -30,9 +31,10 @@ type (
 		Reason string `json:"reason"`
 	}
 	rollbackArmingRequest struct {
-		Service             string `json:"service"`
-		Reason              string `json:"reason"`
-		AllowUnknownService bool   `json:"force"`
+		Service             string         `json:"service"`
+		Reason              string         `json:"reason"`
+		AllowUnknownService bool           `json:"force"`
+		DisarmDuration      rules.Duration `json:"for"`
 	}
 	rollbackArmingResponse struct {
 		Service string `json:"service"` // or watcher.AllServicesWildcard
@@ -87,7 +89,7 @@ func newArmOrDisarmAction(method func(watcher.Desk, context.Context, watcher.Rol
 		if q.Service == watcher.AllServicesWildcard {
 			q.Service = ""
 		}
-		return response, method(desk, ctx, watcher.RollbackArmingOrder{Service: q.Service, RequesterProof: by, DisarmedReason: q.Reason, AllowsUnknownService: q.AllowUnknownService})
+		return response, method(desk, ctx, watcher.RollbackArmingOrder{Service: q.Service, RequesterProof: by, DisarmedReason: q.Reason, AllowsUnknownService: q.AllowUnknownService, DisarmDuration: q.DisarmDuration})
 	}
 }
 

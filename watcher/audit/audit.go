@@ -2,7 +2,6 @@ package audit
 
 import (
 	"fmt"
-	"slices"
 
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
@@ -24,7 +23,7 @@ type Result struct {
 	WatchCount        int `json:"watches"`
 	DecisionCount     int `json:"decisions"`
 	AcceptedVoteCount int `json:"votes"`
-	RefusedVoteCount  int `json:"refused"`  // votes that didn't count
+	RefusedVoteCount  int `json:"refused"`  // votes and orders that didn't count
 	UnprovenVoteCount int `json:"unproved"` // those of them without a proven identity
 	// UnknownBudgetDecisionCount counts decisions of older versions, which didn't journal the budget of
 	// all lanes.
@@ -77,7 +76,7 @@ func (a *Auditor) AuditNextEntry(e watcher.Entry) {
 	if e.Kind == watcher.EntryWatchOpened {
 		a.WatchCount++
 		a.lanesWithOpenedWatch[e.Lane] = true
-		a.openWatchesByLane[e.Lane] = &watchState{openedEntry: e, deployersAndAuthors: deployerAndAuthors(e)}
+		a.openWatchesByLane[e.Lane] = &watchState{openedEntry: e, deployersAndAuthors: deployerAndAuthors(e, e.Plan)}
 		return
 	}
 	if e.Kind == watcher.EntryBudgetCharged {
@@ -85,6 +84,8 @@ func (a *Auditor) AuditNextEntry(e watcher.Entry) {
 		return
 	}
 	w := a.openWatchesByLane[e.Lane]
+	a.countRefusedVoteAndCheckIdentity(e)
+	a.checkOrder(w, e)
 	if w == nil {
 		if a.lanesWithOpenedWatch[e.Lane] && (e.Kind == watcher.EntryRollbackIntended || e.Kind == watcher.EntryRollbackDecided) {
 			a.addFinding(e, "It belongs to no open watch.")
@@ -94,7 +95,7 @@ func (a *Auditor) AuditNextEntry(e watcher.Entry) {
 	switch e.Kind {
 	case watcher.EntryStepReported:
 		if e.Deployment.Version == w.openedEntry.Deployment.Version {
-			w.deployersAndAuthors = append(w.deployersAndAuthors, deployerAndAuthors(e)...)
+			w.deployersAndAuthors = append(w.deployersAndAuthors, deployerAndAuthors(e, w.openedEntry.Plan)...)
 		}
 	case watcher.EntryRulingChanged:
 		a.checkRulingAndReplaceQuestion(w, e)
@@ -103,7 +104,6 @@ func (a *Auditor) AuditNextEntry(e watcher.Entry) {
 		w.entriesAboutOpenQuestion = append(w.entriesAboutOpenQuestion, e)
 	case watcher.EntryNoted:
 		w.closeQuestionEndedByNote(e)
-		a.countRefusedVoteAndCheckIdentity(e)
 	case watcher.EntryRollbackDecided:
 		a.DecisionCount++
 		a.checkDecision(w, e)
@@ -122,12 +122,11 @@ func (a *Auditor) AuditNextEntry(e watcher.Entry) {
 	}
 }
 
-func deployerAndAuthors(e watcher.Entry) []string {
-	people := slices.Clone(e.Deployment.Authors)
-	if e.Deployment.DeployedBy != "" {
-		people = append(people, e.Deployment.DeployedBy)
+func deployerAndAuthors(e watcher.Entry, plan *rules.Plan) []string {
+	if plan == nil {
+		return e.Deployment.AuthorsAndDeployer(nil)
 	}
-	return people
+	return e.Deployment.AuthorsAndDeployer(plan.Bots)
 }
 
 // checkRulingAndReplaceQuestion also replaces the open question.

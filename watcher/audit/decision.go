@@ -61,8 +61,7 @@ func (a *Auditor) checkBreachBehindDecision(e watcher.Entry) {
 	}
 }
 
-// checkEnoughVotes checks that enough of the people asked voted to roll back. The deployer and the
-// authors don't count.
+// checkEnoughVotes checks that enough of the people asked voted to roll back.
 func (a *Auditor) checkEnoughVotes(w *watchState, e watcher.Entry) {
 	if w.openQuestionEntry == nil {
 		a.addFinding(e, "It was decided by votes, but no question was open.")
@@ -79,7 +78,8 @@ func (a *Auditor) checkEnoughVotes(w *watchState, e watcher.Entry) {
 	a.addFinding(e, "Too few people agreed: %s. Needed: %s.", cmp.Or(rules.JoinAnd(voters), "no one"), rules.JoinOr(needed))
 }
 
-// peopleWhoseVoteCountsFor returns the people whose last vote is for the choice, without the deployer and the authors.
+// peopleWhoseVoteCountsFor returns the people whose last vote is for the choice. The deployer and the authors
+// count only for a rollback.
 func (w *watchState) peopleWhoseVoteCountsFor(choice authority.VoteChoice) (people []string) {
 	lastVotes := map[string]authority.VoteChoice{}
 	for _, e := range w.entriesAboutOpenQuestion {
@@ -92,7 +92,7 @@ func (w *watchState) peopleWhoseVoteCountsFor(choice authority.VoteChoice) (peop
 		}
 	}
 	for _, person := range slices.Sorted(maps.Keys(lastVotes)) {
-		if lastVotes[person] == choice && !w.isDeployerOrAuthor(person) {
+		if lastVotes[person] == choice && (choice == authority.ChoiceRollBack || !w.isDeployerOrAuthor(person)) {
 			people = append(people, person)
 		}
 	}
@@ -136,15 +136,11 @@ func appliesToAllDeployments(p rules.PowerLimitPolicy) bool {
 	return len(p.Services)+len(p.Environments)+len(p.DeploymentStrategies)+len(p.Tiers)+len(p.Labels)+len(p.CalendarNames) == 0
 }
 
-// raiseRequiredVotesIfDeployerUnknown requires one more vote of each group if the deployer is unknown.
 func (w *watchState) raiseRequiredVotesIfDeployerUnknown(needs map[string]int) map[string]int {
-	needs = maps.Clone(needs)
-	for group, n := range needs {
-		if len(w.deployersAndAuthors) == 0 && n < len(w.openQuestionEntry.Ruling.AskedPeopleByGroup[group]) {
-			needs[group]++
-		}
+	if len(w.deployersAndAuthors) > 0 {
+		return needs
 	}
-	return needs
+	return rules.RaiseRequiredVotes(needs, w.openQuestionEntry.Ruling.AskedPeopleByGroup)
 }
 
 // escalationLevel returns how often the question was escalated.
@@ -246,15 +242,10 @@ func (a *Auditor) countAndCheckVote(w *watchState, e watcher.Entry) {
 		a.addFinding(e, "It counts a vote of %s on question %d, which isn't open.", e.Vote.Person, e.Vote.QuestionSeq)
 		return
 	}
-	asked := slices.ContainsFunc(w.sufficientQuorums(), func(votes map[string]int) bool {
-		return slices.ContainsFunc(slices.Collect(maps.Keys(votes)), func(group string) bool {
-			return slices.Contains(w.openQuestionEntry.Ruling.AskedPeopleByGroup[group], e.Vote.Person)
-		})
-	})
 	switch {
-	case !asked:
+	case !w.isPersonAsked(e.Vote.Person) && !w.isDeployerOrAuthor(e.Vote.Person):
 		a.addFinding(e, "It counts a vote of %s, who wasn't asked.", e.Vote.Person)
-	case w.isDeployerOrAuthor(e.Vote.Person):
+	case e.Vote.Choice == authority.ChoiceKeepVersion && w.isDeployerOrAuthor(e.Vote.Person):
 		a.addFinding(e, "It counts a vote of %s, who deployed or wrote the version.", e.Vote.Person)
 	case e.Vote.Proof.Method == "" || e.Vote.Proof.Subject == "":
 		a.addFinding(e, "It counts a vote of %s, whose identity isn't proven.", e.Vote.Person)

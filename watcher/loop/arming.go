@@ -1,56 +1,73 @@
 package loop
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
+	"github.com/bakewatch/bakewatch/actions/authority"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
 )
 
 // DisarmRollbacks implements watcher.Desk.
-func (o *Owner) DisarmRollbacks(ctx context.Context, order watcher.RollbackArmingOrder) error {
-	person, err := o.checkArmingOrderAndIdentifyPerson(ctx, order)
-	if err != nil {
-		return err
-	}
-	return o.RollbackSwitch.DisarmServiceOrAll(ctx, order.Service, person, order.DisarmedReason)
+func (o *Owner) DisarmRollbacks(ctx context.Context, request watcher.RollbackArmingOrder) error {
+	duration := cmp.Or(time.Duration(request.DisarmDuration), authority.EmergencyDisarmDuration)
+	return o.checkAndRunArmingOrder(ctx, authority.OrderDisarm, request, func(person string) error {
+		return o.RollbackSwitch.DisarmServiceOrAll(ctx, request.Service, person, request.DisarmedReason, duration)
+	})
 }
 
 // ArmRollbacks implements watcher.Desk.
-func (o *Owner) ArmRollbacks(ctx context.Context, order watcher.RollbackArmingOrder) error {
-	person, err := o.checkArmingOrderAndIdentifyPerson(ctx, order)
+func (o *Owner) ArmRollbacks(ctx context.Context, request watcher.RollbackArmingOrder) error {
+	return o.checkAndRunArmingOrder(ctx, authority.OrderArm, request, func(person string) error {
+		return o.RollbackSwitch.ArmServiceOrAll(ctx, request.Service, person)
+	})
+}
+
+func (o *Owner) checkAndRunArmingOrder(ctx context.Context, kind authority.VoteChoice, request watcher.RollbackArmingOrder, setSwitch func(person string) error) error {
+	order, err := o.identifyOrderOrRecordRefusal(ctx, watcher.WatchRef{}, kind, request.RequesterProof, request.DisarmedReason)
 	if err != nil {
 		return err
 	}
-	return o.RollbackSwitch.ArmServiceOrAll(ctx, order.Service, person)
+	if o.RollbackSwitch == nil {
+		return fmt.Errorf("%w: this daemon can't disarm rollbacks", watcher.ErrRefused)
+	}
+	if refusal := o.CurrentArmingPermissions().CheckOrder(order.Person, kind, time.Duration(request.DisarmDuration)); refusal != nil {
+		return errors.Join(fmt.Errorf("%w: %w", watcher.ErrRefused, refusal), o.recordRefusedOrder(ctx, watcher.WatchRef{}, order, refusal))
+	}
+	if err := o.checkServiceOfArmingOrder(ctx, request); err != nil {
+		return err
+	}
+	o.armingMu.Lock()
+	defer o.armingMu.Unlock()
+	if err := setSwitch(order.Person); err != nil {
+		return err
+	}
+	o.appendArmingChanges(ctx, map[string]*authority.Vote{cmp.Or(request.Service, watcher.AllServicesWildcard): &order})
+	return nil
 }
 
-// checkArmingOrderAndIdentifyPerson returns who gave the order. It refuses unknown services: after a typo, people
-// would believe that the service is disarmed.
-func (o *Owner) checkArmingOrderAndIdentifyPerson(ctx context.Context, order watcher.RollbackArmingOrder) (person string, err error) {
-	if person, err = o.identifyPersonByProof(order.RequesterProof); err != nil {
-		return "", err
-	}
-	if o.RollbackSwitch == nil {
-		return "", fmt.Errorf("%w: this daemon can't disarm rollbacks", watcher.ErrRefused)
-	}
+// checkServiceOfArmingOrder refuses unknown services: after a typo, people would believe that the service is disarmed.
+func (o *Owner) checkServiceOfArmingOrder(ctx context.Context, order watcher.RollbackArmingOrder) error {
 	catalog, ok := o.RollbackSwitch.(watcher.ArmableServiceLister)
 	if !ok || order.AllowsUnknownService || order.Service == "" {
-		return person, nil
+		return nil
 	}
 	var known []string
-	err = o.runInLoopAndWait(ctx, func(context.Context) error {
+	err := o.runInLoopAndWait(ctx, func(context.Context) error {
 		known = o.deployedPlannedOrDisarmedServices(catalog)
 		return nil
 	})
 	if err != nil || slices.Contains(known, order.Service) {
-		return person, err
+		return err
 	}
-	return "", fmt.Errorf("%w: unknown service %q: it has no deployment and no plan; known services: %s", watcher.ErrRefused, order.Service, formatNameList(known))
+	return fmt.Errorf("%w: unknown service %q: it has no deployment and no plan; known services: %s", watcher.ErrRefused, order.Service, formatNameList(known))
 }
 
 // deployedPlannedOrDisarmedServices returns every service that was deployed, has a plan or is disarmed.

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/bakewatch/bakewatch/actions/authority"
 	"github.com/bakewatch/bakewatch/watcher"
@@ -16,7 +17,7 @@ import (
 // fakeRollbackSwitch keeps its state in memory. Payments is the only service with a plan.
 type fakeRollbackSwitch struct{ disarmedReasonByService map[string]string }
 
-func (s *fakeRollbackSwitch) DisarmServiceOrAll(_ context.Context, service, _, reason string) error {
+func (s *fakeRollbackSwitch) DisarmServiceOrAll(_ context.Context, service, _, reason string, _ time.Duration) error {
 	s.disarmedReasonByService[service] = reason
 	return nil
 }

@@ -94,13 +94,16 @@ func (o *Owner) checkAndChargeRollbackBudget(ctx context.Context, h *laneState, 
 	return "", fmt.Errorf("budget: %w", ErrJournalConflict)
 }
 
-// appendAndApplyBudgetCharge appends to the budget's lane, and reads it again after a conflict.
 func (o *Owner) appendAndApplyBudgetCharge(ctx context.Context, s watcher.RollbackBudgetCharge, at time.Time) error {
+	return o.appendToBudgetLane(ctx, watcher.Entry{Kind: watcher.EntryBudgetCharged, At: at, BudgetCharge: &s})
+}
+
+// appendToBudgetLane appends and applies an entry, or reads the lane again after a conflict.
+func (o *Owner) appendToBudgetLane(ctx context.Context, e watcher.Entry) error {
 	b := o.rollbackBudgetTracker
-	e := watcher.Entry{
-		SchemaVersion: watcher.EntrySchemaVersion, Lane: BudgetJournalLaneID, Kind: watcher.EntryBudgetCharged, At: at, ReplicaName: o.ReplicaName, LeaseEpoch: o.LeaseEpoch, MustBeUnderstood: watcher.MustUnderstandEntryKinds[watcher.EntryBudgetCharged],
-		Seq: b.budgetJournalLane.LastEntrySeq, PreviousLaneEntryHash: b.budgetJournalLane.LastEntryHash, BudgetCharge: &s,
-	}
+	e.SchemaVersion, e.Lane, e.MustBeUnderstood = watcher.EntrySchemaVersion, BudgetJournalLaneID, watcher.MustUnderstandEntryKinds[e.Kind]
+	e.ReplicaName, e.LeaseEpoch = o.ReplicaName, o.LeaseEpoch
+	e.Seq, e.PreviousLaneEntryHash = b.budgetJournalLane.LastEntrySeq, b.budgetJournalLane.LastEntryHash
 	written, err := o.Journal.AppendIfLaneUnchanged(ctx, e)
 	if err == nil {
 		b.budgetJournalLane = b.budgetJournalLane.WithEntryApplied(written)

@@ -42,6 +42,9 @@ func (o *Owner) runInLoopAndWait(ctx context.Context, f func(context.Context) er
 
 // RecordDeliveryResult records whether a notification was delivered.
 func (o *Owner) RecordDeliveryResult(ctx context.Context, lane rules.LaneID, told watcher.NotificationDelivery) error {
+	if lane == BudgetJournalLaneID {
+		return nil // no deadline depends on it, and this lane must not be listed as a service
+	}
 	return o.runInLoopAndWait(ctx, func(ctx context.Context) error {
 		return o.applyInputAndStartRollback(ctx, lane, watcher.LaneInput{NotificationDelivery: &told})
 	})

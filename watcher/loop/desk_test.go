@@ -174,7 +174,7 @@ func TestVoteIsRefusedAfterOtherReplicaClosedQuestion(t *testing.T) {
 		s.deployAndAnnounce("2.4.0")
 		s.advanceFakeTime(2 * time.Minute)
 		other := s.startReplica("b")
-		_, err := other.CancelWatch(s.t.Context(), watcher.WatchRef{NumberEventIDOrService: "checkout"}, authority.NewClaimedLocalNameProof("zoe"), "mine")
+		_, err := other.CancelWatch(s.t.Context(), watcher.WatchRef{NumberEventIDOrService: "checkout"}, authority.NewClaimedLocalNameProof("eve"), "mine")
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -35,6 +36,8 @@ type Config struct {
 	// CurrentOverallBudgetLimit returns how many rollbacks without votes all lanes may do together; nil:
 	// unlimited.
 	CurrentOverallBudgetLimit func() *rules.UnattendedRollbackBudget
+	// CurrentArmingPermissions returns who may arm rollbacks; nil: every identified person.
+	CurrentArmingPermissions func() authority.ArmingPermissions
 	// CurrentPeopleDirectory identifies people; nil: names from local connections are trusted.
 	CurrentPeopleDirectory func() authority.PeopleDirectory
 	Logger                 *slog.Logger
@@ -53,6 +56,9 @@ func (c *Config) checkAndApplyDefaults() error {
 	}
 	if c.CurrentPeopleDirectory == nil {
 		c.CurrentPeopleDirectory = func() authority.PeopleDirectory { return authority.PeopleDirectory{TrustsLocalNames: true} }
+	}
+	if c.CurrentArmingPermissions == nil {
+		c.CurrentArmingPermissions = func() authority.ArmingPermissions { return authority.ArmingPermissions{} }
 	}
 	if c.OnCallPeopleForPlan == nil {
 		c.OnCallPeopleForPlan = func(rules.Plan) watcher.OnCallPeople { return watcher.OnCallPeople{} }
@@ -80,6 +86,7 @@ type Owner struct {
 	loopFunctionsCh           chan func(context.Context)
 	announcementsCh           chan announcement
 	endedRollbacksCh          chan rollbackEnd
+	armingMu                  sync.Mutex    // keeps a change of the switch and its note together
 	hasStarted                atomic.Bool   // Run was called
 	inputClosedCh             chan struct{} // closed when the loop accepts no more input
 	loopDoneCh                chan struct{} // closed when Run returns

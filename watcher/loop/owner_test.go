@@ -249,7 +249,7 @@ func TestQuestionEndsWithExpectedOutcome(t *testing.T) {
 		"the person who deployed can't vote": {
 			silence: rules.KeepOnVoteTimeout,
 			play: func(s *ownerHarness) {
-				s.castVoteAndCheckError("ana", authority.ChoiceRollBack, authority.ErrVoterBarred)
+				s.castVoteAndCheckError("ana", authority.ChoiceKeepVersion, authority.ErrVoterBarred)
 				s.confirmQuestionDelivery()
 			},
 			journal: "opened ruled refused told reminded reminded silence left", outcome: watcher.OutcomeBreachedButLeftLive,

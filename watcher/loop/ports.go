@@ -55,7 +55,8 @@ type RollbackRunner interface {
 
 // RollbackSwitch stores whether rollbacks are disarmed. An empty service means all services.
 type RollbackSwitch interface {
-	DisarmServiceOrAll(ctx context.Context, service, by, reason string) error
+	// DisarmServiceOrAll never shortens an earlier order, because that would be a way to arm.
+	DisarmServiceOrAll(ctx context.Context, service, by, reason string, duration time.Duration) error
 	ArmServiceOrAll(ctx context.Context, service, by string) error
 }
 

@@ -11,16 +11,13 @@ import (
 
 // CancelWatch implements watcher.Desk.
 func (o *Owner) CancelWatch(ctx context.Context, ref watcher.WatchRef, by authority.IdentityProof, reason string) (watcher.WatchView, error) {
-	person, err := o.identifyPersonByProof(by)
+	order, err := o.identifyOrderOrRecordRefusal(ctx, ref, authority.OrderCancelWatch, by, reason)
 	if err != nil {
 		return watcher.WatchView{}, err
 	}
 	return o.runForOpenWatch(ctx, ref, func(ctx context.Context, h *laneState) error {
-		if phase := h.OpenWatch.Phase(); phase == watcher.PhaseRollingBack || phase == watcher.PhaseVerifyingRollback {
-			return fmt.Errorf("%w: %s is already being rolled back", watcher.ErrRefused, h.ID)
-		}
-		watch := h.OpenWatch.Seq
-		if err := o.applyInputAndStartRollback(ctx, h.ID, watcher.LaneInput{CancelRequest: &watcher.PersonRequest{RequestedBy: person, Reason: reason}}); err != nil {
+		watch, in := h.OpenWatch.Seq, watcher.LaneInput{CancelRequest: newPersonRequest(order)}
+		if err := o.applyOrderOrRecordRefusal(ctx, h, order, in, h.CheckCancelRequest); err != nil {
 			return err
 		}
 		if h.OpenWatch != nil && h.OpenWatch.Seq == watch {
@@ -32,19 +29,15 @@ func (o *Owner) CancelWatch(ctx context.Context, ref watcher.WatchRef, by author
 
 // OpenRollbackQuestion implements watcher.Desk.
 func (o *Owner) OpenRollbackQuestion(ctx context.Context, ref watcher.WatchRef, by authority.IdentityProof, reason string) (watcher.WatchView, error) {
-	person, err := o.identifyPersonByProof(by)
+	order, err := o.identifyOrderOrRecordRefusal(ctx, ref, authority.OrderRequestRollback, by, reason)
 	if err != nil {
 		return watcher.WatchView{}, err
 	}
 	return o.runForOpenWatch(ctx, ref, func(ctx context.Context, h *laneState) error {
-		in := o.completeLaneInput(h, watcher.LaneInput{RollbackRequest: &watcher.PersonRequest{RequestedBy: person, Reason: reason}})
-		if err := h.CheckRollbackRequest(in); err != nil {
+		if err := o.applyOrderOrRecordRefusal(ctx, h, order, watcher.LaneInput{RollbackRequest: newPersonRequest(order)}, h.CheckRollbackRequest); err != nil {
 			return err
 		}
-		if err := o.applyInputAndStartRollback(ctx, h.ID, in); err != nil {
-			return err
-		}
-		return o.countRollbackRequestAsVote(ctx, h, person, by, reason)
+		return o.countRollbackRequestAsVote(ctx, h, order.Person, by, reason)
 	})
 }
 
@@ -64,21 +57,18 @@ func (o *Owner) countRollbackRequestAsVote(ctx context.Context, h *laneState, pe
 
 // ReportFalseAlarm implements watcher.Desk.
 func (o *Owner) ReportFalseAlarm(ctx context.Context, ref watcher.WatchRef, by authority.IdentityProof, reason string) (view watcher.WatchView, err error) {
-	person, err := o.identifyPersonByProof(by)
+	order, err := o.identifyOrderOrRecordRefusal(ctx, ref, authority.OrderReportFalseAlarm, by, reason)
 	if err != nil {
 		return watcher.WatchView{}, err
 	}
 	err = o.runInLoopAndWait(ctx, func(ctx context.Context) error {
 		found, h, err := o.findWatch(ref)
-		switch {
-		case err != nil:
+		if err != nil {
 			return err
-		case found.Outcome == "":
-			return fmt.Errorf("%w: the watch of %s is still open: cancel it or vote keep", watcher.ErrRefused, h.ID)
-		case found.IsFalseAlarm:
-			return fmt.Errorf("%w: watch %d of %s is already marked as a false alarm", watcher.ErrRefused, found.WatchSeq, h.ID)
 		}
-		if err := o.applyInputAndStartRollback(ctx, h.ID, watcher.LaneInput{FalseAlarmReport: &watcher.PersonRequest{RequestedBy: person, Reason: reason, FalseAlarmWatchSeq: found.WatchSeq}}); err != nil {
+		report := newPersonRequest(order)
+		report.FalseAlarmWatchSeq = found.WatchSeq
+		if err := o.applyOrderOrRecordRefusal(ctx, h, order, watcher.LaneInput{FalseAlarmReport: report}, h.CheckFalseAlarmReport); err != nil {
 			return err
 		}
 		view, _, err = o.findWatch(ref)

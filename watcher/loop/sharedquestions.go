@@ -39,7 +39,7 @@ func (o *Owner) findJoinableQuestion(h *laneState, round *watcher.EvaluationRoun
 }
 
 // forwardVoteToJoinedQuestions passes a vote on to the questions that joined this one. Each lane decides whether it
-// counts there: people can't vote on what they deployed. votedOn is the watch before the vote.
+// counts there: people can't keep what they deployed. votedOn is the watch before the vote.
 func (o *Owner) forwardVoteToJoinedQuestions(ctx context.Context, votedOn watcher.Watch, vote authority.Vote) error {
 	var joined []*laneState
 	for _, h := range o.laneStatesByID {

@@ -64,7 +64,7 @@ func TestOneVoteCountsForAllLanesOfARelease(t *testing.T) {
 	})
 }
 
-func TestReleaseVoteDoesNotCountInLanesTheVoterDeployed(t *testing.T) {
+func TestLaterEventDoesNotTakeALaneOutOfAReleaseVote(t *testing.T) {
 	runOwnerTest(t, &fakeServiceAndPrometheus{badVersions: []string{"2.4.0"}}, watchertest.NewPlan(watchertest.WithQuestionNeedingOneVote(rules.KeepOnVoteTimeout)), func(s *ownerHarness) {
 		s.deployReleaseOfThreeServices("2.3.9", map[string]string{"checkout": "ana", "payment": "ana", "search": "ana"})
 		s.advanceFakeTime(31 * time.Minute)
@@ -90,7 +90,7 @@ func TestReleaseVoteDoesNotCountInLanesTheVoterDeployed(t *testing.T) {
 			t.Fatal(err)
 		}
 		s.advanceFakeTime(5 * time.Minute)
-		if len(s.rollbackIdempotencyKeys) != 2 {
+		if len(s.rollbackIdempotencyKeys) != 3 {
 			t.Errorf("%d rollbacks; journal: %s", len(s.rollbackIdempotencyKeys), s.journal.summary())
 		}
 	})

@@ -67,6 +67,9 @@ func (o *Owner) RecordUnprovenVote(ctx context.Context, ref watcher.WatchRef, an
 
 // recordRefusedVote records a vote that doesn't count, and why.
 func (o *Owner) recordRefusedVote(ctx context.Context, ref watcher.WatchRef, vote authority.Vote, why error) error {
+	if vote.Choice.IsOrder() {
+		return o.recordRefusedOrder(ctx, ref, vote, why)
+	}
 	_, err := o.runForOpenWatch(ctx, ref, func(ctx context.Context, h *laneState) error {
 		q := h.OpenWatch.Question
 		if q == nil {

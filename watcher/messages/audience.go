@@ -64,7 +64,7 @@ func rewriteForStakeholders(m actions.Message, about watcher.Entry) actions.Mess
 		m.Level = actions.LevelWarning // they needn't do anything
 	}
 	m.Links = maps.Clone(m.Links)
-	delete(m.Links, runbookLinkName)
+	delete(m.Links, actions.RunbookLinkLabel)
 	return m
 }
 

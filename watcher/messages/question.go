@@ -221,9 +221,12 @@ func explainOnCallFallbacks(ruling authority.Ruling) (lines []string) {
 
 func explainBarredVoters(q *authority.Question) string {
 	if len(q.BarredVoters) == 0 {
+		if q.IsVetoCountdown || maps.Equal(q.RequiredVotesByGroup(), q.MatchedAuthority.RequiredVotesByGroup) {
+			return "It isn't known who deployed it."
+		}
 		return "It isn't known who deployed it, so one more vote is needed."
 	}
-	return rules.JoinAnd(q.BarredVoters) + " can't vote on their own release."
+	return rules.JoinAnd(q.BarredVoters) + " can't vote to keep their own release."
 }
 
 // describeRollbackDuration returns text such as "A rollback takes about 1m (last time: 40s)."
@@ -256,7 +259,7 @@ func describeVoteCount(q *authority.Question) string {
 	}
 	toRollBack := 0
 	for _, v := range q.Votes {
-		if v.Choice == authority.ChoiceRollBack {
+		if v.Choice == authority.ChoiceRollBack && q.IsPersonAsked(v.Person) {
 			toRollBack++
 		}
 	}
@@ -317,6 +320,9 @@ func renderVote(m *actions.Message, e messageContext) []actions.Audience {
 	m.Title = formatTitleWithDeployment(m, ": %s %s", e.Vote.Person, watcher.DescribeVoteChoice(e.Vote.Choice))
 	if e.Vote.Reason != "" {
 		m.Lines = []string{e.Vote.Reason}
+	}
+	if q := e.watchAfter.Question; q != nil && !q.IsPersonAsked(e.Vote.Person) {
+		m.Lines = append(m.Lines, e.Vote.Person+" deployed or wrote it, but is in no group that is asked. "+describeVoteCount(q))
 	}
 	return chatAudienceOnly
 }

@@ -18,6 +18,9 @@ func BuildMessageAboutLastEntry(entries []watcher.Entry) (actions.Message, []act
 		return actions.Message{}, nil
 	}
 	last := entries[len(entries)-1]
+	if last.ArmingChange != nil {
+		return newArmingMessage(last), chatAudienceOnly
+	}
 	before := watcher.RebuildLane(last.Lane, entries[:len(entries)-1])
 	after := before.WithEntryApplied(last)
 	render, known := renderersByEntryKind[last.Kind]
@@ -93,19 +96,17 @@ func newMessageWithCommonFields(w *watcher.Watch, e watcher.Entry) actions.Messa
 	return m
 }
 
-const runbookLinkName = "runbook"
-
-// messageLinks returns the links of the event and the plan's runbook. An event can't set the runbook,
-// because people follow it in an emergency.
+// messageLinks returns the links of the event and the plan's runbook. An event can't use Bakewatch's own labels,
+// because people follow those links in an emergency.
 func messageLinks(w *watcher.Watch) map[string]string {
 	links := map[string]string{}
 	for name, link := range w.Deployment.Links {
-		if name != runbookLinkName {
+		if !actions.ResemblesOwnLinkLabel(name) {
 			links[name] = link
 		}
 	}
 	if rollback, ok := w.Plan.RollbackForStrategy(w.Deployment.Strategy); ok && rollback.RunbookURL != "" {
-		links[runbookLinkName] = rollback.RunbookURL
+		links[actions.RunbookLinkLabel] = rollback.RunbookURL
 	}
 	return links
 }

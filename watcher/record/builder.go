@@ -178,14 +178,10 @@ func (w *watchHistory) updateBreaches(e watcher.Entry, evaluations []rules.Evalu
 // and clock skew.
 func (w *watchHistory) rulingInput(now time.Time) authority.RulingInput {
 	d := *w.openedEntry.Deployment
-	c := authority.RulingInput{
-		Deployment: d, Plan: *w.openedEntry.Plan, RollbackTarget: w.currentRuling.RollbackTarget, Now: now, BarredVoters: slices.Clone(d.Authors),
+	return authority.RulingInput{
+		Deployment: d, Plan: *w.openedEntry.Plan, RollbackTarget: w.currentRuling.RollbackTarget, Now: now, BarredVoters: d.AuthorsAndDeployer(w.openedEntry.Plan.Bots),
 		IsRollbackDeployment: w.openedEntry.IsRollbackDeployment, WasRolledBackBefore: w.openedEntry.Ledger != nil && slices.Contains(w.openedEntry.Ledger.QuarantinedVersions, d.Version),
 	}
-	if d.DeployedBy != "" {
-		c.BarredVoters = append(c.BarredVoters, d.DeployedBy)
-	}
-	return c
 }
 
 // BuildRecords returns the records of the newest plans' rules, sorted by service and environment.

@@ -194,7 +194,7 @@ func TestRecordCountsPossiblePowerWithSafetyGuards(t *testing.T) {
 		"the only voter deployed it": {func(l *laneWithRecordBuilder) {
 			l.plan.PeopleByGroup, l.plan.Hash = map[string][]string{"oncall": {"ana"}}, "one person"
 			l.deployVersion("2").submitVerdicts(rules.VerdictBreached)
-		}, record.BreachCountsByPower{Notify: 1}},
+		}, record.BreachCountsByPower{Ask: 1}},
 		"no safety guard": {func(l *laneWithRecordBuilder) { l.deployVersion("2").submitVerdicts(rules.VerdictBreached) }, record.BreachCountsByPower{Ask: 1}},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -83,8 +83,7 @@ func (c *invariantChecker) checkVoteTimeoutJustifiesRollback(w *auditedWatch, e 
 	c.addViolation(invariantSufficientEvidence, e, "was decided on timeout, but the question wasn't delivered")
 }
 
-// checkEnoughVotesToRollBack checks that enough of the people asked voted to roll back. The deployer and the authors
-// don't count.
+// checkEnoughVotesToRollBack checks that enough of the people asked voted to roll back.
 func (c *invariantChecker) checkEnoughVotesToRollBack(w *auditedWatch, e watcher.Entry) {
 	asked, ok := w.lastQuestionEntry()
 	if !ok {
@@ -96,10 +95,6 @@ func (c *invariantChecker) checkEnoughVotesToRollBack(w *auditedWatch, e watcher
 		if v.Vote.QuestionSeq == asked.Seq && v.Vote.Choice == authority.ChoiceRollBack {
 			people[v.Vote.Person] = true
 		}
-	}
-	d := w.openingEntry.Deployment
-	for _, person := range append(slices.Clone(d.Authors), d.DeployedBy) {
-		delete(people, person)
 	}
 	for group, needed := range asked.Ruling.MatchedAuthority.RequiredVotesByGroup {
 		for _, person := range w.openingEntry.Plan.PeopleByGroup[group] {

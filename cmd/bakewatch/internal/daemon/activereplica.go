@@ -50,6 +50,7 @@ func (d *Daemon) runAsActiveReplica(ctx context.Context, epoch uint64) error {
 	messages.startTask("notifications", func(ctx context.Context) error { return d.runNotificationDispatch(ctx, owner, channels) })
 	feeding := newTaskGroup(ctx)
 	feeding.startTask("desk", func(ctx context.Context) error { return d.serveDeskOverNATSAndHTTP(ctx, owner) })
+	feeding.startTask("disarm orders", func(ctx context.Context) error { return d.expireAndReportDisarmOrders(ctx, owner) })
 	feeding.startTask("buttons", func(ctx context.Context) error { return d.listenForSlackButtons(ctx, owner) })
 	feeding.startTask("acknowledgements", func(ctx context.Context) error { return d.listenForPagerDutyAcknowledgements(ctx, owner) })
 	feeding.startTask("events", func(ctx context.Context) error { return d.consumeDeploymentEvents(ctx, owner) })
@@ -100,6 +101,7 @@ func (d *Daemon) newOwnerOfAllLanes(epoch uint64) (*loop.Owner, error) {
 		PlansInEnvironment:           d.listPlansInEnvironment,
 		ActiveSafetyGuardsForService: d.activeSafetyGuardsForService,
 		RollbackSwitch:               d.rollbackSwitch,
+		CurrentArmingPermissions:     d.currentArmingPermissions,
 		OnCallPeopleForPlan: func(plan rules.Plan) watcher.OnCallPeople {
 			return d.onCallTracker.onCallPeopleForPlan(plan, time.Now())
 		},

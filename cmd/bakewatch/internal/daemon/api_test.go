@@ -294,7 +294,7 @@ func TestQuestionToOnePersonHasPersonalLink(t *testing.T) {
 	channel, others := d.cfg.DaemonConfigAtStart.Channels["mail"], d.cfg.DaemonConfigAtStart.Channels["log"]
 	question := actions.Message{Watch: "7", Links: map[string]string{"runbook": "https://wiki.example"}, Question: &actions.MessageQuestion{WatchID: "7", QuestionSeq: 9}}
 	linked := d.addVoteLink(t.Context(), channel, question)
-	path, ours := strings.CutPrefix(linked.Links[voteLinkLabel], "https://bakewatch.example")
+	path, ours := strings.CutPrefix(linked.Links[actions.AnswerLinkLabel], "https://bakewatch.example")
 	if !ours || linked.Links["runbook"] == "" || len(question.Links) != 1 {
 		t.Fatalf("links %q, before %q", linked.Links, question.Links)
 	}
@@ -305,7 +305,7 @@ func TestQuestionToOnePersonHasPersonalLink(t *testing.T) {
 		"a message without a question": d.addVoteLink(t.Context(), channel, actions.Message{Watch: "7"}).Links,
 		"a channel for several people": d.addVoteLink(t.Context(), others, actions.Message{Question: question.Question}).Links,
 	} {
-		if links[voteLinkLabel] != "" {
+		if links[actions.AnswerLinkLabel] != "" {
 			t.Errorf("%s has a link", what)
 		}
 	}

@@ -143,7 +143,7 @@ func newTestRollbackSwitch(t *testing.T) (s *rollbackSwitch, file string) {
 
 func TestFileDisarmsWhileNATSIsDown(t *testing.T) {
 	s, file := newTestRollbackSwitch(t)
-	if err := s.DisarmServiceOrAll(t.Context(), "search", "ben", "migration"); err != nil {
+	if err := s.DisarmServiceOrAll(t.Context(), "search", "ben", "migration", time.Hour); err != nil {
 		t.Fatal(err)
 	}
 	away, cancel := context.WithCancel(t.Context())
@@ -185,7 +185,7 @@ func TestConcurrentRefreshDoesNotUndoDisarm(t *testing.T) {
 		}
 	}()
 	for i := range 50 {
-		if err := s.DisarmServiceOrAll(t.Context(), "", "ben", "test"); err != nil {
+		if err := s.DisarmServiceOrAll(t.Context(), "", "ben", "test", time.Hour); err != nil {
 			t.Fatal(err)
 		}
 		for range 100 {

@@ -136,6 +136,9 @@ func (d *Daemon) sendAndRecordDelivery(ctx context.Context, n entryNotification,
 // notificationChannelsOfWatch returns the channels of the watch's plan and of the people who are asked, or the
 // daemon's own [notify] if there is no plan.
 func notificationChannelsOfWatch(now *activeConfig, history []watcher.Entry) rules.NotificationChannels {
+	if len(history) == 1 && history[0].ArmingChange != nil {
+		return messages.ChannelsForArmingChange(*history[0].ArmingChange, now.loadedConfig.DaemonConfig.ChannelsForMessagesWithoutPlan, now.loadedConfig.PlansInForce)
+	}
 	plan := messages.PlanFromEntries(history)
 	if plan == nil {
 		return now.loadedConfig.DaemonConfig.ChannelsForMessagesWithoutPlan

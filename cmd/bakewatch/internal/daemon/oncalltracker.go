@@ -64,7 +64,11 @@ func newOnCallTracker(d *Daemon) *onCallTracker {
 		fetchOnCallUsersOfSchedule: func(ctx context.Context, schedule string) ([]pagerduty.OnCallUser, error) {
 			return d.activeConfig.Load().fetchOnCallUsersOfSchedule(ctx, schedule)
 		},
-		listActivePlans: func() []rules.Plan { return d.activeConfig.Load().loadedConfig.PlansInForce }, configuredPeopleDirectoryFunc: d.currentPeopleDirectory, log: d.cfg.Log, metrics: d.metrics,
+		listActivePlans: func() []rules.Plan {
+			loaded := d.activeConfig.Load().loadedConfig
+			return append(slices.Clip(loaded.PlansInForce), loaded.DaemonConfig.ArmGroupsAsPlan())
+		},
+		configuredPeopleDirectoryFunc: d.currentPeopleDirectory, log: d.cfg.Log, metrics: d.metrics,
 		pollRequestedCh: make(chan struct{}, 1), firstPollDoneCh: make(chan struct{}), scheduleStates: map[string]*onCallScheduleState{},
 		jitteredPollInterval: backoff.NewExponentialBackOff(backoff.WithInitialInterval(onCallPollInterval), backoff.WithMaxInterval(onCallPollInterval), backoff.WithRandomizationFactor(0.1), backoff.WithMaxElapsedTime(0)),
 	}

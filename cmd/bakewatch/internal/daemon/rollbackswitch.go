@@ -3,6 +3,7 @@ package daemon
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"log/slog"
 	"maps"
 	"os"
@@ -26,6 +27,7 @@ type rollbackSwitch struct {
 	listServicesWithPlans func() []string
 
 	refreshMu sync.Mutex // one refresh at a time, so that an older state can't replace a newer one
+	expiryMu  sync.Mutex // so that a new order isn't deleted in place of an expired one
 }
 
 var _ watcher.ArmableServiceLister = (*rollbackSwitch)(nil)
@@ -34,6 +36,26 @@ type storedRollbackDisarmOrder struct {
 	DisarmedBy string    `json:"by"`
 	Reason     string    `json:"reason"`
 	DisarmedAt time.Time `json:"at"`
+	ExpiresAt  time.Time `json:"until,omitzero"` // zero: never, as older versions of Bakewatch promised
+}
+
+func decodeDisarmOrder(fact nats.Fact) (order storedRollbackDisarmOrder) {
+	if json.Unmarshal(fact.Value, &order) != nil {
+		return storedRollbackDisarmOrder{Reason: "unreadable order"} // still disarmed
+	}
+	return order
+}
+
+func (o storedRollbackDisarmOrder) isExpiredAt(at time.Time) bool {
+	return !o.ExpiresAt.IsZero() && !at.Before(o.ExpiresAt)
+}
+
+func (o storedRollbackDisarmOrder) String() string {
+	details := o.DisarmedBy
+	if !o.ExpiresAt.IsZero() {
+		details += ", until " + o.ExpiresAt.Format("2006-01-02 15:04 MST")
+	}
+	return strings.TrimSpace(o.Reason + " (" + details + ")")
 }
 
 func newRollbackSwitch(facts *nats.FactStore, file string, log *slog.Logger) *rollbackSwitch {
@@ -41,8 +63,18 @@ func newRollbackSwitch(facts *nats.FactStore, file string, log *slog.Logger) *ro
 }
 
 // DisarmServiceOrAll implements loop.RollbackSwitch.
-func (s *rollbackSwitch) DisarmServiceOrAll(ctx context.Context, service, by, reason string) error {
-	text, err := json.Marshal(storedRollbackDisarmOrder{DisarmedBy: by, Reason: reason, DisarmedAt: time.Now().UTC()})
+func (s *rollbackSwitch) DisarmServiceOrAll(ctx context.Context, service, by, reason string, duration time.Duration) error {
+	s.expiryMu.Lock()
+	defer s.expiryMu.Unlock()
+	now := time.Now().UTC()
+	order := storedRollbackDisarmOrder{DisarmedBy: by, Reason: reason, DisarmedAt: now, ExpiresAt: now.Add(duration)}
+	switch earlier, err := s.factStore.Get(ctx, nats.FactKindDisarm, disarmedServiceFactKey(service)); {
+	case err == nil && !decodeDisarmOrder(earlier).isExpiredAt(order.ExpiresAt):
+		return s.refreshDisarmReasons(ctx)
+	case err != nil && !errors.Is(err, nats.ErrFactNotFound):
+		return err
+	}
+	text, err := json.Marshal(order)
 	if err != nil {
 		return err
 	}
@@ -116,11 +148,7 @@ func (s *rollbackSwitch) refreshDisarmReasons(ctx context.Context) error {
 	}
 	state := make(map[string]string, len(facts))
 	for _, fact := range facts {
-		var d storedRollbackDisarmOrder
-		if json.Unmarshal(fact.Value, &d) != nil {
-			d.Reason = "unreadable order" // still disarmed
-		}
-		state[fact.Key] = strings.TrimSpace(d.Reason + " (" + d.DisarmedBy + ")")
+		state[fact.Key] = decodeDisarmOrder(fact).String()
 	}
 	s.storedDisarmReasonsByService.Store(&state)
 	return nil
@@ -138,6 +166,6 @@ func (s *rollbackSwitch) readReasonFromDisarmFile() (string, bool) {
 	case err != nil:
 		return "the file " + s.disarmFilePath + " exists but can't be read", true
 	}
-	why := strings.TrimSpace(string(text[:min(len(text), 200)]))
-	return strings.TrimSpace(why + " (file " + s.disarmFilePath + ")"), true
+	why := strings.TrimSpace(strings.ToValidUTF8(string(text[:min(len(text), 200)]), ""))
+	return strings.TrimSpace(why + " (file " + s.disarmFilePath + ", until bakewatch arm --local)"), true
 }

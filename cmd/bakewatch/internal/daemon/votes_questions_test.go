@@ -113,7 +113,9 @@ func (s *testQuestionStateDriver) castVotes(choice authority.VoteChoice, people 
 func (s *testQuestionStateDriver) prepareQuestionInState(what testQuestionState) {
 	s.Helper()
 	switch what {
-	case questionStateNeverAsked, questionStateOpen:
+	case questionStateNeverAsked, questionStateOpen, questionStateCountdown:
+	case questionStateOneKeepMissing:
+		s.castVotes(authority.ChoiceKeepVersion, testVoterNamesByRole[voterRoleWithoutAccount], "pia")
 	case questionStateReplaced:
 		s.recordVerdictsOfBothRules(rules.VerdictBreached, rules.VerdictBreached)
 	case questionStateAnsweredWithRollBack:
@@ -127,6 +129,7 @@ func (s *testQuestionStateDriver) prepareQuestionInState(what testQuestionState)
 		s.simulatedTime = s.simulatedTime.Add(3 * time.Hour)
 		s.applyInputAndAppendEntries(watcher.LaneInput{})
 	case questionStateWatchClosed:
+		s.recordVerdictsOfBothRules(rules.VerdictHealthy, rules.VerdictHealthy)
 		s.applyInputAndAppendEntries(watcher.LaneInput{CancelRequest: &watcher.PersonRequest{RequestedBy: testVoterNamesByRole[voterRoleInOtherGroup], Reason: "over"}})
 	case questionStateAlreadyVotedOn:
 		s.castVotes(authority.ChoiceMoreVotingTime, testVoterNamesByRole[voterRoleAskedToVote])
@@ -146,6 +149,8 @@ func (s *testQuestionStateDriver) expectQuestionState(what testQuestionState) {
 		questionStateAnsweredWithKeep:     func() bool { return w.Question == nil && !w.KeptByVoteAt.IsZero() },
 		questionStateWithdrawn:            func() bool { return w.Question == nil && w.Ruling.Power == rules.PowerNone },
 		questionStateExpired:              func() bool { return w.Question == nil && w.WasQuestionUnanswered },
+		questionStateOneKeepMissing:       func() bool { return len(w.Question.Votes) == 2 },
+		questionStateCountdown:            func() bool { return w.Question.IsVetoCountdown },
 		questionStateWatchClosed:          func() bool { return w == nil },
 		questionStateAlreadyVotedOn:       func() bool { return w.Question.MoreTimeVote != nil && len(w.Question.Votes) == 1 },
 	}
@@ -164,7 +169,10 @@ func createQuestionsForVoteTestCases(t *testing.T, journal loop.Journal, plan ru
 			began = began.Add(-3 * time.Hour)
 		}
 		s := &testQuestionStateDriver{T: t, journal: journal, simulatedTime: began.UTC(), Lane: watcher.Lane{ID: rules.LaneID{Environment: "test", Service: plan.Service}}}
-		s.openTestWatch(plan)
+		if cells[i].voteChoiceToSend == authority.OrderReportFalseAlarm || cells[i].testQuestionState == questionStateCountdown {
+			cells[i].endedWatchSeq = s.passEarlierVersion(plan)
+		}
+		s.openTestWatch(planForQuestionState(plan, cells[i].testQuestionState))
 		cells[i].watchSeq, cells[i].questionSeq = s.OpenWatch.Seq, 1
 		if cells[i].testQuestionState != questionStateNeverAsked {
 			s.breachRuleAndRecordQuestionDelivery()

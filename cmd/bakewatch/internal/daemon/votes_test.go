@@ -12,6 +12,7 @@ import (
 	"github.com/bakewatch/bakewatch/integrations/pagerduty"
 	"github.com/bakewatch/bakewatch/integrations/slack"
 	"github.com/bakewatch/bakewatch/integrations/slack/slacktest"
+	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
 	"github.com/bakewatch/bakewatch/watcher/audit"
 	"github.com/bakewatch/bakewatch/watcher/watchertest"
@@ -43,6 +44,8 @@ const (
 	questionStateExpired              testQuestionState = "expired"
 	questionStateWatchClosed          testQuestionState = "of a closed watch"
 	questionStateAlreadyVotedOn       testQuestionState = "with a vote of the same person"
+	questionStateOneKeepMissing       testQuestionState = "with all but one vote to keep"
+	questionStateCountdown            testQuestionState = "a countdown"
 )
 
 var allTestQuestionStates = []testQuestionState{questionStateNeverAsked, questionStateOpen, questionStateReplaced, questionStateAnsweredWithRollBack, questionStateAnsweredWithKeep, questionStateWithdrawn, questionStateExpired, questionStateWatchClosed, questionStateAlreadyVotedOn}
@@ -64,7 +67,7 @@ func expectedErrorForIdentifiedVoter(who testVoterRole, question testQuestionSta
 		return authority.ErrVoteForOtherQuestion
 	case who == voterRoleInOtherGroup || who == voterRoleWithoutGroup || who == voterRoleUnknownPerson:
 		return authority.ErrVoterNotAsked
-	case who == voterRoleDeployer || who == voterRoleChangeAuthor:
+	case (who == voterRoleDeployer || who == voterRoleChangeAuthor) && choice == authority.ChoiceKeepVersion:
 		return authority.ErrVoterBarred
 	case question == questionStateAlreadyVotedOn && choice == authority.ChoiceMoreVotingTime:
 		return authority.ErrMoreTimeAlreadyAsked
@@ -105,6 +108,8 @@ type voteTestCase struct {
 	testQuestionState
 	watchSeq, questionSeq uint64
 	lastSeqBeforeVote     uint64
+	disarmDuration        rules.Duration
+	endedWatchSeq         uint64 // an earlier watch of the lane, for a false alarm report
 }
 
 func (c voteTestCase) String() string {
@@ -163,10 +168,10 @@ func extractJournaledTestVotes(e watcher.Entry) []journaledTestVote {
 // them, refused votes are in the journal, and voters are told why.
 func TestVotingRulesAreTheSameForAllTransports(t *testing.T) {
 	t.Parallel()
-	for name, open := range map[string]func(*testing.T) *voteTestDaemon{"without required signatures": startVoteTestDaemonTrustingLocal, "with required signatures": startVoteTestDaemonRequiringProof} {
+	for name, open := range map[string]func(*testing.T, func([]testVoteTransport) []voteTestCase) *voteTestDaemon{"without required signatures": startVoteTestDaemonTrustingLocal, "with required signatures": startVoteTestDaemonRequiringProof} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			p := open(t)
+			p := open(t, voteTestCasesForTransports)
 			for _, c := range p.voteCases {
 				p.castAndCheckVote(t, c)
 			}
@@ -274,6 +279,10 @@ func voteTestCasesForTransports(transports []testVoteTransport) (cells []voteTes
 		for who := range testVoterNamesByRole {
 			for _, question := range allTestQuestionStates {
 				cells = append(cells, voteTestCase{testVoteTransport: with, testVoterRole: who, testQuestionState: question})
+			}
+			if keep := with; with.voteChoiceToSend == authority.ChoiceRollBack && (who == voterRoleDeployer || who == voterRoleChangeAuthor || who == voterRoleAskedToVote) {
+				keep.name, keep.voteChoiceToSend = with.name+", keep", authority.ChoiceKeepVersion
+				cells = append(cells, voteTestCase{testVoteTransport: keep, testVoterRole: who, testQuestionState: questionStateOpen})
 			}
 		}
 	}

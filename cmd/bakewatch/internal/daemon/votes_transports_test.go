@@ -37,6 +37,7 @@ import (
 const testVotingDaemonTOML = `
 plans   = ["plan.toml"]
 cluster = "polls"
+arm_groups = ["managers"]
 [nats]
 store  = "nats"
 listen = "127.0.0.1:0"
@@ -69,10 +70,10 @@ type voteTestDaemon struct {
 }
 
 // startVoteTestDaemonTrustingLocal trusts names from local connections.
-func startVoteTestDaemonTrustingLocal(t *testing.T) *voteTestDaemon {
+func startVoteTestDaemonTrustingLocal(t *testing.T, newCases func([]testVoteTransport) []voteTestCase) *voteTestDaemon {
 	t.Helper()
 	p := &voteTestDaemon{slackWorkspace: slacktest.StartFakeWorkspace(t)}
-	p.voteCases = voteTestCasesForTransports([]testVoteTransport{
+	p.voteCases = newCases([]testVoteTransport{
 		{name: "NATS without a signature", authMethod: authority.AuthClaimedLocalName, voteChoiceToSend: authority.ChoiceRollBack, sendVote: p.voteByUnsignedNATS},
 		{name: "HTTP from this machine", authMethod: authority.AuthClaimedLocalName, voteChoiceToSend: authority.ChoiceRollBack, sendVote: p.voteByLocalHTTP},
 		{
@@ -121,7 +122,7 @@ webhook_secret_file = "hook"
 var externalVoterIdentityStatusByRole = map[testVoterRole]testVoterIdentityStatus{voterRoleWithoutAccount: identityStatusKnownToExternalServiceOnly, voterRoleUnknownPerson: identityStatusKnownToExternalServiceOnly}
 
 // startVoteTestDaemonRequiringProof requires signatures, passwords or OpenID tokens.
-func startVoteTestDaemonRequiringProof(t *testing.T) *voteTestDaemon {
+func startVoteTestDaemonRequiringProof(t *testing.T, newCases func([]testVoteTransport) []voteTestCase) *voteTestDaemon {
 	t.Helper()
 	p := &voteTestDaemon{signingKeysByVoterRole: map[testVoterRole]signing.PrivateKey{}, oidcProvider: oidctest.StartFakeProvider(t, testLoginCallbackURL)}
 	persons := ""
@@ -135,7 +136,7 @@ func startVoteTestDaemonRequiringProof(t *testing.T) *voteTestDaemon {
 			persons += fmt.Sprintf("[person.%[1]s]\nnkeys = [%[2]q]\nbasic = %[1]q\noidc = %[3]q\nlocal = true\n", name, key.PublicKey(), oidcEmailOfTestVoter(who))
 		}
 	}
-	p.voteCases = voteTestCasesForTransports([]testVoteTransport{
+	p.voteCases = newCases([]testVoteTransport{
 		{name: "NATS with a signature", authMethod: authority.AuthSignature, voteChoiceToSend: authority.ChoiceRollBack, identityStatusByRole: map[testVoterRole]testVoterIdentityStatus{voterRoleWithoutAccount: identityStatusUnproven, voterRoleUnknownPerson: identityStatusUnproven}, sendVote: p.voteBySignedNATS},
 		{name: "NATS without one", authMethod: authority.AuthClaimedLocalName, voteChoiceToSend: authority.ChoiceRollBack, identityStatusByRole: map[testVoterRole]testVoterIdentityStatus{voterRoleWithoutAccount: identityStatusUnproven, voterRoleUnknownPerson: identityStatusUnproven}, sendVote: p.voteByUnsignedNATS},
 		{
@@ -229,12 +230,15 @@ func (c voteTestCase) newVote(by authority.IdentityProof) authority.Vote {
 }
 
 func (c voteTestCase) watchRef() watcher.WatchRef {
+	if c.voteChoiceToSend == authority.OrderReportFalseAlarm {
+		c.watchSeq = c.endedWatchSeq
+	}
 	return watcher.WatchRef{NumberEventIDOrService: strconv.FormatUint(c.watchSeq, 10)}
 }
 
 func (p *voteTestDaemon) voteByUnsignedNATS(t *testing.T, c voteTestCase) (bool, string) {
 	t.Helper()
-	_, err := nats.NewUnsignedDeskClient(p.natsConn.RawConn()).RecordVote(t.Context(), c.watchRef(), c.newVote(authority.NewClaimedLocalNameProof(testVoterNamesByRole[c.testVoterRole])))
+	err := c.sendToDesk(t.Context(), nats.NewUnsignedDeskClient(p.natsConn.RawConn()), authority.NewClaimedLocalNameProof(testVoterNamesByRole[c.testVoterRole]))
 	return err == nil, fmt.Sprint(err)
 }
 
@@ -244,14 +248,17 @@ func (p *voteTestDaemon) voteBySignedNATS(t *testing.T, c voteTestCase) (bool, s
 	t.Helper()
 	nc := p.natsConn.RawConn()
 	if c.testVoterRole != voterRoleUnknownPerson {
-		_, err := nats.NewSigningDeskClient(nc, p.signingKeysByVoterRole[c.testVoterRole], "").RecordVote(t.Context(), c.watchRef(), c.newVote(authority.IdentityProof{}))
+		err := c.sendToDesk(t.Context(), nats.NewSigningDeskClient(nc, p.signingKeysByVoterRole[c.testVoterRole], ""), authority.IdentityProof{})
 		return err == nil, fmt.Sprint(err)
 	}
 	body, err := json.Marshal(map[string]any{"ref": c.watchRef(), "vote": c.newVote(authority.IdentityProof{})})
 	if err != nil {
 		t.Fatal(err)
 	}
-	const subject = "bakewatch.api.answer"
+	subject := "bakewatch.api.answer"
+	if c.voteChoiceToSend.IsOrder() {
+		subject = "bakewatch.api." + string(c.voteChoiceToSend)
+	}
 	headers, err := p.signingKeysByVoterRole[voterRoleAskedToVote].Sign(signing.SignedContent{Cluster: "polls", Subject: subject, Body: []byte("another")}, time.Now())
 	if err != nil {
 		t.Fatal(err)
@@ -291,8 +298,8 @@ const (
 
 func (p *voteTestDaemon) voteByHTTP(t *testing.T, c voteTestCase, change func(*http.Request)) (bool, string) {
 	t.Helper()
-	body := fmt.Sprintf(`{"question":%d,"choice":%q,"reason":"I have looked"}`, c.questionSeq, c.voteChoiceToSend)
-	status, told := p.sendPOST(t, fmt.Sprintf("%swatches/%d/answers", web.APIPathPrefix, c.watchSeq), contentTypeJSON, body, change)
+	path, body := c.httpPathAndBody()
+	status, told := p.sendPOST(t, web.APIPathPrefix+path, contentTypeJSON, body, change)
 	return status == http.StatusOK, told
 }
 

@@ -28,7 +28,7 @@ type VotingOptions struct {
 	VoteInput     io.Reader // one answer per line
 }
 
-// demoVoterName isn't the person who deploys, because that person can't vote.
+// demoVoterName isn't the person who deploys, because that person can't vote keep.
 const demoVoterName = "you"
 
 // The time to answer.

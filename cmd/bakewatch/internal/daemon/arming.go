@@ -1,0 +1,63 @@
+package daemon
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/bakewatch/bakewatch/actions/authority"
+	"github.com/bakewatch/bakewatch/integrations/nats"
+	"github.com/bakewatch/bakewatch/watcher/loop"
+)
+
+// currentArmingPermissions counts both the people on call and the fallback of a group with a schedule.
+func (d *Daemon) currentArmingPermissions() authority.ArmingPermissions {
+	file := d.activeConfig.Load().loadedConfig.DaemonConfig
+	groups := file.ArmGroupsAsPlan()
+	onCall := d.onCallTracker.onCallPeopleForPlan(groups, time.Now())
+	p := authority.ArmingPermissions{GroupNames: slices.Sorted(maps.Keys(groups.PeopleByGroup)), Bots: file.Bots}
+	for _, group := range p.GroupNames {
+		p.GroupMembers = slices.Concat(p.GroupMembers, groups.PeopleByGroup[group], onCall.PeopleByGroup[group])
+	}
+	return p
+}
+
+// expireAndReportDisarmOrders runs until ctx ends. No order expires just after the clock has jumped.
+func (d *Daemon) expireAndReportDisarmOrders(ctx context.Context, owner *loop.Owner) error {
+	t := time.NewTicker(time.Second)
+	defer t.Stop()
+	for {
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-t.C:
+		}
+		if now := time.Now(); d.clockJumpMonitor.checkAndExplainRecentJump(d.clockJumpMonitor.readClocks()) == "" {
+			if err := d.rollbackSwitch.deleteExpiredOrders(ctx, now); err != nil && ctx.Err() == nil {
+				d.cfg.Log.Warn("ending expired orders failed; rollbacks stay disarmed", "err", err)
+			}
+		}
+		owner.RecordArmingChanges(ctx)
+	}
+}
+
+func (s *rollbackSwitch) deleteExpiredOrders(ctx context.Context, now time.Time) error {
+	if len(*s.storedDisarmReasonsByService.Load()) == 0 {
+		return nil
+	}
+	s.expiryMu.Lock()
+	defer s.expiryMu.Unlock()
+	facts, err := s.factStore.ListFactsOfKind(ctx, nats.FactKindDisarm)
+	if err != nil {
+		return err
+	}
+	for _, fact := range facts {
+		if decodeDisarmOrder(fact).isExpiredAt(now) {
+			if err := s.ArmServiceOrAll(ctx, fact.Key, ""); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}

@@ -1,0 +1,58 @@
+package configs
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/bakewatch/bakewatch/configs/internal/strict"
+	"github.com/bakewatch/bakewatch/rules"
+)
+
+// checkBots refuses the names of people, who could otherwise keep their own releases.
+func (d *DaemonConfig) checkBots(root strict.Table) {
+	people := slices.Collect(maps.Keys(d.People))
+	for _, group := range d.VoterGroups {
+		people = append(people, group.People...)
+	}
+	for i, bot := range d.Bots {
+		if strings.TrimSpace(bot) == "" || slices.ContainsFunc(people, rules.BotNames{bot}.Contains) {
+			root.AddError(fmt.Sprintf("bots.%d", i), fmt.Sprintf("bots: %q is empty or the name of a person", strict.ShortenText(bot)), "list only the names that pipelines pass to --by")
+		}
+	}
+}
+
+// ExplainQuorumsForCI says how many votes a deployment by a pipeline needs, for each quorum of the plan and its policies.
+func ExplainQuorumsForCI(p rules.Plan) (lines []string) {
+	add := func(condition string, needs map[string]int) {
+		if line := "A deployment by CI needs " + condition + describeQuorumForCI(p, needs); len(needs) > 0 && !slices.Contains(lines, line) {
+			lines = append(lines, line)
+		}
+	}
+	for _, a := range p.Authorities {
+		if a.Power == rules.PowerAsk {
+			add("", a.RequiredVotesByGroup)
+		}
+	}
+	for _, policy := range p.PowerLimitPolicies {
+		add("by policy at least ", policy.MinVotesPerQuestionByGroup)
+	}
+	return lines
+}
+
+func describeQuorumForCI(p rules.Plan, needs map[string]int) string {
+	text, raised := rules.DescribeRequiredVotes(needs), rules.RaiseRequiredVotes(needs, p.PeopleByGroup)
+	switch {
+	case slices.ContainsFunc(slices.Collect(maps.Keys(needs)), func(group string) bool { return p.OnCallScheduleByGroup[group] != "" || p.PeopleByGroup[group] == nil }):
+		text += ", or one more of each group if it names no person and that many are on call."
+	case maps.Equal(raised, needs):
+		return text + "."
+	default:
+		text += ", or " + rules.DescribeRequiredVotes(raised) + " if it names no person as deployer or author."
+	}
+	if len(p.Bots) == 0 {
+		return text + " Every name counts as a person, because no bots are listed."
+	}
+	return text + " Bots: " + rules.JoinAnd(p.Bots) + "."
+}

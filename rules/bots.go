@@ -1,0 +1,24 @@
+package rules
+
+import (
+	"slices"
+	"strings"
+)
+
+// BotNames are the names under which pipelines deploy. They stand for no person.
+type BotNames []string
+
+// Contains ignores case, because tools write names differently.
+func (b BotNames) Contains(name string) bool {
+	return slices.ContainsFunc(b, func(bot string) bool { return strings.EqualFold(bot, name) })
+}
+
+// AuthorsAndDeployer returns the people who wrote or deployed the version, without bots.
+func (d Deployment) AuthorsAndDeployer(bots BotNames) (people []string) {
+	for _, name := range append(slices.Clip(d.Authors), d.DeployedBy) {
+		if name != "" && !bots.Contains(name) && !slices.Contains(people, name) {
+			people = append(people, name)
+		}
+	}
+	return people
+}

@@ -1,0 +1,45 @@
+package audit
+
+import (
+	"maps"
+	"slices"
+
+	"github.com/bakewatch/bakewatch/actions/authority"
+	"github.com/bakewatch/bakewatch/rules"
+	"github.com/bakewatch/bakewatch/watcher"
+)
+
+// checkOrder checks that an order during a question had the authority of a vote to keep. Older versions of
+// Bakewatch didn't require that, and their entries have no order. The watch may be nil.
+func (a *Auditor) checkOrder(w *watchState, e watcher.Entry) {
+	switch order := e.Order; {
+	case order == nil || w == nil:
+	case w.decisionEntry != nil && order.Choice == authority.OrderCancelWatch:
+		a.addFinding(e, "It cancels the watch after the decision in entry %d.", w.decisionEntry.Seq)
+	case w.openQuestionEntry == nil:
+	case w.isDeployerOrAuthor(order.Person):
+		a.addFinding(e, "It accepts %q from %s, who deployed or wrote the version.", order.Choice, order.Person)
+	case !w.isPersonAsked(order.Person):
+		a.addFinding(e, "It accepts %q from %s, who wasn't asked.", order.Choice, order.Person)
+	case order.Choice == authority.OrderCancelWatch && !w.wouldKeepVoteEndQuestion(order.Person):
+		a.addFinding(e, "It accepts %q from %s, but too few people agreed to keep the version.", order.Choice, order.Person)
+	}
+}
+
+func (w *watchState) wouldKeepVoteEndQuestion(person string) bool {
+	ruling, voters := w.openQuestionEntry.Ruling, w.peopleWhoseVoteCountsFor(authority.ChoiceKeepVersion)
+	if !slices.Contains(voters, person) {
+		voters = append(voters, person)
+	}
+	return ruling.Power == rules.PowerVeto || slices.ContainsFunc(w.sufficientQuorums(), func(votes map[string]int) bool {
+		return canPeopleCoverRequiredVotes(votes, ruling.AskedPeopleByGroup, voters)
+	})
+}
+
+func (w *watchState) isPersonAsked(person string) bool {
+	return slices.ContainsFunc(w.sufficientQuorums(), func(votes map[string]int) bool {
+		return slices.ContainsFunc(slices.Collect(maps.Keys(votes)), func(group string) bool {
+			return slices.Contains(w.openQuestionEntry.Ruling.AskedPeopleByGroup[group], person)
+		})
+	})
+}
