@@ -66,6 +66,7 @@ type voteTestDaemon struct {
 	slackWorkspace         *slacktest.FakeWorkspace
 	signingKeysByVoterRole map[testVoterRole]signing.PrivateKey
 	oidcProvider           *oidctest.FakeProvider
+	oidcTokensByVoterRole  map[testVoterRole]string // creating them is slow
 	voteCases              []voteTestCase
 }
 
@@ -124,7 +125,7 @@ var externalVoterIdentityStatusByRole = map[testVoterRole]testVoterIdentityStatu
 // startVoteTestDaemonRequiringProof requires signatures, passwords or OpenID tokens.
 func startVoteTestDaemonRequiringProof(t *testing.T, newCases func([]testVoteTransport) []voteTestCase) *voteTestDaemon {
 	t.Helper()
-	p := &voteTestDaemon{signingKeysByVoterRole: map[testVoterRole]signing.PrivateKey{}, oidcProvider: oidctest.StartFakeProvider(t, testLoginCallbackURL)}
+	p := &voteTestDaemon{signingKeysByVoterRole: map[testVoterRole]signing.PrivateKey{}, oidcTokensByVoterRole: map[testVoterRole]string{}, oidcProvider: oidctest.StartFakeProvider(t, testLoginCallbackURL)}
 	persons := ""
 	for who, name := range testVoterNamesByRole {
 		key, err := signing.GenerateKey()
@@ -316,12 +317,22 @@ func (p *voteTestDaemon) voteByPassword(t *testing.T, c voteTestCase) (bool, str
 // voteByOIDCToken sends a token of the provider. The unknown person forges one.
 func (p *voteTestDaemon) voteByOIDCToken(t *testing.T, c voteTestCase) (bool, string) {
 	t.Helper()
+	if p.oidcTokensByVoterRole[c.testVoterRole] == "" {
+		p.oidcTokensByVoterRole[c.testVoterRole] = p.newOIDCToken(t, c)
+	}
+	return p.voteByHTTP(t, c, func(r *http.Request) {
+		r.Header.Set("Authorization", "Bearer "+p.oidcTokensByVoterRole[c.testVoterRole])
+	})
+}
+
+func (p *voteTestDaemon) newOIDCToken(t *testing.T, c voteTestCase) string {
+	t.Helper()
 	claims := p.oidcProvider.NewClaims(oidctest.User{Subject: testVoterNamesByRole[c.testVoterRole], Email: oidcEmailOfTestVoter(c.testVoterRole), EmailVerified: true})
 	bearer := p.oidcProvider.SignToken(t, claims)
 	if c.testVoterRole == voterRoleUnknownPerson {
 		bearer = p.oidcProvider.NewForgedTokensByDefect(t, claims)["signed with another key of the same id"]
 	}
-	return p.voteByHTTP(t, c, func(r *http.Request) { r.Header.Set("Authorization", "Bearer "+bearer) })
+	return bearer
 }
 
 // voteByLink uses a person's link. The unknown person signs one with another key.
