@@ -8,7 +8,7 @@ import (
 	"github.com/bakewatch/bakewatch/rules"
 )
 
-// stageNamePattern is like namePattern, but also allows "25%".
+// stageNamePattern is like rules.IsValidName, but also allows "25%".
 var stageNamePattern = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._/@:+%-]{0,127}$`)
 
 func (l *planLoader) loadStages() {

@@ -13,12 +13,10 @@ import (
 	"github.com/bakewatch/bakewatch/rules"
 )
 
-const validNameHint = "use up to 128 letters, digits and . _ / @ : + -, starting with a letter or digit"
-
-var namePattern = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._/@:+-]{0,127}$`)
+const validNameHint = "use up to 128 letters, digits and . _ / @ : + -, starting with a letter or digit, without two dots in a row"
 
 // isValidName checks the name of a service, environment or server.
-func isValidName(name string) bool { return namePattern.MatchString(name) }
+func isValidName(name string) bool { return rules.IsValidName(name) }
 
 // checkPlanSettings checks the settings of [defaults] or of a plan.
 func checkPlanSettings(t strict.Table, s DefaultablePlanSettings) {

@@ -3,19 +3,16 @@ package exec
 import (
 	"context"
 	"fmt"
-	"regexp"
 	"strings"
 	"time"
 
 	"github.com/bakewatch/bakewatch/actions"
 	"github.com/bakewatch/bakewatch/integrations/outbound"
+	"github.com/bakewatch/bakewatch/rules"
 )
 
 // liveVersionTimeout is the runner's timeout as well.
 const liveVersionTimeout = 15 * time.Second
-
-// versionPattern is the same as in events.
-var versionPattern = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._/@:+-]{0,127}$`)
 
 // LiveVersion runs the live command and returns what it printed.
 func (e *executor) LiveVersion(ctx context.Context) (string, error) {
@@ -47,7 +44,7 @@ func (e *executor) parseLiveVersion(ended commandResult, stdout *headBuffer) (st
 		return "", fmt.Errorf("%w: %w", actions.ErrLiveVersionUnknowable, err)
 	case ended.wasStopped, ended.exitCode != 0:
 		return "", err
-	case !versionPattern.MatchString(printed):
+	case !rules.IsValidName(printed):
 		excerpt := outbound.NewRedactor(e.secretsToRedact...).RedactedExcerpt(printed, 200)
 		return "", fmt.Errorf("%w: %s printed %q, which is not a version", actions.ErrLiveVersionUnknowable, e.options.LiveVersionCommand[0], excerpt)
 	default:

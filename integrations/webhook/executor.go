@@ -9,6 +9,7 @@ import (
 
 	"github.com/bakewatch/bakewatch/actions"
 	"github.com/bakewatch/bakewatch/integrations/outbound"
+	"github.com/bakewatch/bakewatch/rules"
 )
 
 type executorFactory struct {
@@ -97,7 +98,7 @@ func (e *executor) LiveVersion(ctx context.Context) (string, error) {
 	var live struct {
 		Version string `json:"version"`
 	}
-	if err := json.Unmarshal(response.Body, &live); err != nil || response.IsTruncated || !versionPattern.MatchString(live.Version) {
+	if err := json.Unmarshal(response.Body, &live); err != nil || response.IsTruncated || !rules.IsValidName(live.Version) {
 		return "", fmt.Errorf(`%w: the response of %s must be {"version": "…"}`, actions.ErrLiveVersionUnknowable, e.liveVersionEndpoint)
 	}
 	return live.Version, nil

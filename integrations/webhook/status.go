@@ -8,7 +8,6 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"regexp"
 	"slices"
 	"time"
 
@@ -35,9 +34,6 @@ type RollbackStatus struct {
 	LiveVersion string        `json:"live,omitempty"`
 	Reason      string        `json:"reason,omitempty"`
 }
-
-// versionPattern is the same as in events.
-var versionPattern = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._/@:+-]{0,127}$`)
 
 // parseRollbackStatus returns an empty status if the response isn't a JSON object.
 func parseRollbackStatus(response outbound.Response) (status RollbackStatus, err error) {

@@ -145,7 +145,7 @@ func parseCloudEventData(e event.Event, data []byte, subject string) (rules.Depl
 
 // normalizeEventID returns the event's id if it is a valid name, or a hash of id and source.
 func normalizeEventID(source, id string) string {
-	if nameConstraint.matches(id) {
+	if eventIDConstraint.matches(id) {
 		return id
 	}
 	sum := sha256.Sum256([]byte(source + "\x00" + id))

@@ -14,7 +14,7 @@ import (
 )
 
 func newDeploymentGenerator() *rapid.Generator[rules.Deployment] {
-	anyName := rapid.StringMatching(`[A-Za-z0-9][A-Za-z0-9._/@:+-]{0,127}`)
+	anyName := rapid.StringMatching(`[A-Za-z0-9][A-Za-z0-9._/@:+-]{0,127}`).Filter(rules.IsValidName)
 	maybe := rapid.OneOf(rapid.Just(""), anyName)
 	line := rapid.StringMatching(`[a-zé"<\\]{0,20}`)
 	return rapid.Custom(func(t *rapid.T) rules.Deployment {

@@ -18,7 +18,7 @@ const (
 
 // parseNativeEvent reads an event in Bakewatch's own format, configs/deployment.schema.json.
 func parseNativeEvent(f fieldReader) (rules.Deployment, error) {
-	d := rules.Deployment{EventID: f.readText("id", nameConstraint), OccurredAt: f.readTime("at"), EventSource: f.readText("source", longLineConstraint)}
+	d := rules.Deployment{EventID: f.readText("id", eventIDConstraint), OccurredAt: f.readTime("at"), EventSource: f.readText("source", longLineConstraint)}
 	readDeploymentFields(f, &d)
 	d.Step = cmp.Or(d.Step, rules.DeploymentFinished)
 	if len(f.unreadFields) > 0 {

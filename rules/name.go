@@ -1,0 +1,14 @@
+package rules
+
+import (
+	"regexp"
+	"strings"
+)
+
+var namePattern = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._/@:+-]{0,127}$`)
+
+// IsValidName reports whether the text can name a service, an environment or a version. Rollback
+// scripts put names into paths, so a name can't contain ".." or begin with "/".
+func IsValidName(text string) bool {
+	return namePattern.MatchString(text) && !strings.Contains(text, "..")
+}
