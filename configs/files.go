@@ -5,7 +5,6 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 
 	"github.com/bmatcuk/doublestar/v4"
 
@@ -29,13 +28,17 @@ func (d *DaemonConfig) findPlanFiles() ([]string, Problems) {
 	var files []string
 	var problems Problems
 	for _, glob := range d.PlanGlobs {
-		pattern := d.resolvePath(glob)
-		base, _ := doublestar.SplitPattern(filepath.ToSlash(pattern))
-		found, err := doublestar.FilepathGlob(pattern)
+		folder, pattern := d.splitPlanGlob(glob)
+		search := newPlanSearchFS(folder, d.planFolders())
+		found, err := doublestar.Glob(search, pattern)
+		problems = append(problems, search.problems...)
 		if err != nil {
 			problems = append(problems, Problem{File: d.FilePath, Message: fmt.Sprintf("plans: %q: %v", glob, err)})
 		}
-		found = slices.DeleteFunc(found, func(file string) bool { return isInDoubleDotFolder(base, file) || isFolder(file) })
+		for i, name := range found {
+			found[i] = filepath.Join(folder, name)
+		}
+		found = slices.DeleteFunc(found, isFolder)
 		if len(found) == 0 {
 			problems = append(problems, Problem{File: d.FilePath, Message: fmt.Sprintf("plans: no file matches %q", glob), IsWarning: true})
 		}
@@ -68,16 +71,6 @@ func (d *DaemonConfig) makePathRelativeToDaemonConfig(file string) string {
 		return filepath.ToSlash(rel)
 	}
 	return file
-}
-
-func isInDoubleDotFolder(base, file string) bool {
-	rel, err := filepath.Rel(filepath.FromSlash(base), file)
-	if err != nil {
-		return false
-	}
-	return slices.ContainsFunc(strings.Split(filepath.ToSlash(rel), "/"), func(name string) bool {
-		return strings.HasPrefix(name, "..")
-	})
 }
 
 func isFolder(path string) bool {

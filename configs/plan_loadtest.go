@@ -4,7 +4,6 @@ import (
 	"crypto/sha256"
 	"errors"
 	"fmt"
-	"io"
 	"os"
 	"slices"
 
@@ -37,6 +36,9 @@ func (l *planLoader) readLoadTestSummaryIntoRule(t strict.Table, file string, sp
 	}
 	summary, err := ParseLoadTestSummary(text)
 	if err != nil {
+		if _, _, outside := l.planFolders.locate(path); outside != nil { // err quotes the file, which may be a secret
+			err = errors.New("not a valid summary of k6 or JMeter; move it beside the plan to see why")
+		}
 		t.AddError("load_test", fmt.Sprintf("load_test: %s: %v", strict.ShortenText(file), err), "")
 		return
 	}
@@ -63,21 +65,5 @@ func hashContentOrErrorText(text []byte, err error) [sha256.Size]byte {
 
 // readLoadTestSummaryFile reads at most one byte more than maxLoadTestSummaryBytes.
 func readLoadTestSummaryFile(path string) ([]byte, error) {
-	info, err := os.Stat(path)
-	switch {
-	case err != nil:
-		return nil, fmt.Errorf("cannot be read: %w", errors.Unwrap(err))
-	case !info.Mode().IsRegular(): // opening a pipe would wait
-		return nil, errors.New("cannot be read: it is not a regular file")
-	}
-	f, err := os.Open(path) //nolint:gosec // the operator's own file
-	if err != nil {
-		return nil, fmt.Errorf("cannot be read: %w", errors.Unwrap(err))
-	}
-	defer f.Close() //nolint:errcheck // only read
-	text, err := io.ReadAll(io.LimitReader(f, maxLoadTestSummaryBytes+1))
-	if err != nil {
-		return nil, fmt.Errorf("cannot be read: %w", err)
-	}
-	return text, nil
+	return strict.ReadRegularFile(os.OpenFile, path, maxLoadTestSummaryBytes)
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"crypto/sha256"
 	"fmt"
-	"io"
 	"io/fs"
 	"log/slog"
 	"os"
@@ -13,7 +12,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/bmatcuk/doublestar/v4"
 	"github.com/fsnotify/fsnotify"
 
 	"github.com/bakewatch/bakewatch/configs/internal/strict"
@@ -145,13 +143,13 @@ func (w *ConfigWatcher) foldersToWatch(s LoadedConfig) []string {
 		folders = append(folders, filepath.Dir(summary.filePath))
 	}
 	for _, glob := range s.DaemonConfig.PlanGlobs {
-		base, pattern := doublestar.SplitPattern(filepath.ToSlash(s.DaemonConfig.resolvePath(glob)))
-		folders = append(folders, filepath.FromSlash(base))
+		base, pattern := s.DaemonConfig.splitPlanGlob(glob)
+		folders = append(folders, base)
 		if !strings.Contains(pattern, "/") {
 			continue
 		}
 		//nolint:errcheck // unreadable folders have no plans to watch
-		_ = filepath.WalkDir(filepath.FromSlash(base), func(path string, entry fs.DirEntry, err error) error {
+		_ = filepath.WalkDir(base, func(path string, entry fs.DirEntry, err error) error {
 			if err == nil && entry.IsDir() && !strings.HasPrefix(entry.Name(), "..") {
 				folders = append(folders, path)
 			}
@@ -166,16 +164,9 @@ func (w *ConfigWatcher) foldersToWatch(s LoadedConfig) []string {
 func (w *ConfigWatcher) hashConfigFiles(d *DaemonConfig) [sha256.Size]byte {
 	sum := sha256.New()
 	files, _ := d.findPlanFiles()
-	for _, path := range append(files, w.DaemonConfigFilePath) {
-		fmt.Fprintf(sum, "%q\n", path) //nolint:errcheck // a hash takes everything
-		f, err := os.Open(path)        //nolint:gosec // the operator's own files
-		if err != nil {
-			fmt.Fprintf(sum, "%v\n", err) //nolint:errcheck // as above
-			continue
-		}
-		_, err = io.Copy(sum, io.LimitReader(f, strict.MaxTOMLFileBytes+1))
-		fmt.Fprintf(sum, "%v\n", err != nil) //nolint:errcheck // as above
-		f.Close()                            //nolint:errcheck,gosec // only read
+	for _, path := range files {
+		_, _ = fmt.Fprintf(sum, "%q %x\n", path, hashContentOrErrorText(d.planFolders().readPlanFile(path)))
 	}
+	_, _ = fmt.Fprintf(sum, "%x", hashContentOrErrorText(strict.ReadRegularFile(os.OpenFile, w.DaemonConfigFilePath, strict.MaxTOMLFileBytes)))
 	return [sha256.Size]byte(sum.Sum(nil))
 }

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
-	"io"
 	"os"
 	"path/filepath"
 	"slices"
@@ -33,24 +32,11 @@ const maxProblemsPerFile = 200
 
 // ReadTOMLFile reads and parses a file. If ok is false, file has only Problems.
 func ReadTOMLFile(path string) (file *TOMLFile, ok bool) {
-	data, err := readFileTruncated(path)
+	data, err := ReadRegularFile(os.OpenFile, path, MaxTOMLFileBytes)
 	if err != nil {
 		return &TOMLFile{FilePath: path, Problems: Problems{{File: path, Message: err.Error()}}}, false
 	}
 	return ParseTOMLFileContent(path, data)
-}
-
-func readFileTruncated(path string) ([]byte, error) {
-	f, err := os.Open(path) //nolint:gosec // the operator's own file
-	if err != nil {
-		return nil, fmt.Errorf("cannot be read: %w", errors.Unwrap(err))
-	}
-	defer f.Close() //nolint:errcheck // only read
-	data, err := io.ReadAll(io.LimitReader(f, MaxTOMLFileBytes+1))
-	if err != nil {
-		return nil, fmt.Errorf("cannot be read: %w", err)
-	}
-	return data, nil
 }
 
 // ParseTOMLFileContent is like ReadTOMLFile for content that was already read.
