@@ -25,6 +25,7 @@ type queryAPI struct {
 	parser       parser.Parser
 	log          *slog.Logger
 	closedCh     <-chan struct{}
+	isLimited    bool // see NewLimitedHandler
 }
 
 type replyData struct {
@@ -33,8 +34,11 @@ type replyData struct {
 	queryText string // warnings refer to positions in it
 }
 
-func newQueryAPIHandler(store storage.Queryable, engine *promql.Engine, log *slog.Logger, closed <-chan struct{}) http.Handler {
-	a := &queryAPI{store: store, promQLEngine: engine, parser: parser.NewParser(parser.Options{}), log: log, closedCh: closed}
+func (s *Server) newQueryAPI(engine *promql.Engine) *queryAPI {
+	return &queryAPI{store: s.timeSeriesDB, promQLEngine: engine, parser: parser.NewParser(parser.Options{}), log: s.cfg.Log, closedCh: s.closedCh}
+}
+
+func (a *queryAPI) newHandler() http.Handler {
 	mux := http.NewServeMux()
 	for path, handle := range map[string]func(*http.Request) (replyData, error){
 		"query": a.handleInstantQuery, "query_range": a.handleRangeQuery, "series": a.handleSeries, "labels": a.handleLabelNames,
@@ -60,8 +64,7 @@ func (a *queryAPI) wrapAsHTTPHandler(handle func(*http.Request) (replyData, erro
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		data, err := a.callUnlessClosed(r, handle)
 		if err != nil {
-			errorType, status := errorTypeAndStatus(err)
-			a.writeReply(w, status, apiReply{Status: "error", ErrorType: errorType, Error: err.Error()})
+			a.writeError(w, err)
 			return
 		}
 		warnings, infos := data.warnings.AsStrings(data.queryText, 10, 10)
@@ -92,6 +95,11 @@ func (a *queryAPI) isClosed() bool {
 	}
 }
 
+func (a *queryAPI) writeError(w http.ResponseWriter, err error) {
+	errorType, status := errorTypeAndStatus(err)
+	a.writeReply(w, status, apiReply{Status: "error", ErrorType: errorType, Error: err.Error()})
+}
+
 func (a *queryAPI) writeReply(w http.ResponseWriter, status int, body apiReply) {
 	text, err := json.Marshal(body)
 	if err != nil {
@@ -117,7 +125,7 @@ func errorTypeAndStatus(err error) (errorType string, status int) {
 	var timeout promql.ErrQueryTimeout
 	var storageErr promql.ErrStorage
 	switch {
-	case errors.Is(err, errServerClosed):
+	case errors.Is(err, errServerClosed), errors.Is(err, errServerBusy):
 		return "unavailable", http.StatusServiceUnavailable
 	case errors.As(err, &badRequest):
 		return "bad_data", http.StatusBadRequest
@@ -184,6 +192,11 @@ func (a *queryAPI) runQuery(r *http.Request, prepare func(context.Context, strin
 		return replyData{}, newInvalidParameterError("query", err)
 	}
 	defer query.Close()
+	if statement, ok := query.Statement().(*parser.EvalStmt); ok && a.isLimited {
+		if err := checkQueryCost(statement); err != nil {
+			return replyData{}, newInvalidParameterError("query", err)
+		}
+	}
 	result := query.Exec(ctx)
 	if result.Err != nil {
 		return replyData{}, result.Err

@@ -92,6 +92,9 @@ func (a *queryAPI) parseMetadataRequest(r *http.Request) (metadataRequest, error
 			return m, newInvalidParameterError("limit", fmt.Errorf("%q is not a number of results", text))
 		}
 	}
+	if a.isLimited && (m.maxResults == 0 || m.maxResults > limitedMetadataResults) {
+		m.maxResults = limitedMetadataResults
+	}
 	m.selectors, err = a.parser.ParseMetricSelectors(r.Form["match[]"])
 	if err != nil {
 		return m, newInvalidParameterError("match[]", err)

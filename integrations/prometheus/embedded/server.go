@@ -78,8 +78,8 @@ func (s *Server) openComponents() error {
 	if err := s.discoveryManager.ApplyConfig(jobs); err != nil {
 		return fmt.Errorf("target discovery: %w", err)
 	}
-	s.promQLEngine = s.newPromQLEngine()
-	s.handler = newQueryAPIHandler(s.timeSeriesDB, s.promQLEngine, s.cfg.Log, s.closedCh)
+	s.promQLEngine = promql.NewEngine(s.promQLEngineOptions())
+	s.handler = s.newQueryAPI(s.promQLEngine).newHandler()
 	s.transport, s.stopServing = newMemoryListener().startHTTPServer(s.handler)
 	return s.registerMetrics()
 }
@@ -130,8 +130,8 @@ func (s *Server) createDiscoveryAndScrapeManagers(longestInterval time.Duration)
 	return nil
 }
 
-func (s *Server) newPromQLEngine() *promql.Engine {
-	return promql.NewEngine(promql.EngineOpts{
+func (s *Server) promQLEngineOptions() promql.EngineOpts {
+	return promql.EngineOpts{
 		Logger:                   s.cfg.Log.With("component", "promql"),
 		Reg:                      s.metricsRegistry,
 		MaxSamples:               s.cfg.MaxSamplesPerQuery,
@@ -141,7 +141,7 @@ func (s *Server) newPromQLEngine() *promql.Engine {
 		EnableAtModifier:         true,
 		EnableNegativeOffset:     true,
 		Parser:                   parser.NewParser(parser.Options{}),
-	})
+	}
 }
 
 func (s *Server) registerMetrics() error {
@@ -160,6 +160,7 @@ func (s *Server) labelledRegisterer() prometheus.Registerer {
 }
 
 // Handler returns the handler of the query API, whose paths begin with /prometheus/api/v1/.
+// It shares its limits with Transport, so give other clients NewLimitedHandler.
 func (s *Server) Handler() http.Handler { return s.handler }
 
 // URLForTransport returns the address of the API for requests through Transport.
