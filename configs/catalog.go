@@ -24,6 +24,8 @@ type ComponentCatalog struct {
 	OnCallProviderKinds []rules.ComponentKind
 	// NewOIDCOptions returns the options of [http.oidc].
 	NewOIDCOptions func() rules.ComponentOptions
+	// HasPasswordUsers reports whether a web config file has users with passwords.
+	HasPasswordUsers func(webConfigFile string) (bool, error)
 	// These kinds are planned for a later version.
 	UnsupportedRuleKindNames, UnsupportedExecutorKindNames, UnsupportedChannelKindNames []string
 	// BuildRules builds the rules of a plan, to find errors that Options.Check can't find.

@@ -87,6 +87,8 @@ type HTTPServerConfig struct {
 	WebConfigFile               string           `toml:"web_config_file" doc:"TLS and basic auth, in the format of Prometheus' exporter toolkit."`
 	TrustLocalRequests          bool             `toml:"believe_local" doc:"Without logins, trust the names that requests from this machine give. Never use it behind a proxy."`
 	ExternalURL                 string           `toml:"external_url" doc:"Public address of this server for links in messages, such as \"https://bakewatch.example.com\"."`
+	AllowedHosts                []string         `toml:"allowed_hosts" doc:"More host names under which clients reach this server, such as \"bakewatch.monitoring\" or \"*.example.com\"."`
+	TrustedProxies              []string         `toml:"trusted_proxies" doc:"Networks of your reverse proxies, such as \"10.0.0.0/24\". Their X-Forwarded-For tells whose password was wrong."`
 	OIDCSectionDecodedElsewhere decodedElsewhere `toml:"oidc" doc:"Login with OpenID Connect."`
 }
 

@@ -11,6 +11,8 @@ import (
 
 func (d *DaemonConfig) checkHTTPSectionAndLoadOIDC(t strict.Table, c ComponentCatalog) {
 	checkListenAddress(t, d.HTTP.ListenAddress)
+	d.HTTP.checkHostsAndProxies(t)
+	d.requirePasswordForEmbeddedPrometheus(t, c)
 	if t.HasKey("external_url") {
 		parsed, err := url.Parse(d.HTTP.ExternalURL)
 		if err != nil || parsed.Scheme != "https" && parsed.Scheme != "http" || parsed.Host == "" || parsed.User != nil || parsed.RawQuery != "" || parsed.Fragment != "" {

@@ -154,8 +154,7 @@ func checkListenAddress(t strict.Table, listen string) {
 // warnIfNATSListenerIsPublic warns if the embedded NATS server can be reached from other machines. Its
 // connections aren't encrypted, and its only key gives write access to everything.
 func warnIfNATSListenerIsPublic(t strict.Table, listen string) {
-	host, _, err := net.SplitHostPort(listen)
-	if err == nil && host != "localhost" && !net.ParseIP(host).IsLoopback() {
+	if isReachableFromOtherMachines(listen) {
 		t.AddWarning("listen", fmt.Sprintf("listen: other machines can reach %q without encryption, and the store's key gives write access to everything", strict.ShortenText(listen)),
 			`use "127.0.0.1:4222", or set url to your own NATS cluster`)
 	}

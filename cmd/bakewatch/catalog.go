@@ -10,6 +10,7 @@ import (
 	"github.com/bakewatch/bakewatch/integrations/oidc"
 	"github.com/bakewatch/bakewatch/integrations/pagerduty"
 	"github.com/bakewatch/bakewatch/integrations/slack"
+	"github.com/bakewatch/bakewatch/integrations/web"
 	"github.com/bakewatch/bakewatch/integrations/webhook"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/kinds"
@@ -31,6 +32,7 @@ func newComponentCatalog() configs.ComponentCatalog {
 		},
 		OnCallProviderKinds: []rules.ComponentKind{pagerduty.NewScheduleKind()},
 		NewOIDCOptions:      func() rules.ComponentOptions { return oidc.DefaultOptions() },
+		HasPasswordUsers:    web.HasPasswordUsers,
 		UnsupportedExecutorKindNames: []string{
 			"argocd", "argo-rollouts", "consul", "envoy", "etcd", "flagd", "flux", "git", "haproxy", "helm",
 			"kubernetes", "launchdarkly", "nats", "nginx", "nomad", "systemd", "traefik", "unleash",

@@ -221,7 +221,7 @@ func TestIdentityOfARequest(t *testing.T) {
 		"claimed name with believe_local":     {trustNamesFromLocalhost, testHTTPRequest{headers: as(map[string]string{"Host": "localhost:9595"})}, 200, "by local ben"},
 		"no name with believe_local":          {trustNamesFromLocalhost, testHTTPRequest{}, 403, "Bakewatch-As"},
 		"claimed name through a proxy":        {trustNamesFromLocalhost, testHTTPRequest{headers: as(map[string]string{"X-Forwarded-For": "10.0.0.1"})}, 403, "through a proxy"},
-		"claimed name for another host":       {trustNamesFromLocalhost, testHTTPRequest{headers: as(map[string]string{"Host": "rebound.example"})}, 403, "not a local address"},
+		"claimed name for another host":       {trustNamesFromLocalhost, testHTTPRequest{headers: as(map[string]string{"Host": "rebound"})}, 403, "not a local address"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			d := newDeskWithQuestion()

@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"net"
 	"net/http"
+	"net/netip"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -25,6 +26,9 @@ type ServerConfig struct {
 	MountedHandlers       MountedHandlers
 	RequestReadTimeout    time.Duration // for reading a whole request; default: 1m
 	Log                   *slog.Logger
+
+	AllowedHosts   []string       // public names of this server; "*.example.com" matches all below it
+	TrustedProxies []netip.Prefix // their X-Forwarded-For names the client
 }
 
 // Server is a listening HTTP server.
@@ -50,7 +54,8 @@ func NewListeningServer(ctx context.Context, cfg ServerConfig) (*Server, error) 
 	// The timeouts keep slow clients from exhausting connections: some handlers need no password.
 	s.httpServer = &http.Server{Handler: mux, ReadHeaderTimeout: 10 * time.Second, ReadTimeout: cmp.Or(cfg.RequestReadTimeout, time.Minute), IdleTimeout: time.Minute, MaxHeaderBytes: 64 << 10}
 	s.listener = &beforeFirstAcceptListener{Listener: listener, beforeFirstAccept: func() {
-		s.httpServer.Handler = cfg.MountedHandlers.newPasswordHandlerWithExceptions(mux, s.httpServer.Handler)
+		password := newPasswordLimiter(cfg, s.httpServer.Handler)
+		s.httpServer.Handler = s.withHostCheck(mux, cfg.MountedHandlers.newPasswordHandlerWithExceptions(mux, password))
 	}}
 	return s, nil
 }
@@ -101,6 +106,10 @@ func (s *Server) handleReady(w http.ResponseWriter, _ *http.Request) {
 }
 
 func (s *Server) handleReload(w http.ResponseWriter, r *http.Request) {
+	if err := http.NewCrossOriginProtection().Check(r); err != nil {
+		writeText(w, http.StatusForbidden, errCrossOrigin.Error())
+		return
+	}
 	if err := s.cfg.ReloadConfigAndPlans(r.Context()); err != nil {
 		writeText(w, http.StatusInternalServerError, err.Error())
 		return

@@ -64,7 +64,7 @@ func (d *Daemon) newHTTPHandlers() web.MountedHandlers {
 	mounts.SelfAuthenticatingHandlers["POST "+slack.InteractionCallbackPath] = http.HandlerFunc(d.handleSlackCallback)
 	mounts.SelfAuthenticatingHandlers["POST "+pagerduty.WebhookPath] = http.HandlerFunc(d.handlePagerDutyWebhook)
 	if len(d.embeddedPrometheusServers) > 0 {
-		mounts.PasswordProtectedHandlers["/prometheus/"] = d.embeddedPrometheusServers[0].Handler()
+		mounts.PasswordProtectedHandlers["/prometheus/"] = web.RequirePasswordOrLocalClient(d.cfg.DaemonConfigAtStart.HTTP.WebConfigFile, d.embeddedPrometheusServers[0].NewLimitedHandler())
 	}
 	return mounts
 }

@@ -120,6 +120,7 @@ func (d *Daemon) createRollbackSwitchAndClockMonitor(ctx context.Context) error 
 
 func (d *Daemon) openWebServer(ctx context.Context) (err error) {
 	d.webServer, err = web.NewListeningServer(ctx, web.ServerConfig{
+		AllowedHosts: d.cfg.DaemonConfigAtStart.HTTP.HostNames(), TrustedProxies: d.cfg.DaemonConfigAtStart.HTTP.TrustedProxyNetworks(),
 		ListenAddress: d.cfg.DaemonConfigAtStart.HTTP.ListenAddress, WebConfigFile: d.cfg.DaemonConfigAtStart.HTTP.WebConfigFile,
 		ServedMetricsRegistry: d.metrics.registry, CheckReady: d.checkReady, ReloadConfigAndPlans: d.ReloadConfig, MountedHandlers: d.newHTTPHandlers(), Log: d.cfg.Log,
 	})
