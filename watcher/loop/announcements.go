@@ -17,10 +17,21 @@ type announcement struct {
 
 const maxAnnouncementsPerBatch = 128
 
+// maxAnnouncementsWithoutPlan keeps batches of made-up services short, because rules wait during a batch.
+const maxAnnouncementsWithoutPlan = 8
+
 // SubmitDeploymentEvent passes a deployment event to its lane. It returns when the event is in the
 // journal or needs no entry. After an error, send the event again.
 func (o *Owner) SubmitDeploymentEvent(ctx context.Context, d rules.Deployment) error {
 	e := announcement{d.LaneID(), watcher.LaneInput{DeploymentEvent: &watcher.DeploymentEventWithPlan{Deployment: d, Plan: o.PlanForDeployment(d)}}, make(chan error, 1)}
+	if e.laneInput.DeploymentEvent.Plan == nil {
+		select {
+		case o.slotsWithoutPlan <- struct{}{}:
+			defer func() { <-o.slotsWithoutPlan }()
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
 	select {
 	case o.announcementsCh <- e:
 		return <-e.recordingResultCh

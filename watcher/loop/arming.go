@@ -80,14 +80,14 @@ func formatNameList(names []string) string {
 }
 
 // viewsOfDisarmedServicesWithoutLane returns disarmed services that no lane would show.
-func (o *Owner) viewsOfDisarmedServicesWithoutLane() []watcher.LaneView {
+func (o *Owner) viewsOfDisarmedServicesWithoutLane(lanes []watcher.LaneView) []watcher.LaneView {
 	catalog, ok := o.RollbackSwitch.(watcher.ArmableServiceLister)
 	if !ok {
 		return nil
 	}
 	orders := catalog.DisarmReasonsByService()
-	for id := range o.laneStatesByID {
-		delete(orders, id.Service)
+	for _, view := range lanes {
+		delete(orders, view.Lane.Service)
 		delete(orders, watcher.AllServicesWildcard)
 	}
 	var views []watcher.LaneView

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"slices"
 	"strconv"
 
 	"github.com/bakewatch/bakewatch/actions/authority"
@@ -45,19 +44,6 @@ func (o *Owner) RecordDeliveryResult(ctx context.Context, lane rules.LaneID, tol
 	return o.runInLoopAndWait(ctx, func(ctx context.Context) error {
 		return o.applyInputAndStartRollback(ctx, lane, watcher.LaneInput{NotificationDelivery: &told})
 	})
-}
-
-// ListLanes implements watcher.Desk.
-func (o *Owner) ListLanes(ctx context.Context) (views []watcher.LaneView, err error) {
-	err = o.runInLoopAndWait(ctx, func(context.Context) error {
-		for _, h := range o.laneStatesByID {
-			views = append(views, o.laneView(h))
-		}
-		views = append(views, o.viewsOfDisarmedServicesWithoutLane()...)
-		return nil
-	})
-	slices.SortFunc(views, func(a, b watcher.LaneView) int { return compareLaneIDs(a.Lane, b.Lane) })
-	return views, err
 }
 
 // ShowWatch implements watcher.Desk.

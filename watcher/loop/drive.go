@@ -30,6 +30,7 @@ func (o *Owner) applyInputAndStartRollback(ctx context.Context, id rules.LaneID,
 // may pass the same input again. It changes only this lane, so several lanes may be driven
 // concurrently.
 func (o *Owner) appendEntriesForInput(ctx context.Context, h *laneState, in watcher.LaneInput) (err error) {
+	defer o.publishLaneView(h) // evaluations change without an entry
 	in = o.completeLaneInput(h, in)
 	if h.SuspendedReason != "" && in.ExpectsReply() {
 		return fmt.Errorf("lane %s is suspended: %s", h.ID, h.SuspendedReason)
@@ -90,6 +91,7 @@ func (o *Owner) appendAndApplyEntryOrReloadLane(ctx context.Context, h *laneStat
 		return err
 	}
 	h.Lane = h.WithEntryApplied(written)
+	o.publishLaneView(h)
 	o.MetricsRecorder.CountEntry(written)
 	if w := h.OpenWatch; w != nil && written.Kind == watcher.EntryRollbackDecided {
 		o.MetricsRecorder.ObserveTimeToDecision(written.At.Sub(w.Deployment.OccurredAt))
@@ -122,6 +124,7 @@ func (o *Owner) reloadLane(ctx context.Context, h *laneState) error {
 }
 
 func (o *Owner) restoreLaneFromEntries(h *laneState, entries []watcher.Entry) {
+	defer o.publishLaneView(h)
 	wasSuspended := h.SuspendedReason != ""
 	if h.Lane = watcher.RebuildLane(h.ID, entries); h.SuspendedReason != "" && !wasSuspended {
 		o.Logger.Error("lane is suspended", "lane", h.ID.String(), "reason", h.SuspendedReason)

@@ -233,12 +233,12 @@ func TestPanickingRequestReturnsErrorAndLoopContinues(t *testing.T) {
 	}}, func(s *ownerHarness) {
 		s.deployAndAnnounce("2.4.0")
 		odd.Store(true)
-		if _, err := s.replicas[0].ListLanes(s.t.Context()); err == nil || !strings.Contains(err.Error(), "panic") {
+		if _, err := s.replicas[0].ShowWatch(s.t.Context(), watcher.WatchRef{NumberEventIDOrService: "checkout"}); err == nil || !strings.Contains(err.Error(), "panic") {
 			t.Errorf("got %v", err)
 		}
 		odd.Store(false)
-		if lanes, err := s.replicas[0].ListLanes(s.t.Context()); err != nil || len(lanes) != 1 {
-			t.Errorf("%v, %v", lanes, err)
+		if view := s.watchViewOfCheckout(); view.Version != "2.4.0" {
+			t.Errorf("got %+v", view)
 		}
 	})
 }

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -77,8 +78,10 @@ type Owner struct {
 	Config
 	laneStatesByID            map[rules.LaneID]*laneState
 	featureFlagLanesByService map[rules.LaneID][]*laneState // by the lane without a flag
+	publishedLaneViews        sync.Map                      // watcher.LaneView by rules.LaneID, for any goroutine
 	loopFunctionsCh           chan func(context.Context)
 	announcementsCh           chan announcement
+	slotsWithoutPlan          chan struct{} // see maxAnnouncementsWithoutPlan
 	endedRollbacksCh          chan rollbackEnd
 	hasStarted                atomic.Bool   // Run was called
 	inputClosedCh             chan struct{} // closed when the loop accepts no more input
@@ -105,7 +108,7 @@ func NewOwner(c Config) (*Owner, error) {
 		return nil, err
 	}
 	return &Owner{
-		Config: c, laneStatesByID: map[rules.LaneID]*laneState{}, featureFlagLanesByService: map[rules.LaneID][]*laneState{},
+		Config: c, laneStatesByID: map[rules.LaneID]*laneState{}, featureFlagLanesByService: map[rules.LaneID][]*laneState{}, slotsWithoutPlan: make(chan struct{}, maxAnnouncementsWithoutPlan),
 		loopFunctionsCh: make(chan func(context.Context)), announcementsCh: make(chan announcement), endedRollbacksCh: make(chan rollbackEnd), inputClosedCh: make(chan struct{}), loopDoneCh: make(chan struct{}),
 		backgroundTasks: newBackgroundTasks(), baselineQueryCache: baselineQueryCache{seriesByKey: map[string]*queriedBaselineSeries{}}, rollbackBudgetTracker: &rollbackBudgetTracker{budgetJournalLane: watcher.Lane{ID: BudgetJournalLaneID}, overallBudgetLimitFunc: c.CurrentOverallBudgetLimit},
 	}, nil

@@ -27,6 +27,7 @@ func (o *Owner) logPanicAndSuspendLaneIfRepeated(ctx context.Context, h *laneSta
 	o.Logger.Error("lane panicked", "lane", h.ID.String(), "cause", fmt.Sprint(cause), "count", h.panicCount)
 	if h.panicCount >= maxPanicsPerLane && h.SuspendedReason == "" {
 		h.SuspendedReason = fmt.Sprintf("It caused %d panics. The last one: %v.", h.panicCount, cause)
+		o.publishLaneView(h)
 		o.journalLaneSuspension(ctx, h)
 	}
 	return fmt.Errorf("lane %s: panic: %v", h.ID, cause)
