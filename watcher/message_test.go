@@ -418,6 +418,9 @@ func TestMessagesMatchGoldenFile(t *testing.T) {
 		entries := l.entriesUntilMarkedEnd()
 		covered[entries[len(entries)-1].Kind] = true
 		m, audiences := messages.BuildMessageAboutLastEntry(entriesOfLastWatch(entries))
+		if slices.Contains(audiences, actions.AudiencePage) && !messages.MayAskOrPage(entries[len(entries)-1]) {
+			t.Errorf("the page %q would wait behind other messages", m.Title)
+		}
 		fmt.Fprintf(&text, "## %s\n%v %s %s %s\n", c.name, audiences, m.Level, m.Topic, m.Target)
 		if len(audiences) > 0 {
 			fmt.Fprintf(&text, "%s\n", m.PlainText())

@@ -26,9 +26,11 @@ type EntrySubscriber struct {
 	DeliverEntry DeliverEntryFunc
 	// OnUndelivered is called when the dispatcher gives up on an entry. It may be nil.
 	OnUndelivered func(ctx context.Context, entry watcher.Entry, err error)
+	// DeliverSummary receives several notes that EntryDispatcherConfig.BelongsInSummary selects.
+	DeliverSummary func(ctx context.Context, notes []watcher.Entry) error
 }
 
-// EntryDispatcherConfig configures retries. All fields are optional.
+// EntryDispatcherConfig configures order and retries. All fields are optional.
 type EntryDispatcherConfig struct {
 	MaxAttempts int // for each entry; default 12, which takes about 10 minutes
 	// InitialBackoff is the delay after the first failure. It doubles with each failure,
@@ -36,9 +38,24 @@ type EntryDispatcherConfig struct {
 	// actions.Error.RetryAfter.
 	InitialBackoff, MaxBackoff time.Duration
 	DeliveryTimeout            time.Duration // for each attempt; default 20s
+
+	// IsUrgent selects the entries that are delivered first, together with the earlier ones of their
+	// watch; default: all.
+	IsUrgent func(watcher.Entry) bool
+	// BelongsInSummary selects the notes that are collected and delivered together; default: none.
+	BelongsInSummary func(watcher.Entry) bool
+	// SummaryWait is how long a summary waits for a second note; default 3s. For later ones it
+	// waits up to three times as long.
+	SummaryWait time.Duration
 }
 
 func (c *EntryDispatcherConfig) applyDefaults() {
+	if c.IsUrgent == nil {
+		c.IsUrgent = func(watcher.Entry) bool { return true }
+	}
+	if c.SummaryWait == 0 {
+		c.SummaryWait = 3 * time.Second
+	}
 	if c.MaxAttempts == 0 {
 		c.MaxAttempts = 12
 	}
@@ -65,8 +82,11 @@ type EntryDispatcher struct {
 
 const (
 	maxConcurrentDeliveriesPerChannel = 16
-	// maxUnackedEntries is higher, so that entries waiting for a retry don't block others.
-	maxUnackedEntries = 1000
+	// maxUnackedEntries is higher, so that entries waiting for a retry don't block others, and
+	// urgent entries are seen behind many routine ones.
+	maxUnackedEntries = 10_000
+	// maxAttemptsPausingRoutine keeps an urgent entry that always fails from blocking the channel.
+	maxAttemptsPausingRoutine = 4
 	// unusedConsumerTTL is when the server removes the consumer of a deleted channel.
 	unusedConsumerTTL = 30 * oneDay
 )
@@ -85,6 +105,10 @@ func (c *Conn) NewEntryDispatcherWithConsumers(ctx context.Context, cfg EntryDis
 		if _, err := d.createOrUpdateConsumer(ctx, channel); err != nil {
 			errs = append(errs, err)
 		}
+		if cfg.BelongsInSummary != nil {
+			_, err := d.createOrUpdateSummaryConsumer(ctx, channel)
+			errs = append(errs, err)
+		}
 	}
 	return d, errors.Join(errs...)
 }
@@ -96,22 +120,29 @@ func (d *EntryDispatcher) Run(ctx context.Context) error {
 	errs := make([]error, len(d.channels))
 	for i, channel := range d.channels {
 		wait.Go(func() { errs[i] = d.deliverEntriesToChannel(ctx, channel) })
+		if d.cfg.BelongsInSummary != nil {
+			wait.Go(func() { d.deliverSummariesToChannel(ctx, channel) })
+		}
 	}
 	wait.Wait()
 	return errors.Join(errs...)
 }
 
 func (d *EntryDispatcher) createOrUpdateConsumer(ctx context.Context, channel EntrySubscriber) (jetstream.Consumer, error) {
+	return d.createOrUpdateConsumerOfKinds(ctx, "channel-", channel, channel.EntryKinds, ackWait)
+}
+
+func (d *EntryDispatcher) createOrUpdateConsumerOfKinds(ctx context.Context, namePrefix string, channel EntrySubscriber, kinds []watcher.EntryKind, ackWait time.Duration) (jetstream.Consumer, error) {
 	token, err := encodeKeyAsToken(channel.Name)
 	if err != nil {
 		return nil, fmt.Errorf("channel %s: %w", channel.Name, err)
 	}
-	subjects := make([]string, len(channel.EntryKinds))
-	for i, kind := range channel.EntryKinds {
+	subjects := make([]string, len(kinds))
+	for i, kind := range kinds {
 		subjects[i] = entrySubject("*", kind)
 	}
 	consumer, err := d.journal.stream.CreateOrUpdateConsumer(ctx, jetstream.ConsumerConfig{
-		Durable:           "channel-" + token,
+		Durable:           namePrefix + token,
 		Description:       "Bakewatch notifies channel " + channel.Name,
 		FilterSubjects:    subjects,
 		DeliverPolicy:     jetstream.DeliverNewPolicy,
@@ -133,16 +164,34 @@ func (d *EntryDispatcher) deliverEntriesToChannel(ctx context.Context, channel E
 		openConsumer: func(ctx context.Context) (jetstream.Consumer, error) { return d.createOrUpdateConsumer(ctx, channel) },
 		// The entries of one lane are delivered in order.
 		orderingKey: func(msg jetstream.Msg) string { token, _, _ := parseLaneTokenAndEntryKind(msg.Subject()); return token },
-		processAndAckMessage: func(ctx context.Context, msg jetstream.Msg) time.Duration {
-			return d.deliverOrScheduleRetry(ctx, log, channel, msg)
-		},
+		priorityOf:  d.priorityOfEntry,
+	}
+	f.processAndAckMessage = func(ctx context.Context, msg jetstream.Msg) time.Duration {
+		f.pauseRoutineMessages(d.deliverOrScheduleRetry(ctx, log, channel, msg))
+		return 0
 	}
 	return f.receiveAndProcessMessages(ctx)
 }
 
+// priorityOfEntry keeps the entries of a watch in order, or an old all-clear could resolve a new page.
+func (d *EntryDispatcher) priorityOfEntry(msg jetstream.Msg) messagePriority {
+	in := toReceivedMessage(msg)
+	entry, err := decodeEntry(in.Subject, in.Seq, in.Data)
+	switch {
+	case err != nil:
+		return messagePriority{}
+	case d.cfg.BelongsInSummary != nil && d.cfg.BelongsInSummary(entry):
+		return messagePriority{isSkipped: true}
+	case entry.NoteTopic == watcher.NoteTopicOutdatedEvent:
+		return messagePriority{} // it changes nothing about the watch, and every event can cause one
+	}
+	return messagePriority{isUrgent: d.cfg.IsUrgent(entry), group: entry.EffectiveWatchSeq()}
+}
+
 // deliverOrScheduleRetry tries to deliver an entry. After a failure it is delivered again later. The lane's
-// next entries don't wait for it, because they may be more urgent.
-func (d *EntryDispatcher) deliverOrScheduleRetry(ctx context.Context, log *slog.Logger, channel EntrySubscriber, msg jetstream.Msg) time.Duration {
+// next entries don't wait for it, because they may be more urgent. Routine entries pause until an
+// urgent one is tried again, so that they don't use up the channel's rate limit.
+func (d *EntryDispatcher) deliverOrScheduleRetry(ctx context.Context, log *slog.Logger, channel EntrySubscriber, msg jetstream.Msg) (routinePause time.Duration) {
 	in := toReceivedMessage(msg)
 	entry, err := decodeEntry(in.Subject, in.Seq, in.Data)
 	if err != nil {
@@ -165,6 +214,9 @@ func (d *EntryDispatcher) deliverOrScheduleRetry(ctx context.Context, log *slog.
 	default:
 		log.Warn("can't deliver entry, trying again", slog.Any("error", err), slog.Duration("after", delay))
 		d.logAckError(log, msg.NakWithDelay(delay))
+		if d.cfg.IsUrgent(entry) && in.DeliveryCount <= maxAttemptsPausingRoutine {
+			return delay + d.cfg.InitialBackoff
+		}
 	}
 	return 0
 }

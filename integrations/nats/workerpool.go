@@ -3,6 +3,7 @@ package nats
 import (
 	"context"
 	"log/slog"
+	"slices"
 	"sync"
 	"time"
 
@@ -24,11 +25,13 @@ const (
 )
 
 // keyedWorkerPool processes the messages of a durable consumer concurrently, but those with the
-// same key in order. It limits the messages in memory, and tells the server regularly that they
+// same key in order, urgent ones first. It limits the messages in memory, and tells the server regularly that they
 // are still being processed.
 type keyedWorkerPool struct {
 	openConsumer func(context.Context) (jetstream.Consumer, error)
 	orderingKey  func(jetstream.Msg) string
+	// priorityOf is optional. Without it, all messages are urgent.
+	priorityOf func(jetstream.Msg) messagePriority
 	// processAndAckMessage processes and acknowledges a message. If it must be delivered again, it
 	// returns the delay, for which the other messages of the key wait too.
 	processAndAckMessage  func(context.Context, jetstream.Msg) (pause time.Duration)
@@ -37,12 +40,14 @@ type keyedWorkerPool struct {
 	maxUnfinishedMessages int64
 	maxWorkers            int64
 
-	messageSlots, byteBudget, workerSlots *semaphore.Weighted
+	messageSlots, byteBudget, workerSlots, routineWorkerSlots *semaphore.Weighted
 
 	mu                     sync.Mutex
-	queuesByKey            map[string][]jetstream.Msg // contains the keys that have a worker
+	queuesByKey            map[string][]queuedMessage // contains the keys that have a worker
 	keyPausedUntil         map[string]time.Time
 	unfinishedMessages     map[jetstream.Msg]struct{}
+	endRoutineWaitByKey    map[string]context.CancelFunc
+	routinePausedUntil     time.Time
 	activeWorkersWaitGroup sync.WaitGroup
 }
 
@@ -50,7 +55,8 @@ type keyedWorkerPool struct {
 // after the last message was processed.
 func (p *keyedWorkerPool) receiveAndProcessMessages(ctx context.Context) error {
 	p.messageSlots, p.byteBudget, p.workerSlots = semaphore.NewWeighted(p.maxUnfinishedMessages), semaphore.NewWeighted(maxBytesInMemory), semaphore.NewWeighted(p.maxWorkers)
-	p.queuesByKey, p.keyPausedUntil, p.unfinishedMessages = map[string][]jetstream.Msg{}, map[string]time.Time{}, map[jetstream.Msg]struct{}{}
+	p.queuesByKey, p.keyPausedUntil, p.unfinishedMessages = map[string][]queuedMessage{}, map[string]time.Time{}, map[jetstream.Msg]struct{}{}
+	p.routineWorkerSlots, p.endRoutineWaitByKey = semaphore.NewWeighted(maxRoutineWorkers), map[string]context.CancelFunc{}
 	extendCtx, stopExtending := context.WithCancel(context.WithoutCancel(ctx))
 	var extender sync.WaitGroup
 	extender.Go(func() { p.keepExtendingAckDeadlines(extendCtx) })
@@ -98,7 +104,7 @@ func (p *keyedWorkerPool) pullMessages(ctx, workCtx context.Context, onMessage f
 	if err != nil {
 		return err
 	}
-	defer p.stopPullingAndRequeue(messages)
+	defer stopPullingAndRequeue(messages)
 	for {
 		msg, err := messages.Next(jetstream.NextContext(ctx))
 		if err != nil {
@@ -114,7 +120,7 @@ func (p *keyedWorkerPool) pullMessages(ctx, workCtx context.Context, onMessage f
 // stopPullingAndRequeue stops receiving and returns the prefetched messages to the server, so that they
 // are delivered again without waiting for a timeout. It returns them only after the pull has
 // ended, because the server would deliver them here again.
-func (p *keyedWorkerPool) stopPullingAndRequeue(messages jetstream.MessagesContext) {
+func stopPullingAndRequeue(messages jetstream.MessagesContext) {
 	messages.Drain()
 	var fetched []jetstream.Msg
 	for {
@@ -131,6 +137,14 @@ func (p *keyedWorkerPool) stopPullingAndRequeue(messages jetstream.MessagesConte
 
 // waitForRoomAndEnqueueMessage waits until there is room in memory, and adds the message to its key's queue.
 func (p *keyedWorkerPool) waitForRoomAndEnqueueMessage(ctx, workCtx context.Context, msg jetstream.Msg) error {
+	priority := messagePriority{isUrgent: true}
+	if p.priorityOf != nil {
+		priority = p.priorityOf(msg)
+	}
+	if priority.isSkipped {
+		_ = msg.Ack() // after an error, it is delivered and skipped again
+		return nil
+	}
 	p.mu.Lock()
 	p.unfinishedMessages[msg] = struct{}{}
 	p.mu.Unlock()
@@ -149,7 +163,10 @@ func (p *keyedWorkerPool) waitForRoomAndEnqueueMessage(ctx, workCtx context.Cont
 	}
 	delete(p.keyPausedUntil, key)
 	queue, busy := p.queuesByKey[key]
-	p.queuesByKey[key] = append(queue, msg)
+	p.queuesByKey[key] = append(queue, queuedMessage{msg, priority})
+	if priority.isUrgent {
+		p.markGroupUrgent(key, priority.group)
+	}
 	if !busy {
 		p.activeWorkersWaitGroup.Go(func() { p.processQueue(ctx, workCtx, key) })
 	}
@@ -159,13 +176,14 @@ func (p *keyedWorkerPool) waitForRoomAndEnqueueMessage(ctx, workCtx context.Cont
 // processQueue processes the messages of one key until the queue is empty or ctx ends.
 func (p *keyedWorkerPool) processQueue(ctx, workCtx context.Context, key string) {
 	for {
+		release := p.waitForWorkerSlot(ctx, key)
 		msg, ok := p.popQueuedMessageOfKey(ctx, key)
 		if !ok {
+			release()
 			return
 		}
-		_ = p.workerSlots.Acquire(context.Background(), 1) // doesn't block forever, because workers end with workCtx
 		pause := p.processAndAckMessage(workCtx, msg)
-		p.workerSlots.Release(1)
+		release()
 		p.mu.Lock()
 		p.freeMessageMemory(msg)
 		if pause > 0 {
@@ -181,10 +199,13 @@ func (p *keyedWorkerPool) popQueuedMessageOfKey(ctx context.Context, key string)
 	queue := p.queuesByKey[key]
 	if len(queue) == 0 || ctx.Err() != nil {
 		delete(p.queuesByKey, key)
+		delete(p.endRoutineWaitByKey, key)
 		return nil, false
 	}
-	p.queuesByKey[key] = queue[1:]
-	return queue[0], true
+	next := max(0, indexOfUrgentMessage(queue))
+	msg := queue[next].msg
+	p.queuesByKey[key] = slices.Delete(queue, next, next+1)
+	return msg, true
 }
 
 // pauseKeyAndRequeueInNATS returns the key's queued messages to the server, so that they are delivered again
@@ -194,8 +215,8 @@ func (p *keyedWorkerPool) pauseKeyAndRequeueInNATS(key string, pause time.Durati
 		p.removeExpiredPauses()
 	}
 	p.keyPausedUntil[key] = time.Now().Add(pause)
-	for _, msg := range p.queuesByKey[key] {
-		p.requeueWithDelayAndFreeMemory(msg, pause)
+	for _, queued := range p.queuesByKey[key] {
+		p.requeueWithDelayAndFreeMemory(queued.msg, pause)
 	}
 	p.queuesByKey[key] = nil
 }

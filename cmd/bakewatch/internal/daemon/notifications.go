@@ -75,12 +75,17 @@ func (d *Daemon) newDispatcherWithChannelConsumers(ctx context.Context, owner *l
 			DeliverEntry: func(ctx context.Context, e watcher.Entry, history []watcher.Entry, _ int) error {
 				return d.notifyChannelAndRecordDelivery(ctx, owner, now, name, e, history)
 			},
+			DeliverSummary: func(ctx context.Context, notes []watcher.Entry) error {
+				return d.sendSummary(ctx, now, name, notes)
+			},
 			OnUndelivered: func(ctx context.Context, e watcher.Entry, err error) {
 				d.recordUndeliveredNotification(ctx, owner, name, e, err)
 			},
 		})
 	}
-	deliveries, err := d.natsConn.NewEntryDispatcherWithConsumers(ctx, nats.EntryDispatcherConfig{DeliveryTimeout: notificationTimeout}, channels...)
+	deliveries, err := d.natsConn.NewEntryDispatcherWithConsumers(ctx, nats.EntryDispatcherConfig{
+		DeliveryTimeout: notificationTimeout, IsUrgent: messages.MayAskOrPage, BelongsInSummary: messages.BelongsInSummary,
+	}, channels...)
 	if err != nil {
 		return notificationDispatcher{}, fmt.Errorf("set up the channels: %w", err)
 	}
@@ -110,6 +115,19 @@ func (d *Daemon) notifyChannelAndRecordDelivery(ctx context.Context, owner *loop
 		return nil
 	}
 	return d.sendAndRecordDelivery(ctx, n, notifier.Notify)
+}
+
+// sendSummary sends one message about notes without a watch, if the channel is a chat of the daemon's [notify].
+func (d *Daemon) sendSummary(ctx context.Context, now *activeConfig, channel string, notes []watcher.Entry) error {
+	if !slices.Contains(now.loadedConfig.DaemonConfig.ChannelsForMessagesWithoutPlan.ChatChannels, channel) {
+		return nil
+	}
+	message := messages.BuildSummaryMessage(notes)
+	message.Cluster = d.cfg.DaemonConfigAtStart.ClusterName
+	key := fmt.Sprintf("%d-%d-%s", notes[0].Seq, notes[len(notes)-1].Seq, channel)
+	_, err := now.notifiersByChannel[channel].Notify(ctx, key, message)
+	d.metrics.countMessageAttempt(channel, err)
+	return err
 }
 
 // entryNotification is an entry's notification for one channel.

@@ -1,0 +1,127 @@
+package nats
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"log/slog"
+	"slices"
+	"time"
+
+	"github.com/cenkalti/backoff/v4"
+	"github.com/nats-io/nats.go/jetstream"
+
+	"github.com/bakewatch/bakewatch/actions"
+	"github.com/bakewatch/bakewatch/watcher"
+)
+
+const (
+	// summaryInterval is the least time between two summaries, and the longest that a note waits.
+	summaryInterval = time.Minute
+	// summaryAckWait covers collecting and delivering a summary.
+	summaryAckWait = 2 * summaryInterval
+)
+
+// collectedNotes are the notes of one summary. They are acknowledged once it is delivered.
+type collectedNotes struct {
+	entries []watcher.Entry
+	msgs    []jetstream.Msg
+	attempt int // of the note that was tried least often
+}
+
+// createOrUpdateSummaryConsumer gives summaries a consumer of their own, so that no number of waiting
+// notes keeps the server from delivering a question.
+func (d *EntryDispatcher) createOrUpdateSummaryConsumer(ctx context.Context, channel EntrySubscriber) (jetstream.Consumer, error) {
+	return d.createOrUpdateConsumerOfKinds(ctx, "summary-", channel, []watcher.EntryKind{watcher.EntryNoted}, summaryAckWait)
+}
+
+// deliverSummariesToChannel runs until ctx ends, and reconnects after errors.
+func (d *EntryDispatcher) deliverSummariesToChannel(ctx context.Context, channel EntrySubscriber) {
+	log := d.log.With(slog.String("channel", channel.Name))
+	var notBefore time.Time
+	_ = backoff.RetryNotify(func() error {
+		for {
+			notes, err := d.collectNotes(ctx, channel, notBefore)
+			if err != nil {
+				notes.replyToEach(jetstream.Msg.Nak)
+				return err
+			}
+			if d.deliverSummaryOrScheduleRetry(ctx, log, channel, notes) {
+				notBefore = time.Now().Add(summaryInterval)
+			}
+		}
+	}, backoff.WithContext(newUnlimitedRetryBackoff(), ctx), func(err error, _ time.Duration) {
+		log.Warn("can't receive notes for a summary, trying again", slog.Any("error", err))
+	})
+}
+
+// collectNotes waits for a note, and collects more until the summary is due or fills its memory.
+func (d *EntryDispatcher) collectNotes(ctx context.Context, channel EntrySubscriber, notBefore time.Time) (notes collectedNotes, err error) {
+	consumer, err := d.createOrUpdateSummaryConsumer(ctx, channel)
+	if err != nil {
+		return notes, err
+	}
+	pull, err := consumer.Messages(jetstream.PullMaxMessages(maxMessagesInMemory), jetstream.PullExpiry(pullExpiry), jetstream.PullHeartbeat(pullHeartbeat))
+	if err != nil {
+		return notes, err
+	}
+	defer stopPullingAndRequeue(pull)
+	untilDue, markDue := context.WithCancel(ctx)
+	defer markDue()
+	due := time.AfterFunc(summaryInterval, markDue)
+	due.Stop() // the first note starts it
+	defer due.Stop()
+	var notAfter time.Time
+	for bytes := int64(0); bytes < maxBytesInMemory; {
+		msg, err := pull.Next(jetstream.NextContext(untilDue))
+		if errors.Is(err, context.Canceled) {
+			break
+		}
+		if err != nil {
+			return notes, err
+		}
+		in := toReceivedMessage(msg)
+		entry, err := decodeEntry(in.Subject, in.Seq, in.Data)
+		if err != nil || !d.cfg.BelongsInSummary(entry) {
+			_ = msg.Ack() // the channel's other consumer handles it
+			continue
+		}
+		if len(notes.entries) == 0 {
+			notAfter, notes.attempt = time.Now().Add(summaryInterval), in.DeliveryCount
+		}
+		notes = collectedNotes{append(notes.entries, entry), append(notes.msgs, msg), min(notes.attempt, in.DeliveryCount)}
+		bytes += messageMemoryBytes(msg)
+		wait := d.cfg.SummaryWait * time.Duration(min(len(notes.entries), 3)) // a flood stalls while the disk is busy
+		due.Reset(min(max(wait, time.Until(notBefore)), time.Until(notAfter)))
+	}
+	return notes, ctx.Err()
+}
+
+// deliverSummaryOrScheduleRetry reports whether it is done with the notes.
+func (d *EntryDispatcher) deliverSummaryOrScheduleRetry(ctx context.Context, log *slog.Logger, channel EntrySubscriber, notes collectedNotes) (done bool) {
+	slices.SortFunc(notes.entries, func(a, b watcher.Entry) int { return cmp.Compare(a.Seq, b.Seq) })
+	if len(notes.entries) > 1 { // a single note is delivered like any other entry
+		channel.DeliverEntry = func(ctx context.Context, _ watcher.Entry, _ []watcher.Entry, _ int) error {
+			return channel.DeliverSummary(ctx, notes.entries)
+		}
+	}
+	err := d.tryDelivery(ctx, channel, notes.entries[0], notes.attempt)
+	if err != nil && actions.ClassifyError(err) != actions.ErrorClassPermanent && notes.attempt < d.cfg.MaxAttempts {
+		delay := max(exponentialBackoff(d.cfg.InitialBackoff, d.cfg.MaxBackoff, notes.attempt), requestedRetryDelay(err))
+		log.Warn("can't deliver summary, trying again", slog.Any("error", err), slog.Duration("after", delay))
+		notes.replyToEach(func(msg jetstream.Msg) error { return msg.NakWithDelay(delay) })
+		return false
+	}
+	if err != nil {
+		log.Error("can't deliver summary, giving up", slog.Any("error", err))
+		callOnUndelivered(ctx, log, channel, notes.entries[0], err)
+	}
+	notes.replyToEach(jetstream.Msg.Ack)
+	return true
+}
+
+func (n collectedNotes) replyToEach(reply func(jetstream.Msg) error) {
+	for _, msg := range n.msgs {
+		_ = reply(msg) // after an error, the server delivers it again after summaryAckWait
+	}
+}

@@ -1,0 +1,81 @@
+package nats
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/nats-io/nats.go/jetstream"
+)
+
+// maxRoutineWorkers is small, because a receiver that handles one request at a time makes an urgent
+// message wait for all that were sent before.
+const maxRoutineWorkers = 3
+
+// messagePriority says when a keyedWorkerPool processes a message. Urgent messages have their own
+// workers and overtake the others, which are called routine.
+type messagePriority struct {
+	isUrgent  bool
+	isSkipped bool   // acknowledged without processing
+	group     uint64 // messages with the same key and group never overtake each other
+}
+
+type queuedMessage struct {
+	msg jetstream.Msg
+	messagePriority
+}
+
+func indexOfUrgentMessage(queue []queuedMessage) int {
+	return slices.IndexFunc(queue, func(m queuedMessage) bool { return m.isUrgent })
+}
+
+// markGroupUrgent speeds up the messages that an urgent one has to wait for. The caller holds the lock.
+func (p *keyedWorkerPool) markGroupUrgent(key string, group uint64) {
+	queue := p.queuesByKey[key]
+	for i := range queue {
+		queue[i].isUrgent = queue[i].isUrgent || queue[i].group == group
+	}
+	if endWait, ok := p.endRoutineWaitByKey[key]; ok {
+		endWait()
+	}
+}
+
+// waitForWorkerSlot waits until the key's next message may be processed, or ctx ends.
+func (p *keyedWorkerPool) waitForWorkerSlot(ctx context.Context, key string) (release func()) {
+	whileRoutine, endWait := context.WithCancel(ctx)
+	defer endWait()
+	p.mu.Lock()
+	isRoutine := indexOfUrgentMessage(p.queuesByKey[key]) < 0
+	p.endRoutineWaitByKey[key] = endWait
+	p.mu.Unlock()
+	if isRoutine && p.routineWorkerSlots.Acquire(whileRoutine, 1) == nil {
+		p.waitForEndOfRoutinePause(whileRoutine)
+		return func() { p.routineWorkerSlots.Release(1) }
+	}
+	if p.workerSlots.Acquire(ctx, 1) != nil {
+		return func() {}
+	}
+	return func() { p.workerSlots.Release(1) }
+}
+
+// pauseRoutineMessages lets only urgent messages start for a while.
+func (p *keyedWorkerPool) pauseRoutineMessages(pause time.Duration) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.routinePausedUntil = time.Now().Add(max(pause, time.Until(p.routinePausedUntil)))
+}
+
+func (p *keyedWorkerPool) waitForEndOfRoutinePause(ctx context.Context) {
+	for ctx.Err() == nil {
+		p.mu.Lock()
+		pause := time.Until(p.routinePausedUntil)
+		p.mu.Unlock()
+		if pause <= 0 {
+			return
+		}
+		select {
+		case <-ctx.Done():
+		case <-time.After(pause):
+		}
+	}
+}

@@ -1,0 +1,62 @@
+package messages
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/bakewatch/bakewatch/actions"
+	"github.com/bakewatch/bakewatch/watcher"
+)
+
+// MayAskOrPage reports whether the entry's message can be a question or a page. It doesn't know the
+// watch, so in doubt it says yes.
+func MayAskOrPage(e watcher.Entry) bool {
+	switch e.Kind {
+	case watcher.EntryWatchOpened:
+		return e.Text != ""
+	case watcher.EntryNoted:
+		return slices.Contains(levelAndAudiencesByNoteTopic[e.NoteTopic].audiences, actions.AudiencePage)
+	case watcher.EntryNotificationDeliveryEnded:
+		return e.NotificationDelivery != nil && e.NotificationDelivery.FailureReason != ""
+	case watcher.EntryWatchClosed:
+		return e.Outcome != watcher.OutcomePassed
+	default:
+		return true
+	}
+}
+
+// summarizedNoteTopics are the notes that events can cause for any made-up service.
+var summarizedNoteTopics = []watcher.NoteTopic{watcher.NoteTopicNoPlan, watcher.NoteTopicOutdatedEvent, watcher.NoteTopicRollbackFloorLifted}
+
+// BelongsInSummary reports whether the entry is about an event that concerns no watch.
+func BelongsInSummary(e watcher.Entry) bool {
+	return e.Kind == watcher.EntryNoted && e.WatchSeq == 0 && slices.Contains(summarizedNoteTopics, e.NoteTopic)
+}
+
+const maxNotesListedInSummary = 10
+
+// BuildSummaryMessage returns one chat message about several notes. See BelongsInSummary.
+func BuildSummaryMessage(notes []watcher.Entry) actions.Message {
+	m := actions.Message{
+		Topic: string(notes[0].NoteTopic), Level: actions.LevelInfo, Audience: actions.AudienceChat, At: notes[len(notes)-1].At,
+		Title: fmt.Sprintf("%d deployment events opened no watch", len(notes)),
+	}
+	withoutPlan := 0
+	for i, e := range notes {
+		if e.NoteTopic == watcher.NoteTopicNoPlan {
+			withoutPlan++
+		}
+		if i < maxNotesListedInSummary {
+			m.Lines = append(m.Lines, fmt.Sprintf("%s (%s): %s", e.Lane.Service, e.Lane.Environment, e.Text))
+		}
+	}
+	if more := len(notes) - len(m.Lines); more > 0 {
+		m.Lines = append(m.Lines, fmt.Sprintf("And %d more.", more))
+	}
+	if withoutPlan > 0 {
+		m.Topic, m.Level = string(watcher.NoteTopicNoPlan), actions.LevelWarning
+		m.Title = formatCountWithNoun(withoutPlan, "deployment") + " went live without a rollback plan"
+	}
+	m.Lines = append(m.Lines, "To see all services: bakewatch list")
+	return m
+}
