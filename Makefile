@@ -8,6 +8,7 @@ VERSION   ?= $(shell git describe --tags --always --dirty 2>/dev/null || echo un
 LDFLAGS   := -s -w -X main.version=$(VERSION)
 FUZZTIME  ?= 1m
 BENCH     ?= .
+VULNDB    ?= https://vuln.go.dev
 # Flags of the benchmark, such as -update, -runs=N or -cells='^cold start'. See go run ./cmd/benchmark -help.
 QUALITY   ?=
 
@@ -19,7 +20,7 @@ LONG       = $(shell grep -rl --include='*_test.go' '^//go:build long' . | xargs
 FUZZ       = $(shell grep -ro --include='*_test.go' '^func Fuzz[A-Za-z0-9_]*' . | sed -E 's|/[^/]*:func |:|' | sort -u)
 
 .DEFAULT_GOAL := help
-.PHONY: help build test test-race test-long bench intake quality quality-full quality-tune fuzz lint fmt
+.PHONY: help build test test-race test-long bench intake quality quality-full quality-tune fuzz lint vuln fmt
 
 help: ## Show this list
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-12s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -63,6 +64,13 @@ lint: ## Check format, vet, and lint
 	$(GO) vet ./...
 	$(GO) vet -tags long ./...
 	$(TOOL) golangci-lint run --allow-parallel-runners --build-tags long ./...
+
+vuln: ## Look for known vulnerabilities, if their database (VULNDB) can be reached
+	@if reason="$$(curl --fail --silent --show-error --location --max-time 20 --output /dev/null '$(VULNDB)/index/db.json' 2>&1)"; then \
+		$(GO) run golang.org/x/vuln/cmd/govulncheck@v1.10.0 -db '$(VULNDB)' ./cmd/bakewatch; \
+	else \
+		echo "WARNING: govulncheck did not run, because $(VULNDB) can't be reached: $$reason"; \
+	fi
 
 fmt: ## Format all Go files
 	$(TOOL) gofumpt -w .
