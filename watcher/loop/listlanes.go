@@ -18,7 +18,7 @@ func (o *Owner) ListLanes(context.Context) ([]watcher.LaneView, error) {
 	var views []watcher.LaneView
 	for _, published := range o.publishedLaneViews.Range {
 		view, _ := published.(watcher.LaneView)
-		// Disarming changes no lane, so the published reason may be outdated.
+		// Disarming changes no lane, so the loop can't publish it.
 		view.DisarmedReason = o.ActiveSafetyGuardsForService(view.Lane.Service).DisarmedReason
 		if view.OpenWatch != nil {
 			watch := *view.OpenWatch
@@ -38,5 +38,5 @@ func (o *Owner) publishLaneView(h *laneState) {
 			o.Logger.Error("updating the list of watches panicked", "lane", h.ID.String(), "cause", fmt.Sprint(p))
 		}
 	}()
-	o.publishedLaneViews.Store(h.ID, o.laneView(h))
+	o.publishedLaneViews.Store(h.ID, h.viewWithoutDisarming())
 }

@@ -10,8 +10,14 @@ import (
 )
 
 func (o *Owner) viewOfOpenWatch(h *laneState) watcher.WatchView {
+	view := h.viewOfOpenWatchWithoutDisarming()
+	view.DisarmedReason = o.ActiveSafetyGuardsForService(h.ID.Service).DisarmedReason
+	return view
+}
+
+func (h *laneState) viewOfOpenWatchWithoutDisarming() watcher.WatchView {
 	view := h.OpenWatch.ToView(h.ID)
-	view.DisarmedReason, view.LaneSuspendedReason = o.ActiveSafetyGuardsForService(h.ID.Service).DisarmedReason, h.SuspendedReason
+	view.LaneSuspendedReason = h.SuspendedReason
 	if view.LaneSuspendedReason != "" && view.Stage != nil {
 		view.Stage.PromotableSince = time.Time{}
 	}
@@ -69,13 +75,13 @@ func (o *Owner) completeEndedWatchView(ctx context.Context, past watcher.WatchVi
 	return view
 }
 
-func (o *Owner) laneView(h *laneState) watcher.LaneView {
+func (h *laneState) viewWithoutDisarming() watcher.LaneView {
 	view := watcher.LaneView{
 		Lane: h.ID, LiveVersion: h.Ledger.LiveVersion, IsLiveVersionUnwatched: h.Ledger.IsLiveVersionUnwatched, QuarantinedVersions: h.Ledger.QuarantinedVersions, PastWatches: h.Ledger.PastWatches,
-		DisarmedReason: o.ActiveSafetyGuardsForService(h.ID.Service).DisarmedReason, SuspendedReason: h.SuspendedReason,
+		SuspendedReason: h.SuspendedReason,
 	}
 	if h.OpenWatch != nil {
-		w := o.viewOfOpenWatch(h)
+		w := h.viewOfOpenWatchWithoutDisarming()
 		w.Plan, w.Deployment = nil, nil // ShowWatch returns them
 		ruling := *w.Ruling
 		ruling.Evaluations = watcher.EvaluationsWithoutCurves(ruling.Evaluations)
