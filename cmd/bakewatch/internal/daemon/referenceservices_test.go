@@ -100,7 +100,9 @@ func waitForRecentTestEvaluation(t *testing.T, d *Daemon, now time.Time) watcher
 	for {
 		view, err := desk.ShowWatch(t.Context(), watcher.WatchRef{NumberEventIDOrService: "checkout"})
 		if err == nil && len(view.Evaluations) == 1 && !view.Evaluations[0].EvaluatedInstant.Before(now.Add(-30*time.Second)) && view.Evaluations[0].SequentialTest != nil && view.Evaluations[0].SequentialTest.OnHoldReason == "" {
-			return view
+			if view.Evaluations[0].Verdict != rules.VerdictBreached || view.BreachedRuleName != "" { // the ruling comes later
+				return view
+			}
 		}
 		if time.Now().After(deadline) {
 			t.Fatalf("the watch has not caught up: %+v, %v", view.Evaluations, err)
