@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"math"
 	"net/http"
 	"time"
 
@@ -168,7 +169,8 @@ func (a *queryAPI) handleRangeQuery(r *http.Request) (replyData, error) {
 	if step <= 0 {
 		return replyData{}, newInvalidParameterError("step", errors.New("it must be greater than 0"))
 	}
-	if to.Sub(from)/step > maxPointsPerSeries {
+	// Sub stops at 292 years, and a longer range could have enough points to exhaust the memory.
+	if span := to.Sub(from); span/step > maxPointsPerSeries || span == math.MaxInt64 {
 		return replyData{}, badRequestError{fmt.Errorf("exceeded maximum resolution of %d points per series; use a longer step", maxPointsPerSeries)}
 	}
 	return a.runQuery(r, func(ctx context.Context, text string) (promql.Query, error) {

@@ -48,3 +48,10 @@ func TestOtherClientsDoNotUseTheSlotsOfRules(t *testing.T) {
 		t.Errorf("got %s", w.Body)
 	}
 }
+
+func TestRangeOfMillenniaIsRefused(t *testing.T) {
+	form := url.Values{"query": {"none"}, "start": {"0"}, "end": {"1e11"}, "step": {"10d"}}
+	if status, body := callTestServerAPI(t, openTestServerWithSamples(t), "query_range", form); status != http.StatusBadRequest {
+		t.Errorf("got %d: %s", status, body)
+	}
+}
