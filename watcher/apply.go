@@ -25,12 +25,14 @@ func (l Lane) WithEntryApplied(e Entry) Lane {
 	l.LastEntrySeq, l.LastEntryHash = e.Seq, e.Hash
 	apply, known := entryAppliers[e.Kind]
 	switch missing := e.missingRequiredField(); {
+	case e.UnreadableReason != "":
+		l.applyDamagedEntry(e, "can't be read: "+e.UnreadableReason)
 	case e.MustBeUnderstood && (!known || e.SchemaVersion > EntrySchemaVersion):
 		l.SuspendedReason = fmt.Sprintf("Entry %d (%s, schema %d) was written by a newer version of Bakewatch.", e.Seq, e.Kind, e.SchemaVersion)
 	case missing != "":
-		l.SuspendedReason = fmt.Sprintf("Entry %d (%s) has no %s.", e.Seq, e.Kind, missing)
+		l.applyDamagedEntry(e, "has no "+missing)
 	case known && l.isPrerequisiteEntryMissing(e.Kind):
-		l.SuspendedReason = fmt.Sprintf("Entry %d (%s) is out of order, so the journal is incomplete.", e.Seq, e.Kind)
+		l.applyDamagedEntry(e, "is out of order, so the journal is incomplete")
 	case known:
 		apply(&l, e)
 	}
@@ -116,6 +118,7 @@ func applyWatchClosed(l *Lane, e Entry) {
 // the journal from here wouldn't know.
 func (l *Lane) replaceWatchAndClearTransientState(w *Watch) {
 	l.OpenWatch, l.RecentlyNotedEvents, l.recentNotificationDeliveries, l.SuspendedReason = w, nil, nil, ""
+	l.DamageReason = ""
 }
 
 func applyNoteToLane(l *Lane, e Entry) {
@@ -123,7 +126,7 @@ func applyNoteToLane(l *Lane, e Entry) {
 		l.RecentlyNotedEvents = appendAndKeepRecent(l.RecentlyNotedEvents, toSeenDeploymentEvent(*e.Deployment))
 	}
 	if e.NoteTopic == NoteTopicNoPlan {
-		l.Ledger = l.Ledger.withUnwatchedDeploymentApplied(*e.Deployment)
+		l.Ledger, l.DamageReason = l.Ledger.withUnwatchedDeploymentApplied(*e.Deployment), ""
 	}
 	if e.NoteTopic == NoteTopicFalseAlarm {
 		l.Ledger = l.Ledger.withFalseAlarmAndQuarantineEnded(e.NotedEndedWatchSeq)

@@ -15,14 +15,14 @@ import (
 	"github.com/bakewatch/bakewatch/watcher/watchertest"
 )
 
-func TestInvalidOrUnknownEntrySuspendsLane(t *testing.T) {
+func TestUnknownEntrySuspendsLaneAndInvalidOneDamagesIt(t *testing.T) {
 	open := func(l *laneHarness) {
 		l.deployAndPass("2.3.9").submitDeploymentEvent("2.4.0", rules.DeploymentFinished)
 	}
 	for name, c := range map[string]struct {
 		before func(l *laneHarness)
 		entry  watcher.Entry
-		reason string // part of the SuspendedReason; empty if the lane isn't suspended
+		reason string // part of the SuspendedReason or DamageReason; empty if there is none
 	}{
 		"unknown critical kind":                   {open, watcher.Entry{Kind: "vetoed", MustBeUnderstood: true}, "vetoed"},
 		"unknown critical kind during a rollback": {func(l *laneHarness) { l.deployBreachAndStartRollback() }, watcher.Entry{Kind: "vetoed", MustBeUnderstood: true}, "vetoed"},
@@ -57,13 +57,16 @@ func TestInvalidOrUnknownEntrySuspendsLane(t *testing.T) {
 			c.before(l)
 			c.entry.Lane, c.entry.Seq = watchertest.CheckoutLaneID, 99
 			l.Lane = l.WithEntryApplied(c.entry)
-			if (l.SuspendedReason != "") != (c.reason != "") || !strings.Contains(l.SuspendedReason, c.reason) {
-				t.Fatalf("suspended because of %q, want %q", l.SuspendedReason, c.reason)
+			if got := l.SuspendedReason + l.DamageReason; (got != "") != (c.reason != "") || !strings.Contains(got, c.reason) {
+				t.Fatalf("got the reason %q, want %q", got, c.reason)
 			}
 			if l.LastEntrySeq != 99 {
 				t.Errorf("LastSeq is %d", l.LastEntrySeq)
 			}
-			if c.reason == "" {
+			if !c.entry.MustBeUnderstood {
+				if got := l.submitDeploymentEvent("3", rules.DeploymentFinished); got != "opened" || l.DamageReason != "" {
+					t.Errorf("the next deployment wrote %q and left the damage %q", got, l.DamageReason)
+				}
 				return
 			}
 			if got := l.advanceClock(time.Hour).submitVerdicts(rules.VerdictHealthy) + l.submitDeploymentEvent("3", rules.DeploymentFinished); got != "" {

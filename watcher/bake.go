@@ -83,7 +83,7 @@ func (w *Watch) describeRollback() string {
 
 // formatRecoveryTime returns text such as "7s (expected: 2s)".
 func formatRecoveryTime(took time.Duration, rollback rules.RollbackSpec) string {
-	text := rules.Duration(took.Round(time.Second)).String()
+	text := rules.Duration(max(0, took).Round(time.Second)).String()
 	if rollback.ExpectedDuration > 0 {
 		text += fmt.Sprintf(" (expected: %s)", rollback.ExpectedDuration)
 	}

@@ -80,6 +80,7 @@ type LaneView struct {
 	PastWatches            []PastWatch  `json:"past,omitempty"`
 	DisarmedReason         string       `json:"disarmed,omitempty"`
 	SuspendedReason        string       `json:"set_aside,omitempty"`
+	DamageReason           string       `json:"damaged,omitempty"`
 }
 
 // WatchView is a watch as people see it. In lists, and once the journal has dropped the

@@ -62,6 +62,8 @@ type Entry struct {
 	// lane's last sequence known to the writer.
 	Seq  uint64 `json:"-"`
 	Hash string `json:"-"`
+	// UnreadableReason is set by the journal if it can't decode the entry. Then only Lane, Kind, At, Seq and Hash are known.
+	UnreadableReason string `json:"-"`
 
 	Deployment           *rules.Deployment       `json:"deployment,omitempty"` // opened, step, noted
 	StepReachedAt        time.Time               `json:"reached,omitzero"`     // opened: if later than the start

@@ -81,7 +81,7 @@ func (l Ledger) withoutSuspicion(version string) Ledger {
 // withPassedVersion makes a version that passed a whole watch the best rollback target. That ends its quarantine.
 func (l Ledger) withPassedVersion(version string) Ledger {
 	l = l.withoutSuspicion(version)
-	l.HealthyVersions = withVersionLast(l.HealthyVersions, version)
+	l.HealthyVersions, l.DamagedEntrySeq = withVersionLast(l.HealthyVersions, version), 0
 	return l
 }
 

@@ -18,6 +18,8 @@ type Lane struct {
 	OpenWatch     *Watch // nil if nothing is watched
 	// RecentlyNotedEvents are events that were noted since the last watch opened or closed, newest last.
 	RecentlyNotedEvents []SeenDeploymentEvent
+	// DamageReason names a damaged entry since the last watch opened or closed. Empty: there is none.
+	DamageReason string
 	// SuspendedReason says why this replica doesn't act on the lane. Empty: it does.
 	SuspendedReason         string
 	BudgetLaneChargeEntries []Entry

@@ -319,8 +319,8 @@ func checkLaneInvariantsOnRandomInputs(t *rapid.T, p *rules.Plan, drawInput func
 
 // assertLaneInvariants checks what holds between two inputs.
 func assertLaneInvariants(t *rapid.T, l *laneHarness) {
-	if l.SuspendedReason != "" {
-		t.Fatalf("lane suspended: %s", l.SuspendedReason)
+	if reason := l.SuspendedReason + l.DamageReason; reason != "" {
+		t.Fatalf("lane suspended or damaged: %s", reason)
 	}
 	if len(l.Ledger.PastWatches) > 20 || len(l.Ledger.QuarantinedVersions) > 100 || len(l.RecentlyNotedEvents) > 100 {
 		t.Fatalf("the lane grows without limit: %d past watches, %d quarantined versions, %d events", len(l.Ledger.PastWatches), len(l.Ledger.QuarantinedVersions), len(l.RecentlyNotedEvents))

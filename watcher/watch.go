@@ -117,7 +117,7 @@ func (w *Watch) toPastWatch(at time.Time, outcome WatchOutcome, reason string) P
 	if w.RollbackIntent != nil {
 		line.AttemptedRollbackTarget = w.RollbackIntent.Subject.TargetVersion
 		if w.RollbackResult != nil && w.HasRollbackOrFallbackSucceeded() {
-			line.RollbackDuration = rules.Duration(w.RollbackEndedAt.Sub(w.RollbackIntendedAt))
+			line.RollbackDuration = rules.Duration(max(0, w.RollbackEndedAt.Sub(w.RollbackIntendedAt))) // two replicas, two clocks
 		}
 	}
 	if reason == "" {

@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"errors"
+	"slices"
 
 	"github.com/spf13/cobra"
 
@@ -62,12 +63,15 @@ func (p *cliProgram) printJournalVerificationAndReturnFailure(r journalVerificat
 		p.printJournalVerificationAsText(r)
 	}
 	switch {
-	case len(r.Violations) > 0:
+	case slices.ContainsFunc(r.Violations, func(v nats.IntegrityViolation) bool { return !v.IsUnreadable }):
 		return withErrorHint(errors.New("the journal was changed after it was written"),
 			"keep a copy of the stream, and find out who can write to it")
 	case r.AuthorityAudit != nil && len(r.AuthorityAudit.Findings) > 0:
 		return withErrorHint(errors.New("a rollback wasn't allowed by its plan"),
 			"disarm rollbacks, keep a copy of the stream, and report this as a bug")
+	case len(r.Violations) > 0:
+		return withErrorHint(errors.New("the journal has damaged entries, but its hashes show no later change"),
+			`if "bakewatch list" still names one, announce the live version of that service again with --retry`)
 	}
 	return nil
 }

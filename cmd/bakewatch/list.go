@@ -124,6 +124,9 @@ func formatLaneDetails(lane watcher.LaneView) (details []string) {
 	if lane.SuspendedReason != "" {
 		details = append(details, "Not watched until you restart Bakewatch. "+lane.SuspendedReason)
 	}
+	if lane.DamageReason != "" {
+		details = append(details, lane.DamageReason+" The next deployment is watched as usual.")
+	}
 	if len(lane.QuarantinedVersions) > 0 {
 		details = append(details, "Quarantined: "+strings.Join(lane.QuarantinedVersions, ", ")+".")
 	}

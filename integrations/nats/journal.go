@@ -98,7 +98,7 @@ func (j *Journal) completeAndEncodeEntry(ctx context.Context, token string, e *w
 		}
 		e.PreviousLaneEntryHash = prev
 	}
-	body, err := json.Marshal(e)
+	body, err := j.encodeReadableEntry(token, e)
 	if err != nil {
 		return nil, err
 	}

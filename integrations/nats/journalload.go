@@ -3,7 +3,6 @@ package nats
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"log/slog"
 	"slices"
@@ -24,49 +23,37 @@ type latestWatchSpan struct {
 }
 
 // LoadEntriesToRebuildEachLane calls fold for every lane with the entries that ReadEntriesToRebuildLane
-// returns. It doesn't read the whole history. If a lane has a damaged entry, it loads all others and
-// returns a *DamagedLanesError. An error from fold ends the load.
+// returns. It doesn't read the whole history. An error from fold ends the load.
 func (j *Journal) LoadEntriesToRebuildEachLane(ctx context.Context, fold func(rules.LaneID, []watcher.Entry) error) error {
 	spans, err := j.findLatestWatchSpans(ctx)
 	if err != nil {
 		return fmt.Errorf("load the journal: %w", err)
 	}
-	var damages []error
 	for chunk := range slices.Chunk(spans, maxLanesPerRead) {
 		lanes, err := j.readLatestWatchEntriesByLane(ctx, chunk)
 		if err != nil {
 			return fmt.Errorf("load the journal: %w", err)
 		}
 		for _, s := range chunk {
-			if damage := lanes[s.laneSubjectToken].damageErr; damage != nil {
-				j.log.Error("can't load lane", slog.String("token", s.laneSubjectToken), slog.Any("error", damage))
-				damages = append(damages, damage)
-				continue
-			}
-			if err := j.passLaneEntriesToCallback(s.laneSubjectToken, lanes[s.laneSubjectToken].entries, fold); err != nil {
+			if err := j.passLaneEntriesToCallback(ctx, s.laneSubjectToken, lanes[s.laneSubjectToken].entries, fold); err != nil {
 				return err
 			}
 		}
 	}
-	if len(damages) > 0 {
-		return &DamagedLanesError{damages}
-	}
 	return nil
 }
 
-// DamagedLanesError says that some lanes could not be loaded. All others were.
-type DamagedLanesError struct{ LaneErrors []error }
-
-func (e *DamagedLanesError) Error() string   { return errors.Join(e.LaneErrors...).Error() }
-func (e *DamagedLanesError) Unwrap() []error { return e.LaneErrors }
-
-func (j *Journal) passLaneEntriesToCallback(token string, entries []watcher.Entry, fold func(rules.LaneID, []watcher.Entry) error) error {
-	if len(entries) == 0 {
-		return nil // deleted in the meantime because of their age
+func (j *Journal) passLaneEntriesToCallback(ctx context.Context, token string, entries []watcher.Entry, fold func(rules.LaneID, []watcher.Entry) error) error {
+	entries, err := j.completeEntriesToRebuildLane(ctx, token, entries)
+	if err != nil || len(entries) == 0 {
+		return err
 	}
-	last := entries[len(entries)-1]
-	j.rememberLastEntry(token, last)
-	return fold(last.Lane, trimBeforeLastOpenedOrClosed(entries))
+	named := slices.IndexFunc(entries, namesItsLane)
+	if named < 0 { // its next deployment finds these entries
+		j.log.Error("no entry of a lane can be read, so its service is unknown", slog.Uint64("entry", entries[0].Seq), slog.String("error", entries[0].UnreadableReason))
+		return nil
+	}
+	return fold(entries[named].Lane, entries)
 }
 
 // findLatestWatchSpans finds all lanes by the last message of each subject.
@@ -110,9 +97,8 @@ func (j *Journal) findLatestWatchSpans(ctx context.Context) ([]latestWatchSpan, 
 }
 
 type loadedLaneEntries struct {
-	firstSeq  uint64
-	entries   []watcher.Entry
-	damageErr error
+	firstSeq uint64
+	entries  []watcher.Entry
 }
 
 func (j *Journal) readLatestWatchEntriesByLane(ctx context.Context, chunk []latestWatchSpan) (map[string]*loadedLaneEntries, error) {
@@ -127,15 +113,9 @@ func (j *Journal) readLatestWatchEntriesByLane(ctx context.Context, chunk []late
 	err := j.scanMessages(ctx, chunk[0].firstSeq, end, subjects, func(msg jetstream.Msg, seq uint64) error {
 		token, _, _ := parseLaneTokenAndEntryKind(msg.Subject())
 		lane := lanes[token]
-		if lane == nil || seq < lane.firstSeq || lane.damageErr != nil {
-			return nil
+		if lane != nil && seq >= lane.firstSeq {
+			lane.entries = append(lane.entries, decodeEntryOrPlaceholder(msg, seq))
 		}
-		e, err := decodeEntry(msg.Subject(), seq, msg.Data())
-		if err != nil {
-			lane.damageErr = err
-			return nil
-		}
-		lane.entries = append(lane.entries, e)
 		return nil
 	})
 	return lanes, err

@@ -19,7 +19,7 @@ const (
 )
 
 // ReadEntriesToRebuildLane returns a lane's entries since the last "opened" or "closed" entry, including it. If
-// there is neither, it returns all entries. The error can be a *DamagedEntryError.
+// there is neither, it returns all entries. Entries that can't be decoded have an UnreadableReason.
 func (j *Journal) ReadEntriesToRebuildLane(ctx context.Context, lane rules.LaneID) ([]watcher.Entry, error) {
 	entries, err := j.readLatestWatchEntries(ctx, laneSubjectToken(lane))
 	if err != nil {
@@ -46,8 +46,20 @@ func (j *Journal) readLatestWatchEntries(ctx context.Context, token string) ([]w
 	if err != nil {
 		return nil, err
 	}
-	if n := len(entries); n > 0 {
-		j.rememberLastEntry(token, entries[n-1])
+	return j.completeEntriesToRebuildLane(ctx, token, entries)
+}
+
+// completeEntriesToRebuildLane makes a lane's latest entries start at one with a readable ledger, if there is any.
+func (j *Journal) completeEntriesToRebuildLane(ctx context.Context, token string, entries []watcher.Entry) (_ []watcher.Entry, err error) {
+	if len(entries) == 0 {
+		return nil, nil // deleted in the meantime because of their age
+	}
+	last := entries[len(entries)-1]
+	j.rememberLastEntry(token, last)
+	if isUnreadable(entries[0]) {
+		if entries, err = j.readLaneRange(ctx, token, 1, last.Seq); err != nil {
+			return nil, err
+		}
 	}
 	return trimBeforeLastOpenedOrClosed(entries), nil
 }
@@ -64,7 +76,7 @@ func (j *Journal) ReadWatch(ctx context.Context, lane rules.LaneID, watch, upTo 
 		return nil, fmt.Errorf("read watch %d of lane %s from the journal: %w", watch, lane, err)
 	}
 	kept := entries[:0]
-	for _, e := range entries {
+	for _, e := range withoutUnreadableEntries(entries) {
 		if e.WatchSeq == watch || e.Seq == watch || e.Seq == upTo {
 			kept = append(kept, e)
 		}
@@ -82,7 +94,7 @@ func (j *Journal) ReadLaneFromSeq(ctx context.Context, lane rules.LaneID, seq ui
 	if err != nil {
 		return nil, fmt.Errorf("read lane %s since entry %d from the journal: %w", lane, seq, err)
 	}
-	return entries, nil
+	return withoutUnreadableEntries(entries), nil
 }
 
 // readLaneRange reads a lane's entries between two sequences. The lane must have an entry at or
@@ -90,20 +102,16 @@ func (j *Journal) ReadLaneFromSeq(ctx context.Context, lane rules.LaneID, seq ui
 func (j *Journal) readLaneRange(ctx context.Context, token string, from, to uint64) ([]watcher.Entry, error) {
 	var entries []watcher.Entry
 	err := j.scanMessages(ctx, from, to, []string{laneSubjectFilter(token)}, func(msg jetstream.Msg, seq uint64) error {
-		e, err := decodeEntry(msg.Subject(), seq, msg.Data())
-		if err != nil {
-			return err
-		}
-		entries = append(entries, e)
+		entries = append(entries, decodeEntryOrPlaceholder(msg, seq))
 		return nil
 	})
 	return entries, err
 }
 
-// trimBeforeLastOpenedOrClosed returns the entries since the last "opened" or "closed" entry.
+// trimBeforeLastOpenedOrClosed returns the entries since the last readable "opened" or "closed" entry.
 func trimBeforeLastOpenedOrClosed(entries []watcher.Entry) []watcher.Entry {
 	for i := len(entries) - 1; i >= 0; i-- {
-		if entries[i].Kind == watcher.EntryWatchOpened || entries[i].Kind == watcher.EntryWatchClosed {
+		if e := entries[i]; !isUnreadable(e) && (e.Kind == watcher.EntryWatchOpened || e.Kind == watcher.EntryWatchClosed) {
 			return entries[i:]
 		}
 	}

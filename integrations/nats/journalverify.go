@@ -15,6 +15,8 @@ type IntegrityViolation struct {
 	Lane        rules.LaneID `json:"lane,omitzero"` // empty if unknown
 	Seq         uint64       `json:"seq"`
 	Description string       `json:"what"`
+	// IsUnreadable means that the entry can't be decoded. That alone doesn't show that it was changed.
+	IsUnreadable bool `json:"unreadable,omitempty"`
 }
 
 func (f IntegrityViolation) String() string {
@@ -81,15 +83,14 @@ func (v *journalVerifier) verifyMessage(msg jetstream.Msg, seq uint64) error {
 	}
 	before, known := v.lastSeqAndHashByLane[token]
 	v.lastSeqAndHashByLane[token] = lastSeqAndHashOfLane{seq: seq, hash: hashEntryBody(msg.Data())}
-	e, err := decodeEntry(msg.Subject(), seq, msg.Data())
-	if err != nil {
-		v.addViolation(rules.LaneID{}, seq, "can't be read: %v", err)
-		return nil
-	}
-	if v.onEntry != nil {
+	e := decodeEntryOrPlaceholder(msg, seq)
+	if isUnreadable(e) {
+		v.Violations = append(v.Violations, IntegrityViolation{Lane: e.Lane, Seq: seq, Description: "can't be read: " + e.UnreadableReason, IsUnreadable: true})
+	} else if v.onEntry != nil {
 		v.onEntry(e)
 	}
 	switch {
+	case isUnreadable(e) && !namesItsLane(e): // the hash in it is lost too
 	case known && e.PreviousLaneEntryHash != before.hash:
 		v.addViolation(e.Lane, seq, "does not follow entry %d, which was changed, or an entry between them is missing", before.seq)
 	case !known && e.PreviousLaneEntryHash != "" && !v.isStartTruncated:

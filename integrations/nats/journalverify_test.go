@@ -102,7 +102,7 @@ func TestVerify(t *testing.T) {
 	})
 }
 
-func TestLoadAllSkipsDamagedLane(t *testing.T) {
+func TestDamagedLaneIsLoadedFromItsLastReadableLedger(t *testing.T) {
 	conn := startEmbeddedServerAndConnect(t, t.TempDir())
 	j := openJournal(t, conn)
 	appendJournalEntries(t, j, checkoutLaneID, 0, watcher.EntryWatchOpened)
@@ -115,23 +115,26 @@ func TestLoadAllSkipsDamagedLane(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	subject := strings.TrimSuffix(first.Subject, "opened") + "ruled"
+	subject := strings.TrimSuffix(first.Subject, "opened") + "closed"
 	damaged := publishEvent(t, conn, subject, []byte(`{"kind":`), nil)
 
-	var loaded []rules.LaneID
-	err = j.LoadEntriesToRebuildEachLane(t.Context(), func(lane rules.LaneID, _ []watcher.Entry) error {
-		loaded = append(loaded, lane)
+	loaded := map[rules.LaneID][]watcher.Entry{}
+	err = j.LoadEntriesToRebuildEachLane(t.Context(), func(lane rules.LaneID, entries []watcher.Entry) error {
+		loaded[lane] = entries
 		return nil
 	})
-	var damage *nats.DamagedEntryError
-	if !errors.As(err, &damage) || damage.Seq != damaged {
-		t.Errorf("got %v, want a DamagedEntryError for entry %d", err, damaged)
+	read, readErr := j.ReadEntriesToRebuildLane(t.Context(), checkoutLaneID)
+	if err := errors.Join(err, readErr); err != nil || len(loaded) != 2 {
+		t.Fatalf("loaded %d lanes: %v", len(loaded), err)
 	}
-	if len(loaded) != 1 || loaded[0] != searchServiceLaneID {
-		t.Errorf("loaded %v, want only %v", loaded, searchServiceLaneID)
+	for _, entries := range [][]watcher.Entry{loaded[checkoutLaneID], read} {
+		if len(entries) != 2 || entries[1].Seq != damaged || entries[1].UnreadableReason == "" {
+			t.Errorf("got %+v, want the opened entry and a placeholder", entries)
+		}
 	}
-	if _, err := j.ReadEntriesToRebuildLane(t.Context(), checkoutLaneID); !errors.As(err, &damage) {
-		t.Errorf("read the damaged lane: got %v, want a DamagedEntryError", err)
+	appendJournalEntries(t, j, checkoutLaneID, damaged, watcher.EntryWatchOpened)
+	if v, err := j.Verify(t.Context(), nil); err != nil || len(v.Violations) != 1 || !v.Violations[0].IsUnreadable {
+		t.Errorf("got %+v, %v, want one unreadable entry and an intact chain", v, err)
 	}
 }
 

@@ -72,7 +72,7 @@ func (o *Owner) completeEndedWatchView(ctx context.Context, past watcher.WatchVi
 func (o *Owner) laneView(h *laneState) watcher.LaneView {
 	view := watcher.LaneView{
 		Lane: h.ID, LiveVersion: h.Ledger.LiveVersion, IsLiveVersionUnwatched: h.Ledger.IsLiveVersionUnwatched, QuarantinedVersions: h.Ledger.QuarantinedVersions, PastWatches: h.Ledger.PastWatches,
-		DisarmedReason: o.ActiveSafetyGuardsForService(h.ID.Service).DisarmedReason, SuspendedReason: h.SuspendedReason,
+		DisarmedReason: o.ActiveSafetyGuardsForService(h.ID.Service).DisarmedReason, SuspendedReason: h.SuspendedReason, DamageReason: h.DamageReason,
 	}
 	if h.OpenWatch != nil {
 		w := o.viewOfOpenWatch(h)

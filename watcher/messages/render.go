@@ -19,10 +19,11 @@ func BuildMessageAboutLastEntry(entries []watcher.Entry) (actions.Message, []act
 	}
 	last := entries[len(entries)-1]
 	before := watcher.RebuildLane(last.Lane, entries[:len(entries)-1])
+	before.DamageReason = "" // only damage of the last entry prevents its message
 	after := before.WithEntryApplied(last)
 	render, known := renderersByEntryKind[last.Kind]
 	w := cmp.Or(after.OpenWatch, before.OpenWatch)
-	if !known || after.SuspendedReason != "" || w == nil && entryKindsNeedingWatch[last.Kind] {
+	if !known || after.SuspendedReason != "" || after.DamageReason != "" || w == nil && entryKindsNeedingWatch[last.Kind] {
 		return actions.Message{}, nil
 	}
 	m := newMessageWithCommonFields(w, last)

@@ -67,8 +67,8 @@ func (l *laneWithRecordBuilder) applyInput(in watcher.LaneInput) *laneWithRecord
 		l.lastEntrySeq++
 		e.Seq = l.lastEntrySeq
 		l.Lane = l.WithEntryApplied(e)
-		if l.SuspendedReason != "" {
-			l.t.Fatal(l.SuspendedReason)
+		if reason := l.SuspendedReason + l.DamageReason; reason != "" {
+			l.t.Fatal(reason)
 		}
 		l.AddEntry(e)
 	}

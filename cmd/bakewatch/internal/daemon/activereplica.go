@@ -71,17 +71,11 @@ func (d *Daemon) runAsActiveReplica(ctx context.Context, epoch uint64) error {
 }
 
 // loadLanesWithRetries retries until it has read all lanes, because without them open watches would be
-// forgotten. It continues without damaged lanes.
+// forgotten.
 func (d *Daemon) loadLanesWithRetries(ctx context.Context, owner *loop.Owner) error {
 	pace := backoff.NewExponentialBackOff(backoff.WithMaxInterval(5*time.Second), backoff.WithMaxElapsedTime(0))
 	return backoff.RetryNotify(func() error {
-		err := owner.LoadJournal(ctx)
-		var damaged *nats.DamagedLanesError
-		if errors.As(err, &damaged) {
-			d.cfg.Log.Error("some lanes are damaged and not watched", "lanes", len(damaged.LaneErrors), "err", err)
-			return nil
-		}
-		return err
+		return owner.LoadJournal(ctx)
 	}, backoff.WithContext(pace, ctx), func(err error, pause time.Duration) {
 		d.cfg.Log.Error("reading the journal failed; no rules are evaluated until it succeeds", "err", err, "retry_in", pause)
 	})

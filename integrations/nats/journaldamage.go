@@ -1,0 +1,45 @@
+package nats
+
+import (
+	"encoding/json"
+	"errors"
+	"slices"
+
+	"github.com/nats-io/nats.go/jetstream"
+
+	"github.com/bakewatch/bakewatch/actions"
+	"github.com/bakewatch/bakewatch/rules"
+	"github.com/bakewatch/bakewatch/watcher"
+)
+
+const maxUnreadableReasonLength = 160
+
+// decodeEntryOrPlaceholder returns the entry, or what is known about it and why it can't be read. A placeholder
+// keeps its place in the lane, so that the next entry can follow it.
+func decodeEntryOrPlaceholder(msg jetstream.Msg, seq uint64) watcher.Entry {
+	e, err := decodeEntry(msg.Subject(), seq, msg.Data())
+	if err == nil {
+		return e
+	}
+	token, kind, _ := parseLaneTokenAndEntryKind(msg.Subject())
+	e = watcher.Entry{
+		Kind: kind, At: toReceivedMessage(msg).StoredAt.UTC(), Seq: seq, Hash: hashEntryBody(msg.Data()),
+		UnreadableReason: actions.TruncateText(actions.ToPrintableSingleLine(errors.Unwrap(err).Error()), maxUnreadableReasonLength),
+	}
+	var header struct {
+		Lane         rules.LaneID `json:"lane"`
+		PreviousHash string       `json:"prev"`
+	}
+	if json.Unmarshal(msg.Data(), &header) == nil && laneSubjectToken(header.Lane) == token {
+		e.Lane, e.PreviousLaneEntryHash = header.Lane, header.PreviousHash
+	}
+	return e
+}
+
+func isUnreadable(e watcher.Entry) bool { return e.UnreadableReason != "" }
+
+func namesItsLane(e watcher.Entry) bool { return e.Lane != rules.LaneID{} }
+
+func withoutUnreadableEntries(entries []watcher.Entry) []watcher.Entry {
+	return slices.DeleteFunc(entries, isUnreadable)
+}

@@ -1,0 +1,50 @@
+package watcher
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"github.com/bakewatch/bakewatch/actions/authority"
+)
+
+// applyDamagedEntry assumes the worst about an entry whose content is lost. The lane isn't suspended: its next
+// deployment is watched as usual.
+func (l *Lane) applyDamagedEntry(e Entry, problem string) {
+	l.DamageReason = cmp.Or(l.DamageReason, fmt.Sprintf("Journal entry %d (%s) %s.", e.Seq, e.Kind, problem))
+	switch w := l.OpenWatch; {
+	case e.Kind == EntryVerdicts, e.Kind == EntryNotificationDeliveryEnded:
+		// Without them Bakewatch may do no more than with them, so the watch goes on.
+	case e.Kind == EntryBudgetCharged:
+		e.BudgetCharge = &RollbackBudgetCharge{} // counts against the budget of all services
+		l.BudgetLaneChargeEntries = append(slices.Clip(l.BudgetLaneChargeEntries), e)
+	case e.Kind == EntryWatchClosed && w != nil && w.RollbackResult != nil:
+		l.abandonOpenWatch(e) // the entries before it tell how the watch ended
+	default:
+		l.abandonOpenWatch(e)
+		l.Ledger.DamagedEntrySeq = e.Seq
+	}
+}
+
+// abandonOpenWatch ends the watch without acting, because the lost entry may have been a veto or a newer deployment.
+func (l *Lane) abandonOpenWatch(damaged Entry) {
+	l.Ledger = l.Ledger.withUnclearLiveVersion()
+	w, outcome := l.OpenWatch, OutcomeUndecided
+	switch {
+	case w == nil:
+		return
+	case w.RollbackResult != nil:
+		outcome = w.outcomeIfSupersededNow()
+	case w.RollbackDecision != nil:
+		outcome = OutcomeRollbackResultUnknown
+	}
+	l.Ledger, l.OpenWatch = l.Ledger.withPastWatch(w.toPastWatch(damaged.At, outcome, l.DamageReason)), nil
+}
+
+// doubtTargetAfterDamage makes people confirm a target from before a damaged entry.
+func (l Ledger) doubtTargetAfterDamage(target authority.RollbackTarget) authority.RollbackTarget {
+	if l.DamagedEntrySeq != 0 && target.Version != "" && target.DoubtReason == "" {
+		target.DoubtReason = fmt.Sprintf("Journal entry %d is damaged, so Bakewatch may have missed a deployment that can't be undone.", l.DamagedEntrySeq)
+	}
+	return target
+}
