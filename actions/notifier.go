@@ -74,6 +74,8 @@ type Message struct {
 	Owner       string `json:"owner,omitempty"`
 	Cluster     string `json:"cluster,omitempty"` // the Bakewatch cluster; watches are numbered within it
 	Watch       string `json:"watch,omitempty"`   // messages with the same watch belong to one thread or incident
+	// ProblemID is the same in the messages about the start and the end of a problem that belongs to no watch.
+	ProblemID string `json:"problem,omitempty"`
 	// SupersededWatch ended when this message's watch was opened, together with its open question.
 	SupersededWatch *SupersededWatch  `json:"supersedes,omitempty"`
 	IncidentState   AttentionState    `json:"attention,omitempty"`

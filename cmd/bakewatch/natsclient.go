@@ -58,7 +58,10 @@ func newPublishEventFunc(conn *nats.Conn, key *signing.PrivateKey) publishEventF
 			msg.Header = headers
 		}
 		_, err := conn.JetStream().PublishMsg(ctx, msg)
+		refusal, isRefused := errors.AsType[*jetstream.APIError](err)
 		switch {
+		case isRefused:
+			return fmt.Errorf("announce on %s: %s", subject, refusal.Description)
 		case errors.Is(err, jetstream.ErrNoStreamResponse):
 			return &exitError{
 				exitCode: exitCodeFailed, err: fmt.Errorf("announce on %s: the event wasn't stored, because no stream has this subject", subject),

@@ -144,10 +144,8 @@ func (c *Conn) JetStream() jetstream.JetStream { return c.js }
 
 // CheckReady returns an error if the connection is down or the embedded server can't write.
 func (c *Conn) CheckReady() error {
-	if c.embeddedServer != nil {
-		if err := c.embeddedServer.checkHealth(); err != nil {
-			return err
-		}
+	if err := c.CheckEmbeddedStore(); err != nil {
+		return err
 	}
 	if status := c.nc.Status(); status != nats.CONNECTED {
 		return fmt.Errorf("NATS at %s is not connected: %s", c.displayAddress(), status)

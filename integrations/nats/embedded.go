@@ -5,7 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"net"
 	"os"
+	"sync/atomic"
 	"time"
 
 	"github.com/gofrs/flock"
@@ -16,11 +18,13 @@ import (
 
 // embeddedServer is a NATS server in this process. It locks its store directory.
 type embeddedServer struct {
-	server         *server.Server
+	server         atomic.Pointer[server.Server] // replaced after a disk error
+	options        *server.Options
 	serverLoginKey nkeys.KeyPair
 	storeDir       string
 	storeLock      *flock.Flock
 	log            *serverLog
+	outage         atomic.Pointer[error] // nil unless the store is closed because of a disk error
 }
 
 func lockStoreAndStartEmbeddedServer(ctx context.Context, cfg Config) (_ *embeddedServer, err error) {
@@ -39,20 +43,37 @@ func lockStoreAndStartEmbeddedServer(ctx context.Context, cfg Config) (_ *embedd
 	if e.serverLoginKey, err = loadOrCreateServerLoginKey(cfg.StoreDir); err != nil {
 		return nil, err
 	}
-	options, err := e.serverStartOptions(cfg)
-	if err != nil {
+	if e.options, err = e.serverStartOptions(cfg); err != nil {
 		return nil, err
 	}
-	if e.server, err = server.NewServer(options); err != nil {
-		return nil, fmt.Errorf("configure embedded NATS: %w", err)
-	}
-	e.server.SetLoggerV2(e.log, false, false, false)
-	go e.server.Start()
-	if err = e.waitUntilReady(ctx); err != nil {
-		return nil, err
-	}
-	return e, writeAddressFile(cfg.StoreDir, e.server.ClientURL())
+	return e, e.start(ctx)
 }
+
+func (e *embeddedServer) start(ctx context.Context) error {
+	s, err := server.NewServer(e.options.Clone())
+	if err != nil {
+		return fmt.Errorf("configure embedded NATS: %w", err)
+	}
+	s.SetLoggerV2(e.log, false, false, false)
+	e.server.Store(s)
+	go s.Start()
+	if err := e.waitUntilReady(ctx); err != nil {
+		return err
+	}
+	if address, ok := s.Addr().(*net.TCPAddr); ok {
+		e.options.Port = address.Port // so that clients find the next server too
+	}
+	return writeAddressFile(e.storeDir, s.ClientURL())
+}
+
+func (e *embeddedServer) stop() {
+	s := e.server.Load()
+	s.Shutdown()
+	s.WaitForShutdown()
+}
+
+// InProcessConn implements nats.InProcessConnProvider.
+func (e *embeddedServer) InProcessConn() (net.Conn, error) { return e.server.Load().InProcessConn() }
 
 func (e *embeddedServer) serverStartOptions(cfg Config) (*server.Options, error) {
 	host, port, err := cfg.parseListenAddress()
@@ -78,6 +99,9 @@ func (e *embeddedServer) serverStartOptions(cfg Config) (*server.Options, error)
 		MaxPayload: EmbeddedServerMaxPayload,
 		NoSigs:     true,
 
+		// By default, the limit is a share of the space that is free at the start, however much is freed later.
+		JetStreamMaxStore: 1 << 60,
+
 		DisableJetStreamBanner: true,
 	}, nil
 }
@@ -85,7 +109,7 @@ func (e *embeddedServer) serverStartOptions(cfg Config) (*server.Options, error)
 // waitUntilReady waits until the server accepts connections. Reading a large store can take
 // long, so only the context limits the wait.
 func (e *embeddedServer) waitUntilReady(ctx context.Context) error {
-	for !e.server.ReadyForConnections(100 * time.Millisecond) {
+	for !e.server.Load().ReadyForConnections(100 * time.Millisecond) {
 		if err := e.log.fatalError(); err != nil {
 			return err
 		}
@@ -101,10 +125,10 @@ func (e *embeddedServer) checkHealth() error {
 	if err := e.log.fatalError(); err != nil {
 		return err
 	}
-	if !e.server.Running() {
+	if !e.server.Load().Running() {
 		return errors.New("embedded NATS has stopped")
 	}
-	if !e.server.JetStreamEnabled() {
+	if !e.server.Load().JetStreamEnabled() {
 		return errors.New("embedded NATS has disabled JetStream; see its errors in the log")
 	}
 	return nil
@@ -116,14 +140,13 @@ func (e *embeddedServer) clientOptions() ([]nats.Option, error) {
 	if err != nil {
 		return nil, fmt.Errorf("read the store's key: %w", err)
 	}
-	return []nats.Option{nats.InProcessServer(e.server), nats.Nkey(public, e.serverLoginKey.Sign)}, nil
+	return []nats.Option{nats.InProcessServer(e), nats.Nkey(public, e.serverLoginKey.Sign)}, nil
 }
 
 // stopAndUnlockStore shuts the server down and unlocks the store. The server may not have started.
 func (e *embeddedServer) stopAndUnlockStore() {
-	if e.server != nil {
-		e.server.Shutdown()
-		e.server.WaitForShutdown()
+	if e.server.Load() != nil {
+		e.stop()
 		if err := writeAddressFile(e.storeDir, ""); err != nil {
 			e.log.log.Warn("can't clear the address file", slog.Any("error", err))
 		}

@@ -28,6 +28,7 @@ type Journal struct {
 	log            *slog.Logger
 	maxEntrySize   int // bytes
 	appendTimeouts appendTimeouts
+	checkStore     func() error
 
 	mu                   sync.Mutex
 	lastSeqAndHashByLane map[string]lastSeqAndHashOfLane // by lane token; the next entry contains the hash
@@ -54,7 +55,7 @@ func (c *Conn) Journal(ctx context.Context) (*Journal, error) {
 		return nil, fmt.Errorf("open the journal: %w", err)
 	}
 	return &Journal{
-		js: c.js, stream: stream, log: c.log, maxEntrySize: int(c.nc.MaxPayload()),
+		js: c.js, stream: stream, log: c.log, maxEntrySize: int(c.nc.MaxPayload()), checkStore: c.CheckEmbeddedStore,
 		appendTimeouts:       appendTimeouts{perRequest: c.cfg.Timeout * 2 / 5, confirmationAndRetries: c.cfg.Timeout * 3 / 5},
 		lastSeqAndHashByLane: map[string]lastSeqAndHashOfLane{},
 	}, nil
@@ -109,13 +110,16 @@ func (j *Journal) completeAndEncodeEntry(ctx context.Context, token string, e *w
 }
 
 func (j *Journal) publishEntryExactlyOnce(ctx context.Context, token string, e watcher.Entry, body []byte) (uint64, error) {
+	if err := j.checkStore(); err != nil {
+		return 0, err
+	}
 	seq, err := j.publishEntry(ctx, token, e, body)
 	if err == nil {
 		return seq, nil
 	}
 	ctx, cancel := context.WithTimeoutCause(ctx, j.appendTimeouts.confirmationAndRetries, errors.New("the journal does not respond"))
 	defer cancel()
-	return backoff.RetryWithData(func() (uint64, error) {
+	seq, retryErr := backoff.RetryWithData(func() (uint64, error) {
 		found, readErr := j.findOwnWrite(ctx, token, e)
 		switch {
 		case readErr == nil && found > 0:
@@ -135,6 +139,10 @@ func (j *Journal) publishEntryExactlyOnce(ctx context.Context, token string, e w
 		}
 		return 0, err
 	}, backoff.WithContext(newUnlimitedRetryBackoff(), ctx))
+	if errors.Is(retryErr, context.DeadlineExceeded) {
+		return 0, err // says why, for example that the stream is full
+	}
+	return seq, retryErr
 }
 
 func (j *Journal) publishEntry(ctx context.Context, token string, e watcher.Entry, body []byte) (uint64, error) {

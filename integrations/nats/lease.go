@@ -50,6 +50,11 @@ func (t *LeaseTiming) applyDefaults() {
 
 // NewLease returns the lease. Call RunWheneverHeld to acquire it.
 func (c *Conn) NewLease(ctx context.Context, timing LeaseTiming) (*Lease, error) {
+	if c.embeddedServer != nil && timing == (LeaseTiming{}) {
+		// No standby can outlive this server. So a full disk or a step of the clock, by which the server expires
+		// the lease, need not interrupt a rollback.
+		timing = LeaseTiming{TTL: 2 * oneDay, RenewDeadline: oneDay}
+	}
 	timing.applyDefaults()
 	if timing.RenewDeadline >= timing.TTL || timing.RenewInterval >= timing.RenewDeadline {
 		return nil, fmt.Errorf("the lease's renew interval (%s) must be shorter than its renew deadline (%s), and that shorter than its TTL (%s)",

@@ -49,6 +49,12 @@ func (l *serverLog) recordFatalError(text string) {
 	}
 }
 
+func (l *serverLog) forgetFatalError() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.firstFatalErr = nil
+}
+
 func (l *serverLog) fatalError() error {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -105,9 +105,9 @@ func newEvent(key string, m actions.Message) event {
 // dedupKeyPrefixOfCluster begins the incident keys of one cluster.
 func dedupKeyPrefixOfCluster(cluster string) string { return "bakewatch/" + cluster + "/" }
 
-// incidentDedupKey is the same for all messages of a watch. A message without a watch gets an incident of its own.
+// incidentDedupKey is the same for all messages of a watch or problem. Any other message gets an incident of its own.
 func incidentDedupKey(key string, m actions.Message) string {
-	of := cmp.Or(m.Watch, key)
+	of := cmp.Or(m.Watch, m.ProblemID, key)
 	if m.SupersededWatch != nil {
 		of = m.SupersededWatch.WatchID
 	}

@@ -20,6 +20,7 @@ type ServerConfig struct {
 	ListenAddress         string // host:port; port 0 means any free port
 	WebConfigFile         string // optional, with TLS and passwords in exporter-toolkit's format
 	ServedMetricsRegistry *prometheus.Registry
+	CheckHealthy          func() error                // says why the daemon doesn't work at all; nil: it always does
 	CheckReady            func() error                // says why the daemon doesn't accept events; a standby is ready
 	ReloadConfigAndPlans  func(context.Context) error // reloads the daemon's file and the plans
 	MountedHandlers       MountedHandlers
@@ -80,7 +81,7 @@ func (s *Server) Run(ctx context.Context) error {
 func (s *Server) newMux() *http.ServeMux {
 	mux := http.NewServeMux()
 	mux.Handle("GET /metrics", promhttp.HandlerFor(s.cfg.ServedMetricsRegistry, promhttp.HandlerOpts{Registry: s.cfg.ServedMetricsRegistry}))
-	mux.HandleFunc("GET /-/healthy", func(w http.ResponseWriter, _ *http.Request) { writeText(w, http.StatusOK, "healthy") })
+	mux.HandleFunc("GET /-/healthy", s.handleHealthy)
 	mux.HandleFunc("GET /-/ready", s.handleReady)
 	mux.HandleFunc("POST /-/reload", s.handleReload)
 	mux.HandleFunc("PUT /-/reload", s.handleReload)
@@ -90,6 +91,16 @@ func (s *Server) newMux() *http.ServeMux {
 		}
 	}
 	return mux
+}
+
+func (s *Server) handleHealthy(w http.ResponseWriter, _ *http.Request) {
+	if s.cfg.CheckHealthy != nil {
+		if err := s.cfg.CheckHealthy(); err != nil {
+			writeText(w, http.StatusServiceUnavailable, "not healthy: "+err.Error())
+			return
+		}
+	}
+	writeText(w, http.StatusOK, "healthy")
 }
 
 func (s *Server) handleReady(w http.ResponseWriter, _ *http.Request) {

@@ -37,10 +37,12 @@ func (o *Owner) appendEntriesForInput(ctx context.Context, h *laneState, in watc
 	for range maxEntriesPerInput {
 		e, ok := h.NextEntry(in)
 		if !ok {
+			h.forgetBlockedEntryIfObsolete(in)
 			return nil
 		}
 		if e.Kind == watcher.EntryRollbackDecided {
 			if in.ActiveSafetyGuards.BudgetSpentReason, err = o.checkAndChargeRollbackBudget(ctx, h, e); err != nil {
+				o.recordFailedAppend(h, watcher.Entry{Kind: watcher.EntryBudgetCharged, Ruling: e.Ruling}, err)
 				return err
 			}
 			if in.ActiveSafetyGuards.BudgetSpentReason != "" {
@@ -48,7 +50,7 @@ func (o *Owner) appendEntriesForInput(ctx context.Context, h *laneState, in watc
 			}
 		}
 		if err = o.appendAndApplyEntryOrReloadLane(ctx, h, e); err != nil {
-			o.Logger.Error("append to the journal failed", "lane", h.ID.String(), "kind", string(e.Kind), "err", err)
+			o.recordFailedAppend(h, e, err)
 			return err
 		}
 	}
@@ -90,6 +92,9 @@ func (o *Owner) appendAndApplyEntryOrReloadLane(ctx context.Context, h *laneStat
 		return err
 	}
 	h.Lane = h.WithEntryApplied(written)
+	if mayRollbackWaitFor(written) {
+		h.blockedEntry = nil
+	}
 	o.MetricsRecorder.CountEntry(written)
 	if w := h.OpenWatch; w != nil && written.Kind == watcher.EntryRollbackDecided {
 		o.MetricsRecorder.ObserveTimeToDecision(written.At.Sub(w.Deployment.OccurredAt))
@@ -125,5 +130,8 @@ func (o *Owner) restoreLaneFromEntries(h *laneState, entries []watcher.Entry) {
 	wasSuspended := h.SuspendedReason != ""
 	if h.Lane = watcher.RebuildLane(h.ID, entries); h.SuspendedReason != "" && !wasSuspended {
 		o.Logger.Error("lane is suspended", "lane", h.ID.String(), "reason", h.SuspendedReason)
+	}
+	if h.DamageReason != "" {
+		o.Logger.Error("lane is damaged", "lane", h.ID.String(), "reason", h.DamageReason)
 	}
 }

@@ -380,6 +380,7 @@ func TestBakeThatEndedDuringDowntimePassesAfterCatchUp(t *testing.T) {
 
 type missedEvaluationMetricsRecorder struct{ missedEvaluationCount int }
 
+func (*missedEvaluationMetricsRecorder) CountFailedAppend(watcher.EntryKind) {}
 func (*missedEvaluationMetricsRecorder) ObserveTimeToDecision(time.Duration) {}
 func (*missedEvaluationMetricsRecorder) CountEntry(watcher.Entry)            {}
 func (*missedEvaluationMetricsRecorder) SetOpenWatches(int)                  {}

@@ -87,6 +87,7 @@ type Owner struct {
 	baselineQueryCache        baselineQueryCache
 	recentDeploymentCache     recentDeploymentCache
 	sharedOutageChecks        []*environmentCheck
+	journalProblems           atomic.Pointer[[]JournalProblem] // as of the last tick
 	rollbackBudgetTracker     *rollbackBudgetTracker
 	unwrittenRollbackEnds     []rollbackEnd // to be appended again
 }
@@ -97,6 +98,9 @@ type laneState struct {
 	watchEvaluator *watchEvaluator
 	noRuleDueUntil time.Time // see watchEvaluator.noRuleDueUntil
 	panicCount     int
+
+	blockedEntry        *blockedEntry // nil: nothing important waits for the journal
+	appendErrorLoggedAt time.Time
 }
 
 // NewOwner returns an owner without lanes. Call LoadJournal, then Run.
@@ -116,6 +120,9 @@ func (o *Owner) LoadJournal(ctx context.Context) error {
 	err := o.Journal.LoadEntriesToRebuildEachLane(ctx, func(id rules.LaneID, entries []watcher.Entry) error {
 		if id == BudgetJournalLaneID {
 			o.rollbackBudgetTracker.budgetJournalLane = watcher.RebuildLane(id, entries)
+			if reason := o.rollbackBudgetTracker.budgetJournalLane.DamageReason; reason != "" {
+				o.Logger.Warn("a damaged charge counts against the budget of all services", "reason", reason)
+			}
 			return nil
 		}
 		h := o.getOrCreateLaneState(id)
@@ -128,6 +135,7 @@ func (o *Owner) LoadJournal(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("read the journal: %w", err)
 	}
+	o.publishJournalProblems()
 	return nil
 }
 

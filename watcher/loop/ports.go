@@ -62,6 +62,7 @@ type RollbackSwitch interface {
 // MetricsRecorder receives what the loop does, to count it.
 type MetricsRecorder interface {
 	CountEntry(e watcher.Entry)
+	CountFailedAppend(kind watcher.EntryKind)
 	// ObserveTimeToDecision is called for every decision, with the time since the deployment.
 	ObserveTimeToDecision(after time.Duration)
 	// SetOpenWatches is called at every tick.
@@ -76,5 +77,6 @@ type noopMetricsRecorder struct{}
 
 func (noopMetricsRecorder) ObserveTimeToDecision(time.Duration)                {}
 func (noopMetricsRecorder) CountEntry(watcher.Entry)                           {}
+func (noopMetricsRecorder) CountFailedAppend(watcher.EntryKind)                {}
 func (noopMetricsRecorder) SetOpenWatches(int)                                 {}
 func (noopMetricsRecorder) ObserveTickAndMissedEvaluations(time.Duration, int) {}

@@ -34,6 +34,7 @@ func (o *Owner) tick(ctx context.Context, now time.Time) {
 		o.startRuleQueries(b, members)
 	}
 	o.advanceBaselinesOfAllLanes(ctx, now)
+	o.publishJournalProblems()
 	o.MetricsRecorder.SetOpenWatches(watches)
 	if len(batches) > 0 || missed > 0 {
 		o.MetricsRecorder.ObserveTickAndMissedEvaluations(time.Since(now), missed)

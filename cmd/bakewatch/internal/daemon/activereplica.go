@@ -33,8 +33,8 @@ func (d *Daemon) runAsActiveReplica(ctx context.Context, epoch uint64) error {
 		return err
 	}
 	log.Info("this replica is active", "replica", d.cfg.ReplicaName)
-	d.metrics.activeReplicaGauge.Set(1)
-	defer d.metrics.activeReplicaGauge.Set(0)
+	d.isActiveReplica.Store(true)
+	defer d.isActiveReplica.Store(false)
 
 	// Watches stop last, so that running rollbacks can finish. But once the lease is lost, another
 	// replica may be active, and everything stops at once.

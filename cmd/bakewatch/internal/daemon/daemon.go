@@ -58,6 +58,7 @@ type Daemon struct {
 	voteLinkSigningKey        replicaSharedKey
 	loginCookieKey            replicaSharedKey
 	identityProvider          *oidc.Provider // nil: people can't log in
+	isActiveReplica           atomic.Bool
 	isStopping                atomic.Bool
 	cleanups                  []func()
 }
@@ -94,6 +95,7 @@ func (d *Daemon) startOrConnectToNATS(ctx context.Context) error {
 		return err
 	}
 	d.natsConn = conn
+	d.metrics.registerStateGauges(d)
 	d.addCleanup(func() {
 		ending, cancel := context.WithTimeout(context.WithoutCancel(ctx), 2*time.Second)
 		defer cancel()
@@ -121,7 +123,7 @@ func (d *Daemon) createRollbackSwitchAndClockMonitor(ctx context.Context) error 
 func (d *Daemon) openWebServer(ctx context.Context) (err error) {
 	d.webServer, err = web.NewListeningServer(ctx, web.ServerConfig{
 		ListenAddress: d.cfg.DaemonConfigAtStart.HTTP.ListenAddress, WebConfigFile: d.cfg.DaemonConfigAtStart.HTTP.WebConfigFile,
-		ServedMetricsRegistry: d.metrics.registry, CheckReady: d.checkReady, ReloadConfigAndPlans: d.ReloadConfig, MountedHandlers: d.newHTTPHandlers(), Log: d.cfg.Log,
+		ServedMetricsRegistry: d.metrics.registry, CheckHealthy: d.natsConn.CheckEmbeddedStore, CheckReady: d.checkReady, ReloadConfigAndPlans: d.ReloadConfig, MountedHandlers: d.newHTTPHandlers(), Log: d.cfg.Log,
 	})
 	return err
 }
@@ -130,7 +132,7 @@ func (d *Daemon) checkReady() error {
 	if d.isStopping.Load() {
 		return errors.New("stopping")
 	}
-	return d.natsConn.CheckReady()
+	return errors.Join(append(d.listLaneDamages(), d.natsConn.CheckReady())...)
 }
 
 // HTTPAddress returns the host and port of the HTTP server.
@@ -163,6 +165,8 @@ func (d *Daemon) Run(ctx context.Context) error {
 
 	beside := newTaskGroup(serving)
 	beside.startTask("HTTP", d.webServer.Run)
+	beside.startTask("NATS", d.natsConn.RecoverEmbeddedStoreAfterDiskErrors)
+	beside.startTask("problems", d.notifyOfJournalProblems)
 	beside.startTask("plans", d.configWatcher.Run)
 	beside.startTask("switches", d.rollbackSwitch.refreshDisarmReasonsPeriodically)
 	beside.startTask("clock", d.clockJumpMonitor.run)

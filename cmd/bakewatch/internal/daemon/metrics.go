@@ -17,7 +17,7 @@ import (
 // metrics are the daemon's own metrics. It implements loop.MetricsRecorder.
 type metrics struct {
 	registry                          *prometheus.Registry
-	activeReplicaGauge                prometheus.Gauge
+	failedAppendsCounter              *prometheus.CounterVec
 	plansByStateGauge                 *prometheus.GaugeVec
 	deploymentEventsCounter           *prometheus.CounterVec
 	unauthenticatedRequestsCounter    *prometheus.CounterVec
@@ -45,7 +45,7 @@ func newMetrics(version string) *metrics {
 	}
 	m := &metrics{
 		registry:                          r,
-		activeReplicaGauge:                gauge("active", "1 if this replica is the leader, 0 if it is a standby."),
+		failedAppendsCounter:              counter("journal_errors_total", "Journal entries that could not be written.", "kind"),
 		openWatchesGauge:                  gauge("watches", "Open watches."),
 		plansByStateGauge:                 f.NewGaugeVec(prometheus.GaugeOpts{Name: "bakewatch_plans", Help: "Active plans. stale: the file is invalid, and its last valid version is used."}, []string{"state"}),
 		deploymentEventsCounter:           counter("events_total", "Deployment events by result.", "result"),
@@ -61,7 +61,29 @@ func newMetrics(version string) *metrics {
 		timeToDecisionHistogram:           f.NewHistogram(prometheus.HistogramOpts{Name: "bakewatch_detection_seconds", Help: "Time from the deployment to the rollback decision.", Buckets: prometheus.ExponentialBuckets(15, 2, 9)}),
 	}
 	f.NewGaugeVec(prometheus.GaugeOpts{Name: "bakewatch_build_info", Help: "Always 1, with the version as a label."}, []string{"version"}).WithLabelValues(version).Set(1)
+	for _, kind := range watcher.AllEntryKinds() {
+		m.failedAppendsCounter.WithLabelValues(string(kind)) // from 0, so that increase() sees the first error
+	}
 	return m
+}
+
+// registerStateGauges adds the gauges that are read from the daemon at every scrape.
+func (m *metrics) registerStateGauges(d *Daemon) {
+	f := promauto.With(m.registry)
+	f.NewGaugeFunc(prometheus.GaugeOpts{Name: "bakewatch_active", Help: "1 if this replica is the leader, 0 if it is a standby or can't write to its store."}, func() float64 {
+		if d.isActiveReplica.Load() && d.natsConn.CheckEmbeddedStore() == nil {
+			return 1
+		}
+		return 0
+	})
+	f.NewGaugeFunc(prometheus.GaugeOpts{Name: "bakewatch_lanes_damaged", Help: "Lanes with a journal entry that can't be read."}, func() float64 {
+		return float64(len(d.listLaneDamages()))
+	})
+}
+
+// CountFailedAppend implements loop.MetricsRecorder.
+func (m *metrics) CountFailedAppend(kind watcher.EntryKind) {
+	m.failedAppendsCounter.WithLabelValues(string(kind)).Inc()
 }
 
 // CountEntry implements loop.MetricsRecorder.

@@ -1,0 +1,93 @@
+package loop
+
+import (
+	"slices"
+	"time"
+
+	"github.com/bakewatch/bakewatch/actions"
+	"github.com/bakewatch/bakewatch/rules"
+	"github.com/bakewatch/bakewatch/watcher"
+	"github.com/bakewatch/bakewatch/watcher/messages"
+)
+
+// JournalProblem is a lane whose entries can't be read or written. Notifications usually follow from entries, so
+// the caller must send this one itself.
+type JournalProblem struct {
+	Lane rules.LaneID
+	// DamageReason names the entry that can't be read. It is empty if writing fails.
+	DamageReason string
+	Message      actions.Message
+}
+
+// JournalProblems returns the current problems. It doesn't wait for the loop, which may be waiting for the journal.
+func (o *Owner) JournalProblems() []JournalProblem {
+	if problems := o.journalProblems.Load(); problems != nil {
+		return *problems
+	}
+	return nil
+}
+
+func (o *Owner) publishJournalProblems() {
+	var problems []JournalProblem
+	for id, h := range o.laneStatesByID {
+		switch {
+		case h.SuspendedReason != "" && h.panicCount < maxPanicsPerLane: // panics have their own note
+			problems = append(problems, JournalProblem{id, h.SuspendedReason, messages.BuildDamagedLaneMessage(h.Lane)})
+		case h.DamageReason != "":
+			problems = append(problems, JournalProblem{id, h.DamageReason, messages.BuildDamagedLaneMessage(h.Lane)})
+		}
+		if h.blockedEntry != nil {
+			problems = append(problems, JournalProblem{Lane: id, Message: h.blockedEntry.message})
+		}
+	}
+	slices.SortStableFunc(problems, func(a, b JournalProblem) int { return compareLaneIDs(a.Lane, b.Lane) })
+	o.journalProblems.Store(&problems)
+}
+
+// blockedEntry is an entry that the journal refuses, and that a rollback may wait for.
+type blockedEntry struct {
+	kind    watcher.EntryKind
+	message actions.Message
+}
+
+// appendErrorLogInterval is needed because a lane retries at every tick, and the log may be on the full disk.
+const appendErrorLogInterval = 10 * time.Second
+
+func (o *Owner) recordFailedAppend(h *laneState, e watcher.Entry, err error) {
+	o.MetricsRecorder.CountFailedAppend(e.Kind)
+	isNewlyBlocked := h.blockedEntry == nil && mayRollbackWaitFor(e)
+	if isNewlyBlocked || time.Since(h.appendErrorLoggedAt) >= appendErrorLogInterval {
+		h.appendErrorLoggedAt = time.Now()
+		o.Logger.Error("append to the journal failed", "lane", h.ID.String(), "kind", string(e.Kind), "err", err)
+	}
+	if mayRollbackWaitFor(e) {
+		h.blockedEntry = &blockedEntry{e.Kind, messages.BuildUnwrittenEntryMessage(h.Lane, e, err)}
+	}
+}
+
+// mayRollbackWaitFor leaves out votes and requests, because their sender gets the error.
+func mayRollbackWaitFor(e watcher.Entry) bool {
+	switch e.Kind {
+	case watcher.EntryRulingChanged:
+		return e.Ruling.Power >= rules.PowerAsk && e.Ruling.PersonRollbackRequest == nil
+	case watcher.EntryWatchOpened, watcher.EntryRemindedOrEscalated, watcher.EntryBudgetCharged, watcher.EntryRollbackDecided,
+		watcher.EntryRollbackIntended, watcher.EntryRollbackEnded, watcher.EntryRollbackVerification:
+		return true
+	default:
+		return false
+	}
+}
+
+// forgetBlockedEntryIfObsolete is called when an input needs no more entries. The breach may be over, or
+// the entry may have arrived after all.
+func (h *laneState) forgetBlockedEntryIfObsolete(in watcher.LaneInput) {
+	switch round := in.EvaluationRound; {
+	case h.blockedEntry == nil:
+	case h.blockedEntry.kind == watcher.EntryWatchOpened:
+		if in.DeploymentEvent != nil {
+			h.blockedEntry = nil
+		}
+	case h.OpenWatch == nil, round != nil && !round.CatchingUp && round.MetricsLostSince.IsZero():
+		h.blockedEntry = nil
+	}
+}
