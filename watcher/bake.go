@@ -1,6 +1,7 @@
 package watcher
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -62,7 +63,7 @@ func (l Lane) newRollbackVerificationEntry(in LaneInput) (Entry, bool) {
 	case breached != "":
 		e.Text = fmt.Sprintf("%s The problem is still there. %s", w.describeRollback(), breached)
 	default:
-		e.Text = fmt.Sprintf("%s It is unclear whether that helped. %s", w.describeRollback(), unjudged)
+		e.Text = fmt.Sprintf("%s It is unclear whether that helped. %s", w.describeRollback(), cmp.Or(unjudged, "No rule is breached now, but the plan's verify time was too short to confirm that."))
 	}
 	return e, true
 }
@@ -120,7 +121,7 @@ func (l Lane) newWatchEndOrBakeExtensionEntry(in LaneInput) (Entry, bool) {
 	case w.WasQuestionUndelivered && breached != "":
 		return l.newWatchClosedEntry(in.Now, OutcomeUndecided, "No notification was confirmed as delivered. "+breached), true
 	case breached != "" || w.WasQuestionUnanswered:
-		return l.newWatchClosedEntry(in.Now, OutcomeBreachedButLeftLive, breached), true
+		return l.newWatchClosedEntry(in.Now, OutcomeBreachedButLeftLive, cmp.Or(breached, "No rule is breached now, but the question about an earlier breach got no answer.")), true
 	case w.hasJustRecovered(in.Now):
 		return l.newWatchClosedEntry(in.Now, OutcomeUndecided, "The problem comes and goes."), true
 	case unjudged == "":
@@ -247,7 +248,8 @@ func (l Lane) newMissingDataOrSlowRolloutEntry(in LaneInput) (Entry, bool) {
 	lostSince := in.EvaluationRound.MetricsLostSince
 	switch {
 	case !w.AreMetricsLost && !lostSince.IsZero() && in.Now.Sub(lostSince) >= time.Duration(w.Plan.MaxBlindDuration):
-		text := fmt.Sprintf("Prometheus has returned no usable data for %s. Until it does, nothing is judged or rolled back.", rules.Duration(in.Now.Sub(lostSince).Round(time.Second)))
+		text := fmt.Sprintf("Prometheus has returned no usable data for %s. %s Until that is fixed, nothing is judged or rolled back.",
+			rules.Duration(in.Now.Sub(lostSince).Round(time.Second)), w.blindReason(in.EvaluationRound.Evaluations))
 		return Entry{Kind: EntryNoted, NoteTopic: NoteTopicMetricsLost, Evaluations: in.EvaluationRound.Evaluations, Text: text}, true
 	case w.AreMetricsLost && lostSince.IsZero():
 		return Entry{Kind: EntryNoted, NoteTopic: NoteTopicMetricsBack, Text: "Prometheus returns data again. Bakewatch is evaluating what it missed."}, true

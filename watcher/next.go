@@ -102,7 +102,7 @@ func (l Lane) newWatchCancellationEntry(in LaneInput) (Entry, bool) {
 	if in.CancelRequest == nil || w == nil || w.RollbackDecision != nil {
 		return Entry{}, false
 	}
-	return l.newWatchClosedEntry(in.Now, OutcomeCancelled, fmt.Sprintf("%s cancelled the watch: %s.", in.CancelRequest.RequestedBy, in.CancelRequest.Reason)), true
+	return l.newWatchClosedEntry(in.Now, OutcomeCancelled, fmt.Sprintf("%s cancelled the watch: %s.", in.CancelRequest.RequestedBy, in.CancelRequest.reasonOrPlaceholder())), true
 }
 
 // newBreachRulingEntry asks the authority what follows from the current evaluations.

@@ -36,7 +36,7 @@ func (l Lane) rulingOnRollbackRequest(in LaneInput) (authority.Ruling, error) {
 		return authority.Ruling{}, fmt.Errorf("%w: question %d about it is already open; vote on that with `bakewatch answer`", ErrRefused, w.Question.QuestionSeq)
 	}
 	c := l.rulingInput(in, nil)
-	c.RollbackRequest = &authority.PersonRollbackRequest{RequestedBy: in.RollbackRequest.RequestedBy, Reason: in.RollbackRequest.Reason, At: in.Now}
+	c.RollbackRequest = &authority.PersonRollbackRequest{RequestedBy: in.RollbackRequest.RequestedBy, Reason: in.RollbackRequest.reasonOrPlaceholder(), At: in.Now}
 	ruling := authority.DecideRulingOnBreaches(c)
 	ruling.Evaluations = w.LastJournaledEvaluations
 	if ruling.Power >= rules.PowerAsk {
@@ -56,6 +56,6 @@ func (l Lane) newFalseAlarmEntry(in LaneInput) (Entry, bool) {
 	if report == nil || l.Ledger.wasWatchFalseAlarm(report.FalseAlarmWatchSeq) || l.OpenWatch != nil && l.OpenWatch.Seq == report.FalseAlarmWatchSeq {
 		return Entry{}, false
 	}
-	text := fmt.Sprintf("%s reported watch %d as a false alarm: %s.", report.RequestedBy, report.FalseAlarmWatchSeq, report.Reason)
+	text := fmt.Sprintf("%s reported watch %d as a false alarm: %s.", report.RequestedBy, report.FalseAlarmWatchSeq, report.reasonOrPlaceholder())
 	return Entry{Kind: EntryNoted, NoteTopic: NoteTopicFalseAlarm, NotedEndedWatchSeq: report.FalseAlarmWatchSeq, Text: text}, true
 }

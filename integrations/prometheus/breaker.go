@@ -76,8 +76,8 @@ func (b *circuitBreaker) decideAndReserveProbe() (decision breakerDecision, prob
 	case b.probeDoneCh != nil:
 		return breakerDecisionWaitForProbe, b.probeDoneCh, nil
 	case time.Now().Before(b.nextProbeAt):
-		return breakerDecisionReject, nil, rules.NewQueryError(rules.QueryServerUnreachable, "queries are paused until %s after %d failures in a row, the last one: %w",
-			b.nextProbeAt.UTC().Format(time.RFC3339), b.consecutiveFailures, b.lastProbeError.Err)
+		return breakerDecisionReject, nil, rules.NewQueryError(rules.QueryServerUnreachable, "%w; queries are paused until %s after %d failures in a row",
+			b.lastProbeError.Err, b.nextProbeAt.UTC().Format(time.RFC3339), b.consecutiveFailures)
 	}
 	b.probeDoneCh = make(chan struct{})
 	return breakerDecisionSendProbe, nil, nil

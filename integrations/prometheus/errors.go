@@ -28,7 +28,7 @@ func (s *Source) redactAndClassifyError(err error) *rules.QueryError {
 	case errors.Is(err, context.Canceled):
 		return newCanceledError()
 	case errors.Is(err, context.DeadlineExceeded), errors.As(err, &network) && network.Timeout():
-		return rules.NewQueryError(rules.QueryTimedOut, "no response within %v", s.cfg.QueryTimeout)
+		return rules.NewQueryError(rules.QueryTimedOut, "timeout: no response within %v", s.cfg.QueryTimeout)
 	case errors.As(err, &api) && (api.Type == v1.ErrBadData || api.Type == v1.ErrExec):
 		return rules.NewQueryError(rules.QueryInvalid, "%s", s.redactAndShortenText(api.Msg))
 	case errors.As(err, &api) && (api.Type == v1.ErrTimeout || api.Type == v1.ErrCanceled):
@@ -52,7 +52,7 @@ func (s *Source) checkSkewAndWarnings(warnings v1.Warnings) *rules.QueryError {
 			quantity.Format(skew.Abs().Seconds(), quantity.UnitSeconds), direction)
 	}
 	if len(warnings) > 0 {
-		return rules.NewQueryError(rules.QueryResultPartial, "the result may be incomplete: %s", s.redactAndShortenText(strings.Join(warnings, ", ")))
+		return rules.NewQueryError(rules.QueryResultPartial, "partial data: the result may be incomplete: %s", s.redactAndShortenText(strings.Join(warnings, ", ")))
 	}
 	return nil
 }

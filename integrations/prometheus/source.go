@@ -160,7 +160,7 @@ func (s *Source) sendRequestAndCountIt(ctx context.Context, request apiCallFunc)
 	case err == nil:
 		failed = s.checkSkewAndWarnings(warnings)
 	case errors.Is(ctx.Err(), context.DeadlineExceeded):
-		failed = rules.NewQueryError(rules.QueryTimedOut, "no response before the deadline of the evaluation")
+		failed = rules.NewQueryError(rules.QueryTimedOut, "timeout: no response before the deadline of the evaluation")
 	default:
 		failed = s.redactAndClassifyError(err)
 	}
