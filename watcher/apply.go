@@ -131,6 +131,9 @@ func applyNoteToLane(l *Lane, e Entry) {
 	if e.NoteTopic == NoteTopicFalseAlarm {
 		l.Ledger = l.Ledger.withFalseAlarmAndQuarantineEnded(e.NotedEndedWatchSeq)
 	}
+	if e.ClockStep < 0 {
+		shiftTimes(e.ClockStep, &l.Ledger.LiveSince)
+	}
 	applyRollbackFloorNoteToLane(l, e)
 	apply, known := noteAppliers[e.NoteTopic]
 	if !known && e.MustBeUnderstood {
@@ -168,6 +171,7 @@ var noteAppliers = map[NoteTopic]func(*Watch, Entry){
 	NoteTopicTrafficOnOtherVersions:   applyTrafficNote,
 	NoteTopicTrafficStopped:           applyTrafficNote,
 	NoteTopicTrafficArrived:           applyTrafficNote,
+	NoteTopicClockStepped:             applyClockStep,
 	NoteTopicBakeExtended:             func(w *Watch, e Entry) { w.BakeExtensionCount, w.BakeExtendedAt = w.BakeExtensionCount+1, e.At },
 	NoteTopicQuestionUnanswered:       func(w *Watch, _ Entry) { w.WasQuestionUnanswered, w.Question = true, nil },
 	NoteTopicQuestionUndelivered:      func(w *Watch, _ Entry) { w.WasQuestionUndelivered, w.Question = true, nil },

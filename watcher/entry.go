@@ -58,6 +58,9 @@ type Entry struct {
 	// such an entry suspends the lane.
 	MustBeUnderstood bool `json:"must,omitempty"`
 
+	// ClockStep is set in a note that moves the times of the watch. It may be negative, so it is in nanoseconds.
+	ClockStep time.Duration `json:"clock_step,omitempty"`
+
 	// Seq and Hash are assigned by the journal. In an entry to append, Seq is the
 	// lane's last sequence known to the writer.
 	Seq  uint64 `json:"-"`
@@ -136,6 +139,7 @@ const (
 	NoteTopicTrafficOnOtherVersions   NoteTopic = "no-traffic"      // the version gets no requests after its rollout
 	NoteTopicTrafficStopped           NoteTopic = "traffic-stopped" // no version gets requests
 	NoteTopicTrafficArrived           NoteTopic = "traffic-arrived"
+	NoteTopicClockStepped             NoteTopic = "clock-set"
 	NoteTopicBakeExtended             NoteTopic = "extended"
 	NoteTopicStagePassed              NoteTopic = "stage-passed"
 	NoteTopicStageHeld                NoteTopic = "stage-held" // the stage's bake ended without a pass

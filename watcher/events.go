@@ -34,7 +34,7 @@ func (l Lane) newEntryInResponseToDeploymentEvent(in LaneInput) (Entry, bool) {
 		return Entry{Kind: EntryStepReported, Deployment: &d}, true
 	case d.Step == rules.DeploymentCancelled:
 		return Entry{}, false // its deployment isn't watched
-	case l.isOutdatedEvent(d):
+	case l.isOutdatedEvent(d, in.Now):
 		return newEventNote(NoteTopicOutdatedEvent, d, fmt.Sprintf("Ignored an old event. %s was deployed before %s.", d.Version, l.newestDeployedVersion())), true
 	case in.DeploymentEvent.Plan == nil && w != nil && !w.mayExecutorBeRunning():
 		reason := fmt.Sprintf("%s went live without a rollback plan.", d.Version)
@@ -88,9 +88,10 @@ func (w *Watch) concernsEvent(d rules.Deployment) bool {
 	return w.isIntendedRollbackTarget(d.Version)
 }
 
-// isOutdatedEvent reports whether the event is older than the newest deployment.
-func (l Lane) isOutdatedEvent(d rules.Deployment) bool {
-	if d.OccurredAt.IsZero() {
+// isOutdatedEvent reports whether the event is older than the newest deployment. If that is in the future, the
+// clock was set back since, and the times can't be compared.
+func (l Lane) isOutdatedEvent(d rules.Deployment, now time.Time) bool {
+	if d.OccurredAt.IsZero() || l.Ledger.LiveSince.After(now) {
 		return false
 	}
 	if w := l.OpenWatch; w != nil && w.WaitingDeploymentEntry != nil && d.Version != l.newestDeployedVersion() && d.OccurredAt.Before(w.WaitingDeploymentEntry.Deployment.OccurredAt) {

@@ -24,6 +24,7 @@ type LaneInput struct {
 	VersionTraffic       rules.VersionTraffic // of the open watch
 
 	ActiveSafetyGuards ActiveSafetyGuards
+	ClockStep          *ClockStep // nil: the clock never stepped
 	OnCall             OnCallPeople
 	LastEvaluations    []rules.Evaluation // of the open watch; nil before the first round
 	JoinableQuestion   *JoinableQuestion  // may be joined instead of asking again

@@ -61,6 +61,8 @@ type Watch struct {
 	VotesWhenVersionKept       []authority.Vote
 	SnoozeDurationAfterKeep    time.Duration // how long after KeptByVoteAt the same breach isn't asked about again
 
+	TotalClockStep time.Duration // how far the times above were moved, because the clock was set
+
 	AreMetricsLost bool
 	IsRolloutSlow  bool
 

@@ -37,6 +37,7 @@ func (l Lane) NextEntry(in LaneInput) (Entry, bool) {
 // nextEntryFuncs are tried in this order. What happened outside is recorded first, then what
 // follows from it, then what the rules say, then information for people.
 var nextEntryFuncs = []func(Lane, LaneInput) (Entry, bool){
+	Lane.newClockStepNote,
 	Lane.newNotificationDeliveryEntry,
 	Lane.newRollbackEndEntry,
 	Lane.newEntryInResponseToDeploymentEvent,

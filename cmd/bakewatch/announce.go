@@ -31,7 +31,10 @@ It returns as soon as NATS has stored the event.`,
 			if err != nil {
 				return err
 			}
-			subject, event, err := events.Encode(deployment)
+			// The event gets the time at which NATS stores it. With this machine's clock, it could look outdated.
+			undated := deployment
+			undated.OccurredAt = time.Time{}
+			subject, event, err := events.Encode(undated)
 			if err != nil {
 				return &exitError{exitCode: exitCodeUsage, err: err, hint: "nothing was sent"}
 			}

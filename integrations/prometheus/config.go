@@ -29,6 +29,9 @@ type Config struct {
 	MaxResponseBytes     int64         // after decompression; default 8 MiB
 	MaxSeriesPerResponse int           // per response; default 10,000
 
+	// Now is the clock that the server's must agree with; default: time.Now.
+	Now func() time.Time
+
 	Log *slog.Logger // default: none
 }
 
@@ -47,6 +50,9 @@ func (c *Config) applyDefaultsAndCheck() error {
 	setDefault(&c.MaxQueriesPerSecond, 500)
 	setDefault(&c.MaxResponseBytes, 8<<20)
 	setDefault(&c.MaxSeriesPerResponse, 10_000)
+	if c.Now == nil {
+		c.Now = time.Now
+	}
 	if c.Log == nil {
 		c.Log = slog.New(slog.DiscardHandler)
 	}

@@ -53,7 +53,7 @@ func (s *Source) checkConfigAndCreateClients() error {
 	if err := s.createHTTPClient(); err != nil {
 		return err
 	}
-	s.transport = &responseCheckingTransport{nextTransport: s.httpClient.Transport, maxBodyBytes: s.cfg.MaxResponseBytes}
+	s.transport = &responseCheckingTransport{nextTransport: s.httpClient.Transport, maxBodyBytes: s.cfg.MaxResponseBytes, now: s.cfg.Now}
 	s.httpClient.Transport = s.transport
 	client, err := api.NewClient(api.Config{Address: s.cfg.uncachedURL(), Client: s.httpClient})
 	if err != nil {
@@ -131,6 +131,12 @@ func (s *Source) acquireQuerySlotAndWaitForLimits(ctx context.Context) *rules.Qu
 }
 
 func (s *Source) releaseQuerySlot() { <-s.querySlots }
+
+// MeasureClockSkew asks the server and returns its ClockSkew, or false if it doesn't answer.
+func (s *Source) MeasureClockSkew(ctx context.Context) (time.Duration, bool) {
+	failed := s.probeServer(ctx)
+	return s.ClockSkew(), failed == nil || failed.Reason == rules.QueryServerClockSkewed
+}
 
 // probeServer sends a trivial query.
 func (s *Source) probeServer(ctx context.Context) *rules.QueryError {

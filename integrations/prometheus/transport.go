@@ -20,18 +20,19 @@ const maxClockSkew = 5 * time.Second
 type responseCheckingTransport struct {
 	nextTransport http.RoundTripper
 	maxBodyBytes  int64
+	now           func() time.Time
 	clockSkew     atomic.Int64 // a time.Duration, from the last response
 }
 
 // RoundTrip returns a *rules.QueryError for a status of 400 or above, except if the server rejects
 // POST: then the API client tries GET.
 func (t *responseCheckingTransport) RoundTrip(r *http.Request) (*http.Response, error) {
-	sentAt := time.Now()
+	sentAt := t.now()
 	response, err := t.nextTransport.RoundTrip(r)
 	if err != nil {
 		return nil, err
 	}
-	t.updateClockSkew(response.Header, sentAt, time.Now())
+	t.updateClockSkew(response.Header, sentAt, t.now())
 	if response.StatusCode >= http.StatusBadRequest && !rejectsPOST(r, response) {
 		defer func() { _ = response.Body.Close() }()
 		return nil, errorFromResponse(response)

@@ -92,7 +92,7 @@ func (o *Owner) startInstanceEventCountQuery(h *laneState, s *watchEvaluator, f 
 		o.sendFunctionToLoop(func(ctx context.Context) {
 			asked.applyResult(space, err)
 			if f.breachTracker.lastInstanceQuery == asked { // otherwise the breach is over
-				o.submitEvaluationsAndStartRollback(ctx, h, s, time.Now().UTC())
+				o.submitEvaluationsAndStartRollback(ctx, h, s, o.Now())
 			}
 		})
 	})

@@ -132,7 +132,7 @@ func (o *Owner) learnBaselineInBackground(m ruleRef, unread error) {
 // handleLearnedBaseline starts the evaluations of a rule that has its baseline. A rule that needs more
 // keeps its place in the queue.
 func (o *Owner) handleLearnedBaseline(ctx context.Context, m ruleRef, next *baselineLearning, err error) {
-	f, now := m.ruleState, time.Now().UTC()
+	f, now := m.ruleState, o.Now()
 	f.pendingBaseline, f.lastEvaluationError, f.lastEvaluation = next, nil, newPendingEvaluation(f.ruleName)
 	if err != nil {
 		f.makeBlindForever(err)
@@ -153,7 +153,7 @@ func (o *Owner) startBaselineQueries(b queryBatch, asked []*queriedBaselineSerie
 			for i, r := range asked {
 				r.addResultsUntilRetry(results[i])
 			}
-			o.advanceBaselinesOfAllLanes(ctx, time.Now().UTC())
+			o.advanceBaselinesOfAllLanes(ctx, o.Now())
 		})
 	})
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"time"
 
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
@@ -59,7 +58,7 @@ func (o *Owner) appendEntriesForInput(ctx context.Context, h *laneState, in watc
 
 // completeLaneInput adds the current time, safety guards and people on call to an input.
 func (o *Owner) completeLaneInput(h *laneState, in watcher.LaneInput) watcher.LaneInput {
-	in.Now = time.Now().UTC()
+	in.Now, in.ClockStep = o.Now(), h.clockStep
 	in.ActiveSafetyGuards = o.ActiveSafetyGuardsForService(h.ID.Service)
 	if h.OpenWatch != nil {
 		if h.watchEvaluator.isCurrentForWatch(h.OpenWatch) {
@@ -92,6 +91,9 @@ func (o *Owner) appendAndApplyEntryOrReloadLane(ctx context.Context, h *laneStat
 		return err
 	}
 	h.Lane = h.WithEntryApplied(written)
+	if written.ClockStep != 0 {
+		h.watchEvaluator = nil // its instants are those of the old clock
+	}
 	if mayRollbackWaitFor(written) {
 		h.blockedEntry = nil
 	}

@@ -21,6 +21,8 @@ type Config struct {
 	Sampler        Sampler
 	RollbackRunner RollbackRunner
 	BuildRules     func(rules.Plan) ([]rules.Rule, error)
+	// Now returns the time in UTC. It should only step within StepClock; nil: the machine's clock.
+	Now func() time.Time
 	// PlanForDeployment returns the plan that covers a deployment, or nil. SubmitDeploymentEvent calls it.
 	PlanForDeployment func(rules.Deployment) *rules.Plan
 	// PlansInEnvironment returns the plans in force for an environment. Their services are looked at before a
@@ -59,6 +61,9 @@ func (c *Config) checkAndApplyDefaults() error {
 	}
 	if c.CurrentOverallBudgetLimit == nil {
 		c.CurrentOverallBudgetLimit = func() *rules.UnattendedRollbackBudget { return nil }
+	}
+	if c.Now == nil {
+		c.Now = func() time.Time { return time.Now().UTC() }
 	}
 	if c.Logger == nil {
 		c.Logger = slog.New(slog.DiscardHandler)
@@ -101,6 +106,7 @@ type laneState struct {
 
 	blockedEntry        *blockedEntry // nil: nothing important waits for the journal
 	appendErrorLoggedAt time.Time
+	clockStep           *watcher.ClockStep
 }
 
 // NewOwner returns an owner without lanes. Call LoadJournal, then Run.
@@ -172,8 +178,8 @@ func (o *Owner) Run(ctx context.Context, grace time.Duration) error {
 			o.handleWaitingAnnouncements(ctx, event)
 		case end := <-o.endedRollbacksCh:
 			o.handleRollbackEnd(acting, end) // with its own context: the result is recorded even if ctx has just ended
-		case now := <-t.C:
-			o.tick(ctx, now)
+		case <-t.C:
+			o.tick(ctx, o.Now())
 		}
 	}
 }

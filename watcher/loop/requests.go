@@ -3,7 +3,6 @@ package loop
 import (
 	"context"
 	"fmt"
-	"time"
 
 	"github.com/bakewatch/bakewatch/actions/authority"
 	"github.com/bakewatch/bakewatch/watcher"
@@ -54,7 +53,7 @@ func (o *Owner) countRollbackRequestAsVote(ctx context.Context, h *laneState, pe
 		return nil
 	}
 	vote := authority.Vote{
-		QuestionSeq: h.OpenWatch.Question.QuestionSeq, Person: person, Choice: authority.ChoiceRollBack, Reason: reason, At: time.Now().UTC(), Proof: by,
+		QuestionSeq: h.OpenWatch.Question.QuestionSeq, Person: person, Choice: authority.ChoiceRollBack, Reason: reason, At: o.Now(), Proof: by,
 	}
 	if h.OpenWatch.Question.CheckVote(vote) != nil {
 		return nil

@@ -2,7 +2,6 @@ package loop
 
 import (
 	"context"
-	"time"
 
 	"github.com/bakewatch/bakewatch/actions"
 	"github.com/bakewatch/bakewatch/rules"
@@ -59,7 +58,7 @@ func (o *Owner) startPendingRollback(ctx context.Context, h *laneState) error {
 // takeOverRollbackIfOverdue leaves a rollback to the replica that wrote its intent. If that takes too
 // long, this one resumes it.
 func (o *Owner) takeOverRollbackIfOverdue(ctx context.Context, h *laneState, grant actions.Grant) error {
-	if time.Since(h.OpenWatch.RollbackIntendedAt) < grant.MaxDuration() {
+	if o.Now().Sub(h.OpenWatch.RollbackIntendedAt) < grant.MaxDuration() {
 		return nil
 	}
 	if err := o.reloadLane(ctx, h); err != nil {

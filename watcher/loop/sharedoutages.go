@@ -122,7 +122,7 @@ func (o *Owner) startEnvironmentQuery(c *environmentCheck, comparison servicehea
 		o.sendFunctionToLoop(func(ctx context.Context) {
 			c.isRunning, c.changes = false, changes
 			for h, s := range c.waitingLanes {
-				o.submitEvaluationsAndStartRollback(ctx, h, s, time.Now().UTC())
+				o.submitEvaluationsAndStartRollback(ctx, h, s, o.Now())
 			}
 			clear(c.waitingLanes)
 		})

@@ -37,7 +37,7 @@ func (o *Owner) tick(ctx context.Context, now time.Time) {
 	o.publishJournalProblems()
 	o.MetricsRecorder.SetOpenWatches(watches)
 	if len(batches) > 0 || missed > 0 {
-		o.MetricsRecorder.ObserveTickAndMissedEvaluations(time.Since(now), missed)
+		o.MetricsRecorder.ObserveTickAndMissedEvaluations(o.Now().Sub(now), missed)
 	}
 }
 
@@ -85,7 +85,7 @@ func (o *Owner) evaluateResultsAndStartRollbacks(ctx context.Context, b queryBat
 		touched[m.lane] = m.watchEvaluator
 	}
 	for h, s := range touched {
-		o.submitEvaluationsAndStartRollback(ctx, h, s, time.Now().UTC())
+		o.submitEvaluationsAndStartRollback(ctx, h, s, o.Now())
 	}
 }
 

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"time"
 
 	"github.com/bakewatch/bakewatch/actions/authority"
 	"github.com/bakewatch/bakewatch/watcher"
@@ -22,7 +21,7 @@ func (o *Owner) RecordVote(ctx context.Context, ref watcher.WatchRef, vote autho
 		if q := h.OpenWatch.Question; q != nil && vote.QuestionSeq == 0 {
 			vote.QuestionSeq = q.QuestionSeq
 		}
-		vote.At = time.Now().UTC()
+		vote.At = o.Now()
 		votedOn, refused := *h.OpenWatch, h.OpenWatch.CheckVote(vote)
 		if err := o.applyInputAndStartRollback(ctx, h.ID, watcher.LaneInput{Vote: &vote}); err != nil {
 			return err
@@ -78,7 +77,7 @@ func (o *Owner) recordRefusedVote(ctx context.Context, ref watcher.WatchRef, vot
 		if vote.QuestionSeq != q.QuestionSeq {
 			return fmt.Errorf("%w: %w", watcher.ErrRefused, authority.ErrVoteForOtherQuestion)
 		}
-		vote.At = time.Now().UTC()
+		vote.At = o.Now()
 		return o.applyInputAndStartRollback(ctx, h.ID, watcher.LaneInput{Vote: &vote, KnownVoteRefusal: why})
 	})
 	return err

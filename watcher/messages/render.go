@@ -192,6 +192,7 @@ var levelAndAudiencesByNoteTopic = map[watcher.NoteTopic]struct {
 	watcher.NoteTopicTrafficOnOtherVersions:   {actions.LevelWarning, chatAudienceOnly},
 	watcher.NoteTopicTrafficStopped:           {actions.LevelUrgent, pageAndChatAudiences},
 	watcher.NoteTopicTrafficArrived:           {actions.LevelGood, chatAudienceOnly},
+	watcher.NoteTopicClockStepped:             {actions.LevelWarning, chatAudienceOnly},
 	watcher.NoteTopicBakeExtended:             {actions.LevelWarning, chatAudienceOnly},
 	watcher.NoteTopicStagePassed:              {actions.LevelGood, chatAudienceOnly},
 	watcher.NoteTopicStageHeld:                {actions.LevelWarning, chatAudienceOnly},

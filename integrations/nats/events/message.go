@@ -11,7 +11,7 @@ import (
 const (
 	MaxMessageBytes = 1 << 20
 	MaxNestingDepth = 32                 // of objects and lists
-	MaxClockSkew    = 5 * time.Minute    // how far in the future the event's time may be
+	MaxClockSkew    = 24 * time.Hour     // how far in the future the event's time may be
 	MaxEventAge     = 7 * 24 * time.Hour // how far in the past
 )
 
@@ -104,7 +104,7 @@ func detectFormatAndParse(in Message) (rules.Deployment, error) {
 func checkEventTime(at, now time.Time) error {
 	switch ahead := at.Sub(now); {
 	case ahead > MaxClockSkew:
-		return newInvalidEventError("at", "check the sender's clock", "%s is more than %.0f minutes in the future", at.Format(time.RFC3339), MaxClockSkew.Minutes())
+		return newInvalidEventError("at", "check the sender's clock", "%s is more than %.0f hours in the future", at.Format(time.RFC3339), MaxClockSkew.Hours())
 	case ahead < -MaxEventAge:
 		return newInvalidEventError("at", "write the time of the deployment", "%s is more than %.0f days ago", at.Format(time.RFC3339), MaxEventAge.Hours()/24)
 	}

@@ -83,10 +83,10 @@ func TestEventTimeMustBeRecent(t *testing.T) {
 		ahead time.Duration
 		text  string // of the error; empty: accepted
 	}{
-		"5 minutes ahead":           {events.MaxClockSkew, ""},
-		"more than 5 minutes ahead": {events.MaxClockSkew + time.Second, "more than 5 minutes in the future"},
-		"7 days ago":                {-events.MaxEventAge, ""},
-		"more than 7 days ago":      {-events.MaxEventAge - time.Second, "more than 7 days ago"},
+		"24 hours ahead":           {events.MaxClockSkew, ""},
+		"more than 24 hours ahead": {events.MaxClockSkew + time.Second, "more than 24 hours in the future"},
+		"7 days ago":               {-events.MaxEventAge, ""},
+		"more than 7 days ago":     {-events.MaxEventAge - time.Second, "more than 7 days ago"},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {

@@ -36,8 +36,11 @@ type Config struct {
 	MaxConcurrentQueries int           // default 4
 	MaxSamplesPerQuery   int           // in memory; default 5 million, about 80 MB
 
-	Log        *slog.Logger          // default: none
-	Registerer prometheus.Registerer // for the server's own metrics, with the label server; may be nil
+	Log *slog.Logger // default: none
+
+	// CorrectTimestamp returns the true time for a reading of the machine's clock; default: the same.
+	CorrectTimestamp func(time.Time) time.Time
+	Registerer       prometheus.Registerer // for the server's own metrics, with the label server; may be nil
 }
 
 const minScrapeInterval = 100 * time.Millisecond
@@ -51,6 +54,9 @@ func (c *Config) applyDefaultsAndCheck() error {
 	setDefault(&c.QueryTimeout, 30*time.Second)
 	setDefault(&c.MaxConcurrentQueries, 4)
 	setDefault(&c.MaxSamplesPerQuery, 5_000_000)
+	if c.CorrectTimestamp == nil {
+		c.CorrectTimestamp = func(t time.Time) time.Time { return t }
+	}
 	if c.Log == nil {
 		c.Log = slog.New(slog.DiscardHandler)
 	}

@@ -123,7 +123,7 @@ func (s *Server) createDiscoveryAndScrapeManagers(longestInterval time.Duration)
 		DiscoveryReloadOnStartup: true,
 		DiscoveryReloadInterval:  model.Duration(targetReloadInterval),
 		InitialScrapeOffset:      -longestInterval,
-	}, log, nil, nil, s.timeSeriesDB, s.metricsRegistry)
+	}, log, nil, nil, timestampCorrectingStore{s.timeSeriesDB, s.cfg.CorrectTimestamp}, s.metricsRegistry)
 	if err != nil {
 		return fmt.Errorf("scraper: %w", err)
 	}

@@ -87,7 +87,7 @@ func (d *Daemon) newOwnerOfAllLanes(epoch uint64) (*loop.Owner, error) {
 		journal = d.cfg.WrapJournal(journal)
 	}
 	return loop.NewOwner(loop.Config{
-		ReplicaName: d.cfg.ReplicaName, LeaseEpoch: epoch, Journal: journal, Sampler: d.prometheusSampler,
+		ReplicaName: d.cfg.ReplicaName, LeaseEpoch: epoch, Journal: journal, Sampler: d.prometheusSampler, Now: d.clock.now,
 		RollbackRunner:               actions.RollbackRunner{FindExecutorFactoryByName: d.findExecutorFactoryByName, Logger: d.cfg.Log},
 		BuildRules:                   d.cfg.ComponentCatalog.BuildRules,
 		PlanForDeployment:            d.findPlanForDeployment,
@@ -147,7 +147,7 @@ func (d *Daemon) clockSkewOrJumpReason() string {
 	if skew := d.prometheusSampler.LargestClockSkew(); skew.Abs() > maxClockSkew {
 		return fmt.Sprintf("The clock of Prometheus is off by %s.", skew.Round(time.Second))
 	}
-	return d.clockJumpMonitor.checkAndExplainRecentJump(d.clockJumpMonitor.readClocks())
+	return d.clock.distrustReason()
 }
 
 func (d *Daemon) serveDeskOverNATSAndHTTP(ctx context.Context, owner *loop.Owner) error {
@@ -204,5 +204,6 @@ func (d *Daemon) handleDeploymentEvent(ctx context.Context, owner *loop.Owner, i
 	if err := d.checkEventSignatureIfRequired(in, deployment); err != nil {
 		return actions.MarkErrorPermanent(err)
 	}
+	deployment.OccurredAt = d.clock.correctEventTime(deployment.OccurredAt, in.StoredAt)
 	return owner.SubmitDeploymentEvent(ctx, deployment)
 }

@@ -47,7 +47,8 @@ type Daemon struct {
 	embeddedPrometheusServers []*embedded.Server
 	webServer                 *web.Server
 	rollbackSwitch            *rollbackSwitch
-	clockJumpMonitor          *clockJumpMonitor
+	clock                     *steadyClock
+	externalPrometheusSources []*prom.Source
 	configWatcher             *configs.ConfigWatcher
 	activeConfig              atomic.Pointer[activeConfig]
 	eventReplayDetector       signing.ReplayDetector
@@ -68,9 +69,9 @@ const maxShutdownDelayByRollback = 6 * time.Second
 
 // OpenDaemon connects to NATS, loads the plans and opens all ports. Run does the rest.
 func OpenDaemon(ctx context.Context, cfg Config) (*Daemon, error) {
-	d := &Daemon{cfg: cfg, metrics: newMetrics(cfg.BakewatchVersion), voteLinkSigningKey: replicaSharedKey{factKind: nats.FactKindVoteLinkKey}, loginCookieKey: replicaSharedKey{factKind: nats.FactKindLoginCookieKey}}
+	d := &Daemon{cfg: cfg, clock: newSteadyClock(), metrics: newMetrics(cfg.BakewatchVersion), voteLinkSigningKey: replicaSharedKey{factKind: nats.FactKindVoteLinkKey}, loginCookieKey: replicaSharedKey{factKind: nats.FactKindLoginCookieKey}}
 	for _, step := range []func(context.Context) error{
-		d.startOrConnectToNATS, d.createRollbackSwitchAndClockMonitor, d.activatePlansAndCreateFileWatcher, d.createSamplerAndStartEmbeddedPrometheus, d.createIdentityProvider, d.openWebServer,
+		d.startOrConnectToNATS, d.createRollbackSwitch, d.activatePlansAndCreateFileWatcher, d.createSamplerAndStartEmbeddedPrometheus, d.startClockAtPrometheusTimeIfFarOff, d.createIdentityProvider, d.openWebServer,
 	} {
 		if err := step(ctx); err != nil {
 			d.runCleanups()
@@ -110,8 +111,7 @@ func (d *Daemon) startOrConnectToNATS(ctx context.Context) error {
 	return err
 }
 
-func (d *Daemon) createRollbackSwitchAndClockMonitor(ctx context.Context) error {
-	d.clockJumpMonitor = newClockJumpMonitor()
+func (d *Daemon) createRollbackSwitch(ctx context.Context) error {
 	d.rollbackSwitch = newRollbackSwitch(d.factStore, d.cfg.DaemonConfigAtStart.RollbackDisarmFilePath(), d.cfg.Log)
 	d.rollbackSwitch.listServicesWithPlans = d.listServicesWithPlans
 	if err := d.rollbackSwitch.refreshDisarmReasons(ctx); err != nil {
@@ -169,7 +169,7 @@ func (d *Daemon) Run(ctx context.Context) error {
 	beside.startTask("problems", d.notifyOfJournalProblems)
 	beside.startTask("plans", d.configWatcher.Run)
 	beside.startTask("switches", d.rollbackSwitch.refreshDisarmReasonsPeriodically)
-	beside.startTask("clock", d.clockJumpMonitor.run)
+	beside.startTask("clock", d.followLastingClockSteps)
 	beside.startTask("schedules", d.onCallTracker.run)
 	beside.startTask("logins", d.waitForIdentityProvider)
 	for _, s := range d.embeddedPrometheusServers {

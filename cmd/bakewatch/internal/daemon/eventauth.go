@@ -50,11 +50,13 @@ func (d *Daemon) authorizeAndRememberSignedEvent(in nats.ReceivedMessage, deploy
 	if err != nil {
 		return err
 	}
-	if err := signed.CheckFreshness(in.StoredAt); err != nil {
+	// While this machine's clock is off, a sender may or may not share it.
+	storedAt := d.clock.correctTimestamp(in.StoredAt)
+	if err := signed.CheckFreshness(storedAt); err != nil && signed.CheckFreshness(in.StoredAt) != nil {
 		return err
 	}
 	if _, err := announcers.FindAuthorizedSigner(signed.PublicKey, deployment); err != nil {
 		return err
 	}
-	return d.eventReplayDetector.CheckReplayAndRemember(signed, in.Seq, in.StoredAt)
+	return d.eventReplayDetector.CheckReplayAndRemember(signed, in.Seq, storedAt)
 }

@@ -251,7 +251,7 @@ func TestRedeliveredSignedEventIsNotAReplay(t *testing.T) {
 func TestSignatureAgeCountsUntilEventIsStored(t *testing.T) {
 	ci := newTestSigningKey(t)
 	cfg := writeAndLoadSignedEventsTestConfig(t, t.TempDir(), newTestEventSignerTOML(ci))
-	d := &Daemon{}
+	d := &Daemon{clock: newSteadyClock()}
 	d.activeConfig.Store(&activeConfig{loadedConfig: configs.LoadedConfig{DaemonConfig: cfg.DaemonConfigAtStart}})
 	deployment := rules.Deployment{Service: "checkout", Environment: "production"}
 	long := time.Now().Add(-48 * time.Hour)

@@ -129,7 +129,7 @@ func (d *Daemon) notifyChannelOfProblemAndItsEnd(ctx context.Context, channel st
 }
 
 func (d *Daemon) sendProblemMessageWithRetries(ctx context.Context, channel string, m actions.Message) {
-	m.At = time.Now().UTC()
+	m.At = d.clock.now()
 	err := backoff.Retry(func() error {
 		notifier, exists := d.activeConfig.Load().notifiersByChannel[channel]
 		if !exists {

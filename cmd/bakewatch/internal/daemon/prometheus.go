@@ -23,6 +23,9 @@ func (d *Daemon) createSamplerAndStartEmbeddedPrometheus(context.Context) error 
 			return fmt.Errorf("[prometheus.%s]: %w", name, err)
 		}
 		sources = append(sources, source)
+		if !p.IsEmbedded {
+			d.externalPrometheusSources = append(d.externalPrometheusSources, source)
+		}
 	}
 	var err error
 	d.prometheusSampler, err = prom.NewSampler(d.metrics.registry, sources...)
@@ -37,11 +40,13 @@ func (d *Daemon) buildSourceConfigAndStartEmbedded(name string, p configs.Promet
 	cfg.Log = d.cfg.Log
 	if !p.IsEmbedded {
 		var err error
+		cfg.Now = d.clock.now
 		cfg.HTTPClientConfig, err = p.PrometheusClientConfig()
 		return cfg, err
 	}
 	within := newEmbeddedPrometheusConfig(name, p)
 	within.Log, within.Registerer = d.cfg.Log, d.metrics.registry
+	within.CorrectTimestamp = d.clock.correctTimestamp
 	server, err := embedded.Open(within)
 	if err != nil {
 		return cfg, err

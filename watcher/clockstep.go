@@ -1,0 +1,44 @@
+package watcher
+
+import (
+	"fmt"
+	"time"
+)
+
+// ClockStep says how far the clock was set, in total, while a watch was open.
+type ClockStep struct {
+	WatchSeq uint64
+	Total    time.Duration
+}
+
+func (l Lane) newClockStepNote(in LaneInput) (Entry, bool) {
+	w, step := l.OpenWatch, in.ClockStep
+	if w == nil || step == nil || step.WatchSeq != w.Seq || step.Total == w.TotalClockStep {
+		return Entry{}, false
+	}
+	by := step.Total - w.TotalClockStep
+	text := fmt.Sprintf("Bakewatch's clock was changed by %s. The watch keeps the time that it had left.", by.Round(time.Second))
+	return Entry{Kind: EntryNoted, NoteTopic: NoteTopicClockStepped, ClockStep: by, Text: text}, true
+}
+
+// applyClockStep moves every time that a deadline counts from.
+func applyClockStep(w *Watch, e Entry) {
+	by := e.ClockStep
+	w.TotalClockStep += by
+	shiftTimes(by, &w.Deployment.OccurredAt, &w.BakeStartedAt, &w.BakeExtendedAt, &w.LastEvaluationsJournaledAt,
+		&w.LastBreachEndedAt, &w.KeptByVoteAt, &w.RollbackIntendedAt, &w.RollbackEndedAt)
+	w.Stage = w.Stage.copyWithChange(func(s *RolloutStage) { shiftTimes(by, &s.StartedAt, &s.PassedAt, &s.LastPutOnHoldAt) })
+	if w.Question != nil {
+		q := *w.Question
+		shiftTimes(by, &q.AskedAt, &q.CurrentLevelAskedAt, &q.CurrentLevelDeliveredAt)
+		w.Question = &q
+	}
+}
+
+func shiftTimes(by time.Duration, times ...*time.Time) {
+	for _, t := range times {
+		if !t.IsZero() {
+			*t = t.Add(by)
+		}
+	}
+}

@@ -1,0 +1,31 @@
+package loop
+
+import (
+	"context"
+	"time"
+
+	"github.com/bakewatch/bakewatch/watcher"
+)
+
+// StepClock calls step, which changes what Config.Now returns, and moves the open watches by as much. Bakes and
+// questions keep the time that they had left. After an error, step wasn't called.
+func (o *Owner) StepClock(ctx context.Context, by time.Duration, step func()) error {
+	return o.runInLoopAndWait(ctx, func(ctx context.Context) error {
+		step()
+		for id, h := range o.laneStatesByID {
+			if h.OpenWatch != nil {
+				h.clockStep = &watcher.ClockStep{WatchSeq: h.OpenWatch.Seq, Total: h.totalClockStep() + by}
+				_ = o.applyInputAndStartRollback(ctx, id, watcher.LaneInput{}) // after an error, the next input records it first
+			}
+		}
+		return nil
+	})
+}
+
+// totalClockStep includes steps that aren't in the journal yet.
+func (h *laneState) totalClockStep() time.Duration {
+	if h.clockStep != nil && h.clockStep.WatchSeq == h.OpenWatch.Seq {
+		return h.clockStep.Total
+	}
+	return h.OpenWatch.TotalClockStep
+}
