@@ -24,7 +24,7 @@ func RebuildLane(id rules.LaneID, entries []Entry) Lane {
 func (l Lane) WithEntryApplied(e Entry) Lane {
 	l.LastEntrySeq, l.LastEntryHash = e.Seq, e.Hash
 	apply, known := entryAppliers[e.Kind]
-	switch missing := e.missingRequiredField(); {
+	switch missing := e.MissingRequiredField(); {
 	case e.UnreadableReason != "":
 		l.applyDamagedEntry(e, "can't be read: "+e.UnreadableReason)
 	case e.MustBeUnderstood && (!known || e.SchemaVersion > EntrySchemaVersion):

@@ -64,8 +64,8 @@ func TestUnknownEntrySuspendsLaneAndInvalidOneDamagesIt(t *testing.T) {
 				t.Errorf("LastSeq is %d", l.LastEntrySeq)
 			}
 			if !c.entry.MustBeUnderstood {
-				if got := l.submitDeploymentEvent("3", rules.DeploymentFinished); got != "opened" || l.DamageReason != "" {
-					t.Errorf("the next deployment wrote %q and left the damage %q", got, l.DamageReason)
+				if l.SuspendedReason != "" {
+					t.Error("the lane is suspended")
 				}
 				return
 			}

@@ -25,12 +25,18 @@ func (l Lane) newClockStepNote(in LaneInput) (Entry, bool) {
 func applyClockStep(w *Watch, e Entry) {
 	by := e.ClockStep
 	w.TotalClockStep += by
-	shiftTimes(by, &w.Deployment.OccurredAt, &w.BakeStartedAt, &w.BakeExtendedAt, &w.LastEvaluationsJournaledAt,
+	// Never forward: if the time has really passed, the version would become its own baseline.
+	shiftTimes(min(by, 0), &w.Deployment.OccurredAt, &w.OpenedAt)
+	shiftTimes(by, &w.BakeStartedAt, &w.BakeExtendedAt, &w.LastEvaluationsJournaledAt,
 		&w.LastBreachEndedAt, &w.KeptByVoteAt, &w.RollbackIntendedAt, &w.RollbackEndedAt)
 	w.Stage = w.Stage.copyWithChange(func(s *RolloutStage) { shiftTimes(by, &s.StartedAt, &s.PassedAt, &s.LastPutOnHoldAt) })
 	if w.Question != nil {
 		q := *w.Question
 		shiftTimes(by, &q.AskedAt, &q.CurrentLevelAskedAt, &q.CurrentLevelDeliveredAt)
+		if q.MoreTimeVote != nil {
+			q.MoreTimeVote = new(*q.MoreTimeVote)
+			shiftTimes(by, &q.MoreTimeVote.At)
+		}
 		w.Question = &q
 	}
 }

@@ -92,8 +92,8 @@ type Entry struct {
 	AutoRollbackForecast *authority.AutoRollbackForecast `json:"auto_rollback,omitempty"` // noted: the ruling's new forecast
 }
 
-// missingRequiredField names a field that the entry's kind requires and that isn't set, or returns "".
-func (e Entry) missingRequiredField() string {
+// MissingRequiredField names a field that the entry's kind requires and that isn't set, or returns "".
+func (e Entry) MissingRequiredField() string {
 	kind := e.Kind
 	if e.Kind == EntryNoted && (e.NoteTopic == NoteTopicNewerDeploymentWaits || e.NoteTopic == NoteTopicNoPlan) {
 		kind = EntryStepReported // these notes are about an event

@@ -55,6 +55,11 @@ func (l Ledger) withRollbackFloorIfIrreversible(d rules.Deployment) Ledger {
 		return l
 	}
 	floor, all := RollbackFloor{d.Version, d.OccurredAt, !isFullyLiveStep(d.Step)}, l.rollbackFloorHistory()
+	for _, p := range l.PastWatches {
+		if p.OpenedAt.After(floor.DeployedAt) { // it came before, whatever the clocks say
+			floor.DeployedAt = p.OpenedAt.Add(time.Nanosecond)
+		}
+	}
 	all = slices.DeleteFunc(all, func(f RollbackFloor) bool {
 		floor.NeverWentLive = floor.NeverWentLive && (f.Version != d.Version || f.NeverWentLive)
 		return f.Version == d.Version

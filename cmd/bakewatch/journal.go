@@ -9,6 +9,7 @@ import (
 
 	"github.com/bakewatch/bakewatch/integrations/nats"
 	"github.com/bakewatch/bakewatch/rules/quantity"
+	"github.com/bakewatch/bakewatch/watcher"
 	"github.com/bakewatch/bakewatch/watcher/audit"
 )
 
@@ -33,11 +34,18 @@ Exits 1 if something is wrong.`,
 		Args: requireExactArguments(),
 		RunE: p.toCobraRunFuncWithDaemon(func(ctx context.Context, daemon *daemonClient, _ []string) error {
 			auditor := audit.NewAuditor()
-			found, err := daemon.readAndVerifyJournal(ctx, auditor.AuditNextEntry)
+			incomplete := []nats.IntegrityViolation{}
+			found, err := daemon.readAndVerifyJournal(ctx, func(e watcher.Entry) {
+				if field := e.MissingRequiredField(); field != "" {
+					incomplete = append(incomplete, nats.IntegrityViolation{Lane: e.Lane, Seq: e.Seq, Description: "has no " + field, IsUnreadable: true})
+					return
+				}
+				auditor.AuditNextEntry(e)
+			})
 			if err != nil {
 				return err
 			}
-			report := journalVerificationReport{JournalVerificationReport: found, Violations: append([]nats.IntegrityViolation{}, found.Violations...)}
+			report := journalVerificationReport{JournalVerificationReport: found, Violations: append(incomplete, found.Violations...)}
 			if authority {
 				report.AuthorityAudit = &auditor.Result
 			}

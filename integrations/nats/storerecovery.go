@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"net/http"
 	"os"
+	"slices"
 	"strings"
 	"syscall"
 	"time"
@@ -49,7 +50,7 @@ func (c *Conn) RecoverEmbeddedStoreAfterDiskErrors(ctx context.Context) error {
 		if cause == nil {
 			return nil
 		}
-		if !isDiskFull(cause) {
+		if !isDiskFull(checkFreeSpace(c.cfg.StoreDir, freeBytesToReopenStore)) { // waiting for space won't help
 			if time.Since(lastFailedAt) < minTimeBetweenStoreFailures {
 				return fmt.Errorf("%s keeps failing; check its disk: %w", c.displayAddress(), cause)
 			}
@@ -147,5 +148,7 @@ func checkFreeSpace(dir string, bytes int) error {
 
 // isDiskFull compares texts, because the server's errors come from its log.
 func isDiskFull(err error) bool {
-	return err != nil && (strings.Contains(err.Error(), syscall.ENOSPC.Error()) || strings.Contains(err.Error(), syscall.EDQUOT.Error()))
+	return err != nil && slices.ContainsFunc([]error{syscall.ENOSPC, syscall.EDQUOT, syscall.EFBIG}, func(full error) bool {
+		return strings.Contains(err.Error(), full.Error())
+	})
 }

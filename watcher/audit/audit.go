@@ -103,6 +103,7 @@ func (a *Auditor) AuditNextEntry(e watcher.Entry) {
 		w.entriesAboutOpenQuestion = append(w.entriesAboutOpenQuestion, e)
 	case watcher.EntryNoted:
 		w.closeQuestionEndedByNote(e)
+		w.shiftOpenQuestion(e.ClockStep)
 		a.countRefusedVoteAndCheckIdentity(e)
 	case watcher.EntryRollbackDecided:
 		a.DecisionCount++

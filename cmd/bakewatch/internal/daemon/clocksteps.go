@@ -8,7 +8,7 @@ import (
 const (
 	clockCheckInterval = time.Second
 	// clockStepProbation is how long a step of the machine's clock must last until the daemon follows it.
-	clockStepProbation = 5 * time.Minute
+	clockStepProbation = 3 * time.Minute
 	// maxClockSkewAtStart is how far the machine's clock may differ from Prometheus's, and still be started with.
 	maxClockSkewAtStart = time.Minute
 )
@@ -16,6 +16,9 @@ const (
 // startClockAtPrometheusTimeIfFarOff is for a machine that has just booted, and whose clock isn't set yet.
 func (d *Daemon) startClockAtPrometheusTimeIfFarOff(ctx context.Context) error {
 	if skew, _ := d.measureSmallestPrometheusClockSkew(ctx); skew.Abs() > maxClockSkewAtStart {
+		if skew < 0 {
+			skew -= time.Second // it is only exact to a second, and rules must not query the future
+		}
 		d.clock.step(skew)
 		d.measureSmallestPrometheusClockSkew(ctx) // replaces the skew that the sources remember
 	}
@@ -48,30 +51,23 @@ func (d *Daemon) followLastingClockSteps(ctx context.Context) error {
 			logged = e.ahead
 			d.cfg.Log.Warn("the difference between this machine's clock and Bakewatch's has changed", "machine_ahead_by", e.ahead.Round(time.Second/10))
 		}
-		if e.ahead != 0 {
-			d.followClockStepIfItLasts(ctx, e)
+		if e.ahead != 0 && e.until.Sub(e.from) >= clockStepProbation {
+			d.followClockStep(ctx, e.ahead)
 		}
 	}
 }
 
-func (d *Daemon) followClockStepIfItLasts(ctx context.Context, e wallClockError) {
-	step := func() { d.clock.step(e.ahead) }
-	hasLasted := e.until.Sub(e.from) >= clockStepProbation
-	if e.ahead.Abs() <= maxClockSkew {
-		if hasLasted {
-			step()
-		}
-		return
-	}
+func (d *Daemon) followClockStep(ctx context.Context, by time.Duration) {
+	step := func() { d.clock.followWallClock(by) }
 	skew, isKnown := d.measureSmallestPrometheusClockSkew(ctx)
 	switch owner := d.ownerOfAllLanesIfActive.Load(); {
-	case isKnown && skew.Abs() < (skew-e.ahead).Abs():
-		// Prometheus confirms the daemon's time.
-	case isKnown && e.ahead > 0:
-		step() // the time has really passed: the monotonic clock stops while a machine is suspended
-	case hasLasted && owner == nil:
+	case by.Abs() <= maxClockSkew:
 		step()
-	case hasLasted:
-		_ = owner.StepClock(ctx, e.ahead, step) // after an error, the next check tries again
+	case isKnown && skew.Abs() < (skew-by).Abs():
+		// Prometheus confirms the daemon's time.
+	case owner == nil:
+		step()
+	default:
+		_ = owner.StepClock(ctx, by, step) // after an error, the next check tries again
 	}
 }

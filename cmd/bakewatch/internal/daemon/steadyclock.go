@@ -103,6 +103,13 @@ func (c *steadyClock) step(by time.Duration) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.origin, c.currentError, c.lastError = c.origin.Add(by), wallClockError{}, wallClockError{}
+}
+
+// followWallClock is step for a clock that is in use.
+func (c *steadyClock) followWallClock(by time.Duration) {
+	c.step(by)
+	c.mu.Lock()
+	defer c.mu.Unlock()
 	if now := c.readAndCompareClocks(); by.Abs() > maxClockSkew {
 		c.lastJump, c.lastJumpAt = by, now
 	}
