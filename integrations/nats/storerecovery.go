@@ -95,7 +95,7 @@ func (c *Conn) closeAndReopenStore(ctx context.Context, cause error) error {
 	if err := e.start(ctx); err != nil {
 		return err
 	}
-	// The server also starts if it couldn't read a stream. An empty journal must not replace that one.
+	// The server also starts if it couldn't read a stream.
 	for _, want := range c.cfg.requiredStreams() {
 		err := backoff.Retry(func() error {
 			_, err := c.js.Stream(ctx, want.Name)

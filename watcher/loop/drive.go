@@ -41,7 +41,7 @@ func (o *Owner) appendEntriesForInput(ctx context.Context, h *laneState, in watc
 		}
 		if e.Kind == watcher.EntryRollbackDecided {
 			if in.ActiveSafetyGuards.BudgetSpentReason, err = o.checkAndChargeRollbackBudget(ctx, h, e); err != nil {
-				o.recordFailedAppend(h, watcher.Entry{Kind: watcher.EntryBudgetCharged, Ruling: e.Ruling}, err)
+				o.recordFailedAppend(h, watcher.Entry{Kind: watcher.EntryBudgetCharged, Ruling: e.Ruling}, fmt.Errorf("charge the rollback budget: %w", err))
 				return err
 			}
 			if in.ActiveSafetyGuards.BudgetSpentReason != "" {

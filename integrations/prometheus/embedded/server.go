@@ -119,6 +119,7 @@ func (s *Server) createDiscoveryAndScrapeManagers(longestInterval time.Duration)
 	if s.discoveryManager == nil {
 		return errors.New("target discovery: can't register metrics")
 	}
+	disableScrapeAlignment()
 	s.scrapeManager, err = scrape.NewManager(&scrape.Options{
 		DiscoveryReloadOnStartup: true,
 		DiscoveryReloadInterval:  model.Duration(targetReloadInterval),

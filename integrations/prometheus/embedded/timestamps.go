@@ -2,12 +2,18 @@ package embedded
 
 import (
 	"context"
+	"sync"
 	"time"
 
 	"github.com/prometheus/prometheus/model/histogram"
 	"github.com/prometheus/prometheus/model/labels"
+	"github.com/prometheus/prometheus/scrape"
 	"github.com/prometheus/prometheus/storage"
 )
+
+// disableScrapeAlignment is needed because aligned timestamps stand still after the clock steps back, until it has
+// caught up. The setting is global.
+var disableScrapeAlignment = sync.OnceFunc(func() { scrape.AlignScrapeTimestamps = false })
 
 // timestampCorrectingStore protects the store from a wrong clock. After one scrape from an hour ahead, it would
 // refuse all samples for an hour.
