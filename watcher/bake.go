@@ -232,7 +232,7 @@ func (w *Watch) OneBreachedAndOneUnjudgedReason(evaluations []rules.Evaluation) 
 			}
 		case rules.VerdictInconclusive, rules.VerdictLowTraffic, rules.VerdictNoData, rules.VerdictBlind:
 			if unjudged == "" {
-				unjudged = fmt.Sprintf("Rule %q has no verdict (%s). %s", e.RuleName, e.Verdict, e.Reason)
+				unjudged = strings.TrimSpace(fmt.Sprintf("Rule %q has no verdict (%s). %s", e.RuleName, e.Verdict, e.Reason))
 			}
 		}
 	}

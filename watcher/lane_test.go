@@ -71,6 +71,9 @@ func (l *laneHarness) appendToJournal(e watcher.Entry) watcher.Entry {
 	if again, err := json.Marshal(back); err != nil || !bytes.Equal(again, text) {
 		l.t.Fatalf("entry %s changes when it is read back: %v\n%s\n%s", e.Kind, err, text, again)
 	}
+	if strings.HasSuffix(e.Text, " ") || strings.Contains(e.Text, ": .") || e.Kind == watcher.EntryWatchClosed && e.Outcome == watcher.OutcomeBreachedButLeftLive && e.Text == "" {
+		l.t.Fatalf("entry %s has an empty reason: %q", e.Kind, e.Text)
+	}
 	back.Seq = uint64(len(l.entries) + 1)
 	l.entries = append(l.entries, back)
 	return back

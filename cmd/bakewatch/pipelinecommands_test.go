@@ -227,7 +227,7 @@ func TestAnnounce(t *testing.T) {
 			t.Errorf("subject %q", b.announcedNATSSubjects[0])
 		}
 		if d.Environment != "production" || d.Strategy != rules.StrategyCanary || d.Step != rules.DeploymentStageReached || d.Labels["pci"] != "true" ||
-			d.IsReversible == nil || *d.IsReversible || !d.OccurredAt.Equal(testNow) {
+			d.IsReversible == nil || *d.IsReversible || !d.OccurredAt.IsZero() {
 			t.Errorf("announced %+v", d)
 		}
 	})

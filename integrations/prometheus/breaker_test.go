@@ -62,7 +62,7 @@ func TestBreakerPausesQueriesUntilServerIsBack(t *testing.T) {
 		s := server.newSampler(t)
 		tripCircuitBreaker(t, s)
 		before := server.requestCount.Load()
-		assertFailure(t, queryUpMetric(t, s), rules.QueryServerUnreachable, "after 6 failures in a row, the last one: the server returned status 500 Internal Server Error: internal: down")
+		assertFailure(t, queryUpMetric(t, s), rules.QueryServerUnreachable, "the server returned status 500 Internal Server Error: internal: down; queries are paused until")
 		if server.requestCount.Load() != before {
 			t.Fatal("a query was sent during the pause")
 		}

@@ -45,13 +45,7 @@ func TestBakeKeepsItsLengthAfterClockStepAndRestart(t *testing.T) {
 func TestQuestionKeepsItsTimeAfterClockStep(t *testing.T) {
 	plan := watchertest.NewPlan(watchertest.WithQuestionNeedingOneVote(rules.RollBackOnVoteTimeout))
 	runWithLastingClockSteps(t, plan, func(s *ownerHarness, stepClock func()) {
-		s.deployAndPass("2.3.9")
-		s.deployAndAnnounce("2.4.0")
-		s.advanceFakeTime(2 * time.Minute)
-		s.replicas[0].RecordDeliveryResult(s.t.Context(), watchertest.CheckoutLaneID, watcher.NotificationDelivery{
-			Channel: "pager", NotifiedEntrySeq: s.watchViewOfCheckout().Question.QuestionSeq, Receipt: "ok",
-		})
-		left := time.Until(s.watchViewOfCheckout().Question.CurrentLevelDeadline)
+		left := s.deployBadVersionAndDeliverQuestion()
 		stepClock()
 		s.advanceFakeTime(left - time.Second)
 		isEarly := s.watchViewOfCheckout().RollbackDecision != nil
@@ -63,4 +57,14 @@ func TestQuestionKeepsItsTimeAfterClockStep(t *testing.T) {
 			s.t.Error(findings)
 		}
 	})
+}
+
+func (s *ownerHarness) deployBadVersionAndDeliverQuestion() (timeLeft time.Duration) {
+	s.deployAndPass("2.3.9")
+	s.deployAndAnnounce("2.4.0")
+	s.advanceFakeTime(2 * time.Minute)
+	s.replicas[0].RecordDeliveryResult(s.t.Context(), watchertest.CheckoutLaneID, watcher.NotificationDelivery{
+		Channel: "pager", NotifiedEntrySeq: s.watchViewOfCheckout().Question.QuestionSeq, Receipt: "ok",
+	})
+	return time.Until(s.watchViewOfCheckout().Question.CurrentLevelDeadline)
 }

@@ -29,6 +29,9 @@ func (o *Owner) applyInputAndStartRollback(ctx context.Context, id rules.LaneID,
 // may pass the same input again. It changes only this lane, so several lanes may be driven
 // concurrently.
 func (o *Owner) appendEntriesForInput(ctx context.Context, h *laneState, in watcher.LaneInput) (err error) {
+	if err := o.retryUnwrittenKeepVote(ctx, h); err != nil {
+		return err
+	}
 	in = o.completeLaneInput(h, in)
 	if h.SuspendedReason != "" && in.ExpectsReply() {
 		return fmt.Errorf("lane %s is suspended: %s", h.ID, h.SuspendedReason)

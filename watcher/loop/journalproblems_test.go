@@ -11,6 +11,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/bakewatch/bakewatch/actions/authority"
+	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
 	"github.com/bakewatch/bakewatch/watcher/loop"
 	"github.com/bakewatch/bakewatch/watcher/watchertest"
@@ -66,4 +68,19 @@ func TestRefusedEntryOfRollbackIsLoggedCountedAndReported(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestKeepVoteCountsAlthoughJournalWasDownUntilAfterDeadline(t *testing.T) {
+	plan := watchertest.NewPlan(watchertest.WithQuestionNeedingOneVote(rules.RollBackOnVoteTimeout))
+	runOwnerTest(t, &fakeServiceAndPrometheus{badVersions: []string{"2.4.0"}}, plan, func(s *ownerHarness) {
+		left := s.deployBadVersionAndDeliverQuestion()
+		mark := s.journal.summary()
+		s.journal.setAppendError(errors.New("no space left on device"))
+		s.replicas[0].RecordVote(s.t.Context(), watcher.WatchRef{NumberEventIDOrService: "checkout"},
+			authority.Vote{Proof: authority.NewClaimedLocalNameProof("ben"), Choice: authority.ChoiceKeepVersion})
+		s.advanceFakeTime(left + time.Minute)
+		s.journal.setAppendError(nil)
+		s.advanceFakeTime(time.Minute)
+		s.expectJournalSince(mark, "voted kept")
+	})
 }

@@ -106,6 +106,7 @@ type laneState struct {
 
 	blockedEntry        *blockedEntry // nil: nothing important waits for the journal
 	appendErrorLoggedAt time.Time
+	unwrittenKeepVote   *authority.Vote
 	clockStep           *watcher.ClockStep
 }
 

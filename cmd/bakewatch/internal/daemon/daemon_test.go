@@ -13,8 +13,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/prometheus/client_golang/prometheus/testutil"
-
 	"github.com/bakewatch/bakewatch/integrations/log"
 	"github.com/bakewatch/bakewatch/integrations/nats"
 	"github.com/bakewatch/bakewatch/rules"
@@ -103,7 +101,7 @@ func TestDaemonRetriesLoadingJournalBeforeItIsActive(t *testing.T) {
 	ended := make(chan error, 1)
 	go func() { ended <- d.Run(ctx) }()
 	deadline := time.After(30 * time.Second)
-	for testutil.ToFloat64(d.metrics.activeReplicaGauge) != 1 {
+	for !d.isActiveReplica.Load() {
 		select {
 		case err := <-ended:
 			t.Fatalf("the daemon stopped: %v", err)
