@@ -58,10 +58,15 @@ type Entry struct {
 	// such an entry suspends the lane.
 	MustBeUnderstood bool `json:"must,omitempty"`
 
+	// ClockStep is set in a note that moves the times of the watch. It may be negative, so it is in nanoseconds.
+	ClockStep time.Duration `json:"clock_step,omitempty"`
+
 	// Seq and Hash are assigned by the journal. In an entry to append, Seq is the
 	// lane's last sequence known to the writer.
 	Seq  uint64 `json:"-"`
 	Hash string `json:"-"`
+	// UnreadableReason is set by the journal if it can't decode the entry. Then only Lane, Kind, At, Seq and Hash are known.
+	UnreadableReason string `json:"-"`
 
 	Deployment           *rules.Deployment       `json:"deployment,omitempty"` // opened, step, noted
 	StepReachedAt        time.Time               `json:"reached,omitzero"`     // opened: if later than the start
@@ -90,8 +95,8 @@ type Entry struct {
 	AutoRollbackForecast *authority.AutoRollbackForecast `json:"auto_rollback,omitempty"` // noted: the ruling's new forecast
 }
 
-// missingRequiredField names a field that the entry's kind requires and that isn't set, or returns "".
-func (e Entry) missingRequiredField() string {
+// MissingRequiredField names a field that the entry's kind requires and that isn't set, or returns "".
+func (e Entry) MissingRequiredField() string {
 	kind := e.Kind
 	if e.Kind == EntryNoted && (e.NoteTopic == NoteTopicNewerDeploymentWaits || e.NoteTopic == NoteTopicNoPlan) {
 		kind = EntryStepReported // these notes are about an event
@@ -137,6 +142,7 @@ const (
 	NoteTopicTrafficOnOtherVersions   NoteTopic = "no-traffic"      // the version gets no requests after its rollout
 	NoteTopicTrafficStopped           NoteTopic = "traffic-stopped" // no version gets requests
 	NoteTopicTrafficArrived           NoteTopic = "traffic-arrived"
+	NoteTopicClockStepped             NoteTopic = "clock-set"
 	NoteTopicBakeExtended             NoteTopic = "extended"
 	NoteTopicStagePassed              NoteTopic = "stage-passed"
 	NoteTopicStageHeld                NoteTopic = "stage-held" // the stage's bake ended without a pass

@@ -3,11 +3,13 @@ package main
 import (
 	"context"
 	"errors"
+	"slices"
 
 	"github.com/spf13/cobra"
 
 	"github.com/bakewatch/bakewatch/integrations/nats"
 	"github.com/bakewatch/bakewatch/rules/quantity"
+	"github.com/bakewatch/bakewatch/watcher"
 	"github.com/bakewatch/bakewatch/watcher/audit"
 )
 
@@ -32,11 +34,18 @@ Exits 1 if something is wrong.`,
 		Args: requireExactArguments(),
 		RunE: p.toCobraRunFuncWithDaemon(func(ctx context.Context, daemon *daemonClient, _ []string) error {
 			auditor := audit.NewAuditor()
-			found, err := daemon.readAndVerifyJournal(ctx, auditor.AuditNextEntry)
+			incomplete := []nats.IntegrityViolation{}
+			found, err := daemon.readAndVerifyJournal(ctx, func(e watcher.Entry) {
+				if field := e.MissingRequiredField(); field != "" {
+					incomplete = append(incomplete, nats.IntegrityViolation{Lane: e.Lane, Seq: e.Seq, Description: "has no " + field, IsUnreadable: true})
+					return
+				}
+				auditor.AuditNextEntry(e)
+			})
 			if err != nil {
 				return err
 			}
-			report := journalVerificationReport{JournalVerificationReport: found, Violations: append([]nats.IntegrityViolation{}, found.Violations...)}
+			report := journalVerificationReport{JournalVerificationReport: found, Violations: append(incomplete, found.Violations...)}
 			if authority {
 				report.AuthorityAudit = &auditor.Result
 			}
@@ -62,12 +71,15 @@ func (p *cliProgram) printJournalVerificationAndReturnFailure(r journalVerificat
 		p.printJournalVerificationAsText(r)
 	}
 	switch {
-	case len(r.Violations) > 0:
+	case slices.ContainsFunc(r.Violations, func(v nats.IntegrityViolation) bool { return !v.IsUnreadable }):
 		return withErrorHint(errors.New("the journal was changed after it was written"),
 			"keep a copy of the stream, and find out who can write to it")
 	case r.AuthorityAudit != nil && len(r.AuthorityAudit.Findings) > 0:
 		return withErrorHint(errors.New("a rollback wasn't allowed by its plan"),
 			"disarm rollbacks, keep a copy of the stream, and report this as a bug")
+	case len(r.Violations) > 0:
+		return withErrorHint(errors.New("the journal has damaged entries, but its hashes show no later change"),
+			`if "bakewatch list" still names one, announce the live version of that service again with --retry`)
 	}
 	return nil
 }

@@ -40,7 +40,7 @@ func (o *Owner) appendArmingNotes(ctx context.Context, next func(watcher.ArmingH
 		if !ok {
 			break
 		}
-		e.At = time.Now().UTC()
+		e.At = o.Now()
 		if err := o.appendToBudgetLane(ctx, e); err != nil && !errors.Is(err, ErrJournalConflict) {
 			o.Logger.Error("journaling an order to disarm or arm failed", "note", e.Text, "err", err)
 			return err

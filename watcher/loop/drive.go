@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"time"
 
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
@@ -31,6 +30,9 @@ func (o *Owner) applyInputAndStartRollback(ctx context.Context, id rules.LaneID,
 // concurrently.
 func (o *Owner) appendEntriesForInput(ctx context.Context, h *laneState, in watcher.LaneInput) (err error) {
 	defer o.publishLaneView(h) // evaluations change without an entry
+	if err := o.retryUnwrittenKeepVote(ctx, h); err != nil {
+		return err
+	}
 	in = o.completeLaneInput(h, in)
 	if h.SuspendedReason != "" && in.ExpectsReply() {
 		return fmt.Errorf("lane %s is suspended: %s", h.ID, h.SuspendedReason)
@@ -38,10 +40,12 @@ func (o *Owner) appendEntriesForInput(ctx context.Context, h *laneState, in watc
 	for range maxEntriesPerInput {
 		e, ok := h.NextEntry(in)
 		if !ok {
+			h.forgetBlockedEntryIfObsolete(in)
 			return nil
 		}
 		if e.Kind == watcher.EntryRollbackDecided {
 			if in.ActiveSafetyGuards.BudgetSpentReason, err = o.checkAndChargeRollbackBudget(ctx, h, e); err != nil {
+				o.recordFailedAppend(h, watcher.Entry{Kind: watcher.EntryBudgetCharged, Ruling: e.Ruling}, fmt.Errorf("charge the rollback budget: %w", err))
 				return err
 			}
 			if in.ActiveSafetyGuards.BudgetSpentReason != "" {
@@ -49,7 +53,7 @@ func (o *Owner) appendEntriesForInput(ctx context.Context, h *laneState, in watc
 			}
 		}
 		if err = o.appendAndApplyEntryOrReloadLane(ctx, h, e); err != nil {
-			o.Logger.Error("append to the journal failed", "lane", h.ID.String(), "kind", string(e.Kind), "err", err)
+			o.recordFailedAppend(h, e, err)
 			return err
 		}
 	}
@@ -58,7 +62,7 @@ func (o *Owner) appendEntriesForInput(ctx context.Context, h *laneState, in watc
 
 // completeLaneInput adds the current time, safety guards and people on call to an input.
 func (o *Owner) completeLaneInput(h *laneState, in watcher.LaneInput) watcher.LaneInput {
-	in.Now = time.Now().UTC()
+	in.Now, in.ClockStep = o.Now(), h.clockStep
 	in.ActiveSafetyGuards = o.ActiveSafetyGuardsForService(h.ID.Service)
 	if h.OpenWatch != nil {
 		if h.watchEvaluator.isCurrentForWatch(h.OpenWatch) {
@@ -92,6 +96,12 @@ func (o *Owner) appendAndApplyEntryOrReloadLane(ctx context.Context, h *laneStat
 	}
 	h.Lane = h.WithEntryApplied(written)
 	o.publishLaneView(h)
+	if written.ClockStep != 0 {
+		h.watchEvaluator = nil // its instants are those of the old clock
+	}
+	if mayRollbackWaitFor(written) {
+		h.blockedEntry = nil
+	}
 	o.MetricsRecorder.CountEntry(written)
 	if w := h.OpenWatch; w != nil && written.Kind == watcher.EntryRollbackDecided {
 		o.MetricsRecorder.ObserveTimeToDecision(written.At.Sub(w.Deployment.OccurredAt))
@@ -128,5 +138,8 @@ func (o *Owner) restoreLaneFromEntries(h *laneState, entries []watcher.Entry) {
 	wasSuspended := h.SuspendedReason != ""
 	if h.Lane = watcher.RebuildLane(h.ID, entries); h.SuspendedReason != "" && !wasSuspended {
 		o.Logger.Error("lane is suspended", "lane", h.ID.String(), "reason", h.SuspendedReason)
+	}
+	if h.DamageReason != "" {
+		o.Logger.Error("lane is damaged", "lane", h.ID.String(), "reason", h.DamageReason)
 	}
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"strings"
-	"time"
 
 	"github.com/bakewatch/bakewatch/actions/authority"
 	"github.com/bakewatch/bakewatch/watcher"
@@ -13,7 +12,7 @@ import (
 // identifyOrderOrRecordRefusal returns the order with the person who gave it.
 func (o *Owner) identifyOrderOrRecordRefusal(ctx context.Context, ref watcher.WatchRef, kind authority.VoteChoice, by authority.IdentityProof, reason string) (authority.Vote, error) {
 	person, unproved := o.identifyPersonByProof(by)
-	order := authority.Vote{Person: person, Choice: kind, Reason: reason, Proof: by, At: time.Now().UTC()}
+	order := authority.Vote{Person: person, Choice: kind, Reason: reason, Proof: by, At: o.Now()}
 	if unproved != nil {
 		_ = o.refuseUnprovenVote(ctx, ref, order, unproved) // a failed append is logged
 	}
@@ -34,7 +33,7 @@ func (o *Owner) applyOrderOrRecordRefusal(ctx context.Context, h *laneState, ord
 
 // recordRefusedOrder journals an order in the lane that it is about. Call it outside the loop.
 func (o *Owner) recordRefusedOrder(ctx context.Context, ref watcher.WatchRef, order authority.Vote, refusal error) error {
-	order.At = time.Now().UTC()
+	order.At = o.Now()
 	if order.Choice == authority.OrderDisarm || order.Choice == authority.OrderArm {
 		return o.appendArmingNotes(ctx, func(h watcher.ArmingHistory) (watcher.Entry, bool) {
 			return h.NextRefusalNote(order, withoutRefusedPrefix(refusal))

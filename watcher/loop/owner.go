@@ -22,6 +22,8 @@ type Config struct {
 	Sampler        Sampler
 	RollbackRunner RollbackRunner
 	BuildRules     func(rules.Plan) ([]rules.Rule, error)
+	// Now returns the time in UTC. It should only step within StepClock; nil: the machine's clock.
+	Now func() time.Time
 	// PlanForDeployment returns the plan that covers a deployment, or nil. SubmitDeploymentEvent calls it.
 	PlanForDeployment func(rules.Deployment) *rules.Plan
 	// PlansInEnvironment returns the plans in force for an environment. Their services are looked at before a
@@ -66,6 +68,9 @@ func (c *Config) checkAndApplyDefaults() error {
 	if c.CurrentOverallBudgetLimit == nil {
 		c.CurrentOverallBudgetLimit = func() *rules.UnattendedRollbackBudget { return nil }
 	}
+	if c.Now == nil {
+		c.Now = func() time.Time { return time.Now().UTC() }
+	}
 	if c.Logger == nil {
 		c.Logger = slog.New(slog.DiscardHandler)
 	}
@@ -96,6 +101,7 @@ type Owner struct {
 	baselineQueryCache        baselineQueryCache
 	recentDeploymentCache     recentDeploymentCache
 	sharedOutageChecks        []*environmentCheck
+	journalProblems           atomic.Pointer[[]JournalProblem] // as of the last tick
 	rollbackBudgetTracker     *rollbackBudgetTracker
 	unwrittenRollbackEnds     []rollbackEnd // to be appended again
 }
@@ -106,6 +112,11 @@ type laneState struct {
 	watchEvaluator *watchEvaluator
 	noRuleDueUntil time.Time // see watchEvaluator.noRuleDueUntil
 	panicCount     int
+
+	blockedEntry        *blockedEntry // nil: nothing important waits for the journal
+	appendErrorLoggedAt time.Time
+	unwrittenKeepVote   *authority.Vote
+	clockStep           *watcher.ClockStep
 }
 
 // NewOwner returns an owner without lanes. Call LoadJournal, then Run.
@@ -125,6 +136,9 @@ func (o *Owner) LoadJournal(ctx context.Context) error {
 	err := o.Journal.LoadEntriesToRebuildEachLane(ctx, func(id rules.LaneID, entries []watcher.Entry) error {
 		if id == BudgetJournalLaneID {
 			o.rollbackBudgetTracker.budgetJournalLane = watcher.RebuildLane(id, entries)
+			if reason := o.rollbackBudgetTracker.budgetJournalLane.DamageReason; reason != "" {
+				o.Logger.Warn("a damaged charge counts against the budget of all services", "reason", reason)
+			}
 			return nil
 		}
 		h := o.getOrCreateLaneState(id)
@@ -137,6 +151,7 @@ func (o *Owner) LoadJournal(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("read the journal: %w", err)
 	}
+	o.publishJournalProblems()
 	return nil
 }
 
@@ -173,8 +188,8 @@ func (o *Owner) Run(ctx context.Context, grace time.Duration) error {
 			o.handleWaitingAnnouncements(ctx, event)
 		case end := <-o.endedRollbacksCh:
 			o.handleRollbackEnd(acting, end) // with its own context: the result is recorded even if ctx has just ended
-		case now := <-t.C:
-			o.tick(ctx, now)
+		case <-t.C:
+			o.tick(ctx, o.Now())
 		}
 	}
 }

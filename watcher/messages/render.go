@@ -22,10 +22,11 @@ func BuildMessageAboutLastEntry(entries []watcher.Entry) (actions.Message, []act
 		return newArmingMessage(last), chatAudienceOnly
 	}
 	before := watcher.RebuildLane(last.Lane, entries[:len(entries)-1])
+	before.DamageReason = "" // only damage of the last entry prevents its message
 	after := before.WithEntryApplied(last)
 	render, known := renderersByEntryKind[last.Kind]
 	w := cmp.Or(after.OpenWatch, before.OpenWatch)
-	if !known || after.SuspendedReason != "" || w == nil && entryKindsNeedingWatch[last.Kind] {
+	if !known || after.SuspendedReason != "" || after.DamageReason != "" || w == nil && entryKindsNeedingWatch[last.Kind] {
 		return actions.Message{}, nil
 	}
 	m := newMessageWithCommonFields(w, last)
@@ -192,6 +193,7 @@ var levelAndAudiencesByNoteTopic = map[watcher.NoteTopic]struct {
 	watcher.NoteTopicTrafficOnOtherVersions:   {actions.LevelWarning, chatAudienceOnly},
 	watcher.NoteTopicTrafficStopped:           {actions.LevelUrgent, pageAndChatAudiences},
 	watcher.NoteTopicTrafficArrived:           {actions.LevelGood, chatAudienceOnly},
+	watcher.NoteTopicClockStepped:             {actions.LevelWarning, chatAudienceOnly},
 	watcher.NoteTopicBakeExtended:             {actions.LevelWarning, chatAudienceOnly},
 	watcher.NoteTopicStagePassed:              {actions.LevelGood, chatAudienceOnly},
 	watcher.NoteTopicStageHeld:                {actions.LevelWarning, chatAudienceOnly},

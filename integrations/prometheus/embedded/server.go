@@ -119,11 +119,12 @@ func (s *Server) createDiscoveryAndScrapeManagers(longestInterval time.Duration)
 	if s.discoveryManager == nil {
 		return errors.New("target discovery: can't register metrics")
 	}
+	disableScrapeAlignment()
 	s.scrapeManager, err = scrape.NewManager(&scrape.Options{
 		DiscoveryReloadOnStartup: true,
 		DiscoveryReloadInterval:  model.Duration(targetReloadInterval),
 		InitialScrapeOffset:      -longestInterval,
-	}, log, nil, nil, s.timeSeriesDB, s.metricsRegistry)
+	}, log, nil, nil, timestampCorrectingStore{s.timeSeriesDB, s.cfg.CorrectTimestamp}, s.metricsRegistry)
 	if err != nil {
 		return fmt.Errorf("scraper: %w", err)
 	}

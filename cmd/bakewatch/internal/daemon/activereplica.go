@@ -33,8 +33,8 @@ func (d *Daemon) runAsActiveReplica(ctx context.Context, epoch uint64) error {
 		return err
 	}
 	log.Info("this replica is active", "replica", d.cfg.ReplicaName)
-	d.metrics.activeReplicaGauge.Set(1)
-	defer d.metrics.activeReplicaGauge.Set(0)
+	d.isActiveReplica.Store(true)
+	defer d.isActiveReplica.Store(false)
 
 	// Watches stop last, so that running rollbacks can finish. But once the lease is lost, another
 	// replica may be active, and everything stops at once.
@@ -72,17 +72,11 @@ func (d *Daemon) runAsActiveReplica(ctx context.Context, epoch uint64) error {
 }
 
 // loadLanesWithRetries retries until it has read all lanes, because without them open watches would be
-// forgotten. It continues without damaged lanes.
+// forgotten.
 func (d *Daemon) loadLanesWithRetries(ctx context.Context, owner *loop.Owner) error {
 	pace := backoff.NewExponentialBackOff(backoff.WithMaxInterval(5*time.Second), backoff.WithMaxElapsedTime(0))
 	return backoff.RetryNotify(func() error {
-		err := owner.LoadJournal(ctx)
-		var damaged *nats.DamagedLanesError
-		if errors.As(err, &damaged) {
-			d.cfg.Log.Error("some lanes are damaged and not watched", "lanes", len(damaged.LaneErrors), "err", err)
-			return nil
-		}
-		return err
+		return owner.LoadJournal(ctx)
 	}, backoff.WithContext(pace, ctx), func(err error, pause time.Duration) {
 		d.cfg.Log.Error("reading the journal failed; no rules are evaluated until it succeeds", "err", err, "retry_in", pause)
 	})
@@ -94,7 +88,7 @@ func (d *Daemon) newOwnerOfAllLanes(epoch uint64) (*loop.Owner, error) {
 		journal = d.cfg.WrapJournal(journal)
 	}
 	return loop.NewOwner(loop.Config{
-		ReplicaName: d.cfg.ReplicaName, LeaseEpoch: epoch, Journal: journal, Sampler: d.prometheusSampler,
+		ReplicaName: d.cfg.ReplicaName, LeaseEpoch: epoch, Journal: journal, Sampler: d.prometheusSampler, Now: d.clock.now,
 		RollbackRunner:               actions.RollbackRunner{FindExecutorFactoryByName: d.findExecutorFactoryByName, Logger: d.cfg.Log},
 		BuildRules:                   d.cfg.ComponentCatalog.BuildRules,
 		PlanForDeployment:            d.findPlanForDeployment,
@@ -155,7 +149,7 @@ func (d *Daemon) clockSkewOrJumpReason() string {
 	if skew := d.prometheusSampler.LargestClockSkew(); skew.Abs() > maxClockSkew {
 		return fmt.Sprintf("The clock of Prometheus is off by %s.", skew.Round(time.Second))
 	}
-	return d.clockJumpMonitor.checkAndExplainRecentJump(d.clockJumpMonitor.readClocks())
+	return d.clock.distrustReason()
 }
 
 func (d *Daemon) serveDeskOverNATSAndHTTP(ctx context.Context, owner *loop.Owner) error {
@@ -212,5 +206,6 @@ func (d *Daemon) handleDeploymentEvent(ctx context.Context, owner *loop.Owner, i
 	if err := d.checkEventSignatureIfRequired(in, deployment); err != nil {
 		return actions.MarkErrorPermanent(err)
 	}
+	deployment.OccurredAt = d.clock.correctEventTime(deployment.OccurredAt, in.StoredAt)
 	return owner.SubmitDeploymentEvent(ctx, deployment)
 }

@@ -33,8 +33,8 @@ func (d *Daemon) expireAndReportDisarmOrders(ctx context.Context, owner *loop.Ow
 			return nil
 		case <-t.C:
 		}
-		if now := time.Now(); d.clockJumpMonitor.checkAndExplainRecentJump(d.clockJumpMonitor.readClocks()) == "" {
-			if err := d.rollbackSwitch.deleteExpiredOrders(ctx, now); err != nil && ctx.Err() == nil {
+		if d.clock.distrustReason() == "" {
+			if err := d.rollbackSwitch.deleteExpiredOrders(ctx, d.clock.now()); err != nil && ctx.Err() == nil {
 				d.cfg.Log.Warn("ending expired orders failed; rollbacks stay disarmed", "err", err)
 			}
 		}

@@ -47,7 +47,8 @@ type Daemon struct {
 	embeddedPrometheusServers []*embedded.Server
 	webServer                 *web.Server
 	rollbackSwitch            *rollbackSwitch
-	clockJumpMonitor          *clockJumpMonitor
+	clock                     *steadyClock
+	externalPrometheusSources []*prom.Source
 	configWatcher             *configs.ConfigWatcher
 	activeConfig              atomic.Pointer[activeConfig]
 	eventReplayDetector       signing.ReplayDetector
@@ -58,6 +59,7 @@ type Daemon struct {
 	voteLinkSigningKey        replicaSharedKey
 	loginCookieKey            replicaSharedKey
 	identityProvider          *oidc.Provider // nil: people can't log in
+	isActiveReplica           atomic.Bool
 	isStopping                atomic.Bool
 	cleanups                  []func()
 }
@@ -67,9 +69,9 @@ const maxShutdownDelayByRollback = 6 * time.Second
 
 // OpenDaemon connects to NATS, loads the plans and opens all ports. Run does the rest.
 func OpenDaemon(ctx context.Context, cfg Config) (*Daemon, error) {
-	d := &Daemon{cfg: cfg, metrics: newMetrics(cfg.BakewatchVersion), voteLinkSigningKey: replicaSharedKey{factKind: nats.FactKindVoteLinkKey}, loginCookieKey: replicaSharedKey{factKind: nats.FactKindLoginCookieKey}}
+	d := &Daemon{cfg: cfg, clock: newSteadyClock(), metrics: newMetrics(cfg.BakewatchVersion), voteLinkSigningKey: replicaSharedKey{factKind: nats.FactKindVoteLinkKey}, loginCookieKey: replicaSharedKey{factKind: nats.FactKindLoginCookieKey}}
 	for _, step := range []func(context.Context) error{
-		d.startOrConnectToNATS, d.createRollbackSwitchAndClockMonitor, d.activatePlansAndCreateFileWatcher, d.createSamplerAndStartEmbeddedPrometheus, d.createIdentityProvider, d.openWebServer,
+		d.startOrConnectToNATS, d.createRollbackSwitch, d.activatePlansAndCreateFileWatcher, d.createSamplerAndStartEmbeddedPrometheus, d.startClockAtPrometheusTimeIfFarOff, d.createIdentityProvider, d.openWebServer,
 	} {
 		if err := step(ctx); err != nil {
 			d.runCleanups()
@@ -94,6 +96,7 @@ func (d *Daemon) startOrConnectToNATS(ctx context.Context) error {
 		return err
 	}
 	d.natsConn = conn
+	d.metrics.registerStateGauges(d)
 	d.addCleanup(func() {
 		ending, cancel := context.WithTimeout(context.WithoutCancel(ctx), 2*time.Second)
 		defer cancel()
@@ -108,9 +111,8 @@ func (d *Daemon) startOrConnectToNATS(ctx context.Context) error {
 	return err
 }
 
-func (d *Daemon) createRollbackSwitchAndClockMonitor(ctx context.Context) error {
-	d.clockJumpMonitor = newClockJumpMonitor()
-	d.rollbackSwitch = newRollbackSwitch(d.factStore, d.cfg.DaemonConfigAtStart.RollbackDisarmFilePath(), d.cfg.Log)
+func (d *Daemon) createRollbackSwitch(ctx context.Context) error {
+	d.rollbackSwitch = newRollbackSwitch(d.factStore, d.cfg.DaemonConfigAtStart.RollbackDisarmFilePath(), d.clock.now, d.cfg.Log)
 	d.rollbackSwitch.listServicesWithPlans = d.listServicesWithPlans
 	if err := d.rollbackSwitch.refreshDisarmReasons(ctx); err != nil {
 		return fmt.Errorf("read whether rollbacks are disarmed: %w", err)
@@ -122,7 +124,7 @@ func (d *Daemon) openWebServer(ctx context.Context) (err error) {
 	d.webServer, err = web.NewListeningServer(ctx, web.ServerConfig{
 		AllowedHosts: d.cfg.DaemonConfigAtStart.HTTP.HostNames(), TrustedProxies: d.cfg.DaemonConfigAtStart.HTTP.TrustedProxyNetworks(),
 		ListenAddress: d.cfg.DaemonConfigAtStart.HTTP.ListenAddress, WebConfigFile: d.cfg.DaemonConfigAtStart.HTTP.WebConfigFile,
-		ServedMetricsRegistry: d.metrics.registry, CheckReady: d.checkReady, ReloadConfigAndPlans: d.ReloadConfig, MountedHandlers: d.newHTTPHandlers(), Log: d.cfg.Log,
+		ServedMetricsRegistry: d.metrics.registry, CheckHealthy: d.natsConn.CheckEmbeddedStore, CheckReady: d.checkReady, ReloadConfigAndPlans: d.ReloadConfig, MountedHandlers: d.newHTTPHandlers(), Log: d.cfg.Log,
 	})
 	return err
 }
@@ -131,7 +133,7 @@ func (d *Daemon) checkReady() error {
 	if d.isStopping.Load() {
 		return errors.New("stopping")
 	}
-	return d.natsConn.CheckReady()
+	return errors.Join(append(d.listLaneDamages(), d.natsConn.CheckReady())...)
 }
 
 // HTTPAddress returns the host and port of the HTTP server.
@@ -164,9 +166,11 @@ func (d *Daemon) Run(ctx context.Context) error {
 
 	beside := newTaskGroup(serving)
 	beside.startTask("HTTP", d.webServer.Run)
+	beside.startTask("NATS", d.natsConn.RecoverEmbeddedStoreAfterDiskErrors)
+	beside.startTask("problems", d.notifyOfJournalProblems)
 	beside.startTask("plans", d.configWatcher.Run)
 	beside.startTask("switches", d.rollbackSwitch.refreshDisarmReasonsPeriodically)
-	beside.startTask("clock", d.clockJumpMonitor.run)
+	beside.startTask("clock", d.followLastingClockSteps)
 	beside.startTask("schedules", d.onCallTracker.run)
 	beside.startTask("logins", d.waitForIdentityProvider)
 	for _, s := range d.embeddedPrometheusServers {

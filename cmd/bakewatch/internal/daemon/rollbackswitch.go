@@ -19,6 +19,7 @@ import (
 // rollbackSwitch stores whether rollbacks are disarmed: in NATS for all replicas, or with a file on
 // this machine, which works without NATS.
 type rollbackSwitch struct {
+	now                          func() time.Time
 	factStore                    *nats.FactStore
 	disarmFilePath               string
 	log                          *slog.Logger
@@ -58,15 +59,15 @@ func (o storedRollbackDisarmOrder) String() string {
 	return strings.TrimSpace(o.Reason + " (" + details + ")")
 }
 
-func newRollbackSwitch(facts *nats.FactStore, file string, log *slog.Logger) *rollbackSwitch {
-	return &rollbackSwitch{factStore: facts, disarmFilePath: file, log: log}
+func newRollbackSwitch(facts *nats.FactStore, file string, now func() time.Time, log *slog.Logger) *rollbackSwitch {
+	return &rollbackSwitch{factStore: facts, disarmFilePath: file, now: now, log: log}
 }
 
 // DisarmServiceOrAll implements loop.RollbackSwitch.
 func (s *rollbackSwitch) DisarmServiceOrAll(ctx context.Context, service, by, reason string, duration time.Duration) error {
 	s.expiryMu.Lock()
 	defer s.expiryMu.Unlock()
-	now := time.Now().UTC()
+	now := s.now()
 	order := storedRollbackDisarmOrder{DisarmedBy: by, Reason: reason, DisarmedAt: now, ExpiresAt: now.Add(duration)}
 	switch earlier, err := s.factStore.Get(ctx, nats.FactKindDisarm, disarmedServiceFactKey(service)); {
 	case err == nil && !decodeDisarmOrder(earlier).isExpiredAt(order.ExpiresAt):

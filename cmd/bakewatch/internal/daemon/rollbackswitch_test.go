@@ -5,13 +5,14 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/bakewatch/bakewatch/watcher"
 )
 
 func TestFileDisarmsEveryServiceAtOnce(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "disarm")
-	s := newRollbackSwitch(nil, file, nil)
+	s := newRollbackSwitch(nil, file, time.Now, nil)
 	s.storedDisarmReasonsByService.Store(&map[string]string{"checkout": "load test (ana)"})
 	if got := s.disarmReasonForService("payments"); got != "" {
 		t.Errorf("disarmed without a file: %s", got)
