@@ -3,6 +3,7 @@ package actions
 import (
 	"context"
 	"errors"
+	"fmt"
 	"time"
 )
 
@@ -12,7 +13,7 @@ type Executor interface {
 	// are marked with MarkErrorSafeToRetry, MarkErrorPermanent or MarkErrorOutcomeUnknown.
 	Rollback(ctx context.Context, key string) error
 	// LiveVersion returns the live version. ErrLiveVersionUnknowable means that the executor can't tell;
-	// after any other error it may answer if it is asked again.
+	// after any other error it may answer if it is asked again. It is also called while Rollback runs.
 	LiveVersion(ctx context.Context) (version string, err error)
 	// IsIdempotent says whether a second Rollback with the same key does no harm.
 	IsIdempotent() bool
@@ -29,6 +30,9 @@ const ExecutorStopTimeout = 35 * time.Second
 
 // ErrLiveVersionUnknowable is returned by LiveVersion if asking again won't help.
 var ErrLiveVersionUnknowable = errors.New("can't tell which version is live")
+
+// ErrLiveVersionNotConfigured is the ErrLiveVersionUnknowable of an executor that has nothing to ask.
+var ErrLiveVersionNotConfigured = fmt.Errorf("%w", ErrLiveVersionUnknowable)
 
 // ErrorClass says what a failed call did, and so whether it may be repeated.
 type ErrorClass uint8

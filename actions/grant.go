@@ -39,6 +39,7 @@ type Grant struct {
 	intent               RollbackIntent
 	intentSeq            uint64
 	blockingNewerVersion string // deployed after the intent; empty if none was
+	supervision          Supervision
 }
 
 // ErrNoJournaledIntent is returned for a rollback without a journaled intent.

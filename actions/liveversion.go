@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/cenkalti/backoff/v4"
+
+	"github.com/bakewatch/bakewatch/rules"
 )
 
 // liveVersionQueryTimeout is for one query.
@@ -16,7 +18,27 @@ const liveVersionQueryTimeout = 15 * time.Second
 // reboot the tool's API may start later than Bakewatch.
 const maxLiveVersionRetryTimeOnResume = time.Minute
 
-func queryLiveVersion(ctx context.Context, x Executor) (string, error) {
+// QueryLiveVersion asks the executor of a plan's rollback what is live. It changes nothing, so it needs no grant.
+func (r RollbackRunner) QueryLiveVersion(ctx context.Context, rollback rules.RollbackSpec, subject RollbackSubject) (_ string, err error) {
+	defer turnPanicIntoError(&err)
+	if rollback.ExecutorName == "" {
+		return "", ErrLiveVersionNotConfigured
+	}
+	x, err := r.createExecutor(rollback.ExecutorName, rollback.ExecutorOptions, subject)
+	if err != nil {
+		return "", err
+	}
+	return queryLiveVersion(ctx, x)
+}
+
+func turnPanicIntoError(err *error) {
+	if p := recover(); p != nil {
+		*err = fmt.Errorf("the executor panicked: %v", p)
+	}
+}
+
+func queryLiveVersion(ctx context.Context, x Executor) (_ string, err error) {
+	defer turnPanicIntoError(&err)
 	ctx, cancel := context.WithTimeout(ctx, liveVersionQueryTimeout)
 	defer cancel()
 	return x.LiveVersion(ctx)
@@ -48,35 +70,6 @@ func queryLiveVersionAfterTimeout(ctx context.Context, x Executor) (string, erro
 		return "", ctx.Err()
 	}
 	return queryLiveVersion(context.WithoutCancel(ctx), x)
-}
-
-// waitUntilTargetIsLive waits until the target is live, after the executor reported success. If the executor
-// could never tell what is live, its success counts.
-func (r RollbackRunner) waitUntilTargetIsLive(ctx context.Context, x Executor, g Grant) RollbackResult {
-	seen := "" // the latest live version
-	check := func(version string, err error) error {
-		if err == nil {
-			seen = version
-		}
-		switch {
-		case err == nil && version != g.intent.Subject.TargetVersion:
-			return fmt.Errorf("%s is still live", version)
-		case seen == "" && errors.Is(err, ErrLiveVersionUnknowable):
-			return nil
-		}
-		return err
-	}
-	err := backoff.Retry(func() error { return check(queryLiveVersion(ctx, x)) }, backoff.WithContext(r.newRetryBackoff(), ctx))
-	if err != nil {
-		err = check(queryLiveVersionAfterTimeout(ctx, x))
-	}
-	switch {
-	case err == nil:
-		return RollbackResult{Status: ResultDone, LiveVersion: seen}
-	case seen == "":
-		return RollbackResult{Status: ResultUnknown, FailureOrDoubtReason: "The executor reported success, but the live version is unknown: " + errorSentence(err)}
-	}
-	return RollbackResult{Status: ResultFailed, LiveVersion: seen, FailureOrDoubtReason: fmt.Sprintf("The executor reported success, but %s is live.", seen)}
 }
 
 // withAtMostHalfTheTimeLeft returns a context with the timeout, but at most half of the time that is left, so that

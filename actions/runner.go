@@ -34,12 +34,6 @@ func (r RollbackRunner) Run(ctx context.Context, g Grant) RollbackResult {
 		if g.blockingNewerVersion != "" {
 			return newFailedUnchangedResult(fmt.Errorf("%s was deployed in the meantime", g.blockingNewerVersion))
 		}
-		live, err := queryLiveVersionBeforeRollback(ctx, x)
-		if err == nil && live != g.intent.Subject.FromVersion && live != g.intent.Subject.TargetVersion {
-			result := newFailedUnchangedResult(fmt.Errorf("%s is live now, not %s", live, g.intent.Subject.FromVersion))
-			result.LiveVersion = live
-			return result
-		}
 		return r.rollBackWithRetriesAndConfirm(ctx, x, g, false)
 	})
 }
@@ -48,7 +42,7 @@ func (r RollbackRunner) Run(ctx context.Context, g Grant) RollbackResult {
 // if that is idempotent.
 func (r RollbackRunner) Resume(ctx context.Context, g Grant) RollbackResult {
 	return r.runWithTimeout(ctx, g, func(ctx context.Context, x Executor) RollbackResult {
-		live, err := r.queryLiveVersionWithRetries(ctx, x)
+		live, err := r.waitForInterruptedRollback(ctx, x, g)
 		unknown := func(format string, args ...any) RollbackResult {
 			return RollbackResult{Status: ResultUnknown, LiveVersion: live, FailureOrDoubtReason: "The rollback was interrupted. " + fmt.Sprintf(format, args...)}
 		}
@@ -98,23 +92,33 @@ func (r RollbackRunner) createExecutorAndRun(ctx context.Context, g Grant, carry
 			result = newUnknownResult(fmt.Errorf("the executor panicked: %v", p))
 		}
 	}()
-	factory, ok := r.FindExecutorFactoryByName(g.intent.ExecutorName)
-	if !ok {
-		return newFailedUnchangedResult(fmt.Errorf("the daemon's file has no [executor.%s]", g.intent.ExecutorName))
-	}
-	x, err := factory.NewExecutor(g.intent.ExecutorOptions, g.intent.Subject)
+	x, err := r.createExecutor(g.intent.ExecutorName, g.intent.ExecutorOptions, g.intent.Subject)
 	if err != nil {
 		return newFailedUnchangedResult(err)
 	}
 	return carryOut(ctx, x)
 }
 
+func (r RollbackRunner) createExecutor(name string, with map[string]any, subject RollbackSubject) (Executor, error) {
+	factory, ok := r.FindExecutorFactoryByName(name)
+	if !ok {
+		return nil, fmt.Errorf("the daemon's file has no [executor.%s]", name)
+	}
+	return factory.NewExecutor(with, subject)
+}
+
 // rollBackWithRetriesAndConfirm calls the executor, retries if that is safe, and then checks what is live.
 // mayHaveActed says that an earlier call may have changed something.
 func (r RollbackRunner) rollBackWithRetriesAndConfirm(ctx context.Context, x Executor, g Grant, mayHaveActed bool) RollbackResult {
 	var lastErr error
+	progress := &rollbackProgress{executor: x, grant: g}
 	err := backoff.Retry(func() error {
-		lastErr = x.Rollback(ctx, g.IdempotencyKey())
+		if lastErr = checkCallIsStillRight(ctx, x, g); lastErr == nil {
+			if g.supervision.OnCall != nil {
+				g.supervision.OnCall()
+			}
+			runWithBackgroundPoll(ctx, progressPollInterval, progress.pollDuringCall, func() { lastErr = x.Rollback(ctx, g.IdempotencyKey()) })
+		}
 		switch class := ClassifyError(lastErr); {
 		case lastErr == nil:
 			return nil
@@ -136,7 +140,7 @@ func (r RollbackRunner) rollBackWithRetriesAndConfirm(ctx context.Context, x Exe
 	case err == nil && g.intent.RunsFallbackInsteadOfRollback:
 		return RollbackResult{Status: ResultDone}
 	case err == nil:
-		return r.waitUntilTargetIsLive(ctx, x, g)
+		return progress.waitUntilTargetIsLive(ctx)
 	case !mayHaveActed:
 		return newFailedUnchangedResult(lastErr)
 	}
@@ -150,10 +154,7 @@ func (r RollbackRunner) rollBackWithRetriesAndConfirm(ctx context.Context, x Exe
 func waitRetryAfter(ctx context.Context, err error) {
 	var classed *Error
 	if errors.As(err, &classed) && classed.RetryAfter > 0 {
-		select {
-		case <-time.After(classed.RetryAfter):
-		case <-ctx.Done():
-		}
+		sleepUnlessCancelled(ctx, classed.RetryAfter)
 	}
 }
 
@@ -168,7 +169,9 @@ func (r RollbackRunner) newRetryBackoff() backoff.BackOff {
 }
 
 func newFailedUnchangedResult(err error) RollbackResult {
-	return RollbackResult{Status: ResultFailed, FailureOrDoubtReason: "Nothing was changed: " + errorSentence(err)}
+	var other otherVersionLiveError
+	errors.As(err, &other)
+	return RollbackResult{Status: ResultFailed, LiveVersion: other.live, FailureOrDoubtReason: "Nothing was changed: " + errorSentence(err)}
 }
 
 func newUnknownResult(err error) RollbackResult {

@@ -29,11 +29,11 @@ var allowedPlacesByRestrictedAction = map[string][]string{
 		"integrations/webhook/executor_test.go",
 	},
 	"creates an executor": {
-		"actions.RollbackRunner.createExecutorAndRun",
+		"actions.RollbackRunner.createExecutor",
 		"integrations/contract/executor.go",
 		"integrations/exec/exec_test.go", "integrations/exec/stop_test.go", "integrations/webhook/executor_test.go",
 	},
-	"sets a field of a Grant":   {"actions.NewGrant", "actions.Grant.WithBlockingNewerVersion"},
+	"sets a field of a Grant":   {"actions.NewGrant", "actions.Grant.WithBlockingNewerVersion", "actions.Grant.WithSupervision"},
 	"creates a Grant":           {"watcher.Lane.UnfinishedRollbackGrant", "actions/runner_test.go", "actions/timeout_test.go"},
 	"sets a rollback intent":    {"watcher.applyRollbackIntent"},
 	"applies a rollback intent": {"watcher.entryAppliers"},

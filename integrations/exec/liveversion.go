@@ -20,7 +20,7 @@ var versionPattern = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._/@:+-]{0,127}$`
 // LiveVersion runs the live command and returns what it printed.
 func (e *executor) LiveVersion(ctx context.Context) (string, error) {
 	if len(e.options.LiveVersionCommand) == 0 {
-		return "", fmt.Errorf("%w: the executor has no live command", actions.ErrLiveVersionUnknowable)
+		return "", fmt.Errorf("%w: the executor has no live command", actions.ErrLiveVersionNotConfigured)
 	}
 	if err := ctx.Err(); err != nil {
 		return "", fmt.Errorf("couldn't start %s: %w", e.options.LiveVersionCommand[0], err)

@@ -12,6 +12,13 @@ import (
 
 var errRollbackStillRunning = errors.New("an earlier run of this rollback is still running")
 
+// WaitForEarlierCall implements actions.EarlierCallWaiter.
+func (e *executor) WaitForEarlierCall(ctx context.Context, key string) error {
+	lock, err := e.waitAndTakeLockOfSameRollback(ctx, key)
+	releaseLock(lock, false)
+	return err
+}
+
 // waitAndTakeLockOfSameRollback takes the lock of one rollback. The command's processes inherit it, and keep it if the
 // daemon is killed, so that the next daemon waits for them until the context ends. If no lock can be
 // made, the rollback runs without one.

@@ -73,7 +73,7 @@ func (e *executor) Rollback(ctx context.Context, key string) error {
 // LiveVersion sends the subject in headers.
 func (e *executor) LiveVersion(ctx context.Context) (string, error) {
 	if e.liveVersionEndpoint.IsZero() {
-		return "", fmt.Errorf("%w: the executor has no live_url", actions.ErrLiveVersionUnknowable)
+		return "", fmt.Errorf("%w: the executor has no live_url", actions.ErrLiveVersionNotConfigured)
 	}
 	header := http.Header{"Accept": {"application/json"}}
 	for name, value := range map[string]string{
