@@ -129,6 +129,7 @@ func applyNoteToLane(l *Lane, e Entry) {
 		l.Ledger = l.Ledger.withFalseAlarmAndQuarantineEnded(e.NotedEndedWatchSeq)
 	}
 	applyRollbackFloorNoteToLane(l, e)
+	applyLiveVersionNoteToLane(l, e)
 	apply, known := noteAppliers[e.NoteTopic]
 	if !known && e.MustBeUnderstood {
 		l.SuspendedReason = fmt.Sprintf("Entry %d (note %q) was written by a newer version of Bakewatch.", e.Seq, e.NoteTopic)
@@ -162,6 +163,9 @@ var noteAppliers = map[NoteTopic]func(*Watch, Entry){
 	NoteTopicMetricsLost:              func(w *Watch, _ Entry) { w.AreMetricsLost = true },
 	NoteTopicMetricsBack:              func(w *Watch, _ Entry) { w.AreMetricsLost = false },
 	NoteTopicRolloutSlow:              func(w *Watch, _ Entry) { w.IsRolloutSlow = true },
+	NoteTopicRollbackUndone:           func(w *Watch, e Entry) { w.RollbackUndoneText = e.Text },
+	NoteTopicRollbackInterrupted:      applyRollbackDelayNote,
+	NoteTopicRollbackStalled:          applyRollbackDelayNote,
 	NoteTopicTrafficOnOtherVersions:   applyTrafficNote,
 	NoteTopicTrafficStopped:           applyTrafficNote,
 	NoteTopicTrafficArrived:           applyTrafficNote,

@@ -1,6 +1,7 @@
 package watcher
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -28,6 +29,8 @@ func (l Lane) newWatchClosedAfterRollbackEntry(in LaneInput) (Entry, bool) {
 	switch {
 	case w == nil || w.RollbackResult == nil:
 		return Entry{}, false
+	case w.RollbackUndoneText != "":
+		return l.newWatchClosedEntry(in.Now, OutcomeRollbackFailed, w.RollbackUndoneText), true
 	case !w.HasRollbackOrFallbackSucceeded():
 		e := l.newWatchClosedEntry(in.Now, w.outcomeIfSupersededNow(), w.RollbackResult.FailureOrDoubtReason)
 		ledger := e.Ledger.withUnclearLiveVersion()
@@ -36,7 +39,7 @@ func (l Lane) newWatchClosedAfterRollbackEntry(in LaneInput) (Entry, bool) {
 	case w.VerificationEntry != nil:
 		reason := firstOrEmpty(w.Ruling.Reasons)
 		if w.RollbackIntent.RunsFallbackInsteadOfRollback {
-			reason = w.describeRollback() + " " + reason
+			reason = w.describeRollback("") + " " + reason
 		}
 		return l.newWatchClosedEntry(in.Now, w.outcomeIfSupersededNow(), reason), true
 	}
@@ -53,29 +56,42 @@ func (l Lane) newRollbackVerificationEntry(in LaneInput) (Entry, bool) {
 	rollback, _ := w.Plan.RollbackForStrategy(w.Deployment.Strategy)
 	e := Entry{Kind: EntryRollbackVerification, Evaluations: round.Evaluations}
 	breached, unjudged := w.OneBreachedAndOneUnjudgedReason(round.Evaluations)
+	seen, live := cmp.Or(in.LiveVersion, &LiveVersionObservation{}), ""
+	if seen.IsFresh {
+		live = seen.Version
+	}
+	hasTimeLeft := in.Now.Before(w.RollbackEndedAt.Add(time.Duration(rollback.VerifyTimeout)))
+	isOtherVersionLive := seen.Version != "" && !w.isIntendedRollbackTarget(seen.Version)
+	hasStoppedAnswering := live == "" && cmp.Or(seen.Version, w.RollbackResult.LiveVersion) != ""
 	switch {
-	case round.ConsecutiveHealthyRounds >= healthyRoundsToVerify && w.wasRollbackTargetSeenLive(round.Evaluations):
+	case live == w.Deployment.Version: // the next answers show whether the rollback was undone
+		return Entry{}, false
+	case hasTimeLeft && (isOtherVersionLive || hasStoppedAnswering):
+		return Entry{}, false
+	case isOtherVersionLive:
+		e.Text = fmt.Sprintf("Rolled back to %s, but the executor last saw %s live.", w.RollbackIntent.Subject.TargetVersion, seen.Version)
+	case round.ConsecutiveHealthyRounds >= healthyRoundsToVerify && (live != "" || w.wasRollbackTargetSeenLive(round.Evaluations)):
 		e.ServiceRecovered = true
-		e.Text = fmt.Sprintf("%s No rule is breached anymore. Recovery took %s.", w.describeRollback(), formatRecoveryTime(in.Now.Sub(w.RollbackIntendedAt), rollback))
-	case in.Now.Before(w.RollbackEndedAt.Add(time.Duration(rollback.VerifyTimeout))):
+		e.Text = fmt.Sprintf("%s No rule is breached anymore. Recovery took %s.", w.describeRollback(live), formatRecoveryTime(in.Now.Sub(w.RollbackIntendedAt), rollback))
+	case hasTimeLeft:
 		return Entry{}, false
 	case breached != "":
-		e.Text = fmt.Sprintf("%s The problem is still there. %s", w.describeRollback(), breached)
+		e.Text = fmt.Sprintf("%s The problem is still there. %s", w.describeRollback(live), breached)
 	default:
-		e.Text = fmt.Sprintf("%s It is unclear whether that helped. %s", w.describeRollback(), unjudged)
+		e.Text = fmt.Sprintf("%s It is unclear whether that helped. %s", w.describeRollback(live), unjudged)
 	}
 	return e, true
 }
 
 // describeRollback says in a sentence what was done, and who confirms that the target is live.
-func (w *Watch) describeRollback() string {
+func (w *Watch) describeRollback(liveNow string) string {
 	done := "Rolled back to " + w.RollbackIntent.Subject.TargetVersion
 	switch {
 	case w.RollbackIntent.RunsFallbackInsteadOfRollback:
 		return fmt.Sprintf("%s ran instead of a rollback.", w.RollbackIntent.ExecutorName)
 	case w.TargetLiveEventID != "":
 		return fmt.Sprintf("%s, which is live according to event %s.", done, w.TargetLiveEventID)
-	case w.RollbackResult.LiveVersion != "":
+	case liveNow != "":
 		return done + ", which is live."
 	}
 	return done + ". The executor can't tell which version is live."
@@ -90,10 +106,10 @@ func formatRecoveryTime(took time.Duration, rollback rules.RollbackSpec) string 
 	return text
 }
 
-// wasRollbackTargetSeenLive reports whether the executor, an event or a rule with enough traffic has seen
+// wasRollbackTargetSeenLive reports whether an event or a rule with enough traffic has seen
 // the target live. Without any traffic, healthy limits prove nothing.
 func (w *Watch) wasRollbackTargetSeenLive(evaluations []rules.Evaluation) bool {
-	return w.RollbackIntent.RunsFallbackInsteadOfRollback || w.TargetLiveEventID != "" || w.RollbackResult.LiveVersion != "" ||
+	return w.RollbackIntent.RunsFallbackInsteadOfRollback || w.TargetLiveEventID != "" ||
 		slices.ContainsFunc(evaluations, func(e rules.Evaluation) bool { return e.Verdict == rules.VerdictHealthy })
 }
 

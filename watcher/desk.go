@@ -80,6 +80,8 @@ type LaneView struct {
 	PastWatches            []PastWatch  `json:"past,omitempty"`
 	DisarmedReason         string       `json:"disarmed,omitempty"`
 	SuspendedReason        string       `json:"set_aside,omitempty"`
+	// LiveMismatch is set while the executor names another version than LiveVersion.
+	LiveMismatch LiveVersionMismatch `json:"live_mismatch,omitzero"`
 }
 
 // WatchView is a watch as people see it. In lists, and once the journal has dropped the
@@ -117,6 +119,8 @@ type WatchView struct {
 	AutoRollbackExpectedAt time.Time `json:"rolls_back_at,omitzero"`
 	// NoTrafficText says that the version gets no requests, and which versions do, in full sentences.
 	NoTrafficText string `json:"no_traffic,omitempty"`
+	// LiveMismatch is that of the lane, if this is its newest watch.
+	LiveMismatch LiveVersionMismatch `json:"live_mismatch,omitzero"`
 }
 
 // RolloutStageView is the rollout stage that is being watched.

@@ -85,6 +85,8 @@ type Entry struct {
 	Outcome              WatchOutcome            `json:"outcome,omitempty"`    // closed; opened: of the superseded watch
 
 	AutoRollbackForecast *authority.AutoRollbackForecast `json:"auto_rollback,omitempty"` // noted: the ruling's new forecast
+
+	LiveMismatch LiveVersionMismatch `json:"live_mismatch,omitzero"` // noted
 }
 
 // missingRequiredField names a field that the entry's kind requires and that isn't set, or returns "".
@@ -145,6 +147,16 @@ const (
 	NoteTopicBreachOverDuringQuestion NoteTopic = "healed"      // no rule is breached any more, but the question stays open
 	NoteTopicAutoRollbackRescheduled  NoteTopic = "rescheduled" // the forecast of the current ruling has changed
 	NoteTopicFalseAlarm               NoteTopic = "wrong"
+)
+
+// The topics of notes about what is live. Outside a watch, they carry the plan whose channels are told.
+const (
+	NoteTopicLiveVersionDiffers  NoteTopic = "live-differs"     // from the announced one
+	NoteTopicLiveVersionMatches  NoteTopic = "live-matches"     // again
+	NoteTopicRollbackUndone      NoteTopic = "rollback-undone"  // the bad version is back
+	NoteTopicRollbackInterrupted NoteTopic = "still-running"    // after a restart or takeover
+	NoteTopicRollbackStalled     NoteTopic = "rollback-stalled" // the target should be live by now
+	NoteTopicRollbackLate        NoteTopic = "rollback-late"    // a call returned after another replica had ended the rollback
 )
 
 // JoinedQuestionRef is the question of another deployment of the same release, or in the same outage. A vote

@@ -23,6 +23,9 @@ type LaneInput struct {
 	RollbackResult       *actions.RollbackResult
 	VersionTraffic       rules.VersionTraffic // of the open watch
 
+	RollbackDelay actions.RollbackDelay   // of the running rollback; 0: none
+	LiveVersion   *LiveVersionObservation // alone, or with a round that verifies a rollback
+
 	ActiveSafetyGuards ActiveSafetyGuards
 	OnCall             OnCallPeople
 	LastEvaluations    []rules.Evaluation // of the open watch; nil before the first round

@@ -73,6 +73,8 @@ type Watch struct {
 	RollbackResult            *actions.RollbackResult
 	RollbackEndedAt           time.Time
 	TargetLiveEventID         string // the event that reported the target live
+	RollbackDelayTopics       []NoteTopic
+	RollbackUndoneText        string // empty: the bad version isn't back
 	VerificationEntry         *Entry
 	WaitingDeploymentEntry    *Entry // the note of a newer deployment that is watched after the rollback
 }

@@ -47,6 +47,8 @@ var nextEntryFuncs = []func(Lane, LaneInput) (Entry, bool){
 	Lane.newVoteOrRefusalEntry,
 	Lane.newWatchClosedAfterRollbackEntry, // failed, unknown or verified
 	Lane.newRollbackIntentEntry,
+	Lane.newRollbackDelayNote,
+	Lane.newLiveVersionNote,
 	Lane.newRollbackVerificationEntry,
 	Lane.newQuestionOutcomeOrEscalationEntry, // answered or timed out
 	Lane.newVoterReminderEntryIfDue,

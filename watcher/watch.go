@@ -112,7 +112,10 @@ func (w *Watch) hasRecordedEvent(d rules.Deployment) bool {
 func (w *Watch) toPastWatch(at time.Time, outcome WatchOutcome, reason string) PastWatch {
 	line := PastWatch{
 		WatchSeq: w.Seq, EventID: w.Deployment.EventID, Version: w.Deployment.Version, OpenedAt: w.OpenedAt, ClosedAt: at,
-		Outcome: outcome, BreachedRuleName: w.Ruling.DecidingRuleName, Reason: reason,
+		Outcome: outcome, BreachedRuleName: w.Ruling.DecidingRuleName, Reason: reason, Strategy: w.Deployment.Strategy, Slot: w.Deployment.Slot,
+	}
+	if outcome == OutcomeRolledBack {
+		line.RolledBackAt, line.UndoCheckEndsAt = w.RollbackEndedAt, w.undoCheckEndsAt()
 	}
 	if w.RollbackIntent != nil {
 		line.AttemptedRollbackTarget = w.RollbackIntent.Subject.TargetVersion
@@ -134,6 +137,8 @@ func (w *Watch) outcomeIfSupersededNow() WatchOutcome {
 	switch {
 	case w.RollbackResult == nil:
 		return OutcomeSuperseded
+	case w.RollbackUndoneText != "":
+		return OutcomeRollbackFailed
 	case w.HasRollbackOrFallbackSucceeded() && w.RollbackIntent.RunsFallbackInsteadOfRollback:
 		return OutcomeBreachedButLeftLive // the version is still live
 	case w.HasRollbackOrFallbackSucceeded():

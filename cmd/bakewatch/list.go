@@ -67,7 +67,7 @@ func (p *cliProgram) newLaneTableRow(lane watcher.LaneView) tableRow {
 		last := lane.PastWatches[len(lane.PastWatches)-1]
 		version, state, color = last.Version, describeWatchState(watcher.WatchView{Outcome: last.Outcome}), styleForOutcome(last.Outcome)
 	}
-	cells := []string{formatLaneName(lane.Lane), lane.LiveVersion, version, state, until, strings.Join(formatLaneDetails(lane), " ")}
+	cells := []string{formatLaneName(lane.Lane), cmp.Or(lane.LiveMismatch.LiveVersion, lane.LiveVersion), version, state, until, strings.Join(formatLaneDetails(lane), " ")}
 	for i := range cells {
 		cells[i] = cmp.Or(cells[i], "-")
 	}
@@ -115,6 +115,9 @@ func (p *cliProgram) formatPhaseEndTime(w watcher.WatchView) string {
 }
 
 func formatLaneDetails(lane watcher.LaneView) (details []string) {
+	if text := lane.LiveMismatch.Text; text != "" {
+		details = append(details, rules.FirstSentenceWithoutPeriod(text)+".")
+	}
 	if w := lane.OpenWatch; w != nil && w.Ruling != nil && len(w.Ruling.Reasons) > 0 {
 		details = append(details, rules.FirstSentenceWithoutPeriod(w.Ruling.Reasons[0])+".")
 	}

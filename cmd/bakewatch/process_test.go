@@ -80,8 +80,17 @@ func (d *processKillingJournal) AppendIfLaneUnchanged(ctx context.Context, e wat
 	if d.matchingAppendCount == d.killPoint.occurrenceNumber && d.killPoint.beforeOrAfter == "after" {
 		killThisProcess()
 	}
+	if d.killPoint.beforeOrAfter == "pause-after" { // every time; the test sends SIGSTOP and SIGCONT
+		continued := make(chan os.Signal, 1)
+		signal.Notify(continued, syscall.SIGCONT)
+		defer signal.Stop(continued)
+		fmt.Println(waitingForFreezeLogLine)
+		<-continued
+	}
 	return written, err
 }
+
+const waitingForFreezeLogLine = "waiting to be frozen"
 
 func killThisProcess() {
 	_ = syscall.Kill(os.Getpid(), syscall.SIGKILL)

@@ -14,6 +14,7 @@ import (
 
 	"github.com/nats-io/nats-server/v2/server"
 
+	"github.com/bakewatch/bakewatch/actions"
 	"github.com/bakewatch/bakewatch/integrations/nats"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
@@ -155,7 +156,7 @@ func TestStopDuringARollback(t *testing.T) {
 	}
 }
 
-func TestReplicaWithExpiredLeaseWritesNothing(t *testing.T) {
+func TestReplicaWithExpiredLeaseChangesNothing(t *testing.T) {
 	for name, c := range map[string]struct {
 		daemonFixtureOptions
 		want  watcher.WatchOutcome
@@ -185,6 +186,11 @@ func TestReplicaWithExpiredLeaseWritesNothing(t *testing.T) {
 			p.voteIfAskedAndWaitForWatchEnd(d)
 			p.initialActiveDaemon.sendSignal(syscall.SIGCONT)
 			expectTrueWithin(t, time.Minute, "a is on standby", func() bool { return strings.Contains(p.initialActiveLog.String(), "no longer active") })
+			if c.want == watcher.OutcomeRollbackResultUnknown {
+				expectTrueWithin(t, time.Minute, "the late rollback is told", func() bool {
+					return p.wasAudienceNotifiedOfTopic(actions.AudiencePage, string(watcher.NoteTopicRollbackLate))
+				})
+			}
 			entries := p.expectFinalOutcomeAndInvariants(d, c.want)
 			after := entries[len(entries)-1].Seq
 			p.initialStandbyDaemon.stopGracefully()

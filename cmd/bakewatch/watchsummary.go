@@ -282,7 +282,9 @@ func (s watchSummarizer) summarizeOutcome() watchSummary {
 	summary := watchSummary{headline: s.formatWatchSubject() + text.headline, details: []string{s.Reason}}
 	switch s.Outcome {
 	case watcher.OutcomeRolledBack:
-		summary.details = []string{s.VerificationText, s.Reason}
+		if s.LiveMismatch.Text == "" { // the verification says that the target is live
+			summary.details = []string{s.VerificationText, s.Reason}
+		}
 		if !s.IsFalseAlarm {
 			summary.suggestedCommands = []suggestedCommand{{"If it was a false alarm", fmt.Sprintf("bakewatch wrong %d --reason …", s.WatchSeq)}}
 		}

@@ -71,9 +71,13 @@ func (o *Owner) findNewestMatchingWatchInLane(h *laneState, is watchMatcher) (wa
 	if w := h.OpenWatch; w != nil && is(h.ID.Service, w.Seq, w.Deployment.EventID) {
 		return o.viewOfOpenWatch(h), true
 	}
-	for _, past := range slices.Backward(h.Ledger.PastWatches) {
+	for i, past := range slices.Backward(h.Ledger.PastWatches) {
 		if is(h.ID.Service, past.WatchSeq, past.EventID) {
-			return past.ToView(h.ID), true
+			view := past.ToView(h.ID)
+			if h.OpenWatch == nil && i == len(h.Ledger.PastWatches)-1 {
+				view.LiveMismatch = h.Ledger.LiveMismatch
+			}
+			return view, true
 		}
 	}
 	return watcher.WatchView{}, false

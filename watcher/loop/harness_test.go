@@ -247,7 +247,7 @@ func (h fakeExecutor) LiveVersion(context.Context) (string, error) {
 	h.Lock()
 	defer h.Unlock()
 	if !h.reportsLiveVersion {
-		return "", actions.ErrLiveVersionUnknowable
+		return "", actions.ErrLiveVersionNotConfigured
 	}
 	return h.liveVersion, nil
 }

@@ -21,8 +21,14 @@ type Config struct {
 	Sampler        Sampler
 	RollbackRunner RollbackRunner
 	BuildRules     func(rules.Plan) ([]rules.Rule, error)
-	// PlanForDeployment returns the plan that covers a deployment, or nil. SubmitDeploymentEvent calls it.
+	// PlanForDeployment returns the plan that covers a deployment, or nil.
 	PlanForDeployment func(rules.Deployment) *rules.Plan
+	// ConfirmLease asks the server, and returns ErrAnotherReplicaMayBeActive if the lease is lost; nil: there is
+	// no lease. It may block.
+	ConfirmLease func(context.Context) error
+	// ReadUnhandledEvents returns the lane's events that the server has stored, and that may not have been submitted
+	// yet; nil: there are none. It may block.
+	ReadUnhandledEvents func(context.Context, rules.LaneID) ([]rules.Deployment, error)
 	// PlansInEnvironment returns the plans in force for an environment. Their services are looked at before a
 	// rollback without a control group; nil: only other watches are.
 	PlansInEnvironment func(environment string) []rules.Plan
@@ -47,6 +53,12 @@ func (c *Config) checkAndApplyDefaults() error {
 	}
 	if c.ActiveSafetyGuardsForService == nil {
 		c.ActiveSafetyGuardsForService = func(string) watcher.ActiveSafetyGuards { return watcher.ActiveSafetyGuards{} }
+	}
+	if c.ConfirmLease == nil {
+		c.ConfirmLease = func(context.Context) error { return nil }
+	}
+	if c.ReadUnhandledEvents == nil {
+		c.ReadUnhandledEvents = func(context.Context, rules.LaneID) ([]rules.Deployment, error) { return nil, nil }
 	}
 	if c.PlansInEnvironment == nil {
 		c.PlansInEnvironment = func(string) []rules.Plan { return nil }
@@ -86,6 +98,8 @@ type Owner struct {
 	backgroundTasks           backgroundTasks
 	baselineQueryCache        baselineQueryCache
 	recentDeploymentCache     recentDeploymentCache
+	watchedLiveQueries        liveQueryQueue
+	idleLiveQueries           liveQueryQueue
 	sharedOutageChecks        []*environmentCheck
 	rollbackBudgetTracker     *rollbackBudgetTracker
 	unwrittenRollbackEnds     []rollbackEnd // to be appended again
@@ -94,6 +108,8 @@ type Owner struct {
 // laneState is a lane and what this replica keeps in memory about its open watch.
 type laneState struct {
 	watcher.Lane
+	liveVersionTracker *liveVersionTracker
+
 	watchEvaluator *watchEvaluator
 	noRuleDueUntil time.Time // see watchEvaluator.noRuleDueUntil
 	panicCount     int

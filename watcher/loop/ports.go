@@ -51,6 +51,8 @@ type RollbackRunner interface {
 	// Resume finishes a grant that another process, or this one before a restart, may have
 	// started.
 	Resume(ctx context.Context, g actions.Grant) actions.RollbackResult
+	// QueryLiveVersion asks the executor of a plan's rollback what is live.
+	QueryLiveVersion(ctx context.Context, rollback rules.RollbackSpec, subject actions.RollbackSubject) (string, error)
 }
 
 // RollbackSwitch stores whether rollbacks are disarmed. An empty service means all services.

@@ -19,7 +19,7 @@ type grantExecution struct {
 type rollbackEnd struct {
 	lane   rules.LaneID
 	result actions.RollbackResult
-	// wasCancelledByShutdown means that this process cancelled it. The result is unknown, and the next replica
+	// wasCancelledByShutdown means that this process cancelled it or lost the lease. The next replica
 	// resumes the rollback.
 	wasCancelledByShutdown bool
 }
@@ -44,12 +44,11 @@ func (o *Owner) startPendingRollback(ctx context.Context, h *laneState) error {
 	}
 	c.started = true
 	o.backgroundTasks.runningRollbackCount++
-	id := h.ID
+	id, w := h.ID, h.OpenWatch
 	go func() {
-		outcome := c.runOrResume(o.backgroundTasks.ctx, grant)
-		stopped := o.backgroundTasks.ctx.Err() != nil && outcome.Status != actions.ResultDone
+		end := o.superviseRollback(id, w, grant, c)
 		select {
-		case o.endedRollbacksCh <- rollbackEnd{id, outcome, stopped}:
+		case o.endedRollbacksCh <- end:
 		case <-o.loopDoneCh:
 		}
 	}()

@@ -34,6 +34,7 @@ func (o *Owner) tick(ctx context.Context, now time.Time) {
 		o.startRuleQueries(b, members)
 	}
 	o.advanceBaselinesOfAllLanes(ctx, now)
+	o.startDueLiveQueries(now)
 	o.MetricsRecorder.SetOpenWatches(watches)
 	if len(batches) > 0 || missed > 0 {
 		o.MetricsRecorder.ObserveTickAndMissedEvaluations(time.Since(now), missed)
@@ -99,6 +100,9 @@ func (o *Owner) submitEvaluationsAndStartRollback(ctx context.Context, h *laneSt
 	areInstancesKnown := o.findCausesAndStartInstanceQueries(h, s, round, now)
 	if !o.recognizeSharedOutages(h, s, round) || !areInstancesKnown {
 		return // it is called again when the instances and the other services are known
+	}
+	if o.holdRoundForLiveQuery(h, round) {
+		return
 	}
 	_ = o.applyInputAndStartRollback(ctx, h.ID, watcher.LaneInput{EvaluationRound: round, JoinableQuestion: o.findJoinableQuestion(h, round)})
 }

@@ -12,6 +12,7 @@ import (
 func (o *Owner) viewOfOpenWatch(h *laneState) watcher.WatchView {
 	view := h.OpenWatch.ToView(h.ID)
 	view.DisarmedReason, view.LaneSuspendedReason = o.ActiveSafetyGuardsForService(h.ID.Service).DisarmedReason, h.SuspendedReason
+	view.LiveMismatch = h.Ledger.LiveMismatch
 	if view.LaneSuspendedReason != "" && view.Stage != nil {
 		view.Stage.PromotableSince = time.Time{}
 	}
@@ -56,7 +57,10 @@ func (o *Owner) completeEndedWatchView(ctx context.Context, past watcher.WatchVi
 	}
 	view := w.ToView(past.Lane)
 	view.Phase, view.Outcome, view.ClosedAt, view.Question = watcher.PhaseClosed, past.Outcome, past.ClosedAt, nil
-	view.AutoRollbackExpectedAt = time.Time{}
+	view.AutoRollbackExpectedAt, view.LiveMismatch = time.Time{}, past.LiveMismatch
+	if past.Outcome == watcher.OutcomeRollbackFailed {
+		view.VerificationText = "" // the rollback was undone after it
+	}
 	view.RollbackTarget, view.BreachedRuleName, view.Reason, view.IsFalseAlarm = past.RollbackTarget, past.BreachedRuleName, past.Reason, past.IsFalseAlarm
 	// Entries from older versions of Bakewatch lack the final evaluations. Then those of the ruling
 	// are the best ones known.
@@ -72,7 +76,7 @@ func (o *Owner) completeEndedWatchView(ctx context.Context, past watcher.WatchVi
 func (o *Owner) laneView(h *laneState) watcher.LaneView {
 	view := watcher.LaneView{
 		Lane: h.ID, LiveVersion: h.Ledger.LiveVersion, IsLiveVersionUnwatched: h.Ledger.IsLiveVersionUnwatched, QuarantinedVersions: h.Ledger.QuarantinedVersions, PastWatches: h.Ledger.PastWatches,
-		DisarmedReason: o.ActiveSafetyGuardsForService(h.ID.Service).DisarmedReason, SuspendedReason: h.SuspendedReason,
+		DisarmedReason: o.ActiveSafetyGuardsForService(h.ID.Service).DisarmedReason, SuspendedReason: h.SuspendedReason, LiveMismatch: h.Ledger.LiveMismatch,
 	}
 	if h.OpenWatch != nil {
 		w := o.viewOfOpenWatch(h)

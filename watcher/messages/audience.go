@@ -114,6 +114,8 @@ func textForStakeholders(m actions.Message, e watcher.Entry) (stakeholderTitleAn
 		return text([]string{live, informed[0]}, "the problem is still there")
 	case e.Kind == watcher.EntryRollbackVerification:
 		return text([]string{live, informed[0]}, "it isn't clear yet whether the problem is solved")
+	case e.Kind == watcher.EntryNoted && e.NoteTopic == watcher.NoteTopicRollbackUndone:
+		return text(informed, "the version with the problem is live again in %s", m.Environment)
 	case e.Kind == watcher.EntryNoted && e.NoteTopic == watcher.NoteTopicVersionKeptByVotes:
 		return text(nil, "the team checked a possible problem and keeps version %s in %s", m.Version, m.Environment)
 	case e.Kind == watcher.EntryWatchClosed && e.Outcome == watcher.OutcomePassed:

@@ -60,10 +60,10 @@ func AudienceForChannel(channel string, n rules.NotificationChannels, audiences 
 	return "", false
 }
 
-// PlanFromEntries returns the plan in the watch's `opened` entry, or nil.
+// PlanFromEntries returns the plan in the watch's `opened` entry or in a note outside a watch, or nil.
 func PlanFromEntries(entries []watcher.Entry) *rules.Plan {
 	for _, e := range entries {
-		if e.Kind == watcher.EntryWatchOpened {
+		if e.Plan != nil {
 			return e.Plan
 		}
 	}
@@ -82,6 +82,9 @@ func newMessageWithCommonFields(w *watcher.Watch, e watcher.Entry) actions.Messa
 	if w == nil {
 		if e.Deployment != nil {
 			m.Version = e.Deployment.Version
+		}
+		if e.Plan != nil && e.NotedEndedWatchSeq != 0 {
+			m.Owner, m.Watch = e.Plan.Owner, fmt.Sprint(e.NotedEndedWatchSeq)
 		}
 		return m
 	}
@@ -191,6 +194,12 @@ var levelAndAudiencesByNoteTopic = map[watcher.NoteTopic]struct {
 	watcher.NoteTopicTrafficOnOtherVersions:   {actions.LevelWarning, chatAudienceOnly},
 	watcher.NoteTopicTrafficStopped:           {actions.LevelUrgent, pageAndChatAudiences},
 	watcher.NoteTopicTrafficArrived:           {actions.LevelGood, chatAudienceOnly},
+	watcher.NoteTopicLiveVersionDiffers:       {actions.LevelWarning, chatAudienceOnly},
+	watcher.NoteTopicLiveVersionMatches:       {actions.LevelGood, chatAudienceOnly},
+	watcher.NoteTopicRollbackUndone:           {actions.LevelUrgent, pageAndChatAudiences},
+	watcher.NoteTopicRollbackInterrupted:      {actions.LevelWarning, chatAudienceOnly},
+	watcher.NoteTopicRollbackStalled:          {actions.LevelUrgent, pageAndChatAudiences},
+	watcher.NoteTopicRollbackLate:             {actions.LevelUrgent, pageAndChatAudiences},
 	watcher.NoteTopicBakeExtended:             {actions.LevelWarning, chatAudienceOnly},
 	watcher.NoteTopicStagePassed:              {actions.LevelGood, chatAudienceOnly},
 	watcher.NoteTopicStageHeld:                {actions.LevelWarning, chatAudienceOnly},
@@ -224,6 +233,7 @@ func renderNote(m *actions.Message, e messageContext) []actions.Audience {
 	if e.NoteTopic == watcher.NoteTopicTrafficOnOtherVersions || e.NoteTopic == watcher.NoteTopicTrafficStopped {
 		m.Lines = append(m.Lines, "Bakewatch keeps watching, and can't judge a version without requests. Check the rollout, and that Prometheus scrapes it. Details: bakewatch show "+m.Watch)
 	}
+	addLiveVersionCommand(m, e.Entry)
 	return to.audiences
 }
 

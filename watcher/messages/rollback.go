@@ -53,6 +53,12 @@ func renderRollbackEnd(m *actions.Message, e messageContext) []actions.Audience 
 	default:
 		m.Title = formatTitleWithDeployment(m, " could NOT be rolled back")
 	}
+	if live := e.RollbackResult.LiveVersion; live != "" && live != m.Version {
+		next = fmt.Sprintf("Check that %s works. To have it watched, announce it.", live)
+	}
+	if newer := w.WaitingDeploymentEntry; newer != nil {
+		next = fmt.Sprintf("Bakewatch watches %s next. Check that it is live.", newer.Deployment.Version)
+	}
 	m.Level = actions.LevelUrgent
 	m.Lines = []string{e.RollbackResult.FailureOrDoubtReason, next + " Details: bakewatch show " + m.Watch}
 	return pageAndChatAudiences

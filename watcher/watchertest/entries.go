@@ -146,6 +146,7 @@ func (c *invariantChecker) checkOutcome(w *auditedWatch, e watcher.Entry, outcom
 		c.addViolation(invariantEventsAndOutcomesJournaled, e, "the outcome %q is unknown", outcome)
 	case acted && len(done) == 0:
 		c.addViolation(invariantEventsAndOutcomesJournaled, e, "the outcome is %s, but no rollback has ended", outcome)
+	case outcome == watcher.OutcomeRollbackFailed && slices.ContainsFunc(w.entriesByKind[watcher.EntryNoted], isRollbackUndoneNote):
 	case acted && done[0].RollbackResult.Status != result:
 		c.addViolation(invariantEventsAndOutcomesJournaled, e, "the outcome is %s, but the rollback ended as %s", outcome, done[0].RollbackResult.Status)
 	case !acted && w.hasEntryOfKind(watcher.EntryRollbackIntended):
@@ -154,6 +155,10 @@ func (c *invariantChecker) checkOutcome(w *auditedWatch, e watcher.Entry, outcom
 	if e.Ledger != nil && w.openingEntry.Deployment != nil && !isInLedgerWithOutcome(*e.Ledger, w, outcome) {
 		c.addViolation(invariantEventsAndOutcomesJournaled, e, "the ledger doesn't contain watch %d as %s", w.openingEntry.Seq, outcome)
 	}
+}
+
+func isRollbackUndoneNote(e watcher.Entry) bool {
+	return e.NoteTopic == watcher.NoteTopicRollbackUndone
 }
 
 func isInLedgerWithOutcome(l watcher.Ledger, w *auditedWatch, outcome watcher.WatchOutcome) bool {

@@ -97,6 +97,8 @@ func (d *Daemon) newOwnerOfAllLanes(epoch uint64) (*loop.Owner, error) {
 		RollbackRunner:               actions.RollbackRunner{FindExecutorFactoryByName: d.findExecutorFactoryByName, Logger: d.cfg.Log},
 		BuildRules:                   d.cfg.ComponentCatalog.BuildRules,
 		PlanForDeployment:            d.findPlanForDeployment,
+		ConfirmLease:                 func(ctx context.Context) error { return d.confirmLease(ctx, epoch) },
+		ReadUnhandledEvents:          d.readUnhandledEvents,
 		PlansInEnvironment:           d.listPlansInEnvironment,
 		ActiveSafetyGuardsForService: d.activeSafetyGuardsForService,
 		RollbackSwitch:               d.rollbackSwitch,

@@ -43,6 +43,7 @@ type Daemon struct {
 	natsConn                  *nats.Conn
 	factStore                 *nats.FactStore
 	journal                   *nats.Journal
+	lease                     *nats.Lease
 	prometheusSampler         *prom.Sampler
 	embeddedPrometheusServers []*embedded.Server
 	webServer                 *web.Server
@@ -179,6 +180,7 @@ func (d *Daemon) Run(ctx context.Context) error {
 		stopServing()
 		return errors.Join(err, beside.wait())
 	}
+	d.lease = lease
 	acting, stopActing := context.WithCancelCause(ctx)
 	defer stopActing(nil)
 	context.AfterFunc(beside.ctx, func() { stopActing(errors.New("a part of the daemon has failed")) })

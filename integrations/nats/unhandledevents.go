@@ -1,0 +1,59 @@
+package nats
+
+import (
+	"context"
+	"errors"
+	"fmt"
+
+	"github.com/nats-io/nats.go/jetstream"
+	"golang.org/x/sync/errgroup"
+)
+
+// maxUnhandledEventsRead keeps a flood of events, or an old one that is never acknowledged, from blocking rollbacks.
+const maxUnhandledEventsRead = 1000
+
+const maxConcurrentEventReads = 32
+
+// ReadUnhandledEvents calls each for the events that the server has stored since the oldest unacknowledged one.
+// Some of them may have been handled. It doesn't disturb Run.
+func (c *EventConsumer) ReadUnhandledEvents(ctx context.Context, each func(ReceivedMessage)) (err error) {
+	defer func() {
+		if err != nil {
+			err = fmt.Errorf("read the newest events of stream %s: %w", c.streamName, err)
+		}
+	}()
+	stream, err := c.js.Stream(ctx, c.streamName)
+	if err != nil {
+		return err
+	}
+	var handled uint64
+	switch consumer, err := stream.Consumer(ctx, c.cfg.ConsumerName); {
+	case err == nil:
+		handled = consumer.CachedInfo().AckFloor.Stream
+	case !errors.Is(err, jetstream.ErrConsumerNotFound):
+		return err
+	}
+	last := stream.CachedInfo().State.LastSeq
+	handled = max(handled, last-min(last, maxUnhandledEventsRead))
+	// Single requests, because an undeliverable event would stall a consumer.
+	events := make([]*jetstream.RawStreamMsg, last-min(last, handled))
+	reads, ctx := errgroup.WithContext(ctx)
+	reads.SetLimit(maxConcurrentEventReads)
+	for i := range events {
+		reads.Go(func() (err error) {
+			if events[i], err = stream.GetMsg(ctx, handled+1+uint64(i)); errors.Is(err, jetstream.ErrMsgNotFound) {
+				return nil
+			}
+			return err
+		})
+	}
+	if err := reads.Wait(); err != nil {
+		return err
+	}
+	for _, msg := range events {
+		if msg != nil && coversSubject(c.jetStreamConsumerConfig.FilterSubjects, msg.Subject) {
+			each(ReceivedMessage{Subject: msg.Subject, Headers: msg.Header, Data: msg.Data, Seq: msg.Sequence, StoredAt: msg.Time})
+		}
+	}
+	return nil
+}

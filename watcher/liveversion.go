@@ -1,0 +1,143 @@
+package watcher
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/bakewatch/bakewatch/actions"
+	"github.com/bakewatch/bakewatch/rules"
+)
+
+// How long the executor must give the same answer before people are told. A rollout may end a moment after its
+// announcement, and a pipeline may run its smoke tests before it announces.
+const (
+	lateRolloutGracePeriod      = 30 * time.Second
+	lateAnnouncementGracePeriod = 2 * time.Minute
+	minSameLiveVersionAnswers   = 3 // one answer may come from a cache, or from the last old instance
+)
+
+// LiveVersionCheck says what to ask a lane's executor, and what it should answer. An answer counts only as long as
+// the lane's check stays the same.
+type LiveVersionCheck struct {
+	Subject         actions.RollbackSubject
+	ExpectedVersion string
+	LooksForUndo    bool // Subject.FromVersion was rolled back recently
+}
+
+// LiveVersionObservation is what the executor has answered to the lane's LiveVersionCheck.
+type LiveVersionObservation struct {
+	Plan            *rules.Plan   // names the executor, and the channels to tell
+	Version         string        // of the last answer; empty: there was none
+	IsFresh         bool          // false: the last query failed, so Version is older
+	SameAnswerCount int           // in a row; failed queries don't count and don't interrupt
+	SameAnswerFor   time.Duration // since the first of those
+}
+
+func (o *LiveVersionObservation) isSteadyFor(d time.Duration) bool {
+	return o.IsFresh && o.SameAnswerCount >= minSameLiveVersionAnswers && o.SameAnswerFor >= d
+}
+
+// LiveVersionMismatch says that another version is live than was announced.
+type LiveVersionMismatch struct {
+	LiveVersion     string `json:"live"`
+	Text            string `json:"text"`    // full sentences
+	AnnounceCommand string `json:"command"` // announces LiveVersion
+}
+
+// LiveVersionCheck returns false if no single version should be live now, as during a rollout or a rollback. Feature
+// flags are switched as a matter of course, so they are checked only after a rollback.
+func (l Lane) LiveVersionCheck(now time.Time) (LiveVersionCheck, bool) {
+	w := l.OpenWatch
+	if l.SuspendedReason != "" || l.Ledger.LiveVersion == "" || w != nil && !w.expectsOneLiveVersion() {
+		return LiveVersionCheck{}, false
+	}
+	last := l.newestWatch(now)
+	check := LiveVersionCheck{ExpectedVersion: l.Ledger.LiveVersion, LooksForUndo: l.looksForUndo(last, now), Subject: actions.RollbackSubject{
+		Service: l.ID.Service, Environment: l.ID.Environment, FeatureFlag: l.ID.FeatureFlag, DeploymentStrategy: string(last.Strategy), Slot: last.Slot,
+		FromVersion: last.Version, TargetVersion: l.Ledger.LiveVersion, WatchID: fmt.Sprint(last.WatchSeq),
+	}}
+	return check, check.LooksForUndo || l.ID.FeatureFlag == ""
+}
+
+func (w *Watch) expectsOneLiveVersion() bool {
+	if w.RollbackDecision != nil {
+		return w.outcomeIfSupersededNow() == OutcomeRolledBack
+	}
+	// A canary that is announced without stages runs next to the old version while it bakes.
+	return !w.BakeStartedAt.IsZero() && (w.Deployment.Strategy != rules.StrategyCanary || w.Stage != nil)
+}
+
+// newestWatch returns the open watch as if it ended now, or the last one that ended, or the zero value.
+func (l Lane) newestWatch(now time.Time) PastWatch {
+	if w := l.OpenWatch; w != nil {
+		return w.toPastWatch(now, w.outcomeIfSupersededNow(), "")
+	}
+	if past := l.Ledger.PastWatches; len(past) > 0 {
+		return past[len(past)-1]
+	}
+	return PastWatch{}
+}
+
+// LastKnownLiveVersion returns the announced version, unless people were told that another one is live.
+func (l Ledger) LastKnownLiveVersion() string {
+	return cmp.Or(l.LiveMismatch.LiveVersion, l.LiveVersion)
+}
+
+// newLiveVersionNote tells people once when the executor's answer has changed for good.
+func (l Lane) newLiveVersionNote(in LaneInput) (Entry, bool) {
+	seen := in.LiveVersion
+	if seen == nil || seen.Version == l.Ledger.LastKnownLiveVersion() {
+		return Entry{}, false
+	}
+	check, isChecked := l.LiveVersionCheck(in.Now)
+	last, gracePeriod := l.newestWatch(in.Now), lateRolloutGracePeriod
+	e := Entry{Kind: EntryNoted, NoteTopic: NoteTopicLiveVersionDiffers}
+	switch {
+	case check.LooksForUndo && seen.Version == last.Version:
+		e.NoteTopic, e.Text, gracePeriod = NoteTopicRollbackUndone, describeUndo(last, in.Now.Add(-seen.SameAnswerFor)), undoGracePeriod(seen.Plan)
+	case l.ID.FeatureFlag != "":
+		return Entry{}, false
+	case seen.Version == check.ExpectedVersion:
+		e.NoteTopic, e.Text = NoteTopicLiveVersionMatches, seen.Version+" is live now, as announced."
+	case l.OpenWatch == nil && l.Ledger.isTargetOfLastUnconfirmedRollback(seen.Version):
+		e.Text = seen.Version + " is live now, as the rollback intended. It isn't watched until you announce it."
+	case seen.Version == l.Ledger.ReplacedVersion, l.OpenWatch != nil && l.Ledger.ReplacedVersion == "" && !check.LooksForUndo:
+		e.Text = fmt.Sprintf("%s was announced, but %s is live. Check the rollout.", check.ExpectedVersion, seen.Version)
+	default:
+		e.Text, gracePeriod = l.Ledger.describeUnannouncedVersion(seen.Version), lateAnnouncementGracePeriod
+	}
+	if e.NoteTopic == NoteTopicLiveVersionDiffers {
+		if last.Outcome == OutcomeRollbackFailed || last.Outcome == OutcomeRollbackResultUnknown {
+			gracePeriod = 0 // people were asked to find out what is live
+		}
+		command := fmt.Sprintf("bakewatch announce --service %s --environment %s --version %s", l.ID.Service, l.ID.Environment, seen.Version)
+		e.LiveMismatch = LiveVersionMismatch{LiveVersion: seen.Version, Text: e.Text, AnnounceCommand: command}
+	}
+	if l.OpenWatch == nil {
+		e.Plan, e.NotedEndedWatchSeq = seen.Plan, last.WatchSeq
+	}
+	return e, isChecked && seen.isSteadyFor(gracePeriod)
+}
+
+func (l Ledger) describeUnannouncedVersion(version string) string {
+	switch {
+	case slices.Contains(l.QuarantinedVersions, version):
+		return version + " is live again, but that was never announced. It was rolled back here before, and isn't watched now."
+	case l.hasWatchedVersion(version):
+		return version + " is live again, but that was never announced. It isn't watched."
+	}
+	return version + " is live, but was never announced. It isn't watched."
+}
+
+// applyLiveVersionNoteToLane applies what a note says about the live version.
+func applyLiveVersionNoteToLane(l *Lane, e Entry) {
+	switch e.NoteTopic {
+	case NoteTopicLiveVersionDiffers, NoteTopicLiveVersionMatches:
+		l.Ledger.LiveMismatch = e.LiveMismatch
+	case NoteTopicRollbackUndone:
+		l.Ledger = l.Ledger.withRollbackUndone(l.newestWatch(e.At), e.Text)
+	default:
+	}
+}

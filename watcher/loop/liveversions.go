@@ -1,0 +1,152 @@
+package loop
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/bakewatch/bakewatch/actions"
+	"github.com/bakewatch/bakewatch/rules"
+	"github.com/bakewatch/bakewatch/watcher"
+)
+
+// The time between two queries of a lane's live version.
+const (
+	routineLiveQueryInterval  = time.Minute
+	mismatchLiveQueryInterval = 5 * time.Second // until a surprising answer is told or over
+	undoLiveQueryInterval     = time.Second     // the same, for a version that was just rolled back
+)
+
+// maxLiveQueriesPerQueue limits the running queries if a deployment tool hangs.
+const maxLiveQueriesPerQueue = 4
+
+// liveQueryQueue starts at most one query per tick, so thousands of lanes take turns and don't overload the
+// deployment tool. Lanes with a recent rollback are few, and don't queue.
+type liveQueryQueue struct {
+	runningCount int
+	mostOverdue  *laneState // of this tick
+}
+
+// liveVersionTracker is what this replica has heard from a lane's executor since the lane's check last changed.
+type liveVersionTracker struct {
+	check              watcher.LiveVersionCheck
+	isChecked          bool
+	checkIsOfSeq       uint64 // the lane's last entry when check was computed
+	observation        watcher.LiveVersionObservation
+	sameAnswerSince    time.Time
+	nextQueryAt        time.Time
+	isQueryRunning     bool
+	hasLastQueryFailed bool
+	waitingRound       *watcher.EvaluationRound // of the verification; it is submitted with the next answer
+}
+
+// currentLiveVersionTracker starts over if the lane expects something else than before.
+func (h *laneState) currentLiveVersionTracker(now time.Time) *liveVersionTracker {
+	if t := h.liveVersionTracker; t != nil && t.checkIsOfSeq == h.LastEntrySeq && !t.check.LooksForUndo {
+		return t
+	}
+	check, isChecked := h.LiveVersionCheck(now)
+	if t := h.liveVersionTracker; t == nil || t.check != check {
+		h.liveVersionTracker = &liveVersionTracker{check: check, isChecked: isChecked, nextQueryAt: now}
+	}
+	h.liveVersionTracker.checkIsOfSeq = h.LastEntrySeq
+	return h.liveVersionTracker
+}
+
+func (t *liveVersionTracker) hasSurprisingAnswer(h *laneState) bool {
+	return t.observation.IsFresh && t.observation.Version != h.Ledger.LastKnownLiveVersion()
+}
+
+// startDueLiveQueries asks executors what is live. Idle lanes have a queue of their own, so they never delay a watch.
+func (o *Owner) startDueLiveQueries(now time.Time) {
+	for _, h := range o.laneStatesByID {
+		t, queue := h.currentLiveVersionTracker(now), &o.idleLiveQueries
+		if h.OpenWatch != nil || t.hasSurprisingAnswer(h) {
+			queue = &o.watchedLiveQueries
+		}
+		switch {
+		case !t.isChecked, t.isQueryRunning, now.Before(t.nextQueryAt) && t.waitingRound == nil:
+		case t.check.LooksForUndo:
+			o.startLiveQuery(h, &liveQueryQueue{})
+		case queue.mostOverdue == nil || t.nextQueryAt.Before(queue.mostOverdue.liveVersionTracker.nextQueryAt):
+			queue.mostOverdue = h
+		}
+	}
+	for _, queue := range []*liveQueryQueue{&o.watchedLiveQueries, &o.idleLiveQueries} {
+		if queue.mostOverdue != nil && queue.runningCount < maxLiveQueriesPerQueue {
+			o.startLiveQuery(queue.mostOverdue, queue)
+		}
+		queue.mostOverdue = nil
+	}
+}
+
+// holdRoundForLiveQuery keeps a round of the verification until the executor was asked again, so that no recovery
+// is reported from an old answer. It returns false for other rounds.
+func (o *Owner) holdRoundForLiveQuery(h *laneState, round *watcher.EvaluationRound) bool {
+	t := h.currentLiveVersionTracker(time.Now())
+	if !t.check.LooksForUndo {
+		return false
+	}
+	if t.waitingRound = round; !t.isQueryRunning {
+		o.startLiveQuery(h, &liveQueryQueue{})
+	}
+	return true
+}
+
+func (o *Owner) startLiveQuery(h *laneState, queue *liveQueryQueue) {
+	t, plan := h.liveVersionTracker, o.planOfOpenWatchOrService(h)
+	t.nextQueryAt = time.Now().Add(routineLiveQueryInterval)
+	if plan == nil {
+		t.observation, t.waitingRound = watcher.LiveVersionObservation{}, nil
+		return
+	}
+	rollback, _ := plan.RollbackForStrategy(rules.DeploymentStrategy(t.check.Subject.DeploymentStrategy))
+	round := t.waitingRound
+	t.observation.Plan, t.waitingRound, t.isQueryRunning = plan, nil, true
+	queue.runningCount++
+	o.backgroundTasks.runningQueriesWaitGroup.Go(func() {
+		version, err := o.RollbackRunner.QueryLiveVersion(o.backgroundTasks.ctx, rollback, t.check.Subject)
+		o.sendFunctionToLoop(func(ctx context.Context) {
+			queue.runningCount--
+			if t.isQueryRunning = false; t != h.currentLiveVersionTracker(time.Now()) {
+				return
+			}
+			if err != nil && !t.hasLastQueryFailed && !errors.Is(err, actions.ErrLiveVersionNotConfigured) {
+				o.Logger.Warn("the executor can't tell which version is live", "lane", h.ID.String(), "executor", rollback.ExecutorName, "err", err)
+			}
+			t.recordAnswer(version, err)
+			_ = o.applyInputAndStartRollback(ctx, h.ID, watcher.LaneInput{LiveVersion: &t.observation, EvaluationRound: round})
+			t.nextQueryAt = time.Now().Add(t.intervalToNextQuery(h))
+		})
+	})
+}
+
+func (o *Owner) planOfOpenWatchOrService(h *laneState) *rules.Plan {
+	if h.OpenWatch != nil {
+		return &h.OpenWatch.Plan
+	}
+	return o.PlanForDeployment(rules.Deployment{Service: h.ID.Service, Environment: h.ID.Environment, FeatureFlag: h.ID.FeatureFlag})
+}
+
+func (t *liveVersionTracker) recordAnswer(version string, err error) {
+	seen := &t.observation
+	if seen.IsFresh, t.hasLastQueryFailed = err == nil, err != nil; err != nil {
+		return
+	}
+	if version != seen.Version {
+		seen.Version, seen.SameAnswerCount, t.sameAnswerSince = version, 0, time.Now()
+	}
+	seen.SameAnswerCount, seen.SameAnswerFor = seen.SameAnswerCount+1, time.Since(t.sameAnswerSince)
+}
+
+func (t *liveVersionTracker) intervalToNextQuery(h *laneState) time.Duration {
+	switch {
+	case t.check.LooksForUndo && t.observation.Version == t.check.Subject.FromVersion:
+		return undoLiveQueryInterval
+	case t.check.LooksForUndo:
+		return watcher.UndoCheckInterval(t.observation.Plan)
+	case t.hasSurprisingAnswer(h):
+		return mismatchLiveQueryInterval
+	}
+	return routineLiveQueryInterval
+}

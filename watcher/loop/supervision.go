@@ -1,0 +1,103 @@
+package loop
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"github.com/cenkalti/backoff/v4"
+
+	"github.com/bakewatch/bakewatch/actions"
+	"github.com/bakewatch/bakewatch/rules"
+	"github.com/bakewatch/bakewatch/watcher"
+)
+
+// confirmationTimeout also limits how old the server's first answer is when the executor is called.
+const confirmationTimeout = 5 * time.Second
+
+// superviseRollback runs or resumes the watch's rollback. Like everything in this file, it runs outside the loop and
+// trusts only the server: after a freeze, the loop's memory is old.
+func (o *Owner) superviseRollback(id rules.LaneID, w *watcher.Watch, grant actions.Grant, c *grantExecution) rollbackEnd {
+	ctx, key := o.backgroundTasks.ctx, grant.IdempotencyKey()
+	var wasCalled atomic.Bool
+	result := c.runOrResume(ctx, grant.WithSupervision(actions.Supervision{
+		IntendedAt:  w.RollbackIntendedAt,
+		ConfirmCall: func(ctx context.Context) error { return o.confirmRollbackCall(ctx, id, key) },
+		OnCall:      func() { wasCalled.Store(true) },
+		OnDelay: func(ctx context.Context, delay actions.RollbackDelay) {
+			_ = o.runInLoopAndWait(ctx, func(ctx context.Context) error {
+				return o.applyInputAndStartRollback(ctx, id, watcher.LaneInput{RollbackDelay: delay})
+			})
+		},
+	}))
+	asking, cancel := context.WithTimeout(context.WithoutCancel(ctx), confirmationTimeout)
+	defer cancel()
+	leaseErr := o.ConfirmLease(asking)
+	if leaseErr != nil && wasCalled.Load() {
+		go o.noteRollbackIfLate(context.WithoutCancel(ctx), id, w) // it outlives the loop, which ends with the lease
+	}
+	// Without the lease, only a success that the next replica can't see for itself is worth an entry.
+	isDone, isLeaseLost := result.Status == actions.ResultDone, errors.Is(leaseErr, ErrAnotherReplicaMayBeActive)
+	return rollbackEnd{id, result, ctx.Err() != nil && !isDone || isLeaseLost && (!isDone || result.LiveVersion != "")}
+}
+
+// confirmRollbackCall returns nil if this replica holds the lease and the server knows no newer deployment. It reads
+// the events before the journal, so that it can't miss one that moves from there to here.
+func (o *Owner) confirmRollbackCall(ctx context.Context, id rules.LaneID, key string) error {
+	ctx, cancel := context.WithTimeout(ctx, confirmationTimeout)
+	defer cancel()
+	events, err := o.ReadUnhandledEvents(ctx, id)
+	if err != nil {
+		return err
+	}
+	entries, err := o.Journal.ReadEntriesToRebuildLane(ctx, id)
+	if err != nil {
+		return err
+	}
+	lane := watcher.RebuildLane(id, entries)
+	if err := lane.CheckRollbackMayBeCalled(key); err != nil {
+		return actions.MarkErrorPermanent(err)
+	}
+	if i := slices.IndexFunc(events, lane.WouldEventStopRollback); i >= 0 {
+		// Not permanent: the next event may cancel that deployment. The journal will tell.
+		return fmt.Errorf("%s was announced in the meantime", events[i].Version)
+	}
+	return o.ConfirmLease(ctx)
+}
+
+// noteRollbackIfLate tells people about a call whose result no replica will record. It is the one entry that a replica
+// writes on purpose without the lease, and it changes nothing in the lane.
+func (o *Owner) noteRollbackIfLate(ctx context.Context, id rules.LaneID, w *watcher.Watch) {
+	err := backoff.Retry(func() error {
+		ctx, cancel := context.WithTimeout(ctx, confirmationTimeout)
+		defer cancel()
+		if err := o.ConfirmLease(ctx); !errors.Is(err, ErrAnotherReplicaMayBeActive) {
+			return err
+		}
+		entries, err := o.Journal.ReadEntriesToRebuildLane(ctx, id)
+		if err != nil || len(entries) == 0 {
+			return err
+		}
+		e, isLate := watcher.RebuildLane(id, entries).NewLateRollbackNote(w, time.Now().UTC())
+		if !isLate || slices.ContainsFunc(entries, func(e watcher.Entry) bool { return o.isOwnReportOfRollback(e, w) }) {
+			return nil
+		}
+		e.ReplicaName, e.LeaseEpoch = o.ReplicaName, entries[len(entries)-1].LeaseEpoch // a lane's epochs never go down
+		_, err = o.Journal.AppendIfLaneUnchanged(ctx, e)
+		return err
+	}, backoff.NewExponentialBackOff())
+	if err != nil {
+		o.Logger.Error("a rollback may have run late, and recording that failed; check which version is live", "lane", id.String(), "watch", w.Seq, "err", err)
+	}
+}
+
+// isOwnReportOfRollback reports whether this replica has told people itself how its call ended.
+func (o *Owner) isOwnReportOfRollback(e watcher.Entry, w *watcher.Watch) bool {
+	if e.NoteTopic == watcher.NoteTopicRollbackLate {
+		return e.ReplicaName == o.ReplicaName && e.NotedEndedWatchSeq == w.Seq
+	}
+	return e.LeaseEpoch == o.LeaseEpoch && (e.Kind == watcher.EntryWatchClosed || e.SupersededWatchSeq() == w.Seq)
+}

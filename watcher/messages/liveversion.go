@@ -1,0 +1,21 @@
+package messages
+
+import (
+	"fmt"
+
+	"github.com/bakewatch/bakewatch/actions"
+	"github.com/bakewatch/bakewatch/watcher"
+)
+
+// addLiveVersionCommand adds the command to type to a note about what is live.
+func addLiveVersionCommand(m *actions.Message, e watcher.Entry) {
+	switch e.NoteTopic {
+	case watcher.NoteTopicLiveVersionDiffers:
+		m.Lines = append(m.Lines, fmt.Sprintf("If %s should be live: %s", e.LiveMismatch.LiveVersion, e.LiveMismatch.AnnounceCommand))
+	case watcher.NoteTopicRollbackUndone:
+		m.Lines = append(m.Lines, "Bakewatch doesn't roll back a second time. To see how to do it yourself: bakewatch show "+m.Watch)
+	case watcher.NoteTopicRollbackInterrupted, watcher.NoteTopicRollbackStalled, watcher.NoteTopicRollbackLate:
+		m.Lines = append(m.Lines, "Details: bakewatch show "+m.Watch)
+	default:
+	}
+}

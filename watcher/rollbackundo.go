@@ -1,0 +1,55 @@
+package watcher
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/bakewatch/bakewatch/rules"
+)
+
+// minUndoCheckDuration covers a rollback late in its bake: GitOps tools commonly sync every three to ten minutes.
+const minUndoCheckDuration = 15 * time.Minute
+
+// undoCheckEndsAt returns until when the return of the bad version means that the rollback failed.
+func (w *Watch) undoCheckEndsAt() time.Time {
+	restOfBake := time.Duration(w.Plan.BakeDuration)
+	if !w.BakeStartedAt.IsZero() {
+		restOfBake = w.BakeEndsAt().Sub(w.RollbackEndedAt)
+	}
+	return w.RollbackEndedAt.Add(max(restOfBake, minUndoCheckDuration))
+}
+
+// looksForUndo reports whether the newest watch ended with a rollback that must still hold. After a false alarm,
+// people are expected to deploy the version again.
+func (l Lane) looksForUndo(newest PastWatch, now time.Time) bool {
+	return newest.Outcome == OutcomeRolledBack && !newest.IsFalseAlarm && newest.AttemptedRollbackTarget == l.Ledger.LiveVersion &&
+		(l.OpenWatch != nil || now.Before(newest.UndoCheckEndsAt))
+}
+
+// UndoCheckInterval returns how often the executor is asked after a rollback. Together with undoGracePeriod,
+// people are paged within one evaluation interval.
+func UndoCheckInterval(plan *rules.Plan) time.Duration {
+	return max(time.Second, time.Duration(plan.EvaluationInterval)/3)
+}
+
+// undoGracePeriod is the time that a deliberate deployment of the bad version has for its announcement.
+func undoGracePeriod(plan *rules.Plan) time.Duration {
+	return time.Duration(plan.EvaluationInterval) * 2 / 5
+}
+
+func describeUndo(p PastWatch, firstSeenAt time.Time) string {
+	after := rules.Duration(max(time.Second, firstSeenAt.Sub(p.RolledBackAt).Round(time.Second)))
+	return fmt.Sprintf("Something deployed %s again, at most %s after the rollback. Is auto-sync on? If so, turn it off or revert the change in Git. Then deploy %s.",
+		p.Version, after, p.AttemptedRollbackTarget)
+}
+
+// withRollbackUndone makes the bad version live again. If its watch has ended, it corrects the outcome.
+func (l Ledger) withRollbackUndone(undone PastWatch, reason string) Ledger {
+	l.LiveVersion, l.IsLiveVersionUnwatched, l.LiveMismatch = undone.Version, true, LiveVersionMismatch{}
+	if i := len(l.PastWatches) - 1; i >= 0 && l.PastWatches[i].WatchSeq == undone.WatchSeq {
+		l.PastWatches = slices.Clone(l.PastWatches)
+		l.PastWatches[i].Outcome, l.PastWatches[i].Reason = OutcomeRollbackFailed, reason
+	}
+	return l
+}
