@@ -151,7 +151,7 @@ func TestKillAtRandomTimes(t *testing.T) {
 // not repeated, because it could replace the newer version.
 func TestKillWithAWaitingDeployment(t *testing.T) {
 	o := startTestPrometheusWithTarget(t)
-	interrupted := []string{"after noted 1", "before done 1"}
+	interrupted := []string{"before noted 1", "after noted 1", "before done 1"}
 	for i, at := range []string{"", "before noted 1", "after noted 1", "before done 1", "after done 1", "before opened 2", "after opened 2"} {
 		t.Run("killed "+at, func(t *testing.T) {
 			s := newDaemonFixture(t, o, fmt.Sprintf("newer-%d", i), idempotentFixtureOptions)

@@ -150,7 +150,7 @@ func (l *laneWithRecordBuilder) completeRollbackAndRecover() *laneWithRecordBuil
 	if l.OpenWatch == nil || l.OpenWatch.RollbackIntent == nil {
 		l.t.Fatal("no rollback is running")
 	}
-	l.applyInput(watcher.LaneInput{RollbackResult: &actions.RollbackResult{IdempotencyKey: l.OpenWatch.RollbackIntent.IdempotencyKey, Status: actions.ResultDone, LiveVersion: l.OpenWatch.RollbackIntent.Subject.TargetVersion}})
+	l.applyInput(watcher.LaneInput{RollbackResult: &actions.RollbackResult{IdempotencyKey: l.OpenWatch.RollbackIntent.IdempotencyKey, Status: actions.ResultDone}})
 	return l.advanceTime(time.Minute).submitVerdicts(rules.VerdictHealthy)
 }
 
