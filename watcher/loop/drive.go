@@ -97,7 +97,7 @@ func (o *Owner) appendAndApplyEntryOrReloadLane(ctx context.Context, h *laneStat
 	h.Lane = h.WithEntryApplied(written)
 	o.publishLaneView(h)
 	if written.ClockStep != 0 {
-		h.watchEvaluator = nil // its instants are those of the old clock
+		h.watchEvaluator, h.liveVersionTracker = nil, nil // their instants are those of the old clock
 	}
 	if mayRollbackWaitFor(written) {
 		h.blockedEntry = nil

@@ -35,6 +35,7 @@ func (o *Owner) tick(ctx context.Context, now time.Time) {
 	}
 	o.advanceBaselinesOfAllLanes(ctx, now)
 	o.publishJournalProblems()
+	o.startDueLiveQueries(now)
 	o.MetricsRecorder.SetOpenWatches(watches)
 	if len(batches) > 0 || missed > 0 {
 		o.MetricsRecorder.ObserveTickAndMissedEvaluations(o.Now().Sub(now), missed)
@@ -100,6 +101,9 @@ func (o *Owner) submitEvaluationsAndStartRollback(ctx context.Context, h *laneSt
 	areInstancesKnown := o.findCausesAndStartInstanceQueries(h, s, round, now)
 	if !o.recognizeSharedOutages(h, s, round) || !areInstancesKnown {
 		return // it is called again when the instances and the other services are known
+	}
+	if o.holdRoundForLiveQuery(h, round) {
+		return
 	}
 	_ = o.applyInputAndStartRollback(ctx, h.ID, watcher.LaneInput{EvaluationRound: round, JoinableQuestion: o.findJoinableQuestion(h, round)})
 }

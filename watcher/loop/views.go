@@ -17,7 +17,7 @@ func (o *Owner) viewOfOpenWatch(h *laneState) watcher.WatchView {
 
 func (h *laneState) viewOfOpenWatchWithoutDisarming() watcher.WatchView {
 	view := h.OpenWatch.ToView(h.ID)
-	view.LaneSuspendedReason = h.SuspendedReason
+	view.LaneSuspendedReason, view.LiveMismatch = h.SuspendedReason, h.Ledger.LiveMismatch
 	if view.LaneSuspendedReason != "" && view.Stage != nil {
 		view.Stage.PromotableSince = time.Time{}
 	}
@@ -62,7 +62,10 @@ func (o *Owner) completeEndedWatchView(ctx context.Context, past watcher.WatchVi
 	}
 	view := w.ToView(past.Lane)
 	view.Phase, view.Outcome, view.ClosedAt, view.Question = watcher.PhaseClosed, past.Outcome, past.ClosedAt, nil
-	view.AutoRollbackExpectedAt = time.Time{}
+	view.AutoRollbackExpectedAt, view.LiveMismatch = time.Time{}, past.LiveMismatch
+	if past.Outcome == watcher.OutcomeRollbackFailed {
+		view.VerificationText = "" // the rollback was undone after it
+	}
 	view.RollbackTarget, view.BreachedRuleName, view.Reason, view.IsFalseAlarm = past.RollbackTarget, past.BreachedRuleName, past.Reason, past.IsFalseAlarm
 	// Entries from older versions of Bakewatch lack the final evaluations. Then those of the ruling
 	// are the best ones known.
@@ -78,7 +81,7 @@ func (o *Owner) completeEndedWatchView(ctx context.Context, past watcher.WatchVi
 func (h *laneState) viewWithoutDisarming() watcher.LaneView {
 	view := watcher.LaneView{
 		Lane: h.ID, LiveVersion: h.Ledger.LiveVersion, IsLiveVersionUnwatched: h.Ledger.IsLiveVersionUnwatched, QuarantinedVersions: h.Ledger.QuarantinedVersions, PastWatches: h.Ledger.PastWatches,
-		SuspendedReason: h.SuspendedReason, DamageReason: h.DamageReason,
+		SuspendedReason: h.SuspendedReason, DamageReason: h.DamageReason, LiveMismatch: h.Ledger.LiveMismatch,
 	}
 	if h.OpenWatch != nil {
 		w := h.viewOfOpenWatchWithoutDisarming()
