@@ -28,6 +28,10 @@ const defaultRollbackTimeout = 5 * time.Minute
 // live. Then the runner gives up on it, so that people are notified.
 const executorReturnTimeout = ExecutorStopTimeout + liveVersionQueryTimeout + 5*time.Second
 
+// ErrDaemonStops is the cause with which a daemon that exits cancels its rollbacks. An executor may then leave running
+// what the next daemon couldn't repeat.
+var ErrDaemonStops = errors.New("the daemon stops")
+
 // Run carries out a grant whose intent this process has just written.
 func (r RollbackRunner) Run(ctx context.Context, g Grant) RollbackResult {
 	return r.runWithTimeout(ctx, g, func(ctx context.Context, x Executor) RollbackResult {

@@ -25,11 +25,14 @@ func TestUpgradeAndDowngradeLoseAndRepeatNothing(t *testing.T) {
 		t.Fatal(err)
 	}
 	var running sync.WaitGroup
-	for name, builds := range map[string][2]string{"up-and-down": {previous, this}, "down-and-up": {this, previous}} {
+	for name, c := range map[string]struct {
+		first, second string
+		isIdempotent  bool
+	}{"up-and-down": {previous, this, true}, "down-and-up": {this, previous, true}, "not-idempotent": {this, this, false}} {
 		running.Go(func() {
 			t.Run(name, func(t *testing.T) {
-				options := daemonFixtureOptions{Idempotent: true, ReportsLiveVersion: true, RequiresVote: true}
-				newDaemonFixture(t, o, name, options).switchBuildsDuringQuestionAndRollback(builds[0], builds[1])
+				options := daemonFixtureOptions{Idempotent: c.isIdempotent, ReportsLiveVersion: true, RequiresVote: true}
+				newDaemonFixture(t, o, name, options).switchBuildsDuringQuestionAndRollback(c.first, c.second)
 			})
 		})
 	}

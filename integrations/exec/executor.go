@@ -46,6 +46,11 @@ func (e *executor) Rollback(ctx context.Context, key string) error {
 	if err != nil {
 		return actions.MarkErrorOutcomeUnknown(fmt.Errorf("couldn't start %s: %w", e.options.RollbackCommand[0], err))
 	}
+	if !e.IsIdempotent() {
+		var cancel context.CancelFunc
+		ctx, cancel = withoutCancelWhenDaemonStops(ctx)
+		defer cancel()
+	}
 	ended, err := e.runCommand(ctx, commandSpec{argv: e.options.RollbackCommand, idempotencyKey: key, terminationGracePeriod: time.Duration(e.options.TerminationGracePeriod), inheritedLockFile: lock})
 	releaseLock(lock, ended.hasUnkillableProcesses)
 	if err != nil {

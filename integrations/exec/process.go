@@ -45,10 +45,16 @@ func (e *executor) runCommand(ctx context.Context, c commandSpec) (commandResult
 	if err != nil {
 		return commandResult{}, err
 	}
+	if c.stdout == nil {
+		if relay, flush, err := startOutputRelay(ended.outputTail); err == nil {
+			cmd.Stdout, cmd.Stderr = relay, relay
+			defer flush()
+		}
+	}
 	gracePeriod, stoppedAt := c.terminationGracePeriod, time.Time{}
 	cmd.Cancel = func() error { // Wait reads WaitDelay after Cancel has returned
 		stoppedAt = time.Now()
-		if errors.Is(ctx.Err(), context.Canceled) {
+		if !errors.Is(context.Cause(ctx), context.DeadlineExceeded) {
 			gracePeriod = min(gracePeriod, terminationGracePeriodAtShutdown)
 			cmd.WaitDelay = gracePeriod
 		}

@@ -50,7 +50,7 @@ func TestACommandMayCleanUpAfterItsTimeout(t *testing.T) {
 }
 
 // Otherwise the processes would still run while the next daemon resumes the rollback.
-func TestAStoppingDaemonLeavesNoProcesses(t *testing.T) {
+func TestADaemonThatLosesTheLeaseLeavesNoProcesses(t *testing.T) {
 	dir := t.TempDir()
 	ctx, stop := context.WithCancel(t.Context())
 	line := `trap '' TERM; echo $$ > "$0/pid"; while :; do sleep 600; done`

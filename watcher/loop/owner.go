@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/bakewatch/bakewatch/actions"
 	"github.com/bakewatch/bakewatch/actions/authority"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
@@ -181,9 +182,9 @@ func (o *Owner) Run(ctx context.Context, grace time.Duration) error {
 	if o.hasStarted.Swap(true) {
 		return errors.New("loop: an owner runs only once")
 	}
-	acting, stop := context.WithCancel(context.WithoutCancel(ctx))
+	acting, stop := context.WithCancelCause(context.WithoutCancel(ctx))
 	defer close(o.loopDoneCh)
-	defer stop()
+	defer stop(nil)
 	o.backgroundTasks.ctx = acting
 	for id := range o.laneStatesByID {
 		_ = o.applyInputAndStartRollback(ctx, id, watcher.LaneInput{})
@@ -193,10 +194,11 @@ func (o *Owner) Run(ctx context.Context, grace time.Duration) error {
 	for {
 		select {
 		case <-ctx.Done():
+			cause := actions.ErrDaemonStops
 			if errors.Is(context.Cause(ctx), ErrAnotherReplicaMayBeActive) {
-				grace = 0
+				grace, cause = 0, ErrAnotherReplicaMayBeActive
 			}
-			o.closeInputAndWaitForRollbacks(stop, grace)
+			o.closeInputAndWaitForRollbacks(func() { stop(cause) }, grace)
 			return nil
 		case do := <-o.loopFunctionsCh:
 			do(ctx)

@@ -14,6 +14,7 @@ die die-before-effect
 die die-during-effect and-go-on
 if [ -f "$dir/slow" ]; then
 	while [ -f "$dir/slow" ]; do sleep 0.1; done
+	echo "going on" # the daemon that started it may be gone
 fi
 if [ "${2-}" = once ] && ! mkdir "$dir/done-$BAKEWATCH_KEY" 2>/dev/null; then
 	exit 0
