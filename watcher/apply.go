@@ -333,6 +333,7 @@ func mergeDeploymentStep(d, step rules.Deployment) rules.Deployment {
 
 func applyRulingAndReplaceQuestion(w *Watch, e Entry) {
 	wasBreached := w.isEnforcedRuleBreached()
+	w.pauseQuestionIfDisarmed(*e.Ruling, e.At)
 	w.Ruling, w.LastJournaledEvaluations, w.LastEvaluationsJournaledAt, w.Question = *e.Ruling, e.Ruling.Evaluations, e.At, nil
 	w.HasRecoveredDuringQuestion, w.OpenQuestionReminders, w.OpenQuestionRefusedVotes, w.LinkedQuestion = false, nil, nil, e.JoinedQuestion
 	if wasBreached && !w.isEnforcedRuleBreached() {
@@ -368,7 +369,7 @@ func applyVote(w *Watch, e Entry) {
 }
 
 func applyRollbackDecision(w *Watch, e Entry) {
-	w.Ruling, w.RollbackDecision, w.Question = *e.Ruling, e.RollbackDecision, nil
+	w.Ruling, w.RollbackDecision, w.Question, w.PausedQuestion = *e.Ruling, e.RollbackDecision, nil, nil
 }
 
 func applyRollbackIntent(w *Watch, e Entry) {

@@ -118,7 +118,7 @@ func (w *Watch) wasRollbackTargetSeenLive(evaluations []rules.Evaluation) bool {
 // finally the watch ends as undecided.
 func (l Lane) newWatchEndOrBakeExtensionEntry(in LaneInput) (Entry, bool) {
 	w := l.OpenWatch
-	if !l.inputHasUsableEvaluations(in) || in.EvaluationRound.HasEvaluationOfPreviousRound || w.Question != nil || w.BakeStartedAt.IsZero() {
+	if !l.inputHasUsableEvaluations(in) || in.EvaluationRound.HasEvaluationOfPreviousRound || w.Question != nil || w.waitsForArming(in.Now) || w.BakeStartedAt.IsZero() {
 		return Entry{}, false
 	}
 	if in.Now.Before(w.BakeEndsAt()) {
@@ -135,7 +135,7 @@ func (l Lane) newWatchEndOrBakeExtensionEntry(in LaneInput) (Entry, bool) {
 		return Entry{}, false
 	case w.WasQuestionUndelivered && breached != "":
 		return l.newWatchClosedEntry(in.Now, OutcomeUndecided, "No notification was confirmed as delivered. "+breached), true
-	case breached != "" || w.WasQuestionUnanswered:
+	case breached != "" || w.WasQuestionUnanswered || w.PausedQuestion != nil:
 		return l.newWatchClosedEntry(in.Now, OutcomeBreachedButLeftLive, cmp.Or(breached, "No rule is breached now, but the question about an earlier breach got no answer.")), true
 	case w.hasJustRecovered(in.Now):
 		return l.newWatchClosedEntry(in.Now, OutcomeUndecided, "The problem comes and goes."), true

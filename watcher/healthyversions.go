@@ -106,7 +106,7 @@ func (l Lane) ledgerAfterReplacement(in LaneInput, newer rules.Deployment, reaso
 // and never was breached or asked about. Evaluations from before a long gap say nothing.
 func (w *Watch) wasHealthyUntil(replacedAt time.Time, last []rules.Evaluation) bool {
 	isTooYoung := w.BakeStartedAt.IsZero() || replacedAt.Sub(w.BakeStartedAt) < minHealthyBakeOfReplacedVersion
-	wasDoubted := w.RollbackDecision != nil || w.Question != nil || !w.KeptByVoteAt.IsZero() || w.isEnforcedRuleBreached() || !w.LastBreachEndedAt.IsZero()
+	wasDoubted := w.RollbackDecision != nil || w.hasOpenOrPausedQuestion() || !w.KeptByVoteAt.IsZero() || w.isEnforcedRuleBreached() || !w.LastBreachEndedAt.IsZero()
 	wasSeenLately := slices.ContainsFunc(last, func(e rules.Evaluation) bool {
 		return replacedAt.Sub(e.EvaluatedInstant) <= time.Duration(w.Plan.MaxBlindDuration)
 	})

@@ -49,6 +49,8 @@ type Watch struct {
 	Ruling                     authority.Ruling
 	LastBreachEndedAt          time.Time // zero: no breach has ended
 	Question                   *authority.Question
+	PausedQuestion             *authority.Question // closed by disarming; it is asked again after that
+	QuestionPausedAt           time.Time
 	LinkedQuestion             *JoinedQuestionRef // a vote on that question counts on the open one
 	LastVote                   *authority.Vote
 	OpenQuestionRefusedVotes   []RefusedVote // on the open question

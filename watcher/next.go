@@ -131,7 +131,7 @@ func (l Lane) rulingInput(in LaneInput, evaluations []rules.Evaluation) authorit
 		IsRollbackDeployment: w.IsRollbackDeployment, WasRolledBackBefore: w.WasRolledBackBefore, RollbacksDisarmedReason: in.ActiveSafetyGuards.DisarmedReason, ClockSkewReason: in.ActiveSafetyGuards.ClockSkewReason, BudgetSpentReason: w.budgetSpentReasonNowOrWhenAsked(in.ActiveSafetyGuards.BudgetSpentReason),
 		NotificationUndeliveredReason: w.vetoCountdownBlockedReason(in.Now),
 	}
-	if w.Question != nil {
+	if w.hasOpenOrPausedQuestion() {
 		c.RollbackRequest = w.Ruling.PersonRollbackRequest
 	}
 	return c

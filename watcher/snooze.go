@@ -21,7 +21,7 @@ func SnoozeDurationAfterKeep(q *authority.Question) time.Duration {
 // isRulingSnoozedByKeepVote reports whether people voted to keep the version recently and the ruling brings nothing
 // new: no other rule is breached, and the breach isn't clearly worse.
 func (w *Watch) isRulingSnoozedByKeepVote(ruling authority.Ruling, now time.Time) bool {
-	kept := w.Question == nil && !w.KeptByVoteAt.IsZero() && now.Before(w.KeptByVoteAt.Add(w.SnoozeDurationAfterKeep))
+	kept := !w.hasOpenOrPausedQuestion() && !w.KeptByVoteAt.IsZero() && now.Before(w.KeptByVoteAt.Add(w.SnoozeDurationAfterKeep))
 	switch {
 	case !kept:
 		return false

@@ -104,7 +104,7 @@ func (l Lane) newStagePassOrHoldEntry(in LaneInput) (Entry, bool) {
 			return Entry{}, false
 		}
 		return w.newStageHeldNote("must not be promoted any more", breached, in.Now), true
-	case in.Now.Before(w.Stage.nextPassAllowedAt()):
+	case in.Now.Before(w.Stage.nextPassAllowedAt()), breached == "" && w.waitsForArming(in.Now):
 		return Entry{}, false
 	case !over:
 		return w.newEarlyStagePassNote(in)

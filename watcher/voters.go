@@ -27,13 +27,16 @@ func (w *Watch) newQuestion(r authority.Ruling, seq uint64, at time.Time) *autho
 // or nil. Anyone may disarm, so that must not be a way around the voters.
 func (l Lane) openOrDisarmedQuestion(in LaneInput) *authority.Question {
 	w := l.OpenWatch
-	if !slices.ContainsFunc(w.Ruling.PowerLimits, func(limit authority.PowerLimit) bool { return limit.Name == authority.DisarmedPowerLimitName }) {
+	if !isLimitedByDisarming(w.Ruling) {
 		return w.Question
 	}
 	in.ActiveSafetyGuards.DisarmedReason = ""
 	ruling := authority.DecideRulingOnBreaches(l.rulingInput(in, w.Ruling.Evaluations))
-	if ruling.Power != rules.PowerAsk && ruling.Power != rules.PowerVeto {
+	switch {
+	case ruling.Power < rules.PowerAsk:
 		return nil
+	case ruling.Power == rules.PowerAuto: // the evidence may have grown since people were asked
+		return w.PausedQuestion
 	}
 	return w.newQuestion(ruling, 0, in.Now)
 }
