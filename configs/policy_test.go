@@ -84,3 +84,17 @@ func TestCheckWarnsOfPoliciesThatAPlanCouldEvade(t *testing.T) {
 		}
 	}
 }
+
+func TestCheckWarnsOfCountdownsTooShortForAVetoPolicy(t *testing.T) {
+	daemon := minimalDaemonTOML + "[group.sre]\npeople = ['kim']\n[executor.undo]\nuse = 'exec'\ncommand = ['true']\n[[policy]]\nmost = 'veto'\n"
+	for keys, evades := range map[string]bool{
+		"decide = 'veto'\nwithin = '1s'":                       true,
+		"decide = 'ask'\nwithin = '1s'\nsilence = 'roll-back'": true,
+		"decide = 'veto'\nwithin = '1m'":                       false,
+	} {
+		plan := checkoutPlanTOML("") + "[[rollback]]\nuse = 'undo'\n[[authority]]\nneeds = { sre = 1 }\n" + keys
+		if _, got := loadPlans(t, daemon, map[string]string{"a.toml": plan}); got.HasErrors() || strings.Contains(fmt.Sprint(got), "evade") != evades {
+			t.Errorf("%s: %v", keys, got)
+		}
+	}
+}

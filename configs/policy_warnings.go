@@ -36,9 +36,17 @@ func (d *DaemonConfig) policyCoverageWarnings(plans []rules.Plan) (problems Prob
 			if d.isPlanUnderPolicy(plan, i) && !d.isPlanUnderPolicy(d.withoutOwnTierAndLabels(plan), i) {
 				problems = append(problems, s.newWarning("", plan.File+" could evade it by changing its own tier or labels", "set them in an [[assign]]"))
 			}
+			if p, mayApply := d.resolvePolicyForPlan(i, plan); mayApply && p.MaxPower == rules.PowerVeto && slices.ContainsFunc(plan.Authorities, leavesNoTimeToObject) {
+				problems = append(problems, s.newWarning("", plan.File+" could evade it, because people have less than a minute to object", `raise within in the plan, or set most = "ask"`))
+			}
 		}
 	}
 	return problems
+}
+
+// leavesNoTimeToObject includes questions, because auto takes their time when a policy lowers it to veto.
+func leavesNoTimeToObject(a rules.AuthorityClause) bool {
+	return a.VoteTimeout > 0 && a.VoteTimeout < minutesToDuration(1)
 }
 
 func (d *DaemonConfig) isPlanUnderPolicy(plan rules.Plan, policyIndex int) bool {
