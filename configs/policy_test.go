@@ -8,7 +8,6 @@ import (
 
 	"pgregory.net/rapid"
 
-	"github.com/bakewatch/bakewatch/actions/authority"
 	"github.com/bakewatch/bakewatch/rules"
 )
 
@@ -24,10 +23,9 @@ func checkoutPlanTOML(keys string) string {
 }
 
 func isLimitedByPolicy(p rules.Plan, d rules.Deployment) bool {
-	ruling := authority.DecideRulingOnBreaches(authority.RulingInput{
-		Plan: p, Deployment: d, Evaluations: []rules.Evaluation{{RuleName: p.Rules[0].Name, Verdict: rules.VerdictBreached}},
+	return slices.ContainsFunc(p.PowerLimitPolicies, func(policy rules.PowerLimitPolicy) bool {
+		return len(policy.Tiers)+len(policy.Services) == 0 && policy.MatchesEnvironmentAndLabels(p, d)
 	})
-	return slices.ContainsFunc(ruling.PowerLimits, func(l authority.PowerLimit) bool { return l.Name == "policy" })
 }
 
 func TestNeitherPlanNorEventCanLeaveAPolicy(t *testing.T) {

@@ -76,6 +76,16 @@ type PowerLimitPolicy struct {
 	MinVotesPerQuestionByGroup map[string]int `json:"needs,omitempty" toml:"needs" doc:"People whom every question needs. Without them, nothing is decided."`
 }
 
+// MatchesEnvironmentAndLabels takes a label from the plan or from the event. Neither can deny what the other says.
+func (p PowerLimitPolicy) MatchesEnvironmentAndLabels(plan Plan, d Deployment) bool {
+	for name, value := range p.Labels {
+		if plan.Labels[name] != value && d.Labels[name] != value {
+			return false
+		}
+	}
+	return p.AppliesInEnvironment(d.Environment)
+}
+
 // AppliesInEnvironment is also true for an unknown environment, which may be another spelling of any known one.
 func (p PowerLimitPolicy) AppliesInEnvironment(name string) bool {
 	isUnknown := len(p.KnownEnvironments) > 0 && !slices.Contains(p.KnownEnvironments, name)

@@ -41,13 +41,8 @@ func findPolicyPowerLimits(c RulingInput) (limits []PowerLimit) {
 }
 
 func policyApplies(c RulingInput, p rules.PowerLimitPolicy) bool {
-	for name, value := range p.Labels {
-		if c.Plan.Labels[name] != value && c.Deployment.Labels[name] != value { // neither can deny what the other says
-			return false
-		}
-	}
 	return isEmptyOrContains(p.Services, c.Deployment.Service) &&
-		p.AppliesInEnvironment(c.Deployment.Environment) &&
+		p.MatchesEnvironmentAndLabels(c.Plan, c.Deployment) &&
 		isEmptyOrContains(p.DeploymentStrategies, c.Deployment.Strategy) &&
 		isEmptyOrContains(p.Tiers, c.Plan.Tier) &&
 		matchesCalendarCondition(p.CalendarNames, c)
