@@ -131,8 +131,8 @@ func applyNoteToLane(l *Lane, e Entry) {
 	if e.NoteTopic == NoteTopicFalseAlarm {
 		l.Ledger = l.Ledger.withFalseAlarmAndQuarantineEnded(e.NotedEndedWatchSeq)
 	}
-	if e.ClockStep < 0 {
-		shiftTimes(e.ClockStep, &l.Ledger.LiveSince)
+	if e.ClockStep != 0 {
+		l.Ledger = l.Ledger.withClockStep(e.ClockStep)
 	}
 	applyRollbackFloorNoteToLane(l, e)
 	l.ArmingHistory = l.ArmingHistory.withNoteApplied(e)

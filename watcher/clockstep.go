@@ -2,6 +2,7 @@ package watcher
 
 import (
 	"fmt"
+	"slices"
 	"time"
 )
 
@@ -9,6 +10,8 @@ import (
 type ClockStep struct {
 	WatchSeq uint64
 	Total    time.Duration
+	// UndoCheckEndsAt replaces Total if the watch had ended with a rollback. It is a time of the new clock.
+	UndoCheckEndsAt time.Time
 }
 
 func (l Lane) newClockStepNote(in LaneInput) (Entry, bool) {
@@ -19,6 +22,35 @@ func (l Lane) newClockStepNote(in LaneInput) (Entry, bool) {
 	by := step.Total - w.TotalClockStep
 	text := fmt.Sprintf("Bakewatch's clock was changed by %s. The watch keeps the time that it had left.", by.Round(time.Second))
 	return Entry{Kind: EntryNoted, NoteTopic: NoteTopicClockStepped, ClockStep: by, Text: text}, true
+}
+
+// NewUndoCheckClockStep returns the step for a lane without a watch, or nil if its last rollback isn't checked any more.
+func (l Lane) NewUndoCheckClockStep(oldNow time.Time, by time.Duration) *ClockStep {
+	last := l.newestWatch(oldNow)
+	if !l.looksForUndo(last, oldNow) {
+		return nil
+	}
+	return &ClockStep{WatchSeq: last.WatchSeq, UndoCheckEndsAt: last.UndoCheckEndsAt.Add(by)}
+}
+
+// newUndoCheckClockStepNote has no text, because it is no news for people.
+func (l Lane) newUndoCheckClockStepNote(in LaneInput) (Entry, bool) {
+	step := in.ClockStep
+	if step == nil || step.UndoCheckEndsAt.IsZero() {
+		return Entry{}, false
+	}
+	last := l.newestWatch(in.Now)
+	by := step.UndoCheckEndsAt.Sub(last.UndoCheckEndsAt)
+	return Entry{Kind: EntryNoted, NoteTopic: NoteTopicClockStepped, ClockStep: by}, last.WatchSeq == step.WatchSeq && by != 0
+}
+
+func (l Ledger) withClockStep(by time.Duration) Ledger {
+	shiftTimes(min(by, 0), &l.LiveSince)
+	if i := len(l.PastWatches) - 1; i >= 0 {
+		l.PastWatches = slices.Clone(l.PastWatches)
+		shiftTimes(by, &l.PastWatches[i].RolledBackAt, &l.PastWatches[i].UndoCheckEndsAt)
+	}
+	return l
 }
 
 // applyClockStep moves every time that a deadline counts from.

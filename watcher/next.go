@@ -37,6 +37,7 @@ func (l Lane) NextEntry(in LaneInput) (Entry, bool) {
 // follows from it, then what the rules say, then information for people.
 var nextEntryFuncs = []func(Lane, LaneInput) (Entry, bool){
 	Lane.newClockStepNote,
+	Lane.newUndoCheckClockStepNote,
 	Lane.newNotificationDeliveryEntry,
 	Lane.newRollbackEndEntry,
 	Lane.newEntryInResponseToDeploymentEvent,

@@ -7,14 +7,20 @@ import (
 	"github.com/bakewatch/bakewatch/watcher"
 )
 
-// StepClock calls step, which changes what Config.Now returns, and moves the open watches by as much. Bakes and
-// questions keep the time that they had left. After an error, step wasn't called.
+// StepClock calls step, which changes what Config.Now returns, and moves the open watches by as much. Bakes,
+// questions and checks for an undo keep the time that they had left. After an error, step wasn't called.
 func (o *Owner) StepClock(ctx context.Context, by time.Duration, step func()) error {
 	return o.runInLoopAndWait(ctx, func(ctx context.Context) error {
+		oldNow := o.Now()
 		step()
 		for id, h := range o.laneStatesByID {
+			h.liveVersionTracker = nil // its next query is due by the old clock
 			if h.OpenWatch != nil {
 				h.clockStep = &watcher.ClockStep{WatchSeq: h.OpenWatch.Seq, Total: h.totalClockStep() + by}
+			} else {
+				h.clockStep = h.NewUndoCheckClockStep(oldNow, by)
+			}
+			if h.clockStep != nil {
 				_ = o.applyInputAndStartRollback(ctx, id, watcher.LaneInput{}) // after an error, the next input records it first
 			}
 		}

@@ -1,6 +1,7 @@
 package loop_test
 
 import (
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -67,4 +68,17 @@ func (s *ownerHarness) deployBadVersionAndDeliverQuestion() (timeLeft time.Durat
 		Channel: "pager", NotifiedEntrySeq: s.watchViewOfCheckout().Question.QuestionSeq, Receipt: "ok",
 	})
 	return time.Until(s.watchViewOfCheckout().Question.CurrentLevelDeadline)
+}
+
+func TestUndoIsNoticedAfterClockStepInIdleLane(t *testing.T) {
+	runWithLastingClockSteps(t, watchertest.NewPlan(), func(s *ownerHarness, stepClock func()) {
+		s.deployAndPass("2.3.9")
+		s.deployAndAnnounce("2.4.0")
+		s.keepLiveFor("2.4.0", 5*time.Minute)
+		stepClock()
+		s.keepLiveFor("2.4.0", 15*time.Second)
+		if e := s.journal.lastEntry(); e.NoteTopic != watcher.NoteTopicRollbackUndone || !strings.Contains(e.Text, "at most 4m") {
+			s.t.Errorf("%q, journal: %s", e.Text, s.journal.summary())
+		}
+	})
 }
