@@ -139,6 +139,8 @@ func (l Lane) newWatchEndOrBakeExtensionEntry(in LaneInput) (Entry, bool) {
 		return l.newWatchClosedEntry(in.Now, OutcomeBreachedButLeftLive, cmp.Or(breached, "No rule is breached now, but the question about an earlier breach got no answer.")), true
 	case w.hasJustRecovered(in.Now):
 		return l.newWatchClosedEntry(in.Now, OutcomeUndecided, "The problem comes and goes."), true
+	case unjudged == "" && l.Ledger.isEarlierVersionLiveInstead():
+		return l.newWatchClosedEntry(in.Now, OutcomeUndecided, fmt.Sprintf("It can't pass, because the executor last saw %s live.", l.Ledger.LastKnownLiveVersion())), true
 	case unjudged == "":
 		return l.newWatchClosedEntry(in.Now, OutcomePassed, l.describeQuarantineEnd()), true
 	case w.BakeExtensionCount < maxBakeExtensions:
@@ -185,7 +187,7 @@ func (w *Watch) waitsForCatchUp(in LaneInput, ended time.Time) bool {
 // rolled back before must pass its whole bake.
 func (l Lane) newEarlyWatchPassEntry(in LaneInput) (Entry, bool) {
 	w := l.OpenWatch
-	if l.Ledger.isSuspect(w.Deployment.Version) || w.hasJustRecovered(in.Now) {
+	if l.Ledger.isSuspect(w.Deployment.Version) || w.hasJustRecovered(in.Now) || l.Ledger.isEarlierVersionLiveInstead() {
 		return Entry{}, false
 	}
 	if in.Now.Before(w.BakeStartedAt.Add(time.Duration(w.Plan.MinBakeDuration))) || !w.KeptByVoteAt.IsZero() || w.WasQuestionUnanswered || w.WasQuestionUndelivered {

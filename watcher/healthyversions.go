@@ -93,7 +93,7 @@ func (l Lane) ledgerAfterReplacement(in LaneInput, newer rules.Deployment, reaso
 		replacedAt = newer.OccurredAt
 	}
 	past := w.toPastWatch(in.Now, w.outcomeIfSupersededNow(), reason)
-	if l.Ledger.isReturnByPeople(newer) || !w.wasHealthyUntil(replacedAt, w.lastEvaluations(in)) {
+	if l.Ledger.isReturnByPeople(newer) || l.Ledger.isEarlierVersionLiveInstead() || !w.wasHealthyUntil(replacedAt, w.lastEvaluations(in)) {
 		return l.Ledger.withPastWatch(past)
 	}
 	past.BreachedRuleName = "" // a rule in shadow mode

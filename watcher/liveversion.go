@@ -85,6 +85,12 @@ func (l Ledger) LastKnownLiveVersion() string {
 	return cmp.Or(l.LiveMismatch.LiveVersion, l.LiveVersion)
 }
 
+// isEarlierVersionLiveInstead reports whether the rules may be judging the version that should have been replaced.
+func (l Ledger) isEarlierVersionLiveInstead() bool {
+	live := l.LiveMismatch.LiveVersion
+	return live != "" && (live == l.ReplacedVersion || l.hasWatchedVersion(live))
+}
+
 // newLiveVersionNote tells people once when the executor's answer has changed for good.
 func (l Lane) newLiveVersionNote(in LaneInput) (Entry, bool) {
 	seen := in.LiveVersion
@@ -103,6 +109,8 @@ func (l Lane) newLiveVersionNote(in LaneInput) (Entry, bool) {
 		e.NoteTopic, e.Text = NoteTopicLiveVersionMatches, seen.Version+" is live now, as announced."
 	case l.OpenWatch == nil && l.Ledger.isTargetOfLastUnconfirmedRollback(seen.Version):
 		e.Text = seen.Version + " is live now, as the rollback intended. It isn't watched until you announce it."
+	case l.OpenWatch == nil && l.DamageReason != "":
+		e.Text, gracePeriod = seen.Version+" is live, but isn't watched. Its announcement may be in the damaged journal entry.", lateAnnouncementGracePeriod
 	case seen.Version == l.Ledger.ReplacedVersion, l.OpenWatch != nil && l.Ledger.ReplacedVersion == "" && !check.LooksForUndo:
 		e.Text = fmt.Sprintf("%s was announced, but %s is live. Check the rollout.", check.ExpectedVersion, seen.Version)
 	default:

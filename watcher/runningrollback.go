@@ -28,8 +28,8 @@ func (l Lane) CheckRollbackMayBeCalled(key string) error {
 }
 
 // WouldEventStopRollback reports whether the event, once recorded, is a newer deployment than the one being rolled back.
-func (l Lane) WouldEventStopRollback(d rules.Deployment) bool {
-	e, _ := l.newEntryInResponseToDeploymentEvent(LaneInput{DeploymentEvent: &DeploymentEventWithPlan{Deployment: d, Plan: &rules.Plan{}}})
+func (l Lane) WouldEventStopRollback(d rules.Deployment, now time.Time) bool {
+	e, _ := l.newEntryInResponseToDeploymentEvent(LaneInput{Now: now, DeploymentEvent: &DeploymentEventWithPlan{Deployment: d, Plan: &rules.Plan{}}})
 	return e.NoteTopic == NoteTopicNewerDeploymentWaits
 }
 

@@ -90,7 +90,7 @@ func mayRollbackWaitFor(e watcher.Entry) bool {
 		watcher.EntryRollbackIntended, watcher.EntryRollbackEnded, watcher.EntryRollbackVerification:
 		return true
 	default:
-		return false
+		return e.NoteTopic == watcher.NoteTopicRollbackUndone
 	}
 }
 
@@ -101,6 +101,10 @@ func (h *laneState) forgetBlockedEntryIfObsolete(in watcher.LaneInput) {
 	case h.blockedEntry == nil:
 	case h.blockedEntry.kind == watcher.EntryWatchOpened:
 		if in.DeploymentEvent != nil {
+			h.blockedEntry = nil
+		}
+	case h.blockedEntry.kind == watcher.EntryNoted:
+		if in.LiveVersion != nil && in.LiveVersion.IsFresh {
 			h.blockedEntry = nil
 		}
 	case h.OpenWatch == nil, round != nil && !round.CatchingUp && round.MetricsLostSince.IsZero():

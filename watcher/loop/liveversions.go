@@ -68,6 +68,8 @@ func (o *Owner) startDueLiveQueries(now time.Time) {
 		case !t.isChecked, t.isQueryRunning, now.Before(t.nextQueryAt) && t.waitingRound == nil:
 		case t.check.LooksForUndo:
 			o.startLiveQuery(h, &liveQueryQueue{})
+		case len(h.Ledger.PastWatches) == 0 && o.planOfOpenWatchOrService(h) == nil: // made-up services get no turn
+			t.nextQueryAt = now.Add(routineLiveQueryInterval)
 		case queue.mostOverdue == nil || t.nextQueryAt.Before(queue.mostOverdue.liveVersionTracker.nextQueryAt):
 			queue.mostOverdue = h
 		}

@@ -61,7 +61,7 @@ func (o *Owner) confirmRollbackCall(ctx context.Context, id rules.LaneID, key st
 	if err := lane.CheckRollbackMayBeCalled(key); err != nil {
 		return actions.MarkErrorPermanent(err)
 	}
-	if i := slices.IndexFunc(events, lane.WouldEventStopRollback); i >= 0 {
+	if i := slices.IndexFunc(events, func(d rules.Deployment) bool { return lane.WouldEventStopRollback(d, o.Now()) }); i >= 0 {
 		// Not permanent: the next event may cancel that deployment. The journal will tell.
 		return fmt.Errorf("%s was announced in the meantime", events[i].Version)
 	}

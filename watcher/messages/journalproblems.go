@@ -44,6 +44,8 @@ func BuildUnwrittenEntryMessage(l watcher.Lane, e watcher.Entry, err error) acti
 		state, next = " isn't being watched", "Until then, check yourself whether it works."
 	case e.Kind == watcher.EntryRollbackEnded, e.Kind == watcher.EntryRollbackVerification:
 		state, next = ": The rollback can't be confirmed", "Check yourself which version is live, and whether it works."
+	case e.NoteTopic == watcher.NoteTopicRollbackUndone:
+		state, next = ": The undone rollback can't be recorded", e.Text
 	}
 	m.Title = formatTitleWithDeployment(&m, "%s, because Bakewatch can't write its journal", state)
 	m.Lines = []string{fmt.Sprintf("Cause: %v.", err), "Bakewatch keeps trying. " + next}
