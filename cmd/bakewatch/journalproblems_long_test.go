@@ -19,6 +19,7 @@ func TestNothingFailsSilently(t *testing.T) {
 	t.Parallel()
 	runOverlappingSubtests(t, map[string]func(operatorFixture){
 		"a damaged lane":  testDamagedLaneIsReportedAndRepaired,
+		"an unknown lane": testLaneWithoutReadableEntryIsPaged,
 		"a refused entry": testRefusedDecisionIsPaged,
 		"status 401":      newPrometheusPageTest("status 401", func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(401) }),
 		"a timeout":       newPrometheusPageTest("timeout", func(_ http.ResponseWriter, r *http.Request) { r.ParseForm(); <-r.Context().Done() }),
@@ -57,25 +58,39 @@ func testDamagedLaneIsReportedAndRepaired(s operatorFixture) {
 	}
 }
 
+func testLaneWithoutReadableEntryIsPaged(s operatorFixture) {
+	s.letFirstVersionPass()
+	s.withStoppedDaemonStore(func(conn *nats.Conn, _ *nats.Journal) {
+		stream, _ := conn.JetStream().Stream(s.Context(), nats.JournalStreamName)
+		last, _ := stream.GetLastMsgForSubject(s.Context(), ">")
+		tokens := strings.Split(last.Subject, ".")
+		tokens[len(tokens)-2] = strings.Repeat("a", len(tokens[len(tokens)-2])) // another lane
+		conn.JetStream().Publish(s.Context(), strings.Join(tokens, "."), []byte("garbage"))
+	})
+	s.startDaemon("")
+	s.waitForNotification("lane-damaged", "unknown service")
+}
+
+func (s operatorFixture) limitEntrySize(bytes int32) {
+	s.tryOnceWithNATS(func(ctx context.Context, conn *nats.Conn) error {
+		stream, _ := conn.JetStream().Stream(ctx, nats.JournalStreamName)
+		config := stream.CachedInfo().Config
+		config.MaxMsgSize = bytes
+		_, err := conn.JetStream().UpdateStream(ctx, config)
+		return err
+	})
+}
+
 func testRefusedDecisionIsPaged(s operatorFixture) {
-	limitEntrySize := func(bytes int32) {
-		s.tryOnceWithNATS(func(ctx context.Context, conn *nats.Conn) error {
-			stream, _ := conn.JetStream().Stream(ctx, nats.JournalStreamName)
-			config := stream.CachedInfo().Config
-			config.MaxMsgSize = bytes
-			_, err := conn.JetStream().UpdateStream(ctx, config)
-			return err
-		})
-	}
 	s.replaceInFile("bakewatch.toml", `all  = "none"`, `all = "1 in 1h"`)
 	s.letFirstVersionPass()
 	s.startDaemon("")
 	s.publishDeploymentEvent(newFinishedTestDeployment(s.Service, "2.0.0"))
 	s.waitForNotification("opened", "2.0.0")
-	limitEntrySize(1)
+	s.limitEntrySize(1)
 	s.setLiveVersion("2.0.0")
 	s.waitForNotification("journal-failed", "exceeds maximum")
-	limitEntrySize(-1)
+	s.limitEntrySize(-1)
 	s.expectOneRollbackTo("1.0.0")
 	s.waitForNotification("journal-failed", "Resolved")
 }

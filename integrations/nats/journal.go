@@ -30,8 +30,9 @@ type Journal struct {
 	appendTimeouts appendTimeouts
 	checkStore     func() error
 
-	mu                   sync.Mutex
-	lastSeqAndHashByLane map[string]lastSeqAndHashOfLane // by lane token; the next entry contains the hash
+	mu                    sync.Mutex
+	lastSeqAndHashByLane  map[string]lastSeqAndHashOfLane // by lane token; the next entry contains the hash
+	firstSeqByUnknownLane map[string]uint64               // by lane token; see ListEntriesOfUnknownLanes
 }
 
 type appendTimeouts struct {
@@ -57,7 +58,7 @@ func (c *Conn) Journal(ctx context.Context) (*Journal, error) {
 	return &Journal{
 		js: c.js, stream: stream, log: c.log, maxEntrySize: int(c.nc.MaxPayload()), checkStore: c.CheckEmbeddedStore,
 		appendTimeouts:       appendTimeouts{perRequest: c.cfg.Timeout * 2 / 5, confirmationAndRetries: c.cfg.Timeout * 3 / 5},
-		lastSeqAndHashByLane: map[string]lastSeqAndHashOfLane{},
+		lastSeqAndHashByLane: map[string]lastSeqAndHashOfLane{}, firstSeqByUnknownLane: map[string]uint64{},
 	}, nil
 }
 
@@ -201,6 +202,9 @@ func (j *Journal) lookUpEntryHash(ctx context.Context, token string, seq uint64)
 func (j *Journal) rememberLastEntry(token string, e watcher.Entry) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
+	if namesItsLane(e) {
+		delete(j.firstSeqByUnknownLane, token)
+	}
 	if e.Seq >= j.lastSeqAndHashByLane[token].seq {
 		j.lastSeqAndHashByLane[token] = lastSeqAndHashOfLane{seq: e.Seq, hash: e.Hash}
 	}

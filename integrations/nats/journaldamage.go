@@ -3,6 +3,7 @@ package nats
 import (
 	"encoding/json"
 	"errors"
+	"maps"
 	"slices"
 
 	"github.com/nats-io/nats.go/jetstream"
@@ -34,6 +35,13 @@ func decodeEntryOrPlaceholder(msg jetstream.Msg, seq uint64) watcher.Entry {
 		e.Lane, e.PreviousLaneEntryHash = header.Lane, header.PreviousHash
 	}
 	return e
+}
+
+// ListEntriesOfUnknownLanes returns one sequence for each loaded lane in which no entry says whose lane it is.
+func (j *Journal) ListEntriesOfUnknownLanes() []uint64 {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	return slices.Sorted(maps.Values(j.firstSeqByUnknownLane))
 }
 
 func isUnreadable(e watcher.Entry) bool { return e.UnreadableReason != "" }

@@ -51,6 +51,9 @@ func (j *Journal) passLaneEntriesToCallback(ctx context.Context, token string, e
 	named := slices.IndexFunc(entries, namesItsLane)
 	if named < 0 { // its next deployment finds these entries
 		j.log.Error("no entry of a lane can be read, so its service is unknown", slog.Uint64("entry", entries[0].Seq), slog.String("error", entries[0].UnreadableReason))
+		j.mu.Lock()
+		defer j.mu.Unlock()
+		j.firstSeqByUnknownLane[token] = entries[0].Seq
 		return nil
 	}
 	return fold(entries[named].Lane, entries)

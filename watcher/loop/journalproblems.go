@@ -2,6 +2,7 @@ package loop
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"time"
 
@@ -42,8 +43,28 @@ func (o *Owner) publishJournalProblems() {
 			problems = append(problems, JournalProblem{Lane: id, Message: h.blockedEntry.message})
 		}
 	}
+	if e := o.lastDamagedCharge; e.Seq != 0 {
+		// No deployment repairs the budget's lane, so the problem ends when the charge no longer counts.
+		if limit := o.CurrentOverallBudgetLimit(); limit != nil && o.Now().Sub(e.At) < time.Duration(limit.Period) {
+			reason := fmt.Sprintf("Journal entry %d (%s) is damaged.", e.Seq, e.Kind)
+			m := messages.BuildDamageMessageWithoutService("the rollback budget", reason, "It counts as one rollback against the budget of all services, but against no plan's budget.")
+			problems = append(problems, JournalProblem{BudgetJournalLaneID, reason, m})
+		}
+	}
 	slices.SortStableFunc(problems, func(a, b JournalProblem) int { return compareLaneIDs(a.Lane, b.Lane) })
 	o.journalProblems.Store(&problems)
+}
+
+func (o *Owner) rememberLastDamagedCharge() {
+	lane := o.rollbackBudgetTracker.budgetJournalLane
+	if lane.DamageReason != "" {
+		o.Logger.Warn("the lane of the rollback budget is damaged", "reason", lane.DamageReason)
+	}
+	for _, e := range lane.BudgetLaneChargeEntries {
+		if e.BudgetCharge.WatchSeq == 0 {
+			o.lastDamagedCharge = e
+		}
+	}
 }
 
 // blockedEntry is an entry that the journal refuses, and that a rollback may wait for.

@@ -84,3 +84,19 @@ func TestKeepVoteCountsAlthoughJournalWasDownUntilAfterDeadline(t *testing.T) {
 		s.expectJournalSince(mark, "voted kept")
 	})
 }
+
+func TestDamagedChargeIsReportedWhileItCounts(t *testing.T) {
+	runHarnessTest(t, &ownerHarness{fakeServiceAndPrometheus: &fakeServiceAndPrometheus{}, modifyConfigOfEveryReplica: func(c *loop.Config) {
+		c.CurrentOverallBudgetLimit = func() *rules.UnattendedRollbackBudget {
+			return &rules.UnattendedRollbackBudget{MaxUnattendedRollbacks: 1, Period: watchertest.Minutes(1)}
+		}
+	}}, func(s *ownerHarness) {
+		s.journal.AppendIfLaneUnchanged(s.t.Context(), watcher.Entry{Lane: loop.BudgetJournalLaneID, Kind: watcher.EntryBudgetCharged, At: time.Now()})
+		s.restartLastReplica()
+		during := s.replicas[1].JournalProblems()
+		s.advanceFakeTime(2 * time.Minute)
+		if after := s.replicas[1].JournalProblems(); len(during) != 1 || len(after) != 0 {
+			s.t.Errorf("while it counts: %+v, afterwards: %+v", during, after)
+		}
+	})
+}

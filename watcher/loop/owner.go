@@ -117,6 +117,7 @@ type Owner struct {
 	idleLiveQueries           liveQueryQueue
 	sharedOutageChecks        []*environmentCheck
 	journalProblems           atomic.Pointer[[]JournalProblem] // as of the last tick
+	lastDamagedCharge         watcher.Entry                    // zero: the journal had none when it was loaded
 	rollbackBudgetTracker     *rollbackBudgetTracker
 	unwrittenRollbackEnds     []rollbackEnd // to be appended again
 }
@@ -153,9 +154,7 @@ func (o *Owner) LoadJournal(ctx context.Context) error {
 	err := o.Journal.LoadEntriesToRebuildEachLane(ctx, func(id rules.LaneID, entries []watcher.Entry) error {
 		if id == BudgetJournalLaneID {
 			o.rollbackBudgetTracker.budgetJournalLane = watcher.RebuildLane(id, entries)
-			if reason := o.rollbackBudgetTracker.budgetJournalLane.DamageReason; reason != "" {
-				o.Logger.Warn("a damaged charge counts against the budget of all services", "reason", reason)
-			}
+			o.rememberLastDamagedCharge()
 			return nil
 		}
 		h := o.getOrCreateLaneState(id)

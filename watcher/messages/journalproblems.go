@@ -34,6 +34,14 @@ func BuildDamagedLaneMessage(l watcher.Lane) actions.Message {
 	return m
 }
 
+// BuildDamageMessageWithoutService returns the page about a damaged entry that no plan's channels can be told of.
+func BuildDamageMessageWithoutService(entryOf, reason, effect string) actions.Message {
+	return actions.Message{
+		Topic: "lane-damaged", Level: actions.LevelUrgent, Service: "bakewatch", Title: "A journal entry of " + entryOf + " can't be read",
+		Lines: []string{reason, effect + " To check the other entries: bakewatch journal verify"},
+	}
+}
+
 // BuildUnwrittenEntryMessage returns the page about an entry that the journal refuses.
 func BuildUnwrittenEntryMessage(l watcher.Lane, e watcher.Entry, err error) actions.Message {
 	m := newJournalProblemMessage(l, "journal-failed")

@@ -63,6 +63,12 @@ func (d *Daemon) findJournalProblems() (problems map[journalProblemKey]journalPr
 	if owner == nil {
 		return problems, false
 	}
+	// This doesn't make the daemon unready, because no one may know which deployment would repair the lane.
+	if seqs := d.journal.ListEntriesOfUnknownLanes(); len(seqs) > 0 {
+		m := messages.BuildDamageMessageWithoutService("an unknown service", fmt.Sprintf("Journal entry %d is damaged.", seqs[0]),
+			"If bakewatch list lacks a service, announce its live version again.")
+		problems[journalProblemKey{topic: m.Topic}] = journalProblem{m, config.DaemonConfig.ChannelsForMessagesWithoutPlan, journalProblemPageDelay}
+	}
 	for _, p := range owner.JournalProblems() {
 		channels := config.DaemonConfig.ChannelsForMessagesWithoutPlan
 		if plan, ok := config.PlanForServiceAndEnvironment(p.Lane.Service, p.Lane.Environment); ok {
