@@ -96,3 +96,17 @@ func TestClockStepNeitherMovesBakeNorLosesDeployment(t *testing.T) {
 		s.expectValidJournal()
 	})
 }
+
+func TestRetryScheduledWhileClockIsAheadComesOnTime(t *testing.T) {
+	t.Parallel()
+	s := newOperatorFixture(t)
+	startBakewatchTestProcess(t, s.Dir, s.daemonOutput, []string{runWithSteppedClockEnvVar + "=1"}, "run")
+	s.waitUntilActive()
+	s.limitEntrySize(1)
+	s.stepDaemonClock(time.Hour)
+	s.deployAndAnnounce("1.0.0")
+	expectTrueWithin(t, time.Minute, "the event waits for a retry", func() bool { return strings.Contains(s.daemonOutput.String(), "can't process event") })
+	s.stepDaemonClock(0)
+	s.limitEntrySize(-1)
+	s.waitForNotification("opened", "1.0.0")
+}

@@ -160,7 +160,7 @@ func (d *EntryDispatcher) createOrUpdateConsumerOfKinds(ctx context.Context, nam
 func (d *EntryDispatcher) deliverEntriesToChannel(ctx context.Context, channel EntrySubscriber) error {
 	log := d.log.With(slog.String("channel", channel.Name))
 	f := &keyedWorkerPool{
-		log: log, natsMaxPayloadBytes: d.natsMaxPayloadBytes, maxUnfinishedMessages: maxUnackedEntries, maxWorkers: maxConcurrentDeliveriesPerChannel,
+		js: d.journal.js, log: log, natsMaxPayloadBytes: d.natsMaxPayloadBytes, maxUnfinishedMessages: maxUnackedEntries, maxWorkers: maxConcurrentDeliveriesPerChannel,
 		openConsumer: func(ctx context.Context) (jetstream.Consumer, error) { return d.createOrUpdateConsumer(ctx, channel) },
 		// The entries of one lane are delivered in order.
 		orderingKey: func(msg jetstream.Msg) string { token, _, _ := parseLaneTokenAndEntryKind(msg.Subject()); return token },
@@ -213,7 +213,7 @@ func (d *EntryDispatcher) deliverOrScheduleRetry(ctx context.Context, log *slog.
 		d.logAckError(log, msg.TermWithReason(sanitizeAndTruncateHeaderValue(err.Error(), 200)))
 	default:
 		log.Warn("can't deliver entry, trying again", slog.Any("error", err), slog.Duration("after", delay))
-		d.logAckError(log, msg.NakWithDelay(delay))
+		d.logAckError(log, redeliverAfter(d.journal.js, msg, delay))
 		if d.cfg.IsUrgent(entry) && in.DeliveryCount <= maxAttemptsPausingRoutine {
 			return delay + d.cfg.InitialBackoff
 		}

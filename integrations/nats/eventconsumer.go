@@ -97,7 +97,7 @@ func (c *Conn) NewEventConsumer(cfg EventConsumerConfig) *EventConsumer {
 // events can still be repeated or arrive out of order, handle must tolerate that.
 func (c *EventConsumer) Run(ctx context.Context, handle func(context.Context, ReceivedMessage) error) error {
 	f := &keyedWorkerPool{
-		log: c.log, natsMaxPayloadBytes: c.natsMaxPayloadBytes, maxUnfinishedMessages: maxMessagesInMemory, maxWorkers: maxMessagesInMemory,
+		js: c.js, log: c.log, natsMaxPayloadBytes: c.natsMaxPayloadBytes, maxUnfinishedMessages: maxMessagesInMemory, maxWorkers: maxMessagesInMemory,
 		openConsumer: c.createOrUpdateConsumer,
 		orderingKey:  c.orderingKey,
 		processAndAckMessage: func(ctx context.Context, msg jetstream.Msg) time.Duration {
@@ -220,7 +220,7 @@ func (c *EventConsumer) moveToDeadLetters(ctx context.Context, msg jetstream.Msg
 }
 
 func (c *EventConsumer) requeueWithDelay(msg jetstream.Msg, delay time.Duration) {
-	if err := msg.NakWithDelay(delay); err != nil && !errors.Is(err, jetstream.ErrMsgAlreadyAckd) {
+	if err := redeliverAfter(c.js, msg, delay); err != nil && !errors.Is(err, jetstream.ErrMsgAlreadyAckd) {
 		c.log.Debug("can't requeue event, it will be delivered again after the ack timeout", slog.Any("error", err))
 	}
 }

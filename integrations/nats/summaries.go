@@ -109,7 +109,7 @@ func (d *EntryDispatcher) deliverSummaryOrScheduleRetry(ctx context.Context, log
 	if err != nil && actions.ClassifyError(err) != actions.ErrorClassPermanent && notes.attempt < d.cfg.MaxAttempts {
 		delay := max(exponentialBackoff(d.cfg.InitialBackoff, d.cfg.MaxBackoff, notes.attempt), requestedRetryDelay(err))
 		log.Warn("can't deliver summary, trying again", slog.Any("error", err), slog.Duration("after", delay))
-		notes.replyToEach(func(msg jetstream.Msg) error { return msg.NakWithDelay(delay) })
+		notes.replyToEach(func(msg jetstream.Msg) error { return redeliverAfter(d.journal.js, msg, delay) })
 		return false
 	}
 	if err != nil {

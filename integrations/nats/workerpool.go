@@ -35,6 +35,7 @@ type keyedWorkerPool struct {
 	// processAndAckMessage processes and acknowledges a message. If it must be delivered again, it
 	// returns the delay, for which the other messages of the key wait too.
 	processAndAckMessage  func(context.Context, jetstream.Msg) (pause time.Duration)
+	js                    jetstream.JetStream
 	log                   *slog.Logger
 	natsMaxPayloadBytes   int
 	maxUnfinishedMessages int64
@@ -230,7 +231,7 @@ func (p *keyedWorkerPool) removeExpiredPauses() {
 }
 
 func (p *keyedWorkerPool) requeueWithDelayAndFreeMemory(msg jetstream.Msg, pause time.Duration) {
-	if err := msg.NakWithDelay(pause + extraDelayBehindFailedMessage); err != nil {
+	if err := redeliverAfter(p.js, msg, pause+extraDelayBehindFailedMessage); err != nil {
 		p.log.Debug("can't requeue message, it will be delivered again after the ack timeout", slog.Any("error", err))
 	}
 	p.freeMessageMemory(msg)
