@@ -223,8 +223,9 @@ func DescribeVoteChoice(choice authority.VoteChoice) string {
 		return "withdrew the vote"
 	case authority.ChoiceMoreVotingTime:
 		return fmt.Sprintf("is looking into it, so there are %s more to vote", rules.Duration(authority.ExtraVotingTime))
+	default:
+		return "voted " + string(choice)
 	}
-	return "voted " + string(choice)
 }
 
 // joinedRefIfSameVotesNeeded returns the peer's question if the ruling asks the same people for the same

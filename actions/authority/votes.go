@@ -111,6 +111,7 @@ func (q Question) WithVoteApplied(v Vote) Question {
 		q.Votes = slices.DeleteFunc(slices.Clone(q.Votes), func(w Vote) bool { return w.Person == v.Person })
 	case ChoiceRollBack, ChoiceKeepVersion:
 		q.Votes = append(slices.Clip(q.Votes), v)
+	default: // other orders are no votes
 	}
 	return q
 }

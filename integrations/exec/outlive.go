@@ -43,8 +43,8 @@ func startOutputRelay(output io.Writer) (pipe io.Writer, flush func(), err error
 	if err := relay.Start(); err != nil {
 		return nil, nil, errors.Join(err, writer.Close())
 	}
-	ended := make(chan error, 1)
-	go func() { ended <- relay.Wait() }()
+	ended := make(chan struct{})
+	go func() { _ = relay.Wait(); close(ended) }()
 	return writer, func() {
 		_ = writer.Close()
 		select {

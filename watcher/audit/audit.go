@@ -155,9 +155,7 @@ func (w *watchState) closeQuestionEndedByNote(e watcher.Entry) {
 	switch e.NoteTopic {
 	case watcher.NoteTopicVersionKeptByVotes, watcher.NoteTopicQuestionUnanswered, watcher.NoteTopicQuestionUndelivered:
 		w.openQuestionEntry, w.entriesAboutOpenQuestion = nil, nil
-	case watcher.NoteTopicNoPlan, watcher.NoteTopicOutdatedEvent, watcher.NoteTopicNewerDeploymentWaits, watcher.NoteTopicNewerDeploymentCancelled, watcher.NoteTopicRollbackFloorLifted, watcher.NoteTopicMetricsLost, watcher.NoteTopicMetricsBack,
-		watcher.NoteTopicRolloutSlow, watcher.NoteTopicBakeExtended, watcher.NoteTopicClockStepped, watcher.NoteTopicStagePassed, watcher.NoteTopicStageHeld, watcher.NoteTopicLaneSuspendedAfterPanics, watcher.NoteTopicVoteRefused, watcher.NoteTopicBreachOverDuringQuestion, watcher.NoteTopicFalseAlarm, watcher.NoteTopicAutoRollbackRescheduled,
-		watcher.NoteTopicTrafficOnOtherVersions, watcher.NoteTopicTrafficStopped, watcher.NoteTopicTrafficArrived:
+	default:
 	}
 }
 

@@ -120,9 +120,7 @@ func (l *laneHistory) applyNote(e watcher.Entry) {
 		if e.Deployment != nil {
 			l.liveVersion = e.Deployment.Version
 		}
-	case watcher.NoteTopicVersionKeptByVotes, watcher.NoteTopicQuestionUnanswered, watcher.NoteTopicQuestionUndelivered, watcher.NoteTopicOutdatedEvent, watcher.NoteTopicNewerDeploymentWaits, watcher.NoteTopicNewerDeploymentCancelled, watcher.NoteTopicRollbackFloorLifted,
-		watcher.NoteTopicMetricsLost, watcher.NoteTopicMetricsBack, watcher.NoteTopicRolloutSlow, watcher.NoteTopicBakeExtended, watcher.NoteTopicClockStepped, watcher.NoteTopicStagePassed, watcher.NoteTopicStageHeld, watcher.NoteTopicLaneSuspendedAfterPanics, watcher.NoteTopicVoteRefused, watcher.NoteTopicBreachOverDuringQuestion, watcher.NoteTopicAutoRollbackRescheduled,
-		watcher.NoteTopicTrafficOnOtherVersions, watcher.NoteTopicTrafficStopped, watcher.NoteTopicTrafficArrived:
+	default:
 	}
 }
 

@@ -11,7 +11,7 @@ import (
 // The assembly code reads these.
 var (
 	offsetSeconds      int64
-	kernelClockGettime uintptr
+	kernelClockGettime uintptr //nolint:unused // see above
 )
 
 // wrapClockGettime replaces the runtime's pointer to the kernel's clock_gettime. An overlay of package time would
