@@ -25,6 +25,7 @@ const targetReloadInterval = 250 * time.Millisecond
 // during Run.
 type Server struct {
 	cfg          Config
+	openedAt     time.Time
 	storeLock    *flock.Flock
 	timeSeriesDB *tsdb.DB
 	promQLEngine *promql.Engine
@@ -49,7 +50,7 @@ func Open(cfg Config) (*Server, error) {
 	if err := cfg.applyDefaultsAndCheck(); err != nil {
 		return nil, fmt.Errorf("embedded prometheus: %w", err)
 	}
-	s := &Server{cfg: cfg, metricsRegistry: prometheus.NewRegistry(), stopServing: func() {}, closedCh: make(chan struct{})}
+	s := &Server{cfg: cfg, openedAt: time.Now().UTC(), metricsRegistry: prometheus.NewRegistry(), stopServing: func() {}, closedCh: make(chan struct{})}
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	if err := s.openComponents(); err != nil {
 		return nil, errors.Join(fmt.Errorf("embedded prometheus: %w", err), s.Close())

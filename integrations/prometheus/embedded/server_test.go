@@ -298,3 +298,17 @@ func expectTrueEventually(t *testing.T, condition func() bool) {
 		<-tick.C
 	}
 }
+
+func TestStoreOpenedWithAClockThatWasAheadAcceptsSamplesAfterItIsSet(t *testing.T) {
+	s, wrong := openTestServer(t, Config{StoreDir: t.TempDir(), ScrapeTargets: unscrapedTestTargets}), time.Now().Add(time.Minute)
+	now := wrong.Add(-time.Hour)
+	appendCountingTestSamples(t, s, now.Add(-time.Hour), 5, "__name__", "x")
+	appendCountingTestSamples(t, s, wrong, 30, "__name__", "x")
+	if err := s.FollowClockStepBack(t.Context(), now, time.Hour); err != nil {
+		t.Fatal(err)
+	}
+	appendCountingTestSamples(t, s, now, 10, "__name__", "x")
+	if got, _ := queryTestServerValue(t, s, "count_over_time(x[3h])", wrong); got != 15 {
+		t.Errorf("%v samples, want the 15 with true times", got)
+	}
+}

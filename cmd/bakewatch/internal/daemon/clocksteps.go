@@ -58,7 +58,14 @@ func (d *Daemon) followLastingClockSteps(ctx context.Context) error {
 }
 
 func (d *Daemon) followClockStep(ctx context.Context, by time.Duration) {
-	step := func() { d.clock.followWallClock(by) }
+	step := func() {
+		d.clock.followWallClock(by)
+		for _, server := range d.embeddedPrometheusServers {
+			if err := server.FollowClockStepBack(ctx, d.clock.now(), -by); err != nil {
+				d.cfg.Log.Warn("the embedded Prometheus stores nothing until the clock has caught up", "err", err)
+			}
+		}
+	}
 	skew, isKnown := d.measureSmallestPrometheusClockSkew(ctx)
 	switch owner := d.ownerOfAllLanesIfActive.Load(); {
 	case by.Abs() <= maxClockSkew:
