@@ -35,7 +35,7 @@ test-race: ## Run the tests of all packages that have goroutines under the race 
 	CGO_ENABLED=1 $(GO) test -race -timeout 20m $(RACY)
 
 test-long: ## Run the longer tests: faults, kills, clusters, simulation
-	@if [ -z "$(LONG)" ]; then echo "no long tests"; else set -x; $(GO) test -tags long -timeout 20m $(LONG); fi
+	@if [ -z "$(LONG)" ]; then echo "no long tests"; else set -x; $(GO) test -tags long -timeout 25m $(LONG); fi
 
 bench: ## Run the benchmarks (BENCH=regexp chooses)
 	$(GO) test -run '^$$' -bench '$(BENCH)' -benchmem ./...

@@ -15,6 +15,7 @@ import (
 const (
 	runWithSteppedClockEnvVar = "BAKEWATCH_TEST_WITH_STEPPED_CLOCK"
 	clockOffsetFileName       = "clock-offset"
+	clockStepLogKey           = "machine_ahead_by="
 )
 
 // In a process with runWithSteppedClockEnvVar, the wall clock is off by the duration in a file.
@@ -37,10 +38,14 @@ func startFollowingClockOffsetFile() bool {
 
 func (s operatorFixture) stepDaemonClock(offset time.Duration) {
 	s.Helper()
-	const noticed = "machine_ahead_by="
-	before := strings.Count(s.daemonOutput.String(), noticed)
+	before := strings.Count(s.daemonOutput.String(), clockStepLogKey)
 	s.createOrReplaceDaemonFile(clockOffsetFileName, offset.String())
-	expectTrueWithin(s.T, 30*time.Second, "the daemon notices the step", func() bool { return strings.Count(s.daemonOutput.String(), noticed) > before })
+	s.waitUntilClockStepsAreLogged(before + 1)
+}
+
+func (s operatorFixture) waitUntilClockStepsAreLogged(n int) {
+	s.Helper()
+	expectTrueWithin(s.T, 30*time.Second, "the daemon notices the step", func() bool { return strings.Count(s.daemonOutput.String(), clockStepLogKey) >= n })
 }
 
 func TestClockStepNeitherMovesBakeNorLosesDeployment(t *testing.T) {
@@ -69,7 +74,9 @@ func TestClockStepNeitherMovesBakeNorLosesDeployment(t *testing.T) {
 		s.waitUntilActive()
 		s.deployAndAnnounce("1.0.0")
 		s.waitForNotification("opened", "1.0.0")
-		if !c.isBeforeStart {
+		if c.isBeforeStart {
+			s.waitUntilClockStepsAreLogged(1)
+		} else {
 			s.stepDaemonClock(c.by)
 		}
 
