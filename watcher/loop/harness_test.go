@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -302,6 +303,9 @@ func buildThreeBadResultsRules(p rules.Plan) ([]rules.Rule, error) {
 
 // ownerHarness runs replicas against a fakeServiceAndPrometheus.
 type ownerHarness struct {
+	// timeAdvances orders a change of plan before the ticks that read it: for the race detector, fake time orders nothing.
+	timeAdvances atomic.Int64
+
 	t *testing.T
 	*fakeServiceAndPrometheus
 	journal                    *memoryJournal
@@ -363,7 +367,7 @@ func (s *ownerHarness) newOwnerConfig(name string) loop.Config {
 	config := loop.Config{
 		ReplicaName: name, Journal: s.journal, Sampler: s.fakeServiceAndPrometheus, BuildRules: buildThreeBadResultsRules,
 		RollbackRunner:               actions.RollbackRunner{FindExecutorFactoryByName: func(string) (actions.ExecutorFactory, bool) { return s.fakeServiceAndPrometheus, true }, Logger: discardLogger},
-		PlanForDeployment:            func(rules.Deployment) *rules.Plan { return s.plan },
+		PlanForDeployment:            func(rules.Deployment) *rules.Plan { s.timeAdvances.Load(); return s.plan },
 		ActiveSafetyGuardsForService: func(string) watcher.ActiveSafetyGuards { return s.safetyGuards },
 	}
 	if s.modifyConfigOfEveryReplica != nil {
@@ -403,6 +407,7 @@ func (s *ownerHarness) deployAndPass(version string) {
 }
 
 func (s *ownerHarness) advanceFakeTime(d time.Duration) {
+	s.timeAdvances.Add(1)
 	<-time.After(d) // fake time
 	synctest.Wait()
 }
