@@ -87,8 +87,12 @@ func (d *Daemon) newOwnerOfAllLanes(epoch uint64) (*loop.Owner, error) {
 	if d.cfg.WrapJournal != nil {
 		journal = d.cfg.WrapJournal(journal)
 	}
+	var sampler loop.Sampler = d.prometheusSampler
+	if d.cfg.WrapSampler != nil {
+		sampler = d.cfg.WrapSampler(sampler)
+	}
 	return loop.NewOwner(loop.Config{
-		ReplicaName: d.cfg.ReplicaName, LeaseEpoch: epoch, Journal: journal, Sampler: d.prometheusSampler, Now: d.clock.now,
+		ReplicaName: d.cfg.ReplicaName, LeaseEpoch: epoch, Journal: journal, Sampler: sampler, Now: d.clock.now,
 		RollbackRunner:               actions.RollbackRunner{FindExecutorFactoryByName: d.findExecutorFactoryByName, Logger: d.cfg.Log},
 		BuildRules:                   d.cfg.ComponentCatalog.BuildRules,
 		PlanForDeployment:            d.findPlanForDeployment,

@@ -34,6 +34,8 @@ type Config struct {
 	LeaseTiming nats.LeaseTiming
 	// WrapJournal lets tests stop the process before or after an entry is appended.
 	WrapJournal func(loop.Journal) loop.Journal
+	// WrapSampler lets the demo add simulated services.
+	WrapSampler func(loop.Sampler) loop.Sampler
 }
 
 // Daemon is one replica of Bakewatch with its connections.

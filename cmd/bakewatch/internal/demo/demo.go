@@ -2,20 +2,16 @@ package demo
 
 import (
 	"context"
-	"embed"
 	"errors"
-	"fmt"
 	"io"
 	"log/slog"
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
-	"text/template"
 	"time"
 
 	"github.com/bakewatch/bakewatch/actions/authority"
-	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/daemon"
+	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/demo/month"
 	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/shop"
 	"github.com/bakewatch/bakewatch/configs"
 )
@@ -25,7 +21,7 @@ type Config struct {
 	BadBehavior              shop.VersionBehavior // of the second version
 	SimulateOutage           bool                 // both versions fail during the second deployment
 	VotingOptions            *VotingOptions       // a person decides about the second version; nil: Bakewatch does
-	ExitAfterBothDeployments bool                 // after both deployments; otherwise run until the context ends
+	ExitAfterBothDeployments bool                 // after both deployments; otherwise add a month of history, and run until the context ends
 	StoryOutput              io.Writer            // what happens, for people
 	ComponentCatalog         configs.ComponentCatalog
 	BakewatchVersion         string
@@ -66,9 +62,6 @@ const (
 	watchTimeout        = 90 * time.Second
 )
 
-//go:embed files
-var configTemplates embed.FS
-
 // Run runs the demo. It returns after both deployments or, without ExitAfterBothDeployments, when the context
 // ends.
 func Run(ctx context.Context, cfg Config) (report Report, err error) {
@@ -90,6 +83,7 @@ func Run(ctx context.Context, cfg Config) (report Report, err error) {
 	defer stop()
 	screen := newTerminalQuestionNotifier(tell)
 	cfg.ComponentCatalog.ChannelKinds = append(slices.Clip(cfg.ComponentCatalog.ChannelKinds), screen.channelKind())
+	cfg.ComponentCatalog.ExecutorKinds = append(slices.Clip(cfg.ComponentCatalog.ExecutorKinds), month.NewExecutorKind())
 	d, err := writeConfigAndStartDaemon(ctx, cfg, s, folder)
 	if err != nil {
 		return report, err
@@ -101,6 +95,7 @@ func Run(ctx context.Context, cfg Config) (report Report, err error) {
 		end()
 		err = errors.Join(err, <-running)
 	}()
+	tell.printDashboardAddress(d.HTTPAddress())
 	if report, err = deployGoodThenBadVersion(ctx, cfg, d, s, screen); err != nil || cfg.ExitAfterBothDeployments {
 		return report, err
 	}
@@ -124,49 +119,4 @@ func openShopWithTraffic(ctx context.Context, cfg Config, tell *storyPrinter) (*
 	go customers.Run(ctx)
 	tell.printLine("A shop opens: %d instances of version 1.0.0, with %d requests per second.", shopInstanceCount, requestsPerSecond)
 	return s, nil
-}
-
-// writeConfigAndStartDaemon writes the configuration and the plan, and starts a daemon with them.
-func writeConfigAndStartDaemon(ctx context.Context, cfg Config, s *shop.Shop, folder string) (*daemon.Daemon, error) {
-	values := struct {
-		Targets []string
-		Control string
-		Voter   string
-		Within  string // the time to answer; empty: no question
-	}{s.InstanceAddresses(), strings.TrimSuffix(s.RollbackAPIURL(), "/"), demoVoterName, ""}
-	if cfg.VotingOptions != nil {
-		values.Within = cfg.VotingOptions.voteTimeout().String()
-	}
-	for _, name := range []string{"bakewatch.toml", "shop.toml"} {
-		if err := writeFileFromTemplate(filepath.Join(folder, name), name, values); err != nil {
-			return nil, err
-		}
-	}
-	// Real executors check signatures with this secret. The shop doesn't.
-	if err := os.WriteFile(filepath.Join(folder, "secret"), []byte("whsec_ZGVtbyBkZW1vIGRlbW8gZGVtbyBkZW1v"), 0o600); err != nil {
-		return nil, err
-	}
-	file := filepath.Join(folder, "bakewatch.toml")
-	loaded, problems := configs.LoadDaemonConfig(file, cfg.ComponentCatalog)
-	if loaded == nil {
-		return nil, problems
-	}
-	return daemon.OpenDaemon(ctx, daemon.Config{
-		DaemonConfigFilePath: file, DaemonConfigAtStart: loaded, ComponentCatalog: cfg.ComponentCatalog, ReplicaName: "demo", BakewatchVersion: cfg.BakewatchVersion, Log: cfg.Log,
-	})
-}
-
-func writeFileFromTemplate(path, name string, values any) error {
-	t, err := template.ParseFS(configTemplates, "files/"+name)
-	if err != nil {
-		return err
-	}
-	var text strings.Builder
-	if err := t.Execute(&text, values); err != nil {
-		return err
-	}
-	if err := os.WriteFile(path, []byte(text.String()), 0o600); err != nil {
-		return fmt.Errorf("write %s: %w", name, err)
-	}
-	return nil
 }

@@ -42,7 +42,9 @@ func deployGoodThenBadVersion(ctx context.Context, cfg Config, d *daemon.Daemon,
 	tailing := make(chan error, 1)
 	go func() {
 		tailing <- d.Journal().FollowEntries(ctx, 1, func(e watcher.Entry) error {
-			entries <- e
+			if e.Lane.Environment == storyEnvironment {
+				entries <- e
+			}
 			return nil
 		})
 	}()
@@ -107,7 +109,7 @@ func (a demoDeployment) deployAndFollow(ctx context.Context, d *daemon.Daemon, s
 		return DeploymentReport{}, err
 	}
 	deployment := rules.Deployment{
-		EventID: "shop-" + a.version, Service: "shop", Environment: "demo", Version: a.version, PreviousVersion: a.previousVersion,
+		EventID: "shop-" + a.version, Service: "shop", Environment: storyEnvironment, Version: a.version, PreviousVersion: a.previousVersion,
 		Step: rules.DeploymentFinished, Strategy: rules.StrategyCanary, OccurredAt: time.Now().UTC(), DeployedBy: "ana",
 	}
 	subject, event, err := events.Encode(deployment)

@@ -33,13 +33,17 @@ const demoVoterName = "you"
 
 // The time to answer.
 const (
-	defaultVoteTimeout       = time.Minute
+	defaultVoteTimeout       = 10 * time.Minute
+	voteTimeoutBeforeExit    = time.Minute // a script may be waiting
 	voteTimeoutIfNobodyVotes = 3 * time.Second
 )
 
-func (a *VotingOptions) voteTimeout() rules.Duration {
-	if a.AutomaticVote == NoAutomaticVote {
+func (c Config) voteTimeout() rules.Duration {
+	switch {
+	case c.VotingOptions.AutomaticVote == NoAutomaticVote:
 		return rules.Duration(voteTimeoutIfNobodyVotes)
+	case c.ExitAfterBothDeployments:
+		return rules.Duration(voteTimeoutBeforeExit)
 	}
 	return rules.Duration(defaultVoteTimeout)
 }

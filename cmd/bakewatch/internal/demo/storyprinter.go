@@ -66,6 +66,7 @@ var outcomeSentences = map[watcher.WatchOutcome]string{
 	watcher.OutcomeRolledBack:          "The watch of %s ends: it was rolled back.",
 	watcher.OutcomeKeptByVotes:         "The watch of %s ends: you decided to keep it.",
 	watcher.OutcomeBreachedButLeftLive: "The watch of %s ends: it stays live.",
+	watcher.OutcomeCancelled:           "The watch of %s ends: you cancelled it.",
 }
 
 // printEntry tells what a journal entry about this version means.
@@ -136,11 +137,17 @@ func (s *storyPrinter) printQuestion(m actions.Message) {
 	s.printDetails(m.Lines...)
 }
 
+func (s *storyPrinter) printDashboardAddress(address string) {
+	s.printLine("Dashboard: http://%s/?as=%s", address, demoVoterName)
+}
+
 func (s *storyPrinter) printWhatToTry(address, store string) {
+	s.printDashboardAddress(address)
 	s.printLine("The shop and Bakewatch keep running until you press Ctrl-C. Try in another terminal:")
 	s.printDetails(
 		"bakewatch list --store "+store,
-		"bakewatch show shop --store "+store,
+		"bakewatch show shop-1.2.0 --store "+store,
+		"bakewatch rules --store "+store,
 		"curl http://"+address+"/metrics",
 		"curl 'http://"+address+"/prometheus/api/v1/query?query=http_requests_total'",
 	)

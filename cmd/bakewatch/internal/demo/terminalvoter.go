@@ -63,7 +63,7 @@ func (p *demoVoter) handleTypedLine(ctx context.Context, line string, more bool)
 	switch {
 	case !more:
 		p.typedLinesCh = nil
-		p.storyPrinter.printLine("The input has ended without an answer.")
+		p.storyPrinter.printLine("The input has ended without an answer. You can still answer on the dashboard.")
 	case understood:
 		p.castVote(ctx, *p.openQuestion, choice)
 	case strings.TrimSpace(line) != "":

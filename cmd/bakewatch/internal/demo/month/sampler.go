@@ -1,0 +1,51 @@
+package month
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/bakewatch/bakewatch/rules"
+	"github.com/bakewatch/bakewatch/watcher/loop"
+)
+
+// WrapSampler returns a sampler that simulates the metrics of the month's lanes, also after its end. It passes
+// other queries on.
+func (m *Month) WrapSampler(others loop.Sampler) loop.Sampler { return sampler{m, others} }
+
+type sampler struct {
+	month  *Month
+	others loop.Sampler
+}
+
+// QueryInstant implements loop.Sampler.
+func (s sampler) QueryInstant(ctx context.Context, at time.Time, queries []rules.Query) []rules.QueryResult {
+	return routeQueries(s.month, queries,
+		func(q rules.Query) rules.QueryResult { return s.month.simulateQuery(q, at, at, time.Second)[0] },
+		func(rest []rules.Query) []rules.QueryResult { return s.others.QueryInstant(ctx, at, rest) })
+}
+
+// QueryRange implements loop.Sampler.
+func (s sampler) QueryRange(ctx context.Context, from, to time.Time, step time.Duration, queries []rules.Query) [][]rules.QueryResult {
+	return routeQueries(s.month, queries,
+		func(q rules.Query) []rules.QueryResult { return s.month.simulateQuery(q, from, to, step) },
+		func(rest []rules.Query) [][]rules.QueryResult { return s.others.QueryRange(ctx, from, to, step, rest) })
+}
+
+// routeQueries returns the results in the order of the queries.
+func routeQueries[R any](m *Month, queries []rules.Query, simulate func(rules.Query) R, passOn func([]rules.Query) []R) (results []R) {
+	if rest := slices.DeleteFunc(slices.Clone(queries), m.isSimulated); len(rest) > 0 {
+		results = passOn(rest)
+	}
+	for i, q := range queries {
+		if m.isSimulated(q) {
+			results = slices.Insert(results, i, simulate(q))
+		}
+	}
+	return results
+}
+
+func (m *Month) isSimulated(q rules.Query) bool {
+	environment := q.PlaceholderValues["environment"]
+	return slices.ContainsFunc(m.deployments, func(d deployment) bool { return d.event.Environment == environment })
+}

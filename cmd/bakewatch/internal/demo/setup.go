@@ -1,0 +1,86 @@
+package demo
+
+import (
+	"context"
+	"embed"
+	"fmt"
+	"net"
+	"os"
+	"path/filepath"
+	"strings"
+	"text/template"
+
+	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/daemon"
+	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/demo/month"
+	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/shop"
+	"github.com/bakewatch/bakewatch/configs"
+)
+
+//go:embed files
+var configTemplates embed.FS
+
+// writeConfigAndStartDaemon writes the configuration and the plan, and starts a daemon with them.
+func writeConfigAndStartDaemon(ctx context.Context, cfg Config, s *shop.Shop, folder string) (_ *daemon.Daemon, err error) {
+	values := struct {
+		Targets []string
+		Control string
+		Voter   string
+		Within  string // the time to answer; empty: no question
+		HasPast bool
+		Address string // of the dashboard; empty: any
+	}{Targets: s.InstanceAddresses(), Control: strings.TrimSuffix(s.RollbackAPIURL(), "/"), Voter: demoVoterName, HasPast: !cfg.ExitAfterBothDeployments}
+	openDaemon := daemon.OpenDaemon
+	if values.HasPast {
+		openDaemon = openDaemonWithPast
+		if err := os.CopyFS(folder, month.PlanFiles); err != nil {
+			return nil, err
+		}
+		if values.Address, err = findFreeAddress(ctx); err != nil {
+			return nil, err
+		}
+	}
+	if cfg.VotingOptions != nil {
+		values.Within = cfg.voteTimeout().String()
+	}
+	for _, name := range []string{"bakewatch.toml", "shop.toml"} {
+		if err := writeFileFromTemplate(filepath.Join(folder, name), name, values); err != nil {
+			return nil, err
+		}
+	}
+	// Real executors check signatures with this secret. The shop doesn't.
+	if err := os.WriteFile(filepath.Join(folder, "secret"), []byte("whsec_ZGVtbyBkZW1vIGRlbW8gZGVtbyBkZW1v"), 0o600); err != nil {
+		return nil, err
+	}
+	file := filepath.Join(folder, "bakewatch.toml")
+	loaded, problems := configs.LoadDaemonConfig(file, cfg.ComponentCatalog)
+	if loaded == nil {
+		return nil, problems
+	}
+	return openDaemon(ctx, daemon.Config{
+		DaemonConfigFilePath: file, DaemonConfigAtStart: loaded, ComponentCatalog: cfg.ComponentCatalog, ReplicaName: "demo", BakewatchVersion: cfg.BakewatchVersion, Log: cfg.Log,
+	})
+}
+
+func writeFileFromTemplate(path, name string, values any) error {
+	t, err := template.ParseFS(configTemplates, "files/"+name)
+	if err != nil {
+		return err
+	}
+	var text strings.Builder
+	if err := t.Execute(&text, values); err != nil {
+		return err
+	}
+	if err := os.WriteFile(path, []byte(text.String()), 0o600); err != nil {
+		return fmt.Errorf("write %s: %w", name, err)
+	}
+	return nil
+}
+
+// findFreeAddress is needed because links in messages must have the port before the daemon listens.
+func findFreeAddress(ctx context.Context) (string, error) {
+	listener, err := new(net.ListenConfig).Listen(ctx, "tcp", "127.0.0.1:0")
+	if err != nil {
+		return "", err
+	}
+	return listener.Addr().String(), listener.Close()
+}

@@ -1,0 +1,69 @@
+package loop
+
+import (
+	"context"
+
+	"github.com/bakewatch/bakewatch/rules"
+	"github.com/bakewatch/bakewatch/watcher"
+)
+
+// Simulation is an Owner whose caller sets the pace, so that weeks can pass in a second. Move the clock behind
+// Config.Now only between calls. It starts without lanes, and is for a few of them and for one goroutine.
+type Simulation struct {
+	owner          *Owner
+	endedRollbacks map[rules.LaneID]rollbackEnd
+}
+
+// maxSimulatedBackgroundTasks is how many tasks of one tick can leave their result and end.
+const maxSimulatedBackgroundTasks = 4096
+
+// NewSimulation returns a simulation whose queries and rollbacks use ctx.
+func NewSimulation(ctx context.Context, c Config) (*Simulation, error) {
+	o, err := NewOwner(c)
+	if err != nil {
+		return nil, err
+	}
+	o.backgroundTasks.ctx = ctx
+	o.loopFunctionsCh = make(chan func(context.Context), maxSimulatedBackgroundTasks)
+	return &Simulation{owner: o, endedRollbacks: map[rules.LaneID]rollbackEnd{}}, nil
+}
+
+// Lane returns the current state of a lane.
+func (s *Simulation) Lane(id rules.LaneID) watcher.Lane { return s.owner.getOrCreateLaneState(id).Lane }
+
+// ApplyInput journals what follows from an input.
+func (s *Simulation) ApplyInput(ctx context.Context, id rules.LaneID, in watcher.LaneInput) error {
+	defer s.finishBackgroundTasks(ctx)
+	return s.owner.applyInputAndStartRollback(ctx, id, in)
+}
+
+// Tick evaluates the rules that are due, and journals what follows from that.
+func (s *Simulation) Tick(ctx context.Context) {
+	for range 2 { // rules that learn their baseline in the first tick are evaluated in the second
+		s.owner.tick(ctx, s.owner.Now())
+		s.finishBackgroundTasks(ctx)
+	}
+}
+
+// EndRollback journals the result of the lane's rollback, which counts as running until then.
+func (s *Simulation) EndRollback(ctx context.Context, id rules.LaneID) {
+	if end, ok := s.endedRollbacks[id]; ok {
+		delete(s.endedRollbacks, id)
+		s.owner.handleRollbackEnd(ctx, end)
+	}
+}
+
+func (s *Simulation) finishBackgroundTasks(ctx context.Context) {
+	o := s.owner
+	for {
+		o.backgroundTasks.runningQueriesWaitGroup.Wait()
+		if len(o.loopFunctionsCh) == 0 {
+			break
+		}
+		(<-o.loopFunctionsCh)(ctx)
+	}
+	for len(s.endedRollbacks) < o.backgroundTasks.runningRollbackCount {
+		end := <-o.endedRollbacksCh
+		s.endedRollbacks[end.lane] = end
+	}
+}
