@@ -79,6 +79,9 @@ func (e *planExplainer) explainBakeAndQueries(p rules.Plan) {
 		}
 		e.writeLine("At most %s healthy deployments is blamed by chance%s.", p.FalseAlarmRate, e.plainLimitsNotCountedNote(p))
 	}
+	if p.Objective > 0 {
+		e.writeLine("With an objective of %s, the error budget is %s in 30 days.", p.Objective, rules.Duration(p.Objective.ErrorBudget(rules.ErrorBudgetPeriod)))
+	}
 	e.explainStages(p)
 	source := "Prometheus"
 	if p.PrometheusName != "" {

@@ -71,6 +71,11 @@ type Deployment struct {
 	Links            map[string]string  `json:"links,omitempty"`
 	Notes            string             `json:"notes,omitempty"`
 
+	// These are only for reports.
+	PlannedAt   time.Time `json:"planned_at,omitzero"`   // when the version should go live
+	CommittedAt time.Time `json:"committed_at,omitzero"` // when the change was committed
+	KnownIssues []string  `json:"known_issues,omitempty"`
+
 	// EventSource names who published the event (a CloudEvent's source, or a subject).
 	EventSource string `json:"source,omitempty"`
 	// UnknownFieldsByName are fields of the event that Bakewatch does not know. It only shows them.

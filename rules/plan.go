@@ -30,6 +30,8 @@ type Plan struct {
 	// FalseAlarmRate is the share of healthy deployments that may breach by chance, for all rules
 	// together.
 	FalseAlarmRate Probability `json:"false_alarms,omitempty"`
+	// Objective is only for reports; 0: not set.
+	Objective Objective `json:"objective,omitempty"`
 	// DependsOn are services that may cause a breach instead.
 	DependsOn []string `json:"depends_on,omitempty"`
 	// ReferenceServices serve as control groups for rules that have no other.

@@ -99,6 +99,9 @@ func (a *announceOptions) addFlags(cmd *cobra.Command) {
 	flags.StringToStringVar(&a.Labels, "label", nil, "label as NAME=VALUE; can be repeated")
 	flags.StringToStringVar(&a.Links, "link", nil, "link as NAME=URL, shown in notifications; can be repeated")
 	flags.StringVar(&a.Notes, "notes", "", "free text")
+	flags.TimeVar(&a.PlannedAt, "planned-at", time.Time{}, []string{time.RFC3339}, "when it should go live, such as 2026-11-23T10:00:00Z; for reports")
+	flags.TimeVar(&a.CommittedAt, "committed-at", time.Time{}, []string{time.RFC3339}, "when it was committed, as from git log -1 --format=%cI; for reports")
+	flags.StringArrayVar(&a.KnownIssues, "known-issue", nil, "what is known not to work; can be repeated")
 	for _, required := range []string{"service", "version"} {
 		_ = cmd.MarkFlagRequired(required) // fails only for an unknown flag
 	}

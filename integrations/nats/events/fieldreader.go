@@ -148,6 +148,23 @@ func (f fieldReader) readTime(key string) time.Time {
 	return at.UTC()
 }
 
+// readLines reads a list of strings.
+func (f fieldReader) readLines(key string, maxCount int, constraint textConstraint) []string {
+	var lines []string
+	if !f.takeAndDecodeField(key, "a list of strings", &lines) || len(lines) == 0 {
+		return nil
+	}
+	if len(lines) > maxCount {
+		f.recordFirstError(key, "link to the rest", "has %d entries, but at most %d are allowed", len(lines), maxCount)
+	}
+	for _, line := range lines {
+		if line == "" || !constraint.matches(line) {
+			f.recordFirstError(key, constraint.hint, "%s is not valid", quoteValue(line))
+		}
+	}
+	return lines
+}
+
 // readObject returns a reader for the object in a field. If it is absent, so are its fields.
 func (f fieldReader) readObject(key string) fieldReader {
 	inner := fieldReader{pathPrefix: f.pathPrefix + key + ".", sharedFirstError: f.sharedFirstError}

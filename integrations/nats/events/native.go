@@ -11,9 +11,10 @@ import (
 )
 
 const (
-	maxAuthors = 64
-	maxLabels  = 32
-	maxLinks   = 32
+	maxAuthors     = 64
+	maxLabels      = 32
+	maxLinks       = 32
+	maxKnownIssues = 16
 )
 
 // parseNativeEvent reads an event in Bakewatch's own format, configs/deployment.schema.json.
@@ -51,6 +52,9 @@ func readDeploymentFields(f fieldReader, d *rules.Deployment) {
 	d.Labels = f.readStringMap("labels", maxLabels, mediumLineConstraint)
 	d.Links = f.readStringMap("links", maxLinks, webLinkConstraint)
 	d.Notes = f.readText("notes", multilineConstraint)
+	d.PlannedAt = f.readTime("planned_at")
+	d.CommittedAt = f.readTime("committed_at")
+	d.KnownIssues = f.readLines("known_issues", maxKnownIssues, longLineConstraint)
 }
 
 func checkRequiredFields(d rules.Deployment) error {
