@@ -22,11 +22,13 @@ func newDemoCommand(p *cliProgram) *cobra.Command {
 		Use:   "demo",
 		Short: "Try Bakewatch on your machine: a good deployment, a bad one, and a rollback",
 		Long: `Try Bakewatch on your machine. A small web shop gets a good version, then a bad one, which is rolled
-back. This takes about half a minute, needs nothing else, and leaves nothing behind. It runs until
-you press Ctrl-C, or with --once until both deployments have ended.
+back. This takes about half a minute, needs nothing else, and leaves nothing behind.
 
-With --ask, you decide: type r to roll back, k to keep the version or l for more time, then Enter.
-Without an answer within a minute, the version stays live.
+The demo prints the address of its dashboard, which also shows a simulated month of six services. It
+runs until you press Ctrl-C. With --once, it skips the month and exits after both deployments.
+
+With --ask, you decide: answer on the dashboard, or type r to roll back, k to keep the version or l
+for more time, then Enter. Without an answer within 10m (1m with --once), the version stays live.
 
 With --once or --output json, it exits 1 if something didn't go as expected.`,
 		Example: "  bakewatch demo --bad latency\n  bakewatch demo --ask\n  bakewatch demo --bad none --outage\n" +

@@ -13,21 +13,22 @@ func NewExecutorKind() rules.ComponentKind {
 	return rules.ComponentKind{Name: "simulated", NewDefaultOptions: func() rules.ComponentOptions { return &simulatedExecutor{} }}
 }
 
-// simulatedExecutor has no state, so it is also its own options and factory.
-type simulatedExecutor struct{}
+// simulatedExecutor is also its own options and factory.
+type simulatedExecutor struct{ targetVersion string }
 
 func (simulatedExecutor) Check() error                           { return nil }
 func (simulatedExecutor) IsIdempotent() bool                     { return true }
 func (simulatedExecutor) Rollback(context.Context, string) error { return nil }
 
-func (simulatedExecutor) LiveVersion(context.Context) (string, error) {
-	return "", actions.ErrLiveVersionNotConfigured
+// LiveVersion returns the version that Bakewatch expects.
+func (x simulatedExecutor) LiveVersion(context.Context) (string, error) {
+	return x.targetVersion, nil
 }
 
 func (x simulatedExecutor) BuildExecutorFactory(string, *slog.Logger) (actions.ExecutorFactory, error) {
 	return x, nil
 }
 
-func (x simulatedExecutor) NewExecutor(map[string]any, actions.RollbackSubject) (actions.Executor, error) {
-	return x, nil
+func (simulatedExecutor) NewExecutor(_ map[string]any, subject actions.RollbackSubject) (actions.Executor, error) {
+	return simulatedExecutor{subject.TargetVersion}, nil
 }

@@ -72,7 +72,7 @@ func (p *player) playDeployment(ctx context.Context, d deployment) error {
 	if err != nil || watch == nil || d.Running > 0 {
 		return err
 	}
-	if err := p.playWatch(ctx, lane, d.Votes); err != nil || d.FalseAlarm == nil {
+	if err := p.playWatch(ctx, d); err != nil || d.FalseAlarm == nil {
 		return err
 	}
 	p.wait(d.FalseAlarm.After)
@@ -81,7 +81,8 @@ func (p *player) playDeployment(ctx context.Context, d deployment) error {
 	}})
 }
 
-func (p *player) playWatch(ctx context.Context, lane rules.LaneID, votes []reaction) (err error) {
+func (p *player) playWatch(ctx context.Context, d deployment) (err error) {
+	lane, votes := d.event.LaneID(), d.Votes
 	var deliveredSeq uint64
 	var deliveredAt time.Time
 	for err == nil {
@@ -106,6 +107,9 @@ func (p *player) playWatch(ctx context.Context, lane rules.LaneID, votes []react
 			err = p.simulation.ApplyInput(ctx, lane, watcher.LaneInput{Vote: &authority.Vote{
 				QuestionSeq: deliveredSeq, Person: v.By, Proof: authority.NewClaimedLocalNameProof(v.By), Choice: v.Choice, Reason: v.Reason, At: p.now(),
 			}})
+		case (d.Metrics == nil || !w.KeptByVoteAt.IsZero()) && p.now().Before(w.BakeEndsAt()):
+			p.setClock(w.BakeEndsAt()) // the rules catch up with every evaluation, which is much faster
+			p.simulation.Tick(ctx)
 		default:
 			p.wait(w.Plan.EvaluationInterval)
 			p.simulation.Tick(ctx)

@@ -15,13 +15,26 @@ import (
 
 // simulateQuery returns the results at from, from+step, … up to to.
 func (m *Month) simulateQuery(q rules.Query, from, to time.Time, step time.Duration) []rules.QueryResult {
-	service := q.PlaceholderValues["service"]
-	what := service + " " + q.PlaceholderValues["version"]
+	if q.PlaceholderValues["version"] != "" {
+		return m.computeResults(q, from, to, step)
+	}
+	// Baselines are most of the work, and one day is like another.
+	key := [...]any{q.PlaceholderValues["service"], q.PromQLTemplate, to.Sub(from), step}
+	results, ok := m.baselineCache.Load(key)
+	if !ok {
+		results, _ = m.baselineCache.LoadOrStore(key, m.computeResults(q, from, to, step))
+	}
+	return results.([]rules.QueryResult)
+}
+
+func (m *Month) computeResults(q rules.Query, from, to time.Time, step time.Duration) []rules.QueryResult {
+	service, version := q.PlaceholderValues["service"], q.PlaceholderValues["version"]
+	what := service + " " + version
 	v := versionMetrics{usual: m.usual[service], name: what}
 	// Time counts from the lane's latest deployment, so that the figures are the same whenever the demo runs.
 	start, lane := from, rules.LaneID{Service: service, Environment: q.PlaceholderValues["environment"]}
 	for i := range m.deployments {
-		if d := &m.deployments[i]; q.PlaceholderValues["version"] != "" && d.event.LaneID() == lane && !d.event.OccurredAt.After(from) {
+		if d := &m.deployments[i]; version != "" && d.event.LaneID() == lane && !d.event.OccurredAt.After(from) {
 			if start, v.changed = d.event.OccurredAt, nil; d.What == what {
 				v.changed = d.Metrics
 			}
@@ -75,9 +88,10 @@ func (v versionMetrics) interpretQuery(query string) func(age time.Duration) []r
 	case has("sessions_total"):
 		return single(v.newCounter(query, "sessions"))
 	case has("memory"):
-		return single(v.newGauge("memory"))
+		return single(v.newGauge("memory", 0.005))
 	case has("queue"):
-		return single(v.newGauge("queue"))
+		length := v.newGauge("queue", 0.15)
+		return single(func(age time.Duration) float64 { return math.Round(length(age)) })
 	}
 	return single(v.newCounter(query, "requests"))
 }
@@ -101,10 +115,10 @@ func (v versionMetrics) newCounter(query string, metrics ...string) func(time.Du
 }
 
 // newGauge returns a value that moves from the usual level to the version's within about a quarter of an hour.
-func (v versionMetrics) newGauge(metric string) func(time.Duration) float64 {
+func (v versionMetrics) newGauge(metric string, relativeNoise float64) func(time.Duration) float64 {
 	from, to, noise := v.usual[metric], v.level(metric), v.newNoise(metric)
 	return func(age time.Duration) float64 {
-		return (to + (from-to)*math.Exp(-age.Minutes()/6)) * (1 + 0.006*noise(age))
+		return (to + (from-to)*math.Exp(-age.Minutes()/6)) * (1 + relativeNoise*noise(age))
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 	"embed"
 	"fmt"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/pelletier/go-toml/v2"
@@ -24,9 +25,10 @@ var monthTOML string
 
 // Month is month.toml, placed in time.
 type Month struct {
-	endsAt      time.Time
-	usual       map[string]levels // by service
-	deployments []deployment      // oldest first
+	endsAt        time.Time
+	usual         map[string]levels // by service
+	deployments   []deployment      // oldest first
+	baselineCache sync.Map
 }
 
 // levels are the values of metrics, by their names in month.toml.
@@ -34,16 +36,18 @@ type levels map[string]float64
 
 // deployment is one line of month.toml, which explains the keys.
 type deployment struct {
-	Ago        rules.Duration       `toml:"ago"`
-	Running    rules.Duration       `toml:"running"`
-	What       string               `toml:"what"`
-	In         string               `toml:"in"`
-	By         string               `toml:"by"`
-	Notes      string               `toml:"notes"`
-	Step       rules.DeploymentStep `toml:"step"`
-	Metrics    levels               `toml:"metrics"`
-	Votes      []reaction           `toml:"votes"`
-	FalseAlarm *reaction            `toml:"false_alarm"`
+	Ago         rules.Duration       `toml:"ago"`
+	Running     rules.Duration       `toml:"running"`
+	What        string               `toml:"what"`
+	In          string               `toml:"in"`
+	By          string               `toml:"by"`
+	Notes       string               `toml:"notes"`
+	Late        rules.Duration       `toml:"late"`
+	KnownIssues []string             `toml:"known_issues"`
+	Step        rules.DeploymentStep `toml:"step"`
+	Metrics     levels               `toml:"metrics"`
+	Votes       []reaction           `toml:"votes"`
+	FalseAlarm  *reaction            `toml:"false_alarm"`
 
 	event rules.Deployment
 }
@@ -80,9 +84,15 @@ func (d deployment) newEvent(now time.Time) rules.Deployment {
 	commit := sha256.Sum256([]byte(d.What))
 	event := rules.Deployment{
 		Service: service, Version: version, Environment: cmp.Or(d.In, "production"), Step: cmp.Or(d.Step, rules.DeploymentFinished),
-		Strategy: rules.StrategyCanary, OccurredAt: at.UTC(), DeployedBy: d.By, Notes: d.Notes, Commit: fmt.Sprintf("%x", commit[:20]),
+		Strategy: rules.StrategyCanary, OccurredAt: at.UTC(), DeployedBy: d.By, Notes: d.Notes, Commit: fmt.Sprintf("%x", commit[:20]), KnownIssues: d.KnownIssues,
 	}
 	event.EventID = strings.Join(strings.Fields(d.What+" "+d.In+" "+string(d.Step)), "-")
+	leadTime := time.Duration(10+commit[0]%20) * time.Minute // of a fix
+	if strings.HasSuffix(version, ".0") && event.Step != rules.DeploymentRolledBackToVersion {
+		leadTime = time.Duration(90+2*int(commit[0])) * time.Minute
+		event.PlannedAt = event.OccurredAt.Add(time.Hour - time.Duration(d.Late)).Truncate(time.Hour)
+	}
+	event.CommittedAt = subtractWorkingTime(at, leadTime).UTC()
 	return event
 }
 
