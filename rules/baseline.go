@@ -88,23 +88,3 @@ type RuleWithOwnRollbackVerification interface {
 	// NewVerificationEvidence starts the evidence about the target of a rollback, which counts from d.OccurredAt.
 	NewVerificationEvidence(d Deployment) Evidence
 }
-
-// Plottable is evidence that can be plotted.
-type Plottable interface {
-	// Curve returns the series behind the verdict so far.
-	Curve() BadRatioCurve
-}
-
-// BadRatioCurve holds the series behind a verdict, with one value for each of the instants From, From+Step,
-// … Values are rounded and never NaN, so that a curve is small enough for the journal.
-type BadRatioCurve struct {
-	From time.Time `json:"from"`
-	Step Duration  `json:"step"`
-	// NewVersionBadRatios and ControlBadRatios are shares of bad events, from 0 to 1; -1: no events.
-	NewVersionBadRatios []float64 `json:"new"`
-	ControlBadRatios    []float64 `json:"control,omitempty"`
-	// Limit is what NewVersionBadRatios is compared with.
-	Limit float64 `json:"limit"`
-	// EValues is the evidence at the end of each step: see SequentialTest.
-	EValues []float64 `json:"wealth,omitempty"`
-}

@@ -60,8 +60,10 @@ type Evaluation struct {
 	// Attribution is the likely cause of a breach. A rule sets only what its own metrics from before the deployment
 	// tell: this deployment if they were fine, ambient if not, and "cannot tell" if they can't be read.
 	Attribution BreachAttribution `json:"attribution,omitzero"`
-	// BadRatiosOverTime is only in evaluations that are stored in the journal.
-	BadRatiosOverTime *BadRatioCurve `json:"curve,omitempty"`
+	// IsLimitMinimum is set by a plain limit that the value must not fall below. Only curves store it.
+	IsLimitMinimum bool `json:"-"`
+	// Curve is not set by rules: see CurveRecorder. Older journals have another format under the key "curve".
+	Curve *Curve `json:"plot,omitempty"`
 }
 
 // ComparisonResult compares the version with one control group, or with the limit.

@@ -111,14 +111,15 @@ func (e *Evaluation) appendEvidenceToReason() {
 	if e.Reason == "" || test.OnHoldReason != "" || e.IsProvenHealthy && !isBreached {
 		return
 	}
-	evidence, needed := formatEValue(test.EValue), formatEValue(test.RequiredEValue)
+	evidence, needed := FormatEValue(test.EValue), FormatEValue(test.RequiredEValue)
 	if isBreached != (test.EValue >= test.RequiredEValue) || !isBreached && evidence == needed {
 		return
 	}
 	e.Reason += " Evidence: " + evidence + " to 1, needed: " + needed + "."
 }
 
-func formatEValue(eValue float64) string {
+// FormatEValue writes an e-value for people.
+func FormatEValue(eValue float64) string {
 	switch {
 	case eValue > 1e6:
 		return "over 1,000,000"

@@ -342,7 +342,7 @@ func applyRulingAndReplaceQuestion(w *Watch, e Entry) {
 	if e.Ruling.Power != rules.PowerAsk && e.Ruling.Power != rules.PowerVeto {
 		return
 	}
-	w.Stage = w.Stage.withPassWithdrawn()
+	w.Stage, w.LastAskedAt = w.Stage.withPassWithdrawn(), e.At
 	w.Question = w.newQuestion(*e.Ruling, e.Seq, e.At)
 }
 

@@ -119,6 +119,10 @@ type WatchView struct {
 	// AutoRollbackExpectedAt is when Bakewatch rolls back without votes if the breach goes on; zero: it doesn't, or
 	// that isn't known.
 	AutoRollbackExpectedAt time.Time `json:"rolls_back_at,omitzero"`
+	// LastAskedAt is when the last question was asked, even if it is closed.
+	LastAskedAt time.Time `json:"last_asked,omitzero"`
+	// RollbackStartedAt is when the executor was called.
+	RollbackStartedAt time.Time `json:"rollback_started,omitzero"`
 	// NoTrafficText says that the version gets no requests, and which versions do, in full sentences.
 	NoTrafficText string `json:"no_traffic,omitempty"`
 	// LiveMismatch is that of the lane, if this is its newest watch.

@@ -19,7 +19,7 @@ type EntryKind string
 const (
 	EntryWatchOpened               EntryKind = "opened"   // a watch starts; the lane's open watch ends as superseded
 	EntryStepReported              EntryKind = "step"     // the deployment tool reported a step
-	EntryVerdicts                  EntryKind = "verdicts" // evaluations, for people and plots
+	EntryVerdicts                  EntryKind = "verdicts" // evaluations, for people
 	EntryRulingChanged             EntryKind = "ruled"    // power or cause changed; ask and veto open a question
 	EntryVoted                     EntryKind = "voted"
 	EntryRemindedOrEscalated       EntryKind = "reminded" // voters were reminded, or the question was escalated

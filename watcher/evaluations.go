@@ -72,7 +72,7 @@ func FindFinalEvaluations(watch uint64, entries []Entry) []rules.Evaluation {
 func EvaluationsWithoutCurves(evaluations []rules.Evaluation) []rules.Evaluation {
 	evaluations = slices.Clone(evaluations)
 	for i := range evaluations {
-		evaluations[i].BadRatiosOverTime = nil
+		evaluations[i].Curve = nil
 	}
 	return evaluations
 }

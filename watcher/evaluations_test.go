@@ -84,7 +84,7 @@ func TestFinalEvaluationsAreTruncatedToSizeLimit(t *testing.T) {
 			var evaluations []rules.Evaluation
 			for i := range test.rules {
 				evaluations = append(evaluations, rules.Evaluation{
-					RuleName: fmt.Sprint("rule ", i), Reason: "1% of requests fail (10 of 1,000).", PromQL: strings.Repeat("q", test.queryLength), BadRatiosOverTime: &rules.BadRatioCurve{},
+					RuleName: fmt.Sprint("rule ", i), Reason: "1% of requests fail (10 of 1,000).", PromQL: strings.Repeat("q", test.queryLength), Curve: &rules.Curve{Points: make([]rules.CurvePoint, 60)},
 					Comparisons: make([]rules.ComparisonResult, test.comparisons),
 				})
 			}
@@ -92,10 +92,10 @@ func TestFinalEvaluationsAreTruncatedToSizeLimit(t *testing.T) {
 			l.submitInput(watcher.LaneInput{LastEvaluations: evaluations, CancelRequest: &watcher.PersonRequest{RequestedBy: "ben"}})
 			kept := l.entries[len(l.entries)-1].Evaluations
 			text, _ := json.Marshal(kept)
-			if len(text) > 8<<10 || len(kept) == 0 || !test.isExpected(kept[0]) || kept[0].BadRatiosOverTime != nil || (len(kept) == test.rules) != test.allKept {
+			if len(text) > 8<<10 || len(kept) == 0 || !test.isExpected(kept[0]) || kept[0].Curve != nil || (len(kept) == test.rules) != test.allKept {
 				t.Errorf("%d bytes of %d rules: %.500s", len(text), len(kept), text)
 			}
-			if evaluations[0].PromQL == "" || evaluations[0].BadRatiosOverTime == nil {
+			if evaluations[0].PromQL == "" || evaluations[0].Curve == nil {
 				t.Error("the input was changed")
 			}
 		})

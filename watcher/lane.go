@@ -50,6 +50,7 @@ type Watch struct {
 	LastBreachEndedAt          time.Time // zero: no breach has ended
 	Question                   *authority.Question
 	PausedQuestion             *authority.Question // closed by disarming; it is asked again after that
+	LastAskedAt                time.Time
 	QuestionPausedAt           time.Time
 	LinkedQuestion             *JoinedQuestionRef // a vote on that question counts on the open one
 	LastVote                   *authority.Vote

@@ -200,7 +200,7 @@ func firstOrEmpty(list []string) string {
 }
 
 // newVerdictsEntryIfDue journals changed verdicts at most once a minute, and unchanged ones every five
-// minutes, so that plots have points.
+// minutes.
 func (l Lane) newVerdictsEntryIfDue(in LaneInput) (Entry, bool) {
 	if !l.inputHasUsableEvaluations(in) || !slices.ContainsFunc(in.EvaluationRound.Evaluations, func(a rules.Evaluation) bool {
 		return !a.EvaluatedInstant.IsZero() || a.Verdict != rules.VerdictInconclusive

@@ -30,7 +30,7 @@ var allowedImportsByTopLevelFolder = map[string][]string{
 var purePackages = []string{
 	"rules/...",
 	"actions/authority",
-	"watcher", "watcher/messages", "watcher/audit", "watcher/record", "watcher/replay",
+	"watcher", "watcher/messages", "watcher/plot", "watcher/audit", "watcher/record", "watcher/replay",
 	"cmd/benchmark/bakewatch", "cmd/benchmark/oracle", "cmd/benchmark/peers", "cmd/benchmark/simulator",
 }
 

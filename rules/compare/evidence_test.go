@@ -203,28 +203,6 @@ func TestOnsetIsStartOfRegression(t *testing.T) {
 	}
 }
 
-func TestCurveLimitIsNullShareOrPlanLimit(t *testing.T) {
-	s := newSimulatedService(0.01, 300)
-	limit := 0.05
-	for name, test := range map[string]struct {
-		limit         *float64
-		controlGroups []rules.ControlGroupKind
-		want          func(float64) bool
-	}{
-		"history":           {nil, []rules.ControlGroupKind{rules.ControlBeforeDeployment}, func(l float64) bool { return l > 0.01 && l < 0.02 }},
-		"history and limit": {&limit, []rules.ControlGroupKind{rules.ControlBeforeDeployment}, func(l float64) bool { return l > 0.01 && l < 0.02 }},
-		"limit":             {&limit, []rules.ControlGroupKind{}, func(l float64) bool { return l == limit }},
-	} {
-		c := newTestConfig()
-		c.Limit, c.Settings.ControlGroups = test.limit, test.controlGroups
-		e := newEvidenceWithHistory(t, c, newTestDeployment(), s)
-		evaluateUntilBreach(e, 3, func(int) []counts { return []counts{s.drawCounts(1)} })
-		if got := e.(rules.Plottable).Curve().Limit; !test.want(got) {
-			t.Errorf("%s: %v", name, got)
-		}
-	}
-}
-
 // With compare_to = ["previous"], the history only shows what noise is normal.
 func TestHistoryOutsideCompareToDoesNotPreventBreach(t *testing.T) {
 	s := newSimulatedService(0.1, 300)
@@ -333,23 +311,6 @@ func TestRollbackTargetWithLimitNeedsNoHistory(t *testing.T) {
 		if result.Verdict != want || badEvents == 0 && result.TotalEvents != 80 {
 			t.Errorf("%v of 4: %+v", badEvents, result)
 		}
-	}
-}
-
-func TestCurveShowsCountedShares(t *testing.T) {
-	s := newSimulatedService(0.002, 300)
-	e := newEvidenceWithHistory(t, newTestConfig(), newTestDeployment(), s)
-	versionCounts := []counts{{3, 300}, {0, 0}, missingCounts, {1, 3}}
-	evaluateUntilBreach(e, len(versionCounts), func(k int) []counts { return []counts{versionCounts[k], missingCounts} })
-	curve := e.(rules.Plottable).Curve()
-	if !slices.Equal(curve.NewVersionBadRatios, []float64{0.01, -1, -1, 0.333}) || curve.ControlBadRatios != nil || !curve.From.Equal(deployedAt.Add(interval)) {
-		t.Errorf("%+v", curve)
-	}
-	e = newEvidenceWithHistory(t, newTestConfig(), newTestDeployment(), s)
-	evaluateUntilBreach(e, 122, func(k int) []counts { return []counts{{float64(k % 2), 1}, {1, 4}} })
-	curve = e.(rules.Plottable).Curve()
-	if len(curve.NewVersionBadRatios) != 61 || curve.NewVersionBadRatios[0] != 0.5 || curve.NewVersionBadRatios[60] != 0.5 || curve.ControlBadRatios[60] != 0.25 || time.Duration(curve.Step) != 2*interval {
-		t.Errorf("%d points: %+v", len(curve.NewVersionBadRatios), curve)
 	}
 }
 

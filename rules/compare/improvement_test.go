@@ -171,15 +171,6 @@ func TestRequiredImprovementAppliesToLoadTest(t *testing.T) {
 	}
 }
 
-func TestCurveLimitIncludesRequiredImprovement(t *testing.T) {
-	s := newSimulatedService(0.01, 3000)
-	e := newEvidenceWithHistory(t, configWithImprovement(), newTestDeployment(), s)
-	evaluateUntilBreach(e, 3, func(int) []counts { return []counts{s.drawCounts(1), s.drawCounts(1)} })
-	if got := e.(rules.Plottable).Curve().Limit; got < 0.005 || got > 0.006 {
-		t.Errorf("the curve's limit is %v", got)
-	}
-}
-
 func TestRollbackTargetNeedsNoImprovement(t *testing.T) {
 	s := newSimulatedService(0.01, 300)
 	rule, err := compare.NewRule(configWithImprovement())

@@ -206,7 +206,7 @@ func TestRowOverlappingBadVersionIsExcluded(t *testing.T) {
 	}
 }
 
-// The journal must be able to store an evaluation and its curve for any counts.
+// The journal must be able to store an evaluation for any counts.
 func TestEvaluationAlwaysEncodesAsJSON(t *testing.T) {
 	s := newSimulatedService(0.002, 30)
 	limit := 0.01
@@ -217,8 +217,6 @@ func TestEvaluationAlwaysEncodesAsJSON(t *testing.T) {
 		number := rapid.OneOf(rapid.Just(0.0), rapid.Float64Range(0, 1e9), rapid.Float64(), rapid.SampledFrom([]float64{math.Inf(1), math.NaN(), math.MaxFloat64, 5e-324}))
 		arm := rapid.Custom(func(t *rapid.T) counts { return counts{number.Draw(t, "bad"), number.Draw(t, "total")} })
 		result, _ := evaluateUntilBreach(e, rapid.IntRange(1, 300).Draw(rt, "evaluations"), func(int) []counts { return []counts{arm.Draw(rt, "version"), arm.Draw(rt, "control")} })
-		curve := e.(rules.Plottable).Curve()
-		result.BadRatiosOverTime = &curve
 		if _, err := json.Marshal(result); err != nil {
 			rt.Fatalf("%v: %+v", err, result)
 		}

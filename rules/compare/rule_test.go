@@ -325,20 +325,6 @@ func TestRollbackTargetIsComparedWithBaseline(t *testing.T) {
 	}
 }
 
-func TestCurveIsSmallAndCoversWholeWatch(t *testing.T) {
-	s := newSimulatedService(0.002, 300)
-	e := newEvidenceWithHistory(t, newTestConfig(), newTestDeployment(), s)
-	evaluateUntilBreach(e, 1000, func(int) []counts { return []counts{s.drawCounts(1), s.drawCounts(1)} })
-	curve := e.(rules.Plottable).Curve()
-	text, err := json.Marshal(curve)
-	if err != nil || len(text) > 4096 || len(curve.NewVersionBadRatios) < 60 || len(curve.NewVersionBadRatios) != len(curve.EValues) || len(curve.NewVersionBadRatios) != len(curve.ControlBadRatios) {
-		t.Errorf("%v, %d bytes, %d points: %s", err, len(text), len(curve.NewVersionBadRatios), text)
-	}
-	if covered := time.Duration(curve.Step) * time.Duration(len(curve.NewVersionBadRatios)); covered < 1000*interval || curve.Limit <= 0 {
-		t.Errorf("covers %s, limit %v", covered, curve.Limit)
-	}
-}
-
 func TestInvalidSettingsAreRejected(t *testing.T) {
 	for key, change := range map[string]func(*compare.Config){
 		"for":        func(c *compare.Config) { c.Settings.MinBreachDuration = rules.Duration(time.Minute) },

@@ -9,7 +9,7 @@ import (
 // twoCutoffEvidence judges the same events by the plan's cutoff and by the one that is usual for the service. With the first
 // alone, requests could get many times slower unnoticed.
 type twoCutoffEvidence struct {
-	*evidence                     // the one of the two that gave the last evaluation, for its onset and curve
+	*evidence                     // the one of the two that gave the last evaluation, for its onset
 	atPlanCutoff, atLearnedCutoff *evidence
 }
 

@@ -47,7 +47,7 @@ func (e *evidence) addAndEvaluateResults(at time.Time, got []rules.QueryResult) 
 		RuleName: e.RuleSettings.Name, MaxPower: rules.PowerAuto, EvaluatedInstant: at, Unit: string(e.Limits.Unit), Limit: e.Limits.Max, PromQL: e.queries.QueryTextByIndex(0),
 	}
 	if evaluation.Limit == nil {
-		evaluation.Limit = e.Limits.Min
+		evaluation.Limit, evaluation.IsLimitMinimum = e.Limits.Min, true
 	}
 	observation, err := e.readObservation(got)
 	if err == nil && e.MeasureKind == MeasureBadRatio { // also during the warm-up, whose last scrape may be ahead
@@ -100,6 +100,7 @@ func (e *evidence) setVerdictAndReasonFromWindow(evaluation *rules.Evaluation) {
 	}
 	limit, limitName, broken := e.Limits.brokenOrShownLimit(value)
 	evaluation.MeasuredValue, evaluation.Limit = &value, &limit
+	evaluation.IsLimitMinimum = e.Limits.Min != nil && limit == *e.Limits.Min && !e.Limits.isAboveMax(value)
 	evaluation.Reason = fmt.Sprintf("%s. %s: %s.", e.describeSymptom(*evaluation), limitName, quantity.Format(limit, e.Limits.Unit))
 	if broken {
 		e.setBreachedVerdictIfLongEnough(evaluation)

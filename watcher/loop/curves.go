@@ -8,61 +8,34 @@ import (
 	"github.com/bakewatch/bakewatch/watcher"
 )
 
-// Maximum size of an entry's evaluations with their curves, in bytes.
-const (
-	maxVerdictsEvaluationsBytes = 8 << 10  // written up to once a minute
-	maxRulingEvaluationsBytes   = 32 << 10 // a few per watch
-)
+// maxEvaluationsWithCurvesBytes limits the evaluations of an entry with their curves. A watch has only a few such entries.
+const maxEvaluationsWithCurvesBytes = 32 << 10
 
-// addCurvesToEntry adds the series behind the evaluations to an entry, for people to look at. The lane
-// itself doesn't need them.
+// addCurvesToEntry adds curves to the entries that people are notified of or look back at. In between, the journal needs
+// none: after a restart they are rebuilt with the evidence.
 func (s *watchEvaluator) addCurvesToEntry(e watcher.Entry) watcher.Entry {
 	switch {
-	case e.Kind == watcher.EntryVerdicts:
-		e.Evaluations = dropCurvesToFit(s.evaluationsWithCurves(e.Evaluations), maxVerdictsEvaluationsBytes)
-	case (e.Kind == watcher.EntryRulingChanged || e.Kind == watcher.EntryRollbackDecided) && e.Ruling != nil:
+	case e.Kind == watcher.EntryRollbackVerification, e.Outcome != "":
+		e.Evaluations = dropCurvesToFit(s.evaluationsWithCurves(e.Evaluations), maxEvaluationsWithCurvesBytes)
+	case e.Ruling != nil:
 		ruling := *e.Ruling
-		ruling.Evaluations = dropCurvesToFit(s.evaluationsWithCurves(ruling.Evaluations), maxRulingEvaluationsBytes)
+		ruling.Evaluations = dropCurvesToFit(s.evaluationsWithCurves(ruling.Evaluations), maxEvaluationsWithCurvesBytes)
 		e.Ruling = &ruling
 	}
 	return e
 }
 
-// evaluationsWithCurves adds the curves of rules that can plot, if their evidence is still of the same
-// instant.
+// evaluationsWithCurves returns a copy of the evaluations with the curves so far, which are shared and never change. A
+// journaled curve stays while the rule catches up with it.
 func (s *watchEvaluator) evaluationsWithCurves(evaluations []rules.Evaluation) []rules.Evaluation {
 	evaluations = slices.Clone(evaluations)
-	for i, a := range evaluations {
-		at := slices.IndexFunc(s.ruleStates, func(f *ruleState) bool { return f.ruleName == a.RuleName })
-		if at >= 0 && a.BadRatiosOverTime == nil && !a.EvaluatedInstant.IsZero() && a.EvaluatedInstant.Equal(s.ruleStates[at].lastEvaluation.EvaluatedInstant) {
-			evaluations[i].BadRatiosOverTime = s.ruleStates[at].badRatioCurveOrNil()
+	for _, f := range s.ruleStates {
+		i := slices.IndexFunc(evaluations, func(e rules.Evaluation) bool { return e.RuleName == f.ruleName })
+		if curve := f.curveRecorder.Curve(); i >= 0 && curve.EndsAt().After(evaluations[i].Curve.EndsAt()) {
+			evaluations[i].Curve = curve
 		}
 	}
 	return evaluations
-}
-
-// badRatioCurveOrNil returns the rule's curve, or nil if it has none, panics, or contains values that JSON
-// can't encode. While the rule learns in the background, its evidence must not be read.
-func (f *ruleState) badRatioCurveOrNil() (c *rules.BadRatioCurve) {
-	defer func() {
-		if recover() != nil {
-			c = nil
-		}
-	}()
-	plotter, is := f.evidence.(rules.Plottable)
-	if !is || f.pendingBaseline != nil {
-		return nil
-	}
-	curve := plotter.Curve()
-	for _, value := range slices.Concat(curve.NewVersionBadRatios, curve.ControlBadRatios, curve.EValues, []float64{curve.Limit}) {
-		if math.IsNaN(value) || math.IsInf(value, 0) {
-			return nil
-		}
-	}
-	if len(curve.NewVersionBadRatios) == 0 {
-		return nil
-	}
-	return &curve
 }
 
 // dropCurvesToFit removes the least interesting curves until the evaluations fit into maxBytes. It
@@ -71,15 +44,15 @@ func dropCurvesToFit(evaluations []rules.Evaluation, maxBytes int) []rules.Evalu
 	for size := watcher.JSONSize(evaluations); size > maxBytes; {
 		least := -1
 		for i, a := range evaluations {
-			if a.BadRatiosOverTime != nil && (least < 0 || curveImportance(a) < curveImportance(evaluations[least])) {
+			if a.Curve != nil && (least < 0 || curveImportance(a) < curveImportance(evaluations[least])) {
 				least = i
 			}
 		}
 		if least < 0 {
 			break
 		}
-		size -= watcher.JSONSize(evaluations[least].BadRatiosOverTime)
-		evaluations[least].BadRatiosOverTime = nil
+		size -= watcher.JSONSize(evaluations[least].Curve)
+		evaluations[least].Curve = nil
 	}
 	return evaluations
 }

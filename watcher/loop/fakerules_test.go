@@ -19,9 +19,7 @@ type scriptedRule struct {
 	evaluate func(at time.Time, value float64) rules.Evaluation
 	// evaluateVerification is for rules.RuleWithOwnRollbackVerification, optional.
 	evaluateVerification func(at time.Time, value float64) rules.Evaluation
-	// badRatioCurveFunc is for rules.Plottable, optional.
-	badRatioCurveFunc func() rules.BadRatioCurve
-	callLog           *evidenceCallLog
+	callLog              *evidenceCallLog
 }
 
 // evidenceCallLog records the calls of a scriptedRule's evidence. Baselines are learned in the
@@ -35,7 +33,6 @@ type evidenceCalls struct {
 	learnedResultsByCall             [][][]rules.QueryResult
 	lastBadVersionPeriods            []rules.TimeRange
 	observedInstants                 []time.Time
-	plotCount                        int
 	versionsWithEvidence             []string
 	versionsWithVerificationEvidence []string
 }
@@ -56,15 +53,9 @@ func (b scriptedRule) NewEvidence(d rules.Deployment) rules.Evidence {
 	b.callLog.versionsWithEvidence = append(b.callLog.versionsWithEvidence, d.Version)
 	bets := &scriptedEvidence{scriptedRule: b}
 	if b.baselineRequestsFunc == nil {
-		if b.badRatioCurveFunc != nil {
-			return plottableEvidence{bets}
-		}
 		return bets
 	}
 	bets.remainingBaselineRequests = b.baselineRequestsFunc(d)
-	if b.badRatioCurveFunc != nil {
-		return learningAndPlottingEvidence{learningEvidence{bets}, plottableEvidence{bets}}
-	}
 	return learningEvidence{bets}
 }
 
@@ -110,24 +101,6 @@ func (l learningEvidence) LearnBaseline(results [][]rules.QueryResult, bad []rul
 	defer l.callLog.Unlock()
 	l.callLog.learnedResultsByCall, l.callLog.lastBadVersionPeriods = append(l.callLog.learnedResultsByCall, results), bad
 	l.remainingBaselineRequests = l.remainingBaselineRequests[1:]
-}
-
-type plottableEvidence struct{ *scriptedEvidence }
-
-func (p plottableEvidence) Curve() rules.BadRatioCurve {
-	p.callLog.Lock()
-	defer p.callLog.Unlock()
-	p.callLog.plotCount++
-	return p.badRatioCurveFunc()
-}
-
-type learningAndPlottingEvidence struct {
-	learningEvidence
-	plottableEvidence
-}
-
-func (b learningAndPlottingEvidence) AddQueryResultsAndEvaluate(at time.Time, got []rules.QueryResult) rules.Evaluation {
-	return b.learningEvidence.AddQueryResultsAndEvaluate(at, got)
 }
 
 // newEvaluationWithEValueRatio returns an evaluation whose e-value is a multiple of what a single rule

@@ -43,6 +43,7 @@ type ruleState struct {
 	usesSequentialTest    bool              // evaluations include a sequential test
 	lastEValue            float64           // the test's e-value at the last verdict
 	breachTracker         breachTracker
+	curveRecorder         rules.CurveRecorder
 }
 
 // newWatchEvaluator starts the evidence about the judged deployment. If the plan's rules can't be
@@ -65,6 +66,9 @@ func newWatchEvaluator(w *watcher.Watch, past watcher.Ledger, build func(rules.P
 		state := s.newRuleState(spec, rule, d)
 		if learner, is := state.evidence.(rules.EvidenceUsingStartups); is {
 			learner.LearnStartups(past.StartupsOfHealthyVersions(spec.Name))
+		}
+		if s.verifiesRollback && d.OccurredAt.Equal(w.RollbackEndedAt) { // after a fallback, the same version is evaluated from its start
+			state.curveRecorder = rules.NewCurveRecorderAfterRollback(watcher.CurveOfRule(spec.Name, w.Ruling.Evaluations), w.RollbackEndedAt)
 		}
 		s.ruleStates = append(s.ruleStates, state)
 	}
@@ -190,6 +194,7 @@ func (f *ruleState) evaluateBatch(b queryBatch, results [][]rules.QueryResult) {
 			row[i] = results[i][j]
 		}
 		f.evaluateInstant(at, row)
+		f.curveRecorder.Record(f.lastEvaluation)
 		if f.mustRetryLastInstant() || step == 0 {
 			return
 		}
