@@ -107,7 +107,7 @@ func (p *player) playWatch(ctx context.Context, d deployment) (err error) {
 			err = p.simulation.ApplyInput(ctx, lane, watcher.LaneInput{Vote: &authority.Vote{
 				QuestionSeq: deliveredSeq, Person: v.By, Proof: authority.NewClaimedLocalNameProof(v.By), Choice: v.Choice, Reason: v.Reason, At: p.now(),
 			}})
-		case (d.Metrics == nil || !w.KeptByVoteAt.IsZero()) && p.now().Before(w.BakeEndsAt()):
+		case d.canSkipToBakeEnd(w) && p.now().Before(w.BakeEndsAt()):
 			p.setClock(w.BakeEndsAt()) // the rules catch up with every evaluation, which is much faster
 			p.simulation.Tick(ctx)
 		default:
@@ -116,4 +116,13 @@ func (p *player) playWatch(ctx context.Context, d deployment) (err error) {
 		}
 	}
 	return err
+}
+
+// canSkipToBakeEnd reports whether nothing more will happen in the watch. A watch doesn't wait for a rule in
+// shadow mode, so that must have read its baseline first.
+func (d deployment) canSkipToBakeEnd(w *watcher.Watch) bool {
+	if w.Plan.Rules[0].EnforcementMode == rules.ModeShadow && w.LastJournaledEvaluations == nil {
+		return false
+	}
+	return d.Metrics == nil || !w.KeptByVoteAt.IsZero()
 }
