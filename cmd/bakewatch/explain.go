@@ -92,7 +92,7 @@ func (p *cliProgram) printRulingExplanation(w watcher.WatchView, reference strin
 		return p.printJSON(explanation)
 	}
 	out := p.newTerminalPrinter()
-	out.printLine(styleForPhaseOrOutcome(w), "%s", watchSummarizer{WatchView: w, now: p.now(), watchRefArguments: reference}.summarizeWatch().headline)
+	out.printLine(styleForPhaseOrOutcome(w), "%s", watchSummarizer{WatchStatus: newWatchStatus(w, p.now()), watchRefArguments: reference}.summarizeWatch().headline)
 	out.printSection("Decision", decisionExplanationLines(w, p.now()))
 	if len(explanation.RuleExplanations) == 0 {
 		out.printSection("Rules", []string{"What they saw isn't stored anymore."})
@@ -131,7 +131,7 @@ func decisionExplanationLines(w watcher.WatchView, now time.Time) (lines []strin
 		lines = append(lines, messages.DescribePowerLimit(limit))
 	}
 	if w.Outcome == "" {
-		lines = append(lines, watchSummarizer{WatchView: w, now: now}.describeAutoRollbackForecast())
+		lines = append(lines, newWatchStatus(w, now).DescribeAutoRollbackForecast())
 	}
 	if w.RollbackDecision != nil {
 		lines = append(lines, messages.DescribeWhoDecidedRollback(*w.RollbackDecision)...)

@@ -65,7 +65,7 @@ func (p *cliProgram) printWatch(w watcher.WatchView, reference string) error {
 
 // printWatchSummary prints what happened, what comes next, and the commands to type.
 func (p *cliProgram) printWatchSummary(w watcher.WatchView, reference string) {
-	summary, out := watchSummarizer{w, p.now(), reference, p.configuredExecutors}.summarizeWatch(), p.newTerminalPrinter()
+	summary, out := watchSummarizer{newWatchStatus(w, p.now()), reference, p.configuredExecutors}.summarizeWatch(), p.newTerminalPrinter()
 	if m := w.LiveMismatch; m.Text != "" {
 		summary.details = append([]string{m.Text}, summary.details...)
 		summary.suggestedCommands = append(summary.suggestedCommands, suggestedCommand{"If " + m.LiveVersion + " should be live", m.AnnounceCommand})

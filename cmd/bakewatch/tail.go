@@ -8,7 +8,9 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/bakewatch/bakewatch/actions"
 	"github.com/bakewatch/bakewatch/watcher"
+	"github.com/bakewatch/bakewatch/watcher/messages"
 )
 
 func newTailJournalCommand(p *cliProgram) *cobra.Command {
@@ -60,7 +62,30 @@ func (p *cliProgram) newJournalEntryPrinter() func(watcher.Entry) error {
 	}
 	out := p.newTerminalPrinter()
 	return func(e watcher.Entry) error {
-		out.printLine(styleForJournalEntry(e), "%s %s: %s", e.At.In(p.now().Location()).Format(time.DateTime), formatLaneName(e.Lane), formatJournalEntry(e))
+		out.printLine(styleForJournalEntry(e), "%s %s: %s", e.At.In(p.now().Location()).Format(time.DateTime), formatLaneName(e.Lane), messages.DescribeEntry(e))
 		return nil
 	}
+}
+
+func styleForJournalEntry(e watcher.Entry) terminalStyle {
+	switch e.Kind {
+	case watcher.EntryRulingChanged, watcher.EntryRemindedOrEscalated, watcher.EntryRollbackDecided, watcher.EntryRollbackIntended:
+		return yellowStyle
+	case watcher.EntryRollbackEnded:
+		if e.RollbackResult != nil && e.RollbackResult.Status != actions.ResultDone {
+			return redStyle
+		}
+		return yellowStyle
+	case watcher.EntryRollbackVerification:
+		if e.ServiceRecovered {
+			return greenStyle
+		}
+		return redStyle
+	case watcher.EntryWatchClosed:
+		return styleForOutcome(e.Outcome)
+	case watcher.EntryVerdicts, watcher.EntryNotificationDeliveryEnded, watcher.EntryBudgetCharged:
+		return faintStyle
+	case watcher.EntryWatchOpened, watcher.EntryStepReported, watcher.EntryVoted, watcher.EntryNoted:
+	}
+	return noStyle
 }

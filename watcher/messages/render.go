@@ -96,20 +96,20 @@ func newMessageWithCommonFields(w *watcher.Watch, e watcher.Entry) actions.Messa
 	if w.Ruling.FallbackExecutorName == "" { // that runs instead of a rollback
 		m.Target = w.RollbackTarget.Version
 	}
-	m.Links = messageLinks(w)
+	m.Links = LinksOfDeployment(w.Deployment, w.Plan)
 	return m
 }
 
-// messageLinks returns the links of the event and the plan's runbook. An event can't use Bakewatch's own labels,
+// LinksOfDeployment returns the links of the event and the plan's runbook. An event can't use Bakewatch's own labels,
 // because people follow those links in an emergency.
-func messageLinks(w *watcher.Watch) map[string]string {
+func LinksOfDeployment(d rules.Deployment, plan rules.Plan) map[string]string {
 	links := map[string]string{}
-	for name, link := range w.Deployment.Links {
+	for name, link := range d.Links {
 		if !actions.ResemblesOwnLinkLabel(name) {
 			links[name] = link
 		}
 	}
-	if rollback, ok := w.Plan.RollbackForStrategy(w.Deployment.Strategy); ok && rollback.RunbookURL != "" {
+	if rollback, ok := plan.RollbackForStrategy(d.Strategy); ok && rollback.RunbookURL != "" {
 		links[actions.RunbookLinkLabel] = rollback.RunbookURL
 	}
 	return links

@@ -1,0 +1,134 @@
+package messages
+
+import (
+	"cmp"
+	"fmt"
+	"strings"
+
+	"github.com/bakewatch/bakewatch/actions"
+	"github.com/bakewatch/bakewatch/actions/authority"
+	"github.com/bakewatch/bakewatch/rules"
+	"github.com/bakewatch/bakewatch/watcher"
+)
+
+// DescribeEntry describes an entry of the journal in one line. Entries from newer versions of Bakewatch
+// may lack any field.
+func DescribeEntry(e watcher.Entry) string {
+	switch {
+	case e.Vote != nil && e.Vote.Choice.IsOrder():
+		return fmt.Sprintf("Refused an order (%s) by %s: %s", e.Vote.Choice, formatVoter(*e.Vote), e.Text)
+	case e.NoteTopic == watcher.NoteTopicVoteRefused && e.Vote != nil:
+		return fmt.Sprintf("Refused a vote (%s) by %s. %s", e.Vote.Choice, formatVoter(*e.Vote), e.Text)
+	case e.Vote != nil:
+		return watcher.DescribeVotes([]authority.Vote{*e.Vote})
+	case e.Reminder != nil && e.Reminder.EscalatedToGroup != "":
+		return "Asking " + e.Reminder.EscalatedToGroup + " too."
+	case e.Reminder != nil:
+		return "Reminded the voters."
+	case e.BudgetCharge != nil:
+		return fmt.Sprintf("The rollback of %s counts against the rollback budget.", e.BudgetCharge.Lane)
+	case e.RollbackDecision != nil:
+		return formatRuling(e.Ruling, true) + prefixNonEmpty(" ", strings.Join(DescribeWhoDecidedRollback(*e.RollbackDecision), " "))
+	case e.Ruling != nil:
+		return formatRuling(e.Ruling, false)
+	case e.RollbackIntent != nil && e.RollbackIntent.RunsFallbackInsteadOfRollback:
+		return e.RollbackIntent.ExecutorName + " runs instead of a rollback."
+	case e.RollbackIntent != nil:
+		return fmt.Sprintf("%s rolls back to %s.", e.RollbackIntent.ExecutorName, e.RollbackIntent.Subject.TargetVersion)
+	case e.RollbackResult != nil:
+		return formatRollbackResult(*e.RollbackResult)
+	case e.NotificationDelivery != nil:
+		return formatNotificationDelivery(*e.NotificationDelivery)
+	case e.Kind == watcher.EntryVerdicts:
+		return formatVerdicts(e.Evaluations)
+	case e.Kind == watcher.EntryWatchClosed:
+		return formatWatchEnd(e)
+	case e.Kind == watcher.EntryWatchOpened && e.Deployment != nil:
+		text := fmt.Sprintf("%s is being watched%s.", e.Deployment.Version, prefixNonEmpty(", deployed by ", e.Deployment.DeployedBy))
+		if e.Outcome != "" {
+			text += " " + formatWatchEnd(e)
+		}
+		return text
+	case e.Kind == watcher.EntryStepReported && e.Deployment != nil:
+		return e.Deployment.Version + ": " + string(e.Deployment.Step) + prefixNonEmpty(" ", e.Deployment.StageName) + prefixNonEmpty(". ", e.Text)
+	}
+	return cmp.Or(e.Text, string(e.Kind))
+}
+
+func formatVoter(v authority.Vote) string {
+	if v.Person == "" && v.Proof == (authority.IdentityProof{}) {
+		return "an unknown person"
+	}
+	return cmp.Or(v.Person, v.Proof.String())
+}
+
+// formatRuling says what is wrong, and what Bakewatch does about it.
+func formatRuling(r *authority.Ruling, isDecided bool) string {
+	if r == nil || r.DecidingRuleName == "" {
+		return "No rule is breached anymore."
+	}
+	symptom := "Rule " + r.DecidingRuleName + " is breached"
+	if len(r.Reasons) > 0 {
+		symptom = rules.FirstSentenceWithoutPeriod(r.Reasons[0])
+	}
+	action := "roll back to " + r.RollbackTarget.Version
+	if r.FallbackExecutorName != "" {
+		action = "run " + r.FallbackExecutorName
+	}
+	reaction := "It stays live."
+	switch {
+	case isDecided:
+		reaction = "Decided to " + action + "."
+	case r.Power == rules.PowerAsk:
+		reaction = "Asking whether to " + action + "."
+	case r.Power == rules.PowerVeto:
+		reaction = "Going to " + action + " unless someone objects."
+	}
+	return symptom + ". " + reaction
+}
+
+func formatRollbackResult(result actions.RollbackResult) string {
+	switch result.Status {
+	case actions.ResultDone:
+		return "The rollback is done" + prefixNonEmpty(". Live version: ", result.LiveVersion) + "."
+	case actions.ResultFailed:
+		return "The rollback failed. " + result.FailureOrDoubtReason
+	case actions.ResultUnknown:
+	}
+	return "The result of the rollback is unknown. " + result.FailureOrDoubtReason
+}
+
+// formatWatchEnd says how a watch ended, in its own last entry or in the first one of the next watch.
+func formatWatchEnd(e watcher.Entry) string {
+	version := "The version"
+	if e.Ledger != nil && len(e.Ledger.PastWatches) > 0 {
+		version = e.Ledger.PastWatches[len(e.Ledger.PastWatches)-1].Version
+	}
+	text := version + cmp.Or(outcomeTexts[e.Outcome].headline, ": The watch ended as "+string(e.Outcome)+".")
+	if e.Kind == watcher.EntryWatchOpened && e.Outcome == watcher.OutcomeRolledBack {
+		text += " Its recovery wasn't verified."
+	}
+	return text + prefixNonEmpty(" ", e.Text)
+}
+
+func formatNotificationDelivery(d watcher.NotificationDelivery) string {
+	if d.FailureReason != "" {
+		return fmt.Sprintf("%s (%s) couldn't deliver the notification about entry %d: %s", d.Channel, d.Audience, d.NotifiedEntrySeq, d.FailureReason)
+	}
+	return fmt.Sprintf("%s (%s) delivered the notification about entry %d.", d.Channel, d.Audience, d.NotifiedEntrySeq)
+}
+
+func formatVerdicts(evaluations []rules.Evaluation) string {
+	parts := make([]string, len(evaluations))
+	for i, e := range evaluations {
+		parts[i] = e.RuleName + " " + e.Verdict.String()
+	}
+	return "Rules: " + strings.Join(parts, ", ") + "."
+}
+
+func prefixNonEmpty(prefix, text string) string {
+	if text == "" {
+		return ""
+	}
+	return prefix + text
+}

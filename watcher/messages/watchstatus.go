@@ -1,0 +1,186 @@
+package messages
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/bakewatch/bakewatch/actions/authority"
+	"github.com/bakewatch/bakewatch/rules"
+	"github.com/bakewatch/bakewatch/watcher"
+)
+
+// WatchStatus has the sentences about a watch that the command line and the dashboard share.
+type WatchStatus struct {
+	watcher.WatchView
+	Now            time.Time
+	FormatDeadline func(time.Time) string
+}
+
+// RulingOrEmpty returns an empty ruling if there is none.
+func (s WatchStatus) RulingOrEmpty() authority.Ruling {
+	if s.Ruling == nil {
+		return authority.Ruling{}
+	}
+	return *s.Ruling
+}
+
+// Finding returns the reason of the breached rule or, without a breach, of a rule that may be
+// breached soon or lacks data.
+func (s WatchStatus) Finding() string {
+	if ruling := s.RulingOrEmpty(); s.NoTrafficText != "" && (len(ruling.Reasons) == 0 || ruling.IsForMissingData) {
+		return s.NoTrafficText
+	}
+	if reasons := s.RulingOrEmpty().Reasons; len(reasons) > 0 {
+		return reasons[0]
+	}
+	if i := slices.IndexFunc(s.Evaluations, MayBecomeBreach); i >= 0 {
+		return s.Evaluations[i].Reason
+	}
+	for _, verdict := range []rules.Verdict{rules.VerdictBlind, rules.VerdictNoData, rules.VerdictLowTraffic} {
+		for _, e := range s.Evaluations {
+			if e.Verdict == verdict {
+				return e.Reason
+			}
+		}
+	}
+	return ""
+}
+
+// MayBecomeBreach reports whether a limit is exceeded, but not for long enough yet, or whether a test has found some
+// evidence, but not enough.
+func MayBecomeBreach(e rules.Evaluation) bool {
+	if e.Verdict != rules.VerdictInconclusive {
+		return false
+	}
+	if e.SequentialTest != nil {
+		return e.SequentialTest.EValue >= 10
+	}
+	return e.MeasuredValue != nil && e.Limit != nil
+}
+
+// ExplainPowerLimits says why Bakewatch does less than the plan allows.
+func (s WatchStatus) ExplainPowerLimits() (lines []string) {
+	ruling := s.RulingOrEmpty()
+	for _, limit := range ruling.PowerLimits {
+		if limit.MaxPower <= ruling.Power {
+			lines = append(lines, DescribePowerLimit(limit))
+		}
+	}
+	return lines
+}
+
+// ExplainWhyVersionStaysLive says why a breach isn't rolled back now.
+func (s WatchStatus) ExplainWhyVersionStaysLive() []string {
+	switch limits, ruling := s.ExplainPowerLimits(), s.RulingOrEmpty(); {
+	case ruling.DecidingRuleName == "":
+		return nil
+	case len(s.VotesWhenVersionKept) > 0:
+		return []string{watcher.DescribeVotes(s.VotesWhenVersionKept)}
+	case ruling.Power >= rules.PowerAsk:
+		return []string{"The question whether to roll back ended without enough votes, so it stays live."}
+	case len(limits) > 0:
+		return limits
+	}
+	return []string{"The plan says to only notify you."}
+}
+
+// DescribeAutoRollbackForecast says when Bakewatch rolls back by itself, or returns "".
+func (s WatchStatus) DescribeAutoRollbackForecast() string {
+	return s.RulingOrEmpty().ExpectedAutoRollback.Describe(s.FormatDeadline)
+}
+
+// DescribeNextStep says how the rollout or the bake continues.
+func (s WatchStatus) DescribeNextStep() string {
+	switch {
+	case s.Stage != nil && !s.Stage.PromotableSince.IsZero():
+		return fmt.Sprintf("Stage %s passed. Promote it.", s.Stage.Name)
+	case s.Stage != nil && s.Now.After(s.Stage.BakeEndsAt):
+		return fmt.Sprintf("Stage %s is on hold, because it hasn't passed in time.", s.Stage.Name)
+	case s.Stage != nil:
+		return fmt.Sprintf("Stage %s is watched until %s.", s.Stage.Name, s.FormatDeadline(s.Stage.BakeEndsAt))
+	case s.BakeEndsAt.IsZero() && s.Plan != nil:
+		return fmt.Sprintf("The rollout isn't finished. After it, %s is watched for %s.", s.Version, s.Plan.BakeDuration)
+	case !s.BakeEndsAt.IsZero() && s.Now.After(s.BakeEndsAt):
+		return fmt.Sprintf("The bake is over. %s is watched until the result is clear.", s.Version)
+	case s.Finding() == "":
+		return fmt.Sprintf("If that stays so, it passes at %s.", s.FormatDeadline(s.BakeEndsAt))
+	}
+	return fmt.Sprintf("It is watched until %s.", s.FormatDeadline(s.BakeEndsAt))
+}
+
+// DoesAutoRollbackComeFirst reports whether Bakewatch is expected to roll back before the question's deadline matters.
+func (s WatchStatus) DoesAutoRollbackComeFirst() bool {
+	q, expected := s.Question, s.AutoRollbackExpectedAt
+	staysLive := q.VoteTimeoutAction == rules.KeepOnVoteTimeout && q.EscalationLevel >= len(s.RulingOrEmpty().MatchedAuthority.Escalations)
+	return !expected.IsZero() && (staysLive || q.CurrentLevelDeadline.IsZero() || !expected.After(q.CurrentLevelDeadline))
+}
+
+// DescribeRequiredVotes returns "1 vote of oncall and 1 of owners, or 1 of managers".
+func DescribeRequiredVotes(q watcher.QuestionView) string {
+	text := rules.DescribeRequiredVotes(q.RequiredVotesByGroup)
+	for _, votes := range q.AlternativeQuorums {
+		text += ", or " + rules.DescribeRequiredVotes(votes)
+	}
+	number, groups, _ := strings.Cut(text, " of ")
+	if number == "1" {
+		return "1 vote of " + groups
+	}
+	return number + " votes of " + groups
+}
+
+// RollbackSpec returns how the plan rolls this deployment back.
+func (s WatchStatus) RollbackSpec() rules.RollbackSpec {
+	if s.Plan == nil || s.Deployment == nil {
+		return rules.RollbackSpec{}
+	}
+	rollback, _ := s.Plan.RollbackForStrategy(s.Deployment.Strategy)
+	return rollback
+}
+
+// outcomeTexts continue "checkout 2.4.0 (production)", and say what comes next. DescribeOutcome adds the
+// rollback's target.
+var outcomeTexts = map[watcher.WatchOutcome]struct{ headline, next string }{
+	watcher.OutcomePassed:                {" passed.", ""},
+	watcher.OutcomeRolledBack:            {" was rolled back.", ""},
+	watcher.OutcomeRollbackFailed:        {" couldn't be rolled back.", "Bakewatch does nothing more. Check which version is live, then deploy the right version yourself."},
+	watcher.OutcomeRollbackResultUnknown: {": The result of the rollback is unknown.", "Bakewatch does nothing more. Check which version is live, and deploy the right version yourself if needed."},
+	watcher.OutcomeKeptByVotes:           {" stays live by vote.", ""},
+	watcher.OutcomeBreachedButLeftLive:   {" stays live although a rule was breached.", "Bakewatch has stopped watching it. To replace it, deploy another version yourself."},
+	watcher.OutcomeUndecided:             {": The watch ended without a result.", "Bakewatch has stopped watching it. Check yourself whether it works."},
+	watcher.OutcomeSuperseded:            {" was replaced by a newer version.", ""},
+	watcher.OutcomeCancelled:             {" is no longer being watched.", ""},
+}
+
+// DescribeOutcome returns the end of a sentence that begins with the version, and what people must do, if anything.
+func (s WatchStatus) DescribeOutcome() (ending, next string) {
+	text, known := outcomeTexts[s.Outcome]
+	if !known {
+		text.headline = fmt.Sprintf(": The watch ended as %q. This version of Bakewatch doesn't know what that means.", s.Outcome)
+	}
+	if target := s.RollbackTarget; target != "" {
+		with := strings.NewReplacer("rolled back", "rolled back to "+target, "the rollback", "the rollback to "+target, "the right version", target)
+		text.headline, text.next = with.Replace(text.headline), with.Replace(text.next)
+	}
+	return text.headline, text.next
+}
+
+// DescribeProposedAction returns "roll back to 2.3.9", or what is run instead.
+func (s WatchStatus) DescribeProposedAction() string {
+	if fallback := s.RulingOrEmpty().FallbackExecutorName; fallback != "" {
+		return "run " + fallback
+	}
+	return "roll back to " + s.RollbackTarget
+}
+
+// DescribeEffectOfSilence continues "Without an answer, " for the open question.
+func (s WatchStatus) DescribeEffectOfSilence() string {
+	switch q, more := s.Question, s.RulingOrEmpty().MatchedAuthority.Escalations; {
+	case !q.IsVetoCountdown && q.EscalationLevel < len(more):
+		return "Bakewatch will also ask " + more[q.EscalationLevel].AddedGroup
+	case q.VoteTimeoutAction == rules.RollBackOnVoteTimeout:
+		return "Bakewatch will " + s.DescribeProposedAction()
+	}
+	return s.Version + " stays live"
+}
