@@ -14,8 +14,11 @@ import (
 // The labels of the links that Bakewatch adds to messages. All other links come from events.
 const (
 	AnswerLinkLabel  = "Answer here"
+	WatchLinkLabel   = "Open in Bakewatch"
 	RunbookLinkLabel = "runbook"
 )
+
+var ownLinkLabels = []string{AnswerLinkLabel, WatchLinkLabel, RunbookLinkLabel}
 
 // maxEventLinkLabelLength leaves room for the host where channels cut long labels.
 const maxEventLinkLabelLength = 40
@@ -30,7 +33,7 @@ func (m Message) WebLinks() []Link {
 	for _, label := range slices.Sorted(maps.Keys(m.Links)) {
 		switch parsed, err := url.Parse(m.Links[label]); {
 		case err != nil || parsed.Scheme != "https" && parsed.Scheme != "http" || parsed.Host == "":
-		case label == AnswerLinkLabel || label == RunbookLinkLabel:
+		case slices.Contains(ownLinkLabels, label):
 			own = append(own, Link{label, parsed.String()})
 		default:
 			label = TruncateText(cmp.Or(ToPrintableSingleLine(label), "link"), maxEventLinkLabelLength)
@@ -44,7 +47,8 @@ func (m Message) WebLinks() []Link {
 // punctuation, or with look-alike characters.
 func ResemblesOwnLinkLabel(label string) bool {
 	letters := toLowerLettersAndDigits(label)
-	for _, own := range [][]rune{toLowerLettersAndDigits(AnswerLinkLabel), toLowerLettersAndDigits(RunbookLinkLabel)} {
+	for _, ownLabel := range ownLinkLabels {
+		own := toLowerLettersAndDigits(ownLabel)
 		for start := range len(letters) - len(own) + 1 {
 			if resemblesWord(letters[start:], own) {
 				return true

@@ -14,6 +14,7 @@ import (
 // PrometheusServerConfig is a server to query. It can run in this process.
 type PrometheusServerConfig struct {
 	URL            string         `toml:"url" doc:"Address of the server, without /api."`
+	ExternalURL    string         `toml:"external_url" doc:"Address under which people reach it, for links. Default: url."`
 	IngestionDelay rules.Duration `toml:"settle" doc:"When all samples of an instant are visible. Use 60s for remote-write stores."`
 	QueryTimeout   rules.Duration `toml:"timeout" doc:"Per query."`
 	QueryLimits    QueryLimits    `toml:"limits" doc:"Limits for queries."`

@@ -84,6 +84,7 @@ type LaneView struct {
 	DamageReason           string       `json:"damaged,omitempty"`
 	// LiveMismatch is set while the executor names another version than LiveVersion.
 	LiveMismatch LiveVersionMismatch `json:"live_mismatch,omitzero"`
+	LastEntrySeq uint64              `json:"-"`
 }
 
 // WatchView is a watch as people see it. In lists, and once the journal has dropped the
@@ -145,4 +146,8 @@ type QuestionView struct {
 	AlternativeQuorums      []map[string]int        `json:"else,omitempty"` // also sufficient, since an escalation
 	Votes                   []authority.Vote        `json:"votes,omitempty"`
 	VoteTimeoutAction       rules.VoteTimeoutAction `json:"silence"`
+
+	// These don't leave the daemon.
+	State             *authority.Question `json:"-"` // says who may vote
+	JoinedQuestionSeq uint64              `json:"-"` // votes on that question count here too; 0: there is none
 }

@@ -29,8 +29,11 @@ func (w *Watch) ToView(lane rules.LaneID) WatchView {
 	if q := w.Question; q != nil {
 		deadline, _ := q.CurrentLevelDeadline()
 		view.Question = &QuestionView{
-			QuestionSeq: q.QuestionSeq, IsVetoCountdown: q.IsVetoCountdown, EscalationLevel: q.EscalationLevel, AskedAt: q.AskedAt, CurrentLevelDeliveredAt: q.CurrentLevelDeliveredAt, CurrentLevelDeadline: deadline,
+			State: q, QuestionSeq: q.QuestionSeq, IsVetoCountdown: q.IsVetoCountdown, EscalationLevel: q.EscalationLevel, AskedAt: q.AskedAt, CurrentLevelDeliveredAt: q.CurrentLevelDeliveredAt, CurrentLevelDeadline: deadline,
 			RequiredVotesByGroup: q.RequiredVotesByGroup(), AlternativeQuorums: q.AlternativeQuorums(), Votes: q.Votes, VoteTimeoutAction: w.Ruling.ActionOnVoteTimeout(),
+		}
+		if w.LinkedQuestion != nil {
+			view.Question.JoinedQuestionSeq = w.LinkedQuestion.QuestionSeq
 		}
 		if q.IsVetoCountdown {
 			view.Question.VoteTimeoutAction = rules.RollBackOnVoteTimeout
@@ -53,6 +56,30 @@ func (p PastWatch) ToView(lane rules.LaneID) WatchView {
 		EventID: p.EventID, WatchSeq: p.WatchSeq, Lane: lane, Version: p.Version, RollbackTarget: p.AttemptedRollbackTarget, Phase: PhaseClosed,
 		Outcome: p.Outcome, OpenedAt: p.OpenedAt, ClosedAt: p.ClosedAt, BreachedRuleName: p.BreachedRuleName, Reason: p.Reason, IsFalseAlarm: p.IsFalseAlarm,
 	}
+}
+
+// CompleteEndedWatchView adds what the journal still has about a watch that the ledger knows.
+func CompleteEndedWatchView(past WatchView, entries []Entry) WatchView {
+	w := RebuildWatchBeforeEnd(past, entries)
+	if w == nil {
+		return past // its first entries have expired
+	}
+	view := w.ToView(past.Lane)
+	view.Phase, view.Outcome, view.ClosedAt, view.Question = PhaseClosed, past.Outcome, past.ClosedAt, nil
+	view.AutoRollbackExpectedAt, view.LiveMismatch = time.Time{}, past.LiveMismatch
+	if past.Outcome == OutcomeRollbackFailed {
+		view.VerificationText = "" // the rollback was undone after it
+	}
+	view.RollbackTarget, view.BreachedRuleName, view.Reason, view.IsFalseAlarm = past.RollbackTarget, past.BreachedRuleName, past.Reason, past.IsFalseAlarm
+	// Entries from older versions of Bakewatch lack the final evaluations. Then those of the ruling
+	// are the best ones known.
+	if view.Evaluations = FindFinalEvaluations(past.WatchSeq, entries); view.Evaluations == nil {
+		view.Evaluations = w.Ruling.Evaluations
+	}
+	if w.Ruling.DecidingRuleName == "" {
+		view.Ruling = nil
+	}
+	return view
 }
 
 // RebuildWatchBeforeEnd returns a past watch as it was just before it closed, or nil if the journal has

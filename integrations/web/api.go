@@ -12,6 +12,7 @@ import (
 	"golang.org/x/time/rate"
 
 	"github.com/bakewatch/bakewatch/actions/authority"
+	"github.com/bakewatch/bakewatch/integrations/web/dashboard"
 	"github.com/bakewatch/bakewatch/watcher"
 )
 
@@ -27,6 +28,7 @@ var openAPIDocument []byte
 type APIAndPagesConfig struct {
 	// LocalDeskIfActiveReplica returns this replica's desk. On a standby, the error names the active replica.
 	LocalDeskIfActiveReplica func(context.Context) (watcher.Desk, error)
+	Dashboard                *dashboard.Dashboard
 	// WebConfigFile has the users and passwords; same as in ServerConfig.
 	WebConfigFile string
 	// TrustNamesFromLocalhost accepts a claimed name from this machine. It only matters if no
@@ -73,21 +75,31 @@ func NewAPIAndPageHandlers(cfg APIAndPagesConfig) MountedHandlers {
 		cfg.Log = slog.New(slog.DiscardHandler)
 	}
 	a := &apiServer{cfg, rate.NewLimiter(maxJournaledUnprovenVotesPerSecond, maxJournaledUnprovenVoteBurst)}
-	mounts := MountedHandlers{PasswordProtectedHandlers: map[string]http.Handler{APIPathPrefix: withBrowserProtection(a.newAPIMux(), writeProblem)}, SelfAuthenticatingHandlers: map[string]http.Handler{}}
+	api := withBrowserProtection(a.newAPIMux(), func(w http.ResponseWriter, _ *http.Request) { writeProblem(w, errCrossOrigin) })
+	mounts := MountedHandlers{
+		PasswordProtectedHandlers:  map[string]http.Handler{APIPathPrefix: api, votePattern: a.newPageHandler("answer", a.handlePageVote)},
+		SelfAuthenticatingHandlers: map[string]http.Handler{dashboard.AssetsPattern: http.HandlerFunc(dashboard.ServeAsset)},
+	}
+	for _, pattern := range dashboard.PagePatterns() {
+		mounts.PasswordProtectedHandlers[pattern] = a.newPageHandler("read", a.handleDashboardPage)
+	}
 	if cfg.LoadLinkSigner != nil {
-		mounts.SelfAuthenticatingHandlers[AnswerLinkPathPrefix] = withBrowserProtection(a.newAnswerLinkHandler(), writeErrorPage)
+		mounts.SelfAuthenticatingHandlers[AnswerLinkPathPrefix+"{token...}"] = a.newPageHandler("link", a.handleAnswerLink)
 	}
 	if cfg.LoginService != nil {
-		maps.Copy(mounts.SelfAuthenticatingHandlers, a.loginAndQuestionPageHandlers())
-		mounts.PasswordUnlessLoggedInMiddleware = a.newPasswordUnlessLoggedInMiddleware
+		maps.Copy(mounts.SelfAuthenticatingHandlers, a.loginPageHandlers())
+		mounts.LoginMiddlewares = map[string]LoginMiddleware{APIPathPrefix: a.newPasswordUnlessLoggedInMiddleware}
+		for _, pattern := range append(dashboard.PagePatterns(), votePattern) {
+			mounts.LoginMiddlewares[pattern] = a.newLoginRedirectMiddleware
+		}
 	}
 	return mounts
 }
 
 // withBrowserProtection rejects requests from pages of other sites. It also disables caching and content sniffing.
-func withBrowserProtection(h http.Handler, fail func(http.ResponseWriter, error)) http.Handler {
+func withBrowserProtection(h http.Handler, deny http.HandlerFunc) http.Handler {
 	origins := http.NewCrossOriginProtection()
-	origins.SetDenyHandler(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { fail(w, errCrossOrigin) }))
+	origins.SetDenyHandler(deny)
 	checked := origins.Handler(h)
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Cache-Control", "no-store")

@@ -115,6 +115,7 @@ func writeBasicAuthWebConfigFile(t *testing.T) string {
 func startAPIServerAndReturnURL(t *testing.T, d *fakeDesk, change func(*web.APIAndPagesConfig)) string {
 	t.Helper()
 	cfg := web.APIAndPagesConfig{
+		Dashboard:                newDashboardOfFakeDesk(d),
 		LocalDeskIfActiveReplica: func(context.Context) (watcher.Desk, error) { return d, nil },
 		IdentifyPersonByProof:    func(p authority.IdentityProof) (string, error) { return p.Subject, nil },
 	}

@@ -17,6 +17,7 @@ import (
 	"github.com/bakewatch/bakewatch/actions"
 	"github.com/bakewatch/bakewatch/actions/authority"
 	"github.com/bakewatch/bakewatch/integrations/web"
+	"github.com/bakewatch/bakewatch/integrations/web/dashboard"
 	"github.com/bakewatch/bakewatch/watcher"
 	"github.com/bakewatch/bakewatch/watcher/loop"
 )
@@ -360,19 +361,19 @@ func TestQuestionPage(t *testing.T) {
 		t.Helper()
 		sent := map[string]string{"Content-Type": "application/x-www-form-urlencoded"}
 		maps.Copy(sent, headers)
-		return b.sendRequest(t, "POST", web.LoggedInQuestionPagePathPrefix+"20", form, sent)
+		return b.sendRequest(t, "POST", dashboard.WatchPathPrefix+"20", form, sent)
 	}
-	if response, text := b.sendRequest(t, "GET", web.LoggedInQuestionPagePathPrefix+"20", "", nil); response.Header.Get("Location") != "http://127.0.0.1/login?next=%2Fquestion%2F20" {
+	if response, text := b.sendRequest(t, "GET", dashboard.WatchPathPrefix+"20", "", nil); response.Header.Get("Location") != "http://127.0.0.1/login?next=%2Fwatches%2F20" {
 		t.Errorf("GET without a login: %d %s", response.StatusCode, text)
 	}
 	if response, text := votes("question=23&choice=keep", nil); response.StatusCode != http.StatusUnauthorized || len(d.copyRecordedCalls()) > 0 {
 		t.Errorf("POST without a login: %d %s %q", response.StatusCode, text, d.copyRecordedCalls())
 	}
-	response, _ := b.openLoginCallbackURL(t, b.beginLoginAndReturnState(t, web.LoggedInQuestionPagePathPrefix+"20"), "code-of-ana")
-	if to := response.Header.Get("Location"); to != "http://127.0.0.1/question/20" {
+	response, _ := b.openLoginCallbackURL(t, b.beginLoginAndReturnState(t, dashboard.WatchPathPrefix+"20"), "code-of-ana")
+	if to := response.Header.Get("Location"); to != "http://127.0.0.1/watches/20" {
 		t.Fatalf("redirects to %q", to)
 	}
-	if _, text := b.sendRequest(t, "GET", web.LoggedInQuestionPagePathPrefix+"20", "", nil); !strings.Contains(text, `name="question" value="23"`) || !strings.Contains(text, `value="keep"`) || !strings.Contains(text, "You are logged in as ana.") {
+	if _, text := b.sendRequest(t, "GET", dashboard.WatchPathPrefix+"20", "", nil); !strings.Contains(text, `name="question" value="23"`) || !strings.Contains(text, `value="keep"`) || !strings.Contains(text, ">ana</a>") {
 		t.Error(text)
 	}
 	for form, status := range map[string]int{"choice=keep": 400, "question=x&choice=keep": 400, "question=23&choice=explode": 400, "question=23&choice=withdraw": 400, strings.Repeat("x", 20<<10): 400} {
@@ -383,11 +384,11 @@ func TestQuestionPage(t *testing.T) {
 	if response, _ := votes("question=23&choice=keep", map[string]string{"Sec-Fetch-Site": "same-site"}); response.StatusCode != http.StatusForbidden || len(d.copyRecordedCalls()) > 0 {
 		t.Fatalf("request from another site: %d %q", response.StatusCode, d.copyRecordedCalls())
 	}
-	if response, text := votes("question=23&choice=keep", nil); response.StatusCode != http.StatusOK || !slices.Equal(d.copyRecordedCalls(), []string{`answer 20 23 keep "" by oidc ana`}) || !strings.Contains(text, "You voted keep") {
+	if response, text := votes("question=23&choice=keep", nil); response.StatusCode != http.StatusOK || !slices.Equal(d.copyRecordedCalls(), []string{`answer 20 23 keep "" by oidc ana`}) || !strings.Contains(text, "You voted to keep") {
 		t.Errorf("%d %s %q", response.StatusCode, text, d.copyRecordedCalls())
 	}
 	d.returnedView.Question, d.returnedView.Phase = nil, watcher.PhaseBaking
-	if _, text := b.sendRequest(t, "GET", web.LoggedInQuestionPagePathPrefix+"20", "", nil); !strings.Contains(text, "There is no open question.") || strings.Contains(text, "<button") {
+	if _, text := b.sendRequest(t, "GET", dashboard.WatchPathPrefix+"20", "", nil); !strings.Contains(text, "checkout 2.4.0") || strings.Contains(text, "<button") {
 		t.Error(text)
 	}
 }

@@ -5,30 +5,25 @@ import (
 	"crypto/subtle"
 	"fmt"
 	"net/http"
-	"strings"
 	"time"
 
 	"github.com/bakewatch/bakewatch/actions"
+	"github.com/bakewatch/bakewatch/integrations/web/dashboard"
 )
 
 var errUnknownLoginAttempt = fmt.Errorf("%w: this login started in another browser, took more than 10 minutes, or was already used", errLoginRequired)
 
-// loginAndQuestionPageHandlers returns the pages that use a login, by pattern.
-func (a *apiServer) loginAndQuestionPageHandlers() map[string]http.Handler {
+// loginPageHandlers returns the pages to log in and out, by pattern.
+func (a *apiServer) loginPageHandlers() map[string]http.Handler {
 	pages := map[string]http.Handler{}
 	for pattern, page := range map[string]func(http.ResponseWriter, *http.Request) error{
 		"GET " + LoginPath: a.handleLogin, "GET " + LoginCallbackPath: a.handleLoginCallback, "POST " + LogoutPath: a.handleLogout,
-		"GET " + LoggedInQuestionPagePathPrefix + "{watch}": a.handleQuestionPageAndVote, "POST " + LoggedInQuestionPagePathPrefix + "{watch}": a.handleQuestionPageAndVote,
 	} {
-		pages[pattern] = withBrowserProtection(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		pages[pattern] = a.newPageHandler("login", func(w http.ResponseWriter, r *http.Request) error {
 			ctx, cancel := context.WithTimeout(r.Context(), apiRequestTimeout)
 			defer cancel()
-			r.Body = http.MaxBytesReader(w, r.Body, maxRequestBodyBytes)
-			if err := page(w, r.WithContext(ctx)); err != nil {
-				a.logErrorAndCountIfUnauthenticated("login", err)
-				writeErrorPage(w, err)
-			}
-		}), writeErrorPage)
+			return page(w, r.WithContext(ctx))
+		})
 	}
 	return pages
 }
@@ -64,9 +59,9 @@ func (a *apiServer) redirectOrShowLoggedIn(w http.ResponseWriter, r *http.Reques
 		http.Redirect(w, r, a.LoginService.absoluteURL(next), http.StatusFound)
 		return
 	}
-	renderPage(w, http.StatusOK, pageContent{
+	dashboard.WriteMessage(w, r, http.StatusOK, dashboard.Message{
 		Title: "You are logged in as " + person, Lines: []string{"This login expires on " + s.ExpiresAt.UTC().Format(time.RFC1123) + "."},
-		FormAction: strings.TrimPrefix(LogoutPath, "/"), Choices: []answerButton{{"log-out", "Log out"}},
+		HasLogoutButton: true,
 	})
 }
 
@@ -114,8 +109,8 @@ func (a *apiServer) loginAttemptOfCallback(r *http.Request) (attempt loginAttemp
 	return attempt, nil
 }
 
-func (a *apiServer) handleLogout(w http.ResponseWriter, _ *http.Request) error {
+func (a *apiServer) handleLogout(w http.ResponseWriter, r *http.Request) error {
 	a.LoginService.clearCookie(w, sessionCookieName)
-	renderPage(w, http.StatusOK, pageContent{Title: "You are logged out", Lines: []string{"You may still be logged in at the OpenID provider. If so, this browser can log in again without a password."}})
+	dashboard.WriteMessage(w, r, http.StatusOK, dashboard.Message{Title: "You are logged out", Lines: []string{"You may still be logged in at the OpenID provider. If so, this browser can log in again without a password."}})
 	return nil
 }

@@ -12,26 +12,24 @@ type MountedHandlers struct {
 	PasswordProtectedHandlers map[string]http.Handler
 	// SelfAuthenticatingHandlers never need the password, because they check a signature, a link or a login themselves.
 	SelfAuthenticatingHandlers map[string]http.Handler
-	// PasswordUnlessLoggedInMiddleware is optional. For the API, it serves requests with a valid login
-	// by inside, and others by password.
-	PasswordUnlessLoggedInMiddleware func(inside, password http.Handler) http.Handler
+	// LoginMiddlewares are for the PasswordProtectedHandlers that accept a login instead of a password.
+	LoginMiddlewares map[string]LoginMiddleware
 }
+
+// LoginMiddleware serves requests with a valid login by inside, and may leave others to password.
+type LoginMiddleware func(inside, password http.Handler) http.Handler
 
 // newPasswordHandlerWithExceptions bypasses the password for the SelfAuthenticatingHandlers. It decides by the pattern
 // that mux matches, so that an unusual path can't bypass it elsewhere.
 func (m MountedHandlers) newPasswordHandlerWithExceptions(mux *http.ServeMux, guarded http.Handler) http.Handler {
-	api := guarded
-	if m.PasswordUnlessLoggedInMiddleware != nil {
-		api = m.PasswordUnlessLoggedInMiddleware(mux, guarded)
-	}
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		_, pattern := mux.Handler(r)
 		_, open := m.SelfAuthenticatingHandlers[pattern]
 		switch {
 		case open:
 			mux.ServeHTTP(w, r)
-		case pattern == APIPathPrefix:
-			api.ServeHTTP(w, r)
+		case m.LoginMiddlewares[pattern] != nil:
+			m.LoginMiddlewares[pattern](mux, guarded).ServeHTTP(w, r)
 		default:
 			guarded.ServeHTTP(w, r)
 		}

@@ -22,7 +22,7 @@ func TestOnlySelfAuthenticatedHandlersNeedNoPassword(t *testing.T) {
 	}
 	cfg := web.APIAndPagesConfig{
 		LocalDeskIfActiveReplica: newFuncReturningFakeDesk(newDeskWithQuestion()), IdentifyPersonByProof: func(p authority.IdentityProof) (string, error) { return p.Subject, nil }, WebConfigFile: writeBasicAuthWebConfigFile(t),
-		LoadLinkSigner: func(context.Context) (*web.LinkSigner, error) { return links, nil }, LoginService: newLoginService(&fakeIdentityProvider{}),
+		Dashboard: newDashboardOfFakeDesk(newDeskWithQuestion()), LoadLinkSigner: func(context.Context) (*web.LinkSigner, error) { return links, nil }, LoginService: newLoginService(&fakeIdentityProvider{}),
 	}
 	const mounted = 299 // an otherwise unused status
 	reached := http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(mounted) })
@@ -41,9 +41,10 @@ func TestOnlySelfAuthenticatedHandlersNeedNoPassword(t *testing.T) {
 		{"GET", web.LoginPath, true},
 		{"GET", web.LoginCallbackPath, true},
 		{"POST", web.LogoutPath, true},
-		{"GET", web.LoggedInQuestionPagePathPrefix + "20", true},
-		{"POST", web.LoggedInQuestionPagePathPrefix + "20", true},
+		{"GET", "/assets/all.css", true},
 
+		{"GET", "/watches/20?password", false},
+		{"POST", "/watches/20?password", false},
 		{"GET", "/metrics", false},
 		{"GET", "/-/healthy", false},
 		{"GET", "/-/ready", false},

@@ -96,6 +96,9 @@ func (o *Owner) appendAndApplyEntryOrReloadLane(ctx context.Context, h *laneStat
 	}
 	h.Lane = h.WithEntryApplied(written)
 	o.publishLaneView(h)
+	if written.Kind != watcher.EntryVerdicts {
+		o.changeCount.Add(1)
+	}
 	if written.ClockStep != 0 {
 		h.watchEvaluator, h.liveVersionTracker = nil, nil // their instants are those of the old clock
 	}

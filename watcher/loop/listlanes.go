@@ -8,8 +8,24 @@ import (
 	"github.com/bakewatch/bakewatch/watcher"
 )
 
-// ListLanes implements watcher.Desk. It reads what the loop has published, so neither waits for the other.
+// ListLanes implements watcher.Desk. It leaves out what makes a long list large.
 func (o *Owner) ListLanes(context.Context) ([]watcher.LaneView, error) {
+	views, err := o.ListLanesInDetail()
+	for _, view := range views {
+		if w := view.OpenWatch; w != nil {
+			w.Plan, w.Deployment, w.Ruling = nil, nil, new(*w.Ruling)
+			w.Evaluations, w.Ruling.Evaluations = watcher.EvaluationsWithoutCurves(w.Evaluations), watcher.EvaluationsWithoutCurves(w.Ruling.Evaluations)
+		}
+	}
+	return views, err
+}
+
+// CountChanges returns how many entries were written, apart from the periodic verdicts. ListLanes shows them already.
+func (o *Owner) CountChanges() uint64 { return o.changeCount.Load() }
+
+// ListLanesInDetail is ListLanes with the plans, deployments and curves of open watches. It reads what the loop
+// has published, so neither waits for the other.
+func (o *Owner) ListLanesInDetail() ([]watcher.LaneView, error) {
 	select {
 	case <-o.inputClosedCh:
 		return nil, ErrNotActive

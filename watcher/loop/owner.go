@@ -101,7 +101,8 @@ type Owner struct {
 	Config
 	laneStatesByID            map[rules.LaneID]*laneState
 	featureFlagLanesByService map[rules.LaneID][]*laneState // by the lane without a flag
-	publishedLaneViews        sync.Map                      // watcher.LaneView by rules.LaneID, for any goroutine
+	changeCount               atomic.Uint64
+	publishedLaneViews        sync.Map // watcher.LaneView by rules.LaneID, for any goroutine
 	loopFunctionsCh           chan func(context.Context)
 	announcementsCh           chan announcement
 	slotsWithoutPlan          chan struct{} // see maxAnnouncementsWithoutPlan

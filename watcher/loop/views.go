@@ -56,39 +56,19 @@ func (o *Owner) completeEndedWatchView(ctx context.Context, past watcher.WatchVi
 	if err != nil {
 		o.Logger.Warn("reading an ended watch failed", "lane", past.Lane.String(), "watch", past.WatchSeq, "err", err)
 	}
-	w := watcher.RebuildWatchBeforeEnd(past, entries)
-	if w == nil {
-		return past // its first entries have expired
-	}
-	view := w.ToView(past.Lane)
-	view.Phase, view.Outcome, view.ClosedAt, view.Question = watcher.PhaseClosed, past.Outcome, past.ClosedAt, nil
-	view.AutoRollbackExpectedAt, view.LiveMismatch = time.Time{}, past.LiveMismatch
-	if past.Outcome == watcher.OutcomeRollbackFailed {
-		view.VerificationText = "" // the rollback was undone after it
-	}
-	view.RollbackTarget, view.BreachedRuleName, view.Reason, view.IsFalseAlarm = past.RollbackTarget, past.BreachedRuleName, past.Reason, past.IsFalseAlarm
-	// Entries from older versions of Bakewatch lack the final evaluations. Then those of the ruling
-	// are the best ones known.
-	if view.Evaluations = watcher.FindFinalEvaluations(past.WatchSeq, entries); view.Evaluations == nil {
-		view.Evaluations = w.Ruling.Evaluations
-	}
-	if w.Ruling.DecidingRuleName == "" {
-		view.Ruling = nil
-	}
-	return view
+	return watcher.CompleteEndedWatchView(past, entries)
 }
 
 func (h *laneState) viewWithoutDisarming() watcher.LaneView {
 	view := watcher.LaneView{
 		Lane: h.ID, LiveVersion: h.Ledger.LiveVersion, IsLiveVersionUnwatched: h.Ledger.IsLiveVersionUnwatched, QuarantinedVersions: h.Ledger.QuarantinedVersions, PastWatches: h.Ledger.PastWatches,
-		SuspendedReason: h.SuspendedReason, DamageReason: h.DamageReason, LiveMismatch: h.Ledger.LiveMismatch,
+		SuspendedReason: h.SuspendedReason, DamageReason: h.DamageReason, LiveMismatch: h.Ledger.LiveMismatch, LastEntrySeq: h.LastEntrySeq,
 	}
 	if h.OpenWatch != nil {
 		w := h.viewOfOpenWatchWithoutDisarming()
-		w.Plan, w.Deployment = nil, nil // ShowWatch returns them
-		ruling := *w.Ruling
-		ruling.Evaluations = watcher.EvaluationsWithoutCurves(ruling.Evaluations)
-		w.Evaluations, w.Ruling = watcher.EvaluationsWithoutCurves(w.Evaluations), &ruling
+		if h.watchEvaluator.isCurrentForWatch(h.OpenWatch) {
+			w.Evaluations = h.watchEvaluator.evaluationsWithCurves(w.Evaluations)
+		}
 		view.OpenWatch = &w
 	}
 	return view

@@ -4,13 +4,13 @@ import (
 	"context"
 	"fmt"
 	"maps"
-	"net/url"
 	"strings"
 	"time"
 
 	"github.com/bakewatch/bakewatch/actions"
 	"github.com/bakewatch/bakewatch/configs"
 	"github.com/bakewatch/bakewatch/integrations/web"
+	"github.com/bakewatch/bakewatch/integrations/web/dashboard"
 )
 
 // newLinkSigner signs personal links. All replicas share the key.
@@ -25,36 +25,32 @@ func (d *Daemon) newLinkSigner(ctx context.Context) (*web.LinkSigner, error) {
 // voteLinkTTL is longer than any question stays open.
 const voteLinkTTL = 7 * 24 * time.Hour
 
-// addVoteLink adds a link for voting to a question. If the channel reaches only one person, the
-// link identifies that person. Otherwise it leads to a page that requires a login. If that fails,
-// the question is sent without a link.
-func (d *Daemon) addVoteLink(ctx context.Context, channel configs.ChannelOrExecutorConfig, m actions.Message) actions.Message {
-	if m.Question == nil {
+// addWatchLink adds one link to the watch's page, if Bakewatch knows its own address. For a question in a channel
+// that reaches only one person, the link identifies that person.
+func (d *Daemon) addWatchLink(ctx context.Context, channel configs.ChannelOrExecutorConfig, m actions.Message) actions.Message {
+	if m.Watch == "" || d.cfg.DaemonConfigAtStart.HTTP.ExternalURL == "" {
 		return m
 	}
-	address, err := d.votePageURLForChannel(ctx, channel, *m.Question)
-	if err != nil {
-		d.cfg.Log.Error("sending a question without its link", "watch", m.Watch, "service", m.Service, "err", err)
-	}
-	if address == "" {
-		return m
+	label, address := actions.WatchLinkLabel, d.externalURLOfPath(dashboard.WatchPathPrefix+m.Watch)
+	if m.Question != nil {
+		label, address = actions.AnswerLinkLabel, d.votePageURLForChannel(ctx, channel, *m.Question)
 	}
 	links := map[string]string{}
 	maps.Copy(links, m.Links)
-	links[actions.AnswerLinkLabel] = address
+	links[label] = address
 	m.Links = links
 	return m
 }
 
-// votePageURLForChannel returns the address for voting; empty: there is none.
-func (d *Daemon) votePageURLForChannel(ctx context.Context, channel configs.ChannelOrExecutorConfig, asked actions.MessageQuestion) (string, error) {
+func (d *Daemon) votePageURLForChannel(ctx context.Context, channel configs.ChannelOrExecutorConfig, asked actions.MessageQuestion) string {
 	if every, has := channel.CommonChannelOptions.(*actions.CommonChannelOptions); has && every.RecipientName != "" {
-		return d.personalVotePageURL(ctx, every.RecipientName, asked)
+		address, err := d.personalVotePageURL(ctx, every.RecipientName, asked)
+		if err == nil {
+			return address
+		}
+		d.cfg.Log.Error("sending a question without its personal link", "watch", asked.WatchID, "err", err)
 	}
-	if d.identityProvider == nil {
-		return "", nil
-	}
-	return d.externalURLOfPath(web.LoggedInQuestionPagePathPrefix + url.PathEscape(asked.WatchID)), nil
+	return d.externalURLOfPath(dashboard.WatchPathPrefix + asked.WatchID)
 }
 
 // externalURLOfPath returns a path's address as people reach it.

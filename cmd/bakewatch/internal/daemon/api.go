@@ -18,6 +18,7 @@ import (
 func (d *Daemon) newAPIHandlers() web.MountedHandlers {
 	settings := d.cfg.DaemonConfigAtStart.HTTP
 	cfg := web.APIAndPagesConfig{
+		Dashboard:                d.newDashboard(),
 		LocalDeskIfActiveReplica: d.localDeskIfActiveReplica, WebConfigFile: settings.WebConfigFile, TrustNamesFromLocalhost: settings.TrustLocalRequests,
 		IdentifyPersonByProof: d.identifyPersonByProof, OnUnauthenticatedRequest: d.metrics.countUnauthenticatedRequest, RecordUnprovenVote: d.recordUnprovenVote, LoginService: d.newLoginService(), Log: d.cfg.Log,
 	}
@@ -27,8 +28,12 @@ func (d *Daemon) newAPIHandlers() web.MountedHandlers {
 	return web.NewAPIAndPageHandlers(cfg)
 }
 
-// localDeskIfActiveReplica returns the leader's Desk, or an error that says which replica is the leader.
 func (d *Daemon) localDeskIfActiveReplica(ctx context.Context) (watcher.Desk, error) {
+	return d.ownerIfActiveReplica(ctx)
+}
+
+// ownerIfActiveReplica returns an error on a standby, which says which replica is the leader.
+func (d *Daemon) ownerIfActiveReplica(ctx context.Context) (*loop.Owner, error) {
 	if owner := d.ownerOfAllLanesIfActive.Load(); owner != nil {
 		return owner, nil
 	}

@@ -237,7 +237,7 @@ func TestCallbacksAndLoginNeedNoPassword(t *testing.T) {
 	at := oidctest.StartFakeProvider(t, testLoginCallbackURL)
 	d, _ := startTestDaemon(t, writeAndLoadOIDCTestConfig(t, t.TempDir(), at, "web_config_file = 'web.yml'\n"))
 	open := slices.Sorted(maps.Keys(d.newHTTPHandlers().SelfAuthenticatingHandlers))
-	if want := []string{"/answer/", "GET /callback", "GET /login", "GET /question/{watch}", "POST /api/v1/pagerduty/webhook", "POST /api/v1/slack/actions", "POST /logout", "POST /question/{watch}"}; !slices.Equal(open, want) {
+	if want := []string{"/answer/{token...}", "GET /assets/", "GET /callback", "GET /login", "POST /api/v1/pagerduty/webhook", "POST /api/v1/slack/actions", "POST /logout"}; !slices.Equal(open, want) {
 		t.Errorf("paths without a password: %q", open)
 	}
 	for _, path := range []string{"/api/v1/pagerduty/webhook", "/api/v1/slack/actions"} {
@@ -293,7 +293,7 @@ func TestQuestionToOnePersonHasPersonalLink(t *testing.T) {
 	deployTestVersionAndAwaitWatch(t, d, "2.0")
 	channel, others := d.cfg.DaemonConfigAtStart.Channels["mail"], d.cfg.DaemonConfigAtStart.Channels["log"]
 	question := actions.Message{Watch: "7", Links: map[string]string{"runbook": "https://wiki.example"}, Question: &actions.MessageQuestion{WatchID: "7", QuestionSeq: 9}}
-	linked := d.addVoteLink(t.Context(), channel, question)
+	linked := d.addWatchLink(t.Context(), channel, question)
 	path, ours := strings.CutPrefix(linked.Links[actions.AnswerLinkLabel], "https://bakewatch.example")
 	if !ours || linked.Links["runbook"] == "" || len(question.Links) != 1 {
 		t.Fatalf("links %q, before %q", linked.Links, question.Links)
@@ -302,11 +302,11 @@ func TestQuestionToOnePersonHasPersonalLink(t *testing.T) {
 		t.Errorf("link to an unknown watch: %d %s", status, text)
 	}
 	for what, links := range map[string]map[string]string{
-		"a message without a question": d.addVoteLink(t.Context(), channel, actions.Message{Watch: "7"}).Links,
-		"a channel for several people": d.addVoteLink(t.Context(), others, actions.Message{Question: question.Question}).Links,
+		"a message without a question": d.addWatchLink(t.Context(), channel, actions.Message{Watch: "7"}).Links,
+		"a channel for several people": d.addWatchLink(t.Context(), others, actions.Message{Watch: "7", Question: question.Question}).Links,
 	} {
-		if links[actions.AnswerLinkLabel] != "" {
-			t.Errorf("%s has a link", what)
+		if !slices.Equal(slices.Collect(maps.Values(links)), []string{"https://bakewatch.example/watches/7"}) {
+			t.Errorf("%s links to %q, want only the watch", what, links)
 		}
 	}
 }

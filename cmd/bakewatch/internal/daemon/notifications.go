@@ -107,7 +107,7 @@ func (d *Daemon) notifyChannelAndRecordDelivery(ctx context.Context, owner *loop
 	audience, heard := messages.AudienceForChannel(channel, n.notificationChannelsOfWatch, audiences)
 	n.message, n.shouldSend = messages.AdaptToAudience(message, audience, e), heard
 	n.message.Cluster = d.cfg.DaemonConfigAtStart.ClusterName
-	n.message = d.addVoteLink(ctx, now.loadedConfig.DaemonConfig.Channels[channel], n.message)
+	n.message = d.addWatchLink(ctx, now.loadedConfig.DaemonConfig.Channels[channel], n.message)
 	if threader, ok := notifier.(actions.ThreadNotifier); ok && e.EffectiveWatchSeq() != 0 {
 		return d.notifyThreadAndUpdateOldMessages(ctx, n, threader)
 	}

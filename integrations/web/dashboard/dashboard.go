@@ -1,0 +1,103 @@
+package dashboard
+
+import (
+	"context"
+	"maps"
+	"net/http"
+	"slices"
+	"time"
+
+	lru "github.com/hashicorp/golang-lru/v2"
+
+	"github.com/bakewatch/bakewatch/rules"
+	"github.com/bakewatch/bakewatch/watcher"
+)
+
+// WatchPathPrefix and a watch's number are the path of its page.
+const WatchPathPrefix = "/watches/"
+
+const pageTimeout = 10 * time.Second
+
+type pageBuilder func(*Dashboard, pageRequest) (page, error)
+
+var pageBuildersByPattern = map[string]pageBuilder{
+	"GET /{$}":             (*Dashboard).buildNowPage,
+	"GET /watches/{watch}": (*Dashboard).buildWatchPage,
+}
+
+// Sources provide what the pages show. None of them may wait for the loop that judges deployments.
+type Sources struct {
+	// ListLanes returns all lanes, and their open watches with plan, deployment and curves.
+	ListLanes func(context.Context) ([]watcher.LaneView, error)
+	// ReadWatch returns the journal entries from a watch's first to the next watch's first, or watcher.ErrNotFound.
+	ReadWatch func(ctx context.Context, watch uint64) ([]watcher.Entry, error)
+	// CountChanges returns a number that grows when something happens to a watch.
+	CountChanges func(context.Context) (uint64, error)
+	// ListPlansInForce returns the current plans. The caller doesn't change them.
+	ListPlansInForce func() []rules.Plan
+	// QueryURL returns where people can run a query at one instant, or "".
+	QueryURL func(prometheusName, query string, at time.Time) string
+	// Now returns the time, in the zone that the pages show.
+	Now func() time.Time
+}
+
+// Viewer is who looks at a page. It decides which buttons are shown, never whether a vote counts.
+type Viewer struct {
+	Person       string // empty: not known
+	CanLogOut    bool
+	CanClaimName bool   // any name is believed, because the request comes from this machine
+	OnlyQuestion uint64 // set if the person is known by a link, which answers only this question
+	VoteRefusal  string // why the vote that led to this page didn't count, in full sentences
+}
+
+// Dashboard serves the pages. It is safe for concurrent use.
+type Dashboard struct {
+	Sources
+	recentlyReadWatches *lru.Cache[watchRevision, []watcher.Entry]
+}
+
+type pageRequest struct {
+	*http.Request
+	viewer Viewer
+	now    time.Time
+}
+
+// New returns a dashboard that shows the sources.
+func New(sources Sources) *Dashboard {
+	cache, _ := lru.New[watchRevision, []watcher.Entry](32) // fails only without a size
+	return &Dashboard{sources, cache}
+}
+
+// PagePatterns lists the pages as patterns of an http.ServeMux.
+func PagePatterns() []string { return slices.Sorted(maps.Keys(pageBuildersByPattern)) }
+
+// ServePage serves a request that matched one of PagePatterns. If it returns an error, it has written nothing.
+func (d *Dashboard) ServePage(w http.ResponseWriter, r *http.Request, viewer Viewer) error {
+	return d.servePageOrChanges(w, r, viewer, pageBuildersByPattern[r.Pattern])
+}
+
+// ServeWatchPage is ServePage for the page of a watch, under any path.
+func (d *Dashboard) ServeWatchPage(w http.ResponseWriter, r *http.Request, viewer Viewer, watch string) error {
+	r.SetPathValue("watch", watch)
+	return d.servePageOrChanges(w, r, viewer, (*Dashboard).buildWatchPage)
+}
+
+// servePageOrChanges has one address for both, so that whoever may see a page may also hear of changes.
+func (d *Dashboard) servePageOrChanges(w http.ResponseWriter, r *http.Request, viewer Viewer, build pageBuilder) error {
+	if r.Header.Get("Accept") == eventStreamType {
+		d.streamChanges(r.Context(), w)
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(r.Context(), pageTimeout)
+	defer cancel()
+	request := pageRequest{r.WithContext(ctx), viewer, d.Now()}
+	built, err := build(d, request)
+	if err != nil {
+		return err
+	}
+	status := http.StatusOK
+	if viewer.VoteRefusal != "" {
+		status = http.StatusUnprocessableEntity
+	}
+	return writePage(w, request, status, built)
+}

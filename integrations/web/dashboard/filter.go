@@ -1,0 +1,59 @@
+package dashboard
+
+import (
+	"maps"
+	"net/url"
+	"slices"
+	"strings"
+
+	"github.com/bakewatch/bakewatch/rules"
+	"github.com/bakewatch/bakewatch/watcher"
+)
+
+// laneFilter is what a page's address asks for, and what else could be chosen.
+type laneFilter struct {
+	Search, Owner, Environment string
+	Owners, Environments       []string
+}
+
+// IsSet reports whether it may leave anything out.
+func (f laneFilter) IsSet() bool { return f.Search+f.Owner+f.Environment != "" }
+
+func (d *Dashboard) filterLanes(lanes []watcher.LaneView, query url.Values) (f laneFilter, matching []watcher.LaneView) {
+	f = laneFilter{Search: strings.TrimSpace(query.Get("q")), Owner: query.Get("owner"), Environment: query.Get("environment")}
+	owners, environments := map[string]bool{f.Owner: true}, map[string]bool{f.Environment: true}
+	findOwner := newOwnerFinder(d.ListPlansInForce())
+	for _, lane := range lanes {
+		owner := findOwner(lane.Lane)
+		owners[owner], environments[lane.Lane.Environment] = true, true
+		if (f.Owner == "" || f.Owner == owner) && (f.Environment == "" || f.Environment == lane.Lane.Environment) && laneContainsText(lane, f.Search) {
+			matching = append(matching, lane)
+		}
+	}
+	f.Owners = withoutEmpty(slices.Sorted(maps.Keys(owners))...)
+	f.Environments = withoutEmpty(slices.Sorted(maps.Keys(environments))...)
+	return f, matching
+}
+
+func laneContainsText(lane watcher.LaneView, text string) bool {
+	version := lane.LiveVersion
+	if lane.OpenWatch != nil {
+		version = lane.OpenWatch.Version
+	}
+	return strings.Contains(strings.ToLower(lane.Lane.Service+" "+version+" "+lane.Lane.FeatureFlag), strings.ToLower(text))
+}
+
+func newOwnerFinder(plans []rules.Plan) func(rules.LaneID) string {
+	plansByService := make(map[string][]*rules.Plan, len(plans))
+	for i := range plans {
+		plansByService[plans[i].Service] = append(plansByService[plans[i].Service], &plans[i])
+	}
+	return func(lane rules.LaneID) string {
+		for _, plan := range plansByService[lane.Service] {
+			if plan.CoversEnvironment(lane.Environment) {
+				return plan.Owner
+			}
+		}
+		return ""
+	}
+}

@@ -1,0 +1,54 @@
+package dashboard
+
+import (
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/bakewatch/bakewatch/rules"
+	"github.com/bakewatch/bakewatch/rules/quantity"
+)
+
+// formatClock returns "02:15", or "3 Oct 02:15" if that is more than a day away.
+func formatClock(t, now time.Time) string {
+	if now.Sub(t).Abs() >= 24*time.Hour {
+		return t.In(now.Location()).Format("2 Jan 15:04")
+	}
+	return t.In(now.Location()).Format("15:04")
+}
+
+// formatDuration returns "40 s", "12 min", "5 h" or "3 days".
+func formatDuration(d time.Duration) string {
+	switch {
+	case d < 100*time.Second && d != time.Minute:
+		return fmt.Sprintf("%.0f s", max(d, 0).Seconds())
+	case d < 2*time.Hour:
+		return fmt.Sprintf("%.0f min", d.Minutes())
+	case d < 48*time.Hour:
+		return fmt.Sprintf("%.0f h", d.Hours())
+	}
+	return fmt.Sprintf("%.0f days", d.Hours()/24)
+}
+
+func formatCount(n int) string { return quantity.FormatNumber(float64(n)) }
+
+var longHashPattern = regexp.MustCompile(`([0-9a-f]{12})[0-9a-f]{20,}`)
+
+// shortenVersion cuts commits and digests to twelve digits.
+func shortenVersion(version string) string { return longHashPattern.ReplaceAllString(version, "$1") }
+
+// formatLanePlace returns "production" or "production, flag dark-mode".
+func formatLanePlace(lane rules.LaneID) string {
+	if lane.FeatureFlag == "" {
+		return lane.Environment
+	}
+	return lane.Environment + ", flag " + lane.FeatureFlag
+}
+
+func withoutEmpty(texts ...string) []string {
+	return slices.DeleteFunc(texts, func(text string) bool { return text == "" })
+}
+
+func joinSentences(sentences ...string) string { return strings.Join(withoutEmpty(sentences...), " ") }

@@ -1,0 +1,147 @@
+package dashboard
+
+import (
+	"cmp"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/bakewatch/bakewatch/rules"
+	"github.com/bakewatch/bakewatch/rules/quantity"
+	"github.com/bakewatch/bakewatch/watcher"
+	"github.com/bakewatch/bakewatch/watcher/messages"
+)
+
+// shownWatch is a watch with the texts that pages show about it.
+type shownWatch struct {
+	messages.WatchStatus
+	State state
+}
+
+func newShownWatch(view watcher.WatchView, now time.Time) *shownWatch {
+	view.Version, view.RollbackTarget = shortenVersion(view.Version), shortenVersion(view.RollbackTarget)
+	formatDeadline := func(t time.Time) string { return formatClock(t, now) }
+	return &shownWatch{messages.WatchStatus{WatchView: view, Now: now, FormatDeadline: formatDeadline}, stateOfWatch(&view)}
+}
+
+// Name returns "checkout 2.4.0".
+func (w *shownWatch) Name() string { return w.Lane.Service + " " + w.Version }
+
+// Place returns the environment and the feature flag.
+func (w *shownWatch) Place() string { return formatLanePlace(w.Lane) }
+
+// headline is the one sentence that people need, and the one or two that support it.
+type headline struct{ Sentence, Support string }
+
+// Headline says what is wrong and what it is compared with, or what became of the version.
+func (w *shownWatch) Headline() headline {
+	ruling, worst := w.RulingOrEmpty(), w.worstEvaluation()
+	switch {
+	case w.Outcome != "":
+		ending, _ := w.DescribeOutcome()
+		return headline{w.Name() + strings.TrimSuffix(ending, "."), shortenReason(w.Reason)}
+	case w.State == stateSuspended:
+		return headline{w.Name() + " isn’t being watched", w.LaneSuspendedReason}
+	case w.RollbackDecision != nil:
+		return headline{w.describeRollback(), w.Version + ": " + shortenReason(w.Reason)}
+	case w.Question != nil && ruling.PersonRollbackRequest != nil:
+		return headline{ruling.PersonRollbackRequest.RequestedBy + " wants to roll back " + w.Name(), "“" + ruling.PersonRollbackRequest.Reason + "”"}
+	case w.Question != nil && stateOfRule(worst) == stateWell:
+		return headline{w.Name() + " is well again", "When people were asked: " + shortenReason(w.Reason)}
+	case stateOfRule(worst) == stateBreached, stateOfRule(worst) == stateWorse:
+		return headline{w.describeSymptom(worst.Reason), joinSentences(w.describeComparisons(worst), describeDoubtAboutCause(ruling.BreachAttribution()))}
+	case w.Finding() != "":
+		_, more := messages.SplitFirstSentence(w.Finding())
+		return headline{w.describeSymptom(w.Finding()), joinSentences(more...)}
+	case stateOfRule(worst) == stateTooEarly:
+		return headline{w.Name() + " is being watched", "No problem was found so far."}
+	}
+	return headline{w.Name() + " is well so far", "No rule is breached."}
+}
+
+// worstEvaluation returns the rule that the headline is about.
+func (w *shownWatch) worstEvaluation() rules.Evaluation {
+	if len(w.Evaluations) == 0 {
+		return rules.Evaluation{}
+	}
+	return slices.MinFunc(w.Evaluations, w.compareEvaluationsWorstFirst)
+}
+
+func (w *shownWatch) compareEvaluationsWorstFirst(a, b rules.Evaluation) int {
+	return cmp.Or(compareTrueFirst(a.RuleName == w.BreachedRuleName, b.RuleName == w.BreachedRuleName), compareWorstFirst(stateOfRule(a), stateOfRule(b)))
+}
+
+func compareTrueFirst(a, b bool) int {
+	switch {
+	case a == b:
+		return 0
+	case a:
+		return -1
+	}
+	return 1
+}
+
+func (w *shownWatch) describeRollback() string {
+	switch fallback := w.RulingOrEmpty().FallbackExecutorName; {
+	case fallback != "":
+		return w.Name() + " can’t be rolled back, so Bakewatch runs " + fallback
+	case w.State == stateVerifying:
+		return w.Lane.Service + " is back on " + w.RollbackTarget
+	}
+	return w.Lane.Service + " goes back to " + w.RollbackTarget
+}
+
+var countsAtEndPattern = regexp.MustCompile(` \([\d,.]+ (of|in) [^()]+\)$`)
+
+// shortenReason returns the first sentence without its counts: "4.1% of requests fail."
+func shortenReason(reason string) string {
+	if reason == "" {
+		return ""
+	}
+	return countsAtEndPattern.ReplaceAllString(rules.FirstSentenceWithoutPeriod(reason), "") + "."
+}
+
+// describeSymptom returns "checkout 2.4.0 fails 4.1% of requests" or "checkout 2.4.0: 6 restarts".
+func (w *shownWatch) describeSymptom(reason string) string {
+	symptom := strings.TrimSuffix(shortenReason(reason), ".")
+	if share, fails := strings.CutSuffix(symptom, " fail"); fails {
+		return w.Name() + " fails " + share
+	}
+	return w.Name() + ": " + symptom
+}
+
+var sentenceFormatsByControl = map[rules.ControlGroupKind]string{
+	rules.ControlPreviousVersion:  "With %[2]s it is %[1]s in the same minutes.",
+	rules.ControlToggleOff:        "Without the feature it is %[1]s.",
+	rules.ControlBeforeDeployment: "Usually it is %[1]s.",
+	rules.ControlLastWeek:         "Last week it was %[1]s.",
+	rules.ControlLoadTest:         "In the load test it was %[1]s.",
+}
+
+// describeComparisons names the first control group that has data, and the limit.
+func (w *shownWatch) describeComparisons(e rules.Evaluation) string {
+	var control, limit string
+	for _, c := range slices.Backward(e.Comparisons) {
+		if format := sentenceFormatsByControl[c.ControlKind]; format != "" && c.MissingReason == "" {
+			level := quantity.Format(c.ControlLevelOrLimit, cmp.Or(quantity.Unit(c.Unit), quantity.UnitRatio))
+			control = fmt.Sprintf(format, level, cmp.Or(shortenVersion(w.Deployment.PreviousVersion), "the old version"))
+		}
+	}
+	if e.Limit != nil {
+		limit = "The limit is " + quantity.Format(*e.Limit, quantity.Unit(e.Unit)) + "."
+	}
+	return joinSentences(control, limit)
+}
+
+// describeDoubtAboutCause returns "" if a rollback is likely to help.
+func describeDoubtAboutCause(a rules.BreachAttribution) string {
+	switch {
+	case a.SharedOutage != nil:
+		return a.SharedOutage.String() + " Check what they share first."
+	case a.Cause == rules.CauseThisDeployment:
+		return ""
+	}
+	return rules.BreachAttribution{Cause: a.Cause, SuspectName: a.SuspectName}.String()
+}

@@ -1,0 +1,135 @@
+package dashboard
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/bakewatch/bakewatch/rules"
+	"github.com/bakewatch/bakewatch/watcher/messages"
+)
+
+// countdown is the time until the next step of a watch.
+type countdown struct {
+	EndsAt      time.Time
+	Left, Total time.Duration
+	Label       string // follows the time: "left to answer"
+}
+
+// Text returns "11 min 24 s", because "11:24" reads as a time of day. assets/live.js counts it down.
+func (c countdown) Text() string {
+	switch seconds := int(c.Left.Seconds()); {
+	case seconds < 60:
+		return fmt.Sprintf("%d s", seconds)
+	case seconds < 3600:
+		return fmt.Sprintf("%d min %02d s", seconds/60, seconds%60)
+	default:
+		return fmt.Sprintf("%d h %02d min", seconds/3600, seconds/60%60)
+	}
+}
+
+// Used returns how much of the time is over.
+func (c countdown) Used() time.Duration { return c.Total - c.Left }
+
+// Countdown returns nil if the time of the next step isn't known.
+func (w *shownWatch) Countdown() *countdown {
+	from, to, label := w.OpenedAt, w.BakeEndsAt, "left to watch"
+	switch q := w.Question; {
+	case w.Outcome != "", w.State == stateSuspended, w.State == stateRollingBack:
+		return nil
+	case w.State == stateVerifying:
+		from, to, label = w.VerificationEndsAt.Add(-time.Duration(w.RollbackSpec().VerifyTimeout)), w.VerificationEndsAt, "left to recover"
+	case q != nil && w.DoesAutoRollbackComeFirst():
+		from, to, label = q.AskedAt, w.AutoRollbackExpectedAt, "until the rollback"
+	case q != nil && q.IsVetoCountdown:
+		from, to, label = q.State.CurrentLevelAskedAt, q.CurrentLevelDeadline, "left to object"
+	case q != nil:
+		from, to, label = q.State.CurrentLevelAskedAt, q.CurrentLevelDeadline, "left to answer"
+	case !w.AutoRollbackExpectedAt.IsZero():
+		to, label = w.AutoRollbackExpectedAt, "until the rollback"
+	case w.Stage != nil:
+		from, to, label = w.Stage.StartedAt, w.Stage.BakeEndsAt, "left in this stage"
+	}
+	if to.IsZero() {
+		return nil
+	}
+	left := max(to.Sub(w.Now), 0).Truncate(time.Second)
+	return &countdown{to, left, max(to.Sub(from), left, time.Second).Truncate(time.Second), label}
+}
+
+// NextStep says what happens if no one does anything.
+func (w *shownWatch) NextStep() string {
+	switch {
+	case w.Outcome != "":
+		_, next := w.DescribeOutcome()
+		return next
+	case w.State == stateSuspended:
+		return "Bakewatch doesn’t act on this service until you restart it."
+	case w.Question != nil:
+		return w.describeSilence()
+	case w.State == stateRollingBack:
+		return "Next, Bakewatch checks that the service recovers. It notifies you if the rollback fails."
+	case w.State == stateVerifying:
+		return "Bakewatch notifies you if the service hasn’t recovered by " + w.FormatDeadline(w.VerificationEndsAt) + "."
+	}
+	return joinSentences(w.DescribeAutoRollbackForecast(), w.DescribeNextStep())
+}
+
+func (w *shownWatch) describeSilence() string {
+	q, forecast := w.Question, w.DescribeAutoRollbackForecast()
+	switch {
+	case w.DoesAutoRollbackComeFirst():
+		return forecast
+	case q.CurrentLevelDeadline.IsZero():
+		return joinSentences("No notification was delivered yet, so the time hasn’t started. Without an answer, "+w.DescribeEffectOfSilence()+".", forecast)
+	}
+	return joinSentences("Without an answer by "+w.FormatDeadline(q.CurrentLevelDeadline)+", "+w.DescribeEffectOfSilence()+".", forecast)
+}
+
+// Remarks says who decided what, and why Bakewatch does no more.
+func (w *shownWatch) Remarks() (remarks []string) {
+	switch {
+	case w.RollbackDecision != nil:
+		remarks = append(messages.DescribeWhoDecidedRollback(*w.RollbackDecision), w.VerificationText)
+	case w.Question == nil && w.Outcome == "":
+		remarks = w.ExplainWhyVersionStaysLive()
+	}
+	if w.IsFalseAlarm {
+		remarks = append(remarks, "It was reported as a false alarm.")
+	}
+	if w.DisarmedReason != "" && w.BreachedRuleName == "" {
+		remarks = append(remarks, "Rollbacks are disarmed: "+w.DisarmedReason)
+	}
+	return withoutEmpty(append(remarks, w.LiveMismatch.Text)...)
+}
+
+// SuggestedCommand returns what people may want to type next, with a comment, or "".
+func (w *shownWatch) SuggestedCommand() string {
+	switch {
+	case w.LiveMismatch.AnnounceCommand != "":
+		return "# To watch what is live:\n" + w.LiveMismatch.AnnounceCommand
+	case slices.Contains(failedRollbackOutcomes, w.Outcome):
+		return fmt.Sprintf("# To see how to roll back by hand:\nbakewatch show %d", w.WatchSeq)
+	case w.State == stateBreached && messages.CanPeopleRequestRollback(w.Ruling):
+		return fmt.Sprintf("# To ask for a rollback:\nbakewatch rollback %d --reason …", w.WatchSeq)
+	}
+	return ""
+}
+
+// Hint returns one short sentence for a list, or "" if the state says it all.
+func (w *shownWatch) Hint() string {
+	switch w.State {
+	case stateWell, stateTooEarly, stateRollingBack, stateVerifying:
+		return ""
+	case stateWorse:
+		return "Not a breach yet."
+	case stateBreached:
+		if w.RulingOrEmpty().Power == rules.PowerNone {
+			return "The rule is in shadow mode."
+		}
+		return shortenReason(joinSentences(w.DescribeAutoRollbackForecast(), joinSentences(w.Remarks()...)))
+	case stateBlind, stateNoData, stateLowTraffic:
+		return shortenReason(w.Finding())
+	}
+	return shortenReason(w.NextStep())
+}

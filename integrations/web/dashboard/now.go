@@ -1,0 +1,127 @@
+package dashboard
+
+import (
+	"cmp"
+	"math"
+	"slices"
+	"time"
+
+	"github.com/bakewatch/bakewatch/watcher"
+)
+
+// With these, the page stays small however many watches there are. The filter finds the others.
+const (
+	maxWatchesWithPlots = 20
+	maxWatchesAsLines   = 200
+	maxEndedWatches     = 50
+	maxBannerLines      = 10
+)
+
+const recentPeriod = 24 * time.Hour // not "today", which is empty at 2 a.m.
+
+type nowPage struct {
+	Filter                 laneFilter
+	FirstQuestion          *watchBanner
+	OtherQuestions         shortList[*shownWatch]
+	QuestionsOutsideFilter int
+	Problems               shortList[laneProblem]
+	RunningCount           int
+	RunningWithPlots       []*shownWatch
+	RunningAsLines         shortList[*shownWatch]
+	Ended                  shortList[endedWatch]
+}
+
+// shortList is the beginning of a list.
+type shortList[T any] struct {
+	Shown          []T
+	Omitted, Total int
+}
+
+func newShortList[T any](all []T, limit int) shortList[T] {
+	shown := all[:min(len(all), limit)]
+	return shortList[T]{shown, len(all) - len(shown), len(all)}
+}
+
+func (d *Dashboard) buildNowPage(r pageRequest) (page, error) {
+	allLanes, err := d.ListLanes(r.Context())
+	if err != nil {
+		return page{}, err
+	}
+	filter, lanes := d.filterLanes(allLanes, r.URL.Query())
+	questions, running := listOpenWatchesMostUrgentFirst(lanes, r)
+	plotted := min(len(running), maxWatchesWithPlots)
+	content := nowPage{
+		Filter:                 filter,
+		QuestionsOutsideFilter: countQuestions(allLanes) - countQuestions(lanes),
+		Problems:               newShortList(listLaneProblems(lanes, r.now), maxBannerLines),
+		RunningCount:           len(running),
+		RunningWithPlots:       running[:plotted],
+		RunningAsLines:         newShortList(running[plotted:], maxWatchesAsLines),
+		Ended:                  newShortList(listRecentlyEndedWatches(lanes, r.now), maxEndedWatches),
+	}
+	title := "Now"
+	if len(questions) > 0 {
+		title = questions[0].pageTitle()
+		content.FirstQuestion = new(newWatchBanner(questions[0], r, allLanes))
+		content.OtherQuestions = newShortList(questions[1:], maxBannerLines)
+	}
+	return page{Title: title, Section: "Now", UpdatesItself: true, templateName: "now", content: content}, nil
+}
+
+func listOpenWatchesMostUrgentFirst(lanes []watcher.LaneView, r pageRequest) (questions, running []*shownWatch) {
+	timeLeft := map[*shownWatch]time.Duration{}
+	for _, lane := range lanes {
+		if lane.OpenWatch == nil {
+			continue
+		}
+		w := newShownWatch(*lane.OpenWatch, r.now)
+		timeLeft[w] = math.MaxInt64
+		if c := w.Countdown(); c != nil {
+			timeLeft[w] = c.EndsAt.Sub(r.now)
+		}
+		if w.State == stateAsking {
+			questions = append(questions, w)
+		} else {
+			running = append(running, w)
+		}
+	}
+	slices.SortStableFunc(questions, func(a, b *shownWatch) int {
+		return cmp.Or(compareTrueFirst(a.canBeAnsweredBy(r.viewer.Person), b.canBeAnsweredBy(r.viewer.Person)), cmp.Compare(timeLeft[a], timeLeft[b]))
+	})
+	slices.SortStableFunc(running, func(a, b *shownWatch) int {
+		return cmp.Or(compareWorstFirst(a.State, b.State), cmp.Compare(timeLeft[a], timeLeft[b]))
+	})
+	return questions, running
+}
+
+func countQuestions(lanes []watcher.LaneView) (count int) {
+	for _, lane := range lanes {
+		if lane.OpenWatch != nil && lane.OpenWatch.Question != nil {
+			count++
+		}
+	}
+	return count
+}
+
+// endedWatch is cheap to sort. Only the few that are shown become a shownWatch.
+type endedWatch struct {
+	*watcher.PastWatch
+	lane *watcher.LaneView
+	now  time.Time
+}
+
+func (e endedWatch) Shown() *shownWatch { return newShownWatch(e.ToView(e.lane.Lane), e.now) }
+
+func listRecentlyEndedWatches(lanes []watcher.LaneView, now time.Time) (ended []endedWatch) {
+	for i := range lanes {
+		for j := range lanes[i].PastWatches {
+			if past := &lanes[i].PastWatches[j]; now.Sub(past.ClosedAt) < recentPeriod {
+				ended = append(ended, endedWatch{past, &lanes[i], now})
+			}
+		}
+	}
+	slices.SortFunc(ended, func(a, b endedWatch) int {
+		return cmp.Or(b.ClosedAt.Compare(a.ClosedAt), cmp.Compare(b.WatchSeq, a.WatchSeq))
+	})
+	return ended
+}

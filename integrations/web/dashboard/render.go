@@ -1,0 +1,80 @@
+package dashboard
+
+import (
+	"bytes"
+	"embed"
+	"errors"
+	"fmt"
+	"html/template"
+	"net/http"
+	"net/url"
+	"strings"
+	"time"
+)
+
+// contentSecurityPolicy allows nothing inline and nothing from other servers.
+const contentSecurityPolicy = "default-src 'none'; script-src 'self'; style-src 'self'; font-src 'self'; img-src 'self'; " +
+	"connect-src 'self'; form-action 'self'; base-uri 'self'; frame-ancestors 'none'"
+
+//go:embed templates
+var templateFiles embed.FS
+
+var templates = template.Must(template.New("").Funcs(template.FuncMap{
+	"assetsVersion": func() string { return assetsVersion },
+	"count":         formatCount,
+	"duration":      formatDuration,
+	"pathSegment":   url.PathEscape,
+	"version":       shortenVersion,
+}).ParseFS(templateFiles, "templates/*.html"))
+
+type page struct {
+	Title         string
+	Section       string // the entry of the navigation that it belongs to
+	UpdatesItself bool
+	templateName  string // defines <main id="main">
+	content       any    // the template's data
+}
+
+// pageFrame is the data of the templates "top" and "bottom".
+type pageFrame struct {
+	page
+	Viewer   Viewer
+	Now      time.Time
+	RootPath string // from this page to the first one
+	OwnPath  string // from there back
+}
+
+func writePage(w http.ResponseWriter, r pageRequest, status int, p page) error {
+	depth := strings.Count(strings.TrimPrefix(r.URL.EscapedPath(), "/"), "/")
+	frame := pageFrame{p, r.viewer, r.now, "./" + strings.Repeat("../", depth), "." + r.URL.RequestURI()}
+	var html bytes.Buffer
+	if err := errors.Join(
+		templates.ExecuteTemplate(&html, "top", frame),
+		templates.ExecuteTemplate(&html, p.templateName, p.content),
+		templates.ExecuteTemplate(&html, "bottom", frame),
+	); err != nil {
+		return fmt.Errorf("render the page %s: %w", p.templateName, err)
+	}
+	h := w.Header()
+	h.Set("Content-Type", "text/html; charset=utf-8")
+	h.Set("Content-Security-Policy", contentSecurityPolicy)
+	h.Set("Referrer-Policy", "same-origin") // with no-referrer, browsers send "Origin: null" with the page's own form
+	h.Set("X-Robots-Tag", "noindex")
+	w.WriteHeader(status)
+	_, _ = html.WriteTo(w)
+	return nil
+}
+
+// Message is a page with a few sentences, such as an error.
+type Message struct {
+	Title           string
+	Lines           []string
+	HasLogoutButton bool
+}
+
+// WriteMessage responds with the message and this HTTP status.
+func WriteMessage(w http.ResponseWriter, r *http.Request, status int, m Message) {
+	if writePage(w, pageRequest{Request: r, now: time.Now()}, status, page{Title: m.Title, templateName: "message", content: m}) != nil {
+		http.Error(w, m.Title, status)
+	}
+}

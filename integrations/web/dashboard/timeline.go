@@ -1,0 +1,91 @@
+package dashboard
+
+import (
+	"cmp"
+	"fmt"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/bakewatch/bakewatch/actions"
+	"github.com/bakewatch/bakewatch/actions/authority"
+	"github.com/bakewatch/bakewatch/rules"
+	"github.com/bakewatch/bakewatch/watcher"
+	"github.com/bakewatch/bakewatch/watcher/messages"
+)
+
+type timelineItem struct {
+	Clock, Text, Authority string
+	Tense                  string // "present", "ahead", or empty for the past
+}
+
+// buildTimeline tells what happened and, while the watch is open, what comes next.
+func (w *shownWatch) buildTimeline(entries []watcher.Entry) (items []timelineItem) {
+	for _, e := range entries {
+		if text := w.describeEntry(e); text != "" {
+			items = append(items, timelineItem{Clock: e.At.In(w.Now.Location()).Format("15:04"), Text: shortenVersion(text), Authority: w.describeAuthority(e)})
+		}
+	}
+	if c := w.Countdown(); c != nil && items != nil {
+		items = append(items, timelineItem{Clock: w.FormatDeadline(w.Now), Text: "Now", Tense: "present"})
+		if c.Left > 0 {
+			items = append(items, timelineItem{Clock: w.FormatDeadline(c.EndsAt), Text: w.NextStep(), Tense: "ahead"})
+		}
+	}
+	return items
+}
+
+// describeEntry returns "" for routine, and for what belongs to other watches.
+func (w *shownWatch) describeEntry(e watcher.Entry) string {
+	switch delivery := e.NotificationDelivery; {
+	case e.Seq == w.WatchSeq && e.Deployment != nil:
+		return cmp.Or(e.Deployment.DeployedBy, "Someone") + " deployed " + w.Version + "."
+	case !slices.Contains([]uint64{e.WatchSeq, e.NotedEndedWatchSeq, e.SupersededWatchSeq()}, w.WatchSeq), e.Kind == watcher.EntryVerdicts:
+		return ""
+	case delivery != nil && delivery.FailureReason != "":
+		return "A notification to " + delivery.Channel + " failed."
+	case delivery != nil && delivery.Audience == actions.AudiencePage:
+		return "People were paged through " + delivery.Channel + "."
+	case delivery != nil:
+		return ""
+	}
+	return messages.DescribeEntry(e)
+}
+
+var identityTextsByMethod = map[authority.AuthMethod]string{
+	authority.AuthClaimedLocalName: "name, on a trusted connection", authority.AuthSignature: "signature", authority.AuthBasic: "password",
+	authority.AuthOIDC: "login", authority.AuthSignedLink: "personal link", authority.AuthSlack: "Slack", authority.AuthPagerDuty: "PagerDuty",
+}
+
+// describeAuthority says what gave Bakewatch or a person the right to it.
+func (w *shownWatch) describeAuthority(e watcher.Entry) string {
+	if e.Kind == watcher.EntryVoted && e.Vote != nil {
+		return "Identified by " + cmp.Or(identityTextsByMethod[e.Vote.Proof.Method], string(e.Vote.Proof.Method)) + "."
+	}
+	if e.Ruling == nil || e.Ruling.DecidingRuleName == "" || e.Ruling.AuthorityIndex < 0 || w.Plan == nil {
+		return ""
+	}
+	clause := e.Ruling.MatchedAuthority
+	text := fmt.Sprintf("Authority %d of %s: %s", e.Ruling.AuthorityIndex+1, filepath.Base(w.Plan.File), clause.Power)
+	if clause.Power != rules.PowerAuto && len(clause.RequiredVotesByGroup) > 0 {
+		text += ", " + rules.DescribeRequiredVotes(clause.RequiredVotesByGroup)
+	}
+	return text + "."
+}
+
+type suspect struct{ Name, Likelihood, Reasons string }
+
+// listSuspects returns what may have caused the breach, the most likely first.
+func (w *shownWatch) listSuspects() []suspect {
+	a := w.RulingOrEmpty().BreachAttribution()
+	reasons := strings.Join(a.Reasons, " ")
+	switch a.Cause {
+	case rules.CauseThisDeployment:
+		return []suspect{{w.Name(), "likely", reasons}}
+	case rules.CauseUnknown:
+		return []suspect{{w.Name(), "can’t tell", reasons}}
+	case rules.CauseOtherDeployment, rules.CauseDependency, rules.CauseAffectsAllVersions:
+		return []suspect{{cmp.Or(a.SuspectName, "Something that affects all versions"), "likely", reasons}, {w.Name(), "unlikely", ""}}
+	}
+	return nil
+}

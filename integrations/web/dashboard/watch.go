@@ -1,0 +1,103 @@
+package dashboard
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/bakewatch/bakewatch/actions"
+	"github.com/bakewatch/bakewatch/watcher"
+	"github.com/bakewatch/bakewatch/watcher/messages"
+)
+
+// timelineTimeout is how long a question may wait for its timeline.
+const timelineTimeout = time.Second
+
+type watchPage struct {
+	Banner   watchBanner
+	Rules    []shownRule
+	Timeline []timelineItem // nil: the journal can't be read, or has dropped the entries
+	Suspects []suspect
+	Links    []actions.Link
+}
+
+func (d *Dashboard) buildWatchPage(r pageRequest) (page, error) {
+	lanes, err := d.ListLanes(r.Context())
+	if err != nil {
+		return page{}, err
+	}
+	view, entries, err := d.loadWatch(r.Context(), lanes, r.PathValue("watch"))
+	if err != nil {
+		return page{}, err
+	}
+	w := newShownWatch(view, r.now)
+	content := watchPage{Banner: newWatchBanner(w, r, lanes), Rules: w.Rules(), Timeline: w.buildTimeline(entries), Suspects: w.listSuspects()}
+	if view.Plan != nil {
+		content.Links = actions.Message{Links: messages.LinksOfDeployment(*view.Deployment, *view.Plan)}.WebLinks()
+		for i, rule := range content.Rules {
+			content.Rules[i].QueryURL = d.QueryURL(view.Plan.PrometheusName, rule.PromQL, rule.EvaluatedInstant)
+		}
+	}
+	return page{Title: w.pageTitle(), UpdatesItself: true, templateName: "watch", content: content}, nil
+}
+
+// loadWatch returns a watch with its journal entries. If a lane still knows the watch, it does without them rather than fail.
+func (d *Dashboard) loadWatch(ctx context.Context, lanes []watcher.LaneView, number string) (watcher.WatchView, []watcher.Entry, error) {
+	seq, err := strconv.ParseUint(number, 10, 64)
+	if err != nil || seq == 0 {
+		return watcher.WatchView{}, nil, fmt.Errorf("%w: %q is not the number of a watch", watcher.ErrNotFound, number)
+	}
+	view, lane := findWatchInLanes(lanes, seq)
+	if view != nil && view.Outcome == "" {
+		ctx, cancel := context.WithTimeout(ctx, timelineTimeout)
+		defer cancel()
+		entries, _ := d.readWatchCached(ctx, watchRevision{seq, lane.LastEntrySeq})
+		return *view, entries, nil
+	}
+	entries, err := d.readWatchCached(ctx, watchRevision{seq, lane.LastEntrySeq})
+	if view == nil && err != nil {
+		return watcher.WatchView{}, nil, err
+	}
+	if view == nil { // a lane remembers only its last watches
+		then := watcher.RebuildLane(entries[0].Lane, entries)
+		view, _ = findWatchInLanes([]watcher.LaneView{{Lane: then.ID, PastWatches: then.Ledger.PastWatches}}, seq)
+	}
+	if view == nil {
+		return watcher.WatchView{}, nil, fmt.Errorf("%w: the journal doesn't say how watch %d ended", watcher.ErrNotFound, seq)
+	}
+	return watcher.CompleteEndedWatchView(*view, entries), entries, nil
+}
+
+func findWatchInLanes(lanes []watcher.LaneView, seq uint64) (*watcher.WatchView, watcher.LaneView) {
+	for _, lane := range lanes {
+		if lane.OpenWatch != nil && lane.OpenWatch.WatchSeq == seq {
+			return lane.OpenWatch, lane
+		}
+		if i := slices.IndexFunc(lane.PastWatches, func(p watcher.PastWatch) bool { return p.WatchSeq == seq }); i >= 0 {
+			view := lane.PastWatches[i].ToView(lane.Lane)
+			if lane.OpenWatch == nil && i == len(lane.PastWatches)-1 {
+				view.LiveMismatch = lane.LiveMismatch
+			}
+			return &view, lane
+		}
+	}
+	return nil, watcher.LaneView{}
+}
+
+// watchRevision names a watch's entries as long as its lane gets no new one.
+type watchRevision struct{ watch, lastEntryOfLane uint64 }
+
+// readWatchCached keeps open pages from reading the journal at every update.
+func (d *Dashboard) readWatchCached(ctx context.Context, revision watchRevision) ([]watcher.Entry, error) {
+	if entries, ok := d.recentlyReadWatches.Get(revision); ok {
+		return entries, nil
+	}
+	entries, err := d.ReadWatch(ctx, revision.watch)
+	if err != nil {
+		return nil, err
+	}
+	d.recentlyReadWatches.Add(revision, entries)
+	return entries, nil
+}

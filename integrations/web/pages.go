@@ -1,0 +1,136 @@
+package web
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/url"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/bakewatch/bakewatch/actions/authority"
+	"github.com/bakewatch/bakewatch/integrations/web/dashboard"
+	"github.com/bakewatch/bakewatch/watcher"
+)
+
+const votePattern = "POST " + dashboard.WatchPathPrefix + "{watch}"
+
+// claimedNameCookieName is for pages what claimedPersonHeader is for the API. The parameter "as" sets it.
+const claimedNameCookieName = "bakewatch-as"
+
+// pageVoteChoices are the answers that have a button.
+var pageVoteChoices = []authority.VoteChoice{authority.ChoiceRollBack, authority.ChoiceKeepVersion, authority.ChoiceMoreVotingTime}
+
+// newPageHandler shows an error of serve as a page. method names the requests in logs and metrics.
+func (a *apiServer) newPageHandler(method string, serve func(http.ResponseWriter, *http.Request) error) http.Handler {
+	return withBrowserProtection(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		r.Body = http.MaxBytesReader(w, r.Body, maxRequestBodyBytes)
+		if err := serve(w, r); err != nil {
+			a.logErrorAndCountIfUnauthenticated(method, err)
+			writeErrorPage(w, r, err)
+		}
+	}), func(w http.ResponseWriter, r *http.Request) { writeErrorPage(w, r, errCrossOrigin) })
+}
+
+func (a *apiServer) handleDashboardPage(w http.ResponseWriter, r *http.Request) error {
+	if name := r.URL.Query().Get("as"); name != "" && a.believesClaimedNames(r) {
+		http.SetCookie(w, &http.Cookie{Name: claimedNameCookieName, Value: url.QueryEscape(name), Path: "/", HttpOnly: true, SameSite: http.SameSiteLaxMode})
+		http.Redirect(w, r, r.URL.EscapedPath(), http.StatusSeeOther)
+		return nil
+	}
+	return a.Dashboard.ServePage(w, r, a.identifyViewer(r))
+}
+
+// handlePageVote votes on the question that the form names, so that an old page can't answer a newer one.
+func (a *apiServer) handlePageVote(w http.ResponseWriter, r *http.Request) error {
+	by, err := a.authenticatePageRequest(r)
+	if err != nil {
+		return err
+	}
+	question, err := strconv.ParseUint(r.PostFormValue("question"), 10, 64)
+	if err != nil || question == 0 {
+		return fmt.Errorf("%w: the form doesn't name a question", errInvalidRequest)
+	}
+	viewer, watch := a.identifyViewer(r), r.PathValue("watch")
+	if viewer.VoteRefusal, err = a.recordPageVote(r, watch, question, by); err != nil {
+		return err
+	}
+	return a.Dashboard.ServeWatchPage(w, r, viewer, watch)
+}
+
+// recordPageVote returns a refusal as a sentence, because the voter then needs to see the watch, not an error.
+func (a *apiServer) recordPageVote(r *http.Request, watch string, question uint64, by authority.IdentityProof) (refusal string, err error) {
+	choice := authority.VoteChoice(r.PostFormValue("choice"))
+	if !slices.Contains(pageVoteChoices, choice) {
+		return "", fmt.Errorf("%w: the choice must be roll-back, keep or looking, not %q", errInvalidRequest, choice)
+	}
+	ctx, cancel := context.WithTimeout(r.Context(), apiRequestTimeout)
+	defer cancel()
+	desk, err := a.LocalDeskIfActiveReplica(ctx)
+	if err != nil {
+		return "", err
+	}
+	_, err = desk.RecordVote(ctx, watcher.WatchRef{NumberEventIDOrService: watch}, authority.Vote{QuestionSeq: question, Choice: choice, Proof: by})
+	if errors.Is(err, watcher.ErrRefused) && !errors.Is(err, authority.ErrIdentityNotProven) {
+		return "Your answer was " + err.Error() + ".", nil
+	}
+	return "", err
+}
+
+// identifyViewer chooses which buttons a page shows. It doesn't hash the password again: the server has checked it,
+// and a vote is authenticated by itself.
+func (a *apiServer) identifyViewer(r *http.Request) dashboard.Viewer {
+	user, _, hasPassword := r.BasicAuth()
+	by := authority.IdentityProof{Method: authority.AuthBasic, Subject: user}
+	if !hasPassword || !a.isPasswordRequired() {
+		by, _ = a.authenticatePageRequest(r) // without a proof, the viewer has no name
+	}
+	person, _ := a.IdentifyPersonByProof(by)
+	return dashboard.Viewer{Person: person, CanLogOut: by.Method == authority.AuthOIDC, CanClaimName: a.believesClaimedNames(r)}
+}
+
+func (a *apiServer) authenticatePageRequest(r *http.Request) (authority.IdentityProof, error) {
+	if cookie, err := r.Cookie(claimedNameCookieName); err == nil && a.believesClaimedNames(r) {
+		name, _ := url.QueryUnescape(cookie.Value)
+		return authority.NewClaimedLocalNameProof(name), nil
+	}
+	return a.authenticateRequest(r)
+}
+
+func (a *apiServer) believesClaimedNames(r *http.Request) bool {
+	return a.TrustNamesFromLocalhost && a.LoginService == nil && !a.isPasswordRequired() && checkRequestIsLocal(r) == nil
+}
+
+// newLoginRedirectMiddleware sends browsers to the OpenID provider. Where there are passwords too, the parameter
+// "password" makes the browser ask for one, which also works while the provider is down.
+func (a *apiServer) newLoginRedirectMiddleware(inside, password http.Handler) http.Handler {
+	return a.newPasswordUnlessLoggedInMiddleware(inside, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		switch _, _, hasPassword := r.BasicAuth(); {
+		case a.isPasswordRequired() && (hasPassword || r.URL.Query().Has("password")):
+			password.ServeHTTP(w, r)
+		case r.Method == http.MethodPost, cmp.Or(r.Header.Get("Sec-Fetch-Mode"), "navigate") != "navigate":
+			// Browsers let neither a form nor an update follow a redirect to the provider.
+			writeErrorPage(w, r, fmt.Errorf("%w anymore: open this page again", errLoginRequired))
+		default:
+			http.Redirect(w, r, a.LoginService.absoluteURL(LoginPath+"?next="+url.QueryEscape(r.URL.RequestURI())), http.StatusSeeOther)
+		}
+	}))
+}
+
+// writeErrorPage hides the details of internal errors, because anyone can open a page.
+func writeErrorPage(w http.ResponseWriter, r *http.Request, err error) {
+	p := newProblem(err)
+	lines := []string{"Error: " + p.Detail + ".", p.Hint}
+	switch {
+	case p.Status == http.StatusInternalServerError:
+		lines = lines[1:]
+	case p.Status == http.StatusServiceUnavailable && r.Method == http.MethodGet:
+		w.Header().Set("Refresh", "5")
+	case strings.Contains(p.Hint, APIPathPrefix):
+		lines = lines[:1]
+	}
+	dashboard.WriteMessage(w, r, p.Status, dashboard.Message{Title: p.Title, Lines: lines})
+}
