@@ -37,7 +37,7 @@ func newMeasuringRule(name string, measure func(value float64) float64) scripted
 
 func newMeasuringHarness(authorities ...rules.AuthorityClause) *ownerHarness {
 	return &ownerHarness{
-		fakeServiceAndPrometheus:   &fakeServiceAndPrometheus{badVersions: []string{"2.4.0"}},
+		fakeServiceAndPrometheus:   &fakeServiceAndPrometheus{badVersions: []string{"1.2.0", "2.4.0"}},
 		plan:                       watchertest.NewPlan(func(p *rules.Plan) { p.Authorities = authorities }),
 		modifyConfigOfEveryReplica: withRulesInsteadOfPlan(newMeasuringRule("errors", math.Abs)),
 	}
@@ -49,7 +49,7 @@ func (s *ownerHarness) journaledCurve(watch uint64) *rules.Curve {
 
 func TestCurveShowsTheRecoveryEvenAfterARestart(t *testing.T) {
 	runHarnessTest(t, newMeasuringHarness(rules.AuthorityClause{Power: rules.PowerAuto}), func(s *ownerHarness) {
-		s.deployAndPass("2.3.9")
+		s.deployAndPass("1.1.0")
 		s.deployBadVersionUntil("done")
 		s.restartLastReplica()
 		s.advanceFakeTime(10 * time.Minute)
