@@ -88,3 +88,9 @@ func stateOfWatch(w *watcher.WatchView) state {
 	}
 	return slices.MinFunc(states, compareWorstFirst)
 }
+
+var pastStatesOfRules = map[state]state{
+	stateWell: {"passed", "No breach"}, stateBreached: {"worse", "Was breached"}, stateTooEarly: {"quiet", "No verdict"},
+}
+
+func (s state) inPastTense() state { return cmp.Or(pastStatesOfRules[s], s) }

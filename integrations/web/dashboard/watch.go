@@ -67,7 +67,9 @@ func (d *Dashboard) loadWatch(ctx context.Context, lanes []watcher.LaneView, num
 	if view == nil {
 		return watcher.WatchView{}, nil, fmt.Errorf("%w: the journal doesn't say how watch %d ended", watcher.ErrNotFound, seq)
 	}
-	return watcher.CompleteEndedWatchView(*view, entries), entries, nil
+	ended := watcher.CompleteEndedWatchView(*view, entries)
+	ended.Evaluations = watcher.EvaluationsWithJournaledCurves(ended.Evaluations, seq, entries)
+	return ended, entries, nil
 }
 
 func findWatchInLanes(lanes []watcher.LaneView, seq uint64) (*watcher.WatchView, watcher.LaneView) {
