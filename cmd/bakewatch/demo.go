@@ -28,7 +28,7 @@ The demo prints the address of its dashboard, which also shows a simulated month
 runs until you press Ctrl-C. With --once, it skips the month and exits after both deployments.
 
 With --ask, you decide: answer on the dashboard, or type r to roll back, k to keep the version or l
-for more time, then Enter. Without an answer within 10m (1m with --once), the version stays live.
+for more time, then Enter. Without an answer within 5m (1m with --once), the version stays live.
 
 With --once or --output json, it exits 1 if something didn't go as expected.`,
 		Example: "  bakewatch demo --bad latency\n  bakewatch demo --ask\n  bakewatch demo --bad none --outage\n" +

@@ -33,7 +33,7 @@ const demoVoterName = "you"
 
 // The time to answer.
 const (
-	defaultVoteTimeout       = 10 * time.Minute
+	defaultVoteTimeout       = 5 * time.Minute
 	voteTimeoutBeforeExit    = time.Minute // a script may be waiting
 	voteTimeoutIfNobodyVotes = 3 * time.Second
 )
