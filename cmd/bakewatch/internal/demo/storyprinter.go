@@ -135,6 +135,9 @@ func (s *storyPrinter) printEvaluations(evaluations []rules.Evaluation) {
 func (s *storyPrinter) printQuestion(m actions.Message) {
 	s.printLine("Question: %s", m.Title)
 	s.printDetails(m.Lines...)
+	if link := m.Links[actions.AnswerLinkLabel]; link != "" {
+		s.printDetails("Answer in the browser: " + link + "?as=" + demoVoterName)
+	}
 }
 
 func (s *storyPrinter) printDashboardAddress(address string) {
