@@ -82,6 +82,8 @@ type Message struct {
 	At              time.Time         `json:"at"`
 	Links           map[string]string `json:"links,omitempty"`
 	Question        *MessageQuestion  `json:"question,omitempty"`
+	// Plot shows the breached rule; nil: there is none.
+	Plot *Image `json:"-"`
 }
 
 // SupersededWatch is a watch that ended because another was opened.

@@ -46,7 +46,7 @@ func (c *channel) Describe() string {
 // Notify sends the message to all recipients. The receipt is its Message-ID. If the server rejects only some of the
 // recipients, they are logged and the others get the mail.
 func (c *channel) Notify(ctx context.Context, key string, m actions.Message) (string, error) {
-	id, text, err := c.composeMail(key, m, time.Now())
+	id, text, err := c.composeMail(ctx, key, m, time.Now())
 	if err != nil {
 		return "", actions.MarkErrorPermanent(fmt.Errorf("compose the mail: %s", c.redactor.RedactedExcerpt(err.Error(), 200)))
 	}

@@ -3,6 +3,7 @@ package email
 import (
 	"bytes"
 	"cmp"
+	"context"
 	"crypto/sha256"
 	"encoding/hex"
 	"fmt"
@@ -30,7 +31,7 @@ var levelLabelsAndColors = map[actions.MessageLevel][2]string{
 }
 
 // composeMail returns the mail and its Message-ID.
-func (c *channel) composeMail(key string, m actions.Message, now time.Time) (id string, text []byte, err error) {
+func (c *channel) composeMail(ctx context.Context, key string, m actions.Message, now time.Time) (id string, text []byte, err error) {
 	content := newMailContent(m)
 	id = c.deriveMessageID(key, m.Cluster)
 	msg := mail.NewMsg(mail.WithNoDefaultUserAgent())
@@ -48,6 +49,9 @@ func (c *channel) composeMail(key string, m actions.Message, now time.Time) (id 
 	msg.SetGenHeaderPreformatted("X-Auto-Response-Suppress", "All")
 	if m.Level == actions.LevelUrgent {
 		msg.SetImportance(mail.ImportanceHigh)
+	}
+	if c.embedPlot(ctx, msg, m) {
+		content.PlotDescription = m.Plot.Description
 	}
 	msg.SetBodyString(mail.TypeTextPlain, content.plainText())
 	if err := msg.AddAlternativeHTMLTemplate(htmlTemplate, content); err != nil {
@@ -78,6 +82,7 @@ type mailContent struct {
 	LevelLabel, LevelColor string
 	Title                  string
 	Lines                  []string
+	PlotDescription        string // empty: there is no plot
 	QuestionText           string
 	AnswerCommands         []actions.AnswerOption
 	Links                  []actions.Link
@@ -147,6 +152,7 @@ var htmlTemplate = template.Must(template.New("mail").Parse(`<!DOCTYPE html>
 <div style="max-width:42em;border-left:6px solid {{.LevelColor}};padding:0 1em">
 <h1 style="font-size:18px"><span style="color:{{.LevelColor}}">{{.LevelLabel}}:</span> {{.Title}}</h1>
 {{range .Lines}}<p style="margin:.3em 0">{{.}}</p>
+{{end}}{{with .PlotDescription}}<p><img src="cid:` + plotContentID + `" alt="{{.}}" width="520" style="max-width:100%"></p>
 {{end}}{{if .QuestionText}}<p><strong>{{.QuestionText}}</strong></p>
 {{range .AnswerCommands}}<p style="margin:.3em 0">{{.Choice}}: <code>{{.Command}}</code></p>
 {{end}}{{end}}{{if .Links}}<p>{{range $i, $link := .Links}}{{if $i}} · {{end}}<a href="{{$link.Address}}">{{$link.Label}}</a>{{end}}</p>

@@ -30,6 +30,8 @@ type apiResponse struct {
 	ChannelID     string `json:"channel"`
 	MessageTS     string `json:"ts"`
 	SocketModeURL string `json:"url"`
+	UploadURL     string `json:"upload_url"`
+	FileID        string `json:"file_id"`
 	Metadata      struct {
 		ErrorMessages []string `json:"messages"`
 	} `json:"response_metadata"`
@@ -55,14 +57,14 @@ func (a *apiClient) callMethod(ctx context.Context, method string, body any) (ap
 	if err != nil {
 		return apiResponse{}, actions.MarkErrorPermanent(fmt.Errorf("api_url: %w", err))
 	}
-	text, err := json.Marshal(body)
+	text, contentType, err := encodeRequest(body)
 	if err != nil {
 		return apiResponse{}, actions.MarkErrorPermanent(fmt.Errorf("%s: encode the request: %w", method, err))
 	}
 	reply, err := a.httpClient.DoAndRequire2xx(ctx, outbound.Request{
 		Method: http.MethodPost, Endpoint: to, Body: text, UnknownOutcomeClass: actions.ErrorClassSafeToRetry,
 		Header: http.Header{
-			"Content-Type": {"application/json; charset=utf-8"}, "Authorization": {"Bearer " + a.token.Reveal()},
+			"Content-Type": {contentType}, "Authorization": {"Bearer " + a.token.Reveal()},
 		},
 	})
 	got, parsed := parseAPIResponseAsFarAsPossible(reply.Body)
@@ -76,6 +78,15 @@ func (a *apiClient) callMethod(ctx context.Context, method string, body any) (ap
 		return apiResponse{}, actions.MarkErrorSafeToRetry(fmt.Errorf("%s: the response is not from Slack (%w): %s", to, parsed, a.httpClient.RedactedExcerpt(to, string(reply.Body))))
 	}
 	return got, nil
+}
+
+// encodeRequest writes url.Values as a form, and everything else as JSON.
+func encodeRequest(body any) (text []byte, contentType string, err error) {
+	if form, ok := body.(url.Values); ok {
+		return []byte(form.Encode()), "application/x-www-form-urlencoded", nil
+	}
+	text, err = json.Marshal(body)
+	return text, "application/json; charset=utf-8", err
 }
 
 // newAPIError marks an error as permanent if its code is known to be, and otherwise as retryable. status is the error
@@ -111,7 +122,7 @@ var errNotAPIResponse = errors.New(`no JSON object with "ok"`)
 func parseAPIResponseAsFarAsPossible(body []byte) (got apiResponse, err error) {
 	fields := map[string]any{
 		"ok": &got.OK, "error": &got.ErrorCode, "needed": &got.MissingScope, "channel": &got.ChannelID, "ts": &got.MessageTS, "url": &got.SocketModeURL,
-		"response_metadata": &got.Metadata,
+		"response_metadata": &got.Metadata, "upload_url": &got.UploadURL, "file_id": &got.FileID,
 	}
 	decoder := json.NewDecoder(bytes.NewReader(body))
 	if open, err := decoder.Token(); err != nil || open != json.Delim('{') {

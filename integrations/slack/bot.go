@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"regexp"
 	"strings"
+	"sync/atomic"
 
 	"github.com/bakewatch/bakewatch/actions"
 	"github.com/bakewatch/bakewatch/integrations/outbound"
@@ -19,6 +20,7 @@ type botNotifier struct {
 	signingSecret  outbound.Secret // of signed requests; zero if they aren't used
 	channelID      string
 	log            *slog.Logger
+	runningUploads atomic.Int32
 }
 
 var _ actions.ThreadNotifier = (*botNotifier)(nil)
@@ -83,6 +85,9 @@ func (b *botNotifier) NotifyInNewOrExistingThread(ctx context.Context, key strin
 		// It was posted, so this is no error: a retry would post it twice.
 		b.log.Warn("slack: the response has no message id, so the message can't be edited or replied to", "channel", b.channelID, "watch", m.Watch, "service", m.Service)
 		return "", nil
+	}
+	if m.Plot != nil {
+		b.startPlotUpload(ctx, m, cmp.Or(p.ThreadTS, got.MessageTS))
 	}
 	return receipt, nil
 }

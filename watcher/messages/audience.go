@@ -59,7 +59,7 @@ func rewriteForStakeholders(m actions.Message, about watcher.Entry) actions.Mess
 	if !ok {
 		return m
 	}
-	m.Title, m.Lines, m.Question = m.Service+": "+text.title, text.lines, nil
+	m.Title, m.Lines, m.Question, m.Plot = m.Service+": "+text.title, text.lines, nil, nil
 	if m.Level == actions.LevelUrgent {
 		m.Level = actions.LevelWarning // they needn't do anything
 	}

@@ -32,6 +32,7 @@ func BuildMessageAboutLastEntry(entries []watcher.Entry) (actions.Message, []act
 	m := newMessageWithCommonFields(w, last)
 	context := messageContext{before.OpenWatch, w, before.Ledger, last}
 	audiences := render(&m, context)
+	m.Plot = plotOfBreachedRule(m, context)
 	m.IncidentState, m.SupersededWatch = attentionStateAfterEntry(m.Level, context), findSupersededWatch(last)
 	return m, addOrRemoveStakeholders(audiences, m, last)
 }

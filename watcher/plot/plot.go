@@ -27,6 +27,7 @@ type Plot struct {
 	curve                        rules.Curve
 	version, target, controlName string
 	requiredEValue               float64
+	isPersonAsked                bool
 }
 
 var titlesByKind = map[string]string{
@@ -40,7 +41,7 @@ func OfWatch(w watcher.WatchView, now time.Time) []Plot {
 	for i, e := range w.Evaluations {
 		p := Plot{
 			Title: cmp.Or(titlesByKind[e.RuleName], e.RuleName), axis: axis, curve: rules.Curve{Unit: e.Unit, Limit: e.Limit, IsLimitMinimum: e.IsLimitMinimum},
-			version: shortenVersion(w.Version), target: shortenVersion(w.RollbackTarget), requiredEValue: findRequiredEValue(w, e),
+			version: shortenVersion(w.Version), target: shortenVersion(w.RollbackTarget), requiredEValue: findRequiredEValue(w, e), isPersonAsked: w.Question != nil,
 		}
 		if e.Curve != nil {
 			p.curve = *e.Curve

@@ -1,7 +1,9 @@
 package plot
 
 import (
+	"bytes"
 	"encoding/xml"
+	"image/png"
 	"math"
 	"slices"
 	"strconv"
@@ -41,6 +43,22 @@ func TestMinimumIsShadedBelow(t *testing.T) {
 	areas := newExamples()["minimum"].areasBeyondLimit()
 	if len(areas) != 1 || slices.ContainsFunc(areas[0], func(p point) bool { return p.y > -2 }) {
 		t.Error(areas)
+	}
+}
+
+func TestPNGIsYellowOnlyIfAPersonIsAsked(t *testing.T) {
+	for name, p := range newExamples() {
+		drawn, err := p.PNG()
+		if err != nil {
+			t.Fatal(name, err)
+		}
+		image, err := png.Decode(bytes.NewReader(drawn))
+		if err != nil {
+			t.Fatal(name, err)
+		}
+		if red, _, blue, _ := image.At(pngWidth/2, pngHeight/2).RGBA(); (red > 2*blue) != (name == "asked" || name == "auto") {
+			t.Errorf("%s: red %d, blue %d", name, red, blue)
+		}
 	}
 }
 

@@ -36,11 +36,16 @@ func newTimeAxis(w watcher.WatchView, now time.Time) timeAxis {
 			a.end = present.Add(present.Sub(a.deployedAt) * 3 / 4)
 		}
 	}
-	a.start = a.deployedAt.Add(-a.end.Sub(a.deployedAt) / 4).In(now.Location())
+	a.endAt(a.end, now.Location())
 	if a.endText != "" {
 		a.endText += " " + a.formatTime(a.end)
 	}
 	return a
+}
+
+// endAt gives the first fifth of the axis to the time before the deployment.
+func (a *timeAxis) endAt(end time.Time, in *time.Location) {
+	a.start, a.end = a.deployedAt.Add(-end.Sub(a.deployedAt)/4).In(in), end
 }
 
 // findRightEdge returns what the watch waits for.

@@ -26,6 +26,7 @@ type FakeWorkspace struct {
 	blocksJSONPerMessage   []string // the current blocks of each message, as JSON
 	ephemeralMessages      []string
 	latestSocketConnection *websocket.Conn
+	sharedFiles            chan File
 }
 
 // apiRequest has the fields that the fake uses of all requests.
@@ -60,6 +61,7 @@ func StartFakeWorkspace(t testing.TB) *FakeWorkspace {
 		return "ok"
 	}))
 	mux.HandleFunc("/link", s.serveSocketMode)
+	s.handleUploads(mux)
 	s.Server = httptest.NewServer(mux)
 	t.Cleanup(s.Close)
 	return s

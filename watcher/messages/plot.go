@@ -1,0 +1,23 @@
+package messages
+
+import (
+	"github.com/bakewatch/bakewatch/actions"
+	"github.com/bakewatch/bakewatch/watcher"
+	"github.com/bakewatch/bakewatch/watcher/plot"
+)
+
+// plotOfBreachedRule returns the plot for a new or escalated question and for a decision to roll back, or nil.
+func plotOfBreachedRule(m actions.Message, e messageContext) *actions.Image {
+	asksNewPeople := m.Question != nil && (e.Kind == watcher.EntryRulingChanged || e.Reminder != nil && e.Reminder.Occasion == watcher.ReminderOnEscalation)
+	if !asksNewPeople && e.Kind != watcher.EntryRollbackDecided {
+		return nil
+	}
+	view := e.watchAfter.ToView(e.Lane)
+	view.Evaluations = view.Ruling.Evaluations
+	for i, p := range plot.OfWatch(view, e.At.UTC()) {
+		if view.Evaluations[i].RuleName == view.BreachedRuleName && p.HasCurve() {
+			return actions.NewImage(p.Description(), p.PNG)
+		}
+	}
+	return nil
+}
