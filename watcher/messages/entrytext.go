@@ -1,4 +1,4 @@
-package main
+package messages
 
 import (
 	"cmp"
@@ -9,12 +9,11 @@ import (
 	"github.com/bakewatch/bakewatch/actions/authority"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
-	"github.com/bakewatch/bakewatch/watcher/messages"
 )
 
-// formatJournalEntry describes an entry of the journal in one line. Entries from newer versions of Bakewatch
+// DescribeEntry describes an entry of the journal in one line. Entries from newer versions of Bakewatch
 // may lack any field.
-func formatJournalEntry(e watcher.Entry) string {
+func DescribeEntry(e watcher.Entry) string {
 	switch {
 	case e.Vote != nil && e.Vote.Choice.IsOrder():
 		return fmt.Sprintf("Refused an order (%s) by %s: %s", e.Vote.Choice, formatVoter(*e.Vote), e.Text)
@@ -29,7 +28,7 @@ func formatJournalEntry(e watcher.Entry) string {
 	case e.BudgetCharge != nil:
 		return fmt.Sprintf("The rollback of %s counts against the rollback budget.", e.BudgetCharge.Lane)
 	case e.RollbackDecision != nil:
-		return joinNonEmpty(" ", append([]string{formatRuling(e.Ruling, true)}, messages.DescribeWhoDecidedRollback(*e.RollbackDecision)...)...)
+		return formatRuling(e.Ruling, true) + prefixNonEmpty(" ", strings.Join(DescribeWhoDecidedRollback(*e.RollbackDecision), " "))
 	case e.Ruling != nil:
 		return formatRuling(e.Ruling, false)
 	case e.RollbackIntent != nil && e.RollbackIntent.RunsFallbackInsteadOfRollback:
@@ -51,7 +50,7 @@ func formatJournalEntry(e watcher.Entry) string {
 		}
 		return text
 	case e.Kind == watcher.EntryStepReported && e.Deployment != nil:
-		return joinNonEmpty(" ", e.Deployment.Version+":", string(e.Deployment.Step), e.Deployment.StageName) + prefixNonEmpty(". ", e.Text)
+		return e.Deployment.Version + ": " + string(e.Deployment.Step) + prefixNonEmpty(" ", e.Deployment.StageName) + prefixNonEmpty(". ", e.Text)
 	}
 	return cmp.Or(e.Text, string(e.Kind))
 }
@@ -109,7 +108,7 @@ func formatWatchEnd(e watcher.Entry) string {
 	if e.Kind == watcher.EntryWatchOpened && e.Outcome == watcher.OutcomeRolledBack {
 		text += " Its recovery wasn't verified."
 	}
-	return joinNonEmpty(" ", text, e.Text)
+	return text + prefixNonEmpty(" ", e.Text)
 }
 
 func formatNotificationDelivery(d watcher.NotificationDelivery) string {
@@ -127,25 +126,9 @@ func formatVerdicts(evaluations []rules.Evaluation) string {
 	return "Rules: " + strings.Join(parts, ", ") + "."
 }
 
-func styleForJournalEntry(e watcher.Entry) terminalStyle {
-	switch e.Kind {
-	case watcher.EntryRulingChanged, watcher.EntryRemindedOrEscalated, watcher.EntryRollbackDecided, watcher.EntryRollbackIntended:
-		return yellowStyle
-	case watcher.EntryRollbackEnded:
-		if e.RollbackResult != nil && e.RollbackResult.Status != actions.ResultDone {
-			return redStyle
-		}
-		return yellowStyle
-	case watcher.EntryRollbackVerification:
-		if e.ServiceRecovered {
-			return greenStyle
-		}
-		return redStyle
-	case watcher.EntryWatchClosed:
-		return styleForOutcome(e.Outcome)
-	case watcher.EntryVerdicts, watcher.EntryNotificationDeliveryEnded, watcher.EntryBudgetCharged:
-		return faintStyle
-	case watcher.EntryWatchOpened, watcher.EntryStepReported, watcher.EntryVoted, watcher.EntryNoted:
+func prefixNonEmpty(prefix, text string) string {
+	if text == "" {
+		return ""
 	}
-	return noStyle
+	return prefix + text
 }
