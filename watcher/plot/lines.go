@@ -104,6 +104,9 @@ func (p Plot) areasBeyondLimit() (areas line) {
 	limit := *p.curve.Limit
 	isBeyond := func(at point) bool { return at.y != limit && at.y < limit == p.curve.IsLimitMinimum }
 	for _, run := range p.valueLine() {
+		if only := run[0]; len(run) == 1 { // a plain limit is often broken by its first value, which becomes a bar
+			run = []point{{max(0, only.x-0.015), only.y}, only}
+		}
 		area := []point{{run[0].x, limit}}
 		for i, at := range run {
 			if before := run[max(0, i-1)]; isBeyond(before) != isBeyond(at) {

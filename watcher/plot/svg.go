@@ -123,6 +123,9 @@ func (p Plot) drawCurveLabels(c *canvas, toY func(float64) float64, floor float6
 	values := p.valueLine().scaled(toY)
 	end := values.last()
 	compared, name := p.comparedLine()
+	if p.isAfterRollback(end.x) {
+		compared = nil // its label would push that of the recovery above the limit
+	}
 	c.drawDot("now", end, 3.5)
 	// Labels give way upwards, so the lower one goes first.
 	isComparedLower := len(compared) > 0 && compared.last().y <= p.curve.LastValue

@@ -105,7 +105,7 @@ func (a timeAxis) ticks() (ticks []time.Time) {
 	const s, m, h = time.Second, time.Minute, time.Hour
 	shortest := a.end.Sub(a.start) / maxTicks
 	step := shortest.Truncate(day) + day
-	for _, round := range []time.Duration{12 * h, 6 * h, 3 * h, 2 * h, h, 30 * m, 15 * m, 10 * m, 5 * m, 2 * m, m, 30 * s, 10 * s, 5 * s} {
+	for _, round := range []time.Duration{12 * h, 6 * h, 3 * h, 2 * h, h, 30 * m, 15 * m, 10 * m, 5 * m, 2 * m, m, 30 * s, 10 * s, 5 * s, 2 * s, s} {
 		if round >= shortest {
 			step = round
 		}
