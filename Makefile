@@ -34,11 +34,13 @@ test: ## Run the everyday tests
 	$(GO) test ./...
 
 # With -short, random tests repeat less often. It skips no code that has goroutines.
+# By default, every process would sleep for 1s when it exits. Vet is left to lint.
 test-race: ## Run the tests of all packages that have goroutines under the race detector
-	CGO_ENABLED=1 $(GO) test -race -short -timeout 20m $(RACY)
+	CGO_ENABLED=1 GORACE=atexit_sleep_ms=50 $(GO) test -vet=off -race -short -timeout 20m $(RACY)
 
+# Long tests mostly wait, so three fit on two cores.
 test-long: ## Run the longer tests: faults, kills, clusters, simulation
-	$(GO) test -tags long -timeout 25m -run '^($(LONG_TESTS))$$' $(sort $(dir $(LONG_FILES)))
+	$(GO) test -vet=off -tags long -parallel 3 -timeout 25m -run '^($(LONG_TESTS))$$' $(sort $(dir $(LONG_FILES)))
 
 bench: ## Run the benchmarks (BENCH=regexp chooses)
 	$(GO) test -run '^$$' -bench '$(BENCH)' -benchmem ./...

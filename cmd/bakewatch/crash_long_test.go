@@ -97,6 +97,7 @@ func TestKillDuringTheExecutorsCall(t *testing.T) {
 }
 
 func TestKillAfterEveryAppendOfOneWatch(t *testing.T) {
+	t.Parallel()
 	o := startTestPrometheusWithTarget(t)
 	s := newDaemonFixture(t, o, "mortal", idempotentLiveVersionFixtureOptions)
 	s.withStoppedDaemonStore(func(_ *nats.Conn, journal *nats.Journal) { s.writePassedDeploymentToJournal(journal) })

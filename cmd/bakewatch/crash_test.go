@@ -106,7 +106,7 @@ func TestRestartDuringARollback(t *testing.T) {
 }
 
 // crashScenarioSlots limits how many scenarios of all tests run at a time.
-var crashScenarioSlots = make(chan struct{}, 16)
+var crashScenarioSlots = make(chan struct{}, 12)
 
 // runCrashScenarios runs several scenarios at a time, because they mostly wait.
 func runCrashScenarios(t *testing.T, name string, crashes []crashScenario) {

@@ -283,6 +283,7 @@ func (s *externalServersFixture) expectOutcome(service, version string, want wat
 }
 
 func TestExternalServers(t *testing.T) {
+	t.Parallel()
 	s := startDaemonWithExternalServers(t)
 	s.deployAndAnnounce(s.ShopWithExecExecutor, "by-exec", "1.1.0", shop.BehaviorGood)
 	s.deployAndPublishCDEvent(s.ShopWithWebhookExecutor, "by-webhook", "1.1.0", "1.0.0", shop.BehaviorGood)
@@ -302,6 +303,7 @@ func TestExternalServers(t *testing.T) {
 }
 
 func TestPrometheusOutageRollsNothingBack(t *testing.T) {
+	t.Parallel()
 	s := startDaemonWithExternalServers(t)
 	s.deployAndAnnounce(s.ShopWithExecExecutor, "by-exec", "1.1.0", shop.BehaviorGood)
 	s.waitForEntry(watcher.EntryWatchOpened, "")

@@ -149,7 +149,8 @@ func startTestProgram(t testing.TB, program, folder string, log *testProcessOutp
 	t.Helper()
 	cmd := exec.Command(program, args...)
 	cmd.Dir, cmd.Stdout, cmd.Stderr = folder, log, log
-	cmd.Env = append(os.Environ(), append(env, runAsDaemonEnvVar+"=1")...)
+	// The locks of rollbacks are in TMPDIR, and overlapping tests must not wait for each other's.
+	cmd.Env = append(os.Environ(), append(env, runAsDaemonEnvVar+"=1", "TMPDIR="+folder)...)
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
 	}
