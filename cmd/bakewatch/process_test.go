@@ -149,7 +149,8 @@ func startTestProgram(t testing.TB, program, folder string, log *testProcessOutp
 	t.Helper()
 	cmd := exec.Command(program, args...)
 	cmd.Dir, cmd.Stdout, cmd.Stderr = folder, log, log
-	cmd.Env = append(os.Environ(), append(env, runAsDaemonEnvVar+"=1")...)
+	// The locks of rollbacks are in TMPDIR, and overlapping tests must not wait for each other's.
+	cmd.Env = append(os.Environ(), append(env, runAsDaemonEnvVar+"=1", "TMPDIR="+folder)...)
 	if err := cmd.Start(); err != nil {
 		t.Fatal(err)
 	}
@@ -196,9 +197,17 @@ func (p *testProcess) stopGracefully() {
 
 func expectTrueWithin(t testing.TB, limit time.Duration, what string, condition func() bool) {
 	t.Helper()
+	pollUntilTrue(t, 50*time.Millisecond, limit, what, condition)
+}
+
+// journalPollInterval is long, because each reading connects anew, which costs more than all that the daemon does.
+const journalPollInterval = 400 * time.Millisecond
+
+func pollUntilTrue(t testing.TB, interval, limit time.Duration, what string, condition func() bool) {
+	t.Helper()
 	deadline := time.NewTimer(limit)
 	defer deadline.Stop()
-	tick := time.NewTicker(50 * time.Millisecond)
+	tick := time.NewTicker(interval)
 	defer tick.Stop()
 	for !condition() {
 		select {
