@@ -1,10 +1,8 @@
 package main
 
 import (
-	"cmp"
 	"context"
 	"fmt"
-	"strings"
 	"time"
 
 	"github.com/prometheus/common/model"
@@ -16,7 +14,7 @@ import (
 )
 
 func newRuleRecordsCommand(p *cliProgram) *cobra.Command {
-	since := model.Duration(90 * 24 * time.Hour)
+	since := model.Duration(record.DefaultPeriod)
 	environment := ""
 	cmd := &cobra.Command{
 		Use:   "rules [SERVICE]",
@@ -75,8 +73,8 @@ func (p *cliProgram) printRuleRecords(records []record.RuleTrackRecord, args []s
 	rows := make([]tableRow, len(records))
 	for i, r := range records {
 		rows[i] = tableRow{style: styleForPowerProposal(r.PowerProposal.Direction), cells: []string{
-			r.Environment + "/" + r.Service, r.RuleName, formatRuleModeAndPower(r), fmt.Sprint(r.WatchCount), fmt.Sprint(r.BreachedWatchCount), formatBreachCountsByPower(r.BreachCountsByPowerIfEnforced), fmt.Sprint(r.RollbackCount),
-			fmt.Sprint(r.AgreedBreachCount), fmt.Sprint(r.DisagreedBreachCount), formatPrecision(r.AgreedBreachShare), formatMedianDetectionTime(r), formatPowerProposal(r.PowerProposal),
+			r.Environment + "/" + r.Service, r.RuleName, r.DescribeMode(), fmt.Sprint(r.WatchCount), fmt.Sprint(r.BreachedWatchCount), r.BreachCountsByPowerIfEnforced.String(), fmt.Sprint(r.RollbackCount),
+			fmt.Sprint(r.AgreedBreachCount), fmt.Sprint(r.DisagreedBreachCount), r.AgreedBreachShare.String(), formatMedianDetectionTime(r), r.PowerProposal.String(),
 		}}
 	}
 	out.printTable("", []string{
@@ -85,48 +83,11 @@ func (p *cliProgram) printRuleRecords(records []record.RuleTrackRecord, args []s
 	return nil
 }
 
-// formatRuleModeAndPower returns the rule's mode and, if it is enforced, the power that the plan grants.
-func formatRuleModeAndPower(r record.RuleTrackRecord) string {
-	if r.EnforcementMode == rules.ModeEnforce {
-		return fmt.Sprintf("%s, %s", r.EnforcementMode, r.GrantedPower)
-	}
-	return r.EnforcementMode.String()
-}
-
-// formatBreachCountsByPower returns text such as "2 auto, 1 ask".
-func formatBreachCountsByPower(breaches record.BreachCountsByPower) string {
-	var parts []string
-	for _, power := range []struct {
-		count int
-		name  rules.Power
-	}{{breaches.Auto, rules.PowerAuto}, {breaches.Veto, rules.PowerVeto}, {breaches.Ask, rules.PowerAsk}, {breaches.Notify, rules.PowerNotify}} {
-		if power.count > 0 {
-			parts = append(parts, fmt.Sprintf("%d %s", power.count, power.name))
-		}
-	}
-	return cmp.Or(strings.Join(parts, ", "), "-")
-}
-
-func formatPrecision(s *record.ShareEstimate) string {
-	if s == nil {
-		return "-"
-	}
-	return fmt.Sprintf("%.0f%% (%.0f–%.0f%%)", 100*s.Value, 100*s.LowerBound, 100*s.UpperBound)
-}
-
 func formatMedianDetectionTime(r record.RuleTrackRecord) string {
 	if r.BreachedWatchCount == 0 {
 		return "-"
 	}
 	return formatDuration(time.Duration(r.MedianDetectionTime))
-}
-
-// formatPowerProposal says what to change in the plan, and why.
-func formatPowerProposal(p record.PowerProposal) string {
-	if p.Direction == record.PowerProposalKeep {
-		return p.Reason
-	}
-	return fmt.Sprintf("Set %s. %s", p.PlanSettingToWrite, p.Reason)
 }
 
 func styleForPowerProposal(step record.PowerProposalDirection) terminalStyle {

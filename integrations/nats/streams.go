@@ -47,7 +47,7 @@ func (c Config) requiredStreams() []requiredStream {
 			Name:        JournalStreamName,
 			Description: "Bakewatch's journal: observations, decisions and actions",
 			Subjects:    []string{journalSubjectPrefix + ">"},
-			MaxAge:      400 * oneDay,
+			MaxAge:      JournalMaxAge,
 			DenyDelete:  true,
 			DenyPurge:   true,
 			Replicas:    c.ReplicasOfNewStreams,

@@ -184,10 +184,16 @@ func (w *watchHistory) rulingInput(now time.Time) authority.RulingInput {
 
 // BuildRecords returns the records of the newest plans' rules, sorted by service and environment.
 func (b *RuleRecordBuilder) BuildRecords(now time.Time) []RuleTrackRecord {
-	records := []RuleTrackRecord{}
+	records, watchesByService := []RuleTrackRecord{}, map[rules.LaneID][]*watchHistory{}
+	for lane, l := range b.lanesByID {
+		id := lane.WithoutFeatureFlag()
+		watchesByService[id] = append(watchesByService[id], l.countedPastAndOpenWatches...)
+	}
 	for id, e := range b.newestOpenedEntryByService {
+		watches := watchesByService[id]
+		slices.SortFunc(watches, func(a, b *watchHistory) int { return cmp.Compare(a.watchSeq, b.watchSeq) })
 		for _, spec := range e.Plan.Rules {
-			records = append(records, b.newRuleRecord(id, e, spec, now))
+			records = append(records, newRuleRecord(e, spec, watches, now))
 		}
 	}
 	slices.SortStableFunc(records, func(a, b RuleTrackRecord) int {
@@ -196,13 +202,13 @@ func (b *RuleRecordBuilder) BuildRecords(now time.Time) []RuleTrackRecord {
 	return records
 }
 
-func (b *RuleRecordBuilder) newRuleRecord(id rules.LaneID, newest watcher.Entry, spec rules.RuleSpec, now time.Time) RuleTrackRecord {
+func newRuleRecord(newest watcher.Entry, spec rules.RuleSpec, watches []*watchHistory, now time.Time) RuleTrackRecord {
 	r := RuleTrackRecord{
-		Service: id.Service, Environment: id.Environment, RuleName: spec.Name,
+		Service: newest.Lane.Service, Environment: newest.Lane.Environment, RuleName: spec.Name,
 		EnforcementMode: spec.EnforcementMode, Severity: cmp.Or(spec.Severity, rules.SeverityCritical), GrantedPower: powerGrantedToRuleByPlan(newest, spec),
 	}
 	var found []time.Duration
-	for _, w := range b.listWatchesSinceRuleChange(id, spec) {
+	for _, w := range listWatchesSinceRuleChange(watches, spec) {
 		r.WatchCount++
 		breach := w.breachesByRule[spec.Name]
 		if breach == nil {
@@ -235,15 +241,8 @@ func (r *RuleTrackRecord) countBreach(w *watchHistory, b *ruleBreach, now time.T
 	}
 }
 
-// listWatchesSinceRuleChange returns the watches since the rule's definition last changed, of all the service's
-// lanes, oldest first.
-func (b *RuleRecordBuilder) listWatchesSinceRuleChange(id rules.LaneID, spec rules.RuleSpec) (watches []*watchHistory) {
-	for lane, l := range b.lanesByID {
-		if lane.WithoutFeatureFlag() == id {
-			watches = append(watches, l.countedPastAndOpenWatches...)
-		}
-	}
-	slices.SortFunc(watches, func(a, b *watchHistory) int { return cmp.Compare(a.watchSeq, b.watchSeq) })
+// listWatchesSinceRuleChange returns those of the watches, oldest first, since the rule's definition last changed.
+func listWatchesSinceRuleChange(watches []*watchHistory, spec rules.RuleSpec) []*watchHistory {
 	definition := ruleDefinitionText(spec)
 	for i, w := range slices.Backward(watches) {
 		if w.ruleDefinitions[spec.Name] != definition {

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/bakewatch/bakewatch/rules"
 )
@@ -52,9 +53,17 @@ func readDeploymentFields(f fieldReader, d *rules.Deployment) {
 	d.Labels = f.readStringMap("labels", maxLabels, mediumLineConstraint)
 	d.Links = f.readStringMap("links", maxLinks, webLinkConstraint)
 	d.Notes = f.readText("notes", multilineConstraint)
-	d.PlannedAt = f.readTime("planned_at")
-	d.CommittedAt = f.readTime("committed_at")
+	d.PlannedAt = dropAbsurdTime(f.readTime("planned_at"))
+	d.CommittedAt = dropAbsurdTime(f.readTime("committed_at"))
 	d.KnownIssues = f.readLines("known_issues", maxKnownIssues, longLineConstraint)
+}
+
+// dropAbsurdTime drops placeholders such as 1970 and 9999. In UTC, the latter may have a year that the journal can't store.
+func dropAbsurdTime(t time.Time) time.Time {
+	if t.Year() <= 1970 || t.Year() >= 9999 {
+		return time.Time{}
+	}
+	return t
 }
 
 func checkRequiredFields(d rules.Deployment) error {

@@ -1,0 +1,108 @@
+package report
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/bakewatch/bakewatch/actions"
+	"github.com/bakewatch/bakewatch/actions/authority"
+	"github.com/bakewatch/bakewatch/rules"
+	"github.com/bakewatch/bakewatch/watcher"
+)
+
+// Decision says in sentences who decided what, or what came of it.
+type Decision struct {
+	At   time.Time `json:"at"`
+	Text string    `json:"text"`
+}
+
+// maxDecisions limits a release whose breach comes and goes. It keeps the first and the last ones.
+const maxDecisions = 40
+
+func (r *Release) addDecision(at time.Time, text string) {
+	if text == "" || len(r.Decisions) > 0 && r.Decisions[len(r.Decisions)-1].Text == text {
+		return
+	}
+	if len(r.Decisions) == maxDecisions {
+		r.Decisions = slices.Delete(r.Decisions, maxDecisions/2, maxDecisions/2+1)
+		r.Decisions[maxDecisions/2].Text = "More happened here. The journal has all of it."
+	}
+	r.Decisions = append(r.Decisions, Decision{At: at, Text: text})
+}
+
+var voteTexts = map[authority.VoteChoice]string{
+	authority.ChoiceRollBack:       "voted to roll back",
+	authority.ChoiceKeepVersion:    "voted to keep it",
+	authority.ChoiceWithdrawVote:   "withdrew the vote",
+	authority.ChoiceMoreVotingTime: "asked for more time",
+}
+
+var decisionFormats = map[string]string{
+	watcher.DecidedAutomatically:   "Bakewatch decided to %s. The plan allows that without asking.",
+	watcher.DecidedByVotes:         "The votes were enough to %s.",
+	watcher.DecidedByVoteTimeout:   "There was no answer in time. The plan says to %s then.",
+	watcher.DecidedByVetoCountdown: "There was no objection in time, so Bakewatch decided to %s.",
+}
+
+// describeDecision returns "" for entries that a report leaves out.
+func describeDecision(e watcher.Entry, w *watcher.Watch) string {
+	switch {
+	case e.Kind == watcher.EntryRulingChanged:
+		return describeRuling(*e.Ruling)
+	case e.Kind == watcher.EntryVoted:
+		return withReason(e.Vote.Person+" "+voteTexts[e.Vote.Choice], e.Vote.Reason)
+	case e.Kind == watcher.EntryRollbackDecided:
+		action := "roll back to " + e.Ruling.RollbackTarget.Version
+		if e.Ruling.FallbackExecutorName != "" {
+			action = "run " + e.Ruling.FallbackExecutorName
+		}
+		return fmt.Sprintf(decisionFormats[e.RollbackDecision.DecisionMethod], action)
+	case e.Kind == watcher.EntryRollbackEnded && e.RollbackResult.Status != actions.ResultDone:
+		// The executor's output stays out, because reports are passed on.
+		return "The executor didn't confirm the rollback."
+	case e.Outcome == watcher.OutcomePassed:
+		return "Bakewatch let " + w.Deployment.Version + " pass."
+	case e.Outcome == watcher.OutcomeUndecided:
+		return "The watch ended undecided. " + e.Text
+	case e.Outcome == watcher.OutcomeBreachedButLeftLive:
+		return "The watch ended with " + w.Deployment.Version + " still live."
+	case e.Kind == watcher.EntryRollbackVerification, e.Outcome == watcher.OutcomeCancelled, e.NoteTopic == watcher.NoteTopicVersionKeptByVotes,
+		e.NoteTopic == watcher.NoteTopicQuestionUnanswered, e.NoteTopic == watcher.NoteTopicQuestionUndelivered:
+		return e.Text
+	}
+	return ""
+}
+
+func describeRuling(r authority.Ruling) string {
+	groups := rules.JoinAnd(slices.Sorted(maps.Keys(r.MatchedAuthority.RequiredVotesByGroup)))
+	found := fmt.Sprintf("Rule %q was breached. ", r.DecidingRuleName)
+	if r.IsForMissingData {
+		found = fmt.Sprintf("Rule %q had no data. ", r.DecidingRuleName)
+	}
+	if a := r.BreachAttribution(); a.Cause.MaxPower() < rules.PowerAuto {
+		a.Reasons = nil
+		found += a.String() + " "
+	}
+	switch {
+	case r.PersonRollbackRequest != nil:
+		return withReason(r.PersonRollbackRequest.RequestedBy+" asked for a rollback", r.PersonRollbackRequest.Reason)
+	case r.Power == rules.PowerAsk && groups != "":
+		return found + "Bakewatch asked " + groups + "."
+	case r.Power == rules.PowerAsk:
+		return found + "Bakewatch asked whether to roll back."
+	case r.Power == rules.PowerVeto:
+		return found + "Bakewatch started the countdown to a rollback."
+	case r.Power == rules.PowerNotify:
+		return found + "Bakewatch only notified."
+	}
+	return ""
+}
+
+func withReason(action, reason string) string {
+	if reason == "" {
+		return action + "."
+	}
+	return action + ": “" + reason + "”"
+}

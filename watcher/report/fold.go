@@ -1,0 +1,136 @@
+package report
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/bakewatch/bakewatch/rules"
+	"github.com/bakewatch/bakewatch/watcher"
+)
+
+// fixesLabel is the event's label that names the version which this one repairs.
+const fixesLabel = "fixes"
+
+// maxRevertDelay is how long after a deployment going back means that it failed. Later, it usually has other reasons.
+const maxRevertDelay = 7 * 24 * time.Hour
+
+func (l *LaneHistory) addEntry(e watcher.Entry) {
+	before := l.Lane
+	l.Lane, l.lastEntryAt = l.WithEntryApplied(e), e.At
+	last := l.NewestRelease()
+	if last != nil && before.OpenWatch != nil {
+		last.applyEntry(e, before.OpenWatch)
+		wasHealthy := e.Outcome == watcher.OutcomeSuperseded && !last.HadTrouble() && slices.Contains(l.Ledger.HealthyVersions, last.Version)
+		switch {
+		case e.Outcome == watcher.OutcomePassed, wasHealthy:
+			l.recordRecovery(last.LiveAt)
+		case e.ServiceRecovered:
+			l.recordRecovery(e.At)
+		}
+	}
+	switch w := l.OpenWatch; {
+	case w != nil && w.Seq == e.Seq:
+		l.recordReplacement(last, w.Deployment, w.IsRollbackDeployment)
+		l.Releases = append(l.Releases, newRelease(w, before))
+	case e.NoteTopic == watcher.NoteTopicNoPlan && e.Deployment != nil && e.Deployment.Version != before.Ledger.LiveVersion:
+		d := *e.Deployment
+		d.OccurredAt = e.At
+		if last != nil && last.Version == before.Ledger.LiveVersion {
+			l.recordReplacement(last, d, d.Step == rules.DeploymentRolledBackToVersion)
+		}
+	case e.Kind == watcher.EntryStepReported && w != nil && e.Deployment.Version == w.Deployment.Version && len(l.Releases) > 1:
+		d := *e.Deployment // only a later step may say that it is a rollback or a fix
+		d.OccurredAt = last.DeployedAt
+		l.recordReplacement(l.Releases[len(l.Releases)-2], d, w.IsRollbackDeployment)
+	case e.NoteTopic == watcher.NoteTopicRollbackUndone && last != nil:
+		last.Outcome, last.RecoveredAt, last.MayBeDegradedLonger = watcher.OutcomeRollbackFailed, time.Time{}, true
+		last.addDecision(e.At, e.Text)
+	case e.NoteTopic == watcher.NoteTopicFalseAlarm:
+		if r := findByWatchSeq(l.Releases, e.NotedEndedWatchSeq); r != nil {
+			r.IsFalseAlarm, r.DegradedFor, r.MayBeDegradedLonger = true, 0, false
+			r.addDecision(e.At, e.Text)
+		}
+	}
+	if r, w := l.NewestRelease(), l.OpenWatch; r != nil && w != nil {
+		r.Phase, r.DeployedAt, r.LiveAt, r.IsRollback = w.Phase(), cmp.Or(w.Deployment.OccurredAt, w.OpenedAt), w.BakeStartedAt, w.IsRollbackDeployment
+		r.Change.DeployedBy, r.Change.Authors, r.Change.ReleaseName = w.Deployment.DeployedBy, w.Deployment.Authors, w.Deployment.Release
+	}
+}
+
+func newRelease(w *watcher.Watch, before watcher.Lane) *Release {
+	d := w.Deployment
+	r := &Release{
+		WatchSeq: w.Seq, EventID: d.EventID, Lane: before.ID, Version: d.Version, PreviousVersion: d.PreviousVersion,
+		Owner: w.Plan.Owner, Objective: w.Plan.Objective, IsRepeat: d.Version == before.Ledger.LiveVersion && !before.Ledger.IsLiveVersionUnwatched,
+	}
+	r.Change.addEvent(d)
+	return r
+}
+
+// applyEntry applies an entry to the release of the watch that was open before it.
+func (r *Release) applyEntry(e watcher.Entry, w *watcher.Watch) {
+	for _, t := range []*time.Time{&r.DetectedAt, &r.DecidedAt, &r.degradedUntil} {
+		if !t.IsZero() {
+			*t = t.Add(e.ClockStep)
+		}
+	}
+	r.countDegradedTime(e.At)
+	if w.RollbackDecision == nil { // afterwards, rules evaluate the target
+		r.applyEvaluations(e, w.Plan)
+	}
+	r.addDecision(e.At, describeDecision(e, w))
+	switch {
+	case e.Kind == watcher.EntryStepReported && e.Deployment.Version == r.Version:
+		r.Change.addEvent(*e.Deployment)
+	case e.Kind == watcher.EntryRollbackDecided:
+		r.setRemedy(RemedyRollback, e.Ruling.RollbackTarget.Version, e.At)
+	case e.NoteTopic == watcher.NoteTopicVersionKeptByVotes:
+		r.isKept, r.DecidedAt = true, cmp.Or(r.DecidedAt, e.At)
+	case e.ServiceRecovered:
+		r.endBreach()
+	case e.Kind == watcher.EntryWatchClosed, e.Kind == watcher.EntryWatchOpened:
+		r.Phase, r.Outcome = watcher.PhaseClosed, cmp.Or(e.Outcome, watcher.OutcomeSuperseded)
+		if e.Outcome == watcher.OutcomeCancelled && e.Ledger != nil && e.Ledger.LiveVersion != r.Version && r.breachedRule != "" {
+			r.setRemedy(RemedyRevert, e.Ledger.LiveVersion, e.At) // the deployment tool gave up
+		}
+	}
+}
+
+func (r *Release) setRemedy(remedy Remedy, version string, at time.Time) {
+	r.Remedy, r.RemedyVersion, r.DecidedAt = remedy, version, at
+}
+
+// recordReplacement records what a deployment says about earlier releases. The replaced one may be nil.
+func (l *LaneHistory) recordReplacement(replaced *Release, d rules.Deployment, isRollback bool) {
+	remedy := func(r *Release, remedy Remedy, text string) {
+		if r == nil || r.Version == d.Version || r.Remedy != "" {
+			return
+		}
+		r.setRemedy(remedy, d.Version, d.OccurredAt)
+		r.MayBeDegradedLonger = r.MayBeDegradedLonger || r.Symptom == ""
+		r.addDecision(d.OccurredAt, cmp.Or(d.DeployedBy, "The deployment tool")+text)
+	}
+	if version := d.Labels[fixesLabel]; version != "" {
+		remedy(findNewest(l.Releases, func(r *Release) bool { return r.Version == version }), RemedyFix, " deployed "+d.Version+" to fix it.")
+	}
+	switch {
+	case replaced == nil:
+	case isRollback && d.OccurredAt.Sub(replaced.DeployedAt) <= maxRevertDelay && !replaced.IsRollback:
+		remedy(replaced, RemedyRevert, " went back to "+d.Version+".")
+	case replaced.breachedRule != "" && !replaced.isKept && !replaced.IsFalseAlarm && replaced.Outcome != watcher.OutcomeCancelled:
+		remedy(replaced, RemedyFix, " replaced it with "+d.Version+".")
+	}
+}
+
+// recordRecovery ends the failures before a time at which the service is known to be healthy.
+func (l *LaneHistory) recordRecovery(at time.Time) {
+	const maxReleasesUntilRecovery = 100
+	for _, r := range l.Releases[max(0, len(l.Releases)-maxReleasesUntilRecovery):] {
+		// These versions were gone long before, so the next release says nothing about when the service recovered.
+		wasRemoved := r.Outcome == watcher.OutcomeRolledBack || r.Outcome == watcher.OutcomeCancelled
+		if r.HasFailed() && r.RecoveredAt.IsZero() && !wasRemoved {
+			r.RecoveredAt = at
+		}
+	}
+}

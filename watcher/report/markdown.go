@@ -1,0 +1,110 @@
+package report
+
+import (
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+	"unicode"
+)
+
+// Markdown returns the report as GitHub Flavored Markdown.
+func (r Report) Markdown() string {
+	var m markdownWriter
+	m.writeLine("# %s\n\n%s.", r.Headline, r.Describe())
+	m.writeFigures("The four DORA figures", r.DORA)
+	m.writeFigures("Successful releases", r.Success)
+	m.writeFigures("Response to trouble", r.Response)
+	var releases []string
+	for _, release := range r.ListTroubledReleases() {
+		releases = append(releases, fmt.Sprintf("%s: %s (watch %d). %s %s", release.DeployedAt.In(r.To.Location()).Format("2 Jan"),
+			release.Headline(), release.WatchSeq, release.DescribeProblem(), release.DescribeResponse()))
+	}
+	m.writeList("Releases with trouble", releases)
+	m.writeList("What is counted", r.Notes)
+	return m.String()
+}
+
+// Markdown returns the release's report as GitHub Flavored Markdown.
+func (r *Release) Markdown(zone *time.Location) string {
+	var m markdownWriter
+	m.writeLine("# %s\n\nDeployed to %s on %s, owned by %s. %s", r.Headline(), r.Lane.Environment, r.DeployedAt.In(zone).Format("2 January 2006 at 15:04 MST"), r.Owner, r.Symptom)
+	var changes, decisions, measurements []string
+	for _, f := range r.ListChangeFacts() {
+		changes = append(changes, f.Name+": "+f.Text)
+	}
+	for _, name := range slices.Sorted(maps.Keys(r.Change.Links)) {
+		changes = append(changes, name+": "+r.Change.Links[name])
+	}
+	if r.Change.Notes != "" {
+		changes = append(changes, "Notes: "+r.Change.Notes)
+	}
+	for _, d := range r.Decisions {
+		decisions = append(decisions, d.At.In(zone).Format("2 Jan 15:04")+": "+d.Text)
+	}
+	for _, measured := range r.Measurements {
+		measurements = append(measurements, measured.RuleName+": "+measured.Text)
+	}
+	m.writeList("What changed", changes)
+	m.writeList("Known issues", r.Change.KnownIssues)
+	m.writeList("Who decided what", decisions)
+	m.writeFigures("What it cost", r.ComputeCost())
+	m.writeFigures("Delivery", r.ComputeDelivery())
+	m.writeList("Adoption and feedback", measurements)
+	return m.String()
+}
+
+type markdownWriter struct{ strings.Builder }
+
+// writeLine escapes every value, so that none can be forgotten.
+func (m *markdownWriter) writeLine(layout string, values ...string) {
+	escaped := make([]any, len(values))
+	for i, v := range values {
+		escaped[i] = escapeMarkdown(v)
+	}
+	m.WriteString(strings.TrimRight(fmt.Sprintf(layout, escaped...), " ") + "\n")
+}
+
+func (m *markdownWriter) writeFigures(title string, figures []Figure) {
+	m.writeLine("\n## %s\n", title)
+	for _, f := range figures {
+		m.writeLine("- **%s: %s.** %s", f.Name, f.Text, f.Basis)
+		if f.Definition != "" {
+			m.writeLine("  %s", f.Definition)
+		}
+	}
+}
+
+func (m *markdownWriter) writeList(title string, items []string) {
+	if len(items) > 0 {
+		m.writeLine("\n## %s\n", title)
+	}
+	for _, item := range items {
+		m.writeLine("- %s", item)
+	}
+}
+
+var (
+	markdownSyntax = regexp.MustCompile("[\\\\`*_\\[\\]<>|~&#$]|^[-+=]+$")
+	// Renderers make links and mentions of these even if they are escaped, but not in code.
+	markdownAutolink   = regexp.MustCompile(`(?i)://|www\.|@`)
+	markdownListNumber = regexp.MustCompile(`^(\d+)([.)]) `)
+)
+
+// escapeMarkdown returns the text as one line without markup, links or control characters.
+func escapeMarkdown(text string) string {
+	words := strings.FieldsFunc(text, func(r rune) bool {
+		return unicode.IsSpace(r) || unicode.IsControl(r) || unicode.Is(unicode.Bidi_Control, r)
+	})
+	for i, word := range words {
+		switch {
+		case markdownAutolink.MatchString(word):
+			words[i] = "`" + strings.ReplaceAll(word, "`", "'") + "`"
+		case word != "=":
+			words[i] = markdownSyntax.ReplaceAllString(word, `\$0`)
+		}
+	}
+	return markdownListNumber.ReplaceAllString(strings.Join(words, " "), `$1\$2 `)
+}

@@ -1,0 +1,148 @@
+package report
+
+import (
+	"cmp"
+	"time"
+
+	"github.com/bakewatch/bakewatch/rules"
+	"github.com/bakewatch/bakewatch/watcher"
+)
+
+// Release is the summary of one watch, and of what happened to its version afterwards. A time is zero if that didn't
+// happen. Texts come from events and people: escape them.
+type Release struct {
+	WatchSeq        uint64          `json:"watch"`
+	EventID         string          `json:"id"`
+	Lane            rules.LaneID    `json:"lane"`
+	Version         string          `json:"version"`
+	PreviousVersion string          `json:"previous,omitempty"`
+	Owner           string          `json:"owner"`
+	Objective       rules.Objective `json:"objective,omitempty"`
+	Change          Change          `json:"change"`
+
+	Phase        watcher.WatchPhase   `json:"phase"`
+	Outcome      watcher.WatchOutcome `json:"outcome,omitempty"`
+	IsRollback   bool                 `json:"rollback,omitempty"` // people went back to this version
+	IsRepeat     bool                 `json:"repeat,omitempty"`   // the version was live already
+	IsFalseAlarm bool                 `json:"wrong,omitempty"`
+
+	DeployedAt  time.Time `json:"deployed"`
+	LiveAt      time.Time `json:"live,omitzero"`     // the rollout finished
+	DetectedAt  time.Time `json:"detected,omitzero"` // the first breach that the version may have caused
+	DecidedAt   time.Time `json:"decided,omitzero"`  // to keep or to remove it
+	RecoveredAt time.Time `json:"recovered,omitzero"`
+
+	// Symptom is the reason of the last ruling on such a breach.
+	Symptom string `json:"symptom,omitempty"`
+	Remedy  Remedy `json:"remedy,omitempty"`
+	// RemedyVersion took the release's place, or was meant to.
+	RemedyVersion string `json:"remedy_version,omitempty"`
+	// DegradedFor is how long rules saw the service degraded. If MayBeDegradedLonger, they didn't see the end of it.
+	DegradedFor         rules.Duration `json:"degraded,omitempty"`
+	MayBeDegradedLonger bool           `json:"degraded_longer,omitempty"`
+
+	Decisions    []Decision    `json:"decisions,omitempty"`
+	Measurements []Measurement `json:"measurements,omitempty"`
+
+	breachedRule         string // empty while none is
+	isDegraded           bool
+	degradedUntil        time.Time // DegradedFor is counted up to here
+	degradedBeforeBreach rules.Duration
+	isKept               bool
+	countedBytes         int
+}
+
+// Change is what the events say about a release.
+type Change struct {
+	ReleaseName string            `json:"release,omitempty"`
+	Commit      string            `json:"commit,omitempty"`
+	Artifact    string            `json:"artifact,omitempty"`
+	DeployedBy  string            `json:"by,omitempty"`
+	Authors     []string          `json:"authors,omitempty"`
+	Notes       string            `json:"notes,omitempty"`
+	Links       map[string]string `json:"links,omitempty"`
+	KnownIssues []string          `json:"known_issues,omitempty"`
+	PlannedAt   time.Time         `json:"planned_at,omitzero"`
+	CommittedAt time.Time         `json:"committed_at,omitzero"`
+}
+
+// addEvent lets any step of a deployment supply a field.
+func (c *Change) addEvent(d rules.Deployment) {
+	c.Commit, c.Artifact, c.Notes = cmp.Or(d.Commit, c.Commit), cmp.Or(d.Artifact, c.Artifact), cmp.Or(d.Notes, c.Notes)
+	c.PlannedAt, c.CommittedAt = cmp.Or(c.PlannedAt, d.PlannedAt), cmp.Or(c.CommittedAt, d.CommittedAt)
+	if len(d.Links) > 0 {
+		c.Links = d.Links
+	}
+	if len(d.KnownIssues) > 0 {
+		c.KnownIssues = d.KnownIssues
+	}
+}
+
+// Remedy is what was done about a bad release.
+type Remedy string
+
+// The remedies.
+const (
+	RemedyRollback Remedy = "rollback" // by Bakewatch, whether it worked or not
+	RemedyRevert   Remedy = "revert"   // people or their tools went back
+	RemedyFix      Remedy = "fix"      // a newer version
+)
+
+// Measurement is the last evaluation of a rule for adoption or feedback.
+type Measurement struct {
+	RuleName string        `json:"rule"`
+	RuleKind string        `json:"kind"`
+	Verdict  rules.Verdict `json:"verdict"`
+	Text     string        `json:"text"`
+}
+
+// HasFailed reports whether the release needed a remedy, or was left live with a breach that people didn't accept.
+func (r *Release) HasFailed() bool {
+	return !r.IsFalseAlarm && (r.Remedy != "" || r.Outcome == watcher.OutcomeBreachedButLeftLive && r.breachedRule != "")
+}
+
+// HadTrouble reports whether the release had a breach or a remedy, even by a false alarm.
+func (r *Release) HadTrouble() bool { return r.Symptom != "" || r.Remedy != "" }
+
+// HasPassed reports whether the release passed its watch and needed no remedy later.
+func (r *Release) HasPassed() bool { return r.Outcome == watcher.OutcomePassed && !r.HasFailed() }
+
+// isChange reports whether the release brought something new to users.
+func (r *Release) isChange() bool {
+	wasCalledOff := r.Outcome == watcher.OutcomeCancelled && r.LiveAt.IsZero()
+	return !r.IsRollback && (r.HasFailed() || !r.IsRepeat && !wasCalledOff)
+}
+
+func (r *Release) hasResult() bool { return r.Outcome != "" || r.HasFailed() }
+
+// TimeToDetect returns the time from the deployment to the first breach.
+func (r *Release) TimeToDetect() (time.Duration, bool) {
+	return r.timeInTrouble(r.DeployedAt, r.DetectedAt)
+}
+
+// TimeFromDetectionToRecovery returns how long it took to decide and to recover.
+func (r *Release) TimeFromDetectionToRecovery() (time.Duration, bool) {
+	return r.timeInTrouble(r.DetectedAt, r.RecoveredAt)
+}
+
+func (r *Release) timeToDecide() (time.Duration, bool) {
+	return r.timeInTrouble(r.DetectedAt, r.DecidedAt)
+}
+func (r *Release) timeToRecover() (time.Duration, bool) {
+	return r.timeInTrouble(r.DecidedAt, r.RecoveredAt)
+}
+func (r *Release) timeToRestore() (time.Duration, bool) {
+	return r.timeInTrouble(r.DeployedAt, r.RecoveredAt)
+}
+
+func (r *Release) timeInTrouble(from, to time.Time) (time.Duration, bool) {
+	if r.IsFalseAlarm || from.IsZero() || to.IsZero() {
+		return 0, false
+	}
+	return max(0, to.Sub(from)), true // the times may be from different clocks
+}
+
+func (r *Release) leadTime() (time.Duration, bool) {
+	committed := r.Change.CommittedAt
+	return r.LiveAt.Sub(committed), !committed.IsZero() && !r.LiveAt.Before(committed)
+}
