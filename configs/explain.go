@@ -13,11 +13,27 @@ import (
 // ExplainPlan explains the plan in sentences: who decides about a rollback, when and how Bakewatch
 // rolls back, and who is notified.
 func (c ComponentCatalog) ExplainPlan(p rules.Plan) string {
+	parts := c.ExplainPlanInParts(p)
+	return parts.Title + parts.Authorities + strings.Join(parts.Rules, "") + parts.Rest
+}
+
+// PlanExplanation has the lines of ExplainPlan by topic. Details of a sentence follow it, indented.
+type PlanExplanation struct {
+	Title, Authorities string
+	Rules              []string // in the order of the plan
+	Rest               string
+}
+
+// ExplainPlanInParts is ExplainPlan for a page that arranges the parts itself.
+func (c ComponentCatalog) ExplainPlanInParts(p rules.Plan) (parts PlanExplanation) {
 	e := &planExplainer{componentCatalog: c}
 	e.writeLine("%s %s, owned by %s", p.Service, describeEnvironmentsTierAndLabels(p), p.Owner)
+	parts.Title = e.takeLines()
 	e.explainAuthoritiesAndCalendars(p)
+	parts.Authorities = e.takeLines()
 	for _, spec := range p.Rules {
 		e.explainRule(p, spec)
+		parts.Rules = append(parts.Rules, e.takeLines())
 	}
 	for _, r := range p.Rollbacks {
 		e.explainRollback(r)
@@ -26,12 +42,18 @@ func (c ComponentCatalog) ExplainPlan(p rules.Plan) string {
 	e.explainBakeAndQueries(p)
 	e.explainSeriesSelection(p.SeriesSelection)
 	e.writeLine("(plan %s, version %s)", p.File, p.Hash)
-	return e.explanationBuilder.String()
+	parts.Rest = e.takeLines()
+	return parts
 }
 
 type planExplainer struct {
 	componentCatalog   ComponentCatalog
 	explanationBuilder strings.Builder
+}
+
+func (e *planExplainer) takeLines() string {
+	defer e.explanationBuilder.Reset()
+	return e.explanationBuilder.String()
 }
 
 func (e *planExplainer) writeLine(format string, args ...any) {

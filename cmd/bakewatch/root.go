@@ -64,7 +64,7 @@ func newRootCommand(p *cliProgram) *cobra.Command {
 		newNotifyCommandWithSubcommands(p))
 	add(helpGroupPipeline, newAnnounceDeploymentCommand(p), newWaitForWatchCommand(p))
 	add(helpGroupPeople, newListLanesCommand(p), newShowWatchCommand(p), newExplainRulingCommand(p), newTailJournalCommand(p), newAnswerQuestionCommand(p),
-		newCancelWatchCommand(p), newRequestRollbackCommand(p), newReportFalseAlarmCommand(p), newRuleRecordsCommand(p), newDisarmRollbacksCommand(p), newArmRollbacksCommand(p), newKeyCommandWithSubcommands(p))
+		newCancelWatchCommand(p), newRequestRollbackCommand(p), newReportFalseAlarmCommand(p), newRuleRecordsCommand(p), newReleaseReportCommand(p), newDisarmRollbacksCommand(p), newArmRollbacksCommand(p), newKeyCommandWithSubcommands(p))
 	root.AddCommand(newVersionCommand(p))
 	root.InitDefaultCompletionCmd()
 	for _, c := range root.Commands() {

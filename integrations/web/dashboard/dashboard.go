@@ -23,6 +23,12 @@ type pageBuilder func(*Dashboard, pageRequest) (page, error)
 var pageBuildersByPattern = map[string]pageBuilder{
 	"GET /{$}":             (*Dashboard).buildNowPage,
 	"GET /watches/{watch}": (*Dashboard).buildWatchPage,
+
+	"GET /services":              (*Dashboard).buildServicesPage,
+	"GET /services/{service...}": (*Dashboard).buildServicePage,
+	"GET /plans":                 (*Dashboard).buildPlansPage,
+	"GET /report":                (*Dashboard).buildReportPage,
+	"GET /releases/{release...}": (*Dashboard).buildReleasePage,
 }
 
 // Sources provide what the pages show. None of them may wait for the loop that judges deployments.
@@ -37,6 +43,10 @@ type Sources struct {
 	ListPlansInForce func() []rules.Plan
 	// QueryURL returns where people can run a query at one instant, or "".
 	QueryURL func(prometheusName, query string, at time.Time) string
+	// ListPlans returns the plans in force.
+	ListPlans func() PlanSet
+	// History must be fed with the journal's entries.
+	History *History
 	// Now returns the time, in the zone that the pages show.
 	Now func() time.Time
 }

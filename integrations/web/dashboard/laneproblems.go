@@ -3,7 +3,6 @@ package dashboard
 import (
 	"fmt"
 	"maps"
-	"net/url"
 	"slices"
 	"time"
 
@@ -28,7 +27,7 @@ func listLaneProblems(lanes []watcher.LaneView, now time.Time) []laneProblem {
 			failed = append(failed, laneProblem{headline{w.Headline().Sentence + " in " + w.Place() + ".", w.NextStep()}, fmt.Sprint(".", WatchPathPrefix, w.WatchSeq), true})
 		}
 		if text := joinSentences(lane.SuspendedReason, lane.DamageReason, lane.LiveMismatch.Text); text != "" {
-			others = append(others, laneProblem{headline{lane.Lane.Service + ", " + formatLanePlace(lane.Lane) + ":", text}, "services/" + url.PathEscape(lane.Lane.Service), false})
+			others = append(others, laneProblem{headline{lane.Lane.Service + ", " + formatLanePlace(lane.Lane) + ":", text}, lanePath(lane.Lane), false})
 		}
 	}
 	return slices.Concat(failed, listDisarmings(lanes), others)

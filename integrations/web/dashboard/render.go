@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"html/template"
 	"net/http"
-	"net/url"
 	"strings"
 	"time"
 )
@@ -23,7 +22,7 @@ var templates = template.Must(template.New("").Funcs(template.FuncMap{
 	"assetsVersion": func() string { return assetsVersion },
 	"count":         formatCount,
 	"duration":      formatDuration,
-	"pathSegment":   url.PathEscape,
+	"lanePath":      lanePath,
 	"version":       shortenVersion,
 }).ParseFS(templateFiles, "templates/*.html"))
 

@@ -19,6 +19,7 @@ import (
 	"github.com/bakewatch/bakewatch/integrations/prometheus/embedded"
 	"github.com/bakewatch/bakewatch/integrations/slack"
 	"github.com/bakewatch/bakewatch/integrations/web"
+	"github.com/bakewatch/bakewatch/integrations/web/dashboard"
 	"github.com/bakewatch/bakewatch/watcher/loop"
 )
 
@@ -49,6 +50,7 @@ type Daemon struct {
 	prometheusSampler         *prom.Sampler
 	embeddedPrometheusServers []*embedded.Server
 	webServer                 *web.Server
+	history                   *dashboard.History
 	rollbackSwitch            *rollbackSwitch
 	clock                     *steadyClock
 	externalPrometheusSources []*prom.Source
@@ -124,6 +126,7 @@ func (d *Daemon) createRollbackSwitch(ctx context.Context) error {
 }
 
 func (d *Daemon) openWebServer(ctx context.Context) (err error) {
+	d.history = dashboard.NewHistory(d.clock.now())
 	d.webServer, err = web.NewListeningServer(ctx, web.ServerConfig{
 		AllowedHosts: d.cfg.DaemonConfigAtStart.HTTP.HostNames(), TrustedProxies: d.cfg.DaemonConfigAtStart.HTTP.TrustedProxyNetworks(),
 		ListenAddress: d.cfg.DaemonConfigAtStart.HTTP.ListenAddress, WebConfigFile: d.cfg.DaemonConfigAtStart.HTTP.WebConfigFile,
@@ -175,6 +178,8 @@ func (d *Daemon) Run(ctx context.Context) error {
 	beside.startTask("switches", d.rollbackSwitch.refreshDisarmReasonsPeriodically)
 	beside.startTask("clock", d.followLastingClockSteps)
 	beside.startTask("schedules", d.onCallTracker.run)
+	beside.startTask("history", d.followHistory)
+	beside.startTask("old history", d.forgetOldHistoryPeriodically)
 	beside.startTask("logins", d.waitForIdentityProvider)
 	for _, s := range d.embeddedPrometheusServers {
 		beside.startTask("Prometheus", s.RunScraping)

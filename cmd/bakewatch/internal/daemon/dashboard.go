@@ -20,6 +20,8 @@ func (d *Daemon) newDashboard() *dashboard.Dashboard {
 		CountChanges:     d.countChanges,
 		ListPlansInForce: func() []rules.Plan { return d.activeConfig.Load().loadedConfig.PlansInForce },
 		QueryURL:         d.buildQueryURL,
+		ListPlans:        d.listPlansForDashboard,
+		History:          d.history,
 		Now:              func() time.Time { return d.clock.now().Local() },
 	})
 }

@@ -1,0 +1,96 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"slices"
+	"time"
+
+	"github.com/prometheus/common/model"
+	"github.com/spf13/cobra"
+
+	"github.com/bakewatch/bakewatch/integrations/web/dashboard"
+	"github.com/bakewatch/bakewatch/rules"
+	"github.com/bakewatch/bakewatch/watcher/report"
+)
+
+func newReleaseReportCommand(p *cliProgram) *cobra.Command {
+	since, format := model.Duration(report.DefaultPeriod), ""
+	var scope report.Scope
+	cmd := &cobra.Command{
+		Use:   "report [ID]",
+		Short: "Report how releases went: DORA figures, disruption and recovery",
+		Long: `Report how the releases of a period went. With the number of a watch or the ID of its event,
+report on that release: what changed, who decided what, and what it cost.
+The HTML is a single file that you can print or mail.`,
+		Example: `  bakewatch report
+  bakewatch report --since 90d --service checkout --format html
+  bakewatch report 4711`,
+		Args: func(cmd *cobra.Command, args []string) error {
+			switch {
+			case !slices.Contains([]string{"html", "md", "json"}, format):
+				return fmt.Errorf("unknown --format %q: use html, md or json", format)
+			case since <= 0:
+				return fmt.Errorf("--since %s is no period: use one such as 30d", since)
+			}
+			return requireAtMostOneService(cmd, args)
+		},
+		RunE: p.toCobraRunFuncWithDaemon(func(ctx context.Context, daemon *daemonClient, args []string) error {
+			var history report.History
+			found, err := daemon.readAndVerifyJournal(ctx, history.AddEntry)
+			if err != nil {
+				return err
+			}
+			if len(found.Violations) > 0 {
+				fmt.Fprintln(p.stderr, "The journal was changed after it was written. For details: bakewatch journal verify")
+			}
+			if p.outputFormat == outputFormatJSON {
+				format = "json"
+			}
+			if len(args) > 0 {
+				return p.printReleaseReport(&history, args[0], format)
+			}
+			scope.To = p.now()
+			scope.From = scope.To.Add(-time.Duration(since))
+			return p.printPeriodReport(history.BuildReport(scope), format)
+		}),
+	}
+	cmd.Flags().Var(&since, "since", "only deployments of this period, such as 90d")
+	cmd.Flags().StringVarP(&scope.Service, "service", "s", "", "only this service")
+	cmd.Flags().StringVarP(&scope.Environment, "environment", "e", "", "environment (default: production, or the one most like it)")
+	cmd.Flags().StringVar(&format, "format", "md", "html, md or json")
+	return p.addConnectionFlags(cmd)
+}
+
+func (p *cliProgram) printPeriodReport(r report.Report, format string) error {
+	switch {
+	case r.Service != "" && len(r.Environments) == 0:
+		return withErrorHint(fmt.Errorf("the journal has no deployment of %s", r.Service), "to see all services: bakewatch list")
+	case len(r.Environments) > 0 && !slices.Contains(r.Environments, r.Environment):
+		return withErrorHint(fmt.Errorf("the journal has no deployment in %s", r.Environment), "use --environment %s", rules.JoinOr(r.Environments))
+	case format == "json":
+		return p.printJSON(r)
+	case format == "html":
+		return dashboard.WriteReportFile(p.stdout, r)
+	}
+	_, err := io.WriteString(p.stdout, r.Markdown())
+	return err
+}
+
+func (p *cliProgram) printReleaseReport(history *report.History, id, format string) error {
+	r := history.FindRelease(id)
+	switch {
+	case r == nil:
+		return withErrorHint(fmt.Errorf("the journal has no watch or event %q", id), "for a service, use --service; to see watches: bakewatch list")
+	case format == "json":
+		return p.printJSON(struct {
+			*report.Release
+			Figures []report.Figure `json:"figures"`
+		}{r, append(r.ComputeCost(), r.ComputeDelivery()...)})
+	case format == "html":
+		return dashboard.WriteReleaseFile(p.stdout, r, p.now().Location())
+	}
+	_, err := io.WriteString(p.stdout, r.Markdown(p.now().Location()))
+	return err
+}

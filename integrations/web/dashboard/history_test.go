@@ -1,0 +1,140 @@
+package dashboard
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/bakewatch/bakewatch/rules"
+	"github.com/bakewatch/bakewatch/watcher"
+	"github.com/bakewatch/bakewatch/watcher/report"
+	"github.com/bakewatch/bakewatch/watcher/watchertest"
+)
+
+// historyTest is the dashboard of a standby.
+type historyTest struct {
+	*Dashboard
+	t     *testing.T
+	now   time.Time
+	plans PlanSet
+	lanes map[rules.LaneID]watcher.Lane
+	seq   uint64
+}
+
+func newHistoryTest(t *testing.T) *historyTest {
+	h := &historyTest{t: t, now: time.Date(2026, 5, 1, 9, 0, 0, 0, time.UTC), lanes: map[rules.LaneID]watcher.Lane{}}
+	h.plans.Explain = func(rules.Plan) PlanExplanation {
+		return PlanExplanation{Rules: []string{"It is breached above 1%.\n"}}
+	}
+	h.Dashboard = New(Sources{
+		History: NewHistory(h.now), ListPlans: func() PlanSet { return h.plans }, Now: func() time.Time { return h.now },
+		ListLanes: func(context.Context) ([]watcher.LaneView, error) { return nil, errors.New("not active") },
+	})
+	h.History.MarkCaughtUp()
+	return h
+}
+
+func (h *historyTest) deploy(service, environment, version string, step rules.DeploymentStep) {
+	const hostile = "<img src=x>"
+	h.seq, h.now = h.seq+1, h.now.Add(time.Minute)
+	d := rules.Deployment{
+		EventID: fmt.Sprint("event-", h.seq), Service: service, Environment: environment, Version: version, Step: step,
+		Notes: hostile, KnownIssues: []string{hostile}, Commit: hostile,
+	}
+	lane := h.lanes[d.LaneID()]
+	lane.ID = d.LaneID()
+	e, _ := lane.NextEntry(watcher.LaneInput{Now: h.now, DeploymentEvent: &watcher.DeploymentEventWithPlan{Deployment: d, Plan: watchertest.NewPlan()}})
+	e.Seq = h.seq
+	h.lanes[lane.ID] = lane.WithEntryApplied(e)
+	h.History.AddEntry(e)
+}
+
+// expectPage also finds the texts in an error.
+func (h *historyTest) expectPage(path string, texts ...string) {
+	h.t.Helper()
+	mux, response := http.NewServeMux(), httptest.NewRecorder()
+	for _, pattern := range PagePatterns() {
+		mux.HandleFunc(pattern, func(w http.ResponseWriter, r *http.Request) { fmt.Fprint(w, h.ServePage(w, r, Viewer{})) })
+	}
+	mux.ServeHTTP(response, httptest.NewRequest(http.MethodGet, path, nil))
+	body := response.Body.String()
+	for _, text := range texts {
+		if !strings.Contains(body, text) {
+			h.t.Errorf("%s lacks %q:\n%s", path, text, body)
+		}
+	}
+	if len(body) > 300_000 || strings.Contains(body, "<img src=x") {
+		h.t.Errorf("%s is too large (%d bytes), or has HTML from an event", path, len(body))
+	}
+}
+
+func TestPagesShowNoFiguresWhileTheJournalIsBeingRead(t *testing.T) {
+	h := newHistoryTest(t)
+	h.History, h.plans.Plans = NewHistory(h.now), []rules.Plan{*watchertest.NewPlan()}
+	h.deploy("checkout", "production", "1", rules.DeploymentFinished)
+	for _, path := range []string{"/services", "/services/checkout", "/plans", "/report", "/releases/1"} {
+		h.expectPage(path, "still reading the journal")
+	}
+	h.History.MarkCaughtUp()
+	h.expectPage("/plans", "It is breached above 1%.", "0 of 1")
+	h.History.ForgetBefore(h.now.Add(time.Hour), h.now.Add(time.Hour))
+	h.expectPage("/plans", "No deployment in the last")
+	h.expectPage("/services", "Not deployed yet")
+}
+
+func TestPagesWithoutHistorySayWhatToDo(t *testing.T) {
+	h := newHistoryTest(t)
+	for path, text := range map[string]string{
+		"/services?page=9": "bakewatch announce", "/report": "bakewatch announce", "/plans": "No plan is in force",
+		"/services/x": "not found", "/releases/7": "not found", "/report?since=soon": "such as 30d",
+	} {
+		h.expectPage(path, text)
+	}
+}
+
+func TestServicePageShowsFiftyDeploymentsAndWhyAVersionIsQuarantined(t *testing.T) {
+	h := newHistoryTest(t)
+	h.deploy("team/shop", "dev", "next", rules.DeploymentFinished)
+	for i := range 60 {
+		h.deploy("team/shop", "production", fmt.Sprint("1.", i), rules.DeploymentFinished)
+	}
+	h.deploy("team/shop", "production", "1.58", rules.DeploymentRolledBackToVersion)
+	h.expectPage("/services/team%2Fshop", "of the last 50", "1.58</strong> live", "Quarantined", "people chose 1.58", `href="services/team%2Fshop?environment=dev"`)
+	h.expectPage("/services/team%2Fshop?environment=dev", "next</strong> live")
+	h.expectPage("/releases/61", "1.59 was rolled back", "went back to 1.58", "&lt;img")
+}
+
+func TestThousandsOfServicesAndPlansAreSearchedAndPaged(t *testing.T) {
+	h := newHistoryTest(t)
+	for i := range 2000 {
+		name := fmt.Sprintf("s%04d", i)
+		h.plans.Plans = append(h.plans.Plans, *watchertest.NewPlan(func(p *rules.Plan) { p.Service, p.File = name, name+".toml" }))
+		h.plans.Mistakes = append(h.plans.Mistakes, Mistake{Place: name + ".toml:3:1", Message: strings.Repeat("wrong ", 40)})
+		h.deploy(name, "production", "1", rules.DeploymentFinished)
+	}
+	h.plans.StaleFiles = []string{"s1999.toml"}
+	h.expectPage("/services?q=S1&page=2", "51 to 100 of 1,000", "s1050", `href="services?page=3&amp;q=S1"`)
+	h.expectPage("/plans", "2,000 mistakes", "s1999", "The file is broken")
+	h.expectPage("/plans?service=s1234", "1 mistake ", "s1234.toml:3:1")
+	h.expectPage("/report?all", "2,000 deployments", "1 to 100 of 2,000")
+}
+
+func TestReportFilesNeedNoServer(t *testing.T) {
+	h := newHistoryTest(t)
+	h.deploy("shop", "production", "2", rules.DeploymentFinished)
+	h.deploy("shop", "production", "1", rules.DeploymentRolledBackToVersion)
+	var files strings.Builder
+	history := &h.History.releases
+	if err := errors.Join(WriteReportFile(&files, history.BuildReport(report.Scope{To: h.now})), WriteReleaseFile(&files, history.FindRelease("1"), time.UTC)); err != nil {
+		t.Fatal(err)
+	}
+	if found := regexp.MustCompile(`href="[^#].*|url\([^d#].*|<(script|link|form|img).*`).FindString(files.String()); found != "" {
+		t.Errorf("found %s", found)
+	}
+}

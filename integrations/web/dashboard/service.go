@@ -1,0 +1,138 @@
+package dashboard
+
+import (
+	"cmp"
+	"fmt"
+	"math"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/bakewatch/bakewatch/rules"
+	"github.com/bakewatch/bakewatch/watcher"
+	"github.com/bakewatch/bakewatch/watcher/report"
+)
+
+const maxOtherLanesShown = 20
+
+// servicePage shows one lane of a service, and leads to the others.
+type servicePage struct {
+	rules.LaneID
+	Owner        string
+	OtherLanes   []serviceRow
+	HasMoreLanes bool
+	Questions    []watchBanner // of all lanes
+	Live         []liveVersion
+	Doubts       []string // about what is live
+	Strip        releaseStrip
+	Troubled     []releaseRow
+	Quarantined  []releaseRow
+}
+
+type liveVersion struct {
+	Version, Text string
+	From, Width   float64 // of its bar, in per cent
+}
+
+func (d *Dashboard) buildServicePage(r pageRequest) (page, error) {
+	id := rules.LaneID{Service: r.PathValue("service"), Environment: r.FormValue("environment"), FeatureFlag: r.FormValue("flag")}
+	lanes, err := d.ListLanes(r.Context())
+	isActive := err == nil // a standby still knows the past
+	return d.History.buildPage("Services", func(h *report.History) (page, error) {
+		p := newServicePage(h, id, r.now)
+		if p.Environment == "" && !slices.ContainsFunc(d.ListPlans().Plans, func(plan rules.Plan) bool { return plan.Service == id.Service }) {
+			return page{}, fmt.Errorf("%w: %q has no plan and no such deployment", watcher.ErrNotFound, id.Service)
+		}
+		p.addPresent(lanes, r)
+		return page{Title: id.Service, UpdatesItself: isActive, templateName: "service", content: p}, nil
+	})
+}
+
+// newServicePage shows the first lane that matches. Without any, the page has no environment.
+func newServicePage(h *report.History, id rules.LaneID, now time.Time) servicePage {
+	p := servicePage{LaneID: rules.LaneID{Service: id.Service}}
+	for _, l := range h.ListLanes(id.Service) {
+		switch {
+		case p.Environment == "" && cmp.Or(id.Environment, l.ID.Environment) == l.ID.Environment && cmp.Or(id.FeatureFlag, l.ID.FeatureFlag) == l.ID.FeatureFlag:
+			p.showLane(l, now)
+		case len(p.OtherLanes) < maxOtherLanesShown:
+			p.OtherLanes = append(p.OtherLanes, serviceRow{LaneID: l.ID, LiveVersion: l.Ledger.LastKnownLiveVersion()})
+		default:
+			p.HasMoreLanes = true
+		}
+	}
+	return p
+}
+
+// addPresent adds what only the active replica knows.
+func (p *servicePage) addPresent(lanes []watcher.LaneView, r pageRequest) {
+	for _, l := range lanes {
+		if w := l.OpenWatch; l.Lane.Service == p.Service && w != nil && w.Question != nil {
+			p.Questions = append(p.Questions, newWatchBanner(newShownWatch(*w, r.now), r, lanes))
+		}
+		if l.Lane != p.LaneID {
+			continue
+		}
+		if p.Doubts = append(p.Doubts, withoutEmpty(l.SuspendedReason, l.DamageReason)...); l.DisarmedReason != "" {
+			p.Doubts = append(p.Doubts, "Rollbacks are disarmed: "+l.DisarmedReason)
+		}
+	}
+}
+
+func (p *servicePage) showLane(l *report.LaneHistory, now time.Time) {
+	shown := lastOf(l.Releases, releasesPerStrip)
+	p.LaneID, p.Live, p.Doubts, p.Strip = l.ID, listLiveVersions(l, now), listLiveDoubts(l), newReleaseStrip(shown, now)
+	for _, r := range slices.Backward(shown) {
+		if p.Owner = cmp.Or(p.Owner, r.Owner); r.HadTrouble() {
+			row := newReleaseRow(r, now)
+			row.Name = r.Version
+			p.Troubled = append(p.Troubled, row)
+		}
+	}
+	for _, version := range slices.Backward(l.Ledger.QuarantinedVersions) {
+		row := releaseRow{Name: version, Why: "It was rolled back."}
+		if r := l.FindFailedRelease(version); r != nil {
+			row.WatchSeq, row.Why = r.WatchSeq, fmt.Sprintf("Rolled back on %s. %s", formatDay(cmp.Or(r.DecidedAt, r.DeployedAt), now), r.DescribeProblem())
+		}
+		p.Quarantined = append(p.Quarantined, row)
+	}
+}
+
+// listLiveVersions returns two versions during a rollout. Their shares are those that the stage announces.
+func listLiveVersions(l *report.LaneHistory, now time.Time) []liveVersion {
+	live := liveVersion{Version: l.Ledger.LastKnownLiveVersion(), Text: "is live", Width: 100}
+	since := " since " + formatDay(l.Ledger.LiveSince, now) + l.Ledger.LiveSince.In(now.Location()).Format(", 15:04")
+	w := l.OpenWatch
+	switch {
+	case live.Version == "":
+		return nil
+	case live.Version != l.Ledger.LiveVersion || l.Ledger.LiveSince.IsZero() || l.Ledger.IsLiveVersionUnwatched:
+		return []liveVersion{live}
+	case w == nil || !w.BakeStartedAt.IsZero() || w.RollbackResult != nil:
+		live.Text = "live" + since
+		return []liveVersion{live}
+	}
+	live.Text, live.Width = "rolling out"+since, 50
+	if stage := w.Deployment.StageName; stage != "" {
+		live.Text = "at stage " + stage + ", " + live.Text
+		if share, err := strconv.ParseFloat(strings.TrimSuffix(stage, "%"), 64); err == nil && strings.HasSuffix(stage, "%") && share <= 100 {
+			live.Width = math.Round(share)
+		}
+	}
+	live.From = 100 - live.Width
+	return []liveVersion{{Version: cmp.Or(w.Deployment.PreviousVersion, "The old version"), Text: "is being replaced", Width: live.From}, live}
+}
+
+func listLiveDoubts(l *report.LaneHistory) (doubts []string) {
+	if seen := l.Ledger.LastKnownLiveVersion(); seen != l.Ledger.LiveVersion {
+		doubts = append(doubts, fmt.Sprintf("%s was announced, but the executor last saw %s live.", l.Ledger.LiveVersion, seen))
+	}
+	if r := l.NewestRelease(); l.Ledger.IsLiveVersionUnwatched {
+		if r != nil && r.Version == l.Ledger.LiveVersion && r.HasFailed() {
+			return append(doubts, r.Headline()+". Check what is live.")
+		}
+		doubts = append(doubts, l.Ledger.LiveVersion+" went live without a plan, so it isn't watched.")
+	}
+	return doubts
+}

@@ -1,0 +1,88 @@
+package dashboard
+
+import (
+	"cmp"
+	"net/url"
+	"slices"
+	"time"
+
+	"github.com/bakewatch/bakewatch/rules"
+	"github.com/bakewatch/bakewatch/watcher/report"
+)
+
+const (
+	servicesPerPage       = 50
+	releasesPerServiceRow = 20
+)
+
+type servicesPage struct {
+	Search string
+	Rows   []serviceRow
+	Pager  pager
+}
+
+// serviceRow is a lane, or a service that has only a plan.
+type serviceRow struct {
+	rules.LaneID
+	Owner, LiveVersion string
+	Newest             releaseRow
+	Icons              []string // of the last releases, oldest first
+	PassedCount        int
+
+	urgency  int
+	releases []*report.Release
+}
+
+func (d *Dashboard) buildServicesPage(r pageRequest) (page, error) {
+	return d.History.buildPage("Services", func(h *report.History) (page, error) {
+		return page{Title: "Services", templateName: "services", content: newServicesPage(h, d.ListPlans().Plans, r.URL.Query(), r.now)}, nil
+	})
+}
+
+func newServicesPage(h *report.History, plans []rules.Plan, query url.Values, now time.Time) servicesPage {
+	p := servicesPage{Search: query.Get("q")}
+	isListed := map[string]bool{}
+	for _, l := range h.ListLanes("") {
+		row := serviceRow{LaneID: l.ID, LiveVersion: l.Ledger.LastKnownLiveVersion(), releases: lastOf(l.Releases, releasesPerServiceRow)}
+		if r := l.NewestRelease(); r != nil {
+			row.Owner, row.urgency = r.Owner, slices.Index([]string{"worse", "no", "asked"}, chooseReleaseIcon(r))+1
+		}
+		p.Rows, isListed[l.ID.Service] = append(p.Rows, row), true
+	}
+	for _, plan := range plans {
+		if !isListed[plan.Service] {
+			p.Rows, isListed[plan.Service] = append(p.Rows, serviceRow{LaneID: rules.LaneID{Service: plan.Service}, Owner: plan.Owner, urgency: -1}), true
+		}
+	}
+	p.Rows = slices.DeleteFunc(p.Rows, func(r serviceRow) bool {
+		return !containsAllWords(p.Search, r.Service, r.Environment, r.FeatureFlag, r.Owner)
+	})
+	slices.SortStableFunc(p.Rows, func(a, b serviceRow) int { return cmp.Compare(b.urgency, a.urgency) })
+	p.Rows, p.Pager = cutToPage(p.Rows, servicesPerPage, "services", query)
+	for i := range p.Rows {
+		row := &p.Rows[i]
+		for _, r := range row.releases {
+			row.Newest = newReleaseRow(r, now)
+			row.Newest.Name = r.Version
+			row.Icons = append(row.Icons, row.Newest.Icon)
+			if r.HasPassed() {
+				row.PassedCount++
+			}
+		}
+	}
+	return p
+}
+
+// lanePath returns the address of a lane's page, relative to the dashboard.
+func lanePath(id rules.LaneID) string {
+	path := "services/" + url.PathEscape(id.Service)
+	if id.Environment != "" {
+		path += "?environment=" + url.QueryEscape(id.Environment)
+	}
+	if id.FeatureFlag != "" {
+		path += "&flag=" + url.QueryEscape(id.FeatureFlag)
+	}
+	return path
+}
+
+func lastOf[T any](all []T, count int) []T { return all[max(0, len(all)-count):] }
