@@ -29,7 +29,12 @@ func (r *Release) applyEvaluations(e watcher.Entry, plan rules.Plan) {
 		if isMeasurement {
 			r.setMeasurement(Measurement{RuleName: spec.Name, RuleKind: spec.Kind, Verdict: evaluation.Verdict, Text: evaluation.Reason})
 		}
-		if isBreachByVersion(evaluation, spec) && !degrades {
+		if evaluation.Verdict != rules.VerdictBreached {
+			continue
+		}
+		if reason := reasonNotToCount(evaluation, spec); reason != "" {
+			r.UncountedBreach = firstSentence(evaluation.Reason) + " " + reason
+		} else if !degrades {
 			breach, degrades = &evaluations[i], !isMeasurement && spec.Kind != kindSecurityScan
 		}
 	}
@@ -53,9 +58,18 @@ func (r *Release) applyEvaluations(e watcher.Entry, plan rules.Plan) {
 	}
 }
 
-func isBreachByVersion(e rules.Evaluation, spec rules.RuleSpec) bool {
-	return e.Verdict == rules.VerdictBreached && spec.EnforcementMode != rules.ModeShadow && spec.Severity != rules.SeverityInfo &&
-		e.Attribution.Cause.MaxPower() >= rules.PowerAsk
+// reasonNotToCount returns "" if the breach counts against the release.
+func reasonNotToCount(breach rules.Evaluation, spec rules.RuleSpec) string {
+	switch a := breach.Attribution; {
+	case a.Cause.MaxPower() < rules.PowerAsk:
+		a.Reasons = nil
+		return a.String()
+	case spec.EnforcementMode == rules.ModeShadow:
+		return "The rule was in shadow mode."
+	case spec.Severity == rules.SeverityInfo:
+		return "The rule's severity was info."
+	}
+	return ""
 }
 
 func (r *Release) recordBreach(e watcher.Entry, breach rules.Evaluation, degrades bool) {

@@ -100,6 +100,13 @@ func describeRuling(r authority.Ruling) string {
 	return ""
 }
 
+func describeKeepVote(v *authority.Vote) string {
+	if v == nil {
+		return "Voters kept it."
+	}
+	return withReason(v.Person+" kept it", v.Reason)
+}
+
 func withReason(action, reason string) string {
 	if reason == "" {
 		return action + "."

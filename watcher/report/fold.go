@@ -86,7 +86,7 @@ func (r *Release) applyEntry(e watcher.Entry, w *watcher.Watch) {
 	case e.Kind == watcher.EntryRollbackDecided:
 		r.setRemedy(RemedyRollback, e.Ruling.RollbackTarget.Version, e.At)
 	case e.NoteTopic == watcher.NoteTopicVersionKeptByVotes:
-		r.isKept, r.DecidedAt = true, cmp.Or(r.DecidedAt, e.At)
+		r.KeptBy, r.DecidedAt = describeKeepVote(w.LastVote), cmp.Or(r.DecidedAt, e.At)
 	case e.ServiceRecovered:
 		r.endBreach()
 	case e.Kind == watcher.EntryWatchClosed, e.Kind == watcher.EntryWatchOpened:
@@ -118,7 +118,7 @@ func (l *LaneHistory) recordReplacement(replaced *Release, d rules.Deployment, i
 	case replaced == nil:
 	case isRollback && d.OccurredAt.Sub(replaced.DeployedAt) <= maxRevertDelay && !replaced.IsRollback:
 		remedy(replaced, RemedyRevert, " went back to "+d.Version+".")
-	case replaced.breachedRule != "" && !replaced.isKept && !replaced.IsFalseAlarm && replaced.Outcome != watcher.OutcomeCancelled:
+	case replaced.breachedRule != "" && replaced.KeptBy == "" && !replaced.IsFalseAlarm && replaced.Outcome != watcher.OutcomeCancelled:
 		remedy(replaced, RemedyFix, " replaced it with "+d.Version+".")
 	}
 }

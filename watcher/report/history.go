@@ -78,7 +78,7 @@ func (h *History) forgetOldestRelease() {
 
 func (r *Release) estimateBytes() int {
 	const ofRelease, ofItem = 800, 64
-	size := ofRelease + len(r.Symptom) + len(r.Change.Notes) + len(r.Change.Artifact)
+	size := ofRelease + len(r.Symptom) + len(r.UncountedBreach) + len(r.KeptBy) + len(r.Change.Notes) + len(r.Change.Artifact)
 	for _, text := range slices.Concat(r.Change.Authors, r.Change.KnownIssues, slices.Collect(maps.Values(r.Change.Links))) {
 		size += ofItem + len(text)
 	}
@@ -120,11 +120,6 @@ func (l *LaneHistory) NewestRelease() *Release {
 		return nil
 	}
 	return l.Releases[len(l.Releases)-1]
-}
-
-// FindFailedRelease returns the version's newest release that failed, or nil.
-func (l *LaneHistory) FindFailedRelease(version string) *Release {
-	return findNewest(l.Releases, func(r *Release) bool { return r.Version == version && r.HasFailed() })
 }
 
 func findNewest(releases []*Release, matches func(*Release) bool) *Release {

@@ -72,11 +72,11 @@ func computeSuccess(releases []*Release, period time.Duration) []Figure {
 func computeResponse(releases []*Release) []Figure {
 	breached := filterReleases(releases, func(r *Release) bool { return !r.DetectedAt.IsZero() && !r.IsFalseAlarm })
 	return []Figure{
-		newFigure("Time to detect", "From the deployment to the first breach.", "No rule found a problem.").
+		newFigure("Time to detect", "From the deployment to the first breach.", "There was no breach that counts.").
 			withMedian(breached, (*Release).TimeToDetect, "problems"),
 		newFigure("Time to decide", "From the first breach to the decision to keep or remove the version.", "No breach led to a decision.").
 			withMedian(breached, (*Release).timeToDecide, "problems"),
-		newFigure("Time to recover", "From the decision until the service is confirmed healthy.", "No recovery is confirmed.").
+		newFigure("Time to recover", "From the decision until the service is confirmed healthy.", "No recovery was measured.").
 			withMedian(filterReleases(releases, (*Release).HasFailed), (*Release).timeToRecover, "failures"),
 	}
 }
@@ -85,9 +85,9 @@ func (r *Release) isOnSchedule() bool {
 	return !r.LiveAt.IsZero() && r.LiveAt.Sub(r.Change.PlannedAt) <= scheduleTolerance
 }
 
-// isDisruptionKnown is false if the rules had too little time or data, or missed what people found.
+// isDisruptionKnown is false if the rules had too little time, data or power, or missed what people found.
 func (r *Release) isDisruptionKnown() bool {
-	return r.DegradedFor > 0 || !r.MayBeDegradedLonger && (r.Outcome == watcher.OutcomePassed || r.hasResult() && r.Symptom != "")
+	return r.DegradedFor > 0 || !r.MayBeDegradedLonger && (r.Outcome == watcher.OutcomePassed && r.UncountedBreach == "" || r.hasResult() && r.Symptom != "")
 }
 
 func computeDegradedTime(judged []*Release) Figure {
@@ -110,20 +110,24 @@ func computeDegradedTime(judged []*Release) Figure {
 // computeErrorBudget shows the service that used most, because the budgets of services can't be added.
 func computeErrorBudget(releases []*Release, period time.Duration) Figure {
 	f := newFigure("Error budget used", "Time degraded, as a share of what the plan's objective allows. Of several services, the highest.", needsObjective)
-	used, most := map[string]float64{}, -1.0
+	used, mayBeMore, most, highest := map[string]float64{}, map[string]bool{}, -1.0, ""
 	for _, r := range releases {
 		if r.Objective == 0 {
 			continue
 		}
 		service, budget := r.Lane.Service, r.Objective.ErrorBudget(period)
 		used[service] += float64(r.DegradedFor) / float64(budget)
+		mayBeMore[service] = mayBeMore[service] || r.MayBeDegradedLonger
 		switch {
 		case r.isDisruptionKnown() && used[service] > most:
-			most = used[service]
+			most, highest = used[service], service
 			f = f.withRatio(most, fmt.Sprintf("%s may be degraded for %s in %s (objective: %s).", service, FormatDuration(budget), FormatDuration(period), r.Objective))
 		case f.Value == nil:
 			f.Basis = "The time degraded is not known."
 		}
+	}
+	if mayBeMore[highest] {
+		f.Text += " or more"
 	}
 	return f
 }

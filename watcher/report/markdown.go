@@ -30,7 +30,7 @@ func (r Report) Markdown() string {
 // Markdown returns the release's report as GitHub Flavored Markdown.
 func (r *Release) Markdown(zone *time.Location) string {
 	var m markdownWriter
-	m.writeLine("# %s\n\nDeployed to %s on %s, owned by %s. %s", r.Headline(), r.Lane.Environment, r.DeployedAt.In(zone).Format("2 January 2006 at 15:04 MST"), r.Owner, r.Symptom)
+	m.writeLine("# %s\n\nDeployed to %s on %s, owned by %s. %s", r.Headline(), r.Lane.Environment, r.DeployedAt.In(zone).Format("2 January 2006 at 15:04 MST"), r.Owner, r.DescribeProblem())
 	var changes, decisions, measurements []string
 	for _, f := range r.ListChangeFacts() {
 		changes = append(changes, f.Name+": "+f.Text)

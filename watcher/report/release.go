@@ -34,7 +34,10 @@ type Release struct {
 
 	// Symptom is the reason of the last ruling on such a breach.
 	Symptom string `json:"symptom,omitempty"`
-	Remedy  Remedy `json:"remedy,omitempty"`
+	// UncountedBreach describes a breach that the figures leave out, and says why they do.
+	UncountedBreach string `json:"uncounted_breach,omitempty"`
+	KeptBy          string `json:"kept_by,omitempty"` // the last vote, with its reason
+	Remedy          Remedy `json:"remedy,omitempty"`
 	// RemedyVersion took the release's place, or was meant to.
 	RemedyVersion string `json:"remedy_version,omitempty"`
 	// DegradedFor is how long rules saw the service degraded. If MayBeDegradedLonger, they didn't see the end of it.
@@ -48,7 +51,6 @@ type Release struct {
 	isDegraded           bool
 	degradedUntil        time.Time // DegradedFor is counted up to here
 	degradedBeforeBreach rules.Duration
-	isKept               bool
 	countedBytes         int
 }
 
@@ -129,7 +131,8 @@ func (r *Release) timeToDecide() (time.Duration, bool) {
 	return r.timeInTrouble(r.DetectedAt, r.DecidedAt)
 }
 func (r *Release) timeToRecover() (time.Duration, bool) {
-	return r.timeInTrouble(r.DecidedAt, r.RecoveredAt)
+	d, known := r.timeInTrouble(r.DecidedAt, r.RecoveredAt)
+	return d, known && d > 0 // a deployment that is announced only at its end seems to take no time
 }
 func (r *Release) timeToRestore() (time.Duration, bool) {
 	return r.timeInTrouble(r.DeployedAt, r.RecoveredAt)

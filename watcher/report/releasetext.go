@@ -64,15 +64,20 @@ func (r *Release) IsBreachedNow() bool { return r.Outcome == "" && r.breachedRul
 // Headline returns text such as "checkout 2.4.0 was rolled back".
 func (r *Release) Headline() string { return r.Name() + " " + r.State().Predicate }
 
-// DescribeProblem says in one sentence what was wrong, or returns "".
+// DescribeProblem says briefly what was wrong, or returns "".
 func (r *Release) DescribeProblem() string {
-	if first, _, hasMore := strings.Cut(r.Symptom, ". "); hasMore {
-		return first + "."
-	}
-	if r.Symptom == "" && r.Remedy != "" {
+	problem := cmp.Or(firstSentence(r.Symptom), r.UncountedBreach)
+	if problem == "" && r.Remedy != "" {
 		return "No rule found a problem, but people chose " + cmp.Or(r.RemedyVersion, "to act") + "."
 	}
-	return r.Symptom
+	return problem
+}
+
+func firstSentence(text string) string {
+	if first, _, hasMore := strings.Cut(text, ". "); hasMore {
+		return first + "."
+	}
+	return text
 }
 
 // DescribeResponse returns text such as "Found in 2 min, recovered in 1 min.", or "".

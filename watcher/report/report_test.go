@@ -39,7 +39,7 @@ func TestFiguresSayWhatHappened(t *testing.T) {
 		"an undone rollback has restored nothing": {
 			rolledBack().appendEntry(watcher.Entry{Kind: watcher.EntryNoted, NoteTopic: watcher.NoteTopicRollbackUndone}), "1 failed|restore: Not known|3 min or more"},
 		"people finish a failed rollback":           {newStory().deploy("2").breach(5).endRollback(actions.ResultFailed).deploy("1").pass(), "2 deployments, 1 failed|restore: 16 min"},
-		"going back is a failure and no deployment": {newStory().deploy("2").pass().deploy("1").pass(), "2 deployments, 1 failed|restore: 40 min|detect: Not known"},
+		"going back is a failure and no deployment": {newStory().deploy("2").pass().deploy("1").pass(), "2 deployments, 1 failed|restore: 40 min|recover: Not known|detect: Not known"},
 		"going back weeks later is no failure":      {newStory().deploy("2").pass().after(14*24*60, watcher.LaneInput{}).deploy("1"), "2 deployments, none failed"},
 		"a fix restores only if it is healthy":      {notifying().deploy("2").breach(5).deploy("3").breach(5).deploy("4").pass(), "2 failed|restore: 23 min"},
 		"a label marks a later fix":                 {newStory().deploy("2", func(d *rules.Deployment) { d.Labels = map[string]string{"fixes": "1"} }).pass(), "fixes: 50%"},
@@ -47,7 +47,7 @@ func TestFiguresSayWhatHappened(t *testing.T) {
 		"missing data is no recovery":               {notifying().deploy("2").breach(5).evaluate(5, rules.VerdictBlind, ""), "5 min or more"},
 		"an outage is not blamed on the release": {
 			notifying().deploy("2").evaluate(5, rules.VerdictBreached, rules.CauseUnknown).evaluate(25, rules.VerdictBreached, rules.CauseDependency), "none failed|degraded: 0 s"},
-		"shadow rules don't count":             {newStory().withPlan(func(p *rules.Plan) { p.Rules[0].EnforcementMode = rules.ModeShadow }).deploy("2").breach(5).breach(25), "none failed|degraded: 0 s"},
+		"shadow rules don't count":             {newStory().withPlan(func(p *rules.Plan) { p.Rules[0].EnforcementMode = rules.ModeShadow }).deploy("2").breach(5).deploy("1"), "was in shadow mode|degraded: 0 s"},
 		"an open watch is no success yet":      {rolledBack().deploy("3"), "3 deployments|rate: 50%"},
 		"a repeated watch is no deployment":    {newStory().deploy("1", func(d *rules.Deployment) { d.ShouldWatchAgain = true }), "1 deployment,"},
 		"a cancelled rollout is no deployment": {newStory().deploy("2", withStep(rules.DeploymentStarted)).deploy("2", withStep(rules.DeploymentCancelled)), "1 deployment, none"},

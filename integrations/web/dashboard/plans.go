@@ -3,6 +3,7 @@ package dashboard
 import (
 	"cmp"
 	"net/url"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -16,6 +17,9 @@ const (
 	plansPerPage     = 15
 	maxMistakesShown = 50
 )
+
+// limitOptionPattern finds the options whose values are numbers, which a rule's sentence refers to.
+var limitOptionPattern = regexp.MustCompile(`(?m)^\w+ = "?\d.{0,20}$`)
 
 // PlanSet is the plans in force and the mistakes in their files.
 type PlanSet struct {
@@ -60,8 +64,8 @@ type explainedPlan struct {
 }
 
 type explainedRule struct {
-	Name, Mode, Sentence, Details string
-	Records                       []ruleRecord // one for each environment
+	Name, Mode, Sentence, Limits, Details string
+	Records                               []ruleRecord // one for each environment
 }
 
 type ruleRecord struct {
@@ -123,11 +127,14 @@ func explainPlan(set PlanSet, plan rules.Plan, records []record.RuleTrackRecord)
 	text := set.Explain(plan)
 	p := explainedPlan{
 		Service: plan.Service, Path: lanePath(rules.LaneID{Service: plan.Service}), Scope: strings.TrimPrefix(text.Title, plan.Service), IsStale: slices.Contains(set.StaleFiles, plan.File),
-		Authorities: slices.Collect(strings.Lines(text.Authorities)), Rest: slices.Collect(strings.Lines(text.Rest)),
 	}
+	// The first sentences say who decides. Limits and exceptions follow.
+	lines, first := slices.Collect(strings.Lines(text.Authorities+text.Rest)), min(len(plan.Authorities)+2, strings.Count(text.Authorities, "\n"))
+	p.Authorities, p.Rest = lines[:first], lines[first:]
 	for i, spec := range plan.Rules {
 		rule := explainedRule{Name: spec.Name, Mode: spec.EnforcementMode.String()}
 		rule.Sentence, rule.Details, _ = strings.Cut(strings.ReplaceAll(text.Rules[i], "\n    ", "\n"), "\n")
+		rule.Limits = strings.Join(limitOptionPattern.FindAllString(rule.Details, -1), ", ")
 		for _, r := range records {
 			if r.Service == plan.Service && r.RuleName == spec.Name && plan.CoversEnvironment(r.Environment) {
 				rule.Records = append(rule.Records, ruleRecord{r, report.FormatDuration(time.Duration(r.MedianDetectionTime))})

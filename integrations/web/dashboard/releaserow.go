@@ -14,12 +14,13 @@ import (
 type releaseRow struct {
 	WatchSeq                    uint64 // 0: no link
 	Date, Name, Word, Icon, Why string
+	IsQuarantined               bool
 }
 
 func newReleaseRow(r *report.Release, now time.Time) releaseRow {
 	return releaseRow{
 		WatchSeq: r.WatchSeq, Date: formatDay(r.DeployedAt, now), Name: r.Name(), Word: r.State().Word, Icon: chooseReleaseIcon(r),
-		Why: strings.TrimSpace(r.DescribeProblem() + " " + r.DescribeResponse()),
+		Why: joinSentences(r.DescribeProblem(), r.DescribeResponse(), r.KeptBy),
 	}
 }
 

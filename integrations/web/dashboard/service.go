@@ -19,15 +19,15 @@ const maxOtherLanesShown = 20
 // servicePage shows one lane of a service, and leads to the others.
 type servicePage struct {
 	rules.LaneID
-	Owner        string
-	OtherLanes   []serviceRow
-	HasMoreLanes bool
-	Questions    []watchBanner // of all lanes
-	Live         []liveVersion
-	Doubts       []string // about what is live
-	Strip        releaseStrip
-	Troubled     []releaseRow
-	Quarantined  []releaseRow
+	Owner            string
+	OtherLanes       []serviceRow
+	HasMoreLanes     bool
+	Questions        []watchBanner // of all lanes
+	Live             []liveVersion
+	Doubts           []string // about what is live
+	Strip            releaseStrip
+	Troubled         []releaseRow
+	QuarantinedCount int
 }
 
 type liveVersion struct {
@@ -83,19 +83,23 @@ func (p *servicePage) addPresent(lanes []watcher.LaneView, r pageRequest) {
 func (p *servicePage) showLane(l *report.LaneHistory, now time.Time) {
 	shown := lastOf(l.Releases, releasesPerStrip)
 	p.LaneID, p.Live, p.Doubts, p.Strip = l.ID, listLiveVersions(l, now), listLiveDoubts(l), newReleaseStrip(shown, now)
-	for _, r := range slices.Backward(shown) {
-		if p.Owner = cmp.Or(p.Owner, r.Owner); r.HadTrouble() {
+	unexplained := slices.Clone(l.Ledger.QuarantinedVersions)
+	p.QuarantinedCount = len(unexplained)
+	for _, r := range slices.Backward(l.Releases) {
+		p.Owner = cmp.Or(p.Owner, r.Owner)
+		i := slices.Index(unexplained, r.Version)
+		explainsQuarantine := i >= 0 && r.HasFailed()
+		if explainsQuarantine {
+			unexplained = slices.Delete(unexplained, i, i+1)
+		}
+		if explainsQuarantine || r.HadTrouble() && r.WatchSeq >= shown[0].WatchSeq {
 			row := newReleaseRow(r, now)
-			row.Name = r.Version
+			row.Name, row.IsQuarantined = r.Version, explainsQuarantine
 			p.Troubled = append(p.Troubled, row)
 		}
 	}
-	for _, version := range slices.Backward(l.Ledger.QuarantinedVersions) {
-		row := releaseRow{Name: version, Why: "It was rolled back."}
-		if r := l.FindFailedRelease(version); r != nil {
-			row.WatchSeq, row.Why = r.WatchSeq, fmt.Sprintf("Rolled back on %s. %s", formatDay(cmp.Or(r.DecidedAt, r.DeployedAt), now), r.DescribeProblem())
-		}
-		p.Quarantined = append(p.Quarantined, row)
+	for _, version := range slices.Backward(unexplained) {
+		p.Troubled = append(p.Troubled, releaseRow{Name: version, Icon: "back", Word: "Rolled back", Why: "The history has no details.", IsQuarantined: true})
 	}
 }
 
