@@ -29,9 +29,10 @@ func newDashboardOfFakeDesk(d *fakeDesk) *dashboard.Dashboard {
 			}
 			return []watcher.LaneView{{Lane: view.Lane, OpenWatch: &view}}, err
 		},
-		ReadWatch:        func(context.Context, uint64) ([]watcher.Entry, error) { return nil, watcher.ErrNotFound },
-		ListPlansInForce: func() []rules.Plan { return nil },
-		Now:              time.Now,
+		ReadWatch: func(context.Context, uint64) ([]watcher.Entry, error) { return nil, watcher.ErrNotFound },
+		ListPlans: func() dashboard.PlanSet { return dashboard.PlanSet{} },
+		History:   dashboard.NewHistory(time.Now()),
+		Now:       time.Now,
 	})
 }
 

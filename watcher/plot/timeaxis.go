@@ -40,6 +40,11 @@ func newTimeAxis(w watcher.WatchView, now time.Time) timeAxis {
 	if a.endText != "" {
 		a.endText += " " + a.formatTime(a.end)
 	}
+	// A breach that is found at once would be a sliver beside the time to answer.
+	if nearer := a.deployedAt.Add(present.Sub(a.deployedAt) * 5 / 2); (a.endsAtDeadline || w.RollbackDecision != nil) && a.endText != "" && nearer.Before(a.end) {
+		a.endAt(nearer, now.Location())
+		a.endText, a.endsAtDeadline = a.endText+" ›", false
+	}
 	return a
 }
 

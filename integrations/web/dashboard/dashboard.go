@@ -9,7 +9,6 @@ import (
 
 	lru "github.com/hashicorp/golang-lru/v2"
 
-	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
 )
 
@@ -39,8 +38,6 @@ type Sources struct {
 	ReadWatch func(ctx context.Context, watch uint64) ([]watcher.Entry, error)
 	// CountChanges returns a number that grows when something happens to a watch.
 	CountChanges func(context.Context) (uint64, error)
-	// ListPlansInForce returns the current plans. The caller doesn't change them.
-	ListPlansInForce func() []rules.Plan
 	// QueryURL returns where people can run a query at one instant, or "".
 	QueryURL func(prometheusName, query string, at time.Time) string
 	// ListPlans returns the plans in force.

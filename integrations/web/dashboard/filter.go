@@ -22,7 +22,7 @@ func (f laneFilter) IsSet() bool { return f.Search+f.Owner+f.Environment != "" }
 func (d *Dashboard) filterLanes(lanes []watcher.LaneView, query url.Values) (f laneFilter, matching []watcher.LaneView) {
 	f = laneFilter{Search: strings.TrimSpace(query.Get("q")), Owner: query.Get("owner"), Environment: query.Get("environment")}
 	owners, environments := map[string]bool{f.Owner: true}, map[string]bool{f.Environment: true}
-	findOwner := newOwnerFinder(d.ListPlansInForce())
+	findOwner := newOwnerFinder(d.ListPlans().Plans)
 	for _, lane := range lanes {
 		owner := findOwner(lane.Lane)
 		owners[owner], environments[lane.Lane.Environment] = true, true
@@ -40,7 +40,7 @@ func laneContainsText(lane watcher.LaneView, text string) bool {
 	if lane.OpenWatch != nil {
 		version = lane.OpenWatch.Version
 	}
-	return strings.Contains(strings.ToLower(lane.Lane.Service+" "+version+" "+lane.Lane.FeatureFlag), strings.ToLower(text))
+	return containsAllWords(text, lane.Lane.Service, version, lane.Lane.FeatureFlag)
 }
 
 func newOwnerFinder(plans []rules.Plan) func(rules.LaneID) string {

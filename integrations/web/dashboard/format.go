@@ -36,8 +36,16 @@ func formatCount(n int) string { return quantity.FormatNumber(float64(n)) }
 
 var longHashPattern = regexp.MustCompile(`([0-9a-f]{12})[0-9a-f]{20,}`)
 
-// shortenVersion cuts commits and digests to twelve digits.
-func shortenVersion(version string) string { return longHashPattern.ReplaceAllString(version, "$1") }
+// shortenHashes cuts commits and digests to twelve digits.
+func shortenHashes(text string) string { return longHashPattern.ReplaceAllString(text, "$1") }
+
+// imageNamePattern matches what comes before an image's tag or digest.
+var imageNamePattern = regexp.MustCompile(`^.*/[^/:@]+[:@]`)
+
+// shortenVersion is for headlines. The page of the release has the whole version.
+func shortenVersion(version string) string {
+	return shortenHashes(imageNamePattern.ReplaceAllString(version, ""))
+}
 
 // formatLanePlace returns "production" or "production, flag dark-mode".
 func formatLanePlace(lane rules.LaneID) string {

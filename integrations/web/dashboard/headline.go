@@ -18,12 +18,14 @@ import (
 type shownWatch struct {
 	messages.WatchStatus
 	State state
+	// hasSuccessor means that advice about this watch is out of date.
+	hasSuccessor bool
 }
 
 func newShownWatch(view watcher.WatchView, now time.Time) *shownWatch {
 	view.Version, view.RollbackTarget = shortenVersion(view.Version), shortenVersion(view.RollbackTarget)
 	formatDeadline := func(t time.Time) string { return formatClock(t, now) }
-	return &shownWatch{messages.WatchStatus{WatchView: view, Now: now, FormatDeadline: formatDeadline}, stateOfWatch(&view)}
+	return &shownWatch{WatchStatus: messages.WatchStatus{WatchView: view, Now: now, FormatDeadline: formatDeadline}, State: stateOfWatch(&view)}
 }
 
 // Name returns "checkout 2.4.0".
@@ -39,6 +41,8 @@ type headline struct{ Sentence, Support string }
 func (w *shownWatch) Headline() headline {
 	ruling, worst := w.RulingOrEmpty(), w.worstEvaluation()
 	switch {
+	case w.Outcome == watcher.OutcomeUndecided:
+		return headline{w.Name() + " couldn’t be judged", w.Reason}
 	case w.Outcome != "":
 		ending, _ := w.DescribeOutcome()
 		return headline{w.Name() + strings.TrimSuffix(ending, "."), shortenReason(w.Reason)}
@@ -113,7 +117,7 @@ func (w *shownWatch) describeSymptom(reason string) string {
 }
 
 var sentenceFormatsByControl = map[rules.ControlGroupKind]string{
-	rules.ControlPreviousVersion:  "With %[2]s it is %[1]s in the same minutes.",
+	rules.ControlPreviousVersion:  "%[2]s has %[1]s in the same minutes.",
 	rules.ControlToggleOff:        "Without the feature it is %[1]s.",
 	rules.ControlBeforeDeployment: "Usually it is %[1]s.",
 	rules.ControlLastWeek:         "Last week it was %[1]s.",
@@ -125,8 +129,11 @@ func (w *shownWatch) describeComparisons(e rules.Evaluation) string {
 	var control, limit string
 	for _, c := range slices.Backward(e.Comparisons) {
 		if format := sentenceFormatsByControl[c.ControlKind]; format != "" && c.MissingReason == "" {
+			if c.ControlKind == rules.ControlPreviousVersion && strings.HasSuffix(shortenReason(e.Reason), " fail.") {
+				format = "%[2]s fails %[1]s in the same minutes."
+			}
 			level := quantity.Format(c.ControlLevelOrLimit, cmp.Or(quantity.Unit(c.Unit), quantity.UnitRatio))
-			control = fmt.Sprintf(format, level, cmp.Or(shortenVersion(w.Deployment.PreviousVersion), "the old version"))
+			control = fmt.Sprintf(format, level, cmp.Or(shortenVersion(w.Deployment.PreviousVersion), "The old version"))
 		}
 	}
 	if e.Limit != nil {

@@ -1,6 +1,7 @@
 package dashboard
 
 import (
+	"strconv"
 	"sync"
 	"time"
 
@@ -64,4 +65,14 @@ func (h *History) buildRecords(now time.Time) (records []record.RuleTrackRecord,
 		return nil, false
 	}
 	return h.records.BuildRecords(now), true
+}
+
+// findRelease returns a copy, which is zero if the watch isn't known yet. Its slices must not be read.
+func (h *History) findRelease(watch uint64) report.Release {
+	h.mu.RLock()
+	defer h.mu.RUnlock()
+	if r := h.releases.FindRelease(strconv.FormatUint(watch, 10)); r != nil && r.WatchSeq == watch && h.isCaughtUp {
+		return *r
+	}
+	return report.Release{}
 }

@@ -8,9 +8,8 @@ import (
 
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
+	"github.com/bakewatch/bakewatch/watcher/report"
 )
-
-var failedRollbackOutcomes = []watcher.WatchOutcome{watcher.OutcomeRollbackFailed, watcher.OutcomeRollbackResultUnknown}
 
 // laneProblem is something that people should know now, although no one is asked.
 type laneProblem struct {
@@ -19,30 +18,44 @@ type laneProblem struct {
 	NeedsPerson bool
 }
 
-// listLaneProblems returns failed rollbacks first.
-func listLaneProblems(lanes []watcher.LaneView, now time.Time) []laneProblem {
+// listLaneProblems returns those that need a person first.
+func (d *Dashboard) listLaneProblems(lanes []watcher.LaneView, now time.Time) []laneProblem {
 	var failed, others []laneProblem
 	for _, lane := range lanes {
-		if w := findUnresolvedFailedRollback(lane, now); w != nil {
-			failed = append(failed, laneProblem{headline{w.Headline().Sentence + " in " + w.Place() + ".", w.NextStep()}, fmt.Sprint(".", WatchPathPrefix, w.WatchSeq), true})
+		if problem, found := d.findProblemLeftByLastWatch(lane, now); found {
+			failed = append(failed, problem)
 		}
 		if text := joinSentences(lane.SuspendedReason, lane.DamageReason, lane.LiveMismatch.Text); text != "" {
 			others = append(others, laneProblem{headline{lane.Lane.Service + ", " + formatLanePlace(lane.Lane) + ":", text}, lanePath(lane.Lane), false})
 		}
 	}
+	slices.SortStableFunc(failed, func(a, b laneProblem) int { return compareTrueFirst(a.NeedsPerson, b.NeedsPerson) })
 	return slices.Concat(failed, listDisarmings(lanes), others)
 }
 
-// findUnresolvedFailedRollback returns the lane's last watch if its rollback failed recently, and nothing was deployed since.
-func findUnresolvedFailedRollback(lane watcher.LaneView, now time.Time) *shownWatch {
+// findProblemLeftByLastWatch finds a service that may still be broken, while Bakewatch does nothing more. It counts
+// for a day, or until the next deployment.
+func (d *Dashboard) findProblemLeftByLastWatch(lane watcher.LaneView, now time.Time) (p laneProblem, found bool) {
 	if lane.OpenWatch != nil || len(lane.PastWatches) == 0 {
-		return nil
+		return p, false
 	}
 	last := lane.PastWatches[len(lane.PastWatches)-1]
-	if !slices.Contains(failedRollbackOutcomes, last.Outcome) || last.IsFalseAlarm || now.Sub(last.ClosedAt) > recentPeriod {
-		return nil
+	if last.Outcome == watcher.OutcomePassed || last.IsFalseAlarm || now.Sub(last.ClosedAt) > recentPeriod {
+		return p, false
 	}
-	return newShownWatch(last.ToView(lane.Lane), now)
+	w := newShownWatch(last.ToView(lane.Lane), now)
+	switch release := d.History.findRelease(last.WatchSeq); {
+	case w.needsManualRollback():
+		p.Support, p.NeedsPerson = w.NextStep(), true
+	case last.Outcome == watcher.OutcomeBreachedButLeftLive:
+		p.Support = w.NextStep()
+	case release.Outcome == watcher.OutcomeRolledBack && release.Remedy == report.RemedyRollback && release.RecoveredAt.IsZero():
+		p.Support, p.NeedsPerson = "Bakewatch didn’t see it recover. Check the service.", true
+	default:
+		return p, false
+	}
+	p.Sentence, p.Path = w.Headline().Sentence+" ("+w.Place()+").", fmt.Sprint(".", WatchPathPrefix, w.WatchSeq)
+	return p, true
 }
 
 // listDisarmings returns one line for each order, however many services it is for.

@@ -2,10 +2,10 @@ package dashboard
 
 import (
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/bakewatch/bakewatch/rules"
+	"github.com/bakewatch/bakewatch/watcher"
 	"github.com/bakewatch/bakewatch/watcher/messages"
 )
 
@@ -35,8 +35,13 @@ func (c countdown) Used() time.Duration { return c.Total - c.Left }
 func (w *shownWatch) Countdown() *countdown {
 	from, to, label := w.OpenedAt, w.BakeEndsAt, "left to watch"
 	switch q := w.Question; {
-	case w.Outcome != "", w.State == stateSuspended, w.State == stateRollingBack:
+	case w.Outcome != "", w.State == stateSuspended:
 		return nil
+	case w.State == stateRollingBack:
+		from, to, label = w.RollbackStartedAt, w.RollbackStartedAt.Add(time.Duration(w.RollbackSpec().ExpectedDuration)), "left, as far as the plan expects"
+		if !to.After(w.Now) {
+			return nil
+		}
 	case w.State == stateVerifying:
 		from, to, label = w.VerificationEndsAt.Add(-time.Duration(w.RollbackSpec().VerifyTimeout)), w.VerificationEndsAt, "left to recover"
 	case q != nil && w.DoesAutoRollbackComeFirst():
@@ -60,6 +65,8 @@ func (w *shownWatch) Countdown() *countdown {
 // NextStep says what happens if no one does anything.
 func (w *shownWatch) NextStep() string {
 	switch {
+	case w.hasSuccessor:
+		return "There was another deployment since."
 	case w.Outcome != "":
 		_, next := w.DescribeOutcome()
 		return next
@@ -90,7 +97,10 @@ func (w *shownWatch) describeSilence() string {
 func (w *shownWatch) Remarks() (remarks []string) {
 	switch {
 	case w.RollbackDecision != nil:
-		remarks = append(messages.DescribeWhoDecidedRollback(*w.RollbackDecision), w.VerificationText)
+		remarks = []string{w.VerificationText}
+		if w.Outcome == "" {
+			remarks = messages.DescribeWhoDecidedRollback(*w.RollbackDecision)
+		}
 	case w.Question == nil && w.Outcome == "":
 		remarks = w.ExplainWhyVersionStaysLive()
 	}
@@ -103,12 +113,16 @@ func (w *shownWatch) Remarks() (remarks []string) {
 	return withoutEmpty(append(remarks, w.LiveMismatch.Text)...)
 }
 
+func (w *shownWatch) needsManualRollback() bool {
+	return !w.hasSuccessor && (w.Outcome == watcher.OutcomeRollbackFailed || w.Outcome == watcher.OutcomeRollbackResultUnknown)
+}
+
 // SuggestedCommand returns what people may want to type next, with a comment, or "".
 func (w *shownWatch) SuggestedCommand() string {
 	switch {
 	case w.LiveMismatch.AnnounceCommand != "":
 		return "# To watch what is live:\n" + w.LiveMismatch.AnnounceCommand
-	case slices.Contains(failedRollbackOutcomes, w.Outcome):
+	case w.needsManualRollback():
 		return fmt.Sprintf("# To see how to roll back by hand:\nbakewatch show %d", w.WatchSeq)
 	case w.State == stateBreached && messages.CanPeopleRequestRollback(w.Ruling):
 		return fmt.Sprintf("# To ask for a rollback:\nbakewatch rollback %d --reason …", w.WatchSeq)
@@ -121,6 +135,10 @@ func (w *shownWatch) Hint() string {
 	switch w.State {
 	case stateWell, stateTooEarly, stateRollingBack, stateVerifying:
 		return ""
+	case stateRollingOut:
+		if w.Stage == nil {
+			return "Then watched for " + formatDuration(time.Duration(w.Plan.BakeDuration)) + "."
+		}
 	case stateWorse:
 		return "Not a breach yet."
 	case stateBreached:

@@ -53,11 +53,11 @@ func (d *Dashboard) buildNowPage(r pageRequest) (page, error) {
 	content := nowPage{
 		Filter:                 filter,
 		QuestionsOutsideFilter: countQuestions(allLanes) - countQuestions(lanes),
-		Problems:               newShortList(listLaneProblems(lanes, r.now), maxBannerLines),
+		Problems:               newShortList(d.listLaneProblems(lanes, r.now), maxBannerLines),
 		RunningCount:           len(running),
 		RunningWithPlots:       running[:plotted],
 		RunningAsLines:         newShortList(running[plotted:], maxWatchesAsLines),
-		Ended:                  newShortList(listRecentlyEndedWatches(lanes, r.now), maxEndedWatches),
+		Ended:                  newShortList(d.listRecentlyEndedWatches(lanes, r.now), maxEndedWatches),
 	}
 	title := "Now"
 	if len(questions) > 0 {
@@ -106,21 +106,38 @@ func countQuestions(lanes []watcher.LaneView) (count int) {
 // endedWatch is cheap to sort. Only the few that are shown become a shownWatch.
 type endedWatch struct {
 	*watcher.PastWatch
-	lane *watcher.LaneView
-	now  time.Time
+	lane    *watcher.LaneView
+	now     time.Time
+	history *History
 }
 
 func (e endedWatch) Shown() *shownWatch { return newShownWatch(e.ToView(e.lane.Lane), e.now) }
 
-func listRecentlyEndedWatches(lanes []watcher.LaneView, now time.Time) (ended []endedWatch) {
+// Why says what was wrong and how it was handled, or returns "".
+func (e endedWatch) Why() string {
+	switch release := e.history.findRelease(e.WatchSeq); {
+	case e.IsFalseAlarm:
+		return "It was a false alarm."
+	case release.HadTrouble():
+		return joinSentences(shortenReason(release.DescribeProblem()), release.DescribeResponse(), release.KeptBy)
+	case e.Outcome == watcher.OutcomePassed:
+		return ""
+	}
+	return e.Shown().Headline().Support
+}
+
+func (d *Dashboard) listRecentlyEndedWatches(lanes []watcher.LaneView, now time.Time) (ended []endedWatch) {
 	for i := range lanes {
 		for j := range lanes[i].PastWatches {
 			if past := &lanes[i].PastWatches[j]; now.Sub(past.ClosedAt) < recentPeriod {
-				ended = append(ended, endedWatch{past, &lanes[i], now})
+				ended = append(ended, endedWatch{past, &lanes[i], now, d.History})
 			}
 		}
 	}
 	slices.SortFunc(ended, func(a, b endedWatch) int {
+		if len(ended) > maxEndedWatches && (a.Outcome == watcher.OutcomePassed) != (b.Outcome == watcher.OutcomePassed) {
+			return compareTrueFirst(a.Outcome != watcher.OutcomePassed, b.Outcome != watcher.OutcomePassed) // trouble must not be cut off
+		}
 		return cmp.Or(b.ClosedAt.Compare(a.ClosedAt), cmp.Compare(b.WatchSeq, a.WatchSeq))
 	})
 	return ended

@@ -45,6 +45,11 @@ func newWatchBanner(w *shownWatch, r pageRequest, lanes []watcher.LaneView) watc
 	return b
 }
 
+// MayNeedViewer reports whether a person must act, and it could be the one who looks. Only then is the banner yellow.
+func (b watchBanner) MayNeedViewer() bool {
+	return len(b.Buttons) > 0 || b.State == stateAsking && b.Viewer.Person == "" || b.needsManualRollback()
+}
+
 // checkVote asks the authority, so that a page shows exactly the buttons that work.
 func (w *shownWatch) checkVote(person string, choice authority.VoteChoice) error {
 	return w.Question.State.CheckVote(authority.Vote{QuestionSeq: w.Question.QuestionSeq, Person: person, Choice: choice})
@@ -60,7 +65,7 @@ func (w *shownWatch) listButtonsFor(person string, lanes []watcher.LaneView) []v
 	}
 	q, action := w.Question.State, w.DescribeProposedAction()
 	rollBack := voteButton{authority.ChoiceRollBack, strings.ToUpper(action[:1]) + action[1:], w.describeRollbackDuration(lanes), w.doesEvidenceSpeakForRollback()}
-	keep := voteButton{Choice: authority.ChoiceKeepVersion, Label: "Keep " + w.Version, Effect: "quiet for " + formatDuration(watcher.SnoozeDurationAfterKeep(q))}
+	keep := voteButton{Choice: authority.ChoiceKeepVersion, Label: "Keep " + w.Version, Effect: w.describeEffectOfKeep()}
 	looking := voteButton{Choice: authority.ChoiceMoreVotingTime, Label: "I’m looking", Effect: "adds " + formatDuration(authority.ExtraVotingTime)}
 	if w.DoesAutoRollbackComeFirst() {
 		looking.Effect = "doesn’t delay it"
@@ -73,6 +78,14 @@ func (w *shownWatch) listButtonsFor(person string, lanes []watcher.LaneView) []v
 	return slices.DeleteFunc([]voteButton{rollBack, keep, looking}, func(b voteButton) bool {
 		return w.checkVote(person, b.Choice) != nil || q.IsVetoCountdown && b == rollBack
 	})
+}
+
+func (w *shownWatch) describeEffectOfKeep() string {
+	snooze := watcher.SnoozeDurationAfterKeep(w.Question.State)
+	if !w.BakeEndsAt.IsZero() && w.BakeEndsAt.Before(w.Now.Add(snooze)) {
+		return "it stays live"
+	}
+	return "looks again in " + formatDuration(snooze)
 }
 
 func (w *shownWatch) doesEvidenceSpeakForRollback() bool {
@@ -150,7 +163,7 @@ func (w *shownWatch) Voters() (voters []voterStatus) {
 	q := w.Question.State
 	people := slices.Concat(slices.Collect(maps.Values(q.PeopleByGroup))...)
 	for _, person := range slices.Compact(slices.Sorted(slices.Values(people))) {
-		status := "hasn’t answered"
+		status := "no answer yet"
 		switch vote := w.findVoteOf(person); {
 		case !q.IsPersonAsked(person):
 			continue

@@ -23,7 +23,7 @@ type timelineItem struct {
 func (w *shownWatch) buildTimeline(entries []watcher.Entry) (items []timelineItem) {
 	for _, e := range entries {
 		if text := w.describeEntry(e); text != "" {
-			items = append(items, timelineItem{Clock: e.At.In(w.Now.Location()).Format("15:04"), Text: shortenVersion(text), Authority: w.describeAuthority(e)})
+			items = append(items, timelineItem{Clock: e.At.In(w.Now.Location()).Format("15:04"), Text: shortenHashes(text), Authority: w.describeAuthority(e)})
 		}
 	}
 	if c := w.Countdown(); c != nil && items != nil {
@@ -48,6 +48,8 @@ func (w *shownWatch) describeEntry(e watcher.Entry) string {
 		return "People were paged through " + delivery.Channel + "."
 	case delivery != nil:
 		return ""
+	case e.RollbackDecision != nil && e.RollbackDecision.DecisionMethod == watcher.DecidedByVotes:
+		return "The votes were enough to " + w.DescribeProposedAction() + "." // they are listed above it
 	}
 	return messages.DescribeEntry(e)
 }

@@ -33,6 +33,7 @@ func (d *Dashboard) buildWatchPage(r pageRequest) (page, error) {
 		return page{}, err
 	}
 	w := newShownWatch(view, r.now)
+	w.hasSuccessor = view.Outcome != "" && !slices.ContainsFunc(lanes, func(l watcher.LaneView) bool { return isLastWatchOfIdleLane(l, view.WatchSeq) })
 	content := watchPage{Banner: newWatchBanner(w, r, lanes), Rules: w.Rules(), Timeline: w.buildTimeline(entries), Suspects: w.listSuspects()}
 	if view.Plan != nil {
 		content.Links = actions.Message{Links: messages.LinksOfDeployment(*view.Deployment, *view.Plan)}.WebLinks()
@@ -67,6 +68,7 @@ func (d *Dashboard) loadWatch(ctx context.Context, lanes []watcher.LaneView, num
 	if view == nil {
 		return watcher.WatchView{}, nil, fmt.Errorf("%w: the journal doesn't say how watch %d ended", watcher.ErrNotFound, seq)
 	}
+	view.IsFalseAlarm = view.IsFalseAlarm || d.History.findRelease(seq).IsFalseAlarm // it may have been reported much later
 	ended := watcher.CompleteEndedWatchView(*view, entries)
 	ended.Evaluations = watcher.EvaluationsWithJournaledCurves(ended.Evaluations, seq, entries)
 	return ended, entries, nil
@@ -79,13 +81,17 @@ func findWatchInLanes(lanes []watcher.LaneView, seq uint64) (*watcher.WatchView,
 		}
 		if i := slices.IndexFunc(lane.PastWatches, func(p watcher.PastWatch) bool { return p.WatchSeq == seq }); i >= 0 {
 			view := lane.PastWatches[i].ToView(lane.Lane)
-			if lane.OpenWatch == nil && i == len(lane.PastWatches)-1 {
+			if isLastWatchOfIdleLane(lane, seq) {
 				view.LiveMismatch = lane.LiveMismatch
 			}
 			return &view, lane
 		}
 	}
 	return nil, watcher.LaneView{}
+}
+
+func isLastWatchOfIdleLane(lane watcher.LaneView, seq uint64) bool {
+	return lane.OpenWatch == nil && len(lane.PastWatches) > 0 && lane.PastWatches[len(lane.PastWatches)-1].WatchSeq == seq
 }
 
 // watchRevision names a watch's entries as long as its lane gets no new one.

@@ -8,21 +8,19 @@ import (
 	"time"
 
 	"github.com/bakewatch/bakewatch/integrations/web/dashboard"
-	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
 	"github.com/bakewatch/bakewatch/watcher/loop"
 )
 
 func (d *Daemon) newDashboard() *dashboard.Dashboard {
 	return dashboard.New(dashboard.Sources{
-		ListLanes:        d.listLanesInDetail,
-		ReadWatch:        d.journal.ReadWatchByNumber,
-		CountChanges:     d.countChanges,
-		ListPlansInForce: func() []rules.Plan { return d.activeConfig.Load().loadedConfig.PlansInForce },
-		QueryURL:         d.buildQueryURL,
-		ListPlans:        d.listPlansForDashboard,
-		History:          d.history,
-		Now:              func() time.Time { return d.clock.now().Local() },
+		ListLanes:    d.listLanesInDetail,
+		ReadWatch:    d.journal.ReadWatchByNumber,
+		CountChanges: d.countChanges,
+		QueryURL:     d.buildQueryURL,
+		ListPlans:    d.listPlansForDashboard,
+		History:      d.history,
+		Now:          func() time.Time { return d.clock.now().Local() },
 	})
 }
 
