@@ -70,7 +70,8 @@ type explainedRule struct {
 
 type ruleRecord struct {
 	record.RuleTrackRecord
-	FoundIn string
+	FoundIn        string
+	HasModeChanged bool // since the last watch, so the proposal is out of date
 }
 
 func (d *Dashboard) buildPlansPage(r pageRequest) (page, error) {
@@ -137,7 +138,7 @@ func explainPlan(set PlanSet, plan rules.Plan, records []record.RuleTrackRecord)
 		rule.Limits = strings.Join(limitOptionPattern.FindAllString(rule.Details, -1), ", ")
 		for _, r := range records {
 			if r.Service == plan.Service && r.RuleName == spec.Name && plan.CoversEnvironment(r.Environment) {
-				rule.Records = append(rule.Records, ruleRecord{r, report.FormatDuration(time.Duration(r.MedianDetectionTime))})
+				rule.Records = append(rule.Records, ruleRecord{r, report.FormatDuration(time.Duration(r.MedianDetectionTime)), r.EnforcementMode != spec.EnforcementMode})
 			}
 		}
 		p.Rules = append(p.Rules, rule)

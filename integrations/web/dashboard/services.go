@@ -24,10 +24,11 @@ type servicesPage struct {
 // serviceRow is a lane, or a service that has only a plan.
 type serviceRow struct {
 	rules.LaneID
-	Owner, LiveVersion string
-	Newest             releaseRow
-	Icons              []string // of the last releases, oldest first
-	PassedCount        int
+	Owner, LiveVersion      string
+	Newest                  releaseRow
+	Icons                   []string // of the last releases, oldest first
+	IsRollingOut            bool
+	PassedCount, EndedCount int
 
 	urgency  int
 	releases []*report.Release
@@ -65,6 +66,10 @@ func newServicesPage(h *report.History, plans []rules.Plan, query url.Values, no
 			row.Newest = newReleaseRow(r, now)
 			row.Newest.Name = r.Version
 			row.Icons = append(row.Icons, row.Newest.Icon)
+			row.IsRollingOut = r.Outcome == "" && r.LiveAt.IsZero() && r.Version == row.LiveVersion
+			if r.Outcome != "" {
+				row.EndedCount++
+			}
 			if r.HasPassed() {
 				row.PassedCount++
 			}
