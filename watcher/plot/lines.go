@@ -58,7 +58,7 @@ func (p Plot) lineOf(pick func(rules.CurvePoint) float32) (l line) {
 			continue
 		}
 		if wasInGap {
-			l = append(l, nil)
+			l = append(l, make([]point, 0, len(p.curve.Points)))
 		}
 		l[len(l)-1] = append(l[len(l)-1], point{p.axis.x(p.curve.TimeOf(at)), y})
 	}

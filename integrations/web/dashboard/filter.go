@@ -22,11 +22,12 @@ func (f laneFilter) IsSet() bool { return f.Search+f.Owner+f.Environment != "" }
 func (d *Dashboard) filterLanes(lanes []watcher.LaneView, query url.Values) (f laneFilter, matching []watcher.LaneView) {
 	f = laneFilter{Search: strings.TrimSpace(query.Get("q")), Owner: query.Get("owner"), Environment: query.Get("environment")}
 	owners, environments := map[string]bool{f.Owner: true}, map[string]bool{f.Environment: true}
+	matching = make([]watcher.LaneView, 0, len(lanes))
 	findOwner := newOwnerFinder(d.ListPlans().Plans)
 	for _, lane := range lanes {
 		owner := findOwner(lane.Lane)
 		owners[owner], environments[lane.Lane.Environment] = true, true
-		if (f.Owner == "" || f.Owner == owner) && (f.Environment == "" || f.Environment == lane.Lane.Environment) && laneContainsText(lane, f.Search) {
+		if (f.Owner == "" || f.Owner == owner) && (f.Environment == "" || f.Environment == lane.Lane.Environment) && (f.Search == "" || laneContainsText(lane, f.Search)) {
 			matching = append(matching, lane)
 		}
 	}

@@ -44,6 +44,9 @@ var imageNamePattern = regexp.MustCompile(`^.*/[^/:@]+[:@]`)
 
 // shortenVersion is for headlines. The page of the release has the whole version.
 func shortenVersion(version string) string {
+	if len(version) <= len("2026.12.25-rc.1") {
+		return version
+	}
 	return shortenHashes(imageNamePattern.ReplaceAllString(version, ""))
 }
 

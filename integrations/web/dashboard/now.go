@@ -11,8 +11,8 @@ import (
 
 // With these, the page stays small however many watches there are. The filter finds the others.
 const (
-	maxWatchesWithPlots = 20
-	maxWatchesAsLines   = 200
+	maxWatchesWithPlots = 15
+	maxWatchesAsLines   = 100
 	maxEndedWatches     = 50
 	maxBannerLines      = 10
 )
