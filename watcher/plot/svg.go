@@ -136,8 +136,9 @@ func (p Plot) drawCurveLabels(c *canvas, toY func(float64) float64, floor float6
 	if len(compared) > 0 && !isComparedLower {
 		labelEnd("value older", compared.last(), name)
 	}
-	if rollback := p.rollbackLine(); rollback != nil {
-		labelEnd("value older", rollback[0][0], p.version)
+	if rollback := p.rollbackLine(); rollback != nil && rollback[0][0].y != p.curve.LastValue {
+		before := rollback[0][0]
+		labelEnd("value older", point{max(before.x, p.axis.x(p.axis.rollbackAt)), before.y}, p.version)
 	}
 	if x := min(p.axis.x(p.axis.askedAt), end.x); !p.axis.askedAt.IsZero() {
 		y := values.yAt(x)
