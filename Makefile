@@ -13,7 +13,7 @@ VULNDB    ?= https://vuln.go.dev
 QUALITY   ?=
 
 # Pure packages start no goroutine (cmd/bakewatch/imports_test.go checks that), so the race detector would find nothing there.
-PURE       = rules(/.*)?|actions/authority|watcher(/(messages|audit|record|replay))?|cmd/benchmark/(bakewatch|oracle|peers|simulator)
+PURE       = rules(/.*)?|actions/authority|watcher(/(messages|plot|audit|record|replay|report))?|cmd/benchmark/(bakewatch|oracle|peers|simulator)
 RACY       = $(shell $(GO) list ./... | grep -Evx "$$($(GO) list -m)/($(PURE))")
 # Long tests are those in files with the build tag `long`. The everyday tests beside them aren't run again.
 LONG_FILES = $(shell grep -rlE --include='*_test.go' '^//go:build (.*[ (])?long([ )]|$$)' .)

@@ -80,7 +80,7 @@ func TestNowStaysSmallWithAThousandWatches(t *testing.T) {
 
 // BenchmarkNow compares the page with the JSON that a script in the browser would need to draw it.
 func BenchmarkNow(b *testing.B) {
-	for _, watches := range []int{10, 1000, 10_000} {
+	for _, watches := range []int{10, 1000, 5000} {
 		f := newBusyFixture(watches)
 		b.Run(fmt.Sprint("watches=", watches, "/page"), func(b *testing.B) { reportFirstByteAndSize(b, f.newHandler("ben")) })
 		b.Run(fmt.Sprint("watches=", watches, "/json"), func(b *testing.B) {
