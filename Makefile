@@ -12,10 +12,12 @@ VULNDB    ?= https://vuln.go.dev
 # Flags of the benchmark, such as -update, -runs=N or -cells='^cold start'. See go run ./cmd/benchmark -help.
 QUALITY   ?=
 
-# Pure packages start no goroutine, so the race detector would find nothing there.
-RACY       = $(shell $(GO) list ./... | grep -Ev '/(rules|authority)(/|$$)')
-# Long tests carry the build tag `long`; only the packages that have some are run.
-LONG       = $(shell grep -rl --include='*_test.go' '^//go:build long' . | xargs -r -n1 dirname | sort -u)
+# Pure packages start no goroutine (cmd/bakewatch/imports_test.go checks that), so the race detector would find nothing there.
+PURE       = rules(/.*)?|actions/authority|watcher(/(messages|audit|record|replay))?|cmd/benchmark/(bakewatch|oracle|peers|simulator)
+RACY       = $(shell $(GO) list ./... | grep -Evx "$$($(GO) list -m)/($(PURE))")
+# Long tests are those in files with the build tag `long`. The everyday tests beside them aren't run again.
+LONG_FILES = $(shell grep -rlE --include='*_test.go' '^//go:build (.*[ (])?long([ )]|$$)' .)
+LONG_TESTS = $(shell grep -hoE '^func (Test|Fuzz|Example)[A-Za-z0-9_]*' $(LONG_FILES) | cut -c6- | paste -sd'|' -)
 # Every fuzz target as folder:name.
 FUZZ       = $(shell grep -ro --include='*_test.go' '^func Fuzz[A-Za-z0-9_]*' . | sed -E 's|/[^/]*:func |:|' | sort -u)
 
@@ -31,11 +33,12 @@ build: ## Build the static binary bin/bakewatch
 test: ## Run the everyday tests
 	$(GO) test ./...
 
+# With -short, random tests repeat less often. It skips no code that has goroutines.
 test-race: ## Run the tests of all packages that have goroutines under the race detector
-	CGO_ENABLED=1 $(GO) test -race -timeout 20m $(RACY)
+	CGO_ENABLED=1 $(GO) test -race -short -timeout 20m $(RACY)
 
 test-long: ## Run the longer tests: faults, kills, clusters, simulation
-	@if [ -z "$(LONG)" ]; then echo "no long tests"; else set -x; $(GO) test -tags long -timeout 25m $(LONG); fi
+	$(GO) test -tags long -timeout 25m -run '^($(LONG_TESTS))$$' $(sort $(dir $(LONG_FILES)))
 
 bench: ## Run the benchmarks (BENCH=regexp chooses)
 	$(GO) test -run '^$$' -bench '$(BENCH)' -benchmem ./...
@@ -61,7 +64,6 @@ fuzz: ## Fuzz every target for FUZZTIME (default 1m) each
 lint: ## Check format, vet, and lint
 	@unformatted="$$($(TOOL) gofumpt -l .)"; \
 	if [ -n "$$unformatted" ]; then echo "not formatted; run make fmt:"; echo "$$unformatted"; exit 1; fi
-	$(GO) vet ./...
 	$(GO) vet -tags long ./...
 	$(TOOL) golangci-lint run --allow-parallel-runners --build-tags long ./...
 

@@ -49,25 +49,27 @@ func expectedOutcomeAfterCrash(v daemonFixtureOptions, at string) watcher.WatchO
 
 // A first run without a crash shows which appends there are.
 func TestKillBeforeAndAfterEveryAppend(t *testing.T) {
+	variants := map[string]daemonFixtureOptions{}
 	for _, v := range []daemonFixtureOptions{plainFixtureOptions, liveVersionFixtureOptions, idempotentFixtureOptions, idempotentLiveVersionFixtureOptions, votingLiveVersionFixtureOptions, {Idempotent: true, RequiresVote: true}} {
-		t.Run(v.String(), func(t *testing.T) {
-			entries := crashScenario{daemonFixtureOptions: v, wantOutcome: watcher.OutcomeRolledBack}.runScenario(t, startTestPrometheusWithTarget(t), "whole")
-			kinds := map[watcher.EntryKind]bool{}
-			for _, e := range entries {
-				kinds[e.Kind] = true
-			}
-			for _, kind := range expectedEntryKindsWithoutCrash(v) {
-				if !kinds[kind] {
-					t.Fatalf("the run without a crash has no %q:\n%s", kind, formatEntriesForTestFailure(entries))
-				}
-			}
-			var crashes []crashScenario
-			for _, at := range killPointsAroundEveryAppend(entries) {
-				crashes = append(crashes, crashScenario{v, at, "", expectedOutcomeAfterCrash(v, at)})
-			}
-			runCrashScenarios(t, "append", crashes)
-		})
+		variants[v.String()] = v
 	}
+	runOverlappingSubtests(t, variants, func(t *testing.T, v daemonFixtureOptions) {
+		entries := crashScenario{daemonFixtureOptions: v, wantOutcome: watcher.OutcomeRolledBack}.runScenario(t, startTestPrometheusWithTarget(t), "whole")
+		kinds := map[watcher.EntryKind]bool{}
+		for _, e := range entries {
+			kinds[e.Kind] = true
+		}
+		for _, kind := range expectedEntryKindsWithoutCrash(v) {
+			if !kinds[kind] {
+				t.Fatalf("the run without a crash has no %q:\n%s", kind, formatEntriesForTestFailure(entries))
+			}
+		}
+		var crashes []crashScenario
+		for _, at := range killPointsAroundEveryAppend(entries) {
+			crashes = append(crashes, crashScenario{v, at, "", expectedOutcomeAfterCrash(v, at)})
+		}
+		runCrashScenarios(t, "append", crashes)
+	})
 }
 
 func expectedEntryKindsWithoutCrash(v daemonFixtureOptions) []watcher.EntryKind {
@@ -117,11 +119,8 @@ func TestKillAtRandomTimes(t *testing.T) {
 	o := startTestPrometheusWithTarget(t)
 	var wait sync.WaitGroup
 	defer wait.Wait()
-	places := make(chan struct{}, 8)
 	for i, v := range []daemonFixtureOptions{plainFixtureOptions, liveVersionFixtureOptions, idempotentFixtureOptions, idempotentLiveVersionFixtureOptions, votingLiveVersionFixtureOptions, plainFixtureOptions, liveVersionFixtureOptions, idempotentFixtureOptions, idempotentLiveVersionFixtureOptions, votingLiveVersionFixtureOptions} {
-		places <- struct{}{}
 		wait.Go(func() {
-			defer func() { <-places }()
 			seed := uint64(time.Now().UnixNano())
 			t.Run(fmt.Sprintf("seed %d, %s", seed, v), func(t *testing.T) {
 				s := newDaemonFixture(t, o, fmt.Sprintf("dice-%d", i), v)
@@ -150,45 +149,46 @@ func TestKillAtRandomTimes(t *testing.T) {
 // A version that is deployed during a rollback is watched after it. If the rollback was interrupted, it is
 // not repeated, because it could replace the newer version.
 func TestKillWithAWaitingDeployment(t *testing.T) {
-	o := startTestPrometheusWithTarget(t)
 	interrupted := []string{"before noted 1", "after noted 1", "before done 1"}
-	for i, at := range []string{"", "before noted 1", "after noted 1", "before done 1", "after done 1", "before opened 2", "after opened 2"} {
-		t.Run("killed "+at, func(t *testing.T) {
-			s := newDaemonFixture(t, o, fmt.Sprintf("newer-%d", i), idempotentFixtureOptions)
-			s.withStoppedDaemonStore(func(_ *nats.Conn, journal *nats.Journal) { s.writePassedDeploymentToJournal(journal) })
-			createEmptyTestFile(t, s.Dir, "slow")
-			k := s.startSupervisedDaemon(at, "")
-			s.setLiveVersion("2.0.0")
-			bad, good := newFinishedTestDeployment(s.Service, "2.0.0"), newFinishedTestDeployment(s.Service, "1.1.0")
-			s.publishDeploymentEvent(bad)
-			expectTrueWithin(t, time.Minute, "the rollback has started", func() bool { return len(readTestFileLines(t, s.Dir, "calls")) > 0 })
-			good.OccurredAt = time.Now().UTC()
-			s.publishDeploymentEvent(good)
-			expectTrueWithin(t, time.Minute, "the newer deployment waits", func() bool {
-				return slices.ContainsFunc(s.readJournal(), func(e watcher.Entry) bool { return e.NoteTopic == watcher.NoteTopicNewerDeploymentWaits })
-			})
-			if err := os.Remove(filepath.Join(s.Dir, "slow")); err != nil {
-				t.Fatal(err)
-			}
-			var lanes []watcher.LaneView
-			expectTrueWithin(t, time.Minute, "the newer deployment is watched", func() bool {
-				lanes = s.listLanes()
-				return len(lanes) == 1 && lanes[0].OpenWatch != nil && lanes[0].OpenWatch.Version == good.Version
-			})
-			if died := k.deathCount() > 0; died != (at != "") {
-				t.Errorf("the daemon died %d times", k.deathCount())
-			}
-			k.stopSupervisorAndDaemon()
-			s.withStoppedDaemonStore(func(conn *nats.Conn, journal *nats.Journal) {
-				s.checkInvariantsAndReadJournal(conn, journal, watchertest.RunResult{LaneViews: lanes, AcceptedEventIDs: []string{bad.EventID, good.EventID}})
-			})
-			want := watcher.OutcomeRolledBack
-			if slices.Contains(interrupted, at) {
-				want = watcher.OutcomeRollbackResultUnknown
-			}
-			if past := lanes[0].PastWatches; past[len(past)-1].Outcome != want {
-				t.Errorf("2.0.0: outcome %s, want %s", past[len(past)-1].Outcome, want)
-			}
-		})
+	killPoints := map[string]string{}
+	for _, at := range []string{"", "before noted 1", "after noted 1", "before done 1", "after done 1", "before opened 2", "after opened 2"} {
+		killPoints["killed "+at] = at
 	}
+	runOverlappingSubtests(t, killPoints, func(t *testing.T, at string) {
+		s := newDaemonFixture(t, startTestPrometheusWithTarget(t), "newer", idempotentFixtureOptions)
+		s.withStoppedDaemonStore(func(_ *nats.Conn, journal *nats.Journal) { s.writePassedDeploymentToJournal(journal) })
+		createEmptyTestFile(t, s.Dir, "slow")
+		k := s.startSupervisedDaemon(at, "")
+		s.setLiveVersion("2.0.0")
+		bad, good := newFinishedTestDeployment(s.Service, "2.0.0"), newFinishedTestDeployment(s.Service, "1.1.0")
+		s.publishDeploymentEvent(bad)
+		expectTrueWithin(t, time.Minute, "the rollback has started", func() bool { return len(readTestFileLines(t, s.Dir, "calls")) > 0 })
+		good.OccurredAt = time.Now().UTC()
+		s.publishDeploymentEvent(good)
+		expectTrueWithin(t, time.Minute, "the newer deployment waits", func() bool {
+			return slices.ContainsFunc(s.readJournal(), func(e watcher.Entry) bool { return e.NoteTopic == watcher.NoteTopicNewerDeploymentWaits })
+		})
+		if err := os.Remove(filepath.Join(s.Dir, "slow")); err != nil {
+			t.Fatal(err)
+		}
+		var lanes []watcher.LaneView
+		expectTrueWithin(t, time.Minute, "the newer deployment is watched", func() bool {
+			lanes = s.listLanes()
+			return len(lanes) == 1 && lanes[0].OpenWatch != nil && lanes[0].OpenWatch.Version == good.Version
+		})
+		if died := k.deathCount() > 0; died != (at != "") {
+			t.Errorf("the daemon died %d times", k.deathCount())
+		}
+		k.stopSupervisorAndDaemon()
+		s.withStoppedDaemonStore(func(conn *nats.Conn, journal *nats.Journal) {
+			s.checkInvariantsAndReadJournal(conn, journal, watchertest.RunResult{LaneViews: lanes, AcceptedEventIDs: []string{bad.EventID, good.EventID}})
+		})
+		want := watcher.OutcomeRolledBack
+		if slices.Contains(interrupted, at) {
+			want = watcher.OutcomeRollbackResultUnknown
+		}
+		if past := lanes[0].PastWatches; past[len(past)-1].Outcome != want {
+			t.Errorf("2.0.0: outcome %s, want %s", past[len(past)-1].Outcome, want)
+		}
+	})
 }

@@ -41,7 +41,7 @@ func (c crashScenario) runScenario(t *testing.T, o *testPrometheusWithTarget, se
 		d.Step = rules.DeploymentFinished
 	}
 	s.publishDeploymentEvent(d)
-	expectTrueWithin(t, time.Minute, "the rules are evaluated once without a breach", func() bool {
+	pollUntilTrue(t, journalPollInterval, time.Minute, "the rules are evaluated once without a breach", func() bool {
 		return slices.ContainsFunc(s.readJournal(), func(e watcher.Entry) bool { return e.Kind == watcher.EntryVerdicts })
 	})
 	s.setLiveVersion("2.0.0")
@@ -93,9 +93,6 @@ var (
 )
 
 func TestRestartDuringARollback(t *testing.T) {
-	if testing.Short() {
-		t.Skip("starts real processes")
-	}
 	t.Parallel()
 	runCrashScenarios(t, "quick", []crashScenario{
 		{plainFixtureOptions, "before decided 1", "", watcher.OutcomeRolledBack},
@@ -108,17 +105,19 @@ func TestRestartDuringARollback(t *testing.T) {
 	})
 }
 
+// crashScenarioSlots limits how many scenarios of all tests run at a time.
+var crashScenarioSlots = make(chan struct{}, 16)
+
 // runCrashScenarios runs several scenarios at a time, because they mostly wait.
 func runCrashScenarios(t *testing.T, name string, crashes []crashScenario) {
 	t.Helper()
 	o := startTestPrometheusWithTarget(t)
 	var wait sync.WaitGroup
 	defer wait.Wait()
-	places := make(chan struct{}, 8)
 	for i, c := range crashes {
-		places <- struct{}{}
+		crashScenarioSlots <- struct{}{}
 		wait.Go(func() {
-			defer func() { <-places }()
+			defer func() { <-crashScenarioSlots }()
 			t.Run(cmp.Or(c.journalKillPoint, c.fileMakingExecutorKillDaemon)+" with "+c.String(), func(t *testing.T) {
 				c.runScenario(t, o, fmt.Sprintf("%s-%d", name, i))
 			})

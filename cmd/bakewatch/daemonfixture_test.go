@@ -395,7 +395,7 @@ func (s *daemonFixture) readJournal() (entries []watcher.Entry) {
 // voteIfAskedAndWaitForWatchEnd votes if there is a question, and waits until the end of the watch was notified.
 func (s *daemonFixture) voteIfAskedAndWaitForWatchEnd(d rules.Deployment) {
 	s.Helper()
-	expectTrueWithin(s.T, 100*time.Second, "the end of the watch of "+d.EventID+" is notified", func() bool {
+	pollUntilTrue(s.T, journalPollInterval, 100*time.Second, "the end of the watch of "+d.EventID+" is notified", func() bool {
 		var opened, closed uint64
 		for _, e := range s.readJournal() {
 			switch {

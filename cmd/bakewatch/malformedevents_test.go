@@ -58,9 +58,6 @@ func malformedEventsByName() map[string][]byte {
 }
 
 func TestMalformedEventsBecomeDeadLetters(t *testing.T) {
-	if testing.Short() {
-		t.Skip("starts a real process")
-	}
 	t.Parallel()
 	v := idempotentLiveVersionFixtureOptions
 	v.NATSURL = startInProcessTestNATSServer(t, server.Options{MaxPayload: 16 << 20})
@@ -153,9 +150,6 @@ func peakMemoryOfRunningProcess(t testing.TB, pid int) (peak int64) {
 }
 
 func TestRepeatedEventsOpenOneWatch(t *testing.T) {
-	if testing.Short() {
-		t.Skip("starts a real process")
-	}
 	t.Parallel()
 	s := newDaemonFixture(t, startTestPrometheusWithTarget(t), "echo", idempotentLiveVersionFixtureOptions)
 	d := newFinishedTestDeployment(s.Service, "1.0.0")
@@ -235,9 +229,6 @@ func (p *testProcess) requestReloadByHTTP() (status int, said string) {
 }
 
 func TestReloadKeepsTheLastValidPlan(t *testing.T) {
-	if testing.Short() {
-		t.Skip("starts a real process")
-	}
 	t.Parallel()
 	s := newDaemonFixture(t, startTestPrometheusWithTarget(t), "steady", idempotentLiveVersionFixtureOptions)
 	s.withStoppedDaemonStore(func(_ *nats.Conn, journal *nats.Journal) { s.writePassedDeploymentToJournal(journal) })

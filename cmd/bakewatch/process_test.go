@@ -196,9 +196,17 @@ func (p *testProcess) stopGracefully() {
 
 func expectTrueWithin(t testing.TB, limit time.Duration, what string, condition func() bool) {
 	t.Helper()
+	pollUntilTrue(t, 50*time.Millisecond, limit, what, condition)
+}
+
+// journalPollInterval is long, because each reading connects anew, which costs more than all that the daemon does.
+const journalPollInterval = 400 * time.Millisecond
+
+func pollUntilTrue(t testing.TB, interval, limit time.Duration, what string, condition func() bool) {
+	t.Helper()
 	deadline := time.NewTimer(limit)
 	defer deadline.Stop()
-	tick := time.NewTicker(50 * time.Millisecond)
+	tick := time.NewTicker(interval)
 	defer tick.Stop()
 	for !condition() {
 		select {

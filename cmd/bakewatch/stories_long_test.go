@@ -33,9 +33,7 @@ const maxSimultaneousStories = 8
 // Stories are scripts that say what people see when a service with a past is deployed: see testdata/stories/README.md.
 // The daemon is a separate process.
 func TestStories(t *testing.T) {
-	var running errgroup.Group
-	running.SetLimit(maxSimultaneousStories)
-	testscript.RunT(simultaneousScriptsT{t, &running}, testscript.Params{
+	runScriptsSimultaneously(t, maxSimultaneousStories, testscript.Params{
 		Dir: "testdata/stories", Setup: createEmptyStory,
 		Cmds: map[string]func(*testscript.TestScript, bool, []string){
 			"history": addPastPeriodInStory, "start": startDaemonInStory, "shutdown": stopDaemonInStory,
@@ -44,6 +42,12 @@ func TestStories(t *testing.T) {
 			"eventually": retryUntilSuccessInTestScript, "exits": runAndExpectExitCodeInTestScript,
 		},
 	})
+}
+
+func runScriptsSimultaneously(t *testing.T, limit int, scripts testscript.Params) {
+	var running errgroup.Group
+	running.SetLimit(limit)
+	testscript.RunT(simultaneousScriptsT{t, &running}, scripts)
 	_ = running.Wait()
 }
 

@@ -157,53 +157,52 @@ func TestStopDuringARollback(t *testing.T) {
 }
 
 func TestReplicaWithExpiredLeaseChangesNothing(t *testing.T) {
-	for name, c := range map[string]struct {
+	type scenario struct {
 		daemonFixtureOptions
 		want  watcher.WatchOutcome
 		calls int
-	}{
+	}
+	runOverlappingSubtests(t, map[string]scenario{
 		"idempotent executor": {idempotentLiveVersionFixtureOptions, watcher.OutcomeRolledBack, 2},
 		"other executor":      {liveVersionFixtureOptions, watcher.OutcomeRollbackResultUnknown, 1},
-	} {
-		t.Run(name, func(t *testing.T) {
-			p := startTestDaemonPair(t, c.daemonFixtureOptions)
-			createEmptyTestFile(t, p.Dir, "slow")
-			p.setLiveVersion("2.0.0")
-			d := p.announceBrokenVersionAndAwaitWatch()
-			expectTrueWithin(t, time.Minute, "the rollback has started", func() bool { return len(readTestFileLines(t, p.Dir, "calls")) > 0 })
-			p.initialActiveDaemon.sendSignal(syscall.SIGSTOP)
-			expectTrueWithin(t, expectedMaxTakeoverTimeAfterKill, "b is active", func() bool { return hasLoggedBecomingActive(p.initialStandbyLog) })
-			if c.want == watcher.OutcomeRollbackResultUnknown {
-				expectTrueWithin(t, time.Minute, "b ends the watch", func() bool { return p.hasWatchEnded(d) })
-			}
-			if err := os.Remove(filepath.Join(p.Dir, "slow")); err != nil {
-				t.Fatal(err)
-			}
-			// On the same machine, b waits for the process that a started before it starts another.
-			expectTrueWithin(t, time.Minute, "the executor has ended", func() bool {
-				return len(p.readPerformedRollbacks()) == 1 && len(readTestFileLines(t, p.Dir, "calls")) == c.calls
-			})
-			p.voteIfAskedAndWaitForWatchEnd(d)
-			p.initialActiveDaemon.sendSignal(syscall.SIGCONT)
-			expectTrueWithin(t, time.Minute, "a is on standby", func() bool { return strings.Contains(p.initialActiveLog.String(), "no longer active") })
-			if c.want == watcher.OutcomeRollbackResultUnknown {
-				expectTrueWithin(t, time.Minute, "the late rollback is told", func() bool {
-					return p.wasAudienceNotifiedOfTopic(actions.AudiencePage, string(watcher.NoteTopicRollbackLate))
-				})
-			}
-			entries := p.expectFinalOutcomeAndInvariants(d, c.want)
-			after := entries[len(entries)-1].Seq
-			p.initialStandbyDaemon.stopGracefully()
-			expectTrueWithin(t, time.Minute, "a is active again", func() bool { return strings.Count(p.initialActiveLog.String(), "this replica is active") == 2 })
-			p.initialActiveDaemon.stopGracefully()
-			if calls := readTestFileLines(t, p.Dir, "calls"); len(calls) != c.calls {
-				t.Errorf("the executor was called %d times, want %d", len(calls), c.calls)
-			}
-			if entries := p.expectFinalOutcomeAndInvariants(d, c.want); entries[len(entries)-1].Seq != after && entries[len(entries)-1].Kind != watcher.EntryNotificationDeliveryEnded {
-				t.Errorf("there are entries after the end:\n%s", formatEntriesForTestFailure(entries))
-			}
+	}, func(t *testing.T, c scenario) {
+		p := startTestDaemonPair(t, c.daemonFixtureOptions)
+		createEmptyTestFile(t, p.Dir, "slow")
+		p.setLiveVersion("2.0.0")
+		d := p.announceBrokenVersionAndAwaitWatch()
+		expectTrueWithin(t, time.Minute, "the rollback has started", func() bool { return len(readTestFileLines(t, p.Dir, "calls")) > 0 })
+		p.initialActiveDaemon.sendSignal(syscall.SIGSTOP)
+		expectTrueWithin(t, expectedMaxTakeoverTimeAfterKill, "b is active", func() bool { return hasLoggedBecomingActive(p.initialStandbyLog) })
+		if c.want == watcher.OutcomeRollbackResultUnknown {
+			expectTrueWithin(t, time.Minute, "b ends the watch", func() bool { return p.hasWatchEnded(d) })
+		}
+		if err := os.Remove(filepath.Join(p.Dir, "slow")); err != nil {
+			t.Fatal(err)
+		}
+		// On the same machine, b waits for the process that a started before it starts another.
+		expectTrueWithin(t, time.Minute, "the executor has ended", func() bool {
+			return len(p.readPerformedRollbacks()) == 1 && len(readTestFileLines(t, p.Dir, "calls")) == c.calls
 		})
-	}
+		p.voteIfAskedAndWaitForWatchEnd(d)
+		p.initialActiveDaemon.sendSignal(syscall.SIGCONT)
+		expectTrueWithin(t, time.Minute, "a is on standby", func() bool { return strings.Contains(p.initialActiveLog.String(), "no longer active") })
+		if c.want == watcher.OutcomeRollbackResultUnknown {
+			expectTrueWithin(t, time.Minute, "the late rollback is told", func() bool {
+				return p.wasAudienceNotifiedOfTopic(actions.AudiencePage, string(watcher.NoteTopicRollbackLate))
+			})
+		}
+		entries := p.expectFinalOutcomeAndInvariants(d, c.want)
+		after := entries[len(entries)-1].Seq
+		p.initialStandbyDaemon.stopGracefully()
+		expectTrueWithin(t, time.Minute, "a is active again", func() bool { return strings.Count(p.initialActiveLog.String(), "this replica is active") == 2 })
+		p.initialActiveDaemon.stopGracefully()
+		if calls := readTestFileLines(t, p.Dir, "calls"); len(calls) != c.calls {
+			t.Errorf("the executor was called %d times, want %d", len(calls), c.calls)
+		}
+		if entries := p.expectFinalOutcomeAndInvariants(d, c.want); entries[len(entries)-1].Seq != after && entries[len(entries)-1].Kind != watcher.EntryNotificationDeliveryEnded {
+			t.Errorf("there are entries after the end:\n%s", formatEntriesForTestFailure(entries))
+		}
+	})
 }
 
 func (s *daemonFixture) hasWatchEnded(d rules.Deployment) bool {

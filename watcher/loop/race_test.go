@@ -19,7 +19,7 @@ import (
 // The lease only avoids double work. Even if several replicas are active, one of them decides and
 // rolls back.
 func TestRacingReplicasDecideAndRollBackAtMostOnce(t *testing.T) {
-	for seed := range uint64(25) {
+	for seed := range uint64(reduceIfShort(25)) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			random := rand.New(rand.NewPCG(seed, 1))
 			w := &fakeServiceAndPrometheus{badVersions: []string{"2.4.0"}, reportsLiveVersion: random.IntN(2) == 0, isRollbackIdempotent: random.IntN(2) == 0}

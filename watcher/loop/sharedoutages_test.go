@@ -286,7 +286,11 @@ func TestServiceThatStaysBadAfterSharedOutageIsJudgedAsUsual(t *testing.T) {
 // Whatever breaks together, whenever it was deployed, and however it recovers: at most the first service is
 // rolled back without people.
 func TestAtMostOneRollbackInRandomSharedOutages(t *testing.T) {
-	for seed := range uint64(sharedOutageSeedCount) {
+	simulateRandomSharedOutages(t, reduceIfShort(12))
+}
+
+func simulateRandomSharedOutages(t *testing.T, count int) {
+	for seed := range uint64(count) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			random := rand.New(rand.NewPCG(seed, 3))
 			runEnvironmentTest(t, environmentServices, func(s *ownerHarness, p *simulatedTroubleSampler) {

@@ -2,8 +2,12 @@
 
 package loop_test
 
-// minSimulatedWatchCount is how many watches the random simulation must have had before it ends.
-const minSimulatedWatchCount = 10_000
+import "testing"
 
-// sharedOutageSeedCount is how many random outages are simulated.
-const sharedOutageSeedCount = 100
+func TestEveryRollbackIsAuthorizedInLongRandomSimulation(t *testing.T) {
+	simulateAndAuditWatches(t, 10_000)
+}
+
+func TestAtMostOneRollbackInManyRandomSharedOutages(t *testing.T) {
+	simulateRandomSharedOutages(t, 100)
+}

@@ -20,8 +20,20 @@ import (
 // appends get lost, notifications fail and Prometheus goes down. Package audit then checks the
 // journal without using the state machine.
 func TestEveryRollbackIsAuthorizedInRandomSimulation(t *testing.T) {
+	simulateAndAuditWatches(t, reduceIfShort(300))
+}
+
+// reduceIfShort returns how often to repeat a random test. The race detector runs with -short, because it is slow.
+func reduceIfShort(repetitions int) int {
+	if testing.Short() {
+		return repetitions / 4
+	}
+	return repetitions
+}
+
+func simulateAndAuditWatches(t *testing.T, minWatchCount int) {
 	seen, by := audit.Result{}, map[string]int{}
-	for seed := uint64(0); seen.WatchCount < minSimulatedWatchCount; seed++ {
+	for seed := uint64(0); seen.WatchCount < minWatchCount; seed++ {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			d := &randomActionSimulation{random: rand.New(rand.NewPCG(seed, 5)), plansByService: map[string]*rules.Plan{}}
 			d.runRandomActions(t)
