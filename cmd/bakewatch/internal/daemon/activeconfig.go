@@ -108,6 +108,7 @@ func (d *Daemon) newActiveConfig(set configs.LoadedConfig) (*activeConfig, error
 			problems = append(problems, err)
 		}
 		f.notifiersByChannel[name] = notifier
+		d.metrics.startMessageCountersAtZero(name)
 	}
 	problems = append(problems, f.addPagerDutyClientsAndSecrets(set.DaemonConfig)...)
 	return f, errors.Join(problems...)

@@ -35,6 +35,7 @@ func (d *Daemon) runAsActiveReplica(ctx context.Context, epoch uint64) error {
 	log.Info("this replica is active", "replica", d.cfg.ReplicaName)
 	d.isActiveReplica.Store(true)
 	defer d.isActiveReplica.Store(false)
+	defer d.metrics.SetOpenWatches(0) // the next active replica counts them
 
 	// Watches stop last, so that running rollbacks can finish. But once the lease is lost, another
 	// replica may be active, and everything stops at once.

@@ -31,6 +31,8 @@ type metrics struct {
 	onCallScheduleFailingGauge        *prometheus.GaugeVec
 	tickDurationHistogram             prometheus.Histogram
 	missedEvaluationsCounter          prometheus.Counter
+	deploymentTimesGauge              *annotationGauge
+	rollbackTimesGauge                *annotationGauge
 }
 
 func newMetrics(version string) *metrics {
@@ -59,26 +61,28 @@ func newMetrics(version string) *metrics {
 		missedEvaluationsCounter:          f.NewCounter(prometheus.CounterOpts{Name: "bakewatch_ticks_missed_total", Help: "Evaluations skipped because the previous query was still running."}),
 		tickDurationHistogram:             f.NewHistogram(prometheus.HistogramOpts{Name: "bakewatch_tick_duration_seconds", Help: "Duration of a tick without its queries.", Buckets: prometheus.ExponentialBuckets(0.0001, 4, 8)}),
 		timeToDecisionHistogram:           f.NewHistogram(prometheus.HistogramOpts{Name: "bakewatch_detection_seconds", Help: "Time from the deployment to the rollback decision.", Buckets: prometheus.ExponentialBuckets(15, 2, 9)}),
+		deploymentTimesGauge:              newAnnotationGauge(r, "bakewatch_deployment_timestamp_seconds", "When a watched version was deployed. Exported for an hour."),
+		rollbackTimesGauge:                newAnnotationGauge(r, "bakewatch_rollback_timestamp_seconds", "When the rollback of a version started. Exported for an hour."),
 	}
 	f.NewGaugeVec(prometheus.GaugeOpts{Name: "bakewatch_build_info", Help: "Always 1, with the version as a label."}, []string{"version"}).WithLabelValues(version).Set(1)
-	for _, kind := range watcher.AllEntryKinds() {
-		m.failedAppendsCounter.WithLabelValues(string(kind)) // from 0, so that increase() sees the first error
-	}
+	startCountersAtZero(m.failedAppendsCounter, watcher.AllEntryKinds()...)
+	startCountersAtZero(m.deploymentEventsCounter, "accepted", "not-trusted", "not-understood", "to-be-retried")
+	startCountersAtZero(m.rollbacksCounter, actions.ResultDone, actions.ResultFailed, actions.ResultUnknown)
+	startCountersAtZero(m.rollbackDecisionsByDeciderCounter, watcher.DecidedAutomatically, watcher.DecidedByVotes, watcher.DecidedByVoteTimeout, watcher.DecidedByVetoCountdown)
+	startCountersAtZero(m.closedWatchesCounter, watcher.OutcomePassed, watcher.OutcomeRolledBack, watcher.OutcomeRollbackFailed, watcher.OutcomeRollbackResultUnknown,
+		watcher.OutcomeKeptByVotes, watcher.OutcomeBreachedButLeftLive, watcher.OutcomeUndecided, watcher.OutcomeSuperseded, watcher.OutcomeCancelled)
 	return m
 }
 
-// registerStateGauges adds the gauges that are read from the daemon at every scrape.
-func (m *metrics) registerStateGauges(d *Daemon) {
-	f := promauto.With(m.registry)
-	f.NewGaugeFunc(prometheus.GaugeOpts{Name: "bakewatch_active", Help: "1 if this replica is the leader, 0 if it is a standby or can't write to its store."}, func() float64 {
-		if d.isActiveReplica.Load() && d.natsConn.CheckEmbeddedStore() == nil {
-			return 1
-		}
-		return 0
-	})
-	f.NewGaugeFunc(prometheus.GaugeOpts{Name: "bakewatch_lanes_damaged", Help: "Lanes with a journal entry that can't be read."}, func() float64 {
-		return float64(len(d.listLaneDamages()))
-	})
+// startCountersAtZero lets increase() see the first count.
+func startCountersAtZero[S ~string](counters *prometheus.CounterVec, labelValues ...S) {
+	for _, value := range labelValues {
+		counters.WithLabelValues(string(value))
+	}
+}
+
+func (m *metrics) startMessageCountersAtZero(channel string) {
+	startCountersAtZero(m.messageAttemptsCounter.MustCurryWith(prometheus.Labels{"channel": channel}), "delivered", "failed")
 }
 
 // CountFailedAppend implements loop.MetricsRecorder.
@@ -90,6 +94,10 @@ func (m *metrics) CountFailedAppend(kind watcher.EntryKind) {
 func (m *metrics) CountEntry(e watcher.Entry) {
 	m.journalEntriesCounter.WithLabelValues(string(e.Kind)).Inc()
 	switch {
+	case e.Kind == watcher.EntryWatchOpened:
+		m.deploymentTimesGauge.recordTime(e.Lane, e.Deployment.Version, e.Deployment.OccurredAt)
+	case e.Kind == watcher.EntryRollbackIntended:
+		m.rollbackTimesGauge.recordTime(e.Lane, e.RollbackIntent.Subject.FromVersion, e.At)
 	case e.RollbackDecision != nil:
 		m.rollbackDecisionsByDeciderCounter.WithLabelValues(e.RollbackDecision.DecisionMethod).Inc()
 	case e.RollbackResult != nil:
