@@ -20,9 +20,11 @@ LONG_FILES = $(shell grep -rlE --include='*_test.go' '^//go:build (.*[ (])?long(
 LONG_TESTS = $(shell grep -hoE '^func (Test|Fuzz|Example)[A-Za-z0-9_]*' $(LONG_FILES) | cut -c6- | paste -sd'|' -)
 # Every fuzz target as folder:name.
 FUZZ       = $(shell grep -ro --include='*_test.go' '^func Fuzz[A-Za-z0-9_]*' . | sed -E 's|/[^/]*:func |:|' | sort -u)
+# Checks the accessibility of the dashboard. Without npm, its test is skipped.
+AXE       := $(if $(shell command -v npm),tools/node_modules/axe-core/axe.min.js)
 
 .DEFAULT_GOAL := help
-.PHONY: help build test test-race test-long bench intake quality quality-full quality-tune fuzz lint vuln fmt
+.PHONY: help build test test-race test-long screenshots bench intake quality quality-full quality-tune fuzz lint vuln fmt
 
 help: ## Show this list
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-12s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -37,8 +39,15 @@ test: ## Run the everyday tests
 test-race: ## Run the tests of all packages that have goroutines under the race detector
 	CGO_ENABLED=1 $(GO) test -race -short -timeout 20m $(RACY)
 
-test-long: ## Run the longer tests: faults, kills, clusters, simulation
+test-long: $(AXE) ## Run the longer tests: faults, kills, clusters, simulation, a browser
 	$(GO) test -tags long -timeout 25m -run '^($(LONG_TESTS))$$' $(sort $(dir $(LONG_FILES)))
+
+$(AXE): tools/package-lock.json
+	cd tools && npm ci --ignore-scripts --no-audit --no-fund
+
+# With CI set, a missing browser is an error.
+screenshots: ## Take the pictures of the dashboard in docs/ from the demo (needs Chromium)
+	CI=true $(GO) test -tags long -count 1 -run '^TestScreenshots' ./cmd/bakewatch -screenshots
 
 bench: ## Run the benchmarks (BENCH=regexp chooses)
 	$(GO) test -run '^$$' -bench '$(BENCH)' -benchmem ./...
