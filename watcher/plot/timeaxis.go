@@ -36,11 +36,21 @@ func newTimeAxis(w watcher.WatchView, now time.Time) timeAxis {
 			a.end = present.Add(present.Sub(a.deployedAt) * 3 / 4)
 		}
 	}
-	a.start = a.deployedAt.Add(-a.end.Sub(a.deployedAt) / 4).In(now.Location())
+	a.endAt(a.end, now.Location())
 	if a.endText != "" {
 		a.endText += " " + a.formatTime(a.end)
 	}
+	// A breach that is found at once would be a sliver beside the time to answer.
+	if nearer := a.deployedAt.Add(present.Sub(a.deployedAt) * 5 / 2); (a.endsAtDeadline || w.RollbackDecision != nil) && a.endText != "" && nearer.Before(a.end) {
+		a.endAt(nearer, now.Location())
+		a.endText, a.endsAtDeadline = a.endText+" ›", false
+	}
 	return a
+}
+
+// endAt gives the first fifth of the axis to the time before the deployment.
+func (a *timeAxis) endAt(end time.Time, in *time.Location) {
+	a.start, a.end = a.deployedAt.Add(-end.Sub(a.deployedAt)/4).In(in), end
 }
 
 // findRightEdge returns what the watch waits for.
@@ -100,7 +110,7 @@ func (a timeAxis) ticks() (ticks []time.Time) {
 	const s, m, h = time.Second, time.Minute, time.Hour
 	shortest := a.end.Sub(a.start) / maxTicks
 	step := shortest.Truncate(day) + day
-	for _, round := range []time.Duration{12 * h, 6 * h, 3 * h, 2 * h, h, 30 * m, 15 * m, 10 * m, 5 * m, 2 * m, m, 30 * s, 10 * s, 5 * s} {
+	for _, round := range []time.Duration{12 * h, 6 * h, 3 * h, 2 * h, h, 30 * m, 15 * m, 10 * m, 5 * m, 2 * m, m, 30 * s, 10 * s, 5 * s, 2 * s, s} {
 		if round >= shortest {
 			step = round
 		}

@@ -9,7 +9,6 @@ import (
 
 	lru "github.com/hashicorp/golang-lru/v2"
 
-	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
 )
 
@@ -23,6 +22,12 @@ type pageBuilder func(*Dashboard, pageRequest) (page, error)
 var pageBuildersByPattern = map[string]pageBuilder{
 	"GET /{$}":             (*Dashboard).buildNowPage,
 	"GET /watches/{watch}": (*Dashboard).buildWatchPage,
+
+	"GET /services":              (*Dashboard).buildServicesPage,
+	"GET /services/{service...}": (*Dashboard).buildServicePage,
+	"GET /plans":                 (*Dashboard).buildPlansPage,
+	"GET /report":                (*Dashboard).buildReportPage,
+	"GET /releases/{release...}": (*Dashboard).buildReleasePage,
 }
 
 // Sources provide what the pages show. None of them may wait for the loop that judges deployments.
@@ -33,10 +38,12 @@ type Sources struct {
 	ReadWatch func(ctx context.Context, watch uint64) ([]watcher.Entry, error)
 	// CountChanges returns a number that grows when something happens to a watch.
 	CountChanges func(context.Context) (uint64, error)
-	// ListPlansInForce returns the current plans. The caller doesn't change them.
-	ListPlansInForce func() []rules.Plan
 	// QueryURL returns where people can run a query at one instant, or "".
 	QueryURL func(prometheusName, query string, at time.Time) string
+	// ListPlans returns the plans in force.
+	ListPlans func() PlanSet
+	// History must be fed with the journal's entries.
+	History *History
 	// Now returns the time, in the zone that the pages show.
 	Now func() time.Time
 }
