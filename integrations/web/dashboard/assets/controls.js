@@ -3,16 +3,20 @@
 // After a vote, reloading the page must not send it again.
 history.replaceState(null, "");
 
-// If other buttons appear under a finger that is already moving, its press must not count.
+// If other buttons appear under a finger that is already moving, its press must not count. Not only updates
+// move them: so does the note about the connection.
 const reactionTime = 1_000;
-const listButtons = () => [...document.querySelectorAll(".votes button")].map((b) => `${b.id} at ${b.offsetTop}`).join();
-let buttonsBeforeUpdate, buttonsChangedAt = -Infinity;
+const listButtons = () => [...document.querySelectorAll(".votes button")].map((b) => [b.id, b.firstChild.data, b.offsetTop]).join();
+let knownButtons = listButtons(), buttonsChangedAt = -Infinity;
+const rememberButtons = () => (knownButtons = listButtons());
 
-document.addEventListener("htmx:beforeSwap", () => (buttonsBeforeUpdate = listButtons()));
-document.addEventListener("htmx:afterSwap", () => {
-  if (listButtons() !== buttonsBeforeUpdate) buttonsChangedAt = performance.now();
-  markChosenValue();
-});
+new MutationObserver(() => {
+  if (listButtons() !== knownButtons) buttonsChangedAt = performance.now();
+  rememberButtons();
+}).observe(document.body, { subtree: true, childList: true, characterData: true, attributeFilter: ["hidden"] });
+addEventListener("resize", rememberButtons);
+document.fonts.addEventListener("loadingdone", rememberButtons);
+
 document.addEventListener("submit", (event) => {
   if (!event.target.matches(".votes") || performance.now() - buttonsChangedAt > reactionTime) return;
   event.preventDefault();
@@ -33,6 +37,8 @@ function markChosenValue() {
   return values[chosenValue].textContent;
 }
 
+document.addEventListener("htmx:afterSwap", markChosenValue);
+document.addEventListener("focusout", markChosenValue);
 document.addEventListener("focusin", () => {
   chosenValue = Infinity;
   markChosenValue();

@@ -5,23 +5,52 @@ const retryPause = 2_000;
 const maxSilence = 15_000; // the server sends an event every 5 s
 
 const byID = (id) => document.getElementById(id);
-let stream, reconnectTimer, updatedAt = Date.now();
+let stream, streamOpenedAt, isRelaying, reconnectTimer, updatedAt = Date.now(), shownAt = Date.now();
 
-// A hidden tab gives up its stream: browsers allow six connections to a server, and a vote needs one.
+// Browsers allow six connections to a server, and a vote needs one. So hidden tabs have no stream, and of
+// several windows only the one with the newest stream keeps it, and relays its events.
+const otherWindows = new BroadcastChannel(document.baseURI);
+
 function connect() {
-  stream?.close();
-  clearTimeout(reconnectTimer);
+  disconnect();
   if (document.hidden) return;
   stream = new EventSource(location.href);
+  streamOpenedAt = Date.now() + Math.random(); // never the same in two windows
   stream.onmessage = () => {
-    reconnectIn(maxSilence);
-    fetchPage();
+    isRelaying = true;
+    otherWindows.postMessage({ streamOpenedAt });
+    handleChange();
   };
   stream.onerror = () => {
-    stream.close();
+    disconnect();
     reconnectIn(retryPause);
   };
   reconnectIn(maxSilence);
+}
+
+function disconnect() {
+  stream?.close();
+  clearTimeout(reconnectTimer);
+  if (isRelaying) otherWindows.postMessage({ hasEnded: true });
+  isRelaying = false;
+}
+
+otherWindows.onmessage = ({ data }) => {
+  if (document.hidden) return;
+  if (data.hasEnded) {
+    if (!isRelaying) connect();
+    return;
+  }
+  if (data.streamOpenedAt > streamOpenedAt) {
+    isRelaying = false;
+    disconnect();
+  }
+  handleChange();
+};
+
+function handleChange() {
+  reconnectIn(maxSilence);
+  fetchPage();
 }
 
 // Fetching the page shows whether the server is gone, or a proxy only holds back the stream.
@@ -69,15 +98,17 @@ function speakQuestion() {
 
 setInterval(() => {
   for (const countdown of document.querySelectorAll("[data-left]")) countdown.textContent = formatCountdown(secondsLeft(countdown));
-  if (!document.hidden && Date.now() - updatedAt > maxSilence + retryPause) showConnection(true);
+  const hadTimeToUpdate = !document.hidden && Date.now() - shownAt > retryPause;
+  if (hadTimeToUpdate && Date.now() - updatedAt > maxSilence + retryPause) showConnection(true);
   speakQuestion();
 }, 1000);
 
 setInterval(() => document.hidden && fetchPage(), 30_000); // for the tab's title
 
-// An update leaves alone what the viewer has opened or is typing.
+// An update leaves alone what the viewer has opened or typed.
 Idiomorph.defaults.callbacks.beforeAttributeUpdated = (name) => name !== "open";
-Idiomorph.defaults.callbacks.beforeNodeMorphed = (node) => !node.matches?.(".filter:focus-within");
+Idiomorph.defaults.callbacks.beforeNodeMorphed = (node) => !node.matches?.(".filter:focus-within, .filter.edited");
+document.addEventListener("input", ({ target }) => target.form?.classList.add("edited"));
 
 document.addEventListener("htmx:beforeSwap", ({ detail }) => {
   if (!detail.serverResponse.includes('<div id="page">')) { // such as a proxy's login page
@@ -89,5 +120,9 @@ document.addEventListener("htmx:afterRequest", ({ detail }) => {
   if (detail.successful) updatedAt = Date.now();
   showConnection(!detail.successful);
 });
-document.addEventListener("visibilitychange", connect);
+document.addEventListener("visibilitychange", () => {
+  shownAt = Date.now();
+  if (!document.hidden) fetchPage();
+  connect();
+});
 connect();
