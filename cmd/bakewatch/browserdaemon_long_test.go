@@ -39,6 +39,7 @@ func startDashboard(t *testing.T, configure ...func(*dashboardFixture)) (*dashbo
 	options := daemonFixtureOptions{ReportsLiveVersion: true, RequiresVote: true}
 	s := &dashboardFixture{operatorFixture: operatorFixture{newDaemonFixture(t, target, "shop", options), target}}
 	s.replaceInFile("plan.toml", `"40s"`, `"20m"`, `bake_min = "30s"`, `bake_min = "20m"`, `within  = "60s"`, `within = "10m"`)
+	s.replaceInFile("bakewatch.toml", "[budget]", "believe_local = true\n[budget]") // the end of [http]
 	s.withStoppedDaemonStore(func(_ *nats.Conn, j *nats.Journal) {
 		for _, environment := range dashboardEnvironments {
 			d := newFinishedTestDeployment(s.Service, "1.0.0")
@@ -68,7 +69,7 @@ func withPasswords(s *dashboardFixture) {
 		s.Fatal(err)
 	}
 	s.createOrReplaceDaemonFile("web.yml", fmt.Sprintf("basic_auth_users: {ben: %q, eve: %[1]q}", hash))
-	s.replaceInFile("bakewatch.toml", "[http]", fmt.Sprintf("[http]\nweb_config_file = 'web.yml'\nexternal_url = %q", testExternalURL),
+	s.replaceInFile("bakewatch.toml", "believe_local = true", fmt.Sprintf("web_config_file = 'web.yml'\nexternal_url = %q", testExternalURL),
 		"[group.oncall]", `[person]
 ben = { basic = "ben", link = true }
 eve = { basic = "eve" }
@@ -113,7 +114,7 @@ func (s *dashboardFixture) waitForPersonalLinkPath() (path string) {
 		defer s.mu.Unlock()
 		return slices.ContainsFunc(s.receivedNotifications, func(m actions.Message) (found bool) {
 			path, found = strings.CutPrefix(m.Links[actions.AnswerLinkLabel], testExternalURL)
-			return found
+			return found && strings.HasPrefix(path, "answer/")
 		})
 	})
 	return path

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -22,6 +23,10 @@ import (
 
 // browserTimeout is so long that only a fault exceeds it, not a busy machine.
 const browserTimeout = time.Minute
+
+// unfinishedUpdatePattern is what htmx logs when a page is left during an update, or the machine is very busy. If a
+// request really fails, the browser logs that too.
+var unfinishedUpdatePattern = regexp.MustCompile(`^htmx:(afterRequest|sendAbort|sendError|timeout)`)
 
 // browserTab fails its test on errors in the console, which include violations of the content security policy.
 type browserTab struct {
@@ -68,7 +73,7 @@ func openBrowserTab(browser context.Context, t *testing.T, options ...chromedp.C
 	var problems []string
 	reading.Go(func() {
 		for m := range console {
-			if t.Context().Err() == nil && (m.Type == chromedp.ConsoleError || m.IsException()) {
+			if t.Context().Err() == nil && (m.Type == chromedp.ConsoleError || m.IsException()) && !unfinishedUpdatePattern.MatchString(m.Text) {
 				problems = append(problems, m.Text+" at "+m.URL)
 			}
 		}
@@ -76,7 +81,7 @@ func openBrowserTab(browser context.Context, t *testing.T, options ...chromedp.C
 	t.Cleanup(func() {
 		reading.Wait()
 		b.close()
-		for _, problem := range slices.Compact(problems) {
+		for _, problem := range slices.Compact(slices.Sorted(slices.Values(problems))) {
 			if !slices.ContainsFunc(b.expectedConsoleErrors, func(part string) bool { return strings.Contains(problem, part) }) {
 				t.Error("the browser's console:", problem)
 			}

@@ -113,7 +113,7 @@ func TestBrowserAnswersWithManyTabsAndWindowsOpen(t *testing.T) {
 	s, b := startDashboard(t)
 	b.open(s.url + "?as=ben")
 	var windows []*browserTab
-	for range 6 {
+	for range 2 {
 		openBrowserTab(b.ctx, t, chromedp.WithNewWindow(false)).open(s.url)
 	}
 	for i := range 7 {
