@@ -97,7 +97,9 @@ func TestBrowserLeftOpenOvernightDoesNotGrow(t *testing.T) {
 		if (swapsLeft > 0 && swapsLeft % 10 === 0) document.dispatchEvent(new Event("visibilitychange")); // reconnects
 	})`)
 	measure := func() (memory.GetDOMCountersResult, float64) {
-		callBrowser(b, heapprofiler.CollectGarbage, cdp.Empty{})
+		for range 3 { // one collection may leave the last response's document behind
+			callBrowser(b, heapprofiler.CollectGarbage, cdp.Empty{})
+		}
 		return callBrowser(b, memory.GetDOMCounters, cdp.Empty{}), callBrowser(b, runtime.GetHeapUsage, cdp.Empty{}).UsedSize
 	}
 	passHours := func() {
