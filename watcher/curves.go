@@ -40,13 +40,10 @@ func CurveOfRule(name string, evaluations []rules.Evaluation) *rules.Curve {
 	return nil
 }
 
-// journaledEvaluationsToShow has the curves of the decision during a rollback, when no rule is evaluated.
+// journaledEvaluationsToShow returns those of the decision during a rollback, when no rule is evaluated.
 func (w *Watch) journaledEvaluationsToShow() []rules.Evaluation {
 	if w.RollbackDecision == nil {
 		return w.LastJournaledEvaluations
 	}
-	if w.LastJournaledEvaluations == nil {
-		return w.Ruling.Evaluations
-	}
-	return withCurvesOf(w.LastJournaledEvaluations, w.Ruling.Evaluations)
+	return w.Ruling.Evaluations
 }

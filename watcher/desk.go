@@ -152,6 +152,6 @@ type QuestionView struct {
 	VoteTimeoutAction       rules.VoteTimeoutAction `json:"silence"`
 
 	// These don't leave the daemon.
-	State             *authority.Question `json:"-"` // says who may vote
-	JoinedQuestionSeq uint64              `json:"-"` // votes on that question count here too; 0: there is none
+	State  *authority.Question `json:"-"` // says who may vote
+	Joined *JoinedQuestionRef  `json:"-"` // votes on that question count here too
 }

@@ -4,6 +4,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/bakewatch/bakewatch/actions/authority"
 	"github.com/bakewatch/bakewatch/rules"
 )
 
@@ -33,10 +34,10 @@ func (w *Watch) ToView(lane rules.LaneID) WatchView {
 			State: q, QuestionSeq: q.QuestionSeq, IsVetoCountdown: q.IsVetoCountdown, EscalationLevel: q.EscalationLevel, AskedAt: q.AskedAt, CurrentLevelDeliveredAt: q.CurrentLevelDeliveredAt, CurrentLevelDeadline: deadline,
 			RequiredVotesByGroup: q.RequiredVotesByGroup(), AlternativeQuorums: q.AlternativeQuorums(), Votes: q.Votes, VoteTimeoutAction: w.Ruling.ActionOnVoteTimeout(),
 		}
-		if w.LinkedQuestion != nil {
-			view.Question.JoinedQuestionSeq = w.LinkedQuestion.QuestionSeq
-		}
-		if q.IsVetoCountdown {
+		view.Question.Joined = w.LinkedQuestion
+		if q.HasVoteForChoice(authority.ChoiceKeepVersion) {
+			view.Question.VoteTimeoutAction = rules.KeepOnVoteTimeout
+		} else if q.IsVetoCountdown {
 			view.Question.VoteTimeoutAction = rules.RollBackOnVoteTimeout
 		}
 	}

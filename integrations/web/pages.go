@@ -36,7 +36,8 @@ func (a *apiServer) newPageHandler(method string, serve func(http.ResponseWriter
 }
 
 func (a *apiServer) handleDashboardPage(w http.ResponseWriter, r *http.Request) error {
-	if name := r.URL.Query().Get("as"); name != "" && a.believesClaimedNames(r) {
+	isLinkFromOtherSite := strings.HasSuffix(r.Header.Get("Sec-Fetch-Site"), "-site") // it must not choose who votes next
+	if name := r.URL.Query().Get("as"); name != "" && !isLinkFromOtherSite && a.believesClaimedNames(r) {
 		http.SetCookie(w, &http.Cookie{Name: claimedNameCookieName, Value: url.QueryEscape(name), Path: "/", HttpOnly: true, SameSite: http.SameSiteLaxMode})
 		http.Redirect(w, r, r.URL.EscapedPath(), http.StatusSeeOther)
 		return nil

@@ -78,3 +78,12 @@ func TestClaimedNameCountsOnPagesOnlyWhereItCountsInTheAPI(t *testing.T) {
 		}
 	}
 }
+
+func TestOtherSitesCannotChooseTheClaimedName(t *testing.T) {
+	b := newBrowser(t, startAPIServerAndReturnURL(t, newDeskWithQuestion(), trustNamesFromLocalhost))
+	for site, counts := range map[string]bool{"none": true, "same-origin": true, "same-site": false, "cross-site": false} {
+		if response, _ := b.sendRequest(t, "GET", "/?as=ana", "", map[string]string{"Sec-Fetch-Site": site}); (len(response.Cookies()) > 0) != counts {
+			t.Errorf("%s: cookies %v", site, response.Cookies())
+		}
+	}
+}

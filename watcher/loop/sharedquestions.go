@@ -43,7 +43,7 @@ func (o *Owner) findJoinableQuestion(h *laneState, round *watcher.EvaluationRoun
 func (o *Owner) forwardVoteToJoinedQuestions(ctx context.Context, votedOn watcher.Watch, vote authority.Vote) error {
 	var joined []*laneState
 	for _, h := range o.laneStatesByID {
-		if w := h.OpenWatch; w != nil && w.Question != nil && w.LinkedQuestion != nil && (w.LinkedQuestion.QuestionSeq == vote.QuestionSeq || areInSameOutageQuestion(*w, votedOn)) {
+		if w := h.OpenWatch; w != nil && w.LinkedQuestion != nil && w.ToView(h.ID).SharesVotesOf(votedOn.ToView(votedOn.Deployment.LaneID())) {
 			joined = append(joined, h)
 		}
 	}
@@ -55,10 +55,4 @@ func (o *Owner) forwardVoteToJoinedQuestions(ctx context.Context, votedOn watche
 		errs = append(errs, o.applyInputAndStartRollback(ctx, h.ID, watcher.LaneInput{Vote: &passed}))
 	}
 	return errors.Join(errs...)
-}
-
-// areInSameOutageQuestion reports whether the watch joined a question that has been asked again since then, for
-// example because another rule is breached as well. The outage is still the same.
-func areInSameOutageQuestion(joined, votedOn watcher.Watch) bool {
-	return joined.LinkedQuestion.WatchSeq == votedOn.Seq && joined.Ruling.BreachAttribution().SharedOutage != nil && votedOn.Ruling.BreachAttribution().SharedOutage != nil
 }

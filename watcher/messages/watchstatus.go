@@ -86,9 +86,26 @@ func (s WatchStatus) ExplainWhyVersionStaysLive() []string {
 	return []string{"The plan says to only notify you."}
 }
 
+// IsBreachOutOfSight reports whether the ruling is about a breach that its rule doesn't see now: it is over, or metrics are missing.
+func (s WatchStatus) IsBreachOutOfSight() bool {
+	return !s.RulingOrEmpty().IsForMissingData && slices.ContainsFunc(s.Evaluations, func(e rules.Evaluation) bool {
+		return e.RuleName == s.BreachedRuleName && e.Verdict != rules.VerdictBreached
+	})
+}
+
+// IsAutoRollbackExpected reports whether AutoRollbackExpectedAt is set and still holds.
+func (s WatchStatus) IsAutoRollbackExpected() bool {
+	isAnyBreached := slices.ContainsFunc(s.Evaluations, func(e rules.Evaluation) bool { return e.Verdict == rules.VerdictBreached })
+	return !s.AutoRollbackExpectedAt.IsZero() && (isAnyBreached || !s.IsBreachOutOfSight())
+}
+
 // DescribeAutoRollbackForecast says when Bakewatch rolls back by itself, or returns "".
 func (s WatchStatus) DescribeAutoRollbackForecast() string {
-	return s.RulingOrEmpty().ExpectedAutoRollback.Describe(s.FormatDeadline)
+	forecast := s.RulingOrEmpty().ExpectedAutoRollback
+	if forecast.IsPossible && s.IsBreachOutOfSight() && !s.IsAutoRollbackExpected() {
+		return "If it sees the breach again, Bakewatch may roll back by itself."
+	}
+	return forecast.Describe(s.FormatDeadline)
 }
 
 // DescribeNextStep says how the rollout or the bake continues.
@@ -114,7 +131,7 @@ func (s WatchStatus) DescribeNextStep() string {
 func (s WatchStatus) DoesAutoRollbackComeFirst() bool {
 	q, expected := s.Question, s.AutoRollbackExpectedAt
 	staysLive := q.VoteTimeoutAction == rules.KeepOnVoteTimeout && q.EscalationLevel >= len(s.RulingOrEmpty().MatchedAuthority.Escalations)
-	return !expected.IsZero() && (staysLive || q.CurrentLevelDeadline.IsZero() || !expected.After(q.CurrentLevelDeadline))
+	return s.IsAutoRollbackExpected() && (staysLive || q.CurrentLevelDeadline.IsZero() || !expected.After(q.CurrentLevelDeadline))
 }
 
 // DescribeRequiredVotes returns "1 vote of oncall and 1 of owners, or 1 of managers".
@@ -176,11 +193,14 @@ func (s WatchStatus) DescribeProposedAction() string {
 
 // DescribeEffectOfSilence continues "Without an answer, " for the open question.
 func (s WatchStatus) DescribeEffectOfSilence() string {
+	rollsBack := "Bakewatch will " + s.DescribeProposedAction()
 	switch q, more := s.Question, s.RulingOrEmpty().MatchedAuthority.Escalations; {
 	case !q.IsVetoCountdown && q.EscalationLevel < len(more):
 		return "Bakewatch will also ask " + more[q.EscalationLevel].AddedGroup
-	case q.VoteTimeoutAction == rules.RollBackOnVoteTimeout:
-		return "Bakewatch will " + s.DescribeProposedAction()
+	case q.VoteTimeoutAction != rules.RollBackOnVoteTimeout, s.DisarmedReason != "":
+		return s.Version + " stays live"
+	case s.IsBreachOutOfSight():
+		return rollsBack + " only if it sees the breach again"
 	}
-	return s.Version + " stays live"
+	return rollsBack
 }

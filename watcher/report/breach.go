@@ -17,6 +17,9 @@ const (
 )
 
 func (r *Release) applyEvaluations(e watcher.Entry, plan rules.Plan) {
+	if e.RollbackDecision != nil && e.RollbackDecision.DecisionMethod == watcher.DecidedByVotes {
+		return // its evaluations are as old as the question
+	}
 	evaluations := e.Evaluations
 	if e.Ruling != nil {
 		evaluations = e.Ruling.Evaluations
@@ -47,7 +50,7 @@ func (r *Release) applyEvaluations(e watcher.Entry, plan rules.Plan) {
 		return
 	}
 	switch evaluations[i].Verdict {
-	case rules.VerdictBlind, rules.VerdictNoData: // missing data isn't a recovery
+	case rules.VerdictBlind, rules.VerdictNoData, rules.VerdictLowTraffic: // missing data isn't a recovery
 	case rules.VerdictBreached: // something else has turned out to be the cause
 		if r.DegradedFor = r.degradedBeforeBreach; r.DegradedFor == 0 {
 			r.DetectedAt, r.Symptom = time.Time{}, ""

@@ -83,6 +83,8 @@ func (r *Release) applyEntry(e watcher.Entry, w *watcher.Watch) {
 	switch {
 	case e.Kind == watcher.EntryStepReported && e.Deployment.Version == r.Version:
 		r.Change.addEvent(*e.Deployment)
+	case e.Kind == watcher.EntryRollbackDecided && e.Ruling.FallbackExecutorName != "":
+		r.setRemedy(RemedyFallback, "", e.At)
 	case e.Kind == watcher.EntryRollbackDecided:
 		r.setRemedy(RemedyRollback, e.Ruling.RollbackTarget.Version, e.At)
 	case e.NoteTopic == watcher.NoteTopicVersionKeptByVotes:

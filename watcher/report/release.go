@@ -86,6 +86,7 @@ type Remedy string
 // The remedies.
 const (
 	RemedyRollback Remedy = "rollback" // by Bakewatch, whether it worked or not
+	RemedyFallback Remedy = "fallback" // Bakewatch ran something else, because it couldn't roll back
 	RemedyRevert   Remedy = "revert"   // people or their tools went back
 	RemedyFix      Remedy = "fix"      // a newer version
 )

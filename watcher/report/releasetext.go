@@ -45,6 +45,8 @@ func (r *Release) State() State {
 		return cmp.Or(statesByOutcome[r.Outcome], State{"Ended", "is no longer watched"})
 	case r.Remedy == RemedyRollback:
 		return State{"Rolling back", "is being rolled back"}
+	case r.Remedy == RemedyFallback:
+		return State{"Fallback", "can't be rolled back, so the fallback runs"}
 	case r.IsAsking():
 		return State{"Asked", "waits for an answer"}
 	case r.IsBreachedNow():

@@ -45,6 +45,10 @@ func TestFiguresSayWhatHappened(t *testing.T) {
 		"a label marks a later fix":                 {newStory().deploy("2", func(d *rules.Deployment) { d.Labels = map[string]string{"fixes": "1"} }).pass(), "fixes: 50%"},
 		"a breach that is left live is a failure":   {notifying().deploy("2").breach(5).breach(25), "1 failed|25 min or more"},
 		"missing data is no recovery":               {notifying().deploy("2").breach(5).evaluate(5, rules.VerdictBlind, ""), "5 min or more"},
+		"too little traffic is no recovery":         {notifying().deploy("2").breach(5).evaluate(5, rules.VerdictLowTraffic, ""), "5 min or more"},
+		"a vote doesn't bring back a breach that is over": {
+			newStory().withPlan(func(p *rules.Plan) { ask(p); p.Authorities[0].WithdrawQuestionOnRecovery = false }).
+				deploy("2").breach(5).evaluate(2, rules.VerdictHealthy, "").vote(authority.ChoiceRollBack).recoverByRollback(), "degraded: 2 min."},
 		"an outage is not blamed on the release": {
 			notifying().deploy("2").evaluate(5, rules.VerdictBreached, rules.CauseUnknown).evaluate(25, rules.VerdictBreached, rules.CauseDependency), "none failed|degraded: 0 s"},
 		"shadow rules don't count":             {newStory().withPlan(func(p *rules.Plan) { p.Rules[0].EnforcementMode = rules.ModeShadow }).deploy("2").breach(5).deploy("1"), "was in shadow mode|degraded: 0 s"},

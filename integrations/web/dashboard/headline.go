@@ -23,13 +23,19 @@ type shownWatch struct {
 }
 
 func newShownWatch(view watcher.WatchView, now time.Time) *shownWatch {
-	view.Version, view.RollbackTarget = shortenVersion(view.Version), shortenVersion(view.RollbackTarget)
+	if version, target := shortenVersion(view.Version), shortenVersion(view.RollbackTarget); version != target {
+		view.Version, view.RollbackTarget = version, target
+	}
 	formatDeadline := func(t time.Time) string { return formatClock(t, now) }
 	return &shownWatch{WatchStatus: messages.WatchStatus{WatchView: view, Now: now, FormatDeadline: formatDeadline}, State: stateOfWatch(&view)}
 }
 
-// Name returns "checkout 2.4.0".
-func (w *shownWatch) Name() string { return w.Lane.Service + " " + w.Version }
+// Name returns "checkout 2.4.0" or, of a feature flag, "checkout dark-mode on".
+func (w *shownWatch) Name() string { return w.serviceAndFlag() + " " + w.Version }
+
+func (w *shownWatch) serviceAndFlag() string {
+	return strings.TrimSpace(w.Lane.Service + " " + w.Lane.FeatureFlag)
+}
 
 // Place returns the environment and the feature flag.
 func (w *shownWatch) Place() string { return formatLanePlace(w.Lane) }
@@ -52,10 +58,12 @@ func (w *shownWatch) Headline() headline {
 		return headline{w.describeRollback(), w.Version + ": " + shortenReason(w.Reason)}
 	case w.Question != nil && ruling.PersonRollbackRequest != nil:
 		return headline{ruling.PersonRollbackRequest.RequestedBy + " wants to roll back " + w.Name(), "“" + ruling.PersonRollbackRequest.Reason + "”"}
-	case w.Question != nil && stateOfRule(worst) == stateWell:
+	case w.Question != nil && stateOfRule(worst) == stateWell, w.State == stateWell && len(w.VotesWhenVersionKept) > 0 && w.IsBreachOutOfSight():
 		return headline{w.Name() + " is well again", "When people were asked: " + shortenReason(w.Reason)}
 	case stateOfRule(worst) == stateBreached, stateOfRule(worst) == stateWorse:
 		return headline{w.describeSymptom(worst.Reason), joinSentences(w.describeComparisons(worst), describeDoubtAboutCause(ruling.BreachAttribution()))}
+	case w.IsBreachOutOfSight():
+		return headline{w.describeSymptom(w.Finding()), "That was measured earlier. Now: " + worst.Reason}
 	case w.Finding() != "":
 		_, more := messages.SplitFirstSentence(w.Finding())
 		return headline{w.describeSymptom(w.Finding()), joinSentences(more...)}
@@ -92,9 +100,9 @@ func (w *shownWatch) describeRollback() string {
 	case fallback != "":
 		return w.Name() + " can’t be rolled back, so Bakewatch runs " + fallback
 	case w.State == stateVerifying:
-		return w.Lane.Service + " is back on " + w.RollbackTarget
+		return w.serviceAndFlag() + " is back on " + w.RollbackTarget
 	}
-	return w.Lane.Service + " goes back to " + w.RollbackTarget
+	return w.serviceAndFlag() + " goes back to " + w.RollbackTarget
 }
 
 var countsAtEndPattern = regexp.MustCompile(` \([\d,.]+ (of|in) [^()]+\)$`)

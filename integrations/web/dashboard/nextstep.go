@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
 	"github.com/bakewatch/bakewatch/watcher/messages"
 )
@@ -35,7 +34,7 @@ func (c countdown) Used() time.Duration { return c.Total - c.Left }
 func (w *shownWatch) Countdown() *countdown {
 	from, to, label := w.OpenedAt, w.BakeEndsAt, "left to watch"
 	switch q := w.Question; {
-	case w.Outcome != "", w.State == stateSuspended:
+	case w.Outcome != "", w.State == stateSuspended, w.State == stateFallback:
 		return nil
 	case w.State == stateRollingBack:
 		from, to, label = w.RollbackStartedAt, w.RollbackStartedAt.Add(time.Duration(w.RollbackSpec().ExpectedDuration)), "left, as far as the plan expects"
@@ -50,7 +49,7 @@ func (w *shownWatch) Countdown() *countdown {
 		from, to, label = q.State.CurrentLevelAskedAt, q.CurrentLevelDeadline, "left to object"
 	case q != nil:
 		from, to, label = q.State.CurrentLevelAskedAt, q.CurrentLevelDeadline, "left to answer"
-	case !w.AutoRollbackExpectedAt.IsZero():
+	case w.IsAutoRollbackExpected():
 		to, label = w.AutoRollbackExpectedAt, "until the rollback"
 	case w.Stage != nil:
 		from, to, label = w.Stage.StartedAt, w.Stage.BakeEndsAt, "left in this stage"
@@ -74,8 +73,8 @@ func (w *shownWatch) NextStep() string {
 		return "Bakewatch doesn’t act on this service until you restart it."
 	case w.Question != nil:
 		return w.describeSilence()
-	case w.State == stateRollingBack:
-		return "Next, Bakewatch checks that the service recovers. It notifies you if the rollback fails."
+	case w.State == stateRollingBack, w.State == stateFallback:
+		return "Next, Bakewatch checks that the service recovers. It notifies you if anything fails."
 	case w.State == stateVerifying:
 		return "Bakewatch notifies you if the service hasn’t recovered by " + w.FormatDeadline(w.VerificationEndsAt) + "."
 	}
@@ -99,7 +98,7 @@ func (w *shownWatch) Remarks() (remarks []string) {
 	case w.RollbackDecision != nil:
 		remarks = []string{w.VerificationText}
 		if w.Outcome == "" {
-			remarks = messages.DescribeWhoDecidedRollback(*w.RollbackDecision)
+			remarks = append(messages.DescribeWhoDecidedRollback(*w.RollbackDecision), w.describeMeasuredVersion())
 		}
 	case w.Question == nil && w.Outcome == "":
 		remarks = w.ExplainWhyVersionStaysLive()
@@ -111,6 +110,17 @@ func (w *shownWatch) Remarks() (remarks []string) {
 		remarks = append(remarks, "Rollbacks are disarmed: "+w.DisarmedReason)
 	}
 	return withoutEmpty(append(remarks, w.LiveMismatch.Text)...)
+}
+
+// describeMeasuredVersion keeps people from taking the target's figures for those of the bad version, and a fallback for a rollback.
+func (w *shownWatch) describeMeasuredVersion() string {
+	switch {
+	case w.RulingOrEmpty().FallbackExecutorName != "":
+		return w.Version + " stays live."
+	case w.State == stateVerifying:
+		return "The rules now measure " + w.RollbackTarget + "."
+	}
+	return ""
 }
 
 func (w *shownWatch) needsManualRollback() bool {
@@ -133,8 +143,10 @@ func (w *shownWatch) SuggestedCommand() string {
 // Hint returns one short sentence for a list, or "" if the state says it all.
 func (w *shownWatch) Hint() string {
 	switch w.State {
-	case stateWell, stateTooEarly, stateRollingBack, stateVerifying:
+	case stateWell, stateTooEarly:
 		return ""
+	case stateRollingBack, stateFallback, stateVerifying:
+		return w.describeMeasuredVersion()
 	case stateRollingOut:
 		if w.Stage == nil {
 			return "Then watched for " + formatDuration(time.Duration(w.Plan.BakeDuration)) + "."
@@ -142,9 +154,6 @@ func (w *shownWatch) Hint() string {
 	case stateWorse:
 		return "Not a breach yet."
 	case stateBreached:
-		if w.RulingOrEmpty().Power == rules.PowerNone {
-			return "The rule is in shadow mode."
-		}
 		return shortenReason(joinSentences(w.DescribeAutoRollbackForecast(), joinSentences(w.Remarks()...)))
 	case stateBlind, stateNoData, stateLowTraffic:
 		return shortenReason(w.Finding())

@@ -35,6 +35,9 @@ func newWatchBanner(w *shownWatch, r pageRequest, lanes []watcher.LaneView) watc
 		b.VotePath = "." + r.URL.EscapedPath()
 		if w.Question == nil || w.Question.QuestionSeq != only {
 			b.VoteNotes = []string{"The question that this link answers is closed."}
+			if w.Question != nil {
+				b.VoteNotes = append(b.VoteNotes, "A newer one is open. To answer it, use the link in the newest notification.")
+			}
 			return b
 		}
 	}
@@ -113,7 +116,10 @@ func (w *shownWatch) describeRollbackDuration(lanes []watcher.LaneView) string {
 
 // explainRightsOf says why the viewer sees fewer buttons than others, or returns "".
 func (w *shownWatch) explainRightsOf(viewer Viewer) string {
-	needed := "It takes " + messages.DescribeRequiredVotes(*w.Question) + "."
+	needed := "It takes " + w.RequiredVotes() + "."
+	if w.Question.IsVetoCountdown {
+		needed = "One objection by " + rules.JoinOr(slices.Sorted(maps.Keys(w.Question.RequiredVotesByGroup))) + " stops it."
+	}
 	if vote := w.findVoteOf(viewer.Person); vote != nil {
 		return "You " + watcher.DescribeVoteChoice(vote.Choice) + " at " + w.FormatDeadline(vote.At) + ". " + needed
 	}
@@ -140,7 +146,7 @@ func (w *shownWatch) describeJoinedQuestions(lanes []watcher.LaneView) string {
 	const maxNames = 5
 	var names []string
 	for _, lane := range lanes {
-		if other := lane.OpenWatch; other != nil && other.Question != nil && other.Question.JoinedQuestionSeq == w.Question.QuestionSeq {
+		if other := lane.OpenWatch; other != nil && other.Question != nil && other.SharesVotesOf(w.WatchView) {
 			names = append(names, newShownWatch(*other, w.Now).Name())
 		}
 	}

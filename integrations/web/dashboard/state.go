@@ -16,6 +16,7 @@ var (
 	stateAsking      = state{"waits", "Needs an answer"}
 	stateSuspended   = state{"no", "Not being watched"}
 	stateRollingBack = state{"back", "Rolling back"}
+	stateFallback    = state{"worse", "Running the fallback"}
 	stateVerifying   = state{"back", "Checking the recovery"}
 	stateBreached    = state{"worse", "Breached"}
 	stateWorse       = state{"worse", "Worse than usual"}
@@ -28,7 +29,7 @@ var (
 )
 
 var openStatesWorstFirst = []state{
-	stateAsking, stateSuspended, stateRollingBack, stateVerifying, stateBreached, stateWorse,
+	stateAsking, stateSuspended, stateRollingBack, stateFallback, stateVerifying, stateBreached, stateWorse,
 	stateBlind, stateNoData, stateLowTraffic, stateRollingOut, stateTooEarly, stateWell,
 }
 
@@ -81,6 +82,8 @@ func stateOfWatch(w *watcher.WatchView) state {
 		return stateOfOutcome(w.Outcome)
 	case w.LaneSuspendedReason != "":
 		return stateSuspended
+	case w.Phase == watcher.PhaseRollingBack && w.Ruling.FallbackExecutorName != "":
+		return stateFallback
 	}
 	states := []state{cmp.Or(statesByPhase[w.Phase], stateWell)}
 	for _, e := range w.Evaluations {

@@ -48,6 +48,8 @@ func (w *shownWatch) describeEntry(e watcher.Entry) string {
 		return "People were paged through " + delivery.Channel + "."
 	case delivery != nil:
 		return ""
+	case e.RollbackResult != nil && w.RulingOrEmpty().FallbackExecutorName != "":
+		return strings.Replace(messages.DescribeEntry(e), "rollback", "fallback", 1)
 	case e.RollbackDecision != nil && e.RollbackDecision.DecisionMethod == watcher.DecidedByVotes:
 		return "The votes were enough to " + w.DescribeProposedAction() + "." // they are listed above it
 	}
