@@ -50,8 +50,7 @@ func (w *shownWatch) Headline() headline {
 	case w.Outcome == watcher.OutcomeUndecided:
 		return headline{w.Name() + " couldn’t be judged", w.Reason}
 	case w.Outcome != "":
-		ending, _ := w.DescribeOutcome()
-		return headline{w.Name() + strings.TrimSuffix(ending, "."), shortenReason(w.Reason)}
+		return w.describeEnd()
 	case w.State == stateSuspended:
 		return headline{w.Name() + " isn’t being watched", w.LaneSuspendedReason}
 	case w.RollbackDecision != nil:
@@ -71,6 +70,21 @@ func (w *shownWatch) Headline() headline {
 		return headline{w.Name() + " is being watched", "No problem was found so far."}
 	}
 	return headline{w.Name() + " is well so far", "No rule is breached."}
+}
+
+func (w *shownWatch) describeEnd() headline {
+	ending, _ := w.DescribeOutcome()
+	if w.hasSuccessor {
+		ending = strings.Replace(ending, "stays live", "stayed live", 1)
+	}
+	why := shortenReason(w.Reason)
+	switch {
+	case w.Outcome == watcher.OutcomeKeptByVotes && len(w.VotesWhenVersionKept) > 0:
+		why = watcher.DescribeVotes(w.VotesWhenVersionKept)
+	case w.Outcome == watcher.OutcomePassed: // perhaps despite a breach
+		why = joinSentences(why, joinSentences(w.ExplainPowerLimits()...))
+	}
+	return headline{w.Name() + strings.TrimSuffix(ending, "."), why}
 }
 
 // worstEvaluation returns the rule that the headline is about.

@@ -95,6 +95,7 @@ func (w *shownWatch) describeSilence() string {
 // Remarks says who decided what, and why Bakewatch does no more.
 func (w *shownWatch) Remarks() (remarks []string) {
 	switch {
+	case w.hasSuccessor: // what was live then is in the timeline
 	case w.RollbackDecision != nil:
 		remarks = []string{w.VerificationText}
 		if w.Outcome == "" {

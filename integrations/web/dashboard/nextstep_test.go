@@ -121,7 +121,7 @@ func TestQuestionNamesAllThatItDecidesInAnOutageEvenIfAskedAgain(t *testing.T) {
 }
 
 func TestShortenedVersionsStayDifferent(t *testing.T) {
-	w := newShownWatch(watcher.WatchView{Version: "shop/new:1", RollbackTarget: "shop/old:1"}, time.Time{})
+	w := newShownWatch(watcher.WatchView{Version: "ghcr.io/shop/new:1", RollbackTarget: "ghcr.io/shop/old:1"}, time.Time{})
 	if w.Version == w.RollbackTarget {
 		t.Errorf("both are shown as %s", w.Version)
 	}

@@ -121,7 +121,7 @@ func (e endedWatch) Why() string {
 	case release.HadTrouble():
 		return joinSentences(shortenReason(release.DescribeProblem()), release.DescribeResponse(), release.KeptBy)
 	case e.Outcome == watcher.OutcomePassed:
-		return ""
+		return release.UncountedBreach
 	}
 	return e.Shown().Headline().Support
 }

@@ -37,6 +37,9 @@ type liveVersion struct {
 
 func (d *Dashboard) buildServicePage(r pageRequest) (page, error) {
 	id := rules.LaneID{Service: r.PathValue("service"), Environment: r.FormValue("environment"), FeatureFlag: r.FormValue("flag")}
+	if id.Service == "" {
+		return d.buildServicesPage(r)
+	}
 	lanes, err := d.ListLanes(r.Context())
 	isActive := err == nil // a standby still knows the past
 	return d.History.buildPage("Services", func(h *report.History) (page, error) {

@@ -40,8 +40,11 @@ func newReleaseStrip(releases []*report.Release, now time.Time) (s releaseStrip)
 	if len(releases) == 0 {
 		return s
 	}
-	passed, fullBar := 0, 10*time.Minute
+	passed, ended, fullBar := 0, 0, 10*time.Minute
 	for _, r := range releases {
+		if r.Outcome != "" {
+			ended++
+		}
 		if r.HasPassed() {
 			passed++
 		}
@@ -53,7 +56,10 @@ func newReleaseStrip(releases []*report.Release, now time.Time) (s releaseStrip)
 		s.addCell(newStripCell(r, fullBar, now))
 	}
 	slices.SortStableFunc(s.Legend, func(a, b stripLegendItem) int { return cmp.Compare(b.Count, a.Count) })
-	s.Title = fmt.Sprintf("%d of the last %d deployments passed", passed, len(releases))
+	s.Title = fmt.Sprintf("%d of the last %d deployments passed", passed, ended)
+	if ended == 1 {
+		s.Title = "The previous deployment " + releases[0].State().Predicate
+	}
 	if len(releases) == 1 {
 		s.Title = "The only deployment " + releases[0].State().Predicate
 	}

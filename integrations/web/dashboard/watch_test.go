@@ -117,3 +117,39 @@ func TestStreamTellsOfChangesAndEndsWithTheReplica(t *testing.T) {
 		}
 	})
 }
+
+func TestPassDespiteAShadowBreachIsExplained(t *testing.T) {
+	l := newFixture().addService("checkout", func(p *rules.Plan) { p.Rules[0].EnforcementMode = rules.ModeShadow })
+	path := l.watchPath()
+	l.breach()
+	l.expectTextsInOrder(t, "/", "Breached", "shadow")
+	l.wait(time.Hour)
+	l.breach()
+	l.expectTextsInOrder(t, path, "checkout 2.4.0 passed", "4.1%", "shadow")
+	l.expectTextsInOrder(t, "/", "Passed", "4.1%", "shadow")
+}
+
+func TestOldWatchDoesNotClaimToKnowWhatIsLive(t *testing.T) {
+	l := newFixture().addService("checkout", askOnCall)
+	path := l.watchPath()
+	l.breach()
+	l.apply(l.newVote("ana", authority.ChoiceKeepVersion))
+	l.wait(time.Hour)
+	l.measure(rules.VerdictHealthy, 0.003)
+	l.deploy("2.4.1")
+	l.expectTextsInOrder(t, path, "checkout 2.4.0 stayed live by vote ana voted to keep it")
+}
+
+func TestServicesPathWithASlashListsThemAll(t *testing.T) {
+	f := newFixture()
+	f.addService("checkout")
+	f.addService("search")
+	f.expectTextsInOrder(t, "/services/", "Services · Bakewatch", "checkout", "search")
+}
+
+func TestRunningWatchDoesNotCountAgainstItsService(t *testing.T) {
+	l := newFixture().addService("checkout")
+	l.expectTextsInOrder(t, "/services/checkout", "The previous deployment passed")
+	l.deploy("2.4.1")
+	l.expectTextsInOrder(t, "/services/checkout", "1 of the last 2 deployments passed")
+}

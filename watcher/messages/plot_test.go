@@ -1,0 +1,15 @@
+package messages
+
+import (
+	"testing"
+
+	"github.com/bakewatch/bakewatch/actions"
+	"github.com/bakewatch/bakewatch/watcher"
+)
+
+func TestPanicWhilePreparingAPlotCostsOnlyThePlot(t *testing.T) {
+	withoutWatch := messageContext{Entry: watcher.Entry{Kind: watcher.EntryRollbackDecided}}
+	if _, err := plotOfBreachedRule(actions.Message{}, withoutWatch).PNG(t.Context()); err == nil {
+		t.Error("want an error for the channel to log")
+	}
+}
