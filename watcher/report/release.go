@@ -131,10 +131,12 @@ func (r *Release) TimeFromDetectionToRecovery() (time.Duration, bool) {
 func (r *Release) timeToDecide() (time.Duration, bool) {
 	return r.timeInTrouble(r.DetectedAt, r.DecidedAt)
 }
+
 func (r *Release) timeToRecover() (time.Duration, bool) {
 	d, known := r.timeInTrouble(r.DecidedAt, r.RecoveredAt)
 	return d, known && d > 0 // a deployment that is announced only at its end seems to take no time
 }
+
 func (r *Release) timeToRestore() (time.Duration, bool) {
 	return r.timeInTrouble(r.DeployedAt, r.RecoveredAt)
 }

@@ -102,8 +102,13 @@ type Fact struct{ Name, Text string }
 func (r *Release) ListChangeFacts() []Fact {
 	c := r.Change
 	return slices.DeleteFunc([]Fact{
-		{"Version", r.Version}, {"Replaced", r.PreviousVersion}, {"Part of", c.ReleaseName}, {"Commit", c.Commit}, {"Artifact", c.Artifact},
-		{"Written by", strings.Join(c.Authors, ", ")}, {"Deployed by", c.DeployedBy},
+		{"Version", r.Version},
+		{"Replaced", r.PreviousVersion},
+		{"Part of", c.ReleaseName},
+		{"Commit", c.Commit},
+		{"Artifact", c.Artifact},
+		{"Written by", strings.Join(c.Authors, ", ")},
+		{"Deployed by", c.DeployedBy},
 	}, func(f Fact) bool { return f.Text == "" })
 }
 

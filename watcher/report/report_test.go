@@ -37,7 +37,8 @@ func TestFiguresSayWhatHappened(t *testing.T) {
 		"a kept version has not failed":                    {newStory().withPlan(ask).deploy("2").breach(5).vote(authority.ChoiceKeepVersion).breach(21).deploy("3"), "none failed|degraded: 25 min or more"},
 		"a false alarm costs nothing":                      {rolledBack().reportFalseAlarm(), "none failed|restore: Not known|detect: Not known|degraded: 0 s|fixes: 100%"},
 		"an undone rollback has restored nothing": {
-			rolledBack().appendEntry(watcher.Entry{Kind: watcher.EntryNoted, NoteTopic: watcher.NoteTopicRollbackUndone}), "1 failed|restore: Not known|3 min or more"},
+			rolledBack().appendEntry(watcher.Entry{Kind: watcher.EntryNoted, NoteTopic: watcher.NoteTopicRollbackUndone}), "1 failed|restore: Not known|3 min or more",
+		},
 		"people finish a failed rollback":           {newStory().deploy("2").breach(5).endRollback(actions.ResultFailed).deploy("1").pass(), "2 deployments, 1 failed|restore: 16 min"},
 		"going back is a failure and no deployment": {newStory().deploy("2").pass().deploy("1").pass(), "2 deployments, 1 failed|restore: 40 min|recover: Not known|detect: Not known"},
 		"going back weeks later is no failure":      {newStory().deploy("2").pass().after(14*24*60, watcher.LaneInput{}).deploy("1"), "2 deployments, none failed"},
@@ -48,9 +49,11 @@ func TestFiguresSayWhatHappened(t *testing.T) {
 		"too little traffic is no recovery":         {notifying().deploy("2").breach(5).evaluate(5, rules.VerdictLowTraffic, ""), "5 min or more"},
 		"a vote doesn't bring back a breach that is over": {
 			newStory().withPlan(func(p *rules.Plan) { ask(p); p.Authorities[0].WithdrawQuestionOnRecovery = false }).
-				deploy("2").breach(5).evaluate(2, rules.VerdictHealthy, "").vote(authority.ChoiceRollBack).recoverByRollback(), "degraded: 2 min."},
+				deploy("2").breach(5).evaluate(2, rules.VerdictHealthy, "").vote(authority.ChoiceRollBack).recoverByRollback(), "degraded: 2 min.",
+		},
 		"an outage is not blamed on the release": {
-			notifying().deploy("2").evaluate(5, rules.VerdictBreached, rules.CauseUnknown).evaluate(25, rules.VerdictBreached, rules.CauseDependency), "none failed|degraded: 0 s"},
+			notifying().deploy("2").evaluate(5, rules.VerdictBreached, rules.CauseUnknown).evaluate(25, rules.VerdictBreached, rules.CauseDependency), "none failed|degraded: 0 s",
+		},
 		"shadow rules don't count":             {newStory().withPlan(func(p *rules.Plan) { p.Rules[0].EnforcementMode = rules.ModeShadow }).deploy("2").breach(5).deploy("1"), "was in shadow mode|degraded: 0 s"},
 		"an open watch is no success yet":      {rolledBack().deploy("3"), "3 deployments|rate: 50%"},
 		"a repeated watch is no deployment":    {newStory().deploy("1", func(d *rules.Deployment) { d.ShouldWatchAgain = true }), "1 deployment,"},
@@ -58,10 +61,12 @@ func TestFiguresSayWhatHappened(t *testing.T) {
 		"an aborted bad canary is a failure":   {notifying().deploy("2", withStep(rules.DeploymentStarted)).breach(5).deploy("2", withStep(rules.DeploymentCancelled)), "1 failed"},
 		"other environments are left out":      {newStory().deploy("2", func(d *rules.Deployment) { d.Environment = "dev" }), "1 deployment,|in production|reports: dev"},
 		"a flag is no deployment": {
-			newStory().deploy("on", func(d *rules.Deployment) { d.Strategy, d.FeatureFlag = rules.StrategyFeatureToggle, "new" }), "1 deployment,|Switched feature flags"},
+			newStory().deploy("on", func(d *rules.Deployment) { d.Strategy, d.FeatureFlag = rules.StrategyFeatureToggle, "new" }), "1 deployment,|Switched feature flags",
+		},
 		"the objective gives the budget": {newStory().withPlan(func(p *rules.Plan) { p.Objective = .999 }).deploy("2").breach(5).recoverByRollback(), "used: 6.9%|43 min in 30 days"},
 		"low adoption degrades nothing": {
-			newStory().withPlan(func(p *rules.Plan) { p.Rules[0].Kind = kindAdoption }).deploy("2").breach(5).recoverByRollback(), "Adoption: 0%|degraded: 0 s"},
+			newStory().withPlan(func(p *rules.Plan) { p.Rules[0].Kind = kindAdoption }).deploy("2").breach(5).recoverByRollback(), "Adoption: 0%|degraded: 0 s",
+		},
 		"any step may carry the times": {newStory().deploy("2", withStep(rules.DeploymentStarted)).deploy("2", func(d *rules.Deployment) {
 			d.CommittedAt, d.PlannedAt = time.Date(2026, 5, 1, 7, 0, 0, 0, time.UTC), time.Date(2026, 5, 1, 9, 44, 0, 0, time.UTC)
 		}), "changes: 3 h|Not known for 1 more|schedule: 0%"},
@@ -78,7 +83,8 @@ func TestFiguresSayWhatHappened(t *testing.T) {
 func TestFiguresStayPossibleWhateverHappensAndWhicheverEntriesAreLost(t *testing.T) {
 	for seed := range uint64(200) {
 		random, s := rand.New(rand.NewPCG(seed, 0)), newStory()
-		steps := []func() *story{s.pass, s.recoverByRollback, s.reportFalseAlarm, func() *story { return s.breach(random.IntN(20) - 2) },
+		steps := []func() *story{
+			s.pass, s.recoverByRollback, s.reportFalseAlarm, func() *story { return s.breach(random.IntN(20) - 2) },
 			func() *story { return s.endRollback(actions.ResultUnknown) },
 			func() *story {
 				return s.deploy(fmt.Sprint(random.IntN(5)), withStep(rules.AllDeploymentSteps()[random.IntN(5)]))
