@@ -105,7 +105,7 @@ func TestServicePageShowsFiftyDeploymentsAndWhyAVersionIsQuarantined(t *testing.
 		h.deploy("team/shop", "production", fmt.Sprint("1.", i), rules.DeploymentFinished)
 	}
 	h.deploy("team/shop", "production", "1.58", rules.DeploymentRolledBackToVersion)
-	h.expectPage("/services/team%2Fshop", "of the last 50", "1.58</strong> live", "Quarantined", "people chose 1.58", `href="services/team%2Fshop?environment=dev"`)
+	h.expectPage("/services/team%2Fshop", "of the last 49", "1 in progress", "1.58</strong> live", "Quarantined", "people chose 1.58", `href="services/team%2Fshop?environment=dev"`)
 	h.expectPage("/services/team%2Fshop?environment=dev", "next</strong> live")
 	h.expectPage("/releases/61", "1.59 was rolled back", "went back to 1.58", "&lt;img")
 }
