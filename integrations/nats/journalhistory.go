@@ -17,7 +17,7 @@ const JournalMaxAge = 400 * oneDay
 // after the entries that were there at the start.
 func (j *Journal) FollowAllEntries(ctx context.Context, each func(watcher.Entry), caughtUp func()) error {
 	next, all := uint64(1), journalSubjectPrefix+">"
-	handle := func(e watcher.Entry) error { each(e); return nil }
+	handle := func(e watcher.Entry) error { each(e); return ctx.Err() }
 	err := backoff.Retry(func() error {
 		last, err := lastSeqForSubject(ctx, j.stream, all)
 		if err == nil && last >= next {

@@ -85,7 +85,7 @@ func TestAnswerPage(t *testing.T) {
 	t.Run("a closed question has no buttons", func(t *testing.T) {
 		d := newDeskWithQuestion()
 		d.returnedView.Question, d.returnedView.Phase, d.returnedView.Outcome = nil, watcher.PhaseClosed, watcher.OutcomeKeptByVotes
-		if _, text := (testHTTPRequest{method: "GET", path: path(links, link)}).send(t, startAPIServerAndReturnURL(t, d, withLinks)); strings.Contains(text, "<button") || !strings.Contains(text, "2.4.0 stays live by vote") {
+		if _, text := (testHTTPRequest{method: "GET", path: path(links, link)}).send(t, startAPIServerAndReturnURL(t, d, withLinks)); strings.Contains(text, "<button") || !strings.Contains(text, "live by vote") {
 			t.Error(text)
 		}
 	})

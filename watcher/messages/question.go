@@ -205,7 +205,7 @@ func explainVoteTimeout(w *watcher.Watch, left time.Duration) string {
 	if next, more := w.Question.NextEscalationStep(); more {
 		return text + "Bakewatch also asks " + next.AddedGroup + "."
 	}
-	if w.Ruling.ActionOnVoteTimeout() == rules.RollBackOnVoteTimeout {
+	if w.Ruling.ActionOnVoteTimeout() == rules.RollBackOnVoteTimeout && !w.Question.HasVoteForChoice(authority.ChoiceKeepVersion) {
 		return text + "Bakewatch rolls back."
 	}
 	return text + w.Deployment.Version + " stays live."

@@ -146,7 +146,7 @@ var sentenceFormatsByControl = map[rules.ControlGroupKind]string{
 	rules.ControlLoadTest:         "In the load test it was %[1]s.",
 }
 
-// describeComparisons names the first control group that has data, and the limit.
+// describeComparisons names the first control group that has data, and the share of the traffic or the limit.
 func (w *shownWatch) describeComparisons(e rules.Evaluation) string {
 	var control, limit string
 	for _, c := range slices.Backward(e.Comparisons) {
@@ -161,7 +161,19 @@ func (w *shownWatch) describeComparisons(e rules.Evaluation) string {
 	if e.Limit != nil {
 		limit = "The limit is " + quantity.Format(*e.Limit, quantity.Unit(e.Unit)) + "."
 	}
-	return joinSentences(control, limit)
+	return joinSentences(control, cmp.Or(w.describeTrafficShare(e), limit))
+}
+
+// describeTrafficShare says how many people a canary reaches, or returns "".
+func (w *shownWatch) describeTrafficShare(e rules.Evaluation) string {
+	i := slices.IndexFunc(e.Comparisons, func(c rules.ComparisonResult) bool {
+		return c.ControlKind == rules.ControlPreviousVersion && c.MissingReason == ""
+	})
+	if i < 0 || e.TotalEvents == 0 || !strings.Contains(shortenReason(e.Reason), " of requests ") {
+		return ""
+	}
+	share := e.TotalEvents / (e.TotalEvents + e.Comparisons[i].ControlTotalEvents)
+	return fmt.Sprintf("%s gets %.0f%% of the traffic.", w.Version, max(1, 100*share))
 }
 
 // describeDoubtAboutCause returns "" if a rollback is likely to help.

@@ -101,6 +101,8 @@ func (w *shownWatch) Remarks() (remarks []string) {
 		if w.Outcome == "" {
 			remarks = append(messages.DescribeWhoDecidedRollback(*w.RollbackDecision), w.describeMeasuredVersion())
 		}
+	case w.Question == nil && w.Outcome == "" && len(w.VotesWhenVersionKept) > 0:
+		remarks = []string{w.Version + " was kept: " + watcher.DescribeVotes(w.VotesWhenVersionKept)}
 	case w.Question == nil && w.Outcome == "":
 		remarks = w.ExplainWhyVersionStaysLive()
 	}

@@ -67,7 +67,7 @@ func TestKeptVersionIsShownAsKeptAndThenAsWell(t *testing.T) {
 	l := newFixture().addService("checkout", askOnCall)
 	l.breach()
 	l.apply(l.newVote("ana", authority.ChoiceKeepVersion))
-	l.expectTextsInOrder(t, "/", "Breached ana voted to keep it")
+	l.expectTextsInOrder(t, "/", "Breached 2.4.0 was kept: ana voted to keep it")
 	l.measure(rules.VerdictHealthy, 0.003)
 	l.expectTextsInOrder(t, l.watchPath(), "checkout 2.4.0 is well again")
 }

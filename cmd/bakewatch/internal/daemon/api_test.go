@@ -177,7 +177,7 @@ func TestVoteByLinkShowsItsResult(t *testing.T) {
 	}
 	question := fetchTestCheckoutWatchByHTTP(t, d).Question.QuestionSeq
 	for _, vote := range []struct{ person, says string }{
-		{"ana", "You voted keep"}, {"bea", "2.0 was kept, because ana and you voted for it."},
+		{"ana", "You voted to keep"}, {"bea", "2.0 was kept: ana voted to keep"},
 	} {
 		if status, text := sendTestKeepVoteByLink(t, d, vote.person, question); status != http.StatusOK || !strings.Contains(text, vote.says) {
 			t.Errorf("%s: %d %s", vote.person, status, text)
