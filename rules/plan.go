@@ -13,6 +13,7 @@ type Duration = model.Duration
 // journal stores it with every watch.
 type Plan struct {
 	Service             string            `json:"service"`
+	Aliases             []string          `json:"aliases,omitempty"`
 	Owner               string            `json:"owner"`
 	File                string            `json:"file"`
 	Hash                string            `json:"hash"` // of the resolved plan

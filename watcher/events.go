@@ -5,6 +5,7 @@ import (
 	"encoding/hex"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/bakewatch/bakewatch/rules"
@@ -41,7 +42,7 @@ func (l Lane) newEntryInResponseToDeploymentEvent(in LaneInput) (Entry, bool) {
 		ledger := l.ledgerAfterReplacement(in, d, reason)
 		return Entry{Kind: EntryWatchClosed, Outcome: w.outcomeIfSupersededNow(), Text: reason, Ledger: &ledger}, true
 	case in.DeploymentEvent.Plan == nil:
-		return newEventNote(NoteTopicNoPlan, d, fmt.Sprintf("%s went live without a rollback plan, so it isn't watched.", d.Version)), true
+		return newEventNote(NoteTopicNoPlan, d, strings.TrimSpace(d.Version+" went live without a rollback plan, so it isn't watched. "+in.DeploymentEvent.PlanSuggestion)), true
 	case w != nil && w.mayExecutorBeRunning():
 		e := newEventNote(NoteTopicNewerDeploymentWaits, d, fmt.Sprintf("%s was deployed while %s is being rolled back. It is watched as soon as that ends.", d.Version, w.Deployment.Version))
 		e.Plan = in.DeploymentEvent.Plan

@@ -42,6 +42,8 @@ func (in LaneInput) ExpectsReply() bool {
 type DeploymentEventWithPlan struct {
 	Deployment rules.Deployment
 	Plan       *rules.Plan
+	// PlanSuggestion says, without a plan, which one may be meant.
+	PlanSuggestion string
 }
 
 // EvaluationRound is the current evaluation of every rule of the open watch.

@@ -27,7 +27,7 @@ func newWaitForWatchCommand(p *cliProgram) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "wait ID|SERVICE",
 		Short: "Wait until a watch ends; the exit code is the result",
-		Long: `Wait until a watch ends. The exit code is the result:
+		Long: `Wait until a watch ends, and print its progress to stderr every 30s. The exit code is the result:
 
    0  the version passed, or its stage can be promoted (--stage)
    1  it was rolled back
@@ -62,7 +62,7 @@ func newWaitForWatchCommand(p *cliProgram) *cobra.Command {
 	flags := cmd.Flags()
 	flags.DurationVar(&w.timeout, "timeout", 0, "stop waiting after this time (default: never)")
 	flags.DurationVar(&w.unknownOrUnreachableGracePeriod, "grace", time.Minute, "how long the watch may be unknown, or the daemon unreachable")
-	flags.DurationVar(&w.pollInterval, "every", 2*time.Second, "time between requests")
+	flags.DurationVar(&w.pollInterval, "every", 2*time.Second, "time between requests, at most 30s")
 	flags.StringVar(&w.stageName, "stage", "", "exit 0 as soon as this stage can be promoted")
 	flags.BoolVar(&w.endsWhenPeopleAreAsked, "until-asked", false, "exit 4 as soon as someone must answer")
 	return p.addConnectionFlags(cmd)
@@ -134,13 +134,14 @@ type watchWaiter struct {
 	*cliProgram
 	waitOptions
 	daemonClient  *daemonClient
+	progressDueAt time.Time
 	wasWatchFound bool
 	lastWatchView watcher.WatchView
 }
 
 // pollUntilDone returns the watch once isDone, or its last known state with an error.
 func (w *watchWaiter) pollUntilDone(ctx context.Context) (watcher.WatchView, error) {
-	ticker := time.NewTicker(w.pollInterval)
+	ticker := time.NewTicker(min(w.pollInterval, waitProgressInterval))
 	defer ticker.Stop()
 	answered, troubled := time.Now(), false
 	for {
@@ -161,6 +162,7 @@ func (w *watchWaiter) pollUntilDone(ctx context.Context) (watcher.WatchView, err
 			troubled = true
 			fmt.Fprintf(w.stderr, "No answer yet, trying again for %s: %s\n", formatDuration(w.unknownOrUnreachableGracePeriod), replaceUnprintable(err.Error()))
 		}
+		w.printProgressIfDue(err)
 		select {
 		case <-ctx.Done():
 			return w.lastWatchView, errors.Join(ctx.Err(), err)

@@ -31,6 +31,9 @@ func (o *Owner) SubmitDeploymentEvent(ctx context.Context, d rules.Deployment) e
 		case <-ctx.Done():
 			return ctx.Err()
 		}
+		if o.SuggestPlan != nil {
+			e.laneInput.DeploymentEvent.PlanSuggestion = o.SuggestPlan(d)
+		}
 	}
 	select {
 	case o.announcementsCh <- e:

@@ -27,6 +27,8 @@ type Config struct {
 	Now func() time.Time
 	// PlanForDeployment returns the plan that covers a deployment, or nil. SubmitDeploymentEvent calls it.
 	PlanForDeployment func(rules.Deployment) *rules.Plan
+	// SuggestPlan is optional. It says which plan may be meant by a deployment that has none.
+	SuggestPlan func(rules.Deployment) string
 	// ConfirmLease asks the server, and returns ErrAnotherReplicaMayBeActive if the lease is lost; nil: there is
 	// no lease. It may block.
 	ConfirmLease func(context.Context) error

@@ -22,6 +22,14 @@ func DidYouMeanHint(wrong string, known []string) string {
 }
 
 func similarWordHint(wrong string, known []string) string {
+	if word := FindSimilarWord(wrong, known); word != "" {
+		return fmt.Sprintf("did you mean %q?", word)
+	}
+	return ""
+}
+
+// FindSimilarWord returns the known word that was probably meant, or "".
+func FindSimilarWord(wrong string, known []string) string {
 	best, distance := "", min(1+len([]rune(wrong))/3, 4)
 	for _, word := range known {
 		if word == "" {
@@ -35,10 +43,7 @@ func similarWordHint(wrong string, known []string) string {
 			best, distance = word, d
 		}
 	}
-	if best = cmp.Or(best, findOnlyWordWithSuffix(wrong, known)); best == "" {
-		return ""
-	}
-	return fmt.Sprintf("did you mean %q?", best)
+	return cmp.Or(best, findOnlyWordWithSuffix(wrong, known))
 }
 
 // findOnlyWordWithSuffix returns the only word that ends in the wrong one, such as http_headers

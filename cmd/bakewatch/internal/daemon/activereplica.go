@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 	"time"
 
 	"github.com/cenkalti/backoff/v4"
@@ -97,6 +96,7 @@ func (d *Daemon) newOwnerOfAllLanes(epoch uint64) (*loop.Owner, error) {
 		RollbackRunner:               actions.RollbackRunner{FindExecutorFactoryByName: d.findExecutorFactoryByName, Logger: d.cfg.Log},
 		BuildRules:                   d.cfg.ComponentCatalog.BuildRules,
 		PlanForDeployment:            d.findPlanForDeployment,
+		SuggestPlan:                  d.suggestPlan,
 		ConfirmLease:                 func(ctx context.Context) error { return d.confirmLease(ctx, epoch) },
 		ReadUnhandledEvents:          d.readUnhandledEvents,
 		PlansInEnvironment:           d.listPlansInEnvironment,
@@ -121,6 +121,10 @@ func (d *Daemon) findPlanForDeployment(deployment rules.Deployment) *rules.Plan 
 		return nil
 	}
 	return &plan
+}
+
+func (d *Daemon) suggestPlan(deployment rules.Deployment) string {
+	return d.activeConfig.Load().loadedConfig.SuggestPlanFor(deployment)
 }
 
 func (d *Daemon) listPlansInEnvironment(environment string) (plans []rules.Plan) {
@@ -174,32 +178,29 @@ func (d *Daemon) serveDeskOverNATSAndHTTP(ctx context.Context, owner *loop.Owner
 }
 
 func (d *Daemon) consumeDeploymentEvents(ctx context.Context, owner *loop.Owner) error {
-	return d.natsConn.NewEventConsumer(nats.EventConsumerConfig{OrderingKeyFunc: eventOrderingKey}).Run(ctx, func(ctx context.Context, in nats.ReceivedMessage) error {
+	return d.natsConn.NewEventConsumer(nats.EventConsumerConfig{OrderingKeyFunc: d.eventOrderingKey}).Run(ctx, func(ctx context.Context, in nats.ReceivedMessage) error {
 		err := d.handleDeploymentEvent(ctx, owner, in)
 		d.metrics.countDeploymentEventResult(err)
 		return err
 	})
 }
 
-// eventOrderingKey returns a key per lane: events of a lane are handled in order. The subject of a
-// native event names its lane. Other formats need parsing.
-func eventOrderingKey(in nats.ReceivedMessage) string {
-	if strings.HasPrefix(in.Subject, "deployments.") {
-		return in.Subject
-	}
-	deployment, err := parseDeploymentEvent(in)
+// eventOrderingKey returns a key per lane: events of a lane are handled in order.
+func (d *Daemon) eventOrderingKey(in nats.ReceivedMessage) string {
+	deployment, err := d.parseDeploymentEvent(in)
 	if err != nil {
 		return in.Subject
 	}
 	return deployment.LaneID().String()
 }
 
-func parseDeploymentEvent(in nats.ReceivedMessage) (rules.Deployment, error) {
-	return events.Parse(events.Message{Subject: in.Subject, Headers: in.Headers, Data: in.Data, StoredAt: in.StoredAt}, time.Now())
+func (d *Daemon) parseDeploymentEvent(in nats.ReceivedMessage) (rules.Deployment, error) {
+	deployment, err := events.Parse(events.Message{Subject: in.Subject, Headers: in.Headers, Data: in.Data, StoredAt: in.StoredAt}, time.Now())
+	return d.activeConfig.Load().loadedConfig.ResolveAliases(deployment), err
 }
 
 func (d *Daemon) handleDeploymentEvent(ctx context.Context, owner *loop.Owner, in nats.ReceivedMessage) error {
-	deployment, err := parseDeploymentEvent(in)
+	deployment, err := d.parseDeploymentEvent(in)
 	var nothing *events.NothingToWatchError
 	switch {
 	case errors.As(err, &nothing):

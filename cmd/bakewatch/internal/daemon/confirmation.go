@@ -23,7 +23,7 @@ func (d *Daemon) confirmLease(ctx context.Context, epoch uint64) error {
 // refused, so that a stranger can't stop a rollback.
 func (d *Daemon) readUnhandledEvents(ctx context.Context, lane rules.LaneID) (found []rules.Deployment, err error) {
 	err = d.natsConn.NewEventConsumer(nats.EventConsumerConfig{}).ReadUnhandledEvents(ctx, func(in nats.ReceivedMessage) {
-		deployment, err := parseDeploymentEvent(in)
+		deployment, err := d.parseDeploymentEvent(in)
 		if err != nil || deployment.LaneID() != lane || events.IsOwnEvent(deployment, d.cfg.DaemonConfigAtStart.ClusterName) {
 			return
 		}

@@ -1,0 +1,69 @@
+package configs
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/bakewatch/bakewatch/configs/internal/strict"
+	"github.com/bakewatch/bakewatch/rules"
+)
+
+// SuggestPlanFor names the closest plan of a deployment that has none, and the line to add, in full sentences. It
+// returns "" if no plan is close.
+func (s LoadedConfig) SuggestPlanFor(d rules.Deployment) string {
+	if services := s.findServicesMeantBy(d); len(services) > 1 {
+		return fmt.Sprintf("The aliases of %s match %s. Make them more exact.", rules.JoinAnd(services[:2]), d.Service)
+	}
+	p := s.findClosestPlan(d)
+	if p == nil {
+		return ""
+	}
+	aliases, announced := slices.Clone(p.Aliases), d.Service
+	if d.Service = p.Service; announced != p.Service {
+		aliases = append(aliases, announced)
+	}
+	var lines []string
+	switch environment := s.ResolveAliases(d).Environment; {
+	case p.CoversEnvironment(environment):
+	case len(narrowEnvironments(p, environment)) == 1 && !namesOtherUsualEnvironment(p, environment):
+		aliases = append(aliases, environment)
+	default:
+		lines = append(lines, formatTOMLListLine("environments", append(slices.Clone(p.CoveredEnvironments), environment)))
+	}
+	if len(aliases) > len(p.Aliases) {
+		lines = append(lines, formatTOMLListLine("aliases", aliases))
+	}
+	return fmt.Sprintf("The closest plan is %s. If it is meant, set this there: %s", p.File, strings.Join(lines, " and "))
+}
+
+// namesOtherUsualEnvironment prevents the advice to take staging for production.
+func namesOtherUsualEnvironment(p *rules.Plan, name string) bool {
+	return slices.ContainsFunc(usualEnvironments, func(e string) bool { return containsWholeWords(name, e) && !p.CoversEnvironment(e) })
+}
+
+// findClosestPlan looks for the longest service that the name contains, and then for a typo.
+func (s LoadedConfig) findClosestPlan(d rules.Deployment) (closest *rules.Plan) {
+	var services []string
+	service, name := "", strings.ToLower(d.Service)
+	for i := range s.PlansInForce {
+		candidate := s.PlansInForce[i].Service
+		if services = append(services, candidate); len(candidate) > len(service) && strings.Contains(name, strings.ToLower(candidate)) {
+			service = candidate
+		}
+	}
+	if service == "" {
+		service = strict.FindSimilarWord(name[strings.LastIndex(name, "/")+1:], services)
+	}
+	for i := range s.PlansInForce {
+		p := &s.PlansInForce[i]
+		if p.Service == service && (closest == nil || slices.ContainsFunc(p.CoveredEnvironments, func(e string) bool { return containsWholeWords(d.Environment, e) })) {
+			closest = p
+		}
+	}
+	return closest
+}
+
+func formatTOMLListLine(key string, values []string) string {
+	return key + " = " + strings.ReplaceAll(fmt.Sprintf("%q", values), `" "`, `", "`)
+}
