@@ -80,3 +80,21 @@ func withAtMostHalfTheTimeLeft(ctx context.Context, timeout time.Duration) (cont
 	}
 	return context.WithTimeout(ctx, timeout)
 }
+
+// executorWithAnnouncedNames reports the live version under the name that the rollback uses for it.
+type executorWithAnnouncedNames struct {
+	Executor
+	announcedName func(string) string
+}
+
+func (x executorWithAnnouncedNames) LiveVersion(ctx context.Context) (string, error) {
+	version, err := x.Executor.LiveVersion(ctx)
+	return x.announcedName(version), err
+}
+
+func unwrapExecutor(x Executor) Executor {
+	if wrapped, ok := x.(executorWithAnnouncedNames); ok {
+		return wrapped.Executor
+	}
+	return x
+}

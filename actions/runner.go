@@ -100,6 +100,9 @@ func (r RollbackRunner) createExecutorAndRun(ctx context.Context, g Grant, carry
 	if err != nil {
 		return newFailedUnchangedResult(err)
 	}
+	if announcedName := g.supervision.AnnouncedName; announcedName != nil {
+		x = executorWithAnnouncedNames{x, announcedName}
+	}
 	return carryOut(ctx, x)
 }
 

@@ -13,6 +13,8 @@ type Supervision struct {
 	// ConfirmCall asks the server whether the executor may still be called. After an error that isn't marked
 	// permanent, it is asked again.
 	ConfirmCall func(context.Context) error
+	// AnnouncedName translates the executor's name for a live version.
+	AnnouncedName func(string) string
 	// OnCall runs right before every call of the executor. It must not block.
 	OnCall func()
 	// OnDelay tells people why the rollback hasn't ended yet. It may get the same delay again.
@@ -57,7 +59,7 @@ func (e otherVersionLiveError) Error() string {
 // checkCallIsStillRight returns nil if the executor may be called right now. If the process was paused during the
 // checks, their answers are old, so it repeats them.
 func checkCallIsStillRight(ctx context.Context, x Executor, g Grant) error {
-	if waiter, ok := x.(EarlierCallWaiter); ok {
+	if waiter, ok := unwrapExecutor(x).(EarlierCallWaiter); ok {
 		if err := waiter.WaitForEarlierCall(ctx, g.IdempotencyKey()); err != nil {
 			return MarkErrorOutcomeUnknown(err)
 		}

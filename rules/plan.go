@@ -38,6 +38,8 @@ type Plan struct {
 	// ReferenceServices serve as control groups for rules that have no other.
 	ReferenceServices []string `json:"reference_services,omitempty"`
 
+	Discovery DiscoveryMode `json:"discover,omitempty"`
+
 	// StageSpecs has the stages that the plan names. See StageBakeDuration for others.
 	StageSpecs []StageSpec `json:"stages,omitempty"`
 

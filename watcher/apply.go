@@ -96,6 +96,7 @@ func applyWatchOpened(l *Lane, e Entry) {
 		WasRolledBackBefore: slices.Contains(l.Ledger.QuarantinedVersions, e.Deployment.Version),
 		Ruling:              authority.Ruling{AuthorityIndex: -1},
 	}
+	w.IsUnannounced, w.VersionLabels = e.DiscoveredVersion != "", l.Ledger.VersionLabels
 	w.RollbackTarget = l.Ledger.rollbackTarget(w.Deployment, w.Plan)
 	w.SeenDeploymentEvents = []SeenDeploymentEvent{toSeenDeploymentEvent(w.Deployment)}
 	step := w.Deployment
@@ -227,6 +228,15 @@ func applyNotificationDelivery(l *Lane, e Entry) {
 }
 
 func applyDeploymentStep(l *Lane, e Entry) {
+	switch {
+	case l.OpenWatch == nil:
+	case e.RenamedFrom != "":
+		applyRenamingStep(l, e)
+	case e.IsCompanionEvent: // what it says counts for the watched version
+		l.addCompanion(*e.Deployment)
+		e.Deployment = new(*e.Deployment)
+		e.Deployment.Version = l.OpenWatch.Deployment.Version
+	}
 	wasIrreversible := l.OpenWatch != nil && isIrreversible(l.OpenWatch.Deployment)
 	newOpenWatchApplier(func(w *Watch, e Entry) {
 		d := *e.Deployment

@@ -73,15 +73,16 @@ type WatchRef struct {
 
 // LaneView is a lane as people see it.
 type LaneView struct {
-	Lane                   rules.LaneID `json:"lane"`
-	LiveVersion            string       `json:"live,omitempty"`
-	IsLiveVersionUnwatched bool         `json:"unwatched,omitempty"` // see Ledger.IsLiveVersionUnwatched
-	QuarantinedVersions    []string     `json:"quarantined,omitempty"`
-	OpenWatch              *WatchView   `json:"watch,omitempty"`
-	PastWatches            []PastWatch  `json:"past,omitempty"`
-	DisarmedReason         string       `json:"disarmed,omitempty"`
-	SuspendedReason        string       `json:"set_aside,omitempty"`
-	DamageReason           string       `json:"damaged,omitempty"`
+	Lane                     rules.LaneID `json:"lane"`
+	LiveVersion              string       `json:"live,omitempty"`
+	IsLiveVersionUnwatched   bool         `json:"unwatched,omitempty"`   // see Ledger.IsLiveVersionUnwatched
+	IsLiveVersionUnannounced bool         `json:"unannounced,omitempty"` // it was discovered
+	QuarantinedVersions      []string     `json:"quarantined,omitempty"`
+	OpenWatch                *WatchView   `json:"watch,omitempty"`
+	PastWatches              []PastWatch  `json:"past,omitempty"`
+	DisarmedReason           string       `json:"disarmed,omitempty"`
+	SuspendedReason          string       `json:"set_aside,omitempty"`
+	DamageReason             string       `json:"damaged,omitempty"`
 	// LiveMismatch is set while the executor names another version than LiveVersion.
 	LiveMismatch LiveVersionMismatch `json:"live_mismatch,omitzero"`
 	LastEntrySeq uint64              `json:"-"`
@@ -126,6 +127,8 @@ type WatchView struct {
 	RollbackStartedAt time.Time `json:"rollback_started,omitzero"`
 	// NoTrafficText says that the version gets no requests, and which versions do, in full sentences.
 	NoTrafficText string `json:"no_traffic,omitempty"`
+	// VersionText says how the version was matched to the metrics or discovered there, in full sentences.
+	VersionText string `json:"version_match,omitempty"`
 	// LiveMismatch is that of the lane, if this is its newest watch.
 	LiveMismatch LiveVersionMismatch `json:"live_mismatch,omitzero"`
 }

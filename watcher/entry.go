@@ -95,6 +95,13 @@ type Entry struct {
 	AutoRollbackForecast *authority.AutoRollbackForecast `json:"auto_rollback,omitempty"` // noted: the ruling's new forecast
 
 	LiveMismatch LiveVersionMismatch `json:"live_mismatch,omitzero"` // noted
+
+	VersionLabels     VersionLabels `json:"version_labels,omitempty"` // noted, step: those that change
+	IsLabelInferred   bool          `json:"inferred,omitempty"`       // noted, step: only the time links the watched version to its label
+	DiscoveredVersion string        `json:"discovered,omitempty"`     // opened, noted: it wasn't announced
+	ConfirmsDiscovery bool          `json:"confirms,omitempty"`       // step: the plan's authority applies in full from now on
+	RenamedFrom       string        `json:"renamed_from,omitempty"`   // step: the watch takes this event's version instead
+	IsCompanionEvent  bool          `json:"companion,omitempty"`      // step: about another part of the watched rollout
 }
 
 // MissingRequiredField names a field that the entry's kind requires and that isn't set, or returns "".
@@ -162,6 +169,8 @@ const (
 const (
 	NoteTopicLiveVersionDiffers  NoteTopic = "live-differs"     // from the announced one
 	NoteTopicLiveVersionMatches  NoteTopic = "live-matches"     // again
+	NoteTopicVersionMatched      NoteTopic = "version-matched"  // to a label in the metrics
+	NoteTopicVersionDiscovered   NoteTopic = "discovered"       // in the metrics, and not watched
 	NoteTopicRollbackUndone      NoteTopic = "rollback-undone"  // the bad version is back
 	NoteTopicRollbackInterrupted NoteTopic = "still-running"    // after a restart or takeover
 	NoteTopicRollbackStalled     NoteTopic = "rollback-stalled" // the target should be live by now

@@ -17,13 +17,19 @@ func (l Lane) newEntryInResponseToDeploymentEvent(in LaneInput) (Entry, bool) {
 	if in.DeploymentEvent == nil {
 		return Entry{}, false
 	}
-	d := in.DeploymentEvent.Deployment
+	if e, ok := l.newDiscoveryAnnouncedEntry(in.DeploymentEvent.Deployment, in); ok {
+		return e, true
+	}
+	d := l.withAnnouncedNames(in.DeploymentEvent.Deployment)
 	w := l.OpenWatch
 	if e, ok := l.newRollbackFloorLiftedNote(d); ok {
 		return e, true
 	}
+	if e, ok := l.newCompanionEventEntry(d, in); ok {
+		return e, true
+	}
 	switch {
-	case l.isDuplicateEvent(d):
+	case l.isDuplicateEvent(d), l.isKnownCompanion(d):
 		return Entry{}, false
 	case w != nil && w.isEventOfEarlierDeployment(d):
 		return newEventNote(NoteTopicOutdatedEvent, d, fmt.Sprintf("Ignored a late event (%s). It belongs to an earlier deployment of %s.", d.Step, d.Version)), true
@@ -59,7 +65,7 @@ func (l Lane) isDuplicateEvent(d rules.Deployment) bool {
 		return true
 	case w != nil && w.hasRecordedEvent(d), l.hasPastWatchOpenedByEvent(d) && (w == nil || !w.isIntendedRollbackTarget(d.Version)):
 		return true
-	case w != nil || d.Step == rules.DeploymentCancelled || d.ShouldWatchAgain || l.Ledger.IsLiveVersionUnwatched:
+	case w != nil || d.Step == rules.DeploymentCancelled || d.ShouldWatchAgain || l.Ledger.IsLiveVersionUnwatched || l.Ledger.IsUnannounced(d.Version):
 		return false
 	}
 	return d.Version == l.Ledger.LiveVersion
@@ -139,7 +145,7 @@ func (l Lane) newWatchOpenedEntry(d rules.Deployment, plan *rules.Plan, in LaneI
 }
 
 func (l Lane) newWatchEndOnDeploymentCancelEntry(in LaneInput) Entry {
-	w, d := l.OpenWatch, in.DeploymentEvent.Deployment
+	w, d := l.OpenWatch, l.withAnnouncedNames(in.DeploymentEvent.Deployment)
 	text := "The deployment was cancelled."
 	ledger := l.Ledger.withDeploymentCancelled(w.Deployment)
 	if w.IsRollbackDeployment { // people stay with the version that they wanted to leave

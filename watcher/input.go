@@ -9,7 +9,8 @@ import (
 )
 
 // LaneInput is what NextEntry decides on. At most one of DeploymentEvent, EvaluationRound, Vote, the
-// requests, NotificationDelivery, RollbackResult and VersionTraffic is set; with none, only time has passed.
+// requests, NotificationDelivery, RollbackResult, VersionTraffic, SeenVersions and Discovery is set;
+// with none, only time has passed.
 type LaneInput struct {
 	Now                  time.Time
 	DeploymentEvent      *DeploymentEventWithPlan
@@ -22,6 +23,8 @@ type LaneInput struct {
 	NotificationDelivery *NotificationDelivery
 	RollbackResult       *actions.RollbackResult
 	VersionTraffic       rules.VersionTraffic // of the open watch
+	SeenVersions         []rules.SeenVersion  // of the open watch's service, oldest first
+	Discovery            *Discovery
 
 	RollbackDelay actions.RollbackDelay   // of the running rollback; 0: none
 	LiveVersion   *LiveVersionObservation // alone, or with a round that verifies a rollback

@@ -38,6 +38,11 @@ type Watch struct {
 	IsRollbackDeployment bool // the deployment is itself a rollback
 	WasRolledBackBefore  bool // this version was rolled back here before
 
+	IsUnannounced   bool               // it was discovered, and no event has joined it
+	VersionLabels   VersionLabels      // those of the ledger
+	LabelInferredAt time.Time          // zero: the version's label follows from a name
+	CompanionEvents []rules.Deployment // about other parts of the rollout, such as sidecars
+
 	SeenDeploymentEvents []SeenDeploymentEvent
 	Stage                *RolloutStage // nil: the deployment tool reports no stages
 	BakeStartedAt        time.Time     // zero: still rolling out

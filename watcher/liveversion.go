@@ -65,8 +65,8 @@ func (w *Watch) expectsOneLiveVersion() bool {
 	if w.RollbackDecision != nil {
 		return w.outcomeIfSupersededNow() == OutcomeRolledBack
 	}
-	// A canary that is announced without stages runs next to the old version while it bakes.
-	return !w.BakeStartedAt.IsZero() && (w.Deployment.Strategy != rules.StrategyCanary || w.Stage != nil)
+	// A canary that is announced without stages runs next to the old version while it bakes. A discovered version may be one.
+	return !w.IsUnannounced && !w.BakeStartedAt.IsZero() && (w.Deployment.Strategy != rules.StrategyCanary || w.Stage != nil)
 }
 
 // newestWatch returns the open watch as if it ended now, or the last one that ended, or the zero value.
@@ -113,6 +113,9 @@ func (l Lane) newLiveVersionNote(in LaneInput) (Entry, bool) {
 		e.Text, gracePeriod = seen.Version+" is live, but isn't watched. Its announcement may be in the damaged journal entry.", lateAnnouncementGracePeriod
 	case seen.Version == l.Ledger.ReplacedVersion, l.OpenWatch != nil && l.Ledger.ReplacedVersion == "" && !check.LooksForUndo:
 		e.Text = fmt.Sprintf("%s was announced, but %s is live. Check the rollout.", check.ExpectedVersion, seen.Version)
+		if seen.Version != l.Ledger.ReplacedVersion && !rules.LookLikeDifferentReleases(seen.Version, check.ExpectedVersion) {
+			gracePeriod = lateAnnouncementGracePeriod // the metrics may still show that they are the same
+		}
 	default:
 		e.Text, gracePeriod = l.Ledger.describeUnannouncedVersion(seen.Version), lateAnnouncementGracePeriod
 	}
@@ -120,13 +123,20 @@ func (l Lane) newLiveVersionNote(in LaneInput) (Entry, bool) {
 		if last.Outcome == OutcomeRollbackFailed || last.Outcome == OutcomeRollbackResultUnknown {
 			gracePeriod = 0 // people were asked to find out what is live
 		}
-		command := fmt.Sprintf("bakewatch announce --service %s --environment %s --version %s", l.ID.Service, l.ID.Environment, seen.Version)
-		e.LiveMismatch = LiveVersionMismatch{LiveVersion: seen.Version, Text: e.Text, AnnounceCommand: command}
+		e.LiveMismatch = LiveVersionMismatch{LiveVersion: seen.Version, Text: e.Text, AnnounceCommand: AnnounceCommand(l.ID, seen.Version)}
+		if l.Ledger.wasDiscovered(seen.Version) && !l.Ledger.hasWatchedVersion(seen.Version) {
+			e.Text = "" // people were told
+		}
 	}
 	if l.OpenWatch == nil {
 		e.Plan, e.NotedEndedWatchSeq = seen.Plan, last.WatchSeq
 	}
 	return e, isChecked && seen.isSteadyFor(gracePeriod)
+}
+
+// AnnounceCommand returns the command line that announces a version.
+func AnnounceCommand(lane rules.LaneID, version string) string {
+	return fmt.Sprintf("bakewatch announce --service %s --environment %s --version %s", lane.Service, lane.Environment, version)
 }
 
 func (l Ledger) describeUnannouncedVersion(version string) string {
@@ -144,6 +154,10 @@ func applyLiveVersionNoteToLane(l *Lane, e Entry) {
 	switch e.NoteTopic {
 	case NoteTopicLiveVersionDiffers, NoteTopicLiveVersionMatches:
 		l.Ledger.LiveMismatch = e.LiveMismatch
+	case NoteTopicVersionMatched:
+		applyVersionMatch(l, e)
+	case NoteTopicVersionDiscovered:
+		l.Ledger.UnannouncedVersions = withVersionLast(l.Ledger.UnannouncedVersions, e.DiscoveredVersion)
 	case NoteTopicRollbackUndone:
 		l.Ledger = l.Ledger.withRollbackUndone(l.newestWatch(e.At), e.Text)
 	default:

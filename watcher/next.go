@@ -57,6 +57,9 @@ var nextEntryFuncs = []func(Lane, LaneInput) (Entry, bool){
 	Lane.newStagePassOrHoldEntry,
 	Lane.newWatchEndOrBakeExtensionEntry,
 	Lane.newMissingDataOrSlowRolloutEntry,
+	Lane.newCompanionInMetricsEntry,
+	Lane.newVersionMatchNote,
+	Lane.newDiscoveryEntry,
 	Lane.newTrafficNote,
 	Lane.newVerdictsEntryIfDue,
 }

@@ -50,13 +50,14 @@ func (w *Watch) BakeEndsAt() time.Time {
 }
 
 // CurrentlyJudgedDeployment returns the deployment that the rules evaluate now: the watched one or, after a
-// rollback, its target.
+// rollback, its target. Its versions are named as in the metrics.
 func (w *Watch) CurrentlyJudgedDeployment() rules.Deployment {
-	d := w.Deployment
+	d, labelOf := w.Deployment, w.VersionLabels.labelOf
+	d.Version, d.PreviousVersion = labelOf(d.Version), labelOf(d.PreviousVersion)
 	if w.RollbackResult == nil || w.RollbackIntent == nil || w.RollbackIntent.RunsFallbackInsteadOfRollback {
 		return d
 	}
-	d.Version, d.PreviousVersion, d.OccurredAt = w.RollbackIntent.Subject.TargetVersion, w.RollbackIntent.Subject.FromVersion, w.RollbackEndedAt
+	d.Version, d.PreviousVersion, d.OccurredAt = labelOf(w.RollbackIntent.Subject.TargetVersion), labelOf(w.RollbackIntent.Subject.FromVersion), w.RollbackEndedAt
 	d.Slot = oppositeSlot(w.Plan.SeriesSelection.SlotMatchers, d.Slot)
 	return d
 }
@@ -111,7 +112,7 @@ func (w *Watch) hasRecordedEvent(d rules.Deployment) bool {
 // toPastWatch returns what the ledger keeps of the watch.
 func (w *Watch) toPastWatch(at time.Time, outcome WatchOutcome, reason string) PastWatch {
 	line := PastWatch{
-		WatchSeq: w.Seq, EventID: w.Deployment.EventID, Version: w.Deployment.Version, OpenedAt: w.OpenedAt, ClosedAt: at,
+		WatchSeq: w.Seq, EventID: w.Deployment.EventID, Version: w.Deployment.Version, OpenedAt: w.OpenedAt, ClosedAt: at, OtherEventIDs: w.OtherEventIDs(),
 		Outcome: outcome, BreachedRuleName: w.Ruling.DecidingRuleName, Reason: reason, Strategy: w.Deployment.Strategy, Slot: w.Deployment.Slot,
 	}
 	if outcome == OutcomeRolledBack {

@@ -29,6 +29,9 @@ func findPolicyPowerLimits(c RulingInput) (limits []PowerLimit) {
 		}
 		name := cmp.Or(p.Name, fmt.Sprint(i+1))
 		limit := PowerLimit{Name: "policy", MaxPower: p.MaxPower, Reason: fmt.Sprintf("The policy %q allows at most %s.", name, p.MaxPower), IsSafetyGuard: true}
+		if name == rules.UnannouncedPolicyName {
+			limit.Reason = "No event has confirmed the version that was discovered in Prometheus."
+		}
 		if len(p.MinVotesPerQuestionByGroup) > 0 && limit.MaxPower > rules.PowerAsk {
 			limit.MaxPower, limit.Reason = rules.PowerAsk, fmt.Sprintf("The policy %q requires %s to agree.", name, rules.DescribeRequiredVotes(p.MinVotesPerQuestionByGroup))
 		}

@@ -148,10 +148,11 @@ func generateEventID(d rules.Deployment) string {
 	return fmt.Sprintf("%.100s-%.10s", name, strings.ToLower(rand.Text()))
 }
 
-// isGeneratedEventID reports whether generateEventID made the ID for this version.
+// isGeneratedEventID reports whether generateEventID made the ID for this version, in any spelling.
 func isGeneratedEventID(id, service, version string) bool {
 	random, ok := strings.CutPrefix(id, fmt.Sprintf("%.100s-", service+"-"+version))
-	return ok && random != "" && !strings.Contains(random, "-")
+	announced, isOfService := strings.CutPrefix(id[:max(0, strings.LastIndexByte(id, '-'))], service+"-")
+	return ok && random != "" && !strings.Contains(random, "-") || isOfService && rules.IsSameVersion(announced, version)
 }
 
 // preAnnounceCheckTimeout is short, because the checks before an announcement must not delay a pipeline.
@@ -164,7 +165,7 @@ func willEventStartNoWatch(ctx context.Context, daemon *daemonClient, d rules.De
 	}
 	lanes, _ := daemon.desk.ListLanes(ctx)
 	return slices.ContainsFunc(lanes, func(l watcher.LaneView) bool {
-		return l.Lane == d.LaneID() && l.LiveVersion == d.Version && l.OpenWatch == nil && !l.IsLiveVersionUnwatched
+		return l.Lane == d.LaneID() && rules.IsSameVersion(l.LiveVersion, d.Version) && l.OpenWatch == nil && !l.IsLiveVersionUnannounced && !l.IsLiveVersionUnwatched
 	})
 }
 

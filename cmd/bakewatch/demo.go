@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -17,7 +18,7 @@ import (
 
 func newDemoCommand(p *cliProgram) *cobra.Command {
 	bad, outage, once, verbose := string(shop.BehaviorErrors), false, false, false
-	ask, answer := false, ""
+	ask, answer, noEvents := false, "", false
 	cmd := &cobra.Command{
 		Use:   "demo",
 		Short: "Try Bakewatch on your machine: a good deployment, a bad one, and a rollback",
@@ -29,6 +30,9 @@ runs until you press Ctrl-C. With --once, it skips the month and exits after bot
 
 With --ask, you decide: answer on the dashboard, or type r to roll back, k to keep the version or l
 for more time, then Enter. Without an answer within 5m (1m with --once), the version stays live.
+
+With --no-events, Bakewatch finds both versions in Prometheus, and asks before it rolls back. The demo
+answers for you, unless you add --ask.
 
 With --once or --output json, it exits 1 if something didn't go as expected.`,
 		Example: "  bakewatch demo --bad latency\n  bakewatch demo --ask\n  bakewatch demo --bad none --outage\n" +
@@ -42,11 +46,14 @@ With --once or --output json, it exits 1 if something didn't go as expected.`,
 			if outage && behaviour != shop.BehaviorGood {
 				return &exitError{exitCode: exitCodeUsage, err: errors.New("--outage needs a good version: it shows that Bakewatch doesn't blame it"), hint: "add --bad none"}
 			}
+			if noEvents && !ask && behaviour != shop.BehaviorGood { // a discovered version needs a vote
+				ask, answer = true, cmp.Or(answer, string(authority.ChoiceRollBack))
+			}
 			asks, err := p.newDemoVotingOptions(ask, authority.VoteChoice(answer), behaviour)
 			if err != nil {
 				return err
 			}
-			cfg := demo.Config{BadBehavior: behaviour, SimulateOutage: outage, VotingOptions: asks, ExitAfterBothDeployments: once || p.outputFormat == outputFormatJSON, StoryOutput: p.stdout, ComponentCatalog: newComponentCatalog(), BakewatchVersion: readBuildInfo().Version, Log: slog.New(slog.DiscardHandler)}
+			cfg := demo.Config{BadBehavior: behaviour, SimulateOutage: outage, SendsNoEvents: noEvents, VotingOptions: asks, ExitAfterBothDeployments: once || p.outputFormat == outputFormatJSON, StoryOutput: p.stdout, ComponentCatalog: newComponentCatalog(), BakewatchVersion: readBuildInfo().Version, Log: slog.New(slog.DiscardHandler)}
 			if p.outputFormat == outputFormatJSON {
 				cfg.StoryOutput = p.demoStoryWriterForJSONOutput(asks)
 			}
@@ -67,6 +74,7 @@ With --once or --output json, it exits 1 if something didn't go as expected.`,
 	cmd.Flags().BoolVar(&outage, "outage", false, "make all versions fail during the second deployment, with --bad none")
 	cmd.Flags().BoolVar(&ask, "ask", false, "decide yourself whether to roll back")
 	cmd.Flags().StringVar(&answer, "answer", "", "with --ask, answer automatically: "+rules.JoinOr(demo.AutomaticVoteChoices()))
+	cmd.Flags().BoolVar(&noEvents, "no-events", false, "announce nothing, so that Bakewatch discovers the versions in Prometheus")
 	cmd.Flags().BoolVar(&once, "once", false, "exit when both deployments have ended")
 	cmd.Flags().BoolVar(&verbose, "verbose", false, "print the daemon's log to stderr")
 	return cmd

@@ -37,6 +37,12 @@ func newWatchStatus(w watcher.WatchView, now time.Time) messages.WatchStatus {
 }
 
 func (s watchSummarizer) summarizeWatch() watchSummary {
+	summary := s.summarizePhase()
+	summary.details = append(summary.details, s.VersionText)
+	return summary
+}
+
+func (s watchSummarizer) summarizePhase() watchSummary {
 	switch {
 	case s.Outcome != "":
 		return s.summarizeOutcome()

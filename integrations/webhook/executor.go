@@ -107,7 +107,7 @@ func (e *executor) LiveVersion(ctx context.Context) (string, error) {
 // finalStatusError returns the error of a final state.
 func (e *executor) finalStatusError(status RollbackStatus, source outbound.EndpointURL) error {
 	if status.State == RollbackDone {
-		if status.LiveVersion != "" && status.LiveVersion != e.rollbackSubject.TargetVersion {
+		if status.LiveVersion != "" && !rules.IsSameVersion(status.LiveVersion, e.rollbackSubject.TargetVersion) {
 			return actions.MarkErrorOutcomeUnknown(fmt.Errorf("%s reported success, but %q is live, not %q", source, e.httpClient.RedactedExcerpt(source, status.LiveVersion), e.rollbackSubject.TargetVersion))
 		}
 		return nil

@@ -64,6 +64,7 @@ type watchState struct {
 	decisionEntry            *watcher.Entry
 	rollbackIntentEntry      *watcher.Entry
 	isRollbackEnded          bool
+	isUnconfirmed            bool // it was discovered, and no event has confirmed it
 }
 
 func (a *Auditor) addFinding(e watcher.Entry, format string, args ...any) {
@@ -76,7 +77,7 @@ func (a *Auditor) AuditNextEntry(e watcher.Entry) {
 	if e.Kind == watcher.EntryWatchOpened {
 		a.WatchCount++
 		a.lanesWithOpenedWatch[e.Lane] = true
-		a.openWatchesByLane[e.Lane] = &watchState{openedEntry: e, deployersAndAuthors: deployerAndAuthors(e, e.Plan)}
+		a.openWatchesByLane[e.Lane] = &watchState{openedEntry: e, isUnconfirmed: e.DiscoveredVersion != "", deployersAndAuthors: deployerAndAuthors(e, e.Plan)}
 		return
 	}
 	if e.Kind == watcher.EntryBudgetCharged {
@@ -94,7 +95,11 @@ func (a *Auditor) AuditNextEntry(e watcher.Entry) {
 	}
 	switch e.Kind {
 	case watcher.EntryStepReported:
-		if e.Deployment.Version == w.openedEntry.Deployment.Version {
+		w.isUnconfirmed = w.isUnconfirmed && !e.ConfirmsDiscovery
+		if e.RenamedFrom != "" {
+			w.openedEntry.Deployment = e.Deployment
+		}
+		if e.Deployment.Version == w.openedEntry.Deployment.Version || e.IsCompanionEvent {
 			w.deployersAndAuthors = append(w.deployersAndAuthors, deployerAndAuthors(e, w.openedEntry.Plan)...)
 		}
 	case watcher.EntryRulingChanged:

@@ -17,6 +17,9 @@ func (a *Auditor) checkDecision(w *watchState, e watcher.Entry) {
 		a.addFinding(e, "The watch already has the decision in entry %d.", w.decisionEntry.Seq)
 	}
 	a.checkPowerLimits(e)
+	if w.isUnconfirmed && e.RollbackDecision.DecisionMethod != watcher.DecidedByVotes {
+		a.addFinding(e, "It was decided without votes, but no event has confirmed the discovered version.")
+	}
 	switch e.RollbackDecision.DecisionMethod {
 	case watcher.DecidedAutomatically:
 		if e.Ruling.Power != rules.PowerAuto {

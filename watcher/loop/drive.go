@@ -102,6 +102,9 @@ func (o *Owner) appendAndApplyEntryOrReloadLane(ctx context.Context, h *laneStat
 	if written.ClockStep != 0 {
 		h.watchEvaluator, h.liveVersionTracker = nil, nil // their instants are those of the old clock
 	}
+	if s := h.watchEvaluator; s != nil && (written.IsCompanionEvent || written.RenamedFrom != "") {
+		s.nextVersionMatchAt = written.At
+	}
 	if mayRollbackWaitFor(written) {
 		h.blockedEntry = nil
 	}

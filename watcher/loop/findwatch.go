@@ -38,6 +38,8 @@ func (o *Owner) watchNotFoundError(ref watcher.WatchRef) error {
 	for id, h := range o.laneStatesByID {
 		switch {
 		case id.Service != ref.NumberEventIDOrService, ref.SkipsFeatureFlagLanes && id.FeatureFlag != "":
+		case h.Ledger.LiveVersion == "" && len(h.Ledger.UnannouncedVersions) > 0:
+			return fmt.Errorf("%w: %s has no watch, because %s was never announced", watcher.ErrNotFound, id, h.Ledger.UnannouncedVersions[len(h.Ledger.UnannouncedVersions)-1])
 		case ref.Environment == "" || ref.Environment == id.Environment:
 			return fmt.Errorf("%w: %s has no watch, because %s was deployed without a plan", watcher.ErrNotFound, id, h.Ledger.LiveVersion)
 		default:
@@ -52,27 +54,27 @@ func (o *Owner) watchNotFoundError(ref watcher.WatchRef) error {
 }
 
 // watchMatcher reports whether a reference matches a watch.
-type watchMatcher func(service string, watch uint64, event string) bool
+type watchMatcher func(service string, watch uint64, events []string) bool
 
 func newWatchMatcherByNumber(name string) watchMatcher {
-	return func(_ string, watch uint64, _ string) bool { return name == strconv.FormatUint(watch, 10) }
+	return func(_ string, watch uint64, _ []string) bool { return name == strconv.FormatUint(watch, 10) }
 }
 
 func newWatchMatcherByEventID(name string) watchMatcher {
-	return func(_ string, _ uint64, event string) bool { return name == event }
+	return func(_ string, _ uint64, events []string) bool { return slices.Contains(events, name) }
 }
 
 func newWatchMatcherByServiceName(name string) watchMatcher {
-	return func(service string, _ uint64, _ string) bool { return name == service }
+	return func(service string, _ uint64, _ []string) bool { return name == service }
 }
 
 // findNewestMatchingWatchInLane returns the lane's newest matching watch.
 func (o *Owner) findNewestMatchingWatchInLane(h *laneState, is watchMatcher) (watcher.WatchView, bool) {
-	if w := h.OpenWatch; w != nil && is(h.ID.Service, w.Seq, w.Deployment.EventID) {
+	if w := h.OpenWatch; w != nil && is(h.ID.Service, w.Seq, append(w.OtherEventIDs(), w.Deployment.EventID)) {
 		return o.viewOfOpenWatch(h), true
 	}
 	for i, past := range slices.Backward(h.Ledger.PastWatches) {
-		if is(h.ID.Service, past.WatchSeq, past.EventID) {
+		if is(h.ID.Service, past.WatchSeq, append(slices.Clip(past.OtherEventIDs), past.EventID)) {
 			view := past.ToView(h.ID)
 			if h.OpenWatch == nil && i == len(h.Ledger.PastWatches)-1 {
 				view.LiveMismatch = h.Ledger.LiveMismatch

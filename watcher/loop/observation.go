@@ -25,6 +25,9 @@ type watchEvaluator struct {
 	healthyRoundsCountedUntil    time.Time // the last instant counted in consecutiveHealthyRoundCount
 	metricsLostSince             time.Time
 	nextTrafficCheckAt           time.Time // farFuture: a check is running, or none is needed
+	nextVersionMatchAt           time.Time // likewise
+	isFirstVersionMatchRunning   bool
+	seenVersions                 []rules.SeenVersion
 }
 
 // ruleState is the evidence of one rule, and how far it has been evaluated.

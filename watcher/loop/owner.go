@@ -38,6 +38,10 @@ type Config struct {
 	// PlansInEnvironment returns the plans in force for an environment. Their services are looked at before a
 	// rollback without a control group; nil: only other watches are.
 	PlansInEnvironment func(environment string) []rules.Plan
+	// PlansAndEnvironments returns all plans in force, and the environments of the daemon's file; nil: no versions
+	// are discovered.
+	PlansAndEnvironments func() ([]rules.Plan, []string)
+	DiscoveryInterval    time.Duration // 0: a minute
 	// ActiveSafetyGuardsForService returns what limits rollbacks of a service now; nil: nothing does.
 	ActiveSafetyGuardsForService func(service string) watcher.ActiveSafetyGuards
 	RollbackSwitch               RollbackSwitch
@@ -83,6 +87,9 @@ func (c *Config) checkAndApplyDefaults() error {
 	if c.CurrentOverallBudgetLimit == nil {
 		c.CurrentOverallBudgetLimit = func() *rules.UnattendedRollbackBudget { return nil }
 	}
+	if c.DiscoveryInterval == 0 {
+		c.DiscoveryInterval = time.Minute
+	}
 	if c.Now == nil {
 		c.Now = func() time.Time { return time.Now().UTC() }
 	}
@@ -118,6 +125,7 @@ type Owner struct {
 	recentDeploymentCache     recentDeploymentCache
 	watchedLiveQueries        liveQueryQueue
 	idleLiveQueries           liveQueryQueue
+	discovery                 discoveryState
 	sharedOutageChecks        []*environmentCheck
 	journalProblems           atomic.Pointer[[]JournalProblem] // as of the last tick
 	lastDamagedCharge         watcher.Entry                    // zero: the journal had none when it was loaded

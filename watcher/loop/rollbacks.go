@@ -43,9 +43,9 @@ func (o *Owner) startPendingRollback(ctx context.Context, h *laneState) error {
 	}
 	c.started = true
 	o.backgroundTasks.runningRollbackCount++
-	id, w := h.ID, h.OpenWatch
+	lane := h.Lane
 	go func() {
-		end := o.superviseRollback(id, w, grant, c)
+		end := o.superviseRollback(lane, grant, c)
 		select {
 		case o.endedRollbacksCh <- end:
 		case <-o.loopDoneCh:

@@ -20,13 +20,15 @@ const confirmationTimeout = 5 * time.Second
 
 // superviseRollback runs or resumes the watch's rollback. Like everything in this file, it runs outside the loop and
 // trusts only the server: after a freeze, the loop's memory is old.
-func (o *Owner) superviseRollback(id rules.LaneID, w *watcher.Watch, grant actions.Grant, c *grantExecution) rollbackEnd {
+func (o *Owner) superviseRollback(lane watcher.Lane, grant actions.Grant, c *grantExecution) rollbackEnd {
 	ctx, key := o.backgroundTasks.ctx, grant.IdempotencyKey()
+	id, w := lane.ID, lane.OpenWatch
 	var wasCalled atomic.Bool
 	result := c.runOrResume(ctx, grant.WithSupervision(actions.Supervision{
-		IntendedAt:  time.Now().Add(w.RollbackIntendedAt.Sub(o.Now())), // the runner reads the machine's clock
-		ConfirmCall: func(ctx context.Context) error { return o.confirmRollbackCall(ctx, id, key) },
-		OnCall:      func() { wasCalled.Store(true) },
+		IntendedAt:    time.Now().Add(w.RollbackIntendedAt.Sub(o.Now())), // the runner reads the machine's clock
+		ConfirmCall:   func(ctx context.Context) error { return o.confirmRollbackCall(ctx, id, key) },
+		AnnouncedName: lane.AnnouncedName,
+		OnCall:        func() { wasCalled.Store(true) },
 		OnDelay: func(ctx context.Context, delay actions.RollbackDelay) {
 			_ = o.runInLoopAndWait(ctx, func(ctx context.Context) error {
 				return o.applyInputAndStartRollback(ctx, id, watcher.LaneInput{RollbackDelay: delay})

@@ -25,6 +25,7 @@ func (o *Owner) tick(ctx context.Context, now time.Time) {
 		if h.OpenWatch != nil && h.OpenWatch.AreRulesEvaluatedNow() {
 			_ = o.runAndSuspendLaneOnRepeatedPanic(ctx, h, func() error {
 				missed += o.batchDueRulesOrSubmitIfNoneDue(ctx, h, now, batches)
+				o.startVersionMatchIfDue(h, now)
 				o.startTrafficCheckIfDue(h, now)
 				return nil
 			})
@@ -36,6 +37,7 @@ func (o *Owner) tick(ctx context.Context, now time.Time) {
 	o.advanceBaselinesOfAllLanes(ctx, now)
 	o.publishJournalProblems()
 	o.startDueLiveQueries(now)
+	o.startDiscoveryIfDue(now)
 	o.MetricsRecorder.SetOpenWatches(watches)
 	if len(batches) > 0 || missed > 0 {
 		o.MetricsRecorder.ObserveTickAndMissedEvaluations(o.Now().Sub(now), missed)

@@ -17,12 +17,15 @@ func (o *Owner) startTrafficCheckIfDue(h *laneState, now time.Time) {
 	if s == nil || now.Before(s.nextTrafficCheckAt) || w == nil || !w.NeedsTrafficCheck() {
 		return
 	}
+	if s.isFirstVersionMatchRunning {
+		return // after a late event, the version may have requests under another name
+	}
 	at := now.Add(-s.ingestionDelay).Truncate(time.Second)
 	if at.Sub(w.BakeStartedAt) < servicehealth.FirstTrafficCheckDelay(w.Plan) {
 		return
 	}
 	s.nextTrafficCheckAt = farFuture
-	check, ok := servicehealth.NewTrafficCheck(w.Plan, w.Deployment, w.BakeStartedAt, at)
+	check, ok := servicehealth.NewTrafficCheck(w.Plan, w.CurrentlyJudgedDeployment(), w.BakeStartedAt, at)
 	if !ok {
 		return
 	}
@@ -32,6 +35,9 @@ func (o *Owner) startTrafficCheckIfDue(h *laneState, now time.Time) {
 		o.sendFunctionToLoop(func(ctx context.Context) {
 			if h.watchEvaluator != s || !s.isCurrentForWatch(h.OpenWatch) {
 				return
+			}
+			if traffic.OtherVersions == nil {
+				traffic.OtherVersions = s.labelsWithTraffic()
 			}
 			err := o.applyInputAndStartRollback(ctx, h.ID, watcher.LaneInput{VersionTraffic: traffic})
 			if err != nil || traffic.State != rules.TrafficOnNewVersion && traffic.State != rules.TrafficQueryFindsNewVersion {

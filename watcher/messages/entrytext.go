@@ -45,6 +45,9 @@ func DescribeEntry(e watcher.Entry) string {
 		return formatWatchEnd(e)
 	case e.Kind == watcher.EntryWatchOpened && e.Deployment != nil:
 		text := fmt.Sprintf("%s is being watched%s.", e.Deployment.Version, prefixNonEmpty(", deployed by ", e.Deployment.DeployedBy))
+		if e.DiscoveredVersion != "" {
+			text += " It was discovered in Prometheus."
+		}
 		if e.Outcome != "" {
 			text += " " + formatWatchEnd(e)
 		}
@@ -52,7 +55,7 @@ func DescribeEntry(e watcher.Entry) string {
 	case e.Kind == watcher.EntryStepReported && e.Deployment != nil:
 		return e.Deployment.Version + ": " + string(e.Deployment.Step) + prefixNonEmpty(" ", e.Deployment.StageName) + prefixNonEmpty(". ", e.Text)
 	}
-	return cmp.Or(e.Text, string(e.Kind))
+	return cmp.Or(e.Text, e.LiveMismatch.Text, string(e.Kind))
 }
 
 func formatVoter(v authority.Vote) string {

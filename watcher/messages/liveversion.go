@@ -12,6 +12,8 @@ func addLiveVersionCommand(m *actions.Message, e watcher.Entry) {
 	switch e.NoteTopic {
 	case watcher.NoteTopicLiveVersionDiffers:
 		m.Lines = append(m.Lines, fmt.Sprintf("If %s should be live: %s", e.LiveMismatch.LiveVersion, e.LiveMismatch.AnnounceCommand))
+	case watcher.NoteTopicVersionDiscovered:
+		m.Lines = append(m.Lines, "To watch it: "+watcher.AnnounceCommand(e.Lane, e.DiscoveredVersion))
 	case watcher.NoteTopicRollbackUndone:
 		m.Lines = append(m.Lines, "Bakewatch doesn't roll back a second time. To see how to do it yourself: bakewatch show "+m.Watch)
 	case watcher.NoteTopicRollbackInterrupted, watcher.NoteTopicRollbackStalled, watcher.NoteTopicRollbackLate:

@@ -168,6 +168,8 @@ func renderWatchOpened(m *actions.Message, e messageContext) []actions.Audience 
 	}
 	m.Lines = []string{before + " " + by}
 	switch {
+	case e.watchAfter.IsUnannounced:
+		m.Level, m.Lines = actions.LevelWarning, []string{e.watchAfter.DescribeVersion(), before, "To announce it: " + watcher.AnnounceCommand(e.Lane, d.Version)}
 	case e.watchAfter.WasRolledBackBefore:
 		m.Level = actions.LevelWarning
 		m.Lines = append(m.Lines, d.Version+" was rolled back here before. This time, Bakewatch only notifies you.")
@@ -197,6 +199,8 @@ var levelAndAudiencesByNoteTopic = map[watcher.NoteTopic]struct {
 	watcher.NoteTopicTrafficOnOtherVersions:   {actions.LevelWarning, chatAudienceOnly},
 	watcher.NoteTopicTrafficStopped:           {actions.LevelUrgent, pageAndChatAudiences},
 	watcher.NoteTopicTrafficArrived:           {actions.LevelGood, chatAudienceOnly},
+	watcher.NoteTopicVersionMatched:           {actions.LevelInfo, chatAudienceOnly},
+	watcher.NoteTopicVersionDiscovered:        {actions.LevelWarning, chatAudienceOnly},
 	watcher.NoteTopicClockStepped:             {actions.LevelWarning, chatAudienceOnly},
 	watcher.NoteTopicLiveVersionDiffers:       {actions.LevelWarning, chatAudienceOnly},
 	watcher.NoteTopicLiveVersionMatches:       {actions.LevelGood, chatAudienceOnly},
@@ -222,6 +226,7 @@ func renderNote(m *actions.Message, e messageContext) []actions.Audience {
 		return nil
 	}
 	headline, rest := SplitFirstSentence(e.Text)
+	m.Version = cmp.Or(e.DiscoveredVersion, m.Version)
 	subject := *m
 	if strings.Contains(headline, m.Version) {
 		subject.Version = ""

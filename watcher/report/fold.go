@@ -20,6 +20,9 @@ func (l *LaneHistory) addEntry(e watcher.Entry) {
 	l.Lane, l.lastEntryAt = l.WithEntryApplied(e), e.At
 	last := l.NewestRelease()
 	if last != nil && before.OpenWatch != nil {
+		if e.RenamedFrom != "" && e.Deployment != nil {
+			last.Version, last.EventID = e.Deployment.Version, e.Deployment.EventID
+		}
 		last.applyEntry(e, before.OpenWatch)
 		wasHealthy := e.Outcome == watcher.OutcomeSuperseded && !last.HadTrouble() && slices.Contains(l.Ledger.HealthyVersions, last.Version)
 		switch {

@@ -56,6 +56,8 @@ func documentedTypeName(t reflect.Type) string {
 	switch {
 	case t == reflect.TypeFor[model.Duration]():
 		return "duration"
+	case t.Implements(reflect.TypeFor[mixedEnum]()):
+		return "string or bool"
 	case reflect.PointerTo(t).Implements(reflect.TypeFor[toml.Unmarshaler]()):
 		return "number"
 	case reflect.PointerTo(t).Implements(reflect.TypeFor[encoding.TextUnmarshaler]()):

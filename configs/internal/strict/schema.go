@@ -66,7 +66,13 @@ func (f structField) defaultValue() (any, bool) {
 
 const durationPattern = `^((([0-9]+)y)?(([0-9]+)w)?(([0-9]+)d)?(([0-9]+)h)?(([0-9]+)m)?(([0-9]+)s)?(([0-9]+)ms)?|0)$`
 
+// mixedEnum is a type with a few values, not all of them strings.
+type mixedEnum interface{ TOMLValues() []any }
+
 func schemaOfType(t reflect.Type) JSONSchemaMap {
+	if enum, is := reflect.Zero(t).Interface().(mixedEnum); is {
+		return JSONSchemaMap{"enum": enum.TOMLValues()}
+	}
 	switch {
 	case t == reflect.TypeFor[model.Duration]():
 		return JSONSchemaMap{"type": "string", "pattern": durationPattern}

@@ -100,6 +100,8 @@ func (d *Daemon) newOwnerOfAllLanes(epoch uint64) (*loop.Owner, error) {
 		ConfirmLease:                 func(ctx context.Context) error { return d.confirmLease(ctx, epoch) },
 		ReadUnhandledEvents:          d.readUnhandledEvents,
 		PlansInEnvironment:           d.listPlansInEnvironment,
+		PlansAndEnvironments:         d.listPlansAndEnvironments,
+		DiscoveryInterval:            d.cfg.DiscoveryInterval,
 		ActiveSafetyGuardsForService: d.activeSafetyGuardsForService,
 		RollbackSwitch:               d.rollbackSwitch,
 		CurrentArmingPermissions:     d.currentArmingPermissions,
@@ -134,6 +136,11 @@ func (d *Daemon) listPlansInEnvironment(environment string) (plans []rules.Plan)
 		}
 	}
 	return plans
+}
+
+func (d *Daemon) listPlansAndEnvironments() ([]rules.Plan, []string) {
+	loaded := d.activeConfig.Load().loadedConfig
+	return loaded.PlansInForce, loaded.DaemonConfig.KnownEnvironments
 }
 
 func (d *Daemon) listServicesWithPlans() []string {

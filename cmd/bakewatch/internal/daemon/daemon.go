@@ -33,6 +33,8 @@ type Config struct {
 	Log                  *slog.Logger
 	// LeaseTiming is zero except in tests.
 	LeaseTiming nats.LeaseTiming
+	// DiscoveryInterval is zero except in the demo.
+	DiscoveryInterval time.Duration
 	// WrapJournal lets tests stop the process before or after an entry is appended.
 	WrapJournal func(loop.Journal) loop.Journal
 	// WrapSampler lets the demo add simulated services.

@@ -20,6 +20,7 @@ import (
 type Config struct {
 	BadBehavior              shop.VersionBehavior // of the second version
 	SimulateOutage           bool                 // both versions fail during the second deployment
+	SendsNoEvents            bool                 // Bakewatch discovers the versions
 	VotingOptions            *VotingOptions       // a person decides about the second version; nil: Bakewatch does
 	ExitAfterBothDeployments bool                 // after both deployments; otherwise add a month of history, and run until the context ends
 	StoryOutput              io.Writer            // what happens, for people
@@ -59,6 +60,7 @@ const (
 	shopInstanceCount   = 3
 	canaryInstanceCount = 1 // that get a new version first
 	requestsPerSecond   = 150
+	discoveryInterval   = 2 * time.Second
 	watchTimeout        = 90 * time.Second
 )
 

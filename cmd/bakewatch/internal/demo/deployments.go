@@ -48,13 +48,20 @@ func deployGoodThenBadVersion(ctx context.Context, cfg Config, d *daemon.Daemon,
 			return nil
 		})
 	}()
+	if cfg.SendsNoEvents {
+		tell.printLine("Prometheus scrapes 1.0.0 for a few seconds, so that later versions are new to it.")
+		select {
+		case <-time.After(4 * discoveryInterval):
+		case <-ctx.Done():
+		}
+	}
 	report := Report{WentAsExpected: true}
 	for _, a := range []demoDeployment{
 		{"1.1.0", "1.0.0", shop.BehaviorGood, false, cfg.VotingOptions, "Version 1.1.0 is deployed to one instance, as a canary. It has no problems."},
 		{"1.2.0", "1.1.0", cfg.BadBehavior, cfg.SimulateOutage, cfg.VotingOptions, "Version 1.2.0 is deployed to one instance. " + behaviorDescriptions[cfg.BadBehavior]},
 	} {
 		tell.printLine("%s", a.introduction)
-		result, err := a.deployAndFollow(ctx, d, s, entries, tell)
+		result, err := a.deployAndFollow(ctx, cfg, d, s, entries, tell)
 		if err != nil {
 			return report, err
 		}
@@ -104,7 +111,7 @@ func (a demoDeployment) wentAsExpected(was DeploymentReport, live string) bool {
 }
 
 // deployAndFollow deploys a canary, announces it like any deployment tool, and follows its watch.
-func (a demoDeployment) deployAndFollow(ctx context.Context, d *daemon.Daemon, s *shop.Shop, entries <-chan watcher.Entry, tell *storyPrinter) (DeploymentReport, error) {
+func (a demoDeployment) deployAndFollow(ctx context.Context, cfg Config, d *daemon.Daemon, s *shop.Shop, entries <-chan watcher.Entry, tell *storyPrinter) (DeploymentReport, error) {
 	if err := s.DeployCanary(a.version, a.shopBehavior, canaryInstanceCount); err != nil {
 		return DeploymentReport{}, err
 	}
@@ -112,12 +119,10 @@ func (a demoDeployment) deployAndFollow(ctx context.Context, d *daemon.Daemon, s
 		EventID: "shop-" + a.version, Service: "shop", Environment: storyEnvironment, Version: a.version, PreviousVersion: a.previousVersion,
 		Step: rules.DeploymentFinished, Strategy: rules.StrategyCanary, OccurredAt: time.Now().UTC(), DeployedBy: "ana",
 	}
-	subject, event, err := events.Encode(deployment)
-	if err != nil {
-		return DeploymentReport{}, err
-	}
-	if _, err := d.NATSConn().JetStream().Publish(ctx, subject, event); err != nil {
-		return DeploymentReport{}, fmt.Errorf("announce %s: %w", a.version, err)
+	if !cfg.SendsNoEvents {
+		if err := announce(ctx, d, deployment); err != nil {
+			return DeploymentReport{}, fmt.Errorf("announce %s: %w", a.version, err)
+		}
 	}
 	if a.simulatesOutage {
 		tell.printLine("An outage begins: 8%% of the responses of every version are errors.")
@@ -143,6 +148,14 @@ func (a demoDeployment) deployAndFollow(ctx context.Context, d *daemon.Daemon, s
 	}
 }
 
+func announce(ctx context.Context, d *daemon.Daemon, deployment rules.Deployment) error {
+	subject, event, err := events.Encode(deployment)
+	if err == nil {
+		_, err = d.NATSConn().JetStream().Publish(ctx, subject, event)
+	}
+	return err
+}
+
 func (r *DeploymentReport) recordEntry(deployed time.Time, e watcher.Entry) {
 	after := e.At.Sub(deployed).Round(time.Millisecond).Seconds()
 	switch {
@@ -152,6 +165,8 @@ func (r *DeploymentReport) recordEntry(deployed time.Time, e watcher.Entry) {
 		if e.Kind == watcher.EntryRollbackDecided {
 			r.SecondsFromDeployToRollbackDecision = &after
 		}
+	case e.Kind == watcher.EntryWatchOpened:
+		r.EventID = e.Deployment.EventID
 	case e.Kind == watcher.EntryVoted && e.Vote.Choice != authority.ChoiceMoreVotingTime:
 		r.PersonVote = e.Vote.Choice
 	case e.Kind == watcher.EntryRollbackVerification && e.ServiceRecovered:

@@ -68,3 +68,12 @@ func TestVoteDecidesOutcome(t *testing.T) {
 		})
 	}
 }
+
+func TestBadVersionIsFoundWithoutEvents(t *testing.T) {
+	t.Parallel()
+	votes := &demo.VotingOptions{AutomaticVote: authority.ChoiceRollBack}
+	report, story := runDemoExpectingSuccess(t, demo.Config{BadBehavior: shop.BehaviorErrors, SendsNoEvents: true, VotingOptions: votes})
+	if last := report.Deployments[1]; !strings.HasPrefix(last.EventID, "discovered-") {
+		t.Errorf("%+v\n%s", last, story)
+	}
+}

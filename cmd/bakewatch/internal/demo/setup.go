@@ -22,13 +22,14 @@ var configTemplates embed.FS
 // writeConfigAndStartDaemon writes the configuration and the plan, and starts a daemon with them.
 func writeConfigAndStartDaemon(ctx context.Context, cfg Config, s *shop.Shop, folder string) (_ *daemon.Daemon, err error) {
 	values := struct {
-		Targets []string
-		Control string
-		Voter   string
-		Within  string // the time to answer; empty: no question
-		HasPast bool
-		Address string // of the dashboard; empty: any
-	}{Targets: s.InstanceAddresses(), Control: strings.TrimSuffix(s.RollbackAPIURL(), "/"), Voter: demoVoterName, HasPast: !cfg.ExitAfterBothDeployments}
+		Targets   []string
+		Control   string
+		Voter     string
+		Within    string // the time to answer; empty: no question
+		HasPast   bool
+		Discovers bool
+		Address   string // of the dashboard; empty: any
+	}{Targets: s.InstanceAddresses(), Control: strings.TrimSuffix(s.RollbackAPIURL(), "/"), Voter: demoVoterName, Discovers: cfg.SendsNoEvents, HasPast: !cfg.ExitAfterBothDeployments}
 	openDaemon := daemon.OpenDaemon
 	if values.HasPast {
 		openDaemon = openDaemonWithPast
@@ -58,6 +59,7 @@ func writeConfigAndStartDaemon(ctx context.Context, cfg Config, s *shop.Shop, fo
 	}
 	return openDaemon(ctx, daemon.Config{
 		DaemonConfigFilePath: file, DaemonConfigAtStart: loaded, ComponentCatalog: cfg.ComponentCatalog, ReplicaName: "demo", BakewatchVersion: cfg.BakewatchVersion, Log: cfg.Log,
+		DiscoveryInterval: discoveryInterval,
 	})
 }
 

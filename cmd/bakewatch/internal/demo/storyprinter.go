@@ -73,6 +73,9 @@ var outcomeSentences = map[watcher.WatchOutcome]string{
 func (s *storyPrinter) printEntry(version string, e watcher.Entry) {
 	switch e.Kind {
 	case watcher.EntryWatchOpened:
+		if e.DiscoveredVersion != "" {
+			s.printLine("No event announces it. Bakewatch discovers %s in Prometheus.", e.DiscoveredVersion)
+		}
 		s.printLine("Bakewatch watches %s for %s and compares it with %s.", version, e.Plan.BakeDuration, e.Deployment.PreviousVersion)
 	case watcher.EntryRulingChanged:
 		s.lastRulingSeq = e.Seq

@@ -1,0 +1,129 @@
+package watcher
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/bakewatch/bakewatch/rules"
+)
+
+// Some tools send several events for one rollout: one for each container, and one for the Git revision. The watch
+// takes the name that is most likely the service's own version. The others are its companions.
+
+// maxCompanionDelay is how far apart the events of one rollout may be.
+const maxCompanionDelay = time.Minute
+
+func parseDeployedName(d rules.Deployment) rules.VersionName {
+	name := rules.ParseVersionName(d.Version)
+	name.Image = cmp.Or(name.Image, rules.ParseVersionName(d.Artifact).Image)
+	return name
+}
+
+func companionName(d rules.Deployment) string { return parseDeployedName(d).Image + " " + d.Version }
+
+// nameRank says how likely an event names the service's own version.
+type nameRank int
+
+const (
+	rankOtherImage nameRank = iota
+	rankHash
+	rankSimilarImage // such as shop-worker
+	rankVersion
+	rankOwnImage
+)
+
+func rankDeployedName(d rules.Deployment) nameRank {
+	switch name := parseDeployedName(d); {
+	case name.Image == "" && name.IsHash():
+		return rankHash
+	case name.Image == "":
+		return rankVersion
+	case name.Image == d.Service:
+		return rankOwnImage
+	case strings.Contains(name.Image, d.Service), strings.Contains(d.Service, name.Image):
+		return rankSimilarImage
+	}
+	return rankOtherImage
+}
+
+// nameDifferentThings is false for two releases of the same thing: two tags of one image, two commits, two versions.
+func nameDifferentThings(a, b rules.Deployment) bool {
+	x, y := parseDeployedName(a), parseDeployedName(b)
+	if x.Image != "" && y.Image != "" {
+		return x.Image != y.Image
+	}
+	return !x.HasSameFormAs(y) || min(rankDeployedName(a), rankDeployedName(b)) == rankOtherImage
+}
+
+func (l Lane) isKnownCompanion(d rules.Deployment) bool {
+	return !d.ShouldWatchAgain && d.Step != rules.DeploymentRolledBackToVersion && slices.Contains(l.Ledger.CompanionNames, companionName(d))
+}
+
+// newCompanionEventEntry adds an event with another version to the watch, if it is about the same rollout.
+func (l Lane) newCompanionEventEntry(d rules.Deployment, in LaneInput) (Entry, bool) {
+	w, at := l.OpenWatch, cmp.Or(d.OccurredAt, in.Now)
+	if w == nil || w.RollbackDecision != nil || l.ID.FeatureFlag != "" || d.Version == w.Deployment.Version ||
+		d.ShouldWatchAgain || d.Step == rules.DeploymentRolledBackToVersion || l.isDuplicateEvent(d) {
+		return Entry{}, false
+	}
+	isKnown := l.isKnownCompanion(d)
+	isSameRollout := min(at.Sub(w.Deployment.OccurredAt).Abs(), at.Sub(w.BakeStartedAt).Abs()) <= maxCompanionDelay && !w.IsBreached() &&
+		nameDifferentThings(d, w.Deployment) && !w.isReleaseAfterCompanion(d)
+	if w.IsUnannounced { // the events of its rollout are late
+		isSameRollout = rankDeployedName(d) == rankOtherImage && at.Sub(w.Deployment.OccurredAt) < MaxLabelDelay && !w.IsBreached()
+	}
+	switch {
+	case d.Step == rules.DeploymentCancelled, !isKnown && !isSameRollout, isKnown && !w.BakeStartedAt.IsZero():
+		return Entry{}, false
+	case isKnown || rankDeployedName(d) <= rankDeployedName(w.Deployment):
+		e := l.newDeploymentStepEntry(d, in)
+		e.IsCompanionEvent, e.Text = true, fmt.Sprintf("It belongs to the rollout of %s.", w.Deployment.Version)
+		return e, true
+	case d.Version == w.Deployment.PreviousVersion && rankDeployedName(w.Deployment) != rankHash:
+		e := l.newWatchEndOnDeploymentCancelEntry(in)
+		e.Text = fmt.Sprintf("%s is another container's version. The service stays at %s.", w.Deployment.Version, d.Version)
+		e.Ledger.CompanionNames = []string{companionName(w.Deployment)}
+		return e, true
+	}
+	return l.newRenamingStepEntry(d, in), d.Version != w.Deployment.PreviousVersion
+}
+
+// isReleaseAfterCompanion reports whether the rollout already has another version of the same thing.
+func (w *Watch) isReleaseAfterCompanion(d rules.Deployment) bool {
+	return slices.ContainsFunc(w.CompanionEvents, func(c rules.Deployment) bool { return !nameDifferentThings(c, d) })
+}
+
+// newCompanionInMetricsEntry corrects the choice of the name if a companion appears in the metrics. If the watched version
+// appeared before it, they were two releases after all.
+func (l Lane) newCompanionInMetricsEntry(in LaneInput) (Entry, bool) {
+	w := l.OpenWatch
+	if w == nil || w.RollbackDecision != nil || len(in.SeenVersions) == 0 {
+		return Entry{}, false
+	}
+	newest := in.SeenVersions[len(in.SeenVersions)-1]
+	i := slices.IndexFunc(w.CompanionEvents, func(d rules.Deployment) bool { return rules.IsSameVersion(d.Version, newest.Label) })
+	switch {
+	case i < 0 || !l.didAppearWithDeployment(newest) || len(l.versionsCalled(newest.Label)) > 0:
+		return Entry{}, false
+	case l.isVersionSeen(in.SeenVersions, w.Deployment.Version):
+		d := w.CompanionEvents[i]
+		isOtherContainer := parseDeployedName(d).Image != "" && parseDeployedName(w.Deployment).Image != ""
+		return l.newWatchOpenedEntry(d, &w.Plan, in), !isOtherContainer && !l.isOutdatedEvent(d, in.Now)
+	}
+	return l.newRenamingStepEntry(w.CompanionEvents[i], in), true
+}
+
+func (l Lane) newRenamingStepEntry(d rules.Deployment, in LaneInput) Entry {
+	e := l.newDeploymentStepEntry(d, in)
+	e.RenamedFrom = l.OpenWatch.Deployment.Version
+	e.Text = strings.TrimSpace(fmt.Sprintf("It continues the watch of %s. %s", e.RenamedFrom, e.Text))
+	return e
+}
+
+func (l *Lane) addCompanion(d rules.Deployment) {
+	l.Ledger.CompanionNames = withVersionLast(l.Ledger.CompanionNames, companionName(d))
+	newOpenWatchApplier(func(w *Watch, _ Entry) { w.CompanionEvents = appendAndKeepRecent(w.CompanionEvents, d) })(l, Entry{})
+}

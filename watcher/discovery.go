@@ -1,0 +1,106 @@
+package watcher
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/bakewatch/bakewatch/rules"
+)
+
+// Discovery is a release that appeared in Prometheus.
+type Discovery struct {
+	rules.SeenVersion
+	AllVersions []rules.SeenVersion // of the service, oldest first, with those that have ended
+	Plan        *rules.Plan
+	// IsEnvironmentUnclear means that the plan reads the same series in other lanes. A rollback might hit the wrong one.
+	IsEnvironmentUnclear bool
+}
+
+// ExplainsDiscovery reports whether the lane knows the version, or may know it under another name.
+func (l Lane) ExplainsDiscovery(found Discovery) bool {
+	live := l.Ledger.LiveVersion
+	return len(l.versionsCalled(found.Label)) > 0 ||
+		live != "" && !l.isVersionSeen(found.AllVersions, live) && l.didAppearWithDeployment(found.SeenVersion)
+}
+
+// IsUnannounced reports whether the version was discovered, and no event has named it since.
+func (l Ledger) IsUnannounced(version string) bool {
+	return slices.Contains(l.UnannouncedVersions, version)
+}
+
+// wasDiscovered reports whether people were told of the version, in any spelling.
+func (l Ledger) wasDiscovered(name string) bool {
+	return slices.ContainsFunc(l.UnannouncedVersions, func(label string) bool { return rules.IsSameVersion(name, label) })
+}
+
+// newDiscoveryEntry watches a version that wasn't announced, or tells of it once.
+func (l Lane) newDiscoveryEntry(in LaneInput) (Entry, bool) {
+	found, w := in.Discovery, l.OpenWatch
+	if found == nil || !rules.IsValidName(found.Label) || l.ExplainsDiscovery(*found) || w != nil && w.RollbackDecision != nil {
+		return Entry{}, false
+	}
+	var why string
+	switch {
+	case found.Plan.Discovery != rules.DiscoverAndWatch, !found.FirstSeenAt.After(l.Ledger.LiveSince), l.DamageReason != "":
+	case found.IsEnvironmentUnclear:
+		why = ", because the plan's series don't say in which environment it runs"
+	case w != nil && (!w.IsUnannounced || w.hasOpenOrPausedQuestion()):
+		why = " while the watch of " + w.Deployment.Version + " is open"
+	default:
+		return l.newDiscoveredWatchEntry(*found, in), true
+	}
+	e := Entry{Kind: EntryNoted, NoteTopic: NoteTopicVersionDiscovered, DiscoveredVersion: found.Label}
+	e.Text = fmt.Sprintf("%s appeared in Prometheus, but was never announced. It isn't watched%s.", found.Label, why)
+	if w == nil {
+		e.Plan = found.Plan
+	}
+	return e, !l.Ledger.wasDiscovered(found.Label) && !rules.IsSameVersion(found.Label, l.Ledger.LiveMismatch.LiveVersion)
+}
+
+func (l Lane) newDiscoveredWatchEntry(found Discovery, in LaneInput) Entry {
+	plan := *found.Plan
+	d := rules.Deployment{
+		EventID: fmt.Sprintf("discovered-%s-%d", l.ID.Service, found.FirstSeenAt.Unix()), Service: l.ID.Service, Environment: l.ID.Environment,
+		Version: found.Label, Step: rules.DeploymentFinished, Strategy: rules.StrategyRolling, OccurredAt: found.FirstSeenAt,
+	}
+	if !l.isVersionSeen(found.AllVersions, l.Ledger.LiveVersion) {
+		d.PreviousVersion = l.AnnouncedName(found.busiestOlderLabel())
+	}
+	// The limit is a policy, so that older versions of Bakewatch obey it too.
+	plan.PowerLimitPolicies = append(slices.Clip(plan.PowerLimitPolicies),
+		rules.PowerLimitPolicy{Name: rules.UnannouncedPolicyName, Environments: []string{d.Environment}, MaxPower: rules.PowerAsk})
+	e := l.newWatchOpenedEntry(d, &plan, in)
+	e.DiscoveredVersion, e.Ledger.UnannouncedVersions = d.Version, withVersionLast(e.Ledger.UnannouncedVersions, d.Version)
+	if !l.Ledger.wasDiscovered(d.Version) {
+		return e
+	}
+	e.StepReachedAt = in.Now // it has waited for another watch, and still gets a whole bake
+	return e
+}
+
+func (found Discovery) busiestOlderLabel() string {
+	var busiest rules.SeenVersion
+	for _, v := range found.AllVersions {
+		if v.FirstSeenAt.Before(found.FirstSeenAt) && v.TrafficShare >= busiest.TrafficShare && rules.IsValidName(v.Label) {
+			busiest = v
+		}
+	}
+	return busiest.Label
+}
+
+// newDiscoveryAnnouncedEntry lets an event join the watch of a discovered version.
+func (l Lane) newDiscoveryAnnouncedEntry(d rules.Deployment, in LaneInput) (Entry, bool) {
+	w := l.OpenWatch
+	if w == nil || !w.IsUnannounced || w.RollbackDecision != nil || d.Step == rules.DeploymentCancelled {
+		return Entry{}, false
+	}
+	label := w.Deployment.Version
+	isNamed := rules.IsSameVersion(d.Version, label) || rules.IsSameVersion(d.Commit, label) || rules.IsSameVersion(d.Artifact, label)
+	countsDifferently := !rules.ParseVersionName(d.Version).HasSameFormAs(rules.ParseVersionName(label)) || w.VersionLabels.isUnlikeLabel(w.Deployment.PreviousVersion)
+	mayBeMeant := countsDifferently && d.Step == rules.DeploymentFinished && len(l.versionsCalled(d.Version)) == 0 &&
+		!l.isOutdatedEvent(d, in.Now) && in.Now.Sub(w.Deployment.OccurredAt) < MaxLabelDelay
+	e := l.newRenamingStepEntry(d, in)
+	// During a breach, an event under another name may as well announce the fix. People still decide then.
+	e.VersionLabels, e.IsLabelInferred, e.ConfirmsDiscovery = VersionLabels{d.Version: label}, !isNamed, isNamed || !w.IsBreached()
+	return e, isNamed || mayBeMeant
+}

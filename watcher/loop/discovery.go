@@ -1,0 +1,107 @@
+package loop
+
+import (
+	"context"
+	"errors"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/bakewatch/bakewatch/rules"
+	"github.com/bakewatch/bakewatch/rules/servicehealth"
+	"github.com/bakewatch/bakewatch/watcher"
+)
+
+const (
+	// How many intervals a query looks back. The first one covers a restart or a takeover.
+	discoveryLookback, firstDiscoveryLookback = 2, 10
+	// maxDiscoverySplits is enough to single out one plan among 100,000.
+	maxDiscoverySplits = 20
+)
+
+// discoveryState is what this replica remembers about versions in Prometheus. What people were told is in the journal.
+type discoveryState struct {
+	nextRoundAt   time.Time // of the machine's monotonic clock
+	historiesByID map[string]*versionHistory
+}
+
+// startDiscoveryIfDue asks each Prometheus for the versions of all its services, in the background.
+func (o *Owner) startDiscoveryIfDue(now time.Time) {
+	if o.PlansAndEnvironments == nil || time.Now().Before(o.discovery.nextRoundAt) {
+		return
+	}
+	lookback := discoveryLookback * o.DiscoveryInterval
+	if o.discovery.nextRoundAt.IsZero() {
+		lookback = firstDiscoveryLookback * o.DiscoveryInterval
+	}
+	o.discovery.nextRoundAt = time.Now().Add(o.DiscoveryInterval)
+	lanes := slices.Collect(maps.Keys(o.laneStatesByID))
+	o.backgroundTasks.runningQueriesWaitGroup.Go(func() {
+		plans, environments := o.PlansAndEnvironments()
+		targets := listDiscoveryTargets(plans, environments, lanes) // parsing thousands of selectors would delay the loop
+		o.sendFunctionToLoop(func(context.Context) {
+			histories, byPrometheus := map[string]*versionHistory{}, map[string][]*discoveryTarget{}
+			for _, t := range targets {
+				if t.history = o.discovery.historiesByID[t.id]; t.history == nil {
+					t.history = &versionHistory{startedAt: now}
+				}
+				histories[t.id], byPrometheus[t.plan.PrometheusName] = t.history, append(byPrometheus[t.plan.PrometheusName], t)
+			}
+			o.discovery.historiesByID = histories
+			for _, targets := range byPrometheus {
+				at := now.Add(-time.Duration(targets[0].plan.IngestionDelay)).Truncate(time.Second)
+				o.backgroundTasks.runningQueriesWaitGroup.Go(func() { o.discoverVersions(targets, at, lookback) })
+			}
+		})
+	})
+}
+
+// discoverVersions runs outside the loop.
+func (o *Owner) discoverVersions(targets []*discoveryTarget, at time.Time, lookback time.Duration) {
+	versions := o.queryVersionsAndSplitIfRefused(targets, at, lookback, new(maxDiscoverySplits))
+	select {
+	case <-time.After(o.DiscoveryInterval / 4): // the announcement may be on its way
+	case <-o.inputClosedCh:
+		return
+	}
+	for i, t := range targets {
+		if len(versions[i]) > 0 {
+			o.sendFunctionToLoop(func(ctx context.Context) { o.submitDiscoveries(ctx, t, versions[i]) })
+		}
+	}
+}
+
+// queryVersionsAndSplitIfRefused halves a query that is too large or fails because of one service's series, so that
+// the others are still seen. A server in trouble is asked only once.
+func (o *Owner) queryVersionsAndSplitIfRefused(targets []*discoveryTarget, at time.Time, lookback time.Duration, splitsLeft *int) [][]rules.SeenVersion {
+	sources := make([]servicehealth.VersionSource, len(targets))
+	for i, t := range targets {
+		sources[i] = t.source
+	}
+	versions, err := o.queryVersions(sources, at, lookback, o.DiscoveryInterval/4)
+	failed, ok := errors.AsType[*rules.QueryError](err)
+	if half := len(targets) / 2; ok && !failed.Reason.IsTransient() && half > 0 && *splitsLeft > 0 {
+		*splitsLeft--
+		return append(o.queryVersionsAndSplitIfRefused(targets[:half], at, lookback, splitsLeft), o.queryVersionsAndSplitIfRefused(targets[half:], at, lookback, splitsLeft)...)
+	}
+	if err != nil && o.backgroundTasks.ctx.Err() == nil {
+		o.Logger.Warn("can't look for unannounced versions", "prometheus", targets[0].plan.PrometheusName, "services", len(targets), "first", targets[0].plan.Service, "err", err)
+	}
+	return versions
+}
+
+// submitDiscoveries passes on every new release that no lane of the target explains. The lane ignores repeats.
+func (o *Owner) submitDiscoveries(ctx context.Context, t *discoveryTarget, seen []rules.SeenVersion) {
+	t.history.record(seen, o.laneStatesByID[t.lanes[0]] != nil)
+	for i, v := range t.history.versions {
+		if !v.IsNew || !v.IsRelease() || !rules.IsValidName(v.Label) {
+			continue
+		}
+		found := watcher.Discovery{SeenVersion: v, AllVersions: t.history.versions, Plan: t.plan, IsEnvironmentUnclear: len(t.lanes) > 1}
+		if slices.ContainsFunc(t.lanes, func(id rules.LaneID) bool { h := o.laneStatesByID[id]; return h != nil && h.ExplainsDiscovery(found) }) {
+			t.history.versions[i].IsNew = false
+			continue
+		}
+		_ = o.applyInputAndStartRollback(ctx, t.lanes[0], watcher.LaneInput{Discovery: &found}) // the next round tries again
+	}
+}

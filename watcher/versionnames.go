@@ -1,0 +1,78 @@
+package watcher
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+
+	"github.com/bakewatch/bakewatch/rules"
+)
+
+// VersionLabels says what the metrics call a version, by its announced name. Only queries use labels.
+type VersionLabels map[string]string
+
+func (labels VersionLabels) labelOf(version string) string { return cmp.Or(labels[version], version) }
+
+// isNameOf reports whether the name is a spelling of the version or of its label.
+func (labels VersionLabels) isNameOf(name, version string) bool {
+	// Two digests of one tag are two versions, although both are spelled like the label.
+	return rules.IsSameVersion(name, version) || name != "" && name == labels[version] || labels.isUnlikeLabel(version) && rules.IsSameVersion(name, labels[version])
+}
+
+// isUnlikeLabel reports whether the version has a label that its name doesn't tell.
+func (labels VersionLabels) isUnlikeLabel(version string) bool {
+	return labels[version] != "" && !rules.IsSameVersion(version, labels[version])
+}
+
+// knownVersions returns every version that the lane remembers, once.
+func (l Lane) knownVersions() []string {
+	known := slices.Concat([]string{l.newestDeployedVersion(), l.Ledger.LiveVersion, l.Ledger.ReplacedVersion},
+		l.Ledger.HealthyVersions, l.Ledger.QuarantinedVersions, l.Ledger.ManuallyRevertedVersions)
+	if w := l.OpenWatch; w != nil {
+		known = append(known, w.Deployment.Version, w.Deployment.PreviousVersion, w.RollbackTarget.Version)
+	}
+	for _, past := range l.Ledger.PastWatches {
+		known = append(known, past.Version)
+	}
+	slices.Sort(known)
+	return slices.Compact(withoutVersion(known, ""))
+}
+
+// versionsCalled returns the known versions that a name or a label may stand for.
+func (l Lane) versionsCalled(name string) []string {
+	return slices.DeleteFunc(l.knownVersions(), func(version string) bool { return !l.Ledger.VersionLabels.isNameOf(name, version) })
+}
+
+// AnnouncedName returns the name under which the lane knows a version that a tool or the metrics call otherwise.
+// An unknown or ambiguous name stays as it is.
+func (l Lane) AnnouncedName(name string) string {
+	versions := l.versionsCalled(name)
+	if len(versions) > 1 { // it may have been discovered first
+		versions = slices.DeleteFunc(versions, l.Ledger.IsUnannounced)
+	}
+	if len(versions) != 1 || l.ID.FeatureFlag != "" {
+		return name
+	}
+	return versions[0]
+}
+
+// withAnnouncedNames returns the event with the lane's names for its versions.
+func (l Lane) withAnnouncedNames(d rules.Deployment) rules.Deployment {
+	if l.OpenWatch == nil && l.Ledger.IsUnannounced(l.Ledger.LiveVersion) && rules.IsSameVersion(d.Version, l.Ledger.LiveVersion) {
+		d.PreviousVersion = cmp.Or(d.PreviousVersion, l.Ledger.ReplacedVersion) // this is its first announcement
+	} else {
+		d.Version = l.AnnouncedName(d.Version)
+	}
+	d.PreviousVersion = l.AnnouncedName(d.PreviousVersion)
+	return d
+}
+
+// addVersionLabels also forgets the labels of versions that the lane has forgotten.
+func (l *Lane) addVersionLabels(added VersionLabels) {
+	labels, known := VersionLabels{}, l.knownVersions()
+	maps.Copy(labels, l.Ledger.VersionLabels)
+	maps.Copy(labels, added)
+	maps.DeleteFunc(labels, func(version, label string) bool { return version == label || !slices.Contains(known, version) })
+	l.Ledger.VersionLabels = labels
+	newOpenWatchApplier(func(w *Watch, _ Entry) { w.VersionLabels = labels })(l, Entry{})
+}
