@@ -24,6 +24,14 @@ func parseDeployedName(d rules.Deployment) rules.VersionName {
 
 func companionName(d rules.Deployment) string { return parseDeployedName(d).Image + " " + d.Version }
 
+// companionsThatOutlast keeps other images, because tools announce an unchanged sidecar with every rollout.
+func (l Ledger) companionsThatOutlast(d rules.Deployment) []string {
+	return slices.DeleteFunc(slices.Clone(l.CompanionNames), func(name string) bool {
+		image, version, _ := strings.Cut(name, " ")
+		return image == "" || image == parseDeployedName(d).Image || rules.IsSameVersion(version, d.Version)
+	})
+}
+
 // nameRank says how likely an event names the service's own version.
 type nameRank int
 
@@ -85,7 +93,7 @@ func (l Lane) newCompanionEventEntry(d rules.Deployment, in LaneInput) (Entry, b
 	case d.Version == w.Deployment.PreviousVersion && rankDeployedName(w.Deployment) != rankHash:
 		e := l.newWatchEndOnDeploymentCancelEntry(in)
 		e.Text = fmt.Sprintf("%s is another container's version. The service stays at %s.", w.Deployment.Version, d.Version)
-		e.Ledger.CompanionNames = []string{companionName(w.Deployment)}
+		e.Ledger.CompanionNames = withVersionLast(e.Ledger.CompanionNames, companionName(w.Deployment))
 		return e, true
 	}
 	return l.newRenamingStepEntry(d, in), d.Version != w.Deployment.PreviousVersion

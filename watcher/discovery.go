@@ -71,10 +71,9 @@ func (l Lane) newDiscoveredWatchEntry(found Discovery, in LaneInput) Entry {
 		rules.PowerLimitPolicy{Name: rules.UnannouncedPolicyName, Environments: []string{d.Environment}, MaxPower: rules.PowerAsk})
 	e := l.newWatchOpenedEntry(d, &plan, in)
 	e.DiscoveredVersion, e.Ledger.UnannouncedVersions = d.Version, withVersionLast(e.Ledger.UnannouncedVersions, d.Version)
-	if !l.Ledger.wasDiscovered(d.Version) {
-		return e
+	if l.Ledger.wasDiscovered(d.Version) {
+		e.StepReachedAt = in.Now // it has waited for another watch, and still gets a whole bake
 	}
-	e.StepReachedAt = in.Now // it has waited for another watch, and still gets a whole bake
 	return e
 }
 

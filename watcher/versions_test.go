@@ -83,23 +83,44 @@ func TestRollbackUsesAnnouncedNamesAndIsVerifiedWithLabels(t *testing.T) {
 	l.announceFinished("v1.5.0")
 	l.submitVerdicts(rules.VerdictBreached)
 	l.endRollback(actions.ResultDone)
-	assertEntryLabelsOfSteps(t, l.OpenWatch.RollbackIntent.Subject.TargetVersion, someDigest, l.OpenWatch.CurrentlyJudgedDeployment().Version, "1.4.0",
-		l.AnnouncedName("1.4.0"), someDigest)
-	assertEntryLabelsOfSteps(t, l.submitVerdicts(rules.VerdictHealthy), "verified rolled-back", l.discoverLastLabel("1.4.0"), "")
+	assertEntryLabelsOfSteps(t,
+		"target", l.OpenWatch.RollbackIntent.Subject.TargetVersion, someDigest,
+		"its label", l.OpenWatch.CurrentlyJudgedDeployment().Version, "1.4.0",
+		"the executor's answer", l.AnnouncedName("1.4.0"), someDigest)
+	assertEntryLabelsOfSteps(t,
+		"recovery", l.submitVerdicts(rules.VerdictHealthy), "verified rolled-back",
+		"the target appears", l.discoverLastLabel("1.4.0"), "")
 }
 
 func TestInferredLabelIsWithdrawnIfAnotherAppearsRightAfterIt(t *testing.T) {
 	l := newLaneWithDiscovery(t)
 	l.announceFinished(someDigest)
-	assertEntryLabelsOfSteps(t, l.showNewLabels("1.4.0"), "", l.discoverLastLabel("1.4.0"), "", l.advanceClock(time.Minute).showNewLabels("1.4.0"), "version-matched",
-		l.showNewLabels("1.4.0", "1.5.0"), "version-matched", l.OpenWatch.CurrentlyJudgedDeployment().Version, someDigest)
+	assertEntryLabelsOfSteps(t,
+		"too early", l.showNewLabels("1.4.0"), "",
+		"no discovery", l.discoverLastLabel("1.4.0"), "",
+		"one label", l.advanceClock(time.Minute).showNewLabels("1.4.0"), "version-matched",
+		"two labels", l.showNewLabels("1.4.0", "1.5.0"), "version-matched",
+		"queried", l.OpenWatch.CurrentlyJudgedDeployment().Version, someDigest)
 }
 
 func TestDiscoveredVersionIsAskedAboutUntilItsEventJoins(t *testing.T) {
 	l := newLaneWithDiscovery(t)
-	assertEntryLabelsOfSteps(t, l.discoverLastLabel("1.4.0"), "opened", l.announceFinished("envoy:1.29"), "step", l.submitVerdicts(rules.VerdictBreached), "ruled",
-		l.discoverLastLabel("1.4.0", "1.5.0"), "discovered", l.discoverLastLabel("1.4.0", "1.5.0"), "",
-		l.announceFinished("v1.4.0"), "step", l.submitVerdicts(rules.VerdictBreached), "decided intended")
+	assertEntryLabelsOfSteps(t,
+		"discovery", l.discoverLastLabel("1.4.0"), "opened",
+		"sidecar", l.announceFinished("envoy:1.29"), "step",
+		"breach", l.submitVerdicts(rules.VerdictBreached), "ruled",
+		"next version", l.discoverLastLabel("1.4.0", "1.5.0"), "discovered",
+		"again", l.discoverLastLabel("1.4.0", "1.5.0"), "",
+		"event", l.announceFinished("v1.4.0"), "step",
+		"still breached", l.submitVerdicts(rules.VerdictBreached), "decided intended")
+}
+
+func TestKnownSidecarNeverReplacesAWatch(t *testing.T) {
+	l := newLaneWithDiscovery(t)
+	assertEntryLabelsOfSteps(t,
+		"only the sidecar is new", l.announceFinished("envoy:1.29")+" "+l.announceFinished("checkout:1.3.0"), "opened cancelled",
+		"release", l.announceFinished("checkout:1.4.0"), "opened",
+		"sidecar, much later", l.advanceClock(5*time.Minute).announceFinished("envoy:1.29"), "")
 }
 
 func TestEventsLabelsAndDiscoveriesAreSafeInAnyOrder(t *testing.T) {
