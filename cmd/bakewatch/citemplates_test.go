@@ -1,0 +1,113 @@
+package main
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+	"testing/synctest"
+
+	"go.yaml.in/yaml/v2"
+
+	"github.com/bakewatch/bakewatch/watcher"
+)
+
+var ciInputPattern = regexp.MustCompile(`\$(?:\{\{|\[\[) inputs\.([a-z-]+) (?:\}\}|\]\])`)
+
+// newCITemplateCommand returns a template's script as its CI system runs it.
+func newCITemplateCommand(t *testing.T, file string, inputs map[string]string) *exec.Cmd {
+	t.Helper()
+	type job struct {
+		Steps []struct {
+			Env map[string]string
+			Run string
+		}
+		Variables map[string]string
+		Script    []string
+	}
+	var template struct {
+		GitHub job `yaml:"runs"`
+		GitLab job `yaml:"bakewatch $[[ inputs.after ]]"`
+	}
+	text, err := os.ReadFile(filepath.Join(repositoryRoot, "docs", "ci", file))
+	if err := errors.Join(err, yaml.Unmarshal(bytes.Replace(text, []byte("\n---"), nil, 1), &template)); err != nil {
+		t.Fatal(err)
+	}
+	shell, script, variables := "sh", strings.Join(template.GitLab.Script, "\n"), template.GitLab.Variables
+	for _, step := range template.GitHub.Steps {
+		shell, script, variables = "bash", step.Run, step.Env
+	}
+	if _, err := exec.LookPath(shell); err != nil {
+		t.Skip(err)
+	}
+	fillIn := func(text string) string {
+		return ciInputPattern.ReplaceAllStringFunc(text, func(input string) string { return inputs[ciInputPattern.FindStringSubmatch(input)[1]] })
+	}
+	cmd := exec.CommandContext(t.Context(), shell, "-ec", fillIn(script))
+	cmd.Dir, cmd.Env = t.TempDir(), append(os.Environ(), "GITHUB_OUTPUT=output", "GITHUB_ACTOR=dependabot[bot]", "GITHUB_SERVER_URL=https://ci.example", "CI_PIPELINE_URL=https://ci.example/1")
+	for name, value := range variables {
+		cmd.Env = append(cmd.Env, name+"="+fillIn(value))
+	}
+	return cmd
+}
+
+func TestCITemplatesAnnounceWaitAndFailOnARollback(t *testing.T) {
+	for name, test := range map[string]struct {
+		version, wait string
+		outcome       watcher.WatchOutcome
+		succeeds      bool
+		says          string
+	}{
+		"passed":               {"2.4.0", "true", watcher.OutcomePassed, true, "passed"},
+		"kept":                 {"2.4.0", "true", watcher.OutcomeKeptByVotes, true, "by vote"},
+		"rolled back":          {"2.4.0", "true", watcher.OutcomeRolledBack, false, "was rolled back"},
+		"without waiting":      {"2.4.0", "false", watcher.OutcomeRolledBack, true, ""},
+		"a command as version": {"$(echo 2.4.0)", "false", watcher.OutcomePassed, false, "nothing was sent"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			d := startFakeDaemon(t)
+			d.beforeShowWatch = func(desk *fakeDesk, _ int) error {
+				stream, _ := d.natsConn.JetStream().Stream(t.Context(), "DEPLOYMENTS")
+				event, err := stream.GetLastMsgForSubject(t.Context(), "deployments.production.checkout")
+				if err != nil {
+					return err
+				}
+				desk.watches = []watcher.WatchView{newEndedTestWatch(test.outcome)}
+				return json.Unmarshal(event.Data, &struct{ ID *string }{&desk.watches[0].EventID})
+			}
+			for _, file := range []string{"action.yml", "gitlab-ci.yml"} {
+				cmd := newCITemplateCommand(t, file, map[string]string{"service": "checkout", "environment": "production", "timeout": "1m", "version": test.version, "wait": test.wait})
+				cmd.Env = append(cmd.Env, "BAKEWATCH_STORE="+d.storeDir)
+				if out, err := cmd.CombinedOutput(); (err == nil) != test.succeeds || !strings.Contains(string(out), test.says) {
+					t.Errorf("%s: %v: %s", file, err, out)
+				}
+			}
+		})
+	}
+}
+
+func TestWaitIsNeverSilentForAMinute(t *testing.T) {
+	for _, every := range []string{"2s", "25s", "1h"} {
+		for says, failure := range map[string]error{"25m left. latency healthy": nil, "Still no answer": errors.New("no responders")} {
+			synctest.Test(t, func(t *testing.T) {
+				b := newCLITest(t)
+				b.fakeDesk.watches = []watcher.WatchView{newBakingTestWatch()}
+				b.fakeDesk.beforeShowWatch = func(_ *fakeDesk, request int) error {
+					if request == 1 {
+						return nil
+					}
+					return failure
+				}
+				b.runAndExpectExitCode(3, "wait", "checkout", "--timeout", "10m", "--grace", "1h", "--every", every)
+				if lines := strings.Count(b.stderr.String(), says); lines < 11 || lines > 21 {
+					t.Errorf("every %s: %d lines in 10m:\n%s", every, lines, &b.stderr)
+				}
+			})
+		}
+	}
+}
