@@ -5,6 +5,7 @@ import (
 
 	"github.com/bakewatch/bakewatch/configs/internal/strict"
 	"github.com/bakewatch/bakewatch/rules"
+	"github.com/bakewatch/bakewatch/rules/eventsource"
 )
 
 // DaemonConfig is the checked daemon's file, bakewatch.toml. Its paths are absolute or relative to
@@ -35,10 +36,12 @@ type DaemonConfig struct {
 	PolicySectionDecodedElsewhere   decodedElsewhere                   `toml:"policy" doc:"Limits that plans can't exceed."`
 	AssignSectionDecodedElsewhere   decodedElsewhere                   `toml:"assign" doc:"Tiers and labels that plans can't change."`
 
+	EventsSectionDecodedElsewhere   decodedElsewhere `toml:"events" doc:"Where the events of your tools arrive and how they are read, by name."`
 	ChannelSectionDecodedElsewhere  decodedElsewhere `toml:"channel" doc:"Where messages go, by name."`
 	ExecutorSectionDecodedElsewhere decodedElsewhere `toml:"executor" doc:"What runs rollbacks, by name."`
 	PresetSectionDecodedElsewhere   decodedElsewhere `toml:"preset" doc:"Your own presets, by name."`
 
+	Events            eventsource.Catalog                `toml:"-"`
 	PrometheusServers map[string]PrometheusServerConfig  `toml:"-"`
 	Channels          map[string]ChannelOrExecutorConfig `toml:"-"`
 	Executors         map[string]ChannelOrExecutorConfig `toml:"-"`

@@ -71,6 +71,7 @@ func (d *DaemonConfig) loadSections(root strict.Table, c ComponentCatalog) {
 	d.loadCalendarSections(root)
 	d.loadAssignSections(root)
 	d.loadPolicySections(root)
+	d.loadEventSourceSections(root)
 	d.checkEventSigners(root.Subtable("trust").WithSectionName("trust"))
 	if hasNoNotificationChannels(d.ChannelsForMessagesWithoutPlan) {
 		d.ChannelsForMessagesWithoutPlan = rules.NotificationChannels{ChatChannels: []string{LogChannelName}}

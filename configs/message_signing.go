@@ -3,11 +3,13 @@ package configs
 import (
 	"fmt"
 	"regexp"
+	"slices"
 
 	"github.com/nats-io/nkeys"
 
 	"github.com/bakewatch/bakewatch/configs/internal/strict"
 	"github.com/bakewatch/bakewatch/rules"
+	"github.com/bakewatch/bakewatch/rules/eventsource"
 )
 
 // SignatureRequirements has the keys of [trust]: whether messages must be signed, and who can announce deployments.
@@ -42,7 +44,7 @@ func (d *DaemonConfig) checkEventSigners(t strict.Table) {
 		}
 	}
 	switch {
-	case d.SignatureRequirements.RequiresSignatures() && len(known) == 0:
+	case d.SignatureRequirements.RequiresSignatures() && len(known) == 0 && !slices.ContainsFunc(d.Events.Sources, (*eventsource.Source).HasSecret):
 		t.AddError("required", "required = true needs an announcer, or no one can announce deployments",
 			"add [trust.announcer.NAME] with services and nkeys, which `bakewatch key new` creates")
 	case !d.SignatureRequirements.RequiresSignatures() && len(known) > 0:
@@ -57,12 +59,16 @@ func checkEventSigner(t strict.Table, a rules.TrustedEventSigner) {
 	if len(a.Services) == 0 {
 		t.AddError("services", "services is required", `add services = ["checkout", "shop-*"], or ["*"] for all`)
 	}
-	for i, service := range a.Services {
+	checkAnnouncedNames(t, a.Services, a.Environments)
+}
+
+func checkAnnouncedNames(t strict.Table, services, environments []string) {
+	for i, service := range services {
 		if !serviceOrPrefixPattern.MatchString(service) {
 			t.AddError(fmt.Sprintf("services.%d", i), fmt.Sprintf("services: %q is not a valid name", strict.ShortenText(service)), validNameHint+", and * only at the end")
 		}
 	}
-	for i, environment := range a.Environments {
+	for i, environment := range environments {
 		if !isValidName(environment) {
 			t.AddError(fmt.Sprintf("environments.%d", i), fmt.Sprintf("environments: %q is not a valid name", strict.ShortenText(environment)), validNameHint)
 		}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/bakewatch/bakewatch/configs/internal/strict"
 	"github.com/bakewatch/bakewatch/rules"
+	"github.com/bakewatch/bakewatch/rules/eventsource"
 )
 
 // GenerateConfigReferencePage returns docs/plan-reference.md, which documents every key of a plan and of
@@ -40,6 +41,7 @@ func (r *referencePageWriter) writeDaemonConfigPart(c ComponentCatalog) {
 	for _, kind := range c.OnCallProviderKinds {
 		r.writeSection(fmt.Sprintf("### `[schedule.%s]`", kind.Name), fmt.Sprintf("For groups with `schedule = \"%s:ID\"`.", kind.Name), kind.NewDefaultOptions())
 	}
+	r.writeSection("### `[events.NAME]`", "A source of [events](events.md).", &eventsource.Source{})
 	r.writeSection("### `[calendar.NAME]`", "A calendar is on if every key that is set has a matching value.", pointerTo(calendarSectionDefaults()))
 	r.writeSection("### `[[policy]]`", "All policies that match apply. Matchers that aren't set match everything.", &rules.PowerLimitPolicy{})
 	r.writeSection("### `[[assign]]`", "Later ones win. Matchers that aren't set match everything.", &tierAndLabelAssignment{})

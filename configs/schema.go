@@ -6,6 +6,7 @@ import (
 
 	"github.com/bakewatch/bakewatch/configs/internal/strict"
 	"github.com/bakewatch/bakewatch/rules"
+	"github.com/bakewatch/bakewatch/rules/eventsource"
 )
 
 const jsonSchemaVersionURL = "https://json-schema.org/draft/2020-12/schema"
@@ -34,6 +35,7 @@ func DaemonConfigJSONSchema(c ComponentCatalog) ([]byte, error) {
 		http["oidc"] = copySchemaDescription(http["oidc"], strict.GenerateSchema(c.NewOIDCOptions()))
 	}
 	properties["preset"] = namedTablesSchema(properties["preset"], strict.GenerateSchema(&instrumentationPreset{}))
+	properties["events"] = namedTablesSchema(properties["events"], strict.GenerateSchema(&eventsource.Source{}))
 	properties["calendar"] = namedTablesSchema(properties["calendar"], strict.GenerateSchema(pointerTo(calendarSectionDefaults())))
 	policy := schemaWithRequiredKeys(strict.GenerateSchema(&rules.PowerLimitPolicy{}), "most")
 	schemaProperties(policy)["most"].(strict.JSONSchemaMap)["enum"] = append([]string{rules.PowerNone.String()}, rules.PowerNone.ValidValues()...) //nolint:forcetypeassert // every property is one

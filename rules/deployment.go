@@ -71,6 +71,10 @@ type Deployment struct {
 	Links            map[string]string  `json:"links,omitempty"`
 	Notes            string             `json:"notes,omitempty"`
 
+	// FailureStatus is the tool's word, such as "failed", if the step is cancelled only because of it.
+	// That doesn't say that the version is gone: a later job may have failed.
+	FailureStatus string `json:"failure_status,omitempty"`
+
 	// These are only for reports.
 	PlannedAt   time.Time `json:"planned_at,omitzero"`   // when the version should go live
 	CommittedAt time.Time `json:"committed_at,omitzero"` // when the change was committed

@@ -16,7 +16,8 @@ type TrustedEventSigner struct {
 	Environments []string `toml:"environments" json:"environments,omitempty" doc:"Environments it may announce. Default: all."`
 }
 
-func (s TrustedEventSigner) maySign(service, environment string) bool {
+// MayAnnounce reports whether the signer has permission for the service in the environment.
+func (s TrustedEventSigner) MayAnnounce(service, environment string) bool {
 	return slices.ContainsFunc(s.Services, func(pattern string) bool { return matchesTrailingWildcard(service, pattern) }) &&
 		(len(s.Environments) == 0 || slices.Contains(s.Environments, environment))
 }
@@ -42,7 +43,7 @@ func (s TrustedEventSigners) FindAuthorizedSigner(nkey string, d Deployment) (na
 		if !slices.Contains(s[name].NKeys, nkey) {
 			continue
 		}
-		if s[name].maySign(d.Service, d.Environment) {
+		if s[name].MayAnnounce(d.Service, d.Environment) {
 			return name, nil
 		}
 		known = name

@@ -2,20 +2,12 @@ package events
 
 import (
 	"cmp"
-	"crypto/sha256"
-	"encoding/hex"
-	"encoding/json"
 	"errors"
 	"maps"
 	"mime"
 	"net/url"
 	"slices"
 	"strings"
-
-	"github.com/cloudevents/sdk-go/v2/event"
-	"github.com/cloudevents/sdk-go/v2/types"
-
-	"github.com/bakewatch/bakewatch/rules"
 )
 
 // CloudEventHeadersByLowerCaseName returns the content type and the ce- headers by their lower-case names.
@@ -57,104 +49,59 @@ func isStructuredContentType(contentType string) (bool, error) {
 	return true, nil
 }
 
-func isStructuredCloudEvent(body map[string]json.RawMessage) bool {
-	_, version := body["specversion"]
-	_, kind := body["type"]
-	return version && kind
-}
-
-// parseBinaryCloudEvent reads a CloudEvent with its attributes in percent-encoded headers.
-func parseBinaryCloudEvent(headers map[string]string, in Message) (rules.Deployment, error) {
-	e, err := newCloudEventFromAttributes(func(key string) string {
-		value := headers["ce-"+key]
-		if decoded, err := url.PathUnescape(value); err == nil {
-			return decoded
-		}
-		return value
-	})
+// unwrapCloudEvent returns the data and attributes of a CloudEvent, or the body of another message.
+// The content type of a structured CloudEvent wins over ce- headers, which may repeat its attributes.
+func unwrapCloudEvent(in Message) (payload, error) {
+	headers, err := CloudEventHeadersByLowerCaseName(in.Headers)
 	if err != nil {
-		return rules.Deployment{}, err
+		return payload{}, err
 	}
-	return parseCloudEventData(e, in.Data, in.Subject)
-}
-
-// parseStructuredCloudEvent reads a CloudEvent with its attributes in the body.
-func parseStructuredCloudEvent(body map[string]json.RawMessage, in Message) (rules.Deployment, error) {
-	f := newFieldReader(body, "")
-	e, err := newCloudEventFromAttributes(func(key string) string { return f.readText(key, multilineConstraint) })
+	structured, err := isStructuredContentType(headers["content-type"])
+	if err != nil {
+		return payload{}, err
+	}
+	if _, binary := headers["ce-specversion"]; binary && !structured {
+		return newCloudEventPayload(attributesFromHeaders(headers), in.Data)
+	}
+	body, err := parseJSONObject(in.Data, "")
+	if err != nil || !structured && (body["specversion"] == nil || body["type"] == nil) {
+		return payload{data: in.Data, body: body}, err
+	}
+	f, attributes := newFieldReader(body), map[string]string{}
 	var data []byte
 	if !f.takeAndDecodeField("data_base64", "base64 in a string", &data) {
 		data, _ = f.takeField("data")
 	}
-	if err := cmp.Or(f.firstError(), err); err != nil {
-		return rules.Deployment{}, err
+	for name, value := range f.unreadFields {
+		attributes[name] = textOf(value)
 	}
-	return parseCloudEventData(e, data, in.Subject)
+	p, err := newCloudEventPayload(attributes, data)
+	return p, cmp.Or(f.firstError(), err)
 }
 
-// newCloudEventFromAttributes returns a valid CloudEvent with these attributes and without data.
-func newCloudEventFromAttributes(attribute func(string) string) (event.Event, error) {
-	if version := attribute("specversion"); version != event.CloudEventsVersionV1 {
-		return event.Event{}, newInvalidEventError("specversion", "use CloudEvents 1.0", "%s is not supported", quoteValue(version))
-	}
-	e := event.New(event.CloudEventsVersionV1)
-	e.SetID(attribute("id"))
-	e.SetSource(attribute("source"))
-	e.SetType(attribute("type"))
-	if at := attribute("time"); at != "" {
-		parsed, err := types.ParseTime(at)
-		if err != nil {
-			return event.Event{}, newInvalidEventError("time", timestampHint, "%s is not a valid time", quoteValue(at))
+func attributesFromHeaders(headers map[string]string) map[string]string {
+	attributes := map[string]string{}
+	for header, value := range headers {
+		if name, ok := strings.CutPrefix(header, "ce-"); ok {
+			decoded, _ := url.PathUnescape(value) // not all senders encode
+			attributes[name] = cmp.Or(decoded, value)
 		}
-		e.SetTime(parsed)
 	}
-	if err := e.Validate(); err != nil {
-		return event.Event{}, newInvalidCloudEventError(err)
-	}
-	return e, nil
+	return attributes
 }
 
-// parseCloudEventData reads a CloudEvent's data: a CDEvent, if its type says so, or a
-// native event. A native event without an id, time or source gets the CloudEvent's.
-func parseCloudEventData(e event.Event, data []byte, subject string) (rules.Deployment, error) {
+func newCloudEventPayload(attributes map[string]string, data []byte) (payload, error) {
+	if version := attributes["specversion"]; version != "1.0" {
+		return payload{}, newInvalidEventError("specversion", "use CloudEvents 1.0", "%s is not supported", quoteValue(version))
+	}
+	for _, name := range []string{"id", "source", "type"} {
+		if strings.TrimSpace(attributes[name]) == "" {
+			return payload{}, newInvalidEventError("", "", "not a valid CloudEvent: %s is missing", name)
+		}
+	}
 	body, err := parseJSONObject(data, "data.")
-	if err != nil {
-		var invalid *InvalidEventError
-		if errors.As(err, &invalid) && invalid.Field == "" {
-			invalid.Field = "data"
-		}
-		return rules.Deployment{}, err
+	if invalid, ok := errors.AsType[*InvalidEventError](err); ok {
+		invalid.Field = cmp.Or(invalid.Field, "data")
 	}
-	if strings.HasPrefix(e.Type(), cdEventTypePrefix) {
-		if inner := readCDEventType(body["context"]); inner != e.Type() {
-			return rules.Deployment{}, newInvalidEventError("data.context.type", "put the whole CDEvent into data", "%s differs from the CloudEvent's type %s", quoteValue(inner), quoteValue(e.Type()))
-		}
-		return parseCDEvent(body, "data.", subject)
-	}
-	if !longLineConstraint.matches(e.Source()) {
-		return rules.Deployment{}, newInvalidEventError("source", longLineConstraint.hint, "%s is invalid", quoteValue(e.Source()))
-	}
-	d, err := parseNativeEvent(newFieldReader(body, "data."))
-	d.EventID = cmp.Or(d.EventID, normalizeEventID(e.Source(), e.ID()))
-	d.EventSource = cmp.Or(d.EventSource, e.Source())
-	if d.OccurredAt.IsZero() && !e.Time().IsZero() {
-		d.OccurredAt = e.Time().UTC()
-	}
-	return d, err
-}
-
-// normalizeEventID returns the event's id if it is a valid name, or a hash of id and source.
-func normalizeEventID(source, id string) string {
-	if eventIDConstraint.matches(id) {
-		return id
-	}
-	sum := sha256.Sum256([]byte(source + "\x00" + id))
-	return "sha256:" + hex.EncodeToString(sum[:16])
-}
-
-// newInvalidCloudEventError puts the SDK's errors, which come in random order, on one line.
-func newInvalidCloudEventError(err error) error {
-	lines := strings.FieldsFunc(err.Error(), func(r rune) bool { return r == '\n' || r == '\r' })
-	slices.Sort(lines)
-	return newInvalidEventError("", "", "not a valid CloudEvent: %s", strings.Join(lines, ", "))
+	return payload{data: data, body: body, cloudEvent: attributes}, err
 }

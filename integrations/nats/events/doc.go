@@ -5,6 +5,6 @@
 // encoding, names and times of every message, so that all values are short and printable.
 // They still come from outside: never use them as PromQL, shell code, URLs or HTML.
 //
-// Start reading at Parse (message.go), which detects a message's format. native.go,
-// cdevent.go and cloudevent.go each read one format.
+// Start reading at Reader.Read (reader.go). It translates the payloads of tools into native events
+// (translation.go) with the expressions of configs/events.toml and [events.NAME].
 package events

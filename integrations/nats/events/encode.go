@@ -10,7 +10,7 @@ import (
 )
 
 // Encode returns the native event for a deployment and the subject to publish it to.
-// It fails with an *InvalidEventError if Parse would, except that it doesn't check the time.
+// It fails with an *InvalidEventError if Reader.Read would, except that it doesn't check the time.
 func Encode(d rules.Deployment) (subject string, data []byte, err error) {
 	if err := checkRequiredFields(d); err != nil {
 		return "", nil, err
@@ -19,7 +19,7 @@ func Encode(d rules.Deployment) (subject string, data []byte, err error) {
 		return "", nil, err
 	}
 	subject = SubjectFor(d)
-	if _, err := parseWithoutTimeCheck(Message{Subject: subject, Data: data}); err != nil {
+	if _, err := (Reader{}).readWithoutTimeCheck(Message{Subject: subject, Data: data}); err != nil {
 		return "", nil, err
 	}
 	return subject, data, nil

@@ -5,8 +5,6 @@ import (
 	"fmt"
 	"strings"
 	"unicode"
-
-	"github.com/bakewatch/bakewatch/rules"
 )
 
 // InvalidEventError tells the sender of a message what is wrong with it and how to fix it.
@@ -15,6 +13,10 @@ type InvalidEventError struct {
 	Field   string // such as "labels.pci", "context.type" or "header ce-id"; empty: the whole event
 	Problem string
 	Hint    string // what to write instead, or empty
+
+	SourceName  string // of the [events.NAME], or empty
+	Rule        string // the expression that gave the field, or empty
+	IsForbidden bool   // the event is valid, but its source may not announce it
 }
 
 // Error returns one short line, such as `version: must be a string, not a number`.
@@ -23,17 +25,26 @@ func (e *InvalidEventError) Error() string {
 	if e.Hint != "" {
 		text += "; " + e.Hint
 	}
+	if e.Rule != "" {
+		text += " (from " + e.Rule + ")"
+	}
+	if e.SourceName != "" {
+		text = "[events." + e.SourceName + "] " + text
+	}
 	return text
 }
 
 // NothingToWatchError says that a message is valid, but doesn't start or end a watch. It is
 // acknowledged and doesn't become a dead letter.
 type NothingToWatchError struct {
-	Deployment rules.Deployment // at least one required field is empty
-	Reason     string
+	Reason string
 }
 
 func (e *NothingToWatchError) Error() string { return "nothing to watch: " + e.Reason }
+
+func newNothingToWatchError(format string, args ...any) error {
+	return &NothingToWatchError{Reason: sanitizeAndTruncateText(fmt.Sprintf(format, args...), 300)}
+}
 
 // newInvalidEventError formats the problem. It shortens all texts and removes control
 // characters, because they may contain values from the message and end up in a header.

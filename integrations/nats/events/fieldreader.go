@@ -14,20 +14,19 @@ import (
 // fieldReader reads the fields of a JSON object, each once. It keeps the first error and
 // goes on, so that callers check for errors only at the end. Null and "" count as absent.
 type fieldReader struct {
-	pathPrefix       string // of field names in errors: "", "data.", "context."
 	unreadFields     map[string]json.RawMessage
-	sharedFirstError *error // the first error of this object and those inside it
+	sharedFirstError *error
 }
 
-func newFieldReader(object map[string]json.RawMessage, path string) fieldReader {
-	return fieldReader{pathPrefix: path, unreadFields: maps.Clone(object), sharedFirstError: new(error)}
+func newFieldReader(object map[string]json.RawMessage) fieldReader {
+	return fieldReader{unreadFields: maps.Clone(object), sharedFirstError: new(error)}
 }
 
 func (f fieldReader) firstError() error { return *f.sharedFirstError }
 
 func (f fieldReader) recordFirstError(key, hint, format string, args ...any) {
 	if *f.sharedFirstError == nil {
-		*f.sharedFirstError = newInvalidEventError(f.pathPrefix+key, hint, format, args...)
+		*f.sharedFirstError = newInvalidEventError(key, hint, format, args...)
 	}
 }
 
@@ -163,13 +162,6 @@ func (f fieldReader) readLines(key string, maxCount int, constraint textConstrai
 		}
 	}
 	return lines
-}
-
-// readObject returns a reader for the object in a field. If it is absent, so are its fields.
-func (f fieldReader) readObject(key string) fieldReader {
-	inner := fieldReader{pathPrefix: f.pathPrefix + key + ".", sharedFirstError: f.sharedFirstError}
-	f.takeAndDecodeField(key, "an object", &inner.unreadFields)
-	return inner
 }
 
 // readEnum reads a string that must be one of the allowed values.

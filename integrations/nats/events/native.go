@@ -19,22 +19,13 @@ const (
 )
 
 // parseNativeEvent reads an event in Bakewatch's own format, configs/deployment.schema.json.
-func parseNativeEvent(f fieldReader) (rules.Deployment, error) {
+// The service and the environment must match names.
+func parseNativeEvent(f fieldReader, names textConstraint) (rules.Deployment, error) {
 	d := rules.Deployment{EventID: f.readText("id", eventIDConstraint), OccurredAt: f.readTime("at"), EventSource: f.readText("source", longLineConstraint)}
-	readDeploymentFields(f, &d)
-	d.Step = cmp.Or(d.Step, rules.DeploymentFinished)
-	if len(f.unreadFields) > 0 {
-		d.UnknownFieldsByName = f.unreadFields
-	}
-	return d, f.firstError()
-}
-
-// readDeploymentFields reads the fields that a native event and the customData of a CDEvent share.
-func readDeploymentFields(f fieldReader, d *rules.Deployment) {
-	d.Service = f.readText("service", nameConstraint)
-	d.Environment = f.readText("environment", nameConstraint)
+	d.Service = f.readText("service", names)
+	d.Environment = f.readText("environment", names)
 	d.Version = f.readText("version", nameConstraint)
-	d.Step = readEnum(f, "step", rules.AllDeploymentSteps())
+	d.Step = cmp.Or(readEnum(f, "step", rules.AllDeploymentSteps()), rules.DeploymentFinished)
 	d.Strategy = readEnum(f, "strategy", rules.AllDeploymentStrategies())
 	d.StageName = f.readText("stage", stageNameConstraint)
 	d.Slot = f.readText("slot", nameConstraint)
@@ -56,6 +47,10 @@ func readDeploymentFields(f fieldReader, d *rules.Deployment) {
 	d.PlannedAt = dropAbsurdTime(f.readTime("planned_at"))
 	d.CommittedAt = dropAbsurdTime(f.readTime("committed_at"))
 	d.KnownIssues = f.readLines("known_issues", maxKnownIssues, longLineConstraint)
+	if len(f.unreadFields) > 0 {
+		d.UnknownFieldsByName = f.unreadFields
+	}
+	return d, f.firstError()
 }
 
 // dropAbsurdTime drops placeholders such as 1970 and 9999. In UTC, the latter may have a year that the journal can't store.

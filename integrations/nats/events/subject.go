@@ -10,7 +10,7 @@ import (
 const (
 	nativeSubjectPrefix     = "deployments."
 	nativeSubjectSyntaxText = "deployments.<environment>.<service>"
-	cdEventServicePrefix    = "dev.cdevents.service."
+	cdEventSubjectPrefix    = "dev.cdevents."
 )
 
 // completeAndCheckFromSubject completes the deployment from a native subject. If the body names

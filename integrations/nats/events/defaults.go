@@ -1,0 +1,72 @@
+package events
+
+import (
+	"cmp"
+	"crypto/sha256"
+	"encoding/hex"
+	"strings"
+
+	"github.com/bakewatch/bakewatch/rules"
+)
+
+// defaultEnvironment is also that of bakewatch announce.
+const defaultEnvironment = "production"
+
+// readFields checks the fields, and completes them from the subject and the source.
+func (t *translation) readFields() (rules.Deployment, error) {
+	names := nameConstraint
+	if t.reading != nativeReading || t.source != noSource {
+		if err := t.evaluateFields(); err != nil {
+			return rules.Deployment{}, err
+		}
+		t.ensureValidID()
+		names = longLineConstraint // until aliases are resolved
+	}
+	d, err := parseNativeEvent(newFieldReader(t.fields), names)
+	if err != nil {
+		return d, err
+	}
+	if err := completeAndCheckFromSubject(&d, t.subject); err != nil {
+		return d, err
+	}
+	if strings.HasPrefix(t.subject, nativeSubjectPrefix) {
+		t.origins["service"], t.origins["environment"] = "the subject", "the subject"
+	}
+	t.completeFromSource(&d)
+	d.UnknownFieldsByName = dropLargestUnknownFields(d.UnknownFieldsByName)
+	return d, checkRequiredFields(d)
+}
+
+// ensureValidID replaces a missing or unusable ID by a hash, so that a repeated event has the same one.
+func (t *translation) ensureValidID() {
+	content := t.data
+	switch id := textOf(t.fields["id"]); {
+	case eventIDConstraint.matches(id):
+		return
+	case id != "":
+		content = []byte(textOf(t.fields["source"]) + "\x00" + id)
+	case t.cloudEvent != nil:
+		content, t.origins["id"] = []byte(t.cloudEvent["source"]+"\x00"+t.cloudEvent["id"]), "the CloudEvent's source and id"
+	default:
+		t.origins["id"] = "the body"
+	}
+	sum := sha256.Sum256(content)
+	t.setField("id", "sha256:"+hex.EncodeToString(sum[:16]), "a hash of "+t.origins["id"])
+}
+
+func (t *translation) completeFromSource(d *rules.Deployment) {
+	s := t.source
+	if d.Service == "" && s.Service == "" && len(s.Services) == 1 && rules.IsValidName(s.Services[0]) {
+		d.Service, t.origins["service"] = s.Services[0], "the source's services"
+	}
+	switch {
+	case d.Environment != "" || s.Environment != "" || s == noSource:
+	case len(s.Environments) == 1:
+		d.Environment, t.origins["environment"] = s.Environments[0], "the source's environments"
+	case len(s.Environments) == 0:
+		d.Environment, t.origins["environment"] = defaultEnvironment, "the default"
+	}
+	if d.EventSource == "" {
+		d.EventSource, t.origins["source"] = cmp.Or(s.Name, t.subject, t.reading.Name), "where it arrived"
+	}
+}

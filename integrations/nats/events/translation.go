@@ -1,0 +1,158 @@
+package events
+
+import (
+	"cmp"
+	"encoding/json"
+	"maps"
+	"strings"
+
+	"github.com/bakewatch/bakewatch/rules"
+	"github.com/bakewatch/bakewatch/rules/eventsource"
+)
+
+var (
+	noSource      = &eventsource.Source{}
+	noReading     = &eventsource.Reading{}
+	nativeReading = &eventsource.Reading{Name: "native", NamesMustMatchSubject: true}
+)
+
+// translation turns one payload into the fields of a native event, so that the same checks apply to all tools.
+type translation struct {
+	payload
+	source   *eventsource.Source
+	reading  *eventsource.Reading
+	statuses eventsource.StatusWords
+	fields   map[string]json.RawMessage
+	origins  map[string]string
+}
+
+func newTranslation(c eventsource.Catalog, source *eventsource.Source, in Message, origins map[string]string) (*translation, error) {
+	p, err := parsePayload(in)
+	if err != nil {
+		return nil, err
+	}
+	t := &translation{payload: p, source: source, reading: chooseReading(c, source, p), statuses: c.Statuses, fields: map[string]json.RawMessage{}, origins: origins}
+	if t.reading == nativeReading {
+		t.fields = maps.Clone(p.body)
+	}
+	return t, nil
+}
+
+func chooseReading(c eventsource.Catalog, source *eventsource.Source, p payload) *eventsource.Reading {
+	if source.Use != "" || source.Version != "" || source.Fields != "" {
+		return cmp.Or(c.ReadingByName(source.Use), noReading)
+	}
+	if p.body["id"] != nil && p.body["version"] != nil && p.cloudEvent == nil && !strings.HasPrefix(p.subject, cdEventSubjectPrefix) {
+		return nativeReading // the usual case needs no CEL
+	}
+	for _, reading := range c.Readings {
+		if reading.Detect == "" {
+			continue
+		}
+		if matches, _ := (eventsource.Expression{Key: "detect", Text: reading.Detect}).Evaluate(p.input()); matches == true {
+			return reading
+		}
+	}
+	return nativeReading
+}
+
+func (t *translation) readDeployment() (rules.Deployment, error) {
+	if err := t.checkWhen(); err != nil {
+		return rules.Deployment{}, err
+	}
+	if err := t.copyStatedFields(); err != nil {
+		return rules.Deployment{}, err
+	}
+	failure, err := t.decideStep()
+	if err != nil {
+		return rules.Deployment{}, err
+	}
+	d, err := t.readFields()
+	if failure != "" && err != nil && t.fields["version"] == nil {
+		return d, newNothingToWatchError("the status is %s, and the event names no version", quoteValue(failure))
+	}
+	d.FailureStatus = sanitizeAndTruncateText(failure, 60)
+	return d, err
+}
+
+func (t *translation) checkWhen() error {
+	if t.source.When == "" && t.reading.When == "" {
+		return nil
+	}
+	counts, err := t.evaluate("when", t.source.When, t.reading.When)
+	if err == nil && counts != true {
+		return newNothingToWatchError("the event doesn't meet %s", t.origins["when"])
+	}
+	return err
+}
+
+// copyStatedFields copies the native fields that the payload has in an object of their own.
+func (t *translation) copyStatedFields() error {
+	stated, err := t.evaluate("fields", t.source.Fields, t.reading.Fields)
+	object, _ := stated.(map[string]any)
+	for key, value := range object {
+		t.setField(key, value, t.origins["fields"])
+	}
+	return err
+}
+
+// evaluateFields sets the remaining fields. The source's expressions win over stated fields, and
+// those over the reading's expressions.
+func (t *translation) evaluateFields() error {
+	done := map[string]bool{"when": true, "fields": true, "status": true, "step": true}
+	if strings.HasPrefix(t.subject, nativeSubjectPrefix) && !t.reading.NamesMustMatchSubject {
+		for _, key := range []string{"service", "environment"} {
+			done[key] = true
+			delete(t.fields, key)
+		}
+	}
+	var firstError error
+	for _, e := range t.source.List() {
+		if !done[e.Key] {
+			done[e.Key], firstError = true, cmp.Or(firstError, t.evaluateField(e.Key, e.Text, ""))
+		}
+	}
+	for _, e := range t.reading.List() {
+		if !done[e.Key] && t.fields[e.Key] == nil {
+			firstError = cmp.Or(firstError, t.evaluateField(e.Key, "", e.Text))
+		}
+	}
+	return firstError
+}
+
+func (t *translation) evaluateField(key, own, shipped string) error {
+	value, err := t.evaluate(key, own, shipped)
+	if links, ok := value.(map[string]any); ok && key == "links" {
+		// A tool's odd link is no reason to leave a deployment unwatched.
+		links = maps.Clone(links)
+		maps.DeleteFunc(links, func(_ string, link any) bool { text, _ := link.(string); return !webLinkConstraint.matches(text) })
+		value = links
+	}
+	t.setField(key, value, t.origins[key])
+	return err
+}
+
+// evaluate returns the value of the source's own expression, or else of the shipped one, or else nil.
+func (t *translation) evaluate(key, own, shipped string) (any, error) {
+	e := eventsource.Expression{Key: key, Text: cmp.Or(own, shipped)}
+	if e.Text == "" {
+		return nil, nil
+	}
+	if t.origins[key] = e.String(); own == "" {
+		t.origins[key] = t.reading.Name + "." + t.origins[key]
+	}
+	value, err := e.Evaluate(t.input())
+	switch {
+	case err == nil:
+		return value, nil
+	case own != "" && t.cloudEvent != nil:
+		return nil, newInvalidEventError(key, "in a CloudEvent, body is the data and ce has the attributes", "%v", err)
+	}
+	return nil, newInvalidEventError(key, "", "%v", err)
+}
+
+func (t *translation) setField(key string, value any, origin string) {
+	if raw, err := json.Marshal(value); err == nil && value != nil && value != "" {
+		t.fields[key], t.origins[key] = raw, origin
+	}
+}
