@@ -195,8 +195,14 @@ func (d *Daemon) eventOrderingKey(in nats.ReceivedMessage) string {
 }
 
 func (d *Daemon) parseDeploymentEvent(in nats.ReceivedMessage) (rules.Deployment, error) {
-	deployment, err := events.Parse(events.Message{Subject: in.Subject, Headers: in.Headers, Data: in.Data, StoredAt: in.StoredAt}, time.Now())
-	return d.activeConfig.Load().loadedConfig.ResolveAliases(deployment), err
+	event, err := d.eventReader().Read(events.Message{Subject: in.Subject, Headers: in.Headers, Data: in.Data, StoredAt: in.StoredAt}, time.Now())
+	return event.Deployment, err
+}
+
+// eventReader returns a reader with the current sources and aliases.
+func (d *Daemon) eventReader() events.Reader {
+	loaded := d.activeConfig.Load().loadedConfig
+	return events.Reader{Catalog: loaded.DaemonConfig.Events, ResolveAliases: loaded.ResolveAliases}
 }
 
 func (d *Daemon) handleDeploymentEvent(ctx context.Context, owner *loop.Owner, in nats.ReceivedMessage) error {
