@@ -37,8 +37,8 @@ var (
 	sourceSubjectPattern = regexp.MustCompile(`^[A-Za-z0-9][^\s.*>]*(\.([^\s.*>]+|\*))*(\.>)?$`)
 	headerNamePattern    = regexp.MustCompile(`^[\w-]+$`)
 
-	// reservedSubjects are read by default, or carry Bakewatch's journal, requests and rollbacks.
-	reservedSubjects = []string{"deployments.>", "dev.cdevents.service.>", "bakewatch.>", "rollback.>"}
+	// reservedSubjects are read by default, or carry Bakewatch's journal and requests.
+	reservedSubjects = []string{"deployments.>", "dev.cdevents.service.>", "bakewatch.>"}
 )
 
 func (d *DaemonConfig) loadEventSourceSections(root strict.Table) {

@@ -166,6 +166,7 @@ var noteAppliers = map[NoteTopic]func(*Watch, Entry){
 	NoteTopicLaneSuspendedAfterPanics: func(*Watch, Entry) {},
 	NoteTopicNewerDeploymentWaits:     storeWaitingDeployment,
 	NoteTopicNewerDeploymentCancelled: func(w *Watch, _ Entry) { w.WaitingDeploymentEntry = nil },
+	NoteTopicDeploymentFailed:         func(*Watch, Entry) {},
 	NoteTopicRollbackFloorLifted:      func(*Watch, Entry) {},
 	NoteTopicMetricsLost:              func(w *Watch, _ Entry) { w.AreMetricsLost = true },
 	NoteTopicMetricsBack:              func(w *Watch, _ Entry) { w.AreMetricsLost = false },

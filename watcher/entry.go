@@ -137,6 +137,7 @@ const (
 	NoteTopicOutdatedEvent            NoteTopic = "older-event"     // an event is older than the live version
 	NoteTopicNewerDeploymentWaits     NoteTopic = "newer-waits"     // a version was deployed during a rollback
 	NoteTopicNewerDeploymentCancelled NoteTopic = "newer-cancelled" // that version was cancelled during the rollback
+	NoteTopicDeploymentFailed         NoteTopic = "deploy-failed"   // a tool reports a failure, but the watch goes on
 	NoteTopicRollbackFloorLifted      NoteTopic = "floor-lifted"    // a cancelled version made no irreversible change
 	NoteTopicMetricsLost              NoteTopic = "blind"           // no usable data for the plan's blind_for
 	NoteTopicMetricsBack              NoteTopic = "sees-again"

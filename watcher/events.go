@@ -27,6 +27,8 @@ func (l Lane) newEntryInResponseToDeploymentEvent(in LaneInput) (Entry, bool) {
 		return Entry{}, false
 	case w != nil && w.isEventOfEarlierDeployment(d):
 		return newEventNote(NoteTopicOutdatedEvent, d, fmt.Sprintf("Ignored a late event (%s). It belongs to an earlier deployment of %s.", d.Step, d.Version)), true
+	case w != nil && w.outlastsFailure(d):
+		return newDeploymentFailedNote(d), true
 	case w != nil && w.WaitingDeploymentEntry != nil && d.Step == rules.DeploymentCancelled && d.Version == l.newestDeployedVersion():
 		return newEventNote(NoteTopicNewerDeploymentCancelled, d, fmt.Sprintf("%s was cancelled while it waited for the rollback of %s.", d.Version, w.Deployment.Version)), true
 	case w != nil && w.RollbackDecision == nil && d.Version == w.Deployment.Version && d.Step == rules.DeploymentCancelled:
@@ -140,7 +142,7 @@ func (l Lane) newWatchOpenedEntry(d rules.Deployment, plan *rules.Plan, in LaneI
 
 func (l Lane) newWatchEndOnDeploymentCancelEntry(in LaneInput) Entry {
 	w, d := l.OpenWatch, in.DeploymentEvent.Deployment
-	text := "The deployment was cancelled."
+	text := describeCancellation(d)
 	ledger := l.Ledger.withDeploymentCancelled(w.Deployment)
 	if w.IsRollbackDeployment { // people stay with the version that they wanted to leave
 		ledger = ledger.withTrustRestored(l.Ledger.ReplacedVersion)

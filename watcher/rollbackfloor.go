@@ -26,7 +26,7 @@ func isIrreversible(d rules.Deployment) bool { return d.IsReversible != nil && !
 // isCancelledBeforeIrreversibleChange reports whether the event says that a deployment was cancelled before it
 // made its irreversible change.
 func isCancelledBeforeIrreversibleChange(d rules.Deployment) bool {
-	return d.Step == rules.DeploymentCancelled && d.IsReversible != nil && *d.IsReversible
+	return d.Step == rules.DeploymentCancelled && d.FailureStatus == "" && d.IsReversible != nil && *d.IsReversible
 }
 
 // rollbackFloorHistory returns all floors. The last one applies.

@@ -22,6 +22,7 @@ const defaultDaemonConfigFile = "bakewatch.toml"
 type configCheckOptions struct {
 	daemonConfigFile             string
 	explainPlans, failOnWarnings bool
+	event                        eventCheckOptions
 }
 
 func newCheckConfigCommand(p *cliProgram) *cobra.Command {
@@ -36,8 +37,15 @@ Each plan is checked against the bakewatch.toml in its own folder or the nearest
 you name a file with --config.`,
 		Example: `  bakewatch check plans/ --strict
   bakewatch check checkout.toml --explain
+  bakewatch check --event payload.json --source github
   bakewatch check --config /etc/bakewatch/bakewatch.toml`,
-		RunE: p.toCobraRunFunc(func(_ *cobra.Command, args []string) error {
+		RunE: p.toCobraRunFunc(func(cmd *cobra.Command, args []string) error {
+			if c.event.file != "" && len(args) > 0 {
+				return newUsageError("--event takes no plans: name the daemon's file with --config")
+			}
+			if c.event.file != "" {
+				return p.checkEvent(cmd, c)
+			}
 			found, err := c.checkPlanFilesOrDaemonConfig(args)
 			if err != nil {
 				return err
@@ -48,6 +56,7 @@ you name a file with --config.`,
 	cmd.Flags().StringVarP(&c.daemonConfigFile, "config", "c", "", "the daemon's file (default: the nearest bakewatch.toml)")
 	cmd.Flags().BoolVar(&c.explainPlans, "explain", false, "explain each plan in sentences, starting with who decides")
 	cmd.Flags().BoolVar(&c.failOnWarnings, "strict", false, "treat warnings as errors")
+	c.event.addFlags(cmd)
 	return cmd
 }
 

@@ -44,7 +44,7 @@ func (e *executor) parseLiveVersion(ended commandResult, stdout *headBuffer) (st
 		return "", fmt.Errorf("%w: %w", actions.ErrLiveVersionUnknowable, err)
 	case ended.wasStopped, ended.exitCode != 0:
 		return "", err
-	case !rules.IsValidName(printed):
+	case !rules.IsValidVersion(printed):
 		excerpt := outbound.NewRedactor(e.secretsToRedact...).RedactedExcerpt(printed, 200)
 		return "", fmt.Errorf("%w: %s printed %q, which is not a version", actions.ErrLiveVersionUnknowable, e.options.LiveVersionCommand[0], excerpt)
 	default:

@@ -98,7 +98,7 @@ func (e *executor) LiveVersion(ctx context.Context) (string, error) {
 	var live struct {
 		Version string `json:"version"`
 	}
-	if err := json.Unmarshal(response.Body, &live); err != nil || response.IsTruncated || !rules.IsValidName(live.Version) {
+	if err := json.Unmarshal(response.Body, &live); err != nil || response.IsTruncated || !rules.IsValidVersion(live.Version) {
 		return "", fmt.Errorf(`%w: the response of %s must be {"version": "…"}`, actions.ErrLiveVersionUnknowable, e.liveVersionEndpoint)
 	}
 	return live.Version, nil

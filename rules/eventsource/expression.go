@@ -9,6 +9,7 @@ import (
 
 	"cel.dev/cel-go/cel"
 	"cel.dev/cel-go/common/types"
+	"cel.dev/cel-go/interpreter"
 
 	"github.com/bakewatch/bakewatch/rules"
 )
@@ -38,6 +39,9 @@ func (e Expression) Evaluate(in Input) (any, error) {
 		return nil, err
 	}
 	value, _, err := program.Eval(in.variablesFor(e.Key))
+	if _, ok := errors.AsType[interpreter.EvalCancelledError](err); ok {
+		return nil, fmt.Errorf("exceeds the cost limit of %d steps; avoid loops over long lists", maxCost)
+	}
 	if err != nil {
 		return nil, err
 	}

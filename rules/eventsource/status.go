@@ -22,6 +22,7 @@ type StatusWords struct {
 	Finished []string `toml:"finished"`
 	Ignored  []string `toml:"ignored"`
 	Failed   []string `toml:"failed"`
+	Kinds    []string `toml:"kinds"` // event types that say no outcome
 }
 
 var wordPattern = regexp.MustCompile(`[A-Z]?[a-z]+|[A-Z]+`)
@@ -40,4 +41,16 @@ func (w StatusWords) Classify(status string) Outcome {
 		}
 	}
 	return outcome
+}
+
+var eventTypeVersion = regexp.MustCompile(`(\.v?\d\w*)+$`)
+
+// ClassifyEventType reads the last two parts of a type such as com.acme.deployment.failed.v1. The
+// others are names, which may contain any word.
+func (w StatusWords) ClassifyEventType(eventType string) Outcome {
+	if slices.Contains(w.Kinds, strings.ToLower(eventType)) {
+		return OutcomeUnknown
+	}
+	parts := strings.Split(eventTypeVersion.ReplaceAllString(eventType, ""), ".")
+	return w.Classify(strings.Join(parts[max(0, len(parts)-2):], " "))
 }

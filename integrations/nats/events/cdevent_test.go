@@ -28,17 +28,15 @@ func TestCDEventTypeSetsStep(t *testing.T) {
 	for name, test := range tests {
 		for _, release := range []string{"0.4", "0.5"} {
 			t.Run(name+" in CDEvents "+release, func(t *testing.T) {
-				d, err := events.Parse(events.Message{Data: readSampleEvent(t, "cdevents/"+name+"-"+release+".json")}, testNow)
+				d, err := parse(events.Message{Data: readSampleEvent(t, "cdevents/"+name+"-"+release+".json")}, testNow)
 				var nothing *events.NothingToWatchError
-				if errors.As(err, &nothing) {
-					d = nothing.Deployment
-				} else if err != nil {
+				if err != nil && !errors.As(err, &nothing) {
 					t.Fatal(err)
 				}
 				if (nothing != nil) != (test.version == "") || d.Version != test.version || (nothing == nil && d.Step != test.step) {
 					t.Errorf("got step %q, version %q, error %v", d.Step, d.Version, err)
 				}
-				if d.Service != "checkout" || d.Environment != "production" {
+				if nothing == nil && d.LaneID().String() != "production/checkout" {
 					t.Errorf("got %s/%s", d.Environment, d.Service)
 				}
 			})
@@ -54,7 +52,7 @@ func TestCustomDataAddsNativeFields(t *testing.T) {
 	if d.EventID != "5d1a4b0e-upgraded-05" || d.EventSource != "/ci/checkout" || !d.OccurredAt.Equal(time.Date(2026, 11, 23, 10, 0, 0, 250e6, time.UTC)) {
 		t.Errorf("got id %q, source %q, at %s", d.EventID, d.EventSource, d.OccurredAt)
 	}
-	if got := sortedUnknownFieldNames(d); !slices.Equal(got, []string{"cdevent", "ticket"}) {
+	if got := sortedUnknownFieldNames(d); !slices.Equal(got, []string{"ticket"}) {
 		t.Errorf("got extra %q", got)
 	}
 }
@@ -133,22 +131,22 @@ func TestInvalidCDEventErrorNamesField(t *testing.T) {
 		in          events.Message
 		field, what string
 	}{
-		"an event about a build":           {newCDEventWithField(t, "dev.cdevents.build.started.0.2.0", "context", "type"), "context.type", "is not supported"},
-		"an unknown predicate":             {newCDEventWithField(t, "dev.cdevents.service.paused.0.3.0", "context", "type"), "context.type", "is not supported"},
-		"an unknown version":               {newCDEventWithField(t, "dev.cdevents.service.deployed.1.0.0", "context", "type"), "context.type", "use version 0.x"},
-		"no id":                            {newCDEventWithField(t, nil, "context", "id"), "context.id", "missing"},
-		"no source":                        {newCDEventWithField(t, nil, "context", "source"), "context.source", "missing"},
-		"a time without a zone":            {newCDEventWithField(t, "2026-11-23T10:00:00", "context", "timestamp"), "context.timestamp", "RFC 3339"},
-		"no subject":                       {newCDEventWithField(t, nil, "subject"), "subject.id", "missing"},
-		"an invalid service":               {newCDEventWithField(t, "check out", "subject", "id"), "subject.id", "is invalid"},
-		"no environment":                   {newCDEventWithField(t, nil, "subject", "content", "environment"), "subject.content.environment.id", "missing"},
-		"an environment of the wrong type": {newCDEventWithField(t, "production", "subject", "content", "environment"), "subject.content.environment", "must be an object, not a string"},
-		"no artifact":                      {newCDEventWithField(t, nil, "subject", "content", "artifactId"), "subject.content.artifactId", "customData.version"},
-		"an artifact without a version":    {newCDEventWithField(t, "pkg:oci/checkout", "subject", "content", "artifactId"), "subject.content.artifactId", "has no version"},
-		"an artifact in an unknown format": {newCDEventWithField(t, "0b31b1c02ff458ad", "subject", "content", "artifactId"), "subject.content.artifactId", "has no version"},
-		"an invalid version":               {newCDEventWithField(t, "pkg:oci/checkout?tag=%22%7D", "subject", "content", "artifactId"), "subject.content.artifactId", "is invalid"},
-		"an invalid package URL":           {newCDEventWithField(t, "pkg:oci", "subject", "content", "artifactId"), "subject.content.artifactId", "not a valid package URL"},
-		"a wrong type in customData":       {newCDEventWithField(t, 1, "customData", "version"), "customData.version", "must be a string, not a number"},
+		"an event about a build":           {newCDEventWithField(t, "dev.cdevents.build.started.0.2.0", "context", "type"), "when", "is not supported"},
+		"an unknown predicate":             {newCDEventWithField(t, "dev.cdevents.service.paused.0.3.0", "context", "type"), "when", "is not supported"},
+		"an unknown version":               {newCDEventWithField(t, "dev.cdevents.service.deployed.1.0.0", "context", "type"), "when", "use version 0.x"},
+		"no id":                            {newCDEventWithField(t, nil, "context", "id"), "id", "body.context.id"},
+		"no source":                        {newCDEventWithField(t, nil, "context", "source"), "source", "body.context.source"},
+		"a time without a zone":            {newCDEventWithField(t, "2026-11-23T10:00:00", "context", "timestamp"), "at", "RFC 3339"},
+		"no subject":                       {newCDEventWithField(t, nil, "subject"), "service", "no such key: subject"},
+		"an invalid service":               {newCDEventWithField(t, "check out", "subject", "id"), "service", "is invalid"},
+		"no environment":                   {newCDEventWithField(t, nil, "subject", "content", "environment"), "environment", "no such key: environment"},
+		"an environment of the wrong type": {newCDEventWithField(t, "production", "subject", "content", "environment"), "environment", "body.subject.content.environment.id"},
+		"no artifact":                      {newCDEventWithField(t, nil, "subject", "content", "artifactId"), "version", "customData.version"},
+		"an artifact without a version":    {newCDEventWithField(t, "pkg:oci/checkout", "subject", "content", "artifactId"), "version", "has no version"},
+		"an artifact in an unknown format": {newCDEventWithField(t, "0b31b1c02ff458ad", "subject", "content", "artifactId"), "version", "has no version"},
+		"an invalid version":               {newCDEventWithField(t, "pkg:oci/checkout?tag=%22%7D", "subject", "content", "artifactId"), "version", "is invalid"},
+		"an invalid package URL":           {newCDEventWithField(t, "pkg:oci", "subject", "content", "artifactId"), "version", "not a valid package URL"},
+		"a wrong type in customData":       {newCDEventWithField(t, 1, "customData", "version"), "version", "must be a string, not a number"},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) { assertRefused(t, test.in, test.field, test.what) })
@@ -157,7 +155,7 @@ func TestInvalidCDEventErrorNamesField(t *testing.T) {
 
 func TestCDEventMustMatchSubject(t *testing.T) {
 	in := events.Message{Subject: "dev.cdevents.service.removed.0.3.0", Data: readSampleEvent(t, "cdevents/deployed-0.5.json")}
-	assertRefused(t, in, "context.type", `"deployed" differs from "removed" in the subject`)
+	assertRefused(t, in, "when", "differs from the subject")
 	in.Subject = "deployments.staging.checkout"
 	assertRefused(t, in, "environment", "staging")
 	in.Subject = "dev.cdevents.service.deployed.0.3.0"
@@ -166,7 +164,7 @@ func TestCDEventMustMatchSubject(t *testing.T) {
 
 func TestCustomDataCannotChangeRollback(t *testing.T) {
 	data := bytes.Replace(readSampleEvent(t, "cdevents/rolledback-0.5.json"), []byte(`"context"`), []byte(`"customData": {"step": "finished"}, "context"`), 1)
-	assertRefused(t, events.Message{Data: data}, "customData.step", "leave it out")
+	assertRefused(t, events.Message{Data: data}, "step", "leave it out")
 }
 
 func TestCustomDataCanChangeStepOfDeployment(t *testing.T) {

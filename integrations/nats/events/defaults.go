@@ -32,6 +32,9 @@ func (t *translation) readFields() (rules.Deployment, error) {
 	if strings.HasPrefix(t.subject, nativeSubjectPrefix) {
 		t.origins["service"], t.origins["environment"] = "the subject", "the subject"
 	}
+	if t.reading == nativeReading && d.Version == "" && len(d.UnknownFieldsByName) > 0 {
+		return d, newInvalidEventError("version", missingFieldHint("version", d.UnknownFieldsByName, "add it, or say how to read this payload in [events.NAME]"), "missing")
+	}
 	t.completeFromSource(&d)
 	d.UnknownFieldsByName = dropLargestUnknownFields(d.UnknownFieldsByName)
 	return d, checkRequiredFields(d)

@@ -49,7 +49,7 @@ func TestParseReadsWhatEncodeWrites(t *testing.T) {
 		if strings.Count(subject, ".") != 2 || strings.ContainsAny(subject, " *>") {
 			rt.Fatalf("subject %q", subject)
 		}
-		got, err := events.Parse(events.Message{Subject: subject, Data: data}, testNow)
+		got, err := parse(events.Message{Subject: subject, Data: data}, testNow)
 		if err != nil {
 			rt.Fatal(err)
 		}

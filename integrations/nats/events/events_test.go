@@ -8,11 +8,15 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
+	"github.com/BurntSushi/toml"
+
 	"github.com/bakewatch/bakewatch/integrations/nats/events"
 	"github.com/bakewatch/bakewatch/rules"
+	"github.com/bakewatch/bakewatch/rules/eventsource"
 )
 
 const sampleEventsDir = "../../../testdata/events"
@@ -41,19 +45,38 @@ func listSampleFiles(t testing.TB, folder string) []string {
 	return files
 }
 
+// shippedCatalog reads the file itself, because integrations don't import configs.
+var shippedCatalog = sync.OnceValue(func() eventsource.Catalog {
+	var file struct {
+		Status  eventsource.StatusWords
+		Reading []*eventsource.Reading
+	}
+	if _, err := toml.DecodeFile("../../../configs/events.toml", &file); err != nil {
+		panic(err)
+	}
+	return eventsource.Catalog{Readings: file.Reading, Statuses: file.Status}
+})
+
+func parse(in events.Message, now time.Time, sources ...*eventsource.Source) (rules.Deployment, error) {
+	reader := events.Reader{Catalog: shippedCatalog()}
+	reader.Catalog.Sources = sources
+	event, err := reader.Read(in, now)
+	return event.Deployment, err
+}
+
 func mustParse(t testing.TB, in events.Message) rules.Deployment {
 	t.Helper()
-	d, err := events.Parse(in, testNow)
+	d, err := parse(in, testNow)
 	if err != nil {
 		t.Fatalf("parse: %v", err)
 	}
 	return d
 }
 
-// assertRefused checks that Parse returns an error for this field with this text.
+// assertRefused checks that Read returns an error for this field with this text.
 func assertRefused(t testing.TB, in events.Message, field, text string) {
 	t.Helper()
-	d, err := events.Parse(in, testNow)
+	d, err := parse(in, testNow)
 	var invalid *events.InvalidEventError
 	if !errors.As(err, &invalid) {
 		t.Fatalf("got %+v and error %v, want an InvalidEventError", d, err)

@@ -23,7 +23,7 @@ func FuzzParse(f *testing.F) {
 			in.Headers["ce-specversion"], in.Headers["ce-type"] = []string{specversion}, []string{kind}
 			in.Headers["ce-id"], in.Headers["ce-source"] = []string{"1"}, []string{"/fuzz"}
 		}
-		d, err := events.Parse(in, testNow)
+		d, err := parse(in, testNow)
 		if err != nil {
 			var invalid *events.InvalidEventError
 			var nothing *events.NothingToWatchError

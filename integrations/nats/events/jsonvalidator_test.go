@@ -36,7 +36,7 @@ func TestInvalidJSONIsRefused(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			in := newNativeMessage(test.body)
 			if test.what == "deeper than 32" {
-				_, err := events.Parse(in, testNow)
+				_, err := parse(in, testNow)
 				if err == nil || !strings.Contains(err.Error(), test.what) {
 					t.Errorf("got %v", err)
 				}
@@ -57,7 +57,7 @@ func TestErrorsAreShortAndPrintable(t *testing.T) {
 	}
 	for name, body := range bodies {
 		t.Run(name, func(t *testing.T) {
-			_, err := events.Parse(newNativeMessage(body), testNow)
+			_, err := parse(newNativeMessage(body), testNow)
 			if err == nil {
 				t.Fatal("accepted")
 			}
@@ -83,7 +83,7 @@ func TestMessageWithManyValuesNeedsBoundedMemory(t *testing.T) {
 	in := newNativeMessage(`{"x": [` + strings.TrimSuffix(strings.Repeat("0,", 400_000), ",") + `]}`)
 	var before, after runtime.MemStats
 	runtime.ReadMemStats(&before)
-	_, err := events.Parse(in, testNow)
+	_, err := parse(in, testNow)
 	runtime.ReadMemStats(&after)
 	if err == nil {
 		t.Fatal("accepted without an id")

@@ -36,7 +36,8 @@ func IsOwnEvent(d rules.Deployment, cluster string) bool {
 // OwnEventSource returns the source of the events that the Bakewatch of this cluster publishes.
 func OwnEventSource(cluster string) string { return "bakewatch/" + cluster }
 
-func checkEventTime(at, now time.Time) error {
+// CheckEventTime refuses a time that is too far from now.
+func CheckEventTime(at, now time.Time) error {
 	switch ahead := at.Sub(now); {
 	case ahead > MaxClockSkew:
 		return newInvalidEventError("at", "check the sender's clock", "%s is more than %.0f hours in the future", at.Format(time.RFC3339), MaxClockSkew.Hours())

@@ -25,7 +25,8 @@ const (
 )
 
 var (
-	nameConstraint = textConstraint{rules.IsValidName, 128, nameConstraintHint + ", without two dots in a row"}
+	nameConstraint    = textConstraint{rules.IsValidName, 128, nameConstraintHint + ", without two dots in a row"}
+	versionConstraint = textConstraint{rules.IsValidVersion, 512, "use at most 512 letters, digits and ._/@:+- and begin with a letter or digit, without two dots in a row"}
 	// An event's id may be a range of commits: "4fd1..b0a2".
 	eventIDConstraint = textConstraint{regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._/@:+-]{0,127}$`).MatchString, 128, nameConstraintHint}
 	// A stage may be a percentage: "25%".

@@ -39,6 +39,8 @@ func parsePayload(in Message) (payload, error) {
 	return p, err
 }
 
+func (p payload) looksNative() bool { return p.body["id"] != nil && p.body["version"] != nil }
+
 // textOf returns the content of a JSON string, "" for null or nothing, and other values as they are written.
 func textOf(raw json.RawMessage) string {
 	var text string

@@ -34,8 +34,13 @@ func (r Reader) Read(in Message, now time.Time) (Event, error) {
 		if e.Deployment.OccurredAt.IsZero() {
 			e.Deployment.OccurredAt, e.OriginsByField["at"] = cmp.Or(in.StoredAt, now).UTC(), "the time of arrival"
 		}
-		err = checkEventTime(e.Deployment.OccurredAt, now)
+		err = CheckEventTime(e.Deployment.OccurredAt, now)
 	}
+	return e, e.addOriginToError(err)
+}
+
+// addOriginToError adds the source, and the expression that gave the invalid field.
+func (e Event) addOriginToError(err error) error {
 	if invalid, ok := errors.AsType[*InvalidEventError](err); ok {
 		field, _, _ := strings.Cut(invalid.Field, ".")
 		invalid.Rule = sanitizeAndTruncateText(e.OriginsByField[field], 200)
@@ -43,7 +48,7 @@ func (r Reader) Read(in Message, now time.Time) (Event, error) {
 			invalid.SourceName = e.Source.Name
 		}
 	}
-	return e, err
+	return err
 }
 
 func (r Reader) readWithoutTimeCheck(in Message) (Event, error) {
@@ -80,10 +85,10 @@ func (r Reader) resolveNames(e *Event) error {
 		*d = r.ResolveAliases(raw)
 	}
 	check := func(field, raw string, name *string) error {
-		if *name != raw {
+		if *name = strings.TrimLeft(*name, "/"); *name != strings.TrimLeft(raw, "/") {
 			e.OriginsByField[field] = "a plan's alias for " + quoteValue(raw) + ", from " + cmp.Or(e.OriginsByField[field], "the body")
 		}
-		if *name = strings.TrimLeft(*name, "/"); !nameConstraint.matches(*name) {
+		if !nameConstraint.matches(*name) {
 			return newInvalidEventError(field, "add it to the aliases of a plan, or "+nameConstraint.hint, "%s is invalid", quoteValue(raw))
 		}
 		return nil

@@ -41,7 +41,7 @@ func TestParserAndSchemaAgreeOnSamples(t *testing.T) {
 				if name == "native/names-with-everything.json" || !valid {
 					subject = "events.other" // the names must come from the body
 				}
-				d, err := events.Parse(events.Message{Subject: subject, Data: data}, testNow)
+				d, err := parse(events.Message{Subject: subject, Data: data}, testNow)
 				var invalid *events.InvalidEventError
 				if (err == nil) != valid || err != nil && (!errors.As(err, &invalid) || invalid.Field == "") {
 					t.Errorf("parser: got %+v, %v", d, err)
@@ -70,7 +70,7 @@ func FuzzSchema(f *testing.F) {
 	f.Add([]byte(`{"id": "1\n", "version": "2", "by": "\u009f"}`))
 	schema := compileDeploymentEventSchema(f)
 	f.Fuzz(func(t *testing.T, data []byte) {
-		d, err := events.Parse(events.Message{Subject: "deployments.production.checkout", Data: data}, testNow)
+		d, err := parse(events.Message{Subject: "deployments.production.checkout", Data: data}, testNow)
 		var invalid *events.InvalidEventError
 		if errors.As(err, &invalid) && errorsBeyondSchemaPattern.MatchString(invalid.Problem) || d.EventSource != "" && d.OccurredAt != testNow {
 			return

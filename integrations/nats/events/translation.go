@@ -42,7 +42,7 @@ func chooseReading(c eventsource.Catalog, source *eventsource.Source, p payload)
 	if source.Use != "" || source.Version != "" || source.Fields != "" {
 		return cmp.Or(c.ReadingByName(source.Use), noReading)
 	}
-	if p.body["id"] != nil && p.body["version"] != nil && p.cloudEvent == nil && !strings.HasPrefix(p.subject, cdEventSubjectPrefix) {
+	if p.looksNative() && p.cloudEvent == nil && !strings.HasPrefix(p.subject, cdEventSubjectPrefix) {
 		return nativeReading // the usual case needs no CEL
 	}
 	for _, reading := range c.Readings {
@@ -68,7 +68,7 @@ func (t *translation) readDeployment() (rules.Deployment, error) {
 		return rules.Deployment{}, err
 	}
 	d, err := t.readFields()
-	if failure != "" && err != nil && t.fields["version"] == nil {
+	if failure != "" && t.fields["version"] == nil {
 		return d, newNothingToWatchError("the status is %s, and the event names no version", quoteValue(failure))
 	}
 	d.FailureStatus = sanitizeAndTruncateText(failure, 60)
@@ -97,7 +97,7 @@ func (t *translation) copyStatedFields() error {
 }
 
 // evaluateFields sets the remaining fields. The source's expressions win over stated fields, and
-// those over the reading's expressions.
+// those over the reading's expressions about the deployment.
 func (t *translation) evaluateFields() error {
 	done := map[string]bool{"when": true, "fields": true, "status": true, "step": true}
 	if strings.HasPrefix(t.subject, nativeSubjectPrefix) && !t.reading.NamesMustMatchSubject {
@@ -113,7 +113,8 @@ func (t *translation) evaluateFields() error {
 		}
 	}
 	for _, e := range t.reading.List() {
-		if !done[e.Key] && t.fields[e.Key] == nil {
+		isAboutEvent := e.Key == "id" || e.Key == "source" || e.Key == "at"
+		if !done[e.Key] && (isAboutEvent || t.fields[e.Key] == nil) {
 			firstError = cmp.Or(firstError, t.evaluateField(e.Key, "", e.Text))
 		}
 	}

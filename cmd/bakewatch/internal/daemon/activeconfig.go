@@ -68,7 +68,7 @@ func (d *Daemon) ReloadConfig(ctx context.Context) error {
 	if set.Problems.HasErrors() {
 		return set.Problems
 	}
-	return nil
+	return d.checkSubjectsAreReceived(set.DaemonConfig)
 }
 
 // activateConfig activates another configuration. Open watches keep their plan. Changes to NATS,
@@ -82,6 +82,9 @@ func (d *Daemon) activateConfig(ctx context.Context, set configs.LoadedConfig) {
 	}
 	before := d.activeConfig.Swap(tools)
 	close(before.replacedCh)
+	if err := d.checkSubjectsAreReceived(set.DaemonConfig); err != nil {
+		d.cfg.Log.Error("restart needed", "err", err)
+	}
 	d.onCallTracker.requestImmediatePollOfAll()
 	d.logProblemsAndUpdatePlanMetrics(set)
 	d.notifyOfNewlyBrokenPlans(ctx, before.loadedConfig, set)

@@ -195,6 +195,9 @@ func (d *Daemon) eventOrderingKey(in nats.ReceivedMessage) string {
 }
 
 func (d *Daemon) parseDeploymentEvent(in nats.ReceivedMessage) (rules.Deployment, error) {
+	if err := d.checkSubjectStillHasSource(in.Subject); err != nil {
+		return rules.Deployment{}, err
+	}
 	event, err := d.eventReader().Read(events.Message{Subject: in.Subject, Headers: in.Headers, Data: in.Data, StoredAt: in.StoredAt}, time.Now())
 	return event.Deployment, err
 }

@@ -90,6 +90,7 @@ func (d *Daemon) startOrConnectToNATS(ctx context.Context) error {
 	n := d.cfg.DaemonConfigAtStart.NATS
 	cfg := nats.Config{
 		ReplicaName: d.cfg.ReplicaName, ExistingEventStream: n.DeploymentStreamName, CreateStreams: n.CreateStreams, ReplicasOfNewStreams: n.ReplicasOfNewStreams, Log: d.cfg.Log,
+		EventSubjects:      append(nats.DefaultEventSubjects(), d.cfg.DaemonConfigAtStart.Events.Subjects()...),
 		ExternalServerURLs: n.ExternalServerURLs, CredsFile: n.CredsFile, NKeyFile: n.NKeyFile,
 		TLS: nats.TLSFiles{CAFile: n.TLS.CAFile, CertFile: n.TLS.CertFile, KeyFile: n.TLS.KeyFile},
 	}
