@@ -26,7 +26,7 @@ func TestEveryShippedExpressionCompiles(t *testing.T) {
 func loadSourceTable(t *testing.T, keys string) (*configs.DaemonConfig, configs.Problems) {
 	t.Helper()
 	folder := t.TempDir()
-	writeFiles(t, folder, map[string]string{"bakewatch.toml": "plans = ['*.toml']\n[events.a]\n" + keys + "\n[prometheus.main]\nembedded = true"})
+	writeFiles(t, folder, map[string]string{"bakewatch.toml": "plans = ['*.toml']\n[events.a]\n" + keys + "\n[prometheus.main]\nurl = 'http://127.0.0.1:9090'"})
 	return configs.LoadDaemonConfig(filepath.Join(folder, "bakewatch.toml"), newCatalogWithFakeIntegrations())
 }
 

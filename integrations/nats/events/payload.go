@@ -39,7 +39,10 @@ func parsePayload(in Message) (payload, error) {
 	return p, err
 }
 
-func (p payload) looksNative() bool { return p.body["id"] != nil && p.body["version"] != nil }
+// looksNative reports whether the body is a whole native event. A CloudEvent may have its ID in the envelope.
+func (p payload) looksNative() bool {
+	return p.body["version"] != nil && (p.body["id"] != nil || p.cloudEvent != nil && p.body["service"] != nil && p.body["environment"] != nil)
+}
 
 // textOf returns the content of a JSON string, "" for null or nothing, and other values as they are written.
 func textOf(raw json.RawMessage) string {
