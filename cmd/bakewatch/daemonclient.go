@@ -16,6 +16,7 @@ import (
 // daemonClient is the connection to a running daemon.
 type daemonClient struct {
 	desk                             watcher.Desk
+	deadLetters                      deadLetterClient
 	publishEvent                     publishEventFunc
 	followJournalSince               followJournalSinceFunc
 	readAndVerifyJournal             readAndVerifyJournalFunc

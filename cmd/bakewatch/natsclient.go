@@ -30,6 +30,7 @@ func connectToDaemon(ctx context.Context, to connectionOptions) (*daemonClient, 
 	}
 	return &daemonClient{
 		desk:                 newDeskClient(conn, to),
+		deadLetters:          conn,
 		publishEvent:         newPublishEventFunc(conn, to.signingKey),
 		followJournalSince:   newFollowJournalSinceFunc(conn),
 		readAndVerifyJournal: newReadAndVerifyJournalFunc(conn),

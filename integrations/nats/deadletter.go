@@ -18,6 +18,7 @@ import (
 const (
 	DeadLetterHeaderReason           = "Bakewatch-Reason"
 	DeadLetterHeaderOriginalSubject  = "Bakewatch-Subject"   // of the event
+	DeadLetterHeaderOriginalPath     = "Bakewatch-Path"      // of an event that came over HTTP
 	DeadLetterHeaderOriginalStream   = "Bakewatch-Stream"    // of the event
 	DeadLetterHeaderOriginalSequence = "Bakewatch-Sequence"  // in that stream
 	DeadLetterHeaderTruncated        = "Bakewatch-Truncated" // how much of the body is left, if not all
@@ -32,12 +33,7 @@ const (
 // effect.
 func publishDeadLetter(ctx context.Context, js jetstream.JetStream, maxPayload int, stream string, in ReceivedMessage, reason error) error {
 	seq := strconv.FormatUint(in.Seq, 10)
-	msg := &nats.Msg{Subject: deadLetterSubject, Header: copySafeHeaders(in.Headers), Data: in.Data}
-	if room := maxPayload - reservedHeaderBytes; room > 0 && len(in.Data) > room {
-		msg.Data = in.Data[:room]
-		msg.Header.Set(DeadLetterHeaderTruncated, fmt.Sprintf("only the first %d of %d bytes are left", room, len(in.Data)))
-	}
-	msg.Header.Set(DeadLetterHeaderReason, sanitizeAndTruncateHeaderValue(reason.Error(), maxHeaderValueBytes))
+	msg := newDeadLetterMessage(deadLetterSubject, in.Headers, in.Data, maxPayload-reservedHeaderBytes, reason.Error())
 	msg.Header.Set(DeadLetterHeaderOriginalSubject, sanitizeAndTruncateHeaderValue(in.Subject, maxHeaderValueBytes))
 	msg.Header.Set(DeadLetterHeaderOriginalStream, stream)
 	msg.Header.Set(DeadLetterHeaderOriginalSequence, seq)
@@ -46,6 +42,16 @@ func publishDeadLetter(ctx context.Context, js jetstream.JetStream, maxPayload i
 		return fmt.Errorf("write dead letter: %w", err)
 	}
 	return nil
+}
+
+func newDeadLetterMessage(subject string, headers nats.Header, body []byte, maxBodyBytes int, reason string) *nats.Msg {
+	msg := &nats.Msg{Subject: subject, Header: copySafeHeaders(headers), Data: body}
+	if maxBodyBytes > 0 && len(body) > maxBodyBytes {
+		msg.Data = body[:maxBodyBytes]
+		msg.Header.Set(DeadLetterHeaderTruncated, fmt.Sprintf("only the first %d of %d bytes are left", maxBodyBytes, len(body)))
+	}
+	msg.Header.Set(DeadLetterHeaderReason, sanitizeAndTruncateHeaderValue(reason, maxHeaderValueBytes))
+	return msg
 }
 
 // copySafeHeaders copies the headers that are not reserved, as long as there is room.

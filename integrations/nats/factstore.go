@@ -22,6 +22,7 @@ const (
 	FactKindDisarm         = "disarm" // why rollbacks are disarmed
 	FactKindLease          = "lease"  // which daemon is active
 	FactKindSeenSignature  = "signed" // the key and id of a signed request, to detect replays
+	FactKindSignedBody     = "body"   // when a source first received a signed body, to detect replays
 	FactKindVoteLinkKey    = "link"   // the key that signs links for voting
 	FactKindLoginCookieKey = "login"  // the key that encrypts login cookies
 )
@@ -78,9 +79,14 @@ func factSubject(kind, key string) (string, error) {
 // Put stores a fact. The key may contain any characters, up to about 170 of those that must be
 // escaped in a subject, or 512 others.
 func (f *FactStore) Put(ctx context.Context, kind, key string, value []byte) error {
+	return f.PutExpiring(ctx, kind, key, value, 0)
+}
+
+// PutExpiring is Put for a fact that expires after ttl (at least 1s), or never if ttl is 0.
+func (f *FactStore) PutExpiring(ctx context.Context, kind, key string, value []byte, ttl time.Duration) error {
 	subject, err := factSubject(kind, key)
 	if err == nil {
-		_, err = f.publish(ctx, &nats.Msg{Subject: subject, Data: value})
+		_, err = f.publish(ctx, &nats.Msg{Subject: subject, Data: value}, jetstream.WithMsgTTL(ttl))
 	}
 	if err != nil {
 		return fmt.Errorf("put fact %s %q: %w", kind, key, err)

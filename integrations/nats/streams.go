@@ -63,7 +63,7 @@ func (c Config) requiredStreams() []requiredStream {
 		{StreamConfig: jetstream.StreamConfig{
 			Name:        DeadLetterStreamName,
 			Description: "Rejected deployment events, with the reason in a header",
-			Subjects:    []string{"bakewatch.dead.>"},
+			Subjects:    []string{allDeadLetterSubjects},
 			MaxAge:      30 * oneDay,
 			Replicas:    c.ReplicasOfNewStreams,
 		}},

@@ -12,7 +12,7 @@ type MountedHandlers struct {
 	PasswordProtectedHandlers map[string]http.Handler
 	// SelfAuthenticatingHandlers never need the password, because they check a signature, a link or a login themselves.
 	SelfAuthenticatingHandlers map[string]http.Handler
-	// LoginMiddlewares are for the PasswordProtectedHandlers that accept a login instead of a password.
+	// LoginMiddlewares decide for each request to a handler of either kind whether it needs the password.
 	LoginMiddlewares map[string]LoginMiddleware
 }
 
@@ -26,10 +26,10 @@ func (m MountedHandlers) newPasswordHandlerWithExceptions(mux *http.ServeMux, gu
 		_, pattern := mux.Handler(r)
 		_, open := m.SelfAuthenticatingHandlers[pattern]
 		switch {
-		case open:
-			mux.ServeHTTP(w, r)
 		case m.LoginMiddlewares[pattern] != nil:
 			m.LoginMiddlewares[pattern](mux, guarded).ServeHTTP(w, r)
+		case open:
+			mux.ServeHTTP(w, r)
 		default:
 			guarded.ServeHTTP(w, r)
 		}

@@ -1,7 +1,9 @@
 package signing
 
 import (
+	"crypto/pbkdf2"
 	"crypto/rand"
+	"crypto/sha256"
 	"encoding/base64"
 	"errors"
 	"fmt"
@@ -22,6 +24,22 @@ func GenerateKey() (PrivateKey, error) {
 	pair, err := nkeys.CreateUser()
 	if err != nil {
 		return PrivateKey{}, fmt.Errorf("generate a key: %w", err)
+	}
+	return newKeyFromPair(pair)
+}
+
+// keyDerivationRounds make it slow to guess a secret from its public key, which is in every signed message.
+const keyDerivationRounds = 100_000
+
+// DeriveKey returns the same key for the same secret and purpose. It is slow, so keep the result.
+func DeriveKey(secret, purpose string) (PrivateKey, error) {
+	seed, err := pbkdf2.Key(sha256.New, secret, []byte(signatureVersion+" "+purpose), keyDerivationRounds, sha256.Size)
+	if err != nil {
+		return PrivateKey{}, fmt.Errorf("derive a key: %w", err)
+	}
+	pair, err := nkeys.FromRawSeed(nkeys.PrefixByteUser, seed)
+	if err != nil {
+		return PrivateKey{}, fmt.Errorf("derive a key: %w", err)
 	}
 	return newKeyFromPair(pair)
 }

@@ -1,0 +1,92 @@
+package nats
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"log/slog"
+	"strconv"
+	"strings"
+
+	"github.com/nats-io/nats.go"
+)
+
+// A request on this subject is the number of a dead letter. It needs no signature, because the event is checked
+// as if it arrived for the first time.
+const deadLetterReplaySubject = apiSubjectPrefix + ".dead.replay"
+
+type deadLetterReplayReply struct {
+	Result string `json:"result,omitempty"`
+	Error  string `json:"error,omitempty"`
+}
+
+// ReplayDeadLetterFunc handles a refused event again. It says what was accepted, or fails.
+type ReplayDeadLetterFunc func(context.Context, DeadLetter) (result string, err error)
+
+// RequestDeadLetterReplay asks the active daemon to handle a dead letter again, and returns its answer.
+func (c *Conn) RequestDeadLetterReplay(ctx context.Context, seq uint64) (string, error) {
+	msg, err := c.nc.RequestWithContext(ctx, deadLetterReplaySubject, strconv.AppendUint(nil, seq, 10))
+	if err != nil {
+		return "", fmt.Errorf("no active daemon answered: %w", err)
+	}
+	var reply deadLetterReplayReply
+	if err := json.Unmarshal(msg.Data, &reply); err != nil {
+		return "", fmt.Errorf("read the daemon's answer: %w", err)
+	}
+	if reply.Error != "" {
+		return "", errors.New(reply.Error)
+	}
+	return reply.Result, nil
+}
+
+// StartDeadLetterReplayServer answers RequestDeadLetterReplay until ctx ends. It removes the dead letters that replay accepts.
+func (c *Conn) StartDeadLetterReplayServer(ctx context.Context, replay ReplayDeadLetterFunc) error {
+	subscription, err := c.nc.Subscribe(deadLetterReplaySubject, func(msg *nats.Msg) {
+		if !strings.HasPrefix(msg.Reply, nats.InboxPrefix) {
+			return // the sender must not choose where the daemon publishes
+		}
+		ctx, cancel := context.WithTimeout(ctx, eventHandlerTimeout)
+		defer cancel()
+		result, err := c.replayAndRemoveDeadLetter(ctx, string(msg.Data), replay)
+		reply := deadLetterReplayReply{Result: result}
+		if err != nil {
+			reply.Error = err.Error()
+		}
+		text, _ := json.Marshal(reply) // strings never fail
+		_ = msg.Respond(text)          // the client reports a missing answer
+	})
+	if err != nil {
+		return fmt.Errorf("subscribe to %s: %w", deadLetterReplaySubject, err)
+	}
+	context.AfterFunc(ctx, func() { _ = subscription.Unsubscribe() })
+	return nil
+}
+
+func (c *Conn) replayAndRemoveDeadLetter(ctx context.Context, number string, replay ReplayDeadLetterFunc) (result string, err error) {
+	defer func() { // a panic may be why the event is a dead letter
+		if value := recover(); value != nil {
+			err = fmt.Errorf("panic: %v", value)
+		}
+	}()
+	seq, err := strconv.ParseUint(number, 10, 64)
+	if err != nil {
+		return "", ErrDeadLetterNotFound
+	}
+	letter, err := c.ReadDeadLetter(ctx, seq)
+	if err != nil {
+		return "", err
+	}
+	if result, err = replay(ctx, letter); err != nil {
+		return "", err
+	}
+	c.log.Info("dead letter replayed", slog.Uint64("dead_letter", seq), slog.String("result", result))
+	stream, err := c.js.Stream(ctx, DeadLetterStreamName)
+	if err == nil {
+		err = stream.DeleteMsg(ctx, seq)
+	}
+	if err != nil {
+		c.log.Warn("can't remove replayed dead letter", slog.Uint64("dead_letter", seq), slog.Any("error", err))
+	}
+	return result, nil
+}
