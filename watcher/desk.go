@@ -84,6 +84,7 @@ type LaneView struct {
 	DamageReason           string       `json:"damaged,omitempty"`
 	// LiveMismatch is set while the executor names another version than LiveVersion.
 	LiveMismatch LiveVersionMismatch `json:"live_mismatch,omitzero"`
+	LiveSince    time.Time           `json:"-"`
 	LastEntrySeq uint64              `json:"-"`
 }
 

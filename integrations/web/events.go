@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"net/url"
+	"strings"
 )
 
 // EventsPath accepts deployment events. The paths of sources are below it.
@@ -17,6 +19,7 @@ const maxEventBodyBytes = 1 << 20
 // EventRequest is a request with one event or a batch.
 type EventRequest struct {
 	Path    string
+	Query   url.Values
 	Headers http.Header
 	Body    []byte
 	// BodyErr says why Body is incomplete.
@@ -42,13 +45,13 @@ func (m *MountedHandlers) MountEventReceiver(receiver EventReceiver, webConfigFi
 			writeEventResponse(w, NewEventRefusal(http.StatusMethodNotAllowed, errors.New("send events with POST")))
 			return
 		}
-		in := EventRequest{Path: r.URL.Path, Headers: r.Header, AccessErr: checkAccessWithoutSecret(r, webConfigFile)}
+		in := EventRequest{Path: eventPath(r), Query: r.URL.Query(), Headers: r.Header, AccessErr: checkAccessWithoutSecret(r, webConfigFile)}
 		in.Body, in.BodyErr = readEventBody(w, r)
 		writeEventResponse(w, receiver.ReceiveEvents(r.Context(), in))
 	})
 	passwordUnlessSecret := func(inside, password http.Handler) http.Handler {
 		return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-			if receiver.HasEventSecret(r.URL.Path) {
+			if receiver.HasEventSecret(eventPath(r)) {
 				inside.ServeHTTP(w, r)
 				return
 			}
@@ -62,6 +65,9 @@ func (m *MountedHandlers) MountEventReceiver(receiver EventReceiver, webConfigFi
 		m.SelfAuthenticatingHandlers[pattern], m.LoginMiddlewares[pattern] = handler, passwordUnlessSecret
 	}
 }
+
+// eventPath ignores a slash at the end, which some tools add.
+func eventPath(r *http.Request) string { return strings.TrimSuffix(r.URL.Path, "/") }
 
 // checkAccessWithoutSecret accepts programs that have a password or, if there are no passwords, run on this machine.
 func checkAccessWithoutSecret(r *http.Request, webConfigFile string) error {

@@ -62,7 +62,7 @@ func (o *Owner) completeEndedWatchView(ctx context.Context, past watcher.WatchVi
 func (h *laneState) viewWithoutDisarming() watcher.LaneView {
 	view := watcher.LaneView{
 		Lane: h.ID, LiveVersion: h.Ledger.LiveVersion, IsLiveVersionUnwatched: h.Ledger.IsLiveVersionUnwatched, QuarantinedVersions: h.Ledger.QuarantinedVersions, PastWatches: h.Ledger.PastWatches,
-		SuspendedReason: h.SuspendedReason, DamageReason: h.DamageReason, LiveMismatch: h.Ledger.LiveMismatch, LastEntrySeq: h.LastEntrySeq,
+		SuspendedReason: h.SuspendedReason, DamageReason: h.DamageReason, LiveMismatch: h.Ledger.LiveMismatch, LiveSince: h.Ledger.LiveSince, LastEntrySeq: h.LastEntrySeq,
 	}
 	if h.OpenWatch != nil {
 		w := h.viewOfOpenWatchWithoutDisarming()

@@ -24,6 +24,7 @@ type activeConfig struct {
 	notifiersByChannel      map[string]actions.Notifier
 	onCallScheduleClients   map[string]*pagerduty.ScheduleClient // by the NAME of [schedule.NAME]
 	pagerDutyWebhookSecrets []outbound.Secret                    // of PagerDuty
+	secretsBySource         map[string]*sourceSecret             // by the NAME of [events.NAME]
 	replacedCh              chan struct{}                        // closed when another configuration is active
 }
 
@@ -78,7 +79,7 @@ func (d *Daemon) activateConfig(ctx context.Context, set configs.LoadedConfig) {
 	if err != nil {
 		d.cfg.Log.Error("reload failed: keeping the previous executors, channels and schedules", "err", err)
 		before := d.activeConfig.Load()
-		tools = &activeConfig{loadedConfig: set, executorFactories: before.executorFactories, notifiersByChannel: before.notifiersByChannel, onCallScheduleClients: before.onCallScheduleClients, pagerDutyWebhookSecrets: before.pagerDutyWebhookSecrets, replacedCh: make(chan struct{})}
+		tools = &activeConfig{loadedConfig: set, executorFactories: before.executorFactories, notifiersByChannel: before.notifiersByChannel, onCallScheduleClients: before.onCallScheduleClients, pagerDutyWebhookSecrets: before.pagerDutyWebhookSecrets, secretsBySource: tools.secretsBySource, replacedCh: make(chan struct{})}
 	}
 	before := d.activeConfig.Swap(tools)
 	close(before.replacedCh)
@@ -111,6 +112,7 @@ func (d *Daemon) newActiveConfig(set configs.LoadedConfig) (*activeConfig, error
 		d.metrics.startMessageCountersAtZero(name)
 	}
 	problems = append(problems, f.addPagerDutyClientsAndSecrets(set.DaemonConfig)...)
+	problems = append(problems, f.readSourceSecrets(d.cfg.DaemonConfigAtStart.ClusterName)...)
 	return f, errors.Join(problems...)
 }
 

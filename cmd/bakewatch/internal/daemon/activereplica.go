@@ -164,6 +164,9 @@ func (d *Daemon) clockSkewOrJumpReason() string {
 }
 
 func (d *Daemon) serveDeskOverNATSAndHTTP(ctx context.Context, owner *loop.Owner) error {
+	if err := d.natsConn.StartDeadLetterReplayServer(ctx, deadLetterReplayer{d, owner}.replayDeadLetter); err != nil {
+		return err
+	}
 	stop, err := d.natsConn.StartDeskServer(nats.DeskServerConfig{
 		Desk: owner, SeenSignatureStore: d.factStore, SignedClusterName: d.cfg.DaemonConfigAtStart.ClusterName, AdvertisesRequiredSignatures: d.requiresSignatures, IdentifyPersonByProof: d.identifyPersonByProof,
 		OnUnauthenticatedRequest: d.metrics.countUnauthenticatedRequest, RecordUnprovenVote: owner.RecordUnprovenVote, Log: d.cfg.Log,

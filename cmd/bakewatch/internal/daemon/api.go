@@ -62,12 +62,13 @@ func (d *Daemon) recordUnprovenVote(ctx context.Context, ref watcher.WatchRef, a
 	return owner.RecordUnprovenVote(ctx, ref, answer)
 }
 
-// newHTTPHandlers returns the API, the embedded Prometheus, and the callbacks of Slack and
+// newHTTPHandlers returns the API, events, the embedded Prometheus, and the callbacks of Slack and
 // PagerDuty. Callbacks are authenticated by their signature.
 func (d *Daemon) newHTTPHandlers() web.MountedHandlers {
 	mounts := d.newAPIHandlers()
 	mounts.SelfAuthenticatingHandlers["POST "+slack.InteractionCallbackPath] = http.HandlerFunc(d.handleSlackCallback)
 	mounts.SelfAuthenticatingHandlers["POST "+pagerduty.WebhookPath] = http.HandlerFunc(d.handlePagerDutyWebhook)
+	mounts.MountEventReceiver(d.newHTTPEventReceiver(), d.cfg.DaemonConfigAtStart.HTTP.WebConfigFile)
 	if len(d.embeddedPrometheusServers) > 0 {
 		mounts.PasswordProtectedHandlers["/prometheus/"] = web.RequirePasswordOrLocalClient(d.cfg.DaemonConfigAtStart.HTTP.WebConfigFile, d.embeddedPrometheusServers[0].NewLimitedHandler())
 	}

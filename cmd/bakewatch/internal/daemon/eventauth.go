@@ -56,7 +56,12 @@ func (d *Daemon) authorizeAndRememberSignedEvent(in nats.ReceivedMessage, deploy
 		return err
 	}
 	if _, err := announcers.FindAuthorizedSigner(signed.PublicKey, deployment); err != nil {
-		return err
+		switch source := d.activeConfig.Load().findSourceByPublicKey(signed.PublicKey); {
+		case source == nil:
+			return err
+		case !source.MayAnnounce(deployment):
+			return fmt.Errorf("[events.%s] may not announce %s in %s", source.Name, deployment.Service, deployment.Environment)
+		}
 	}
 	return d.eventReplayDetector.CheckReplayAndRemember(signed, in.Seq, storedAt)
 }

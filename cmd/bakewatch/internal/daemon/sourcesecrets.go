@@ -1,0 +1,100 @@
+package daemon
+
+import (
+	"fmt"
+	"net/url"
+	"regexp"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/bakewatch/bakewatch/integrations/nats/events"
+	"github.com/bakewatch/bakewatch/integrations/nats/signing"
+	"github.com/bakewatch/bakewatch/integrations/web"
+	"github.com/bakewatch/bakewatch/rules/eventsource"
+)
+
+// sourceSecret authenticates the senders of one [events.NAME].
+type sourceSecret struct {
+	web.EventSecret
+	// signingKey signs the source's events in the stream, as an announcer's key does. It is derived from
+	// the secret, so all replicas have it, and NATS holds nothing with which to forge a signature.
+	signingKey func() (signing.PrivateKey, error)
+}
+
+// readSourceSecrets leaves out the secrets that it can't read. Their sources then accept nothing.
+func (f *activeConfig) readSourceSecrets(cluster string) (problems []error) {
+	f.secretsBySource = map[string]*sourceSecret{}
+	for _, source := range f.eventCatalog().Sources {
+		switch secret, err := web.ReadEventSecret(source); {
+		case err != nil:
+			problems = append(problems, fmt.Errorf("[events.%s]: %w", source.Name, err))
+		case !secret.IsZero():
+			f.secretsBySource[source.Name] = &sourceSecret{secret, sync.OnceValues(func() (signing.PrivateKey, error) {
+				return signing.DeriveKey(secret.Reveal(), "source "+source.Name+" of "+cluster)
+			})}
+		}
+	}
+	return problems
+}
+
+func (f *activeConfig) eventCatalog() eventsource.Catalog { return f.loadedConfig.DaemonConfig.Events }
+
+// signAsSource returns the headers of a signature, or none if the source has no secret.
+func (f *activeConfig) signAsSource(name string, content signing.SignedContent, at time.Time) (map[string][]string, error) {
+	secret := f.secretsBySource[name]
+	if secret == nil {
+		return nil, nil
+	}
+	key, err := secret.signingKey()
+	if err != nil {
+		return nil, err
+	}
+	return key.Sign(content, at)
+}
+
+// findSourceByPublicKey returns the source that signs with the key, or nil.
+func (f *activeConfig) findSourceByPublicKey(publicKey string) *eventsource.Source {
+	for name, secret := range f.secretsBySource {
+		if key, err := secret.signingKey(); err == nil && key.PublicKey() == publicKey {
+			return f.eventCatalog().SourceByName(name)
+		}
+	}
+	return nil
+}
+
+// minRedactedSecretLength keeps a secret such as "shop" from changing what an event says.
+const minRedactedSecretLength = 12
+
+// redactSecrets is for senders that put a secret where it doesn't belong.
+func (f *activeConfig) redactSecrets(text string) string {
+	for _, secret := range f.secretsBySource {
+		if len(secret.Reveal()) >= minRedactedSecretLength {
+			text = strings.ReplaceAll(text, secret.Reveal(), secret.String())
+		}
+	}
+	return text
+}
+
+var credentialParameterName = regexp.MustCompile(`(?i)token|secret|passw|^(api.?)?key$|^auth$|^sig(nature)?$`)
+
+// toMessageWithoutSecrets returns the parts of a request that may be read and stored. The source may be nil.
+func (f *activeConfig) toMessageWithoutSecrets(in web.EventRequest, source *eventsource.Source) events.Message {
+	msg := events.Message{Headers: map[string][]string{}, Query: url.Values{}, Data: []byte(f.redactSecrets(string(events.UnwrapFormPayload(in.Body))))}
+	if source != nil {
+		msg.SourceName = source.Name
+	}
+	for name, values := range in.Headers {
+		if f.eventCatalog().KeepsHeader(source, name) {
+			for _, value := range values {
+				msg.Headers[name] = append(msg.Headers[name], f.redactSecrets(value))
+			}
+		}
+	}
+	for name := range in.Query {
+		if !credentialParameterName.MatchString(name) {
+			msg.Query.Set(f.redactSecrets(name), f.redactSecrets(in.Query.Get(name)))
+		}
+	}
+	return msg
+}
