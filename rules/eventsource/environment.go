@@ -2,6 +2,7 @@ package eventsource
 
 import (
 	"cmp"
+	"regexp"
 	"strings"
 	"sync"
 
@@ -24,9 +25,10 @@ var celEnvironment = sync.OnceValues(func() (*cel.Env, error) {
 		cel.Variable("subject", cel.StringType),
 		cel.OptionalTypes(), cel.CrossTypeNumericComparisons(true),
 		cel.ASTValidators(cel.ValidateRegexLiterals(), cel.ValidateTimestampLiterals(), cel.ValidateDurationLiterals()),
-		ext.Strings(), ext.Bindings(), ext.Regex(),
+		ext.Strings(), ext.Bindings(), ext.Regex(), ext.TwoVarComprehensions(),
 		declareFunction("coalesce", cel.ListType(cel.DynType), cel.DynType, firstNonEmpty),
 		declareFunction("artifactVersion", cel.StringType, cel.StringType, artifactVersion),
+		declareFunction("testEnvironmentIn", cel.DynType, cel.StringType, testEnvironmentIn),
 		declareFunction("refuse", cel.StringType, cel.DynType, func(reason ref.Val) ref.Val { return types.NewErr("%s", reason) }),
 	)
 })
@@ -57,4 +59,12 @@ func artifactVersion(value ref.Val) ref.Val {
 	image, digest, _ := strings.Cut(artifact, "@")
 	_, tag, _ := strings.Cut(image[strings.LastIndexByte(image, '/')+1:], ":")
 	return types.String(cmp.Or(tag, digest))
+}
+
+var testEnvironmentPattern = regexp.MustCompile(`\b(dev|development|qa|uat|staging|preprod|preview|sandbox)\b|^test(ing)?$`)
+
+// testEnvironmentIn returns the word that shows that a namespace or pipeline isn't for production, or "".
+func testEnvironmentIn(name ref.Val) ref.Val {
+	text, _ := unwrapOptional(name).Value().(string)
+	return types.String(testEnvironmentPattern.FindString(strings.ToLower(strings.ReplaceAll(text, "_", "-"))))
 }
