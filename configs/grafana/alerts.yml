@@ -92,7 +92,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: A deployment event was refused as {{ $labels.result }}.
-          description: That deployment isn't watched. The daemon's log has the cause. Correct the event and publish it again.
+          description: That deployment isn't watched. Run "bakewatch dead" for the cause. Then replay the event or send it again.
 
       - alert: BakewatchRequestsRefused
         # A method's series begins with its first refusal, which increase() doesn't see.

@@ -11,6 +11,7 @@ import (
 	"github.com/santhosh-tekuri/jsonschema/v6"
 
 	"github.com/bakewatch/bakewatch/integrations/web"
+	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
 	"github.com/bakewatch/bakewatch/watcher/loop"
 )
@@ -59,6 +60,11 @@ func TestResponsesMatchTheOpenAPIDocument(t *testing.T) {
 	paths, compiler := fetchOpenAPISpec(t, startAPIServerAndReturnURL(t, newDeskWithQuestion(), trustNamesFromLocalhost))
 	escape := strings.NewReplacer("~", "~0", "/", "~1")
 	for path, methods := range paths {
+		if strings.HasPrefix(path, web.EventsPath) { // the daemon mounts these
+			text, _ := json.Marshal(web.NewBatchResponse([]web.EventResponse{web.NewStoredEventResponse(rules.Deployment{}, "No plan."), web.NewEventRefusal(400, refused)}))
+			checkSchema(t, compiler, methods["post"].Responses["default"].Ref+"/content/application~1json/schema", string(text))
+			continue
+		}
 		for method, operation := range methods {
 			for what, test := range map[string]struct {
 				fails   error
@@ -86,7 +92,7 @@ func TestResponsesMatchTheOpenAPIDocument(t *testing.T) {
 			}
 		}
 	}
-	if len(paths) != 10 {
+	if len(paths) != 12 {
 		t.Errorf("the document has %d paths", len(paths))
 	}
 }

@@ -9,7 +9,7 @@ import (
 type Reading struct {
 	Expressions
 	Transport
-	Name string `toml:"-"`
+	Name string `toml:"name"`
 	// Detect is an expression that is true for the tool's payloads. If it fails, it is false.
 	Detect string `toml:"detect"`
 	// NamesMustMatchSubject refuses an event on the native subject of another service or
