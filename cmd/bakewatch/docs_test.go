@@ -93,6 +93,9 @@ func TestDocsHaveValidConfigs(t *testing.T) {
 		for i, block := range p.codeBlocks {
 			file := filepath.Join(t.TempDir(), defaultDaemonConfigFile)
 			switch block.infoString {
+			case "toml events":
+				block.blockText = "plans = ['plans/*.toml']\nprometheus.main.url = 'http://127.0.0.1:9090'\n" + block.blockText
+				fallthrough
 			case "toml daemon":
 				writeTestFile(t, file, block.blockText)
 				daemon = file
