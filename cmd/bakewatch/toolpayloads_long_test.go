@@ -132,7 +132,7 @@ func (s *daemonFixture) postAsTool(url string, d toolDelivery, body []byte, head
 }
 
 func (d toolDelivery) expectJournalEntries(t *testing.T, all []watcher.Entry) {
-	entries := slices.DeleteFunc(slices.Clone(all), func(e watcher.Entry) bool { return !strings.Contains(e.LaneID.Service, d.shopName) })
+	entries := slices.DeleteFunc(slices.Clone(all), func(e watcher.Entry) bool { return !strings.Contains(e.Lane.Service, d.shopName) })
 	switch {
 	case d.WantFields == nil && len(entries) == 0:
 	case d.WantFields == nil || len(entries) == 0 || entries[0].Kind != watcher.EntryWatchOpened:
