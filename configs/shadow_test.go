@@ -10,6 +10,7 @@ import (
 
 	"github.com/bakewatch/bakewatch/configs"
 	"github.com/bakewatch/bakewatch/rules"
+	"github.com/bakewatch/bakewatch/rules/eventsource"
 )
 
 func TestDaemonInShadowMode(t *testing.T) {
@@ -71,7 +72,7 @@ func TestDaemonOptionsAreUsed(t *testing.T) {
 		for in.Kind() == reflect.Pointer || in.Kind() == reflect.Map || in.Kind() == reflect.Slice {
 			in = in.Elem()
 		}
-		if in.Kind() != reflect.Struct {
+		if in.Kind() != reflect.Struct || in == reflect.TypeFor[eventsource.Catalog]() { // it is passed on as a whole
 			return
 		}
 		for i := range in.NumField() {

@@ -79,12 +79,14 @@ func (p *cliProgram) checkEvent(cmd *cobra.Command, c configCheckOptions) error 
 		fmt.Fprintf(out, "Ignored: %s\n", nothing.Reason)
 		return nil
 	}
+	if d.Version != "" {
+		printEventFields(out, event)
+	}
 	if err != nil && in.Subject == "" && in.SourceName == "" {
 		return fmt.Errorf("refused: %w\nTo say where the event arrives, add --source or --subject", err)
 	} else if err != nil {
 		return fmt.Errorf("refused: %w", err)
 	}
-	printEventFields(out, event)
 	if hasConfig {
 		fmt.Fprintln(out, describePlanOfEvent(loaded, d))
 	}
@@ -116,7 +118,7 @@ func printEventFields(out io.Writer, e events.Event) {
 	table := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(table, "\nFIELD\tVALUE\tFROM")
 	for _, name := range append([]string{"service", "environment", "version", "step"}, slices.Sorted(maps.Keys(fields))...) {
-		if value, ok := fields[name]; ok {
+		if value, ok := fields[name]; ok && string(value) != `""` {
 			fmt.Fprintf(table, "%s\t%s\t%s\n", name, strings.Trim(string(value), `"`), cmp.Or(e.OriginsByField[name], "body."+name))
 			delete(fields, name)
 		}

@@ -63,8 +63,12 @@ func artifactVersion(value ref.Val) ref.Val {
 
 var testEnvironmentPattern = regexp.MustCompile(`\b(dev|development|qa|uat|staging|preprod|preview|sandbox)\b|^test(ing)?$`)
 
-// testEnvironmentIn returns the word that shows that a namespace or pipeline isn't for production, or "".
+// FindTestEnvironment returns the word that shows that a namespace or pipeline isn't for production, or "".
+func FindTestEnvironment(name string) string {
+	return testEnvironmentPattern.FindString(strings.ToLower(strings.ReplaceAll(name, "_", "-")))
+}
+
 func testEnvironmentIn(name ref.Val) ref.Val {
 	text, _ := unwrapOptional(name).Value().(string)
-	return types.String(testEnvironmentPattern.FindString(strings.ToLower(strings.ReplaceAll(text, "_", "-"))))
+	return types.String(FindTestEnvironment(text))
 }

@@ -48,5 +48,5 @@ func marshalWithUnknownFields(d rules.Deployment) ([]byte, error) {
 var nativeFieldNames = []string{
 	"id", "service", "environment", "version", "step", "strategy", "stage", "slot", "flag", "cohort", "previous",
 	"at", "by", "authors", "release", "reversible", "retry", "commit", "artifact", "labels", "links", "notes", "source",
-	"planned_at", "committed_at", "known_issues",
+	"planned_at", "committed_at", "known_issues", "failure_status",
 }

@@ -26,6 +26,9 @@ func parseNativeEvent(f fieldReader, names textConstraint) (rules.Deployment, er
 	d.Environment = f.readText("environment", names)
 	d.Version = f.readText("version", versionConstraint)
 	d.Step = cmp.Or(readEnum(f, "step", rules.AllDeploymentSteps()), rules.DeploymentFinished)
+	if failure := f.readText("failure_status", shortLineConstraint); d.Step == rules.DeploymentCancelled {
+		d.FailureStatus = failure
+	}
 	d.Strategy = readEnum(f, "strategy", rules.AllDeploymentStrategies())
 	d.StageName = f.readText("stage", stageNameConstraint)
 	d.Slot = f.readText("slot", nameConstraint)

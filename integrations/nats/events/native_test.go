@@ -63,7 +63,7 @@ func TestErrorNamesFieldAndSolution(t *testing.T) {
 		"an object as ID":                 {`{"id": {}, "version": "2"}`, "id", "must be a string, not an object"},
 		"no ID":                           {`{"version": "2"}`, "id", "add a unique ID"},
 		"a field in upper case":           {`{"id": "1", "Version": "2"}`, "version", `rename "Version" to "version"`},
-		"a version with a space":          {`{"id": "1", "version": "2 4"}`, "version", `"2 4" is invalid; use at most 128 letters`},
+		"a version with a space":          {`{"id": "1", "version": "2 4"}`, "version", `"2 4" is invalid; use at most 512 letters`},
 		"a time without a zone":           {`{"id": "1", "version": "2", "at": "2026-11-23T10:00:00"}`, "at", "RFC 3339"},
 		"a label that is a number":        {`{"id": "1", "version": "2", "labels": {"pci": 1}}`, "labels.pci", "must be a string, not a number"},
 		"an author that is null":          {`{"id": "1", "version": "2", "authors": ["ana", null]}`, "authors.1", "must be a string, not null"},
@@ -119,7 +119,7 @@ func TestSubjectAndBodyMustMatch(t *testing.T) {
 		"a control character in the subject":                  {"deployments.production.%00", `"note": ""`, "subject", ""},
 		"another subject":                                     {"ci.done", `"service": "checkout", "environment": "production"`, "", "production/checkout"},
 		"another subject, without an environment in the body": {"ci.done", `"service": "checkout"`, "environment", ""},
-		"a native event on a CDEvents subject":                {"dev.cdevents.service.deployed.0.3.0", `"service": "checkout", "environment": "production"`, "context.type", ""},
+		"a native event on a CDEvents subject":                {"dev.cdevents.service.deployed.0.3.0", `"service": "checkout", "environment": "production"`, "when", ""},
 		"an escaped space in the subject":                     {"deployments.production.check%20out", `"note": ""`, "subject", ""},
 	}
 	for name, test := range tests {

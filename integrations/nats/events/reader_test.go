@@ -99,6 +99,10 @@ func TestSourceReadsWithItsOwnKeys(t *testing.T) {
 	}
 }
 
+func TestStagingIsNotTakenForProduction(t *testing.T) {
+	assertRefused(t, newNativeMessage(strings.Replace(newGitHubPayload("success"), "live", "Staging", 1)), "environment", "the subject is for production")
+}
+
 func TestAliasesSeeNamesAsTheToolWroteThem(t *testing.T) {
 	reader := events.Reader{Catalog: shippedCatalog(), ResolveAliases: func(d rules.Deployment) rules.Deployment {
 		d.Environment = map[string]string{"/Production (EU)": "production"}[d.Environment]

@@ -27,7 +27,7 @@ func rateFit(e Event, err error, detectedReading string) int {
 		return 5
 	case e.Source != nil && e.Source.Use != "" && e.Source.Use == detectedReading:
 		return 4
-	case e.Source == nil && (!isInvalid || detectedReading != nativeReading.Name):
+	case e.Source == nil && (!isInvalid || detectedReading != nativeReading.Name || e.Deployment.Version != ""):
 		return 3
 	case e.Source == nil:
 		return 1

@@ -56,7 +56,7 @@ func TestParserAndSchemaAgreeOnSamples(t *testing.T) {
 
 // errorsBeyondSchemaPattern are parts of errors that a JSON schema can't find: duplicate keys, depth, size,
 // huge numbers, the time and the subject.
-var errorsBeyondSchemaPattern = regexp.MustCompile("given twice|nested deeper|too large|larger than|UTF-8|in the future|days ago|in the subject|JSON")
+var errorsBeyondSchemaPattern = regexp.MustCompile("given twice|nested deeper|too large|larger than|UTF-8|in the future|days ago|in the subject|JSON|says neither")
 
 // FuzzSchema checks that the parser and the schema accept the same events.
 func FuzzSchema(f *testing.F) {
@@ -72,6 +72,9 @@ func FuzzSchema(f *testing.F) {
 	f.Fuzz(func(t *testing.T, data []byte) {
 		d, err := parse(events.Message{Subject: "deployments.production.checkout", Data: data}, testNow)
 		var invalid *events.InvalidEventError
+		if _, isPending := errors.AsType[*events.NothingToWatchError](err); isPending {
+			return
+		}
 		if errors.As(err, &invalid) && errorsBeyondSchemaPattern.MatchString(invalid.Problem) || d.EventSource != "" && d.OccurredAt != testNow {
 			return
 		}

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/bakewatch/bakewatch/rules"
+	"github.com/bakewatch/bakewatch/rules/eventsource"
 )
 
 const (
@@ -44,6 +45,19 @@ func setOrCompareWithSubjectToken(field, token string, value *string) error {
 		return newInvalidEventError(field, "publish to "+nativeSubjectSyntaxText+" with the same names", "%s in the body, but %s in the subject", quoteValue(*value), quoteValue(named))
 	}
 	*value = named
+	return nil
+}
+
+// dropNamesOfTool leaves the names to the subject. But a tool may send all its events to one
+// subject, and a version in staging must not replace the one that is watched in production.
+func (t *translation) dropNamesOfTool() error {
+	_ = t.evaluateField("environment", "", t.reading.Environment) // the tool need not name one
+	environment := textOf(t.fields["environment"])
+	delete(t.fields, "service")
+	delete(t.fields, "environment")
+	if strings.HasPrefix(t.subject, nativeSubjectPrefix+"prod") && eventsource.FindTestEnvironment(environment) != "" {
+		return newInvalidEventError("environment", "give each environment its own subject", "%s in the body, but the subject is for production", quoteValue(environment))
+	}
 	return nil
 }
 

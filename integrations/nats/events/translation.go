@@ -75,7 +75,7 @@ func (t *translation) readDeployment() (rules.Deployment, error) {
 		failure = textOf(d.UnknownFieldsByName["failure_status"])
 		delete(d.UnknownFieldsByName, "failure_status")
 	}
-	d.FailureStatus = sanitizeAndTruncateText(failure, 60)
+	d.FailureStatus = cmp.Or(sanitizeAndTruncateText(failure, 60), d.FailureStatus)
 	return d, err
 }
 
@@ -103,14 +103,11 @@ func (t *translation) copyStatedFields() error {
 // evaluateFields sets the remaining fields. The source's expressions win over stated fields, and
 // those over the reading's expressions about the deployment.
 func (t *translation) evaluateFields() error {
+	var firstError error
 	done := map[string]bool{"when": true, "fields": true, "status": true, "step": true}
 	if strings.HasPrefix(t.subject, nativeSubjectPrefix) && !t.reading.NamesMustMatchSubject {
-		for _, key := range []string{"service", "environment"} {
-			done[key] = true
-			delete(t.fields, key)
-		}
+		done["service"], done["environment"], firstError = true, true, t.dropNamesOfTool()
 	}
-	var firstError error
 	for _, e := range t.source.List() {
 		if !done[e.Key] {
 			done[e.Key], firstError = true, cmp.Or(firstError, t.evaluateField(e.Key, e.Text, ""))
