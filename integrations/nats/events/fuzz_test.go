@@ -30,6 +30,7 @@ func FuzzParse(f *testing.F) {
 	f.Add("dev.cdevents.service.deployed.0.3.0", "1.0", "dev.cdevents.service.deployed.0.3.0", readSampleEvent(f, "cdevents/deployed-0.5.json"))
 	for _, name := range listToolPayloads(f) {
 		data, _ := os.ReadFile(name)
+		data = []byte(strings.ReplaceAll(string(data), "@NOW@", "2026-11-23T10:00:00Z"))
 		f.Add("deployments.eu.checkout", "", "", data)
 		f.Add("cd", "", "", data)
 	}
