@@ -100,7 +100,8 @@ func (p *cliProgram) printDeadLetter(letter nats.DeadLetter) {
 		headers = append(headers, name+": "+strings.Join(letter.Headers[name], ", "))
 	}
 	out.printSection("Headers", headers)
-	out.printSection(joinNonEmpty(", ", "Body", letter.Truncation), strings.Split(string(letter.Body), "\n"))
+	out.printSection(joinNonEmpty(", ", "Body", letter.Truncation), nil)
+	fmt.Fprintln(p.stdout, replaceUnprintable(strings.TrimSpace(string(letter.Body))))
 	if !letter.IsUnverified {
 		out.printSection("After you have corrected the configuration", []string{fmt.Sprint("bakewatch dead replay ", letter.Seq)})
 	}

@@ -15,6 +15,8 @@ func (c *Conn) PublishEvent(ctx context.Context, subject string, headers map[str
 	switch {
 	case errors.Is(err, context.DeadlineExceeded):
 		return fmt.Errorf("NATS doesn't answer, or the daemon's user may not publish on %s: %w", subject, err)
+	case errors.Is(err, nats.ErrReconnectBufExceeded):
+		return errors.New("the daemon isn't connected to NATS")
 	case err != nil:
 		return fmt.Errorf("publish on %s: %w", subject, err)
 	}

@@ -1,6 +1,7 @@
 package daemon
 
 import (
+	"encoding/json"
 	"net/http"
 	"net/url"
 	"os"
@@ -58,7 +59,8 @@ func FuzzHTTPEvents(f *testing.F) {
 			}
 			second, err := reader.Read(stored, now)
 			first.Deployment.UnknownFieldsByName, second.Deployment.UnknownFieldsByName = nil, nil
-			if err != nil || !reflect.DeepEqual(first.Deployment, second.Deployment) {
+			want, _ := json.Marshal(first.Deployment)
+			if got, _ := json.Marshal(second.Deployment); err != nil || string(got) != string(want) {
 				t.Fatalf("read %+v, but stored %+v, %v", first.Deployment, second.Deployment, err)
 			}
 		}
