@@ -24,14 +24,14 @@ func FuzzHTTPEvents(f *testing.F) {
 	const cloudEvent = `{"specversion": "1.0", "id": "1", "source": "/ci", "type": "deployed", "data": ` + native + `}`
 	f.Add(uint8(0), "", "", []byte(native))
 	f.Add(uint8(0), "application/cloudevents-batch+json", "", []byte("["+cloudEvent+", 1]"))
-	f.Add(uint8(1), "", "service=shop", []byte("payload="+url.QueryEscape(`{"version": 1.10, "state": "odd"}`)))
+	f.Add(uint8(1), "", "service=shop", []byte("payload="+url.QueryEscape(`{"version": 1.10, "state": "pending"}`)))
 	recorded, _ := filepath.Glob("../../testdata/tools/*/*.json")
 	for _, file := range recorded {
 		body, _ := os.ReadFile(file)
 		f.Add(uint8(0), "application/json", "", body)
 	}
 	catalog := configs.ShippedEventCatalog()
-	catalog.Sources = []*eventsource.Source{{Name: "any"}, {Name: "own", Expressions: eventsource.Expressions{When: `body.state == "odd"`, Fields: "body", Service: "query.service", Version: "body.version"}}}
+	catalog.Sources = []*eventsource.Source{{Name: "any"}, {Name: "own", Expressions: eventsource.Expressions{Status: `"ok"`, Fields: "body", Service: "query.service", Version: "body.version"}}}
 	for _, reading := range catalog.Readings {
 		catalog.Sources = append(catalog.Sources, &eventsource.Source{Name: reading.Name, Use: reading.Name})
 	}
