@@ -71,10 +71,6 @@ func (t *translation) readDeployment() (rules.Deployment, error) {
 	if failure != "" && t.fields["version"] == nil {
 		return d, newNothingToWatchError("the status is %s, and the event names no version", quoteValue(failure))
 	}
-	if failure == "" && d.Step == rules.DeploymentCancelled { // as Encode writes it
-		failure = textOf(d.UnknownFieldsByName["failure_status"])
-		delete(d.UnknownFieldsByName, "failure_status")
-	}
 	d.FailureStatus = cmp.Or(sanitizeAndTruncateText(failure, 60), d.FailureStatus)
 	return d, err
 }
