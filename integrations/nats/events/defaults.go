@@ -70,6 +70,6 @@ func (t *translation) completeFromSource(d *rules.Deployment) {
 		d.Environment, t.origins["environment"] = defaultEnvironment, "the default"
 	}
 	if d.EventSource == "" {
-		d.EventSource, t.origins["source"] = cmp.Or(s.Name, t.subject, t.reading.Name), "where it arrived"
+		d.EventSource, t.origins["source"] = cmp.Or(s.Name, sanitizeAndTruncateText(t.subject, 500), t.reading.Name), "where it arrived"
 	}
 }
