@@ -10,7 +10,7 @@ import (
 )
 
 // Encode returns the native event for a deployment and the subject to publish it to.
-// It fails with an *InvalidEventError if Parse would, except that it doesn't check the time.
+// It fails with an *InvalidEventError if Reader.Read would, except that it doesn't check the time.
 func Encode(d rules.Deployment) (subject string, data []byte, err error) {
 	if err := checkRequiredFields(d); err != nil {
 		return "", nil, err
@@ -19,7 +19,7 @@ func Encode(d rules.Deployment) (subject string, data []byte, err error) {
 		return "", nil, err
 	}
 	subject = SubjectFor(d)
-	if _, err := parseWithoutTimeCheck(Message{Subject: subject, Data: data}); err != nil {
+	if _, err := (Reader{}).readWithoutTimeCheck(Message{Subject: subject, Data: data}); err != nil {
 		return "", nil, err
 	}
 	return subject, data, nil
@@ -48,5 +48,5 @@ func marshalWithUnknownFields(d rules.Deployment) ([]byte, error) {
 var nativeFieldNames = []string{
 	"id", "service", "environment", "version", "step", "strategy", "stage", "slot", "flag", "cohort", "previous",
 	"at", "by", "authors", "release", "reversible", "retry", "commit", "artifact", "labels", "links", "notes", "source",
-	"planned_at", "committed_at", "known_issues",
+	"planned_at", "committed_at", "known_issues", "failure_status",
 }

@@ -171,6 +171,9 @@ func (d *Daemon) clockSkewOrJumpReason() string {
 }
 
 func (d *Daemon) serveDeskOverNATSAndHTTP(ctx context.Context, owner *loop.Owner) error {
+	if err := d.natsConn.StartDeadLetterReplayServer(ctx, deadLetterReplayer{d, owner}.replayDeadLetter); err != nil {
+		return err
+	}
 	stop, err := d.natsConn.StartDeskServer(nats.DeskServerConfig{
 		Desk: owner, SeenSignatureStore: d.factStore, SignedClusterName: d.cfg.DaemonConfigAtStart.ClusterName, AdvertisesRequiredSignatures: d.requiresSignatures, IdentifyPersonByProof: d.identifyPersonByProof,
 		OnUnauthenticatedRequest: d.metrics.countUnauthenticatedRequest, RecordUnprovenVote: owner.RecordUnprovenVote, Log: d.cfg.Log,
@@ -202,8 +205,17 @@ func (d *Daemon) eventOrderingKey(in nats.ReceivedMessage) string {
 }
 
 func (d *Daemon) parseDeploymentEvent(in nats.ReceivedMessage) (rules.Deployment, error) {
-	deployment, err := events.Parse(events.Message{Subject: in.Subject, Headers: in.Headers, Data: in.Data, StoredAt: in.StoredAt}, time.Now())
-	return d.activeConfig.Load().loadedConfig.ResolveAliases(deployment), err
+	if err := d.checkSubjectStillHasSource(in.Subject); err != nil {
+		return rules.Deployment{}, err
+	}
+	event, err := d.eventReader().Read(events.Message{Subject: in.Subject, Headers: in.Headers, Data: in.Data, StoredAt: in.StoredAt}, time.Now())
+	return event.Deployment, err
+}
+
+// eventReader returns a reader with the current sources and aliases.
+func (d *Daemon) eventReader() events.Reader {
+	loaded := d.activeConfig.Load().loadedConfig
+	return events.Reader{Catalog: loaded.DaemonConfig.Events, ResolveAliases: loaded.ResolveAliases}
 }
 
 func (d *Daemon) handleDeploymentEvent(ctx context.Context, owner *loop.Owner, in nats.ReceivedMessage) error {
