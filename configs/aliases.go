@@ -1,29 +1,30 @@
 package configs
 
 import (
-	"fmt"
+	"cmp"
 	"slices"
 	"strings"
 	"unicode"
 
 	"github.com/bmatcuk/doublestar/v4"
 
-	"github.com/bakewatch/bakewatch/configs/internal/strict"
 	"github.com/bakewatch/bakewatch/rules"
+	"github.com/bakewatch/bakewatch/rules/eventsource"
 )
-
-// usualEnvironments are what an alias may stand for in a plan that lists none. The first is the default.
-var usualEnvironments = []string{"production", "staging", "development", "dev", "test", "qa"}
 
 // ResolveAliases returns the deployment under the names that its plan uses. A name that a plan uses itself is never
 // taken for an alias, so no plan can take another one's events. A name that could mean several stays as it is.
 func (s LoadedConfig) ResolveAliases(d rules.Deployment) rules.Deployment {
 	d.Service, d.Environment = strings.TrimLeft(d.Service, "/"), strings.TrimLeft(d.Environment, "/")
+	announced := d.Service
 	if services := s.findServicesMeantBy(d); len(services) == 1 {
 		d.Service = services[0]
 	}
-	if environments := s.findEnvironmentsMeantBy(d); len(environments) == 1 {
-		d.Environment = environments[0]
+	d.Environment = s.resolveEnvironment(d)
+	// The application "shop-staging" is not in production, even if that is its cluster or the default.
+	if test := eventsource.FindTestEnvironment(strings.ReplaceAll(announced, d.Service, "service")); test != "" && eventsource.IsProduction(d.Environment) {
+		d.Environment = test
+		d.Environment = s.resolveEnvironment(d)
 	}
 	return d
 }
@@ -42,7 +43,7 @@ func (s LoadedConfig) findServicesMeantBy(d rules.Deployment) []string {
 			case !matchesAlias(alias, d.Service):
 			case !isGlob(alias):
 				exact = append(exact, p.Service)
-			case !isEnvironmentAlias(alias, p.Service, d.Environment):
+			case !isEnvironmentAlias(alias, p.Service, d.Environment) && !namesOnlyEnvironments(alias):
 				byGlob = append(byGlob, p.Service)
 			}
 		}
@@ -53,17 +54,28 @@ func (s LoadedConfig) findServicesMeantBy(d rules.Deployment) []string {
 	return slices.Compact(slices.Sorted(slices.Values(exact)))
 }
 
-func (s LoadedConfig) findEnvironmentsMeantBy(d rules.Deployment) (environments []string) {
+func (s LoadedConfig) resolveEnvironment(d rules.Deployment) string {
+	var environments []string
 	for i := range s.PlansInForce {
 		switch p := &s.PlansInForce[i]; {
 		case p.Service != d.Service:
 		case slices.Contains(p.CoveredEnvironments, d.Environment):
-			return []string{d.Environment}
+			return d.Environment
 		case slices.ContainsFunc(p.Aliases, func(alias string) bool { return isEnvironmentAlias(alias, p.Service, d.Environment) }):
 			environments = append(environments, narrowEnvironments(p, d.Environment)...)
 		}
 	}
-	return environments
+	if len(environments) != 1 {
+		return d.Environment
+	}
+	return environments[0]
+}
+
+// namesOnlyEnvironments keeps "/production/*" from taking every service in a namespace "production".
+func namesOnlyEnvironments(alias string) bool {
+	return !slices.ContainsFunc(splitIntoWords(alias), func(word string) bool {
+		return !eventsource.IsProduction(word) && eventsource.FindTestEnvironment(word) == ""
+	})
 }
 
 // isEnvironmentAlias keeps "shop-*", which is meant for the service, from making "shop-preview" production.
@@ -72,15 +84,21 @@ func isEnvironmentAlias(alias, service, environment string) bool {
 }
 
 // narrowEnvironments returns those of the plan's environments that a tool's name contains, or else all that it may mean.
+// Test environments and production never stand for each other.
 func narrowEnvironments(p *rules.Plan, name string) []string {
-	candidates, otherwise := p.CoveredEnvironments, p.CoveredEnvironments
-	if len(candidates) == 0 {
-		candidates, otherwise = usualEnvironments, usualEnvironments[:1]
+	test := eventsource.FindTestEnvironment(name)
+	if len(p.CoveredEnvironments) == 0 {
+		return []string{cmp.Or(test, "production")}
 	}
-	if named := slices.DeleteFunc(slices.Clone(candidates), func(e string) bool { return !containsWholeWords(name, e) }); len(named) > 0 {
-		return named
+	meant := slices.DeleteFunc(slices.Clone(p.CoveredEnvironments), func(e string) bool { return !containsWholeWords(name, e) })
+	if len(meant) == 0 {
+		meant = p.CoveredEnvironments
 	}
-	return otherwise
+	meansTest := eventsource.FindTestEnvironment(meant[0]) != ""
+	if len(meant) == 1 && (test != "" && !meansTest || eventsource.IsProduction(name) && meansTest) {
+		return nil
+	}
+	return meant
 }
 
 func matchesAlias(alias, name string) bool {
@@ -97,25 +115,4 @@ func splitIntoWords(name string) []string {
 func containsWholeWords(name, part string) bool {
 	spaced := func(text string) string { return " " + strings.Join(splitIntoWords(text), " ") + " " }
 	return strings.Contains(spaced(name), spaced(part))
-}
-
-// These bound the work for an event, since a glob with many wildcards is slow to match.
-const (
-	maxAliases           = 50
-	maxWildcardsPerAlias = 4
-)
-
-func checkAliases(t strict.Table, aliases []string) {
-	if len(aliases) > maxAliases {
-		t.AddError("aliases", fmt.Sprintf("aliases: there are %d, but at most %d are allowed", len(aliases), maxAliases), `use a glob such as "argocd/shop-*"`)
-	}
-	for i, alias := range aliases {
-		key, quoted := fmt.Sprint("aliases.", i), fmt.Sprintf("aliases: %q", strict.ShortenText(alias))
-		switch {
-		case !doublestar.ValidatePattern(alias) || strings.Count(alias, "*")+strings.Count(alias, "{") > maxWildcardsPerAlias:
-			t.AddError(key, quoted+" is not a simple glob", fmt.Sprintf("use up to %d stars: * stands for anything but /, and ** also for /", maxWildcardsPerAlias))
-		case len(splitIntoWords(alias)) == 0:
-			t.AddError(key, quoted+" would match other services", `write what your tool sends, such as "argocd/shop"`)
-		}
-	}
 }

@@ -26,7 +26,7 @@ func (s LoadedConfig) SuggestPlanFor(d rules.Deployment) string {
 	var lines []string
 	switch environment := s.ResolveAliases(d).Environment; {
 	case p.CoversEnvironment(environment):
-	case len(narrowEnvironments(p, environment)) == 1 && !namesOtherUsualEnvironment(p, environment):
+	case len(narrowEnvironments(p, environment)) == 1:
 		aliases = append(aliases, environment)
 	default:
 		lines = append(lines, formatTOMLListLine("environments", append(slices.Clone(p.CoveredEnvironments), environment)))
@@ -35,11 +35,6 @@ func (s LoadedConfig) SuggestPlanFor(d rules.Deployment) string {
 		lines = append(lines, formatTOMLListLine("aliases", aliases))
 	}
 	return fmt.Sprintf("The closest plan is %s. If it is meant, set this there: %s", p.File, strings.Join(lines, " and "))
-}
-
-// namesOtherUsualEnvironment prevents the advice to take staging for production.
-func namesOtherUsualEnvironment(p *rules.Plan, name string) bool {
-	return slices.ContainsFunc(usualEnvironments, func(e string) bool { return containsWholeWords(name, e) && !p.CoversEnvironment(e) })
 }
 
 // findClosestPlan looks for the longest service that the name contains, and then for a typo.

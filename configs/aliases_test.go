@@ -16,6 +16,8 @@ var configWithAliases = configs.LoadedConfig{PlansInForce: []rules.Plan{
 	{Service: "shop", File: "shop.toml", CoveredEnvironments: []string{"production"}, Aliases: []string{"shop-ns/shop/shop", "argocd/shop/*", "shop-*", "/production/eu-1", "prod-*"}},
 	{Service: "shop-api", File: "api.toml", CoveredEnvironments: []string{"production", "staging"}, Aliases: []string{"shop-backend", "shop-v?", "/*/eu-1"}},
 	{Service: "search", File: "search.toml", Aliases: []string{"https://kubernetes.default.svc", "/staging/*"}},
+	{Service: "pay", CoveredEnvironments: []string{"production"}, Aliases: []string{"*/pay/*", "/*/us", "https://*.acme.dev"}},
+	{Service: "dev-portal", CoveredEnvironments: []string{"qa"}, Aliases: []string{"argocd/dev-portal", "/*/us"}},
 }}
 
 func TestAliasesLeadToThePlansNames(t *testing.T) {
@@ -26,11 +28,19 @@ func TestAliasesLeadToThePlansNames(t *testing.T) {
 		"shop-backend production":               "shop-api production",
 		"search https://kubernetes.default.svc": "search production",
 		"search /staging/eu-1":                  "search staging",
+		"pay https://k8s.acme.dev":              "pay production",
 		// These must not reach a plan.
-		"shop-v2 production": "shop-v2 production",
-		"shop shop-preview":  "shop shop-preview",
-		"prod-db prod-eu":    "prod-db prod-eu",
-		"shop-api /lab/eu-1": "shop-api lab/eu-1",
+		"pay /staging/us":            "pay staging/us",
+		"pay /pre-production/us":     "pay pre-production/us",
+		"pay https://qa.acme.dev":    "pay https://qa.acme.dev",
+		"uat/pay/app /main/us":       "pay uat",
+		"shop-staging production":    "shop staging",
+		"prod-db production":         "prod-db production",
+		"argocd/dev-portal /prod/us": "dev-portal prod/us",
+		"shop-v2 production":         "shop-v2 production",
+		"shop shop-preview":          "shop shop-preview",
+		"prod-db prod-eu":            "prod-db prod-eu",
+		"shop-api /lab/eu-1":         "shop-api lab/eu-1",
 	} {
 		service, environment, _ := strings.Cut(announced, " ")
 		if d := configWithAliases.ResolveAliases(rules.Deployment{Service: service, Environment: environment}); d.Service+" "+d.Environment != want {

@@ -2,7 +2,6 @@ package eventsource
 
 import (
 	"cmp"
-	"regexp"
 	"strings"
 	"sync"
 
@@ -61,14 +60,7 @@ func artifactVersion(value ref.Val) ref.Val {
 	return types.String(cmp.Or(tag, digest))
 }
 
-var testEnvironmentPattern = regexp.MustCompile(`\b(dev|development|qa|uat|staging|preprod|preview|sandbox)\b|^test(ing)?$`)
-
-// FindTestEnvironment returns the word that shows that a namespace or pipeline isn't for production, or "".
-func FindTestEnvironment(name string) string {
-	return testEnvironmentPattern.FindString(strings.ToLower(strings.ReplaceAll(name, "_", "-")))
-}
-
 func testEnvironmentIn(name ref.Val) ref.Val {
 	text, _ := unwrapOptional(name).Value().(string)
-	return types.String(FindTestEnvironment(text))
+	return types.String(findTestEnvironmentOfPipeline(text))
 }
