@@ -61,6 +61,7 @@ func (d *DaemonConfig) loadEventSourceSections(root strict.Table) {
 		d.checkSourcePath(t, source.Path)
 		d.checkSourceSubject(t, source.Subject)
 		checkSourceAuthentication(t, source)
+		d.checkSourceAgainstTrust(t, source)
 		checkAnnouncedNames(t, source.Services, source.Environments)
 		d.Events.Sources = append(d.Events.Sources, source)
 	}
@@ -122,5 +123,16 @@ func checkSourceAuthentication(t strict.Table, s *eventsource.Source) {
 		if header != "" && !headerNamePattern.MatchString(header) {
 			t.AddError(key, "this is not the name of a header", `write it like "X-Signature"`)
 		}
+	}
+}
+
+// checkSourceAgainstTrust warns of a source whose events would be refused.
+func (d *DaemonConfig) checkSourceAgainstTrust(t strict.Table, s *eventsource.Source) {
+	switch trust := d.SignatureRequirements; {
+	case !trust.RequiresSignatures():
+	case s.Path != "" && !s.HasSecret():
+		t.AddWarning("", "every post to "+s.Path+" is refused, because [trust] requires signatures", "add secret_file or token_file")
+	case s.Subject != "" && (s.HasSecret() || len(trust.EventSigners) == 0):
+		t.AddWarning("subject", "events on this subject need an announcer's signature, because a secret only counts over HTTP", "remove subject and let your tool post, or give a signing sender its own source")
 	}
 }

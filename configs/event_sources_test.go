@@ -63,3 +63,14 @@ func TestOnlyHeadersThatAreReadAreKept(t *testing.T) {
 		}
 	}
 }
+
+func TestSourceThatTrustWouldRefuseGetsAWarning(t *testing.T) {
+	for keys, want := range map[string]string{
+		"": "every post to /events/a is refused",
+		"path = '/events'\nsubject = 'cd'\ntoken_env = 'T'": "only counts over HTTP",
+	} {
+		if _, problems := loadSourceTable(t, keys+"\n[events.b]\ntoken_env = 'T'\n[trust]\nrequired = true"); problems.HasErrors() || !strings.Contains(problems.Error(), want) {
+			t.Errorf("%s: got %v, want %q", keys, problems, want)
+		}
+	}
+}
