@@ -158,7 +158,7 @@ func (w *watchWaiter) pollUntilDone(ctx context.Context) (watcher.WatchView, err
 			return w.lastWatchView, err
 		case ctx.Err() == nil && time.Since(answered) >= w.unknownOrUnreachableGracePeriod:
 			return w.lastWatchView, err
-		case !troubled:
+		case !troubled && ctx.Err() == nil:
 			troubled = true
 			fmt.Fprintf(w.stderr, "No answer yet, trying again for %s: %s\n", formatDuration(w.unknownOrUnreachableGracePeriod), replaceUnprintable(err.Error()))
 		}
