@@ -47,7 +47,7 @@ type Expressions struct {
 	Status string `toml:"status" doc:"CEL: the tool's word for the outcome, such as success, failed or pending. Default: the body's status, state and result, and the event's type."`
 	Fields string `toml:"fields" doc:"CEL: an object with any fields of the native event."`
 
-	ID          string `toml:"id" doc:"CEL: the event's ID. Default: a hash of the body."`
+	ID          string `toml:"id" doc:"CEL: the event's ID. Default: a hash of the body and its time."`
 	Service     string `toml:"service" doc:"CEL: the service, or an alias. Default: the only name in services."`
 	Environment string `toml:"environment" doc:"CEL: the environment, or an alias. Default: the only name in environments, or production."`
 	Version     string `toml:"version" doc:"CEL: the version, image or commit."`

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"crypto/sha256"
 	"encoding/hex"
+	"fmt"
 	"strings"
 
 	"github.com/bakewatch/bakewatch/rules"
@@ -37,10 +38,10 @@ func (t *translation) readFields() (rules.Deployment, error) {
 	}
 	t.completeFromSource(&d)
 	d.UnknownFieldsByName = dropLargestUnknownFields(d.UnknownFieldsByName)
-	return d, checkRequiredFields(d)
+	return d, checkRequiredFields(d, t.source != noSource)
 }
 
-// ensureValidID replaces a missing or unusable ID by a hash, so that a repeated event has the same one.
+// ensureValidID replaces a missing or unusable ID by a hash, which is the same each time that the event is read.
 func (t *translation) ensureValidID() {
 	content := t.data
 	switch id := textOf(t.fields["id"]); {
@@ -50,6 +51,8 @@ func (t *translation) ensureValidID() {
 		content = []byte(textOf(t.fields["source"]) + "\x00" + id)
 	case t.cloudEvent != nil:
 		content, t.origins["id"] = []byte(t.cloudEvent["source"]+"\x00"+t.cloudEvent["id"]), "the CloudEvent's source and id"
+	case t.fields["at"] == nil: // going back to a version repeats its body
+		content, t.origins["id"] = fmt.Appendf(nil, "%d %s", t.storedAt.UnixMicro(), t.data), "the body and the time of arrival"
 	default:
 		t.origins["id"] = "the body"
 	}

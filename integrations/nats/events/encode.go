@@ -12,7 +12,7 @@ import (
 // Encode returns the native event for a deployment and the subject to publish it to.
 // It fails with an *InvalidEventError if Reader.Read would, except that it doesn't check the time.
 func Encode(d rules.Deployment) (subject string, data []byte, err error) {
-	if err := checkRequiredFields(d); err != nil {
+	if err := checkRequiredFields(d, false); err != nil {
 		return "", nil, err
 	}
 	if data, err = marshalWithUnknownFields(d); err != nil {

@@ -136,10 +136,11 @@ func (f fieldReader) readBool(key string) *bool {
 }
 
 func (f fieldReader) readTime(key string) time.Time {
-	var value string
-	if !f.takeAndDecodeField(key, "a string", &value) {
+	raw, ok := f.takeField(key)
+	if !ok {
 		return time.Time{}
 	}
+	value := textOf(raw)
 	var at time.Time
 	if !timestampRegexp.MatchString(value) || at.UnmarshalText([]byte(value)) != nil {
 		f.recordFirstError(key, timestampHint, "%s is not a valid time", quoteValue(value))

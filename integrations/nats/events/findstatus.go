@@ -38,7 +38,8 @@ func (t *translation) listStatuses(path string, object map[string]json.RawMessag
 	for _, name := range statusFieldNames {
 		var inner map[string]json.RawMessage
 		switch text := textOf(object[name]); {
-		case text == "" || text[0] == '[':
+		case text == "":
+		case text[0] == '[' && json.Unmarshal(object[name], new([]map[string]any)) == nil: // details, whose keys aren't outcomes
 		case text == "true":
 			found = append(found, status{text, path + name, eventsource.OutcomeFinished})
 		case text == "false":

@@ -64,11 +64,15 @@ func dropAbsurdTime(t time.Time) time.Time {
 	return t
 }
 
-func checkRequiredFields(d rules.Deployment) error {
+func checkRequiredFields(d rules.Deployment, hasSource bool) error {
+	nameHint := "add it, or publish to " + nativeSubjectSyntaxText
+	if hasSource {
+		nameHint = "add it, or give the source an expression for it, or let the source announce only one"
+	}
 	for _, required := range []struct{ field, value, hint string }{
 		{"id", d.EventID, "add a unique ID, as bakewatch announce does"},
-		{"service", d.Service, "add it, or publish to " + nativeSubjectSyntaxText},
-		{"environment", d.Environment, "add it, or publish to " + nativeSubjectSyntaxText},
+		{"service", d.Service, nameHint},
+		{"environment", d.Environment, nameHint},
 		{"version", d.Version, `add the deployed version, such as "2.4.0"`},
 	} {
 		if required.value == "" {

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"time"
 
 	"github.com/bakewatch/bakewatch/rules/eventsource"
 )
@@ -14,6 +15,7 @@ import (
 // payload is the JSON object in a message, without the envelope of a CloudEvent.
 type payload struct {
 	subject    string
+	storedAt   time.Time
 	data       []byte
 	body       map[string]json.RawMessage
 	cloudEvent map[string]string        // its attributes, or nil
@@ -22,7 +24,7 @@ type payload struct {
 
 func parsePayload(in Message) (payload, error) {
 	p, err := unwrapCloudEvent(in)
-	p.subject = in.Subject
+	p.subject, p.storedAt = in.Subject, in.StoredAt
 	p.input = sync.OnceValue(func() eventsource.Input {
 		input := eventsource.Input{Subject: in.Subject, CloudEvent: p.cloudEvent, Headers: map[string]string{}, Query: map[string]string{}}
 		for _, name := range slices.Sorted(maps.Keys(in.Headers)) {
@@ -42,6 +44,14 @@ func parsePayload(in Message) (payload, error) {
 // looksNative reports whether the body is a whole native event. A CloudEvent may have its ID in the envelope.
 func (p payload) looksNative() bool {
 	return p.body["version"] != nil && (p.body["id"] != nil || p.cloudEvent != nil && p.body["service"] != nil && p.body["environment"] != nil)
+}
+
+func (p payload) isDetectedBy(reading *eventsource.Reading) bool {
+	if reading.Detect == "" {
+		return false
+	}
+	matches, _ := eventsource.Expression{Key: "detect", Text: reading.Detect}.Evaluate(p.input())
+	return matches == true
 }
 
 // textOf returns the content of a JSON string, "" for null or nothing, and other values as they are written.

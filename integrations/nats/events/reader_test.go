@@ -39,6 +39,11 @@ func TestOnlyASuccessIsFinished(t *testing.T) {
 		native(`"status": "completed", "result": "TimedOut"`): "2 TimedOut",
 		native(`"status": {"phase": "Failed"}`):               "2 Failed",
 		native(`"success": false`):                            "2 success: false",
+		native(`"status": ["failed"]`):                        `2 ["failed"]`,
+		native(`"status": "[ERROR] timeout"`):                 "2 [ERROR]",
+		native(`"result": [{"failed": 0}]`):                   "2 finished",
+		native(`"status": "no success"`):                      "nothing to watch",
+		native(`"at": 1795428000250`):                         "is not a valid time",
 		native(`"state": "in_progress"`):                      "nothing to watch",
 		native(`"state": "not deployed"`):                     "nothing to watch",
 		native(`"state": "running", "step": "started"`):       "2 started",
@@ -82,6 +87,10 @@ func TestSourceReadsWithItsOwnKeys(t *testing.T) {
 		{always + `service = '"cart"'`, `{"v": "1"}`, "may not announce cart"},
 		{"use = 'github'\nversion = 'body.deployment.ref'", newGitHubPayload("success"), "live/shop main finished"},
 		{"use = 'github'\nwhen = 'true'", newGitHubPayload("failure"), "4fd1b0a failure"},
+		{"use = 'argo-rollouts'\nservices = ['shop']", `{"id": "u", "version": "2", "step": "started"}`, "production/shop 2 started"},
+		{"use = 'argocd'\nservice = 'query.env'", `{"id": "u", "version": "2"}`, "production/eu 2 finished"},
+		{"use = 'argocd'", `{"id": "u", "version": "2"}`, "give the source an expression"},
+		{"use = 'gitlab'", `{"id": "u", "version": "2", "object_kind": "release"}`, "nothing to watch"},
 		{"", newGitHubPayload("success"), "live/shop 4fd1b0a finished"},
 	} {
 		source := &eventsource.Source{Name: "cd", Subject: "cd.>"}

@@ -55,10 +55,16 @@ func (t *translation) dropNamesOfTool() error {
 	environment := textOf(t.fields["environment"])
 	delete(t.fields, "service")
 	delete(t.fields, "environment")
-	if strings.HasPrefix(t.subject, nativeSubjectPrefix+"prod") && eventsource.FindTestEnvironment(environment) != "" {
+	if d, _ := ParseNativeSubject(t.subject); eventsource.IsProduction(d.Environment) && eventsource.FindTestEnvironment(environment) != "" {
 		return newInvalidEventError("environment", "give each environment its own subject", "%s in the body, but the subject is for production", quoteValue(environment))
 	}
 	return nil
+}
+
+// ParseNativeSubject returns the service and environment, if the subject alone says them.
+func ParseNativeSubject(subject string) (d rules.Deployment, ok bool) {
+	err := completeAndCheckFromSubject(&d, subject)
+	return d, err == nil && d.Service != ""
 }
 
 // SubjectFor returns the subject to publish the deployment's native event to.

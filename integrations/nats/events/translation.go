@@ -39,17 +39,18 @@ func newTranslation(c eventsource.Catalog, source *eventsource.Source, in Messag
 }
 
 func chooseReading(c eventsource.Catalog, source *eventsource.Source, p payload) *eventsource.Reading {
-	if source.Use != "" || source.Version != "" || source.Fields != "" {
-		return cmp.Or(c.ReadingByName(source.Use), noReading)
-	}
-	if p.looksNative() && p.cloudEvent == nil && !strings.HasPrefix(p.subject, cdEventSubjectPrefix) {
-		return nativeReading // the usual case needs no CEL
+	used := cmp.Or(c.ReadingByName(source.Use), noReading)
+	isNative := p.looksNative() && p.cloudEvent == nil && !strings.HasPrefix(p.subject, cdEventSubjectPrefix)
+	switch {
+	case source.Version != "" || source.Fields != "":
+		return used
+	case isNative && !p.isDetectedBy(used): // also with use, because a tool's template can write native events
+		return nativeReading
+	case source.Use != "":
+		return used
 	}
 	for _, reading := range c.Readings {
-		if reading.Detect == "" {
-			continue
-		}
-		if matches, _ := (eventsource.Expression{Key: "detect", Text: reading.Detect}).Evaluate(p.input()); matches == true {
+		if p.isDetectedBy(reading) {
 			return reading
 		}
 	}

@@ -195,27 +195,25 @@ func (d *Daemon) consumeDeploymentEvents(ctx context.Context, owner *loop.Owner)
 	})
 }
 
-// eventOrderingKey returns a key per lane: events of a lane are handled in order.
+// eventOrderingKey returns a key per service and environment, whose events are handled in order. All
+// other events wait for it, so it reads the body only if it must.
 func (d *Daemon) eventOrderingKey(in nats.ReceivedMessage) string {
+	if named, ok := events.ParseNativeSubject(in.Subject); ok {
+		return events.SubjectFor(d.activeConfig.Load().loadedConfig.ResolveAliases(named))
+	}
 	deployment, err := d.parseDeploymentEvent(in)
 	if err != nil {
 		return in.Subject
 	}
-	return deployment.LaneID().String()
+	return events.SubjectFor(deployment)
 }
 
 func (d *Daemon) parseDeploymentEvent(in nats.ReceivedMessage) (rules.Deployment, error) {
 	if err := d.checkSubjectStillHasSource(in.Subject); err != nil {
 		return rules.Deployment{}, err
 	}
-	event, err := d.eventReader().Read(events.Message{Subject: in.Subject, Headers: in.Headers, Data: in.Data, StoredAt: in.StoredAt}, time.Now())
+	event, err := d.activeConfig.Load().eventReader().Read(events.Message{Subject: in.Subject, Headers: in.Headers, Data: in.Data, StoredAt: in.StoredAt}, time.Now())
 	return event.Deployment, err
-}
-
-// eventReader returns a reader with the current sources and aliases.
-func (d *Daemon) eventReader() events.Reader {
-	loaded := d.activeConfig.Load().loadedConfig
-	return events.Reader{Catalog: loaded.DaemonConfig.Events, ResolveAliases: loaded.ResolveAliases}
 }
 
 func (d *Daemon) handleDeploymentEvent(ctx context.Context, owner *loop.Owner, in nats.ReceivedMessage) error {

@@ -23,7 +23,7 @@ func (d *Daemon) checkSubjectsAreReceived(reloaded *configs.DaemonConfig) error 
 // arrive, and must not be read without its limits.
 func (d *Daemon) checkSubjectStillHasSource(subject string) error {
 	atStart := d.cfg.DaemonConfigAtStart.Events.SourceBySubject(subject)
-	if atStart != nil && d.eventReader().Catalog.SourceBySubject(subject) == nil {
+	if atStart != nil && d.activeConfig.Load().eventCatalog().SourceBySubject(subject) == nil {
 		return fmt.Errorf("[events.%s] no longer has the subject %s", atStart.Name, atStart.Subject)
 	}
 	return nil

@@ -19,8 +19,7 @@ import (
 // readAndPublishHTTPEvent publishes an authenticated event, unless check fails. The stream gets what was
 // read, with its time, so a reload or a copy can't turn it into something else than the sender was told.
 func (d *Daemon) readAndPublishHTTPEvent(ctx context.Context, e httpEvent, check func(rules.Deployment) error) (rules.Deployment, error) {
-	reader := events.Reader{Catalog: e.config.eventCatalog(), ResolveAliases: e.config.loadedConfig.ResolveAliases}
-	event, readErr := reader.Read(e.Message, time.Now())
+	event, readErr := e.config.eventReader().Read(e.Message, time.Now())
 	deployment := event.Deployment
 	if events.IsOwnEvent(deployment, d.cfg.DaemonConfigAtStart.ClusterName) {
 		readErr = &events.NothingToWatchError{Reason: "this Bakewatch sent the event itself"}

@@ -122,6 +122,24 @@ func TestCopiesOfASignedEventNeverBringBackAnOldVersion(t *testing.T) {
 	h.expectReplay(2, "invalid signature")
 }
 
+func TestTheSameUnsignedBodyCanGoBackToAVersion(t *testing.T) {
+	h := startHTTPEventTest(t, testSourcesTOML+"subject = 'cd'\n")
+	for _, version := range []string{"1", "2", "1"} {
+		h.postWithToken(202, "", newTagEvent("shop", version))
+		publishTestEvent(t, h.Daemon, &client.Msg{Subject: "cd", Data: []byte(newTagEvent("cart", version))})
+		h.expectLive("shop", version)
+		h.expectLive("cart", version)
+	}
+}
+
+func TestEventsOfOneServiceAreOrderedAcrossSubjects(t *testing.T) {
+	h := startHTTPEventTest(t, testSourcesTOML+"subject = 'cd'\n")
+	withoutBody := h.eventOrderingKey(nats.ReceivedMessage{Subject: "deployments.production.shop"})
+	if key := h.eventOrderingKey(nats.ReceivedMessage{Subject: "cd", Data: []byte(newTagEvent("shop", "1"))}); key != withoutBody {
+		t.Errorf("got the keys %s and %s", key, withoutBody)
+	}
+}
+
 func TestEventThatWasNotStoredGets503AndKeepsItsTime(t *testing.T) {
 	h := startHTTPEventTest(t, testSourcesTOML)
 	limitMessageSize := func(size int32) {

@@ -40,6 +40,10 @@ func (f *activeConfig) readSourceSecrets(cluster string) (problems []error) {
 
 func (f *activeConfig) eventCatalog() eventsource.Catalog { return f.loadedConfig.DaemonConfig.Events }
 
+func (f *activeConfig) eventReader() events.Reader {
+	return events.Reader{Catalog: f.eventCatalog(), ResolveAliases: f.loadedConfig.ResolveAliases}
+}
+
 // signAsSource returns the headers of a signature, or none if the source has no secret.
 func (f *activeConfig) signAsSource(name string, content signing.SignedContent, at time.Time) (map[string][]string, error) {
 	secret := f.secretsBySource[name]
