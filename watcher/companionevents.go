@@ -32,64 +32,49 @@ func (l Ledger) companionsThatOutlast(d rules.Deployment) []string {
 	})
 }
 
-// nameRank says how likely an event names the service's own version.
-type nameRank int
-
-const (
-	rankOtherImage nameRank = iota
-	rankHash
-	rankSimilarImage // such as shop-worker
-	rankVersion
-	rankOwnImage
-)
-
-func rankDeployedName(d rules.Deployment) nameRank {
-	switch name := parseDeployedName(d); {
-	case name.Image == "" && name.IsHash():
-		return rankHash
-	case name.Image == "":
-		return rankVersion
-	case name.Image == d.Service:
-		return rankOwnImage
-	case strings.Contains(name.Image, d.Service), strings.Contains(d.Service, name.Image):
-		return rankSimilarImage
-	}
-	return rankOtherImage
-}
-
-// nameDifferentThings is false for two releases of the same thing: two tags of one image, two commits, two versions.
-func nameDifferentThings(a, b rules.Deployment) bool {
-	x, y := parseDeployedName(a), parseDeployedName(b)
-	if x.Image != "" && y.Image != "" {
-		return x.Image != y.Image
-	}
-	return !x.HasSameFormAs(y) || min(rankDeployedName(a), rankDeployedName(b)) == rankOtherImage
-}
-
+// isKnownCompanion is also true for a sidecar's new tag, if the service's own image is beyond doubt.
 func (l Lane) isKnownCompanion(d rules.Deployment) bool {
-	return !d.ShouldWatchAgain && d.Step != rules.DeploymentRolledBackToVersion && slices.Contains(l.Ledger.CompanionNames, companionName(d))
+	isOtherImage := rankDeployedName(d) == rankOtherImage && l.Ledger.imageOf(l.Ledger.LiveVersion) == d.Service
+	return !d.ShouldWatchAgain && d.Step != rules.DeploymentRolledBackToVersion && slices.ContainsFunc(l.Ledger.CompanionNames, func(name string) bool {
+		return name == companionName(d) || isOtherImage && strings.HasPrefix(name, parseDeployedName(d).Image+" ")
+	})
+}
+
+// isOfWatchedRollout is about an event with another version. The less its name proves, the sooner it must come.
+func (l Lane) isOfWatchedRollout(d rules.Deployment, now time.Time) bool {
+	w, at := l.OpenWatch, cmp.Or(d.OccurredAt, now)
+	delay := min(at.Sub(w.Deployment.OccurredAt).Abs(), at.Sub(w.BakeStartedAt).Abs())
+	switch {
+	case w.IsUnannounced: // the events of its rollout are late
+		return l.mayNameSidecar(d) && delay < MaxLabelDelay && !w.IsBreached()
+	case rankDeployedName(d) == rankHash && rules.IsSameVersion(d.Version, w.Deployment.Commit):
+		return true
+	case rankDeployedName(w.Deployment) == rankOwnImage && l.mayNameSidecar(d):
+		return delay < MaxLabelDelay
+	}
+	return delay <= maxCompanionDelay && !w.IsBreached() && nameDifferentThings(d, w.Deployment) && !w.isReleaseAfterCompanion(d)
+}
+
+// isCommitOfRollback is for tools that announce both a commit and a version. A fix would come with a version too.
+func (w *Watch) isCommitOfRollback(d rules.Deployment) bool {
+	return w.RollbackIntent != nil && !w.isIntendedRollbackTarget(d.Version) && !isIrreversible(d) &&
+		rankDeployedName(d) == rankHash && w.isReleaseAfterCompanion(d)
 }
 
 // newCompanionEventEntry adds an event with another version to the watch, if it is about the same rollout.
 func (l Lane) newCompanionEventEntry(d rules.Deployment, in LaneInput) (Entry, bool) {
-	w, at := l.OpenWatch, cmp.Or(d.OccurredAt, in.Now)
-	if w == nil || w.RollbackDecision != nil || l.ID.FeatureFlag != "" || d.Version == w.Deployment.Version ||
-		d.ShouldWatchAgain || d.Step == rules.DeploymentRolledBackToVersion || l.isDuplicateEvent(d) {
+	w := l.OpenWatch
+	if w == nil || l.ID.FeatureFlag != "" || d.Version == w.Deployment.Version || d.ShouldWatchAgain ||
+		d.Step == rules.DeploymentRolledBackToVersion || d.Step == rules.DeploymentCancelled || l.isDuplicateEvent(d) {
 		return Entry{}, false
 	}
-	isKnown := l.isKnownCompanion(d)
-	isSameRollout := min(at.Sub(w.Deployment.OccurredAt).Abs(), at.Sub(w.BakeStartedAt).Abs()) <= maxCompanionDelay && !w.IsBreached() &&
-		nameDifferentThings(d, w.Deployment) && !w.isReleaseAfterCompanion(d)
-	if w.IsUnannounced { // the events of its rollout are late
-		isSameRollout = rankDeployedName(d) == rankOtherImage && at.Sub(w.Deployment.OccurredAt) < MaxLabelDelay && !w.IsBreached()
-	}
-	switch {
-	case d.Step == rules.DeploymentCancelled, !isKnown && !isSameRollout, isKnown && !w.BakeStartedAt.IsZero():
+	switch isKnown := l.isKnownCompanion(d); {
+	case w.RollbackDecision != nil:
+		return l.newCompanionStepEntry(d, "rollback", in), !isKnown && w.isCommitOfRollback(d)
+	case !isKnown && !l.isOfWatchedRollout(d, in.Now), isKnown && !w.BakeStartedAt.IsZero():
 		return Entry{}, false
-	case isKnown || rankDeployedName(d) <= rankDeployedName(w.Deployment):
-		e := l.newDeploymentStepEntry(d, in)
-		e.IsCompanionEvent, e.Text = true, fmt.Sprintf("It belongs to the rollout of %s.", w.Deployment.Version)
-		return e, true
+	case isKnown || rankDeployedName(d) <= rankDeployedName(w.Deployment) || rules.IsSameVersion(d.Version, w.Deployment.Commit):
+		return l.newCompanionStepEntry(d, "rollout", in), true
 	case d.Version == w.Deployment.PreviousVersion && rankDeployedName(w.Deployment) != rankHash:
 		e := l.newWatchEndOnDeploymentCancelEntry(in)
 		e.Text = fmt.Sprintf("%s is another container's version. The service stays at %s.", w.Deployment.Version, d.Version)
@@ -119,9 +104,15 @@ func (l Lane) newCompanionInMetricsEntry(in LaneInput) (Entry, bool) {
 	case l.isVersionSeen(in.SeenVersions, w.Deployment.Version):
 		d := w.CompanionEvents[i]
 		isOtherContainer := parseDeployedName(d).Image != "" && parseDeployedName(w.Deployment).Image != ""
-		return l.newWatchOpenedEntry(d, &w.Plan, in), !isOtherContainer && !l.isOutdatedEvent(d, in.Now)
+		return l.newWatchOpenedEntry(d, new(w.planWithoutDiscoveryLimit()), in), !isOtherContainer && !l.isOutdatedEvent(d, in.Now)
 	}
 	return l.newRenamingStepEntry(w.CompanionEvents[i], in), true
+}
+
+func (l Lane) newCompanionStepEntry(d rules.Deployment, partOf string, in LaneInput) Entry {
+	e := l.newDeploymentStepEntry(d, in)
+	e.IsCompanionEvent, e.Text = true, fmt.Sprintf("It belongs to the %s of %s.", partOf, l.OpenWatch.Deployment.Version)
+	return e
 }
 
 func (l Lane) newRenamingStepEntry(d rules.Deployment, in LaneInput) Entry {

@@ -1,6 +1,7 @@
 package watcher
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -77,6 +78,14 @@ func (l Lane) newDiscoveredWatchEntry(found Discovery, in LaneInput) Entry {
 	return e
 }
 
+func (w *Watch) planWithoutDiscoveryLimit() rules.Plan {
+	plan := w.Plan
+	if n := len(plan.PowerLimitPolicies); w.IsUnannounced && n > 0 {
+		plan.PowerLimitPolicies = plan.PowerLimitPolicies[:n-1]
+	}
+	return plan
+}
+
 func (found Discovery) busiestOlderLabel() string {
 	var busiest rules.SeenVersion
 	for _, v := range found.AllVersions {
@@ -97,7 +106,8 @@ func (l Lane) newDiscoveryAnnouncedEntry(d rules.Deployment, in LaneInput) (Entr
 	isNamed := rules.IsSameVersion(d.Version, label) || rules.IsSameVersion(d.Commit, label) || rules.IsSameVersion(d.Artifact, label)
 	countsDifferently := !rules.ParseVersionName(d.Version).HasSameFormAs(rules.ParseVersionName(label)) || w.VersionLabels.isUnlikeLabel(w.Deployment.PreviousVersion)
 	mayBeMeant := countsDifferently && d.Step == rules.DeploymentFinished && len(l.versionsCalled(d.Version)) == 0 &&
-		!l.isOutdatedEvent(d, in.Now) && in.Now.Sub(w.Deployment.OccurredAt) < MaxLabelDelay
+		!l.mayNameSidecar(d) && !l.isKnownCompanion(d) &&
+		w.Deployment.OccurredAt.Sub(cmp.Or(d.OccurredAt, in.Now)) <= maxScrapeDelay && in.Now.Sub(w.Deployment.OccurredAt) < MaxLabelDelay
 	e := l.newRenamingStepEntry(d, in)
 	// During a breach, an event under another name may as well announce the fix. People still decide then.
 	e.VersionLabels, e.IsLabelInferred, e.ConfirmsDiscovery = VersionLabels{d.Version: label}, !isNamed, isNamed || !w.IsBreached()

@@ -32,7 +32,8 @@ func withoutVersion(list []string, version string) []string {
 // went back from or that was rolled back.
 func (l Ledger) bestRollbackTarget(from string) string {
 	for _, version := range slices.Backward(l.HealthyVersions) {
-		if version != from && !l.isSuspect(version) {
+		isSame := version == from || l.IsUnannounced(version) && rules.IsSameVersion(version, from)
+		if !isSame && !l.isSuspect(version) {
 			return version
 		}
 	}

@@ -28,8 +28,8 @@ func applyRenamingStep(l *Lane, e Entry) {
 	ledger = ledger.withDeploymentApplied(d)
 	ledger.UnannouncedVersions, ledger.CompanionNames = withoutVersion(ledger.UnannouncedVersions, before.Version), withoutVersion(l.Ledger.CompanionNames, companionName(d))
 	w.Deployment, w.RollbackTarget, w.LabelInferredAt = d, ledger.rollbackTarget(d, w.Plan), time.Time{}
-	if policies := w.Plan.PowerLimitPolicies; e.ConfirmsDiscovery && w.IsUnannounced && len(policies) > 0 {
-		w.Plan.PowerLimitPolicies = policies[:len(policies)-1]
+	if e.ConfirmsDiscovery {
+		w.Plan = w.planWithoutDiscoveryLimit()
 	}
 	wasUnannounced := w.IsUnannounced
 	if wasUnannounced && !isFullyLiveStep(e.Deployment.Step) { // the rollout goes on, and will report its end

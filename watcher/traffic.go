@@ -15,8 +15,11 @@ func (w *Watch) NeedsTrafficCheck() bool {
 // newTrafficNote notes that the version gets no requests, and when that changes. It doesn't change what Bakewatch decides.
 func (l Lane) newTrafficNote(in LaneInput) (Entry, bool) {
 	w := l.OpenWatch
-	if w == nil || !w.NeedsTrafficCheck() {
+	if w == nil || w.RollbackDecision != nil || w.LastTrafficNoteTopic == NoteTopicTrafficArrived {
 		return Entry{}, false
+	}
+	if w.BakeStartedAt.IsZero() {
+		in.VersionTraffic = l.trafficDuringRollout(in)
 	}
 	e, version := Entry{Kind: EntryNoted}, w.Deployment.Version
 	switch state := in.VersionTraffic.State; {
@@ -34,6 +37,25 @@ func (l Lane) newTrafficNote(in LaneInput) (Entry, bool) {
 		return Entry{}, false
 	}
 	return e, e.NoteTopic != w.LastTrafficNoteTopic
+}
+
+// trafficDuringRollout finds fault only if an unknown version gets requests. Until then, the instances may be starting.
+func (l Lane) trafficDuringRollout(in LaneInput) (traffic rules.VersionTraffic) {
+	w := l.OpenWatch
+	for _, v := range in.SeenVersions {
+		switch isOwn := v.Label == w.CurrentlyJudgedDeployment().Version; {
+		case isOwn && v.TrafficShare > 0:
+			return rules.VersionTraffic{State: rules.TrafficOnNewVersion}
+		case isOwn:
+			return rules.VersionTraffic{}
+		case v.TrafficShare == 0:
+			continue
+		case v.IsRelease() && l.didAppearWithDeployment(v) && len(l.versionsCalled(v.Label)) == 0 && in.Now.Sub(w.Deployment.OccurredAt) >= w.labelSettleTime():
+			traffic.State = rules.TrafficOnOtherVersions
+		}
+		traffic.OtherVersions = append(traffic.OtherVersions, v.Label)
+	}
+	return traffic
 }
 
 func applyTrafficNote(w *Watch, e Entry) {

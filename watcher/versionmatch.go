@@ -12,6 +12,9 @@ import (
 // MaxLabelDelay is how long before or after its rollout a label may appear, and still count as the deployment's.
 const MaxLabelDelay = 10 * time.Minute
 
+// maxScrapeDelay is how far an event's time and the first scrape of its version may be out of order.
+const maxScrapeDelay = time.Minute
+
 // labelSettleTime is how long the instances of a deployment may take to show in the metrics.
 func (w *Watch) labelSettleTime() time.Duration {
 	return max(min(45*time.Second, time.Duration(w.Plan.BakeDuration)/4), time.Duration(w.Plan.EvaluationInterval))
@@ -24,7 +27,8 @@ func (w *Watch) IsVersionMatchFinal(seen []rules.SeenVersion, now time.Time) boo
 
 // MayVersionMatchChange reports whether a better label may still appear, even if the rules have data.
 func (w *Watch) MayVersionMatchChange(now time.Time) bool {
-	return now.Sub(w.LabelInferredAt) < MaxLabelDelay || len(w.CompanionEvents) > 0 && now.Sub(w.OpenedAt) < MaxLabelDelay
+	return w.NoTrafficText != "" && w.BakeStartedAt.IsZero() ||
+		now.Sub(w.LabelInferredAt) < MaxLabelDelay || len(w.CompanionEvents) > 0 && now.Sub(w.OpenedAt) < MaxLabelDelay
 }
 
 func hasLabel(seen []rules.SeenVersion, label string) bool {
@@ -52,7 +56,7 @@ func (l Lane) newVersionMatchNote(in LaneInput) (Entry, bool) {
 			continue
 		}
 		label := findLabelBySpelling(others, version)
-		if label == "" && version == d.PreviousVersion && e.IsLabelInferred && len(others) == 1 && l.mayBeLabelOf(others[0].Label, version) {
+		if label == "" && version == d.PreviousVersion && e.IsLabelInferred && len(others) == 1 && l.mayBeLabelOf(others[0].Label, version, seen) {
 			label = others[0].Label
 		}
 		if label != "" {
@@ -83,7 +87,7 @@ func (l Lane) findLabelOfWatchedVersion(seen []rules.SeenVersion, now time.Time)
 	case wasInferred && len(candidates) > 1 && candidates[1].FirstSeenAt.Sub(w.LabelInferredAt) <= w.labelSettleTime():
 		return d.Version, false
 	case current != d.Version, len(candidates) != 1, now.Sub(d.OccurredAt) < w.labelSettleTime(), l.isEarlierDeploymentUnmatched(seen),
-		!candidates[0].IsRelease(), !l.mayBeLabelOf(candidates[0].Label, d.Version):
+		!candidates[0].IsRelease(), !l.mayBeLabelOf(candidates[0].Label, d.Version, seen):
 		return current, wasInferred
 	}
 	return candidates[0].Label, true
@@ -104,18 +108,24 @@ func findLabelBySpelling(seen []rules.SeenVersion, names ...string) (label strin
 
 // mayBeLabelOf reports whether nothing in the names speaks against it. Names that look alike prove nothing in a lane
 // whose events and metrics are known to count differently.
-func (l Lane) mayBeLabelOf(label, version string) bool {
+func (l Lane) mayBeLabelOf(label, version string, seen []rules.SeenVersion) bool {
+	previous := l.OpenWatch.Deployment.PreviousVersion
+	// A previous version that followed a healthy one may only have failed to start.
+	wasNeverLabel := previous != "" && len(l.Ledger.HealthyVersions) == 0 && !slices.ContainsFunc(l.knownVersions(), func(known string) bool { return l.isVersionSeen(seen, known) })
 	return rules.IsValidName(label) && len(l.versionsCalled(label)) == 0 &&
-		(!rules.LookLikeDifferentReleases(label, version) || l.Ledger.VersionLabels.isUnlikeLabel(l.Ledger.ReplacedVersion))
+		(!rules.LookLikeDifferentReleases(label, version) || wasNeverLabel || l.Ledger.VersionLabels.isUnlikeLabel(l.Ledger.ReplacedVersion))
 }
 
 // didAppearWithDeployment is about the lane's last deployment or rollback.
 func (l Lane) didAppearWithDeployment(v rules.SeenVersion) bool {
-	finishedAt := l.Ledger.LiveSince
+	finishedAt, maxLead := l.Ledger.LiveSince, MaxLabelDelay
 	if w := l.OpenWatch; w != nil && w.RollbackResult == nil {
 		finishedAt = w.BakeStartedAt
+		if len(w.SeenDeploymentEvents) > 0 && w.SeenDeploymentEvents[0].Step == rules.DeploymentStarted {
+			maxLead = maxScrapeDelay
+		}
 	}
-	return v.IsNew && l.Ledger.LiveSince.Sub(v.FirstSeenAt) <= MaxLabelDelay && (finishedAt.IsZero() || v.FirstSeenAt.Sub(finishedAt) <= MaxLabelDelay)
+	return v.IsNew && l.Ledger.LiveSince.Sub(v.FirstSeenAt) <= maxLead && (finishedAt.IsZero() || v.FirstSeenAt.Sub(finishedAt) <= MaxLabelDelay)
 }
 
 // isEarlierDeploymentUnmatched reports whether a new label may as well belong to a deployment just before the watched one.
@@ -144,7 +154,7 @@ func describeVersionMatch(version, label string, isInferred bool) string {
 	how := "as in its event, or in an earlier watch"
 	switch {
 	case version == label:
-		return version + " has the same name in the metrics."
+		return version + " has exactly this name in the metrics."
 	case rules.IsSameVersion(version, label):
 		how = "the same version in another spelling"
 	case isInferred:
@@ -153,14 +163,26 @@ func describeVersionMatch(version, label string, isInferred bool) string {
 	return fmt.Sprintf("%s is %s in the metrics, %s.", version, label, how)
 }
 
-// DescribeVersion says how the version was found in the metrics, and what limits a discovered watch. It is empty for
-// an announced version that the rules query by its name.
-func (w *Watch) DescribeVersion() (text string) {
-	if label := w.VersionLabels[w.Deployment.Version]; label != "" {
-		text = describeVersionMatch(w.Deployment.Version, label, !w.LabelInferredAt.IsZero())
+// DescribeVersion says how the version was found in the metrics, and what limits a discovered watch. It is empty
+// until it is found.
+func (w *Watch) DescribeVersion() string {
+	switch version := w.Deployment.Version; {
+	case w.IsUnannounced:
+		return version + " was discovered in Prometheus. Without an announcement, a rollback needs people to agree."
+	case w.VersionLabels[version] != "", w.hasCountedEventsByVersion():
+		return describeVersionMatch(version, w.VersionLabels.labelOf(version), !w.LabelInferredAt.IsZero())
 	}
-	if w.IsUnannounced {
-		text = w.Deployment.Version + " was discovered in Prometheus. Without an announcement, a rollback needs people to agree."
+	return ""
+}
+
+func (w *Watch) hasCountedEventsByVersion() bool {
+	selection := w.Plan.SeriesSelection
+	if selection.VersionLabel == "" && selection.VersionJoin == nil || len(selection.SlotMatchers) > 0 || w.Deployment.FeatureFlag != "" || w.NoTrafficText != "" {
+		return false
 	}
-	return text
+	return slices.ContainsFunc(w.journaledEvaluationsToShow(), func(e rules.Evaluation) bool {
+		return e.TotalEvents > 0 && slices.ContainsFunc(w.Plan.Rules, func(r rules.RuleSpec) bool {
+			return r.Name == e.RuleName && r.PlanSeriesSelectionUse != rules.IgnorePlanSeriesSelection
+		})
+	})
 }

@@ -26,9 +26,9 @@ func newLaneWithDiscovery(t *testing.T) *laneHarness {
 }
 
 func (l *laneHarness) versionsWithNewLabels(labels ...string) []rules.SeenVersion {
-	seen := []rules.SeenVersion{{Label: "1.3.0", Instances: 2}}
+	seen := []rules.SeenVersion{{Label: "1.3.0", Instances: 2, TrafficShare: 0.3}}
 	for _, label := range labels {
-		seen = append(seen, rules.SeenVersion{Label: label, FirstSeenAt: l.now, IsNew: true, Instances: 2})
+		seen = append(seen, rules.SeenVersion{Label: label, FirstSeenAt: l.now, IsNew: true, Instances: 2, TrafficShare: 0.3})
 	}
 	return seen
 }

@@ -13,7 +13,7 @@ import (
 )
 
 const (
-	// How many intervals a query looks back. The first one covers a restart or a takeover.
+	// How many intervals a query looks back. The first that is answered covers a restart or a takeover.
 	discoveryLookback, firstDiscoveryLookback = 2, 10
 	// maxDiscoverySplits is enough to single out one plan among 100,000.
 	maxDiscoverySplits = 20
@@ -29,10 +29,6 @@ type discoveryState struct {
 func (o *Owner) startDiscoveryIfDue(now time.Time) {
 	if o.PlansAndEnvironments == nil || time.Now().Before(o.discovery.nextRoundAt) {
 		return
-	}
-	lookback := discoveryLookback * o.DiscoveryInterval
-	if o.discovery.nextRoundAt.IsZero() {
-		lookback = firstDiscoveryLookback * o.DiscoveryInterval
 	}
 	o.discovery.nextRoundAt = time.Now().Add(o.DiscoveryInterval)
 	lanes := slices.Collect(maps.Keys(o.laneStatesByID))
@@ -50,6 +46,12 @@ func (o *Owner) startDiscoveryIfDue(now time.Time) {
 			o.discovery.historiesByID = histories
 			for _, targets := range byPrometheus {
 				at := now.Add(-time.Duration(targets[0].plan.IngestionDelay)).Truncate(time.Second)
+				lookback := firstDiscoveryLookback * o.DiscoveryInterval
+				if slices.ContainsFunc(targets, func(t *discoveryTarget) bool {
+					return len(t.history.versions) > 0 || now.Sub(t.history.startedAt) > lookback
+				}) {
+					lookback = discoveryLookback * o.DiscoveryInterval
+				}
 				o.backgroundTasks.runningQueriesWaitGroup.Go(func() { o.discoverVersions(targets, at, lookback) })
 			}
 		})

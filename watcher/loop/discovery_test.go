@@ -1,6 +1,7 @@
 package loop_test
 
 import (
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -44,4 +45,23 @@ func TestOnlyNewReleasesAreDiscoveredAndOnlyOnce(t *testing.T) {
 		s.startReplica("b")
 		serve(map[string]float64{"1": 3, "3": 2}, "")
 	})
+}
+
+func TestDiscoveryLooksFarBackUntilPrometheusAnswers(t *testing.T) {
+	plan := watchertest.NewPlan(func(p *rules.Plan) { p.SeriesSelection.VersionLabel = "v" })
+	var lookedFarBack []bool
+	s := &ownerHarness{fakeServiceAndPrometheus: &fakeServiceAndPrometheus{}, plan: plan}
+	s.modifyConfigOfEveryReplica = func(c *loop.Config) {
+		c.PlansAndEnvironments = func() ([]rules.Plan, []string) { return []rules.Plan{*plan}, nil }
+		c.Sampler = &scriptedSampler{fakeServiceAndPrometheus: s.fakeServiceAndPrometheus, resultAt: func(_ time.Time, q rules.Query) rules.QueryResult {
+			if lookedFarBack = append(lookedFarBack, strings.Contains(q.PromQLTemplate, "[10m:")); len(lookedFarBack) == 1 {
+				return rules.QueryResult{Err: rules.NewQueryError(rules.QueryServerUnreachable, "connection refused")}
+			}
+			return rules.QueryResult{Samples: []rules.Sample{{Labels: map[string]string{"bakewatch_part": "1", "v": "1"}, Value: 2}}}
+		}}
+	}
+	runHarnessTest(t, s, func(s *ownerHarness) { s.advanceFakeTime(150 * time.Second) })
+	if want := []bool{true, true, false}; !slices.Equal(lookedFarBack, want) {
+		t.Errorf("looked far back: %v, want %v", lookedFarBack, want)
+	}
 }
