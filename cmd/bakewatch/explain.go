@@ -93,6 +93,9 @@ func (p *cliProgram) printRulingExplanation(w watcher.WatchView, reference strin
 	}
 	out := p.newTerminalPrinter()
 	out.printLine(styleForPhaseOrOutcome(w), "%s", watchSummarizer{WatchStatus: newWatchStatus(w, p.now()), watchRefArguments: reference}.summarizeWatch().headline)
+	if w.VersionText != "" {
+		out.printSection("Version", []string{w.VersionText})
+	}
 	out.printSection("Decision", decisionExplanationLines(w, p.now()))
 	if len(explanation.RuleExplanations) == 0 {
 		out.printSection("Rules", []string{"What they saw isn't stored anymore."})

@@ -99,11 +99,15 @@ func (o *Owner) submitDiscoveries(ctx context.Context, t *discoveryTarget, seen 
 		if !v.IsNew || !v.IsRelease() || !rules.IsValidName(v.Label) {
 			continue
 		}
-		found := watcher.Discovery{SeenVersion: v, AllVersions: t.history.versions, Plan: t.plan, IsEnvironmentUnclear: len(t.lanes) > 1}
+		found := watcher.Discovery{SeenVersion: v, AllVersions: t.history.versions, IsEnvironmentUnclear: len(t.lanes) > 1}
 		if slices.ContainsFunc(t.lanes, func(id rules.LaneID) bool { h := o.laneStatesByID[id]; return h != nil && h.ExplainsDiscovery(found) }) {
 			t.history.versions[i].IsNew = false
 			continue
 		}
-		_ = o.applyInputAndStartRollback(ctx, t.lanes[0], watcher.LaneInput{Discovery: &found}) // the next round tries again
+		// Unlike the target's plan, this one has its reference services and is up to date.
+		found.Plan = o.PlanForDeployment(rules.Deployment{Service: t.lanes[0].Service, Environment: t.lanes[0].Environment})
+		if found.Plan != nil && found.Plan.DiscoversVersions() {
+			_ = o.applyInputAndStartRollback(ctx, t.lanes[0], watcher.LaneInput{Discovery: &found}) // the next round tries again
+		}
 	}
 }

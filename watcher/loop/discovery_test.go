@@ -17,7 +17,11 @@ func TestOnlyNewReleasesAreDiscoveredAndOnlyOnce(t *testing.T) {
 	var instances map[string]float64
 	s := &ownerHarness{fakeServiceAndPrometheus: &fakeServiceAndPrometheus{}, plan: plan}
 	s.modifyConfigOfEveryReplica = func(c *loop.Config) {
-		c.PlansAndEnvironments = func() ([]rules.Plan, []string) { return []rules.Plan{*odd, *plan}, nil }
+		c.PlansAndEnvironments = func() ([]rules.Plan, []string) {
+			listed := *plan
+			listed.Discovery = rules.DiscoverAndWatch // the plan that an event would get counts
+			return []rules.Plan{*odd, listed}, nil
+		}
 		c.Sampler = &scriptedSampler{fakeServiceAndPrometheus: s.fakeServiceAndPrometheus, resultAt: func(_ time.Time, q rules.Query) (result rules.QueryResult) {
 			if strings.Contains(q.PromQLTemplate, "refused") {
 				return rules.QueryResult{Err: rules.NewQueryError(rules.QueryResultTooLarge, "too many samples")}

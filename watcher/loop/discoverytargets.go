@@ -16,7 +16,7 @@ type discoveryTarget struct {
 	id      string
 	source  servicehealth.VersionSource
 	lanes   []rules.LaneID // the first one is told
-	plan    *rules.Plan    // of the first lane
+	plan    *rules.Plan    // of one of the lanes
 	history *versionHistory
 }
 
@@ -47,7 +47,7 @@ func listDiscoveryTargets(plans []rules.Plan, knownEnvironments []string, lanes 
 				byID[id] = &discoveryTarget{id: id, source: source, lanes: []rules.LaneID{lane}, plan: &plan}
 				targets = append(targets, byID[id])
 			case environment == defaultEnvironment:
-				t.lanes, t.plan = slices.Insert(t.lanes, 0, lane), &plan
+				t.lanes = slices.Insert(t.lanes, 0, lane)
 			default:
 				t.lanes = append(t.lanes, lane)
 			}
