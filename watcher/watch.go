@@ -54,6 +54,9 @@ func (w *Watch) BakeEndsAt() time.Time {
 func (w *Watch) CurrentlyJudgedDeployment() rules.Deployment {
 	d, labelOf := w.Deployment, w.VersionLabels.labelOf
 	d.Version, d.PreviousVersion = labelOf(d.Version), labelOf(d.PreviousVersion)
+	if d.Version == d.PreviousVersion && w.Deployment.Version != w.Deployment.PreviousVersion {
+		d.PreviousVersion = "" // earlier watches gave both one label, and a version is no control for itself
+	}
 	if w.RollbackResult == nil || w.RollbackIntent == nil || w.RollbackIntent.RunsFallbackInsteadOfRollback {
 		return d
 	}
