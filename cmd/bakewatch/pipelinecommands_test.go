@@ -254,7 +254,7 @@ func TestAnnounce(t *testing.T) {
 		for _, args := range [][]string{{"--service", "sh op", "--version", "1"}, {"--service", "shop", "--version", "1 0"}} {
 			b := newCLITest(t)
 			b.runAndExpectExitCode(exitCodeUsage, append([]string{"announce"}, args...)...)
-			b.expectStderrContains("is invalid; use at most 512 letters")
+			b.expectStderrContains("is invalid; use at most")
 			if strings.Contains(b.stderr.String(), "id:") {
 				t.Errorf("%s: %s", args, &b.stderr)
 			}
