@@ -54,6 +54,9 @@ func (w *Watch) BakeEndsAt() time.Time {
 func (w *Watch) CurrentlyJudgedDeployment() rules.Deployment {
 	d, labelOf := w.Deployment, w.VersionLabels.labelOf
 	d.Version, d.PreviousVersion = labelOf(d.Version), labelOf(d.PreviousVersion)
+	if d.Version == d.PreviousVersion && w.Deployment.Version != w.Deployment.PreviousVersion {
+		d.PreviousVersion = "" // earlier watches gave both one label, and a version is no control for itself
+	}
 	if w.RollbackResult == nil || w.RollbackIntent == nil || w.RollbackIntent.RunsFallbackInsteadOfRollback {
 		return d
 	}
@@ -114,6 +117,7 @@ func (w *Watch) toPastWatch(at time.Time, outcome WatchOutcome, reason string) P
 	line := PastWatch{
 		WatchSeq: w.Seq, EventID: w.Deployment.EventID, Version: w.Deployment.Version, OpenedAt: w.OpenedAt, ClosedAt: at, OtherEventIDs: w.OtherEventIDs(),
 		Outcome: outcome, BreachedRuleName: w.Ruling.DecidingRuleName, Reason: reason, Strategy: w.Deployment.Strategy, Slot: w.Deployment.Slot,
+		Image: parseDeployedName(w.Deployment).Image,
 	}
 	if outcome == OutcomeRolledBack {
 		line.RolledBackAt, line.UndoCheckEndsAt = w.RollbackEndedAt, w.undoCheckEndsAt()

@@ -13,7 +13,7 @@ import (
 )
 
 const (
-	// How many intervals a query looks back. The first one covers a restart or a takeover.
+	// How many intervals a query looks back. The first that is answered covers a restart or a takeover.
 	discoveryLookback, firstDiscoveryLookback = 2, 10
 	// maxDiscoverySplits is enough to single out one plan among 100,000.
 	maxDiscoverySplits = 20
@@ -29,10 +29,6 @@ type discoveryState struct {
 func (o *Owner) startDiscoveryIfDue(now time.Time) {
 	if o.PlansAndEnvironments == nil || time.Now().Before(o.discovery.nextRoundAt) {
 		return
-	}
-	lookback := discoveryLookback * o.DiscoveryInterval
-	if o.discovery.nextRoundAt.IsZero() {
-		lookback = firstDiscoveryLookback * o.DiscoveryInterval
 	}
 	o.discovery.nextRoundAt = time.Now().Add(o.DiscoveryInterval)
 	lanes := slices.Collect(maps.Keys(o.laneStatesByID))
@@ -50,6 +46,12 @@ func (o *Owner) startDiscoveryIfDue(now time.Time) {
 			o.discovery.historiesByID = histories
 			for _, targets := range byPrometheus {
 				at := now.Add(-time.Duration(targets[0].plan.IngestionDelay)).Truncate(time.Second)
+				lookback := firstDiscoveryLookback * o.DiscoveryInterval
+				if slices.ContainsFunc(targets, func(t *discoveryTarget) bool {
+					return len(t.history.versions) > 0 || now.Sub(t.history.startedAt) > lookback
+				}) {
+					lookback = discoveryLookback * o.DiscoveryInterval
+				}
 				o.backgroundTasks.runningQueriesWaitGroup.Go(func() { o.discoverVersions(targets, at, lookback) })
 			}
 		})
@@ -97,11 +99,15 @@ func (o *Owner) submitDiscoveries(ctx context.Context, t *discoveryTarget, seen 
 		if !v.IsNew || !v.IsRelease() || !rules.IsValidName(v.Label) {
 			continue
 		}
-		found := watcher.Discovery{SeenVersion: v, AllVersions: t.history.versions, Plan: t.plan, IsEnvironmentUnclear: len(t.lanes) > 1}
+		found := watcher.Discovery{SeenVersion: v, AllVersions: t.history.versions, IsEnvironmentUnclear: len(t.lanes) > 1}
 		if slices.ContainsFunc(t.lanes, func(id rules.LaneID) bool { h := o.laneStatesByID[id]; return h != nil && h.ExplainsDiscovery(found) }) {
 			t.history.versions[i].IsNew = false
 			continue
 		}
-		_ = o.applyInputAndStartRollback(ctx, t.lanes[0], watcher.LaneInput{Discovery: &found}) // the next round tries again
+		// Unlike the target's plan, this one has its reference services and is up to date.
+		found.Plan = o.PlanForDeployment(rules.Deployment{Service: t.lanes[0].Service, Environment: t.lanes[0].Environment})
+		if found.Plan != nil && found.Plan.DiscoversVersions() {
+			_ = o.applyInputAndStartRollback(ctx, t.lanes[0], watcher.LaneInput{Discovery: &found}) // the next round tries again
+		}
 	}
 }
