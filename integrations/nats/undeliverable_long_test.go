@@ -30,6 +30,8 @@ func TestEventThatLooksLikeStatusMessageBecomesDeadLetter(t *testing.T) {
 					return nil
 				})
 			})
+			// This takes two sweeps if the first comes just before the redelivery.
+			waitUntil(t, "there is a dead letter", func() bool { return len(readDeadLettersBySubject(t, conn)) > 0 })
 			waitUntil(t, "the good event is processed", func() bool { return slices.Contains(got.copyEvents(), "deployments.production.good") })
 			waitUntil(t, "all events are acknowledged", func() bool { return countUnprocessedEvents(t, conn) == 0 })
 			letter := readDeadLettersBySubject(t, conn)["deployments.production.evil"]
