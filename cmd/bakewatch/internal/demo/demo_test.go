@@ -79,7 +79,7 @@ func runDemoExpectingBreachedRule(t *testing.T, bad shop.VersionBehavior, rule s
 	report, story := runDemoExpectingSuccess(t, demo.Config{BadBehavior: bad})
 	last := report.Deployments[1]
 	if last.BreachedRuleName != rule || (rule != "") != (last.SecondsFromDeployToRollbackDecision != nil && last.SecondsFromDeployToRecovery != nil) {
-		t.Errorf("breached rule %q, want %q: %+v", last.BreachedRuleName, rule, last)
+		t.Errorf("breached rule %q, want %q: %+v\n%s", last.BreachedRuleName, rule, last, story)
 	}
 	if bad != shop.BehaviorGood && !strings.Contains(story, "Bakewatch decides to roll back") {
 		t.Errorf("the story lacks the decision:\n%s", story)
