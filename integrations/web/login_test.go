@@ -243,7 +243,7 @@ func TestOnlyValidSessionCookiesAreAccepted(t *testing.T) {
 	}{
 		"another replica":               {at(func(*web.LoginService) {}), session.Value, 200},
 		"cookie of a login in progress": {at(func(*web.LoginService) {}), attempt, 401},
-		"changed":                       {at(func(*web.LoginService) {}), "A" + session.Value[1:], 401},
+		"changed":                       {at(func(*web.LoginService) {}), "AAAAAAAA" + session.Value[8:], 401},
 		"truncated":                     {at(func(*web.LoginService) {}), session.Value[:20], 401},
 		"empty":                         {at(func(*web.LoginService) {}), "", 401},
 		"too long":                      {at(func(*web.LoginService) {}), session.Value + strings.Repeat("A", 5000), 401},

@@ -18,7 +18,7 @@ import (
 	"github.com/bakewatch/bakewatch/rules/promql"
 )
 
-var nonKindFolders = []string{"compare", "counting", "eprocess", "internal", "kinds", "promql", "quantity", "servicehealth", "suspect", "threshold"}
+var nonKindFolders = []string{"compare", "counting", "eprocess", "eventsource", "internal", "kinds", "promql", "quantity", "servicehealth", "suspect", "threshold"}
 
 func folderOfKind(kind string) string { return strings.ReplaceAll(kind, "-", "") }
 
