@@ -279,3 +279,15 @@ func TestFailedQueryAtVoteDeadlineDoesNotPreventRollback(t *testing.T) {
 		"the next round", l.advanceClock(15*time.Second).submitEvaluations(breachedEvaluation), "decided intended",
 	)
 }
+
+func TestBreachIsRecordedWhileAnotherRuleLacksData(t *testing.T) {
+	l := newLaneHarness(t, watchertest.NewPlan(watchertest.WithRules("errors", "latency"), func(p *rules.Plan) {
+		p.Rules[0].OnNoData, p.Rules[1].EnforcementMode = rules.NotifyOnNoData, rules.ModeNotify
+	}))
+	l.submitDeploymentEvent("1", rules.DeploymentFinished)
+	l.submitVerdicts(rules.VerdictNoData, rules.VerdictHealthy)
+	l.submitVerdicts(rules.VerdictBlind, rules.VerdictBreached)
+	if l.OpenWatch.Ruling.DecidingRuleName != "latency" {
+		t.Errorf("ruling: %+v", l.OpenWatch.Ruling)
+	}
+}

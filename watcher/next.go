@@ -115,6 +115,7 @@ func (l Lane) newBreachRulingEntry(in LaneInput) (Entry, bool) {
 		return Entry{}, false
 	case ruling.Power == rules.PowerAuto:
 		return Entry{Kind: EntryRollbackDecided, Ruling: &ruling, RollbackDecision: &RollbackDecision{DecisionMethod: DecidedAutomatically}}, true
+	case w.isFirstBreachSinceMissingData(ruling): // unless it is recorded, the version could pass right after it
 	case w.isRulingWeakerForMissingData(ruling):
 		return Entry{}, false
 	case ruling.IsEquivalentTo(w.Ruling):
@@ -139,6 +140,11 @@ func (l Lane) rulingInput(in LaneInput, evaluations []rules.Evaluation) authorit
 		c.RollbackRequest = w.Ruling.PersonRollbackRequest
 	}
 	return c
+}
+
+func (w *Watch) isFirstBreachSinceMissingData(ruling authority.Ruling) bool {
+	breached, _ := w.OneBreachedAndOneUnjudgedReason(ruling.Evaluations)
+	return breached != "" && w.Ruling.IsForMissingData && !w.isEnforcedRuleBreached()
 }
 
 // isRulingWeakerForMissingData reports whether a weaker ruling is ignored because a breached rule has no
