@@ -34,7 +34,7 @@ func validatePortableJSON(data []byte, path string) error {
 	if !utf8.Valid(data) {
 		return newInvalidEventError("", "", "invalid UTF-8 at byte %d", invalidUTF8Offset(data))
 	}
-	v := portableJSONValidator{json.NewDecoder(bytes.NewReader(data))}
+	v := portableJSONValidator{Decoder: json.NewDecoder(bytes.NewReader(data))}
 	v.UseNumber()
 	if first := bytes.TrimLeft(data, " \t\r\n"); len(first) == 0 || first[0] != '{' {
 		return newInvalidEventError("", `send one, such as {"id": "checkout-4711", "version": "2.4.0"}`, "not a JSON object")
@@ -59,10 +59,19 @@ func invalidUTF8Offset(data []byte) int {
 	return len(data)
 }
 
-type portableJSONValidator struct{ *json.Decoder }
+// maxJSONValues bounds the work for a message, because each value is decoded again for expressions.
+const maxJSONValues = 100_000
+
+type portableJSONValidator struct {
+	*json.Decoder
+	valueCount int
+}
 
 // validateValue checks the value called name below the path. It is inside depth others.
-func (v portableJSONValidator) validateValue(path, name string, depth int) error {
+func (v *portableJSONValidator) validateValue(path, name string, depth int) error {
+	if v.valueCount++; v.valueCount > maxJSONValues {
+		return newInvalidEventError("", "leave out long lists", "has more than %s values", quantity.FormatNumber(maxJSONValues))
+	}
 	token, err := v.Token()
 	if err != nil {
 		return v.newSyntaxError(err)
@@ -87,7 +96,7 @@ func (v portableJSONValidator) validateValue(path, name string, depth int) error
 	return nil
 }
 
-func (v portableJSONValidator) validateObject(path string, depth int) error {
+func (v *portableJSONValidator) validateObject(path string, depth int) error {
 	seen := map[string]struct{}{}
 	for v.More() {
 		token, err := v.Token()
@@ -109,7 +118,7 @@ func (v portableJSONValidator) validateObject(path string, depth int) error {
 	return v.readClosingToken()
 }
 
-func (v portableJSONValidator) validateArray(path string, depth int) error {
+func (v *portableJSONValidator) validateArray(path string, depth int) error {
 	for i := 0; v.More(); i++ {
 		if err := v.validateValue(path, fmt.Sprint(i), depth); err != nil {
 			return err
@@ -118,14 +127,14 @@ func (v portableJSONValidator) validateArray(path string, depth int) error {
 	return v.readClosingToken()
 }
 
-func (v portableJSONValidator) readClosingToken() error {
+func (v *portableJSONValidator) readClosingToken() error {
 	if _, err := v.Token(); err != nil {
 		return v.newSyntaxError(err)
 	}
 	return nil
 }
 
-func (v portableJSONValidator) newSyntaxError(err error) error {
+func (v *portableJSONValidator) newSyntaxError(err error) error {
 	if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
 		return newInvalidEventError("", "", "the JSON is incomplete, it ends after %d bytes", v.InputOffset())
 	}

@@ -86,7 +86,7 @@ func TestMessageWithManyValuesNeedsBoundedMemory(t *testing.T) {
 	_, err := parse(in, testNow)
 	runtime.ReadMemStats(&after)
 	if err == nil {
-		t.Fatal("accepted without an id")
+		t.Fatal("accepted")
 	}
 	if used := after.TotalAlloc - before.TotalAlloc; used > 100<<20 {
 		t.Errorf("allocated %d bytes", used)
