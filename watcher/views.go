@@ -66,6 +66,11 @@ func CompleteEndedWatchView(past WatchView, entries []Entry) WatchView {
 	if w == nil {
 		return past // its first entries have expired
 	}
+	// Entries from older versions of Bakewatch lack the final evaluations. Then those of the ruling
+	// are the best ones known.
+	if w.LastJournaledEvaluations = FindFinalEvaluations(past.WatchSeq, entries); w.LastJournaledEvaluations == nil {
+		w.LastJournaledEvaluations = w.Ruling.Evaluations
+	}
 	view := w.ToView(past.Lane)
 	view.Phase, view.Outcome, view.ClosedAt, view.Question = PhaseClosed, past.Outcome, past.ClosedAt, nil
 	view.AutoRollbackExpectedAt, view.LiveMismatch = time.Time{}, past.LiveMismatch
@@ -73,11 +78,6 @@ func CompleteEndedWatchView(past WatchView, entries []Entry) WatchView {
 		view.VerificationText = "" // the rollback was undone after it
 	}
 	view.RollbackTarget, view.BreachedRuleName, view.Reason, view.IsFalseAlarm = past.RollbackTarget, past.BreachedRuleName, past.Reason, past.IsFalseAlarm
-	// Entries from older versions of Bakewatch lack the final evaluations. Then those of the ruling
-	// are the best ones known.
-	if view.Evaluations = FindFinalEvaluations(past.WatchSeq, entries); view.Evaluations == nil {
-		view.Evaluations = w.Ruling.Evaluations
-	}
 	if w.Ruling.DecidingRuleName == "" {
 		view.Ruling = nil
 	}
