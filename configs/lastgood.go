@@ -35,7 +35,13 @@ type LoadedConfig struct {
 func (s LoadedConfig) PlanForServiceAndEnvironment(service, environment string) (rules.Plan, bool) {
 	for _, p := range s.plansOfService(service) {
 		if p.CoversEnvironment(environment) {
-			return s.componentCatalog.PlanWithReferenceServicesInRules(*p, environment, s.PlansInForce), true
+			var references []rules.Plan
+			for _, reference := range p.ReferenceServices {
+				for _, plan := range s.plansOfService(reference) {
+					references = append(references, *plan)
+				}
+			}
+			return s.componentCatalog.PlanWithReferenceServicesInRules(*p, environment, references), true
 		}
 	}
 	return rules.Plan{}, false
@@ -110,16 +116,26 @@ func LoadPlansOrLastGoodAndStoreNew(ctx context.Context, d *DaemonConfig, c Comp
 // listBrokenPlanFileNames lists the files without a valid plan, named as in Plan.File.
 func listBrokenPlanFileNames(d *DaemonConfig, all loadedPlans, problems Problems) []string {
 	files, _ := d.findPlanFiles()
+	loadedHashes := mapFilesToPlanHashes(all.plans)
 	var broken []string
 	for _, path := range files {
 		file := d.makePathRelativeToDaemonConfig(path)
-		loaded := slices.ContainsFunc(all.plans, func(p rules.Plan) bool { return p.File == file })
-		hasErrors := all.inheritedProblems[path].HasErrors() || slices.ContainsFunc(problems, func(p Problem) bool { return p.File == path && !p.IsWarning })
-		if hasErrors && !loaded {
+		if _, isLoaded := loadedHashes[file]; isLoaded {
+			continue
+		}
+		if all.inheritedProblems[path].HasErrors() || slices.ContainsFunc(problems, func(p Problem) bool { return p.File == path && !p.IsWarning }) {
 			broken = append(broken, file)
 		}
 	}
 	return broken
+}
+
+func mapFilesToPlanHashes(plans []rules.Plan) map[string]string {
+	hashes := make(map[string]string, len(plans))
+	for _, p := range plans {
+		hashes[p.File] = p.Hash
+	}
+	return hashes
 }
 
 func findLastGoodPlanByFile(ctx context.Context, file string, previous LoadedConfig, store LastGoodPlanStore) (rules.Plan, bool, error) {
@@ -211,9 +227,9 @@ func (s *LoadedConfig) addPlanFileWarning(d *DaemonConfig, file, message string)
 
 // storeChangedPlans stores the plans that have changed.
 func (s *LoadedConfig) storeChangedPlans(ctx context.Context, d *DaemonConfig, previous LoadedConfig, plans []rules.Plan, store LastGoodPlanStore) {
+	previousHashes := mapFilesToPlanHashes(previous.PlansInForce)
 	for _, p := range plans {
-		same := slices.ContainsFunc(previous.PlansInForce, func(o rules.Plan) bool { return o.File == p.File && o.Hash == p.Hash })
-		if same && !slices.Contains(previous.FilesOnLastGoodPlan, p.File) {
+		if previousHashes[p.File] == p.Hash && !slices.Contains(previous.FilesOnLastGoodPlan, p.File) {
 			continue
 		}
 		if err := store.Put(ctx, p); err != nil {

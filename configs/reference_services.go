@@ -38,7 +38,7 @@ func (c ComponentCatalog) canRuleUseReferenceServices(s rules.RuleSpec) bool {
 }
 
 // PlanWithReferenceServicesInRules returns the plan with, in each of its rules, the matching rules of the
-// reference services. plans are all plans in force.
+// reference services. plans must include the plans of those.
 func (c ComponentCatalog) PlanWithReferenceServicesInRules(p rules.Plan, environment string, plans []rules.Plan) rules.Plan {
 	if len(p.ReferenceServices) == 0 {
 		return p

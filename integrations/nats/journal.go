@@ -16,6 +16,7 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
+	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
 	"github.com/bakewatch/bakewatch/watcher/loop"
 )
@@ -239,10 +240,15 @@ func decodeEntry(subject string, seq uint64, body []byte) (watcher.Entry, error)
 	if !ok {
 		return watcher.Entry{}, damaged(errors.New("the subject is invalid"))
 	}
-	var e watcher.Entry
-	if err := json.Unmarshal(body, &e); err != nil {
+	var decoded struct {
+		watcher.Entry
+		PlanDecoder *rules.PlanDecoder `json:"plan"`
+	}
+	if err := json.Unmarshal(body, &decoded); err != nil {
 		return watcher.Entry{}, damaged(err)
 	}
+	e := decoded.Entry
+	e.Plan = decoded.PlanDecoder.Plan()
 	switch {
 	case laneSubjectToken(e.Lane) != token:
 		return watcher.Entry{}, damaged(fmt.Errorf("the subject belongs to another lane than %s", e.Lane))
