@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"slices"
 	"time"
+	"unique"
 
 	"github.com/bakewatch/bakewatch/actions"
 	"github.com/bakewatch/bakewatch/actions/authority"
@@ -14,15 +15,14 @@ import (
 
 // RuleRecordBuilder builds the records of all rules from a journal's entries.
 type RuleRecordBuilder struct {
-	countedSince                   time.Time
-	lanesByID                      map[rules.LaneID]*laneHistory
-	newestOpenedEntryByService     map[rules.LaneID]watcher.Entry     // the keys are lanes without their feature flag
-	newestRuleDefinitionsByService map[rules.LaneID]map[string]string // of that watch's plan, by rule
+	countedSince           time.Time
+	lanesByID              map[rules.LaneID]*laneHistory
+	newestOpeningByService map[rules.LaneID]*watchOpening // the keys are lanes without their feature flag
 }
 
 // NewRuleRecordBuilder returns a builder that counts watches opened since then.
 func NewRuleRecordBuilder(since time.Time) *RuleRecordBuilder {
-	return &RuleRecordBuilder{countedSince: since, lanesByID: map[rules.LaneID]*laneHistory{}, newestOpenedEntryByService: map[rules.LaneID]watcher.Entry{}, newestRuleDefinitionsByService: map[rules.LaneID]map[string]string{}}
+	return &RuleRecordBuilder{countedSince: since, lanesByID: map[rules.LaneID]*laneHistory{}, newestOpeningByService: map[rules.LaneID]*watchOpening{}}
 }
 
 type laneHistory struct {
@@ -31,15 +31,28 @@ type laneHistory struct {
 	countedPastAndOpenWatches []*watchHistory // oldest first, including the open one
 }
 
+// watchOpening is what records need of an `opened` entry.
+type watchOpening struct {
+	at                   time.Time
+	deployment           *rules.Deployment
+	plan                 *rules.Plan
+	ruleDefinitions      []ruleDefinition
+	isRollbackDeployment bool
+	wasRolledBackBefore  bool
+}
+
+// ruleDefinition is a rule's name and what it measures, as text. Equal ones are stored once.
+type ruleDefinition = unique.Handle[string]
+
 type watchHistory struct {
 	laneHistory     *laneHistory
 	watchSeq        uint64
 	version         string
 	deployedAt      time.Time
-	ruleDefinitions map[string]string // by rule
+	ruleDefinitions []ruleDefinition
 
-	openedEntry             *watcher.Entry   // nil once the watch has ended, to save memory
-	currentRuling           authority.Ruling // empty once the watch has ended
+	opening                 *watchOpening            // nil once the watch has ended, to save memory
+	rollbackTarget          authority.RollbackTarget // of the current ruling
 	breachesByRule          map[string]*ruleBreach
 	rollbackDecisionMethod  string // as in watcher.RollbackDecision; empty if nothing was decided
 	wasRolledBack           bool
@@ -98,11 +111,15 @@ func (b *RuleRecordBuilder) applyWatchOpenedEntry(l *laneHistory, e watcher.Entr
 	}
 	l.markManuallyRolledBackWatches(e)
 	l.liveVersion = e.Deployment.Version
-	l.openWatch = &watchHistory{
-		laneHistory: l, watchSeq: e.Seq, version: e.Deployment.Version, deployedAt: e.Deployment.OccurredAt, ruleDefinitions: b.cachedOrNewRuleDefinitions(e),
-		openedEntry: &e, breachesByRule: map[string]*ruleBreach{},
+	opening := &watchOpening{
+		at: e.At, deployment: e.Deployment, plan: e.Plan, ruleDefinitions: b.cachedOrNewRuleDefinitions(e), isRollbackDeployment: e.IsRollbackDeployment,
+		wasRolledBackBefore: e.Ledger != nil && slices.Contains(e.Ledger.QuarantinedVersions, e.Deployment.Version),
 	}
-	b.newestOpenedEntryByService[e.Lane.WithoutFeatureFlag()] = e
+	l.openWatch = &watchHistory{
+		laneHistory: l, watchSeq: e.Seq, version: e.Deployment.Version, deployedAt: e.Deployment.OccurredAt, ruleDefinitions: opening.ruleDefinitions,
+		opening: opening, breachesByRule: map[string]*ruleBreach{},
+	}
+	b.newestOpeningByService[e.Lane.WithoutFeatureFlag()] = opening
 	if !e.At.Before(b.countedSince) {
 		l.countedPastAndOpenWatches = append(l.countedPastAndOpenWatches, l.openWatch)
 	}
@@ -130,7 +147,7 @@ func (w *watchHistory) applyEntry(e watcher.Entry) {
 		if e.Ruling == nil {
 			return
 		}
-		w.currentRuling = *e.Ruling
+		w.rollbackTarget = e.Ruling.RollbackTarget
 		if e.RollbackDecision != nil {
 			w.rollbackDecisionMethod = e.RollbackDecision.DecisionMethod
 		}
@@ -148,8 +165,7 @@ func (w *watchHistory) applyEntry(e watcher.Entry) {
 }
 
 func (w *watchHistory) endWatch(at time.Time, outcome watcher.WatchOutcome) {
-	w.endedAt, w.outcome = at, outcome
-	w.openedEntry, w.currentRuling = nil, authority.Ruling{}
+	w.endedAt, w.outcome, w.opening = at, outcome, nil
 }
 
 // updateBreaches includes breaches of shadow rules, which rulings leave out if another rule is breached.
@@ -175,10 +191,10 @@ func (w *watchHistory) updateBreaches(e watcher.Entry, evaluations []rules.Evalu
 // rulingInput leaves out the limits that say nothing about the rule: disarmed rollbacks, a spent budget
 // and clock skew.
 func (w *watchHistory) rulingInput(now time.Time) authority.RulingInput {
-	d := *w.openedEntry.Deployment
+	o := w.opening
 	return authority.RulingInput{
-		Deployment: d, Plan: *w.openedEntry.Plan, RollbackTarget: w.currentRuling.RollbackTarget, Now: now, BarredVoters: d.AuthorsAndDeployer(w.openedEntry.Plan.Bots),
-		IsRollbackDeployment: w.openedEntry.IsRollbackDeployment, WasRolledBackBefore: w.openedEntry.Ledger != nil && slices.Contains(w.openedEntry.Ledger.QuarantinedVersions, d.Version),
+		Deployment: *o.deployment, Plan: *o.plan, RollbackTarget: w.rollbackTarget, Now: now, BarredVoters: o.deployment.AuthorsAndDeployer(o.plan.Bots),
+		IsRollbackDeployment: o.isRollbackDeployment, WasRolledBackBefore: o.wasRolledBackBefore,
 	}
 }
 
@@ -189,11 +205,11 @@ func (b *RuleRecordBuilder) BuildRecords(now time.Time) []RuleTrackRecord {
 		id := lane.WithoutFeatureFlag()
 		watchesByService[id] = append(watchesByService[id], l.countedPastAndOpenWatches...)
 	}
-	for id, e := range b.newestOpenedEntryByService {
+	for id, newest := range b.newestOpeningByService {
 		watches := watchesByService[id]
 		slices.SortFunc(watches, func(a, b *watchHistory) int { return cmp.Compare(a.watchSeq, b.watchSeq) })
-		for _, spec := range e.Plan.Rules {
-			records = append(records, newRuleRecord(e, spec, watches, now))
+		for _, spec := range newest.plan.Rules {
+			records = append(records, newRuleRecord(id, newest, spec, watches, now))
 		}
 	}
 	slices.SortStableFunc(records, func(a, b RuleTrackRecord) int {
@@ -202,9 +218,9 @@ func (b *RuleRecordBuilder) BuildRecords(now time.Time) []RuleTrackRecord {
 	return records
 }
 
-func newRuleRecord(newest watcher.Entry, spec rules.RuleSpec, watches []*watchHistory, now time.Time) RuleTrackRecord {
+func newRuleRecord(lane rules.LaneID, newest *watchOpening, spec rules.RuleSpec, watches []*watchHistory, now time.Time) RuleTrackRecord {
 	r := RuleTrackRecord{
-		Service: newest.Lane.Service, Environment: newest.Lane.Environment, RuleName: spec.Name,
+		Service: lane.Service, Environment: lane.Environment, RuleName: spec.Name,
 		EnforcementMode: spec.EnforcementMode, Severity: cmp.Or(spec.Severity, rules.SeverityCritical), GrantedPower: powerGrantedToRuleByPlan(newest, spec),
 	}
 	var found []time.Duration
@@ -243,9 +259,9 @@ func (r *RuleTrackRecord) countBreach(w *watchHistory, b *ruleBreach, now time.T
 
 // listWatchesSinceRuleChange returns those of the watches, oldest first, since the rule's definition last changed.
 func listWatchesSinceRuleChange(watches []*watchHistory, spec rules.RuleSpec) []*watchHistory {
-	definition := ruleDefinitionText(spec)
+	definition := newRuleDefinition(spec)
 	for i, w := range slices.Backward(watches) {
-		if w.ruleDefinitions[spec.Name] != definition {
+		if !slices.Contains(w.ruleDefinitions, definition) {
 			return watches[i+1:]
 		}
 	}
@@ -253,32 +269,30 @@ func listWatchesSinceRuleChange(watches []*watchHistory, spec rules.RuleSpec) []
 }
 
 // cachedOrNewRuleDefinitions reuses the definitions of the watch before if the plan is the same.
-func (b *RuleRecordBuilder) cachedOrNewRuleDefinitions(e watcher.Entry) map[string]string {
-	id := e.Lane.WithoutFeatureFlag()
-	if before, is := b.newestOpenedEntryByService[id]; is && e.Plan.Hash != "" && before.Plan.Hash == e.Plan.Hash {
-		return b.newestRuleDefinitionsByService[id]
+func (b *RuleRecordBuilder) cachedOrNewRuleDefinitions(e watcher.Entry) []ruleDefinition {
+	if before := b.newestOpeningByService[e.Lane.WithoutFeatureFlag()]; before != nil && e.Plan.Hash != "" && before.plan.Hash == e.Plan.Hash {
+		return before.ruleDefinitions
 	}
-	definitions := map[string]string{}
-	for _, spec := range e.Plan.Rules {
-		definitions[spec.Name] = ruleDefinitionText(spec)
+	definitions := make([]ruleDefinition, len(e.Plan.Rules))
+	for i, spec := range e.Plan.Rules {
+		definitions[i] = newRuleDefinition(spec)
 	}
-	b.newestRuleDefinitionsByService[id] = definitions
 	return definitions
 }
 
-// ruleDefinitionText returns what the rule measures, as text. A change of its mode or severity keeps its record.
-func ruleDefinitionText(spec rules.RuleSpec) string {
+// newRuleDefinition leaves out the rule's mode and severity, so that it keeps its record when they change.
+func newRuleDefinition(spec rules.RuleSpec) ruleDefinition {
 	spec.EnforcementMode, spec.Severity, spec.OnNoData, spec.ReferenceServices, spec.LoadTestSummary = 0, 0, 0, nil, nil
 	text, err := json.Marshal(spec)
 	if err != nil {
-		return err.Error()
+		return unique.Make(spec.Name + ": " + err.Error())
 	}
-	return string(text)
+	return unique.Make(string(text))
 }
 
 // powerGrantedToRuleByPlan returns the power that the plan's authority grants to a breach of the rule.
-func powerGrantedToRuleByPlan(newest watcher.Entry, spec rules.RuleSpec) rules.Power {
-	c := authority.RulingInput{Deployment: *newest.Deployment, Plan: *newest.Plan, Now: newest.At}
+func powerGrantedToRuleByPlan(newest *watchOpening, spec rules.RuleSpec) rules.Power {
+	c := authority.RulingInput{Deployment: *newest.deployment, Plan: *newest.plan, Now: newest.at}
 	breach := rules.Evaluation{RuleName: spec.Name, Verdict: rules.VerdictBreached, Attribution: rules.BreachAttribution{Cause: rules.CauseThisDeployment}}
 	return authority.FindAuthorityForBreach(c, breach).Power
 }

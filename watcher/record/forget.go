@@ -18,10 +18,5 @@ func (b *RuleRecordBuilder) ForgetBefore(t time.Time) {
 		l.countedPastAndOpenWatches = slices.DeleteFunc(l.countedPastAndOpenWatches, func(w *watchHistory) bool { return w.deployedAt.Before(t) })
 		return len(l.countedPastAndOpenWatches) == 0
 	})
-	for id, e := range b.newestOpenedEntryByService {
-		if e.At.Before(t) {
-			delete(b.newestOpenedEntryByService, id)
-			delete(b.newestRuleDefinitionsByService, id)
-		}
-	}
+	maps.DeleteFunc(b.newestOpeningByService, func(_ rules.LaneID, o *watchOpening) bool { return o.at.Before(t) })
 }

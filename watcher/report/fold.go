@@ -18,6 +18,9 @@ const maxRevertDelay = 7 * 24 * time.Hour
 func (l *LaneHistory) addEntry(e watcher.Entry) {
 	before := l.Lane
 	l.Lane, l.lastEntryAt = l.WithEntryApplied(e), e.At
+	if e.Kind == watcher.EntryVerdicts && l.OpenWatch != nil {
+		l.OpenWatch.LastJournaledEvaluations = nil // no report shows them, and they are most of a watch
+	}
 	last := l.NewestRelease()
 	if last != nil && before.OpenWatch != nil {
 		if e.RenamedFrom != "" && e.Deployment != nil {
