@@ -40,8 +40,8 @@ func CurveOfRule(name string, evaluations []rules.Evaluation) *rules.Curve {
 	return nil
 }
 
-// journaledEvaluationsToShow returns those of the decision during a rollback, when no rule is evaluated.
-func (w *Watch) journaledEvaluationsToShow() []rules.Evaluation {
+// JournaledEvaluationsToShow returns those of the decision during a rollback, when no rule is evaluated.
+func (w *Watch) JournaledEvaluationsToShow() []rules.Evaluation {
 	if w.RollbackDecision == nil {
 		return w.LastJournaledEvaluations
 	}

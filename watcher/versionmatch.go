@@ -184,7 +184,7 @@ func (w *Watch) hasCountedEventsByVersion() bool {
 	if selection.VersionLabel == "" && selection.VersionJoin == nil || len(selection.SlotMatchers) > 0 || w.Deployment.FeatureFlag != "" || w.NoTrafficText != "" {
 		return false
 	}
-	return slices.ContainsFunc(w.journaledEvaluationsToShow(), func(e rules.Evaluation) bool {
+	return slices.ContainsFunc(w.JournaledEvaluationsToShow(), func(e rules.Evaluation) bool {
 		return e.TotalEvents > 0 && slices.ContainsFunc(w.Plan.Rules, func(r rules.RuleSpec) bool {
 			return r.Name == e.RuleName && r.PlanSeriesSelectionUse != rules.IgnorePlanSeriesSelection
 		})

@@ -16,23 +16,38 @@ const maxEvaluationsWithCurvesBytes = 32 << 10
 func (s *watchEvaluator) addCurvesToEntry(e watcher.Entry) watcher.Entry {
 	switch {
 	case e.Kind == watcher.EntryRollbackVerification, e.Outcome != "":
-		e.Evaluations = dropCurvesToFit(s.evaluationsWithCurves(e.Evaluations), maxEvaluationsWithCurvesBytes)
+		e.Evaluations = dropCurvesToFit(s.currentCurves().addToCopyOf(e.Evaluations), maxEvaluationsWithCurvesBytes)
 	case e.Ruling != nil:
 		ruling := *e.Ruling
-		ruling.Evaluations = dropCurvesToFit(s.evaluationsWithCurves(ruling.Evaluations), maxEvaluationsWithCurvesBytes)
+		ruling.Evaluations = dropCurvesToFit(s.currentCurves().addToCopyOf(ruling.Evaluations), maxEvaluationsWithCurvesBytes)
 		e.Ruling = &ruling
 	}
 	return e
 }
 
-// evaluationsWithCurves returns a copy of the evaluations with the curves so far, which are shared and never change. A
-// journaled curve stays while the rule catches up with it.
-func (s *watchEvaluator) evaluationsWithCurves(evaluations []rules.Evaluation) []rules.Evaluation {
+// ruleCurves are the curves of a watch's rules so far. They are shared and never change.
+type ruleCurves []ruleCurve
+
+type ruleCurve struct {
+	ruleName string
+	curve    *rules.Curve
+}
+
+func (s *watchEvaluator) currentCurves() ruleCurves {
+	curves := make(ruleCurves, len(s.ruleStates))
+	for i, f := range s.ruleStates {
+		curves[i] = ruleCurve{f.ruleName, f.curveRecorder.Curve()}
+	}
+	return curves
+}
+
+// addToCopyOf returns the evaluations with the curves. A journaled curve stays while the rule catches up with it.
+func (curves ruleCurves) addToCopyOf(evaluations []rules.Evaluation) []rules.Evaluation {
 	evaluations = slices.Clone(evaluations)
-	for _, f := range s.ruleStates {
-		i := slices.IndexFunc(evaluations, func(e rules.Evaluation) bool { return e.RuleName == f.ruleName })
-		if curve := f.curveRecorder.Curve(); i >= 0 && curve.EndsAt().After(evaluations[i].Curve.EndsAt()) {
-			evaluations[i].Curve = curve
+	for _, c := range curves {
+		i := slices.IndexFunc(evaluations, func(e rules.Evaluation) bool { return e.RuleName == c.ruleName })
+		if i >= 0 && c.curve.EndsAt().After(evaluations[i].Curve.EndsAt()) {
+			evaluations[i].Curve = c.curve
 		}
 	}
 	return evaluations

@@ -59,7 +59,7 @@ func (o *Owner) ShowWatch(ctx context.Context, ref watcher.WatchRef) (view watch
 		}
 		view, last = found, h.seqByWhichWatchHadEnded(found.WatchSeq)
 		if view.Outcome == "" && h.watchEvaluator.isCurrentForWatch(h.OpenWatch) {
-			view.Evaluations = h.watchEvaluator.evaluationsWithCurves(view.Evaluations)
+			view.Evaluations = h.watchEvaluator.currentCurves().addToCopyOf(view.Evaluations)
 		}
 		return nil
 	})

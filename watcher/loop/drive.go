@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
@@ -37,6 +38,7 @@ func (o *Owner) applyInputAndStartRollback(ctx context.Context, id rules.LaneID,
 // concurrently.
 func (o *Owner) appendEntriesForInput(ctx context.Context, h *laneState, in watcher.LaneInput) (err error) {
 	defer o.publishLaneView(h) // evaluations change without an entry
+	h.nothingDueUntil = time.Time{}
 	if err := o.retryUnwrittenKeepVote(ctx, h); err != nil {
 		return err
 	}
@@ -151,6 +153,7 @@ func (o *Owner) reloadLane(ctx context.Context, h *laneState) error {
 
 func (o *Owner) restoreLaneFromEntries(h *laneState, entries []watcher.Entry) {
 	defer o.publishLaneView(h)
+	h.nothingDueUntil = time.Time{}
 	wasSuspended := h.SuspendedReason != ""
 	if h.Lane = watcher.RebuildLane(h.ID, entries); h.SuspendedReason != "" && !wasSuspended {
 		o.Logger.Error("lane is suspended", "lane", h.ID.String(), "reason", h.SuspendedReason)

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
 )
 
@@ -20,14 +21,38 @@ func (o *Owner) ListLanes(context.Context) ([]watcher.LaneView, error) {
 	return views, err
 }
 
-// CountOpenWatches returns how many open watches match, without their DisarmedReason. It doesn't wait for the loop.
-func (o *Owner) CountOpenWatches(matches func(*watcher.WatchView) bool) (count int) {
-	for _, published := range o.publishedLaneViews.Range {
-		if view, _ := published.(watcher.LaneView); view.OpenWatch != nil && matches(view.OpenWatch) {
-			count++
+// OpenWatchCounts counts open watches by their state. One watch may be in several.
+type OpenWatchCounts struct {
+	Asking int // with a question or a countdown
+	Blind  int // with a rule that gets no usable answer
+	Behind int // with a rule that isn't evaluated yet, reads its baseline or catches up
+}
+
+// CountOpenWatches doesn't wait for the loop.
+func (o *Owner) CountOpenWatches() (counts OpenWatchCounts) {
+	for l := range o.publishedLanes {
+		counts.Asking, counts.Blind, counts.Behind = counts.Asking+l.counts.Asking, counts.Blind+l.counts.Blind, counts.Behind+l.counts.Behind
+	}
+	return counts
+}
+
+// countOpenWatch returns the lane's share of the counts.
+func (l *laneSnapshot) countOpenWatch() (counts OpenWatchCounts) {
+	if l.OpenWatch == nil {
+		return counts
+	}
+	if l.OpenWatch.Question != nil {
+		counts.Asking = 1
+	}
+	for _, e := range l.evaluationsOfOpenWatch() {
+		switch {
+		case e.Verdict == rules.VerdictBlind:
+			counts.Blind = 1
+		case e.Verdict == rules.VerdictInconclusive && (e.EvaluatedInstant.IsZero() || e.MaxPower == rules.PowerNone):
+			counts.Behind = 1
 		}
 	}
-	return count
+	return counts
 }
 
 // CountChanges returns how many entries were written, apart from the periodic verdicts. ListLanes shows them already.
@@ -42,27 +67,35 @@ func (o *Owner) ListLanesInDetail() ([]watcher.LaneView, error) {
 	default:
 	}
 	var views []watcher.LaneView
-	for _, published := range o.publishedLaneViews.Range {
-		view, _ := published.(watcher.LaneView)
-		// Disarming changes no lane, so the loop can't publish it.
-		view.DisarmedReason = o.ActiveSafetyGuardsForService(view.Lane.Service).DisarmedReason
-		if view.OpenWatch != nil {
-			watch := *view.OpenWatch
-			watch.DisarmedReason, view.OpenWatch = view.DisarmedReason, &watch
-		}
-		views = append(views, view)
+	for l := range o.publishedLanes {
+		func() {
+			defer o.logPanicOfView(l.ID)
+			// Disarming changes no lane, so the loop can't publish it.
+			views = append(views, l.toView(o.ActiveSafetyGuardsForService(l.ID.Service).DisarmedReason))
+		}()
 	}
 	views = append(views, o.viewsOfDisarmedServicesWithoutLane(views)...)
 	slices.SortFunc(views, func(a, b watcher.LaneView) int { return compareLaneIDs(a.Lane, b.Lane) })
 	return views, nil
 }
 
-// publishLaneView shows ListLanes the lane as it is now. A panic here must not stop a rollback.
+// publishLaneView shows ListLanes the lane as it is now.
 func (o *Owner) publishLaneView(h *laneState) {
-	defer func() {
-		if p := recover(); p != nil {
-			o.Logger.Error("updating the list of watches panicked", "lane", h.ID.String(), "cause", fmt.Sprint(p))
+	defer o.logPanicOfView(h.ID)
+	o.laneSnapshotsByID.Store(h.ID, h.takeSnapshot())
+}
+
+func (o *Owner) publishedLanes(yield func(*laneSnapshot) bool) {
+	for _, published := range o.laneSnapshotsByID.Range {
+		if l, _ := published.(*laneSnapshot); !yield(l) {
+			return
 		}
-	}()
-	o.publishedLaneViews.Store(h.ID, h.viewWithoutDisarming())
+	}
+}
+
+// logPanicOfView is deferred. A panic in a view must neither stop a rollback nor hide other lanes.
+func (o *Owner) logPanicOfView(id rules.LaneID) {
+	if p := recover(); p != nil {
+		o.Logger.Error("updating the list of watches panicked", "lane", id.String(), "cause", fmt.Sprint(p))
+	}
 }

@@ -119,7 +119,7 @@ type Owner struct {
 	featureFlagLanesByService map[rules.LaneID][]*laneState // by the lane without a flag
 	lanesOfOtherPartitions    map[rules.LaneID]*laneState   // only read, for attribution
 	changeCount               atomic.Uint64
-	publishedLaneViews        sync.Map // watcher.LaneView by rules.LaneID, for any goroutine
+	laneSnapshotsByID         sync.Map // *laneSnapshot by rules.LaneID, for any goroutine
 	loopFunctionsCh           chan func(context.Context)
 	requestsCh                chan func(context.Context) // of people: they don't queue behind results
 	announcementsCh           chan announcement
@@ -151,9 +151,10 @@ type laneState struct {
 	watcher.Lane
 	liveVersionTracker *liveVersionTracker
 
-	watchEvaluator *watchEvaluator
-	noRuleDueUntil time.Time // see watchEvaluator.noRuleDueUntil
-	panicCount     int
+	watchEvaluator  *watchEvaluator
+	noRuleDueUntil  time.Time // see watchEvaluator.noRuleDueUntil
+	nothingDueUntil time.Time // see timeOfNextDueWork; every input and result resets it
+	panicCount      int
 
 	blockedEntry        *blockedEntry // nil: nothing important waits for the journal
 	appendErrorLoggedAt time.Time

@@ -61,7 +61,7 @@ func (o *Owner) rememberLaneOfOtherPartition(lane watcher.Lane) {
 	o.lanesOfOtherPartitions[lane.ID] = &laneState{Lane: lane}
 	if h := o.laneStatesByID[lane.ID]; h != nil {
 		*h = laneState{Lane: watcher.Lane{ID: lane.ID}}
-		o.publishedLaneViews.Delete(lane.ID)
+		o.laneSnapshotsByID.Delete(lane.ID)
 	}
 }
 

@@ -70,7 +70,7 @@ func (o *Owner) submitEvaluationsAndStartRollback(ctx context.Context, h *laneSt
 	if h.watchEvaluator != s || !s.isCurrentForWatch(h.OpenWatch) {
 		return
 	}
-	h.noRuleDueUntil = s.noRuleDueUntil(now)
+	h.noRuleDueUntil, h.nothingDueUntil = s.noRuleDueUntil(now), time.Time{}
 	round := s.updateAndBuildEvaluationRound(now)
 	areInstancesKnown := o.findCausesAndStartInstanceQueries(h, s, round, now)
 	if !o.recognizeSharedOutages(h, s, round) || !areInstancesKnown {

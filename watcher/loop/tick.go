@@ -50,7 +50,9 @@ func (o *Owner) collectDueWorkOfLane(ctx context.Context, h *laneState, due *due
 		h.watchEvaluator = nil
 		return
 	}
-	due.openWatchCount++
+	if due.openWatchCount++; due.now.Before(h.nothingDueUntil) {
+		return
+	}
 	if h.OpenWatch.CanChangeWithoutEvaluations() {
 		_ = o.applyInputAndStartRollback(ctx, h.ID, watcher.LaneInput{})
 	}
@@ -60,10 +62,28 @@ func (o *Owner) collectDueWorkOfLane(ctx context.Context, h *laneState, due *due
 				o.batchDueRulesOrSubmitIfNoneDue(ctx, h, due)
 				due.addVersionMatchIfDue(h)
 				due.addTrafficCheckIfDue(h)
+				h.nothingDueUntil = h.timeOfNextDueWork(due.now)
 			}
 			return nil
 		})
 	}
+}
+
+// timeOfNextDueWork returns until when ticks may skip a watch that doesn't change. Otherwise, each would load thousands
+// of watches from memory to find nothing to do.
+func (h *laneState) timeOfNextDueWork(now time.Time) time.Time {
+	w, s := h.OpenWatch, h.watchEvaluator
+	if !s.isCurrentForWatch(w) || w.CanChangeWithoutEvaluations() || s.lastEvaluations == nil || s.latestEvaluableInstant(now).After(h.noRuleDueUntil) {
+		return now
+	}
+	next := truncateToInterval(now, s.interval).Add(s.interval)
+	if w.NeedsTrafficCheck() && s.nextTrafficCheckAt.Before(next) {
+		next = s.nextTrafficCheckAt
+	}
+	if s.nextVersionMatchAt.After(now) && s.nextVersionMatchAt.Before(next) {
+		next = s.nextVersionMatchAt
+	}
+	return next
 }
 
 // ensureCurrentEvaluator returns false if the watch has to wait for its evaluator. Building one takes time and many

@@ -3,33 +3,57 @@ package loop
 import (
 	"cmp"
 	"context"
+	"slices"
 	"time"
 
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
 )
 
-func (o *Owner) viewOfOpenWatch(h *laneState) watcher.WatchView {
-	view := h.viewOfOpenWatchWithoutDisarming()
-	view.DisarmedReason = o.ActiveSafetyGuardsForService(h.ID.Service).DisarmedReason
-	return view
+// laneSnapshot is a lane at one moment, for any goroutine. Views are large and rarely read, so they are built from it
+// on demand.
+type laneSnapshot struct {
+	watcher.Lane
+	latestEvaluations []rules.Evaluation // nil: the open watch has none that are newer than the journal's
+	curves            ruleCurves
+	counts            OpenWatchCounts // so that a scrape needn't read all evaluations
 }
 
-func (h *laneState) viewOfOpenWatchWithoutDisarming() watcher.WatchView {
-	view := h.OpenWatch.ToView(h.ID)
-	view.LaneSuspendedReason, view.LiveMismatch = h.SuspendedReason, h.Ledger.LiveMismatch
+func (h *laneState) takeSnapshot() *laneSnapshot {
+	snapshot := &laneSnapshot{Lane: h.Lane}
+	if s := h.watchEvaluator; s.isCurrentForWatch(h.OpenWatch) {
+		snapshot.latestEvaluations, snapshot.curves = s.lastEvaluations, s.currentCurves()
+	}
+	snapshot.counts = snapshot.countOpenWatch()
+	return snapshot
+}
+
+func (o *Owner) viewOfOpenWatch(h *laneState) watcher.WatchView {
+	return h.takeSnapshot().viewOfOpenWatch(o.ActiveSafetyGuardsForService(h.ID.Service).DisarmedReason)
+}
+
+func (l *laneSnapshot) viewOfOpenWatch(disarmedReason string) watcher.WatchView {
+	view := l.OpenWatch.ToView(l.ID)
+	view.LaneSuspendedReason, view.LiveMismatch, view.DisarmedReason = l.SuspendedReason, l.Ledger.LiveMismatch, disarmedReason
 	if view.LaneSuspendedReason != "" && view.Stage != nil {
 		view.Stage.PromotableSince = time.Time{}
 	}
-	switch {
-	case h.watchEvaluator.isCurrentForWatch(h.OpenWatch) && h.watchEvaluator.lastEvaluations != nil:
-		view.Evaluations = h.watchEvaluator.lastEvaluations
-	case view.Evaluations == nil:
-		for _, spec := range h.OpenWatch.Plan.Rules {
-			view.Evaluations = append(view.Evaluations, newPendingEvaluation(spec.Name))
-		}
-	}
+	view.Evaluations = l.evaluationsOfOpenWatch()
 	return view
+}
+
+func (l *laneSnapshot) evaluationsOfOpenWatch() []rules.Evaluation {
+	if l.latestEvaluations != nil {
+		return l.latestEvaluations
+	}
+	if journaled := l.OpenWatch.JournaledEvaluationsToShow(); journaled != nil {
+		return journaled
+	}
+	pending := slices.Grow([]rules.Evaluation(nil), len(l.OpenWatch.Plan.Rules))
+	for _, spec := range l.OpenWatch.Plan.Rules {
+		pending = append(pending, newPendingEvaluation(spec.Name))
+	}
+	return pending
 }
 
 // seqByWhichWatchHadEnded returns a sequence by which the watch had ended.
@@ -59,18 +83,15 @@ func (o *Owner) completeEndedWatchView(ctx context.Context, past watcher.WatchVi
 	return watcher.CompleteEndedWatchView(past, entries)
 }
 
-func (h *laneState) viewWithoutDisarming() watcher.LaneView {
+func (l *laneSnapshot) toView(disarmedReason string) watcher.LaneView {
 	view := watcher.LaneView{
-		Lane: h.ID, LiveVersion: h.Ledger.LiveVersion, IsLiveVersionUnwatched: h.Ledger.IsLiveVersionUnwatched, QuarantinedVersions: h.Ledger.QuarantinedVersions, PastWatches: h.Ledger.PastWatches,
-		IsLiveVersionUnannounced: h.Ledger.IsUnannounced(h.Ledger.LiveVersion),
-		SuspendedReason:          h.SuspendedReason, DamageReason: h.DamageReason, LiveMismatch: h.Ledger.LiveMismatch, LiveSince: h.Ledger.LiveSince, LastEntrySeq: h.LastEntrySeq,
+		Lane: l.ID, LiveVersion: l.Ledger.LiveVersion, IsLiveVersionUnwatched: l.Ledger.IsLiveVersionUnwatched, QuarantinedVersions: l.Ledger.QuarantinedVersions, PastWatches: l.Ledger.PastWatches,
+		IsLiveVersionUnannounced: l.Ledger.IsUnannounced(l.Ledger.LiveVersion), DisarmedReason: disarmedReason,
+		SuspendedReason: l.SuspendedReason, DamageReason: l.DamageReason, LiveMismatch: l.Ledger.LiveMismatch, LiveSince: l.Ledger.LiveSince, LastEntrySeq: l.LastEntrySeq,
 	}
-	if h.OpenWatch != nil {
-		w := h.viewOfOpenWatchWithoutDisarming()
-		if h.watchEvaluator.isCurrentForWatch(h.OpenWatch) {
-			w.Evaluations = h.watchEvaluator.evaluationsWithCurves(w.Evaluations)
-		}
-		view.OpenWatch = &w
+	if l.OpenWatch != nil {
+		view.OpenWatch = new(l.viewOfOpenWatch(disarmedReason))
+		view.OpenWatch.Evaluations = l.curves.addToCopyOf(view.OpenWatch.Evaluations)
 	}
 	return view
 }

@@ -1,13 +1,10 @@
 package daemon
 
 import (
-	"slices"
-
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promauto"
 
-	"github.com/bakewatch/bakewatch/rules"
-	"github.com/bakewatch/bakewatch/watcher"
+	"github.com/bakewatch/bakewatch/watcher/loop"
 )
 
 // registerStateGauges adds the gauges that are read from the daemon at every scrape.
@@ -22,28 +19,16 @@ func (m *metrics) registerStateGauges(d *Daemon) {
 		return 0
 	})
 	gauge("bakewatch_lanes_damaged", "Lanes with a journal entry that can't be read.", func() int { return len(d.listLaneDamages()) })
-	gauge("bakewatch_watches_asking", "Open watches with a question or a countdown.", func() int {
-		return d.countOpenWatches(func(w *watcher.WatchView) bool { return w.Question != nil })
-	})
-	gauge("bakewatch_watches_blind", "Open watches with a rule that gets no usable answer from Prometheus.", func() int {
-		return d.countOpenWatches(func(w *watcher.WatchView) bool {
-			return slices.ContainsFunc(w.Evaluations, func(e rules.Evaluation) bool { return e.Verdict == rules.VerdictBlind })
-		})
-	})
-	gauge("bakewatch_watches_behind", "Open watches with a rule that isn't evaluated yet, reads its baseline or catches up.", func() int {
-		return d.countOpenWatches(func(w *watcher.WatchView) bool { return slices.ContainsFunc(w.Evaluations, isBehind) })
-	})
+	gauge("bakewatch_watches_asking", "Open watches with a question or a countdown.", func() int { return d.countOpenWatches().Asking })
+	gauge("bakewatch_watches_blind", "Open watches with a rule that gets no usable answer from Prometheus.", func() int { return d.countOpenWatches().Blind })
+	gauge("bakewatch_watches_behind", "Open watches with a rule that isn't evaluated yet, reads its baseline or catches up.", func() int { return d.countOpenWatches().Behind })
 }
 
-func isBehind(e rules.Evaluation) bool {
-	return e.Verdict == rules.VerdictInconclusive && (e.EvaluatedInstant.IsZero() || e.MaxPower == rules.PowerNone)
-}
-
-// countOpenWatches returns 0 on a standby. It doesn't wait for the owner's loop.
-func (d *Daemon) countOpenWatches(matches func(*watcher.WatchView) bool) int {
+// countOpenWatches returns zeros on a standby.
+func (d *Daemon) countOpenWatches() loop.OpenWatchCounts {
 	owner := d.ownerOfAllLanesIfActive.Load()
 	if owner == nil {
-		return 0
+		return loop.OpenWatchCounts{}
 	}
-	return owner.CountOpenWatches(matches)
+	return owner.CountOpenWatches()
 }
