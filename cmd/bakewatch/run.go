@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"os"
 	"os/signal"
+	"runtime/debug"
 	"syscall"
 
 	"github.com/spf13/cobra"
@@ -48,6 +49,7 @@ func (p *cliProgram) runDaemon(ctx context.Context, file, replica, pod string, l
 	if cfg == nil {
 		return withErrorHint(problems, "correct the daemon's file")
 	}
+	limitHeapGrowthUnlessConfigured()
 	hangups := make(chan os.Signal, 1)
 	signal.Notify(hangups, syscall.SIGHUP) // already now, because by default it would end the process
 	defer signal.Stop(hangups)
@@ -69,6 +71,16 @@ func (p *cliProgram) runDaemon(ctx context.Context, file, replica, pod string, l
 	err = d.Run(ctx)
 	log.Info("bakewatch has stopped")
 	return err
+}
+
+// maxHeapGrowthPercent is how much the heap may grow between two garbage collections. Go's default of 100 doubles the
+// memory of thousands of watches. docs/scale.md has the figures.
+const maxHeapGrowthPercent = 50
+
+func limitHeapGrowthUnlessConfigured() {
+	if os.Getenv("GOGC") == "" && os.Getenv("GOMEMLIMIT") == "" {
+		debug.SetGCPercent(maxHeapGrowthPercent)
+	}
 }
 
 // logWhenStopping logs when the context ends, because stopping may take some seconds.
