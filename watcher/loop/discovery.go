@@ -69,15 +69,17 @@ func (o *Owner) discoverVersions(targets []*discoveryTarget, at time.Time, lookb
 		return
 	}
 	for i, t := range targets {
-		if len(versions[i]) > 0 {
-			o.sendFunctionToLoop(func(ctx context.Context) { o.submitDiscoveries(ctx, t, versions[i]) })
-		}
+		t.seenVersions = versions[i]
 	}
+	o.sendFunctionToLoop(func(ctx context.Context) { forEachInPortions(ctx, o, targets, o.submitDiscoveries, nil) })
 }
 
 // submitDiscoveries passes on every new release that no lane of the target explains. The lane ignores repeats.
-func (o *Owner) submitDiscoveries(ctx context.Context, t *discoveryTarget, seen []rules.SeenVersion) {
-	t.history.record(seen, o.laneStatesByID[t.lanes[0]] != nil)
+func (o *Owner) submitDiscoveries(ctx context.Context, t *discoveryTarget) {
+	if len(t.seenVersions) == 0 {
+		return
+	}
+	t.history.record(t.seenVersions, o.laneStatesByID[t.lanes[0]] != nil)
 	for i, v := range t.history.versions {
 		if !v.IsNew || !v.IsRelease() || !rules.IsValidName(v.Label) {
 			continue

@@ -13,11 +13,12 @@ const defaultEnvironment = "production"
 
 // discoveryTarget is the series of one service, and the lanes that read them.
 type discoveryTarget struct {
-	id      string
-	source  servicehealth.VersionSource
-	lanes   []rules.LaneID // the first one is told
-	plan    *rules.Plan    // of one of the lanes
-	history *versionHistory
+	id           string
+	source       servicehealth.VersionSource
+	lanes        []rules.LaneID // the first one is told
+	plan         *rules.Plan    // of one of the lanes
+	history      *versionHistory
+	seenVersions []rules.SeenVersion // in this round
 }
 
 // listDiscoveryTargets looks for a plan without environments in those of the daemon's file and those that the

@@ -1,6 +1,7 @@
 package daemon
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"errors"
@@ -226,6 +227,9 @@ func (l lastGoodPlanStore) Put(ctx context.Context, p rules.Plan) error {
 	text, err := json.Marshal(p)
 	if err != nil {
 		return err
+	}
+	if stored, err := l.factStore.Get(ctx, nats.FactKindLastGoodPlan, p.File); err == nil && bytes.Equal(stored.Value, text) {
+		return nil // every start puts all plans, and each write waits for the disk
 	}
 	return l.factStore.Put(ctx, nats.FactKindLastGoodPlan, p.File, text)
 }
