@@ -14,7 +14,7 @@ import (
 type Curve struct {
 	From time.Time `json:"from"`
 	// Points are evaluations, oldest first. Of a long watch, only those that give the curve its shape are left.
-	Points []CurvePoint `json:"points"`
+	Points PackedCurvePoints `json:"points"`
 	// LastValue is the last value that was measured, not rounded.
 	LastValue float64 `json:"last"`
 	// TargetFrom is when the points begin to be about the target of a rollback; zero: they don't.
@@ -40,10 +40,10 @@ func (c *Curve) TimeOf(p CurvePoint) time.Time {
 
 // EndsAt returns the instant of the last point, or zero if there is no curve.
 func (c *Curve) EndsAt() time.Time {
-	if c == nil || len(c.Points) == 0 {
+	if c == nil || c.Points.bytes == "" {
 		return time.Time{}
 	}
-	return c.TimeOf(c.Points[len(c.Points)-1])
+	return c.TimeOf(CurvePoint{Seconds: c.Points.lastSeconds})
 }
 
 // MarshalJSON writes an array of rounded numbers, with null for those that are missing, unless they are the last.
@@ -83,11 +83,11 @@ func isMissing(number float32) bool { return math.IsNaN(float64(number)) }
 
 // ThinnedTo returns the curve with at most so many points. Its ends, its highest and its lowest value always stay.
 func (c *Curve) ThinnedTo(count int) *Curve {
-	thinned, points := *c, slices.Clone(c.Points)
+	thinned, points := *c, c.Points.Unpack()
 	for len(points) > max(count, minCurvePoints) {
 		points = deleteLeastVisiblePoint(points)
 	}
-	thinned.Points = points
+	thinned.Points = PackCurvePoints(points)
 	return &thinned
 }
 

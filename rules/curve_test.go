@@ -31,7 +31,7 @@ func TestCurveIsBoundedImmutableStorableAndEndsAtTheLastValue(t *testing.T) {
 			e.Limit, e.SequentialTest = &other, &rules.SequentialTest{EValue: other}
 			e.Comparisons = []rules.ComparisonResult{{ControlKind: rules.ControlBeforeDeployment, ControlTotalEvents: 1, ControlLevelOrLimit: other}}
 			r.Record(e)
-			if c := r.Curve(); math.Abs(*e.MeasuredValue) <= math.MaxFloat64 && (c.LastValue != *e.MeasuredValue || !c.EndsAt().Equal(e.EvaluatedInstant) || len(c.Points) > rules.MaxCurvePoints) {
+			if c := r.Curve(); math.Abs(*e.MeasuredValue) <= math.MaxFloat64 && (c.LastValue != *e.MeasuredValue || !c.EndsAt().Equal(e.EvaluatedInstant) || len(c.Points.Unpack()) > rules.MaxCurvePoints) {
 				t.Fatalf("%+v", c)
 			}
 			if i%50 == 0 {
@@ -48,6 +48,19 @@ func TestCurveIsBoundedImmutableStorableAndEndsAtTheLastValue(t *testing.T) {
 	})
 }
 
+func TestPackingPointsLosesNothing(t *testing.T) {
+	number := rapid.OneOf(rapid.Float32(), rapid.SampledFrom([]float32{0, 1, float32(math.Copysign(0, -1)), float32(math.NaN())}))
+	point := rapid.Custom(func(t *rapid.T) rules.CurvePoint {
+		return rules.CurvePoint{Seconds: number.Draw(t, "seconds"), Value: number.Draw(t, "value"), ControlLevel: number.Draw(t, "control"), EValue: number.Draw(t, "e-value")}
+	})
+	rapid.Check(t, func(t *rapid.T) {
+		points := rapid.SliceOfN(point, 0, 2*rules.MaxCurvePoints).Draw(t, "points")
+		if got := rules.PackCurvePoints(points).Unpack(); fmt.Sprint(got) != fmt.Sprint(points) {
+			t.Fatal(got)
+		}
+	})
+}
+
 func TestCurveOfADayKeepsItsSpikeAndItsGap(t *testing.T) {
 	var r rules.CurveRecorder
 	for step := range 24 * 240 {
@@ -59,7 +72,7 @@ func TestCurveOfADayKeepsItsSpikeAndItsGap(t *testing.T) {
 		}
 		r.Record(measuredAt(step, value, ""))
 	}
-	points := r.Curve().Points
+	points := r.Curve().Points.Unpack()
 	gap := slices.IndexFunc(points, func(p rules.CurvePoint) bool { return math.IsNaN(float64(p.Value)) })
 	if gap < 0 || points[gap+1].Seconds-points[gap-1].Seconds > 3600 || !slices.ContainsFunc(points, func(p rules.CurvePoint) bool { return p.Value == 3 }) {
 		t.Error(points)

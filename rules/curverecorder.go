@@ -7,7 +7,7 @@ import (
 	"time"
 )
 
-// MaxCurvePoints keeps the points of a curve, and one more, within 1 KiB.
+// MaxCurvePoints keeps the points of a curve within about 1 KiB.
 const MaxCurvePoints = 63
 
 // CurveRecorder turns the successive evaluations of a rule of any kind into a Curve. The zero value is ready to use.
@@ -76,10 +76,12 @@ func (c *Curve) withEvaluation(e Evaluation) *Curve {
 		eValue = &e.SequentialTest.EValue
 	}
 	point := CurvePoint{float32(e.EvaluatedInstant.Sub(next.From).Seconds()), toCurveNumber(e.MeasuredValue), toCurveNumber(control), toCurveNumber(eValue)}
-	earlier, _ := slices.BinarySearchFunc(next.Points, point, func(a, b CurvePoint) int { return cmp.Compare(a.Seconds, b.Seconds) })
-	if next.Points = slices.Concat(next.Points[:earlier], []CurvePoint{point}); len(next.Points) > MaxCurvePoints {
-		next.Points = deleteLeastVisiblePoint(next.Points)
+	points := next.Points.appendTo(make([]CurvePoint, 0, MaxCurvePoints+1))
+	earlier, _ := slices.BinarySearchFunc(points, point, func(a, b CurvePoint) int { return cmp.Compare(a.Seconds, b.Seconds) })
+	if points = append(points[:earlier], point); len(points) > MaxCurvePoints {
+		points = deleteLeastVisiblePoint(points)
 	}
+	next.Points = PackCurvePoints(points)
 	return &next
 }
 
@@ -89,7 +91,7 @@ func (c *Curve) noteComparisons(e Evaluation) (control *float64) {
 		switch {
 		case with.ControlKind == "", with.MissingReason != "", with.ControlTotalEvents == 0, cmp.Or(with.Unit, "ratio") != e.Unit:
 		case with.ControlKind == ControlBeforeDeployment:
-			c.UsualLevel = finiteOrNil(&with.ControlLevelOrLimit)
+			c.UsualLevel = finiteOrNil(new(with.ControlLevelOrLimit))
 		case c.ControlKind == "", c.ControlKind == with.ControlKind:
 			c.ControlKind, control = with.ControlKind, new(with.ControlLevelOrLimit)
 		}
@@ -99,8 +101,11 @@ func (c *Curve) noteComparisons(e Evaluation) (control *float64) {
 
 // finiteOrNil returns a number that JSON can encode, so that a curve never keeps a decision out of the journal.
 func finiteOrNil(number *float64) *float64 {
-	if number == nil || math.IsNaN(*number) {
+	switch {
+	case number == nil, math.IsNaN(*number):
 		return nil
+	case math.IsInf(*number, 0):
+		return new(math.Copysign(math.MaxFloat64, *number))
 	}
-	return new(max(-math.MaxFloat64, min(*number, math.MaxFloat64)))
+	return number
 }

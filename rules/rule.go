@@ -18,7 +18,7 @@ type Rule interface {
 type Evidence interface {
 	// AddQueryResultsAndEvaluate takes the results of Rule.Queries at one instant, and evaluates the deployment. Calls
 	// are in order, one for each interval. Only an optional query's result may have an error. An
-	// instant is skipped only if its queries can never be answered.
+	// instant is skipped only if its queries can never be answered. The caller may reuse got afterwards.
 	AddQueryResultsAndEvaluate(at time.Time, got []QueryResult) Evaluation
 }
 
@@ -43,13 +43,17 @@ type Evaluation struct {
 	GoodEvents       float64   `json:"part,omitempty"`   // events that should not become fewer, such as uses
 	TotalEvents      float64   `json:"total,omitempty"`  // all events in the window
 	Window           Duration  `json:"window,omitempty"` // the period of the counts
-	PromQL           string    `json:"query,omitempty"`  // PromQL to paste into Prometheus
+	PromQL           QueryText `json:"query,omitzero"`   // not set by rules: see ShownQueryNumber
 
 	// BakeEndVerdictIfInconclusive replaces VerdictInconclusive when the bake is over. It is VerdictHealthy if
 	// a test found no regression, or VerdictLowTraffic if it could not have found one.
 	BakeEndVerdictIfInconclusive Verdict `json:"at_end,omitempty"`
 	// IsProvenHealthy means that there is enough evidence to end the bake early.
 	IsProvenHealthy bool `json:"proved,omitempty"`
+	// IsLimitMinimum is set by a plain limit that the value must not fall below. Only curves store it.
+	IsLimitMinimum bool `json:"-"`
+	// ShownQueryNumber says which of Rule.Queries becomes PromQL. The first is 1; 0: none.
+	ShownQueryNumber uint8 `json:"-"`
 	// Startup is how the version started, once it has; nil: not yet, or the rule doesn't count it.
 	Startup *StartupRecord `json:"first_minutes,omitempty"`
 	// SequentialTest is nil for a rule with a plain limit.
@@ -60,8 +64,6 @@ type Evaluation struct {
 	// Attribution is the likely cause of a breach. A rule sets only what its own metrics from before the deployment
 	// tell: this deployment if they were fine, ambient if not, and "cannot tell" if they can't be read.
 	Attribution BreachAttribution `json:"attribution,omitzero"`
-	// IsLimitMinimum is set by a plain limit that the value must not fall below. Only curves store it.
-	IsLimitMinimum bool `json:"-"`
 	// Curve is not set by rules: see CurveRecorder. Older journals have another format under the key "curve".
 	Curve *Curve `json:"plot,omitempty"`
 }

@@ -41,7 +41,7 @@ func shrinkEvaluations(evaluations []rules.Evaluation) []rules.Evaluation {
 	evaluations = EvaluationsWithoutCurves(evaluations)
 	size := JSONSize(evaluations)
 	for _, shrink := range []func(*rules.Evaluation){
-		func(e *rules.Evaluation) { e.PromQL = "" },
+		func(e *rules.Evaluation) { e.PromQL = rules.QueryText{} },
 		func(e *rules.Evaluation) { e.Comparisons, e.ReferenceObservations = nil, nil },
 	} {
 		for i := len(evaluations) - 1; i >= 0 && size > maxFinalEvaluationsBytes; i-- {

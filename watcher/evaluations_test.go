@@ -74,17 +74,19 @@ func TestFinalEvaluationsAreTruncatedToSizeLimit(t *testing.T) {
 		isExpected                      func(first rules.Evaluation) bool
 		allKept                         bool
 	}{
-		"small evaluations are kept whole":   {3, 500, 2, func(a rules.Evaluation) bool { return a.PromQL != "" && len(a.Comparisons) == 2 }, true},
-		"the last queries are removed first": {10, 1000, 2, func(a rules.Evaluation) bool { return a.PromQL != "" && len(a.Comparisons) == 2 }, true},
-		"then comparisons":                   {10, 5000, 50, func(a rules.Evaluation) bool { return a.PromQL == "" && a.Reason != "" }, true},
-		"then whole evaluations":             {500, 10, 1, func(a rules.Evaluation) bool { return a.PromQL == "" && len(a.Comparisons) == 0 && a.Reason != "" }, false},
+		"small evaluations are kept whole":   {3, 500, 2, func(a rules.Evaluation) bool { return a.PromQL.String() != "" && len(a.Comparisons) == 2 }, true},
+		"the last queries are removed first": {10, 1000, 2, func(a rules.Evaluation) bool { return a.PromQL.String() != "" && len(a.Comparisons) == 2 }, true},
+		"then comparisons":                   {10, 5000, 50, func(a rules.Evaluation) bool { return a.PromQL.String() == "" && a.Reason != "" }, true},
+		"then whole evaluations": {500, 10, 1, func(a rules.Evaluation) bool {
+			return a.PromQL.String() == "" && len(a.Comparisons) == 0 && a.Reason != ""
+		}, false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			l := newLaneHarness(t, watchertest.NewPlan())
 			var evaluations []rules.Evaluation
 			for i := range test.rules {
 				evaluations = append(evaluations, rules.Evaluation{
-					RuleName: fmt.Sprint("rule ", i), Reason: "1% of requests fail (10 of 1,000).", PromQL: strings.Repeat("q", test.queryLength), Curve: &rules.Curve{Points: make([]rules.CurvePoint, 60)},
+					RuleName: fmt.Sprint("rule ", i), Reason: "1% of requests fail (10 of 1,000).", PromQL: rules.NewQueryText(strings.Repeat("q", test.queryLength)), Curve: &rules.Curve{Points: rules.PackCurvePoints(make([]rules.CurvePoint, 60))},
 					Comparisons: make([]rules.ComparisonResult, test.comparisons),
 				})
 			}
@@ -95,7 +97,7 @@ func TestFinalEvaluationsAreTruncatedToSizeLimit(t *testing.T) {
 			if len(text) > 8<<10 || len(kept) == 0 || !test.isExpected(kept[0]) || kept[0].Curve != nil || (len(kept) == test.rules) != test.allKept {
 				t.Errorf("%d bytes of %d rules: %.500s", len(text), len(kept), text)
 			}
-			if evaluations[0].PromQL == "" || evaluations[0].Curve == nil {
+			if evaluations[0].PromQL.String() == "" || evaluations[0].Curve == nil {
 				t.Error("the input was changed")
 			}
 		})

@@ -223,14 +223,14 @@ func (l Lane) newVerdictsEntryIfDue(in LaneInput) (Entry, bool) {
 	if age < time.Minute || !changed && age < 5*time.Minute {
 		return Entry{}, false
 	}
-	return Entry{Kind: EntryVerdicts, Evaluations: evaluationsWithoutQueries(in.EvaluationRound.Evaluations)}, true
+	return Entry{Kind: EntryVerdicts, Evaluations: EvaluationsWithoutQueries(in.EvaluationRound.Evaluations)}, true
 }
 
-// evaluationsWithoutQueries keeps the journal small: the plan has the queries.
-func evaluationsWithoutQueries(evaluations []rules.Evaluation) []rules.Evaluation {
+// EvaluationsWithoutQueries returns a copy that is small to store or send. The plan has the queries.
+func EvaluationsWithoutQueries(evaluations []rules.Evaluation) []rules.Evaluation {
 	evaluations = slices.Clone(evaluations)
 	for i := range evaluations {
-		evaluations[i].PromQL = ""
+		evaluations[i].PromQL = rules.QueryText{}
 	}
 	return evaluations
 }

@@ -161,5 +161,5 @@ func (r ruleExplanation) formatEvidenceAndSettings() []string {
 	if r.RuleKind != "" {
 		lines = append(lines, fmt.Sprintf("Kind: %s, severity: %s, mode: %s, window: %s.", r.RuleKind, r.Severity, r.EnforcementMode, e.Window))
 	}
-	return append(lines, prefixNonEmpty("Query: ", e.PromQL))
+	return append(lines, prefixNonEmpty("Query: ", e.PromQL.String()))
 }

@@ -26,7 +26,7 @@ func newFullyExplainedTestWatch() watcher.WatchView {
 		Evaluations: []rules.Evaluation{
 			{
 				RuleName: "5xx", Verdict: rules.VerdictBreached, Reason: "4.1% of requests fail (41 of 1,000). Limit: 1%.", EvaluatedInstant: testNow.Add(-2 * time.Minute),
-				Window: rules.Duration(5 * time.Minute), PromQL: `sum(x{v="2.4.0"})`,
+				Window: rules.Duration(5 * time.Minute), PromQL: rules.NewQueryText(`sum(x{v="2.4.0"})`),
 				ReferenceObservations: []rules.ReferenceObservation{
 					{Service: "search", BadEvents: 10, TotalEvents: 2000, UsualBadShare: 0.001, IncreaseAboveNormal: 0.004},
 					{Service: "cart", BadEvents: 2, TotalEvents: 2000, UsualBadShare: 0.001},
@@ -114,7 +114,7 @@ Rules
 			t.Fatal(err)
 		}
 		if got.Power != rules.PowerAsk || got.Rule != "5xx" || got.Authority != 2 || got.Attribution.Cause != rules.CauseUnknown || len(got.Ceilings) != 1 ||
-			len(got.Rules) != 2 || got.Rules[0].Kind != "error-rate" || got.Rules[0].Answer.PromQL == "" {
+			len(got.Rules) != 2 || got.Rules[0].Kind != "error-rate" || got.Rules[0].Answer.PromQL.String() == "" {
 			t.Errorf("got %+v", got)
 		}
 	})

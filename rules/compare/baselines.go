@@ -38,8 +38,8 @@ func (e *evidence) LearnStartups(earlier []rules.StartupRecord) { e.warmUp.Earli
 
 // startJudge turns what is known from before the deployment into the judge's configuration.
 func (e *evidence) startJudge() {
-	lastHalfHour, c := e.history.lastHalfHour, &e.judgeConfig
-	*c = eprocess.JudgeConfig{TestSettings: e.testSettings(), FewerIsWorse: e.FewerIsWorse, HasReferenceServices: len(e.referenceServices) > 0}
+	lastHalfHour := e.history.lastHalfHour
+	c := &eprocess.JudgeConfig{TestSettings: e.testSettings(), FewerIsWorse: e.FewerIsWorse, HasReferenceServices: len(e.referenceServices) > 0}
 	if c.History, c.HasHistory = e.history.estimateBaselineAndFreeRows(); c.HasHistory {
 		e.earlierTrouble = c.History.FindEarlierTrouble(eprocess.SumInGroups(lastHalfHour, e.evaluationsPerStep()), c.RequiredEValue)
 	}
@@ -56,14 +56,13 @@ func (e *evidence) startJudge() {
 	if e.requiresImprovement() {
 		c.ApplyRequiredImprovement = e.applyRequiredImprovement
 	}
-	e.baselineCounts = map[rules.ControlGroupKind]eprocess.Counts{}
-	for _, kind := range e.controlKinds(e.deployment) {
-		if kind == rules.ControlBeforeDeployment || kind == rules.ControlLoadTest {
-			e.missingControlReasons[kind] = e.addBaselineOrSayWhyNot(kind)
+	for i := range e.comparisons {
+		if with := &e.comparisons[i]; with.kind == rules.ControlBeforeDeployment || with.kind == rules.ControlLoadTest {
+			with.missingReason = e.addBaselineOrSayWhyNot(c, with)
 		}
 	}
 	for _, control := range e.controls {
-		c.ControlBaselines = append(c.ControlBaselines, e.historyOrAssumedBaseline())
+		c.ControlBaselines = append(c.ControlBaselines, e.historyOrAssumedBaseline(c))
 		c.IsControlFromThePast = append(c.IsControlFromThePast, control.kind == rules.ControlLastWeek)
 	}
 	for _, s := range e.referenceServices {
@@ -72,10 +71,9 @@ func (e *evidence) startJudge() {
 	e.judge = eprocess.NewJudge(*c)
 }
 
-func (e *evidence) addBaselineOrSayWhyNot(kind rules.ControlGroupKind) (missingReason string) {
-	c := &e.judgeConfig
+func (e *evidence) addBaselineOrSayWhyNot(c *eprocess.JudgeConfig, with *comparison) (missingReason string) {
 	baseline := c.History
-	if kind == rules.ControlLoadTest {
+	if with.kind == rules.ControlLoadTest {
 		sample, ok := e.ReadLoadTestCounts(e.history.cutoff)
 		if !ok {
 			return "The load test's summary lacks the needed numbers."
@@ -94,16 +92,16 @@ func (e *evidence) addBaselineOrSayWhyNot(kind rules.ControlGroupKind) (missingR
 	if len(c.Baselines) == 0 {
 		e.shownNullShare = shown.NullShare
 	}
-	c.Baselines, e.baselineCounts[kind] = append(c.Baselines, baseline), baseline.SampleCounts
+	c.Baselines, with.baselineCounts = append(c.Baselines, baseline), baseline.SampleCounts
 	return ""
 }
 
 // historyOrAssumedBaseline falls back on the limit, and then on a guess. The comparison with a control doesn't depend on that.
-func (e *evidence) historyOrAssumedBaseline() eprocess.Baseline {
+func (e *evidence) historyOrAssumedBaseline(c *eprocess.JudgeConfig) eprocess.Baseline {
 	share := 0.01
 	switch {
-	case e.judgeConfig.HasHistory:
-		return e.judgeConfig.History
+	case c.HasHistory:
+		return c.History
 	case e.Limit != nil:
 		share = *e.Limit
 	case e.Rate != nil:

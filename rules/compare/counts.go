@@ -1,19 +1,22 @@
 package compare
 
 import (
+	"slices"
 	"time"
 
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/counting"
 	"github.com/bakewatch/bakewatch/rules/eprocess"
-	"github.com/bakewatch/bakewatch/rules/threshold"
 )
 
 // countReader reads the successive query results of one arm.
 type countReader struct {
-	lastObservation               threshold.Observation
 	carryOver                     counting.BadEventCarryOver
 	totalEvents, eventsAboveTotal float64
+	// These are of the last threshold.Observation.
+	note                      string
+	shownQueryIndex           uint8
+	isMissingCountTakenAsZero bool
 }
 
 // readCounts returns MissingCounts with every error. It never returns more bad events than events.
@@ -31,7 +34,7 @@ func (r *countReader) readCounts(c *Config, got []rules.QueryResult, cutoff floa
 	if !counts.IsKnown() {
 		return eprocess.MissingCounts, rules.NewQueryError(rules.QueryResultNotANumber, "%v of %v are no counts", o.BadEvents, o.TotalEvents)
 	}
-	r.lastObservation = o
+	r.note, r.shownQueryIndex, r.isMissingCountTakenAsZero = o.Note, o.ShownQueryIndex, o.IsMissingCountTakenAsZero
 	r.totalEvents += o.TotalEvents
 	r.eventsAboveTotal += o.BadEvents - counts.Bad
 	if c.testsForHigherBadShare() {
@@ -54,20 +57,53 @@ type evaluationCounts struct {
 
 const versionArmIndex, firstControlArmIndex = 0, 1
 
-func sumCountsOfArm(evaluations []evaluationCounts, arm int) eprocess.Counts {
-	sum := eprocess.MissingCounts
-	for _, e := range evaluations {
-		sum = sum.Plus(e.byArm[arm])
+// countsSum adds up evaluations, for each arm.
+type countsSum struct {
+	evaluations int
+	byArm       []eprocess.Counts
+}
+
+func (s *countsSum) add(c evaluationCounts) {
+	for arm, counts := range c.byArm {
+		if s.evaluations == 0 {
+			s.byArm = append(s.byArm, eprocess.MissingCounts)
+		}
+		s.byArm[arm] = s.byArm[arm].Plus(counts)
 	}
-	return sum
+	s.evaluations++
+}
+
+func (s *countsSum) clear() { s.evaluations, s.byArm = 0, s.byArm[:0] }
+
+// countsWindow has the last evaluations, oldest first.
+type countsWindow struct {
+	unixNanos []int64
+	counts    []eprocess.Counts // of all arms, one evaluation after the other
+}
+
+func (w *countsWindow) addAndDropOld(c evaluationCounts, length, interval rules.Duration) {
+	if w.unixNanos == nil {
+		capacity := counting.WindowCapacity(length, interval)
+		w.unixNanos, w.counts = make([]int64, 0, capacity), make([]eprocess.Counts, 0, capacity*len(c.byArm))
+	}
+	now, old := c.at.UnixNano(), 0
+	for old < len(w.unixNanos) && rules.Duration(now-w.unixNanos[old]) >= length {
+		old++
+	}
+	w.unixNanos = append(slices.Delete(w.unixNanos, 0, old), now)
+	w.counts = append(slices.Delete(w.counts, 0, old*len(c.byArm)), c.byArm...)
 }
 
 func (e *evidence) windowDuration() time.Duration {
-	return time.Duration(len(e.window)) * e.evaluationInterval()
+	return time.Duration(len(e.window.unixNanos)) * e.evaluationInterval()
 }
 
 func (e *evidence) windowCountsOfArm(arm int) eprocess.Counts {
-	return eprocess.Counts{}.Plus(sumCountsOfArm(e.window, arm))
+	sum, w := eprocess.MissingCounts, &e.window
+	for i := arm; i < len(w.counts); i += len(w.counts) / len(w.unixNanos) {
+		sum = sum.Plus(w.counts[i])
+	}
+	return eprocess.Counts{}.Plus(sum)
 }
 
 type versionAndControlCounts struct{ version, firstControl eprocess.Counts }

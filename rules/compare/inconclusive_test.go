@@ -182,7 +182,7 @@ func TestHistoryRowsAreFreed(t *testing.T) {
 	}
 	with := heap()
 	runtime.KeepAlive(kept)
-	if each := (int64(with) - int64(heap())) / watches; each > 60_000 || each < 10_000 {
+	if each := (int64(with) - int64(heap())) / watches; each > 8000 || each < 1000 {
 		t.Errorf("a rule keeps %d bytes", each)
 	}
 }

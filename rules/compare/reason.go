@@ -20,12 +20,13 @@ func (e *evidence) listComparisons(f eprocess.Finding) (all []rules.ComparisonRe
 	if e.Rate != nil {
 		unit = string(e.Rate.Unit)
 	}
-	for _, kind := range e.controlKinds(e.deployment) {
-		c, counts := rules.ComparisonResult{ControlKind: kind, Unit: unit, MissingReason: e.missingControlReasons[kind]}, e.baselineCounts[kind]
+	all = make([]rules.ComparisonResult, 0, len(e.comparisons)+1)
+	for _, with := range e.comparisons {
+		c, counts := rules.ComparisonResult{ControlKind: with.kind, Unit: unit, MissingReason: with.missingReason}, with.baselineCounts
 		for i := range e.controls {
-			if e.controls[i].kind == kind {
+			if e.controls[i].kind == with.kind {
 				counts = e.windowCountsOfArm(firstControlArmIndex + i)
-				c.IsControlAffected, c.MissingReason = f.Controls[i].IsAffected, e.describeUnusableControl(kind, f.Controls[i], counts.BadShare())
+				c.IsControlAffected, c.MissingReason = f.Controls[i].IsAffected, e.describeUnusableControl(with.kind, f.Controls[i], counts.BadShare())
 			}
 		}
 		c.ControlBadEvents, c.ControlTotalEvents, c.ControlLevelOrLimit = counts.Bad, counts.Total, counts.BadShare()
@@ -54,7 +55,7 @@ func (e *evidence) describeUnusableControl(kind rules.ControlGroupKind, f eproce
 func (e *evidence) controlName(kind rules.ControlGroupKind) string {
 	switch kind {
 	case rules.ControlPreviousVersion:
-		return cmp.Or(e.deployment.PreviousVersion, "The other slot")
+		return cmp.Or(e.previousVersion, "The other slot")
 	case rules.ControlToggleOff:
 		return "The group without the feature"
 	default:
@@ -151,13 +152,13 @@ func (e *evidence) listCaveats(result rules.Evaluation, f eprocess.Finding) (cav
 	if len(increases) > 0 {
 		caveats = append(caveats, "Other services got worse in the same minutes: "+strings.Join(increases, ", ")+". This version is not blamed for that part.")
 	}
-	if !f.HasNoUsableControl && !e.judgeConfig.HasHistory && e.Limit == nil && f.IsSuspicious(e.requiredEValue()) {
+	if !f.HasNoUsableControl && !e.judge.Config().HasHistory && e.Limit == nil && f.IsSuspicious(e.requiredEValue()) {
 		caveats = append(caveats, "Without a history, it is unknown if the control group got worse as well.")
 	}
 	if f.MayBeBlip {
 		caveats = append(caveats, "Not counted as a breach yet: this service has recovered from such spikes before.")
 	}
-	if e.FewerIsWorse || e.windowCountsOfArm(versionArmIndex).BadShare() > e.judgeConfig.History.UsualShare {
+	if e.FewerIsWorse || e.windowCountsOfArm(versionArmIndex).BadShare() > e.judge.Config().History.UsualShare {
 		caveats = append(caveats, result.Attribution.Reasons...)
 	}
 	if e.mayBeGrowingEarlierTrouble(f) {
@@ -166,7 +167,7 @@ func (e *evidence) listCaveats(result rules.Evaluation, f eprocess.Finding) (cav
 	if e.isLimitBrokenOnAverage() || e.hasStayedUnusual(f) {
 		caveats = append(caveats, e.describeAverage())
 	}
-	if note := e.versionReader.lastObservation.Note; note != "" {
+	if note := e.versionReader.note; note != "" {
 		caveats = append(caveats, note)
 	}
 	return caveats

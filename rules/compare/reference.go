@@ -29,7 +29,7 @@ func (r *Rule) WithReferenceServices(references []ReferenceRule) (*Rule, error) 
 	case c.requiresImprovement():
 		return nil, fmt.Errorf("reference services cannot be used for %s with better_by", c.CountedEventsNoun)
 	}
-	return &Rule{config: r.config, referenceRules: references}, nil
+	return &Rule{config: r.config, learnedCutoffConfig: r.learnedCutoffConfig, referenceRules: references}, nil
 }
 
 // referenceService follows another service, to compare it with its own history.

@@ -34,16 +34,16 @@ func (r *Rule) EstimateSensitivity(history []eprocess.Counts, rowDuration time.D
 	if c.Settings.ControlGroups == nil || len(c.Settings.ControlGroups) > 0 {
 		c.Settings.ControlGroups = []rules.ControlGroupKind{rules.ControlBeforeDeployment}
 	}
-	start := (&Rule{config: c}).newSingleCutoffEvidence(rules.Deployment{})
+	start := (&Rule{config: c}).newSingleCutoffEvidence(&c, rules.Deployment{})
 	start.history.rows, start.history.fixedRowDuration = slices.Clone(history), rowDuration
-	if start.startJudge(); !start.judgeConfig.HasHistory || c.requiresImprovement() {
+	if start.startJudge(); !start.judge.Config().HasHistory || c.requiresImprovement() {
 		return Sensitivity{}, false
 	}
 	known := slices.DeleteFunc(slices.Clone(history), func(row eprocess.Counts) bool { return !row.IsKnown() })
 	events := eprocess.Sum(known).Total / float64(len(known)) * c.evaluationInterval().Seconds() / rowDuration.Seconds()
 	isProven := func(share float64) bool { return start.provesSteadyShare(events, share, planTests) }
 
-	s.UsualShare = start.judgeConfig.History.SampleCounts.BadShare()
+	s.UsualShare = start.judge.Config().History.SampleCounts.BadShare()
 	missed, seen := max(s.UsualShare, smallestSimulatedShare), 1.0
 	if c.FewerIsWorse {
 		seen = s.UsualShare / 1000
@@ -65,13 +65,13 @@ func (r *Rule) EstimateSensitivity(history []eprocess.Counts, rowDuration time.D
 // provesSteadyShare continues a copy of evidence that has counted nothing yet. Events are whole, as real ones are.
 func (e *evidence) provesSteadyShare(eventsPerEvaluation, share float64, planTests int) bool {
 	trial := *e
-	trial.judge = eprocess.NewJudge(e.judgeConfig)
+	trial.judge = eprocess.NewJudge(*e.judge.Config())
 	var sum eprocess.Counts
 	for i := 1; time.Duration(i)*e.evaluationInterval() <= time.Duration(e.Settings.BakeDuration); i++ {
 		total := math.Round(float64(i) * eventsPerEvaluation)
 		step := eprocess.Counts{Total: total - sum.Total, Bad: math.Round(total*share) - sum.Bad}
 		sum = sum.Plus(step)
-		trial.lastResultAt = e.deployment.OccurredAt.Add(time.Duration(i) * e.evaluationInterval())
+		trial.lastResultAt = e.deployedAt().Add(time.Duration(i) * e.evaluationInterval())
 		counts := evaluationCounts{at: trial.lastResultAt, byArm: []eprocess.Counts{step}}
 		trial.addToSums(counts)
 		trial.addToJudge(counts)

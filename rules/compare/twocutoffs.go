@@ -1,6 +1,7 @@
 package compare
 
 import (
+	"slices"
 	"time"
 
 	"github.com/bakewatch/bakewatch/rules"
@@ -11,6 +12,17 @@ import (
 type twoCutoffEvidence struct {
 	*evidence                     // the one of the two that gave the last evaluation, for its onset
 	atPlanCutoff, atLearnedCutoff *evidence
+}
+
+// newLearnedCutoffConfig returns the config of the second judgement, or nil if there is none.
+func newLearnedCutoffConfig(c Config) *Config {
+	kinds := slices.DeleteFunc(slices.Clone(c.Settings.ControlGroups), func(c rules.ControlGroupKind) bool { return c == rules.ControlLoadTest })
+	if hasNoControls := kinds != nil && len(kinds) == 0; hasNoControls || c.AdditionalLearnedCutoff.BuildQueries == nil {
+		return nil
+	}
+	c.Settings.ControlGroups, c.LearnedCutoff = kinds, c.AdditionalLearnedCutoff
+	c.Limit, c.PlainLimitRule, c.ReadLoadTestCounts = nil, nil, nil
+	return &c
 }
 
 // NextBaselineRequest implements rules.EvidenceNeedingBaseline.

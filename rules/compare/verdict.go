@@ -12,7 +12,7 @@ import (
 func (e *evidence) newEvaluation(verdict rules.Verdict, reason string) rules.Evaluation {
 	return rules.Evaluation{
 		RuleName: e.Settings.Name, Verdict: verdict, Reason: reason, MaxPower: rules.PowerAuto, EvaluatedInstant: e.lastResultAt,
-		Unit: string(e.unit()), Limit: e.Limit, PromQL: e.versionQueries.QueryTextByIndex(e.versionReader.lastObservation.ShownQueryIndex),
+		Unit: string(e.unit()), Limit: e.Limit, ShownQueryNumber: 1 + e.versionReader.shownQueryIndex,
 	}
 }
 
@@ -41,7 +41,7 @@ func (e *evidence) evaluateFinding(f eprocess.Finding) rules.Evaluation {
 	switch isProven := f.EValue >= e.requiredEValue(); {
 	case !isProven && e.hasStayedUnusual(f):
 		result.Verdict, result.MaxPower = rules.VerdictBreached, rules.PowerAsk
-	case e.versionReader.lastObservation.IsMissingCountTakenAsZero, e.mayBeGrowingEarlierTrouble(f):
+	case e.versionReader.isMissingCountTakenAsZero, e.mayBeGrowingEarlierTrouble(f):
 		result.MaxPower = rules.PowerAsk
 	case f.BadStepsUntilRollback > 0:
 		if result.MaxPower = rules.PowerAsk; isProven {
@@ -51,10 +51,7 @@ func (e *evidence) evaluateFinding(f eprocess.Finding) rules.Evaluation {
 	if e.didTroubleBeginBeforeDeployment(f) {
 		result.Attribution = rules.BreachAttribution{Cause: rules.CauseAffectsAllVersions, Reasons: []string{beganBeforeReason}}
 	}
-	if e.testsForHigherBadShare() && e.timeServing() >= rules.StartupRecordMinutes*time.Minute {
-		result.Startup = e.warmUp.RecordStartup(e.startupMinutes[:], e.historyOrAssumedBaseline())
-	}
-	result.Reason = e.buildReason(result, f)
+	result.Startup, result.Reason = e.startupRecord, e.buildReason(result, f)
 	return result
 }
 
@@ -76,7 +73,7 @@ func (e *evidence) doesAnyPartExceedTotal() bool {
 }
 
 func (e *evidence) hasBaselineOrControl(f eprocess.Finding) bool {
-	return len(e.judgeConfig.Baselines) > 0 || !f.HasNoUsableControl
+	return len(e.judge.Config().Baselines) > 0 || !f.HasNoUsableControl
 }
 
 // verdictAtBakeEnd is healthy only if there is no doubt. That nothing was proven isn't enough.
@@ -105,13 +102,13 @@ func (e *evidence) isLimitBrokenOnAverage() bool {
 
 // isUnusual reports whether the counts have many times the usual bad events.
 func (e *evidence) isUnusual(c eprocess.Counts) bool {
-	return e.judgeConfig.HasHistory && !e.FewerIsWorse && !e.requiresImprovement() && e.judgeConfig.History.IsUnusual(c)
+	return e.judge.Config().HasHistory && !e.FewerIsWorse && !e.requiresImprovement() && e.judge.Config().History.IsUnusual(c)
 }
 
 // hasStayedUnusual reports whether whole extensions of the bake were unusual, so that people must decide. A service with known
 // episodes of trouble may have one in an extension by chance.
 func (e *evidence) hasStayedUnusual(f eprocess.Finding) bool {
-	return !f.UsesReferenceServices && e.unusualExtensionsInARow > min(1, e.judgeConfig.History.MaxEpisodeSteps)
+	return !f.UsesReferenceServices && e.unusualExtensionsInARow > min(1, e.judge.Config().History.MaxEpisodeSteps)
 }
 
 // addToExtension sums up each extension of the bake. It isn't unusual if a control did at least half as badly.
@@ -133,7 +130,7 @@ func (e *evidence) addToExtension(c versionAndControlCounts) {
 // didTroubleBeginBeforeDeployment is false if the old version has recovered and the new one is proven to be worse.
 func (e *evidence) didTroubleBeginBeforeDeployment(f eprocess.Finding) bool {
 	for i, c := range f.Controls {
-		if c.IsUsable && !c.IsAffected && c.EValue >= e.requiredEValue() && !e.judgeConfig.IsControlFromThePast[i] {
+		if c.IsUsable && !c.IsAffected && c.EValue >= e.requiredEValue() && !e.judge.Config().IsControlFromThePast[i] {
 			return false
 		}
 	}
@@ -150,10 +147,10 @@ func (e *evidence) mayBeGrowingEarlierTrouble(f eprocess.Finding) bool {
 
 // forecastRollback returns when the evidence allows a rollback without a question, if the trouble goes on.
 func (e *evidence) forecastRollback(f eprocess.Finding) time.Time {
-	lastStepEnd := e.timeServing() - time.Duration(len(e.unfinishedStep))*e.evaluationInterval()
+	lastStepEnd := e.timeServing() - time.Duration(e.unfinishedStep.evaluations)*e.evaluationInterval()
 	age := lastStepEnd + time.Duration(f.BadStepsUntilRollback)*e.stepDuration()
 	if f.RollbackWaitsForWarmUp && e.warmUp.ToleranceAt(lastStepEnd-e.stepDuration()).Share > 0 {
 		age = max(age, e.warmUp.Duration+2*min(e.stepDuration(), minStepDuration))
 	}
-	return e.deployment.OccurredAt.Add(e.warmUpStart.age + age)
+	return e.deployedAt().Add(e.warmUpStart.age + age)
 }

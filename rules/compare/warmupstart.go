@@ -37,7 +37,8 @@ func (e *evidence) updateWarmUpStart(version eprocess.Counts) {
 	s := &e.warmUpStart
 	if s.versionTraffic.evaluations > 0 && !s.isSecond && s.endsTrickle(version) && !e.judge.Finding().IsSuspicious(e.requiredEValue()) {
 		s.age, s.isSecond = e.versionAge()-e.evaluationInterval(), true
-		e.judge, e.unfinishedStep = eprocess.NewJudge(e.judgeConfig), nil // or trouble wouldn't seem to begin with the version
+		e.judge, e.startupRecord = eprocess.NewJudge(*e.judge.Config()), nil // or trouble wouldn't seem to begin with the version
+		e.unfinishedStep.clear()
 		clear(e.startupMinutes[:])
 	}
 	if s.versionTraffic.add(version); s.versionTraffic.evaluations == 0 {

@@ -1,33 +1,26 @@
 package counting
 
 import (
-	"unique"
-
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/promql"
 )
 
-// QueryTextCache are the queries of a rule, as text that people can paste into Prometheus.
-type QueryTextCache struct {
-	UnboundQueries   []rules.Query
-	cachedQueryTexts []string
+// ShownQueryText returns the PromQL of an evaluation, given the queries of its rule. They must never change.
+func ShownQueryText(e rules.Evaluation, queries []rules.Query) rules.QueryText {
+	if e.ShownQueryNumber == 0 || int(e.ShownQueryNumber) > len(queries) {
+		return rules.QueryText{}
+	}
+	return rules.NewLazyQueryText((*shownQuery)(&queries[e.ShownQueryNumber-1]))
 }
 
-// QueryTextByIndex returns the i-th query with its placeholders replaced, or the template if a value is
-// missing.
-func (q *QueryTextCache) QueryTextByIndex(i int) string {
-	if len(q.UnboundQueries) == 0 {
-		return ""
+type shownQuery rules.Query
+
+func (q *shownQuery) String() string { return BoundTextOrTemplate(rules.Query(*q)) }
+
+// BoundTextOrTemplate returns the query with its placeholders replaced, or the template if a value is missing.
+func BoundTextOrTemplate(q rules.Query) string {
+	if bound, err := promql.BindTemplate(q.PromQLTemplate, q.PlaceholderValues); err == nil {
+		return bound
 	}
-	if q.cachedQueryTexts == nil {
-		q.cachedQueryTexts = make([]string, len(q.UnboundQueries))
-	}
-	if q.cachedQueryTexts[i] == "" {
-		query := q.UnboundQueries[i]
-		q.cachedQueryTexts[i] = query.PromQLTemplate
-		if bound, err := promql.BindTemplate(query.PromQLTemplate, query.PlaceholderValues); err == nil {
-			q.cachedQueryTexts[i] = unique.Make(bound).Value() // a rule with two cutoffs has it twice
-		}
-	}
-	return q.cachedQueryTexts[i]
+	return q.PromQLTemplate
 }

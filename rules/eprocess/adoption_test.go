@@ -24,7 +24,7 @@ func TestMeanAdoptionEValueIsAtMostOneUnderNull(t *testing.T) {
 	sum, squares := 0.0, 0.0
 	for seed := range uint64(runs) {
 		s := newSimulatedService(seed, 2, baseline.NullShare, 1, 0) // as little use as the null allows
-		test := newBaselineTest(baseline, halfHourBake)
+		test := newBaselineTest(&baseline, &halfHourBake)
 		for range 40 {
 			test.addStep(s.drawStep(1), 0, Tolerance{})
 		}
@@ -118,8 +118,8 @@ func TestHalvedOrBorderlineAdoptionIsRarelyProvenHealthy(t *testing.T) {
 		newTest func() *healthTest
 		factor  float64 // gives the best share that must not pass
 	}{
-		"half":     {func() *healthTest { return newHealthTest(exactAdoptionBaseline(0.05), 0.04) }, 0.4},
-		"the goal": {func() *healthTest { return newHealthTestForLimit(0.05, goal) }, 1},
+		"half":     {func() *healthTest { return newHealthTest(new(exactAdoptionBaseline(0.05)), 0.04) }, 0.4},
+		"the goal": {func() *healthTest { return newHealthTestForLimit(0.05, &goal) }, 1},
 	} {
 		passed := 0
 		for seed := range uint64(runs) {

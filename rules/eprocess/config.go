@@ -34,8 +34,14 @@ const (
 	minLargeRegressionShare = 0.05
 )
 
+// doControlsDecide reports whether usable controls give the evidence, rather than confirm that of the baselines. They do for
+// improvements, because rates drift more in a day than most improvements are large.
+func (c *JudgeConfig) doControlsDecide() bool {
+	return len(c.Baselines) == 0 || c.ApplyRequiredImprovement != nil
+}
+
 // shareThatMustBeNoticed returns that of a large regression or, if an improvement is required, that of no change.
-func (c JudgeConfig) shareThatMustBeNoticed() float64 {
+func (c *JudgeConfig) shareThatMustBeNoticed() float64 {
 	b := c.bestKnownBaseline()
 	large := b.worsenShare(b.NullShare, largeRegressionFactor)
 	switch {
@@ -49,31 +55,31 @@ func (c JudgeConfig) shareThatMustBeNoticed() float64 {
 	return min(0.9, max(large, minLargeRegressionShare))
 }
 
-func (c JudgeConfig) bestKnownBaseline() Baseline {
+func (c *JudgeConfig) bestKnownBaseline() *Baseline {
 	switch {
 	case len(c.Baselines) > 0:
-		return c.Baselines[0]
+		return &c.Baselines[0]
 	case c.FewerIsWorse && c.HasLimit:
 	case c.HasHistory:
-		return c.History
+		return &c.History
 	case len(c.ControlBaselines) > 0:
-		return c.ControlBaselines[0]
+		return &c.ControlBaselines[0]
 	}
 	return c.limitAsBaseline()
 }
 
-func (c JudgeConfig) limitAsBaseline() Baseline {
+func (c *JudgeConfig) limitAsBaseline() *Baseline {
 	b := NewFixedBaseline(c.Limit, c.History, c.HasHistory)
 	b.FewerIsWorse = c.FewerIsWorse
-	return b
+	return &b
 }
 
 // newComparisonTest returns the test of "not worse than the baseline", or of the improvement that is required.
-func (c JudgeConfig) newComparisonTest(b Baseline) *baselineTest {
-	t := newBaselineTest(b, c.TestSettings)
+func (c *JudgeConfig) newComparisonTest(b *Baseline) baselineTest {
+	t := newBaselineTest(b, &c.TestSettings)
 	if c.ApplyRequiredImprovement != nil {
-		t.baseline, _ = b.WithRequiredImprovement(c.ApplyRequiredImprovement)
-		t.factors = missedImprovementFactors(b.improvementFactor(b.WorstUnchangedShare, t.baseline.NullShare))
+		improved, _ := b.WithRequiredImprovement(c.ApplyRequiredImprovement)
+		t.baseline, t.factors = &improved, new(missedImprovementFactors(b.improvementFactor(b.WorstUnchangedShare, improved.NullShare)))
 	}
 	return t
 }

@@ -95,7 +95,7 @@ func TestRegressionLongAfterBakeDurationIsFoundQuickly(t *testing.T) {
 }
 
 func TestEValueStaysAtOneWithoutEvents(t *testing.T) {
-	test := newBaselineTest(exactBaseline(0.001), halfHourBake)
+	test := newBaselineTest(new(exactBaseline(0.001)), &halfHourBake)
 	for range 5 * halfHourBake.StepsPerBake {
 		test.addStep(Counts{}, 0, Tolerance{})
 	}
@@ -201,7 +201,7 @@ func TestShareAboveLimitIsNeverProvenHealthy(t *testing.T) {
 
 func TestRegressionQuicklyEndsProofOfHealth(t *testing.T) {
 	s := newSimulatedService(6, 2, 0.01, 1, 0)
-	health := newHealthTest(exactBaseline(0.01), 0.0125)
+	health := newHealthTest(new(exactBaseline(0.01)), 0.0125)
 	for range 2000 {
 		health.addStep(s.drawStep(1))
 	}

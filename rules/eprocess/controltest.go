@@ -15,17 +15,16 @@ const (
 // controlTest compares the version with a control, such as the old version in the same minutes.
 type controlTest struct {
 	splitTest
-	sensitivityTest  splitTest     // gets what the split would be with a regression that must be noticed
-	ownTest          *baselineTest // is the control worse than usual itself?
-	hasBaseline      bool          // else ownTest rests on a guess
-	confirmingEValue float64       // with which the control confirms a breach
+	// sensitivityTest gets what the split would be with a regression that must be noticed; nil: controls only confirm.
+	sensitivityTest *splitTest
+	ownTest         baselineTest // is the control worse than usual itself?
 
 	totals        controlTotals
 	totalsAtOnset [regressionSizeCount]controlTotals
 	idleSteps     int // last steps in which the control was scraped but had no events
 	// unsharedLogEvidence speaks against "the trouble reached the control too, at some time since the onset".
 	unsharedLogEvidence valuesBySize
-	lastOnsets          [regressionSizeCount]onsetEstimate
+	lastLogEvidence     valuesBySize // of the onsets
 }
 
 // controlTotals are running sums. The counts are of the steps in which the control had data.
@@ -34,18 +33,26 @@ type controlTotals struct {
 	version, control     Counts
 }
 
-func newControlTest(c JudgeConfig, control Baseline) *controlTest {
-	split := splitTest{mixtureProcess: newMixtureProcess(c.TestSettings), noise: control, applyRequiredImprovement: c.ApplyRequiredImprovement}
-	t := &controlTest{splitTest: split, sensitivityTest: split, ownTest: newBaselineTest(control, c.TestSettings), hasBaseline: c.HasHistory || c.HasLimit}
-	// With few errors, a shared outage sometimes spares the control by chance. Crashes come too slowly to wait for as much.
-	if t.confirmingEValue = 2 * minControlEValue; c.LargeRegressionRate > 0 {
-		t.confirmingEValue = minControlEValue
+func newControlTest(c *JudgeConfig, control *Baseline) *controlTest {
+	split := splitTest{mixtureProcess: newMixtureProcess(&c.TestSettings), config: c, noise: control}
+	t := &controlTest{splitTest: split, ownTest: newBaselineTest(control, &c.TestSettings)}
+	if c.doControlsDecide() {
+		t.sensitivityTest = new(split)
 	}
 	return t
 }
 
+// confirmingEValue is the evidence with which the control confirms a breach. With few errors, a shared outage sometimes
+// spares the control by chance. Crashes come too slowly to wait for as much.
+func (t *controlTest) confirmingEValue() float64 {
+	if t.config.LargeRegressionRate > 0 {
+		return minControlEValue
+	}
+	return 2 * minControlEValue
+}
+
 // addStep takes a step that onsetTest, the version's own test, has already seen.
-func (t *controlTest) addStep(version, control Counts, tolerance Tolerance, onsetTest *baselineTest) {
+func (t *controlTest) addStep(version, control Counts, tolerance Tolerance, onsetTest *testWithOnsets) {
 	if tolerance.Share == 0 || version.BadShare() > tolerance.Share || tolerance.isTotalFailure(version) {
 		t.splitTest.addStep(version, control, tolerance.Share > 0)
 	}
@@ -65,10 +72,10 @@ func (t *controlTest) addStep(version, control Counts, tolerance Tolerance, onse
 // followOnsets updates what is counted since each onset. The evidence that the trouble is unshared is the minimum, over all
 // times since the onset, of the evidence of a regression up to that time plus that of a healthy control from then on. Without the
 // minimum, a few errors by chance before a shared outage would pass for a regression.
-func (t *controlTest) followOnsets(control Counts, onsetTest *baselineTest) {
+func (t *controlTest) followOnsets(control Counts, onsetTest *testWithOnsets) {
 	usual := clampShare(t.noise.UsualShare)
 	for i, onset := range onsetTest.onsets {
-		unshared := min(t.unsharedLogEvidence[i], t.lastOnsets[i].logEvidence)
+		unshared := min(t.unsharedLogEvidence[i], t.lastLogEvidence[i])
 		if onset.step == t.totals.steps {
 			t.totalsAtOnset[i], unshared = t.totals, 0
 		}
@@ -79,14 +86,14 @@ func (t *controlTest) followOnsets(control Counts, onsetTest *baselineTest) {
 			}
 			unshared += min(t.maxLogGain, logLikelihoodRatio(control, usual, ifShared, betaPrecision(control.Total, t.noise.Dispersion)))
 		}
-		t.unsharedLogEvidence[i] = unshared
+		t.unsharedLogEvidence[i], t.lastLogEvidence[i] = unshared, onset.logEvidence
 	}
-	t.lastOnsets = onsetTest.onsets
 }
 
 // finding returns what the control shows since the onset, or since the deployment if there is none.
-func (t *controlTest) finding(onsetTest *baselineTest) ControlFinding {
-	f := ControlFinding{Counts: t.totals.control, EValue: t.eValue(), IsAffected: t.hasBaseline && t.ownTest.eValue() >= minControlEValue}
+func (t *controlTest) finding(onsetTest *testWithOnsets) ControlFinding {
+	hasBaseline := t.config.HasHistory || t.config.HasLimit // else ownTest rests on a guess
+	f := ControlFinding{Counts: t.totals.control, EValue: t.eValue(), IsAffected: hasBaseline && t.ownTest.eValue() >= minControlEValue}
 	start, eValue := controlTotals{}, f.EValue
 	if size, hasOnset := onsetTest.mostLikelySize(); hasOnset {
 		start, eValue = t.totalsAtOnset[size], max(eValue, (eValue+math.Exp(t.unsharedLogEvidence[size]))/2)
@@ -94,12 +101,12 @@ func (t *controlTest) finding(onsetTest *baselineTest) ControlFinding {
 	version, control := t.totals.version.minus(start.version), t.totals.control.minus(start.control)
 	// The evidence from shared trouble outlasts it. A little chance must not turn that into a breach.
 	didControlDoBetter := t.noise.timesWorse(version.BadShare(), control.BadShare()) >= 2
-	f.confirmsBreach = eValue >= t.confirmingEValue && didControlDoBetter || f.EValue >= max(minControlEValue, t.RequiredEValue)
+	f.confirmsBreach = eValue >= t.confirmingEValue() && didControlDoBetter || f.EValue >= max(minControlEValue, t.RequiredEValue)
 
 	stepsServing := t.totals.stepsWithData - start.stepsWithData - t.stepsSinceShutdown()
 	switch {
 	case stepsServing <= 0 || 2*stepsServing < t.totals.steps-start.steps:
-	case t.applyRequiredImprovement != nil && !t.noise.isShareReachable(t.applyRequiredImprovement(t.controlSum.BadShare())):
+	case t.config.ApplyRequiredImprovement != nil && !t.noise.isShareReachable(t.config.ApplyRequiredImprovement(t.controlSum.BadShare())):
 		f.IsImpossibleToImproveOn = true
 	case f.EValue < minControlEValue && t.hasTooLittleTraffic(version, control, f.IsAffected):
 		f.HasTooLittleTraffic = true
@@ -124,7 +131,7 @@ func (t *controlTest) hasTooLittleTraffic(version, control Counts, isAffected bo
 	switch {
 	case control.Total >= minControlTrafficRatio*version.Total:
 		return false
-	case t.applyRequiredImprovement != nil:
+	case t.config.ApplyRequiredImprovement != nil:
 		return t.sensitivityTest.eValue() < minControlEValue
 	}
 	usual := clampShare(t.noise.UsualShare)

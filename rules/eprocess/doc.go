@@ -13,6 +13,7 @@
 //	startup.go       what a version may do while it warms up
 //	process.go       how evidence adds up
 //	baselinetest.go  is the version worse than normal, or above its limit?
+//	onsets.go        since when?
 //	waiting.go       how long must that last?
 //	controltest.go   is it worse than the old version in the same minutes?
 //	judge.go         feeds all tests

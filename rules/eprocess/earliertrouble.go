@@ -11,7 +11,7 @@ type EarlierTrouble struct {
 // FindEarlierTrouble takes the steps of the half hour before a deployment.
 func (b Baseline) FindEarlierTrouble(steps []Counts, requiredEValue float64) (t EarlierTrouble) {
 	const minBadEvents = 10
-	test := newBaselineTest(b, TestSettings{RequiredEValue: requiredEValue, StepsPerBake: len(steps)})
+	test := newBaselineTest(&b, &TestSettings{RequiredEValue: requiredEValue, StepsPerBake: len(steps)})
 	for _, c := range steps {
 		test.addStep(c, 0, Tolerance{})
 		t.IsOngoing = test.eValue() >= requiredEValue

@@ -11,7 +11,7 @@ const (
 // healthTest rules out a regression, for plans that let a version or a stage pass early. It is a sequential probability ratio
 // test (Wald 1945) between two shares.
 type healthTest struct {
-	noise                       Baseline
+	noise                       *Baseline
 	healthyShare, ruledOutShare float64
 	cluster                     clusterSum
 	logEvidence                 float64
@@ -19,7 +19,7 @@ type healthTest struct {
 
 // newHealthTest rules out the smallest regression that matters, but no less than twice the null. A drift to the better
 // could hide it, so the test allows for that.
-func newHealthTest(b Baseline, smallestRegression float64) *healthTest {
+func newHealthTest(b *Baseline, smallestRegression float64) *healthTest {
 	drift := math.Exp(z95 * b.LogDriftStdDev)
 	if b.FewerIsWorse {
 		bad := clampShare(min(min(smallestRegression, b.NullShare/2)*drift, b.ShareConfidenceBound/1.5))
@@ -30,7 +30,7 @@ func newHealthTest(b Baseline, smallestRegression float64) *healthTest {
 }
 
 // newHealthTestForLimit rules out that the version reaches the limit.
-func newHealthTestForLimit(limit float64, noise Baseline) *healthTest {
+func newHealthTestForLimit(limit float64, noise *Baseline) *healthTest {
 	if noise.FewerIsWorse {
 		return &healthTest{noise: noise, ruledOutShare: limit, healthyShare: min((1+limit)/2, max(2*limit, min(noise.UsualShare, 10*limit)))}
 	}

@@ -92,7 +92,7 @@ func TestMeanBaselineEValueOfStepIsAtMostOneAtRequiredImprovement(t *testing.T) 
 		precision := betaPrecision(total, baseline.Dispersion)
 		mean, sum := 0.0, 0.0
 		for bad := range int(total) + 1 {
-			test := s.newComparisonTest(baseline)
+			test := s.newComparisonTest(&baseline)
 			test.addStep(Counts{Total: total, Bad: float64(bad)}, 0, Tolerance{})
 			p := betaBinomialProbability(float64(bad), total, goal.improveShare(baseline.UsualShare), precision)
 			mean, sum = mean+p*test.eValue(), sum+p
@@ -112,7 +112,7 @@ func TestMeanSplitEValueOfStepIsAtMostOneAtRequiredImprovement(t *testing.T) {
 		mean := 0.0
 		for x := range int(version) + 1 {
 			for y := range int(control) + 1 {
-				v := newControlTest(goal.judgeConfig(baseline, baseline), baseline)
+				v := newControlTest(new(goal.judgeConfig(baseline, baseline)), &baseline)
 				v.splitTest.addStep(Counts{version, float64(x)}, Counts{control, float64(y)}, false)
 				mean += betaBinomialProbability(float64(x), version, goal.improveShare(p), math.Inf(1)) * betaBinomialProbability(float64(y), control, p, math.Inf(1)) * v.eValue()
 			}

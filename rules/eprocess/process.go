@@ -61,14 +61,14 @@ const (
 // watch outlasts its bake, each further bake adds a fifth of the false alarms of the first (an e-detector: Shin, Ramdas and
 // Rinaldo 2024).
 type mixtureProcess struct {
-	TestSettings
+	*TestSettings
 	maxLogGain         float64
 	futureOnsetWeight  float64
 	eValues            valuesBySize
 	eValuesAfterWarmUp valuesBySize
 }
 
-func newMixtureProcess(s TestSettings) mixtureProcess {
+func newMixtureProcess(s *TestSettings) mixtureProcess {
 	p := mixtureProcess{TestSettings: s, maxLogGain: s.maxLogGainPerStep(), futureOnsetWeight: 1 - immediateOnsetWeight}
 	for i := range p.eValues {
 		p.eValues[i], p.eValuesAfterWarmUp[i] = immediateOnsetWeight, immediateOnsetWeight

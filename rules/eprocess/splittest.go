@@ -7,8 +7,8 @@ const naturalArmRatio = 1.25
 // (Turner, Ly and Grünwald 2024, with beta-binomial arms). It needs no history.
 type splitTest struct {
 	mixtureProcess
-	noise                          Baseline
-	applyRequiredImprovement       func(share float64) float64 // nil: the version must not be worse
+	config                         *JudgeConfig
+	noise                          *Baseline
 	versionCluster, controlCluster clusterSum
 	versionSum, controlSum         Counts // of the steps in which both had events
 }
@@ -49,10 +49,10 @@ func (t *splitTest) logRatiosOfSplit(version, control Counts) (logRatios valuesB
 		return timesWorse * version.Total / (timesWorse*version.Total + control.Total)
 	}
 	allowedRatio, factors := naturalArmRatio, splitFactors
-	if t.applyRequiredImprovement != nil {
+	if t.config.ApplyRequiredImprovement != nil {
 		// An improvement in percentage points is the smallest factor where the control's share is highest.
 		share := clampShare(upperShareBound(t.controlSum, t.noise.Dispersion, z9995))
-		improvement := t.noise.improvementFactor(share, t.applyRequiredImprovement(share))
+		improvement := t.noise.improvementFactor(share, t.config.ApplyRequiredImprovement(share))
 		allowedRatio, factors = 1/improvement, missedImprovementFactors(improvement)
 	}
 	null := newNullLikelihood(badEvents, expectedPart(allowedRatio), betaPrecision(badEvents.Total, t.noise.Dispersion))

@@ -26,19 +26,19 @@ func (e *freshEvidence) addOrReset(logGains valuesBySize, isWaitOver bool) {
 }
 
 // isEnough asks for nearly as much as two short steps can give.
-func (e *freshEvidence) isEnough(s TestSettings) bool {
+func (e *freshEvidence) isEnough(s *TestSettings) bool {
 	return slices.Max(e[:]) >= 0.95*math.Log(s.RequiredEValue)
 }
 
 // isBadSinceFirstStep allows for one step that began before the version was live, and for one in four that is clean by chance.
-func (t *baselineTest) isBadSinceFirstStep() bool {
+func (t *testWithOnsets) isBadSinceFirstStep() bool {
 	return slices.ContainsFunc(t.onsets[:], func(o onsetEstimate) bool { return o.logEvidence > 0 && 4*o.badSteps >= 3*(t.stepsWithEvents-1) })
 }
 
 // stepsIfLikeKnownEpisode returns how long the trouble has lasted, and whether it may be an episode such as the service has
 // recovered from before. It isn't if it is much worse, or if it began with the deployment.
-func (t *baselineTest) stepsIfLikeKnownEpisode() (steps int, isLikeEpisode bool) {
-	b := &t.baseline
+func (t *testWithOnsets) stepsIfLikeKnownEpisode() (steps int, isLikeEpisode bool) {
+	b := t.baseline
 	if b.MaxEpisodeSteps == 0 {
 		return 0, false
 	}
@@ -50,12 +50,12 @@ func (t *baselineTest) stepsIfLikeKnownEpisode() (steps int, isLikeEpisode bool)
 	return t.stepsWithEvents - o.earlierStepsWithEvents, !beganWithDeployment && b.timesWorse(o.badStepCounts.BadShare(), b.WorstEpisodeShare) <= 3
 }
 
-func (t *baselineTest) mayBeBlip() bool {
+func (t *testWithOnsets) mayBeBlip() bool {
 	_, isLikeEpisode := t.stepsIfLikeKnownEpisode()
 	return (t.baseline.MaxBlipSteps > 0 || isLikeEpisode) && !t.afterBlip.isEnough(t.TestSettings) && !t.hasFailedTotallyForSeconds(totalFailureSecondsToRollBack)
 }
 
-func (t *baselineTest) stepsToWaitForRollback() int {
+func (t *testWithOnsets) stepsToWaitForRollback() int {
 	if t.isBadSinceFirstStep() {
 		return t.stepsInSeconds(immediateTroubleSecondsToRollBack)
 	}
@@ -64,7 +64,7 @@ func (t *baselineTest) stepsToWaitForRollback() int {
 
 // badStepsUntilRollback returns how many more steps like the last one justify a rollback without a question, and whether
 // the warm-up must be over too. isConfirmed says that a control agrees, or that people have set the null as a limit.
-func (t *baselineTest) badStepsUntilRollback(isConfirmed bool) (steps int, waitsForWarmUp bool) {
+func (t *testWithOnsets) badStepsUntilRollback(isConfirmed bool) (steps int, waitsForWarmUp bool) {
 	waitsForWarmUp = !t.hasOutlastedWarmUp()
 	if waitsForWarmUp || !isConfirmed && !t.afterWaiting.isEnough(t.TestSettings) {
 		steps = 1

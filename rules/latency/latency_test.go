@@ -10,6 +10,7 @@ import (
 	"github.com/prometheus/prometheus/model/histogram"
 
 	"github.com/bakewatch/bakewatch/rules"
+	"github.com/bakewatch/bakewatch/rules/counting"
 	"github.com/bakewatch/bakewatch/rules/internal/promtest"
 	"github.com/bakewatch/bakewatch/rules/latency"
 	"github.com/bakewatch/bakewatch/rules/quantity"
@@ -43,6 +44,7 @@ func evaluateAndReturnLast(t *testing.T, server *promtest.InProcessServer, rule 
 		at := promtest.TimeAfterDeployment(float64(15 * i))
 		evaluation = evidence.AddQueryResultsAndEvaluate(at, server.RunQueries(t, at, rule.Queries(d)))
 	}
+	evaluation.PromQL = counting.ShownQueryText(evaluation, rule.Queries(d))
 	return evaluation
 }
 
@@ -180,7 +182,7 @@ func TestClassicAndNativeHistogramsAreCountedTogether(t *testing.T) {
 	server.AddHistogramSample(t, `d_seconds{instance="b"}`, -5, newNativeHistogram(0, 0))
 	server.AddHistogramSample(t, `d_seconds{instance="b"}`, 10, newNativeHistogram(95, 5))
 	got := evaluateAndReturnLast(t, server, buildRule(t, newOptions(), rules.SeriesSelection{}), 1)
-	if got.Verdict != rules.VerdictBreached || differsBeyondRounding(got.BadEvents, 45) || differsBeyondRounding(got.TotalEvents, 200) || !strings.Contains(got.PromQL, "d_seconds_bucket") {
+	if got.Verdict != rules.VerdictBreached || differsBeyondRounding(got.BadEvents, 45) || differsBeyondRounding(got.TotalEvents, 200) || !strings.Contains(got.PromQL.String(), "d_seconds_bucket") {
 		t.Errorf("%v, %v of %v: %s\n%s", got.Verdict, got.BadEvents, got.TotalEvents, got.Reason, got.PromQL)
 	}
 }
@@ -190,7 +192,7 @@ func TestTheReasonOfANativeHistogram(t *testing.T) {
 	server.AddHistogramSample(t, "d_seconds", -5, newNativeHistogram(1000, 500))
 	server.AddHistogramSample(t, "d_seconds", 10, newNativeHistogram(1070, 530))
 	got := evaluateAndReturnLast(t, server, buildRule(t, newOptions(), rules.SeriesSelection{}), 1)
-	if !strings.Contains(got.PromQL, "histogram_fraction(") || !strings.Contains(got.Reason, "(30 of 100)") {
+	if !strings.Contains(got.PromQL.String(), "histogram_fraction(") || !strings.Contains(got.Reason, "(30 of 100)") {
 		t.Errorf("%s\n%s", got.Reason, got.PromQL)
 	}
 }

@@ -12,68 +12,80 @@ import (
 
 type evidence struct {
 	*Config
-	deployedAt time.Time
-	queries    counting.QueryTextCache
+	queryCount int
 
 	countsSinceDeploymentFilter counting.CountsSinceDeploymentFilter
 	badEventCarryOver           counting.BadEventCarryOver
 	windowObservations          []observedCounts // in order
 	limitBrokenSince            time.Time        // zero: it is not broken
 	lastObservedAt              time.Time
-	lastEvaluation              rules.Evaluation
+	lastStatus                  counting.InstantStatus
+	lastCountedObservation      Observation
 	past                        *limitCheckBeforeDeployment // nil: it wasn't read
 }
 
 type observedCounts struct {
-	observedAt       time.Time
+	unixNano         int64
 	bad, good, total float64
 }
 
 // AddQueryResultsAndEvaluate ignores instants that are not after the last one.
 func (e *evidence) AddQueryResultsAndEvaluate(at time.Time, got []rules.QueryResult) rules.Evaluation {
-	if !e.lastObservedAt.IsZero() && !at.After(e.lastObservedAt) {
-		return e.lastEvaluation
+	if e.lastObservedAt.IsZero() || at.After(e.lastObservedAt) {
+		if at.Sub(e.lastObservedAt) > e.evaluationInterval() {
+			e.limitBrokenSince = time.Time{} // what happened in between is unknown
+		}
+		e.lastObservedAt, e.lastStatus = at, counting.InstantStatus{} // it stays so after a panic
+		e.lastStatus = e.addResults(at, got)
 	}
-	if at.Sub(e.lastObservedAt) > e.evaluationInterval() {
-		e.limitBrokenSince = time.Time{} // what happened in between is unknown
-	}
-	e.lastObservedAt = at
-	e.lastEvaluation = e.addAndEvaluateResults(at, got)
-	return e.lastEvaluation
+	return e.evaluateLastInstant()
 }
 
-func (e *evidence) addAndEvaluateResults(at time.Time, got []rules.QueryResult) rules.Evaluation {
-	evaluation := rules.Evaluation{
-		RuleName: e.RuleSettings.Name, MaxPower: rules.PowerAuto, EvaluatedInstant: at, Unit: string(e.Limits.Unit), Limit: e.Limits.Max, PromQL: e.queries.QueryTextByIndex(0),
-	}
-	if evaluation.Limit == nil {
-		evaluation.Limit, evaluation.IsLimitMinimum = e.Limits.Min, true
-	}
+func (e *evidence) addResults(at time.Time, got []rules.QueryResult) counting.InstantStatus {
 	observation, err := e.readObservation(got)
 	if err == nil && e.MeasureKind == MeasureBadRatio { // also during the warm-up, whose last scrape may be ahead
 		observation.BadEvents = e.badEventCarryOver.CapBadEventsAtTotal(observation.BadEvents-observation.GoodEventsCountedEarly, max(observation.TotalEvents, observation.BadEvents))
 	}
 	isFirstAfterGap := e.MeasureKind != MeasureCurrentValue && e.countsSinceDeploymentFilter.UpdateAndCheckFirstAfterGap(at, err == nil)
-	if reason, early := e.countsSinceDeploymentFilter.TooEarlyReason(at); early {
-		evaluation.Reason = reason
-		return evaluation
-	}
-	if err != nil {
+	switch reason, isTooEarly := e.countsSinceDeploymentFilter.TooEarlyReason(at); {
+	case isTooEarly:
+		return counting.InstantStatus{Reason: reason}
+	case err != nil:
 		e.limitBrokenSince = time.Time{}
-		evaluation.Verdict, evaluation.Reason = rules.VerdictForError(err), rules.DescribeQueryError(err)
-		return evaluation
-	}
-	if isFirstAfterGap {
+		return counting.NewFailedInstantStatus(err)
+	case isFirstAfterGap:
 		e.limitBrokenSince = time.Time{}
-		evaluation.Reason = "This is the first data after a gap. Counting starts now."
-		return evaluation
+		return counting.FirstInstantAfterGap
 	}
-	evaluation.PromQL = e.queries.QueryTextByIndex(observation.ShownQueryIndex)
-	if e.MeasureKind != MeasureCurrentValue {
-		e.windowObservations = slices.DeleteFunc(e.windowObservations, func(o observedCounts) bool { return at.Sub(o.observedAt) >= time.Duration(e.RuleSettings.Window) })
-		e.windowObservations = append(e.windowObservations, observedCounts{at, observation.BadEvents, observation.GoodEvents, observation.TotalEvents})
+	if e.lastCountedObservation = observation; e.MeasureKind != MeasureCurrentValue {
+		e.addToWindow(observedCounts{at.UnixNano(), observation.BadEvents, observation.GoodEvents, observation.TotalEvents})
 	}
-	e.setVerdictAndReasonFromWindow(&evaluation, observation)
+	return counting.InstantStatus{IsCounted: true}
+}
+
+func (e *evidence) addToWindow(latest observedCounts) {
+	if e.windowObservations == nil {
+		e.windowObservations = make([]observedCounts, 0, counting.WindowCapacity(e.RuleSettings.Window, e.RuleSettings.EvaluationInterval))
+	}
+	isOver := func(o observedCounts) bool {
+		return rules.Duration(latest.unixNano-o.unixNano) >= e.RuleSettings.Window
+	}
+	e.windowObservations = append(slices.DeleteFunc(e.windowObservations, isOver), latest)
+}
+
+// evaluateLastInstant returns the same until more results are added.
+func (e *evidence) evaluateLastInstant() rules.Evaluation {
+	evaluation := rules.Evaluation{
+		RuleName: e.RuleSettings.Name, Verdict: e.lastStatus.Verdict, Reason: e.lastStatus.Reason, MaxPower: rules.PowerAuto,
+		EvaluatedInstant: e.lastObservedAt, Unit: string(e.Limits.Unit), Limit: e.Limits.Max, ShownQueryNumber: 1,
+	}
+	if evaluation.Limit == nil {
+		evaluation.Limit, evaluation.IsLimitMinimum = e.Limits.Min, true
+	}
+	if e.lastStatus.IsCounted {
+		evaluation.ShownQueryNumber += e.lastCountedObservation.ShownQueryIndex
+		e.setVerdictAndReasonFromWindow(&evaluation, e.lastCountedObservation)
+	}
 	return evaluation
 }
 
@@ -83,8 +95,8 @@ func (e *evidence) readObservation(got []rules.QueryResult) (Observation, error)
 			return Observation{}, result.Err
 		}
 	}
-	if len(got) != len(e.queries.UnboundQueries) {
-		return Observation{}, rules.NewQueryError(rules.QueryResultWrongType, "%d results for %d queries", len(got), len(e.queries.UnboundQueries))
+	if len(got) != e.queryCount {
+		return Observation{}, rules.NewQueryError(rules.QueryResultWrongType, "%d results for %d queries", len(got), e.queryCount)
 	}
 	return e.ReadResults(got)
 }
@@ -102,7 +114,7 @@ func (e *evidence) setVerdictAndReasonFromWindow(evaluation *rules.Evaluation, l
 	limit, limitName, broken := e.Limits.brokenOrShownLimit(value)
 	evaluation.MeasuredValue, evaluation.Limit = &value, &limit
 	evaluation.IsLimitMinimum = e.Limits.Min != nil && limit == *e.Limits.Min && !e.Limits.isAboveMax(value)
-	evaluation.Reason = fmt.Sprintf("%s. %s: %s.", e.describeSymptom(*evaluation), limitName, quantity.Format(limit, e.Limits.Unit))
+	evaluation.Reason = e.describeSymptom(*evaluation) + ". " + limitName + ": " + quantity.Format(limit, e.Limits.Unit) + "."
 	if broken {
 		e.setBreachedVerdictIfLongEnough(evaluation)
 		e.considerPast(evaluation)
@@ -159,7 +171,7 @@ func (e *evidence) setBreachedVerdictIfLongEnough(evaluation *rules.Evaluation) 
 		e.limitBrokenSince = evaluation.EvaluatedInstant
 	}
 	brokenFor, required := rules.Duration(evaluation.EvaluatedInstant.Sub(e.limitBrokenSince)), e.RuleSettings.MinBreachDuration
-	inGracePeriod := evaluation.EvaluatedInstant.Before(e.deployedAt.Add(time.Duration(e.GracePeriodAfterDeployment)))
+	inGracePeriod := evaluation.EvaluatedInstant.Before(e.countsSinceDeploymentFilter.DeployedAt.Add(time.Duration(e.GracePeriodAfterDeployment)))
 	if brokenFor >= required && !inGracePeriod {
 		evaluation.Verdict = rules.VerdictBreached
 	}

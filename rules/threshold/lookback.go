@@ -28,14 +28,14 @@ type evidenceWithLookBack struct {
 // the queries compare the two versions themselves.
 func (e *evidence) withLookBack(d rules.Deployment) rules.Evidence {
 	before := e.replacedDeployment(d)
-	queries := e.BuildQueries(before)
+	queries, currentQueries := e.BuildQueries(before), e.BuildQueries(d)
 	areVersionsToldApart := false
 	for i, q := range queries {
 		past, err := promql.BindTemplate(q.PromQLTemplate, q.PlaceholderValues)
 		if err != nil {
 			return e
 		}
-		areVersionsToldApart = areVersionsToldApart || past != e.queries.QueryTextByIndex(i)
+		areVersionsToldApart = areVersionsToldApart || past != counting.BoundTextOrTemplate(currentQueries[i])
 		queries[i].IsOptional = true // a limit works without its past
 	}
 	step := e.evaluationInterval()

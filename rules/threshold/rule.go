@@ -33,7 +33,7 @@ type Observation struct {
 	// IsMissingCountTakenAsZero means that a missing count was taken for zero. A breach then leads to a
 	// question at most.
 	IsMissingCountTakenAsZero bool
-	ShownQueryIndex           int // the query that people are shown
+	ShownQueryIndex           uint8 // the query that people are shown
 }
 
 // Limits are in the base unit of Unit; nil: no limit.
@@ -94,8 +94,7 @@ func (r *Rule) NewEvidence(d rules.Deployment) rules.Evidence {
 }
 
 func (r *Rule) newEvidence(d rules.Deployment, countsFrom time.Time) *evidence {
-	e := &evidence{Config: &r.config, deployedAt: countsFrom}
-	e.queries.UnboundQueries = r.config.BuildQueries(d)
+	e := &evidence{Config: &r.config, queryCount: len(r.config.BuildQueries(d))}
 	e.countsSinceDeploymentFilter = counting.CountsSinceDeploymentFilter{DeployedAt: countsFrom, WarmUpDuration: time.Duration(r.config.RuleSettings.WarmUpDuration)}
 	if r.config.MeasureKind != MeasureCurrentValue {
 		e.countsSinceDeploymentFilter.EvaluationInterval = r.config.evaluationInterval()

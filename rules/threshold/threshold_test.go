@@ -9,6 +9,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/bakewatch/bakewatch/rules"
+	"github.com/bakewatch/bakewatch/rules/counting"
 	"github.com/bakewatch/bakewatch/rules/promql"
 	"github.com/bakewatch/bakewatch/rules/quantity"
 	"github.com/bakewatch/bakewatch/rules/threshold"
@@ -349,16 +350,19 @@ func TestSkipVerificationReason(t *testing.T) {
 }
 
 func TestEvaluationFields(t *testing.T) {
+	shownQuery := func(e rules.Evaluation) string {
+		return counting.ShownQueryText(e, newConfig(threshold.MeasureBadRatio).BuildQueries(rules.Deployment{Version: "2"})).String()
+	}
 	got := newEvidence(t, newConfig(threshold.MeasureBadRatio)).AddQueryResultsAndEvaluate(timeOfNthObservation(1), newQueryResults(41, 100))
 	if got.RuleName != "rule" || got.MaxPower != rules.PowerAuto || !got.EvaluatedInstant.Equal(timeOfNthObservation(1)) || got.Unit != "ratio" ||
-		got.BadEvents != 41 || got.TotalEvents != 100 || time.Duration(got.Window) != evaluationInterval || got.PromQL != `bad{v="2"}` {
+		got.BadEvents != 41 || got.TotalEvents != 100 || time.Duration(got.Window) != evaluationInterval || shownQuery(got) != `bad{v="2"}` {
 		t.Errorf("got %+v", got)
 	}
 	if got.MeasuredValue == nil || *got.MeasuredValue != 0.41 || got.Limit == nil || *got.Limit != 0.1 {
 		t.Errorf("value %v, limit %v", got.MeasuredValue, got.Limit)
 	}
 	none := newEvidence(t, newConfig(threshold.MeasureBadRatio)).AddQueryResultsAndEvaluate(timeOfNthObservation(1), []rules.QueryResult{{}, {}})
-	if none.MeasuredValue != nil || none.Limit == nil || none.PromQL == "" || none.MaxPower != rules.PowerAuto {
+	if none.MeasuredValue != nil || none.Limit == nil || shownQuery(none) == "" || none.MaxPower != rules.PowerAuto {
 		t.Errorf("no data: %+v", none)
 	}
 }

@@ -17,8 +17,8 @@ type breachTracker struct {
 	troubleStartedAt  time.Time                // zero: no trouble
 	lastFineAt        time.Time                // the last instant whose measured value was fine; zero: there was none
 	lastInstanceQuery *instanceCountQueryState // nil: not queried yet
-	// outage is the last attribution of this trouble to a shared outage; zero: there was none.
-	outage rules.BreachAttribution
+	// outage is the last attribution of this trouble to a shared outage; nil: there was none.
+	outage *rules.BreachAttribution
 }
 
 // instanceCountQueryState is the last query for instances, and its result.
@@ -49,7 +49,7 @@ func (t *breachTracker) updateTroubleStart(a rules.Evaluation, interval time.Dur
 	}
 	switch {
 	case !worse:
-		t.troubleStartedAt, t.lastInstanceQuery, t.outage = time.Time{}, nil, rules.BreachAttribution{}
+		t.troubleStartedAt, t.lastInstanceQuery, t.outage = time.Time{}, nil, nil
 	case t.troubleStartedAt.IsZero():
 		t.troubleStartedAt = a.EvaluatedInstant.Add(-interval)
 		if t.troubleStartedAt.Before(t.deployedAt) {
@@ -63,11 +63,11 @@ func (t *breachTracker) updateTroubleStart(a rules.Evaluation, interval time.Dur
 func (t *breachTracker) keepOutageUnlessStillBad(a *rules.Evaluation, ruled rules.BreachAttribution) {
 	for _, known := range []rules.BreachAttribution{ruled, a.Attribution} {
 		if known.SharedOutage != nil {
-			t.outage = known
+			t.outage = new(known)
 		}
 	}
-	if t.outage.SharedOutage != nil && a.SequentialTest != nil && !suspect.IsStillClearlyBad(*a) {
-		a.Attribution = t.outage
+	if t.outage != nil && a.SequentialTest != nil && !suspect.IsStillClearlyBad(*a) {
+		a.Attribution = *t.outage
 	}
 }
 

@@ -54,7 +54,7 @@ func TestCurveShowsTheRecoveryEvenAfterARestart(t *testing.T) {
 		s.restartLastReplica()
 		s.advanceFakeTime(10 * time.Minute)
 		c := s.journaledCurve(s.ledgerOfCheckout().PastWatches[1].WatchSeq)
-		if c == nil || c.Points[0].Value <= 0.01 || c.LastValue > 0.01 || c.TargetFrom.IsZero() {
+		if c == nil || c.Points.Unpack()[0].Value <= 0.01 || c.LastValue > 0.01 || c.TargetFrom.IsZero() {
 			t.Errorf("curve %+v of journal %s", c, s.journal.summary())
 		}
 	})

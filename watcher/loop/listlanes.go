@@ -14,7 +14,8 @@ func (o *Owner) ListLanes(context.Context) ([]watcher.LaneView, error) {
 	for _, view := range views {
 		if w := view.OpenWatch; w != nil {
 			w.Plan, w.Deployment, w.Ruling = nil, nil, new(*w.Ruling)
-			w.Evaluations, w.Ruling.Evaluations = watcher.EvaluationsWithoutCurves(w.Evaluations), watcher.EvaluationsWithoutCurves(w.Ruling.Evaluations)
+			w.Evaluations = watcher.EvaluationsWithoutQueries(watcher.EvaluationsWithoutCurves(w.Evaluations))
+			w.Ruling.Evaluations = watcher.EvaluationsWithoutCurves(w.Ruling.Evaluations)
 		}
 	}
 	return views, err
@@ -33,7 +34,7 @@ func (o *Owner) CountOpenWatches(matches func(*watcher.WatchView) bool) (count i
 // CountChanges returns how many entries were written, apart from the periodic verdicts. ListLanes shows them already.
 func (o *Owner) CountChanges() uint64 { return o.changeCount.Load() }
 
-// ListLanesInDetail is ListLanes with the plans, deployments and curves of open watches. It reads what the loop
+// ListLanesInDetail is ListLanes with the plans, deployments, queries and curves of open watches. It reads what the loop
 // has published, so neither waits for the other.
 func (o *Owner) ListLanesInDetail() ([]watcher.LaneView, error) {
 	select {

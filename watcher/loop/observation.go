@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/bakewatch/bakewatch/rules"
+	"github.com/bakewatch/bakewatch/rules/counting"
 	"github.com/bakewatch/bakewatch/watcher"
 )
 
@@ -18,8 +19,7 @@ type watchEvaluator struct {
 	watchSeq                     uint64
 	verifiesRollback             bool // the rollback's target is evaluated, not the watched version
 	placeholderValues            map[string]string
-	distinctPlaceholderValues    []map[string]string // of the rules' queries
-	lastMatchingWatch            *watcher.Watch      // a watch never changes, so it needs no second look
+	lastMatchingWatch            *watcher.Watch // a watch never changes, so it needs no second look
 	ruleStates                   []*ruleState
 	planFalseAlarmRate           rules.Probability
 	lastEvaluations              []rules.Evaluation
@@ -78,6 +78,7 @@ func newWatchEvaluator(w *watcher.Watch, past watcher.Ledger, build func(rules.P
 		}
 		s.ruleStates = append(s.ruleStates, state)
 	}
+	s.sharePlaceholderValues()
 	return s
 }
 
@@ -93,7 +94,6 @@ func (s *watchEvaluator) newRuleState(spec rules.RuleSpec, rule rules.Rule, d ru
 		queries: slices.Clone(rule.Queries(d)), evidence: s.newEvidenceForRule(rule, d), nextInstantToEvaluate: s.firstInstantAfter(d.OccurredAt),
 		lastEvaluation: newPendingEvaluation(spec.Name), lastEValue: 1,
 	}
-	s.sharePlaceholderValues(f.queries)
 	if historical, is := f.evidence.(rules.EvidenceNeedingBaseline); is {
 		f.prepareBaselineLearning(historical)
 		f.usesSequentialTest = f.pendingBaseline == nil || !f.pendingBaseline.currentRequest.IsOptional() // a plain limit works without its past
@@ -103,14 +103,16 @@ func (s *watchEvaluator) newRuleState(spec rules.RuleSpec, rule rules.Rule, d ru
 }
 
 // sharePlaceholderValues lets queries with equal values use one map.
-func (s *watchEvaluator) sharePlaceholderValues(queries []rules.Query) {
-	for i := range queries {
-		at := slices.IndexFunc(s.distinctPlaceholderValues, func(known map[string]string) bool { return maps.Equal(known, queries[i].PlaceholderValues) })
-		if at < 0 {
-			s.distinctPlaceholderValues = append(s.distinctPlaceholderValues, queries[i].PlaceholderValues)
-			continue
+func (s *watchEvaluator) sharePlaceholderValues() {
+	distinct := []map[string]string{s.placeholderValues}
+	for _, f := range s.ruleStates {
+		for i, q := range f.queries {
+			if at := slices.IndexFunc(distinct, func(known map[string]string) bool { return maps.Equal(known, q.PlaceholderValues) }); at >= 0 {
+				f.queries[i].PlaceholderValues = distinct[at]
+			} else {
+				distinct = append(distinct, q.PlaceholderValues)
+			}
 		}
-		queries[i].PlaceholderValues = s.distinctPlaceholderValues[at]
 	}
 }
 
@@ -194,6 +196,7 @@ func (f *ruleState) evaluateInstant(at time.Time, results []rules.QueryResult) {
 	}
 	f.lastEvaluation = f.evidence.AddQueryResultsAndEvaluate(at, results)
 	f.lastEvaluation.RuleName, f.lastEvaluation.EvaluatedInstant = f.ruleName, at
+	f.lastEvaluation.PromQL = counting.ShownQueryText(f.lastEvaluation, f.queries)
 	f.usesSequentialTest = f.usesSequentialTest || f.lastEvaluation.SequentialTest != nil
 	f.breachTracker.updateTroubleStart(f.lastEvaluation, f.evaluationInterval)
 	f.nextInstantToEvaluate = at.Add(f.evaluationInterval)
@@ -209,14 +212,14 @@ func (f *ruleState) mustRetryLastInstant() bool {
 }
 
 // evaluateBatch evaluates the rule at every instant of a batch: results[i][j] is query i at the j-th
-// instant. It stops at an instant that must be queried again.
-func (f *ruleState) evaluateBatch(b queryBatch, results [][]rules.QueryResult) {
+// instant. It stops at an instant that must be queried again. It overwrites the buffer.
+func (f *ruleState) evaluateBatch(b queryBatch, results [][]rules.QueryResult, buffer []rules.QueryResult) {
 	defer f.makeBlindOnPanic()
 	at, step := b.from, b.step
 	for j := 0; !at.After(b.to); j++ {
-		row := make([]rules.QueryResult, len(results))
-		for i := range results {
-			row[i] = results[i][j]
+		row := buffer[:0]
+		for _, ofQuery := range results {
+			row = append(row, ofQuery[j])
 		}
 		f.evaluateInstant(at, row)
 		f.curveRecorder.Record(f.lastEvaluation)

@@ -86,18 +86,24 @@ func (o *Owner) startRuleQueries(b queryBatch, parts []batchPart[ruleRef]) {
 
 // listRulesAndQueries may run outside the loop, because the queries of a rule never change.
 func listRulesAndQueries(parts []batchPart[ruleRef]) ([]ruleResults, []rules.Query) {
-	var asked []ruleResults
-	var queries [][]rules.Query
-	for i, part := range parts {
+	ruleCount, queryCount := 0, 0
+	for _, part := range parts {
 		for _, m := range part.members {
-			asked, queries = append(asked, ruleResults{ruleRef: m, batch: &parts[i].batch}), append(queries, m.ruleState.queries)
+			ruleCount, queryCount = ruleCount+1, queryCount+len(m.ruleState.queries)
 		}
 	}
-	return asked, slices.Concat(queries...)
+	asked, queries := make([]ruleResults, 0, ruleCount), make([]rules.Query, 0, queryCount)
+	for i, part := range parts {
+		for _, m := range part.members {
+			asked, queries = append(asked, ruleResults{ruleRef: m, batch: &parts[i].batch}), append(queries, m.ruleState.queries...)
+		}
+	}
+	return asked, queries
 }
 
 // appendWithResults gives each rule the results of its own queries and instants.
 func appendWithResults(answered []ruleResults, b queryBatch, asked []ruleResults, results [][]rules.QueryResult) []ruleResults {
+	answered = slices.Grow(answered, len(asked))
 	for _, r := range asked {
 		r.results, results = results[:len(r.ruleState.queries)], results[len(r.ruleState.queries):]
 		for i := range r.results {

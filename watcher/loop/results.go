@@ -27,12 +27,13 @@ type evaluatedWatch struct {
 func (o *Owner) evaluateResultsAndStartRollbacks(ctx context.Context, b *runningBatch, answered []ruleResults, isLastPart bool) {
 	b.unevaluatedPartCount, b.hasAllParts = b.unevaluatedPartCount+1, isLastPart
 	var watches []evaluatedWatch
+	buffer := make([]rules.QueryResult, 64) // more than the queries of a usual rule
 	forEachInPortions(ctx, o, answered, func(_ context.Context, r ruleResults) {
 		o.excludeReferenceDeploymentPeriods(r.lane, r.ruleState.evidence)
-		r.ruleState.evaluateBatch(*r.batch, r.results)
+		r.ruleState.evaluateBatch(*r.batch, r.results, buffer)
 		r.ruleState.lastBatch = b
 		if len(watches) == 0 || watches[len(watches)-1].watchEvaluator != r.watchEvaluator {
-			watches = append(watches, evaluatedWatch{lane: r.lane, watchEvaluator: r.watchEvaluator})
+			watches = append(watches, evaluatedWatch{lane: r.lane, watchEvaluator: r.watchEvaluator, ruleStates: make([]*ruleState, 0, len(r.watchEvaluator.ruleStates))})
 		}
 		last := &watches[len(watches)-1]
 		last.ruleStates = append(last.ruleStates, r.ruleState)

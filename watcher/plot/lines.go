@@ -51,14 +51,14 @@ func widen(number float32) float64 {
 }
 
 func (p Plot) lineOf(pick func(rules.CurvePoint) float32) (l line) {
-	isInGap := true
-	for _, at := range p.curve.Points {
+	isInGap, points := true, p.curve.Points.Unpack()
+	for _, at := range points {
 		y, wasInGap := widen(pick(at)), isInGap
 		if isInGap = math.IsNaN(y); isInGap {
 			continue
 		}
 		if wasInGap {
-			l = append(l, make([]point, 0, len(p.curve.Points)))
+			l = append(l, make([]point, 0, len(points)))
 		}
 		l[len(l)-1] = append(l[len(l)-1], point{p.axis.x(p.curve.TimeOf(at)), y})
 	}

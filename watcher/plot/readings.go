@@ -9,7 +9,7 @@ import (
 // drawReadings adds the values under the pointer, from left to right. CSS shows one at a time.
 func (p Plot) drawReadings(c *canvas, floor float64) {
 	const pixelsOfHeightPerReading = 6 // pages have many plots of medium size, and few large ones
-	points := p.curve.ThinnedTo(int(c.height / pixelsOfHeightPerReading)).Points
+	points := p.curve.ThinnedTo(int(c.height / pixelsOfHeightPerReading)).Points.Unpack()
 	left := p.axis.x(p.axis.deployedAt)
 	for i, at := range points {
 		x := p.axis.x(p.curve.TimeOf(at))

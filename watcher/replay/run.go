@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/bakewatch/bakewatch/rules"
+	"github.com/bakewatch/bakewatch/rules/counting"
 	"github.com/bakewatch/bakewatch/watcher"
 )
 
@@ -141,6 +142,7 @@ func (w *replayedWatch) evaluateRulesAndUpdateLane(at time.Time) {
 		}
 		evaluations[i] = evidence.AddQueryResultsAndEvaluate(at, results)
 		evaluations[i].RuleName, evaluations[i].EvaluatedInstant = spec.Name, at
+		evaluations[i].PromQL = counting.ShownQueryText(evaluations[i], w.ruleQueries[i])
 		test := evaluations[i].SequentialTestToCombine(w.lastEValues[i])
 		evaluations[i].SequentialTest, w.lastEValues[i] = &test, test.EValue
 	}

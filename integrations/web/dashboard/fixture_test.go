@@ -105,7 +105,7 @@ func (l *testLane) deploy(version string) {
 
 func (l *testLane) measure(verdict rules.Verdict, share float64, changes ...func(*rules.Evaluation)) {
 	e := rules.Evaluation{
-		Verdict: verdict, MaxPower: rules.PowerAuto, EvaluatedInstant: l.now, MeasuredValue: &share, Limit: new(0.01), Unit: "ratio", TotalEvents: 1000, PromQL: hostileText,
+		Verdict: verdict, MaxPower: rules.PowerAuto, EvaluatedInstant: l.now, MeasuredValue: &share, Limit: new(0.01), Unit: "ratio", TotalEvents: 1000, PromQL: rules.NewQueryText(hostileText),
 		Reason:      fmt.Sprintf("%.1f%% of requests fail (%.0f of 1,000). %s.", 100*share, 1000*share, hostileText),
 		Comparisons: []rules.ComparisonResult{{ControlKind: rules.ControlPreviousVersion, ControlLevelOrLimit: 0.003, ControlTotalEvents: 3000}},
 	}

@@ -38,7 +38,7 @@ func (d *Dashboard) buildWatchPage(r pageRequest) (page, error) {
 	if view.Plan != nil {
 		content.Links = actions.Message{Links: messages.LinksOfDeployment(*view.Deployment, *view.Plan)}.WebLinks()
 		for i, rule := range content.Rules {
-			content.Rules[i].QueryURL = d.QueryURL(view.Plan.PrometheusName, rule.PromQL, rule.EvaluatedInstant)
+			content.Rules[i].QueryURL = d.QueryURL(view.Plan.PrometheusName, rule.PromQL.String(), rule.EvaluatedInstant)
 		}
 	}
 	return page{Title: w.pageTitle(), UpdatesItself: true, templateName: "watch", content: content}, nil
