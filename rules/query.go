@@ -13,6 +13,8 @@ type Query struct {
 	PrometheusName    string            // the NAME of [prometheus.NAME] in the daemon's file
 	PromQLTemplate    string            // PromQL with placeholders such as $version in label matchers
 	PlaceholderValues map[string]string // by name, without the dollar sign
+	// ShortcutTemplate is optional, and cheaper for the server. It has the same result, unless a value in it isn't finite.
+	ShortcutTemplate string
 	// IsOptional means that the evidence can do without the result, and gets the error if the query
 	// fails.
 	IsOptional bool

@@ -13,11 +13,12 @@ import (
 
 // call is the part of a call of the Sampler that goes to one source.
 type call struct {
-	source    *Source
-	queries   []rules.Query
-	grid      timeGrid
-	isInstant bool
-	deliver   func(index int, results []rules.QueryResult)
+	source     *Source
+	queries    []rules.Query
+	templateOf templateChooser
+	grid       timeGrid
+	isInstant  bool
+	deliver    func(index int, results []rules.QueryResult)
 
 	running      sync.WaitGroup
 	hasSucceeded atomic.Bool // then a query that fails is at fault itself
@@ -117,7 +118,7 @@ func (c *call) bind(shape *promql.Shape, q distinctQuery) boundQuery {
 		return boundQuery{source: c.source, promQL: q.values[0]}
 	}
 	query := c.queries[q.indexes[0]]
-	text, err := promql.BindTemplate(query.PromQLTemplate, query.PlaceholderValues)
+	text, err := promql.BindTemplate(c.templateOf(query), query.PlaceholderValues)
 	if err != nil {
 		return boundQuery{bindError: toQueryError(err)}
 	}

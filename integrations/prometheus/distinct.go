@@ -29,7 +29,7 @@ type shapedQuery struct {
 }
 
 // groupBySourceAndShape calls reject for queries that can't be sent.
-func (s *Sampler) groupBySourceAndShape(queries []rules.Query, reject func(index int, failed *rules.QueryError)) map[*Source]*queriesByShape {
+func (s *Sampler) groupBySourceAndShape(queries []rules.Query, templateOf templateChooser, reject func(index int, failed *rules.QueryError)) map[*Source]*queriesByShape {
 	groups := map[*Source]*queriesByShape{}
 	var values []string
 	for i, q := range queries {
@@ -44,10 +44,10 @@ func (s *Sampler) groupBySourceAndShape(queries []rules.Query, reject func(index
 			values = make([]string, 0, min(512, 8*(len(queries)-i))) // for the values of many queries
 		}
 		if source.cfg.MaxQueriesPerBatch > 1 {
-			shape, values = s.shapes.AppendValues(values, q.PromQLTemplate, q.PlaceholderValues)
+			shape, values = s.shapes.AppendValues(values, templateOf(q), q.PlaceholderValues)
 		}
 		if shape == nil {
-			text, err := promql.BindTemplate(q.PromQLTemplate, q.PlaceholderValues)
+			text, err := promql.BindTemplate(templateOf(q), q.PlaceholderValues)
 			if err != nil {
 				reject(i, toQueryError(err))
 				continue

@@ -87,6 +87,14 @@ func (s *Sampler) QueryRange(ctx context.Context, from, to time.Time, step time.
 
 // StreamResults implements loop.StreamingSampler.
 func (s *Sampler) StreamResults(ctx context.Context, stream loop.QueryStream) {
+	if stream.Step == 0 && len(stream.Queries) >= minQueriesForShortcuts {
+		s.tryShortcutsThenFullQueries(ctx, stream)
+		return
+	}
+	s.sendToSources(ctx, stream, fullTemplate)
+}
+
+func (s *Sampler) sendToSources(ctx context.Context, stream loop.QueryStream, templateOf templateChooser) {
 	if stream.Step == 0 {
 		stream.To = stream.From
 	}
@@ -101,10 +109,10 @@ func (s *Sampler) StreamResults(ctx context.Context, stream loop.QueryStream) {
 		stream.Deliver(i, slices.Repeat([]rules.QueryResult{{Err: failed}}, grid.count))
 	}
 	var all sync.WaitGroup
-	for source, queries := range s.groupBySourceAndShape(stream.Queries, reject) {
+	for source, queries := range s.groupBySourceAndShape(stream.Queries, templateOf, reject) {
 		all.Go(func() {
 			source.culprits.forgetExpired()
-			c := &call{source: source, queries: stream.Queries, grid: grid, isInstant: stream.Step == 0, deliver: stream.Deliver}
+			c := &call{source: source, queries: stream.Queries, templateOf: templateOf, grid: grid, isInstant: stream.Step == 0, deliver: stream.Deliver}
 			c.sendSpreadOut(ctx, c.planBatches(queries), stream.MaxSpread)
 		})
 	}

@@ -19,7 +19,7 @@ type CounterPair struct {
 // whole, and how many series the whole has. threshold.ReadPartAndTotal reads their results.
 func (c CounterPair) BuildQueries(arm promql.ComparisonArm, step rules.Duration) []rules.Query {
 	whole := c.Scope.SeriesOfArm(c.Whole, arm)
-	return c.Scope.BuildQueriesFromTemplates(c.PrometheusName, arm.Deployment, c.Scope.SeriesOfArm(c.Part, arm).SummedIncreaseExpr(step), whole.SummedIncreaseExpr(step), whole.SeriesCountExpr())
+	return c.Scope.BuildQueries(c.PrometheusName, arm.Deployment, c.Scope.SeriesOfArm(c.Part, arm).SummedIncrease(step), whole.SummedIncrease(step), promql.Expr{Template: whole.SeriesCountExpr()})
 }
 
 // Selectors returns both.

@@ -25,11 +25,11 @@ type EventCounters struct {
 // of all events has no check in it, so that other rules share it.
 func (c EventCounters) BuildQueries(arm promql.ComparisonArm, step rules.Duration) []rules.Query {
 	bad, total := c.Scope.SeriesOfArm(c.BadSelector, arm), c.Scope.SeriesOfArm(c.TotalSelector, arm)
-	if arm.SelectsAllVersions {
-		return c.Scope.BuildQueriesFromTemplates(c.PrometheusName, arm.Deployment, bad.SummedIncreaseExpr(step), total.SummedIncreaseExpr(step), total.SeriesCountExpr())
+	presence := promql.Expr{Template: total.SeriesCountExpr()}
+	if !arm.SelectsAllVersions {
+		presence = c.Scope.WithNegativeResets(promql.Expr{Template: total.ExampleSeriesExpr(c.exampleGroupingLabels())}, c.TotalSelector, arm)
 	}
-	return c.Scope.BuildQueriesFromTemplates(c.PrometheusName, arm.Deployment, bad.SummedIncreaseExpr(step), total.SummedIncreaseExpr(step),
-		c.Scope.WithNegativeResetsExpr(total.ExampleSeriesExpr(c.exampleGroupingLabels()), c.TotalSelector))
+	return c.Scope.BuildQueries(c.PrometheusName, arm.Deployment, bad.SummedIncrease(step), total.SummedIncrease(step), presence)
 }
 
 // httpStatusLabels are where well-known instrumentations keep the HTTP status.
@@ -80,7 +80,7 @@ func (c EventCounters) CheckMetrics(got []rules.QueryResult) error {
 	return c.checkErrorsCanBeSelected(examples)
 }
 
-// CheckIsCounter reads the result of promql.SeriesScope.WithNegativeResetsExpr.
+// CheckIsCounter reads the result of promql.SeriesScope.WithNegativeResets.
 func CheckIsCounter(samples []rules.Sample, metric string) error {
 	for _, s := range samples {
 		if s.Value < 0 && len(s.Labels) == 0 {

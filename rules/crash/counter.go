@@ -26,7 +26,7 @@ const (
 
 func (c restartRuleBuilder) buildRestartsAndPodSecondsQueries(arm promql.ComparisonArm, step rules.Duration) []rules.Query {
 	restarts := c.seriesScope.SeriesOfArm(c.restartsSelector, arm)
-	return c.seriesScope.BuildQueriesFromTemplates(c.prometheusName, arm.Deployment, restarts.SummedIncreaseExpr(step), restarts.SeriesCountTimesIntervalExpr(step))
+	return c.seriesScope.BuildQueries(c.prometheusName, arm.Deployment, restarts.SummedIncrease(step), promql.Expr{Template: restarts.SeriesCountTimesIntervalExpr(step)})
 }
 
 func readRestartsAndPodSeconds(got []rules.QueryResult) (threshold.Observation, error) {

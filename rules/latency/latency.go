@@ -122,11 +122,12 @@ func (o *Options) BuildRule(setting rules.RuleSettings) (rules.Rule, error) {
 func newQueryBuilder(scope promql.SeriesScope, selector *promql.Selector, source string, limit float64) func(promql.ComparisonArm, rules.Duration) []rules.Query {
 	return func(arm promql.ComparisonArm, step rules.Duration) []rules.Query {
 		h := scope.HistogramOfArm(selector, arm)
-		buckets := h.SummedBucketIncreaseExpr(step)
+		buckets := h.SummedBucketIncrease(step)
 		if !arm.SelectsAllVersions {
-			buckets = scope.WithNegativeResetsExpr(buckets, selector.WithMetricName(selector.MetricName()+"_count"))
+			buckets = scope.WithNegativeResets(buckets, selector.WithMetricName(selector.MetricName()+"_count"), arm)
 		}
-		return scope.BuildQueriesFromTemplates(source, arm.Deployment, buckets, h.SeriesPerBucketExpr(), h.SummedNativeIncreaseExpr(step), h.SummedNativeWithinLimitIncreaseExpr(limit, step), h.NativeSeriesCountExpr())
+		return scope.BuildQueries(source, arm.Deployment, buckets, promql.Expr{Template: h.SeriesPerBucketExpr()}, h.SkippedUnlessNative(h.SummedNativeIncreaseExpr(step)),
+			h.SkippedUnlessNative(h.SummedNativeWithinLimitIncreaseExpr(limit, step)), h.SkippedUnlessNative(h.NativeSeriesCountExpr()))
 	}
 }
 

@@ -11,6 +11,8 @@ type ComparisonArm struct {
 	SelectsOtherVersionsOnly bool
 	// TimeOffset is how long before the evaluation.
 	TimeOffset rules.Duration
+
+	isPreviousVersion bool
 }
 
 // DeployedVersionArm is the arm of the new version.
@@ -45,7 +47,7 @@ func (s SeriesScope) PreviousVersionOrSlotArm(d rules.Deployment, selectors ...*
 		return ComparisonArm{}, "The previous version is the same."
 	}
 	d.Version, d.PreviousVersion = d.PreviousVersion, ""
-	return DeployedVersionArm(d), ""
+	return ComparisonArm{Deployment: d, isPreviousVersion: true}, ""
 }
 
 // allSelectorsDependOnPlaceholder reports whether all selectors select other series if the placeholder's value

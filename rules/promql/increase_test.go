@@ -126,7 +126,7 @@ func TestIncreaseExprEqualsTheRawSamples(t *testing.T) {
 			t.Fatal(err)
 		}
 		interval := rapid.SampledFrom([]int{15, 20, 60}).Draw(t, "interval")
-		query := promql.SeriesScope{}.SeriesOfDeployment(selector, rules.Deployment{}).SummedIncreaseExpr(rules.Duration(time.Duration(interval) * time.Second))
+		query := promql.SeriesScope{}.SeriesOfDeployment(selector, rules.Deployment{}).SummedIncrease(rules.Duration(time.Duration(interval) * time.Second))
 		for second := interval; second <= observedSeconds; second += interval {
 			want, lossy := 0.0, false
 			for _, r := range all {
@@ -134,12 +134,22 @@ func TestIncreaseExprEqualsTheRawSamples(t *testing.T) {
 				want += increase
 				lossy = lossy || missed
 			}
-			got := sumSamples(server.RunQuery(t, promtest.TimeAfterDeployment(float64(second)), query))
+			got := countAndCheckShortcut(t, server, second, query)
 			if got > want || got < 0 || (!lossy && got != want) {
 				t.Fatalf("after %ds: got %v, want %v (lossy: %v)", second, got, want, lossy)
 			}
 		}
 	})
+}
+
+// countAndCheckShortcut fails if the shortcut claims to be valid, and has another result.
+func countAndCheckShortcut(t *rapid.T, server *promtest.InProcessServer, second int, count promql.Expr) float64 {
+	at := promtest.TimeAfterDeployment(float64(second))
+	full, shortcut := server.RunQuery(t, at, count.Template), server.RunQuery(t, at, count.Shortcut)
+	if promql.IsShortcutValid(shortcut) && fmt.Sprint(shortcut) != fmt.Sprint(full) {
+		t.Fatalf("after %ds: the shortcut has %v instead of %v", second, shortcut, full)
+	}
+	return sumSamples(full)
 }
 
 func sumSamples(samples []rules.Sample) float64 {

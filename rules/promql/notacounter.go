@@ -13,11 +13,20 @@ import (
 // behind one address fall far more often.
 const MaxResetsInHalfAnHour = 12
 
-// WithNegativeResetsExpr adds a sample without labels to a result with labels, if a series of the service falls too
+// WithNegativeResets adds a sample without labels to a result with labels, if a series of the service falls too
 // often for a counter: minus the number of falls in the last half an hour. That includes other versions and the time
-// before the deployment, so that it is known at the first evaluation.
-func (s SeriesScope) WithNegativeResetsExpr(expr string, selector *Selector) string {
-	return fmt.Sprintf("-max(resets(%s[30m]) > %d) or %s", selector.WithDefaultMatchers(s.labelMatchers...), MaxResetsInHalfAnHour, expr)
+// before the deployment, so that it is known at the first evaluation. So an arm of another version
+// needn't look again.
+func (s SeriesScope) WithNegativeResets(e Expr, selector *Selector, a ComparisonArm) Expr {
+	whole := selector.WithDefaultMatchers(s.labelMatchers...)
+	if a.isPreviousVersion && !whole.SelectsPlaceholderValue("version") {
+		return e
+	}
+	resets := fmt.Sprintf("-max(resets(%s[30m]) > %d) or ", whole, MaxResetsInHalfAnHour)
+	if e.Template = resets + e.Template; e.Shortcut != "" {
+		e.Shortcut = resets + e.Shortcut
+	}
+	return e
 }
 
 // ExampleSeriesExpr returns one series, with all its labels, for each combination of values of the named ones.

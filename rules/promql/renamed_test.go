@@ -81,8 +81,8 @@ func TestRenamedSeriesAreCountedOnce(t *testing.T) {
 					if err != nil {
 						t.Fatal(err)
 					}
-					query := promql.SeriesScope{}.SeriesOfDeployment(selector, rules.Deployment{}).SummedIncreaseExpr(rules.Duration(time.Duration(interval) * time.Second))
-					return sumSamples(server.RunQuery(t, promtest.TimeAfterDeployment(float64(second)), query))
+					query := promql.SeriesScope{}.SeriesOfDeployment(selector, rules.Deployment{}).SummedIncrease(rules.Duration(time.Duration(interval) * time.Second))
+					return countAndCheckShortcut(t, server, second, query)
 				}
 				if got, want := count("renamed_total"), count("kept_total"); got != want {
 					t.Fatalf("after %ds, %d renames: got %v, want %v", second, renames, got, want)

@@ -204,13 +204,22 @@ func quoteLabelIfNeeded(name string) string {
 	return fmt.Sprintf("%q", name)
 }
 
-// BuildQueriesFromTemplates returns a query about the deployment for each template. Equal templates share their
+// BuildQueries returns a query about the deployment for each expression. Equal templates share their
 // memory: they are kilobytes long, and most watches have the same ones.
-func (s SeriesScope) BuildQueriesFromTemplates(source string, d rules.Deployment, templates ...string) []rules.Query {
+func (s SeriesScope) BuildQueries(source string, d rules.Deployment, exprs ...Expr) []rules.Query {
 	values := s.PlaceholderValues(d)
-	queries := make([]rules.Query, len(templates))
-	for i, template := range templates {
-		queries[i] = rules.Query{PrometheusName: source, PromQLTemplate: unique.Make(template).Value(), PlaceholderValues: values}
+	queries := make([]rules.Query, len(exprs))
+	for i, e := range exprs {
+		queries[i] = rules.Query{PrometheusName: source, PromQLTemplate: unique.Make(e.Template).Value(), ShortcutTemplate: unique.Make(e.Shortcut).Value(), PlaceholderValues: values}
 	}
 	return queries
+}
+
+// BuildQueriesFromTemplates is BuildQueries without shortcuts.
+func (s SeriesScope) BuildQueriesFromTemplates(source string, d rules.Deployment, templates ...string) []rules.Query {
+	exprs := make([]Expr, len(templates))
+	for i, template := range templates {
+		exprs[i].Template = template
+	}
+	return s.BuildQueries(source, d, exprs...)
 }

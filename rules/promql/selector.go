@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync"
 
 	"github.com/prometheus/common/model"
 	"github.com/prometheus/prometheus/model/labels"
@@ -16,6 +17,9 @@ import (
 type Selector struct {
 	metricName string
 	matchers   []*labels.Matcher // without the name's
+
+	printOnce sync.Once // a query has a selector up to 15 times
+	text      string
 }
 
 // ParseSelector parses a vector selector of a single metric. The error is a *TemplateError.
@@ -140,6 +144,11 @@ func (s *Selector) WithLabelPresent(label string) *Selector {
 
 // String returns the selector as PromQL.
 func (s *Selector) String() string {
+	s.printOnce.Do(func() { s.text = s.print() })
+	return s.text
+}
+
+func (s *Selector) print() string {
 	vector := parser.VectorSelector{LabelMatchers: append(slices.Clone(s.matchers), newEqualMatcher(model.MetricNameLabel, s.metricName))}
 	if model.LegacyValidation.IsValidMetricName(s.metricName) {
 		vector.Name = s.metricName // before the braces

@@ -137,10 +137,10 @@ func checkVersionsSeparable(scope promql.SeriesScope, requests *promql.Selector,
 func newQueryBuilder(scope promql.SeriesScope, requests *promql.Selector, setting rules.RuleSettings) func(rules.Deployment) []rules.Query {
 	return func(d rules.Deployment) []rules.Query {
 		all := scope.SeriesOfArm(requests, promql.ComparisonArm{Deployment: d, SelectsAllVersions: true})
-		return scope.BuildQueriesFromTemplates(setting.PrometheusName, d,
-			scope.SeriesOfDeployment(requests, d).SummedIncreaseExpr(setting.EvaluationInterval),
-			all.SummedIncreaseExpr(setting.EvaluationInterval),
-			all.SeriesCountExpr(),
+		return scope.BuildQueries(setting.PrometheusName, d,
+			scope.SeriesOfDeployment(requests, d).SummedIncrease(setting.EvaluationInterval),
+			all.SummedIncrease(setting.EvaluationInterval),
+			promql.Expr{Template: all.SeriesCountExpr()},
 		)
 	}
 }

@@ -1,0 +1,87 @@
+package prometheus
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"sync"
+	"time"
+
+	"github.com/bakewatch/bakewatch/rules"
+	"github.com/bakewatch/bakewatch/rules/promql"
+	"github.com/bakewatch/bakewatch/watcher/loop"
+)
+
+const (
+	// minQueriesForShortcuts is about a dozen watches. With fewer, a second request costs more than shortcuts save.
+	minQueriesForShortcuts = 250
+	// fullQueryWait is how long a query whose shortcut failed waits for others to be merged with.
+	fullQueryWait = time.Second
+)
+
+// templateChooser returns the PromQL to send for a query.
+type templateChooser func(rules.Query) string
+
+func fullTemplate(q rules.Query) string     { return q.PromQLTemplate }
+func cheapestTemplate(q rules.Query) string { return cmp.Or(q.ShortcutTemplate, q.PromQLTemplate) }
+
+// tryShortcutsThenFullQueries sends a query in full only if its shortcut has no valid result. That doesn't wait for
+// the other shortcuts, because one of them may be slow.
+func (s *Sampler) tryShortcutsThenFullQueries(ctx context.Context, stream loop.QueryStream) {
+	retries := &fullQueries{sampler: s, stream: stream}
+	shortcuts := stream
+	shortcuts.Deliver = func(i int, results []rules.QueryResult) {
+		if stream.Queries[i].ShortcutTemplate != "" && needsFullQuery(results[0]) {
+			retries.add(ctx, i)
+			return
+		}
+		stream.Deliver(i, results)
+	}
+	s.sendToSources(ctx, shortcuts, cheapestTemplate)
+	retries.sendWaiting(ctx)
+	retries.undelivered.Wait()
+}
+
+// needsFullQuery is false if the server is in trouble: a larger query would only add to it.
+func needsFullQuery(shortcut rules.QueryResult) bool {
+	if failed, ok := errors.AsType[*rules.QueryError](shortcut.Err); ok {
+		return !failed.Reason.IsTransient()
+	}
+	return !promql.IsShortcutValid(shortcut.Samples)
+}
+
+// fullQueries collects the queries of a stream whose shortcuts failed.
+type fullQueries struct {
+	sampler     *Sampler
+	stream      loop.QueryStream
+	undelivered sync.WaitGroup
+
+	mu      sync.Mutex
+	waiting []int // indexes in the stream
+}
+
+func (f *fullQueries) add(ctx context.Context, index int) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.undelivered.Add(1)
+	if f.waiting = append(f.waiting, index); len(f.waiting) == 1 {
+		time.AfterFunc(fullQueryWait, func() { f.sendWaiting(ctx) })
+	}
+}
+
+func (f *fullQueries) sendWaiting(ctx context.Context) {
+	f.mu.Lock()
+	indexes := f.waiting
+	f.waiting = nil
+	f.mu.Unlock()
+	if len(indexes) == 0 {
+		return
+	}
+	defer f.undelivered.Add(-len(indexes))
+
+	part := loop.QueryStream{From: f.stream.From, Deliver: func(i int, results []rules.QueryResult) { f.stream.Deliver(indexes[i], results) }}
+	for _, i := range indexes {
+		part.Queries = append(part.Queries, f.stream.Queries[i])
+	}
+	f.sampler.sendToSources(ctx, part, fullTemplate)
+}
