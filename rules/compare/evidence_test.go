@@ -17,7 +17,7 @@ import (
 
 // listBaselineRequests returns a line for each baseline request of the evidence. Each request gets
 // the same counts at every instant.
-func listBaselineRequests(t *testing.T, c compare.Config, at time.Time, each counts) (lines []string) {
+func listBaselineRequests(t *testing.T, c compare.Config, at time.Time, each counts, hasData func(age time.Duration) bool) (lines []string) {
 	t.Helper()
 	rule, err := compare.NewRule(c)
 	if err != nil {
@@ -35,6 +35,11 @@ func listBaselineRequests(t *testing.T, c compare.Config, at time.Time, each cou
 		results := make([][]rules.QueryResult, len(request.Queries))
 		for i, r := range each.queryResults() {
 			results[i] = slices.Repeat([]rules.QueryResult{r}, request.InstantCount())
+			for j := range results[i] {
+				if !hasData(at.Sub(request.From.Add(time.Duration(j) * request.Step))) {
+					results[i][j] = rules.QueryResult{}
+				}
+			}
 		}
 		e.LearnBaseline(results, nil)
 	}
@@ -50,13 +55,32 @@ func TestHistoryEndsFiveMinutesBeforeDeployment(t *testing.T) {
 		each   counts
 		want   []string
 	}{
-		"few bad events":         {newTestConfig(), counts{0, 10}, []string{day, week, last}},
-		"400 bad events a day":   {newTestConfig(), counts{400.0001 / 1440, 10}, []string{day, last}},
-		"399 bad events a day":   {newTestConfig(), counts{399. / 1440, 10}, []string{day, week, last}},
-		"an evaluation a second": {fast, counts{5, 10}, []string{day, "-34m59s to -5m0s by 1s"}},
+		"few bad events":         {newTestConfig(), counts{0, 10}, []string{last, day, week}},
+		"400 bad events a day":   {newTestConfig(), counts{400.0001 / 1440, 10}, []string{last, day}},
+		"399 bad events a day":   {newTestConfig(), counts{399. / 1440, 10}, []string{last, day, week}},
+		"an evaluation a second": {fast, counts{5, 10}, []string{"-34m59s to -5m0s by 1s", day}},
 	} {
-		if got := listBaselineRequests(t, test.config, at, test.each); !slices.Equal(got, test.want) {
+		if got := listBaselineRequests(t, test.config, at, test.each, func(time.Duration) bool { return true }); !slices.Equal(got, test.want) {
 			t.Errorf("%s: requests\n%s\nwant\n%s", name, strings.Join(got, "\n"), strings.Join(test.want, "\n"))
+		}
+	}
+}
+
+func TestHistoryWithoutDataIsOnlyProbed(t *testing.T) {
+	last, day, week := "-34m45s to -5m0s by 15s", "-24h4m0s to -5m0s by 1m0s", "-168h4m0s to -24h5m0s by 1m0s"
+	dayProbe, weekProbe := "-23h31m0s to -5m0s by 37m0s", "-167h46m0s to -24h5m0s by 37m0s"
+	for name, test := range map[string]struct {
+		hasData func(age time.Duration) bool
+		want    []string
+	}{
+		"new":                  {func(time.Duration) bool { return false }, []string{last, dayProbe, weekProbe}},
+		"ten minutes old":      {func(age time.Duration) bool { return age < 10*time.Minute }, []string{last, dayProbe, day, weekProbe}},
+		"a short retention":    {func(age time.Duration) bool { return age < 12*time.Hour }, []string{last, day, weekProbe}},
+		"idle for two days":    {func(age time.Duration) bool { return age > 48*time.Hour }, []string{last, dayProbe, weekProbe, week}},
+		"a few minutes hourly": {func(age time.Duration) bool { return age%time.Hour > 55*time.Minute }, []string{last, dayProbe, day, weekProbe, week}},
+	} {
+		if got := listBaselineRequests(t, newTestConfig(), deployedAt.Truncate(time.Hour).Add(5*time.Minute), counts{0, 10}, test.hasData); !slices.Equal(got, test.want) {
+			t.Errorf("%s: requests %q", name, got)
 		}
 	}
 }

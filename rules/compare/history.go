@@ -26,7 +26,10 @@ type historyLoader struct {
 	lane     rules.LaneID
 	end      time.Time // the last instant that is surely before the deployment
 	nextPart historyPart
-	reader   countReader
+	// isProbing is set where the data read so far begins with a gap. The service may be new, or the retention short,
+	// so a few instants of the next part tell if it is worth reading.
+	isProbing bool
+	reader    countReader
 	// fixedRowDuration is for rows that were read elsewhere; 0: they weren't.
 	fixedRowDuration time.Duration
 
@@ -41,19 +44,19 @@ type historyPart uint8
 // The parts, in the order in which they are read.
 const (
 	historyCutoff historyPart = iota
+	historyLastHalfHour
 	historyLastDay
 	historyRestOfWeek // only if the last day has few bad events
-	historyLastHalfHour
 	historyComplete
 )
 
+// rowsPerProbe spreads a probe's instants evenly over the minutes of an hour, for services that run hourly.
+const rowsPerProbe = 37
+
 func newHistoryLoader(c *Config, d rules.Deployment) historyLoader {
-	h := historyLoader{config: c, lane: d.LaneID(), end: d.OccurredAt.Add(-rules.MaxDeployAnnouncementDelay), nextPart: historyLastDay}
-	switch {
-	case c.learnsCutoff():
+	h := historyLoader{config: c, lane: d.LaneID(), end: d.OccurredAt.Add(-rules.MaxDeployAnnouncementDelay), nextPart: historyLastHalfHour}
+	if c.learnsCutoff() {
 		h.nextPart = historyCutoff
-	case c.Rate != nil: // a day never has enough
-		h.nextPart = historyRestOfWeek
 	}
 	return h
 }
@@ -95,26 +98,58 @@ func (h *historyLoader) NextBaselineRequest() (rules.BaselineRequest, bool) {
 	case historyComplete:
 		return rules.BaselineRequest{}, false
 	}
-	return rules.BaselineRequest{Queries: h.config.BuildQueries(h.wholeServiceArm(), rules.Duration(step)), From: from.Add(step), To: to, Step: step}, true
+	request := rules.BaselineRequest{Queries: h.config.BuildQueries(h.wholeServiceArm(), rules.Duration(step)), From: from.Add(step), To: to, Step: step}
+	if h.isProbing {
+		request.Step = rowsPerProbe * step
+		request.From = to.Add(-to.Sub(request.From).Truncate(request.Step))
+	}
+	return request, true
 }
 
 // LearnBaseline implements rules.EvidenceNeedingBaseline.
 func (h *historyLoader) LearnBaseline(results [][]rules.QueryResult, excluded []rules.TimeRange) {
 	request, _ := h.NextBaselineRequest()
-	switch h.nextPart {
-	case historyCutoff:
+	switch {
+	case h.isComplete():
+	case h.nextPart == historyCutoff:
 		h.learnCutoff(results)
-	case historyLastDay, historyRestOfWeek:
-		h.rows = append(h.readRows(request, results, excluded), h.rows...)
-		if h.nextPart++; eprocess.Sum(h.rows).Bad >= eprocess.EnoughBadEvents {
-			h.nextPart = historyLastHalfHour
+	case h.isProbing:
+		if h.isProbing = false; !slices.ContainsFunc(results, func(r []rules.QueryResult) bool { return !areAllEmpty(r) }) {
+			h.goToNextPart(true)
 		}
-	case historyLastHalfHour:
-		h.lastHalfHour, h.nextPart = h.readRows(request, results, excluded), historyComplete
-		sinceRoundedEnd := lastItems(h.lastHalfHour, max(0, int(request.To.Sub(h.roundedEnd())/request.Step)))
-		h.rows = append(h.rows, eprocess.SumInGroups(sinceRoundedEnd, int(h.rowDuration()/request.Step))...)
-	case historyComplete:
+	case h.nextPart == historyLastHalfHour:
+		h.lastHalfHour = h.readRows(request, results, excluded)
+		h.goToNextPart(beginsWithGap(results))
+	default:
+		if h.nextPart == historyRestOfWeek && h.rows == nil { // the last day was skipped
+			h.rows = slices.Repeat([]eprocess.Counts{eprocess.MissingCounts}, int(h.roundedEnd().Sub(request.To)/request.Step))
+		}
+		h.rows = append(h.readRows(request, results, excluded), h.rows...)
+		h.goToNextPart(beginsWithGap(results))
 	}
+}
+
+func (h *historyLoader) goToNextPart(isAfterGap bool) {
+	h.nextPart, h.isProbing = h.nextPart+1, isAfterGap
+	switch {
+	case h.nextPart == historyLastDay && h.config.Rate != nil: // a day never has enough
+		h.nextPart = historyRestOfWeek
+	case h.nextPart == historyRestOfWeek && eprocess.Sum(h.rows).Bad >= eprocess.EnoughBadEvents:
+		h.nextPart = historyComplete
+	}
+	if h.isComplete() {
+		step := h.config.evaluationInterval()
+		sinceRoundedEnd := lastItems(h.lastHalfHour, max(0, int(h.end.Truncate(step).Sub(h.roundedEnd())/step)))
+		h.rows = append(h.rows, eprocess.SumInGroups(sinceRoundedEnd, int(h.rowDuration()/step))...)
+	}
+}
+
+func beginsWithGap(results [][]rules.QueryResult) bool {
+	return !slices.ContainsFunc(results, func(r []rules.QueryResult) bool { return !areAllEmpty(r[:min(1, len(r))]) })
+}
+
+func areAllEmpty(results []rules.QueryResult) bool {
+	return !slices.ContainsFunc(results, func(r rules.QueryResult) bool { return r.Err != nil || len(r.Samples) > 0 })
 }
 
 func lastItems[T any](items []T, n int) []T { return items[max(0, len(items)-n):] }
@@ -132,7 +167,7 @@ func (h *historyLoader) learnCutoff(results [][]rules.QueryResult) {
 	case err != nil || !isKnown || cutoff <= 0:
 		h.missingReason = noHistoryReason
 	default:
-		h.cutoff, h.nextPart = cutoff, historyLastDay
+		h.cutoff, h.nextPart = cutoff, historyLastHalfHour
 	}
 }
 
@@ -151,7 +186,7 @@ func (h *historyLoader) readRows(request rules.BaselineRequest, results [][]rule
 		if len(got) < max(1, len(results)) || (rules.TimeRange{From: at.Add(-request.Step), To: at}).OverlapsAny(excluded) {
 			continue
 		}
-		isEmpty := !slices.ContainsFunc(got, func(r rules.QueryResult) bool { return r.Err != nil || len(r.Samples) > 0 })
+		isEmpty := areAllEmpty(got)
 		if isEmpty && isEmptyMissing {
 			continue
 		}

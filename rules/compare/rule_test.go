@@ -294,8 +294,13 @@ func TestWatchesOfOneServiceRequestSameHistory(t *testing.T) {
 	}
 	one, other := newTestDeployment(), newTestDeployment()
 	other.Version, other.PreviousVersion, other.OccurredAt, other.Cohort = "3", "2", one.OccurredAt.Add(time.Minute), "on"
-	request, _ := rule.NewEvidence(one).(rules.EvidenceNeedingBaseline).NextBaselineRequest()
-	otherRequest, _ := rule.NewEvidence(other).(rules.EvidenceNeedingBaseline).NextBaselineRequest()
+	secondRequest := func(d rules.Deployment) rules.BaselineRequest { // the first is short
+		e := rule.NewEvidence(d).(rules.EvidenceNeedingBaseline)
+		e.LearnBaseline([][]rules.QueryResult{{{Samples: []rules.Sample{{Value: 1}}}}, nil, nil}, nil)
+		request, _ := e.NextBaselineRequest()
+		return request
+	}
+	request, otherRequest := secondRequest(one), secondRequest(other)
 	a, _ := json.Marshal(request)
 	b, _ := json.Marshal(otherRequest)
 	if string(a) != string(b) {

@@ -11,7 +11,7 @@ import (
 // ones. It lives in memory only.
 type baselineQueryCache struct {
 	seriesByKey map[baselineKey]*queriedBaselineSeries
-	// urgentQueue has short requests, and further ones of rules that hold earlier results in memory.
+	// urgentQueue has the requests of plain limits, and of rules that hold long results in memory.
 	urgentQueue, otherQueue baselineQueue
 	waitingRules            []ruleRef // those that have their series
 	lastEvictionAt          time.Time
@@ -21,23 +21,29 @@ const (
 	// maxCachedBaselineInstants limits the memory: an instant takes about 60 bytes if its query returns one
 	// series. Results that a rule waits for are never evicted, so rules wait for their turn.
 	maxCachedBaselineInstants = 500_000
+	// maxIdleBaselineInstants is what stays when no rule waits: a week of one watch.
+	maxIdleBaselineInstants = 100_000
 	// unusedBaselineTTL is how long results are kept for the next watch.
 	unusedBaselineTTL = time.Hour
 	// maxInstantsPerBaselineRequest is the size of one request: a week of minutes takes six. If the server
 	// can't cope, requests shrink down to minInstantsPerBaselineRequest.
 	maxInstantsPerBaselineRequest = 2000
 	minInstantsPerBaselineRequest = 50
-	// maxInstantsOfUrgentRequest lets plain limits, which look back minutes, pass rules that read a day.
-	maxInstantsOfUrgentRequest = 250
+	// maxInstantsOfShortRequest tells minutes from days.
+	maxInstantsOfShortRequest = 250
 )
 
 func (p *baselineQueryCache) addToQueue(m ruleRef) {
 	r := m.ruleState.pendingBaseline
-	if r.isQueued = true; r.baselineRequestCount > 1 || r.currentRequest.InstantCount() <= maxInstantsOfUrgentRequest {
+	if r.isQueued = true; r.holdsLongResults || r.currentRequest.IsOptional() && !r.isRequestLong() {
 		p.urgentQueue.add(m)
 	} else {
 		p.otherQueue.add(m)
 	}
+}
+
+func (r *baselineLearning) isRequestLong() bool {
+	return r.currentRequest.InstantCount() > maxInstantsOfShortRequest
 }
 
 // releaseSeries ends the wait of a rule. The series stay in the cache for others.
@@ -71,9 +77,12 @@ func (p *baselineQueryCache) evictUnused(now time.Time) {
 		}
 	}
 	slices.SortFunc(unused, func(a, b *queriedBaselineSeries) int { return a.lastUsedAt.Compare(b.lastUsedAt) })
-	size := p.cachedAndPendingInstantCount()
+	size, limit := p.cachedAndPendingInstantCount(), maxCachedBaselineInstants
+	if len(p.waitingRules) == 0 {
+		limit = maxIdleBaselineInstants
+	}
 	for _, r := range unused {
-		if size <= maxCachedBaselineInstants && now.Sub(r.lastUsedAt) < unusedBaselineTTL {
+		if size <= limit && now.Sub(r.lastUsedAt) < unusedBaselineTTL {
 			break
 		}
 		size -= r.requestedInstantCount

@@ -69,7 +69,7 @@ func (r *baselineLearning) learnAndGetNextRequest(results [][]rules.QueryResult,
 	case r.baselineRequestCount == maxTotalBaselineRequestsPerRule:
 		return nil, fmt.Errorf("the rule requested more than %d baselines", maxTotalBaselineRequestsPerRule)
 	}
-	return &baselineLearning{learner: r.learner, currentRequest: past, baselineRequestCount: r.baselineRequestCount + 1}, nil
+	return &baselineLearning{learner: r.learner, currentRequest: past, baselineRequestCount: r.baselineRequestCount + 1, holdsLongResults: r.holdsLongResults || r.isRequestLong()}, nil
 }
 
 func (o *Owner) queueNextBaselineRequestOrStartEvaluations(a *arrivedBaseline) {

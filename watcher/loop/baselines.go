@@ -14,6 +14,7 @@ type baselineLearning struct {
 	currentRequest       rules.BaselineRequest
 	baselineRequestCount int
 	failureCount         int
+	holdsLongResults     bool // of earlier requests
 	isQueued             bool
 	requestedSeries      []*queriedBaselineSeries // one per query of the request; nil: it waits for its turn
 	isProcessingResults  bool                     // learnAndGetNextRequest is running in the background
