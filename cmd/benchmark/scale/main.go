@@ -10,6 +10,7 @@ import (
 	"fmt"
 	"os"
 	"os/signal"
+	"path/filepath"
 	"syscall"
 	"time"
 )
@@ -17,7 +18,7 @@ import (
 type options struct {
 	bakewatchPath, judge                  string
 	watchCount, comparedCount, breakCount int
-	duration                              time.Duration
+	duration, history                     time.Duration
 	keepsFolder                           bool
 }
 
@@ -34,6 +35,7 @@ func main() {
 	flag.IntVar(&o.comparedCount, "compare", 1000, "watches whose queries are also sent one by one; 0: none")
 	flag.IntVar(&o.breakCount, "break", 0, "versions that break at the end, to time their rollbacks")
 	flag.DurationVar(&o.duration, "duration", time.Minute, "how long to measure once all rules are evaluated")
+	flag.DurationVar(&o.history, "history", 0, "how long the services have run before, such as 25h")
 	flag.BoolVar(&o.keepsFolder, "keep", false, "keep the files and logs")
 	flag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
@@ -62,8 +64,11 @@ func measureInTemporaryFolder(ctx context.Context, o options) error {
 
 // measure prints a line for each step as it ends, except that `scale:` and `widening:` come last.
 func measure(ctx context.Context, o options, folder string) error {
-	services := startServices(o.watchCount)
+	services := startServices(o.watchCount, o.history)
 	defer services.server.Close()
+	if err := services.writeHistory(ctx, filepath.Join(folder, "tsdb")); err != nil {
+		return fmt.Errorf("write the history: %w", err)
+	}
 	prometheus, err := startPrometheus(ctx, folder, services)
 	if err != nil {
 		return err

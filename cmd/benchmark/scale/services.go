@@ -31,8 +31,8 @@ type services struct {
 
 func serviceName(i int) string { return fmt.Sprintf("service-%05d", i) }
 
-func startServices(count int) *services {
-	s := &services{count: count, startedAt: time.Now(), brokenAt: map[string]time.Time{}, brokenScrapes: map[string][]time.Time{}, rollbackCalledAt: map[string]time.Time{}}
+func startServices(count int, age time.Duration) *services {
+	s := &services{count: count, startedAt: time.Now().Add(-age), brokenAt: map[string]time.Time{}, brokenScrapes: map[string][]time.Time{}, rollbackCalledAt: map[string]time.Time{}}
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /metrics/{target}", s.serveMetrics)
 	mux.HandleFunc("POST /rollback", s.recordRollback)
@@ -89,25 +89,35 @@ func (s *services) serveMetrics(w http.ResponseWriter, r *http.Request) {
 	_ = out.Flush() // Prometheus reports a failed scrape
 }
 
-func writeInstance(out *bufio.Writer, service, version string, age, brokenFor time.Duration) {
+// seriesValue is a series of an instance. It has at most one label of its own.
+type seriesValue struct {
+	metric, label, labelValue string
+	value                     float64
+}
+
+func computeSeries(age, brokenFor time.Duration) [9]seriesValue {
 	requests := math.Floor(20 * age.Seconds())
 	failed := math.Floor(requests/1000) + math.Floor(10*brokenFor.Seconds())
-	labels := `job="` + service + `",version="` + version + `",instance="` + service + "-" + version + `"} `
-	for _, series := range []struct {
-		start string
-		value float64
-	}{
-		{`http_requests_total{code="200",`, requests - failed},
-		{`http_requests_total{code="500",`, failed},
-		{`http_request_duration_seconds_bucket{le="0.1",`, requests - math.Floor(requests/20)},
-		{`http_request_duration_seconds_bucket{le="0.5",`, requests - math.Floor(requests/1000)},
-		{`http_request_duration_seconds_bucket{le="+Inf",`, requests},
-		{`http_request_duration_seconds_count{`, requests},
-		{`restarts_total{`, 0},
-		{`ready{`, 1},
-		{`memory_ratio{`, 0.4},
-	} {
-		line := append(append(out.AvailableBuffer(), series.start...), labels...)
-		_, _ = out.Write(append(strconv.AppendFloat(line, series.value, 'f', -1, 64), '\n'))
+	return [...]seriesValue{
+		{"http_requests_total", "code", "200", requests - failed},
+		{"http_requests_total", "code", "500", failed},
+		{"http_request_duration_seconds_bucket", "le", "0.1", requests - math.Floor(requests/20)},
+		{"http_request_duration_seconds_bucket", "le", "0.5", requests - math.Floor(requests/1000)},
+		{"http_request_duration_seconds_bucket", "le", "+Inf", requests},
+		{metric: "http_request_duration_seconds_count", value: requests},
+		{metric: "restarts_total"},
+		{metric: "ready", value: 1},
+		{metric: "memory_ratio", value: 0.4},
+	}
+}
+
+func writeInstance(out *bufio.Writer, service, version string, age, brokenFor time.Duration) {
+	target := `{job="` + service + `",version="` + version + `",instance="` + service + "-" + version + `"`
+	for _, series := range computeSeries(age, brokenFor) {
+		line := append(append(out.AvailableBuffer(), series.metric...), target...)
+		if series.label != "" {
+			line = append(line, ","+series.label+`="`+series.labelValue+`"`...)
+		}
+		_, _ = out.Write(append(strconv.AppendFloat(append(line, "} "...), series.value, 'f', -1, 64), '\n'))
 	}
 }

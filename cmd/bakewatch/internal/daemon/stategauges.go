@@ -33,6 +33,11 @@ func (m *metrics) registerStateGauges(d *Daemon) {
 	gauge("bakewatch_watches_behind", "Open watches with a rule that isn't evaluated yet, reads its baseline or catches up.", func() int {
 		return d.countOpenWatches(func(w *watcher.WatchView) bool { return slices.ContainsFunc(w.Evaluations, isBehind) })
 	})
+	gauge("bakewatch_watches_unevaluated", "Open watches with no rule that is up to date.", func() int {
+		return d.countOpenWatches(func(w *watcher.WatchView) bool {
+			return !slices.ContainsFunc(w.Evaluations, func(e rules.Evaluation) bool { return !isBehind(e) })
+		})
+	})
 }
 
 func isBehind(e rules.Evaluation) bool {
