@@ -15,7 +15,8 @@ func (o *Owner) ListLanes(context.Context) ([]watcher.LaneView, error) {
 	for _, view := range views {
 		if w := view.OpenWatch; w != nil {
 			w.Plan, w.Deployment, w.Ruling = nil, nil, new(*w.Ruling)
-			w.Evaluations, w.Ruling.Evaluations = watcher.EvaluationsWithoutCurves(w.Evaluations), watcher.EvaluationsWithoutCurves(w.Ruling.Evaluations)
+			w.Evaluations = watcher.EvaluationsWithoutQueries(watcher.EvaluationsWithoutCurves(w.Evaluations))
+			w.Ruling.Evaluations = watcher.EvaluationsWithoutCurves(w.Ruling.Evaluations)
 		}
 	}
 	return views, err
@@ -23,15 +24,19 @@ func (o *Owner) ListLanes(context.Context) ([]watcher.LaneView, error) {
 
 // OpenWatchCounts counts open watches by their state. One watch may be in several.
 type OpenWatchCounts struct {
-	Asking int // with a question or a countdown
-	Blind  int // with a rule that gets no usable answer
-	Behind int // with a rule that isn't evaluated yet, reads its baseline or catches up
+	Asking      int // with a question or a countdown
+	Blind       int // with a rule that gets no usable answer
+	Behind      int // with a rule that isn't evaluated yet, reads its baseline or catches up
+	Unevaluated int // with no rule that is up to date
 }
 
 // CountOpenWatches doesn't wait for the loop.
 func (o *Owner) CountOpenWatches() (counts OpenWatchCounts) {
 	for l := range o.publishedLanes {
-		counts.Asking, counts.Blind, counts.Behind = counts.Asking+l.counts.Asking, counts.Blind+l.counts.Blind, counts.Behind+l.counts.Behind
+		counts.Asking += l.counts.Asking
+		counts.Blind += l.counts.Blind
+		counts.Behind += l.counts.Behind
+		counts.Unevaluated += l.counts.Unevaluated
 	}
 	return counts
 }
@@ -44,12 +49,15 @@ func (l *laneSnapshot) countOpenWatch() (counts OpenWatchCounts) {
 	if l.OpenWatch.Question != nil {
 		counts.Asking = 1
 	}
+	counts.Unevaluated = 1
 	for _, e := range l.evaluationsOfOpenWatch() {
 		switch {
 		case e.Verdict == rules.VerdictBlind:
-			counts.Blind = 1
+			counts.Blind, counts.Unevaluated = 1, 0
 		case e.Verdict == rules.VerdictInconclusive && (e.EvaluatedInstant.IsZero() || e.MaxPower == rules.PowerNone):
 			counts.Behind = 1
+		default:
+			counts.Unevaluated = 0
 		}
 	}
 	return counts
@@ -58,7 +66,7 @@ func (l *laneSnapshot) countOpenWatch() (counts OpenWatchCounts) {
 // CountChanges returns how many entries were written, apart from the periodic verdicts. ListLanes shows them already.
 func (o *Owner) CountChanges() uint64 { return o.changeCount.Load() }
 
-// ListLanesInDetail is ListLanes with the plans, deployments and curves of open watches. It reads what the loop
+// ListLanesInDetail is ListLanes with the plans, deployments, queries and curves of open watches. It reads what the loop
 // has published, so neither waits for the other.
 func (o *Owner) ListLanesInDetail() ([]watcher.LaneView, error) {
 	select {
