@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/bakewatch/bakewatch/rules"
+	"github.com/bakewatch/bakewatch/watcher/loop"
 	"github.com/bakewatch/bakewatch/watcher/watchertest"
 )
 
@@ -23,5 +24,21 @@ func TestListDoesNotWaitForTheLoop(t *testing.T) {
 		if lanes, err := s.replicas[0].ListLanes(ctx); err != nil || len(lanes) != 1 || lanes[0].OpenWatch.Version != "2.4.0" {
 			t.Errorf("got %+v, %v", lanes, err)
 		}
+	})
+}
+
+func TestOpenWatchesAreCountedByState(t *testing.T) {
+	runOwnerTest(t, &fakeServiceAndPrometheus{}, watchertest.NewPlan(), func(s *ownerHarness) {
+		expectCounts := func(want loop.OpenWatchCounts) {
+			t.Helper()
+			if got := s.replicas[0].CountOpenWatches(); got != want {
+				t.Errorf("got %+v, want %+v", got, want)
+			}
+		}
+		expectCounts(loop.OpenWatchCounts{})
+		s.deployAndAnnounce("2.4.0")
+		expectCounts(loop.OpenWatchCounts{Behind: 1, Unevaluated: 1})
+		s.advanceFakeTime(time.Minute)
+		expectCounts(loop.OpenWatchCounts{})
 	})
 }

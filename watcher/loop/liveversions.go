@@ -120,6 +120,7 @@ func (o *Owner) startLiveQuery(h *laneState, queue *liveQueryQueue) {
 			t.recordAnswer(h.AnnouncedNameOfLiveVersion(version), err)
 			_ = o.applyInputAndStartRollback(ctx, h.ID, watcher.LaneInput{LiveVersion: &t.observation, EvaluationRound: round})
 			t.nextQueryAt = o.Now().Add(t.intervalToNextQuery(h))
+			t.observation.Plan = nil // it would keep an old copy of the whole watch in memory
 		})
 	})
 }

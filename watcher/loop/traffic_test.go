@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/bakewatch/bakewatch/rules"
+	"github.com/bakewatch/bakewatch/rules/servicehealth"
 	"github.com/bakewatch/bakewatch/watcher/loop"
 	"github.com/bakewatch/bakewatch/watcher/watchertest"
 )
@@ -87,5 +88,15 @@ func TestVersionWithRequestsIsCheckedOnce(t *testing.T) {
 		if s.checkCount != 1 {
 			s.t.Errorf("%d checks", s.checkCount)
 		}
+	})
+}
+
+func TestTrafficCheckDoesNotWaitForTheNextEvaluation(t *testing.T) {
+	runTrafficTest(t, func(s *trafficHarness) {
+		s.advanceFakeTime(3 * time.Second) // so that the check is due between two evaluations
+		s.deployAndAnnounce("2.4.0")
+		due := servicehealth.FirstTrafficCheckDelay(*s.plan) + time.Duration(s.plan.IngestionDelay)
+		s.serveAndExpectEntries(rules.TrafficOnOtherVersions, due-time.Second, "")
+		s.serveAndExpectEntries(rules.TrafficOnOtherVersions, 2*time.Second, "no-traffic")
 	})
 }
