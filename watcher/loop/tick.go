@@ -77,8 +77,8 @@ func (h *laneState) timeOfNextDueWork(now time.Time) time.Time {
 		return now
 	}
 	next := truncateToInterval(now, s.interval).Add(s.interval)
-	if w.NeedsTrafficCheck() && s.nextTrafficCheckAt.Before(next) {
-		next = s.nextTrafficCheckAt
+	if at := s.trafficCheckDueAt(w); at.Before(next) {
+		next = at
 	}
 	if s.nextVersionMatchAt.After(now) && s.nextVersionMatchAt.Before(next) {
 		next = s.nextVersionMatchAt

@@ -23,19 +23,28 @@ type trafficCheck struct {
 // addTrafficCheckIfDue asks whether the version gets requests, once per interval until it does. Rules never wait for it.
 func (due *dueWork) addTrafficCheckIfDue(h *laneState) {
 	w, s := h.OpenWatch, h.watchEvaluator
-	if s == nil || due.now.Before(s.nextTrafficCheckAt) || w == nil || !w.NeedsTrafficCheck() {
+	if s == nil || w == nil || due.now.Before(s.trafficCheckDueAt(w)) {
 		return
 	}
 	if s.isFirstVersionMatchRunning {
 		return // after a late event, the version may have requests under another name
 	}
 	at := due.now.Add(-s.ingestionDelay).Truncate(time.Second)
-	if at.Sub(w.BakeStartedAt) < servicehealth.FirstTrafficCheckDelay(w.Plan) {
-		return
-	}
 	s.nextTrafficCheckAt = farFuture
 	b := queryBatch{prometheusName: w.Plan.PrometheusName, from: at, timeout: s.interval}
 	due.trafficChecks[b] = append(due.trafficChecks[b], trafficCheck{lane: h, watchEvaluator: s, watch: w})
+}
+
+// trafficCheckDueAt returns farFuture if no check is needed.
+func (s *watchEvaluator) trafficCheckDueAt(w *watcher.Watch) time.Time {
+	if !w.NeedsTrafficCheck() {
+		return farFuture
+	}
+	firstInstant := w.BakeStartedAt.Add(servicehealth.FirstTrafficCheckDelay(w.Plan) + time.Second - 1).Truncate(time.Second) // rounded up
+	if first := firstInstant.Add(s.ingestionDelay); first.After(s.nextTrafficCheckAt) {
+		return first
+	}
+	return s.nextTrafficCheckAt
 }
 
 func (o *Owner) startTrafficChecks(due *dueWork) {
