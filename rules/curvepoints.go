@@ -15,41 +15,43 @@ type PackedCurvePoints struct {
 	lastSeconds float32
 }
 
-func (p CurvePoint) bits() [4]uint32 {
-	return [...]uint32{math.Float32bits(p.Seconds), math.Float32bits(p.Value), math.Float32bits(p.ControlLevel), math.Float32bits(p.EValue)}
-}
-
 // PackCurvePoints loses nothing.
-func PackCurvePoints(points []CurvePoint) (packed PackedCurvePoints) {
-	bytes, before := make([]byte, 0, 17*MaxCurvePoints), [4]uint32{}
+func PackCurvePoints(points []CurvePoint) PackedCurvePoints {
+	bytes, before := make([]byte, 0, 17*MaxCurvePoints), CurvePoint{}
 	for _, p := range points {
-		head, numbers := len(bytes), p.bits()
+		head := len(bytes)
 		bytes = append(bytes, 0)
-		for i, number := range numbers {
-			if number != before[i] {
-				bytes[head] |= 1 << i
-				bytes = binary.LittleEndian.AppendUint32(bytes, number)
+		writeIfChanged := func(bit byte, number, numberBefore float32) {
+			if bits := math.Float32bits(number); bits != math.Float32bits(numberBefore) {
+				bytes[head] |= bit
+				bytes = binary.LittleEndian.AppendUint32(bytes, bits)
 			}
 		}
-		before, packed.lastSeconds = numbers, p.Seconds
+		writeIfChanged(1, p.Seconds, before.Seconds)
+		writeIfChanged(2, p.Value, before.Value)
+		writeIfChanged(4, p.ControlLevel, before.ControlLevel)
+		writeIfChanged(8, p.EValue, before.EValue)
+		before = p
 	}
-	packed.bytes = string(bytes)
-	return packed
+	return PackedCurvePoints{bytes: string(bytes), lastSeconds: before.Seconds}
 }
 
 // Unpack returns a new slice of the points.
 func (p PackedCurvePoints) Unpack() []CurvePoint { return p.appendTo(nil) }
 
 func (p PackedCurvePoints) appendTo(points []CurvePoint) []CurvePoint {
-	var numbers [4]float32
-	for rest := p.bytes; rest != ""; points = append(points, CurvePoint{numbers[0], numbers[1], numbers[2], numbers[3]}) {
+	var point CurvePoint
+	for rest := p.bytes; rest != ""; {
 		head := rest[0]
 		rest = rest[1:]
-		for i := range numbers {
-			if head&(1<<i) != 0 {
-				numbers[i], rest = math.Float32frombits(binary.LittleEndian.Uint32([]byte(rest[:4]))), rest[4:]
+		readIfChanged := func(bit byte, number float32) float32 {
+			if head&bit != 0 {
+				number, rest = math.Float32frombits(binary.LittleEndian.Uint32([]byte(rest[:4]))), rest[4:]
 			}
+			return number
 		}
+		point = CurvePoint{readIfChanged(1, point.Seconds), readIfChanged(2, point.Value), readIfChanged(4, point.ControlLevel), readIfChanged(8, point.EValue)}
+		points = append(points, point)
 	}
 	return points
 }

@@ -349,6 +349,28 @@ func TestSkipVerificationReason(t *testing.T) {
 	}
 }
 
+func TestInstantThatPanickedIsNotHealthyWhenItComesAgain(t *testing.T) {
+	c := newConfig(threshold.MeasureBadRatio)
+	read := c.ReadResults
+	c.ReadResults = func(got []rules.QueryResult) (threshold.Observation, error) {
+		if got[0].Samples[0].Value > 0 {
+			panic("unreadable")
+		}
+		return read(got)
+	}
+	evidence := newEvidence(t, c)
+	if got := evidence.AddQueryResultsAndEvaluate(timeOfNthObservation(1), newQueryResults(0, 100)); got.Verdict != rules.VerdictHealthy {
+		t.Fatalf("%+v", got)
+	}
+	func() {
+		defer func() { _ = recover() }()
+		evidence.AddQueryResultsAndEvaluate(timeOfNthObservation(2), newQueryResults(100, 100))
+	}()
+	if got := evidence.AddQueryResultsAndEvaluate(timeOfNthObservation(2), newQueryResults(100, 100)); got.Verdict != rules.VerdictInconclusive {
+		t.Errorf("%+v", got)
+	}
+}
+
 func TestEvaluationFields(t *testing.T) {
 	shownQuery := func(e rules.Evaluation) string {
 		return counting.ShownQueryText(e, newConfig(threshold.MeasureBadRatio).BuildQueries(rules.Deployment{Version: "2"})).String()

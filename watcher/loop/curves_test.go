@@ -1,6 +1,7 @@
 package loop_test
 
 import (
+	"encoding/json"
 	"math"
 	"slices"
 	"strconv"
@@ -76,6 +77,30 @@ func TestHealthyWatchJournalsItsCurveOnlyAtItsEnd(t *testing.T) {
 			if evaluations[0].Curve != nil {
 				t.Fatal("verdicts have a curve")
 			}
+		}
+	})
+}
+
+func TestShowAndFinalEntryHaveTheBoundQueryAndListOmitsIt(t *testing.T) {
+	h := newMeasuringHarness()
+	h.modifyConfigOfEveryReplica = withRulesInsteadOfPlan(scriptedRule{name: `errors{v="$version"}`, callLog: &evidenceCallLog{}, evaluate: func(time.Time, float64) rules.Evaluation {
+		return rules.Evaluation{Verdict: rules.VerdictHealthy, MaxPower: rules.PowerAuto, ShownQueryNumber: 1}
+	}})
+	runHarnessTest(t, h, func(s *ownerHarness) {
+		const want = `errors{v="2.3.8"}`
+		s.deployAndAnnounce("2.3.8")
+		s.advanceFakeTime(time.Minute)
+		if got := s.watchViewOfCheckout().Evaluations[0].PromQL.String(); got != want {
+			t.Errorf("view: %q", got)
+		}
+		if list, err := s.replicas[0].ListLanes(s.t.Context()); err != nil || list[0].OpenWatch.Evaluations[0].PromQL.String() != "" {
+			t.Errorf("list: %+v, %v", list, err)
+		}
+		s.advanceFakeTime(time.Hour)
+		var journaled []rules.Evaluation
+		text, err := json.Marshal(s.evaluationsInEntriesOfKinds(watcher.EntryWatchClosed)[0])
+		if err != nil || json.Unmarshal(text, &journaled) != nil || journaled[0].PromQL.String() != want {
+			t.Errorf("entry: %s, %v", text, err)
 		}
 	})
 }
