@@ -1,6 +1,7 @@
 package rules
 
 import (
+	"maps"
 	"slices"
 	"time"
 )
@@ -16,6 +17,13 @@ type BaselineRequest struct {
 // IsOptional reports whether the evidence can do without the results.
 func (r BaselineRequest) IsOptional() bool {
 	return !slices.ContainsFunc(r.Queries, func(q Query) bool { return !q.IsOptional })
+}
+
+// HasSameResultsAs reports whether both ask the same queries at the same instants.
+func (r BaselineRequest) HasSameResultsAs(other BaselineRequest) bool {
+	return r.From.Equal(other.From) && r.To.Equal(other.To) && r.Step == other.Step && slices.EqualFunc(r.Queries, other.Queries, func(a, b Query) bool {
+		return a.PrometheusName == b.PrometheusName && a.PromQLTemplate == b.PromQLTemplate && maps.Equal(a.PlaceholderValues, b.PlaceholderValues)
+	})
 }
 
 // InstantCount returns at how many instants the queries are evaluated.

@@ -13,9 +13,10 @@ type twoCutoffEvidence struct {
 	atPlanCutoff, atLearnedCutoff *evidence
 }
 
-// NextBaselineRequest implements rules.EvidenceNeedingBaseline.
+// NextBaselineRequest implements rules.EvidenceNeedingBaseline. The usual cutoff comes first, so that both can learn from
+// the same results.
 func (e *twoCutoffEvidence) NextBaselineRequest() (rules.BaselineRequest, bool) {
-	if r, ok := e.atPlanCutoff.NextBaselineRequest(); ok {
+	if r, ok := e.atPlanCutoff.NextBaselineRequest(); ok && e.atLearnedCutoff.history.nextPart != historyCutoff {
 		return r, true
 	}
 	r, ok := e.atLearnedCutoff.NextBaselineRequest()
@@ -25,11 +26,12 @@ func (e *twoCutoffEvidence) NextBaselineRequest() (rules.BaselineRequest, bool) 
 
 // LearnBaseline implements rules.EvidenceNeedingBaseline.
 func (e *twoCutoffEvidence) LearnBaseline(results [][]rules.QueryResult, excluded []rules.TimeRange) {
-	if _, ok := e.atPlanCutoff.NextBaselineRequest(); ok {
-		e.atPlanCutoff.LearnBaseline(results, excluded)
-		return
+	answered, _ := e.NextBaselineRequest()
+	for _, learner := range []*evidence{e.atPlanCutoff, e.atLearnedCutoff} {
+		if request, ok := learner.NextBaselineRequest(); ok && request.HasSameResultsAs(answered) {
+			learner.LearnBaseline(results, excluded)
+		}
 	}
-	e.atLearnedCutoff.LearnBaseline(results, excluded)
 }
 
 // SetUnusableReferencePeriods implements rules.EvidenceWithReferenceServices.

@@ -3,6 +3,7 @@ package latency_test
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -328,5 +329,22 @@ func TestRequestCountedEarlyBeforeTheWindowIsNotSlow(t *testing.T) {
 	}
 	if got := evaluateAndReturnLast(t, server, buildRule(t, newOptions(), rules.SeriesSelection{}), 21); got.BadEvents != 0 {
 		t.Error(got.Reason)
+	}
+}
+
+func TestBothCutoffsLearnFromOneReadingOfTheHistory(t *testing.T) {
+	rule := promtest.BuildRule(t, newOptions(), promtest.NewRuleSettings("latency"))
+	learner := rule.NewEvidence(rules.Deployment{Version: "2", OccurredAt: promtest.DeploymentTime}).(rules.EvidenceNeedingBaseline)
+	var asked []rules.BaselineRequest
+	for request, more := learner.NextBaselineRequest(); more; request, more = learner.NextBaselineRequest() {
+		if slices.ContainsFunc(asked, request.HasSameResultsAs) {
+			t.Fatalf("asked again for %v to %v", request.From, request.To)
+		}
+		asked = append(asked, request)
+		answer := rules.QueryResult{Samples: []rules.Sample{{Value: 0.2}}} // the usual quantile, and something at every instant
+		learner.LearnBaseline(slices.Repeat([][]rules.QueryResult{slices.Repeat([]rules.QueryResult{answer}, request.InstantCount())}, len(request.Queries)), nil)
+	}
+	if len(asked) != 4 {
+		t.Errorf("%d requests instead of the quantile, half an hour, a day and a week", len(asked))
 	}
 }
