@@ -135,10 +135,12 @@ func (b *circuitBreaker) close() {
 	b.probeBackoff.Reset()
 }
 
+var errQueryNotSent = errors.New("the query was not sent before the deadline of the evaluation, because the server's limits are used up")
+
 // newQueryNotSentError is the error for a query that was not sent because its context ended.
 func newQueryNotSentError(ctx context.Context) *rules.QueryError {
 	if errors.Is(ctx.Err(), context.Canceled) {
 		return newCanceledError()
 	}
-	return rules.NewQueryError(rules.QueryTimedOut, "the query was not sent before the deadline of the evaluation, because the server's limits are used up")
+	return rules.NewQueryError(rules.QueryTimedOut, "%w", errQueryNotSent)
 }

@@ -67,7 +67,7 @@ func (c *call) send(ctx context.Context, b batch, search *culpritSearch) {
 	case c.source.culprits.isSlow(b.shape, b.members[0]):
 		c.running.Go(func() { c.sendSlowQuery(ctx, b, search) })
 	default:
-		c.sendAlone(ctx, b, search, c.source.takeSlowSlotOrGiveUp)
+		c.sendAlone(ctx, b, search, false)
 	}
 }
 
@@ -76,15 +76,24 @@ func (c *call) sendSlowQuery(ctx context.Context, b batch, search *culpritSearch
 	if c.source.slowQuerySlots.acquire(ctx) { // otherwise the query fails without being sent
 		defer c.source.slowQuerySlots.release()
 	}
-	c.sendAlone(ctx, b, search, nil)
+	c.sendAlone(ctx, b, search, true)
 }
 
-func (c *call) sendAlone(ctx context.Context, b batch, search *culpritSearch, giveUp giveUpFunc) {
+func (c *call) sendAlone(ctx context.Context, b batch, search *culpritSearch, isKnownToBeSlow bool) {
 	member, culprits := b.members[0], c.source.culprits
 	q := c.bind(b.shape, member)
 	var results []rules.QueryResult
 	var isSlow bool
+	var isServerPrompt atomic.Bool // while this query is slow; asked only if it matters
 	if c.isInstant {
+		var giveUp giveUpFunc
+		if !isKnownToBeSlow {
+			giveUp = func(ctx context.Context) bool {
+				hasSlot := c.source.tryToTakeSlowSlot(ctx)
+				isServerPrompt.Store((!hasSlot || c.hasSucceeded.Load()) && c.source.answersPromptly(ctx))
+				return !hasSlot && isServerPrompt.Load()
+			}
+		}
 		var result rules.QueryResult
 		result, isSlow = q.evaluateAt(ctx, c.grid.start, giveUp)
 		if wasGivenUp(result.Err) {
@@ -96,11 +105,13 @@ func (c *call) sendAlone(ctx context.Context, b batch, search *culpritSearch, gi
 	} else {
 		results = q.evaluateRange(ctx, c.grid)
 	}
-	hasFailed := slices.ContainsFunc(results, func(r rules.QueryResult) bool { return r.Err != nil })
+	firstFailure := slices.IndexFunc(results, func(r rules.QueryResult) bool { return r.Err != nil })
+	hasFailed := firstFailure >= 0
 	switch {
-	case isSlow && (giveUp == nil || c.hasSucceeded.Load()):
+	case isSlow && (isKnownToBeSlow || isServerPrompt.Load() && c.hasSucceeded.Load()):
 		culprits.remember(b.shape, member, true)
-	case hasFailed && b.shape != nil && c.hasSucceeded.Load():
+	case hasFailed && b.shape != nil && c.hasSucceeded.Load() &&
+		(culprits.has(b.shape, member) || c.source.mayBeFaultOfMember(ctx, toQueryError(results[firstFailure].Err))):
 		culprits.remember(b.shape, member, culprits.isSlow(b.shape, member))
 	case !hasFailed && !isSlow:
 		c.hasSucceeded.Store(true)

@@ -60,6 +60,13 @@ func (l *culpritList) isSlow(shape *promql.Shape, q distinctQuery) bool {
 	return l.culpritsByKey[newCulpritKey(shape, q)].isSlow
 }
 
+func (l *culpritList) has(shape *promql.Shape, q distinctQuery) bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	_, known := l.culpritsByKey[newCulpritKey(shape, q)]
+	return known
+}
+
 // forgetExpired returns how many culprits are left.
 func (l *culpritList) forgetExpired() int {
 	l.mu.Lock()

@@ -2,6 +2,7 @@ package prometheus
 
 import (
 	"context"
+	"errors"
 	"regexp"
 	"slices"
 	"strconv"
@@ -36,6 +37,8 @@ func (c *call) sendWide(ctx context.Context, b batch, search *culpritSearch) {
 		c.sendPartsAtOnce(ctx, b.divide(4), search) // each round costs the patience, so it halves twice
 	case s.learnQueryLengthLimit(failed, len(wide.PromQL)):
 		c.sendHalvesInTurn(ctx, b, search)
+	case ctx.Err() != nil && !failed.Reason.IsTransient():
+		c.failBatch(b, rules.NewQueryError(rules.QueryTimedOut, "no time was left to try each query alone; a request for several services failed: %w", failed.Err))
 	case !s.mayBeFaultOfMember(ctx, failed):
 		c.failBatch(b, failed)
 	case !s.halvingBudget.take():
@@ -76,12 +79,12 @@ func newNotIsolatedError(failed *rules.QueryError) *rules.QueryError {
 	return rules.NewQueryError(reason, "too many queries fail to try each alone; a request for several services failed: %w", failed.Err)
 }
 
-// mayBeFaultOfMember is false if parts of the batch would fail as well.
+// mayBeFaultOfMember is false if any other query would have failed as well.
 func (s *Source) mayBeFaultOfMember(ctx context.Context, failed *rules.QueryError) bool {
-	if ctx.Err() != nil || failed.Reason == rules.QueryThrottled || failed.Reason == rules.QueryServerClockSkewed {
+	if errors.Is(failed, errQueryNotSent) || failed.Reason == rules.QueryThrottled || failed.Reason == rules.QueryServerClockSkewed {
 		return false
 	}
-	return !isServerFault(failed.Reason) || s.answersPromptly(ctx)
+	return !isServerFault(failed.Reason) || ctx.Err() == nil && s.answersPromptly(ctx)
 }
 
 // queryTooLongPattern matches the errors of proxies, Mimir and VictoriaMetrics, which names its limit.

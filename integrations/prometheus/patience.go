@@ -55,14 +55,14 @@ func (s *Source) shouldDivideSlowBatch(ctx context.Context) bool {
 	return s.answersPromptly(ctx) && s.halvingBudget.take()
 }
 
-// takeSlowSlotOrGiveUp lets a query go on if it fits in the slots for slow queries. Its context ends with it.
-func (s *Source) takeSlowSlotOrGiveUp(ctx context.Context) bool {
+// tryToTakeSlowSlot keeps the slot until the query's context ends.
+func (s *Source) tryToTakeSlowSlot(ctx context.Context) bool {
 	select {
 	case s.slowQuerySlots <- struct{}{}:
 		context.AfterFunc(ctx, s.slowQuerySlots.release)
-		return false
+		return true
 	default:
-		return s.answersPromptly(ctx)
+		return false
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 	"regexp"
 	"strings"
 	"sync/atomic"
+	"time"
 )
 
 // emptyNativeHistogramFunctions defines in MetricsQL what VictoriaMetrics lacks. It stores no native
@@ -23,17 +24,27 @@ var (
 // histogramDefiningTransport makes the queries of latency rules work on VictoriaMetrics, once it has refused one.
 type histogramDefiningTransport struct {
 	*responseCheckingTransport
-	lacksFunctions atomic.Bool
+	lacksFunctionsUntil atomic.Int64 // in Unix seconds; an upgrade may bring them
 }
 
 func (t *histogramDefiningTransport) RoundTrip(r *http.Request) (*http.Response, error) {
-	if !t.lacksFunctions.Load() {
-		response, err := t.responseCheckingTransport.RoundTrip(r)
-		if err == nil || !unknownHistogramFunctionPattern.MatchString(err.Error()) {
+	if time.Now().Unix() < t.lacksFunctionsUntil.Load() {
+		response, err := t.sendWithDefinitions(r)
+		if err == nil || !strings.Contains(err.Error(), "parse error") { // then a Prometheus has taken its place
 			return response, err
 		}
-		t.lacksFunctions.Store(true)
+		t.lacksFunctionsUntil.Store(0)
 	}
+	response, err := t.responseCheckingTransport.RoundTrip(r)
+	if err == nil || !unknownHistogramFunctionPattern.MatchString(err.Error()) {
+		return response, err
+	}
+	t.lacksFunctionsUntil.Store(time.Now().Add(learnedLimitMemory).Unix())
+	return t.sendWithDefinitions(r)
+}
+
+// sendWithDefinitions leaves the body of r unread.
+func (t *histogramDefiningTransport) sendWithDefinitions(r *http.Request) (*http.Response, error) {
 	r = r.Clone(r.Context())
 	r.URL.RawQuery = defineHistogramFunctions(r.URL.RawQuery)
 	if r.GetBody != nil {

@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/bakewatch/bakewatch/integrations/prometheus"
@@ -37,4 +38,37 @@ func TestVictoriaMetricsGetsTheHistogramFunctionsItLacks(t *testing.T) {
 		}
 	}
 	assertFailure(t, s.QueryInstant(t.Context(), time.Now(), []rules.Query{newQuery("broken" + long)})[0], rules.QueryInvalid, "duplicate output timeseries")
+}
+
+func TestDefinitionsOfHistogramFunctionsEndWhenTheServerHasThem(t *testing.T) {
+	answer := newSuccessHandler("vector", "[]", "")
+	for name, c := range map[string]struct {
+		withDefinitions http.HandlerFunc
+		after           time.Duration
+	}{
+		"Prometheus takes its place": {newAPIErrorHandler(400, "bad_data", `1:1: parse error: unknown function with name "WITH"`), 0},
+		"it is upgraded":             {answer, 10 * time.Minute},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				serve := func(defined, plain http.HandlerFunc) http.HandlerFunc {
+					return func(w http.ResponseWriter, r *http.Request) {
+						if strings.HasPrefix(r.FormValue("query"), "WITH") {
+							defined(w, r)
+						} else {
+							plain(w, r)
+						}
+					}
+				}
+				s, server := newSamplerOfFakeServer(t, serve(answer, newAPIErrorHandler(422, "422", `unknown func "histogram_count"`)))
+				queries := []rules.Query{newQuery("histogram_count(s00001)")}
+				s.QueryInstant(t.Context(), time.Now(), queries)
+				server.setHandler(serve(c.withDefinitions, answerWithServiceNumbers))
+				<-time.After(c.after)
+				if got := s.QueryInstant(t.Context(), time.Now(), queries)[0]; got.Err != nil || len(got.Samples) != 1 {
+					t.Errorf("got %+v", got)
+				}
+			})
+		})
+	}
 }
