@@ -126,6 +126,11 @@ func measuresOfPlan(plan rules.Plan, environment string) (all []measure) {
 	return all
 }
 
+// IsComparedRuleKind reports whether NewComparison reads the options of such rules.
+func IsComparedRuleKind(kind string) bool {
+	return kind == errorrate.NewRuleKind().Name || kind == latency.NewRuleKind().Name
+}
+
 // newMeasure returns a measure without expressions if the rule is of another kind.
 func newMeasure(plan rules.Plan, spec rules.RuleSpec, environment string) (m measure, err error) {
 	selection := plan.SeriesSelection

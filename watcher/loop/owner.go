@@ -118,6 +118,7 @@ type Owner struct {
 	laneStates                []*laneState                  // the same, quicker to walk
 	featureFlagLanesByService map[rules.LaneID][]*laneState // by the lane without a flag
 	lanesOfOtherPartitions    map[rules.LaneID]*laneState   // only read, for attribution
+	plansOfOtherPartitions    map[rules.LaneID]*rules.Plan  // of the last watch that was seen, reduced like those lanes
 	changeCount               atomic.Uint64
 	publishedLaneViews        sync.Map // watcher.LaneView by rules.LaneID, for any goroutine
 	loopFunctionsCh           chan func(context.Context)
@@ -169,6 +170,7 @@ func NewOwner(c Config) (*Owner, error) {
 	return &Owner{
 		Config: c, laneStatesByID: map[rules.LaneID]*laneState{}, featureFlagLanesByService: map[rules.LaneID][]*laneState{}, slotsWithoutPlan: make(chan struct{}, maxAnnouncementsWithoutPlan),
 		lanesOfOtherPartitions: map[rules.LaneID]*laneState{},
+		plansOfOtherPartitions: map[rules.LaneID]*rules.Plan{},
 		loopFunctionsCh:        make(chan func(context.Context)), requestsCh: make(chan func(context.Context)), announcementsCh: make(chan announcement), endedRollbacksCh: make(chan rollbackEnd), inputClosedCh: make(chan struct{}), loopDoneCh: make(chan struct{}),
 		verdictsEntryLimiter: rate.NewLimiter(maxVerdictsEntriesPerSecond, maxVerdictsEntriesAtOnce),
 		backgroundTasks:      newBackgroundTasks(), baselineQueryCache: baselineQueryCache{seriesByKey: map[baselineKey]*queriedBaselineSeries{}}, rollbackBudgetTracker: &rollbackBudgetTracker{budgetJournalLane: watcher.Lane{ID: BudgetJournalLaneID}, overallBudgetLimitFunc: c.CurrentOverallBudgetLimit},

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"slices"
 
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
@@ -51,11 +50,8 @@ func (o *Owner) ObserveEntry(e watcher.Entry) {
 func (o *Owner) rememberLaneOfOtherPartition(lane watcher.Lane) {
 	if lane.OpenWatch != nil {
 		w := *lane.OpenWatch
-		specs := make([]rules.RuleSpec, len(w.Plan.Rules))
-		for i, spec := range w.Plan.Rules {
-			specs[i] = rules.RuleSpec{Name: spec.Name, EnforcementMode: spec.EnforcementMode, Window: spec.Window}
-		}
-		w.Plan = rules.Plan{Service: w.Plan.Service, DependsOn: w.Plan.DependsOn, EvaluationInterval: w.Plan.EvaluationInterval, Rules: specs}
+		w.Plan = reducePlanForAttribution(w.Plan)
+		o.plansOfOtherPartitions[lane.ID] = new(w.Plan)
 		lane.OpenWatch = &w
 	}
 	o.lanesOfOtherPartitions[lane.ID] = &laneState{Lane: lane}
@@ -124,24 +120,4 @@ func (o *Owner) lanesOfAllPartitions(yield func(rules.LaneID, *laneState) bool) 
 			return
 		}
 	}
-}
-
-func (o *Owner) appendPlansWatchedByOtherPartitions(plans []rules.Plan, environment string) []rules.Plan {
-	plans = slices.Clip(plans)
-	for id, h := range o.lanesOfOtherPartitions {
-		if id.Environment == environment && h.OpenWatch != nil && len(h.OpenWatch.Plan.DependsOn) > 0 {
-			plans = append(plans, h.OpenWatch.Plan)
-		}
-	}
-	return plans
-}
-
-// hasRecoveredAccordingToJournal is for the lanes of other partitions, whose rules aren't evaluated here.
-func (h *laneState) hasRecoveredAccordingToJournal() bool {
-	w := h.OpenWatch
-	if w == nil || w.RollbackDecision != nil || w.IsBreached() || w.AreMetricsLost {
-		return false
-	}
-	breached, unjudged := w.OneBreachedAndOneUnjudgedReason(w.LastJournaledEvaluations)
-	return len(w.LastJournaledEvaluations) > 0 && breached == "" && unjudged == ""
 }

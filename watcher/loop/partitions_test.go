@@ -2,6 +2,7 @@ package loop_test
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -20,6 +21,8 @@ type partitionHarness struct {
 	observedCount int
 }
 
+var servicesOfPartitionTests = []string{"checkout", "payment", "cart", "search"}
+
 // runPartitionTest gives checkout to partition a.
 func runPartitionTest(t *testing.T, partitionOfOthers string, dependsOnByService map[string][]string, play func(*partitionHarness)) {
 	t.Helper()
@@ -34,13 +37,16 @@ func runPartitionTest(t *testing.T, partitionOfOthers string, dependsOnByService
 		c.Sampler, c.Partition, c.PartitionOfLane = sampler, c.ReplicaName, partitionOfLane
 		c.PlanForDeployment = func(d rules.Deployment) *rules.Plan {
 			p := newServicePlan(d.Service)
+			if d.Version == "1.0.0" {
+				p.BakeDuration, p.MinBakeDuration = watchertest.Minutes(15), watchertest.Minutes(15)
+			}
 			p.DependsOn = dependsOnByService[d.Service]
 			return &p
 		}
 		c.PlansInEnvironment = func(string) (plans []rules.Plan) {
-			for service, dependsOn := range dependsOnByService {
+			for _, service := range servicesOfPartitionTests {
 				if partitionOfLane(rules.LaneID{Service: service}) == c.Partition {
-					plans = append(plans, rules.Plan{Service: service, DependsOn: dependsOn})
+					plans = append(plans, *c.PlanForDeployment(rules.Deployment{Service: service}))
 				}
 			}
 			return plans
@@ -137,6 +143,49 @@ func TestPartitionsFindTheSameCausesAsOneDaemon(t *testing.T) {
 				t.Errorf("want %q\none daemon: %s\npartitions: %s", c.want, causes[0], causes[1])
 			}
 		})
+	}
+}
+
+// All services fail in the same instant, so no partition finds another's breach in the journal.
+func TestPartitionsRollBackInASharedOutageOnlyWhatOneDaemonWould(t *testing.T) {
+	all := servicesOfPartitionTests
+	for name, c := range map[string]struct {
+		watched, failing   []string
+		dependsOnByService map[string][]string
+		wantRolledBack     []string
+	}{
+		"all are watched":               {watched: all, failing: all},
+		"two watches fail":              {watched: all, failing: all[:2]},
+		"the others aren't watched":     {watched: all[:1], failing: all},
+		"only the new version fails":    {watched: all, failing: all[:1], wantRolledBack: all[:1]},
+		"one unwatched service fails":   {watched: all[:1], failing: all[:2], wantRolledBack: all[:1]},
+		"its unwatched dependents fail": {watched: all[:1], failing: all, dependsOnByService: map[string][]string{"payment": {"checkout"}, "cart": {"payment"}, "search": {"checkout"}}, wantRolledBack: all[:1]},
+	} {
+		for _, partitionOfOthers := range []string{"a", "b"} {
+			t.Run(name+" in "+partitionOfOthers, func(t *testing.T) {
+				runPartitionTest(t, partitionOfOthers, c.dependsOnByService, func(p *partitionHarness) {
+					p.deploy("1.0.0", all...)
+					p.advanceAndFollowJournal(16 * time.Minute)
+					p.deploy("2.0.0", c.watched...)
+					p.advanceAndFollowJournal(time.Minute)
+					for _, service := range c.failing {
+						p.sampler.scheduleServiceTrouble(service, 0, 4*time.Minute, 0.5)
+					}
+					p.advanceAndFollowJournal(15 * time.Minute)
+					p.journal.Lock()
+					defer p.journal.Unlock()
+					var rolledBack []string
+					for _, e := range p.journal.entries {
+						if e.Kind == watcher.EntryRollbackDecided {
+							rolledBack = append(rolledBack, e.Lane.Service)
+						}
+					}
+					if !slices.Equal(rolledBack, c.wantRolledBack) {
+						t.Errorf("rolled back %q, want %q", rolledBack, c.wantRolledBack)
+					}
+				})
+			})
+		}
 	}
 }
 

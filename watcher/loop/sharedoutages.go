@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/bakewatch/bakewatch/rules"
@@ -82,8 +83,17 @@ func (o *Owner) findOrStartEnvironmentCheck(h *laneState, s *watchEvaluator, a r
 	}
 	c := &environmentCheck{environment: h.ID.Environment, troubleSince: since, evaluationInstant: a.EvaluatedInstant, plans: o.PlansInEnvironment(h.ID.Environment), waitingLanes: map[*laneState]*watchEvaluator{}}
 	o.sharedOutageChecks = append(o.sharedOutageChecks, c)
-	others := slices.DeleteFunc(slices.Clone(c.plans), func(p rules.Plan) bool { return p.Service == h.ID.Service })
-	o.startEnvironmentQuery(c, servicehealth.NewComparison(others, c.environment, period), min(s.interval, maxEnvironmentCheckDuration))
+	// Each group has its own sample, so that a large partition doesn't crowd out the services of a small one.
+	watchedElsewhere, unwatchedElsewhere := o.listPlansOfOtherPartitions(c.environment, c.plans)
+	var comparisons []servicehealth.Comparison
+	for _, plans := range [][]rules.Plan{c.plans, watchedElsewhere, unwatchedElsewhere} {
+		others := slices.DeleteFunc(slices.Clone(plans), func(p rules.Plan) bool { return p.Service == h.ID.Service })
+		if comparison := servicehealth.NewComparison(others, c.environment, period); len(comparison.Queries) > 0 {
+			comparisons = append(comparisons, comparison)
+		}
+	}
+	c.plans = slices.Concat(c.plans, watchedElsewhere, unwatchedElsewhere)
+	o.startEnvironmentQuery(c, comparisons, min(s.interval, maxEnvironmentCheckDuration))
 	return c
 }
 
@@ -104,6 +114,8 @@ func (o *Owner) periodToCompare(environment string, a rules.Evaluation) (p servi
 		}
 	}
 	p.TroubleAge = max(0, a.EvaluatedInstant.Sub(since))
+	// The good minutes before a young outage would hide it.
+	p.MinRecentDuration = min(p.MinRecentDuration, p.TroubleAge.Truncate(time.Second))
 	return p, since
 }
 
@@ -119,15 +131,20 @@ func timeUntilRulesForget(p rules.Plan) time.Duration {
 }
 
 // startEnvironmentQuery queries in the background, and then continues with the lanes that wait.
-func (o *Owner) startEnvironmentQuery(c *environmentCheck, comparison servicehealth.Comparison, timeout time.Duration) {
-	if len(comparison.Queries) == 0 {
+func (o *Owner) startEnvironmentQuery(c *environmentCheck, comparisons []servicehealth.Comparison, timeout time.Duration) {
+	if len(comparisons) == 0 {
 		return
 	}
 	c.isRunning = true
 	o.backgroundTasks.runningQueriesWaitGroup.Go(func() {
-		changes := o.queryServiceChanges(comparison, c.evaluationInstant, timeout)
+		changes := make([][]servicehealth.HealthChange, len(comparisons))
+		var querying sync.WaitGroup
+		for i, comparison := range comparisons {
+			querying.Go(func() { changes[i] = o.queryServiceChanges(comparison, c.evaluationInstant, timeout) })
+		}
+		querying.Wait()
 		o.sendFunctionToLoop(func(ctx context.Context) {
-			c.isRunning, c.changes = false, changes
+			c.isRunning, c.changes = false, slices.Concat(changes...)
 			for h, s := range c.waitingLanes {
 				o.submitEvaluationsAndStartRollback(ctx, h, s, o.Now())
 			}
@@ -160,13 +177,14 @@ func (o *Owner) findOtherServicesInTrouble(h *laneState, c *environmentCheck, a 
 	if a.TotalEvents > 0 {
 		errorShare = a.BadEvents / a.TotalEvents
 	}
-	suffering := servicesDependingOn(h.ID.Service, o.appendPlansWatchedByOtherPartitions(c.plans, h.ID.Environment))
+	suffering := servicesDependingOn(h.ID.Service, c.plans)
 	others.GotWorse = servicehealth.ServicesThatGotWorse(c.changes, errorShare, func(service string) bool { return service == h.ID.Service || suffering[service] })
 	for id, other := range o.lanesOfAllPartitions {
 		if id.Environment != h.ID.Environment || id.Service == h.ID.Service || suffering[id.Service] {
 			continue
 		}
-		if began, is := other.unexplainedBreachBeganAt(); is && began.Sub(c.troubleSince).Abs() <= sameTroubleTolerance {
+		if began, is := other.unexplainedBreachBeganAt(); is && began.Sub(c.troubleSince).Abs() <= sameTroubleTolerance ||
+			o.mayBeBreachedInOtherPartition(other) && slices.Contains(others.GotWorse, id.Service) {
 			others.Breached = append(others.Breached, id.Service)
 		}
 	}
