@@ -26,6 +26,20 @@ func (c *EventConsumer) HasBacklog(ctx context.Context) (bool, error) {
 	return consumer.CachedInfo().NumPending > 0 || consumer.CachedInfo().NumAckPending > 0, nil
 }
 
+// HasPartitionHandledEvent reports whether the partition is done with the event and all before it.
+func (c *Conn) HasPartitionHandledEvent(ctx context.Context, partition string, seq uint64) (bool, error) {
+	consumer, err := c.js.Consumer(ctx, c.cfg.eventStreamName(), appendPartition(defaultEventConsumerName, "-", partition))
+	if errors.Is(err, jetstream.ErrConsumerNotFound) {
+		return false, nil
+	}
+	if err != nil {
+		return false, err
+	}
+	info := consumer.CachedInfo()
+	// Its consumer may never receive the event, because of its start or its subjects.
+	return info.AckFloor.Stream >= seq || info.NumAckPending == 0 && info.Delivered.Stream >= seq, nil
+}
+
 // ReadUnhandledEvents calls each for the events that the server has stored since the oldest unacknowledged one.
 // Some of them may have been handled. It doesn't disturb Run.
 func (c *EventConsumer) ReadUnhandledEvents(ctx context.Context, each func(ReceivedMessage)) (err error) {

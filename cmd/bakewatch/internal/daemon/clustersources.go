@@ -42,8 +42,11 @@ func (d *Daemon) followClustersUntilReload(ctx context.Context, owner *loop.Owne
 	// These events don't pass through NATS, so they can't be forged there and need no signature.
 	announce := func(ctx context.Context, event rules.Deployment) error {
 		partition, err := d.claimLaneIfPlanned(ctx, event.LaneID())
-		if err != nil || partition != d.partitionName() {
+		if err != nil {
 			return err
+		}
+		if partition != d.partitionName() {
+			return d.checkOwnerHasRecordedRollout(ctx, partition, event)
 		}
 		err = owner.SubmitDeploymentEvent(ctx, event)
 		d.metrics.countDeploymentEventResult(err)

@@ -52,6 +52,7 @@ type Daemon struct {
 	lease                     *nats.Lease
 	claims                    *nats.ClaimRegistry                 // nil without partitions
 	claimConflicts            atomic.Pointer[map[string][]string] // see ClaimRegistry.ListConflicts
+	joinedPartitionsAt        time.Time
 	prometheusSampler         *prom.Sampler
 	embeddedPrometheusServers []*embedded.Server
 	webServer                 *web.Server

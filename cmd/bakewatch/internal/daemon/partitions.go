@@ -24,6 +24,7 @@ func (d *Daemon) joinPartitions(ctx context.Context) (err error) {
 	if d.partitionName() == "" {
 		return nil
 	}
+	d.joinedPartitionsAt = time.Now()
 	if d.claims, err = d.natsConn.NewClaimRegistry(ctx); err != nil {
 		return fmt.Errorf("read which partition owns which service: %w", err)
 	}
