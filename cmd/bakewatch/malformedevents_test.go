@@ -26,6 +26,11 @@ import (
 // startInProcessTestNATSServer starts an external NATS in this process.
 func startInProcessTestNATSServer(t *testing.T, options server.Options) string {
 	t.Helper()
+	return startStoppableTestNATSServer(t, options).ClientURL()
+}
+
+func startStoppableTestNATSServer(t *testing.T, options server.Options) *server.Server {
+	t.Helper()
 	options.Host, options.Port, options.NoSigs, options.NoLog = "127.0.0.1", server.RANDOM_PORT, true, true
 	options.JetStream, options.DisableJetStreamBanner, options.SyncAlways = true, true, true
 	options.StoreDir = t.TempDir()
@@ -38,7 +43,7 @@ func startInProcessTestNATSServer(t *testing.T, options server.Options) string {
 	if !s.ReadyForConnections(30 * time.Second) {
 		t.Fatal("the NATS server doesn't start")
 	}
-	return s.ClientURL()
+	return s
 }
 
 // malformedEventsByName returns invalid events by name.

@@ -7,6 +7,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"io"
 	"net"
 	"net/url"
 	"os"
@@ -19,12 +20,14 @@ import (
 	"github.com/nats-io/nats-server/v2/server"
 
 	"github.com/bakewatch/bakewatch/integrations/nats"
+	"github.com/bakewatch/bakewatch/integrations/nats/events"
+	"github.com/bakewatch/bakewatch/integrations/nats/signing"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
 )
 
 // startTestNATSCluster starts three servers, on which everyone has the daemon's permissions of docs/operations.md.
-func startTestNATSCluster(t *testing.T) (urls string) {
+func startTestNATSCluster(t *testing.T) (urls string, nodes []*server.Server) {
 	t.Helper()
 	var routes []*url.URL
 	var ports []int
@@ -38,21 +41,37 @@ func startTestNATSCluster(t *testing.T) (urls string) {
 	}
 	var all []string
 	for i, port := range ports {
-		all = append(all, startInProcessTestNATSServer(t, server.Options{
+		nodes = append(nodes, startStoppableTestNATSServer(t, server.Options{
 			ServerName: fmt.Sprint("n", i), Routes: routes, Cluster: server.ClusterOpts{Name: "three", Host: "127.0.0.1", Port: port},
 			NoAuthUser: "daemon", Users: []*server.User{{Username: "daemon", Password: "unused", Permissions: &server.Permissions{
 				Publish:   &server.SubjectPermission{Allow: []string{"bakewatch.>", "deployments.>", "$JS.API.>", "$JS.ACK.>", "_INBOX.>"}},
 				Subscribe: &server.SubjectPermission{Allow: []string{"bakewatch.>", "$SRV.>", "_INBOX.>"}},
 			}}},
 		}))
+		all = append(all, nodes[i].ClientURL())
 	}
-	return strings.Join(all, ",")
+	return strings.Join(all, ","), nodes
+}
+
+// stopLeaderOfJournal stops the node whose loss is felt most.
+func stopLeaderOfJournal(t *testing.T, nodes []*server.Server) {
+	t.Helper()
+	expectTrueWithin(t, time.Minute, "the journal has a leader", func() bool {
+		i := slices.IndexFunc(nodes, func(n *server.Server) bool {
+			return n.JetStreamIsStreamLeader(server.DEFAULT_GLOBAL_ACCOUNT, nats.JournalStreamName)
+		})
+		if i >= 0 {
+			nodes[i].Shutdown()
+		}
+		return i >= 0
+	})
 }
 
 // testPartition is a partition that is named like its first service.
 type testPartition struct {
 	operatorFixture
-	process *testProcess
+	process      *testProcess
+	announcerKey signing.PrivateKey
 }
 
 func newTestPartition(t *testing.T, metrics *testPrometheusWithTarget, service string, options daemonFixtureOptions) *testPartition {
@@ -84,6 +103,27 @@ func (p *testPartition) command(succeeds bool, want string, args ...string) {
 		p.Fatalf("%v: exit %d, want success=%t and %q:\n%s", args, code, succeeds, want, &out)
 	}
 	p.Logf("%v:\n%s", args, &out)
+}
+
+func (p *testPartition) publishSignedEvent(service, version string) {
+	p.Helper()
+	subject, event, err := events.Encode(newFinishedTestDeployment(service, version))
+	if err != nil {
+		p.Fatal(err)
+	}
+	expectTrueWithin(p.T, time.Minute, "the event is stored", func() bool {
+		return p.tryOnceWithNATS(func(ctx context.Context, conn *nats.Conn) error {
+			headers, err := p.announcerKey.Sign(signing.SignedContent{Subject: subject, Body: event}, time.Now())
+			if err != nil {
+				return err
+			}
+			return conn.PublishEvent(ctx, subject, headers, event)
+		})
+	})
+}
+
+func (p *testPartition) tryCommand(args ...string) bool {
+	return runProgram(p.Context(), append(args, "--nats", p.NATSURL), strings.NewReader(""), io.Discard, io.Discard) == 0
 }
 
 func (p *testPartition) findEntries(service string, matches func(watcher.Entry) bool) []watcher.Entry {
@@ -139,13 +179,22 @@ func (p *testPartition) askForPromotion(service string) (advice watcher.Promotio
 
 func TestThreePartitionsOnACluster(t *testing.T) {
 	t.Parallel()
-	urls, metrics := startTestNATSCluster(t), startTestPrometheusWithTarget(t)
+	urls, nodes := startTestNATSCluster(t)
+	metrics := startTestPrometheusWithTarget(t)
 	shop := newTestPartition(t, metrics, "shop", daemonFixtureOptions{NATSURL: urls, RequiresVote: true})
 	payments := newTestPartition(t, metrics, "payments", daemonFixtureOptions{NATSURL: urls})
 	search := newTestPartition(t, metrics, "search", daemonFixtureOptions{NATSURL: urls})
 	all := []*testPartition{shop, payments, search}
 	shop.replaceInFile("plan.toml", "mode ", "depends_on = ['payments']\naliases = ['s*']\nmode ")
 	payments.replaceInFile("plan.toml", "mode ", "aliases = ['pay']\nmode ")
+	shop.replaceInFile("plan.toml", `within  = "60s"`, `within = "5m"`)
+	keyFile, key := createTestKeyFile(t)
+	_, announcerKey := createTestKeyFile(t)
+	for _, p := range all {
+		p.announcerKey = announcerKey
+		p.replaceInFile("bakewatch.toml", "required = false", fmt.Sprintf(
+			"required = true\n[trust.announcer.ci]\nnkeys = [%q]\nservices = ['*']\nenvironments = ['production']\n[person.ben]\nnkeys = [%q]", announcerKey.PublicKey(), key.PublicKey()))
+	}
 
 	t.Log("A daemon without partitions leaves a history and an order, and keeps partitions out.")
 	single := newTestPartition(t, metrics, "single", daemonFixtureOptions{NATSURL: urls})
@@ -174,7 +223,8 @@ func TestThreePartitionsOnACluster(t *testing.T) {
 	for _, p := range all {
 		p.waitForNotification("disarmed", "partition "+p.Service)
 	}
-	shop.command(true, "", "arm", "--as", "ben")
+	shop.command(false, "", "arm", "--as", "ben")
+	shop.command(true, "", "arm", "--key", keyFile)
 	for _, p := range all {
 		p.waitForNotification("armed", "partition "+p.Service)
 	}
@@ -184,26 +234,26 @@ func TestThreePartitionsOnACluster(t *testing.T) {
 	shop.waitForNotification("partition-conflict", "Partitions search and shop both have plans for search")
 	search.process.stopGracefully()
 	search.setLiveVersion("2.0.0")
-	search.publishDeploymentEvent(newFinishedTestDeployment("search", "2.0.0"))
+	search.publishSignedEvent("search", "2.0.0")
 	for _, version := range []string{"1", "2"} {
-		search.publishDeploymentEvent(newFinishedTestDeployment("unplanned", version))
+		search.publishSignedEvent("unplanned", version)
 	}
 	search.tryOnceWithNATS(func(ctx context.Context, conn *nats.Conn) error {
 		return conn.PublishEvent(ctx, "deployments.production.rubbish", nil, []byte("{"))
 	})
 	shop.command(false, "partition search: no active", "list")
-	shop.command(false, "only in payments and shop", "disarm", "--as", "ben", "--reason", "test")
-	shop.command(false, "only in payments and shop", "arm", "--as", "ben")
+	shop.command(false, "only in payments and shop", "disarm", "--key", keyFile, "--reason", "test")
+	shop.command(false, "only in payments and shop", "arm", "--key", keyFile)
 	shop.command(true, "1.0.0", "list", "--cluster", "payments")
 	search.start()
 	search.waitForOwnWatch("search", "2.0.0")
 	search.expectOneRollbackTo("1.0.0")
 	search.waitForOwnEntry("search", "the watch ends", func(e watcher.Entry) bool { return e.Outcome == watcher.OutcomeRolledBack })
 
-	t.Log("A dependency in another partition is a suspect. A vote finds its partition.")
-	shop.command(true, "", "disarm", "--as", "ben", "--reason", "test", "--service", "payments")
+	t.Log("A dependency in another partition is a suspect. A signed vote finds its partition, also after a daemon and a node of NATS fail.")
+	shop.command(true, "", "disarm", "--key", keyFile, "--reason", "test", "--service", "payments")
 	payments.waitForNotification("disarmed", "for payments")
-	payments.publishDeploymentEvent(newFinishedTestDeployment("pay", "1.1.0"))
+	payments.publishSignedEvent("pay", "1.1.0")
 	dependency := payments.waitForOwnWatch("payments", "1.1.0")
 	payments.setLiveVersion("1.1.0")
 	for range 6 {
@@ -211,28 +261,38 @@ func TestThreePartitionsOnACluster(t *testing.T) {
 			t.Fatalf("the advice isn't about watch %d: %+v", dependency.Seq, advice)
 		}
 	}
+	shop.startDaemon("", "--replica", "standby")
+	expectTrueWithin(t, time.Minute, "shop has a standby", func() bool { return strings.Contains(shop.daemonOutput.String(), "on standby") })
 	shop.setLiveVersion("2.0.0")
-	shop.publishDeploymentEvent(newFinishedTestDeployment("shop", "2.0.0"))
+	shop.publishSignedEvent("shop", "2.0.0")
 	watch := shop.waitForOwnWatch("shop", "2.0.0")
 	ruled := shop.waitForOwnEntry("shop", "it asks", func(e watcher.Entry) bool { return e.Ruling != nil && e.Ruling.Power == rules.PowerAsk })
 	if reasons := ruled.Ruling.BreachAttribution().Reasons; !strings.Contains(fmt.Sprint(reasons), "payments 1.1.0 went live") {
 		t.Errorf("payments is no suspect: %q", reasons)
 	}
-	shop.command(true, "", "answer", fmt.Sprint(watch.Seq), "roll-back", "--as", "ben")
+	shop.process.kill()
+	stopLeaderOfJournal(t, nodes)
+	expectTrueWithin(t, 2*time.Minute, "the standby takes over", func() bool { return shop.tryCommand("show", "shop") })
+	shop.command(true, "", "answer", fmt.Sprint(watch.Seq), "roll-back", "--key", keyFile)
 	shop.expectOneRollbackTo("1.0.0")
+	shop.waitForOwnEntry("shop", "the vote is signed", func(e watcher.Entry) bool { return e.Vote != nil && e.Vote.Proof.Subject == key.PublicKey() })
 
 	t.Log("A service moves with its history.")
 	if err := os.Remove(filepath.Join(search.Dir, "plan.toml")); err != nil {
 		t.Fatal(err)
 	}
 	shop.waitForNotification("partition-conflict", "Resolved")
+	expectTrueWithin(t, time.Minute, "all partitions answer", func() bool { return shop.tryCommand("list") && shop.tryCommand("show", "search") })
 	shop.command(true, "rolled", "show", "search")
 	shop.command(true, "search", "list")
-	search.publishDeploymentEvent(newFinishedTestDeployment("search", "1.2.0"))
+	search.publishSignedEvent("search", "1.2.0")
 	if opened := shop.waitForOwnWatch("search", "1.2.0"); !slices.Contains(opened.Ledger.QuarantinedVersions, "2.0.0") {
 		t.Errorf("the quarantine is lost: %+v", opened.Ledger)
 	}
 
+	expectTrueWithin(t, 2*time.Minute, "events without a plan are reported", func() bool {
+		return len(shop.findEntries("unplanned", func(e watcher.Entry) bool { return e.Kind == watcher.EntryNoted })) >= 2
+	})
 	for service, want := range map[string]int{"unplanned": 2, "old": 1} {
 		if notes := shop.findEntries(service, func(e watcher.Entry) bool { return e.Kind == watcher.EntryNoted }); len(notes) != want {
 			t.Errorf("want one note for each event without a plan:\n%s", formatEntriesForTestFailure(notes))
@@ -241,12 +301,16 @@ func TestThreePartitionsOnACluster(t *testing.T) {
 	if notes := shop.findEntries("*", func(e watcher.Entry) bool { return e.ArmingChange != nil }); len(notes) != 1+3+3+2+2+1 {
 		t.Errorf("want one note for each order and partition:\n%s", formatEntriesForTestFailure(notes))
 	}
-	shop.tryOnceWithNATS(func(ctx context.Context, conn *nats.Conn) error {
-		if letters, err := conn.ListDeadLetters(ctx, 10); len(letters) != 1 {
-			t.Errorf("want one dead letter: %+v %v", letters, err)
-		}
-		return nil
+	var letters []nats.DeadLetter
+	expectTrueWithin(t, time.Minute, "the invalid event is a dead letter", func() bool {
+		return shop.tryOnceWithNATS(func(ctx context.Context, conn *nats.Conn) (err error) {
+			letters, err = conn.ListDeadLetters(ctx, 10)
+			return err
+		}) && len(letters) > 0
 	})
+	if len(letters) != 1 {
+		t.Errorf("want one dead letter: %+v", letters)
+	}
 	if n := payments.countNotifications("shop") + search.countNotifications("shop") + payments.countNotifications("search"); n > 0 {
 		t.Errorf("%d notifications went to the channels of another partition", n)
 	}
