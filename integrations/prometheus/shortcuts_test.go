@@ -54,6 +54,8 @@ func TestOnlyAnInvalidShortcutCostsTheFullQuery(t *testing.T) {
 				hangingHandler(w, r)
 			case strings.Contains(query, "cheap"):
 				newSuccessHandler("vector", `[{"metric":{"job":"s00007"},"value":[1,"+Inf"]}]`, "")(w, r)
+			case query == "vector(1)": // is the server slow, or only that query?
+				answerWithServiceNumbers(w, r)
 			default:
 				fullQueries = append(fullQueries, query)
 				answerWithServiceNumbers(w, r)
