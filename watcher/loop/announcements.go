@@ -3,6 +3,7 @@ package loop
 import (
 	"context"
 	"sync"
+	"time"
 
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
@@ -48,11 +49,20 @@ func (o *Owner) SubmitDeploymentEvent(ctx context.Context, d rules.Deployment) e
 // handleWaitingAnnouncements handles an event together with those that wait behind it. Lanes append
 // to the journal concurrently, each one entry at a time.
 func (o *Owner) handleWaitingAnnouncements(ctx context.Context, first announcement) {
-	for events := o.collectWaitingAnnouncements(first); len(events) > 0; {
+	events := o.collectWaitingAnnouncements(first)
+	if len(events) == maxAnnouncementsPerBatch {
+		defer func() { o.lastFullBatchOfEventsAt = o.Now() }()
+	}
+	for len(events) > 0 {
 		now, later := splitFirstEventPerLane(events)
 		o.handleOneAnnouncementPerLane(ctx, now)
 		events = later
 	}
+}
+
+// areEventsQueuingUp reports whether more events arrive than the journal takes.
+func (o *Owner) areEventsQueuingUp(now time.Time) bool {
+	return now.Sub(o.lastFullBatchOfEventsAt).Abs() < time.Second
 }
 
 // handleOneAnnouncementPerLane handles events at the same time, so each must be of another lane.

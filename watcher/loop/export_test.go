@@ -50,3 +50,8 @@ func (o *Owner) TickUntilAllRulesAreEvaluatedForTest(ctx context.Context) {
 		})
 	}
 }
+
+// PretendFullBatchOfEventsForTest makes it look as if events were queuing up.
+func (o *Owner) PretendFullBatchOfEventsForTest(ctx context.Context) {
+	_ = o.runInLoopAndWait(ctx, func(context.Context) error { o.lastFullBatchOfEventsAt = o.Now(); return nil })
+}

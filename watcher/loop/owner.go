@@ -141,6 +141,7 @@ type Owner struct {
 	journalProblems           atomic.Pointer[[]JournalProblem] // as of the last tick
 	missedTicks               atomic.Pointer[MissedTicks]
 	isTickUnfinished          bool // some watches still wait for their evaluator
+	lastFullBatchOfEventsAt   time.Time
 	verdictsEntryLimiter      *rate.Limiter
 	lastDamagedCharge         watcher.Entry // zero: the journal had none when it was loaded
 	rollbackBudgetTracker     *rollbackBudgetTracker

@@ -93,8 +93,12 @@ func (o *Owner) ensureCurrentEvaluator(h *laneState, due *dueWork) bool {
 		return true
 	}
 	h.watchEvaluator = nil
-	if !newEvaluationSchedule(h.OpenWatch).hasFirstInstantPassed(h.OpenWatch, due.now) {
+	schedule := newEvaluationSchedule(h.OpenWatch)
+	if !schedule.hasFirstInstantPassed(h.OpenWatch, due.now) {
 		return false
+	}
+	if o.areEventsQueuingUp(due.now) && due.now.Sub(h.OpenWatch.OpenedAt).Abs() < schedule.interval {
+		return false // starting thousands of watches would slow down opening the rest; their rules catch up
 	}
 	if due.newEvaluatorsDue++; due.newEvaluatorsDue > portionSize {
 		return false
