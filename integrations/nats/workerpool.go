@@ -99,10 +99,8 @@ func (p *keyedWorkerPool) pullMessages(ctx, workCtx context.Context, onMessage f
 	if err != nil {
 		return err
 	}
-	// A limit in bytes alone would prefetch thousands of small messages. Nothing extends their deadlines, so in a flood
-	// they would be delivered twice. The client would also allocate room for a million.
 	messages, err := consumer.Messages(
-		jetstream.PullMaxMessagesWithBytesLimit(maxMessagesInMemory, max(maxPrefetchedBytes, 2*p.natsMaxPayloadBytes)), // a larger one would block the rest
+		jetstream.PullMaxBytes(max(maxPrefetchedBytes, 2*p.natsMaxPayloadBytes)), // a larger one would block the rest
 		jetstream.PullExpiry(pullExpiry), jetstream.PullHeartbeat(pullHeartbeat))
 	if err != nil {
 		return err
