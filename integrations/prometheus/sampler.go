@@ -87,7 +87,7 @@ func (s *Sampler) QueryRange(ctx context.Context, from, to time.Time, step time.
 
 // StreamResults implements loop.StreamingSampler.
 func (s *Sampler) StreamResults(ctx context.Context, stream loop.QueryStream) {
-	if stream.Step == 0 && len(stream.Queries) >= minQueriesForShortcuts {
+	if areShortcutsWorthTrying(stream) {
 		s.tryShortcutsThenFullQueries(ctx, stream)
 		return
 	}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"slices"
 	"sync"
 	"time"
 
@@ -15,6 +16,8 @@ import (
 const (
 	// minQueriesForShortcuts is about a dozen watches. With fewer, a second request costs more than shortcuts save.
 	minQueriesForShortcuts = 250
+	// maxInstantsForShortcuts covers catching up after missed ticks. In a longer range, some series usually begins or ends.
+	maxInstantsForShortcuts = 20
 	// fullQueryWait is how long a query whose shortcut failed waits for others to be merged with.
 	fullQueryWait = time.Second
 )
@@ -25,13 +28,17 @@ type templateChooser func(rules.Query) string
 func fullTemplate(q rules.Query) string     { return q.PromQLTemplate }
 func cheapestTemplate(q rules.Query) string { return cmp.Or(q.ShortcutTemplate, q.PromQLTemplate) }
 
+func areShortcutsWorthTrying(s loop.QueryStream) bool {
+	return len(s.Queries) >= minQueriesForShortcuts && (s.Step == 0 || s.To.Sub(s.From) < maxInstantsForShortcuts*s.Step)
+}
+
 // tryShortcutsThenFullQueries sends a query in full only if its shortcut has no valid result. That doesn't wait for
 // the other shortcuts, because one of them may be slow.
 func (s *Sampler) tryShortcutsThenFullQueries(ctx context.Context, stream loop.QueryStream) {
 	retries := &fullQueries{sampler: s, stream: stream}
 	shortcuts := stream
 	shortcuts.Deliver = func(i int, results []rules.QueryResult) {
-		if stream.Queries[i].ShortcutTemplate != "" && needsFullQuery(results[0]) {
+		if stream.Queries[i].ShortcutTemplate != "" && slices.ContainsFunc(results, needsFullQuery) {
 			retries.add(ctx, i)
 			return
 		}
@@ -79,7 +86,7 @@ func (f *fullQueries) sendWaiting(ctx context.Context) {
 	}
 	defer f.undelivered.Add(-len(indexes))
 
-	part := loop.QueryStream{From: f.stream.From, Deliver: func(i int, results []rules.QueryResult) { f.stream.Deliver(indexes[i], results) }}
+	part := loop.QueryStream{From: f.stream.From, To: f.stream.To, Step: f.stream.Step, Deliver: func(i int, results []rules.QueryResult) { f.stream.Deliver(indexes[i], results) }}
 	for _, i := range indexes {
 		part.Queries = append(part.Queries, f.stream.Queries[i])
 	}

@@ -42,6 +42,13 @@ func TestShortcutsOfRulesChangeNoResult(t *testing.T) {
 				}
 			}
 		}
+		from := dataStart.Add(5 * time.Minute) // calm, and then the relabelling
+		want := p.wide.QueryRange(t.Context(), from, from.Add(time.Minute), time.Minute, full)
+		for i, got := range p.wide.QueryRange(t.Context(), from, from.Add(time.Minute), time.Minute, queries) {
+			if !slices.EqualFunc(got, want[i], func(a, b rules.QueryResult) bool { return formatResult(a) == formatResult(b) }) {
+				t.Fatalf("%s, catching up: %s\nhas %v instead of %v", name, queries[i].ShortcutTemplate, got, want[i])
+			}
+		}
 	}
 }
 
