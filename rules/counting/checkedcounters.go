@@ -14,22 +14,21 @@ import (
 // EventCounters count bad events and all events, and notice when the metrics can't be counted that way. A
 // wrong label would otherwise look like a service without errors.
 type EventCounters struct {
-	Scope          promql.SeriesScope
-	PrometheusName string
-	BadSelector    *promql.Selector // the option errors
-	TotalSelector  *promql.Selector // the option requests
+	Scope         promql.SeriesScope
+	BadSelector   *promql.Selector // the option errors
+	TotalSelector *promql.Selector // the option requests
 }
 
-// BuildQueries returns the queries for bad events, all events, and examples of all events. The examples replace
+// BuildExprs returns the queries for bad events, all events, and examples of all events. The examples replace
 // the number of series that the baseline asks for, so that checks need no query of their own. The count
 // of all events has no check in it, so that other rules share it.
-func (c EventCounters) BuildQueries(arm promql.ComparisonArm, step rules.Duration) []rules.Query {
+func (c EventCounters) BuildExprs(arm promql.ComparisonArm, step rules.Duration) []promql.Expr {
 	bad, total := c.Scope.SeriesOfArm(c.BadSelector, arm), c.Scope.SeriesOfArm(c.TotalSelector, arm)
 	presence := promql.Expr{Template: total.SeriesCountExpr()}
 	if !arm.SelectsAllVersions {
 		presence = c.Scope.WithNegativeResets(promql.Expr{Template: total.ExampleSeriesExpr(c.exampleGroupingLabels())}, c.TotalSelector, arm)
 	}
-	return c.Scope.BuildQueries(c.PrometheusName, arm.Deployment, bad.SummedIncrease(step), total.SummedIncrease(step), presence)
+	return []promql.Expr{bad.SummedIncrease(step), total.SummedIncrease(step), presence}
 }
 
 // httpStatusLabels are where well-known instrumentations keep the HTTP status.
@@ -59,7 +58,7 @@ var recordedRateNamePattern = regexp.MustCompile(`:(\w+_)?(i?rate|increase)(_?\d
 // IsRecordedRateName reports whether a metric is named like a recorded rate.
 func IsRecordedRateName(metric string) bool { return recordedRateNamePattern.MatchString(metric) }
 
-// CheckMetrics returns a *rules.QueryError (QueryWrongMetric) if the results of BuildQueries show that the plan
+// CheckMetrics returns a *rules.QueryError (QueryWrongMetric) if the results of BuildExprs show that the plan
 // selects the wrong series.
 func (c EventCounters) CheckMetrics(got []rules.QueryResult) error {
 	for _, metric := range []string{c.TotalSelector.MetricName(), c.BadSelector.MetricName()} {

@@ -12,9 +12,9 @@ import (
 
 // restartRuleBuilder counts restarts, and for how many seconds the pods were running.
 type restartRuleBuilder struct {
-	seriesScope      promql.SeriesScope
-	prometheusName   string
-	restartsSelector *promql.Selector
+	seriesScope                       promql.SeriesScope
+	restartsSelector                  *promql.Selector
+	buildRestartsAndPodSecondsQueries promql.ArmQueryBuilder
 }
 
 const (
@@ -24,9 +24,11 @@ const (
 	minHistoryPodSeconds          = 3600
 )
 
-func (c restartRuleBuilder) buildRestartsAndPodSecondsQueries(arm promql.ComparisonArm, step rules.Duration) []rules.Query {
-	restarts := c.seriesScope.SeriesOfArm(c.restartsSelector, arm)
-	return c.seriesScope.BuildQueries(c.prometheusName, arm.Deployment, restarts.SummedIncrease(step), promql.Expr{Template: restarts.SeriesCountTimesIntervalExpr(step)})
+func newRestartRuleBuilder(scope promql.SeriesScope, prometheusName string, selector *promql.Selector) restartRuleBuilder {
+	return restartRuleBuilder{scope, selector, scope.NewArmQueryBuilder(prometheusName, func(arm promql.ComparisonArm, step rules.Duration) []promql.Expr {
+		restarts := scope.SeriesOfArm(selector, arm)
+		return []promql.Expr{restarts.SummedIncrease(step), {Template: restarts.SeriesCountTimesIntervalExpr(step)}}
+	})}
 }
 
 func readRestartsAndPodSeconds(got []rules.QueryResult) (threshold.Observation, error) {

@@ -54,7 +54,7 @@ func (o *Options) BuildRule(setting rules.RuleSettings) (rules.Rule, error) {
 	if err := errors.Join(err, errScope); err != nil {
 		return nil, err
 	}
-	counter := restartRuleBuilder{seriesScope: scope, prometheusName: setting.PrometheusName, restartsSelector: selector}
+	counter := newRestartRuleBuilder(scope, setting.PrometheusName, selector)
 	limited := !o.MaxRestarts.IsZero()
 	switch {
 	case setting.EvaluationMethod == "threshold" && !limited:

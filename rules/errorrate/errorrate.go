@@ -49,11 +49,11 @@ func (o *Options) BuildRule(setting rules.RuleSettings) (rules.Rule, error) {
 		return nil, err
 	}
 	counters := compare.CounterPair{Scope: scope, PrometheusName: setting.PrometheusName, Part: bad, Whole: all}
-	checked := counting.EventCounters{Scope: scope, PrometheusName: setting.PrometheusName, BadSelector: bad, TotalSelector: all}
+	checked := counting.EventCounters{Scope: scope, BadSelector: bad, TotalSelector: all}
 	return compare.NewTestOrLimitRule(compare.TestOrLimitConfig{
 		Config: compare.Config{
 			Settings: setting, CountedEventsNoun: "errors", TotalEventsNoun: "requests", SymptomVerb: "fail", Limit: compare.OptionalLimit(o.MaxErrorRatio),
-			Scope: scope, Selectors: counters.Selectors(), BuildQueries: checked.BuildQueries, ReadResults: newCheckedReader(checked),
+			Scope: scope, Selectors: counters.Selectors(), BuildQueries: scope.NewArmQueryBuilder(setting.PrometheusName, checked.BuildExprs), ReadResults: newCheckedReader(checked),
 			ReadLoadTestCounts: newLoadTestCountsFunc(setting.LoadTestSummary),
 			NewInstanceLocator: counters.NewInstanceLocator,
 		},

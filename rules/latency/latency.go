@@ -119,16 +119,18 @@ func (o *Options) BuildRule(setting rules.RuleSettings) (rules.Rule, error) {
 
 // newQueryBuilder returns the queries whose results parseSlowAndTotalRequests reads. The limit is in the histogram's unit.
 // It is 0 if it is the quantile of the last day: then, native histograms can't be used.
-func newQueryBuilder(scope promql.SeriesScope, selector *promql.Selector, source string, limit float64) func(promql.ComparisonArm, rules.Duration) []rules.Query {
-	return func(arm promql.ComparisonArm, step rules.Duration) []rules.Query {
+func newQueryBuilder(scope promql.SeriesScope, selector *promql.Selector, source string, limit float64) promql.ArmQueryBuilder {
+	return scope.NewArmQueryBuilder(source, func(arm promql.ComparisonArm, step rules.Duration) []promql.Expr {
 		h := scope.HistogramOfArm(selector, arm)
 		buckets := h.SummedBucketIncrease(step)
 		if !arm.SelectsAllVersions {
 			buckets = scope.WithNegativeResets(buckets, selector.WithMetricName(selector.MetricName()+"_count"), arm)
 		}
-		return scope.BuildQueries(source, arm.Deployment, buckets, promql.Expr{Template: h.SeriesPerBucketExpr()}, h.SkippedUnlessNative(h.SummedNativeIncreaseExpr(step)),
-			h.SkippedUnlessNative(h.SummedNativeWithinLimitIncreaseExpr(limit, step)), h.SkippedUnlessNative(h.NativeSeriesCountExpr()))
-	}
+		return []promql.Expr{
+			buckets, {Template: h.SeriesPerBucketExpr()}, h.SkippedUnlessNative(h.SummedNativeIncreaseExpr(step)),
+			h.SkippedUnlessNative(h.SummedNativeWithinLimitIncreaseExpr(limit, step)), h.SkippedUnlessNative(h.NativeSeriesCountExpr()),
+		}
+	})
 }
 
 // newLimitFinderForLastDay uses the service's quantile of the last day as the limit.

@@ -32,8 +32,12 @@ func (s Series) IncreaseByLabelExpr(label string, span rules.Duration) string {
 
 // AnyIncreaseExpr has a result only if a series increased during the span. That includes series that have ended since.
 func (s Series) AnyIncreaseExpr(span rules.Duration) string {
-	estimated := s.eventCountExpr(fmt.Sprintf("increase(%s[%s])", s.selector, span))
-	return fmt.Sprintf("%s > 0 or sum(%s%s) > 0", s.SummedIncreaseExpr(span), estimated, s.versionFilterSetOperators)
+	return fmt.Sprintf("%s or %s > 0", s.AnyEstimatedIncreaseExpr(span), s.SummedIncreaseExpr(span))
+}
+
+// AnyEstimatedIncreaseExpr is the cheap part of AnyIncreaseExpr. It misses the first value of a series.
+func (s Series) AnyEstimatedIncreaseExpr(span rules.Duration) string {
+	return fmt.Sprintf("sum(%s%s) > 0", s.eventCountExpr(fmt.Sprintf("increase(%s[%s])", s.selector, span)), s.versionFilterSetOperators)
 }
 
 // HistogramCountsExpr applies buildExpr to the counters of a histogram's observations, native or else classic.

@@ -56,13 +56,17 @@ func NewTrafficCheck(plan rules.Plan, d rules.Deployment, rolloutFinishedAt, at 
 	window := max(roundToSeconds(delay*2/3), 2*plan.EvaluationInterval)
 	sinceRollout := max(roundToSeconds(at.Sub(rolloutFinishedAt)-delay/3), window)
 	all, versionLabel := scope.SeriesOfAllVersions(requests)
-	own := count(scope.SeriesOfDeployment(requests, d), func(s promql.Series) string { return s.AnyIncreaseExpr(sinceRollout) })
+	version := scope.SeriesOfDeployment(requests, d)
+	own := promql.Expr{
+		Template: count(version, func(s promql.Series) string { return s.AnyIncreaseExpr(sinceRollout) }),
+		Shortcut: count(version, func(s promql.Series) string { return s.AnyEstimatedIncreaseExpr(sinceRollout) }) + " or vector(+Inf)",
+	}
 	recent := count(all, func(s promql.Series) string { return s.IncreaseByLabelExpr(versionLabel, window) + " > 0" })
 	total := count(all, func(s promql.Series) string { return s.SummedIncreaseExpr(window) + " > 0" })
 	usual := fmt.Sprintf("quantile_over_time(0.25, (%s or vector(0))[%s:%s] offset %s) >= %d",
 		total, usualTrafficWindows*window, window, roundToSeconds(at.Sub(d.OccurredAt)), minUsualRequests)
 	queries := slices.Concat(
-		scope.BuildQueriesFromTemplates(plan.PrometheusName, d, own),
+		scope.BuildQueries(plan.PrometheusName, d, own),
 		scope.BuildQueriesFromTemplates(plan.PrometheusName, promql.WholeServiceArm(d).Deployment, recent, usual))
 	return TrafficCheck{Queries: queries, versionLabel: versionLabel}, true
 }
