@@ -17,7 +17,7 @@ const maxEntriesPerInput = 100
 // Thousands of watches that opened together would all journal their verdicts at one tick, and each entry waits for
 // the disk. No decision depends on these entries, so those beyond the limit are written at a later tick.
 const (
-	maxVerdictsEntriesPerSecond = 50
+	maxVerdictsEntriesPerSecond = 20
 	maxVerdictsEntriesAtOnce    = 750
 )
 

@@ -31,7 +31,7 @@ func findFreeAddress(ctx context.Context) (string, error) {
 }
 
 // startProcess writes the files, starts the program in the folder, and waits until the metric is above zero.
-func startProcess(ctx context.Context, folder, address string, files map[string]string, readyMetric, program string, args ...string) (*process, error) {
+func startProcess(ctx context.Context, folder, address string, files map[string]string, env []string, readyMetric, program string, args ...string) (*process, error) {
 	logName := filepath.Join("logs", filepath.Base(program)+".log") // beside its file, every line would make the daemon look for changes
 	files[logName] = ""
 	for name, text := range files {
@@ -47,7 +47,7 @@ func startProcess(ctx context.Context, folder, address string, files map[string]
 	defer log.Close() //nolint:errcheck // only the process writes
 	ctx, kill := context.WithCancel(ctx)
 	command := exec.CommandContext(ctx, program, args...)
-	command.Dir, command.Stdout, command.Stderr = folder, log, log
+	command.Dir, command.Env, command.Stdout, command.Stderr = folder, append(os.Environ(), env...), log, log
 	command.Cancel, command.WaitDelay = func() error { return command.Process.Signal(os.Interrupt) }, 15*time.Second
 	if err := command.Start(); err != nil {
 		kill()
@@ -112,7 +112,8 @@ func startPrometheus(ctx context.Context, folder string, s *services) (*process,
 	for target := range targetCount {
 		config += fmt.Sprintf("  - {targets: [%q], labels: {__metrics_path__: /metrics/%d, instance: target-%[2]d}}\n", s.server.Listener.Addr(), target)
 	}
-	return startProcess(ctx, folder, address, map[string]string{"prometheus.yml": config}, "prometheus_tsdb_head_series ",
+	// By default, collecting garbage takes a third of Prometheus' CPU, and it shares the cores with the daemon.
+	return startProcess(ctx, folder, address, map[string]string{"prometheus.yml": config}, []string{"GOGC=400"}, "prometheus_tsdb_head_series ",
 		"prometheus", "--config.file=prometheus.yml", "--storage.tsdb.path=tsdb", "--web.listen-address="+address)
 }
 
@@ -133,5 +134,5 @@ func (r *run) startDaemon(ctx context.Context, folder, plan string, planCount in
 	for i := range planCount {
 		files["plans/"+serviceName(i)+".toml"] = strings.NewReplacer("<service>", serviceName(i), "<judge>", judge).Replace(plan)
 	}
-	return startProcess(ctx, folder, address, files, "bakewatch_active ", program, "run", "--config", "bakewatch.toml")
+	return startProcess(ctx, folder, address, files, nil, "bakewatch_active ", program, "run", "--config", "bakewatch.toml")
 }
