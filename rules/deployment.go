@@ -79,9 +79,16 @@ type Deployment struct {
 	StoppedReason string `json:"-"`
 
 	// These are only for reports.
-	PlannedAt   time.Time `json:"planned_at,omitzero"`   // when the version should go live
-	CommittedAt time.Time `json:"committed_at,omitzero"` // when the change was committed
-	KnownIssues []string  `json:"known_issues,omitempty"`
+	PlannedAt    time.Time `json:"planned_at,omitzero"`   // when the version should go live
+	CommittedAt  time.Time `json:"committed_at,omitzero"` // when the change was committed
+	KnownIssues  []string  `json:"known_issues,omitempty"`
+	Goal         string    `json:"goal,omitempty"`
+	ReleaseOwner string    `json:"owner,omitempty"`
+	Risks        []string  `json:"risks,omitempty"`
+	Changes      []string  `json:"changes,omitempty"`
+	// InstructionsByAudience has the keys "internal" and "users".
+	InstructionsByAudience map[string]string `json:"instructions,omitempty"`
+	Evidence               []TestResult      `json:"evidence,omitempty"`
 
 	// EventSource names who published the event (a CloudEvent's source, or a subject).
 	EventSource string `json:"source,omitempty"`

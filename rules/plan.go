@@ -66,6 +66,8 @@ type Plan struct {
 	// HasOwnRollbackBudget means that the plan sets its budget, and not the daemon's file.
 	HasOwnRollbackBudget bool                 `json:"own_budget,omitempty"`
 	NotificationChannels NotificationChannels `json:"notify"`
+	// Ready is nil if the plan has only the defaults.
+	Ready *ReadySpec `json:"ready,omitempty"`
 }
 
 // FindRule returns the rule with this name.

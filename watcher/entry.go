@@ -90,6 +90,8 @@ type Entry struct {
 	ServiceRecovered     bool                    `json:"ok,omitempty"`         // verified: the target is live and healthy
 	Outcome              WatchOutcome            `json:"outcome,omitempty"`    // closed; opened: of the superseded watch
 
+	Candidate *Candidate `json:"candidate,omitempty"` // opened: how the version was prepared
+
 	Order        *authority.Vote `json:"order,omitempty"`  // closed, noted: the person's order that led to it
 	ArmingChange *ArmingChange   `json:"arming,omitempty"` // noted, without a topic
 

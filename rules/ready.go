@@ -1,0 +1,81 @@
+package rules
+
+// ReadyCondition is one thing that `bakewatch ready` checks before a release.
+type ReadyCondition string
+
+// The conditions, by group.
+const (
+	ConditionRollbackTarget ReadyCondition = "target"   // way-back: a version that passed is known
+	ConditionArtifact       ReadyCondition = "artifact" // its artifact or revision still exists
+	ConditionExecutor       ReadyCondition = "executor"
+	ConditionReversible     ReadyCondition = "reversible" // or there is a contingency
+	ConditionNotQuarantined ReadyCondition = "quarantine" // this version wasn't rolled back before
+
+	ConditionValidPlan   ReadyCondition = "plan" // eyes
+	ConditionQueryData   ReadyCondition = "data"
+	ConditionHealthy     ReadyCondition = "health"
+	ConditionErrorBudget ReadyCondition = "error-budget"
+
+	ConditionOnCall   ReadyCondition = "on-call" // people
+	ConditionChannels ReadyCondition = "channels"
+
+	ConditionNoFreeze      ReadyCondition = "freeze" // time
+	ConditionReleaseWindow ReadyCondition = "window"
+	ConditionWorkingHours  ReadyCondition = "working-hours"
+
+	ConditionEvidence  ReadyCondition = "evidence"
+	ConditionApprovals ReadyCondition = "approvals"
+
+	ConditionReleaseNotes ReadyCondition = "notes" // documentation
+	ConditionKnownIssues  ReadyCondition = "known-issues"
+	ConditionStakeholders ReadyCondition = "stakeholders"
+)
+
+// ReadySpec is [ready] of a plan, with the defaults of its process applied.
+type ReadySpec struct {
+	// BlockingConditions make the answer no unless they are met. All others warn.
+	BlockingConditions []ReadyCondition `json:"block,omitempty"`
+	// Phases are passed in order. A plan that only lists evidence or approvals has one.
+	Phases []ReleasePhase `json:"phases,omitempty"`
+	// WindowCalendars and WorkingHoursCalendars are names in Plan.Calendars, of which one must be on; empty: any time.
+	WindowCalendars       []string `json:"window,omitempty"`
+	WorkingHoursCalendars []string `json:"working_hours,omitempty"`
+	// OverrideVotesByGroup is who can turn a no into a yes; empty: no one.
+	OverrideVotesByGroup map[string]int `json:"override,omitempty"`
+	// Stakeholders always hear of a rollback and of the recovery.
+	TellsStakeholdersBefore    bool `json:"tell_before,omitempty"`
+	TellsStakeholdersAtRelease bool `json:"tell_at_release,omitempty"`
+}
+
+// ReleasePhase is a gate on the way to a release. People are asked once its tests, and all earlier phases, have passed.
+type ReleasePhase struct {
+	Name                 string         `json:"name"`
+	RequiredTests        []TestKind     `json:"evidence,omitempty"`
+	RequiredVotesByGroup map[string]int `json:"approvals,omitempty"`
+}
+
+// ConditionState says whether a condition is met.
+type ConditionState string
+
+// The states. "Can't tell" never counts as yes.
+const (
+	ConditionMet     ConditionState = "yes"
+	ConditionNotMet  ConditionState = "no"
+	ConditionUnknown ConditionState = "cannot-tell"
+)
+
+// ConditionResult is one line of the answer.
+type ConditionResult struct {
+	Condition    ReadyCondition `json:"condition"`
+	State        ConditionState `json:"state"`
+	Text         string         `json:"text"`             // full sentences: what is so, and what to do
+	Blocks       bool           `json:"blocks,omitempty"` // it isn't met, and makes the answer no
+	IsOverridden bool           `json:"overridden,omitempty"`
+	PolicyName   string         `json:"policy,omitempty"` // that demands it
+}
+
+// Readiness answers whether a version may be deployed now.
+type Readiness struct {
+	IsReady    bool              `json:"ready"`
+	Conditions []ConditionResult `json:"conditions"`
+}

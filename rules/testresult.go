@@ -1,0 +1,29 @@
+package rules
+
+// TestKind is what was tested before a release.
+type TestKind string
+
+// The kinds of tests.
+const (
+	TestFunctional     TestKind = "functional"
+	TestPerformance    TestKind = "performance"
+	TestSecurity       TestKind = "security"
+	TestUserExperience TestKind = "user-experience"
+)
+
+// ValidValues lists the kinds as they are written in a plan.
+func (TestKind) ValidValues() []string {
+	return []string{string(TestFunctional), string(TestPerformance), string(TestSecurity), string(TestUserExperience)}
+}
+
+// TestResult is evidence about a version: the summary of one report. Every value comes from outside.
+type TestResult struct {
+	Kind TestKind `json:"kind"`
+	// Name tells results of one kind apart. A later result of the same kind and name replaces the earlier.
+	Name      string           `json:"name,omitempty"`
+	HasPassed bool             `json:"passed"`
+	Summary   string           `json:"summary,omitempty"` // such as "212 tests, 0 failed"
+	Link      string           `json:"link,omitempty"`
+	Digest    string           `json:"digest,omitempty"` // SHA-256 of the report
+	LoadTest  *LoadTestSummary `json:"load_test,omitempty"`
+}
