@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/prometheus/common/model"
 )
@@ -71,9 +72,24 @@ type PowerLimitPolicy struct {
 	// KnownEnvironments are all that the daemon's file names, if Environments is set.
 	KnownEnvironments []string `json:"known_environments,omitempty" toml:"-"`
 
-	MaxPower Power `json:"most" toml:"most" doc:"The most that plans may allow, or \"none\". Required."`
+	MaxPower Power `json:"most" toml:"most" doc:"The most that plans may allow, or \"none\". Required without ready."`
 	// MinVotesPerQuestionByGroup is added to what the plan requires.
 	MinVotesPerQuestionByGroup map[string]int `json:"needs,omitempty" toml:"needs" doc:"People whom every question needs. Without them, nothing is decided."`
+	// Ready is nil if the policy only limits rollbacks.
+	Ready *ReadyPolicy `json:"ready,omitempty" toml:"-"`
+}
+
+// AppliesTo reports whether all matchers of the policy match.
+func (p PowerLimitPolicy) AppliesTo(plan Plan, d Deployment, now time.Time) bool {
+	return isEmptyOrContains(p.Services, d.Service) &&
+		p.MatchesEnvironmentAndLabels(plan, d) &&
+		isEmptyOrContains(p.DeploymentStrategies, d.Strategy) &&
+		isEmptyOrContains(p.Tiers, plan.Tier) &&
+		plan.IsAnyCalendarActive(p.CalendarNames, now)
+}
+
+func isEmptyOrContains[E comparable](matcher []E, value E) bool {
+	return len(matcher) == 0 || slices.Contains(matcher, value)
 }
 
 // MatchesEnvironmentAndLabels takes a label from the plan or from the event. Neither can deny what the other says.

@@ -18,6 +18,8 @@ type Calendar struct {
 	HolidayTimeZone        string                      `json:"zone,omitempty"`     // IANA name; default UTC
 	// MaxPowerWhileActive limits every plan while the calendar is active.
 	MaxPowerWhileActive Power `json:"during"`
+	// IsReleaseFreeze means that no version is ready while the calendar is active.
+	IsReleaseFreeze bool `json:"freeze,omitempty"`
 }
 
 // IsActiveAt reports whether the calendar is active. An unknown time zone counts as UTC, but the
@@ -32,6 +34,14 @@ func (c Calendar) IsActiveAt(at time.Time) bool {
 	}
 	return slices.ContainsFunc(c.ActiveIntervals, func(i timeinterval.TimeInterval) bool { return i.ContainsTime(at.UTC()) }) ||
 		slices.ContainsFunc(c.AfterMidnightIntervals, func(i timeinterval.TimeInterval) bool { return isInAfterMidnightInterval(i, at, zone) })
+}
+
+// IsAnyCalendarActive reports whether one of the named calendars is active. Without names, any time will do.
+func (p Plan) IsAnyCalendarActive(names []string, at time.Time) bool {
+	return len(names) == 0 || slices.ContainsFunc(names, func(name string) bool {
+		calendar, isKnown := p.Calendars[name]
+		return isKnown && calendar.IsActiveAt(at)
+	})
 }
 
 // isInAfterMidnightInterval checks the time of day today, and everything else for the day before.

@@ -48,7 +48,7 @@ type Plan struct {
 	Rules           []RuleSpec        `json:"rules"`
 	Rollbacks       []RollbackSpec    `json:"rollbacks,omitempty"`
 	Authorities     []AuthorityClause `json:"authorities,omitempty"`
-	// PeopleByGroup has every group that Authorities and PowerLimitPolicies name. For a group with an
+	// PeopleByGroup has every group that Authorities, Ready and PowerLimitPolicies name. For a group with an
 	// on-call schedule, these are the people to ask if the schedule is unavailable.
 	PeopleByGroup map[string][]string `json:"groups,omitempty"`
 	// Bots are those of the daemon's file.
@@ -57,7 +57,7 @@ type Plan struct {
 	OnCallScheduleByGroup map[string]string `json:"schedules,omitempty"`
 	// PagingChannelsByGroup are by group.
 	PagingChannelsByGroup map[string][]string `json:"pages,omitempty"`
-	// Calendars are those that Authorities name, and those that limit power.
+	// Calendars are those that the plan or its policies name, those that limit power, and release freezes.
 	Calendars map[string]Calendar `json:"calendars,omitempty"`
 	// PowerLimitPolicies are those of the daemon's file that may match this plan.
 	PowerLimitPolicies []PowerLimitPolicy `json:"policies,omitempty"`

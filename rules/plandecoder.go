@@ -27,6 +27,7 @@ type PlanDecoder struct {
 	Calendars             sharedPlanPart[map[string]Calendar]  `json:"calendars"`
 	PowerLimitPolicies    sharedPlanPart[[]PowerLimitPolicy]   `json:"policies"`
 	NotificationChannels  sharedPlanPart[NotificationChannels] `json:"notify"`
+	Ready                 sharedPlanPart[*ReadySpec]           `json:"ready"`
 }
 
 // planFields takes the keys that PlanDecoder doesn't name.
@@ -42,6 +43,7 @@ func (d *PlanDecoder) Plan() *Plan {
 	p.Rules, p.Rollbacks, p.Authorities = slices.Clip(d.Rules.value), slices.Clip(d.Rollbacks.value), slices.Clip(d.Authorities.value)
 	p.PeopleByGroup, p.OnCallScheduleByGroup, p.PagingChannelsByGroup = d.PeopleByGroup.value, d.OnCallScheduleByGroup.value, d.PagingChannelsByGroup.value
 	p.Calendars, p.PowerLimitPolicies, p.NotificationChannels = d.Calendars.value, slices.Clip(d.PowerLimitPolicies.value), d.NotificationChannels.value
+	p.Ready = d.Ready.value
 	return &p
 }
 

@@ -17,6 +17,21 @@ func RaiseRequiredVotes(needs map[string]int, groups map[string][]string) map[st
 	return needs
 }
 
+// MaxRequiredVotes returns the larger number for each group. It changes neither map.
+func MaxRequiredVotes(needs, least map[string]int) map[string]int {
+	if len(least) == 0 {
+		return needs
+	}
+	both := maps.Clone(needs)
+	if both == nil {
+		both = map[string]int{}
+	}
+	for group, n := range least {
+		both[group] = max(both[group], n)
+	}
+	return both
+}
+
 // HasEnoughEligibleVoters reports whether enough people of each group may vote. Each person counts for one group
 // only.
 func HasEnoughEligibleVoters(needs map[string]int, groups map[string][]string, mayVote func(person string) bool) bool {

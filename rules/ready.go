@@ -32,9 +32,13 @@ const (
 )
 
 // ReadySpec is [ready] of a plan, with the defaults of its process applied.
+// For a deployment, use Plan.FindReadyRequirements, which adds the policies.
 type ReadySpec struct {
-	// BlockingConditions make the answer no unless they are met. All others warn.
+	ProcessName string `json:"process,omitempty"`
+	// BlockingConditions make the answer no unless they are met. All others warn, except DefaultBlockingConditions.
 	BlockingConditions []ReadyCondition `json:"block,omitempty"`
+	// WaivedConditions are those of DefaultBlockingConditions that only warn.
+	WaivedConditions []ReadyCondition `json:"warn,omitempty"`
 	// Phases are passed in order. A plan that only lists evidence or approvals has one.
 	Phases []ReleasePhase `json:"phases,omitempty"`
 	// WindowCalendars and WorkingHoursCalendars are names in Plan.Calendars, of which one must be on; empty: any time.
@@ -47,11 +51,18 @@ type ReadySpec struct {
 	TellsStakeholdersAtRelease bool `json:"tell_at_release,omitempty"`
 }
 
+// ReadyPolicy is what a [[policy]] demands before a release. It blocks on everything that it names.
+type ReadyPolicy struct {
+	ReadySpec
+	// ForbidsFailOpen means that no deployment may go ahead without an answer.
+	ForbidsFailOpen bool `json:"fail_closed,omitempty"`
+}
+
 // ReleasePhase is a gate on the way to a release. People are asked once its tests, and all earlier phases, have passed.
 type ReleasePhase struct {
-	Name                 string         `json:"name"`
-	RequiredTests        []TestKind     `json:"evidence,omitempty"`
-	RequiredVotesByGroup map[string]int `json:"approvals,omitempty"`
+	Name                 string         `json:"name" toml:"name" doc:"Such as \"test\". Required."`
+	RequiredTests        []TestKind     `json:"evidence,omitempty" toml:"evidence" doc:"Kinds of tests that must have passed."`
+	RequiredVotesByGroup map[string]int `json:"approvals,omitempty" toml:"approvals" doc:"How many people of each group must then approve."`
 }
 
 // ConditionState says whether a condition is met.

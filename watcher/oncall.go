@@ -44,9 +44,9 @@ func (r OnCallPeople) onCallOrPlanPeopleByGroup(p rules.Plan, barred []string) (
 	return groups, fallbackReasons
 }
 
-// maxVotesNeededFromGroup returns the most votes that any authority or policy of the plan wants from the group.
+// maxVotesNeededFromGroup returns the most votes that any authority, approval or policy of the plan wants from the group.
 func maxVotesNeededFromGroup(p rules.Plan, group string) int {
-	needed := 1
+	needed := max(1, p.MaxReadyVotesByGroup()[group])
 	for _, a := range p.Authorities {
 		needed = max(needed, a.RequiredVotesByGroup[group])
 		for _, e := range a.Escalations {

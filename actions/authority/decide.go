@@ -131,7 +131,7 @@ func (r *Ruling) resolveAuthorityAndRequiredVotes(c RulingInput, evaluation rule
 			return
 		}
 	}
-	r.MatchedAuthority.RequiredVotesByGroup = maxRequiredVotesByGroup(r.MatchedAuthority.RequiredVotesByGroup, required)
+	r.MatchedAuthority.RequiredVotesByGroup = rules.MaxRequiredVotes(r.MatchedAuthority.RequiredVotesByGroup, required)
 }
 
 // recordVotersOrLowerPower writes down who is asked. If no one may object, only votes can roll back,
@@ -184,20 +184,12 @@ func authorityMatchesExceptCause(c RulingInput, spec rules.RuleSpec, clause rule
 		isEmptyOrContains(clause.Tiers, c.Plan.Tier) &&
 		isEmptyOrContains(clause.RuleNames, spec.Name) &&
 		isEmptyOrContains(clause.DeployerNames, c.Deployment.DeployedBy) &&
-		matchesCalendarCondition(clause.CalendarNames, c) &&
+		c.Plan.IsAnyCalendarActive(clause.CalendarNames, c.Now) &&
 		doesPlanOrEventHaveLabels(clause.Labels, c.Plan.Labels, c.Deployment.Labels)
 }
 
 func isEmptyOrContains[T comparable](list []T, value T) bool {
 	return len(list) == 0 || slices.Contains(list, value)
-}
-
-// matchesCalendarCondition is true if no calendar is named.
-func matchesCalendarCondition(names []string, c RulingInput) bool {
-	return len(names) == 0 || slices.ContainsFunc(names, func(name string) bool {
-		calendar, isKnown := c.Plan.Calendars[name]
-		return isKnown && calendar.IsActiveAt(c.Now)
-	})
 }
 
 // doesPlanOrEventHaveLabels says whether the plan or the event has every wanted label. The plan's value wins,

@@ -24,7 +24,8 @@ func findCalendarPowerLimits(c RulingInput) (limits []PowerLimit) {
 // allows ask at most.
 func findPolicyPowerLimits(c RulingInput) (limits []PowerLimit) {
 	for i, p := range c.Plan.PowerLimitPolicies {
-		if !policyApplies(c, p) {
+		isOnlyForReleases := p.Ready != nil && p.MaxPower == rules.PowerAuto && len(p.MinVotesPerQuestionByGroup) == 0
+		if isOnlyForReleases || !policyApplies(c, p) {
 			continue
 		}
 		name := cmp.Or(p.Name, fmt.Sprint(i+1))
@@ -44,36 +45,17 @@ func findPolicyPowerLimits(c RulingInput) (limits []PowerLimit) {
 }
 
 func policyApplies(c RulingInput, p rules.PowerLimitPolicy) bool {
-	return isEmptyOrContains(p.Services, c.Deployment.Service) &&
-		p.MatchesEnvironmentAndLabels(c.Plan, c.Deployment) &&
-		isEmptyOrContains(p.DeploymentStrategies, c.Deployment.Strategy) &&
-		isEmptyOrContains(p.Tiers, c.Plan.Tier) &&
-		matchesCalendarCondition(p.CalendarNames, c)
+	return p.AppliesTo(c.Plan, c.Deployment, c.Now)
 }
 
 // policyRequiredVotesByGroup returns how many people of each group the applying policies require together.
 func policyRequiredVotesByGroup(c RulingInput) (needs map[string]int) {
 	for _, p := range c.Plan.PowerLimitPolicies {
 		if policyApplies(c, p) {
-			needs = maxRequiredVotesByGroup(needs, p.MinVotesPerQuestionByGroup)
+			needs = rules.MaxRequiredVotes(needs, p.MinVotesPerQuestionByGroup)
 		}
 	}
 	return needs
-}
-
-// maxRequiredVotesByGroup returns the larger number for each group. It changes neither map.
-func maxRequiredVotesByGroup(needs, least map[string]int) map[string]int {
-	if len(least) == 0 {
-		return needs
-	}
-	both := maps.Clone(needs)
-	if both == nil {
-		both = map[string]int{}
-	}
-	for group, n := range least {
-		both[group] = max(both[group], n)
-	}
-	return both
 }
 
 // withDefaultVotingSettings fills in how to ask if only a policy names people.

@@ -150,7 +150,7 @@ func (q Question) raiseRequiredVotesIfDeployerUnknown(needs map[string]int) map[
 // Any one of them is enough.
 func (q Question) AlternativeQuorums() (ways []map[string]int) {
 	for _, e := range q.MatchedAuthority.Escalations[:min(q.EscalationLevel, len(q.MatchedAuthority.Escalations))] {
-		ways = append(ways, q.raiseRequiredVotesIfDeployerUnknown(maxRequiredVotesByGroup(map[string]int{e.AddedGroup: max(1, e.RequiredVotes)}, q.PolicyRequiredVotesByGroup)))
+		ways = append(ways, q.raiseRequiredVotesIfDeployerUnknown(rules.MaxRequiredVotes(map[string]int{e.AddedGroup: max(1, e.RequiredVotes)}, q.PolicyRequiredVotesByGroup)))
 	}
 	return ways
 }
