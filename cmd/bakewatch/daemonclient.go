@@ -11,6 +11,7 @@ import (
 
 	"github.com/bakewatch/bakewatch/integrations/nats"
 	"github.com/bakewatch/bakewatch/integrations/nats/signing"
+	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
 )
 
@@ -19,6 +20,8 @@ type daemonClient struct {
 	desk                             watcher.Desk
 	deadLetters                      deadLetterClient
 	publishEvent                     publishEventFunc
+	askReady                         func(context.Context, rules.Deployment) (watcher.ReadyAnswer, error)
+	reportEvidence                   func(context.Context, rules.Deployment) (watcher.EvidenceReceipt, error)
 	followJournalSince               followJournalSinceFunc
 	readAndVerifyJournal             readAndVerifyJournalFunc
 	fetchClientSignatureRequirements func(context.Context) (nats.ClientSignatureRequirements, error)

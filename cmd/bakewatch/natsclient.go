@@ -11,6 +11,7 @@ import (
 
 	"github.com/bakewatch/bakewatch/integrations/nats"
 	"github.com/bakewatch/bakewatch/integrations/nats/signing"
+	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
 )
 
@@ -36,6 +37,12 @@ func connectToDaemon(ctx context.Context, to connectionOptions) (*daemonClient, 
 		readAndVerifyJournal: newReadAndVerifyJournalFunc(conn),
 		fetchClientSignatureRequirements: func(ctx context.Context) (nats.ClientSignatureRequirements, error) {
 			return nats.FetchClientSignatureRequirements(ctx, conn.RawConn())
+		},
+		askReady: func(ctx context.Context, d rules.Deployment) (watcher.ReadyAnswer, error) {
+			return conn.AskReady(ctx, to.signingKey, d)
+		},
+		reportEvidence: func(ctx context.Context, d rules.Deployment) (watcher.EvidenceReceipt, error) {
+			return conn.ReportEvidence(ctx, to.signingKey, d)
 		},
 		close: func() { conn.RawConn().Close() },
 	}, nil

@@ -36,13 +36,13 @@ func (s *deskServer) authenticateIfSignedAndRejectReplay(ctx context.Context, re
 	if _, err := s.IdentifyPersonByProof(by); err != nil {
 		return authority.IdentityProof{}, fmt.Errorf("%w: %w", watcher.ErrRefused, err)
 	}
-	return by, s.storeRequestIDOrRejectReplay(ctx, signed)
+	return by, s.SeenSignatureStore.StoreRequestIDOrRejectReplay(ctx, signed)
 }
 
-// storeRequestIDOrRejectReplay refuses a request whose id was used before. Ids are stored as facts, so that a
+// StoreRequestIDOrRejectReplay refuses a request whose id was used before. Ids are stored as facts, so that a
 // restart doesn't forget them.
-func (s *deskServer) storeRequestIDOrRejectReplay(ctx context.Context, signed signing.VerifiedSignature) error {
-	err := s.SeenSignatureStore.PutExpiringMarkerIfAbsent(ctx, FactKindSeenSignature, signed.PublicKey+"."+signed.MessageID, replayProtectionTTL)
+func (f *FactStore) StoreRequestIDOrRejectReplay(ctx context.Context, signed signing.VerifiedSignature) error {
+	err := f.PutExpiringMarkerIfAbsent(ctx, FactKindSeenSignature, signed.PublicKey+"."+signed.MessageID, replayProtectionTTL)
 	if errors.Is(err, ErrFactExists) {
 		return newUnprovenSenderError(fmt.Errorf("%w: the id %s is not new", signing.ErrReplayed, signed.MessageID))
 	}

@@ -91,6 +91,7 @@ func (r rollbackArmingRequest) toArmingOrder(by authority.IdentityProof) watcher
 const (
 	errorCodeBadRequest   = "400"
 	errorCodeUnauthorized = "401"
+	errorCodeForbidden    = "403"
 	errorCodeNotFound     = "404"
 	errorCodeConflict     = "409"
 	errorCodeRefused      = "422"
@@ -104,6 +105,8 @@ var errorCodeMappings = []struct {
 	err   error
 	cause error // also wrapped by the client's error; may be nil
 }{
+	{errorCodeBadRequest, watcher.ErrInvalidRequest, nil},
+	{errorCodeForbidden, watcher.ErrSenderNotTrusted, watcher.ErrRefused},
 	{errorCodeUnauthorized, authority.ErrIdentityNotProven, watcher.ErrRefused},
 	{errorCodeNotFound, watcher.ErrNotFound, nil},
 	{errorCodeConflict, loop.ErrJournalConflict, nil},

@@ -165,7 +165,7 @@ func newWatchActionHandler(method func(context.Context, watcher.WatchRef, author
 	}
 }
 
-var errInvalidRequest = errors.New("invalid request")
+var errInvalidRequest = watcher.ErrInvalidRequest
 
 // requestHandler returns the reply as JSON.
 type requestHandler func(context.Context, micro.Request) ([]byte, error)
@@ -261,10 +261,7 @@ func (s *deskServer) handleAndRespond(req micro.Request, handle requestHandler) 
 
 func (s *deskServer) respondWithError(req micro.Request, err error) error {
 	code := errorCodeOf(err)
-	switch {
-	case errors.Is(err, errInvalidRequest):
-		code = errorCodeBadRequest
-	case code == errorCodeUnauthorized:
+	if code == errorCodeUnauthorized {
 		s.Log.Warn("request refused", slog.String("subject", req.Subject()), slog.Any("reason", err))
 		s.OnUnauthenticatedRequest(s.methodOf(req))
 	}

@@ -12,7 +12,7 @@ import (
 )
 
 var (
-	errInvalidRequest      = errors.New("invalid request")
+	errInvalidRequest      = watcher.ErrInvalidRequest
 	errRequestTooLarge     = errors.New("the request is too large")
 	errContentTypeNotJSON  = errors.New("the body must be JSON")
 	errPathNotFound        = errors.New("this path doesn't exist or doesn't support the method")
@@ -44,6 +44,7 @@ var problemsByError = []struct {
 		errNoLoginConfigured, http.StatusForbidden, "No login configured",
 		"In the daemon's file, set up passwords ([http] web_config_file with basic_auth_users, basic in [person.NAME]) or an OpenID provider ([http.oidc], oidc in [person.NAME]). On a machine that only operators can reach, you can set believe_local instead.",
 	},
+	{watcher.ErrSenderNotTrusted, http.StatusForbidden, "Sender not trusted", "Send the credentials with which you send this service's events."},
 	{authority.ErrIdentityNotProven, http.StatusForbidden, "Unknown person", "Add this identity to [person.NAME] in the daemon's file."},
 	{errCrossOrigin, http.StatusForbidden, "Request from another site", "Use a page of this server."},
 	{errInvalidLink, http.StatusNotFound, "Invalid link", "Open the complete link from the newest message."},
@@ -51,6 +52,7 @@ var problemsByError = []struct {
 	{watcher.ErrNotFound, http.StatusNotFound, "Not found", "See " + APIPathPrefix + "watches."},
 	{loop.ErrJournalConflict, http.StatusConflict, "Conflict", "Try again: something else changed at the same time."},
 	{errRequestTooLarge, http.StatusRequestEntityTooLarge, "Request too large", "Send at most 16 KiB."},
+	{ErrEventTooLarge, http.StatusRequestEntityTooLarge, "Request too large", "Send summaries of reports, as bakewatch evidence does."},
 	{errContentTypeNotJSON, http.StatusUnsupportedMediaType, "Not JSON", "Set Content-Type: application/json."},
 	{watcher.ErrRefused, http.StatusUnprocessableEntity, "Refused", "Check the current state of the watch."},
 	{loop.ErrNotActive, http.StatusServiceUnavailable, "Not the active replica", "Send the request to the active replica."},

@@ -1,0 +1,45 @@
+package events
+
+import (
+	"encoding/json"
+	"time"
+
+	"github.com/bakewatch/bakewatch/rules"
+)
+
+// ReadRequest reads a native event about a version that isn't deployed yet. It needs no ID, and its time and step are
+// dropped. The subject is that of the lane's events, or empty. The error is an *InvalidEventError.
+func (r Reader) ReadRequest(subject string, data []byte) (rules.Deployment, error) {
+	p, err := parsePayload(Message{Subject: subject, Data: data})
+	if err != nil {
+		return rules.Deployment{}, err
+	}
+	d, err := parseNativeEvent(newFieldReader(p.body), nameConstraint)
+	if err != nil {
+		return d, err
+	}
+	if err := completeAndCheckFromSubject(&d, subject); err != nil {
+		return d, err
+	}
+	if d.Environment == "" {
+		d.Environment = defaultEnvironment
+	}
+	d.EventID, d.Step, d.OccurredAt, d.FailureStatus = "unused", "", time.Time{}, ""
+	if err := checkRequiredFields(d, false); err != nil {
+		return d, err
+	}
+	d.EventID, d.UnknownFieldsByName = "", nil
+	e := Event{Deployment: d, OriginsByField: map[string]string{}}
+	err = r.resolveNames(&e)
+	return e.Deployment, err
+}
+
+// EncodeRequest returns the body that ReadRequest reads, or the error that it would return.
+func EncodeRequest(d rules.Deployment) ([]byte, error) {
+	d.EventID, d.Step, d.OccurredAt = "unused", "", time.Time{}
+	data, err := json.Marshal(d)
+	if err == nil {
+		_, err = Reader{}.ReadRequest("", data)
+	}
+	return data, err
+}

@@ -1,0 +1,118 @@
+package nats
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"log/slog"
+	"strings"
+	"time"
+
+	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nats.go/micro"
+
+	"github.com/bakewatch/bakewatch/integrations/nats/events"
+	"github.com/bakewatch/bakewatch/integrations/nats/signing"
+	"github.com/bakewatch/bakewatch/rules"
+	"github.com/bakewatch/bakewatch/watcher"
+)
+
+// These subjects end in <environment>.<service> like those of events, so that NATS can grant the same permissions.
+const (
+	readySubjectPrefix    = "bakewatch.ready."
+	evidenceSubjectPrefix = "bakewatch.evidence."
+	eventSubjectPrefix    = "deployments."
+)
+
+// maxConcurrentPreparations is for each subject prefix. Further requests wait in their own subscription.
+const maxConcurrentPreparations = 128
+
+// ErrOtherPartition is returned by a PreparationHandler that leaves the reply to another partition.
+var ErrOtherPartition = errors.New("another partition owns this service")
+
+// PreparationRequest is a `ready` or an `evidence` request. Its body has the format of a deployment event.
+type PreparationRequest struct {
+	signing.SignedContent
+	IsEvidence   bool
+	EventSubject string // of the same lane
+	Headers      map[string][]string
+}
+
+// PreparationHandler authenticates a request and returns the reply. It is called concurrently.
+type PreparationHandler func(context.Context, PreparationRequest) (reply any, err error)
+
+// StartPreparationServer serves bakewatch.ready.*.* and bakewatch.evidence.*.* until ctx ends. Unlike the desk, it
+// handles requests concurrently, because an answer may wait for other servers. Every partition receives each request.
+func (c *Conn) StartPreparationServer(ctx context.Context, handle PreparationHandler) error {
+	for _, prefix := range []string{readySubjectPrefix, evidenceSubjectPrefix} {
+		slots := make(chan struct{}, maxConcurrentPreparations)
+		subscription, err := c.nc.QueueSubscribe(prefix+"*.*", appendPartition(micro.DefaultQueueGroup, "-", c.cfg.Partition), func(msg *nats.Msg) {
+			slots <- struct{}{}
+			go func() {
+				defer func() { <-slots }()
+				c.respondToPreparation(ctx, handle, prefix, msg)
+			}()
+		})
+		if err != nil {
+			return fmt.Errorf("serve %s*.*: %w", prefix, err)
+		}
+		context.AfterFunc(ctx, func() { _ = subscription.Unsubscribe() })
+		// What waits longer than this is late anyway.
+		if err := subscription.SetPendingLimits(16*maxConcurrentPreparations, 16<<20); err != nil && ctx.Err() == nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (c *Conn) respondToPreparation(serving context.Context, handle PreparationHandler, prefix string, msg *nats.Msg) {
+	defer func() {
+		if p := recover(); p != nil {
+			c.log.Error("panic while handling request", slog.String("subject", msg.Subject), slog.Any("panic", p))
+		}
+	}()
+	ctx, cancel := context.WithTimeout(serving, deskRequestTimeout)
+	defer cancel()
+	reply, err := handle(ctx, PreparationRequest{
+		SignedContent: signing.SignedContent{Subject: msg.Subject, Body: msg.Data}, Headers: msg.Header,
+		IsEvidence: prefix == evidenceSubjectPrefix, EventSubject: eventSubjectPrefix + strings.TrimPrefix(msg.Subject, prefix),
+	})
+	response := nats.NewMsg(msg.Reply)
+	if err == nil {
+		response.Data, err = json.Marshal(reply)
+	}
+	switch {
+	case errors.Is(err, ErrOtherPartition), err != nil && serving.Err() != nil, msg.Reply == "":
+		return
+	case err != nil:
+		response.Header.Set(micro.ErrorCodeHeader, errorCodeOf(err))
+		response.Header.Set(micro.ErrorHeader, sanitizeAndTruncateHeaderValue(err.Error(), maxHeaderValueBytes))
+	}
+	if err := c.nc.PublishMsg(response); err != nil {
+		c.log.Warn("can't respond to request", slog.String("subject", msg.Subject), slog.Any("error", err))
+	}
+}
+
+// AskReady asks whether the version may be deployed now. The key may be nil.
+func (c *Conn) AskReady(ctx context.Context, key *signing.PrivateKey, d rules.Deployment) (watcher.ReadyAnswer, error) {
+	return sendPreparation[watcher.ReadyAnswer](ctx, c.nc, key, readySubjectPrefix, d)
+}
+
+// ReportEvidence records d.Evidence for the version. The key may be nil.
+func (c *Conn) ReportEvidence(ctx context.Context, key *signing.PrivateKey, d rules.Deployment) (watcher.EvidenceReceipt, error) {
+	return sendPreparation[watcher.EvidenceReceipt](ctx, c.nc, key, evidenceSubjectPrefix, d)
+}
+
+func sendPreparation[Reply any](ctx context.Context, nc *nats.Conn, key *signing.PrivateKey, prefix string, d rules.Deployment) (reply Reply, err error) {
+	msg := &nats.Msg{Subject: prefix + strings.TrimPrefix(events.SubjectFor(d), eventSubjectPrefix)}
+	if msg.Data, err = events.EncodeRequest(d); err != nil {
+		return reply, fmt.Errorf("%w: %w", watcher.ErrInvalidRequest, err)
+	}
+	if key != nil {
+		if msg.Header, err = key.Sign(signing.SignedContent{Subject: msg.Subject, Body: msg.Data}, time.Now()); err != nil {
+			return reply, err
+		}
+	}
+	return sendAndDecodeReply[Reply](ctx, nc, msg.Subject, msg)
+}

@@ -1,0 +1,29 @@
+package watcher
+
+import (
+	"errors"
+
+	"github.com/bakewatch/bakewatch/rules"
+)
+
+// Errors of requests about a candidate. They are wrapped with the reason.
+var (
+	ErrInvalidRequest   = errors.New("invalid request")
+	ErrSenderNotTrusted = errors.New("the sender may not announce this deployment")
+)
+
+// ReadyAnswer is the reply to a `ready` request.
+type ReadyAnswer struct {
+	rules.Readiness
+	Lane    rules.LaneID `json:"lane"`
+	Version string       `json:"version,omitempty"`
+	// NotRecordedReason says why the request changed nothing: no one was asked or told, and its evidence was ignored.
+	NotRecordedReason string `json:"not_recorded,omitempty"`
+}
+
+// EvidenceReceipt is the reply to an `evidence` request.
+type EvidenceReceipt struct {
+	Lane        rules.LaneID         `json:"lane"`
+	Version     string               `json:"version"`
+	TestResults []RecordedTestResult `json:"evidence"` // all that the version has now
+}
