@@ -1,12 +1,10 @@
 package configs
 
 import (
-	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"regexp"
-	"slices"
 	"strconv"
 
 	"github.com/bakewatch/bakewatch/rules"
@@ -40,23 +38,7 @@ func ParseLoadTestSummary(text []byte) (rules.LoadTestSummary, error) {
 	if err != nil {
 		return rules.LoadTestSummary{}, err
 	}
-	return summary, sortAndCheckLoadTestSummary(&summary)
-}
-
-// sortAndCheckLoadTestSummary sorts the quantiles and refuses impossible numbers.
-func sortAndCheckLoadTestSummary(s *rules.LoadTestSummary) error {
-	slices.SortFunc(s.LatencyQuantiles, func(a, b rules.LatencyQuantile) int {
-		return cmp.Or(cmp.Compare(a.Quantile, b.Quantile), cmp.Compare(a.Seconds, b.Seconds))
-	})
-	if !(s.RequestCount >= 1) || !(s.ErrorCount >= 0) || s.ErrorCount > s.RequestCount {
-		return fmt.Errorf("%v errors in %v requests are impossible", s.ErrorCount, s.RequestCount)
-	}
-	for i, q := range s.LatencyQuantiles {
-		if !(q.Seconds > 0) || i > 0 && q.Seconds < s.LatencyQuantiles[i-1].Seconds {
-			return fmt.Errorf("%vs are impossible for the %v quantile", q.Seconds, q.Quantile)
-		}
-	}
-	return nil
+	return summary, summary.SortAndCheck()
 }
 
 // jmeterSummary is the "Total" of a JMeter report. The percentiles are JMeter's defaults: 90, 95 and 99.

@@ -1,8 +1,14 @@
 package rules
 
+import (
+	"cmp"
+	"fmt"
+	"slices"
+)
+
 // LoadTestSummary holds the results of a load test before the deployment.
 type LoadTestSummary struct {
-	File         string  `json:"file"` // path as in the plan
+	File         string  `json:"file"` // path as in the plan; empty for evidence
 	RequestCount float64 `json:"requests"`
 	ErrorCount   float64 `json:"errors"`
 	// LatencyQuantiles are in ascending order.
@@ -13,6 +19,23 @@ type LoadTestSummary struct {
 type LatencyQuantile struct {
 	Quantile float64 `json:"quantile"` // such as 0.99
 	Seconds  float64 `json:"seconds"`
+}
+
+// SortAndCheck sorts the quantiles and refuses impossible numbers.
+func (s LoadTestSummary) SortAndCheck() error {
+	const maxRequests = 1e15
+	slices.SortFunc(s.LatencyQuantiles, func(a, b LatencyQuantile) int {
+		return cmp.Or(cmp.Compare(a.Quantile, b.Quantile), cmp.Compare(a.Seconds, b.Seconds))
+	})
+	if !(s.RequestCount >= 1) || s.RequestCount > maxRequests || !(s.ErrorCount >= 0) || s.ErrorCount > s.RequestCount {
+		return fmt.Errorf("%v errors in %v requests are impossible", s.ErrorCount, s.RequestCount)
+	}
+	for i, q := range s.LatencyQuantiles {
+		if !(q.Seconds > 0 && q.Quantile > 0 && q.Quantile < 1) || i > 0 && q.Seconds < s.LatencyQuantiles[i-1].Seconds {
+			return fmt.Errorf("%vs are impossible for the %v quantile", q.Seconds, q.Quantile)
+		}
+	}
+	return nil
 }
 
 // MaxShareSlowerThan returns an upper bound for the share of requests that took longer than the limit,

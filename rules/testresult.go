@@ -1,5 +1,7 @@
 package rules
 
+import "time"
+
 // TestKind is what was tested before a release.
 type TestKind string
 
@@ -20,10 +22,22 @@ func (TestKind) ValidValues() []string {
 type TestResult struct {
 	Kind TestKind `json:"kind"`
 	// Name tells results of one kind apart. A later result of the same kind and name replaces the earlier.
-	Name      string           `json:"name,omitempty"`
-	HasPassed bool             `json:"passed"`
-	Summary   string           `json:"summary,omitempty"` // such as "212 tests, 0 failed"
-	Link      string           `json:"link,omitempty"`
-	Digest    string           `json:"digest,omitempty"` // SHA-256 of the report
-	LoadTest  *LoadTestSummary `json:"load_test,omitempty"`
+	Name      string `json:"name,omitempty"`
+	HasPassed bool   `json:"passed"`
+	Summary   string `json:"summary,omitempty"` // such as "212 tests, 0 failed"
+	Link      string `json:"link,omitempty"`
+	Digest    string `json:"digest,omitempty"` // SHA-256 of the report
+	// IsRepeatable means that the tool writes the same bytes for every version with the same findings.
+	IsRepeatable bool             `json:"repeatable,omitempty"`
+	TestedAt     time.Time        `json:"tested_at,omitzero"` // as the report says
+	LoadTest     *LoadTestSummary `json:"load_test,omitempty"`
 }
+
+// MaxTestResultsPerEvent also limits a request.
+const MaxTestResultsPerEvent = 32
+
+// The keys of Deployment.InstructionsByAudience.
+const (
+	AudienceInternal = "internal"
+	AudienceUsers    = "users"
+)

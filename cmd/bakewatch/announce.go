@@ -5,6 +5,7 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -74,37 +75,59 @@ type announceOptions struct {
 	rules.Deployment
 	stepFlag, strategyFlag string
 	reversibleFlag         string
+
+	internalInstructions, userInstructions string
 }
 
 func (a *announceOptions) addFlags(cmd *cobra.Command) {
+	a.addReleaseFlags(cmd)
 	flags := cmd.Flags()
-	flags.StringVarP(&a.Service, "service", "s", "", "service (required)")
-	flags.StringVarP(&a.Version, "version", "v", "", "version that goes live; for --step rolled-back, the version that is live again (required)")
-	flags.StringVarP(&a.Environment, "environment", "e", "production", "environment")
+	flags.Lookup("version").Usage = "version that goes live; for --step rolled-back, the version that is live again (required)"
 	flags.StringVar(&a.EventID, "id", "", "ID of the event (default: random); events with the same ID, step and stage count once")
 	flags.StringVar(&a.stepFlag, "step", string(rules.DeploymentFinished), "what happened: "+rules.JoinOr(rules.AllDeploymentSteps()))
-	flags.StringVar(&a.strategyFlag, "strategy", string(rules.StrategyRolling), "how it is deployed: "+rules.JoinOr(rules.AllDeploymentStrategies()))
 	flags.StringVar(&a.StageName, "stage", "", "stage of the rollout, such as 25%")
-	flags.StringVar(&a.Slot, "slot", "", "slot of the new version, for blue-green")
+	flags.BoolVar(&a.ShouldWatchAgain, "retry", false, "watch the version again although it is already live")
+}
+
+// addVersionFlags adds the flags that name a lane and a version.
+func (a *announceOptions) addVersionFlags(cmd *cobra.Command) {
+	a.stepFlag = string(rules.DeploymentFinished)
+	flags := cmd.Flags()
+	flags.StringVarP(&a.Service, "service", "s", "", "service (required)")
+	flags.StringVarP(&a.Version, "version", "v", "", "version (required)")
+	flags.StringVarP(&a.Environment, "environment", "e", "production", "environment")
 	flags.StringVar(&a.FeatureFlag, "flag", "", "name of the feature flag, for feature-toggle")
+	for _, required := range []string{"service", "version"} {
+		_ = cmd.MarkFlagRequired(required) // fails only for an unknown flag
+	}
+}
+
+// addReleaseFlags adds the flags that name and describe a release. `announce` and `ready` share them.
+func (a *announceOptions) addReleaseFlags(cmd *cobra.Command) {
+	a.addVersionFlags(cmd)
+	flags := cmd.Flags()
+	flags.StringVar(&a.strategyFlag, "strategy", string(rules.StrategyRolling), "how it is deployed: "+rules.JoinOr(rules.AllDeploymentStrategies()))
+	flags.StringVar(&a.Slot, "slot", "", "slot of the new version, for blue-green")
 	flags.StringVar(&a.Cohort, "cohort", "", "users who have the flag on, for feature-toggle")
 	flags.StringVar(&a.PreviousVersion, "previous", "", "previous version, if Bakewatch doesn't know it")
 	flags.StringVar(&a.DeployedBy, "by", "", "who deploys; that person can't vote to keep it")
 	flags.StringSliceVar(&a.Authors, "author", nil, "who wrote the release; can be repeated, and can't vote keep either")
 	flags.StringVar(&a.Release, "release", "", "release that this deployment is part of; one vote can answer for all of it")
 	flags.StringVar(&a.reversibleFlag, "reversible", "", "true or false: whether it can be rolled back (default: what the plan says)")
-	flags.BoolVar(&a.ShouldWatchAgain, "retry", false, "watch the version again although it is already live")
 	flags.StringVar(&a.Commit, "commit", "", "commit")
 	flags.StringVar(&a.Artifact, "artifact", "", "artifact, such as a package URL")
 	flags.StringToStringVar(&a.Labels, "label", nil, "label as NAME=VALUE; can be repeated")
 	flags.StringToStringVar(&a.Links, "link", nil, "link as NAME=URL, shown in notifications; can be repeated")
-	flags.StringVar(&a.Notes, "notes", "", "free text")
+	flags.StringVar(&a.Notes, "notes", "", "release notes, as free text")
 	flags.TimeVar(&a.PlannedAt, "planned-at", time.Time{}, []string{time.RFC3339}, "when it should go live, such as 2026-11-23T10:00:00Z; for reports")
 	flags.TimeVar(&a.CommittedAt, "committed-at", time.Time{}, []string{time.RFC3339}, "when it was committed, as from git log -1 --format=%cI; for reports")
 	flags.StringArrayVar(&a.KnownIssues, "known-issue", nil, "what is known not to work; can be repeated")
-	for _, required := range []string{"service", "version"} {
-		_ = cmd.MarkFlagRequired(required) // fails only for an unknown flag
-	}
+	flags.StringVar(&a.Goal, "goal", "", "what the release should achieve")
+	flags.StringVar(&a.ReleaseOwner, "owner", "", "who is responsible for the release")
+	flags.StringArrayVar(&a.Risks, "risk", nil, "what could go wrong; can be repeated")
+	flags.StringArrayVar(&a.Changes, "change", nil, "what changed; can be repeated")
+	flags.StringVar(&a.internalInstructions, "internal-instructions", "", "what internal teams need to do")
+	flags.StringVar(&a.userInstructions, "user-instructions", "", "what users need to do")
 }
 
 // validateAndBuildDeployment returns the deployment that the flags describe, or an error for invalid
@@ -116,7 +139,11 @@ func (a *announceOptions) validateAndBuildDeployment(p *cliProgram) (rules.Deplo
 	if !slices.Contains(rules.AllDeploymentSteps(), d.Step) {
 		return d, newUsageError("unknown --step %q: use %s", a.stepFlag, rules.JoinOr(rules.AllDeploymentSteps()))
 	}
-	if !slices.Contains(rules.AllDeploymentStrategies(), d.Strategy) {
+	if a.internalInstructions != "" || a.userInstructions != "" {
+		d.InstructionsByAudience = map[string]string{rules.AudienceInternal: a.internalInstructions, rules.AudienceUsers: a.userInstructions}
+		maps.DeleteFunc(d.InstructionsByAudience, func(_, text string) bool { return text == "" })
+	}
+	if d.Strategy != "" && !slices.Contains(rules.AllDeploymentStrategies(), d.Strategy) {
 		return d, newUsageError("unknown --strategy %q: use %s", a.strategyFlag, rules.JoinOr(rules.AllDeploymentStrategies()))
 	}
 	if d.Strategy == rules.StrategyFeatureToggle && d.FeatureFlag == "" {

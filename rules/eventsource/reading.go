@@ -47,32 +47,38 @@ type Expressions struct {
 	Status string `toml:"status" doc:"CEL: the tool's word for the outcome, such as success, failed or pending. Default: the body's status, state and result, and the event's type."`
 	Fields string `toml:"fields" doc:"CEL: an object with any fields of the native event."`
 
-	ID          string `toml:"id" doc:"CEL: the event's ID. Default: a hash of the body and its time."`
-	Service     string `toml:"service" doc:"CEL: the service, or an alias. Default: the only name in services."`
-	Environment string `toml:"environment" doc:"CEL: the environment, or an alias. Default: the only name in environments, or production."`
-	Version     string `toml:"version" doc:"CEL: the version, image or commit."`
-	Step        string `toml:"step" doc:"CEL: started, stage, finished, rolled-back or cancelled. Default: what status says."`
-	Strategy    string `toml:"strategy" doc:"CEL: rolling, blue-green, canary or feature-toggle."`
-	Stage       string `toml:"stage" doc:"CEL: the stage that was reached."`
-	Slot        string `toml:"slot" doc:"CEL: the slot of a blue-green deployment."`
-	Flag        string `toml:"flag" doc:"CEL: the feature flag."`
-	Cohort      string `toml:"cohort" doc:"CEL: who gets the feature."`
-	Previous    string `toml:"previous" doc:"CEL: the version that was live before."`
-	At          string `toml:"at" doc:"CEL: the time, as RFC 3339 or in seconds or milliseconds since 1970. Default: when the event arrived."`
-	By          string `toml:"by" doc:"CEL: who deployed."`
-	Authors     string `toml:"authors" doc:"CEL: a list of who wrote the change."`
-	Release     string `toml:"release" doc:"CEL: the release that the deployment belongs to."`
-	Reversible  string `toml:"reversible" doc:"CEL: whether the deployment can be undone."`
-	Retry       string `toml:"retry" doc:"CEL: whether to watch the live version again."`
-	Commit      string `toml:"commit" doc:"CEL: the commit."`
-	Artifact    string `toml:"artifact" doc:"CEL: the image or package."`
-	Labels      string `toml:"labels" doc:"CEL: an object of labels."`
-	Links       string `toml:"links" doc:"CEL: an object of URLs."`
-	Notes       string `toml:"notes" doc:"CEL: text for people."`
-	Source      string `toml:"source" doc:"CEL: who sent the event."`
-	PlannedAt   string `toml:"planned_at" doc:"CEL: when the version should go live."`
-	CommittedAt string `toml:"committed_at" doc:"CEL: when the change was committed."`
-	KnownIssues string `toml:"known_issues" doc:"CEL: a list of known issues."`
+	ID           string `toml:"id" doc:"CEL: the event's ID. Default: a hash of the body and its time."`
+	Service      string `toml:"service" doc:"CEL: the service, or an alias. Default: the only name in services."`
+	Environment  string `toml:"environment" doc:"CEL: the environment, or an alias. Default: the only name in environments, or production."`
+	Version      string `toml:"version" doc:"CEL: the version, image or commit."`
+	Step         string `toml:"step" doc:"CEL: started, stage, finished, rolled-back or cancelled. Default: what status says."`
+	Strategy     string `toml:"strategy" doc:"CEL: rolling, blue-green, canary or feature-toggle."`
+	Stage        string `toml:"stage" doc:"CEL: the stage that was reached."`
+	Slot         string `toml:"slot" doc:"CEL: the slot of a blue-green deployment."`
+	Flag         string `toml:"flag" doc:"CEL: the feature flag."`
+	Cohort       string `toml:"cohort" doc:"CEL: who gets the feature."`
+	Previous     string `toml:"previous" doc:"CEL: the version that was live before."`
+	At           string `toml:"at" doc:"CEL: the time, as RFC 3339 or in seconds or milliseconds since 1970. Default: when the event arrived."`
+	By           string `toml:"by" doc:"CEL: who deployed."`
+	Authors      string `toml:"authors" doc:"CEL: a list of who wrote the change."`
+	Release      string `toml:"release" doc:"CEL: the release that the deployment belongs to."`
+	Reversible   string `toml:"reversible" doc:"CEL: whether the deployment can be undone."`
+	Retry        string `toml:"retry" doc:"CEL: whether to watch the live version again."`
+	Commit       string `toml:"commit" doc:"CEL: the commit."`
+	Artifact     string `toml:"artifact" doc:"CEL: the image or package."`
+	Labels       string `toml:"labels" doc:"CEL: an object of labels."`
+	Links        string `toml:"links" doc:"CEL: an object of URLs."`
+	Notes        string `toml:"notes" doc:"CEL: text for people."`
+	Source       string `toml:"source" doc:"CEL: who sent the event."`
+	PlannedAt    string `toml:"planned_at" doc:"CEL: when the version should go live."`
+	CommittedAt  string `toml:"committed_at" doc:"CEL: when the change was committed."`
+	KnownIssues  string `toml:"known_issues" doc:"CEL: a list of known issues."`
+	Goal         string `toml:"goal" doc:"CEL: what the release should achieve."`
+	Owner        string `toml:"owner" doc:"CEL: who is responsible for the release."`
+	Risks        string `toml:"risks" doc:"CEL: a list of risks."`
+	Changes      string `toml:"changes" doc:"CEL: a list of changes."`
+	Instructions string `toml:"instructions" doc:"CEL: an object with texts for internal and users."`
+	Evidence     string `toml:"evidence" doc:"CEL: a list of test results."`
 }
 
 // List returns the expressions that are set.

@@ -22,9 +22,9 @@ func resultTypeOf(key string) resultType {
 	switch key {
 	case "detect", "when", "reversible", "retry":
 		return resultType{"true or false", []types.Kind{types.BoolKind}, toJSON}
-	case "authors", "known_issues":
+	case "authors", "known_issues", "risks", "changes", "evidence":
 		return resultType{"a list", []types.Kind{types.ListKind}, toJSON}
-	case "fields", "labels", "links":
+	case "fields", "labels", "links", "instructions":
 		return resultType{"an object", []types.Kind{types.MapKind}, toJSON}
 	case "at", "planned_at", "committed_at":
 		return resultType{"a time", []types.Kind{types.StringKind, types.TimestampKind, types.IntKind, types.DoubleKind}, toRFC3339}

@@ -10,7 +10,7 @@ import (
 )
 
 // Encode returns the native event for a deployment and the subject to publish it to.
-// It fails with an *InvalidEventError if Reader.Read would, except that it doesn't check the time.
+// It fails with an *InvalidEventError if Reader.Read or CheckReleaseFields would, except that it doesn't check the time.
 func Encode(d rules.Deployment) (subject string, data []byte, err error) {
 	if err := checkRequiredFields(d, false); err != nil {
 		return "", nil, err
@@ -19,7 +19,12 @@ func Encode(d rules.Deployment) (subject string, data []byte, err error) {
 		return "", nil, err
 	}
 	subject = SubjectFor(d)
-	if _, err := (Reader{}).readWithoutTimeCheck(Message{Subject: subject, Data: data}); err != nil {
+	read, err := (Reader{}).readWithoutTimeCheck(Message{Subject: subject, Data: data})
+	if err != nil {
+		return "", nil, err
+	}
+	maps.DeleteFunc(read.Deployment.UnknownFieldsByName, func(key string, _ json.RawMessage) bool { return d.UnknownFieldsByName[key] != nil })
+	if err := CheckReleaseFields(read.Deployment); err != nil {
 		return "", nil, err
 	}
 	return subject, data, nil
@@ -37,7 +42,7 @@ func marshalWithUnknownFields(d rules.Deployment) ([]byte, error) {
 		return nil, fmt.Errorf("encode event: %w", err)
 	}
 	for _, key := range slices.Sorted(maps.Keys(extra)) {
-		if slices.Contains(nativeFieldNames, key) {
+		if slices.Contains(nativeFieldNames, key) || all[key] != nil {
 			return nil, newInvalidEventError(key, "", "can't be an unknown field, because it is a known one")
 		}
 		all[key] = extra[key]

@@ -15,6 +15,9 @@ const MaxUnknownFieldBytes = 32 << 10
 // droppedFieldCountKey is the field that says how many unknown fields were dropped.
 const droppedFieldCountKey = "(left out)"
 
+// tooLargeFieldJSON replaces an invalid field about the release that is too large to keep.
+const tooLargeFieldJSON = `"(too large)"`
+
 // dropLargestUnknownFields drops the largest fields until the rest fits into MaxUnknownFieldBytes.
 func dropLargestUnknownFields(extra map[string]json.RawMessage) map[string]json.RawMessage {
 	size := func(key string) int { return len(key) + len(extra[key]) }
@@ -29,6 +32,11 @@ func dropLargestUnknownFields(extra map[string]json.RawMessage) map[string]json.
 		kept := make(map[string]json.RawMessage, i+1)
 		for _, key := range keys[:i] {
 			kept[key] = extra[key]
+		}
+		for _, key := range keys[i:] {
+			if releaseFieldReaders[key] != nil { // CheckReleaseFields must still find it
+				kept[key] = json.RawMessage(tooLargeFieldJSON)
+			}
 		}
 		kept[droppedFieldCountKey] = json.RawMessage(fmt.Sprintf(`"unknown fields that are too large: %d"`, len(keys)-i))
 		return kept
