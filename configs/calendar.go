@@ -24,6 +24,7 @@ type calendarTOMLSection struct {
 	DatesActiveAllDay []string    `toml:"holidays" doc:"Days such as \"2026-12-25\". On these, the calendar is on all day, whatever the other keys say."`
 	TimeZone          string      `toml:"time_zone" doc:"Such as \"Europe/Berlin\". Default: UTC."`
 	MaxPower          rules.Power `toml:"during" doc:"The most that plans may allow while the calendar is on."`
+	IsReleaseFreeze   bool        `toml:"freeze" doc:"While the calendar is on, no version is ready for release. Rollbacks are limited only by during."`
 }
 
 func calendarSectionDefaults() calendarTOMLSection {
@@ -36,6 +37,9 @@ func (d *DaemonConfig) loadCalendarSections(root strict.Table) {
 		file := calendarSectionDefaults()
 		t.Decode(&file)
 		d.Calendars[name] = file.toCalendar(t)
+		if strings.Contains(strings.ToLower(name), "freeze") && !t.HasKey("freeze") {
+			t.AddWarning("", "despite its name, this calendar doesn't stop releases", "add freeze = true, or freeze = false if you mean that")
+		}
 	}
 }
 
@@ -50,7 +54,7 @@ func (f calendarTOMLSection) toCalendar(t strict.Table) rules.Calendar {
 	if f.MaxPower == rules.PowerNone {
 		t.AddError("during", "during must be "+strict.QuoteAndJoinWords(f.MaxPower.ValidValues()), "")
 	}
-	calendar := rules.Calendar{DatesActiveAllDay: f.parseHolidays(t), HolidayTimeZone: f.TimeZone, MaxPowerWhileActive: f.MaxPower}
+	calendar := rules.Calendar{DatesActiveAllDay: f.parseHolidays(t), HolidayTimeZone: f.TimeZone, MaxPowerWhileActive: f.MaxPower, IsReleaseFreeze: f.IsReleaseFreeze}
 	days := f.parseIntervalExceptHours(t)
 	if f.TimeZone != "" {
 		days.Location = loadTimeZone(t, f.TimeZone)

@@ -52,8 +52,6 @@ type DaemonConfig struct {
 	Calendars                   map[string]rules.Calendar         `toml:"-"`
 	PowerLimitPolicies          []rules.PowerLimitPolicy          `toml:"-"`
 
-	UnsupportedReadyKey unsupportedKeyMarker `toml:"ready" doc:"Conditions for a deployment."`
-
 	instrumentationPresets map[string]instrumentationPreset
 	planOverrides          []planOverride
 	templates              map[string]strict.Table

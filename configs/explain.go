@@ -39,6 +39,7 @@ func (c ComponentCatalog) ExplainPlanInParts(p rules.Plan) (parts PlanExplanatio
 	for _, r := range p.Rollbacks {
 		e.explainRollback(r)
 	}
+	e.explainReadiness(p)
 	e.explainNotifications(p.NotificationChannels)
 	e.explainBakeAndQueries(p)
 	e.explainSeriesSelection(p.SeriesSelection)

@@ -130,22 +130,26 @@ func explainPowerLimitPolicies(p rules.Plan) (lines []string) {
 		if policy.MaxPower == rules.PowerAuto {
 			continue
 		}
-		text := fmt.Sprintf("Policy %q", policy.Name)
-		if len(policy.KnownEnvironments) > 0 {
-			policy.Environments = append(slices.Clone(policy.Environments), "an unknown environment")
-		}
-		if conditions := describeAuthorityConditions(rules.AuthorityClause{
-			Environments: policy.Environments, DeploymentStrategies: policy.DeploymentStrategies, Tiers: policy.Tiers, Labels: policy.Labels, CalendarNames: policy.CalendarNames,
-		}); conditions != "" {
-			text += ", " + conditions
-		}
-		text += ": " + allowedActionTextByPower[policy.MaxPower]
+		text := describePolicyAndMatchers(policy) + ": " + allowedActionTextByPower[policy.MaxPower]
 		if len(policy.MinVotesPerQuestionByGroup) > 0 {
 			text += ", including " + rules.DescribeRequiredVotes(policy.MinVotesPerQuestionByGroup)
 		}
 		lines = append(lines, text+".")
 	}
 	return lines
+}
+
+func describePolicyAndMatchers(policy rules.PowerLimitPolicy) string {
+	text := fmt.Sprintf("Policy %q", policy.Name)
+	if len(policy.KnownEnvironments) > 0 {
+		policy.Environments = append(slices.Clone(policy.Environments), "an unknown environment")
+	}
+	if conditions := describeAuthorityConditions(rules.AuthorityClause{
+		Environments: policy.Environments, DeploymentStrategies: policy.DeploymentStrategies, Tiers: policy.Tiers, Labels: policy.Labels, CalendarNames: policy.CalendarNames,
+	}); conditions != "" {
+		text += ", " + conditions
+	}
+	return text
 }
 
 // explainVoterGroupMembers lists the people of each group and how they are paged.

@@ -22,9 +22,7 @@ func (l *planLoader) loadAuthorities() {
 		}
 		l.applyDefaultsAndCheckPowerKeys(t, &a)
 		l.checkNamedRulesExist(t, a.RuleNames)
-		if l.daemonConfig != nil {
-			l.daemonConfig.checkCalendarsExist(t, a.CalendarNames)
-		}
+		l.daemonConfig.checkCalendarsExist(t, "calendar", a.CalendarNames)
 		l.warnIfAuthorityCannotMatch(t, a)
 		l.resolvedPlan.Authorities = append(l.resolvedPlan.Authorities, a)
 	}
@@ -101,7 +99,7 @@ func (l *planLoader) applyDefaultsAndCheckVoteSettings(t strict.Table, a *rules.
 		l.daemonConfig.checkVetoGroups(t, a.RequiredVotesByGroup)
 		return
 	}
-	l.daemonConfig.checkRequiredVotes(t, a.RequiredVotesByGroup)
+	l.daemonConfig.checkRequiredVotes(t, "needs", a.RequiredVotesByGroup)
 	l.warnIfPolicyMakesQuorumUnreachable(t, a.RequiredVotesByGroup)
 	l.applyDefaultsAndCheckEscalations(t, a)
 }

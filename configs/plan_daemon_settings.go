@@ -8,7 +8,7 @@ import (
 )
 
 // copyDaemonSettingsToPlan copies what the plan needs from the daemon's file: the rollback budget,
-// policies that may apply, groups that are named, and calendars that are named or limit power.
+// policies that may apply, groups that are named, and calendars that are named, limit power or freeze releases.
 func (d *DaemonConfig) copyDaemonSettingsToPlan(p *rules.Plan) {
 	if !p.HasOwnRollbackBudget {
 		p.UnattendedRollbackBudget = d.UnattendedRollbackBudgets.PerLane
@@ -32,7 +32,7 @@ func (d *DaemonConfig) copyDaemonSettingsToPlan(p *rules.Plan) {
 	p.Calendars = nil
 	named := calendarsNamedByPlan(*p)
 	for name, calendar := range d.Calendars {
-		if calendar.MaxPowerWhileActive < rules.PowerAuto || slices.Contains(named, name) {
+		if calendar.MaxPowerWhileActive < rules.PowerAuto || calendar.IsReleaseFreeze || slices.Contains(named, name) {
 			setMapEntry(&p.Calendars, name, calendar)
 		}
 	}
@@ -62,6 +62,9 @@ func groupsNamedByPlan(p rules.Plan) []string {
 			named[group] = true
 		}
 	}
+	for group := range p.MaxReadyVotesByGroup() {
+		named[group] = true
+	}
 	return slices.Sorted(maps.Keys(named))
 }
 
@@ -73,6 +76,14 @@ func calendarsNamedByPlan(p rules.Plan) (named []string) {
 	for _, policy := range p.PowerLimitPolicies {
 		named = append(named, policy.CalendarNames...)
 	}
+	named = append(named, calendarsNamedByReadySpecs(p)...)
 	slices.Sort(named)
 	return slices.Compact(named)
+}
+
+func calendarsNamedByReadySpecs(p rules.Plan) (named []string) {
+	for _, s := range p.ListReadySpecs() {
+		named = slices.Concat(named, s.WindowCalendars, s.WorkingHoursCalendars)
+	}
+	return named
 }

@@ -14,11 +14,16 @@ import (
 func (d *DaemonConfig) loadPolicySections(root strict.Table) {
 	environments := slices.Concat(d.KnownEnvironments, d.PlanDefaults.CoveredEnvironments)
 	for i, t := range root.TableArray("policy") {
-		p := rules.PowerLimitPolicy{Name: strconv.Itoa(i + 1)}
-		t.Decode(&p)
+		section := policyTOMLSection{PowerLimitPolicy: rules.PowerLimitPolicy{Name: strconv.Itoa(i + 1)}}
+		if !t.HasKey("most") {
+			section.MaxPower = rules.PowerAuto
+		}
+		t.Decode(&section)
+		p := section.PowerLimitPolicy
 		if t.HasKey("name") {
 			t = t.WithSectionName(fmt.Sprintf("policy %q", strict.ShortenText(p.Name)))
 		}
+		p.Ready = d.loadPolicyReadySection(t, section.ReadySection)
 		d.checkPowerLimitPolicy(t, p)
 		d.warnIfPolicyIsWiderThanWritten(t, p)
 		d.PowerLimitPolicies = append(d.PowerLimitPolicies, p)
@@ -49,21 +54,24 @@ func (d *DaemonConfig) checkPowerLimitPolicy(t strict.Table, p rules.PowerLimitP
 			t.AddError(fmt.Sprintf("environments.%d", i), fmt.Sprintf("environments: %q is not among those at the top of this file", strict.ShortenText(name)), strict.DidYouMeanHint(name, d.KnownEnvironments))
 		}
 	}
-	d.checkCalendarsExist(t, p.CalendarNames)
+	d.checkCalendarsExist(t, "calendar", p.CalendarNames)
 	switch {
-	case !t.HasKey("most"):
+	case !t.HasKey("most") && (p.Ready == nil || t.HasKey("needs")):
 		t.AddError("most", "most is required", `set the most that plans may allow: "none", "notify", "ask", "veto" or "auto"`)
 	case len(p.MinVotesPerQuestionByGroup) > 0 && p.MaxPower != rules.PowerAsk:
 		t.AddError("most", fmt.Sprintf("needs has no meaning with most = %q", p.MaxPower), `set most = "ask", or remove needs`)
 	}
-	d.checkRequiredVotes(t, p.MinVotesPerQuestionByGroup)
+	d.checkRequiredVotes(t, "needs", p.MinVotesPerQuestionByGroup)
 }
 
-// checkCalendarsExist reports calendars that don't exist.
-func (d *DaemonConfig) checkCalendarsExist(t strict.Table, names []string) {
+// checkCalendarsExist reports calendars that don't exist. If d is nil, it checks nothing.
+func (d *DaemonConfig) checkCalendarsExist(t strict.Table, key string, names []string) {
+	if d == nil {
+		return
+	}
 	for i, name := range names {
 		if _, known := d.Calendars[name]; !known {
-			t.AddError(fmt.Sprintf("calendar.%d", i), fmt.Sprintf("calendar: there is no [calendar.%s] in the daemon's file", strict.ShortenText(name)),
+			t.AddError(fmt.Sprintf("%s.%d", key, i), fmt.Sprintf("%s: there is no [calendar.%s] in the daemon's file", key, strict.ShortenText(name)),
 				strict.DidYouMeanHint(name, slices.Sorted(maps.Keys(d.Calendars))))
 		}
 	}

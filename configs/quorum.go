@@ -21,18 +21,18 @@ func (d *DaemonConfig) groupMembersOrScheduleFallback(group string) []string {
 	return d.VoterGroups[d.VoterGroups[group].GroupIfNoneOnCall].People
 }
 
-// checkRequiredVotes checks needs. If d is nil, it only checks the numbers.
-func (d *DaemonConfig) checkRequiredVotes(t strict.Table, needs map[string]int) {
+// checkRequiredVotes checks the votes at a key such as needs. If d is nil, it only checks the numbers.
+func (d *DaemonConfig) checkRequiredVotes(t strict.Table, votesKey string, needs map[string]int) {
 	enough := d != nil && len(needs) > 0
 	for _, group := range slices.Sorted(maps.Keys(needs)) {
-		key, n := "needs."+group, needs[group]
+		key, n := votesKey+"."+group, needs[group]
 		if n < 1 {
-			t.AddError(key, fmt.Sprintf("needs.%s must be 1 or more, not %d", group, n), "")
+			t.AddError(key, fmt.Sprintf("%s must be 1 or more, not %d", key, n), "")
 		}
-		enough = d.checkGroupExistsAndSize(t, key, "needs", group, n) && n > 0 && enough
+		enough = d.checkGroupExistsAndSize(t, key, votesKey, group, n) && n > 0 && enough
 	}
 	if enough && !d.canReachQuorum(needs, treatEveryoneAsEligible) {
-		t.AddError("needs", "needs: more different people are needed than the groups have together", "lower the numbers, or add people to the groups")
+		t.AddError(votesKey, votesKey+": more different people are needed than the groups have together", "lower the numbers, or add people to the groups")
 	}
 }
 

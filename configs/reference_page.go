@@ -43,7 +43,7 @@ func (r *referencePageWriter) writeDaemonConfigPart(c ComponentCatalog) {
 	}
 	r.writeSection("### `[events.NAME]`", "A source of [events](events.md).", &eventsource.Source{})
 	r.writeSection("### `[calendar.NAME]`", "A calendar is on if every key that is set has a matching value.", pointerTo(calendarSectionDefaults()))
-	r.writeSection("### `[[policy]]`", "All policies that match apply. Matchers that aren't set match everything.", &rules.PowerLimitPolicy{})
+	r.writeSection("### `[[policy]]`", "All policies that match apply. Matchers that aren't set match everything.", &policyTOMLSection{})
 	r.writeSection("### `[[assign]]`", "Later ones win. Matchers that aren't set match everything.", &tierAndLabelAssignment{})
 	r.writeSection("### `[preset.NAME]`", "", &instrumentationPreset{})
 	r.writeParagraph("### `[template.NAME]`")

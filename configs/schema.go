@@ -50,7 +50,8 @@ func DaemonConfigJSONSchema(c ComponentCatalog) ([]byte, error) {
 	properties["template"] = namedTablesSchema(properties["template"], template)
 	properties["events"] = namedTablesSchema(properties["events"], strict.GenerateSchema(&eventsource.Source{}))
 	properties["calendar"] = namedTablesSchema(properties["calendar"], strict.GenerateSchema(pointerTo(calendarSectionDefaults())))
-	policy := schemaWithRequiredKeys(strict.GenerateSchema(&rules.PowerLimitPolicy{}), "most")
+	policy := strict.GenerateSchema(&policyTOMLSection{})
+	policy["anyOf"] = []strict.JSONSchemaMap{schemaWithRequiredKeys(strict.JSONSchemaMap{}, "most"), schemaWithRequiredKeys(strict.JSONSchemaMap{}, "ready")}
 	schemaProperties(policy)["most"].(strict.JSONSchemaMap)["enum"] = append([]string{rules.PowerNone.String()}, rules.PowerNone.ValidValues()...) //nolint:forcetypeassert // every property is one
 	properties["policy"] = tableArraySchema(properties["policy"], policy)
 	properties["assign"] = tableArraySchema(properties["assign"], strict.GenerateSchema(&tierAndLabelAssignment{}))

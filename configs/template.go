@@ -42,6 +42,7 @@ func (l *planLoader) checkTemplate(name string) {
 		l.choosePrometheusAndIngestionDelay()
 	}
 	d.checkChannelsExist(t.Subtable("notify"), section.NotificationChannels)
+	d.checkReadySection(t.Subtable("ready"), section.ReadySection)
 	for key, check := range map[string]func(strict.Table){
 		"rule":      l.checkTemplateRule,
 		"stage":     func(t strict.Table) { t.Decode(&rules.StageSpec{}) },
@@ -78,8 +79,8 @@ func (l *planLoader) checkTemplateAuthority(t strict.Table) {
 	if a.Power == rules.PowerNone {
 		l.addMissingOrInvalidPowerError(t)
 	}
-	l.daemonConfig.checkRequiredVotes(t, a.RequiredVotesByGroup)
-	l.daemonConfig.checkCalendarsExist(t, a.CalendarNames)
+	l.daemonConfig.checkRequiredVotes(t, "needs", a.RequiredVotesByGroup)
+	l.daemonConfig.checkCalendarsExist(t, "calendar", a.CalendarNames)
 	l.applyDefaultsAndCheckEscalations(t, &a)
 }
 

@@ -16,13 +16,16 @@ var versionSelectionKeys = []string{"version", "join", "slots"}
 // grant what neither author meant.
 func mergePlanWithTemplate(plan, template strict.Table) strict.Table {
 	merged := plan.Extending(template)
-	for _, key := range []string{"labels", "select", "notify"} {
+	for _, key := range []string{"labels", "select", "notify", "ready"} {
 		if _, isTable := plan.Values()[key].(map[string]any); !isTable {
 			continue
 		}
 		own, inherited := plan.Subtable(key), template.Subtable(key)
 		if key == "select" && slices.ContainsFunc(versionSelectionKeys, own.HasKey) {
 			inherited = inherited.WithoutKeys(versionSelectionKeys...)
+		}
+		if key == "ready" && own.HasKey("phase") {
+			inherited = inherited.WithoutKeys("evidence", "approvals")
 		}
 		merged = merged.WithSubtable(key, own.Extending(inherited))
 	}
