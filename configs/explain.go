@@ -191,7 +191,7 @@ func (e *planExplainer) explainRule(p rules.Plan, s rules.RuleSpec) {
 		e.writeLine(`    select = "none"`)
 	}
 	if s.LoadTestSummary != nil {
-		e.writeLine("    load_test = %s: %s", s.LoadTestSummary.File, describeLoadTestResults(*s.LoadTestSummary))
+		e.writeLine("    load_test = %s: %s", s.LoadTestSummary.File, s.LoadTestSummary.Describe())
 	}
 	if reason := e.findWhySentAlone(p, s); reason != "" {
 		e.writeLine("    It has a query that isn't merged with those of other deployments: %s.", reason)

@@ -92,14 +92,6 @@ func describeComparisonTargets(selected rules.SeriesSelection, s rules.RuleSpec)
 	return append(names, comparisonTextByControl[rules.ControlBeforeDeployment])
 }
 
-func describeLoadTestResults(s rules.LoadTestSummary) string {
-	parts := fmt.Sprintf("%s requests, %s errors", quantity.Format(s.RequestCount, quantity.UnitNone), quantity.Format(s.ErrorCount, quantity.UnitNone))
-	for _, q := range s.LatencyQuantiles {
-		parts += fmt.Sprintf(", p%s %s", quantity.Format(100*q.Quantile, quantity.UnitNone), quantity.Format(q.Seconds, quantity.UnitSeconds))
-	}
-	return parts
-}
-
 func describeLabelsOfVersionSlots(slots map[string]map[string]string) []string {
 	var parts []string
 	for slot, match := range slots {

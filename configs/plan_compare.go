@@ -29,9 +29,6 @@ func (l *planLoader) checkRuleComparisonKeys(t strict.Table, traits rules.Evalua
 			continue
 		}
 		missing, hint := l.describeMissingForControl(*spec, control)
-		if missing == "" && control == rules.ControlLoadTest && !t.HasKey("load_test") {
-			missing, hint = "the load test's summary", "set load_test to its file"
-		}
 		if missing != "" {
 			t.AddError(key, fmt.Sprintf("compare_to: %q needs %s", control, missing), hint)
 		}

@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+
+	"github.com/bakewatch/bakewatch/rules/quantity"
 )
 
 // LoadTestSummary holds the results of a load test before the deployment.
@@ -13,12 +15,52 @@ type LoadTestSummary struct {
 	ErrorCount   float64 `json:"errors"`
 	// LatencyQuantiles are in ascending order.
 	LatencyQuantiles []LatencyQuantile `json:"slowest,omitempty"`
+	// IsReported means that it came with the version, and not with the plan.
+	IsReported bool `json:"reported,omitempty"`
+}
+
+// IsTooSmall reports whether a reported load test has too few requests to be a baseline.
+func (s LoadTestSummary) IsTooSmall() bool { return s.IsReported && s.RequestCount < 100 }
+
+// WithReportedLoadTest returns the plan for a version with these results, which are oldest first. Rules that compare with
+// load-test and name no file get the largest load test that passed. The plan isn't changed, and is only copied if needed.
+func (p *Plan) WithReportedLoadTest(results []TestResult) *Plan {
+	needsLoadTest := func(r RuleSpec) bool {
+		return r.LoadTestSummary == nil && slices.Contains(r.ControlGroups, ControlLoadTest)
+	}
+	var largest LoadTestSummary
+	for i, r := range results {
+		isReplaced := slices.ContainsFunc(results[i+1:], func(later TestResult) bool { return later.Kind == r.Kind && later.Name == r.Name })
+		if r.HasPassed && !isReplaced && r.LoadTest != nil && r.LoadTest.RequestCount >= largest.RequestCount {
+			largest = *r.LoadTest
+		}
+	}
+	if largest.RequestCount == 0 || !slices.ContainsFunc(p.Rules, needsLoadTest) {
+		return p
+	}
+	plan := *p
+	plan.Rules, largest.IsReported = slices.Clone(p.Rules), true
+	for i, r := range plan.Rules {
+		if needsLoadTest(r) {
+			plan.Rules[i].LoadTestSummary = &largest
+		}
+	}
+	return &plan
 }
 
 // LatencyQuantile says how long the given share of requests took at most.
 type LatencyQuantile struct {
 	Quantile float64 `json:"quantile"` // such as 0.99
 	Seconds  float64 `json:"seconds"`
+}
+
+// Describe returns text such as "1,000 requests, 2 errors, p90 120ms".
+func (s LoadTestSummary) Describe() string {
+	text := quantity.FormatCountWithNoun(s.RequestCount, "requests") + ", " + quantity.FormatCountWithNoun(s.ErrorCount, "errors")
+	for _, q := range s.LatencyQuantiles {
+		text += fmt.Sprintf(", p%s %s", quantity.Format(100*q.Quantile, quantity.UnitNone), quantity.Format(q.Seconds, quantity.UnitSeconds))
+	}
+	return text
 }
 
 // SortAndCheck sorts the quantiles and refuses impossible numbers.

@@ -188,7 +188,7 @@ type RuleSpec struct {
 	RegressionMargin    Margin             `json:"worse_by,omitzero" toml:"worse_by" doc:"Smallest difference that matters, such as 1.25x or +0.1pp. Default: 1.25x."`
 	RequiredImprovement Margin             `json:"better_by,omitzero" toml:"better_by" doc:"Instead of worse_by: how much better the version must be, such as 1.1x or +0.5pp. The rule is breached once it's proven not to be."`
 
-	// LoadTestSummary holds the results from the file that the option load_test names.
+	// LoadTestSummary holds the results from the file that the option load_test names. Without it, see Plan.WithReportedLoadTest.
 	LoadTestSummary *LoadTestSummary `json:"load_test,omitempty"`
 
 	// ReferenceServices are set when a watch begins.

@@ -33,6 +33,19 @@ type TestResult struct {
 	LoadTest     *LoadTestSummary `json:"load_test,omitempty"`
 }
 
+// Describe returns text such as "functional (unit) passed: 212 tests, 0 failed".
+func (r TestResult) Describe() string {
+	text := string(r.Kind)
+	if r.Name != "" {
+		text += " (" + r.Name + ")"
+	}
+	text += map[bool]string{true: " passed", false: " failed"}[r.HasPassed]
+	if r.Summary != "" {
+		text += ": " + r.Summary
+	}
+	return text
+}
+
 // MaxTestResultsPerEvent also limits a request.
 const MaxTestResultsPerEvent = 32
 

@@ -57,7 +57,7 @@ func (e *evidence) startJudge() {
 		c.ApplyRequiredImprovement = e.applyRequiredImprovement
 	}
 	for i := range e.comparisons {
-		if with := &e.comparisons[i]; with.kind == rules.ControlBeforeDeployment || with.kind == rules.ControlLoadTest {
+		if with := &e.comparisons[i]; with.kind == rules.ControlBeforeDeployment || with.kind == rules.ControlLoadTest && with.missingReason == "" {
 			with.missingReason = e.addBaselineOrSayWhyNot(c, with)
 		}
 	}

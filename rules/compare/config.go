@@ -14,6 +14,9 @@ import (
 	"github.com/bakewatch/bakewatch/rules/threshold"
 )
 
+// NoLoadTestCounts is the Config.ReadLoadTestCounts of a rule that has no summary with the numbers that it needs.
+func NoLoadTestCounts(float64) (eprocess.Counts, bool) { return eprocess.Counts{}, false }
+
 // Config is what a kind of rule counts, and how. A cutoff separates bad events from good ones, such as slow requests from
 // fast ones. It is 0 unless it is learned or fixed.
 type Config struct {
@@ -27,7 +30,7 @@ type Config struct {
 	Limit        *float64 // a share; nil: there is none
 	// NoVerificationReason says why the rule doesn't apply to the target of a rollback; empty: it does.
 	NoVerificationReason string
-	// ReadLoadTestCounts is nil without a load test that counts such events. ok is false if its summary lacks the numbers.
+	// ReadLoadTestCounts is nil if load tests don't count such events. ok is false if its summary lacks the numbers.
 	ReadLoadTestCounts func(cutoff float64) (counts eprocess.Counts, ok bool)
 	Rate               *RateConfig // nil: bad events are a share of all events
 	// PlainLimitRule applies besides the comparison, to the same queries; nil: there is none.
@@ -76,8 +79,6 @@ func (c *Config) validate() error {
 		return &rules.ConfigKeyError{Key: "compare_to", Hint: "add a control group, or set max", Err: errors.New("there is nothing to compare with")}
 	case c.Rate != nil && s.RegressionMargin.AbsoluteDifference > 0:
 		return &rules.ConfigKeyError{Key: "worse_by", Hint: `write a factor, such as "2x"`, Err: fmt.Errorf("%s is in percentage points, which %s are not counted in", s.RegressionMargin, c.CountedEventsNoun)}
-	case usesLoadTest && s.LoadTestSummary == nil:
-		return &rules.ConfigKeyError{Key: "compare_to", Hint: "set load_test to the summary's file", Err: errors.New("load-test needs a load test")}
 	case usesLoadTest && c.ReadLoadTestCounts == nil:
 		return &rules.ConfigKeyError{Key: "compare_to", Hint: "remove load-test", Err: fmt.Errorf("a load test does not count %s", c.CountedEventsNoun)}
 	}

@@ -41,7 +41,7 @@ func (e *evidence) evaluateFinding(f eprocess.Finding) rules.Evaluation {
 	switch isProven := f.EValue >= e.requiredEValue(); {
 	case !isProven && e.hasStayedUnusual(f):
 		result.Verdict, result.MaxPower = rules.VerdictBreached, rules.PowerAsk
-	case e.versionReader.isMissingCountTakenAsZero, e.mayBeGrowingEarlierTrouble(f):
+	case e.versionReader.isMissingCountTakenAsZero, e.mayBeGrowingEarlierTrouble(f), e.hasOnlyReportedLoadTest(f):
 		result.MaxPower = rules.PowerAsk
 	case f.BadStepsUntilRollback > 0:
 		if result.MaxPower = rules.PowerAsk; isProven {

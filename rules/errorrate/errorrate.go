@@ -74,7 +74,7 @@ func newCheckedReader(checked counting.EventCounters) func([]rules.QueryResult, 
 
 func newLoadTestCountsFunc(s *rules.LoadTestSummary) func(float64) (eprocess.Counts, bool) {
 	if s == nil {
-		return nil
+		return compare.NoLoadTestCounts
 	}
 	return compare.FixedLoadTestCounts(eprocess.Counts{Total: s.RequestCount, Bad: s.ErrorCount})
 }

@@ -20,14 +20,18 @@ type loadTestControl struct {
 // because a summary has a few quantiles only.
 func (o *Options) readLoadTestAsControl(setting rules.RuleSettings) (loadTestControl, error) {
 	test := setting.LoadTestSummary
-	if test == nil || !slices.Contains(setting.ControlGroups, rules.ControlLoadTest) {
-		return loadTestControl{}, nil
+	if test == nil || test.IsTooSmall() || !slices.Contains(setting.ControlGroups, rules.ControlLoadTest) {
+		return loadTestControl{countRequestsAboveLimit: compare.NoLoadTestCounts}, nil
 	}
 	slow := func(limit float64) (eprocess.Counts, bool) {
 		share, known := test.MaxShareSlowerThan(limit)
 		return eprocess.Counts{Total: test.RequestCount, Bad: share * test.RequestCount}, known
 	}
 	switch alone := len(setting.ControlGroups) == 1; {
+	case test.IsReported && !o.canUseReportedLoadTest(*test): // an error would leave the deployment unwatched
+		if !o.MaxLatencyAtQuantile.IsZero() {
+			slow = compare.NoLoadTestCounts
+		}
 	case !o.MaxLatencyAtQuantile.IsZero():
 		counts, known := slow(o.MaxLatencyAtQuantile.Value())
 		if !known {
@@ -43,6 +47,18 @@ func (o *Options) readLoadTestAsControl(setting rules.RuleSettings) (loadTestCon
 		return loadTestControl{countRequestsAboveLimit: compare.FixedLoadTestCounts(counts), derivedLimitSeconds: longest}, nil
 	}
 	return loadTestControl{countRequestsAboveLimit: slow}, nil
+}
+
+// minLoadTestSeconds is below the first bucket of usual histograms. A faster load test has hardly measured the service.
+const minLoadTestSeconds = 0.001
+
+func (o *Options) canUseReportedLoadTest(test rules.LoadTestSummary) bool {
+	if !o.MaxLatencyAtQuantile.IsZero() {
+		_, isKnown := test.MaxShareSlowerThan(o.MaxLatencyAtQuantile.Value())
+		return isKnown
+	}
+	seconds, isKnown := test.LatencyAtQuantile(o.Quantile)
+	return isKnown && seconds >= minLoadTestSeconds
 }
 
 func newMissingLoadTestQuantileError(test rules.LoadTestSummary, missing, hint string) error {

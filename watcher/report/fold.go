@@ -18,6 +18,7 @@ const maxRevertDelay = 7 * 24 * time.Hour
 func (l *LaneHistory) addEntry(e watcher.Entry) {
 	before := l.Lane
 	l.Lane, l.lastEntryAt = l.WithEntryApplied(e), e.At
+	l.Candidates = nil // entries carry those that a report needs
 	if e.Kind == watcher.EntryVerdicts && l.OpenWatch != nil {
 		l.OpenWatch.LastJournaledEvaluations = nil // no report shows them, and they are most of a watch
 	}
@@ -58,9 +59,15 @@ func (l *LaneHistory) addEntry(e watcher.Entry) {
 			r.addDecision(e.At, e.Text)
 		}
 	}
+	if e.Candidate != nil {
+		l.addCandidateEntry(e)
+	}
 	if r, w := l.NewestRelease(), l.OpenWatch; r != nil && w != nil {
 		r.Phase, r.DeployedAt, r.LiveAt, r.IsRollback = w.Phase(), cmp.Or(w.Deployment.OccurredAt, w.OpenedAt), w.BakeStartedAt, w.IsRollbackDeployment
 		r.Change.DeployedBy, r.Change.Authors, r.Change.ReleaseName = w.Deployment.DeployedBy, w.Deployment.Authors, w.Deployment.Release
+		if c := w.Candidate; c != nil {
+			r.Change.Authors, r.Change.ReleaseName = listOr(r.Change.Authors, c.Deployment.Authors), cmp.Or(r.Change.ReleaseName, c.Deployment.Release)
+		}
 	}
 }
 

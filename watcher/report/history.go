@@ -11,7 +11,7 @@ import (
 	"github.com/bakewatch/bakewatch/watcher"
 )
 
-// maxHistoryBytes is enough for about 70,000 usual releases. Beyond it, the oldest are forgotten.
+// maxHistoryBytes is enough for about 60,000 usual releases. Beyond it, the oldest are forgotten.
 const maxHistoryBytes = 64 << 20
 
 // History has the releases of a journal. The zero History is empty. What its methods return is only valid until it changes.
@@ -25,8 +25,9 @@ type History struct {
 // LaneHistory is a lane with its releases.
 type LaneHistory struct {
 	watcher.Lane
-	Releases    []*Release // oldest first
-	lastEntryAt time.Time
+	Releases         []*Release // oldest first
+	lastEntryAt      time.Time
+	preparationSteps []preparationStep
 }
 
 // AddEntry adds the journal's next entry. It skips watches whose `opened` entry the journal has dropped.
@@ -38,7 +39,7 @@ func (h *History) AddEntry(e watcher.Entry) {
 		h.lanes, h.beginsAt = map[rules.LaneID]*LaneHistory{}, e.At
 	}
 	l := h.lanes[e.Lane]
-	if l == nil && e.Deployment != nil {
+	if l == nil && (e.Deployment != nil || e.Candidate != nil) {
 		l = &LaneHistory{Lane: watcher.Lane{ID: e.Lane}}
 		h.lanes[e.Lane] = l
 	}
@@ -77,10 +78,15 @@ func (h *History) forgetOldestRelease() {
 }
 
 func (r *Release) estimateBytes() int {
-	const ofRelease, ofItem = 800, 64
+	const ofRelease, ofItem = 900, 64
 	size := ofRelease + len(r.Symptom) + len(r.UncountedBreach) + len(r.KeptBy) + len(r.Change.Notes) + len(r.Change.Artifact)
-	for _, text := range slices.Concat(r.Change.Authors, r.Change.KnownIssues, slices.Collect(maps.Values(r.Change.Links))) {
+	c := r.Change
+	size += len(c.Goal) + len(c.Owner)
+	for _, text := range slices.Concat(c.Authors, c.KnownIssues, c.Risks, c.Changes, slices.Collect(maps.Values(c.Links)), slices.Collect(maps.Values(c.InstructionsByAudience))) {
 		size += ofItem + len(text)
+	}
+	if r.Preparation != nil {
+		size += r.Preparation.estimatedBytes
 	}
 	for _, d := range r.Decisions {
 		size += ofItem + len(d.Text)

@@ -42,13 +42,15 @@ func (r *Release) Markdown(zone *time.Location) string {
 		changes = append(changes, "Notes: "+r.Change.Notes)
 	}
 	for _, d := range r.Decisions {
-		decisions = append(decisions, d.At.In(zone).Format("2 Jan 15:04")+": "+d.Text)
+		decisions = append(decisions, d.At.In(zone).Format(stepTimeLayout)+": "+d.Text)
 	}
 	for _, measured := range r.Measurements {
 		measurements = append(measurements, measured.RuleName+": "+measured.Text)
 	}
 	m.writeList("What changed", changes)
+	m.writeSections(r.ListPlanSections(zone))
 	m.writeList("Known issues", r.Change.KnownIssues)
+	m.writeSections(r.ListPreparationSections(zone))
 	m.writeList("Who decided what", decisions)
 	m.writeFigures("What it cost", r.ComputeCost())
 	m.writeFigures("Delivery", r.ComputeDelivery())
@@ -75,6 +77,18 @@ func (m *MarkdownWriter) writeFigures(title string, figures []Figure) {
 		if f.Definition != "" {
 			m.WriteLine("  %s", f.Definition)
 		}
+	}
+}
+
+func (m *MarkdownWriter) writeSections(sections []Section) {
+	for _, s := range sections {
+		lines := make([]string, len(s.Items))
+		for i, item := range s.Items {
+			if lines[i] = item.Text + " " + item.Link; item.Name != "" {
+				lines[i] = item.Name + ": " + lines[i]
+			}
+		}
+		m.writeList(s.Title, lines)
 	}
 }
 

@@ -2,6 +2,7 @@ package report
 
 import (
 	"cmp"
+	"maps"
 	"time"
 
 	"github.com/bakewatch/bakewatch/rules"
@@ -19,6 +20,7 @@ type Release struct {
 	Owner           string          `json:"owner"`
 	Objective       rules.Objective `json:"objective,omitempty"`
 	Change          Change          `json:"change"`
+	Preparation     *Preparation    `json:"preparation,omitempty"` // nil without evidence and without a `ready` request
 
 	Phase        watcher.WatchPhase   `json:"phase"`
 	Outcome      watcher.WatchOutcome `json:"outcome,omitempty"`
@@ -66,18 +68,42 @@ type Change struct {
 	KnownIssues []string          `json:"known_issues,omitempty"`
 	PlannedAt   time.Time         `json:"planned_at,omitzero"`
 	CommittedAt time.Time         `json:"committed_at,omitzero"`
+
+	Goal                   string            `json:"goal,omitempty"`
+	Owner                  string            `json:"owner,omitempty"` // of the release; Release.Owner owns the plan
+	Risks                  []string          `json:"risks,omitempty"`
+	Changes                []string          `json:"changes,omitempty"`
+	InstructionsByAudience map[string]string `json:"instructions,omitempty"`
 }
 
 // addEvent lets any step of a deployment supply a field.
 func (c *Change) addEvent(d rules.Deployment) {
 	c.Commit, c.Artifact, c.Notes = cmp.Or(d.Commit, c.Commit), cmp.Or(d.Artifact, c.Artifact), cmp.Or(d.Notes, c.Notes)
 	c.PlannedAt, c.CommittedAt = cmp.Or(c.PlannedAt, d.PlannedAt), cmp.Or(c.CommittedAt, d.CommittedAt)
-	if len(d.Links) > 0 {
-		c.Links = d.Links
+	c.Goal, c.Owner = cmp.Or(d.Goal, c.Goal), cmp.Or(d.ReleaseOwner, c.Owner)
+	c.KnownIssues, c.Risks, c.Changes = listOr(d.KnownIssues, c.KnownIssues), listOr(d.Risks, c.Risks), listOr(d.Changes, c.Changes)
+	c.Links, c.InstructionsByAudience = mergeTexts(c.Links, d.Links), mergeTexts(c.InstructionsByAudience, d.InstructionsByAudience)
+}
+
+func listOr(list, otherwise []string) []string {
+	if len(list) == 0 {
+		return otherwise
 	}
-	if len(d.KnownIssues) > 0 {
-		c.KnownIssues = d.KnownIssues
+	return list
+}
+
+// mergeTexts changes neither map. If there would be too many texts, it keeps only the newer ones.
+func mergeTexts(older, newer map[string]string) map[string]string {
+	const maxTexts = 64
+	switch {
+	case len(newer) == 0:
+		return older
+	case len(older) == 0 || len(older)+len(newer) > maxTexts:
+		return newer
 	}
+	merged := maps.Clone(older)
+	maps.Copy(merged, newer)
+	return merged
 }
 
 // Remedy is what was done about a bad release.

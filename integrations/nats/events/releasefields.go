@@ -130,6 +130,6 @@ func readLoadTest(f fieldReader, key string) *rules.LoadTestSummary {
 	if n := len(summary.LatencyQuantiles); n > maxLoadTestQuantiles {
 		f.recordFirstError(key, "", "has %d quantiles, but only %d are allowed", n, maxLoadTestQuantiles)
 	}
-	summary.File = ""
+	summary.File, summary.IsReported = "", false
 	return &summary
 }

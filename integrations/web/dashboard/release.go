@@ -13,6 +13,8 @@ type releasePage struct {
 	*report.Release      // a copy, with times in the page's zone
 	IsFile          bool // then it has no links
 	Icon            string
+
+	PlanSections, PreparationSections []report.Section
 }
 
 func (d *Dashboard) buildReleasePage(r pageRequest) (page, error) {
@@ -30,5 +32,5 @@ func newReleasePage(r report.Release, zone *time.Location) releasePage {
 	for i, d := range r.Decisions {
 		r.Decisions[i].At = d.At.In(zone)
 	}
-	return releasePage{Release: &r, Icon: chooseReleaseIcon(&r)}
+	return releasePage{Release: &r, Icon: chooseReleaseIcon(&r), PlanSections: r.ListPlanSections(zone), PreparationSections: r.ListPreparationSections(zone)}
 }
