@@ -35,6 +35,7 @@ func (l Lane) WithEntryApplied(e Entry) Lane {
 		l.applyDamagedEntry(e, "is out of order, so the journal is incomplete")
 	case known:
 		apply(&l, e)
+		l.applyCandidatesOfEntry(e)
 	}
 	return l
 }
@@ -59,6 +60,7 @@ func (l Lane) isPrerequisiteEntryMissing(kind EntryKind) bool {
 var entryAppliers = map[EntryKind]func(*Lane, Entry){
 	EntryWatchOpened:               applyWatchOpened,
 	EntryWatchClosed:               applyWatchClosed,
+	EntryCandidatePrepared:         applyCandidateEntry,
 	EntryNoted:                     applyNoteToLane,
 	EntryNotificationDeliveryEnded: applyNotificationDelivery,
 	EntryStepReported:              applyDeploymentStep,

@@ -1,21 +1,34 @@
 package watcher
 
 import (
+	"cmp"
+	"maps"
+	"slices"
+	"strings"
 	"time"
 
+	"github.com/bakewatch/bakewatch/actions"
 	"github.com/bakewatch/bakewatch/actions/authority"
 	"github.com/bakewatch/bakewatch/rules"
 )
 
-// Candidate is a version that is being prepared for release in a lane. It is the fold of the lane's entries about it,
-// and the `opened` entry of its watch carries it.
+// Candidate is a version that is being prepared for release in a lane. Every `prepared` entry has the whole candidate
+// as it is after that entry, and so has the `opened` entry of its watch. It is a value.
 type Candidate struct {
+	Seq         uint64               `json:"number,omitempty"` // of its first `prepared` entry; people use it like a watch's number
+	ChangedAt   time.Time            `json:"changed,omitzero"`
 	Deployment  rules.Deployment     `json:"deployment"` // as far as the pipeline has described it
 	TestResults []RecordedTestResult `json:"evidence,omitempty"`
-	Approvals   []Approval           `json:"approvals,omitempty"` // in the order of the phases; the last may be open
-	Override    *Override            `json:"override,omitempty"`
-	// StakeholdersToldAt is the first confirmed delivery of the notice before the release.
-	StakeholdersToldAt time.Time `json:"stakeholders_told,omitzero"`
+	// BarredVoters are all who were ever named as its deployer or author.
+	BarredVoters []string `json:"barred,omitempty"`
+	// WasReadyRequested is set by the first `ready` request. Before it, no one is asked or told.
+	WasReadyRequested bool            `json:"requested,omitempty"`
+	Approvals         []Approval      `json:"approvals,omitempty"` // in the order of the phases; the last may be open
+	Override          *Override       `json:"override,omitempty"`
+	LastVote          *authority.Vote `json:"last_vote,omitempty"`
+	// StakeholderNotice is nil until the notice before the release is written. StakeholdersToldAt is its first confirmed delivery.
+	StakeholderNotice  *StakeholderNotice `json:"stakeholder_notice,omitempty"`
+	StakeholdersToldAt time.Time          `json:"stakeholders_told,omitzero"`
 	// Answers are those of `ready` that differed from the one before, oldest first. Only the last few are kept.
 	Answers []RecordedReadiness `json:"answers,omitempty"`
 }
@@ -27,26 +40,16 @@ type RecordedTestResult struct {
 	ReportedAt time.Time `json:"at"`
 }
 
-// Approval is the question whether a candidate passes a phase.
-type Approval struct {
-	PhaseName            string           `json:"phase"`
-	QuestionSeq          uint64           `json:"question"`
-	RequiredVotesByGroup map[string]int   `json:"needs"`
-	Votes                []authority.Vote `json:"votes,omitempty"`
-	ApprovedAt           time.Time        `json:"approved,omitzero"`
-	RejectedAt           time.Time        `json:"rejected,omitzero"`
-}
-
-// Override lets a candidate go although these conditions block it. It doesn't cover conditions that fail later.
-type Override struct {
-	Conditions []rules.ReadyCondition `json:"conditions"`
-	Votes      []authority.Vote       `json:"votes"`
-	AgreedAt   time.Time              `json:"agreed,omitzero"` // zero: it needs more votes
+// StakeholderNotice is the entry that tells stakeholders of a coming release.
+type StakeholderNotice struct {
+	Seq      uint64    `json:"entry"`
+	FailedAt time.Time `json:"failed,omitzero"` // when a channel gave up
 }
 
 // RecordedReadiness is an answer of `ready`.
 type RecordedReadiness struct {
 	rules.Readiness
+	Seq        uint64    `json:"question,omitempty"` // of its entry; a vote to override it names this
 	AskedBy    string    `json:"by,omitempty"`
 	AnsweredAt time.Time `json:"at"`
 }
@@ -54,9 +57,155 @@ type RecordedReadiness struct {
 // Preparation is news about a candidate, from a sender who may announce its deployment.
 type Preparation struct {
 	// Deployment names the lane and the version. Its other fields, if set, describe the release, and its Evidence is recorded.
+	// Whoever it names as deployer or author can't approve.
 	Deployment rules.Deployment
 	SenderName string
 	// IsReadyRequest asks the people of the phase that is due, and tells stakeholders if the plan wants that.
 	IsReadyRequest bool
 	Answer         *rules.Readiness // is recorded if it differs from the last
+}
+
+const (
+	maxRecordedAnswers     = 5
+	maxConditionTextLength = 400 // characters
+)
+
+// IsSameBuild reports whether the deployment names no other commit or artifact than the candidate. If it does,
+// the candidate's evidence, approvals and override don't count for it.
+func (c Candidate) IsSameBuild(d rules.Deployment) bool {
+	commit, artifact := c.Deployment.Commit, c.Deployment.Artifact
+	return (commit == "" || d.Commit == "" || rules.IsSameVersion(commit, d.Commit)) && (artifact == "" || d.Artifact == "" || isSameArtifact(artifact, d.Artifact))
+}
+
+// isSameArtifact compares digests if both have one. Otherwise the whole name counts, with its registry.
+func isSameArtifact(a, b string) bool {
+	nameA, digestA, _ := strings.Cut(a, "@sha256:")
+	nameB, digestB, _ := strings.Cut(b, "@sha256:")
+	if digestA != "" && digestB != "" {
+		return digestA == digestB
+	}
+	return nameA == nameB
+}
+
+// WithPreparation returns the candidate with the news, and without the approvals that no longer hold. It asks no one.
+func (c Candidate) WithPreparation(p Preparation, plan rules.Plan, now time.Time) Candidate {
+	d := p.Deployment
+	if !c.IsSameBuild(d) {
+		c.TestResults, c.Approvals, c.Override, c.Answers, c.WasReadyRequested = nil, nil, nil, nil, false
+		c.Deployment.Commit, c.Deployment.Artifact = "", ""
+	}
+	c.Deployment, c.WasReadyRequested = mergeReleaseDescription(c.Deployment, d), c.WasReadyRequested || p.IsReadyRequest
+	for _, person := range d.AuthorsAndDeployer(plan.Bots) {
+		if !c.isBarred(person) {
+			c.BarredVoters = append(slices.Clip(c.BarredVoters), person)
+		}
+	}
+	for _, result := range latestOfEachTest(d.Evidence) {
+		c = c.withTestResult(RecordedTestResult{result, p.SenderName, now})
+	}
+	if p.Answer != nil {
+		c = c.withAnswer(RecordedReadiness{Readiness: *p.Answer, AskedBy: p.SenderName, AnsweredAt: now})
+	}
+	return c.withVotesCounted(plan, now)
+}
+
+// mergeReleaseDescription takes the fields that are set. Labels stay, because policies may depend on them.
+func mergeReleaseDescription(old, d rules.Deployment) rules.Deployment {
+	return rules.Deployment{
+		Service: d.Service, Environment: d.Environment, Version: cmp.Or(old.Version, d.Version), Strategy: cmp.Or(d.Strategy, old.Strategy),
+		FeatureFlag: cmp.Or(d.FeatureFlag, old.FeatureFlag), Release: cmp.Or(d.Release, old.Release), IsReversible: cmp.Or(d.IsReversible, old.IsReversible),
+		Commit: longerText(old.Commit, d.Commit), Artifact: longerText(old.Artifact, d.Artifact), // the more exact spelling
+		DeployedBy: cmp.Or(d.DeployedBy, old.DeployedBy), Authors: listOr(d.Authors, old.Authors),
+		Labels: mergeMaps(old.Labels, d.Labels), Links: mergeMaps(old.Links, d.Links), InstructionsByAudience: mergeMaps(old.InstructionsByAudience, d.InstructionsByAudience),
+		Notes: cmp.Or(d.Notes, old.Notes), Goal: cmp.Or(d.Goal, old.Goal), ReleaseOwner: cmp.Or(d.ReleaseOwner, old.ReleaseOwner),
+		PlannedAt: cmp.Or(d.PlannedAt, old.PlannedAt).UTC(), CommittedAt: cmp.Or(d.CommittedAt, old.CommittedAt).UTC(),
+		KnownIssues: listOr(d.KnownIssues, old.KnownIssues), Risks: listOr(d.Risks, old.Risks), Changes: listOr(d.Changes, old.Changes),
+	}
+}
+
+func longerText(a, b string) string {
+	if len(b) > len(a) {
+		return b
+	}
+	return a
+}
+
+func listOr(list, otherwise []string) []string {
+	if len(list) == 0 {
+		return otherwise
+	}
+	return list
+}
+
+func mergeMaps(old, added map[string]string) map[string]string {
+	if len(added) == 0 {
+		return old
+	}
+	merged := map[string]string{}
+	maps.Copy(merged, old)
+	maps.Copy(merged, added)
+	return merged
+}
+
+func isSameTest(a, b rules.TestResult) bool { return a.Kind == b.Kind && a.Name == b.Name }
+
+// latestOfEachTest is needed because two results of one test would replace each other whenever the input is repeated.
+func latestOfEachTest(results []rules.TestResult) (latest []rules.TestResult) {
+	for i, r := range results {
+		if !slices.ContainsFunc(results[i+1:], func(later rules.TestResult) bool { return isSameTest(later, r) }) {
+			latest = append(latest, r)
+		}
+	}
+	return latest
+}
+
+// withTestResult ignores a repeat, and a pass that is older than the known result. A new failure ends an override, because
+// its voters didn't know of it.
+func (c Candidate) withTestResult(r RecordedTestResult) Candidate {
+	i := slices.IndexFunc(c.TestResults, func(known RecordedTestResult) bool { return isSameTest(known.TestResult, r.TestResult) })
+	switch {
+	case i < 0:
+		c.TestResults = append(slices.Clip(c.TestResults), r)
+	case isSameJSON(c.TestResults[i].TestResult, r.TestResult), r.HasPassed && !r.TestedAt.IsZero() && r.TestedAt.Before(c.TestResults[i].TestedAt):
+		return c
+	default:
+		c.TestResults = slices.Clone(c.TestResults)
+		c.TestResults[i] = r
+	}
+	if !r.HasPassed {
+		c.Override = nil
+	}
+	return c
+}
+
+// withAnswer ignores an answer that differs only in its texts, which may contain times and rates.
+func (c Candidate) withAnswer(a RecordedReadiness) Candidate {
+	if last, ok := c.LastAnswer(); ok && slices.EqualFunc(last.Conditions, a.Conditions, func(x, y rules.ConditionResult) bool {
+		x.Text = y.Text
+		return x == y
+	}) {
+		return c
+	}
+	a.Conditions = slices.Clone(a.Conditions)
+	for i := range a.Conditions {
+		a.Conditions[i].Text = actions.TruncateText(a.Conditions[i].Text, maxConditionTextLength)
+	}
+	c.Answers = append(slices.Clone(c.Answers[max(0, len(c.Answers)-maxRecordedAnswers+1):]), a)
+	if before := len(c.Answers) - 2; before >= 0 { // of earlier answers, only what was missing is of interest
+		c.Answers[before].Conditions = slices.DeleteFunc(slices.Clone(c.Answers[before].Conditions), func(r rules.ConditionResult) bool { return r.State == rules.ConditionMet })
+	}
+	return c
+}
+
+// LastAnswer returns the last recorded answer of `ready`.
+func (c Candidate) LastAnswer() (RecordedReadiness, bool) {
+	if len(c.Answers) == 0 {
+		return RecordedReadiness{}, false
+	}
+	return c.Answers[len(c.Answers)-1], true
+}
+
+// isBarred ignores case, because tools write names differently.
+func (c Candidate) isBarred(person string) bool {
+	return slices.ContainsFunc(c.BarredVoters, func(barred string) bool { return strings.EqualFold(barred, person) })
 }

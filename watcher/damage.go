@@ -15,6 +15,8 @@ func (l *Lane) applyDamagedEntry(e Entry, problem string) {
 	switch w := l.OpenWatch; {
 	case e.Kind == EntryVerdicts, e.Kind == EntryNotificationDeliveryEnded:
 		// Without them Bakewatch may do no more than with them, so the watch goes on.
+	case e.Kind == EntryCandidatePrepared:
+		l.Candidates = nil // it may have been a rejection or a failed test; the watch doesn't depend on it
 	case e.Kind == EntryBudgetCharged:
 		e.BudgetCharge = &RollbackBudgetCharge{} // counts against the budget of all services
 		l.BudgetLaneChargeEntries = append(slices.Clip(l.BudgetLaneChargeEntries), e)

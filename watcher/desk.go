@@ -22,10 +22,10 @@ type Desk interface {
 	// ListLanes returns all lanes, sorted by environment, service and feature flag. Disarmed
 	// services without a lane come first and have no environment.
 	ListLanes(ctx context.Context) ([]LaneView, error)
-	// ShowWatch returns an open or past watch.
+	// ShowWatch returns an open or past watch, or a candidate.
 	ShowWatch(ctx context.Context, ref WatchRef) (WatchView, error)
-	// RecordVote records a vote on the open question. The vote's proof says who voted;
-	// Person is ignored.
+	// RecordVote records a vote on a watch's open question, or about a candidate. The vote's proof says who
+	// voted; Person is ignored.
 	RecordVote(ctx context.Context, ref WatchRef, vote authority.Vote) (WatchView, error)
 	// CancelWatch ends an open watch. During a question, the person's vote to keep must be enough to end that.
 	CancelWatch(ctx context.Context, ref WatchRef, by authority.IdentityProof, reason string) (WatchView, error)
@@ -69,20 +69,23 @@ type WatchRef struct {
 	NumberEventIDOrService string `json:"name"`
 	Environment            string `json:"environment,omitempty"` // needed only if the field above is ambiguous
 	SkipsFeatureFlagLanes  bool   `json:"unflagged,omitempty"`   // skip the lanes of feature flags
+	// CandidateVersion, or AnyCandidate, asks for a candidate of the service instead. A candidate's number needs neither.
+	CandidateVersion string `json:"candidate,omitempty"`
 }
 
 // LaneView is a lane as people see it.
 type LaneView struct {
-	Lane                     rules.LaneID `json:"lane"`
-	LiveVersion              string       `json:"live,omitempty"`
-	IsLiveVersionUnwatched   bool         `json:"unwatched,omitempty"`   // see Ledger.IsLiveVersionUnwatched
-	IsLiveVersionUnannounced bool         `json:"unannounced,omitempty"` // it was discovered
-	QuarantinedVersions      []string     `json:"quarantined,omitempty"`
-	OpenWatch                *WatchView   `json:"watch,omitempty"`
-	PastWatches              []PastWatch  `json:"past,omitempty"`
-	DisarmedReason           string       `json:"disarmed,omitempty"`
-	SuspendedReason          string       `json:"set_aside,omitempty"`
-	DamageReason             string       `json:"damaged,omitempty"`
+	Lane                     rules.LaneID      `json:"lane"`
+	LiveVersion              string            `json:"live,omitempty"`
+	IsLiveVersionUnwatched   bool              `json:"unwatched,omitempty"`   // see Ledger.IsLiveVersionUnwatched
+	IsLiveVersionUnannounced bool              `json:"unannounced,omitempty"` // it was discovered
+	QuarantinedVersions      []string          `json:"quarantined,omitempty"`
+	OpenWatch                *WatchView        `json:"watch,omitempty"`
+	PastWatches              []PastWatch       `json:"past,omitempty"`
+	PendingApprovals         []PendingApproval `json:"approvals,omitempty"`
+	DisarmedReason           string            `json:"disarmed,omitempty"`
+	SuspendedReason          string            `json:"set_aside,omitempty"`
+	DamageReason             string            `json:"damaged,omitempty"`
 	// LiveMismatch is set while the executor names another version than LiveVersion.
 	LiveMismatch LiveVersionMismatch `json:"live_mismatch,omitzero"`
 	LiveSince    time.Time           `json:"-"`
@@ -119,6 +122,8 @@ type WatchView struct {
 	Deployment           *rules.Deployment       `json:"deployment,omitempty"`
 	Plan                 *rules.Plan             `json:"plan,omitempty"`
 
+	// PreparedCandidate is set if this is the view of a candidate, and not of a watch.
+	PreparedCandidate *Candidate `json:"candidate,omitempty"`
 	// AutoRollbackExpectedAt is when Bakewatch rolls back without votes if the breach goes on; zero: it doesn't, or
 	// that isn't known.
 	AutoRollbackExpectedAt time.Time `json:"rolls_back_at,omitzero"`

@@ -31,13 +31,14 @@ const (
 	EntryNotificationDeliveryEnded EntryKind = "told"     // a channel delivered a notification or gave up
 	EntryNoted                     EntryKind = "noted"    // see NoteTopic
 	EntryWatchClosed               EntryKind = "closed"   // the watch ended
+	EntryCandidatePrepared         EntryKind = "prepared" // news about a candidate; it belongs to no watch
 )
 
 // AllEntryKinds lists every kind of entry.
 func AllEntryKinds() []EntryKind {
 	return []EntryKind{
 		EntryWatchOpened, EntryStepReported, EntryVerdicts, EntryRulingChanged, EntryVoted, EntryRemindedOrEscalated, EntryBudgetCharged, EntryRollbackDecided,
-		EntryRollbackIntended, EntryRollbackEnded, EntryRollbackVerification, EntryNotificationDeliveryEnded, EntryNoted, EntryWatchClosed,
+		EntryRollbackIntended, EntryRollbackEnded, EntryRollbackVerification, EntryNotificationDeliveryEnded, EntryNoted, EntryWatchClosed, EntryCandidatePrepared,
 	}
 }
 
@@ -90,7 +91,8 @@ type Entry struct {
 	ServiceRecovered     bool                    `json:"ok,omitempty"`         // verified: the target is live and healthy
 	Outcome              WatchOutcome            `json:"outcome,omitempty"`    // closed; opened: of the superseded watch
 
-	Candidate *Candidate `json:"candidate,omitempty"` // opened: how the version was prepared
+	Candidate       *Candidate  `json:"candidate,omitempty"`  // opened, step, prepared: see NumberedCandidate
+	OtherCandidates []Candidate `json:"candidates,omitempty"` // opened, closed: all others that the lane keeps
 
 	Order        *authority.Vote `json:"order,omitempty"`  // closed, noted: the person's order that led to it
 	ArmingChange *ArmingChange   `json:"arming,omitempty"` // noted, without a topic
@@ -132,6 +134,8 @@ func (e Entry) MissingRequiredField() string {
 		return "delivery"
 	case e.Reminder == nil && e.Kind == EntryRemindedOrEscalated:
 		return "reminder"
+	case e.Kind == EntryCandidatePrepared && e.Vote == nil && (e.Candidate == nil || e.Plan == nil):
+		return "candidate"
 	case e.BudgetCharge == nil && e.Kind == EntryBudgetCharged:
 		return "budget charge"
 	}

@@ -9,7 +9,7 @@ import (
 )
 
 // LaneInput is what NextEntry decides on. At most one of DeploymentEvent, EvaluationRound, Vote, the
-// requests, NotificationDelivery, RollbackResult, VersionTraffic, SeenVersions and Discovery is set;
+// requests, NotificationDelivery, RollbackResult, VersionTraffic, SeenVersions, Discovery and Candidate is set;
 // with none, only time has passed.
 type LaneInput struct {
 	Now                  time.Time
@@ -25,6 +25,7 @@ type LaneInput struct {
 	VersionTraffic       rules.VersionTraffic // of the open watch
 	SeenVersions         []rules.SeenVersion  // of the open watch's service, oldest first
 	Discovery            *Discovery
+	Candidate            *CandidateInput
 
 	RollbackDelay actions.RollbackDelay   // of the running rollback; 0: none
 	LiveVersion   *LiveVersionObservation // alone, or with a round that verifies a rollback
@@ -38,7 +39,7 @@ type LaneInput struct {
 
 // ExpectsReply reports whether a person or tool waits for the result of this input.
 func (in LaneInput) ExpectsReply() bool {
-	return in.DeploymentEvent != nil || in.Vote != nil || in.CancelRequest != nil || in.RollbackRequest != nil || in.FalseAlarmReport != nil || in.RollbackResult != nil
+	return in.DeploymentEvent != nil || in.Vote != nil || in.CancelRequest != nil || in.RollbackRequest != nil || in.FalseAlarmReport != nil || in.RollbackResult != nil || in.Candidate != nil
 }
 
 // DeploymentEventWithPlan is a deployment event with the plan that covers it, if any.

@@ -24,8 +24,11 @@ type Lane struct {
 	SuspendedReason         string
 	BudgetLaneChargeEntries []Entry
 	ArmingHistory           ArmingHistory // only in the budget's lane
+	// Candidates are the versions that are being prepared, and the live one if it was. The one that changed last is last.
+	Candidates []Candidate
 
 	recentNotificationDeliveries []NotificationDelivery // since the last watch opened or closed, newest last
+	refusedCandidateVotes        []RefusedVote          // since then, or since people were last asked to approve
 }
 
 // Watch observes one deployment. It is the fold of the entries since its `opened` entry.
@@ -37,6 +40,8 @@ type Watch struct {
 	RollbackTarget       authority.RollbackTarget
 	IsRollbackDeployment bool // the deployment is itself a rollback
 	WasRolledBackBefore  bool // this version was rolled back here before
+	// Candidate is as it was when the watch opened; nil: there was none. Lane.FindCandidate has what came later.
+	Candidate *Candidate
 
 	IsUnannounced   bool               // it was discovered, and no event has joined it
 	VersionLabels   VersionLabels      // those of the ledger

@@ -18,7 +18,7 @@ func (l Lane) NextEntry(in LaneInput) (Entry, bool) {
 	for _, transition := range nextEntryFuncs {
 		if e, ok := transition(l, in); ok {
 			e.SchemaVersion, e.Lane, e.At, e.Seq, e.PreviousLaneEntryHash = EntrySchemaVersion, l.ID, in.Now, l.LastEntrySeq, l.LastEntryHash
-			if l.OpenWatch != nil && e.Kind != EntryWatchOpened {
+			if l.OpenWatch != nil && e.Kind != EntryWatchOpened && e.Kind != EntryCandidatePrepared {
 				e.WatchSeq = l.OpenWatch.Seq
 			}
 			e.MustBeUnderstood = MustUnderstandEntryKinds[e.Kind] || mustUnderstandNoteTopics[e.NoteTopic]
@@ -27,7 +27,7 @@ func (l Lane) NextEntry(in LaneInput) (Entry, bool) {
 				ledger := e.Ledger.withStartupsOfLastWatch(e.Evaluations)
 				e.Ledger = &ledger
 			}
-			return e, true
+			return l.withCandidates(e), true
 		}
 	}
 	return Entry{}, false
@@ -61,6 +61,7 @@ var nextEntryFuncs = []func(Lane, LaneInput) (Entry, bool){
 	Lane.newVersionMatchNote,
 	Lane.newDiscoveryEntry,
 	Lane.newTrafficNote,
+	Lane.newCandidateEntry,
 	Lane.newVerdictsEntryIfDue,
 }
 

@@ -178,7 +178,7 @@ func (h *laneInvariantChecker) checkAndRecordEntry(t *rapid.T, before watcher.La
 		if e.RollbackResult.Status == actions.ResultDone {
 			h.rolledBackVersions[before.OpenWatch.Deployment.Version] = true
 		}
-	case watcher.EntryVerdicts, watcher.EntryRulingChanged, watcher.EntryRemindedOrEscalated, watcher.EntryBudgetCharged, watcher.EntryRollbackVerification, watcher.EntryNotificationDeliveryEnded:
+	case watcher.EntryVerdicts, watcher.EntryRulingChanged, watcher.EntryRemindedOrEscalated, watcher.EntryBudgetCharged, watcher.EntryCandidatePrepared, watcher.EntryRollbackVerification, watcher.EntryNotificationDeliveryEnded:
 	case watcher.EntryNoted:
 		if w := before.OpenWatch; e.NoteTopic == watcher.NoteTopicStagePassed {
 			if w.Question != nil || h.decidedWatches[w.Seq] {

@@ -219,6 +219,8 @@ func DescribeVoteChoice(choice authority.VoteChoice) string {
 		return "voted to roll back"
 	case authority.ChoiceKeepVersion:
 		return "voted to keep it"
+	case authority.ChoiceApprove, authority.ChoiceReject, authority.ChoiceOverride:
+		return "voted to " + string(choice)
 	case authority.ChoiceWithdrawVote:
 		return "withdrew the vote"
 	case authority.ChoiceMoreVotingTime:

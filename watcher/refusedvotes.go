@@ -99,7 +99,7 @@ func (u UnprovenVote) RefusalError() error {
 // ToAnonymousVote returns what may be journaled: no name, proof or reason.
 func (u UnprovenVote) ToAnonymousVote() authority.Vote {
 	v := authority.Vote{QuestionSeq: u.QuestionSeq}
-	if slices.Contains(authority.AllVoteChoices(), u.Choice) || u.Choice.IsOrder() {
+	if slices.Contains(authority.AllVoteChoices(), u.Choice) || u.Choice.IsOrder() || u.Choice.IsAboutCandidate() {
 		v.Choice = u.Choice
 	}
 	return v

@@ -27,6 +27,23 @@ func AllVoteChoices() []VoteChoice {
 	return []VoteChoice{ChoiceRollBack, ChoiceKeepVersion, ChoiceWithdrawVote, ChoiceMoreVotingTime}
 }
 
+// The votes about a version before its release. No Question accepts them.
+const (
+	ChoiceApprove  VoteChoice = "approve"
+	ChoiceReject   VoteChoice = "reject"
+	ChoiceOverride VoteChoice = "override" // release it although `bakewatch ready` says no
+)
+
+// AllApprovalChoices lists every answer to the question whether to approve a release.
+func AllApprovalChoices() []VoteChoice {
+	return []VoteChoice{ChoiceApprove, ChoiceReject, ChoiceWithdrawVote}
+}
+
+// IsAboutCandidate reports whether the choice can only be about a version before its release.
+func (c VoteChoice) IsAboutCandidate() bool {
+	return c == ChoiceApprove || c == ChoiceReject || c == ChoiceOverride
+}
+
 // ExtraVotingTime is how much ChoiceMoreVotingTime extends the deadline.
 const ExtraVotingTime = 10 * time.Minute
 
@@ -72,6 +89,7 @@ var (
 	ErrInvalidChoice        = errors.New("the answer must be roll-back, keep, withdraw or looking")
 	ErrVoterNotAsked        = errors.New("not one of the people asked")
 	ErrVoterBarred          = errors.New("deployed or wrote this version and can't keep it")
+	ErrOwnRelease           = errors.New("deploys or wrote this version and can't")
 	ErrAlreadyVoted         = errors.New("has already voted: withdraw that vote first")
 	ErrNoVoteToWithdraw     = errors.New("has no vote to withdraw")
 	ErrMoreTimeAlreadyAsked = errors.New("more time was already requested")

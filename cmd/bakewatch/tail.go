@@ -85,7 +85,7 @@ func styleForJournalEntry(e watcher.Entry) terminalStyle {
 		return styleForOutcome(e.Outcome)
 	case watcher.EntryVerdicts, watcher.EntryNotificationDeliveryEnded, watcher.EntryBudgetCharged:
 		return faintStyle
-	case watcher.EntryWatchOpened, watcher.EntryStepReported, watcher.EntryVoted, watcher.EntryNoted:
+	case watcher.EntryWatchOpened, watcher.EntryStepReported, watcher.EntryVoted, watcher.EntryNoted, watcher.EntryCandidatePrepared:
 	}
 	return noStyle
 }

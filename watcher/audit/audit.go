@@ -124,7 +124,7 @@ func (a *Auditor) AuditNextEntry(e watcher.Entry) {
 		w.isRollbackEnded = true
 	case watcher.EntryWatchClosed:
 		delete(a.openWatchesByLane, e.Lane)
-	case watcher.EntryWatchOpened, watcher.EntryBudgetCharged, watcher.EntryVerdicts, watcher.EntryRollbackVerification:
+	case watcher.EntryWatchOpened, watcher.EntryBudgetCharged, watcher.EntryCandidatePrepared, watcher.EntryVerdicts, watcher.EntryRollbackVerification:
 	}
 }
 

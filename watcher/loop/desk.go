@@ -51,6 +51,11 @@ func (o *Owner) RecordDeliveryResult(ctx context.Context, lane rules.LaneID, tol
 
 // ShowWatch implements watcher.Desk.
 func (o *Owner) ShowWatch(ctx context.Context, ref watcher.WatchRef) (view watcher.WatchView, err error) {
+	if c, err := o.findCandidateOfVote(ref, authority.Vote{}); err != nil {
+		return view, err
+	} else if c != nil {
+		return c.ToView(c.Deployment.LaneID()), nil
+	}
 	last := uint64(0)
 	err = o.runInLoopAndWait(ctx, func(context.Context) error {
 		found, h, err := o.findWatch(ref)

@@ -79,7 +79,8 @@ func (o *Owner) submitDiscoveries(ctx context.Context, t *discoveryTarget) {
 	if len(t.seenVersions) == 0 {
 		return
 	}
-	t.history.record(t.seenVersions, o.laneStatesByID[t.lanes[0]] != nil)
+	known := o.laneStatesByID[t.lanes[0]]
+	t.history.record(t.seenVersions, known != nil && (known.Ledger.LiveVersion != "" || len(known.Candidates) == 0))
 	for i, v := range t.history.versions {
 		if !v.IsNew || !v.IsRelease() || !rules.IsValidName(v.Label) {
 			continue

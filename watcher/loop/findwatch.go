@@ -40,6 +40,7 @@ func (o *Owner) watchNotFoundError(ref watcher.WatchRef) error {
 		case id.Service != ref.NumberEventIDOrService, ref.SkipsFeatureFlagLanes && id.FeatureFlag != "":
 		case h.Ledger.LiveVersion == "" && len(h.Ledger.UnannouncedVersions) > 0:
 			return fmt.Errorf("%w: %s has no watch, because %s was never announced", watcher.ErrNotFound, id, h.Ledger.UnannouncedVersions[len(h.Ledger.UnannouncedVersions)-1])
+		case h.Ledger.LiveVersion == "" && len(h.Candidates) > 0: // it was only prepared
 		case ref.Environment == "" || ref.Environment == id.Environment:
 			return fmt.Errorf("%w: %s has no watch, because %s was deployed without a plan", watcher.ErrNotFound, id, h.Ledger.LiveVersion)
 		default:

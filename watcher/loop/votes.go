@@ -17,6 +17,11 @@ func (o *Owner) RecordVote(ctx context.Context, ref watcher.WatchRef, vote autho
 		return watcher.WatchView{}, o.refuseUnprovenVote(ctx, ref, vote, unproved)
 	}
 	vote.Person = person
+	if c, err := o.findCandidateOfVote(ref, vote); err != nil {
+		return watcher.WatchView{}, err
+	} else if c != nil {
+		return o.recordCandidateVote(ctx, *c, vote, nil)
+	}
 	return o.runForOpenWatch(ctx, ref, func(ctx context.Context, h *laneState) error {
 		if q := h.OpenWatch.Question; q != nil && vote.QuestionSeq == 0 {
 			vote.QuestionSeq = q.QuestionSeq
@@ -69,7 +74,14 @@ func (o *Owner) recordRefusedVote(ctx context.Context, ref watcher.WatchRef, vot
 	if vote.Choice.IsOrder() {
 		return o.recordRefusedOrder(ctx, ref, vote, why)
 	}
-	_, err := o.runForOpenWatch(ctx, ref, func(ctx context.Context, h *laneState) error {
+	c, err := o.findCandidateOfVote(ref, vote)
+	if c != nil {
+		_, err = o.recordCandidateVote(ctx, *c, vote, why)
+	}
+	if c != nil || err != nil {
+		return err
+	}
+	_, err = o.runForOpenWatch(ctx, ref, func(ctx context.Context, h *laneState) error {
 		q := h.OpenWatch.Question
 		if q == nil {
 			return fmt.Errorf("%w: %w", watcher.ErrRefused, watcher.ErrNoOpenQuestion)

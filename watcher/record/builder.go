@@ -75,7 +75,7 @@ type ruleBreach struct {
 // AddEntry adds the journal's next entry. It skips watches whose `opened` entry the journal has already
 // dropped.
 func (b *RuleRecordBuilder) AddEntry(e watcher.Entry) {
-	if e.Kind == watcher.EntryBudgetCharged {
+	if e.Kind == watcher.EntryBudgetCharged || e.Kind == watcher.EntryCandidatePrepared {
 		return
 	}
 	l := b.lanesByID[e.Lane]

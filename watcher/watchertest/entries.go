@@ -118,7 +118,7 @@ func (c *invariantChecker) checkAndRecordWatchEntry(l *auditedLane, e watcher.En
 	case watcher.EntryWatchClosed:
 		c.checkOutcome(w, e, e.Outcome)
 		l.openWatch = nil
-	case watcher.EntryWatchOpened, watcher.EntryStepReported, watcher.EntryVerdicts, watcher.EntryRemindedOrEscalated, watcher.EntryBudgetCharged, watcher.EntryRollbackVerification, watcher.EntryNotificationDeliveryEnded, watcher.EntryNoted:
+	case watcher.EntryWatchOpened, watcher.EntryStepReported, watcher.EntryVerdicts, watcher.EntryRemindedOrEscalated, watcher.EntryBudgetCharged, watcher.EntryCandidatePrepared, watcher.EntryRollbackVerification, watcher.EntryNotificationDeliveryEnded, watcher.EntryNoted:
 	}
 }
 

@@ -117,7 +117,7 @@ func (s *storyPrinter) printEntry(version string, e watcher.Entry) {
 		if e.NotificationDelivery.Receipt != "" && e.NotificationDelivery.NotifiedEntrySeq == s.lastRulingSeq {
 			s.printLine("The question was delivered. The time to answer starts now.")
 		}
-	case watcher.EntryVerdicts, watcher.EntryStepReported, watcher.EntryRemindedOrEscalated, watcher.EntryBudgetCharged:
+	case watcher.EntryVerdicts, watcher.EntryStepReported, watcher.EntryRemindedOrEscalated, watcher.EntryBudgetCharged, watcher.EntryCandidatePrepared:
 	}
 }
 

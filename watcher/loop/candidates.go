@@ -1,0 +1,137 @@
+package loop
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+
+	"github.com/bakewatch/bakewatch/actions/authority"
+	"github.com/bakewatch/bakewatch/rules"
+	"github.com/bakewatch/bakewatch/watcher"
+)
+
+// Prepare records news about a candidate, and returns the candidate afterwards. A repeat writes nothing. It returns
+// watcher.ErrRefused if no plan covers the deployment, if another partition owns it, or if the candidate gets too large.
+func (o *Owner) Prepare(ctx context.Context, p watcher.Preparation) (c watcher.Candidate, err error) {
+	id := p.Deployment.LaneID()
+	in, err := o.newCandidateInput(p.Deployment)
+	if err != nil {
+		return c, err
+	}
+	in.Preparation = &p
+	err = o.runInLoopAndWait(ctx, func(ctx context.Context) error {
+		h := o.getOrCreateLaneState(id)
+		if err := h.CheckCandidateInput(in, o.Now()); err != nil {
+			return fmt.Errorf("%w: %w", watcher.ErrRefused, err)
+		}
+		err := o.applyInputAndStartRollback(ctx, id, watcher.LaneInput{Candidate: &in})
+		c, _ = h.FindCandidate(in.Version)
+		return err
+	})
+	return c, err
+}
+
+// FindCandidate returns what is recorded about a version, without the approvals that the plan in force no longer accepts.
+// If nothing is recorded, it returns the zero Candidate. Check IsSameBuild before you rely on it. It doesn't wait for the loop.
+func (o *Owner) FindCandidate(_ context.Context, lane rules.LaneID, version string) (watcher.Candidate, error) {
+	select {
+	case <-o.inputClosedCh:
+		return watcher.Candidate{}, ErrNotActive
+	default:
+	}
+	published, _ := o.laneSnapshotsByID.Load(lane)
+	l, isKnown := published.(*laneSnapshot)
+	if !isKnown {
+		return watcher.Candidate{}, nil
+	}
+	c, isKnown := l.FindCandidate(version)
+	if !isKnown {
+		return c, nil
+	}
+	if plan := o.PlanForDeployment(c.Deployment); plan != nil {
+		c = c.WithPreparation(watcher.Preparation{Deployment: c.Deployment}, *plan, o.Now())
+	}
+	return c, nil
+}
+
+func (o *Owner) newCandidateInput(d rules.Deployment) (watcher.CandidateInput, error) {
+	plan := o.PlanForDeployment(d)
+	if plan == nil {
+		return watcher.CandidateInput{}, fmt.Errorf("%w: no plan covers %s, so nothing is recorded about %s", watcher.ErrRefused, d.LaneID(), d.Version)
+	}
+	if o.Partition != "" {
+		if owner := cmp.Or(o.PartitionOfLane(d.LaneID()), o.Partition); owner != o.Partition {
+			return watcher.CandidateInput{}, fmt.Errorf("%w: %s belongs to partition %s", watcher.ErrRefused, d.LaneID(), owner)
+		}
+	}
+	return watcher.CandidateInput{Version: d.Version, Plan: *plan, OnCall: o.OnCallPeopleForPlan(*plan)}, nil
+}
+
+// findCandidateByRef finds a candidate by its number or, with a version or a question, by its service. It doesn't wait for the loop.
+func (o *Owner) findCandidateByRef(ref watcher.WatchRef, question uint64) (found watcher.Candidate, err error) {
+	var names []string
+	for l := range o.publishedLanes {
+		for _, c := range l.Candidates {
+			_, isPending := c.FindUnapproved()
+			isMeant := ref.CandidateVersion == c.Deployment.Version || ref.CandidateVersion == watcher.AnyCandidate && isPending
+			if question != 0 {
+				isMeant = isMeant && ref.CandidateVersion != watcher.AnyCandidate || slices.ContainsFunc(c.Approvals, func(a watcher.Approval) bool { return a.QuestionSeq == question })
+			}
+			isInLane := ref.NumberEventIDOrService == l.ID.Service && cmp.Or(ref.Environment, l.ID.Environment) == l.ID.Environment
+			if isInLane && isMeant || c.Seq != 0 && ref.NumberEventIDOrService == strconv.FormatUint(c.Seq, 10) {
+				found, names = c, append(names, fmt.Sprintf("%d (%s in %s)", c.Seq, c.Deployment.Version, l.ID))
+			}
+		}
+	}
+	switch slices.Sort(names); {
+	case len(names) > 1:
+		return found, fmt.Errorf("%w: %q matches several releases: use the number %s", watcher.ErrRefused, ref.NumberEventIDOrService, rules.JoinOr(names))
+	case len(names) == 1:
+		return found, nil
+	case ref.CandidateVersion == watcher.AnyCandidate:
+		return found, fmt.Errorf("%w: no release of %q waits for an approval", watcher.ErrNotFound, ref.NumberEventIDOrService)
+	}
+	return found, fmt.Errorf("%w: %s %s isn't being prepared: run `bakewatch ready` for it first", watcher.ErrNotFound, ref.NumberEventIDOrService, ref.CandidateVersion)
+}
+
+// findCandidateOfVote returns nil if the vote is for a watch. An approval never is.
+func (o *Owner) findCandidateOfVote(ref watcher.WatchRef, vote authority.Vote) (*watcher.Candidate, error) {
+	if vote.Choice.IsAboutCandidate() {
+		ref.CandidateVersion = cmp.Or(ref.CandidateVersion, watcher.AnyCandidate)
+	}
+	c, err := o.findCandidateByRef(ref, vote.QuestionSeq)
+	switch {
+	case err == nil:
+		return &c, nil
+	case ref.CandidateVersion != "":
+		return nil, err
+	}
+	return nil, nil //nolint:nilnil // the vote is for a watch
+}
+
+// recordCandidateVote journals the vote, also if it doesn't count. The refusal is set if that is known already.
+func (o *Owner) recordCandidateVote(ctx context.Context, c watcher.Candidate, vote authority.Vote, refusal error) (view watcher.WatchView, err error) {
+	in, err := o.newCandidateInput(c.Deployment)
+	if err != nil {
+		return view, err
+	}
+	err = o.runInLoopAndWait(ctx, func(ctx context.Context) error {
+		h := o.getOrCreateLaneState(c.Deployment.LaneID())
+		vote.QuestionSeq, vote.At = cmp.Or(vote.QuestionSeq, c.DefaultQuestionSeq(vote.Choice)), o.Now()
+		in.Vote, in.KnownVoteRefusal = &vote, refusal
+		in.KnownVoteRefusal = h.CheckCandidateInput(in, vote.At)
+		if err := o.applyInputAndStartRollback(ctx, h.ID, watcher.LaneInput{Candidate: &in}); err != nil {
+			return err
+		}
+		after, _ := h.FindCandidate(in.Version)
+		if last := after.LastVote; in.KnownVoteRefusal != nil || last == nil || last.Person != vote.Person || !last.At.Equal(vote.At) {
+			return fmt.Errorf("%w: %w", watcher.ErrRefused, cmp.Or(in.KnownVoteRefusal, errors.New("the question has just changed")))
+		}
+		view = after.ToView(h.ID)
+		return nil
+	})
+	return view, err
+}
