@@ -22,16 +22,15 @@ type LoadTestSummary struct {
 // IsTooSmall reports whether a reported load test has too few requests to be a baseline.
 func (s LoadTestSummary) IsTooSmall() bool { return s.IsReported && s.RequestCount < 100 }
 
-// WithReportedLoadTest returns the plan for a version with these results, which are oldest first. Rules that compare with
+// WithReportedLoadTest returns the plan for a version with these results. Rules that compare with
 // load-test and name no file get the largest load test that passed. The plan isn't changed, and is only copied if needed.
 func (p *Plan) WithReportedLoadTest(results []TestResult) *Plan {
 	needsLoadTest := func(r RuleSpec) bool {
 		return r.LoadTestSummary == nil && slices.Contains(r.ControlGroups, ControlLoadTest)
 	}
 	var largest LoadTestSummary
-	for i, r := range results {
-		isReplaced := slices.ContainsFunc(results[i+1:], func(later TestResult) bool { return later.Kind == r.Kind && later.Name == r.Name })
-		if r.HasPassed && !isReplaced && r.LoadTest != nil && r.LoadTest.RequestCount >= largest.RequestCount {
+	for _, r := range results {
+		if r.HasPassed && r.LoadTest != nil && r.LoadTest.RequestCount >= largest.RequestCount {
 			largest = *r.LoadTest
 		}
 	}

@@ -19,6 +19,8 @@ type Candidate struct {
 	ChangedAt   time.Time            `json:"changed,omitzero"`
 	Deployment  rules.Deployment     `json:"deployment"` // as far as the pipeline has described it
 	TestResults []RecordedTestResult `json:"evidence,omitempty"`
+	// ReplacedDigestPrefixes are of passing reports that no longer count, and can't be sent again.
+	ReplacedDigestPrefixes []string `json:"replaced_reports,omitempty"`
 	// BarredVoters are all who were ever named as its deployer or author.
 	BarredVoters []string `json:"barred,omitempty"`
 	// WasReadyRequested is set by the first `ready` request. Before it, no one is asked or told.
@@ -89,7 +91,7 @@ func isSameArtifact(a, b string) bool {
 
 // WithPreparation returns the candidate with the news, and without the approvals that no longer hold. It asks no one.
 func (c Candidate) WithPreparation(p Preparation, plan rules.Plan, now time.Time) Candidate {
-	d := p.Deployment
+	before, d := c, p.Deployment
 	if !c.IsSameBuild(d) {
 		c.TestResults, c.Approvals, c.Override, c.Answers, c.WasReadyRequested = nil, nil, nil, nil, false
 		c.Deployment.Commit, c.Deployment.Artifact = "", ""
@@ -106,7 +108,7 @@ func (c Candidate) WithPreparation(p Preparation, plan rules.Plan, now time.Time
 	if p.Answer != nil {
 		c = c.withAnswer(RecordedReadiness{Readiness: *p.Answer, AskedBy: p.SenderName, AnsweredAt: now})
 	}
-	return c.withVotesCounted(plan, now)
+	return c.withReplacedReportsOf(before).withVotesCounted(plan, now)
 }
 
 // mergeReleaseDescription takes the fields that are set. Labels stay, because policies may depend on them.
@@ -166,7 +168,7 @@ func (c Candidate) withTestResult(r RecordedTestResult) Candidate {
 	switch {
 	case i < 0:
 		c.TestResults = append(slices.Clip(c.TestResults), r)
-	case isSameJSON(c.TestResults[i].TestResult, r.TestResult), r.HasPassed && !r.TestedAt.IsZero() && r.TestedAt.Before(c.TestResults[i].TestedAt):
+	case isSameJSON(c.TestResults[i].TestResult, r.TestResult), r.HasPassed && !r.TestedAt.IsZero() && r.TestedAt.Before(c.TestResults[i].earliestTime()):
 		return c
 	default:
 		c.TestResults = slices.Clone(c.TestResults)

@@ -46,6 +46,11 @@ func (l Lane) CheckCandidateInput(in CandidateInput, now time.Time) error {
 	case c.WithPreparation(*in.Preparation, in.Plan, now).isTooLarge():
 		return fmt.Errorf("the description and evidence of %s would exceed %d KiB: shorten the texts and link to the rest", in.Version, maxCandidateDescriptionBytes>>10)
 	}
+	for _, r := range in.Preparation.Deployment.Evidence {
+		if err := l.checkResultIsNew(c, in.Preparation.Deployment, r); err != nil {
+			return err
+		}
+	}
 	return nil
 }
 

@@ -26,6 +26,13 @@ func (l Lane) FindCandidate(version string) (Candidate, bool) {
 	return findFirst(l.Candidates, func(c Candidate) bool { return c.Deployment.Version == version })
 }
 
+func (c Candidate) listTestResults() (results []rules.TestResult) {
+	for _, r := range c.TestResults {
+		results = append(results, r.TestResult)
+	}
+	return results
+}
+
 func (c Candidate) isTooLarge() bool {
 	return exceedsAsJSON([]any{c.Deployment, c.TestResults, c.BarredVoters}, maxCandidateDescriptionBytes)
 }
@@ -114,6 +121,9 @@ func (l Lane) withCandidates(e Entry) Entry {
 	switch {
 	case e.Kind == EntryWatchOpened:
 		e.Candidate = l.candidateAfterEvent(*e.Deployment, *e.Plan, e.At)
+		if c := e.Candidate; c != nil {
+			e.Plan, e.Ledger = e.Plan.WithReportedLoadTest(c.listTestResults()), new(e.Ledger.withReportsOf(*c))
+		}
 	case e.Kind == EntryStepReported && w != nil && (e.RenamedFrom != "" || e.Deployment.Version == w.Deployment.Version && len(e.Deployment.Evidence) > 0):
 		e.Candidate = l.candidateAfterEvent(*e.Deployment, w.Plan, e.At)
 		return e
@@ -141,6 +151,7 @@ func (l Lane) candidateAfterEvent(d rules.Deployment, plan rules.Plan, now time.
 	if !isKnown {
 		known, isKnown = findFirst(l.Candidates, func(c Candidate) bool { return rules.IsSameVersion(c.Deployment.Version, d.Version) })
 	}
+	d.Evidence = slices.DeleteFunc(slices.Clone(d.Evidence), func(r rules.TestResult) bool { return l.checkResultIsNew(known, d, r) != nil })
 	if !isKnown && len(d.Evidence) == 0 {
 		return nil
 	}

@@ -84,8 +84,8 @@ func (c Candidate) listUsedReports() (used []UsedReport) {
 // withReplacedReportsOf remembers the passing reports that the candidate had before and has no longer.
 func (c Candidate) withReplacedReportsOf(before Candidate) Candidate {
 	isSameBuild := before.IsSameBuild(c.Deployment)
-	if !isSameBuild && slices.ContainsFunc(before.TestResults, func(r RecordedTestResult) bool { return r.IsRepeatable }) {
-		c.ReplacedDigestPrefixes = nil // the new build may have the same reports
+	if !isSameBuild {
+		c.ReplacedDigestPrefixes = nil // some may be repeatable
 	}
 	for _, old := range before.TestResults {
 		isKept := slices.ContainsFunc(c.TestResults, func(r RecordedTestResult) bool { return r.Digest == old.Digest })

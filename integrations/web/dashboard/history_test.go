@@ -45,7 +45,8 @@ func (h *historyTest) deploy(service, environment, version string, step rules.De
 	h.seq, h.now = h.seq+1, h.now.Add(time.Minute)
 	d := rules.Deployment{
 		EventID: fmt.Sprint("event-", h.seq), Service: service, Environment: environment, Version: version, Step: step,
-		Notes: hostile, KnownIssues: []string{hostile}, Commit: hostile,
+		Notes: hostile, KnownIssues: []string{hostile}, Commit: hostile, Goal: hostile, InstructionsByAudience: map[string]string{rules.AudienceUsers: hostile},
+		Evidence: []rules.TestResult{{Kind: rules.TestSecurity, Summary: hostile, Link: "javascript:alert(1)"}, {Kind: rules.TestFunctional, Link: "https://ci.example/1"}},
 	}
 	lane := h.lanes[d.LaneID()]
 	lane.ID = d.LaneID()
@@ -69,7 +70,7 @@ func (h *historyTest) expectPage(path string, texts ...string) {
 			h.t.Errorf("%s lacks %q:\n%s", path, text, body)
 		}
 	}
-	if len(body) > 300_000 || strings.Contains(body, "<img src=x") {
+	if len(body) > 300_000 || strings.Contains(body, "<img src=x") || strings.Contains(body, "javascript:") {
 		h.t.Errorf("%s is too large (%d bytes), or has HTML from an event", path, len(body))
 	}
 }
