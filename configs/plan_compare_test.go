@@ -21,7 +21,6 @@ func TestComparisonProblems(t *testing.T) {
 		"string instead of a list":                   {versionSelectSectionTOML + errorRateRuleTOML + "compare_to = 'before'", `compare_to must be a list, not a string; write ["before"]`},
 		"previous without a version label":           {errorRateRuleTOML + "compare_to = ['before', 'previous']", `compare_to: "previous" needs a way to tell versions apart; set version, join or slots in [select], or compare with before or last-week`},
 		"load test without a version label":          {errorRateRuleTOML + "compare_to = ['load-test']", `compare_to: "load-test" needs a way to tell versions apart`},
-		"load test without a summary":                {versionSelectSectionTOML + errorRateRuleTOML + "compare_to = ['load-test']", `compare_to: "load-test" needs the load test's summary; set load_test to its file`},
 		"previous with select = none":                {versionSelectSectionTOML + errorRateRuleTOML + "select = 'none'\ncompare_to = ['previous']", `compare_to: "previous" needs a way to tell versions apart`},
 		"off without cohorts":                        {versionSelectSectionTOML + errorRateRuleTOML + "compare_to = ['off']", `compare_to: "off" needs a way to tell cohorts apart; use $cohort in a label matcher`},
 		"off with an escaped placeholder":            {"\n[select]\nmatch = { cohort = '$$cohort' }\n" + errorRateRuleTOML + "compare_to = ['off']", `compare_to: "off" needs a way to tell cohorts apart`},
@@ -51,7 +50,7 @@ func TestComparisonProblems(t *testing.T) {
 		"crash rule without a limit":                 {crashRuleTOML + "judge = 'threshold'", "max: a limit is required"},
 		"worse_by in points for a rate":              {crashRuleTOML + "worse_by = '+0.1pp'", `worse_by: +0.1pp is in percentage points`},
 		"crash rule without a version label":         {crashRuleTOML + "compare_to = ['previous']", `compare_to: "previous" needs a way to tell versions apart`},
-		"crash rule with a load test":                {versionSelectSectionTOML + crashRuleTOML + "compare_to = ['load-test']", `compare_to: "load-test" needs the load test's summary`},
+		"crash rule with a load test":                {versionSelectSectionTOML + crashRuleTOML + "compare_to = ['load-test']", `a load test does not count`},
 	} {
 		t.Run(name, func(t *testing.T) {
 			_, problems := loadPlans(t, minimalDaemonTOML, map[string]string{"a.toml": planHeaderTOML + test.plan + "\n" + notifySectionTOML})

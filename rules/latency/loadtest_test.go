@@ -85,3 +85,18 @@ func TestComparisonWithALoadTest(t *testing.T) {
 		})
 	}
 }
+
+func TestReportedLoadTestWithoutUsablePercentilesIsNoErrorAndNoBreach(t *testing.T) {
+	for _, quantiles := range [][]rules.LatencyQuantile{nil, {{Quantile: 0.95, Seconds: 0.6}}, {{Quantile: 0.99, Seconds: 1e-6}}} {
+		for _, limit := range []quantity.Quantity{{}, quantity.MustParse("500ms")} {
+			o, setting := newOptions(), promtest.NewRuleSettings("slow")
+			o.Quantile, o.MaxLatencyAtQuantile = 0.99, limit
+			setting.BakeDuration, setting.ControlGroups = rules.Duration(30*time.Minute), []rules.ControlGroupKind{rules.ControlLoadTest}
+			setting.LoadTestSummary = &rules.LoadTestSummary{RequestCount: 1e6, LatencyQuantiles: quantiles, IsReported: true}
+			evaluations := newServerWithRequests(t, 1, false).EvaluateRuleRepeatedly(t, promtest.BuildRule(t, o, setting), 10)
+			if rules.CombineTestsAndMarkBreaches(evaluations[9:], 0); evaluations[9].Verdict == rules.VerdictBreached {
+				t.Errorf("%v, max %s: %s", quantiles, limit, evaluations[9].Reason)
+			}
+		}
+	}
+}

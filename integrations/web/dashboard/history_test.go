@@ -108,7 +108,7 @@ func TestServicePageShowsFiftyDeploymentsAndWhyAVersionIsQuarantined(t *testing.
 	h.deploy("team/shop", "production", "1.58", rules.DeploymentRolledBackToVersion)
 	h.expectPage("/services/team%2Fshop", "of the last 49", "1 in progress", "1.58</strong> live", "Quarantined", "people chose 1.58", `href="services/team%2Fshop?environment=dev"`)
 	h.expectPage("/services/team%2Fshop?environment=dev", "next</strong> live")
-	h.expectPage("/releases/61", "1.59 was rolled back", "went back to 1.58", "&lt;img")
+	h.expectPage("/releases/61", "1.59 was rolled back", "went back to 1.58", "&lt;img", "For users", `href="https://ci.example/1"`)
 }
 
 func TestThousandsOfServicesAndPlansAreSearchedAndPaged(t *testing.T) {
@@ -135,7 +135,7 @@ func TestReportFilesNeedNoServer(t *testing.T) {
 	if err := errors.Join(WriteReportFile(&files, history.BuildReport(report.Scope{To: h.now})), WriteReleaseFile(&files, history.FindRelease("1"), time.UTC)); err != nil {
 		t.Fatal(err)
 	}
-	if found := regexp.MustCompile(`href="[^#].*|url\([^d#].*|<(script|link|form|img).*`).FindString(files.String()); found != "" {
+	if found := regexp.MustCompile(`href="[^#h].*|url\([^d#].*|<(script|link|form|img).*`).FindString(files.String()); found != "" {
 		t.Errorf("found %s", found)
 	}
 }
