@@ -20,3 +20,10 @@ type ChannelChecker interface {
 
 // ErrNoDryRun is returned by a check that found nothing wrong, but couldn't try what matters.
 var ErrNoDryRun = errors.New("it has no dry run")
+
+// TargetChecker is optional for an Executor that can tell whether the artifact or revision of a version still exists.
+type TargetChecker interface {
+	// CheckTargetExists changes nothing. Without an error, found says what it has found: "Deployment shop has revision 7".
+	// Only a permanent error means that the target is gone.
+	CheckTargetExists(ctx context.Context) (found string, err error)
+}

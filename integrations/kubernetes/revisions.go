@@ -1,6 +1,7 @@
 package kubernetes
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -78,4 +79,20 @@ func (x *executor) checkImageIsPinned(w workload.Workload, t workload.Template) 
 		return actions.MarkErrorPermanent(fmt.Errorf("%s can't go back to an earlier %s: give the image a tag other than latest, or a digest", w, version.Image))
 	}
 	return err
+}
+
+// CheckTargetExists implements actions.TargetChecker. It can't see whether the registry still has the image.
+func (x *executor) CheckTargetExists(ctx context.Context) (string, error) {
+	w, err := x.getWorkload(ctx)
+	if err != nil {
+		return "", err
+	}
+	target, err := x.findTargetRevision(ctx, w)
+	if err != nil {
+		return "", err
+	}
+	if err := cmp.Or(x.checkImageIsPinned(w, target.Template), x.checkConfigMapsExist(ctx, target)); err != nil {
+		return "", err
+	}
+	return fmt.Sprintf("%s has it as revision %d", w, target.Number), nil
 }

@@ -1,0 +1,62 @@
+package watcher
+
+import (
+	"slices"
+
+	"github.com/bakewatch/bakewatch/actions"
+	"github.com/bakewatch/bakewatch/actions/authority"
+	"github.com/bakewatch/bakewatch/rules"
+)
+
+// WatchPreview is what a lane would do if a version were deployed now.
+type WatchPreview struct {
+	// LiveLabel is what the metrics call the live version. It is empty if the lane knows none.
+	LiveLabel     string
+	IsQuarantined bool
+	// TroubleText says, in a sentence, that the live version has a breach, a question or a rollback.
+	TroubleText     string
+	SuspendedReason string
+	// RulingInput is that of a breach, without evaluations. It is zero without a plan.
+	RulingInput authority.RulingInput
+	// RollbackSubject is for asking the executor. It leaves out the new version, which the executor can't know yet.
+	RollbackSubject actions.RollbackSubject
+}
+
+// PreviewWatch opens the watch of in.DeploymentEvent on a copy of the lane, so it chooses the target and the voters
+// exactly as the deployment would.
+func (l Lane) PreviewWatch(in LaneInput) WatchPreview {
+	d := l.withAnnouncedNames(in.DeploymentEvent.Deployment)
+	p := WatchPreview{
+		LiveLabel: l.Ledger.VersionLabels.labelOf(l.Ledger.LiveVersion), TroubleText: l.describeTrouble(), SuspendedReason: l.SuspendedReason,
+		IsQuarantined: slices.ContainsFunc(l.Ledger.QuarantinedVersions, func(bad string) bool { return bad == d.Version || l.Ledger.VersionLabels.isNameOf(d.Version, bad) }),
+	}
+	if in.DeploymentEvent.Plan == nil {
+		return p
+	}
+	opened := l.newWatchOpenedEntry(d, in.DeploymentEvent.Plan, in)
+	opened.Lane, opened.At, opened.Seq = l.ID, in.Now, l.LastEntrySeq+1
+	after := l.WithEntryApplied(opened)
+	p.RulingInput = after.rulingInput(in, nil)
+	p.RollbackSubject = actions.RollbackSubject{
+		Service: l.ID.Service, Environment: l.ID.Environment, FeatureFlag: l.ID.FeatureFlag, DeploymentStrategy: string(d.Strategy), Slot: d.Slot,
+		FromVersion: l.Ledger.LiveVersion, TargetVersion: p.RulingInput.RollbackTarget.Version, KnownConfigurations: l.knownConfigurations(),
+	}
+	return p
+}
+
+// describeTrouble leaves out past watches, because the metrics say whether their trouble lasts.
+func (l Lane) describeTrouble() string {
+	switch w := l.OpenWatch; {
+	case w == nil, w.VerificationEntry != nil && w.VerificationEntry.ServiceRecovered:
+		return ""
+	case w.RollbackResult != nil:
+		return "The recovery after the rollback of " + w.Deployment.Version + " isn't confirmed yet."
+	case w.RollbackDecision != nil:
+		return w.Deployment.Version + " is being rolled back."
+	case w.hasOpenOrPausedQuestion():
+		return "People are asked whether to roll back " + w.Deployment.Version + "."
+	case w.isEnforcedRuleBreached():
+		return w.Deployment.Version + " breaches the rule " + w.Ruling.DecidingRuleName + "."
+	}
+	return ""
+}
