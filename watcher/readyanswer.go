@@ -17,6 +17,8 @@ type ReadyAnswer struct {
 	rules.Readiness
 	Lane    rules.LaneID `json:"lane"`
 	Version string       `json:"version,omitempty"`
+	// OverrideVotesByGroup is who can turn this no into a yes.
+	OverrideVotesByGroup map[string]int `json:"override,omitempty"`
 	// NotRecordedReason says why the request changed nothing: no one was asked or told, and its evidence was ignored.
 	NotRecordedReason string `json:"not_recorded,omitempty"`
 }

@@ -13,7 +13,7 @@ func ListPossibleQuorums(c RulingInput) (quorums []map[string]int) {
 	breach := rules.Evaluation{Attribution: rules.BreachAttribution{Cause: rules.CauseThisDeployment}}
 	for _, spec := range c.Plan.Rules {
 		_, clause := findFirstMatchingAuthority(c, breach, spec, doesAuthorityNameVoterGroups)
-		needs := maxRequiredVotesByGroup(clause.RequiredVotesByGroup, policyRequiredVotesByGroup(c))
+		needs := rules.MaxRequiredVotes(clause.RequiredVotesByGroup, policyRequiredVotesByGroup(c))
 		if len(needs) > 0 && !slices.ContainsFunc(quorums, func(known map[string]int) bool { return maps.Equal(known, needs) }) {
 			quorums = append(quorums, needs)
 		}

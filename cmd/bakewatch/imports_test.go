@@ -30,7 +30,7 @@ var allowedImportsByTopLevelFolder = map[string][]string{
 var purePackages = []string{
 	"rules/...",
 	"actions/authority",
-	"watcher", "watcher/messages", "watcher/plot", "watcher/audit", "watcher/record", "watcher/replay", "watcher/report",
+	"watcher", "watcher/messages", "watcher/plot", "watcher/audit", "watcher/ready", "watcher/record", "watcher/replay", "watcher/report",
 	"cmd/benchmark/bakewatch", "cmd/benchmark/oracle", "cmd/benchmark/peers", "cmd/benchmark/simulator",
 }
 

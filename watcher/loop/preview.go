@@ -19,8 +19,6 @@ func (o *Owner) PreviewWatch(d rules.Deployment, plan *rules.Plan) watcher.Watch
 	if !isKnown {
 		return watcher.Lane{ID: d.LaneID()}.PreviewWatch(in)
 	}
-	if l.latestEvaluations != nil {
-		in.EvaluationRound = &watcher.EvaluationRound{WatchSeq: l.OpenWatch.Seq, Evaluations: l.latestEvaluations}
-	}
+	in.LastEvaluations = l.latestEvaluations
 	return l.PreviewWatch(in)
 }

@@ -105,6 +105,18 @@ func (h *History) ListLanes(service string) (lanes []*LaneHistory) {
 	return lanes
 }
 
+// SumDegradedTime returns how long the lane's releases since a time have degraded it. That is unknown if rules could judge none.
+func (h *History) SumDegradedTime(lane rules.LaneID, since time.Time) (sum time.Duration, isKnown bool) {
+	if l := h.lanes[lane]; l != nil {
+		for _, r := range l.Releases {
+			if !r.DeployedAt.Before(since) && r.isDisruptionKnown() {
+				sum, isKnown = sum+time.Duration(r.DegradedFor), true
+			}
+		}
+	}
+	return sum, isKnown
+}
+
 // FindRelease returns the release with this watch number or else the newest with this event ID, or nil.
 func (h *History) FindRelease(id string) *Release {
 	seq, _ := strconv.ParseUint(id, 10, 64) // no watch has the number 0

@@ -5,6 +5,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
 	"github.com/bakewatch/bakewatch/watcher/record"
 	"github.com/bakewatch/bakewatch/watcher/report"
@@ -44,6 +45,14 @@ func (h *History) ForgetBefore(releases, records time.Time) {
 	defer h.mu.Unlock()
 	h.releases.ForgetBefore(releases)
 	h.records.ForgetBefore(records)
+}
+
+// SumDegradedTime is that of report.History, and unknown until the old entries have been added.
+func (h *History) SumDegradedTime(lane rules.LaneID, since time.Time) (sum time.Duration, isKnown bool) {
+	h.mu.RLock()
+	defer h.mu.RUnlock()
+	sum, isKnown = h.releases.SumDegradedTime(lane, since)
+	return sum, isKnown && h.isCaughtUp
 }
 
 // buildPage calls build, which must copy what it keeps. The page is written afterwards, so that a slow browser holds no lock.

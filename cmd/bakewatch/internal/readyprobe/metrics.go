@@ -1,0 +1,120 @@
+package readyprobe
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/bakewatch/bakewatch/rules"
+	"github.com/bakewatch/bakewatch/rules/kinds"
+	"github.com/bakewatch/bakewatch/rules/servicehealth"
+	"github.com/bakewatch/bakewatch/watcher/ready"
+)
+
+const (
+	maxEvaluatedInstants = 60
+	// comparedAge is how long ago the service is taken to have been as usual.
+	comparedAge = 25 * time.Minute
+)
+
+// kindsAboutNewVersion say nothing about the service before that version runs.
+var kindsAboutNewVersion = []string{"traffic", "adoption", "security-scan"}
+
+// readMetrics evaluates the plan's rules for all versions together. live has the version for queries that name one.
+func (p *Prober) readMetrics(ctx context.Context, plan rules.Plan, live rules.Deployment) (m ready.Metrics) {
+	end := p.Now().Add(-time.Duration(plan.IngestionDelay)).Truncate(time.Duration(plan.EvaluationInterval))
+	var trials []*ruleTrial
+	for _, spec := range plan.Rules {
+		if t, ok := newRuleTrial(plan, spec, live, end); ok {
+			trials = append(trials, t)
+		}
+	}
+	var asking sync.WaitGroup
+	for _, t := range trials {
+		asking.Go(func() { t.results = p.Sampler.QueryRange(ctx, t.start, end, t.step, t.queries) })
+	}
+	comparison := servicehealth.NewComparison([]rules.Plan{plan}, live.Environment, servicehealth.ComparedPeriods{TroubleAge: comparedAge})
+	changes := comparison.ReadChanges(p.Sampler.QueryInstant(ctx, end, comparison.Queries))
+	asking.Wait()
+	if slices.ContainsFunc(changes, servicehealth.HealthChange.IsKnown) {
+		m.IsWorseThanEarlier = new(slices.ContainsFunc(changes, func(c servicehealth.HealthChange) bool { return c.GotWorse(0) }))
+	}
+	for _, t := range trials {
+		if e, ok := t.evaluate(); ok {
+			m.Evaluations = append(m.Evaluations, e)
+		}
+	}
+	return m
+}
+
+// ruleTrial evaluates one rule over its last window.
+type ruleTrial struct {
+	name     string
+	evidence rules.Evidence // nil: the rule only compares, so it has no limit to break
+	queries  []rules.Query
+	start    time.Time
+	step     time.Duration
+	results  [][]rules.QueryResult // by query and instant
+}
+
+func newRuleTrial(plan rules.Plan, spec rules.RuleSpec, live rules.Deployment, end time.Time) (*ruleTrial, bool) {
+	if slices.Contains(kindsAboutNewVersion, spec.Kind) {
+		return nil, false
+	}
+	t := &ruleTrial{name: spec.Name, step: time.Duration(plan.EvaluationInterval)}
+	t.start = end.Add(-min(time.Duration(spec.Window+spec.MinBreachDuration), maxEvaluatedInstants*t.step).Truncate(t.step))
+	live.OccurredAt = t.start.Add(-t.step)
+	plan.SeriesSelection = rules.SeriesSelection{LabelMatchers: plan.SeriesSelection.LabelMatchers}
+	spec.ReferenceServices, spec.ControlGroups, spec.WarmUpDuration = nil, nil, 0
+	for _, spec.EvaluationMethod = range []string{"threshold", ""} {
+		plan.Rules = []rules.RuleSpec{spec}
+		built, err := kinds.BuildRules(plan)
+		if err != nil {
+			continue
+		}
+		if t.queries = built[0].Queries(live); spec.EvaluationMethod != "" {
+			t.evidence = built[0].NewEvidence(live)
+		} else {
+			t.start = end
+		}
+		return t, true
+	}
+	return nil, false
+}
+
+// evaluate returns false if the queries need a value from the event.
+func (t *ruleTrial) evaluate() (e rules.Evaluation, ok bool) {
+	if len(t.results) == 0 {
+		return e, false
+	}
+	for instant := range t.results[0] {
+		row := make([]rules.QueryResult, len(t.results))
+		for i := range row {
+			row[i] = t.results[i][instant]
+			if failed, is := errors.AsType[*rules.QueryError](row[i].Err); is && failed.Reason == rules.QueryPlaceholderUnbound {
+				return e, false
+			}
+		}
+		if t.evidence == nil {
+			e = t.checkHasData(row)
+		} else {
+			e = t.evidence.AddQueryResultsAndEvaluate(t.start.Add(time.Duration(instant)*t.step), row)
+		}
+	}
+	return e, true
+}
+
+func (t *ruleTrial) checkHasData(row []rules.QueryResult) rules.Evaluation {
+	e := rules.Evaluation{RuleName: t.name, Verdict: rules.VerdictNoData, Reason: "Its queries return nothing."}
+	for _, result := range row {
+		if result.Err != nil {
+			return rules.Evaluation{RuleName: t.name, Verdict: rules.VerdictForError(result.Err), Reason: rules.DescribeQueryError(result.Err)}
+		}
+		if len(result.Samples) > 0 {
+			e.Verdict, e.Reason = rules.VerdictInconclusive, ""
+		}
+	}
+	return e
+}

@@ -1,0 +1,95 @@
+package ready
+
+import (
+	"slices"
+	"time"
+
+	"github.com/bakewatch/bakewatch/rules"
+)
+
+func (r release) checkPlan() finding {
+	hasRuleInMode := func(mode rules.EnforcementMode) bool {
+		return slices.ContainsFunc(r.Plan.Rules, func(spec rules.RuleSpec) bool { return spec.EnforcementMode.MaxPower() == mode.MaxPower() })
+	}
+	switch {
+	case r.MissingPlanReason != "":
+		return newNotMet("%s", r.MissingPlanReason)
+	case r.IsPlanFileBroken:
+		return newNotMet("%s has errors, so its last valid version applies. To see them: bakewatch check", r.Plan.File)
+	case hasRuleInMode(rules.ModeEnforce):
+		return newMet("%s is valid.", r.Plan.File)
+	case hasRuleInMode(rules.ModeNotify):
+		return newMet("%s is valid. No rule is enforced, so Bakewatch would only notify.", r.Plan.File)
+	}
+	return newMet("%s is valid. It is in shadow mode, so Bakewatch would only record.", r.Plan.File)
+}
+
+func (r release) checkData() finding {
+	if r.Metrics.Err != nil {
+		return newUnknown("Prometheus: %s.", formatError(r.Metrics.Err))
+	}
+	var findings []finding
+	var names []string
+	for _, e := range r.Metrics.Evaluations {
+		if e.Verdict == rules.VerdictNoData {
+			findings = append(findings, newNotMet("Rule %s: %s", e.RuleName, e.Reason))
+		} else if e.Verdict == rules.VerdictBlind {
+			findings = append(findings, newUnknown("%s", e.Reason))
+		}
+		names = append(names, e.RuleName)
+	}
+	switch worst := joinWorstFindings(findings); {
+	case worst.state == rules.ConditionNotMet:
+		return newNotMet("%s To see why: bakewatch check --live", worst.text)
+	case worst.state == rules.ConditionUnknown:
+		return worst
+	case len(names) == 0:
+		return newUnknown("No rule can be evaluated before the version runs.")
+	}
+	return newMet("Prometheus has data for %s.", rules.JoinAnd(names))
+}
+
+func (r release) checkHealth() finding {
+	if r.Preview.TroubleText != "" {
+		return newNotMet("%s See: bakewatch show %s", r.Preview.TroubleText, r.Deployment.Service)
+	}
+	var breaches []finding
+	isAnyHealthy, isWorse := false, r.Metrics.IsWorseThanEarlier
+	for _, e := range r.Metrics.Evaluations {
+		if e.Verdict == rules.VerdictBreached {
+			breaches = append(breaches, newNotMet("Rule %s is already breached: %s", e.RuleName, e.Reason))
+		}
+		isAnyHealthy = isAnyHealthy || e.Verdict == rules.VerdictHealthy
+	}
+	switch {
+	case len(breaches) > 0:
+		return joinWorstFindings(breaches)
+	case isWorse != nil && *isWorse:
+		return newNotMet("The service fails more often or is much slower than half an hour ago.")
+	case r.checkData().state != rules.ConditionMet:
+		return newUnknown("Metrics are missing.")
+	case isAnyHealthy:
+		return newMet("No limit is broken.")
+	case isWorse != nil:
+		return newMet("Errors and durations are like half an hour ago.")
+	}
+	return newUnknown("There is too little traffic to tell.")
+}
+
+func (r release) checkErrorBudget() finding {
+	budget := r.Plan.Objective.ErrorBudget(rules.ErrorBudgetPeriod)
+	switch {
+	case r.Plan.Objective == 0 && !r.required.Blocks(rules.ConditionErrorBudget, rules.ConditionUnknown):
+		return finding{}
+	case r.Plan.Objective == 0:
+		return newUnknown(`There is no error budget. Add objective = "99.9%%" to the plan.`)
+	case r.DegradedTime == nil:
+		return newUnknown("Rules have judged no release of the last 30 days.")
+	}
+	const text = "In 30 days, releases degraded the service for %s. The objective of %s allows %s."
+	used := rules.Duration(r.DegradedTime.Round(time.Second))
+	if *r.DegradedTime >= budget {
+		return newNotMet(text+" Release only fixes.", used, r.Plan.Objective, rules.Duration(budget))
+	}
+	return newMet(text, used, r.Plan.Objective, rules.Duration(budget))
+}
