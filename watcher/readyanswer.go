@@ -19,6 +19,10 @@ type ReadyAnswer struct {
 	Version string       `json:"version,omitempty"`
 	// OverrideVotesByGroup is who can turn this no into a yes.
 	OverrideVotesByGroup map[string]int `json:"override,omitempty"`
+	// FailClosedPolicyName names a policy that forbids deploying without an answer.
+	FailClosedPolicyName string `json:"fail_closed_policy,omitempty"`
+	// HasFailedOpen is set by a client that goes ahead without an answer.
+	HasFailedOpen bool `json:"failed_open,omitempty"`
 	// NotRecordedReason says why the request changed nothing: no one was asked or told, and its evidence was ignored.
 	NotRecordedReason string `json:"not_recorded,omitempty"`
 }

@@ -109,15 +109,20 @@ func (p *cliProgram) toCobraRunFuncWithDaemon(do daemonCommandFunc) func(*cobra.
 	})
 }
 
-func (p *cliProgram) withDaemonClient(ctx context.Context, do func(*daemonClient) error) error {
+func (p *cliProgram) resolveConnectionAndSigningKey() (connectionOptions, error) {
 	to, err := p.resolveConnectionAndExecutors()
+	if err == nil {
+		err = p.loadSigningKey()
+	}
+	to.signingKey, to.partition = p.signingKey, cmp.Or(p.connectionFlagValues.partition, to.partition)
+	return to, err
+}
+
+func (p *cliProgram) withDaemonClient(ctx context.Context, do func(*daemonClient) error) error {
+	to, err := p.resolveConnectionAndSigningKey()
 	if err != nil {
 		return err
 	}
-	if err := p.loadSigningKey(); err != nil {
-		return err
-	}
-	to.signingKey, to.partition = p.signingKey, cmp.Or(p.connectionFlagValues.partition, to.partition)
 	dialing, cancel := context.WithTimeout(ctx, daemonRequestTimeout)
 	defer cancel()
 	daemon, err := p.connectToDaemon(dialing, to)

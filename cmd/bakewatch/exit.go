@@ -11,7 +11,7 @@ const (
 	exitCodeFailed = 1
 	exitCodeUsage  = 2 // wrong command line; of wait also: no answer from the daemon
 
-	exitCodeCannotTell        = 3  // of check --live: an answer is missing
+	exitCodeCannotTell        = 3  // of check --live and ready: an answer is missing
 	exitCodeWaitingForPeople  = 4  // of wait: someone must answer
 	exitCodeVersionNotWatched = 11 // of wait: there is no watch and there won't be one
 )

@@ -29,6 +29,7 @@ type APIAndPagesConfig struct {
 	// LocalDeskIfActiveReplica returns this replica's desk. On a standby, the error names the active replica.
 	LocalDeskIfActiveReplica func(context.Context) (watcher.Desk, error)
 	Dashboard                *dashboard.Dashboard
+	PreparationReceiver      PreparationReceiver // optional
 	// WebConfigFile has the users and passwords; same as in ServerConfig.
 	WebConfigFile string
 	// TrustNamesFromLocalhost accepts a claimed name from this machine. It only matters if no
@@ -93,6 +94,9 @@ func NewAPIAndPageHandlers(cfg APIAndPagesConfig) MountedHandlers {
 			mounts.LoginMiddlewares[pattern] = a.newLoginRedirectMiddleware
 		}
 	}
+	if cfg.PreparationReceiver != nil {
+		a.mountPreparations(&mounts, api)
+	}
 	return mounts
 }
 
@@ -124,6 +128,11 @@ func (a *apiServer) newAPIMux() http.Handler {
 	mux.Handle("POST "+APIPathPrefix+"watches/{ref}/wrong", newAuthenticatedActionHandler(a, "wrong", newWatchAction(watcher.Desk.ReportFalseAlarm)))
 	mux.Handle("POST "+APIPathPrefix+"disarm", newAuthenticatedActionHandler(a, "disarm", newArmOrDisarmAction(watcher.Desk.DisarmRollbacks)))
 	mux.Handle("POST "+APIPathPrefix+"arm", newAuthenticatedActionHandler(a, "arm", newArmOrDisarmAction(watcher.Desk.ArmRollbacks)))
+	if a.PreparationReceiver != nil {
+		mux.HandleFunc("GET "+readyPath, a.handleReadyGate)
+		mux.HandleFunc("POST "+readyPath, a.handleReadyGate)
+		mux.HandleFunc("POST "+evidencePath, a.handleEvidence)
+	}
 	mux.HandleFunc(APIPathPrefix, func(w http.ResponseWriter, _ *http.Request) { writeProblem(w, errPathNotFound) })
 	return mux
 }
@@ -197,7 +206,7 @@ func (a *apiServer) setAuthChallengeIfLoginRequired(w http.ResponseWriter, err e
 
 // logErrorAndCountIfUnauthenticated logs and counts a request without an accepted identity, and logs internal errors.
 func (a *apiServer) logErrorAndCountIfUnauthenticated(method string, err error) {
-	if errors.Is(err, authority.ErrIdentityNotProven) || errors.Is(err, errNoLoginConfigured) || errors.Is(err, errLoginRequired) || errors.Is(err, errProviderUnavailable) {
+	if errors.Is(err, authority.ErrIdentityNotProven) || errors.Is(err, watcher.ErrSenderNotTrusted) || errors.Is(err, errNoLoginConfigured) || errors.Is(err, errLoginRequired) || errors.Is(err, errProviderUnavailable) {
 		a.Log.Warn("refused a request", "method", method, "reason", err)
 		a.OnUnauthenticatedRequest(method)
 		return

@@ -114,7 +114,7 @@ const maxTextLength = 400
 // Decide returns a line for each condition that has something to check. The version is ready unless one blocks.
 func Decide(f Facts) watcher.ReadyAnswer {
 	r := release{f, f.Plan.FindReadyRequirements(f.Deployment, f.Now)}
-	answer := watcher.ReadyAnswer{Lane: f.Deployment.LaneID(), Version: f.Deployment.Version}
+	answer := watcher.ReadyAnswer{Lane: f.Deployment.LaneID(), Version: f.Deployment.Version, FailClosedPolicyName: r.required.FailClosedPolicyName}
 	var blocking []rules.ReadyCondition
 	for _, group := range rules.ReadyConditionGroups {
 		for _, c := range group.Conditions {

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"github.com/bakewatch/bakewatch/actions"
+	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/readyprobe"
 	"github.com/bakewatch/bakewatch/configs"
 	"github.com/bakewatch/bakewatch/integrations/kubernetes"
 	"github.com/bakewatch/bakewatch/integrations/nats"
@@ -29,7 +30,8 @@ type activeConfig struct {
 	secretsBySource         map[string]*sourceSecret             // by the NAME of [events.NAME]
 	clustersBySource        map[string]*kubernetes.Connection    // likewise
 	claims                  *nats.ClaimRegistry                  // nil without partitions
-	replacedCh              chan struct{}                        // closed when another configuration is active
+	readyProber             readyprobe.Prober
+	replacedCh              chan struct{} // closed when another configuration is active
 }
 
 // contextUntilReplaced returns a context that also ends when another configuration is active.

@@ -188,6 +188,11 @@ func (d *Daemon) serveDeskOverNATSAndHTTP(ctx context.Context, owner *loop.Owner
 	if err := d.natsConn.StartDeadLetterReplayServer(ctx, deadLetterReplayer{d, owner}.replayDeadLetter); err != nil {
 		return err
 	}
+	if err := d.natsConn.StartPreparationServer(ctx, func(ctx context.Context, in nats.PreparationRequest) (any, error) {
+		return d.handlePreparationFromNATS(ctx, owner, in)
+	}); err != nil {
+		return err
+	}
 	stop, err := d.natsConn.StartDeskServer(nats.DeskServerConfig{
 		Desk: owner, Claims: d.claims, SeenSignatureStore: d.factStore, SignedClusterName: d.cfg.DaemonConfigAtStart.ClusterName, AdvertisesRequiredSignatures: d.requiresSignatures, IdentifyPersonByProof: d.identifyPersonByProof,
 		OnUnauthenticatedRequest: d.metrics.countUnauthenticatedRequest, RecordUnprovenVote: owner.RecordUnprovenVote, Log: d.cfg.Log,

@@ -18,7 +18,7 @@ import (
 func (d *Daemon) newAPIHandlers() web.MountedHandlers {
 	settings := d.cfg.DaemonConfigAtStart.HTTP
 	cfg := web.APIAndPagesConfig{
-		Dashboard:                d.newDashboard(),
+		Dashboard: d.newDashboard(), PreparationReceiver: httpPreparationReceiver{d},
 		LocalDeskIfActiveReplica: d.localDeskIfActiveReplica, WebConfigFile: settings.WebConfigFile, TrustNamesFromLocalhost: settings.TrustLocalRequests,
 		IdentifyPersonByProof: d.identifyPersonByProof, OnUnauthenticatedRequest: d.metrics.countUnauthenticatedRequest, RecordUnprovenVote: d.recordUnprovenVote, LoginService: d.newLoginService(), Log: d.cfg.Log,
 	}

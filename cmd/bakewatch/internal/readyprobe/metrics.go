@@ -23,8 +23,9 @@ const (
 var kindsAboutNewVersion = []string{"traffic", "adoption", "security-scan"}
 
 // readMetrics evaluates the plan's rules for all versions together. live has the version for queries that name one.
-func (p *Prober) readMetrics(ctx context.Context, plan rules.Plan, live rules.Deployment) (m ready.Metrics) {
-	end := p.Now().Add(-time.Duration(plan.IngestionDelay)).Truncate(time.Duration(plan.EvaluationInterval))
+func (r Request) readMetrics(ctx context.Context, live rules.Deployment) (m ready.Metrics) {
+	plan := r.Plan
+	end := r.Now.Add(-time.Duration(plan.IngestionDelay)).Truncate(time.Duration(plan.EvaluationInterval))
 	var trials []*ruleTrial
 	for _, spec := range plan.Rules {
 		if t, ok := newRuleTrial(plan, spec, live, end); ok {
@@ -33,10 +34,10 @@ func (p *Prober) readMetrics(ctx context.Context, plan rules.Plan, live rules.De
 	}
 	var asking sync.WaitGroup
 	for _, t := range trials {
-		asking.Go(func() { t.results = p.Sampler.QueryRange(ctx, t.start, end, t.step, t.queries) })
+		asking.Go(func() { t.results = r.Sampler.QueryRange(ctx, t.start, end, t.step, t.queries) })
 	}
 	comparison := servicehealth.NewComparison([]rules.Plan{plan}, live.Environment, servicehealth.ComparedPeriods{TroubleAge: comparedAge})
-	changes := comparison.ReadChanges(p.Sampler.QueryInstant(ctx, end, comparison.Queries))
+	changes := comparison.ReadChanges(r.Sampler.QueryInstant(ctx, end, comparison.Queries))
 	asking.Wait()
 	if slices.ContainsFunc(changes, servicehealth.HealthChange.IsKnown) {
 		m.IsWorseThanEarlier = new(slices.ContainsFunc(changes, func(c servicehealth.HealthChange) bool { return c.GotWorse(0) }))

@@ -1,7 +1,7 @@
 // Package readyprobe asks executors, channels and Prometheus what `ready` must know. It changes nothing, waits for less
 // than a second, and asks the same question at most once in 10s, however many requests arrive.
 //
-// Start reading at Prober.Start.
+// Start reading at Prober.Probe.
 package readyprobe
 
 import (
@@ -21,55 +21,52 @@ import (
 // MaxWait is how long a request waits for answers.
 const MaxWait = 800 * time.Millisecond
 
-// Prober is for one configuration. It is safe for concurrent use, and must not be copied.
-type Prober struct {
-	Sampler           loop.Sampler
-	Now               func() time.Time
-	ExecutorFactories map[string]actions.ExecutorFactory
-	Notifiers         map[string]actions.Notifier
+// Prober is for one configuration. Its zero value is ready to use. It is safe for concurrent use, and must not be copied.
+type Prober struct{ calls sharedCalls }
 
-	calls sharedCalls
-}
-
-// Request says what to ask about.
+// Request says what to ask about, and whom.
 type Request struct {
 	Plan       rules.Plan
 	Deployment rules.Deployment
 	Preview    watcher.WatchPreview
+	Now        time.Time
 	IsTrusted  bool // others have a smaller rate limit of their own
+
+	Sampler           loop.Sampler
+	ExecutorFactories map[string]actions.ExecutorFactory
+	Notifiers         map[string]actions.Notifier
 }
 
-// Start asks all at once. The returned function waits for the answers until MaxWait after the start.
-func (p *Prober) Start(r Request) (wait func(context.Context) ready.Probes) {
-	deadline, subject := time.Now().Add(MaxWait), r.Preview.RollbackSubject
+// Probe asks all at once, and returns after MaxWait at the latest.
+func (p *Prober) Probe(ctx context.Context, r Request) ready.Probes {
+	ctx, cancel := context.WithTimeout(ctx, MaxWait)
+	defer cancel()
 	start := func(ask func(context.Context) (any, error), key ...any) *sharedCall {
-		return p.calls.startOrJoin(fmt.Sprintf("%#v", key), r.IsTrusted, ask)
+		return p.calls.startOrJoin(ctx, fmt.Sprintf("%#v", key), r.IsTrusted, ask)
 	}
 	var executor, target *sharedCall
+	subject := r.Preview.RollbackSubject
 	if rollback, isPlanned := r.Plan.RollbackForStrategy(r.Deployment.Strategy); isPlanned {
-		executor = start(p.withExecutor(rollback, subject, dryRunExecutor), "executor", r.Plan.Hash, subject)
+		executor = start(r.withExecutor(rollback, dryRunExecutor), "executor", subject)
 		if subject.TargetVersion != "" {
-			target = start(p.withExecutor(rollback, subject, findTarget), "target", r.Plan.Hash, subject)
+			target = start(r.withExecutor(rollback, findTarget), "target", subject)
 		}
 	}
 	live := rules.Deployment{Service: subject.Service, Environment: subject.Environment, Version: r.Preview.LiveLabel}
-	metrics := start(func(ctx context.Context) (any, error) { return p.readMetrics(ctx, r.Plan, live), nil }, "metrics", r.Plan.Hash, live.Environment, live.Version)
+	metrics := start(func(ctx context.Context) (any, error) { return r.readMetrics(ctx, live), nil }, "metrics", live.Service, live.Environment, live.Version)
 	channels := map[string]*sharedCall{}
 	for _, name := range ready.ListChannels(r.Plan) {
-		channels[name] = start(func(ctx context.Context) (any, error) { return p.dryRunChannel(ctx, name) }, "channel", name)
+		channels[name] = start(func(ctx context.Context) (any, error) { return r.dryRunChannel(ctx, name) }, "channel", name)
 	}
-	return func(ctx context.Context) ready.Probes {
-		ctx, cancel := context.WithDeadline(ctx, deadline)
-		defer cancel()
-		found := ready.Probes{Executor: waitForProbe(ctx, executor), RollbackTarget: waitForProbe(ctx, target), ChannelsByName: map[string]ready.ProbeResult{}}
-		for name, call := range channels {
-			found.ChannelsByName[name] = waitForProbe(ctx, call)
-		}
-		value, err := metrics.wait(ctx)
-		found.Metrics, _ = value.(ready.Metrics)
-		found.Metrics.Err = err
-		return found
+
+	found := ready.Probes{Executor: waitForProbe(ctx, executor), RollbackTarget: waitForProbe(ctx, target), ChannelsByName: map[string]ready.ProbeResult{}}
+	for name, call := range channels {
+		found.ChannelsByName[name] = waitForProbe(ctx, call)
 	}
+	value, err := metrics.wait(ctx)
+	found.Metrics, _ = value.(ready.Metrics)
+	found.Metrics.Err = err
+	return found
 }
 
 func waitForProbe(ctx context.Context, call *sharedCall) ready.ProbeResult {
@@ -83,13 +80,13 @@ func waitForProbe(ctx context.Context, call *sharedCall) ready.ProbeResult {
 
 var errRemoved = actions.MarkErrorPermanent(errors.New("it isn't in the daemon's file anymore"))
 
-func (p *Prober) withExecutor(rollback rules.RollbackSpec, subject actions.RollbackSubject, ask func(context.Context, actions.Executor) (string, error)) func(context.Context) (any, error) {
+func (r Request) withExecutor(rollback rules.RollbackSpec, ask func(context.Context, actions.Executor) (string, error)) func(context.Context) (any, error) {
 	return func(ctx context.Context) (any, error) {
-		factory := p.ExecutorFactories[rollback.ExecutorName]
+		factory := r.ExecutorFactories[rollback.ExecutorName]
 		if factory == nil {
 			return nil, errRemoved
 		}
-		executor, err := factory.NewExecutor(rollback.ExecutorOptions, subject)
+		executor, err := factory.NewExecutor(rollback.ExecutorOptions, r.Preview.RollbackSubject)
 		if err != nil {
 			return nil, errors.New(err.Error()) // without its class, because it may only lack what the event will bring
 		}
@@ -118,8 +115,8 @@ func findTarget(ctx context.Context, executor actions.Executor) (string, error) 
 	return "", errors.New("this kind of executor can't tell what still exists")
 }
 
-func (p *Prober) dryRunChannel(ctx context.Context, name string) (string, error) {
-	notifier := p.Notifiers[name]
+func (r Request) dryRunChannel(ctx context.Context, name string) (string, error) {
+	notifier := r.Notifiers[name]
 	if checker, ok := actions.UnwrapTemplatedNotifier(notifier).(actions.ChannelChecker); ok {
 		return checker.CheckChannel(ctx)
 	}

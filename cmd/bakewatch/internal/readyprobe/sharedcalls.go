@@ -34,7 +34,7 @@ type sharedCall struct {
 	err    error
 }
 
-func (s *sharedCalls) startOrJoin(key string, isTrusted bool, ask func(context.Context) (any, error)) *sharedCall {
+func (s *sharedCalls) startOrJoin(ctx context.Context, key string, isTrusted bool, ask func(context.Context) (any, error)) *sharedCall {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.callsByKey == nil {
@@ -51,7 +51,7 @@ func (s *sharedCalls) startOrJoin(key string, isTrusted bool, ask func(context.C
 	}
 	s.callsByKey[key] = call
 	go func() {
-		call.run(ask)
+		call.run(context.WithoutCancel(ctx), ask)
 		time.AfterFunc(answerLifetime, func() {
 			s.mu.Lock()
 			defer s.mu.Unlock()
@@ -61,14 +61,14 @@ func (s *sharedCalls) startOrJoin(key string, isTrusted bool, ask func(context.C
 	return call
 }
 
-func (c *sharedCall) run(ask func(context.Context) (any, error)) {
+func (c *sharedCall) run(ctx context.Context, ask func(context.Context) (any, error)) {
 	defer close(c.doneCh)
 	defer func() { // a question is never worth stopping the watches for
 		if p := recover(); p != nil {
 			c.err = fmt.Errorf("panic: %v", p)
 		}
 	}()
-	ctx, cancel := context.WithTimeout(context.Background(), callTimeout)
+	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
 	c.value, c.err = ask(ctx)
 }
