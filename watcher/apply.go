@@ -100,6 +100,7 @@ func applyWatchOpened(l *Lane, e Entry) {
 	}
 	w.IsUnannounced, w.VersionLabels = e.DiscoveredVersion != "", l.Ledger.VersionLabels
 	w.RollbackTarget = l.Ledger.rollbackTarget(w.Deployment, w.Plan)
+	w.isUnreadyNoteDue = !e.IsRollbackDeployment && describeUnreadyRelease(w.Deployment, w.Plan, e.Candidate, e.At) != ""
 	w.SeenDeploymentEvents = []SeenDeploymentEvent{toSeenDeploymentEvent(w.Deployment)}
 	step := w.Deployment
 	if !e.StepReachedAt.IsZero() {
@@ -169,6 +170,7 @@ var noteAppliers = map[NoteTopic]func(*Watch, Entry){
 	NoteTopicLaneSuspendedAfterPanics: func(*Watch, Entry) {},
 	NoteTopicNewerDeploymentWaits:     storeWaitingDeployment,
 	NoteTopicNewerDeploymentCancelled: func(w *Watch, _ Entry) { w.WaitingDeploymentEntry = nil },
+	NoteTopicDeployedUnready:          func(w *Watch, _ Entry) { w.isUnreadyNoteDue = false },
 	NoteTopicDeploymentFailed:         func(*Watch, Entry) {},
 	NoteTopicRollbackFloorLifted:      func(*Watch, Entry) {},
 	NoteTopicMetricsLost:              func(w *Watch, _ Entry) { w.AreMetricsLost = true },

@@ -80,6 +80,8 @@ type Watch struct {
 	AreMetricsLost bool
 	IsRolloutSlow  bool
 
+	isUnreadyNoteDue bool
+
 	LastTrafficNoteTopic NoteTopic // empty: there was no such note
 	NoTrafficText        string    // of that note, while the version gets no requests
 

@@ -61,6 +61,7 @@ var nextEntryFuncs = []func(Lane, LaneInput) (Entry, bool){
 	Lane.newVersionMatchNote,
 	Lane.newDiscoveryEntry,
 	Lane.newTrafficNote,
+	Lane.newUnreadyReleaseNote,
 	Lane.newCandidateEntry,
 	Lane.newVerdictsEntryIfDue,
 }

@@ -17,6 +17,8 @@ type ReadyAnswer struct {
 	rules.Readiness
 	Lane    rules.LaneID `json:"lane"`
 	Version string       `json:"version,omitempty"`
+	// CandidateSeq is the number by which people name the release; 0: nothing is recorded.
+	CandidateSeq uint64 `json:"number,omitempty"`
 	// OverrideVotesByGroup is who can turn this no into a yes.
 	OverrideVotesByGroup map[string]int `json:"override,omitempty"`
 	// FailClosedPolicyName names a policy that forbids deploying without an answer.

@@ -36,8 +36,8 @@ func (p *cliProgram) printReadyAnswer(a watcher.ReadyAnswer, failsOpen bool) err
 		return nil
 	}
 	out.printLine(boldStyle, "No: %s isn't ready for %s, because of %s.", release, a.Lane.Environment, rules.JoinAnd(blocking))
-	if len(a.OverrideVotesByGroup) > 0 {
-		out.printLine(noStyle, "%s can override this: bakewatch override %s --reason TEXT", rules.DescribeRequiredVotes(a.OverrideVotesByGroup), a.Lane.Service)
+	if len(a.OverrideVotesByGroup) > 0 && a.CandidateSeq != 0 {
+		out.printLine(noStyle, "%s can override this: bakewatch override %d --reason TEXT", rules.DescribeRequiredVotes(a.OverrideVotesByGroup), a.CandidateSeq)
 	}
 	return nil
 }

@@ -116,6 +116,7 @@ func startAPIServerAndReturnURL(t *testing.T, d *fakeDesk, change func(*web.APIA
 	t.Helper()
 	cfg := web.APIAndPagesConfig{
 		Dashboard:                newDashboardOfFakeDesk(d),
+		PreparationReceiver:      fakePreparationReceiver{d},
 		LocalDeskIfActiveReplica: func(context.Context) (watcher.Desk, error) { return d, nil },
 		IdentifyPersonByProof:    func(p authority.IdentityProof) (string, error) { return p.Subject, nil },
 	}

@@ -53,7 +53,7 @@ func TestResponsesMatchTheOpenAPIDocument(t *testing.T) {
 	vote := `{"question":23,"choice":"keep","reason":"known"}`
 	bodies := map[string]string{
 		"answers": vote, "rollback": `{"reason":"x"}`, "cancel": `{"reason":"x"}`, "wrong": `{"reason":"x"}`,
-		"disarm": `{"service":"checkout"}`, "arm": `{"service":"checkout"}`,
+		"disarm": `{"service":"checkout"}`, "arm": `{"service":"checkout"}`, "evidence": `{"service":"checkout","version":"2"}`,
 	}
 	refused := fmt.Errorf("%w: too late", watcher.ErrRefused)
 	standby := fmt.Errorf("%w: another is", loop.ErrNotActive)
@@ -92,7 +92,7 @@ func TestResponsesMatchTheOpenAPIDocument(t *testing.T) {
 			}
 		}
 	}
-	if len(paths) != 12 {
+	if len(paths) != 14 {
 		t.Errorf("the document has %d paths", len(paths))
 	}
 }

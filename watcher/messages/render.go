@@ -194,6 +194,7 @@ var levelAndAudiencesByNoteTopic = map[watcher.NoteTopic]struct {
 	watcher.NoteTopicOutdatedEvent:            {actions.LevelInfo, chatAudienceOnly},
 	watcher.NoteTopicNewerDeploymentWaits:     {actions.LevelWarning, chatAudienceOnly},
 	watcher.NoteTopicNewerDeploymentCancelled: {actions.LevelInfo, chatAudienceOnly},
+	watcher.NoteTopicDeployedUnready:          {actions.LevelWarning, chatAudienceOnly},
 	watcher.NoteTopicDeploymentFailed:         {actions.LevelWarning, chatAudienceOnly},
 	watcher.NoteTopicRollbackFloorLifted:      {actions.LevelInfo, chatAudienceOnly},
 	watcher.NoteTopicMetricsLost:              {actions.LevelUrgent, pageAndChatAudiences},

@@ -59,15 +59,16 @@ func (r release) checkApprovalOfPhase(phase rules.ReleasePhase) finding {
 		return a.PhaseName == phase.Name && maps.Equal(a.RequiredVotesByGroup, rules.MaxRequiredVotes(a.RequiredVotesByGroup, phase.RequiredVotesByGroup))
 	})
 	if i < 0 {
-		return newNotMet("The phase %q needs the approval of %s. They are asked when a pipeline runs bakewatch ready and the tests up to this phase have passed.", phase.Name, needs)
+		return newNotMet("Phase %q needs approval by %s. They are asked once its tests have passed and the pipeline has run bakewatch ready.", phase.Name, needs)
 	}
 	switch a := r.Candidate.Approvals[i]; {
 	case !a.RejectedAt.IsZero():
-		return newNotMet("The phase %q is rejected. %s", phase.Name, watcher.DescribeVotes(a.Votes))
+		return newNotMet("%s %s", a.DescribeState(), watcher.DescribeVotes(a.Votes))
 	case a.ApprovedAt.IsZero():
-		return newNotMet("The phase %q waits for the approval of %s. To approve: bakewatch answer %s approve", phase.Name, needs, r.Deployment.Service)
+		return newNotMet("%s To approve: bakewatch answer %d approve", a.DescribeState(), r.Candidate.Seq)
+	default:
+		return newMet("%s", a.DescribeState())
 	}
-	return newMet("The phase %q is approved by %s.", phase.Name, needs)
 }
 
 func (r release) checkNotes() finding {
@@ -102,6 +103,8 @@ func (r release) checkStakeholders() finding {
 		return r.unknownIfDemanded(rules.ConditionStakeholders, `Stakeholders aren't told before a release. Add tell_stakeholders = ["before"] to [ready].`)
 	case len(r.Plan.NotificationChannels.StakeholderChannels) == 0:
 		return newNotMet("Stakeholders have no channel. Add stakeholders to the plan's [notify].")
+	case r.Candidate.StakeholderNotice != nil && !r.Candidate.StakeholderNotice.FailedAt.IsZero():
+		return newNotMet("The notice to stakeholders wasn't delivered. Check their channel, and ask again in 10 minutes.")
 	}
 	return newUnknown("No channel has confirmed yet that stakeholders were told. Ask again in a moment.")
 }

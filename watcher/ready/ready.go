@@ -114,7 +114,7 @@ const maxTextLength = 400
 // Decide returns a line for each condition that has something to check. The version is ready unless one blocks.
 func Decide(f Facts) watcher.ReadyAnswer {
 	r := release{f, f.Plan.FindReadyRequirements(f.Deployment, f.Now)}
-	answer := watcher.ReadyAnswer{Lane: f.Deployment.LaneID(), Version: f.Deployment.Version, FailClosedPolicyName: r.required.FailClosedPolicyName}
+	answer := watcher.ReadyAnswer{Lane: f.Deployment.LaneID(), Version: f.Deployment.Version, CandidateSeq: f.Candidate.Seq, FailClosedPolicyName: r.required.FailClosedPolicyName}
 	var blocking []rules.ReadyCondition
 	for _, group := range rules.ReadyConditionGroups {
 		for _, c := range group.Conditions {
@@ -159,8 +159,7 @@ func (r release) checkCondition(c rules.ReadyCondition) finding {
 }
 
 func (r release) isOverridden(c rules.ReadyCondition) bool {
-	o := r.Candidate.Override
-	return o != nil && !o.AgreedAt.IsZero() && slices.Contains(o.Conditions, c) && r.required.RequiredOverrideVotes([]rules.ReadyCondition{c}) != nil
+	return r.Candidate.Override.Covers(c, r.Now) && r.required.RequiredOverrideVotes([]rules.ReadyCondition{c}) != nil
 }
 
 // unknownIfDemanded is for a condition that a plan could otherwise drop by leaving out a setting.

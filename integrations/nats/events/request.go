@@ -21,6 +21,9 @@ func (r Reader) ReadRequest(subject string, data []byte) (rules.Deployment, erro
 	if err := completeAndCheckFromSubject(&d, subject); err != nil {
 		return d, err
 	}
+	if err := CheckReleaseFields(d); err != nil {
+		return d, err
+	}
 	if d.Environment == "" {
 		d.Environment = defaultEnvironment
 	}

@@ -17,52 +17,56 @@ import (
 // answerReady records the request and its answer if the sender is trusted. It answers even if that fails.
 func (d *Daemon) answerReady(ctx context.Context, owner *loop.Owner, r preparationRequest) (watcher.ReadyAnswer, error) {
 	deadline, config := time.Now().Add(readyprobe.MaxWait), d.activeConfig.Load()
-	facts := ready.Facts{Now: d.clock.now(), Deployment: r.deployment}
-	notRecorded := r.distrust
-	if r.distrust != nil {
-		facts.Deployment.PreviousVersion, facts.Deployment.Slot = "", "" // they would reach the executor
-	}
-	if notRecorded == nil {
-		facts.Candidate, notRecorded = owner.Prepare(ctx, watcher.Preparation{Deployment: r.deployment, SenderName: r.senderName, IsReadyRequest: true})
+	facts := config.newReadyFactsWithPlan(r.deployment, d.clock.now())
+	news, notRecorded := watcher.Preparation{Deployment: r.deployment, SenderName: r.senderName, IsReadyRequest: true}, r.distrust
+	if r.distrust == nil {
+		facts.Candidate, notRecorded = owner.Prepare(ctx, news)
+	} else { // these would count as proof, or reach the executor
+		news.Deployment.Evidence, news.Deployment.PreviousVersion, news.Deployment.Slot = nil, "", ""
 	}
 	if notRecorded != nil {
-		var err error
-		facts.Candidate, err = owner.FindCandidate(ctx, r.deployment.LaneID(), r.deployment.Version)
-		facts.IsCandidateUnknown = err != nil
+		known, err := owner.FindCandidate(ctx, r.deployment.LaneID(), r.deployment.Version)
+		facts.Candidate, facts.IsCandidateUnknown = known.WithPreparation(news, facts.Plan, facts.Now), err != nil
 	}
-	if facts.Candidate.Deployment.Version != "" {
-		facts.Deployment = facts.Candidate.Deployment // with what earlier requests have said
-	}
-	d.addFactsOfPlanAndLane(ctx, owner, config, &facts, r.distrust == nil)
+	facts.Deployment = facts.Candidate.Deployment // with what earlier requests have said
+	facts.Deployment.PreviousVersion, facts.Deployment.Slot = news.Deployment.PreviousVersion, news.Deployment.Slot
+	d.addFactsOfLaneAndServers(ctx, owner, config, &facts, r.distrust == nil)
 	if notRecorded == nil {
 		waitUntilStakeholdersAreTold(ctx, owner, &facts, deadline)
 	}
 	answer := ready.Decide(facts)
-	if notRecorded == nil {
-		_, notRecorded = owner.Prepare(ctx, watcher.Preparation{Deployment: r.deployment, SenderName: r.senderName, Answer: &answer.Readiness})
+	if news.Answer, news.Deployment.Evidence = &answer.Readiness, nil; notRecorded == nil {
+		_, notRecorded = owner.Prepare(ctx, news)
 	}
 	if notRecorded != nil {
-		answer.NotRecordedReason = notRecorded.Error()
+		answer.NotRecordedReason = strings.TrimPrefix(notRecorded.Error(), watcher.ErrRefused.Error()+": ")
 	}
 	return answer, ctx.Err()
 }
 
-func (d *Daemon) addFactsOfPlanAndLane(ctx context.Context, owner *loop.Owner, config *activeConfig, f *ready.Facts, isTrusted bool) {
-	loaded, lane := config.loadedConfig, f.Deployment.LaneID()
-	plan, hasPlan := loaded.PlanForServiceAndEnvironment(lane.Service, lane.Environment)
-	if !hasPlan {
-		f.Plan, f.Preview = loaded.DaemonConfig.PlanForUnplannedService(lane.Service), owner.PreviewWatch(f.Deployment, nil)
-		f.MissingPlanReason = strings.TrimSpace(fmt.Sprintf("No valid plan matches %s in %s, so it wouldn't be watched. %s", lane.Service, lane.Environment, loaded.SuggestPlanFor(f.Deployment)))
+func (f *activeConfig) newReadyFactsWithPlan(d rules.Deployment, now time.Time) ready.Facts {
+	loaded := f.loadedConfig
+	if plan, hasPlan := loaded.PlanForServiceAndEnvironment(d.Service, d.Environment); hasPlan {
+		return ready.Facts{Now: now, Plan: plan, IsPlanFileBroken: slices.Contains(loaded.FilesOnLastGoodPlan, plan.File)}
+	}
+	reason := fmt.Sprintf("No valid plan matches %s in %s, so it wouldn't be watched. %s", d.Service, d.Environment, loaded.SuggestPlanFor(d))
+	return ready.Facts{Now: now, Plan: loaded.DaemonConfig.PlanForUnplannedService(d.Service), MissingPlanReason: reason}
+}
+
+func (d *Daemon) addFactsOfLaneAndServers(ctx context.Context, owner *loop.Owner, config *activeConfig, f *ready.Facts, isTrusted bool) {
+	if f.MissingPlanReason != "" {
+		f.Preview = owner.PreviewWatch(f.Deployment, nil)
 		return
 	}
-	f.Plan, f.IsPlanFileBroken, f.Preview = plan, slices.Contains(loaded.FilesOnLastGoodPlan, plan.File), owner.PreviewWatch(f.Deployment, &plan)
+	plan, lane := f.Plan, f.Deployment.LaneID()
+	f.Preview = owner.PreviewWatch(f.Deployment, &plan)
 	f.GroupsWithUnreadSchedule = d.onCallTracker.listGroupsWithUnreadSchedule(plan, time.Now())
 	if sum, isKnown := d.history.SumDegradedTime(lane.WithoutFeatureFlag(), f.Now.Add(-rules.ErrorBudgetPeriod)); isKnown {
 		f.DegradedTime = &sum
 	}
 	// A stranger must not choose the values with which a script runs, or where an executor looks.
 	isKnownLane := f.Preview.LiveLabel != "" || lane.FeatureFlag == "" &&
-		slices.Contains(slices.Concat(plan.CoveredEnvironments, loaded.DaemonConfig.KnownEnvironments, []string{"production"}), lane.Environment)
+		slices.Contains(slices.Concat(plan.CoveredEnvironments, config.loadedConfig.DaemonConfig.KnownEnvironments, []string{"production"}), lane.Environment)
 	if !isTrusted && !isKnownLane {
 		return
 	}
