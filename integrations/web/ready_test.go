@@ -31,7 +31,7 @@ func (f fakePreparationReceiver) RecordEvidence(context.Context, web.Preparation
 
 func TestReadyIsAGateAndSaysHowTheSenderGotIn(t *testing.T) {
 	open := startAPIServerAndReturnURL(t, newDeskWithQuestion(), func(*web.APIAndPagesConfig) {})
-	guarded := startAPIServerAndReturnURL(t, newDeskWithQuestion(), requirePasswords(t))
+	guarded := startAPIServerAndReturnURL(t, newDeskWithQuestion(), func(c *web.APIAndPagesConfig) { c.WebConfigFile = writeBasicAuthWebConfigFile(t) })
 	proxy := map[string]string{"X-Forwarded-For": "192.0.2.1"}
 	for name, test := range map[string]struct {
 		base    string

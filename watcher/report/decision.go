@@ -69,7 +69,7 @@ func describeDecision(e watcher.Entry, w *watcher.Watch) string {
 	case e.Outcome == watcher.OutcomeBreachedButLeftLive:
 		return "The watch ended with " + w.Deployment.Version + " still live."
 	case e.Kind == watcher.EntryRollbackVerification, e.Outcome == watcher.OutcomeCancelled, e.NoteTopic == watcher.NoteTopicVersionKeptByVotes,
-		e.NoteTopic == watcher.NoteTopicQuestionUnanswered, e.NoteTopic == watcher.NoteTopicQuestionUndelivered:
+		e.NoteTopic == watcher.NoteTopicQuestionUnanswered, e.NoteTopic == watcher.NoteTopicQuestionUndelivered, e.NoteTopic == watcher.NoteTopicDeployedUnready:
 		return e.Text
 	}
 	return ""
