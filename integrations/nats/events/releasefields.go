@@ -53,10 +53,7 @@ func withReleaseField(d rules.Deployment, key string, raw json.RawMessage) (rule
 // evidence because of its value. It is for requests, whose sender waits for an answer.
 func CheckReleaseFields(d rules.Deployment) error {
 	for _, key := range slices.Sorted(maps.Keys(releaseFieldReaders)) {
-		switch raw := d.UnknownFieldsByName[key]; {
-		case string(raw) == tooLargeFieldJSON:
-			return newInvalidEventError(key, "shorten it, and compare it with the event's schema", "is invalid or too large")
-		case raw != nil:
+		if raw := d.UnknownFieldsByName[key]; raw != nil {
 			if _, err := withReleaseField(d, key, raw); err != nil {
 				return err
 			}

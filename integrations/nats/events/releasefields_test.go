@@ -36,7 +36,7 @@ func TestInvalidReleaseFieldIsIgnoredInEventsAndRefusedInRequests(t *testing.T) 
 		`"owner": {"login": "ana"}`:                              "must be a string",
 		`"changes": {"title": {"from": "a"}}`:                    "must be a list",
 		`"instructions": {"ops": "a"}`:                           "not an audience",
-		`"goal": "` + strings.Repeat("x", 40_000) + `"`:          "too large",
+		`"goal": "` + strings.Repeat("x", 40_000) + `"`:          "at most 512",
 		`"evidence": [null]`:                                     "evidence.0.kind",
 		`"evidence": [{"kind": "security"}]`:                     "evidence.0.passed",
 		result + `, "version": "2.3.9"}]`:                        `is for "2.3.9"`,
