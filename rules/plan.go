@@ -161,5 +161,5 @@ func (RollbackTargetChoice) ValidValues() []string {
 type NotificationChannels struct {
 	PagingChannels      []string `json:"page,omitempty" toml:"page" doc:"When a person is needed."`
 	ChatChannels        []string `json:"chat,omitempty" toml:"chat" doc:"Everything."`
-	StakeholderChannels []string `json:"stakeholders,omitempty" toml:"stakeholders" doc:"Plain updates: opened, decided, rolled back, recovered."`
+	StakeholderChannels []string `json:"stakeholders,omitempty" toml:"stakeholders" doc:"Plain words about a rollback and the recovery, and what tell_stakeholders in [ready] adds."`
 }

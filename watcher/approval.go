@@ -124,8 +124,8 @@ func (c Candidate) listVoters(a Approval, plan rules.Plan, onCall OnCallPeople) 
 	return voters
 }
 
-// checkVoter returns nil if the person may give this vote on the question.
-func (c Candidate) checkVoter(a Approval, v authority.Vote) error {
+// CheckVoter returns nil if the person may give this vote on the question.
+func (c Candidate) CheckVoter(a Approval, v authority.Vote) error {
 	isAsked := slices.Contains(slices.Concat(slices.Collect(maps.Values(a.PeopleByGroup))...), v.Person)
 	switch {
 	case !isAsked:
@@ -160,7 +160,7 @@ func (c Candidate) withVote(v authority.Vote, plan rules.Plan, onCall OnCallPeop
 	}
 	a := &c.Approvals[i] // withVotesCounted has copied them
 	a.PeopleByGroup = c.listVoters(*a, plan, onCall)
-	if err := c.checkVoter(*a, v); err != nil {
+	if err := c.CheckVoter(*a, v); err != nil {
 		return c, err
 	}
 	if a.Votes = slices.DeleteFunc(a.Votes, func(old authority.Vote) bool { return old.Person == v.Person }); v.Choice != authority.ChoiceWithdrawVote {

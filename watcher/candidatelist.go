@@ -147,11 +147,15 @@ func (l Lane) candidateAfterEvent(d rules.Deployment, plan rules.Plan, now time.
 	p := Preparation{Deployment: d, SenderName: cmp.Or(d.EventSource, d.DeployedBy)}
 	c := known.WithPreparation(p, plan, now)
 	if c.isTooLarge() {
-		p.Deployment = rules.Deployment{Service: d.Service, Environment: d.Environment, Version: d.Version, Commit: d.Commit, Artifact: d.Artifact, Evidence: d.Evidence}
-		c = Candidate{Seq: known.Seq}.WithPreparation(p, plan, now)
+		p.Deployment = rules.Deployment{
+			Service: d.Service, Environment: d.Environment, Version: d.Version, Strategy: d.Strategy, FeatureFlag: d.FeatureFlag,
+			Commit: d.Commit, Artifact: d.Artifact, DeployedBy: d.DeployedBy, Authors: d.Authors, Evidence: d.Evidence,
+		}
+		c = known.WithPreparation(p, plan, now)
 	}
-	if c.isTooLarge() {
-		c.TestResults = nil
+	if c.isTooLarge() { // leaving out a failure or a name would keep approvals that are void
+		p.Deployment.Authors, p.Deployment.Evidence = nil, nil
+		c = Candidate{Seq: known.Seq, Deployment: rules.Deployment{Version: known.Deployment.Version}}.WithPreparation(p, plan, now)
 	}
 	c.ChangedAt = now
 	return &c

@@ -89,6 +89,7 @@ type LaneView struct {
 	// LiveMismatch is set while the executor names another version than LiveVersion.
 	LiveMismatch LiveVersionMismatch `json:"live_mismatch,omitzero"`
 	LiveSince    time.Time           `json:"-"`
+	Candidates   []Candidate         `json:"-"`
 	LastEntrySeq uint64              `json:"-"`
 }
 

@@ -81,7 +81,7 @@ func (l *laneHarness) appendToJournal(e watcher.Entry) watcher.Entry {
 
 func entryLabel(e watcher.Entry) string {
 	switch e.Kind {
-	case watcher.EntryNoted:
+	case watcher.EntryNoted, watcher.EntryCandidatePrepared:
 		return string(e.NoteTopic)
 	case watcher.EntryWatchClosed:
 		return string(e.Outcome)

@@ -42,6 +42,38 @@ var messageCases = []struct {
 	{"opened", func(l *laneHarness) {
 		l.deployAndPass("2.3.9").submitDeploymentEvent("2.4.0", rules.DeploymentFinished)
 	}},
+	{"prepared: stakeholders are told", func(l *laneHarness) {
+		withStakeholderNotices(l.plan)
+		l.askReady("2.4.0", withReleaseDescription)
+	}},
+	{"opened: stakeholders are told", func(l *laneHarness) {
+		withStakeholderNotices(l.plan)
+		l.askReady("2.4.0", withReleaseDescription)
+		l.submitDeploymentEvent("2.4.0", rules.DeploymentFinished)
+	}},
+	{"passed: stakeholders are told", func(l *laneHarness) {
+		withStakeholderNotices(l.plan)
+		l.deployAndPass("2.4.0")
+	}},
+	{"prepared: asked", func(l *laneHarness) {
+		withTwoPhases(l.plan)
+		l.askReady("2.4.0", withReleaseDescription, withFunctionalTest(true), withBuildCommit("4f2a9c1"))
+	}},
+	{"prepared: approved", func(l *laneHarness) {
+		withTwoPhases(l.plan)
+		l.approveBothPhases("2.4.0")
+	}},
+	{"prepared: void", func(l *laneHarness) {
+		withTwoPhases(l.plan)
+		l.approveBothPhases("2.4.0")
+		l.askReady("2.4.0", withFunctionalTest(false))
+	}},
+	{"prepared: overridden", func(l *laneHarness) {
+		withTwoPhases(l.plan)
+		l.recordNo("2.4.0", rules.ConditionNoFreeze)
+		l.voteOnCandidate("2.4.0", "ben", authority.ChoiceOverride)
+		l.voteOnCandidate("2.4.0", "eve", authority.ChoiceOverride)
+	}},
 	{"opened: first version, unknown deployer", func(l *laneHarness) {
 		l.submitDeploymentEvent("2.4.0", rules.DeploymentStarted, func(d *rules.Deployment) { d.DeployedBy = "" })
 	}},

@@ -98,7 +98,7 @@ func (c Candidate) withOverrideVote(v authority.Vote, plan rules.Plan, onCall On
 	if hasVoted(ballot.Votes, v.Person) {
 		return c, fmt.Errorf("%s has already voted to override it: it takes %s", v.Person, rules.DescribeRequiredVotes(ballot.RequiredVotesByGroup))
 	}
-	if err := c.checkVoter(ballot, v); err != nil {
+	if err := c.CheckVoter(ballot, v); err != nil {
 		return c, err
 	}
 	c.Override = &Override{

@@ -1,9 +1,11 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
+	"strconv"
 
 	"github.com/spf13/cobra"
 
@@ -16,19 +18,22 @@ func newAnswerQuestionCommand(p *cliProgram) *cobra.Command {
 	var ref watcher.WatchRef
 	var vote authority.Vote
 	cmd := &cobra.Command{
-		Use:   "answer SERVICE|ID roll-back|keep|looking|withdraw",
-		Short: "Answer whether to roll back",
+		Use:   "answer SERVICE|ID roll-back|keep|looking|approve|reject|withdraw",
+		Short: "Answer whether to roll back, or approve a release",
 		Long: `Vote on the open question:
 
   roll-back  roll back
   keep       keep the new version; this also stops a countdown
   looking    give everyone 10 more minutes, once per question
+  approve    approve a phase of a release that "bakewatch ready" asked about
+  reject     stop that release until you withdraw your vote
   withdraw   take your vote back
 
 If the question changes before your vote arrives, the vote is refused.`,
 		Example: `  bakewatch answer checkout roll-back --reason "customers can't pay"
-  bakewatch answer checkout keep --reason "load test" --as ana`,
-		Args:              cobra.MatchAll(requireExactArguments("SERVICE or ID", "roll-back, keep, looking or withdraw"), checkVoteChoiceArgument),
+  bakewatch answer checkout keep --reason "load test" --as ana
+  bakewatch answer checkout approve --version 2.4.0`,
+		Args:              cobra.MatchAll(requireExactArguments("SERVICE or ID", rules.JoinOr(listAnswerChoices())), checkVoteChoiceArgument),
 		ValidArgsFunction: completeVoteChoiceArgument,
 		RunE: p.toCobraRunFuncWithDaemon(func(ctx context.Context, daemon *daemonClient, args []string) error {
 			ctx, cancel := withDaemonRequestTimeout(ctx)
@@ -40,8 +45,13 @@ If the question changes before your vote arrives, the vote is refused.`,
 	addEnvironmentFlag(cmd, &ref)
 	p.addPersonIdentityFlags(cmd, &vote.Person)
 	cmd.Flags().StringVar(&vote.Reason, "reason", "", "why; recorded in the journal")
+	cmd.Flags().StringVar(&ref.CandidateVersion, "version", "", "the version to approve (default: the only one that waits)")
 	cmd.Flags().Uint64Var(&vote.QuestionSeq, "question", 0, "number of the question (default: the open one)")
 	return p.addConnectionFlags(cmd)
+}
+
+func listAnswerChoices() []authority.VoteChoice {
+	return append(authority.AllVoteChoices(), authority.ChoiceApprove, authority.ChoiceReject)
 }
 
 func completeVoteChoiceArgument(_ *cobra.Command, args []string, _ string) ([]cobra.Completion, cobra.ShellCompDirective) {
@@ -49,17 +59,17 @@ func completeVoteChoiceArgument(_ *cobra.Command, args []string, _ string) ([]co
 		return nil, cobra.ShellCompDirectiveNoFileComp
 	}
 	var choices []cobra.Completion
-	for _, choice := range authority.AllVoteChoices() {
+	for _, choice := range listAnswerChoices() {
 		choices = append(choices, string(choice))
 	}
 	return choices, cobra.ShellCompDirectiveNoFileComp
 }
 
 func checkVoteChoiceArgument(_ *cobra.Command, args []string) error {
-	if slices.Contains(authority.AllVoteChoices(), authority.VoteChoice(args[1])) {
+	if slices.Contains(listAnswerChoices(), authority.VoteChoice(args[1])) {
 		return nil
 	}
-	return fmt.Errorf("unknown answer %q: use %s", args[1], rules.JoinOr(authority.AllVoteChoices()))
+	return fmt.Errorf("unknown answer %q: use %s", args[1], rules.JoinOr(listAnswerChoices()))
 }
 
 func (p *cliProgram) castVote(ctx context.Context, desk watcher.Desk, ref watcher.WatchRef, vote authority.Vote) error {
@@ -68,15 +78,24 @@ func (p *cliProgram) castVote(ctx context.Context, desk watcher.Desk, ref watche
 		return err
 	}
 	vote.Proof, vote.At = by, p.now().UTC()
+	if vote.Choice.IsAboutCandidate() {
+		ref.CandidateVersion = cmp.Or(ref.CandidateVersion, watcher.AnyCandidate)
+	}
 	if vote.QuestionSeq == 0 {
 		asked, err := desk.ShowWatch(ctx, ref)
 		if err != nil {
 			return withErrorHint(err, "to see all services: bakewatch list")
 		}
-		if asked.Question == nil {
+		switch c := asked.PreparedCandidate; {
+		case c != nil:
+			vote.QuestionSeq, ref = c.DefaultQuestionSeq(vote.Choice), watcher.WatchRef{NumberEventIDOrService: strconv.FormatUint(c.Seq, 10)}
+		case asked.Question == nil && vote.Choice == authority.ChoiceWithdrawVote:
+			return withErrorHint(fmt.Errorf("%s has no open question (%s)", ref.NumberEventIDOrService, describeWatchState(asked)), "to withdraw an approval or a rejection, add --version")
+		case asked.Question == nil:
 			return withErrorHint(fmt.Errorf("%s has no open question (%s)", ref.NumberEventIDOrService, describeWatchState(asked)), "for its state: bakewatch show %s", formatWatchRefArguments(ref))
+		default:
+			vote.QuestionSeq = asked.Question.QuestionSeq
 		}
-		vote.QuestionSeq = asked.Question.QuestionSeq
 	}
 	w, err := desk.RecordVote(ctx, ref, vote)
 	switch {

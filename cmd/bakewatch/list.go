@@ -27,14 +27,14 @@ func newListLanesCommand(p *cliProgram) *cobra.Command {
 			return p.printLanes(lanes, open)
 		}),
 	}
-	cmd.Flags().BoolVar(&open, "open", false, "list only services that are being watched now")
+	cmd.Flags().BoolVar(&open, "open", false, "list only services that are being watched now, or wait for an approval")
 	return p.addConnectionFlags(cmd)
 }
 
 func (p *cliProgram) printLanes(lanes []watcher.LaneView, open bool) error {
 	chosen := []watcher.LaneView{} // an empty list is [] in JSON, not null
 	for _, lane := range lanes {
-		if !open || lane.OpenWatch != nil {
+		if !open || lane.OpenWatch != nil || len(lane.PendingApprovals) > 0 {
 			chosen = append(chosen, lane)
 		}
 	}
@@ -120,6 +120,9 @@ func formatLaneDetails(lane watcher.LaneView) (details []string) {
 	}
 	if w := lane.OpenWatch; w != nil && w.Ruling != nil && len(w.Ruling.Reasons) > 0 {
 		details = append(details, rules.FirstSentenceWithoutPeriod(w.Ruling.Reasons[0])+".")
+	}
+	for _, a := range lane.PendingApprovals {
+		details = append(details, formatPendingApproval(a))
 	}
 	if lane.DisarmedReason != "" {
 		details = append(details, formatRollbacksDisarmed(lane.DisarmedReason))

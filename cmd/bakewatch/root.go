@@ -63,7 +63,7 @@ func newRootCommand(p *cliProgram) *cobra.Command {
 	add(helpGroupDaemon, newRunDaemonCommand(p), newDemoCommand(p), newInitPlansCommand(p), newCheckConfigCommand(p), newReplayCommand(p), newJournalCommandWithSubcommands(p), newHealthCommand(p),
 		newNotifyCommandWithSubcommands(p), newDeadCommandWithSubcommands(p))
 	add(helpGroupPipeline, newTestPlansCommand(p), newAnnounceDeploymentCommand(p), newWaitForWatchCommand(p))
-	add(helpGroupPeople, newListLanesCommand(p), newShowWatchCommand(p), newExplainRulingCommand(p), newTailJournalCommand(p), newAnswerQuestionCommand(p),
+	add(helpGroupPeople, newListLanesCommand(p), newShowWatchCommand(p), newExplainRulingCommand(p), newTailJournalCommand(p), newAnswerQuestionCommand(p), newOverrideCommand(p),
 		newCancelWatchCommand(p), newRequestRollbackCommand(p), newReportFalseAlarmCommand(p), newRuleRecordsCommand(p), newReleaseReportCommand(p), newDisarmRollbacksCommand(p), newArmRollbacksCommand(p), newKeyCommandWithSubcommands(p))
 	root.AddCommand(newVersionCommand(p))
 	root.InitDefaultCompletionCmd()

@@ -32,6 +32,9 @@ func (p *cliProgram) setUpWatchPrintingCommand(cmd *cobra.Command, print func(w 
 		if err != nil {
 			return withErrorHint(err, "to see all services: bakewatch list")
 		}
+		if w.PreparedCandidate != nil { // it has no ruling to explain
+			print = p.printWatch
+		}
 		return print(w, formatWatchRefArguments(ref))
 	})
 	addEnvironmentFlag(cmd, &ref)
@@ -48,7 +51,9 @@ func (p *cliProgram) printWatch(w watcher.WatchView, reference string) error {
 	if p.outputFormat == outputFormatJSON {
 		return p.printJSON(w)
 	}
-	p.printWatchSummary(w, reference)
+	if p.printWatchSummary(w, reference); w.PreparedCandidate != nil {
+		return nil
+	}
 	out := p.newTerminalPrinter()
 	if len(w.Evaluations) > 0 {
 		rows := make([]tableRow, len(w.Evaluations))

@@ -44,6 +44,8 @@ func (s watchSummarizer) summarizeWatch() watchSummary {
 
 func (s watchSummarizer) summarizePhase() watchSummary {
 	switch {
+	case s.PreparedCandidate != nil:
+		return s.summarizeCandidate()
 	case s.Outcome != "":
 		return s.summarizeOutcome()
 	case s.LaneSuspendedReason != "":

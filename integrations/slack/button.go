@@ -58,6 +58,10 @@ func buttonLabelAndStyle(q actions.MessageQuestion, choice authority.VoteChoice)
 		return "Keep (asks again after " + q.SnoozeDuration.String() + ")", ""
 	case choice == authority.ChoiceKeepVersion:
 		return "Keep", ""
+	case choice == authority.ChoiceApprove:
+		return "Approve", "primary"
+	case choice == authority.ChoiceReject:
+		return "Reject", "danger"
 	case choice == authority.ChoiceMoreVotingTime:
 		return "I'm looking (+10m)", ""
 	}

@@ -94,7 +94,7 @@ func newArmOrDisarmAction(method func(watcher.Desk, context.Context, watcher.Rol
 }
 
 func watchRefFromRequest(r *http.Request) watcher.WatchRef {
-	return watcher.WatchRef{NumberEventIDOrService: r.PathValue("ref"), Environment: r.URL.Query().Get("environment")}
+	return watcher.WatchRef{NumberEventIDOrService: r.PathValue("ref"), Environment: r.URL.Query().Get("environment"), CandidateVersion: r.URL.Query().Get("candidate")}
 }
 
 func checkReasonNotTooLong(reason string) error {

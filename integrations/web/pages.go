@@ -13,6 +13,7 @@ import (
 
 	"github.com/bakewatch/bakewatch/actions/authority"
 	"github.com/bakewatch/bakewatch/integrations/web/dashboard"
+	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
 )
 
@@ -22,7 +23,9 @@ const votePattern = "POST " + dashboard.WatchPathPrefix + "{watch}"
 const claimedNameCookieName = "bakewatch-as"
 
 // pageVoteChoices are the answers that have a button.
-var pageVoteChoices = []authority.VoteChoice{authority.ChoiceRollBack, authority.ChoiceKeepVersion, authority.ChoiceMoreVotingTime}
+var pageVoteChoices = []authority.VoteChoice{
+	authority.ChoiceRollBack, authority.ChoiceKeepVersion, authority.ChoiceMoreVotingTime, authority.ChoiceApprove, authority.ChoiceReject, authority.ChoiceWithdrawVote,
+}
 
 // newPageHandler shows an error of serve as a page. method names the requests in logs and metrics.
 func (a *apiServer) newPageHandler(method string, serve func(http.ResponseWriter, *http.Request) error) http.Handler {
@@ -66,7 +69,7 @@ func (a *apiServer) handlePageVote(w http.ResponseWriter, r *http.Request) error
 func (a *apiServer) recordPageVote(r *http.Request, watch string, question uint64, by authority.IdentityProof) (refusal string, err error) {
 	choice := authority.VoteChoice(r.PostFormValue("choice"))
 	if !slices.Contains(pageVoteChoices, choice) {
-		return "", fmt.Errorf("%w: the choice must be roll-back, keep or looking, not %q", errInvalidRequest, choice)
+		return "", fmt.Errorf("%w: the choice must be %s, not %q", errInvalidRequest, rules.JoinOr(pageVoteChoices), choice)
 	}
 	ctx, cancel := context.WithTimeout(r.Context(), apiRequestTimeout)
 	defer cancel()

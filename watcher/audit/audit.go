@@ -74,6 +74,7 @@ func (a *Auditor) addFinding(e watcher.Entry, format string, args ...any) {
 // AuditNextEntry audits the journal's next entry. It skips watches whose `opened` entry the journal has
 // already dropped.
 func (a *Auditor) AuditNextEntry(e watcher.Entry) {
+	a.checkCandidate(e)
 	if e.Kind == watcher.EntryWatchOpened {
 		a.WatchCount++
 		a.lanesWithOpenedWatch[e.Lane] = true

@@ -81,7 +81,7 @@ func (o *Owner) findCandidateByRef(ref watcher.WatchRef, question uint64) (found
 				isMeant = isMeant && ref.CandidateVersion != watcher.AnyCandidate || slices.ContainsFunc(c.Approvals, func(a watcher.Approval) bool { return a.QuestionSeq == question })
 			}
 			isInLane := ref.NumberEventIDOrService == l.ID.Service && cmp.Or(ref.Environment, l.ID.Environment) == l.ID.Environment
-			if isInLane && isMeant || c.Seq != 0 && ref.NumberEventIDOrService == strconv.FormatUint(c.Seq, 10) {
+			if c.Seq != 0 && (isInLane && isMeant || ref.NumberEventIDOrService == strconv.FormatUint(c.Seq, 10)) {
 				found, names = c, append(names, fmt.Sprintf("%d (%s in %s)", c.Seq, c.Deployment.Version, l.ID))
 			}
 		}

@@ -86,7 +86,7 @@ func (o *Owner) completeEndedWatchView(ctx context.Context, past watcher.WatchVi
 func (l *laneSnapshot) toView(disarmedReason string) watcher.LaneView {
 	view := watcher.LaneView{
 		Lane: l.ID, LiveVersion: l.Ledger.LiveVersion, IsLiveVersionUnwatched: l.Ledger.IsLiveVersionUnwatched, QuarantinedVersions: l.Ledger.QuarantinedVersions, PastWatches: l.Ledger.PastWatches,
-		IsLiveVersionUnannounced: l.Ledger.IsUnannounced(l.Ledger.LiveVersion), DisarmedReason: disarmedReason, PendingApprovals: l.ListPendingApprovals(),
+		IsLiveVersionUnannounced: l.Ledger.IsUnannounced(l.Ledger.LiveVersion), DisarmedReason: disarmedReason, PendingApprovals: l.ListPendingApprovals(), Candidates: l.Candidates,
 		SuspendedReason: l.SuspendedReason, DamageReason: l.DamageReason, LiveMismatch: l.Ledger.LiveMismatch, LiveSince: l.Ledger.LiveSince, LastEntrySeq: l.LastEntrySeq,
 	}
 	if l.OpenWatch != nil {

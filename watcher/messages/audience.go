@@ -69,8 +69,12 @@ func rewriteForStakeholders(m actions.Message, about watcher.Entry) actions.Mess
 }
 
 // addOrRemoveStakeholders adds stakeholders to the audiences if there is a text for them, and removes them if not.
-func addOrRemoveStakeholders(audiences []actions.Audience, m actions.Message, about watcher.Entry) []actions.Audience {
-	_, hasText := textForStakeholders(m, about)
+// Of a release that goes well they hear only if the plan asks for it.
+func addOrRemoveStakeholders(audiences []actions.Audience, m actions.Message, about messageContext) []actions.Audience {
+	_, hasText := textForStakeholders(m, about.Entry)
+	if w := about.watchAfter; about.Kind == watcher.EntryWatchOpened || about.Kind == watcher.EntryWatchClosed {
+		hasText = hasText && w != nil && w.Plan.FindReadyRequirements(w.Deployment, w.OpenedAt).TellsStakeholdersAtRelease
+	}
 	switch {
 	case len(audiences) == 0 || hasText == slices.Contains(audiences, actions.AudienceStakeholders):
 		return audiences
@@ -98,6 +102,8 @@ func textForStakeholders(m actions.Message, e watcher.Entry) (stakeholderTitleAn
 	switch {
 	case e.Kind == watcher.EntryWatchOpened:
 		return openedTextForStakeholders(e), true
+	case e.NoteTopic == watcher.NoteTopicReleasePlanned && e.Candidate != nil:
+		return text(describeRelease(e.Candidate.Deployment), "version %s is planned for %s", m.Version, m.Environment)
 	case e.Kind == watcher.EntryRollbackDecided && m.Target == "":
 		return text(informed, "version %s has a problem in %s. A countermeasure is running", m.Version, m.Environment)
 	case e.Kind == watcher.EntryRollbackDecided:
@@ -116,8 +122,6 @@ func textForStakeholders(m actions.Message, e watcher.Entry) (stakeholderTitleAn
 		return text([]string{live, informed[0]}, "it isn't clear yet whether the problem is solved")
 	case e.Kind == watcher.EntryNoted && e.NoteTopic == watcher.NoteTopicRollbackUndone:
 		return text(informed, "the version with the problem is live again in %s", m.Environment)
-	case e.Kind == watcher.EntryNoted && e.NoteTopic == watcher.NoteTopicVersionKeptByVotes:
-		return text(nil, "the team checked a possible problem and keeps version %s in %s", m.Version, m.Environment)
 	case e.Kind == watcher.EntryWatchClosed && e.Outcome == watcher.OutcomePassed:
 		return text(nil, "version %s works well in %s", m.Version, m.Environment)
 	}
@@ -136,6 +140,12 @@ func openedTextForStakeholders(e watcher.Entry) stakeholderTitleAndLines {
 	if e.Text != "" {
 		text.lines = append(text.lines, "It replaces a version that may have had a problem.")
 	}
+	described := *d
+	if e.Candidate != nil { // it has what the pipeline said before, too
+		described = e.Candidate.Deployment
+	}
+	described.PlannedAt = time.Time{}
+	text.lines = append(text.lines, describeRelease(described)...)
 	return text
 }
 

@@ -19,6 +19,8 @@ func DescribeEntry(e watcher.Entry) string {
 		return fmt.Sprintf("Refused an order (%s) by %s: %s", e.Vote.Choice, formatVoter(*e.Vote), e.Text)
 	case e.NoteTopic == watcher.NoteTopicVoteRefused && e.Vote != nil:
 		return fmt.Sprintf("Refused a vote (%s) by %s. %s", e.Vote.Choice, formatVoter(*e.Vote), e.Text)
+	case e.Kind == watcher.EntryCandidatePrepared && e.Candidate != nil:
+		return e.Candidate.Deployment.Version + ": " + e.Text
 	case e.Vote != nil:
 		return watcher.DescribeVotes([]authority.Vote{*e.Vote})
 	case e.Reminder != nil && e.Reminder.EscalatedToGroup != "":

@@ -18,6 +18,8 @@ func MayAskOrPage(e watcher.Entry) bool {
 		return slices.Contains(levelAndAudiencesByNoteTopic[e.NoteTopic].audiences, actions.AudiencePage)
 	case watcher.EntryNotificationDeliveryEnded:
 		return e.NotificationDelivery != nil && e.NotificationDelivery.FailureReason != ""
+	case watcher.EntryCandidatePrepared:
+		return false
 	case watcher.EntryWatchClosed:
 		return e.Outcome != watcher.OutcomePassed
 	default:

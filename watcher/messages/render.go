@@ -21,6 +21,9 @@ func BuildMessageAboutLastEntry(entries []watcher.Entry) (actions.Message, []act
 	if last.ArmingChange != nil {
 		return newArmingMessage(last), chatAudienceOnly
 	}
+	if last.Kind == watcher.EntryCandidatePrepared {
+		return newCandidateMessage(last)
+	}
 	before := watcher.RebuildLane(last.Lane, entries[:len(entries)-1])
 	before.DamageReason = "" // only damage of the last entry prevents its message
 	after := before.WithEntryApplied(last)
@@ -34,7 +37,7 @@ func BuildMessageAboutLastEntry(entries []watcher.Entry) (actions.Message, []act
 	audiences := render(&m, context)
 	m.Plot = plotOfBreachedRule(m, context)
 	m.IncidentState, m.SupersededWatch = attentionStateAfterEntry(m.Level, context), findSupersededWatch(last)
-	return m, addOrRemoveStakeholders(audiences, m, last)
+	return m, addOrRemoveStakeholders(audiences, m, context)
 }
 
 // entryKindsNeedingWatch are the kinds of entries that can't be rendered without their watch.
@@ -214,7 +217,7 @@ var levelAndAudiencesByNoteTopic = map[watcher.NoteTopic]struct {
 	watcher.NoteTopicBakeExtended:             {actions.LevelWarning, chatAudienceOnly},
 	watcher.NoteTopicStagePassed:              {actions.LevelGood, chatAudienceOnly},
 	watcher.NoteTopicStageHeld:                {actions.LevelWarning, chatAudienceOnly},
-	watcher.NoteTopicVersionKeptByVotes:       {actions.LevelInfo, chatAndStakeholderAudiences},
+	watcher.NoteTopicVersionKeptByVotes:       {actions.LevelInfo, chatAudienceOnly},
 	watcher.NoteTopicQuestionUnanswered:       {actions.LevelUrgent, pageAndChatAudiences},
 	watcher.NoteTopicQuestionUndelivered:      {actions.LevelUrgent, pageAndChatAudiences},
 	watcher.NoteTopicLaneSuspendedAfterPanics: {actions.LevelUrgent, pageAndChatAudiences},

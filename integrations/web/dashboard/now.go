@@ -24,6 +24,7 @@ type nowPage struct {
 	FirstQuestion          *watchBanner
 	OtherQuestions         shortList[*shownWatch]
 	QuestionsOutsideFilter int
+	OpenApprovals          shortList[openApproval]
 	Problems               shortList[laneProblem]
 	RunningCount           int
 	RunningWithPlots       []*shownWatch
@@ -53,6 +54,7 @@ func (d *Dashboard) buildNowPage(r pageRequest) (page, error) {
 	content := nowPage{
 		Filter:                 filter,
 		QuestionsOutsideFilter: countQuestions(allLanes) - countQuestions(lanes),
+		OpenApprovals:          newShortList(listOpenApprovals(lanes), maxBannerLines),
 		Problems:               newShortList(d.listLaneProblems(lanes, r.now), maxBannerLines),
 		RunningCount:           len(running),
 		RunningWithPlots:       running[:plotted],

@@ -28,6 +28,9 @@ func (d *Dashboard) buildWatchPage(r pageRequest) (page, error) {
 	if err != nil {
 		return page{}, err
 	}
+	if c := findCandidateInLanes(lanes, r.PathValue("watch")); c != nil {
+		return buildApprovalPage(r, c), nil
+	}
 	view, entries, err := d.loadWatch(r.Context(), lanes, r.PathValue("watch"))
 	if err != nil {
 		return page{}, err

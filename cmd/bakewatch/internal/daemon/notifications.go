@@ -9,6 +9,7 @@ import (
 	"github.com/cenkalti/backoff/v4"
 
 	"github.com/bakewatch/bakewatch/actions"
+	"github.com/bakewatch/bakewatch/integrations/email"
 	"github.com/bakewatch/bakewatch/integrations/nats"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
@@ -19,7 +20,7 @@ import (
 // notifiedEntryKinds are the kinds of entries that may lead to a notification.
 var notifiedEntryKinds = []watcher.EntryKind{
 	watcher.EntryWatchOpened, watcher.EntryRulingChanged, watcher.EntryVoted, watcher.EntryRemindedOrEscalated, watcher.EntryRollbackDecided, watcher.EntryRollbackEnded,
-	watcher.EntryRollbackVerification, watcher.EntryNoted, watcher.EntryNotificationDeliveryEnded, watcher.EntryWatchClosed,
+	watcher.EntryRollbackVerification, watcher.EntryNoted, watcher.EntryNotificationDeliveryEnded, watcher.EntryWatchClosed, watcher.EntryCandidatePrepared,
 }
 
 // notificationTimeout includes reading the watch's entries and recording the delivery.
@@ -163,6 +164,11 @@ func notificationChannelsOfWatch(now *activeConfig, history []watcher.Entry) rul
 	}
 	notify := plan.NotificationChannels
 	notify.PagingChannels = append(slices.Clip(notify.PagingChannels), messages.PagingChannelsOfAskedGroups(history)...)
+	for _, name := range messages.ChannelsOfGroupsAskedToApprove(history[len(history)-1]) {
+		if now.loadedConfig.DaemonConfig.Channels[name].Kind.Name == email.NewChannelKind().Name { // mail wakes no one, and can have a personal link
+			notify.ChatChannels = append(slices.Clip(notify.ChatChannels), name)
+		}
+	}
 	return notify
 }
 

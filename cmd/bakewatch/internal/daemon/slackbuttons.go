@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"net/http"
+	"strings"
 
 	"github.com/bakewatch/bakewatch/actions/authority"
 	"github.com/bakewatch/bakewatch/integrations/slack"
@@ -49,6 +50,12 @@ func (p buttonVoteRecorder) RecordVote(ctx context.Context, watch string, vote a
 		return "", err
 	}
 	text := fmt.Sprintf("Counted: %s, for %s %s (%s). ", vote.Choice, view.Lane.Service, view.Version, view.Lane.Environment)
+	if c := view.PreparedCandidate; c != nil {
+		for _, a := range c.Approvals {
+			text += a.DescribeState() + " "
+		}
+		return strings.TrimSpace(text), nil
+	}
 	if q := view.Question; q != nil && q.QuestionSeq == vote.QuestionSeq {
 		return text + fmt.Sprintf("The question is still open. Votes so far: %d.", len(q.Votes)), nil
 	}
