@@ -106,7 +106,7 @@ func (l *laneHarness) approvedPhases(version string) string {
 
 func TestPhasesAreAskedInOrderOnceTheirTestsHavePassed(t *testing.T) {
 	l := newLaneHarness(t, watchertest.NewPlan(withTwoPhases))
-	assertEntryLabelsOfSteps(t,
+	assertGotAndWantPairs(t,
 		l.submitPreparation(watcher.Preparation{}, "2.3.0", withFunctionalTest(true)), "candidate", // no one asked `ready`
 		l.askReady("2.4.0"), "candidate",
 		l.askReady("2.4.0"), "",
@@ -159,7 +159,7 @@ func TestApprovalIsAskedAgainIfThePlanNeedsMoreVotes(t *testing.T) {
 	l := newLaneHarness(t, watchertest.NewPlan(withTwoPhases))
 	l.approveBothPhases("2.4.0")
 	l.plan = watchertest.NewPlan(withTwoPhases, func(p *rules.Plan) { p.Ready.Phases[0].RequiredVotesByGroup["qa"] = 2 })
-	assertEntryLabelsOfSteps(t, l.askReady("2.4.0"), "approval-void approval-asked", l.approvedPhases("2.4.0"), "")
+	assertGotAndWantPairs(t, l.askReady("2.4.0"), "approval-void approval-asked", l.approvedPhases("2.4.0"), "")
 }
 
 func TestOnlyItsVoterEndsARejection(t *testing.T) {
@@ -167,7 +167,7 @@ func TestOnlyItsVoterEndsARejection(t *testing.T) {
 	l.askReady("2.4.0", withFunctionalTest(true))
 	l.voteOnCandidate("2.4.0", "qi", authority.ChoiceReject)
 	l.askReady("2.4.0", withFunctionalTest(false), withDeployedBy("qi"))
-	assertEntryLabelsOfSteps(t,
+	assertGotAndWantPairs(t,
 		l.askReady("2.4.0", withFunctionalTest(true)), "candidate",
 		l.voteOnCandidate("2.4.0", "quinn", authority.ChoiceApprove), "approval-voted",
 		l.approvedPhases("2.4.0"), "",
@@ -180,7 +180,7 @@ func TestUnknownDeployerCostsAVoteThatNoLaterRequestTakesBack(t *testing.T) {
 	l := newLaneHarness(t, watchertest.NewPlan(withTwoPhases))
 	l.askReady("2.4.0", withFunctionalTest(true), withDeployedBy("ci"))
 	l.askReady("2.4.0", withDeployedBy("made-up"))
-	assertEntryLabelsOfSteps(t,
+	assertGotAndWantPairs(t,
 		l.voteOnCandidate("2.4.0", "quinn", authority.ChoiceApprove), "approval-voted",
 		l.voteOnCandidate("2.4.0", "qi", authority.ChoiceApprove), "approval-voted approval-asked",
 	)
@@ -194,7 +194,7 @@ func TestWhoeverIsOnCallAtTheVoteMayApprove(t *testing.T) {
 		in.OnCall.PeopleByGroup = map[string][]string{"qa": {"zoe"}}
 		return l.submitInput(watcher.LaneInput{Candidate: in})
 	}
-	assertEntryLabelsOfSteps(t, voteDuringShiftOfZoe("quinn"), "refused", voteDuringShiftOfZoe("zoe"), "approval-voted approval-asked")
+	assertGotAndWantPairs(t, voteDuringShiftOfZoe("quinn"), "refused", voteDuringShiftOfZoe("zoe"), "approval-voted approval-asked")
 }
 
 func TestOverrideCoversOnlyWhatBlockedAndExpires(t *testing.T) {
@@ -207,7 +207,7 @@ func TestOverrideCoversOnlyWhatBlockedAndExpires(t *testing.T) {
 		}
 		return l.submitInput(watcher.LaneInput{Candidate: in})
 	}
-	assertEntryLabelsOfSteps(t,
+	assertGotAndWantPairs(t,
 		l.recordNo("2.4.0", rules.ConditionReleaseWindow), "candidate",
 		override("ben"), "refused",
 		l.recordNo("2.4.0", rules.ConditionNoFreeze, rules.ConditionReleaseWindow), "candidate",
@@ -228,7 +228,7 @@ func TestOverrideCoversOnlyWhatBlockedAndExpires(t *testing.T) {
 	if agreed.Covers(rules.ConditionNoFreeze, l.now.Add(watcher.OverrideDuration)) || agreed.Covers(rules.ConditionNoFreeze, l.now.Add(-time.Hour)) {
 		t.Error("the override holds outside its time")
 	}
-	assertEntryLabelsOfSteps(t,
+	assertGotAndWantPairs(t,
 		l.recordNo("2.4.0", rules.ConditionNoFreeze, rules.ConditionNotQuarantined), "candidate",
 		override("ben"), "override",
 		covers(rules.ConditionNotQuarantined), "false", // eve hasn't seen it
@@ -268,7 +268,7 @@ func TestCandidatesAreLimitedInNumberSizeAndAge(t *testing.T) {
 		t.Errorf("the lane has %d candidates, and 2.4.0 has the approvals %q", len(l.Candidates), l.approvedPhases("2.4.0"))
 	}
 	hugeNotes := func(d *rules.Deployment) { d.Notes = strings.Repeat("x", 40_000) }
-	assertEntryLabelsOfSteps(t,
+	assertGotAndWantPairs(t,
 		l.askReady("2.4.0", hugeNotes), "",
 		l.advanceClock(31*24*time.Hour).submitDeploymentEvent("2.4.0", rules.DeploymentFinished, hugeNotes), "opened",
 		l.approvedPhases("2.4.0"), "test acceptance",
@@ -283,7 +283,7 @@ func TestStakeholdersAreToldOnceAndAgainOnlyAfterAFailure(t *testing.T) {
 		l.submitInput(watcher.LaneInput{NotificationDelivery: &d})
 		return fmt.Sprint(!l.candidate("2.4.0").StakeholdersToldAt.IsZero())
 	}
-	assertEntryLabelsOfSteps(t,
+	assertGotAndWantPairs(t,
 		l.askReady("2.4.0"), "candidate release-planned",
 		deliver(watcher.NotificationDelivery{FailureReason: "550"}), "false",
 		l.askReady("2.4.0"), "",
@@ -318,6 +318,15 @@ func TestAuditFindsApprovalsAndOverridesWithoutAuthority(t *testing.T) {
 		forge(l.entries[len(l.entries)-1].Candidate)
 		if forged := audit.CheckEntries(l.entries); len(honest.Findings) > 0 || honest.AcceptedVoteCount != 4 || len(forged.Findings) != 1 {
 			t.Errorf("%s: honest: %+v, forged: %+v", name, honest, forged)
+		}
+	}
+}
+
+func assertGotAndWantPairs(t *testing.T, pairs ...string) {
+	t.Helper()
+	for i := 0; i < len(pairs); i += 2 {
+		if pairs[i] != pairs[i+1] {
+			t.Errorf("step %d: got %q, want %q", i/2+1, pairs[i], pairs[i+1])
 		}
 	}
 }

@@ -5,7 +5,6 @@ import (
 
 	"github.com/bakewatch/bakewatch/actions"
 	"github.com/bakewatch/bakewatch/actions/authority"
-	"github.com/bakewatch/bakewatch/rules"
 )
 
 // WatchPreview is what a lane would do if a version were deployed now.
