@@ -10,7 +10,7 @@ import (
 // policyTOMLSection has the keys of a [[policy]].
 type policyTOMLSection struct {
 	rules.PowerLimitPolicy
-	ReadySection policyReadyTOMLSection `toml:"ready" doc:"What a release needs, whatever its plan says. All that it names blocks, and only its own override applies to that."`
+	ReadySection policyReadyTOMLSection `toml:"ready" doc:"What a release needs, whatever its plan says. All that it names blocks, and no one can override that."`
 }
 
 // policyReadyTOMLSection has the keys of [policy.ready].
@@ -32,6 +32,9 @@ func (d *DaemonConfig) loadPolicyReadySection(policy strict.Table, keys policyRe
 		if !slices.Contains(spec.BlockingConditions, c) {
 			spec.BlockingConditions = append(spec.BlockingConditions, c)
 		}
+	}
+	if t.HasKey("override") {
+		t.AddError("override", "no one can override what a policy demands", "remove it; override in a plan's [ready] is for all other conditions")
 	}
 	if len(t.Keys()) == 0 {
 		policy.AddError("ready", "ready demands nothing", `add a key such as block = ["way-back"], or remove it`)

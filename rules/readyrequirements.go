@@ -120,26 +120,12 @@ func (r ReadyRequirements) DemandingPolicyName(c ReadyCondition) string {
 }
 
 // RequiredOverrideVotes returns who must agree to release although these conditions block, or nil if no one can.
-// What a policy demands needs the people whom that policy names: a plan could otherwise name its own team.
-func (r ReadyRequirements) RequiredOverrideVotes(conditions []ReadyCondition) (needs map[string]int) {
-	for _, c := range conditions {
-		var authorities []map[string]int
-		for _, policy := range r.policies {
-			if slices.Contains(policy.Ready.BlockingConditions, c) {
-				authorities = append(authorities, policy.Ready.OverrideVotesByGroup)
-			}
-		}
-		if len(authorities) == 0 {
-			authorities = append(authorities, r.planSpec.OverrideVotesByGroup)
-		}
-		for _, votes := range authorities {
-			if len(votes) == 0 {
-				return nil
-			}
-			needs = MaxRequiredVotes(needs, votes)
-		}
+// No one can override what a policy demands.
+func (r ReadyRequirements) RequiredOverrideVotes(conditions []ReadyCondition) map[string]int {
+	if len(conditions) == 0 || slices.ContainsFunc(conditions, func(c ReadyCondition) bool { return r.DemandingPolicyName(c) != "" }) {
+		return nil
 	}
-	return needs
+	return MaxRequiredVotes(nil, r.planSpec.OverrideVotesByGroup)
 }
 
 // ListReadySpecs returns the plan's [ready] and those of all its policies, whether they apply or not.

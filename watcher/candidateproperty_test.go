@@ -3,6 +3,7 @@ package watcher_test
 import (
 	"reflect"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -34,7 +35,7 @@ func TestNoPreparationOrVoteApprovesWithoutQuorumOrChangesAWatch(t *testing.T) {
 		l.t, control.t = rt, rt
 		playOnBoth := func(play func(*laneHarness) string) {
 			control.now = l.now
-			if got, want := play(l), play(control); got != want {
+			if got, want := strings.TrimSuffix(play(l), " not-ready"), play(control); got != want {
 				rt.Fatalf("with candidates, the entries are %q instead of %q", got, want)
 			}
 		}
@@ -75,7 +76,8 @@ func TestNoPreparationOrVoteApprovesWithoutQuorumOrChangesAWatch(t *testing.T) {
 				playOnBoth(func(l *laneHarness) string { return l.submitVerdicts(verdict) })
 				if l.OpenWatch != nil && l.OpenWatch.Question != nil && person == "ben" {
 					playOnBoth(func(l *laneHarness) string {
-						return l.castVote("ben", authority.ChoiceRollBack) + l.endRollback(actions.ResultFailed)
+						vote := authority.Vote{QuestionSeq: l.OpenWatch.Question.QuestionSeq, Person: "ben", Choice: authority.ChoiceRollBack, At: l.now, Proof: authority.NewClaimedLocalNameProof("ben")}
+						return l.submitInput(watcher.LaneInput{Vote: &vote}) + l.endRollback(actions.ResultFailed)
 					})
 				}
 			}

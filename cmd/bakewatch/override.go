@@ -17,17 +17,17 @@ func newOverrideCommand(p *cliProgram) *cobra.Command {
 	var ref watcher.WatchRef
 	vote := authority.Vote{Choice: authority.ChoiceOverride}
 	cmd := &cobra.Command{
-		Use:   "override SERVICE --version VERSION --reason WHY",
+		Use:   "override SERVICE|NUMBER --reason WHY",
 		Short: "Let a release go although ready says no",
 		Long: `Vote to override the last answer of "bakewatch ready". It takes the people that override in the
 plan's [ready] names, except the deployer and the authors.
 
 It covers what blocked in that answer, for 4 hours. It never covers what a policy demands.`,
 		Example: `  bakewatch override checkout --version 2.4.1 --reason "fixes the outage"`,
-		Args:    requireExactArguments("SERVICE"),
-		PreRunE: func(*cobra.Command, []string) error {
-			if ref.CandidateVersion == "" || vote.Reason == "" {
-				return errors.New("override needs --version and --reason")
+		Args:    requireExactArguments("SERVICE or NUMBER"),
+		PreRunE: func(_ *cobra.Command, args []string) error {
+			if _, err := strconv.ParseUint(args[0], 10, 64); err != nil && ref.CandidateVersion == "" || vote.Reason == "" {
+				return errors.New("override needs --reason, and with a service --version")
 			}
 			return nil
 		},
@@ -40,7 +40,7 @@ It covers what blocked in that answer, for 4 hours. It never covers what a polic
 	}
 	addEnvironmentFlag(cmd, &ref)
 	p.addPersonIdentityFlags(cmd, &vote.Person)
-	cmd.Flags().StringVar(&ref.CandidateVersion, "version", "", "the version to let go")
+	cmd.Flags().StringVar(&ref.CandidateVersion, "version", "", "the version to let go; not needed with the number that ready prints")
 	cmd.Flags().StringVar(&vote.Reason, "reason", "", "why; recorded in the journal")
 	return p.addConnectionFlags(cmd)
 }
