@@ -34,7 +34,7 @@ func TestVotesNeverCrossBetweenApprovalsAndRollbacks(t *testing.T) {
 		s.deployAndPass("2.3.9")
 		s.deployAndAnnounce("2.4.0")
 		service := watcher.WatchRef{NumberEventIDOrService: "checkout"}
-		asked, err := s.replicas[0].OpenRollbackQuestion(t.Context(), service, authority.NewClaimedLocalNameProof("support"), "customers call")
+		asked, err := s.replicas[0].OpenRollbackQuestion(s.t.Context(), service, authority.NewClaimedLocalNameProof("support"), "customers call")
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -43,7 +43,7 @@ func TestVotesNeverCrossBetweenApprovalsAndRollbacks(t *testing.T) {
 			return watcher.WatchRef{NumberEventIDOrService: strconv.FormatUint(seq, 10)}
 		}
 		vote := func(ref watcher.WatchRef, question uint64, choice authority.VoteChoice) error {
-			_, err := s.replicas[0].RecordVote(t.Context(), ref, authority.Vote{QuestionSeq: question, Choice: choice, Proof: authority.NewClaimedLocalNameProof("ben")})
+			_, err := s.replicas[0].RecordVote(s.t.Context(), ref, authority.Vote{QuestionSeq: question, Choice: choice, Proof: authority.NewClaimedLocalNameProof("ben")})
 			return err
 		}
 		approval, rollback := c.Approvals[0].QuestionSeq, asked.Question.QuestionSeq
@@ -74,15 +74,15 @@ func TestApprovalSurvivesOtherWatchesAndATakeoverInItsEnvironmentOnly(t *testing
 		s.askReady("staging", "2.4.0")
 		s.askReady("production", "2.4.0")
 		ref, approve := watcher.WatchRef{NumberEventIDOrService: "checkout"}, authority.Vote{Choice: authority.ChoiceApprove, Proof: authority.NewClaimedLocalNameProof("ben")}
-		if _, err := s.replicas[0].RecordVote(t.Context(), ref, approve); err == nil || !strings.Contains(err.Error(), "several releases") {
+		if _, err := s.replicas[0].RecordVote(s.t.Context(), ref, approve); err == nil || !strings.Contains(err.Error(), "several releases") {
 			t.Errorf("an ambiguous vote: %v", err)
 		}
 		ref.Environment = "production"
 		mark := s.journal.summary()
-		if _, err := s.replicas[0].RecordVote(t.Context(), ref, authority.Vote{Choice: authority.ChoiceApprove, Proof: authority.IdentityProof{Method: authority.AuthSlack, Subject: "U1"}}); !errors.Is(err, authority.ErrIdentityNotProven) || s.journal.summary() == mark {
+		if _, err := s.replicas[0].RecordVote(s.t.Context(), ref, authority.Vote{Choice: authority.ChoiceApprove, Proof: authority.IdentityProof{Method: authority.AuthSlack, Subject: "U1"}}); !errors.Is(err, authority.ErrIdentityNotProven) || s.journal.summary() == mark {
 			t.Errorf("a stranger's vote: %v; journal: %s", err, s.journal.summary())
 		}
-		if _, err := s.replicas[0].RecordVote(t.Context(), ref, approve); err != nil {
+		if _, err := s.replicas[0].RecordVote(s.t.Context(), ref, approve); err != nil {
 			t.Fatal(err)
 		}
 		s.deployAndPass("2.3.9")
@@ -90,7 +90,7 @@ func TestApprovalSurvivesOtherWatchesAndATakeoverInItsEnvironmentOnly(t *testing
 		next := s.startReplica("b")
 		s.advanceFakeTime(time.Second)
 		for environment, wantApproved := range map[string]bool{"production": true, "staging": false} {
-			c, err := next.FindCandidate(t.Context(), rules.LaneID{Service: "checkout", Environment: environment}, "2.4.0")
+			c, err := next.FindCandidate(s.t.Context(), rules.LaneID{Service: "checkout", Environment: environment}, "2.4.0")
 			if err != nil || len(c.Approvals) != 1 || c.Approvals[0].IsOpen() == wantApproved {
 				t.Errorf("%s: %+v, %v", environment, c, err)
 			}
@@ -100,8 +100,8 @@ func TestApprovalSurvivesOtherWatchesAndATakeoverInItsEnvironmentOnly(t *testing
 
 func TestNothingIsPreparedWithoutAPlan(t *testing.T) {
 	runOwnerTest(t, &fakeServiceAndPrometheus{}, nil, func(s *ownerHarness) {
-		_, err := s.replicas[0].Prepare(t.Context(), watcher.Preparation{Deployment: rules.Deployment{Service: "made-up", Environment: "production", Version: "1"}})
-		if lanes, _ := s.replicas[0].ListLanes(t.Context()); !errors.Is(err, watcher.ErrRefused) || len(lanes) > 0 {
+		_, err := s.replicas[0].Prepare(s.t.Context(), watcher.Preparation{Deployment: rules.Deployment{Service: "made-up", Environment: "production", Version: "1"}})
+		if lanes, _ := s.replicas[0].ListLanes(s.t.Context()); !errors.Is(err, watcher.ErrRefused) || len(lanes) > 0 {
 			t.Errorf("%v, lanes: %v", err, lanes)
 		}
 	})
