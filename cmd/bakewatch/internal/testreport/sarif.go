@@ -2,6 +2,7 @@ package testreport
 
 import (
 	"cmp"
+	"encoding/json"
 	"fmt"
 	"slices"
 	"strconv"
@@ -17,14 +18,21 @@ func summarizeSARIF(text []byte, o Options) (rules.TestResult, error) {
 		return rules.TestResult{}, fmt.Errorf("not valid SARIF 2.1.0: %w", err)
 	}
 	var s scan
-	if len(report.Runs) == 0 {
-		s.incompleteReason = "the report has no run"
+	if !hasResultsInEachRun(text) {
+		s.incompleteReason = "the tool didn't get to scan"
 	}
 	for _, run := range report.Runs {
 		s.addSARIFRun(valueOf(run))
 	}
 	s.toolName = cmp.Or(s.toolName, "SARIF")
 	return s.toResult(o)
+}
+
+// hasResultsInEachRun tells an empty list of results from none, which the library doesn't.
+func hasResultsInEachRun(text []byte) bool {
+	type run struct{ Results *ignoredValue }
+	var report struct{ Runs []run }
+	return json.Unmarshal(text, &report) == nil && len(report.Runs) > 0 && !slices.Contains(report.Runs, run{})
 }
 
 // valueOf is needed because nearly everything in SARIF is optional.
@@ -35,9 +43,6 @@ func (s *scan) addSARIFRun(run sarif.Run) {
 	driver := valueOf(tool.Driver)
 	s.toolName = firstInOrder(s.toolName, valueOf(driver.Name))
 	s.addScannedOfSARIFRun(run)
-	if run.Results == nil { // unlike an empty list, this means that the tool didn't get to scan
-		s.incompleteReason = "a run has no results"
-	}
 	for _, invocation := range run.Invocations {
 		i := valueOf(invocation)
 		if s.finishedAt = max(s.finishedAt, valueOf(i.StartTimeUtc), valueOf(i.EndTimeUtc)); i.ExecutionSuccessful != nil && !*i.ExecutionSuccessful {
