@@ -41,6 +41,7 @@ func TestCalendarProblems(t *testing.T) {
 		"holiday as a TOML date":  {"holidays = [2026-12-25]", "holidays[0] must be a string, not a date or time"},
 		"unknown power":           {"hours = ['09:00-17:00']\nduring = 'aks'", `during must be "notify", "ask", "veto" or "auto", not "aks"; did you mean "ask"?`},
 		"power none":              {"hours = ['09:00-17:00']\nduring = 'none'", `during must be "notify", "ask", "veto" or "auto"`},
+		"freeze as a string":      {"hours = ['09:00-17:00']\nfreeze = 'yes'", `freeze must be true or false`},
 		"unknown key":             {"hour = ['09:00-17:00']", `did you mean "hours"?`},
 		"all keys": {"weekdays = ['Monday:friday', 'sunday']\nhours = ['09:00-12:00', '22:00-06:00']\ndays_of_month = ['1:5', '-1']\nmonths = ['november:january', '7']\nyears = ['2026', '2028:2030']\n" +
 			"holidays = ['2026-12-25']\ntime_zone = 'America/New_York'\nduring = 'ask'", ""},

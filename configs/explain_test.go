@@ -30,7 +30,7 @@ func TestExplainPlan(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			daemon := minimalDaemonTOML + "[executor.e]\nuse = 'exec'\ncommand = ['/x']\n[executor.stop]\nuse = 'exec'\ncommand = ['/x']\n" +
 				"[calendar.night]\nhours = ['09:00-10:00', '22:00-06:00']\nweekdays = ['monday:friday', 'sunday']\ndays_of_month = ['-1']\nmonths = ['november:january']\nyears = ['2026:2027']\nholidays = ['2026-12-25']\ntime_zone = 'Europe/Berlin'\n" +
-				"[calendar.freeze]\nweekdays = ['saturday']\nduring = 'ask'\n"
+				"[calendar.freeze]\nweekdays = ['saturday']\nduring = 'ask'\nfreeze = false\n"
 			if text := newCatalogWithFakeIntegrations().ExplainPlan(loadOnePlan(t, daemon, planHeaderTOML+test.plan+notifySectionTOML)); !strings.Contains(text, test.want) {
 				t.Errorf("want %q in\n%s", test.want, text)
 			}

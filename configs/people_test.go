@@ -204,6 +204,7 @@ people = ["zoe", "yan"]
 [calendar.night]
 hours = ["22:00-06:00"]
 [calendar.freeze]
+freeze = false
 holidays = ["2026-12-25"]
 during = "ask"
 [calendar.weekend]

@@ -335,7 +335,7 @@ func repeatFormatWithNumbers(format string, n int) string {
 func TestResolvedPlanSurvivesJSON(t *testing.T) {
 	folder := t.TempDir()
 	writeFiles(t, folder, map[string]string{"bakewatch.toml": minimalDaemonTOML + "[executor.e]\nuse = 'exec'\ncommand = ['/x']\n[group.oncall]\npeople = ['ana', 'ben']\n[group.duty]\nschedule = 'pagerduty:P1'\nfallback = 'oncall'\npage = ['log']\n[schedule.pagerduty]\ntoken_env = 'HOME'\n" +
-		"[calendar.night]\nhours = ['22:00-06:00']\nweekdays = ['friday:monday']\ntime_zone = 'Europe/Berlin'\n[calendar.freeze]\nholidays = ['2026-12-25']\nduring = 'ask'\n" +
+		"[calendar.night]\nhours = ['22:00-06:00']\nweekdays = ['friday:monday']\ntime_zone = 'Europe/Berlin'\n[calendar.freeze]\nfreeze = true\nholidays = ['2026-12-25']\nduring = 'ask'\n" +
 		"[budget]\nlane = '2 in 24h'\n[[policy]]\ncalendar = ['night']\nmost = 'ask'\nneeds = { oncall = 2 }\n"})
 	d, problems := configs.LoadDaemonConfig(filepath.Join(folder, "bakewatch.toml"), newCatalogWithFakeIntegrations())
 	if d == nil {
