@@ -20,7 +20,7 @@ import (
 var ciInputPattern = regexp.MustCompile(`\$(?:\{\{|\[\[) inputs\.([a-z-]+) (?:\}\}|\]\])`)
 
 // newCITemplateCommand returns a template's script as its CI system runs it.
-func newCITemplateCommand(t *testing.T, file string, inputs map[string]string) *exec.Cmd {
+func newCITemplateCommand(t testing.TB, file string, inputs map[string]string) *exec.Cmd {
 	t.Helper()
 	type job struct {
 		Steps []struct {
@@ -31,12 +31,16 @@ func newCITemplateCommand(t *testing.T, file string, inputs map[string]string) *
 		Script    []string
 	}
 	var template struct {
-		GitHub job `yaml:"runs"`
-		GitLab job `yaml:"bakewatch $[[ inputs.after ]]"`
+		GitHub      job `yaml:"runs"`
+		GitLab      job `yaml:"bakewatch $[[ inputs.after ]]"`
+		GitLabReady job `yaml:"bakewatch ready $[[ inputs.environment ]]"`
 	}
 	text, err := os.ReadFile(filepath.Join(repositoryRoot, "docs", "ci", file))
 	if err := errors.Join(err, yaml.Unmarshal(bytes.Replace(text, []byte("\n---"), nil, 1), &template)); err != nil {
 		t.Fatal(err)
+	}
+	if template.GitLab.Script == nil {
+		template.GitLab = template.GitLabReady
 	}
 	shell, script, variables := "sh", strings.Join(template.GitLab.Script, "\n"), template.GitLab.Variables
 	for _, step := range template.GitHub.Steps {
@@ -81,7 +85,9 @@ func TestCITemplatesAnnounceWaitAndFailOnARollback(t *testing.T) {
 				return json.Unmarshal(event.Data, &struct{ ID *string }{&desk.watches[0].EventID})
 			}
 			for _, file := range []string{"action.yml", "gitlab-ci.yml"} {
-				cmd := newCITemplateCommand(t, file, map[string]string{"service": "checkout", "environment": "production", "timeout": "1m", "version": test.version, "wait": test.wait})
+				cmd := newCITemplateCommand(t, file, map[string]string{
+					"command": "announce", "fail-open": "true", "service": "checkout", "environment": "production", "timeout": "1m", "version": test.version, "wait": test.wait,
+				})
 				cmd.Env = append(cmd.Env, "BAKEWATCH_STORE="+d.storeDir)
 				if out, err := cmd.CombinedOutput(); (err == nil) != test.succeeds || !strings.Contains(string(out), test.says) {
 					t.Errorf("%s: %v: %s", file, err, out)

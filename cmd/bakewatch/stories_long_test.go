@@ -14,6 +14,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -39,6 +40,7 @@ func TestStories(t *testing.T) {
 			"deploy": deployInStory, "serve": changeBehaviorInStory, "relabel": relabelServiceInStory,
 			"live": expectLiveVersionInStory, "notified": expectNotificationInStory, "api": printAPIResponseInStory, "logged": expectLogLineInStory,
 			"cluster": startClusterInStory, "kubectl": runKubectlInStory, "argocd": startFakeArgoCDInStory, "unleash": runUnleashCommandInStory,
+			"gates": expectAnswerOfGatesInStory, "hang": hangDaemonInStory,
 			"replayed": expectSameRulingsInReplayInStory, "eventually": retryUntilSuccessInTestScript, "exits": runAndExpectExitCodeInTestScript,
 		},
 	})
@@ -324,22 +326,26 @@ func printAPIResponseInStory(ts *testscript.TestScript, neg bool, args []string)
 	if neg || len(args) != 1 {
 		ts.Fatalf("usage: api PATH")
 	}
-	address := regexp.MustCompile(`bakewatch is running.*?(127\.0\.0\.1:\d+)`).FindStringSubmatch(storyStateOfScript(ts).daemon.output.String())
-	if address == nil {
-		ts.Fatalf("the daemon hasn't logged its address")
-	}
-	response, err := http.Get("http://" + address[1] + args[0])
+	response, err := http.Get("http://" + storyStateOfScript(ts).httpAddress() + args[0])
 	ts.Check(err)
 	defer response.Body.Close()
 	_, err = io.Copy(ts.Stdout(), response.Body)
 	ts.Check(err)
 }
 
-// expectNotificationInStory is the command "[!] notified page|chat REGEXP". It waits for such a notification, and prints
+func (s *story) httpAddress() string {
+	address := regexp.MustCompile(`bakewatch is running.*?(127\.0\.0\.1:\d+)`).FindStringSubmatch(s.daemon.output.String())
+	if address == nil {
+		s.Fatal("the daemon hasn't logged its address")
+	}
+	return address[1]
+}
+
+// expectNotificationInStory is the command "[!] notified page|chat|stakeholders REGEXP". It waits for such a notification, and prints
 // all that match. With !, it fails if there was one.
 func expectNotificationInStory(ts *testscript.TestScript, neg bool, args []string) {
-	if len(args) != 2 || args[0] != "page" && args[0] != "chat" {
-		ts.Fatalf("usage: [!] notified page|chat REGEXP")
+	if len(args) != 2 || !slices.Contains(actions.AllAudiences(), actions.Audience(args[0])) {
+		ts.Fatalf("usage: [!] notified page|chat|stakeholders REGEXP")
 	}
 	pattern, err := regexp.Compile("(?s)" + args[1])
 	ts.Check(err)

@@ -1,12 +1,16 @@
 name: Bakewatch
-description: Announce a deployment to Bakewatch, and wait until it has passed.
+description: Ask Bakewatch whether a version is ready, or announce its deployment and wait until it has passed.
 
 inputs:
+  command:     { description: "ready before the deployment, or announce after it.", default: announce }
   service:     { description: The name in the plan., default: "${{ github.event.repository.name }}" }
-  version:     { description: The version that went live., default: "${{ github.sha }}" }
-  environment: { description: Where it went live., default: production }
-  wait:        { description: "With true, the step fails unless the version passes or people keep it.", default: "false" }
+  version:     { description: The version that goes live., default: "${{ github.sha }}" }
+  environment: { description: Where it goes live., default: production }
+  notes:       { description: Release notes. }
+  known-issues: { description: "What is known not to work, or none." }
+  wait:        { description: "With true, announce fails unless the version passes or people keep it, and ready keeps asking after a no.", default: "false" }
   timeout:     { description: How long to wait., default: 2h }
+  fail-open:   { description: "With true, ready only warns after 5s without an answer. Set false if a policy forbids that.", default: "true" }
   nats-url:    { description: "The daemon's NATS. Default: $NATS_URL." }
   nats-creds:  { description: The content of a NATS credentials file. }
   key:         { description: "The content of a key file, if the daemon requires signed events." }
@@ -20,15 +24,21 @@ runs:
     - id: announce
       shell: bash
       env: # never in the script's text, where a value could become a command
+        COMMAND: ${{ inputs.command }}
         SERVICE: ${{ inputs.service }}
         VERSION: ${{ inputs.version }}
         ENVIRONMENT: ${{ inputs.environment }}
+        NOTES: ${{ inputs.notes }}
+        KNOWN_ISSUES: ${{ inputs.known-issues }}
+        FAIL_OPEN: ${{ inputs.fail-open }}
         WAIT: ${{ inputs.wait }}
         TIMEOUT: ${{ inputs.timeout }}
         URL: ${{ inputs.nats-url }}
         CREDS: ${{ inputs.nats-creds }}
         KEY: ${{ inputs.key }}
       run: |
+        case $COMMAND in ready | announce) ;; *) echo "command must be ready or announce" >&2; exit 2 ;; esac
+        case $FAIL_OPEN in true | false) ;; *) echo "fail-open must be true or false" >&2; exit 2 ;; esac
         case $WAIT in true | false) ;; *) echo "wait must be true or false" >&2; exit 2 ;; esac
         private=$(mktemp -d)
         trap 'rm -rf "$private"' EXIT
@@ -41,9 +51,20 @@ runs:
         printf '%s\n' "$KEY" >"$private/key"
         export NATS_URL=${URL:-${NATS_URL:-}}
 
-        id=$(bakewatch announce --service "$SERVICE" --version "$VERSION" --environment "$ENVIRONMENT" \
+        set -- --service "$SERVICE" --version "$VERSION" --environment "$ENVIRONMENT" \
           --by "$GITHUB_ACTOR" --commit "$GITHUB_SHA" --link "pipeline=$GITHUB_SERVER_URL/$GITHUB_REPOSITORY/actions/runs/$GITHUB_RUN_ID" \
-          ${CREDS:+"--creds=$private/creds"} ${KEY:+"--key=$private/key"})
+          --notes "$NOTES" ${KNOWN_ISSUES:+"--known-issue=$KNOWN_ISSUES"} ${CREDS:+"--creds=$private/creds"} ${KEY:+"--key=$private/key"}
+        if [ "$COMMAND" = ready ]; then
+          if [ "$WAIT" = true ]; then set -- "$@" --wait "$TIMEOUT"; fi
+          bakewatch ready "$@" || {
+            status=$?
+            if [ "$status" != 3 ] || [ "$FAIL_OPEN" != true ]; then exit "$status"; fi
+            echo "::warning::Bakewatch didn't answer. The version goes ahead unchecked."
+          }
+          exit 0
+        fi
+
+        id=$(bakewatch announce "$@")
         echo "id=$id" >>"$GITHUB_OUTPUT"
         if [ "$WAIT" = true ]; then
           bakewatch wait "$id" --environment "$ENVIRONMENT" --timeout "$TIMEOUT" ${CREDS:+"--creds=$private/creds"} || [ $? = 7 ] # kept by vote
