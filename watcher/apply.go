@@ -35,6 +35,7 @@ func (l Lane) WithEntryApplied(e Entry) Lane {
 		l.applyDamagedEntry(e, "is out of order, so the journal is incomplete")
 	case known:
 		apply(&l, e)
+		l.applyCandidatesOfEntry(e)
 	}
 	return l
 }
@@ -59,6 +60,7 @@ func (l Lane) isPrerequisiteEntryMissing(kind EntryKind) bool {
 var entryAppliers = map[EntryKind]func(*Lane, Entry){
 	EntryWatchOpened:               applyWatchOpened,
 	EntryWatchClosed:               applyWatchClosed,
+	EntryCandidatePrepared:         applyCandidateEntry,
 	EntryNoted:                     applyNoteToLane,
 	EntryNotificationDeliveryEnded: applyNotificationDelivery,
 	EntryStepReported:              applyDeploymentStep,
@@ -98,6 +100,7 @@ func applyWatchOpened(l *Lane, e Entry) {
 	}
 	w.IsUnannounced, w.VersionLabels = e.DiscoveredVersion != "", l.Ledger.VersionLabels
 	w.RollbackTarget = l.Ledger.rollbackTarget(w.Deployment, w.Plan)
+	w.isUnreadyNoteDue = !e.IsRollbackDeployment && describeUnreadyRelease(w.Deployment, w.Plan, e.Candidate, e.At) != ""
 	w.SeenDeploymentEvents = []SeenDeploymentEvent{toSeenDeploymentEvent(w.Deployment)}
 	step := w.Deployment
 	if !e.StepReachedAt.IsZero() {
@@ -167,6 +170,7 @@ var noteAppliers = map[NoteTopic]func(*Watch, Entry){
 	NoteTopicLaneSuspendedAfterPanics: func(*Watch, Entry) {},
 	NoteTopicNewerDeploymentWaits:     storeWaitingDeployment,
 	NoteTopicNewerDeploymentCancelled: func(w *Watch, _ Entry) { w.WaitingDeploymentEntry = nil },
+	NoteTopicDeployedUnready:          func(w *Watch, _ Entry) { w.isUnreadyNoteDue = false },
 	NoteTopicDeploymentFailed:         func(*Watch, Entry) {},
 	NoteTopicRollbackFloorLifted:      func(*Watch, Entry) {},
 	NoteTopicMetricsLost:              func(w *Watch, _ Entry) { w.AreMetricsLost = true },

@@ -1,0 +1,103 @@
+package daemon
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/readyprobe"
+	"github.com/bakewatch/bakewatch/rules"
+	"github.com/bakewatch/bakewatch/watcher"
+	"github.com/bakewatch/bakewatch/watcher/loop"
+	"github.com/bakewatch/bakewatch/watcher/ready"
+)
+
+// answerReady records the request and its answer if the sender is trusted. It answers even if that fails.
+func (d *Daemon) answerReady(ctx context.Context, owner *loop.Owner, r preparationRequest) (watcher.ReadyAnswer, error) {
+	deadline, config := time.Now().Add(readyprobe.MaxWait), d.activeConfig.Load()
+	facts := config.newReadyFactsWithPlan(r.deployment, d.clock.now())
+	news, notRecorded := watcher.Preparation{Deployment: r.deployment, SenderName: r.senderName, IsReadyRequest: true}, r.distrust
+	if r.distrust == nil {
+		facts.Candidate, notRecorded = owner.Prepare(ctx, news)
+	} else { // these would count as proof, or reach the executor
+		news.Deployment.Evidence, news.Deployment.PreviousVersion, news.Deployment.Slot = nil, "", ""
+	}
+	if notRecorded != nil {
+		known, err := owner.FindCandidate(ctx, r.deployment.LaneID(), r.deployment.Version)
+		facts.Candidate, facts.IsCandidateUnknown = known.WithPreparation(news, facts.Plan, facts.Now), err != nil
+	}
+	facts.Deployment = facts.Candidate.Deployment // with what earlier requests have said
+	facts.Deployment.PreviousVersion, facts.Deployment.Slot = news.Deployment.PreviousVersion, news.Deployment.Slot
+	d.addFactsOfLaneAndServers(ctx, owner, config, &facts, r.distrust == nil)
+	if notRecorded == nil {
+		waitUntilStakeholdersAreTold(ctx, owner, &facts, deadline)
+	}
+	answer := ready.Decide(facts)
+	if news.Answer, news.Deployment.Evidence = &answer.Readiness, nil; notRecorded == nil {
+		_, notRecorded = owner.Prepare(ctx, news)
+	}
+	if notRecorded != nil {
+		answer.NotRecordedReason = strings.TrimPrefix(notRecorded.Error(), watcher.ErrRefused.Error()+": ")
+	}
+	return answer, ctx.Err()
+}
+
+func (f *activeConfig) newReadyFactsWithPlan(d rules.Deployment, now time.Time) ready.Facts {
+	loaded := f.loadedConfig
+	if plan, hasPlan := loaded.PlanForServiceAndEnvironment(d.Service, d.Environment); hasPlan {
+		return ready.Facts{Now: now, Plan: plan, IsPlanFileBroken: slices.Contains(loaded.FilesOnLastGoodPlan, plan.File)}
+	}
+	reason := fmt.Sprintf("No valid plan matches %s in %s, so it wouldn't be watched. %s", d.Service, d.Environment, loaded.SuggestPlanFor(d))
+	return ready.Facts{Now: now, Plan: loaded.DaemonConfig.PlanForUnplannedService(d.Service), MissingPlanReason: reason}
+}
+
+func (d *Daemon) addFactsOfLaneAndServers(ctx context.Context, owner *loop.Owner, config *activeConfig, f *ready.Facts, isTrusted bool) {
+	if f.MissingPlanReason != "" {
+		f.Preview = owner.PreviewWatch(f.Deployment, nil)
+		return
+	}
+	plan, lane := f.Plan, f.Deployment.LaneID()
+	f.Preview = owner.PreviewWatch(f.Deployment, &plan)
+	f.GroupsWithUnreadSchedule = d.onCallTracker.listGroupsWithUnreadSchedule(plan, time.Now())
+	if sum, isKnown := d.history.SumDegradedTime(lane.WithoutFeatureFlag(), f.Now.Add(-rules.ErrorBudgetPeriod)); isKnown {
+		f.DegradedTime = &sum
+	}
+	// A stranger must not choose the values with which a script runs, or where an executor looks.
+	isKnownLane := f.Preview.LiveLabel != "" || lane.FeatureFlag == "" &&
+		slices.Contains(slices.Concat(plan.CoveredEnvironments, config.loadedConfig.DaemonConfig.KnownEnvironments, []string{"production"}), lane.Environment)
+	if !isTrusted && !isKnownLane {
+		return
+	}
+	f.Probes = config.readyProber.Probe(ctx, readyprobe.Request{
+		Plan: plan, Deployment: f.Deployment, Preview: f.Preview, Now: f.Now, IsTrusted: isTrusted,
+		Sampler: owner.Sampler, ExecutorFactories: config.executorFactories, Notifiers: config.notifiersByChannel,
+	})
+}
+
+// waitUntilStakeholdersAreTold spares the first request a no that would be a yes a moment later.
+func waitUntilStakeholdersAreTold(ctx context.Context, owner *loop.Owner, f *ready.Facts, deadline time.Time) {
+	isDue := f.Plan.FindReadyRequirements(f.Deployment, f.Now).TellsStakeholdersBefore && len(f.Plan.NotificationChannels.StakeholderChannels) > 0
+	for pause := time.Duration(0); isDue && f.Candidate.StakeholdersToldAt.IsZero(); pause = 50 * time.Millisecond {
+		if pause > 0 && time.Until(deadline) < pause {
+			return
+		}
+		time.Sleep(pause)
+		if candidate, err := owner.FindCandidate(ctx, f.Deployment.LaneID(), f.Deployment.Version); err == nil {
+			f.Candidate.StakeholdersToldAt = candidate.StakeholdersToldAt
+		}
+	}
+}
+
+// listGroupsWithUnreadSchedule tells a schedule that is away from one in which no one is on call.
+func (r *onCallTracker) listGroupsWithUnreadSchedule(plan rules.Plan, now time.Time) (groups []string) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for group, schedule := range plan.OnCallScheduleByGroup {
+		if state := r.scheduleStates[schedule]; state == nil || now.Sub(state.lastSuccessAt) > maxOnCallAge {
+			groups = append(groups, group)
+		}
+	}
+	return groups
+}
