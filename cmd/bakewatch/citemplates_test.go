@@ -86,7 +86,7 @@ func TestCITemplatesAnnounceWaitAndFailOnARollback(t *testing.T) {
 			}
 			for _, file := range []string{"action.yml", "gitlab-ci.yml"} {
 				cmd := newCITemplateCommand(t, file, map[string]string{
-					"command": "announce", "fail-open": "true", "service": "checkout", "environment": "production", "timeout": "1m", "version": test.version, "wait": test.wait,
+					"command": "announce", "service": "checkout", "environment": "production", "timeout": "1m", "version": test.version, "wait": test.wait,
 				})
 				cmd.Env = append(cmd.Env, "BAKEWATCH_STORE="+d.storeDir)
 				if out, err := cmd.CombinedOutput(); (err == nil) != test.succeeds || !strings.Contains(string(out), test.says) {

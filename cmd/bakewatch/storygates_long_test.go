@@ -14,7 +14,7 @@ import (
 	"testing"
 
 	"github.com/rogpeppe/go-internal/testscript"
-	"sigs.k8s.io/yaml"
+	"go.yaml.in/yaml/v2"
 
 	"github.com/bakewatch/bakewatch/integrations/kubernetes/kubetest"
 )
@@ -115,8 +115,7 @@ func expectAnswerOfGatesInStory(ts *testscript.TestScript, neg bool, args []stri
 		for file, cmd := range storyStateOfScript(ts).newGateCommands(args[0], args[1] == "fail-open") {
 			running.Go(func() {
 				output, err := cmd.CombinedOutput()
-				isAllowedFailure := file == "gitlab-ready.yml" && cmd.ProcessState.ExitCode() == 75
-				if goesAhead := err == nil || isAllowedFailure; goesAhead == neg || !pattern.Match(output) {
+				if goesAhead := err == nil; goesAhead == neg || !pattern.Match(output) {
 					surprises <- fmt.Sprintf("%s: %v: %s", file, err, output)
 				}
 			})
@@ -133,7 +132,7 @@ func expectAnswerOfGatesInStory(ts *testscript.TestScript, neg bool, args []stri
 
 // hangDaemonInStory is the command "[!] hang". The daemon's ports stay open, but nothing answers. With !, it goes on.
 func hangDaemonInStory(ts *testscript.TestScript, neg bool, _ []string) {
-	process := storyStateOfScript(ts).daemon.cmd.Process
+	process := storyStateOfScript(ts).daemon.command.Process
 	resume := func() { _ = process.Signal(syscall.SIGCONT) }
 	if neg {
 		resume()

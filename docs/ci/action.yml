@@ -38,7 +38,6 @@ runs:
         KEY: ${{ inputs.key }}
       run: |
         case $COMMAND in ready | announce) ;; *) echo "command must be ready or announce" >&2; exit 2 ;; esac
-        case $FAIL_OPEN in true | false) ;; *) echo "fail-open must be true or false" >&2; exit 2 ;; esac
         case $WAIT in true | false) ;; *) echo "wait must be true or false" >&2; exit 2 ;; esac
         private=$(mktemp -d)
         trap 'rm -rf "$private"' EXIT
@@ -56,12 +55,8 @@ runs:
           --notes "$NOTES" ${KNOWN_ISSUES:+"--known-issue=$KNOWN_ISSUES"} ${CREDS:+"--creds=$private/creds"} ${KEY:+"--key=$private/key"}
         if [ "$COMMAND" = ready ]; then
           if [ "$WAIT" = true ]; then set -- "$@" --wait "$TIMEOUT"; fi
-          bakewatch ready "$@" || {
-            status=$?
-            if [ "$status" != 3 ] || [ "$FAIL_OPEN" != true ]; then exit "$status"; fi
-            echo "::warning::Bakewatch didn't answer. The version goes ahead unchecked."
-          }
-          exit 0
+          bakewatch ready "$@" "--fail-open=$FAIL_OPEN" 2>&1 | while IFS= read -r line; do printf '%s\n' "${line/#Warning: /::warning::}"; done
+          exit "${PIPESTATUS[0]}"
         fi
 
         id=$(bakewatch announce "$@")

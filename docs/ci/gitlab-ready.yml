@@ -19,7 +19,6 @@ spec:
   rules: $[[ inputs.rules ]]
   image: $[[ inputs.image ]]
   timeout: $[[ inputs.timeout ]]
-  allow_failure: { exit_codes: [75] } # GitLab shows a warning, and goes on
   variables: # never in the script's text, where a value could become a command
     GIT_STRATEGY: none
     BAKEWATCH_CI_SERVICE: $[[ inputs.service ]]
@@ -36,9 +35,4 @@ spec:
         --by "$GITLAB_USER_LOGIN" --commit "$CI_COMMIT_SHA" --link "pipeline=$CI_PIPELINE_URL" --notes "$BAKEWATCH_CI_NOTES" \
         ${BAKEWATCH_CI_KNOWN_ISSUES:+"--known-issue=$BAKEWATCH_CI_KNOWN_ISSUES"} ${NATS_CREDS:+"--creds=$NATS_CREDS"}
       if [ "$[[ inputs.wait ]]" = true ]; then set -- "$@" --wait "$BAKEWATCH_CI_TIMEOUT"; fi
-      bakewatch ready "$@" || {
-        status=$?
-        if [ "$status" != 3 ] || [ "$[[ inputs.fail-open ]]" != true ]; then exit "$status"; fi
-        echo "Warning: Bakewatch didn't answer. The version goes ahead unchecked."
-        exit 75
-      }
+      bakewatch ready "$@" "--fail-open=$[[ inputs.fail-open ]]"
