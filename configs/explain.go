@@ -54,6 +54,7 @@ func (c ComponentCatalog) ExplainPlanInParts(p rules.Plan) (parts PlanExplanatio
 type planExplainer struct {
 	componentCatalog   ComponentCatalog
 	explanationBuilder strings.Builder
+	describedCalendars []string
 }
 
 func (e *planExplainer) takeLines() string {
@@ -93,7 +94,7 @@ func (e *planExplainer) explainAuthoritiesAndCalendars(p rules.Plan) {
 	e.writeLine("%s", text)
 	for _, name := range slices.Sorted(maps.Keys(p.Calendars)) {
 		if strings.Contains(text, name) {
-			e.writeLine("%s", describeCalendar(name, p.Calendars[name]))
+			e.explainCalendarOnce(name, p.Calendars[name])
 		}
 	}
 }

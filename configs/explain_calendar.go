@@ -2,12 +2,25 @@ package configs
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/prometheus/alertmanager/timeinterval"
 
 	"github.com/bakewatch/bakewatch/rules"
 )
+
+func (e *planExplainer) explainCalendarOnce(name string, c rules.Calendar) {
+	if slices.Contains(e.describedCalendars, name) {
+		return
+	}
+	e.describedCalendars = append(e.describedCalendars, name)
+	text := describeCalendar(name, c)
+	if c.IsReleaseFreeze {
+		text += " It is a release freeze."
+	}
+	e.writeLine("%s", text)
+}
 
 func describeCalendar(name string, c rules.Calendar) string {
 	var on []string

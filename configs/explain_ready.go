@@ -44,10 +44,8 @@ func (e *planExplainer) explainReadiness(p rules.Plan) {
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(p.Calendars)) {
-		if c := p.Calendars[name]; c.IsReleaseFreeze {
-			e.writeLine("%s It is a release freeze.", describeCalendar(name, c))
-		} else if slices.Contains(calendarsNamedByReadySpecs(p), name) {
-			e.writeLine("%s", describeCalendar(name, c))
+		if c := p.Calendars[name]; c.IsReleaseFreeze || slices.Contains(calendarsNamedByReadySpecs(p), name) {
+			e.explainCalendarOnce(name, c)
 		}
 	}
 }

@@ -33,9 +33,6 @@ func (d *DaemonConfig) loadPolicyReadySection(policy strict.Table, keys policyRe
 			spec.BlockingConditions = append(spec.BlockingConditions, c)
 		}
 	}
-	if t.HasKey("override") {
-		t.AddError("override", "no one can override what a policy demands", "remove it; override in a plan's [ready] is for all other conditions")
-	}
 	if len(t.Keys()) == 0 {
 		policy.AddError("ready", "ready demands nothing", `add a key such as block = ["way-back"], or remove it`)
 	}

@@ -20,15 +20,15 @@ type ReadyKeys struct {
 	RequiredVotesByGroup  map[string]int       `toml:"approvals" doc:"How many people of each group must approve, once the tests have passed."`
 	WindowCalendars       []string             `toml:"window" doc:"Calendars, of which one must be on at the release."`
 	WorkingHoursCalendars []string             `toml:"working_hours" doc:"Calendars, of which one must be on when the bake ends."`
-	OverrideVotesByGroup  map[string]int       `toml:"override" doc:"How many people of each group can turn a no into a yes. Default: no one can."`
 	StakeholderNotices    []stakeholderNotice  `toml:"tell_stakeholders" doc:"\"before\" the release, at the \"release\", or both. They always hear of a rollback and of the recovery."`
 }
 
 // readyTOMLSection has the keys of [ready] in a plan.
 type readyTOMLSection struct {
 	ReadyKeys
-	WarningNames []readyConditionName `toml:"warn" doc:"Conditions or groups that only warn. A condition's name wins over its group's. Freeze and quarantine must be named."`
-	Phases       []rules.ReleasePhase `toml:"phase" doc:"Instead of evidence and approvals: gates that a version passes in order."`
+	WarningNames         []readyConditionName `toml:"warn" doc:"Conditions or groups that only warn. A condition's name wins over its group's. Freeze and quarantine must be named."`
+	OverrideVotesByGroup map[string]int       `toml:"override" doc:"How many people of each group can turn a no into a yes. Default: no one can."`
+	Phases               []rules.ReleasePhase `toml:"phase" doc:"Instead of evidence and approvals: gates that a version passes in order."`
 }
 
 // maxReleasePhases bounds what the journal keeps about one version.

@@ -44,8 +44,7 @@ func TestNoPlanCanDropWhatAPolicyDemands(t *testing.T) {
 				if !r.Blocks(c, rules.ConditionNotMet) || !r.Blocks(c, rules.ConditionUnknown) || r.Blocks(c, rules.ConditionMet) {
 					t.Fatalf("%s doesn't block exactly when it isn't met", c)
 				}
-				needs, demanded := r.RequiredOverrideVotes([]rules.ReadyCondition{c}), policy.Ready.OverrideVotesByGroup
-				if needs != nil && (len(demanded) == 0 || !coversVotes(needs, demanded)) {
+				if needs := r.RequiredOverrideVotes([]rules.ReadyCondition{c}); needs != nil {
 					t.Fatalf("%v can override %s", needs, c)
 				}
 			}
