@@ -143,7 +143,7 @@ func (p *cliProgram) reportMissingReadyAnswer(o readyOptions, d rules.Deployment
 		return missing
 	}
 	if reason := p.findReasonNotToFailOpen(d); reason != "" {
-		missing.hint = reason
+		missing.exitCode, missing.hint = exitCodeFailed, reason
 		return missing
 	}
 	fmt.Fprintf(p.stderr, "Warning: %s. %s %s goes ahead unchecked, because of --fail-open.\n", toPrintableLine(missing.err.Error()), d.Service, d.Version)

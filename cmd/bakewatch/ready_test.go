@@ -36,7 +36,7 @@ func TestReadyExitsWithItsAnswer(t *testing.T) {
 		"a connection that hangs":     {"--fail-open", "hangs", 0, "goes ahead unchecked", 5 * time.Second},
 		"failing open as JSON":        {"--fail-open -o json --timeout 1s", "away", 0, `"failed_open": true`, time.Second},
 		"a refusal isn't silence":     {"--fail-open", "refused", 1, "refused", 0},
-		"a policy forbids it":         {"--fail-open --service pay --config " + file, "away", 3, `the policy "audit" forbids it`, 5 * time.Second},
+		"a policy forbids it":         {"--fail-open --service pay --config " + file, "away", 1, `the policy "audit" forbids it`, 5 * time.Second},
 		"the policy is for others":    {"--fail-open --config " + file, "away", 0, "unchecked", 5 * time.Second},
 		"waiting for a yes":           {"--wait 1h", "no no yes", 0, "Waiting up to 1h", 2 * readyPollInterval},
 		"waiting in vain":             {"--wait 9s", "no", 1, "No: shop 2 isn't ready", 9 * time.Second},

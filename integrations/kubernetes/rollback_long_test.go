@@ -106,3 +106,18 @@ func TestVersionLabelCanNameTheVersion(t *testing.T) {
 	w.patch(`{"metadata": {"annotations": {"bakewatch.dev/version-from": "label"}}}`)
 	w.waitUntil(func() bool { live, _ := x.LiveVersion(t.Context()); return live == "1.0" })
 }
+
+func TestTargetExistsWhileItsRevisionDoes(t *testing.T) {
+	for _, kind := range []workload.Kind{workload.Deployment, workload.StatefulSet} {
+		t.Run(kind.Name, func(t *testing.T) {
+			w := newTestWorkload(t, kind, "1.0", "2.0")
+			for version, want := range map[string]string{"1.0": "revision 1", "2.0": "revision 2", "0.9": ""} {
+				w.subject.TargetVersion = version
+				found, err := w.newExecutor().CheckTargetExists(t.Context())
+				if isGone := actions.ClassifyError(err) == actions.ErrorClassPermanent; isGone != (want == "") || !strings.Contains(found, want) {
+					t.Errorf("%s: %q, %v", version, found, err)
+				}
+			}
+		})
+	}
+}

@@ -122,7 +122,9 @@ var casesByCondition = map[rules.ReadyCondition]struct{ no, unknown changesByTex
 	"reversible": {
 		changesByText{
 			"event says": func(w *world) { w.Deployment.IsReversible = new(false) },
-			"plan says":  func(w *world) { w.Plan.Rollbacks[0].IsDeploymentReversible, w.Deployment.IsReversible = new(false), new(true) },
+			"plan says": func(w *world) {
+				w.Plan.Rollbacks[0].IsDeploymentReversible, w.Deployment.IsReversible = new(false), new(true)
+			},
 		},
 		changesByText{"doesn't say": func(w *world) { w.Plan.Rollbacks[0].IsDeploymentReversible = nil }},
 	},
@@ -157,8 +159,10 @@ var casesByCondition = map[rules.ReadyCondition]struct{ no, unknown changesByTex
 	},
 	"on-call": {
 		changesByText{
-			"too few of them":   func(w *world) { w.Deployment.DeployedBy, w.Deployment.Authors = "Ana", []string{"ben", "eve"} },
-			"vote keep: no one": func(w *world) { w.onCall.PeopleByGroup, w.Deployment.DeployedBy = map[string][]string{"oncall": {"ana"}}, "ana" },
+			"too few of them": func(w *world) { w.Deployment.DeployedBy, w.Deployment.Authors = "Ana", []string{"ben", "eve"} },
+			"vote keep: no one": func(w *world) {
+				w.onCall.PeopleByGroup, w.Deployment.DeployedBy = map[string][]string{"oncall": {"ana"}}, "ana"
+			},
 		},
 		changesByText{"is unknown": func(w *world) { w.GroupsWithUnreadSchedule = []string{"oncall"} }},
 	},
