@@ -45,7 +45,8 @@ func (h *historyTest) deploy(service, environment, version string, step rules.De
 	h.seq, h.now = h.seq+1, h.now.Add(time.Minute)
 	d := rules.Deployment{
 		EventID: fmt.Sprint("event-", h.seq), Service: service, Environment: environment, Version: version, Step: step,
-		Notes: hostile, KnownIssues: []string{hostile}, Commit: hostile,
+		Notes: hostile, KnownIssues: []string{hostile}, Commit: hostile, Goal: hostile, InstructionsByAudience: map[string]string{rules.AudienceUsers: hostile},
+		Evidence: []rules.TestResult{{Kind: rules.TestSecurity, Summary: hostile, Link: "javascript:alert(1)"}, {Kind: rules.TestFunctional, Link: "https://ci.example/1"}},
 	}
 	lane := h.lanes[d.LaneID()]
 	lane.ID = d.LaneID()
@@ -69,7 +70,7 @@ func (h *historyTest) expectPage(path string, texts ...string) {
 			h.t.Errorf("%s lacks %q:\n%s", path, text, body)
 		}
 	}
-	if len(body) > 300_000 || strings.Contains(body, "<img src=x") {
+	if len(body) > 300_000 || strings.Contains(body, "<img src=x") || strings.Contains(body, "javascript:") {
 		h.t.Errorf("%s is too large (%d bytes), or has HTML from an event", path, len(body))
 	}
 }
@@ -107,7 +108,7 @@ func TestServicePageShowsFiftyDeploymentsAndWhyAVersionIsQuarantined(t *testing.
 	h.deploy("team/shop", "production", "1.58", rules.DeploymentRolledBackToVersion)
 	h.expectPage("/services/team%2Fshop", "of the last 49", "1 in progress", "1.58</strong> live", "Quarantined", "people chose 1.58", `href="services/team%2Fshop?environment=dev"`)
 	h.expectPage("/services/team%2Fshop?environment=dev", "next</strong> live")
-	h.expectPage("/releases/61", "1.59 was rolled back", "went back to 1.58", "&lt;img")
+	h.expectPage("/releases/61", "1.59 was rolled back", "went back to 1.58", "&lt;img", "For users", `href="https://ci.example/1"`)
 }
 
 func TestThousandsOfServicesAndPlansAreSearchedAndPaged(t *testing.T) {
@@ -134,7 +135,7 @@ func TestReportFilesNeedNoServer(t *testing.T) {
 	if err := errors.Join(WriteReportFile(&files, history.BuildReport(report.Scope{To: h.now})), WriteReleaseFile(&files, history.FindRelease("1"), time.UTC)); err != nil {
 		t.Fatal(err)
 	}
-	if found := regexp.MustCompile(`href="[^#].*|url\([^d#].*|<(script|link|form|img).*`).FindString(files.String()); found != "" {
+	if found := regexp.MustCompile(`href="[^#h].*|url\([^d#].*|<(script|link|form|img).*`).FindString(files.String()); found != "" {
 		t.Errorf("found %s", found)
 	}
 }
