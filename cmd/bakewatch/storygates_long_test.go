@@ -74,7 +74,7 @@ func (s *story) newGateCommands(version string, failsOpen bool) map[string]*exec
 	commands := map[string]*exec.Cmd{}
 	for _, file := range []string{"action.yml", "gitlab-ready.yml"} {
 		commands[file] = newCITemplateCommand(s, file, map[string]string{
-			"command": "ready", "service": "checkout", "environment": "production", "version": version, "wait": "false", "fail-open": fmt.Sprint(failsOpen),
+			"command": "ready", "service": "checkout", "environment": "production", "version": version, "wait": "true", "timeout": "1ms", "fail-open": fmt.Sprint(failsOpen),
 			"notes": "$(exit 1) `x`", "known-issues": "Export is 'slow'",
 		})
 	}
