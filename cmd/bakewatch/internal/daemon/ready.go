@@ -2,6 +2,7 @@ package daemon
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -20,7 +21,7 @@ func (d *Daemon) answerReady(ctx context.Context, owner *loop.Owner, r preparati
 	facts := config.newReadyFactsWithPlan(r.deployment, d.clock.now())
 	news, notRecorded := watcher.Preparation{Deployment: r.deployment, SenderName: r.senderName, IsReadyRequest: true}, r.distrust
 	if r.distrust == nil {
-		facts.Candidate, notRecorded = owner.Prepare(ctx, news)
+		facts.Candidate, notRecorded = prepareUnlessBusy(ctx, owner, news)
 	} else { // these would count as proof, or reach the executor
 		news.Deployment.Evidence, news.Deployment.PreviousVersion, news.Deployment.Slot = nil, "", ""
 	}
@@ -36,12 +37,23 @@ func (d *Daemon) answerReady(ctx context.Context, owner *loop.Owner, r preparati
 	}
 	answer := ready.Decide(facts)
 	if news.Answer, news.Deployment.Evidence = &answer.Readiness, nil; notRecorded == nil {
-		_, notRecorded = owner.Prepare(ctx, news)
+		_, notRecorded = prepareUnlessBusy(ctx, owner, news)
 	}
 	if notRecorded != nil {
 		answer.NotRecordedReason = strings.TrimPrefix(notRecorded.Error(), watcher.ErrRefused.Error()+": ")
 	}
 	return answer, ctx.Err()
+}
+
+// prepareUnlessBusy gives up in time for an answer. Without one, a pipeline may go ahead even during a freeze.
+func prepareUnlessBusy(ctx context.Context, owner *loop.Owner, news watcher.Preparation) (watcher.Candidate, error) {
+	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
+	defer cancel()
+	candidate, err := owner.Prepare(ctx, news)
+	if errors.Is(err, context.DeadlineExceeded) {
+		err = errors.New("the daemon is busy, so ask again")
+	}
+	return candidate, err
 }
 
 func (f *activeConfig) newReadyFactsWithPlan(d rules.Deployment, now time.Time) ready.Facts {

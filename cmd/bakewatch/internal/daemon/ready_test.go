@@ -1,9 +1,9 @@
 package daemon
 
 import (
+	"context"
 	"crypto/hmac"
 	"crypto/sha256"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -126,9 +126,21 @@ func TestOnlyThePartitionOfAServiceAnswersReady(t *testing.T) {
 	if err := a.claims.ReadAllClaims(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	request := nats.PreparationRequest{EventSubject: "deployments.production.shop"}
-	request.Body = json.RawMessage(`{"version": "1"}`)
-	if _, err := a.handlePreparationFromNATS(t.Context(), nil, request); !errors.Is(err, nats.ErrOtherPartition) {
-		t.Error(err)
+	for p, handle := range map[*steppedPartition]nats.PreparationHandler{
+		a: func(ctx context.Context, in nats.PreparationRequest) (any, error) {
+			return a.handlePreparationFromNATS(ctx, nil, in)
+		},
+		b: func(context.Context, nats.PreparationRequest) (any, error) {
+			return watcher.ReadyAnswer{Version: "from b"}, nil
+		},
+	} {
+		if err := errors.Join(p.natsConn.StartPreparationServer(t.Context(), handle), p.natsConn.RawConn().Flush()); err != nil {
+			t.Fatal(err)
+		}
+	}
+	for range 20 {
+		if answer, err := a.natsConn.AskReady(t.Context(), nil, rules.Deployment{Service: "shop", Environment: "production", Version: "1"}); answer.Version != "from b" {
+			t.Fatal(answer, err)
+		}
 	}
 }
