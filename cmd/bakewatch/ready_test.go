@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -46,18 +47,10 @@ func TestReadyExitsWithItsAnswer(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				var output bytes.Buffer
-				p, replies, began := newCLIProgram(nil, &output, &output), make(chan string), time.Now()
-				go func() {
-					for i, all := 0, strings.Fields(test.replies); ; i++ {
-						select {
-						case replies <- all[min(i, len(all)-1)]:
-						case <-t.Context().Done():
-							return
-						}
-					}
-				}()
+				var attempts atomic.Int32
+				p, replies, began := newCLIProgram(nil, &output, &output), strings.Fields(test.replies), time.Now()
 				p.connectToDaemon = func(context.Context, connectionOptions) (*daemonClient, error) {
-					return connectToScriptedReadyDaemon(t.Context(), <-replies)
+					return connectToScriptedReadyDaemon(t.Context(), replies[min(int(attempts.Add(1)), len(replies))-1])
 				}
 				code := p.run(t.Context(), strings.Fields("ready --service shop --version 2 "+test.args))
 				if code != test.code || !strings.Contains(output.String(), test.output) || time.Since(began) != test.took {
