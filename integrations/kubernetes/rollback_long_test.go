@@ -4,6 +4,7 @@ package kubernetes
 
 import (
 	"errors"
+	"strings"
 	"testing"
 	"time"
 
