@@ -74,10 +74,10 @@ bench: ## Run the benchmarks (BENCH=regexp chooses)
 intake: ## Measure how fast events are taken in, beside this machine's raw synced publishes
 	$(GO) test -run '^$$' -bench '^BenchmarkIntake$$' -benchtime 1x -timeout 20m ./cmd/bakewatch
 
-scale: build ## Measure 1,000 open watches beside a real Prometheus from PATH, and one query for each; about 4 minutes
+scale: build ## Measure 1,000 open watches beside a real Prometheus from PATH, and one query for each; about 3 minutes
 	@$(GO) run ./cmd/benchmark/scale $(SCALE)
 
-scale-full: build ## The same with 10,000 watches for 10 minutes, and the time to roll back; needs 6 GB of memory
+scale-full: build ## The same with 10,000 watches for 10 minutes, and the time to roll back; 20 minutes and 6 GB of memory
 	@$(GO) run ./cmd/benchmark/scale -watches=10000 -duration=10m -break=100 $(SCALE)
 
 quality: ## Measure how well deployments are decided, beside other tools (QUALITY=-update writes the page)

@@ -15,6 +15,7 @@ import (
 	"github.com/bakewatch/bakewatch/integrations/prometheus"
 	"github.com/bakewatch/bakewatch/integrations/prometheus/embedded"
 	"github.com/bakewatch/bakewatch/rules"
+	"github.com/bakewatch/bakewatch/rules/promql"
 )
 
 // testServer is a row of the table in docs/operations.md.
@@ -111,7 +112,7 @@ type comparison struct {
 
 var estimatePattern = regexp.MustCompile(`\b(rate|increase)\(`)
 
-// compareQueries asks the server in four ways, and reports the first difference. Queries that are sent together are widened.
+// compareQueries asks the server in up to six ways, and reports the first difference. Queries that are sent together are widened.
 func (c *comparison) compareQueries(t *testing.T, queries []rules.Query) {
 	const step, instantEvery = 15 * time.Second, 23
 	from, hasFailed := deployedAt.Add(-12*time.Minute), false
@@ -133,8 +134,27 @@ func (c *comparison) compareQueries(t *testing.T, queries []rules.Query) {
 			compare("widened range", i, j, widened[i][j], alone, false)
 		}
 	}
+	var shortcuts []rules.Query
+	for _, q := range queries {
+		if q.PromQLTemplate = q.ShortcutTemplate; q.PromQLTemplate != "" {
+			shortcuts = append(shortcuts, q)
+		}
+	}
+	compareShortcut := func(how string, i, j int, got rules.QueryResult) {
+		if promql.IsShortcutValid(got.Samples) {
+			compare(how, i, j, got, want[i][j], mayDiffer)
+		}
+	}
+	for i, results := range c.server.QueryRange(t.Context(), from, samplesEnd, step, shortcuts) {
+		for j, got := range results {
+			compareShortcut("shortcut range", i, j, got)
+		}
+	}
 	for j := 0; j < len(want[0]); j += instantEvery {
 		at := from.Add(time.Duration(j) * step)
+		for i, got := range c.server.QueryInstant(t.Context(), at, shortcuts) {
+			compareShortcut("shortcut instant", i, j, got)
+		}
 		for i, widened := range c.server.QueryInstant(t.Context(), at, queries) {
 			alone := c.server.QueryInstant(t.Context(), at, queries[i:i+1])[0]
 			compare("instant", i, j, alone, want[i][j], mayDiffer)
