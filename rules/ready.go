@@ -89,4 +89,6 @@ type ConditionResult struct {
 type Readiness struct {
 	IsReady    bool              `json:"ready"`
 	Conditions []ConditionResult `json:"conditions"`
+	// IsGoingBack means that deploying the version is a rollback. No condition blocks that.
+	IsGoingBack bool `json:"going_back,omitempty"`
 }

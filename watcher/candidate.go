@@ -89,6 +89,11 @@ func isSameArtifact(a, b string) bool {
 	return nameA == nameB
 }
 
+// AwaitsStakeholderNotice reports whether the notice is on its way.
+func (c Candidate) AwaitsStakeholderNotice() bool {
+	return c.StakeholderNotice != nil && c.StakeholderNotice.FailedAt.IsZero() && c.StakeholdersToldAt.IsZero()
+}
+
 // WithPreparation returns the candidate with the news, and without the approvals that no longer hold. It asks no one.
 func (c Candidate) WithPreparation(p Preparation, plan rules.Plan, now time.Time) Candidate {
 	before, d := c, p.Deployment

@@ -284,7 +284,9 @@ func TestStakeholdersAreToldOnceAndAgainOnlyAfterAFailure(t *testing.T) {
 		return fmt.Sprint(!l.candidate("2.4.0").StakeholdersToldAt.IsZero())
 	}
 	assertGotAndWantPairs(t,
-		l.askReady("2.4.0"), "candidate release-planned",
+		l.askReady("2.4.0"), "candidate",
+		l.recordNo("2.4.0", rules.ConditionNoFreeze, rules.ConditionStakeholders), "candidate",
+		l.recordNo("2.4.0", rules.ConditionStakeholders), "candidate release-planned",
 		deliver(watcher.NotificationDelivery{FailureReason: "550"}), "false",
 		l.askReady("2.4.0"), "",
 		l.advanceClock(10*time.Minute).askReady("2.4.0"), "release-planned",

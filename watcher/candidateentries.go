@@ -94,7 +94,15 @@ func (c Candidate) newApprovalQuestionOrStakeholderNotice(in CandidateInput, now
 	n := c.StakeholderNotice
 	isNoticeDue := n == nil || c.StakeholdersToldAt.IsZero() && !n.FailedAt.IsZero() && now.Sub(n.FailedAt) >= stakeholderNoticeRetryDelay
 	return c.toEntry(NoteTopicReleasePlanned, "Telling stakeholders of the release.", in.Plan, now),
-		isNoticeDue && required.TellsStakeholdersBefore && len(in.Plan.NotificationChannels.StakeholderChannels) > 0
+		isNoticeDue && c.lacksAtMostStakeholderNotice() && required.TellsStakeholdersBefore && len(in.Plan.NotificationChannels.StakeholderChannels) > 0
+}
+
+// lacksAtMostStakeholderNotice keeps stakeholders from hearing of a release that is refused, or not yet described.
+func (c Candidate) lacksAtMostStakeholderNotice() bool {
+	answer, wasAsked := c.LastAnswer()
+	return wasAsked && !answer.IsGoingBack && !slices.ContainsFunc(answer.Conditions, func(r rules.ConditionResult) bool {
+		return r.Blocks && r.Condition != rules.ConditionStakeholders
+	})
 }
 
 // newVoteEntry takes a vote that counts.

@@ -45,6 +45,7 @@ var messageCases = []struct {
 	{"prepared: stakeholders are told", func(l *laneHarness) {
 		withStakeholderNotices(l.plan)
 		l.askReady("2.4.0", withReleaseDescription)
+		l.recordNo("2.4.0", rules.ConditionStakeholders)
 	}},
 	{"opened: stakeholders are told", func(l *laneHarness) {
 		withStakeholderNotices(l.plan)

@@ -5,6 +5,7 @@ import (
 
 	"github.com/bakewatch/bakewatch/actions"
 	"github.com/bakewatch/bakewatch/actions/authority"
+	"github.com/bakewatch/bakewatch/rules"
 )
 
 // WatchPreview is what a lane would do if a version were deployed now.
@@ -12,6 +13,7 @@ type WatchPreview struct {
 	// LiveLabel is what the metrics call the live version. It is empty if the lane knows none.
 	LiveLabel     string
 	IsQuarantined bool
+	IsGoingBack   bool // the version is where a rollback goes
 	// TroubleText says, in a sentence, that the live version has a breach, a question or a rollback.
 	TroubleText     string
 	SuspendedReason string
@@ -26,7 +28,7 @@ type WatchPreview struct {
 func (l Lane) PreviewWatch(in LaneInput) WatchPreview {
 	d := l.withAnnouncedNames(in.DeploymentEvent.Deployment)
 	p := WatchPreview{
-		LiveLabel: l.Ledger.VersionLabels.labelOf(l.Ledger.LiveVersion), TroubleText: l.describeTrouble(), SuspendedReason: l.SuspendedReason,
+		LiveLabel: l.Ledger.VersionLabels.labelOf(l.Ledger.LiveVersion), TroubleText: l.describeTrouble(), SuspendedReason: l.SuspendedReason, IsGoingBack: l.isGoingBack(d),
 		IsQuarantined: slices.ContainsFunc(l.Ledger.QuarantinedVersions, func(bad string) bool { return bad == d.Version || l.Ledger.VersionLabels.isNameOf(d.Version, bad) }),
 	}
 	if in.DeploymentEvent.Plan == nil {
@@ -41,6 +43,21 @@ func (l Lane) PreviewWatch(in LaneInput) WatchPreview {
 		FromVersion: l.Ledger.LiveVersion, TargetVersion: p.RulingInput.RollbackTarget.Version, KnownConfigurations: l.knownConfigurations(),
 	}
 	return p
+}
+
+// isGoingBack is true for the target of a rollback that is decided, and for the one healthy version before the live one.
+func (l Lane) isGoingBack(d rules.Deployment) bool {
+	isVersion := func(known string) bool {
+		return known != "" && (known == d.Version || l.Ledger.VersionLabels.isNameOf(d.Version, known))
+	}
+	if w := l.OpenWatch; w != nil && w.RollbackDecision != nil {
+		return isVersion(w.RollbackTarget.Version) && w.RollbackTarget.BelowRollbackFloorReason == ""
+	}
+	if d.FeatureFlag != "" {
+		return isFlagOff(d.Version)
+	}
+	target := authority.RollbackTarget{Version: l.Ledger.bestRollbackTarget(l.Ledger.LiveVersion)}
+	return isVersion(target.Version) && l.Ledger.markTargetIfBelowRollbackFloor(target, d).BelowRollbackFloorReason == ""
 }
 
 // describeTrouble leaves out past watches, because the metrics say whether their trouble lasts.

@@ -28,6 +28,9 @@ func describeUnreadyRelease(d rules.Deployment, plan rules.Plan, c *Candidate, a
 	if c != nil {
 		answer, wasAsked = c.LastAnswer()
 	}
+	if answer.IsGoingBack {
+		return ""
+	}
 	if wasAsked && !answer.IsReady {
 		return fmt.Sprintf("%s was deployed although bakewatch ready said no. %s", d.Version, answer.Describe())
 	}

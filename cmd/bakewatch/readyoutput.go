@@ -31,6 +31,10 @@ func (p *cliProgram) printReadyAnswer(a watcher.ReadyAnswer, failsOpen bool) err
 		}
 	}
 	release := fmt.Sprintf("%s %s", a.Lane.Service, a.Version)
+	if a.IsGoingBack {
+		out.printLine(boldStyle, "Yes: %s is a rollback in %s, so nothing blocks it.", release, a.Lane.Environment)
+		return nil
+	}
 	if a.IsReady {
 		out.printLine(boldStyle, "Yes: %s is ready for %s.", release, a.Lane.Environment)
 		return nil

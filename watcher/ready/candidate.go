@@ -106,6 +106,9 @@ func (r release) checkStakeholders() finding {
 	case r.Candidate.StakeholderNotice != nil && !r.Candidate.StakeholderNotice.FailedAt.IsZero():
 		return newNotMet("The notice to stakeholders wasn't delivered. Check their channel, and ask again in 10 minutes.")
 	}
+	if r.Candidate.StakeholderNotice == nil {
+		return newUnknown("Stakeholders are told once nothing else blocks.")
+	}
 	return newUnknown("No channel has confirmed yet that stakeholders were told. Ask again in a moment.")
 }
 

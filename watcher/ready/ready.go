@@ -111,7 +111,8 @@ var checksByCondition = map[rules.ReadyCondition]struct {
 // maxTextLength keeps an answer small enough for the journal.
 const maxTextLength = 400
 
-// Decide returns a line for each condition that has something to check. The version is ready unless one blocks.
+// Decide returns a line for each condition that has something to check. The version is ready unless one blocks. None blocks
+// going back: rollbacks run through pipelines and syncs too, and a freeze must not keep a bad version live.
 func Decide(f Facts) watcher.ReadyAnswer {
 	r := release{f, f.Plan.FindReadyRequirements(f.Deployment, f.Now)}
 	answer := watcher.ReadyAnswer{Lane: f.Deployment.LaneID(), Version: f.Deployment.Version, CandidateSeq: f.Candidate.Seq, FailClosedPolicyName: r.required.FailClosedPolicyName}
@@ -124,7 +125,7 @@ func Decide(f Facts) watcher.ReadyAnswer {
 			}
 			result := rules.ConditionResult{
 				Condition: c, State: found.state, Text: actions.TruncateText(actions.ToPrintableSingleLine(found.text), maxTextLength),
-				Blocks: r.required.Blocks(c, found.state), PolicyName: r.required.DemandingPolicyName(c),
+				Blocks: r.required.Blocks(c, found.state) && !f.Preview.IsGoingBack, PolicyName: r.required.DemandingPolicyName(c),
 			}
 			if result.Blocks && r.isOverridden(c) {
 				result.Blocks, result.IsOverridden = false, true
@@ -135,6 +136,7 @@ func Decide(f Facts) watcher.ReadyAnswer {
 			answer.Conditions = append(answer.Conditions, result)
 		}
 	}
+	answer.IsGoingBack = f.Preview.IsGoingBack
 	answer.IsReady, answer.OverrideVotesByGroup = len(blocking) == 0, r.required.RequiredOverrideVotes(blocking)
 	return answer
 }

@@ -203,7 +203,7 @@ var casesByCondition = map[rules.ReadyCondition]struct{ no, unknown changesByTex
 		changesByText{"wasn't delivered": func(w *world) {
 			w.Candidate.StakeholdersToldAt, w.Candidate.StakeholderNotice = time.Time{}, &watcher.StakeholderNotice{FailedAt: testNow}
 		}},
-		changesByText{"confirmed yet": func(w *world) { w.Candidate.StakeholdersToldAt = time.Time{} }},
+		changesByText{"once nothing else blocks": func(w *world) { w.Candidate.StakeholdersToldAt = time.Time{} }},
 	},
 }
 
@@ -314,5 +314,33 @@ func TestTextsFromOutsideStayOnOneShortLine(t *testing.T) {
 	w.Executor.Confirmed = "ok\nyes \x1b[31m%s" + strings.Repeat("x", 1e5)
 	if _, got := w.decide("executor"); len(got.Text) > 500 || strings.ContainsAny(got.Text, "\n\x1b") || !strings.Contains(got.Text, "%s") {
 		t.Errorf("%.600q", got.Text)
+	}
+}
+
+func TestNothingBlocksGoingBackOneVersion(t *testing.T) {
+	decided := &watcher.Watch{RollbackDecision: &watcher.RollbackDecision{}}
+	decided.RollbackTarget.Version = "0"
+	for name, test := range map[string]struct {
+		version     string
+		change      func(*watcher.Lane)
+		isGoingBack bool
+	}{
+		"the healthy version before":   {"2", func(*watcher.Lane) {}, true},
+		"an older one":                 {"1", func(*watcher.Lane) {}, false},
+		"the live one":                 {"3", func(*watcher.Lane) {}, false},
+		"a new one":                    {"4", func(*watcher.Lane) {}, false},
+		"a quarantined one":            {"2", func(l *watcher.Lane) { l.Ledger.QuarantinedVersions = []string{"2"} }, false},
+		"across a migration":           {"2", func(l *watcher.Lane) { l.Ledger.RollbackFloorVersion, l.Ledger.RollbackFloorDeployedAt = "3", testNow }, false},
+		"a decided rollback's target":  {"0", func(l *watcher.Lane) { l.OpenWatch = decided }, true},
+		"another one, during that one": {"2", func(l *watcher.Lane) { l.OpenWatch = decided }, false},
+	} {
+		w := newReadyWorld()
+		w.startFreeze()
+		w.demand(rules.ReadySpec{BlockingConditions: []rules.ReadyCondition{"freeze"}})
+		w.Deployment.Version, w.lane.Ledger = test.version, watcher.Ledger{LiveVersion: "3", HealthyVersions: []string{"1", "2", "3"}}
+		test.change(&w.lane)
+		if answer, freeze := w.decide("freeze"); answer.IsReady != test.isGoingBack || answer.IsGoingBack != test.isGoingBack || freeze.State != rules.ConditionNotMet {
+			t.Errorf("%s: %+v", name, answer.Readiness)
+		}
 	}
 }

@@ -19,7 +19,8 @@ import (
 func (d *Daemon) answerReady(ctx context.Context, owner *loop.Owner, r preparationRequest) (watcher.ReadyAnswer, error) {
 	deadline, config := time.Now().Add(readyprobe.MaxWait), d.activeConfig.Load()
 	facts := config.newReadyFactsWithPlan(r.deployment, d.clock.now())
-	news, notRecorded := watcher.Preparation{Deployment: r.deployment, SenderName: r.senderName, IsReadyRequest: true}, r.distrust
+	isRelease := !owner.PreviewWatch(r.deployment, nil).IsGoingBack // no one is asked to approve a rollback here
+	news, notRecorded := watcher.Preparation{Deployment: r.deployment, SenderName: r.senderName, IsReadyRequest: isRelease}, r.distrust
 	if r.distrust == nil {
 		facts.Candidate, notRecorded = prepareUnlessBusy(ctx, owner, news)
 	} else { // these would count as proof, or reach the executor
@@ -32,12 +33,15 @@ func (d *Daemon) answerReady(ctx context.Context, owner *loop.Owner, r preparati
 	facts.Deployment = facts.Candidate.Deployment // with what earlier requests have said
 	facts.Deployment.PreviousVersion, facts.Deployment.Slot = news.Deployment.PreviousVersion, news.Deployment.Slot
 	d.addFactsOfLaneAndServers(ctx, owner, config, &facts, r.distrust == nil)
-	if notRecorded == nil {
-		waitUntilStakeholdersAreTold(ctx, owner, &facts, deadline)
-	}
 	answer := ready.Decide(facts)
 	if news.Answer, news.Deployment.Evidence = &answer.Readiness, nil; notRecorded == nil {
-		_, notRecorded = prepareUnlessBusy(ctx, owner, news)
+		facts.Candidate, notRecorded = owner.Prepare(ctx, news) // this answer may make the notice to stakeholders due
+	}
+	if notRecorded == nil && facts.Candidate.AwaitsStakeholderNotice() {
+		facts.Candidate = waitUntilStakeholdersAreTold(ctx, owner, facts.Candidate, deadline)
+		answer = ready.Decide(facts)
+		news.Answer = &answer.Readiness
+		_, notRecorded = owner.Prepare(ctx, news)
 	}
 	if notRecorded != nil {
 		answer.NotRecordedReason = strings.TrimPrefix(notRecorded.Error(), watcher.ErrRefused.Error()+": ")
@@ -89,17 +93,15 @@ func (d *Daemon) addFactsOfLaneAndServers(ctx context.Context, owner *loop.Owner
 }
 
 // waitUntilStakeholdersAreTold spares the first request a no that would be a yes a moment later.
-func waitUntilStakeholdersAreTold(ctx context.Context, owner *loop.Owner, f *ready.Facts, deadline time.Time) {
-	isDue := f.Plan.FindReadyRequirements(f.Deployment, f.Now).TellsStakeholdersBefore && len(f.Plan.NotificationChannels.StakeholderChannels) > 0
-	for pause := time.Duration(0); isDue && f.Candidate.StakeholdersToldAt.IsZero(); pause = 50 * time.Millisecond {
-		if pause > 0 && time.Until(deadline) < pause {
-			return
-		}
+func waitUntilStakeholdersAreTold(ctx context.Context, owner *loop.Owner, c watcher.Candidate, deadline time.Time) watcher.Candidate {
+	const pause = 50 * time.Millisecond
+	for c.AwaitsStakeholderNotice() && time.Until(deadline) > pause {
 		time.Sleep(pause)
-		if candidate, err := owner.FindCandidate(ctx, f.Deployment.LaneID(), f.Deployment.Version); err == nil {
-			f.Candidate.StakeholdersToldAt = candidate.StakeholdersToldAt
+		if latest, err := owner.FindCandidate(ctx, c.Deployment.LaneID(), c.Deployment.Version); err == nil {
+			c = latest
 		}
 	}
+	return c
 }
 
 // listGroupsWithUnreadSchedule tells a schedule that is away from one in which no one is on call.
