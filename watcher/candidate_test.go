@@ -258,6 +258,15 @@ func TestWatchCarriesItsCandidateAndLaterEvidenceJoinsIt(t *testing.T) {
 	}
 }
 
+func TestReleasedVersionNoLongerWaitsForItsApproval(t *testing.T) {
+	l := newLaneHarness(t, watchertest.NewPlan(withTwoPhases))
+	l.askReady("2.4.0", withFunctionalTest(true))
+	before := l.ListPendingApprovals()
+	if after := l.deployAndPass("2.4.0").ListPendingApprovals(); len(before) != 1 || len(after) != 0 {
+		t.Errorf("before the release: %v, after it: %v", before, after)
+	}
+}
+
 func TestCandidatesAreLimitedInNumberSizeAndAge(t *testing.T) {
 	l := newLaneHarness(t, watchertest.NewPlan(withTwoPhases))
 	l.approveBothPhases("2.4.0")

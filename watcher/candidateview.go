@@ -20,10 +20,12 @@ type PendingApproval struct {
 	Approval
 }
 
-// ListPendingApprovals returns one approval for each candidate that waits for people.
+// ListPendingApprovals returns one approval for each candidate that waits for people. A version that went live
+// without it waits only while it is watched, for a gate between its stages.
 func (l Lane) ListPendingApprovals() (pending []PendingApproval) {
 	for _, c := range l.Candidates {
-		if a, ok := c.FindUnapproved(); ok {
+		isReleased := l.OpenWatch == nil && rules.IsSameVersion(c.Deployment.Version, l.Ledger.LiveVersion)
+		if a, ok := c.FindUnapproved(); ok && !isReleased {
 			pending = append(pending, PendingApproval{c.Seq, c.Deployment.Version, a})
 		}
 	}

@@ -16,7 +16,7 @@ func TestLaneContinuesAtNextDeploymentAfterUnreadableEntry(t *testing.T) {
 		t.Run(string(kind), func(t *testing.T) {
 			l := newLaneHarness(t, watchertest.NewPlan()).deployBreachAndStartRollback()
 			lane := l.WithEntryApplied(watcher.Entry{Kind: kind, Seq: 99, UnreadableReason: "garbage"})
-			isHarmless := slices.Contains([]watcher.EntryKind{"verdicts", "told", "spent"}, kind)
+			isHarmless := slices.Contains([]watcher.EntryKind{"verdicts", "told", "spent", "prepared"}, kind)
 			if _, acts := lane.UnfinishedRollbackGrant(); acts != isHarmless || lane.DamageReason == "" {
 				t.Fatalf("rolls back: %t, damage: %q", acts, lane.DamageReason)
 			}

@@ -110,7 +110,7 @@ func (a *announceOptions) addReleaseFlags(cmd *cobra.Command) {
 	flags.StringVar(&a.Slot, "slot", "", "slot of the new version, for blue-green")
 	flags.StringVar(&a.Cohort, "cohort", "", "users who have the flag on, for feature-toggle")
 	flags.StringVar(&a.PreviousVersion, "previous", "", "previous version, if Bakewatch doesn't know it")
-	flags.StringVar(&a.DeployedBy, "by", "", "who deploys; that person can't vote to keep it")
+	flags.StringVar(&a.DeployedBy, "by", "", "who deploys; that person can't approve it or vote to keep it")
 	flags.StringSliceVar(&a.Authors, "author", nil, "who wrote the release; can be repeated, and can't vote keep either")
 	flags.StringVar(&a.Release, "release", "", "release that this deployment is part of; one vote can answer for all of it")
 	flags.StringVar(&a.reversibleFlag, "reversible", "", "true or false: whether it can be rolled back (default: what the plan says)")

@@ -75,13 +75,7 @@ func (o *Owner) findCandidateByRef(ref watcher.WatchRef, question uint64) (found
 	var names []string
 	for l := range o.publishedLanes {
 		for _, c := range l.Candidates {
-			_, isPending := c.FindUnapproved()
-			isMeant := ref.CandidateVersion == c.Deployment.Version || ref.CandidateVersion == watcher.AnyCandidate && isPending
-			if question != 0 {
-				isMeant = isMeant && ref.CandidateVersion != watcher.AnyCandidate || slices.ContainsFunc(c.Approvals, func(a watcher.Approval) bool { return a.QuestionSeq == question })
-			}
-			isInLane := ref.NumberEventIDOrService == l.ID.Service && cmp.Or(ref.Environment, l.ID.Environment) == l.ID.Environment
-			if c.Seq != 0 && (isInLane && isMeant || ref.NumberEventIDOrService == strconv.FormatUint(c.Seq, 10)) {
+			if c.Seq != 0 && (ref.NumberEventIDOrService == strconv.FormatUint(c.Seq, 10) || l.isCandidateOfServiceMeant(c, ref, question)) {
 				found, names = c, append(names, fmt.Sprintf("%d (%s in %s)", c.Seq, c.Deployment.Version, l.ID))
 			}
 		}
@@ -91,10 +85,24 @@ func (o *Owner) findCandidateByRef(ref watcher.WatchRef, question uint64) (found
 		return found, fmt.Errorf("%w: %q matches several releases: use the number %s", watcher.ErrRefused, ref.NumberEventIDOrService, rules.JoinOr(names))
 	case len(names) == 1:
 		return found, nil
+	case ref.CandidateVersion == watcher.AnyCandidate && question != 0:
+		return found, fmt.Errorf("%w: question %d is about no approval of %q", watcher.ErrNotFound, question, ref.NumberEventIDOrService)
 	case ref.CandidateVersion == watcher.AnyCandidate:
 		return found, fmt.Errorf("%w: no release of %q waits for an approval", watcher.ErrNotFound, ref.NumberEventIDOrService)
 	}
 	return found, fmt.Errorf("%w: %s %s isn't being prepared: run `bakewatch ready` for it first", watcher.ErrNotFound, ref.NumberEventIDOrService, ref.CandidateVersion)
+}
+
+func (l *laneSnapshot) isCandidateOfServiceMeant(c watcher.Candidate, ref watcher.WatchRef, question uint64) bool {
+	switch {
+	case ref.NumberEventIDOrService != l.ID.Service || ref.Environment != "" && ref.Environment != l.ID.Environment:
+		return false
+	case ref.CandidateVersion != "" && ref.CandidateVersion != watcher.AnyCandidate:
+		return ref.CandidateVersion == c.Deployment.Version
+	case question != 0:
+		return slices.ContainsFunc(c.Approvals, func(a watcher.Approval) bool { return a.QuestionSeq == question })
+	}
+	return ref.CandidateVersion != "" && slices.ContainsFunc(l.ListPendingApprovals(), func(a watcher.PendingApproval) bool { return a.CandidateSeq == c.Seq })
 }
 
 // findCandidateOfVote returns nil if the vote is for a watch. An approval never is.

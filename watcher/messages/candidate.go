@@ -27,6 +27,7 @@ func newCandidateMessage(e watcher.Entry) (actions.Message, []actions.Audience) 
 	a, isPending := c.FindUnapproved()
 	switch {
 	case e.NoteTopic == watcher.NoteTopicReleasePlanned:
+		m.Watch = "" // its page is for voters
 		return m, []actions.Audience{actions.AudienceStakeholders}
 	case e.NoteTopic == watcher.NoteTopicApprovalAsked:
 		m.Title, m.Lines = formatTitleWithDeployment(&m, ": Approve phase %q of the release?", a.PhaseName), DescribeCandidateForVoters(*c)

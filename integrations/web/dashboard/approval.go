@@ -54,7 +54,7 @@ func buildApprovalPage(r pageRequest, c *watcher.Candidate) page {
 		}
 		p.QuestionSeq, p.Buttons = question, listApprovalButtons(*c, a, r.viewer.Person)
 		if a.IsOpen() {
-			p.Headline, p.IsWaitingOnYou = "Approve "+name+"?", len(p.Buttons) > 1
+			p.Headline, p.IsWaitingOnYou = "Approve "+name+"?", len(p.Buttons) > 0
 		}
 	}
 	if r.viewer.OnlyQuestion != 0 && p.QuestionSeq == 0 {
@@ -71,7 +71,6 @@ func listApprovalButtons(c watcher.Candidate, a watcher.Approval, person string)
 	return slices.DeleteFunc([]voteButton{
 		{Choice: authority.ChoiceApprove, Label: "Approve", Effect: "phase " + a.PhaseName},
 		{Choice: authority.ChoiceReject, Label: "Reject", Effect: "until you withdraw it"},
-		{Choice: authority.ChoiceWithdrawVote, Label: "Withdraw", Effect: "your vote"},
 	}, func(b voteButton) bool {
 		return c.CheckVoter(a, authority.Vote{Person: person, Choice: b.Choice}) != nil
 	})

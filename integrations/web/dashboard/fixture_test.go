@@ -54,7 +54,7 @@ func newFixture() *fixture {
 
 func (f *fixture) listLanes(context.Context) (views []watcher.LaneView, _ error) {
 	for _, l := range f.lanes {
-		view := watcher.LaneView{Lane: l.ID, PastWatches: l.Ledger.PastWatches, LastEntrySeq: l.LastEntrySeq}
+		view := watcher.LaneView{Lane: l.ID, PastWatches: l.Ledger.PastWatches, LastEntrySeq: l.LastEntrySeq, Candidates: l.Candidates, PendingApprovals: l.ListPendingApprovals()}
 		if l.OpenWatch != nil {
 			view.OpenWatch = new(l.OpenWatch.ToView(l.ID))
 			view.OpenWatch.Evaluations = l.evaluations
