@@ -19,12 +19,13 @@ func Encode(d rules.Deployment) (subject string, data []byte, err error) {
 		return "", nil, err
 	}
 	subject = SubjectFor(d)
-	read, err := (Reader{}).readWithoutTimeCheck(Message{Subject: subject, Data: data})
-	if err != nil {
+	if _, err := (Reader{}).readWithoutTimeCheck(Message{Subject: subject, Data: data}); err != nil {
 		return "", nil, err
 	}
-	maps.DeleteFunc(read.Deployment.UnknownFieldsByName, func(key string, _ json.RawMessage) bool { return d.UnknownFieldsByName[key] != nil })
-	if err := CheckReleaseFields(read.Deployment); err != nil {
+	var stated map[string]json.RawMessage
+	_ = json.Unmarshal(data, &stated) // it was just read
+	maps.DeleteFunc(stated, func(key string, _ json.RawMessage) bool { return d.UnknownFieldsByName[key] != nil })
+	if err := CheckReleaseFields(rules.Deployment{Version: d.Version, UnknownFieldsByName: stated}); err != nil {
 		return "", nil, err
 	}
 	return subject, data, nil
