@@ -46,7 +46,7 @@ func TestNoPreparationOrVoteApprovesWithoutQuorumOrChangesAWatch(t *testing.T) {
 			step := rapid.SampledFrom([]string{"vote", "vote", "vote", "vote", "ready", "ready", "no", "deploy", "judge"}).Draw(rt, "step")
 			switch step {
 			case "ready":
-				commit, hasPassed := rapid.SampledFrom([]string{"a", "a", "a", "b"}).Draw(rt, "commit"), rapid.IntRange(0, 5).Draw(rt, "result") < 5
+				commit, hasPassed := rapid.SampledFrom([]string{"a", "a", "a", "b"}).Draw(rt, "commit"), rapid.IntRange(0, 2).Draw(rt, "result") != 1
 				deployer := rapid.SampledFrom([]string{"ana", "ana", "ana", "ci", "quinn"}).Draw(rt, "deployer")
 				l.askReady(version, withBuildCommit(commit), withFunctionalTest(hasPassed), withDeployedBy(deployer))
 				m.barred = append(m.barred, deployer)
