@@ -28,17 +28,16 @@ func (o *Options) readLoadTestAsControl(setting rules.RuleSettings) (loadTestCon
 		return eprocess.Counts{Total: test.RequestCount, Bad: share * test.RequestCount}, known
 	}
 	switch alone := len(setting.ControlGroups) == 1; {
-	case test.IsReported && !o.canUseReportedLoadTest(*test): // an error would leave the deployment unwatched
-		if !o.MaxLatencyAtQuantile.IsZero() {
-			slow = compare.NoLoadTestCounts
-		}
 	case !o.MaxLatencyAtQuantile.IsZero():
 		counts, known := slow(o.MaxLatencyAtQuantile.Value())
+		if !known && test.IsReported { // an error would leave the deployment unwatched
+			return loadTestControl{countRequestsAboveLimit: compare.NoLoadTestCounts}, nil
+		}
 		if !known {
 			return loadTestControl{}, newMissingLoadTestQuantileError(*test, fmt.Sprintf("how many requests took longer than %s", o.MaxLatencyAtQuantile), "set a higher max, or add lower percentiles to the summary")
 		}
 		return loadTestControl{countRequestsAboveLimit: compare.FixedLoadTestCounts(counts)}, nil
-	case alone:
+	case alone && !test.IsReported: // after a test against a stub, every request would be slow, and the rule blind
 		longest, known := test.LatencyAtQuantile(o.Quantile)
 		if !known {
 			return loadTestControl{}, newMissingLoadTestQuantileError(*test, formatPercentile(o.Quantile), "set a lower quantile or max, or add higher percentiles to the summary")
@@ -47,18 +46,6 @@ func (o *Options) readLoadTestAsControl(setting rules.RuleSettings) (loadTestCon
 		return loadTestControl{countRequestsAboveLimit: compare.FixedLoadTestCounts(counts), derivedLimitSeconds: longest}, nil
 	}
 	return loadTestControl{countRequestsAboveLimit: slow}, nil
-}
-
-// minLoadTestSeconds is below the first bucket of usual histograms. A faster load test has hardly measured the service.
-const minLoadTestSeconds = 0.001
-
-func (o *Options) canUseReportedLoadTest(test rules.LoadTestSummary) bool {
-	if !o.MaxLatencyAtQuantile.IsZero() {
-		_, isKnown := test.MaxShareSlowerThan(o.MaxLatencyAtQuantile.Value())
-		return isKnown
-	}
-	seconds, isKnown := test.LatencyAtQuantile(o.Quantile)
-	return isKnown && seconds >= minLoadTestSeconds
 }
 
 func newMissingLoadTestQuantileError(test rules.LoadTestSummary, missing, hint string) error {

@@ -86,8 +86,8 @@ func TestComparisonWithALoadTest(t *testing.T) {
 	}
 }
 
-func TestReportedLoadTestWithoutUsablePercentilesIsNoErrorAndNoBreach(t *testing.T) {
-	for _, quantiles := range [][]rules.LatencyQuantile{nil, {{Quantile: 0.95, Seconds: 0.6}}, {{Quantile: 0.99, Seconds: 1e-6}}} {
+func TestReportedLoadTestWithOddPercentilesIsNoErrorAndNoBreach(t *testing.T) {
+	for _, quantiles := range [][]rules.LatencyQuantile{nil, {{Quantile: 0.95, Seconds: 0.6}}, {{Quantile: 0.99, Seconds: 1e-6}}, {{Quantile: 0.99, Seconds: 0.01}}} {
 		for _, limit := range []quantity.Quantity{{}, quantity.MustParse("500ms")} {
 			o, setting := newOptions(), promtest.NewRuleSettings("slow")
 			o.Quantile, o.MaxLatencyAtQuantile = 0.99, limit

@@ -48,9 +48,8 @@ func (r *Release) Markdown(zone *time.Location) string {
 		measurements = append(measurements, measured.RuleName+": "+measured.Text)
 	}
 	m.writeList("What changed", changes)
-	m.writeSections(r.ListPlanSections(zone))
 	m.writeList("Known issues", r.Change.KnownIssues)
-	m.writeSections(r.ListPreparationSections(zone))
+	m.writeSections(r.ListRecordSections(zone))
 	m.writeList("Who decided what", decisions)
 	m.writeFigures("What it cost", r.ComputeCost())
 	m.writeFigures("Delivery", r.ComputeDelivery())

@@ -22,14 +22,18 @@ type Item struct{ Name, Text, Link string }
 
 const stepTimeLayout = "2 Jan 15:04"
 
-// ListPlanSections returns what the release was meant to do, and what its events tell people. No section is empty.
-func (r *Release) ListPlanSections(zone *time.Location) []Section {
+// ListRecordSections returns what the release was meant to do, and what was checked and approved. No section is empty.
+func (r *Release) ListRecordSections(zone *time.Location) []Section {
+	return withoutEmptyParts(slices.Concat(r.listPlanSections(zone), r.listPreparationSections(zone)))
+}
+
+func (r *Release) listPlanSections(zone *time.Location) []Section {
 	c := r.Change
 	planned := ""
 	if !c.PlannedAt.IsZero() {
 		planned = c.PlannedAt.In(zone).Format("2 January 2006, 15:04 MST")
 	}
-	return withoutEmptyParts([]Section{
+	return []Section{
 		{"Plan", []Item{{Name: "Goal", Text: c.Goal}, {Name: "Owner", Text: c.Owner}, {Name: "Planned for", Text: planned}}},
 		{"Changes", toUnnamedItems(c.Changes)},
 		{"Risks", toUnnamedItems(c.Risks)},
@@ -37,11 +41,10 @@ func (r *Release) ListPlanSections(zone *time.Location) []Section {
 			{Name: "Internal", Text: c.InstructionsByAudience[rules.AudienceInternal]},
 			{Name: "For users", Text: c.InstructionsByAudience[rules.AudienceUsers]},
 		}},
-	})
+	}
 }
 
-// ListPreparationSections returns what was checked and approved. No section is empty.
-func (r *Release) ListPreparationSections(zone *time.Location) []Section {
+func (r *Release) listPreparationSections(zone *time.Location) []Section {
 	p := cmp.Or(r.Preparation, &Preparation{})
 	format := func(t time.Time) string { return t.In(zone).Format(stepTimeLayout) }
 	var evidence, approvals, override, steps []Item
@@ -70,9 +73,9 @@ func (r *Release) ListPreparationSections(zone *time.Location) []Section {
 	for _, step := range p.listSteps() {
 		steps = append(steps, Item{Name: format(step.At), Text: step.Text})
 	}
-	return withoutEmptyParts([]Section{
+	return []Section{
 		{"Evidence", evidence}, {"Approvals", approvals}, {"Override", override}, {"Was it ready?", p.listAnswers(format)}, {"Before the release", steps},
-	})
+	}
 }
 
 func (p *Preparation) listSteps() []Decision {

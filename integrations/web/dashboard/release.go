@@ -13,8 +13,7 @@ type releasePage struct {
 	*report.Release      // a copy, with times in the page's zone
 	IsFile          bool // then it has no links
 	Icon            string
-
-	PlanSections, PreparationSections []report.Section
+	RecordSections  []report.Section
 }
 
 func (d *Dashboard) buildReleasePage(r pageRequest) (page, error) {
@@ -32,5 +31,5 @@ func newReleasePage(r report.Release, zone *time.Location) releasePage {
 	for i, d := range r.Decisions {
 		r.Decisions[i].At = d.At.In(zone)
 	}
-	return releasePage{Release: &r, Icon: chooseReleaseIcon(&r), PlanSections: r.ListPlanSections(zone), PreparationSections: r.ListPreparationSections(zone)}
+	return releasePage{Release: &r, Icon: chooseReleaseIcon(&r), RecordSections: r.ListRecordSections(zone)}
 }

@@ -33,7 +33,7 @@ type junitCase struct {
 }
 
 func (j *junitTotals) addReport(text []byte) error {
-	if bytes.Count(text, []byte("=")) > maxValues {
+	if bytes.Count(text, []byte("=")) > 2*maxValues { // attributes
 		return newTooLargeError("has too many values")
 	}
 	decoder := xml.NewDecoder(bytes.NewReader(replaceInvalidXMLCharacters(text)))
@@ -149,9 +149,12 @@ func findAttribute(e xml.StartElement, name string) string {
 	return ""
 }
 
-// parseTime returns the zero time for a text without a time zone, because a guess could be wrong by hours.
+// parseTime assumes UTC if there is no time zone, as in most JUnit reports. Only times of the same test are compared.
 func parseTime(text string) time.Time {
 	at, err := time.Parse(time.RFC3339, text)
+	if err != nil {
+		at, err = time.Parse(time.RFC3339, text+"Z")
+	}
 	if err != nil || at.Year() <= 1970 || at.Year() >= 9999 {
 		return time.Time{}
 	}

@@ -87,7 +87,7 @@ func summarizeTrivy(text []byte, o Options) (rules.TestResult, error) {
 			RepoTags, RepoDigests []string
 			Commit                string
 		}
-		Results []struct{ Vulnerabilities, Misconfigurations, Secrets, Licenses []trivyFinding }
+		Results []*struct{ Vulnerabilities, Misconfigurations, Secrets, Licenses []trivyFinding }
 	}
 	if err := json.Unmarshal(text, &report); err != nil {
 		return rules.TestResult{}, fmt.Errorf("not a report of Trivy: %w", err)
@@ -99,8 +99,9 @@ func summarizeTrivy(text []byte, o Options) (rules.TestResult, error) {
 	if report.Metadata.Commit != "" {
 		s.commits = []string{report.Metadata.Commit}
 	}
-	if len(report.Results) == 0 {
+	if len(report.Results) == 0 || slices.Contains(report.Results, nil) {
 		s.incompleteReason = "Trivy found nothing to scan"
+		return s.toResult(o)
 	}
 	for _, r := range report.Results {
 		for _, finding := range slices.Concat(r.Vulnerabilities, r.Misconfigurations, r.Secrets, r.Licenses) {

@@ -24,8 +24,8 @@ import (
 // These limit the memory. A decoded value takes many times the bytes of its text.
 const (
 	maxReportBytes = 32 << 20
-	maxValues      = 2_000_000
-	maxJSONObjects = 500_000
+	maxValues      = 1_000_000
+	maxJSONObjects = 250_000
 )
 
 // Options say what the reports must be about, and what passes.

@@ -85,6 +85,8 @@ var wantsByReport = map[string]string{
 	`{"version": "2.1.0", "runs": []}`:     "failed",
 	`{"version": "2.1.0", "runs": [null]}`: "failed",
 
+	trivy("shop:2.4.0", `null`): "failed",
+
 	" \n":    "is empty",
 	"{}":     "format is unknown",
 	"PASSED": "format is unknown",
@@ -115,10 +117,10 @@ func TestReportThatIsCutOffIsRefused(t *testing.T) {
 }
 
 func TestJUnitFilesAreOneResultInAnyOrder(t *testing.T) {
-	good, bad := junit(`<testcase/>`), `<testsuite name="api"><testcase><failure/></testcase></testsuite>`
+	good, bad := junit(`<testcase/>`), `<testsuite name="api" timestamp="2026-05-01T09:00:00.5"><testcase><failure/></testcase></testsuite>`
 	a, _ := summarize(testOptions, good, bad)
 	b, _ := summarize(testOptions, bad, good)
-	if len(a) != 1 || a[0] != b[0] || a[0].HasPassed {
+	if len(a) != 1 || a[0] != b[0] || a[0].HasPassed || a[0].TestedAt.Hour() != 9 {
 		t.Errorf("%+v and %+v", a, b)
 	}
 }
@@ -130,8 +132,11 @@ func TestScanMustBeAboutTheNamedArtifactAndCommit(t *testing.T) {
 		artifact, commit string
 		isAccepted       bool
 	}{
-		{"web:2.4.0", a[:7], true}, {"web@sha256:" + a, "", true},
-		{"web:2.4.0@sha256:" + b, "", false}, {"api:2.4.0", "", false}, {"web:2.4.0", b[:7], false},
+		{"web:2.4.0", a[:7], true},
+		{"web@sha256:" + a, "", true},
+		{"web:2.4.0@sha256:" + b, "", false},
+		{"api:2.4.0", "", false},
+		{"web:2.4.0", b[:7], false},
 	} {
 		o := testOptions
 		o.Release.Artifact, o.Release.Commit = c.artifact, c.commit
