@@ -42,7 +42,7 @@ func (l Lane) checkResultIsNew(c Candidate, d rules.Deployment, r rules.TestResu
 		return refuse("its report is already evidence for " + other)
 	case !c.IsSameBuild(d) && !r.IsRepeatable && slices.ContainsFunc(c.TestResults, isSameReport):
 		return refuse("its report is about another commit or artifact")
-	case slices.Contains(c.ReplacedDigestPrefixes, digestPrefixOf(r)) && !(r.IsRepeatable && !c.IsSameBuild(d)):
+	case slices.Contains(c.ReplacedDigestPrefixes, digestPrefixOf(r)) && (!r.IsRepeatable || c.IsSameBuild(d)):
 		return refuse("its report was sent before, and a later result has replaced it")
 	case slices.ContainsFunc(c.TestResults, isNewer):
 		return refuse("its report is older than the known result")

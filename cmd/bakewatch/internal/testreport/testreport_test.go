@@ -94,7 +94,7 @@ var wantsByReport = map[string]string{
 
 func TestReportsAreJudgedByTheirContent(t *testing.T) {
 	for text, want := range wantsByReport {
-		got := ""
+		var got string
 		if results, err := summarize(testOptions, text); err != nil {
 			got = err.Error()
 		} else {
