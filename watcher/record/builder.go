@@ -160,7 +160,7 @@ func (w *watchHistory) applyEntry(e watcher.Entry) {
 		w.wasRolledBack = w.wasRolledBack || e.RollbackResult != nil && e.RollbackResult.Status == actions.ResultDone
 	case watcher.EntryWatchClosed:
 		w.endWatch(e.At, e.Outcome)
-	case watcher.EntryWatchOpened, watcher.EntryStepReported, watcher.EntryVoted, watcher.EntryRemindedOrEscalated, watcher.EntryBudgetCharged, watcher.EntryRollbackIntended, watcher.EntryRollbackVerification, watcher.EntryNotificationDeliveryEnded:
+	case watcher.EntryWatchOpened, watcher.EntryStepReported, watcher.EntryVoted, watcher.EntryRemindedOrEscalated, watcher.EntryBudgetCharged, watcher.EntryCandidatePrepared, watcher.EntryRollbackIntended, watcher.EntryRollbackVerification, watcher.EntryNotificationDeliveryEnded:
 	}
 }
 
