@@ -33,7 +33,8 @@ func (r release) checkData() finding {
 	for _, e := range r.Metrics.Evaluations {
 		if e.Verdict == rules.VerdictNoData {
 			findings = append(findings, newNotMet("Rule %s: %s", e.RuleName, e.Reason))
-		} else if e.Verdict == rules.VerdictBlind {
+		}
+		if e.Verdict == rules.VerdictBlind {
 			findings = append(findings, newUnknown("%s", e.Reason))
 		}
 		names = append(names, e.RuleName)
