@@ -127,7 +127,9 @@ func newQueryBuilder(scope promql.SeriesScope, selector *promql.Selector, source
 			buckets = scope.WithNegativeResets(buckets, selector.WithMetricName(selector.MetricName()+"_count"), arm)
 		}
 		return []promql.Expr{
-			buckets, {Template: h.SeriesPerBucketExpr()}, h.SkippedUnlessNative(h.SummedNativeIncreaseExpr(step)),
+			buckets,
+			{Template: h.SeriesPerBucketExpr()},
+			h.SkippedUnlessNative(h.SummedNativeIncreaseExpr(step)),
 			h.SkippedUnlessNative(h.SummedNativeWithinLimitIncreaseExpr(limit, step)), h.SkippedUnlessNative(h.NativeSeriesCountExpr()),
 		}
 	})
