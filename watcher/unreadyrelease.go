@@ -55,7 +55,7 @@ func describeUnreadyRelease(d rules.Deployment, plan rules.Plan, c *Candidate, a
 // satisfies is false if the yes was given while the policy didn't apply, such as to a request without its label.
 func (a RecordedReadiness) satisfies(c rules.ReadyCondition, required rules.ReadyRequirements) bool {
 	if result, isListed := findFirst(a.Conditions, func(r rules.ConditionResult) bool { return r.Condition == c }); isListed {
-		return result.State == rules.ConditionMet || result.IsOverridden
+		return result.State == rules.ConditionMet || result.IsOverridden || result.PolicyName != "" && !result.Blocks
 	}
 	return !slices.ContainsFunc(required.Phases, func(p rules.ReleasePhase) bool {
 		return c == rules.ConditionEvidence && len(p.RequiredTests) > 0 || c == rules.ConditionApprovals && len(p.RequiredVotesByGroup) > 0

@@ -125,7 +125,7 @@ func Decide(f Facts) watcher.ReadyAnswer {
 			}
 			result := rules.ConditionResult{
 				Condition: c, State: found.state, Text: actions.TruncateText(actions.ToPrintableSingleLine(found.text), maxTextLength),
-				Blocks: r.required.Blocks(c, found.state) && !f.Preview.IsGoingBack, PolicyName: r.required.DemandingPolicyName(c),
+				Blocks: r.required.Blocks(c, found.state) && !r.isExempt(c), PolicyName: r.required.DemandingPolicyName(c),
 			}
 			if result.Blocks && r.isOverridden(c) {
 				result.Blocks, result.IsOverridden = false, true
@@ -158,6 +158,14 @@ func (r release) checkCondition(c rules.ReadyCondition) finding {
 		return newUnknown("What is recorded about %s can't be read now. Try again.", r.Deployment.Version)
 	}
 	return found
+}
+
+// ErrExecutorCannotFindTargets is the error of Probes.RollbackTarget if the executor's kind has no way to look.
+var ErrExecutorCannotFindTargets = errors.New("this kind of executor can't tell what still exists")
+
+// isExempt is also true for an artifact that the executor can never find. Otherwise its group could never be met.
+func (r release) isExempt(c rules.ReadyCondition) bool {
+	return r.Preview.IsGoingBack || c == rules.ConditionArtifact && errors.Is(r.RollbackTarget.Err, ErrExecutorCannotFindTargets)
 }
 
 func (r release) isOverridden(c rules.ReadyCondition) bool {

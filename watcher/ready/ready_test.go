@@ -344,3 +344,11 @@ func TestNothingBlocksGoingBackOneVersion(t *testing.T) {
 		}
 	}
 }
+
+func TestAnExecutorThatCannotLookForArtifactsOnlyWarns(t *testing.T) {
+	w := newReadyWorld()
+	w.Plan.Ready.BlockingConditions, w.RollbackTarget = []rules.ReadyCondition{"artifact"}, ready.ProbeResult{Err: ready.ErrExecutorCannotFindTargets}
+	if answer, got := w.decide("artifact"); !answer.IsReady || got.State != rules.ConditionUnknown {
+		t.Errorf("%+v", got)
+	}
+}

@@ -112,7 +112,7 @@ func findTarget(ctx context.Context, executor actions.Executor) (string, error) 
 	if checker, ok := executor.(actions.TargetChecker); ok {
 		return checker.CheckTargetExists(ctx)
 	}
-	return "", errors.New("this kind of executor can't tell what still exists")
+	return "", ready.ErrExecutorCannotFindTargets
 }
 
 func (r Request) dryRunChannel(ctx context.Context, name string) (string, error) {
