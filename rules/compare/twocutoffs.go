@@ -1,6 +1,7 @@
 package compare
 
 import (
+	"errors"
 	"slices"
 	"time"
 
@@ -12,6 +13,9 @@ import (
 type twoCutoffEvidence struct {
 	*evidence                     // the one of the two that gave the last evaluation, for its onset
 	atPlanCutoff, atLearnedCutoff *evidence
+	// isCutoffPostponed is set if the server was away. An optional request is soon given up, so the required ones
+	// wait for the server, and then the cutoff is asked for once more.
+	isCutoffPostponed bool
 }
 
 // newLearnedCutoffConfig returns the config of the second judgement, or nil if there is none.
@@ -28,7 +32,7 @@ func newLearnedCutoffConfig(c Config) *Config {
 // NextBaselineRequest implements rules.EvidenceNeedingBaseline. The usual cutoff comes first, so that both can learn from
 // the same results.
 func (e *twoCutoffEvidence) NextBaselineRequest() (rules.BaselineRequest, bool) {
-	if r, ok := e.atPlanCutoff.NextBaselineRequest(); ok && e.atLearnedCutoff.history.nextPart != historyCutoff {
+	if r, ok := e.atPlanCutoff.NextBaselineRequest(); ok && !e.isFirstAttemptAtCutoff() {
 		return r, true
 	}
 	r, ok := e.atLearnedCutoff.NextBaselineRequest()
@@ -36,8 +40,23 @@ func (e *twoCutoffEvidence) NextBaselineRequest() (rules.BaselineRequest, bool) 
 	return r, ok
 }
 
+func (e *twoCutoffEvidence) isFirstAttemptAtCutoff() bool {
+	return e.atLearnedCutoff.history.nextPart == historyCutoff && !e.isCutoffPostponed
+}
+
+func hasTransientError(results []rules.QueryResult) bool {
+	return slices.ContainsFunc(results, func(r rules.QueryResult) bool {
+		failed, ok := errors.AsType[*rules.QueryError](r.Err)
+		return ok && failed.Reason.IsTransient()
+	})
+}
+
 // LearnBaseline implements rules.EvidenceNeedingBaseline.
 func (e *twoCutoffEvidence) LearnBaseline(results [][]rules.QueryResult, excluded []rules.TimeRange) {
+	if e.isFirstAttemptAtCutoff() && slices.ContainsFunc(results, hasTransientError) {
+		e.isCutoffPostponed = true
+		return
+	}
 	answered, _ := e.NextBaselineRequest()
 	for _, learner := range []*evidence{e.atPlanCutoff, e.atLearnedCutoff} {
 		if request, ok := learner.NextBaselineRequest(); ok && request.HasSameResultsAs(answered) {
