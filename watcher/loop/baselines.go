@@ -21,8 +21,8 @@ type baselineLearning struct {
 }
 
 // maxTotalBaselineRequestsPerRule limits the requests of one rule: for its own baseline and that of every
-// reference service.
-const maxTotalBaselineRequestsPerRule = 32
+// reference service. That is up to 6 requests for each of 6 services and 2 cutoffs.
+const maxTotalBaselineRequestsPerRule = 80
 
 func (f *ruleState) prepareBaselineLearning(evidence rules.EvidenceNeedingBaseline) {
 	if past, more := evidence.NextBaselineRequest(); more {
