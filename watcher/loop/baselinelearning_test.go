@@ -8,6 +8,7 @@ import (
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/compare"
 	"github.com/bakewatch/bakewatch/rules/latency"
+	"github.com/bakewatch/bakewatch/rules/quantity"
 )
 
 func newLatencyRuleState(t *testing.T, o latency.Options, referenceCount int) *ruleState {
@@ -37,5 +38,13 @@ func TestRuleWithAllReferenceServicesAndYoungHistoriesLearnsItsBaseline(t *testi
 		if r, err = r.learnAndGetNextRequest(slices.Repeat([][]rules.QueryResult{answers}, len(r.currentRequest.Queries)), nil); err != nil {
 			t.Fatal(err)
 		}
+	}
+}
+
+// Otherwise the other rules would need less evidence while this one reads its history.
+func TestLatencyRuleKeepsItsShareOfFalseAlarmsWhileItReadsItsBaseline(t *testing.T) {
+	f := newLatencyRuleState(t, latency.Options{MaxLatencyAtQuantile: quantity.MustParse("500ms")}, 0)
+	if f.pendingBaseline == nil || f.lastEvaluationUnlessBehind(time.Time{}).SequentialTest == nil {
+		t.Error("the rule isn't among the tests that are combined")
 	}
 }

@@ -96,7 +96,9 @@ func (s *watchEvaluator) newRuleState(spec rules.RuleSpec, rule rules.Rule, d ru
 	}
 	if historical, is := f.evidence.(rules.EvidenceNeedingBaseline); is {
 		f.prepareBaselineLearning(historical)
-		f.usesSequentialTest = f.pendingBaseline == nil || !f.pendingBaseline.currentRequest.IsOptional() // a plain limit works without its past
+		// A plain limit works without its past. A comparison may begin with an optional request too.
+		_, isComparison := f.evidence.(rules.EvidenceUsingStartups)
+		f.usesSequentialTest = isComparison || f.pendingBaseline == nil || !f.pendingBaseline.currentRequest.IsOptional()
 	}
 	f.breachTracker = newBreachTracker(rule, f.evidence, d)
 	return f
