@@ -26,7 +26,8 @@ func (d *Daemon) answerReady(ctx context.Context, owner *loop.Owner, r preparati
 	} else { // these would count as proof, or reach the executor
 		news.Deployment.Evidence, news.Deployment.PreviousVersion, news.Deployment.Slot = nil, "", ""
 	}
-	if notRecorded != nil {
+	if notRecorded != nil { // a pass may be the very reason: it was replayed, or belongs to another version
+		news.Deployment.Evidence = slices.DeleteFunc(slices.Clone(news.Deployment.Evidence), func(r rules.TestResult) bool { return r.HasPassed })
 		known, err := owner.FindCandidate(ctx, r.deployment.LaneID(), r.deployment.Version)
 		facts.Candidate, facts.IsCandidateUnknown = known.WithPreparation(news, facts.Plan, facts.Now), err != nil
 	}

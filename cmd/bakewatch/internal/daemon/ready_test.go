@@ -144,3 +144,12 @@ func TestOnlyThePartitionOfAServiceAnswersReady(t *testing.T) {
 		}
 	}
 }
+
+func TestEvidenceThatIsRefusedDoesNotMakeAVersionReady(t *testing.T) {
+	h := startReadyTest(t, "")
+	body := func(version string) string {
+		return fmt.Sprintf(`{"service": "shop", "version": %q, "evidence": [{"kind": "functional", "passed": true, "digest": %q}]}`, version, strings.Repeat("ab", 32))
+	}
+	h.expectAPIResponse(200, `"ready":true`, "POST", "ready", body("1"))
+	h.expectAPIResponse(403, "already evidence for 1", "POST", "ready", body("2"))
+}
