@@ -15,14 +15,19 @@ import (
 	"github.com/bakewatch/bakewatch/watcher/ready"
 )
 
+// maxReadyRecordingTime leaves time for the probes within the 5s after which a pipeline may go ahead.
+const maxReadyRecordingTime = 3 * time.Second
+
 // answerReady records the request and its answer if the sender is trusted. It answers even if that fails.
 func (d *Daemon) answerReady(ctx context.Context, owner *loop.Owner, r preparationRequest) (watcher.ReadyAnswer, error) {
 	deadline, config := time.Now().Add(readyprobe.MaxWait), d.activeConfig.Load()
+	recording, cancel := context.WithTimeout(ctx, maxReadyRecordingTime)
+	defer cancel()
 	facts := config.newReadyFactsWithPlan(r.deployment, d.clock.now())
 	isRelease := !owner.PreviewWatch(r.deployment, nil).IsGoingBack // no one is asked to approve a rollback here
 	news, notRecorded := watcher.Preparation{Deployment: r.deployment, SenderName: r.senderName, IsReadyRequest: isRelease}, r.distrust
 	if r.distrust == nil {
-		facts.Candidate, notRecorded = prepareUnlessBusy(ctx, owner, news)
+		facts.Candidate, notRecorded = prepareUnlessBusy(recording, owner.Prepare, news)
 	} else { // these would count as proof, or reach the executor
 		news.Deployment.Evidence, news.Deployment.PreviousVersion, news.Deployment.Slot = nil, "", ""
 	}
@@ -36,13 +41,13 @@ func (d *Daemon) answerReady(ctx context.Context, owner *loop.Owner, r preparati
 	d.addFactsOfLaneAndServers(ctx, owner, config, &facts, r.distrust == nil)
 	answer := ready.Decide(facts)
 	if news.Answer, news.Deployment.Evidence = &answer.Readiness, nil; notRecorded == nil {
-		facts.Candidate, notRecorded = owner.Prepare(ctx, news) // this answer may make the notice to stakeholders due
+		facts.Candidate, notRecorded = prepareUnlessBusy(recording, owner.Prepare, news) // this answer may make the notice to stakeholders due
 	}
 	if notRecorded == nil && facts.Candidate.AwaitsStakeholderNotice() {
 		facts.Candidate = waitUntilStakeholdersAreTold(ctx, owner, facts.Candidate, deadline)
 		answer = ready.Decide(facts)
 		news.Answer = &answer.Readiness
-		_, notRecorded = owner.Prepare(ctx, news)
+		_, notRecorded = prepareUnlessBusy(recording, owner.Prepare, news)
 	}
 	if notRecorded != nil {
 		answer.NotRecordedReason = strings.TrimPrefix(notRecorded.Error(), watcher.ErrRefused.Error()+": ")
@@ -50,15 +55,29 @@ func (d *Daemon) answerReady(ctx context.Context, owner *loop.Owner, r preparati
 	return answer, ctx.Err()
 }
 
-// prepareUnlessBusy gives up in time for an answer. Without one, a pipeline may go ahead even during a freeze.
-func prepareUnlessBusy(ctx context.Context, owner *loop.Owner, news watcher.Preparation) (watcher.Candidate, error) {
-	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
-	defer cancel()
-	candidate, err := owner.Prepare(ctx, news)
-	if errors.Is(err, context.DeadlineExceeded) {
-		err = errors.New("the daemon is busy, so ask again")
+// prepareUnlessBusy gives up when ctx ends, even if the loop is still writing to the journal. Without an answer, a
+// pipeline may go ahead even during a freeze.
+func prepareUnlessBusy(ctx context.Context, prepare func(context.Context, watcher.Preparation) (watcher.Candidate, error), news watcher.Preparation) (watcher.Candidate, error) {
+	var candidate watcher.Candidate
+	done := make(chan error, 1)
+	go func() {
+		var err error
+		defer func() { // the caller's recovery doesn't reach this goroutine
+			if p := recover(); p != nil {
+				err = fmt.Errorf("panic: %v", p)
+			}
+			done <- err
+		}()
+		candidate, err = prepare(ctx, news)
+	}()
+	select {
+	case err := <-done:
+		if !errors.Is(err, context.DeadlineExceeded) {
+			return candidate, err
+		}
+	case <-ctx.Done():
 	}
-	return candidate, err
+	return watcher.Candidate{}, errors.New("the daemon is busy, so ask again")
 }
 
 func (f *activeConfig) newReadyFactsWithPlan(d rules.Deployment, now time.Time) ready.Facts {

@@ -153,3 +153,15 @@ func TestEvidenceThatIsRefusedDoesNotMakeAVersionReady(t *testing.T) {
 	h.expectAPIResponse(200, `"ready":true`, "POST", "ready", body("1"))
 	h.expectAPIResponse(403, "already evidence for 1", "POST", "ready", body("2"))
 }
+
+func TestReadyDoesNotWaitForAJournalThatHangs(t *testing.T) {
+	ctx, giveUp := context.WithCancel(t.Context())
+	_, err := prepareUnlessBusy(ctx, func(context.Context, watcher.Preparation) (watcher.Candidate, error) {
+		giveUp()
+		<-t.Context().Done()
+		return watcher.Candidate{}, nil
+	}, watcher.Preparation{})
+	if err == nil || !strings.Contains(err.Error(), "busy") {
+		t.Error(err)
+	}
+}
