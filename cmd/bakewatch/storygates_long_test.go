@@ -4,6 +4,8 @@ package main
 
 import (
 	"fmt"
+	"net/http"
+	"net/http/httptest"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -66,6 +68,26 @@ func TestGateJobsAreValidInARestrictedNamespace(t *testing.T) {
 		path := filepath.Join(t.TempDir(), file)
 		writeTestFile(t, path, job)
 		cluster.Kubectl(t, "apply", "--namespace", namespace, "--dry-run=server", "--warnings-as-errors", "--filename", path)
+	}
+}
+
+func TestFlaggersGateTellsTheDaemonsErrorFromAProxys(t *testing.T) {
+	t.Parallel()
+	if _, err := exec.LookPath("curl"); err != nil {
+		t.Skip(err)
+	}
+	script := decodeTestYAML[gateManifest](t, readGateFile(t, "flagger.yaml", "2.4.0")).Webhooks[0].Metadata.Cmd
+	script = strings.Replace(script, "--max-time 5", "--max-time 60", 1) // for a busy machine
+	for contentType, goesAhead := range map[string]bool{"application/problem+json": false, "text/plain": true} {
+		server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+			w.Header().Set("Content-Type", contentType)
+			w.WriteHeader(http.StatusServiceUnavailable)
+		}))
+		t.Cleanup(server.Close)
+		output, err := exec.CommandContext(t.Context(), "bash", "-c", strings.Replace(script, "http://bakewatch.bakewatch.svc:9595", server.URL, 1)).CombinedOutput()
+		if (err == nil) != goesAhead {
+			t.Errorf("503 as %s: %v: %s", contentType, err, output)
+		}
 	}
 }
 

@@ -9,8 +9,9 @@ webhooks:
       type: bash
       cmd: |
         url='http://bakewatch.bakewatch.svc:9595/api/v1/ready?service=checkout&environment=production&version=2.4.0'
-        case $(curl --silent --show-error --max-time 5 --output /dev/stderr --write-out '%{http_code}' "$url") in
-          200) ;;
-          000 | 502 | 503 | 504) echo "Warning: Bakewatch didn't answer. The version goes ahead unchecked." ;;
+        case $(curl --silent --show-error --max-time 5 --output /dev/stderr --write-out '%{http_code} %{content_type}' "$url") in
+          200*) ;;
+          *problem+json) exit 1 ;; # Bakewatch answered, such as from a standby or another partition
+          000* | 502* | 503* | 504*) echo "Warning: Bakewatch didn't answer. The version goes ahead unchecked." ;;
           *) exit 1 ;;
         esac
