@@ -92,6 +92,13 @@ func TestWait(t *testing.T) {
 		"the watch is unknown at first": {
 			onShow: newHookReplacingWatchFromNthShow(10, newEndedTestWatch(watcher.OutcomePassed)), code: 0,
 		},
+		"a candidate never ends": {
+			before: []watcher.WatchView{newBakingTestWatch()}, args: []string{"--timeout", "5m"}, code: exitCodeUsage, advises: "ready --wait",
+			onShow: func(d *fakeDesk, _ int) error {
+				d.watches[0].PreparedCandidate = &watcher.Candidate{}
+				return nil
+			},
+		},
 		"the watch stays unknown": {
 			code: exitCodeUsage, advises: "has a plan",
 		},

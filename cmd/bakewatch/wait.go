@@ -149,7 +149,12 @@ func (w *watchWaiter) pollUntilDone(ctx context.Context) (watcher.WatchView, err
 		if errors.Is(err, watcher.ErrNotFound) && !w.wasWatchFound && time.Since(answered) >= announcedEventArrivalTimeout {
 			err = w.switchToWatchOfSameVersion(ctx, err)
 		}
-		switch {
+		switch view := w.lastWatchView; {
+		case err == nil && view.PreparedCandidate != nil:
+			return view, &exitError{
+				exitCode: exitCodeUsage, err: fmt.Errorf("this is the number of %s %s before its release, and not of a watch", view.Lane.Service, view.Version),
+				hint: "wait for approvals with bakewatch ready --wait, or for the bake with the ID that announce prints",
+			}
 		case err == nil && w.isDone():
 			return w.lastWatchView, nil
 		case err == nil:
