@@ -246,6 +246,8 @@ type NotificationDelivery struct {
 	NotifiedEntrySeq uint64           `json:"about"` // sequence of the entry that the notification is about
 	Receipt          string           `json:"receipt,omitempty"`
 	FailureReason    string           `json:"failed,omitempty"` // empty if it was delivered
+	// IsAboutCandidate is set for a failure that can wait, like the release that it is about.
+	IsAboutCandidate bool `json:"about_candidate,omitempty"`
 }
 
 // IsConfirmed reports whether the receiving service acknowledged the notification.

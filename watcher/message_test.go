@@ -290,6 +290,9 @@ var messageCases = []struct {
 		l.submitDeploymentEvent("2.4.0", rules.DeploymentFinished)
 		l.submitInput(watcher.LaneInput{NotificationDelivery: &watcher.NotificationDelivery{Channel: "pager", NotifiedEntrySeq: 1, FailureReason: "503 Service Unavailable"}})
 	}},
+	{"delivery failed: about a candidate", func(l *laneHarness) {
+		l.submitInput(watcher.LaneInput{NotificationDelivery: &watcher.NotificationDelivery{Channel: "mail", NotifiedEntrySeq: 1, FailureReason: "550 No such user", IsAboutCandidate: true}})
+	}},
 	{"noted: no plan", func(l *laneHarness) { l.plan = nil; l.submitDeploymentEvent("2.4.0", rules.DeploymentFinished) }},
 	{"noted: outdated event", func(l *laneHarness) {
 		l.deployAndPass("2.4.0").submitDeploymentEvent("2.3.9", rules.DeploymentFinished, withEventTime(l.now.Add(-3*time.Hour)))

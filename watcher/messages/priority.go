@@ -17,7 +17,7 @@ func MayAskOrPage(e watcher.Entry) bool {
 	case watcher.EntryNoted:
 		return slices.Contains(levelAndAudiencesByNoteTopic[e.NoteTopic].audiences, actions.AudiencePage)
 	case watcher.EntryNotificationDeliveryEnded:
-		return e.NotificationDelivery != nil && e.NotificationDelivery.FailureReason != ""
+		return e.NotificationDelivery != nil && e.NotificationDelivery.FailureReason != "" && !e.NotificationDelivery.IsAboutCandidate
 	case watcher.EntryCandidatePrepared:
 		return false
 	case watcher.EntryWatchClosed:

@@ -265,6 +265,10 @@ func renderFailedDelivery(m *actions.Message, e messageContext) []actions.Audien
 	}
 	m.Level, m.Title = actions.LevelWarning, formatTitleWithDeployment(m, ": Channel %q couldn't deliver a notification", e.NotificationDelivery.Channel)
 	m.Lines = []string{e.NotificationDelivery.FailureReason}
+	if e.NotificationDelivery.IsAboutCandidate {
+		m.Lines = append(m.Lines, "It was about a version before its release. To see what waits for approval: bakewatch list --open")
+		return chatAudienceOnly
+	}
 	if m.Watch != "" {
 		m.Lines = append(m.Lines, "To see what it missed: bakewatch show "+m.Watch)
 	}

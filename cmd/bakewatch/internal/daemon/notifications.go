@@ -175,6 +175,7 @@ func notificationChannelsOfWatch(now *activeConfig, history []watcher.Entry) rul
 func (d *Daemon) recordUndeliveredNotification(ctx context.Context, owner *loop.Owner, channel string, e watcher.Entry, err error) {
 	d.cfg.Log.Error("notification failed", "channel", channel, "watch", e.WatchSeq, "seq", e.Seq, "err", err)
 	told := watcher.NotificationDelivery{Channel: channel, Audience: actions.AudienceChat, NotifiedEntrySeq: e.Seq, FailureReason: err.Error()}
+	told.IsAboutCandidate = e.Kind == watcher.EntryCandidatePrepared
 	if e.NotificationDelivery != nil { // a report about another channel: don't report failures in circles
 		return
 	}
