@@ -91,7 +91,7 @@ func (c *call) sendAlone(ctx context.Context, b batch, search *culpritSearch, is
 		if !isKnownToBeSlow {
 			giveUp = func(ctx context.Context) bool {
 				hasSlot := c.source.tryToTakeSlowSlot(ctx)
-				isServerPrompt.Store((!hasSlot || c.hasSucceeded.Load()) && c.source.answersPromptly(ctx))
+				isServerPrompt.Store((!hasSlot || len(c.queries) > 1) && c.source.answersPromptly(ctx))
 				return !hasSlot && isServerPrompt.Load()
 			}
 		}
