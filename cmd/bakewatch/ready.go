@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"time"
 
+	client "github.com/nats-io/nats.go"
 	"github.com/spf13/cobra"
 
 	"github.com/bakewatch/bakewatch/configs"
@@ -95,7 +96,7 @@ func (p *cliProgram) askReady(ctx context.Context, o readyOptions, d rules.Deplo
 }
 
 func isRefusedRequest(err error) bool {
-	return errors.Is(err, watcher.ErrInvalidRequest) || errors.Is(err, watcher.ErrRefused)
+	return errors.Is(err, watcher.ErrInvalidRequest) || errors.Is(err, watcher.ErrRefused) || errors.Is(err, client.ErrAuthorization)
 }
 
 // fetchReadyAnswer tries until the timeout. It doesn't wait for a connection that hangs.

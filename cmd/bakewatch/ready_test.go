@@ -13,6 +13,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/nats-io/nats-server/v2/server"
+
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
 )
@@ -76,4 +78,17 @@ func connectToScriptedReadyDaemon(test context.Context, reply string) (*daemonCl
 		}
 		return a, err
 	}}, nil
+}
+
+func TestReadyDoesNotFailOpenIfNATSRefusesTheUser(t *testing.T) {
+	url := startInProcessTestNATSServer(t, server.Options{Users: []*server.User{{
+		Username: "ci", Password: "right", Permissions: &server.Permissions{Publish: &server.SubjectPermission{Deny: []string{"bakewatch.ready.>"}}},
+	}}})
+	for password, want := range map[string]string{"wrong": "authorization violation", "right": "permissions violation"} {
+		var output bytes.Buffer
+		args := "ready --service shop --version 2 --fail-open --timeout 20s --nats " + strings.Replace(url, "//", "//ci:"+password+"@", 1)
+		if code := newCLIProgram(nil, &output, &output).run(t.Context(), strings.Fields(args)); code == 0 || !strings.Contains(strings.ToLower(output.String()), want) {
+			t.Errorf("%s password: exit %d\n%s", password, code, &output)
+		}
+	}
 }

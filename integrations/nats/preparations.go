@@ -114,5 +114,19 @@ func sendPreparation[Reply any](ctx context.Context, nc *nats.Conn, key *signing
 			return reply, err
 		}
 	}
-	return sendAndDecodeReply[Reply](ctx, nc, msg.Subject, msg)
+	// NATS drops a forbidden request and says so only on the connection. That must not pass for an absent daemon.
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	isForbidden := func() bool { return errors.Is(nc.LastError(), nats.ErrPermissionViolation) }
+	defer time.AfterFunc(permissionErrorDelay, func() {
+		if isForbidden() {
+			cancel()
+		}
+	}).Stop()
+	if reply, err = sendAndDecodeReply[Reply](ctx, nc, msg.Subject, msg); err != nil && isForbidden() {
+		err = fmt.Errorf("%w: %w: allow it for this NATS user", watcher.ErrRefused, nc.LastError())
+	}
+	return reply, err
 }
+
+const permissionErrorDelay = 500 * time.Millisecond
