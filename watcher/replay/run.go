@@ -215,6 +215,6 @@ func (w *replayedWatch) updateResultFromEntry(e watcher.Entry) {
 	case watcher.EntryWatchClosed:
 		f.OutcomeUnlessRolledBack = e.Outcome
 	case watcher.EntryWatchOpened, watcher.EntryStepReported, watcher.EntryVerdicts, watcher.EntryVoted, watcher.EntryRemindedOrEscalated, watcher.EntryBudgetCharged, watcher.EntryRollbackIntended, watcher.EntryRollbackEnded,
-		watcher.EntryRollbackVerification, watcher.EntryNotificationDeliveryEnded, watcher.EntryNoted:
+		watcher.EntryRollbackVerification, watcher.EntryNotificationDeliveryEnded, watcher.EntryNoted, watcher.EntryCandidatePrepared:
 	}
 }
