@@ -71,7 +71,7 @@ func (o *Owner) recognizeSharedOutages(h *laneState, s *watchEvaluator, round *w
 
 // findOrStartEnvironmentCheck returns the round's check of the same trouble.
 func (o *Owner) findOrStartEnvironmentCheck(h *laneState, s *watchEvaluator, a rules.Evaluation) *environmentCheck {
-	period, since := o.periodToCompare(h.ID.Environment, a)
+	periods, since := o.periodsToCompare(h.ID.Environment, a)
 	o.sharedOutageChecks = slices.DeleteFunc(o.sharedOutageChecks, func(c *environmentCheck) bool {
 		return !c.isRunning && a.EvaluatedInstant.Sub(c.evaluationInstant) > sameTroubleTolerance
 	})
@@ -88,8 +88,10 @@ func (o *Owner) findOrStartEnvironmentCheck(h *laneState, s *watchEvaluator, a r
 	var comparisons []servicehealth.Comparison
 	for _, plans := range [][]rules.Plan{c.plans, watchedElsewhere, unwatchedElsewhere} {
 		others := slices.DeleteFunc(slices.Clone(plans), func(p rules.Plan) bool { return p.Service == h.ID.Service })
-		if comparison := servicehealth.NewComparison(others, c.environment, period); len(comparison.Queries) > 0 {
-			comparisons = append(comparisons, comparison)
+		for _, period := range periods {
+			if comparison := servicehealth.NewComparison(others, c.environment, period); len(comparison.Queries) > 0 {
+				comparisons = append(comparisons, comparison)
+			}
 		}
 	}
 	c.plans = slices.Concat(c.plans, watchedElsewhere, unwatchedElsewhere)
@@ -97,10 +99,11 @@ func (o *Owner) findOrStartEnvironmentCheck(h *laneState, s *watchEvaluator, a r
 	return c
 }
 
-// periodToCompare returns when the trouble began, and which times to compare. During a shared outage, that is
+// periodsToCompare returns when the trouble began, and which times to compare. During a shared outage, that is
 // when the outage began. Services then count as affected until the rules have forgotten the outage:
 // otherwise all would be rolled back right after it ended.
-func (o *Owner) periodToCompare(environment string, a rules.Evaluation) (p servicehealth.ComparedPeriods, since time.Time) {
+func (o *Owner) periodsToCompare(environment string, a rules.Evaluation) (periods []servicehealth.ComparedPeriods, since time.Time) {
+	var p servicehealth.ComparedPeriods
 	since = a.Attribution.BeganAt
 	for id, h := range o.lanesOfAllPartitions {
 		if id.Environment != environment || h.OpenWatch == nil {
@@ -114,9 +117,11 @@ func (o *Owner) periodToCompare(environment string, a rules.Evaluation) (p servi
 		}
 	}
 	p.TroubleAge = max(0, a.EvaluatedInstant.Sub(since))
-	// The good minutes before a young outage would hide it.
-	p.MinRecentDuration = min(p.MinRecentDuration, p.TroubleAge.Truncate(time.Second))
-	return p, since
+	// The good minutes before a young outage may hide it, and without them a service that broke first is missed.
+	if age := p.TroubleAge.Truncate(time.Second); age < p.MinRecentDuration {
+		return []servicehealth.ComparedPeriods{p, {TroubleAge: p.TroubleAge, MinRecentDuration: age}}, since
+	}
+	return []servicehealth.ComparedPeriods{p}, since
 }
 
 // evaluationsToRecover is how many good evaluations a statistical test needs to be calm again.

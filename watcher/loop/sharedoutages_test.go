@@ -226,7 +226,7 @@ func TestSharedOutageLeadsToOneQuestionForAllServices(t *testing.T) {
 		if strings.Contains(paged[0], "rolls back by itself") {
 			t.Errorf("the message announces an automatic rollback:\n%s", paged[0])
 		}
-		if p.comparisonCount > 3*60/15 {
+		if p.comparisonCount > 2*3*60/15 { // two periods a tick, however many services breach
 			t.Errorf("%d comparisons in 3 minutes", p.comparisonCount)
 		}
 	})
