@@ -46,6 +46,7 @@ func (l Lane) PreviewWatch(in LaneInput) WatchPreview {
 }
 
 // isGoingBack is true for the target of a rollback that is decided, and for the one healthy version before the live one.
+// A gate inside a rollout asks after the announcement, so an announced return to a version that passed counts too.
 func (l Lane) isGoingBack(d rules.Deployment) bool {
 	isVersion := func(known string) bool {
 		return known != "" && (known == d.Version || l.Ledger.VersionLabels.isNameOf(d.Version, known))
@@ -55,6 +56,10 @@ func (l Lane) isGoingBack(d rules.Deployment) bool {
 	}
 	if d.FeatureFlag != "" {
 		return isFlagOff(d.Version)
+	}
+	if w := l.OpenWatch; w != nil && w.IsRollbackDeployment && isVersion(w.Deployment.Version) {
+		return slices.ContainsFunc(l.Ledger.PastWatches, func(p PastWatch) bool { return p.Outcome == OutcomePassed && isVersion(p.Version) }) &&
+			l.Ledger.markTargetIfBelowRollbackFloor(authority.RollbackTarget{Version: w.Deployment.Version}, d).BelowRollbackFloorReason == ""
 	}
 	target := authority.RollbackTarget{Version: l.Ledger.bestRollbackTarget(l.Ledger.LiveVersion)}
 	return isVersion(target.Version) && l.Ledger.markTargetIfBelowRollbackFloor(target, d).BelowRollbackFloorReason == ""

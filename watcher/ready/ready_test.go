@@ -320,12 +320,20 @@ func TestTextsFromOutsideStayOnOneShortLine(t *testing.T) {
 func TestNothingBlocksGoingBackOneVersion(t *testing.T) {
 	decided := &watcher.Watch{RollbackDecision: &watcher.RollbackDecision{}}
 	decided.RollbackTarget.Version = "0"
+	announceReturn := func(version string) func(*watcher.Lane) {
+		return func(l *watcher.Lane) {
+			l.OpenWatch = &watcher.Watch{IsRollbackDeployment: true, Deployment: rules.Deployment{Version: version}}
+			l.Ledger.LiveVersion, l.Ledger.PastWatches = version, []watcher.PastWatch{{Version: "2", Outcome: watcher.OutcomePassed}}
+		}
+	}
 	for name, test := range map[string]struct {
 		version     string
 		change      func(*watcher.Lane)
 		isGoingBack bool
 	}{
 		"the healthy version before":   {"2", func(*watcher.Lane) {}, true},
+		"announced before asking":      {"2", announceReturn("2"), true},
+		"only called a rollback":       {"9", announceReturn("9"), false},
 		"an older one":                 {"1", func(*watcher.Lane) {}, false},
 		"the live one":                 {"3", func(*watcher.Lane) {}, false},
 		"a new one":                    {"4", func(*watcher.Lane) {}, false},
