@@ -1,5 +1,10 @@
 package rules
 
+import (
+	"slices"
+	"strings"
+)
+
 // PersonIdentifiers is one [person.NAME] of the daemon's file: how the person can prove who they are.
 type PersonIdentifiers struct {
 	NKeys                      []string `toml:"nkeys" json:"nkeys,omitempty" doc:"Public NKeys (U…) that sign for the person."`
@@ -9,4 +14,9 @@ type PersonIdentifiers struct {
 	PagerDuty                  string   `toml:"pagerduty" json:"pagerduty,omitempty" doc:"PagerDuty user ID (P…)."`
 	MayUseSignedLinks          bool     `toml:"link" json:"link,omitempty" doc:"Accept signed links, which are sent to this person alone."`
 	IsNameTrustedFromLocalhost bool     `toml:"local" json:"local,omitempty" doc:"Trust the name on connections from this machine."`
+}
+
+// ContainsPerson ignores case, because tools write names differently.
+func ContainsPerson(names []string, person string) bool {
+	return slices.ContainsFunc(names, func(name string) bool { return strings.EqualFold(name, person) })
 }

@@ -71,3 +71,8 @@ func (a quorumAssignment) assignVoter(group string, tried map[string]bool) bool 
 	}
 	return false
 }
+
+// IncludesRequiredVotes reports whether asked has at least the required votes of each group.
+func IncludesRequiredVotes(asked, required map[string]int) bool {
+	return maps.Equal(asked, MaxRequiredVotes(asked, required))
+}

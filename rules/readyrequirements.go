@@ -1,7 +1,6 @@
 package rules
 
 import (
-	"maps"
 	"slices"
 	"time"
 )
@@ -94,7 +93,7 @@ func withDemandedPhase(phases []ReleasePhase, demanded ReleasePhase) []ReleasePh
 		}
 	}
 	if !slices.ContainsFunc(phases, func(p ReleasePhase) bool {
-		return maps.Equal(p.RequiredVotesByGroup, MaxRequiredVotes(p.RequiredVotesByGroup, demanded.RequiredVotesByGroup))
+		return IncludesRequiredVotes(p.RequiredVotesByGroup, demanded.RequiredVotesByGroup)
 	}) {
 		last.RequiredVotesByGroup = MaxRequiredVotes(last.RequiredVotesByGroup, demanded.RequiredVotesByGroup)
 	}

@@ -73,7 +73,7 @@ func (c Candidate) withVotesCounted(plan rules.Plan, now time.Time) Candidate {
 			continue
 		}
 		a, wasAsked := c.FindApproval(phase.Name)
-		holds := wasAsked && isReached && includesRequiredVotes(a.RequiredVotesByGroup, phase.RequiredVotesByGroup)
+		holds := wasAsked && isReached && rules.IncludesRequiredVotes(a.RequiredVotesByGroup, phase.RequiredVotesByGroup)
 		a.Votes = slices.DeleteFunc(slices.Clone(a.Votes), func(v authority.Vote) bool {
 			return v.Choice == authority.ChoiceApprove && (!holds || c.isBarred(v.Person))
 		})
@@ -88,10 +88,6 @@ func (c Candidate) withVotesCounted(plan rules.Plan, now time.Time) Candidate {
 	}
 	c.Approvals = approvals
 	return c.withOverrideChecked(plan, now)
-}
-
-func includesRequiredVotes(asked, required map[string]int) bool {
-	return maps.Equal(asked, rules.MaxRequiredVotes(asked, required))
 }
 
 func hasQuorum(needs map[string]int, groups map[string][]string, votes []authority.Vote) bool {

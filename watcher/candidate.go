@@ -212,7 +212,6 @@ func (c Candidate) LastAnswer() (RecordedReadiness, bool) {
 	return c.Answers[len(c.Answers)-1], true
 }
 
-// isBarred ignores case, because tools write names differently.
 func (c Candidate) isBarred(person string) bool {
-	return slices.ContainsFunc(c.BarredVoters, func(barred string) bool { return strings.EqualFold(barred, person) })
+	return rules.ContainsPerson(c.BarredVoters, person)
 }

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 
 	"github.com/bakewatch/bakewatch/rules"
 )
@@ -26,7 +25,7 @@ func (r OnCallPeople) onCallOrPlanPeopleByGroup(p rules.Plan, barred []string) (
 	maps.Copy(groups, p.PeopleByGroup)
 	maps.Copy(fallbackReasons, r.FallbackReasonsByGroup)
 	isBarred := func(person string) bool {
-		return slices.ContainsFunc(barred, func(b string) bool { return strings.EqualFold(b, person) })
+		return rules.ContainsPerson(barred, person)
 	}
 	for group, people := range r.PeopleByGroup {
 		mayVote := slices.DeleteFunc(slices.Clone(people), isBarred)

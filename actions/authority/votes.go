@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/bakewatch/bakewatch/rules"
@@ -228,7 +227,7 @@ func (q Question) WithVotersBarredAndVotesRemoved(people []string) Question {
 
 // isPersonBarred ignores case, because tools write names differently.
 func (q Question) isPersonBarred(person string) bool {
-	return slices.ContainsFunc(q.BarredVoters, func(barred string) bool { return strings.EqualFold(barred, person) })
+	return rules.ContainsPerson(q.BarredVoters, person)
 }
 
 func (q Question) hasVoted(person string) bool {

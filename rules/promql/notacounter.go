@@ -15,8 +15,8 @@ const MaxResetsInHalfAnHour = 12
 
 // WithNegativeResets adds a sample without labels to a result with labels, if a series of the service falls too
 // often for a counter: minus the number of falls in the last half an hour. That includes other versions and the time
-// before the deployment, so that it is known at the first evaluation. So an arm of another version
-// needn't look again.
+// before the deployment, so that it is known at the first evaluation. The arm of the previous version leaves the check out,
+// because it would read the same series.
 func (s SeriesScope) WithNegativeResets(e Expr, selector *Selector, a ComparisonArm) Expr {
 	whole := selector.WithDefaultMatchers(s.labelMatchers...)
 	if a.isPreviousVersion && !whole.SelectsPlaceholderValue("version") {

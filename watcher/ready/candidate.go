@@ -2,7 +2,6 @@ package ready
 
 import (
 	"cmp"
-	"maps"
 	"slices"
 	"strings"
 
@@ -56,7 +55,7 @@ func (r release) checkApprovals() finding {
 func (r release) checkApprovalOfPhase(phase rules.ReleasePhase) finding {
 	needs := rules.DescribeRequiredVotes(phase.RequiredVotesByGroup)
 	i := slices.IndexFunc(r.Candidate.Approvals, func(a watcher.Approval) bool {
-		return a.PhaseName == phase.Name && maps.Equal(a.RequiredVotesByGroup, rules.MaxRequiredVotes(a.RequiredVotesByGroup, phase.RequiredVotesByGroup))
+		return a.PhaseName == phase.Name && rules.IncludesRequiredVotes(a.RequiredVotesByGroup, phase.RequiredVotesByGroup)
 	})
 	if i < 0 {
 		return newNotMet("Phase %q needs approval by %s. They are asked once its tests have passed and the pipeline has run bakewatch ready.", phase.Name, needs)
@@ -110,8 +109,4 @@ func (r release) checkStakeholders() finding {
 		return newUnknown("Stakeholders are told once nothing else blocks.")
 	}
 	return newUnknown("No channel has confirmed yet that stakeholders were told. Ask again in a moment.")
-}
-
-func containsFold(names []string, name string) bool {
-	return slices.ContainsFunc(names, func(other string) bool { return strings.EqualFold(other, name) })
 }

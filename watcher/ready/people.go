@@ -34,7 +34,7 @@ func (r release) checkQuorum(needs map[string]int) finding {
 	if len(findings) > 0 {
 		return joinWorstFindings(findings)
 	}
-	if !rules.HasEnoughEligibleVoters(needs, in.OnCallPeopleByGroup, func(person string) bool { return !containsFold(in.BarredVoters, person) }) {
+	if !rules.HasEnoughEligibleVoters(needs, in.OnCallPeopleByGroup, func(person string) bool { return !rules.ContainsPerson(in.BarredVoters, person) }) {
 		return newNotMet("A rollback needs %s, but too few of them may vote. Who wrote or deploys a version can't vote to keep it.", rules.DescribeRequiredVotes(needs))
 	}
 	return newMet("A rollback would ask %s, and enough of them may vote.", rules.DescribeRequiredVotes(needs))
