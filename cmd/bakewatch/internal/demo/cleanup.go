@@ -5,35 +5,34 @@ import (
 	"os"
 	"os/signal"
 	"syscall"
+	"time"
 )
 
-const exitCodeInterrupted = 130
+const (
+	exitCodeInterrupted = 130
+	// stopTimeout is for a demo that hangs. One that still works could create its folder anew while it is removed.
+	stopTimeout = 5 * time.Second
+)
 
-// exitCleanlyOnSecondSignal makes a second Ctrl-C exit at once, without leaving files behind.
-func exitCleanlyOnSecondSignal(ctx context.Context, folder string, tell *storyPrinter) (done func()) {
-	over := make(chan struct{})
+// removeFolderDespiteSignals returns a function that removes the folder. Until it has, a second Ctrl-C doesn't kill the
+// process, but only limits how long the demo may take to stop.
+func removeFolderDespiteSignals(ctx context.Context, folder string, tell *storyPrinter) (remove func()) {
 	signals := make(chan os.Signal, 2)
 	signal.Notify(signals, os.Interrupt, syscall.SIGTERM)
-	go func() {
-		select {
-		case <-ctx.Done():
-			tell.printLine("Stopping …")
-		case <-over:
-			return
+	cancel := context.AfterFunc(ctx, func() {
+		tell.printLine("Stopping …")
+		<-signals // this one has ended the context
+		if _, isSecond := <-signals; isSecond {
+			time.AfterFunc(stopTimeout, func() {
+				_ = os.RemoveAll(folder)
+				os.Exit(exitCodeInterrupted)
+			})
 		}
-		for range 2 { // the first one has already ended the context
-			select {
-			case <-signals:
-			case <-over:
-				return
-			}
-		}
-		_ = os.RemoveAll(folder)
-		_ = os.RemoveAll(folder) // again, because files may have been written meanwhile
-		os.Exit(exitCodeInterrupted)
-	}()
+	})
 	return func() {
-		close(over)
+		cancel()
+		_ = os.RemoveAll(folder)
 		signal.Stop(signals)
+		close(signals)
 	}
 }

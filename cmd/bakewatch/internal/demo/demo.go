@@ -71,9 +71,8 @@ func Run(ctx context.Context, cfg Config) (report Report, err error) {
 	if err != nil {
 		return report, err
 	}
-	defer os.RemoveAll(folder)
 	tell := newStoryPrinter(cfg)
-	defer exitCleanlyOnSecondSignal(ctx, folder, tell)()
+	defer removeFolderDespiteSignals(ctx, folder, tell)()
 	ctx, stop := context.WithCancel(ctx)
 
 	s, err := openShopWithTraffic(ctx, cfg, tell)
