@@ -35,6 +35,7 @@ type LaneInput struct {
 	OnCall             OnCallPeople
 	LastEvaluations    []rules.Evaluation // of the open watch; nil before the first round
 	JoinableQuestion   *JoinableQuestion  // may be joined instead of asking again
+	IsJournalBusy      bool               // entries that no decision depends on can wait
 }
 
 // ExpectsReply reports whether a person or tool waits for the result of this input.

@@ -116,7 +116,7 @@ func (l Lane) newBreachRulingEntry(in LaneInput) (Entry, bool) {
 	case w.isRulingSnoozedByKeepVote(ruling, in.Now):
 		return Entry{}, false
 	case ruling.Power == rules.PowerAuto:
-		return Entry{Kind: EntryRollbackDecided, Ruling: &ruling, RollbackDecision: &RollbackDecision{DecisionMethod: DecidedAutomatically}}, true
+		return Entry{Kind: EntryRollbackDecided, Ruling: new(ruling), RollbackDecision: &RollbackDecision{DecisionMethod: DecidedAutomatically}}, true
 	case w.isFirstBreachSinceMissingData(ruling): // unless it is recorded, the version could pass right after it
 	case w.isRulingWeakerForMissingData(ruling):
 		return Entry{}, false
@@ -125,7 +125,7 @@ func (l Lane) newBreachRulingEntry(in LaneInput) (Entry, bool) {
 	case w.Question != nil && ruling.DecidingRuleName == "" && !w.Question.MatchedAuthority.WithdrawQuestionOnRecovery:
 		return w.newBreachOverDuringQuestionNote()
 	}
-	return Entry{Kind: EntryRulingChanged, Ruling: &ruling, JoinedQuestion: in.JoinableQuestion.joinedRefIfSameVotesNeeded(ruling)}, true
+	return Entry{Kind: EntryRulingChanged, Ruling: new(ruling), JoinedQuestion: in.JoinableQuestion.joinedRefIfSameVotesNeeded(ruling)}, true
 }
 
 func (l Lane) rulingInput(in LaneInput, evaluations []rules.Evaluation) authority.RulingInput {
@@ -213,7 +213,7 @@ func firstOrEmpty(list []string) string {
 // newVerdictsEntryIfDue journals changed verdicts at most once a minute, and unchanged ones every five
 // minutes.
 func (l Lane) newVerdictsEntryIfDue(in LaneInput) (Entry, bool) {
-	if !l.inputHasUsableEvaluations(in) || !slices.ContainsFunc(in.EvaluationRound.Evaluations, func(a rules.Evaluation) bool {
+	if in.IsJournalBusy || !l.inputHasUsableEvaluations(in) || !slices.ContainsFunc(in.EvaluationRound.Evaluations, func(a rules.Evaluation) bool {
 		return !a.EvaluatedInstant.IsZero() || a.Verdict != rules.VerdictInconclusive
 	}) {
 		return Entry{}, false

@@ -34,10 +34,9 @@ type batchOutcomes struct {
 
 // planBatches returns the batches in the order in which they are sent. All queries about a service are sent at about
 // the same time, so that its watch needn't wait for the last batch.
-func (c *call) planBatches(queries *queriesByShape) (batches []batch) {
-	for _, shape := range queries.shapes {
-		distinct := sortAndMergeEqual(*queries.queries[shape])
-		delete(queries.queries, shape)
+func (c *call) planBatches(groups []*shapeGroup) (batches []batch) {
+	for _, g := range groups {
+		shape, distinct := g.shape, g.sortAndMergeEqual()
 		if shape == nil {
 			batches = appendSingleBatches(batches, nil, distinct)
 			continue

@@ -14,7 +14,7 @@ import (
 // call is the part of a call of the Sampler that goes to one source.
 type call struct {
 	source     *Source
-	queries    []rules.Query
+	queries    []*rules.Query
 	templateOf templateChooser
 	grid       timeGrid
 	isInstant  bool
@@ -138,6 +138,6 @@ func (c *call) bind(shape *promql.Shape, q distinctQuery) boundQuery {
 
 func (c *call) deliverToAll(q distinctQuery, results []rules.QueryResult) {
 	for _, index := range q.indexes {
-		c.deliver(index, results)
+		c.deliver(int(index), results)
 	}
 }

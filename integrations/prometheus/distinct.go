@@ -12,25 +12,25 @@ import (
 
 // distinctQuery stands for all equal queries of a call.
 type distinctQuery struct {
-	indexes []int    // in the call
+	indexes []int32  // in the call
 	values  []string // of its shape, or else only its PromQL
 }
 
-// queriesByShape are the queries to one source, in the order in which their shapes first appear. Those that
-// can't be merged have the shape nil.
-type queriesByShape struct {
-	shapes  []*promql.Shape
-	queries map[*promql.Shape]*[]shapedQuery
+// shapeGroup is the queries of one shape to one source. Those that can't be merged have the shape nil. A tick has hundreds
+// of thousands of queries, so they have no slices of their own before they are sent.
+type shapeGroup struct {
+	shape   *promql.Shape
+	indexes []int32  // in the call
+	values  []string // equally many for each query
 }
 
-type shapedQuery struct {
-	index  int
-	values []string
-}
-
-// groupBySourceAndShape calls reject for queries that can't be sent.
-func (s *Sampler) groupBySourceAndShape(queries []rules.Query, templateOf templateChooser, reject func(index int, failed *rules.QueryError)) map[*Source]*queriesByShape {
-	groups := map[*Source]*queriesByShape{}
+// groupBySourceAndShape returns the groups in the order in which they first appear. It calls reject for queries that can't be sent.
+func (s *Sampler) groupBySourceAndShape(queries []*rules.Query, templateOf templateChooser, reject func(index int, failed *rules.QueryError)) map[*Source][]*shapeGroup {
+	type key struct {
+		source *Source
+		shape  *promql.Shape
+	}
+	groups, groupsByKey := map[*Source][]*shapeGroup{}, map[key]*shapeGroup{}
 	var values []string
 	for i, q := range queries {
 		source, known := s.sources[q.PrometheusName]
@@ -40,11 +40,8 @@ func (s *Sampler) groupBySourceAndShape(queries []rules.Query, templateOf templa
 			continue
 		}
 		var shape *promql.Shape
-		if values = values[len(values):]; cap(values) < 8 {
-			values = make([]string, 0, min(512, 8*(len(queries)-i))) // for the values of many queries
-		}
 		if source.cfg.MaxQueriesPerBatch > 1 {
-			shape, values = s.shapes.AppendValues(values, templateOf(q), q.PlaceholderValues)
+			shape, values = s.shapes.AppendValues(values[:0], templateOf(q), q.PlaceholderValues)
 		}
 		if shape == nil {
 			text, err := promql.BindTemplate(templateOf(q), q.PlaceholderValues)
@@ -52,34 +49,40 @@ func (s *Sampler) groupBySourceAndShape(queries []rules.Query, templateOf templa
 				reject(i, toQueryError(err))
 				continue
 			}
-			values = append(values, text)
+			values = append(values[:0], text)
 		}
-		if groups[source] == nil {
-			groups[source] = &queriesByShape{queries: map[*promql.Shape]*[]shapedQuery{}}
+		g := groupsByKey[key{source, shape}]
+		if g == nil {
+			g = &shapeGroup{shape: shape}
+			groups[source], groupsByKey[key{source, shape}] = append(groups[source], g), g
 		}
-		groups[source].add(shape, shapedQuery{i, values})
+		g.indexes, g.values = appendAndDouble(g.indexes, int32(i)), appendAndDouble(g.values, values...)
 	}
 	return groups
 }
 
-func (g *queriesByShape) add(shape *promql.Shape, q shapedQuery) {
-	list := g.queries[shape]
-	if list == nil {
-		list = new([]shapedQuery)
-		g.queries[shape], g.shapes = list, append(g.shapes, shape)
+// appendAndDouble leaves less garbage than append, which grows long slices by a quarter.
+func appendAndDouble[T any](list []T, items ...T) []T {
+	if len(list)+len(items) > cap(list) {
+		list = append(make([]T, 0, 2*len(list)+len(items)), list...)
 	}
-	*list = append(*list, q)
+	return append(list, items...)
 }
 
-// sortAndMergeEqual returns the distinct queries of one shape, sorted by their values.
-func sortAndMergeEqual(queries []shapedQuery) []distinctQuery {
-	slices.SortFunc(queries, func(a, b shapedQuery) int { return slices.Compare(a.values, b.values) })
-	distinct, indexes := make([]distinctQuery, 0, len(queries)), make([]int, len(queries))
-	first := 0
-	for i, q := range queries {
-		indexes[i] = q.index
-		if i+1 == len(queries) || !slices.Equal(q.values, queries[i+1].values) {
-			distinct, first = append(distinct, distinctQuery{indexes[first : i+1], q.values}), i+1
+// sortAndMergeEqual returns the distinct queries, sorted by their values.
+func (g *shapeGroup) sortAndMergeEqual() []distinctQuery {
+	width := len(g.values) / len(g.indexes)
+	valuesAt := func(i int32) []string { return g.values[int(i)*width:][:width:width] }
+	order := make([]int32, len(g.indexes))
+	for i := range order {
+		order[i] = int32(i)
+	}
+	slices.SortFunc(order, func(a, b int32) int { return slices.Compare(valuesAt(a), valuesAt(b)) })
+	isLastOfEqual := func(i int) bool { return i+1 == len(order) || !slices.Equal(valuesAt(order[i]), valuesAt(order[i+1])) }
+	distinct, indexes, first := make([]distinctQuery, 0, len(order)), make([]int32, len(order)), 0
+	for i, at := range order {
+		if indexes[i] = g.indexes[at]; isLastOfEqual(i) {
+			distinct, first = append(distinct, distinctQuery{indexes[first : i+1], valuesAt(at)}), i+1
 		}
 	}
 	return distinct

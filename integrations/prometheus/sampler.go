@@ -71,7 +71,7 @@ func (s *Sampler) LargestClockSkew() time.Duration {
 // QueryInstant implements loop.Sampler.
 func (s *Sampler) QueryInstant(ctx context.Context, at time.Time, queries []rules.Query) []rules.QueryResult {
 	all := make([]rules.QueryResult, len(queries))
-	s.StreamResults(ctx, loop.QueryStream{From: at, Queries: queries, Deliver: func(i int, results []rules.QueryResult) { all[i] = results[0] }})
+	s.StreamResults(ctx, loop.QueryStream{From: at, Queries: pointersTo(queries), Deliver: func(i int, results []rules.QueryResult) { all[i] = results[0] }})
 	return all
 }
 
@@ -79,10 +79,18 @@ func (s *Sampler) QueryInstant(ctx context.Context, at time.Time, queries []rule
 func (s *Sampler) QueryRange(ctx context.Context, from, to time.Time, step time.Duration, queries []rules.Query) [][]rules.QueryResult {
 	all := make([][]rules.QueryResult, len(queries))
 	s.StreamResults(ctx, loop.QueryStream{
-		From: from, To: to, Step: max(step, time.Millisecond), Queries: queries,
+		From: from, To: to, Step: max(step, time.Millisecond), Queries: pointersTo(queries),
 		Deliver: func(i int, results []rules.QueryResult) { all[i] = results },
 	})
 	return all
+}
+
+func pointersTo(queries []rules.Query) []*rules.Query {
+	pointers := make([]*rules.Query, len(queries))
+	for i := range queries {
+		pointers[i] = &queries[i]
+	}
+	return pointers
 }
 
 // StreamResults implements loop.StreamingSampler.
@@ -109,11 +117,11 @@ func (s *Sampler) sendToSources(ctx context.Context, stream loop.QueryStream, te
 		stream.Deliver(i, slices.Repeat([]rules.QueryResult{{Err: failed}}, grid.count))
 	}
 	var all sync.WaitGroup
-	for source, queries := range s.groupBySourceAndShape(stream.Queries, templateOf, reject) {
+	for source, groups := range s.groupBySourceAndShape(stream.Queries, templateOf, reject) {
 		all.Go(func() {
 			source.culprits.forgetExpired()
 			c := &call{source: source, queries: stream.Queries, templateOf: templateOf, grid: grid, isInstant: stream.Step == 0, deliver: stream.Deliver}
-			c.sendSpreadOut(ctx, c.planBatches(queries), stream.MaxSpread)
+			c.sendSpreadOut(ctx, c.planBatches(groups), stream.MaxSpread)
 		})
 	}
 	all.Wait()

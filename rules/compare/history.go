@@ -114,7 +114,7 @@ func (h *historyLoader) LearnBaseline(results [][]rules.QueryResult, excluded []
 	case h.nextPart == historyCutoff:
 		h.learnCutoff(results)
 	case h.isProbing:
-		if h.isProbing = false; areAllEmpty(slices.Concat(results...)) {
+		if h.isProbing = false; !slices.ContainsFunc(results, func(r []rules.QueryResult) bool { return !areAllEmpty(r) }) {
 			h.goToNextPart(true)
 		}
 	case h.nextPart == historyLastHalfHour:

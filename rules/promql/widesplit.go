@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"slices"
 	"strconv"
+	"strings"
+	"sync"
 
 	"github.com/prometheus/common/model"
 	"github.com/prometheus/prometheus/model/labels"
@@ -31,34 +33,41 @@ type assignedSeries struct {
 	points  []WidePoint
 }
 
-// Split returns what each member returns at each instant, if it is sent alone. Samples share their labels.
+var assignedSeriesPool = sync.Pool{New: func() any { return new([]assignedSeries) }}
+
+// Split returns what each member returns at each instant, if it is sent alone. Samples share their labels, and members
+// without samples share their results.
 func (w *WideQuery) Split(series []WideSeries, instants int) ([][]rules.QueryResult, *rules.QueryError) {
-	assigned, failed := w.assignSeriesToMembers(series)
+	buffer, _ := assignedSeriesPool.Get().(*[]assignedSeries)
+	defer assignedSeriesPool.Put(buffer)
+	*buffer = slices.Grow((*buffer)[:0], len(series))
+	assigned, failed := w.assignSeriesToMembers(*buffer, series)
 	if failed != nil {
 		return nil, failed
 	}
-	cells := allocateResults(assigned, len(w.members), instants)
-	earlier := make([]int32, len(cells)) // how many samples are from earlier branches
+	defer clear(assigned)
+	results := allocateResults(assigned, len(w.members), instants)
+	earlier := make([]int32, len(w.members)*instants) // how many samples are from earlier branches
 	for i, s := range assigned {
 		if i > 0 && s.branch != assigned[i-1].branch {
-			for j := range cells {
-				earlier[j] = int32(len(cells[j].Samples)) //nolint:gosec // a response is far smaller
+			for j := range earlier {
+				earlier[j] = int32(len(results[j/instants][j%instants].Samples)) //nolint:gosec // a response is far smaller
 			}
 		}
 		hidesSeries := func(other rules.Sample) bool { return areLabelsEqualExceptName(other.Labels, s.labels) }
 		for _, member := range s.members {
 			for _, p := range s.points {
-				if j := member*instants + p.Instant; !slices.ContainsFunc(cells[j].Samples[:earlier[j]], hidesSeries) {
-					cells[j].Samples = append(cells[j].Samples, rules.Sample{Labels: s.labels, Value: p.Value})
+				if cell := &results[member][p.Instant]; !slices.ContainsFunc(cell.Samples[:earlier[member*instants+p.Instant]], hidesSeries) {
+					cell.Samples = append(cell.Samples, rules.Sample{Labels: s.labels, Value: p.Value})
 				}
 			}
 		}
 	}
-	return slices.Collect(slices.Chunk(cells, instants)), nil
+	return results, nil
 }
 
 // allocateResults makes room for all samples at once.
-func allocateResults(assigned []assignedSeries, members, instants int) []rules.QueryResult {
+func allocateResults(assigned []assignedSeries, members, instants int) [][]rules.QueryResult {
 	counts, total := make([]int32, members*instants), 0
 	for _, s := range assigned {
 		for _, member := range s.members {
@@ -68,19 +77,31 @@ func allocateResults(assigned []assignedSeries, members, instants int) []rules.Q
 			total += len(s.points)
 		}
 	}
-	cells, samples := make([]rules.QueryResult, len(counts)), make([]rules.Sample, total)
-	for i, count := range counts {
-		cells[i].Samples, samples = samples[:0:count], samples[count:]
+	hasSamples := func(member int) bool { return slices.Max(counts[member*instants:][:instants]) > 0 }
+	rows := 1 // for all members without samples
+	for member := range members {
+		if hasSamples(member) {
+			rows++
+		}
 	}
-	return cells
+	results, cells, samples := make([][]rules.QueryResult, members), make([]rules.QueryResult, rows*instants), make([]rules.Sample, total)
+	empty, cells := cells[:instants:instants], cells[instants:]
+	for member := range results {
+		if results[member] = empty; hasSamples(member) {
+			results[member], cells = cells[:instants:instants], cells[instants:]
+			for i, count := range counts[member*instants:][:instants] {
+				results[member][i].Samples, samples = samples[:0:count], samples[count:]
+			}
+		}
+	}
+	return results
 }
 
-// assignSeriesToMembers returns the series by branch. It leaves out combinations of values that no member has.
-func (w *WideQuery) assignSeriesToMembers(series []WideSeries) ([]assignedSeries, *rules.QueryError) {
-	membersByKey := make([]map[string][]int, len(w.shape.branches))
+// assignSeriesToMembers appends the series by branch. It leaves out combinations of values that no member has.
+func (w *WideQuery) assignSeriesToMembers(assigned []assignedSeries, series []WideSeries) ([]assignedSeries, *rules.QueryError) {
+	indexes := make([]*memberIndex, len(w.shape.branches))
 	sharedLabels := sharedLabelMaps{mapsByText: map[string]map[string]string{}}
-	assigned := make([]assignedSeries, 0, len(series))
-	var key []byte
+	values := make([]string, len(w.shape.slots))
 	for _, s := range series {
 		branch := len(w.shape.branches) - 1
 		if text := findLabelValue(s.Labels, branchLabel); text != "" {
@@ -91,21 +112,15 @@ func (w *WideQuery) assignSeriesToMembers(series []WideSeries) ([]assignedSeries
 			branch = number
 		}
 		states := w.shape.branches[branch]
-		if membersByKey[branch] == nil {
-			membersByKey[branch] = w.indexMembersByKey(states)
+		if indexes[branch] == nil {
+			indexes[branch] = w.newMemberIndex(states)
 		}
-		key = key[:0]
-		for _, slot := range w.shape.slots {
-			if slot.role != keySlot || states[slot.label] == keyAbsent {
-				continue
+		for _, i := range indexes[branch].keySlots {
+			if values[i] = findLabelValue(s.Labels, w.shape.slots[i].label); values[i] == "" {
+				return nil, rules.NewQueryError(rules.QueryResultWrongType, "a series has no label %s", w.shape.slots[i].label)
 			}
-			value := findLabelValue(s.Labels, slot.label)
-			if value == "" {
-				return nil, rules.NewQueryError(rules.QueryResultWrongType, "a series has no label %s", slot.label)
-			}
-			key = append(append(key, value...), valueSeparator...)
 		}
-		if members := membersByKey[branch][string(key)]; members != nil {
+		if members := indexes[branch].findMembers(values); len(members) > 0 {
 			assigned = append(assigned, assignedSeries{branch, members, sharedLabels.findOriginalLabels(s.Labels, states), s.Points})
 		}
 	}
@@ -113,19 +128,43 @@ func (w *WideQuery) assignSeriesToMembers(series []WideSeries) ([]assignedSeries
 	return assigned, nil
 }
 
-func (w *WideQuery) indexMembersByKey(states keyStates) map[string][]int {
-	index := make(map[string][]int, len(w.members))
-	var key []byte
-	for member, values := range w.members {
-		key = key[:0]
-		for i, slot := range w.shape.slots {
-			if slot.role == keySlot && states[slot.label] != keyAbsent {
-				key = append(append(key, values[i]...), valueSeparator...)
-			}
+// memberIndex finds members by the keys that the series of a branch have.
+type memberIndex struct {
+	members  [][]string
+	keySlots []int
+	sorted   []int // by these keys
+}
+
+func (w *WideQuery) newMemberIndex(states keyStates) *memberIndex {
+	x := &memberIndex{members: w.members, sorted: make([]int, len(w.members))}
+	for i, slot := range w.shape.slots {
+		if slot.role == keySlot && states[slot.label] != keyAbsent {
+			x.keySlots = append(x.keySlots, i)
 		}
-		index[string(key)] = append(index[string(key)], member)
 	}
-	return index
+	for i := range x.sorted {
+		x.sorted[i] = i
+	}
+	slices.SortFunc(x.sorted, func(a, b int) int { return x.compareKeys(a, x.members[b]) })
+	return x
+}
+
+func (x *memberIndex) compareKeys(member int, values []string) int {
+	for _, i := range x.keySlots {
+		if order := strings.Compare(x.members[member][i], values[i]); order != 0 {
+			return order
+		}
+	}
+	return 0
+}
+
+func (x *memberIndex) findMembers(values []string) []int {
+	first, _ := slices.BinarySearchFunc(x.sorted, values, x.compareKeys)
+	end := first
+	for end < len(x.sorted) && x.compareKeys(x.sorted[end], values) == 0 {
+		end++
+	}
+	return x.sorted[first:end]
 }
 
 func findLabelValue(all []labels.Label, name string) string {

@@ -53,30 +53,32 @@ func (s VersionSource) HistoryQueries() (instances, requests rules.Query, label 
 
 // VersionListQuery lists the versions of any number of services in one query.
 type VersionListQuery struct {
-	Query       rules.Query
-	sources     []VersionSource
-	step        time.Duration
-	partsByName map[string]versionListPart
+	Query                rules.Query
+	sources              []VersionSource
+	step                 time.Duration
+	partsByName          map[string]versionListPart
+	serviceLabelsByShape map[string][]string
 }
 
 // versionListPart is one figure of all services that have the same shape as the example.
 type versionListPart struct {
-	example VersionSource
+	example promql.VersionedSeries
 	store   func(*rules.SeenVersion, float64)
 }
 
 // NewVersionListQuery needs at least one source, and all on the same Prometheus.
 func NewVersionListQuery(sources []VersionSource, lookback, step time.Duration) VersionListQuery {
-	q := VersionListQuery{sources: sources, step: step, partsByName: map[string]versionListPart{}}
+	q := VersionListQuery{sources: sources, step: step, partsByName: map[string]versionListPart{}, serviceLabelsByShape: map[string][]string{}}
 	prometheusName, byShape := sources[0].prometheusName, map[string][]promql.VersionedSeries{}
 	for _, s := range sources {
 		byShape[s.series.Shape] = append(byShape[s.series.Shape], s.series)
 	}
 	var exprs []string
 	for _, shape := range slices.Sorted(maps.Keys(byShape)) {
+		q.serviceLabelsByShape[shape] = slices.Sorted(maps.Keys(byShape[shape][0].ServiceLabels))
 		addPart := func(expr string, store func(*rules.SeenVersion, float64)) {
 			name := fmt.Sprint(len(exprs))
-			q.partsByName[name] = versionListPart{VersionSource{series: byShape[shape][0], prometheusName: prometheusName}, store}
+			q.partsByName[name] = versionListPart{byShape[shape][0], store}
 			exprs = append(exprs, fmt.Sprintf(`label_replace(%s, %q, %q, "", "")`, expr, partLabel, name))
 		}
 		firstSeen, instances, requests := promql.VersionListExprs(byShape[shape], roundToSeconds(lookback), rules.Duration(step), TooManyVersions)
@@ -98,32 +100,39 @@ func unionExpr(exprs []string) string {
 
 // ReadVersions returns the versions of each source, oldest first. The samples are the query's result at that instant.
 func (q VersionListQuery) ReadVersions(samples []rules.Sample, at time.Time) [][]rules.SeenVersion {
-	bySource := map[string]map[string]rules.SeenVersion{}
+	bySource := make(map[versionSourceKey][]rules.SeenVersion, len(q.sources))
 	for _, sample := range samples {
 		part, isKnown := q.partsByName[sample.Labels[partLabel]]
 		if !isKnown {
 			continue
 		}
-		source := part.example
-		source.series.ServiceLabels = map[string]string{}
-		for name := range part.example.series.ServiceLabels {
-			source.series.ServiceLabels[name] = sample.Labels[name]
+		key, label := q.newSourceKey(part.example.Shape, sample.Labels), sample.Labels[part.example.VersionLabel]
+		i := slices.IndexFunc(bySource[key], func(v rules.SeenVersion) bool { return v.Label == label })
+		if i < 0 && len(bySource[key]) < TooManyVersions {
+			i, bySource[key] = len(bySource[key]), append(bySource[key], rules.SeenVersion{Label: label, FirstSeenAt: at})
 		}
-		id, label := source.ID(), sample.Labels[source.series.VersionLabel]
-		if bySource[id] == nil {
-			bySource[id] = map[string]rules.SeenVersion{}
+		if i >= 0 {
+			part.store(&bySource[key][i], sample.Value)
 		}
-		v := cmp.Or(bySource[id][label], rules.SeenVersion{Label: label, FirstSeenAt: at})
-		part.store(&v, sample.Value)
-		bySource[id][label] = v
 	}
 	versions := make([][]rules.SeenVersion, len(q.sources))
 	for i, s := range q.sources {
-		if found := bySource[s.ID()]; len(found) < TooManyVersions {
-			versions[i] = compareVersions(slices.Collect(maps.Values(found)), max(s.scrapeInterval, q.step))
+		if found := bySource[q.newSourceKey(s.series.Shape, s.series.ServiceLabels)]; len(found) < TooManyVersions {
+			versions[i] = compareVersions(slices.Clone(found), max(s.scrapeInterval, q.step))
 		}
 	}
 	return versions
+}
+
+// versionSourceKey tells the sources of one query apart.
+type versionSourceKey struct{ shape, serviceLabelValues string }
+
+func (q VersionListQuery) newSourceKey(shape string, labels map[string]string) versionSourceKey {
+	key := versionSourceKey{shape: shape}
+	for _, name := range q.serviceLabelsByShape[shape] {
+		key.serviceLabelValues += labels[name] + "\xff"
+	}
+	return key
 }
 
 // compareVersions sorts them, turns requests per second into shares, and marks the new ones. After a gap in the

@@ -81,19 +81,19 @@ func TestNoVerdictsAreRecordedBeforeFirstEvaluation(t *testing.T) {
 
 func TestFloodOfEventsDelaysOnlyTheFirstIntervalOfAWatch(t *testing.T) {
 	runOwnerTest(t, &fakeServiceAndPrometheus{}, watchertest.NewPlan(func(p *rules.Plan) { p.IngestionDelay = 0 }), func(s *ownerHarness) {
-		floodAndExpectUnevaluated := func(duration time.Duration, want int) {
+		floodAndExpectBehind := func(duration time.Duration, want int) {
 			t.Helper()
 			for range duration / (time.Second / 2) {
 				s.replicas[0].PretendFullBatchOfEventsForTest(s.t.Context())
 				s.advanceFakeTime(time.Second / 2)
 			}
-			if got := s.replicas[0].CountOpenWatches().Unevaluated; got != want {
-				t.Errorf("%d watches are unevaluated, want %d", got, want)
+			if got := s.replicas[0].CountOpenWatches().Behind; got != want {
+				t.Errorf("%d watches are behind, want %d", got, want)
 			}
 		}
 		s.advanceFakeTime(5 * time.Second) // so that the first instant is well within the first interval
 		s.deployAndAnnounce("2.4.0")
-		floodAndExpectUnevaluated(time.Duration(s.plan.EvaluationInterval)-time.Second, 1)
-		floodAndExpectUnevaluated(2*time.Second, 0)
+		floodAndExpectBehind(time.Duration(s.plan.EvaluationInterval)-time.Second, 1)
+		floodAndExpectBehind(2*time.Second, 0)
 	})
 }

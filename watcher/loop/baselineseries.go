@@ -28,14 +28,18 @@ type queriedBaselineSeries struct {
 
 // addResultsUntilRetry keeps the results up to the first instant that must be queried again.
 func (r *queriedBaselineSeries) addResultsUntilRetry(results []rules.QueryResult) {
-	r.isQueryRunning, r.results = false, slices.Grow(r.results, r.requestedInstantCount-len(r.results))
+	r.isQueryRunning = false
 	for i, got := range results {
 		if got.Err != nil && r.recordErrorAndCheckRetry(got.Err, len(results)) {
 			r.results = append(r.results, results[:i]...)
 			return
 		}
 	}
-	r.results = append(r.results, results...)
+	if len(results) == r.requestedInstantCount {
+		r.results = slices.Clip(results) // the usual case needs no copy
+	} else {
+		r.results = append(slices.Grow(r.results, r.requestedInstantCount-len(r.results)), results...)
+	}
 	r.nextQueryInstantCount = min(2*r.nextQueryInstantCount, maxInstantsPerBaselineRequest)
 }
 

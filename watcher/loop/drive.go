@@ -72,6 +72,7 @@ func (o *Owner) appendEntriesForInput(ctx context.Context, h *laneState, in watc
 // completeLaneInput adds the current time, safety guards and people on call to an input.
 func (o *Owner) completeLaneInput(h *laneState, in watcher.LaneInput) watcher.LaneInput {
 	in.Now, in.ClockStep = o.Now(), h.clockStep
+	in.IsJournalBusy = o.verdictsEntryLimiter.TokensAt(in.Now) < 1
 	in.ActiveSafetyGuards = o.ActiveSafetyGuardsForService(h.ID.Service)
 	if h.OpenWatch != nil {
 		if h.watchEvaluator.isCurrentForWatch(h.OpenWatch) {
@@ -105,6 +106,7 @@ func (o *Owner) appendAndApplyEntryOrReloadLane(ctx context.Context, h *laneStat
 	}
 	h.Lane = h.WithEntryApplied(written)
 	o.publishLaneView(h)
+	h.awaitsFirstVerdict = h.awaitsFirstVerdict || written.Kind == watcher.EntryWatchOpened
 	if written.Kind != watcher.EntryVerdicts {
 		o.changeCount.Add(1)
 	}

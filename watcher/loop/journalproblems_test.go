@@ -21,7 +21,7 @@ import (
 // kindRefusingJournal refuses one kind of entry, and records which failures the loop counts.
 type kindRefusingJournal struct {
 	loop.Journal
-	missedEvaluationMetricsRecorder
+	recordedMetrics
 	kind                   watcher.EntryKind
 	isRepaired, wasCounted atomic.Bool
 }

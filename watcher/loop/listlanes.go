@@ -24,10 +24,9 @@ func (o *Owner) ListLanes(context.Context) ([]watcher.LaneView, error) {
 
 // OpenWatchCounts counts open watches by their state. One watch may be in several.
 type OpenWatchCounts struct {
-	Asking      int // with a question or a countdown
-	Blind       int // with a rule that gets no usable answer
-	Behind      int // with a rule that isn't evaluated yet, reads its baseline or catches up
-	Unevaluated int // with no rule that is up to date
+	Asking int // with a question or a countdown
+	Blind  int // with a rule that gets no usable answer
+	Behind int // with a rule that isn't evaluated yet, reads its baseline or catches up
 }
 
 // CountOpenWatches doesn't wait for the loop.
@@ -36,7 +35,6 @@ func (o *Owner) CountOpenWatches() (counts OpenWatchCounts) {
 		counts.Asking += l.counts.Asking
 		counts.Blind += l.counts.Blind
 		counts.Behind += l.counts.Behind
-		counts.Unevaluated += l.counts.Unevaluated
 	}
 	return counts
 }
@@ -49,18 +47,20 @@ func (l *laneSnapshot) countOpenWatch() (counts OpenWatchCounts) {
 	if l.OpenWatch.Question != nil {
 		counts.Asking = 1
 	}
-	counts.Unevaluated = 1
 	for _, e := range l.evaluationsOfOpenWatch() {
 		switch {
 		case e.Verdict == rules.VerdictBlind:
-			counts.Blind, counts.Unevaluated = 1, 0
-		case e.Verdict == rules.VerdictInconclusive && (e.EvaluatedInstant.IsZero() || e.MaxPower == rules.PowerNone):
+			counts.Blind = 1
+		case !isUpToDate(e):
 			counts.Behind = 1
-		default:
-			counts.Unevaluated = 0
 		}
 	}
 	return counts
+}
+
+// isUpToDate is false while a rule isn't evaluated yet, reads its baseline or catches up.
+func isUpToDate(e rules.Evaluation) bool {
+	return e.Verdict != rules.VerdictInconclusive || !e.EvaluatedInstant.IsZero() && e.MaxPower != rules.PowerNone
 }
 
 // CountChanges returns how many entries were written, apart from the periodic verdicts. ListLanes shows them already.

@@ -37,7 +37,7 @@ func TestOpenWatchesAreCountedByState(t *testing.T) {
 		}
 		expectCounts(loop.OpenWatchCounts{})
 		s.deployAndAnnounce("2.4.0")
-		expectCounts(loop.OpenWatchCounts{Behind: 1, Unevaluated: 1})
+		expectCounts(loop.OpenWatchCounts{Behind: 1})
 		s.advanceFakeTime(time.Minute)
 		expectCounts(loop.OpenWatchCounts{})
 	})

@@ -126,7 +126,11 @@ type spreadingSampler struct {
 
 func (s spreadingSampler) StreamResults(ctx context.Context, stream loop.QueryStream) {
 	for _, isLast := range []bool{false, true} {
-		for i, results := range s.QueryRange(ctx, stream.From, stream.To, cmp.Or(stream.Step, time.Second), stream.Queries) {
+		var queries []rules.Query
+		for _, q := range stream.Queries {
+			queries = append(queries, *q)
+		}
+		for i, results := range s.QueryRange(ctx, stream.From, stream.To, cmp.Or(stream.Step, time.Second), queries) {
 			if (stream.Queries[i].PlaceholderValues["service"] == "last0") == isLast {
 				stream.Deliver(i, results)
 			}

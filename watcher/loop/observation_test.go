@@ -378,14 +378,38 @@ func TestBakeThatEndedDuringDowntimePassesAfterCatchUp(t *testing.T) {
 	})
 }
 
-type missedEvaluationMetricsRecorder struct{ missedEvaluationCount int }
+type recordedMetrics struct {
+	missedEvaluationCount int
+	timesToFirstVerdict   []time.Duration
+}
 
-func (*missedEvaluationMetricsRecorder) CountFailedAppend(watcher.EntryKind) {}
-func (*missedEvaluationMetricsRecorder) ObserveTimeToDecision(time.Duration) {}
-func (*missedEvaluationMetricsRecorder) CountEntry(watcher.Entry)            {}
-func (*missedEvaluationMetricsRecorder) SetOpenWatches(int)                  {}
-func (c *missedEvaluationMetricsRecorder) ObserveTickAndMissedEvaluations(_ time.Duration, missed int) {
+func (*recordedMetrics) CountFailedAppend(watcher.EntryKind) {}
+func (*recordedMetrics) ObserveTimeToDecision(time.Duration) {}
+func (*recordedMetrics) CountEntry(watcher.Entry)            {}
+func (*recordedMetrics) SetOpenWatches(int)                  {}
+func (c *recordedMetrics) ObserveTickAndMissedEvaluations(_ time.Duration, missed int) {
 	c.missedEvaluationCount += missed
+}
+
+func (c *recordedMetrics) ObserveTimeToFirstVerdict(after time.Duration) {
+	c.timesToFirstVerdict = append(c.timesToFirstVerdict, after)
+}
+
+func TestTimeToFirstVerdictIsObservedOnceForEachWatch(t *testing.T) {
+	var c recordedMetrics
+	plan := watchertest.NewPlan()
+	runHarnessTest(t, &ownerHarness{fakeServiceAndPrometheus: &fakeServiceAndPrometheus{}, plan: plan, modifyConfigOfEveryReplica: func(config *loop.Config) {
+		config.MetricsRecorder = &c
+	}}, func(s *ownerHarness) {
+		for _, version := range []string{"2.4.0", "2.5.0"} {
+			s.deployAndAnnounce(version)
+			s.advanceFakeTime(time.Minute)
+		}
+		s.replicas[0].stopAndWait()
+		if times := c.timesToFirstVerdict; len(times) != 2 || slices.Min(times) <= 0 || slices.Max(times) > 2*time.Duration(plan.EvaluationInterval) {
+			t.Errorf("got %v, want two within two intervals", times)
+		}
+	})
 }
 
 type slowSampler struct {
@@ -399,7 +423,7 @@ func (s slowSampler) QueryInstant(ctx context.Context, at time.Time, queries []r
 }
 
 func TestMissedEvaluationIsCountedOnce(t *testing.T) {
-	var c missedEvaluationMetricsRecorder
+	var c recordedMetrics
 	w := &fakeServiceAndPrometheus{badVersions: []string{"2.4.0"}}
 	runHarnessTest(t, &ownerHarness{fakeServiceAndPrometheus: w, plan: watchertest.NewPlan(), modifyConfigOfEveryReplica: func(config *loop.Config) {
 		config.Sampler, config.MetricsRecorder = slowSampler{w, 50 * time.Second}, &c

@@ -153,10 +153,11 @@ type laneState struct {
 	watcher.Lane
 	liveVersionTracker *liveVersionTracker
 
-	watchEvaluator  *watchEvaluator
-	noRuleDueUntil  time.Time // see watchEvaluator.noRuleDueUntil
-	nothingDueUntil time.Time // see timeOfNextDueWork; every input and result resets it
-	panicCount      int
+	watchEvaluator     *watchEvaluator
+	noRuleDueUntil     time.Time // see watchEvaluator.noRuleDueUntil
+	nothingDueUntil    time.Time // see timeOfNextDueWork; every input and result resets it
+	panicCount         int
+	awaitsFirstVerdict bool // of a watch that this replica opened
 
 	blockedEntry        *blockedEntry // nil: nothing important waits for the journal
 	appendErrorLoggedAt time.Time

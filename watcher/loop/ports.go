@@ -68,6 +68,8 @@ type MetricsRecorder interface {
 	CountFailedAppend(kind watcher.EntryKind)
 	// ObserveTimeToDecision is called for every decision, with the time since the deployment.
 	ObserveTimeToDecision(after time.Duration)
+	// ObserveTimeToFirstVerdict is called when any rule of a new watch is up to date, with the time since it opened.
+	ObserveTimeToFirstVerdict(after time.Duration)
 	// SetOpenWatches is called at every tick.
 	SetOpenWatches(open int)
 	// ObserveTickAndMissedEvaluations is called after every tick that evaluated rules. took is the loop's own time,
@@ -78,6 +80,7 @@ type MetricsRecorder interface {
 type noopMetricsRecorder struct{}
 
 func (noopMetricsRecorder) ObserveTimeToDecision(time.Duration)                {}
+func (noopMetricsRecorder) ObserveTimeToFirstVerdict(time.Duration)            {}
 func (noopMetricsRecorder) CountEntry(watcher.Entry)                           {}
 func (noopMetricsRecorder) CountFailedAppend(watcher.EntryKind)                {}
 func (noopMetricsRecorder) SetOpenWatches(int)                                 {}

@@ -73,6 +73,10 @@ func (o *Owner) submitEvaluationsAndStartRollback(ctx context.Context, h *laneSt
 	}
 	h.noRuleDueUntil, h.nothingDueUntil = s.noRuleDueUntil(now), time.Time{}
 	round := s.updateAndBuildEvaluationRound(now)
+	if h.awaitsFirstVerdict && slices.ContainsFunc(round.Evaluations, isUpToDate) {
+		h.awaitsFirstVerdict = false
+		o.MetricsRecorder.ObserveTimeToFirstVerdict(now.Sub(h.OpenWatch.OpenedAt))
+	}
 	areInstancesKnown := o.findCausesAndStartInstanceQueries(h, s, round, now)
 	if !o.recognizeSharedOutages(h, s, round) || !areInstancesKnown {
 		return // it is called again when the instances and the other services are known

@@ -43,14 +43,13 @@ func (o *Owner) startPendingRollback(ctx context.Context, h *laneState) error {
 	}
 	c.started = true
 	o.backgroundTasks.runningRollbackCount++
-	lane := h.Lane
-	go func() {
+	go func(lane watcher.Lane, grant actions.Grant) {
 		end := o.superviseRollback(lane, grant, c)
 		select {
 		case o.endedRollbacksCh <- end:
 		case <-o.loopDoneCh:
 		}
-	}()
+	}(h.Lane, grant)
 	return nil
 }
 

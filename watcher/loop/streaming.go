@@ -16,7 +16,7 @@ type QueryStream struct {
 	Step     time.Duration // 0: an instant query at From
 	// MaxSpread is how long the sampler may take to send the queries, to spare the server.
 	MaxSpread time.Duration
-	Queries   []rules.Query
+	Queries   []*rules.Query
 	// Deliver gets the results of Queries[index] at each instant. It is called once for each query, from any goroutine.
 	Deliver func(index int, results []rules.QueryResult)
 }
@@ -78,6 +78,11 @@ func (c *resultCollector) add(index int, results []rules.QueryResult) {
 func (c *resultCollector) takeResults(b queryBatch, isEnd bool) (answered []ruleResults) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	ruleCount := 0
+	for _, w := range c.complete {
+		ruleCount += len(w.members)
+	}
+	answered = make([]ruleResults, 0, ruleCount)
 	take := func(w *watchResults) {
 		if w.members != nil {
 			answered = appendWithResults(answered, b, w.members, failAllResultsIfCountIsWrong(w.results, w.queryCount, b))
@@ -98,7 +103,7 @@ func (c *resultCollector) takeResults(b queryBatch, isEnd bool) (answered []rule
 
 // streamRuleQueries hands each watch to the loop when its results are complete. Instant queries are spread over the
 // first half of the interval.
-func (o *Owner) streamRuleQueries(sampler StreamingSampler, b queryBatch, collector *resultCollector, queries []rules.Query, pace chan struct{}, evaluate func(answered []ruleResults, isLastPart bool)) {
+func (o *Owner) streamRuleQueries(sampler StreamingSampler, b queryBatch, collector *resultCollector, queries []*rules.Query, pace chan struct{}, evaluate func(answered []ruleResults, isLastPart bool)) {
 	stream := QueryStream{From: b.from, To: b.to, Step: b.step, Queries: queries, Deliver: collector.add}
 	if b.step == 0 {
 		stream.MaxSpread = b.timeout / 2

@@ -73,7 +73,7 @@ func (r *run) announceAllAndPrintStart(ctx context.Context) error {
 	errBehind := waitUntil(ctx, "no watch is behind", time.Hour, func() bool {
 		last, err = r.takeSnapshot(ctx)
 		mostMB = max(mostMB, last.daemon.residentMB())
-		if firstVerdicts == 0 && last.daemon.sum("bakewatch_watches_unevaluated ") == 0 {
+		if firstVerdicts == 0 && last.daemon.sum("bakewatch_first_verdict_seconds_count ") == float64(r.watchCount) {
 			firstVerdicts = last.at.Sub(first.at)
 		}
 		return err != nil || last.daemon.sum("bakewatch_watches_behind ") == 0
@@ -81,8 +81,9 @@ func (r *run) announceAllAndPrintStart(ctx context.Context) error {
 	if err := errors.Join(err, errBehind); err != nil {
 		return err
 	}
-	fmt.Printf("start: watches=%d first_verdicts_s=%.0f all_rules_evaluated_s=%.0f queries=%.0f server_cpu_s=%.1f own_cpu_s=%.1f rss_mb=%.0f ticks_missed=%.0f blind=%.0f\n",
-		r.watchCount, firstVerdicts.Seconds(), last.at.Sub(first.at).Seconds(), last.prometheus.queryCount()-first.prometheus.queryCount(), last.prometheus.cpuSeconds()-first.prometheus.cpuSeconds(),
+	fmt.Printf("start: watches=%d first_verdicts_s=%.0f within_two_intervals=%.0f all_rules_evaluated_s=%.0f queries=%.0f server_cpu_s=%.1f own_cpu_s=%.1f rss_mb=%.0f ticks_missed=%.0f blind=%.0f\n",
+		r.watchCount, firstVerdicts.Seconds(), last.daemon.sum(fmt.Sprintf(`bakewatch_first_verdict_seconds_bucket{le="%.0f"}`, 2*interval.Seconds())),
+		last.at.Sub(first.at).Seconds(), last.prometheus.queryCount()-first.prometheus.queryCount(), last.prometheus.cpuSeconds()-first.prometheus.cpuSeconds(),
 		last.daemon.cpuSeconds()-first.daemon.cpuSeconds(), mostMB, last.missedTicks(), last.daemon.sum("bakewatch_watches_blind "))
 	return nil
 }

@@ -26,6 +26,7 @@ type metrics struct {
 	closedWatchesCounter              *prometheus.CounterVec
 	rollbackDecisionsByDeciderCounter *prometheus.CounterVec
 	timeToDecisionHistogram           prometheus.Histogram
+	timeToFirstVerdictHistogram       prometheus.Histogram
 	rollbacksCounter                  *prometheus.CounterVec
 	messageAttemptsCounter            *prometheus.CounterVec
 	onCallScheduleFailingGauge        *prometheus.GaugeVec
@@ -63,6 +64,7 @@ func newMetrics(version string) *metrics {
 		missedEvaluationsCounter:          f.NewCounter(prometheus.CounterOpts{Name: "bakewatch_ticks_missed_total", Help: "Ticks at which any rule was still behind, because its query was slow or not sent."}),
 		tickDurationHistogram:             f.NewHistogram(prometheus.HistogramOpts{Name: "bakewatch_tick_duration_seconds", Help: "Duration of a tick without its queries.", Buckets: prometheus.ExponentialBuckets(0.0001, 4, 8)}),
 		timeToDecisionHistogram:           f.NewHistogram(prometheus.HistogramOpts{Name: "bakewatch_detection_seconds", Help: "Time from the deployment to the rollback decision.", Buckets: prometheus.ExponentialBuckets(15, 2, 9)}),
+		timeToFirstVerdictHistogram:       f.NewHistogram(prometheus.HistogramOpts{Name: "bakewatch_first_verdict_seconds", Help: "Time from the opening of a watch until any of its rules is up to date.", Buckets: append(prometheus.LinearBuckets(5, 5, 8), 60, 120, 300)}),
 		deploymentTimesGauge:              newAnnotationGauge(r, "bakewatch_deployment_timestamp_seconds", "When a watched version was deployed. Exported for an hour."),
 		rollbackTimesGauge:                newAnnotationGauge(r, "bakewatch_rollback_timestamp_seconds", "When the rollback of a version started. Exported for an hour."),
 	}
@@ -112,6 +114,11 @@ func (m *metrics) CountEntry(e watcher.Entry) {
 // ObserveTimeToDecision implements loop.MetricsRecorder.
 func (m *metrics) ObserveTimeToDecision(after time.Duration) {
 	m.timeToDecisionHistogram.Observe(after.Seconds())
+}
+
+// ObserveTimeToFirstVerdict implements loop.MetricsRecorder.
+func (m *metrics) ObserveTimeToFirstVerdict(after time.Duration) {
+	m.timeToFirstVerdictHistogram.Observe(after.Seconds())
 }
 
 // SetOpenWatches implements loop.MetricsRecorder.

@@ -22,7 +22,6 @@ func (m *metrics) registerStateGauges(d *Daemon) {
 	gauge("bakewatch_watches_asking", "Open watches with a question or a countdown.", func() int { return d.countOpenWatches().Asking })
 	gauge("bakewatch_watches_blind", "Open watches with a rule that gets no usable answer from Prometheus.", func() int { return d.countOpenWatches().Blind })
 	gauge("bakewatch_watches_behind", "Open watches with a rule that isn't evaluated yet, reads its baseline or catches up.", func() int { return d.countOpenWatches().Behind })
-	gauge("bakewatch_watches_unevaluated", "Open watches with no rule that is up to date.", func() int { return d.countOpenWatches().Unevaluated })
 }
 
 // countOpenWatches returns zeros on a standby.
