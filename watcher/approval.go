@@ -36,6 +36,16 @@ func (c Candidate) FindUnapproved() (Approval, bool) {
 	return findFirst(c.Approvals, func(a Approval) bool { return a.ApprovedAt.IsZero() })
 }
 
+// listRejections returns the approvals that are rejected, without their other votes.
+func (c Candidate) listRejections() (rejected []Approval) {
+	for _, a := range c.Approvals {
+		if a.Votes = slices.DeleteFunc(slices.Clone(a.Votes), func(v authority.Vote) bool { return v.Choice != authority.ChoiceReject }); len(a.Votes) > 0 {
+			rejected = append(rejected, a)
+		}
+	}
+	return rejected
+}
+
 func findFirst[T any](list []T, matches func(T) bool) (found T, ok bool) {
 	if i := slices.IndexFunc(list, matches); i >= 0 {
 		return list[i], true

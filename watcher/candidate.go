@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/bakewatch/bakewatch/actions"
@@ -75,18 +74,7 @@ const (
 // IsSameBuild reports whether the deployment names no other commit or artifact than the candidate. If it does,
 // the candidate's evidence, approvals and override don't count for it.
 func (c Candidate) IsSameBuild(d rules.Deployment) bool {
-	commit, artifact := c.Deployment.Commit, c.Deployment.Artifact
-	return (commit == "" || d.Commit == "" || rules.IsSameVersion(commit, d.Commit)) && (artifact == "" || d.Artifact == "" || isSameArtifact(artifact, d.Artifact))
-}
-
-// isSameArtifact compares digests if both have one. Otherwise the whole name counts, with its registry.
-func isSameArtifact(a, b string) bool {
-	nameA, digestA, _ := strings.Cut(a, "@sha256:")
-	nameB, digestB, _ := strings.Cut(b, "@sha256:")
-	if digestA != "" && digestB != "" {
-		return digestA == digestB
-	}
-	return nameA == nameB
+	return buildOf(c.Deployment).mayBe(buildOf(d))
 }
 
 // AwaitsStakeholderNotice reports whether the notice is on its way.
@@ -98,7 +86,7 @@ func (c Candidate) AwaitsStakeholderNotice() bool {
 func (c Candidate) WithPreparation(p Preparation, plan rules.Plan, now time.Time) Candidate {
 	before, d := c, p.Deployment
 	if !c.IsSameBuild(d) {
-		c.TestResults, c.Approvals, c.Override, c.Answers, c.WasReadyRequested = nil, nil, nil, nil, false
+		c.TestResults, c.Approvals, c.Override, c.Answers, c.WasReadyRequested = nil, c.listRejections(), nil, nil, false
 		c.Deployment.Commit, c.Deployment.Artifact = "", ""
 	}
 	c.Deployment, c.WasReadyRequested = mergeReleaseDescription(c.Deployment, d), c.WasReadyRequested || p.IsReadyRequest

@@ -176,6 +176,20 @@ func TestOnlyItsVoterEndsARejection(t *testing.T) {
 	)
 }
 
+func TestAnotherBuildKeepsOnlyTheRejection(t *testing.T) {
+	l := newLaneHarness(t, watchertest.NewPlan(withTwoPhases))
+	l.askReady("2.4.0", withFunctionalTest(true), withBuildCommit("a"))
+	l.voteOnCandidate("2.4.0", "qi", authority.ChoiceReject)
+	l.voteOnCandidate("2.4.0", "quinn", authority.ChoiceApprove)
+	l.askReady("2.4.0", withFunctionalTest(true), withBuildCommit("b"))
+	assertGotAndWantPairs(t,
+		l.candidate("2.4.0").Approvals[0].DescribeState(), `Phase "test" is rejected by qi.`,
+		l.voteOnCandidate("2.4.0", "qi", authority.ChoiceWithdrawVote), "approval-voted",
+		l.approvedPhases("2.4.0"), "",
+		l.voteOnCandidate("2.4.0", "quinn", authority.ChoiceApprove), "approval-voted approval-asked",
+	)
+}
+
 func TestUnknownDeployerCostsAVoteThatNoLaterRequestTakesBack(t *testing.T) {
 	l := newLaneHarness(t, watchertest.NewPlan(withTwoPhases))
 	l.askReady("2.4.0", withFunctionalTest(true), withDeployedBy("ci"))

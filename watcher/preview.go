@@ -14,6 +14,8 @@ type WatchPreview struct {
 	LiveLabel     string
 	IsQuarantined bool
 	IsGoingBack   bool // the version is where a rollback goes
+	// HealthyBuild is set if the version has the name of where a rollback goes, but is another build than this one.
+	HealthyBuild Build
 	// TroubleText says, in a sentence, that the live version has a breach, a question or a rollback.
 	TroubleText     string
 	SuspendedReason string
@@ -28,8 +30,12 @@ type WatchPreview struct {
 func (l Lane) PreviewWatch(in LaneInput) WatchPreview {
 	d := l.withAnnouncedNames(in.DeploymentEvent.Deployment)
 	p := WatchPreview{
-		LiveLabel: l.Ledger.VersionLabels.labelOf(l.Ledger.LiveVersion), TroubleText: l.describeTrouble(), SuspendedReason: l.SuspendedReason, IsGoingBack: l.isGoingBack(d),
-		IsQuarantined: slices.ContainsFunc(l.Ledger.QuarantinedVersions, func(bad string) bool { return bad == d.Version || l.Ledger.VersionLabels.isNameOf(d.Version, bad) }),
+		LiveLabel: l.Ledger.VersionLabels.labelOf(l.Ledger.LiveVersion), TroubleText: l.describeTrouble(), SuspendedReason: l.SuspendedReason,
+		IsQuarantined: slices.ContainsFunc(l.Ledger.QuarantinedVersions, func(bad string) bool { return l.Ledger.isVersionOf(d, bad) }),
+	}
+	if l.hasNameOfWayBack(d) {
+		p.HealthyBuild = l.findDifferentHealthyBuild(d)
+		p.IsGoingBack = p.HealthyBuild == Build{}
 	}
 	if in.DeploymentEvent.Plan == nil {
 		return p
@@ -45,12 +51,10 @@ func (l Lane) PreviewWatch(in LaneInput) WatchPreview {
 	return p
 }
 
-// isGoingBack is true for the target of a rollback that is decided, and for the one healthy version before the live one.
+// hasNameOfWayBack is true for the target of a rollback that is decided, and for the one healthy version before the live one.
 // A gate inside a rollout asks after the announcement, so an announced return to a version that passed counts too.
-func (l Lane) isGoingBack(d rules.Deployment) bool {
-	isVersion := func(known string) bool {
-		return known != "" && (known == d.Version || l.Ledger.VersionLabels.isNameOf(d.Version, known))
-	}
+func (l Lane) hasNameOfWayBack(d rules.Deployment) bool {
+	isVersion := func(known string) bool { return l.Ledger.isVersionOf(d, known) }
 	if w := l.OpenWatch; w != nil && w.RollbackDecision != nil {
 		return isVersion(w.RollbackTarget.Version) && w.RollbackTarget.BelowRollbackFloorReason == ""
 	}
@@ -63,6 +67,32 @@ func (l Lane) isGoingBack(d rules.Deployment) bool {
 	}
 	target := authority.RollbackTarget{Version: l.Ledger.bestRollbackTarget(l.Ledger.LiveVersion)}
 	return isVersion(target.Version) && l.Ledger.markTargetIfBelowRollbackFloor(target, d).BelowRollbackFloorReason == ""
+}
+
+func (l Ledger) isVersionOf(d rules.Deployment, known string) bool {
+	return known != "" && (known == d.Version || l.VersionLabels.isNameOf(d.Version, known))
+}
+
+// findDifferentHealthyBuild returns zero unless the deployment is known to differ from every build with which its version
+// was healthy. A pipeline that rolls back may run at a newer commit, or spell the artifact otherwise. So only digests
+// count if both have one, and once the rollback is decided.
+func (l Lane) findDifferentHealthyBuild(d rules.Deployment) (healthy Build) {
+	isDecided := l.OpenWatch != nil && l.OpenWatch.RollbackDecision != nil
+	for _, past := range l.Ledger.PastWatches {
+		if !l.Ledger.isVersionOf(d, past.Version) || l.Ledger.DidWatchEndBadly(past) {
+			continue
+		}
+		named := buildOf(d)
+		if named.hasDigest() && past.Build.hasDigest() {
+			named.Commit = ""
+		} else if isDecided {
+			named = Build{}
+		}
+		if healthy = past.Build; healthy.mayBe(named) {
+			return Build{}
+		}
+	}
+	return healthy
 }
 
 // describeTrouble leaves out past watches, because the metrics say whether their trouble lasts.

@@ -5,6 +5,7 @@ inputs:
   command:     { description: "ready before the deployment, or announce after it.", default: announce }
   service:     { description: The name in the plan., default: "${{ github.event.repository.name }}" }
   version:     { description: The version that goes live., default: "${{ github.sha }}" }
+  commit:      { description: "What the version was built from. To go back to an old version, name its commit or none.", default: "${{ github.sha }}" }
   environment: { description: Where it goes live., default: production }
   notes:       { description: Release notes. }
   known-issues: { description: "What is known not to work, or none." }
@@ -27,6 +28,7 @@ runs:
         COMMAND: ${{ inputs.command }}
         SERVICE: ${{ inputs.service }}
         VERSION: ${{ inputs.version }}
+        COMMIT: ${{ inputs.commit }}
         ENVIRONMENT: ${{ inputs.environment }}
         NOTES: ${{ inputs.notes }}
         KNOWN_ISSUES: ${{ inputs.known-issues }}
@@ -51,7 +53,7 @@ runs:
         export NATS_URL=${URL:-${NATS_URL:-}}
 
         set -- --service "$SERVICE" --version "$VERSION" --environment "$ENVIRONMENT" \
-          --by "$GITHUB_ACTOR" --commit "$GITHUB_SHA" --link "pipeline=$GITHUB_SERVER_URL/$GITHUB_REPOSITORY/actions/runs/$GITHUB_RUN_ID" \
+          --by "$GITHUB_ACTOR" --commit "$COMMIT" --link "pipeline=$GITHUB_SERVER_URL/$GITHUB_REPOSITORY/actions/runs/$GITHUB_RUN_ID" \
           --notes "$NOTES" ${KNOWN_ISSUES:+"--known-issue=$KNOWN_ISSUES"} ${CREDS:+"--creds=$private/creds"} ${KEY:+"--key=$private/key"}
         if [ "$COMMAND" = ready ]; then
           if [ "$WAIT" = true ]; then set -- "$@" --wait "$TIMEOUT"; fi

@@ -4,6 +4,7 @@ spec:
   inputs:
     service:      { description: The name in the plan., default: $CI_PROJECT_NAME }
     version:      { description: The version that should go live., default: $CI_COMMIT_SHA }
+    commit:       { description: "What the version was built from. To go back to an old version, name its commit or none.", default: $CI_COMMIT_SHA }
     environment:  { description: Where it should go live., default: production }
     notes:        { description: Release notes., default: "" }
     known-issues: { description: "What is known not to work, or none.", default: "" }
@@ -23,6 +24,7 @@ spec:
     GIT_STRATEGY: none
     BAKEWATCH_CI_SERVICE: $[[ inputs.service ]]
     BAKEWATCH_CI_VERSION: $[[ inputs.version ]]
+    BAKEWATCH_CI_COMMIT: $[[ inputs.commit ]]
     BAKEWATCH_CI_ENVIRONMENT: $[[ inputs.environment ]]
     BAKEWATCH_CI_NOTES: $[[ inputs.notes ]]
     BAKEWATCH_CI_KNOWN_ISSUES: $[[ inputs.known-issues ]]
@@ -32,7 +34,7 @@ spec:
   script:
     - |
       set -- --service "$BAKEWATCH_CI_SERVICE" --version "$BAKEWATCH_CI_VERSION" --environment "$BAKEWATCH_CI_ENVIRONMENT" \
-        --by "$GITLAB_USER_LOGIN" --commit "$CI_COMMIT_SHA" --link "pipeline=$CI_PIPELINE_URL" --notes "$BAKEWATCH_CI_NOTES" \
+        --by "$GITLAB_USER_LOGIN" --commit "$BAKEWATCH_CI_COMMIT" --link "pipeline=$CI_PIPELINE_URL" --notes "$BAKEWATCH_CI_NOTES" \
         ${BAKEWATCH_CI_KNOWN_ISSUES:+"--known-issue=$BAKEWATCH_CI_KNOWN_ISSUES"} ${NATS_CREDS:+"--creds=$NATS_CREDS"}
       if [ "$[[ inputs.wait ]]" = true ]; then set -- "$@" --wait "$BAKEWATCH_CI_TIMEOUT"; fi
       bakewatch ready "$@" "--fail-open=$[[ inputs.fail-open ]]"

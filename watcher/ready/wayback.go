@@ -6,6 +6,7 @@ import (
 
 	"github.com/bakewatch/bakewatch/actions/authority"
 	"github.com/bakewatch/bakewatch/rules"
+	"github.com/bakewatch/bakewatch/watcher"
 )
 
 func (r release) findRollback() (rules.RollbackSpec, bool) {
@@ -14,6 +15,9 @@ func (r release) findRollback() (rules.RollbackSpec, bool) {
 
 func (r release) checkTarget() finding {
 	switch target := r.Preview.RulingInput.RollbackTarget; {
+	case r.Preview.HealthyBuild != watcher.Build{}:
+		return newNotMet("%s was healthy here with %s. This is another build, so it is no rollback, and it would take the name of the way back. "+
+			"To go back, name that build or none. Otherwise give it a new version.", r.Deployment.Version, r.Preview.HealthyBuild)
 	case target.Version == "":
 		return newNotMet("%s To name the version that is live, add --previous VERSION.", cmp.Or(target.MissingReason, "No earlier version is known."))
 	case target.DoubtReason != "":
