@@ -61,6 +61,9 @@ func (e *planExplainer) explainReadySpec(s rules.ReadySpec) {
 		}
 		e.writeLine("    Phase %q needs %s.", phase.Name, strings.Join(needs, ", then "))
 	}
+	if s.PagesApprovers {
+		e.writeLine("    People who must approve are paged.")
+	}
 	if len(s.WindowCalendars) > 0 {
 		e.writeLine("    The release window is calendar %s.", rules.JoinOr(s.WindowCalendars))
 	}

@@ -28,6 +28,7 @@ type readyTOMLSection struct {
 	ReadyKeys
 	WarningNames         []readyConditionName `toml:"warn" doc:"Conditions or groups that only warn. A condition's name wins over its group's. Freeze and quarantine must be named."`
 	OverrideVotesByGroup map[string]int       `toml:"override" doc:"How many people of each group can turn a no into a yes. Default: no one can."`
+	PagesApprovers       bool                 `toml:"page_approvers" doc:"Page the groups that must approve, as for a rollback. Default: chat and mail only."`
 	Phases               []rules.ReleasePhase `toml:"phase" doc:"Instead of evidence and approvals: gates that a version passes in order."`
 }
 
@@ -90,7 +91,7 @@ func (s readyTOMLSection) choosesToBlock(group string, c rules.ReadyCondition) (
 // toSpec takes block and warn from the first of the section and its defaults that mentions a condition.
 func (s readyTOMLSection) toSpec(defaults readyTOMLSection) (spec rules.ReadySpec, mentioned []rules.ReadyCondition) {
 	spec = rules.ReadySpec{
-		Phases: s.Phases, WindowCalendars: s.WindowCalendars, WorkingHoursCalendars: s.WorkingHoursCalendars, OverrideVotesByGroup: s.OverrideVotesByGroup,
+		Phases: s.Phases, WindowCalendars: s.WindowCalendars, WorkingHoursCalendars: s.WorkingHoursCalendars, OverrideVotesByGroup: s.OverrideVotesByGroup, PagesApprovers: s.PagesApprovers,
 		TellsStakeholdersBefore: slices.Contains(s.StakeholderNotices, noticeBeforeRelease), TellsStakeholdersAtRelease: slices.Contains(s.StakeholderNotices, noticeAtRelease),
 	}
 	if len(s.Phases) == 0 && len(s.RequiredTests)+len(s.RequiredVotesByGroup) > 0 {

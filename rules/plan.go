@@ -32,7 +32,7 @@ type Plan struct {
 	// FalseAlarmRate is the share of healthy deployments that may breach by chance, for all rules
 	// together.
 	FalseAlarmRate Probability `json:"false_alarms,omitempty"`
-	// Objective is only for reports; 0: not set.
+	// Objective is for reports and for `ready`; 0: not set.
 	Objective Objective `json:"objective,omitempty"`
 	// DependsOn are services that may cause a breach instead.
 	DependsOn []string `json:"depends_on,omitempty"`

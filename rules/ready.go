@@ -46,6 +46,8 @@ type ReadySpec struct {
 	WorkingHoursCalendars []string `json:"working_hours,omitempty"`
 	// OverrideVotesByGroup is who can turn a no into a yes; empty: no one.
 	OverrideVotesByGroup map[string]int `json:"override,omitempty"`
+	// PagesApprovers sends a question to all channels that page its groups, and not only to their mail.
+	PagesApprovers bool `json:"page_approvers,omitempty"`
 	// Stakeholders always hear of a rollback and of the recovery.
 	TellsStakeholdersBefore    bool `json:"tell_before,omitempty"`
 	TellsStakeholdersAtRelease bool `json:"tell_at_release,omitempty"`

@@ -58,7 +58,7 @@ Exit codes: 0 yes, 1 no, 2 wrong command line, 3 no answer from the daemon.`,
 	o.addReleaseFlags(cmd)
 	cmd.Flags().DurationVar(&o.timeout, "timeout", 5*time.Second, "how long to wait for an answer from the daemon")
 	cmd.Flags().DurationVar(&o.maxWait, "wait", 0, "after a no, keep asking for this long, such as for approvals")
-	cmd.Flags().BoolVar(&o.failsOpen, "fail-open", false, "without an answer, warn and exit 0, unless a policy in the daemon's file (--config) forbids it")
+	cmd.Flags().BoolVar(&o.failsOpen, "fail-open", false, "without an answer, warn and exit 0; if a policy forbids that, every answer is no")
 	p.addSigningKeyFlag(cmd)
 	return p.addConnectionFlags(cmd)
 }
@@ -76,6 +76,8 @@ func (p *cliProgram) askReady(ctx context.Context, o readyOptions, d rules.Deplo
 		return err
 	case err != nil:
 		return p.reportMissingReadyAnswer(o, d, to, err)
+	case o.failsOpen && answer.FailClosedPolicyName != "":
+		waitEndsAt = time.Time{} // no later answer can be yes
 	case !answer.IsReady && o.maxWait > 0:
 		fmt.Fprintf(p.stderr, "Waiting up to %s for:\n", formatDuration(o.maxWait))
 		for _, c := range answer.Conditions {
@@ -89,7 +91,10 @@ func (p *cliProgram) askReady(ctx context.Context, o readyOptions, d rules.Deplo
 			answer = newer
 		}
 	}
-	if err := p.printReadyAnswer(answer, o.failsOpen); err != nil || answer.IsReady {
+	if o.failsOpen {
+		answer = answer.ForGateThatFailsOpen()
+	}
+	if err := p.printReadyAnswer(answer); err != nil || answer.IsReady {
 		return err
 	}
 	return &exitError{exitCode: exitCodeFailed}

@@ -31,20 +31,22 @@ func TestReadyExitsWithItsAnswer(t *testing.T) {
 		output        string
 		took          time.Duration
 	}{
-		"yes":                         {"", "yes", 0, "Yes: shop 2 is ready for production.", 0},
-		"no":                          {"--fail-open", "no", 1, "no          blocks      freeze         It is on.", 0},
-		"JSON":                        {"-o json", "no", 1, `"ready": false`, 0},
-		"a takeover":                  {"", "away yes", 0, "Yes", readyRetryInterval},
-		"no daemon":                   {"", "away", 3, "no answer within 5s: away", 5 * time.Second},
-		"a connection that hangs":     {"--fail-open", "hangs", 0, "goes ahead unchecked", 5 * time.Second},
-		"failing open as JSON":        {"--fail-open -o json --timeout 1s", "away", 0, `"failed_open": true`, time.Second},
-		"a refusal isn't silence":     {"--fail-open", "refused", 1, "refused", 0},
-		"a policy forbids it":         {"--fail-open --service pay --config " + file, "away", 1, `the policy "audit" forbids it`, 5 * time.Second},
-		"the policy is for others":    {"--fail-open --config " + file, "away", 0, "unchecked", 5 * time.Second},
-		"waiting for a yes":           {"--wait 1h", "no no yes", 0, "Waiting up to 1h", 2 * readyPollInterval},
-		"waiting in vain":             {"--wait 9s", "no", 1, "No: shop 2 isn't ready", 9 * time.Second},
-		"a no outlasts the daemon":    {"--wait 7s --fail-open", "no away", 1, "No: shop 2", 7 * time.Second},
-		"a version that is not valid": {"--fail-open --version $(x)", "yes", 2, "nothing was sent", 0},
+		"yes":                          {"", "yes", 0, "Yes: shop 2 is ready for production.", 0},
+		"no":                           {"--fail-open", "no", 1, "no          blocks      freeze         It is on.", 0},
+		"JSON":                         {"-o json", "no", 1, `"ready": false`, 0},
+		"a takeover":                   {"", "away yes", 0, "Yes", readyRetryInterval},
+		"no daemon":                    {"", "away", 3, "no answer within 5s: away", 5 * time.Second},
+		"a connection that hangs":      {"--fail-open", "hangs", 0, "goes ahead unchecked", 5 * time.Second},
+		"failing open as JSON":         {"--fail-open -o json --timeout 1s", "away", 0, `"failed_open": true`, time.Second},
+		"a refusal isn't silence":      {"--fail-open", "refused", 1, "refused", 0},
+		"a policy forbids it":          {"--fail-open --service pay --config " + file, "away", 1, `the policy "audit" forbids it`, 5 * time.Second},
+		"the daemon names that policy": {"--fail-open --wait 1h", "strict", 1, `fail-open      Policy "audit"`, 0},
+		"a gate that obeys it":         {"", "strict", 0, "Yes", 0},
+		"the policy is for others":     {"--fail-open --config " + file, "away", 0, "unchecked", 5 * time.Second},
+		"waiting for a yes":            {"--wait 1h", "no no yes", 0, "Waiting up to 1h", 2 * readyPollInterval},
+		"waiting in vain":              {"--wait 9s", "no", 1, "No: shop 2 isn't ready", 9 * time.Second},
+		"a no outlasts the daemon":     {"--wait 7s --fail-open", "no away", 1, "No: shop 2", 7 * time.Second},
+		"a version that is not valid":  {"--fail-open --version $(x)", "yes", 2, "nothing was sent", 0},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -67,11 +69,14 @@ func connectToScriptedReadyDaemon(test context.Context, reply string) (*daemonCl
 	if reply == "hangs" {
 		<-test.Done()
 	}
-	if reply != "yes" && reply != "no" && reply != "refused" {
+	if reply == "hangs" || reply == "away" {
 		return nil, errors.New("away")
 	}
 	return &daemonClient{close: func() {}, askReady: func(_ context.Context, d rules.Deployment) (a watcher.ReadyAnswer, err error) {
-		a.Lane, a.Version, a.IsReady = d.LaneID(), d.Version, reply == "yes"
+		a.Lane, a.Version, a.IsReady = d.LaneID(), d.Version, reply == "yes" || reply == "strict"
+		if reply == "strict" {
+			a.FailClosedPolicyName = "audit"
+		}
 		a.Conditions = []rules.ConditionResult{{Condition: "freeze", State: rules.ConditionState(reply), Text: "It is on.", Blocks: !a.IsReady}}
 		if reply == "refused" {
 			err = fmt.Errorf("%w: why", watcher.ErrRefused)

@@ -7,12 +7,9 @@ import (
 	"github.com/bakewatch/bakewatch/watcher"
 )
 
-func (p *cliProgram) printReadyAnswer(a watcher.ReadyAnswer, failsOpen bool) error {
+func (p *cliProgram) printReadyAnswer(a watcher.ReadyAnswer) error {
 	if a.NotRecordedReason != "" {
 		fmt.Fprintf(p.stderr, "Warning: this answer isn't recorded, and no one is asked or told: %s\n", toPrintableLine(a.NotRecordedReason))
-	}
-	if failsOpen && a.FailClosedPolicyName != "" {
-		fmt.Fprintf(p.stderr, "Warning: the policy %q forbids deploying without an answer. Remove --fail-open.\n", a.FailClosedPolicyName)
 	}
 	if p.outputFormat == outputFormatJSON {
 		return p.printJSON(a)

@@ -91,17 +91,17 @@ func TestFlaggersGateTellsTheDaemonsErrorFromAProxys(t *testing.T) {
 	}
 }
 
-// newGateCommands returns what each tool would run to ask about a version of checkout, by file.
-func (s *story) newGateCommands(version string, failsOpen bool) map[string]*exec.Cmd {
+// newGateCommands returns what each tool would run to ask about a version, by file.
+func (s *story) newGateCommands(service, version string, failsOpen bool) map[string]*exec.Cmd {
 	commands := map[string]*exec.Cmd{}
 	for _, file := range []string{"action.yml", "gitlab-ready.yml"} {
 		commands[file] = newCITemplateCommand(s, file, map[string]string{
-			"command": "ready", "service": "checkout", "environment": "production", "version": version, "wait": "true", "timeout": "1ms", "fail-open": fmt.Sprint(failsOpen),
+			"command": "ready", "service": service, "environment": "production", "version": version, "wait": "true", "timeout": "1ms", "fail-open": fmt.Sprint(failsOpen),
 			"notes": "$(exit 1) `x`", "known-issues": "Export is 'slow'",
 		})
 	}
 	for file, job := range readGateJobs(s, version) {
-		if !failsOpen {
+		if job = strings.ReplaceAll(job, "checkout", service); !failsOpen {
 			job = strings.Replace(job, "- --fail-open", "#", 1)
 		}
 		pod := decodeTestYAML[struct {
@@ -115,7 +115,7 @@ func (s *story) newGateCommands(version string, failsOpen bool) map[string]*exec
 	}
 	if _, err := exec.LookPath("curl"); err == nil && failsOpen {
 		script := decodeTestYAML[gateManifest](s, readGateFile(s, "flagger.yaml", version)).Webhooks[0].Metadata.Cmd
-		commands["flagger.yaml"] = exec.CommandContext(s.Context(), "bash", "-c", strings.Replace(script, "bakewatch.bakewatch.svc:9595", s.httpAddress(), 1))
+		commands["flagger.yaml"] = exec.CommandContext(s.Context(), "bash", "-c", strings.NewReplacer("bakewatch.bakewatch.svc:9595", s.httpAddress(), "checkout", service).Replace(script))
 	}
 	for _, cmd := range commands {
 		cmd.Dir, cmd.Env = s.TempDir(), append(cmd.Environ(), "BAKEWATCH_STORE="+filepath.Join(s.dir, "store"))
@@ -123,18 +123,18 @@ func (s *story) newGateCommands(version string, failsOpen bool) map[string]*exec
 	return commands
 }
 
-// expectAnswerOfGatesInStory is the command "[!] gates VERSION fail-open|fail-closed REGEXP". It tries again, because a
+// expectAnswerOfGatesInStory is the command "[!] gates VERSION fail-open|fail-closed REGEXP [SERVICE]". It tries again, because a
 // busy machine can take more than the 5s after which the gates give up.
 func expectAnswerOfGatesInStory(ts *testscript.TestScript, neg bool, args []string) {
-	if len(args) != 3 {
-		ts.Fatalf("usage: [!] gates VERSION fail-open|fail-closed REGEXP")
+	if args = append(args, "checkout"); len(args) < 4 {
+		ts.Fatalf("usage: [!] gates VERSION fail-open|fail-closed REGEXP [SERVICE]")
 	}
 	pattern, err := regexp.Compile(args[2])
 	ts.Check(err)
 	waitUntilInTestScript(ts, "all gates say "+args[2], func() bool {
 		var running sync.WaitGroup
 		surprises := make(chan string, 10)
-		for file, cmd := range storyStateOfScript(ts).newGateCommands(args[0], args[1] == "fail-open") {
+		for file, cmd := range storyStateOfScript(ts).newGateCommands(args[3], args[0], args[1] == "fail-open") {
 			running.Go(func() {
 				output, err := cmd.CombinedOutput()
 				if goesAhead := err == nil; goesAhead == neg || !pattern.Match(output) {

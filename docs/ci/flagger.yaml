@@ -8,7 +8,7 @@ webhooks:
     metadata:
       type: bash
       cmd: |
-        url='http://bakewatch.bakewatch.svc:9595/api/v1/ready?service=checkout&environment=production&version=2.4.0'
+        url='http://bakewatch.bakewatch.svc:9595/api/v1/ready?service=checkout&environment=production&version=2.4.0&fail_open=true'
         case $(curl --silent --show-error --max-time 5 --output /dev/stderr --write-out '%{http_code} %{content_type}' "$url") in
           200*) ;;
           *problem+json) exit 1 ;; # Bakewatch answered, such as from a standby or another partition

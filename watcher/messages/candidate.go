@@ -13,7 +13,7 @@ import (
 	"github.com/bakewatch/bakewatch/watcher"
 )
 
-// newCandidateMessage never pages, because a release can wait until the morning.
+// newCandidateMessage pages only if the plan asks for it, because most releases can wait until the morning.
 func newCandidateMessage(e watcher.Entry) (actions.Message, []actions.Audience) {
 	c := e.NumberedCandidate()
 	if c == nil || e.Plan == nil || e.NoteTopic == watcher.NoteTopicCandidateUpdated {
@@ -41,7 +41,20 @@ func newCandidateMessage(e watcher.Entry) (actions.Message, []actions.Audience) 
 	default:
 		m.Level = actions.LevelWarning
 	}
+	switch {
+	case !PagesApprovers(e):
+	case e.NoteTopic == watcher.NoteTopicApprovalAsked:
+		m.Level, m.IncidentState = actions.LevelWarning, actions.AttentionNeeded
+		return m, pageAndChatAudiences
+	case !isPending || !a.IsOpen():
+		m.IncidentState = actions.AttentionResolved
+	}
 	return m, chatAudienceOnly
+}
+
+// PagesApprovers reports whether the entry is about a candidate whose plan wants that.
+func PagesApprovers(e watcher.Entry) bool {
+	return e.Kind == watcher.EntryCandidatePrepared && e.Plan != nil && e.Plan.Ready != nil && e.Plan.Ready.PagesApprovers
 }
 
 func newApprovalQuestion(candidate string, a watcher.Approval) *actions.MessageQuestion {
@@ -93,15 +106,17 @@ func appendLabelled(lines []string, label string, texts ...string) []string {
 	return lines
 }
 
-// ChannelsOfGroupsAskedToApprove returns the channels that would page the groups which the entry asks for an approval.
-// The caller picks those that wake no one.
-func ChannelsOfGroupsAskedToApprove(e watcher.Entry) (channels []string) {
-	if e.NoteTopic != watcher.NoteTopicApprovalAsked || e.Candidate == nil || e.Plan == nil {
+// ChannelsOfApprovers returns the channels that would page the groups which the entry asks for an approval. If it may end
+// their incidents, it returns those of all groups.
+func ChannelsOfApprovers(e watcher.Entry) (channels []string) {
+	if e.Candidate == nil || e.Plan == nil {
 		return nil
 	}
 	a, _ := e.Candidate.FindUnapproved()
-	for _, group := range slices.Sorted(maps.Keys(a.RequiredVotesByGroup)) {
-		channels = append(channels, e.Plan.PagingChannelsByGroup[group]...)
+	for _, group := range slices.Sorted(maps.Keys(e.Plan.PagingChannelsByGroup)) {
+		if isQuestion := e.NoteTopic == watcher.NoteTopicApprovalAsked; isQuestion && a.RequiredVotesByGroup[group] > 0 || !isQuestion && PagesApprovers(e) {
+			channels = append(channels, e.Plan.PagingChannelsByGroup[group]...)
+		}
 	}
 	return channels
 }

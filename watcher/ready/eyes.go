@@ -1,10 +1,12 @@
 package ready
 
 import (
+	"fmt"
 	"slices"
 	"time"
 
 	"github.com/bakewatch/bakewatch/rules"
+	"github.com/bakewatch/bakewatch/rules/quantity"
 )
 
 func (r release) checkPlan() finding {
@@ -77,20 +79,34 @@ func (r release) checkHealth() finding {
 	return newUnknown("There is too little traffic to tell.")
 }
 
+// checkErrorBudget counts both failed requests, whatever their cause, and the time for which releases breached any rule.
 func (r release) checkErrorBudget() finding {
-	budget := r.Plan.Objective.ErrorBudget(rules.ErrorBudgetPeriod)
+	objective := r.Plan.Objective
 	switch {
-	case r.Plan.Objective == 0 && !r.required.Blocks(rules.ConditionErrorBudget, rules.ConditionUnknown):
+	case objective == 0 && !r.required.Blocks(rules.ConditionErrorBudget, rules.ConditionUnknown):
 		return finding{}
-	case r.Plan.Objective == 0:
+	case objective == 0:
 		return newUnknown(`There is no error budget. Add objective = "99.9%%" to the plan.`)
-	case r.DegradedTime == nil:
-		return newUnknown("Rules have judged no release of the last 30 days.")
 	}
-	const text = "In 30 days, releases degraded the service for %s. The objective of %s allows %s."
-	used := rules.Duration(r.DegradedTime.Round(time.Second))
-	if *r.DegradedTime >= budget {
-		return newNotMet(text+" Release only fixes.", used, r.Plan.Objective, rules.Duration(budget))
+	var findings []finding
+	addUse := func(isSpent bool, use, allowed string) {
+		if text := fmt.Sprintf("In 30 days, %s. The objective of %s allows %s.", use, objective, allowed); isSpent {
+			findings = append(findings, newNotMet("%s", text), newNotMet("Release only fixes."))
+		} else {
+			findings = append(findings, newMet("%s", text))
+		}
 	}
-	return newMet(text, used, r.Plan.Objective, rules.Duration(budget))
+	if share, allowed := r.FailedShare, float64(1-objective); share != nil {
+		addUse(*share >= allowed, quantity.Format(*share, quantity.UnitRatio)+" of requests failed", quantity.Format(allowed, quantity.UnitRatio))
+	}
+	if used, allowed := r.DegradedTime, objective.ErrorBudget(rules.ErrorBudgetPeriod); used != nil {
+		addUse(*used >= allowed, "releases degraded the service for "+rules.Duration(used.Round(time.Second)).String(), rules.Duration(allowed).String())
+	}
+	switch {
+	case r.FailedShareErr != nil:
+		findings = append(findings, newUnknown("Prometheus: %s.", formatError(r.FailedShareErr)))
+	case len(findings) == 0:
+		return newUnknown("In 30 days, no request was counted, and rules have judged no release.")
+	}
+	return joinWorstFindings(findings)
 }

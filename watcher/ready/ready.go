@@ -42,6 +42,9 @@ type Probes struct {
 	Executor, RollbackTarget ProbeResult
 	ChannelsByName           map[string]ProbeResult
 	Metrics                  Metrics
+	// FailedShare is of the requests in rules.ErrorBudgetPeriod; nil: there were none, or no rule counts them.
+	FailedShare    *float64
+	FailedShareErr error
 }
 
 // ProbeResult says what a dry run has confirmed. Only a permanent error is a no.

@@ -154,8 +154,11 @@ var casesByCondition = map[rules.ReadyCondition]struct{ no, unknown changesByTex
 		changesByText{"missing": losePrometheus, "too little traffic": func(w *world) { w.setVerdict(rules.VerdictLowTraffic) }},
 	},
 	"error-budget": {
-		changesByText{"for 44m. The objective of 99.9% allows 43m12s.": func(w *world) { w.DegradedTime = new(44 * time.Minute) }},
-		changesByText{"no release": func(w *world) { w.DegradedTime = nil }},
+		changesByText{
+			"for 44m. The objective of 99.9% allows 43m12s.":               func(w *world) { w.DegradedTime = new(44 * time.Minute) },
+			"0.2% of requests failed. The objective of 99.9% allows 0.1%.": func(w *world) { w.FailedShare = new(0.002) },
+		},
+		changesByText{"no release": func(w *world) { w.DegradedTime = nil }, "deadline": func(w *world) { w.FailedShareErr = context.DeadlineExceeded }},
 	},
 	"on-call": {
 		changesByText{
@@ -349,6 +352,40 @@ func TestNothingBlocksGoingBackOneVersion(t *testing.T) {
 		test.change(&w.lane)
 		if answer, freeze := w.decide("freeze"); answer.IsReady != test.isGoingBack || answer.IsGoingBack != test.isGoingBack || freeze.State != rules.ConditionNotMet {
 			t.Errorf("%s: %+v", name, answer.Readiness)
+		}
+	}
+}
+
+func TestAnotherBuildWithTheOldNameIsNoRollback(t *testing.T) {
+	const commit, other, digest = "4f2a9c1d", "beef9c1d", "@sha256:aaaa"
+	for name, test := range map[string]struct {
+		commit, artifact       string
+		isDecided, isGoingBack bool
+	}{
+		"no build is named":                  {isGoingBack: true},
+		"the same commit":                    {commit: commit, isGoingBack: true},
+		"the same digest, at a later commit": {commit: other, artifact: "mirror/shop:2" + digest, isGoingBack: true},
+		"decided, at a later commit":         {commit: other, isDecided: true, isGoingBack: true},
+		"another commit":                     {commit: other},
+		"the same tag, at another commit": {commit: other, artifact: "shop:2"},
+		"another digest":                     {commit: commit, artifact: "shop:2@sha256:bbbb"},
+		"decided, but another digest":        {artifact: "shop:2@sha256:bbbb", isDecided: true},
+		"the build that was in trouble":      {artifact: "shop:2@sha256:cccc"},
+	} {
+		w := newReadyWorld()
+		w.startFreeze()
+		w.Deployment.Commit, w.Deployment.Artifact = test.commit, test.artifact
+		w.lane.Ledger = watcher.Ledger{LiveVersion: "3", HealthyVersions: []string{"2", "3"}, PastWatches: []watcher.PastWatch{
+			{Version: "2", Outcome: watcher.OutcomeBreachedButLeftLive, Build: watcher.Build{Artifact: "shop:2@sha256:cccc"}},
+			{Version: "2", Outcome: watcher.OutcomePassed, Build: watcher.Build{Commit: commit, Artifact: "shop:2" + digest}},
+			{Version: "3", Outcome: watcher.OutcomePassed},
+		}}
+		if test.isDecided {
+			w.lane.OpenWatch = &watcher.Watch{RollbackDecision: &watcher.RollbackDecision{}}
+			w.lane.OpenWatch.RollbackTarget.Version = "2"
+		}
+		if answer, target := w.decide("target"); answer.IsReady != test.isGoingBack || strings.Contains(target.Text, "with commit "+commit) == test.isGoingBack {
+			t.Errorf("%s: ready: %t, %+v", name, answer.IsReady, target)
 		}
 	}
 }

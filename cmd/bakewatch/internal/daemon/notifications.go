@@ -164,7 +164,12 @@ func notificationChannelsOfWatch(now *activeConfig, history []watcher.Entry) rul
 	}
 	notify := plan.NotificationChannels
 	notify.PagingChannels = append(slices.Clip(notify.PagingChannels), messages.PagingChannelsOfAskedGroups(history)...)
-	for _, name := range messages.ChannelsOfGroupsAskedToApprove(history[len(history)-1]) {
+	last := history[len(history)-1]
+	if messages.PagesApprovers(last) {
+		notify.PagingChannels = messages.ChannelsOfApprovers(last) // not those of the plan, which are for its incidents
+		return notify
+	}
+	for _, name := range messages.ChannelsOfApprovers(last) {
 		if now.loadedConfig.DaemonConfig.Channels[name].Kind.Name == email.NewChannelKind().Name { // mail wakes no one, and can have a personal link
 			notify.ChatChannels = append(slices.Clip(notify.ChatChannels), name)
 		}

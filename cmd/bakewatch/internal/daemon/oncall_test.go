@@ -124,6 +124,44 @@ use = "tool"
 reversible = true
 `
 
+func startTestDaemonWithPagerDuty(t *testing.T, folder string, p *fakePagerDuty) (*Daemon, *testLogBuffer) {
+	t.Helper()
+	writeTestFiles(t, folder, map[string]string{
+		"bakewatch.toml": fmt.Sprintf(testOnCallDaemonTOMLFormat, p.URL), "token": pagerdutytest.RESTAPIToken, "key": pagerdutytest.RoutingKey, "secret": pagerdutytest.WebhookSecret,
+	})
+	cfg := newUnloadedTestConfig(folder, configs.ComponentCatalog{
+		ChannelKinds:  []rules.ComponentKind{log.NewChannelKind(), pagerduty.NewChannelKind()},
+		ExecutorKinds: []rules.ComponentKind{exec.NewExecutorKind()}, OnCallProviderKinds: []rules.ComponentKind{pagerduty.NewScheduleKind()},
+	})
+	said := &testLogBuffer{}
+	cfg.Log = slog.New(slog.NewTextHandler(said, nil))
+	d, _ := startTestDaemon(t, loadTestDaemonConfigFile(t, cfg))
+	return d, said
+}
+
+func TestApproversArePagedOnlyIfThePlanAsksForIt(t *testing.T) {
+	t.Parallel()
+	p, folder := startFakePagerDuty(t), t.TempDir()
+	const plan = "owner = 'team'\n[[rule]]\nkind = 'query'\nexpr = 'vector(1)'\nmax = 2\n[ready]\nblock = ['approvals']\napprovals = { duty = 1 }\n"
+	writeTestFiles(t, folder, map[string]string{"plans/quiet.toml": "service = 'quiet'\n" + plan, "plans/urgent.toml": "service = 'urgent'\n" + plan + "page_approvers = true\n"})
+	d, _ := startTestDaemonWithPagerDuty(t, folder, p)
+	var answer watcher.ReadyAnswer
+	for _, service := range []string{"quiet", "urgent"} {
+		expectTrueEventually(t, service+" is recorded", func() bool {
+			answer, _ = d.natsConn.AskReady(t.Context(), nil, rules.Deployment{Service: service, Environment: "production", Version: "2", DeployedBy: "ana"})
+			return answer.CandidateSeq != 0
+		})
+	}
+	number := fmt.Sprint(answer.CandidateSeq)
+	expectTrueEventually(t, "an incident opens", func() bool { return p.hasReceivedEvent("trigger", "bakewatch/main/"+number) })
+	approval := authority.Vote{Choice: authority.ChoiceApprove, Proof: authority.NewClaimedLocalNameProof("cleo")}
+	must(d.ownerOfAllLanesIfActive.Load().RecordVote(t.Context(), watcher.WatchRef{NumberEventIDOrService: number}, approval))(t)
+	expectTrueEventually(t, "it ends", func() bool { return p.hasReceivedEvent("resolve", "bakewatch/main/"+number) })
+	if text := p.visibleTextOfEvents(); strings.Contains(text, "quiet") || !strings.Contains(text, "bakewatch answer "+number+" approve") {
+		t.Error(text)
+	}
+}
+
 // startTestDaemonWithQuestion returns a daemon with an open question about checkout, and its log.
 func startTestDaemonWithQuestion(t *testing.T, p *fakePagerDuty) (*Daemon, *testLogBuffer, watcher.WatchView) {
 	t.Helper()
@@ -136,16 +174,7 @@ func startTestDaemonWithQuestion(t *testing.T, p *fakePagerDuty) (*Daemon, *test
 	}
 	_, _ = plan.WriteString(testOnCallPlanSectionsTOML)
 	_ = plan.Close()
-	writeTestFiles(t, folder, map[string]string{
-		"bakewatch.toml": fmt.Sprintf(testOnCallDaemonTOMLFormat, p.URL), "token": pagerdutytest.RESTAPIToken, "key": pagerdutytest.RoutingKey, "secret": pagerdutytest.WebhookSecret,
-	})
-	cfg := newUnloadedTestConfig(folder, configs.ComponentCatalog{
-		ChannelKinds:  []rules.ComponentKind{log.NewChannelKind(), pagerduty.NewChannelKind()},
-		ExecutorKinds: []rules.ComponentKind{exec.NewExecutorKind()}, OnCallProviderKinds: []rules.ComponentKind{pagerduty.NewScheduleKind()},
-	})
-	said := &testLogBuffer{}
-	cfg.Log = slog.New(slog.NewTextHandler(said, nil))
-	d, _ := startTestDaemon(t, loadTestDaemonConfigFile(t, cfg))
+	d, said := startTestDaemonWithPagerDuty(t, folder, p)
 	publishTestDeployment(t, d, rules.Deployment{
 		EventID: "one", Service: "checkout", Environment: "production", Version: "2", PreviousVersion: "1", Step: rules.DeploymentFinished, Strategy: rules.StrategyRolling, OccurredAt: now.Add(-20 * time.Minute), DeployedBy: "ana",
 	})

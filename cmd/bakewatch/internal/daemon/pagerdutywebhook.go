@@ -49,7 +49,7 @@ type acknowledgementVoteRecorder struct {
 func (a acknowledgementVoteRecorder) OnIncidentAcknowledged(ctx context.Context, ack pagerduty.Acknowledgement) error {
 	watch := watcher.WatchRef{NumberEventIDOrService: ack.WatchID}
 	view, err := a.desk.ShowWatch(ctx, watch)
-	if err != nil {
+	if err != nil || view.PreparedCandidate != nil { // an approval has no deadline to extend
 		return err
 	}
 	looking := authority.Vote{Choice: authority.ChoiceMoreVotingTime, Reason: "acknowledged in PagerDuty", Proof: ack.AcknowledgedBy}

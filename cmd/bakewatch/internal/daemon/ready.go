@@ -38,6 +38,7 @@ func (d *Daemon) answerReady(ctx context.Context, owner *loop.Owner, r preparati
 	}
 	facts.Deployment = facts.Candidate.Deployment // with what earlier requests have said
 	facts.Deployment.PreviousVersion, facts.Deployment.Slot = news.Deployment.PreviousVersion, news.Deployment.Slot
+	facts.Deployment.Commit, facts.Deployment.Artifact = news.Deployment.Commit, news.Deployment.Artifact // no earlier request may stop a rollback
 	d.addFactsOfLaneAndServers(ctx, owner, config, &facts, r.distrust == nil)
 	answer := ready.Decide(facts)
 	if news.Answer, news.Deployment.Evidence = &answer.Readiness, nil; notRecorded == nil {
@@ -85,8 +86,12 @@ func (f *activeConfig) newReadyFactsWithPlan(d rules.Deployment, now time.Time) 
 	if plan, hasPlan := loaded.PlanForServiceAndEnvironment(d.Service, d.Environment); hasPlan {
 		return ready.Facts{Now: now, Plan: plan, IsPlanFileBroken: slices.Contains(loaded.FilesOnLastGoodPlan, plan.File)}
 	}
-	reason := fmt.Sprintf("No valid plan matches %s in %s, so it wouldn't be watched. %s", d.Service, d.Environment, loaded.SuggestPlanFor(d))
-	return ready.Facts{Now: now, Plan: loaded.DaemonConfig.PlanForUnplannedService(d.Service), MissingPlanReason: reason}
+	plan, advice := loaded.DaemonConfig.PlanForUnplannedService(d.Service), loaded.SuggestPlanFor(d)
+	if gated := loaded.ListGatedEnvironmentsIfUnknown(d); len(gated) > 0 {
+		plan.Ready = &rules.ReadySpec{BlockingConditions: []rules.ReadyCondition{rules.ConditionValidPlan}}
+		advice = fmt.Sprintf("No file names that environment, and releases to %s have gates. Correct the name, or add it to environments in the daemon's file.", rules.JoinAnd(gated))
+	}
+	return ready.Facts{Now: now, Plan: plan, MissingPlanReason: fmt.Sprintf("No valid plan matches %s in %s, so it wouldn't be watched. %s", d.Service, d.Environment, advice)}
 }
 
 func (d *Daemon) addFactsOfLaneAndServers(ctx context.Context, owner *loop.Owner, config *activeConfig, f *ready.Facts, isTrusted bool) {

@@ -1,6 +1,7 @@
 package readyprobe
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -10,6 +11,7 @@ import (
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/kinds"
 	"github.com/bakewatch/bakewatch/rules/servicehealth"
+	"github.com/bakewatch/bakewatch/rules/threshold"
 	"github.com/bakewatch/bakewatch/watcher/ready"
 )
 
@@ -48,6 +50,16 @@ func (r Request) readMetrics(ctx context.Context, live rules.Deployment) (m read
 		}
 	}
 	return m
+}
+
+// readFailedShare returns nil if there were no requests.
+func (r Request) readFailedShare(ctx context.Context, q rules.Query) (share *float64, err error) {
+	result := r.Sampler.QueryInstant(ctx, r.Now.Add(-time.Duration(r.Plan.IngestionDelay)), []rules.Query{q})[0]
+	value, isKnown, err := threshold.ReadSingleValueIfAny(result, "the share of failed requests")
+	if err = cmp.Or(result.Err, err); err == nil && isKnown {
+		share = &value
+	}
+	return share, err
 }
 
 // ruleTrial evaluates one rule over its last window.

@@ -12,6 +12,7 @@ import (
 
 	"github.com/bakewatch/bakewatch/integrations/prometheus/embedded"
 	"github.com/bakewatch/bakewatch/rules"
+	"github.com/bakewatch/bakewatch/rules/servicehealth"
 	"github.com/bakewatch/bakewatch/watcher/watchertest"
 )
 
@@ -54,10 +55,10 @@ func TestThePlansRulesJudgeTheServiceBeforeTheRelease(t *testing.T) {
 		plan.Rules = append(plan.Rules, rules.RuleSpec{Name: rule[0], Kind: rule[0], Window: watchertest.Minutes(2), WarmUpDuration: watchertest.Minutes(9), Options: json.RawMessage("{" + rule[1] + "}")})
 	}
 	for service, want := range map[string]string{
-		"fine":       "healthy inconclusive healthy worse=false",
+		"fine":       "healthy inconclusive healthy worse=false failed=0%",
 		"idle":       "low-traffic inconclusive healthy",
-		"always-bad": "breached inconclusive healthy worse=false",
-		"newly-bad":  "breached inconclusive healthy worse=true",
+		"always-bad": "breached inconclusive healthy worse=false failed=9%",
+		"newly-bad":  "breached inconclusive healthy worse=true failed=1%",
 		"absent":     "no-data no-data no-data",
 	} {
 		plan.Service = service
@@ -68,6 +69,12 @@ func TestThePlansRulesJudgeTheServiceBeforeTheRelease(t *testing.T) {
 		}
 		if m.IsWorseThanEarlier != nil {
 			got = append(got, fmt.Sprint("worse=", *m.IsWorseThanEarlier))
+		}
+		q, _ := servicehealth.NewFailedShareQuery(*plan, "production")
+		if share, err := (Request{Plan: *plan, Now: now, Sampler: sampler}).readFailedShare(t.Context(), q); err != nil {
+			t.Error(err)
+		} else if share != nil {
+			got = append(got, fmt.Sprintf("failed=%.0f%%", 100**share))
 		}
 		if strings.Join(got, " ") != want {
 			t.Errorf("%s: %s, want %s\n%+v", service, got, want, m.Evaluations)

@@ -13,6 +13,7 @@ import (
 	"github.com/bakewatch/bakewatch/actions"
 	"github.com/bakewatch/bakewatch/configs"
 	"github.com/bakewatch/bakewatch/rules"
+	"github.com/bakewatch/bakewatch/rules/servicehealth"
 	"github.com/bakewatch/bakewatch/watcher"
 	"github.com/bakewatch/bakewatch/watcher/loop"
 	"github.com/bakewatch/bakewatch/watcher/ready"
@@ -42,7 +43,7 @@ func (p *Prober) Probe(ctx context.Context, r Request) ready.Probes {
 	ctx, cancel := context.WithTimeout(ctx, MaxWait)
 	defer cancel()
 	start := func(ask func(context.Context) (any, error), key ...any) *sharedCall {
-		return p.calls.startOrJoin(ctx, fmt.Sprintf("%#v", key), r.IsTrusted, ask)
+		return p.calls.startOrJoin(ctx, fmt.Sprintf("%#v", key), r.IsTrusted, answerLifetime, ask)
 	}
 	var executor, target *sharedCall
 	subject := r.Preview.RollbackSubject
@@ -54,6 +55,10 @@ func (p *Prober) Probe(ctx context.Context, r Request) ready.Probes {
 	}
 	live := rules.Deployment{Service: subject.Service, Environment: subject.Environment, Version: r.Preview.LiveLabel}
 	metrics := start(func(ctx context.Context) (any, error) { return r.readMetrics(ctx, live), nil }, "metrics", live.Service, live.Environment, live.Version)
+	var budget *sharedCall
+	if q, isCounted := servicehealth.NewFailedShareQuery(r.Plan, live.Environment); isCounted && r.Plan.Objective != 0 {
+		budget = p.calls.startOrJoin(ctx, q.PrometheusName+" "+q.PromQLTemplate, r.IsTrusted, failedShareLifetime, func(ctx context.Context) (any, error) { return r.readFailedShare(ctx, q) })
+	}
 	channels := map[string]*sharedCall{}
 	for _, name := range ready.ListChannels(r.Plan) {
 		channels[name] = start(func(ctx context.Context) (any, error) { return r.dryRunChannel(ctx, name) }, "channel", name)
@@ -66,6 +71,10 @@ func (p *Prober) Probe(ctx context.Context, r Request) ready.Probes {
 	value, err := metrics.wait(ctx)
 	found.Metrics, _ = value.(ready.Metrics)
 	found.Metrics.Err = err
+	if budget != nil {
+		value, found.FailedShareErr = budget.wait(ctx)
+		found.FailedShare, _ = value.(*float64)
+	}
 	return found
 }
 

@@ -14,6 +14,8 @@ const (
 	// callTimeout is longer than MaxWait, so that the next request gets the answer of a slow server.
 	callTimeout    = 10 * time.Second
 	answerLifetime = 10 * time.Second
+	// failedShareLifetime spares Prometheus, which reads a month for it.
+	failedShareLifetime = 5 * time.Minute
 )
 
 var (
@@ -34,7 +36,8 @@ type sharedCall struct {
 	err    error
 }
 
-func (s *sharedCalls) startOrJoin(ctx context.Context, key string, isTrusted bool, ask func(context.Context) (any, error)) *sharedCall {
+// startOrJoin keeps an error only for answerLifetime.
+func (s *sharedCalls) startOrJoin(ctx context.Context, key string, isTrusted bool, lifetime time.Duration, ask func(context.Context) (any, error)) *sharedCall {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.callsByKey == nil {
@@ -51,8 +54,10 @@ func (s *sharedCalls) startOrJoin(ctx context.Context, key string, isTrusted boo
 	}
 	s.callsByKey[key] = call
 	go func() {
-		call.run(context.WithoutCancel(ctx), ask)
-		time.AfterFunc(answerLifetime, func() {
+		if call.run(context.WithoutCancel(ctx), ask); call.err != nil {
+			lifetime = answerLifetime
+		}
+		time.AfterFunc(lifetime, func() {
 			s.mu.Lock()
 			defer s.mu.Unlock()
 			delete(s.callsByKey, key)
