@@ -15,7 +15,7 @@ import (
 const (
 	maxMessagesInMemory = 256
 	maxBytesInMemory    = 32 << 20
-	maxPrefetchedBytes  = 64 << 20 // in the client's buffer, if all messages have the largest size
+	maxPrefetchedBytes  = 16 << 20 // in the client's buffer
 	// ackWait is when the server delivers a message again that was neither acknowledged nor
 	// extended, for example because the process was killed.
 	ackWait               = 10 * time.Second
@@ -100,8 +100,7 @@ func (p *keyedWorkerPool) pullMessages(ctx, workCtx context.Context, onMessage f
 		return err
 	}
 	messages, err := consumer.Messages(
-		// With a limit in bytes, the client would make room for a million messages.
-		jetstream.PullMaxMessages(min(maxMessagesInMemory, max(2, maxPrefetchedBytes/max(1, p.natsMaxPayloadBytes)))),
+		jetstream.PullMaxBytes(max(maxPrefetchedBytes, 2*p.natsMaxPayloadBytes)), // a larger one would block the rest
 		jetstream.PullExpiry(pullExpiry), jetstream.PullHeartbeat(pullHeartbeat))
 	if err != nil {
 		return err
