@@ -21,6 +21,8 @@ type Approval struct {
 	Votes                []authority.Vote    `json:"votes,omitempty"`
 	ApprovedAt           time.Time           `json:"approved,omitzero"`
 	RejectedAt           time.Time           `json:"rejected,omitzero"` // one vote is enough, until it is withdrawn
+	// IsAboutEarlierBuild means that it is only kept for its rejections. People are asked anew once these are withdrawn.
+	IsAboutEarlierBuild bool `json:"earlier_build,omitempty"`
 }
 
 // IsOpen reports whether the approval waits for votes.
@@ -36,10 +38,10 @@ func (c Candidate) FindUnapproved() (Approval, bool) {
 	return findFirst(c.Approvals, func(a Approval) bool { return a.ApprovedAt.IsZero() })
 }
 
-// listRejections returns the approvals that are rejected, without their other votes.
-func (c Candidate) listRejections() (rejected []Approval) {
+// listRejectionsForNextBuild returns the approvals that are rejected. withVotesCounted drops their other votes.
+func (c Candidate) listRejectionsForNextBuild() (rejected []Approval) {
 	for _, a := range c.Approvals {
-		if a.Votes = slices.DeleteFunc(slices.Clone(a.Votes), func(v authority.Vote) bool { return v.Choice != authority.ChoiceReject }); len(a.Votes) > 0 {
+		if a.IsAboutEarlierBuild = true; !a.RejectedAt.IsZero() {
 			rejected = append(rejected, a)
 		}
 	}
@@ -83,7 +85,7 @@ func (c Candidate) withVotesCounted(plan rules.Plan, now time.Time) Candidate {
 			continue
 		}
 		a, wasAsked := c.FindApproval(phase.Name)
-		holds := wasAsked && isReached && rules.IncludesRequiredVotes(a.RequiredVotesByGroup, phase.RequiredVotesByGroup)
+		holds := wasAsked && isReached && !a.IsAboutEarlierBuild && rules.IncludesRequiredVotes(a.RequiredVotesByGroup, phase.RequiredVotesByGroup)
 		a.Votes = slices.DeleteFunc(slices.Clone(a.Votes), func(v authority.Vote) bool {
 			return v.Choice == authority.ChoiceApprove && (!holds || c.isBarred(v.Person))
 		})
@@ -140,6 +142,8 @@ func (c Candidate) CheckVoter(a Approval, v authority.Vote) error {
 		return fmt.Errorf("%s %w", v.Person, authority.ErrNoVoteToWithdraw)
 	case v.Choice == authority.ChoiceWithdrawVote:
 		return nil
+	case v.Choice == authority.ChoiceApprove && a.IsAboutEarlierBuild:
+		return fmt.Errorf("%w: %d is about another commit or artifact, and you are asked again once its rejection is withdrawn", authority.ErrVoteForOtherQuestion, a.QuestionSeq)
 	case v.Choice != authority.ChoiceReject && c.isBarred(v.Person):
 		return fmt.Errorf("%s %w %s it", v.Person, authority.ErrOwnRelease, v.Choice)
 	case hasVoted(a.Votes, v.Person):

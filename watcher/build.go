@@ -1,7 +1,6 @@
 package watcher
 
 import (
-	"cmp"
 	"strings"
 
 	"github.com/bakewatch/bakewatch/rules"
@@ -15,12 +14,16 @@ type Build struct {
 
 func buildOf(d rules.Deployment) Build { return Build{d.Commit, d.Artifact} }
 
-// build includes what the pipeline said before the deployment.
+// build returns what a later request can be compared with: what `ready` was told, or else a digest. An event may name the
+// commit of a repository of manifests, or spell the image in another way.
 func (w *Watch) build() Build {
-	if c := w.Candidate; c != nil {
-		return Build{cmp.Or(w.Deployment.Commit, c.Deployment.Commit), cmp.Or(w.Deployment.Artifact, c.Deployment.Artifact)}
+	if c := w.Candidate; c != nil && c.WasReadyRequested {
+		return buildOf(c.Deployment)
 	}
-	return buildOf(w.Deployment)
+	if b := (Build{Artifact: w.Deployment.Artifact}); b.hasDigest() {
+		return b
+	}
+	return Build{}
 }
 
 func (b Build) hasDigest() bool { return strings.Contains(b.Artifact, "@sha256:") }

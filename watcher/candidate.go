@@ -86,7 +86,7 @@ func (c Candidate) AwaitsStakeholderNotice() bool {
 func (c Candidate) WithPreparation(p Preparation, plan rules.Plan, now time.Time) Candidate {
 	before, d := c, p.Deployment
 	if !c.IsSameBuild(d) {
-		c.TestResults, c.Approvals, c.Override, c.Answers, c.WasReadyRequested = nil, c.listRejections(), nil, nil, false
+		c.TestResults, c.Approvals, c.Override, c.Answers, c.WasReadyRequested = nil, c.listRejectionsForNextBuild(), nil, nil, false
 		c.Deployment.Commit, c.Deployment.Artifact = "", ""
 	}
 	c.Deployment, c.WasReadyRequested = mergeReleaseDescription(c.Deployment, d), c.WasReadyRequested || p.IsReadyRequest

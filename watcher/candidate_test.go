@@ -184,10 +184,30 @@ func TestAnotherBuildKeepsOnlyTheRejection(t *testing.T) {
 	l.askReady("2.4.0", withFunctionalTest(true), withBuildCommit("b"))
 	assertGotAndWantPairs(t,
 		l.candidate("2.4.0").Approvals[0].DescribeState(), `Phase "test" is rejected by qi.`,
-		l.voteOnCandidate("2.4.0", "qi", authority.ChoiceWithdrawVote), "approval-voted",
+		l.voteOnCandidate("2.4.0", "quinn", authority.ChoiceApprove), "refused", // the question showed the other build
+		l.voteOnCandidate("2.4.0", "qi", authority.ChoiceWithdrawVote), "approval-voted approval-asked",
 		l.approvedPhases("2.4.0"), "",
 		l.voteOnCandidate("2.4.0", "quinn", authority.ChoiceApprove), "approval-voted approval-asked",
 	)
+}
+
+func TestLedgerRemembersOnlyBuildsThatAPipelineCanNameAgain(t *testing.T) {
+	const digest = "shop@sha256:aaaa"
+	for name, test := range map[string]struct {
+		asked, announced, want watcher.Build
+	}{
+		"the same in both":        {watcher.Build{Commit: "a"}, watcher.Build{Commit: "a"}, watcher.Build{Commit: "a"}},
+		"only in the request":     {watcher.Build{Commit: "a"}, watcher.Build{}, watcher.Build{Commit: "a"}},
+		"the commit of manifests": {watcher.Build{Commit: "a"}, watcher.Build{Commit: "b", Artifact: digest}, watcher.Build{Artifact: digest}},
+	} {
+		l := newLaneHarness(t, watchertest.NewPlan())
+		l.askReady("2.4.0", withBuildCommit(test.asked.Commit))
+		l.submitDeploymentEvent("2.4.0", rules.DeploymentFinished, func(d *rules.Deployment) { d.Commit, d.Artifact = test.announced.Commit, test.announced.Artifact })
+		l.advanceClock(time.Hour).submitDeploymentEvent("2.5.0", rules.DeploymentFinished)
+		if got := l.Ledger.PastWatches[0].Build; got != test.want {
+			t.Errorf("%s: %+v", name, got)
+		}
+	}
 }
 
 func TestUnknownDeployerCostsAVoteThatNoLaterRequestTakesBack(t *testing.T) {

@@ -74,25 +74,43 @@ func (l Ledger) isVersionOf(d rules.Deployment, known string) bool {
 }
 
 // findDifferentHealthyBuild returns zero unless the deployment is known to differ from every build with which its version
-// was healthy. A pipeline that rolls back may run at a newer commit, or spell the artifact otherwise. So only digests
-// count if both have one, and once the rollback is decided.
+// was healthy. A pipeline that rolls back may run at a newer commit, or spell the artifact otherwise. So digests count
+// before commits and those before names, and only digests count once the rollback is decided.
 func (l Lane) findDifferentHealthyBuild(d rules.Deployment) (healthy Build) {
 	isDecided := l.OpenWatch != nil && l.OpenWatch.RollbackDecision != nil
-	for _, past := range l.Ledger.PastWatches {
-		if !l.Ledger.isVersionOf(d, past.Version) || l.Ledger.DidWatchEndBadly(past) {
-			continue
-		}
+	for _, healthy = range l.Ledger.listHealthyBuilds(d) {
 		named := buildOf(d)
-		if named.hasDigest() && past.Build.hasDigest() {
+		switch {
+		case named.hasDigest() && healthy.hasDigest():
 			named.Commit = ""
-		} else if isDecided {
+		case isDecided:
 			named = Build{}
+		case named.Commit != "" && healthy.Commit != "":
+			named.Artifact = ""
 		}
-		if healthy = past.Build; healthy.mayBe(named) {
+		if healthy.mayBe(named) {
 			return Build{}
 		}
 	}
 	return healthy
+}
+
+// listHealthyBuilds returns those with which the version passed. If it never did, it was healthy when it was first replaced.
+func (l Ledger) listHealthyBuilds(d rules.Deployment) (passed []Build) {
+	var replaced []Build
+	for _, past := range l.PastWatches {
+		switch {
+		case !l.isVersionOf(d, past.Version):
+		case past.Outcome == OutcomePassed:
+			passed = append(passed, past.Build)
+		case past.Outcome == OutcomeSuperseded && replaced == nil && !l.DidWatchEndBadly(past):
+			replaced = []Build{past.Build}
+		}
+	}
+	if passed == nil {
+		return replaced
+	}
+	return passed
 }
 
 // describeTrouble leaves out past watches, because the metrics say whether their trouble lasts.

@@ -2,7 +2,6 @@ package watcher
 
 import (
 	"errors"
-	"slices"
 
 	"github.com/bakewatch/bakewatch/rules"
 )
@@ -28,23 +27,6 @@ type ReadyAnswer struct {
 	HasFailedOpen bool `json:"failed_open,omitempty"`
 	// NotRecordedReason says why the request changed nothing: no one was asked or told, and its evidence was ignored.
 	NotRecordedReason string `json:"not_recorded,omitempty"`
-}
-
-// conditionFailOpen is about the gate that asks, and not about the release.
-const conditionFailOpen rules.ReadyCondition = "fail-open"
-
-// ForGateThatFailsOpen returns a no if a policy forbids such gates. An absent daemon can't tell a gate to stop, so the gate
-// must be changed while the daemon answers.
-func (a ReadyAnswer) ForGateThatFailsOpen() ReadyAnswer {
-	if a.FailClosedPolicyName == "" || a.IsGoingBack {
-		return a
-	}
-	a.IsReady, a.OverrideVotesByGroup = false, nil
-	a.Conditions = append(slices.Clip(a.Conditions), rules.ConditionResult{
-		Condition: conditionFailOpen, State: rules.ConditionNotMet, Blocks: true, PolicyName: a.FailClosedPolicyName,
-		Text: "This gate would let a release through without an answer. Switch its fail-open off.",
-	})
-	return a
 }
 
 // EvidenceReceipt is the reply to an `evidence` request.

@@ -20,7 +20,7 @@ type daemonClient struct {
 	desk                             watcher.Desk
 	deadLetters                      deadLetterClient
 	publishEvent                     publishEventFunc
-	askReady                         func(context.Context, rules.Deployment) (watcher.ReadyAnswer, error)
+	askReady                         func(_ context.Context, _ rules.Deployment, failsOpen bool) (watcher.ReadyAnswer, error)
 	reportEvidence                   func(context.Context, rules.Deployment) (watcher.EvidenceReceipt, error)
 	followJournalSince               followJournalSinceFunc
 	readAndVerifyJournal             readAndVerifyJournalFunc

@@ -95,7 +95,7 @@ func (o *evidenceOptions) buildRequest(paths []string, stdin io.Reader) (d rules
 			r.Name += fmt.Sprintf(" %d", usesByName[key])
 		}
 	}
-	_, err = events.EncodeRequest(d)
+	_, err = events.EncodeRequest(events.Request{Deployment: d})
 	return d, err
 }
 

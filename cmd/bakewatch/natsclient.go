@@ -38,8 +38,8 @@ func connectToDaemon(ctx context.Context, to connectionOptions) (*daemonClient, 
 		fetchClientSignatureRequirements: func(ctx context.Context) (nats.ClientSignatureRequirements, error) {
 			return nats.FetchClientSignatureRequirements(ctx, conn.RawConn())
 		},
-		askReady: func(ctx context.Context, d rules.Deployment) (watcher.ReadyAnswer, error) {
-			return conn.AskReady(ctx, to.signingKey, d)
+		askReady: func(ctx context.Context, d rules.Deployment, failsOpen bool) (watcher.ReadyAnswer, error) {
+			return conn.AskReady(ctx, to.signingKey, d, failsOpen)
 		},
 		reportEvidence: func(ctx context.Context, d rules.Deployment) (watcher.EvidenceReceipt, error) {
 			return conn.ReportEvidence(ctx, to.signingKey, d)

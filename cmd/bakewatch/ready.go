@@ -46,7 +46,7 @@ Exit codes: 0 yes, 1 no, 2 wrong command line, 3 no answer from the daemon.`,
 			if !cmd.Flags().Changed("strategy") {
 				deployment.Strategy = "" // the default must not replace what an earlier request said, or evade a policy
 			}
-			if _, err := events.EncodeRequest(deployment); err != nil {
+			if _, err := events.EncodeRequest(events.Request{Deployment: deployment}); err != nil {
 				return &exitError{exitCode: exitCodeUsage, err: err, hint: "nothing was sent"}
 			}
 			if o.timeout <= 0 || o.maxWait < 0 {
@@ -70,7 +70,7 @@ func (p *cliProgram) askReady(ctx context.Context, o readyOptions, d rules.Deplo
 		return err
 	}
 	waitEndsAt := time.Now().Add(o.maxWait)
-	answer, err := p.fetchReadyAnswer(ctx, to, d, o.timeout)
+	answer, err := p.fetchReadyAnswer(ctx, to, d, o)
 	switch {
 	case err != nil && (isRefusedRequest(err) || ctx.Err() != nil):
 		return err
@@ -87,12 +87,9 @@ func (p *cliProgram) askReady(ctx context.Context, o readyOptions, d rules.Deplo
 		}
 	}
 	for !answer.IsReady && time.Now().Before(waitEndsAt) && sleepUnlessDone(ctx, min(readyPollInterval, time.Until(waitEndsAt))) {
-		if newer, err := p.fetchReadyAnswer(ctx, to, d, o.timeout); err == nil {
+		if newer, err := p.fetchReadyAnswer(ctx, to, d, o); err == nil {
 			answer = newer
 		}
-	}
-	if o.failsOpen {
-		answer = answer.ForGateThatFailsOpen()
 	}
 	if err := p.printReadyAnswer(answer); err != nil || answer.IsReady {
 		return err
@@ -105,8 +102,8 @@ func isRefusedRequest(err error) bool {
 }
 
 // fetchReadyAnswer tries until the timeout. It doesn't wait for a connection that hangs.
-func (p *cliProgram) fetchReadyAnswer(ctx context.Context, to connectionOptions, d rules.Deployment, timeout time.Duration) (watcher.ReadyAnswer, error) {
-	ctx, cancel := context.WithTimeout(ctx, timeout)
+func (p *cliProgram) fetchReadyAnswer(ctx context.Context, to connectionOptions, d rules.Deployment, o readyOptions) (watcher.ReadyAnswer, error) {
+	ctx, cancel := context.WithTimeout(ctx, o.timeout)
 	defer cancel()
 	type attempt struct {
 		answer watcher.ReadyAnswer
@@ -119,7 +116,7 @@ func (p *cliProgram) fetchReadyAnswer(ctx context.Context, to connectionOptions,
 			var a attempt
 			var daemon *daemonClient
 			if daemon, a.err = p.connectToDaemon(ctx, to); a.err == nil {
-				a.answer, a.err = daemon.askReady(ctx, d)
+				a.answer, a.err = daemon.askReady(ctx, d, o.failsOpen)
 				daemon.close()
 			}
 			done <- a

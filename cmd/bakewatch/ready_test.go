@@ -40,7 +40,7 @@ func TestReadyExitsWithItsAnswer(t *testing.T) {
 		"failing open as JSON":         {"--fail-open -o json --timeout 1s", "away", 0, `"failed_open": true`, time.Second},
 		"a refusal isn't silence":      {"--fail-open", "refused", 1, "refused", 0},
 		"a policy forbids it":          {"--fail-open --service pay --config " + file, "away", 1, `the policy "audit" forbids it`, 5 * time.Second},
-		"the daemon names that policy": {"--fail-open --wait 1h", "strict", 1, `fail-open      Policy "audit"`, 0},
+		"the daemon names that policy": {"--fail-open --wait 1h", "strict", 1, "No: shop 2", 0},
 		"a gate that obeys it":         {"", "strict", 0, "Yes", 0},
 		"the policy is for others":     {"--fail-open --config " + file, "away", 0, "unchecked", 5 * time.Second},
 		"waiting for a yes":            {"--wait 1h", "no no yes", 0, "Waiting up to 1h", 2 * readyPollInterval},
@@ -72,8 +72,8 @@ func connectToScriptedReadyDaemon(test context.Context, reply string) (*daemonCl
 	if reply == "hangs" || reply == "away" {
 		return nil, errors.New("away")
 	}
-	return &daemonClient{close: func() {}, askReady: func(_ context.Context, d rules.Deployment) (a watcher.ReadyAnswer, err error) {
-		a.Lane, a.Version, a.IsReady = d.LaneID(), d.Version, reply == "yes" || reply == "strict"
+	return &daemonClient{close: func() {}, askReady: func(_ context.Context, d rules.Deployment, failsOpen bool) (a watcher.ReadyAnswer, err error) {
+		a.Lane, a.Version, a.IsReady = d.LaneID(), d.Version, reply == "yes" || reply == "strict" && !failsOpen
 		if reply == "strict" {
 			a.FailClosedPolicyName = "audit"
 		}

@@ -94,19 +94,20 @@ func (c *Conn) respondToPreparation(serving context.Context, handle PreparationH
 	}
 }
 
-// AskReady asks whether the version may be deployed now. The key may be nil.
-func (c *Conn) AskReady(ctx context.Context, key *signing.PrivateKey, d rules.Deployment) (watcher.ReadyAnswer, error) {
-	return sendPreparation[watcher.ReadyAnswer](ctx, c.nc, key, readySubjectPrefix, d)
+// AskReady asks whether the version may be deployed now. The key may be nil. failsOpen says that the caller would go ahead
+// without an answer.
+func (c *Conn) AskReady(ctx context.Context, key *signing.PrivateKey, d rules.Deployment, failsOpen bool) (watcher.ReadyAnswer, error) {
+	return sendPreparation[watcher.ReadyAnswer](ctx, c.nc, key, readySubjectPrefix, events.Request{Deployment: d, FailsOpen: failsOpen})
 }
 
 // ReportEvidence records d.Evidence for the version. The key may be nil.
 func (c *Conn) ReportEvidence(ctx context.Context, key *signing.PrivateKey, d rules.Deployment) (watcher.EvidenceReceipt, error) {
-	return sendPreparation[watcher.EvidenceReceipt](ctx, c.nc, key, evidenceSubjectPrefix, d)
+	return sendPreparation[watcher.EvidenceReceipt](ctx, c.nc, key, evidenceSubjectPrefix, events.Request{Deployment: d})
 }
 
-func sendPreparation[Reply any](ctx context.Context, nc *nats.Conn, key *signing.PrivateKey, prefix string, d rules.Deployment) (reply Reply, err error) {
-	msg := &nats.Msg{Subject: prefix + strings.TrimPrefix(events.SubjectFor(d), eventSubjectPrefix)}
-	if msg.Data, err = events.EncodeRequest(d); err != nil {
+func sendPreparation[Reply any](ctx context.Context, nc *nats.Conn, key *signing.PrivateKey, prefix string, r events.Request) (reply Reply, err error) {
+	msg := &nats.Msg{Subject: prefix + strings.TrimPrefix(events.SubjectFor(r.Deployment), eventSubjectPrefix)}
+	if msg.Data, err = events.EncodeRequest(r); err != nil {
 		return reply, fmt.Errorf("%w: %w", watcher.ErrInvalidRequest, err)
 	}
 	if key != nil {

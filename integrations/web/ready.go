@@ -56,9 +56,6 @@ func (a *apiServer) mountPreparations(m *MountedHandlers, api http.Handler) {
 // handleReadyGate responds with 200 for yes and 403 for no, which Flagger and Argo Rollouts understand.
 func (a *apiServer) handleReadyGate(w http.ResponseWriter, r *http.Request) {
 	answer, err := receivePreparation(a, w, r, a.PreparationReceiver.AnswerReady)
-	if r.URL.Query().Get("fail_open") == "true" {
-		answer = answer.ForGateThatFailsOpen()
-	}
 	switch {
 	case err != nil:
 		a.logCountAndWriteError(w, "ready", err)

@@ -46,7 +46,7 @@ func newCandidateMessage(e watcher.Entry) (actions.Message, []actions.Audience) 
 	case e.NoteTopic == watcher.NoteTopicApprovalAsked:
 		m.Level, m.IncidentState = actions.LevelWarning, actions.AttentionNeeded
 		return m, pageAndChatAudiences
-	case !isPending || !a.IsOpen():
+	case !isPending || !a.IsOpen() || c.Override.Covers(rules.ConditionApprovals, e.At):
 		m.IncidentState = actions.AttentionResolved
 	}
 	return m, chatAudienceOnly
@@ -112,11 +112,16 @@ func ChannelsOfApprovers(e watcher.Entry) (channels []string) {
 	if e.Candidate == nil || e.Plan == nil {
 		return nil
 	}
-	a, _ := e.Candidate.FindUnapproved()
-	for _, group := range slices.Sorted(maps.Keys(e.Plan.PagingChannelsByGroup)) {
-		if isQuestion := e.NoteTopic == watcher.NoteTopicApprovalAsked; isQuestion && a.RequiredVotesByGroup[group] > 0 || !isQuestion && PagesApprovers(e) {
-			channels = append(channels, e.Plan.PagingChannelsByGroup[group]...)
+	ofGroups, ofPlan := e.Plan.PagingChannelsByGroup, e.Plan.NotificationChannels.PagingChannels
+	switch a, _ := e.Candidate.FindUnapproved(); {
+	case e.NoteTopic == watcher.NoteTopicApprovalAsked:
+		for _, group := range slices.Sorted(maps.Keys(a.RequiredVotesByGroup)) {
+			if channels = append(channels, ofGroups[group]...); len(ofGroups[group]) == 0 && PagesApprovers(e) {
+				channels = append(channels, ofPlan...)
+			}
 		}
+	case PagesApprovers(e):
+		channels = slices.Concat(append(slices.Collect(maps.Values(ofGroups)), ofPlan)...)
 	}
 	return channels
 }

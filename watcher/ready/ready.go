@@ -26,6 +26,7 @@ type Facts struct {
 	Plan              rules.Plan
 	MissingPlanReason string
 	IsPlanFileBroken  bool // Plan is the last valid one
+	DoesGateFailOpen  bool // the caller would go ahead without an answer
 	Preview           watcher.WatchPreview
 	Candidate         watcher.Candidate
 	// IsCandidateUnknown means that it couldn't be read, as opposed to being empty.
@@ -141,6 +142,14 @@ func Decide(f Facts) watcher.ReadyAnswer {
 	}
 	answer.IsGoingBack = f.Preview.IsGoingBack
 	answer.IsReady, answer.OverrideVotesByGroup = len(blocking) == 0, r.required.RequiredOverrideVotes(blocking)
+	if f.DoesGateFailOpen && answer.FailClosedPolicyName != "" && !answer.IsGoingBack {
+		// An absent daemon can't tell a gate to stop, so the gate must be changed while the daemon answers.
+		answer.IsReady, answer.OverrideVotesByGroup = false, nil
+		answer.Conditions = append(answer.Conditions, rules.ConditionResult{
+			Condition: "fail-open", State: rules.ConditionNotMet, Blocks: true, PolicyName: answer.FailClosedPolicyName,
+			Text: "This gate would let a release through without an answer. Switch its fail-open off.",
+		})
+	}
 	return answer
 }
 

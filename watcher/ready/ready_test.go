@@ -366,8 +366,9 @@ func TestAnotherBuildWithTheOldNameIsNoRollback(t *testing.T) {
 		"the same commit":                    {commit: commit, isGoingBack: true},
 		"the same digest, at a later commit": {commit: other, artifact: "mirror/shop:2" + digest, isGoingBack: true},
 		"decided, at a later commit":         {commit: other, isDecided: true, isGoingBack: true},
+		"the same commit, another spelling":  {commit: commit, artifact: "mirror/shop:2", isGoingBack: true},
 		"another commit":                     {commit: other},
-		"the same tag, at another commit": {commit: other, artifact: "shop:2"},
+		"the same tag, at another commit":    {commit: other, artifact: "shop:2"},
 		"another digest":                     {commit: commit, artifact: "shop:2@sha256:bbbb"},
 		"decided, but another digest":        {artifact: "shop:2@sha256:bbbb", isDecided: true},
 		"the build that was in trouble":      {artifact: "shop:2@sha256:cccc"},
@@ -379,6 +380,7 @@ func TestAnotherBuildWithTheOldNameIsNoRollback(t *testing.T) {
 			{Version: "2", Outcome: watcher.OutcomeBreachedButLeftLive, Build: watcher.Build{Artifact: "shop:2@sha256:cccc"}},
 			{Version: "2", Outcome: watcher.OutcomePassed, Build: watcher.Build{Commit: commit, Artifact: "shop:2" + digest}},
 			{Version: "3", Outcome: watcher.OutcomePassed},
+			{Version: "2", Outcome: watcher.OutcomeCancelled},
 		}}
 		if test.isDecided {
 			w.lane.OpenWatch = &watcher.Watch{RollbackDecision: &watcher.RollbackDecision{}}
@@ -386,6 +388,17 @@ func TestAnotherBuildWithTheOldNameIsNoRollback(t *testing.T) {
 		}
 		if answer, target := w.decide("target"); answer.IsReady != test.isGoingBack || strings.Contains(target.Text, "with commit "+commit) == test.isGoingBack {
 			t.Errorf("%s: ready: %t, %+v", name, answer.IsReady, target)
+		}
+	}
+}
+
+func TestAGateThatFailsOpenGetsNoYesIfAPolicyForbidsThat(t *testing.T) {
+	for i := range 4 {
+		w := newReadyWorld()
+		w.demand(rules.ReadySpec{})
+		w.DoesGateFailOpen, w.Plan.PowerLimitPolicies[0].Ready.ForbidsFailOpen = i&1 != 0, i&2 != 0
+		if answer, got := w.decide("fail-open"); answer.IsReady == (i == 3) || got.Blocks == answer.IsReady {
+			t.Errorf("case %d: %+v", i, answer)
 		}
 	}
 }

@@ -37,10 +37,24 @@ func (r Reader) ReadRequest(subject string, data []byte) (rules.Deployment, erro
 	return e.Deployment, err
 }
 
+// Request is the body of a `ready` or an `evidence` request.
+type Request struct {
+	rules.Deployment
+	FailsOpen bool `json:"fail_open,omitempty"` // the caller would go ahead without an answer
+}
+
+// DoesRequestFailOpen reads Request.FailsOpen.
+func DoesRequestFailOpen(data []byte) bool {
+	var r struct {
+		FailsOpen bool `json:"fail_open"`
+	}
+	return json.Unmarshal(data, &r) == nil && r.FailsOpen
+}
+
 // EncodeRequest returns the body that ReadRequest reads, or the error that it would return.
-func EncodeRequest(d rules.Deployment) ([]byte, error) {
-	d.EventID, d.Step, d.OccurredAt = "unused", "", time.Time{}
-	data, err := json.Marshal(d)
+func EncodeRequest(r Request) ([]byte, error) {
+	r.EventID, r.Step, r.OccurredAt = "unused", "", time.Time{}
+	data, err := json.Marshal(r)
 	if err == nil {
 		_, err = Reader{}.ReadRequest("", data)
 	}

@@ -166,7 +166,7 @@ func notificationChannelsOfWatch(now *activeConfig, history []watcher.Entry) rul
 	notify.PagingChannels = append(slices.Clip(notify.PagingChannels), messages.PagingChannelsOfAskedGroups(history)...)
 	last := history[len(history)-1]
 	if messages.PagesApprovers(last) {
-		notify.PagingChannels = messages.ChannelsOfApprovers(last) // not those of the plan, which are for its incidents
+		notify.PagingChannels = messages.ChannelsOfApprovers(last)
 		return notify
 	}
 	for _, name := range messages.ChannelsOfApprovers(last) {

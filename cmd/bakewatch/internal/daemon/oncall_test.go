@@ -148,7 +148,7 @@ func TestApproversArePagedOnlyIfThePlanAsksForIt(t *testing.T) {
 	var answer watcher.ReadyAnswer
 	for _, service := range []string{"quiet", "urgent"} {
 		expectTrueEventually(t, service+" is recorded", func() bool {
-			answer, _ = d.natsConn.AskReady(t.Context(), nil, rules.Deployment{Service: service, Environment: "production", Version: "2", DeployedBy: "ana"})
+			answer, _ = d.natsConn.AskReady(t.Context(), nil, rules.Deployment{Service: service, Environment: "production", Version: "2", DeployedBy: "ana"}, false)
 			return answer.CandidateSeq != 0
 		})
 	}

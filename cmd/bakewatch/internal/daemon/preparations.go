@@ -20,6 +20,7 @@ import (
 type preparationRequest struct {
 	deployment rules.Deployment
 	senderName string
+	failsOpen  bool
 	// distrust says why the sender may not announce the deployment. Such a request changes nothing.
 	distrust error
 }
@@ -29,7 +30,7 @@ func (f *activeConfig) readPreparation(eventSubject string, body []byte) (prepar
 	if err != nil {
 		return preparationRequest{}, fmt.Errorf("%w: %w", watcher.ErrInvalidRequest, err)
 	}
-	return preparationRequest{deployment: deployment, senderName: deployment.DeployedBy}, nil
+	return preparationRequest{deployment: deployment, senderName: deployment.DeployedBy, failsOpen: events.DoesRequestFailOpen(body)}, nil
 }
 
 func (d *Daemon) handlePreparationFromNATS(ctx context.Context, owner *loop.Owner, in nats.PreparationRequest) (any, error) {
@@ -141,6 +142,7 @@ func (f *activeConfig) authenticateAndReadPreparation(in web.PreparationRequest)
 	} else {
 		r, err = f.readPreparation("", in.Body)
 	}
+	r.failsOpen = r.failsOpen || in.Query.Get("fail_open") == "true"
 	switch source := f.eventCatalog().SourceByName(in.SourceName); {
 	case err != nil, r.distrust != nil:
 	case in.IsReadOnly:

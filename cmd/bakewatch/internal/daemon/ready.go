@@ -24,6 +24,7 @@ func (d *Daemon) answerReady(ctx context.Context, owner *loop.Owner, r preparati
 	recording, cancel := context.WithTimeout(ctx, maxReadyRecordingTime)
 	defer cancel()
 	facts := config.newReadyFactsWithPlan(r.deployment, d.clock.now())
+	facts.DoesGateFailOpen = r.failsOpen
 	isRelease := !owner.PreviewWatch(r.deployment, nil).IsGoingBack // no one is asked to approve a rollback here
 	news, notRecorded := watcher.Preparation{Deployment: r.deployment, SenderName: r.senderName, IsReadyRequest: isRelease}, r.distrust
 	if r.distrust == nil {

@@ -61,7 +61,7 @@ func TestOnlyAnAnnouncersFreshSignatureCountsAsEvidence(t *testing.T) {
 		if _, err := h.natsConn.ReportEvidence(t.Context(), test.key, test.d); !errors.Is(err, watcher.ErrSenderNotTrusted) {
 			t.Errorf("%s: %v", name, err)
 		}
-		if a := must(h.natsConn.AskReady(t.Context(), test.key, test.d))(t); a.IsReady || a.NotRecordedReason == "" || a.CandidateSeq != 0 {
+		if a := must(h.natsConn.AskReady(t.Context(), test.key, test.d, false))(t); a.IsReady || a.NotRecordedReason == "" || a.CandidateSeq != 0 {
 			t.Errorf("%s: %+v", name, a)
 		}
 	}
@@ -78,7 +78,7 @@ func TestOnlyAnAnnouncersFreshSignatureCountsAsEvidence(t *testing.T) {
 	}); got != `["403" "403" "400" "" "403"]` {
 		t.Errorf("old, changed, another service, valid, replayed: %s", got)
 	}
-	if a := must(h.natsConn.AskReady(t.Context(), &key, bare))(t); !a.IsReady || a.NotRecordedReason != "" {
+	if a := must(h.natsConn.AskReady(t.Context(), &key, bare, false))(t); !a.IsReady || a.NotRecordedReason != "" {
 		t.Errorf("%+v", a)
 	}
 	h.expectAPIResponse(200, "requires signatures", "POST", "ready?service=shop&version=2", `{"name": "from Flagger"}`)
@@ -139,7 +139,7 @@ func TestOnlyThePartitionOfAServiceAnswersReady(t *testing.T) {
 		}
 	}
 	for range 20 {
-		if answer, err := a.natsConn.AskReady(t.Context(), nil, rules.Deployment{Service: "shop", Environment: "production", Version: "1"}); answer.Version != "from b" {
+		if answer, err := a.natsConn.AskReady(t.Context(), nil, rules.Deployment{Service: "shop", Environment: "production", Version: "1"}, false); answer.Version != "from b" {
 			t.Fatal(answer, err)
 		}
 	}

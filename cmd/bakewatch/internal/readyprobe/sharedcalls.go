@@ -36,7 +36,7 @@ type sharedCall struct {
 	err    error
 }
 
-// startOrJoin keeps an error only for answerLifetime.
+// startOrJoin keeps a prompt error only for answerLifetime. A late one may be of a costly call.
 func (s *sharedCalls) startOrJoin(ctx context.Context, key string, isTrusted bool, lifetime time.Duration, ask func(context.Context) (any, error)) *sharedCall {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -54,7 +54,8 @@ func (s *sharedCalls) startOrJoin(ctx context.Context, key string, isTrusted boo
 	}
 	s.callsByKey[key] = call
 	go func() {
-		if call.run(context.WithoutCancel(ctx), ask); call.err != nil {
+		began := time.Now()
+		if call.run(context.WithoutCancel(ctx), ask); call.err != nil && time.Since(began) < MaxWait {
 			lifetime = answerLifetime
 		}
 		time.AfterFunc(lifetime, func() {

@@ -161,7 +161,7 @@ func FuzzSummarize(f *testing.F) {
 	f.Fuzz(func(t *testing.T, text string) {
 		d := testOptions.Release
 		d.Evidence, _ = summarize(testOptions, text)
-		if _, err := events.EncodeRequest(d); err != nil && !strings.Contains(err.Error(), "quantiles") {
+		if _, err := events.EncodeRequest(events.Request{Deployment: d}); err != nil && !strings.Contains(err.Error(), "quantiles") {
 			t.Error(err)
 		}
 	})
