@@ -49,7 +49,7 @@ Only summaries are sent. It exits 0 once they are recorded, even if tests failed
 	o.addVersionFlags(cmd)
 	flags := cmd.Flags()
 	flags.StringVar(&o.Artifact, "artifact", "", "image that scans must be about (default: one with the service's name and the version)")
-	flags.StringVar(&o.Commit, "commit", "", "commit that scans must be about")
+	flags.StringVar(&o.Commit, "commit", "", "commit that was tested; the results count for no other")
 	flags.StringVar(&o.kind, "kind", "", rules.JoinOr(rules.TestKind("").ValidValues())+" (default: by the report's format)")
 	flags.StringVar(&o.name, "name", "", "a later result of the same kind and name replaces this one (default: the suite or the tool)")
 	flags.StringVar(&o.summary, "summary", "", "one line about a result without a file")
@@ -77,7 +77,8 @@ func (o *evidenceOptions) checkArguments(cmd *cobra.Command, paths []string) err
 }
 
 func (o *evidenceOptions) buildRequest(paths []string, stdin io.Reader) (d rules.Deployment, err error) {
-	d = rules.Deployment{Service: o.Service, Environment: o.Environment, Version: o.Version, FeatureFlag: o.FeatureFlag}
+	// The artifact stays here: it is the scanner's name for the image, which may not be the name that is deployed.
+	d = rules.Deployment{Service: o.Service, Environment: o.Environment, Version: o.Version, FeatureFlag: o.FeatureFlag, Commit: o.Commit}
 	if d.FeatureFlag != "" {
 		d.Strategy = rules.StrategyFeatureToggle
 	}
