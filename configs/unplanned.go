@@ -13,8 +13,8 @@ func (d *DaemonConfig) PlanForUnplannedService(service string) rules.Plan {
 	return plan
 }
 
-// ListGatedEnvironmentsIfUnknown returns where the service's plans block releases, unless some file names the deployment's
-// environment. It may be another spelling of one of them, and a typo must not skip their gates.
+// ListGatedEnvironmentsIfUnknown returns the environments in which the service's plans block releases, so that a typo
+// can't skip their gates. It returns nil if any file names the deployment's environment.
 func (s LoadedConfig) ListGatedEnvironmentsIfUnknown(d rules.Deployment) (gated []string) {
 	isNamed := func(p rules.Plan) bool { return slices.Contains(p.CoveredEnvironments, d.Environment) }
 	if slices.Contains(s.DaemonConfig.KnownEnvironments, d.Environment) || slices.ContainsFunc(s.PlansInForce, isNamed) {

@@ -41,7 +41,8 @@ func (c Candidate) FindUnapproved() (Approval, bool) {
 // listRejectionsForNextBuild returns the approvals that are rejected. withVotesCounted drops their other votes.
 func (c Candidate) listRejectionsForNextBuild() (rejected []Approval) {
 	for _, a := range c.Approvals {
-		if a.IsAboutEarlierBuild = true; !a.RejectedAt.IsZero() {
+		if !a.RejectedAt.IsZero() {
+			a.IsAboutEarlierBuild = true
 			rejected = append(rejected, a)
 		}
 	}

@@ -14,7 +14,7 @@ type WatchPreview struct {
 	LiveLabel     string
 	IsQuarantined bool
 	IsGoingBack   bool // the version is where a rollback goes
-	// HealthyBuild is set if the version has the name of where a rollback goes, but is another build than this one.
+	// HealthyBuild is set if the version is a rebuild under a rollback target's name. It is the build that was healthy.
 	HealthyBuild Build
 	// TroubleText says, in a sentence, that the live version has a breach, a question or a rollback.
 	TroubleText     string

@@ -58,7 +58,7 @@ Exit codes: 0 yes, 1 no, 2 wrong command line, 3 no answer from the daemon.`,
 	o.addReleaseFlags(cmd)
 	cmd.Flags().DurationVar(&o.timeout, "timeout", 5*time.Second, "how long to wait for an answer from the daemon")
 	cmd.Flags().DurationVar(&o.maxWait, "wait", 0, "after a no, keep asking for this long, such as for approvals")
-	cmd.Flags().BoolVar(&o.failsOpen, "fail-open", false, "without an answer, warn and exit 0; if a policy forbids that, every answer is no")
+	cmd.Flags().BoolVar(&o.failsOpen, "fail-open", false, "without an answer, warn and exit 0; if a policy forbids that, a new release gets a no")
 	p.addSigningKeyFlag(cmd)
 	return p.addConnectionFlags(cmd)
 }

@@ -43,7 +43,7 @@ func (o *Owner) startPendingRollback(ctx context.Context, h *laneState) error {
 	}
 	c.started = true
 	o.backgroundTasks.runningRollbackCount++
-	go func(lane watcher.Lane, grant actions.Grant) {
+	go func(lane watcher.Lane, grant actions.Grant) { // copies, because the loop goes on changing the lane
 		end := o.superviseRollback(lane, grant, c)
 		select {
 		case o.endedRollbacksCh <- end:

@@ -10,7 +10,7 @@ import (
 
 const (
 	exitCodeInterrupted = 130
-	// stopTimeout is for a demo that hangs. One that still works could create its folder anew while it is removed.
+	// stopTimeout is how long a demo gets to stop by itself. While it runs, it could create its removed folder again.
 	stopTimeout = 5 * time.Second
 )
 

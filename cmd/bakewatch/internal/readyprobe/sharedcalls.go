@@ -36,7 +36,7 @@ type sharedCall struct {
 	err    error
 }
 
-// startOrJoin keeps a prompt error only for answerLifetime. A late one may be of a costly call.
+// startOrJoin shares the result for lifetime. A call that failed quickly is cheap to repeat, so it lasts only for answerLifetime.
 func (s *sharedCalls) startOrJoin(ctx context.Context, key string, isTrusted bool, lifetime time.Duration, ask func(context.Context) (any, error)) *sharedCall {
 	s.mu.Lock()
 	defer s.mu.Unlock()
