@@ -63,6 +63,7 @@ type (
 	aboutRequest        struct {
 		Service     string `json:"service,omitempty"`
 		Environment string `json:"environment,omitempty"`
+		IsForOrder  bool   `json:"for_order,omitempty"` // it must not miss a partition that has just joined
 	}
 	aboutReply struct {
 		ClientSignatureRequirements

@@ -107,7 +107,7 @@ func (r deskRouter) sendToPartitionOfWatch(ctx context.Context, ref watcher.Watc
 }
 
 func (r deskRouter) findPartitionOfWatch(ctx context.Context, ref watcher.WatchRef) (string, error) {
-	about, err := findPartitions(ctx, r.direct.nc, aboutRequest{ref.NumberEventIDOrService, ref.Environment})
+	about, err := findPartitions(ctx, r.direct.nc, aboutRequest{Service: ref.NumberEventIDOrService, Environment: ref.Environment})
 	if err != nil {
 		return "", err
 	}
@@ -166,7 +166,7 @@ func (r deskRouter) sendToPartitionsOfService(ctx context.Context, service strin
 	if err := send(r.direct); !errors.Is(err, ErrNoDaemonResponse) {
 		return err
 	}
-	about, err := findPartitions(ctx, r.direct.nc, aboutRequest{Service: service})
+	about, err := findPartitions(ctx, r.direct.nc, aboutRequest{Service: service, IsForOrder: true})
 	if err != nil {
 		return err
 	}

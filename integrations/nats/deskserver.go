@@ -146,7 +146,14 @@ func (s *deskServer) addSharedAboutEndpoint(service micro.Service) error {
 	return service.AddEndpoint("partitions", s.toMicroHandler(newAnonymousReadHandler(s.describeDaemon)), micro.WithEndpointSubject(apiSubject("", methodClientSignatureRequirements)))
 }
 
-func (s *deskServer) describeDaemon(_ context.Context, r aboutRequest) (aboutReply, error) {
+func (s *deskServer) describeDaemon(ctx context.Context, r aboutRequest) (aboutReply, error) {
+	if s.partition != "" && r.IsForOrder {
+		ctx, cancel := context.WithTimeout(ctx, partitionLookupTimeout/2)
+		defer cancel()
+		if err := s.Claims.ReadAllClaims(ctx); err != nil { // disarming the known partitions is better than disarming none
+			s.Log.Warn("can't read the claims, so an order may miss a new partition", "err", err)
+		}
+	}
 	reply := aboutReply{ClientSignatureRequirements: ClientSignatureRequirements{ClusterName: s.SignedClusterName, RequiresSignedChangeRequests: s.AdvertisesRequiredSignatures()}}
 	if s.partition != "" {
 		reply.Partitions, reply.PartitionsOfService = s.Claims.listPartitions(), s.Claims.listPartitionsOfService(r.Service, r.Environment)
