@@ -16,6 +16,9 @@ const (
 	maxMessagesInMemory = 256
 	maxBytesInMemory    = 32 << 20
 	maxPrefetchedBytes  = 16 << 20 // in the client's buffer
+	// maxPrefetchedMessages is the size of the client's channel, by default a million. If that is full, the client drops
+	// messages, so it must be well above the MaxAckPending of every consumer.
+	maxPrefetchedMessages = 32 << 10
 	// ackWait is when the server delivers a message again that was neither acknowledged nor
 	// extended, for example because the process was killed.
 	ackWait               = 10 * time.Second
@@ -100,7 +103,7 @@ func (p *keyedWorkerPool) pullMessages(ctx, workCtx context.Context, onMessage f
 		return err
 	}
 	messages, err := consumer.Messages(
-		jetstream.PullMaxBytes(max(maxPrefetchedBytes, 2*p.natsMaxPayloadBytes)), // a larger one would block the rest
+		jetstream.PullMaxMessagesWithBytesLimit(maxPrefetchedMessages, max(maxPrefetchedBytes, 2*p.natsMaxPayloadBytes)), // a larger message would block the rest
 		jetstream.PullExpiry(pullExpiry), jetstream.PullHeartbeat(pullHeartbeat))
 	if err != nil {
 		return err

@@ -37,7 +37,7 @@ const (
 // loop never waits for PagerDuty.
 type onCallTracker struct {
 	fetchOnCallUsersOfSchedule    func(ctx context.Context, schedule string) ([]pagerduty.OnCallUser, error)
-	listActivePlans               func() []rules.Plan
+	listPlansWithSchedules        func() []rules.Plan
 	configuredPeopleDirectoryFunc func() authority.PeopleDirectory
 	log                           *slog.Logger
 	metrics                       *metrics
@@ -64,9 +64,15 @@ func newOnCallTracker(d *Daemon) *onCallTracker {
 		fetchOnCallUsersOfSchedule: func(ctx context.Context, schedule string) ([]pagerduty.OnCallUser, error) {
 			return d.activeConfig.Load().fetchOnCallUsersOfSchedule(ctx, schedule)
 		},
-		listActivePlans: func() []rules.Plan {
+		listPlansWithSchedules: func() []rules.Plan {
 			loaded := d.activeConfig.Load().loadedConfig
-			return append(slices.Clip(loaded.PlansInForce), loaded.DaemonConfig.ArmGroupsAsPlan())
+			plans := []rules.Plan{loaded.DaemonConfig.ArmGroupsAsPlan()}
+			for _, plan := range loaded.PlansInForce {
+				if len(plan.OnCallScheduleByGroup) > 0 {
+					plans = append(plans, plan)
+				}
+			}
+			return plans
 		},
 		configuredPeopleDirectoryFunc: d.currentPeopleDirectory, log: d.cfg.Log, metrics: d.metrics,
 		pollRequestedCh: make(chan struct{}, 1), firstPollDoneCh: make(chan struct{}), scheduleStates: map[string]*onCallScheduleState{},
@@ -136,7 +142,7 @@ func (r *onCallTracker) pollDueSchedules(ctx context.Context) {
 // updateSchedulesFromPlansAndListDue adds the schedules of the active plans, deletes unused ones, and
 // returns those that are due.
 func (r *onCallTracker) updateSchedulesFromPlansAndListDue(now time.Time) (schedules []string) {
-	plans := r.listActivePlans()
+	plans := r.listPlansWithSchedules()
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, plan := range plans {

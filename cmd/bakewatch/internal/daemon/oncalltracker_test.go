@@ -35,7 +35,7 @@ func (e *fakeOnCallProvider) newOnCallTracker(directory authority.PeopleDirector
 		e.queriedSchedules, e.lastQueriedAt = append(e.queriedSchedules, schedule), time.Now()
 		return e.onCallUsers, e.queryErr
 	}
-	r.listActivePlans = func() []rules.Plan {
+	r.listPlansWithSchedules = func() []rules.Plan {
 		e.mu.Lock()
 		defer e.mu.Unlock()
 		return e.activePlans
