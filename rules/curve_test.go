@@ -49,7 +49,7 @@ func TestCurveIsBoundedImmutableStorableAndEndsAtTheLastValue(t *testing.T) {
 }
 
 func TestPackingPointsLosesNothing(t *testing.T) {
-	number := rapid.OneOf(rapid.Float32(), rapid.SampledFrom([]float32{0, 1, float32(math.Copysign(0, -1)), float32(math.NaN())}))
+	number := rapid.OneOf(rapid.Float32(), rapid.SampledFrom([]float32{0, 1, 0.1, 15.1, 255, 256, 1 << 24, 1<<24 + 2, float32(math.Copysign(0, -1)), float32(math.NaN())}))
 	point := rapid.Custom(func(t *rapid.T) rules.CurvePoint {
 		return rules.CurvePoint{Seconds: number.Draw(t, "seconds"), Value: number.Draw(t, "value"), ControlLevel: number.Draw(t, "control"), EValue: number.Draw(t, "e-value")}
 	})

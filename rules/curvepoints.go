@@ -9,7 +9,7 @@ import (
 // PackedCurvePoints are points in little memory, because each rule of each open watch has a curve. They never change.
 //
 // Most numbers repeat: a rule has no control, or no restarts. So a point is a byte with a bit for each number that differs
-// from that of the point before, followed by those numbers.
+// from that of the point before, followed by those numbers. A time a few whole seconds later takes one byte.
 type PackedCurvePoints struct {
 	bytes       string
 	lastSeconds float32
@@ -27,7 +27,12 @@ func PackCurvePoints(points []CurvePoint) PackedCurvePoints {
 				bytes = binary.LittleEndian.AppendUint32(bytes, bits)
 			}
 		}
-		writeIfChanged(1, p.Seconds, before.Seconds)
+		if gap := p.Seconds - before.Seconds; gap >= 1 && gap <= math.MaxUint8 && before.Seconds+float32(uint8(gap)) == p.Seconds {
+			bytes[head] |= 16
+			bytes = append(bytes, uint8(gap))
+		} else {
+			writeIfChanged(1, p.Seconds, before.Seconds)
+		}
 		writeIfChanged(2, p.Value, before.Value)
 		writeIfChanged(4, p.ControlLevel, before.ControlLevel)
 		writeIfChanged(8, p.EValue, before.EValue)
@@ -44,6 +49,9 @@ func (p PackedCurvePoints) appendTo(points []CurvePoint) []CurvePoint {
 	for rest := p.bytes; rest != ""; {
 		head := rest[0]
 		rest = rest[1:]
+		if head&16 != 0 {
+			point.Seconds, rest = point.Seconds+float32(rest[0]), rest[1:]
+		}
 		readIfChanged := func(bit byte, number float32) float32 {
 			if head&bit != 0 {
 				number, rest = math.Float32frombits(binary.LittleEndian.Uint32([]byte(rest[:4]))), rest[4:]

@@ -1,7 +1,6 @@
 package compare
 
 import (
-	"slices"
 	"time"
 
 	"github.com/bakewatch/bakewatch/rules"
@@ -75,35 +74,25 @@ func (s *countsSum) add(c evaluationCounts) {
 
 func (s *countsSum) clear() { s.evaluations, s.byArm = 0, s.byArm[:0] }
 
-// countsWindow has the last evaluations, oldest first.
-type countsWindow struct {
-	unixNanos []int64
-	counts    []eprocess.Counts // of all arms, one evaluation after the other
+func (e *evidence) addToWindow(c evaluationCounts) {
+	row := make([]float64, 0, 8)
+	for _, counts := range c.byArm {
+		row = append(row, counts.Total, counts.Bad)
+	}
+	e.window.Add(c.at, e.Settings.Window, row...)
 }
 
-func (w *countsWindow) addAndDropOld(c evaluationCounts, length, interval rules.Duration) {
-	if w.unixNanos == nil {
-		capacity := counting.WindowCapacity(length, interval)
-		w.unixNanos, w.counts = make([]int64, 0, capacity), make([]eprocess.Counts, 0, capacity*len(c.byArm))
-	}
-	now, old := c.at.UnixNano(), 0
-	for old < len(w.unixNanos) && rules.Duration(now-w.unixNanos[old]) >= length {
-		old++
-	}
-	w.unixNanos = append(slices.Delete(w.unixNanos, 0, old), now)
-	w.counts = append(slices.Delete(w.counts, 0, old*len(c.byArm)), c.byArm...)
-}
+func (e *evidence) windowDuration() time.Duration { return e.window.Duration(e.evaluationInterval()) }
 
-func (e *evidence) windowDuration() time.Duration {
-	return time.Duration(len(e.window.unixNanos)) * e.evaluationInterval()
-}
-
-func (e *evidence) windowCountsOfArm(arm int) eprocess.Counts {
-	sum, w := eprocess.MissingCounts, &e.window
-	for i := arm; i < len(w.counts); i += len(w.counts) / len(w.unixNanos) {
-		sum = sum.Plus(w.counts[i])
-	}
+// windowCountsOfArm leaves out the evaluations without data.
+func (e *evidence) windowCountsOfArm(arm int) (sum eprocess.Counts) {
+	sum, row := eprocess.MissingCounts, make([]float64, 2*e.armCount())
+	e.window.ForEachRow(row, func() { sum = sum.Plus(eprocess.Counts{Total: row[2*arm], Bad: row[2*arm+1]}) })
 	return eprocess.Counts{}.Plus(sum)
+}
+
+func (e *evidence) armCount() int {
+	return firstControlArmIndex + len(e.controls) + len(e.referenceServices)
 }
 
 type versionAndControlCounts struct{ version, firstControl eprocess.Counts }

@@ -22,10 +22,10 @@ const (
 
 // historyLoader reads what a service counted before a deployment, one request at a time.
 type historyLoader struct {
-	config   *Config
-	lane     rules.LaneID
-	end      time.Time // the last instant that is surely before the deployment
-	nextPart historyPart
+	config               *Config
+	service, environment string
+	end                  time.Time // the last instant that is surely before the deployment
+	nextPart             historyPart
 	// isProbing is set where the data read so far begins with a gap. The service may be new, or the retention short,
 	// so a few instants of the next part tell if it is worth reading.
 	isProbing bool
@@ -54,7 +54,7 @@ const (
 const rowsPerProbe = 37
 
 func newHistoryLoader(c *Config, d rules.Deployment) historyLoader {
-	h := historyLoader{config: c, lane: d.LaneID(), end: d.OccurredAt.Add(-rules.MaxDeployAnnouncementDelay), nextPart: historyLastHalfHour}
+	h := historyLoader{config: c, service: d.Service, environment: d.Environment, end: d.OccurredAt.Add(-rules.MaxDeployAnnouncementDelay), nextPart: historyLastHalfHour}
 	if c.learnsCutoff() {
 		h.nextPart = historyCutoff
 	}
@@ -62,7 +62,7 @@ func newHistoryLoader(c *Config, d rules.Deployment) historyLoader {
 }
 
 func (h *historyLoader) wholeServiceArm() promql.ComparisonArm {
-	return promql.WholeServiceArm(rules.Deployment{Service: h.lane.Service, Environment: h.lane.Environment})
+	return promql.WholeServiceArm(rules.Deployment{Service: h.service, Environment: h.environment})
 }
 
 // roundedEnd is where the long requests end, so that watches of one service can share them.

@@ -108,7 +108,12 @@ func (e *evidence) isUnusual(c eprocess.Counts) bool {
 // hasStayedUnusual reports whether whole extensions of the bake were unusual, so that people must decide. A service with known
 // episodes of trouble may have one in an extension by chance.
 func (e *evidence) hasStayedUnusual(f eprocess.Finding) bool {
-	return !f.UsesReferenceServices && e.unusualExtensionsInARow > min(1, e.judge.Config().History.MaxEpisodeSteps)
+	return !f.UsesReferenceServices && e.extensions != nil && e.extensions.unusualInARow > min(1, e.judge.Config().History.MaxEpisodeSteps)
+}
+
+type bakeExtensions struct {
+	counts                   versionAndControlCounts // of the current one
+	completed, unusualInARow int
 }
 
 // addToExtension sums up each extension of the bake. It isn't unusual if a control did at least half as badly.
@@ -117,13 +122,17 @@ func (e *evidence) addToExtension(c versionAndControlCounts) {
 	if bake <= 0 || e.versionAge() <= bake {
 		return
 	}
-	sum := e.extensionCounts.plus(c)
-	if e.extensionCounts = sum; int(e.versionAge()/bake) <= e.completedExtensions+1 {
+	if e.extensions == nil {
+		e.extensions = &bakeExtensions{}
+	}
+	x := e.extensions
+	sum := x.counts.plus(c)
+	if x.counts = sum; int(e.versionAge()/bake) <= x.completed+1 {
 		return
 	}
-	e.completedExtensions, e.extensionCounts = e.completedExtensions+1, versionAndControlCounts{}
-	if e.unusualExtensionsInARow++; !e.isUnusual(sum.version) || sum.version.BadShare() <= 2*sum.firstControl.BadShare() {
-		e.unusualExtensionsInARow = 0
+	x.completed, x.counts = x.completed+1, versionAndControlCounts{}
+	if x.unusualInARow++; !e.isUnusual(sum.version) || sum.version.BadShare() <= 2*sum.firstControl.BadShare() {
+		x.unusualInARow = 0
 	}
 }
 

@@ -1,10 +1,6 @@
 package counting
 
-import (
-	"time"
-
-	"github.com/bakewatch/bakewatch/rules"
-)
+import "github.com/bakewatch/bakewatch/rules"
 
 // InstantStatus says what became of the query results of one instant. With it, evidence can repeat its last evaluation
 // without keeping it. The zero value is inconclusive.
@@ -21,10 +17,4 @@ var FirstInstantAfterGap = InstantStatus{Reason: "This is the first data after a
 // NewFailedInstantStatus returns the status of results that can't be read.
 func NewFailedInstantStatus(err error) InstantStatus {
 	return InstantStatus{Verdict: rules.VerdictForError(err), Reason: rules.DescribeQueryError(err)}
-}
-
-// WindowCapacity returns how many evaluations to make room for, so that the usual window neither grows nor wastes memory.
-func WindowCapacity(window, interval rules.Duration) int {
-	const most = 64 // a longer window may never fill
-	return int(min(most, 1+max(0, window-1)/max(interval, rules.Duration(time.Millisecond))))
 }

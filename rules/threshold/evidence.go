@@ -2,7 +2,6 @@ package threshold
 
 import (
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/bakewatch/bakewatch/rules"
@@ -16,17 +15,12 @@ type evidence struct {
 
 	countsSinceDeploymentFilter counting.CountsSinceDeploymentFilter
 	badEventCarryOver           counting.BadEventCarryOver
-	windowObservations          []observedCounts // in order
-	limitBrokenSince            time.Time        // zero: it is not broken
+	window                      counting.Window // of bad, good and all events
+	limitBrokenSince            time.Time       // zero: it is not broken
 	lastObservedAt              time.Time
 	lastStatus                  counting.InstantStatus
 	lastCountedObservation      Observation
 	past                        *limitCheckBeforeDeployment // nil: it wasn't read
-}
-
-type observedCounts struct {
-	unixNano         int64
-	bad, good, total float64
 }
 
 // AddQueryResultsAndEvaluate ignores instants that are not after the last one.
@@ -58,19 +52,9 @@ func (e *evidence) addResults(at time.Time, got []rules.QueryResult) counting.In
 		return counting.FirstInstantAfterGap
 	}
 	if e.lastCountedObservation = observation; e.MeasureKind != MeasureCurrentValue {
-		e.addToWindow(observedCounts{at.UnixNano(), observation.BadEvents, observation.GoodEvents, observation.TotalEvents})
+		e.window.Add(at, e.RuleSettings.Window, observation.BadEvents, observation.GoodEvents, observation.TotalEvents)
 	}
 	return counting.InstantStatus{IsCounted: true}
-}
-
-func (e *evidence) addToWindow(latest observedCounts) {
-	if e.windowObservations == nil {
-		e.windowObservations = make([]observedCounts, 0, counting.WindowCapacity(e.RuleSettings.Window, e.RuleSettings.EvaluationInterval))
-	}
-	isOver := func(o observedCounts) bool {
-		return rules.Duration(latest.unixNano-o.unixNano) >= e.RuleSettings.Window
-	}
-	e.windowObservations = append(slices.DeleteFunc(e.windowObservations, isOver), latest)
 }
 
 // evaluateLastInstant returns the same until more results are added.
@@ -149,12 +133,13 @@ func (e *evidence) setEvaluationCountsAndGetMeasure(evaluation *rules.Evaluation
 		evaluation.BadEvents, evaluation.TotalEvents = latest.BadEvents, latest.TotalEvents
 		return latest.Value
 	}
-	for _, o := range e.windowObservations {
-		evaluation.BadEvents += o.bad
-		evaluation.TotalEvents += o.total
-		evaluation.GoodEvents += o.good
-	}
-	evaluation.Window = rules.Duration(time.Duration(len(e.windowObservations)) * e.evaluationInterval())
+	var row [3]float64
+	e.window.ForEachRow(row[:], func() {
+		evaluation.BadEvents += row[0]
+		evaluation.GoodEvents += row[1]
+		evaluation.TotalEvents += row[2]
+	})
+	evaluation.Window = rules.Duration(e.window.Duration(e.evaluationInterval()))
 	switch e.MeasureKind {
 	case MeasureBadEvents:
 		return evaluation.BadEvents
