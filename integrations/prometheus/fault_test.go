@@ -3,6 +3,7 @@ package prometheus_test
 import (
 	"encoding/json"
 	"errors"
+	"fmt"
 	"io"
 	"math"
 	"net/http"
@@ -127,6 +128,9 @@ func newSamplerForHandler(t *testing.T, handler http.HandlerFunc) *prometheus.Sa
 	return newSampler(t, prometheus.Config{URL: server.URL, QueryTimeout: 20 * time.Second, MaxSeriesPerResponse: 10})
 }
 
+// longQuery is long enough for the quicker decoder.
+var longQuery = newQuery(`up{job=~"` + strings.Repeat("service|", 3000) + `"}`)
+
 func TestErrorReasons(t *testing.T) {
 	for name, fault := range serverFaultCases {
 		t.Run(name, func(t *testing.T) {
@@ -137,6 +141,9 @@ func TestErrorReasons(t *testing.T) {
 			now := time.Now()
 			instant := s.QueryInstant(t.Context(), now, []rules.Query{newQuery("up")})[0]
 			assertFailure(t, instant, fault.want, fault.text)
+			if long := s.QueryInstant(t.Context(), now, []rules.Query{longQuery})[0]; rules.VerdictForError(long.Err) != rules.VerdictBlind || long.Err == nil {
+				t.Errorf("a long query: %+v", long)
+			}
 			if fault.want == rules.QueryResultWrongType || strings.Contains(fault.text, "11 series") {
 				return // a range query expects a matrix
 			}
@@ -186,7 +193,11 @@ func TestUnusualResultsAreNoErrors(t *testing.T) {
 		"the maximum number of series": {newSuccessHandler("vector", newSeriesResultListJSON(10), ""), []float64{1, 1, 1, 1, 1, 1, 1, 1, 1, 1}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			got := newSamplerForHandler(t, test.handler).QueryInstant(t.Context(), time.Now(), []rules.Query{newQuery("up")})[0]
+			results := newSamplerForHandler(t, test.handler).QueryInstant(t.Context(), time.Now(), []rules.Query{newQuery("up"), longQuery})
+			got := results[0]
+			if fmt.Sprint(results[1]) != fmt.Sprint(got) {
+				t.Errorf("a long query gets %v instead of %v", results[1], got)
+			}
 			if got.Err != nil || len(got.Samples) != len(test.want) {
 				t.Fatalf("got %+v, want %v", got, test.want)
 			}

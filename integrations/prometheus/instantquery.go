@@ -8,6 +8,7 @@ import (
 	"github.com/prometheus/common/model"
 
 	"github.com/bakewatch/bakewatch/rules"
+	"github.com/bakewatch/bakewatch/rules/promql"
 )
 
 // boundQuery is a query with its placeholders replaced.
@@ -17,17 +18,36 @@ type boundQuery struct {
 	bindError *rules.QueryError // if set, the other fields are empty
 }
 
+// minBytesOfServiceList marks queries that name hundreds of services, such as for their versions. They return thousands of
+// series, so they are decoded like wide queries, with a third of the work.
+const minBytesOfServiceList = 16 << 10
+
 // evaluateAt also reports whether the server took unusually long.
 func (q boundQuery) evaluateAt(ctx context.Context, at time.Time, giveUp giveUpFunc) (_ rules.QueryResult, isSlow bool) {
 	if q.bindError != nil {
 		return rules.QueryResult{Err: q.bindError}, false
 	}
 	s := q.source
-	value, failed := s.queryWithinLimits(ctx, s.withPatience(giveUp, func(ctx context.Context) (model.Value, v1.Warnings, v1.Infos, error) {
-		slowFrom := time.Now().Add(s.patience())
-		defer func() { isSlow = time.Now().After(slowFrom) }()
+	send := func(call apiCallFunc) (model.Value, *rules.QueryError) {
+		return s.queryWithinLimits(ctx, s.withPatience(giveUp, func(ctx context.Context) (model.Value, v1.Warnings, v1.Infos, error) {
+			slowFrom := time.Now().Add(s.patience())
+			defer func() { isSlow = time.Now().After(slowFrom) }()
+			return call(ctx)
+		}))
+	}
+	if len(q.promQL) >= minBytesOfServiceList {
+		response := takeWideResponse(newTimeGrid(at, at, 0))
+		defer wideResponsePool.Put(response)
+		if _, failed := send(s.newWideCall(q.promQL, response, true)); failed != nil {
+			return rules.QueryResult{Err: failed}, isSlow
+		}
+		if response.problem == nil { // otherwise it may be a scalar
+			return s.convertSeriesOfOneInstant(response.series), isSlow
+		}
+	}
+	value, failed := send(func(ctx context.Context) (model.Value, v1.Warnings, v1.Infos, error) {
 		return s.prometheusAPI.Query(ctx, q.promQL, at, s.timeoutOption())
-	}))
+	})
 	var samples []rules.Sample
 	if failed == nil {
 		samples, failed = s.convertInstantResult(value, at)
@@ -36,6 +56,23 @@ func (q boundQuery) evaluateAt(ctx context.Context, at time.Time, giveUp giveUpF
 		return rules.QueryResult{Err: failed}, isSlow
 	}
 	return rules.QueryResult{Samples: samples}, isSlow
+}
+
+func (s *Source) convertSeriesOfOneInstant(series []promql.WideSeries) rules.QueryResult {
+	if len(series) > s.cfg.MaxSeriesPerResponse {
+		return rules.QueryResult{Err: s.newTooManySeriesError(len(series))}
+	}
+	samples := make([]rules.Sample, 0, len(series))
+	for _, one := range series {
+		labels := make(map[string]string, len(one.Labels))
+		for _, l := range one.Labels {
+			labels[l.Name] = l.Value
+		}
+		for _, point := range one.Points {
+			samples = append(samples, rules.Sample{Labels: labels, Value: point.Value})
+		}
+	}
+	return rules.QueryResult{Samples: samples}
 }
 
 // convertInstantResult accepts an instant vector or a scalar.

@@ -21,7 +21,7 @@ import (
 func (s *Source) queryWide(ctx context.Context, wide *promql.WideQuery, grid timeGrid, isInstant bool, giveUp giveUpFunc) ([][]rules.QueryResult, *rules.QueryError) {
 	response := takeWideResponse(grid)
 	defer wideResponsePool.Put(response)
-	if _, failed := s.queryWithinLimits(ctx, s.withPatience(giveUp, s.newWideCall(wide, response, isInstant))); failed != nil {
+	if _, failed := s.queryWithinLimits(ctx, s.withPatience(giveUp, s.newWideCall(wide.PromQL, response, isInstant))); failed != nil {
 		return nil, failed
 	}
 	return s.splitResponse(wide, response)
@@ -72,10 +72,10 @@ func (s *Source) splitResponse(wide *promql.WideQuery, response *wideResponse) (
 }
 
 // newWideCall returns a call that fills the response. It doesn't use v1.API, which builds a map for every series.
-func (s *Source) newWideCall(wide *promql.WideQuery, response *wideResponse, isInstant bool) apiCallFunc {
+func (s *Source) newWideCall(promQL string, response *wideResponse, isInstant bool) apiCallFunc {
 	return func(ctx context.Context) (model.Value, v1.Warnings, v1.Infos, error) {
 		grid, path := response.grid, "/api/v1/query"
-		form := url.Values{"query": {wide.PromQL}, "timeout": {s.timeoutForServer().String()}}
+		form := url.Values{"timeout": {s.timeoutForServer().String()}}
 		if isInstant {
 			form.Set("time", formatTimeForAPI(grid.start))
 		} else {
@@ -84,7 +84,7 @@ func (s *Source) newWideCall(wide *promql.WideQuery, response *wideResponse, isI
 			form.Set("end", formatTimeForAPI(grid.timeAt(grid.count-1)))
 			form.Set("step", strconv.FormatFloat(grid.step.Seconds(), 'f', -1, 64))
 		}
-		err := s.postOrGet(ctx, path, form.Encode(), &response.body)
+		err := s.postOrGet(ctx, path, form.Encode()+"&query="+url.QueryEscape(promQL), &response.body)
 		if err == nil {
 			err = response.decode(isInstant)
 		}

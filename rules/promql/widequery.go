@@ -29,7 +29,10 @@ func (s *Shape) GroupMergeable(count int, valuesAt func(int) []string) (groups [
 		default:
 			layer = 0
 		}
-		if first+layer == len(groups) {
+		switch {
+		case i == 0:
+			groups = [][]int{make([]int, 0, count)} // usually it gets all
+		case first+layer == len(groups):
 			groups = append(groups, nil)
 		}
 		groups[first+layer] = append(groups[first+layer], i)

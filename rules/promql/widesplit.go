@@ -185,9 +185,10 @@ type sharedLabelMaps struct {
 
 func (s *sharedLabelMaps) findOriginalLabels(all []labels.Label, states keyStates) map[string]string {
 	s.text, s.kept = s.text[:0], s.kept[:0]
+	hasKey := false // then hardly any other series has the same
 	for _, l := range all {
-		if l.Name != branchLabel && states[l.Name] != keyAdded {
-			s.kept = append(s.kept, l)
+		if state := states[l.Name]; l.Name != branchLabel && state != keyAdded {
+			s.kept, hasKey = append(s.kept, l), hasKey || state == keyOriginal
 			s.text = append(append(append(append(s.text, l.Name...), model.SeparatorByte), l.Value...), model.SeparatorByte)
 		}
 	}
@@ -199,7 +200,9 @@ func (s *sharedLabelMaps) findOriginalLabels(all []labels.Label, states keyState
 	for _, l := range s.kept {
 		found[l.Name] = l.Value
 	}
-	s.mapsByText[string(s.text)] = found
+	if !hasKey {
+		s.mapsByText[string(s.text)] = found
+	}
 	return found
 }
 

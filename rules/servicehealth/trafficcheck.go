@@ -1,10 +1,13 @@
 package servicehealth
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"slices"
 	"time"
+
+	lru "github.com/hashicorp/golang-lru/v2"
 
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/promql"
@@ -99,18 +102,33 @@ func roundToSeconds(d time.Duration) rules.Duration { return rules.Duration(d.Ro
 // else nil. It skips rules in shadow mode and rules on metrics of other exporters.
 func findRequestsSelector(plan rules.Plan) (selector *promql.Selector, isHistogram bool) {
 	for _, spec := range plan.Rules {
-		var options struct{ Requests, Histogram string }
-		if spec.EnforcementMode == rules.ModeShadow || spec.PlanSeriesSelectionUse == rules.IgnorePlanSeriesSelection || json.Unmarshal(spec.Options, &options) != nil {
+		if spec.EnforcementMode == rules.ModeShadow || spec.PlanSeriesSelectionUse == rules.IgnorePlanSeriesSelection {
 			continue
 		}
-		if requests, err := promql.ParseSelector(options.Requests); err == nil {
-			return requests, false
+		found := parseRequestSelectors(spec.Options)
+		if found.requests != nil {
+			return found.requests, false
 		}
-		if histogram, err := promql.ParseSelector(options.Histogram); err == nil && selector == nil {
-			selector = histogram
-		}
+		selector = cmp.Or(selector, found.histogram)
 	}
 	return selector, selector != nil
+}
+
+// requestSelectors are those of a rule's options. Each is nil if it is missing or invalid.
+type requestSelectors struct{ requests, histogram *promql.Selector }
+
+// recentRequestSelectors spares parsing the same few options for thousands of services, at each look for new versions.
+var recentRequestSelectors, _ = lru.New[string, requestSelectors](1000) // fails only for a size below 1
+
+func parseRequestSelectors(ruleOptions json.RawMessage) requestSelectors {
+	found, isKnown := recentRequestSelectors.Get(string(ruleOptions))
+	var options struct{ Requests, Histogram string }
+	if !isKnown && json.Unmarshal(ruleOptions, &options) == nil {
+		found.requests, _ = promql.ParseSelector(options.Requests)
+		found.histogram, _ = promql.ParseSelector(options.Histogram)
+		recentRequestSelectors.Add(string(ruleOptions), found)
+	}
+	return found
 }
 
 func readQueryRuleCheck(own, previous rules.QueryResult) rules.TrafficState {
