@@ -89,18 +89,21 @@ func newOpenWatchApplier(apply func(*Watch, Entry)) func(*Lane, Entry) {
 	}
 }
 
+// noRuling is that of every watch that has had no breach.
+var noRuling = &authority.Ruling{AuthorityIndex: -1}
+
 func applyWatchOpened(l *Lane, e Entry) {
 	if e.Ledger != nil {
 		l.Ledger = *e.Ledger
 	}
 	w := &Watch{
-		Seq: e.Seq, OpenedAt: e.At, Deployment: *e.Deployment, Plan: *e.Plan, IsRollbackDeployment: e.IsRollbackDeployment,
+		Seq: e.Seq, OpenedAt: e.At, Deployment: *e.Deployment, Plan: e.Plan, IsRollbackDeployment: e.IsRollbackDeployment,
 		WasRolledBackBefore: slices.Contains(l.Ledger.QuarantinedVersions, e.Deployment.Version),
-		Ruling:              authority.Ruling{AuthorityIndex: -1},
+		Ruling:              noRuling,
 	}
 	w.IsUnannounced, w.VersionLabels = e.DiscoveredVersion != "", l.Ledger.VersionLabels
-	w.RollbackTarget = l.Ledger.rollbackTarget(w.Deployment, w.Plan)
-	w.isUnreadyNoteDue = !e.IsRollbackDeployment && describeUnreadyRelease(w.Deployment, w.Plan, e.Candidate, e.At) != ""
+	w.RollbackTarget = l.Ledger.rollbackTarget(w.Deployment, *w.Plan)
+	w.isUnreadyNoteDue = !e.IsRollbackDeployment && describeUnreadyRelease(w.Deployment, *w.Plan, e.Candidate, e.At) != ""
 	w.SeenDeploymentEvents = []SeenDeploymentEvent{toSeenDeploymentEvent(w.Deployment)}
 	step := w.Deployment
 	if !e.StepReachedAt.IsZero() {
@@ -188,7 +191,7 @@ var noteAppliers = map[NoteTopic]func(*Watch, Entry){
 	NoteTopicQuestionUndelivered:      func(w *Watch, _ Entry) { w.WasQuestionUndelivered, w.Question = true, nil },
 	NoteTopicVersionKeptByVotes: func(w *Watch, e Entry) {
 		w.SnoozeDurationAfterKeep, w.EvaluationsWhenVersionKept, w.VotesWhenVersionKept = SnoozeDurationAfterKeep(w.Question), w.LastJournaledEvaluations, votesOnQuestion(w.Question)
-		w.KeptByVoteAt, w.Question = e.At, nil
+		w.KeptByVoteAt, w.Question, w.Ruling = e.At, nil, new(*w.Ruling)
 		w.Ruling.Power, w.Ruling.PersonRollbackRequest = rules.PowerNone, nil // so the same ruling asks again after the snooze
 		w.Ruling.ExpectedAutoRollback = authority.AutoRollbackForecast{}
 	},
@@ -257,7 +260,7 @@ func applyDeploymentStep(l *Lane, e Entry) {
 	})(l, e)
 	if w := l.OpenWatch; w != nil && w.RollbackDecision == nil && e.Deployment.Step == rules.DeploymentRolledBackToVersion && w.Deployment.Version == e.Deployment.Version {
 		l.Ledger = l.Ledger.withQuarantinedVersion(l.Ledger.ReplacedVersion)
-		newOpenWatchApplier(func(w *Watch, _ Entry) { w.RollbackTarget = l.Ledger.rollbackTarget(w.Deployment, w.Plan) })(l, e)
+		newOpenWatchApplier(func(w *Watch, _ Entry) { w.RollbackTarget = l.Ledger.rollbackTarget(w.Deployment, *w.Plan) })(l, e)
 	}
 	if w := l.OpenWatch; w != nil && w.Deployment.Version == e.Deployment.Version {
 		l.Ledger = w.ledgerWithUpdatedRollbackFloor(l.Ledger, wasIrreversible)
@@ -349,7 +352,7 @@ func mergeDeploymentStep(d, step rules.Deployment) rules.Deployment {
 func applyRulingAndReplaceQuestion(w *Watch, e Entry) {
 	wasBreached := w.isEnforcedRuleBreached()
 	w.pauseQuestionIfDisarmed(*e.Ruling, e.At)
-	w.Ruling, w.LastJournaledEvaluations, w.LastEvaluationsJournaledAt, w.Question = *e.Ruling, e.Ruling.Evaluations, e.At, nil
+	w.Ruling, w.LastJournaledEvaluations, w.LastEvaluationsJournaledAt, w.Question = e.Ruling, e.Ruling.Evaluations, e.At, nil
 	w.HasRecoveredDuringQuestion, w.OpenQuestionReminders, w.OpenQuestionRefusedVotes, w.LinkedQuestion = false, nil, nil, e.JoinedQuestion
 	if wasBreached && !w.isEnforcedRuleBreached() {
 		w.LastBreachEndedAt = e.At
@@ -384,7 +387,7 @@ func applyVote(w *Watch, e Entry) {
 }
 
 func applyRollbackDecision(w *Watch, e Entry) {
-	w.Ruling, w.RollbackDecision, w.Question, w.PausedQuestion = *e.Ruling, e.RollbackDecision, nil, nil
+	w.Ruling, w.RollbackDecision, w.Question, w.PausedQuestion = e.Ruling, e.RollbackDecision, nil, nil
 }
 
 func applyRollbackIntent(w *Watch, e Entry) {

@@ -125,7 +125,7 @@ func (l Lane) withCandidates(e Entry) Entry {
 			e.Plan, e.Ledger = e.Plan.WithReportedLoadTest(c.listTestResults()), new(e.Ledger.withReportsOf(*c))
 		}
 	case e.Kind == EntryStepReported && w != nil && (e.RenamedFrom != "" || e.Deployment.Version == w.Deployment.Version && len(e.Deployment.Evidence) > 0):
-		e.Candidate = l.candidateAfterEvent(*e.Deployment, w.Plan, e.At)
+		e.Candidate = l.candidateAfterEvent(*e.Deployment, *w.Plan, e.At)
 		return e
 	case e.Kind != EntryWatchClosed:
 		return e

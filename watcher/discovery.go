@@ -79,7 +79,7 @@ func (l Lane) newDiscoveredWatchEntry(found Discovery, in LaneInput) Entry {
 }
 
 func (w *Watch) planWithoutDiscoveryLimit() rules.Plan {
-	plan := w.Plan
+	plan := *w.Plan
 	if n := len(plan.PowerLimitPolicies); w.IsUnannounced && n > 0 {
 		plan.PowerLimitPolicies = plan.PowerLimitPolicies[:n-1]
 	}

@@ -31,6 +31,7 @@ func (w *Watch) newAutoRollbackRescheduledNote(ruling authority.Ruling) (Entry, 
 
 func applyAutoRollbackForecast(w *Watch, e Entry) {
 	if e.AutoRollbackForecast != nil {
+		w.Ruling = new(*w.Ruling)
 		w.Ruling.ExpectedAutoRollback = *e.AutoRollbackForecast
 	}
 }

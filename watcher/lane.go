@@ -36,7 +36,7 @@ type Watch struct {
 	Seq                  uint64 // of its `opened` entry; people know it as the watch's number
 	OpenedAt             time.Time
 	Deployment           rules.Deployment
-	Plan                 rules.Plan
+	Plan                 *rules.Plan // shared with the entry, so never changed
 	RollbackTarget       authority.RollbackTarget
 	IsRollbackDeployment bool // the deployment is itself a rollback
 	WasRolledBackBefore  bool // this version was rolled back here before
@@ -56,8 +56,8 @@ type Watch struct {
 
 	LastJournaledEvaluations   []rules.Evaluation // as last journaled
 	LastEvaluationsJournaledAt time.Time
-	Ruling                     authority.Ruling
-	LastBreachEndedAt          time.Time // zero: no breach has ended
+	Ruling                     *authority.Ruling // likewise; never nil
+	LastBreachEndedAt          time.Time         // zero: no breach has ended
 	Question                   *authority.Question
 	PausedQuestion             *authority.Question // closed by disarming; it is asked again after that
 	LastAskedAt                time.Time

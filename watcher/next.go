@@ -120,7 +120,7 @@ func (l Lane) newBreachRulingEntry(in LaneInput) (Entry, bool) {
 	case w.isFirstBreachSinceMissingData(ruling): // unless it is recorded, the version could pass right after it
 	case w.isRulingWeakerForMissingData(ruling):
 		return Entry{}, false
-	case ruling.IsEquivalentTo(w.Ruling):
+	case ruling.IsEquivalentTo(*w.Ruling):
 		return w.newAutoRollbackRescheduledNote(ruling)
 	case w.Question != nil && ruling.DecidingRuleName == "" && !w.Question.MatchedAuthority.WithdrawQuestionOnRecovery:
 		return w.newBreachOverDuringQuestionNote()
@@ -131,9 +131,9 @@ func (l Lane) newBreachRulingEntry(in LaneInput) (Entry, bool) {
 func (l Lane) rulingInput(in LaneInput, evaluations []rules.Evaluation) authority.RulingInput {
 	w := l.OpenWatch
 	barred := w.barredVoters()
-	groups, fallbackReasons := in.OnCall.onCallOrPlanPeopleByGroup(w.Plan, barred)
+	groups, fallbackReasons := in.OnCall.onCallOrPlanPeopleByGroup(*w.Plan, barred)
 	c := authority.RulingInput{
-		Deployment: w.Deployment, Plan: w.Plan, Evaluations: evaluations, RollbackTarget: w.RollbackTarget, BarredVoters: barred, Now: in.Now,
+		Deployment: w.Deployment, Plan: *w.Plan, Evaluations: evaluations, RollbackTarget: w.RollbackTarget, BarredVoters: barred, Now: in.Now,
 		OnCallPeopleByGroup: groups, OnCallFallbackReasons: fallbackReasons,
 		IsRollbackDeployment: w.IsRollbackDeployment, WasRolledBackBefore: w.WasRolledBackBefore, RollbacksDisarmedReason: in.ActiveSafetyGuards.DisarmedReason, ClockSkewReason: in.ActiveSafetyGuards.ClockSkewReason, BudgetSpentReason: w.budgetSpentReasonNowOrWhenAsked(in.ActiveSafetyGuards.BudgetSpentReason),
 		NotificationUndeliveredReason: w.vetoCountdownBlockedReason(in.Now),

@@ -53,7 +53,7 @@ func (l Lane) CheckFalseAlarmReport(in LaneInput) error {
 	}
 	q := l.openOrDisarmedQuestion(in)
 	if w.RollbackDecision != nil {
-		q = w.newQuestion(w.Ruling, 0, in.Now) // after an automatic decision it has no voters
+		q = w.newQuestion(*w.Ruling, 0, in.Now) // after an automatic decision it has no voters
 		if slices.ContainsFunc(w.RollbackDecision.Votes, func(v authority.Vote) bool { return v.Person == report.RequestedBy }) {
 			q.EscalationLevel = len(q.MatchedAuthority.Escalations) // an escalation may have added them
 		}

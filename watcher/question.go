@@ -195,7 +195,7 @@ func votesOnQuestion(q *authority.Question) []authority.Vote {
 }
 
 func (l Lane) newRollbackDecidedByQuestionEntry(by string) Entry {
-	ruling := l.OpenWatch.Ruling
+	ruling := *l.OpenWatch.Ruling
 	ruling.ExpectedAutoRollback = authority.AutoRollbackForecast{}
 	return Entry{Kind: EntryRollbackDecided, Ruling: &ruling, RollbackDecision: &RollbackDecision{DecisionMethod: by, Votes: l.OpenWatch.Question.Votes}}
 }

@@ -27,9 +27,9 @@ func applyRenamingStep(l *Lane, e Entry) {
 	w.WasRolledBackBefore = slices.Contains(ledger.QuarantinedVersions, d.Version)
 	ledger = ledger.withDeploymentApplied(d)
 	ledger.UnannouncedVersions, ledger.CompanionNames = withoutVersion(ledger.UnannouncedVersions, before.Version), withoutVersion(l.Ledger.CompanionNames, companionName(d))
-	w.Deployment, w.RollbackTarget, w.LabelInferredAt = d, ledger.rollbackTarget(d, w.Plan), time.Time{}
+	w.Deployment, w.RollbackTarget, w.LabelInferredAt = d, ledger.rollbackTarget(d, *w.Plan), time.Time{}
 	if e.ConfirmsDiscovery {
-		w.Plan = w.planWithoutDiscoveryLimit()
+		w.Plan = new(w.planWithoutDiscoveryLimit())
 	}
 	wasUnannounced := w.IsUnannounced
 	if wasUnannounced && !isFullyLiveStep(e.Deployment.Step) { // the rollout goes on, and will report its end

@@ -74,7 +74,7 @@ func (l Lane) NewLateRollbackNote(of *Watch, now time.Time) (Entry, bool) {
 	}
 	e := Entry{
 		SchemaVersion: EntrySchemaVersion, Lane: l.ID, Kind: EntryNoted, NoteTopic: NoteTopicRollbackLate, At: now,
-		Seq: l.LastEntrySeq, PreviousLaneEntryHash: l.LastEntryHash, Plan: &of.Plan, NotedEndedWatchSeq: of.Seq,
+		Seq: l.LastEntrySeq, PreviousLaneEntryHash: l.LastEntryHash, Plan: of.Plan, NotedEndedWatchSeq: of.Seq,
 		Text: fmt.Sprintf("The rollback of %s ended late, on a daemon that was frozen or cut off. Executor %s may have replaced %s. Check which version is live.",
 			of.Deployment.Version, intent.ExecutorName, l.newestDeployedVersion()),
 	}

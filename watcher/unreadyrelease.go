@@ -17,7 +17,7 @@ func (l Lane) newUnreadyReleaseNote(LaneInput) (Entry, bool) {
 	if w == nil || !w.isUnreadyNoteDue {
 		return Entry{}, false
 	}
-	text := describeUnreadyRelease(w.Deployment, w.Plan, w.Candidate, w.OpenedAt)
+	text := describeUnreadyRelease(w.Deployment, *w.Plan, w.Candidate, w.OpenedAt)
 	return Entry{Kind: EntryNoted, NoteTopic: NoteTopicDeployedUnready, Text: text}, text != ""
 }
 

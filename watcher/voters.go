@@ -27,7 +27,7 @@ func (w *Watch) newQuestion(r authority.Ruling, seq uint64, at time.Time) *autho
 // or nil. Anyone may disarm, so that must not be a way around the voters.
 func (l Lane) openOrDisarmedQuestion(in LaneInput) *authority.Question {
 	w := l.OpenWatch
-	if !isLimitedByDisarming(w.Ruling) {
+	if !isLimitedByDisarming(*w.Ruling) {
 		return w.Question
 	}
 	in.ActiveSafetyGuards.DisarmedReason = ""

@@ -14,7 +14,7 @@ import (
 // call is the part of a call of the Sampler that goes to one source.
 type call struct {
 	source     *Source
-	queries    []*rules.Query
+	queries    []rules.CompactQuery
 	templateOf templateChooser
 	grid       timeGrid
 	isInstant  bool
@@ -128,7 +128,7 @@ func (c *call) bind(shape *promql.Shape, q distinctQuery) boundQuery {
 	if shape == nil {
 		return boundQuery{source: c.source, promQL: q.values[0]}
 	}
-	query := c.queries[q.indexes[0]]
+	query := c.queries[q.indexes[0]].Expand()
 	text, err := promql.BindTemplate(c.templateOf(query), query.PlaceholderValues)
 	if err != nil {
 		return boundQuery{bindError: toQueryError(err)}

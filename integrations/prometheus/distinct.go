@@ -16,23 +16,59 @@ type distinctQuery struct {
 	values  []string // of its shape, or else only its PromQL
 }
 
-// shapeGroup is the queries of one shape to one source. Those that can't be merged have the shape nil. A tick has hundreds
-// of thousands of queries, so they have no slices of their own before they are sent.
+// shapeGroup is the queries of one shape to one source. Those that can't be merged have the shape nil.
 type shapeGroup struct {
 	shape   *promql.Shape
-	indexes []int32  // in the call
-	values  []string // equally many for each query
+	queries []groupedQuery
+}
+
+// groupedQuery is small, because a tick has hundreds of thousands.
+type groupedQuery struct {
+	index int32 // in the call
+	list  *valueList
+}
+
+// valueList has the values of queries. Those of one watch follow each other, and share a few lists.
+type valueList struct {
+	values []string
+	rank   int // among all lists of the call, sorted; equal lists have the same
+}
+
+type valueLists []*valueList
+
+func (l *valueLists) findRecentOrAddCopy(values []string) *valueList {
+	const recentCount = 4
+	for _, list := range slices.Backward((*l)[max(0, len(*l)-recentCount):]) {
+		if slices.Equal(list.values, values) {
+			return list
+		}
+	}
+	*l = append(*l, &valueList{values: slices.Clone(values)})
+	return (*l)[len(*l)-1]
+}
+
+// setRanks spares each group comparing the same names again.
+func (l *valueLists) setRanks() {
+	sorted := *l
+	slices.SortFunc(sorted, func(a, b *valueList) int { return slices.Compare(a.values, b.values) })
+	for i, list := range sorted {
+		if list.rank = i; i > 0 && slices.Equal(list.values, sorted[i-1].values) {
+			list.rank = sorted[i-1].rank
+		}
+	}
 }
 
 // groupBySourceAndShape returns the groups in the order in which they first appear. It calls reject for queries that can't be sent.
-func (s *Sampler) groupBySourceAndShape(queries []*rules.Query, templateOf templateChooser, reject func(index int, failed *rules.QueryError)) map[*Source][]*shapeGroup {
+func (s *Sampler) groupBySourceAndShape(queries []rules.CompactQuery, templateOf templateChooser, reject func(index int, failed *rules.QueryError)) map[*Source][]*shapeGroup {
 	type key struct {
 		source *Source
 		shape  *promql.Shape
 	}
 	groups, groupsByKey := map[*Source][]*shapeGroup{}, map[key]*shapeGroup{}
 	var values []string
-	for i, q := range queries {
+	var lists valueLists
+	for i, compact := range queries {
+		q := compact.Expand()
 		source, known := s.sources[q.PrometheusName]
 		if !known {
 			names := strings.Join(slices.Sorted(maps.Keys(s.sources)), ", ")
@@ -56,33 +92,27 @@ func (s *Sampler) groupBySourceAndShape(queries []*rules.Query, templateOf templ
 			g = &shapeGroup{shape: shape}
 			groups[source], groupsByKey[key{source, shape}] = append(groups[source], g), g
 		}
-		g.indexes, g.values = appendAndDouble(g.indexes, int32(i)), appendAndDouble(g.values, values...)
+		g.queries = appendAndDouble(g.queries, groupedQuery{int32(i), lists.findRecentOrAddCopy(values)})
 	}
+	lists.setRanks()
 	return groups
 }
 
 // appendAndDouble leaves less garbage than append, which grows long slices by a quarter.
-func appendAndDouble[T any](list []T, items ...T) []T {
-	if len(list)+len(items) > cap(list) {
-		list = append(make([]T, 0, 2*len(list)+len(items)), list...)
+func appendAndDouble[T any](list []T, item T) []T {
+	if len(list) == cap(list) {
+		list = slices.Grow(list, len(list))
 	}
-	return append(list, items...)
+	return append(list, item)
 }
 
 // sortAndMergeEqual returns the distinct queries, sorted by their values.
 func (g *shapeGroup) sortAndMergeEqual() []distinctQuery {
-	width := len(g.values) / len(g.indexes)
-	valuesAt := func(i int32) []string { return g.values[int(i)*width:][:width:width] }
-	order := make([]int32, len(g.indexes))
-	for i := range order {
-		order[i] = int32(i)
-	}
-	slices.SortFunc(order, func(a, b int32) int { return slices.Compare(valuesAt(a), valuesAt(b)) })
-	isLastOfEqual := func(i int) bool { return i+1 == len(order) || !slices.Equal(valuesAt(order[i]), valuesAt(order[i+1])) }
-	distinct, indexes, first := make([]distinctQuery, 0, len(order)), make([]int32, len(order)), 0
-	for i, at := range order {
-		if indexes[i] = g.indexes[at]; isLastOfEqual(i) {
-			distinct, first = append(distinct, distinctQuery{indexes[first : i+1], valuesAt(at)}), i+1
+	slices.SortFunc(g.queries, func(a, b groupedQuery) int { return a.list.rank - b.list.rank })
+	distinct, indexes, first := make([]distinctQuery, 0, len(g.queries)), make([]int32, len(g.queries)), 0
+	for i, q := range g.queries {
+		if indexes[i] = q.index; i+1 == len(g.queries) || q.list.rank != g.queries[i+1].list.rank {
+			distinct, first = append(distinct, distinctQuery{indexes[first : i+1], q.list.values}), i+1
 		}
 	}
 	return distinct

@@ -67,11 +67,7 @@ func runTick(t *testing.T, s *prometheus.Sampler, server *fakeServerTransport, q
 	began, before := time.Now(), server.requestCount.Load()
 	got := tickOutcome{results: make([]rules.QueryResult, len(queries)), delays: make([]time.Duration, len(queries))}
 	var delivered atomic.Int64
-	var pointers []*rules.Query
-	for i := range queries {
-		pointers = append(pointers, &queries[i])
-	}
-	s.StreamResults(ctx, loop.QueryStream{From: began, MaxSpread: spread, Queries: pointers, Deliver: func(i int, results []rules.QueryResult) {
+	s.StreamResults(ctx, loop.QueryStream{From: began, MaxSpread: spread, Queries: rules.CompactQueries(queries), Deliver: func(i int, results []rules.QueryResult) {
 		got.results[i], got.delays[i] = results[0], time.Since(began)
 		delivered.Add(1)
 	}})

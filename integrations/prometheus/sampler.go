@@ -71,7 +71,7 @@ func (s *Sampler) LargestClockSkew() time.Duration {
 // QueryInstant implements loop.Sampler.
 func (s *Sampler) QueryInstant(ctx context.Context, at time.Time, queries []rules.Query) []rules.QueryResult {
 	all := make([]rules.QueryResult, len(queries))
-	s.StreamResults(ctx, loop.QueryStream{From: at, Queries: pointersTo(queries), Deliver: func(i int, results []rules.QueryResult) { all[i] = results[0] }})
+	s.StreamResults(ctx, loop.QueryStream{From: at, Queries: rules.CompactQueries(queries), Deliver: func(i int, results []rules.QueryResult) { all[i] = results[0] }})
 	return all
 }
 
@@ -79,18 +79,10 @@ func (s *Sampler) QueryInstant(ctx context.Context, at time.Time, queries []rule
 func (s *Sampler) QueryRange(ctx context.Context, from, to time.Time, step time.Duration, queries []rules.Query) [][]rules.QueryResult {
 	all := make([][]rules.QueryResult, len(queries))
 	s.StreamResults(ctx, loop.QueryStream{
-		From: from, To: to, Step: max(step, time.Millisecond), Queries: pointersTo(queries),
+		From: from, To: to, Step: max(step, time.Millisecond), Queries: rules.CompactQueries(queries),
 		Deliver: func(i int, results []rules.QueryResult) { all[i] = results },
 	})
 	return all
-}
-
-func pointersTo(queries []rules.Query) []*rules.Query {
-	pointers := make([]*rules.Query, len(queries))
-	for i := range queries {
-		pointers[i] = &queries[i]
-	}
-	return pointers
 }
 
 // StreamResults implements loop.StreamingSampler.

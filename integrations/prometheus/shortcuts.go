@@ -23,10 +23,10 @@ const (
 )
 
 // templateChooser returns the PromQL to send for a query.
-type templateChooser func(*rules.Query) string
+type templateChooser func(rules.Query) string
 
-func fullTemplate(q *rules.Query) string     { return q.PromQLTemplate }
-func cheapestTemplate(q *rules.Query) string { return cmp.Or(q.ShortcutTemplate, q.PromQLTemplate) }
+func fullTemplate(q rules.Query) string     { return q.PromQLTemplate }
+func cheapestTemplate(q rules.Query) string { return cmp.Or(q.ShortcutTemplate, q.PromQLTemplate) }
 
 func areShortcutsWorthTrying(s loop.QueryStream) bool {
 	return len(s.Queries) >= minQueriesForShortcuts && (s.Step == 0 || s.To.Sub(s.From) < maxInstantsForShortcuts*s.Step)
@@ -38,7 +38,7 @@ func (s *Sampler) tryShortcutsThenFullQueries(ctx context.Context, stream loop.Q
 	retries := &fullQueries{sampler: s, stream: stream}
 	shortcuts := stream
 	shortcuts.Deliver = func(i int, results []rules.QueryResult) {
-		if stream.Queries[i].ShortcutTemplate != "" && slices.ContainsFunc(results, needsFullQuery) {
+		if slices.ContainsFunc(results, needsFullQuery) && stream.Queries[i].Expand().ShortcutTemplate != "" {
 			retries.add(ctx, i)
 			return
 		}

@@ -6,16 +6,16 @@ import (
 )
 
 // ShownQueryText returns the PromQL of an evaluation, given the queries of its rule. They must never change.
-func ShownQueryText(e rules.Evaluation, queries []rules.Query) rules.QueryText {
+func ShownQueryText(e rules.Evaluation, queries []rules.CompactQuery) rules.QueryText {
 	if e.ShownQueryNumber == 0 || int(e.ShownQueryNumber) > len(queries) {
 		return rules.QueryText{}
 	}
 	return rules.NewLazyQueryText((*shownQuery)(&queries[e.ShownQueryNumber-1]))
 }
 
-type shownQuery rules.Query
+type shownQuery rules.CompactQuery
 
-func (q *shownQuery) String() string { return BoundTextOrTemplate(rules.Query(*q)) }
+func (q *shownQuery) String() string { return BoundTextOrTemplate(rules.CompactQuery(*q).Expand()) }
 
 // BoundTextOrTemplate returns the query with its placeholders replaced, or the template if a value is missing.
 func BoundTextOrTemplate(q rules.Query) string {

@@ -45,7 +45,7 @@ func evaluateAndReturnLast(t *testing.T, server *promtest.InProcessServer, rule 
 		at := promtest.TimeAfterDeployment(float64(15 * i))
 		evaluation = evidence.AddQueryResultsAndEvaluate(at, server.RunQueries(t, at, rule.Queries(d)))
 	}
-	evaluation.PromQL = counting.ShownQueryText(evaluation, rule.Queries(d))
+	evaluation.PromQL = counting.ShownQueryText(evaluation, rules.CompactQueries(rule.Queries(d)))
 	return evaluation
 }
 

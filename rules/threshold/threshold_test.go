@@ -373,7 +373,7 @@ func TestInstantThatPanickedIsNotHealthyWhenItComesAgain(t *testing.T) {
 
 func TestEvaluationFields(t *testing.T) {
 	shownQuery := func(e rules.Evaluation) string {
-		return counting.ShownQueryText(e, newConfig(threshold.MeasureBadRatio).BuildQueries(rules.Deployment{Version: "2"})).String()
+		return counting.ShownQueryText(e, rules.CompactQueries(newConfig(threshold.MeasureBadRatio).BuildQueries(rules.Deployment{Version: "2"}))).String()
 	}
 	got := newEvidence(t, newConfig(threshold.MeasureBadRatio)).AddQueryResultsAndEvaluate(timeOfNthObservation(1), newQueryResults(41, 100))
 	if got.RuleName != "rule" || got.MaxPower != rules.PowerAuto || !got.EvaluatedInstant.Equal(timeOfNthObservation(1)) || got.Unit != "ratio" ||

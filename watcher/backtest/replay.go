@@ -62,7 +62,7 @@ func (r *replayer) simulate(ctx context.Context, deployments []Deployment) error
 	}
 	c.OnEvaluations = func(w *watcher.Watch, evaluations []rules.Evaluation) {
 		if result := r.resultsByWatch[w.Seq]; result != nil && w.RollbackDecision == nil && ctx.Err() == nil {
-			result.recordEvaluations(w.Plan, evaluations)
+			result.recordEvaluations(*w.Plan, evaluations)
 		}
 	}
 	s, err := simulation.New(ctx, c)

@@ -42,11 +42,15 @@ func (o *Owner) learnBaselinesInBackground(arrived []*arrivedBaseline) {
 		}
 		<-o.backgroundTasks.baselineLearningSlots
 		o.sendFunctionToLoop(func(ctx context.Context) {
+			var changed []*arrivedBaseline // the others go on reading
 			for _, a := range arrived {
+				if a.next == nil || a.ruleState.lastEvaluationError != nil {
+					changed = append(changed, a)
+				}
 				o.queueNextBaselineRequestOrStartEvaluations(a)
 			}
 			o.advanceBaselinesOfAllLanes(ctx, o.Now())
-			forEachInPortions(ctx, o, arrived, func(ctx context.Context, a *arrivedBaseline) {
+			forEachInPortions(ctx, o, changed, func(ctx context.Context, a *arrivedBaseline) {
 				o.submitEvaluationsAndStartRollback(ctx, a.lane, a.watchEvaluator, o.Now())
 			}, nil)
 		})
@@ -75,7 +79,7 @@ func (r *baselineLearning) learnAndGetNextRequest(results [][]rules.QueryResult,
 func (o *Owner) queueNextBaselineRequestOrStartEvaluations(a *arrivedBaseline) {
 	f := a.ruleState
 	a.learning.releaseSeries()
-	f.pendingBaseline, f.lastEvaluationError, f.lastEvaluation = a.next, nil, newPendingEvaluation(f.ruleName)
+	f.pendingBaseline, f.lastEvaluationError, f.lastEvaluation = a.next, nil, newOwnEvaluation(newPendingEvaluation(f.ruleName))
 	switch {
 	case a.err != nil:
 		f.makeBlindForever(a.err)

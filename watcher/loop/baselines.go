@@ -94,7 +94,7 @@ func (r *baselineLearning) haveAllResultsArrived() (whole bool, failed error) {
 // makeBlindAfterBaselineFailure makes the rule blind until its baseline can be read.
 func (f *ruleState) makeBlindAfterBaselineFailure(err error, last time.Time) {
 	f.lastEvaluationError, f.lastAttemptedInstant = err, last
-	f.lastEvaluation = rules.Evaluation{RuleName: f.ruleName, Verdict: rules.VerdictForError(err), MaxPower: rules.PowerAuto, Reason: "Reading the baseline failed. " + rules.DescribeQueryError(err)}
+	f.lastEvaluation = newOwnEvaluation(rules.Evaluation{RuleName: f.ruleName, Verdict: rules.VerdictForError(err), MaxPower: rules.PowerAuto, Reason: "Reading the baseline failed. " + rules.DescribeQueryError(err)})
 	f.pendingBaseline.isQueued, f.pendingBaseline.failureCount = false, f.pendingBaseline.failureCount+1
 	f.pendingBaseline.releaseSeries()
 }

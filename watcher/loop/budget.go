@@ -82,7 +82,7 @@ func (o *Owner) checkAndChargeRollbackBudget(ctx context.Context, h *laneState, 
 		case b.isWatchCharged(h.OpenWatch.Seq), of.Limit == nil && h.OpenWatch.Plan.UnattendedRollbackBudget == nil:
 			return "", nil
 		case decided.RollbackDecision.DecisionMethod != watcher.DecidedByVotes:
-			if refused = b.budgetSpentReason(h.Lane, of, decided.At); refused != "" {
+			if refused = b.budgetSpentReason(*h.Lane, of, decided.At); refused != "" {
 				return refused, nil
 			}
 		}

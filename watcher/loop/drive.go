@@ -82,9 +82,9 @@ func (o *Owner) completeLaneInput(h *laneState, in watcher.LaneInput) watcher.La
 			// Check this before the input escalates the question, which may admit more voters.
 			in.KnownVoteRefusal = h.OpenWatch.CheckVote(*in.Vote)
 		}
-		in.ActiveSafetyGuards.BudgetSpentReason = o.rollbackBudgetTracker.currentBudgetSpentReason(h.Lane, in.Now)
+		in.ActiveSafetyGuards.BudgetSpentReason = o.rollbackBudgetTracker.currentBudgetSpentReason(*h.Lane, in.Now)
 		if len(h.OpenWatch.Plan.OnCallScheduleByGroup) > 0 {
-			in.OnCall = o.OnCallPeopleForPlan(h.OpenWatch.Plan)
+			in.OnCall = o.OnCallPeopleForPlan(*h.OpenWatch.Plan)
 		}
 	}
 	return in
@@ -104,7 +104,7 @@ func (o *Owner) appendAndApplyEntryOrReloadLane(ctx context.Context, h *laneStat
 	if err != nil {
 		return err
 	}
-	h.Lane = h.WithEntryApplied(written)
+	h.Lane = new(h.WithEntryApplied(written))
 	o.publishLaneView(h)
 	h.awaitsFirstVerdict = h.awaitsFirstVerdict || written.Kind == watcher.EntryWatchOpened
 	if written.Kind != watcher.EntryVerdicts {
@@ -157,7 +157,7 @@ func (o *Owner) restoreLaneFromEntries(h *laneState, entries []watcher.Entry) {
 	defer o.publishLaneView(h)
 	h.nothingDueUntil = time.Time{}
 	wasSuspended := h.SuspendedReason != ""
-	if h.Lane = watcher.RebuildLane(h.ID, entries); h.SuspendedReason != "" && !wasSuspended {
+	if h.Lane = new(watcher.RebuildLane(h.ID, entries)); h.SuspendedReason != "" && !wasSuspended {
 		o.Logger.Error("lane is suspended", "lane", h.ID.String(), "reason", h.SuspendedReason)
 	}
 	if h.DamageReason != "" {

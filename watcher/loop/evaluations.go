@@ -2,10 +2,42 @@ package loop
 
 import (
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/bakewatch/bakewatch/rules"
 )
+
+// ownEvaluation is an evaluation as its rule gave it. Once it is in a round, it uses the memory of that one, and takes
+// back what rules.CombineTestsAndMarkBreaches has added.
+type ownEvaluation struct {
+	shared       *rules.Evaluation
+	test         *rules.SequentialTest
+	reasonLength int
+	isInRound    bool
+}
+
+// unusedEvaluations are left when evaluations move into their round, which most do at once.
+var unusedEvaluations = sync.Pool{New: func() any { return new(rules.Evaluation) }}
+
+func newOwnEvaluation(e rules.Evaluation) ownEvaluation {
+	stored, _ := unusedEvaluations.Get().(*rules.Evaluation)
+	*stored = e
+	return ownEvaluation{shared: stored, test: e.SequentialTest, reasonLength: len(e.Reason)}
+}
+
+func (o *ownEvaluation) moveInto(marked *rules.Evaluation) {
+	if !o.isInRound {
+		unusedEvaluations.Put(o.shared)
+	}
+	o.shared, o.isInRound = marked, true
+}
+
+func (o *ownEvaluation) get() rules.Evaluation {
+	e := *o.shared
+	e.SequentialTest, e.Reason = o.test, e.Reason[:o.reasonLength]
+	return e
+}
 
 // evaluationsWithMarkedBreaches returns the evaluation of every rule. The tests of all rules together decide
 // which of them are breached.
@@ -15,14 +47,19 @@ func (s *watchEvaluator) evaluationsWithMarkedBreaches(last time.Time) []rules.E
 		evaluations[i] = f.lastEvaluationUnlessBehind(last)
 	}
 	s.combineTestsAndMarkBreaches(evaluations)
+	for i, f := range s.ruleStates {
+		if f.noVerdictYetReason(last) == "" && evaluations[i].Verdict != rules.VerdictBreached { // a breach is given a cause
+			f.lastEvaluation.moveInto(&evaluations[i])
+		}
+	}
 	return evaluations
 }
 
 // lastEvaluationUnlessBehind returns the rule's last evaluation, or an inconclusive one while it catches up.
 func (f *ruleState) lastEvaluationUnlessBehind(last time.Time) rules.Evaluation {
-	a, behind := f.lastEvaluation, f.noVerdictYetReason(last)
+	a, behind := f.lastEvaluation.get(), f.noVerdictYetReason(last)
 	if behind != "" {
-		a = rules.Evaluation{RuleName: f.ruleName, Verdict: rules.VerdictInconclusive, MaxPower: rules.PowerNone, EvaluatedInstant: f.lastEvaluation.EvaluatedInstant, Reason: behind}
+		a = rules.Evaluation{RuleName: f.ruleName, Verdict: rules.VerdictInconclusive, MaxPower: rules.PowerNone, EvaluatedInstant: a.EvaluatedInstant, Reason: behind}
 	}
 	if f.usesSequentialTest {
 		a.SequentialTest = f.sequentialTestToCombine(a, behind)

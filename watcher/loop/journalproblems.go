@@ -33,9 +33,9 @@ func (o *Owner) JournalProblems() []JournalProblem {
 func (h *laneState) appendJournalProblems(problems []JournalProblem) []JournalProblem {
 	switch {
 	case h.SuspendedReason != "" && h.panicCount < maxPanicsPerLane: // panics have their own note
-		problems = append(problems, JournalProblem{h.ID, h.SuspendedReason, messages.BuildDamagedLaneMessage(h.Lane)})
+		problems = append(problems, JournalProblem{h.ID, h.SuspendedReason, messages.BuildDamagedLaneMessage(*h.Lane)})
 	case h.DamageReason != "":
-		problems = append(problems, JournalProblem{h.ID, h.DamageReason, messages.BuildDamagedLaneMessage(h.Lane)})
+		problems = append(problems, JournalProblem{h.ID, h.DamageReason, messages.BuildDamagedLaneMessage(*h.Lane)})
 	}
 	if h.blockedEntry != nil {
 		problems = append(problems, JournalProblem{Lane: h.ID, Message: h.blockedEntry.message})
@@ -89,7 +89,7 @@ func (o *Owner) recordFailedAppend(h *laneState, e watcher.Entry, err error) {
 		o.Logger.Error("append to the journal failed", "lane", h.ID.String(), "kind", string(e.Kind), "err", err)
 	}
 	if mayRollbackWaitFor(e) {
-		h.blockedEntry = &blockedEntry{e.Kind, messages.BuildUnwrittenEntryMessage(h.Lane, e, err)}
+		h.blockedEntry = &blockedEntry{e.Kind, messages.BuildUnwrittenEntryMessage(*h.Lane, e, err)}
 	}
 }
 

@@ -14,7 +14,7 @@ func (o *Owner) ListLanes(context.Context) ([]watcher.LaneView, error) {
 	views, err := o.ListLanesInDetail()
 	for _, view := range views {
 		if w := view.OpenWatch; w != nil {
-			w.Plan, w.Deployment, w.Ruling = nil, nil, new(*w.Ruling)
+			w.Plan, w.Deployment = nil, nil
 			w.Evaluations = watcher.EvaluationsWithoutQueries(watcher.EvaluationsWithoutCurves(w.Evaluations))
 			w.Ruling.Evaluations = watcher.EvaluationsWithoutCurves(w.Ruling.Evaluations)
 		}

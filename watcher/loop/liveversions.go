@@ -57,6 +57,10 @@ func (t *liveVersionTracker) hasSurprisingAnswer(h *laneState) bool {
 	return t.observation.IsFresh && t.observation.Version != h.Ledger.LastKnownLiveVersion()
 }
 
+func (t *liveVersionTracker) isRoutine(h *laneState) bool {
+	return !t.check.LooksForUndo && !t.hasSurprisingAnswer(h)
+}
+
 // queueLiveQueryIfDue asks the executor what is live. Idle lanes have a queue of their own, so they never delay a watch.
 func (o *Owner) queueLiveQueryIfDue(h *laneState, now time.Time) {
 	t, queue := h.currentLiveVersionTracker(now), &o.idleLiveQueries
@@ -120,14 +124,14 @@ func (o *Owner) startLiveQuery(h *laneState, queue *liveQueryQueue) {
 			t.recordAnswer(h.AnnouncedNameOfLiveVersion(version), err)
 			_ = o.applyInputAndStartRollback(ctx, h.ID, watcher.LaneInput{LiveVersion: &t.observation, EvaluationRound: round})
 			t.nextQueryAt = o.Now().Add(t.intervalToNextQuery(h))
-			t.observation.Plan = nil // it would keep an old copy of the whole watch in memory
+			t.observation.Plan = nil // an idle lane's is a copy
 		})
 	})
 }
 
 func (o *Owner) planOfOpenWatchOrService(h *laneState) *rules.Plan {
 	if h.OpenWatch != nil {
-		return &h.OpenWatch.Plan
+		return h.OpenWatch.Plan
 	}
 	return o.PlanForDeployment(rules.Deployment{Service: h.ID.Service, Environment: h.ID.Environment, FeatureFlag: h.ID.FeatureFlag})
 }

@@ -6,10 +6,12 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
 
+	"github.com/bakewatch/bakewatch/actions"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
 	"github.com/bakewatch/bakewatch/watcher/loop"
@@ -128,7 +130,7 @@ func (s spreadingSampler) StreamResults(ctx context.Context, stream loop.QuerySt
 	for _, isLast := range []bool{false, true} {
 		var queries []rules.Query
 		for _, q := range stream.Queries {
-			queries = append(queries, *q)
+			queries = append(queries, q.Expand())
 		}
 		for i, results := range s.QueryRange(ctx, stream.From, stream.To, cmp.Or(stream.Step, time.Second), queries) {
 			if (stream.Queries[i].PlaceholderValues["service"] == "last0") == isLast {
@@ -181,6 +183,34 @@ func TestVerdictsOfManyWatchesAreJournaledOverSeveralTicks(t *testing.T) {
 		s.advanceFakeTime(15 * time.Second)
 		if all := len(s.journal.entriesOfKind(watcher.EntryVerdicts)); first != 750 || all != 800 {
 			t.Errorf("%d entries at the first tick, %d after the second", first, all)
+		}
+	})
+}
+
+// liveQueryRecorder notes which services are asked for their live version.
+type liveQueryRecorder struct {
+	loop.RollbackRunner
+	services sync.Map
+}
+
+func (r *liveQueryRecorder) QueryLiveVersion(_ context.Context, _ rules.RollbackSpec, of actions.RollbackSubject) (string, error) {
+	r.services.Store(of.Service, true)
+	return "2", nil
+}
+
+func TestQuietWatchesTakeTurnsAndNoneIsForgotten(t *testing.T) {
+	const watches = 600
+	recorder := &liveQueryRecorder{}
+	runHarnessTest(t, &ownerHarness{
+		fakeServiceAndPrometheus: &fakeServiceAndPrometheus{}, plan: watchertest.NewPlan(),
+		modifyConfigOfEveryReplica: func(c *loop.Config) { recorder.RollbackRunner, c.RollbackRunner = c.RollbackRunner, recorder },
+	}, func(s *ownerHarness) {
+		s.announceMany("s", watches, "2")
+		s.advanceFakeTime(watches*time.Second/4 + 5*time.Second)
+		for i := range watches {
+			if _, wasAsked := recorder.services.Load(fmt.Sprint("s", i)); !wasAsked {
+				t.Fatalf("the executor of watch %d wasn't asked", i)
+			}
 		}
 	})
 }

@@ -36,10 +36,10 @@ type watchEvaluator struct {
 type ruleState struct {
 	ruleName              string
 	isShadow              bool
-	queries               []rules.Query
+	queries               []rules.CompactQuery
 	evidence              rules.Evidence
 	nextInstantToEvaluate time.Time // the first instant that is not evaluated yet
-	lastEvaluation        rules.Evaluation
+	lastEvaluation        ownEvaluation
 	lastEvaluationError   error // of the last evaluation
 	isQueryRunning        bool
 	lastBatch             *runningBatch // that had its last results
@@ -57,7 +57,7 @@ type ruleState struct {
 func newWatchEvaluator(w *watcher.Watch, past watcher.Ledger, build func(rules.Plan) ([]rules.Rule, error)) *watchEvaluator {
 	d := w.CurrentlyJudgedDeployment()
 	s := &watchEvaluator{evaluationSchedule: newEvaluationSchedule(w), watchSeq: w.Seq, verifiesRollback: w.RollbackResult != nil, placeholderValues: d.PlaceholderValues(), planFalseAlarmRate: w.Plan.FalseAlarmRate}
-	built, err := build(w.Plan)
+	built, err := build(*w.Plan)
 	if err == nil && len(built) != len(w.Plan.Rules) {
 		err = errRuleNotBuilt
 	}
@@ -91,8 +91,8 @@ func (s *watchEvaluator) newRuleState(spec rules.RuleSpec, rule rules.Rule, d ru
 	}()
 	f = &ruleState{
 		ruleName: spec.Name, isShadow: spec.EnforcementMode == rules.ModeShadow, evaluationInterval: s.interval,
-		queries: slices.Clone(rule.Queries(d)), evidence: s.newEvidenceForRule(rule, d), nextInstantToEvaluate: s.firstInstantAfter(d.OccurredAt),
-		lastEvaluation: newPendingEvaluation(spec.Name), lastEValue: 1,
+		queries: rules.CompactQueries(rule.Queries(d)), evidence: s.newEvidenceForRule(rule, d), nextInstantToEvaluate: s.firstInstantAfter(d.OccurredAt),
+		lastEvaluation: newOwnEvaluation(newPendingEvaluation(spec.Name)), lastEValue: 1,
 	}
 	if historical, is := f.evidence.(rules.EvidenceNeedingBaseline); is {
 		f.prepareBaselineLearning(historical)
@@ -143,7 +143,7 @@ func newBlindRuleState(spec rules.RuleSpec, err error) *ruleState {
 // makeBlindForever makes the rule blind until the watch ends.
 func (f *ruleState) makeBlindForever(err error) {
 	f.pendingBaseline, f.nextInstantToEvaluate, f.lastEvaluationError = nil, farFuture, err
-	f.lastEvaluation = f.newBlindEvaluation(err)
+	f.lastEvaluation = newOwnEvaluation(f.newBlindEvaluation(err))
 }
 
 func (f *ruleState) newBlindEvaluation(err error) rules.Evaluation {
@@ -190,17 +190,16 @@ func (f *ruleState) markQueryRunningIfDue(last time.Time) (b queryBatch, isDue b
 func (f *ruleState) evaluateInstant(at time.Time, results []rules.QueryResult) {
 	f.lastEvaluationError = f.firstErrorOfRequiredQuery(results)
 	if f.lastEvaluationError != nil {
-		f.lastEvaluation = rules.Evaluation{RuleName: f.ruleName, Verdict: rules.VerdictForError(f.lastEvaluationError), MaxPower: rules.PowerAuto, EvaluatedInstant: at, Reason: rules.DescribeQueryError(f.lastEvaluationError)}
+		f.lastEvaluation = newOwnEvaluation(rules.Evaluation{RuleName: f.ruleName, Verdict: rules.VerdictForError(f.lastEvaluationError), MaxPower: rules.PowerAuto, EvaluatedInstant: at, Reason: rules.DescribeQueryError(f.lastEvaluationError)})
 		if !f.mustRetryLastInstant() {
 			f.nextInstantToEvaluate = at.Add(f.evaluationInterval)
 		}
 		return
 	}
-	f.lastEvaluation = f.evidence.AddQueryResultsAndEvaluate(at, results)
-	f.lastEvaluation.RuleName, f.lastEvaluation.EvaluatedInstant = f.ruleName, at
-	f.lastEvaluation.PromQL = counting.ShownQueryText(f.lastEvaluation, f.queries)
-	f.usesSequentialTest = f.usesSequentialTest || f.lastEvaluation.SequentialTest != nil
-	f.breachTracker.updateTroubleStart(f.lastEvaluation, f.evaluationInterval)
+	e := f.evidence.AddQueryResultsAndEvaluate(at, results)
+	e.RuleName, e.EvaluatedInstant, e.PromQL = f.ruleName, at, counting.ShownQueryText(e, f.queries)
+	f.lastEvaluation, f.usesSequentialTest = newOwnEvaluation(e), f.usesSequentialTest || e.SequentialTest != nil
+	f.breachTracker.updateTroubleStart(e, f.evaluationInterval)
 	f.nextInstantToEvaluate = at.Add(f.evaluationInterval)
 }
 
@@ -224,7 +223,7 @@ func (f *ruleState) evaluateBatch(b queryBatch, results [][]rules.QueryResult, b
 			row = append(row, ofQuery[j])
 		}
 		f.evaluateInstant(at, row)
-		f.curveRecorder.Record(f.lastEvaluation)
+		f.curveRecorder.Record(f.lastEvaluation.get())
 		if f.mustRetryLastInstant() || step == 0 {
 			return
 		}
@@ -236,7 +235,7 @@ func (f *ruleState) evaluateBatch(b queryBatch, results [][]rules.QueryResult, b
 func (f *ruleState) makeBlindOnPanic() {
 	if p := recover(); p != nil {
 		f.lastEvaluationError = fmt.Errorf("it panicked: %v", p)
-		f.lastEvaluation = f.newBlindEvaluation(f.lastEvaluationError)
+		f.lastEvaluation = newOwnEvaluation(f.newBlindEvaluation(f.lastEvaluationError))
 	}
 }
 
@@ -260,7 +259,7 @@ func (s *watchEvaluator) isAnyRuleQuerying() bool {
 // firstErrorOfRequiredQuery returns the first error of a query that isn't optional.
 func (f *ruleState) firstErrorOfRequiredQuery(results []rules.QueryResult) error {
 	for i, r := range results {
-		if r.Err != nil && !f.queries[i].IsOptional {
+		if r.Err != nil && !f.queries[i].Expand().IsOptional {
 			return r.Err
 		}
 	}

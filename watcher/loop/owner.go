@@ -140,6 +140,8 @@ type Owner struct {
 	awaitedBatches            []*runningBatch
 	journalProblems           atomic.Pointer[[]JournalProblem] // as of the last tick
 	missedTicks               atomic.Pointer[MissedTicks]
+	lastOpenWatchCount        int
+	tickCount                 int
 	isTickUnfinished          bool // some watches still wait for their evaluator
 	lastFullBatchOfEventsAt   time.Time
 	verdictsEntryLimiter      *rate.Limiter
@@ -150,12 +152,13 @@ type Owner struct {
 
 // laneState is a lane and what this replica keeps in memory about its open watch.
 type laneState struct {
-	watcher.Lane
+	*watcher.Lane      // shared with snapshots: replace it to change it
 	liveVersionTracker *liveVersionTracker
 
 	watchEvaluator     *watchEvaluator
 	noRuleDueUntil     time.Time // see watchEvaluator.noRuleDueUntil
 	nothingDueUntil    time.Time // see timeOfNextDueWork; every input and result resets it
+	isQuiet            bool      // until then, it has no problem and no urgent query
 	panicCount         int
 	awaitsFirstVerdict bool // of a watch that this replica opened
 
@@ -284,7 +287,7 @@ func (o *Owner) closeInputAndWaitForRollbacks(stop func(), grace time.Duration) 
 func (o *Owner) getOrCreateLaneState(id rules.LaneID) *laneState {
 	h, ok := o.laneStatesByID[id]
 	if !ok {
-		h = &laneState{Lane: watcher.Lane{ID: id}}
+		h = &laneState{Lane: &watcher.Lane{ID: id}}
 		o.laneStatesByID[id], o.laneStates = h, append(o.laneStates, h)
 		if service := id.WithoutFeatureFlag(); service != id {
 			o.featureFlagLanesByService[service] = append(o.featureFlagLanesByService[service], h)

@@ -25,6 +25,7 @@ func (o *Owner) logPanicAndSuspendLaneIfRepeated(ctx context.Context, h *laneSta
 	h.panicCount++
 	o.Logger.Error("lane panicked", "lane", h.ID.String(), "cause", fmt.Sprint(cause), "count", h.panicCount)
 	if h.panicCount >= maxPanicsPerLane && h.SuspendedReason == "" {
+		h.Lane = new(*h.Lane)
 		h.SuspendedReason = fmt.Sprintf("It caused %d panics. The last one: %v.", h.panicCount, cause)
 		o.publishLaneView(h)
 		o.journalLaneSuspension(ctx, h)
@@ -52,5 +53,6 @@ func (o *Owner) journalLaneSuspension(ctx context.Context, h *laneState) {
 		o.Logger.Error("recording that the lane is suspended failed", "lane", h.ID.String(), "err", err)
 		return
 	}
+	h.Lane = new(*h.Lane)
 	h.LastEntrySeq, h.LastEntryHash = written.Seq, written.Hash
 }

@@ -33,7 +33,7 @@ func (o *Owner) ObserveEntry(e watcher.Entry) {
 	o.sendFunctionToLoop(func(ctx context.Context) {
 		lane := watcher.Lane{ID: e.Lane}
 		if h := o.findLaneInAnyPartition(e.Lane); h != nil {
-			lane = h.Lane
+			lane = *h.Lane
 		}
 		switch {
 		case e.Seq <= lane.LastEntrySeq:
@@ -50,13 +50,13 @@ func (o *Owner) ObserveEntry(e watcher.Entry) {
 func (o *Owner) rememberLaneOfOtherPartition(lane watcher.Lane) {
 	if lane.OpenWatch != nil {
 		w := *lane.OpenWatch
-		w.Plan = reducePlanForAttribution(w.Plan)
-		o.plansOfOtherPartitions[lane.ID] = new(w.Plan)
+		w.Plan = new(reducePlanForAttribution(*w.Plan))
+		o.plansOfOtherPartitions[lane.ID] = w.Plan
 		lane.OpenWatch = &w
 	}
-	o.lanesOfOtherPartitions[lane.ID] = &laneState{Lane: lane}
+	o.lanesOfOtherPartitions[lane.ID] = &laneState{Lane: &lane}
 	if h := o.laneStatesByID[lane.ID]; h != nil {
-		*h = laneState{Lane: watcher.Lane{ID: lane.ID}}
+		*h = laneState{Lane: &watcher.Lane{ID: lane.ID}}
 		o.laneSnapshotsByID.Delete(lane.ID)
 	}
 }
@@ -70,7 +70,7 @@ func (o *Owner) RedistributeLanes(ctx context.Context) error {
 			case owner == o.Partition && !isHeld:
 				gained = append(gained, id)
 			case owner != o.Partition && owner != "" && isHeld && h.LastEntrySeq > 0:
-				o.rememberLaneOfOtherPartition(h.Lane)
+				o.rememberLaneOfOtherPartition(*h.Lane)
 			}
 		}
 		return nil

@@ -82,27 +82,25 @@ func (o *Owner) startRuleQueries(b queryBatch, parts []batchPart[ruleRef]) {
 		}
 		copies := make([]rules.Query, len(queries))
 		for i, q := range queries {
-			copies[i] = *q
+			copies[i] = q.Expand()
 		}
 		evaluate(appendWithResults(nil, b, asked, o.runQueryBatch(b, copies, pace)), true)
 	})
 }
 
 // listRulesAndQueries may run outside the loop, because the queries of a rule never change.
-func listRulesAndQueries(parts []batchPart[ruleRef]) ([]ruleResults, []*rules.Query) {
+func listRulesAndQueries(parts []batchPart[ruleRef]) ([]ruleResults, []rules.CompactQuery) {
 	ruleCount, queryCount := 0, 0
 	for _, part := range parts {
 		for _, m := range part.members {
 			ruleCount, queryCount = ruleCount+1, queryCount+len(m.ruleState.queries)
 		}
 	}
-	asked, queries := make([]ruleResults, 0, ruleCount), make([]*rules.Query, 0, queryCount)
+	asked, queries := make([]ruleResults, 0, ruleCount), make([]rules.CompactQuery, 0, queryCount)
 	for i, part := range parts {
 		for _, m := range part.members {
 			asked = append(asked, ruleResults{ruleRef: m, batch: &parts[i].batch})
-			for j := range m.ruleState.queries {
-				queries = append(queries, &m.ruleState.queries[j])
-			}
+			queries = append(queries, m.ruleState.queries...)
 		}
 	}
 	return asked, queries

@@ -49,7 +49,7 @@ func (o *Owner) startPendingRollback(ctx context.Context, h *laneState) error {
 		case o.endedRollbacksCh <- end:
 		case <-o.loopDoneCh:
 		}
-	}(h.Lane, grant)
+	}(*h.Lane, grant)
 	return nil
 }
 

@@ -110,7 +110,7 @@ func (o *Owner) periodsToCompare(environment string, a rules.Evaluation) (period
 			continue
 		}
 		if outage := h.OpenWatch.Ruling.BreachAttribution().SharedOutage; outage != nil {
-			p.MinRecentDuration = max(p.MinRecentDuration, timeUntilRulesForget(h.OpenWatch.Plan))
+			p.MinRecentDuration = max(p.MinRecentDuration, timeUntilRulesForget(*h.OpenWatch.Plan))
 			if outage.Since.Before(since) {
 				since = outage.Since
 			}
@@ -234,7 +234,7 @@ func (h *laneState) unexplainedBreachBeganAt() (began time.Time, is bool) {
 	case w == nil:
 		return time.Time{}, false
 	case w.RollbackDecision == nil && h.watchEvaluator.isCurrentForWatch(w):
-		return h.watchEvaluator.unexplainedBreachBeganAt(w.Plan)
+		return h.watchEvaluator.unexplainedBreachBeganAt(*w.Plan)
 	}
 	for _, a := range w.Ruling.Evaluations {
 		spec, _ := w.Plan.FindRule(a.RuleName)
@@ -253,8 +253,11 @@ func (s *watchEvaluator) unexplainedBreachBeganAt(plan rules.Plan) (began time.T
 		if i < len(s.lastEvaluations) {
 			last = s.lastEvaluations[i]
 		}
-		isBreached := last.Verdict == rules.VerdictBreached || f.lastEvaluation.Verdict == rules.VerdictBreached || f.isBeyondPlainLimit(plan)
-		if onset := f.breachOnset(); isBreached && !f.isShadow && !last.Attribution.HasHealthyControl && !onset.IsZero() {
+		isBreached := last.Verdict == rules.VerdictBreached || f.lastEvaluation.get().Verdict == rules.VerdictBreached || f.isBeyondPlainLimit(plan)
+		if !isBreached || f.isShadow || last.Attribution.HasHealthyControl {
+			continue
+		}
+		if onset := f.breachOnset(); !onset.IsZero() {
 			return onset, true
 		}
 	}
@@ -266,7 +269,7 @@ func (s *watchEvaluator) unexplainedBreachBeganAt(plan rules.Plan) (began time.T
 func (f *ruleState) isBeyondPlainLimit(plan rules.Plan) bool {
 	spec, _ := plan.FindRule(f.ruleName)
 	return spec.MinBreachDuration > 0 && slices.Contains([]string{"error-rate", "latency", "query"}, spec.Kind) &&
-		f.lastEvaluation.SequentialTest == nil && !f.breachTracker.troubleStartedAt.IsZero()
+		f.lastEvaluation.get().SequentialTest == nil && !f.breachTracker.troubleStartedAt.IsZero()
 }
 
 // servicesDependingOn returns the services that name this one in depends_on, directly or through others.

@@ -30,11 +30,13 @@ func NewSimulation(ctx context.Context, c Config) (*Simulation, error) {
 }
 
 // Lane returns the current state of a lane.
-func (s *Simulation) Lane(id rules.LaneID) watcher.Lane { return s.owner.getOrCreateLaneState(id).Lane }
+func (s *Simulation) Lane(id rules.LaneID) watcher.Lane {
+	return *s.owner.getOrCreateLaneState(id).Lane
+}
 
 // SetLedger gives a lane without entries a past.
 func (s *Simulation) SetLedger(id rules.LaneID, l watcher.Ledger) {
-	s.owner.getOrCreateLaneState(id).Ledger = l
+	s.owner.getOrCreateLaneState(id).Lane = &watcher.Lane{ID: id, Ledger: l}
 }
 
 // Evaluations returns the latest evaluations of the lane's open watch. The journal only has some of them.

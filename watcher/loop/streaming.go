@@ -16,7 +16,7 @@ type QueryStream struct {
 	Step     time.Duration // 0: an instant query at From
 	// MaxSpread is how long the sampler may take to send the queries, to spare the server.
 	MaxSpread time.Duration
-	Queries   []*rules.Query
+	Queries   []rules.CompactQuery
 	// Deliver gets the results of Queries[index] at each instant. It is called once for each query, from any goroutine.
 	Deliver func(index int, results []rules.QueryResult)
 }
@@ -103,7 +103,7 @@ func (c *resultCollector) takeResults(b queryBatch, isEnd bool) (answered []rule
 
 // streamRuleQueries hands each watch to the loop when its results are complete. Instant queries are spread over the
 // first half of the interval.
-func (o *Owner) streamRuleQueries(sampler StreamingSampler, b queryBatch, collector *resultCollector, queries []*rules.Query, pace chan struct{}, evaluate func(answered []ruleResults, isLastPart bool)) {
+func (o *Owner) streamRuleQueries(sampler StreamingSampler, b queryBatch, collector *resultCollector, queries []rules.CompactQuery, pace chan struct{}, evaluate func(answered []ruleResults, isLastPart bool)) {
 	stream := QueryStream{From: b.from, To: b.to, Step: b.step, Queries: queries, Deliver: collector.add}
 	if b.step == 0 {
 		stream.MaxSpread = b.timeout / 2

@@ -18,16 +18,28 @@ type dueWork struct {
 	newEvaluatorsDue int
 }
 
+// maxQuietLanesPerTick is how many watches a tick looks at that wait only for a routine query of their live version.
+// Others take turns, because loading thousands from memory four times a second is a tenth of all work.
+const maxQuietLanesPerTick = 500
+
 // tick evaluates the rules that are due and drives the lanes that wait for time to pass.
 func (o *Owner) tick(ctx context.Context, now time.Time) {
 	o.retryUnwrittenRollbackEnds(ctx)
 	o.submitLanesThatWaitedForBatches(ctx)
 	due := &dueWork{now: now, ruleBatches: map[queryBatch][]ruleRef{}, versionMatches: map[versionMatchBatch][]versionMatch{}, trafficChecks: map[queryBatch][]trafficCheck{}}
 	var problems []JournalProblem
-	for _, h := range o.laneStates {
+	o.tickCount++
+	ticksPerTurn := 1 + o.lastOpenWatchCount/maxQuietLanesPerTick
+	for i, h := range o.laneStates {
+		if now.Before(h.nothingDueUntil) && h.isQuiet && (i+o.tickCount)%ticksPerTurn != 0 {
+			due.openWatchCount++
+			continue
+		}
 		o.collectDueWorkOfLane(ctx, h, due)
 		o.queueLiveQueryIfDue(h, now)
+		before := len(problems)
 		problems = h.appendJournalProblems(problems)
+		h.isQuiet = len(problems) == before && h.liveVersionTracker.isRoutine(h)
 	}
 	for b, members := range mergeOverlappingBatches(due.ruleBatches, maxInstantsPerCatchUpQuery) {
 		o.startRuleQueries(b, members)
@@ -39,6 +51,7 @@ func (o *Owner) tick(ctx context.Context, now time.Time) {
 	o.startQueuedLiveQueries()
 	o.startDiscoveryIfDue(now)
 	o.isTickUnfinished = due.newEvaluatorsDue > portionSize
+	o.lastOpenWatchCount = due.openWatchCount
 	o.MetricsRecorder.SetOpenWatches(due.openWatchCount)
 	if missed := o.recordMissedTick(due.missedInstant, now); len(due.ruleBatches) > 0 || missed > 0 {
 		o.MetricsRecorder.ObserveTickAndMissedEvaluations(o.Now().Sub(now), missed)
@@ -55,6 +68,9 @@ func (o *Owner) collectDueWorkOfLane(ctx context.Context, h *laneState, due *due
 	}
 	if h.OpenWatch.CanChangeWithoutEvaluations() {
 		_ = o.applyInputAndStartRollback(ctx, h.ID, watcher.LaneInput{})
+	}
+	if h.watchEvaluator == nil && due.newEvaluatorsDue > portionSize {
+		return // the next tick follows at once
 	}
 	if h.OpenWatch != nil && h.OpenWatch.AreRulesEvaluatedNow() {
 		_ = o.runAndSuspendLaneOnRepeatedPanic(ctx, h, func() error {

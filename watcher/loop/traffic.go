@@ -40,7 +40,7 @@ func (s *watchEvaluator) trafficCheckDueAt(w *watcher.Watch) time.Time {
 	if !w.NeedsTrafficCheck() {
 		return farFuture
 	}
-	firstInstant := w.BakeStartedAt.Add(servicehealth.FirstTrafficCheckDelay(w.Plan) + time.Second - 1).Truncate(time.Second) // rounded up
+	firstInstant := w.BakeStartedAt.Add(servicehealth.FirstTrafficCheckDelay(*w.Plan) + time.Second - 1).Truncate(time.Second) // rounded up
 	if first := firstInstant.Add(s.ingestionDelay); first.After(s.nextTrafficCheckAt) {
 		return first
 	}
@@ -70,7 +70,7 @@ func (o *Owner) queryTraffic(b queryBatch, checks []trafficCheck) (answered []*t
 	}()
 	for i := range checks {
 		c := &checks[i]
-		if check, isPossible := servicehealth.NewTrafficCheck(c.watch.Plan, c.watch.CurrentlyJudgedDeployment(), c.watch.BakeStartedAt, b.from); isPossible {
+		if check, isPossible := servicehealth.NewTrafficCheck(*c.watch.Plan, c.watch.CurrentlyJudgedDeployment(), c.watch.BakeStartedAt, b.from); isPossible {
 			c.check, c.results, answered = check, make([]rules.QueryResult, len(check.Queries)), append(answered, c)
 		}
 	}

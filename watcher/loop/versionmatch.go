@@ -35,13 +35,13 @@ func (due *dueWork) addVersionMatchIfDue(h *laneState) {
 	if s == nil || w == nil || now.Before(s.nextVersionMatchAt) || h.ID.FeatureFlag != "" {
 		return
 	}
-	if s.lastEvaluations == nil && now.Sub(w.Deployment.OccurredAt) < servicehealth.FirstTrafficCheckDelay(w.Plan) {
+	if s.lastEvaluations == nil && now.Sub(w.Deployment.OccurredAt) < servicehealth.FirstTrafficCheckDelay(*w.Plan) {
 		return
 	}
 	if s.doAllRulesFindSeries() && !w.MayVersionMatchChange(now) && slices.Contains(h.Ledger.HealthyVersions, w.Deployment.PreviousVersion) {
 		return // the usual deployment costs no query
 	}
-	source, ok := servicehealth.NewVersionSource(w.Plan, h.ID.Environment)
+	source, ok := servicehealth.NewVersionSource(*w.Plan, h.ID.Environment)
 	s.isFirstVersionMatchRunning, s.nextVersionMatchAt = ok && s.nextVersionMatchAt.IsZero(), farFuture
 	if !ok {
 		return

@@ -13,7 +13,7 @@ import (
 // laneSnapshot is a lane at one moment, for any goroutine. Views are large and rarely read, so they are built from it
 // on demand.
 type laneSnapshot struct {
-	watcher.Lane
+	*watcher.Lane
 	latestEvaluations []rules.Evaluation // nil: the open watch has none that are newer than the journal's
 	curves            ruleCurves
 	counts            OpenWatchCounts // so that a scrape needn't read all evaluations

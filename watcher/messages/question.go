@@ -142,7 +142,7 @@ func renderReminderOrEscalation(m *actions.Message, e messageContext) []actions.
 // fillQuestionMessage writes what is wrong, what is asked, what happens without an answer, and the details.
 func fillQuestionMessage(m *actions.Message, e messageContext, left time.Duration) {
 	w := e.watchAfter
-	symptom, comparison, details := describeBreach(&w.Ruling)
+	symptom, comparison, details := describeBreach(w.Ruling)
 	m.Level = actions.LevelUrgent
 	switch fallback, target := w.Ruling.FallbackExecutorName, w.Ruling.RollbackTarget.Version; {
 	case fallback != "" && w.Question.IsVetoCountdown:
@@ -160,7 +160,7 @@ func fillQuestionMessage(m *actions.Message, e messageContext, left time.Duratio
 	if text := explainWhatHappensWithoutAnswer(w, left, e.At); text != "" {
 		m.Lines = append(m.Lines, text)
 	}
-	m.Lines = slices.Concat(m.Lines, details, explainPowerLimits(&w.Ruling), explainOnCallFallbacks(w.Ruling))
+	m.Lines = slices.Concat(m.Lines, details, explainPowerLimits(w.Ruling), explainOnCallFallbacks(*w.Ruling))
 	if text := describeRollbackDuration(w, e.ledgerBefore); text != "" {
 		m.Lines = append(m.Lines, text)
 	}

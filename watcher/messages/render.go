@@ -100,7 +100,7 @@ func newMessageWithCommonFields(w *watcher.Watch, e watcher.Entry) actions.Messa
 	if w.Ruling.FallbackExecutorName == "" { // that runs instead of a rollback
 		m.Target = w.RollbackTarget.Version
 	}
-	m.Links = LinksOfDeployment(w.Deployment, w.Plan)
+	m.Links = LinksOfDeployment(w.Deployment, *w.Plan)
 	return m
 }
 
@@ -240,7 +240,7 @@ func renderNote(m *actions.Message, e messageContext) []actions.Audience {
 	}
 	m.Level, m.Title, m.Lines = to.level, formatTitleWithDeployment(&subject, ": %s", headline), rest
 	if e.NoteTopic == watcher.NoteTopicQuestionUnanswered || e.NoteTopic == watcher.NoteTopicQuestionUndelivered {
-		symptom, _, _ := describeBreach(&e.watchAfter.Ruling)
+		symptom, _, _ := describeBreach(e.watchAfter.Ruling)
 		m.Lines = append([]string{symptom + "."}, append(rest, rollbackCommandHint(m))...)
 	}
 	if e.NoteTopic == watcher.NoteTopicAutoRollbackRescheduled {

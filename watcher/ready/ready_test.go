@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/bakewatch/bakewatch/actions"
+	"github.com/bakewatch/bakewatch/actions/authority"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
 	"github.com/bakewatch/bakewatch/watcher/ready"
@@ -148,7 +149,7 @@ var casesByCondition = map[rules.ReadyCondition]struct{ no, unknown changesByTex
 			"already breached": func(w *world) { w.setVerdict(rules.VerdictBreached) },
 			"fails more often": func(w *world) { w.Metrics.IsWorseThanEarlier = new(true) },
 			"being rolled back": func(w *world) {
-				w.lane.OpenWatch = &watcher.Watch{Deployment: rules.Deployment{Version: "1"}, RollbackDecision: &watcher.RollbackDecision{}}
+				w.lane.OpenWatch = &watcher.Watch{Plan: &rules.Plan{}, Ruling: &authority.Ruling{}, Deployment: rules.Deployment{Version: "1"}, RollbackDecision: &watcher.RollbackDecision{}}
 			},
 		},
 		changesByText{"missing": losePrometheus, "too little traffic": func(w *world) { w.setVerdict(rules.VerdictLowTraffic) }},
@@ -321,11 +322,11 @@ func TestTextsFromOutsideStayOnOneShortLine(t *testing.T) {
 }
 
 func TestNothingBlocksGoingBackOneVersion(t *testing.T) {
-	decided := &watcher.Watch{RollbackDecision: &watcher.RollbackDecision{}}
+	decided := &watcher.Watch{Plan: &rules.Plan{}, Ruling: &authority.Ruling{}, RollbackDecision: &watcher.RollbackDecision{}}
 	decided.RollbackTarget.Version = "0"
 	announceReturn := func(version string) func(*watcher.Lane) {
 		return func(l *watcher.Lane) {
-			l.OpenWatch = &watcher.Watch{IsRollbackDeployment: true, Deployment: rules.Deployment{Version: version}}
+			l.OpenWatch = &watcher.Watch{Plan: &rules.Plan{}, Ruling: &authority.Ruling{}, IsRollbackDeployment: true, Deployment: rules.Deployment{Version: version}}
 			l.Ledger.LiveVersion, l.Ledger.PastWatches = version, []watcher.PastWatch{{Version: "2", Outcome: watcher.OutcomePassed}}
 		}
 	}
@@ -383,7 +384,7 @@ func TestAnotherBuildWithTheOldNameIsNoRollback(t *testing.T) {
 			{Version: "2", Outcome: watcher.OutcomeCancelled},
 		}}
 		if test.isDecided {
-			w.lane.OpenWatch = &watcher.Watch{RollbackDecision: &watcher.RollbackDecision{}}
+			w.lane.OpenWatch = &watcher.Watch{Plan: &rules.Plan{}, Ruling: &authority.Ruling{}, RollbackDecision: &watcher.RollbackDecision{}}
 			w.lane.OpenWatch.RollbackTarget.Version = "2"
 		}
 		if answer, target := w.decide("target"); answer.IsReady != test.isGoingBack || strings.Contains(target.Text, "with commit "+commit) == test.isGoingBack {

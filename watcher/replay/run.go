@@ -83,7 +83,7 @@ type replayedWatch struct {
 	recording         ServiceRecording
 	plan              rules.Plan
 	lane              watcher.Lane
-	ruleQueries       [][]rules.Query
+	ruleQueries       [][]rules.CompactQuery
 	ruleEvidence      []rules.Evidence
 	lastEValues       []float64 // of each rule's last test with a verdict
 	otherDetectorRuns []RunningDetector
@@ -109,7 +109,7 @@ func (w *replayedWatch) startRulesDetectorsAndWatch() error {
 		if learner, is := evidence.(rules.EvidenceUsingStartups); is {
 			learner.LearnStartups(w.recording.Measures[i].startupsBefore(deployment.OccurredAt, w.recording.KnownDeployments))
 		}
-		w.ruleQueries, w.ruleEvidence = append(w.ruleQueries, rule.Queries(deployment)), append(w.ruleEvidence, evidence)
+		w.ruleQueries, w.ruleEvidence = append(w.ruleQueries, rules.CompactQueries(rule.Queries(deployment))), append(w.ruleEvidence, evidence)
 		w.lastEValues = append(w.lastEValues, 1)
 	}
 	w.startOtherDetectors()
@@ -138,7 +138,7 @@ func (w *replayedWatch) evaluateRulesAndUpdateLane(at time.Time) {
 		spec := w.plan.Rules[i]
 		results := make([]rules.QueryResult, len(w.ruleQueries[i]))
 		for j, q := range w.ruleQueries[i] {
-			results[j] = w.recording.answerQuery(q, at)
+			results[j] = w.recording.answerQuery(q.Expand(), at)
 		}
 		evaluations[i] = evidence.AddQueryResultsAndEvaluate(at, results)
 		evaluations[i].RuleName, evaluations[i].EvaluatedInstant = spec.Name, at

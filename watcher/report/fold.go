@@ -90,7 +90,7 @@ func (r *Release) applyEntry(e watcher.Entry, w *watcher.Watch) {
 	}
 	r.countDegradedTime(e.At)
 	if w.RollbackDecision == nil { // afterwards, rules evaluate the target
-		r.applyEvaluations(e, w.Plan)
+		r.applyEvaluations(e, *w.Plan)
 	}
 	r.addDecision(e.At, describeDecision(e, w))
 	switch {
