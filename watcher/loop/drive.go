@@ -15,7 +15,8 @@ import (
 const maxEntriesPerInput = 100
 
 // Thousands of watches that opened together would all journal their verdicts at one tick, and each entry waits for
-// the disk. No decision depends on these entries, so those beyond the limit are written at a later tick.
+// the disk. No decision depends on these entries, so those beyond the limit are written at a later tick. Half of the room
+// is kept for new verdicts. Otherwise, the first watches of each tick would use it up with repeats.
 const (
 	maxVerdictsEntriesPerSecond = 20
 	maxVerdictsEntriesAtOnce    = 750
@@ -72,7 +73,8 @@ func (o *Owner) appendEntriesForInput(ctx context.Context, h *laneState, in watc
 // completeLaneInput adds the current time, safety guards and people on call to an input.
 func (o *Owner) completeLaneInput(h *laneState, in watcher.LaneInput) watcher.LaneInput {
 	in.Now, in.ClockStep = o.Now(), h.clockStep
-	in.IsJournalBusy = o.verdictsEntryLimiter.TokensAt(in.Now) < 1
+	room := o.verdictsEntryLimiter.TokensAt(in.Now)
+	in.IsJournalBusy, in.IsJournalHalfBusy = room < 1, room < maxVerdictsEntriesAtOnce/2
 	in.ActiveSafetyGuards = o.ActiveSafetyGuardsForService(h.ID.Service)
 	if h.OpenWatch != nil {
 		if h.watchEvaluator.isCurrentForWatch(h.OpenWatch) {

@@ -114,7 +114,7 @@ func TestEventsAndRollbacksDoNotWaitForTheVerdictsOfOtherWatches(t *testing.T) {
 		s.announceMany("event", 1, "2")
 		waited, written := time.Since(began), len(s.journal.entriesOfKind(watcher.EntryVerdicts))
 		s.advanceFakeTime(10 * time.Second)
-		if later := len(s.journal.entriesOfKind(watcher.EntryVerdicts)) - written; later < watches/2 || waited > 2*time.Second {
+		if later := len(s.journal.entriesOfKind(watcher.EntryVerdicts)) - written; later < watches/3 || waited > 2*time.Second {
 			t.Errorf("the event waited %s, and only %d verdicts came after it and the rollback", waited, later)
 		}
 	})
@@ -183,6 +183,21 @@ func TestVerdictsOfManyWatchesAreJournaledOverSeveralTicks(t *testing.T) {
 		s.advanceFakeTime(15 * time.Second)
 		if all := len(s.journal.entriesOfKind(watcher.EntryVerdicts)); first != 750 || all != 800 {
 			t.Errorf("%d entries at the first tick, %d after the second", first, all)
+		}
+	})
+}
+
+func TestRepeatedVerdictsDoNotKeepNewOnesOutOfTheJournal(t *testing.T) {
+	plan := watchertest.NewPlan(func(p *rules.Plan) { p.EvaluationInterval = watchertest.Minutes(6) })
+	runOwnerTest(t, &fakeServiceAndPrometheus{}, plan, func(s *ownerHarness) {
+		s.announceMany("s", 800, "2")
+		s.advanceFakeTime(13 * time.Minute)
+		lanes := map[rules.LaneID]bool{}
+		for _, e := range s.journal.entriesOfKind(watcher.EntryVerdicts) {
+			lanes[e.Lane] = true
+		}
+		if len(lanes) != 800 {
+			t.Errorf("%d watches have verdicts in the journal", len(lanes))
 		}
 	})
 }
