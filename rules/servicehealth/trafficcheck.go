@@ -48,30 +48,53 @@ func NewTrafficCheck(plan rules.Plan, d rules.Deployment, rolloutFinishedAt, at 
 	if requests == nil {
 		return newQueryRuleCheck(plan, scope, d, at)
 	}
+	// The first scrapes after the rollout still count requests from before it. A window spans at least two scrapes.
+	delay := FirstTrafficCheckDelay(plan)
+	window := max(roundToSeconds(delay*2/3), 2*plan.EvaluationInterval)
+	all, versionLabel := scope.SeriesOfAllVersions(requests)
+	version := scope.SeriesOfDeployment(requests, d)
+	key := trafficQuestion{
+		version.SumExpr(), all.SumExpr(), versionLabel, isHistogram,
+		window, max(roundToSeconds(at.Sub(rolloutFinishedAt)-delay/3), window), roundToSeconds(at.Sub(d.OccurredAt)),
+	}
+	exprs, isKnown := recentTrafficExprs.Get(key)
+	if !isKnown {
+		exprs = key.buildExprs(version, all)
+		recentTrafficExprs.Add(key, exprs)
+	}
+	queries := slices.Concat(
+		scope.BuildQueries(plan.PrometheusName, d, exprs[0]),
+		scope.BuildQueries(plan.PrometheusName, promql.WholeServiceArm(d).Deployment, exprs[1:]...))
+	return TrafficCheck{Queries: queries, versionLabel: versionLabel}, true
+}
+
+// trafficQuestion is all that the templates of a check depend on.
+type trafficQuestion struct {
+	versionSeries, allSeries, versionLabel string
+	isHistogram                            bool
+	window, sinceRollout, sinceDeployment  rules.Duration
+}
+
+// recentTrafficExprs serves deployments that began together. Building the templates leaves 10 kB of garbage.
+var recentTrafficExprs, _ = lru.New[trafficQuestion, []promql.Expr](100) // fails only for a size below 1
+
+// buildExprs returns the templates in the order of TrafficCheck.Queries.
+func (q trafficQuestion) buildExprs(version, all promql.Series) []promql.Expr {
 	count := func(s promql.Series, buildExpr func(promql.Series) string) string {
-		if isHistogram {
+		if q.isHistogram {
 			return s.HistogramCountsExpr(buildExpr)
 		}
 		return buildExpr(s)
 	}
-	// The first scrapes after the rollout still count requests from before it. A window spans at least two scrapes.
-	delay := FirstTrafficCheckDelay(plan)
-	window := max(roundToSeconds(delay*2/3), 2*plan.EvaluationInterval)
-	sinceRollout := max(roundToSeconds(at.Sub(rolloutFinishedAt)-delay/3), window)
-	all, versionLabel := scope.SeriesOfAllVersions(requests)
-	version := scope.SeriesOfDeployment(requests, d)
 	own := promql.Expr{
-		Template: count(version, func(s promql.Series) string { return s.AnyIncreaseExpr(sinceRollout) }),
-		Shortcut: count(version, func(s promql.Series) string { return s.AnyEstimatedIncreaseExpr(sinceRollout) }) + " or vector(+Inf)",
+		Template: count(version, func(s promql.Series) string { return s.AnyIncreaseExpr(q.sinceRollout) }),
+		Shortcut: count(version, func(s promql.Series) string { return s.AnyEstimatedIncreaseExpr(q.sinceRollout) }) + " or vector(+Inf)",
 	}
-	recent := count(all, func(s promql.Series) string { return s.IncreaseByLabelExpr(versionLabel, window) + " > 0" })
-	total := count(all, func(s promql.Series) string { return s.SummedIncreaseExpr(window) + " > 0" })
+	recent := count(all, func(s promql.Series) string { return s.IncreaseByLabelExpr(q.versionLabel, q.window) + " > 0" })
+	total := count(all, func(s promql.Series) string { return s.SummedIncreaseExpr(q.window) + " > 0" })
 	usual := fmt.Sprintf("quantile_over_time(0.25, (%s or vector(0))[%s:%s] offset %s) >= %d",
-		total, usualTrafficWindows*window, window, roundToSeconds(at.Sub(d.OccurredAt)), minUsualRequests)
-	queries := slices.Concat(
-		scope.BuildQueries(plan.PrometheusName, d, own),
-		scope.BuildQueriesFromTemplates(plan.PrometheusName, promql.WholeServiceArm(d).Deployment, recent, usual))
-	return TrafficCheck{Queries: queries, versionLabel: versionLabel}, true
+		total, usualTrafficWindows*q.window, q.window, q.sinceDeployment, minUsualRequests)
+	return []promql.Expr{own, {Template: recent}, {Template: usual}}
 }
 
 // newQueryRuleCheck asks whether the first query with $version has had a value since the deployment, for the version
