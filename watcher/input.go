@@ -36,7 +36,8 @@ type LaneInput struct {
 	LastEvaluations    []rules.Evaluation // of the open watch; nil before the first round
 	JoinableQuestion   *JoinableQuestion  // may be joined instead of asking again
 	IsJournalBusy      bool               // entries that no decision depends on can wait
-	IsJournalHalfBusy  bool               // those that only repeat the last verdicts can wait
+	// SkipsRepeatedVerdicts leaves the room in the journal to verdicts that have changed.
+	SkipsRepeatedVerdicts bool
 }
 
 // ExpectsReply reports whether a person or tool waits for the result of this input.

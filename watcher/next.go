@@ -222,7 +222,7 @@ func (l Lane) newVerdictsEntryIfDue(in LaneInput) (Entry, bool) {
 	changed := !slices.EqualFunc(in.EvaluationRound.Evaluations, l.OpenWatch.LastJournaledEvaluations, func(a, b rules.Evaluation) bool {
 		return a.RuleName == b.RuleName && a.Verdict == b.Verdict
 	})
-	if age < time.Minute || !changed && (age < 5*time.Minute || in.IsJournalHalfBusy) {
+	if age < time.Minute || !changed && (age < 5*time.Minute || in.SkipsRepeatedVerdicts) {
 		return Entry{}, false
 	}
 	return Entry{Kind: EntryVerdicts, Evaluations: EvaluationsWithoutQueries(in.EvaluationRound.Evaluations)}, true

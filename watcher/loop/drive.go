@@ -15,11 +15,12 @@ import (
 const maxEntriesPerInput = 100
 
 // Thousands of watches that opened together would all journal their verdicts at one tick, and each entry waits for
-// the disk. No decision depends on these entries, so those beyond the limit are written at a later tick. Half of the room
-// is kept for new verdicts. Otherwise, the first watches of each tick would use it up with repeats.
+// the disk. No decision depends on these entries, so those beyond the limit are written at a later tick.
 const (
 	maxVerdictsEntriesPerSecond = 20
 	maxVerdictsEntriesAtOnce    = 750
+	// entriesReservedForNewVerdicts keeps the first watches of each tick from using up the limit with repeats.
+	entriesReservedForNewVerdicts = maxVerdictsEntriesAtOnce / 4
 )
 
 // applyInputAndStartRollback drives a lane with an input, then starts the rollback that it may have decided on.
@@ -74,7 +75,7 @@ func (o *Owner) appendEntriesForInput(ctx context.Context, h *laneState, in watc
 func (o *Owner) completeLaneInput(h *laneState, in watcher.LaneInput) watcher.LaneInput {
 	in.Now, in.ClockStep = o.Now(), h.clockStep
 	room := o.verdictsEntryLimiter.TokensAt(in.Now)
-	in.IsJournalBusy, in.IsJournalHalfBusy = room < 1, room < maxVerdictsEntriesAtOnce/2
+	in.IsJournalBusy, in.SkipsRepeatedVerdicts = room < 1, room < entriesReservedForNewVerdicts
 	in.ActiveSafetyGuards = o.ActiveSafetyGuardsForService(h.ID.Service)
 	if h.OpenWatch != nil {
 		if h.watchEvaluator.isCurrentForWatch(h.OpenWatch) {

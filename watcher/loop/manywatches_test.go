@@ -114,7 +114,7 @@ func TestEventsAndRollbacksDoNotWaitForTheVerdictsOfOtherWatches(t *testing.T) {
 		s.announceMany("event", 1, "2")
 		waited, written := time.Since(began), len(s.journal.entriesOfKind(watcher.EntryVerdicts))
 		s.advanceFakeTime(10 * time.Second)
-		if later := len(s.journal.entriesOfKind(watcher.EntryVerdicts)) - written; later < watches/3 || waited > 2*time.Second {
+		if later := len(s.journal.entriesOfKind(watcher.EntryVerdicts)) - written; later < watches/2 || waited > 2*time.Second {
 			t.Errorf("the event waited %s, and only %d verdicts came after it and the rollback", waited, later)
 		}
 	})
