@@ -89,9 +89,6 @@ func newOpenWatchApplier(apply func(*Watch, Entry)) func(*Lane, Entry) {
 	}
 }
 
-// noRuling is that of every watch that has had no breach.
-var noRuling = &authority.Ruling{AuthorityIndex: -1}
-
 func applyWatchOpened(l *Lane, e Entry) {
 	if e.Ledger != nil {
 		l.Ledger = *e.Ledger

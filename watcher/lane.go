@@ -56,7 +56,7 @@ type Watch struct {
 
 	LastJournaledEvaluations   []rules.Evaluation // as last journaled
 	LastEvaluationsJournaledAt time.Time
-	Ruling                     *authority.Ruling // likewise; never nil
+	Ruling                     *authority.Ruling // never nil; shared, so copy it to change it
 	LastBreachEndedAt          time.Time         // zero: no breach has ended
 	Question                   *authority.Question
 	PausedQuestion             *authority.Question // closed by disarming; it is asked again after that
@@ -98,6 +98,9 @@ type Watch struct {
 	VerificationEntry         *Entry
 	WaitingDeploymentEntry    *Entry // the note of a newer deployment that is watched after the rollback
 }
+
+// noRuling is that of every watch that has had no breach.
+var noRuling = &authority.Ruling{AuthorityIndex: -1}
 
 // LeaseHolder is one replica during one lease.
 type LeaseHolder struct {

@@ -19,7 +19,7 @@ type boundQuery struct {
 }
 
 // minBytesOfServiceList marks queries that name hundreds of services, such as for their versions. They return thousands of
-// series, so they are decoded like wide queries, with a third of the work.
+// series, so they are decoded like wide queries, which leaves less garbage.
 const minBytesOfServiceList = 16 << 10
 
 // evaluateAt also reports whether the server took unusually long.

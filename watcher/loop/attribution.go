@@ -136,7 +136,7 @@ func (o *Owner) unexplainedTroubleSince(id rules.LaneID, now time.Time) (since t
 	}
 	if h.watchEvaluator != nil {
 		for _, f := range h.watchEvaluator.ruleStates {
-			if onset := f.breachTracker.troubleStartedAt; f.breachTracker.isBreachedOrNearBreach(f.lastEvaluation.get(), h.OpenWatch.Plan.FalseAlarmRate) && !onset.IsZero() && (since.IsZero() || onset.Before(since)) {
+			if onset := f.breachTracker.troubleStartedAt; f.breachTracker.isBreachedOrNearBreach(f.lastEvaluation.unmarked(), h.OpenWatch.Plan.FalseAlarmRate) && !onset.IsZero() && (since.IsZero() || onset.Before(since)) {
 				since = onset
 			}
 		}

@@ -57,7 +57,7 @@ func (o *Owner) startDiscoveryIfDue(now time.Time) {
 func (o *Owner) discoverVersions(targets []*discoveryTarget, at time.Time, lookback time.Duration) {
 	sources := make([]servicehealth.VersionSource, len(targets))
 	for i, t := range targets {
-		sources[i], t.source = t.source, servicehealth.VersionSource{} // most of a target, which waits below
+		sources[i], t.source = t.source, servicehealth.VersionSource{} // frees its memory during the wait below
 	}
 	versions, err := o.queryVersions(sources, at, lookback, o.DiscoveryInterval/4)
 	if err != nil && o.backgroundTasks.ctx.Err() == nil {

@@ -8,8 +8,8 @@ import (
 	"github.com/bakewatch/bakewatch/rules"
 )
 
-// ownEvaluation is an evaluation as its rule gave it. Once it is in a round, it uses the memory of that one, and takes
-// back what rules.CombineTestsAndMarkBreaches has added.
+// ownEvaluation is an evaluation as its rule gave it. To save memory, it shares the copy in the watch's round. That copy
+// has another test and a longer reason, from rules.CombineTestsAndMarkBreaches.
 type ownEvaluation struct {
 	shared       *rules.Evaluation
 	test         *rules.SequentialTest
@@ -17,7 +17,7 @@ type ownEvaluation struct {
 	isInRound    bool
 }
 
-// unusedEvaluations are left when evaluations move into their round, which most do at once.
+// unusedEvaluations has the memory of evaluations that have moved into a round.
 var unusedEvaluations = sync.Pool{New: func() any { return new(rules.Evaluation) }}
 
 func newOwnEvaluation(e rules.Evaluation) ownEvaluation {
@@ -33,7 +33,7 @@ func (o *ownEvaluation) moveInto(marked *rules.Evaluation) {
 	o.shared, o.isInRound = marked, true
 }
 
-func (o *ownEvaluation) get() rules.Evaluation {
+func (o *ownEvaluation) unmarked() rules.Evaluation {
 	e := *o.shared
 	e.SequentialTest, e.Reason = o.test, e.Reason[:o.reasonLength]
 	return e
@@ -48,7 +48,7 @@ func (s *watchEvaluator) evaluationsWithMarkedBreaches(last time.Time) []rules.E
 	}
 	s.combineTestsAndMarkBreaches(evaluations)
 	for i, f := range s.ruleStates {
-		if f.noVerdictYetReason(last) == "" && evaluations[i].Verdict != rules.VerdictBreached { // a breach is given a cause
+		if f.noVerdictYetReason(last) == "" && evaluations[i].Verdict != rules.VerdictBreached { // the loop adds a cause to a breach
 			f.lastEvaluation.moveInto(&evaluations[i])
 		}
 	}
@@ -57,7 +57,7 @@ func (s *watchEvaluator) evaluationsWithMarkedBreaches(last time.Time) []rules.E
 
 // lastEvaluationUnlessBehind returns the rule's last evaluation, or an inconclusive one while it catches up.
 func (f *ruleState) lastEvaluationUnlessBehind(last time.Time) rules.Evaluation {
-	a, behind := f.lastEvaluation.get(), f.noVerdictYetReason(last)
+	a, behind := f.lastEvaluation.unmarked(), f.noVerdictYetReason(last)
 	if behind != "" {
 		a = rules.Evaluation{RuleName: f.ruleName, Verdict: rules.VerdictInconclusive, MaxPower: rules.PowerNone, EvaluatedInstant: a.EvaluatedInstant, Reason: behind}
 	}

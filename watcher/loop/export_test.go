@@ -62,5 +62,5 @@ func (o *Owner) PretendFullBatchOfEventsForTest(ctx context.Context) {
 func MarkEvaluationInTwoRoundsForTest(e rules.Evaluation) []rules.Evaluation {
 	f := &ruleState{lastEvaluation: newOwnEvaluation(e), usesSequentialTest: true, nextInstantToEvaluate: farFuture}
 	s := &watchEvaluator{ruleStates: []*ruleState{f}}
-	return append(slices.Concat(s.evaluationsWithMarkedBreaches(time.Time{}), s.evaluationsWithMarkedBreaches(time.Time{})), f.lastEvaluation.get())
+	return append(slices.Concat(s.evaluationsWithMarkedBreaches(time.Time{}), s.evaluationsWithMarkedBreaches(time.Time{})), f.lastEvaluation.unmarked())
 }

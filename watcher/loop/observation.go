@@ -223,7 +223,7 @@ func (f *ruleState) evaluateBatch(b queryBatch, results [][]rules.QueryResult, b
 			row = append(row, ofQuery[j])
 		}
 		f.evaluateInstant(at, row)
-		f.curveRecorder.Record(f.lastEvaluation.get())
+		f.curveRecorder.Record(f.lastEvaluation.unmarked())
 		if f.mustRetryLastInstant() || step == 0 {
 			return
 		}

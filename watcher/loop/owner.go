@@ -158,7 +158,7 @@ type laneState struct {
 	watchEvaluator     *watchEvaluator
 	noRuleDueUntil     time.Time // see watchEvaluator.noRuleDueUntil
 	nothingDueUntil    time.Time // see timeOfNextDueWork; every input and result resets it
-	isQuiet            bool      // until then, it has no problem and no urgent query
+	isQuiet            bool      // it has no journal problem and no urgent query of its live version
 	panicCount         int
 	awaitsFirstVerdict bool // of a watch that this replica opened
 

@@ -253,7 +253,7 @@ func (s *watchEvaluator) unexplainedBreachBeganAt(plan rules.Plan) (began time.T
 		if i < len(s.lastEvaluations) {
 			last = s.lastEvaluations[i]
 		}
-		isBreached := last.Verdict == rules.VerdictBreached || f.lastEvaluation.get().Verdict == rules.VerdictBreached || f.isBeyondPlainLimit(plan)
+		isBreached := last.Verdict == rules.VerdictBreached || f.lastEvaluation.unmarked().Verdict == rules.VerdictBreached || f.isBeyondPlainLimit(plan)
 		if !isBreached || f.isShadow || last.Attribution.HasHealthyControl {
 			continue
 		}
@@ -269,7 +269,7 @@ func (s *watchEvaluator) unexplainedBreachBeganAt(plan rules.Plan) (began time.T
 func (f *ruleState) isBeyondPlainLimit(plan rules.Plan) bool {
 	spec, _ := plan.FindRule(f.ruleName)
 	return spec.MinBreachDuration > 0 && slices.Contains([]string{"error-rate", "latency", "query"}, spec.Kind) &&
-		f.lastEvaluation.get().SequentialTest == nil && !f.breachTracker.troubleStartedAt.IsZero()
+		f.lastEvaluation.unmarked().SequentialTest == nil && !f.breachTracker.troubleStartedAt.IsZero()
 }
 
 // servicesDependingOn returns the services that name this one in depends_on, directly or through others.

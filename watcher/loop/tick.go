@@ -18,8 +18,8 @@ type dueWork struct {
 	newEvaluatorsDue int
 }
 
-// maxQuietLanesPerTick is how many watches a tick looks at that wait only for a routine query of their live version.
-// Others take turns, because loading thousands from memory four times a second is a tenth of all work.
+// maxQuietLanesPerTick makes quiet watches take turns. They only wait for a routine query of their live version, and
+// loading thousands of them from memory four times a second is slow.
 const maxQuietLanesPerTick = 500
 
 // tick evaluates the rules that are due and drives the lanes that wait for time to pass.
