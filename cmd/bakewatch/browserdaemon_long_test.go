@@ -95,13 +95,14 @@ func (s *dashboardFixture) deployBrokenVersion(environment string) {
 	s.publishDeploymentEvent(d)
 }
 
+// causeQuestion returns when the time to answer has started.
 func (s *dashboardFixture) causeQuestion(environment string) (asking *watcher.WatchView) {
 	s.Helper()
 	s.deployBrokenVersion(environment)
 	pollUntilTrue(s.T, journalPollInterval, browserTimeout, "a question in "+environment, func() bool {
 		return slices.ContainsFunc(s.listLanes(), func(l watcher.LaneView) bool {
 			asking = l.OpenWatch
-			return l.Lane.Environment == environment && asking != nil && asking.Question != nil
+			return l.Lane.Environment == environment && asking != nil && asking.Question != nil && !asking.Question.CurrentLevelDeadline.IsZero()
 		})
 	})
 	return asking

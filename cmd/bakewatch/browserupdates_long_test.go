@@ -29,7 +29,7 @@ func TestBrowserShowsABreachWithinTwoSeconds(t *testing.T) {
 		s.deployBrokenVersion(environment)
 		b.waitUntil(fmt.Sprintf(`document.getElementById("urgent").innerText.includes(%q)`, environment))
 		shownAt := time.Now()
-		b.expect(`document.title.startsWith("Answer by")`)
+		b.waitUntil(`document.title.startsWith("Answer by")`) // once a notification is delivered
 		entries := s.readJournal()
 		if i := slices.IndexFunc(entries, func(e watcher.Entry) bool {
 			return e.Kind == watcher.EntryRulingChanged && e.Lane.Environment == environment
@@ -50,7 +50,7 @@ func TestBrowserReadsAndAnswersByKeyboardWhileThePageUpdates(t *testing.T) {
 	b.pressTabUntil("[name=q]")
 	b.do(chromedp.KeyEvent("sh"))
 	s.deployBrokenVersion("production")
-	b.waitUntil(pageShows(keepButton))
+	b.waitUntil(pageShows(timeToAnswer))
 	b.do(chromedp.KeyEvent("op"))
 	b.pressTabUntil("#headline a")
 	b.updatePage(1)

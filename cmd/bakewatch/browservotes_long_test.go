@@ -15,6 +15,8 @@ const (
 	rollBackButton = `button[value="roll-back"]`
 	keepButton     = `button[value="keep"]`
 	lookingButton  = `button[value="looking"]`
+	// timeToAnswer appears once a notification is delivered. It moves the buttons, which then ignore presses for a moment.
+	timeToAnswer = ".deadline .left"
 )
 
 func TestBrowserAnswersByMouseBelowAProxysPath(t *testing.T) {
@@ -123,7 +125,7 @@ func TestBrowserAnswersWithManyTabsAndWindowsOpen(t *testing.T) {
 	windows[6].close() // it has the stream
 	s.deployBrokenVersion("production")
 	for _, window := range windows[:6] {
-		window.waitUntil(pageShows(keepButton))
+		window.waitUntil(pageShows(timeToAnswer))
 	}
 	windows[0].open(s.url)
 	windows[0].click(keepButton)
