@@ -14,8 +14,9 @@ import (
 )
 
 const (
-	// minQueriesForShortcuts is about a dozen watches. With fewer, a second request costs more than shortcuts save.
-	minQueriesForShortcuts = 250
+	// minQueriesForShortcuts is ten watches with five rules, or the first hundred that start with one rule. With fewer,
+	// a second request costs more than shortcuts save.
+	minQueriesForShortcuts = 200
 	// maxInstantsForShortcuts covers catching up after missed ticks. In a longer range, some series usually begins or ends.
 	maxInstantsForShortcuts = 20
 	// fullQueryWait is how long a query whose shortcut failed waits for others to be merged with.

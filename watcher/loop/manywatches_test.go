@@ -260,6 +260,41 @@ func TestWatchesShareTheQueriesForVersionsAndTraffic(t *testing.T) {
 	})
 }
 
+// sizeRecordingSampler notes how many queries each call for rules has.
+type sizeRecordingSampler struct {
+	spreadingSampler
+	sizes chan int
+}
+
+func (s sizeRecordingSampler) StreamResults(ctx context.Context, stream loop.QueryStream) {
+	s.sizes <- len(stream.Queries)
+	s.spreadingSampler.StreamResults(ctx, stream)
+}
+
+func TestNewWatchesStartInFewCallsAndOlderOnesDoNotWaitForThem(t *testing.T) {
+	const older, newer = 7, 1250
+	w, sizes := &fakeServiceAndPrometheus{}, make(chan int, older+newer)
+	runHarnessTest(t, &ownerHarness{fakeServiceAndPrometheus: w, plan: watchertest.NewPlan(), modifyConfigOfEveryReplica: func(c *loop.Config) {
+		c.Sampler = sizeRecordingSampler{spreadingSampler{fakeServiceAndPrometheus: w}, sizes}
+		withRulesInsteadOfPlan(scriptedRule{name: "errors", evaluate: evaluateValueAboveOneAsBreach, callLog: &evidenceCallLog{}})(c)
+	}}, func(s *ownerHarness) {
+		s.announceMany("older", older, "2")
+		s.advanceFakeTime(16 * time.Second)
+		<-sizes
+		s.announceMany("newer", newer, "2")
+		s.advanceFakeTime(15 * time.Second)
+		var calls []int
+		total := 0
+		for len(sizes) > 0 {
+			calls = append(calls, <-sizes)
+			total += calls[len(calls)-1]
+		}
+		if len(calls) > 4 || total != older+newer || !slices.Contains(calls, older+100) {
+			t.Errorf("the calls have %v queries, want at most 4 calls, and the older watches with the first portion", calls)
+		}
+	})
+}
+
 func TestTickThatManyWatchesMissCountsOnce(t *testing.T) {
 	for name, c := range map[string]struct {
 		delay  time.Duration

@@ -142,7 +142,8 @@ type Owner struct {
 	missedTicks               atomic.Pointer[MissedTicks]
 	lastOpenWatchCount        int
 	tickCount                 int
-	isTickUnfinished          bool // some watches still wait for their evaluator
+	isTickUnfinished          bool // the next one follows at once
+	areEvaluatorsMissing      bool // some watches still wait for theirs
 	lastFullBatchOfEventsAt   time.Time
 	verdictsEntryLimiter      *rate.Limiter
 	lastDamagedCharge         watcher.Entry // zero: the journal had none when it was loaded

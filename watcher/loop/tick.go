@@ -50,7 +50,9 @@ func (o *Owner) tick(ctx context.Context, now time.Time) {
 	o.publishJournalProblems(problems)
 	o.startQueuedLiveQueries()
 	o.startDiscoveryIfDue(now)
-	o.isTickUnfinished = due.newEvaluatorsDue > portionSize
+	wereEvaluatorsMissing := o.areEvaluatorsMissing // then the last wave still has to start
+	o.areEvaluatorsMissing = due.newEvaluatorsDue > portionSize
+	o.isTickUnfinished = o.areEvaluatorsMissing || wereEvaluatorsMissing
 	o.lastOpenWatchCount = due.openWatchCount
 	o.MetricsRecorder.SetOpenWatches(due.openWatchCount)
 	if missed := o.recordMissedTick(due.missedInstant, now); len(due.ruleBatches) > 0 || missed > 0 {
@@ -74,7 +76,7 @@ func (o *Owner) collectDueWorkOfLane(ctx context.Context, h *laneState, due *due
 	}
 	if h.OpenWatch != nil && h.OpenWatch.AreRulesEvaluatedNow() {
 		_ = o.runAndSuspendLaneOnRepeatedPanic(ctx, h, func() error {
-			if o.ensureCurrentEvaluator(h, due) {
+			if o.ensureCurrentEvaluator(h, due) && !o.waitsForMoreNewWatches(h.watchEvaluator) {
 				o.batchDueRulesOrSubmitIfNoneDue(ctx, h, due)
 				due.addVersionMatchIfDue(h)
 				due.addTrafficCheckIfDue(h)
@@ -121,6 +123,15 @@ func (o *Owner) ensureCurrentEvaluator(h *laneState, due *dueWork) bool {
 	}
 	h.watchEvaluator, h.noRuleDueUntil = newWatchEvaluator(h.OpenWatch, h.Ledger, o.BuildRules), time.Time{}
 	return true
+}
+
+// portionsPerWave makes a thousand new watches start together.
+const portionsPerWave = 10
+
+// waitsForMoreNewWatches holds back the first queries of a watch while ticks follow each other at once to build
+// evaluators. Each portion alone would have too few queries for the Sampler to use their cheap forms.
+func (o *Owner) waitsForMoreNewWatches(s *watchEvaluator) bool {
+	return s.lastEvaluations == nil && o.areEvaluatorsMissing && o.tickCount%portionsPerWave != 0
 }
 
 // batchDueRulesOrSubmitIfNoneDue adds the watch's due rules to the batches. If none is due, it submits the
