@@ -80,15 +80,23 @@ func (e *evidence) addToWindow(c evaluationCounts) {
 		row = append(row, counts.Total, counts.Bad)
 	}
 	e.window.Add(c.at, e.Settings.Window, row...)
+	sums := append(e.windowSumsByArm[:0], make([]eprocess.Counts, len(c.byArm))...)
+	e.window.ForEachRow(row, func() {
+		for arm := range sums {
+			sums[arm] = sums[arm].Plus(eprocess.Counts{Total: row[2*arm], Bad: row[2*arm+1]})
+		}
+	})
+	e.windowSumsByArm = sums
 }
 
 func (e *evidence) windowDuration() time.Duration { return e.window.Duration(e.evaluationInterval()) }
 
 // windowCountsOfArm leaves out the evaluations without data.
-func (e *evidence) windowCountsOfArm(arm int) (sum eprocess.Counts) {
-	sum, row := eprocess.MissingCounts, make([]float64, 2*e.armCount())
-	e.window.ForEachRow(row, func() { sum = sum.Plus(eprocess.Counts{Total: row[2*arm], Bad: row[2*arm+1]}) })
-	return eprocess.Counts{}.Plus(sum)
+func (e *evidence) windowCountsOfArm(arm int) eprocess.Counts {
+	if e.windowSumsByArm == nil {
+		return eprocess.Counts{}
+	}
+	return eprocess.Counts{}.Plus(e.windowSumsByArm[arm]) // which may be too large to count
 }
 
 func (e *evidence) armCount() int {
