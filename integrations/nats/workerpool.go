@@ -18,7 +18,7 @@ const (
 	maxPrefetchedBytes  = 16 << 20 // in the client's buffer
 	// maxPrefetchedMessages is the size of the client's channel, by default a million. If that is full, the client drops
 	// messages, so it must be well above the MaxAckPending of every consumer.
-	maxPrefetchedMessages = 32 << 10
+	maxPrefetchedMessages = max(maxUnackedEvents, maxUnackedEntries) * 3 / 2
 	// ackWait is when the server delivers a message again that was neither acknowledged nor
 	// extended, for example because the process was killed.
 	ackWait               = 10 * time.Second
