@@ -15,6 +15,10 @@ import (
 // announcingTimePerWatch gives 10,000 deployments ten seconds.
 const announcingTimePerWatch = time.Millisecond
 
+// announcingPhase is when announcing begins, after a tick. So runs are alike, and the next tick comes while the last of
+// 10,000 watches open, which is a hard case.
+const announcingPhase = 3 * time.Second
+
 // snapshot is the metrics of both processes.
 type snapshot struct {
 	at                 time.Time
@@ -52,7 +56,8 @@ func (r *run) announce(ctx context.Context, count int, version, previous string)
 // announceAllAndPrintStart ends when every rule of every watch is evaluated and up to date.
 func (r *run) announceAllAndPrintStart(ctx context.Context) error {
 	r.services.deployAll()
-	if err := sleep(ctx, interval); err != nil { // a deployment is announced as finished when its instances run
+	// A deployment is announced as finished when its instances run.
+	if err := sleep(ctx, time.Until(time.Now().Truncate(interval).Add(2*interval+announcingPhase))); err != nil {
 		return err
 	}
 	first, err := r.takeSnapshot(ctx)
