@@ -29,7 +29,9 @@ func TestBrowserShowsABreachWithinTwoSeconds(t *testing.T) {
 		s.deployBrokenVersion(environment)
 		b.waitUntil(fmt.Sprintf(`document.getElementById("urgent").innerText.includes(%q)`, environment))
 		shownAt := time.Now()
-		b.waitUntil(`document.title.startsWith("Answer by")`) // once a notification is delivered
+		const titleHasDeadline = `document.title.startsWith("Answer by")`
+		b.expect(titleHasDeadline + " || " + pageSays("No notification was delivered yet"))
+		b.waitUntil(titleHasDeadline)
 		entries := s.readJournal()
 		if i := slices.IndexFunc(entries, func(e watcher.Entry) bool {
 			return e.Kind == watcher.EntryRulingChanged && e.Lane.Environment == environment

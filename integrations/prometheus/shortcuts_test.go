@@ -68,7 +68,7 @@ func TestOnlyAnInvalidShortcutCostsTheFullQuery(t *testing.T) {
 				answerWithServiceNumbers(w, r)
 			}
 		})
-		queries := newServiceQueries(300, 1, "")
+		queries := newServiceQueries(200, 1, "") // as few as a hundred new watches have
 		for i := range queries {
 			queries[i].ShortcutTemplate = `sum(cheap{job="$service"})`
 		}
