@@ -14,8 +14,7 @@ import (
 )
 
 const (
-	// minQueriesForShortcuts is ten watches with five rules, or the first hundred that start with one rule. With fewer,
-	// a second request costs more than shortcuts save.
+	// minQueriesForShortcuts is about ten watches. With fewer, a second request costs more than shortcuts save.
 	minQueriesForShortcuts = 200
 	// maxInstantsForShortcuts covers catching up after missed ticks. In a longer range, some series usually begins or ends.
 	maxInstantsForShortcuts = 20

@@ -96,7 +96,7 @@ func (e *evidence) windowCountsOfArm(arm int) eprocess.Counts {
 	if e.windowSumsByArm == nil {
 		return eprocess.Counts{}
 	}
-	return eprocess.Counts{}.Plus(e.windowSumsByArm[arm]) // which may be too large to count
+	return eprocess.Counts{}.Plus(e.windowSumsByArm[arm]) // a sum beyond what Counts can hold becomes zero
 }
 
 func (e *evidence) armCount() int {

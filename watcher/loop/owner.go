@@ -142,8 +142,8 @@ type Owner struct {
 	missedTicks               atomic.Pointer[MissedTicks]
 	lastOpenWatchCount        int
 	tickCount                 int
-	isTickUnfinished          bool // the next one follows at once
-	areEvaluatorsMissing      bool // some watches still wait for theirs
+	isTickUnfinished          bool // the next tick follows at once
+	areEvaluatorsMissing      bool // the last tick had no time to build all
 	lastFullBatchOfEventsAt   time.Time
 	verdictsEntryLimiter      *rate.Limiter
 	lastDamagedCharge         watcher.Entry // zero: the journal had none when it was loaded

@@ -128,8 +128,8 @@ func (o *Owner) ensureCurrentEvaluator(h *laneState, due *dueWork) bool {
 // portionsPerWave makes a thousand new watches start together.
 const portionsPerWave = 10
 
-// waitsForMoreNewWatches holds back the first queries of a watch while ticks follow each other at once to build
-// evaluators. Each portion alone would have too few queries for the Sampler to use their cheap forms.
+// waitsForMoreNewWatches holds back the first queries of a watch while more evaluators are being built. A portion
+// alone would have too few queries to be worth shortcuts, and the exact forms overload Prometheus.
 func (o *Owner) waitsForMoreNewWatches(s *watchEvaluator) bool {
 	return s.lastEvaluations == nil && o.areEvaluatorsMissing && o.tickCount%portionsPerWave != 0
 }
