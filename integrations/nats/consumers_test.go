@@ -95,26 +95,29 @@ func TestFailedEventIsRetriedBeforeNextOnes(t *testing.T) {
 	publishEvent(t, conn, "deployments.y", []byte("other"), nil)
 	var s eventRecorder
 	failed := false
-	failure := make(chan struct{})
+	retry := make(chan struct{})
 	slow := nats.EventConsumerConfig{InitialBackoff: 300 * time.Millisecond}
 	runLoopUntilTestEnds(t, func(ctx context.Context) error {
 		return conn.NewEventConsumer(slow).Run(ctx, func(_ context.Context, in nats.ReceivedMessage) error {
 			s.mu.Lock()
 			defer s.mu.Unlock()
-			if string(in.Data) == "a" && !failed {
-				failed = true
-				close(failure)
-				return errors.New("not now")
+			if string(in.Data) == "a" {
+				if !failed {
+					failed = true
+					return errors.New("not now")
+				}
+				close(retry)
 			}
 			s.events = append(s.events, string(in.Data))
 			return nil
 		})
 	})
-	receiveWithTimeout(t, "the failure", failure)
-	waitUntil(t, "all events are acknowledged", func() bool { return countUnprocessedEvents(t, conn) == 0 })
+	receiveWithTimeout(t, "the second attempt", retry)
+	publishEvent(t, conn, "deployments.x", []byte("d"), nil) // b and c aren't back from the server yet
+	waitUntil(t, "all events are handled", func() bool { return len(s.copyEvents()) == 5 })
 	got := slices.DeleteFunc(s.copyEvents(), func(e string) bool { return e == "other" })
-	if !slices.Equal(got, []string{"a", "b", "c"}) {
-		t.Errorf("got events %v, want a, b, c", got)
+	if !slices.Equal(got, []string{"a", "b", "c", "d"}) {
+		t.Errorf("got events %v, want a, b, c, d", got)
 	}
 }
 

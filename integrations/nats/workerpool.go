@@ -3,6 +3,7 @@ package nats
 import (
 	"context"
 	"log/slog"
+	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -23,8 +24,6 @@ const (
 	// extended, for example because the process was killed.
 	ackWait               = 10 * time.Second
 	workerShutdownTimeout = 5 * time.Second // for messages being processed
-	// extraDelayBehindFailedMessage makes sure that a failed message is delivered before the next ones of its key.
-	extraDelayBehindFailedMessage = 25 * time.Millisecond
 )
 
 // keyedWorkerPool processes the messages of a durable consumer concurrently, but those with the
@@ -48,7 +47,7 @@ type keyedWorkerPool struct {
 
 	mu                     sync.Mutex
 	queuesByKey            map[string][]queuedMessage // contains the keys that have a worker
-	keyPausedUntil         map[string]time.Time
+	pausedKeys             map[string]*pausedKey
 	unfinishedMessages     map[jetstream.Msg]struct{}
 	endRoutineWaitByKey    map[string]context.CancelFunc
 	routinePausedUntil     time.Time
@@ -59,7 +58,7 @@ type keyedWorkerPool struct {
 // after the last message was processed.
 func (p *keyedWorkerPool) receiveAndProcessMessages(ctx context.Context) error {
 	p.messageSlots, p.byteBudget, p.workerSlots = semaphore.NewWeighted(p.maxUnfinishedMessages), semaphore.NewWeighted(maxBytesInMemory), semaphore.NewWeighted(p.maxWorkers)
-	p.queuesByKey, p.keyPausedUntil, p.unfinishedMessages = map[string][]queuedMessage{}, map[string]time.Time{}, map[jetstream.Msg]struct{}{}
+	p.queuesByKey, p.pausedKeys, p.unfinishedMessages = map[string][]queuedMessage{}, map[string]*pausedKey{}, map[jetstream.Msg]struct{}{}
 	p.routineWorkerSlots, p.endRoutineWaitByKey = semaphore.NewWeighted(maxRoutineWorkers), map[string]context.CancelFunc{}
 	extendCtx, stopExtending := context.WithCancel(context.WithoutCancel(ctx))
 	var extender sync.WaitGroup
@@ -161,11 +160,12 @@ func (p *keyedWorkerPool) waitForRoomAndEnqueueMessage(ctx, workCtx context.Cont
 	key := p.orderingKey(msg)
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if pause := time.Until(p.keyPausedUntil[key]); pause > extraDelayBehindFailedMessage {
-		p.requeueWithDelayAndFreeMemory(msg, pause)
-		return nil
+	if paused := p.pausedKeys[key]; paused != nil {
+		if delay := paused.admitOrDelay(toReceivedMessage(msg).Seq, time.Now()); delay > 0 {
+			p.requeueWithDelayAndFreeMemory(msg, delay)
+			return nil
+		}
 	}
-	delete(p.keyPausedUntil, key)
 	queue, busy := p.queuesByKey[key]
 	p.queuesByKey[key] = append(queue, queuedMessage{msg, priority})
 	if priority.isUrgent {
@@ -191,7 +191,7 @@ func (p *keyedWorkerPool) processQueue(ctx, workCtx context.Context, key string)
 		p.mu.Lock()
 		p.freeMessageMemory(msg)
 		if pause > 0 {
-			p.pauseKeyAndRequeueInNATS(key, pause)
+			p.pauseKeyAndRequeueInNATS(key, msg, pause)
 		}
 		p.mu.Unlock()
 	}
@@ -214,27 +214,26 @@ func (p *keyedWorkerPool) popQueuedMessageOfKey(ctx context.Context, key string)
 
 // pauseKeyAndRequeueInNATS returns the key's queued messages to the server, so that they are delivered again
 // after the message that failed. The caller holds the lock.
-func (p *keyedWorkerPool) pauseKeyAndRequeueInNATS(key string, pause time.Duration) {
-	if len(p.keyPausedUntil) > 4*maxMessagesInMemory {
-		p.removeExpiredPauses()
+func (p *keyedWorkerPool) pauseKeyAndRequeueInNATS(key string, failed jetstream.Msg, pause time.Duration) {
+	now := time.Now()
+	if len(p.pausedKeys) > 4*maxMessagesInMemory {
+		maps.DeleteFunc(p.pausedKeys, func(_ string, k *pausedKey) bool { return k.isOver(now) })
 	}
-	p.keyPausedUntil[key] = time.Now().Add(pause)
+	paused := p.pausedKeys[key]
+	if paused == nil || paused.isOver(now) {
+		paused = &pausedKey{}
+	}
+	p.pausedKeys[key], paused.pausedUntil = paused, now.Add(pause)
+	paused.await(toReceivedMessage(failed).Seq)
 	for _, queued := range p.queuesByKey[key] {
-		p.requeueWithDelayAndFreeMemory(queued.msg, pause)
+		paused.await(toReceivedMessage(queued.msg).Seq)
+		p.requeueWithDelayAndFreeMemory(queued.msg, pause+extraDelayBehindFailedMessage)
 	}
 	p.queuesByKey[key] = nil
 }
 
-func (p *keyedWorkerPool) removeExpiredPauses() {
-	for key, until := range p.keyPausedUntil {
-		if time.Now().After(until) {
-			delete(p.keyPausedUntil, key)
-		}
-	}
-}
-
-func (p *keyedWorkerPool) requeueWithDelayAndFreeMemory(msg jetstream.Msg, pause time.Duration) {
-	if err := redeliverAfter(p.js, msg, pause+extraDelayBehindFailedMessage); err != nil {
+func (p *keyedWorkerPool) requeueWithDelayAndFreeMemory(msg jetstream.Msg, delay time.Duration) {
+	if err := redeliverAfter(p.js, msg, delay); err != nil {
 		p.log.Debug("can't requeue message, it will be delivered again after the ack timeout", slog.Any("error", err))
 	}
 	p.freeMessageMemory(msg)

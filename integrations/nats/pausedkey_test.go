@@ -1,0 +1,52 @@
+package nats
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	"pgregory.net/rapid"
+)
+
+func TestPausedKeyAdmitsMessagesInOrderHoweverTheyComeBack(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		now := time.Unix(0, 0)
+		key := pausedKey{pausedUntil: now.Add(time.Duration(rapid.IntRange(1, 1000).Draw(t, "pause")) * time.Millisecond)}
+		var want, got, atServer []uint64
+		publish := func() uint64 {
+			want = append(want, uint64(len(want)+1))
+			return want[len(want)-1]
+		}
+		for range rapid.IntRange(1, 20).Draw(t, "returned") {
+			atServer = append(atServer, publish())
+			key.await(atServer[len(atServer)-1])
+		}
+		for len(atServer) > 0 {
+			arriving := rapid.Permutation(atServer).Draw(t, "order")
+			if len(want) < 30 && rapid.Bool().Draw(t, "a new one") {
+				arriving = slices.Insert(arriving, rapid.IntRange(0, len(arriving)).Draw(t, "at"), publish())
+			}
+			var longest time.Duration
+			atServer = nil
+			for _, seq := range arriving {
+				if delay := key.admitOrDelay(seq, now); delay > 0 {
+					atServer, longest = append(atServer, seq), max(longest, delay)
+				} else if got = append(got, seq); key.pausedUntil.Sub(now) > extraDelayBehindFailedMessage {
+					t.Fatalf("message %d was admitted during the pause", seq)
+				}
+			}
+			now = now.Add(longest)
+		}
+		if !slices.Equal(got, want) {
+			t.Fatalf("got %v, want %v", got, want)
+		}
+	})
+}
+
+func TestPausedKeyDoesNotWaitForDeletedMessageForever(t *testing.T) {
+	end := time.Unix(0, 0)
+	key := pausedKey{pausedUntil: end, awaitedSeqs: []uint64{1, 2}}
+	if key.admitOrDelay(2, end.Add(ackWait)) == 0 || key.admitOrDelay(2, end.Add(ackWait+time.Second)) != 0 {
+		t.Errorf("want a wait of %s for message 1", ackWait)
+	}
+}
