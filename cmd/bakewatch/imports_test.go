@@ -146,7 +146,7 @@ func forbiddenImportReason(folder, imported string, inTest bool) string {
 		return from[0] + " may only import " + strings.Join(allowed, ", ")
 	case matchesAnyPackagePattern([]string{"cmd/bakewatch/..."}, folder) && matchesAnyPackagePattern([]string{"cmd/benchmark/..."}, imported):
 		return "the benchmark is not part of Bakewatch"
-	case from[0] != "integrations" || to[0] != "integrations" || from[1] == to[1] || to[1] == "outbound":
+	case from[0] != "integrations" || to[0] != "integrations" || from[1] == to[1] || to[1] == "outbound" || to[1] == "freeport":
 		return ""
 	case to[1] != "contract":
 		return "integrations must not import each other; share code through integrations/outbound"

@@ -8,7 +8,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
-	"net"
 	"net/url"
 	"os"
 	"path/filepath"
@@ -19,6 +18,7 @@ import (
 
 	"github.com/nats-io/nats-server/v2/server"
 
+	"github.com/bakewatch/bakewatch/integrations/freeport"
 	"github.com/bakewatch/bakewatch/integrations/nats"
 	"github.com/bakewatch/bakewatch/integrations/nats/events"
 	"github.com/bakewatch/bakewatch/integrations/nats/signing"
@@ -32,12 +32,11 @@ func startTestNATSCluster(t *testing.T) (urls string, nodes []*server.Server) {
 	var routes []*url.URL
 	var ports []int
 	for range 3 {
-		listener, err := net.Listen("tcp", "127.0.0.1:0")
+		address, err := freeport.Reserve(t.Context())
 		if err != nil {
 			t.Fatal(err)
 		}
-		routes, ports = append(routes, &url.URL{Scheme: "nats", Host: listener.Addr().String()}), append(ports, listener.Addr().(*net.TCPAddr).Port)
-		_ = listener.Close()
+		routes, ports = append(routes, &url.URL{Scheme: "nats", Host: address.String()}), append(ports, address.Port)
 	}
 	var all []string
 	for i, port := range ports {

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"net"
 	"net/url"
 	"strings"
 	"sync"
@@ -15,6 +14,7 @@ import (
 
 	"github.com/nats-io/nats-server/v2/server"
 
+	"github.com/bakewatch/bakewatch/integrations/freeport"
 	"github.com/bakewatch/bakewatch/integrations/nats"
 	"github.com/bakewatch/bakewatch/watcher"
 	"github.com/bakewatch/bakewatch/watcher/loop"
@@ -38,13 +38,11 @@ func newClusterServerStarter(t *testing.T) func(i int) *server.Server {
 	var ports [3]int
 	var routes []*url.URL
 	for i := range ports {
-		listener, err := net.Listen("tcp", "127.0.0.1:0") //nolint:noctx // closed at once
+		address, err := freeport.Reserve(t.Context())
 		if err != nil {
 			t.Fatal(err)
 		}
-		ports[i] = listener.Addr().(*net.TCPAddr).Port
-		_ = listener.Close()
-		routes = append(routes, &url.URL{Scheme: "nats", Host: fmt.Sprintf("127.0.0.1:%d", ports[i])})
+		ports[i], routes = address.Port, append(routes, &url.URL{Scheme: "nats", Host: address.String()})
 	}
 	return func(i int) *server.Server {
 		return startExternalServer(t, server.Options{

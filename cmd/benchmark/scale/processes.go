@@ -14,6 +14,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"github.com/bakewatch/bakewatch/integrations/freeport"
 )
 
 // process is a server that has /metrics.
@@ -22,16 +24,8 @@ type process struct {
 	stop func()
 }
 
-func findFreeAddress(ctx context.Context) (string, error) {
-	listener, err := new(net.ListenConfig).Listen(ctx, "tcp", "127.0.0.1:0")
-	if err != nil {
-		return "", err
-	}
-	return listener.Addr().String(), listener.Close()
-}
-
 // startProcess writes the files, starts the program in the folder, and waits until the metric is above zero.
-func startProcess(ctx context.Context, folder, address string, files map[string]string, env []string, readyMetric, program string, args ...string) (*process, error) {
+func startProcess(ctx context.Context, folder string, address net.Addr, files map[string]string, env []string, readyMetric, program string, args ...string) (*process, error) {
 	logName := filepath.Join("logs", filepath.Base(program)+".log") // beside its file, every line would make the daemon look for changes
 	files[logName] = ""
 	for name, text := range files {
@@ -55,7 +49,7 @@ func startProcess(ctx context.Context, folder, address string, files map[string]
 	}
 	var running sync.WaitGroup
 	running.Go(func() { _ = command.Wait(); kill() })
-	p := &process{url: "http://" + address, stop: func() { kill(); running.Wait() }}
+	p := &process{url: "http://" + address.String(), stop: func() { kill(); running.Wait() }}
 	err = waitUntil(ctx, program+" is ready", 15*time.Minute, func() bool {
 		m, _ := p.readMetrics(ctx)
 		return m.sum(readyMetric) > 0
@@ -104,7 +98,7 @@ func (m metrics) queryCount() float64 {
 }
 
 func startPrometheus(ctx context.Context, folder string, s *services) (*process, error) {
-	address, err := findFreeAddress(ctx)
+	address, err := freeport.Reserve(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -114,17 +108,17 @@ func startPrometheus(ctx context.Context, folder string, s *services) (*process,
 	}
 	// By default, collecting garbage takes a third of Prometheus' CPU, and it shares the cores with the daemon.
 	return startProcess(ctx, folder, address, map[string]string{"prometheus.yml": config}, []string{"GOGC=400"}, "prometheus_tsdb_head_series ",
-		"prometheus", "--config.file=prometheus.yml", "--storage.tsdb.path=tsdb", "--web.listen-address="+address)
+		"prometheus", "--config.file=prometheus.yml", "--storage.tsdb.path=tsdb", "--web.listen-address="+address.String())
 }
 
 func (r *run) startDaemon(ctx context.Context, folder, plan string, planCount int) (*process, error) {
-	address, errAddress := findFreeAddress(ctx)
+	address, errAddress := freeport.Reserve(ctx)
 	program, errPath := filepath.Abs(r.bakewatchPath)
 	if err := errors.Join(errAddress, errPath); err != nil {
 		return nil, err
 	}
 	files := map[string]string{
-		"bakewatch.toml": strings.NewReplacer("<prometheus>", r.prometheus.url, "<listen>", address, "<services>", r.services.server.URL).Replace(daemonFile),
+		"bakewatch.toml": strings.NewReplacer("<prometheus>", r.prometheus.url, "<listen>", address.String(), "<services>", r.services.server.URL).Replace(daemonFile),
 		"secret":         "whsec_" + strings.Repeat("c2NhbGUh", 6),
 	}
 	judge := ""

@@ -5,7 +5,6 @@ package servertest
 import (
 	"context"
 	"errors"
-	"net"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -26,6 +25,7 @@ import (
 	v1 "github.com/prometheus/prometheus/web/api/v1"
 
 	"github.com/bakewatch/bakewatch/configs"
+	"github.com/bakewatch/bakewatch/integrations/freeport"
 	"github.com/bakewatch/bakewatch/integrations/prometheus"
 )
 
@@ -50,10 +50,9 @@ func retryUntilNoError(t *testing.T, try func() error) {
 
 func findFreeAddress(t *testing.T) string {
 	t.Helper()
-	listener, err := new(net.ListenConfig).Listen(t.Context(), "tcp", "127.0.0.1:0")
+	address, err := freeport.Reserve(t.Context())
 	must(t, err)
-	defer listener.Close()
-	return listener.Addr().String()
+	return address.String()
 }
 
 // startProgram runs a program in a new folder, or skips the test without it.

@@ -5,7 +5,6 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
-	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -17,6 +16,8 @@ import (
 	"k8s.io/client-go/tools/clientcmd"
 	"k8s.io/client-go/tools/clientcmd/api"
 	"k8s.io/client-go/util/cert"
+
+	"github.com/bakewatch/bakewatch/integrations/freeport"
 )
 
 const maxStartsOfProcess = 4
@@ -43,17 +44,17 @@ func startControlPlane() (*controlPlane, error) {
 }
 
 func (p *controlPlane) start(ctx context.Context) error {
-	port, err := findFreePort(ctx)
+	address, err := freeport.Reserve(ctx)
 	if err != nil {
 		return err
 	}
-	if err := p.writeCredentials("https://127.0.0.1:" + port); err != nil {
+	if err := p.writeCredentials("https://" + address.String()); err != nil {
 		return err
 	}
 	// etcd wants a socket's name to look like host:port.
 	p.startProcess(ctx, "etcd", "--unsafe-no-fsync", "--listen-peer-urls=unix://peer:0",
 		"--listen-client-urls=unix://etcd:0", "--advertise-client-urls=unix://etcd:0")
-	p.startProcess(ctx, "kube-apiserver", "--etcd-servers=unix://etcd:0", "--bind-address=127.0.0.1", "--secure-port="+port,
+	p.startProcess(ctx, "kube-apiserver", "--etcd-servers=unix://etcd:0", "--bind-address=127.0.0.1", fmt.Sprint("--secure-port=", address.Port),
 		"--advertise-address=127.0.0.1", "--endpoint-reconciler-type=none", "--service-cluster-ip-range=10.0.0.0/16",
 		"--tls-cert-file=cert.pem", "--tls-private-key-file=key.pem", "--token-auth-file=tokens.csv", "--authorization-mode=RBAC",
 		"--service-account-key-file=key.pem", "--service-account-signing-key-file=key.pem", "--service-account-issuer=https://test",
@@ -132,13 +133,4 @@ func (p *controlPlane) newClient() (dynamic.Interface, error) {
 	}
 	config.QPS = -1 // no limit
 	return dynamic.NewForConfig(config)
-}
-
-func findFreePort(ctx context.Context) (string, error) {
-	listener, err := new(net.ListenConfig).Listen(ctx, "tcp", "127.0.0.1:0")
-	if err != nil {
-		return "", err
-	}
-	_, port, err := net.SplitHostPort(listener.Addr().String())
-	return port, errors.Join(err, listener.Close())
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/demo/month"
 	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/shop"
 	"github.com/bakewatch/bakewatch/configs"
+	"github.com/bakewatch/bakewatch/integrations/freeport"
 )
 
 //go:embed files
@@ -28,7 +29,7 @@ func writeConfigAndStartDaemon(ctx context.Context, cfg Config, s *shop.Shop, fo
 		Within    string // the time to answer; empty: no question
 		HasPast   bool
 		Discovers bool
-		Address   string // of the dashboard; empty: any
+		Address   *net.TCPAddr // of the dashboard; nil: any
 	}{Targets: s.InstanceAddresses(), Control: strings.TrimSuffix(s.RollbackAPIURL(), "/"), Voter: demoVoterName, Discovers: cfg.SendsNoEvents, HasPast: !cfg.ExitAfterBothDeployments}
 	openDaemon := daemon.OpenDaemon
 	if values.HasPast {
@@ -36,7 +37,8 @@ func writeConfigAndStartDaemon(ctx context.Context, cfg Config, s *shop.Shop, fo
 		if err := os.CopyFS(folder, month.PlanFiles); err != nil {
 			return nil, err
 		}
-		if values.Address, err = findFreeAddress(ctx); err != nil {
+		// Links in messages must have the port before the daemon listens.
+		if values.Address, err = freeport.Reserve(ctx); err != nil {
 			return nil, err
 		}
 	}
@@ -76,13 +78,4 @@ func writeFileFromTemplate(path, name string, values any) error {
 		return fmt.Errorf("write %s: %w", name, err)
 	}
 	return nil
-}
-
-// findFreeAddress is needed because links in messages must have the port before the daemon listens.
-func findFreeAddress(ctx context.Context) (string, error) {
-	listener, err := new(net.ListenConfig).Listen(ctx, "tcp", "127.0.0.1:0")
-	if err != nil {
-		return "", err
-	}
-	return listener.Addr().String(), listener.Close()
 }

@@ -4,7 +4,6 @@ package examplescripts
 
 import (
 	"io"
-	"net"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -14,6 +13,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/bakewatch/bakewatch/integrations/freeport"
 )
 
 const (
@@ -76,10 +77,9 @@ func startProgram(t *testing.T, name string, args ...string) (stop func()) {
 }
 
 func findFreeAddress(t *testing.T) string {
-	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	address, err := freeport.Reserve(t.Context())
 	failOnError(t, err)
-	defer listener.Close()
-	return listener.Addr().String()
+	return address.String()
 }
 
 func startServerWithVersion(t *testing.T, version string) *httptest.Server {
