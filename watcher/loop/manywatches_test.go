@@ -127,17 +127,18 @@ type spreadingSampler struct {
 }
 
 func (s spreadingSampler) StreamResults(ctx context.Context, stream loop.QueryStream) {
+	isOfLast := func(q rules.CompactQuery) bool { return q.PlaceholderValues["service"] == "last0" }
 	for _, isLast := range []bool{false, true} {
 		var queries []rules.Query
 		for _, q := range stream.Queries {
 			queries = append(queries, q.Expand())
 		}
 		for i, results := range s.QueryRange(ctx, stream.From, stream.To, cmp.Or(stream.Step, time.Second), queries) {
-			if (stream.Queries[i].PlaceholderValues["service"] == "last0") == isLast {
+			if isOfLast(stream.Queries[i]) == isLast {
 				stream.Deliver(i, results)
 			}
 		}
-		if !isLast {
+		if !isLast && slices.ContainsFunc(stream.Queries, isOfLast) {
 			<-time.After(s.delayOfLast)
 		}
 	}
@@ -170,6 +171,47 @@ func TestBreachWithoutControlWaitsForTheOtherWatchesOfItsTick(t *testing.T) {
 				if got := len(s.journal.entriesOfKind(watcher.EntryRollbackDecided)); got != c.rollbackCount {
 					t.Errorf("%d rollbacks, want %d", got, c.rollbackCount)
 				}
+			})
+		})
+	}
+}
+
+// After a restart, watches catch up in separate calls if their ages differ much, or if they are many.
+func TestBreachWithoutControlWaitsForWatchesThatCatchUpInOtherCalls(t *testing.T) {
+	for name, c := range map[string]struct {
+		ageOfFirst    time.Duration
+		otherCount    int
+		versionOfLast string
+		rollbackCount int
+	}{
+		"an old and a young one break together": {10 * time.Minute, 0, "bad", 0},
+		"two of many break together":            {0, 200, "bad", 0},
+		"the young one is healthy":              {10 * time.Minute, 0, "2", 1},
+		"the many are healthy":                  {0, 200, "2", 1},
+	} {
+		t.Run(name, func(t *testing.T) {
+			w := &fakeServiceAndPrometheus{}
+			runHarnessTest(t, &ownerHarness{fakeServiceAndPrometheus: w, plan: watchertest.NewPlan(), modifyConfigOfEveryReplica: func(config *loop.Config) {
+				config.Sampler = spreadingSampler{w, 7 * time.Second}
+				withRulesInsteadOfPlan(scriptedRule{name: "errors", evaluate: evaluateValueAboveOneAsBreach, callLog: &evidenceCallLog{}})(config)
+			}}, func(s *ownerHarness) {
+				s.announceMany("last", 1, "1")
+				s.announceManyAndPass("first", 1)
+				s.announceMany("first", 1, "bad")
+				s.advanceFakeTime(c.ageOfFirst)
+				s.announceMany("healthy", c.otherCount, "2")
+				s.announceMany("last", 1, c.versionOfLast)
+				s.advanceFakeTime(time.Minute)
+				s.replicas[0].stopAndWait()
+				s.setBadVersions("bad")
+				s.advanceFakeTime(time.Minute)
+				s.startReplica("b")
+				s.advanceFakeTime(8 * time.Second)
+				if got := len(s.journal.entriesOfKind(watcher.EntryRollbackDecided)); got != c.rollbackCount {
+					t.Errorf("%d rollbacks, want %d", got, c.rollbackCount)
+				}
+				s.replicas[1].stopAndWait()
+				s.advanceFakeTime(time.Minute) // until the sampler has returned
 			})
 		})
 	}

@@ -70,11 +70,11 @@ const (
 // startRuleQueries sends a batch in the background.
 func (o *Owner) startRuleQueries(b queryBatch, parts []batchPart[ruleRef]) {
 	pace := o.backgroundTasks.getOrCreateRangeQuerySlots(rangeQuerySlotsKey{prometheusName: b.prometheusName})
-	running := newRunningBatch(parts[0].members[0].watchEvaluator.interval, o.Now())
+	running := newRunningBatch(b.prometheusName, parts[0].members[0].watchEvaluator.interval, o.Now())
 	o.backgroundTasks.runningQueriesWaitGroup.Go(func() {
 		asked, queries := listRulesAndQueries(parts)
-		evaluate := func(answered []ruleResults, isLastPart bool) {
-			o.sendFunctionToLoop(func(ctx context.Context) { o.evaluateResultsAndStartRollbacks(ctx, running, answered, isLastPart) })
+		evaluate := func(answered []ruleResults) {
+			o.sendFunctionToLoop(func(ctx context.Context) { o.evaluateResultsAndStartRollbacks(ctx, running, answered) })
 		}
 		if sampler, is := o.Sampler.(StreamingSampler); is {
 			o.streamRuleQueries(sampler, b, newResultCollector(asked), queries, pace, evaluate)
@@ -84,7 +84,7 @@ func (o *Owner) startRuleQueries(b queryBatch, parts []batchPart[ruleRef]) {
 		for i, q := range queries {
 			copies[i] = q.Expand()
 		}
-		evaluate(appendWithResults(nil, b, asked, o.runQueryBatch(b, copies, pace)), true)
+		evaluate(appendWithResults(nil, b, asked, o.runQueryBatch(b, copies, pace)))
 	})
 }
 

@@ -24,8 +24,7 @@ type evaluatedWatch struct {
 }
 
 // evaluateResultsAndStartRollbacks evaluates one part of a batch, then drives its lanes.
-func (o *Owner) evaluateResultsAndStartRollbacks(ctx context.Context, b *runningBatch, answered []ruleResults, isLastPart bool) {
-	b.unevaluatedPartCount, b.hasAllParts = b.unevaluatedPartCount+1, isLastPart
+func (o *Owner) evaluateResultsAndStartRollbacks(ctx context.Context, b *runningBatch, answered []ruleResults) {
 	var watches []evaluatedWatch
 	buffer := make([]rules.QueryResult, 64) // more than the queries of a usual rule
 	forEachInPortions(ctx, o, answered, func(_ context.Context, r ruleResults) {
@@ -38,24 +37,27 @@ func (o *Owner) evaluateResultsAndStartRollbacks(ctx context.Context, b *running
 		last := &watches[len(watches)-1]
 		last.ruleStates = append(last.ruleStates, r.ruleState)
 	}, func(ctx context.Context) {
-		b.unevaluatedPartCount--
-		o.submitLanesThatWaitedForBatches(ctx)
-		forEachInPortions(ctx, o, withTroubledFirst(watches), o.submitEvaluatedWatch, nil)
+		troubled, others := splitOffTroubled(watches)
+		forEachInPortions(ctx, o, troubled, o.submitEvaluatedWatch, func(ctx context.Context) {
+			o.submitLanesThatWaitedForBatches(ctx)
+			forEachInPortions(ctx, o, others, o.submitEvaluatedWatch, nil)
+		})
 	})
 }
 
-// withTroubledFirst keeps a rollback from waiting for thousands of healthy watches.
-func withTroubledFirst(watches []evaluatedWatch) []evaluatedWatch {
-	var troubled, others []evaluatedWatch
+// splitOffTroubled keeps a rollback from waiting for thousands of healthy watches.
+func splitOffTroubled(watches []evaluatedWatch) (troubled, others []evaluatedWatch) {
 	for _, w := range watches {
-		if slices.ContainsFunc(w.ruleStates, func(f *ruleState) bool { return !f.breachTracker.troubleStartedAt.IsZero() }) {
+		if slices.ContainsFunc(w.ruleStates, (*ruleState).isInTrouble) {
 			troubled = append(troubled, w)
 		} else {
 			others = append(others, w)
 		}
 	}
-	return append(troubled, others...)
+	return troubled, others
 }
+
+func (f *ruleState) isInTrouble() bool { return !f.breachTracker.troubleStartedAt.IsZero() }
 
 // submitEvaluatedWatch ends the rules' queries only now, so that no tick between two portions submits them early.
 func (o *Owner) submitEvaluatedWatch(ctx context.Context, w evaluatedWatch) {

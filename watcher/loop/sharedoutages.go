@@ -58,7 +58,7 @@ func (o *Owner) recognizeSharedOutages(h *laneState, s *watchEvaluator, round *w
 			check.waitingLanes[h], ready = s, false
 			continue
 		}
-		if f.lastBatch.isAwaited(o.Now()) {
+		if o.mustWaitForOtherWatches(f.lastBatch) {
 			o.waitForBatch(f.lastBatch, h, s)
 			ready = false
 			continue
@@ -269,7 +269,7 @@ func (s *watchEvaluator) unexplainedBreachBeganAt(plan rules.Plan) (began time.T
 func (f *ruleState) isBeyondPlainLimit(plan rules.Plan) bool {
 	spec, _ := plan.FindRule(f.ruleName)
 	return spec.MinBreachDuration > 0 && slices.Contains([]string{"error-rate", "latency", "query"}, spec.Kind) &&
-		f.lastEvaluation.unmarked().SequentialTest == nil && !f.breachTracker.troubleStartedAt.IsZero()
+		f.lastEvaluation.unmarked().SequentialTest == nil && f.isInTrouble()
 }
 
 // servicesDependingOn returns the services that name this one in depends_on, directly or through others.

@@ -103,7 +103,7 @@ func (c *resultCollector) takeResults(b queryBatch, isEnd bool) (answered []rule
 
 // streamRuleQueries hands each watch to the loop when its results are complete. Instant queries are spread over the
 // first half of the interval.
-func (o *Owner) streamRuleQueries(sampler StreamingSampler, b queryBatch, collector *resultCollector, queries []rules.CompactQuery, pace chan struct{}, evaluate func(answered []ruleResults, isLastPart bool)) {
+func (o *Owner) streamRuleQueries(sampler StreamingSampler, b queryBatch, collector *resultCollector, queries []rules.CompactQuery, pace chan struct{}, evaluate func([]ruleResults)) {
 	stream := QueryStream{From: b.from, To: b.to, Step: b.step, Queries: queries, Deliver: collector.add}
 	if b.step == 0 {
 		stream.MaxSpread = b.timeout / 2
@@ -121,8 +121,8 @@ func (o *Owner) streamRuleQueries(sampler StreamingSampler, b queryBatch, collec
 		case <-ended:
 			isEnd = true
 		}
-		if answered := collector.takeResults(b, isEnd); len(answered) > 0 || isEnd {
-			evaluate(answered, isEnd)
+		if answered := collector.takeResults(b, isEnd); len(answered) > 0 {
+			evaluate(answered)
 		}
 	}
 }
