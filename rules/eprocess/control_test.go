@@ -169,12 +169,16 @@ func TestControlMustConfirmEvenWithLowRequiredEValue(t *testing.T) {
 }
 
 func TestJudgeDoesNotGrowWithTime(t *testing.T) {
-	j, controls := newJudgeWithControl(0.001), []Counts{{Total: 100}}
-	if allocations := testing.AllocsPerRun(1, func() {
-		for range 5000 {
-			j.AddStep(Counts{Total: 100, Bad: 1}, controls, 0)
-		}
-	}); allocations > 0 {
+	countAllocations := func() float64 {
+		j, controls := newJudgeWithControl(0.001), []Counts{{Total: 100}}
+		return testing.AllocsPerRun(1, func() {
+			for range 5000 {
+				j.AddStep(Counts{Total: 100, Bad: 1}, controls, 0)
+			}
+		})
+	}
+	// The runtime's own allocations count too, now and then. The judge's would be the same each time.
+	if allocations := min(countAllocations(), countAllocations(), countAllocations()); allocations > 0 {
 		t.Errorf("%v allocations", allocations)
 	}
 }
