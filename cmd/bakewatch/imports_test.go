@@ -14,6 +14,8 @@ import (
 	"testing"
 )
 
+const modulePathPrefix = "github.com/bakewatch/bakewatch/"
+
 // allowedImportsByTopLevelFolder lists which other top-level folders a top-level folder may import, in tests as well:
 // cmd → configs, integrations → watcher → actions → rules.
 var allowedImportsByTopLevelFolder = map[string][]string{

@@ -1,3 +1,5 @@
+//go:build long
+
 package main
 
 import (
@@ -16,9 +18,8 @@ import (
 
 // These tests check that every rollback is in the journal: only the RollbackRunner calls executors, it needs
 // a Grant, and that is created in one place, from an entry that the journal has acknowledged. The compiler
-// guarantees a part of this. For the rest, the tests read all code.
-
-const modulePathPrefix = "github.com/bakewatch/bakewatch/"
+// guarantees a part of this. For the rest, the tests read all code. That compiles the long tests and their
+// dependencies, so they are long tests too.
 
 // allowedPlacesByRestrictedAction lists the only functions that may do something, and test files that may too.
 var allowedPlacesByRestrictedAction = map[string][]string{
