@@ -73,8 +73,12 @@ func (e *twoCutoffEvidence) SetUnusableReferencePeriods(service string, periods 
 
 // AddQueryResultsAndEvaluate returns the graver of the two evaluations, with the mean of their e-values.
 func (e *twoCutoffEvidence) AddQueryResultsAndEvaluate(at time.Time, got []rules.QueryResult) rules.Evaluation {
-	result, other := e.atPlanCutoff.AddQueryResultsAndEvaluate(at, got), e.atLearnedCutoff.AddQueryResultsAndEvaluate(at, got)
 	e.evidence = e.atPlanCutoff
+	result := e.atPlanCutoff.AddQueryResultsAndEvaluate(at, got)
+	if e.atLearnedCutoff.history.isCutoffUnknown() { // its judge would never get a step
+		return result
+	}
+	other := e.atLearnedCutoff.AddQueryResultsAndEvaluate(at, got)
 	if result.SequentialTest == nil || other.SequentialTest == nil {
 		return result
 	}
