@@ -5,14 +5,15 @@ import (
 	"time"
 )
 
-// extraDelayBehindFailedMessage makes the server deliver a failed message before the next ones of its key, as a rule.
-const extraDelayBehindFailedMessage = 25 * time.Millisecond
+// redeliveryMargin is how much earlier or later than asked the server usually delivers a message again.
+const redeliveryMargin = 25 * time.Millisecond
 
 // pausedKey keeps the messages of a key in order after one failed. They all wait at the server, which gives
 // each its own timer, so they may come back in any order, and behind new ones.
 type pausedKey struct {
-	pausedUntil time.Time
-	awaitedSeqs []uint64 // ascending
+	// nextExpectedAt is the end of the pause or, after it, when the last message was admitted.
+	nextExpectedAt time.Time
+	awaitedSeqs    []uint64 // ascending
 }
 
 func (k *pausedKey) await(seq uint64) {
@@ -23,18 +24,21 @@ func (k *pausedKey) await(seq uint64) {
 
 // admitOrDelay returns for how long an arriving message must go back to the server; 0 if it is its turn.
 func (k *pausedKey) admitOrDelay(seq uint64, now time.Time) time.Duration {
-	if k.isOver(now) {
+	if !k.awaitsMessages(now) {
 		return 0
 	}
 	k.await(seq)
-	if left := k.pausedUntil.Sub(now); left > extraDelayBehindFailedMessage || seq != k.awaitedSeqs[0] {
-		return max(left, 0) + extraDelayBehindFailedMessage
+	switch pauseLeft := k.nextExpectedAt.Sub(now); {
+	case pauseLeft > redeliveryMargin:
+		return pauseLeft + redeliveryMargin
+	case seq != k.awaitedSeqs[0]: // the longer the first one is overdue, the rarer the others ask
+		return min(max(redeliveryMargin, -pauseLeft), time.Second)
 	}
-	k.awaitedSeqs = k.awaitedSeqs[1:]
+	k.awaitedSeqs, k.nextExpectedAt = k.awaitedSeqs[1:], now
 	return 0
 }
 
-// isOver stops waiting for a message that is overdue: it may have been deleted from the stream.
-func (k *pausedKey) isOver(now time.Time) bool {
-	return len(k.awaitedSeqs) == 0 || now.Sub(k.pausedUntil) > ackWait
+// awaitsMessages is false also if the next one is long overdue: it may have been deleted from the stream.
+func (k *pausedKey) awaitsMessages(now time.Time) bool {
+	return len(k.awaitedSeqs) > 0 && now.Sub(k.nextExpectedAt) <= ackWait
 }

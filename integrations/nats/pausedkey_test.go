@@ -11,7 +11,8 @@ import (
 func TestPausedKeyAdmitsMessagesInOrderHoweverTheyComeBack(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		now := time.Unix(0, 0)
-		key := pausedKey{pausedUntil: now.Add(time.Duration(rapid.IntRange(1, 1000).Draw(t, "pause")) * time.Millisecond)}
+		end := now.Add(time.Duration(rapid.IntRange(1, 1000).Draw(t, "pause")) * time.Millisecond)
+		key := pausedKey{nextExpectedAt: end}
 		var want, got, atServer []uint64
 		publish := func() uint64 {
 			want = append(want, uint64(len(want)+1))
@@ -31,7 +32,7 @@ func TestPausedKeyAdmitsMessagesInOrderHoweverTheyComeBack(t *testing.T) {
 			for _, seq := range arriving {
 				if delay := key.admitOrDelay(seq, now); delay > 0 {
 					atServer, longest = append(atServer, seq), max(longest, delay)
-				} else if got = append(got, seq); key.pausedUntil.Sub(now) > extraDelayBehindFailedMessage {
+				} else if got = append(got, seq); end.Sub(now) > redeliveryMargin {
 					t.Fatalf("message %d was admitted during the pause", seq)
 				}
 			}
@@ -45,8 +46,12 @@ func TestPausedKeyAdmitsMessagesInOrderHoweverTheyComeBack(t *testing.T) {
 
 func TestPausedKeyDoesNotWaitForDeletedMessageForever(t *testing.T) {
 	end := time.Unix(0, 0)
-	key := pausedKey{pausedUntil: end, awaitedSeqs: []uint64{1, 2}}
-	if key.admitOrDelay(2, end.Add(ackWait)) == 0 || key.admitOrDelay(2, end.Add(ackWait+time.Second)) != 0 {
-		t.Errorf("want a wait of %s for message 1", ackWait)
+	key := pausedKey{nextExpectedAt: end, awaitedSeqs: []uint64{1, 2}}
+	var waited time.Duration
+	for range 20 {
+		waited += key.admitOrDelay(2, end.Add(waited))
+	}
+	if waited <= ackWait || waited > ackWait+time.Second {
+		t.Errorf("message 2 waited %s in 20 deliveries, want just over %s", waited, ackWait)
 	}
 }

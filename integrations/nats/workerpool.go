@@ -217,17 +217,17 @@ func (p *keyedWorkerPool) popQueuedMessageOfKey(ctx context.Context, key string)
 func (p *keyedWorkerPool) pauseKeyAndRequeueInNATS(key string, failed jetstream.Msg, pause time.Duration) {
 	now := time.Now()
 	if len(p.pausedKeys) > 4*maxMessagesInMemory {
-		maps.DeleteFunc(p.pausedKeys, func(_ string, k *pausedKey) bool { return k.isOver(now) })
+		maps.DeleteFunc(p.pausedKeys, func(_ string, k *pausedKey) bool { return !k.awaitsMessages(now) })
 	}
 	paused := p.pausedKeys[key]
-	if paused == nil || paused.isOver(now) {
+	if paused == nil || !paused.awaitsMessages(now) {
 		paused = &pausedKey{}
 	}
-	p.pausedKeys[key], paused.pausedUntil = paused, now.Add(pause)
+	p.pausedKeys[key], paused.nextExpectedAt = paused, now.Add(pause)
 	paused.await(toReceivedMessage(failed).Seq)
 	for _, queued := range p.queuesByKey[key] {
 		paused.await(toReceivedMessage(queued.msg).Seq)
-		p.requeueWithDelayAndFreeMemory(queued.msg, pause+extraDelayBehindFailedMessage)
+		p.requeueWithDelayAndFreeMemory(queued.msg, pause+redeliveryMargin)
 	}
 	p.queuesByKey[key] = nil
 }
