@@ -176,23 +176,45 @@ func TestBreachWithoutControlWaitsForTheOtherWatchesOfItsTick(t *testing.T) {
 	}
 }
 
+// lateSampler takes a while before it delivers anything.
+type lateSampler struct {
+	spreadingSampler
+	delay time.Duration
+}
+
+func (s lateSampler) StreamResults(ctx context.Context, stream loop.QueryStream) {
+	<-time.After(s.delay)
+	s.spreadingSampler.StreamResults(ctx, stream)
+}
+
 // After a restart, watches catch up in separate calls if their ages differ much, or if they are many.
 func TestBreachWithoutControlWaitsForWatchesThatCatchUpInOtherCalls(t *testing.T) {
 	for name, c := range map[string]struct {
-		ageOfFirst    time.Duration
-		otherCount    int
-		versionOfLast string
-		rollbackCount int
+		ageOfFirst, delayOfAll          time.Duration
+		otherCount                      int
+		versionOfLast, prometheusOfLast string
+		rollbackCount                   int
 	}{
-		"an old and a young one break together": {10 * time.Minute, 0, "bad", 0},
-		"two of many break together":            {0, 200, "bad", 0},
-		"the young one is healthy":              {10 * time.Minute, 0, "2", 1},
-		"the many are healthy":                  {0, 200, "2", 1},
+		"an old and a young one break together": {ageOfFirst: 10 * time.Minute, versionOfLast: "bad"},
+		"two of many break together":            {otherCount: 200, versionOfLast: "bad"},
+		"two break together on a slow server":   {delayOfAll: 11 * time.Second, versionOfLast: "bad"},
+		"two break together on two servers":     {prometheusOfLast: "other", versionOfLast: "bad"},
+		"the young one is healthy":              {ageOfFirst: 10 * time.Minute, versionOfLast: "2", rollbackCount: 1},
+		"the many are healthy":                  {otherCount: 200, versionOfLast: "2", rollbackCount: 1},
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := &fakeServiceAndPrometheus{}
-			runHarnessTest(t, &ownerHarness{fakeServiceAndPrometheus: w, plan: watchertest.NewPlan(), modifyConfigOfEveryReplica: func(config *loop.Config) {
-				config.Sampler = spreadingSampler{w, 7 * time.Second}
+			runHarnessTest(t, &ownerHarness{fakeServiceAndPrometheus: w, modifyConfigOfEveryReplica: func(config *loop.Config) {
+				if config.ReplicaName == "b" {
+					config.Sampler = lateSampler{spreadingSampler{w, 7 * time.Second}, c.delayOfAll}
+				}
+				config.PlanForDeployment = func(d rules.Deployment) *rules.Plan {
+					return watchertest.NewPlan(func(p *rules.Plan) {
+						if d.Service == "last0" {
+							p.PrometheusName = cmp.Or(c.prometheusOfLast, p.PrometheusName)
+						}
+					})
+				}
 				withRulesInsteadOfPlan(scriptedRule{name: "errors", evaluate: evaluateValueAboveOneAsBreach, callLog: &evidenceCallLog{}})(config)
 			}}, func(s *ownerHarness) {
 				s.announceMany("last", 1, "1")
@@ -206,7 +228,7 @@ func TestBreachWithoutControlWaitsForWatchesThatCatchUpInOtherCalls(t *testing.T
 				s.setBadVersions("bad")
 				s.advanceFakeTime(time.Minute)
 				s.startReplica("b")
-				s.advanceFakeTime(8 * time.Second)
+				s.advanceFakeTime(c.delayOfAll + 8*time.Second)
 				if got := len(s.journal.entriesOfKind(watcher.EntryRollbackDecided)); got != c.rollbackCount {
 					t.Errorf("%d rollbacks, want %d", got, c.rollbackCount)
 				}

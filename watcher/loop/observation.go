@@ -42,8 +42,8 @@ type ruleState struct {
 	lastEvaluation        ownEvaluation
 	lastEvaluationError   error // of the last evaluation
 	isQueryRunning        bool
-	lastBatch             *runningBatch // that had its last results
-	lastAttemptedInstant  time.Time     // the last instant that was queried, or was due while a query ran
+	awaitedCheck          *environmentCheck // nil: no breach is held back
+	lastAttemptedInstant  time.Time         // the last instant that was queried, or was due while a query ran
 	evaluationInterval    time.Duration
 	pendingBaseline       *baselineLearning // nil: it is learned, or the rule needs none
 	usesSequentialTest    bool              // evaluations include a sequential test

@@ -137,7 +137,6 @@ type Owner struct {
 	idleLiveQueries           liveQueryQueue
 	discovery                 discoveryState
 	sharedOutageChecks        []*environmentCheck
-	awaitedBatches            []*runningBatch
 	journalProblems           atomic.Pointer[[]JournalProblem] // as of the last tick
 	missedTicks               atomic.Pointer[MissedTicks]
 	lastOpenWatchCount        int

@@ -70,11 +70,10 @@ const (
 // startRuleQueries sends a batch in the background.
 func (o *Owner) startRuleQueries(b queryBatch, parts []batchPart[ruleRef]) {
 	pace := o.backgroundTasks.getOrCreateRangeQuerySlots(rangeQuerySlotsKey{prometheusName: b.prometheusName})
-	running := newRunningBatch(b.prometheusName, parts[0].members[0].watchEvaluator.interval, o.Now())
 	o.backgroundTasks.runningQueriesWaitGroup.Go(func() {
 		asked, queries := listRulesAndQueries(parts)
 		evaluate := func(answered []ruleResults) {
-			o.sendFunctionToLoop(func(ctx context.Context) { o.evaluateResultsAndStartRollbacks(ctx, running, answered) })
+			o.sendFunctionToLoop(func(ctx context.Context) { o.evaluateResultsAndStartRollbacks(ctx, answered) })
 		}
 		if sampler, is := o.Sampler.(StreamingSampler); is {
 			o.streamRuleQueries(sampler, b, newResultCollector(asked), queries, pace, evaluate)

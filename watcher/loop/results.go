@@ -24,13 +24,12 @@ type evaluatedWatch struct {
 }
 
 // evaluateResultsAndStartRollbacks evaluates one part of a batch, then drives its lanes.
-func (o *Owner) evaluateResultsAndStartRollbacks(ctx context.Context, b *runningBatch, answered []ruleResults) {
+func (o *Owner) evaluateResultsAndStartRollbacks(ctx context.Context, answered []ruleResults) {
 	var watches []evaluatedWatch
 	buffer := make([]rules.QueryResult, 64) // more than the queries of a usual rule
 	forEachInPortions(ctx, o, answered, func(_ context.Context, r ruleResults) {
 		o.excludeReferenceDeploymentPeriods(r.lane, r.ruleState.evidence)
 		r.ruleState.evaluateBatch(*r.batch, r.results, buffer)
-		r.ruleState.lastBatch = b
 		if len(watches) == 0 || watches[len(watches)-1].watchEvaluator != r.watchEvaluator {
 			watches = append(watches, evaluatedWatch{lane: r.lane, watchEvaluator: r.watchEvaluator, ruleStates: make([]*ruleState, 0, len(r.watchEvaluator.ruleStates))})
 		}
@@ -39,7 +38,7 @@ func (o *Owner) evaluateResultsAndStartRollbacks(ctx context.Context, b *running
 	}, func(ctx context.Context) {
 		troubled, others := splitOffTroubled(watches)
 		forEachInPortions(ctx, o, troubled, o.submitEvaluatedWatch, func(ctx context.Context) {
-			o.submitLanesThatWaitedForBatches(ctx)
+			o.submitLanesOfCompleteEnvironmentChecks(ctx)
 			forEachInPortions(ctx, o, others, o.submitEvaluatedWatch, nil)
 		})
 	})

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -17,13 +18,15 @@ import (
 // environmentCheck compares an environment's services with how they were before some trouble. All
 // watches that are breached in the same round share it.
 type environmentCheck struct {
-	environment       string
-	troubleSince      time.Time
-	evaluationInstant time.Time
-	isRunning         bool
-	plans             []rules.Plan
-	changes           []servicehealth.HealthChange // empty: nothing is known
-	waitingLanes      map[*laneState]*watchEvaluator
+	environment        string
+	troubleSince       time.Time
+	evaluationInstant  time.Time
+	evaluationInterval time.Duration
+	isQueryRunning     bool
+	otherWatches       otherWatchesWait
+	plans              []rules.Plan
+	changes            []servicehealth.HealthChange // empty: nothing is known
+	waitingLanes       map[*laneState]*watchEvaluator
 }
 
 const (
@@ -34,8 +37,7 @@ const (
 )
 
 // recognizeSharedOutages looks at the other services before a breach can lead to a rollback without a control
-// group. It returns false if their metrics aren't known yet: at most maxEnvironmentCheckDuration, or while
-// the other watches of the tick are evaluated.
+// group. It returns false until their metrics are known and the other watches are evaluated, for at most an interval.
 //
 // If they can't be queried, only other watches count. A total failure must not stay live because another
 // query fails, and once one service is rolled back, the others of the same minutes need votes.
@@ -53,35 +55,57 @@ func (o *Owner) recognizeSharedOutages(h *laneState, s *watchEvaluator, round *w
 		if !suspect.CanBeSharedOutage(a.Attribution) {
 			continue
 		}
-		check := o.findOrStartEnvironmentCheck(h, s, *a)
-		if check.isRunning {
-			check.waitingLanes[h], ready = s, false
-			continue
+		if f.awaitedCheck == nil { // else a later instant could start the wait again, and again
+			f.awaitedCheck = o.findOrStartEnvironmentCheck(h, s, *a)
 		}
-		if o.mustWaitForOtherWatches(f.lastBatch) {
-			o.waitForBatch(f.lastBatch, h, s)
-			ready = false
+		check := f.awaitedCheck
+		if !check.updateAndCheckIfComplete(o.Now()) {
+			check.waitingLanes[h], ready = s, false
 			continue
 		}
 		a.Attribution = o.findOtherServicesInTrouble(h, check, *a).RecognizeSharedOutage(h.ID.Service, check.troubleSince, a.Attribution)
 		f.breachTracker.keepOutageUnlessStillBad(a, h.OpenWatch.Ruling.BreachAttribution())
 	}
+	if ready {
+		for _, f := range s.ruleStates {
+			f.awaitedCheck = nil
+		}
+	}
 	return ready
+}
+
+func (c *environmentCheck) updateAndCheckIfComplete(now time.Time) bool {
+	return c.otherWatches.updateAndCheckIfOver(now) && !c.isQueryRunning
+}
+
+func (o *Owner) submitLanesOfCompleteEnvironmentChecks(ctx context.Context) {
+	for _, c := range slices.Clone(o.sharedOutageChecks) {
+		if waiting := c.waitingLanes; len(waiting) > 0 && c.updateAndCheckIfComplete(o.Now()) {
+			c.waitingLanes = map[*laneState]*watchEvaluator{}
+			forEachInPortions(ctx, o, slices.Collect(maps.Keys(waiting)), func(ctx context.Context, h *laneState) {
+				o.submitEvaluationsAndStartRollback(ctx, h, waiting[h], o.Now())
+			}, nil)
+		}
+	}
 }
 
 // findOrStartEnvironmentCheck returns the round's check of the same trouble.
 func (o *Owner) findOrStartEnvironmentCheck(h *laneState, s *watchEvaluator, a rules.Evaluation) *environmentCheck {
 	periods, since := o.periodsToCompare(h.ID.Environment, a)
 	o.sharedOutageChecks = slices.DeleteFunc(o.sharedOutageChecks, func(c *environmentCheck) bool {
-		return !c.isRunning && a.EvaluatedInstant.Sub(c.evaluationInstant) > sameTroubleTolerance
+		return len(c.waitingLanes) == 0 && a.EvaluatedInstant.Sub(c.evaluationInstant) > sameTroubleTolerance
 	})
+	tickAt := a.EvaluatedInstant.Add(s.ingestionDelay)
 	for _, c := range slices.Backward(o.sharedOutageChecks) {
-		isOfThisRound := c.isRunning || c.evaluationInstant.Add(s.interval).After(a.EvaluatedInstant)
+		isOfThisRound := c.evaluationInterval == s.interval && c.otherWatches.tickAt.Equal(tickAt)
 		if c.environment == h.ID.Environment && isOfThisRound && c.troubleSince.Sub(since).Abs() <= sameTroubleTolerance {
 			return c
 		}
 	}
-	c := &environmentCheck{environment: h.ID.Environment, troubleSince: since, evaluationInstant: a.EvaluatedInstant, plans: o.PlansInEnvironment(h.ID.Environment), waitingLanes: map[*laneState]*watchEvaluator{}}
+	c := &environmentCheck{
+		environment: h.ID.Environment, troubleSince: since, evaluationInstant: a.EvaluatedInstant, evaluationInterval: s.interval,
+		otherWatches: o.newOtherWatchesWait(h, tickAt, s.interval), plans: o.PlansInEnvironment(h.ID.Environment), waitingLanes: map[*laneState]*watchEvaluator{},
+	}
 	o.sharedOutageChecks = append(o.sharedOutageChecks, c)
 	// Each group has its own sample, so that a large partition doesn't crowd out the services of a small one.
 	watchedElsewhere, unwatchedElsewhere := o.listPlansOfOtherPartitions(c.environment, c.plans)
@@ -140,7 +164,7 @@ func (o *Owner) startEnvironmentQuery(c *environmentCheck, comparisons []service
 	if len(comparisons) == 0 {
 		return
 	}
-	c.isRunning = true
+	c.isQueryRunning = true
 	o.backgroundTasks.runningQueriesWaitGroup.Go(func() {
 		changes := make([][]servicehealth.HealthChange, len(comparisons))
 		var querying sync.WaitGroup
@@ -149,11 +173,8 @@ func (o *Owner) startEnvironmentQuery(c *environmentCheck, comparisons []service
 		}
 		querying.Wait()
 		o.sendFunctionToLoop(func(ctx context.Context) {
-			c.isRunning, c.changes = false, slices.Concat(changes...)
-			for h, s := range c.waitingLanes {
-				o.submitEvaluationsAndStartRollback(ctx, h, s, o.Now())
-			}
-			clear(c.waitingLanes)
+			c.isQueryRunning, c.changes = false, slices.Concat(changes...)
+			o.submitLanesOfCompleteEnvironmentChecks(ctx)
 		})
 	})
 }

@@ -36,6 +36,7 @@ type simulatedTroubleSampler struct {
 	mu               sync.Mutex
 	troubleByService map[string]troublePeriod
 	comparisonFails  bool
+	comparisonHangs  bool
 	comparisonCount  int
 }
 
@@ -46,7 +47,11 @@ func (p *simulatedTroubleSampler) scheduleServiceTrouble(service string, after, 
 	p.troubleByService[service] = troublePeriod{from, from.Add(length), errorShare}
 }
 
-func (p *simulatedTroubleSampler) QueryInstant(_ context.Context, at time.Time, queries []rules.Query) []rules.QueryResult {
+func (p *simulatedTroubleSampler) QueryInstant(ctx context.Context, at time.Time, queries []rules.Query) []rules.QueryResult {
+	if p.comparisonHangs && strings.Contains(queries[0].PromQLTemplate, "bakewatch_part") {
+		<-ctx.Done()
+		<-time.After(time.Second / 2) // until the next tick has its results
+	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	results := make([]rules.QueryResult, len(queries))
@@ -122,7 +127,7 @@ func newServicePlan(service string) rules.Plan {
 }
 
 // runEnvironmentTest runs services with plans. Each has passed a first version.
-func runEnvironmentTest(t *testing.T, services []string, play func(s *ownerHarness, p *simulatedTroubleSampler)) {
+func runEnvironmentTest(t *testing.T, services []string, play func(s *ownerHarness, p *simulatedTroubleSampler), changes ...func(*rules.Plan)) {
 	t.Helper()
 	sampler := &simulatedTroubleSampler{fakeServiceAndPrometheus: &fakeServiceAndPrometheus{}, troubleByService: map[string]troublePeriod{}}
 	s := &ownerHarness{fakeServiceAndPrometheus: sampler.fakeServiceAndPrometheus, modifyConfigOfEveryReplica: func(c *loop.Config) {
@@ -131,6 +136,9 @@ func runEnvironmentTest(t *testing.T, services []string, play func(s *ownerHarne
 			p := newServicePlan(d.Service)
 			if d.Version == "1.0.0" {
 				p.BakeDuration, p.MinBakeDuration = watchertest.Minutes(15), watchertest.Minutes(15)
+			}
+			for _, change := range changes {
+				change(&p)
 			}
 			return &p
 		}
@@ -190,6 +198,21 @@ func TestServiceThatFailsAloneIsRolledBackWithinAMinute(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestComparisonThatOutlastsEveryIntervalDelaysRollbackOnlyOnce(t *testing.T) {
+	runEnvironmentTest(t, environmentServices[:2], func(s *ownerHarness, p *simulatedTroubleSampler) {
+		p.comparisonFails, p.comparisonHangs = true, true
+		s.deployServices("2.0.0", "checkout")
+		s.advanceFakeTime(time.Minute)
+		p.scheduleServiceTrouble("checkout", 0, time.Hour, 1)
+		s.advanceFakeTime(time.Minute)
+		if at := s.unattendedRollbacks(); len(at) != 1 {
+			t.Errorf("rolled back: %v; journal: %s", at, s.journal.summary())
+		}
+		s.replicas[0].stopAndWait()
+		s.advanceFakeTime(time.Second) // until the sampler has returned
+	}, func(p *rules.Plan) { p.EvaluationInterval = rules.Duration(5 * time.Second) })
 }
 
 func TestSharedOutageLeadsToOneQuestionForAllServices(t *testing.T) {

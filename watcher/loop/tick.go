@@ -25,7 +25,7 @@ const maxQuietLanesPerTick = 500
 // tick evaluates the rules that are due and drives the lanes that wait for time to pass.
 func (o *Owner) tick(ctx context.Context, now time.Time) {
 	o.retryUnwrittenRollbackEnds(ctx)
-	o.submitLanesThatWaitedForBatches(ctx)
+	o.submitLanesOfCompleteEnvironmentChecks(ctx)
 	due := &dueWork{now: now, ruleBatches: map[queryBatch][]ruleRef{}, versionMatches: map[versionMatchBatch][]versionMatch{}, trafficChecks: map[queryBatch][]trafficCheck{}}
 	var problems []JournalProblem
 	o.tickCount++

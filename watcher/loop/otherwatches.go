@@ -1,0 +1,57 @@
+package loop
+
+import (
+	"slices"
+	"time"
+)
+
+// otherWatchesWait holds breaches back until the other watches of their environment have been evaluated for the same
+// tick: services that break together must see each other before the first ruling.
+type otherWatchesWait struct {
+	tickAt time.Time
+	// endsAt keeps another plan's slow query, or its baseline, from holding a rollback up for long.
+	endsAt time.Time
+	lanes  []*laneState // each is dropped once it has nothing more to report
+}
+
+// newOtherWatchesWait waits a little longer than the half of an interval over which queries are spread.
+func (o *Owner) newOtherWatchesWait(breached *laneState, tickAt time.Time, interval time.Duration) otherWatchesWait {
+	others := slices.DeleteFunc(slices.Clone(o.laneStates), func(h *laneState) bool {
+		return h.ID.Environment != breached.ID.Environment || h.ID.Service == breached.ID.Service
+	})
+	return otherWatchesWait{tickAt: tickAt, endsAt: o.Now().Add(interval * 2 / 3), lanes: others}
+}
+
+func (w *otherWatchesWait) updateAndCheckIfOver(now time.Time) bool {
+	for len(w.lanes) > 0 && !w.lanes[0].mayStillReportBreachOfTick(w.tickAt) {
+		w.lanes = w.lanes[1:]
+	}
+	if len(w.lanes) == 0 || !now.Before(w.endsAt) {
+		w.lanes = nil
+	}
+	return w.lanes == nil
+}
+
+func (h *laneState) mayStillReportBreachOfTick(tickAt time.Time) bool {
+	w, s := h.OpenWatch, h.watchEvaluator
+	switch {
+	case w == nil, w.RollbackDecision != nil, h.SuspendedReason != "":
+		return false
+	case !s.isCurrentForWatch(w): // many start at once, and its turn hasn't come
+		return newEvaluationSchedule(w).hasFirstInstantPassed(w, tickAt)
+	}
+	instant := s.latestEvaluableInstant(tickAt)
+	return slices.ContainsFunc(s.ruleStates, func(f *ruleState) bool { return f.mayStillReportBreachAt(instant) })
+}
+
+func (f *ruleState) mayStillReportBreachAt(instant time.Time) bool {
+	switch {
+	case f.isShadow:
+		return false
+	case !f.nextInstantToEvaluate.After(instant): // unless it failed, and waits for the next tick
+		return f.isQueryRunning || f.lastEvaluationError == nil
+	}
+	// A statistical test is marked as breached only when its evaluation is submitted.
+	isAboutToBeSubmitted := f.isQueryRunning && !f.lastAttemptedInstant.After(instant)
+	return isAboutToBeSubmitted && f.isInTrouble()
+}
