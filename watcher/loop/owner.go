@@ -247,6 +247,7 @@ func (o *Owner) Run(ctx context.Context, grace time.Duration) error {
 			return nil
 		case do := <-o.loopFunctionsCh:
 			do(ctx)
+			o.handleInputThatWaits(ctx)
 		case do := <-o.requestsCh:
 			do(ctx)
 		case event := <-o.announcementsCh:
