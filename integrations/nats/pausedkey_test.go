@@ -12,7 +12,7 @@ func TestPausedKeyAdmitsMessagesInOrderHoweverTheyComeBack(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		now := time.Unix(0, 0)
 		end := now.Add(time.Duration(rapid.IntRange(1, 1000).Draw(t, "pause")) * time.Millisecond)
-		key := pausedKey{nextExpectedAt: end}
+		key := pausedKey{waitsFrom: end}
 		var want, got, atServer []uint64
 		publish := func() uint64 {
 			want = append(want, uint64(len(want)+1))
@@ -46,7 +46,7 @@ func TestPausedKeyAdmitsMessagesInOrderHoweverTheyComeBack(t *testing.T) {
 
 func TestPausedKeyDoesNotWaitForDeletedMessageForever(t *testing.T) {
 	end := time.Unix(0, 0)
-	key := pausedKey{nextExpectedAt: end, awaitedSeqs: []uint64{1, 2}}
+	key := pausedKey{waitsFrom: end, awaitedSeqs: []uint64{1, 2}}
 	var waited time.Duration
 	for range 20 {
 		waited += key.admitOrDelay(2, end.Add(waited))

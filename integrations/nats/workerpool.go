@@ -223,7 +223,7 @@ func (p *keyedWorkerPool) pauseKeyAndRequeueInNATS(key string, failed jetstream.
 	if paused == nil || !paused.awaitsMessages(now) {
 		paused = &pausedKey{}
 	}
-	p.pausedKeys[key], paused.nextExpectedAt = paused, now.Add(pause)
+	p.pausedKeys[key], paused.waitsFrom = paused, now.Add(pause)
 	paused.await(toReceivedMessage(failed).Seq)
 	for _, queued := range p.queuesByKey[key] {
 		paused.await(toReceivedMessage(queued.msg).Seq)
