@@ -64,3 +64,5 @@ func MarkEvaluationInTwoRoundsForTest(e rules.Evaluation) []rules.Evaluation {
 	s := &watchEvaluator{ruleStates: []*ruleState{f}}
 	return append(slices.Concat(s.evaluationsWithMarkedBreaches(time.Time{}), s.evaluationsWithMarkedBreaches(time.Time{})), f.lastEvaluation.unmarked())
 }
+
+var EndOfWaitForOtherWatches = endOfWaitForOtherWatches

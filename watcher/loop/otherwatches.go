@@ -14,12 +14,23 @@ type otherWatchesWait struct {
 	lanes  []*laneState // each is dropped once it has nothing more to report
 }
 
-// newOtherWatchesWait waits a little longer than the half of an interval over which queries are spread.
 func (o *Owner) newOtherWatchesWait(breached *laneState, tickAt time.Time, interval time.Duration) otherWatchesWait {
 	others := slices.DeleteFunc(slices.Clone(o.laneStates), func(h *laneState) bool {
 		return h.ID.Environment != breached.ID.Environment || h.ID.Service == breached.ID.Service
 	})
-	return otherWatchesWait{tickAt: tickAt, endsAt: o.Now().Add(interval * 2 / 3), lanes: others}
+	return otherWatchesWait{tickAt: tickAt, endsAt: endOfWaitForOtherWatches(tickAt, o.Now(), interval), lanes: others}
+}
+
+// endOfWaitForOtherWatches allows two thirds of an interval, because queries are spread over half of one. If the breach
+// came on time, the wait ends before the next tick, or its round would never be complete. It always ends before the
+// second next one, when the breach would be too old to count.
+func endOfWaitForOtherWatches(tickAt, breachedAt time.Time, interval time.Duration) time.Time {
+	longest, delay := interval*2/3, breachedAt.Sub(tickAt)
+	latest := interval * 5 / 6
+	if isLate := delay > longest; isLate {
+		latest += interval
+	}
+	return breachedAt.Add(min(longest, latest-delay))
 }
 
 func (w *otherWatchesWait) updateAndCheckIfOver(now time.Time) bool {
@@ -48,8 +59,9 @@ func (f *ruleState) mayStillReportBreachAt(instant time.Time) bool {
 	switch {
 	case f.isShadow:
 		return false
-	case !f.nextInstantToEvaluate.After(instant): // unless it failed, and waits for the next tick
-		return f.isQueryRunning || f.lastEvaluationError == nil
+	case !f.nextInstantToEvaluate.After(instant):
+		waitsForRetry := f.lastEvaluationError != nil && !f.isQueryRunning
+		return !waitsForRetry
 	}
 	// A statistical test is marked as breached only when its evaluation is submitted.
 	isAboutToBeSubmitted := f.isQueryRunning && !f.lastAttemptedInstant.After(instant)

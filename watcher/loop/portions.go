@@ -5,7 +5,7 @@ import "context"
 // portionSize is how many rules or lanes the loop handles before it looks for events, votes and ended rollbacks again.
 const portionSize = 100
 
-// handleInputThatWaits follows every portion. A select picks at random, so input could lose many times in a row. It
+// handleInputThatWaits runs between portions. A select picks at random, so input could lose many times in a row. It
 // takes one of each kind, so that a flood of events can't stop the evaluations.
 func (o *Owner) handleInputThatWaits(ctx context.Context) {
 	handleIfWaiting(o.endedRollbacksCh, func(end rollbackEnd) { o.handleRollbackEnd(o.backgroundTasks.ctx, end) })

@@ -15,8 +15,8 @@ import (
 	"github.com/bakewatch/bakewatch/watcher"
 )
 
-// environmentCheck compares an environment's services with how they were before some trouble. All
-// watches that are breached in the same round share it.
+// environmentCheck compares an environment's services with how they were before some trouble. Watches share it
+// if they are breached at the same instant of the same schedule, by trouble that began at about the same time.
 type environmentCheck struct {
 	environment        string
 	troubleSince       time.Time
@@ -37,7 +37,7 @@ const (
 )
 
 // recognizeSharedOutages looks at the other services before a breach can lead to a rollback without a control
-// group. It returns false until their metrics are known and the other watches are evaluated, for at most an interval.
+// group. It returns false until their metrics are known and the other watches are evaluated. No check takes more than an interval.
 //
 // If they can't be queried, only other watches count. A total failure must not stay live because another
 // query fails, and once one service is rolled back, the others of the same minutes need votes.
@@ -55,7 +55,7 @@ func (o *Owner) recognizeSharedOutages(h *laneState, s *watchEvaluator, round *w
 		if !suspect.CanBeSharedOutage(a.Attribution) {
 			continue
 		}
-		if f.awaitedCheck == nil { // else a later instant could start the wait again, and again
+		if f.awaitedCheck == nil { // keep the first check, so that later instants don't restart the wait
 			f.awaitedCheck = o.findOrStartEnvironmentCheck(h, s, *a)
 		}
 		check := f.awaitedCheck
@@ -97,7 +97,7 @@ func (o *Owner) findOrStartEnvironmentCheck(h *laneState, s *watchEvaluator, a r
 	})
 	tickAt := a.EvaluatedInstant.Add(s.ingestionDelay)
 	for _, c := range slices.Backward(o.sharedOutageChecks) {
-		isOfThisRound := c.evaluationInterval == s.interval && c.otherWatches.tickAt.Equal(tickAt)
+		isOfThisRound := c.evaluationInterval == s.interval && c.evaluationInstant.Equal(a.EvaluatedInstant) && c.otherWatches.tickAt.Equal(tickAt)
 		if c.environment == h.ID.Environment && isOfThisRound && c.troubleSince.Sub(since).Abs() <= sameTroubleTolerance {
 			return c
 		}

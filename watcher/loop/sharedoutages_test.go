@@ -5,10 +5,13 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"regexp"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
 	"time"
+
+	"pgregory.net/rapid"
 
 	"github.com/bakewatch/bakewatch/actions/authority"
 	"github.com/bakewatch/bakewatch/rules"
@@ -38,6 +41,7 @@ type simulatedTroubleSampler struct {
 	comparisonFails  bool
 	comparisonHangs  bool
 	comparisonCount  int
+	comparedInstants []time.Time
 }
 
 func (p *simulatedTroubleSampler) scheduleServiceTrouble(service string, after, length time.Duration, errorShare float64) {
@@ -73,7 +77,7 @@ func (p *simulatedTroubleSampler) QueryRange(ctx context.Context, from, to time.
 var comparisonQueryPartPattern = regexp.MustCompile(`increase\((errors|requests)_total\{service="([^"]+)"\}\[(\w+)\](?: offset (\w+))?\)\), "bakewatch_part", "(\d+)"`)
 
 func (p *simulatedTroubleSampler) compareServices(at time.Time, promQL string) (result rules.QueryResult) {
-	p.comparisonCount++
+	p.comparisonCount, p.comparedInstants = p.comparisonCount+1, append(p.comparedInstants, at)
 	if p.comparisonFails {
 		return rules.QueryResult{Err: rules.NewQueryError(rules.QueryTimedOut, "slow")}
 	}
@@ -213,6 +217,42 @@ func TestComparisonThatOutlastsEveryIntervalDelaysRollbackOnlyOnce(t *testing.T)
 		s.replicas[0].stopAndWait()
 		s.advanceFakeTime(time.Second) // until the sampler has returned
 	}, func(p *rules.Plan) { p.EvaluationInterval = rules.Duration(5 * time.Second) })
+}
+
+func TestWaitForOtherWatchesEndsWhileTheBreachStillCounts(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		tick, interval := time.Unix(0, 0), time.Duration(rapid.IntRange(1, 600).Draw(t, "interval"))*time.Second
+		delay := interval * time.Duration(rapid.IntRange(0, 199).Draw(t, "delay in percent")) / 100
+		end := loop.EndOfWaitForOtherWatches(tick, tick.Add(delay), interval).Sub(tick)
+		switch {
+		case end-delay > interval*2/3, end >= 2*interval:
+			t.Fatalf("the wait ends too late, %s after the tick", end)
+		case delay <= interval/2 && (end < interval*2/3 || end >= interval):
+			t.Fatalf("the wait ends %s after the tick, want after all queries of the tick and before the next", end)
+		}
+	})
+}
+
+func TestWatchesThatSettleDifferentlyCompareServicesAtTheirOwnInstants(t *testing.T) {
+	settle := map[string]time.Duration{"cart": time.Minute, "checkout": 5 * time.Second}
+	runEnvironmentTest(t, environmentServices, func(s *ownerHarness, p *simulatedTroubleSampler) {
+		s.deployServices("2.0.0", "cart", "checkout")
+		s.advanceFakeTime(10 * time.Minute)
+		for _, service := range environmentServices {
+			p.scheduleServiceTrouble(service, 0, time.Hour, 0.3)
+		}
+		s.advanceFakeTime(3 * time.Minute)
+		p.mu.Lock()
+		p.comparedInstants = nil
+		p.mu.Unlock()
+		s.advanceFakeTime(15 * time.Second)
+		p.mu.Lock()
+		defer p.mu.Unlock()
+		slices.SortFunc(p.comparedInstants, time.Time.Compare)
+		if at := slices.CompactFunc(p.comparedInstants, time.Time.Equal); len(at) != 2 || at[1].Sub(at[0]) != 55*time.Second {
+			t.Errorf("one tick compared the services at %v", at)
+		}
+	}, func(p *rules.Plan) { p.IngestionDelay = rules.Duration(settle[p.Service]) })
 }
 
 func TestSharedOutageLeadsToOneQuestionForAllServices(t *testing.T) {
