@@ -19,6 +19,7 @@ import (
 // The lease only avoids double work. Even if several replicas are active, one of them decides and
 // rolls back.
 func TestRacingReplicasDecideAndRollBackAtMostOnce(t *testing.T) {
+	t.Parallel()
 	for seed := range uint64(reduceIfShort(25)) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			random := rand.New(rand.NewPCG(seed, 1))
@@ -48,6 +49,7 @@ func TestRacingReplicasDecideAndRollBackAtMostOnce(t *testing.T) {
 }
 
 func TestKilledProcessRollsBackAtMostOnce(t *testing.T) {
+	t.Parallel()
 	ends := map[watcher.WatchOutcome]int{}
 	for seed := range uint64(25) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {

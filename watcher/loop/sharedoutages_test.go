@@ -349,6 +349,7 @@ func TestServiceThatStaysBadAfterSharedOutageIsJudgedAsUsual(t *testing.T) {
 // Whatever breaks together, whenever it was deployed, and however it recovers: at most the first service is
 // rolled back without people.
 func TestAtMostOneRollbackInRandomSharedOutages(t *testing.T) {
+	t.Parallel()
 	simulateRandomSharedOutages(t, reduceIfShort(12))
 }
 

@@ -20,6 +20,7 @@ import (
 // appends get lost, notifications fail and Prometheus goes down. Package audit then checks the
 // journal without using the state machine.
 func TestEveryRollbackIsAuthorizedInRandomSimulation(t *testing.T) {
+	t.Parallel()
 	simulateAndAuditWatches(t, reduceIfShort(300))
 }
 
