@@ -191,6 +191,7 @@ func (s lateSampler) StreamResults(ctx context.Context, stream loop.QueryStream)
 func TestBreachWithoutControlWaitsForWatchesThatCatchUpInOtherCalls(t *testing.T) {
 	for name, c := range map[string]struct {
 		ageOfFirst, delayOfAll          time.Duration
+		restartAfterTick                time.Duration
 		otherCount                      int
 		versionOfLast, prometheusOfLast string
 		rollbackCount                   int
@@ -199,6 +200,7 @@ func TestBreachWithoutControlWaitsForWatchesThatCatchUpInOtherCalls(t *testing.T
 		"two of many break together":            {otherCount: 200, versionOfLast: "bad"},
 		"two break together on a slow server":   {delayOfAll: 11 * time.Second, versionOfLast: "bad"},
 		"two break together on two servers":     {prometheusOfLast: "other", versionOfLast: "bad"},
+		"two break together, late in the tick":  {restartAfterTick: 8 * time.Second, versionOfLast: "bad"},
 		"the young one is healthy":              {ageOfFirst: 10 * time.Minute, versionOfLast: "2", rollbackCount: 1},
 		"the many are healthy":                  {otherCount: 200, versionOfLast: "2", rollbackCount: 1},
 	} {
@@ -226,7 +228,7 @@ func TestBreachWithoutControlWaitsForWatchesThatCatchUpInOtherCalls(t *testing.T
 				s.advanceFakeTime(time.Minute)
 				s.replicas[0].stopAndWait()
 				s.setBadVersions("bad")
-				s.advanceFakeTime(time.Minute)
+				s.advanceFakeTime(time.Minute + c.restartAfterTick)
 				s.startReplica("b")
 				s.advanceFakeTime(c.delayOfAll + 8*time.Second)
 				if got := len(s.journal.entriesOfKind(watcher.EntryRollbackDecided)); got != c.rollbackCount {

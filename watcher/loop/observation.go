@@ -42,6 +42,7 @@ type ruleState struct {
 	lastEvaluation        ownEvaluation
 	lastEvaluationError   error // of the last evaluation
 	isQueryRunning        bool
+	hasJustCaughtUp       bool              // its last results were for several instants
 	awaitedCheck          *environmentCheck // nil: no breach is held back
 	lastAttemptedInstant  time.Time         // the last instant that was queried, or was due while a query ran
 	evaluationInterval    time.Duration
@@ -217,6 +218,7 @@ func (f *ruleState) mustRetryLastInstant() bool {
 func (f *ruleState) evaluateBatch(b queryBatch, results [][]rules.QueryResult, buffer []rules.QueryResult) {
 	defer f.makeBlindOnPanic()
 	at, step := b.from, b.step
+	f.hasJustCaughtUp = step != 0
 	for j := 0; !at.After(b.to); j++ {
 		row := buffer[:0]
 		for _, ofQuery := range results {

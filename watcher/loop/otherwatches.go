@@ -14,20 +14,21 @@ type otherWatchesWait struct {
 	lanes  []*laneState // each is dropped once it has nothing more to report
 }
 
-func (o *Owner) newOtherWatchesWait(breached *laneState, tickAt time.Time, interval time.Duration) otherWatchesWait {
+func (o *Owner) newOtherWatchesWait(breached *laneState, rule *ruleState, tickAt time.Time) otherWatchesWait {
 	others := slices.DeleteFunc(slices.Clone(o.laneStates), func(h *laneState) bool {
 		return h.ID.Environment != breached.ID.Environment || h.ID.Service == breached.ID.Service
 	})
-	return otherWatchesWait{tickAt: tickAt, endsAt: endOfWaitForOtherWatches(tickAt, o.Now(), interval), lanes: others}
+	return otherWatchesWait{tickAt: tickAt, endsAt: endOfWaitForOtherWatches(tickAt, o.Now(), rule.evaluationInterval, rule.hasJustCaughtUp), lanes: others}
 }
 
-// endOfWaitForOtherWatches allows two thirds of an interval, because queries are spread over half of one. If the breach
-// came on time, the wait ends before the next tick, or its round would never be complete. It always ends before the
-// second next one, when the breach would be too old to count.
-func endOfWaitForOtherWatches(tickAt, breachedAt time.Time, interval time.Duration) time.Time {
+// endOfWaitForOtherWatches allows two thirds of an interval, because queries are spread over half of one.
+//
+// A breach that came on time comes again at every tick. Its wait ends before the next one, or no round would ever be
+// complete. Any other wait ends a tick later at most, because the breach is then too old to count.
+func endOfWaitForOtherWatches(tickAt, breachedAt time.Time, interval time.Duration, hasJustCaughtUp bool) time.Time {
 	longest, delay := interval*2/3, breachedAt.Sub(tickAt)
 	latest := interval * 5 / 6
-	if isLate := delay > longest; isLate {
+	if isOnTime := delay <= longest && !hasJustCaughtUp; !isOnTime {
 		latest += interval
 	}
 	return breachedAt.Add(min(longest, latest-delay))

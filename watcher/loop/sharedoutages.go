@@ -56,7 +56,7 @@ func (o *Owner) recognizeSharedOutages(h *laneState, s *watchEvaluator, round *w
 			continue
 		}
 		if f.awaitedCheck == nil { // keep the first check, so that later instants don't restart the wait
-			f.awaitedCheck = o.findOrStartEnvironmentCheck(h, s, *a)
+			f.awaitedCheck = o.findOrStartEnvironmentCheck(h, s, f, *a)
 		}
 		check := f.awaitedCheck
 		if !check.updateAndCheckIfComplete(o.Now()) {
@@ -90,7 +90,7 @@ func (o *Owner) submitLanesOfCompleteEnvironmentChecks(ctx context.Context) {
 }
 
 // findOrStartEnvironmentCheck returns the round's check of the same trouble.
-func (o *Owner) findOrStartEnvironmentCheck(h *laneState, s *watchEvaluator, a rules.Evaluation) *environmentCheck {
+func (o *Owner) findOrStartEnvironmentCheck(h *laneState, s *watchEvaluator, f *ruleState, a rules.Evaluation) *environmentCheck {
 	periods, since := o.periodsToCompare(h.ID.Environment, a)
 	o.sharedOutageChecks = slices.DeleteFunc(o.sharedOutageChecks, func(c *environmentCheck) bool {
 		return len(c.waitingLanes) == 0 && a.EvaluatedInstant.Sub(c.evaluationInstant) > sameTroubleTolerance
@@ -104,7 +104,7 @@ func (o *Owner) findOrStartEnvironmentCheck(h *laneState, s *watchEvaluator, a r
 	}
 	c := &environmentCheck{
 		environment: h.ID.Environment, troubleSince: since, evaluationInstant: a.EvaluatedInstant, evaluationInterval: s.interval,
-		otherWatches: o.newOtherWatchesWait(h, tickAt, s.interval), plans: o.PlansInEnvironment(h.ID.Environment), waitingLanes: map[*laneState]*watchEvaluator{},
+		otherWatches: o.newOtherWatchesWait(h, f, tickAt), plans: o.PlansInEnvironment(h.ID.Environment), waitingLanes: map[*laneState]*watchEvaluator{},
 	}
 	o.sharedOutageChecks = append(o.sharedOutageChecks, c)
 	// Each group has its own sample, so that a large partition doesn't crowd out the services of a small one.
