@@ -142,6 +142,11 @@ func TestEventsOfOneServiceAreOrderedAcrossSubjects(t *testing.T) {
 
 func TestEventThatWasNotStoredGets503AndKeepsItsTime(t *testing.T) {
 	h := startHTTPEventTest(t, testSourcesTOML)
+	// The NATS server has a data race if a stream changes while its consumer is created.
+	expectTrueEventually(t, "the daemon waits for events", func() bool {
+		consumer, err := h.natsConn.JetStream().Consumer(t.Context(), nats.DefaultDeploymentStreamName, "bakewatch")
+		return err == nil && consumer.CachedInfo().NumWaiting > 0
+	})
 	limitMessageSize := func(size int32) {
 		stream, _ := h.natsConn.JetStream().Stream(t.Context(), nats.DefaultDeploymentStreamName)
 		cfg := stream.CachedInfo().Config
