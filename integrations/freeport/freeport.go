@@ -8,9 +8,8 @@ import (
 	"net"
 )
 
-// Reserve returns a free address on 127.0.0.1. It leaves a closed connection there (TIME_WAIT), so that for a minute
-// Linux gives the port to nobody who asks for just any. A server that names it gets it, if it sets SO_REUSEADDR,
-// as Go's do.
+// Reserve returns a free address on 127.0.0.1. It leaves a closed connection there (TIME_WAIT), so for a minute
+// Linux doesn't hand the port out as a free one. A server can still listen on it with SO_REUSEADDR, which Go sets.
 func Reserve(ctx context.Context) (*net.TCPAddr, error) {
 	listener, err := new(net.ListenConfig).Listen(ctx, "tcp", "127.0.0.1:0")
 	if err != nil {

@@ -115,6 +115,7 @@ func TestFailedEventIsRetriedBeforeNextOnes(t *testing.T) {
 	receiveWithTimeout(t, "the second attempt", retry)
 	publishEvent(t, conn, "deployments.x", []byte("d"), nil) // b and c aren't back from the server yet
 	waitUntil(t, "all events are handled", func() bool { return len(s.copyEvents()) == 5 })
+	waitUntil(t, "all events are acknowledged", func() bool { return countUnprocessedEvents(t, conn) == 0 })
 	got := slices.DeleteFunc(s.copyEvents(), func(e string) bool { return e == "other" })
 	if !slices.Equal(got, []string{"a", "b", "c", "d"}) {
 		t.Errorf("got events %v, want a, b, c, d", got)
