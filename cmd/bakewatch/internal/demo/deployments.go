@@ -32,7 +32,7 @@ func deployGoodThenBadVersion(ctx context.Context, cfg Config, d *daemon.Daemon,
 	if cfg.VotingOptions != nil {
 		p := demoVoter{voteSourceOptions: *cfg.VotingOptions, desk: nats.NewUnsignedDeskClient(d.NATSConn().RawConn()), storyPrinter: tell}
 		var sitting sync.WaitGroup
-		sitting.Go(func() { p.voteOnQuestions(ctx, screen.shownQuestionsCh) })
+		sitting.Go(func() { p.voteOnQuestions(ctx, screen.deliveredQuestionsCh) })
 		defer func() {
 			cancel()
 			sitting.Wait()
@@ -61,7 +61,7 @@ func deployGoodThenBadVersion(ctx context.Context, cfg Config, d *daemon.Daemon,
 		{"1.2.0", "1.1.0", cfg.BadBehavior, cfg.SimulateOutage, cfg.VotingOptions, "Version 1.2.0 is deployed to one instance. " + behaviorDescriptions[cfg.BadBehavior]},
 	} {
 		tell.printLine("%s", a.introduction)
-		result, err := a.deployAndFollow(ctx, cfg, d, s, entries, tell)
+		result, err := a.deployAndFollow(ctx, cfg, d, s, entries, screen)
 		if err != nil {
 			return report, err
 		}
@@ -111,7 +111,8 @@ func (a demoDeployment) wentAsExpected(was DeploymentReport, live string) bool {
 }
 
 // deployAndFollow deploys a canary, announces it like any deployment tool, and follows its watch.
-func (a demoDeployment) deployAndFollow(ctx context.Context, cfg Config, d *daemon.Daemon, s *shop.Shop, entries <-chan watcher.Entry, tell *storyPrinter) (DeploymentReport, error) {
+func (a demoDeployment) deployAndFollow(ctx context.Context, cfg Config, d *daemon.Daemon, s *shop.Shop, entries <-chan watcher.Entry, screen *terminalQuestionNotifier) (DeploymentReport, error) {
+	tell := screen.storyPrinter
 	if err := s.DeployCanary(a.version, a.shopBehavior, canaryInstanceCount); err != nil {
 		return DeploymentReport{}, err
 	}
@@ -137,6 +138,7 @@ func (a demoDeployment) deployAndFollow(ctx context.Context, cfg Config, d *daem
 		select {
 		case e := <-entries:
 			tell.printEntry(a.version, e)
+			screen.passDeliveredQuestionToVoter(e)
 			if result.recordEntry(deployment.OccurredAt, e); e.Kind == watcher.EntryWatchClosed {
 				return result, nil
 			}

@@ -2,9 +2,9 @@ package demo
 
 import (
 	"context"
-	"fmt"
 	"io"
 	"log/slog"
+	"sync/atomic"
 	"time"
 
 	"github.com/bakewatch/bakewatch/actions"
@@ -74,14 +74,18 @@ func (a *VotingOptions) expectedOutcome(said authority.VoteChoice) watcher.Watch
 
 // terminalQuestionNotifier is the channel that shows questions in the terminal.
 type terminalQuestionNotifier struct {
-	storyPrinter     *storyPrinter
-	shownQuestionsCh chan actions.MessageQuestion
+	storyPrinter         *storyPrinter
+	lastShownQuestion    atomic.Pointer[actions.MessageQuestion]
+	deliveredQuestionsCh chan actions.MessageQuestion // for the voter
 }
 
-const questionBufferSize = 16
+const (
+	questionBufferSize = 16
+	terminalReceipt    = "shown in the terminal"
+)
 
 func newTerminalQuestionNotifier(tell *storyPrinter) *terminalQuestionNotifier {
-	return &terminalQuestionNotifier{storyPrinter: tell, shownQuestionsCh: make(chan actions.MessageQuestion, questionBufferSize)}
+	return &terminalQuestionNotifier{storyPrinter: tell, deliveredQuestionsCh: make(chan actions.MessageQuestion, questionBufferSize)}
 }
 
 // channelKind makes the channel available as `use = "terminal"`.
@@ -101,15 +105,19 @@ func (o *terminalQuestionNotifierOptions) NewNotifier(string, *slog.Logger) (act
 
 // Notify implements actions.Notifier. Its receipt confirms the delivery, which starts the time to
 // answer.
-func (t *terminalQuestionNotifier) Notify(ctx context.Context, _ string, m actions.Message) (string, error) {
+func (t *terminalQuestionNotifier) Notify(_ context.Context, _ string, m actions.Message) (string, error) {
 	if m.Question == nil {
 		return "", nil
 	}
 	t.storyPrinter.printQuestion(m)
-	select {
-	case t.shownQuestionsCh <- *m.Question:
-		return "shown in the terminal", nil
-	case <-ctx.Done():
-		return "", actions.MarkErrorSafeToRetry(fmt.Errorf("the demo doesn't accept more questions: %w", ctx.Err()))
+	t.lastShownQuestion.Store(m.Question)
+	return terminalReceipt, nil
+}
+
+// passDeliveredQuestionToVoter passes the question on if e records its delivery. A script
+// answers at once, and would otherwise vote before the time to answer has started.
+func (t *terminalQuestionNotifier) passDeliveredQuestionToVoter(e watcher.Entry) {
+	if e.Kind == watcher.EntryNotificationDeliveryEnded && e.NotificationDelivery.Receipt == terminalReceipt {
+		t.deliveredQuestionsCh <- *t.lastShownQuestion.Load()
 	}
 }
