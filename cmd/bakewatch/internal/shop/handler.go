@@ -57,7 +57,19 @@ func (p *shopHandler) newMux(service string, restarts func() float64) http.Handl
 	mux.Handle("GET /metrics", promhttp.HandlerFor(registry, promhttp.HandlerOpts{}))
 	mux.Handle("GET /{$}", promhttp.InstrumentHandlerCounter(requests,
 		promhttp.InstrumentHandlerDuration(duration, http.HandlerFunc(p.serveShopPage))))
-	return mux
+	return p.abortAfterCrash(mux)
+}
+
+// abortAfterCrash covers the moment between a crash and the closing of the process's connections.
+func (p *shopHandler) abortAfterCrash(next http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		select {
+		case <-p.crashedCh:
+			panic(http.ErrAbortHandler)
+		default:
+			next.ServeHTTP(w, r)
+		}
+	})
 }
 
 func (p *shopHandler) serveShopPage(w http.ResponseWriter, r *http.Request) {
