@@ -62,16 +62,19 @@ func (s Series) increaseExpr(interval rules.Duration) string {
 // renamedSeriesCorrectionExpr returns minus what series had counted before they got other labels, by instance. Argo Rollouts,
 // for example, relabels pods at promotion. New series of an instance are old ones under a new name if others of
 // the same instance ended, and the new ones continue at or above where those left off.
+//
+// Series without an instance are removed at the end. The matcher instance!="" would make Prometheus read the index of every
+// instance that it knows, which took 30 times as long with 20,000 of them.
 func (s Series) renamedSeriesCorrectionExpr(interval rules.Duration) string {
 	ended := fmt.Sprintf("%s and (%s) unless (%s)", s.lastValueExpr(maxLastValueAge, 0), s.lastScrapedSeriesExpr(interval), s.lastScrapedSeriesExpr(0))
 	born := s.appendVersionFilterSetOperators(fmt.Sprintf("%s%s unless %s%s", s.selector, formatOffsetModifier(s.timeOffset), s.selector, formatOffsetModifier(s.timeOffset+interval)))
-	return fmt.Sprintf(`label_replace(-(sum by (%s) (%s) <= sum by (%s) (%s)), "renamed", "yes", "", "")`, instanceLabel, ended, instanceLabel, born)
+	return fmt.Sprintf(`label_replace(-(sum by (%[1]s) (%[2]s) <= sum by (%[1]s) (%[3]s)) unless on (%[1]s) vector(0), "renamed", "yes", "", "")`, instanceLabel, ended, born)
 }
 
 // lastScrapedSeriesExpr returns the series that the last scrape of their instance had, at the given time ago. The
 // others ended, even if Prometheus has no staleness marker yet.
 func (s Series) lastScrapedSeriesExpr(ago rules.Duration) string {
-	scrapedAt := fmt.Sprintf("timestamp(%s%s)", s.selector.WithLabelPresent(instanceLabel), formatOffsetModifier(s.timeOffset+ago))
+	scrapedAt := fmt.Sprintf("timestamp(%s%s)", s.selector, formatOffsetModifier(s.timeOffset+ago))
 	return fmt.Sprintf("%s == on (%s) group_left () max by (%s) (%s)", scrapedAt, instanceLabel, instanceLabel, scrapedAt)
 }
 

@@ -2,6 +2,7 @@ package promql_test
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 
@@ -92,17 +93,38 @@ func TestRenamedSeriesAreCountedOnce(t *testing.T) {
 	})
 }
 
-// An instance that restarts with other labels, such as those of a new version, counts from zero.
-func TestNewSeriesOfARestartedInstanceCountFromZero(t *testing.T) {
-	server := promtest.NewInProcessServer(t)
-	server.AddSamples(t, `x_total{instance="a",v="1"}`, promtest.Sample{SecondsAfterDeployment: -10, Value: 1000}, promtest.Sample{SecondsAfterDeployment: 5, Value: promtest.StaleMarker})
-	server.AddSamples(t, `x_total{instance="a",v="2"}`, promtest.Sample{SecondsAfterDeployment: 5, Value: 30})
-	selector, err := promql.ParseSelector("x_total")
+func TestNewSeriesThatContinueNoOthersCountFromZero(t *testing.T) {
+	for name, test := range map[string]struct {
+		labels    string
+		lastValue float64
+	}{
+		"an instance restarts with the labels of a new version": {`instance="a",`, 1000},
+		"without an instance, they may be of another process":   {"", 20},
+	} {
+		t.Run(name, func(t *testing.T) {
+			server := promtest.NewInProcessServer(t)
+			server.AddSamples(t, `x_total{`+test.labels+`v="1"}`, promtest.Sample{SecondsAfterDeployment: -10, Value: test.lastValue}, promtest.Sample{SecondsAfterDeployment: 5, Value: promtest.StaleMarker})
+			server.AddSamples(t, `x_total{`+test.labels+`v="2"}`, promtest.Sample{SecondsAfterDeployment: 5, Value: 30})
+			if got := sumSamples(server.RunQuery(t, promtest.TimeAfterDeployment(15), summedIncreaseOf(t, "x_total"))); got != 30 {
+				t.Errorf("counted %v, want 30", got)
+			}
+		})
+	}
+}
+
+// A matcher such as instance!="" costs as much as the server has instances, however small the service is.
+func TestExactCountAddsNoMatcherToItsSelector(t *testing.T) {
+	const selector = `x_total{job="a"}`
+	if query := summedIncreaseOf(t, selector); strings.Count(query, "x_total") != strings.Count(query, selector) {
+		t.Error(query)
+	}
+}
+
+func summedIncreaseOf(t *testing.T, text string) string {
+	t.Helper()
+	selector, err := promql.ParseSelector(text)
 	if err != nil {
 		t.Fatal(err)
 	}
-	query := promql.SeriesScope{}.SeriesOfDeployment(selector, rules.Deployment{}).SummedIncreaseExpr(rules.Duration(15 * time.Second))
-	if got := sumSamples(server.RunQuery(t, promtest.TimeAfterDeployment(15), query)); got != 30 {
-		t.Errorf("counted %v, want 30", got)
-	}
+	return promql.SeriesScope{}.SeriesOfDeployment(selector, rules.Deployment{}).SummedIncreaseExpr(rules.Duration(15 * time.Second))
 }

@@ -99,7 +99,7 @@ func watchDeployments(t *testing.T, sampler loop.Sampler) (queriesByTemplate map
 }
 
 // describeDifference returns "" if the results are equal, apart from rounding and the label that Thanos adds.
-// Of instances with the same value, topk may choose any. VictoriaMetrics leaves out NaN. An estimate only needs
+// Of series with the same value, topk may choose any. VictoriaMetrics leaves out NaN. An estimate only needs
 // all the wanted series.
 func describeDifference(q rules.Query, got, want rules.QueryResult, isEstimate bool) string {
 	valuesByLabels := func(r rules.QueryResult) map[string]float64 {
@@ -109,6 +109,7 @@ func describeDifference(q rules.Query, got, want rules.QueryResult, isEstimate b
 			maps.Copy(labels, s.Labels)
 			if delete(labels, "tenant_id"); strings.Contains(q.PromQLTemplate, "topk") {
 				delete(labels, "instance")
+				delete(labels, "role")
 			}
 			if !math.IsNaN(s.Value) {
 				values[fmt.Sprint(labels)] = s.Value

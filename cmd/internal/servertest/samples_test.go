@@ -35,14 +35,14 @@ var templateByService = map[string]string{
 }
 
 // generateSeries returns the samples of a rolling deployment of every service, with what is hard to count: series that
-// are born with a value, end with a staleness marker, restart from zero, or miss scrapes.
+// are born with a value, end with a staleness marker, restart from zero, get other labels, or miss scrapes.
 func generateSeries() (all []prompb.TimeSeries) {
 	for service, template := range templateByService {
 		random := rand.New(rand.NewPCG(uint64(len(service)), uint64(service[len(service)-3])))
 		for i, p := range []testPod{
 			{version: "1.0.0", from: samplesStart, to: deployedAt.Add(3 * time.Minute)},
 			{version: "1.0.0", from: samplesStart, to: deployedAt.Add(6 * time.Minute), gapAt: deployedAt.Add(-10 * time.Minute)},
-			{version: "2.0.0", from: deployedAt, to: samplesEnd, restartAt: deployedAt.Add(4 * time.Minute)},
+			{version: "2.0.0", from: deployedAt, to: samplesEnd, restartAt: deployedAt.Add(4 * time.Minute), relabelledAt: deployedAt.Add(9 * time.Minute)},
 			{version: "2.0.0", from: deployedAt.Add(2 * time.Minute), to: samplesEnd, gapAt: deployedAt.Add(5 * time.Minute)},
 		} {
 			p.labels = []string{"job", service, "instance", fmt.Sprintf("10.0.0.%d:80", i)}
@@ -61,11 +61,12 @@ type testPod struct {
 	version                    string
 	labels                     []string
 	from, to, restartAt, gapAt time.Time
+	relabelledAt               time.Time // its request counters get the label role
 	isIdle, isBroken           bool
 }
 
 func (p testPod) generateSeries(random *rand.Rand) (all []prompb.TimeSeries) {
-	samples := map[[3]string][]prompb.Sample{} // by metric, label and value
+	samples := map[[4]string][]prompb.Sample{} // by metric, label, value and role
 	var ok, failed, slow, uses, restarts float64
 	at := p.from
 	for ; at.Before(p.to); at = at.Add(scrapeInterval) {
@@ -82,12 +83,15 @@ func (p testPod) generateSeries(random *rand.Rand) (all []prompb.TimeSeries) {
 			continue
 		}
 		const histogram = "http_request_duration_seconds"
-		for key, v := range map[[3]string]float64{
+		for key, v := range map[[4]string]float64{
 			{"http_requests_total", "code", "200"}: ok, {"http_requests_total", "code", "500"}: failed, {"feature_used_total"}: uses, {"restarts_total"}: restarts,
 			{histogram + "_bucket", "le", "0.1"}: math.Floor(ok * 0.9), {histogram + "_bucket", "le", "0.5"}: ok + failed - slow, {histogram + "_bucket", "le", "1"}: ok + failed,
 			{histogram + "_bucket", "le", "+Inf"}: ok + failed, {histogram + "_count"}: ok + failed,
 			{"up"}: 1, {"pool_used"}: float64(random.IntN(8)), {"pool_size"}: 10, {"build_info", "release", p.version}: 1,
 		} {
+			if key[0] == "http_requests_total" && !p.relabelledAt.IsZero() && at.After(p.relabelledAt) {
+				key[3] = "stable"
+			}
 			if v > 0 || key[2] != "500" {
 				samples[key] = append(samples[key], prompb.Sample{Timestamp: at.UnixMilli(), Value: v})
 			}
@@ -97,7 +101,7 @@ func (p testPod) generateSeries(random *rand.Rand) (all []prompb.TimeSeries) {
 		if p.to.Before(samplesEnd) {
 			s = append(s, prompb.Sample{Timestamp: at.UnixMilli(), Value: math.Float64frombits(value.StaleNaN)})
 		}
-		names := labels.NewBuilder(labels.FromStrings(p.labels...)).Set("__name__", key[0]).Set(key[1], key[2])
+		names := labels.NewBuilder(labels.FromStrings(p.labels...)).Set("__name__", key[0]).Set(key[1], key[2]).Set("role", key[3])
 		all = append(all, prompb.TimeSeries{Labels: prompb.FromLabels(names.Labels(), nil), Samples: s})
 	}
 	return all
