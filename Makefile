@@ -77,7 +77,7 @@ intake: ## Measure how fast events are taken in, beside this machine's raw synce
 scale: build ## Measure 1,000 open watches beside a real Prometheus from PATH, and one query for each; about 3 minutes
 	@$(GO) run ./cmd/benchmark/scale $(SCALE)
 
-scale-full: build ## The same with 10,000 watches for 10 minutes, and the time to roll back; 20 minutes and 6 GB of memory
+scale-full: build ## The same with 10,000 watches for 10 minutes, and the time to roll back; 15 minutes and 6 GB of memory
 	@$(GO) run ./cmd/benchmark/scale -watches=10000 -duration=10m -break=100 $(SCALE)
 
 quality: ## Measure how well deployments are decided, beside other tools (QUALITY=-update writes the page)
