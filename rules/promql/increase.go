@@ -63,8 +63,8 @@ func (s Series) increaseExpr(interval rules.Duration) string {
 // for example, relabels pods at promotion. New series of an instance are old ones under a new name if others of
 // the same instance ended, and the new ones continue at or above where those left off.
 //
-// Series without an instance are removed at the end. The matcher instance!="" would make Prometheus read the index of every
-// instance that it knows, which took 30 times as long with 20,000 of them.
+// Series without an instance get no correction: `unless` drops theirs. The matcher instance!="" would do the same, but makes
+// Prometheus read the index of every instance that it knows. With 20,000 of them, that took 30 times as long.
 func (s Series) renamedSeriesCorrectionExpr(interval rules.Duration) string {
 	ended := fmt.Sprintf("%s and (%s) unless (%s)", s.lastValueExpr(maxLastValueAge, 0), s.lastScrapedSeriesExpr(interval), s.lastScrapedSeriesExpr(0))
 	born := s.appendVersionFilterSetOperators(fmt.Sprintf("%s%s unless %s%s", s.selector, formatOffsetModifier(s.timeOffset), s.selector, formatOffsetModifier(s.timeOffset+interval)))
