@@ -33,7 +33,7 @@ type PlanDecoder struct {
 // planFields takes the keys that PlanDecoder doesn't name.
 type planFields Plan
 
-// Plan returns the plan that was read, or nil if the decoder is nil.
+// Plan returns the plan that was read, or nil if the decoder is nil. It is shared: see SharePlan.
 func (d *PlanDecoder) Plan() *Plan {
 	if d == nil {
 		return nil
@@ -44,7 +44,7 @@ func (d *PlanDecoder) Plan() *Plan {
 	p.PeopleByGroup, p.OnCallScheduleByGroup, p.PagingChannelsByGroup = d.PeopleByGroup.value, d.OnCallScheduleByGroup.value, d.PagingChannelsByGroup.value
 	p.Calendars, p.PowerLimitPolicies, p.NotificationChannels = d.Calendars.value, slices.Clip(d.PowerLimitPolicies.value), d.NotificationChannels.value
 	p.Ready = d.Ready.value
-	return &p
+	return SharePlan(p)
 }
 
 // maxRecentPlanParts limits the memory. A part that was dropped is decoded again.

@@ -128,7 +128,7 @@ func (l Lane) newWatchOpenedEntry(d rules.Deployment, plan *rules.Plan, in LaneI
 	if d.Strategy == rules.StrategyFeatureToggle {
 		plan = planForFlag(plan)
 	}
-	ledger, e := l.Ledger, Entry{Kind: EntryWatchOpened, Deployment: &d, Plan: new(*plan)} // a copy, because the watch keeps it
+	ledger, e := l.Ledger, Entry{Kind: EntryWatchOpened, Deployment: &d, Plan: rules.SharePlan(*plan)}
 	if d.PreviousVersion == "" {
 		d.PreviousVersion = ledger.LiveVersion
 	}
