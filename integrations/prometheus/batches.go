@@ -36,7 +36,7 @@ type batchOutcomes struct {
 // the same time, so that its watch needn't wait for the last batch.
 func (c *call) planBatches(groups []*shapeGroup) (batches []batch) {
 	for _, g := range groups {
-		shape, distinct := g.shape, g.sortAndMergeEqual()
+		shape, distinct := g.shape, g.sortAndMergeEqual(c.nextEqual)
 		if shape == nil {
 			batches = appendSingleBatches(batches, nil, distinct)
 			continue
@@ -57,7 +57,7 @@ func (c *call) planBatches(groups []*shapeGroup) (batches []batch) {
 	}
 	// Within a position, the order is the caller's.
 	slices.SortFunc(batches, func(a, b batch) int {
-		return cmp.Or(cmp.Compare(a.position, b.position), cmp.Compare(a.members[0].indexes[0], b.members[0].indexes[0]))
+		return cmp.Or(cmp.Compare(a.position, b.position), cmp.Compare(a.members[0].index, b.members[0].index))
 	})
 	return batches
 }

@@ -15,6 +15,7 @@ import (
 type call struct {
 	source     *Source
 	queries    []rules.CompactQuery
+	nextEqual  []int32 // for each query, the index of the next equal one; 0: there is none
 	templateOf templateChooser
 	grid       timeGrid
 	isInstant  bool
@@ -128,7 +129,7 @@ func (c *call) bind(shape *promql.Shape, q distinctQuery) boundQuery {
 	if shape == nil {
 		return boundQuery{source: c.source, promQL: q.values[0]}
 	}
-	query := c.queries[q.indexes[0]].Expand()
+	query := c.queries[q.index].Expand()
 	text, err := promql.BindTemplate(c.templateOf(query), query.PlaceholderValues)
 	if err != nil {
 		return boundQuery{bindError: toQueryError(err)}
@@ -137,7 +138,8 @@ func (c *call) bind(shape *promql.Shape, q distinctQuery) boundQuery {
 }
 
 func (c *call) deliverToAll(q distinctQuery, results []rules.QueryResult) {
-	for _, index := range q.indexes {
+	c.deliver(int(q.index), results)
+	for index := c.nextEqual[q.index]; index != 0; index = c.nextEqual[index] {
 		c.deliver(int(index), results)
 	}
 }

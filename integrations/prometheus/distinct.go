@@ -1,6 +1,7 @@
 package prometheus
 
 import (
+	"cmp"
 	"errors"
 	"maps"
 	"slices"
@@ -10,28 +11,23 @@ import (
 	"github.com/bakewatch/bakewatch/rules/promql"
 )
 
-// distinctQuery stands for all equal queries of a call.
+// distinctQuery stands for all equal queries of a call: see call.nextEqual. It is small, because a tick has hundreds
+// of thousands.
 type distinctQuery struct {
-	indexes []int32  // in the call
-	values  []string // of its shape, or else only its PromQL
+	index int32 // in the call
+	*valueList
 }
 
 // shapeGroup is the queries of one shape to one source. Those that can't be merged have the shape nil.
 type shapeGroup struct {
 	shape   *promql.Shape
-	queries []groupedQuery
-}
-
-// groupedQuery is small, because a tick has hundreds of thousands.
-type groupedQuery struct {
-	index int32 // in the call
-	list  *valueList
+	queries []distinctQuery // not distinct until sortAndMergeEqual
 }
 
 // valueList has the values of queries. Those of one watch follow each other, and share a few lists.
 type valueList struct {
-	values []string
-	rank   int // among all lists of the call, sorted; equal lists have the same
+	values []string // of the shape, or else only the PromQL
+	rank   int      // among all lists of the call, sorted; equal lists have the same
 }
 
 type valueLists []*valueList
@@ -92,7 +88,7 @@ func (s *Sampler) groupBySourceAndShape(queries []rules.CompactQuery, templateOf
 			g = &shapeGroup{shape: shape}
 			groups[source], groupsByKey[key{source, shape}] = append(groups[source], g), g
 		}
-		g.queries = appendAndDouble(g.queries, groupedQuery{int32(i), lists.findRecentOrAddCopy(values)})
+		g.queries = appendAndDouble(g.queries, distinctQuery{int32(i), lists.findRecentOrAddCopy(values)})
 	}
 	lists.setRanks()
 	return groups
@@ -106,16 +102,15 @@ func appendAndDouble[T any](list []T, item T) []T {
 	return append(list, item)
 }
 
-// sortAndMergeEqual returns the distinct queries, sorted by their values.
-func (g *shapeGroup) sortAndMergeEqual() []distinctQuery {
-	slices.SortFunc(g.queries, func(a, b groupedQuery) int { return a.list.rank - b.list.rank })
-	distinct, indexes, first := make([]distinctQuery, 0, len(g.queries)), make([]int32, len(g.queries)), 0
-	for i, q := range g.queries {
-		if indexes[i] = q.index; i+1 == len(g.queries) || q.list.rank != g.queries[i+1].list.rank {
-			distinct, first = append(distinct, distinctQuery{indexes[first : i+1], q.list.values}), i+1
+// sortAndMergeEqual returns the distinct queries, sorted by their values, and notes the others in nextEqual.
+func (g *shapeGroup) sortAndMergeEqual(nextEqual []int32) []distinctQuery {
+	slices.SortFunc(g.queries, func(a, b distinctQuery) int { return cmp.Or(a.rank-b.rank, int(a.index-b.index)) })
+	for i, q := range g.queries[1:] {
+		if before := g.queries[i]; before.rank == q.rank {
+			nextEqual[before.index] = q.index
 		}
 	}
-	return distinct
+	return slices.CompactFunc(g.queries, func(a, b distinctQuery) bool { return a.rank == b.rank })
 }
 
 func toQueryError(err error) *rules.QueryError {

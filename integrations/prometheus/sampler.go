@@ -112,7 +112,10 @@ func (s *Sampler) sendToSources(ctx context.Context, stream loop.QueryStream, te
 	for source, groups := range s.groupBySourceAndShape(stream.Queries, templateOf, reject) {
 		all.Go(func() {
 			source.culprits.forgetExpired()
-			c := &call{source: source, queries: stream.Queries, templateOf: templateOf, grid: grid, isInstant: stream.Step == 0, deliver: stream.Deliver}
+			c := &call{
+				source: source, queries: stream.Queries, nextEqual: make([]int32, len(stream.Queries)), templateOf: templateOf,
+				grid: grid, isInstant: stream.Step == 0, deliver: stream.Deliver,
+			}
 			c.sendSpreadOut(ctx, c.planBatches(groups), stream.MaxSpread)
 		})
 	}
