@@ -98,10 +98,11 @@ func VerdictForError(err error) Verdict {
 
 // DescribeQueryError returns the reason of an evaluation whose query failed: "No series of requests."
 func DescribeQueryError(err error) string {
-	text := err.Error()
+	cause := err
 	if failed, ok := errors.AsType[*QueryError](err); ok {
-		text = failed.Err.Error() // without the class, which the verdict tells
+		cause = failed.Err // without the class, which the verdict tells
 	}
+	text := cause.Error()
 	if VerdictForError(err) == VerdictBlind {
 		return "Prometheus gives no usable answer: " + text + "."
 	}

@@ -11,7 +11,8 @@ import (
 
 type evidence struct {
 	*Config
-	queryCount int
+	queryCount   int
+	omitsReasons bool // nobody reads those of the past, and writing them takes most of the time
 
 	countsSinceDeploymentFilter counting.CountsSinceDeploymentFilter
 	badEventCarryOver           counting.BadEventCarryOver
@@ -46,6 +47,9 @@ func (e *evidence) addResults(at time.Time, got []rules.QueryResult) counting.In
 		return counting.InstantStatus{Reason: reason}
 	case err != nil:
 		e.limitBrokenSince = time.Time{}
+		if e.omitsReasons {
+			return counting.InstantStatus{Verdict: rules.VerdictForError(err)}
+		}
 		return counting.NewFailedInstantStatus(err)
 	case isFirstAfterGap:
 		e.limitBrokenSince = time.Time{}
@@ -98,7 +102,9 @@ func (e *evidence) setVerdictAndReasonFromWindow(evaluation *rules.Evaluation, l
 	limit, limitName, broken := e.Limits.brokenOrShownLimit(value)
 	evaluation.MeasuredValue, evaluation.Limit = &value, &limit
 	evaluation.IsLimitMinimum = e.Limits.Min != nil && limit == *e.Limits.Min && !e.Limits.isAboveMax(value)
-	evaluation.Reason = e.describeSymptom(*evaluation) + ". " + limitName + ": " + quantity.Format(limit, e.Limits.Unit) + "."
+	if !e.omitsReasons {
+		evaluation.Reason = e.describeSymptom(*evaluation) + ". " + limitName + ": " + quantity.Format(limit, e.Limits.Unit) + "."
+	}
 	if broken {
 		e.setBreachedVerdictIfLongEnough(evaluation)
 		e.considerPast(evaluation)

@@ -77,12 +77,14 @@ func (e *evidenceWithLookBack) LearnBaseline(results [][]rules.QueryResult, bad 
 	config := *e.Config
 	config.RuleSettings.WarmUpDuration, config.GracePeriodAfterDeployment, config.VersionHasOwnSeries = 0, 0, true
 	replayed := (&Rule{config}).newEvidence(*e.replacedDeployment, e.baselineRequest.From.Add(-e.baselineRequest.Step))
+	replayed.omitsReasons = true
+	row := make([]rules.QueryResult, 0, len(results))
 	for j := range e.baselineRequest.InstantCount() {
 		at := e.baselineRequest.From.Add(time.Duration(j) * e.baselineRequest.Step)
 		if (rules.TimeRange{From: at.Add(-e.baselineRequest.Step), To: at}).OverlapsAny(bad) {
 			continue
 		}
-		row := make([]rules.QueryResult, 0, len(results))
+		row = row[:0]
 		for _, of := range results {
 			if j < len(of) {
 				row = append(row, of[j])
