@@ -110,8 +110,13 @@ func (d Deployment) LaneID() LaneID {
 func (d Deployment) PlaceholderValues() map[string]string {
 	values := map[string]string{}
 	for _, placeholder := range [...]struct{ name, value string }{
-		{"service", d.Service}, {"environment", d.Environment}, {"version", d.Version},
-		{"previous", d.PreviousVersion}, {"flag", d.FeatureFlag}, {"cohort", d.Cohort}, {"slot", d.Slot},
+		{"service", d.Service},
+		{"environment", d.Environment},
+		{"version", d.Version},
+		{"previous", d.PreviousVersion},
+		{"flag", d.FeatureFlag},
+		{"cohort", d.Cohort},
+		{"slot", d.Slot},
 	} {
 		if placeholder.value != "" {
 			values[placeholder.name] = placeholder.value
