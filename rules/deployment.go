@@ -108,18 +108,13 @@ func (d Deployment) LaneID() LaneID {
 // PlaceholderValues returns the values of the placeholders in a query, by name without the dollar
 // sign. Unknown values are missing.
 func (d Deployment) PlaceholderValues() map[string]string {
-	values := map[string]string{}
-	for _, placeholder := range [...]struct{ name, value string }{
-		{"service", d.Service},
-		{"environment", d.Environment},
-		{"version", d.Version},
-		{"previous", d.PreviousVersion},
-		{"flag", d.FeatureFlag},
-		{"cohort", d.Cohort},
-		{"slot", d.Slot},
-	} {
-		if placeholder.value != "" {
-			values[placeholder.name] = placeholder.value
+	values := map[string]string{
+		"service": d.Service, "environment": d.Environment, "version": d.Version,
+		"previous": d.PreviousVersion, "flag": d.FeatureFlag, "cohort": d.Cohort, "slot": d.Slot,
+	}
+	for name, value := range values {
+		if value == "" {
+			delete(values, name)
 		}
 	}
 	return values

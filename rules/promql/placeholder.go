@@ -89,7 +89,7 @@ func BindMatcherPlaceholders(m *labels.Matcher, values map[string]string) (*labe
 
 func bindMatcherValue(m *labels.Matcher, values map[string]string) (string, error) {
 	if name, isPlaceholder := strings.CutPrefix(m.Value, "$"); isPlaceholder && values[name] != "" && !isRegexMatcher(m) {
-		return values[name], nil // the usual case, and many times as fast
+		return values[name], nil // the usual case needs no regular expression
 	}
 	var unbound error
 	bound := placeholderOrDoubleDollarPattern.ReplaceAllStringFunc(m.Value, func(word string) string {

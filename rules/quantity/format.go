@@ -38,12 +38,9 @@ func FormatNumber(value float64) string {
 	if size >= 1e15 || size > 0 && size < 1e-6 {
 		return strconv.FormatFloat(value, 'g', 2, 64)
 	}
-	if size < 1000 && size == math.Trunc(size) { // the usual case, and many times as fast
-		return strconv.Itoa(int(value))
-	}
 	decimals := 0
 	switch isExact := math.Abs(math.Round(size*100)-size*100) < 1e-9; {
-	case size >= 100:
+	case size >= 100 || size == 0:
 	case size >= 10:
 		decimals = 1
 	case size >= 1 && isExact: // such as a limit of 1.25
