@@ -40,6 +40,12 @@ func (c *JudgeConfig) doControlsDecide() bool {
 	return len(c.Baselines) == 0 || c.ApplyRequiredImprovement != nil
 }
 
+// hasUsefulLimit is false for improvements: a limit can only show a regression.
+func (c *JudgeConfig) hasUsefulLimit() bool { return c.HasLimit && c.ApplyRequiredImprovement == nil }
+
+// mustControlsNotice reports whether a regression would go unnoticed if the controls had too little traffic.
+func (c *JudgeConfig) mustControlsNotice() bool { return c.doControlsDecide() && !c.hasUsefulLimit() }
+
 // shareThatMustBeNoticed returns that of a large regression or, if an improvement is required, that of no change.
 func (c *JudgeConfig) shareThatMustBeNoticed() float64 {
 	b := c.bestKnownBaseline()

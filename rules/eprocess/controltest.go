@@ -15,7 +15,8 @@ const (
 // controlTest compares the version with a control, such as the old version in the same minutes.
 type controlTest struct {
 	splitTest
-	// sensitivityTest gets what the split would be with a regression that must be noticed; nil: controls only confirm.
+	// sensitivityTest gets what the split would be with a regression that must be noticed; nil: it has noticed, or
+	// needn't.
 	sensitivityTest *splitTest
 	ownTest         baselineTest // is the control worse than usual itself?
 
@@ -36,7 +37,7 @@ type controlTotals struct {
 func newControlTest(c *JudgeConfig, control *Baseline) *controlTest {
 	split := splitTest{mixtureProcess: newMixtureProcess(&c.TestSettings), config: c, noise: control}
 	t := &controlTest{splitTest: split, ownTest: newBaselineTest(control, &c.TestSettings)}
-	if c.doControlsDecide() {
+	if c.mustControlsNotice() {
 		t.sensitivityTest = new(split)
 	}
 	return t
@@ -132,7 +133,7 @@ func (t *controlTest) hasTooLittleTraffic(version, control Counts, isAffected bo
 	case control.Total >= minControlTrafficRatio*version.Total:
 		return false
 	case t.config.ApplyRequiredImprovement != nil:
-		return t.sensitivityTest.eValue() < minControlEValue
+		return t.sensitivityTest != nil && t.sensitivityTest.eValue() < minControlEValue
 	}
 	usual := clampShare(t.noise.UsualShare)
 	ifHealthy := Counts{Total: control.Total, Bad: control.Total * usual}

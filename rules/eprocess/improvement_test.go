@@ -461,3 +461,19 @@ func TestBetterStepsNeverAddEvidenceOfMissedImprovement(t *testing.T) {
 		}
 	})
 }
+
+// A plan that allows a false alarm in ten needs less evidence than it takes for a control to count otherwise.
+func TestSmallControlThatWouldShowAMissedImprovementIsUsable(t *testing.T) {
+	goal := improvementGoal{factor: 2}
+	for _, requiredEValue := range []float64{3, 30, 700} {
+		config := goal.judgeConfig(goal.exactBaseline(0.05), goal.exactBaseline(0.05))
+		config.RequiredEValue = requiredEValue
+		j := NewJudge(config)
+		for range 120 {
+			j.AddStep(Counts{Total: 100_000, Bad: 1000}, []Counts{{Total: 1000, Bad: 50}}, 0)
+		}
+		if f := j.Finding(); !f.Controls[0].IsUsable || !f.HasEnoughTraffic {
+			t.Errorf("with %v required: %+v", requiredEValue, f)
+		}
+	}
+}
