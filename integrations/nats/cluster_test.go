@@ -79,17 +79,6 @@ func TestConnectWaitsForCluster(t *testing.T) {
 	}
 }
 
-// logLineChannelWriter sends lines to a channel, and drops them if it is full.
-type logLineChannelWriter chan<- string
-
-func (l logLineChannelWriter) Write(line []byte) (int, error) {
-	select {
-	case l <- string(line):
-	default:
-	}
-	return len(line), nil
-}
-
 func TestJournalOnClusterSurvivesLossOfLeader(t *testing.T) {
 	servers := startThreeNATSServers(t)
 	var all string

@@ -5,9 +5,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -119,6 +121,33 @@ func TestFailedEventIsRetriedBeforeNextOnes(t *testing.T) {
 	got := slices.DeleteFunc(s.copyEvents(), func(e string) bool { return e == "other" })
 	if !slices.Equal(got, []string{"a", "b", "c", "d"}) {
 		t.Errorf("got events %v, want a, b, c, d", got)
+	}
+}
+
+func TestWaitingBehindAFailedEventIsNoAttempt(t *testing.T) {
+	logLines := make(chan string, 100)
+	conn, err := nats.StartOrConnectAndEnsureStreams(t.Context(), nats.Config{StoreDir: t.TempDir(), Log: slog.New(slog.NewTextHandler(logLineChannelWriter(logLines), nil))})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { closeConn(t, conn) })
+	publishEvent(t, conn, "deployments.x", []byte("first"), nil)
+	publishEvent(t, conn, "deployments.x", []byte("second"), nil)
+	var calls atomic.Int64
+	runLoopUntilTestEnds(t, func(ctx context.Context) error {
+		return conn.NewEventConsumer(fastRetryConsumerConfig).Run(ctx, func(_ context.Context, in nats.ReceivedMessage) error {
+			if calls.Add(1) == 3 {
+				return nil
+			}
+			return errors.New(string(in.Data))
+		})
+	})
+	line := ""
+	for !strings.Contains(line, "error=second") {
+		line = receiveWithTimeout(t, "the failure of the second event", logLines)
+	}
+	if !strings.Contains(line, "attempt=1 after=60ms") {
+		t.Error(line)
 	}
 }
 

@@ -56,9 +56,12 @@ type EventConsumer struct {
 	natsMaxPayloadBytes     int
 	log                     *slog.Logger
 
-	mu          sync.Mutex
-	panicCounts map[uint64]int // by sequence
+	mu            sync.Mutex
+	failuresBySeq map[uint64]failureCounts
 }
+
+// failureCounts are those of one event. Its deliveries would include the times that it went back to keep the order.
+type failureCounts struct{ all, panics int }
 
 // NewEventConsumer returns a consumer of deployment events. Call Run to start it.
 func (c *Conn) NewEventConsumer(cfg EventConsumerConfig) *EventConsumer {
@@ -78,7 +81,7 @@ func (c *Conn) NewEventConsumer(cfg EventConsumerConfig) *EventConsumer {
 		cfg.InitialLookback = time.Hour
 	}
 	return &EventConsumer{
-		js: c.js, cfg: cfg, streamName: c.cfg.eventStreamName(), isOfPartition: c.cfg.Partition != "", natsMaxPayloadBytes: int(c.nc.MaxPayload()), log: c.log, panicCounts: map[uint64]int{},
+		js: c.js, cfg: cfg, streamName: c.cfg.eventStreamName(), isOfPartition: c.cfg.Partition != "", natsMaxPayloadBytes: int(c.nc.MaxPayload()), log: c.log, failuresBySeq: map[uint64]failureCounts{},
 		jetStreamConsumerConfig: jetstream.ConsumerConfig{
 			Durable:        cfg.ConsumerName,
 			Description:    "Bakewatch receives deployment events",
@@ -182,7 +185,7 @@ func (c *EventConsumer) processAndAckEvent(ctx context.Context, msg jetstream.Ms
 	defer cancel()
 	switch {
 	case err == nil:
-		c.forgetPanics(in.Seq)
+		c.forgetFailures(in.Seq)
 		if err := msg.DoubleAck(ctx); err != nil {
 			c.log.Warn("can't acknowledge event, it will be delivered again", slog.Uint64("seq", in.Seq), slog.Any("error", err))
 		}
@@ -190,9 +193,9 @@ func (c *EventConsumer) processAndAckEvent(ctx context.Context, msg jetstream.Ms
 	case actions.ClassifyError(err) == actions.ErrorClassPermanent:
 		return c.moveToDeadLetters(ctx, msg, in, err)
 	}
-	delay := c.retryDelay(in)
+	attempt, delay := c.countFailure(in.Seq)
 	c.log.Warn("can't process event, trying again", slog.String("subject", in.Subject), slog.Uint64("seq", in.Seq),
-		slog.Int("attempt", in.DeliveryCount), slog.Duration("after", delay), slog.Any("error", err))
+		slog.Int("attempt", attempt), slog.Duration("after", delay), slog.Any("error", err))
 	c.requeueWithDelay(msg, delay)
 	return delay
 }
@@ -217,28 +220,39 @@ func (c *EventConsumer) callHandlerAndRecoverPanic(ctx context.Context, in Recei
 func (c *EventConsumer) countPanicOfMessage(seq uint64) int {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.panicCounts[seq]++
-	return c.panicCounts[seq]
+	counts := c.failuresBySeq[seq]
+	counts.panics++
+	c.failuresBySeq[seq] = counts
+	return counts.panics
 }
 
-func (c *EventConsumer) forgetPanics(seq uint64) {
+func (c *EventConsumer) countFailure(seq uint64) (attempt int, retryDelay time.Duration) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	delete(c.panicCounts, seq)
+	counts := c.failuresBySeq[seq]
+	counts.all++
+	c.failuresBySeq[seq] = counts
+	return counts.all, exponentialBackoff(c.cfg.InitialBackoff, c.cfg.MaxBackoff, counts.all)
+}
+
+func (c *EventConsumer) forgetFailures(seq uint64) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	delete(c.failuresBySeq, seq)
 }
 
 // moveToDeadLetters moves an event to the dead letters. If that fails, the event is delivered again.
 func (c *EventConsumer) moveToDeadLetters(ctx context.Context, msg jetstream.Msg, in ReceivedMessage, reason error) time.Duration {
 	err := publishDeadLetter(ctx, c.js, c.natsMaxPayloadBytes, c.streamName, in, reason)
 	if err == nil {
-		c.forgetPanics(in.Seq)
+		c.forgetFailures(in.Seq)
 		c.log.Warn("event moved to dead letters", slog.String("subject", in.Subject), slog.Uint64("seq", in.Seq), slog.Any("reason", reason))
 		if err = msg.TermWithReason(sanitizeAndTruncateHeaderValue(reason.Error(), 200)); err == nil {
 			return 0
 		}
 	}
 	c.log.Error("can't write dead letter, trying again", slog.Uint64("seq", in.Seq), slog.Any("error", err))
-	delay := c.retryDelay(in)
+	_, delay := c.countFailure(in.Seq)
 	c.requeueWithDelay(msg, delay)
 	return delay
 }
@@ -247,10 +261,6 @@ func (c *EventConsumer) requeueWithDelay(msg jetstream.Msg, delay time.Duration)
 	if err := redeliverAfter(c.js, msg, delay); err != nil && !errors.Is(err, jetstream.ErrMsgAlreadyAckd) {
 		c.log.Debug("can't requeue event, it will be delivered again after the ack timeout", slog.Any("error", err))
 	}
-}
-
-func (c *EventConsumer) retryDelay(in ReceivedMessage) time.Duration {
-	return exponentialBackoff(c.cfg.InitialBackoff, c.cfg.MaxBackoff, in.DeliveryCount)
 }
 
 // exponentialBackoff returns the delay after an attempt, counted from 1.

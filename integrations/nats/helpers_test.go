@@ -173,3 +173,14 @@ func (w droppableReplyWriter) Write(b []byte) (int, error) {
 	}
 	return w.clientConn.Write(b)
 }
+
+// logLineChannelWriter sends lines to a channel, and drops them if it is full.
+type logLineChannelWriter chan<- string
+
+func (l logLineChannelWriter) Write(line []byte) (int, error) {
+	select {
+	case l <- string(line):
+	default:
+	}
+	return len(line), nil
+}
