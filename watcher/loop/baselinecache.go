@@ -23,6 +23,8 @@ const (
 	maxCachedBaselineInstants = 500_000
 	// maxIdleBaselineInstants is what stays when no rule waits: a week of one watch.
 	maxIdleBaselineInstants = 100_000
+	// maxIdleBaselineSeries is for those of a single instant, which take about 1 kB each.
+	maxIdleBaselineSeries = 200
 	// unusedBaselineTTL is how long results are kept for the next watch.
 	unusedBaselineTTL = time.Hour
 	// maxInstantsPerBaselineRequest is the size of one request: a week of minutes takes six. If the server
@@ -77,12 +79,10 @@ func (p *baselineQueryCache) evictUnused(now time.Time) {
 		}
 	}
 	slices.SortFunc(unused, func(a, b *queriedBaselineSeries) int { return a.lastUsedAt.Compare(b.lastUsedAt) })
-	size, limit := p.cachedAndPendingInstantCount(), maxCachedBaselineInstants
-	if len(p.waitingRules) == 0 {
-		limit = maxIdleBaselineInstants
-	}
+	size, isIdle := p.cachedAndPendingInstantCount(), len(p.waitingRules) == 0
 	for _, r := range unused {
-		if size <= limit && now.Sub(r.lastUsedAt) < unusedBaselineTTL {
+		isFull := size > maxCachedBaselineInstants || isIdle && (size > maxIdleBaselineInstants || len(p.seriesByKey) > maxIdleBaselineSeries)
+		if !isFull && now.Sub(r.lastUsedAt) < unusedBaselineTTL {
 			break
 		}
 		size -= r.requestedInstantCount

@@ -537,6 +537,21 @@ func TestBaselineCacheStaysBoundedForManyServices(t *testing.T) {
 	})
 }
 
+func TestIdleCacheKeepsFewBaselinesOfOneInstant(t *testing.T) {
+	rule := scriptedRule{name: "errors", evaluate: evaluateValueAboveOneAsBreach, callLog: &evidenceCallLog{}, baselineRequestsFunc: func(d rules.Deployment) []rules.BaselineRequest {
+		past := newPrecedingWeekRequestFunc(`x{s="$service"}`)(d)
+		past[0].From = past[0].To
+		return past
+	}}
+	runTestWithInstantCountingSampler(t, watchertest.NewPlan(), newQueriedInstantCountingSampler(), []rules.Rule{rule}, func(s *ownerHarness) {
+		s.announceMany("s", 300, "1")
+		s.advanceFakeTime(2 * time.Minute)
+		if got := s.replicas[0].CachedBaselineInstantCountForTest(s.t.Context()); got != 200 {
+			t.Errorf("%d instants are cached", got)
+		}
+	})
+}
+
 func TestBaselineLargerThanCacheIsStillLearned(t *testing.T) {
 	l, b := newQueriedInstantCountingSampler(), &evidenceCallLog{}
 	wants := func(d rules.Deployment) []rules.BaselineRequest {
