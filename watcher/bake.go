@@ -256,7 +256,8 @@ func (w *Watch) OneBreachedAndOneUnjudgedReason(evaluations []rules.Evaluation) 
 	return breached, unjudged
 }
 
-// newMissingDataOrSlowRolloutEntry notes missing data and slow rollouts. They don't change what Bakewatch decides.
+// newMissingDataOrSlowRolloutEntry notes missing data and slow rollouts. Every watch loses Prometheus at the same time, so
+// that note waits while the journal is busy, unless it holds a stage back.
 func (l Lane) newMissingDataOrSlowRolloutEntry(in LaneInput) (Entry, bool) {
 	w := l.OpenWatch
 	if !l.inputHasUsableEvaluations(in) {
@@ -264,6 +265,7 @@ func (l Lane) newMissingDataOrSlowRolloutEntry(in LaneInput) (Entry, bool) {
 	}
 	lostSince := in.EvaluationRound.MetricsLostSince
 	switch {
+	case in.IsJournalBusy && !w.isInAnyRolloutStage():
 	case !w.AreMetricsLost && !lostSince.IsZero() && in.Now.Sub(lostSince) >= time.Duration(w.Plan.MaxBlindDuration):
 		text := fmt.Sprintf("Prometheus has returned no usable data for %s. %s Until that is fixed, nothing is judged or rolled back.",
 			rules.Duration(in.Now.Sub(lostSince).Round(time.Second)), w.blindReason(in.EvaluationRound.Evaluations))

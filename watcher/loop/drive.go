@@ -14,14 +14,18 @@ import (
 // the journal nor block the loop.
 const maxEntriesPerInput = 100
 
-// Thousands of watches that opened together would all journal their verdicts at one tick, and each entry waits for
-// the disk. No decision depends on these entries, so those beyond the limit are written at a later tick.
+// Thousands of watches would journal their verdicts at one tick, or that they have lost Prometheus, and each entry waits
+// for the disk. Those beyond the limit are written at a later tick: see watcher.LaneInput.IsJournalBusy.
 const (
-	maxVerdictsEntriesPerSecond = 20
-	maxVerdictsEntriesAtOnce    = 750
+	maxStatusEntriesPerSecond = 20
+	maxStatusEntriesAtOnce    = 750
 	// entriesReservedForNewVerdicts keeps the first watches of each tick from using up the limit with repeats.
-	entriesReservedForNewVerdicts = maxVerdictsEntriesAtOnce / 4
+	entriesReservedForNewVerdicts = maxStatusEntriesAtOnce / 4
 )
+
+func isStatusEntry(e watcher.Entry) bool {
+	return e.Kind == watcher.EntryVerdicts || e.NoteTopic == watcher.NoteTopicMetricsLost || e.NoteTopic == watcher.NoteTopicMetricsBack
+}
 
 // applyInputAndStartRollback drives a lane with an input, then starts the rollback that it may have decided on.
 func (o *Owner) applyInputAndStartRollback(ctx context.Context, id rules.LaneID, in watcher.LaneInput) error {
@@ -50,9 +54,13 @@ func (o *Owner) appendEntriesForInput(ctx context.Context, h *laneState, in watc
 	}
 	for range maxEntriesPerInput {
 		e, ok := h.NextEntry(in)
-		if !ok || e.Kind == watcher.EntryVerdicts && !o.verdictsEntryLimiter.AllowN(in.Now, 1) {
+		if !ok {
 			h.forgetBlockedEntryIfObsolete(in)
 			return nil
+		}
+		if isStatusEntry(e) {
+			o.statusEntryLimiter.AllowN(in.Now, 1)
+			in.IsJournalBusy = o.statusEntryLimiter.TokensAt(in.Now) < 1
 		}
 		if e.Kind == watcher.EntryRollbackDecided {
 			if in.ActiveSafetyGuards.BudgetSpentReason, err = o.checkAndChargeRollbackBudget(ctx, h, e); err != nil {
@@ -74,7 +82,7 @@ func (o *Owner) appendEntriesForInput(ctx context.Context, h *laneState, in watc
 // completeLaneInput adds the current time, safety guards and people on call to an input.
 func (o *Owner) completeLaneInput(h *laneState, in watcher.LaneInput) watcher.LaneInput {
 	in.Now, in.ClockStep = o.Now(), h.clockStep
-	room := o.verdictsEntryLimiter.TokensAt(in.Now)
+	room := o.statusEntryLimiter.TokensAt(in.Now)
 	in.IsJournalBusy, in.SkipsRepeatedVerdicts = room < 1, room < entriesReservedForNewVerdicts
 	in.ActiveSafetyGuards = o.ActiveSafetyGuardsForService(h.ID.Service)
 	if h.OpenWatch != nil {

@@ -144,7 +144,7 @@ type Owner struct {
 	isTickUnfinished          bool // the next tick follows at once
 	areEvaluatorsMissing      bool // the last tick had no time to build all
 	lastFullBatchOfEventsAt   time.Time
-	verdictsEntryLimiter      *rate.Limiter
+	statusEntryLimiter        *rate.Limiter
 	lastDamagedCharge         watcher.Entry // zero: the journal had none when it was loaded
 	rollbackBudgetTracker     *rollbackBudgetTracker
 	unwrittenRollbackEnds     []rollbackEnd // to be appended again
@@ -178,8 +178,8 @@ func NewOwner(c Config) (*Owner, error) {
 		lanesOfOtherPartitions: map[rules.LaneID]*laneState{},
 		plansOfOtherPartitions: map[rules.LaneID]*rules.Plan{},
 		loopFunctionsCh:        make(chan func(context.Context)), requestsCh: make(chan func(context.Context)), announcementsCh: make(chan announcement), endedRollbacksCh: make(chan rollbackEnd), inputClosedCh: make(chan struct{}), loopDoneCh: make(chan struct{}),
-		verdictsEntryLimiter: rate.NewLimiter(maxVerdictsEntriesPerSecond, maxVerdictsEntriesAtOnce),
-		backgroundTasks:      newBackgroundTasks(), baselineQueryCache: baselineQueryCache{seriesByKey: map[baselineKey]*queriedBaselineSeries{}}, rollbackBudgetTracker: &rollbackBudgetTracker{budgetJournalLane: watcher.Lane{ID: BudgetJournalLaneID}, overallBudgetLimitFunc: c.CurrentOverallBudgetLimit},
+		statusEntryLimiter: rate.NewLimiter(maxStatusEntriesPerSecond, maxStatusEntriesAtOnce),
+		backgroundTasks:    newBackgroundTasks(), baselineQueryCache: baselineQueryCache{seriesByKey: map[baselineKey]*queriedBaselineSeries{}}, rollbackBudgetTracker: &rollbackBudgetTracker{budgetJournalLane: watcher.Lane{ID: BudgetJournalLaneID}, overallBudgetLimitFunc: c.CurrentOverallBudgetLimit},
 	}, nil
 }
 
@@ -256,6 +256,7 @@ func (o *Owner) Run(ctx context.Context, grace time.Duration) error {
 			o.handleRollbackEnd(acting, end) // with its own context: the result is recorded even if ctx has just ended
 		case <-nextTick:
 			o.tick(ctx, o.Now())
+			o.handleInputThatWaits(ctx)
 		}
 	}
 }

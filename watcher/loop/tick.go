@@ -16,7 +16,12 @@ type dueWork struct {
 	missedInstant    time.Time // zero: no rule is late
 	openWatchCount   int
 	newEvaluatorsDue int
+	writtenLaneCount int // lanes that got entries
 }
+
+// hasWrittenPortion leaves further entries to the next tick. If Prometheus is lost, thousands of watches journal that at
+// once, and votes and events must not wait for them all.
+func (due *dueWork) hasWrittenPortion() bool { return due.writtenLaneCount >= portionSize }
 
 // maxQuietLanesPerTick makes quiet watches take turns. They only wait for a routine query of their live version, and
 // loading thousands of them from memory four times a second is slow.
@@ -35,7 +40,11 @@ func (o *Owner) tick(ctx context.Context, now time.Time) {
 			due.openWatchCount++
 			continue
 		}
+		lastSeq := h.LastEntrySeq
 		o.collectDueWorkOfLane(ctx, h, due)
+		if h.LastEntrySeq != lastSeq {
+			due.writtenLaneCount++
+		}
 		o.queueLiveQueryIfDue(h, now)
 		before := len(problems)
 		problems = h.appendJournalProblems(problems)
@@ -52,7 +61,7 @@ func (o *Owner) tick(ctx context.Context, now time.Time) {
 	o.startDiscoveryIfDue(now)
 	wereEvaluatorsMissing := o.areEvaluatorsMissing // then the last wave still has to start
 	o.areEvaluatorsMissing = due.newEvaluatorsDue > portionSize
-	o.isTickUnfinished = o.areEvaluatorsMissing || wereEvaluatorsMissing
+	o.isTickUnfinished = o.areEvaluatorsMissing || wereEvaluatorsMissing || due.hasWrittenPortion()
 	o.lastOpenWatchCount = due.openWatchCount
 	o.MetricsRecorder.SetOpenWatches(due.openWatchCount)
 	if missed := o.recordMissedTick(due.missedInstant, now); len(due.ruleBatches) > 0 || missed > 0 {
@@ -68,7 +77,7 @@ func (o *Owner) collectDueWorkOfLane(ctx context.Context, h *laneState, due *due
 	if due.openWatchCount++; due.now.Before(h.nothingDueUntil) {
 		return
 	}
-	if h.OpenWatch.CanChangeWithoutEvaluations() {
+	if h.OpenWatch.CanChangeWithoutEvaluations() && !due.hasWrittenPortion() {
 		_ = o.applyInputAndStartRollback(ctx, h.ID, watcher.LaneInput{})
 	}
 	if h.watchEvaluator == nil && due.newEvaluatorsDue > portionSize {
@@ -152,9 +161,10 @@ func (o *Owner) batchDueRulesOrSubmitIfNoneDue(ctx context.Context, h *laneState
 			due.ruleBatches[b] = append(due.ruleBatches[b], ruleRef{h, s, f})
 		}
 	}
-	if isAnyRuleDue {
+	switch {
+	case isAnyRuleDue:
 		h.noRuleDueUntil = last // the results continue from here
-		return
+	case !due.hasWrittenPortion():
+		o.submitEvaluationsAndStartRollback(ctx, h, s, due.now)
 	}
-	o.submitEvaluationsAndStartRollback(ctx, h, s, due.now)
 }
