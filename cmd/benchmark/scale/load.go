@@ -34,6 +34,12 @@ func (r *run) takeSnapshot(ctx context.Context) (snapshot, error) {
 
 func (s snapshot) missedTicks() float64 { return s.daemon.sum("bakewatch_ticks_missed_total ") }
 
+func (s snapshot) describeWorkSince(first snapshot, mostMB float64) string {
+	return fmt.Sprintf("all_rules_evaluated_s=%.0f queries=%.0f server_cpu_s=%.1f own_cpu_s=%.1f rss_mb=%.0f ticks_missed=%.0f",
+		s.at.Sub(first.at).Seconds(), s.prometheus.queryCount()-first.prometheus.queryCount(), s.prometheus.cpuSeconds()-first.prometheus.cpuSeconds(),
+		s.daemon.cpuSeconds()-first.daemon.cpuSeconds(), mostMB, s.missedTicks()-first.missedTicks())
+}
+
 func (r *run) announce(ctx context.Context, count int, version, previous string) error {
 	group, ctx := errgroup.WithContext(ctx)
 	group.SetLimit(256)
@@ -86,10 +92,9 @@ func (r *run) announceAllAndPrintStart(ctx context.Context) error {
 	if err := errors.Join(err, errBehind); err != nil {
 		return err
 	}
-	fmt.Printf("start: watches=%d first_verdicts_s=%.0f within_two_intervals=%.0f all_rules_evaluated_s=%.0f queries=%.0f server_cpu_s=%.1f own_cpu_s=%.1f rss_mb=%.0f ticks_missed=%.0f blind=%.0f\n",
+	fmt.Printf("start: watches=%d first_verdicts_s=%.0f within_two_intervals=%.0f %s blind=%.0f\n",
 		r.watchCount, firstVerdicts.Seconds(), last.daemon.sum(fmt.Sprintf(`bakewatch_first_verdict_seconds_bucket{le="%.0f"}`, 2*interval.Seconds())),
-		last.at.Sub(first.at).Seconds(), last.prometheus.queryCount()-first.prometheus.queryCount(), last.prometheus.cpuSeconds()-first.prometheus.cpuSeconds(),
-		last.daemon.cpuSeconds()-first.daemon.cpuSeconds(), mostMB, last.missedTicks(), last.daemon.sum("bakewatch_watches_blind "))
+		last.describeWorkSince(first, mostMB), last.daemon.sum("bakewatch_watches_blind "))
 	return nil
 }
 

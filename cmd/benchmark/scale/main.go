@@ -11,6 +11,7 @@ import (
 	"os"
 	"os/signal"
 	"path/filepath"
+	"sync/atomic"
 	"syscall"
 	"time"
 )
@@ -18,8 +19,8 @@ import (
 type options struct {
 	bakewatchPath, judge                  string
 	watchCount, comparedCount, breakCount int
-	duration, history                     time.Duration
-	keepsFolder                           bool
+	duration, history, outage             time.Duration
+	restarts, keepsFolder                 bool
 }
 
 const (
@@ -36,6 +37,8 @@ func main() {
 	flag.IntVar(&o.breakCount, "break", 0, "versions that break at the end, to time their rollbacks")
 	flag.DurationVar(&o.duration, "duration", time.Minute, "how long to measure once all rules are evaluated")
 	flag.DurationVar(&o.history, "history", 0, "how long the services have run before, such as 25h")
+	flag.DurationVar(&o.outage, "outage", 0, "how long the daemon loses Prometheus at the end, to time its recovery")
+	flag.BoolVar(&o.restarts, "restart", false, "restart the daemon at the end, to time its recovery")
 	flag.BoolVar(&o.keepsFolder, "keep", false, "keep the files and logs")
 	flag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
@@ -74,7 +77,12 @@ func measure(ctx context.Context, o options, folder string) error {
 		return err
 	}
 	defer prometheus.stop()
-	r := &run{options: o, services: services, prometheus: prometheus}
+	r := &run{options: o, services: services, prometheus: prometheus, queryURL: prometheus.url}
+	if o.outage > 0 {
+		proxy := r.startProxy()
+		defer proxy.Close()
+		r.queryURL = proxy.URL
+	}
 	if o.breakCount > 0 {
 		if err := r.passFirstVersions(ctx, folder); err != nil {
 			return err
@@ -83,7 +91,7 @@ func measure(ctx context.Context, o options, folder string) error {
 	if r.daemon, err = r.startDaemon(ctx, folder, planFile, o.watchCount); err != nil {
 		return err
 	}
-	defer r.daemon.stop()
+	defer func() { r.daemon.stop() }()
 	disconnect, err := r.followJournal(ctx, folder)
 	if err != nil {
 		return err
@@ -101,11 +109,17 @@ func measure(ctx context.Context, o options, folder string) error {
 	if o.breakCount > 0 {
 		err = r.breakVersionsAndPrintDelays(ctx)
 	}
+	disconnect()
+	if err == nil && o.outage > 0 {
+		err = r.loseServerAndPrintRecovery(ctx)
+	}
+	if err == nil && o.restarts {
+		err = r.restartAndPrintRecovery(ctx, folder)
+	}
 	fmt.Println(steadyLine)
 	if err != nil || o.comparedCount == 0 {
 		return err
 	}
-	disconnect()
 	r.daemon.stop()
 	return r.compareWithNaiveAndPrint(ctx, lastHealthyAt)
 }
@@ -116,6 +130,8 @@ type run struct {
 	services           *services
 	prometheus, daemon *process
 	journal            journalFollower
+	queryURL           string // where the daemon asks
+	isProxyDown        atomic.Bool
 }
 
 func sleep(ctx context.Context, d time.Duration) error {

@@ -118,7 +118,7 @@ func (r *run) startDaemon(ctx context.Context, folder, plan string, planCount in
 		return nil, err
 	}
 	files := map[string]string{
-		"bakewatch.toml": strings.NewReplacer("<prometheus>", r.prometheus.url, "<listen>", address.String(), "<services>", r.services.server.URL).Replace(daemonFile),
+		"bakewatch.toml": strings.NewReplacer("<prometheus>", r.queryURL, "<listen>", address.String(), "<services>", r.services.server.URL).Replace(daemonFile),
 		"secret":         "whsec_" + strings.Repeat("c2NhbGUh", 6),
 	}
 	judge := ""
