@@ -440,7 +440,7 @@ func entriesOfLastWatch(entries []watcher.Entry) []watcher.Entry {
 		watch = last.Seq
 	}
 	return slices.DeleteFunc(slices.Clone(entries), func(e watcher.Entry) bool {
-		return e.Seq != last.Seq && (watch == 0 || e.WatchSeq != watch && e.Seq != watch)
+		return e.Seq != last.Seq && (watch == 0 || e.Kind == watcher.EntryVerdicts || e.WatchSeq != watch && e.Seq != watch)
 	})
 }
 

@@ -15,7 +15,7 @@ import (
 )
 
 // DeliverEntryFunc delivers an entry to a channel. The history contains the entries of its watch, up
-// to and including this one. The attempt counts from 1. If the error is marked with
+// to and including this one, without periodic verdicts. The attempt counts from 1. If the error is marked with
 // actions.MarkErrorPermanent, there is no retry.
 type DeliverEntryFunc func(ctx context.Context, entry watcher.Entry, history []watcher.Entry, attempt int) error
 
@@ -227,11 +227,9 @@ func (d *EntryDispatcher) deliverOrScheduleRetry(ctx context.Context, log *slog.
 func (d *EntryDispatcher) tryDelivery(ctx context.Context, channel EntrySubscriber, entry watcher.Entry, attempt int) (err error) {
 	ctx, cancel := context.WithTimeout(ctx, d.cfg.DeliveryTimeout)
 	defer cancel()
-	history := []watcher.Entry{entry}
-	if entry.Kind != watcher.EntryWatchOpened && entry.WatchSeq != 0 {
-		if history, err = d.journal.ReadWatch(ctx, entry.Lane, entry.WatchSeq, entry.Seq); err != nil {
-			return err
-		}
+	history, err := d.journal.readHistoryOfEntry(ctx, entry)
+	if err != nil {
+		return err
 	}
 	defer func() {
 		if value := recover(); value != nil {
