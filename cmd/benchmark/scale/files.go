@@ -50,7 +50,7 @@ preset         = "prometheus-http"
 select.version = "version"
 mode           = "enforce"
 interval       = "15s"
-bake           = "2h"
+bake           = "<bake>"
 
 [[rule]]
 kind = "error-rate"

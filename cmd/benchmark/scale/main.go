@@ -19,7 +19,7 @@ import (
 type options struct {
 	bakewatchPath, judge                  string
 	watchCount, comparedCount, breakCount int
-	duration, history, outage             time.Duration
+	duration, history, outage, bake       time.Duration
 	restarts, keepsFolder                 bool
 }
 
@@ -37,6 +37,7 @@ func main() {
 	flag.IntVar(&o.breakCount, "break", 0, "versions that break at the end, to time their rollbacks")
 	flag.DurationVar(&o.duration, "duration", time.Minute, "how long to measure once all rules are evaluated")
 	flag.DurationVar(&o.history, "history", 0, "how long the services have run before, such as 25h")
+	flag.DurationVar(&o.bake, "bake", 2*time.Hour, "a short one makes all watches end during the measurement")
 	flag.DurationVar(&o.outage, "outage", 0, "how long the daemon loses Prometheus at the end, to time its recovery")
 	flag.BoolVar(&o.restarts, "restart", false, "restart the daemon at the end, to time its recovery")
 	flag.BoolVar(&o.keepsFolder, "keep", false, "keep the files and logs")

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/bakewatch/bakewatch/integrations/freeport"
+	"github.com/bakewatch/bakewatch/rules"
 )
 
 // process is a server that has /metrics.
@@ -126,7 +127,7 @@ func (r *run) startDaemon(ctx context.Context, folder, plan string, planCount in
 		judge = fmt.Sprintf("judge = %q", r.judge)
 	}
 	for i := range planCount {
-		files["plans/"+serviceName(i)+".toml"] = strings.NewReplacer("<service>", serviceName(i), "<judge>", judge).Replace(plan)
+		files["plans/"+serviceName(i)+".toml"] = strings.NewReplacer("<service>", serviceName(i), "<judge>", judge, "<bake>", rules.Duration(r.bake).String()).Replace(plan)
 	}
 	return startProcess(ctx, folder, address, files, nil, "bakewatch_active ", program, "run", "--config", "bakewatch.toml")
 }
