@@ -25,6 +25,9 @@ use         = "webhook"
 url         = "<services>/rollback"
 secret_file = "secret"
 
+[group.oncall]
+people = ["ana", "ben"]
+
 [notify]
 chat = ["log"]
 `
@@ -81,4 +84,7 @@ reversible = true
 
 [[authority]]
 decide = "auto"
+
+[[authority]]
+decide = "ask"
 `

@@ -1,12 +1,14 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"path/filepath"
 	"sync"
 	"time"
 
 	"github.com/bakewatch/bakewatch/integrations/nats"
+	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
 )
 
@@ -18,11 +20,15 @@ type journalFollower struct {
 	openedByService          map[string]watcher.Entry
 	lastOpenedAt             time.Time
 	decidingInstantByService map[string]time.Time
+	askedAtByService         map[string]time.Time
+	pageCount                int // questions that joined no other
+	firstEntryAtByService    map[string]time.Time
 }
 
 func (r *run) followJournal(ctx context.Context, folder string) (disconnect func(), err error) {
 	f := &r.journal
 	f.openedByService, f.decidingInstantByService = map[string]watcher.Entry{}, map[string]time.Time{}
+	f.askedAtByService, f.firstEntryAtByService = map[string]time.Time{}, map[string]time.Time{}
 	config, err := nats.ConfigForDaemonUsingStoreDir(filepath.Join(folder, "nats"))
 	if err != nil {
 		return nil, err
@@ -46,6 +52,13 @@ func (f *journalFollower) addEntry(e watcher.Entry) error {
 	defer f.mu.Unlock()
 	if e.Kind == watcher.EntryWatchOpened && e.Deployment.Version == "2" {
 		f.openedByService[e.Lane.Service], f.lastOpenedAt = e, e.At
+	}
+	f.firstEntryAtByService[e.Lane.Service] = cmp.Or(f.firstEntryAtByService[e.Lane.Service], e.At)
+	if e.Kind == watcher.EntryRulingChanged && e.Ruling.Power == rules.PowerAsk {
+		f.askedAtByService[e.Lane.Service] = cmp.Or(f.askedAtByService[e.Lane.Service], e.At)
+		if e.JoinedQuestion == nil {
+			f.pageCount++
+		}
 	}
 	if e.Kind == watcher.EntryRollbackDecided {
 		for _, evaluation := range e.Ruling.Evaluations {

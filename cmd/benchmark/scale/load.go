@@ -35,8 +35,8 @@ func (r *run) takeSnapshot(ctx context.Context) (snapshot, error) {
 func (s snapshot) missedTicks() float64 { return s.daemon.sum("bakewatch_ticks_missed_total ") }
 
 func (s snapshot) describeWorkSince(first snapshot, mostMB float64) string {
-	return fmt.Sprintf("all_rules_evaluated_s=%.0f queries=%.0f server_cpu_s=%.1f own_cpu_s=%.1f rss_mb=%.0f ticks_missed=%.0f",
-		s.at.Sub(first.at).Seconds(), s.prometheus.queryCount()-first.prometheus.queryCount(), s.prometheus.cpuSeconds()-first.prometheus.cpuSeconds(),
+	return fmt.Sprintf("queries=%.0f server_cpu_s=%.1f own_cpu_s=%.1f rss_mb=%.0f ticks_missed=%.0f",
+		s.prometheus.queryCount()-first.prometheus.queryCount(), s.prometheus.cpuSeconds()-first.prometheus.cpuSeconds(),
 		s.daemon.cpuSeconds()-first.daemon.cpuSeconds(), mostMB, s.missedTicks()-first.missedTicks())
 }
 
@@ -45,23 +45,25 @@ func (r *run) announce(ctx context.Context, count int, version, previous string)
 	group.SetLimit(256)
 	began := time.Now()
 	for i := 0; i < count && sleep(ctx, time.Until(began.Add(time.Duration(i)*announcingTimePerWatch))) == nil; i++ {
-		group.Go(func() error {
-			subject, data, err := events.Encode(rules.Deployment{
-				EventID: serviceName(i) + "-" + version, Service: serviceName(i), Environment: "production", Version: version, PreviousVersion: previous,
-				Step: rules.DeploymentFinished, Strategy: rules.StrategyRolling, OccurredAt: time.Now(), DeployedBy: "benchmark",
-			})
-			if err != nil {
-				return err
-			}
-			return r.journal.conn.PublishEvent(ctx, subject, nil, data)
-		})
+		group.Go(func() error { return r.announceOne(ctx, serviceName(i), version, previous) })
 	}
 	return group.Wait()
 }
 
+func (r *run) announceOne(ctx context.Context, service, version, previous string) error {
+	subject, data, err := events.Encode(rules.Deployment{
+		EventID: service + "-" + version, Service: service, Environment: "production", Version: version, PreviousVersion: previous,
+		Step: rules.DeploymentFinished, Strategy: rules.StrategyRolling, OccurredAt: time.Now(), DeployedBy: "benchmark",
+	})
+	if err != nil {
+		return err
+	}
+	return r.journal.conn.PublishEvent(ctx, subject, nil, data)
+}
+
 // announceAllAndPrintStart ends when every rule of every watch is evaluated and up to date.
 func (r *run) announceAllAndPrintStart(ctx context.Context) error {
-	r.services.deployAll()
+	r.services.deployAll(r.sharedFailure > 0)
 	// A deployment is announced as finished when its instances run.
 	if err := sleep(ctx, time.Until(time.Now().Truncate(interval).Add(2*interval+announcingPhase))); err != nil {
 		return err
@@ -92,9 +94,9 @@ func (r *run) announceAllAndPrintStart(ctx context.Context) error {
 	if err := errors.Join(err, errBehind); err != nil {
 		return err
 	}
-	fmt.Printf("start: watches=%d first_verdicts_s=%.0f within_two_intervals=%.0f %s blind=%.0f\n",
+	fmt.Printf("start: watches=%d first_verdicts_s=%.0f within_two_intervals=%.0f all_rules_evaluated_s=%.0f %s blind=%.0f\n",
 		r.watchCount, firstVerdicts.Seconds(), last.daemon.sum(fmt.Sprintf(`bakewatch_first_verdict_seconds_bucket{le="%.0f"}`, 2*interval.Seconds())),
-		last.describeWorkSince(first, mostMB), last.daemon.sum("bakewatch_watches_blind "))
+		last.at.Sub(first.at).Seconds(), last.describeWorkSince(first, mostMB), last.daemon.sum("bakewatch_watches_blind "))
 	return nil
 }
 

@@ -20,6 +20,7 @@ type options struct {
 	bakewatchPath, judge                  string
 	watchCount, comparedCount, breakCount int
 	duration, history, outage, bake       time.Duration
+	sharedFailure                         time.Duration
 	restarts, keepsFolder                 bool
 }
 
@@ -39,6 +40,7 @@ func main() {
 	flag.DurationVar(&o.history, "history", 0, "how long the services have run before, such as 25h")
 	flag.DurationVar(&o.bake, "bake", 2*time.Hour, "a short one makes all watches end during the measurement")
 	flag.DurationVar(&o.outage, "outage", 0, "how long the daemon loses Prometheus at the end, to time its recovery")
+	flag.DurationVar(&o.sharedFailure, "shared-failure", 0, "how long all services fail at the end, with no old version beside them")
 	flag.BoolVar(&o.restarts, "restart", false, "restart the daemon at the end, to time its recovery")
 	flag.BoolVar(&o.keepsFolder, "keep", false, "keep the files and logs")
 	flag.Parse()
@@ -84,10 +86,8 @@ func measure(ctx context.Context, o options, folder string) error {
 		defer proxy.Close()
 		r.queryURL = proxy.URL
 	}
-	if o.breakCount > 0 {
-		if err := r.passFirstVersions(ctx, folder); err != nil {
-			return err
-		}
+	if err := r.passFirstVersions(ctx, folder); err != nil {
+		return err
 	}
 	if r.daemon, err = r.startDaemon(ctx, folder, planFile, o.watchCount); err != nil {
 		return err
@@ -109,6 +109,9 @@ func measure(ctx context.Context, o options, folder string) error {
 	lastHealthyAt := time.Now()
 	if o.breakCount > 0 {
 		err = r.breakVersionsAndPrintDelays(ctx)
+	}
+	if err == nil && o.sharedFailure > 0 {
+		err = r.breakAllAndPrintDecisions(ctx)
 	}
 	disconnect()
 	if err == nil && o.outage > 0 {

@@ -66,6 +66,6 @@ func (r *run) printRecovery(ctx context.Context, name string) error {
 	if err := errors.Join(err, errBehind); err != nil {
 		return err
 	}
-	fmt.Printf("%s: watches=%d half_of_watches_s=%.0f %s\n", name, r.watchCount, half.Seconds(), last.describeWorkSince(first, mostMB))
+	fmt.Printf("%s: watches=%d half_of_watches_s=%.0f all_rules_evaluated_s=%.0f %s\n", name, r.watchCount, half.Seconds(), last.at.Sub(first.at).Seconds(), last.describeWorkSince(first, mostMB))
 	return nil
 }

@@ -50,5 +50,5 @@ func quantile(values []float64, q float64) float64 {
 	if len(values) == 0 {
 		return math.NaN()
 	}
-	return slices.Sorted(slices.Values(values))[int(math.Ceil(q*float64(len(values))))-1]
+	return slices.Sorted(slices.Values(values))[max(0, int(math.Ceil(q*float64(len(values))))-1)]
 }

@@ -15,8 +15,8 @@ import (
 // targetCount spreads the scrapes over the interval.
 const targetCount = 20
 
-// services serves the metrics of all services, and takes their rollbacks. Version 1 always runs, and version 2 beside it
-// once it is deployed. Each has one instance with nine series and 20 requests a second.
+// services serves the metrics of all services, and takes their rollbacks. Version 2 runs beside version 1, or
+// instead of it, once it is deployed. Each has one instance with nine series and 20 requests a second.
 type services struct {
 	count     int
 	startedAt time.Time
@@ -24,6 +24,7 @@ type services struct {
 
 	mu               sync.Mutex
 	deployedAt       time.Time
+	isVersion1Gone   bool
 	brokenAt         map[string]time.Time
 	brokenScrapes    map[string][]time.Time // when each scrape of a broken service began
 	rollbackCalledAt map[string]time.Time
@@ -40,10 +41,10 @@ func startServices(count int, age time.Duration) *services {
 	return s
 }
 
-func (s *services) deployAll() {
+func (s *services) deployAll(stopsVersion1 bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.deployedAt = time.Now()
+	s.deployedAt, s.isVersion1Gone = time.Now(), stopsVersion1
 }
 
 // breakVersion makes half of the new version's requests fail.
@@ -76,12 +77,14 @@ func (s *services) serveMetrics(w http.ResponseWriter, r *http.Request) {
 	for i := target; i < s.count; i += targetCount {
 		name, brokenFor := serviceName(i), time.Duration(0)
 		s.mu.Lock()
-		deployedAt := s.deployedAt
+		deployedAt, isVersion1Gone := s.deployedAt, s.isVersion1Gone
 		if since, isBroken := s.brokenAt[name]; isBroken && now.After(since) {
 			brokenFor, s.brokenScrapes[name] = now.Sub(since), append(s.brokenScrapes[name], now)
 		}
 		s.mu.Unlock()
-		writeInstance(out, name, "1", now.Sub(s.startedAt), 0)
+		if !isVersion1Gone {
+			writeInstance(out, name, "1", now.Sub(s.startedAt), 0)
+		}
 		if !deployedAt.IsZero() && now.After(deployedAt) {
 			writeInstance(out, name, "2", now.Sub(deployedAt), brokenFor)
 		}
