@@ -34,7 +34,7 @@ type LaneInput struct {
 	ClockStep          *ClockStep // nil: the clock never stepped
 	OnCall             OnCallPeople
 	LastEvaluations    []rules.Evaluation // of the open watch; nil before the first round
-	JoinableQuestion   *JoinableQuestion  // may be joined instead of asking again
+	JoinableQuestions  []JoinableQuestion // may be joined instead of asking again; the oldest first
 	IsJournalBusy      bool               // entries that no decision depends on can wait
 	// SkipsRepeatedVerdicts leaves the room in the journal to verdicts that have changed.
 	SkipsRepeatedVerdicts bool
@@ -67,7 +67,7 @@ type EvaluationRound struct {
 // JoinableQuestion is an open question about another deployment of the same release, or in the same outage.
 type JoinableQuestion struct {
 	WatchSeq uint64
-	Question authority.Question
+	Question *authority.Question
 }
 
 // PersonRequest is what a person asks for.

@@ -125,7 +125,7 @@ func (l Lane) newBreachRulingEntry(in LaneInput) (Entry, bool) {
 	case w.Question != nil && ruling.DecidingRuleName == "" && !w.Question.MatchedAuthority.WithdrawQuestionOnRecovery:
 		return w.newBreachOverDuringQuestionNote()
 	}
-	return Entry{Kind: EntryRulingChanged, Ruling: new(ruling), JoinedQuestion: in.JoinableQuestion.joinedRefIfSameVotesNeeded(ruling)}, true
+	return Entry{Kind: EntryRulingChanged, Ruling: new(ruling), JoinedQuestion: findQuestionWithSameVotes(in.JoinableQuestions, ruling)}, true
 }
 
 func (l Lane) rulingInput(in LaneInput, evaluations []rules.Evaluation) authority.RulingInput {

@@ -230,19 +230,21 @@ func DescribeVoteChoice(choice authority.VoteChoice) string {
 	}
 }
 
-// joinedRefIfSameVotesNeeded returns the peer's question if the ruling asks the same people for the same
-// votes, so that they are asked once. Otherwise it returns nil.
-func (p *JoinableQuestion) joinedRefIfSameVotesNeeded(ruling authority.Ruling) *JoinedQuestionRef {
-	if p == nil || ruling.Power != rules.PowerAsk && ruling.Power != rules.PowerVeto || (ruling.Power == rules.PowerVeto) != p.Question.IsVetoCountdown {
+// findQuestionWithSameVotes returns the first question that asks the same people for the same votes as the ruling, so that
+// they are asked once, or nil.
+func findQuestionWithSameVotes(others []JoinableQuestion, ruling authority.Ruling) *JoinedQuestionRef {
+	if ruling.Power != rules.PowerAsk && ruling.Power != rules.PowerVeto {
 		return nil
 	}
-	a, b := ruling.MatchedAuthority, p.Question.MatchedAuthority
-	same := maps.Equal(a.RequiredVotesByGroup, b.RequiredVotesByGroup) && slices.Equal(a.Escalations, b.Escalations) && a.VoteTimeout == b.VoteTimeout && a.OnVoteTimeout == b.OnVoteTimeout &&
-		maps.EqualFunc(ruling.AskedPeopleByGroup, p.Question.PeopleByGroup, slices.Equal)
-	if !same {
-		return nil
+	for _, other := range others {
+		a, b := ruling.MatchedAuthority, other.Question.MatchedAuthority
+		if (ruling.Power == rules.PowerVeto) == other.Question.IsVetoCountdown && maps.Equal(a.RequiredVotesByGroup, b.RequiredVotesByGroup) &&
+			slices.Equal(a.Escalations, b.Escalations) && a.VoteTimeout == b.VoteTimeout && a.OnVoteTimeout == b.OnVoteTimeout &&
+			maps.EqualFunc(ruling.AskedPeopleByGroup, other.Question.PeopleByGroup, slices.Equal) {
+			return &JoinedQuestionRef{WatchSeq: other.WatchSeq, QuestionSeq: other.Question.QuestionSeq}
+		}
 	}
-	return &JoinedQuestionRef{WatchSeq: p.WatchSeq, QuestionSeq: p.Question.QuestionSeq}
+	return nil
 }
 
 // SharesVotesOf reports whether votes on another watch's question count on this watch's too. In an outage they still do after

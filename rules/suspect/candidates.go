@@ -80,13 +80,19 @@ func (f BreachFacts) describeTimeOfOtherDeployment(at time.Time) string {
 	return "at the same time."
 }
 
-// beganSoonAfterDeploymentAt reports whether the trouble began soon after a deployment.
-func (f BreachFacts) beganSoonAfterDeploymentAt(live time.Time) bool {
-	latest := f.latestPossibleCauseTime()
+// SuspectPeriod returns when another deployment must have gone live to be the cause: after the first time, and not after the second.
+func (f BreachFacts) SuspectPeriod() (after, until time.Time) {
+	until = f.latestPossibleCauseTime()
+	after = until.Add(-maxSuspectAgeAtOnset)
 	if !f.BeganBeforeDeployment {
-		latest = latest.Add(onsetTolerance)
+		until = until.Add(onsetTolerance)
 	}
-	return !live.After(latest) && live.After(f.latestPossibleCauseTime().Add(-maxSuspectAgeAtOnset))
+	return after, until
+}
+
+func (f BreachFacts) beganSoonAfterDeploymentAt(live time.Time) bool {
+	after, until := f.SuspectPeriod()
+	return live.After(after) && !live.After(until)
 }
 
 func (f BreachFacts) assessDependencyAsCause(d TroubledDependency) outsideSuspect {

@@ -34,7 +34,7 @@ func (o OtherServices) RecognizeSharedOutage(service string, since time.Time, a 
 	if !CanBeSharedOutage(a) || len(o.Breached) == 0 && len(affected) < minWorseServicesInOutage {
 		return a
 	}
-	outage := rules.SharedOutage{Since: since, Services: append([]string{service}, affected...)}
+	outage := rules.SharedOutage{Since: since, Services: append([]string{service}, affected[:min(len(affected), rules.MaxOutageServices-1)]...)}
 	return rules.BreachAttribution{Cause: rules.CauseUnknown, Reasons: []string{outage.String()}, SharedOutage: &outage, BeganAt: a.BeganAt}
 }
 

@@ -1,6 +1,7 @@
 package suspect_test
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -23,6 +24,7 @@ func TestSharedOutageNeedsSeveralServicesAndNoHealthyControl(t *testing.T) {
 		"two got worse":        {own, suspect.OtherServices{GotWorse: []string{"search", "cart"}}, "3 services got worse since 14:03 UTC: checkout, cart and search."},
 		"one is breached":      {own, suspect.OtherServices{GotWorse: []string{"cart"}, Breached: []string{"cart"}}, "2 services got worse since 14:03 UTC: checkout and cart."},
 		"many":                 {own, suspect.OtherServices{GotWorse: []string{"a", "b", "c", "d", "e"}}, "6 services got worse since 14:03 UTC, among them checkout, a, b and c."},
+		"too many to count":    {own, suspect.OtherServices{Breached: strings.Split("abcdefghijklmnopqrstuvwxyz0123456789ABCDEFGHIJKLMNOPQ", "")}, "At least 50 services got worse since 14:03 UTC, among them checkout, 0, 1 and 2."},
 		"a control is fine":    {withControl, suspect.OtherServices{GotWorse: []string{"a", "b", "c"}}, ""},
 		"the cause is another": {elsewhere, suspect.OtherServices{GotWorse: []string{"a", "b", "c"}}, ""},
 	} {

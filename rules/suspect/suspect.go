@@ -35,7 +35,8 @@ type BreachFacts struct {
 	ReferenceObservations                []rules.ReferenceObservation
 	// InstanceEventCountsByVersion are since OnsetAt.
 	InstanceEventCountsByVersion rules.InstanceEventCountsByVersion
-	// OtherDeployments are in the same environment.
+	// OtherDeployments are in the same environment. Of those that are neither needed nor share a host, one in the
+	// SuspectPeriod is enough.
 	OtherDeployments []OtherDeployment
 	// TroubledDependencies have trouble that is not from their own deployments.
 	TroubledDependencies []TroubledDependency

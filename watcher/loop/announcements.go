@@ -2,7 +2,6 @@ package loop
 
 import (
 	"context"
-	"sync"
 	"time"
 
 	"github.com/bakewatch/bakewatch/rules"
@@ -11,12 +10,9 @@ import (
 
 // announcement is a deployment event whose sender waits for it to be recorded.
 type announcement struct {
-	lane              rules.LaneID
-	laneInput         watcher.LaneInput
+	addressedInput
 	recordingResultCh chan error
 }
-
-const maxAnnouncementsPerBatch = 128
 
 // maxAnnouncementsWithoutPlan keeps batches of made-up services short, because rules wait during a batch.
 const maxAnnouncementsWithoutPlan = 8
@@ -24,7 +20,7 @@ const maxAnnouncementsWithoutPlan = 8
 // SubmitDeploymentEvent passes a deployment event to its lane. It returns when the event is in the
 // journal or needs no entry. After an error, send the event again.
 func (o *Owner) SubmitDeploymentEvent(ctx context.Context, d rules.Deployment) error {
-	e := announcement{d.LaneID(), watcher.LaneInput{DeploymentEvent: &watcher.DeploymentEventWithPlan{Deployment: d, Plan: o.PlanForDeployment(d)}}, make(chan error, 1)}
+	e := announcement{addressedInput{d.LaneID(), watcher.LaneInput{DeploymentEvent: &watcher.DeploymentEventWithPlan{Deployment: d, Plan: o.PlanForDeployment(d)}}}, make(chan error, 1)}
 	if e.laneInput.DeploymentEvent.Plan == nil {
 		select {
 		case o.slotsWithoutPlan <- struct{}{}:
@@ -50,7 +46,7 @@ func (o *Owner) SubmitDeploymentEvent(ctx context.Context, d rules.Deployment) e
 // to the journal concurrently, each one entry at a time.
 func (o *Owner) handleWaitingAnnouncements(ctx context.Context, first announcement) {
 	events := o.collectWaitingAnnouncements(first)
-	if len(events) == maxAnnouncementsPerBatch {
+	if len(events) == maxConcurrentInputs {
 		defer func() { o.lastFullBatchOfEventsAt = o.Now() }()
 	}
 	for len(events) > 0 {
@@ -67,27 +63,19 @@ func (o *Owner) areEventsQueuingUp(now time.Time) bool {
 
 // handleOneAnnouncementPerLane handles events at the same time, so each must be of another lane.
 func (o *Owner) handleOneAnnouncementPerLane(ctx context.Context, events []announcement) {
-	errs := make([]error, len(events))
-	var writing sync.WaitGroup
+	inputs := make([]addressedInput, len(events))
 	for i, e := range events {
-		h := o.getOrCreateLaneState(e.lane)
-		writing.Go(func() {
-			errs[i] = o.runAndSuspendLaneOnRepeatedPanic(ctx, h, func() error { return o.appendEntriesForInput(ctx, h, e.laneInput) })
-		})
+		inputs[i] = e.addressedInput
 	}
-	writing.Wait()
-	for i, e := range events {
-		if h := o.getOrCreateLaneState(e.lane); errs[i] == nil {
-			errs[i] = o.runAndSuspendLaneOnRepeatedPanic(ctx, h, func() error { return o.startPendingRollback(ctx, h) })
-		}
-		e.recordingResultCh <- errs[i]
+	for i, err := range o.applyInputsAndStartRollbacks(ctx, inputs) {
+		events[i].recordingResultCh <- err
 	}
 }
 
 // collectWaitingAnnouncements returns the event and those that wait already.
 func (o *Owner) collectWaitingAnnouncements(first announcement) []announcement {
 	events := []announcement{first}
-	for len(events) < maxAnnouncementsPerBatch {
+	for len(events) < maxConcurrentInputs {
 		select {
 		case e := <-o.announcementsCh:
 			events = append(events, e)

@@ -2,7 +2,6 @@ package loop
 
 import (
 	"cmp"
-	"context"
 	"fmt"
 	"slices"
 	"strings"
@@ -13,10 +12,10 @@ import (
 	"github.com/bakewatch/bakewatch/watcher"
 )
 
-// findCausesAndStartInstanceQueries adds the cause to every breached rule, and queries in the background which
-// instances are affected. It returns false if a decision should wait for that result: at most one
-// interval, once per breach.
-func (o *Owner) findCausesAndStartInstanceQueries(h *laneState, s *watchEvaluator, round *watcher.EvaluationRound, now time.Time) (ready bool) {
+// findCausesAndQueueInstanceQueries adds the cause to every breached rule, and queries in the background which
+// instances are affected. It returns false if a decision should wait for that result: once per
+// breach, and at most one interval after the query is allowed.
+func (o *Owner) findCausesAndQueueInstanceQueries(h *laneState, s *watchEvaluator, round *watcher.EvaluationRound, now time.Time) (ready bool) {
 	ready = true
 	if s.verifiesRollback {
 		return ready
@@ -26,13 +25,18 @@ func (o *Owner) findCausesAndStartInstanceQueries(h *laneState, s *watchEvaluato
 		if f.pendingBaseline != nil || !f.breachTracker.isBreachedOrNearBreach(*a, h.OpenWatch.Plan.FalseAlarmRate) {
 			continue
 		}
-		if !f.isShadow && !a.EvaluatedInstant.IsZero() && f.breachTracker.isInstanceQueryDue(a.EvaluatedInstant) {
-			o.startInstanceEventCountQuery(h, s, f, a.EvaluatedInstant)
+		t, isBreached := &f.breachTracker, a.Verdict == rules.VerdictBreached
+		if !f.isShadow && !a.EvaluatedInstant.IsZero() && t.isInstanceQueryDue(a.EvaluatedInstant) {
+			if isAwaited := isBreached && t.lastInstanceQuery == nil; o.mayQueryInstances(h.OpenWatch.Plan.PrometheusName, isAwaited, now) {
+				o.queueInstanceQueries(ruleRef{h, s, f}, a.EvaluatedInstant)
+			} else if isAwaited {
+				ready = false // the next round asks again
+			}
 		}
-		if a.Verdict != rules.VerdictBreached {
+		if !isBreached {
 			continue
 		}
-		ready = ready && !f.breachTracker.awaitsFirstInstanceEventCounts(a.EvaluatedInstant)
+		ready = ready && !t.awaitsFirstInstanceEventCounts(a.EvaluatedInstant)
 		a.Attribution = o.findBreachCause(h, f, *a, now)
 	}
 	return ready
@@ -57,18 +61,10 @@ func (o *Owner) gatherAttributionFacts(h *laneState, f *ruleState, a rules.Evalu
 		// The rule's own evidence says so.
 		BeganBeforeDeployment: a.Attribution.Cause == rules.CauseAffectsAllVersions, IsPastUnreadable: a.Attribution.Cause == rules.CauseUnknown,
 	}
-	needs := h.OpenWatch.Plan.DependsOn
-	for _, n := range o.recentDeploymentsIn(h.ID.Environment, now) {
-		if n.lane == h.ID {
-			continue
-		}
-		needed := n.lane.Service == h.ID.Service || slices.Contains(needs, n.lane.Service)
-		facts.OtherDeployments = append(facts.OtherDeployments, suspect.OtherDeployment{
-			NameAndVersion: strings.TrimSpace(n.lane.Service+" "+n.lane.FeatureFlag) + " " + n.version, DeployedAt: n.liveSince, IsBreached: n.isLikelyCauseOfOwnBreach, IsDependencyOrSameService: needed,
-			ShareOfAffectedInstancesOnItsHosts: shareOfAffectedOnSharedHosts(facts.InstanceEventCountsByVersion.NewVersion, o.laneStatesByID[n.lane].newVersionInstanceEventCounts()),
-		})
+	for _, other := range o.surveyEnvironment(h.ID.Environment, now).listOtherDeployments(h, facts) {
+		facts.OtherDeployments = append(facts.OtherDeployments, o.describeOtherDeployment(h, facts, other))
 	}
-	for _, service := range needs {
+	for _, service := range h.OpenWatch.Plan.DependsOn {
 		if since, troubled := o.unexplainedTroubleSince(rules.LaneID{Environment: h.ID.Environment, Service: service}, now); troubled {
 			facts.TroubledDependencies = append(facts.TroubledDependencies, suspect.TroubledDependency{Name: service, InTroubleSince: since})
 		}
@@ -76,42 +72,12 @@ func (o *Owner) gatherAttributionFacts(h *laneState, f *ruleState, a rules.Evalu
 	return facts
 }
 
-// startInstanceEventCountQuery queries in the background which instances are affected. Until then, or if it
-// fails, the attribution uses the previous counts.
-func (o *Owner) startInstanceEventCountQuery(h *laneState, s *watchEvaluator, f *ruleState, at time.Time) {
-	queries := f.breachTracker.instanceLocator.InstanceEventCountQueries(h.OpenWatch.CurrentlyJudgedDeployment(), f.instanceEventCountWindowLength(at))
-	asked := &instanceCountQueryState{evaluationInstant: at, isQuerying: len(queries) > 0}
-	if before := f.breachTracker.lastInstanceQuery; before != nil {
-		asked.hasLastKnownEventCounts, asked.lastKnownEventCounts = before.hasLastKnownEventCounts, before.lastKnownEventCounts
+func (o *Owner) describeOtherDeployment(h *laneState, facts suspect.BreachFacts, other recentDeployment) suspect.OtherDeployment {
+	return suspect.OtherDeployment{
+		NameAndVersion: strings.TrimSpace(other.lane.Service+" "+other.lane.FeatureFlag) + " " + other.version, DeployedAt: other.liveSince, IsBreached: other.isLikelyCauseOfOwnBreach,
+		IsDependencyOrSameService:          other.lane.Service == h.ID.Service || slices.Contains(h.OpenWatch.Plan.DependsOn, other.lane.Service),
+		ShareOfAffectedInstancesOnItsHosts: shareOfAffectedOnSharedHosts(facts.InstanceEventCountsByVersion.NewVersion, o.laneStatesByID[other.lane].newVersionInstanceEventCounts()),
 	}
-	f.breachTracker.lastInstanceQuery = asked
-	if !asked.isQuerying {
-		return
-	}
-	o.backgroundTasks.runningQueriesWaitGroup.Go(func() {
-		space, err := o.queryInstanceEventCounts(f.breachTracker.instanceLocator, at, s.interval, queries)
-		o.sendFunctionToLoop(func(ctx context.Context) {
-			asked.applyResult(space, err)
-			if f.breachTracker.lastInstanceQuery == asked { // otherwise the breach is over
-				o.submitEvaluationsAndStartRollback(ctx, h, s, o.Now())
-			}
-		})
-	})
-}
-
-func (o *Owner) queryInstanceEventCounts(spatial rules.AffectedInstanceLocator, at time.Time, deadline time.Duration, queries []rules.Query) (space rules.InstanceEventCountsByVersion, err error) {
-	defer func() {
-		if p := recover(); p != nil {
-			err = fmt.Errorf("counting instances panicked: %v", p)
-		}
-	}()
-	ctx, cancel := context.WithTimeout(o.backgroundTasks.ctx, deadline)
-	defer cancel()
-	got := o.Sampler.QueryInstant(ctx, at, queries)
-	if len(got) != len(queries) {
-		return rules.InstanceEventCountsByVersion{}, rules.NewQueryError(rules.QueryServerError, "Prometheus returned the wrong number of results")
-	}
-	return spatial.ReadInstanceEventCounts(got)
 }
 
 // newVersionInstanceEventCounts returns the instances of the lane's new version, if a breach made them known.

@@ -43,18 +43,21 @@ func (instanceLocatingRule) ReadInstanceEventCounts(got []rules.QueryResult) (sp
 type instanceSampler struct {
 	*fakeServiceAndPrometheus
 	mu                      sync.Mutex
-	receivedInstanceQueries []string
+	receivedInstanceQueries []string // the first of each call
 	instanceQueryResultFunc func(ctx context.Context, version string) rules.QueryResult
 }
 
-func (p *instanceSampler) QueryInstant(ctx context.Context, at time.Time, queries []rules.Query) []rules.QueryResult {
-	if len(queries) == 1 && strings.HasPrefix(queries[0].PromQLTemplate, "instances") {
-		p.mu.Lock()
-		p.receivedInstanceQueries = append(p.receivedInstanceQueries, queries[0].PromQLTemplate)
-		p.mu.Unlock()
-		return []rules.QueryResult{p.instanceQueryResultFunc(ctx, queries[0].PlaceholderValues["version"])}
+func (p *instanceSampler) QueryInstant(ctx context.Context, at time.Time, queries []rules.Query) (results []rules.QueryResult) {
+	if !strings.HasPrefix(queries[0].PromQLTemplate, "instances") {
+		return p.fakeServiceAndPrometheus.QueryInstant(ctx, at, queries)
 	}
-	return p.fakeServiceAndPrometheus.QueryInstant(ctx, at, queries)
+	p.mu.Lock()
+	p.receivedInstanceQueries = append(p.receivedInstanceQueries, queries[0].PromQLTemplate)
+	p.mu.Unlock()
+	for _, q := range queries {
+		results = append(results, p.instanceQueryResultFunc(ctx, q.PlaceholderValues["version"]))
+	}
+	return results
 }
 
 // newInstanceCountsResultFunc returns these numbers of bad requests, by instance.

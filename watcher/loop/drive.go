@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync"
 	"time"
 
 	"github.com/bakewatch/bakewatch/rules"
@@ -38,10 +39,37 @@ func (o *Owner) applyInputAndStartRollback(ctx context.Context, id rules.LaneID,
 	})
 }
 
+type addressedInput struct {
+	lane      rules.LaneID
+	laneInput watcher.LaneInput
+}
+
+// maxConcurrentInputs is how many lanes wait for the journal together.
+const maxConcurrentInputs = 128
+
+// applyInputsAndStartRollbacks returns an error or nil for each input. Each must be for another lane, and none may be a round.
+func (o *Owner) applyInputsAndStartRollbacks(ctx context.Context, inputs []addressedInput) []error {
+	errs := make([]error, len(inputs))
+	var writing sync.WaitGroup
+	for i, in := range inputs {
+		h := o.getOrCreateLaneState(in.lane)
+		writing.Go(func() {
+			errs[i] = o.runAndSuspendLaneOnRepeatedPanic(ctx, h, func() error { return o.appendEntriesForInput(ctx, h, in.laneInput) })
+		})
+	}
+	writing.Wait()
+	for i, in := range inputs {
+		if h := o.getOrCreateLaneState(in.lane); errs[i] == nil {
+			errs[i] = o.runAndSuspendLaneOnRepeatedPanic(ctx, h, func() error { return o.startPendingRollback(ctx, h) })
+		}
+	}
+	return errs
+}
+
 // appendEntriesForInput appends the entries that follow from an input, one at a time, until the lane asks for
 // no more. After a conflict it reads the lane again and continues. After any other error the caller
-// may pass the same input again. It changes only this lane, so several lanes may be driven
-// concurrently.
+// may pass the same input again. It changes only this lane, and reads others only for a round. So
+// several lanes may get other inputs concurrently.
 func (o *Owner) appendEntriesForInput(ctx context.Context, h *laneState, in watcher.LaneInput) (err error) {
 	defer o.publishLaneView(h) // evaluations change without an entry
 	h.nothingDueUntil = time.Time{}
@@ -57,6 +85,11 @@ func (o *Owner) appendEntriesForInput(ctx context.Context, h *laneState, in watc
 		if !ok {
 			h.forgetBlockedEntryIfObsolete(in)
 			return nil
+		}
+		if e.Kind == watcher.EntryRulingChanged && in.EvaluationRound != nil && in.JoinableQuestions == nil {
+			if in.JoinableQuestions = o.listJoinableQuestions(h, in.EvaluationRound); in.JoinableQuestions != nil {
+				continue // rules again. Only now is it worth looking at all lanes.
+			}
 		}
 		if isStatusEntry(e) {
 			o.statusEntryLimiter.AllowN(in.Now, 1)

@@ -39,6 +39,14 @@ func (s *ownerHarness) announceManyAndPass(prefix string, count int) {
 	s.advanceFakeTime(31 * time.Minute)
 }
 
+// skipIfShort is for tests that need hundreds of watches to reach a limit. They start no goroutine that smaller tests don't.
+func skipIfShort(t *testing.T) {
+	t.Helper()
+	if testing.Short() {
+		t.Skip("too slow for the race detector")
+	}
+}
+
 func (m *memoryJournal) entriesOfKind(kind watcher.EntryKind) []watcher.Entry {
 	m.Lock()
 	defer m.Unlock()
@@ -254,6 +262,7 @@ func TestVerdictsOfManyWatchesAreJournaledOverSeveralTicks(t *testing.T) {
 }
 
 func TestRepeatedVerdictsDoNotKeepNewOnesOutOfTheJournal(t *testing.T) {
+	skipIfShort(t)
 	plan := watchertest.NewPlan(func(p *rules.Plan) { p.EvaluationInterval = watchertest.Minutes(6) })
 	runOwnerTest(t, &fakeServiceAndPrometheus{}, plan, func(s *ownerHarness) {
 		s.announceMany("s", 800, "2")
@@ -397,6 +406,7 @@ func (w *fakeServiceAndPrometheus) setPrometheusDown(isDown bool) {
 }
 
 func TestLostPrometheusIsJournaledOverSeveralTicksAndStagesGoFirst(t *testing.T) {
+	skipIfShort(t)
 	const watches = 1000
 	plan := watchertest.NewPlan(func(p *rules.Plan) {
 		p.EvaluationInterval, p.MaxBlindDuration = watchertest.Minutes(1), watchertest.Minutes(3)

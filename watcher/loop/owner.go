@@ -132,7 +132,8 @@ type Owner struct {
 	loopDoneCh                chan struct{} // closed when Run returns
 	backgroundTasks           backgroundTasks
 	baselineQueryCache        baselineQueryCache
-	recentDeploymentCache     recentDeploymentCache
+	surveysByEnvironment      map[string]*environmentSurvey
+	dueInstanceQueries        map[queryBatch]*ruleQueries // until the next tick
 	watchedLiveQueries        liveQueryQueue
 	idleLiveQueries           liveQueryQueue
 	discovery                 discoveryState
@@ -140,25 +141,29 @@ type Owner struct {
 	journalProblems           atomic.Pointer[[]JournalProblem] // as of the last tick
 	missedTicks               atomic.Pointer[MissedTicks]
 	lastOpenWatchCount        int
+	lastQuestionCount         int
 	tickCount                 int
 	isTickUnfinished          bool // the next tick follows at once
 	areEvaluatorsMissing      bool // the last tick had no time to build all
 	lastFullBatchOfEventsAt   time.Time
 	statusEntryLimiter        *rate.Limiter
-	lastDamagedCharge         watcher.Entry // zero: the journal had none when it was loaded
+	instanceQueryLimiters     map[string]*rate.Limiter // by Prometheus
+	lastDamagedCharge         watcher.Entry            // zero: the journal had none when it was loaded
 	rollbackBudgetTracker     *rollbackBudgetTracker
 	unwrittenRollbackEnds     []rollbackEnd // to be appended again
 }
 
 // laneState is a lane and what this replica keeps in memory about its open watch.
 type laneState struct {
-	*watcher.Lane      // shared with snapshots: replace it to change it
+	*watcher.Lane          // shared with snapshots: replace it to change it
+	index              int // in Owner.laneStates
 	liveVersionTracker *liveVersionTracker
 
 	watchEvaluator     *watchEvaluator
 	noRuleDueUntil     time.Time // see watchEvaluator.noRuleDueUntil
 	nothingDueUntil    time.Time // see timeOfNextDueWork; every input and result resets it
 	isQuiet            bool      // it has no journal problem and no urgent query of its live version
+	hasQuestion        bool      // as of its last turn
 	panicCount         int
 	awaitsFirstVerdict bool // of a watch that this replica opened
 
@@ -177,9 +182,12 @@ func NewOwner(c Config) (*Owner, error) {
 		Config: c, laneStatesByID: map[rules.LaneID]*laneState{}, featureFlagLanesByService: map[rules.LaneID][]*laneState{}, slotsWithoutPlan: make(chan struct{}, maxAnnouncementsWithoutPlan),
 		lanesOfOtherPartitions: map[rules.LaneID]*laneState{},
 		plansOfOtherPartitions: map[rules.LaneID]*rules.Plan{},
+		surveysByEnvironment:   map[string]*environmentSurvey{},
+		dueInstanceQueries:     map[queryBatch]*ruleQueries{},
 		loopFunctionsCh:        make(chan func(context.Context)), requestsCh: make(chan func(context.Context)), announcementsCh: make(chan announcement), endedRollbacksCh: make(chan rollbackEnd), inputClosedCh: make(chan struct{}), loopDoneCh: make(chan struct{}),
-		statusEntryLimiter: rate.NewLimiter(maxStatusEntriesPerSecond, maxStatusEntriesAtOnce),
-		backgroundTasks:    newBackgroundTasks(), baselineQueryCache: baselineQueryCache{seriesByKey: map[baselineKey]*queriedBaselineSeries{}}, rollbackBudgetTracker: &rollbackBudgetTracker{budgetJournalLane: watcher.Lane{ID: BudgetJournalLaneID}, overallBudgetLimitFunc: c.CurrentOverallBudgetLimit},
+		statusEntryLimiter:    rate.NewLimiter(maxStatusEntriesPerSecond, maxStatusEntriesAtOnce),
+		instanceQueryLimiters: map[string]*rate.Limiter{},
+		backgroundTasks:       newBackgroundTasks(), baselineQueryCache: baselineQueryCache{seriesByKey: map[baselineKey]*queriedBaselineSeries{}}, rollbackBudgetTracker: &rollbackBudgetTracker{budgetJournalLane: watcher.Lane{ID: BudgetJournalLaneID}, overallBudgetLimitFunc: c.CurrentOverallBudgetLimit},
 	}, nil
 }
 
@@ -289,7 +297,7 @@ func (o *Owner) closeInputAndWaitForRollbacks(stop func(), grace time.Duration) 
 func (o *Owner) getOrCreateLaneState(id rules.LaneID) *laneState {
 	h, ok := o.laneStatesByID[id]
 	if !ok {
-		h = &laneState{Lane: &watcher.Lane{ID: id}}
+		h = &laneState{Lane: &watcher.Lane{ID: id}, index: len(o.laneStates)}
 		o.laneStatesByID[id], o.laneStates = h, append(o.laneStates, h)
 		if service := id.WithoutFeatureFlag(); service != id {
 			o.featureFlagLanesByService[service] = append(o.featureFlagLanesByService[service], h)

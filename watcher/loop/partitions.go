@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"iter"
 
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
@@ -56,7 +57,7 @@ func (o *Owner) rememberLaneOfOtherPartition(lane watcher.Lane) {
 	}
 	o.lanesOfOtherPartitions[lane.ID] = &laneState{Lane: &lane}
 	if h := o.laneStatesByID[lane.ID]; h != nil {
-		*h = laneState{Lane: &watcher.Lane{ID: lane.ID}}
+		*h = laneState{Lane: &watcher.Lane{ID: lane.ID}, index: h.index}
 		o.laneSnapshotsByID.Delete(lane.ID)
 	}
 }
@@ -65,10 +66,10 @@ func (o *Owner) rememberLaneOfOtherPartition(lane watcher.Lane) {
 func (o *Owner) RedistributeLanes(ctx context.Context) error {
 	var gained []rules.LaneID
 	err := o.runInLoopAndWait(ctx, func(context.Context) error {
-		for id, h := range o.lanesOfAllPartitions {
-			switch owner, isHeld := o.PartitionOfLane(id), o.laneStatesByID[id] == h; {
+		for h := range o.lanesOfAllPartitionsFrom(0) {
+			switch owner, isHeld := o.PartitionOfLane(h.ID), o.laneStatesByID[h.ID] == h; {
 			case owner == o.Partition && !isHeld:
-				gained = append(gained, id)
+				gained = append(gained, h.ID)
 			case owner != o.Partition && owner != "" && isHeld && h.LastEntrySeq > 0:
 				o.rememberLaneOfOtherPartition(*h.Lane)
 			}
@@ -105,19 +106,22 @@ func (o *Owner) findLaneInAnyPartition(id rules.LaneID) *laneState {
 	return own
 }
 
-// lanesOfAllPartitions yields each lane once, as findLaneInAnyPartition returns it.
-func (o *Owner) lanesOfAllPartitions(yield func(rules.LaneID, *laneState) bool) {
-	for _, h := range o.laneStates {
-		if o.lanesOfOtherPartitions[h.ID] != nil {
-			h = o.findLaneInAnyPartition(h.ID)
+// lanesOfAllPartitionsFrom yields each lane once, as findLaneInAnyPartition returns it. It begins at an index of laneStates.
+func (o *Owner) lanesOfAllPartitionsFrom(index int) iter.Seq[*laneState] {
+	return func(yield func(*laneState) bool) {
+		for i := range o.laneStates {
+			h := o.laneStates[(index+i)%len(o.laneStates)]
+			if o.lanesOfOtherPartitions[h.ID] != nil {
+				h = o.findLaneInAnyPartition(h.ID)
+			}
+			if !yield(h) {
+				return
+			}
 		}
-		if !yield(h.ID, h) {
-			return
-		}
-	}
-	for id, h := range o.lanesOfOtherPartitions {
-		if o.laneStatesByID[id] == nil && !yield(id, h) {
-			return
+		for id, h := range o.lanesOfOtherPartitions {
+			if o.laneStatesByID[id] == nil && !yield(h) {
+				return
+			}
 		}
 	}
 }

@@ -67,49 +67,62 @@ const (
 	rangeQueryTimeout          = 2 * time.Minute
 )
 
+// ruleQueries are the queries of several rules, in the order of the rules.
+type ruleQueries struct {
+	asked   []ruleResults // without their results
+	queries []rules.CompactQuery
+}
+
+func (r *ruleQueries) add(rule ruleRef, b *queryBatch, queries []rules.CompactQuery) {
+	r.asked, r.queries = append(r.asked, ruleResults{ruleRef: rule, batch: b, queryCount: len(queries)}), append(r.queries, queries...)
+}
+
 // startRuleQueries sends a batch in the background.
 func (o *Owner) startRuleQueries(b queryBatch, parts []batchPart[ruleRef]) {
 	pace := o.backgroundTasks.getOrCreateRangeQuerySlots(rangeQuerySlotsKey{prometheusName: b.prometheusName})
 	o.backgroundTasks.runningQueriesWaitGroup.Go(func() {
-		asked, queries := listRulesAndQueries(parts)
-		evaluate := func(answered []ruleResults) {
-			o.sendFunctionToLoop(func(ctx context.Context) { o.evaluateResultsAndStartRollbacks(ctx, answered) })
-		}
-		if sampler, is := o.Sampler.(StreamingSampler); is {
-			o.streamRuleQueries(sampler, b, newResultCollector(asked), queries, pace, evaluate)
-			return
-		}
-		copies := make([]rules.Query, len(queries))
-		for i, q := range queries {
-			copies[i] = q.Expand()
-		}
-		evaluate(appendWithResults(nil, b, asked, o.runQueryBatch(b, copies, pace)))
+		o.queryAndSendResultsToLoop(b, listRulesAndQueries(parts), pace, o.evaluateResultsAndStartRollbacks)
 	})
 }
 
+// queryAndSendResultsToLoop calls handle in the loop's goroutine, several times if results come bit by bit.
+func (o *Owner) queryAndSendResultsToLoop(b queryBatch, r ruleQueries, pace chan struct{}, handle func(context.Context, []ruleResults)) {
+	send := func(answered []ruleResults) {
+		o.sendFunctionToLoop(func(ctx context.Context) { handle(ctx, answered) })
+	}
+	if sampler, is := o.Sampler.(StreamingSampler); is {
+		o.streamRuleQueries(sampler, b, newResultCollector(r.asked), r.queries, pace, send)
+		return
+	}
+	copies := make([]rules.Query, len(r.queries))
+	for i, q := range r.queries {
+		copies[i] = q.Expand()
+	}
+	send(appendWithResults(nil, b, r.asked, o.runQueryBatch(b, copies, pace)))
+}
+
 // listRulesAndQueries may run outside the loop, because the queries of a rule never change.
-func listRulesAndQueries(parts []batchPart[ruleRef]) ([]ruleResults, []rules.CompactQuery) {
+func listRulesAndQueries(parts []batchPart[ruleRef]) ruleQueries {
 	ruleCount, queryCount := 0, 0
 	for _, part := range parts {
 		for _, m := range part.members {
 			ruleCount, queryCount = ruleCount+1, queryCount+len(m.ruleState.queries)
 		}
 	}
-	asked, queries := make([]ruleResults, 0, ruleCount), make([]rules.CompactQuery, 0, queryCount)
+	all := ruleQueries{make([]ruleResults, 0, ruleCount), make([]rules.CompactQuery, 0, queryCount)}
 	for i, part := range parts {
 		for _, m := range part.members {
-			asked = append(asked, ruleResults{ruleRef: m, batch: &parts[i].batch})
-			queries = append(queries, m.ruleState.queries...)
+			all.add(m, &parts[i].batch, m.ruleState.queries)
 		}
 	}
-	return asked, queries
+	return all
 }
 
 // appendWithResults gives each rule the results of its own queries and instants.
 func appendWithResults(answered []ruleResults, b queryBatch, asked []ruleResults, results [][]rules.QueryResult) []ruleResults {
 	answered = slices.Grow(answered, len(asked))
 	for _, r := range asked {
-		r.results, results = results[:len(r.ruleState.queries)], results[len(r.ruleState.queries):]
+		r.results, results = results[:r.queryCount], results[r.queryCount:]
 		for i := range r.results {
 			r.results[i] = b.resultsOfPart(*r.batch, r.results[i])
 		}

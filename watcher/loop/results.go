@@ -12,8 +12,9 @@ import (
 // ruleResults has the results of one rule: results[i][j] is query i at the j-th instant of the batch.
 type ruleResults struct {
 	ruleRef
-	batch   *queryBatch
-	results [][]rules.QueryResult
+	batch      *queryBatch
+	queryCount int
+	results    [][]rules.QueryResult
 }
 
 // evaluatedWatch is a watch with the rules that a batch had results for.
@@ -78,12 +79,12 @@ func (o *Owner) submitEvaluationsAndStartRollback(ctx context.Context, h *laneSt
 		h.awaitsFirstVerdict = false
 		o.MetricsRecorder.ObserveTimeToFirstVerdict(now.Sub(h.OpenWatch.OpenedAt))
 	}
-	areInstancesKnown := o.findCausesAndStartInstanceQueries(h, s, round, now)
+	areInstancesKnown := o.findCausesAndQueueInstanceQueries(h, s, round, now)
 	if !o.recognizeSharedOutages(h, s, round) || !areInstancesKnown {
 		return // it is called again when the instances and the other services are known
 	}
 	if o.holdRoundForLiveQuery(h, round) {
 		return
 	}
-	_ = o.applyInputAndStartRollback(ctx, h.ID, watcher.LaneInput{EvaluationRound: round, JoinableQuestion: o.findJoinableQuestion(h, round)})
+	_ = o.applyInputAndStartRollback(ctx, h.ID, watcher.LaneInput{EvaluationRound: round})
 }

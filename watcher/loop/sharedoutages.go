@@ -18,15 +18,15 @@ import (
 // environmentCheck compares an environment's services with how they were before some trouble. Watches share it
 // if they are breached at the same instant of the same schedule, by trouble that began at about the same time.
 type environmentCheck struct {
-	environment        string
-	troubleSince       time.Time
-	evaluationInstant  time.Time
-	evaluationInterval time.Duration
-	isQueryRunning     bool
-	otherWatches       otherWatchesWait
-	plans              []rules.Plan
-	changes            []servicehealth.HealthChange // empty: nothing is known
-	waitingLanes       map[*laneState]*watchEvaluator
+	environment         string
+	troubleSince        time.Time
+	evaluationInstant   time.Time
+	evaluationInterval  time.Duration
+	isQueryRunning      bool
+	otherWatches        otherWatchesWait
+	dependentsByService map[string][]string          // the services that name it in depends_on
+	changes             []servicehealth.HealthChange // empty: nothing is known
+	waitingLanes        map[*laneState]*watchEvaluator
 }
 
 const (
@@ -102,15 +102,17 @@ func (o *Owner) findOrStartEnvironmentCheck(h *laneState, s *watchEvaluator, f *
 			return c
 		}
 	}
+	own := o.PlansInEnvironment(h.ID.Environment)
+	watchedElsewhere, unwatchedElsewhere := o.listPlansOfOtherPartitions(h.ID.Environment, own)
 	c := &environmentCheck{
 		environment: h.ID.Environment, troubleSince: since, evaluationInstant: a.EvaluatedInstant, evaluationInterval: s.interval,
-		otherWatches: o.newOtherWatchesWait(h, f, tickAt), plans: o.PlansInEnvironment(h.ID.Environment), waitingLanes: map[*laneState]*watchEvaluator{},
+		otherWatches: o.newOtherWatchesWait(h, f, tickAt), dependentsByService: map[string][]string{}, waitingLanes: map[*laneState]*watchEvaluator{},
 	}
 	o.sharedOutageChecks = append(o.sharedOutageChecks, c)
 	// Each group has its own sample, so that a large partition doesn't crowd out the services of a small one.
-	watchedElsewhere, unwatchedElsewhere := o.listPlansOfOtherPartitions(c.environment, c.plans)
 	var comparisons []servicehealth.Comparison
-	for _, plans := range [][]rules.Plan{c.plans, watchedElsewhere, unwatchedElsewhere} {
+	for _, plans := range [][]rules.Plan{own, watchedElsewhere, unwatchedElsewhere} {
+		c.addDependents(plans)
 		others := slices.DeleteFunc(slices.Clone(plans), func(p rules.Plan) bool { return p.Service == h.ID.Service })
 		for _, period := range periods {
 			if comparison := servicehealth.NewComparison(others, c.environment, period); len(comparison.Queries) > 0 {
@@ -118,7 +120,6 @@ func (o *Owner) findOrStartEnvironmentCheck(h *laneState, s *watchEvaluator, f *
 			}
 		}
 	}
-	c.plans = slices.Concat(c.plans, watchedElsewhere, unwatchedElsewhere)
 	o.startEnvironmentQuery(c, comparisons, min(s.interval, maxEnvironmentCheckDuration))
 	return c
 }
@@ -127,20 +128,11 @@ func (o *Owner) findOrStartEnvironmentCheck(h *laneState, s *watchEvaluator, f *
 // when the outage began. Services then count as affected until the rules have forgotten the outage:
 // otherwise all would be rolled back right after it ended.
 func (o *Owner) periodsToCompare(environment string, a rules.Evaluation) (periods []servicehealth.ComparedPeriods, since time.Time) {
-	var p servicehealth.ComparedPeriods
-	since = a.Attribution.BeganAt
-	for id, h := range o.lanesOfAllPartitions {
-		if id.Environment != environment || h.OpenWatch == nil {
-			continue
-		}
-		if outage := h.OpenWatch.Ruling.BreachAttribution().SharedOutage; outage != nil {
-			p.MinRecentDuration = max(p.MinRecentDuration, timeUntilRulesForget(*h.OpenWatch.Plan))
-			if outage.Since.Before(since) {
-				since = outage.Since
-			}
-		}
+	survey, since := o.surveyEnvironment(environment, o.Now()), a.Attribution.BeganAt
+	if !survey.outageSince.IsZero() && survey.outageSince.Before(since) {
+		since = survey.outageSince
 	}
-	p.TroubleAge = max(0, a.EvaluatedInstant.Sub(since))
+	p := servicehealth.ComparedPeriods{TroubleAge: max(0, a.EvaluatedInstant.Sub(since)), MinRecentDuration: survey.timeToForgetOutage}
 	// The good minutes before a young outage may hide it, and without them a service that broke first is missed.
 	if age := p.TroubleAge.Truncate(time.Second); age < p.MinRecentDuration {
 		return []servicehealth.ComparedPeriods{p, {TroubleAge: p.TroubleAge, MinRecentDuration: age}}, since
@@ -151,7 +143,7 @@ func (o *Owner) periodsToCompare(environment string, a rules.Evaluation) (period
 // evaluationsToRecover is how many good evaluations a statistical test needs to be calm again.
 const evaluationsToRecover = 20
 
-func timeUntilRulesForget(p rules.Plan) time.Duration {
+func timeUntilRulesForget(p *rules.Plan) time.Duration {
 	longest := rules.Duration(0)
 	for _, spec := range p.Rules {
 		longest = max(longest, spec.Window)
@@ -198,20 +190,26 @@ func (o *Owner) queryServiceChanges(c servicehealth.Comparison, at time.Time, ti
 
 // findOtherServicesInTrouble returns the services that got worse since the same minutes. It leaves out those that
 // depend on the deployed one: they suffer from it.
+//
+// The search begins at the watch's own lane, and ends when it has enough. So all searches of a round together pass
+// each lane at most rules.MaxOutageServices times.
 func (o *Owner) findOtherServicesInTrouble(h *laneState, c *environmentCheck, a rules.Evaluation) (others suspect.OtherServices) {
 	errorShare := 0.0
 	if a.TotalEvents > 0 {
 		errorShare = a.BadEvents / a.TotalEvents
 	}
-	suffering := servicesDependingOn(h.ID.Service, c.plans)
+	suffering := c.servicesDependingOn(h.ID.Service)
 	others.GotWorse = servicehealth.ServicesThatGotWorse(c.changes, errorShare, func(service string) bool { return service == h.ID.Service || suffering[service] })
-	for id, other := range o.lanesOfAllPartitions {
+	for other := range o.lanesOfAllPartitionsFrom(h.index) {
+		id := other.ID
 		if id.Environment != h.ID.Environment || id.Service == h.ID.Service || suffering[id.Service] {
 			continue
 		}
 		if began, is := other.unexplainedBreachBeganAt(); is && began.Sub(c.troubleSince).Abs() <= sameTroubleTolerance ||
 			o.mayBeBreachedInOtherPartition(other) && slices.Contains(others.GotWorse, id.Service) {
-			others.Breached = append(others.Breached, id.Service)
+			if others.Breached = append(others.Breached, id.Service); len(others.Breached) == rules.MaxOutageServices {
+				return others
+			}
 		}
 	}
 	if outage := h.OpenWatch.Ruling.BreachAttribution().SharedOutage; outage != nil {
@@ -255,7 +253,7 @@ func (h *laneState) unexplainedBreachBeganAt() (began time.Time, is bool) {
 	case w == nil:
 		return time.Time{}, false
 	case w.RollbackDecision == nil && h.watchEvaluator.isCurrentForWatch(w):
-		return h.watchEvaluator.unexplainedBreachBeganAt(*w.Plan)
+		return h.watchEvaluator.unexplainedBreachBeganAt(w.Plan)
 	}
 	for _, a := range w.Ruling.Evaluations {
 		spec, _ := w.Plan.FindRule(a.RuleName)
@@ -268,13 +266,13 @@ func (h *laneState) unexplainedBreachBeganAt() (began time.Time, is bool) {
 
 // unexplainedBreachBeganAt includes breaches of this moment that no round has reported yet: services that break
 // together must see each other before the first ruling.
-func (s *watchEvaluator) unexplainedBreachBeganAt(plan rules.Plan) (began time.Time, is bool) {
+func (s *watchEvaluator) unexplainedBreachBeganAt(plan *rules.Plan) (began time.Time, is bool) {
 	for i, f := range s.ruleStates {
-		last := rules.Evaluation{}
+		last := &rules.Evaluation{}
 		if i < len(s.lastEvaluations) {
-			last = s.lastEvaluations[i]
+			last = &s.lastEvaluations[i]
 		}
-		isBreached := last.Verdict == rules.VerdictBreached || f.lastEvaluation.unmarked().Verdict == rules.VerdictBreached || f.isBeyondPlainLimit(plan)
+		isBreached := last.Verdict == rules.VerdictBreached || f.lastEvaluation.shared.Verdict == rules.VerdictBreached || f.isBeyondPlainLimit(plan)
 		if !isBreached || f.isShadow || last.Attribution.HasHealthyControl {
 			continue
 		}
@@ -287,19 +285,29 @@ func (s *watchEvaluator) unexplainedBreachBeganAt(plan rules.Plan) (began time.T
 
 // isBeyondPlainLimit reports whether a limit is broken, even if not yet for long enough. It leaves out the kinds of
 // rules whose limits a healthy rollout breaks for a while, such as up.
-func (f *ruleState) isBeyondPlainLimit(plan rules.Plan) bool {
+func (f *ruleState) isBeyondPlainLimit(plan *rules.Plan) bool {
+	if !f.isInTrouble() || f.lastEvaluation.test != nil {
+		return false
+	}
 	spec, _ := plan.FindRule(f.ruleName)
-	return spec.MinBreachDuration > 0 && slices.Contains([]string{"error-rate", "latency", "query"}, spec.Kind) &&
-		f.lastEvaluation.unmarked().SequentialTest == nil && f.isInTrouble()
+	return spec.MinBreachDuration > 0 && slices.Contains([]string{"error-rate", "latency", "query"}, spec.Kind)
+}
+
+func (c *environmentCheck) addDependents(plans []rules.Plan) {
+	for i := range plans {
+		for _, needed := range plans[i].DependsOn {
+			c.dependentsByService[needed] = append(c.dependentsByService[needed], plans[i].Service)
+		}
+	}
 }
 
 // servicesDependingOn returns the services that name this one in depends_on, directly or through others.
-func servicesDependingOn(service string, plans []rules.Plan) map[string]bool {
+func (c *environmentCheck) servicesDependingOn(service string) map[string]bool {
 	found := map[string]bool{}
 	for next := []string{service}; len(next) > 0; next = next[1:] {
-		for _, p := range plans {
-			if !found[p.Service] && slices.Contains(p.DependsOn, next[0]) {
-				found[p.Service], next = true, append(next, p.Service)
+		for _, dependent := range c.dependentsByService[next[0]] {
+			if !found[dependent] {
+				found[dependent], next = true, append(next, dependent)
 			}
 		}
 	}

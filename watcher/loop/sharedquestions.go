@@ -11,48 +11,46 @@ import (
 	"github.com/bakewatch/bakewatch/watcher"
 )
 
-// findJoinableQuestion returns the oldest open question without votes about another deployment of the same
-// release or in the same outage, or nil. There may be thousands of lanes, so it searches only if this
-// round may open a question.
-func (o *Owner) findJoinableQuestion(h *laneState, round *watcher.EvaluationRound) *watcher.JoinableQuestion {
-	accuses := func(a rules.Evaluation) bool {
-		return a.Verdict == rules.VerdictBreached || a.Verdict == rules.VerdictNoData
-	}
+// listJoinableQuestions returns the open questions without votes about other deployments of the same release or in the same
+// outage, the oldest first.
+func (o *Owner) listJoinableQuestions(h *laneState, round *watcher.EvaluationRound) (joinable []watcher.JoinableQuestion) {
 	inOutage := slices.ContainsFunc(round.Evaluations, func(a rules.Evaluation) bool { return a.Attribution.SharedOutage != nil })
-	if h.OpenWatch == nil || h.OpenWatch.Deployment.Release == "" && !inOutage || h.OpenWatch.Question != nil && !inOutage || !slices.ContainsFunc(round.Evaluations, accuses) {
+	if !inOutage && (h.OpenWatch.Deployment.Release == "" || h.OpenWatch.Question != nil) {
 		return nil
 	}
-	var oldest *watcher.JoinableQuestion
-	for id, other := range o.laneStatesByID {
+	for _, other := range o.laneStates {
 		w := other.OpenWatch
-		if id == h.ID || id.Environment != h.ID.Environment || w == nil || w.Question == nil || w.LinkedQuestion != nil {
+		if w == nil || w.Question == nil || w.LinkedQuestion != nil || other == h || other.ID.Environment != h.ID.Environment {
 			continue
 		}
 		fresh := len(w.Question.Votes) == 0 && w.Question.EscalationLevel == 0
 		sameRelease := w.Deployment.Release != "" && w.Deployment.Release == h.OpenWatch.Deployment.Release
 		sameOutage := inOutage && w.Ruling.BreachAttribution().SharedOutage != nil
-		if (sameRelease || sameOutage) && fresh && (oldest == nil || w.Question.QuestionSeq < oldest.Question.QuestionSeq) {
-			oldest = &watcher.JoinableQuestion{WatchSeq: w.Seq, Question: *w.Question}
+		if (sameRelease || sameOutage) && fresh {
+			joinable = append(joinable, watcher.JoinableQuestion{WatchSeq: w.Seq, Question: w.Question})
 		}
 	}
-	return oldest
+	slices.SortFunc(joinable, func(a, b watcher.JoinableQuestion) int {
+		return cmp.Compare(a.Question.QuestionSeq, b.Question.QuestionSeq)
+	})
+	return joinable
 }
 
 // forwardVoteToJoinedQuestions passes a vote on to the questions that joined this one. Each lane decides whether it
 // counts there: people can't keep what they deployed. votedOn is the watch before the vote.
 func (o *Owner) forwardVoteToJoinedQuestions(ctx context.Context, votedOn watcher.Watch, vote authority.Vote) error {
-	var joined []*laneState
-	for _, h := range o.laneStatesByID {
-		if w := h.OpenWatch; w != nil && w.LinkedQuestion != nil && w.ToView(h.ID).SharesVotesOf(votedOn.ToView(votedOn.Deployment.LaneID())) {
-			joined = append(joined, h)
+	var passedOn []addressedInput
+	votedView := votedOn.ToView(votedOn.Deployment.LaneID())
+	for _, h := range o.laneStates {
+		if w := h.OpenWatch; w != nil && w.LinkedQuestion != nil && w.ToView(h.ID).SharesVotesOf(votedView) {
+			passed := vote
+			passed.SharedQuestionSeq, passed.QuestionSeq = vote.QuestionSeq, w.Question.QuestionSeq
+			passedOn = append(passedOn, addressedInput{h.ID, watcher.LaneInput{Vote: &passed}})
 		}
 	}
-	slices.SortFunc(joined, func(a, b *laneState) int { return cmp.Compare(a.OpenWatch.Seq, b.OpenWatch.Seq) })
 	var errs []error
-	for _, h := range joined {
-		passed := vote
-		passed.SharedQuestionSeq, passed.QuestionSeq = vote.QuestionSeq, h.OpenWatch.Question.QuestionSeq
-		errs = append(errs, o.applyInputAndStartRollback(ctx, h.ID, watcher.LaneInput{Vote: &passed}))
+	for some := range slices.Chunk(passedOn, maxConcurrentInputs) {
+		errs = append(errs, o.applyInputsAndStartRollbacks(ctx, some)...)
 	}
 	return errors.Join(errs...)
 }

@@ -51,7 +51,7 @@ func newResultCollector(members []ruleResults) *resultCollector {
 	c := &resultCollector{}
 	first, index, count := 0, 0, 0
 	for i, m := range members {
-		count += len(m.ruleState.queries)
+		count += m.queryCount
 		if i+1 == len(members) || members[i+1].watchEvaluator != m.watchEvaluator && count > 0 {
 			c.watches = append(c.watches, watchResults{members: members[first : i+1], firstIndex: index, queryCount: count, missingCount: count})
 			first, index, count = i+1, index+count, 0

@@ -15,6 +15,7 @@ type dueWork struct {
 	trafficChecks    map[queryBatch][]trafficCheck
 	missedInstant    time.Time // zero: no rule is late
 	openWatchCount   int
+	questionCount    int
 	newEvaluatorsDue int
 	writtenLaneCount int // lanes that got entries
 }
@@ -29,6 +30,7 @@ const maxQuietLanesPerTick = 500
 
 // tick evaluates the rules that are due and drives the lanes that wait for time to pass.
 func (o *Owner) tick(ctx context.Context, now time.Time) {
+	o.dropOldSurveys(now)
 	o.retryUnwrittenRollbackEnds(ctx)
 	o.submitLanesOfCompleteEnvironmentChecks(ctx)
 	due := &dueWork{now: now, ruleBatches: map[queryBatch][]ruleRef{}, versionMatches: map[versionMatchBatch][]versionMatch{}, trafficChecks: map[queryBatch][]trafficCheck{}}
@@ -36,6 +38,9 @@ func (o *Owner) tick(ctx context.Context, now time.Time) {
 	o.tickCount++
 	ticksPerTurn := 1 + o.lastOpenWatchCount/maxQuietLanesPerTick
 	for i, h := range o.laneStates {
+		if h.hasQuestion {
+			due.questionCount++
+		}
 		if now.Before(h.nothingDueUntil) && h.isQuiet && (i+o.tickCount)%ticksPerTurn != 0 {
 			due.openWatchCount++
 			continue
@@ -48,11 +53,13 @@ func (o *Owner) tick(ctx context.Context, now time.Time) {
 		o.queueLiveQueryIfDue(h, now)
 		before := len(problems)
 		problems = h.appendJournalProblems(problems)
+		h.hasQuestion = h.OpenWatch != nil && h.OpenWatch.Question != nil
 		h.isQuiet = len(problems) == before && h.liveVersionTracker.isRoutine(h)
 	}
 	for b, members := range mergeOverlappingBatches(due.ruleBatches, maxInstantsPerCatchUpQuery) {
 		o.startRuleQueries(b, members)
 	}
+	o.startDueInstanceQueries()
 	o.startVersionMatches(due)
 	o.startTrafficChecks(due)
 	o.advanceBaselinesOfAllLanes(ctx, now)
@@ -62,7 +69,7 @@ func (o *Owner) tick(ctx context.Context, now time.Time) {
 	wereEvaluatorsMissing := o.areEvaluatorsMissing // then the last wave still has to start
 	o.areEvaluatorsMissing = due.newEvaluatorsDue > portionSize
 	o.isTickUnfinished = o.areEvaluatorsMissing || wereEvaluatorsMissing || due.hasWrittenPortion()
-	o.lastOpenWatchCount = due.openWatchCount
+	o.lastOpenWatchCount, o.lastQuestionCount = due.openWatchCount, due.questionCount
 	o.MetricsRecorder.SetOpenWatches(due.openWatchCount)
 	if missed := o.recordMissedTick(due.missedInstant, now); len(due.ruleBatches) > 0 || missed > 0 {
 		o.MetricsRecorder.ObserveTickAndMissedEvaluations(o.Now().Sub(now), missed)
@@ -89,7 +96,7 @@ func (o *Owner) collectDueWorkOfLane(ctx context.Context, h *laneState, due *due
 				o.batchDueRulesOrSubmitIfNoneDue(ctx, h, due)
 				due.addVersionMatchIfDue(h)
 				due.addTrafficCheckIfDue(h)
-				h.nothingDueUntil = h.timeOfNextDueWork(due.now)
+				h.nothingDueUntil = h.timeOfNextDueWork(due.now, tickInterval*time.Duration(o.lastQuestionCount/portionSize))
 			}
 			return nil
 		})
@@ -98,12 +105,17 @@ func (o *Owner) collectDueWorkOfLane(ctx context.Context, h *laneState, due *due
 
 // timeOfNextDueWork returns until when ticks may skip a watch that doesn't change. Otherwise, each would load thousands
 // of watches from memory to find nothing to do.
-func (h *laneState) timeOfNextDueWork(now time.Time) time.Time {
+//
+// Deadlines of questions are checked again after questionPause, so that thousands of them take turns.
+func (h *laneState) timeOfNextDueWork(now time.Time, questionPause time.Duration) time.Time {
 	w, s := h.OpenWatch, h.watchEvaluator
-	if !s.isCurrentForWatch(w) || w.CanChangeWithoutEvaluations() || s.lastEvaluations == nil || s.latestEvaluableInstant(now).After(h.noRuleDueUntil) {
+	if !s.isCurrentForWatch(w) || w.CanChangeWithoutEvaluations() && w.Question == nil || s.lastEvaluations == nil || s.latestEvaluableInstant(now).After(h.noRuleDueUntil) {
 		return now
 	}
 	next := truncateToInterval(now, s.interval).Add(s.interval)
+	if at := now.Add(questionPause); w.Question != nil && at.Before(next) {
+		next = at
+	}
 	if at := s.trafficCheckDueAt(w); at.Before(next) {
 		next = at
 	}
