@@ -35,7 +35,7 @@ type BreachFacts struct {
 	ReferenceObservations                []rules.ReferenceObservation
 	// InstanceEventCountsByVersion are since OnsetAt.
 	InstanceEventCountsByVersion rules.InstanceEventCountsByVersion
-	// OtherDeployments are in the same environment. Of those that are neither needed nor share a host, one in the
+	// OtherDeployments are in the same environment. Unrelated ones only change the reasons, so one of them in the
 	// SuspectPeriod is enough.
 	OtherDeployments []OtherDeployment
 	// TroubledDependencies have trouble that is not from their own deployments.

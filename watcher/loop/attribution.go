@@ -27,10 +27,9 @@ func (o *Owner) findCausesAndQueueInstanceQueries(h *laneState, s *watchEvaluato
 		}
 		t, isBreached := &f.breachTracker, a.Verdict == rules.VerdictBreached
 		if !f.isShadow && !a.EvaluatedInstant.IsZero() && t.isInstanceQueryDue(a.EvaluatedInstant) {
-			if isAwaited := isBreached && t.lastInstanceQuery == nil; o.mayQueryInstances(h.OpenWatch.Plan.PrometheusName, isAwaited, now) {
-				o.queueInstanceQueries(ruleRef{h, s, f}, a.EvaluatedInstant)
-			} else if isAwaited {
-				ready = false // the next round asks again
+			isAwaited := isBreached && t.lastInstanceQuery == nil
+			if !o.queueInstanceQueries(ruleRef{h, s, f}, a.EvaluatedInstant, isAwaited, now) && isAwaited {
+				ready = false
 			}
 		}
 		if !isBreached {

@@ -28,22 +28,27 @@ func (o *Owner) mayQueryInstances(prometheusName string, isAwaited bool, now tim
 }
 
 // queueInstanceQueries lets the next tick ask which instances are affected, for all rules in trouble together. Until the
-// result comes, or if it is an error, the attribution uses the previous counts.
-func (o *Owner) queueInstanceQueries(r ruleRef, at time.Time) {
+// result comes, or if it is an error, the attribution uses the previous counts. It returns false if the server's limit is
+// used up: then the next round tries again.
+func (o *Owner) queueInstanceQueries(r ruleRef, at time.Time, isAwaited bool, now time.Time) bool {
 	w, t := r.lane.OpenWatch, &r.ruleState.breachTracker
 	queries := t.instanceLocator.InstanceEventCountQueries(w.CurrentlyJudgedDeployment(), r.ruleState.instanceEventCountWindowLength(at))
+	if len(queries) > 0 && !o.mayQueryInstances(w.Plan.PrometheusName, isAwaited, now) {
+		return false
+	}
 	asked := &instanceCountQueryState{evaluationInstant: at, isQuerying: len(queries) > 0}
 	if before := t.lastInstanceQuery; before != nil {
 		asked.hasLastKnownEventCounts, asked.lastKnownEventCounts = before.hasLastKnownEventCounts, before.lastKnownEventCounts
 	}
 	if t.lastInstanceQuery = asked; !asked.isQuerying {
-		return
+		return true
 	}
 	b := queryBatch{prometheusName: w.Plan.PrometheusName, from: at, to: at, timeout: r.watchEvaluator.interval}
 	if o.dueInstanceQueries[b] == nil {
 		o.dueInstanceQueries[b] = &ruleQueries{}
 	}
 	o.dueInstanceQueries[b].add(r, &b, rules.CompactQueries(queries))
+	return true
 }
 
 func (o *Owner) startDueInstanceQueries() {

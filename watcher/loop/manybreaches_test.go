@@ -123,3 +123,19 @@ func TestInstancesOfManyBreachesAreQueriedTogetherAndNoRulingGoesWithoutThem(t *
 		}
 	})
 }
+
+// instanceBlindRule is like a rule for crashes: it has no queries for instances.
+type instanceBlindRule struct {
+	threeBadResultsRule
+	rules.AffectedInstanceLocatorFuncs
+}
+
+func TestBreachesWithoutQueriesForInstancesDoNotWaitForATurn(t *testing.T) {
+	skipIfShort(t)
+	const watches = 800
+	runManyBreachesTest(t, map[string]int{"own": watches}, withRulesInsteadOfPlan(instanceBlindRule{threeBadResultsRule: threeBadResultsRule{"errors", 15 * time.Second}}), func(s *ownerHarness) {
+		if ruled := len(s.journal.entriesOfKind(watcher.EntryRulingChanged)); ruled != watches {
+			t.Errorf("%d rulings at the tick of the breach", ruled)
+		}
+	})
+}

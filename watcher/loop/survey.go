@@ -51,7 +51,7 @@ func (o *Owner) surveyEnvironment(environment string, now time.Time) *environmen
 	return s
 }
 
-// dropOldSurveys keeps them for a tick, and for another one for each 1,000 lanes: these take about 4ms to survey.
+// dropOldSurveys keeps a survey longer if there are many lanes, because each 1,000 take about 4ms to survey.
 func (o *Owner) dropOldSurveys(now time.Time) {
 	lifetime := tickInterval * time.Duration(1+(len(o.laneStates)+len(o.lanesOfOtherPartitions))/1000)
 	maps.DeleteFunc(o.surveysByEnvironment, func(_ string, s *environmentSurvey) bool { return now.Sub(s.takenAt).Abs() >= lifetime })
