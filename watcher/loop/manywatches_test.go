@@ -23,7 +23,7 @@ func (s *ownerHarness) announceMany(prefix string, count int, version string) {
 	s.t.Helper()
 	for i := range count {
 		d := rules.Deployment{
-			EventID: fmt.Sprint(prefix, i, version), Service: fmt.Sprint(prefix, i), Environment: "production", Version: version,
+			EventID: fmt.Sprint(prefix, i, "@", version), Service: fmt.Sprint(prefix, i), Environment: "production", Version: version,
 			Step: rules.DeploymentFinished, Strategy: rules.StrategyRolling, OccurredAt: time.Now(),
 		}
 		if err := s.replicas[len(s.replicas)-1].SubmitDeploymentEvent(s.t.Context(), d); err != nil {
