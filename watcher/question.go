@@ -246,13 +246,3 @@ func findQuestionWithSameVotes(others []JoinableQuestion, ruling authority.Rulin
 	}
 	return nil
 }
-
-// SharesVotesOf reports whether votes on another watch's question count on this watch's too. In an outage they still do after
-// that question was asked again, for example because another rule is breached as well.
-func (v WatchView) SharesVotesOf(other WatchView) bool {
-	if v.Question == nil || v.Question.Joined == nil || other.Question == nil {
-		return false
-	}
-	bothInOutage := v.Ruling.BreachAttribution().SharedOutage != nil && other.Ruling.BreachAttribution().SharedOutage != nil
-	return v.Question.Joined.QuestionSeq == other.Question.QuestionSeq || v.Question.Joined.WatchSeq == other.WatchSeq && bothInOutage
-}

@@ -73,7 +73,7 @@ func (o *Owner) applyInputsAndStartRollbacks(ctx context.Context, inputs []addre
 func (o *Owner) appendEntriesForInput(ctx context.Context, h *laneState, in watcher.LaneInput) (err error) {
 	defer o.publishLaneView(h) // evaluations change without an entry
 	h.nothingDueUntil = time.Time{}
-	if err := o.retryUnwrittenKeepVote(ctx, h); err != nil {
+	if err := o.recordUnwrittenVotes(ctx, h); err != nil {
 		return err
 	}
 	in = o.completeLaneInput(h, in)

@@ -1,7 +1,6 @@
 package loop
 
 import (
-	"context"
 	"fmt"
 	"slices"
 	"time"
@@ -81,7 +80,7 @@ const appendErrorLogInterval = 10 * time.Second
 func (o *Owner) recordFailedAppend(h *laneState, e watcher.Entry, err error) {
 	o.MetricsRecorder.CountFailedAppend(e.Kind)
 	if e.Kind == watcher.EntryVoted && e.Vote.Choice == authority.ChoiceKeepVersion {
-		h.unwrittenKeepVote = e.Vote
+		h.unwrittenVotes = append(h.unwrittenVotes, *e.Vote)
 	}
 	isNewlyBlocked := h.blockedEntry == nil && mayRollbackWaitFor(e)
 	if isNewlyBlocked || time.Since(h.appendErrorLoggedAt) >= appendErrorLogInterval {
@@ -91,17 +90,6 @@ func (o *Owner) recordFailedAppend(h *laneState, e watcher.Entry, err error) {
 	if mayRollbackWaitFor(e) {
 		h.blockedEntry = &blockedEntry{e.Kind, messages.BuildUnwrittenEntryMessage(*h.Lane, e, err)}
 	}
-}
-
-// retryUnwrittenKeepVote comes before every other input. Otherwise a countdown that ended while the journal was down
-// would roll back as if no one had objected.
-func (o *Owner) retryUnwrittenKeepVote(ctx context.Context, h *laneState) error {
-	vote := h.unwrittenKeepVote
-	if vote == nil {
-		return nil
-	}
-	h.unwrittenKeepVote = nil // recordFailedAppend sets it again
-	return o.appendEntriesForInput(ctx, h, watcher.LaneInput{Vote: vote})
 }
 
 // mayRollbackWaitFor leaves out votes and requests, because their sender gets the error.

@@ -169,7 +169,7 @@ type laneState struct {
 
 	blockedEntry        *blockedEntry // nil: nothing important waits for the journal
 	appendErrorLoggedAt time.Time
-	unwrittenKeepVote   *authority.Vote
+	unwrittenVotes      []authority.Vote // forwarded ones, and votes to keep that the journal refused
 	clockStep           *watcher.ClockStep
 }
 
@@ -218,6 +218,7 @@ func (o *Owner) LoadJournal(ctx context.Context) error {
 		problems = h.appendJournalProblems(problems)
 	}
 	o.publishJournalProblems(problems)
+	o.forwardMissedVotes()
 	return nil
 }
 

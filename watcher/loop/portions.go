@@ -30,10 +30,12 @@ func forEachInPortions[T any](ctx context.Context, o *Owner, items []T, do func(
 	}
 	switch rest := items[count:]; {
 	case len(rest) > 0:
-		o.backgroundTasks.runningQueriesWaitGroup.Go(func() {
-			o.sendFunctionToLoop(func(ctx context.Context) { forEachInPortions(ctx, o, rest, do, then) })
-		})
+		o.continueAfterWaitingInput(func(ctx context.Context) { forEachInPortions(ctx, o, rest, do, then) })
 	case then != nil:
 		then(ctx)
 	}
+}
+
+func (o *Owner) continueAfterWaitingInput(do func(context.Context)) {
+	o.backgroundTasks.runningQueriesWaitGroup.Go(func() { o.sendFunctionToLoop(do) })
 }

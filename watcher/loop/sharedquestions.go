@@ -39,18 +39,36 @@ func (o *Owner) listJoinableQuestions(h *laneState, round *watcher.EvaluationRou
 // forwardVoteToJoinedQuestions passes a vote on to the questions that joined this one. Each lane decides whether it
 // counts there: people can't keep what they deployed. votedOn is the watch before the vote.
 func (o *Owner) forwardVoteToJoinedQuestions(ctx context.Context, votedOn watcher.Watch, vote authority.Vote) error {
-	var passedOn []addressedInput
-	votedView := votedOn.ToView(votedOn.Deployment.LaneID())
+	var joined []addressedInput
 	for _, h := range o.laneStates {
-		if w := h.OpenWatch; w != nil && w.LinkedQuestion != nil && w.ToView(h.ID).SharesVotesOf(votedView) {
-			passed := vote
-			passed.SharedQuestionSeq, passed.QuestionSeq = vote.QuestionSeq, w.Question.QuestionSeq
-			passedOn = append(passedOn, addressedInput{h.ID, watcher.LaneInput{Vote: &passed}})
+		if passed, counts := h.OpenWatch.ToSharedVote(&votedOn, vote); counts {
+			h.unwrittenVotes, joined = append(h.unwrittenVotes, passed), append(joined, addressedInput{lane: h.ID})
 		}
 	}
-	var errs []error
-	for some := range slices.Chunk(passedOn, maxConcurrentInputs) {
-		errs = append(errs, o.applyInputsAndStartRollbacks(ctx, some)...)
+	return o.driveLanesInPortions(ctx, joined)
+}
+
+// driveLanesInPortions returns the errors of the first portion. Each further one follows the input that has arrived meanwhile.
+func (o *Owner) driveLanesInPortions(ctx context.Context, inputs []addressedInput) error {
+	count := min(len(inputs), maxConcurrentInputs)
+	errs := o.applyInputsAndStartRollbacks(ctx, inputs[:count])
+	if rest := inputs[count:]; len(rest) > 0 {
+		o.continueAfterWaitingInput(func(ctx context.Context) { _ = o.driveLanesInPortions(ctx, rest) }) // failed appends are logged
 	}
 	return errors.Join(errs...)
+}
+
+// forwardMissedVotes finishes what the last replica may not have. It is called before any lane is driven.
+func (o *Owner) forwardMissedVotes() {
+	openWatches := map[uint64]*watcher.Watch{}
+	for _, h := range o.laneStates {
+		if w := h.OpenWatch; w != nil {
+			openWatches[w.Seq] = w
+		}
+	}
+	for _, h := range o.laneStates {
+		if w := h.OpenWatch; w != nil && w.Question != nil && w.LinkedQuestion != nil && openWatches[w.LinkedQuestion.WatchSeq] != nil {
+			h.unwrittenVotes = w.ListMissedVotes(openWatches[w.LinkedQuestion.WatchSeq])
+		}
+	}
 }

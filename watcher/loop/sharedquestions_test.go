@@ -1,11 +1,13 @@
 package loop_test
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/bakewatch/bakewatch/actions"
 	"github.com/bakewatch/bakewatch/actions/authority"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
@@ -92,6 +94,112 @@ func TestLaterEventDoesNotTakeALaneOutOfAReleaseVote(t *testing.T) {
 		s.advanceFakeTime(5 * time.Minute)
 		if len(s.rollbackIdempotencyKeys) != 3 {
 			t.Errorf("%d rollbacks; journal: %s", len(s.rollbackIdempotencyKeys), s.journal.summary())
+		}
+	})
+}
+
+// runJoinedQuestionsTest breaks a release. The question of the first service was joined by all others, and was delivered.
+func runJoinedQuestionsTest(t *testing.T, services int, clause rules.AuthorityClause, play func(s *ownerHarness, asked []watcher.Entry)) {
+	t.Helper()
+	plan := watchertest.NewPlan(watchertest.WithQuestionNeedingOneVote(rules.KeepOnVoteTimeout), func(p *rules.Plan) {
+		p.Authorities, p.BakeDuration = []rules.AuthorityClause{clause}, watchertest.Minutes(2)
+	})
+	rule := scriptedRule{name: "errors", callLog: &evidenceCallLog{}, evaluate: func(at time.Time, value float64) rules.Evaluation {
+		e := evaluateValueAboveOneAsBreach(at, value)
+		// A healthy control group rules out a shared outage, in which there is no countdown.
+		e.BadEvents, e.TotalEvents = 100*value, 1000
+		e.Comparisons = []rules.ComparisonResult{{ControlKind: rules.ControlPreviousVersion, ControlTotalEvents: 1000}}
+		return e
+	}}
+	runHarnessTest(t, &ownerHarness{fakeServiceAndPrometheus: &fakeServiceAndPrometheus{badVersions: []string{"bad"}}, plan: plan, modifyConfigOfEveryReplica: withRulesInsteadOfPlan(rule)}, func(s *ownerHarness) {
+		for _, version := range []string{"1", "bad"} {
+			for i := range services {
+				s.deployAndAnnounce(version, func(d *rules.Deployment) {
+					d.Service, d.Release, d.EventID = fmt.Sprint("s", i), version, fmt.Sprint(i, "@", version)
+				})
+			}
+			s.advanceFakeTime(map[string]time.Duration{"1": 3 * time.Minute, "bad": 75 * time.Second}[version])
+		}
+		asked := s.journal.entriesOfKind(watcher.EntryRulingChanged)
+		if len(asked) != services || slices.ContainsFunc(asked[1:], func(e watcher.Entry) bool { return e.JoinedQuestion == nil || e.Ruling.Power != clause.Power }) {
+			s.t.Fatalf("journal: %s", s.journal.summary())
+		}
+		for _, e := range asked {
+			if err := s.replicas[0].RecordDeliveryResult(s.t.Context(), e.Lane, watcher.NotificationDelivery{Channel: "pager", Audience: actions.AudiencePage, NotifiedEntrySeq: e.Seq, Receipt: "ok"}); err != nil {
+				s.t.Fatal(err)
+			}
+		}
+		play(s, asked)
+	})
+}
+
+func (s *ownerHarness) voteOn(asked watcher.Entry, person string, choice authority.VoteChoice) {
+	s.t.Helper()
+	vote := authority.Vote{Proof: authority.NewClaimedLocalNameProof(person), Choice: choice}
+	if _, err := s.replicas[len(s.replicas)-1].RecordVote(s.t.Context(), watcher.WatchRef{NumberEventIDOrService: asked.Lane.Service}, vote); err != nil {
+		s.t.Fatal(err)
+	}
+}
+
+// crashAndRestart loses all entries but the first ones, as if the process had died before it wrote them.
+func (s *ownerHarness) crashAndRestart(keptEntries int, downtime time.Duration) {
+	s.replicas[len(s.replicas)-1].stopAndWait()
+	s.journal.entries = s.journal.entries[:min(keptEntries, len(s.journal.entries))]
+	s.advanceFakeTime(downtime)
+	s.startReplica(fmt.Sprint("replica ", len(s.replicas)))
+}
+
+var oneMinuteCountdown = rules.AuthorityClause{Power: rules.PowerVeto, RequiredVotesByGroup: map[string]int{"oncall": 1}, VoteTimeout: watchertest.Minutes(1)}
+
+func TestObjectionStopsAllJoinedCountdownsWhereverTheDaemonDies(t *testing.T) {
+	const services = 3
+	for written := 1; written <= 2*services; written++ { // a vote and a note for each
+		runJoinedQuestionsTest(t, services, oneMinuteCountdown, func(s *ownerHarness, asked []watcher.Entry) {
+			s.advanceFakeTime(time.Second)
+			before := s.journal.entryCount()
+			s.voteOn(asked[0], "ben", authority.ChoiceKeepVersion)
+			s.crashAndRestart(before+written, 2*time.Minute)
+			s.advanceFakeTime(time.Minute)
+			if votes := len(s.journal.entriesOfKind(watcher.EntryVoted)); len(s.rollbackIdempotencyKeys) > 0 || votes != services {
+				t.Errorf("after %d entries: %d rollbacks, %d votes", written, len(s.rollbackIdempotencyKeys), votes)
+			}
+		})
+	}
+}
+
+func TestRestartForwardsWithdrawalsAndRevivesNoWithdrawnVote(t *testing.T) {
+	twoVotes := rules.AuthorityClause{Power: rules.PowerAsk, RequiredVotesByGroup: map[string]int{"oncall": 2}, VoteTimeout: watchertest.Minutes(10)}
+	for withdrawnAt, wantRollbacks := range []int{0, 1} {
+		runJoinedQuestionsTest(t, 2, twoVotes, func(s *ownerHarness, asked []watcher.Entry) {
+			s.advanceFakeTime(time.Second)
+			s.voteOn(asked[0], "ben", authority.ChoiceRollBack)
+			s.advanceFakeTime(time.Second)
+			before := s.journal.entryCount()
+			s.voteOn(asked[withdrawnAt], "ben", authority.ChoiceWithdrawVote)
+			s.crashAndRestart(before+1, time.Second)
+			s.voteOn(asked[0], "eve", authority.ChoiceRollBack)
+			s.advanceFakeTime(time.Second)
+			if len(s.rollbackIdempotencyKeys) != wantRollbacks {
+				t.Errorf("withdrawn at question %d: %d rollbacks", withdrawnAt, len(s.rollbackIdempotencyKeys))
+			}
+		})
+	}
+}
+
+func TestVoteForManyWatchesHoldsUpNoEventAndOutrunsTheirCountdowns(t *testing.T) {
+	const services, appendDelay = 400, 100 * time.Millisecond
+	runJoinedQuestionsTest(t, services, oneMinuteCountdown, func(s *ownerHarness, asked []watcher.Entry) {
+		s.advanceFakeTime(time.Minute - appendDelay)
+		s.journal.setAppendDelay(appendDelay)
+		s.voteOn(asked[0], "ben", authority.ChoiceKeepVersion)
+		s.deployAndAnnounce("2")
+		s.journal.setAppendDelay(0)
+		if votes := len(s.journal.entriesOfKind(watcher.EntryVoted)); votes == services {
+			t.Error("the event has waited for all votes")
+		}
+		s.advanceFakeTime(time.Second)
+		if kept := s.journal.countNotes(watcher.NoteTopicVersionKeptByVotes); kept != services || len(s.rollbackIdempotencyKeys) > 0 {
+			t.Errorf("%d versions were kept, %d rolled back", kept, len(s.rollbackIdempotencyKeys))
 		}
 	})
 }

@@ -41,6 +41,20 @@ func (o *Owner) RecordVote(ctx context.Context, ref watcher.WatchRef, vote autho
 	})
 }
 
+// recordUnwrittenVotes comes before every other input. Otherwise a countdown that has ended meanwhile
+// would roll back as if no one had objected.
+func (o *Owner) recordUnwrittenVotes(ctx context.Context, h *laneState) error {
+	votes := h.unwrittenVotes
+	h.unwrittenVotes = nil // recordFailedAppend puts a vote to keep back
+	for i := range votes {
+		if err := o.appendEntriesForInput(ctx, h, watcher.LaneInput{Vote: &votes[i]}); err != nil {
+			h.unwrittenVotes = append(h.unwrittenVotes, votes[i+1:]...)
+			return err
+		}
+	}
+	return nil
+}
+
 var errNameOnlyClaimed = errors.New("only a name was given")
 
 // refuseUnprovenVote records a vote of an unknown person and returns unproved. The journal keeps

@@ -1,0 +1,60 @@
+package watcher
+
+import (
+	"slices"
+	"time"
+
+	"github.com/bakewatch/bakewatch/actions/authority"
+)
+
+// ToSharedVote returns a vote on another watch as one on this watch's question, or false if that hasn't joined the other's.
+// The watch may be nil.
+func (w *Watch) ToSharedVote(votedOn *Watch, vote authority.Vote) (authority.Vote, bool) {
+	if w == nil || w.Question == nil || !w.LinkedQuestion.coversQuestion(JoinedQuestionRef{votedOn.Seq, vote.QuestionSeq}, *w.Ruling, *votedOn.Ruling) {
+		return vote, false
+	}
+	vote.SharedQuestionSeq, vote.QuestionSeq = vote.QuestionSeq, w.Question.QuestionSeq
+	return vote, true
+}
+
+// SharesVotesOf reports whether votes on another watch's question count on this watch's too.
+func (v WatchView) SharesVotesOf(other WatchView) bool {
+	return v.Question != nil && other.Question != nil && v.Question.Joined.coversQuestion(JoinedQuestionRef{other.WatchSeq, other.Question.QuestionSeq}, *v.Ruling, *other.Ruling)
+}
+
+// coversQuestion is true for the joined question. In an outage it still is after that was asked again, for example
+// because another rule is breached as well.
+func (joined *JoinedQuestionRef) coversQuestion(asked JoinedQuestionRef, own, other authority.Ruling) bool {
+	bothInOutage := own.BreachAttribution().SharedOutage != nil && other.BreachAttribution().SharedOutage != nil
+	return joined != nil && (joined.QuestionSeq == asked.QuestionSeq || joined.WatchSeq == asked.WatchSeq && bothInOutage)
+}
+
+// ListMissedVotes returns the votes on the joined watch that haven't reached this one, the oldest first.
+// Votes arrive in order, so one that is older than the last was handled, and may have been withdrawn since.
+func (w *Watch) ListMissedVotes(joined *Watch) (missed []authority.Vote) {
+	votes := slices.Concat(joined.VotesWhenVersionKept, votesOnQuestion(joined.Question))
+	if joined.RollbackDecision != nil {
+		votes = append(votes, joined.RollbackDecision.Votes...)
+	}
+	if joined.LastVote != nil { // it may withdraw one, or ask for more time
+		votes = append(votes, *joined.LastVote)
+	}
+	handledUntil := w.lastQuestionOrVoteAt()
+	for _, vote := range votes {
+		if shared, counts := w.ToSharedVote(joined, vote); counts && vote.At.After(handledUntil) {
+			missed, handledUntil = append(missed, shared), vote.At
+		}
+	}
+	return missed
+}
+
+func (w *Watch) lastQuestionOrVoteAt() time.Time {
+	times := []time.Time{w.LastAskedAt}
+	if w.LastVote != nil {
+		times = append(times, w.LastVote.At)
+	}
+	for _, refused := range w.OpenQuestionRefusedVotes {
+		times = append(times, refused.Vote.At)
+	}
+	return slices.MaxFunc(times, time.Time.Compare)
+}
