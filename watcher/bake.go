@@ -257,23 +257,31 @@ func (w *Watch) OneBreachedAndOneUnjudgedReason(evaluations []rules.Evaluation) 
 }
 
 // newMissingDataOrSlowRolloutEntry notes missing data and slow rollouts. Every watch loses Prometheus at the same time, so
-// that note waits while the journal is busy, unless it holds a stage back.
+// that note waits while the journal is busy, unless it pages or holds a stage back. It is repeated as a page if
+// the page of another watch no longer stands for it.
 func (l Lane) newMissingDataOrSlowRolloutEntry(in LaneInput) (Entry, bool) {
-	w := l.OpenWatch
+	w, round := l.OpenWatch, in.EvaluationRound
 	if !l.inputHasUsableEvaluations(in) {
 		return Entry{}, false
 	}
-	lostSince := in.EvaluationRound.MetricsLostSince
+	isLostForLong := !round.MetricsLostSince.IsZero() && in.Now.Sub(round.MetricsLostSince) >= time.Duration(w.Plan.MaxBlindDuration)
+	mayBeCatchingUp := w.AreMetricsLost && round.HasEvaluationOfPreviousRound
+	mustPage := isLostForLong && round.MetricsLossPagedByWatchSeq == 0 && !w.HasPagedAboutLostMetrics && !mayBeCatchingUp
 	switch {
-	case in.IsJournalBusy && !w.isInAnyRolloutStage():
-	case !w.AreMetricsLost && !lostSince.IsZero() && in.Now.Sub(lostSince) >= time.Duration(w.Plan.MaxBlindDuration):
+	case in.IsJournalBusy && !mustPage && !w.isInAnyRolloutStage():
+	case mustPage, isLostForLong && !w.AreMetricsLost:
 		text := fmt.Sprintf("Prometheus has returned no usable data for %s. %s Until that is fixed, nothing is judged or rolled back.",
-			rules.Duration(in.Now.Sub(lostSince).Round(time.Second)), w.blindReason(in.EvaluationRound.Evaluations))
-		return Entry{Kind: EntryNoted, NoteTopic: NoteTopicMetricsLost, Evaluations: in.EvaluationRound.Evaluations, Text: text}, true
-	case w.AreMetricsLost && lostSince.IsZero():
+			rules.Duration(in.Now.Sub(round.MetricsLostSince).Round(time.Second)), w.blindReason(round.Evaluations))
+		return Entry{Kind: EntryNoted, NoteTopic: NoteTopicMetricsLost, Evaluations: round.Evaluations, Text: text, PagedByWatchSeq: round.MetricsLossPagedByWatchSeq}, true
+	case w.AreMetricsLost && round.MetricsLostSince.IsZero() && !round.awaitsFirstResults():
 		return Entry{Kind: EntryNoted, NoteTopic: NoteTopicMetricsBack, Text: "Prometheus returns data again. Bakewatch is evaluating what it missed."}, true
 	case !w.IsRolloutSlow && w.BakeStartedAt.IsZero() && in.Now.Sub(w.rolloutDurationStartsAt()) >= time.Duration(w.Plan.MaxRolloutDuration):
 		return Entry{Kind: EntryNoted, NoteTopic: NoteTopicRolloutSlow, Text: w.describeSlowRollout()}, true
 	}
 	return Entry{}, false
+}
+
+// awaitsFirstResults reports whether the round says nothing about Prometheus yet, as after a restart.
+func (r *EvaluationRound) awaitsFirstResults() bool {
+	return r.CatchingUp && !slices.ContainsFunc(r.Evaluations, func(e rules.Evaluation) bool { return !e.EvaluatedInstant.IsZero() })
 }

@@ -87,6 +87,7 @@ type Entry struct {
 	NotificationDelivery *NotificationDelivery   `json:"told,omitempty"`       // told
 	NoteTopic            NoteTopic               `json:"topic,omitempty"`      // noted
 	NotedEndedWatchSeq   uint64                  `json:"about,omitempty"`      // noted: the ended watch that the note is about
+	PagedByWatchSeq      uint64                  `json:"paged_by,omitempty"`   // noted: another watch has paged about the same problem
 	Text                 string                  `json:"text,omitempty"`       // noted, verified, closed: full sentences; opened: the question that closes
 	ServiceRecovered     bool                    `json:"ok,omitempty"`         // verified: the target is live and healthy
 	Outcome              WatchOutcome            `json:"outcome,omitempty"`    // closed; opened: of the superseded watch

@@ -62,6 +62,7 @@ type EvaluationRound struct {
 	CatchingUp                   bool      // an enforced rule still reads its baseline or evaluations that were missed
 	ConsecutiveHealthyRounds     int       // consecutive rounds without a breach
 	MetricsLostSince             time.Time // zero: Prometheus returns usable data
+	MetricsLossPagedByWatchSeq   uint64    // a watch that has paged the same people about it; 0: none has
 }
 
 // JoinableQuestion is an open question about another deployment of the same release, or in the same outage.

@@ -77,8 +77,9 @@ type Watch struct {
 
 	TotalClockStep time.Duration // how far the times above were moved, because the clock was set
 
-	AreMetricsLost bool
-	IsRolloutSlow  bool
+	AreMetricsLost           bool
+	HasPagedAboutLostMetrics bool // false: another watch has
+	IsRolloutSlow            bool
 
 	isUnreadyNoteDue bool
 

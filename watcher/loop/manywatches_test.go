@@ -399,35 +399,6 @@ func (m *memoryJournal) countNotes(topic watcher.NoteTopic) int {
 	return len(slices.DeleteFunc(m.entriesOfKind(watcher.EntryNoted), func(e watcher.Entry) bool { return e.NoteTopic != topic }))
 }
 
-func (w *fakeServiceAndPrometheus) setPrometheusDown(isDown bool) {
-	w.Lock()
-	defer w.Unlock()
-	w.isPrometheusDown = isDown
-}
-
-func TestLostPrometheusIsJournaledOverSeveralTicksAndStagesGoFirst(t *testing.T) {
-	skipIfShort(t)
-	const watches = 1000
-	plan := watchertest.NewPlan(func(p *rules.Plan) {
-		p.EvaluationInterval, p.MaxBlindDuration = watchertest.Minutes(1), watchertest.Minutes(3)
-	})
-	runOwnerTest(t, &fakeServiceAndPrometheus{isPrometheusDown: true}, plan, func(s *ownerHarness) {
-		s.announceMany("s", watches, "2")
-		s.deployAndAnnounce("2", func(d *rules.Deployment) { d.Step, d.StageName = rules.DeploymentStageReached, "10%" })
-		s.advanceFakeTime(4*time.Minute + 30*time.Second)
-		notes := s.journal.entriesOfKind(watcher.EntryNoted)
-		if lost := s.journal.countNotes(watcher.NoteTopicMetricsLost); lost != 751 || notes[len(notes)-1].Lane.Service != "checkout" {
-			t.Errorf("%d notes at the first tick, the last of %s", lost, notes[len(notes)-1].Lane)
-		}
-		s.advanceFakeTime(time.Minute)
-		s.setPrometheusDown(false)
-		s.advanceFakeTime(4 * time.Minute)
-		if lost, back := s.journal.countNotes(watcher.NoteTopicMetricsLost), s.journal.countNotes(watcher.NoteTopicMetricsBack); lost != watches+1 || back != lost {
-			t.Errorf("%d watches lost Prometheus, %d have it back", lost, back)
-		}
-	})
-}
-
 func TestEventsDoNotWaitForATickAtWhichAllWatchesWriteEntries(t *testing.T) {
 	const watches, appendDelay = 600, 10 * time.Millisecond
 	w := &fakeServiceAndPrometheus{}

@@ -26,6 +26,7 @@ type watchEvaluator struct {
 	consecutiveHealthyRoundCount int       // consecutive rounds without a breach
 	healthyRoundsCountedUntil    time.Time // the last instant counted in consecutiveHealthyRoundCount
 	metricsLostSince             time.Time
+	pagedMetricsLoss             *metricsLoss
 	nextTrafficCheckAt           time.Time // farFuture: a check is running, or none is needed
 	nextVersionMatchAt           time.Time // likewise
 	isFirstVersionMatchRunning   bool

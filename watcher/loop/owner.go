@@ -133,6 +133,7 @@ type Owner struct {
 	backgroundTasks           backgroundTasks
 	baselineQueryCache        baselineQueryCache
 	surveysByEnvironment      map[string]*environmentSurvey
+	pagesByMetricsLoss        map[metricsLoss]metricsLossPage
 	dueInstanceQueries        map[queryBatch]*ruleQueries // until the next tick
 	watchedLiveQueries        liveQueryQueue
 	idleLiveQueries           liveQueryQueue
@@ -183,6 +184,7 @@ func NewOwner(c Config) (*Owner, error) {
 		lanesOfOtherPartitions: map[rules.LaneID]*laneState{},
 		plansOfOtherPartitions: map[rules.LaneID]*rules.Plan{},
 		surveysByEnvironment:   map[string]*environmentSurvey{},
+		pagesByMetricsLoss:     map[metricsLoss]metricsLossPage{},
 		dueInstanceQueries:     map[queryBatch]*ruleQueries{},
 		loopFunctionsCh:        make(chan func(context.Context)), requestsCh: make(chan func(context.Context)), announcementsCh: make(chan announcement), endedRollbacksCh: make(chan rollbackEnd), inputClosedCh: make(chan struct{}), loopDoneCh: make(chan struct{}),
 		statusEntryLimiter:    rate.NewLimiter(maxStatusEntriesPerSecond, maxStatusEntriesAtOnce),

@@ -86,5 +86,7 @@ func (o *Owner) submitEvaluationsAndStartRollback(ctx context.Context, h *laneSt
 	if o.holdRoundForLiveQuery(h, round) {
 		return
 	}
+	round.MetricsLossPagedByWatchSeq = o.findWatchThatPagedAboutMetricsLoss(h.OpenWatch, s, now)
 	_ = o.applyInputAndStartRollback(ctx, h.ID, watcher.LaneInput{EvaluationRound: round})
+	o.rememberPageAboutMetricsLoss(h.OpenWatch, s, now)
 }

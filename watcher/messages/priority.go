@@ -15,7 +15,7 @@ func MayAskOrPage(e watcher.Entry) bool {
 	case watcher.EntryWatchOpened:
 		return e.Text != ""
 	case watcher.EntryNoted:
-		return slices.Contains(levelAndAudiencesByNoteTopic[e.NoteTopic].audiences, actions.AudiencePage)
+		return e.PagedByWatchSeq == 0 && slices.Contains(levelAndAudiencesByNoteTopic[e.NoteTopic].audiences, actions.AudiencePage)
 	case watcher.EntryNotificationDeliveryEnded:
 		return e.NotificationDelivery != nil && e.NotificationDelivery.FailureReason != "" && !e.NotificationDelivery.IsAboutCandidate
 	case watcher.EntryCandidatePrepared:

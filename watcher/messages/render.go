@@ -250,6 +250,13 @@ func renderNote(m *actions.Message, e messageContext) []actions.Audience {
 		m.Lines = append(m.Lines, "Bakewatch keeps watching, and can't judge a version without requests. Check the rollout, and that Prometheus scrapes it. Details: bakewatch show "+m.Watch)
 	}
 	addLiveVersionCommand(m, e.Entry)
+	if e.PagedByWatchSeq != 0 {
+		m.Level, m.Lines = actions.LevelWarning, append(m.Lines, fmt.Sprintf("Watch %d has paged about the same problem.", e.PagedByWatchSeq))
+		return chatAudienceOnly
+	}
+	if e.NoteTopic == watcher.NoteTopicMetricsLost {
+		m.Lines = append(m.Lines, "Other watches may have this problem too. To see them: bakewatch list")
+	}
 	return to.audiences
 }
 

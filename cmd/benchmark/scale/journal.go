@@ -21,7 +21,7 @@ type journalFollower struct {
 	lastOpenedAt             time.Time
 	decidingInstantByService map[string]time.Time
 	askedAtByService         map[string]time.Time
-	pageCount                int // questions that joined no other
+	pageCount                int // questions and notes about a lost Prometheus that joined no other
 	firstEntryAtByService    map[string]time.Time
 }
 
@@ -59,6 +59,9 @@ func (f *journalFollower) addEntry(e watcher.Entry) error {
 		if e.JoinedQuestion == nil {
 			f.pageCount++
 		}
+	}
+	if e.NoteTopic == watcher.NoteTopicMetricsLost && e.PagedByWatchSeq == 0 {
+		f.pageCount++
 	}
 	if e.Kind == watcher.EntryRollbackDecided {
 		for _, evaluation := range e.Ruling.Evaluations {

@@ -113,10 +113,10 @@ func measure(ctx context.Context, o options, folder string) error {
 	if err == nil && o.sharedFailure > 0 {
 		err = r.breakAllAndPrintDecisions(ctx)
 	}
-	disconnect()
 	if err == nil && o.outage > 0 {
 		err = r.loseServerAndPrintRecovery(ctx)
 	}
+	disconnect()
 	if err == nil && o.restarts {
 		err = r.restartAndPrintRecovery(ctx, folder)
 	}

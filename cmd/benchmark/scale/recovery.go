@@ -66,6 +66,8 @@ func (r *run) printRecovery(ctx context.Context, name string) error {
 	if err := errors.Join(err, errBehind); err != nil {
 		return err
 	}
-	fmt.Printf("%s: watches=%d half_of_watches_s=%.0f all_rules_evaluated_s=%.0f %s\n", name, r.watchCount, half.Seconds(), last.at.Sub(first.at).Seconds(), last.describeWorkSince(first, mostMB))
+	r.journal.mu.Lock()
+	defer r.journal.mu.Unlock()
+	fmt.Printf("%s: watches=%d pages=%d half_of_watches_s=%.0f all_rules_evaluated_s=%.0f %s\n", name, r.watchCount, r.journal.pageCount, half.Seconds(), last.at.Sub(first.at).Seconds(), last.describeWorkSince(first, mostMB))
 	return nil
 }
