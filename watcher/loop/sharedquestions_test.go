@@ -1,6 +1,8 @@
 package loop_test
 
 import (
+	"cmp"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -186,18 +188,18 @@ func TestRestartForwardsWithdrawalsAndRevivesNoWithdrawnVote(t *testing.T) {
 	}
 }
 
-func TestVoteForManyWatchesHoldsUpNoEventAndOutrunsTheirCountdowns(t *testing.T) {
-	const services, appendDelay = 400, 100 * time.Millisecond
+func TestVoteForManyWatchesHoldsUpNoInputAndComesBeforeIt(t *testing.T) {
+	const services = 300
 	runJoinedQuestionsTest(t, services, oneMinuteCountdown, func(s *ownerHarness, asked []watcher.Entry) {
-		s.advanceFakeTime(time.Minute - appendDelay)
-		s.journal.setAppendDelay(appendDelay)
+		s.journal.setAppendDelay(time.Second)
 		s.voteOn(asked[0], "ben", authority.ChoiceKeepVersion)
-		s.deployAndAnnounce("2")
-		s.journal.setAppendDelay(0)
-		if votes := len(s.journal.entriesOfKind(watcher.EntryVoted)); votes == services {
-			t.Error("the event has waited for all votes")
+		last := slices.MaxFunc(asked[1:], func(a, b watcher.Entry) int { return cmp.Compare(a.WatchSeq, b.WatchSeq) })
+		_, err := s.replicas[0].RecordVote(s.t.Context(), watcher.WatchRef{NumberEventIDOrService: last.Lane.Service}, authority.Vote{Proof: authority.NewClaimedLocalNameProof("eve"), Choice: authority.ChoiceRollBack})
+		if votes := len(s.journal.entriesOfKind(watcher.EntryVoted)); votes >= services || !errors.Is(err, watcher.ErrRefused) {
+			t.Errorf("after %d votes, the later one got %v", votes, err)
 		}
-		s.advanceFakeTime(time.Second)
+		s.journal.setAppendDelay(0)
+		s.advanceFakeTime(5 * time.Second)
 		if kept := s.journal.countNotes(watcher.NoteTopicVersionKeptByVotes); kept != services || len(s.rollbackIdempotencyKeys) > 0 {
 			t.Errorf("%d versions were kept, %d rolled back", kept, len(s.rollbackIdempotencyKeys))
 		}
