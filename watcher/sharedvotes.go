@@ -19,7 +19,10 @@ func (w *Watch) ToSharedVote(votedOn *Watch, vote authority.Vote) (authority.Vot
 
 // SharesVotesOf reports whether votes on another watch's question count on this watch's too.
 func (v WatchView) SharesVotesOf(other WatchView) bool {
-	return v.Question != nil && other.Question != nil && v.Question.Joined.coversQuestion(JoinedQuestionRef{other.WatchSeq, other.Question.QuestionSeq}, *v.Ruling, *other.Ruling)
+	if v.Question == nil || v.Question.Joined == nil || other.Question == nil {
+		return false
+	}
+	return v.Question.Joined.coversQuestion(JoinedQuestionRef{other.WatchSeq, other.Question.QuestionSeq}, *v.Ruling, *other.Ruling)
 }
 
 // coversQuestion is true for the joined question. In an outage it still is after that was asked again, for example

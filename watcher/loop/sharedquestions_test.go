@@ -169,6 +169,23 @@ func TestObjectionStopsAllJoinedCountdownsWhereverTheDaemonDies(t *testing.T) {
 	}
 }
 
+func TestObjectionWhileTheJournalIsDownStopsAllJoinedCountdowns(t *testing.T) {
+	runJoinedQuestionsTest(t, 3, oneMinuteCountdown, func(s *ownerHarness, asked []watcher.Entry) {
+		full := errors.New("the disk is full")
+		s.journal.setAppendError(full)
+		vote := authority.Vote{Proof: authority.NewClaimedLocalNameProof("ben"), Choice: authority.ChoiceKeepVersion}
+		if _, err := s.replicas[0].RecordVote(s.t.Context(), watcher.WatchRef{NumberEventIDOrService: asked[0].Lane.Service}, vote); !errors.Is(err, full) {
+			t.Errorf("the voter got %v", err)
+		}
+		s.advanceFakeTime(2 * time.Minute)
+		s.journal.setAppendError(nil)
+		s.advanceFakeTime(time.Minute)
+		if len(s.rollbackIdempotencyKeys) > 0 {
+			t.Errorf("%d rollbacks", len(s.rollbackIdempotencyKeys))
+		}
+	})
+}
+
 func TestRestartForwardsWithdrawalsAndRevivesNoWithdrawnVote(t *testing.T) {
 	twoVotes := rules.AuthorityClause{Power: rules.PowerAsk, RequiredVotesByGroup: map[string]int{"oncall": 2}, VoteTimeout: watchertest.Minutes(10)}
 	for withdrawnAt, wantRollbacks := range []int{0, 1} {

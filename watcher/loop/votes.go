@@ -29,6 +29,9 @@ func (o *Owner) RecordVote(ctx context.Context, ref watcher.WatchRef, vote autho
 		vote.At = o.Now()
 		votedOn, refused := *h.OpenWatch, h.OpenWatch.CheckVote(vote)
 		if err := o.applyInputAndStartRollback(ctx, h.ID, watcher.LaneInput{Vote: &vote}); err != nil {
+			if refused == nil && vote.Choice == authority.ChoiceKeepVersion {
+				_ = o.forwardVoteToJoinedQuestions(ctx, votedOn, vote) // every lane keeps trying to record it
+			}
 			return err
 		}
 		if refused != nil {
