@@ -78,7 +78,7 @@ type Watch struct {
 	TotalClockStep time.Duration // how far the times above were moved, because the clock was set
 
 	AreMetricsLost           bool
-	HasPagedAboutLostMetrics bool // false: another watch has
+	HasPagedAboutLostMetrics bool // false if none are lost, or if another watch has paged
 	IsRolloutSlow            bool
 
 	isUnreadyNoteDue bool

@@ -22,8 +22,8 @@ type metricsLossPage struct {
 	lastBlindAt time.Time
 }
 
-// findMetricsLoss returns zero unless the first enforced rule that is blind has an error that the server, and not its
-// query, may be the cause of.
+// findMetricsLoss looks at the first enforced rule that is blind. It returns zero if there is none, or if the rule's own
+// query is at fault.
 func (s *watchEvaluator) findMetricsLoss(w *watcher.Watch) metricsLoss {
 	for i, f := range s.ruleStates {
 		if f.isShadow || s.lastEvaluations[i].Verdict != rules.VerdictBlind {

@@ -48,7 +48,7 @@ func (o *Owner) forwardVoteToJoinedQuestions(ctx context.Context, votedOn watche
 	return o.driveLanesInPortions(ctx, joined)
 }
 
-// driveLanesInPortions returns the errors of the first portion. Each further one follows the input that has arrived meanwhile.
+// driveLanesInPortions drives the first portion now and returns its errors. Events and votes are handled between the others.
 func (o *Owner) driveLanesInPortions(ctx context.Context, inputs []addressedInput) error {
 	count := min(len(inputs), maxConcurrentInputs)
 	errs := o.applyInputsAndStartRollbacks(ctx, inputs[:count])
@@ -58,7 +58,7 @@ func (o *Owner) driveLanesInPortions(ctx context.Context, inputs []addressedInpu
 	return errors.Join(errs...)
 }
 
-// forwardMissedVotes finishes what the last replica may not have. It is called before any lane is driven.
+// forwardMissedVotes queues the votes that the last replica didn't forward before it stopped. No lane may be driven earlier.
 func (o *Owner) forwardMissedVotes() {
 	openWatches := map[uint64]*watcher.Watch{}
 	for _, h := range o.laneStates {

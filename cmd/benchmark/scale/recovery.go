@@ -31,7 +31,11 @@ func (r *run) loseServerAndPrintRecovery(ctx context.Context) error {
 		return err
 	}
 	r.isProxyDown.Store(false)
-	return r.printRecovery(ctx, "outage")
+	err := r.printRecovery(ctx, "outage")
+	r.journal.mu.Lock()
+	defer r.journal.mu.Unlock()
+	fmt.Printf("pages: count=%d\n", r.journal.pageCount)
+	return err
 }
 
 func (r *run) restartAndPrintRecovery(ctx context.Context, folder string) error {
@@ -66,8 +70,6 @@ func (r *run) printRecovery(ctx context.Context, name string) error {
 	if err := errors.Join(err, errBehind); err != nil {
 		return err
 	}
-	r.journal.mu.Lock()
-	defer r.journal.mu.Unlock()
-	fmt.Printf("%s: watches=%d pages=%d half_of_watches_s=%.0f all_rules_evaluated_s=%.0f %s\n", name, r.watchCount, r.journal.pageCount, half.Seconds(), last.at.Sub(first.at).Seconds(), last.describeWorkSince(first, mostMB))
+	fmt.Printf("%s: watches=%d half_of_watches_s=%.0f all_rules_evaluated_s=%.0f %s\n", name, r.watchCount, half.Seconds(), last.at.Sub(first.at).Seconds(), last.describeWorkSince(first, mostMB))
 	return nil
 }
