@@ -87,7 +87,7 @@ type Entry struct {
 	NotificationDelivery *NotificationDelivery   `json:"told,omitempty"`       // told
 	NoteTopic            NoteTopic               `json:"topic,omitempty"`      // noted
 	NotedEndedWatchSeq   uint64                  `json:"about,omitempty"`      // noted: the ended watch that the note is about
-	PagedByWatchSeq      uint64                  `json:"paged_by,omitempty"`   // noted: another watch has paged about the same problem
+	PagedByWatchSeq      uint64                  `json:"paged_by,omitempty"`   // noted, reminded: another watch has paged about the same problem
 	Text                 string                  `json:"text,omitempty"`       // noted, verified, closed: full sentences; opened: the question that closes
 	ServiceRecovered     bool                    `json:"ok,omitempty"`         // verified: the target is live and healthy
 	Outcome              WatchOutcome            `json:"outcome,omitempty"`    // closed; opened: of the superseded watch
@@ -189,8 +189,9 @@ const (
 // JoinedQuestionRef is the question of another deployment of the same release, or in the same outage. A vote
 // on it counts here too.
 type JoinedQuestionRef struct {
-	WatchSeq    uint64 `json:"watch"`
-	QuestionSeq uint64 `json:"question"`
+	Lane        rules.LaneID `json:"lane,omitzero"` // zero in entries of older versions
+	WatchSeq    uint64       `json:"watch"`
+	QuestionSeq uint64       `json:"question"`
 }
 
 // Reminder says why voters are reminded of a question.

@@ -30,12 +30,13 @@ type LaneInput struct {
 	RollbackDelay actions.RollbackDelay   // of the running rollback; 0: none
 	LiveVersion   *LiveVersionObservation // alone, or with a round that verifies a rollback
 
-	ActiveSafetyGuards ActiveSafetyGuards
-	ClockStep          *ClockStep // nil: the clock never stepped
-	OnCall             OnCallPeople
-	LastEvaluations    []rules.Evaluation // of the open watch; nil before the first round
-	JoinableQuestions  []JoinableQuestion // may be joined instead of asking again; the oldest first
-	IsJournalBusy      bool               // entries that no decision depends on can wait
+	ActiveSafetyGuards  ActiveSafetyGuards
+	ClockStep           *ClockStep // nil: the clock never stepped
+	OnCall              OnCallPeople
+	LastEvaluations     []rules.Evaluation // of the open watch; nil before the first round
+	JoinableQuestions   []JoinableQuestion // may be joined instead of asking again; the oldest first
+	JoinedQuestionState JoinedQuestionState
+	IsJournalBusy       bool // entries that no decision depends on can wait
 	// SkipsRepeatedVerdicts leaves the room in the journal to verdicts that have changed.
 	SkipsRepeatedVerdicts bool
 }
@@ -67,6 +68,7 @@ type EvaluationRound struct {
 
 // JoinableQuestion is an open question about another deployment of the same release, or in the same outage.
 type JoinableQuestion struct {
+	Lane     rules.LaneID
 	WatchSeq uint64
 	Question *authority.Question
 }

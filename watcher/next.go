@@ -1,6 +1,7 @@
 package watcher
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -21,6 +22,7 @@ func (l Lane) NextEntry(in LaneInput) (Entry, bool) {
 			if l.OpenWatch != nil && e.Kind != EntryWatchOpened && e.Kind != EntryCandidatePrepared {
 				e.WatchSeq = l.OpenWatch.Seq
 			}
+			e.PagedByWatchSeq = cmp.Or(e.PagedByWatchSeq, l.OpenWatch.findWatchThatPagesInstead(e, in))
 			e.MustBeUnderstood = MustUnderstandEntryKinds[e.Kind] || mustUnderstandNoteTopics[e.NoteTopic]
 			if e.endsOwnOrSupersededWatch() {
 				e.Evaluations = l.finalEvaluations(in, e.Outcome)
@@ -120,7 +122,7 @@ func (l Lane) newBreachRulingEntry(in LaneInput) (Entry, bool) {
 	case w.isFirstBreachSinceMissingData(ruling): // unless it is recorded, the version could pass right after it
 	case w.isRulingWeakerForMissingData(ruling):
 		return Entry{}, false
-	case ruling.IsEquivalentTo(*w.Ruling):
+	case ruling.IsEquivalentTo(*w.Ruling) && !w.mustAskAgain(in):
 		return w.newAutoRollbackRescheduledNote(ruling)
 	case w.Question != nil && ruling.DecidingRuleName == "" && !w.Question.MatchedAuthority.WithdrawQuestionOnRecovery:
 		return w.newBreachOverDuringQuestionNote()

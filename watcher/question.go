@@ -65,6 +65,8 @@ func (l Lane) newQuestionOutcomeOrEscalationEntry(in LaneInput) (Entry, bool) {
 		return l.newRollbackDecidedByQuestionEntry(DecidedByVotes), true
 	case agreed || !w.isQuestionOverdue(in.Now):
 		return Entry{}, false
+	case w.mustAskAgain(in): // by the next ruling, if that still sees the breach
+		return w.newQuestionUnansweredNote(in.Now), !in.Now.Before(w.breachConfirmationDeadline())
 	}
 	if next, more := w.Question.NextEscalationStep(); more {
 		return w.newReminderOrEscalationEntry(ReminderOnEscalation, next.AddedGroup), true
@@ -241,7 +243,7 @@ func findQuestionWithSameVotes(others []JoinableQuestion, ruling authority.Rulin
 		if (ruling.Power == rules.PowerVeto) == other.Question.IsVetoCountdown && maps.Equal(a.RequiredVotesByGroup, b.RequiredVotesByGroup) &&
 			slices.Equal(a.Escalations, b.Escalations) && a.VoteTimeout == b.VoteTimeout && a.OnVoteTimeout == b.OnVoteTimeout &&
 			maps.EqualFunc(ruling.AskedPeopleByGroup, other.Question.PeopleByGroup, slices.Equal) {
-			return &JoinedQuestionRef{WatchSeq: other.WatchSeq, QuestionSeq: other.Question.QuestionSeq}
+			return &JoinedQuestionRef{Lane: other.Lane, WatchSeq: other.WatchSeq, QuestionSeq: other.Question.QuestionSeq}
 		}
 	}
 	return nil

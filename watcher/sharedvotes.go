@@ -10,11 +10,17 @@ import (
 // ToSharedVote returns a vote on another watch as one on this watch's question, or false if that hasn't joined the other's.
 // The watch may be nil.
 func (w *Watch) ToSharedVote(votedOn *Watch, vote authority.Vote) (authority.Vote, bool) {
-	if w == nil || w.Question == nil || !w.LinkedQuestion.coversQuestion(JoinedQuestionRef{votedOn.Seq, vote.QuestionSeq}, *w.Ruling, *votedOn.Ruling) {
+	if w == nil || w.Question == nil || !w.LinkedQuestion.coversQuestion(votedOn.Seq, vote.QuestionSeq, *w.Ruling, *votedOn.Ruling) {
 		return vote, false
 	}
 	vote.SharedQuestionSeq, vote.QuestionSeq = vote.QuestionSeq, w.Question.QuestionSeq
 	return vote, true
+}
+
+// ToVoteThroughClosedQuestion is ToSharedVote for a question that is no longer open. The messages about this watch
+// name that question, so it takes votes for as long as this one does.
+func (w *Watch) ToVoteThroughClosedQuestion(watch uint64, vote authority.Vote) (authority.Vote, bool) {
+	return w.ToSharedVote(&Watch{Seq: watch, Ruling: noRuling}, vote)
 }
 
 // SharesVotesOf reports whether votes on another watch's question count on this watch's too.
@@ -22,14 +28,14 @@ func (v WatchView) SharesVotesOf(other WatchView) bool {
 	if v.Question == nil || v.Question.Joined == nil || other.Question == nil {
 		return false
 	}
-	return v.Question.Joined.coversQuestion(JoinedQuestionRef{other.WatchSeq, other.Question.QuestionSeq}, *v.Ruling, *other.Ruling)
+	return v.Question.Joined.coversQuestion(other.WatchSeq, other.Question.QuestionSeq, *v.Ruling, *other.Ruling)
 }
 
 // coversQuestion is true for the joined question. In an outage it still is after that was asked again, for example
 // because another rule is breached as well.
-func (joined *JoinedQuestionRef) coversQuestion(asked JoinedQuestionRef, own, other authority.Ruling) bool {
+func (joined *JoinedQuestionRef) coversQuestion(watch, question uint64, own, other authority.Ruling) bool {
 	bothInOutage := own.BreachAttribution().SharedOutage != nil && other.BreachAttribution().SharedOutage != nil
-	return joined != nil && (joined.QuestionSeq == asked.QuestionSeq || joined.WatchSeq == asked.WatchSeq && bothInOutage)
+	return joined != nil && joined.WatchSeq == watch && (joined.QuestionSeq == question || bothInOutage)
 }
 
 // ListMissedVotes returns the votes on the joined watch that haven't reached this one, the oldest first.

@@ -78,19 +78,23 @@ func (o *Owner) ShowWatch(ctx context.Context, ref watcher.WatchRef) (view watch
 func (o *Owner) runForOpenWatch(ctx context.Context, ref watcher.WatchRef, f func(context.Context, *laneState) error) (view watcher.WatchView, err error) {
 	err = o.runInLoopAndWait(ctx, func(ctx context.Context) error {
 		found, h, err := o.findWatch(ref)
-		if err != nil {
-			return err
+		if err == nil {
+			view, err = o.runIfWatchIsOpen(found, h, func() error { return f(ctx, h) })
 		}
-		if found.Outcome != "" {
-			return fmt.Errorf("%w: watch %d of %s has ended as %s", watcher.ErrRefused, found.WatchSeq, h.ID, found.Outcome)
-		}
-		if err := f(ctx, h); err != nil {
-			return err
-		}
-		view, _ = o.findNewestMatchingWatchInLane(h, newWatchMatcherByNumber(strconv.FormatUint(found.WatchSeq, 10)))
-		return nil
+		return err
 	})
 	return view, err
+}
+
+func (o *Owner) runIfWatchIsOpen(found watcher.WatchView, h *laneState, f func() error) (watcher.WatchView, error) {
+	if found.Outcome != "" {
+		return watcher.WatchView{}, fmt.Errorf("%w: watch %d of %s has ended as %s", watcher.ErrRefused, found.WatchSeq, h.ID, found.Outcome)
+	}
+	if err := f(); err != nil {
+		return watcher.WatchView{}, err
+	}
+	view, _ := o.findNewestMatchingWatchInLane(h, newWatchMatcherByNumber(strconv.FormatUint(found.WatchSeq, 10)))
+	return view, nil
 }
 
 func (o *Owner) identifyPersonByProof(proof authority.IdentityProof) (string, error) {

@@ -87,7 +87,7 @@ func (o *Owner) appendEntriesForInput(ctx context.Context, h *laneState, in watc
 			return nil
 		}
 		if e.Kind == watcher.EntryRulingChanged && in.EvaluationRound != nil && in.JoinableQuestions == nil {
-			if in.JoinableQuestions = o.listJoinableQuestions(h, in.EvaluationRound); in.JoinableQuestions != nil {
+			if in.JoinableQuestions = o.listJoinableQuestions(h, in); in.JoinableQuestions != nil {
 				continue // rules again. Only now is it worth looking at all lanes.
 			}
 		}
@@ -122,6 +122,7 @@ func (o *Owner) completeLaneInput(h *laneState, in watcher.LaneInput) watcher.La
 		if h.watchEvaluator.isCurrentForWatch(h.OpenWatch) {
 			in.LastEvaluations = h.watchEvaluator.lastEvaluations
 		}
+		in.JoinedQuestionState = o.findStateOfJoinedQuestion(h.OpenWatch)
 		if in.Vote != nil && in.KnownVoteRefusal == nil {
 			// Check this before the input escalates the question, which may admit more voters.
 			in.KnownVoteRefusal = h.OpenWatch.CheckVote(*in.Vote)

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 
 	"github.com/bakewatch/bakewatch/actions/authority"
@@ -13,9 +14,10 @@ import (
 
 // listJoinableQuestions returns the open questions without votes about other deployments of the same release or in the same
 // outage, the oldest first.
-func (o *Owner) listJoinableQuestions(h *laneState, round *watcher.EvaluationRound) (joinable []watcher.JoinableQuestion) {
-	inOutage := slices.ContainsFunc(round.Evaluations, func(a rules.Evaluation) bool { return a.Attribution.SharedOutage != nil })
-	if !inOutage && (h.OpenWatch.Deployment.Release == "" || h.OpenWatch.Question != nil) {
+func (o *Owner) listJoinableQuestions(h *laneState, in watcher.LaneInput) (joinable []watcher.JoinableQuestion) {
+	inOutage := slices.ContainsFunc(in.EvaluationRound.Evaluations, func(a rules.Evaluation) bool { return a.Attribution.SharedOutage != nil })
+	keepsOwnQuestion := h.OpenWatch.Question != nil && in.JoinedQuestionState != watcher.JoinedQuestionWithdrawn
+	if !inOutage && (h.OpenWatch.Deployment.Release == "" || keepsOwnQuestion) {
 		return nil
 	}
 	for _, other := range o.laneStates {
@@ -27,13 +29,60 @@ func (o *Owner) listJoinableQuestions(h *laneState, round *watcher.EvaluationRou
 		sameRelease := w.Deployment.Release != "" && w.Deployment.Release == h.OpenWatch.Deployment.Release
 		sameOutage := inOutage && w.Ruling.BreachAttribution().SharedOutage != nil
 		if (sameRelease || sameOutage) && fresh {
-			joinable = append(joinable, watcher.JoinableQuestion{WatchSeq: w.Seq, Question: w.Question})
+			joinable = append(joinable, watcher.JoinableQuestion{Lane: other.ID, WatchSeq: w.Seq, Question: w.Question})
 		}
 	}
 	slices.SortFunc(joinable, func(a, b watcher.JoinableQuestion) int {
 		return cmp.Compare(a.Question.QuestionSeq, b.Question.QuestionSeq)
 	})
 	return joinable
+}
+
+// findStateOfJoinedQuestion reads a snapshot, so the other lane may be driven at the same time.
+func (o *Owner) findStateOfJoinedQuestion(w *watcher.Watch) watcher.JoinedQuestionState {
+	if w.Question == nil || w.LinkedQuestion == nil {
+		return 0
+	}
+	stored, _ := o.laneSnapshotsByID.Load(w.LinkedQuestion.Lane)
+	if asker, isKnown := stored.(*laneSnapshot); isKnown {
+		return asker.StateOfQuestionJoinedBy(w)
+	}
+	return 0
+}
+
+func (o *Owner) listLanesThatJoinedClosedQuestion(votedOn watcher.WatchView, vote authority.Vote) (joined []*laneState) {
+	for _, h := range o.laneStates {
+		if _, hasJoined := h.OpenWatch.ToVoteThroughClosedQuestion(votedOn.WatchSeq, vote); hasJoined && votedOn.Question == nil {
+			joined = append(joined, h)
+		}
+	}
+	return joined
+}
+
+// recordVoteThroughClosedQuestion returns the first watch in which the vote counts. A later replica couldn't find
+// this vote in the closed question, so all lanes record it before it is confirmed.
+func (o *Owner) recordVoteThroughClosedQuestion(ctx context.Context, watch uint64, vote authority.Vote, joined []*laneState) (watcher.WatchView, error) {
+	var inputs []addressedInput
+	var counted string
+	var refused, failed error
+	for _, h := range joined {
+		passed, _ := h.OpenWatch.ToVoteThroughClosedQuestion(watch, vote)
+		h.unwrittenVotes, inputs = append(h.unwrittenVotes, passed), append(inputs, addressedInput{lane: h.ID})
+		if refused = h.OpenWatch.CheckVote(passed); refused == nil {
+			counted = cmp.Or(counted, h.OpenWatch.ID())
+		}
+	}
+	for portion := range slices.Chunk(inputs, maxConcurrentInputs) {
+		failed = cmp.Or(failed, cmp.Or(o.applyInputsAndStartRollbacks(ctx, portion)...))
+	}
+	switch {
+	case failed != nil:
+		return watcher.WatchView{}, failed
+	case counted == "":
+		return watcher.WatchView{}, fmt.Errorf("%w: %w", watcher.ErrRefused, refused)
+	}
+	view, _, err := o.findWatch(watcher.WatchRef{NumberEventIDOrService: counted})
+	return view, err
 }
 
 // forwardVoteToJoinedQuestions passes a vote on to the questions that joined this one. Each lane decides whether it

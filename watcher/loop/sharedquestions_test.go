@@ -104,7 +104,7 @@ func TestLaterEventDoesNotTakeALaneOutOfAReleaseVote(t *testing.T) {
 func runJoinedQuestionsTest(t *testing.T, services int, clause rules.AuthorityClause, play func(s *ownerHarness, asked []watcher.Entry)) {
 	t.Helper()
 	plan := watchertest.NewPlan(watchertest.WithQuestionNeedingOneVote(rules.KeepOnVoteTimeout), func(p *rules.Plan) {
-		p.Authorities, p.BakeDuration = []rules.AuthorityClause{clause}, watchertest.Minutes(2)
+		p.Authorities, p.BakeDuration, p.NotificationChannels.ChatChannels = []rules.AuthorityClause{clause}, watchertest.Minutes(2), []string{"chat"}
 	})
 	rule := scriptedRule{name: "errors", callLog: &evidenceCallLog{}, evaluate: func(at time.Time, value float64) rules.Evaluation {
 		e := evaluateValueAboveOneAsBreach(at, value)
@@ -127,12 +127,17 @@ func runJoinedQuestionsTest(t *testing.T, services int, clause rules.AuthorityCl
 			s.t.Fatalf("journal: %s", s.journal.summary())
 		}
 		for _, e := range asked {
-			if err := s.replicas[0].RecordDeliveryResult(s.t.Context(), e.Lane, watcher.NotificationDelivery{Channel: "pager", Audience: actions.AudiencePage, NotifiedEntrySeq: e.Seq, Receipt: "ok"}); err != nil {
-				s.t.Fatal(err)
-			}
+			s.confirmDeliveryOf(e)
 		}
 		play(s, asked)
 	})
+}
+
+func (s *ownerHarness) confirmDeliveryOf(e watcher.Entry) {
+	told := watcher.NotificationDelivery{Channel: "pager", Audience: actions.AudiencePage, NotifiedEntrySeq: e.Seq, Receipt: "ok"}
+	if err := s.replicas[len(s.replicas)-1].RecordDeliveryResult(s.t.Context(), e.Lane, told); err != nil {
+		s.t.Fatal(err)
+	}
 }
 
 func (s *ownerHarness) voteOn(asked watcher.Entry, person string, choice authority.VoteChoice) {

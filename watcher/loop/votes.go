@@ -22,26 +22,41 @@ func (o *Owner) RecordVote(ctx context.Context, ref watcher.WatchRef, vote autho
 	} else if c != nil {
 		return o.recordCandidateVote(ctx, *c, vote, nil)
 	}
-	return o.runForOpenWatch(ctx, ref, func(ctx context.Context, h *laneState) error {
-		if q := h.OpenWatch.Question; q != nil && vote.QuestionSeq == 0 {
-			vote.QuestionSeq = q.QuestionSeq
-		}
-		vote.At = o.Now()
-		votedOn, refused := *h.OpenWatch, h.OpenWatch.CheckVote(vote)
-		if err := o.applyInputAndStartRollback(ctx, h.ID, watcher.LaneInput{Vote: &vote}); err != nil {
-			if refused == nil && vote.Choice == authority.ChoiceKeepVersion {
-				_ = o.forwardVoteToJoinedQuestions(ctx, votedOn, vote) // every lane keeps trying to record it
-			}
+	var view watcher.WatchView
+	err := o.runInLoopAndWait(ctx, func(ctx context.Context) error {
+		found, h, err := o.findWatch(ref)
+		if err != nil {
 			return err
 		}
-		if refused != nil {
-			return fmt.Errorf("%w: %w", watcher.ErrRefused, refused)
+		vote.At = o.Now()
+		if joined := o.listLanesThatJoinedClosedQuestion(found, vote); len(joined) > 0 {
+			view, err = o.recordVoteThroughClosedQuestion(ctx, found.WatchSeq, vote, joined)
+		} else {
+			view, err = o.runIfWatchIsOpen(found, h, func() error { return o.recordAndForwardVote(ctx, h, vote) })
 		}
-		if w := h.OpenWatch; w == nil || !w.IsLastRecordedVote(vote) { // another replica was faster
-			return fmt.Errorf("%w: the question has just been closed", watcher.ErrRefused)
-		}
-		return o.forwardVoteToJoinedQuestions(ctx, votedOn, vote)
+		return err
 	})
+	return view, err
+}
+
+func (o *Owner) recordAndForwardVote(ctx context.Context, h *laneState, vote authority.Vote) error {
+	if q := h.OpenWatch.Question; q != nil && vote.QuestionSeq == 0 {
+		vote.QuestionSeq = q.QuestionSeq
+	}
+	votedOn, refused := *h.OpenWatch, h.OpenWatch.CheckVote(vote)
+	if err := o.applyInputAndStartRollback(ctx, h.ID, watcher.LaneInput{Vote: &vote}); err != nil {
+		if refused == nil && vote.Choice == authority.ChoiceKeepVersion {
+			_ = o.forwardVoteToJoinedQuestions(ctx, votedOn, vote) // every lane keeps trying to record it
+		}
+		return err
+	}
+	if refused != nil {
+		return fmt.Errorf("%w: %w", watcher.ErrRefused, refused)
+	}
+	if w := h.OpenWatch; w == nil || !w.IsLastRecordedVote(vote) { // another replica was faster
+		return fmt.Errorf("%w: the question has just been closed", watcher.ErrRefused)
+	}
+	return o.forwardVoteToJoinedQuestions(ctx, votedOn, vote)
 }
 
 // recordUnwrittenVotes comes before every other input. Otherwise a countdown that has ended meanwhile

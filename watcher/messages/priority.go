@@ -23,7 +23,7 @@ func MayAskOrPage(e watcher.Entry) bool {
 	case watcher.EntryWatchClosed:
 		return e.Outcome != watcher.OutcomePassed
 	default:
-		return true
+		return e.PagedByWatchSeq == 0
 	}
 }
 

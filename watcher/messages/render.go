@@ -35,6 +35,12 @@ func BuildMessageAboutLastEntry(entries []watcher.Entry) (actions.Message, []act
 	m := newMessageWithCommonFields(w, last)
 	context := messageContext{before.OpenWatch, w, before.Ledger, last}
 	audiences := render(&m, context)
+	if last.PagedByWatchSeq != 0 && len(audiences) > 0 {
+		audiences, m.Lines = chatAudienceOnly, append(m.Lines, fmt.Sprintf("Watch %d has paged about the same problem.", last.PagedByWatchSeq))
+		if m.Level == actions.LevelUrgent {
+			m.Level = actions.LevelWarning
+		}
+	}
 	m.Plot = plotOfBreachedRule(m, context)
 	m.IncidentState, m.SupersededWatch = attentionStateAfterEntry(m.Level, context), findSupersededWatch(last)
 	return m, addOrRemoveStakeholders(audiences, m, context)
@@ -250,11 +256,7 @@ func renderNote(m *actions.Message, e messageContext) []actions.Audience {
 		m.Lines = append(m.Lines, "Bakewatch keeps watching, and can't judge a version without requests. Check the rollout, and that Prometheus scrapes it. Details: bakewatch show "+m.Watch)
 	}
 	addLiveVersionCommand(m, e.Entry)
-	if e.PagedByWatchSeq != 0 {
-		m.Level, m.Lines = actions.LevelWarning, append(m.Lines, fmt.Sprintf("Watch %d has paged about the same problem.", e.PagedByWatchSeq))
-		return chatAudienceOnly
-	}
-	if e.NoteTopic == watcher.NoteTopicMetricsLost {
+	if e.NoteTopic == watcher.NoteTopicMetricsLost && e.PagedByWatchSeq == 0 {
 		m.Lines = append(m.Lines, "Other watches may have this problem too. To see them: bakewatch list")
 	}
 	return to.audiences

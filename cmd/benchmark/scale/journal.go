@@ -10,6 +10,7 @@ import (
 	"github.com/bakewatch/bakewatch/integrations/nats"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
+	"github.com/bakewatch/bakewatch/watcher/messages"
 )
 
 // journalFollower keeps what the measurements need from the daemon's journal.
@@ -21,7 +22,7 @@ type journalFollower struct {
 	lastOpenedAt             time.Time
 	decidingInstantByService map[string]time.Time
 	askedAtByService         map[string]time.Time
-	pageCount                int // questions and notes about a lost Prometheus that joined no other
+	pageCount                int // questions that joined no other, and the reminders and notes that page
 	firstEntryAtByService    map[string]time.Time
 }
 
@@ -60,7 +61,7 @@ func (f *journalFollower) addEntry(e watcher.Entry) error {
 			f.pageCount++
 		}
 	}
-	if e.NoteTopic == watcher.NoteTopicMetricsLost && e.PagedByWatchSeq == 0 {
+	if (e.Kind == watcher.EntryNoted || e.Kind == watcher.EntryRemindedOrEscalated) && messages.MayAskOrPage(e) {
 		f.pageCount++
 	}
 	if e.Kind == watcher.EntryRollbackDecided {

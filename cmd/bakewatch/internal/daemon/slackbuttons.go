@@ -56,7 +56,8 @@ func (p buttonVoteRecorder) RecordVote(ctx context.Context, watch string, vote a
 		}
 		return strings.TrimSpace(text), nil
 	}
-	if q := view.Question; q != nil && q.QuestionSeq == vote.QuestionSeq {
+	isOfJoinedWatch := fmt.Sprint(view.WatchSeq) != watch // the question itself was closed
+	if q := view.Question; q != nil && (q.QuestionSeq == vote.QuestionSeq || isOfJoinedWatch) {
 		return text + fmt.Sprintf("The question is still open. Votes so far: %d.", len(q.Votes)), nil
 	}
 	return text + "The question is closed.", nil
