@@ -82,28 +82,26 @@ func editDistance(a, b string) int {
 	if len(x) > maxWordRunesForGuess || len(y) > maxWordRunesForGuess {
 		return maxWordRunesForGuess
 	}
-	rows := make([][]int, len(x)+1)
-	for i := range rows {
-		rows[i] = make([]int, len(y)+1)
-		rows[i][0] = i
-	}
+	var rows [3][maxWordRunesForGuess + 1]int // a name is compared with those of all plans, so it allocates nothing
+	twoBefore, before, row := &rows[0], &rows[1], &rows[2]
 	for j := range y {
-		rows[0][j+1] = j + 1
+		before[j+1] = j + 1
 	}
 	for i := range x {
+		row[0] = i + 1
 		for j := range y {
 			same := 1
 			if x[i] == y[j] {
 				same = 0
 			}
-			d := min(rows[i][j+1]+1, rows[i+1][j]+1, rows[i][j]+same)
+			row[j+1] = min(before[j+1]+1, row[j]+1, before[j]+same)
 			if i > 0 && j > 0 && x[i] == y[j-1] && x[i-1] == y[j] {
-				d = min(d, rows[i-1][j-1]+1)
+				row[j+1] = min(row[j+1], twoBefore[j-1]+1)
 			}
-			rows[i+1][j+1] = d
 		}
+		twoBefore, before, row = before, row, twoBefore
 	}
-	return rows[len(x)][len(y)]
+	return before[len(y)]
 }
 
 // secretKeySuffixes are endings of keys that hold secrets.
