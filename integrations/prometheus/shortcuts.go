@@ -6,6 +6,7 @@ import (
 	"errors"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/bakewatch/bakewatch/rules"
@@ -16,8 +17,11 @@ import (
 const (
 	// minQueriesForShortcuts is about ten watches. With fewer, a second request costs more than shortcuts save.
 	minQueriesForShortcuts = 200
-	// maxInstantsForShortcuts covers catching up after missed ticks. In a longer range, some series usually begins or ends.
-	maxInstantsForShortcuts = 20
+	// maxRangeForShortcuts covers catching up. In a history of days, some series begins or ends in every part.
+	maxRangeForShortcuts = 3 * time.Hour
+	// A range falls back to the full query in parts, because series mostly begin and end in the minutes of a rollout.
+	// More or shorter parts would be too many requests.
+	maxPartsOfRange, minInstantsPerPart = 4, 20
 	// fullQueryWait is how long a query whose shortcut failed waits for others to be merged with.
 	fullQueryWait = time.Second
 )
@@ -29,7 +33,7 @@ func fullTemplate(q rules.Query) string     { return q.PromQLTemplate }
 func cheapestTemplate(q rules.Query) string { return cmp.Or(q.ShortcutTemplate, q.PromQLTemplate) }
 
 func areShortcutsWorthTrying(s loop.QueryStream) bool {
-	return len(s.Queries) >= minQueriesForShortcuts && (s.Step == 0 || s.To.Sub(s.From) < maxInstantsForShortcuts*s.Step)
+	return len(s.Queries) >= minQueriesForShortcuts && (s.Step == 0 || s.To.Sub(s.From) < max(maxRangeForShortcuts, minInstantsPerPart*s.Step))
 }
 
 // tryShortcutsThenFullQueries sends a query in full only if its shortcut has no valid result. That doesn't wait for
@@ -39,7 +43,7 @@ func (s *Sampler) tryShortcutsThenFullQueries(ctx context.Context, stream loop.Q
 	shortcuts := stream
 	shortcuts.Deliver = func(i int, results []rules.QueryResult) {
 		if slices.ContainsFunc(results, needsFullQuery) && stream.Queries[i].Expand().ShortcutTemplate != "" {
-			retries.add(ctx, i)
+			retries.add(ctx, i, results)
 			return
 		}
 		stream.Deliver(i, results)
@@ -64,31 +68,64 @@ type fullQueries struct {
 	undelivered sync.WaitGroup
 
 	mu      sync.Mutex
-	waiting []int // indexes in the stream
+	waiting []*incompleteQuery
 }
 
-func (f *fullQueries) add(ctx context.Context, index int) {
+// incompleteQuery has the results of a shortcut, until those of its invalid parts are replaced.
+type incompleteQuery struct {
+	index        int // in the stream
+	results      []rules.QueryResult
+	missingParts atomic.Int64
+}
+
+func (f *fullQueries) add(ctx context.Context, index int, shortcutResults []rules.QueryResult) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.undelivered.Add(1)
-	if f.waiting = append(f.waiting, index); len(f.waiting) == 1 {
+	if f.waiting = append(f.waiting, &incompleteQuery{index: index, results: slices.Clone(shortcutResults)}); len(f.waiting) == 1 {
 		time.AfterFunc(fullQueryWait, func() { f.sendWaiting(ctx) })
 	}
 }
 
 func (f *fullQueries) sendWaiting(ctx context.Context) {
 	f.mu.Lock()
-	indexes := f.waiting
+	waiting := f.waiting
 	f.waiting = nil
 	f.mu.Unlock()
-	if len(indexes) == 0 {
+	if len(waiting) == 0 {
 		return
 	}
-	defer f.undelivered.Add(-len(indexes))
+	defer f.undelivered.Add(-len(waiting))
 
-	part := loop.QueryStream{From: f.stream.From, To: f.stream.To, Step: f.stream.Step, Deliver: func(i int, results []rules.QueryResult) { f.stream.Deliver(indexes[i], results) }}
-	for _, i := range indexes {
-		part.Queries = append(part.Queries, f.stream.Queries[i])
+	var parts []loop.QueryStream
+	count := len(waiting[0].results)
+	length := max(minInstantsPerPart, (count+maxPartsOfRange-1)/maxPartsOfRange)
+	for first := 0; first < count; first += length {
+		parts = append(parts, f.newStreamOfPart(waiting, first, min(count, first+length)))
 	}
-	f.sampler.sendToSources(ctx, part, fullTemplate)
+	var sending sync.WaitGroup
+	for _, part := range parts {
+		sending.Go(func() { f.sampler.sendToSources(ctx, part, fullTemplate) })
+	}
+	sending.Wait()
+}
+
+// newStreamOfPart has the queries whose shortcuts are invalid at one of the instants from first to before end.
+func (f *fullQueries) newStreamOfPart(waiting []*incompleteQuery, first, end int) loop.QueryStream {
+	s := f.stream
+	part := loop.QueryStream{From: s.From.Add(time.Duration(first) * s.Step), To: s.From.Add(time.Duration(end-1) * s.Step), Step: s.Step}
+	var members []*incompleteQuery
+	for _, q := range waiting {
+		if slices.ContainsFunc(q.results[first:end], needsFullQuery) {
+			q.missingParts.Add(1)
+			members, part.Queries = append(members, q), append(part.Queries, s.Queries[q.index])
+		}
+	}
+	part.Deliver = func(i int, results []rules.QueryResult) {
+		q := members[i]
+		if copy(q.results[first:end], results); q.missingParts.Add(-1) == 0 {
+			s.Deliver(q.index, q.results)
+		}
+	}
+	return part
 }

@@ -4,12 +4,14 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/promql"
+	"github.com/bakewatch/bakewatch/watcher/loop"
 )
 
 func TestShortcutsOfRulesChangeNoResult(t *testing.T) {
@@ -42,14 +44,49 @@ func TestShortcutsOfRulesChangeNoResult(t *testing.T) {
 				}
 			}
 		}
-		from := dataStart.Add(5 * time.Minute) // calm, and then the relabelling
-		want := p.wide.QueryRange(t.Context(), from, from.Add(time.Minute), time.Minute, full)
-		for i, got := range p.wide.QueryRange(t.Context(), from, from.Add(time.Minute), time.Minute, queries) {
-			if !slices.EqualFunc(got, want[i], func(a, b rules.QueryResult) bool { return formatResult(a) == formatResult(b) }) {
-				t.Fatalf("%s, catching up: %s\nhas %v instead of %v", name, queries[i].ShortcutTemplate, got, want[i])
+		for _, span := range [][2]int{{20, 24}, {0, 60}, {10, 100}} { // in one part, and in several
+			from, to := dataStart.Add(time.Duration(span[0])*15*time.Second), dataStart.Add(time.Duration(span[1])*15*time.Second)
+			want := p.wide.QueryRange(t.Context(), from, to, 15*time.Second, full)
+			for i, got := range p.wide.QueryRange(t.Context(), from, to, 15*time.Second, queries) {
+				if !slices.EqualFunc(got, want[i], func(a, b rules.QueryResult) bool { return formatResult(a) == formatResult(b) }) {
+					t.Fatalf("%s, catching up with scrapes %v: %s\nhas %v instead of %v", name, span, queries[i].ShortcutTemplate, got, want[i])
+				}
 			}
 		}
 	}
+}
+
+func TestRangeAsksInFullOnlyForThePartsWithAnInvalidShortcut(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var mu sync.Mutex
+		var fullRanges []string
+		s, _ := newSamplerOfFakeServer(t, func(w http.ResponseWriter, r *http.Request) {
+			if strings.Contains(r.FormValue("query"), "cheap") {
+				newSuccessHandler("matrix", `[{"metric":{"job":"s00007"},"values":[[3,"+Inf"],[45,"1"],[119,"+Inf"]]}]`, "")(w, r)
+				return
+			}
+			mu.Lock()
+			defer mu.Unlock()
+			fullRanges = append(fullRanges, r.FormValue("start")+"-"+r.FormValue("end"))
+			newSuccessHandler("matrix", `[{"metric":{},"values":[[`+r.FormValue("end")+`,"2"]]}]`, "")(w, r)
+		})
+		queries := newServiceQueries(200, 1, "")
+		for i := range queries {
+			queries[i].ShortcutTemplate = `sum(cheap{job="$service"})`
+		}
+		got := make([][]rules.QueryResult, len(queries)+1)
+		s.StreamResults(t.Context(), loop.QueryStream{
+			From: time.Unix(0, 0), To: time.Unix(119, 0), Step: time.Second, Queries: rules.CompactQueries(append(queries, queries[7])),
+			Deliver: func(i int, results []rules.QueryResult) { got[i] = append(got[i], results...) },
+		})
+		slices.Sort(fullRanges)
+		for _, results := range [][]rules.QueryResult{got[7], got[200]} {
+			shown := []string{formatResult(results[3]), formatResult(results[29]), formatResult(results[45]), formatResult(results[119])}
+			if len(results) != 120 || !slices.Equal(fullRanges, []string{"0-29", "90-119"}) || !slices.Equal(shown, []string{"", "map[] 2", "map[] 1", "map[] 2"}) {
+				t.Errorf("asked for %q, and got %q", fullRanges, shown)
+			}
+		}
+	})
 }
 
 func TestOnlyAnInvalidShortcutCostsTheFullQuery(t *testing.T) {
