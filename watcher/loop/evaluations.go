@@ -71,7 +71,7 @@ func (f *ruleState) lastEvaluationUnlessBehind(last time.Time) rules.Evaluation 
 // one.
 func (f *ruleState) noVerdictYetReason(last time.Time) string {
 	switch {
-	case f.lastEvaluationError != nil:
+	case f.lastEvaluationError != nil && !f.waitsForItsTurn:
 	case f.pendingBaseline != nil:
 		return "Reading the baseline."
 	case last.Sub(f.nextInstantToEvaluate) >= f.evaluationInterval:

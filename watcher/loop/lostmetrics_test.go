@@ -1,6 +1,7 @@
 package loop_test
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -219,4 +220,54 @@ func TestRestartDoesNotTellThatPrometheusIsBackWhileTheBaselineIsRead(t *testing
 		s.advanceFakeTime(time.Minute)
 		s.expectJournalSince("", "opened blind sees-again")
 	})
+}
+
+// busySampler answers range queries in turn until their time is over, and never those of the service "hanging-0".
+type busySampler struct {
+	*failingSampler
+	timePerQuery time.Duration
+}
+
+func (s busySampler) StreamResults(ctx context.Context, stream loop.QueryStream) {
+	var hanging []int
+	for i, q := range stream.Queries {
+		if stream.Step != 0 && q.PlaceholderValues["service"] != "hanging-0" {
+			select {
+			case <-time.After(s.timePerQuery):
+			case <-ctx.Done():
+			}
+		}
+		if ctx.Err() != nil || q.PlaceholderValues["service"] == "hanging-0" {
+			hanging = append(hanging, i)
+			continue
+		}
+		stream.Deliver(i, queryEachInstant(ctx, s, stream.From, stream.To, cmp.Or(stream.Step, time.Second), []rules.Query{q.Expand()})[0])
+	}
+	for _, i := range hanging {
+		<-ctx.Done()
+		count := 1 + int(stream.To.Sub(stream.From)/cmp.Or(stream.Step, time.Second))
+		stream.Deliver(i, slices.Repeat([]rules.QueryResult{{Err: rules.NewQueryError(rules.QueryTimedOut, "no time")}}, count))
+	}
+}
+
+func TestWatchesThatWaitToCatchUpAreNotBlindUnlessNoneGetsAnAnswer(t *testing.T) {
+	for timePerQuery, wantPages := range map[time.Duration][]string{25 * time.Second: {"hanging"}, time.Hour: {"same"}} {
+		runLostMetricsTest(t, func(s *ownerHarness, sampler *failingSampler) {
+			sampler.failAll("")
+			s.announceMany("same-", 20, "2")
+			if wantPages[0] == "hanging" {
+				s.announceMany("hanging-", 1, "2")
+			}
+			s.replicas[0].stopAndWait()
+			s.advanceFakeTime(20 * time.Minute)
+			configure := s.modifyConfigOfEveryReplica
+			s.modifyConfigOfEveryReplica = func(c *loop.Config) { configure(c); c.Sampler = busySampler{sampler, timePerQuery} }
+			s.startReplica("b")
+			s.advanceFakeTime(40 * time.Minute)
+			s.expectPages(wantPages...)
+			if lost := s.journal.countNotes(watcher.NoteTopicMetricsLost); wantPages[0] == "hanging" && lost != 1 {
+				t.Errorf("%d watches were blind", lost)
+			}
+		})
+	}
 }

@@ -1,11 +1,6 @@
 package loop
 
-import (
-	"errors"
-	"time"
-
-	"github.com/bakewatch/bakewatch/rules"
-)
+import "time"
 
 // MissedTicks is a series of ticks at which some rules weren't evaluated in time. They catch up later.
 type MissedTicks struct {
@@ -46,8 +41,7 @@ func (f *ruleState) hasMissedTick(last time.Time) bool {
 	if f.pendingBaseline != nil || f.lastAttemptedInstant.IsZero() || !last.After(f.lastAttemptedInstant) {
 		return false
 	}
-	failed, isKnown := errors.AsType[*rules.QueryError](f.lastEvaluationError)
 	isInTime := f.lastEvaluationError == nil && !f.nextInstantToEvaluate.Before(last)
-	hasOtherError := f.lastEvaluationError != nil && (!isKnown || failed.Reason != rules.QueryTimedOut)
+	hasOtherError := f.lastEvaluationError != nil && !f.hasTimedOut()
 	return f.isQueryRunning || !isInTime && !hasOtherError
 }

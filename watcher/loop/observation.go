@@ -44,6 +44,7 @@ type ruleState struct {
 	lastEvaluationError   error // of the last evaluation
 	isQueryRunning        bool
 	hasJustCaughtUp       bool              // its last results were for several instants
+	waitsForItsTurn       bool              // to catch up; then it isn't blind, although its last query timed out
 	awaitedCheck          *environmentCheck // nil: no breach is held back
 	lastAttemptedInstant  time.Time         // the last instant that was queried, or was due while a query ran
 	evaluationInterval    time.Duration
@@ -212,6 +213,11 @@ func (f *ruleState) mustRetryLastInstant() bool {
 	}
 	failed, ok := errors.AsType[*rules.QueryError](f.lastEvaluationError)
 	return !ok || failed.Reason.IsTransient()
+}
+
+func (f *ruleState) hasTimedOut() bool {
+	failed, isKnown := errors.AsType[*rules.QueryError](f.lastEvaluationError)
+	return isKnown && failed.Reason == rules.QueryTimedOut
 }
 
 // evaluateBatch evaluates the rule at every instant of a batch: results[i][j] is query i at the j-th

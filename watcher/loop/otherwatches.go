@@ -61,7 +61,7 @@ func (f *ruleState) mayStillReportBreachAt(instant time.Time) bool {
 	case f.isShadow:
 		return false
 	case !f.nextInstantToEvaluate.After(instant):
-		waitsForRetry := f.lastEvaluationError != nil && !f.isQueryRunning
+		waitsForRetry := f.lastEvaluationError != nil && !f.isQueryRunning && !f.waitsForItsTurn
 		return !waitsForRetry
 	}
 	// A statistical test is marked as breached only when its evaluation is submitted.

@@ -15,6 +15,12 @@ type ruleResults struct {
 	batch      *queryBatch
 	queryCount int
 	results    [][]rules.QueryResult
+	// wasBehindOthers says that a range's time ran out while the server was answering other rules.
+	wasBehindOthers bool
+}
+
+func (r ruleResults) hasNoError() bool {
+	return len(r.results) > 0 && !slices.ContainsFunc(r.results, func(ofQuery []rules.QueryResult) bool { return ofQuery[0].Err != nil })
 }
 
 // evaluatedWatch is a watch with the rules that a batch had results for.
@@ -31,6 +37,7 @@ func (o *Owner) evaluateResultsAndStartRollbacks(ctx context.Context, answered [
 	forEachInPortions(ctx, o, answered, func(_ context.Context, r ruleResults) {
 		o.excludeReferenceDeploymentPeriods(r.lane, r.ruleState.evidence)
 		r.ruleState.evaluateBatch(*r.batch, r.results, buffer)
+		r.ruleState.waitsForItsTurn = r.wasBehindOthers && r.ruleState.hasTimedOut()
 		if len(watches) == 0 || watches[len(watches)-1].watchEvaluator != r.watchEvaluator {
 			watches = append(watches, evaluatedWatch{lane: r.lane, watchEvaluator: r.watchEvaluator, ruleStates: make([]*ruleState, 0, len(r.watchEvaluator.ruleStates))})
 		}

@@ -111,7 +111,7 @@ func (o *Owner) streamRuleQueries(sampler StreamingSampler, b queryBatch, collec
 		pace <- struct{}{}
 		defer func() { <-pace }()
 	}
-	ended := make(chan struct{})
+	ended, deadline, hasProgressed := make(chan struct{}), time.Now().Add(b.timeout), false
 	go o.runQueryStream(sampler, stream, b.timeout, ended)
 	ticker := time.NewTicker(maxResultDelay)
 	defer ticker.Stop()
@@ -122,6 +122,11 @@ func (o *Owner) streamRuleQueries(sampler StreamingSampler, b queryBatch, collec
 			isEnd = true
 		}
 		if answered := collector.takeResults(b, isEnd); len(answered) > 0 {
+			if hasProgressed = hasProgressed || b.step != 0 && slices.ContainsFunc(answered, ruleResults.hasNoError); hasProgressed && !time.Now().Before(deadline) {
+				for i := range answered {
+					answered[i].wasBehindOthers = true
+				}
+			}
 			evaluate(answered)
 		}
 	}
