@@ -104,6 +104,9 @@ func (p *cliProgram) castVote(ctx context.Context, desk watcher.Desk, ref watche
 	case p.outputFormat == outputFormatJSON:
 		return p.printJSON(w)
 	}
+	if number, err := strconv.ParseUint(ref.NumberEventIDOrService, 10, 64); err == nil && w.PreparedCandidate == nil && number != w.WatchSeq {
+		ref = watcher.WatchRef{NumberEventIDOrService: strconv.FormatUint(w.WatchSeq, 10)} // a closed question has passed the vote on
+	}
 	p.printWatchSummary(w, formatWatchRefArguments(ref))
 	return nil
 }
