@@ -27,7 +27,7 @@ func PackCurvePoints(points []CurvePoint) PackedCurvePoints {
 				bytes = binary.LittleEndian.AppendUint32(bytes, bits)
 			}
 		}
-		if gap := p.Seconds - before.Seconds; gap >= 1 && gap <= math.MaxUint8 && before.Seconds+float32(uint8(gap)) == p.Seconds {
+		if gap := p.Seconds - before.Seconds; gap >= 1 && gap <= math.MaxUint8 && math.Float32bits(before.Seconds+float32(uint8(gap))) == math.Float32bits(p.Seconds) {
 			bytes[head] |= 16
 			bytes = append(bytes, uint8(gap))
 		} else {
