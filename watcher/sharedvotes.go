@@ -38,23 +38,38 @@ func (joined *JoinedQuestionRef) coversQuestion(watch, question uint64, own, oth
 	return joined != nil && joined.WatchSeq == watch && (joined.QuestionSeq == question || bothInOutage)
 }
 
-// ListMissedVotes returns the votes on the joined watch that haven't reached this one, the oldest first.
+// ListMissedVotes returns the votes on the joined question that haven't reached this watch, the oldest first. They are
+// in the joined watch or, if they came after its question had closed, in a sibling that joined it too. Both may be nil.
 // Votes arrive in order, so one that is older than the last was handled, and may have been withdrawn since.
-func (w *Watch) ListMissedVotes(joined *Watch) (missed []authority.Vote) {
-	votes := slices.Concat(joined.VotesWhenVersionKept, votesOnQuestion(joined.Question))
-	if joined.RollbackDecision != nil {
-		votes = append(votes, joined.RollbackDecision.Votes...)
-	}
-	if joined.LastVote != nil { // it may withdraw one, or ask for more time
-		votes = append(votes, *joined.LastVote)
-	}
+func (w *Watch) ListMissedVotes(joined, sibling *Watch) (missed []authority.Vote) {
 	handledUntil := w.lastQuestionOrVoteAt()
-	for _, vote := range votes {
-		if shared, counts := w.ToSharedVote(joined, vote); counts && vote.At.After(handledUntil) {
-			missed, handledUntil = append(missed, shared), vote.At
+	addIfMissed := func(vote authority.Vote, counts bool) {
+		if counts && vote.At.After(handledUntil) {
+			missed, handledUntil = append(missed, vote), vote.At
 		}
 	}
+	for _, vote := range joined.listRecentVotes() {
+		addIfMissed(w.ToSharedVote(joined, vote))
+	}
+	for _, vote := range sibling.listRecentVotes() {
+		vote.QuestionSeq = vote.SharedQuestionSeq
+		addIfMissed(w.ToVoteThroughClosedQuestion(w.LinkedQuestion.WatchSeq, vote))
+	}
 	return missed
+}
+
+func (w *Watch) listRecentVotes() []authority.Vote {
+	if w == nil {
+		return nil
+	}
+	votes := slices.Concat(w.VotesWhenVersionKept, votesOnQuestion(w.Question))
+	if w.RollbackDecision != nil {
+		votes = append(votes, w.RollbackDecision.Votes...)
+	}
+	if w.LastVote != nil { // it may withdraw one, or ask for more time
+		votes = append(votes, *w.LastVote)
+	}
+	return votes
 }
 
 func (w *Watch) lastQuestionOrVoteAt() time.Time {

@@ -59,26 +59,23 @@ func (o *Owner) listLanesThatJoinedClosedQuestion(votedOn watcher.WatchView, vot
 	return joined
 }
 
-// recordVoteThroughClosedQuestion returns the first watch in which the vote counts. A later replica couldn't find
-// this vote in the closed question, so all lanes record it before it is confirmed.
+// recordVoteThroughClosedQuestion returns a watch in which the vote counts. That has recorded it by then, so a later
+// replica finds it there.
 func (o *Owner) recordVoteThroughClosedQuestion(ctx context.Context, watch uint64, vote authority.Vote, joined []*laneState) (watcher.WatchView, error) {
 	var inputs []addressedInput
 	var counted string
-	var refused, failed error
-	for _, h := range joined {
+	var refused error
+	for i, h := range joined {
 		passed, _ := h.OpenWatch.ToVoteThroughClosedQuestion(watch, vote)
 		h.unwrittenVotes, inputs = append(h.unwrittenVotes, passed), append(inputs, addressedInput{lane: h.ID})
-		if refused = h.OpenWatch.CheckVote(passed); refused == nil {
-			counted = cmp.Or(counted, h.OpenWatch.ID())
+		if refused = h.OpenWatch.CheckVote(passed); refused == nil && counted == "" {
+			counted, inputs[0], inputs[i] = h.OpenWatch.ID(), inputs[i], inputs[0]
 		}
 	}
-	for portion := range slices.Chunk(inputs, maxConcurrentInputs) {
-		failed = cmp.Or(failed, cmp.Or(o.applyInputsAndStartRollbacks(ctx, portion)...))
+	if err := o.driveLanesInPortions(ctx, inputs); err != nil {
+		return watcher.WatchView{}, err
 	}
-	switch {
-	case failed != nil:
-		return watcher.WatchView{}, failed
-	case counted == "":
+	if counted == "" {
 		return watcher.WatchView{}, fmt.Errorf("%w: %w", watcher.ErrRefused, refused)
 	}
 	view, _, err := o.findWatch(watcher.WatchRef{NumberEventIDOrService: counted})
@@ -109,15 +106,22 @@ func (o *Owner) driveLanesInPortions(ctx context.Context, inputs []addressedInpu
 
 // forwardMissedVotes queues the votes that the last replica didn't forward before it stopped. No lane may be driven earlier.
 func (o *Owner) forwardMissedVotes() {
-	openWatches := map[uint64]*watcher.Watch{}
+	openWatches, lastVotedByJoinedQuestion := map[uint64]*watcher.Watch{}, map[uint64]*watcher.Watch{}
 	for _, h := range o.laneStates {
-		if w := h.OpenWatch; w != nil {
-			openWatches[w.Seq] = w
+		w := h.OpenWatch
+		if w == nil {
+			continue
+		}
+		openWatches[w.Seq] = w
+		if vote := w.LastVote; vote != nil && vote.SharedQuestionSeq != 0 {
+			if last := lastVotedByJoinedQuestion[vote.SharedQuestionSeq]; last == nil || vote.At.After(last.LastVote.At) {
+				lastVotedByJoinedQuestion[vote.SharedQuestionSeq] = w
+			}
 		}
 	}
 	for _, h := range o.laneStates {
-		if w := h.OpenWatch; w != nil && w.Question != nil && w.LinkedQuestion != nil && openWatches[w.LinkedQuestion.WatchSeq] != nil {
-			h.unwrittenVotes = w.ListMissedVotes(openWatches[w.LinkedQuestion.WatchSeq])
+		if w := h.OpenWatch; w != nil && w.Question != nil && w.LinkedQuestion != nil {
+			h.unwrittenVotes = w.ListMissedVotes(openWatches[w.LinkedQuestion.WatchSeq], lastVotedByJoinedQuestion[w.LinkedQuestion.QuestionSeq])
 		}
 	}
 }

@@ -87,6 +87,25 @@ func TestCommandInAJoinedMessageWorksAfterTheFirstQuestionHasClosed(t *testing.T
 	})
 }
 
+func TestObjectionThroughAClosedQuestionReachesAllWhereverTheDaemonDies(t *testing.T) {
+	const joined = 3
+	for written := 1; written <= 2*joined; written++ { // a vote and a note for each
+		runJoinedQuestionsTest(t, 1+joined, oneMinuteCountdown, func(s *ownerHarness, asked []watcher.Entry) {
+			s.supersede(asked[0])
+			s.advanceFakeTime(time.Second)
+			before := s.journal.entryCount()
+			if _, err := s.answerAsMessageSays(asked[1], "ben", authority.ChoiceKeepVersion); err != nil {
+				t.Fatal(err)
+			}
+			s.crashAndRestart(before+written, time.Second)
+			s.advanceFakeTime(time.Second)
+			if votes, kept := len(s.journal.entriesOfKind(watcher.EntryVoted)), s.journal.countNotes(watcher.NoteTopicVersionKeptByVotes); votes != joined || kept != joined {
+				t.Errorf("after %d entries: %d votes, %d versions kept", written, votes, kept)
+			}
+		})
+	}
+}
+
 func TestOnlyTheFirstOfJoinedQuestionsPagesWithReminders(t *testing.T) {
 	clause := rules.AuthorityClause{Power: rules.PowerAsk, RequiredVotesByGroup: map[string]int{"oncall": 1}, VoteTimeout: watchertest.Minutes(4)}
 	runJoinedQuestionsTest(t, 3, clause, func(s *ownerHarness, asked []watcher.Entry) {
