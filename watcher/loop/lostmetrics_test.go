@@ -22,6 +22,7 @@ import (
 type failingSampler struct {
 	reasonForService atomic.Pointer[func(string) rules.QueryErrorReason]
 	rangeQueryDelay  atomic.Int64 // a time.Duration
+	rangeQueryCount  atomic.Int64
 }
 
 func (f *failingSampler) failEach(reasonForService func(string) rules.QueryErrorReason) {
@@ -44,6 +45,7 @@ func (f *failingSampler) QueryInstant(_ context.Context, _ time.Time, queries []
 }
 
 func (f *failingSampler) QueryRange(ctx context.Context, from, to time.Time, step time.Duration, queries []rules.Query) [][]rules.QueryResult {
+	f.rangeQueryCount.Add(1)
 	<-time.After(time.Duration(f.rangeQueryDelay.Load()))
 	return queryEachInstant(ctx, f, from, to, step, queries)
 }
@@ -270,4 +272,27 @@ func TestWatchesThatWaitToCatchUpAreNotBlindUnlessNoneGetsAnAnswer(t *testing.T)
 			}
 		})
 	}
+}
+
+func TestCatchUpsThatWaitForASlotAreSentTogether(t *testing.T) {
+	const slots, later = 8, 20
+	runLostMetricsTest(t, func(s *ownerHarness, sampler *failingSampler) {
+		sampler.failAll("")
+		sampler.rangeQueryDelay.Store(int64(time.Minute))
+		for i := range slots + later {
+			s.deployAndAnnounce("2", func(d *rules.Deployment) {
+				d.Service, d.EventID, d.OccurredAt = fmt.Sprint("same-", i), fmt.Sprint(i), time.Now().Add(-3*time.Minute)
+			})
+			s.advanceFakeTime(time.Second)
+		}
+		s.advanceFakeTime(40 * time.Second)
+		if sent := sampler.rangeQueryCount.Load(); sent != slots+1 {
+			t.Errorf("%d ranges were sent", sent)
+		}
+		sampler.rangeQueryDelay.Store(0)
+		s.advanceFakeTime(3 * time.Minute)
+		if counts := s.replicas[0].CountOpenWatches(); counts.Behind+counts.Blind > 0 {
+			t.Errorf("%+v", counts)
+		}
+	})
 }

@@ -167,24 +167,28 @@ func (s *watchEvaluator) isCurrentForWatch(w *watcher.Watch) bool {
 
 // markQueryRunningIfDue returns the instants that the rule must be evaluated at now.
 func (f *ruleState) markQueryRunningIfDue(last time.Time) (b queryBatch, isDue bool) {
-	first, step := f.nextInstantToEvaluate, f.evaluationInterval
 	switch {
 	case f.pendingBaseline != nil:
 		return b, false // evaluations wait for the baseline
 	case f.isQueryRunning:
 		f.lastAttemptedInstant = last
 		return b, false // it catches up later
-	case first.After(last), f.lastEvaluationError != nil && !last.After(f.lastAttemptedInstant):
+	case f.nextInstantToEvaluate.After(last), f.lastEvaluationError != nil && !last.After(f.lastAttemptedInstant):
 		return b, false // up to date, or already tried at this instant: don't overload a server in trouble
 	}
+	return f.markQueryRunning(last), true
+}
+
+func (f *ruleState) markQueryRunning(last time.Time) queryBatch {
+	first, step := f.nextInstantToEvaluate, f.evaluationInterval
 	f.lastAttemptedInstant, f.isQueryRunning = last, true
-	if first.Equal(last) {
-		return queryBatch{from: first, to: last, timeout: step}, true
+	if !last.After(first) {
+		return queryBatch{from: first, to: first, timeout: step}
 	}
 	if longest := first.Add((maxInstantsPerCatchUpQuery - 1) * step); last.After(longest) {
 		last = longest
 	}
-	return queryBatch{from: first, to: last, step: step, timeout: rangeQueryTimeout}, true
+	return queryBatch{from: first, to: last, step: step, timeout: rangeQueryTimeout}
 }
 
 // evaluateInstant evaluates the rule at one instant. If the server failed, the same instant is

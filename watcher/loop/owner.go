@@ -114,44 +114,45 @@ const tickInterval = time.Second / 4
 // run in the background and send their results back to that goroutine.
 type Owner struct {
 	Config
-	laneStatesByID            map[rules.LaneID]*laneState
-	laneStates                []*laneState                  // the same, quicker to walk
-	featureFlagLanesByService map[rules.LaneID][]*laneState // by the lane without a flag
-	lanesOfOtherPartitions    map[rules.LaneID]*laneState   // only read, for attribution
-	plansOfOtherPartitions    map[rules.LaneID]*rules.Plan  // of the last watch that was seen, reduced like those lanes
-	changeCount               atomic.Uint64
-	laneSnapshotsByID         sync.Map // *laneSnapshot by rules.LaneID, for any goroutine
-	loopFunctionsCh           chan func(context.Context)
-	requestsCh                chan func(context.Context) // of people: they don't queue behind results
-	announcementsCh           chan announcement
-	slotsWithoutPlan          chan struct{} // see maxAnnouncementsWithoutPlan
-	endedRollbacksCh          chan rollbackEnd
-	armingMu                  sync.Mutex    // keeps a change of the switch and its note together
-	hasStarted                atomic.Bool   // Run was called
-	inputClosedCh             chan struct{} // closed when the loop accepts no more input
-	loopDoneCh                chan struct{} // closed when Run returns
-	backgroundTasks           backgroundTasks
-	baselineQueryCache        baselineQueryCache
-	surveysByEnvironment      map[string]*environmentSurvey
-	pagesByMetricsLoss        map[metricsLoss]metricsLossPage
-	dueInstanceQueries        map[queryBatch]*ruleQueries // until the next tick
-	watchedLiveQueries        liveQueryQueue
-	idleLiveQueries           liveQueryQueue
-	discovery                 discoveryState
-	sharedOutageChecks        []*environmentCheck
-	journalProblems           atomic.Pointer[[]JournalProblem] // as of the last tick
-	missedTicks               atomic.Pointer[MissedTicks]
-	lastOpenWatchCount        int
-	lastQuestionCount         int
-	tickCount                 int
-	isTickUnfinished          bool // the next tick follows at once
-	areEvaluatorsMissing      bool // the last tick had no time to build all
-	lastFullBatchOfEventsAt   time.Time
-	statusEntryLimiter        *rate.Limiter
-	instanceQueryLimiters     map[string]*rate.Limiter // by Prometheus
-	lastDamagedCharge         watcher.Entry            // zero: the journal had none when it was loaded
-	rollbackBudgetTracker     *rollbackBudgetTracker
-	unwrittenRollbackEnds     []rollbackEnd // to be appended again
+	laneStatesByID              map[rules.LaneID]*laneState
+	laneStates                  []*laneState                  // the same, quicker to walk
+	featureFlagLanesByService   map[rules.LaneID][]*laneState // by the lane without a flag
+	lanesOfOtherPartitions      map[rules.LaneID]*laneState   // only read, for attribution
+	plansOfOtherPartitions      map[rules.LaneID]*rules.Plan  // of the last watch that was seen, reduced like those lanes
+	changeCount                 atomic.Uint64
+	laneSnapshotsByID           sync.Map // *laneSnapshot by rules.LaneID, for any goroutine
+	loopFunctionsCh             chan func(context.Context)
+	requestsCh                  chan func(context.Context) // of people: they don't queue behind results
+	announcementsCh             chan announcement
+	slotsWithoutPlan            chan struct{} // see maxAnnouncementsWithoutPlan
+	endedRollbacksCh            chan rollbackEnd
+	armingMu                    sync.Mutex    // keeps a change of the switch and its note together
+	hasStarted                  atomic.Bool   // Run was called
+	inputClosedCh               chan struct{} // closed when the loop accepts no more input
+	loopDoneCh                  chan struct{} // closed when Run returns
+	backgroundTasks             backgroundTasks
+	baselineQueryCache          baselineQueryCache
+	surveysByEnvironment        map[string]*environmentSurvey
+	pagesByMetricsLoss          map[metricsLoss]metricsLossPage
+	dueInstanceQueries          map[queryBatch]*ruleQueries // until the next tick
+	waitingCatchUpsByPrometheus map[string][]ruleRef
+	watchedLiveQueries          liveQueryQueue
+	idleLiveQueries             liveQueryQueue
+	discovery                   discoveryState
+	sharedOutageChecks          []*environmentCheck
+	journalProblems             atomic.Pointer[[]JournalProblem] // as of the last tick
+	missedTicks                 atomic.Pointer[MissedTicks]
+	lastOpenWatchCount          int
+	lastQuestionCount           int
+	tickCount                   int
+	isTickUnfinished            bool // the next tick follows at once
+	areEvaluatorsMissing        bool // the last tick had no time to build all
+	lastFullBatchOfEventsAt     time.Time
+	statusEntryLimiter          *rate.Limiter
+	instanceQueryLimiters       map[string]*rate.Limiter // by Prometheus
+	lastDamagedCharge           watcher.Entry            // zero: the journal had none when it was loaded
+	rollbackBudgetTracker       *rollbackBudgetTracker
+	unwrittenRollbackEnds       []rollbackEnd // to be appended again
 }
 
 // laneState is a lane and what this replica keeps in memory about its open watch.
@@ -181,12 +182,13 @@ func NewOwner(c Config) (*Owner, error) {
 	}
 	return &Owner{
 		Config: c, laneStatesByID: map[rules.LaneID]*laneState{}, featureFlagLanesByService: map[rules.LaneID][]*laneState{}, slotsWithoutPlan: make(chan struct{}, maxAnnouncementsWithoutPlan),
-		lanesOfOtherPartitions: map[rules.LaneID]*laneState{},
-		plansOfOtherPartitions: map[rules.LaneID]*rules.Plan{},
-		surveysByEnvironment:   map[string]*environmentSurvey{},
-		pagesByMetricsLoss:     map[metricsLoss]metricsLossPage{},
-		dueInstanceQueries:     map[queryBatch]*ruleQueries{},
-		loopFunctionsCh:        make(chan func(context.Context)), requestsCh: make(chan func(context.Context)), announcementsCh: make(chan announcement), endedRollbacksCh: make(chan rollbackEnd), inputClosedCh: make(chan struct{}), loopDoneCh: make(chan struct{}),
+		lanesOfOtherPartitions:      map[rules.LaneID]*laneState{},
+		plansOfOtherPartitions:      map[rules.LaneID]*rules.Plan{},
+		surveysByEnvironment:        map[string]*environmentSurvey{},
+		pagesByMetricsLoss:          map[metricsLoss]metricsLossPage{},
+		waitingCatchUpsByPrometheus: map[string][]ruleRef{},
+		dueInstanceQueries:          map[queryBatch]*ruleQueries{},
+		loopFunctionsCh:             make(chan func(context.Context)), requestsCh: make(chan func(context.Context)), announcementsCh: make(chan announcement), endedRollbacksCh: make(chan rollbackEnd), inputClosedCh: make(chan struct{}), loopDoneCh: make(chan struct{}),
 		statusEntryLimiter:    rate.NewLimiter(maxStatusEntriesPerSecond, maxStatusEntriesAtOnce),
 		instanceQueryLimiters: map[string]*rate.Limiter{},
 		backgroundTasks:       newBackgroundTasks(), baselineQueryCache: baselineQueryCache{seriesByKey: map[baselineKey]*queriedBaselineSeries{}}, rollbackBudgetTracker: &rollbackBudgetTracker{budgetJournalLane: watcher.Lane{ID: BudgetJournalLaneID}, overallBudgetLimitFunc: c.CurrentOverallBudgetLimit},

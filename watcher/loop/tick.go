@@ -56,9 +56,7 @@ func (o *Owner) tick(ctx context.Context, now time.Time) {
 		h.hasQuestion = h.OpenWatch != nil && h.OpenWatch.Question != nil
 		h.isQuiet = len(problems) == before && h.liveVersionTracker.isRoutine(h)
 	}
-	for b, members := range mergeOverlappingBatches(due.ruleBatches, maxInstantsPerCatchUpQuery) {
-		o.startRuleQueries(b, members)
-	}
+	o.startDueRuleQueries(due)
 	o.startDueInstanceQueries()
 	o.startVersionMatches(due)
 	o.startTrafficChecks(due)

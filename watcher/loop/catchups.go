@@ -1,0 +1,33 @@
+package loop
+
+import "maps"
+
+// startDueRuleQueries sends instant queries at once. Ranges wait until their Prometheus has a free slot, and are only then
+// merged and extended to the newest instant. Otherwise a busy server gets ever more and smaller requests, whose results
+// are already behind when they arrive.
+func (o *Owner) startDueRuleQueries(due *dueWork) {
+	for b, members := range due.ruleBatches {
+		if b.step != 0 {
+			o.waitingCatchUpsByPrometheus[b.prometheusName] = append(o.waitingCatchUpsByPrometheus[b.prometheusName], members...)
+		}
+	}
+	batches := maps.Clone(due.ruleBatches)
+	maps.DeleteFunc(batches, func(b queryBatch, _ []ruleRef) bool { return b.step != 0 })
+	for name, waiting := range o.waitingCatchUpsByPrometheus {
+		if slots := o.backgroundTasks.getOrCreateRangeQuerySlots(rangeQuerySlotsKey{prometheusName: name}); len(slots) == cap(slots) {
+			continue
+		}
+		for _, m := range waiting {
+			if m.lane.watchEvaluator != m.watchEvaluator { // its watch has ended, or the clock has stepped
+				continue
+			}
+			b := m.ruleState.markQueryRunning(m.watchEvaluator.latestEvaluableInstant(due.now))
+			b.prometheusName = name
+			batches[b] = append(batches[b], m)
+		}
+		delete(o.waitingCatchUpsByPrometheus, name)
+	}
+	for b, parts := range mergeOverlappingBatches(batches, maxInstantsPerCatchUpQuery) {
+		o.startRuleQueries(b, parts)
+	}
+}
