@@ -142,7 +142,11 @@ func TestSharedOutageThatNoOneAnswersPagesForOneWatch(t *testing.T) {
 // Whatever happens to the watches of a release, silence only counts after a page that still stood, and the command in
 // a message works as long as its countdown runs.
 func TestNoCountdownOfAReleaseEndsWithoutAChanceToObject(t *testing.T) {
-	for seed := range uint64(60) {
+	seeds := uint64(60)
+	if testing.Short() {
+		seeds = 6 // the race detector is slow
+	}
+	for seed := range seeds {
 		random := rand.New(rand.NewPCG(seed, 0)) //nolint:gosec // it must be repeatable
 		runJoinedQuestionsTest(t, 5, oneMinuteCountdown, func(s *ownerHarness, asked []watcher.Entry) {
 			for delivered, steps := len(asked), 4+random.IntN(16); steps > 0; steps-- {
