@@ -1,18 +1,17 @@
 package loop
 
-import "maps"
-
 // startDueRuleQueries sends instant queries at once. Ranges wait until their Prometheus has a free slot, and are only then
 // merged and extended to the newest instant. Otherwise a busy server gets ever more and smaller requests, whose results
 // are already behind when they arrive.
 func (o *Owner) startDueRuleQueries(due *dueWork) {
+	batches := map[queryBatch][]ruleRef{}
 	for b, members := range due.ruleBatches {
-		if b.step != 0 {
+		if b.step == 0 {
+			batches[b] = members
+		} else {
 			o.waitingCatchUpsByPrometheus[b.prometheusName] = append(o.waitingCatchUpsByPrometheus[b.prometheusName], members...)
 		}
 	}
-	batches := maps.Clone(due.ruleBatches)
-	maps.DeleteFunc(batches, func(b queryBatch, _ []ruleRef) bool { return b.step != 0 })
 	for name, waiting := range o.waitingCatchUpsByPrometheus {
 		if slots := o.backgroundTasks.getOrCreateRangeQuerySlots(rangeQuerySlotsKey{prometheusName: name}); len(slots) == cap(slots) {
 			continue

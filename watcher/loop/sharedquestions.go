@@ -51,8 +51,11 @@ func (o *Owner) findStateOfJoinedQuestion(w *watcher.Watch) watcher.JoinedQuesti
 }
 
 func (o *Owner) listLanesThatJoinedClosedQuestion(votedOn watcher.WatchView, vote authority.Vote) (joined []*laneState) {
+	if votedOn.Question != nil {
+		return nil
+	}
 	for _, h := range o.laneStates {
-		if _, hasJoined := h.OpenWatch.ToVoteThroughClosedQuestion(votedOn.WatchSeq, vote); hasJoined && votedOn.Question == nil {
+		if _, hasJoined := h.OpenWatch.ToVoteThroughClosedQuestion(votedOn.WatchSeq, vote); hasJoined {
 			joined = append(joined, h)
 		}
 	}
