@@ -50,12 +50,14 @@ func (o *Owner) findStateOfJoinedQuestion(w *watcher.Watch) watcher.JoinedQuesti
 	return 0
 }
 
+// listLanesThatJoinedClosedQuestion also counts a question as closed if its watch has asked another, whose votes don't reach them.
 func (o *Owner) listLanesThatJoinedClosedQuestion(votedOn watcher.WatchView, vote authority.Vote) (joined []*laneState) {
-	if votedOn.Question != nil {
+	if q := votedOn.Question; q != nil && q.QuestionSeq == vote.QuestionSeq {
 		return nil
 	}
 	for _, h := range o.laneStates {
-		if _, hasJoined := h.OpenWatch.ToVoteThroughClosedQuestion(votedOn.WatchSeq, vote); hasJoined {
+		_, hasJoined := h.OpenWatch.ToVoteThroughClosedQuestion(votedOn.WatchSeq, vote)
+		if hasJoined && o.findStateOfJoinedQuestion(h.OpenWatch) != watcher.JoinedQuestionOpen {
 			joined = append(joined, h)
 		}
 	}

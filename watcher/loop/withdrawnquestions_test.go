@@ -87,6 +87,45 @@ func TestCommandInAJoinedMessageWorksAfterTheFirstQuestionHasClosed(t *testing.T
 	})
 }
 
+// askAgain replaces a question, as the breach of a second rule would.
+func (s *ownerHarness) askAgain(asked watcher.Entry) watcher.Entry {
+	s.replicas[len(s.replicas)-1].stopAndWait()
+	asked.Seq, asked.At = uint64(s.journal.entryCount()+1), time.Now()
+	s.journal.entries = append(s.journal.entries, asked)
+	s.startReplica("second replica")
+	s.advanceFakeTime(time.Second)
+	return asked
+}
+
+func TestCommandInAJoinedMessageWorksAfterTheFirstWatchHasAskedAgain(t *testing.T) {
+	runJoinedQuestionsTest(t, 3, oneMinuteCountdown, func(s *ownerHarness, asked []watcher.Entry) {
+		s.askAgain(asked[0])
+		if _, err := s.answerAsMessageSays(asked[2], "ben", authority.ChoiceKeepVersion); err != nil || s.journal.countNotes(watcher.NoteTopicVersionKeptByVotes) != 2 {
+			t.Errorf("%v; journal: %s", err, s.journal.summary())
+		}
+	})
+}
+
+// A vote on the old question would reach all but the first watch, and so leave the one that pages.
+func TestOnlyTheNewQuestionOfASharedOutageTakesVotes(t *testing.T) {
+	runEnvironmentTest(t, environmentServices, func(s *ownerHarness, p *simulatedTroubleSampler) {
+		s.deployServices("2.0.0", environmentServices...)
+		s.advanceFakeTime(10 * time.Minute)
+		for _, service := range environmentServices {
+			p.scheduleServiceTrouble(service, 0, time.Hour, 1)
+		}
+		s.advanceFakeTime(3 * time.Minute)
+		asked := s.journal.entriesOfKind(watcher.EntryRulingChanged)
+		again := s.askAgain(asked[0])
+		if _, err := s.answerAsMessageSays(asked[1], "ben", authority.ChoiceKeepVersion); !errors.Is(err, watcher.ErrRefused) {
+			t.Errorf("a vote on the old question got %v", err)
+		}
+		if _, err := s.answerAsMessageSays(again, "ben", authority.ChoiceKeepVersion); err != nil || s.journal.countNotes(watcher.NoteTopicVersionKeptByVotes) != len(asked) {
+			t.Errorf("%v; journal: %s", err, s.journal.summary())
+		}
+	})
+}
+
 func TestObjectionThroughAClosedQuestionReachesAllWhereverTheDaemonDies(t *testing.T) {
 	const joined = 3
 	for written := 1; written <= 2*joined; written++ { // a vote and a note for each
