@@ -11,8 +11,9 @@ import (
 // twoCutoffEvidence judges the same events by the plan's cutoff and by the one that is usual for the service. With the first
 // alone, requests could get many times slower unnoticed.
 type twoCutoffEvidence struct {
-	*evidence                     // the one of the two that gave the last evaluation, for its onset
-	atPlanCutoff, atLearnedCutoff *evidence
+	*evidence       // the one of the two that gave the last evaluation, for its onset
+	atPlanCutoff    *evidence
+	atLearnedCutoff *evidence // nil once it is certain that there is no usual cutoff
 	// isCutoffPostponed is set if the server was away. An optional request is soon given up, so the required ones
 	// wait for the server, and then the cutoff is asked for once more.
 	isCutoffPostponed bool
@@ -32,8 +33,8 @@ func newLearnedCutoffConfig(c Config) *Config {
 // NextBaselineRequest implements rules.EvidenceNeedingBaseline. The usual cutoff comes first, so that both can learn from
 // the same results.
 func (e *twoCutoffEvidence) NextBaselineRequest() (rules.BaselineRequest, bool) {
-	if r, ok := e.atPlanCutoff.NextBaselineRequest(); ok && !e.isFirstAttemptAtCutoff() {
-		return r, true
+	if r, ok := e.atPlanCutoff.NextBaselineRequest(); e.atLearnedCutoff == nil || ok && !e.isFirstAttemptAtCutoff() {
+		return r, ok
 	}
 	r, ok := e.atLearnedCutoff.NextBaselineRequest()
 	markOptional(r.Queries) // the plan's cutoff works without them
@@ -53,6 +54,10 @@ func hasTransientError(results []rules.QueryResult) bool {
 
 // LearnBaseline implements rules.EvidenceNeedingBaseline.
 func (e *twoCutoffEvidence) LearnBaseline(results [][]rules.QueryResult, excluded []rules.TimeRange) {
+	if e.atLearnedCutoff == nil {
+		e.atPlanCutoff.LearnBaseline(results, excluded)
+		return
+	}
 	if e.isFirstAttemptAtCutoff() && slices.ContainsFunc(results, hasTransientError) {
 		e.isCutoffPostponed = true
 		return
@@ -63,19 +68,24 @@ func (e *twoCutoffEvidence) LearnBaseline(results [][]rules.QueryResult, exclude
 			learner.LearnBaseline(results, excluded)
 		}
 	}
+	if h := &e.atLearnedCutoff.history; h.isComplete() && h.isCutoffUnknown() {
+		e.atLearnedCutoff = nil
+	}
 }
 
 // SetUnusableReferencePeriods implements rules.EvidenceWithReferenceServices.
 func (e *twoCutoffEvidence) SetUnusableReferencePeriods(service string, periods rules.UnusableReferencePeriods) {
 	e.atPlanCutoff.SetUnusableReferencePeriods(service, periods)
-	e.atLearnedCutoff.SetUnusableReferencePeriods(service, periods)
+	if e.atLearnedCutoff != nil {
+		e.atLearnedCutoff.SetUnusableReferencePeriods(service, periods)
+	}
 }
 
 // AddQueryResultsAndEvaluate returns the graver of the two evaluations, with the mean of their e-values.
 func (e *twoCutoffEvidence) AddQueryResultsAndEvaluate(at time.Time, got []rules.QueryResult) rules.Evaluation {
 	e.evidence = e.atPlanCutoff
 	result := e.atPlanCutoff.AddQueryResultsAndEvaluate(at, got)
-	if e.atLearnedCutoff.history.isCutoffUnknown() { // its judge would never get a step
+	if e.atLearnedCutoff == nil {
 		return result
 	}
 	other := e.atLearnedCutoff.AddQueryResultsAndEvaluate(at, got)

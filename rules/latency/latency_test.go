@@ -374,3 +374,18 @@ func TestTheUsualCutoffIsLearnedDespiteAnOutageAtTheStart(t *testing.T) {
 		}
 	}
 }
+
+// The usual cutoff is of the time up to the last full ten minutes, so a very young service has none.
+func TestHistoryIsLearnedWithoutAUsualCutoff(t *testing.T) {
+	server := promtest.NewInProcessServer(t)
+	for i := range 40 {
+		server.AddSamples(t, `d_seconds_bucket{le="0.5"}`, promtest.Sample{SecondsAfterDeployment: float64(15*i - 545), Value: float64(98 * i)})
+		server.AddSamples(t, `d_seconds_bucket{le="+Inf"}`, promtest.Sample{SecondsAfterDeployment: float64(15*i - 545), Value: float64(100 * i)})
+	}
+	rule, d := promtest.BuildRule(t, newOptions(), promtest.NewRuleSettings("latency")), rules.Deployment{Version: "2", OccurredAt: promtest.DeploymentTime}
+	evidence, at := rule.NewEvidence(d), d.OccurredAt.Add(promtest.EvaluationInterval)
+	server.AnswerBaselineRequests(t, evidence, d.OccurredAt.Add(-9*time.Minute))
+	if got := evidence.AddQueryResultsAndEvaluate(at, server.RunQueries(t, at, rule.Queries(d))); !strings.Contains(got.Reason, "Usual: 2%") {
+		t.Error(got.Reason)
+	}
+}
