@@ -105,21 +105,6 @@ func (d Deployment) LaneID() LaneID {
 	return id
 }
 
-// PlaceholderValues returns the values of the placeholders in a query, by name without the dollar
-// sign. Unknown values are missing.
-func (d Deployment) PlaceholderValues() map[string]string {
-	values := map[string]string{
-		"service": d.Service, "environment": d.Environment, "version": d.Version,
-		"previous": d.PreviousVersion, "flag": d.FeatureFlag, "cohort": d.Cohort, "slot": d.Slot,
-	}
-	for name, value := range values {
-		if value == "" {
-			delete(values, name)
-		}
-	}
-	return values
-}
-
 // LaneID identifies a lane: all deployments of one service, or of one feature flag, in one
 // environment.
 type LaneID struct {

@@ -143,13 +143,12 @@ func (s SeriesScope) NarrowsSelectorToNewVersion(selector *Selector) bool {
 }
 
 // PlaceholderValues returns the values of the placeholders. The slot is missing if the plan does
-// not have it.
+// not have it. The map is shared, and must not be changed.
 func (s SeriesScope) PlaceholderValues(d rules.Deployment) map[string]string {
-	values := d.PlaceholderValues()
 	if _, known := s.slotMatchers[d.Slot]; len(s.slotMatchers) > 0 && !known {
-		delete(values, "slot")
+		d.Slot = ""
 	}
-	return values
+	return d.PlaceholderValues()
 }
 
 // SeriesOfDeployment returns the series of the new version.

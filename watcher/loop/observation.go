@@ -81,7 +81,6 @@ func newWatchEvaluator(w *watcher.Watch, past watcher.Ledger, build func(rules.P
 		}
 		s.ruleStates = append(s.ruleStates, state)
 	}
-	s.sharePlaceholderValues()
 	return s
 }
 
@@ -105,20 +104,6 @@ func (s *watchEvaluator) newRuleState(spec rules.RuleSpec, rule rules.Rule, d ru
 	}
 	f.breachTracker = newBreachTracker(rule, f.evidence, d)
 	return f
-}
-
-// sharePlaceholderValues lets queries with equal values use one map.
-func (s *watchEvaluator) sharePlaceholderValues() {
-	distinct := []map[string]string{s.placeholderValues}
-	for _, f := range s.ruleStates {
-		for i, q := range f.queries {
-			if at := slices.IndexFunc(distinct, func(known map[string]string) bool { return maps.Equal(known, q.PlaceholderValues) }); at >= 0 {
-				f.queries[i].PlaceholderValues = distinct[at]
-			} else {
-				distinct = append(distinct, q.PlaceholderValues)
-			}
-		}
-	}
 }
 
 // newEvidenceForRule uses a rule's own evidence for verifying rollbacks, if it has any: it checks the

@@ -3,6 +3,7 @@ package livecheck
 import (
 	"context"
 	"encoding/json"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -46,7 +47,7 @@ func (c *Checker) newRuleCheck(ctx context.Context, plan rules.Plan, spec rules.
 	d := rules.Deployment{Service: plan.Service, Environment: environment}
 	check := &ruleCheck{
 		prober: c.newProber(ctx, plan.PrometheusName), now: c.Now, plan: plan, spec: spec,
-		placeholderValues: d.PlaceholderValues(), exampleValues: d.PlaceholderValues(),
+		placeholderValues: d.PlaceholderValues(), exampleValues: maps.Clone(d.PlaceholderValues()),
 	}
 	if err := json.Unmarshal(spec.Options, &check.options); err != nil {
 		return nil, err
