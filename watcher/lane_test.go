@@ -52,7 +52,7 @@ func (l *laneHarness) submitInput(in watcher.LaneInput) string {
 		if len(labels) == maxEntriesPerInput {
 			l.t.Fatalf("one input leads to more than %d entries: %q", maxEntriesPerInput, labels)
 		}
-		l.Lane = l.WithEntryApplied(l.appendToJournal(e))
+		l.Lane = applyWithoutChangingOriginal(l.Lane, l.appendToJournal(e))
 		labels = append(labels, entryLabel(e))
 	}
 }

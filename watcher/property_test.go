@@ -313,7 +313,7 @@ func checkLaneInvariantsOnRandomInputs(t *rapid.T, p *rules.Plan, drawInput func
 			h.checkAndRecordEntry(t, before, back, in.EvaluationRound)
 			l.Lane = l.WithEntryApplied(back)
 			e.Seq = back.Seq
-			raw = raw.WithEntryApplied(e)
+			raw = applyWithoutChangingOriginal(raw, e)
 		}
 		assertLaneInvariants(t, l)
 	}

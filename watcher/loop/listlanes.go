@@ -93,6 +93,11 @@ func (o *Owner) publishLaneView(h *laneState) {
 	o.laneSnapshotsByID.Store(h.ID, h.takeSnapshot())
 }
 
+// AllLanes yields the lanes without waiting for the loop. They never change.
+func (o *Owner) AllLanes(yield func(*watcher.Lane) bool) {
+	o.publishedLanes(func(l *laneSnapshot) bool { return yield(l.Lane) })
+}
+
 func (o *Owner) publishedLanes(yield func(*laneSnapshot) bool) {
 	for _, published := range o.laneSnapshotsByID.Range {
 		if l, _ := published.(*laneSnapshot); !yield(l) {

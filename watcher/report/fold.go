@@ -16,12 +16,10 @@ const fixesLabel = "fixes"
 const maxRevertDelay = 7 * 24 * time.Hour
 
 func (l *LaneHistory) addEntry(e watcher.Entry) {
-	before := l.Lane
-	l.Lane, l.lastEntryAt = l.WithEntryApplied(e), e.At
-	l.Candidates = nil // entries carry those that a report needs
-	if e.Kind == watcher.EntryVerdicts && l.OpenWatch != nil {
-		l.OpenWatch.LastJournaledEvaluations = nil // no report shows them, and they are most of a watch
-	}
+	before, applied := *l.Lane, e
+	before.Candidates, applied.Evaluations = nil, nil // reports read both from the entries
+	l.Lane, l.lastEntryAt = new(before.WithEntryApplied(applied)), e.At
+	l.Candidates = nil
 	last := l.NewestRelease()
 	if last != nil && before.OpenWatch != nil {
 		if e.RenamedFrom != "" && e.Deployment != nil {

@@ -2,6 +2,7 @@ package report
 
 import (
 	"cmp"
+	"iter"
 	"maps"
 	"slices"
 	"strconv"
@@ -24,7 +25,7 @@ type History struct {
 
 // LaneHistory is a lane with its releases.
 type LaneHistory struct {
-	watcher.Lane
+	*watcher.Lane               // may be shared: replace it to change it
 	Releases         []*Release // oldest first
 	lastEntryAt      time.Time
 	preparationSteps []preparationStep
@@ -40,7 +41,7 @@ func (h *History) AddEntry(e watcher.Entry) {
 	}
 	l := h.lanes[e.Lane]
 	if l == nil && (e.Deployment != nil || e.Candidate != nil) {
-		l = &LaneHistory{Lane: watcher.Lane{ID: e.Lane}}
+		l = &LaneHistory{Lane: &watcher.Lane{ID: e.Lane}}
 		h.lanes[e.Lane] = l
 	}
 	if l == nil || e.Seq <= l.LastEntrySeq {
@@ -58,6 +59,15 @@ func (h *History) AddEntry(e watcher.Entry) {
 	h.bytes, r.countedBytes = h.bytes+size-r.countedBytes, size
 	for h.bytes > maxHistoryBytes {
 		h.forgetOldestRelease()
+	}
+}
+
+// ShareLanes saves memory: it replaces its own lanes by those that were folded from the same entries. They must never change.
+func (h *History) ShareLanes(lanes iter.Seq[*watcher.Lane]) {
+	for lane := range lanes {
+		if l := h.lanes[lane.ID]; l != nil && l.LastEntrySeq == lane.LastEntrySeq && lane.DamageReason == "" && lane.SuspendedReason == "" {
+			l.Lane = lane
+		}
 	}
 }
 

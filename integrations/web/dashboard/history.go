@@ -1,6 +1,7 @@
 package dashboard
 
 import (
+	"iter"
 	"strconv"
 	"sync"
 	"time"
@@ -37,6 +38,13 @@ func (h *History) MarkCaughtUp() {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.isCaughtUp = true
+}
+
+// ShareLanes is that of report.History.
+func (h *History) ShareLanes(lanes iter.Seq[*watcher.Lane]) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	h.releases.ShareLanes(lanes)
 }
 
 // ForgetBefore drops old releases, and old watches from the rules' records.

@@ -186,7 +186,7 @@ func (d *Daemon) Run(ctx context.Context) error {
 	beside.startTask("clock", d.followLastingClockSteps)
 	beside.startTask("schedules", d.onCallTracker.run)
 	beside.startTask("history", d.followHistory)
-	beside.startTask("old history", d.forgetOldHistoryPeriodically)
+	beside.startTask("old history", d.shrinkHistoryPeriodically)
 	beside.startTask("logins", d.waitForIdentityProvider)
 	for _, s := range d.embeddedPrometheusServers {
 		beside.startTask("Prometheus", s.RunScraping)

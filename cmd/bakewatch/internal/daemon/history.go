@@ -30,12 +30,17 @@ func (d *Daemon) followHistory(ctx context.Context) error {
 	}, d.history.MarkCaughtUp)
 }
 
-func (d *Daemon) forgetOldHistoryPeriodically(ctx context.Context) error {
+func (d *Daemon) shrinkHistoryPeriodically(ctx context.Context) error {
+	shareTicks, forgetTicks := time.Tick(15*time.Second), time.Tick(time.Hour)
 	for {
 		select {
 		case <-ctx.Done():
 			return nil
-		case <-time.After(time.Hour):
+		case <-shareTicks:
+			if owner := d.ownerOfAllLanesIfActive.Load(); owner != nil {
+				d.history.ShareLanes(owner.AllLanes)
+			}
+		case <-forgetTicks:
 			now := d.clock.now()
 			d.history.ForgetBefore(now.Add(-nats.JournalMaxAge), now.Add(-record.DefaultPeriod))
 		}
