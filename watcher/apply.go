@@ -65,7 +65,7 @@ var entryAppliers = map[EntryKind]func(*Lane, Entry){
 	EntryNotificationDeliveryEnded: applyNotificationDelivery,
 	EntryStepReported:              applyDeploymentStep,
 	EntryVerdicts: newOpenWatchApplier(func(w *Watch, e Entry) {
-		w.LastJournaledEvaluations, w.LastEvaluationsJournaledAt = e.Evaluations, e.At
+		w.LastJournaledEvaluations, w.LastEvaluationsJournaledAt = rules.PackEvaluations(e.Evaluations), e.At
 	}),
 	EntryRulingChanged:        newOpenWatchApplier(applyRulingAndReplaceQuestion),
 	EntryVoted:                newOpenWatchApplier(applyVote),
@@ -187,7 +187,7 @@ var noteAppliers = map[NoteTopic]func(*Watch, Entry){
 	NoteTopicQuestionUnanswered:       func(w *Watch, _ Entry) { w.WasQuestionUnanswered, w.Question = true, nil },
 	NoteTopicQuestionUndelivered:      func(w *Watch, _ Entry) { w.WasQuestionUndelivered, w.Question = true, nil },
 	NoteTopicVersionKeptByVotes: func(w *Watch, e Entry) {
-		w.SnoozeDurationAfterKeep, w.EvaluationsWhenVersionKept, w.VotesWhenVersionKept = SnoozeDurationAfterKeep(w.Question), w.LastJournaledEvaluations, votesOnQuestion(w.Question)
+		w.SnoozeDurationAfterKeep, w.EvaluationsWhenVersionKept, w.VotesWhenVersionKept = SnoozeDurationAfterKeep(w.Question), w.LastJournaledEvaluations.Unpack(), votesOnQuestion(w.Question)
 		w.KeptByVoteAt, w.Question, w.Ruling = e.At, nil, new(*w.Ruling)
 		w.Ruling.Power, w.Ruling.PersonRollbackRequest = rules.PowerNone, nil // so the same ruling asks again after the snooze
 		w.Ruling.ExpectedAutoRollback = authority.AutoRollbackForecast{}
@@ -349,7 +349,7 @@ func mergeDeploymentStep(d, step rules.Deployment) rules.Deployment {
 func applyRulingAndReplaceQuestion(w *Watch, e Entry) {
 	wasBreached := w.isEnforcedRuleBreached()
 	w.pauseQuestionIfDisarmed(*e.Ruling, e.At)
-	w.Ruling, w.LastJournaledEvaluations, w.LastEvaluationsJournaledAt, w.Question = e.Ruling, e.Ruling.Evaluations, e.At, nil
+	w.Ruling, w.LastJournaledEvaluations, w.LastEvaluationsJournaledAt, w.Question = e.Ruling, rules.PackEvaluations(e.Ruling.Evaluations), e.At, nil
 	w.HasRecoveredDuringQuestion, w.OpenQuestionReminders, w.OpenQuestionRefusedVotes, w.LinkedQuestion = false, nil, nil, e.JoinedQuestion
 	if wasBreached && !w.isEnforcedRuleBreached() {
 		w.LastBreachEndedAt = e.At

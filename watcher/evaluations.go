@@ -32,7 +32,7 @@ func (w *Watch) lastEvaluations(in LaneInput) []rules.Evaluation {
 	if in.LastEvaluations != nil {
 		return in.LastEvaluations
 	}
-	return w.LastJournaledEvaluations
+	return w.LastJournaledEvaluations.Unpack()
 }
 
 // shrinkEvaluations removes plot data, then queries, then comparisons, then whole evaluations

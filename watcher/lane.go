@@ -54,7 +54,7 @@ type Watch struct {
 	BakeExtensionCount   int           // of the bake
 	BakeExtendedAt       time.Time     // the last extension
 
-	LastJournaledEvaluations   []rules.Evaluation // as last journaled
+	LastJournaledEvaluations   rules.PackedEvaluations
 	LastEvaluationsJournaledAt time.Time
 	Ruling                     *authority.Ruling // never nil; shared, so copy it to change it
 	LastBreachEndedAt          time.Time         // zero: no breach has ended

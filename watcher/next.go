@@ -221,9 +221,7 @@ func (l Lane) newVerdictsEntryIfDue(in LaneInput) (Entry, bool) {
 		return Entry{}, false
 	}
 	age := in.Now.Sub(l.OpenWatch.LastEvaluationsJournaledAt)
-	changed := !slices.EqualFunc(in.EvaluationRound.Evaluations, l.OpenWatch.LastJournaledEvaluations, func(a, b rules.Evaluation) bool {
-		return a.RuleName == b.RuleName && a.Verdict == b.Verdict
-	})
+	changed := !l.OpenWatch.LastJournaledEvaluations.HasSameVerdictsAs(in.EvaluationRound.Evaluations)
 	if age < time.Minute || !changed && (age < 5*time.Minute || in.SkipsRepeatedVerdicts) {
 		return Entry{}, false
 	}

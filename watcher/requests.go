@@ -38,7 +38,7 @@ func (l Lane) rulingOnRollbackRequest(in LaneInput) (authority.Ruling, error) {
 	c := l.rulingInput(in, nil)
 	c.RollbackRequest = &authority.PersonRollbackRequest{RequestedBy: in.RollbackRequest.RequestedBy, Reason: in.RollbackRequest.reasonOrPlaceholder(), At: in.Now}
 	ruling := authority.DecideRulingOnBreaches(c)
-	ruling.Evaluations = w.LastJournaledEvaluations
+	ruling.Evaluations = w.LastJournaledEvaluations.Unpack()
 	if ruling.Power >= rules.PowerAsk {
 		return ruling, nil
 	}

@@ -68,9 +68,11 @@ func CompleteEndedWatchView(past WatchView, entries []Entry) WatchView {
 	}
 	// Entries from older versions of Bakewatch lack the final evaluations. Then those of the ruling
 	// are the best ones known.
-	if w.LastJournaledEvaluations = FindFinalEvaluations(past.WatchSeq, entries); w.LastJournaledEvaluations == nil {
-		w.LastJournaledEvaluations = w.Ruling.Evaluations
+	final := FindFinalEvaluations(past.WatchSeq, entries)
+	if final == nil {
+		final = w.Ruling.Evaluations
 	}
+	w.LastJournaledEvaluations = rules.PackEvaluations(final)
 	view := w.ToView(past.Lane)
 	view.Phase, view.Outcome, view.ClosedAt, view.Question = PhaseClosed, past.Outcome, past.ClosedAt, nil
 	view.AutoRollbackExpectedAt, view.LiveMismatch = time.Time{}, past.LiveMismatch

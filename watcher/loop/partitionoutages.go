@@ -59,6 +59,7 @@ func (h *laneState) hasRecoveredAccordingToJournal() bool {
 	if w == nil || w.RollbackDecision != nil || w.IsBreached() || w.AreMetricsLost {
 		return false
 	}
-	breached, unjudged := w.OneBreachedAndOneUnjudgedReason(w.LastJournaledEvaluations)
-	return len(w.LastJournaledEvaluations) > 0 && breached == "" && unjudged == ""
+	evaluations := w.LastJournaledEvaluations.Unpack()
+	breached, unjudged := w.OneBreachedAndOneUnjudgedReason(evaluations)
+	return len(evaluations) > 0 && breached == "" && unjudged == ""
 }

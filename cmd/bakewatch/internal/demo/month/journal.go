@@ -121,7 +121,7 @@ func (p *player) playWatch(ctx context.Context, d deployment) (err error) {
 // canSkipToBakeEnd reports whether nothing more will happen in the watch. A watch doesn't wait for a rule in
 // shadow mode, so that must have read its baseline first.
 func (d deployment) canSkipToBakeEnd(w *watcher.Watch) bool {
-	if w.Plan.Rules[0].EnforcementMode == rules.ModeShadow && w.LastJournaledEvaluations == nil {
+	if w.Plan.Rules[0].EnforcementMode == rules.ModeShadow && w.LastJournaledEvaluations.Unpack() == nil {
 		return false
 	}
 	return d.Metrics == nil || !w.KeptByVoteAt.IsZero()
