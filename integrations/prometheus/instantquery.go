@@ -37,7 +37,7 @@ func (q boundQuery) evaluateAt(ctx context.Context, at time.Time, giveUp giveUpF
 	}
 	if len(q.promQL) >= minBytesOfServiceList {
 		response := takeWideResponse(newTimeGrid(at, at, 0))
-		defer wideResponsePool.Put(response)
+		defer instantResponsePool.Put(response)
 		if _, failed := send(s.newWideCall(q.promQL, response, true)); failed != nil {
 			return rules.QueryResult{Err: failed}, isSlow
 		}

@@ -20,7 +20,7 @@ import (
 // queryWide returns the results of each member. Only instant queries may be given up.
 func (s *Source) queryWide(ctx context.Context, wide *promql.WideQuery, grid timeGrid, isInstant bool, giveUp giveUpFunc) ([][]rules.QueryResult, *rules.QueryError) {
 	response := takeWideResponse(grid)
-	defer wideResponsePool.Put(response)
+	defer responsePoolFor(grid).Put(response)
 	if _, failed := s.queryWithinLimits(ctx, s.withPatience(giveUp, s.newWideCall(wide.PromQL, response, isInstant))); failed != nil {
 		return nil, failed
 	}

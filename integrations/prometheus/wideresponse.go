@@ -29,11 +29,21 @@ type wideResponse struct {
 	pointBuffer        []promql.WidePoint
 }
 
-// wideResponsePool saves a third of all that a tick allocates.
-var wideResponsePool = sync.Pool{New: func() any { return new(wideResponse) }}
+// The pools save a third of all that a tick allocates. With only one, ticks would keep the large buffers of ranges for ever.
+var instantResponsePool, rangeResponsePool sync.Pool
+
+func responsePoolFor(grid timeGrid) *sync.Pool {
+	if grid.count == 1 {
+		return &instantResponsePool
+	}
+	return &rangeResponsePool
+}
 
 func takeWideResponse(grid timeGrid) *wideResponse {
-	r, _ := wideResponsePool.Get().(*wideResponse)
+	r, isReused := responsePoolFor(grid).Get().(*wideResponse)
+	if !isReused {
+		return &wideResponse{grid: grid}
+	}
 	*r = wideResponse{grid: grid, body: r.body, series: r.series[:0], labelBuffer: r.labelBuffer[:0], pointBuffer: r.pointBuffer[:0]}
 	return r
 }

@@ -82,7 +82,7 @@ func (e *evidence) buildReason(result rules.Evaluation, f eprocess.Finding) stri
 	case result.IsProvenHealthy:
 		sentences = append(sentences, "Proven to stay below "+e.formatLevel(f.RuledOutShare)+".")
 	}
-	return strings.Join(append(sentences, e.listCaveats(result, f)...), " ") + describeMissingComparisons(result)
+	return strings.Join(appendMissingComparisons(append(sentences, e.listCaveats(result, f)...), result), " ")
 }
 
 // describeSymptom returns such as "7.4% of requests fail".
@@ -124,19 +124,18 @@ func (e *evidence) describeComparison(c rules.ComparisonResult) string {
 	return "Limit: " + level
 }
 
-// describeMissingComparisons returns sentences that each begin with a space.
-func describeMissingComparisons(result rules.Evaluation) (text string) {
+func appendMissingComparisons(sentences []string, result rules.Evaluation) []string {
 	for _, c := range result.Comparisons {
 		if c.MissingReason != "" {
-			text += " " + c.MissingReason
+			sentences = append(sentences, c.MissingReason)
 		}
 	}
 	for _, o := range result.ReferenceObservations {
 		if o.NotComparedReason != "" {
-			text += " Not compared with " + o.Service + ". " + o.NotComparedReason
+			sentences = append(sentences, "Not compared with "+o.Service+".", o.NotComparedReason)
 		}
 	}
-	return text
+	return sentences
 }
 
 func (e *evidence) listCaveats(result rules.Evaluation, f eprocess.Finding) (caveats []string) {

@@ -46,10 +46,14 @@ func (w *WideQuery) Split(series []WideSeries, instants int) ([][]rules.QueryRes
 		return nil, failed
 	}
 	defer clear(assigned)
+	if len(assigned) == 0 {
+		return slices.Repeat([][]rules.QueryResult{make([]rules.QueryResult, instants)}, len(w.members)), nil
+	}
 	results := allocateResults(assigned, len(w.members), instants)
-	earlier := make([]int32, len(w.members)*instants) // how many samples are from earlier branches
+	var earlier []int32 // how many samples are from earlier branches; nil in the first
 	for i, s := range assigned {
 		if i > 0 && s.branch != assigned[i-1].branch {
+			earlier = make([]int32, len(w.members)*instants)
 			for j := range earlier {
 				earlier[j] = int32(len(results[j/instants][j%instants].Samples)) //nolint:gosec // a response is far smaller
 			}
@@ -57,7 +61,7 @@ func (w *WideQuery) Split(series []WideSeries, instants int) ([][]rules.QueryRes
 		hidesSeries := func(other rules.Sample) bool { return areLabelsEqualExceptName(other.Labels, s.labels) }
 		for _, member := range s.members {
 			for _, p := range s.points {
-				if cell := &results[member][p.Instant]; !slices.ContainsFunc(cell.Samples[:earlier[member*instants+p.Instant]], hidesSeries) {
+				if cell := &results[member][p.Instant]; earlier == nil || !slices.ContainsFunc(cell.Samples[:earlier[member*instants+p.Instant]], hidesSeries) {
 					cell.Samples = append(cell.Samples, rules.Sample{Labels: s.labels, Value: p.Value})
 				}
 			}

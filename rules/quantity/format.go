@@ -38,6 +38,9 @@ func FormatNumber(value float64) string {
 	if size >= 1e15 || size > 0 && size < 1e-6 {
 		return strconv.FormatFloat(value, 'g', 2, 64)
 	}
+	if value >= 0 && value < 1000 && value == math.Trunc(value) {
+		return strconv.Itoa(int(value)) // the usual case
+	}
 	decimals := 0
 	switch isExact := math.Abs(math.Round(size*100)-size*100) < 1e-9; {
 	case size >= 100 || size == 0:

@@ -1,6 +1,7 @@
 package loop
 
 import (
+	"maps"
 	"slices"
 	"time"
 
@@ -87,6 +88,9 @@ func (p *baselineQueryCache) evictUnused(now time.Time) {
 		}
 		size -= r.requestedInstantCount
 		delete(p.seriesByKey, r.key)
+	}
+	if isIdle {
+		p.seriesByKey, p.waitingRules = maps.Collect(maps.All(p.seriesByKey)), nil // neither shrinks by itself
 	}
 	p.lastEvictionAt = now
 }

@@ -2,6 +2,7 @@ package loop
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/bakewatch/bakewatch/rules"
@@ -102,6 +103,7 @@ func (f *ruleState) makeBlindAfterBaselineFailure(err error, last time.Time) {
 func (o *Owner) startBaselineQueries(b queryBatch, parts []batchPart[*queriedBaselineSeries]) {
 	var queries []rules.Query
 	for _, part := range parts {
+		queries = slices.Grow(queries, len(part.members))
 		for _, r := range part.members {
 			queries = append(queries, r.query)
 		}
