@@ -17,12 +17,13 @@ import (
 const modulePathPrefix = "github.com/bakewatch/bakewatch/"
 
 // allowedImportsByTopLevelFolder lists which other top-level folders a top-level folder may import, in tests as well:
-// cmd → configs, integrations → watcher → actions → rules.
+// cmd → configs, integrations → watcher → actions, internal → rules.
 var allowedImportsByTopLevelFolder = map[string][]string{
-	"cmd":          {"configs", "integrations", "watcher", "actions", "rules"},
+	"cmd":          {"configs", "integrations", "watcher", "actions", "internal", "rules"},
 	"configs":      {"rules"},
 	"integrations": {"watcher", "actions", "rules"}, // but not each other, see forbiddenImportReason
-	"watcher":      {"actions", "rules"},
+	"watcher":      {"actions", "internal", "rules"},
+	"internal":     {"rules"},
 	"actions":      {"rules"},
 	"rules":        {},
 }
@@ -32,13 +33,14 @@ var allowedImportsByTopLevelFolder = map[string][]string{
 var purePackages = []string{
 	"rules/...",
 	"actions/authority",
+	"internal/evaluate",
 	"watcher", "watcher/messages", "watcher/plot", "watcher/audit", "watcher/ready", "watcher/record", "watcher/replay", "watcher/report",
 	"cmd/benchmark/bakewatch", "cmd/benchmark/oracle", "cmd/benchmark/peers", "cmd/benchmark/simulator",
 }
 
 // forbiddenIOImports lists packages that do no IO, and what their code therefore must not import.
 var forbiddenIOImports = []struct{ packages, imports []string }{
-	{[]string{"rules/...", "actions/...", "watcher/..."}, []string{"net", "net/http/...", "os/...", "github.com/nats-io/...", "github.com/prometheus/client_golang/..."}},
+	{[]string{"rules/...", "actions/...", "internal/...", "watcher/..."}, []string{"net", "net/http/...", "os/...", "github.com/nats-io/...", "github.com/prometheus/client_golang/..."}},
 	{purePackages, []string{"io/fs", "log/slog"}},
 }
 

@@ -26,7 +26,7 @@ func (o *Owner) findCausesAndQueueInstanceQueries(h *laneState, s *watchEvaluato
 			continue
 		}
 		t, isBreached := &f.breachTracker, a.Verdict == rules.VerdictBreached
-		if !f.isShadow && !a.EvaluatedInstant.IsZero() && t.isInstanceQueryDue(a.EvaluatedInstant) {
+		if !f.IsShadow && !a.EvaluatedInstant.IsZero() && t.isInstanceQueryDue(a.EvaluatedInstant) {
 			isAwaited := isBreached && t.lastInstanceQuery == nil
 			if !o.queueInstanceQueries(ruleRef{h, s, f}, a.EvaluatedInstant, isAwaited, now) && isAwaited {
 				ready = false
@@ -44,7 +44,7 @@ func (o *Owner) findCausesAndQueueInstanceQueries(h *laneState, s *watchEvaluato
 func (o *Owner) findBreachCause(h *laneState, f *ruleState, a rules.Evaluation, now time.Time) (blamed rules.BreachAttribution) {
 	defer func() {
 		if p := recover(); p != nil {
-			o.Logger.Error("finding the cause of a breach panicked", "lane", h.ID.String(), "rule", f.ruleName, "cause", fmt.Sprint(p))
+			o.Logger.Error("finding the cause of a breach panicked", "lane", h.ID.String(), "rule", f.Name, "cause", fmt.Sprint(p))
 			blamed = rules.BreachAttribution{Cause: rules.CauseUnknown, Reasons: []string{"Finding the cause failed."}}
 		}
 	}()
@@ -101,7 +101,7 @@ func (o *Owner) unexplainedTroubleSince(id rules.LaneID, now time.Time) (since t
 	}
 	if h.watchEvaluator != nil {
 		for _, f := range h.watchEvaluator.ruleStates {
-			if onset := f.breachTracker.troubleStartedAt; f.breachTracker.isBreachedOrNearBreach(f.lastEvaluation.unmarked(), h.OpenWatch.Plan.FalseAlarmRate) && !onset.IsZero() && (since.IsZero() || onset.Before(since)) {
+			if onset := f.breachTracker.troubleStartedAt; f.breachTracker.isBreachedOrNearBreach(f.Last, h.OpenWatch.Plan.FalseAlarmRate) && !onset.IsZero() && (since.IsZero() || onset.Before(since)) {
 				since = onset
 			}
 		}

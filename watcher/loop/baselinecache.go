@@ -38,7 +38,7 @@ const (
 
 func (p *baselineQueryCache) addToQueue(m ruleRef) {
 	r := m.ruleState.pendingBaseline
-	if r.isQueued = true; r.holdsLongResults || r.currentRequest.IsOptional() && !r.isRequestLong() {
+	if r.isQueued = true; r.holdsLongResults || r.Request.IsOptional() && !r.isRequestLong() {
 		p.urgentQueue.add(m)
 	} else {
 		p.otherQueue.add(m)
@@ -46,7 +46,7 @@ func (p *baselineQueryCache) addToQueue(m ruleRef) {
 }
 
 func (r *baselineLearning) isRequestLong() bool {
-	return r.currentRequest.InstantCount() > maxInstantsOfShortRequest
+	return r.Request.InstantCount() > maxInstantsOfShortRequest
 }
 
 // releaseSeries ends the wait of a rule. The series stay in the cache for others.
@@ -120,10 +120,10 @@ func (p *baselineQueryCache) reserveSeriesForQueuedRules(now time.Time) (hasRese
 			return true
 		}
 		r := m.ruleState.pendingBaseline
-		keys := make([]baselineKey, len(r.currentRequest.Queries))
-		for i, q := range r.currentRequest.Queries {
-			if keys[i] = newBaselineKey(q, r.currentRequest); p.seriesByKey[keys[i]] == nil || p.seriesByKey[keys[i]].isUnused() {
-				room -= r.currentRequest.InstantCount()
+		keys := make([]baselineKey, len(r.Request.Queries))
+		for i, q := range r.Request.Queries {
+			if keys[i] = newBaselineKey(q, r.Request); p.seriesByKey[keys[i]] == nil || p.seriesByKey[keys[i]].isUnused() {
+				room -= r.Request.InstantCount()
 			}
 		}
 		if room < 0 && len(p.waitingRules) > 0 {
@@ -131,7 +131,7 @@ func (p *baselineQueryCache) reserveSeriesForQueuedRules(now time.Time) (hasRese
 		}
 		r.requestedSeries = make([]*queriedBaselineSeries, len(keys))
 		for i, key := range keys {
-			r.requestedSeries[i] = p.findOrCreateSeries(key, r.currentRequest.Queries[i], r.currentRequest, now)
+			r.requestedSeries[i] = p.findOrCreateSeries(key, r.Request.Queries[i], r.Request, now)
 		}
 		p.waitingRules, hasReserved = append(p.waitingRules, m), true
 		return true

@@ -2,8 +2,8 @@ package loop
 
 import (
 	"context"
-	"fmt"
 
+	"github.com/bakewatch/bakewatch/internal/evaluate"
 	"github.com/bakewatch/bakewatch/rules"
 )
 
@@ -13,15 +13,14 @@ type arrivedBaseline struct {
 	learning          *baselineLearning
 	results           [][]rules.QueryResult
 	badVersionPeriods []rules.TimeRange
-	next              *baselineLearning // nil: the rule needs no more
-	err               error
+	learned           evaluate.Learned
 }
 
 // collectArrivedBaseline gives the error unread to results that are missing from an optional baseline.
 func (o *Owner) collectArrivedBaseline(m ruleRef, unread error) *arrivedBaseline {
 	r := m.ruleState.pendingBaseline
 	r.isProcessingResults = true
-	o.excludeReferenceDeploymentPeriods(m.lane, r.learner)
+	o.excludeReferenceDeploymentPeriods(m.lane, m.ruleState.Evidence)
 	a := &arrivedBaseline{ruleRef: m, learning: r, badVersionPeriods: m.lane.BadVersionPeriods()}
 	for _, series := range r.requestedSeries {
 		a.results = append(a.results, series.resultsPaddedWithError(unread))
@@ -38,16 +37,17 @@ func (o *Owner) learnBaselinesInBackground(arrived []*arrivedBaseline) {
 	o.backgroundTasks.runningQueriesWaitGroup.Go(func() {
 		o.backgroundTasks.baselineLearningSlots <- struct{}{}
 		for _, a := range arrived {
-			a.next, a.err = a.learning.learnAndGetNextRequest(a.results, a.badVersionPeriods)
+			a.learned = a.learning.Learn(a.results, a.badVersionPeriods)
 		}
 		<-o.backgroundTasks.baselineLearningSlots
 		o.sendFunctionToLoop(func(ctx context.Context) {
 			var changed []*arrivedBaseline // the others go on reading
 			for _, a := range arrived {
-				if a.next == nil || a.ruleState.lastEvaluationError != nil {
+				hadFailed := a.ruleState.Err != nil
+				o.queueNextBaselineRequestOrStartEvaluations(a)
+				if hadFailed || a.ruleState.pendingBaseline == nil {
 					changed = append(changed, a)
 				}
-				o.queueNextBaselineRequestOrStartEvaluations(a)
 			}
 			o.advanceBaselinesOfAllLanes(ctx, o.Now())
 			forEachInPortions(ctx, o, changed, func(ctx context.Context, a *arrivedBaseline) {
@@ -57,33 +57,12 @@ func (o *Owner) learnBaselinesInBackground(arrived []*arrivedBaseline) {
 	})
 }
 
-// learnAndGetNextRequest passes the results to the rule and returns its next request, or nil. It runs in the
-// background. Meanwhile nothing else may use the rule's evidence.
-func (r *baselineLearning) learnAndGetNextRequest(results [][]rules.QueryResult, bad []rules.TimeRange) (next *baselineLearning, err error) {
-	defer func() {
-		if p := recover(); p != nil {
-			err = fmt.Errorf("learning the baseline panicked: %v", p)
-		}
-	}()
-	r.learner.LearnBaseline(results, bad)
-	past, more := r.learner.NextBaselineRequest()
-	switch {
-	case !more:
-		return nil, nil
-	case r.baselineRequestCount == maxTotalBaselineRequestsPerRule:
-		return nil, fmt.Errorf("the rule requested more than %d baselines", maxTotalBaselineRequestsPerRule)
-	}
-	return &baselineLearning{learner: r.learner, currentRequest: past, baselineRequestCount: r.baselineRequestCount + 1, holdsLongResults: r.holdsLongResults || r.isRequestLong()}, nil
-}
-
 func (o *Owner) queueNextBaselineRequestOrStartEvaluations(a *arrivedBaseline) {
 	f := a.ruleState
 	a.learning.releaseSeries()
-	f.pendingBaseline, f.lastEvaluationError, f.lastEvaluation = a.next, nil, newOwnEvaluation(newPendingEvaluation(f.ruleName))
-	switch {
-	case a.err != nil:
-		f.makeBlindForever(a.err)
-	case a.next != nil:
+	f.Advance(a.learned)
+	f.scheduleNextStep(a.learning.holdsLongResults || a.learning.isRequestLong())
+	if f.pendingBaseline != nil {
 		o.baselineQueryCache.addToQueue(a.ruleRef)
 	}
 }

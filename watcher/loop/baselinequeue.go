@@ -25,7 +25,7 @@ type baselineRequestGroup struct {
 }
 
 func (q *baselineQueue) add(m ruleRef) {
-	request := m.ruleState.pendingBaseline.currentRequest
+	request := m.ruleState.pendingBaseline.Request
 	kind := baselineRequestKind{step: request.Step, instantCount: request.InstantCount() * len(request.Queries)}
 	if len(request.Queries) > 0 {
 		kind.firstTemplate = request.Queries[0].PromQLTemplate

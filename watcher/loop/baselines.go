@@ -5,30 +5,19 @@ import (
 	"slices"
 	"time"
 
+	"github.com/bakewatch/bakewatch/internal/evaluate"
 	"github.com/bakewatch/bakewatch/rules"
 )
 
 // baselineLearning is how far a rule has learned its baseline: what was normal before the
 // deployment. Until it is done, the rule is inconclusive and its evaluations wait.
 type baselineLearning struct {
-	learner              rules.EvidenceNeedingBaseline
-	currentRequest       rules.BaselineRequest
-	baselineRequestCount int
-	failureCount         int
-	holdsLongResults     bool // of earlier requests
-	isQueued             bool
-	requestedSeries      []*queriedBaselineSeries // one per query of the request; nil: it waits for its turn
-	isProcessingResults  bool                     // learnAndGetNextRequest is running in the background
-}
-
-// maxTotalBaselineRequestsPerRule limits the requests of one rule: for its own baseline and that of every
-// reference service. That is up to 6 requests for each of 6 services and 2 cutoffs.
-const maxTotalBaselineRequestsPerRule = 80
-
-func (f *ruleState) prepareBaselineLearning(evidence rules.EvidenceNeedingBaseline) {
-	if past, more := evidence.NextBaselineRequest(); more {
-		f.pendingBaseline = &baselineLearning{learner: evidence, currentRequest: past, baselineRequestCount: 1}
-	}
+	*evaluate.Baseline
+	failureCount        int
+	holdsLongResults    bool // of earlier requests
+	isQueued            bool
+	requestedSeries     []*queriedBaselineSeries // one per query of the request; nil: it waits for its turn
+	isProcessingResults bool                     // Learn is running in the background
 }
 
 // maxOptionalBaselineFailures is how often an optional baseline may fail before the rule continues without
@@ -36,14 +25,14 @@ func (f *ruleState) prepareBaselineLearning(evidence rules.EvidenceNeedingBaseli
 const maxOptionalBaselineFailures = 3
 
 func (r *baselineLearning) canSkipBaseline() bool {
-	return r.currentRequest.IsOptional() && r.failureCount >= maxOptionalBaselineFailures
+	return r.Request.IsOptional() && r.failureCount >= maxOptionalBaselineFailures
 }
 
 // queueRulesForBaselineQuery queues the rules that have no baseline yet. After a failure they retry at the
 // next instant.
 func (o *Owner) queueRulesForBaselineQuery(h *laneState, s *watchEvaluator, last time.Time) {
 	for _, f := range s.ruleStates {
-		if f.pendingBaseline != nil && !f.pendingBaseline.isQueued && (f.lastEvaluationError == nil || last.After(f.lastAttemptedInstant)) {
+		if f.pendingBaseline != nil && !f.pendingBaseline.isQueued && (f.Err == nil || last.After(f.lastAttemptedInstant)) {
 			o.baselineQueryCache.addToQueue(ruleRef{h, s, f})
 		}
 	}
@@ -94,8 +83,8 @@ func (r *baselineLearning) haveAllResultsArrived() (whole bool, failed error) {
 
 // makeBlindAfterBaselineFailure makes the rule blind until its baseline can be read.
 func (f *ruleState) makeBlindAfterBaselineFailure(err error, last time.Time) {
-	f.lastEvaluationError, f.lastAttemptedInstant = err, last
-	f.lastEvaluation = newOwnEvaluation(rules.Evaluation{RuleName: f.ruleName, Verdict: rules.VerdictForError(err), MaxPower: rules.PowerAuto, Reason: "Reading the baseline failed. " + rules.DescribeQueryError(err)})
+	f.FailBaseline(err)
+	f.lastAttemptedInstant = last
 	f.pendingBaseline.isQueued, f.pendingBaseline.failureCount = false, f.pendingBaseline.failureCount+1
 	f.pendingBaseline.releaseSeries()
 }

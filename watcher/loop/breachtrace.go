@@ -29,14 +29,6 @@ type instanceCountQueryState struct {
 	lastKnownEventCounts    rules.InstanceEventCountsByVersion
 }
 
-func newBreachTracker(rule rules.Rule, evidence rules.Evidence, d rules.Deployment) breachTracker {
-	spatial, is := evidence.(rules.AffectedInstanceLocator)
-	if !is {
-		spatial, _ = rule.(rules.AffectedInstanceLocator)
-	}
-	return breachTracker{instanceLocator: spatial, deployedAt: d.OccurredAt}
-}
-
 // updateTroubleStart updates when the trouble started. A rule with a test is in trouble as soon as its
 // e-value exceeds 1, any other while its limit is exceeded, even if not yet for long enough.
 func (t *breachTracker) updateTroubleStart(a rules.Evaluation, interval time.Duration) {
@@ -133,7 +125,7 @@ func (w *instanceCountQueryState) applyResult(space rules.InstanceEventCountsByV
 
 // breachOnset returns when the trouble began. The evidence may know it more precisely.
 func (f *ruleState) breachOnset() time.Time {
-	if dated, is := f.evidence.(rules.OnsetDetector); is {
+	if dated, is := f.Evidence.(rules.OnsetDetector); is {
 		if at, known := dated.Onset(); known {
 			return at
 		}

@@ -36,7 +36,7 @@ type ruleCurve struct {
 func (s *watchEvaluator) currentCurves() ruleCurves {
 	curves := make(ruleCurves, len(s.ruleStates))
 	for i, f := range s.ruleStates {
-		curves[i] = ruleCurve{f.ruleName, f.curveRecorder.Curve()}
+		curves[i] = ruleCurve{f.Name, f.curveRecorder.Curve()}
 	}
 	return curves
 }

@@ -2,9 +2,7 @@ package loop_test
 
 import (
 	"math"
-	"reflect"
 	"slices"
-	"strings"
 	"testing"
 	"time"
 
@@ -128,13 +126,4 @@ func TestRollbackIsVerifiedWithVerificationEvidence(t *testing.T) {
 			t.Errorf("journal: %s", s.journal.summary())
 		}
 	})
-}
-
-func TestEvaluationThatIsInSeveralRoundsIsMarkedOnce(t *testing.T) {
-	evaluation := newEvaluationWithEValueRatio(0.01)
-	evaluation.Reason = "Fine."
-	shown := loop.MarkEvaluationInTwoRoundsForTest(evaluation)
-	if !strings.HasPrefix(shown[0].Reason, "Fine. Evidence") || !reflect.DeepEqual(shown[0], shown[1]) || !reflect.DeepEqual(shown[2], evaluation) {
-		t.Errorf("%+v", shown)
-	}
 }

@@ -4,8 +4,6 @@ import (
 	"context"
 	"slices"
 	"time"
-
-	"github.com/bakewatch/bakewatch/rules"
 )
 
 // TickForTest runs one tick in the loop's goroutine.
@@ -56,13 +54,6 @@ func (o *Owner) TickUntilAllRulesAreEvaluatedForTest(ctx context.Context) {
 // PretendFullBatchOfEventsForTest makes it look as if events were queuing up.
 func (o *Owner) PretendFullBatchOfEventsForTest(ctx context.Context) {
 	_ = o.runInLoopAndWait(ctx, func(context.Context) error { o.lastFullBatchOfEventsAt = o.Now(); return nil })
-}
-
-// MarkEvaluationInTwoRoundsForTest returns it as each round has it, and then as its rule does.
-func MarkEvaluationInTwoRoundsForTest(e rules.Evaluation) []rules.Evaluation {
-	f := &ruleState{lastEvaluation: newOwnEvaluation(e), usesSequentialTest: true, nextInstantToEvaluate: farFuture}
-	s := &watchEvaluator{ruleStates: []*ruleState{f}}
-	return append(slices.Concat(s.evaluationsWithMarkedBreaches(time.Time{}), s.evaluationsWithMarkedBreaches(time.Time{})), f.lastEvaluation.unmarked())
 }
 
 var EndOfWaitForOtherWatches = endOfWaitForOtherWatches

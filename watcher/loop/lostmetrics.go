@@ -26,10 +26,10 @@ type metricsLossPage struct {
 // query is at fault.
 func (s *watchEvaluator) findMetricsLoss(w *watcher.Watch) metricsLoss {
 	for i, f := range s.ruleStates {
-		if f.isShadow || s.lastEvaluations[i].Verdict != rules.VerdictBlind {
+		if f.IsShadow || s.lastEvaluations[i].Verdict != rules.VerdictBlind {
 			continue
 		}
-		failed, isKnown := errors.AsType[*rules.QueryError](f.lastEvaluationError)
+		failed, isKnown := errors.AsType[*rules.QueryError](f.Err)
 		if !isKnown || !failed.Reason.IsTransient() && failed.Reason != rules.QueryResultPartial {
 			break
 		}

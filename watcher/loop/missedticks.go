@@ -41,7 +41,7 @@ func (f *ruleState) hasMissedTick(last time.Time) bool {
 	if f.pendingBaseline != nil || f.lastAttemptedInstant.IsZero() || !last.After(f.lastAttemptedInstant) {
 		return false
 	}
-	isInTime := f.lastEvaluationError == nil && !f.nextInstantToEvaluate.Before(last)
-	hasOtherError := f.lastEvaluationError != nil && !f.hasTimedOut()
+	isInTime := f.Err == nil && !f.nextInstantToEvaluate.Before(last)
+	hasOtherError := f.Err != nil && !f.hasTimedOut()
 	return f.isQueryRunning || !isInTime && !hasOtherError
 }

@@ -2,13 +2,12 @@ package loop
 
 import (
 	"errors"
-	"fmt"
 	"maps"
 	"slices"
 	"time"
 
+	"github.com/bakewatch/bakewatch/internal/evaluate"
 	"github.com/bakewatch/bakewatch/rules"
-	"github.com/bakewatch/bakewatch/rules/counting"
 	"github.com/bakewatch/bakewatch/watcher"
 )
 
@@ -20,8 +19,8 @@ type watchEvaluator struct {
 	verifiesRollback             bool // the rollback's target is evaluated, not the watched version
 	placeholderValues            map[string]string
 	lastMatchingWatch            *watcher.Watch // a watch never changes, so it needs no second look
-	ruleStates                   []*ruleState
-	planFalseAlarmRate           rules.Probability
+	plan                         *evaluate.Plan
+	ruleStates                   []*ruleState // one for each of plan.Rules
 	lastEvaluations              []rules.Evaluation
 	consecutiveHealthyRoundCount int       // consecutive rounds without a breach
 	healthyRoundsCountedUntil    time.Time // the last instant counted in consecutiveHealthyRoundCount
@@ -35,13 +34,8 @@ type watchEvaluator struct {
 
 // ruleState is the evidence of one rule, and how far it has been evaluated.
 type ruleState struct {
-	ruleName              string
-	isShadow              bool
-	queries               []rules.CompactQuery
-	evidence              rules.Evidence
+	*evaluate.Rule
 	nextInstantToEvaluate time.Time // the first instant that is not evaluated yet
-	lastEvaluation        ownEvaluation
-	lastEvaluationError   error // of the last evaluation
 	isQueryRunning        bool
 	hasJustCaughtUp       bool              // its last results were for several instants
 	waitsForItsTurn       bool              // to catch up; then it isn't blind, although its last query timed out
@@ -49,94 +43,47 @@ type ruleState struct {
 	lastAttemptedInstant  time.Time         // the last instant that was queried, or was due while a query ran
 	evaluationInterval    time.Duration
 	pendingBaseline       *baselineLearning // nil: it is learned, or the rule needs none
-	usesSequentialTest    bool              // evaluations include a sequential test
-	lastEValue            float64           // the test's e-value at the last verdict
 	breachTracker         breachTracker
 	curveRecorder         rules.CurveRecorder
 }
 
-// newWatchEvaluator starts the evidence about the judged deployment. If the plan's rules can't be
-// built, because another version of Bakewatch opened the watch, all of them are blind.
+// newWatchEvaluator starts the evidence about the judged deployment.
 func newWatchEvaluator(w *watcher.Watch, past watcher.Ledger, build func(rules.Plan) ([]rules.Rule, error)) *watchEvaluator {
 	d := w.CurrentlyJudgedDeployment()
-	s := &watchEvaluator{evaluationSchedule: newEvaluationSchedule(w), watchSeq: w.Seq, verifiesRollback: w.RollbackResult != nil, placeholderValues: d.PlaceholderValues(), planFalseAlarmRate: w.Plan.FalseAlarmRate}
-	built, err := build(*w.Plan)
-	if err == nil && len(built) != len(w.Plan.Rules) {
-		err = errRuleNotBuilt
-	}
-	if err != nil {
-		for _, spec := range w.Plan.Rules {
-			s.ruleStates = append(s.ruleStates, newBlindRuleState(spec, fmt.Errorf("building the plan's rules failed: %w", err)))
-		}
-		return s
-	}
-	for i, rule := range built {
-		spec := w.Plan.Rules[i]
-		state := s.newRuleState(spec, rule, d)
-		if learner, is := state.evidence.(rules.EvidenceUsingStartups); is {
-			learner.LearnStartups(past.StartupsOfHealthyVersions(spec.Name))
-		}
+	s := &watchEvaluator{evaluationSchedule: newEvaluationSchedule(w), watchSeq: w.Seq, verifiesRollback: w.RollbackResult != nil, placeholderValues: d.PlaceholderValues()}
+	s.plan = evaluate.Start(evaluate.Config{Plan: w.Plan, Deployment: d, Build: build, Startups: past.StartupsOfHealthyVersions, VerifiesRollback: s.verifiesRollback})
+	for _, rule := range s.plan.Rules {
+		state := s.newRuleState(rule, d.OccurredAt)
 		if s.verifiesRollback && d.OccurredAt.Equal(w.RollbackEndedAt) { // after a fallback, the same version is evaluated from its start
-			state.curveRecorder = rules.NewCurveRecorderAfterRollback(watcher.CurveOfRule(spec.Name, w.Ruling.Evaluations), w.RollbackEndedAt)
+			state.curveRecorder = rules.NewCurveRecorderAfterRollback(watcher.CurveOfRule(rule.Name, w.Ruling.Evaluations), w.RollbackEndedAt)
 		}
 		s.ruleStates = append(s.ruleStates, state)
 	}
 	return s
 }
 
-// newRuleState starts the evidence of one rule. A rule that panics is blind.
-func (s *watchEvaluator) newRuleState(spec rules.RuleSpec, rule rules.Rule, d rules.Deployment) (f *ruleState) {
-	defer func() {
-		if p := recover(); p != nil {
-			f = newBlindRuleState(spec, fmt.Errorf("it panicked: %v", p))
-		}
-	}()
-	f = &ruleState{
-		ruleName: spec.Name, isShadow: spec.EnforcementMode == rules.ModeShadow, evaluationInterval: s.interval,
-		queries: rules.CompactQueries(rule.Queries(d)), evidence: s.newEvidenceForRule(rule, d), nextInstantToEvaluate: s.firstInstantAfter(d.OccurredAt),
-		lastEvaluation: newOwnEvaluation(newPendingEvaluation(spec.Name)), lastEValue: 1,
+func (s *watchEvaluator) newRuleState(rule *evaluate.Rule, deployedAt time.Time) *ruleState {
+	f := &ruleState{
+		Rule: rule, evaluationInterval: s.interval, nextInstantToEvaluate: s.firstInstantAfter(deployedAt),
+		breachTracker: breachTracker{instanceLocator: rule.Locator, deployedAt: deployedAt},
 	}
-	if historical, is := f.evidence.(rules.EvidenceNeedingBaseline); is {
-		f.prepareBaselineLearning(historical)
-		// A plain limit works without its past. A comparison may begin with an optional request too.
-		_, isComparison := f.evidence.(rules.EvidenceUsingStartups)
-		f.usesSequentialTest = isComparison || f.pendingBaseline == nil || !f.pendingBaseline.currentRequest.IsOptional()
-	}
-	f.breachTracker = newBreachTracker(rule, f.evidence, d)
+	f.scheduleNextStep(false)
 	return f
 }
 
-// newEvidenceForRule uses a rule's own evidence for verifying rollbacks, if it has any: it checks the
-// target against limits alone.
-func (s *watchEvaluator) newEvidenceForRule(rule rules.Rule, d rules.Deployment) rules.Evidence {
-	if verifier, is := rule.(rules.RuleWithOwnRollbackVerification); is && s.verifiesRollback {
-		return verifier.NewVerificationEvidence(d)
+// scheduleNextStep notes what the rule needs next: a baseline, its instants, or nothing ever again.
+func (f *ruleState) scheduleNextStep(holdsLongResults bool) {
+	f.pendingBaseline = nil
+	switch {
+	case f.IsBroken:
+		f.nextInstantToEvaluate = farFuture
+	case f.Baseline != nil:
+		f.pendingBaseline = &baselineLearning{Baseline: f.Baseline, holdsLongResults: holdsLongResults}
 	}
-	return rule.NewEvidence(d)
-}
-
-func newPendingEvaluation(rule string) rules.Evaluation {
-	return rules.Evaluation{RuleName: rule, MaxPower: rules.PowerAuto, Reason: "Not evaluated yet."}
 }
 
 // farFuture is later than every evaluation.
 var farFuture = time.Date(9999, 1, 1, 0, 0, 0, 0, time.UTC)
-
-func newBlindRuleState(spec rules.RuleSpec, err error) *ruleState {
-	f := &ruleState{ruleName: spec.Name, isShadow: spec.EnforcementMode == rules.ModeShadow}
-	f.makeBlindForever(err)
-	return f
-}
-
-// makeBlindForever makes the rule blind until the watch ends.
-func (f *ruleState) makeBlindForever(err error) {
-	f.pendingBaseline, f.nextInstantToEvaluate, f.lastEvaluationError = nil, farFuture, err
-	f.lastEvaluation = newOwnEvaluation(f.newBlindEvaluation(err))
-}
-
-func (f *ruleState) newBlindEvaluation(err error) rules.Evaluation {
-	return rules.Evaluation{RuleName: f.ruleName, Verdict: rules.VerdictBlind, MaxPower: rules.PowerAuto, Reason: "The rule can't be evaluated: " + err.Error() + "."}
-}
 
 // isCurrentForWatch reports whether the observation is about the deployment that the watch judges now. A later
 // event may have changed its slot, for example.
@@ -158,7 +105,7 @@ func (f *ruleState) markQueryRunningIfDue(last time.Time) (b queryBatch, isDue b
 	case f.isQueryRunning:
 		f.lastAttemptedInstant = last
 		return b, false // it catches up later
-	case f.nextInstantToEvaluate.After(last), f.lastEvaluationError != nil && !last.After(f.lastAttemptedInstant):
+	case f.nextInstantToEvaluate.After(last), f.Err != nil && !last.After(f.lastAttemptedInstant):
 		return b, false // up to date, or already tried at this instant: don't overload a server in trouble
 	}
 	return f.markQueryRunning(last), true
@@ -176,43 +123,29 @@ func (f *ruleState) markQueryRunning(last time.Time) queryBatch {
 	return queryBatch{from: first, to: last, step: step, timeout: rangeQueryTimeout}
 }
 
-// evaluateInstant evaluates the rule at one instant. If the server failed, the same instant is
-// queried again. If it never has a result, for example because series don't match while pods
-// change, it is skipped, so that it can't block later ones.
+// evaluateInstant evaluates the rule at one instant, and goes on to the next unless this one must be queried again.
 func (f *ruleState) evaluateInstant(at time.Time, results []rules.QueryResult) {
-	f.lastEvaluationError = f.firstErrorOfRequiredQuery(results)
-	if f.lastEvaluationError != nil {
-		f.lastEvaluation = newOwnEvaluation(rules.Evaluation{RuleName: f.ruleName, Verdict: rules.VerdictForError(f.lastEvaluationError), MaxPower: rules.PowerAuto, EvaluatedInstant: at, Reason: rules.DescribeQueryError(f.lastEvaluationError)})
-		if !f.mustRetryLastInstant() {
-			f.nextInstantToEvaluate = at.Add(f.evaluationInterval)
-		}
-		return
+	f.Add(at, results)
+	if f.Err == nil {
+		f.breachTracker.updateTroubleStart(f.Last, f.evaluationInterval)
 	}
-	e := f.evidence.AddQueryResultsAndEvaluate(at, results)
-	e.RuleName, e.EvaluatedInstant, e.PromQL = f.ruleName, at, counting.ShownQueryText(e, f.queries)
-	f.lastEvaluation, f.usesSequentialTest = newOwnEvaluation(e), f.usesSequentialTest || e.SequentialTest != nil
-	f.breachTracker.updateTroubleStart(e, f.evaluationInterval)
-	f.nextInstantToEvaluate = at.Add(f.evaluationInterval)
-}
-
-// mustRetryLastInstant reports whether the last instant must be queried again.
-func (f *ruleState) mustRetryLastInstant() bool {
-	if f.lastEvaluationError == nil {
-		return false
+	if !f.MustRetry() {
+		f.nextInstantToEvaluate = at.Add(f.evaluationInterval)
 	}
-	failed, ok := errors.AsType[*rules.QueryError](f.lastEvaluationError)
-	return !ok || failed.Reason.IsTransient()
+	if !f.Last.EvaluatedInstant.IsZero() { // it is zero after a panic
+		f.curveRecorder.Record(f.Last)
+	}
 }
 
 func (f *ruleState) hasTimedOut() bool {
-	failed, isKnown := errors.AsType[*rules.QueryError](f.lastEvaluationError)
+	failed, isKnown := errors.AsType[*rules.QueryError](f.Err)
 	return isKnown && failed.Reason == rules.QueryTimedOut
 }
 
 // evaluateBatch evaluates the rule at every instant of a batch: results[i][j] is query i at the j-th
 // instant. It stops at an instant that must be queried again. It overwrites the buffer.
 func (f *ruleState) evaluateBatch(b queryBatch, results [][]rules.QueryResult, buffer []rules.QueryResult) {
-	defer f.makeBlindOnPanic()
+	defer f.BlindOnPanic()
 	at, step := b.from, b.step
 	f.hasJustCaughtUp = step != 0
 	for j := 0; !at.After(b.to); j++ {
@@ -221,19 +154,10 @@ func (f *ruleState) evaluateBatch(b queryBatch, results [][]rules.QueryResult, b
 			row = append(row, ofQuery[j])
 		}
 		f.evaluateInstant(at, row)
-		f.curveRecorder.Record(f.lastEvaluation.unmarked())
-		if f.mustRetryLastInstant() || step == 0 {
+		if f.MustRetry() || step == 0 {
 			return
 		}
 		at = at.Add(step)
-	}
-}
-
-// makeBlindOnPanic makes a rule blind that panics.
-func (f *ruleState) makeBlindOnPanic() {
-	if p := recover(); p != nil {
-		f.lastEvaluationError = fmt.Errorf("it panicked: %v", p)
-		f.lastEvaluation = newOwnEvaluation(f.newBlindEvaluation(f.lastEvaluationError))
 	}
 }
 
@@ -243,7 +167,7 @@ func (f *ruleState) makeBlindOnPanic() {
 func (s *watchEvaluator) noRuleDueUntil(now time.Time) time.Time {
 	last := s.latestEvaluableInstant(now)
 	for _, f := range s.ruleStates {
-		if f.lastEvaluationError == nil && !f.isQueryRunning && !f.nextInstantToEvaluate.After(last) && (f.pendingBaseline == nil || !f.pendingBaseline.isQueued) {
+		if f.Err == nil && !f.isQueryRunning && !f.nextInstantToEvaluate.After(last) && (f.pendingBaseline == nil || !f.pendingBaseline.isQueued) {
 			return time.Time{}
 		}
 	}
@@ -254,22 +178,25 @@ func (s *watchEvaluator) isAnyRuleQuerying() bool {
 	return slices.ContainsFunc(s.ruleStates, func(f *ruleState) bool { return f.isQueryRunning })
 }
 
-// firstErrorOfRequiredQuery returns the first error of a query that isn't optional.
-func (f *ruleState) firstErrorOfRequiredQuery(results []rules.QueryResult) error {
-	for i, r := range results {
-		if r.Err != nil && !f.queries[i].Expand().IsOptional {
-			return r.Err
-		}
+// noVerdictYetReason says why the rule has no verdict yet although its queries succeed; empty: it has
+// one.
+func (f *ruleState) noVerdictYetReason(last time.Time) string {
+	switch {
+	case f.Err != nil && !f.waitsForItsTurn:
+	case f.pendingBaseline != nil:
+		return "Reading the baseline."
+	case last.Sub(f.nextInstantToEvaluate) >= f.evaluationInterval:
+		return "Catching up with missed evaluations."
 	}
-	return nil
+	return ""
 }
 
 // updateAndBuildEvaluationRound returns the current evaluations. It is called once per evaluated instant.
 func (s *watchEvaluator) updateAndBuildEvaluationRound(now time.Time) *watcher.EvaluationRound {
 	last, blind, behind, calm := s.latestEvaluableInstant(now), false, false, len(s.ruleStates) > 0
-	s.lastEvaluations = s.evaluationsWithMarkedBreaches(last)
+	s.lastEvaluations = s.plan.Combine(func(i int) string { return s.ruleStates[i].noVerdictYetReason(last) })
 	for i, f := range s.ruleStates {
-		if f.isShadow {
+		if f.IsShadow {
 			continue
 		}
 		verdict := s.lastEvaluations[i].Verdict
@@ -297,5 +224,3 @@ func (s *watchEvaluator) updateHealthyRoundsAndMetricsLoss(now, last time.Time, 
 		s.metricsLostSince = now
 	}
 }
-
-var errRuleNotBuilt = errors.New("a rule is missing")

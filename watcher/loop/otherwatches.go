@@ -58,10 +58,10 @@ func (h *laneState) mayStillReportBreachOfTick(tickAt time.Time) bool {
 
 func (f *ruleState) mayStillReportBreachAt(instant time.Time) bool {
 	switch {
-	case f.isShadow:
+	case f.IsShadow:
 		return false
 	case !f.nextInstantToEvaluate.After(instant):
-		waitsForRetry := f.lastEvaluationError != nil && !f.isQueryRunning && !f.waitsForItsTurn
+		waitsForRetry := f.Err != nil && !f.isQueryRunning && !f.waitsForItsTurn
 		return !waitsForRetry
 	}
 	// A statistical test is marked as breached only when its evaluation is submitted.

@@ -106,13 +106,13 @@ func listRulesAndQueries(parts []batchPart[ruleRef]) ruleQueries {
 	ruleCount, queryCount := 0, 0
 	for _, part := range parts {
 		for _, m := range part.members {
-			ruleCount, queryCount = ruleCount+1, queryCount+len(m.ruleState.queries)
+			ruleCount, queryCount = ruleCount+1, queryCount+len(m.ruleState.Queries)
 		}
 	}
 	all := ruleQueries{make([]ruleResults, 0, ruleCount), make([]rules.CompactQuery, 0, queryCount)}
 	for i, part := range parts {
 		for _, m := range part.members {
-			all.add(m, &parts[i].batch, m.ruleState.queries)
+			all.add(m, &parts[i].batch, m.ruleState.Queries)
 		}
 	}
 	return all

@@ -35,7 +35,7 @@ func (o *Owner) evaluateResultsAndStartRollbacks(ctx context.Context, answered [
 	var watches []evaluatedWatch
 	buffer := make([]rules.QueryResult, 64) // more than the queries of a usual rule
 	forEachInPortions(ctx, o, answered, func(_ context.Context, r ruleResults) {
-		o.excludeReferenceDeploymentPeriods(r.lane, r.ruleState.evidence)
+		o.excludeReferenceDeploymentPeriods(r.lane, r.ruleState.Evidence)
 		r.ruleState.evaluateBatch(*r.batch, r.results, buffer)
 		r.ruleState.waitsForItsTurn = r.wasBehindOthers && r.ruleState.hasTimedOut()
 		if len(watches) == 0 || watches[len(watches)-1].watchEvaluator != r.watchEvaluator {

@@ -48,7 +48,7 @@ func (o *Owner) recognizeSharedOutages(h *laneState, s *watchEvaluator, round *w
 	ready = true
 	for i, f := range s.ruleStates {
 		a := &round.Evaluations[i]
-		if a.Verdict != rules.VerdictBreached || f.isShadow {
+		if a.Verdict != rules.VerdictBreached || f.IsShadow {
 			continue
 		}
 		a.Attribution.BeganAt = cmp.Or(f.breachOnset(), a.EvaluatedInstant)
@@ -272,8 +272,8 @@ func (s *watchEvaluator) unexplainedBreachBeganAt(plan *rules.Plan) (began time.
 		if i < len(s.lastEvaluations) {
 			last = &s.lastEvaluations[i]
 		}
-		isBreached := last.Verdict == rules.VerdictBreached || f.lastEvaluation.shared.Verdict == rules.VerdictBreached || f.isBeyondPlainLimit(plan)
-		if !isBreached || f.isShadow || last.Attribution.HasHealthyControl {
+		isBreached := last.Verdict == rules.VerdictBreached || f.Last.Verdict == rules.VerdictBreached || f.isBeyondPlainLimit(plan)
+		if !isBreached || f.IsShadow || last.Attribution.HasHealthyControl {
 			continue
 		}
 		if onset := f.breachOnset(); !onset.IsZero() {
@@ -286,10 +286,10 @@ func (s *watchEvaluator) unexplainedBreachBeganAt(plan *rules.Plan) (began time.
 // isBeyondPlainLimit reports whether a limit is broken, even if not yet for long enough. It leaves out the kinds of
 // rules whose limits a healthy rollout breaks for a while, such as up.
 func (f *ruleState) isBeyondPlainLimit(plan *rules.Plan) bool {
-	if !f.isInTrouble() || f.lastEvaluation.test != nil {
+	if !f.isInTrouble() || f.Last.SequentialTest != nil {
 		return false
 	}
-	spec, _ := plan.FindRule(f.ruleName)
+	spec, _ := plan.FindRule(f.Name)
 	return spec.MinBreachDuration > 0 && slices.Contains([]string{"error-rate", "latency", "query"}, spec.Kind)
 }
 

@@ -8,6 +8,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/bakewatch/bakewatch/actions/authority"
+	"github.com/bakewatch/bakewatch/internal/evaluate"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/suspect"
 	"github.com/bakewatch/bakewatch/watcher"
@@ -24,7 +25,7 @@ func drawBreachedLane(t *rapid.T, id rules.LaneID, now time.Time) *laneState {
 	plan := &rules.Plan{DependsOn: rapid.SliceOfN(rapid.SampledFrom([]string{"a", "b", "c", "d"}), 0, 1).Draw(t, "depends on")}
 	return &laneState{
 		Lane:           &watcher.Lane{ID: id, OpenWatch: &watcher.Watch{Plan: plan, Ruling: &authority.Ruling{}, Deployment: rules.Deployment{Version: "2", OccurredAt: drawTime()}}},
-		watchEvaluator: &watchEvaluator{ruleStates: []*ruleState{{breachTracker: breachTracker{troubleStartedAt: drawTime(), lastInstanceQuery: &instanceCountQueryState{lastKnownEventCounts: counts}}}}},
+		watchEvaluator: &watchEvaluator{ruleStates: []*ruleState{{Rule: &evaluate.Rule{}, breachTracker: breachTracker{troubleStartedAt: drawTime(), lastInstanceQuery: &instanceCountQueryState{lastKnownEventCounts: counts}}}}},
 	}
 }
 

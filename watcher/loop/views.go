@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/bakewatch/bakewatch/internal/evaluate"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
 )
@@ -51,7 +52,7 @@ func (l *laneSnapshot) evaluationsOfOpenWatch() []rules.Evaluation {
 	}
 	pending := slices.Grow([]rules.Evaluation(nil), len(l.OpenWatch.Plan.Rules))
 	for _, spec := range l.OpenWatch.Plan.Rules {
-		pending = append(pending, newPendingEvaluation(spec.Name))
+		pending = append(pending, evaluate.Pending(spec.Name))
 	}
 	return pending
 }

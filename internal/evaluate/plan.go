@@ -1,0 +1,86 @@
+package evaluate
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/bakewatch/bakewatch/rules"
+)
+
+// Config says what to evaluate.
+type Config struct {
+	Plan       *rules.Plan
+	Deployment rules.Deployment
+	// Build returns one rule for each of the plan's, in their order.
+	Build func(rules.Plan) ([]rules.Rule, error)
+	// Startups returns how earlier healthy versions started, oldest first; nil: none is known.
+	Startups func(ruleName string) []rules.StartupRecord
+	// VerifiesRollback means that Deployment is the target of a rollback.
+	VerifiesRollback bool
+}
+
+// Plan is the evidence of a plan's rules about one deployment.
+type Plan struct {
+	Rules       []*Rule // in the order of the plan
+	falseAlarms rules.Probability
+}
+
+// Start starts the evidence of every rule. If the rules can't be built, for example because another version of
+// Bakewatch opened the watch, all of them are broken.
+func Start(c Config) *Plan {
+	built, err := c.Build(*c.Plan)
+	if err == nil && len(built) != len(c.Plan.Rules) {
+		err = errors.New("a rule is missing")
+	}
+	p := &Plan{Rules: make([]*Rule, len(c.Plan.Rules)), falseAlarms: c.Plan.FalseAlarmRate}
+	for i, spec := range c.Plan.Rules {
+		if err != nil {
+			p.Rules[i] = newBrokenRule(spec, fmt.Errorf("building the plan's rules failed: %w", err))
+		} else {
+			p.Rules[i] = c.startRule(spec, built[i])
+		}
+	}
+	return p
+}
+
+// Combine returns the current evaluation of every rule, in a new slice. It is the only place where one rule affects
+// another. It may be called any number of times for an instant.
+//
+// whyBehind says, in a sentence, why the rule with this index isn't up to date, which makes it inconclusive; nil or
+// empty: it is.
+func (p *Plan) Combine(whyBehind func(rule int) string) []rules.Evaluation {
+	evaluations := make([]rules.Evaluation, len(p.Rules))
+	for i, r := range p.Rules {
+		behind := ""
+		if whyBehind != nil {
+			behind = whyBehind(i)
+		}
+		evaluations[i] = r.current(behind)
+	}
+	p.forEachGroup(evaluations, func(group []rules.Evaluation) {
+		rules.CombineTestsAndMarkBreaches(group, p.falseAlarms)
+	})
+	return evaluations
+}
+
+// forEachGroup keeps shadow rules apart, so that they neither add evidence to the others nor use up their false alarms.
+func (p *Plan) forEachGroup(evaluations []rules.Evaluation, change func(group []rules.Evaluation)) {
+	if !slices.ContainsFunc(p.Rules, func(r *Rule) bool { return r.IsShadow }) {
+		change(evaluations)
+		return
+	}
+	for _, isShadow := range []bool{false, true} {
+		var group []rules.Evaluation
+		var indexes []int
+		for i, r := range p.Rules {
+			if r.IsShadow == isShadow {
+				group, indexes = append(group, evaluations[i]), append(indexes, i)
+			}
+		}
+		change(group)
+		for j, i := range indexes {
+			evaluations[i] = group[j]
+		}
+	}
+}
