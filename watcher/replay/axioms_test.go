@@ -262,7 +262,7 @@ func TestRestartChangesNothing(t *testing.T) {
 		restarted, forgotten := d.newWatch(t), d.newWatch(t)
 		restarted.evaluateBetween(0, restartAfter)
 		forgotten.evaluateBetween(0, restartAfter)
-		restarted.ruleEvidence = forgotten.ruleEvidence
+		restarted.evaluator = forgotten.evaluator
 		restarted.evaluateBetween(restartAfter, propertyTestBakeDuration)
 		if want := d.judge(t); !reflect.DeepEqual(restarted.deploymentResult, want) {
 			t.Errorf("with a restart after %s: %+v\nwithout: %+v", restartAfter, restarted.deploymentResult, want)

@@ -64,22 +64,6 @@ func readCountsFromQueryResults(got []rules.QueryResult) (EventCounts, error) {
 	return counts, nil
 }
 
-// letEvidenceLearnBaseline lets the evidence learn its baseline from the recording, if it uses one.
-func (r ServiceRecording) letEvidenceLearnBaseline(evidence rules.Evidence) {
-	learner, ok := evidence.(rules.EvidenceNeedingBaseline)
-	if !ok {
-		return
-	}
-	unusual := r.periodsLeftOutOfBaselines()
-	for range maxBaselineRequestsPerRule {
-		request, ok := learner.NextBaselineRequest()
-		if !ok {
-			return
-		}
-		learner.LearnBaseline(r.answerBaselineRequest(request), unusual)
-	}
-}
-
 // periodsLeftOutOfBaselines returns when bad versions were live, and the time around all known deployments.
 func (r ServiceRecording) periodsLeftOutOfBaselines() (periods []rules.TimeRange) {
 	for _, bad := range r.UnhealthyPeriods {
@@ -111,8 +95,6 @@ func (m RecordedMeasure) startupsBefore(at time.Time, known []DeploymentToReplay
 	}
 	return warmUp.EarlierStartups
 }
-
-const maxBaselineRequestsPerRule = 10
 
 func (r ServiceRecording) answerBaselineRequest(p rules.BaselineRequest) [][]rules.QueryResult {
 	results := make([][]rules.QueryResult, len(p.Queries))

@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/bakewatch/bakewatch/internal/evaluate"
 	"github.com/bakewatch/bakewatch/rules"
-	"github.com/bakewatch/bakewatch/rules/counting"
 	"github.com/bakewatch/bakewatch/watcher"
 )
 
@@ -83,9 +83,7 @@ type replayedWatch struct {
 	recording         ServiceRecording
 	plan              rules.Plan
 	lane              watcher.Lane
-	ruleQueries       [][]rules.CompactQuery
-	ruleEvidence      []rules.Evidence
-	lastEValues       []float64 // of each rule's last test with a verdict
+	evaluator         *evaluate.Plan
 	otherDetectorRuns []RunningDetector
 	deploymentResult  DeploymentResult
 }
@@ -99,21 +97,24 @@ func (w *replayedWatch) startRulesDetectorsAndWatch() error {
 	w.lane = watcher.Lane{ID: deployment.LaneID(), Ledger: watcher.Ledger{
 		LiveVersion: previousVersionName, HealthyVersions: []string{previousVersionName},
 	}}
-	for i, spec := range w.plan.Rules {
-		rule, err := buildRuleForMeasure(w.recording.Measures[i], newRuleSettings(w.plan, spec))
-		if err != nil {
-			return fmt.Errorf("replay: rule %s: %w", spec.Name, err)
+	w.evaluator = evaluate.Start(evaluate.Config{Plan: &w.plan, Deployment: deployment, Build: buildRules, Startups: w.earlierStartups})
+	for _, rule := range w.evaluator.Rules {
+		rule.ReadBaseline(w.recording.answerBaselineRequest, w.recording.periodsLeftOutOfBaselines())
+		if rule.IsBroken {
+			return fmt.Errorf("replay: %w", rule.Err)
 		}
-		evidence := rule.NewEvidence(deployment)
-		w.recording.letEvidenceLearnBaseline(evidence)
-		if learner, is := evidence.(rules.EvidenceUsingStartups); is {
-			learner.LearnStartups(w.recording.Measures[i].startupsBefore(deployment.OccurredAt, w.recording.KnownDeployments))
-		}
-		w.ruleQueries, w.ruleEvidence = append(w.ruleQueries, rules.CompactQueries(rule.Queries(deployment))), append(w.ruleEvidence, evidence)
-		w.lastEValues = append(w.lastEValues, 1)
 	}
 	w.startOtherDetectors()
 	w.applyInput(watcher.LaneInput{Now: deployment.OccurredAt, DeploymentEvent: &watcher.DeploymentEventWithPlan{Deployment: deployment, Plan: &w.plan}})
+	return nil
+}
+
+func (w *replayedWatch) earlierStartups(ruleName string) []rules.StartupRecord {
+	for _, m := range w.recording.Measures {
+		if m.RuleName == ruleName {
+			return m.startupsBefore(w.deploymentResult.Deployment.DeployedAt, w.recording.KnownDeployments)
+		}
+	}
 	return nil
 }
 
@@ -133,20 +134,14 @@ func (w *replayedWatch) isOpenAndUndecided() bool {
 }
 
 func (w *replayedWatch) evaluateRulesAndUpdateLane(at time.Time) {
-	evaluations := make([]rules.Evaluation, len(w.ruleEvidence))
-	for i, evidence := range w.ruleEvidence {
-		spec := w.plan.Rules[i]
-		results := make([]rules.QueryResult, len(w.ruleQueries[i]))
-		for j, q := range w.ruleQueries[i] {
-			results[j] = w.recording.answerQuery(q.Expand(), at)
+	for _, rule := range w.evaluator.Rules {
+		results := make([]rules.QueryResult, len(rule.Queries))
+		for i, q := range rule.Queries {
+			results[i] = w.recording.answerQuery(q.Expand(), at)
 		}
-		evaluations[i] = evidence.AddQueryResultsAndEvaluate(at, results)
-		evaluations[i].RuleName, evaluations[i].EvaluatedInstant = spec.Name, at
-		evaluations[i].PromQL = counting.ShownQueryText(evaluations[i], w.ruleQueries[i])
-		test := evaluations[i].SequentialTestToCombine(w.lastEValues[i])
-		evaluations[i].SequentialTest, w.lastEValues[i] = &test, test.EValue
+		rule.Add(at, results)
 	}
-	rules.CombineTestsAndMarkBreaches(evaluations, w.plan.FalseAlarmRate)
+	evaluations := w.evaluator.Combine(nil)
 	for _, a := range evaluations {
 		if a.SequentialTest.OnHoldReason == "" && (w.deploymentResult.EvaluationWithHighestEValue.SequentialTest == nil || a.SequentialTest.EValue > w.deploymentResult.EvaluationWithHighestEValue.SequentialTest.EValue) {
 			w.deploymentResult.EvaluationWithHighestEValue = a

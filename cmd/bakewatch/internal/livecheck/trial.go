@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/bakewatch/bakewatch/internal/evaluate"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/counting"
 	"github.com/bakewatch/bakewatch/rules/quantity"
@@ -81,7 +82,9 @@ func (c *ruleCheck) reportCurrentValue(key string, results []rules.QueryResult) 
 		c.err = err
 		return
 	}
-	e := rule.NewEvidence(c.exampleDeployment()).AddQueryResultsAndEvaluate(c.at, results)
+	trial := evaluate.StartRule(spec, rule, c.exampleDeployment())
+	trial.Add(c.at, results)
+	e := trial.Last
 	reason := strings.TrimSuffix(e.Reason, ".")
 	switch {
 	case e.Verdict == rules.VerdictBlind:

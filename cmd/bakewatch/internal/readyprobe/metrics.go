@@ -8,6 +8,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/bakewatch/bakewatch/internal/evaluate"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/kinds"
 	"github.com/bakewatch/bakewatch/rules/servicehealth"
@@ -64,12 +65,12 @@ func (r Request) readFailedShare(ctx context.Context, q rules.Query) (share *flo
 
 // ruleTrial evaluates one rule over its last window.
 type ruleTrial struct {
-	name     string
-	evidence rules.Evidence // nil: the rule only compares, so it has no limit to break
-	queries  []rules.Query
-	start    time.Time
-	step     time.Duration
-	results  [][]rules.QueryResult // by query and instant
+	name    string
+	rule    *evaluate.Rule // nil: the rule only compares, so it has no limit to break
+	queries []rules.Query
+	start   time.Time
+	step    time.Duration
+	results [][]rules.QueryResult // by query and instant
 }
 
 func newRuleTrial(plan rules.Plan, spec rules.RuleSpec, live rules.Deployment, end time.Time) (*ruleTrial, bool) {
@@ -88,7 +89,7 @@ func newRuleTrial(plan rules.Plan, spec rules.RuleSpec, live rules.Deployment, e
 			continue
 		}
 		if t.queries = built[0].Queries(live); spec.EvaluationMethod != "" {
-			t.evidence = built[0].NewEvidence(live)
+			t.rule = evaluate.StartRule(spec, built[0], live)
 		} else {
 			t.start = end
 		}
@@ -110,10 +111,11 @@ func (t *ruleTrial) evaluate() (e rules.Evaluation, ok bool) {
 				return e, false
 			}
 		}
-		if t.evidence == nil {
+		if t.rule == nil {
 			e = t.checkHasData(row)
 		} else {
-			e = t.evidence.AddQueryResultsAndEvaluate(t.start.Add(time.Duration(instant)*t.step), row)
+			t.rule.Add(t.start.Add(time.Duration(instant)*t.step), row)
+			e = t.rule.Last
 		}
 	}
 	return e, true
