@@ -44,6 +44,12 @@ var forbiddenIOImports = []struct{ packages, imports []string }{
 	{purePackages, []string{"io/fs", "log/slog"}},
 }
 
+// evaluatingFuncNames are only for evaluatingPackages and tests, so that all commands come to the same verdicts.
+var (
+	evaluatingFuncNames = []string{"AddQueryResultsAndEvaluate", "CombineTestsAndMarkBreaches"}
+	evaluatingPackages  = []string{"rules/...", "internal/evaluate"}
+)
+
 var forbiddenClockFuncNames = []string{"Now", "Since", "Until", "After", "NewTimer", "NewTicker", "Tick", "AfterFunc", "Sleep"}
 
 func TestImportsAndPurity(t *testing.T) {
@@ -79,6 +85,10 @@ func TestImportProblemsAreFound(t *testing.T) {
 		{"cmd/bakewatch/a.go", `import "` + modulePathPrefix + `cmd/benchmark/peers"`, "the benchmark is not part of Bakewatch"},
 		{"cmd/bakewatch/internal/daemon/a_test.go", `import "` + modulePathPrefix + `cmd/benchmark/peers"`, "the benchmark is not part of Bakewatch"},
 		{"cmd/benchmark/a.go", `import "` + modulePathPrefix + `cmd/internal/incidents"`, ""},
+		{"watcher/loop/a.go", `var e = evidence.AddQueryResultsAndEvaluate(at, nil)`, "leave that to internal/evaluate"},
+		{"cmd/benchmark/a.go", `var combine = rules.CombineTestsAndMarkBreaches`, "leave that to internal/evaluate"},
+		{"internal/evaluate/a.go", `var combine = rules.CombineTestsAndMarkBreaches`, ""},
+		{"internal/evaluate/a.go", `import "os"`, "must not do IO"},
 		{"watcher/a.go", `import "net"`, "must not do IO"},
 		{"watcher/a.go", `import "net/netip"`, ""},
 		{"actions/a.go", `import "github.com/nats-io/nats.go"`, "must not do IO"},
@@ -115,11 +125,15 @@ func findImportAndPurityProblems(t *testing.T, name string, source []byte) (prob
 	for _, spec := range file.Imports {
 		report(spec, findImportProblem(folder, spec, inTest))
 	}
-	if inTest || !matchesAnyPackagePattern(purePackages, folder) {
+	if inTest {
 		return problems
 	}
+	isPure := matchesAnyPackagePattern(purePackages, folder)
 	ast.Inspect(file, func(n ast.Node) bool {
-		report(n, findPurityProblem(n))
+		report(n, findEvaluationProblem(folder, n))
+		if isPure {
+			report(n, findPurityProblem(n))
+		}
 		return true
 	})
 	return problems
@@ -156,6 +170,13 @@ func forbiddenImportReason(folder, imported string, inTest bool) string {
 		return "integrations must not import each other; share code through integrations/outbound"
 	case !inTest:
 		return "the contract suite is only for tests"
+	}
+	return ""
+}
+
+func findEvaluationProblem(folder string, n ast.Node) string {
+	if use, is := n.(*ast.SelectorExpr); is && slices.Contains(evaluatingFuncNames, use.Sel.Name) && !matchesAnyPackagePattern(evaluatingPackages, folder) {
+		return "uses " + use.Sel.Name + ": leave that to internal/evaluate"
 	}
 	return ""
 }

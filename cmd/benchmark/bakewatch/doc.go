@@ -1,6 +1,6 @@
-// Package bakewatch lets Bakewatch judge simulated deployments. It uses the production code: the sequential test
-// (rules/eprocess), the combination of rules (rules.CombineTestsAndMarkBreaches) and the state machine (watcher.Lane).
-// Only Prometheus, the journal and people are missing.
+// Package bakewatch lets Bakewatch judge simulated deployments. It uses the production code: the rule (rules/compare),
+// the evaluator (internal/evaluate) and the state machine (watcher.Lane). Prometheus, the journal, people and the loop's
+// search for other causes are missing.
 //
-// Start reading at production.go, then lane.go. rulestate.go is a shortcut for the millions of deployments of package quality.
+// Start reading at watch.go. production.go feeds it for package worlds, and scrapes.go for package quality.
 package bakewatch

@@ -47,7 +47,7 @@ func TestWithoutEnoughDataNothingIsRolledBackOrPasses(t *testing.T) {
 		want              rules.Verdict
 	}{
 		"no scrapes":          {10, simulator.NoisePrometheusAlwaysDown, rules.VerdictNoData},
-		"no requests":         {10, simulator.NoiseNoNewVersionTraffic, rules.VerdictNoData},
+		"no requests":         {10, simulator.NoiseNoNewVersionTraffic, rules.VerdictLowTraffic},
 		"hardly any requests": {0.001, simulator.NoiseClean, rules.VerdictLowTraffic},
 	} {
 		alarm, end := simulateTestWatch(simulator.DeploymentCase{RequestsPerSecond: test.requestsPerSecond, HealthyErrorRate: 0.001, ErrorRateFactor: 1, NoiseKind: test.noise, Control: simulator.ControlNone})

@@ -9,25 +9,6 @@ import (
 	"github.com/bakewatch/bakewatch/watcher"
 )
 
-// SimulatedWatch is Bakewatch's watch of one deployment.
-type SimulatedWatch struct {
-	simulatedRules []*simulatedRule
-	evaluations    []rules.Evaluation
-	laneDriver     laneDriver
-}
-
-// ObserveAndCheckAlarm takes the next scrape of each rule, in the order of the histories. It returns whether Bakewatch
-// now decides to roll back, or asks people.
-func (w *SimulatedWatch) ObserveAndCheckAlarm(scrapes ...simulator.ScrapeDelta) (alarm bool) {
-	for i, r := range w.simulatedRules {
-		r.observeScrape(scrapes[i])
-		r.fillEvaluation(&w.evaluations[i])
-		w.evaluations[i].RuleName = ruleNameOfIndex(i)
-	}
-	rules.CombineTestsAndMarkBreaches(w.evaluations, 0)
-	return w.laneDriver.applyEvaluations(scrapes[0].SecondsSinceDeployment, w.evaluations)
-}
-
 // WatchOutcome is what became of the watch so far.
 type WatchOutcome struct {
 	Passed                          bool

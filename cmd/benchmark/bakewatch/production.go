@@ -15,7 +15,12 @@ import (
 const (
 	defaultWarmUp         = 5 * time.Minute
 	rememberedDeployments = 20 // by a lane
+
+	watchedService, referenceService = "shop", "search"
 )
+
+// defaultBaselineOptions tolerates what worse_by tolerates by default.
+var defaultBaselineOptions = eprocess.BaselineOptions{StepsPerMinute: simulator.ScrapesPerMinute, AddRegressionMargin: rules.DefaultRegressionMargin.AddTo}
 
 // CountsAroundDeployment is what a service counted before and after a deployment. All lists are oldest first.
 type CountsAroundDeployment struct {
@@ -36,12 +41,16 @@ type DecisionTimes struct {
 // JudgeWithDefaultPlan runs the production rule and state machine until the watch is decided or the counts end. The plan has one
 // error-rate rule and may roll back automatically. People who are asked don't answer.
 func (d CountsAroundDeployment) JudgeWithDefaultPlan() (times DecisionTimes) {
-	evidence, lane := d.newProductionEvidence(d.recordEarlierStartups()), newLaneDriver(1)
+	w := startWatch(mustBuildProductionRule(watchedService, d.EvaluationInterval), []*history{d.history()}, d.recordEarlierStartups())
+	lane := &w.laneDriver
 	for i := 0; i < len(d.NewVersion) && !lane.isWatchClosed && times.SecondsToRollback == 0; i++ {
-		evaluations := []rules.Evaluation{d.evaluate(evidence, i)}
-		rules.CombineTestsAndMarkBreaches(evaluations, 0)
+		old := eprocess.MissingCounts
+		if len(d.OldVersion) > 0 {
+			old = d.OldVersion[i]
+		}
 		seconds := (i + 1) * int(d.EvaluationInterval.Seconds())
-		if lane.applyEvaluations(seconds, evaluations) && times.SecondsToQuestion == 0 {
+		w.addCounts(0, seconds, d.NewVersion[i], old)
+		if w.judge(seconds) && times.SecondsToQuestion == 0 {
 			times.SecondsToQuestion = seconds
 		}
 		if lane.watchOutcome.RolledBackWithoutAsking {
@@ -50,16 +59,6 @@ func (d CountsAroundDeployment) JudgeWithDefaultPlan() (times DecisionTimes) {
 	}
 	times.Passed = lane.watchOutcome.Passed
 	return times
-}
-
-func (d CountsAroundDeployment) evaluate(evidence rules.Evidence, index int) rules.Evaluation {
-	counts := []eprocess.Counts{d.NewVersion[index], eprocess.MissingCounts}
-	if len(d.OldVersion) > 0 {
-		counts[1] = d.OldVersion[index]
-	}
-	e := evidence.AddQueryResultsAndEvaluate(simulatedDeploymentTime.Add(time.Duration(index+1)*d.EvaluationInterval), toQueryResults(counts))
-	e.MaxPower = min(e.MaxPower, e.Attribution.Cause.MaxPower())
-	return e
 }
 
 func (d CountsAroundDeployment) recordEarlierStartups() []rules.StartupRecord {
@@ -80,26 +79,12 @@ func (d CountsAroundDeployment) recordEarlierStartups() []rules.StartupRecord {
 	return warmUp.EarlierStartups
 }
 
-// newProductionEvidence returns the production rule's evidence after it has learned the history.
-func (d CountsAroundDeployment) newProductionEvidence(startups []rules.StartupRecord) rules.Evidence {
-	evidence := mustBuildProductionRule(d.EvaluationInterval).NewEvidence(rules.Deployment{
-		Service: "shop", Environment: "production", Version: "2", PreviousVersion: "1", Strategy: rules.StrategyRolling, OccurredAt: simulatedDeploymentTime,
-	}).(rules.EvidenceNeedingBaseline)
-	evidence.(rules.EvidenceUsingStartups).LearnStartups(startups)
-	var excluded []rules.TimeRange
+func (d CountsAroundDeployment) history() *history {
+	h := &history{byMinute: toQueryResults(d.HistoryByMinute), byEvaluation: toQueryResults(d.RecentHistory)}
 	for _, ago := range d.EarlierDeploymentMinutesAgo[max(0, len(d.EarlierDeploymentMinutesAgo)-rememberedDeployments):] {
-		excluded = append(excluded, rules.PeriodAroundDeployment(simulatedDeploymentTime.Add(-time.Duration(ago)*time.Minute)))
+		h.excluded = append(h.excluded, rules.PeriodAroundDeployment(simulatedDeploymentTime.Add(-time.Duration(ago)*time.Minute)))
 	}
-	for request, ok := evidence.NextBaselineRequest(); ok; request, ok = evidence.NextBaselineRequest() {
-		counts := d.RecentHistory
-		if request.Step == time.Minute {
-			counts = d.HistoryByMinute
-		}
-		end := len(counts) - int(simulatedDeploymentTime.Sub(request.To)/request.Step)
-		known := toQueryResults(counts[max(0, end-request.InstantCount()):max(0, end)])
-		evidence.LearnBaseline([][]rules.QueryResult{append(make([]rules.QueryResult, request.InstantCount()-len(known), request.InstantCount()), known...)}, excluded)
-	}
-	return evidence
+	return h
 }
 
 // toQueryResults returns for each of the counts two samples, the bad events and all events, or none if they are missing.
@@ -115,7 +100,8 @@ func toQueryResults(counts []eprocess.Counts) []rules.QueryResult {
 
 var errNoSeries = rules.NewQueryError(rules.QueryResultEmpty, "no series")
 
-func mustBuildProductionRule(interval time.Duration) rules.Rule {
+// mustBuildProductionRule returns a rule whose only query is the name of the service.
+func mustBuildProductionRule(service string, interval time.Duration) *compare.Rule {
 	requests, errSelector := promql.ParseSelector("requests_total")
 	scope, errScope := promql.NewSeriesScope(rules.SeriesSelection{VersionLabel: "version"})
 	rule, errRule := compare.NewRule(compare.Config{
@@ -125,7 +111,7 @@ func mustBuildProductionRule(interval time.Duration) rules.Rule {
 		},
 		CountedEventsNoun: "errors", TotalEventsNoun: "requests", Scope: scope, Selectors: []*promql.Selector{requests},
 		BuildQueries: func(promql.ComparisonArm, rules.Duration) []rules.Query {
-			return []rules.Query{{PromQLTemplate: "counts"}}
+			return []rules.Query{{PromQLTemplate: service}}
 		},
 		ReadResults: func(got []rules.QueryResult, _ float64) (threshold.Observation, error) {
 			if len(got[0].Samples) == 0 {
