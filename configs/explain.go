@@ -150,6 +150,9 @@ func (e *planExplainer) explainSeriesSelection(s rules.SeriesSelection) {
 	if len(s.LabelMatchers) > 0 {
 		e.writeLine("Bakewatch reads series with %s.", formatLabels(s.LabelMatchers))
 	}
+	if routes := union(s.UsualProbes, s.Probes); len(routes) > 0 && len(s.RouteLabels) > 0 {
+		e.writeLine("Rules leave out probes, whose %s is %s.", rules.JoinOr(s.RouteLabels), rules.JoinOr(routes))
+	}
 	switch {
 	case s.VersionLabel != "":
 		e.writeLine("The label %s tells versions apart.", s.VersionLabel)

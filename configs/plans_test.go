@@ -56,6 +56,7 @@ func TestPlanDefaults(t *testing.T) {
 		Service: "checkout", Owner: "team", File: "plans/a.toml", Hash: p.Hash,
 		PrometheusName: "main", IngestionDelay: rules.Duration(5 * time.Second), EvaluationInterval: rules.Duration(15 * time.Second),
 		BakeDuration: minutesToDuration(30), MinBakeDuration: minutesToDuration(30), MaxRolloutDuration: minutesToDuration(30), MaxBlindDuration: minutesToDuration(5), FalseAlarmRate: 1. / 1000,
+		SeriesSelection:          rules.SeriesSelection{RouteLabels: p.SeriesSelection.RouteLabels, UsualProbes: p.SeriesSelection.UsualProbes},
 		NotificationChannels:     rules.NotificationChannels{ChatChannels: []string{"log"}},
 		UnattendedRollbackBudget: &rules.UnattendedRollbackBudget{MaxUnattendedRollbacks: 2, Period: minutesToDuration(24 * 60)},
 		Rules: []rules.RuleSpec{{
@@ -298,7 +299,7 @@ func TestMaliciousPlans(t *testing.T) {
 		"10 MB":                      {planHeaderTOML + "# " + strings.Repeat("x", 10<<20), "the file is larger than 1024 KiB"},
 		"deep lists":                 {"x = " + strings.Repeat("[", 500_000), "nested too deeply"},
 		"deep tables":                {"x = " + strings.Repeat("{a=", 200_000), "nested too deeply"},
-		"a plan beyond 64 KiB":       {planHeaderTOML + "labels = { a = '" + strings.Repeat("x", 70_000) + "' }\n" + thresholdRuleTOML + notifySectionTOML, "the resolved plan has 68 KiB, but at most 64 are allowed"},
+		"a plan beyond 64 KiB":       {planHeaderTOML + "labels = { a = '" + strings.Repeat("x", 70_000) + "' }\n" + thresholdRuleTOML + notifySectionTOML, "the resolved plan has 69 KiB, but at most 64 are allowed"},
 		"long key":                   {planHeaderTOML + strings.Repeat("k", 100_000) + " = 1\n", "unknown key"},
 		"many rules":                 {planHeaderTOML + strings.Repeat("[[rule]]\n", 100_000), "there are 100000 [[rule]] tables, but at most 500 are allowed"},
 		"many keys":                  {planHeaderTOML + repeatFormatWithNumbers("k%d = 1\n", 100_000), "more problems than the 199 shown"},

@@ -8,6 +8,7 @@ import (
 
 	"github.com/bakewatch/bakewatch/configs/internal/strict"
 	"github.com/bakewatch/bakewatch/rules"
+	"github.com/bakewatch/bakewatch/rules/promql"
 )
 
 //go:embed presets.toml
@@ -18,7 +19,12 @@ type instrumentationPreset struct {
 	Description     string                    `toml:"doc" doc:"What the instrumentation is."`
 	SeriesSelection rules.SeriesSelection     `toml:"select" doc:"The [select] of plans without their own."`
 	RuleSelectors   map[string]map[string]any `toml:"rule" doc:"By kind, the selectors of rules that name none."`
-	IsShared        bool                      `toml:"shared" doc:"One process, such as a proxy, counts for many services. init then doesn't take its version for theirs."`
+	IsShared        bool                      `toml:"shared" doc:"Another process, such as a proxy, counts for the service. Its version and its restarts are not the service's."`
+	IsSidecar       bool                      `toml:"sidecar" doc:"The shared process runs beside each instance, so init does look for the version in its labels."`
+	Backends        struct {
+		Healthy     string `toml:"healthy" doc:"Gauge whose sum is the number of the service's backends that the proxy holds healthy."`
+		Unavailable string `toml:"unavailable" doc:"Counter of the requests for which the proxy reached no backend."`
+	} `toml:"backends" doc:"What a proxy knows about the service's instances."`
 
 	isBuiltin bool
 }
@@ -28,6 +34,8 @@ func loadPresetSections(root strict.Table, c ComponentCatalog) map[string]instru
 	for name, t := range root.TablesByName("preset") {
 		var p instrumentationPreset
 		t.Decode(&p)
+		checkProbes(t.Subtable("select"), p.SeriesSelection)
+		p.checkBackends(t.Subtable("backends"))
 		selectors := t.Subtable("rule")
 		for _, kindName := range selectors.Keys() {
 			keys := selectors.Subtable(kindName)
@@ -46,6 +54,15 @@ func loadPresetSections(root strict.Table, c ComponentCatalog) map[string]instru
 		presets[name] = p
 	}
 	return presets
+}
+
+func (p instrumentationPreset) checkBackends(t strict.Table) {
+	for key, text := range map[string]string{"healthy": p.Backends.Healthy, "unavailable": p.Backends.Unavailable} {
+		if text != "" {
+			_, err := promql.ParseRequiredSelectorOption(key, text)
+			t.AddJoinedErrors(err)
+		}
+	}
 }
 
 // loadBuiltinPresets returns the presets that come with Bakewatch.

@@ -22,7 +22,7 @@ type Preset struct {
 func (d *DaemonConfig) PresetsWithErrorRate(c ComponentCatalog) (all []Preset) {
 	for _, name := range slices.Sorted(maps.Keys(d.instrumentationPresets)) {
 		own := d.instrumentationPresets[name]
-		p := Preset{Name: name, IsUserDefined: !own.isBuiltin, IsShared: own.IsShared, SeriesSelection: own.SeriesSelection, DefaultRuleKinds: own.defaultRuleKinds(c)}
+		p := Preset{Name: name, IsUserDefined: !own.isBuiltin, IsShared: own.IsShared && !own.IsSidecar, SeriesSelection: own.SeriesSelection, DefaultRuleKinds: own.defaultRuleKinds(c)}
 		p.ErrorsSelector, _ = own.RuleSelectors["error-rate"]["errors"].(string)
 		p.RequestsSelector, _ = own.RuleSelectors["error-rate"]["requests"].(string)
 		p.HistogramSelector, _ = own.RuleSelectors["latency"]["histogram"].(string)

@@ -83,6 +83,7 @@ func checkSeriesSelection(t strict.Table, s rules.SeriesSelection) {
 		t.AddError("", "select: only one of version, join and slots is allowed", "keep the one that tells versions apart")
 	}
 	checkLabelMatchers(t, "match", s.LabelMatchers)
+	checkProbes(t, s)
 	if s.VersionLabel != "" {
 		checkLabelName(t, "version", s.VersionLabel)
 	}

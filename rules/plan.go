@@ -120,6 +120,11 @@ type SeriesSelection struct {
 	VersionLabel  string                       `json:"version,omitempty" toml:"version" doc:"Label that tells versions apart."`
 	VersionJoin   *VersionJoin                 `json:"join,omitempty" toml:"join" doc:"If another metric of the same target has the version."`
 	SlotMatchers  map[string]map[string]string `json:"slots,omitempty" toml:"slots" doc:"Matchers of each slot. The event names the slot."`
+
+	// A series is a probe's if one of RouteLabels has a route of Probes or UsualProbes.
+	RouteLabels []string `json:"route_labels,omitempty" toml:"route_labels" doc:"Labels that may hold a request's route. At most 8. Default: the preset's."`
+	Probes      []string `json:"probes,omitempty" toml:"probes" doc:"More routes that rules leave out, such as \"/status\". * stands for any text. At most 500 bytes."`
+	UsualProbes []string `json:"usual_probes,omitempty" toml:"usual_probes" doc:"Replaces the preset's routes of health checks and scrapes. With [], they count like users."`
 }
 
 // VersionJoin finds a target's version in the labels of another metric.

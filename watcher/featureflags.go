@@ -55,7 +55,7 @@ func (l Lane) AnnouncedNameOfLiveVersion(answer string) string {
 // Rules of the kind traffic go too, since they measure a version's share.
 func planForFlag(plan *rules.Plan) *rules.Plan {
 	forFlag, s := *plan, plan.SeriesSelection
-	forFlag.SeriesSelection = rules.SeriesSelection{LabelMatchers: s.LabelMatchers}
+	forFlag.SeriesSelection.VersionLabel, forFlag.SeriesSelection.VersionJoin, forFlag.SeriesSelection.SlotMatchers = "", nil, nil
 	forFlag.Rules = slices.DeleteFunc(slices.Clone(plan.Rules), func(r rules.RuleSpec) bool { return r.Kind == "traffic" })
 	selectsVersions := s.VersionLabel != "" || s.VersionJoin != nil || len(s.SlotMatchers) > 0
 	if !selectsVersions || len(forFlag.Rules) == 0 { // a watch without rules would pass

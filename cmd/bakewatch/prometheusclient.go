@@ -38,6 +38,6 @@ func newCommandPrometheusConfig(d *configs.DaemonConfig, server configs.Promethe
 	address, err := readHTTPAddressFromConfigFile(d.FilePath)
 	cfg.URL, cfg.TransportOverride = address.baseURL+"/prometheus", address.newHTTPClientWithoutLocalCertCheck().Transport
 	cfg.MaxConcurrentQueries = 1                      // the daemon serves no more to other clients
-	cfg.MaxQueryBytes = min(cfg.MaxQueryBytes, 4<<10) // and no longer requests than 8 KiB, URL-encoded
+	cfg.MaxQueryBytes = min(cfg.MaxQueryBytes, 8<<10) // and no longer requests than 16 KiB, URL-encoded
 	return cfg, err
 }

@@ -12,7 +12,7 @@ import (
 // SeriesOfAllVersions returns the series of the whole service, even if the selector has a matcher such as v="$version".
 // It also returns the label that holds the version, or "".
 func (s SeriesScope) SeriesOfAllVersions(selector *Selector) (all Series, versionLabel string) {
-	selector, versionLabel = selector.WithDefaultMatchers(s.labelMatchers...), s.versionLabel
+	selector, versionLabel = s.ofService(selector), s.versionLabel
 	selector.matchers = slices.DeleteFunc(selector.matchers, func(m *labels.Matcher) bool {
 		if m.Value == "$version" {
 			versionLabel = m.Name

@@ -95,7 +95,7 @@ func (s SeriesScope) ToggleOffUsersArm(d rules.Deployment, selectors ...*Selecto
 // SeriesOfArm returns the arm's series.
 func (s SeriesScope) SeriesOfArm(selector *Selector, a ComparisonArm) Series {
 	if a.SelectsAllVersions {
-		return Series{selector: selector.WithDefaultMatchers(s.labelMatchers...), timeOffset: a.TimeOffset, ignoresRenames: true}
+		return Series{selector: s.ofService(selector), timeOffset: a.TimeOffset, ignoresRenames: true}
 	}
 	if a.SelectsOtherVersionsOnly {
 		return s.seriesOfOtherVersions(selector, a.Deployment)

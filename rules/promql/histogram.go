@@ -20,10 +20,10 @@ func (s SeriesScope) HistogramOfArm(selector *Selector, a ComparisonArm) Histogr
 	buckets := selector.WithMetricName(selector.MetricName() + "_bucket")
 	h := HistogramSeries{
 		classicBucketSeries: s.SeriesOfArm(buckets, a),
-		totalBucket:         s.SeriesOfArm(buckets.WithDefaultMatchers(newEqualMatcher("le", "+Inf")), a),
+		totalBucket:         s.SeriesOfArm(buckets.WithDefaultMatchers(newEqualMatcher("le", "+Inf")), a).withProbes(),
 		nativeSeries:        s.SeriesOfArm(selector, a),
 	}
-	h.classicBucketSeries.versionFilterSetOperators += fmt.Sprintf(" unless ignoring (le) histogram_count(%s%s)", h.nativeSeries.selector, formatOffsetModifier(a.TimeOffset))
+	h.classicBucketSeries.versionFilterSetOperators += fmt.Sprintf(" unless ignoring (le) histogram_count(%s%s)", h.nativeSeries.selector.withProbes(), formatOffsetModifier(a.TimeOffset))
 	return h
 }
 
@@ -56,7 +56,7 @@ func (h HistogramSeries) SummedNativeIncreaseExpr(interval rules.Duration) strin
 }
 
 func (h HistogramSeries) nativeIncreaseExpr(interval rules.Duration) string {
-	all := counterIncreaseBuilder{valueExprAt: h.nativeObservationCountExpr, totalCountExprAt: h.nativeObservationCountExpr, resetThresholdExpr: "0"}
+	all := counterIncreaseBuilder{valueExprAt: h.nativeObservationCountExpr, totalCountExprAt: h.nativeCountWithProbesExpr, resetThresholdExpr: "0"}
 	return h.nativeSeries.appendVersionFilterSetOperators(all.increaseExpr(interval))
 }
 
@@ -71,17 +71,21 @@ func (h HistogramSeries) nativeWithinLimitIncreaseExpr(limit float64, interval r
 	edge := strconv.FormatFloat(limit, 'g', -1, 64)
 	fast := func(span string, ago rules.Duration) string {
 		all := h.nativeObservationCountExpr(span, ago)
-		share := fmt.Sprintf("histogram_fraction(-Inf, %s, %s)", edge, h.nativeSeries.lastValueExpr(span, ago))
+		share := fmt.Sprintf("histogram_fraction(-Inf, %s, %s)", edge, h.nativeSeries.withProbes().lastValueExpr(span, ago))
 		// Without observations, the fraction is NaN and the count 0.
 		return fmt.Sprintf("(%s * %s >= 0 or %s)", all, share, all)
 	}
-	within := counterIncreaseBuilder{valueExprAt: fast, totalCountExprAt: h.nativeObservationCountExpr, resetThresholdExpr: "-0.5"}
+	within := counterIncreaseBuilder{valueExprAt: fast, totalCountExprAt: h.nativeCountWithProbesExpr, resetThresholdExpr: "-0.5"}
 	return h.nativeSeries.appendVersionFilterSetOperators(within.increaseExpr(interval))
 }
 
 // NativeSeriesCountExpr returns the number of series of the native histogram.
 func (h HistogramSeries) NativeSeriesCountExpr() string {
 	return fmt.Sprintf("count(%s%s)", h.nativeObservationCountExpr(maxLastValueAge, 0), h.nativeSeries.versionFilterSetOperators)
+}
+
+func (h HistogramSeries) nativeCountWithProbesExpr(span string, ago rules.Duration) string {
+	return fmt.Sprintf("histogram_count(%s)", h.nativeSeries.withProbes().lastValueExpr(span, ago))
 }
 
 func (h HistogramSeries) nativeObservationCountExpr(span string, ago rules.Duration) string {

@@ -67,19 +67,19 @@ func (s Series) increaseExpr(interval rules.Duration) string {
 // Prometheus read the index of every instance that it knows. With 20,000 of them, that took 30 times as long.
 func (s Series) renamedSeriesCorrectionExpr(interval rules.Duration) string {
 	ended := fmt.Sprintf("%s and (%s) unless (%s)", s.lastValueExpr(maxLastValueAge, 0), s.lastScrapedSeriesExpr(interval), s.lastScrapedSeriesExpr(0))
-	born := s.appendVersionFilterSetOperators(fmt.Sprintf("%s%s unless %s%s", s.selector, formatOffsetModifier(s.timeOffset), s.selector, formatOffsetModifier(s.timeOffset+interval)))
+	born := s.appendVersionFilterSetOperators(fmt.Sprintf("%s%s unless %s%s", s.selector, formatOffsetModifier(s.timeOffset), s.selector.withProbes(), formatOffsetModifier(s.timeOffset+interval)))
 	return fmt.Sprintf(`label_replace(-(sum by (%[1]s) (%[2]s) <= sum by (%[1]s) (%[3]s)) unless on (%[1]s) vector(0), "renamed", "yes", "", "")`, instanceLabel, ended, born)
 }
 
 // lastScrapedSeriesExpr returns the series that the last scrape of their instance had, at the given time ago. The
 // others ended, even if Prometheus has no staleness marker yet.
 func (s Series) lastScrapedSeriesExpr(ago rules.Duration) string {
-	scrapedAt := fmt.Sprintf("timestamp(%s%s)", s.selector, formatOffsetModifier(s.timeOffset+ago))
+	scrapedAt := fmt.Sprintf("timestamp(%s%s)", s.selector.withProbes(), formatOffsetModifier(s.timeOffset+ago))
 	return fmt.Sprintf("%s == on (%s) group_left () max by (%s) (%s)", scrapedAt, instanceLabel, instanceLabel, scrapedAt)
 }
 
 func (s Series) newCounterIncreaseBuilder() counterIncreaseBuilder {
-	return counterIncreaseBuilder{valueExprAt: s.lastValueExpr, totalCountExprAt: s.lastValueExpr, resetThresholdExpr: "0"}
+	return counterIncreaseBuilder{valueExprAt: s.lastValueExpr, totalCountExprAt: s.withProbes().lastValueExpr, resetThresholdExpr: "0"}
 }
 
 // SeriesCountExpr returns the number of series.

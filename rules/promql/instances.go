@@ -46,9 +46,9 @@ func (s SeriesScope) seriesOfOtherVersions(selector *Selector, d rules.Deploymen
 	switch {
 	case s.versionLabel != "":
 		other := labels.MustNewMatcher(labels.MatchNotEqual, s.versionLabel, "$version")
-		return Series{selector: selector.WithDefaultMatchers(s.labelMatchers...).withMatchers(other)}
+		return Series{selector: s.ofService(selector).withMatchers(other)}
 	case s.versionJoin != nil:
-		return Series{selector: selector.WithDefaultMatchers(s.labelMatchers...), versionFilterSetOperators: s.buildOtherVersionsFilter()}
+		return Series{selector: s.ofService(selector), versionFilterSetOperators: s.buildOtherVersionsFilter()}
 	}
 	other, _ := s.otherSlotArm(d)
 	return s.SeriesOfDeployment(selector, other.Deployment)

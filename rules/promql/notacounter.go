@@ -18,7 +18,7 @@ const MaxResetsInHalfAnHour = 12
 // before the deployment, so that it is known at the first evaluation. The arm of the previous version leaves the check out,
 // because it would read the same series.
 func (s SeriesScope) WithNegativeResets(e Expr, selector *Selector, a ComparisonArm) Expr {
-	whole := selector.WithDefaultMatchers(s.labelMatchers...)
+	whole := s.ofService(selector)
 	if a.isPreviousVersion && !whole.SelectsPlaceholderValue("version") {
 		return e
 	}

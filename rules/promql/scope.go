@@ -20,6 +20,7 @@ type SeriesScope struct {
 	versionLabel  string
 	versionJoin   *rules.VersionJoin
 	slotMatchers  map[string][]*labels.Matcher
+	probes        probeFilter
 }
 
 // NewSeriesScope checks [select]. The error joins errors of type *rules.ConfigKeyError.
@@ -49,7 +50,9 @@ func NewSeriesScope(s rules.SeriesSelection) (SeriesScope, error) {
 		scope.slotMatchers[name] = found
 		wrong = append(wrong, more...)
 	}
-	return scope, errors.Join(wrong...)
+	var err error
+	scope.probes, err = newProbeFilter(s)
+	return scope, errors.Join(append(wrong, err)...)
 }
 
 func usedVersionSelectionKeys(s rules.SeriesSelection) []string {
@@ -125,7 +128,7 @@ func (s SeriesScope) SelectsNewVersionOnly(selector *Selector) bool {
 // NarrowsSelectorToNewVersion reports whether SeriesOfDeployment selects only a part of the
 // service's series.
 func (s SeriesScope) NarrowsSelectorToNewVersion(selector *Selector) bool {
-	whole := selector.WithDefaultMatchers(s.labelMatchers...)
+	whole := s.ofService(selector)
 	switch {
 	case whole.SelectsPlaceholderValue("version"), whole.SelectsPlaceholderValue("slot"):
 		return false
@@ -153,7 +156,7 @@ func (s SeriesScope) PlaceholderValues(d rules.Deployment) map[string]string {
 
 // SeriesOfDeployment returns the series of the new version.
 func (s SeriesScope) SeriesOfDeployment(selector *Selector, d rules.Deployment) Series {
-	selector = selector.WithDefaultMatchers(s.labelMatchers...)
+	selector = s.ofService(selector)
 	switch {
 	case s.versionLabel != "":
 		selector = selector.WithDefaultMatchers(newEqualMatcher(s.versionLabel, "$version"))

@@ -17,6 +17,8 @@ import (
 type Selector struct {
 	metricName string
 	matchers   []*labels.Matcher // without the name's
+	// probeMatchers leave probes out. Only a SeriesScope adds them.
+	probeMatchers []*labels.Matcher
 
 	printOnce sync.Once // a query has a selector up to 15 times
 	text      string
@@ -73,7 +75,7 @@ func (s *Selector) Matchers() []*labels.Matcher { return slices.Clone(s.matchers
 
 // WithMetricName returns the selector of another metric with the same matchers.
 func (s *Selector) WithMetricName(metric string) *Selector {
-	return &Selector{metricName: metric, matchers: s.matchers}
+	return &Selector{metricName: metric, matchers: s.matchers, probeMatchers: s.probeMatchers}
 }
 
 // HasMatcherFor reports whether the selector has a matcher for this label.
@@ -115,7 +117,7 @@ func (s *Selector) WithPlaceholderRenamed(name, other string) *Selector {
 			swapped[i] = labels.MustNewMatcher(m.Type, m.Name, value)
 		}
 	}
-	return &Selector{metricName: s.metricName, matchers: swapped}
+	return &Selector{metricName: s.metricName, matchers: swapped, probeMatchers: s.probeMatchers}
 }
 
 // WithDefaultMatchers adds matchers for labels that the selector doesn't decide about: see
@@ -125,7 +127,7 @@ func (s *Selector) WithDefaultMatchers(more ...*labels.Matcher) *Selector {
 }
 
 func (s *Selector) withMatchers(more ...*labels.Matcher) *Selector {
-	return &Selector{metricName: s.metricName, matchers: slices.Concat(s.matchers, more)}
+	return &Selector{metricName: s.metricName, matchers: slices.Concat(s.matchers, more), probeMatchers: s.probeMatchers}
 }
 
 // WithDefaultRegexMatcher adds label =~ pattern, unless the selector has a matcher for the label. It
@@ -149,7 +151,7 @@ func (s *Selector) String() string {
 }
 
 func (s *Selector) print() string {
-	vector := parser.VectorSelector{LabelMatchers: append(slices.Clone(s.matchers), newEqualMatcher(model.MetricNameLabel, s.metricName))}
+	vector := parser.VectorSelector{LabelMatchers: append(slices.Concat(s.matchers, s.probeMatchers), newEqualMatcher(model.MetricNameLabel, s.metricName))}
 	if model.LegacyValidation.IsValidMetricName(s.metricName) {
 		vector.Name = s.metricName // before the braces
 	}

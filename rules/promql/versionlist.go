@@ -30,7 +30,7 @@ func (s SeriesScope) NewVersionedSeries(requests *Selector, isHistogram bool, d 
 	all, versionLabel := s.SeriesOfAllVersions(requests)
 	v := VersionedSeries{
 		ServiceLabels: map[string]string{}, VersionLabel: versionLabel,
-		selector: &Selector{metricName: requests.metricName}, join: s.versionJoin, isHistogram: isHistogram, rateWindow: rateWindow,
+		selector: &Selector{metricName: requests.metricName, probeMatchers: all.selector.probeMatchers}, join: s.versionJoin, isHistogram: isHistogram, rateWindow: rateWindow,
 	}
 	if v.join != nil {
 		v.VersionLabel = v.join.VersionLabel
@@ -66,10 +66,11 @@ func VersionListExprs(services []VersionedSeries, lookback, step rules.Duration,
 		matchers[i] = &labels.Matcher{Type: labels.MatchRegexp, Name: name, Value: strings.Join(slices.Sorted(maps.Keys(values)), "|")}
 	}
 	selector := v.selector.withMatchers(matchers...)
-	present, rate := selector.String(), fmt.Sprintf("rate(%s[%s])", selector, v.rateWindow)
+	// A version that answers only probes runs, and has no traffic.
+	present, rate := selector.withProbes().String(), fmt.Sprintf("rate(%s[%s])", selector, v.rateWindow)
 	if v.isHistogram {
 		classic := selector.WithMetricName(selector.metricName + "_count")
-		present, rate = fmt.Sprintf("histogram_count(%s) or %s", present, classic), fmt.Sprintf("histogram_count(%s) or rate(%s[%s])", rate, classic, v.rateWindow)
+		present, rate = fmt.Sprintf("histogram_count(%s) or %s", present, classic.withProbes()), fmt.Sprintf("histogram_count(%s) or rate(%s[%s])", rate, classic, v.rateWindow)
 	}
 	present, rate = v.withJoinedVersionExpr(present, matchers), v.withJoinedVersionExpr(rate, matchers)
 	byVersion := formatLabelList(append(slices.Clip(names), v.VersionLabel))

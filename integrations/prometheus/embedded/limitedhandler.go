@@ -17,7 +17,7 @@ import (
 const (
 	limitedTimeout         = 5 * time.Second // for waiting, and again for the query
 	limitedSamples         = 1_000_000       // in memory, about 16 MB
-	limitedRequestBytes    = 8 << 10
+	limitedRequestBytes    = 16 << 10
 	limitedMetadataResults = 10_000
 	limitedSubquerySteps   = 100_000
 	limitedLabelCopies     = 16

@@ -23,7 +23,7 @@ func TestOtherClientsGetSmallLimits(t *testing.T) {
 		{`max_over_time(up[1s:1ms])[1y:1d]`, "use a longer step"},
 		{strings.Repeat("label_join(", 5) + "up" + strings.Repeat(`, "a", "", "a", "a")`, 5), "may copy a label"},
 		{strings.Repeat("label_replace(", 5) + "up" + strings.Repeat(`, "a", "$0$0", "a", ".*")`, 5), "may copy a label"},
-		{strings.Repeat("1+", 5000) + "1", "larger than 8 KiB"},
+		{strings.Repeat("1+", 5000) + "1", "larger than 16 KiB"},
 	} {
 		w := httptest.NewRecorder()
 		if handler.ServeHTTP(w, newTestQueryRequest(c.query)); !strings.Contains(w.Body.String(), c.want) {

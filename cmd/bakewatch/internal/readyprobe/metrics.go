@@ -80,7 +80,7 @@ func newRuleTrial(plan rules.Plan, spec rules.RuleSpec, live rules.Deployment, e
 	t := &ruleTrial{name: spec.Name, step: time.Duration(plan.EvaluationInterval)}
 	t.start = end.Add(-min(time.Duration(spec.Window+spec.MinBreachDuration), maxEvaluatedInstants*t.step).Truncate(t.step))
 	live.OccurredAt = t.start.Add(-t.step)
-	plan.SeriesSelection = rules.SeriesSelection{LabelMatchers: plan.SeriesSelection.LabelMatchers}
+	plan.SeriesSelection.VersionLabel, plan.SeriesSelection.VersionJoin, plan.SeriesSelection.SlotMatchers = "", nil, nil
 	spec.ReferenceServices, spec.ControlGroups, spec.WarmUpDuration = nil, nil, 0
 	for _, spec.EvaluationMethod = range []string{"threshold", ""} {
 		plan.Rules = []rules.RuleSpec{spec}
