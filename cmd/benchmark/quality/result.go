@@ -107,6 +107,10 @@ func RunAndFingerprintDetectors(c Config) (string, error) {
 	c.ChooseDeploymentCountsForControl = func(ServiceProfile, simulator.ControlKind) (healthy, bad int) { return 2, 2 }
 	c.ChooseDeploymentCountForThreeRules = func(ServiceProfile) int { return 1 }
 	c.LoadStoredPart, c.StorePart, c.OnProgress = nil, nil, nil
+	return fingerprint(c)
+}
+
+func fingerprint(c Config) (string, error) {
 	text, err := json.Marshal(RunBenchmark(c))
 	if err != nil {
 		return "", fmt.Errorf("fingerprint: %w", err)

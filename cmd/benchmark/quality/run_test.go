@@ -63,8 +63,8 @@ func TestFingerprintChangesWithTheSimulation(t *testing.T) {
 	if testing.Short() {
 		t.Skip("takes seconds")
 	}
-	first, err1 := RunAndFingerprintDetectors(newTinyTestConfig(1, 2))
-	second, err2 := RunAndFingerprintDetectors(newTinyTestConfig(2, 2))
+	first, err1 := fingerprint(newTinyTestConfig(1, 2))
+	second, err2 := fingerprint(newTinyTestConfig(2, 2))
 	if err1 != nil || err2 != nil || first == second {
 		t.Errorf("%q, %v; with another seed: %q, %v", first, err1, second, err2)
 	}
