@@ -30,7 +30,7 @@ KUBERNETES ?= $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/bakewatch/kubernetes
 SERVERS    ?= $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/bakewatch/servers
 
 .DEFAULT_GOAL := help
-.PHONY: help build test test-race test-long test-servers test-tools screenshots bench intake scale scale-full quality quality-full quality-tune fuzz lint vuln fmt
+.PHONY: help build test test-race test-long test-servers test-tools screenshots bench intake scale scale-full quality quality-full quality-tune fuzz lint api vuln fmt
 
 help: ## Show this list
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-12s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -100,6 +100,9 @@ lint: ## Check format, vet, and lint
 	if [ -n "$$unformatted" ]; then echo "not formatted; run make fmt:"; echo "$$unformatted"; exit 1; fi
 	$(GO) vet -tags long,servers ./...
 	$(TOOL) golangci-lint run --allow-parallel-runners --build-tags long,servers ./...
+
+api: ## Check that the released Go API still works
+	$(GO) -C tools run ./apicheck
 
 vuln: ## Look for known vulnerabilities, if their database (VULNDB) can be reached
 	@if reason="$$(curl --fail --silent --show-error --location --max-time 20 --output /dev/null '$(VULNDB)/index/db.json' 2>&1)"; then \

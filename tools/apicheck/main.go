@@ -1,0 +1,135 @@
+// Apicheck fails if apidiff finds an incompatible change since the release. Run it with make api.
+//
+// The release is recorded as declarations in Go. The command apidiff would need the compiler's
+// export data, whose format changes with Go's version.
+package main
+
+import (
+	"compress/gzip"
+	"errors"
+	"fmt"
+	"go/ast"
+	"go/parser"
+	"go/token"
+	"go/types"
+	"io"
+	"maps"
+	"os"
+	"path"
+	"regexp"
+	"slices"
+	"strings"
+
+	"golang.org/x/exp/apidiff"
+	"golang.org/x/tools/go/packages"
+	"golang.org/x/tools/txtar"
+)
+
+// aliased matches changes of the internal types that package configs exports by an alias.
+var aliased = regexp.MustCompile(`/configs/internal/strict: (\(\*)?Problems?\b`)
+
+func main() {
+	if err := run(); err != nil {
+		fmt.Fprintln(os.Stderr, err)
+		os.Exit(1)
+	}
+}
+
+func run() error {
+	r := release{positions: token.NewFileSet(), files: map[string][]*ast.File{}, checked: map[string]*types.Package{}, today: map[string]*types.Package{}}
+	if err := r.read("../testdata/released/api.txtar.gz"); err != nil {
+		return err
+	}
+	if err := r.loadToday(".."); err != nil {
+		return err
+	}
+	var breaks []string
+	for _, name := range slices.Sorted(maps.Keys(r.files)) {
+		for _, change := range r.compare(name) {
+			line := name + ": " + change.Message
+			if !change.Compatible && (!strings.Contains(name, "/internal/") || aliased.MatchString(line)) {
+				breaks = append(breaks, line)
+			}
+		}
+	}
+	if len(breaks) > 0 {
+		return fmt.Errorf("%s\nthis breaks the released Go API; see \"What is released\" in CONTRIBUTING.md", strings.Join(breaks, "\n"))
+	}
+	fmt.Printf("%d packages are compatible with the release\n", len(r.files))
+	return nil
+}
+
+// release holds the recorded packages and today's, by import path.
+type release struct {
+	positions      *token.FileSet
+	files          map[string][]*ast.File
+	imports        []string
+	checked, today map[string]*types.Package
+}
+
+func (r *release) read(name string) error {
+	packed, err := os.Open(name)
+	if err != nil {
+		return err
+	}
+	defer packed.Close()
+	unpacked, err := gzip.NewReader(packed)
+	if err != nil {
+		return err
+	}
+	text, err := io.ReadAll(unpacked)
+	if err != nil {
+		return err
+	}
+	for _, f := range txtar.Parse(text).Files {
+		file, err := parser.ParseFile(r.positions, f.Name, f.Data, parser.SkipObjectResolution)
+		if err != nil {
+			return err
+		}
+		r.files[path.Dir(f.Name)] = append(r.files[path.Dir(f.Name)], file)
+		for _, spec := range file.Imports {
+			r.imports = append(r.imports, strings.Trim(spec.Path.Value, `"`))
+		}
+	}
+	return nil
+}
+
+func (r *release) loadToday(root string) error {
+	names := slices.AppendSeq(r.imports, maps.Keys(r.files))
+	slices.Sort(names)
+	loaded, err := packages.Load(&packages.Config{Dir: root, Mode: packages.NeedName | packages.NeedTypes}, slices.Compact(names)...)
+	for _, p := range loaded {
+		if len(p.Errors) == 0 {
+			r.today[p.PkgPath] = p.Types
+		}
+	}
+	return err
+}
+
+func (r *release) compare(name string) []apidiff.Change {
+	if r.today[name] == nil {
+		return []apidiff.Change{{Message: "removed, or doesn't compile"}}
+	}
+	return apidiff.Changes(r.check(name), r.today[name]).Changes
+}
+
+// check goes on after errors: function bodies are missing, and a dependency may have been dropped since.
+// Where that leaves an exported name with an invalid type, apidiff reports a change.
+func (r *release) check(name string) *types.Package {
+	if r.checked[name] == nil {
+		config := types.Config{Importer: r, IgnoreFuncBodies: true, Error: func(error) {}}
+		r.checked[name], _ = config.Check(name, r.positions, r.files[name], nil)
+	}
+	return r.checked[name]
+}
+
+// Import implements types.Importer. Packages of other modules are today's.
+func (r *release) Import(name string) (*types.Package, error) {
+	switch {
+	case r.files[name] != nil:
+		return r.check(name), nil
+	case r.today[name] != nil:
+		return r.today[name], nil
+	}
+	return nil, errors.New("no longer a dependency")
+}
