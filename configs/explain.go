@@ -174,6 +174,10 @@ func (e *planExplainer) describeWarmUp(s rules.RuleSpec) string {
 }
 
 func (e *planExplainer) explainRule(p rules.Plan, s rules.RuleSpec) {
+	if s.WatchesLife() {
+		e.explainLifeRule(p, s)
+		return
+	}
 	traits := e.componentCatalog.traitsOfRule(s)
 	e.writeLine("Rule %q (%s, %s) is breached %s.", s.Name, s.Kind, s.Severity, describeBreachCondition(p.SeriesSelection, s, traits))
 	if warmUp := e.describeWarmUp(s); warmUp != e.describeWarmUp(p.Rules[0]) {

@@ -17,7 +17,7 @@ func hasStatisticalTests(p rules.Plan) bool {
 // plainLimitsNotCountedNote limits the promise about false alarms to tests, if the plan also has plain limits.
 func (e *planExplainer) plainLimitsNotCountedNote(p rules.Plan) string {
 	if slices.ContainsFunc(p.Rules, func(s rules.RuleSpec) bool {
-		return s.EvaluationMethod == evaluationMethodThreshold || e.componentCatalog.traitsOfRule(s).HasPlainLimitBesidesComparison
+		return s.EvaluationMethod == evaluationMethodThreshold && !s.WatchesLife() || e.componentCatalog.traitsOfRule(s).HasPlainLimitBesidesComparison
 	}) {
 		return ", not counting plain limits"
 	}
@@ -98,4 +98,19 @@ func describeLabelsOfVersionSlots(slots map[string]map[string]string) []string {
 	}
 	slices.Sort(parts)
 	return parts
+}
+
+func (e *planExplainer) explainLifeRule(p rules.Plan, s rules.RuleSpec) {
+	patience := rules.Duration(rules.RuleSettings{RuleSpec: s, EvaluationInterval: p.EvaluationInterval, BakeDuration: p.BakeDuration}.Patience())
+	condition := "instances keep restarting, or are down"
+	if s.Kind == rules.KindWork {
+		condition = "the version serves less than a fifth of the expected requests"
+	}
+	e.writeLine("Rule %q (%s, %s) is breached once %s for %s.", s.Name, s.Kind, s.Severity, condition, patience)
+	switch {
+	case s.Origin == rules.OriginAdded:
+		e.writeLine("    The plan doesn't list it, so it never rolls back without people.")
+	case s.Kind == rules.KindWork && !s.IsRaised:
+		e.writeLine("    It rolls back without people only with a second witness, such as instances that are down.")
+	}
 }

@@ -26,7 +26,8 @@ type instrumentationPreset struct {
 		Unavailable string `toml:"unavailable" doc:"Counter of the requests for which the proxy reached no backend."`
 	} `toml:"backends" doc:"What a proxy knows about the service's instances."`
 
-	isBuiltin bool
+	isBuiltin                  bool
+	proxyRequests, proxyErrors string // with select.match
 }
 
 func loadPresetSections(root strict.Table, c ComponentCatalog) map[string]instrumentationPreset {
@@ -75,7 +76,7 @@ func loadBuiltinPresets(c ComponentCatalog) (map[string]instrumentationPreset, P
 	presets := loadPresetSections(file.RootTable(), known)
 	for name, p := range presets {
 		p.isBuiltin = true
-		presets[name] = p
+		presets[name] = p.withProxyCounters()
 	}
 	return presets, file.Problems
 }

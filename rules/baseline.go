@@ -54,6 +54,13 @@ func PeriodAroundDeployment(announcedAt time.Time) TimeRange {
 	return TimeRange{From: announcedAt.Add(-MaxDeployAnnouncementDelay), To: announcedAt.Add(maxStartupDuration)}
 }
 
+// PeriodsOfBadVersions returns the periods that LearnBaseline gets, without those of PeriodAroundDeployment.
+func PeriodsOfBadVersions(excluded []TimeRange) []TimeRange {
+	return slices.DeleteFunc(slices.Clone(excluded), func(p TimeRange) bool {
+		return p.To.Equal(PeriodAroundDeployment(p.From.Add(MaxDeployAnnouncementDelay)).To)
+	})
+}
+
 // StartupRecordMinutes is how long a version's start is recorded.
 const StartupRecordMinutes = 6
 

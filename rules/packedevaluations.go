@@ -57,7 +57,7 @@ func visitVerdicts(c *packed.Codec, evaluations *[]Evaluation) {
 func visitUsualFields(c *packed.Codec, evaluations []Evaluation) {
 	for i := range evaluations {
 		e := &evaluations[i]
-		packed.Text(c, &e.Reason, &e.Unit)
+		packed.Text(c, &e.Reason, &e.Unit, (*string)(&e.Sign))
 		packed.Time(c, &e.EvaluatedInstant)
 		packed.Number(c, &e.BadEvents, &e.GoodEvents, &e.TotalEvents)
 		packed.Number(c, &e.MaxPower)

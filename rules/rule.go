@@ -28,12 +28,17 @@ type Evaluation struct {
 	Verdict  Verdict `json:"verdict"`
 	// MaxPower is the most that the evidence allows. The rule's mode and severity may allow less.
 	MaxPower Power `json:"ceiling"`
+	// MaxPowerReason is a sentence if more of the same evidence wouldn't raise MaxPower.
+	MaxPowerReason string `json:"ceiling_why,omitempty"`
 	// AutoRollbackExpectedAt is set while only time limits MaxPower: if the trouble goes on, the evidence allows
 	// PowerAuto from then on.
 	AutoRollbackExpectedAt time.Time `json:"auto_from,omitzero"`
 	// Reason is one or more sentences, the symptom first: "7.4% of requests fail (11 of 149).
 	// Limit: 3%."
 	Reason string `json:"why"`
+	Sign   Sign   `json:"sign,omitempty"`
+	// Harm is a sentence if the rule can be the second witness for work that has stopped.
+	Harm string `json:"-"`
 
 	EvaluatedInstant time.Time `json:"at,omitzero"`     // the instant of the queries
 	MeasuredValue    *float64  `json:"value,omitempty"` // in the unit of Limit
@@ -66,6 +71,13 @@ type Evaluation struct {
 	Attribution BreachAttribution `json:"attribution,omitzero"`
 	// Curve is not set by rules: see CurveRecorder. Older journals have another format under the key "curve".
 	Curve *Curve `json:"plot,omitempty"`
+}
+
+// LimitPower lowers MaxPower for a reason that time doesn't take away.
+func (e *Evaluation) LimitPower(most Power, reason string) {
+	if most <= e.MaxPower {
+		e.MaxPower, e.MaxPowerReason, e.AutoRollbackExpectedAt = most, reason, time.Time{}
+	}
 }
 
 // ComparisonResult compares the version with one control group, or with the limit.
@@ -180,7 +192,7 @@ type RuleSpec struct {
 	EvaluationMethod  string          `json:"judge" toml:"judge" doc:"threshold compares the window with a plain limit, which healthy deployments can break by chance. Default: a test for rules that count events, otherwise threshold."`
 	Window            Duration        `json:"window" toml:"window" doc:"Sliding window. Default: the plan's."`
 	WarmUpDuration    Duration        `json:"warm_up" toml:"warm_up" doc:"Evaluations this early don't count. Default: the plan's, for queries with $window at least the window."`
-	MinBreachDuration Duration        `json:"for" toml:"for" doc:"How long the limit must be broken without a pause. Default: once is enough."`
+	MinBreachDuration Duration        `json:"for" toml:"for" doc:"How long the limit must be broken without a pause. Default: once is enough, and 2m15s for work and instances."`
 	OnNoData          NoDataAction    `json:"on_no_data" toml:"on_no_data" doc:"What to do without data. Default: wait."`
 
 	// ControlGroups is nil if the plan does not set it: see DefaultControls.
@@ -195,6 +207,10 @@ type RuleSpec struct {
 	ReferenceServices []ReferenceService `json:"stations,omitempty"`
 
 	PlanSeriesSelectionUse PlanSeriesSelectionUse `json:"select,omitempty" toml:"select" doc:"none ignores [select], for metrics of other exporters such as kube-state-metrics. Default: the plan's [select]."`
+
+	Origin RuleOrigin `json:"origin,omitempty"`
+	// IsRaised means that the plan makes a rule of KindWork critical by name, so that it needs no second witness.
+	IsRaised bool `json:"raised,omitempty"`
 
 	// Options are the options of the kind. Package kinds decodes them.
 	Options json.RawMessage `json:"options"`

@@ -182,6 +182,8 @@ var noteAppliers = map[NoteTopic]func(*Watch, Entry){
 	NoteTopicTrafficOnOtherVersions:   applyTrafficNote,
 	NoteTopicTrafficStopped:           applyTrafficNote,
 	NoteTopicTrafficArrived:           applyTrafficNote,
+	NoteTopicColdStart:                func(w *Watch, _ Entry) { w.wasColdStartNoted = true },
+	NoteTopicCannotJudge:              applyCannotJudgeNote,
 	NoteTopicClockStepped:             applyClockStep,
 	NoteTopicBakeExtended:             func(w *Watch, e Entry) { w.BakeExtensionCount, w.BakeExtendedAt = w.BakeExtensionCount+1, e.At },
 	NoteTopicQuestionUnanswered:       func(w *Watch, _ Entry) { w.WasQuestionUnanswered, w.Question = true, nil },

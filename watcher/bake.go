@@ -110,7 +110,10 @@ func formatRecoveryTime(took time.Duration, rollback rules.RollbackSpec) string 
 // the target live. Without any traffic, healthy limits prove nothing.
 func (w *Watch) wasRollbackTargetSeenLive(evaluations []rules.Evaluation) bool {
 	return w.RollbackIntent.RunsFallbackInsteadOfRollback || w.TargetLiveEventID != "" ||
-		slices.ContainsFunc(evaluations, func(e rules.Evaluation) bool { return e.Verdict == rules.VerdictHealthy })
+		slices.ContainsFunc(evaluations, func(e rules.Evaluation) bool {
+			spec, _ := w.Plan.FindRule(e.RuleName)
+			return e.Verdict == rules.VerdictHealthy && spec.Kind != rules.KindInstances // they may be up with any version
+		})
 }
 
 // newWatchEndOrBakeExtensionEntry returns the entry that closes the watch when its bake is over. The
@@ -142,7 +145,7 @@ func (l Lane) newWatchEndOrBakeExtensionEntry(in LaneInput) (Entry, bool) {
 	case unjudged == "" && l.Ledger.isEarlierVersionLiveInstead():
 		return l.newWatchClosedEntry(in.Now, OutcomeUndecided, fmt.Sprintf("It can't pass, because the executor last saw %s live.", l.Ledger.LastKnownLiveVersion())), true
 	case unjudged == "":
-		return l.newWatchClosedEntry(in.Now, OutcomePassed, l.describeQuarantineEnd()), true
+		return l.newWatchClosedEntry(in.Now, OutcomePassed, withCaveatsOfPass(l.describeQuarantineEnd(), in.EvaluationRound.Evaluations)), true
 	case w.BakeExtensionCount < maxBakeExtensions:
 		return Entry{Kind: EntryNoted, NoteTopic: NoteTopicBakeExtended, Text: fmt.Sprintf("%s is watched for another %s. %s", w.Deployment.Version, w.Plan.BakeDuration, unjudged)}, true
 	}
@@ -159,7 +162,7 @@ func (l Lane) waitsForBreachToBeDecidedOrOver(in LaneInput, isBreached bool) boo
 	case isBreached:
 		return l.mayBreachStillBeRolledBack(in)
 	}
-	return w.hasJustRecovered(in.Now)
+	return w.hasJustRecovered(in.Now) || w.isInDoubt(in.EvaluationRound.Evaluations)
 }
 
 // mayBreachStillBeRolledBack reports whether the plan allows a rollback without votes as soon as there is more evidence.
@@ -206,7 +209,7 @@ func (l Lane) newEarlyWatchPassEntry(in LaneInput) (Entry, bool) {
 func (w *Watch) provenHealthyReasons(evaluations []rules.Evaluation) (proofs string, all bool) {
 	var reasons []string
 	for _, e := range evaluations {
-		if spec, _ := w.Plan.FindRule(e.RuleName); spec.EnforcementMode == rules.ModeShadow {
+		if spec, _ := w.Plan.FindRule(e.RuleName); spec.EnforcementMode == rules.ModeShadow || e.Sign == rules.SignNotJudged {
 			continue
 		}
 		switch {
@@ -216,7 +219,7 @@ func (w *Watch) provenHealthyReasons(evaluations []rules.Evaluation) (proofs str
 			reasons = append(reasons, e.Reason)
 		}
 	}
-	return strings.Join(reasons, " "), len(reasons) > 0
+	return withCaveatsOfPass(strings.Join(reasons, " "), evaluations), len(reasons) > 0
 }
 
 // withVerdictsAtBakeEnd returns the evaluations with the verdicts that apply once the bake is over: a
@@ -238,7 +241,7 @@ func (w *Watch) OneBreachedAndOneUnjudgedReason(evaluations []rules.Evaluation) 
 		unjudged = "No rule was evaluated yet."
 	}
 	for _, e := range evaluations {
-		if spec, _ := w.Plan.FindRule(e.RuleName); spec.EnforcementMode == rules.ModeShadow {
+		if spec, _ := w.Plan.FindRule(e.RuleName); spec.EnforcementMode == rules.ModeShadow || e.Sign == rules.SignNotJudged {
 			continue
 		}
 		switch e.Verdict {

@@ -81,7 +81,9 @@ type Watch struct {
 	HasPagedAboutLostMetrics bool // false if none are lost, or if another watch has paged
 	IsRolloutSlow            bool
 
-	isUnreadyNoteDue bool
+	wasColdStartNoted     bool
+	rulesNotedWithoutData []string
+	isUnreadyNoteDue      bool
 
 	LastTrafficNoteTopic NoteTopic // empty: there was no such note
 	NoTrafficText        string    // of that note, while the version gets no requests

@@ -63,6 +63,7 @@ var nextEntryFuncs = []func(Lane, LaneInput) (Entry, bool){
 	Lane.newVersionMatchNote,
 	Lane.newDiscoveryEntry,
 	Lane.newTrafficNote,
+	Lane.newSignNote,
 	Lane.newUnreadyReleaseNote,
 	Lane.newCandidateEntry,
 	Lane.newVerdictsEntryIfDue,

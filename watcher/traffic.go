@@ -3,6 +3,7 @@ package watcher
 import (
 	"fmt"
 	"regexp"
+	"slices"
 
 	"github.com/bakewatch/bakewatch/rules"
 )
@@ -21,6 +22,9 @@ func (l Lane) newTrafficNote(in LaneInput) (Entry, bool) {
 	if w.BakeStartedAt.IsZero() {
 		in.VersionTraffic = l.trafficDuringRollout(in)
 	}
+	if w.LastTrafficNoteTopic != "" && l.inputHasUsableEvaluations(in) && w.hasCountedRequests(in.EvaluationRound.Evaluations) {
+		in.VersionTraffic.State = rules.TrafficOnNewVersion
+	}
 	e, version := Entry{Kind: EntryNoted}, w.Deployment.Version
 	switch state := in.VersionTraffic.State; {
 	case state == rules.TrafficOnOtherVersions:
@@ -37,6 +41,13 @@ func (l Lane) newTrafficNote(in LaneInput) (Entry, bool) {
 		return Entry{}, false
 	}
 	return e, e.NoteTopic != w.LastTrafficNoteTopic
+}
+
+func (w *Watch) hasCountedRequests(evaluations []rules.Evaluation) bool {
+	return slices.ContainsFunc(evaluations, func(e rules.Evaluation) bool {
+		spec, _ := w.Plan.FindRule(e.RuleName)
+		return e.TotalEvents > 0 && (spec.Kind == "error-rate" || spec.Kind == "latency")
+	})
 }
 
 // trafficDuringRollout finds fault only if an unknown version gets requests. Until then, the instances may be starting.

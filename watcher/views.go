@@ -15,7 +15,7 @@ func (w *Watch) ToView(lane rules.LaneID) WatchView {
 		Phase: w.Phase(), OpenedAt: w.OpenedAt, BakeEndsAt: w.BakeEndsAt(), VerificationEndsAt: w.verificationEndsAt(), BreachedRuleName: w.Ruling.DecidingRuleName,
 		AutoRollbackExpectedAt: w.Ruling.ExpectedAutoRollback.ExpectedAt,
 		Reason:                 strings.Join(w.Ruling.Reasons, " "), Evaluations: w.JournaledEvaluationsToShow(), Ruling: new(*w.Ruling), RollbackDecision: w.RollbackDecision, RollbackResult: w.RollbackResult, VotesWhenVersionKept: w.VotesWhenVersionKept,
-		Deployment: &w.Deployment, Plan: new(*w.Plan), NoTrafficText: w.NoTrafficText, VersionText: w.DescribeVersion(),
+		Deployment: &w.Deployment, Plan: new(*w.Plan), NoTrafficText: w.describeMissingWork(), VersionText: w.DescribeVersion(),
 	}
 	view.LastAskedAt, view.RollbackStartedAt = w.LastAskedAt, w.RollbackIntendedAt
 	if w.isInAnyRolloutStage() {

@@ -46,6 +46,8 @@ func evidenceLimitReason(evaluation rules.Evaluation) string {
 	switch {
 	case evaluation.RuleName == ManualRequestRuleName:
 		return "A rollback that a person requests needs the agreement of others."
+	case evaluation.MaxPowerReason != "":
+		return evaluation.MaxPowerReason
 	case evaluation.SequentialTest != nil && !hasControl:
 		return "No other version can be compared with it now, so more evidence is needed."
 	case !evaluation.AutoRollbackExpectedAt.IsZero():

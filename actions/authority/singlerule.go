@@ -32,7 +32,9 @@ func PowerWithFullEvidence(c RulingInput) rules.Power {
 func (c RulingInput) withFullEvidence() RulingInput {
 	c.ClockSkewReason, c.Evaluations = "", slices.Clone(c.Evaluations)
 	for i := range c.Evaluations {
-		c.Evaluations[i].MaxPower = rules.PowerAuto
+		if c.Evaluations[i].MaxPowerReason == "" {
+			c.Evaluations[i].MaxPower = rules.PowerAuto
+		}
 	}
 	return c
 }

@@ -54,12 +54,15 @@ func (b *Baseline) Learn(results [][]rules.QueryResult, excluded []rules.TimeRan
 	return Learned{next: next}
 }
 
-// Advance goes on to the next step, if there is one. A rule that failed to learn is broken.
+// Advance goes on to the next step, if there is one. A rule that failed to learn is broken. After the last step,
+// the rule may have more Queries.
 func (r *Rule) Advance(l Learned) {
 	r.Baseline, r.Last, r.Err = l.next, Pending(r.Name), nil
 	if l.err != nil {
 		r.IsBroken = true
 		r.makeBlind(l.err)
+	} else if more, is := r.Evidence.(interface{ FurtherQueries() []rules.Query }); is && l.next == nil {
+		r.Queries = append(r.Queries, rules.CompactQueries(more.FurtherQueries())...)
 	}
 }
 

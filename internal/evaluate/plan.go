@@ -61,7 +61,26 @@ func (p *Plan) Combine(whyBehind func(rule int) string) []rules.Evaluation {
 	p.forEachGroup(evaluations, func(group []rules.Evaluation) {
 		rules.CombineTestsAndMarkBreaches(group, p.falseAlarms)
 	})
+	for _, isShadow := range []bool{false, true} {
+		group := make(signs, 0, 8)
+		for i, r := range p.Rules {
+			if r.IsShadow == isShadow {
+				group = append(group, judged{r, &evaluations[i]})
+			}
+		}
+		group.share()
+	}
 	return evaluations
+}
+
+// FollowRollout tells the rules how far the deployment has come, if that is further than its event says. It may run
+// beside Baseline.Learn.
+func (p *Plan) FollowRollout(rollout rules.Rollout) {
+	for _, r := range p.Rules {
+		if follower, is := r.Evidence.(interface{ FollowRollout(rules.Rollout) }); is {
+			follower.FollowRollout(rollout)
+		}
+	}
 }
 
 // forEachGroup keeps shadow rules apart, so that they neither add evidence to the others nor use up their false alarms.

@@ -22,8 +22,12 @@ type Rule struct {
 	IsShadow bool
 	IsBroken bool // it stays blind, whatever it is given
 
-	hasTest    bool    // it takes a share of the plan's false alarms
-	lastEValue float64 // at the last verdict
+	kind          string
+	origin        rules.RuleOrigin
+	mayRollBack   bool    // by its mode, severity and origin
+	healthyReason string  // see rememberIfHealthy
+	hasTest       bool    // it takes a share of the plan's false alarms
+	lastEValue    float64 // at the last verdict
 }
 
 // StartRule starts a rule by itself. That is enough for a plain limit, but only Plan.Combine lets a test prove a breach.
@@ -46,7 +50,7 @@ func (c Config) startRule(spec rules.RuleSpec, rule rules.Rule) (r *Rule) {
 	if learner, is := r.Evidence.(rules.EvidenceNeedingBaseline); is {
 		r.Baseline = nextBaseline(learner, 1)
 		// A plain limit works without its past. A comparison may begin with an optional request too.
-		r.hasTest = isComparison || r.Baseline == nil || !r.Baseline.Request.IsOptional()
+		r.hasTest = !spec.WatchesLife() && (isComparison || r.Baseline == nil || !r.Baseline.Request.IsOptional())
 	}
 	if isComparison && c.Startups != nil {
 		comparison.LearnStartups(c.Startups(spec.Name))
@@ -62,7 +66,11 @@ func (c Config) newEvidence(rule rules.Rule) rules.Evidence {
 }
 
 func newRule(spec rules.RuleSpec) *Rule {
-	return &Rule{Name: spec.Name, IsShadow: spec.EnforcementMode == rules.ModeShadow, Last: Pending(spec.Name), lastEValue: 1}
+	return &Rule{
+		Name: spec.Name, IsShadow: spec.EnforcementMode == rules.ModeShadow, Last: Pending(spec.Name), lastEValue: 1,
+		kind: spec.Kind, origin: spec.Origin,
+		mayRollBack: min(spec.EnforcementMode.MaxPower(), spec.Severity.MaxPower()) == rules.PowerAuto && spec.Origin != rules.OriginAdded,
+	}
 }
 
 func newBrokenRule(spec rules.RuleSpec, err error) *Rule {
@@ -94,6 +102,7 @@ func (r *Rule) Add(at time.Time, results []rules.QueryResult) {
 	e := r.Evidence.AddQueryResultsAndEvaluate(at, results)
 	e.RuleName, e.EvaluatedInstant, e.PromQL = r.Name, at, counting.ShownQueryText(e, r.Queries)
 	r.Last, r.Err, r.hasTest = e, nil, r.hasTest || e.SequentialTest != nil
+	r.rememberIfHealthy(&r.Last)
 }
 
 // MustRetry reports whether the last instant must be queried again. One that can never have a result, for example

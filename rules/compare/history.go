@@ -35,6 +35,7 @@ type historyLoader struct {
 
 	cutoff        float64
 	missingReason string
+	hadSeries     bool
 	rows          []eprocess.Counts
 	lastHalfHour  []eprocess.Counts // by evaluation
 }
@@ -187,6 +188,7 @@ func (h *historyLoader) readRows(request rules.BaselineRequest, results [][]rule
 			continue
 		}
 		isEmpty := areAllEmpty(got)
+		h.hadSeries = h.hadSeries || !isEmpty
 		if isEmpty && isEmptyMissing {
 			continue
 		}

@@ -53,6 +53,7 @@ func (e *evidence) evaluateFinding(f eprocess.Finding) rules.Evaluation {
 		result.Attribution = rules.BreachAttribution{Cause: rules.CauseAffectsAllVersions, Reasons: []string{beganBeforeReason}}
 	}
 	result.Startup, result.Reason = e.startupRecord, e.buildReason(result, f)
+	e.markColdStart(&result, f)
 	return result
 }
 

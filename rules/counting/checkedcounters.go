@@ -84,7 +84,7 @@ func CheckIsCounter(samples []rules.Sample, metric string) error {
 	for _, s := range samples {
 		if s.Value < 0 && len(s.Labels) == 0 {
 			return rules.NewQueryError(rules.QueryWrongMetric,
-				"a series of %s fell %.0f times in 30m, so it is no counter of one process. It may be a gauge or a rate, or several processes answer at one address", metric, -s.Value)
+				"a series of %s fell %.0f times in 30m, so it is no counter of one process. Several processes answer at one address, a process is in a crash loop, or it is a gauge or a rate", metric, -s.Value)
 		}
 	}
 	return nil

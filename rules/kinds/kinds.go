@@ -15,6 +15,8 @@ import (
 	"github.com/bakewatch/bakewatch/rules/crash"
 	"github.com/bakewatch/bakewatch/rules/errorrate"
 	"github.com/bakewatch/bakewatch/rules/feedback"
+	"github.com/bakewatch/bakewatch/rules/internal/instances"
+	"github.com/bakewatch/bakewatch/rules/internal/work"
 	"github.com/bakewatch/bakewatch/rules/latency"
 	"github.com/bakewatch/bakewatch/rules/query"
 	"github.com/bakewatch/bakewatch/rules/saturation"
@@ -28,6 +30,8 @@ func AllRuleKinds() []rules.ComponentKind {
 	return []rules.ComponentKind{
 		errorrate.NewRuleKind(),
 		latency.NewRuleKind(),
+		instances.NewRuleKind(),
+		work.NewRuleKind(),
 		securityscan.NewRuleKind(),
 		crash.NewRuleKind(),
 		up.NewRuleKind(),

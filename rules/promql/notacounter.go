@@ -1,6 +1,7 @@
 package promql
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -22,10 +23,12 @@ func (s SeriesScope) WithNegativeResets(e Expr, selector *Selector, a Comparison
 	if a.isPreviousVersion && !whole.SelectsPlaceholderValue("version") {
 		return e
 	}
-	resets := fmt.Sprintf("-max(resets(%s[30m]) > %d) or ", whole, MaxResetsInHalfAnHour)
-	if e.Template = resets + e.Template; e.Shortcut != "" {
-		e.Shortcut = resets + e.Shortcut
-	}
+	whole = whole.withProbes()
+	often := fmt.Sprintf("resets(%s[30m]) > %d", s.ofService(selector), MaxResetsInHalfAnHour)
+	// A crash loop ends with its version, and scrapes fail while it lasts.
+	noCrashLoop := fmt.Sprintf("resets(%s[2m]) > 0 unless on (%s) resets(%s[30m]) > 2", whole, instanceLabel, whole.WithMetricName("up"))
+	e.Shortcut = fmt.Sprintf("max(%s) * +Inf or %s", often, cmp.Or(e.Shortcut, e.Template))
+	e.Template = fmt.Sprintf("-max(%s and %s) or %s", often, noCrashLoop, e.Template)
 	return e
 }
 

@@ -12,6 +12,8 @@ type HealthChange struct {
 	Service         string
 	current, before measuredTotals
 	isDuration      bool
+	countsInstances bool
+	windowRatio     float64 // the length of the current period, by that of the one before
 }
 
 // measuredTotals is a sum over requests: of failed ones, or of seconds.
@@ -40,7 +42,11 @@ func (c Comparison) ReadChanges(results []rules.QueryResult) []HealthChange {
 	changes := make([]HealthChange, 0, len(c.measures))
 	for i, m := range c.measures {
 		v := values[i*exprsPerMeasure:]
-		changes = append(changes, HealthChange{Service: m.service, current: measuredTotals{v[0], v[1]}, before: measuredTotals{v[2], v[3]}, isDuration: m.isDuration})
+		recent, usual := m.windows(c.periods)
+		changes = append(changes, HealthChange{
+			Service: m.service, current: measuredTotals{v[0], v[1]}, before: measuredTotals{v[2], v[3]},
+			isDuration: m.isDuration, countsInstances: m.countsInstances, windowRatio: float64(recent) / float64(usual),
+		})
 	}
 	return changes
 }
@@ -51,13 +57,17 @@ const (
 	minErrorRise      = 0.01 // smaller rises aren't an outage
 	minFactor         = 3    // of the usual share of errors
 	minSlowdown       = 2    // of the usual duration
+	// minShareOfInstances is more than a large service loses in ordinary life.
+	minShareOfInstances = 0.1
 	// minPartOfOwnRise is how large a rise must be, as a part of that of the deployed service: a hiccup
 	// elsewhere doesn't explain a total failure.
 	minPartOfOwnRise = 0.1
 )
 
-// IsKnown reports whether the service had requests both now and before the trouble.
-func (c HealthChange) IsKnown() bool { return c.current.requests > 0 && c.before.requests > 0 }
+// IsKnown reports whether the service had requests both now and before the trouble, or has lost instances.
+func (c HealthChange) IsKnown() bool {
+	return c.current.requests > 0 && c.before.requests > 0 && (!c.countsInstances || c.GotWorse(0))
+}
 
 // GotWorse reports whether the service got clearly worse. errorShare is the share of bad requests of the
 // service that was deployed, from 0 to 1.
@@ -66,6 +76,8 @@ func (c HealthChange) GotWorse(errorShare float64) bool {
 	switch {
 	case c.before.requests <= 0:
 		return false // nothing is known to be usual
+	case c.countsInstances:
+		return c.current.sum > c.before.sum && now >= minShareOfInstances
 	case c.isDuration:
 		return c.current.requests >= minRequests && before > 0 && now >= minSlowdown*before
 	}

@@ -11,7 +11,7 @@ import (
 func NewFailedShareQuery(plan rules.Plan, environment string) (rules.Query, bool) {
 	const period = rules.Duration(rules.ErrorBudgetPeriod)
 	for _, m := range measuresOfPlan(plan, environment) {
-		if !m.isDuration {
+		if !m.isDuration && !m.countsInstances {
 			return rules.Query{PrometheusName: m.prometheusName, PromQLTemplate: fmt.Sprintf("(%s or vector(0)) / (%s > 0)", m.sumExpr(period, 0), m.requestsExpr(period, 0))}, true
 		}
 	}

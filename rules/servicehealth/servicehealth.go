@@ -1,7 +1,7 @@
 // Package servicehealth tells which services got worse, with one query for all of them. It needs neither
-// a deployment nor a watch, only the services' plans. It also tells whether a new version gets requests.
+// a deployment nor a watch, only the services' plans.
 //
-// Start reading at NewComparison or NewTrafficCheck.
+// Start reading at NewComparison.
 package servicehealth
 
 import (
@@ -24,6 +24,7 @@ type Comparison struct {
 	// Queries has one query for each Prometheus server, or several if it would be too long.
 	Queries  []rules.Query
 	measures []measure
+	periods  ComparedPeriods
 }
 
 // measure is what one rule of a service's plan measures, as a sum and the number of requests behind it.
@@ -31,6 +32,7 @@ type measure struct {
 	service string
 	// isDuration means that the sum is in seconds. Otherwise it counts failed requests.
 	isDuration      bool
+	countsInstances bool // instead of requests
 	sumExpr         func(window, ago rules.Duration) string
 	requestsExpr    func(window, ago rules.Duration) string
 	prometheusName  string
@@ -62,7 +64,7 @@ const (
 // NewComparison compares the services of these plans, which all cover the environment. A plan without an
 // error rate or latency rule can't be compared.
 func NewComparison(plans []rules.Plan, environment string, p ComparedPeriods) Comparison {
-	var c Comparison
+	c := Comparison{periods: p}
 	for _, plan := range selectEvenlySpacedPlans(plans) {
 		c.measures = append(c.measures, measuresOfPlan(plan, environment)...)
 	}
@@ -103,14 +105,17 @@ const exprsPerMeasure = 4
 
 // partExprs returns PromQL for the sum and the requests now, then for both before the trouble.
 func (m measure) partExprs(p ComparedPeriods) [exprsPerMeasure]string {
-	recent := rules.Duration(max(p.MinRecentDuration, recentEvaluations*m.evaluationEvery))
-	usual := rules.Duration(baselineEvaluations * m.evaluationEvery)
+	recent, usual := m.windows(p)
 	// The trouble may have begun a little earlier than it was noticed.
 	ago := rules.Duration((p.TroubleAge + recentEvaluations*m.evaluationEvery).Truncate(time.Second))
 	return [exprsPerMeasure]string{m.sumExpr(recent, 0), m.requestsExpr(recent, 0), m.sumExpr(usual, ago), m.requestsExpr(usual, ago)}
 }
 
-// measuresOfPlan returns what the plan's first error rate rule and its first latency rule measure.
+func (m measure) windows(p ComparedPeriods) (recent, usual rules.Duration) {
+	return rules.Duration(max(p.MinRecentDuration, recentEvaluations*m.evaluationEvery)), rules.Duration(baselineEvaluations * m.evaluationEvery)
+}
+
+// measuresOfPlan returns what the plan's first rule of each compared kind measures.
 func measuresOfPlan(plan rules.Plan, environment string) (all []measure) {
 	seen := map[string]bool{}
 	for _, spec := range plan.Rules {
@@ -128,7 +133,7 @@ func measuresOfPlan(plan rules.Plan, environment string) (all []measure) {
 
 // IsComparedRuleKind reports whether NewComparison reads the options of such rules.
 func IsComparedRuleKind(kind string) bool {
-	return kind == errorrate.NewRuleKind().Name || kind == latency.NewRuleKind().Name
+	return kind == errorrate.NewRuleKind().Name || kind == latency.NewRuleKind().Name || kind == rules.KindInstances
 }
 
 // newMeasure returns a measure without expressions if the rule is of another kind.
@@ -144,6 +149,8 @@ func newMeasure(plan rules.Plan, spec rules.RuleSpec, environment string) (m mea
 	s := serviceSeries{scope, rules.Deployment{Service: plan.Service, Environment: environment}}
 	m = measure{service: plan.Service, prometheusName: plan.PrometheusName, evaluationEvery: max(time.Duration(plan.EvaluationInterval), time.Second)}
 	switch spec.Kind {
+	case rules.KindInstances:
+		return m.withInstances(s, spec)
 	case errorrate.NewRuleKind().Name:
 		var options errorrate.Options
 		if err := json.Unmarshal(spec.Options, &options); err != nil {

@@ -15,6 +15,7 @@ import (
 )
 
 // TrafficCheck finds out whether a version gets requests after its rollout, and which versions get them instead.
+// It is kept for other programs. Bakewatch has the rule kind work.
 type TrafficCheck struct {
 	// Queries are for the version's requests, the service's recent requests, and its usual requests.
 	Queries      []rules.Query

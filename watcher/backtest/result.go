@@ -83,6 +83,10 @@ func blamesDeployment(e rules.Evaluation) bool {
 
 func (r *Result) recordEvaluations(plan rules.Plan, evaluations []rules.Evaluation) {
 	for i, e := range evaluations {
+		if e.Sign == rules.SignNotJudged {
+			delete(r.rules, e.RuleName)
+			continue
+		}
 		c := r.rules[e.RuleName]
 		if c == nil {
 			c = &ruleCoverage{isShadow: plan.Rules[i].EnforcementMode == rules.ModeShadow}

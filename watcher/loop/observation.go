@@ -26,10 +26,7 @@ type watchEvaluator struct {
 	healthyRoundsCountedUntil    time.Time // the last instant counted in consecutiveHealthyRoundCount
 	metricsLostSince             time.Time
 	pagedMetricsLoss             *metricsLoss
-	nextTrafficCheckAt           time.Time // farFuture: a check is running, or none is needed
-	nextVersionMatchAt           time.Time // likewise
-	isFirstVersionMatchRunning   bool
-	seenVersions                 []rules.SeenVersion
+	nextVersionMatchAt           time.Time // farFuture: a match is running, or none is needed
 }
 
 // ruleState is the evidence of one rule, and how far it has been evaluated.
@@ -59,7 +56,17 @@ func newWatchEvaluator(w *watcher.Watch, past watcher.Ledger, build func(rules.P
 		}
 		s.ruleStates = append(s.ruleStates, state)
 	}
+	s.follow(w)
 	return s
+}
+
+func (s *watchEvaluator) follow(w *watcher.Watch) {
+	rollout := w.Rollout()
+	if s.verifiesRollback {
+		rollout = rules.Rollout{EndedAt: w.RollbackEndedAt}
+	}
+	s.lastMatchingWatch = w
+	s.plan.FollowRollout(rollout)
 }
 
 func (s *watchEvaluator) newRuleState(rule *evaluate.Rule, deployedAt time.Time) *ruleState {
@@ -92,7 +99,7 @@ func (s *watchEvaluator) isCurrentForWatch(w *watcher.Watch) bool {
 		return false
 	}
 	if w != s.lastMatchingWatch && s.watchSeq == w.Seq && s.verifiesRollback == (w.RollbackResult != nil) && maps.Equal(s.placeholderValues, w.CurrentlyJudgedDeployment().PlaceholderValues()) {
-		s.lastMatchingWatch = w
+		s.follow(w)
 	}
 	return w == s.lastMatchingWatch
 }
@@ -202,7 +209,7 @@ func (s *watchEvaluator) updateAndBuildEvaluationRound(now time.Time) *watcher.E
 		verdict := s.lastEvaluations[i].Verdict
 		blind = blind || verdict == rules.VerdictBlind
 		behind = behind || f.noVerdictYetReason(last) != ""
-		calm = calm && (verdict == rules.VerdictHealthy || verdict == rules.VerdictLowTraffic)
+		calm = calm && (verdict == rules.VerdictHealthy || verdict == rules.VerdictLowTraffic || s.lastEvaluations[i].Sign == rules.SignNotJudged)
 	}
 	s.updateHealthyRoundsAndMetricsLoss(now, last, blind, calm)
 	return &watcher.EvaluationRound{

@@ -63,6 +63,12 @@ func (o *Owner) recognizeSharedOutages(h *laneState, s *watchEvaluator, round *w
 			check.waitingLanes[h], ready = s, false
 			continue
 		}
+		if a.Sign == rules.SignWorkStopped {
+			if failover, is := check.recognizeFailover(h, o.findLaneInAnyPartition); is {
+				a.Attribution = failover
+				continue
+			}
+		}
 		a.Attribution = o.findOtherServicesInTrouble(h, check, *a).RecognizeSharedOutage(h.ID.Service, check.troubleSince, a.Attribution)
 		f.breachTracker.keepOutageUnlessStillBad(a, h.OpenWatch.Ruling.BreachAttribution())
 	}
@@ -200,6 +206,7 @@ func (o *Owner) findOtherServicesInTrouble(h *laneState, c *environmentCheck, a 
 	}
 	suffering := c.servicesDependingOn(h.ID.Service)
 	others.GotWorse = servicehealth.ServicesThatGotWorse(c.changes, errorShare, func(service string) bool { return service == h.ID.Service || suffering[service] })
+	others.Breached = c.servicesThatLostInstances(h)
 	for other := range o.lanesOfAllPartitionsFrom(h.index) {
 		id := other.ID
 		if id.Environment != h.ID.Environment || id.Service == h.ID.Service || suffering[id.Service] {
@@ -207,7 +214,7 @@ func (o *Owner) findOtherServicesInTrouble(h *laneState, c *environmentCheck, a 
 		}
 		if began, is := other.unexplainedBreachBeganAt(); is && began.Sub(c.troubleSince).Abs() <= sameTroubleTolerance ||
 			o.mayBeBreachedInOtherPartition(other) && slices.Contains(others.GotWorse, id.Service) {
-			if others.Breached = append(others.Breached, id.Service); len(others.Breached) == rules.MaxOutageServices {
+			if others.Breached = append(others.Breached, id.Service); len(others.Breached) >= rules.MaxOutageServices {
 				return others
 			}
 		}

@@ -12,7 +12,6 @@ type dueWork struct {
 	now              time.Time
 	ruleBatches      map[queryBatch][]ruleRef
 	versionMatches   map[versionMatchBatch][]versionMatch
-	trafficChecks    map[queryBatch][]trafficCheck
 	missedInstant    time.Time // zero: no rule is late
 	openWatchCount   int
 	questionCount    int
@@ -33,7 +32,7 @@ func (o *Owner) tick(ctx context.Context, now time.Time) {
 	o.dropOldSurveys(now)
 	o.retryUnwrittenRollbackEnds(ctx)
 	o.submitLanesOfCompleteEnvironmentChecks(ctx)
-	due := &dueWork{now: now, ruleBatches: map[queryBatch][]ruleRef{}, versionMatches: map[versionMatchBatch][]versionMatch{}, trafficChecks: map[queryBatch][]trafficCheck{}}
+	due := &dueWork{now: now, ruleBatches: map[queryBatch][]ruleRef{}, versionMatches: map[versionMatchBatch][]versionMatch{}}
 	var problems []JournalProblem
 	o.tickCount++
 	ticksPerTurn := 1 + o.lastOpenWatchCount/maxQuietLanesPerTick
@@ -59,7 +58,6 @@ func (o *Owner) tick(ctx context.Context, now time.Time) {
 	o.startDueRuleQueries(due)
 	o.startDueInstanceQueries()
 	o.startVersionMatches(due)
-	o.startTrafficChecks(due)
 	o.advanceBaselinesOfAllLanes(ctx, now)
 	o.publishJournalProblems(problems)
 	o.startQueuedLiveQueries()
@@ -93,7 +91,6 @@ func (o *Owner) collectDueWorkOfLane(ctx context.Context, h *laneState, due *due
 			if o.ensureCurrentEvaluator(h, due) && !o.waitsForMoreNewWatches(h.watchEvaluator) {
 				o.batchDueRulesOrSubmitIfNoneDue(ctx, h, due)
 				due.addVersionMatchIfDue(h)
-				due.addTrafficCheckIfDue(h)
 				h.nothingDueUntil = h.timeOfNextDueWork(due.now, tickInterval*time.Duration(o.lastQuestionCount/portionSize))
 			}
 			return nil
@@ -112,9 +109,6 @@ func (h *laneState) timeOfNextDueWork(now time.Time, questionPause time.Duration
 	}
 	next := truncateToInterval(now, s.interval).Add(s.interval)
 	if at := now.Add(questionPause); w.Question != nil && at.Before(next) {
-		next = at
-	}
-	if at := s.trafficCheckDueAt(w); at.Before(next) {
 		next = at
 	}
 	if s.nextVersionMatchAt.After(now) && s.nextVersionMatchAt.Before(next) {

@@ -42,7 +42,7 @@ func (due *dueWork) addVersionMatchIfDue(h *laneState) {
 		return // the usual deployment costs no query
 	}
 	source, ok := servicehealth.NewVersionSource(*w.Plan, h.ID.Environment)
-	s.isFirstVersionMatchRunning, s.nextVersionMatchAt = ok && s.nextVersionMatchAt.IsZero(), farFuture
+	s.nextVersionMatchAt = farFuture
 	if !ok {
 		return
 	}
@@ -76,27 +76,18 @@ func (o *Owner) startVersionMatches(due *dueWork) {
 
 func (o *Owner) submitSeenVersions(ctx context.Context, m versionMatch, askedAt time.Time) {
 	h, s := m.lane, m.watchEvaluator
-	if s.isFirstVersionMatchRunning = false; h.watchEvaluator != s || !s.isCurrentForWatch(h.OpenWatch) {
+	if h.watchEvaluator != s || !s.isCurrentForWatch(h.OpenWatch) {
 		return
 	}
-	s.seenVersions = m.versions
-	err := o.applyInputAndStartRollback(ctx, h.ID, watcher.LaneInput{SeenVersions: s.seenVersions})
-	if err != nil || h.OpenWatch != nil && !h.OpenWatch.IsVersionMatchFinal(s.seenVersions, askedAt) {
+	err := o.applyInputAndStartRollback(ctx, h.ID, watcher.LaneInput{SeenVersions: m.versions})
+	if err != nil || h.OpenWatch != nil && !h.OpenWatch.IsVersionMatchFinal(m.versions, askedAt) {
 		s.nextVersionMatchAt = m.retryAt
 	}
 }
 
 func (s *watchEvaluator) doAllRulesFindSeries() bool {
 	return slices.ContainsFunc(s.lastEvaluations, func(e rules.Evaluation) bool { return e.TotalEvents > 0 }) &&
-		!slices.ContainsFunc(s.lastEvaluations, func(e rules.Evaluation) bool { return e.Verdict == rules.VerdictNoData })
-}
-
-// labelsWithTraffic is for plans with a join, whose requests have no version label.
-func (s *watchEvaluator) labelsWithTraffic() (labels []string) {
-	for _, v := range s.seenVersions {
-		if v.TrafficShare > 0 {
-			labels = append(labels, v.Label)
-		}
-	}
-	return labels
+		!slices.ContainsFunc(s.lastEvaluations, func(e rules.Evaluation) bool {
+			return e.Verdict == rules.VerdictNoData && e.Sign != rules.SignNotJudged
+		})
 }

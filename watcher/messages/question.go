@@ -45,7 +45,7 @@ func renderRuling(m *actions.Message, e messageContext) []actions.Audience {
 		next = []string{forecast, next[0], "To keep it live: bakewatch cancel " + m.Watch}
 	}
 	m.Lines = slices.Concat(comparison, next, explainPowerLimits(r), details)
-	if r.IsNotifyOnlyDueToSafetyGuards() {
+	if mustPage(r, e.watchAfter.Plan) {
 		m.Level = actions.LevelUrgent
 		return pageAndChatAudiences // otherwise nothing happens
 	}
@@ -53,6 +53,22 @@ func renderRuling(m *actions.Message, e messageContext) []actions.Audience {
 		return pageAndChatAudiences
 	}
 	return chatAudienceOnly
+}
+
+// mustPage reports whether a breach that is only notified needs a person now. Missing work does in any mode, unless other
+// services have lost theirs too.
+func mustPage(r *authority.Ruling, plan *rules.Plan) bool {
+	isOnlyFailover := false
+	for _, e := range r.Evaluations {
+		switch spec, _ := plan.FindRule(e.RuleName); {
+		case !e.Sign.MeansNoWork() || !slices.Contains(r.BreachedRuleNames, e.RuleName) || spec.Severity == rules.SeverityInfo:
+		case e.Attribution.Cause != rules.CauseAffectsAllVersions:
+			return true
+		default:
+			isOnlyFailover = len(r.BreachedRuleNames) == 1
+		}
+	}
+	return !isOnlyFailover && r.IsNotifyOnlyDueToSafetyGuards()
 }
 
 // replaceByHandText is for versions that Bakewatch won't roll back. It names no version, because an older

@@ -212,6 +212,8 @@ var levelAndAudiencesByNoteTopic = map[watcher.NoteTopic]struct {
 	watcher.NoteTopicTrafficOnOtherVersions:   {actions.LevelWarning, chatAudienceOnly},
 	watcher.NoteTopicTrafficStopped:           {actions.LevelUrgent, pageAndChatAudiences},
 	watcher.NoteTopicTrafficArrived:           {actions.LevelGood, chatAudienceOnly},
+	watcher.NoteTopicColdStart:                {actions.LevelWarning, chatAudienceOnly},
+	watcher.NoteTopicCannotJudge:              {actions.LevelWarning, chatAudienceOnly},
 	watcher.NoteTopicVersionMatched:           {actions.LevelInfo, chatAudienceOnly},
 	watcher.NoteTopicVersionDiscovered:        {actions.LevelWarning, chatAudienceOnly},
 	watcher.NoteTopicClockStepped:             {actions.LevelWarning, chatAudienceOnly},
@@ -254,6 +256,9 @@ func renderNote(m *actions.Message, e messageContext) []actions.Audience {
 	}
 	if e.NoteTopic == watcher.NoteTopicTrafficOnOtherVersions || e.NoteTopic == watcher.NoteTopicTrafficStopped {
 		m.Lines = append(m.Lines, "Bakewatch keeps watching, and can't judge a version without requests. Check the rollout, and that Prometheus scrapes it. Details: bakewatch show "+m.Watch)
+	}
+	if e.NoteTopic == watcher.NoteTopicCannotJudge {
+		m.Lines = append(m.Lines, "Bakewatch keeps watching. To check the plan against the metrics: bakewatch check --live")
 	}
 	addLiveVersionCommand(m, e.Entry)
 	if e.NoteTopic == watcher.NoteTopicMetricsLost && e.PagedByWatchSeq == 0 {

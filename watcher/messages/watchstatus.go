@@ -40,7 +40,7 @@ func (s WatchStatus) Finding() string {
 	}
 	for _, verdict := range []rules.Verdict{rules.VerdictBlind, rules.VerdictNoData, rules.VerdictLowTraffic} {
 		for _, e := range s.Evaluations {
-			if e.Verdict == verdict {
+			if e.Verdict == verdict && e.Sign != rules.SignNotJudged {
 				return e.Reason
 			}
 		}
@@ -53,6 +53,9 @@ func (s WatchStatus) Finding() string {
 func MayBecomeBreach(e rules.Evaluation) bool {
 	if e.Verdict != rules.VerdictInconclusive {
 		return false
+	}
+	if e.Sign == rules.SignColdStart || e.Sign == rules.SignDoubt {
+		return true
 	}
 	if e.SequentialTest != nil {
 		return e.SequentialTest.EValue >= 10

@@ -25,12 +25,13 @@ var (
 	stateLowTraffic  = state{"quiet", "Too little traffic"}
 	stateRollingOut  = state{"rolling", "Rolling out"}
 	stateTooEarly    = state{"quiet", "No verdict yet"}
+	stateNotJudged   = state{"quiet", "Not judged"}
 	stateWell        = state{"well", "Well so far"}
 )
 
 var openStatesWorstFirst = []state{
 	stateAsking, stateSuspended, stateRollingBack, stateFallback, stateVerifying, stateBreached, stateWorse,
-	stateBlind, stateNoData, stateLowTraffic, stateRollingOut, stateTooEarly, stateWell,
+	stateBlind, stateNoData, stateLowTraffic, stateRollingOut, stateTooEarly, stateWell, stateNotJudged,
 }
 
 var statesByPhase = map[watcher.WatchPhase]state{
@@ -65,6 +66,8 @@ func stateOfOutcome(outcome watcher.WatchOutcome) state {
 
 func stateOfRule(e rules.Evaluation) state {
 	switch {
+	case e.Sign == rules.SignNotJudged:
+		return stateNotJudged
 	case e.Verdict != rules.VerdictInconclusive:
 		return statesByVerdict[e.Verdict]
 	case messages.MayBecomeBreach(e):

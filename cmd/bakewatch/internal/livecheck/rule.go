@@ -62,6 +62,13 @@ func (c *Checker) newRuleCheck(ctx context.Context, plan rules.Plan, spec rules.
 
 // run stops at a mistake from which others would only follow.
 func (c *ruleCheck) run() {
+	if c.spec.Kind == rules.KindInstances {
+		c.checkInstances()
+		return
+	}
+	if c.isCheckedByOtherRule() {
+		return
+	}
 	if key := c.findKey(expressionKeys); key != "" {
 		c.checkExpression(key)
 		return

@@ -31,11 +31,16 @@ func newRunner(daemonFile string) plantest.Runner {
 
 func runScriptFileAndRequirePass(tb testing.TB, path string) {
 	tb.Helper()
+	requireScriptPasses(tb, shippedConfigFolder+"/bakewatch.toml", path)
+}
+
+func requireScriptPasses(tb testing.TB, daemonFile, path string) {
+	tb.Helper()
 	script, err := plantest.ReadScript(path)
 	if err != nil {
 		tb.Fatal(err)
 	}
-	for _, r := range newRunner(shippedConfigFolder+"/bakewatch.toml").RunScript(tb.Context(), script) {
+	for _, r := range newRunner(daemonFile).RunScript(tb.Context(), script) {
 		if r.Status != plantest.StatusPassed {
 			tb.Errorf("%s: %s", r.Name, strings.Join(r.Details, "\n"))
 		}

@@ -1,0 +1,115 @@
+package plantest_test
+
+import (
+	"fmt"
+	"math"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+func TestPlanDecidesWhatSignsOfLifeMayDo(t *testing.T) {
+	runLifeScripts(t, "four-lines", "own-rules", "raised", "cold-start")
+}
+
+func runLifeScripts(t *testing.T, names ...string) {
+	t.Helper()
+	for _, name := range names {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			requireScriptPasses(t, "testdata/life/bakewatch.toml", "testdata/life/"+name+".plantest")
+		})
+	}
+}
+
+// forSeeds runs the script that write returns for each seed.
+func forSeeds(t *testing.T, seeds uint64, plan string, write func(*rand.Rand) string) {
+	t.Helper()
+	t.Parallel()
+	folder := t.TempDir()
+	if err := os.CopyFS(folder, os.DirFS("testdata/life")); err != nil {
+		t.Fatal(err)
+	}
+	if testing.Short() {
+		seeds = 1
+	}
+	script := "plan plans/" + plan + ".toml\npassed 1.0\n"
+	for seed := range seeds {
+		script += fmt.Sprintf("test seed %d\n%s\n", seed, write(rand.New(rand.NewPCG(seed, 9))))
+	}
+	path := filepath.Join(folder, "random.plantest")
+	if err := os.WriteFile(path, []byte(script), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	requireScriptPasses(t, filepath.Join(folder, "bakewatch.toml"), path)
+}
+
+// countUp returns the values of a counter that grows by about users for so many scrapes, and by probes for all.
+func countUp(r *rand.Rand, users, probes float64, busyScrapes, scrapes int) string {
+	var values strings.Builder
+	total := 0.0
+	for i := range scrapes {
+		if total += probes; i < busyScrapes {
+			total += max(0, math.Round(users+math.Sqrt(users)*r.NormFloat64()))
+		}
+		fmt.Fprintf(&values, " %.0f", total)
+	}
+	return values.String()
+}
+
+const twoVersions = `load 15s from -30m
+  http_requests_total{job="shop", version="1.0", code="200"} %s stale
+load 15s
+  http_requests_total{job="shop", version="1.1", code="200"} _ %s
+`
+
+func TestVersionThatServesNoUserAtTheEndOfItsBakeNeverPasses(t *testing.T) {
+	forSeeds(t, 6, "shop", func(r *rand.Rand) string {
+		users, stopsAt := 15*math.Pow(100, r.Float64()), r.IntN(37)
+		served := countUp(r, users, 0, stopsAt, 60)
+		if r.IntN(3) == 0 {
+			served = countUp(r, users, 0, stopsAt, stopsAt) + " stale"
+		}
+		return fmt.Sprintf(twoVersions, countUp(r, users, 0, 121, 121), served) + fmt.Sprintf(`  http_requests_total{job="shop", version="1.1", path="/healthz", code="200"} 0+%dx60
+announce 1.1 by=eve
+advance %ds
+expect message "Requests have" to=pager
+advance %ds
+expect outcome open
+expect no rollback`, r.IntN(5000), 15*stopsAt+180, 600-15*stopsAt)
+	})
+}
+
+func TestProbesWithoutARouteLabelDontHideAHang(t *testing.T) {
+	forSeeds(t, 3, "shop", func(r *rand.Rand) string {
+		users, probes := 30+30*r.Float64(), float64(20+r.IntN(150))
+		return fmt.Sprintf(twoVersions, countUp(r, users, probes, 121, 121), countUp(r, users, probes, 16, 60)) + `announce 1.1 by=eve
+advance 4m
+expect verdict work healthy
+advance 3m
+expect message "Only health checks seem to be left" to=pager`
+	})
+}
+
+func TestSeveralProcessesAtOneAddressAreNoCrashLoop(t *testing.T) {
+	forSeeds(t, 9, "limit", func(r *rand.Rand) string {
+		perScrape := make([]int, 2+r.IntN(6))
+		for i := range perScrape {
+			perScrape[i] = 10 + r.IntN(80)
+		}
+		served, failed := "", ""
+		for scrape := range 40 {
+			process := r.IntN(len(perScrape))
+			served += fmt.Sprint(" ", (scrape+1)*perScrape[process])
+			failed += fmt.Sprint(" ", min(scrape+1, 2)*perScrape[process]/4) // only in the warm-up
+		}
+		return fmt.Sprintf(twoVersions, "0+150x120", served) + `  http_requests_total{job="shop", version="1.1", code="500"} _ ` + failed + `
+announce 1.1 by=eve
+advance 9m
+expect no rollback
+expect verdict instances healthy
+expect verdict error-rate no-data`
+	})
+}

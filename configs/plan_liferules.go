@@ -1,0 +1,162 @@
+package configs
+
+import (
+	"cmp"
+	"encoding/json"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/prometheus/prometheus/model/labels"
+
+	"github.com/bakewatch/bakewatch/configs/internal/strict"
+	"github.com/bakewatch/bakewatch/rules"
+	"github.com/bakewatch/bakewatch/rules/promql"
+)
+
+// requestSource is what a plan counts its service's requests by.
+type requestSource struct {
+	Requests, Histogram string
+	mode                rules.EnforcementMode
+	selectionUse        rules.PlanSeriesSelectionUse
+}
+
+// findRequestSource prefers rules that aren't in shadow mode, and then counters. Without any, it takes the preset's.
+func (l *planLoader) findRequestSource() requestSource {
+	best, bestRank := requestSource{mode: rules.ModeShadow}, 0
+	best.Requests, _ = l.ownPreset().RuleSelectors["error-rate"]["requests"].(string)
+	for _, spec := range l.resolvedPlan.Rules {
+		found, rank := requestSource{mode: spec.EnforcementMode, selectionUse: spec.PlanSeriesSelectionUse}, 1
+		_ = json.Unmarshal(spec.Options, &found) // the loader has encoded them
+		for bit, isPreferred := range []bool{found.Requests != "", found.selectionUse == "", found.mode != rules.ModeShadow} {
+			if isPreferred {
+				rank += 1 << bit
+			}
+		}
+		if found.Requests+found.Histogram != "" && rank > bestRank {
+			best, bestRank = found, rank
+		} else if bestRank == 0 {
+			best.mode = max(best.mode, found.mode)
+		}
+	}
+	return best
+}
+
+func (l *planLoader) ownPreset() instrumentationPreset {
+	return l.instrumentationPresets[l.decodedPlanFile.InstrumentationPresetName]
+}
+
+// addLifeRules adds the rules instances and work after the others, unless the plan has them or nothing counts its requests.
+func (l *planLoader) addLifeRules(origin rules.RuleOrigin) {
+	source := l.findRequestSource()
+	if !l.decodedPlanFile.HasImplicitRules || source.Requests+source.Histogram == "" || l.rootTable.FileErrorCount() > 0 {
+		return
+	}
+	if l.daemonConfig != nil && l.daemonConfig.NewRulesMode != rules.ModeUnset {
+		source.mode = min(source.mode, l.daemonConfig.NewRulesMode)
+	}
+	for _, kind := range l.componentCatalog.RuleKinds {
+		isListed := slices.ContainsFunc(l.resolvedPlan.Rules, func(s rules.RuleSpec) bool { return s.Kind == kind.Name })
+		if isListed || len(l.lifeRuleDefaults(kind.Name, source)) == 0 {
+			continue
+		}
+		keys, name := map[string]any{"kind": kind.Name, "mode": source.mode.String()}, kind.Name
+		if source.selectionUse != "" {
+			keys["select"] = string(source.selectionUse)
+		}
+		for _, isTaken := l.resolvedPlan.FindRule(name); isTaken; _, isTaken = l.resolvedPlan.FindRule(name) {
+			name = "default-" + name
+		}
+		t := l.rootTable.WithoutKeys("rule").WithDefaultAtKey("rule", []any{keys}, "service").TableArray("rule")[0]
+		l.loadRuleIntoPlan(l.daemonConfig.applyOverrides(t, name, kind.Name), kind, name, origin)
+	}
+}
+
+// withLifeRuleDefaults gives a rule of kind work or instances its selectors, unless it has its own.
+func (l *planLoader) withLifeRuleDefaults(t strict.Table, kind string) strict.Table {
+	if !(rules.RuleSpec{Kind: kind}).WatchesLife() {
+		return t
+	}
+	source := l.findRequestSource()
+	if t.HasKey("requests") || t.HasKey("histogram") {
+		source.Requests, source.Histogram = t.StringOrEmpty("requests"), t.StringOrEmpty("histogram")
+	}
+	if slices.ContainsFunc([]string{"targets", "healthy", "unavailable"}, t.HasKey) {
+		return t
+	}
+	defaults := l.lifeRuleDefaults(kind, source)
+	if t.HasKey("proxy_requests") {
+		delete(defaults, "proxy_errors")
+	}
+	return t.WithDefaults(defaults, "the defaults of "+kind)
+}
+
+// lifeRuleDefaults is empty for other kinds, and if the rule could see nothing.
+func (l *planLoader) lifeRuleDefaults(kind string, source requestSource) map[string]any {
+	keys, preset := map[string]any{}, l.ownPreset()
+	switch {
+	case kind == rules.KindWork:
+		keys["requests"], keys["histogram"] = source.Requests, source.Histogram
+	case kind != rules.KindInstances:
+	case preset.Backends.Healthy+preset.Backends.Unavailable != "":
+		keys["healthy"], keys["unavailable"], keys["requests"] = preset.Backends.Healthy, preset.Backends.Unavailable, preset.RuleSelectors["error-rate"]["requests"]
+	case !preset.IsShared:
+		if keys["requests"], keys["targets"] = source.Requests, l.findTargets(source); source.Requests != "" || keys["targets"] != "" {
+			keys["proxy_requests"], keys["proxy_errors"] = l.listProxyCounters()
+		}
+	}
+	maps.DeleteFunc(keys, func(_ string, value any) bool { return value == "" || value == nil })
+	return keys
+}
+
+// findTargets returns up with the labels of the requests. It returns "" if none of them names a job or the service,
+// because up would then be that of other services too.
+func (l *planLoader) findTargets(source requestSource) string {
+	requests, err := promql.ParseSelector(cmp.Or(source.Requests, source.Histogram, "up"))
+	if err != nil {
+		return ""
+	}
+	matchers := requests.Matchers()
+	if source.selectionUse == "" {
+		matchers = append(matchers, equalMatchers(l.resolvedPlan.SeriesSelection.LabelMatchers)...)
+	}
+	for _, m := range matchers {
+		if !m.Matches("") && (m.Name == "job" || strings.Contains(m.Value, "$service") || m.Value == l.resolvedPlan.Service) {
+			return requests.WithMetricName("up").String()
+		}
+	}
+	return ""
+}
+
+// listProxyCounters returns where the shipped presets of proxies and meshes would count this service.
+func (l *planLoader) listProxyCounters() (requests, failed []any) {
+	for _, name := range slices.Sorted(maps.Keys(l.instrumentationPresets)) {
+		if p := l.instrumentationPresets[name]; p.proxyRequests != "" {
+			requests, failed = append(requests, p.proxyRequests), append(failed, p.proxyErrors)
+		}
+	}
+	return requests, failed
+}
+
+// withProxyCounters prepares listProxyCounters once for all plans.
+func (p instrumentationPreset) withProxyCounters() instrumentationPreset {
+	withMatch := func(key string) string {
+		text, _ := p.RuleSelectors["error-rate"][key].(string)
+		selector, err := promql.ParseSelector(text)
+		if err != nil {
+			return ""
+		}
+		return selector.WithDefaultMatchers(equalMatchers(p.SeriesSelection.LabelMatchers)...).String()
+	}
+	if p.IsSidecar || p.Backends.Unavailable != "" {
+		p.proxyRequests, p.proxyErrors = withMatch("requests"), withMatch("errors")
+	}
+	return p
+}
+
+func equalMatchers(values map[string]string) (matchers []*labels.Matcher) {
+	for _, name := range slices.Sorted(maps.Keys(values)) {
+		matchers = append(matchers, labels.MustNewMatcher(labels.MatchEqual, name, values[name]))
+	}
+	return matchers
+}

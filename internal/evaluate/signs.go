@@ -1,0 +1,98 @@
+package evaluate
+
+import (
+	"slices"
+
+	"github.com/bakewatch/bakewatch/rules"
+)
+
+// judged is a rule with its evaluation of one instant.
+type judged struct {
+	rule *Rule
+	*rules.Evaluation
+}
+
+// signs are the rules that may inform each other.
+type signs []judged
+
+// share lets each rule know what the others saw.
+func (s signs) share() {
+	s.doubtFallenCounters()
+	s.addSecondWitness()
+	s.keepVerdictsWhileIdle()
+	s.excuseRulesWithoutData()
+	for _, j := range s {
+		if j.rule.origin == rules.OriginAdded && j.Verdict == rules.VerdictBreached {
+			j.LimitPower(rules.PowerAsk, "The plan doesn't list this rule.")
+		}
+	}
+}
+
+func (s signs) has(sign rules.Sign) bool {
+	return slices.ContainsFunc(s, func(j judged) bool { return j.Sign == sign })
+}
+
+func (r *Rule) judgesRequests() bool { return r.kind == "error-rate" || r.kind == "latency" }
+
+// doubtFallenCounters is needed because a counter that falls counts with its whole value, which is only right after a restart.
+func (s signs) doubtFallenCounters() {
+	for _, j := range s {
+		switch {
+		case !j.rule.judgesRequests() || j.Verdict == rules.VerdictBlind:
+		case s.has(rules.SignSeveralProcesses):
+			j.Verdict, j.MeasuredValue = rules.VerdictNoData, nil
+			j.Reason = "The requests of an instance go up and down without a sign of a restart. If several processes answer at its address, let them share their counters, or scrape each one."
+		case s.has(rules.SignCrashLoop) && j.Verdict == rules.VerdictNoData && j.Sign == "":
+			j.Reason = "Requests can't be counted during the crash loop."
+		case s.has(rules.SignCountersFell) && j.Verdict == rules.VerdictBreached:
+			j.LimitPower(rules.PowerAsk, "A counter fell without a known restart, so the counts may be wrong.")
+		}
+	}
+}
+
+// addSecondWitness lets missing work roll back if a rule that may roll back sees harm in the same minutes.
+func (s signs) addSecondWitness() {
+	i := slices.IndexFunc(s, func(j judged) bool { return j.Harm != "" && j.rule.mayRollBack && j.MaxPower == rules.PowerAuto })
+	for _, j := range s {
+		if i >= 0 && j.Sign == rules.SignWorkStopped && j.EvaluatedInstant.Equal(s[i].EvaluatedInstant) {
+			j.MaxPower, j.MaxPowerReason, j.Reason = rules.PowerAuto, "", j.Reason+" "+s[i].Harm
+		}
+	}
+}
+
+// keepVerdictsWhileIdle judges a service that rests by what it did serve.
+func (s signs) keepVerdictsWhileIdle() {
+	for _, j := range s {
+		if j.rule.healthyReason != "" && isUnmeasured(j.Evaluation) && s.has(rules.SignIdle) && !s.has(rules.SignSeveralProcesses) {
+			j.Verdict, j.Reason = rules.VerdictHealthy, "The service is idle. Before that: "+j.rule.healthyReason
+		}
+	}
+}
+
+func isUnmeasured(e *rules.Evaluation) bool {
+	return e.Verdict == rules.VerdictNoData || e.Verdict == rules.VerdictLowTraffic && e.BadEvents == 0
+}
+
+// rememberIfHealthy keeps the reason of the last measurement, if the version could have passed by it.
+func (r *Rule) rememberIfHealthy(e *rules.Evaluation) {
+	switch {
+	case !r.judgesRequests() && r.kind != rules.KindInstances, isUnmeasured(e):
+	case e.Verdict == rules.VerdictHealthy, e.Verdict == rules.VerdictInconclusive && e.BakeEndVerdictIfInconclusive == rules.VerdictHealthy:
+		r.healthyReason = e.Reason
+	default:
+		r.healthyReason = ""
+	}
+}
+
+// excuseRulesWithoutData lets a version pass without a default rule that can't see this service, if another one can.
+func (s signs) excuseRulesWithoutData() {
+	seesWork := func(j judged) bool { return j.rule.kind != rules.KindInstances && j.Sign != rules.SignNeverHadData }
+	if !slices.ContainsFunc(s, seesWork) {
+		return
+	}
+	for _, j := range s {
+		if j.rule.origin != "" && j.Verdict == rules.VerdictNoData && !seesWork(j) {
+			j.Sign = rules.SignNotJudged
+		}
+	}
+}

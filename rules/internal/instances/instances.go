@@ -1,0 +1,133 @@
+// Package instances is the rule kind instances: a version's instances must start, and keep running. It reads what ordinary
+// targets and proxies export, and needs neither a restart counter nor a version label.
+//
+// Start reading at verdict.go. instance.go follows one instance, and proxy.go what a proxy sees of them all.
+package instances
+
+import (
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/bakewatch/bakewatch/rules"
+	"github.com/bakewatch/bakewatch/rules/promql"
+)
+
+// Options are those of a [[rule]] of kind instances.
+type Options struct {
+	Targets     string `json:"targets,omitempty" toml:"targets" doc:"Series that is 1 for instances that are up, and 0 for others. process_start_time_seconds is read with the same labels. Default: up, unless the preset is a proxy's."`
+	Requests    string `json:"requests,omitempty" toml:"requests" doc:"Counter of all requests. Default: that of an earlier rule, or of the preset."`
+	Healthy     string `json:"healthy,omitempty" toml:"healthy" doc:"Instead of targets: gauge of the backends that a proxy holds healthy. Default: the preset's."`
+	Unavailable string `json:"unavailable,omitempty" toml:"unavailable" doc:"Instead of targets: counter of a proxy's answers when it reaches no backend. Default: the preset's."`
+
+	ProxyRequests []string `json:"proxy_requests,omitempty" toml:"proxy_requests" doc:"Up to 16 counters of the requests that proxies or callers send to the service, without [select]. The busiest one is a second witness. Default: those of the presets of proxies."`
+	ProxyErrors   []string `json:"proxy_errors,omitempty" toml:"proxy_errors" doc:"For each of proxy_requests, the counter of those that fail."`
+}
+
+const maxProxies = 16
+
+// NewRuleKind returns the kind of rule "instances".
+func NewRuleKind() rules.ComponentKind {
+	return rules.ComponentKind{Name: rules.KindInstances, NewDefaultOptions: func() rules.ComponentOptions { return &Options{} }}
+}
+
+// selectors are the parsed options. Each may be nil.
+type selectors struct {
+	targets, requests, healthy, unavailable *promql.Selector
+	proxies                                 []proxyCounters
+}
+
+type proxyCounters struct{ requests, errors *promql.Selector }
+
+// Check implements rules.ComponentOptions.
+func (o *Options) Check() error {
+	_, err := o.parse()
+	return err
+}
+
+func (o *Options) parse() (selectors, error) {
+	var wrong []error
+	parse := func(key, text string, isRequired bool) *promql.Selector {
+		if text == "" && !isRequired {
+			return nil
+		}
+		s, err := promql.ParseRequiredSelectorOption(key, text)
+		wrong = append(wrong, err)
+		return s
+	}
+	s := selectors{
+		targets: parse("targets", o.Targets, o.Requests == "" && !o.readsProxy()), requests: parse("requests", o.Requests, o.Unavailable != ""),
+		healthy: parse("healthy", o.Healthy, false), unavailable: parse("unavailable", o.Unavailable, false),
+	}
+	switch n := len(o.ProxyRequests); {
+	case o.Targets != "" && o.readsProxy():
+		return s, &rules.ConfigKeyError{Key: "targets", Hint: "write a rule for each", Err: errors.New("can't be set beside healthy or unavailable")}
+	case n > maxProxies || n != len(o.ProxyErrors):
+		return s, &rules.ConfigKeyError{Key: "proxy_requests", Hint: fmt.Sprintf("give both the same number, at most %d", maxProxies), Err: fmt.Errorf("has %d counters, and proxy_errors has %d", n, len(o.ProxyErrors))}
+	}
+	for i, requests := range o.ProxyRequests {
+		s.proxies = append(s.proxies, proxyCounters{parse("proxy_requests", requests, true), parse("proxy_errors", o.ProxyErrors[i], true)})
+	}
+	return s, errors.Join(wrong...)
+}
+
+func (o *Options) readsProxy() bool { return o.Healthy != "" || o.Unavailable != "" }
+
+// Traits implements rules.RuleOptions.
+func (o *Options) Traits() rules.EvaluationTraits { return rules.EvaluationTraits{IgnoresWindow: true} }
+
+// BuildRule implements rules.RuleOptions.
+func (o *Options) BuildRule(settings rules.RuleSettings) (rules.Rule, error) {
+	if !o.readsProxy() {
+		settings.SeriesSelection.RouteLabels = nil // a process that only answers probes restarts like any other
+	}
+	parsed, err := o.parse()
+	scope, errScope := promql.NewSeriesScope(settings.SeriesSelection)
+	if err := errors.Join(err, errScope); err != nil {
+		return nil, err
+	}
+	c := config{parsed, settings, scope, time.Duration(settings.EvaluationInterval), settings.Patience()}
+	if o.readsProxy() {
+		return &proxyRule{c}, nil
+	}
+	return &targetRule{c}, nil
+}
+
+type config struct {
+	selectors
+	settings           rules.RuleSettings
+	scope              promql.SeriesScope
+	interval, patience time.Duration
+}
+
+func (c *config) allVersions(s *promql.Selector) promql.Series {
+	all, _ := c.scope.SeriesOfAllVersions(s)
+	return all
+}
+
+// nothing stands for the query of an option that isn't set, so that every result keeps its place.
+const nothing = "vector(0) > 0"
+
+// exprOf returns a query about the series of all versions.
+func (c *config) exprOf(s *promql.Selector, build func(promql.Series) string) string {
+	if s == nil {
+		return nothing
+	}
+	return build(c.allVersions(s))
+}
+
+func (c *config) queries(d rules.Deployment, templates ...string) []rules.Query {
+	return c.scope.BuildQueriesFromTemplates(c.settings.PrometheusName, d, templates...)
+}
+
+// sum is 0 for a result without usable samples.
+func sum(result rules.QueryResult) (total float64) {
+	for _, s := range result.Samples {
+		if s.Value > 0 {
+			total += s.Value
+		}
+	}
+	return total
+}
+
+func formatDuration(d time.Duration) string { return rules.Duration(d.Round(time.Second)).String() }

@@ -1,0 +1,114 @@
+package work
+
+import (
+	"fmt"
+	"math"
+	"time"
+
+	"github.com/bakewatch/bakewatch/rules"
+	"github.com/bakewatch/bakewatch/rules/quantity"
+)
+
+// maxAwaitedPause is the longest usual pause whose end a pass waits for.
+const maxAwaitedPause = 10 * time.Minute
+
+func (e *evidence) evaluate() rules.Evaluation {
+	recent, window := e.sumRecent(), e.recent.Duration(e.interval)
+	result := rules.Evaluation{MaxPower: rules.PowerAuto, ShownQueryNumber: 1 + versionRequests}
+	result.Verdict, result.Sign, result.Reason = e.judge(recent)
+	if result.Verdict != rules.VerdictNoData {
+		result.MeasuredValue, result.Window = new(recent.version/window.Seconds()), rules.Duration(window)
+	}
+	if result.Verdict != rules.VerdictBreached {
+		return result
+	}
+	switch {
+	case e.isScraped && e.losesItsShare(recent):
+		result.Reason += " Other versions serve only their own share, so its requests are lost."
+	case !e.isScraped || !e.settings.IsRaised:
+		result.LimitPower(rules.PowerAsk, "Requests can stay away for other reasons, and nothing else shows harm.")
+	}
+	return result
+}
+
+func (e *evidence) judge(recent requestSums) (rules.Verdict, rules.Sign, string) {
+	rate, isUsuallyBusy := e.habit.rateAt(e.at)
+	isQuiet := e.ofService.expected >= minExpectedToDoubt && e.ofService.duration > e.longestScrapeGap()
+	mayRest := e.removesTraffic || !isUsuallyBusy && e.habit.pause > maxAwaitedPause && !e.isProven(e.ofService, e.habit.pause)
+	_, isDue := e.dueShare()
+	switch {
+	case !e.hadSeries && !e.habit.isKnown:
+		return rules.VerdictNoData, rules.SignNeverHadData, "There is no series of requests."
+	case !isDue && e.served == 0:
+		return rules.VerdictInconclusive, "", "The version is still starting."
+	case e.habit.isKnown && !mayRest && e.isProven(e.ofService, e.habit.pause):
+		return rules.VerdictBreached, rules.SignWorkStopped, e.describeStop()
+	case e.isProven(e.ofVersion, 0):
+		return rules.VerdictBreached, rules.SignNoUsers, e.describeNoUsers(recent)
+	case !e.removesTraffic && e.steady.isLikeProbes(min(e.habit.lowestUsual, 0.9*rate*e.interval.Seconds())):
+		return rules.VerdictBreached, rules.SignWorkStopped, fmt.Sprintf("Only health checks seem to be left: a constant %s requests a second. Usual: %s, and never constant.",
+			quantity.FormatNumber(e.steady.lowest/e.interval.Seconds()), quantity.FormatNumber(rate))
+	case !e.habit.isKnown && !mayRest && e.isProven(e.ofService, 0):
+		return rules.VerdictLowTraffic, "", e.describeStop() + " There is no history that tells whether the service rests at this time."
+	case isQuiet && !mayRest:
+		return rules.VerdictInconclusive, rules.SignDoubt, e.describeStop()
+	case e.ofVersion.expected >= minExpectedToDoubt && e.ofVersion.duration > e.longestScrapeGap():
+		return rules.VerdictInconclusive, rules.SignDoubt, e.describeNoUsers(recent)
+	case e.served == 0:
+		return rules.VerdictLowTraffic, "", e.version + " has served no user yet."
+	case isQuiet && e.removesTraffic:
+		return rules.VerdictHealthy, rules.SignIdle, e.describeServed() + " Its event says that it removes traffic."
+	case isQuiet, e.habit.isKnown && recent.service < minExpectedToDoubt && recent.expected < minExpectedToDoubt:
+		return rules.VerdictHealthy, rules.SignIdle, e.describeServed() + " The service is idle now, as it often is."
+	}
+	return rules.VerdictHealthy, "", e.describeServed()
+}
+
+// longestScrapeGap is how long counters may stand still because they are scraped less often than evaluated.
+func (e *evidence) longestScrapeGap() time.Duration {
+	return max(e.interval, min(e.habit.pause, time.Minute))
+}
+
+// isProven also waits until instances had the time to start. Then people aren't asked seconds before a rollback.
+func (e *evidence) isProven(s shortfall, usualPause time.Duration) bool {
+	return s.expected >= minExpectedToBreach && s.duration >= max(e.patience, usualPause*3/2) && e.at.Sub(e.deployedAt) > e.patience
+}
+
+// losesItsShare reports whether the service lacks just the requests that the stage sends to the version. A small
+// share would hide in the usual ups and downs.
+func (e *evidence) losesItsShare(recent requestSums) bool {
+	share, isNamed := e.stageShare()
+	lost := recent.expected - recent.service
+	return e.habit.isKnown && isNamed && share >= 0.2 && share < 1 && e.ofVersion.duration >= e.patience &&
+		lost >= 5*math.Sqrt(recent.expected) && math.Abs(lost/recent.expected-share) <= min(share, 1-share)/3
+}
+
+func (e *evidence) describeStop() string {
+	s, symptom := e.ofService, "Requests have collapsed"
+	if s.served == 0 {
+		symptom = "Requests have stopped"
+	}
+	return fmt.Sprintf("%s: %s in %s, where %s were expected.", symptom, formatCount(s.served), rules.Duration(s.duration), formatCount(s.expected)) + e.describeMissingSeries()
+}
+
+func (e *evidence) describeNoUsers(recent requestSums) string {
+	amount := "hardly any"
+	if e.ofVersion.served == 0 {
+		amount = "no"
+	}
+	return fmt.Sprintf("%s gets %s requests from users. Other versions served %s of %s in the last %s.",
+		e.version, amount, formatCount(recent.service-recent.version), formatCount(recent.service), rules.Duration(e.recent.Duration(e.interval))) + e.describeMissingSeries()
+}
+
+func (e *evidence) describeMissingSeries() string {
+	if e.isScraped {
+		return ""
+	}
+	return " Prometheus has no series of its requests now."
+}
+
+func (e *evidence) describeServed() string {
+	return "It has served " + quantity.FormatCountWithNoun(math.Round(e.served), "requests") + "."
+}
+
+func formatCount(requests float64) string { return quantity.FormatNumber(math.Round(requests)) }

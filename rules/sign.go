@@ -1,0 +1,75 @@
+package rules
+
+import "time"
+
+// The kinds of rules that look for signs of life. Plans get them without listing them.
+const (
+	KindWork      = "work"
+	KindInstances = "instances"
+)
+
+// RuleOrigin says why a plan has a rule that it doesn't list; empty: it lists the rule.
+type RuleOrigin string
+
+// The origins.
+const (
+	OriginPreset RuleOrigin = "preset" // the plan lists no rule
+	OriginAdded  RuleOrigin = "added"  // the plan lists others, so this one never rolls back without people
+)
+
+// WatchesLife reports whether the rule is of KindWork or KindInstances.
+func (s RuleSpec) WatchesLife() bool { return s.Kind == KindWork || s.Kind == KindInstances }
+
+// Patience returns how long a version may show no sign of life. The default leaves time to act within three minutes.
+func (s RuleSettings) Patience() time.Duration {
+	patience := Duration(135 * time.Second)
+	switch {
+	case s.MinBreachDuration > 0:
+		patience = s.MinBreachDuration
+	case s.BakeDuration > 0:
+		patience = min(patience, s.BakeDuration/2)
+	}
+	return time.Duration(max(patience, 2*s.EvaluationInterval))
+}
+
+// Sign is what a rule saw that its verdict doesn't tell, for the plan's other rules and for messages.
+type Sign string
+
+// The signs.
+const (
+	SignColdStart        Sign = "cold-start"        // far more bad events than usual, which are tolerated for now
+	SignDoubt            Sign = "doubt"             // the next minutes will tell, and the version can't pass until then
+	SignIdle             Sign = "idle"              // the version has served, and the service now rests as it usually does
+	SignNoUsers          Sign = "no-users"          // other versions do the work
+	SignWorkStopped      Sign = "work-stopped"      // no version does
+	SignCrashLoop        Sign = "crash-loop"        // counters fall because processes restart
+	SignCountersFell     Sign = "counters-fell"     // it isn't known yet why
+	SignSeveralProcesses Sign = "several-processes" // they fall because several processes answer at one address
+	SignNeverHadData     Sign = "never-had-data"    // neither before the deployment nor since
+	SignNotJudged        Sign = "not-judged"        // likewise, and the version may pass without this rule
+)
+
+// MeansNoWork reports whether the version doesn't do the work that is expected of it.
+func (s Sign) MeansNoWork() bool { return s == SignNoUsers || s == SignWorkStopped }
+
+// Rollout is how far a deployment has come. Its times may be later than the instant that is evaluated.
+type Rollout struct {
+	EndedAt        time.Time // zero: it goes on
+	Stage          string    // the last one; empty: there was none
+	StageStartedAt time.Time
+}
+
+// RolloutOf returns what the event itself tells.
+func RolloutOf(d Deployment) Rollout {
+	switch d.Step {
+	case DeploymentStarted:
+		return Rollout{}
+	case DeploymentStageReached:
+		return Rollout{Stage: d.StageName, StageStartedAt: d.OccurredAt}
+	default:
+		return Rollout{EndedAt: d.OccurredAt}
+	}
+}
+
+// HasEndedBy reports whether the rollout was over at that instant.
+func (r Rollout) HasEndedBy(at time.Time) bool { return !r.EndedAt.IsZero() && !r.EndedAt.After(at) }

@@ -1,0 +1,95 @@
+package watcher
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/bakewatch/bakewatch/rules"
+)
+
+// Rollout returns how far the deployment has come. A rollout without stages is taken to end when its time is up.
+func (w *Watch) Rollout() rules.Rollout {
+	r := rules.Rollout{EndedAt: w.BakeStartedAt}
+	switch {
+	case w.Stage != nil:
+		r.Stage, r.StageStartedAt = w.Stage.Name, w.Stage.StartedAt
+	case r.EndedAt.IsZero():
+		r.EndedAt = w.OpenedAt.Add(time.Duration(w.Plan.MaxRolloutDuration))
+	}
+	return r
+}
+
+// maxTimeWithoutData is how long the series of a version may take to appear. Short bakes allow less.
+const maxTimeWithoutData = 2 * time.Minute
+
+// newSignNote tells once what is no breach, but what people would want to know now.
+func (l Lane) newSignNote(in LaneInput) (Entry, bool) {
+	if !l.inputHasUsableEvaluations(in) || in.IsJournalBusy || l.OpenWatch.Ruling.Power > rules.PowerNone {
+		return Entry{}, false
+	}
+	w, evaluations := l.OpenWatch, in.EvaluationRound.Evaluations
+	for i, e := range evaluations {
+		if e.Sign != rules.SignColdStart && e.Verdict != rules.VerdictNoData {
+			continue
+		}
+		switch spec, _ := w.Plan.FindRule(e.RuleName); {
+		case spec.EnforcementMode == rules.ModeShadow, spec.WatchesLife() && spec.Origin != "":
+		case e.Verdict == rules.VerdictInconclusive && !w.wasColdStartNoted:
+			return Entry{Kind: EntryNoted, NoteTopic: NoteTopicColdStart, Text: e.Reason}, true
+		case e.Verdict == rules.VerdictNoData && !slices.Contains(w.rulesNotedWithoutData, e.RuleName) && w.shouldHaveData(evaluations, e.EvaluatedInstant):
+			text := fmt.Sprintf("Rule %q can't judge %s. %s", e.RuleName, w.Deployment.Version, e.Reason)
+			return Entry{Kind: EntryNoted, NoteTopic: NoteTopicCannotJudge, Text: text, Evaluations: EvaluationsWithoutQueries(evaluations[i : i+1])}, true
+		}
+	}
+	return Entry{}, false
+}
+
+// shouldHaveData reports whether the version serves users or, if no rule can tell, has had the time to.
+func (w *Watch) shouldHaveData(evaluations []rules.Evaluation, at time.Time) bool {
+	then := at.Add(-min(maxTimeWithoutData, time.Duration(w.Plan.BakeDuration)/2))
+	for _, e := range evaluations {
+		if spec, _ := w.Plan.FindRule(e.RuleName); spec.Kind == rules.KindWork && e.Verdict != rules.VerdictNoData {
+			return e.Verdict == rules.VerdictHealthy && e.Sign == "" && then.After(w.Deployment.OccurredAt)
+		}
+	}
+	r := w.Rollout()
+	return r.HasEndedBy(then) || r.Stage != "" && then.After(r.StageStartedAt)
+}
+
+func applyCannotJudgeNote(w *Watch, e Entry) {
+	for _, evaluation := range e.Evaluations {
+		w.rulesNotedWithoutData = append(slices.Clip(w.rulesNotedWithoutData), evaluation.RuleName)
+	}
+}
+
+// isInDoubt reports whether a rule needs a few more minutes. That is no reason for a whole further bake.
+func (w *Watch) isInDoubt(evaluations []rules.Evaluation) bool {
+	return slices.ContainsFunc(evaluations, func(e rules.Evaluation) bool {
+		spec, _ := w.Plan.FindRule(e.RuleName)
+		return e.Sign == rules.SignDoubt && spec.EnforcementMode != rules.ModeShadow
+	})
+}
+
+// withCaveatsOfPass adds what the pass doesn't rest on.
+func withCaveatsOfPass(text string, evaluations []rules.Evaluation) string {
+	for _, e := range evaluations {
+		switch e.Sign {
+		case rules.SignNotJudged:
+			text += fmt.Sprintf(" Rule %q wasn't judged. %s", e.RuleName, e.Reason)
+		case rules.SignIdle:
+			text += " " + e.Reason
+		default:
+		}
+	}
+	return strings.TrimSpace(text)
+}
+
+// describeMissingWork returns why the version does no work, or "".
+func (w *Watch) describeMissingWork() string {
+	if i := slices.IndexFunc(w.Ruling.Evaluations, func(e rules.Evaluation) bool { return e.Sign.MeansNoWork() }); i >= 0 {
+		return w.Ruling.Evaluations[i].Reason
+	}
+	return w.NoTrafficText
+}
