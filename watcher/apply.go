@@ -96,7 +96,7 @@ func applyWatchOpened(l *Lane, e Entry) {
 	w := &Watch{
 		Seq: e.Seq, OpenedAt: e.At, Deployment: *e.Deployment, Plan: e.Plan, IsRollbackDeployment: e.IsRollbackDeployment,
 		WasRolledBackBefore: slices.Contains(l.Ledger.QuarantinedVersions, e.Deployment.Version),
-		Ruling:              noRuling,
+		Ruling:              noRuling, wasDiscovered: e.DiscoveredVersion != "",
 	}
 	w.IsUnannounced, w.VersionLabels = e.DiscoveredVersion != "", l.Ledger.VersionLabels
 	w.RollbackTarget = l.Ledger.rollbackTarget(w.Deployment, *w.Plan)
@@ -171,7 +171,7 @@ var noteAppliers = map[NoteTopic]func(*Watch, Entry){
 	NoteTopicNewerDeploymentWaits:     storeWaitingDeployment,
 	NoteTopicNewerDeploymentCancelled: func(w *Watch, _ Entry) { w.WaitingDeploymentEntry = nil },
 	NoteTopicDeployedUnready:          func(w *Watch, _ Entry) { w.isUnreadyNoteDue = false },
-	NoteTopicDeploymentFailed:         func(*Watch, Entry) {},
+	NoteTopicDeploymentFailed:         applyDeploymentFailure,
 	NoteTopicRollbackFloorLifted:      func(*Watch, Entry) {},
 	NoteTopicMetricsLost:              func(w *Watch, e Entry) { w.AreMetricsLost, w.HasPagedAboutLostMetrics = true, e.PagedByWatchSeq == 0 },
 	NoteTopicMetricsBack:              func(w *Watch, _ Entry) { w.AreMetricsLost, w.HasPagedAboutLostMetrics = false, false },
@@ -192,7 +192,7 @@ var noteAppliers = map[NoteTopic]func(*Watch, Entry){
 		w.SnoozeDurationAfterKeep, w.EvaluationsWhenVersionKept, w.VotesWhenVersionKept = SnoozeDurationAfterKeep(w.Question), w.LastJournaledEvaluations.Unpack(), votesOnQuestion(w.Question)
 		w.KeptByVoteAt, w.Question, w.Ruling = e.At, nil, new(*w.Ruling)
 		w.Ruling.Power, w.Ruling.PersonRollbackRequest = rules.PowerNone, nil // so the same ruling asks again after the snooze
-		w.Ruling.ExpectedAutoRollback = authority.AutoRollbackForecast{}
+		w.Ruling.ExpectedAutoRollback, w.Ruling.PowerOnRequest = authority.AutoRollbackForecast{}, min(w.Ruling.PowerOnRequest, rules.PowerAsk)
 	},
 	NoteTopicVoteRefused: func(w *Watch, e Entry) {
 		if e.Vote != nil {
@@ -284,6 +284,7 @@ func (w *Watch) applyLaterDeploymentStep(d rules.Deployment, at time.Time) {
 	w.IsRollbackDeployment = w.IsRollbackDeployment || d.Step == rules.DeploymentRolledBackToVersion
 	w.startStageIfNew(d, at)
 	w.startBakeIfLive(d, at)
+	w.resumeFailedRollout(d)
 	// Only older versions of Bakewatch journaled new names during a question.
 	if w.Question != nil && len(w.barredVoters()) > len(w.Question.BarredVoters) {
 		q := w.Question.WithVotersBarredAndVotesRemoved(w.barredVoters())

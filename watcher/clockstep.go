@@ -59,7 +59,7 @@ func applyClockStep(w *Watch, e Entry) {
 	w.TotalClockStep += by
 	// Never forward: if the time has really passed, the version would become its own baseline.
 	shiftTimes(min(by, 0), &w.Deployment.OccurredAt, &w.OpenedAt)
-	shiftTimes(by, &w.BakeStartedAt, &w.BakeExtendedAt, &w.LastEvaluationsJournaledAt,
+	shiftTimes(by, &w.BakeStartedAt, &w.rolloutFailedAt, &w.BakeExtendedAt, &w.LastEvaluationsJournaledAt,
 		&w.LabelInferredAt, &w.LastBreachEndedAt, &w.KeptByVoteAt, &w.QuestionPausedAt, &w.LastAskedAt, &w.RollbackIntendedAt, &w.RollbackEndedAt)
 	w.Stage = w.Stage.copyWithChange(func(s *RolloutStage) { shiftTimes(by, &s.StartedAt, &s.PassedAt, &s.LastPutOnHoldAt) })
 	if w.Question != nil {

@@ -134,6 +134,9 @@ type WatchView struct {
 	RollbackStartedAt time.Time `json:"rollback_started,omitzero"`
 	// NoTrafficText says that the version gets no requests, and which versions do, in full sentences.
 	NoTrafficText string `json:"no_traffic,omitempty"`
+	// RolloutFailureText says that the tool gave up. Unless the rollout goes on, the watch ends at FailedRolloutEndsAt.
+	RolloutFailureText  string    `json:"rollout_failure,omitempty"`
+	FailedRolloutEndsAt time.Time `json:"failed_rollout_ends,omitzero"`
 	// VersionText says how the version was matched to the metrics or discovered there, in full sentences.
 	VersionText string `json:"version_match,omitempty"`
 	// LiveMismatch is that of the lane, if this is its newest watch.

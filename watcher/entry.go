@@ -95,12 +95,14 @@ type Entry struct {
 	Candidate       *Candidate  `json:"candidate,omitempty"`  // opened, step, prepared: see NumberedCandidate
 	OtherCandidates []Candidate `json:"candidates,omitempty"` // opened, closed: all others that the lane keeps
 
-	Order        *authority.Vote `json:"order,omitempty"`  // closed, noted: the person's order that led to it
+	Order        *authority.Vote `json:"order,omitempty"`  // closed, decided, noted: the person's order that led to it
 	ArmingChange *ArmingChange   `json:"arming,omitempty"` // noted, without a topic
 
 	AutoRollbackForecast *authority.AutoRollbackForecast `json:"auto_rollback,omitempty"` // noted: the ruling's new forecast
 
-	LiveMismatch LiveVersionMismatch `json:"live_mismatch,omitzero"` // noted
+	LiveMismatch LiveVersionMismatch       `json:"live_mismatch,omitzero"`  // noted
+	FoundTarget  *authority.RollbackTarget `json:"found_target,omitempty"`  // noted
+	FailsRollout bool                      `json:"fails_rollout,omitempty"` // noted: the tool gave up before the rollout finished
 
 	VersionLabels     VersionLabels `json:"version_labels,omitempty"` // noted, step: those that change
 	IsLabelInferred   bool          `json:"inferred,omitempty"`       // noted, step: only the time links the watched version to its label
@@ -182,6 +184,7 @@ const (
 	NoteTopicLiveVersionMatches  NoteTopic = "live-matches"     // again
 	NoteTopicVersionMatched      NoteTopic = "version-matched"  // to a label in the metrics
 	NoteTopicVersionDiscovered   NoteTopic = "discovered"       // in the metrics, and not watched
+	NoteTopicTargetFound         NoteTopic = "target-found"     // in the metrics, or by the executor
 	NoteTopicRollbackUndone      NoteTopic = "rollback-undone"  // the bad version is back
 	NoteTopicRollbackInterrupted NoteTopic = "still-running"    // after a restart or takeover
 	NoteTopicRollbackStalled     NoteTopic = "rollback-stalled" // the target should be live by now
@@ -235,12 +238,18 @@ type RollbackDecision struct {
 	OverallBudgetLimit *OverallBudgetLimitSnapshot `json:"budget,omitempty"`
 }
 
+// IsByPeople reports whether people voted for the rollback or ordered it.
+func (d RollbackDecision) IsByPeople() bool {
+	return d.DecisionMethod == DecidedByVotes || d.DecisionMethod == DecidedByOrder
+}
+
 // Values of RollbackDecision.DecisionMethod.
 const (
 	DecidedAutomatically   = "authority" // power auto
 	DecidedByVotes         = "votes"
 	DecidedByVoteTimeout   = "silence"   // no vote in time, and the plan says that means yes
 	DecidedByVetoCountdown = "countdown" // no objection in time
+	DecidedByOrder         = "order"     // of a person, where the plan allows automatic rollbacks
 )
 
 // NotificationDelivery records what happened to a notification on one channel.

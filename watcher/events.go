@@ -1,6 +1,7 @@
 package watcher
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"encoding/hex"
 	"fmt"
@@ -25,6 +26,9 @@ func (l Lane) newEntryInResponseToDeploymentEvent(in LaneInput) (Entry, bool) {
 	if e, ok := l.newRollbackFloorLiftedNote(d); ok {
 		return e, true
 	}
+	if e, ok := l.newEntryAfterFailedRollout(d, in.Now); ok {
+		return e, true
+	}
 	if e, ok := l.newCompanionEventEntry(d, in); ok {
 		return e, true
 	}
@@ -34,7 +38,7 @@ func (l Lane) newEntryInResponseToDeploymentEvent(in LaneInput) (Entry, bool) {
 	case w != nil && w.isEventOfEarlierDeployment(d):
 		return newEventNote(NoteTopicOutdatedEvent, d, fmt.Sprintf("Ignored a late event (%s). It belongs to an earlier deployment of %s.", d.Step, d.Version)), true
 	case w != nil && w.outlastsFailure(d):
-		return newDeploymentFailedNote(d), true
+		return w.newDeploymentFailedNote(d), true
 	case w != nil && w.WaitingDeploymentEntry != nil && d.Step == rules.DeploymentCancelled && d.Version == l.newestDeployedVersion():
 		return newEventNote(NoteTopicNewerDeploymentCancelled, d, fmt.Sprintf("%s was cancelled while it waited for the rollback of %s.", d.Version, w.Deployment.Version)), true
 	case w != nil && w.RollbackDecision == nil && d.Version == w.Deployment.Version && d.Step == rules.DeploymentCancelled:
@@ -128,6 +132,9 @@ func (l Lane) newWatchOpenedEntry(d rules.Deployment, plan *rules.Plan, in LaneI
 	if d.Strategy == rules.StrategyFeatureToggle {
 		plan = planForFlag(plan)
 	}
+	if w := l.OpenWatch; w.HasRolloutFailed() && d.Step != rules.DeploymentRolledBackToVersion && !l.Ledger.isReturnByPeople(d) {
+		l.Ledger = l.ledgerWithoutDeployment()
+	}
 	ledger, e := l.Ledger, Entry{Kind: EntryWatchOpened, Deployment: &d, Plan: rules.SharePlan(*plan)}
 	if d.PreviousVersion == "" {
 		d.PreviousVersion = ledger.LiveVersion
@@ -151,21 +158,30 @@ func (l Lane) newWatchOpenedEntry(d rules.Deployment, plan *rules.Plan, in LaneI
 	return e
 }
 
+const mayHaveMigratedText = " It may have made its irreversible change, so Bakewatch won't roll back past it. If it hasn't, announce it as cancelled and reversible."
+
+// ledgerWithoutDeployment returns the ledger in which the watched version hasn't replaced the previous one.
+func (l Lane) ledgerWithoutDeployment() Ledger {
+	ledger := l.Ledger.withDeploymentCancelled(l.OpenWatch.Deployment)
+	if l.OpenWatch.IsRollbackDeployment { // people stay with the version that they wanted to leave
+		return ledger.withTrustRestored(l.Ledger.ReplacedVersion)
+	}
+	return ledger
+}
+
 func (l Lane) newWatchEndOnDeploymentCancelEntry(in LaneInput) Entry {
 	w, d := l.OpenWatch, l.withAnnouncedNames(in.DeploymentEvent.Deployment)
-	text := describeCancellation(d)
-	ledger := l.Ledger.withDeploymentCancelled(w.Deployment)
+	text := cmp.Or(d.StoppedReason, "The deployment was cancelled.")
+	ledger := l.ledgerWithoutDeployment()
 	if d.StoppedReason != "" {
 		ledger = l.Ledger.withUnclearLiveVersion()
-	} else if w.IsRollbackDeployment { // people stay with the version that they wanted to leave
-		ledger = ledger.withTrustRestored(l.Ledger.ReplacedVersion)
 	}
 	switch {
 	case !isIrreversible(w.Deployment):
 	case ledger.isAnyRollbackFloorLiftedBy(d):
 		text = "The deployment was cancelled before its irreversible change."
 	case w.BakeStartedAt.IsZero():
-		text += " It may have made its irreversible change, so Bakewatch won't roll back past it. If it hasn't, announce it as cancelled and reversible."
+		text += mayHaveMigratedText
 	}
 	ledger = ledger.withoutRollbackFloorsLiftedBy(d).withPastWatch(w.toPastWatch(in.Now, OutcomeCancelled, text))
 	return Entry{Kind: EntryWatchClosed, Outcome: OutcomeCancelled, Text: text, Ledger: &ledger}

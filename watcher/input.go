@@ -9,7 +9,7 @@ import (
 )
 
 // LaneInput is what NextEntry decides on. At most one of DeploymentEvent, EvaluationRound, Vote, the
-// requests, NotificationDelivery, RollbackResult, VersionTraffic, SeenVersions, Discovery and Candidate is set;
+// requests, NotificationDelivery, RollbackResult, VersionTraffic, SeenVersions, ServedVersions, Discovery and Candidate is set;
 // with none, only time has passed.
 type LaneInput struct {
 	Now                  time.Time
@@ -24,11 +24,14 @@ type LaneInput struct {
 	RollbackResult       *actions.RollbackResult
 	VersionTraffic       rules.VersionTraffic // of the open watch
 	SeenVersions         []rules.SeenVersion  // of the open watch's service, oldest first
+	ServedVersions       []ServedVersion      // before the open watch's, the latest first
 	Discovery            *Discovery
 	Candidate            *CandidateInput
 
 	RollbackDelay actions.RollbackDelay   // of the running rollback; 0: none
-	LiveVersion   *LiveVersionObservation // alone, or with a round that verifies a rollback
+	LiveVersion   *LiveVersionObservation // alone, or with a round that verifies a rollback or judges a failed rollout
+	// CurrentVersions are in the metrics now. They come with LiveVersion if that differs from a failed rollout's.
+	CurrentVersions []rules.SeenVersion
 
 	ActiveSafetyGuards  ActiveSafetyGuards
 	ClockStep           *ClockStep // nil: the clock never stepped

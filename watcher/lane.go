@@ -84,6 +84,10 @@ type Watch struct {
 	wasColdStartNoted     bool
 	rulesNotedWithoutData []string
 	isUnreadyNoteDue      bool
+	wasDiscovered         bool // so its previous version may be only a label, even after an event has joined it
+
+	rolloutFailedAt time.Time // zero: it hasn't failed, or went on after all
+	failureEvent    *rules.Deployment
 
 	LastTrafficNoteTopic NoteTopic // empty: there was no such note
 	NoTrafficText        string    // of that note, while the version gets no requests

@@ -50,7 +50,7 @@ type LiveVersionMismatch struct {
 // flags are switched as a matter of course, so they are checked only after a rollback.
 func (l Lane) LiveVersionCheck(now time.Time) (LiveVersionCheck, bool) {
 	w := l.OpenWatch
-	if l.SuspendedReason != "" || l.Ledger.LiveVersion == "" || w != nil && !w.expectsOneLiveVersion() {
+	if l.SuspendedReason != "" || l.Ledger.LiveVersion == "" || w != nil && !w.expectsOneLiveVersion() && !w.HasRolloutFailed() {
 		return LiveVersionCheck{}, false
 	}
 	last := l.newestWatch(now)
@@ -94,7 +94,7 @@ func (l Ledger) isEarlierVersionLiveInstead() bool {
 // newLiveVersionNote tells people once when the executor's answer has changed for good.
 func (l Lane) newLiveVersionNote(in LaneInput) (Entry, bool) {
 	seen := in.LiveVersion
-	if seen == nil || seen.Version == l.Ledger.LastKnownLiveVersion() {
+	if seen == nil || seen.Version == l.Ledger.LastKnownLiveVersion() || l.OpenWatch.HasRolloutFailed() {
 		return Entry{}, false
 	}
 	check, isChecked := l.LiveVersionCheck(in.Now)
@@ -154,6 +154,8 @@ func applyLiveVersionNoteToLane(l *Lane, e Entry) {
 	switch e.NoteTopic {
 	case NoteTopicLiveVersionDiffers, NoteTopicLiveVersionMatches:
 		l.Ledger.LiveMismatch = e.LiveMismatch
+	case NoteTopicTargetFound:
+		applyFoundTarget(l, e)
 	case NoteTopicVersionMatched:
 		applyVersionMatch(l, e)
 	case NoteTopicVersionDiscovered:

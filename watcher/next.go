@@ -51,6 +51,7 @@ var nextEntryFuncs = []func(Lane, LaneInput) (Entry, bool){
 	Lane.newWatchClosedAfterRollbackEntry, // failed, unknown or verified
 	Lane.newRollbackIntentEntry,
 	Lane.newRollbackDelayNote,
+	Lane.newFailedRolloutEndEntry,
 	Lane.newLiveVersionNote,
 	Lane.newRollbackVerificationEntry,
 	Lane.newQuestionOutcomeOrEscalationEntry, // answered or timed out
@@ -61,6 +62,7 @@ var nextEntryFuncs = []func(Lane, LaneInput) (Entry, bool){
 	Lane.newMissingDataOrSlowRolloutEntry,
 	Lane.newCompanionInMetricsEntry,
 	Lane.newVersionMatchNote,
+	Lane.newTargetFoundNote,
 	Lane.newDiscoveryEntry,
 	Lane.newTrafficNote,
 	Lane.newSignNote,
@@ -128,6 +130,7 @@ func (l Lane) newBreachRulingEntry(in LaneInput) (Entry, bool) {
 	case w.Question != nil && ruling.DecidingRuleName == "" && !w.Question.MatchedAuthority.WithdrawQuestionOnRecovery:
 		return w.newBreachOverDuringQuestionNote()
 	}
+	ruling.PowerOnRequest = authority.DecideRulingOnRequest(l.rulingInput(in, ruling.Evaluations)).Power
 	return Entry{Kind: EntryRulingChanged, Ruling: new(ruling), JoinedQuestion: findQuestionWithSameVotes(in.JoinableQuestions, ruling)}, true
 }
 
@@ -180,7 +183,8 @@ func verdictOfRule(rule string, evaluations []rules.Evaluation) rules.Verdict {
 // inputHasUsableEvaluations reports whether the input holds evaluations of the watched version that may
 // still lead to a decision.
 func (l Lane) inputHasUsableEvaluations(in LaneInput) bool {
-	return l.OpenWatch != nil && in.EvaluationRound != nil && in.EvaluationRound.WatchSeq == l.OpenWatch.Seq && !in.EvaluationRound.VerifiesRollback && l.OpenWatch.RollbackDecision == nil
+	return l.OpenWatch != nil && in.EvaluationRound != nil && in.EvaluationRound.WatchSeq == l.OpenWatch.Seq && !in.EvaluationRound.VerifiesRollback && l.OpenWatch.RollbackDecision == nil &&
+		!l.mayToolHaveGoneBack(in)
 }
 
 // newRollbackIntentEntry records what is about to be done about the decision: a rollback, or the plan's

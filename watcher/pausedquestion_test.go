@@ -21,6 +21,7 @@ func (l *laneHarness) requestRollback() string {
 
 func newLaneWithSecondVersion(t *testing.T) *laneHarness {
 	l := newLaneHarness(t, watchertest.NewPlan(withAutoRollbackElseVoting))
+	l.plan.Authorities[0].RuleNames = []string{"errors"} // so a request without a breach is a question
 	l.deployAndPass("1").submitDeploymentEvent("2", rules.DeploymentFinished)
 	return l
 }
@@ -62,6 +63,7 @@ func TestStrongerEvidenceWhileDisarmedDoesNotLetTheDeployerCancel(t *testing.T) 
 
 func TestStageDoesNotPassDuringPausedQuestion(t *testing.T) {
 	l := newLaneHarness(t, watchertest.NewPlan(withAutoRollbackElseVoting)).deployAndPass("1")
+	l.plan.Authorities[0].RuleNames = []string{"errors"}
 	l.submitDeploymentEvent("2", "stage", func(d *rules.Deployment) { d.Strategy, d.StageName = rules.StrategyCanary, "5%" })
 	l.advanceClock(31 * time.Minute).requestRollback()
 	l.setDisarmedReason("fine").submitVerdicts(rules.VerdictHealthy)

@@ -123,6 +123,9 @@ func (v WatchView) describeStatus() string {
 	} else if v.Stage != nil {
 		sentences = append(sentences, fmt.Sprintf("Stage %s passed.", v.Stage.Name))
 	}
+	if v.RolloutFailureText != "" {
+		sentences = append(sentences, v.RolloutFailureText)
+	}
 	if v.LaneSuspendedReason != "" {
 		sentences = append(sentences, "It is suspended until Bakewatch restarts.", v.LaneSuspendedReason)
 	}

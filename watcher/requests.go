@@ -2,18 +2,23 @@ package watcher
 
 import (
 	"fmt"
+	"strings"
 
 	"github.com/bakewatch/bakewatch/actions/authority"
 	"github.com/bakewatch/bakewatch/rules"
 )
 
-// newRollbackRequestRulingEntry returns the entry that opens a question at a person's request. The
-// plan's authority decides who votes, as for a breach.
+// newRollbackRequestRulingEntry decides at a person's request where Bakewatch could decide by itself. Otherwise it
+// opens a question, and the plan's authority says who votes.
 func (l Lane) newRollbackRequestRulingEntry(in LaneInput) (Entry, bool) {
 	if in.RollbackRequest == nil {
 		return Entry{}, false
 	}
 	ruling, err := l.rulingOnRollbackRequest(in)
+	if ruling.Power == rules.PowerAuto {
+		order := in.RollbackRequest.toOrder(authority.OrderRequestRollback, in.Now)
+		return Entry{Kind: EntryRollbackDecided, Ruling: &ruling, RollbackDecision: &RollbackDecision{DecisionMethod: DecidedByOrder}, Order: order}, true
+	}
 	return Entry{Kind: EntryRulingChanged, Ruling: &ruling}, err == nil
 }
 
@@ -32,23 +37,43 @@ func (l Lane) rulingOnRollbackRequest(in LaneInput) (authority.Ruling, error) {
 		return authority.Ruling{}, fmt.Errorf("%w: no deployment of %s is being watched", ErrRefused, l.ID)
 	case w.RollbackDecision != nil:
 		return authority.Ruling{}, fmt.Errorf("%w: %s is already being rolled back", ErrRefused, l.ID)
-	case w.Question != nil:
-		return authority.Ruling{}, fmt.Errorf("%w: question %d about it is already open; vote on that with `bakewatch answer`", ErrRefused, w.Question.QuestionSeq)
 	}
-	c := l.rulingInput(in, nil)
+	c := l.rulingInput(in, w.Ruling.Evaluations)
 	c.RollbackRequest = &authority.PersonRollbackRequest{RequestedBy: in.RollbackRequest.RequestedBy, Reason: in.RollbackRequest.reasonOrPlaceholder(), At: in.Now}
-	ruling := authority.DecideRulingOnBreaches(c)
-	ruling.Evaluations = w.LastJournaledEvaluations.Unpack()
-	if ruling.Power >= rules.PowerAsk {
-		return ruling, nil
+	ruling := authority.DecideRulingOnRequest(c)
+	if w.isLeftToVoters(c) {
+		c.Evaluations = nil
+		ruling = authority.DecideRulingOnBreaches(c)
 	}
-	err := fmt.Errorf("%w: %s can't be rolled back now", ErrRefused, l.ID)
+	ruling.Evaluations = w.LastJournaledEvaluations.Unpack()
+	switch {
+	case w.Question != nil && ruling.Power < rules.PowerAuto:
+		return authority.Ruling{}, fmt.Errorf("%w: question %d about it is already open; vote on that with `bakewatch answer`", ErrRefused, w.Question.QuestionSeq)
+	case ruling.Power < rules.PowerAsk:
+		return ruling, fmt.Errorf("%w: %s can't be rolled back now: %s", ErrRefused, l.ID, describeRefusal(ruling))
+	}
+	return ruling, nil
+}
+
+// isLeftToVoters reports whether an order would overrule people whom Bakewatch itself must obey: they have kept the
+// version, or the plan gives the open question to them however strong the evidence is.
+func (w *Watch) isLeftToVoters(c authority.RulingInput) bool {
+	breach := rules.Evaluation{RuleName: w.Ruling.DecidingRuleName, Attribution: w.Ruling.BreachAttribution()}
+	return c.Now.Before(w.KeptByVoteAt.Add(w.SnoozeDurationAfterKeep)) ||
+		w.hasOpenOrPausedQuestion() && authority.FindAuthorityForBreach(c, breach).Power < rules.PowerAuto
+}
+
+func describeRefusal(ruling authority.Ruling) string {
+	var reasons []string
 	for _, limit := range ruling.PowerLimits {
-		if limit.MaxPower < rules.PowerAsk {
-			err = fmt.Errorf("%w: %s", err, limit.Reason)
+		if limit.IsSafetyGuard {
+			reasons = append(reasons, limit.Reason)
 		}
 	}
-	return ruling, err
+	if ruling.MatchedAuthority.Power < rules.PowerAsk {
+		reasons = append(reasons, "No [[authority]] of the plan allows it.")
+	}
+	return strings.Join(reasons, " ")
 }
 
 func (l Lane) newFalseAlarmEntry(in LaneInput) (Entry, bool) {

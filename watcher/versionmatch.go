@@ -154,11 +154,14 @@ func applyVersionMatch(l *Lane, e Entry) {
 	})(l, e)
 }
 
+// PlainVersionText is WatchView.VersionText if the metrics use the announced name. Summaries leave it out.
+const PlainVersionText = "The rules find this version in the metrics."
+
 func describeVersionMatch(version, label string, isInferred bool) string {
 	how := "as in its event, or in an earlier watch"
 	switch {
 	case version == label:
-		return version + " has exactly this name in the metrics."
+		return PlainVersionText
 	case rules.IsSameVersion(version, label):
 		how = "the same version in another spelling"
 	case isInferred:

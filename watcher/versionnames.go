@@ -29,7 +29,7 @@ func (labels VersionLabels) isUnlikeLabel(version string) bool {
 
 // knownVersions returns every version that the lane remembers, once.
 func (l Lane) knownVersions() []string {
-	known := slices.Concat([]string{l.newestDeployedVersion(), l.Ledger.LiveVersion, l.Ledger.ReplacedVersion},
+	known := slices.Concat([]string{l.newestDeployedVersion(), l.Ledger.LiveVersion, l.Ledger.ReplacedVersion, l.Ledger.ServedVersion},
 		l.Ledger.HealthyVersions, l.Ledger.QuarantinedVersions, l.Ledger.ManuallyRevertedVersions)
 	if w := l.OpenWatch; w != nil {
 		known = append(known, w.Deployment.Version, w.Deployment.PreviousVersion, w.RollbackTarget.Version)

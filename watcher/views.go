@@ -18,6 +18,9 @@ func (w *Watch) ToView(lane rules.LaneID) WatchView {
 		Deployment: &w.Deployment, Plan: new(*w.Plan), NoTrafficText: w.describeMissingWork(), VersionText: w.DescribeVersion(),
 	}
 	view.LastAskedAt, view.RollbackStartedAt = w.LastAskedAt, w.RollbackIntendedAt
+	if w.HasRolloutFailed() {
+		view.RolloutFailureText, view.FailedRolloutEndsAt = w.describeRolloutFailure(), w.failedRolloutEndsAt()
+	}
 	if w.isInAnyRolloutStage() {
 		ends := w.stageBakeEndsAt()
 		if next := w.Stage.nextPassAllowedAt(); next.After(ends) {

@@ -253,9 +253,9 @@ func TestLaneHandlesVotesAndVetoCountdowns(t *testing.T) {
 			l.confirmQuestionDelivery()
 			assertEntryLabelsOfSteps(t, "the end", l.advanceClock(11*time.Minute).submitVerdicts(rules.VerdictHealthy), "silence ruled")
 		}},
-		"a requested rollback needs votes even if the plan allows automatic ones": {watchertest.NewPlan(func(p *rules.Plan) {
+		"a requested rollback needs votes if the plan allows automatic ones only for a rule that holds": {watchertest.NewPlan(func(p *rules.Plan) {
 			watchertest.WithQuestionNeedingOneVote(rules.KeepOnVoteTimeout)(p)
-			p.Authorities = append([]rules.AuthorityClause{{Power: rules.PowerAuto}}, p.Authorities...)
+			p.Authorities = append([]rules.AuthorityClause{{Power: rules.PowerAuto, RuleNames: []string{"errors"}}}, p.Authorities...)
 		}), func(t *testing.T, l *laneHarness) {
 			l.deployAndPass("2.3.9").submitDeploymentEvent("2.4.0", rules.DeploymentFinished)
 			assertEntryLabelsOfSteps(t, "requested", l.submitInput(watcher.LaneInput{RollbackRequest: &watcher.PersonRequest{RequestedBy: "zoe", Reason: "so"}}), "ruled")

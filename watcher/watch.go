@@ -122,6 +122,7 @@ func (w *Watch) toPastWatch(at time.Time, outcome WatchOutcome, reason string) P
 		WatchSeq: w.Seq, EventID: w.Deployment.EventID, Version: w.Deployment.Version, OpenedAt: w.OpenedAt, ClosedAt: at, OtherEventIDs: w.OtherEventIDs(),
 		Outcome: outcome, BreachedRuleName: w.Ruling.DecidingRuleName, Reason: reason, Strategy: w.Deployment.Strategy, Slot: w.Deployment.Slot,
 		Image: parseDeployedName(w.Deployment).Image, Build: w.build(),
+		DidNotServe: outcome != OutcomePassed && w.failsToServe(),
 	}
 	if outcome == OutcomeRolledBack {
 		line.RolledBackAt, line.UndoCheckEndsAt = w.RollbackEndedAt, w.undoCheckEndsAt()

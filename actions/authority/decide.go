@@ -127,7 +127,7 @@ func (r *Ruling) resolveAuthorityAndRequiredVotes(c RulingInput, evaluation rule
 		case len(required) > 0:
 			r.MatchedAuthority = withDefaultVotingSettings(r.MatchedAuthority)
 		default:
-			r.limitPowerForLackOfVoters(rules.PowerNotify, "No matching [[authority]] names people to ask.")
+			r.limitPowerForLackOfVoters(rules.PowerNotify, "No matching [[authority]] names people who could agree.")
 			return
 		}
 	}

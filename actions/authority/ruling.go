@@ -95,6 +95,8 @@ type Ruling struct {
 	Reasons []string `json:"why,omitempty"`
 	// ExpectedAutoRollback is what may still happen without votes if the breaches go on.
 	ExpectedAutoRollback AutoRollbackForecast `json:"auto_rollback,omitzero"`
+	// PowerOnRequest is what a person's request would get while no question is open. It is none in rulings of older versions.
+	PowerOnRequest rules.Power `json:"on_request,omitzero"`
 	// PowerLimits are all limits below auto for the deciding rule.
 	PowerLimits []PowerLimit       `json:"ceilings,omitempty"`
 	Evaluations []rules.Evaluation `json:"answers,omitempty"`

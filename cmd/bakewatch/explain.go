@@ -131,6 +131,7 @@ func decisionExplanationLines(w watcher.WatchView, now time.Time) (lines []strin
 		lines = append(lines, fmt.Sprintf("%s: %s.", group, rules.JoinAnd(r.AskedPeopleByGroup[group])))
 	}
 	for _, limit := range r.PowerLimits {
+		limit.MaxPower = min(limit.MaxPower, max(r.Power, rules.PowerNotify)) // "asking first" only if someone is asked
 		lines = append(lines, messages.DescribePowerLimit(limit))
 	}
 	if w.Outcome == "" {

@@ -140,8 +140,8 @@ func (d toolDelivery) expectJournalEntries(t *testing.T, all []watcher.Entry) {
 	case d.WantFields["step"] != "cancelled":
 		d.WantFields["source"] = cmp.Or(d.WantFields["source"], d.tool)
 		expectDeploymentFields(t, *entries[0].Deployment, d.WantFields)
-	case !slices.ContainsFunc(entries, func(e watcher.Entry) bool { return e.Outcome == watcher.OutcomeCancelled }):
-		t.Errorf("the watch isn't cancelled:\n%s", formatEntriesForTestFailure(entries))
+	case !slices.ContainsFunc(entries, func(e watcher.Entry) bool { return e.Outcome == watcher.OutcomeCancelled || e.FailsRollout }):
+		t.Errorf("the rollout is neither cancelled nor failed:\n%s", formatEntriesForTestFailure(entries))
 	}
 }
 

@@ -39,7 +39,7 @@ func newWaitForWatchCommand(p *cliProgram) *cobra.Command {
    7  it stays live by vote
    8  it stays live although a rule was breached
    9  a newer version replaced it
-  10  the watch was cancelled
+  10  the watch was cancelled, or the rollout failed and broke no rule
   11  it isn't watched: it was already live, or has no plan`,
 		Example: `  id=$(bakewatch announce --service checkout --version 2.4.0)
   bakewatch wait "$id" --timeout 1h

@@ -40,6 +40,8 @@ func describeWatchProgress(view watcher.WatchView, now time.Time) string {
 		state = "Decided to " + status.DescribeProposedAction()
 	case view.Stage != nil && view.Stage.BakeEndsAt.After(now):
 		state = left(view.Stage.BakeEndsAt) + " in stage " + view.Stage.Name
+	case view.FailedRolloutEndsAt.After(now):
+		state = "The rollout failed, but may be live in part, " + left(view.FailedRolloutEndsAt)
 	case view.BakeEndsAt.IsZero():
 		state = "The rollout isn't finished"
 	case view.BakeEndsAt.After(now):

@@ -25,9 +25,10 @@ your vote to keep would end it.`,
 func newRequestRollbackCommand(p *cliProgram) *cobra.Command {
 	cmd := p.setUpWatchActionCommand(&cobra.Command{
 		Use:   "rollback SERVICE|ID --reason WHY",
-		Short: "Ask for a rollback of the version that is being watched",
-		Long: `Ask for a rollback of the version that is being watched. As after a breach, the people whom the plan
-names must agree. If you are one of them, this is your vote.`,
+		Short: "Roll back the version that is being watched, or ask for that",
+		Long: `Roll back the version that is being watched. Where the plan lets Bakewatch roll back by itself, this starts
+at once. Otherwise the people whom the plan or a policy names must agree.
+If you are one of them, this is your vote.`,
 		Example: `  bakewatch rollback checkout --reason "customers can't pay"`,
 	}, func(desk watcher.Desk) deskWatchActionFunc { return desk.OpenRollbackQuestion }, nil)
 	_ = cmd.MarkFlagRequired("reason") // fails only for an unknown flag

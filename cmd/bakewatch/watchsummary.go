@@ -38,7 +38,9 @@ func newWatchStatus(w watcher.WatchView, now time.Time) messages.WatchStatus {
 
 func (s watchSummarizer) summarizeWatch() watchSummary {
 	summary := s.summarizePhase()
-	summary.details = append(summary.details, s.VersionText)
+	if s.VersionText != watcher.PlainVersionText {
+		summary.details = append(summary.details, s.VersionText)
+	}
 	return summary
 }
 
@@ -80,7 +82,7 @@ func (s watchSummarizer) summarizeBake() watchSummary {
 	summary.details = slices.Concat(summary.details, []string{s.DescribeAutoRollbackForecast(), s.DescribeNextStep()}, s.ExplainWhyVersionStaysLive())
 	switch isBreached := s.RulingOrEmpty().DecidingRuleName != ""; {
 	case isBreached && messages.CanPeopleRequestRollback(s.Ruling):
-		summary.suggestedCommands = append(summary.suggestedCommands, suggestedCommand{"To ask for a rollback", s.formatCommandForWatch("rollback", "--reason …")})
+		summary.suggestedCommands = append(summary.suggestedCommands, suggestedCommand{messages.DescribeRollbackCommand(s.Ruling), s.formatCommandForWatch("rollback", "--reason …")})
 	case !isBreached && s.DisarmedReason != "":
 		summary.details = append(summary.details, formatRollbacksDisarmed(s.DisarmedReason))
 	}

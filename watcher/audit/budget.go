@@ -27,7 +27,7 @@ func (a *Auditor) checkBudget(w *watchState, e watcher.Entry) {
 		}
 		return
 	}
-	if e.RollbackDecision.DecisionMethod == watcher.DecidedByVotes {
+	if e.RollbackDecision.IsByPeople() {
 		return
 	}
 	before := a.budgetCharges[:own]

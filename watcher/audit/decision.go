@@ -22,11 +22,13 @@ func (a *Auditor) checkDecision(w *watchState, e watcher.Entry) {
 	}
 	switch e.RollbackDecision.DecisionMethod {
 	case watcher.DecidedAutomatically:
-		if e.Ruling.Power != rules.PowerAuto {
-			a.addFinding(e, "It was decided automatically with power %s.", e.Ruling.Power)
-		}
-		a.checkPlanAllowsAutoRollback(w, e)
+		a.checkPlanAllowsAutoRollback(w, e, "automatically")
 		a.checkBreachBehindDecision(e)
+	case watcher.DecidedByOrder:
+		a.checkPlanAllowsAutoRollback(w, e, "by an order")
+		if o := e.Order; o == nil || o.Person == "" || o.Proof.Method == "" || o.Proof.Subject == "" || w.openedEntry.Plan.Bots.Contains(o.Person) {
+			a.addFinding(e, "It was decided by an order, but not of a person whose identity is proven.")
+		}
 	case watcher.DecidedByVotes:
 		a.checkEnoughVotes(w, e)
 	case watcher.DecidedByVoteTimeout, watcher.DecidedByVetoCountdown:
@@ -39,15 +41,18 @@ func (a *Auditor) checkDecision(w *watchState, e watcher.Entry) {
 }
 
 // checkPlanAllowsAutoRollback checks that the plan allows automatic rollbacks.
-func (a *Auditor) checkPlanAllowsAutoRollback(w *watchState, e watcher.Entry) {
+func (a *Auditor) checkPlanAllowsAutoRollback(w *watchState, e watcher.Entry, how string) {
+	if e.Ruling.Power != rules.PowerAuto {
+		a.addFinding(e, "It was decided %s with power %s.", how, e.Ruling.Power)
+	}
 	authorities, i := w.openedEntry.Plan.Authorities, e.Ruling.AuthorityIndex
 	if i < 0 || i >= len(authorities) || authorities[i].Power != rules.PowerAuto {
-		a.addFinding(e, "It was decided automatically, but no [[authority]] of the plan allows that.")
+		a.addFinding(e, "It was decided %s, but no [[authority]] of the plan allows that.", how)
 	}
 	if slices.ContainsFunc(w.openedEntry.Plan.PowerLimitPolicies, func(p rules.PowerLimitPolicy) bool {
 		return appliesToAllDeployments(p) && (p.MaxPower < rules.PowerAuto || len(p.MinVotesPerQuestionByGroup) > 0)
 	}) {
-		a.addFinding(e, "It was decided automatically, but a policy for all deployments forbids that.")
+		a.addFinding(e, "It was decided %s, but a policy for all deployments forbids that.", how)
 	}
 }
 

@@ -69,7 +69,7 @@ func (b *rollbackBudgetTracker) isWatchCharged(watch uint64) bool {
 }
 
 // checkAndChargeRollbackBudget records a rollback that is about to be decided. If another lane has used up the
-// budget, it returns the reason instead. Rollbacks that people voted for are charged, but never
+// budget, it returns the reason instead. Rollbacks that people decided are charged, but never
 // refused. Decision and charge contain the budget, so that the journal can be audited.
 func (o *Owner) checkAndChargeRollbackBudget(ctx context.Context, h *laneState, decided watcher.Entry) (refused string, err error) {
 	b := o.rollbackBudgetTracker
@@ -81,7 +81,7 @@ func (o *Owner) checkAndChargeRollbackBudget(ctx context.Context, h *laneState, 
 		switch {
 		case b.isWatchCharged(h.OpenWatch.Seq), of.Limit == nil && h.OpenWatch.Plan.UnattendedRollbackBudget == nil:
 			return "", nil
-		case decided.RollbackDecision.DecisionMethod != watcher.DecidedByVotes:
+		case !decided.RollbackDecision.IsByPeople():
 			if refused = b.budgetSpentReason(*h.Lane, of, decided.At); refused != "" {
 				return refused, nil
 			}

@@ -88,10 +88,11 @@ func (o *Owner) startQueuedLiveQueries() {
 }
 
 // holdRoundForLiveQuery keeps a round of the verification until the executor was asked again, so that no recovery
-// is reported from an old answer. It returns false for other rounds.
+// is reported from an old answer. So it does after a failed rollout, which the tool may undo at any time. It returns false
+// for other rounds.
 func (o *Owner) holdRoundForLiveQuery(h *laneState, round *watcher.EvaluationRound) bool {
 	t := h.currentLiveVersionTracker(o.Now())
-	if !t.check.LooksForUndo {
+	if !t.isChecked || !t.check.LooksForUndo && !h.OpenWatch.HasRolloutFailed() {
 		return false
 	}
 	if t.waitingRound = round; !t.isQueryRunning {
@@ -108,11 +109,15 @@ func (o *Owner) startLiveQuery(h *laneState, queue *liveQueryQueue) {
 		return
 	}
 	rollback, _ := plan.RollbackForStrategy(rules.DeploymentStrategy(t.check.Subject.DeploymentStrategy))
-	round := t.waitingRound
+	round, hasRolloutFailed := t.waitingRound, h.OpenWatch.HasRolloutFailed()
 	t.observation.Plan, t.waitingRound, t.isQueryRunning = plan, nil, true
 	queue.runningCount++
 	o.backgroundTasks.runningQueriesWaitGroup.Go(func() {
 		version, err := o.RollbackRunner.QueryLiveVersion(o.backgroundTasks.ctx, rollback, t.check.Subject)
+		var seen []rules.SeenVersion
+		if hasRolloutFailed && err == nil && version != t.check.ExpectedVersion { // instances may be left all the same
+			seen = o.queryCurrentVersions(plan, t.check.Subject.Environment)
+		}
 		o.sendFunctionToLoop(func(ctx context.Context) {
 			queue.runningCount--
 			if t.isQueryRunning = false; t != h.currentLiveVersionTracker(o.Now()) {
@@ -121,8 +126,10 @@ func (o *Owner) startLiveQuery(h *laneState, queue *liveQueryQueue) {
 			if err != nil && !t.hasLastQueryFailed && !errors.Is(err, actions.ErrLiveVersionNotConfigured) {
 				o.Logger.Warn("the executor can't tell which version is live", "lane", h.ID.String(), "executor", rollback.ExecutorName, "err", err)
 			}
-			t.recordAnswer(h.AnnouncedNameOfLiveVersion(version), err)
-			_ = o.applyInputAndStartRollback(ctx, h.ID, watcher.LaneInput{LiveVersion: &t.observation, EvaluationRound: round})
+			if t.recordAnswer(h.AnnouncedNameOfLiveVersion(version), err); err == nil {
+				o.targetFinder.recordLiveVersion(h.ID, t.observation.Version, o.Now())
+			}
+			_ = o.applyInputAndStartRollback(ctx, h.ID, watcher.LaneInput{LiveVersion: &t.observation, EvaluationRound: round, CurrentVersions: seen})
 			t.nextQueryAt = o.Now().Add(t.intervalToNextQuery(h))
 			t.observation.Plan = nil // an idle lane's is a copy
 		})

@@ -119,6 +119,8 @@ type Owner struct {
 	featureFlagLanesByService   map[rules.LaneID][]*laneState // by the lane without a flag
 	lanesOfOtherPartitions      map[rules.LaneID]*laneState   // only read, for attribution
 	plansOfOtherPartitions      map[rules.LaneID]*rules.Plan  // of the last watch that was seen, reduced like those lanes
+	targetFinder                targetFinder
+	newLanePoller               newLanePoller
 	changeCount                 atomic.Uint64
 	laneSnapshotsByID           sync.Map // *laneSnapshot by rules.LaneID, for any goroutine
 	loopFunctionsCh             chan func(context.Context)
@@ -160,6 +162,7 @@ type laneState struct {
 	*watcher.Lane          // shared with snapshots: replace it to change it
 	index              int // in Owner.laneStates
 	liveVersionTracker *liveVersionTracker
+	targetSearch       targetSearch
 
 	watchEvaluator     *watchEvaluator
 	noRuleDueUntil     time.Time // see watchEvaluator.noRuleDueUntil

@@ -50,6 +50,7 @@ func (o *Owner) tick(ctx context.Context, now time.Time) {
 			due.writtenLaneCount++
 		}
 		o.queueLiveQueryIfDue(h, now)
+		o.targetFinder.searchIfDue(o, h, now)
 		before := len(problems)
 		problems = h.appendJournalProblems(problems)
 		h.hasQuestion = h.OpenWatch != nil && h.OpenWatch.Question != nil
@@ -62,6 +63,7 @@ func (o *Owner) tick(ctx context.Context, now time.Time) {
 	o.publishJournalProblems(problems)
 	o.startQueuedLiveQueries()
 	o.startDiscoveryIfDue(now)
+	o.newLanePoller.startRoundIfDue(o)
 	wereEvaluatorsMissing := o.areEvaluatorsMissing // then the last wave still has to start
 	o.areEvaluatorsMissing = due.newEvaluatorsDue > portionSize
 	o.isTickUnfinished = o.areEvaluatorsMissing || wereEvaluatorsMissing || due.hasWrittenPortion()

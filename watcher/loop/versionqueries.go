@@ -49,3 +49,14 @@ func isRefusal(err error) bool {
 	failed, ok := errors.AsType[*rules.QueryError](err)
 	return ok && !failed.Reason.IsTransient()
 }
+
+// queryCurrentVersions returns nil if the metrics don't tell. It runs outside the loop.
+func (o *Owner) queryCurrentVersions(plan *rules.Plan, environment string) []rules.SeenVersion {
+	source, ok := servicehealth.NewVersionSource(*plan, environment)
+	if !ok {
+		return nil
+	}
+	at, interval := o.Now().Add(-time.Duration(plan.IngestionDelay)).Truncate(time.Second), max(time.Second, time.Duration(plan.EvaluationInterval))
+	versions, _ := o.queryVersions([]servicehealth.VersionSource{source}, at, interval, interval) // the rules report errors
+	return versions[0]
+}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/bakewatch/bakewatch/actions"
+	"github.com/bakewatch/bakewatch/actions/authority"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
 )
@@ -30,12 +31,14 @@ const (
 	maxPageLineLength       = 240 // characters
 )
 
-// shortenMessageForPager keeps the first lines, and why people are paged who aren't on call.
+// shortenMessageForPager keeps the first lines, the command to roll back with any doubt about its target, and why
+// people are paged who aren't on call.
 func shortenMessageForPager(m actions.Message, about watcher.Entry) actions.Message {
 	kept := slices.Clone(m.Lines[:min(maxFirstLinesKeptInPage, len(m.Lines))])
 	if about.Ruling != nil {
-		for _, line := range explainOnCallFallbacks(*about.Ruling) {
-			if slices.Contains(m.Lines[len(kept):], line) {
+		doubt := DescribePowerLimit(authority.PowerLimit{MaxPower: rules.PowerNotify, Reason: about.Ruling.RollbackTarget.DoubtReason})
+		for _, line := range append(explainOnCallFallbacks(*about.Ruling), rollbackCommandHint(&m, about.Ruling), doubt) {
+			if slices.Contains(m.Lines, line) && !slices.Contains(kept, line) {
 				kept = append(kept, line)
 			}
 		}

@@ -31,12 +31,12 @@ func renderRuling(m *actions.Message, e messageContext) []actions.Audience {
 	symptom, comparison, details := describeBreach(r)
 	if r.Power == rules.PowerNone {
 		m.Title = formatTitleWithDeployment(m, ": %s", symptom)
-		ifEnforced := fmt.Sprintf("If rule %q were enforced, Bakewatch would %s.", r.DecidingRuleName, actionTextByPower[r.PowerIfEnforced()])
+		ifEnforced := fmt.Sprintf("If rule %q were enforced, Bakewatch would %s.", r.DecidingRuleName, actionTextByPower[powerIfEnforced(e)])
 		m.Lines = slices.Concat(comparison, []string{ifEnforced}, details, explainPowerLimits(r))
 		return chatAudienceOnly
 	}
 	m.Level, m.Title = actions.LevelWarning, formatTitleWithDeployment(m, ": %s. It stays live", symptom)
-	next := []string{rollbackCommandHint(m)}
+	next := []string{rollbackCommandHint(m, r)}
 	if !CanPeopleRequestRollback(r) {
 		next = []string{replaceByHandText(m)}
 	}
@@ -71,6 +71,23 @@ func mustPage(r *authority.Ruling, plan *rules.Plan) bool {
 	return !isOnlyFailover && r.IsNotifyOnlyDueToSafetyGuards()
 }
 
+// powerIfEnforced is notify instead of a question that would have no voters.
+func powerIfEnforced(e messageContext) rules.Power {
+	power, w := e.Ruling.PowerIfEnforced(), e.watchAfter
+	if power < rules.PowerAuto && len(authority.ListPossibleQuorums(authority.RulingInput{Plan: *w.Plan, Deployment: w.Deployment, Now: e.At})) == 0 {
+		return min(power, rules.PowerNotify)
+	}
+	return power
+}
+
+// DescribeRollbackCommand says what `bakewatch rollback` is for after this ruling.
+func DescribeRollbackCommand(r *authority.Ruling) string {
+	if r.PowerOnRequest == rules.PowerAuto {
+		return "To roll back to " + r.RollbackTarget.Version
+	}
+	return "To ask for a rollback"
+}
+
 // replaceByHandText is for versions that Bakewatch won't roll back. It names no version, because an older
 // one may not be safe.
 func replaceByHandText(m *actions.Message) string {
@@ -83,6 +100,9 @@ func replaceByHandText(m *actions.Message) string {
 // CanPeopleRequestRollback reports whether people can ask for a rollback now. The safety guards apply to
 // that too, except for the cause of the breach.
 func CanPeopleRequestRollback(r *authority.Ruling) bool {
+	if r.PowerOnRequest != rules.PowerNone {
+		return r.PowerOnRequest >= rules.PowerAsk
+	}
 	cause := r.BreachAttribution().String()
 	return !slices.ContainsFunc(r.PowerLimits, func(l authority.PowerLimit) bool {
 		return l.IsSafetyGuard && l.MaxPower < rules.PowerAsk && l.Reason != cause
@@ -105,6 +125,7 @@ func describeBreach(r *authority.Ruling) (symptom string, comparison, details []
 // explainPowerLimits says why Bakewatch does less than the plan allows.
 func explainPowerLimits(r *authority.Ruling) (lines []string) {
 	for _, limit := range r.PowerLimits {
+		limit.MaxPower = min(limit.MaxPower, max(r.Power, rules.PowerNotify)) // "asking first" only if someone is asked
 		lines = append(lines, DescribePowerLimit(limit))
 	}
 	return lines

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/bakewatch/bakewatch/actions"
+	"github.com/bakewatch/bakewatch/actions/authority"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
 )
@@ -168,7 +169,7 @@ func renderWatchOpened(m *actions.Message, e messageContext) []actions.Audience 
 	if s := e.watchAfter.Stage; s != nil {
 		m.Title = formatTitleWithDeployment(m, " is being watched at stage %s for %s", s.Name, e.Plan.StageBakeDuration(s.Name))
 	}
-	before, by := "No earlier version is known.", "The event doesn't say who deployed it."
+	before, by := "No earlier version was announced.", "The event doesn't say who deployed it."
 	if d.PreviousVersion != "" {
 		before = "It replaces " + d.PreviousVersion + "."
 	} else if m.Flag != "" && m.Target != "" {
@@ -214,6 +215,7 @@ var levelAndAudiencesByNoteTopic = map[watcher.NoteTopic]struct {
 	watcher.NoteTopicTrafficArrived:           {actions.LevelGood, chatAudienceOnly},
 	watcher.NoteTopicColdStart:                {actions.LevelWarning, chatAudienceOnly},
 	watcher.NoteTopicCannotJudge:              {actions.LevelWarning, chatAudienceOnly},
+	watcher.NoteTopicTargetFound:              {actions.LevelInfo, chatAudienceOnly},
 	watcher.NoteTopicVersionMatched:           {actions.LevelInfo, chatAudienceOnly},
 	watcher.NoteTopicVersionDiscovered:        {actions.LevelWarning, chatAudienceOnly},
 	watcher.NoteTopicClockStepped:             {actions.LevelWarning, chatAudienceOnly},
@@ -249,7 +251,7 @@ func renderNote(m *actions.Message, e messageContext) []actions.Audience {
 	m.Level, m.Title, m.Lines = to.level, formatTitleWithDeployment(&subject, ": %s", headline), rest
 	if e.NoteTopic == watcher.NoteTopicQuestionUnanswered || e.NoteTopic == watcher.NoteTopicQuestionUndelivered {
 		symptom, _, _ := describeBreach(e.watchAfter.Ruling)
-		m.Lines = append([]string{symptom + "."}, append(rest, rollbackCommandHint(m))...)
+		m.Lines = append([]string{symptom + "."}, append(rest, rollbackCommandHint(m, e.watchAfter.Ruling))...)
 	}
 	if e.NoteTopic == watcher.NoteTopicAutoRollbackRescheduled {
 		m.Lines = append(m.Lines, "To see what is asked and what you can do: bakewatch show "+m.Watch)
@@ -267,9 +269,9 @@ func renderNote(m *actions.Message, e messageContext) []actions.Audience {
 	return to.audiences
 }
 
-// rollbackCommandHint says how to ask for a rollback that Bakewatch doesn't ask for itself.
-func rollbackCommandHint(m *actions.Message) string {
-	return fmt.Sprintf("To ask for a rollback: bakewatch rollback %s --reason …", m.Watch)
+// rollbackCommandHint says how to get a rollback that Bakewatch doesn't start itself.
+func rollbackCommandHint(m *actions.Message, r *authority.Ruling) string {
+	return fmt.Sprintf("%s: bakewatch rollback %s --reason …", DescribeRollbackCommand(r), m.Watch)
 }
 
 // renderFailedDelivery tells the other channels.

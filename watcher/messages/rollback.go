@@ -10,7 +10,7 @@ import (
 
 var sentenceByDecider = map[string]string{
 	watcher.DecidedAutomatically: "The plan lets Bakewatch decide this.", watcher.DecidedByVoteTimeout: "No one answered in time, and the plan says to roll back then.",
-	watcher.DecidedByVetoCountdown: "No one objected in time.",
+	watcher.DecidedByVetoCountdown: "No one objected in time.", watcher.DecidedByOrder: "The plan allows this without votes.",
 }
 
 func renderRollbackDecision(m *actions.Message, e messageContext) []actions.Audience {

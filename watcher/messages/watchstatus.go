@@ -38,6 +38,9 @@ func (s WatchStatus) Finding() string {
 	if i := slices.IndexFunc(s.Evaluations, MayBecomeBreach); i >= 0 {
 		return s.Evaluations[i].Reason
 	}
+	if s.RolloutFailureText != "" {
+		return s.RolloutFailureText
+	}
 	for _, verdict := range []rules.Verdict{rules.VerdictBlind, rules.VerdictNoData, rules.VerdictLowTraffic} {
 		for _, e := range s.Evaluations {
 			if e.Verdict == verdict && e.Sign != rules.SignNotJudged {
@@ -66,6 +69,9 @@ func MayBecomeBreach(e rules.Evaluation) bool {
 // ExplainPowerLimits says why Bakewatch does less than the plan allows.
 func (s WatchStatus) ExplainPowerLimits() (lines []string) {
 	ruling := s.RulingOrEmpty()
+	if ruling.IsNotifyOnlyDueToSafetyGuards() { // without voters, a limit of ask is the real reason
+		return explainPowerLimits(&ruling)
+	}
 	for _, limit := range ruling.PowerLimits {
 		if limit.MaxPower <= ruling.Power {
 			lines = append(lines, DescribePowerLimit(limit))
@@ -114,6 +120,8 @@ func (s WatchStatus) DescribeAutoRollbackForecast() string {
 // DescribeNextStep says how the rollout or the bake continues.
 func (s WatchStatus) DescribeNextStep() string {
 	switch {
+	case s.RolloutFailureText != "":
+		return fmt.Sprintf("%s may be live in part, so it is watched until %s. It can't pass unless the rollout finishes.", s.Version, s.FormatDeadline(s.FailedRolloutEndsAt))
 	case s.Stage != nil && !s.Stage.PromotableSince.IsZero():
 		return fmt.Sprintf("Stage %s passed. Promote it.", s.Stage.Name)
 	case s.Stage != nil && s.Now.After(s.Stage.BakeEndsAt):

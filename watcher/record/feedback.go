@@ -38,7 +38,7 @@ func (w *watchHistory) inferBreachFeedback(b *ruleBreach, now time.Time) breachF
 	switch {
 	case w.wasReportedAsFalseAlarm:
 		return feedbackDisagreedWithBreach
-	case !w.manualRollbackAt.IsZero(), w.rollbackDecisionMethod == watcher.DecidedByVotes:
+	case !w.manualRollbackAt.IsZero(), w.rollbackDecisionMethod == watcher.DecidedByVotes, w.rollbackDecisionMethod == watcher.DecidedByOrder:
 		return feedbackAgreedWithBreach
 	case w.rollbackDecisionMethod != "" && w.wasRolledBack && w.outcome != "" && past >= manualRollbackWindowOnceReplaced:
 		return feedbackUnopposedRollback

@@ -17,7 +17,7 @@ const (
 )
 
 func (r *Release) applyEvaluations(e watcher.Entry, plan rules.Plan) {
-	if e.RollbackDecision != nil && e.RollbackDecision.DecisionMethod == watcher.DecidedByVotes {
+	if e.RollbackDecision != nil && e.RollbackDecision.IsByPeople() {
 		return // its evaluations are as old as the question
 	}
 	evaluations := e.Evaluations

@@ -58,6 +58,9 @@ func describeDecision(e watcher.Entry, w *watcher.Watch) string {
 		if e.Ruling.FallbackExecutorName != "" {
 			action = "run " + e.Ruling.FallbackExecutorName
 		}
+		if e.Order != nil {
+			return withReason(e.Order.Person+" gave the order to "+action, e.Order.Reason)
+		}
 		return fmt.Sprintf(decisionFormats[e.RollbackDecision.DecisionMethod], action)
 	case e.Kind == watcher.EntryRollbackEnded && e.RollbackResult.Status != actions.ResultDone:
 		// The executor's output stays out, because reports are passed on.

@@ -32,6 +32,10 @@ func (c *invariantChecker) checkDecision(w *auditedWatch, e watcher.Entry) {
 	case watcher.DecidedByVoteTimeout:
 		c.checkDecidingRuleIsBreached(e)
 		c.checkVoteTimeoutJustifiesRollback(w, e)
+	case watcher.DecidedByOrder:
+		if r.Power != rules.PowerAuto || e.Order == nil {
+			c.addViolation(invariantSufficientEvidence, e, "was decided by the order %v with power %s", e.Order, r.Power)
+		}
 	case watcher.DecidedByVotes:
 		c.checkEnoughVotesToRollBack(w, e)
 	default:

@@ -138,7 +138,7 @@ func (w *shownWatch) SuggestedCommand() string {
 	case w.needsManualRollback():
 		return fmt.Sprintf("# To see how to roll back by hand:\nbakewatch show %d", w.WatchSeq)
 	case w.State == stateBreached && messages.CanPeopleRequestRollback(w.Ruling):
-		return fmt.Sprintf("# To ask for a rollback:\nbakewatch rollback %d --reason …", w.WatchSeq)
+		return fmt.Sprintf("# %s:\nbakewatch rollback %d --reason …", messages.DescribeRollbackCommand(w.Ruling), w.WatchSeq)
 	}
 	return ""
 }

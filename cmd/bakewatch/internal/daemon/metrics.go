@@ -72,7 +72,7 @@ func newMetrics(version string) *metrics {
 	startCountersAtZero(m.failedAppendsCounter, watcher.AllEntryKinds()...)
 	startCountersAtZero(m.deploymentEventsCounter, "accepted", "not-trusted", "not-understood", "to-be-retried")
 	startCountersAtZero(m.rollbacksCounter, actions.ResultDone, actions.ResultFailed, actions.ResultUnknown)
-	startCountersAtZero(m.rollbackDecisionsByDeciderCounter, watcher.DecidedAutomatically, watcher.DecidedByVotes, watcher.DecidedByVoteTimeout, watcher.DecidedByVetoCountdown)
+	startCountersAtZero(m.rollbackDecisionsByDeciderCounter, watcher.DecidedAutomatically, watcher.DecidedByVotes, watcher.DecidedByOrder, watcher.DecidedByVoteTimeout, watcher.DecidedByVetoCountdown)
 	startCountersAtZero(m.closedWatchesCounter, watcher.OutcomePassed, watcher.OutcomeRolledBack, watcher.OutcomeRollbackFailed, watcher.OutcomeRollbackResultUnknown,
 		watcher.OutcomeKeptByVotes, watcher.OutcomeBreachedButLeftLive, watcher.OutcomeUndecided, watcher.OutcomeSuperseded, watcher.OutcomeCancelled)
 	return m

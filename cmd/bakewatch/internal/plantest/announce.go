@@ -83,6 +83,8 @@ func setDeploymentField(d *rules.Deployment, key, value string) error {
 	switch {
 	case textFields[key] != nil:
 		*textFields[key] = value
+	case key == "failed":
+		d.Step, d.FailureStatus = rules.DeploymentCancelled, value
 	case key == "author":
 		d.Authors = append(d.Authors, value)
 	case key == "reversible":
@@ -96,7 +98,7 @@ func setDeploymentField(d *rules.Deployment, key, value string) error {
 	case isLabel:
 		d.Labels[label] = value
 	default:
-		return checkWordIsOneOf(key, append(slices.Sorted(maps.Keys(textFields)), "author", "reversible", "retry", "label.NAME"))
+		return checkWordIsOneOf(key, append(slices.Sorted(maps.Keys(textFields)), "author", "failed", "reversible", "retry", "label.NAME"))
 	}
 	return nil
 }

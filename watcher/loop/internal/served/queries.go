@@ -1,0 +1,81 @@
+package served
+
+import (
+	"cmp"
+	"encoding/json"
+	"time"
+
+	"github.com/bakewatch/bakewatch/rules"
+	"github.com/bakewatch/bakewatch/rules/errorrate"
+	"github.com/bakewatch/bakewatch/rules/promql"
+	"github.com/bakewatch/bakewatch/rules/servicehealth"
+)
+
+// defaultMaxErrors is the share of failed requests that is still healthy if the rule has no max.
+const defaultMaxErrors = 0.05
+
+// QueryFunc is loop.Sampler.QueryRange.
+type QueryFunc func(from, to time.Time, step time.Duration, queries []rules.Query) [][]rules.QueryResult
+
+// point is what one version did at one instant. Only the ratios of its figures count.
+type point struct {
+	at               time.Time
+	version          string
+	requests, errors float64
+}
+
+// findErrorRule returns the options of the plan's first error rate rule about the service's own series, or none.
+func findErrorRule(plan *rules.Plan) errorrate.Options {
+	for _, spec := range plan.Rules {
+		var options errorrate.Options
+		if spec.Kind == errorrate.NewRuleKind().Name && spec.PlanSeriesSelectionUse != rules.IgnorePlanSeriesSelection && json.Unmarshal(spec.Options, &options) == nil {
+			return options
+		}
+	}
+	return errorrate.Options{}
+}
+
+// buildQuery counts by version, which is in the returned label. Without a label it counts the whole service.
+func (s Search) buildQuery(counter string, window time.Duration) (query rules.Query, label string, ok bool) {
+	plan, service := s.Watch.Plan, rules.Deployment{Service: s.Watch.Deployment.Service, Environment: s.Watch.Deployment.Environment}
+	selector, errSelector := promql.ParseSelector(counter)
+	scope, errScope := promql.NewSeriesScope(plan.SeriesSelection)
+	if errSelector != nil || errScope != nil {
+		return query, "", false
+	}
+	if series, ok := scope.NewVersionedSeries(selector, false, service, rules.Duration(window)); ok {
+		_, _, expr := promql.VersionListExprs([]promql.VersionedSeries{series}, 0, 0, servicehealth.TooManyVersions)
+		return rules.Query{PrometheusName: plan.PrometheusName, PromQLTemplate: expr}, series.VersionLabel, true
+	}
+	expr := scope.SeriesOfArm(selector, promql.WholeServiceArm(service)).EstimatedIncreaseExpr("", rules.Duration(window), 0)
+	return scope.BuildQueriesFromTemplates(plan.PrometheusName, service, expr)[0], "", true
+}
+
+// readPoints returns those with requests, oldest first. If one query fails there are none, so that it can't pass for an
+// absence of errors.
+func (s Search) readPoints(query QueryFunc, step time.Duration) (points []point, err error) {
+	rule, window := findErrorRule(s.Watch.Plan), max(step, 4*time.Duration(s.Watch.Plan.EvaluationInterval))
+	requests, label, hasRequests := s.buildQuery(rule.RequestsSelector, window)
+	failures, failureLabel, hasFailures := s.buildQuery(rule.ErrorsSelector, window)
+	if !hasRequests || !hasFailures || label != failureLabel {
+		return nil, nil
+	}
+	to := s.Watch.Deployment.OccurredAt.Truncate(time.Second)
+	from := to.Add(-steps * step)
+	results := query(from, to, step, []rules.Query{requests, failures})
+	for i, all := range results[0] {
+		if err := cmp.Or(all.Err, results[1][i].Err); err != nil {
+			return nil, err
+		}
+		at, failed := from.Add(time.Duration(i)*step), map[string]float64{}
+		for _, sample := range results[1][i].Samples {
+			failed[sample.Labels[label]] += sample.Value
+		}
+		for _, sample := range all.Samples {
+			if version := cmp.Or(sample.Labels[label], s.Sightings.versionAt(at)); version != "" && sample.Value > 0 {
+				points = append(points, point{at, version, sample.Value, failed[sample.Labels[label]]})
+			}
+		}
+	}
+	return points, nil
+}

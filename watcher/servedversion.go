@@ -1,0 +1,133 @@
+package watcher
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/bakewatch/bakewatch/actions/authority"
+	"github.com/bakewatch/bakewatch/rules"
+)
+
+// ServedVersion was live before the watched one, as the metrics or the executor show, and isn't known to have been unhealthy.
+type ServedVersion struct {
+	Name string
+	// DoubtReason is empty if it was measured as healthy, and served right before the rollout.
+	DoubtReason       string
+	IsNamedByExecutor bool
+}
+
+// NeedsServedVersions reports whether the open watch may have a better target than the journal knows.
+// lastLive is what the executor named before the deployment, or "".
+func (l Lane) NeedsServedVersions(lastLive string) bool {
+	w := l.OpenWatch
+	return w.mayChangeTarget() && (w.RollbackTarget.Version == "" || w.RollbackTarget.DoubtReason != "" ||
+		w.RollbackTarget.Version != l.AnnouncedName(cmp.Or(lastLive, w.Deployment.PreviousVersion)) || len(l.Ledger.UnannouncedVersions) > 0)
+}
+
+func (w *Watch) mayChangeTarget() bool {
+	if w == nil || w.RollbackDecision != nil || w.IsRollbackDeployment || w.Deployment.Strategy == rules.StrategyFeatureToggle {
+		return false
+	}
+	d := w.deploymentWithoutConfigurations()
+	_, hasWayBack := w.Plan.RollbackForStrategy(d.Strategy)
+	isRuledByOlderBuild := w.Ruling.DecidingRuleName != "" && w.Ruling.PowerOnRequest == rules.PowerNone // an upgrade must not set off a rollback
+	return hasWayBack && d.Version != d.PreviousVersion && !isRuledByOlderBuild
+}
+
+// newTargetFoundNote records the first served version that the lane knows nothing against, if that is a better target.
+func (l Lane) newTargetFoundNote(in LaneInput) (Entry, bool) {
+	w := l.OpenWatch
+	if len(in.ServedVersions) == 0 || !w.mayChangeTarget() {
+		return Entry{}, false
+	}
+	for _, served := range in.ServedVersions {
+		target, ok := l.toTarget(served)
+		if !ok {
+			continue
+		}
+		guarded := l.Ledger.guardTarget(target, w.Deployment)
+		text := "The rollback target is " + target.Version + ". " + cmp.Or(guarded.BelowRollbackFloorReason, guarded.DoubtReason, "It was live and healthy right before this rollout.")
+		return Entry{Kind: EntryNoted, NoteTopic: NoteTopicTargetFound, FoundTarget: &target, Text: text}, l.isBetterTarget(guarded)
+	}
+	return Entry{}, false
+}
+
+// toTarget doubts a name that only the metrics give, unless it fits the events: a label may never change, or may be
+// no name that the executor can deploy.
+func (l Lane) toTarget(served ServedVersion) (authority.RollbackTarget, bool) {
+	d, name, doubt := l.OpenWatch.Deployment, l.AnnouncedName(served.Name), ""
+	if name == withoutConfiguration(d.PreviousVersion) {
+		name = d.PreviousVersion
+	}
+	switch {
+	case served.IsNamedByExecutor, name == d.PreviousVersion && !l.Ledger.IsUnannounced(name) && !l.OpenWatch.wasDiscovered:
+	case !areSpelledAlike(name, d.Version):
+		doubt = fmt.Sprintf("%s is only a label in the metrics, and isn't spelled like %s.", name, d.Version)
+	case d.PreviousVersion != "" && d.PreviousVersion != name && !l.Ledger.IsUnannounced(name) && !l.Ledger.didNotServe(d.PreviousVersion):
+		doubt = fmt.Sprintf("The metrics show %s before this rollout, but the events name %s.", name, d.PreviousVersion)
+	}
+	return authority.RollbackTarget{Version: name, DoubtReason: cmp.Or(served.DoubtReason, doubt)}, rules.IsValidName(name) && l.Ledger.mayReturnTo(name, d)
+}
+
+// areSpelledAlike is true for 1.9 and 2.0 or two commits, but not for 1.9 and v2.0 or shop:2.0.
+func areSpelledAlike(a, b string) bool {
+	x, y := rules.ParseVersionName(a), rules.ParseVersionName(b)
+	if x.IsHash() || y.IsHash() {
+		return x.HasSameFormAs(y) && len(a) == len(b)
+	}
+	i, j := strings.IndexAny(a, "0123456789"), strings.IndexAny(b, "0123456789")
+	return i >= 0 && j >= 0 && a[:i] == b[:j] && x.Image == y.Image && strings.Contains(a, ".") == strings.Contains(b, ".")
+}
+
+// mayReturnTo reports whether no watch speaks against the version. Its rules knew more than a look at past errors does.
+func (l Ledger) mayReturnTo(version string, d rules.Deployment) bool {
+	past, wasWatched := l.lastWatchOf(version)
+	switch {
+	case version == "", rules.IsSameVersion(version, d.Version), l.isSuspect(version):
+		return false
+	case !wasWatched:
+		return true
+	case past.DidNotServe, l.DidWatchEndBadly(past):
+		return false
+	}
+	return slices.Contains(l.HealthyVersions, version) || past.Outcome == OutcomeCancelled && version == d.PreviousVersion
+}
+
+func (l Lane) isBetterTarget(found authority.RollbackTarget) bool {
+	w, current := l.OpenWatch, l.OpenWatch.RollbackTarget
+	rollback, _ := w.Plan.RollbackForStrategy(w.Deployment.Strategy)
+	switch {
+	case found.Version == current.Version:
+		return found.DoubtReason == "" && current.DoubtReason != ""
+	case w.hasOpenOrPausedQuestion(), current.Version != "" && found.BelowRollbackFloorReason != "":
+		return false
+	}
+	isCurrentBad := rollback.TargetChoice != rules.TargetPreviousVersion && l.Ledger.DidLastWatchOfVersionEndBadly(current.Version)
+	return current.Version == "" || found.DoubtReason == "" || isCurrentBad
+}
+
+func applyFoundTarget(l *Lane, e Entry) {
+	if e.FoundTarget == nil || l.OpenWatch == nil {
+		return
+	}
+	w := *l.OpenWatch
+	w.RollbackTarget, l.OpenWatch = l.Ledger.guardTarget(*e.FoundTarget, w.Deployment), &w
+	if e.FoundTarget.DoubtReason == "" {
+		l.Ledger.ServedVersion, l.Ledger.ReplacedVersion = e.FoundTarget.Version, e.FoundTarget.Version
+	}
+}
+
+func (l Ledger) didNotServe(version string) bool {
+	past, _ := l.lastWatchOf(version)
+	return past.DidNotServe && !past.IsFalseAlarm
+}
+
+// failsToServe reports whether the version is known not to do its users' work, so that it is no way back.
+func (w *Watch) failsToServe() bool {
+	isDown := w.IsLikelyCauseOfBreach() && w.KeptByVoteAt.IsZero() && slices.ContainsFunc(w.Plan.Rules, func(spec rules.RuleSpec) bool {
+		return (spec.Kind == rules.KindWork || spec.Kind == rules.KindInstances) && slices.Contains(w.Ruling.BreachedRuleNames, spec.Name)
+	})
+	return isDown || w.HasRolloutFailed() || w.LastTrafficNoteTopic == NoteTopicTrafficOnOtherVersions
+}
