@@ -9,9 +9,9 @@ import (
 
 // Preset is what it takes to recognize an instrumentation in Prometheus, and to write a plan for it.
 type Preset struct {
-	Name                    string
-	IsUserDefined, IsShared bool
-	SeriesSelection         rules.SeriesSelection
+	Name                               string
+	IsUserDefined, IsShared, IsSidecar bool
+	SeriesSelection                    rules.SeriesSelection
 	// HistogramSelector is "" if the preset has no latency rule.
 	ErrorsSelector, RequestsSelector, HistogramSelector string
 	// DefaultRuleKinds are the rules of a plan that lists none.
@@ -22,7 +22,8 @@ type Preset struct {
 func (d *DaemonConfig) PresetsWithErrorRate(c ComponentCatalog) (all []Preset) {
 	for _, name := range slices.Sorted(maps.Keys(d.instrumentationPresets)) {
 		own := d.instrumentationPresets[name]
-		p := Preset{Name: name, IsUserDefined: !own.isBuiltin, IsShared: own.IsShared && !own.IsSidecar, SeriesSelection: own.SeriesSelection, DefaultRuleKinds: own.defaultRuleKinds(c)}
+		p := Preset{Name: name, IsUserDefined: !own.isBuiltin, IsShared: own.IsShared && !own.IsSidecar, IsSidecar: own.IsSidecar, SeriesSelection: own.SeriesSelection, DefaultRuleKinds: own.defaultRuleKinds(c)}
+		p.SeriesSelection.RouteLabels, p.SeriesSelection.UsualProbes = own.probes()
 		p.ErrorsSelector, _ = own.RuleSelectors["error-rate"]["errors"].(string)
 		p.RequestsSelector, _ = own.RuleSelectors["error-rate"]["requests"].(string)
 		p.HistogramSelector, _ = own.RuleSelectors["latency"]["histogram"].(string)

@@ -50,14 +50,18 @@ func (l *planLoader) resolveProbes() {
 	}
 }
 
-// presetsOfRules returns the plan's preset. For a plan without one, it returns those whose metrics the rules read,
-// and the empty preset if requests are counted by another metric.
+// presetsOfRules returns the plan's preset, and those of other metrics that its rules read.
+// The empty preset stands for a metric that none knows.
 func (l *planLoader) presetsOfRules() (found []instrumentationPreset) {
-	if p, known := l.instrumentationPresets[l.decodedPlanFile.InstrumentationPresetName]; known {
-		return []instrumentationPreset{p}
+	own, hasPreset := l.instrumentationPresets[l.decodedPlanFile.InstrumentationPresetName]
+	if hasPreset {
+		found = append(found, own)
 	}
 	names := slices.Sorted(maps.Keys(l.instrumentationPresets))
 	for _, spec := range l.resolvedPlan.Rules {
+		if own.hasMetricOf(spec) {
+			continue
+		}
 		before := len(found)
 		for _, name := range names {
 			if p := l.instrumentationPresets[name]; p.hasMetricOf(spec) {
@@ -77,7 +81,7 @@ func (l *planLoader) presetsOfRules() (found []instrumentationPreset) {
 func (p instrumentationPreset) hasMetricOf(spec rules.RuleSpec) bool {
 	for kind, key := range map[string]string{"error-rate": "requests", "latency": "histogram"} {
 		selector, _ := p.RuleSelectors[kind][key].(string)
-		if metric, _, _ := strings.Cut(selector, "{"); metric != "" && bytes.Contains(spec.Options, []byte(`"`+metric)) {
+		if metric, _, _ := strings.Cut(selector, "{"); metric != "" && bytes.Contains(spec.Options, []byte(`":"`+metric)) {
 			return true
 		}
 	}

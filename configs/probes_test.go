@@ -33,6 +33,8 @@ func TestPlansLeaveOutProbes(t *testing.T) {
 		"turned off":                {http + "select.usual_probes = []", "m", "path", "/healthz", false},
 		"no preset":                 {own + "'h'", "m", "uri", "/healthz", true},
 		"no preset, but its metric": {own + "'grpc_server_handling_seconds'", "m", "grpc_service", "grpc.health.v1.Health", true},
+		"not the preset's metric":   {"preset = 'istio'\n" + own + "'h'", "m", "uri", "/healthz", true},
+		"another preset's route":    {"select.match.job = 'a'\n" + own + "'h'", "m", "endpoint", "metrics", false},
 		"asked for":                 {http, `m{path="/ready"}`, "path", "/ready", false},
 		"asked for by a pattern":    {http, `m{path=~"/buy|/health.*"}`, "path", "/healthz", false},
 		"asked for in select":       {http + "select.match.path = '/ready'", "m", "path", "/ready", false},

@@ -45,7 +45,7 @@ func (p *cliProgram) checkPlansLive(ctx context.Context, d *configs.DaemonConfig
 		return nil, err
 	}
 	defer sampler.Close()
-	checker := &livecheck.Checker{Prometheus: sampler, Now: p.now}
+	checker := &livecheck.Checker{Prometheus: sampler, Now: p.now, Presets: d.PresetsWithErrorRate(newComponentCatalog())}
 	if !isOffline {
 		checker.FindExecutorFactory = newExecutorFactoryFinder(d)
 		checker.FindNotifier = func(name string) (actions.Notifier, error) {

@@ -29,7 +29,8 @@ func newInitPlansCommand(p *cliProgram) *cobra.Command {
 		Use:   "init [SERVICE…]",
 		Short: "Write a plan for each service that Prometheus has",
 		Long: `Ask Prometheus which services there are, how they are instrumented and how their versions differ.
-Write a plan for each, and a bakewatch.toml if there is none. The plans only notify.
+Write a plan for each, and a bakewatch.toml if there is none. The plans only notify. Scraped jobs
+that get no plan are listed with the reason.
 
 No file is ever overwritten: for a service that has a plan, changes are proposed. Exits 1 if a
 service was skipped, or none was found.`,
@@ -65,10 +66,13 @@ func (p *cliProgram) initPlans(ctx context.Context, o initOptions, names []strin
 			fmt.Fprintf(p.stderr, "It has no password. For the next commands, set %s.\n", scaffold.PasswordVariable)
 		}
 	}
-	if len(services) == 0 {
+	if results := folder.WritePlans(services); len(results) > 0 {
+		err = p.printInitResults(results)
+	}
+	if !slices.ContainsFunc(services, func(s survey.Service) bool { return s.NoPlanReason == "" }) {
 		return withErrorHint(errors.New("no preset's requests have series in Prometheus now"), "add a [preset.NAME] with your metrics to %s, and run bakewatch init again", o.daemonConfigFile)
 	}
-	return p.printInitResults(folder.WritePlans(services))
+	return err
 }
 
 // openFolder loads the daemon's file. If there is none, it also returns the text for a new one.

@@ -46,5 +46,9 @@ func formatInitCounts(counts map[scaffold.Status]int) string {
 			parts = append(parts, fmt.Sprintf("%d %s", counts[status], status))
 		}
 	}
-	return "Plans: " + strings.Join(parts, ", ")
+	text := "Plans: " + cmp.Or(strings.Join(parts, ", "), "none")
+	if jobs := counts[scaffold.StatusNoPlan]; jobs > 0 {
+		text += fmt.Sprintf(". Jobs without a plan: %d", jobs)
+	}
+	return text
 }

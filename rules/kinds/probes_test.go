@@ -9,6 +9,7 @@ import (
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/internal/promtest"
 	"github.com/bakewatch/bakewatch/rules/kinds"
+	"github.com/bakewatch/bakewatch/rules/servicehealth"
 )
 
 // routeHistory is the requests of one route and version, in each 15s from the first to the last.
@@ -88,5 +89,21 @@ func TestProbesAtAnyRateAndStatusChangeNoVerdict(t *testing.T) {
 	}
 	if !seen[rules.VerdictBreached] || len(seen) < 3 {
 		t.Errorf("the histories are too much alike: %v", seen)
+	}
+}
+
+func TestVersionThatAnswersOnlyProbesRunsWithoutTraffic(t *testing.T) {
+	server, random := promtest.NewInProcessServer(t), rand.New(rand.NewPCG(1, 8))
+	routeHistory{labels: `v="1",instance="1",path="/buy"`, first: -8, most: 90}.addTo(t, server, random, "shop")
+	routeHistory{labels: `v="2",instance="2",path="/ready"`, first: -8, most: 90}.addTo(t, server, random, "shop")
+	source, _ := servicehealth.NewVersionSource(rules.Plan{
+		EvaluationInterval: rules.Duration(promtest.EvaluationInterval),
+		SeriesSelection:    rules.SeriesSelection{VersionLabel: "v", RouteLabels: []string{"path"}, Probes: []string{"/ready"}},
+		Rules:              []rules.RuleSpec{{Kind: "error-rate", Options: []byte(`{"requests":"calls_total"}`)}},
+	}, "production")
+	list := servicehealth.NewVersionListQuery([]servicehealth.VersionSource{source}, time.Minute, promtest.EvaluationInterval)
+	got := list.ReadVersions(server.RunQueries(t, promtest.DeploymentTime, []rules.Query{list.Query})[0].Samples, promtest.DeploymentTime)[0]
+	if len(got) != 2 || got[0].TrafficShare != 1 || got[1].Instances != 1 {
+		t.Errorf("%+v", got)
 	}
 }

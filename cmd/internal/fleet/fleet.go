@@ -29,6 +29,8 @@ type Config struct {
 	Duration time.Duration
 	// ServiceCount takes the first services of fleet.toml; 0: all. Beyond those, they repeat with a number in the name.
 	ServiceCount int
+	// HasAllPresets adds a service for each preset that the 30 don't use.
+	HasAllPresets bool
 }
 
 // Fleet is the services with their deployments.
@@ -73,7 +75,7 @@ func New(c Config) (*Fleet, error) {
 	var file struct {
 		Instrumentation map[string]instrumentation
 		Versions        map[string]versionSource
-		Fleet           struct{ Services []service }
+		Fleet           struct{ Services, More []service }
 	}
 	if meta, err := toml.Decode(fleetTOML, &file); err != nil || len(meta.Undecoded()) > 0 {
 		return nil, fmt.Errorf("fleet.toml has unknown keys %v, or an error: %w", meta.Undecoded(), err)
@@ -82,6 +84,9 @@ func New(c Config) (*Fleet, error) {
 		return nil, fmt.Errorf("can't generate %d services for %s", c.ServiceCount, c.Duration)
 	}
 	end, listed := c.End.UTC().Truncate(ScrapeInterval), file.Fleet.Services
+	if c.HasAllPresets {
+		listed = append(listed, file.Fleet.More...)
+	}
 	f := &Fleet{start: end.Add(-c.Duration.Truncate(ScrapeInterval)), end: end}
 	if c.ServiceCount == 0 {
 		c.ServiceCount = len(listed)

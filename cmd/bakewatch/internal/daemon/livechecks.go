@@ -53,7 +53,7 @@ func liveCheckPauseFor(planCount int) time.Duration {
 
 func (d *Daemon) newLiveCheckMonitor(now func() time.Time) *livecheck.Monitor {
 	checker := &livecheck.Checker{
-		Prometheus: d.prometheusSampler, Now: d.clock.now,
+		Prometheus: d.prometheusSampler, Now: d.clock.now, Presets: d.cfg.DaemonConfigAtStart.PresetsWithErrorRate(d.cfg.ComponentCatalog),
 		FindExecutorFactory: func(name string) (actions.ExecutorFactory, error) {
 			return findByName(d.activeConfig.Load().executorFactories, name)
 		},

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/bakewatch/bakewatch/actions"
+	"github.com/bakewatch/bakewatch/configs"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/kinds"
 )
@@ -25,6 +26,8 @@ type Prometheus interface {
 type Checker struct {
 	Prometheus Prometheus
 	Now        func() time.Time
+	// Presets say which metrics come from a proxy.
+	Presets []configs.Preset
 	// FindExecutorFactory and FindNotifier return those of the daemon's file by name; nil: they aren't asked.
 	FindExecutorFactory func(name string) (actions.ExecutorFactory, error)
 	FindNotifier        func(name string) (actions.Notifier, error)

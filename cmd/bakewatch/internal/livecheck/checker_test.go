@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/bakewatch/bakewatch/configs"
 	"github.com/bakewatch/bakewatch/rules"
 )
 
@@ -17,7 +18,9 @@ func checkPlansAgainstGolden(t *testing.T, name string, isShown func(Finding) bo
 	daemon, plans := loadTestPlans(t, name)
 	var got strings.Builder
 	for _, plan := range plans {
-		findings := newTestChecker(sharedPrometheus).CheckPlan(t.Context(), plan)
+		checker := newTestChecker(sharedPrometheus)
+		checker.Presets = daemon.PresetsWithErrorRate(configs.ComponentCatalog{})
+		findings := checker.CheckPlan(t.Context(), plan)
 		expect(plan, findings)
 		for _, f := range findings {
 			if located := f.Locate(daemon, plan); isShown(f) {

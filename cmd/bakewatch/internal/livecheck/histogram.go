@@ -39,6 +39,10 @@ func (c *ruleCheck) findHistogram(key string, s selector) (h histogram, isFound 
 	h = histogram{selector: s, isNative: c.queryNumber("count(histogram_count(%s))", s) > 0}
 	hasBuckets := !h.isNative && c.hadSeries(h.buckets())
 	switch {
+	case !hasBuckets && c.spec.Origin == rules.OriginPreset && (!h.isNative || c.options["max"] == nil):
+		c.report(newFinding(LevelNote, "buckets", key, "%s has no classic buckets, so latency isn't judged", s.metric).
+			withHint("let the service export them (Spring Boot: management.metrics.distribution.percentiles-histogram), or list a rule with max for a native histogram"))
+		return h, false
 	case h.isNative:
 		return h, true
 	case !hasBuckets && c.hadSeries(s.withMetric(s.metric+"_count")):

@@ -10,7 +10,7 @@ func (c *ruleCheck) checkInstances() {
 		c.report(newFinding(LevelNote, "sensitivity", "kind", "it sees instances that are down in %s", c.selectorOf(key)))
 	case c.option("unavailable") != "":
 		c.report(newFinding(LevelNote, "sensitivity", "kind", "it sees instances that are down only in %s", c.selectorOf("unavailable")))
-	case key != "" && c.spec.Origin == "":
+	case key != "" && c.spec.Origin == "" && c.option(key) != "up": // pushed metrics have no up
 		c.findSeries(key, c.selectorOf(key))
 	default:
 		c.report(newFinding(LevelNote, "sensitivity", "kind", "no series tells which instances are up, so a version that never starts is asked about, not rolled back").

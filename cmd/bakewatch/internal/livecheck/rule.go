@@ -8,6 +8,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/survey"
+	"github.com/bakewatch/bakewatch/configs"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/promql"
 	"github.com/bakewatch/bakewatch/rules/quantity"
@@ -34,6 +36,7 @@ type ruleCheck struct {
 	rule      rules.Rule
 	selection rules.SeriesSelection
 	options   map[string]any
+	presets   []configs.Preset
 
 	// placeholderValues has what the plan knows. exampleValues adds what an event could name, such as a live version.
 	placeholderValues, exampleValues map[string]string
@@ -46,7 +49,7 @@ type ruleCheck struct {
 func (c *Checker) newRuleCheck(ctx context.Context, plan rules.Plan, spec rules.RuleSpec, environment string) (*ruleCheck, error) {
 	d := rules.Deployment{Service: plan.Service, Environment: environment}
 	check := &ruleCheck{
-		prober: c.newProber(ctx, plan.PrometheusName), now: c.Now, plan: plan, spec: spec,
+		prober: c.newProber(ctx, plan.PrometheusName), now: c.Now, plan: plan, spec: spec, presets: c.Presets,
 		placeholderValues: d.PlaceholderValues(), exampleValues: maps.Clone(d.PlaceholderValues()),
 	}
 	if err := json.Unmarshal(spec.Options, &check.options); err != nil {
@@ -99,6 +102,9 @@ func (c *ruleCheck) run() {
 		return
 	}
 	c.checkVersions(key, total)
+	if key == "requests" {
+		c.checkProbes(key, total)
+	}
 	if c.checkEvents(key, total, h, series); !c.hasError() {
 		c.tryRule(key, series)
 	}
@@ -108,16 +114,22 @@ func (c *ruleCheck) run() {
 func (c *ruleCheck) checkEvents(key string, total selector, h histogram, series float64) {
 	switch partKey := c.findKey(partCounterKeys); {
 	case slices.Contains(histogramKeys, key):
+		h.selector = h.with(c.probeMatchers(key)...)
 		if slow, isCountable := c.checkBuckets(key, h, series); isCountable {
 			c.checkSensitivity(slow, series)
 		}
 	case partKey != "":
 		if part := c.selectorOf(partKey); c.checkPart(partKey, part, key, total) {
-			c.checkSensitivity(countedShare(partKey, part, total), series)
+			c.checkSensitivity(countedShare(partKey, part.with(c.probeMatchers(partKey)...), total.with(c.probeMatchers(key)...)), series)
 		}
 	case key == "restarts":
 		c.checkSensitivity(countedRestarts(total), series)
 	}
+}
+
+// newSurvey gives the advice that init would give.
+func (c *ruleCheck) newSurvey() survey.Survey {
+	return survey.Survey{QueryInstant: c.server.QueryInstant, PrometheusName: c.prometheusName, Now: c.at, Presets: c.presets}
 }
 
 func (c *ruleCheck) option(key string) string {

@@ -8,9 +8,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/prometheus/common/model"
-	"github.com/prometheus/prometheus/model/labels"
-
+	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/survey"
 	"github.com/bakewatch/bakewatch/rules"
 )
 
@@ -112,6 +110,8 @@ func (c *ruleCheck) checkJoin(join rules.VersionJoin, s selector) {
 		refuse("select.join.label", "%s has no label %s for this service; its labels are %s", join.MetricName, formatWord(join.VersionLabel), formatWords(labelNamesOf(c.query("topk(1, %s)", joined))))
 	case runtimeInfoMetricPattern.MatchString(join.MetricName) || runtimeVersionLabelPattern.MatchString(join.VersionLabel):
 		refuse("select.join.metric", "%s of %s is the version of the runtime (%s), not of the service, so no deployment will match it", join.VersionLabel, join.MetricName, formatWords(versions))
+	case c.newSurvey().IsShared(s.metric) && c.newSurvey().IsShared(join.MetricName):
+		refuse("select.join.metric", "%s of %s is the version of the proxy or exporter (%s), not of the service, so no deployment will match it", join.VersionLabel, join.MetricName, formatWords(versions))
 	case !slices.ContainsFunc(join.SharedLabels, isInstanceLabel) && c.queryNumber("max(count by (%s) (%s))", on, joined) > 1:
 		refuse("select.join.on", "several series of %s have the same %s, so nothing is counted while two versions run", join.MetricName, rules.JoinAnd(join.SharedLabels))
 	default:
@@ -149,24 +149,19 @@ func (c *ruleCheck) checkSlots(key string, s selector) {
 	c.report(newFinding(LevelNote, checkVersionsName, "select.slots", "slots tell versions apart. Live now: %s", cmp.Or(formatWords(live), "none")))
 }
 
-// suggestVersionSelection looks for a version on the series themselves, then on the info metrics of one of their targets.
+// suggestVersionSelection proposes what init would write.
 func (c *ruleCheck) suggestVersionSelection(s selector, otherwise string) string {
-	example := c.query("topk(1, timestamp(%s))", s)
-	if label := findVersionLabel(labelNamesOf(example)); label != "" {
-		return fmt.Sprintf("in [select], use version = %q", label)
+	var found []survey.VersionSource
+	if c.err == nil {
+		found, c.err = c.newSurvey().FindVersionSources(c.ctx, s.String())
 	}
-	for _, on := range [][2]string{{"job", "instance"}, {"namespace", "pod"}} {
-		if len(example) == 0 || example[0].Labels[on[0]] == "" || example[0].Labels[on[1]] == "" {
-			continue
-		}
-		target := selector{}.with(labelEquals(on[0], example[0].Labels[on[0]]), labelEquals(on[1], example[0].Labels[on[1]]))
-		for _, metric := range c.listMetrics(target.with(newMatcher(labels.MatchRegexp, model.MetricNameLabel, ".+_info|kube_pod_labels"))) {
-			if label := findVersionLabel(labelNamesOf(c.query("topk(1, %s)", target.withMetric(metric)))); label != "" && !runtimeInfoMetricPattern.MatchString(metric) {
-				return fmt.Sprintf("in [select], use join = { metric = %q, on = [%q, %q], label = %q }", metric, on[0], on[1], label)
-			}
-		}
+	if len(found) == 0 {
+		return otherwise
 	}
-	return otherwise
+	if j := found[0].Join; j != nil {
+		return fmt.Sprintf(`in [select], use join = { metric = %q, on = ["%s"], label = %q }`, j.MetricName, strings.Join(j.SharedLabels, `", "`), j.VersionLabel)
+	}
+	return fmt.Sprintf("in [select], use version = %q", found[0].Label)
 }
 
 func findVersionLabel(names []string) string {

@@ -72,9 +72,17 @@ func (e existingPlans) findPlansOf(service survey.Service) (found []existingPlan
 	return found
 }
 
+func (e existingPlans) selectJob(job string) bool {
+	return slices.ContainsFunc(e.plans, func(p existingPlan) bool {
+		return bindService(p.SeriesSelection.LabelMatchers["job"], p.Service) == job
+	})
+}
+
 func (p existingPlan) measuresRequestsOf(c *survey.Candidate) bool {
 	return p.requestsMetric == metricNameOf(c.Preset.RequestsSelector)
 }
+
+func (p existingPlan) hasDefaultRules() bool { return p.Rules[0].Origin == rules.OriginPreset }
 
 func (p existingPlan) selects(c *survey.Candidate) bool {
 	for name, value := range p.SeriesSelection.LabelMatchers {

@@ -28,7 +28,7 @@ func TestNewPlans(t *testing.T) {
 			python_info{job="shop",instance="a",version="3.12"}
 			jmx_exporter_build_info{job="shop",instance="a",version="1.0"}
 			other_build_info{job="other",instance="a",version="1.0"}`,
-			[]string{"No label tells versions apart", "!select."},
+			[]string{"No label tells versions apart", `select.version = ""`, "!select.join", "Latency isn't judged", "![[rule]]"},
 		},
 		"the version of an API is not the service's": {
 			"", `
@@ -103,7 +103,7 @@ func TestNewPlans(t *testing.T) {
 			"", `
 			http_requests_total{job="shop",code="de",statusCode="200"}
 			http_request_duration_seconds_bucket{job="shop",le="+Inf"}`,
-			[]string{`errors = 'http_requests_total{statusCode=~"5.."}'`, `kind = "latency"`},
+			[]string{`errors = 'http_requests_total{statusCode=~"5.."}'`, `kind = "latency"`, `kind = "instances"`, `kind = "work"`},
 		},
 		"the status is a word": {
 			"", `http_requests_total{job="shop",status="success"}`,
@@ -113,7 +113,30 @@ func TestNewPlans(t *testing.T) {
 			"", `
 			http_requests_total{job="shop",code="200",version="1"}
 			http_request_duration_seconds_bucket{job="shop",le="+Inf"}`,
-			[]string{"No latency rule", `!kind = "latency"`},
+			[]string{"Latency isn't judged", `kind = "error-rate"`, `!kind = "latency"`},
+		},
+		"a consumer whose HTTP port answers only probes": {
+			"", `
+			http_server_requests_seconds_count{job="shop",status="200",uri="/actuator/health"}
+			http_server_requests_seconds_bucket{job="shop",le="+Inf",uri="/actuator/health"}
+			idle spring_kafka_listener_seconds_count{job="shop",result="success"}`,
+			[]string{`preset = "spring-kafka"`},
+		},
+		"a counter with routes is preferred": {
+			"", `
+			flask_http_request_total{job="shop",status="200"}
+			idle flask_http_request_duration_seconds_count{job="shop",status="200",path="/"}`,
+			[]string{`preset = "python-flask-routes"`},
+		},
+		"even if it has counted only probes": {
+			"", `
+			flask_http_request_total{job="shop",status="200"}
+			flask_http_request_duration_seconds_count{job="shop",status="200",path="/health"}`,
+			[]string{`preset = "python-flask-routes"`, "answered only probes"},
+		},
+		"a plan for Caddy can be renamed": {
+			"", `caddy_http_request_duration_seconds_count{server="shop",code="200"}`,
+			[]string{`select.match = { server = "shop" }`, "put the service's name in the plan"},
 		},
 		"nothing marks errors": {
 			"", `http_requests_total{job="shop",path="/"}`,

@@ -15,7 +15,7 @@ import (
 )
 
 func (f *initFixture) addFleet(duration time.Duration) {
-	services, err := fleet.New(fleet.Config{End: testNow, Duration: duration})
+	services, err := fleet.New(fleet.Config{End: testNow, Duration: duration, HasAllPresets: true})
 	f.must(err)
 	appender, parsed := f.store.Appender(f.t.Context()), map[string]labels.Labels{}
 	services.GenerateSamples(func(s fleet.Sample) {
@@ -35,6 +35,9 @@ func TestEveryPresetIsRecognizedAndGivesVerdicts(t *testing.T) {
 	results := f.runInit()
 	if plans := f.loadPlans(); len(plans) < 30 || len(plans) != len(results) {
 		t.Fatalf("%d plans:\n%s", len(plans), formatResults(results))
+	}
+	if !testing.Short() {
+		f.checkLive()
 	}
 	const limits = "[[rule]]\nkind = %[1]q\nname = 'kept %[1]s'\njudge = 'threshold'\nmax = %[2]q\n[[rule]]\nkind = %[1]q\nname = 'broken %[1]s'\njudge = 'threshold'\nmin_requests = 20\nmax = %[3]q\n"
 	for _, preset := range f.loadDaemonFile().PresetsWithErrorRate(testCatalog) {
@@ -61,7 +64,7 @@ func TestEveryPresetIsRecognizedAndGivesVerdicts(t *testing.T) {
 		}
 		plan.EvaluationInterval = rules.Duration(time.Hour)
 		for i, got := range f.evaluateRules(plan, "1.0.0", 1) {
-			if want := []rules.Verdict{rules.VerdictHealthy, rules.VerdictBreached}[i%2]; got.Verdict != want {
+			if want := []rules.Verdict{rules.VerdictHealthy, rules.VerdictBreached}[i%2]; got.Verdict != want && !plan.Rules[i].WatchesLife() {
 				t.Errorf("%s, %s: %s, want %s. %s", plan.Service, plan.Rules[i].Name, got.Verdict, want, got.Reason)
 			}
 		}

@@ -44,7 +44,7 @@ func (f Folder) renderPlan(service survey.Service) string {
 	if !tellsVersionsApart(inherited) {
 		inherited = c.Preset.SeriesSelection
 	}
-	if len(c.VersionSources) == 0 && tellsVersionsApart(inherited) || len(c.VersionSources) > 0 && !usesVersionSource(inherited, c.VersionSources[0]) {
+	if len(c.VersionSources) == 0 || !usesVersionSource(inherited, c.VersionSources[0]) {
 		settings = append(settings, newVersionSetting(c))
 	}
 	return "# From bakewatch init. It only notifies. For what it does: bakewatch check --explain\n" + formatSettings(settings) + renderRemarks(service) + renderRules(c)
@@ -89,6 +89,12 @@ func renderRemarks(service survey.Service) string {
 	} else if !c.VersionSources[0].HasChanged {
 		fmt.Fprintf(&text, "# Only version %s was seen. Make sure that %s changes with each deployment.\n", c.VersionSources[0].LiveVersions[0], c.VersionSources[0].Label)
 	}
+	if c.Preset.HistogramSelector != "" && !c.HasHistogram {
+		fmt.Fprintf(&text, "# Latency isn't judged: %q has no classic buckets for these series.\n", c.Preset.HistogramSelector)
+	}
+	if c.HasOnlyProbes {
+		text.WriteString("# So far it has answered only probes, which no rule counts. If they are its work, set select.usual_probes = []\n")
+	}
 	others := listCandidatesLeftOut(service)
 	if len(others) > 0 {
 		text.WriteString("# More series have this name. Set environments here, and copy the plan for each other environment:\n")
@@ -108,25 +114,37 @@ func listCandidatesLeftOut(service survey.Service) []*survey.Candidate {
 	return slices.DeleteFunc(slices.Clone(service.Candidates[1:]), func(c *survey.Candidate) bool { return c.Preset.Name != service.Candidates[0].Preset.Name })
 }
 
-// renderRules returns "" if the preset's rules fit as they are.
+// renderRules returns "" if the preset's rules fit as they are. Without data, they don't keep a version from passing.
 func renderRules(c *survey.Candidate) string {
 	lacksHistogram, hasOwnErrors := c.Preset.HistogramSelector != "" && !c.HasHistogram, c.ErrorsSelector != c.Preset.ErrorsSelector
-	if !lacksHistogram && !hasOwnErrors {
+	if !c.HasUnversionedHistogram && !hasOwnErrors {
 		return ""
 	}
 	var text strings.Builder
-	for _, kind := range c.Preset.DefaultRuleKinds {
+	kinds := slices.Clone(c.Preset.DefaultRuleKinds)
+	for _, kind := range lifeRuleKinds(c) { // unlisted, they could never roll back by themselves
+		if !slices.Contains(kinds, kind) {
+			kinds = append(kinds, kind)
+		}
+	}
+	for _, kind := range kinds {
 		settings := []setting{{key: "kind", value: quoteTOML(kind)}}
 		if kind == errorRateKind && hasOwnErrors {
 			settings = append(settings, newErrorRateSettings(c)...)
 		}
-		if kind == latencyKind && lacksHistogram {
-			fmt.Fprintf(&text, "\n# No latency rule: %q has no classic buckets for these series.\n", c.Preset.HistogramSelector)
-		} else {
+		if kind != latencyKind || !lacksHistogram {
 			text.WriteString("\n[[rule]]\n" + formatSettings(settings))
 		}
 	}
 	return text.String()
+}
+
+// lifeRuleKinds has no instances unless the plan selects the service's own targets.
+func lifeRuleKinds(c *survey.Candidate) []string {
+	if c.Preset.IsShared || c.Preset.IsSidecar {
+		return []string{rules.KindWork}
+	}
+	return []string{rules.KindInstances, rules.KindWork}
 }
 
 func newErrorRateSettings(c *survey.Candidate) []setting {

@@ -29,6 +29,9 @@ func (f Folder) reviewPlan(p existingPlan, service survey.Service) Result {
 	if result.Status == StatusUpToDate && len(result.Details) > 0 {
 		result.Status = StatusProposed
 	}
+	if i := slices.IndexFunc(measured, p.selects); i >= 0 && result.Status != StatusNotCompared {
+		result.Details = append(result.Details, adviseProbes(p.SeriesSelection, measured[i])...)
+	}
 	return result
 }
 
@@ -64,6 +67,7 @@ func proposeChanges(p existingPlan, candidates []*survey.Candidate) (changes []s
 	switch histogram := p.latency.HistogramSelector; {
 	case histogram == "" && c.HasHistogram:
 		propose("add a [[rule]] with kind = %q and histogram = %s", latencyKind, quoteTOML(c.Preset.HistogramSelector))
+	case p.hasDefaultRules() && !c.HasUnversionedHistogram:
 	case histogram != "" && histogram == c.Preset.HistogramSelector && !c.HasHistogram && p.latency.MaxLatencyAtQuantile.IsZero():
 		propose("remove the latency rule, or set its max for a native histogram: %s has no classic buckets", histogram)
 	}

@@ -33,6 +33,7 @@ const (
 	StatusProposed    Status = "to change"
 	StatusNotCompared Status = "not compared"
 	StatusSkipped     Status = "skipped"
+	StatusNoPlan      Status = "no plan"
 )
 
 // Result is about one plan, or about a service without one.
@@ -54,6 +55,10 @@ func (f Folder) WritePlans(services []survey.Service) (results []Result) {
 			results = append(results, newSkippedResult(service.Name, service.Err))
 		case isBroken:
 			results = append(results, newSkippedResult(service.Name, fmt.Errorf("%s has errors; see them with bakewatch check", file)))
+		case service.NoPlanReason != "":
+			if len(plans) == 0 && !existing.selectJob(service.Name) {
+				results = append(results, Result{Service: service.Name, Status: StatusNoPlan, Details: []string{service.NoPlanReason}})
+			}
 		case len(plans) == 0:
 			results = append(results, f.createPlan(service))
 		default:
@@ -86,7 +91,10 @@ func (f Folder) createPlan(service survey.Service) Result {
 	if len(listCandidatesLeftOut(service)) > 0 {
 		summary += "; only the series with " + best.String()
 	}
-	return Result{Service: service.Name, Status: StatusCreated, File: path, Details: []string{summary}}
+	if best.HasStandInName() {
+		summary += "; put the service's name in the plan"
+	}
+	return Result{Service: service.Name, Status: StatusCreated, File: path, Details: append([]string{summary}, adviseProbes(f.Daemon.PlanDefaults.SeriesSelection, best)...)}
 }
 
 // CreateFile writes a new file and its folder. It fails if the name exists, even as a link.

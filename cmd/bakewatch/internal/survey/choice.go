@@ -19,6 +19,11 @@ func rankCandidates(name string, all []*Candidate) Service {
 	if len(usable) == 0 {
 		return Service{Name: name, Err: fmt.Errorf("no known label of %s marks errors; add a [preset.NAME] that selects them", all[0].Preset.RequestsSelector)}
 	}
+	for _, c := range usable { // a counter without routes counts the same probes
+		if !c.hasRoutes && len(c.Preset.SeriesSelection.RouteLabels) > 0 {
+			c.HasOnlyProbes = slices.ContainsFunc(usable, func(other *Candidate) bool { return other.HasOnlyProbes && maps.Equal(other.Labels, c.Labels) })
+		}
+	}
 	slices.SortStableFunc(usable, func(a, b *Candidate) int { return slices.Compare(b.merits(), a.merits()) })
 	excludeOtherScopes(all)
 	return Service{Name: name, Candidates: usable}
@@ -29,10 +34,12 @@ func (c *Candidate) merits() (merits []float64) {
 	for _, isMet := range []bool{
 		!slices.ContainsFunc(conventions.ScopeLabels, func(name string) bool { return conventions.NonProduction.MatchString(c.Labels[name]) }),
 		c.Preset.IsUserDefined,
+		!c.HasOnlyProbes,
 		len(c.VersionSources) > 0,
 		c.HasHistogram,
 		c.ErrorsSelector == c.Preset.ErrorsSelector,
 		!c.Preset.IsShared,
+		c.hasRoutes,
 	} {
 		if merits = append(merits, 0); isMet {
 			merits[len(merits)-1] = 1
@@ -46,11 +53,16 @@ func (i instrumentation) selectsByName(c *Candidate) bool {
 	return c.ServiceLabel == i.serviceLabel && strings.Replace(i.servicePattern, servicePlaceholder, c.serviceName, 1) == c.Labels[c.ServiceLabel]
 }
 
+// HasStandInName reports whether the name is a proxy's word for the service, which people will replace.
+func (c *Candidate) HasStandInName() bool {
+	return slices.Contains(conventions.StandInLabels, c.ServiceLabel)
+}
+
 // buildMatch returns the preset's match, changed as far as the candidate needs it.
 func (i instrumentation) buildMatch(c *Candidate) map[string]string {
 	match := map[string]string{}
 	maps.Copy(match, i.preset.SeriesSelection.LabelMatchers)
-	if i.isServiceInSelector || match[i.serviceLabel] != "" && i.selectsByName(c) {
+	if i.isServiceInSelector || match[i.serviceLabel] != "" && i.selectsByName(c) && !c.HasStandInName() {
 		return match
 	}
 	delete(match, i.serviceLabel)

@@ -21,6 +21,10 @@ type labelConventions struct {
 	OwnerLabels   []string           `toml:"owner_labels"`
 	VersionLabels []string           `toml:"version_labels"`
 	NoVersion     anchoredPattern    `toml:"no_version"`
+	StandInLabels []string           `toml:"stand_in_labels"`
+	ProbeRoutes   anchoredPattern    `toml:"probe_routes"`
+	Counters      string             `toml:"counters"`
+	OtherCounters string             `toml:"other_counters"`
 	Joins         []joinConvention   `toml:"join"`
 	Statuses      []statusConvention `toml:"status"`
 }

@@ -61,6 +61,7 @@ func (p presetSurvey) findHistograms(ctx context.Context, candidates []*Candidat
 		return fmt.Sprintf("topk by (%s) (1, timestamp(%s))", b.groupingWith(), b.narrow(buckets))
 	}, func(c *Candidate, samples []rules.Sample) {
 		c.HasHistogram = len(c.VersionSources) == 0 || c.VersionSources[0].fitsSeries(samples[0].Labels)
+		c.HasUnversionedHistogram = !c.HasHistogram
 	})
 }
 
@@ -69,7 +70,7 @@ const TrafficWindow = rules.Duration(30 * time.Minute)
 
 func (p presetSurvey) measureTraffic(ctx context.Context, candidates []*Candidate) {
 	p.queryEachCandidate(ctx, p.Now, candidates, func(b batch) string {
-		return fmt.Sprintf("sum by (%s) (rate(%s[%s]) > 0)", b.groupingWith(), b.narrow(p.requests), TrafficWindow)
+		return fmt.Sprintf("sum by (%s) (rate(%s[%s]) > 0)", b.groupingWith(), b.narrow(p.usersRequests), TrafficWindow)
 	}, func(c *Candidate, samples []rules.Sample) { c.RequestsPerSecond = samples[0].Value })
 }
 

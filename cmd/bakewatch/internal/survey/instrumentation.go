@@ -9,6 +9,7 @@ import (
 	"github.com/prometheus/prometheus/model/labels"
 
 	"github.com/bakewatch/bakewatch/configs"
+	"github.com/bakewatch/bakewatch/rules/promql"
 )
 
 const (
@@ -20,6 +21,8 @@ const (
 type instrumentation struct {
 	preset                      configs.Preset
 	requests, errors, histogram selector
+	// usersRequests has no probes.
+	usersRequests selector
 	// serviceLabel has the value servicePattern, such as "$service@docker".
 	serviceLabel, servicePattern string
 	// isServiceInSelector means that the plan's [select] can't change how the service is selected.
@@ -33,7 +36,9 @@ func parseInstrumentation(preset configs.Preset) (instrumentation, error) {
 	requests, errRequests := parseSelector(preset.RequestsSelector)
 	failed, errFailed := parseSelector(preset.ErrorsSelector)
 	histogram, errHistogram := parseSelector(preset.HistogramSelector)
-	if err := errors.Join(errRequests, errFailed, errHistogram); err != nil {
+	own, errOwn := promql.ParseSelector(preset.RequestsSelector)
+	scope, errScope := promql.NewSeriesScope(preset.SeriesSelection)
+	if err := errors.Join(errRequests, errFailed, errHistogram, errOwn, errScope); err != nil {
 		return i, err
 	}
 	var match []*labels.Matcher
@@ -51,5 +56,6 @@ func parseInstrumentation(preset configs.Preset) (instrumentation, error) {
 		}
 	}
 	i.requests, i.errors, i.histogram = requests.with(match...).withoutPlaceholders(), failed.withoutPlaceholders(), histogram.with(match...).withoutPlaceholders()
+	i.usersRequests = i.requests.with(scope.ProbeMatchers(own)...)
 	return i, nil
 }

@@ -33,6 +33,8 @@ type Service struct {
 	Candidates []*Candidate
 	// Err says why it can have no plan.
 	Err error
+	// NoPlanReason is set for a scraped job in which no service was found. That is no error: most are exporters.
+	NoPlanReason string
 }
 
 // Candidate is the series of one service in one instrumentation and one scope, such as a namespace.
@@ -47,15 +49,21 @@ type Candidate struct {
 	// ErrorsSelector is the preset's unless the status has another label; "": nothing marks errors.
 	ErrorsSelector string
 	HasHistogram   bool
+	// HasUnversionedHistogram means that there are buckets, but without the requests' version.
+	HasUnversionedHistogram bool
 	// VersionSources has the best first.
 	VersionSources []VersionSource
 	// ScrapeInterval is 0 if there are too few samples yet.
 	ScrapeInterval    time.Duration
 	RequestsPerSecond float64
 	Owner             string
+	HasOnlyProbes     bool
+	// LikelyProbes are routes that behave like probes, but that the preset counts.
+	LikelyProbes []string
 
 	serviceName string
 	seriesCount float64
+	hasRoutes   bool
 	statuses    []rules.Sample
 	examples    seriesHistory
 	err         error
@@ -87,6 +95,9 @@ func (s Survey) FindServices(ctx context.Context) ([]Service, error) {
 			services = append(services, Service{Name: name, Err: errors.New("no preset's requests have series with this name now; run init without names to see all, or add your own [preset.NAME]")})
 		}
 	}
+	if len(s.OnlyServices) == 0 && len(unreadable) == 0 {
+		services = append(services, s.findOtherJobs(ctx, services, byName)...)
+	}
 	return append(services, unreadable...), ctx.Err()
 }
 
@@ -106,6 +117,9 @@ func (s Survey) findCandidates(ctx context.Context, preset configs.Preset) ([]*C
 	p.findVersionSources(ctx, usable)
 	p.findHistograms(ctx, usable)
 	p.measureTraffic(ctx, usable)
+	p.findRoutes(ctx, usable)
+	p.findUsers(ctx, usable)
+	p.findLikelyProbes(ctx, usable)
 	p.measureScrapeIntervals(ctx, usable)
 	for _, c := range candidates {
 		if c.err != nil {

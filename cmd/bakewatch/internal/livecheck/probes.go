@@ -1,0 +1,44 @@
+package livecheck
+
+import (
+	"slices"
+
+	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/scaffold"
+	"github.com/bakewatch/bakewatch/rules/promql"
+)
+
+// probeMatchers returns what the rule adds to a key's selector to leave probes out. They are too long for messages.
+func (c *ruleCheck) probeMatchers(key string) []matcher {
+	own, errOwn := promql.ParseSelector(c.option(key))
+	scope, errScope := promql.NewSeriesScope(c.selection)
+	if errOwn != nil || errScope != nil {
+		return nil // the rule couldn't have been built
+	}
+	return bindMatchers("select.probes", scope.ProbeMatchers(own), nil)
+}
+
+// checkProbes points out routes that may be on the wrong side. Only the team knows, so these are notes.
+func (c *ruleCheck) checkProbes(key string, total selector) {
+	note := func(format string, args ...any) Finding {
+		return newFinding(LevelNote, "probes", "select.probes", format, args...)
+	}
+	users := total.with(c.probeMatchers(key)...)
+	if len(users.matchers) == len(total.matchers) {
+		return
+	}
+	names := slices.DeleteFunc(c.listLabels(total), func(name string) bool { return !slices.Contains(c.selection.RouteLabels, name) })
+	switch {
+	case len(names) == 0:
+		c.report(note("%s has no known label with the route, so health checks count like users", total.metric).
+			withHint("if another label has it, name it in select.route_labels"))
+	case c.countSeries(users) == 0:
+		c.report(note("by %s, all series of %s are probes, so rules count nothing", formatWords(names), total.metric).
+			withHint("if they are users' requests, set select.usual_probes or select.route_labels"))
+	default:
+		var routes []string
+		if routes, c.err = c.newSurvey().FindLikelyProbes(c.ctx, users.String(), names); len(routes) > 0 {
+			c.report(note("requests to %s look like probes, but count like users", formatWords(routes)).
+				withHint("if they are, set %s", scaffold.ProbesLine(c.selection.Probes, routes)))
+		}
+	}
+}
