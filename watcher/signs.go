@@ -13,6 +13,8 @@ import (
 func (w *Watch) Rollout() rules.Rollout {
 	r := rules.Rollout{EndedAt: w.BakeStartedAt}
 	switch {
+	case w.HasRolloutFailed(): // the service must do its work, but the version owes no share of it
+		r.Stage, r.StageStartedAt = "0%", w.rolloutFailedAt
 	case w.Stage != nil:
 		r.Stage, r.StageStartedAt = w.Stage.Name, w.Stage.StartedAt
 	case r.EndedAt.IsZero():

@@ -62,6 +62,7 @@ load 15s
 owner = "team"
 mode = "enforce"
 bake = "5m"
+roll_out = "2m"
 preset = "prometheus-http"
 select.version = "version"
 rollback = [{ use = "deployer", reversible = true }]
@@ -73,6 +74,7 @@ notify = { page = ["team-chat"], chat = ["log"] }
 		"it never starts":        dead + "announce 1.1\nadvance 3m\nexpect rollback 1.0",
 		"it hangs":               hung + "announce 1.1\nadvance 3m\nexpect no rollback\nexpect message \"To roll back to 1.0: bakewatch rollback\" to=team-chat",
 		"its tool gives up":      dead + failed + "advance 3m\nexpect rollback 1.0",
+		"it hangs and fails":     hung + failed + "advance 3m\nexpect no rollback\nexpect message \"bakewatch rollback\" to=team-chat",
 		"its tool finds no room": untouched + failed + "advance 6m\nexpect outcome cancelled\nexpect no message to=team-chat",
 	} {
 		if got := runOneTest(t, plan, past+script); !strings.HasPrefix(got, "passed") {
