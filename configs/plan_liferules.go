@@ -72,6 +72,17 @@ func (l *planLoader) addLifeRules(origin rules.RuleOrigin) {
 	}
 }
 
+// sizeOfImplicitLifeRules is in bytes of JSON. They must not push a valid plan over its limit.
+func sizeOfImplicitLifeRules(p rules.Plan) (size int) {
+	for _, spec := range p.Rules {
+		if spec.WatchesLife() && spec.Origin != "" {
+			text, _ := json.Marshal(spec) // the whole plan was encoded
+			size += len(text)
+		}
+	}
+	return size
+}
+
 // withLifeRuleDefaults gives a rule of kind work or instances its selectors, unless it has its own.
 func (l *planLoader) withLifeRuleDefaults(t strict.Table, kind string) strict.Table {
 	if !(rules.RuleSpec{Kind: kind}).WatchesLife() {

@@ -13,7 +13,7 @@ const presetPlanTOML = planHeaderTOML + "preset = 'prometheus-http'\n"
 
 func TestPlanOfThreeLinesOnlyNotifies(t *testing.T) {
 	p := loadOnePlan(t, daemonWithVotersTOML+"[notify]\npage = ['log']\n", presetPlanTOML)
-	if len(p.Rules) != 2 || p.Rules[0].EnforcementMode != rules.ModeNotify || len(p.Rollbacks)+len(p.Authorities) > 0 || !slices.Equal(p.NotificationChannels.PagingChannels, []string{"log"}) {
+	if len(p.Rules) != 4 || p.Rules[0].EnforcementMode != rules.ModeNotify || len(p.Rollbacks)+len(p.Authorities) > 0 || !slices.Equal(p.NotificationChannels.PagingChannels, []string{"log"}) {
 		t.Errorf("%+v", p)
 	}
 }
@@ -21,7 +21,7 @@ func TestPlanOfThreeLinesOnlyNotifies(t *testing.T) {
 func TestPresetSuppliesCompleteRulesToPlansWithoutAny(t *testing.T) {
 	const daemon = minimalDaemonTOML + "[preset.own]\nrule.query.expr = 'x'\nrule.latency.histogram = 'h'\n"
 	for text, want := range map[string]string{"": "latency", "[[rule]]\nkind = 'up'\n": "up"} {
-		if p := loadOnePlan(t, daemon, planHeaderTOML+"preset = 'own'\n"+text); len(p.Rules) != 1 || p.Rules[0].Kind != want {
+		if p := loadOnePlan(t, daemon, planHeaderTOML+"preset = 'own'\n"+text); len(withoutLifeRules(p)) != 1 || p.Rules[0].Kind != want {
 			t.Errorf("%q: %+v", text, p.Rules)
 		}
 	}

@@ -64,7 +64,7 @@ func TestPlanDefaults(t *testing.T) {
 			Window: minutesToDuration(5), WarmUpDuration: minutesToDuration(1), Options: p.Rules[0].Options,
 		}},
 	}
-	if !reflect.DeepEqual(p, want) || p.Hash == "" {
+	if p.Rules = withoutLifeRules(p); !reflect.DeepEqual(p, want) || p.Hash == "" {
 		t.Errorf("\n got %+v\nwant %+v", p, want)
 	}
 }
@@ -112,7 +112,7 @@ func TestBuiltinPresets(t *testing.T) {
 	} {
 		t.Run(preset, func(t *testing.T) {
 			p := loadOnePlan(t, minimalDaemonTOML, planHeaderTOML+"preset = '"+preset+"'\n"+text+notifySectionTOML)
-			if len(p.Rules) != strings.Count(text, "[[rule]]") || len(p.SeriesSelection.LabelMatchers) == 0 {
+			if len(withoutLifeRules(p)) != strings.Count(text, "[[rule]]") || len(p.SeriesSelection.LabelMatchers) == 0 {
 				t.Errorf("%+v", p)
 			}
 		})

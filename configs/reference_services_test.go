@@ -59,7 +59,7 @@ func TestPlanForResolvesReferenceServices(t *testing.T) {
 		"c.toml": planTOMLForService("cart", "environments = ['staging']\n"),
 	})
 	p, ok := config.PlanForServiceAndEnvironment("checkout", "production")
-	if !ok || len(p.Rules) != 2 || len(p.Rules[0].ReferenceServices) != 2 {
+	if !ok || len(withoutLifeRules(p)) != 2 || len(p.Rules[0].ReferenceServices) != 2 {
 		t.Fatalf("%+v, %v", p.Rules, config.Problems)
 	}
 	for i, kind := range []string{"latency", "error-rate"} {
@@ -154,7 +154,7 @@ func TestPlanTooLargeForReferenceServices(t *testing.T) {
 		"a.toml": plan("checkout", referenceServicesTOML), "b.toml": plan("search", ""), "c.toml": plan("cart", ""),
 	})
 	p, _ := config.PlanForServiceAndEnvironment("checkout", "production")
-	if len(p.Rules) != 60 || slices.ContainsFunc(p.Rules, func(s rules.RuleSpec) bool {
+	if p.Rules = withoutLifeRules(p); len(p.Rules) != 60 || slices.ContainsFunc(p.Rules, func(s rules.RuleSpec) bool {
 		return len(s.ReferenceServices) != 2 || s.ReferenceServices[0].RuleSpec != nil || !strings.Contains(s.ReferenceServices[0].MissingReason, "too large")
 	}) {
 		t.Errorf("%d rules, %v", len(p.Rules), config.Problems)

@@ -91,13 +91,13 @@ func TestPlanOverridesTemplate(t *testing.T) {
 	}
 	a, b := plans[0], plans[1]
 	switch {
-	case len(a.Rules) != 3 || a.Rules[0].Kind != "query" || strings.Contains(string(a.Rules[0].Options), "1%") || a.Rules[2].Name != "up":
+	case len(withoutLifeRules(a)) != 3 || a.Rules[0].Kind != "query" || strings.Contains(string(a.Rules[0].Options), "1%") || a.Rules[2].Name != "up":
 		t.Errorf("rules: %+v", a.Rules)
 	case a.Rules[1].MinBreachDuration != minutesToDuration(10) || !strings.Contains(string(a.Rules[1].Options), `"2s"`):
 		t.Errorf("the merged rule: %+v", a.Rules[1])
 	case len(a.Labels) != 2 || a.SeriesSelection.VersionLabel != "" || len(a.Rollbacks) != 0 || len(a.Authorities) != 1:
 		t.Errorf("%+v", a)
-	case len(b.Labels) != 1 || len(b.Rules) != 2 || !strings.Contains(string(b.Rules[1].Options), "500ms") || b.SeriesSelection.VersionLabel != "version":
+	case len(b.Labels) != 1 || len(withoutLifeRules(b)) != 2 || !strings.Contains(string(b.Rules[1].Options), "500ms") || b.SeriesSelection.VersionLabel != "version":
 		t.Errorf("one plan changed the template for the next: %+v", b)
 	}
 }

@@ -32,6 +32,11 @@ func (s RuleSettings) Patience() time.Duration {
 	return time.Duration(max(patience, 2*s.EvaluationInterval))
 }
 
+// MaxSampleAge returns how old a sign of life may be. An older one is missing data, which must not outlast Patience.
+func (s RuleSettings) MaxSampleAge() Duration {
+	return max(Duration((s.Patience() / 2).Truncate(time.Second)), s.EvaluationInterval*3/2)
+}
+
 // Sign is what a rule saw that its verdict doesn't tell, for the plan's other rules and for messages.
 type Sign string
 

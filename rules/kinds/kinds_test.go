@@ -20,12 +20,19 @@ import (
 
 var nonKindFolders = []string{"compare", "counting", "eprocess", "eventsource", "internal", "kinds", "promql", "quantity", "servicehealth", "suspect", "threshold"}
 
-func folderOfKind(kind string) string { return strings.ReplaceAll(kind, "-", "") }
+func folderOfKind(kind string) string {
+	if (rules.RuleSpec{Kind: kind}).WatchesLife() {
+		return "internal/" + kind
+	}
+	return strings.ReplaceAll(kind, "-", "")
+}
 
 func TestEveryFolderIsAKind(t *testing.T) {
 	var want []string
 	for _, kind := range kinds.AllRuleKinds() {
-		want = append(want, folderOfKind(kind.Name))
+		if folder := folderOfKind(kind.Name); !strings.HasPrefix(folder, "internal/") {
+			want = append(want, folder)
+		}
 	}
 	entries, err := os.ReadDir("..")
 	if err != nil {

@@ -20,3 +20,9 @@ func (s Series) AggregatedExpr(operator string, by ...string) string {
 func (s Series) OverTimeExpr(function string, span rules.Duration) string {
 	return fmt.Sprintf("%s(%s[%s]%s)%s", function, s.selector, span, formatOffsetModifier(s.timeOffset), s.versionFilterSetOperators)
 }
+
+// ScrapedWithin leaves out series without a recent sample. Without a staleness marker, Prometheus repeats the last one for 5m.
+func (s Series) ScrapedWithin(span rules.Duration) Series {
+	s.versionFilterSetOperators += fmt.Sprintf(" and count_over_time(%s[%s]%s)", s.selector, span, formatOffsetModifier(s.timeOffset))
+	return s
+}

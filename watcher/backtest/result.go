@@ -77,6 +77,12 @@ func newResult(d Deployment) *Result {
 	}
 }
 
+// mayBeGap reports whether work only seems to stop, because the history has no series. Prometheus was probably down then,
+// and the daemon would have waited for it.
+func (r *Result) mayBeGap(e rules.Evaluation) bool {
+	return !r.IsBad && e.Sign == rules.SignWorkStopped && e.MeasuredValue == nil && e.MaxPower < rules.PowerAuto
+}
+
 func blamesDeployment(e rules.Evaluation) bool {
 	return e.Verdict == rules.VerdictBreached && e.Attribution.Cause.MaxPower() >= rules.PowerAsk
 }
@@ -130,7 +136,7 @@ func (r *Result) recordEntry(e watcher.Entry) {
 
 func (r *Result) recordBreaches(at time.Time, evaluations []rules.Evaluation) {
 	for _, e := range evaluations {
-		if blamesDeployment(e) && r.BreachedAtByRule[e.RuleName].IsZero() {
+		if blamesDeployment(e) && !r.mayBeGap(e) && r.BreachedAtByRule[e.RuleName].IsZero() {
 			r.BreachedAtByRule[e.RuleName] = at
 		}
 	}
@@ -146,6 +152,9 @@ func (r *Result) recordRuling(e watcher.Entry) {
 		}
 	}
 	r.Rulings = append(r.Rulings, Ruling{At: e.At, Power: ruling.Power, Rule: ruling.DecidingRuleName, Reasons: reasons})
+	if len(ruling.BreachedRuleNames) == 1 && slices.ContainsFunc(ruling.Evaluations, r.mayBeGap) {
+		return
+	}
 	isAsking := ruling.Power == rules.PowerAsk || ruling.Power == rules.PowerVeto
 	if isAsking && r.AskedAt.IsZero() {
 		r.AskedAt = e.At

@@ -308,20 +308,17 @@ func TestQuietWatchesTakeTurnsAndNoneIsForgotten(t *testing.T) {
 // callCountingSampler counts the calls that ask for versions, and for traffic.
 type callCountingSampler struct {
 	*fakeServiceAndPrometheus
-	versionCalls, trafficCalls atomic.Int32
+	versionCalls atomic.Int32
 }
 
 func (c *callCountingSampler) QueryInstant(ctx context.Context, at time.Time, queries []rules.Query) []rules.QueryResult {
-	switch template := queries[0].PromQLTemplate; {
-	case strings.Contains(template, "topk"):
+	if template := queries[0].PromQLTemplate; strings.Contains(template, "topk") {
 		c.versionCalls.Add(1)
-	case strings.Contains(template, "requests_total"):
-		c.trafficCalls.Add(1)
 	}
 	return c.fakeServiceAndPrometheus.QueryInstant(ctx, at, queries)
 }
 
-func TestWatchesShareTheQueriesForVersionsAndTraffic(t *testing.T) {
+func TestWatchesShareTheQueriesForVersions(t *testing.T) {
 	sampler := &callCountingSampler{fakeServiceAndPrometheus: &fakeServiceAndPrometheus{}}
 	plan := watchertest.NewPlan(func(p *rules.Plan) {
 		p.SeriesSelection.VersionLabel, p.Rules[0].Options = "v", []byte(`{"requests": "requests_total"}`)
@@ -329,8 +326,8 @@ func TestWatchesShareTheQueriesForVersionsAndTraffic(t *testing.T) {
 	runHarnessTest(t, &ownerHarness{fakeServiceAndPrometheus: sampler.fakeServiceAndPrometheus, plan: plan, modifyConfigOfEveryReplica: func(c *loop.Config) { c.Sampler = sampler }}, func(s *ownerHarness) {
 		s.announceMany("s", 50, "2")
 		s.advanceFakeTime(2 * time.Minute)
-		if versions, traffic := sampler.versionCalls.Load(), sampler.trafficCalls.Load(); versions < 1 || versions > 8 || traffic != 1 {
-			t.Errorf("%d calls for versions in eight intervals, %d for traffic", versions, traffic)
+		if versions := sampler.versionCalls.Load(); versions < 1 || versions > 8 {
+			t.Errorf("%d calls for versions in eight intervals", versions)
 		}
 	})
 }

@@ -74,7 +74,7 @@ func TestWatchEndsWithExpectedOutcome(t *testing.T) {
 				s.deployAndAnnounce("2.4.0")
 				s.advanceFakeTime(95 * time.Minute)
 			},
-			journal: "opened extended extended undecided", outcome: watcher.OutcomeUndecided,
+			journal: "opened cannot-judge extended extended undecided", outcome: watcher.OutcomeUndecided,
 		},
 		"a shadow rule is breached": {
 			world:   &fakeServiceAndPrometheus{badVersions: []string{"2.4.0"}},

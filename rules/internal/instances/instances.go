@@ -20,8 +20,8 @@ type Options struct {
 	Healthy     string `json:"healthy,omitempty" toml:"healthy" doc:"Instead of targets: gauge of the backends that a proxy holds healthy. Default: the preset's."`
 	Unavailable string `json:"unavailable,omitempty" toml:"unavailable" doc:"Instead of targets: counter of a proxy's answers when it reaches no backend. Default: the preset's."`
 
-	ProxyRequests []string `json:"proxy_requests,omitempty" toml:"proxy_requests" doc:"Up to 16 counters of the requests that proxies or callers send to the service, without [select]. The busiest one is a second witness. Default: those of the presets of proxies."`
-	ProxyErrors   []string `json:"proxy_errors,omitempty" toml:"proxy_errors" doc:"For each of proxy_requests, the counter of those that fail."`
+	ProxyRequests []string `json:"proxy_requests,omitzero" toml:"proxy_requests" doc:"Up to 16 counters of the requests that proxies or callers send to the service, without [select]. The busiest one is a second witness. Default: those of the presets of proxies."`
+	ProxyErrors   []string `json:"proxy_errors,omitzero" toml:"proxy_errors" doc:"For each of proxy_requests, the counter of those that fail."`
 }
 
 const maxProxies = 16

@@ -26,10 +26,12 @@ func (r *proxyRule) Queries(d rules.Deployment) []rules.Query {
 }
 
 // byBackend merges what the replicas of a proxy see. A gauge is either one for each backend, or their number.
-func byBackend(s promql.Series) string { return s.AggregatedExpr("max", "server", "upstream", "url") }
+func (r *proxyRule) byBackend(s promql.Series) string {
+	return s.ScrapedWithin(r.settings.MaxSampleAge()).AggregatedExpr("max", "server", "upstream", "url")
+}
 
 func (r *proxyRule) queriesOver(d rules.Deployment, span rules.Duration) []rules.Query {
-	exprs := []promql.Expr{{Template: r.exprOf(r.healthy, byBackend)}, {Template: nothing}, {Template: nothing}}
+	exprs := []promql.Expr{{Template: r.exprOf(r.healthy, r.byBackend)}, {Template: nothing}, {Template: nothing}}
 	if r.unavailable != nil {
 		exprs[answersResult] = r.scope.SeriesOfDeployment(r.requests, d).SummedIncrease(span)
 		exprs[unavailableResult] = r.scope.SeriesOfDeployment(r.unavailable, d).SummedIncrease(span)

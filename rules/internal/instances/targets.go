@@ -39,7 +39,9 @@ func (r *targetRule) Queries(d rules.Deployment) []rules.Query {
 		version = r.scope.SeriesOfDeployment(named, d).AggregatedExpr("count", "instance")
 	}
 	return r.queries(d,
-		r.exprOf(r.targets, func(s promql.Series) string { return s.AggregatedExpr("max", by...) }),
+		r.exprOf(r.targets, func(s promql.Series) string {
+			return s.ScrapedWithin(r.settings.MaxSampleAge()).AggregatedExpr("max", by...)
+		}),
 		r.exprOf(r.startTimes(), func(s promql.Series) string { return s.AggregatedExpr("max", "instance") }),
 		r.exprOf(r.requests, func(s promql.Series) string { return s.AggregatedExpr("sum", "instance") }),
 		r.resetsExpr(max(3*time.Minute, 3*r.interval))+" > 0", version)

@@ -16,7 +16,7 @@ func (e *evidence) evaluate() rules.Evaluation {
 	recent, window := e.sumRecent(), e.recent.Duration(e.interval)
 	result := rules.Evaluation{MaxPower: rules.PowerAuto, ShownQueryNumber: 1 + versionRequests}
 	result.Verdict, result.Sign, result.Reason = e.judge(recent)
-	if result.Verdict != rules.VerdictNoData {
+	if e.isScraped {
 		result.MeasuredValue, result.Window = new(recent.version/window.Seconds()), rules.Duration(window)
 	}
 	if result.Verdict != rules.VerdictBreached {

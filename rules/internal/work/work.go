@@ -58,7 +58,9 @@ func (o *Options) BuildRule(settings rules.RuleSettings) (rules.Rule, error) {
 	withProbes, err := promql.NewSeriesScope(settings.SeriesSelection)
 	r.buildQueries = scope.NewArmQueryBuilder(settings.PrometheusName, func(arm promql.ComparisonArm, step rules.Duration) []promql.Expr {
 		version := o.count(scope.SeriesOfArm(selector, arm), step)
-		scraped := promql.Expr{Template: o.apply(withProbes.SeriesOfArm(selector, arm), promql.Series.SeriesCountExpr)}
+		scraped := promql.Expr{Template: o.apply(withProbes.SeriesOfArm(selector, arm), func(s promql.Series) string {
+			return s.ScrapedWithin(settings.MaxSampleAge()).SeriesCountExpr()
+		})}
 		if !r.tellsVersionsApart {
 			return []promql.Expr{version, version, scraped}
 		}

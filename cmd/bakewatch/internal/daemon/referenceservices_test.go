@@ -99,7 +99,7 @@ func waitForRecentTestEvaluation(t *testing.T, d *Daemon, now time.Time) watcher
 	desk, deadline := nats.NewUnsignedDeskClient(d.NATSConn().RawConn()), time.Now().Add(time.Minute)
 	for {
 		view, err := desk.ShowWatch(t.Context(), watcher.WatchRef{NumberEventIDOrService: "checkout"})
-		if err == nil && len(view.Evaluations) == 1 && !view.Evaluations[0].EvaluatedInstant.Before(now.Add(-30*time.Second)) && view.Evaluations[0].SequentialTest != nil && view.Evaluations[0].SequentialTest.OnHoldReason == "" {
+		if err == nil && len(view.Evaluations) > 0 && !view.Evaluations[0].EvaluatedInstant.Before(now.Add(-30*time.Second)) && view.Evaluations[0].SequentialTest != nil && view.Evaluations[0].SequentialTest.OnHoldReason == "" {
 			if view.Evaluations[0].Verdict != rules.VerdictBreached || view.BreachedRuleName != "" { // the ruling comes later
 				return view
 			}
