@@ -1,5 +1,5 @@
 // Command benchmark measures how well Bakewatch and other tools decide about deployments, and writes
-// docs/decision-quality-tables.md. Run it in the top folder of the repository, with `make quality` or `make quality-full`.
+// docs/decision-quality-*.md. Run it in the top folder of the repository, with `make quality` or `make quality-full`.
 package main
 
 import (
@@ -23,11 +23,14 @@ import (
 
 var (
 	isFullRun                     = flag.Bool("full", false, "simulate thousands of healthy deployments of each service instead of a few")
-	shouldUpdateReport            = flag.Bool("update", false, "write "+reportPath)
+	shouldUpdateReport            = flag.Bool("update", false, "write "+reportPath+" and "+lifeReportPath)
 	deploymentsPerServiceOverride = flag.Int("runs", 0, "simulate so many healthy and bad deployments of each service")
 	serviceProfileFilter          = flag.String("cells", "", "simulate only services that match this regexp, such as '10/s p0=0.001 drift' or '^cold start'")
 	finishedPartsFolder           = flag.String("keep", "", "store finished parts in this folder, so that an interrupted run can go on")
 	shouldOnlyTuneTools           = flag.Bool("tune", false, "tune the other tools and write both settings.go")
+
+	isLifeOnly    = flag.Bool("life", false, "measure only all default rules together, for "+lifeReportPath)
+	shouldExplain = flag.Bool("explain", false, "print the first page or the last message about each deployment of -life")
 
 	recordingsFolder = flag.String("incidents", "", "compare with other tools on the recordings in this folder (see docs/replay.md)")
 )
@@ -68,6 +71,9 @@ func runBenchmarkAndOutputReport() error {
 	if err != nil {
 		return fmt.Errorf("-cells: %w", err)
 	}
+	if err := measureDefaultRules(pattern); err != nil || *isLifeOnly {
+		return err
+	}
 	c := quality.Config{
 		Seed: quality.ReportingSeed, WorkerCount: runtime.GOMAXPROCS(0), OnProgress: newProgressPrinter(),
 		ChooseDeploymentCountsForControl: func(s quality.ServiceProfile, control simulator.ControlKind) (healthy, bad int) {
@@ -95,11 +101,15 @@ func runBenchmarkAndOutputReport() error {
 	tools := quality.RunBenchmark(c)
 	field := worlds.Config{Seed: c.Seed, HealthyDeploymentsPerScenario: chooseDeploymentCountPerWorld(), CellPattern: pattern, WorkerCount: c.WorkerCount}.Run()
 	page := fmt.Sprintf(reportFormat, field.MissedTargetsMarkdown(), tools.TargetsMarkdown(c.Seed, !*isFullRun), field.OtherCellsMarkdown(), tools.ComparisonMarkdown(c.Seed))
+	return outputPage(reportPath, page)
+}
+
+func outputPage(path, page string) error {
 	if !*shouldUpdateReport {
 		fmt.Print(page)
 		return nil
 	}
-	return os.WriteFile(reportPath, []byte(page), 0o644)
+	return os.WriteFile(path, []byte(page), 0o644)
 }
 
 func chooseDeploymentCountPerWorld() int {

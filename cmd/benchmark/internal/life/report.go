@@ -1,0 +1,76 @@
+package life
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/bakewatch/bakewatch/rules"
+)
+
+const pageFormat = `# Decision quality: all default rules together
+
+[Decision quality](decision-quality.md#all-default-rules-together) explains these figures, and how to generate this page (seed %d).
+Each column counts deployments. *Bare metrics* have neither start times nor a version label.
+
+## Bad versions
+
+Times are the median and the longest. They count from the deployment's first event if instances crash or don't start, from the end of the
+rollout if the version never serves, and otherwise from when the trouble begins.
+
+%[2]s%[3]s
+## Healthy versions
+
+%[2]s%[4]s%[5]s
+## Healthy versions to which something happens
+
+%[2]s%[6]s
+† Only as far as today's rules see it. None reads 4xx, single routes or the mean latency, and only one service is deployed.
+A growing heap and a flapping alert have no row, because no default rule reads memory or alerts.
+`
+
+const tableHead = `| condition | deployments | passed | asked | paged | rolled back |
+|---|---|---|---|---|---|
+`
+
+type result struct {
+	world
+	outcomes []outcome
+}
+
+func formatPage(results []result, seed uint64) string {
+	rows := map[group]string{}
+	for _, r := range results {
+		rows[r.group] += r.formatRow()
+	}
+	return fmt.Sprintf(pageFormat, seed, tableHead, rows[bad], rows[ordinary], rows[oddInput], rows[event])
+}
+
+func (r result) formatRow() string {
+	var passed, asked int
+	var pages, rollbacks []time.Duration
+	for _, o := range r.outcomes {
+		if o.hasPassed {
+			passed++
+		}
+		if o.isAsked {
+			asked++
+		}
+		if o.isPaged {
+			pages = append(pages, o.pagedAfter)
+		}
+		if o.isRolledBack {
+			rollbacks = append(rollbacks, o.rolledBackAfter)
+		}
+	}
+	return fmt.Sprintf("| %s | %d | %d | %d | %s | %s |\n", r.name, len(r.outcomes), passed, asked, r.formatTimes(pages), r.formatTimes(rollbacks))
+}
+
+func (r result) formatTimes(times []time.Duration) string {
+	n := len(times)
+	if n == 0 || r.group != bad {
+		return fmt.Sprint(n)
+	}
+	slices.Sort(times)
+	return fmt.Sprintf("%d (%s, %s)", n, rules.Duration(times[n/2]), rules.Duration(times[n-1]))
+}
