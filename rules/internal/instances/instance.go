@@ -91,7 +91,7 @@ func (i *instance) addProcess(at time.Time, r reading) bool {
 	if r.hasRequests {
 		fall = i.counter.add(r.requests, r.resets > 0 || r.followsGap || isBack)
 	}
-	isRestart := fall == beganAgain && len(i.unexplained) < 2
+	isRestart := (fall == beganAgain || fall != noFall && isBack) && len(i.unexplained) < 2
 	if r.startedAt > 0 && i.startedAt > 0 {
 		if r.startedAt < i.startedAt-startJitter {
 			i.isSeveral, i.restarts = true, nil

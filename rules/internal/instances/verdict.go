@@ -138,7 +138,12 @@ func (e *targetEvidence) judgeDown(result *rules.Evaluation, version group) grou
 
 // findDown returns the instances that have been down for so long, if there are enough of them.
 func (e *targetEvidence) findDown(version group, afterRunning, atStart time.Duration) group {
+	isServed := slices.ContainsFunc(version, func(i *instance) bool { return i.countsRequests && i.downSince.IsZero() })
 	down := version.where(func(i *instance) bool {
+		// The version has shown that it starts, so one that the autoscaler adds more likely waits for its host.
+		if isServed && !i.hasBeenUp && e.rollout.HasEndedBy(i.since.Add(-e.patience)) {
+			return i.timeDown(e.at) >= max(atStart, maxLearnedStart)
+		}
 		if i.isStarting() {
 			return i.timeDown(e.at) >= atStart
 		}
