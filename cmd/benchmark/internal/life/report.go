@@ -15,8 +15,8 @@ Each column counts deployments. *Bare metrics* have neither start times nor a ve
 
 ## Bad versions
 
-Times are the median and the longest. They count from the deployment's first event if instances crash or don't start, from the end of the
-rollout if the version never serves, and otherwise from when the trouble begins.
+Times are the median and the longest. They count from the start of the rollout if instances fail from the beginning, from the end of the
+rollout if they run but never serve, and otherwise from when the trouble begins.
 
 %[2]s%[3]s
 ## Healthy versions
