@@ -46,6 +46,9 @@ With --once or --output json, it exits 1 if something didn't go as expected.`,
 			if outage && behaviour != shop.BehaviorGood {
 				return &exitError{exitCode: exitCodeUsage, err: errors.New("--outage needs a good version: it shows that Bakewatch doesn't blame it"), hint: "add --bad none"}
 			}
+			if noEvents && behaviour == shop.BehaviorDead {
+				return &exitError{exitCode: exitCodeUsage, err: errors.New("a version that never starts has no series, so it can't be discovered"), hint: "leave out --no-events"}
+			}
 			if noEvents && !ask && behaviour != shop.BehaviorGood { // a discovered version needs a vote
 				ask, answer = true, cmp.Or(answer, string(authority.ChoiceRollBack))
 			}

@@ -84,6 +84,8 @@ var behaviorDescriptions = map[shop.VersionBehavior]string{
 	shop.BehaviorSlow:       "30% of its responses take 400ms.",
 	shop.BehaviorCrash:      "Its instances crash at their hundredth request.",
 	shop.BehaviorVulnerable: "A scanner found two critical vulnerabilities.",
+	shop.BehaviorHang:       "It hangs: it is up and reports no errors, but answers no customer.",
+	shop.BehaviorDead:       "It never starts.",
 }
 
 // expectedOutcome returns how the watch must end. An outage of all versions must not lead to a

@@ -25,6 +25,14 @@ func TestCrashingVersionIsRolledBack(t *testing.T) {
 	runDemoExpectingBreachedRule(t, shop.BehaviorCrash, "crash")
 }
 
+func TestHungVersionIsRolledBack(t *testing.T) {
+	expectInOrder(t, runDemoExpectingBreachedRule(t, shop.BehaviorHang, "work").OutcomeReason, "1.2.0 gets no requests from users")
+}
+
+func TestVersionThatNeverStartsIsRolledBack(t *testing.T) {
+	expectInOrder(t, runDemoExpectingBreachedRule(t, shop.BehaviorDead, "instances").OutcomeReason, "1 of 1 instance not started")
+}
+
 func TestGoodVersionsPass(t *testing.T) { runDemoExpectingBreachedRule(t, shop.BehaviorGood, "") }
 
 func expectComparisonAndDeploymentBlamed(t *testing.T, d demo.DeploymentReport) {

@@ -17,11 +17,13 @@ const (
 	BehaviorSlow       VersionBehavior = "latency" // 30% of the responses are slow
 	BehaviorCrash      VersionBehavior = "crash"   // an instance crashes at its hundredth request, and restarts
 	BehaviorVulnerable VersionBehavior = "scan"    // a scanner found two critical vulnerabilities
+	BehaviorHang       VersionBehavior = "hang"    // only scrapes are answered
+	BehaviorDead       VersionBehavior = "dead"    // an instance never starts
 )
 
 // AllBehaviors lists all behaviors, starting with the good one.
 func AllBehaviors() []VersionBehavior {
-	return []VersionBehavior{BehaviorGood, BehaviorErrors, BehaviorSlow, BehaviorCrash, BehaviorVulnerable}
+	return []VersionBehavior{BehaviorGood, BehaviorErrors, BehaviorSlow, BehaviorCrash, BehaviorVulnerable, BehaviorHang, BehaviorDead}
 }
 
 // ParseBehavior returns the behavior with this name.

@@ -78,6 +78,10 @@ func (p *shopHandler) serveShopPage(w http.ResponseWriter, r *http.Request) {
 		close(p.crashedCh)
 		panic(http.ErrAbortHandler)
 	}
+	if p.behavior == BehaviorHang {
+		<-r.Context().Done()
+		panic(http.ErrAbortHandler) // returning would count as a response
+	}
 	select {
 	case <-r.Context().Done():
 		return

@@ -84,8 +84,11 @@ func (r *versionOnInstance) restartCrashedProcessAfterDelay(ctx context.Context)
 	return r.startProcess()
 }
 
-// startProcess needs the instance's lock.
+// startProcess needs the instance's lock. It returns nil if the version can't start.
 func (r *versionOnInstance) startProcess() *simulatedProcess {
+	if r.version.behavior == BehaviorDead {
+		return nil
+	}
 	crashed := make(chan struct{})
 	served := &shopHandler{shopVersion: r.version, slowResponseTime: r.shopConfig.SlowResponseTime, shopHasOutage: r.shopHasOutage, crashedCh: crashed}
 	p := &simulatedProcess{listener: newForwardedConnListener(r.listener.Addr()), crashedCh: crashed, acceptingStoppedCh: make(chan struct{})}

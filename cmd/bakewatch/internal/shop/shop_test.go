@@ -327,13 +327,13 @@ func TestTrafficGeneratorLeavesNoGoroutines(t *testing.T) {
 }
 
 func TestTrafficIsLimited(t *testing.T) {
-	s := openShop(t, shop.Config{InstanceCount: 1, SlowResponseTime: time.Minute})
+	s := openShop(t, shop.Config{InstanceCount: 1})
 	for _, rate := range []int{0, -1, 1001} {
 		if _, err := s.NewTrafficGenerator(rate); err == nil {
 			t.Errorf("a rate of %d was accepted", rate)
 		}
 	}
-	deployVersion(t, s, "1", shop.BehaviorSlow)
+	deployVersion(t, s, "1", shop.BehaviorHang)
 	traffic, err := s.NewTrafficGenerator(1000)
 	if err != nil {
 		t.Fatal(err)

@@ -12,7 +12,7 @@ import (
 
 const (
 	maxTrafficRequestsPerSecond  = 1000
-	maxConcurrentTrafficRequests = 128
+	maxConcurrentTrafficRequests = 512 // so that one instance that hangs doesn't starve the others
 )
 
 // TrafficGenerator sends real requests at a steady rate to the instances in turn. If too many
