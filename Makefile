@@ -15,7 +15,7 @@ SCALE     ?=
 QUALITY   ?=
 
 # Pure packages start no goroutine (cmd/bakewatch/imports_test.go checks that), so the race detector would find nothing there.
-PURE       = rules(/.*)?|actions/authority|watcher(/(messages|plot|audit|record|replay|report))?|cmd/benchmark/(bakewatch|oracle|peers|simulator)
+PURE       = rules(/.*)?|internal/evaluate|actions/authority|watcher(/(messages|plot|audit|record|replay|report))?|cmd/benchmark/(bakewatch|oracle|peers|simulator)
 RACY       = $(shell $(GO) list ./... | grep -Evx "$$($(GO) list -m)/($(PURE))")
 # Long tests are those in files with the build tag `long`. The everyday tests beside them aren't run again.
 LONG_FILES = $(shell grep -rlE --include='*_test.go' '^//go:build (.*[ (])?long([ )]|$$)' .)
@@ -25,6 +25,7 @@ FUZZ       = $(shell grep -ro --include='*_test.go' '^func Fuzz[A-Za-z0-9_]*' . 
 # Checks the accessibility of the dashboard. Without npm, its test is skipped.
 AXE       := $(if $(shell command -v npm),tools/node_modules/axe-core/axe.min.js)
 UNLEASH   := $(if $(shell command -v npm),tools/unleash/node_modules/.package-lock.json)
+EXPRESS   := $(if $(shell command -v npm),tools/services/node_modules/.package-lock.json)
 # Kept between runs and checkouts. Delete it after you change the version.
 KUBERNETES ?= $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/bakewatch/kubernetes
 SERVERS    ?= $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/bakewatch/servers
@@ -54,15 +55,15 @@ test-servers: ## Compare the answers of real Prometheus, VictoriaMetrics and Tha
 	tools/servers/install '$(SERVERS)'
 	PATH="$(SERVERS)/bin:$$PATH" $(GO) test -vet=off -tags servers -count 1 -timeout 25m -v ./cmd/internal/servertest
 
-test-tools: $(AXE) $(UNLEASH) ## Get what the longer tests need: Kubernetes, Unleash, axe-core
+test-tools: $(AXE) $(UNLEASH) $(EXPRESS) ## Get what the longer tests need: Kubernetes, Unleash, Express, axe-core
 	tools/kubernetes/install '$(KUBERNETES)'
 
 $(AXE): tools/package-lock.json
 	cd tools && npm ci --ignore-scripts --no-audit --no-fund
 
 # One dependency ships Go files, which lint would read.
-$(UNLEASH): tools/unleash/package-lock.json
-	cd tools/unleash && npm ci --prefer-offline --ignore-scripts --no-audit --no-fund && find node_modules -name '*.go' -delete
+tools/%/node_modules/.package-lock.json: tools/%/package-lock.json
+	cd tools/$* && npm ci --prefer-offline --ignore-scripts --no-audit --no-fund && find node_modules -name '*.go' -delete
 
 # With CI set, a missing browser is an error.
 screenshots: ## Take the pictures of the dashboard in docs/ from the demo (needs Chromium)

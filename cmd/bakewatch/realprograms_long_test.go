@@ -1,0 +1,156 @@
+//go:build long
+
+package main
+
+import (
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/bakewatch/bakewatch/actions"
+	"github.com/bakewatch/bakewatch/watcher"
+)
+
+// realResult is what must become of a version.
+type realResult struct {
+	outcome watcher.WatchOutcome // empty: the watch stays open, and people are asked
+	reason  string               // a pattern for the message that tells it
+}
+
+// wantedRealResults is by program and behavior.
+func wantedRealResults() map[string]map[string]realResult {
+	library := map[string]realResult{
+		"good":     {watcher.OutcomePassed, `passed`},
+		"errors":   {watcher.OutcomeRolledBack, `of requests fail`},
+		"slow":     {watcher.OutcomeRolledBack, `slower than|longer than`},
+		"hung":     {"", `Requests have stopped`},
+		"dead":     {watcher.OutcomeRolledBack, `1 of 1 instance not started`},
+		"crashing": {watcher.OutcomeRolledBack, `crash loop`},
+	}
+	caddy := maps.Clone(library)
+	caddy["dead"] = realResult{watcher.OutcomeRolledBack, `of requests fail|reaches no backend`}
+	caddy["crashing"] = caddy["dead"]
+	haproxy := maps.Clone(caddy)
+	haproxy["hung"] = library["errors"] // it answers 504 after its timeout
+	delete(haproxy, "slow")             // it has no histogram
+	return map[string]map[string]realResult{"golang": library, "otel": library, "express": library, "caddy": caddy, "haproxy": haproxy}
+}
+
+func TestRealProgramsPassOnlyIfTheyAreGood(t *testing.T) {
+	t.Parallel()
+	f := newRealFleet(t)
+	for program, results := range wantedRealResults() {
+		for behavior, want := range results {
+			f.addService(program, behavior, want)
+		}
+	}
+	f.startProxies()
+	f.startUsersAndPrometheus()
+	f.configureDaemon()
+	f.writePlansWithInit()
+	f.startDaemon("")
+	t.Cleanup(func() {
+		if t.Failed() {
+			t.Logf("the daemon's log:\n%s", f.daemonOutput.lastLinesOrRaceReport(20))
+		}
+	})
+	f.waitUntilActive()
+	// No version has passed yet. Without a version label, only the executor can name the target.
+	f.waitForAll("is asked what is live", func(s *realService) bool { return s.wasAsked.Load() || s.Program == "golang" || s.Program == "otel" })
+
+	byName := map[string]*realService{}
+	for _, s := range f.Services {
+		byName[s.Name] = s
+	}
+	runOverlappingSubtests(t, byName, func(t *testing.T, s *realService) {
+		defer func() {
+			t.Logf("chat:\n%spager:\n%s", joinMessages(f.messagesTo("chat", s)), joinMessages(f.messagesTo("pager", s)))
+		}()
+		f.release(t, s)
+		f.expectMessages(t, s)
+	})
+	f.expectOutcomes()
+	f.expectValidJournal()
+}
+
+// writePlansWithInit gives each service its own environment. In a common one, they would be a shared outage.
+func (f *realFleet) writePlansWithInit() {
+	out, code := f.runCommand("init")
+	if f.Log(out); code != 0 {
+		f.Fatalf("init: exit %d", code)
+	}
+	for _, s := range f.Services {
+		file := "plans/" + s.Name + ".toml"
+		plan := strings.Join(readTestFileLines(f.T, f.Dir, file), "\n")
+		f.createOrReplaceDaemonFile(file, fmt.Sprintf("extends = 'quick'\nenvironments = [%q]\n%s\n", s.Name, plan))
+	}
+	if out, code := f.runCommand("check"); code != 0 {
+		f.Fatalf("check: exit %d\n%s", code, out)
+	}
+}
+
+func (f *realFleet) release(t *testing.T, s *realService) {
+	t.Helper()
+	s.draining.Lock()
+	defer s.draining.Unlock()
+	s.deploy(f.Context(), "1.1.0", s.behavior)
+	var out testProcessOutput
+	args := []string{"announce", "--store", f.storeDir(), "--service", s.Name, "--environment", s.Name, "--version", "1.1.0", "--by", "ana"}
+	if code := runProgram(t.Context(), args, strings.NewReader(""), &out, &out); code != 0 {
+		t.Fatalf("announce: exit %d\n%s", code, &out)
+	}
+}
+
+func (f *realFleet) expectMessages(t *testing.T, s *realService) {
+	t.Helper()
+	deadline := time.Now().Add(3 * time.Minute)
+	waitFor := func(channel string, kind watcher.EntryKind) (m actions.Message) {
+		pollUntilTrue(t, time.Second, time.Until(deadline), fmt.Sprintf("%s hears %q", channel, kind), func() bool {
+			return slices.ContainsFunc(f.messagesTo(channel, s), func(got actions.Message) bool { m = got; return m.Topic == string(kind) })
+		})
+		return m
+	}
+	var told actions.Message
+	switch s.want.outcome {
+	case watcher.OutcomePassed:
+		if told = waitFor("chat", watcher.EntryWatchClosed); len(f.messagesTo("pager", s)) > 0 {
+			t.Error("a good version paged")
+		}
+	case watcher.OutcomeRolledBack:
+		told = waitFor("pager", watcher.EntryRollbackDecided)
+		waitFor("chat", watcher.EntryRollbackVerification)
+	default:
+		if told = waitFor("pager", watcher.EntryRulingChanged); told.Question == nil || told.Question.Silence != "keep" {
+			t.Errorf("the question is %+v, want one where silence keeps the version", told.Question)
+		}
+	}
+	if text := joinMessages([]actions.Message{told}); !regexp.MustCompile(s.want.reason).MatchString(text) {
+		t.Errorf("%q is missing in %s", s.want.reason, text)
+	}
+}
+
+func (f *realFleet) expectOutcomes() {
+	outcomes := map[string]watcher.WatchOutcome{}
+	for _, e := range f.readJournal() {
+		if e.Kind == watcher.EntryWatchClosed {
+			outcomes[e.Lane.Service] = e.Outcome
+		}
+	}
+	for _, s := range f.Services {
+		if got, live := outcomes[s.Name], s.liveVersion(); got != s.want.outcome || (live == "1.0.0") != (got == watcher.OutcomeRolledBack) {
+			f.Errorf("%s: the outcome is %q and %s is live, want %q", s.Name, got, live, s.want.outcome)
+		}
+	}
+}
+
+func joinMessages(messages []actions.Message) string {
+	var text strings.Builder
+	for _, m := range messages {
+		fmt.Fprintln(&text, m.At.Format(time.TimeOnly), m.Topic, m.Title, m.Lines)
+	}
+	return text.String()
+}
