@@ -35,7 +35,7 @@ func (m *Month) computeResults(q rules.Query, from, to time.Time, step time.Dura
 	start, lane := from, rules.LaneID{Service: service, Environment: q.PlaceholderValues["environment"]}
 	for i := range m.deployments {
 		if d := &m.deployments[i]; version != "" && d.event.LaneID() == lane && !d.event.OccurredAt.After(from) {
-			if start, v.changed = d.event.OccurredAt, nil; d.What == what {
+			if start, v.changed = d.event.OccurredAt, nil; d.What == what && strings.Contains(q.PromQLTemplate, "$version") {
 				v.changed = d.Metrics
 			}
 		}
@@ -57,6 +57,9 @@ type versionMetrics struct {
 // The buckets of the latency histogram.
 var fastBucket, totalBucket = map[string]string{"le": "0.5"}, map[string]string{"le": "+Inf"}
 
+// instances are always up.
+var instances = []rules.Sample{{Labels: map[string]string{"instance": "a"}, Value: 1}, {Labels: map[string]string{"instance": "b"}, Value: 1}}
+
 // interpretQuery recognizes the queries of the month's plans by their text. A PromQL engine would need minutes
 // for the baselines of a month.
 func (v versionMetrics) interpretQuery(query string) func(age time.Duration) []rules.Sample {
@@ -68,8 +71,12 @@ func (v versionMetrics) interpretQuery(query string) func(age time.Duration) []r
 		return func(age time.Duration) []rules.Sample { return []rules.Sample{{Value: value(age)}} }
 	}
 	switch {
+	case strings.HasPrefix(query, "max by (instance") && has("(up{"), strings.HasPrefix(query, "count by (instance"):
+		return constant(instances...)
+	case strings.HasPrefix(query, "max by (instance"): // none restarts
+		return constant()
 	case strings.HasPrefix(query, "sum by (instance"), has("quantile"), has("duration_seconds") && !has("_bucket"):
-		return constant() // there are no instances and no native histograms
+		return constant() // there are no counts by instance and no native histograms
 	case has("count by (le)"):
 		return constant(rules.Sample{Labels: fastBucket, Value: 1}, rules.Sample{Labels: totalBucket, Value: 1})
 	case strings.HasPrefix(query, "count("), strings.HasPrefix(query, "topk"):
