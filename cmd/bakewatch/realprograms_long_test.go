@@ -26,9 +26,9 @@ func wantedRealResults() map[string]map[string]realResult {
 	library := map[string]realResult{
 		"good":     {watcher.OutcomePassed, `passed`},
 		"errors":   {watcher.OutcomeRolledBack, `of requests fail`},
-		"slow":     {watcher.OutcomeRolledBack, `slower than|longer than`},
-		"hung":     {"", `Requests have stopped`},
-		"dead":     {watcher.OutcomeRolledBack, `1 of 1 instance not started`},
+		"slow":     {watcher.OutcomeRolledBack, `of requests take longer than`},
+		"hung":     {"", `Requests have (stopped|collapsed)`},
+		"dead":     {watcher.OutcomeRolledBack, `1 of 1 instance (not started|down)`},
 		"crashing": {watcher.OutcomeRolledBack, `crash loop`},
 	}
 	caddy := maps.Clone(library)
@@ -123,6 +123,7 @@ func (f *realFleet) expectMessages(t *testing.T, s *realService) {
 	case watcher.OutcomeRolledBack:
 		told = waitFor("pager", watcher.EntryRollbackDecided)
 		waitFor("chat", watcher.EntryRollbackVerification)
+		waitFor("chat", watcher.EntryWatchClosed)
 	default:
 		if told = waitFor("pager", watcher.EntryRulingChanged); told.Question == nil || told.Question.Silence != "keep" {
 			t.Errorf("the question is %+v, want one where silence keeps the version", told.Question)
@@ -135,7 +136,9 @@ func (f *realFleet) expectMessages(t *testing.T, s *realService) {
 
 func (f *realFleet) expectOutcomes() {
 	outcomes := map[string]watcher.WatchOutcome{}
-	for _, e := range f.readJournal() {
+	var journal []watcher.Entry
+	pollUntilTrue(f.T, journalPollInterval, time.Minute, "the journal is read", func() bool { journal = f.readJournal(); return journal != nil })
+	for _, e := range journal {
 		if e.Kind == watcher.EntryWatchClosed {
 			outcomes[e.Lane.Service] = e.Outcome
 		}

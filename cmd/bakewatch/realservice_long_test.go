@@ -42,7 +42,7 @@ func (s *realService) deploy(ctx context.Context, version, behavior string) {
 	var supervisor sync.WaitGroup
 	var hasExited atomic.Bool
 	s.version, s.stopProcess = version, func() { cancel(); supervisor.Wait() }
-	supervisor.Go(func() {
+	supervisor.Go(func() { // pauses for longer than a scrape interval, so that each crash is seen
 		for again := true; again; again = waitUnlessDone(ctx, 6*time.Second) {
 			process := exec.CommandContext(ctx, s.command[0], slices.Concat(s.command[1:], []string{strconv.Itoa(s.Port), version, behavior})...)
 			if _, err := process.StdinPipe(); err == nil { // it exits when its input ends
