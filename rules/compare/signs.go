@@ -13,7 +13,7 @@ import (
 
 // markColdStart says first that a young version is far worse than usual, if only the warm-up keeps that from being a breach.
 func (e *evidence) markColdStart(result *rules.Evaluation, f eprocess.Finding) {
-	counts, usual := e.windowCountsOfArm(versionArmIndex), e.judge.Config().History.UsualShare
+	counts, usual := e.windowCountsOfArm(versionArmIndex), e.judge.Config().History.SampleCounts.BadShare()
 	isTolerated := e.warmUp.ToleranceAt(e.timeServing()).Share > 0 && f.EValue < e.requiredEValue() && !f.IsOnHold && result.Attribution.Cause == ""
 	if !isTolerated || !e.isUnusual(counts) || result.Verdict != rules.VerdictInconclusive {
 		return

@@ -1,6 +1,7 @@
 package kinds_test
 
 import (
+	"slices"
 	"testing"
 	"time"
 
@@ -18,6 +19,7 @@ func TestQueriesOfLifeRulesCanBeMerged(t *testing.T) {
 		rules.RuleSpec{Kind: rules.KindWork, Options: []byte(`{"histogram":"h"}`)},
 		rules.RuleSpec{Kind: rules.KindInstances, Options: []byte(`{"targets":"up","requests":"r"}`)},
 		rules.RuleSpec{Kind: rules.KindInstances, Options: []byte(`{"healthy":"h","unavailable":"u","requests":"r"}`)})
+	aPod := rules.QueryResult{Samples: []rules.Sample{{Labels: map[string]string{"pod": "p"}, Value: 1}}}
 	join := &rules.VersionJoin{MetricName: "target_info", SharedLabels: []string{"job", "instance"}, VersionLabel: "v"}
 	for _, plan.SeriesSelection = range []rules.SeriesSelection{{}, {VersionLabel: "v"}, {VersionJoin: join}} {
 		plan.SeriesSelection.LabelMatchers = map[string]string{"job": "$service"}
@@ -30,9 +32,12 @@ func TestQueriesOfLifeRulesCanBeMerged(t *testing.T) {
 			for past, more := learner.NextBaselineRequest(); more; past, more = learner.NextBaselineRequest() {
 				var results [][]rules.QueryResult
 				for _, q := range past.Queries {
-					queries, results = append(queries, q), append(results, make([]rules.QueryResult, past.InstantCount()))
+					queries, results = append(queries, q), append(results, slices.Repeat([]rules.QueryResult{aPod}, past.InstantCount()))
 				}
 				learner.LearnBaseline(results, nil)
+			}
+			if more, is := learner.(interface{ FurtherQueries() []rules.Query }); is {
+				queries = append(queries, more.FurtherQueries()...)
 			}
 			for _, q := range queries {
 				if reason := shapes.ExplainWhySentAlone(q.PromQLTemplate); reason != "" {

@@ -58,17 +58,17 @@ func renderRuling(m *actions.Message, e messageContext) []actions.Audience {
 // mustPage reports whether a breach that is only notified needs a person now. Missing work does in any mode, unless other
 // services have lost theirs too.
 func mustPage(r *authority.Ruling, plan *rules.Plan) bool {
-	isOnlyFailover := false
-	for _, e := range r.Evaluations {
-		switch spec, _ := plan.FindRule(e.RuleName); {
-		case !e.Sign.MeansNoWork() || !slices.Contains(r.BreachedRuleNames, e.RuleName) || spec.Severity == rules.SeverityInfo:
-		case e.Attribution.Cause != rules.CauseAffectsAllVersions:
-			return true
-		default:
-			isOnlyFailover = len(r.BreachedRuleNames) == 1
-		}
-	}
-	return !isOnlyFailover && r.IsNotifyOnlyDueToSafetyGuards()
+	missesWork := slices.ContainsFunc(r.Evaluations, func(e rules.Evaluation) bool {
+		spec, _ := plan.FindRule(e.RuleName)
+		return e.Sign.MeansNoWork() && slices.Contains(r.BreachedRuleNames, e.RuleName) && spec.Severity != rules.SeverityInfo
+	})
+	return !isOnlyFailover(r) && (missesWork || r.IsNotifyOnlyDueToSafetyGuards())
+}
+
+func isOnlyFailover(r *authority.Ruling) bool {
+	return len(r.BreachedRuleNames) == 1 && slices.ContainsFunc(r.Evaluations, func(e rules.Evaluation) bool {
+		return e.RuleName == r.DecidingRuleName && e.Sign.MeansNoWork() && e.Attribution.Cause == rules.CauseAffectsAllVersions
+	})
 }
 
 // powerIfEnforced is notify instead of a question that would have no voters.

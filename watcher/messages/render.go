@@ -319,6 +319,9 @@ func renderWatchClosed(m *actions.Message, e messageContext) []actions.Audience 
 			next = "Check yourself whether it works."
 		}
 		m.Level, m.Lines = actions.LevelWarning, append(m.Lines, "Bakewatch has stopped watching it. "+next)
+		if w := e.watchBefore; w != nil && isOnlyFailover(w.Ruling) && len(w.Plan.NotificationChannels.ChatChannels) > 0 {
+			return chatAudienceOnly
+		}
 		return pageAndChatAudiences
 	case watcher.OutcomeSuperseded, watcher.OutcomeCancelled:
 		if e.watchBefore != nil && e.watchBefore.Question != nil {

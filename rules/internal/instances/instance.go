@@ -8,6 +8,7 @@ import (
 // reading is what Prometheus has of one instance at one instant.
 type reading struct {
 	host, pod               string
+	podState                podState
 	isDown                  bool
 	startedAt               float64 // in Unix seconds; 0: unknown
 	requests                float64
@@ -25,7 +26,9 @@ type instance struct {
 	seenAt          time.Time
 	downSince       time.Time // zero: it is up
 	hasBeenUp       bool      // in its role
-	wasDownBefore   bool      // and ever since
+	wasUpBefore     bool
+	isReady         bool // although it is down
+	wasDownBefore   bool // and ever since
 	countsRequests  bool
 
 	startedAt      float64
@@ -52,7 +55,7 @@ const memory = 30 * time.Minute
 // add also notices when the instance gets the version: its labels say so or, if they cannot, its process was replaced.
 func (i *instance) add(at, previous time.Time, r reading, labelsTell bool) {
 	i.seenAt, i.countsRequests = at, i.countsRequests || r.hasRequests
-	if r.isDown && i.downSince.IsZero() {
+	if i.isReady = r.podState == podReady; r.isDown && i.downSince.IsZero() || r.podState == podInitializing {
 		i.downSince = previous
 	}
 	hasFallen := false

@@ -22,7 +22,7 @@ const (
 	requestsResult
 	resetsResult
 	versionResult
-	firstProxyResult
+	firstFurtherResult
 )
 
 // Queries implements rules.Rule. They don't select the version, because a dead instance can't name it.
@@ -81,8 +81,9 @@ func (r *targetRule) NewEvidence(d rules.Deployment) rules.Evidence {
 	before := slices.Concat(r.Queries(d), r.queries(d, r.restartsExpr(10*time.Minute)), r.busiestProxyQueries(d))
 	e.readBefore(d, before, func(at time.Time, got []rules.QueryResult) {
 		e.addEarlierInstances(at, got)
-		e.restartsBefore = int(sum(got[firstProxyResult]))
-		e.witness = r.chooseWitness(d, got[firstProxyResult+1:])
+		e.restartsBefore = int(sum(got[firstFurtherResult]))
+		e.witness = r.chooseWitness(d, got[firstFurtherResult+1:])
+		e.chooseFurtherQueries(d)
 	})
 	e.readPeriod(d, r.queries(d, r.restartsExpr(pastStep)), 24*time.Hour, pastStep, e.learnRestarts)
 	if r.targets != nil {
@@ -94,11 +95,13 @@ func (r *targetRule) NewEvidence(d rules.Deployment) rules.Evidence {
 type targetEvidence struct {
 	*targetRule
 	past
-	version    string
-	deployedAt time.Time
-	rollout    rules.Rollout
-	labelsTell bool
-	witness    *witness // nil: no proxy is known
+	version        string
+	deployedAt     time.Time
+	rollout        rules.Rollout
+	labelsTell     bool
+	witness        *witness // nil: no proxy is known
+	hasPods        bool
+	furtherQueries []rules.Query
 
 	shareDownBefore float64 // as with ports that have no metrics
 	restartsBefore  int
@@ -117,7 +120,7 @@ func (e *targetEvidence) Onset() (time.Time, bool) { return e.onset, !e.onset.Is
 func (e *targetEvidence) addEarlierInstances(at time.Time, got []rules.QueryResult) {
 	readings := e.read(got)
 	for name, r := range readings {
-		i := &instance{name: name, host: r.host, pod: r.pod, since: e.deployedAt, wasDownBefore: r.isDown && !e.wasBadVersionLive}
+		i := &instance{name: name, host: r.host, pod: r.pod, since: e.deployedAt, wasUpBefore: !r.isDown, wasDownBefore: r.isDown && !e.wasBadVersionLive}
 		i.add(at, e.deployedAt, r, e.labelsTell)
 		if e.byName[name], e.hadInstances = i, true; i.wasDownBefore {
 			e.shareDownBefore += 1 / float64(len(readings))
@@ -154,7 +157,7 @@ func (e *targetEvidence) add(at time.Time, got []rules.QueryResult) {
 	}
 	e.at = at
 	maps.DeleteFunc(e.byName, func(_ string, i *instance) bool { return at.Sub(i.seenAt) > memory })
-	e.witness.add(at, e.patience/2, got[firstProxyResult:], counted)
+	e.witness.add(at, e.patience/2, got[firstFurtherResult:], counted)
 }
 
 // isLikelyVersion is for an instance that has just appeared. If no other has the version by then, a late one is only
@@ -191,6 +194,10 @@ func (e *targetEvidence) read(got []rules.QueryResult) map[string]reading {
 	each(startResult, func(r *reading, s rules.Sample) { r.startedAt = s.Value })
 	each(resetsResult, func(r *reading, s rules.Sample) { r.resets = s.Value })
 	each(versionResult, func(r *reading, _ rules.Sample) { r.isVersion, r.isOtherOnes = e.labelsTell, false })
+	if e.hasPods && len(got) > firstFurtherResult {
+		each(firstFurtherResult, func(r *reading, s rules.Sample) { r.podState = podState(s.Value) })
+	}
+	maps.DeleteFunc(readings, func(_ string, r reading) bool { return r.podState == podEnding })
 	return readings
 }
 

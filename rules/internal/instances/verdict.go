@@ -16,6 +16,8 @@ const (
 	restartsOfCrashLoop = 3
 	// crashLoopEnd is how long a crash loop must have stopped. Kubernetes waits up to 5m between restarts.
 	crashLoopEnd = 6 * time.Minute
+	// timeToEvict is how long the instances of a lost host stay listed. Kubernetes takes almost 6m.
+	timeToEvict = 7 * time.Minute
 )
 
 // group is some instances, sorted by name.
@@ -26,7 +28,7 @@ func (g group) where(is func(*instance) bool) group {
 }
 
 // split leaves out instances that service discovery has dropped: they were told to end. Until one is known to have
-// the version, any may be the one that should.
+// the version, any may be the one that should. So may one that is down, where processes are replaced in place.
 func (e *targetEvidence) split() (version, others group) {
 	var all group
 	judged := roleUnknown
@@ -38,7 +40,11 @@ func (e *targetEvidence) split() (version, others group) {
 		}
 	}
 	slices.SortFunc(all, func(a, b *instance) int { return strings.Compare(a.name, b.name) })
-	return all.where(func(i *instance) bool { return i.role == judged }), all.where(func(i *instance) bool { return i.role != judged })
+	isInPlace := slices.ContainsFunc(all, func(i *instance) bool { return i.wasUpBefore && i.role == roleVersion })
+	isJudged := func(i *instance) bool {
+		return i.role == judged || isInPlace && i.role == roleUnknown && !i.downSince.IsZero()
+	}
+	return all.where(isJudged), all.where(func(i *instance) bool { return !isJudged(i) })
 }
 
 func (e *targetEvidence) evaluate() rules.Evaluation {
@@ -115,7 +121,8 @@ func (e *targetEvidence) judgeRestarts(result *rules.Evaluation, version group) 
 
 // judgeDown returns the instances that breach the rule.
 func (e *targetEvidence) judgeDown(result *rules.Evaluation, version group) group {
-	isServing, timeToStart := e.witness.seesUnscrapedWork(), e.timeToStart(&e.config)
+	isServing := e.witness.seesUnscrapedWork() || slices.ContainsFunc(version, func(i *instance) bool { return i.isReady })
+	timeToStart := e.timeToStart(&e.config)
 	down := e.findDown(version, e.patience, timeToStart)
 	if down == nil {
 		if early := e.findDown(version, 2*e.interval, e.patience/2); early != nil && result.Verdict != rules.VerdictBreached {
@@ -129,9 +136,14 @@ func (e *targetEvidence) judgeDown(result *rules.Evaluation, version group) grou
 	result.Verdict, result.Reason, e.onset = rules.VerdictBreached, e.describeDown(down, version), down[0].downSince
 	switch result.MaxPower, result.MaxPowerReason = rules.PowerAuto, ""; {
 	case isServing:
-		result.LimitPower(rules.PowerAsk, "The proxy sees requests succeed, so only the scrapes may fail.")
+		result.LimitPower(rules.PowerAsk, "A proxy or Kubernetes sees them serve, so only the scrapes may fail.")
 	case 4*len(down) < len(version):
 		result.LimitPower(rules.PowerAsk, "Most instances are fine, so their hosts may be the cause.")
+	case len(down.where((*instance).hasVersion)) < 2 && len(down) < len(version) && slices.ContainsFunc(version, (*instance).hasVersion):
+		result.LimitPower(rules.PowerAsk, "They never had the version, so they may have been retired.")
+	case len(down) < len(version) && e.findDown(version, timeToEvict, timeToStart) == nil:
+		result.LimitPower(rules.PowerAsk, fmt.Sprintf("Other instances are fine, so hosts may be lost. That is ruled out after %s.", formatDuration(timeToEvict)))
+		result.AutoRollbackExpectedAt = e.onset.Add(timeToEvict)
 	}
 	return down
 }
@@ -154,6 +166,8 @@ func (e *targetEvidence) findDown(version group, afterRunning, atStart time.Dura
 	}
 	return down
 }
+
+func (i *instance) hasVersion() bool { return i.role == roleVersion }
 
 func (i *instance) isStarting() bool { return !i.hasBeenUp || i.role != roleVersion }
 

@@ -43,18 +43,11 @@ func (c *config) chooseWitness(d rules.Deployment, got []rules.QueryResult) (w *
 	return w
 }
 
-// FurtherQueries returns what to ask after the rule's own queries. Most services have no proxy, so that is found out first.
-func (e *targetEvidence) FurtherQueries() []rules.Query {
-	if e.witness == nil {
-		return nil
-	}
-	return e.witness.queries
-}
-
 func (w *witness) add(at time.Time, span time.Duration, got []rules.QueryResult, counted float64) {
-	if w == nil || len(got) != len(w.queries) {
+	if w == nil || len(got) < len(w.queries) {
 		return
 	}
+	got = got[len(got)-len(w.queries):]
 	w.window.Add(at, rules.Duration(span), sum(got[0]), sum(got[1]), counted)
 	w.requests, w.failed, w.counted = 0, 0, 0
 	var row [3]float64
