@@ -94,7 +94,11 @@ func (e *proxyEvidence) add(at time.Time, got []rules.QueryResult) {
 	e.backends.add(at, step, got[healthyResult])
 	e.recent.Add(at, rules.Duration(e.patience/2), sum(got[answersResult]), sum(got[unavailableResult]))
 	answers, unavailable, _ := e.sumRecent()
-	if e.failing += step; unavailable == 0 || unavailable < unavailableShare*answers {
+	least := unavailableShare * answers
+	if e.failing > 0 {
+		least /= 2 // a crash loop has better minutes, above all if the proxy retries
+	}
+	if e.failing += step; unavailable == 0 || unavailable < least {
 		e.failing = 0
 	}
 }
