@@ -115,7 +115,7 @@ func (r *Rule) MustRetry() bool {
 	return !isKnown || failed.Reason.IsTransient()
 }
 
-// BlindOnPanic, when deferred, ends a panic and makes the rule blind until its next results.
+// BlindOnPanic ends a panic and makes the rule blind until its next results. Defer it.
 func (r *Rule) BlindOnPanic() {
 	if p := recover(); p != nil {
 		r.makeBlind(fmt.Errorf("it panicked: %v", p))

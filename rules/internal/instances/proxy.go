@@ -77,6 +77,9 @@ func (e *proxyEvidence) FollowRollout(r rules.Rollout) { e.rollout = r }
 // Onset implements rules.OnsetDetector.
 func (e *proxyEvidence) Onset() (time.Time, bool) {
 	lasted := max(e.backends.allDown, e.backends.someDown, e.failing)
+	if outages := e.backends.outages; len(outages) >= restartsOfCrashLoop {
+		lasted = max(lasted, e.at.Sub(outages[0]))
+	}
 	return e.at.Add(-lasted), lasted > 0
 }
 

@@ -61,7 +61,7 @@ func (e *targetEvidence) evaluate() rules.Evaluation {
 	if result.Verdict != rules.VerdictBreached || result.MaxPower < rules.PowerAuto {
 		failing = append(failing, e.judgeDown(&result, version)...)
 	}
-	if result.Verdict == rules.VerdictBreached {
+	if len(failing) > 0 {
 		e.considerOthers(&result, failing, version, others)
 	}
 	return result
@@ -119,7 +119,7 @@ func (e *targetEvidence) judgeRestarts(result *rules.Evaluation, version group) 
 	return restarted
 }
 
-// judgeDown returns the instances that breach the rule.
+// judgeDown returns the instances that breach the rule, or that make it a witness.
 func (e *targetEvidence) judgeDown(result *rules.Evaluation, version group) group {
 	isServing := e.witness.seesUnscrapedWork() || slices.ContainsFunc(version, func(i *instance) bool { return i.isReady })
 	timeToStart := e.timeToStart(&e.config)
@@ -130,6 +130,7 @@ func (e *targetEvidence) judgeDown(result *rules.Evaluation, version group) grou
 		}
 		if dead := e.findDown(version, max(e.patience/2, 2*e.interval), timeToStart); 2*len(dead) >= len(version) && !isServing {
 			result.Harm = e.describeDown(dead, version)
+			return dead
 		}
 		return nil
 	}
@@ -200,6 +201,11 @@ func (e *targetEvidence) considerOthers(result *rules.Evaluation, failing, versi
 		isFresh := i.isNew && i.role == roleOther && !i.hasBeenUp
 		return isFresh && i.timeDown(e.at) >= e.patience/2 || len(i.restarts) >= 2 && !e.wasBadVersionLive
 	}
+	fellWithThem := func(other *instance) bool {
+		return !other.downSince.IsZero() && slices.ContainsFunc(failing, func(i *instance) bool {
+			return !i.isStarting() && other.downSince.Sub(i.downSince).Abs() <= 2*e.interval && other.downSince.Sub(i.since) > 2*e.interval
+		})
+	}
 	isSidecar := func(i *instance) bool {
 		return !i.countsRequests && slices.ContainsFunc(version, func(main *instance) bool {
 			return main.countsRequests && main.downSince.IsZero() && cmp.Or(main.pod, main.host) == cmp.Or(i.pod, i.host)
@@ -208,6 +214,8 @@ func (e *targetEvidence) considerOthers(result *rules.Evaluation, failing, versi
 	switch {
 	case slices.ContainsFunc(others, failsToo):
 		result.LimitPower(rules.PowerNotify, "Instances of another version fail too.")
+	case slices.ContainsFunc(others, fellWithThem):
+		result.LimitPower(rules.PowerAsk, "Older instances went down at the same moment.")
 	case len(failing.where(isSidecar)) == len(failing):
 		result.LimitPower(rules.PowerAsk, "They serve no requests, and the instances beside them do. They may be sidecars.")
 	case e.wasBadVersionLive && !e.rollout.HasEndedBy(e.at) && !failing[0].isNew && (!e.labelsTell || failing[0].role != roleVersion):
