@@ -26,6 +26,7 @@ type past struct {
 	lessons           []lesson // still to learn
 	longestStart      time.Duration
 	restartsPerSecond float64
+	sleeps            bool // all are often down, although they stay listed
 	wasBadVersionLive bool // right before the deployment
 }
 
@@ -77,10 +78,11 @@ func (p *past) readPeriod(d rules.Deployment, query []rules.Query, period, span 
 	}})
 }
 
-// readStarts learns for how long a series of isUp was 0 in the last week, and then came up.
+// readStarts learns for how long a series of isUp was 0 in the last week, and then came up. One that flapped was in a crash loop.
 func (p *past) readStarts(c *config, d rules.Deployment, isUp string) {
 	const resolution, span = 30 * time.Second, pastStep + maxLearnedStart
-	expr := fmt.Sprintf("max(count_over_time((%[1]s == 0)[%[2]s:%[3]s]) <= %[4]d and %[1]s > 0)", isUp, rules.Duration(span), rules.Duration(resolution), maxLearnedStart/resolution)
+	expr := fmt.Sprintf("max(count_over_time((%[1]s == 0)[%[2]s:%[3]s]) <= %[4]d and %[1]s > 0 and changes((%[1]s > bool 0)[%[2]s:%[3]s]) <= 4)",
+		isUp, rules.Duration(span), rules.Duration(resolution), maxLearnedStart/resolution)
 	p.readPeriod(d, c.queries(d, expr), 7*24*time.Hour, span, func(steps []float64) {
 		p.longestStart = time.Duration(slices.Max(steps)) * resolution
 	})
@@ -88,13 +90,27 @@ func (p *past) readStarts(c *config, d rules.Deployment, isUp string) {
 
 // learnRestarts caps the counts, so that deployments and an earlier crash loop don't become usual.
 func (p *past) learnRestarts(counts []float64) {
+	counts = padded(counts)
 	slices.Sort(counts)
 	most, total := 2+2*counts[(len(counts)-1)/2], 0.0
 	for _, n := range counts {
 		total += min(n, most)
 	}
-	const leastCounts = 4 // a shorter past shows no habit
-	p.restartsPerSecond = total / float64(max(leastCounts, len(counts))) / pastStep.Seconds()
+	p.restartsPerSecond = total / float64(len(counts)) / pastStep.Seconds()
+}
+
+// learnSleep takes the shares of the time in which no instance was up.
+func (p *past) learnSleep(shares []float64) {
+	total := 0.0
+	for _, share := range shares {
+		total += share
+	}
+	p.sleeps = total >= 0.2*float64(len(padded(shares)))
+}
+
+// padded adds calm periods to a short past, which shows no habit.
+func padded(values []float64) []float64 {
+	return append(values, make([]float64, max(0, 4-len(values)))...)
 }
 
 // timeToStart leaves room for a start that is somewhat slower than any before.

@@ -88,6 +88,8 @@ func (r *targetRule) NewEvidence(d rules.Deployment) rules.Evidence {
 	e.readPeriod(d, r.queries(d, r.restartsExpr(pastStep)), 24*time.Hour, pastStep, e.learnRestarts)
 	if r.targets != nil {
 		e.readStarts(&r.config, d, r.allVersions(r.targets).AggregatedExpr("max", "instance"))
+		asleep := fmt.Sprintf("1 - max(%s)", r.allVersions(r.targets).OverTimeExpr("avg_over_time", rules.Duration(pastStep)))
+		e.readPeriod(d, r.queries(d, asleep), 24*time.Hour, pastStep, e.learnSleep)
 	}
 	return e
 }

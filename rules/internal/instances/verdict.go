@@ -58,7 +58,10 @@ func (e *targetEvidence) evaluate() rules.Evaluation {
 	result.MeasuredValue, result.Reason = new(float64(up)), fmt.Sprintf("%d of %s up.", up, countInstances(len(version)))
 	e.judgeCounters(&result, version)
 	failing := e.judgeRestarts(&result, version)
-	if result.Verdict != rules.VerdictBreached || result.MaxPower < rules.PowerAuto {
+	switch {
+	case result.Verdict != rules.VerdictBreached && e.sleeps && up == 0: // only the expected work tells
+		result.Verdict, result.Reason = rules.VerdictLowTraffic, "No instance is up, as often in the last day."
+	case result.Verdict != rules.VerdictBreached || result.MaxPower < rules.PowerAuto:
 		failing = append(failing, e.judgeDown(&result, version)...)
 	}
 	if len(failing) > 0 {
@@ -216,6 +219,8 @@ func (e *targetEvidence) considerOthers(result *rules.Evaluation, failing, versi
 		result.LimitPower(rules.PowerNotify, "Instances of another version fail too.")
 	case slices.ContainsFunc(others, fellWithThem):
 		result.LimitPower(rules.PowerAsk, "Older instances went down at the same moment.")
+	case e.shareDownBefore > 0.99 && failing[0].isStarting():
+		result.LimitPower(rules.PowerAsk, "All instances were down before the deployment too.")
 	case len(failing.where(isSidecar)) == len(failing):
 		result.LimitPower(rules.PowerAsk, "They serve no requests, and the instances beside them do. They may be sidecars.")
 	case e.wasBadVersionLive && !e.rollout.HasEndedBy(e.at) && !failing[0].isNew && (!e.labelsTell || failing[0].role != roleVersion):
