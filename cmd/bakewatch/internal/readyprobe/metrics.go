@@ -31,19 +31,16 @@ func (r Request) readMetrics(ctx context.Context, live rules.Deployment) (m read
 	end := r.Now.Add(-time.Duration(plan.IngestionDelay)).Truncate(time.Duration(plan.EvaluationInterval))
 	var trials []*ruleTrial
 	for _, spec := range plan.Rules {
-		if t, ok := newRuleTrial(plan, spec, live, end); ok {
+		if t, ok := newRuleTrial(plan, spec, live, end); ok && !spec.WatchesLife() {
 			trials = append(trials, t)
 		}
 	}
 	var asking sync.WaitGroup
 	for _, t := range trials {
-		asking.Go(func() {
-			if t.watchesLife {
-				r.readHabits(ctx, t)
-			}
-			t.results = r.Sampler.QueryRange(ctx, t.start, end, t.step, t.queries)
-		})
+		asking.Go(func() { t.results = r.Sampler.QueryRange(ctx, t.start, end, t.step, t.queries) })
 	}
+	var breaches []rules.Evaluation
+	asking.Go(func() { breaches = r.findMissingLife(ctx, live, end) })
 	comparison := servicehealth.NewComparison([]rules.Plan{plan}, live.Environment, servicehealth.ComparedPeriods{TroubleAge: comparedAge})
 	changes := comparison.ReadChanges(r.Sampler.QueryInstant(ctx, end, comparison.Queries))
 	asking.Wait()
@@ -51,21 +48,12 @@ func (r Request) readMetrics(ctx context.Context, live rules.Deployment) (m read
 		m.IsWorseThanEarlier = new(slices.ContainsFunc(changes, func(c servicehealth.HealthChange) bool { return c.GotWorse(0) }))
 	}
 	for _, t := range trials {
-		if e, ok := t.evaluate(); ok && (!t.watchesLife || e.Verdict == rules.VerdictBreached) { // an idle service is fine
+		if e, ok := t.evaluate(); ok {
 			m.Evaluations = append(m.Evaluations, e)
 		}
 	}
+	m.Evaluations = append(m.Evaluations, breaches...)
 	return m
-}
-
-// readHabits gives a rule the past without which it can't tell a hang from idleness.
-func (r Request) readHabits(ctx context.Context, t *ruleTrial) {
-	t.rule.ReadBaseline(func(past rules.BaselineRequest) [][]rules.QueryResult {
-		return r.Sampler.QueryRange(ctx, past.From, past.To, past.Step, past.Queries)
-	}, nil)
-	for _, further := range t.rule.Queries[min(len(t.queries), len(t.rule.Queries)):] {
-		t.queries = append(t.queries, further.Expand())
-	}
 }
 
 // readFailedShare returns nil if there were no requests.
@@ -80,20 +68,19 @@ func (r Request) readFailedShare(ctx context.Context, q rules.Query) (share *flo
 
 // ruleTrial evaluates one rule over its last window.
 type ruleTrial struct {
-	name        string
-	watchesLife bool
-	rule        *evaluate.Rule // nil: the rule only compares, so it has no limit to break
-	queries     []rules.Query
-	start       time.Time
-	step        time.Duration
-	results     [][]rules.QueryResult // by query and instant
+	name    string
+	rule    *evaluate.Rule // nil: the rule only compares, so it has no limit to break
+	queries []rules.Query
+	start   time.Time
+	step    time.Duration
+	results [][]rules.QueryResult // by query and instant
 }
 
 func newRuleTrial(plan rules.Plan, spec rules.RuleSpec, live rules.Deployment, end time.Time) (*ruleTrial, bool) {
 	if slices.Contains(kindsAboutNewVersion, spec.Kind) {
 		return nil, false
 	}
-	t := &ruleTrial{name: spec.Name, watchesLife: spec.WatchesLife(), step: time.Duration(plan.EvaluationInterval)}
+	t := &ruleTrial{name: spec.Name, step: time.Duration(plan.EvaluationInterval)}
 	t.start = end.Add(-min(time.Duration(spec.Window+spec.MinBreachDuration), maxEvaluatedInstants*t.step).Truncate(t.step))
 	live.OccurredAt = t.start.Add(-t.step)
 	plan.SeriesSelection.VersionLabel, plan.SeriesSelection.VersionJoin, plan.SeriesSelection.SlotMatchers = "", nil, nil

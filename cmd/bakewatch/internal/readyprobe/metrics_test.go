@@ -25,9 +25,12 @@ func TestThePlansRulesJudgeTheServiceBeforeTheRelease(t *testing.T) {
 	defer archive.Close()
 	appender := store.Appender(t.Context())
 	// Per second: good requests, errors, and errors of the last five minutes.
-	for job, rates := range map[string][3]float64{"fine": {10, 0, 0}, "idle": {}, "always-bad": {10, 1, 1}, "newly-bad": {10, 0, 1}} {
+	for job, rates := range map[string][3]float64{"fine": {10, 0, 0}, "idle": {}, "hung": {10, 0, 0}, "always-bad": {10, 1, 1}, "newly-bad": {10, 0, 1}} {
 		var good, bad float64
 		for ago := time.Hour; ago >= 0; ago -= 15 * time.Second {
+			if job == "hung" && ago < 4*time.Minute {
+				rates[0] = 0
+			}
 			good, bad = good+15*rates[0], bad+15*rates[map[bool]int{false: 1, true: 2}[ago < 5*time.Minute]]
 			for code, count := range map[string]float64{"200": good, "500": bad} {
 				if _, err := appender.Append(0, labels.FromStrings("__name__", "requests_total", "job", job, "version", "1", "code", code), now.Add(-ago).UnixMilli(), math.Floor(count)); err != nil {
@@ -54,11 +57,13 @@ func TestThePlansRulesJudgeTheServiceBeforeTheRelease(t *testing.T) {
 	} {
 		plan.Rules = append(plan.Rules, rules.RuleSpec{Name: rule[0], Kind: rule[0], Window: watchertest.Minutes(2), WarmUpDuration: watchertest.Minutes(9), Options: json.RawMessage("{" + rule[1] + "}")})
 	}
+	plan.Rules = append(plan.Rules, rules.RuleSpec{Name: "work", Kind: rules.KindWork, Window: watchertest.Minutes(5), Options: json.RawMessage(`{"requests": "requests_total"}`)})
 	for service, want := range map[string]string{
 		"fine":       "healthy inconclusive healthy worse=false failed=0%",
 		"idle":       "low-traffic inconclusive healthy",
 		"always-bad": "breached inconclusive healthy worse=false failed=9%",
 		"newly-bad":  "breached inconclusive healthy worse=true failed=1%",
+		"hung":       "low-traffic inconclusive healthy breached failed=0%",
 		"absent":     "no-data no-data no-data",
 	} {
 		plan.Service = service
