@@ -21,10 +21,11 @@ import (
 var nonKindFolders = []string{"compare", "counting", "eprocess", "eventsource", "internal", "kinds", "promql", "quantity", "servicehealth", "suspect", "threshold"}
 
 func folderOfKind(kind string) string {
-	if (rules.RuleSpec{Kind: kind}).WatchesLife() {
-		return "internal/" + kind
+	folder := strings.ReplaceAll(kind, "-", "")
+	if _, err := os.Stat(filepath.Join("..", "internal", folder)); err == nil {
+		return "internal/" + folder
 	}
-	return strings.ReplaceAll(kind, "-", "")
+	return folder
 }
 
 func TestEveryFolderIsAKind(t *testing.T) {

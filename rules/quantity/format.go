@@ -20,6 +20,8 @@ func Format(value float64, unit Unit) string {
 		return formatBytes(value)
 	case UnitPerPodSecond:
 		return FormatNumber(value*3600) + " per pod-hour"
+	case UnitPerSecond:
+		return FormatNumber(value) + " a second"
 	case UnitNone:
 	}
 	return FormatNumber(value)

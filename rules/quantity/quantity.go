@@ -23,6 +23,7 @@ const (
 	UnitBytes   Unit = "bytes"
 	// UnitPerPodSecond is for rates only; Parse does not return it.
 	UnitPerPodSecond Unit = "per pod-second"
+	UnitPerSecond    Unit = "per second" // likewise
 )
 
 // Quantity is a finite number with a unit. The zero Quantity is not set, which differs from "0".

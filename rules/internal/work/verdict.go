@@ -9,12 +9,19 @@ import (
 	"github.com/bakewatch/bakewatch/rules/quantity"
 )
 
+const unit = string(quantity.UnitPerSecond)
+
 // maxAwaitedPause is the longest usual pause whose end a pass waits for.
 const maxAwaitedPause = 10 * time.Minute
 
 func (e *evidence) evaluate() rules.Evaluation {
 	recent, window := e.sumRecent(), e.recent.Duration(e.interval)
-	result := rules.Evaluation{MaxPower: rules.PowerAuto, ShownQueryNumber: 1 + versionRequests}
+	result := rules.Evaluation{MaxPower: rules.PowerAuto, Unit: unit, ShownQueryNumber: 1 + versionRequests}
+	if e.habit.isKnown && e.rollout.HasEndedBy(e.at) {
+		result.Comparisons = []rules.ComparisonResult{{
+			ControlKind: rules.ControlBeforeDeployment, Unit: unit, ControlTotalEvents: recent.expected, ControlLevelOrLimit: recent.expected / window.Seconds(),
+		}}
+	}
 	result.Verdict, result.Sign, result.Reason = e.judge(recent)
 	if e.isScraped {
 		result.MeasuredValue, result.Window = new(recent.version/window.Seconds()), rules.Duration(window)
