@@ -16,7 +16,9 @@ QUALITY   ?=
 
 # Pure packages start no goroutine (cmd/bakewatch/imports_test.go checks that), so the race detector would find nothing there.
 PURE       = rules(/.*)?|internal/evaluate|actions/authority|watcher(/(messages|plot|audit|record|replay|report))?|cmd/benchmark/(bakewatch|oracle|peers|simulator)
-RACY       = $(shell $(GO) list ./... | grep -Evx "$$($(GO) list -m)/($(PURE))")
+# Nor do these two, which take minutes under it.
+SERIAL     = configs|cmd/bakewatch/internal/scaffold
+RACY       = $(shell $(GO) list ./... | grep -Evx "$$($(GO) list -m)/($(PURE)|$(SERIAL))")
 # Long tests are those in files with the build tag `long`. The everyday tests beside them aren't run again.
 LONG_FILES = $(shell grep -rlE --include='*_test.go' '^//go:build (.*[ (])?long([ )]|$$)' .)
 LONG_TESTS = $(shell grep -hoE '^func (Test|Fuzz|Example)[A-Za-z0-9_]*' $(LONG_FILES) | cut -c6- | paste -sd'|' -)
