@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/bakewatch/bakewatch/rules"
+	"github.com/bakewatch/bakewatch/rules/counting"
 	"github.com/bakewatch/bakewatch/rules/threshold"
 )
 
@@ -14,7 +15,8 @@ const (
 	week = 7 * day
 )
 
-// history reads the half hour before the deployment, the day before it, and the same hours a week earlier.
+// history reads the half hour before the deployment, the day before it, and the same hours a week earlier. Last, it
+// checks that it has read a counter.
 type history struct {
 	requests []rules.BaselineRequest
 	read     []rates
@@ -23,14 +25,15 @@ type history struct {
 func (r *rule) rowDuration() time.Duration { return max(time.Minute, r.interval) }
 
 func (r *rule) newHistory(d rules.Deployment) *history {
-	queries := r.scope.BuildQueries(r.settings.PrometheusName, d, r.perInterval, r.perRow)
+	queries := r.scope.BuildQueries(r.settings.PrometheusName, d, r.perInterval, r.perRow, r.counterCheck)
 	now, row := d.OccurredAt.Truncate(r.interval), r.rowDuration()
 	end := d.OccurredAt.Add(-rules.MaxDeployAnnouncementDelay).Truncate(max(10*time.Minute, row)) // as for an error rate, whose results it shares
 	longestWatch := min(day, time.Hour+3*time.Duration(r.settings.BakeDuration)).Truncate(row)
 	return &history{requests: []rules.BaselineRequest{
 		{Queries: queries[:1], From: now.Add(-(30 * time.Minute).Truncate(r.interval)), To: now, Step: r.interval},
-		{Queries: queries[1:], From: end.Add(row - day), To: end, Step: row},
-		{Queries: queries[1:], From: end.Add(row - week), To: end.Add(longestWatch - week), Step: row},
+		{Queries: queries[1:2], From: end.Add(row - day), To: end, Step: row},
+		{Queries: queries[1:2], From: end.Add(row - week), To: end.Add(longestWatch - week), Step: row},
+		{Queries: queries[2:], From: now, To: now, Step: r.interval},
 	}}
 }
 
@@ -46,8 +49,13 @@ func (e *evidence) NextBaselineRequest() (rules.BaselineRequest, bool) {
 func (e *evidence) LearnBaseline(results [][]rules.QueryResult, excluded []rules.TimeRange) {
 	request, _ := e.NextBaselineRequest()
 	h := e.history
-	if h.read = append(h.read, readRates(request, results[0], rules.PeriodsOfBadVersions(excluded))); len(h.read) == len(h.requests) {
-		e.habit, e.history = learnHabit(h.read[0], h.read[1], h.read[2]), nil
+	if len(h.read) < len(h.requests)-1 {
+		h.read = append(h.read, readRates(request, results[0], rules.PeriodsOfBadVersions(excluded)))
+		return
+	}
+	// Every fall of a series counts with its whole value, so several processes at one address seem to have served far more.
+	if e.history = nil; counting.CheckIsCounter(results[0][0].Samples, "requests") == nil {
+		e.habit = learnHabit(h.read[0], h.read[1], h.read[2])
 	}
 }
 

@@ -53,6 +53,11 @@ func (o *Options) BuildRule(settings rules.RuleSettings) (rules.Rule, error) {
 	all, versionLabel := scope.SeriesOfAllVersions(selector)
 	r.tellsVersionsApart = versionLabel != "" || scope.NarrowsSelectorToNewVersion(selector) || selector.SelectsPlaceholderValue("slot")
 	r.perInterval, r.perRow = o.count(all, settings.EvaluationInterval), o.count(all, rules.Duration(r.rowDuration()))
+	counter := selector
+	if o.Histogram != "" {
+		counter = selector.WithMetricName(selector.MetricName() + "_count")
+	}
+	r.counterCheck.Template = scope.WithNegativeResets(promql.Expr{Template: "vector(0)"}, counter, promql.ComparisonArm{}).Template
 
 	settings.SeriesSelection.RouteLabels = nil
 	withProbes, err := promql.NewSeriesScope(settings.SeriesSelection)
@@ -98,6 +103,7 @@ type rule struct {
 	tellsVersionsApart  bool
 	buildQueries        promql.ArmQueryBuilder
 	perInterval, perRow promql.Expr // the requests of the whole service
+	counterCheck        promql.Expr
 }
 
 // Queries implements rules.Rule.
