@@ -37,6 +37,9 @@ type Config struct {
 	CredsFile          string
 	NKeyFile           string
 	TLS                TLSFiles
+	// HasPrivateInbox receives replies where pipelines and people can't read them. It needs the daemon's
+	// permissions. Set it if you read facts, which hold keys. StartOrConnectAndEnsureStreams always sets it.
+	HasPrivateInbox bool
 
 	// ExistingEventStream is an existing stream of deployment events, which Bakewatch never
 	// changes; default: Bakewatch's own stream DEPLOYMENTS.

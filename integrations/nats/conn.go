@@ -29,6 +29,7 @@ type Conn struct {
 // streams, and creates them if the configuration allows it. The error is a
 // *StoreLockedError if another process uses the store directory.
 func StartOrConnectAndEnsureStreams(ctx context.Context, cfg Config) (*Conn, error) {
+	cfg.HasPrivateInbox = true
 	c, err := StartOrConnectWithoutStreamCheck(ctx, cfg)
 	if err != nil {
 		return nil, err
@@ -55,6 +56,9 @@ func StartOrConnectWithoutStreamCheck(ctx context.Context, cfg Config) (*Conn, e
 
 func (c *Conn) startServerIfEmbeddedAndConnect(ctx context.Context) (err error) {
 	options := c.commonClientOptions()
+	if c.cfg.HasPrivateInbox { // the client's own tokens are a sequence, so they can be guessed
+		options = append(options, nats.CustomInboxPrefix(privateInboxPrefix+rand.Text()))
+	}
 	if c.cfg.IsEmbedded() {
 		if c.embeddedServer, err = lockStoreAndStartEmbeddedServer(ctx, c.cfg); err != nil {
 			return err

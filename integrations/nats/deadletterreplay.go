@@ -48,9 +48,9 @@ func (c *Conn) RequestDeadLetterReplay(ctx context.Context, seq uint64) (string,
 // StartDeadLetterReplayServer answers RequestDeadLetterReplay until ctx ends. It removes the dead letters that replay accepts.
 func (c *Conn) StartDeadLetterReplayServer(ctx context.Context, replay ReplayDeadLetterFunc) error {
 	subject := apiSubject(c.cfg.Partition, methodReplayDeadLetter)
-	subscription, err := c.nc.Subscribe(subject, func(msg *nats.Msg) {
-		if !strings.HasPrefix(msg.Reply, nats.InboxPrefix) {
-			return // the sender must not choose where the daemon publishes
+	subscription, err := c.nc.Subscribe(subject, c.guardReplies(func(msg *nats.Msg) {
+		if msg.Reply == "" {
+			return
 		}
 		ctx, cancel := context.WithTimeout(ctx, eventHandlerTimeout)
 		defer cancel()
@@ -61,7 +61,7 @@ func (c *Conn) StartDeadLetterReplayServer(ctx context.Context, replay ReplayDea
 		}
 		text, _ := json.Marshal(reply) // strings never fail
 		_ = msg.Respond(text)          // the client reports a missing answer
-	})
+	}))
 	if err != nil {
 		return fmt.Errorf("subscribe to %s: %w", subject, err)
 	}

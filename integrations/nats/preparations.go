@@ -47,13 +47,13 @@ type PreparationHandler func(context.Context, PreparationRequest) (reply any, er
 func (c *Conn) StartPreparationServer(ctx context.Context, handle PreparationHandler) error {
 	for _, prefix := range []string{readySubjectPrefix, evidenceSubjectPrefix} {
 		slots := make(chan struct{}, maxConcurrentPreparations)
-		subscription, err := c.nc.QueueSubscribe(prefix+"*.*", appendPartition(micro.DefaultQueueGroup, "-", c.cfg.Partition), func(msg *nats.Msg) {
+		subscription, err := c.nc.QueueSubscribe(prefix+"*.*", appendPartition(micro.DefaultQueueGroup, "-", c.cfg.Partition), c.guardReplies(func(msg *nats.Msg) {
 			slots <- struct{}{}
 			go func() {
 				defer func() { <-slots }()
 				c.respondToPreparation(ctx, handle, prefix, msg)
 			}()
-		})
+		}))
 		if err != nil {
 			return fmt.Errorf("serve %s*.*: %w", prefix, err)
 		}

@@ -117,7 +117,7 @@ func (c *Conn) refuseEventsUntilDiskHasSpace(ctx context.Context, reason error) 
 		return err
 	}
 	for _, subject := range c.cfg.EventSubjects {
-		sub, err := c.nc.Subscribe(subject, func(msg *nats.Msg) { _ = msg.Respond(refusal) })
+		sub, err := c.nc.Subscribe(subject, c.guardReplies(func(msg *nats.Msg) { _ = msg.Respond(refusal) }))
 		if err != nil {
 			return err
 		}
