@@ -7,6 +7,7 @@ import (
 	"regexp"
 	"strconv"
 
+	"github.com/bakewatch/bakewatch/internal/userfile"
 	"github.com/bakewatch/bakewatch/rules"
 )
 
@@ -22,7 +23,7 @@ func ParseLoadTestSummary(text []byte) (rules.LoadTestSummary, error) {
 		Metrics map[string]json.RawMessage `json:"metrics"`
 		Total   *jmeterSummary             `json:"Total"`
 	}
-	if err := json.Unmarshal(text, &file); err != nil {
+	if err := json.Unmarshal(userfile.Decode(text), &file); err != nil {
 		return rules.LoadTestSummary{}, fmt.Errorf("not valid JSON: %w", err)
 	}
 	var summary rules.LoadTestSummary

@@ -8,7 +8,6 @@ import (
 	"io"
 	"maps"
 	"net/url"
-	"os"
 	"slices"
 	"strings"
 	"text/tabwriter"
@@ -18,6 +17,7 @@ import (
 
 	"github.com/bakewatch/bakewatch/configs"
 	"github.com/bakewatch/bakewatch/integrations/nats/events"
+	"github.com/bakewatch/bakewatch/internal/userfile"
 	"github.com/bakewatch/bakewatch/rules"
 )
 
@@ -48,9 +48,9 @@ func (o eventCheckOptions) readMessage(stdin io.Reader) (in events.Message, err 
 		return in, fmt.Errorf("--query: %w", err)
 	}
 	if o.file == "-" {
-		in.Data, err = io.ReadAll(stdin)
+		in.Data, err = userfile.ReadAll("standard input", stdin, events.MaxMessageBytes)
 	} else {
-		in.Data, err = os.ReadFile(o.file)
+		in.Data, err = userfile.ReadBytes(o.file, events.MaxMessageBytes)
 	}
 	return in, err
 }

@@ -4,10 +4,9 @@ import (
 	"fmt"
 	"path/filepath"
 
-	"github.com/BurntSushi/toml"
-
 	"github.com/bakewatch/bakewatch/configs"
 	"github.com/bakewatch/bakewatch/integrations/nats"
+	"github.com/bakewatch/bakewatch/internal/userfile"
 )
 
 // readConnectionAndExecutors reads how to reach the daemon from its file. Only [nats] must be valid, because a
@@ -44,7 +43,7 @@ func loadOnlyNATSSection(file string) *configs.DaemonConfig {
 		NATS        *configs.NATSConfig `toml:"nats"`
 		ClusterName *string             `toml:"cluster"`
 	}{&daemon.NATS, &daemon.ClusterName}
-	if _, err := toml.DecodeFile(file, &read); err != nil {
+	if err := userfile.DecodeTOML(file, &read); err != nil {
 		return nil
 	}
 	n := &daemon.NATS

@@ -9,7 +9,7 @@ import (
 	"net/http"
 	"net/netip"
 
-	"github.com/BurntSushi/toml"
+	"github.com/bakewatch/bakewatch/internal/userfile"
 )
 
 type daemonHTTPAddress struct {
@@ -48,7 +48,7 @@ func readHTTPAddressFromConfigFile(file string) (daemonHTTPAddress, error) {
 			WebConfigFile string `toml:"web_config_file"`
 		} `toml:"http"`
 	}
-	if _, err := toml.DecodeFile(file, &daemon); err != nil {
+	if err := userfile.DecodeTOML(file, &daemon); err != nil {
 		return daemonHTTPAddress{}, err
 	}
 	host, port, err := net.SplitHostPort(cmp.Or(daemon.HTTP.Listen, defaultHTTPAddress))

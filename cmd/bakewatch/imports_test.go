@@ -28,6 +28,9 @@ var allowedImportsByTopLevelFolder = map[string][]string{
 	"rules":        {},
 }
 
+// userFilePackage reads people's files for all that may do IO.
+const userFilePackage = "internal/userfile"
+
 // purePackages depend on their arguments alone. Their code reads no clock, starts no goroutine and
 // does no IO; their tests may.
 var purePackages = []string{
@@ -89,6 +92,7 @@ func TestImportProblemsAreFound(t *testing.T) {
 		{"cmd/benchmark/a.go", `var combine = rules.CombineTestsAndMarkBreaches`, "leave that to internal/evaluate"},
 		{"internal/evaluate/a.go", `var combine = rules.CombineTestsAndMarkBreaches`, ""},
 		{"internal/evaluate/a.go", `import "os"`, "must not do IO"},
+		{"watcher/a.go", `import "` + modulePathPrefix + `internal/userfile"`, "must not do IO"},
 		{"watcher/a.go", `import "net"`, "must not do IO"},
 		{"watcher/a.go", `import "net/netip"`, ""},
 		{"actions/a.go", `import "github.com/nats-io/nats.go"`, "must not do IO"},
@@ -148,7 +152,7 @@ func findImportProblem(folder string, spec *ast.ImportSpec, inTest bool) string 
 		return ""
 	}
 	for _, rule := range forbiddenIOImports {
-		if !inTest && matchesAnyPackagePattern(rule.packages, folder) && matchesAnyPackagePattern(rule.imports, imported) {
+		if !inTest && folder != userFilePackage && matchesAnyPackagePattern(rule.packages, folder) && matchesAnyPackagePattern(rule.imports, imported) {
 			return "imports " + imported + ", but must not do IO: leave that to the caller"
 		}
 	}
@@ -160,6 +164,11 @@ func forbiddenImportReason(folder, imported string, inTest bool) string {
 	from, to := strings.Split(folder, "/"), strings.Split(imported, "/")
 	allowed := append([]string{from[0]}, allowedImportsByTopLevelFolder[from[0]]...)
 	switch {
+	case imported == userFilePackage && folder != imported:
+		if !slices.Contains([]string{"cmd", "configs", "integrations"}, from[0]) || matchesAnyPackagePattern(purePackages, folder) {
+			return "it must not do IO"
+		}
+		return ""
 	case !slices.Contains(allowed, to[0]):
 		return from[0] + " may only import " + strings.Join(allowed, ", ")
 	case matchesAnyPackagePattern([]string{"cmd/bakewatch/..."}, folder) && matchesAnyPackagePattern([]string{"cmd/benchmark/..."}, imported):

@@ -3,14 +3,13 @@ package main
 import (
 	"errors"
 	"fmt"
-	"io"
-	"os"
 	"strings"
 
 	"github.com/spf13/cobra"
 
 	"github.com/bakewatch/bakewatch/integrations/nats/events"
 	"github.com/bakewatch/bakewatch/integrations/nats/signing"
+	"github.com/bakewatch/bakewatch/internal/userfile"
 )
 
 // messageEnvelopeOptions are the flags that describe a message.
@@ -109,16 +108,16 @@ func (p *cliProgram) readSignedMessageParts(l messageEnvelopeOptions, args []str
 
 func (p *cliProgram) readFileOrStdin(args []string) ([]byte, error) {
 	if len(args) == 0 || args[0] == "-" {
-		return io.ReadAll(p.stdin)
+		return userfile.ReadAll("standard input", p.stdin, events.MaxMessageBytes)
 	}
-	return os.ReadFile(args[0])
+	return userfile.ReadBytes(args[0], events.MaxMessageBytes)
 }
 
 // parseHeadersFromFlagsAndFile reads headers such as "NAME: VALUE". The file has one in each line.
 func (l messageEnvelopeOptions) parseHeadersFromFlagsAndFile() (map[string][]string, error) {
 	lines := l.headerLines
 	if l.signatureHeadersFile != "" {
-		text, err := os.ReadFile(l.signatureHeadersFile)
+		text, err := userfile.ReadText(l.signatureHeadersFile, userfile.MaxSecret)
 		if err != nil {
 			return nil, err
 		}

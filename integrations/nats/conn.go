@@ -114,20 +114,17 @@ func (c *Conn) commonClientOptions() []nats.Option {
 func externalClientOptions(cfg Config) ([]nats.Option, error) {
 	var options []nats.Option
 	if cfg.CredsFile != "" {
-		options = append(options, nats.UserCredentials(cfg.CredsFile))
+		options = append(options, credentialsOption(cfg.CredsFile))
 	}
 	if cfg.NKeyFile != "" {
-		option, err := nats.NkeyOptionFromSeed(cfg.NKeyFile)
+		option, err := nkeyOption(cfg.NKeyFile)
 		if err != nil {
 			return nil, fmt.Errorf("nkey file %s: %w", cfg.NKeyFile, err)
 		}
 		options = append(options, option)
 	}
-	if cfg.TLS.CAFile != "" {
-		options = append(options, nats.RootCAs(cfg.TLS.CAFile))
-	}
-	if cfg.TLS.CertFile != "" {
-		options = append(options, nats.ClientCert(cfg.TLS.CertFile, cfg.TLS.KeyFile))
+	if cfg.TLS.CAFile != "" || cfg.TLS.CertFile != "" {
+		options = append(options, tlsOption(cfg))
 	}
 	return options, nil
 }

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"os"
 	"regexp"
 	"strings"
 	"time"
@@ -13,6 +12,7 @@ import (
 
 	"github.com/bakewatch/bakewatch/actions"
 	"github.com/bakewatch/bakewatch/integrations/outbound"
+	"github.com/bakewatch/bakewatch/internal/userfile"
 	"github.com/bakewatch/bakewatch/rules"
 )
 
@@ -126,7 +126,7 @@ func (f *executorFactory) Describe() string {
 // checkClientFiles finds an unreadable file now, instead of during the first rollback.
 func checkClientFiles(cfg Config) error {
 	for _, file := range []string{cfg.CredsFile, cfg.NKeyFile, cfg.TLS.CAFile, cfg.TLS.CertFile, cfg.TLS.KeyFile} {
-		if _, err := os.ReadFile(file); file != "" && err != nil {
+		if _, err := userfile.ReadBytes(file, userfile.MaxPEM); file != "" && err != nil {
 			return fmt.Errorf("read the credentials for NATS: %w", err)
 		}
 	}

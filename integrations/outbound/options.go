@@ -9,6 +9,7 @@ import (
 
 	"github.com/prometheus/common/config"
 
+	"github.com/bakewatch/bakewatch/internal/userfile"
 	"github.com/bakewatch/bakewatch/rules"
 )
 
@@ -36,9 +37,9 @@ func (t *TLSOptions) LoadConfig() (*tls.Config, error) {
 		return &tls.Config{MinVersion: tls.VersionTLS12}, nil
 	}
 	loaded, err := config.NewTLSConfig(&config.TLSConfig{
-		CAFile: t.CAFile, CertFile: t.CertFile, KeyFile: t.KeyFile, ServerName: t.ServerName,
+		CARef: t.CAFile, CertRef: t.CertFile, KeyRef: t.KeyFile, ServerName: t.ServerName,
 		MinVersion: tls.VersionTLS12,
-	})
+	}, config.WithSecretManager(userfile.Secrets{}))
 	if err != nil {
 		return nil, fmt.Errorf("tls: %w", err)
 	}

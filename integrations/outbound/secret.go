@@ -7,13 +7,11 @@ import (
 	"os"
 	"strings"
 
+	"github.com/bakewatch/bakewatch/internal/userfile"
 	"github.com/bakewatch/bakewatch/rules"
 )
 
 const redactedMark = "[redacted]"
-
-// maxSecretFileBytes is more than any secret needs.
-const maxSecretFileBytes = 64 << 10
 
 // Secret is a value that always prints as "[redacted]". Only Reveal returns it.
 type Secret struct {
@@ -73,16 +71,13 @@ func ReadSecret(key, file, env string) (Secret, error) {
 	var value string
 	switch {
 	case file != "":
-		content, err := os.ReadFile(file) //nolint:gosec // the path is the operator's
+		content, err := userfile.ReadText(file, userfile.MaxSecret)
 		if err != nil {
 			return Secret{}, fmt.Errorf("%s_file: %w", key, err)
 		}
-		if len(content) > maxSecretFileBytes {
-			return Secret{}, fmt.Errorf("%s_file: %s is longer than %d KiB", key, file, maxSecretFileBytes>>10)
-		}
 		value = string(content)
 	case env != "":
-		value = os.Getenv(env)
+		value = string(userfile.Decode([]byte(os.Getenv(env)))) // it may have been filled from a file
 	default:
 		return Secret{}, nil
 	}

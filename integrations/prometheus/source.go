@@ -11,7 +11,6 @@ import (
 	"github.com/prometheus/client_golang/api"
 	v1 "github.com/prometheus/client_golang/api/prometheus/v1"
 	"github.com/prometheus/client_golang/prometheus"
-	"github.com/prometheus/common/config"
 	"github.com/prometheus/common/model"
 	"golang.org/x/time/rate"
 
@@ -82,7 +81,7 @@ func (s *Source) createHTTPClient() error {
 	if err := s.cfg.HTTPClientConfig.Validate(); err != nil {
 		return s.redactError(err)
 	}
-	client, err := config.NewClientFromConfig(s.cfg.HTTPClientConfig, "prometheus_"+s.name, config.WithUserAgent("bakewatch"))
+	client, err := newHTTPClient(s.cfg.HTTPClientConfig, "prometheus_"+s.name)
 	if err != nil {
 		return s.redactError(err)
 	}

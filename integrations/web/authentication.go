@@ -7,12 +7,12 @@ import (
 	"net"
 	"net/http"
 	"net/netip"
-	"os"
 
 	"go.yaml.in/yaml/v2"
 	"golang.org/x/crypto/bcrypt"
 
 	"github.com/bakewatch/bakewatch/actions/authority"
+	"github.com/bakewatch/bakewatch/internal/userfile"
 )
 
 // claimedPersonHeader has the claimed name of a request from this machine. It requires believe_local.
@@ -91,7 +91,7 @@ func readPasswordUsers(file string) (map[string]string, error) {
 	if file == "" {
 		return nil, nil
 	}
-	text, err := os.ReadFile(file)
+	text, err := userfile.ReadText(file, userfile.MaxYAML)
 	if err != nil {
 		return nil, fmt.Errorf("read the web config file: %w", err)
 	}

@@ -42,7 +42,7 @@ type Server struct {
 // NewListeningServer starts to listen. Run serves the requests.
 func NewListeningServer(ctx context.Context, cfg ServerConfig) (*Server, error) {
 	if cfg.WebConfigFile != "" {
-		if err := toolkit.Validate(cfg.WebConfigFile); err != nil {
+		if err := validateWebConfig(cfg.WebConfigFile); err != nil {
 			return nil, fmt.Errorf("web config file: %w", err)
 		}
 	}

@@ -1,7 +1,6 @@
 package strict
 
 import (
-	"bytes"
 	"cmp"
 	"errors"
 	"fmt"
@@ -12,6 +11,8 @@ import (
 	"unicode/utf8"
 
 	"github.com/BurntSushi/toml"
+
+	"github.com/bakewatch/bakewatch/internal/userfile"
 )
 
 // MaxTOMLFileBytes is the maximum size of a file.
@@ -42,13 +43,13 @@ func ReadTOMLFile(path string) (file *TOMLFile, ok bool) {
 
 // ParseTOMLFileContent is like ReadTOMLFile for content that was already read.
 func ParseTOMLFileContent(name string, data []byte) (file *TOMLFile, ok bool) {
-	data = bytes.TrimPrefix(data, []byte("\xef\xbb\xbf"))
-	f := &TOMLFile{FilePath: name, content: data, valuesByKey: map[string]any{}, positionTree: &sourcePositionTree{}}
+	f := &TOMLFile{FilePath: name, valuesByKey: map[string]any{}, positionTree: &sourcePositionTree{}}
 	if len(data) > MaxTOMLFileBytes {
 		f.addProblem(Problem{Message: fmt.Sprintf("the file is larger than %d KiB", MaxTOMLFileBytes>>10), Hint: "split it, or check the path"})
 		return f, false
 	}
-	f.lineOffsets = findLineStarts(data)
+	data = userfile.Decode(data)
+	f.content, f.lineOffsets = data, findLineStarts(data)
 	root, err := indexSourcePositions(data)
 	if errors.Is(err, errNestedTooDeeply) {
 		f.addProblem(Problem{Message: "lists or tables are nested too deeply"})

@@ -4,6 +4,8 @@ import (
 	"errors"
 	"fmt"
 	"os"
+
+	"github.com/bakewatch/bakewatch/internal/userfile"
 )
 
 // HostRequirement is a file, program or environment variable that a TOML file refers to. If it
@@ -73,6 +75,9 @@ func checkReadable(path string) error {
 		return errors.New("cannot be read: it is a folder")
 	case !info.Mode().IsRegular():
 		return nil // opening a pipe would wait
+	}
+	if err := userfile.CheckSize(path, userfile.MaxPEM); err != nil { // the largest kind of file that a key names
+		return NewUnreadableFileError(err)
 	}
 	f, err := os.Open(path) //nolint:gosec // the operator's own file
 	if err != nil {

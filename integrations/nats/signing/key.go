@@ -7,10 +7,11 @@ import (
 	"encoding/base64"
 	"errors"
 	"fmt"
-	"os"
 	"time"
 
 	"github.com/nats-io/nkeys"
+
+	"github.com/bakewatch/bakewatch/internal/userfile"
 )
 
 // PrivateKey signs messages. Printing it shows only the public key.
@@ -55,7 +56,7 @@ func ParseKey(text []byte) (PrivateKey, error) {
 
 // ReadKeyFile reads a file in the formats of ParseKey.
 func ReadKeyFile(file string) (PrivateKey, error) {
-	text, err := os.ReadFile(file) //nolint:gosec // the user chooses the file
+	text, err := userfile.ReadText(file, userfile.MaxSecret)
 	if err != nil {
 		return PrivateKey{}, fmt.Errorf("read the key: %w", err)
 	}

@@ -15,6 +15,8 @@ import (
 	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/model/textparse"
 	"github.com/prometheus/prometheus/storage"
+
+	"github.com/bakewatch/bakewatch/internal/userfile"
 )
 
 // loadOpenMetricsFile parses line by line, so that errors have a line number and a large file needs no memory.
@@ -30,8 +32,9 @@ func loadOpenMetricsFile(ctx context.Context, path string, store storage.Appenda
 			return fmt.Errorf("%s: %w", path, err)
 		}
 	}
-	lines, appender, symbols := bufio.NewScanner(text), store.Appender(ctx), labels.NewSymbolTable()
-	for number := 1; lines.Scan(); number++ {
+	lines, appender, symbols := bufio.NewScanner(userfile.NewDecoder(text)), store.Appender(ctx), labels.NewSymbolTable()
+	number := 1
+	for ; lines.Scan(); number++ {
 		if err := appendOpenMetricsLine(appender, lines.Bytes(), symbols); err != nil {
 			return errors.Join(fmt.Errorf("%s:%d: %w", path, number, err), appender.Rollback())
 		}
@@ -41,6 +44,9 @@ func loadOpenMetricsFile(ctx context.Context, path string, store storage.Appenda
 			}
 			appender = store.Appender(ctx)
 		}
+	}
+	if errors.Is(lines.Err(), bufio.ErrTooLong) {
+		return errors.Join(fmt.Errorf("%s:%d: the line is longer than 64 KiB; write one sample in each line", path, number), appender.Rollback())
 	}
 	if err := errors.Join(appender.Commit(), lines.Err()); err != nil {
 		return fmt.Errorf("%s: %w", path, err)

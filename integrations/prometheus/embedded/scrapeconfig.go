@@ -13,6 +13,8 @@ import (
 	// Service discovery for scrape files, in addition to static_configs.
 	_ "github.com/prometheus/prometheus/discovery/file"
 	_ "github.com/prometheus/prometheus/discovery/http"
+
+	"github.com/bakewatch/bakewatch/internal/userfile"
 )
 
 func (c *Config) loadScrapeConfig() (*promconfig.Config, error) {
@@ -49,6 +51,9 @@ func (c *Config) toPrometheusConfig() map[string]any {
 func formatPrometheusDuration(d time.Duration) string { return model.Duration(d).String() }
 
 func (c *Config) loadScrapeConfigFile() (*promconfig.Config, error) {
+	if err := userfile.CheckSize(c.ScrapeConfigFile, userfile.MaxYAML); err != nil {
+		return nil, fmt.Errorf("scrape file: %w", err)
+	}
 	loaded, err := promconfig.LoadFile(c.ScrapeConfigFile, false, c.Log)
 	if err != nil {
 		return nil, fmt.Errorf("scrape file (it may use static_configs, file_sd_configs and http_sd_configs): %w", err)

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/bakewatch/bakewatch/integrations/nats"
+	"github.com/bakewatch/bakewatch/internal/userfile"
 	"github.com/bakewatch/bakewatch/watcher"
 )
 
@@ -160,7 +161,7 @@ func (s *rollbackSwitch) readReasonFromDisarmFile() (string, bool) {
 	if s.disarmFilePath == "" {
 		return "", false
 	}
-	text, err := os.ReadFile(s.disarmFilePath)
+	text, err := userfile.ReadText(s.disarmFilePath, userfile.MaxSecret)
 	switch {
 	case os.IsNotExist(err):
 		return "", false

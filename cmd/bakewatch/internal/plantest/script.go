@@ -4,13 +4,13 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"os"
 	"regexp"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
 
+	"github.com/bakewatch/bakewatch/internal/userfile"
 	"github.com/bakewatch/bakewatch/rules"
 )
 
@@ -54,9 +54,11 @@ type scriptParser struct {
 	errors      []error
 }
 
+const maxScriptBytes = 4 << 20
+
 // ReadScript reads and parses a file.
 func ReadScript(path string) (*Script, error) {
-	text, err := os.ReadFile(path) //nolint:gosec // the user's own file
+	text, err := userfile.ReadText(path, maxScriptBytes)
 	if err != nil {
 		return nil, err
 	}

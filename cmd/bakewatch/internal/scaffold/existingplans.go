@@ -5,10 +5,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/BurntSushi/toml"
-
 	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/survey"
 	"github.com/bakewatch/bakewatch/configs"
+	"github.com/bakewatch/bakewatch/internal/userfile"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/errorrate"
 	"github.com/bakewatch/bakewatch/rules/latency"
@@ -44,7 +43,7 @@ func (f Folder) loadExistingPlans() existingPlans {
 	for _, problem := range problems {
 		var broken struct{ Service string }
 		if !problem.IsWarning {
-			_, _ = toml.DecodeFile(problem.File, &broken) // if that fails, a new plan still can't overwrite the file
+			_ = userfile.DecodeTOML(problem.File, &broken) // if that fails, a new plan still can't overwrite the file
 			existing.brokenFileByService[broken.Service] = problem.File
 		}
 	}

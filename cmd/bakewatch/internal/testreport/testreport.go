@@ -14,10 +14,8 @@ import (
 	"slices"
 	"strings"
 
-	"golang.org/x/text/encoding/unicode"
-	"golang.org/x/text/transform"
-
 	"github.com/bakewatch/bakewatch/actions"
+	"github.com/bakewatch/bakewatch/internal/userfile"
 	"github.com/bakewatch/bakewatch/rules"
 )
 
@@ -86,11 +84,7 @@ func readReport(file File) (text []byte, digest string, err error) {
 		return nil, "", newTooLargeError(fmt.Sprintf("is larger than %d MiB", maxReportBytes>>20))
 	}
 	digest = hashToHex(text)
-	// Tools on Windows write a byte order mark, and some write UTF-16.
-	if text, _, err = transform.Bytes(unicode.BOMOverride(transform.Nop), text); err != nil {
-		return nil, "", err
-	}
-	if text = bytes.TrimSpace(text); len(text) == 0 {
+	if text = bytes.TrimSpace(userfile.Decode(text)); len(text) == 0 {
 		return nil, "", errors.New("the report is empty; check that the tests ran")
 	}
 	return text, digest, nil
