@@ -46,8 +46,9 @@ test: ## Run the everyday tests
 
 # With -short, random tests repeat less often. It skips no code that has goroutines.
 # By default, every process would sleep for 1s when it exits. Vet is left to lint.
+# The detector crashes if two threads fire timers of one synctest bubble (go.dev/issue/78156). It finds races on one thread too.
 test-race: ## Run the tests of all packages that have goroutines under the race detector
-	CGO_ENABLED=1 GORACE=atexit_sleep_ms=50 $(GO) test -vet=off -race -short -timeout 20m $(RACY)
+	CGO_ENABLED=1 GORACE=atexit_sleep_ms=50 $(GO) test -vet=off -race -cpu 1 -short -timeout 20m $(RACY)
 
 # Long tests mostly wait, so three fit on two cores.
 test-long: test-tools ## Run the longer tests: faults, kills, clusters, simulation, a browser
