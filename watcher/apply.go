@@ -122,7 +122,7 @@ func applyWatchClosed(l *Lane, e Entry) {
 // the journal from here wouldn't know.
 func (l *Lane) replaceWatchAndClearTransientState(w *Watch) {
 	l.OpenWatch, l.RecentlyNotedEvents, l.recentNotificationDeliveries, l.SuspendedReason = w, nil, nil, ""
-	l.DamageReason = ""
+	l.DamageReason, l.WasDamageReported = "", false
 }
 
 func applyNoteToLane(l *Lane, e Entry) {
@@ -138,6 +138,7 @@ func applyNoteToLane(l *Lane, e Entry) {
 	if e.ClockStep != 0 {
 		l.Ledger = l.Ledger.withClockStep(e.ClockStep)
 	}
+	applyLossNoteToLane(l, e)
 	applyRollbackFloorNoteToLane(l, e)
 	l.ArmingHistory = l.ArmingHistory.withNoteApplied(e)
 	applyLiveVersionNoteToLane(l, e)
@@ -166,6 +167,7 @@ func applyRollbackFloorNoteToLane(l *Lane, e Entry) {
 // because a critical note with an unknown topic suspends the lane.
 var noteAppliers = map[NoteTopic]func(*Watch, Entry){
 	NoteTopicNoPlan:                   func(*Watch, Entry) {},
+	NoteTopicEntriesLost:              func(*Watch, Entry) {},
 	NoteTopicOutdatedEvent:            func(*Watch, Entry) {},
 	NoteTopicLaneSuspendedAfterPanics: func(*Watch, Entry) {},
 	NoteTopicNewerDeploymentWaits:     storeWaitingDeployment,

@@ -46,7 +46,11 @@ func (l *Lane) abandonOpenWatch(damaged Entry) {
 // doubtTargetAfterDamage makes people confirm a target from before a damaged entry.
 func (l Ledger) doubtTargetAfterDamage(target authority.RollbackTarget) authority.RollbackTarget {
 	if l.DamagedEntrySeq != 0 && target.Version != "" && target.DoubtReason == "" {
-		target.DoubtReason = fmt.Sprintf("Journal entry %d is damaged, so Bakewatch may have missed a deployment that can't be undone.", l.DamagedEntrySeq)
+		target.DoubtReason = l.doubtAfterDamage()
 	}
 	return target
+}
+
+func (l Ledger) doubtAfterDamage() string {
+	return fmt.Sprintf("Journal entry %d is damaged, so Bakewatch may have missed a deployment that can't be undone.", l.DamagedEntrySeq)
 }

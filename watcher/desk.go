@@ -51,6 +51,8 @@ type RollbackArmingOrder struct {
 	DisarmedReason       string                  `json:"reason,omitempty"`
 	AllowsUnknownService bool                    `json:"force,omitempty"` // accept an unknown service
 	DisarmDuration       rules.Duration          `json:"for,omitempty"`   // 0: authority.EmergencyDisarmDuration
+	// ClearsDamage makes arming also end the doubt about lanes that may have lost an entry.
+	ClearsDamage bool `json:"after_damage,omitempty"`
 }
 
 // AllServicesWildcard stands for every service. No service has this name.

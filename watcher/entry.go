@@ -74,7 +74,7 @@ type Entry struct {
 	StepReachedAt        time.Time               `json:"reached,omitzero"`     // opened: if later than the start
 	Plan                 *rules.Plan             `json:"plan,omitempty"`       // opened
 	IsRollbackDeployment bool                    `json:"rollback,omitempty"`   // opened
-	Ledger               *Ledger                 `json:"ledger,omitempty"`     // opened, closed: after this entry
+	Ledger               *Ledger                 `json:"ledger,omitempty"`     // opened, closed, some notes: after this entry
 	Evaluations          []rules.Evaluation      `json:"answers,omitempty"`    // verdicts, verified, opened, closed
 	Ruling               *authority.Ruling       `json:"ruling,omitempty"`     // ruled, decided
 	JoinedQuestion       *JoinedQuestionRef      `json:"joins,omitempty"`      // ruled
@@ -97,6 +97,8 @@ type Entry struct {
 
 	Order        *authority.Vote `json:"order,omitempty"`  // closed, decided, noted: the person's order that led to it
 	ArmingChange *ArmingChange   `json:"arming,omitempty"` // noted, without a topic
+
+	DamagedServices []string `json:"damaged_services,omitempty"` // noted: see NoteTopicStoreDamaged
 
 	AutoRollbackForecast *authority.AutoRollbackForecast `json:"auto_rollback,omitempty"` // noted: the ruling's new forecast
 

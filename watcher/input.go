@@ -27,6 +27,7 @@ type LaneInput struct {
 	ServedVersions       []ServedVersion      // before the open watch's, the latest first
 	Discovery            *Discovery
 	Candidate            *CandidateInput
+	DamageClearance      *authority.Vote // a person has checked the lane after damage
 
 	RollbackDelay actions.RollbackDelay   // of the running rollback; 0: none
 	LiveVersion   *LiveVersionObservation // alone, or with a round that verifies a rollback or judges a failed rollout

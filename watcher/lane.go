@@ -20,6 +20,8 @@ type Lane struct {
 	RecentlyNotedEvents []SeenDeploymentEvent
 	// DamageReason names a damaged entry since the last watch opened or closed. Empty: there is none.
 	DamageReason string
+	// WasDamageReported is set if one page has told of it for all lanes.
+	WasDamageReported bool
 	// SuspendedReason says why this replica doesn't act on the lane. Empty: it does.
 	SuspendedReason         string
 	BudgetLaneChargeEntries []Entry

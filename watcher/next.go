@@ -47,6 +47,7 @@ var nextEntryFuncs = []func(Lane, LaneInput) (Entry, bool){
 	Lane.newWatchCancellationEntry,
 	Lane.newRollbackRequestRulingEntry,
 	Lane.newFalseAlarmEntry,
+	Lane.newDamageClearedNote,
 	Lane.newVoteOrRefusalEntry,
 	Lane.newWatchClosedAfterRollbackEntry, // failed, unknown or verified
 	Lane.newRollbackIntentEntry,

@@ -20,6 +20,7 @@ import (
 type rollbackArmingOptions struct {
 	service, personName, disarmedReason     string
 	useLocalDisarmFile, allowUnknownService bool
+	clearsDamage                            bool
 	disarmFile                              string
 	disarmDuration                          rules.Duration
 }
@@ -65,7 +66,11 @@ func newArmRollbacksCommand(p *cliProgram) *cobra.Command {
 		Use:   "arm",
 		Short: "Allow rollbacks again",
 		Long: `Allow rollbacks again. You must be in one of the daemon's arm_groups. Use the same --service or
---local as for "bakewatch disarm".`,
+--local as for "bakewatch disarm".
+
+After the journal has lost entries, Bakewatch asks before a rollback until a version has passed.
+--after-damage ends that too. First check that "bakewatch list" knows what is live, and announce
+every missing deployment that can't be undone.`,
 		Args: requireExactArguments(),
 		RunE: p.toCobraRunFunc(func(cmd *cobra.Command, _ []string) error {
 			if a.useLocalDisarmFile || a.disarmFile != "" {
@@ -75,6 +80,8 @@ func newArmRollbacksCommand(p *cliProgram) *cobra.Command {
 		}),
 	}
 	a.addFlags(p, cmd)
+	cmd.Flags().BoolVar(&a.clearsDamage, "after-damage", false, "also trust what is left of a damaged journal")
+	cmd.MarkFlagsMutuallyExclusive("after-damage", "local", "file")
 	return p.addConnectionFlags(cmd)
 }
 
@@ -113,7 +120,7 @@ func (p *cliProgram) armRollbacks(ctx context.Context, daemon *daemonClient, a r
 	if err != nil {
 		return err
 	}
-	if err := daemon.desk.ArmRollbacks(ctx, watcher.RollbackArmingOrder{Service: a.service, RequesterProof: by, AllowsUnknownService: a.allowUnknownService}); err != nil {
+	if err := daemon.desk.ArmRollbacks(ctx, watcher.RollbackArmingOrder{Service: a.service, RequesterProof: by, AllowsUnknownService: a.allowUnknownService, ClearsDamage: a.clearsDamage}); err != nil {
 		return withForceHintIfRefused(err)
 	}
 	if file, err := p.rollbackDisarmFilePath(a); err == nil && fileExists(file) {

@@ -71,6 +71,9 @@ func (p *cliProgram) printJournalVerificationAndReturnFailure(r journalVerificat
 		p.printJournalVerificationAsText(r)
 	}
 	switch {
+	case slices.ContainsFunc(r.Violations, func(v nats.IntegrityViolation) bool { return v.IsLoss }):
+		return withErrorHint(errors.New("the store is damaged, or entries were deleted"),
+			`check its disk and who can write to it; "bakewatch list" names the services that are affected`)
 	case slices.ContainsFunc(r.Violations, func(v nats.IntegrityViolation) bool { return !v.IsUnreadable }):
 		return withErrorHint(errors.New("the journal was changed after it was written"),
 			"keep a copy of the stream, and find out who can write to it")

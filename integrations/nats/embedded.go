@@ -14,6 +14,9 @@ import (
 	"github.com/nats-io/nats-server/v2/server"
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nkeys"
+
+	"github.com/bakewatch/bakewatch/integrations/nats/internal/store"
+	"github.com/bakewatch/bakewatch/integrations/nats/internal/storefiles"
 )
 
 // embeddedServer is a NATS server in this process. It locks its store directory.
@@ -40,6 +43,12 @@ func lockStoreAndStartEmbeddedServer(ctx context.Context, cfg Config) (_ *embedd
 			e.stopAndUnlockStore()
 		}
 	}()
+	if err := store.CheckFormatFile(cfg.StoreDir); err != nil {
+		return nil, err
+	}
+	if err := storefiles.Mend(cfg.StoreDir); err != nil {
+		return nil, err
+	}
 	if e.serverLoginKey, err = loadOrCreateServerLoginKey(cfg.StoreDir); err != nil {
 		return nil, err
 	}

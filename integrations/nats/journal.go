@@ -10,12 +10,14 @@ import (
 	"fmt"
 	"log/slog"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/cenkalti/backoff/v4"
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
+	"github.com/bakewatch/bakewatch/integrations/nats/internal/store"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
 	"github.com/bakewatch/bakewatch/watcher/loop"
@@ -30,6 +32,8 @@ type Journal struct {
 	maxEntrySize   int // bytes
 	appendTimeouts appendTimeouts
 	checkStore     func() error
+	store          store.Store
+	format         atomic.Pointer[string] // see store.FormatHeader; nil: there is no Keeper
 
 	mu                    sync.Mutex
 	lastSeqAndHashByLane  map[string]lastSeqAndHashOfLane // by lane token; the next entry contains the hash
@@ -57,7 +61,7 @@ func (c *Conn) Journal(ctx context.Context) (*Journal, error) {
 		return nil, fmt.Errorf("open the journal: %w", err)
 	}
 	return &Journal{
-		js: c.js, stream: stream, log: c.log, maxEntrySize: int(c.nc.MaxPayload()), checkStore: c.CheckEmbeddedStore,
+		js: c.js, stream: stream, log: c.log, maxEntrySize: int(c.nc.MaxPayload()), checkStore: c.CheckEmbeddedStore, store: c.store(),
 		appendTimeouts:       appendTimeouts{perRequest: c.cfg.Timeout * 2 / 5, confirmationAndRetries: c.cfg.Timeout * 3 / 5},
 		lastSeqAndHashByLane: map[string]lastSeqAndHashOfLane{}, firstSeqByUnknownLane: map[string]uint64{},
 	}, nil
@@ -150,7 +154,11 @@ func (j *Journal) publishEntryExactlyOnce(ctx context.Context, token string, e w
 func (j *Journal) publishEntry(ctx context.Context, token string, e watcher.Entry, body []byte) (uint64, error) {
 	ctx, cancel := context.WithTimeout(ctx, j.appendTimeouts.perRequest)
 	defer cancel()
-	ack, err := j.js.PublishMsg(ctx, &nats.Msg{Subject: entrySubject(token, e.Kind), Data: body},
+	msg := &nats.Msg{Subject: entrySubject(token, e.Kind), Data: body}
+	if format := j.format.Load(); format != nil {
+		msg.Header = nats.Header{store.FormatHeader: {*format}}
+	}
+	ack, err := j.js.PublishMsg(ctx, msg,
 		jetstream.WithExpectStream(JournalStreamName),
 		jetstream.WithExpectLastSequenceForSubject(e.Seq, laneSubjectFilter(token)))
 	if err != nil {

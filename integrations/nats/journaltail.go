@@ -8,6 +8,7 @@ import (
 	"github.com/cenkalti/backoff/v4"
 	"github.com/nats-io/nats.go/jetstream"
 
+	"github.com/bakewatch/bakewatch/integrations/nats/internal/store"
 	"github.com/bakewatch/bakewatch/watcher"
 )
 
@@ -89,6 +90,7 @@ func (j *Journal) handleFollowedMessage(msg jetstream.Msg, from *uint64, each fu
 	e, err := decodeEntry(msg.Subject(), seq, msg.Data())
 	var damage *DamagedEntryError
 	switch {
+	case msg.Subject() == store.PlaceholderSubject:
 	case errors.As(err, &damage):
 		j.log.Error("skipping damaged entry", slog.Any("error", err))
 	case err != nil:

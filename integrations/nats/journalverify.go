@@ -3,9 +3,11 @@ package nats
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	"github.com/nats-io/nats.go/jetstream"
 
+	"github.com/bakewatch/bakewatch/integrations/nats/internal/store"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
 )
@@ -17,9 +19,14 @@ type IntegrityViolation struct {
 	Description string       `json:"what"`
 	// IsUnreadable means that the entry can't be decoded. That alone doesn't show that it was changed.
 	IsUnreadable bool `json:"unreadable,omitempty"`
+	// IsLoss means that entries are missing, or that a file is damaged. For a file, Seq is 0.
+	IsLoss bool `json:"lost,omitempty"`
 }
 
 func (f IntegrityViolation) String() string {
+	if f.Seq == 0 {
+		return f.Description
+	}
 	if f.Lane == (rules.LaneID{}) {
 		return fmt.Sprintf("entry %d: %s", f.Seq, f.Description)
 	}
@@ -42,19 +49,21 @@ type JournalVerificationReport struct {
 // deleted. If each is not nil, Verify calls it for all readable entries, in order. An error means
 // that the journal could not be read.
 func (j *Journal) Verify(ctx context.Context, each func(watcher.Entry)) (JournalVerificationReport, error) {
-	info, err := j.stream.Info(ctx, jetstream.WithDeletedDetails(true))
+	damage, err := j.store.InspectAll(ctx)
 	if err != nil {
 		return JournalVerificationReport{}, fmt.Errorf("verify the journal: %w", err)
 	}
-	v := journalVerifier{lastSeqAndHashByLane: map[string]lastSeqAndHashOfLane{}, isStartTruncated: info.State.FirstSeq > 1, onEntry: each}
-	v.FirstSeq, v.LastSeq = info.State.FirstSeq, info.State.LastSeq
-	for _, seq := range info.State.Deleted {
-		if seq >= max(v.FirstSeq, 1) { // an empty stream lists a sequence 0
-			v.addViolation(rules.LaneID{}, seq, "was deleted")
+	v := journalVerifier{lastSeqAndHashByLane: map[string]lastSeqAndHashOfLane{}, onEntry: each}
+	v.FirstSeq, v.LastSeq = damage.Range()
+	v.isStartTruncated = v.FirstSeq > 1
+	v.addDamage(damage)
+	for _, span := range damage.Readable() {
+		if err == nil {
+			err = j.scanMessages(ctx, span.From, span.To, []string{journalSubjectPrefix + ">"}, v.verifyMessage)
 		}
 	}
-	if info.State.Msgs > 0 {
-		err = j.scanMessages(ctx, v.FirstSeq, v.LastSeq, []string{journalSubjectPrefix + ">"}, v.verifyMessage)
+	if len(v.Violations) == 0 && v.lastLossNoteSeq > 0 { // the oldest entries leave no gap
+		v.Violations = []IntegrityViolation{{Seq: v.lastLossNoteSeq, Description: "says that earlier entries were lost", IsLoss: true}}
 	}
 	v.LaneCount = len(v.lastSeqAndHashByLane)
 	if err != nil {
@@ -63,10 +72,24 @@ func (j *Journal) Verify(ctx context.Context, each func(watcher.Entry)) (Journal
 	return v.JournalVerificationReport, nil
 }
 
+func (v *journalVerifier) addDamage(d store.Damage) {
+	for _, file := range d.Files {
+		v.Violations = append(v.Violations, IntegrityViolation{Description: "the file " + file + " is damaged or missing", IsLoss: true})
+	}
+	for _, span := range slices.Concat(d.Early, d.Lost) {
+		text := "was deleted or lost"
+		if span.To > span.From {
+			text += fmt.Sprintf(", like all entries up to %d", span.To)
+		}
+		v.Violations = append(v.Violations, IntegrityViolation{Seq: span.From, Description: text, IsLoss: true})
+	}
+}
+
 type journalVerifier struct {
 	JournalVerificationReport
 	lastSeqAndHashByLane map[string]lastSeqAndHashOfLane // by lane token
 	isStartTruncated     bool
+	lastLossNoteSeq      uint64
 	onEntry              func(watcher.Entry) // may be nil
 }
 
@@ -84,6 +107,9 @@ func (v *journalVerifier) verifyMessage(msg jetstream.Msg, seq uint64) error {
 	before, known := v.lastSeqAndHashByLane[token]
 	v.lastSeqAndHashByLane[token] = lastSeqAndHashOfLane{seq: seq, hash: hashEntryBody(msg.Data())}
 	e := decodeEntryOrPlaceholder(msg, seq)
+	if e.NoteTopic == watcher.NoteTopicEntriesLost {
+		v.lastLossNoteSeq = seq
+	}
 	if isUnreadable(e) {
 		v.Violations = append(v.Violations, IntegrityViolation{Lane: e.Lane, Seq: seq, Description: "can't be read: " + e.UnreadableReason, IsUnreadable: true})
 	} else if v.onEntry != nil {

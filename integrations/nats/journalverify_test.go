@@ -62,7 +62,7 @@ func TestVerify(t *testing.T) {
 			if err := stream.DeleteMsg(t.Context(), 3); err != nil {
 				t.Fatal(err)
 			}
-		}, "entry 3: was deleted; entry 5 (production/checkout): does not follow entry 1"},
+		}, "entry 3: was deleted or lost; entry 5 (production/checkout): does not follow entry 1"},
 		"a forged entry": {func(t *testing.T, j *nats.Journal, _ jetstream.Stream) {
 			forged := newJournalEntry(checkoutLaneID, watcher.EntryVoted, 5)
 			forged.PreviousLaneEntryHash = strings.Repeat("0", 64)

@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/nats-io/nats.go/jetstream"
+
+	"github.com/bakewatch/bakewatch/integrations/nats/internal/store"
 )
 
 // Streams of Bakewatch. Config.ExistingEventStream can replace DefaultDeploymentStreamName.
@@ -86,7 +88,9 @@ func (c *Conn) EnsureStreamsOrOnlyCheck(ctx context.Context) error {
 	defer cancel()
 	var errs []error
 	for _, want := range c.cfg.requiredStreams() {
-		if err := c.ensureStreamDuringClusterStart(ctx, want); err != nil {
+		if err := c.ensureStreamDuringClusterStart(ctx, want); errors.Is(err, store.ErrNewerFormat) {
+			return err
+		} else if err != nil {
 			errs = append(errs, err)
 		}
 	}
@@ -105,6 +109,9 @@ func (c *Conn) ensureStreamOrOnlyCheck(ctx context.Context, want requiredStream)
 		return fmt.Errorf("NATS at %s: JetStream is not enabled for this account: %w", c.displayAddress(), err)
 	case err != nil:
 		return fmt.Errorf("stream %s: %w", want.Name, err)
+	}
+	if err := c.store().CheckFormat(ctx); err != nil {
+		return err
 	}
 	have := stream.CachedInfo()
 	if mayCreate {
@@ -130,14 +137,16 @@ func (c *Conn) createStream(ctx context.Context, want requiredStream) error {
 	return fmt.Errorf("create stream %s: %w", want.Name, err)
 }
 
-// updateStream applies the required settings and keeps all others, such as size limits.
+// updateStream applies the required settings and keeps all others, such as size limits and a longer max_age.
 func (c *Conn) updateStream(ctx context.Context, want requiredStream, have *jetstream.StreamInfo) (*jetstream.StreamInfo, error) {
 	next := have.Config
 	next.Subjects = want.Subjects
 	if c.cfg.Partition != "" { // other partitions may need other subjects
 		next.Subjects = slices.Concat(have.Config.Subjects, slices.DeleteFunc(slices.Clone(want.Subjects), func(s string) bool { return coversSubject(have.Config.Subjects, s) }))
 	}
-	next.MaxAge = want.MaxAge
+	if next.MaxAge != 0 && (want.MaxAge == 0 || next.MaxAge < want.MaxAge) { // 0 is for ever
+		next.MaxAge = want.MaxAge
+	}
 	if next.MaxMsgsPerSubject = want.MaxMsgsPerSubject; next.MaxMsgsPerSubject == 0 {
 		next.MaxMsgsPerSubject = -1 // how the server reports "no limit"
 	}

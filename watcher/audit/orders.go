@@ -13,7 +13,7 @@ import (
 // Bakewatch didn't require that, and their entries have no order. The watch may be nil.
 func (a *Auditor) checkOrder(w *watchState, e watcher.Entry) {
 	switch order := e.Order; {
-	case order == nil || w == nil, e.Kind == watcher.EntryRollbackDecided: // see checkDecision
+	case order == nil || w == nil, e.NoteTopic == watcher.NoteTopicDamageCleared, e.Kind == watcher.EntryRollbackDecided: // see checkDecision
 	case w.decisionEntry != nil && order.Choice == authority.OrderCancelWatch:
 		a.addFinding(e, "It cancels the watch after the decision in entry %d.", w.decisionEntry.Seq)
 	case w.openQuestionEntry == nil:

@@ -50,7 +50,18 @@ func (o *Owner) checkAndRunArmingOrder(ctx context.Context, kind authority.VoteC
 		return err
 	}
 	o.appendArmingChanges(ctx, map[string]*authority.Vote{cmp.Or(request.Service, watcher.AllServicesWildcard): &order})
-	return nil
+	if kind != authority.OrderArm || !request.ClearsDamage {
+		return nil
+	}
+	return o.runInLoopAndWait(ctx, func(ctx context.Context) error {
+		var inputs []addressedInput
+		for _, h := range o.laneStates {
+			if h.Ledger.DamagedEntrySeq != 0 && cmp.Or(request.Service, h.ID.Service) == h.ID.Service {
+				inputs = append(inputs, addressedInput{h.ID, watcher.LaneInput{DamageClearance: &order}})
+			}
+		}
+		return cmp.Or(o.applyInputsAndStartRollbacks(ctx, inputs)...)
+	})
 }
 
 // checkServiceOfArmingOrder refuses unknown services: after a typo, people would believe that the service is disarmed.

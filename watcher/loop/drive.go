@@ -151,6 +151,9 @@ func (o *Owner) appendAndApplyEntryOrReloadLane(ctx context.Context, h *laneStat
 	}
 	h.Lane = new(h.WithEntryApplied(written))
 	o.publishLaneView(h)
+	if o.OnEntry != nil {
+		o.OnEntry(h.Lane, written)
+	}
 	h.awaitsFirstVerdict = h.awaitsFirstVerdict || written.Kind == watcher.EntryWatchOpened
 	if written.Kind != watcher.EntryVerdicts {
 		o.changeCount.Add(1)

@@ -18,7 +18,7 @@ type JournalProblem struct {
 	Lane rules.LaneID
 	// DamageReason names the entry that can't be read. It is empty if writing fails.
 	DamageReason string
-	Message      actions.Message
+	Message      actions.Message // zero: people have been paged already
 }
 
 // JournalProblems returns the current problems. It doesn't wait for the loop, which may be waiting for the journal.
@@ -33,6 +33,8 @@ func (h *laneState) appendJournalProblems(problems []JournalProblem) []JournalPr
 	switch {
 	case h.SuspendedReason != "" && h.panicCount < maxPanicsPerLane: // panics have their own note
 		problems = append(problems, JournalProblem{h.ID, h.SuspendedReason, messages.BuildDamagedLaneMessage(*h.Lane)})
+	case h.DamageReason != "" && h.WasDamageReported:
+		problems = append(problems, JournalProblem{Lane: h.ID, DamageReason: h.DamageReason})
 	case h.DamageReason != "":
 		problems = append(problems, JournalProblem{h.ID, h.DamageReason, messages.BuildDamagedLaneMessage(*h.Lane)})
 	}

@@ -61,8 +61,10 @@ type Config struct {
 	CurrentArmingPermissions func() authority.ArmingPermissions
 	// CurrentPeopleDirectory identifies people; nil: names from local connections are trusted.
 	CurrentPeopleDirectory func() authority.PeopleDirectory
-	Logger                 *slog.Logger
-	MetricsRecorder        MetricsRecorder // nil: nothing is counted
+	// OnEntry gets each entry of a service that was appended, and the lane after it. It may be nil.
+	OnEntry         func(*watcher.Lane, watcher.Entry)
+	Logger          *slog.Logger
+	MetricsRecorder MetricsRecorder // nil: nothing is counted
 }
 
 func (c *Config) checkAndApplyDefaults() error {

@@ -22,6 +22,9 @@ func BuildMessageAboutLastEntry(entries []watcher.Entry) (actions.Message, []act
 	if last.ArmingChange != nil {
 		return newArmingMessage(last), chatAudienceOnly
 	}
+	if last.NoteTopic == watcher.NoteTopicStoreDamaged {
+		return newStoreDamageMessage(last)
+	}
 	if last.Kind == watcher.EntryCandidatePrepared {
 		return newCandidateMessage(last)
 	}
@@ -201,6 +204,7 @@ var levelAndAudiencesByNoteTopic = map[watcher.NoteTopic]struct {
 	audiences []actions.Audience
 }{
 	watcher.NoteTopicNoPlan:                   {actions.LevelWarning, chatAudienceOnly},
+	watcher.NoteTopicStoreDamaged:             {actions.LevelUrgent, pageAndChatAudiences},
 	watcher.NoteTopicOutdatedEvent:            {actions.LevelInfo, chatAudienceOnly},
 	watcher.NoteTopicNewerDeploymentWaits:     {actions.LevelWarning, chatAudienceOnly},
 	watcher.NoteTopicNewerDeploymentCancelled: {actions.LevelInfo, chatAudienceOnly},

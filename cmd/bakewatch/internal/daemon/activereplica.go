@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/cenkalti/backoff/v4"
@@ -19,7 +20,15 @@ import (
 // runAsActiveReplica does the leader's work until the lease is lost or the daemon stops.
 func (d *Daemon) runAsActiveReplica(ctx context.Context, epoch uint64) error {
 	log := d.cfg.Log.With("epoch", epoch)
-	owner, err := d.newOwnerOfAllLanes(epoch)
+	keeper := d.journal.NewKeeper(nats.KeeperConfig{
+		ReplicaName: d.cfg.ReplicaName, LeaseEpoch: epoch, Partition: d.partitionName(), Now: d.clock.now, Log: log,
+		PlannedLanes: func() []rules.LaneID { return plannedLanes(d.listPlansAndEnvironments()) },
+		PrepareChannels: func(ctx context.Context) error {
+			_, err := d.newDispatcherWithChannelConsumers(ctx, nil) // never runs
+			return err
+		},
+	})
+	owner, err := d.newOwnerOfAllLanes(epoch, keeper)
 	if err != nil {
 		return err
 	}
@@ -53,6 +62,7 @@ func (d *Daemon) runAsActiveReplica(ctx context.Context, epoch uint64) error {
 	messages := newTaskGroup(owned.ctx)
 	messages.startTask("notifications", func(ctx context.Context) error { return d.runNotificationDispatch(ctx, owner, channels) })
 	feeding := newTaskGroup(ctx)
+	feeding.startTask("store", keeper.Run)
 	feeding.startTask("desk", func(ctx context.Context) error { return d.serveDeskOverNATSAndHTTP(ctx, owner) })
 	feeding.startTask("disarm orders", func(ctx context.Context) error { return d.expireAndReportDisarmOrders(ctx, owner) })
 	feeding.startTask("holds", d.reviewHoldsRegularly)
@@ -81,22 +91,42 @@ func (d *Daemon) runAsActiveReplica(ctx context.Context, epoch uint64) error {
 	if cause := context.Cause(ctx); errors.Is(cause, nats.ErrLeaseLost) {
 		log.Error("lost the lease: another replica may be active now", "err", cause)
 	}
-	return errors.Join(err, owned.wait(), messages.wait())
+	err = errors.Join(err, owned.wait(), messages.wait())
+	flushing, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Second)
+	defer cancel()
+	_ = keeper.Flush(flushing) // or the next active replica does
+	return err
+}
+
+func plannedLanes(plans []rules.Plan, knownEnvironments []string) (lanes []rules.LaneID) {
+	if len(knownEnvironments) == 0 {
+		knownEnvironments = []string{"production"} // as for an event without one
+	}
+	for _, plan := range plans {
+		for _, environment := range slices.Concat(plan.CoveredEnvironments, knownEnvironments) {
+			if plan.CoversEnvironment(environment) {
+				lanes = append(lanes, rules.LaneID{Service: plan.Service, Environment: environment})
+			}
+		}
+	}
+	return lanes
 }
 
 // loadLanesWithRetries retries until it has read all lanes, because without them open watches would be
 // forgotten.
 func (d *Daemon) loadLanesWithRetries(ctx context.Context, owner *loop.Owner) error {
 	pace := backoff.NewExponentialBackOff(backoff.WithMaxInterval(5*time.Second), backoff.WithMaxElapsedTime(0))
+	defer d.loadErr.Store(nil)
 	return backoff.RetryNotify(func() error {
 		return owner.LoadJournal(ctx)
 	}, backoff.WithContext(pace, ctx), func(err error, pause time.Duration) {
+		d.loadErr.Store(&err)
 		d.cfg.Log.Error("reading the journal failed; no rules are evaluated until it succeeds", "err", err, "retry_in", pause)
 	})
 }
 
-func (d *Daemon) newOwnerOfAllLanes(epoch uint64) (*loop.Owner, error) {
-	var journal loop.Journal = d.journal
+func (d *Daemon) newOwnerOfAllLanes(epoch uint64, keeper *nats.Keeper) (*loop.Owner, error) {
+	var journal loop.Journal = keeper
 	if d.cfg.WrapJournal != nil {
 		journal = d.cfg.WrapJournal(journal)
 	}
@@ -105,7 +135,7 @@ func (d *Daemon) newOwnerOfAllLanes(epoch uint64) (*loop.Owner, error) {
 		sampler = d.cfg.WrapSampler(sampler)
 	}
 	return loop.NewOwner(loop.Config{
-		ReplicaName: d.cfg.ReplicaName, LeaseEpoch: epoch, Journal: journal, Sampler: sampler, Now: d.clock.now,
+		ReplicaName: d.cfg.ReplicaName, LeaseEpoch: epoch, Journal: journal, OnEntry: keeper.RecordEntry, Sampler: sampler, Now: d.clock.now,
 		Partition: d.partitionName(), PartitionOfLane: d.claims.OwnerOf,
 		RollbackRunner:               d.newRollbackRunner(),
 		BuildRules:                   d.cfg.ComponentCatalog.BuildRules,

@@ -49,6 +49,7 @@ type Daemon struct {
 	natsConn                  *nats.Conn
 	factStore                 *nats.FactStore
 	journal                   *nats.Journal
+	loadErr                   atomic.Pointer[error] // nil unless reading the lanes fails
 	lease                     *nats.Lease
 	claims                    *nats.ClaimRegistry                 // nil without partitions
 	claimConflicts            atomic.Pointer[map[string][]string] // see ClaimRegistry.ListConflicts
@@ -209,7 +210,14 @@ func (d *Daemon) Run(ctx context.Context) error {
 	acting, stopActing := context.WithCancelCause(ctx)
 	defer stopActing(nil)
 	context.AfterFunc(beside.ctx, func() { stopActing(errors.New("a part of the daemon has failed")) })
-	err = lease.RunWheneverHeld(acting, d.runAsActiveReplica)
+	err = lease.RunWheneverHeld(acting, func(ctx context.Context, epoch uint64) error {
+		for {
+			if err := d.runAsActiveReplica(ctx, epoch); !errors.Is(err, nats.ErrEntriesLost) {
+				return err
+			}
+			d.cfg.Log.Error("the journal has lost entries; reading it again")
+		}
+	})
 	stopServing()
 	return errors.Join(err, beside.wait())
 }

@@ -33,6 +33,9 @@ type journalProblem struct {
 }
 
 func (d *Daemon) listLaneDamages() (damages []error) {
+	if err := d.loadErr.Load(); err != nil {
+		return []error{*err}
+	}
 	if owner := d.ownerOfAllLanesIfActive.Load(); owner != nil {
 		for _, p := range owner.JournalProblems() {
 			if p.DamageReason != "" {
@@ -59,6 +62,14 @@ func (d *Daemon) findJournalProblems() (problems map[journalProblemKey]journalPr
 		}
 		problems[journalProblemKey{topic: p.message.Topic}] = p
 	}
+	if err := d.loadErr.Load(); err != nil && len(problems) == 0 {
+		m := actions.Message{
+			Topic: "journal-unreadable", Level: actions.LevelUrgent, Service: "bakewatch", Title: "Bakewatch can't read its journal, so it watches nothing",
+			Lines: []string{fmt.Sprintf("Cause: %v.", *err), "It keeps trying. Check the log of NATS, and see \"A damaged store\" in docs/operations.md."},
+		}
+		channels := messages.ChannelsForStoreDamage(nil, config.DaemonConfig.ChannelsForMessagesWithoutPlan, config.PlansInForce)
+		problems[journalProblemKey{topic: m.Topic}] = journalProblem{m, channels, journalProblemPageDelay}
+	}
 	owner := d.ownerOfAllLanesIfActive.Load()
 	if owner == nil {
 		return problems, false
@@ -74,6 +85,9 @@ func (d *Daemon) findJournalProblems() (problems map[journalProblemKey]journalPr
 		problems[journalProblemKey{topic: p.message.Topic}] = p
 	}
 	for _, p := range owner.JournalProblems() {
+		if p.Message.Topic == "" {
+			continue
+		}
 		channels := config.DaemonConfig.ChannelsForMessagesWithoutPlan
 		if plan, ok := config.PlanForServiceAndEnvironment(p.Lane.Service, p.Lane.Environment); ok {
 			channels = plan.NotificationChannels

@@ -158,6 +158,9 @@ func notificationChannelsOfWatch(now *activeConfig, history []watcher.Entry) rul
 	if len(history) == 1 && history[0].ArmingChange != nil {
 		return messages.ChannelsForArmingChange(*history[0].ArmingChange, now.loadedConfig.DaemonConfig.ChannelsForMessagesWithoutPlan, now.loadedConfig.PlansInForce)
 	}
+	if len(history) == 1 && history[0].NoteTopic == watcher.NoteTopicStoreDamaged {
+		return messages.ChannelsForStoreDamage(history[0].DamagedServices, now.loadedConfig.DaemonConfig.ChannelsForMessagesWithoutPlan, now.loadedConfig.PlansInForce)
+	}
 	plan := messages.PlanFromEntries(history)
 	if plan == nil {
 		return now.loadedConfig.DaemonConfig.ChannelsForMessagesWithoutPlan

@@ -1,0 +1,7 @@
+//go:build long
+
+package nats_test
+
+import "testing"
+
+func TestThousandRandomDamagesAreLoudAndHarmless(t *testing.T) { damageAtRandom(t, 1000, 1000) }

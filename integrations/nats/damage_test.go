@@ -1,0 +1,82 @@
+package nats_test
+
+import (
+	"bytes"
+	"fmt"
+	"io/fs"
+	"math/rand/v2"
+	"os"
+	"path"
+	"strings"
+	"testing"
+)
+
+func TestRandomDamageIsLoudAndHarmless(t *testing.T) { damageAtRandom(t, 0, 8) }
+
+// damageAtRandom damages one or two files of a store for each seed, and then deploys a bad version of every service.
+func damageAtRandom(t *testing.T, fromSeed, seeds uint64) {
+	t.Helper()
+	withRecord, released := newStoreWithPast(t, true), newStoreWithPast(t, false)
+	for seed := fromSeed; seed < fromSeed+seeds; seed++ {
+		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
+			t.Parallel()
+			random, past := rand.New(rand.NewPCG(seed, 1)), withRecord
+			if seed%4 == 0 {
+				past = released
+			}
+			s := past.clone(t)
+			s.isExternal = os.Getenv("EXT") != ""
+			if seed%4 == 1 { // as after a crash
+				s.must(os.Remove(s.path("BAKEWATCH_JOURNAL/msgs/index.db")))
+			}
+			mustPage := s.damageOneFile(random)
+			if seed%4 == 2 {
+				mustPage = s.damageOneFile(random) || mustPage
+			}
+			s.start()
+			for _, service := range keptServices {
+				isDoubted := s.lanes[laneOf(service)].Ledger.DamagedEntrySeq != 0
+				mustPage = mustPage || isDoubted
+				if target := s.deployBad(service, "9-bad"); isDoubted && target != "" || !isDoubted && target != safeTargets[service] {
+					t.Errorf("%s went back to %q; doubted: %t", service, target, isDoubted)
+				}
+			}
+			if pages, flaws := s.deliver(), s.verify(); pages == "" && (mustPage || len(flaws) > 0) {
+				t.Errorf("no one was paged; flaws: %v", flaws)
+			}
+		})
+	}
+}
+
+// damageOneFile reports whether data is lost. The server rebuilds indexes, and a channel's position can't be checked.
+func (s *keptStore) damageOneFile(random *rand.Rand) bool {
+	var names []string
+	s.must(fs.WalkDir(os.DirFS(s.path(".")), ".", func(name string, _ fs.DirEntry, err error) error {
+		if content, _ := os.ReadFile(s.path(name)); len(content) > 0 {
+			for range map[string]int{journalBlock: 30, "BAKEWATCH_FACTS/msgs/1.blk": 8}[name] + 1 {
+				names = append(names, name)
+			}
+		}
+		return err
+	}))
+	name, how := names[random.IntN(len(names))], []string{"zeroed", "zeroed", "cut", "cut", "flipped", "flipped", "missing"}[random.IntN(7)]
+	isChanged := true
+	s.edit(name, func(old []byte) []byte {
+		b, at := bytes.Clone(old), random.IntN(len(old))
+		s.Logf("%s: %s at %d of %d", name, how, at, len(b))
+		switch how {
+		case "zeroed":
+			clear(b[at/512*512 : min(at/512*512+4096, len(b))])
+		case "flipped":
+			b[at] ^= 1 << random.IntN(8)
+		default:
+			b = b[:at]
+		}
+		isChanged = !bytes.Equal(b, old)
+		return b
+	})
+	if how == "missing" {
+		s.must(os.Remove(s.path(name)))
+	}
+	return isChanged && (path.Ext(name) == ".blk" || strings.Contains(name, "/meta."))
+}

@@ -1,0 +1,40 @@
+package messages
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/bakewatch/bakewatch/actions"
+	"github.com/bakewatch/bakewatch/rules"
+	"github.com/bakewatch/bakewatch/watcher"
+)
+
+func newStoreDamageMessage(e watcher.Entry) (actions.Message, []actions.Audience) {
+	m := actions.Message{
+		Topic: string(e.NoteTopic), Level: actions.LevelUrgent, Service: "bakewatch", At: e.At,
+		ProblemID: fmt.Sprintf("%s-%d", e.NoteTopic, e.Seq), IncidentState: actions.AttentionNeeded,
+	}
+	m.Title, m.Lines = SplitFirstSentence(e.Text)
+	m.Lines = append(m.Lines, "Check the disk of NATS. Details: bakewatch journal verify")
+	if len(e.DamagedServices) > 0 {
+		m.Lines = append(m.Lines, "Compare bakewatch list with what is live, and announce what it lacks. To allow automatic rollbacks sooner: bakewatch arm --after-damage --service NAME")
+	}
+	return m, []actions.Audience{actions.AudiencePage, actions.AudienceChat}
+}
+
+// ChannelsForStoreDamage returns the channels of the daemon and of the services' plans. If none of them pages, it
+// returns those of all plans.
+func ChannelsForStoreDamage(services []string, ofDaemon rules.NotificationChannels, plans []rules.Plan) rules.NotificationChannels {
+	all := rules.NotificationChannels{PagingChannels: slices.Clone(ofDaemon.PagingChannels), ChatChannels: slices.Clone(ofDaemon.ChatChannels)}
+	isForAll := slices.Contains(services, watcher.AllServicesWildcard)
+	for _, plan := range plans {
+		if isForAll || slices.Contains(services, plan.Service) {
+			all.PagingChannels = append(all.PagingChannels, plan.NotificationChannels.PagingChannels...)
+			all.ChatChannels = append(all.ChatChannels, plan.NotificationChannels.ChatChannels...)
+		}
+	}
+	if len(all.PagingChannels) == 0 && !isForAll {
+		return ChannelsForStoreDamage([]string{watcher.AllServicesWildcard}, ofDaemon, plans)
+	}
+	return all
+}
