@@ -2,10 +2,10 @@ package incidents
 
 import (
 	"fmt"
-	"os"
 	"slices"
 	"strings"
 
+	"github.com/bakewatch/bakewatch/internal/userfile"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher/backtest"
 )
@@ -14,45 +14,38 @@ var deploymentListColumns = []string{columnTime, "service", "version", "environm
 
 // LoadDeploymentList reads a CSV file with a line for each deployment. It needs the columns service and version, and time
 // if needsTimes is set. Deployments without the column environment have none.
-func LoadDeploymentList(file string, needsTimes bool) (list []backtest.Deployment, err error) {
-	content, err := os.ReadFile(file)
+func LoadDeploymentList(file string, needsTimes bool) ([]backtest.Deployment, error) {
+	data, err := userfile.ReadBytes(file, maxCSVFileBytes)
 	if err != nil {
 		return nil, err
 	}
-	text := strings.TrimPrefix(string(content), "\ufeff")
-	r, reader := &problemCollector{fileName: file}, newCSVReader(strings.NewReader(text))
-	if firstLine, _, _ := strings.Cut(text, "\n"); strings.Contains(firstLine, ";") {
-		reader.Comma = ';' // as spreadsheets write it in much of the world
-	}
+	return parseDeploymentList(file, data, needsTimes)
+}
+
+func parseDeploymentList(file string, data []byte, needsTimes bool) (list []backtest.Deployment, err error) {
 	required := []string{columnTime, "service", "version"}
 	if !needsTimes {
 		required = required[1:]
 	}
-	header, _ := reader.Read() // without one, the required columns are missing
-	columns := trimCells(header)
 	hint := fmt.Sprintf("begin the file with %q; the columns are %s", strings.Join(required, ","), rules.JoinAnd(deploymentListColumns))
+	r, err := readTable(file, data, hint)
+	if err != nil {
+		return nil, err
+	}
+	columns := r.columns
 	for i := range columns {
-		if columns[i] = strings.ToLower(columns[i]); !slices.Contains(deploymentListColumns, columns[i]) || slices.Contains(columns[:i], columns[i]) {
-			r.addProblem(1, hint, "unknown or repeated column %q", columns[i])
+		if !slices.Contains(deploymentListColumns, columns[i]) || slices.Contains(columns[:i], columns[i]) {
+			r.addProblem(r.headerLine, hint, "unknown or repeated column %q", columns[i])
 			return nil, r.allProblems()
 		}
 	}
 	if i := slices.IndexFunc(required, func(c string) bool { return !slices.Contains(columns, c) }); i >= 0 {
-		r.addProblem(1, hint, "the column %s is missing", required[i])
+		r.addProblem(r.headerLine, hint, "the column %s is missing", required[i])
 		return nil, r.allProblems()
 	}
-	err = r.forEachLineAfterHeader(reader, func(line int, cells []string) {
-		switch cells = trimCells(cells); {
-		case strings.Join(cells, "") == "":
-		case len(cells) != len(columns):
-			r.addProblem(line, emptyValuesHint, "%d values for %d columns", len(cells), len(columns))
-		default:
-			list = append(list, r.parseListedDeployment(line, columns, cells, required))
-		}
+	err = r.forEachRow(maxDeploymentRows, func(line int, cells []string) {
+		list = append(list, r.parseListedDeployment(line, columns, cells, required))
 	})
-	if err == nil && len(r.collectedProblems) > 0 {
-		err = r.allProblems()
-	}
 	return list, err
 }
 

@@ -2,7 +2,6 @@ package incidents
 
 import (
 	"fmt"
-	"io"
 	"slices"
 	"strings"
 	"time"
@@ -30,45 +29,32 @@ type labelledDeployment struct {
 	replay.DeploymentToReplay
 }
 
-func parseDeploymentsCSV(file string, from io.Reader) ([]labelledDeployment, error) {
-	r := &problemCollector{fileName: file}
-	reader := newCSVReader(from)
-	header, err := reader.Read()
+func parseDeploymentsCSV(file string, data []byte) ([]labelledDeployment, error) {
+	r, err := readTable(file, data, deploymentsHeaderHint)
 	if err != nil {
-		return nil, r.addReadErrorAndReturnAll(err)
+		return nil, err
 	}
-	columns := r.parseDeploymentsHeader(header)
+	columns := r.parseDeploymentsHeader()
 	if len(r.collectedProblems) > 0 {
 		return nil, r.allProblems()
 	}
 	var labels []labelledDeployment
-	err = r.forEachLineAfterHeader(reader, func(line int, cells []string) {
-		if len(cells) != len(columns) {
-			r.addProblem(line, emptyValuesHint, "%d values for %d columns", len(cells), len(columns))
-			return
-		}
-		labels = append(labels, r.parseDeploymentsLine(line, columns, trimCells(cells)))
+	err = r.forEachRow(maxDeploymentRows, func(line int, cells []string) {
+		labels = append(labels, r.parseDeploymentsLine(line, columns, cells))
 	})
-	if err != nil {
-		return nil, err
-	}
-	if found := r.allProblems(); len(found) > 0 {
-		return nil, found
-	}
-	return labels, nil
+	return labels, err
 }
 
-func (r *problemCollector) parseDeploymentsHeader(cells []string) []string {
-	columns := trimCells(cells)
-	columns[0] = strings.TrimPrefix(columns[0], "\ufeff")
+func (r *table) parseDeploymentsHeader() []string {
+	columns := r.columns
 	known := []string{columnTime, columnIsBadDeployment, columnRecoveryTime, columnRecordingName, columnDeploymentName}
 	for i, column := range columns {
 		if !slices.Contains(known, column) || slices.Contains(columns[:i], column) {
-			r.addProblem(1, deploymentsHeaderHint, "unknown or repeated column %q", column)
+			r.addProblem(r.headerLine, deploymentsHeaderHint, "unknown or repeated column %q", column)
 		}
 	}
 	if !slices.Contains(columns, columnTime) || !slices.Contains(columns, columnIsBadDeployment) {
-		r.addProblem(1, deploymentsHeaderHint, "the header is %q", strings.Join(columns, ","))
+		r.addProblem(r.headerLine, deploymentsHeaderHint, "the header is %q", strings.Join(columns, ","))
 	}
 	return columns
 }
@@ -106,9 +92,9 @@ func (r *problemCollector) parseDeploymentsLine(line int, columns, cells []strin
 
 func parseYesOrNo(s string) (bool, error) {
 	switch strings.ToLower(s) {
-	case "true", "yes", "1":
+	case "true", "yes", "y", "1", "1.0":
 		return true, nil
-	case "false", "no", "0":
+	case "false", "no", "n", "0", "0.0":
 		return false, nil
 	}
 	return false, fmt.Errorf("%q isn't true or false", s)

@@ -3,12 +3,11 @@ package incidents
 import (
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
-	"os"
 	"path/filepath"
 	"strings"
 
+	"github.com/bakewatch/bakewatch/internal/userfile"
 	"github.com/bakewatch/bakewatch/watcher/replay"
 )
 
@@ -72,7 +71,7 @@ func loadRecordingsOfFolder(folder string) ([]replay.ServiceRecording, error) {
 			labels, err = openAndParseFile(file, parseDeploymentsCSV)
 		} else {
 			var measures []replay.RecordedMeasure
-			measures, err = openAndParseFile(file, ParseCountsCSV)
+			measures, err = openAndParseFile(file, parseCounts)
 			recordings = append(recordings, replay.ServiceRecording{Name: strings.TrimSuffix(filepath.Base(file), ".csv"), Measures: measures})
 		}
 		if wrong, ok := asProblems(err); ok {
@@ -91,17 +90,10 @@ func escapeGlob(path string) string {
 	return strings.NewReplacer(`\`, `\\`, `*`, `\*`, `?`, `\?`, `[`, `\[`).Replace(path)
 }
 
-const maxCSVFileBytes = 256 << 20
-
-func openAndParseFile[T any](file string, read func(string, io.Reader) (T, error)) (T, error) {
-	var none T
-	f, err := os.Open(file)
+func openAndParseFile[T any](file string, read func(string, []byte) (T, error)) (none T, err error) {
+	data, err := userfile.ReadBytes(file, maxCSVFileBytes)
 	if err != nil {
 		return none, err
 	}
-	defer f.Close()
-	if info, err := f.Stat(); err == nil && info.Size() > maxCSVFileBytes {
-		return none, Problems{{File: file, Message: fmt.Sprintf("%d MB are too much", info.Size()>>20), Hint: "split it into recordings of a few months"}}
-	}
-	return read(file, f)
+	return read(file, data)
 }

@@ -35,7 +35,7 @@ func (t *seriesBuilder) buildSeries(r *problemCollector, name string) replay.Cou
 		}
 		return replay.CountsSeries{}
 	}
-	series := replay.CountsSeries{UsualRowDuration: step}
+	series := replay.CountsSeries{UsualRowDuration: step, Rows: make([]replay.CountsRow, 0, len(lines))}
 	for i, l := range lines {
 		if !l.hasCounts {
 			continue
@@ -52,7 +52,7 @@ func (t *seriesBuilder) buildSeries(r *problemCollector, name string) replay.Cou
 // sortAndDeduplicateLines sorts the lines by time and removes repeated ones. Lines that contradict
 // each other are a problem.
 func (t *seriesBuilder) sortAndDeduplicateLines(r *problemCollector, name string) []countsCSVLine {
-	lines := slices.Clone(t.lines)
+	lines := t.lines
 	slices.SortStableFunc(lines, func(a, b countsCSVLine) int {
 		return cmp.Or(a.startsAt.Compare(b.startsAt), cmp.Compare(a.lineNumber, b.lineNumber))
 	})

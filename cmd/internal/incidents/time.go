@@ -5,7 +5,10 @@ import (
 	"fmt"
 	"math"
 	"strconv"
+	"strings"
 	"time"
+
+	"github.com/bakewatch/bakewatch/internal/userfile"
 )
 
 const (
@@ -13,15 +16,20 @@ const (
 	maxUnixSeconds = 253402300800 // 10000
 )
 
-// ParseUnixOrRFC3339Time reads Unix seconds, which can have a fraction, or RFC 3339.
+// ParseUnixOrRFC3339Time reads Unix seconds, which can have a fraction, or a time with a zone.
 func ParseUnixOrRFC3339Time(s string) (time.Time, error) {
 	if s == "" {
 		return time.Time{}, errors.New("missing")
 	}
 	seconds, err := strconv.ParseFloat(s, 64)
 	if err != nil {
-		t, err := time.Parse(time.RFC3339, s)
-		if err != nil || t.Unix() < minUnixSeconds || t.Unix() >= maxUnixSeconds {
+		t, ok := userfile.ParseTime(s)
+		if !ok {
+			if _, ok := userfile.ParseTime(s + "Z"); ok {
+				return time.Time{}, fmt.Errorf(`%q has no time zone (a CSV header can give it, as in "time (UTC)")`, s)
+			}
+		}
+		if !ok || t.Unix() < minUnixSeconds || t.Unix() >= maxUnixSeconds {
 			return time.Time{}, fmt.Errorf("%q isn't a time", s)
 		}
 		return t.UTC(), nil
@@ -29,6 +37,8 @@ func ParseUnixOrRFC3339Time(s string) (time.Time, error) {
 	switch {
 	case !(seconds >= minUnixSeconds) || seconds >= 1000*maxUnixSeconds:
 		return time.Time{}, fmt.Errorf("%q isn't a time", s)
+	case seconds > 40_000 && seconds < 60_000 && seconds != math.Floor(seconds), strings.Contains(s, "E+") && len(s) < 15:
+		return time.Time{}, fmt.Errorf("%q is a spreadsheet's day number, or was rounded by one", s)
 	case seconds >= 1e11: // the year 5138
 		return time.Time{}, fmt.Errorf("%q is in milliseconds, not seconds", s)
 	}
