@@ -17,6 +17,9 @@ import (
 // the same answer each time that an event is read.
 const maxCost = 50_000
 
+// maxExpressionBytes bounds the type checker, whose time grows faster than the text.
+const maxExpressionBytes = 8 << 10
+
 // Expression is the CEL expression of one key.
 type Expression struct{ Key, Text string }
 
@@ -61,6 +64,9 @@ func (e Expression) evaluateInScope(s *scope, variables map[string]any) (any, er
 func (e Expression) program(s *scope) (cel.Program, error) {
 	if cached, ok := s.programs.Load(e); ok {
 		return cached.(cel.Program), nil
+	}
+	if len(e.Text) > maxExpressionBytes {
+		return nil, &rules.ConfigKeyError{Key: e.Key, Err: fmt.Errorf("is longer than %d KiB", maxExpressionBytes>>10), Hint: "shorten it; lists of names belong in the plans' aliases"}
 	}
 	env, err := s.environment()
 	if err != nil {

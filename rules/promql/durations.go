@@ -32,7 +32,7 @@ func WindowIfUsedInTemplate(text string, window rules.Duration) rules.Duration {
 // *TemplateError about the original text.
 func (d DurationPlaceholderValues) ParseTemplate(text string) (*Template, error) {
 	expanded, places := d.expandDurations(text)
-	t, err := ParseTemplate(expanded)
+	t, err := parseUserTemplate(expanded)
 	if wrong, ok := errors.AsType[*TemplateError](err); ok {
 		start, end := places.originalOffset(wrong.Offset), places.originalOffset(wrong.Offset+wrong.Length)
 		wrong.Offset, wrong.Length = start, end-start

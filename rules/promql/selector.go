@@ -26,7 +26,7 @@ type Selector struct {
 
 // ParseSelector parses a vector selector of a single metric. The error is a *TemplateError.
 func ParseSelector(text string) (*Selector, error) {
-	t, err := ParseTemplate(text)
+	t, err := parseUserTemplate(text)
 	if err != nil {
 		return nil, err
 	}

@@ -61,7 +61,7 @@ func (r CountsRow) splitIntoShorterRows(step time.Duration, clump float64) []Cou
 	}
 	random := rand.New(rand.NewPCG(uint64(r.From.UnixNano()), uint64(r.Bad))) //nolint:gosec // repeatable, no secret
 	for left := r.Bad; left > 0; {
-		size := min(left, drawGeometricClumpSize(random, clump))
+		size := min(left, drawGeometricClumpSize(random, max(clump, r.Bad/maxClumpsPerRow)))
 		left -= size
 		addBadEventClumpToRowPart(parts, random.IntN(len(parts)), size)
 	}

@@ -3,7 +3,6 @@ package plantest
 import (
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 
@@ -44,15 +43,16 @@ func parsePlanCommand(p *scriptParser, args []string) (stepFunc, error) {
 }
 
 func parseTestCommand(p *scriptParser, args []string) (stepFunc, error) {
-	name, earlier := strings.Join(args, " "), p.script.Tests
+	name := strings.Join(args, " ")
 	p.currentTest = &Test{Name: name, Line: p.line}
-	p.script.Tests = append(earlier, p.currentTest) //nolint:gocritic // earlier is without it
+	p.script.Tests = append(p.script.Tests, p.currentTest)
 	if name == "" {
 		return nil, errWrongArguments
 	}
-	if i := slices.IndexFunc(earlier, func(t *Test) bool { return t.Name == name }); i >= 0 {
-		return nil, fmt.Errorf("the test in line %d has the same name; choose another", earlier[i].Line)
+	if line := p.linesByTest[name]; line > 0 {
+		return nil, fmt.Errorf("the test in line %d has the same name; choose another", line)
 	}
+	p.linesByTest[name] = p.line
 	return nil, nil
 }
 

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"regexp"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -19,6 +18,7 @@ type loadBlock struct {
 	step, lookback time.Duration
 	series         []describedSeries
 	hasLines       bool
+	names          map[string]bool
 }
 
 type describedSeries struct {
@@ -29,7 +29,7 @@ type describedSeries struct {
 const seriesExample = `http_requests_total{job="shop", code="200"} 0+150x120`
 
 func parseLoadCommand(p *scriptParser, args []string) (run stepFunc, err error) {
-	block := &loadBlock{line: p.line}
+	block := &loadBlock{names: map[string]bool{}, line: p.line}
 	p.currentLoad = block // even after a mistake, so that its series aren't taken for commands
 	switch {
 	case len(args) == 3 && args[1] == "from" && strings.HasPrefix(args[2], "-"):
@@ -58,6 +58,8 @@ func (p *scriptParser) endLoadBlock() {
 // maxSamplesPerScript is checked before parsing, because Prometheus' parser expands every repetition in memory.
 const maxSamplesPerScript = 5_000_000
 
+const maxSeriesPerScript = 20_000
+
 var repetitionPattern = regexp.MustCompile(`x(\d+)`)
 
 func (p *scriptParser) parseSeries(text string) error {
@@ -66,6 +68,9 @@ func (p *scriptParser) parseSeries(text string) error {
 	count := p.script.sampleCount + countRepetitions(text)
 	if count > maxSamplesPerScript {
 		return errors.New("the file has more than 5 million samples; lower the numbers after x, or split the file")
+	}
+	if p.script.seriesCount++; p.script.seriesCount > maxSeriesPerScript {
+		return errors.New("the file has more than 20,000 series; split it")
 	}
 	p.script.sampleCount = count
 	name, values, err := parser.NewParser(parser.Options{}).ParseSeriesDesc(text)
@@ -77,12 +82,13 @@ func (p *scriptParser) parseSeries(text string) error {
 		return fmt.Errorf("%w; write a series like: %s", err, seriesExample)
 	case len(values) == 0 || !name.Has("__name__"):
 		return errors.New("a series needs a name and values; write it like: " + seriesExample)
-	case slices.ContainsFunc(block.series, func(s describedSeries) bool { return labels.Equal(s.labels, name.WithoutEmpty()) }):
+	case block.names[name.WithoutEmpty().String()]:
 		return errors.New("this load has the series twice; put all its values in one line")
 	}
 	if label, isDouble := name.HasDuplicateLabelNames(); isDouble {
 		return fmt.Errorf("the series has the label %s twice; remove one", label)
 	}
+	block.names[name.WithoutEmpty().String()] = true
 	block.series = append(block.series, describedSeries{labels: name.WithoutEmpty(), values: values})
 	return nil
 }

@@ -25,6 +25,7 @@ type Script struct {
 	planPaths   []string // relative to the script
 	setup       Test     // what stands before the first test
 	sampleCount int
+	seriesCount int
 }
 
 // Test is one test of a script.
@@ -52,6 +53,7 @@ type scriptParser struct {
 	currentLoad *loadBlock // nil: the last command wasn't load
 	line        int
 	errors      []error
+	linesByTest map[string]int
 }
 
 const maxScriptBytes = 4 << 20
@@ -67,9 +69,12 @@ func ReadScript(path string) (*Script, error) {
 
 // ParseScript parses a script. The error has all mistakes, one per line, each with its place.
 func ParseScript(path, text string) (*Script, error) {
-	p := &scriptParser{script: &Script{Path: path}}
+	p := &scriptParser{script: &Script{Path: path}, linesByTest: map[string]int{}}
 	p.currentTest = &p.script.setup
 	for line := range strings.Lines(strings.TrimPrefix(text, "\ufeff")) {
+		if len(p.errors) == maxErrorsPerScript {
+			break
+		}
 		p.line++
 		p.addError(p.line, p.parseLine(line))
 	}
