@@ -92,6 +92,8 @@ type Deployment struct {
 
 	// EventSource names who published the event (a CloudEvent's source, or a subject).
 	EventSource string `json:"source,omitempty"`
+	// Repairs are the optional fields that were cleaned or dropped, so that the deployment is still watched.
+	Repairs Repairs `json:"repairs,omitempty"`
 	// UnknownFieldsByName are fields of the event that Bakewatch does not know. It only shows them.
 	UnknownFieldsByName map[string]json.RawMessage `json:"extra,omitempty"`
 }

@@ -340,6 +340,7 @@ func (w *Watch) startBakeIfLive(d rules.Deployment, at time.Time) {
 func mergeDeploymentStep(d, step rules.Deployment) rules.Deployment {
 	d.Step, d.StageName, d.Slot = step.Step, cmp.Or(step.StageName, d.StageName), cmp.Or(step.Slot, d.Slot)
 	d.DeployedBy, d.Release = cmp.Or(d.DeployedBy, step.DeployedBy), cmp.Or(d.Release, step.Release)
+	d.Repairs = d.Repairs.With(step.Repairs)
 	for _, person := range append(slices.Clip(step.Authors), step.DeployedBy) {
 		if person != "" && person != d.DeployedBy && !slices.Contains(d.Authors, person) {
 			d.Authors = append(slices.Clip(d.Authors), person)

@@ -95,12 +95,14 @@ func findSafetyPowerLimits(c RulingInput) (limits []PowerLimit) {
 	limit("blind or skewed", rules.PowerAsk, c.ClockSkewReason)
 	limit(BudgetPowerLimitName, rules.PowerAsk, c.BudgetSpentReason)
 	limit(UndeliveredPowerLimitName, rules.PowerAsk, c.NotificationUndeliveredReason)
-	return limits
+	return append(limits, findDroppedFieldLimits(c)...)
 }
 
 // rollbackImpossibleReason says why the deployment can't be rolled back; empty if it can, or if that is unknown.
 func rollbackImpossibleReason(c RulingInput, rollback rules.RollbackSpec) string {
 	switch {
+	case c.Deployment.Repairs["reversible"] == rules.RepairDropped:
+		return `The event's field "reversible" couldn't be read, so this version counts as not reversible.`
 	case c.Deployment.IsReversible != nil && !*c.Deployment.IsReversible:
 		return "The deployment event says that this version can't be rolled back."
 	case rollback.IsDeploymentReversible != nil && !*rollback.IsDeploymentReversible:

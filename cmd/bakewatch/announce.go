@@ -1,8 +1,10 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
@@ -75,6 +77,7 @@ type announceOptions struct {
 	rules.Deployment
 	stepFlag, strategyFlag string
 	reversibleFlag         string
+	plannedAt, committedAt string
 
 	internalInstructions, userInstructions string
 }
@@ -119,8 +122,8 @@ func (a *announceOptions) addReleaseFlags(cmd *cobra.Command) {
 	flags.StringToStringVar(&a.Labels, "label", nil, "label as NAME=VALUE; can be repeated")
 	flags.StringToStringVar(&a.Links, "link", nil, "link as NAME=URL, shown in notifications; can be repeated")
 	flags.StringVar(&a.Notes, "notes", "", "release notes, as free text")
-	flags.TimeVar(&a.PlannedAt, "planned-at", time.Time{}, []string{time.RFC3339}, "when it should go live, such as 2026-11-23T10:00:00Z; for reports")
-	flags.TimeVar(&a.CommittedAt, "committed-at", time.Time{}, []string{time.RFC3339}, "when it was committed, as from git log -1 --format=%cI; for reports")
+	flags.StringVar(&a.plannedAt, "planned-at", "", "when it should go live, such as 2026-11-23T10:00:00Z; for reports")
+	flags.StringVar(&a.committedAt, "committed-at", "", "when it was committed, as from git log -1 --format=%cI; for reports")
 	flags.StringArrayVar(&a.KnownIssues, "known-issue", nil, "what is known not to work; can be repeated")
 	flags.StringVar(&a.Goal, "goal", "", "what the release should achieve")
 	flags.StringVar(&a.ReleaseOwner, "owner", "", "who is responsible for the release")
@@ -149,24 +152,36 @@ func (a *announceOptions) validateAndBuildDeployment(p *cliProgram) (rules.Deplo
 	if d.Strategy == rules.StrategyFeatureToggle && d.FeatureFlag == "" {
 		return d, newUsageError("--strategy feature-toggle needs --flag")
 	}
-	switch a.reversibleFlag {
-	case "":
-	case "true", "false":
-		reversible := a.reversibleFlag == "true"
-		d.IsReversible = &reversible
-	default:
-		return d, newUsageError("--reversible must be true or false, not %q", a.reversibleFlag)
-	}
-	if d.EventID != "" {
-		return d, nil
-	}
-	named := d
-	named.EventID = "valid" // a generated ID would contain the invalid name, and be reported instead
-	if _, _, err := events.Encode(named); err != nil {
+	d, err := a.readAsEvent(d)
+	if err != nil {
 		return d, &exitError{exitCode: exitCodeUsage, err: err, hint: "nothing was sent"}
 	}
-	d.EventID = generateEventID(d)
+	if len(d.Repairs) > 0 {
+		fmt.Fprintln(p.stderr, d.Repairs.AppendTo("Warning:"))
+	}
+	d.EventID = cmp.Or(a.EventID, generateEventID(d))
 	return d, nil
+}
+
+// readAsEvent checks and repairs the flags as the daemon would.
+func (a *announceOptions) readAsEvent(d rules.Deployment) (rules.Deployment, error) {
+	d.EventID = cmp.Or(d.EventID, "valid") // a generated ID would contain an invalid name, and be reported instead
+	data, err := json.Marshal(d)
+	var fields map[string]json.RawMessage
+	if err = cmp.Or(err, json.Unmarshal(data, &fields)); err != nil {
+		return d, err
+	}
+	for key, text := range map[string]string{"reversible": a.reversibleFlag, "planned_at": a.plannedAt, "committed_at": a.committedAt} {
+		if text == "true" || text == "false" {
+			fields[key] = json.RawMessage(text)
+		} else if text != "" {
+			fields[key], _ = json.Marshal(text) // a string can't fail
+		}
+	}
+	data, _ = json.Marshal(fields) // it was read from JSON
+	event, err := events.Reader{}.ReadRecorded(events.Message{Data: data})
+	event.Deployment.EventSource = ""
+	return event.Deployment, err
 }
 
 // generateEventID returns an ID such as "checkout-2.4.0-rdspau66zn".

@@ -87,6 +87,7 @@ func (p *cliProgram) checkEvent(cmd *cobra.Command, c configCheckOptions) error 
 	} else if err != nil {
 		return fmt.Errorf("refused: %w", err)
 	}
+	printEventRepairs(out, event)
 	if hasConfig {
 		fmt.Fprintln(out, describePlanOfEvent(loaded, d))
 	}
@@ -97,6 +98,12 @@ func (p *cliProgram) checkEvent(cmd *cobra.Command, c configCheckOptions) error 
 		fmt.Fprintf(out, "Sent now, it would be refused: %v\n", err)
 	}
 	return nil
+}
+
+func printEventRepairs(out io.Writer, e events.Event) {
+	for _, field := range slices.Sorted(maps.Keys(e.Deployment.Repairs)) {
+		fmt.Fprintf(out, "Warning: invalid values in %s were %s (from %s)\n", field, e.Deployment.Repairs[field], cmp.Or(e.OriginsByField[field], "body."+field))
+	}
 }
 
 func printEventSource(out io.Writer, e events.Event) {
@@ -111,7 +118,7 @@ func printEventSource(out io.Writer, e events.Event) {
 }
 
 func printEventFields(out io.Writer, e events.Event) {
-	e.Deployment.UnknownFieldsByName, e.Deployment.FailureStatus = nil, ""
+	e.Deployment.UnknownFieldsByName, e.Deployment.FailureStatus, e.Deployment.Repairs = nil, "", nil
 	var fields map[string]json.RawMessage
 	encoded, _ := json.Marshal(e.Deployment) // it was read from JSON
 	_ = json.Unmarshal(encoded, &fields)

@@ -273,7 +273,6 @@ func TestAnnounce(t *testing.T) {
 		"unknown strategy":              {"--service", "checkout", "--version", "1", "--strategy", "big-bang"},
 		"feature toggle without a flag": {"--service", "checkout", "--version", "1", "--strategy", "feature-toggle"},
 		"invalid service":               {"--service", "check out; rm -rf /", "--version", "1"},
-		"invalid --reversible":          {"--service", "checkout", "--version", "1", "--reversible", "perhaps"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			b := newCLITest(t)

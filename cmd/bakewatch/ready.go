@@ -5,6 +5,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
 	"time"
 
 	client "github.com/nats-io/nats.go"
@@ -45,6 +47,9 @@ Exit codes: 0 yes, 1 no, 2 wrong command line, 3 no answer from the daemon.`,
 			}
 			if !cmd.Flags().Changed("strategy") {
 				deployment.Strategy = "" // the default must not replace what an earlier request said, or evade a policy
+			}
+			if slices.Contains(slices.Collect(maps.Values(deployment.Repairs)), rules.RepairDropped) { // a policy may depend on it
+				return newUsageError("nothing was sent; correct the invalid values")
 			}
 			if _, err := events.EncodeRequest(events.Request{Deployment: deployment}); err != nil {
 				return &exitError{exitCode: exitCodeUsage, err: err, hint: "nothing was sent"}

@@ -55,7 +55,7 @@ func TestTLSAndAuthentication(t *testing.T) {
 	}))
 	t.Cleanup(tokens.Close)
 	passwordFile := filepath.Join(t.TempDir(), "password")
-	if err := os.WriteFile(passwordFile, []byte(testPassword+"\n"), 0o600); err != nil {
+	if err := os.WriteFile(passwordFile, []byte("\ufeff"+testPassword+"\r\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	byPassword := func(r *http.Request) bool {

@@ -32,7 +32,7 @@ type StoredEvent struct {
 // NewStoredEventResponse returns the response to an event that is in the stream. The warning may be empty.
 func NewStoredEventResponse(d rules.Deployment, warning string) EventResponse {
 	event := &StoredEvent{ID: d.EventID, Service: d.Service, Environment: d.Environment, Version: d.Version, Step: d.Step, By: d.DeployedBy}
-	return EventResponse{Status: http.StatusAccepted, Detail: "stored", Warning: warning, Event: event}
+	return EventResponse{Status: http.StatusAccepted, Detail: "stored", Warning: d.Repairs.AppendTo(warning), Event: event}
 }
 
 // NewEventRefusal returns the response to an event that wasn't stored because of an error.

@@ -86,7 +86,10 @@ func toRFC3339(value ref.Val) (any, error) {
 		}
 	}
 	seconds, err := strconv.ParseFloat(text, 64)
-	if isPlausible := seconds >= 0 && seconds < 1e20; err != nil || !isPlausible {
+	if err != nil {
+		return text, nil //nolint:nilerr // the reader of events knows more spellings, and drops the rest
+	}
+	if isPlausible := seconds >= 0 && seconds < 1e20; !isPlausible {
 		return nil, fmt.Errorf("%.60q is not a valid time; write RFC 3339 with a time zone, or seconds or milliseconds since 1970", text)
 	}
 	if seconds == 0 {

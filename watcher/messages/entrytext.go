@@ -47,6 +47,7 @@ func DescribeEntry(e watcher.Entry) string {
 		return formatWatchEnd(e)
 	case e.Kind == watcher.EntryWatchOpened && e.Deployment != nil:
 		text := fmt.Sprintf("%s is being watched%s.", e.Deployment.Version, prefixNonEmpty(", deployed by ", e.Deployment.DeployedBy))
+		text = e.Deployment.Repairs.AppendTo(text)
 		if e.DiscoveredVersion != "" {
 			text += " It was discovered in Prometheus."
 		}

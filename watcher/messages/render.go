@@ -181,7 +181,7 @@ func renderWatchOpened(m *actions.Message, e messageContext) []actions.Audience 
 	if d.DeployedBy != "" {
 		by = "Deployed by " + d.DeployedBy + "."
 	}
-	m.Lines = []string{before + " " + by}
+	m.Lines = []string{d.Repairs.AppendTo(before + " " + by)}
 	switch {
 	case e.watchAfter.IsUnannounced:
 		m.Level, m.Lines = actions.LevelWarning, []string{e.watchAfter.DescribeVersion(), before, "To announce it: " + watcher.AnnounceCommand(e.Lane, d.Version)}

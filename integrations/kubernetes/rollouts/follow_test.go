@@ -116,3 +116,11 @@ func TestOnlyTheAnnotationNamesAPerson(t *testing.T) {
 		}
 	}
 }
+
+func TestOddDeployerIsCleanedOrDropped(t *testing.T) {
+	for annotation, want := range map[string]string{"": ":", "ana\n": "ana:", "\x1b[1mana\u202e": "ana:cleaned", "ana\nbob": ":dropped"} {
+		if name, repairs := repairDeployer(annotation); name+":"+string(repairs["by"]) != want {
+			t.Errorf("%q: %q, %v", annotation, name, repairs)
+		}
+	}
+}

@@ -99,9 +99,9 @@ func (r record) enterPhase(p phase, s *snapshot, at time.Time) (*rules.Deploymen
 	}
 	switch p {
 	case phaseStarted:
-		d.Step, d.DeployedBy = rules.DeploymentStarted, s.deployedBy
+		d.Step, d.DeployedBy, d.Repairs = rules.DeploymentStarted, s.deployedBy, s.repairs
 	case phaseFinished:
-		d.Step, d.DeployedBy = rules.DeploymentFinished, s.deployedBy
+		d.Step, d.DeployedBy, d.Repairs = rules.DeploymentFinished, s.deployedBy, s.repairs
 	case phaseFailed:
 		d.Step, d.FailureStatus = rules.DeploymentCancelled, "ProgressDeadlineExceeded"
 	default:

@@ -10,6 +10,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 
 	"github.com/bakewatch/bakewatch/integrations/kubernetes/workload"
+	"github.com/bakewatch/bakewatch/internal/userfile"
 	"github.com/bakewatch/bakewatch/rules"
 )
 
@@ -28,6 +29,7 @@ type snapshot struct {
 	state      workload.RolloutState
 	isPaused   bool
 	deployedBy string
+	repairs    rules.Repairs
 	changedAt  time.Time // of the template; a guess
 	failedAt   time.Time
 }
@@ -48,12 +50,25 @@ func newSnapshot(w workload.Workload, match laneMatch) *snapshot {
 		s.failedAt = w.LastProgressUpdate()
 	}
 	manager, changedAt := w.LastTemplateChange()
-	s.isPaused, s.changedAt, s.deployedBy = w.IsPaused(), changedAt, nameDeployer(w.GetAnnotations()[deployedByAnnotation], manager)
+	deployer, repairs := repairDeployer(w.GetAnnotations()[deployedByAnnotation])
+	s.repairs = repairs
+	s.isPaused, s.changedAt, s.deployedBy = w.IsPaused(), changedAt, nameDeployer(deployer, manager)
 	return s
 }
 
 // shortPrintableText keeps odd names out of the journal. They are no reason to leave a rollout unwatched.
 var shortPrintableText = regexp.MustCompile(`^[^\pC\s]\PC{0,239}$`)
+
+func repairDeployer(annotation string) (string, rules.Repairs) {
+	switch name := strings.TrimSpace(userfile.CleanText(annotation)); {
+	case name != "" && !shortPrintableText.MatchString(name):
+		return "", rules.Repairs{"by": rules.RepairDropped}
+	case name != strings.TrimSpace(annotation):
+		return name, rules.Repairs{"by": rules.RepairCleaned}
+	default:
+		return name, nil
+	}
+}
 
 func nameDeployer(annotation, manager string) string {
 	if shortPrintableText.MatchString(annotation) && manager != workload.FieldManager {

@@ -135,8 +135,6 @@ func TestInvalidCDEventErrorNamesField(t *testing.T) {
 		"an unknown predicate":             {newCDEventWithField(t, "dev.cdevents.service.paused.0.3.0", "context", "type"), "when", "is not supported"},
 		"an unknown version":               {newCDEventWithField(t, "dev.cdevents.service.deployed.1.0.0", "context", "type"), "when", "use version 0.x"},
 		"no id":                            {newCDEventWithField(t, nil, "context", "id"), "id", "body.context.id"},
-		"no source":                        {newCDEventWithField(t, nil, "context", "source"), "source", "body.context.source"},
-		"a time without a zone":            {newCDEventWithField(t, "2026-11-23T10:00:00", "context", "timestamp"), "at", "RFC 3339"},
 		"no subject":                       {newCDEventWithField(t, nil, "subject"), "service", "no such key: subject"},
 		"an invalid service":               {newCDEventWithField(t, "check out", "subject", "id"), "service", "is invalid"},
 		"no environment":                   {newCDEventWithField(t, nil, "subject", "content", "environment"), "environment", "no such key: environment"},

@@ -63,6 +63,7 @@ func unwrapCloudEvent(in Message) (payload, error) {
 	if _, binary := headers["ce-specversion"]; binary && !structured {
 		return newCloudEventPayload(attributesFromHeaders(headers), in.Data)
 	}
+	in.Data = decodeText(in.Data)
 	body, err := parseJSONObject(in.Data, "")
 	if err != nil || !structured && (body["specversion"] == nil || body["type"] == nil) {
 		return payload{data: in.Data, body: body}, err
@@ -99,6 +100,7 @@ func newCloudEventPayload(attributes map[string]string, data []byte) (payload, e
 			return payload{}, newInvalidEventError("", "", "not a valid CloudEvent: %s is missing", name)
 		}
 	}
+	data = decodeText(data)
 	body, err := parseJSONObject(data, "data.")
 	if invalid, ok := errors.AsType[*InvalidEventError](err); ok {
 		invalid.Field = cmp.Or(invalid.Field, "data")

@@ -88,7 +88,6 @@ func TestInvalidCloudEventErrorNamesField(t *testing.T) {
 	}{
 		"an unknown version":                       {with("ce-specversion", "7.0"), "specversion", "CloudEvents 1.0"},
 		"no id":                                    {with("ce-id", ""), "", "id"},
-		"an invalid time":                          {body(`{"specversion": "1.0", "id": "1", "type": "done", "source": "/ci", "time": "yesterday", "data": {}}`), "at", "is not a valid time"},
 		"a header with two values":                 {twice, "header ce-id", "two different values"},
 		"a type that differs from the data's":      {with("ce-type", "dev.cdevents.service.removed.0.3.0"), "when", "differs from the CloudEvent's type"},
 		"a batch":                                  {with("Content-Type", "application/cloudevents-batch+json"), "header content-type", "one event per message"},

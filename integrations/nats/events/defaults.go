@@ -23,10 +23,15 @@ func (t *translation) readFields() (rules.Deployment, error) {
 		t.ensureValidID()
 		names = longLineConstraint // until aliases are resolved
 	}
+	if !t.isStrict {
+		t.repairFields()
+	}
 	d, err := parseNativeEvent(newFieldReader(t.fields), names)
 	if err != nil {
 		return d, err
 	}
+	d.Repairs = d.Repairs.With(t.repairs)
+	noteIgnoredFields(&d)
 	if err := completeAndCheckFromSubject(&d, t.subject); err != nil {
 		return d, err
 	}
@@ -73,6 +78,6 @@ func (t *translation) completeFromSource(d *rules.Deployment) {
 		d.Environment, t.origins["environment"] = defaultEnvironment, "the default"
 	}
 	if d.EventSource == "" {
-		d.EventSource, t.origins["source"] = cmp.Or(s.Name, sanitizeAndTruncateText(t.subject, 500), t.reading.Name), "where it arrived"
+		d.EventSource, t.origins["source"] = cmp.Or(s.Name, strings.ReplaceAll(sanitizeAndTruncateText(t.subject, 500), "\uFFFD", "?"), t.reading.Name), "where it arrived"
 	}
 }

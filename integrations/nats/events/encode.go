@@ -10,7 +10,7 @@ import (
 )
 
 // Encode returns the native event for a deployment and the subject to publish it to.
-// It fails with an *InvalidEventError if Reader.Read or CheckReleaseFields would, except that it doesn't check the time.
+// It fails with an *InvalidEventError for any invalid field, also an optional one. It doesn't check the event's age.
 func Encode(d rules.Deployment) (subject string, data []byte, err error) {
 	if err := checkRequiredFields(d, false); err != nil {
 		return "", nil, err
@@ -19,7 +19,7 @@ func Encode(d rules.Deployment) (subject string, data []byte, err error) {
 		return "", nil, err
 	}
 	subject = SubjectFor(d)
-	if _, err := (Reader{}).readWithoutTimeCheck(Message{Subject: subject, Data: data}); err != nil {
+	if _, err := (Reader{isStrict: true}).readWithoutTimeCheck(Message{Subject: subject, Data: data}); err != nil {
 		return "", nil, err
 	}
 	var stated map[string]json.RawMessage

@@ -59,7 +59,7 @@ func sanitizeAndTruncateText(text string, maxBytes int) string {
 		text = strings.ToValidUTF8(text[:maxBytes], "") + "…"
 	}
 	return strings.Map(func(r rune) rune {
-		if unicode.IsControl(r) {
+		if unicode.In(r, unicode.Cc, unicode.Bidi_Control, unicode.Zl, unicode.Zp) || r == '\ufeff' {
 			return ' '
 		}
 		return r

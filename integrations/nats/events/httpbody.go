@@ -6,6 +6,8 @@ import (
 	"mime"
 	"net/http"
 	"net/url"
+
+	"github.com/bakewatch/bakewatch/internal/userfile"
 )
 
 // MaxBatchSize is how many CloudEvents one request may have.
@@ -20,7 +22,7 @@ func IsBatch(in Message) bool {
 // SplitBatch returns a message for each CloudEvent of a batch. It doesn't check them.
 func SplitBatch(in Message) ([]Message, error) {
 	var items []json.RawMessage
-	if err := json.Unmarshal(in.Data, &items); err != nil {
+	if err := json.Unmarshal(userfile.Decode(in.Data), &items); err != nil {
 		return nil, newInvalidEventError("batch", "send a JSON list of CloudEvents", "not a valid JSON list")
 	}
 	if len(items) > MaxBatchSize {

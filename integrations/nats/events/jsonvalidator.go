@@ -8,6 +8,7 @@ import (
 	"io"
 	"unicode/utf8"
 
+	"github.com/bakewatch/bakewatch/internal/userfile"
 	"github.com/bakewatch/bakewatch/rules/quantity"
 )
 
@@ -25,14 +26,11 @@ func parseJSONObject(data []byte, path string) (map[string]json.RawMessage, erro
 }
 
 // validatePortableJSON refuses what encoding/json accepts, but other readers may not or may read
-// differently: invalid UTF-8, duplicate keys, numbers beyond a float64 and deep nesting.
+// differently: duplicate keys, numbers beyond a float64 and deep nesting.
 // It needs a few times as much memory as the data.
 func validatePortableJSON(data []byte, path string) error {
 	if len(data) > MaxMessageBytes {
 		return newInvalidEventError("", "replace long texts by links", "larger than %s", quantity.Format(MaxMessageBytes, quantity.UnitBytes))
-	}
-	if !utf8.Valid(data) {
-		return newInvalidEventError("", "", "invalid UTF-8 at byte %d", invalidUTF8Offset(data))
 	}
 	v := portableJSONValidator{Decoder: json.NewDecoder(bytes.NewReader(data))}
 	v.UseNumber()
@@ -48,15 +46,15 @@ func validatePortableJSON(data []byte, path string) error {
 	return nil
 }
 
-func invalidUTF8Offset(data []byte) int {
-	for at := 0; at < len(data); {
-		r, size := utf8.DecodeRune(data[at:])
-		if r == utf8.RuneError && size == 1 {
-			return at
-		}
-		at += size
+// decodeText marks invalid bytes, so that they only cost the field that they are in.
+func decodeText(data []byte) []byte {
+	if len(data) > MaxMessageBytes {
+		return data
 	}
-	return len(data)
+	if data = userfile.Decode(data); utf8.Valid(data) {
+		return data
+	}
+	return bytes.ToValidUTF8(data, []byte(string(utf8.RuneError)))
 }
 
 // maxJSONValues bounds the work for a message, because each value is decoded again for expressions.

@@ -22,7 +22,7 @@ func TestInvalidJSONIsRefused(t *testing.T) {
 		"an extra comma":               {`{"id": "1",}`, "", "invalid JSON"},
 		"two objects":                  {`{"id": "1", "version": "2"} {}`, "", "more data after its JSON object"},
 		"bytes after the object":       {`{"id": "1", "version": "2"}]`, "", "more data after its JSON object"},
-		"invalid UTF-8":                {"{\"id\": \"\xff\"}", "", "invalid UTF-8 at byte 8"},
+		"invalid UTF-8":                {"{\"id\": \"\xff\"}", "id", "is invalid"},
 		"a duplicate key":              {`{"id": "1", "version": "2", "version": "3"}`, "version", "given twice"},
 		"a duplicate key with escapes": {`{"id": "1", "version": "2", "\u0076ersion": "3"}`, "version", "given twice"},
 		"a duplicate key in a list":    {`{"id": "1", "version": "2", "x": [{"a": 1, "a": 2}]}`, "x.0.a", "given twice"},
@@ -52,7 +52,7 @@ func TestErrorsAreShortAndPrintable(t *testing.T) {
 	long := strings.Repeat("long\n\x1b[2J", 2000)
 	bodies := map[string]string{
 		"a long value":    `{"id": "1", "version": ` + quoteJSON(t, long) + `}`,
-		"a long key":      `{"id": "1", "version": "2", "labels": {` + quoteJSON(t, long) + `: 1}}`,
+		"a long key":      `{"id": "1", "version": "2", "labels": {` + quoteJSON(t, long) + `: 1e999}}`,
 		"a duplicate key": `{` + quoteJSON(t, long) + `: 1, ` + quoteJSON(t, long) + `: 1}`,
 	}
 	for name, body := range bodies {

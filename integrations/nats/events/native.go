@@ -50,6 +50,7 @@ func parseNativeEvent(f fieldReader, names textConstraint) (rules.Deployment, er
 	d.PlannedAt = dropAbsurdTime(f.readTime("planned_at"))
 	d.CommittedAt = dropAbsurdTime(f.readTime("committed_at"))
 	d.KnownIssues = f.readLines("known_issues", maxKnownIssues, longLineConstraint)
+	d.Repairs = readRepairs(f)
 	readReleaseFields(f, &d)
 	if len(f.unreadFields) > 0 {
 		d.UnknownFieldsByName = f.unreadFields

@@ -64,14 +64,9 @@ func TestErrorNamesFieldAndSolution(t *testing.T) {
 		"no ID":                           {`{"version": "2"}`, "id", "add a unique ID"},
 		"a field in upper case":           {`{"id": "1", "Version": "2"}`, "version", `rename "Version" to "version"`},
 		"a version with a space":          {`{"id": "1", "version": "2 4"}`, "version", `"2 4" is invalid; use at most 512 letters`},
-		"a time without a zone":           {`{"id": "1", "version": "2", "at": "2026-11-23T10:00:00"}`, "at", "RFC 3339"},
-		"a label that is a number":        {`{"id": "1", "version": "2", "labels": {"pci": 1}}`, "labels.pci", "must be a string, not a number"},
-		"an author that is null":          {`{"id": "1", "version": "2", "authors": ["ana", null]}`, "authors.1", "must be a string, not null"},
-		"a link that runs JavaScript":     {`{"id": "1", "version": "2", "links": {"x": "javascript:1"}}`, "links.x", "http"},
 		"an unknown step":                 {`{"id": "1", "version": "2", "step": "done"}`, "step", "use started, stage, finished, rolled-back or cancelled"},
 		"a feature toggle without a flag": {`{"id": "1", "version": "2", "strategy": "feature-toggle"}`, "flag", "missing"},
 		"a stage without a name":          {`{"id": "1", "version": "2", "step": "stage"}`, "stage", "missing"},
-		"too many authors":                {`{"id": "1", "version": "2", "authors": ["a"` + strings.Repeat(`,"a"`, 64) + `]}`, "authors", "65 entries"},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) { assertRefused(t, newNativeMessage(test.body), test.field, test.text) })

@@ -14,8 +14,8 @@ func TestNamesCannotLeaveAFolder(t *testing.T) {
 			event := map[string]string{"id": "1", "service": "shop", "environment": "production", "version": "2"}
 			event[field] = name
 			data, _ := json.Marshal(event)
-			_, err := parse(events.Message{Subject: "events.other", Data: data}, testNow)
-			if schemaErr := validateAgainstSchema(t, schema, data); (err == nil) != isValid || (schemaErr == nil) != isValid {
+			d, err := parse(events.Message{Subject: "events.other", Data: data}, testNow)
+			if schemaErr := validateAgainstSchema(t, schema, data); (err == nil && d.Repairs == nil) != isValid || (schemaErr == nil) != isValid {
 				t.Errorf("%s %q: parser: %v, schema: %v", field, name, err, schemaErr)
 			}
 		}

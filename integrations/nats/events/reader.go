@@ -15,6 +15,8 @@ type Reader struct {
 	Catalog eventsource.Catalog
 	// ResolveAliases replaces what a tool calls the service and environment. It may be nil.
 	ResolveAliases func(rules.Deployment) rules.Deployment
+
+	isStrict bool // refuses what it would repair
 }
 
 // Event is a message that was read.
@@ -24,6 +26,8 @@ type Event struct {
 	ReadingName string              // empty if only the source's own expressions read it
 	// OriginsByField has the rule that gave each field, except those that a native event states.
 	OriginsByField map[string]string
+
+	droppedDay time.Time // of a time that couldn't be read, such as one without a zone
 }
 
 // Read reads one message, resolves aliases, and checks that the source may announce the deployment.
@@ -35,6 +39,9 @@ func (r Reader) Read(in Message, now time.Time) (Event, error) {
 			e.Deployment.OccurredAt, e.OriginsByField["at"] = cmp.Or(in.StoredAt, now).UTC(), "the time of arrival"
 		}
 		err = CheckEventTime(e.Deployment.OccurredAt, now)
+	}
+	if err == nil && !e.droppedDay.IsZero() && e.droppedDay.Before(now) { // an old event must not become the newest
+		err = CheckEventTime(e.droppedDay, now)
 	}
 	return e, e.addOriginToError(err)
 }
@@ -62,10 +69,11 @@ func (r Reader) readWithoutTimeCheck(in Message) (Event, error) {
 	if err != nil {
 		return e, err
 	}
-	e.ReadingName = t.reading.Name
+	e.ReadingName, t.isStrict = t.reading.Name, r.isStrict
 	if e.Deployment, err = t.readDeployment(); err != nil {
 		return e, err
 	}
+	e.droppedDay = t.droppedDay
 	if err := r.resolveNames(&e); err != nil {
 		return e, err
 	}

@@ -44,7 +44,7 @@ func TestInvalidReleaseFieldIsIgnoredInEventsAndRefusedInRequests(t *testing.T) 
 		result + `, "load_test": {"requests": 1, "errors": 2}}]`: "impossible",
 		result + `}` + strings.Repeat(`, {}`, 32) + `]`:          "only 32",
 	} {
-		if d := readEventWith(t, fields).Deployment; len(d.UnknownFieldsByName) == 0 || d.Evidence != nil || d.InstructionsByAudience != nil {
+		if d := readEventWith(t, fields).Deployment; len(d.UnknownFieldsByName)+len(d.Repairs) == 0 || d.Evidence != nil || d.InstructionsByAudience != nil {
 			t.Errorf("%.100s: %+v", fields, d)
 		}
 		if _, err := (Reader{}).ReadRequest("", []byte(`{"service": "shop", "version": "2.4.0", `+fields+`}`)); err == nil || !strings.Contains(err.Error(), want) {

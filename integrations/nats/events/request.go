@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"time"
 
+	"github.com/bakewatch/bakewatch/internal/userfile"
 	"github.com/bakewatch/bakewatch/rules"
 )
 
@@ -14,6 +15,7 @@ func (r Reader) ReadRequest(subject string, data []byte) (rules.Deployment, erro
 	if err != nil {
 		return rules.Deployment{}, err
 	}
+	cleanRequestFields(p.body)
 	d, err := parseNativeEvent(newFieldReader(p.body), nameConstraint)
 	if err != nil {
 		return d, err
@@ -48,7 +50,7 @@ func DoesRequestFailOpen(data []byte) bool {
 	var r struct {
 		FailsOpen bool `json:"fail_open"`
 	}
-	return json.Unmarshal(data, &r) == nil && r.FailsOpen
+	return json.Unmarshal(userfile.Decode(data), &r) == nil && r.FailsOpen
 }
 
 // EncodeRequest returns the body that ReadRequest reads, or the error that it would return.

@@ -2,6 +2,7 @@ package events_test
 
 import (
 	"bytes"
+	"encoding/json"
 	"errors"
 	"regexp"
 	"testing"
@@ -43,7 +44,7 @@ func TestParserAndSchemaAgreeOnSamples(t *testing.T) {
 				}
 				d, err := parse(events.Message{Subject: subject, Data: data}, testNow)
 				var invalid *events.InvalidEventError
-				if (err == nil) != valid || err != nil && (!errors.As(err, &invalid) || invalid.Field == "") {
+				if (err == nil && d.Repairs == nil) != valid || err != nil && (!errors.As(err, &invalid) || invalid.Field == "") {
 					t.Errorf("parser: got %+v, %v", d, err)
 				}
 				if err := validateAgainstSchema(t, schema, data); (err == nil) != valid {
@@ -58,7 +59,7 @@ func TestParserAndSchemaAgreeOnSamples(t *testing.T) {
 // huge numbers, the time and the subject.
 var errorsBeyondSchemaPattern = regexp.MustCompile("given twice|nested deeper|too large|larger than|UTF-8|in the future|days ago|in the subject|JSON|says neither")
 
-// FuzzSchema checks that the parser and the schema accept the same events.
+// FuzzSchema checks that the parser and the schema accept the same events, apart from repairs.
 func FuzzSchema(f *testing.F) {
 	for _, folder := range []string{"native", "refused"} {
 		for _, name := range listSampleFiles(f, folder) {
@@ -75,7 +76,7 @@ func FuzzSchema(f *testing.F) {
 		if _, isPending := errors.AsType[*events.NothingToWatchError](err); isPending {
 			return
 		}
-		if errors.As(err, &invalid) && errorsBeyondSchemaPattern.MatchString(invalid.Problem) || d.EventSource != "" && d.OccurredAt != testNow {
+		if d.Repairs != nil || !json.Valid(data) || errors.As(err, &invalid) && errorsBeyondSchemaPattern.MatchString(invalid.Problem) || d.EventSource != "" && d.OccurredAt != testNow {
 			return
 		}
 		if schemaErr := validateAgainstSchema(t, schema, data); (schemaErr == nil) != (err == nil) {

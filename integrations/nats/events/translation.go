@@ -3,8 +3,10 @@ package events
 import (
 	"cmp"
 	"encoding/json"
+	"errors"
 	"maps"
 	"strings"
+	"time"
 
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/eventsource"
@@ -24,6 +26,10 @@ type translation struct {
 	statuses eventsource.StatusWords
 	fields   map[string]json.RawMessage
 	origins  map[string]string
+
+	isStrict   bool
+	repairs    rules.Repairs
+	droppedDay time.Time
 }
 
 func newTranslation(c eventsource.Catalog, source *eventsource.Source, in Message, origins map[string]string) (*translation, error) {
@@ -121,8 +127,13 @@ func (t *translation) evaluateFields() error {
 
 func (t *translation) evaluateField(key, own, shipped string) error {
 	value, err := t.evaluate(key, own, shipped)
-	if links, ok := value.(map[string]any); ok && key == "links" {
-		// A tool's odd link is no reason to leave a deployment unwatched.
+	if invalid, ok := errors.AsType[*InvalidEventError](err); ok && key != "strategy" && t.isOptional(key) && !strings.Contains(own+shipped, "refuse(") {
+		t.dropField(key)
+		t.origins[key] += ": " + invalid.Problem
+		return nil
+	}
+	if links, ok := value.(map[string]any); ok && key == "links" && own == "" {
+		// People can't mend a tool's odd link, so it gets no note.
 		links = maps.Clone(links)
 		maps.DeleteFunc(links, func(_ string, link any) bool { text, _ := link.(string); return !webLinkConstraint.matches(text) })
 		value = links

@@ -39,7 +39,7 @@ func (w *shownWatch) buildTimeline(entries []watcher.Entry) (items []timelineIte
 func (w *shownWatch) describeEntry(e watcher.Entry) string {
 	switch delivery := e.NotificationDelivery; {
 	case e.Seq == w.WatchSeq && e.Deployment != nil:
-		return cmp.Or(e.Deployment.DeployedBy, "Someone") + " deployed " + w.Version + "."
+		return e.Deployment.Repairs.AppendTo(cmp.Or(e.Deployment.DeployedBy, "Someone") + " deployed " + w.Version + ".")
 	case !slices.Contains([]uint64{e.WatchSeq, e.NotedEndedWatchSeq, e.SupersededWatchSeq()}, w.WatchSeq), e.Kind == watcher.EntryVerdicts:
 		return ""
 	case delivery != nil && delivery.FailureReason != "":

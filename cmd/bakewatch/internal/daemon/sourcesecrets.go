@@ -11,6 +11,7 @@ import (
 	"github.com/bakewatch/bakewatch/integrations/nats/events"
 	"github.com/bakewatch/bakewatch/integrations/nats/signing"
 	"github.com/bakewatch/bakewatch/integrations/web"
+	"github.com/bakewatch/bakewatch/internal/userfile"
 	"github.com/bakewatch/bakewatch/rules/eventsource"
 )
 
@@ -84,7 +85,7 @@ var credentialParameterName = regexp.MustCompile(`(?i)token|secret|passw|^(api.?
 
 // toMessageWithoutSecrets returns the parts of a request that may be read and stored. The source may be nil.
 func (f *activeConfig) toMessageWithoutSecrets(in web.EventRequest, source *eventsource.Source) events.Message {
-	msg := events.Message{Headers: map[string][]string{}, Query: url.Values{}, Data: []byte(f.redactSecrets(string(events.UnwrapFormPayload(in.Body))))}
+	msg := events.Message{Headers: map[string][]string{}, Query: url.Values{}, Data: []byte(f.redactSecrets(string(events.UnwrapFormPayload(userfile.Decode(in.Body)))))}
 	if source != nil {
 		msg.SourceName = source.Name
 	}
