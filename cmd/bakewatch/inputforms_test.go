@@ -38,7 +38,7 @@ func TestSecretsAndKeysWorkInUTF16(t *testing.T) {
 	b := newCLITest(t)
 	b.runAndExpectExitCode(0, "key", "new", "--out", "key")
 	key, _ := os.ReadFile("key")
-	saved, _ := encoder.String(strings.ReplaceAll(string(key), "\n", "\r\n"))
+	saved, _ := encoder.String(strings.ReplaceAll(string(key), "\n", " \r\n"))
 	token, _ := encoder.String("sesame\r\n")
 	enterFolderWith(t, map[string]string{"key": saved, "token": token, "event": "{}"})
 	b.runAndExpectExitCode(0, "key", "sign", "--key", "key", "--subject", "deployments.a.b", "event")

@@ -51,7 +51,7 @@ func readSeedFile(file string) (nkeys.KeyPair, error) {
 	if err != nil {
 		return nil, err
 	}
-	return nkeys.ParseDecoratedUserNKey(bytes.ReplaceAll(text, []byte("\r"), nil))
+	return nkeys.ParseDecoratedUserNKey(bytes.ReplaceAll(bytes.TrimSpace(text), []byte("\r"), nil))
 }
 
 func tlsOption(cfg Config) nats.Option {

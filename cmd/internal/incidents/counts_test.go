@@ -29,6 +29,7 @@ func TestParseCounts(t *testing.T) {
 		"a spreadsheet":                     {"sep=;\nM\xe4rz;;;\nbad;time;total;\n1;60;10,0;\n2;120;20;\n;;;\n", expectedSeriesRows{{60, 60, 10, 1}, {120, 60, 20, 2}}},
 		"pandas":                            {",time,total,bad\n0,1970-01-01 00:01:00+00:00,10.0,1\n1,1970-01-01 00:02:00+00:00,20.0,2\n", expectedSeriesRows{{60, 60, 10, 1}, {120, 60, 20, 2}}},
 		"tabs and a zone in the header":     {"time (UTC)\ttotal\tbad\r1970-01-01 00:01\t10\t1\r120\t20\t2\r180\t\t1", expectedSeriesRows{{60, 60, 10, 1}, {120, 60, 20, 2}}},
+		"remarks":                           {"time,Remarks,total,bad\n60,fine,10,1\n120,,20,2\n", expectedSeriesRows{{60, 60, 10, 1}, {120, 60, 20, 2}}},
 		"empty lines":                       {"time,total,bad\n\n60,10,1\n\n120,20,2\n\n", expectedSeriesRows{{60, 60, 10, 1}, {120, 60, 20, 2}}},
 		"unsorted":                          {"time,total,bad\n120,20,2\n60,10,1\n", expectedSeriesRows{{60, 60, 10, 1}, {120, 60, 20, 2}}},
 		"repeated row":                      {"time,total,bad\n60,10,1\n120,20,2\n60,10,1\n", expectedSeriesRows{{60, 60, 10, 1}, {120, 60, 20, 2}}},

@@ -5,6 +5,7 @@ import (
 	"encoding/csv"
 	"errors"
 	"regexp"
+	"slices"
 	"strings"
 	"unicode/utf8"
 
@@ -30,9 +31,14 @@ type table struct {
 	titleLines int
 	indexCells int // 1 if rows begin with their number
 	utcColumns []int
+	remarkCell int // -1: none
 }
 
-var utcSuffix = regexp.MustCompile(`[ _]\(?utc\)?$`)
+var (
+	utcSuffix = regexp.MustCompile(`[ _]\(?utc\)?$`)
+	// Other unknown columns are refused, because they may be misspelled ones.
+	remarkName = regexp.MustCompile(`(?i)^(remarks?|notes?|comment|description)$`)
+)
 
 // readTable reads up to the header. The hint says how that should look.
 func readTable(file string, data []byte, hint string) (*table, error) {
@@ -59,7 +65,9 @@ func readTable(file string, data []byte, hint string) (*table, error) {
 	if r.headerLine = line; header[0] == "" || header[0] == "Unnamed: 0" {
 		r.indexCells = 1
 	}
-	for i, name := range trimEmptyEnd(header[r.indexCells:], 0) {
+	header = header[r.indexCells:]
+	r.remarkCell = slices.IndexFunc(header, remarkName.MatchString)
+	for i, name := range trimEmptyEnd(r.dropRemark(header), 0) {
 		if name = strings.ToLower(name); utcSuffix.MatchString(name) {
 			r.utcColumns = append(r.utcColumns, i)
 		}
@@ -132,6 +140,13 @@ func (r *table) nextRow() (line int, cells []string) {
 	}
 }
 
+func (r *table) dropRemark(cells []string) []string {
+	if r.remarkCell < 0 || r.remarkCell >= len(cells) {
+		return cells
+	}
+	return slices.Delete(cells, r.remarkCell, r.remarkCell+1)
+}
+
 func trimEmptyEnd(cells []string, keep int) []string {
 	for len(cells) > keep && cells[len(cells)-1] == "" {
 		cells = cells[:len(cells)-1]
@@ -151,7 +166,7 @@ func (r *table) forEachRow(maxRows int, do func(line int, cells []string)) error
 			r.addProblem(line, "split the file", "there are more than %d rows", maxRows)
 			break
 		}
-		if cells = trimEmptyEnd(cells, len(r.columns)); len(cells) != len(r.columns) {
+		if cells = trimEmptyEnd(r.dropRemark(cells), len(r.columns)); len(cells) != len(r.columns) {
 			r.addProblem(line, "leave unknown values empty, but keep their commas", "%d values for %d columns", len(cells), len(r.columns))
 			continue
 		}

@@ -1,6 +1,7 @@
 package signing
 
 import (
+	"bytes"
 	"crypto/pbkdf2"
 	"crypto/rand"
 	"crypto/sha256"
@@ -47,7 +48,7 @@ func DeriveKey(secret, purpose string) (PrivateKey, error) {
 
 // ParseKey reads the seed of a key (SU…), which is alone on a line or in a NATS credentials file.
 func ParseKey(text []byte) (PrivateKey, error) {
-	pair, err := nkeys.ParseDecoratedNKey(text)
+	pair, err := nkeys.ParseDecoratedNKey(bytes.TrimSpace(text))
 	if err != nil {
 		return PrivateKey{}, errors.New("no nkey seed (SU…) found") // the parser's error could quote a secret
 	}
