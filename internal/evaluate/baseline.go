@@ -70,3 +70,13 @@ func (r *Rule) Advance(l Learned) {
 func (r *Rule) FailBaseline(err error) {
 	r.fail(err, "Reading the baseline failed. "+rules.DescribeQueryError(err))
 }
+
+// plainLimit is evidence that may have a limit which works without a baseline. LimitAlone returns nil if it has none.
+type plainLimit interface{ LimitAlone() rules.Evidence }
+
+// UseLimitAlone gives up the baseline of a rule that has just started and has a plain limit. The cause of a breach is unknown then.
+func (r *Rule) UseLimitAlone() {
+	if limit, is := r.Evidence.(plainLimit); is && r.HasPlainLimit {
+		r.Evidence, r.Baseline = limit.LimitAlone(), nil
+	}
+}

@@ -21,6 +21,8 @@ type Rule struct {
 	Err      error                         // why Last doesn't come from the evidence
 	IsShadow bool
 	IsBroken bool // it stays blind, whatever it is given
+	// HasPlainLimit means that UseLimitAlone can do without Baseline.
+	HasPlainLimit bool
 
 	kind          string
 	origin        rules.RuleOrigin
@@ -52,6 +54,8 @@ func (c Config) startRule(spec rules.RuleSpec, rule rules.Rule) (r *Rule) {
 		// A plain limit works without its past. A comparison may begin with an optional request too.
 		r.hasTest = !spec.WatchesLife() && (isComparison || r.Baseline == nil || !r.Baseline.Request.IsOptional())
 	}
+	limit, isLimit := r.Evidence.(plainLimit)
+	r.HasPlainLimit = isLimit && limit.LimitAlone() != nil
 	if isComparison && c.Startups != nil {
 		comparison.LearnStartups(c.Startups(spec.Name))
 	}

@@ -3,6 +3,7 @@ package compare
 import (
 	"cmp"
 	"errors"
+	"time"
 
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/promql"
@@ -73,4 +74,28 @@ func combineWithPlainLimit(ofTest, ofLimit rules.Evaluation) rules.Evaluation {
 		ofTest.Reason += " " + ofLimit.Reason
 	}
 	return ofTest
+}
+
+// LimitAlone returns the plain limit beside the test, for use until the baseline is read, or nil.
+func (e *evidence) LimitAlone() rules.Evidence {
+	if e.plainLimitEvidence == nil {
+		return nil
+	}
+	return limitAlone{e.plainLimitEvidence, e.queriesPerArm}
+}
+
+// limitAlone neither passes a version nor blames it, because the test may disagree.
+type limitAlone struct {
+	limit      rules.Evidence
+	queryCount int
+}
+
+func (l limitAlone) AddQueryResultsAndEvaluate(at time.Time, got []rules.QueryResult) rules.Evaluation {
+	e := l.limit.AddQueryResultsAndEvaluate(at, got[:min(len(got), l.queryCount)])
+	if e.Verdict != rules.VerdictBreached {
+		return rules.Evaluation{Verdict: rules.VerdictInconclusive, MaxPower: rules.PowerNone, Reason: "Reading the baseline."}
+	}
+	e.Attribution.Cause = rules.CauseUnknown
+	e.LimitPower(rules.PowerAsk, "The baseline isn't read yet.")
+	return e
 }

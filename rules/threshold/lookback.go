@@ -71,6 +71,13 @@ func (e *evidenceWithLookBack) NextBaselineRequest() (rules.BaselineRequest, boo
 	return e.baselineRequest, e.replacedDeployment != nil
 }
 
+// LimitAlone returns the evidence as if its past couldn't be read.
+func (e *evidenceWithLookBack) LimitAlone() rules.Evidence {
+	alone := *e.evidence
+	alone.past = &limitCheckBeforeDeployment{hasFailed: true}
+	return &alone
+}
+
 // LearnBaseline implements rules.EvidenceNeedingBaseline.
 func (e *evidenceWithLookBack) LearnBaseline(results [][]rules.QueryResult, bad []rules.TimeRange) {
 	e.past = &limitCheckBeforeDeployment{version: e.replacedDeployment.Version}

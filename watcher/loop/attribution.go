@@ -22,7 +22,7 @@ func (o *Owner) findCausesAndQueueInstanceQueries(h *laneState, s *watchEvaluato
 	}
 	for i, f := range s.ruleStates {
 		a := &round.Evaluations[i]
-		if f.pendingBaseline != nil || !f.breachTracker.isBreachedOrNearBreach(*a, h.OpenWatch.Plan.FalseAlarmRate) {
+		if f.pendingBaseline != nil || f.Err != nil || !f.breachTracker.isBreachedOrNearBreach(*a, h.OpenWatch.Plan.FalseAlarmRate) {
 			continue
 		}
 		t, isBreached := &f.breachTracker, a.Verdict == rules.VerdictBreached
@@ -35,7 +35,7 @@ func (o *Owner) findCausesAndQueueInstanceQueries(h *laneState, s *watchEvaluato
 		if !isBreached {
 			continue
 		}
-		ready = ready && !t.awaitsFirstInstanceEventCounts(a.EvaluatedInstant)
+		ready = ready && !t.awaitsFirstInstanceEventCounts(a.EvaluatedInstant) && !t.instancesRetry.holds(a.EvaluatedInstant, t.lacksInstances())
 		a.Attribution = o.findBreachCause(h, f, *a, now)
 	}
 	return ready

@@ -64,5 +64,7 @@ func (o *Owner) queueNextBaselineRequestOrStartEvaluations(a *arrivedBaseline) {
 	f.scheduleNextStep(a.learning.holdsLongResults || a.learning.isRequestLong())
 	if f.pendingBaseline != nil {
 		o.baselineQueryCache.addToQueue(a.ruleRef)
+	} else {
+		a.watchEvaluator.replaceRule(f)
 	}
 }

@@ -13,7 +13,7 @@ import (
 // deployment. Until it is done, the rule is inconclusive and its evaluations wait.
 type baselineLearning struct {
 	*evaluate.Baseline
-	failureCount        int
+	failureCount        int  // of those at which the server answered other queries
 	holdsLongResults    bool // of earlier requests
 	isQueued            bool
 	requestedSeries     []*queriedBaselineSeries // one per query of the request; nil: it waits for its turn
@@ -24,14 +24,19 @@ type baselineLearning struct {
 // it.
 const maxOptionalBaselineFailures = 3
 
-func (r *baselineLearning) canSkipBaseline() bool {
-	return r.Request.IsOptional() && r.failureCount >= maxOptionalBaselineFailures
+func (f *ruleState) canSkipBaseline() bool {
+	r := f.pendingBaseline
+	return !f.needsWholePast && r.Request.IsOptional() && r.failureCount >= maxOptionalBaselineFailures
 }
 
 // queueRulesForBaselineQuery queues the rules that have no baseline yet. After a failure they retry at the
 // next instant.
 func (o *Owner) queueRulesForBaselineQuery(h *laneState, s *watchEvaluator, last time.Time) {
 	for _, f := range s.ruleStates {
+		ruleRef{h, s, f}.addStandInIfLate(o.BuildRules, last)
+		if f.pendingBaseline == nil && f.successor != nil {
+			f = f.successor
+		}
 		if f.pendingBaseline != nil && !f.pendingBaseline.isQueued && (f.Err == nil || last.After(f.lastAttemptedInstant)) {
 			o.baselineQueryCache.addToQueue(ruleRef{h, s, f})
 		}
@@ -49,7 +54,10 @@ func (o *Owner) advanceBaselinesOfAllLanes(ctx context.Context, now time.Time) {
 	var blind []ruleRef
 	for _, m := range cache.waitingRules {
 		switch whole, failed := m.ruleState.pendingBaseline.haveAllResultsArrived(); {
-		case whole, failed != nil && m.ruleState.pendingBaseline.canSkipBaseline():
+		case whole, failed != nil && m.ruleState.canSkipBaseline():
+			if failed != nil {
+				m.addSuccessor(o.BuildRules)
+			}
 			arrived = append(arrived, o.collectArrivedBaseline(m, failed))
 		case failed != nil:
 			m.ruleState.makeBlindAfterBaselineFailure(failed, m.watchEvaluator.latestEvaluableInstant(now))
@@ -85,8 +93,25 @@ func (r *baselineLearning) haveAllResultsArrived() (whole bool, failed error) {
 func (f *ruleState) makeBlindAfterBaselineFailure(err error, last time.Time) {
 	f.FailBaseline(err)
 	f.lastAttemptedInstant = last
-	f.pendingBaseline.isQueued, f.pendingBaseline.failureCount = false, f.pendingBaseline.failureCount+1
-	f.pendingBaseline.releaseSeries()
+	r := f.pendingBaseline
+	if !slices.ContainsFunc(r.requestedSeries, func(s *queriedBaselineSeries) bool { return s.lastRequestError != nil && s.wasServerDown }) {
+		r.failureCount++
+	}
+	if f.needsWholePast { // the request may be too heavy for the server, and a stand-in does the work
+		f.lastAttemptedInstant = last.Add(time.Duration(r.failureCount/maxOptionalBaselineFailures) * f.evaluationInterval)
+	}
+	r.isQueued = false
+	r.releaseSeries()
+}
+
+const (
+	// maxLookBack tells the minutes that plain limits read from the days of other rules.
+	maxLookBack  = 2 * time.Hour
+	probeTimeout = 5 * time.Second
+)
+
+func hasTransientError(results []rules.QueryResult) bool {
+	return slices.ContainsFunc(results, func(r rules.QueryResult) bool { return r.Err != nil && !isRefusal(r.Err) })
 }
 
 func (o *Owner) startBaselineQueries(b queryBatch, parts []batchPart[*queriedBaselineSeries]) {
@@ -97,14 +122,20 @@ func (o *Owner) startBaselineQueries(b queryBatch, parts []batchPart[*queriedBas
 			queries = append(queries, r.query)
 		}
 	}
-	pace := o.backgroundTasks.getOrCreateRangeQuerySlots(rangeQuerySlotsKey{b.prometheusName, true})
+	isLookBack := b.to.Sub(b.from) <= maxLookBack && slices.ContainsFunc(queries, func(q rules.Query) bool { return q.IsOptional })
+	pace := o.backgroundTasks.getOrCreateRangeQuerySlots(rangeQuerySlotsKey{b.prometheusName, true, isLookBack})
 	o.backgroundTasks.runningQueriesWaitGroup.Go(func() {
 		results := o.runQueryBatch(b, queries, pace)
+		isDown := slices.ContainsFunc(results, hasTransientError)
+		if isDown { // tell an outage from a past that can't be read
+			now, probe := o.Now(), []rules.Query{{PrometheusName: b.prometheusName, PromQLTemplate: "vector(1)"}}
+			isDown = hasTransientError(o.runQueryBatch(queryBatch{from: now, to: now, timeout: probeTimeout}, probe, nil)[0])
+		}
 		o.sendFunctionToLoop(func(ctx context.Context) {
 			for _, part := range parts {
 				for _, r := range part.members {
 					r.addResultsUntilRetry(b.resultsOfPart(part.batch, results[0]))
-					results = results[1:]
+					r.wasServerDown, results = isDown, results[1:]
 				}
 			}
 			o.advanceBaselinesOfAllLanes(ctx, o.Now())

@@ -22,6 +22,7 @@ type queriedBaselineSeries struct {
 	nextQueryInstantCount int                 // instants in the next request
 	isQueryRunning        bool
 	lastRequestError      error // of the last request
+	wasServerDown         bool  // right after that error
 	lastUsedAt            time.Time
 	waitingRuleCount      int
 }

@@ -12,11 +12,12 @@ import (
 
 // breachTracker records since when a rule sees trouble, and in which instances.
 type breachTracker struct {
-	instanceLocator   rules.AffectedInstanceLocator // nil: the rule can't tell instances apart
-	deployedAt        time.Time
-	troubleStartedAt  time.Time                // zero: no trouble
-	lastFineAt        time.Time                // the last instant whose measured value was fine; zero: there was none
-	lastInstanceQuery *instanceCountQueryState // nil: not queried yet
+	instanceLocator             rules.AffectedInstanceLocator // nil: the rule can't tell instances apart
+	deployedAt                  time.Time
+	troubleStartedAt            time.Time                // zero: no trouble
+	lastFineAt                  time.Time                // the last instant whose measured value was fine; zero: there was none
+	lastInstanceQuery           *instanceCountQueryState // nil: not queried yet
+	instancesRetry, othersRetry secondTry
 	// outage is the last attribution of this trouble to a shared outage; nil: there was none.
 	outage *rules.BreachAttribution
 }
@@ -25,6 +26,7 @@ type breachTracker struct {
 type instanceCountQueryState struct {
 	evaluationInstant       time.Time // the evaluation that it belongs to
 	isQuerying              bool
+	wasServerAway           bool
 	hasLastKnownEventCounts bool // counts are valid, possibly from an earlier query
 	lastKnownEventCounts    rules.InstanceEventCountsByVersion
 }
@@ -90,7 +92,16 @@ func (t *breachTracker) isBreachedOrNearBreach(a rules.Evaluation, alarms rules.
 const instanceQueryInterval = time.Minute
 
 func (t *breachTracker) isInstanceQueryDue(at time.Time) bool {
+	if q := t.lastInstanceQuery; t.lacksInstances() && at.After(q.evaluationInstant) {
+		return true
+	}
 	return t.instanceLocator != nil && (t.lastInstanceQuery == nil || !t.lastInstanceQuery.isQuerying && at.Sub(t.lastInstanceQuery.evaluationInstant) >= instanceQueryInterval)
+}
+
+// lacksInstances reports whether the last query didn't reach Prometheus, and no earlier counts stand in.
+func (t *breachTracker) lacksInstances() bool {
+	q := t.lastInstanceQuery
+	return q != nil && q.wasServerAway && !q.hasLastKnownEventCounts
 }
 
 // Instances are counted since the trouble began, but not over a longer time than this.

@@ -64,6 +64,7 @@ func (o *Owner) storeInstanceCountsAndSubmit(ctx context.Context, answered []rul
 	for _, r := range answered {
 		t := &r.ruleState.breachTracker
 		if asked := t.lastInstanceQuery; asked != nil && asked.evaluationInstant.Equal(r.batch.from) { // otherwise the trouble is over
+			asked.wasServerAway = slices.ContainsFunc(slices.Concat(r.results...), isServerAway)
 			asked.applyResult(readInstanceEventCounts(t.instanceLocator, slices.Concat(r.results...)))
 			if survey := o.surveysByEnvironment[r.lane.ID.Environment]; survey != nil {
 				survey.addHosts(r.lane)

@@ -1,6 +1,7 @@
 package loop_test
 
 import (
+	"context"
 	"strings"
 	"testing"
 	"time"
@@ -65,4 +66,51 @@ func TestRollbackNeedsAPreviousVersionThatKeptTheLimit(t *testing.T) {
 			})
 		})
 	}
+}
+
+// slowWeeksSampler lets queries over days time out.
+type slowWeeksSampler struct{ *scriptedSampler }
+
+func (s slowWeeksSampler) QueryRange(ctx context.Context, from, to time.Time, step time.Duration, queries []rules.Query) [][]rules.QueryResult {
+	if step >= time.Minute {
+		<-ctx.Done()
+		return nil
+	}
+	return s.scriptedSampler.QueryRange(ctx, from, to, step, queries)
+}
+
+func TestPlainLimitDoesNotWaitForOtherBaselinesAfterARestart(t *testing.T) {
+	plan := watchertest.NewPlan(func(p *rules.Plan) { p.Rules[0].Options = []byte(`{"expr": "failed{v=\"$version\"}", "max": "5%"}`) })
+	w := &fakeServiceAndPrometheus{}
+	sampler := slowWeeksSampler{&scriptedSampler{fakeServiceAndPrometheus: w, resultAt: func(_ time.Time, q rules.Query) rules.QueryResult {
+		return newSingleValueResult(map[string]float64{"2.4.0": 0.5}[q.PlaceholderValues["version"]])
+	}}}
+	weeks := scriptedRule{name: "weeks", evaluate: evaluateValueAboveOneAsBreach, callLog: &evidenceCallLog{}, baselineRequestsFunc: func(d rules.Deployment) []rules.BaselineRequest {
+		past := newPrecedingWeekRequestFunc("requests")(d)
+		past[0].Step += time.Duration(len(d.Service)) * time.Second // so that services don't share requests
+		return past
+	}}
+	plan.Rules = append(plan.Rules, rules.RuleSpec{Name: "weeks", EnforcementMode: rules.ModeShadow})
+	runHarnessTest(t, &ownerHarness{fakeServiceAndPrometheus: w, plan: plan, modifyConfigOfEveryReplica: func(c *loop.Config) {
+		c.Sampler, c.BuildRules = sampler, func(p rules.Plan) ([]rules.Rule, error) {
+			p.Rules = p.Rules[:1]
+			built, err := kinds.BuildRules(p)
+			return append(built, weeks), err
+		}
+	}}, func(s *ownerHarness) {
+		s.deployAndPass("2.3.9")
+		for i := range 6 {
+			s.deployAndAnnounce("1", func(d *rules.Deployment) { d.Service = strings.Repeat("s", i+1) })
+		}
+		s.advanceFakeTime(20 * time.Minute)
+		s.replicas[0].stopAndWait()
+		s.replicas = nil
+		s.startReplica("restarted")
+		s.advanceFakeTime(time.Second)
+		s.deployAndAnnounce("2.4.0")
+		s.advanceFakeTime(45 * time.Second)
+		if view := s.watchViewOfCheckout(); view.RollbackDecision == nil {
+			t.Errorf("%+v", view.Evaluations)
+		}
+	})
 }

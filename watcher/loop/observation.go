@@ -25,6 +25,7 @@ type watchEvaluator struct {
 	consecutiveHealthyRoundCount int       // consecutive rounds without a breach
 	healthyRoundsCountedUntil    time.Time // the last instant counted in consecutiveHealthyRoundCount
 	metricsLostSince             time.Time
+	targetRetry                  secondTry
 	pagedMetricsLoss             *metricsLoss
 	nextVersionMatchAt           time.Time // farFuture: a match is running, or none is needed
 }
@@ -40,6 +41,9 @@ type ruleState struct {
 	lastAttemptedInstant  time.Time         // the last instant that was queried, or was due while a query ran
 	evaluationInterval    time.Duration
 	pendingBaseline       *baselineLearning // nil: it is learned, or the rule needs none
+	waitsForPastSince     time.Time
+	successor             *ruleState // nil: this is no stand-in
+	needsWholePast        bool       // it skips no optional baseline
 	breachTracker         breachTracker
 	curveRecorder         rules.CurveRecorder
 }

@@ -30,6 +30,7 @@ func newBackgroundTasks() backgroundTasks {
 type rangeQuerySlotsKey struct {
 	prometheusName       string
 	isForBaselineQueries bool
+	isForLookBacks       bool // a plain limit must not wait for those weeks either
 }
 
 // Concurrent range queries per Prometheus.

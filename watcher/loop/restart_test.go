@@ -41,6 +41,9 @@ const requestsPerInterval = 100
 
 // answerCountQuery answers queries like `errors:1m0s{service="$service"}`, for errors and requests.
 func (w *simulatedRequestCountSampler) answerCountQuery(at time.Time, q rules.Query) rules.QueryResult {
+	if q.PromQLTemplate == "vector(1)" {
+		return newSingleValueResult(1)
+	}
 	name, _, _ := strings.Cut(q.PromQLTemplate, "{")
 	what, length, _ := strings.Cut(name, ":")
 	step, err := time.ParseDuration(length)

@@ -90,7 +90,7 @@ func (o *Owner) submitEvaluationsAndStartRollback(ctx context.Context, h *laneSt
 	if !o.recognizeSharedOutages(h, s, round) || !areInstancesKnown {
 		return // it is called again when the instances and the other services are known
 	}
-	if o.holdRoundForLiveQuery(h, round) {
+	if h.awaitsTarget(round, now) || o.holdRoundForLiveQuery(h, round) {
 		return
 	}
 	round.MetricsLossPagedByWatchSeq = o.findWatchThatPagedAboutMetricsLoss(h.OpenWatch, s, now)

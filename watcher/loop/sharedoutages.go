@@ -23,6 +23,7 @@ type environmentCheck struct {
 	evaluationInstant   time.Time
 	evaluationInterval  time.Duration
 	isQueryRunning      bool
+	wasServerAway       bool
 	otherWatches        otherWatchesWait
 	dependentsByService map[string][]string          // the services that name it in depends_on
 	changes             []servicehealth.HealthChange // empty: nothing is known
@@ -61,6 +62,10 @@ func (o *Owner) recognizeSharedOutages(h *laneState, s *watchEvaluator, round *w
 		check := f.awaitedCheck
 		if !check.updateAndCheckIfComplete(o.Now()) {
 			check.waitingLanes[h], ready = s, false
+			continue
+		}
+		if f.breachTracker.othersRetry.holds(check.evaluationInstant, check.wasServerAway) {
+			f.awaitedCheck, ready = nil, false
 			continue
 		}
 		if a.Sign == rules.SignWorkStopped {
@@ -165,19 +170,20 @@ func (o *Owner) startEnvironmentQuery(c *environmentCheck, comparisons []service
 	c.isQueryRunning = true
 	o.backgroundTasks.runningQueriesWaitGroup.Go(func() {
 		changes := make([][]servicehealth.HealthChange, len(comparisons))
+		away := make([]bool, len(comparisons))
 		var querying sync.WaitGroup
 		for i, comparison := range comparisons {
-			querying.Go(func() { changes[i] = o.queryServiceChanges(comparison, c.evaluationInstant, timeout) })
+			querying.Go(func() { changes[i], away[i] = o.queryServiceChanges(comparison, c.evaluationInstant, timeout) })
 		}
 		querying.Wait()
 		o.sendFunctionToLoop(func(ctx context.Context) {
-			c.isQueryRunning, c.changes = false, slices.Concat(changes...)
+			c.isQueryRunning, c.changes, c.wasServerAway = false, slices.Concat(changes...), slices.Contains(away, true)
 			o.submitLanesOfCompleteEnvironmentChecks(ctx)
 		})
 	})
 }
 
-func (o *Owner) queryServiceChanges(c servicehealth.Comparison, at time.Time, timeout time.Duration) []servicehealth.HealthChange {
+func (o *Owner) queryServiceChanges(c servicehealth.Comparison, at time.Time, timeout time.Duration) (changes []servicehealth.HealthChange, wasServerAway bool) {
 	defer func() {
 		if p := recover(); p != nil {
 			o.Logger.Error("comparing the other services panicked", "cause", fmt.Sprint(p))
@@ -191,7 +197,7 @@ func (o *Owner) queryServiceChanges(c servicehealth.Comparison, at time.Time, ti
 			o.Logger.Warn("the other services couldn't be compared, so only other watches can show a shared outage", "err", r.Err)
 		}
 	}
-	return c.ReadChanges(results)
+	return c.ReadChanges(results), slices.ContainsFunc(results, isServerAway)
 }
 
 // findOtherServicesInTrouble returns the services that got worse since the same minutes. It leaves out those that

@@ -1,0 +1,29 @@
+package loop
+
+import (
+	"errors"
+	"time"
+
+	"github.com/bakewatch/bakewatch/rules"
+)
+
+// secondTry holds a breach back for one instant if a query about its cause or its target has failed. An outage may have
+// begun or ended between that query and the rule's own. A query that keeps failing must not keep a bad version live.
+type secondTry struct{ failedAt time.Time }
+
+// holds is called whenever the breach of an instant is about to be ruled on.
+func (t *secondTry) holds(at time.Time, hasFailed bool) bool {
+	switch {
+	case !hasFailed:
+		t.failedAt = time.Time{}
+	case t.failedAt.IsZero():
+		t.failedAt = at
+	}
+	return hasFailed && t.failedAt.Equal(at)
+}
+
+// isServerAway is false for a timeout, which has delayed the decision already.
+func isServerAway(r rules.QueryResult) bool {
+	failed, isKnown := errors.AsType[*rules.QueryError](r.Err)
+	return isKnown && failed.Reason.IsTransient() && failed.Reason != rules.QueryTimedOut
+}
