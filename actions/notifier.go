@@ -106,6 +106,8 @@ type MessageQuestion struct {
 	Answers          []AnswerOption   `json:"answers"`
 	SnoozeDuration   rules.Duration   `json:"snooze,omitempty"` // how long keep prevents the same question; 0 if unknown
 
+	// RollbackCondition continues "Bakewatch rolls back" if silence alone isn't enough: "only if …".
+	RollbackCondition string `json:"silence_condition,omitempty"`
 	// CanRollBackWithoutAnswer means that Bakewatch may roll back by itself, before or after the deadline.
 	CanRollBackWithoutAnswer bool `json:"auto_rollback,omitempty"`
 	// AutoRollbackExpectedAt is when it does if the breach goes on; zero: that isn't known.
@@ -170,6 +172,8 @@ func (q *MessageQuestion) DescribeVoters() string {
 // DescribeVoteTimeout says what happens if no one answers, as a sentence.
 func (q *MessageQuestion) DescribeVoteTimeout() string {
 	switch {
+	case q.RollbackCondition != "":
+		return "Without an answer, Bakewatch rolls back " + q.RollbackCondition + "."
 	case q.IsVetoCountdown:
 		return "Without an objection, it is rolled back."
 	case q.Silence == string(rules.RollBackOnVoteTimeout):

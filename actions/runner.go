@@ -49,8 +49,12 @@ func (r RollbackRunner) Run(ctx context.Context, g Grant) RollbackResult {
 func (r RollbackRunner) Resume(ctx context.Context, g Grant) RollbackResult {
 	return r.runWithTimeout(ctx, g, newUnknownResult, func(ctx context.Context, x Executor) RollbackResult {
 		live, err := r.waitForInterruptedRollback(ctx, x, g)
+		action := "The rollback"
+		if g.intent.RunsFallbackInsteadOfRollback {
+			action = "The fallback"
+		}
 		unknown := func(format string, args ...any) RollbackResult {
-			return RollbackResult{Status: ResultUnknown, LiveVersion: live, FailureOrDoubtReason: "The rollback was interrupted. " + fmt.Sprintf(format, args...)}
+			return RollbackResult{Status: ResultUnknown, LiveVersion: live, FailureOrDoubtReason: action + " was interrupted. " + fmt.Sprintf(format, args...)}
 		}
 		switch {
 		case err == nil && live == g.intent.Subject.TargetVersion:

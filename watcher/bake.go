@@ -139,7 +139,7 @@ func (l Lane) newWatchEndOrBakeExtensionEntry(in LaneInput) (Entry, bool) {
 	case w.WasQuestionUndelivered && breached != "":
 		return l.newWatchClosedEntry(in.Now, OutcomeUndecided, "No notification was confirmed as delivered. "+breached), true
 	case breached != "" || w.WasQuestionUnanswered || w.PausedQuestion != nil:
-		return l.newWatchClosedEntry(in.Now, OutcomeBreachedButLeftLive, cmp.Or(breached, "No rule is breached now, but the question about an earlier breach got no answer.")), true
+		return l.newWatchClosedEntry(in.Now, OutcomeBreachedButLeftLive, cmp.Or(breached, describeUnansweredBreach(unjudged))), true
 	case w.hasJustRecovered(in.Now):
 		return l.newWatchClosedEntry(in.Now, OutcomeUndecided, "The problem comes and goes."), true
 	case unjudged == "" && l.Ledger.isEarlierVersionLiveInstead():
@@ -150,6 +150,13 @@ func (l Lane) newWatchEndOrBakeExtensionEntry(in LaneInput) (Entry, bool) {
 		return Entry{Kind: EntryNoted, NoteTopic: NoteTopicBakeExtended, Text: fmt.Sprintf("%s is watched for another %s. %s", w.Deployment.Version, w.Plan.BakeDuration, unjudged)}, true
 	}
 	return l.newWatchClosedEntry(in.Now, OutcomeUndecided, unjudged), true
+}
+
+func describeUnansweredBreach(unjudged string) string {
+	if unjudged != "" {
+		return "The question about a breach got no answer, and Prometheus doesn't show whether all is well now. " + unjudged
+	}
+	return "No rule is breached now, but the question about an earlier breach got no answer."
 }
 
 // waitsForBreachToBeDecidedOrOver reports whether the end of a bake must wait because a breach may still be rolled back,

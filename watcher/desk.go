@@ -130,6 +130,8 @@ type WatchView struct {
 	// AutoRollbackExpectedAt is when Bakewatch rolls back without votes if the breach goes on; zero: it doesn't, or
 	// that isn't known.
 	AutoRollbackExpectedAt time.Time `json:"rolls_back_at,omitzero"`
+	// FallbackExecutorName is set once it is decided to run that instead of a rollback. Phase and outcome are about it then.
+	FallbackExecutorName string `json:"otherwise,omitempty"`
 	// LastAskedAt is when the last question was asked, even if it is closed.
 	LastAskedAt time.Time `json:"last_asked,omitzero"`
 	// RollbackStartedAt is when the executor was called.

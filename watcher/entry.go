@@ -88,7 +88,7 @@ type Entry struct {
 	NoteTopic            NoteTopic               `json:"topic,omitempty"`      // noted
 	NotedEndedWatchSeq   uint64                  `json:"about,omitempty"`      // noted: the ended watch that the note is about
 	PagedByWatchSeq      uint64                  `json:"paged_by,omitempty"`   // noted, reminded: another watch has paged about the same problem
-	Text                 string                  `json:"text,omitempty"`       // noted, verified, closed: full sentences; opened: the question that closes
+	Text                 string                  `json:"text,omitempty"`       // noted, verified, closed: full sentences; opened: the question that closes; reminded: why the breach isn't seen
 	ServiceRecovered     bool                    `json:"ok,omitempty"`         // verified: the target is live and healthy
 	Outcome              WatchOutcome            `json:"outcome,omitempty"`    // closed; opened: of the superseded watch
 
@@ -99,6 +99,8 @@ type Entry struct {
 	ArmingChange *ArmingChange   `json:"arming,omitempty"` // noted, without a topic
 
 	DamagedServices []string `json:"damaged_services,omitempty"` // noted: see NoteTopicStoreDamaged
+
+	FallbackExecutorName string `json:"otherwise,omitempty"` // done: it ran instead of a rollback
 
 	AutoRollbackForecast *authority.AutoRollbackForecast `json:"auto_rollback,omitempty"` // noted: the ruling's new forecast
 

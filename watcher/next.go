@@ -108,7 +108,11 @@ func (l Lane) newRollbackEndEntry(in LaneInput) (Entry, bool) {
 	if in.RollbackResult == nil || w == nil || w.RollbackIntent == nil || w.RollbackResult != nil || w.RollbackIntent.IdempotencyKey != in.RollbackResult.IdempotencyKey {
 		return Entry{}, false
 	}
-	return Entry{Kind: EntryRollbackEnded, RollbackResult: in.RollbackResult}, true
+	e := Entry{Kind: EntryRollbackEnded, RollbackResult: in.RollbackResult}
+	if w.RollbackIntent.RunsFallbackInsteadOfRollback {
+		e.FallbackExecutorName = w.RollbackIntent.ExecutorName
+	}
+	return e, true
 }
 
 // newBreachRulingEntry asks the authority what follows from the current evaluations.
@@ -126,10 +130,10 @@ func (l Lane) newBreachRulingEntry(in LaneInput) (Entry, bool) {
 	case w.isFirstBreachSinceMissingData(ruling): // unless it is recorded, the version could pass right after it
 	case w.isRulingWeakerForMissingData(ruling):
 		return Entry{}, false
-	case ruling.IsEquivalentTo(*w.Ruling) && !w.mustAskAgain(in):
+	case ruling.IsEquivalentTo(*w.Ruling) && !w.mustAskAgain(in) && !l.hasSilenceGainedPower(in):
 		return w.newAutoRollbackRescheduledNote(ruling)
 	case w.Question != nil && ruling.DecidingRuleName == "" && !w.Question.MatchedAuthority.WithdrawQuestionOnRecovery:
-		return w.newBreachOverDuringQuestionNote()
+		return w.newBreachOverDuringQuestionNote(ruling)
 	}
 	ruling.PowerOnRequest = authority.DecideRulingOnRequest(l.rulingInput(in, ruling.Evaluations)).Power
 	return Entry{Kind: EntryRulingChanged, Ruling: new(ruling), JoinedQuestion: findQuestionWithSameVotes(in.JoinableQuestions, ruling)}, true

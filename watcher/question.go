@@ -62,14 +62,14 @@ func (l Lane) newQuestionOutcomeOrEscalationEntry(in LaneInput) (Entry, bool) {
 	case agreed && choice == authority.ChoiceKeepVersion:
 		return Entry{Kind: EntryNoted, NoteTopic: NoteTopicVersionKeptByVotes, Text: fmt.Sprintf("%s stays live. %s %s", w.Deployment.Version, DescribeVotes(w.Question.Votes), w.describeSnoozeAfterKeep())}, true
 	case agreed && in.ActiveSafetyGuards.DisarmedReason == "":
-		return l.newRollbackDecidedByQuestionEntry(DecidedByVotes), true
+		return l.newRollbackDecidedByVotesEntry(), true
 	case agreed || !w.isQuestionOverdue(in.Now):
 		return Entry{}, false
 	case w.mustAskAgain(in): // by the next ruling, if that still sees the breach
-		return w.newQuestionUnansweredNote(in.Now), !in.Now.Before(w.breachConfirmationDeadline())
+		return l.newQuestionUnansweredNote(in), !in.Now.Before(w.breachConfirmationDeadline())
 	}
 	if next, more := w.Question.NextEscalationStep(); more {
-		return w.newReminderOrEscalationEntry(ReminderOnEscalation, next.AddedGroup), true
+		return l.newReminderOrEscalationEntry(in, ReminderOnEscalation, next.AddedGroup), true
 	}
 	return l.newActionOnVoteTimeoutEntry(in)
 }
@@ -140,53 +140,25 @@ func (w *Watch) breachConfirmationDeadline() time.Time {
 func (l Lane) newActionOnVoteTimeoutEntry(in LaneInput) (Entry, bool) {
 	w := l.OpenWatch
 	q := w.Question
-	by, silenceRollsBack := DecidedByVoteTimeout, w.Ruling.ActionOnVoteTimeout() == rules.RollBackOnVoteTimeout
-	if q.IsVetoCountdown {
-		by, silenceRollsBack = DecidedByVetoCountdown, true
-	}
 	switch {
 	case q.IsVetoCountdown && (!q.WasDeliveredAtAnyLevel || in.ActiveSafetyGuards != (ActiveSafetyGuards{})):
 		return Entry{}, false // the next round's ruling turns it into a question
 	case !q.WasDeliveredAtAnyLevel:
 		return Entry{Kind: EntryNoted, NoteTopic: NoteTopicQuestionUndelivered, Text: fmt.Sprintf("No notification was confirmed as delivered, so %s stays live.", w.Deployment.Version)}, true
-	case !silenceRollsBack || in.ActiveSafetyGuards != (ActiveSafetyGuards{}) || q.HasVoteForChoice(authority.ChoiceKeepVersion):
-		return w.newQuestionUnansweredNote(in.Now), true
-	case l.inputHasUsableEvaluations(in) && verdictOfRule(w.Ruling.DecidingRuleName, in.EvaluationRound.Evaluations) == rules.VerdictBreached:
-		return l.newRollbackDecidedByQuestionEntry(by), true
-	case !l.inputHasUsableEvaluations(in) || in.Now.Before(w.breachConfirmationDeadline()):
+	case !w.maySilenceRollBack() || in.ActiveSafetyGuards != (ActiveSafetyGuards{}):
+		return l.newQuestionUnansweredNote(in), true
+	case !l.inputHasUsableEvaluations(in):
 		return Entry{}, false
 	}
-	return w.newQuestionUnansweredNote(in.Now), true
-}
-
-// minReportedQuestionEndLateness is how late a question may be closed without a remark.
-const minReportedQuestionEndLateness = time.Minute
-
-func (w *Watch) newQuestionUnansweredNote(now time.Time) Entry {
-	text, forecast := "No answer in time", w.Ruling.ExpectedAutoRollback.Describe(authority.FormatTimeInUTC)
-	if len(w.Question.Votes) > 0 {
-		text = "Too few votes in time"
-	}
-	if text += ", so " + w.Deployment.Version + " stays live"; forecast != "" {
-		text += " for now. " + forecast
-	} else {
-		text += "."
-	}
-	if votes := w.Question.Votes; len(votes) > 0 {
-		text += " " + DescribeVotes(votes)
-	}
-	if deadline, runs := w.Question.CurrentLevelDeadline(); runs && now.Sub(deadline) >= minReportedQuestionEndLateness {
-		text += fmt.Sprintf(" This comes %s late, because Bakewatch wasn't running at the deadline.", rules.Duration(now.Sub(deadline).Round(time.Second)))
-	}
-	return Entry{Kind: EntryNoted, NoteTopic: NoteTopicQuestionUnanswered, Text: text}
+	return l.judgeSilence(in)
 }
 
 // newBreachOverDuringQuestionNote notes once that the service recovered while the question stays open.
-func (w *Watch) newBreachOverDuringQuestionNote() (Entry, bool) {
+func (w *Watch) newBreachOverDuringQuestionNote(ruling authority.Ruling) (Entry, bool) {
 	if w.HasRecoveredDuringQuestion {
 		return Entry{}, false
 	}
-	return Entry{Kind: EntryNoted, NoteTopic: NoteTopicBreachOverDuringQuestion, Text: "No rule is breached anymore. The question stays open, as the plan says."}, true
+	return Entry{Kind: EntryNoted, NoteTopic: NoteTopicBreachOverDuringQuestion, Text: ruling.DescribeRecovery() + ". The question stays open, as the plan says."}, true
 }
 
 func votesOnQuestion(q *authority.Question) []authority.Vote {
@@ -196,10 +168,10 @@ func votesOnQuestion(q *authority.Question) []authority.Vote {
 	return q.Votes
 }
 
-func (l Lane) newRollbackDecidedByQuestionEntry(by string) Entry {
+func (l Lane) newRollbackDecidedByVotesEntry() Entry {
 	ruling := *l.OpenWatch.Ruling
 	ruling.ExpectedAutoRollback = authority.AutoRollbackForecast{}
-	return Entry{Kind: EntryRollbackDecided, Ruling: &ruling, RollbackDecision: &RollbackDecision{DecisionMethod: by, Votes: l.OpenWatch.Question.Votes}}
+	return Entry{Kind: EntryRollbackDecided, Ruling: &ruling, RollbackDecision: &RollbackDecision{DecisionMethod: DecidedByVotes, Votes: l.OpenWatch.Question.Votes}}
 }
 
 // DescribeVotes returns a sentence such as `ben voted to roll back, eve voted to keep it ("slow start").`

@@ -19,15 +19,16 @@ func (l Lane) newVoterReminderEntryIfDue(in LaneInput) (Entry, bool) {
 	case !runs || !in.Now.Before(deadline):
 		return Entry{}, false
 	case total > 2*time.Minute && deadline.Sub(in.Now) <= time.Minute:
-		return w.newReminderOrEscalationEntry(ReminderInLastMinute, ""), !w.wasReminderSentAtCurrentLevel(ReminderInLastMinute)
+		return l.newReminderOrEscalationEntry(in, ReminderInLastMinute, ""), !w.wasReminderSentAtCurrentLevel(ReminderInLastMinute)
 	case total >= time.Minute && in.Now.Sub(start) >= total/2:
-		return w.newReminderOrEscalationEntry(ReminderAtHalfTime, ""), !w.wasReminderSentAtCurrentLevel(ReminderAtHalfTime)
+		return l.newReminderOrEscalationEntry(in, ReminderAtHalfTime, ""), !w.wasReminderSentAtCurrentLevel(ReminderAtHalfTime)
 	}
 	return Entry{}, false
 }
 
-func (w *Watch) newReminderOrEscalationEntry(of ReminderOccasion, to string) Entry {
-	return Entry{Kind: EntryRemindedOrEscalated, Reminder: &Reminder{QuestionSeq: w.Question.QuestionSeq, Occasion: of, EscalationLevelBefore: w.Question.EscalationLevel, EscalatedToGroup: to}}
+func (l Lane) newReminderOrEscalationEntry(in LaneInput, of ReminderOccasion, to string) Entry {
+	w := l.OpenWatch
+	return Entry{Kind: EntryRemindedOrEscalated, Text: l.describeUnseenBreach(in), Reminder: &Reminder{QuestionSeq: w.Question.QuestionSeq, Occasion: of, EscalationLevelBefore: w.Question.EscalationLevel, EscalatedToGroup: to}}
 }
 
 // wasReminderSentAtCurrentLevel reports whether this reminder was sent since the last escalation.

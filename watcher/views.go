@@ -17,7 +17,7 @@ func (w *Watch) ToView(lane rules.LaneID) WatchView {
 		Reason:                 strings.Join(w.Ruling.Reasons, " "), Evaluations: w.JournaledEvaluationsToShow(), Ruling: new(*w.Ruling), RollbackDecision: w.RollbackDecision, RollbackResult: w.RollbackResult, VotesWhenVersionKept: w.VotesWhenVersionKept,
 		Deployment: &w.Deployment, Plan: new(*w.Plan), NoTrafficText: w.describeMissingWork(), VersionText: w.DescribeVersion(),
 	}
-	view.LastAskedAt, view.RollbackStartedAt = w.LastAskedAt, w.RollbackIntendedAt
+	view.LastAskedAt, view.RollbackStartedAt, view.FallbackExecutorName = w.LastAskedAt, w.RollbackIntendedAt, w.decidedFallback()
 	if w.HasRolloutFailed() {
 		view.RolloutFailureText, view.FailedRolloutEndsAt = w.describeRolloutFailure(), w.failedRolloutEndsAt()
 	}
@@ -35,7 +35,7 @@ func (w *Watch) ToView(lane rules.LaneID) WatchView {
 		deadline, _ := q.CurrentLevelDeadline()
 		view.Question = &QuestionView{
 			State: q, QuestionSeq: q.QuestionSeq, IsVetoCountdown: q.IsVetoCountdown, EscalationLevel: q.EscalationLevel, AskedAt: q.AskedAt, CurrentLevelDeliveredAt: q.CurrentLevelDeliveredAt, CurrentLevelDeadline: deadline,
-			RequiredVotesByGroup: q.RequiredVotesByGroup(), AlternativeQuorums: q.AlternativeQuorums(), Votes: q.Votes, VoteTimeoutAction: w.Ruling.ActionOnVoteTimeout(),
+			RequiredVotesByGroup: q.RequiredVotesByGroup(), AlternativeQuorums: q.AlternativeQuorums(), Votes: q.Votes, VoteTimeoutAction: w.Ruling.AnnouncedTimeoutAction(),
 		}
 		view.Question.Joined = w.LinkedQuestion
 		if q.HasVoteForChoice(authority.ChoiceKeepVersion) {
@@ -60,6 +60,7 @@ func (p PastWatch) ToView(lane rules.LaneID) WatchView {
 	return WatchView{
 		EventID: p.EventID, WatchSeq: p.WatchSeq, Lane: lane, Version: p.Version, RollbackTarget: p.AttemptedRollbackTarget, Phase: PhaseClosed,
 		Outcome: p.Outcome, OpenedAt: p.OpenedAt, ClosedAt: p.ClosedAt, BreachedRuleName: p.BreachedRuleName, Reason: p.Reason, IsFalseAlarm: p.IsFalseAlarm,
+		FallbackExecutorName: p.FallbackExecutorName,
 	}
 }
 

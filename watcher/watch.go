@@ -122,7 +122,7 @@ func (w *Watch) toPastWatch(at time.Time, outcome WatchOutcome, reason string) P
 		WatchSeq: w.Seq, EventID: w.Deployment.EventID, Version: w.Deployment.Version, OpenedAt: w.OpenedAt, ClosedAt: at, OtherEventIDs: w.OtherEventIDs(),
 		Outcome: outcome, BreachedRuleName: w.Ruling.DecidingRuleName, Reason: reason, Strategy: w.Deployment.Strategy, Slot: w.Deployment.Slot,
 		Image: parseDeployedName(w.Deployment).Image, Build: w.build(),
-		DidNotServe: outcome != OutcomePassed && w.failsToServe(),
+		DidNotServe: outcome != OutcomePassed && w.failsToServe(), FallbackExecutorName: w.decidedFallback(),
 	}
 	if outcome == OutcomeRolledBack {
 		line.RolledBackAt, line.UndoCheckEndsAt = w.RollbackEndedAt, w.undoCheckEndsAt()
@@ -140,6 +140,13 @@ func (w *Watch) toPastWatch(at time.Time, outcome WatchOutcome, reason string) P
 		line.Reason = strings.ToValidUTF8(line.Reason[:maxPastWatchReasonBytes], "") + "…"
 	}
 	return line
+}
+
+func (w *Watch) decidedFallback() string {
+	if w.RollbackDecision == nil {
+		return ""
+	}
+	return w.Ruling.FallbackExecutorName
 }
 
 // outcomeIfSupersededNow returns the outcome if a newer deployment ends the watch now.

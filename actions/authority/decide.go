@@ -24,6 +24,9 @@ func DecideRulingOnBreaches(c RulingInput) Ruling {
 	if ruling.DecidingRuleName != "" && ruling.Power < rules.PowerAuto {
 		ruling.ExpectedAutoRollback = forecastAutoRollback(c)
 	}
+	if ruling.Power == rules.PowerAsk && ruling.MatchedAuthority.OnVoteTimeout == rules.RollBackOnVoteTimeout && ruling.ActionOnVoteTimeout() == rules.KeepOnVoteTimeout {
+		_, ruling.SilenceNeedsEvidence = DecideRulingOnSilence(c.withFullEvidence(), ruling)
+	}
 	return ruling
 }
 

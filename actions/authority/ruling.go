@@ -1,6 +1,7 @@
 package authority
 
 import (
+	"fmt"
 	"slices"
 	"time"
 
@@ -95,6 +96,8 @@ type Ruling struct {
 	Reasons []string `json:"why,omitempty"`
 	// ExpectedAutoRollback is what may still happen without votes if the breaches go on.
 	ExpectedAutoRollback AutoRollbackForecast `json:"auto_rollback,omitzero"`
+	// SilenceNeedsEvidence means that silence rolls back if the evidence is enough at the deadline.
+	SilenceNeedsEvidence bool `json:"silence_needs_evidence,omitempty"`
 	// PowerOnRequest is what a person's request would get while no question is open. It is none in rulings of older versions.
 	PowerOnRequest rules.Power `json:"on_request,omitzero"`
 	// PowerLimits are all limits below auto for the deciding rule.
@@ -110,8 +113,8 @@ func (r Ruling) IsEquivalentTo(other Ruling) bool {
 		(r.BreachAttribution().SharedOutage == nil) == (other.BreachAttribution().SharedOutage == nil)
 }
 
-// ActionOnVoteTimeout returns what happens if no one answers. `silence = "roll-back"` applies only if the
-// authority itself says ask. If a power limit made it a question (weak evidence, a doubtful
+// ActionOnVoteTimeout returns what happens if no one answers and the evidence stays as it is. `silence = "roll-back"` applies only if
+// the authority itself says ask. If a power limit made it a question (weak evidence, a doubtful
 // target), the version stays.
 func (r Ruling) ActionOnVoteTimeout() rules.VoteTimeoutAction {
 	isLimited := slices.ContainsFunc(r.PowerLimits, func(l PowerLimit) bool { return l.MaxPower <= rules.PowerAsk && l.Name != ruleSeverityPowerLimitName })
@@ -152,4 +155,14 @@ func (r Ruling) IsLimitedByCause() bool {
 func (r Ruling) IsNotifyOnlyDueToSafetyGuards() bool {
 	return r.Power == rules.PowerNotify && r.MatchedAuthority.Power >= rules.PowerAsk &&
 		!slices.ContainsFunc(r.PowerLimits, func(l PowerLimit) bool { return l.MaxPower <= rules.PowerNotify && !l.IsSafetyGuard })
+}
+
+// DescribeRecovery words a ruling without a breach, without a period. It claims nothing about a blind rule.
+func (r Ruling) DescribeRecovery() string {
+	for _, e := range r.Evaluations {
+		if e.Verdict == rules.VerdictBlind {
+			return fmt.Sprintf("No breach is seen now, but Prometheus returns no usable data for rule %q", e.RuleName)
+		}
+	}
+	return "No rule is breached anymore"
 }

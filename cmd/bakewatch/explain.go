@@ -114,7 +114,7 @@ func (p *cliProgram) printRulingExplanation(w watcher.WatchView, reference strin
 func decisionExplanationLines(w watcher.WatchView, now time.Time) (lines []string) {
 	r := w.Ruling
 	if r == nil || r.DecidingRuleName == "" {
-		return []string{cmp.Or(w.Reason, "No rule is breached.")}
+		return []string{cmp.Or(w.Reason, messages.WatchStatus{WatchView: w}.DescribeBlindness(), "No rule is breached.")}
 	}
 	because := fmt.Sprintf("Rule %q is breached.", r.DecidingRuleName)
 	if r.IsForMissingData {
@@ -123,7 +123,7 @@ func decisionExplanationLines(w watcher.WatchView, now time.Time) (lines []strin
 	clause := "No [[authority]] in the plan matches, so Bakewatch only notifies."
 	if r.AuthorityIndex >= 0 {
 		effective := r.MatchedAuthority
-		effective.Power, effective.OnVoteTimeout = r.Power, r.ActionOnVoteTimeout()
+		effective.Power, effective.OnVoteTimeout = r.Power, r.AnnouncedTimeoutAction()
 		clause = fmt.Sprintf("The plan's [[authority]] no. %d applies. %s", r.AuthorityIndex+1, configs.DescribeAuthorityAction(effective))
 	}
 	lines = append(lines, because+" "+clause)

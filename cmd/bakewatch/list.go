@@ -9,6 +9,7 @@ import (
 
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
+	"github.com/bakewatch/bakewatch/watcher/messages"
 )
 
 func newListLanesCommand(p *cliProgram) *cobra.Command {
@@ -59,13 +60,13 @@ func (p *cliProgram) newLaneTableRow(lane watcher.LaneView) tableRow {
 	switch {
 	case lane.OpenWatch != nil:
 		version, state = lane.OpenWatch.Version, describeWatchState(*lane.OpenWatch)
-		if !lane.OpenWatch.AutoRollbackExpectedAt.IsZero() {
+		if newWatchStatus(*lane.OpenWatch, p.now()).IsAutoRollbackExpected() {
 			state = "rolls back if this goes on"
 		}
 		until, color = p.formatPhaseEndTime(*lane.OpenWatch), styleForPhaseOrOutcome(*lane.OpenWatch)
 	case len(lane.PastWatches) > 0:
 		last := lane.PastWatches[len(lane.PastWatches)-1]
-		version, state, color = last.Version, describeWatchState(watcher.WatchView{Outcome: last.Outcome}), styleForOutcome(last.Outcome)
+		version, state, color = last.Version, describeWatchState(last.ToView(lane.Lane)), styleForOutcome(last.Outcome)
 	}
 	cells := []string{formatLaneName(lane.Lane), cmp.Or(lane.LiveMismatch.LiveVersion, lane.LiveVersion), version, state, until, strings.Join(formatLaneDetails(lane), " ")}
 	for i := range cells {
@@ -76,15 +77,22 @@ func (p *cliProgram) newLaneTableRow(lane watcher.LaneView) tableRow {
 
 // describeWatchState returns the outcome of a watch, or its phase, as people say it.
 func describeWatchState(w watcher.WatchView) string {
+	action, running, countdown := "rollback", "rolling back", "rolls back unless you object"
+	if w.FallbackExecutorName != "" {
+		action, running = "fallback "+w.FallbackExecutorName, "running "+w.FallbackExecutorName
+	}
+	if (messages.WatchStatus{WatchView: w}).IsBreachOutOfSight() {
+		countdown = "waits to see the breach again"
+	}
 	if w.Outcome != "" {
 		return cmp.Or(map[watcher.WatchOutcome]string{
-			watcher.OutcomeRolledBack: "rolled back", watcher.OutcomeRollbackFailed: "rollback failed", watcher.OutcomeRollbackResultUnknown: "rollback unclear",
+			watcher.OutcomeRolledBack: "rolled back", watcher.OutcomeRollbackFailed: action + " failed", watcher.OutcomeRollbackResultUnknown: action + " unclear",
 			watcher.OutcomeKeptByVotes: "kept by vote", watcher.OutcomeBreachedButLeftLive: "left live", watcher.OutcomeUndecided: "no result", watcher.OutcomeSuperseded: "replaced",
 		}[w.Outcome], string(w.Outcome))
 	}
 	return cmp.Or(map[watcher.WatchPhase]string{
-		watcher.PhaseRollingOut: "rolling out", watcher.PhaseAwaitingVotes: "needs an answer", watcher.PhaseVetoCountdown: "rolls back unless you object",
-		watcher.PhaseRollingBack: "rolling back", watcher.PhaseVerifyingRollback: "checking recovery",
+		watcher.PhaseRollingOut: "rolling out", watcher.PhaseAwaitingVotes: "needs an answer", watcher.PhaseVetoCountdown: countdown,
+		watcher.PhaseRollingBack: running, watcher.PhaseVerifyingRollback: "checking recovery",
 	}[w.Phase], string(w.Phase))
 }
 
@@ -102,7 +110,7 @@ func formatLaneName(id rules.LaneID) string {
 // formatPhaseEndTime returns when the watch's phase ends, or "" if that isn't known.
 func (p *cliProgram) formatPhaseEndTime(w watcher.WatchView) string {
 	switch {
-	case !w.AutoRollbackExpectedAt.IsZero():
+	case newWatchStatus(w, p.now()).IsAutoRollbackExpected():
 		return formatDeadline(w.AutoRollbackExpectedAt, p.now())
 	case w.Question != nil && !w.Question.CurrentLevelDeadline.IsZero():
 		return formatDeadline(w.Question.CurrentLevelDeadline, p.now())
@@ -120,6 +128,11 @@ func formatLaneDetails(lane watcher.LaneView) (details []string) {
 	}
 	if w := lane.OpenWatch; w != nil && w.Ruling != nil && len(w.Ruling.Reasons) > 0 {
 		details = append(details, rules.FirstSentenceWithoutPeriod(w.Ruling.Reasons[0])+".")
+	}
+	if w := lane.OpenWatch; w != nil {
+		if text := (messages.WatchStatus{WatchView: *w}).DescribeBlindness(); text != "" {
+			details = append(details, rules.FirstSentenceWithoutPeriod(text)+".")
+		}
 	}
 	for _, a := range lane.PendingApprovals {
 		details = append(details, formatPendingApproval(a))

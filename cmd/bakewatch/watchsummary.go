@@ -69,6 +69,9 @@ func (s watchSummarizer) formatWatchSubject() string {
 // says that there is no problem.
 func (s watchSummarizer) newSummaryStartingWithFinding() watchSummary {
 	headline, more := messages.SplitFirstSentence(cmp.Or(s.Finding(), "No problem found so far."))
+	if s.IsBreachOutOfSight() {
+		more = append(more, joinNonEmpty(" ", "That was measured earlier.", s.DescribeBlindness()))
+	}
 	return watchSummary{headline: s.formatWatchSubject() + ": " + headline + ".", details: more}
 }
 

@@ -38,7 +38,7 @@ func DescribeEntry(e watcher.Entry) string {
 	case e.RollbackIntent != nil:
 		return fmt.Sprintf("%s rolls back to %s.", e.RollbackIntent.ExecutorName, e.RollbackIntent.Subject.TargetVersion)
 	case e.RollbackResult != nil:
-		return formatRollbackResult(*e.RollbackResult) + prefixNonEmpty(" ", strings.Join(e.RollbackResult.NoteLines(), " "))
+		return formatRollbackResult(*e.RollbackResult, cmp.Or(prefixNonEmpty("fallback ", e.FallbackExecutorName), "rollback")) + prefixNonEmpty(" ", strings.Join(e.RollbackResult.NoteLines(), " "))
 	case e.NotificationDelivery != nil:
 		return formatNotificationDelivery(*e.NotificationDelivery)
 	case e.Kind == watcher.EntryVerdicts:
@@ -71,7 +71,7 @@ func formatVoter(v authority.Vote) string {
 // formatRuling says what is wrong, and what Bakewatch does about it.
 func formatRuling(r *authority.Ruling, isDecided bool) string {
 	if r == nil || r.DecidingRuleName == "" {
-		return "No rule is breached anymore."
+		return cmp.Or(r, &authority.Ruling{}).DescribeRecovery() + "."
 	}
 	symptom := "Rule " + r.DecidingRuleName + " is breached"
 	if len(r.Reasons) > 0 {
@@ -93,28 +93,36 @@ func formatRuling(r *authority.Ruling, isDecided bool) string {
 	return symptom + ". " + reaction
 }
 
-func formatRollbackResult(result actions.RollbackResult) string {
+func formatRollbackResult(result actions.RollbackResult, action string) string {
 	switch result.Status {
 	case actions.ResultDone:
-		return "The rollback is done" + prefixNonEmpty(". Live version: ", result.LiveVersion) + "."
+		return "The " + action + " is done" + prefixNonEmpty(". Live version: ", result.LiveVersion) + "."
 	case actions.ResultFailed:
-		return "The rollback failed. " + result.FailureOrDoubtReason
+		return "The " + action + " failed. " + result.FailureOrDoubtReason
 	case actions.ResultUnknown:
 	}
-	return "The result of the rollback is unknown. " + result.FailureOrDoubtReason
+	return "The result of the " + action + " is unknown. " + result.FailureOrDoubtReason
 }
 
 // formatWatchEnd says how a watch ended, in its own last entry or in the first one of the next watch.
 func formatWatchEnd(e watcher.Entry) string {
-	version := "The version"
-	if e.Ledger != nil && len(e.Ledger.PastWatches) > 0 {
-		version = e.Ledger.PastWatches[len(e.Ledger.PastWatches)-1].Version
-	}
+	past := endedWatch(e)
+	version := cmp.Or(past.Version, "The version")
 	text := version + cmp.Or(outcomeTexts[e.Outcome].headline, ": The watch ended as "+string(e.Outcome)+".")
+	if failure := describeFailedFallback(past.FallbackExecutorName, e.Outcome); failure != "" {
+		text = version + failure + "."
+	}
 	if e.Kind == watcher.EntryWatchOpened && e.Outcome == watcher.OutcomeRolledBack {
 		text += " Its recovery wasn't verified."
 	}
 	return text + prefixNonEmpty(" ", e.Text)
+}
+
+func endedWatch(e watcher.Entry) watcher.PastWatch {
+	if e.Ledger == nil || len(e.Ledger.PastWatches) == 0 {
+		return watcher.PastWatch{}
+	}
+	return e.Ledger.PastWatches[len(e.Ledger.PastWatches)-1]
 }
 
 func formatNotificationDelivery(d watcher.NotificationDelivery) string {

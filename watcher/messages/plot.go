@@ -21,6 +21,9 @@ func plotOfBreachedRule(m actions.Message, e messageContext) (image *actions.Ima
 	}
 	view := e.watchAfter.ToView(e.Lane)
 	view.Evaluations = view.Ruling.Evaluations
+	if e.Reminder != nil && e.Text != "" {
+		return nil // it would show a breach and a countdown that aren't current
+	}
 	for i, p := range plot.OfWatch(view, e.At.UTC()) {
 		if view.Evaluations[i].RuleName == view.BreachedRuleName && p.HasCurve() {
 			return actions.NewImage(p.Description(), p.PNG)

@@ -17,13 +17,13 @@ func renderRuling(m *actions.Message, e messageContext) []actions.Audience {
 	r := e.Ruling
 	switch {
 	case r.DecidingRuleName == "" && e.watchBefore.Question != nil:
-		m.Level, m.Title = actions.LevelGood, formatTitleWithDeployment(m, ": No rule is breached anymore. The question is withdrawn")
+		m.Level, m.Title = actions.LevelGood, formatTitleWithDeployment(m, ": %s. The question is withdrawn", r.DescribeRecovery())
 		if e.watchBefore.LinkedQuestion != nil {
 			return chatAudienceOnly // no one was paged for it
 		}
 		return pageAndChatAudiences
 	case r.DecidingRuleName == "":
-		m.Level, m.Title = actions.LevelGood, formatTitleWithDeployment(m, ": No rule is breached anymore")
+		m.Level, m.Title = actions.LevelGood, formatTitleWithDeployment(m, ": %s", r.DescribeRecovery())
 		return chatAudienceOnly
 	case r.Power == rules.PowerAsk, r.Power == rules.PowerVeto:
 		return renderQuestion(m, e)
@@ -181,7 +181,10 @@ func fillQuestionMessage(m *actions.Message, e messageContext, left time.Duratio
 	w := e.watchAfter
 	symptom, comparison, details := describeBreach(w.Ruling)
 	m.Level = actions.LevelUrgent
+	isUnseen := e.Reminder != nil && e.Text != ""
 	switch fallback, target := w.Ruling.FallbackExecutorName, w.Ruling.RollbackTarget.Version; {
+	case isUnseen && w.Question.IsVetoCountdown:
+		m.Title = formatTitleWithDeployment(m, ": %s. The rollback to %s waits until Bakewatch sees that again", symptom, target)
 	case fallback != "" && w.Question.IsVetoCountdown:
 		m.Title = formatTitleWithDeployment(m, ": %s. Running %s in %s unless someone objects", symptom, fallback, rules.Duration(left))
 	case fallback != "":
@@ -194,7 +197,9 @@ func fillQuestionMessage(m *actions.Message, e messageContext, left time.Duratio
 		m.Title = formatTitleWithDeployment(m, ": %s. Roll back to %s?", symptom, target)
 	}
 	m.Lines = comparison
-	if text := explainWhatHappensWithoutAnswer(w, left, e.At); text != "" {
+	if isUnseen {
+		m.Lines = append([]string{e.Text, explainSilenceWhileUnseen(w, left)}, comparison...)
+	} else if text := explainWhatHappensWithoutAnswer(w, left, e.At); text != "" {
 		m.Lines = append(m.Lines, text)
 	}
 	m.Lines = slices.Concat(m.Lines, details, explainPowerLimits(w.Ruling), explainOnCallFallbacks(*w.Ruling))
@@ -202,7 +207,7 @@ func fillQuestionMessage(m *actions.Message, e messageContext, left time.Duratio
 		m.Lines = append(m.Lines, text)
 	}
 	m.Lines = append(m.Lines, describeVoteCount(w.Question)+" "+explainBarredVoters(w.Question))
-	m.Question = newMessageQuestion(w)
+	m.Question = newMessageQuestion(w, isUnseen)
 	if outage := w.Ruling.BreachAttribution().SharedOutage; outage != nil {
 		putSharedOutageFirst(m, *outage, w.LinkedQuestion == nil)
 	}
@@ -228,9 +233,9 @@ func putSharedOutageFirst(m *actions.Message, outage rules.SharedOutage, isFirst
 func explainWhatHappensWithoutAnswer(w *watcher.Watch, left time.Duration, now time.Time) string {
 	forecast, atDeadline := w.Ruling.ExpectedAutoRollback, ""
 	_, escalates := w.Question.NextEscalationStep()
-	staysLive := !escalates && w.Ruling.ActionOnVoteTimeout() == rules.KeepOnVoteTimeout
+	staysLive := !escalates && w.Ruling.AnnouncedTimeoutAction() == rules.KeepOnVoteTimeout
 	if forecast.ExpectedAt.IsZero() || forecast.ExpectedAt.After(now.Add(left)) && !staysLive {
-		atDeadline = explainVoteTimeout(w, left)
+		atDeadline = explainVoteTimeout(w, left, false)
 	}
 	if w.Question.IsVetoCountdown {
 		atDeadline = "" // the title says it
@@ -238,8 +243,29 @@ func explainWhatHappensWithoutAnswer(w *watcher.Watch, left time.Duration, now t
 	return strings.TrimSpace(atDeadline + " " + forecast.Describe(authority.FormatTimeInUTC))
 }
 
+const forecastWhileUnseen = "If it sees the breach again, Bakewatch may roll back by itself."
+
+func explainSilenceWhileUnseen(w *watcher.Watch, left time.Duration) string {
+	text := explainVoteTimeout(w, left, true)
+	if w.Ruling.ExpectedAutoRollback.IsPossible {
+		text += " " + forecastWhileUnseen
+	}
+	return text
+}
+
+// describeSilenceCondition says what a rollback needs besides silence, or returns "".
+func describeSilenceCondition(r authority.Ruling, isUnseen bool) string {
+	switch {
+	case isUnseen:
+		return "only if it sees the breach again"
+	case r.SilenceNeedsEvidence:
+		return "if the evidence is strong enough by then"
+	}
+	return ""
+}
+
 // explainVoteTimeout says who may vote since the last escalation, and what happens if no one answers.
-func explainVoteTimeout(w *watcher.Watch, left time.Duration) string {
+func explainVoteTimeout(w *watcher.Watch, left time.Duration, isUnseen bool) string {
 	text := fmt.Sprintf("Without an answer within %s, ", rules.Duration(left))
 	if level := w.Question.EscalationLevel; level > 0 {
 		text = fmt.Sprintf("Too few answers so far, so %s may vote too. %s", w.Question.MatchedAuthority.Escalations[level-1].AddedGroup, text)
@@ -247,8 +273,8 @@ func explainVoteTimeout(w *watcher.Watch, left time.Duration) string {
 	if next, more := w.Question.NextEscalationStep(); more {
 		return text + "Bakewatch also asks " + next.AddedGroup + "."
 	}
-	if w.Ruling.ActionOnVoteTimeout() == rules.RollBackOnVoteTimeout && !w.Question.HasVoteForChoice(authority.ChoiceKeepVersion) {
-		return text + "Bakewatch rolls back."
+	if (w.Question.IsVetoCountdown || w.Ruling.AnnouncedTimeoutAction() == rules.RollBackOnVoteTimeout) && !w.Question.HasVoteForChoice(authority.ChoiceKeepVersion) {
+		return text + "Bakewatch rolls back" + prefixNonEmpty(" ", describeSilenceCondition(*w.Ruling, isUnseen)) + "."
 	}
 	return text + w.Deployment.Version + " stays live."
 }
@@ -308,12 +334,12 @@ func describeVoteCount(q *authority.Question) string {
 	return fmt.Sprintf("%d of %d votes to roll back so far.", toRollBack, needed)
 }
 
-func newMessageQuestion(w *watcher.Watch) *actions.MessageQuestion {
+func newMessageQuestion(w *watcher.Watch, isUnseen bool) *actions.MessageQuestion {
 	q := w.Question
 	deadline, _ := q.CurrentLevelDeadline()
 	question := &actions.MessageQuestion{
 		WatchID: w.ID(), QuestionSeq: q.QuestionSeq, IsVetoCountdown: q.IsVetoCountdown, Needs: q.RequiredVotesByGroup(), Within: rules.Duration(q.CurrentLevelVoteTimeout()), Deadline: deadline,
-		AlternativeVotes: q.AlternativeQuorums(), Silence: string(w.Ruling.ActionOnVoteTimeout()), SnoozeDuration: rules.Duration(watcher.SnoozeDurationAfterKeep(q)),
+		AlternativeVotes: q.AlternativeQuorums(), Silence: string(w.Ruling.AnnouncedTimeoutAction()), SnoozeDuration: rules.Duration(watcher.SnoozeDurationAfterKeep(q)),
 	}
 	choices := []authority.VoteChoice{authority.ChoiceRollBack, authority.ChoiceKeepVersion}
 	if q.IsVetoCountdown {
@@ -323,6 +349,12 @@ func newMessageQuestion(w *watcher.Watch) *actions.MessageQuestion {
 		choices = append(choices, authority.ChoiceMoreVotingTime)
 	}
 	question.AutoRollbackExpectedAt, question.CanRollBackWithoutAnswer = w.Ruling.ExpectedAutoRollback.ExpectedAt, w.Ruling.ExpectedAutoRollback.IsPossible
+	if isUnseen {
+		question.AutoRollbackExpectedAt = time.Time{}
+	}
+	if question.Silence == string(rules.RollBackOnVoteTimeout) {
+		question.RollbackCondition = describeSilenceCondition(*w.Ruling, isUnseen)
+	}
 	if w.LinkedQuestion != nil {
 		question.WatchID, question.QuestionSeq = fmt.Sprint(w.LinkedQuestion.WatchSeq), w.LinkedQuestion.QuestionSeq
 	}

@@ -309,7 +309,7 @@ var titleEndingByOutcome = map[watcher.WatchOutcome]string{
 }
 
 func renderWatchClosed(m *actions.Message, e messageContext) []actions.Audience {
-	m.Title = formatTitleWithDeployment(m, "%s", cmp.Or(titleEndingByOutcome[e.Outcome], ": "+string(e.Outcome)))
+	m.Title = formatTitleWithDeployment(m, "%s", cmp.Or(describeFailedFallback(endedWatch(e.Entry).FallbackExecutorName, e.Outcome), titleEndingByOutcome[e.Outcome], ": "+string(e.Outcome)))
 	if e.Text != "" {
 		m.Lines = []string{e.Text}
 	}

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/bakewatch/bakewatch/actions"
 	"github.com/bakewatch/bakewatch/actions/authority"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
@@ -46,6 +47,17 @@ func (s WatchStatus) Finding() string {
 			if e.Verdict == verdict && e.Sign != rules.SignNotJudged {
 				return e.Reason
 			}
+		}
+	}
+	return s.DescribeBlindness()
+}
+
+// DescribeBlindness names a rule that can't see the present, because it is blind or behind, or returns "".
+func (s WatchStatus) DescribeBlindness() string {
+	for _, e := range s.Evaluations {
+		isBehind := e.Verdict == rules.VerdictInconclusive && e.MaxPower == rules.PowerNone && e.MeasuredValue == nil && e.Reason != ""
+		if e.Verdict == rules.VerdictBlind || isBehind {
+			return fmt.Sprintf("Rule %q has no verdict now. %s", e.RuleName, e.Reason)
 		}
 	}
 	return ""
@@ -112,7 +124,7 @@ func (s WatchStatus) IsAutoRollbackExpected() bool {
 func (s WatchStatus) DescribeAutoRollbackForecast() string {
 	forecast := s.RulingOrEmpty().ExpectedAutoRollback
 	if forecast.IsPossible && s.IsBreachOutOfSight() && !s.IsAutoRollbackExpected() {
-		return "If it sees the breach again, Bakewatch may roll back by itself."
+		return forecastWhileUnseen
 	}
 	return forecast.Describe(s.FormatDeadline)
 }
@@ -187,6 +199,9 @@ func (s WatchStatus) DescribeOutcome() (ending, next string) {
 	if !known {
 		text.headline = fmt.Sprintf(": The watch ended as %q. This version of Bakewatch doesn't know what that means.", s.Outcome)
 	}
+	if failure := describeFailedFallback(s.FallbackExecutorName, s.Outcome); failure != "" {
+		return failure + ".", "Bakewatch does nothing more. " + replaceByHandText(&actions.Message{Flag: s.Lane.FeatureFlag})
+	}
 	if s.Lane.FeatureFlag != "" && text.next != "" {
 		text.next = "Bakewatch does nothing more. Check the flag, and switch it back yourself if needed."
 	}
@@ -195,6 +210,17 @@ func (s WatchStatus) DescribeOutcome() (ending, next string) {
 		text.headline, text.next = with.Replace(text.headline), with.Replace(text.next)
 	}
 	return text.headline, text.next
+}
+
+// describeFailedFallback continues "checkout 2.4.0 (production)". It is empty for rollbacks and other outcomes.
+func describeFailedFallback(name string, outcome watcher.WatchOutcome) string {
+	switch {
+	case name != "" && outcome == watcher.OutcomeRollbackFailed:
+		return ": The fallback " + name + " failed"
+	case name != "" && outcome == watcher.OutcomeRollbackResultUnknown:
+		return ": The fallback " + name + " may have failed"
+	}
+	return ""
 }
 
 // DescribeProposedAction returns "roll back to 2.3.9", or what is run instead.
@@ -213,8 +239,6 @@ func (s WatchStatus) DescribeEffectOfSilence() string {
 		return "Bakewatch will also ask " + more[q.EscalationLevel].AddedGroup
 	case q.VoteTimeoutAction != rules.RollBackOnVoteTimeout, s.DisarmedReason != "":
 		return s.Version + " stays live"
-	case s.IsBreachOutOfSight():
-		return rollsBack + " only if it sees the breach again"
 	}
-	return rollsBack
+	return rollsBack + prefixNonEmpty(" ", describeSilenceCondition(s.RulingOrEmpty(), s.IsBreachOutOfSight()))
 }

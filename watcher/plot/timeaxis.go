@@ -2,8 +2,10 @@ package plot
 
 import (
 	"cmp"
+	"slices"
 	"time"
 
+	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
 )
 
@@ -59,6 +61,9 @@ func findRightEdge(w watcher.WatchView) (at time.Time, text string, isDeadline b
 	if w.Question != nil {
 		deadline = w.Question.CurrentLevelDeadline
 	}
+	isUnseen := slices.ContainsFunc(w.Evaluations, func(e rules.Evaluation) bool {
+		return e.RuleName == w.BreachedRuleName && e.Verdict != rules.VerdictBreached
+	})
 	switch auto := w.AutoRollbackExpectedAt; {
 	case !w.ClosedAt.IsZero() && !w.RollbackStartedAt.IsZero(): // labels must not cover the recovery, which is short
 		return w.ClosedAt.Add(w.ClosedAt.Sub(w.OpenedAt) * 4 / 5), "", false
@@ -66,9 +71,9 @@ func findRightEdge(w watcher.WatchView) (at time.Time, text string, isDeadline b
 		return w.ClosedAt, "ended", false
 	case w.RollbackDecision != nil:
 		return w.VerificationEndsAt, "recover by", false
-	case !auto.IsZero() && (deadline.IsZero() || auto.Before(deadline)):
+	case !isUnseen && !auto.IsZero() && (deadline.IsZero() || auto.Before(deadline)):
 		return auto, "rolls back at", true
-	case !deadline.IsZero() && w.Question.IsVetoCountdown:
+	case !isUnseen && !deadline.IsZero() && w.Question.IsVetoCountdown:
 		return deadline, "rolls back at", true
 	case !deadline.IsZero():
 		return deadline, "answer by", true

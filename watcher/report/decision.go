@@ -64,6 +64,9 @@ func describeDecision(e watcher.Entry, w *watcher.Watch) string {
 		return fmt.Sprintf(decisionFormats[e.RollbackDecision.DecisionMethod], action)
 	case e.Kind == watcher.EntryRollbackEnded && e.RollbackResult.Status != actions.ResultDone:
 		// The executor's output stays out, because reports are passed on.
+		if name := w.Ruling.FallbackExecutorName; name != "" {
+			return "The fallback " + name + " didn't report success."
+		}
 		return "The executor didn't confirm the rollback."
 	case e.Outcome == watcher.OutcomePassed:
 		return "Bakewatch let " + w.Deployment.Version + " pass."

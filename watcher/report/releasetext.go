@@ -41,6 +41,10 @@ func (r *Release) State() State {
 		return State{"Rolled back", "was rolled back outside Bakewatch"}
 	case r.Remedy == RemedyFix:
 		return State{"Needed a fix", "needed a fix"}
+	case r.Remedy == RemedyFallback && r.Outcome == watcher.OutcomeRollbackFailed:
+		return State{"Fallback failed", "stayed live, and its fallback failed"}
+	case r.Remedy == RemedyFallback && r.Outcome == watcher.OutcomeRollbackResultUnknown:
+		return State{"Fallback unclear", "stayed live, and its fallback may have failed"}
 	case r.Outcome != "":
 		return cmp.Or(statesByOutcome[r.Outcome], State{"Ended", "is no longer watched"})
 	case r.Remedy == RemedyRollback:

@@ -135,7 +135,7 @@ func (w *shownWatch) SuggestedCommand() string {
 	switch {
 	case w.LiveMismatch.AnnounceCommand != "":
 		return "# To watch what is live:\n" + w.LiveMismatch.AnnounceCommand
-	case w.needsManualRollback():
+	case w.needsManualRollback() && w.FallbackExecutorName == "":
 		return fmt.Sprintf("# To see how to roll back by hand:\nbakewatch show %d", w.WatchSeq)
 	case w.State == stateBreached && messages.CanPeopleRequestRollback(w.Ruling):
 		return fmt.Sprintf("# %s:\nbakewatch rollback %d --reason …", messages.DescribeRollbackCommand(w.Ruling), w.WatchSeq)

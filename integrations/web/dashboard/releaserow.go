@@ -39,7 +39,7 @@ func chooseReleaseIcon(r *report.Release) string {
 	case r.Outcome == "":
 		return "rolling"
 	}
-	return stateOfOutcome(r.Outcome).Icon
+	return stateOfOutcome(r.Outcome, false).Icon
 }
 
 // formatDay adds the year only if the day could be mistaken. It never says "today", which is wrong on paper.

@@ -3,6 +3,7 @@ package dashboard
 import (
 	"cmp"
 	"slices"
+	"strings"
 
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
@@ -60,8 +61,12 @@ func compareWorstFirst(a, b state) int {
 	return slices.Index(openStatesWorstFirst, a) - slices.Index(openStatesWorstFirst, b)
 }
 
-func stateOfOutcome(outcome watcher.WatchOutcome) state {
-	return cmp.Or(statesByOutcome[outcome], state{"undecided", string(outcome)})
+func stateOfOutcome(outcome watcher.WatchOutcome, isFallback bool) state {
+	s := cmp.Or(statesByOutcome[outcome], state{"undecided", string(outcome)})
+	if isFallback {
+		s.Word = strings.Replace(s.Word, "Rollback", "Fallback", 1)
+	}
+	return s
 }
 
 func stateOfRule(e rules.Evaluation) state {
@@ -82,7 +87,7 @@ func stateOfRule(e rules.Evaluation) state {
 func stateOfWatch(w *watcher.WatchView) state {
 	switch {
 	case w.Outcome != "":
-		return stateOfOutcome(w.Outcome)
+		return stateOfOutcome(w.Outcome, w.FallbackExecutorName != "")
 	case w.LaneSuspendedReason != "":
 		return stateSuspended
 	case w.Phase == watcher.PhaseRollingBack && w.Ruling.FallbackExecutorName != "":

@@ -49,7 +49,7 @@ func (w *shownWatch) describeEntry(e watcher.Entry) string {
 	case delivery != nil:
 		return ""
 	case e.RollbackResult != nil && w.RulingOrEmpty().FallbackExecutorName != "":
-		return strings.Replace(messages.DescribeEntry(e), "rollback", "fallback", 1)
+		e.FallbackExecutorName = w.Ruling.FallbackExecutorName // entries of older versions lack it
 	case e.RollbackDecision != nil && e.RollbackDecision.DecisionMethod == watcher.DecidedByVotes:
 		return "The votes were enough to " + w.DescribeProposedAction() + "." // they are listed above it
 	}

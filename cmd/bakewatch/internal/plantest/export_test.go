@@ -1,0 +1,37 @@
+package plantest
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/bakewatch/bakewatch/integrations/prometheus/embedded"
+	"github.com/bakewatch/bakewatch/rules"
+	"github.com/bakewatch/bakewatch/watcher"
+	"github.com/bakewatch/bakewatch/watcher/loop"
+	"github.com/bakewatch/bakewatch/watcher/simulation"
+)
+
+// RunBehind runs the script's first test with a proxy before its Prometheus, and returns the journal.
+func (r Runner) RunBehind(ctx context.Context, script *Script, proxy func(loop.Sampler, func() time.Time) loop.Sampler) (journal []watcher.Entry, err error) {
+	config, errConfig := r.loadConfig(script)
+	run := &testRun{testedConfig: config, ctx: ctx, start: defaultStart, watchesByLane: map[rules.LaneID]*recordedWatch{}}
+	archive := embedded.NewArchive(&run.samples)
+	defer archive.Close() //nolint:errcheck // it has no files
+	sampler, errSampler := newArchiveSampler(ctx, archive, config.plans)
+	run.simulation, err = simulation.New(ctx, simulation.Config{
+		Start: run.start, Plans: config.plans, BuildRules: config.buildRules, Sampler: proxy(sampler, func() time.Time { return run.simulation.Now() }),
+		OnEntry: func(entries []watcher.Entry) {
+			journal = append(journal, entries[len(entries)-1])
+			run.recordEntry(entries[len(entries)-1])
+		},
+	})
+	err = errors.Join(errConfig, errSampler, err)
+	for _, s := range slices.Concat(script.setup.steps, script.Tests[0].steps) {
+		if err == nil {
+			err = s.run(run)
+		}
+	}
+	return journal, err
+}
