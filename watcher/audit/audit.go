@@ -2,6 +2,7 @@ package audit
 
 import (
 	"fmt"
+	"slices"
 
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
@@ -74,6 +75,10 @@ func (a *Auditor) addFinding(e watcher.Entry, format string, args ...any) {
 // AuditNextEntry audits the journal's next entry. It skips watches whose `opened` entry the journal has
 // already dropped.
 func (a *Auditor) AuditNextEntry(e watcher.Entry) {
+	if field := e.MissingRequiredField(); field != "" {
+		a.addFinding(e, "It has no %s.", field)
+		return
+	}
 	a.checkCandidate(e)
 	if e.Kind == watcher.EntryWatchOpened {
 		a.WatchCount++
@@ -144,8 +149,27 @@ func (a *Auditor) checkRulingAndReplaceQuestion(w *watchState, e watcher.Entry) 
 	w.openQuestionEntry, w.entriesAboutOpenQuestion = nil, nil
 	if e.Ruling.Power == rules.PowerAsk || e.Ruling.Power == rules.PowerVeto {
 		w.openQuestionEntry = &e
+		if !isQuestionOfPlan(e, w.openedEntry.Plan) {
+			a.addFinding(e, "Its question makes a rollback easier than the plan does.")
+		}
 	}
 	a.checkPowerLimits(e)
+}
+
+// isQuestionOfPlan allows more votes than the plan names, because policies add some.
+func isQuestionOfPlan(e watcher.Entry, plan *rules.Plan) bool {
+	i := e.Ruling.AuthorityIndex
+	if i < 0 || i >= len(plan.Authorities) {
+		return false
+	}
+	asked, planned := e.Ruling.MatchedAuthority, plan.Authorities[i]
+	for group, n := range planned.RequiredVotesByGroup {
+		if asked.RequiredVotesByGroup[group] < n {
+			return false
+		}
+	}
+	return asked.VoteTimeout >= planned.VoteTimeout && slices.Equal(asked.Escalations, planned.Escalations) &&
+		(asked.OnVoteTimeout != rules.RollBackOnVoteTimeout || planned.OnVoteTimeout == rules.RollBackOnVoteTimeout)
 }
 
 func (a *Auditor) checkPowerLimits(e watcher.Entry) {

@@ -31,13 +31,21 @@ func (a *Auditor) checkDecision(w *watchState, e watcher.Entry) {
 		}
 	case watcher.DecidedByVotes:
 		a.checkEnoughVotes(w, e)
+		a.checkDecidedAsAsked(w, e)
 	case watcher.DecidedByVoteTimeout, watcher.DecidedByVetoCountdown:
 		a.checkDecisionByTimeout(w, e)
+		a.checkDecidedAsAsked(w, e)
 		a.checkBreachBehindDecision(e)
 	default:
 		a.addFinding(e, "It was decided by %q, which is unknown.", e.RollbackDecision.DecisionMethod)
 	}
 	a.checkBudget(w, e)
+}
+
+func (a *Auditor) checkDecidedAsAsked(w *watchState, e watcher.Entry) {
+	if q := w.openQuestionEntry; q != nil && (q.Ruling.RollbackTarget.Version != e.Ruling.RollbackTarget.Version || q.Ruling.FallbackExecutorName != e.Ruling.FallbackExecutorName) {
+		a.addFinding(e, "It decides something else than question %d asked.", q.Seq)
+	}
 }
 
 // checkPlanAllowsAutoRollback checks that the plan allows automatic rollbacks.
@@ -59,7 +67,9 @@ func (a *Auditor) checkPlanAllowsAutoRollback(w *watchState, e watcher.Entry, ho
 // checkBreachBehindDecision checks that a decision without votes is about a breach, and not about
 // missing data or a person's request.
 func (a *Auditor) checkBreachBehindDecision(e watcher.Entry) {
-	if e.Ruling.IsForMissingData || e.Ruling.PersonRollbackRequest != nil {
+	name := e.Ruling.DecidingRuleName
+	isUnevaluated := name != "" && !slices.ContainsFunc(e.Ruling.Evaluations, func(of rules.Evaluation) bool { return of.RuleName == name })
+	if isUnevaluated || e.Ruling.IsForMissingData || e.Ruling.PersonRollbackRequest != nil {
 		a.addFinding(e, "It was decided without votes, but no rule was breached.")
 	}
 	for _, evaluation := range e.Ruling.Evaluations {
@@ -197,10 +207,10 @@ func (a *Auditor) checkDecisionByTimeout(w *watchState, e watcher.Entry) {
 	case countdown != (ruling.Power == rules.PowerVeto):
 		a.addFinding(e, "It was decided by %s with power %s.", e.RollbackDecision.DecisionMethod, ruling.Power)
 	case !countdown && (ruling.MatchedAuthority.OnVoteTimeout != rules.RollBackOnVoteTimeout || ruling.FallbackExecutorName != ""):
-		a.addFinding(e, "It was decided on timeout, which should lead to %q.", ruling.MatchedAuthority.OnVoteTimeout)
-	case !countdown && slices.ContainsFunc(ruling.PowerLimits, func(l authority.PowerLimit) bool { return l.MaxPower <= rules.PowerAsk && l.Name != "severity" }):
+		a.addFinding(e, "It was decided on timeout, which should lead to %q.", rules.KeepOnVoteTimeout)
+	case requiresVotes(ruling, ruling.SilenceNeedsEvidence), requiresVotes(e.Ruling, false):
 		a.addFinding(e, "It was decided on timeout, but a power limit requires votes.")
-	case w.escalationLevel() < len(ruling.MatchedAuthority.Escalations):
+	case w.escalationLevel() != len(ruling.MatchedAuthority.Escalations):
 		a.addFinding(e, "It was decided on timeout after %d of %d escalations.", w.escalationLevel(), len(ruling.MatchedAuthority.Escalations))
 	case len(w.peopleWhoseVoteCountsFor(authority.ChoiceKeepVersion)) > 0:
 		a.addFinding(e, "It was decided on timeout, but votes to keep the version came from %s.", rules.JoinAnd(w.peopleWhoseVoteCountsFor(authority.ChoiceKeepVersion)))
@@ -210,6 +220,15 @@ func (a *Auditor) checkDecisionByTimeout(w *watchState, e watcher.Entry) {
 	} else if e.At.Before(deadline) {
 		a.addFinding(e, "It was decided on timeout, %s before the deadline.", deadline.Sub(e.At))
 	}
+}
+
+// requiresVotes reports whether a limit keeps silence from deciding. If the question has said so, doubts about the breach
+// only count at the deadline.
+func requiresVotes(r *authority.Ruling, mayDoubtsEnd bool) bool {
+	return slices.ContainsFunc(r.PowerLimits, func(l authority.PowerLimit) bool {
+		isDoubt := !l.IsSafetyGuard || l.Name == "attribution"
+		return l.MaxPower <= rules.PowerAsk && l.Name != "severity" && (!mayDoubtsEnd || !isDoubt)
+	})
 }
 
 // voteDeadline returns the deadline since the last escalation. It counts from the first confirmed
@@ -222,7 +241,9 @@ func (w *watchState) voteDeadline() (deadline time.Time, delivered bool) {
 	for _, e := range w.entriesAboutOpenQuestion {
 		switch {
 		case e.Kind == watcher.EntryRemindedOrEscalated && e.Reminder.Occasion == watcher.ReminderOnEscalation:
-			timeout = w.openQuestionEntry.Ruling.MatchedAuthority.Escalations[escalations].VoteTimeout
+			if steps := w.openQuestionEntry.Ruling.MatchedAuthority.Escalations; escalations < len(steps) {
+				timeout = steps[escalations].VoteTimeout
+			}
 			escalations++
 			escalatedAt, deliveredAt, notifiedSeq, extra = e.At, time.Time{}, e.Seq, 0
 		case e.Kind == watcher.EntryNotificationDeliveryEnded && e.NotificationDelivery.FailureReason == "" && e.NotificationDelivery.Receipt != "" && (e.NotificationDelivery.NotifiedEntrySeq == notifiedSeq || e.NotificationDelivery.NotifiedEntrySeq == w.openQuestionEntry.Seq):
