@@ -9,6 +9,8 @@ import (
 	"unicode"
 
 	"golang.org/x/text/unicode/norm"
+
+	"github.com/bakewatch/bakewatch/internal/printable"
 )
 
 // The labels of the links that Bakewatch adds to messages. All other links come from events.
@@ -32,7 +34,7 @@ func (m Message) WebLinks() []Link {
 	var own, fromEvents []Link
 	for _, label := range slices.Sorted(maps.Keys(m.Links)) {
 		switch parsed, err := url.Parse(m.Links[label]); {
-		case err != nil || parsed.Scheme != "https" && parsed.Scheme != "http" || parsed.Host == "":
+		case err != nil || parsed.Scheme != "https" && parsed.Scheme != "http" || parsed.Host == "" || strings.ContainsFunc(parsed.String(), printable.IsUnsafe):
 		case slices.Contains(ownLinkLabels, label):
 			own = append(own, Link{label, parsed.String()})
 		default:

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/bakewatch/bakewatch/internal/printable"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/promql"
 )
@@ -63,7 +64,7 @@ func (e *planExplainer) takeLines() string {
 }
 
 func (e *planExplainer) writeLine(format string, args ...any) {
-	fmt.Fprintf(&e.explanationBuilder, format+"\n", args...)
+	e.explanationBuilder.WriteString(printable.Line(fmt.Sprintf(format, args...)) + "\n")
 }
 
 func describeEnvironmentsTierAndLabels(p rules.Plan) string {
@@ -90,8 +91,11 @@ func formatLabels(labels map[string]string) string {
 
 // explainAuthoritiesAndCalendars explains who decides, and the calendars that this mentions.
 func (e *planExplainer) explainAuthoritiesAndCalendars(p rules.Plan) {
-	text := strings.Join(append(ExplainPlanAuthorities(p), ExplainQuorumsForCI(p)...), "\n")
-	e.writeLine("%s", text)
+	lines := append(ExplainPlanAuthorities(p), ExplainQuorumsForCI(p)...)
+	for _, line := range lines {
+		e.writeLine("%s", line)
+	}
+	text := strings.Join(lines, "\n")
 	for _, name := range slices.Sorted(maps.Keys(p.Calendars)) {
 		if strings.Contains(text, name) {
 			e.explainCalendarOnce(name, p.Calendars[name])

@@ -76,7 +76,7 @@ func (p *cliProgram) checkEvent(cmd *cobra.Command, c configCheckOptions) error 
 	out, d := cmd.OutOrStdout(), event.Deployment
 	printEventSource(out, event)
 	if nothing, ok := errors.AsType[*events.NothingToWatchError](err); ok {
-		fmt.Fprintf(out, "Ignored: %s\n", nothing.Reason)
+		fmt.Fprintf(out, "Ignored: %s\n", toPrintableLine(nothing.Reason))
 		return nil
 	}
 	if d.Version != "" {
@@ -89,7 +89,7 @@ func (p *cliProgram) checkEvent(cmd *cobra.Command, c configCheckOptions) error 
 	}
 	printEventRepairs(out, event)
 	if hasConfig {
-		fmt.Fprintln(out, describePlanOfEvent(loaded, d))
+		fmt.Fprintln(out, toPrintableLine(describePlanOfEvent(loaded, d)))
 	}
 	if d.FailureStatus != "" {
 		fmt.Fprintln(out, "The deployment failed, so this event starts no watch.")

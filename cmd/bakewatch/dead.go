@@ -12,6 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/bakewatch/bakewatch/integrations/nats"
+	"github.com/bakewatch/bakewatch/internal/printable"
 )
 
 // deadLetterClient reads and replays refused events.
@@ -75,7 +76,7 @@ func newShowDeadLetterCommand(p *cliProgram) *cobra.Command {
 			case onlyBody && isTerminal(p.stdout):
 				_, err = fmt.Fprintln(p.stdout, replaceUnprintable(string(letter.Body)))
 			case onlyBody:
-				_, err = p.stdout.Write(letter.Body)
+				_, err = printable.Unwrap(p.stdout).Write(letter.Body)
 			case p.outputFormat == outputFormatJSON:
 				err = p.printJSON(struct {
 					nats.DeadLetter

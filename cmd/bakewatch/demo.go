@@ -13,6 +13,7 @@ import (
 	"github.com/bakewatch/bakewatch/actions/authority"
 	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/demo"
 	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/shop"
+	"github.com/bakewatch/bakewatch/internal/printable"
 	"github.com/bakewatch/bakewatch/rules"
 )
 
@@ -56,7 +57,7 @@ With --once or --output json, it exits 1 if something didn't go as expected.`,
 			if err != nil {
 				return err
 			}
-			cfg := demo.Config{BadBehavior: behaviour, SimulateOutage: outage, SendsNoEvents: noEvents, VotingOptions: asks, ExitAfterBothDeployments: once || p.outputFormat == outputFormatJSON, StoryOutput: p.stdout, ComponentCatalog: newComponentCatalog(), BakewatchVersion: readBuildInfo().Version, Log: slog.New(slog.DiscardHandler)}
+			cfg := demo.Config{BadBehavior: behaviour, SimulateOutage: outage, SendsNoEvents: noEvents, VotingOptions: asks, ExitAfterBothDeployments: once || p.outputFormat == outputFormatJSON, StoryOutput: printable.Unwrap(p.stdout), ComponentCatalog: newComponentCatalog(), BakewatchVersion: readBuildInfo().Version, Log: slog.New(slog.DiscardHandler)}
 			if p.outputFormat == outputFormatJSON {
 				cfg.StoryOutput = p.demoStoryWriterForJSONOutput(asks)
 			}
@@ -102,7 +103,7 @@ func (p *cliProgram) newDemoVotingOptions(ask bool, answer authority.VoteChoice,
 // person must read the question.
 func (p *cliProgram) demoStoryWriterForJSONOutput(asks *demo.VotingOptions) io.Writer {
 	if asks != nil && asks.AutomaticVote == "" {
-		return p.stderr
+		return printable.Unwrap(p.stderr)
 	}
 	return io.Discard
 }

@@ -36,7 +36,7 @@ const userFilePackage = "internal/userfile"
 var purePackages = []string{
 	"rules/...",
 	"actions/authority",
-	"internal/evaluate",
+	"internal/evaluate", "internal/printable",
 	"watcher", "watcher/messages", "watcher/plot", "watcher/audit", "watcher/ready", "watcher/record", "watcher/replay", "watcher/report",
 	"cmd/benchmark/bakewatch", "cmd/benchmark/oracle", "cmd/benchmark/peers", "cmd/benchmark/simulator",
 }
@@ -161,6 +161,9 @@ func findImportProblem(folder string, spec *ast.ImportSpec, inTest bool) string 
 
 // forbiddenImportReason says why a folder must not import another one of this module; "" if it may.
 func forbiddenImportReason(folder, imported string, inTest bool) string {
+	if imported == "internal/printable" { // for all that write what people read
+		return ""
+	}
 	from, to := strings.Split(folder, "/"), strings.Split(imported, "/")
 	allowed := append([]string{from[0]}, allowedImportsByTopLevelFolder[from[0]]...)
 	switch {

@@ -11,6 +11,8 @@ import (
 	"strings"
 	"syscall"
 	_ "time/tzdata" // for calendars, because containers have no time zones
+
+	"github.com/bakewatch/bakewatch/internal/printable"
 )
 
 func main() {
@@ -31,6 +33,7 @@ func runProgram(ctx context.Context, args []string, stdin io.Reader, stdout, std
 }
 
 func (p *cliProgram) run(ctx context.Context, args []string) int {
+	p.stdout, p.stderr = printable.Writer{Raw: p.stdout}, printable.Writer{Raw: p.stderr}
 	root := newRootCommand(p)
 	root.SetArgs(args)
 	command, err := root.ExecuteContextC(ctx)

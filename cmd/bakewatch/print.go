@@ -14,6 +14,7 @@ import (
 
 	"golang.org/x/term"
 
+	"github.com/bakewatch/bakewatch/internal/printable"
 	"github.com/bakewatch/bakewatch/rules"
 )
 
@@ -41,11 +42,11 @@ type terminalPrinter struct {
 
 func (p *cliProgram) newTerminalPrinter() terminalPrinter {
 	terminal := isTerminal(p.stdout)
-	return terminalPrinter{writer: p.stdout, isTerminal: terminal, usesStyles: terminal && p.getenv("NO_COLOR") == ""}
+	return terminalPrinter{writer: printable.Unwrap(p.stdout), isTerminal: terminal, usesStyles: terminal && p.getenv("NO_COLOR") == ""}
 }
 
 func isTerminal(w io.Writer) bool {
-	file, ok := w.(*os.File)
+	file, ok := printable.Unwrap(w).(*os.File)
 	return ok && term.IsTerminal(int(file.Fd()))
 }
 

@@ -6,6 +6,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"github.com/bakewatch/bakewatch/internal/printable"
 )
 
 // progressBar redraws one line on a terminal. Into a log, it writes a line every half minute.
@@ -20,9 +22,9 @@ type progressBar struct {
 }
 
 func (p *cliProgram) startProgressBar(title string) *progressBar {
-	b := &progressBar{writer: p.stderr, isTerminal: isTerminal(p.stderr), now: p.now, title: title, startedAt: p.now(), drawnAt: p.now()}
+	b := &progressBar{writer: printable.Unwrap(p.stderr), isTerminal: isTerminal(p.stderr), now: p.now, title: printable.Line(title), startedAt: p.now(), drawnAt: p.now()}
 	if b.isTerminal {
-		fmt.Fprint(b.writer, title)
+		fmt.Fprint(b.writer, b.title)
 	}
 	return b
 }

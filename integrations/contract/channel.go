@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/bakewatch/bakewatch/actions"
+	"github.com/bakewatch/bakewatch/internal/printable"
 	"github.com/bakewatch/bakewatch/rules"
 )
 
@@ -43,6 +44,7 @@ func RunChannelSuite(t *testing.T, s ChannelSuite) {
 	t.Run("success", s.testSuccess)
 	t.Run("a check sends no message", s.testCheckSendsNoMessage)
 	t.Run("unusual messages", s.testUnusualMessages)
+	t.Run("control characters", s.testControlCharacters)
 	t.Run("error classes", s.testErrorClasses)
 	t.Run("every try has the same key", s.testIdempotencyKeyIsStable)
 	t.Run("ended context", s.testEndedContext)
@@ -137,6 +139,23 @@ func (s ChannelSuite) testUnusualMessages(t *testing.T) {
 				t.Errorf("%d calls", n)
 			}
 		})
+	}
+}
+
+func (s ChannelSuite) testControlCharacters(t *testing.T) {
+	const text = "a\x1b[2J\u009b\u202e\u2066\u2028z"
+	outside := s.StartFakeTool.startOrSkip(t, ToolSucceeds)
+	m, q := sampleQuestionMessage, *sampleQuestionMessage.Question
+	q.Needs, q.Answers = map[string]int{text: 1}, []actions.AnswerOption{{Choice: "keep", Command: text}}
+	m.Title, m.Service, m.Environment, m.Flag, m.Version, m.Target, m.Owner = text, text, text, text, text, text, text
+	m.Lines, m.Question, m.Links = []string{text}, &q, map[string]string{text: "https://wiki.example", "runbook": "https://wiki.example/?\u202e"}
+	if _, err := s.newNotifierForFakeTool(t, &outside, &logRecorder{}).Notify(t.Context(), testIdempotencyKey, m); err != nil {
+		t.Fatal(err)
+	}
+	for _, call := range outside.Calls() {
+		if shown := strings.ReplaceAll(call.VisibleText, "\r\n", "\n"); shown != printable.Text(shown) {
+			t.Errorf("it shows %q", shown)
+		}
 	}
 }
 

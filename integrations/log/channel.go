@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/bakewatch/bakewatch/actions"
+	"github.com/bakewatch/bakewatch/internal/printable"
 	"github.com/bakewatch/bakewatch/rules"
 )
 
@@ -43,7 +44,7 @@ func (c *channel) Notify(ctx context.Context, key string, m actions.Message) (st
 	if err := ctx.Err(); err != nil {
 		return "", actions.MarkErrorSafeToRetry(fmt.Errorf("not logged: %w", err))
 	}
-	record := slog.NewRecord(time.Now(), slogLevels[m.Level], m.Title, 0)
+	record := slog.NewRecord(time.Now(), slogLevels[m.Level], printable.Line(m.Title), 0)
 	record.AddAttrs(messageAttrs(key, m)...)
 	if err := c.handler.Handle(ctx, record); err != nil {
 		return "", actions.MarkErrorSafeToRetry(fmt.Errorf("write the log: %w", err))
@@ -60,6 +61,9 @@ func messageAttrs(key string, m actions.Message) []slog.Attr {
 	}
 	if m.Question != nil {
 		attrs = append(attrs, slog.String("answer_with", strings.Join(m.Question.DescribeAnswers(), "; ")), slog.String("silence", m.Question.Silence))
+	}
+	for i, a := range attrs {
+		attrs[i] = slog.String(a.Key, printable.Line(a.Value.String()))
 	}
 	return slices.DeleteFunc(attrs, func(a slog.Attr) bool { return a.Value.String() == "" })
 }

@@ -11,6 +11,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/bakewatch/bakewatch/actions/authority"
+	"github.com/bakewatch/bakewatch/internal/printable"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
 )
@@ -135,5 +136,5 @@ func writeJSON(w http.ResponseWriter, status int, response any) {
 	}
 	w.Header().Set("Content-Type", "application/json")
 	w.WriteHeader(status)
-	_, _ = w.Write(append(text, '\n'))
+	_, _ = printable.Writer{Raw: w}.Write(append(text, '\n'))
 }

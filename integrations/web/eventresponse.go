@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/http"
 
+	"github.com/bakewatch/bakewatch/internal/printable"
 	"github.com/bakewatch/bakewatch/rules"
 )
 
@@ -63,7 +64,7 @@ func writeEventResponse(w http.ResponseWriter, response EventResponse) {
 		w.Header().Set("WWW-Authenticate", `Basic realm="Bakewatch events"`)
 	}
 	w.WriteHeader(response.Status)
-	encoder := json.NewEncoder(w)
+	encoder := json.NewEncoder(printable.Writer{Raw: w})
 	encoder.SetEscapeHTML(false) // reasons quote expressions with && and <
 	_ = encoder.Encode(response)
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/bakewatch/bakewatch/actions"
 	"github.com/bakewatch/bakewatch/integrations/outbound"
+	"github.com/bakewatch/bakewatch/internal/printable"
 )
 
 type channel struct{ receiver *outbound.Receiver }
@@ -25,7 +26,7 @@ func (c *channel) Notify(ctx context.Context, key string, m actions.Message) (st
 		return "", actions.MarkErrorPermanent(fmt.Errorf("encode the message: %w", err))
 	}
 	response, err := c.receiver.Send(ctx, key, outbound.Request{
-		Method: http.MethodPost, Endpoint: c.receiver.Endpoint, Body: body, UnknownOutcomeClass: actions.ErrorClassSafeToRetry,
+		Method: http.MethodPost, Endpoint: c.receiver.Endpoint, Body: printable.JSON(body), UnknownOutcomeClass: actions.ErrorClassSafeToRetry,
 		Header: http.Header{"Content-Type": {"application/json"}, "Idempotency-Key": {key}},
 	})
 	if err != nil {

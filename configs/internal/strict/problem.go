@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/bakewatch/bakewatch/internal/printable"
 )
 
 // Problem is an error or a warning about a file.
@@ -37,9 +39,9 @@ func (p Problem) String() string {
 		b.WriteString("; " + p.Hint)
 	}
 	if p.SourceExcerpt != "" {
-		b.WriteString("\n" + p.SourceExcerpt)
+		return printable.Line(b.String()) + "\n" + printable.Text(p.SourceExcerpt)
 	}
-	return b.String()
+	return printable.Line(b.String())
 }
 
 // Problems is a list of problems. It is an error if HasErrors is true.

@@ -6,9 +6,12 @@ import (
 	"errors"
 	"fmt"
 	"html/template"
+	"io"
 	"net/http"
 	"strings"
 	"time"
+
+	"github.com/bakewatch/bakewatch/internal/printable"
 )
 
 // contentSecurityPolicy allows nothing inline and nothing from other servers.
@@ -60,7 +63,7 @@ func writePage(w http.ResponseWriter, r pageRequest, status int, p page) error {
 	h.Set("Referrer-Policy", "same-origin") // with no-referrer, browsers send "Origin: null" with the page's own form
 	h.Set("X-Robots-Tag", "noindex")
 	w.WriteHeader(status)
-	_, _ = html.WriteTo(w)
+	_, _ = io.WriteString(w, printable.Text(html.String()))
 	return nil
 }
 

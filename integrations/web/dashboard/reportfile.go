@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/bakewatch/bakewatch/internal/printable"
 	"github.com/bakewatch/bakewatch/watcher/backtest"
 	"github.com/bakewatch/bakewatch/watcher/plot"
 	"github.com/bakewatch/bakewatch/watcher/report"
@@ -54,6 +55,7 @@ func WriteReplayFile(w io.Writer, r backtest.Report, listed []backtest.Result) e
 func writeFile(w io.Writer, p page) error {
 	const font = "third-party/overpass.woff2"
 	style := strings.Replace(string(stylesheet), font, "data:font/woff2;base64,"+base64.StdEncoding.EncodeToString(concatAssets("assets/"+font)), 1)
+	w = printable.Writer{Raw: w}
 	return errors.Join(
 		templates.ExecuteTemplate(w, "file top", map[string]any{"Title": p.Title, "Style": template.CSS(style)}),
 		templates.ExecuteTemplate(w, p.templateName, p.content),
