@@ -51,6 +51,8 @@ type Plan struct {
 	// PeopleByGroup has every group that Authorities, Ready and PowerLimitPolicies name. For a group with an
 	// on-call schedule, these are the people to ask if the schedule is unavailable.
 	PeopleByGroup map[string][]string `json:"groups,omitempty"`
+	// NamesByPerson has everyone in the daemon's file, with their logins and addresses. If it is empty, every name is a person.
+	NamesByPerson map[string][]string `json:"people,omitempty"`
 	// Bots are those of the daemon's file.
 	Bots BotNames `json:"bots,omitempty"`
 	// OnCallScheduleByGroup are by group: a service and the schedule's ID, such as "pagerduty:PABC".

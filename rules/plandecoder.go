@@ -22,6 +22,7 @@ type PlanDecoder struct {
 	Authorities           sharedPlanPart[[]AuthorityClause]    `json:"authorities"`
 	Labels                sharedPlanPart[map[string]string]    `json:"labels"`
 	PeopleByGroup         sharedPlanPart[map[string][]string]  `json:"groups"`
+	NamesByPerson         sharedPlanPart[map[string][]string]  `json:"people"`
 	OnCallScheduleByGroup sharedPlanPart[map[string]string]    `json:"schedules"`
 	PagingChannelsByGroup sharedPlanPart[map[string][]string]  `json:"pages"`
 	Calendars             sharedPlanPart[map[string]Calendar]  `json:"calendars"`
@@ -43,7 +44,7 @@ func (d *PlanDecoder) Plan() *Plan {
 	p.Rules, p.Rollbacks, p.Authorities = slices.Clip(d.Rules.value), slices.Clip(d.Rollbacks.value), slices.Clip(d.Authorities.value)
 	p.PeopleByGroup, p.OnCallScheduleByGroup, p.PagingChannelsByGroup = d.PeopleByGroup.value, d.OnCallScheduleByGroup.value, d.PagingChannelsByGroup.value
 	p.Calendars, p.PowerLimitPolicies, p.NotificationChannels = d.Calendars.value, slices.Clip(d.PowerLimitPolicies.value), d.NotificationChannels.value
-	p.Ready = d.Ready.value
+	p.Ready, p.NamesByPerson = d.Ready.value, d.NamesByPerson.value
 	return SharePlan(p)
 }
 

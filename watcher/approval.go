@@ -86,7 +86,7 @@ func (c Candidate) withVotesCounted(plan rules.Plan, now time.Time) Candidate {
 			continue
 		}
 		a, wasAsked := c.FindApproval(phase.Name)
-		holds := wasAsked && isReached && !a.IsAboutEarlierBuild && rules.IncludesRequiredVotes(a.RequiredVotesByGroup, phase.RequiredVotesByGroup)
+		holds := wasAsked && isReached && !a.IsAboutEarlierBuild && rules.IncludesRequiredVotes(a.RequiredVotesByGroup, c.raiseIfNameUnknown(phase.RequiredVotesByGroup, a.PeopleByGroup))
 		a.Votes = slices.DeleteFunc(slices.Clone(a.Votes), func(v authority.Vote) bool {
 			return v.Choice == authority.ChoiceApprove && (!holds || c.isBarred(v.Person))
 		})
@@ -115,10 +115,19 @@ func hasVoted(votes []authority.Vote, person string) bool {
 func (c Candidate) newApproval(needs map[string]int, plan rules.Plan, onCall OnCallPeople) Approval {
 	a := Approval{RequiredVotesByGroup: needs}
 	a.PeopleByGroup = c.listVoters(a, plan, onCall)
+	a.RequiredVotesByGroup = c.raiseIfNameUnknown(needs, a.PeopleByGroup)
 	if len(c.BarredVoters) == 0 {
 		a.RequiredVotesByGroup = rules.RaiseRequiredVotes(needs, a.PeopleByGroup)
 	}
 	return a
+}
+
+// raiseIfNameUnknown needs one more vote, because an unknown name may be a voter's.
+func (c Candidate) raiseIfNameUnknown(needs map[string]int, groups map[string][]string) map[string]int {
+	if !c.HasUnknownName {
+		return needs
+	}
+	return rules.RaiseRequiredVotes(needs, rules.WithoutPeople(groups, c.BarredVoters))
 }
 
 // listVoters returns who is in the groups now, because an approval can be open for longer than a shift. People who

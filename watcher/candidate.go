@@ -22,6 +22,10 @@ type Candidate struct {
 	ReplacedDigestPrefixes []string `json:"replaced_reports,omitempty"`
 	// BarredVoters are all who were ever named as its deployer or author.
 	BarredVoters []string `json:"barred,omitempty"`
+	// HasUnknownName means that one of them was no known person at the last `ready` request.
+	HasUnknownName bool `json:"unknown_name,omitempty"`
+	// ExactVersion is a more exact spelling of the version, such as one with a digest.
+	ExactVersion string `json:"exact_version,omitempty"`
 	// WasReadyRequested is set by the first `ready` request. Before it, no one is asked or told.
 	WasReadyRequested bool            `json:"requested,omitempty"`
 	Approvals         []Approval      `json:"approvals,omitempty"` // in the order of the phases; the last may be open
@@ -74,7 +78,7 @@ const (
 // IsSameBuild reports whether the deployment names no other commit or artifact than the candidate. If it does,
 // the candidate's evidence, approvals and override don't count for it.
 func (c Candidate) IsSameBuild(d rules.Deployment) bool {
-	return buildOf(c.Deployment).mayBe(buildOf(d))
+	return buildOf(c.Deployment).mayBe(buildOf(d)) && (c.ExactVersion == "" || rules.IsSameVersion(c.ExactVersion, d.Version))
 }
 
 // AwaitsStakeholderNotice reports whether the notice is on its way.
@@ -87,10 +91,17 @@ func (c Candidate) WithPreparation(p Preparation, plan rules.Plan, now time.Time
 	before, d := c, p.Deployment
 	if !c.IsSameBuild(d) {
 		c.TestResults, c.Approvals, c.Override, c.Answers, c.WasReadyRequested = nil, c.listRejectionsForNextBuild(), nil, nil, false
-		c.Deployment.Commit, c.Deployment.Artifact = "", ""
+		c.Deployment.Commit, c.Deployment.Artifact, c.ExactVersion = "", "", ""
 	}
 	c.Deployment, c.WasReadyRequested = mergeReleaseDescription(c.Deployment, d), c.WasReadyRequested || p.IsReadyRequest
-	for _, person := range d.AuthorsAndDeployer(plan.Bots) {
+	if isMoreExactVersion(d.Version, c.exactDeployment().Version) {
+		c.ExactVersion = d.Version
+	}
+	people, hasUnknown := plan.IdentifyPeople(slices.Concat(c.BarredVoters, d.AuthorsAndDeployer(plan.Bots)))
+	if p.IsReadyRequest {
+		c.HasUnknownName = hasUnknown
+	}
+	for _, person := range people {
 		if !c.isBarred(person) {
 			c.BarredVoters = append(slices.Clip(c.BarredVoters), person)
 		}
@@ -116,6 +127,16 @@ func mergeReleaseDescription(old, d rules.Deployment) rules.Deployment {
 		PlannedAt: cmp.Or(d.PlannedAt, old.PlannedAt).UTC(), CommittedAt: cmp.Or(d.CommittedAt, old.CommittedAt).UTC(),
 		KnownIssues: listOr(d.KnownIssues, old.KnownIssues), Risks: listOr(d.Risks, old.Risks), Changes: listOr(d.Changes, old.Changes),
 	}
+}
+
+func (c Candidate) exactDeployment() rules.Deployment {
+	c.Deployment.Version = cmp.Or(c.ExactVersion, c.Deployment.Version)
+	return c.Deployment
+}
+
+func isMoreExactVersion(a, b string) bool {
+	x, y := rules.ParseVersionName(a), rules.ParseVersionName(b)
+	return cmp.Or(len(x.Digest)-len(y.Digest), len(x.Tag)-len(y.Tag), len(x.Image)-len(y.Image)) > 0
 }
 
 func longerText(a, b string) string {

@@ -138,7 +138,7 @@ func applyCandidateEntry(l *Lane, e Entry) {
 // describeCandidateUpdate says what is new, and what no longer counts because of it.
 func describeCandidateUpdate(before, after Candidate) (NoteTopic, string) {
 	var sentences, void []string
-	if !before.IsSameBuild(after.Deployment) {
+	if !before.IsSameBuild(after.exactDeployment()) {
 		sentences = append(sentences, "It is now another commit or artifact, so its earlier evidence doesn't count.")
 	}
 	for _, r := range after.TestResults {

@@ -26,6 +26,25 @@ func (l Lane) FindCandidate(version string) (Candidate, bool) {
 	return findFirst(l.Candidates, func(c Candidate) bool { return c.Deployment.Version == version })
 }
 
+// CandidateName returns the spelling under which the version is prepared. If several candidates fit, a rejected one
+// comes first, and otherwise the name stays as it is.
+func (l Lane) CandidateName(version string) string {
+	var names []string
+	for _, c := range l.Candidates {
+		switch {
+		case l.ID.FeatureFlag != "" || !rules.IsSameVersion(c.Deployment.Version, version):
+		case len(c.listRejectionsForNextBuild()) > 0:
+			return c.Deployment.Version
+		default:
+			names = append(names, c.Deployment.Version)
+		}
+	}
+	if len(names) != 1 {
+		return version
+	}
+	return names[0]
+}
+
 func (c Candidate) listTestResults() (results []rules.TestResult) {
 	for _, r := range c.TestResults {
 		results = append(results, r.TestResult)
@@ -147,7 +166,7 @@ func (l Lane) withCandidates(e Entry) Entry {
 // candidateAfterEvent returns nil if the version wasn't prepared and the event has no evidence. A deployment tool may spell
 // the version differently. An event can't be refused, so what doesn't fit is left out: the entry has it anyway.
 func (l Lane) candidateAfterEvent(d rules.Deployment, plan rules.Plan, now time.Time) *Candidate {
-	known, isKnown := l.FindCandidate(d.Version)
+	known, isKnown := l.FindCandidate(l.CandidateName(d.Version))
 	if !isKnown {
 		known, isKnown = findFirst(l.Candidates, func(c Candidate) bool { return rules.IsSameVersion(c.Deployment.Version, d.Version) })
 	}

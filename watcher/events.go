@@ -59,7 +59,7 @@ func (l Lane) newEntryInResponseToDeploymentEvent(in LaneInput) (Entry, bool) {
 		return l.newUndoneByGitOpsNote(in), true
 	case w != nil && w.mayExecutorBeRunning():
 		e := newEventNote(NoteTopicNewerDeploymentWaits, d, fmt.Sprintf("%s was deployed while %s is being rolled back. It is watched as soon as that ends.", d.Version, w.Deployment.Version))
-		e.Plan = in.DeploymentEvent.Plan
+		e.Plan = planForJournal(*in.DeploymentEvent.Plan, d)
 		return e, true
 	}
 	return l.newWatchOpenedEntry(d, in.DeploymentEvent.Plan, in), true
@@ -135,7 +135,7 @@ func (l Lane) newWatchOpenedEntry(d rules.Deployment, plan *rules.Plan, in LaneI
 	if w := l.OpenWatch; w.HasRolloutFailed() && d.Step != rules.DeploymentRolledBackToVersion && !l.Ledger.isReturnByPeople(d) {
 		l.Ledger = l.ledgerWithoutDeployment()
 	}
-	ledger, e := l.Ledger, Entry{Kind: EntryWatchOpened, Deployment: &d, Plan: rules.SharePlan(*plan)}
+	ledger, e := l.Ledger, Entry{Kind: EntryWatchOpened, Deployment: &d, Plan: planForJournal(*plan, d)}
 	if d.PreviousVersion == "" {
 		d.PreviousVersion = ledger.LiveVersion
 	}
@@ -153,7 +153,7 @@ func (l Lane) newWatchOpenedEntry(d rules.Deployment, plan *rules.Plan, in LaneI
 	if d.Version != ledger.LiveVersion && (d.Step == rules.DeploymentRolledBackToVersion || ledger.isTargetOfLastUnconfirmedRollback(d.Version)) {
 		ledger = ledger.withQuarantinedVersion(ledger.LiveVersion)
 	}
-	ledger = ledger.withDeploymentApplied(d)
+	ledger = ledger.withDeploymentApplied(d).withoutQuarantinedLabels()
 	e.Ledger = &ledger
 	return e
 }

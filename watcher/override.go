@@ -41,7 +41,7 @@ func (c Candidate) withOverrideChecked(plan rules.Plan, now time.Time) Candidate
 	if o == nil {
 		return c
 	}
-	if needs := requiredOverrideVotes(plan); len(needs) == 0 || !rules.IncludesRequiredVotes(o.RequiredVotesByGroup, needs) ||
+	if needs := requiredOverrideVotes(plan); len(needs) == 0 || !rules.IncludesRequiredVotes(o.RequiredVotesByGroup, c.raiseIfNameUnknown(needs, o.PeopleByGroup)) ||
 		o.isCurrent(now) && slices.ContainsFunc(o.Votes, func(v authority.Vote) bool { return c.isBarred(v.Person) }) {
 		c.Override = nil
 	}

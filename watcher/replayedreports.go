@@ -83,7 +83,7 @@ func (c Candidate) listUsedReports() (used []UsedReport) {
 
 // withReplacedReportsOf remembers the passing reports that the candidate had before and has no longer.
 func (c Candidate) withReplacedReportsOf(before Candidate) Candidate {
-	isSameBuild := before.IsSameBuild(c.Deployment)
+	isSameBuild := before.IsSameBuild(c.exactDeployment())
 	if !isSameBuild {
 		c.ReplacedDigestPrefixes = nil // some may be repeatable
 	}

@@ -69,10 +69,29 @@ func (l Lane) withAnnouncedNames(d rules.Deployment) rules.Deployment {
 	if l.OpenWatch == nil && l.Ledger.IsUnannounced(l.Ledger.LiveVersion) && rules.IsSameVersion(d.Version, l.Ledger.LiveVersion) {
 		d.PreviousVersion = cmp.Or(d.PreviousVersion, l.Ledger.ReplacedVersion) // this is its first announcement
 	} else {
-		d.Version = l.AnnouncedName(d.Version)
+		d.Version = l.AnnouncedName(l.floorName(d.Version))
 	}
 	d.PreviousVersion = l.AnnouncedName(d.PreviousVersion)
 	return d
+}
+
+// floorName returns the lane's spelling of a version that it only remembers as a rollback floor.
+func (l Lane) floorName(name string) string {
+	floors := slices.DeleteFunc(l.Ledger.rollbackFloorHistory(), func(f RollbackFloor) bool { return !rules.IsSameVersion(f.Version, name) })
+	if len(floors) != 1 || l.ID.FeatureFlag != "" || len(l.versionsCalled(name)) > 0 {
+		return name
+	}
+	return floors[0].Version
+}
+
+// withoutQuarantinedLabels forgets that a discovered version was healthy, once it is rolled back under its announced name.
+func (l Ledger) withoutQuarantinedLabels() Ledger {
+	for _, label := range l.UnannouncedVersions {
+		if slices.ContainsFunc(l.QuarantinedVersions, func(bad string) bool { return bad != label && rules.IsSameVersion(bad, label) }) {
+			l.HealthyVersions = withoutVersion(l.HealthyVersions, label)
+		}
+	}
+	return l
 }
 
 // addVersionLabels also forgets the labels of versions that the lane has forgotten.

@@ -1,6 +1,7 @@
 package watcher
 
 import (
+	"maps"
 	"slices"
 	"time"
 
@@ -9,7 +10,7 @@ import (
 )
 
 // barredVoters returns the people who can't keep the version, because they wrote or deployed it.
-func (w *Watch) barredVoters() []string { return w.Deployment.AuthorsAndDeployer(w.Plan.Bots) }
+func (w *Watch) barredVoters() []string { return w.Plan.ListBarredVoters(w.Deployment) }
 
 // newQuestion returns the question that a ruling with the power ask or veto opens.
 func (w *Watch) newQuestion(r authority.Ruling, seq uint64, at time.Time) *authority.Question {
@@ -17,6 +18,7 @@ func (w *Watch) newQuestion(r authority.Ruling, seq uint64, at time.Time) *autho
 		QuestionSeq: seq, IsVetoCountdown: r.Power == rules.PowerVeto, MatchedAuthority: r.MatchedAuthority, PolicyRequiredVotesByGroup: r.PolicyRequiredVotesByGroup, PeopleByGroup: r.AskedPeopleByGroup,
 		BarredVoters: w.barredVoters(), AskedAt: at, CurrentLevelAskedAt: at, CurrentLevelNotificationSeq: seq,
 	}
+	_, q.HasUnknownName = w.Plan.IdentifyPeople(q.BarredVoters)
 	if r.AskedPeopleByGroup == nil {
 		q.PeopleByGroup = w.Plan.PeopleByGroup
 	}
@@ -49,10 +51,26 @@ func (l Lane) newDeploymentStepEntry(step rules.Deployment, in LaneInput) Entry 
 	if q == nil {
 		return e
 	}
-	added := slices.DeleteFunc(step.AuthorsAndDeployer(l.OpenWatch.Plan.Bots), func(person string) bool { return slices.Contains(q.BarredVoters, person) })
+	added := slices.DeleteFunc(l.OpenWatch.Plan.ListBarredVoters(step), func(person string) bool { return slices.Contains(q.BarredVoters, person) })
 	if len(added) > 0 {
 		e.Text = "Ignored that it names " + rules.JoinAnd(added) + ", because people were already asked."
 	}
 	step.DeployedBy, step.Authors = "", nil
 	return e
+}
+
+const maxJournaledPeople = 100
+
+// planForJournal keeps of a large company only the plan's voters and the event's people. Others are unknown in later events.
+func planForJournal(p rules.Plan, d rules.Deployment) *rules.Plan {
+	if all := p.NamesByPerson; len(all) > maxJournaledPeople {
+		needed := slices.Concat(append(slices.Collect(maps.Values(p.PeopleByGroup)), p.ListBarredVoters(d))...)
+		p.NamesByPerson = map[string][]string{}
+		for _, person := range needed {
+			if names, isKnown := all[person]; isKnown {
+				p.NamesByPerson[person] = names
+			}
+		}
+	}
+	return rules.SharePlan(p)
 }

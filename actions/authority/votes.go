@@ -68,6 +68,7 @@ type Question struct {
 	PolicyRequiredVotesByGroup map[string]int
 	PeopleByGroup              map[string][]string // when it was asked
 	BarredVoters               []string            // the deployer and the authors, who can't vote to keep
+	HasUnknownName             bool                `json:",omitempty"` // one of them is no known person, and may be a voter
 	AskedAt                    time.Time
 	Votes                      []Vote
 	MoreTimeVote               *Vote // nil until someone asks for more time
@@ -157,10 +158,10 @@ func (q Question) RequiredVotesByGroup() map[string]int {
 }
 
 func (q Question) raiseRequiredVotesIfDeployerUnknown(needs map[string]int) map[string]int {
-	if len(q.BarredVoters) > 0 {
+	if len(q.BarredVoters) > 0 && !q.HasUnknownName {
 		return maps.Clone(needs)
 	}
-	return rules.RaiseRequiredVotes(needs, q.PeopleByGroup)
+	return rules.RaiseRequiredVotes(needs, rules.WithoutPeople(q.PeopleByGroup, q.BarredVoters))
 }
 
 // AlternativeQuorums returns what is required of each group that was asked by an escalation.

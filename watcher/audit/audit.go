@@ -138,7 +138,7 @@ func deployerAndAuthors(e watcher.Entry, plan *rules.Plan) []string {
 	if plan == nil {
 		return e.Deployment.AuthorsAndDeployer(nil)
 	}
-	return e.Deployment.AuthorsAndDeployer(plan.Bots)
+	return plan.ListBarredVoters(*e.Deployment)
 }
 
 // checkRulingAndReplaceQuestion also replaces the open question.

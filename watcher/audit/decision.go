@@ -155,10 +155,10 @@ func appliesToAllDeployments(p rules.PowerLimitPolicy) bool {
 }
 
 func (w *watchState) raiseRequiredVotesIfDeployerUnknown(needs map[string]int) map[string]int {
-	if len(w.deployersAndAuthors) > 0 {
+	if _, hasUnknown := w.openedEntry.Plan.IdentifyPeople(w.deployersAndAuthors); len(w.deployersAndAuthors) > 0 && !hasUnknown {
 		return needs
 	}
-	return rules.RaiseRequiredVotes(needs, w.openQuestionEntry.Ruling.AskedPeopleByGroup)
+	return rules.RaiseRequiredVotes(needs, rules.WithoutPeople(w.openQuestionEntry.Ruling.AskedPeopleByGroup, w.deployersAndAuthors))
 }
 
 // escalationLevel returns how often the question was escalated.

@@ -24,6 +24,7 @@ func (o *Owner) Prepare(ctx context.Context, p watcher.Preparation) (c watcher.C
 	in.Preparation = &p
 	err = o.runInLoopAndWait(ctx, func(ctx context.Context) error {
 		h := o.getOrCreateLaneState(id)
+		in.Version = h.CandidateName(in.Version)
 		if err := h.CheckCandidateInput(in, o.Now()); err != nil {
 			return fmt.Errorf("%w: %w", watcher.ErrRefused, err)
 		}
@@ -47,7 +48,7 @@ func (o *Owner) FindCandidate(_ context.Context, lane rules.LaneID, version stri
 	if !isKnown {
 		return watcher.Candidate{}, nil
 	}
-	c, isKnown := l.FindCandidate(version)
+	c, isKnown := l.FindCandidate(l.CandidateName(version))
 	if !isKnown {
 		return c, nil
 	}
@@ -98,7 +99,7 @@ func (l *laneSnapshot) isCandidateOfServiceMeant(c watcher.Candidate, ref watche
 	case ref.NumberEventIDOrService != l.ID.Service || ref.Environment != "" && ref.Environment != l.ID.Environment:
 		return false
 	case ref.CandidateVersion != "" && ref.CandidateVersion != watcher.AnyCandidate:
-		return ref.CandidateVersion == c.Deployment.Version
+		return l.CandidateName(ref.CandidateVersion) == c.Deployment.Version
 	case question != 0:
 		return slices.ContainsFunc(c.Approvals, func(a watcher.Approval) bool { return a.QuestionSeq == question })
 	}

@@ -106,3 +106,16 @@ func TestNothingIsPreparedWithoutAPlan(t *testing.T) {
 		}
 	})
 }
+
+func TestRequestsAndVotesReachOneCandidateUnderAnySpelling(t *testing.T) {
+	runOwnerTest(t, &fakeServiceAndPrometheus{}, newPlanWithApproval(), func(s *ownerHarness) {
+		s.askReady("production", "3.0.0")
+		ref := watcher.WatchRef{NumberEventIDOrService: "checkout", CandidateVersion: "checkout:3.0.0"}
+		if _, err := s.replicas[0].RecordVote(s.t.Context(), ref, authority.Vote{Choice: authority.ChoiceReject, Proof: authority.NewClaimedLocalNameProof("ben")}); err != nil {
+			t.Fatal(err)
+		}
+		if c := s.askReady("production", "v3.0.0"); c.Approvals[0].RejectedAt.IsZero() {
+			t.Errorf("%+v", c)
+		}
+	})
+}

@@ -79,6 +79,9 @@ func DescribeCandidateForVoters(c watcher.Candidate) []string {
 		}
 		lines = append(lines, fmt.Sprintf("The %s test %s%s.", strings.TrimSpace(string(r.Kind)+" "+r.Name), result, prefixNonEmpty(": ", strings.TrimSuffix(r.Summary, "."))))
 	}
+	if c.HasUnknownName {
+		lines = append(lines, "The deployer or an author matches no known person, so each group gives one more vote if it can.")
+	}
 	if len(c.BarredVoters) == 0 {
 		return append(lines, "It isn't known who deploys it, so each group gives one more vote if it can.")
 	}

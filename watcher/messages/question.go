@@ -294,6 +294,9 @@ func explainBarredVoters(q *authority.Question) string {
 		}
 		return "It isn't known who deployed it, so one more vote is needed."
 	}
+	if !q.IsVetoCountdown && !maps.Equal(q.RequiredVotesByGroup(), q.MatchedAuthority.RequiredVotesByGroup) {
+		return rules.JoinAnd(q.BarredVoters) + " can't vote to keep their own release. A name matches no known person, so one more vote is needed."
+	}
 	return rules.JoinAnd(q.BarredVoters) + " can't vote to keep their own release."
 }
 

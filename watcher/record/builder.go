@@ -193,7 +193,7 @@ func (w *watchHistory) updateBreaches(e watcher.Entry, evaluations []rules.Evalu
 func (w *watchHistory) rulingInput(now time.Time) authority.RulingInput {
 	o := w.opening
 	return authority.RulingInput{
-		Deployment: *o.deployment, Plan: *o.plan, RollbackTarget: w.rollbackTarget, Now: now, BarredVoters: o.deployment.AuthorsAndDeployer(o.plan.Bots),
+		Deployment: *o.deployment, Plan: *o.plan, RollbackTarget: w.rollbackTarget, Now: now, BarredVoters: o.plan.ListBarredVoters(*o.deployment),
 		IsRollbackDeployment: o.isRollbackDeployment, WasRolledBackBefore: o.wasRolledBackBefore,
 	}
 }

@@ -38,7 +38,7 @@ func (d *Daemon) answerReady(ctx context.Context, owner *loop.Owner, r preparati
 		facts.Candidate, facts.IsCandidateUnknown = known.WithPreparation(news, facts.Plan, facts.Now), err != nil
 	}
 	facts.Deployment = facts.Candidate.Deployment // with what earlier requests have said
-	facts.Deployment.PreviousVersion, facts.Deployment.Slot = news.Deployment.PreviousVersion, news.Deployment.Slot
+	facts.Deployment.Version, facts.Deployment.PreviousVersion, facts.Deployment.Slot = news.Deployment.Version, news.Deployment.PreviousVersion, news.Deployment.Slot
 	facts.Deployment.Commit, facts.Deployment.Artifact = news.Deployment.Commit, news.Deployment.Artifact // no earlier request may stop a rollback
 	d.addFactsOfLaneAndServers(ctx, owner, config, &facts, r.distrust == nil)
 	answer := ready.Decide(facts)
