@@ -34,20 +34,26 @@ func (s LoadedConfig) findServicesMeantBy(d rules.Deployment) []string {
 	if len(s.plansOfService(d.Service)) > 0 {
 		return []string{d.Service}
 	}
-	var exact, byGlob []string
+	var exact, byGlob, yielding []string
 	for _, p := range s.PlansInForce {
 		for _, alias := range p.Aliases {
 			switch {
 			case !matchesAlias(alias, d.Service):
+			case isGlob(alias) && (isEnvironmentAlias(alias, p.Service, d.Environment) || namesOnlyEnvironments(alias)):
+			case strings.HasPrefix(alias, yieldingPrefix):
+				yielding = append(yielding, p.Service)
 			case !isGlob(alias):
 				exact = append(exact, p.Service)
-			case !isEnvironmentAlias(alias, p.Service, d.Environment) && !namesOnlyEnvironments(alias):
+			default:
 				byGlob = append(byGlob, p.Service)
 			}
 		}
 	}
 	if exact == nil {
 		exact = byGlob
+	}
+	if exact == nil {
+		exact = yielding
 	}
 	return slices.Compact(slices.Sorted(slices.Values(exact)))
 }

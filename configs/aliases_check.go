@@ -13,6 +13,7 @@ import (
 const (
 	maxAliases           = 50
 	maxWildcardsPerAlias = 4
+	maxGlobAliasBytes    = 256
 )
 
 func checkAliases(t strict.Table, aliases []string) {
@@ -24,6 +25,8 @@ func checkAliases(t strict.Table, aliases []string) {
 		switch {
 		case !doublestar.ValidatePattern(alias) || strings.Count(alias, "*")+strings.Count(alias, "{") > maxWildcardsPerAlias:
 			t.AddError(key, quoted+" is not a simple glob", fmt.Sprintf("use up to %d stars: * stands for anything but /, and ** also for /", maxWildcardsPerAlias))
+		case len(alias) > maxGlobAliasBytes && (isGlob(alias) || strings.Contains(alias, `\`)):
+			t.AddError(key, fmt.Sprintf("%s is longer than %d bytes", quoted, maxGlobAliasBytes), "split it into several aliases")
 		case len(splitIntoWords(alias)) == 0:
 			t.AddError(key, quoted+" would match other services", `write what your tool sends, such as "argocd/shop"`)
 		}

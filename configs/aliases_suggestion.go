@@ -19,20 +19,21 @@ func (s LoadedConfig) SuggestPlanFor(d rules.Deployment) string {
 	if p == nil {
 		return ""
 	}
-	aliases, announced := slices.Clone(p.Aliases), d.Service
-	if d.Service = p.Service; announced != p.Service {
-		aliases = append(aliases, announced)
+	// Each change is tried out, because the alias of a service can change the environment too.
+	trial := LoadedConfig{PlansInForce: []rules.Plan{*p}}
+	changed := &trial.PlansInForce[0]
+	if d.Service != p.Service {
+		changed.Aliases = append(slices.Clip(p.Aliases), d.Service)
+	}
+	if e := trial.ResolveAliases(d).Environment; e == d.Environment && !p.CoversEnvironment(e) && len(narrowEnvironments(p, e)) == 1 {
+		changed.Aliases = append(slices.Clip(changed.Aliases), e)
 	}
 	var lines []string
-	switch environment := s.ResolveAliases(d).Environment; {
-	case p.CoversEnvironment(environment):
-	case len(narrowEnvironments(p, environment)) == 1:
-		aliases = append(aliases, environment)
-	default:
-		lines = append(lines, formatTOMLListLine("environments", append(slices.Clone(p.CoveredEnvironments), environment)))
+	if e := trial.ResolveAliases(d).Environment; !p.CoversEnvironment(e) {
+		lines = append(lines, formatTOMLListLine("environments", append(slices.Clone(p.CoveredEnvironments), e)))
 	}
-	if len(aliases) > len(p.Aliases) {
-		lines = append(lines, formatTOMLListLine("aliases", aliases))
+	if len(changed.Aliases) > len(p.Aliases) {
+		lines = append(lines, formatTOMLListLine("aliases", changed.Aliases))
 	}
 	return fmt.Sprintf("The closest plan is %s. If it is meant, set this there: %s", p.File, strings.Join(lines, " and "))
 }

@@ -56,7 +56,7 @@ func TestFollowingTheSuggestionMakesTheEventMatch(t *testing.T) {
 			CoveredEnvironments: rapid.SampledFrom([][]string{nil, {"production"}, {"production", "qa"}}).Draw(t, "environments"),
 		}}}
 		d := rules.Deployment{
-			Service:     rapid.StringMatching(`(argocd/)?(Shop|shpo|shop-[a-p]{2})`).Draw(t, "service"),
+			Service:     rapid.StringMatching(`(argocd/)?(Shop|shpo|shop-qa|shop-dev|shop-[a-z]{2})`).Draw(t, "service"),
 			Environment: rapid.StringMatching(`/?(production|staging|prod)(/eu-1)?`).Draw(t, "environment"),
 		}
 		suggestion, plan := config.SuggestPlanFor(config.ResolveAliases(d)), &config.PlansInForce[0]

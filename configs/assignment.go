@@ -46,11 +46,7 @@ func (d *DaemonConfig) newPlanSelector(t strict.Table, planGlobs, serviceGlobs [
 	addErrorIfListEmpty(t, "plans")
 	addErrorIfListEmpty(t, "services")
 	checkPlanGlobs(t, planGlobs)
-	for i, glob := range serviceGlobs {
-		if !doublestar.ValidatePattern(glob) {
-			t.AddError(fmt.Sprintf("services.%d", i), fmt.Sprintf("services: %q is not a valid glob", strict.ShortenText(glob)), `write it like "pay-*"`)
-		}
-	}
+	checkNameGlobs(t, "services", serviceGlobs)
 	s := planSelector{serviceGlobs: serviceGlobs, locationByKey: map[string]Problem{}}
 	for _, key := range []string{"", "plans", "services"} {
 		s.locationByKey[key] = t.NewProblemAtKey(key)
@@ -95,4 +91,12 @@ func (d *DaemonConfig) assignsTiers() bool {
 
 func (d *DaemonConfig) assignsLabel(name string) bool {
 	return slices.ContainsFunc(d.assignments, func(a tierAndLabelAssignment) bool { return a.Labels[name] != "" })
+}
+
+func checkNameGlobs(t strict.Table, key string, globs []string) {
+	for i, glob := range globs {
+		if !doublestar.ValidatePattern(glob) {
+			t.AddError(fmt.Sprintf("%s.%d", key, i), fmt.Sprintf("%s: %q is not a valid glob", key, strict.ShortenText(glob)), `write it like "pay-*"`)
+		}
+	}
 }

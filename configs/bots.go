@@ -51,8 +51,13 @@ func describeQuorumForCI(p rules.Plan, needs map[string]int) string {
 	default:
 		text += ", or " + rules.DescribeRequiredVotes(raised) + " if it names no person as deployer or author."
 	}
+	if len(p.NamesByPerson) > 0 {
+		text += " A name that is no listed person or bot needs the extra vote too."
+	} else if len(p.Bots) == 0 {
+		text += " Every name counts as a person, because no bots are listed."
+	}
 	if len(p.Bots) == 0 {
-		return text + " Every name counts as a person, because no bots are listed."
+		return text
 	}
 	return text + " Bots: " + rules.JoinAnd(p.Bots) + "."
 }

@@ -37,6 +37,7 @@ type DaemonConfig struct {
 	CalendarSectionDecodedElsewhere decodedElsewhere                   `toml:"calendar" doc:"Times at which other rules apply, by name."`
 	PolicySectionDecodedElsewhere   decodedElsewhere                   `toml:"policy" doc:"Limits that plans can't exceed."`
 	AssignSectionDecodedElsewhere   decodedElsewhere                   `toml:"assign" doc:"Tiers and labels that plans can't change."`
+	ReserveSectionDecodedElsewhere  decodedElsewhere                   `toml:"reserve" doc:"Services, executors and namespaces that only some plans may use."`
 
 	EventsSectionDecodedElsewhere   decodedElsewhere `toml:"events" doc:"Where the events of your tools arrive and how they are read, by name."`
 	ChannelSectionDecodedElsewhere  decodedElsewhere `toml:"channel" doc:"Where messages go, by name."`
@@ -61,6 +62,9 @@ type DaemonConfig struct {
 	policySelectors        []planSelector // of each policy
 	assignments            []tierAndLabelAssignment
 	assignmentSelectors    []planSelector // of each assignment
+	reserved               reservations
+	workloadFinders        map[string]workloadFinder // by executor
+	namesByPerson          map[string][]string
 }
 
 // ChannelOrExecutorConfig is one [channel.NAME] or [executor.NAME].

@@ -3,6 +3,7 @@ package configs
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 
 	"github.com/bakewatch/bakewatch/rules"
@@ -85,12 +86,12 @@ func (s LoadedConfig) ProblemsInPlanFile(file string) (own Problems) {
 // may be nil. New plans are stored for the next time.
 func LoadPlansOrLastGoodAndStoreNew(ctx context.Context, d *DaemonConfig, c ComponentCatalog, previous LoadedConfig, store LastGoodPlanStore) LoadedConfig {
 	w, problems := loadAllPlans(d, c)
-	plans := w.plans
+	plans := slices.Clone(w.plans)
 	if previous.plansBeforeShadowMode != nil {
 		previous.PlansInForce = previous.plansBeforeShadowMode // shadow mode may have ended
 	}
 	config := LoadedConfig{DaemonConfig: d, PlansInForce: plans, Problems: append(problems, d.MissingLocalRequirementWarnings()...), hashedLoadTestFiles: w.hashedLoadTestFiles, inheritedProblems: w.inheritedProblems, componentCatalog: c}
-	for _, file := range listBrokenPlanFileNames(d, w, problems) {
+	useLastGood := func(file string) {
 		p, ok, err := findLastGoodPlanByFile(ctx, file, previous, store)
 		switch {
 		case err != nil:
@@ -101,8 +102,14 @@ func LoadPlansOrLastGoodAndStoreNew(ctx context.Context, d *DaemonConfig, c Comp
 			config.addLastGoodPlan(d, c, p)
 		}
 	}
+	for _, file := range listBrokenPlanFileNames(d, w, problems) {
+		useLastGood(file)
+	}
+	earlier := newEarlierPlans(ctx, previous, store)
+	config.replaceRefusedPlans(earlier, useLastGood)
+	config.makeNewAliasesYield(earlier)
 	if store != nil {
-		config.storeChangedPlans(ctx, d, previous, plans, store)
+		config.storeChangedPlans(ctx, d, previous, config.PlansInForce[:len(config.PlansInForce)-len(config.FilesOnLastGoodPlan)], store) // last good versions come last
 	}
 	config.Problems = append(config.Problems, c.referenceServiceWarnings(w, config.PlansInForce)...).SortedWithoutDuplicates()
 	config.plansBeforeShadowMode, config.PlansInForce = config.PlansInForce, d.plansWithShadowModeIfSet(config.PlansInForce)
@@ -111,6 +118,49 @@ func LoadPlansOrLastGoodAndStoreNew(ctx context.Context, d *DaemonConfig, c Comp
 		config.plansByService[p.Service] = append(config.plansByService[p.Service], &config.PlansInForce[i])
 	}
 	return config
+}
+
+// newEarlierPlans asks the store only at start, because it also has files that were removed.
+func newEarlierPlans(ctx context.Context, previous LoadedConfig, store LastGoodPlanStore) earlierPlans {
+	byService, byFile := groupPlansByService(previous.PlansInForce), map[string][]rules.Plan{}
+	for i, p := range previous.PlansInForce {
+		byFile[p.File] = previous.PlansInForce[i : i+1]
+	}
+	return func(p rules.Plan) []rules.Plan {
+		if _, isKnown := byFile[p.File]; !isKnown && previous.DaemonConfig == nil && store != nil {
+			byFile[p.File] = nil
+			if stored, ok, err := store.Get(ctx, p.File); ok && err == nil {
+				byFile[p.File] = []rules.Plan{stored}
+			}
+		}
+		return slices.Concat(byFile[p.File], byService[p.Service])
+	}
+}
+
+const lastGoodStaysText = "the last good version stays active"
+
+// replaceRefusedPlans treats a plan with another service's claim as broken. Its last good version makes claims too, so this repeats.
+func (s *LoadedConfig) replaceRefusedPlans(earlier earlierPlans, useLastGood func(file string)) {
+	for d := s.DaemonConfig; ; {
+		refused, problems := d.settleClaims(s.PlansInForce, earlier)
+		for _, ofFile := range problems {
+			s.Problems = append(s.Problems, ofFile...)
+		}
+		if len(refused) == 0 {
+			return
+		}
+		s.PlansInForce = slices.DeleteFunc(s.PlansInForce, func(p rules.Plan) bool { return refused[p.File] })
+		for _, file := range slices.Sorted(maps.Keys(refused)) {
+			i := slices.Index(s.FilesOnLastGoodPlan, file)
+			if i < 0 {
+				useLastGood(file)
+				continue
+			}
+			s.FilesOnLastGoodPlan = slices.Delete(s.FilesOnLastGoodPlan, i, i+1)
+			s.Problems = slices.DeleteFunc(s.Problems, func(p Problem) bool { return p.Message == lastGoodStaysText && p.File == d.resolvePath(file) })
+			s.addPlanFileWarning(d, file, "the last good version conflicts with another service, so this one is not watched")
+		}
+	}
 }
 
 // listBrokenPlanFileNames lists the files without a valid plan, named as in Plan.File.
@@ -169,7 +219,7 @@ func (s *LoadedConfig) addLastGoodPlan(d *DaemonConfig, c ComponentCatalog, p ru
 	}
 	s.PlansInForce = append(s.PlansInForce, p)
 	s.FilesOnLastGoodPlan = append(s.FilesOnLastGoodPlan, p.File)
-	s.addPlanFileWarning(d, p.File, "the last good version stays active")
+	s.addPlanFileWarning(d, p.File, lastGoodStaysText)
 }
 
 // unusableLastGoodPlanReason returns why a last good version can't be used with this daemon's file, or "".
@@ -183,6 +233,9 @@ func unusableLastGoodPlanReason(d *DaemonConfig, c ComponentCatalog, p rules.Pla
 				return fmt.Sprintf("there is no [executor.%s]", executor)
 			}
 		}
+	}
+	if _, reason := d.findReservedUse(p); reason != "" {
+		return reason
 	}
 	if missing := d.firstMissingGroupOrCalendar(p); missing != "" {
 		return "there is no " + missing
@@ -232,6 +285,7 @@ func (s *LoadedConfig) storeChangedPlans(ctx context.Context, d *DaemonConfig, p
 		if previousHashes[p.File] == p.Hash && !slices.Contains(previous.FilesOnLastGoodPlan, p.File) {
 			continue
 		}
+		p.NamesByPerson = nil // they come from the daemon's file
 		if err := store.Put(ctx, p); err != nil {
 			s.addPlanFileWarning(d, p.File, fmt.Sprintf("cannot store this version for later: %v", err))
 		}

@@ -86,6 +86,8 @@ func (d *DaemonConfig) loadSections(root strict.Table, c ComponentCatalog) {
 	d.checkChannelsWithSignedLinks(root.TablesByName("channel"))
 	d.loadCalendarSections(root)
 	d.loadAssignSections(root)
+	d.loadReserveSections(root)
+	d.createWorkloadFinders()
 	d.loadPolicySections(root)
 	d.loadEventSourceSections(root)
 	d.checkEventSigners(root.Subtable("trust").WithSectionName("trust"))

@@ -20,6 +20,7 @@ func (d *DaemonConfig) checkGroupsAndPeople(root strict.Table) {
 	for name, t := range persons {
 		d.checkPerson(t, name)
 	}
+	d.collectNamesOfPeople(persons)
 	d.checkBots(root)
 	d.checkArmGroups(root)
 	d.checkOIDCLogins(persons)
@@ -69,7 +70,8 @@ func (d *DaemonConfig) checkGroupMembers(t strict.Table, g VoterGroup) {
 
 func (d *DaemonConfig) checkPerson(t strict.Table, name string) {
 	p := d.People[name]
-	if len(identifiersOfPerson(name, p)) == 0 {
+	hasOtherNames, isVoter := len(p.Logins)+len(p.Emails) > 0, d.isPersonInGroupOrMayBeOnCall(name, p)
+	if len(identifiersOfPerson(name, p)) == 0 && (!hasOtherNames || isVoter && d.SignatureRequirements.RequiresSignatures()) {
 		t.AddError("", "there is no way to identify this person", "set nkeys, basic, oidc, slack, pagerduty, link or local")
 	}
 	for i, key := range p.NKeys {
@@ -83,7 +85,7 @@ func (d *DaemonConfig) checkPerson(t strict.Table, name string) {
 	if p.BasicAuthUser != "" && d.HTTP.WebConfigFile == "" {
 		t.AddWarning("basic", "basic has no effect without web_config_file in [http]", "add that, or remove basic")
 	}
-	if !d.isPersonInGroupOrMayBeOnCall(name, p) {
+	if !isVoter && !hasOtherNames {
 		t.AddWarning("", "this person is in no group, so they are never asked", "add them to people in a [group.NAME], or remove them")
 	}
 }
@@ -135,6 +137,37 @@ func (d *DaemonConfig) checkDuplicateIdentifiers(persons map[string]strict.Table
 				persons[name].AddError(p.tomlKey, fmt.Sprintf("%s: this already identifies %s", p.proofMethod, owner), "use it for one of them")
 			}
 			owners[identity] = name
+		}
+	}
+}
+
+// collectNamesOfPeople finds none without a [person.NAME]. Then the names of voters are only claims too.
+func (d *DaemonConfig) collectNamesOfPeople(persons map[string]strict.Table) {
+	if len(d.People) == 0 {
+		return
+	}
+	for _, g := range d.VoterGroups {
+		for _, name := range g.People {
+			setMapEntry(&d.namesByPerson, name, nil)
+		}
+	}
+	for name, p := range d.People {
+		names := slices.Concat(p.Logins, p.Emails, []string{p.OIDCSubject, p.BasicAuthUser, p.SlackUserID, p.PagerDuty})
+		setMapEntry(&d.namesByPerson, name, slices.DeleteFunc(names, func(other string) bool { return other == "" }))
+	}
+	owners := map[string][]string{}
+	for name, others := range d.namesByPerson {
+		for _, other := range append(slices.Clip(others), name) {
+			owners[strings.ToLower(other)] = append(owners[strings.ToLower(other)], name)
+		}
+	}
+	for name, t := range persons {
+		for key, others := range map[string][]string{"logins": d.People[name].Logins, "emails": d.People[name].Emails} {
+			for i, other := range others {
+				if other == "" || rules.BotNames(d.Bots).Contains(other) || slices.ContainsFunc(owners[strings.ToLower(other)], func(owner string) bool { return owner != name }) {
+					t.AddError(fmt.Sprintf("%s.%d", key, i), fmt.Sprintf("%s: %q is empty, a bot or another person", key, strict.ShortenText(other)), "give each name to one person")
+				}
+			}
 		}
 	}
 }

@@ -328,3 +328,12 @@ func TestWarningAboutTooFewVoters(t *testing.T) {
 		})
 	}
 }
+
+func TestLoginsAndAddressesLeadToOnePerson(t *testing.T) {
+	const daemon = minimalDaemonTOML + "[group.qa]\npeople = ['ana', 'ben']\n[person.ana]\nlogins = ['ana-gh']\nemails = ['ana@example.com']\nbasic = 'a1'\n"
+	p := loadOnePlan(t, daemon, checkoutPlanTOML("ready.approvals.qa = 1"))
+	if people, hasUnknown := p.IdentifyPeople([]string{"ANA-gh", "ana@example.com", "a1", "Ben"}); strings.Join(people, " ") != "ana ben" || hasUnknown {
+		t.Error(people, hasUnknown)
+	}
+	expectDaemonConfigProblem(t, daemon+"[person.ben]\nlogins = ['Ana']", "another person", false)
+}

@@ -28,7 +28,10 @@ func (d *DaemonConfig) copyDaemonSettingsToPlan(p *rules.Plan) {
 			setMapEntry(&p.PagingChannelsByGroup, name, g.PagingChannels)
 		}
 	}
-	p.Bots = d.Bots
+	p.Bots, p.NamesByPerson = d.Bots, nil
+	if len(p.PeopleByGroup) > 0 {
+		p.NamesByPerson = d.namesByPerson
+	}
 	p.Calendars = nil
 	named := calendarsNamedByPlan(*p)
 	for name, calendar := range d.Calendars {

@@ -15,6 +15,37 @@ type workloadLocator interface {
 	LocateWorkload(service string, with map[string]any) (namespace, uniqueName string)
 }
 
+// workloadFinder names a workload in the same way, however a plan and its executor spell it.
+type workloadFinder = func(service string, with map[string]any) (cluster, namespace, workload string)
+
+func (d *DaemonConfig) createWorkloadFinders() {
+	for name, executor := range d.Executors {
+		if options, ok := executor.Options.(interface{ NewWorkloadFinder() workloadFinder }); ok {
+			setMapEntry(&d.workloadFinders, name, options.NewWorkloadFinder())
+		}
+	}
+}
+
+// executorUse has no workload unless the executor can tell it.
+type executorUse struct{ key, executor, cluster, namespace, workload string }
+
+func (d *DaemonConfig) listExecutorUses(p rules.Plan) (uses []executorUse) {
+	add := func(key, executor string, with map[string]any) {
+		use := executorUse{key: key, executor: executor}
+		if find := d.workloadFinders[executor]; find != nil {
+			use.cluster, use.namespace, use.workload = find(p.Service, with)
+		}
+		uses = append(uses, use)
+	}
+	for i, r := range p.Rollbacks {
+		add(fmt.Sprintf("rollback.%d.use", i), r.ExecutorName, r.ExecutorOptions)
+		if r.ExecutorNameIfRollbackImpossible != "" {
+			add(fmt.Sprintf("rollback.%d.otherwise", i), r.ExecutorNameIfRollbackImpossible, nil)
+		}
+	}
+	return uses
+}
+
 // limitPlanToEnvironmentOfWorkload keeps a breach in staging from rolling back the workload of production.
 func (l *planLoader) limitPlanToEnvironmentOfWorkload(t strict.Table, r rules.RollbackSpec) {
 	if l.daemonConfig == nil {

@@ -87,11 +87,31 @@ func (d *DaemonConfig) policiesForPlan(plan rules.Plan) (policies []rules.PowerL
 	return policies
 }
 
-// resolvePolicyForPlan leaves only the matchers that depend on the deployment. A plan's own tier and labels can bring
-// it under a policy, but never out of one. So a tier or label that the daemon's file assigns to no one matches every plan.
+// resolvePolicyForPlan tries every name under which the plan's deployments can be announced, so that no alias leaves a policy.
 func (d *DaemonConfig) resolvePolicyForPlan(policyIndex int, plan rules.Plan) (p rules.PowerLimitPolicy, mayApply bool) {
-	p, assigned := d.PowerLimitPolicies[policyIndex], d.withoutOwnTierAndLabels(plan)
-	mayApply = d.policySelectors[policyIndex].matches(plan) &&
+	policy, selector := d.PowerLimitPolicies[policyIndex], d.policySelectors[policyIndex]
+	policy.Environments = withAliasedEnvironments(policy.Environments, &plan)
+	globs := slices.Clip(selector.serviceGlobs)
+	if len(policy.Tiers)+len(policy.Labels) > 0 {
+		for _, s := range d.assignmentSelectors {
+			globs = append(globs, s.serviceGlobs...)
+		}
+	}
+	p, mayApply = d.resolvePolicy(policy, selector, plan)
+	for _, plan.Service = range listAliasedServices(plan, globs) {
+		if other, ok := d.resolvePolicy(policy, selector, plan); ok {
+			maps.DeleteFunc(p.Labels, func(name, _ string) bool { return other.Labels[name] == "" })
+			mayApply = true
+		}
+	}
+	return p, mayApply
+}
+
+// resolvePolicy leaves only the matchers that depend on the deployment. A plan's own tier and labels can bring
+// it under a policy, but never out of one. So a tier or label that the daemon's file assigns to no one matches every plan.
+func (d *DaemonConfig) resolvePolicy(p rules.PowerLimitPolicy, selector planSelector, plan rules.Plan) (_ rules.PowerLimitPolicy, mayApply bool) {
+	assigned := d.withoutOwnTierAndLabels(plan)
+	mayApply = selector.matches(plan) &&
 		(len(plan.CoveredEnvironments) == 0 || slices.ContainsFunc(plan.CoveredEnvironments, p.AppliesInEnvironment)) &&
 		(len(p.Tiers) == 0 || !d.assignsTiers() || slices.Contains(p.Tiers, assigned.Tier) || slices.Contains(p.Tiers, plan.Tier))
 	p.PlanGlobs, p.Services, p.Tiers, p.Labels = nil, nil, nil, maps.Clone(p.Labels)

@@ -149,3 +149,14 @@ func (c ComponentCatalog) unusableReferenceServiceWarnings(p rules.Plan, service
 	}
 	return problems
 }
+
+// renameWeatherKey reads weather as reference_services.
+func renameWeatherKey(t strict.Table) strict.Table {
+	if !t.HasKey("weather") {
+		return t
+	}
+	if t.HasKey("reference_services") {
+		t.AddError("weather", "weather is another name for reference_services", "remove one of them")
+	}
+	return t.WithDefaultAtKey("reference_services", t.Values()["weather"], "weather").WithoutKeys("weather")
+}

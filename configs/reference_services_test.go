@@ -168,3 +168,13 @@ func TestExplainReferenceServices(t *testing.T) {
 		t.Errorf("%s is missing in:\n%s", want, text)
 	}
 }
+
+func TestWeatherIsAnotherNameForReferenceServices(t *testing.T) {
+	old, current := checkoutPlanTOML("weather = ['a']"), checkoutPlanTOML("reference_services = ['a']")
+	if loadOnePlan(t, minimalDaemonTOML, old).Hash != loadOnePlan(t, minimalDaemonTOML, current).Hash {
+		t.Error("the plans differ")
+	}
+	if _, problems := loadPlans(t, minimalDaemonTOML, map[string]string{"a.toml": "weather = ['b']\n" + current}); !problems.HasErrors() {
+		t.Error("a plan has both keys")
+	}
+}

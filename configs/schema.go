@@ -54,6 +54,7 @@ func DaemonConfigJSONSchema(c ComponentCatalog) ([]byte, error) {
 	policy["anyOf"] = []strict.JSONSchemaMap{schemaWithRequiredKeys(strict.JSONSchemaMap{}, "most"), schemaWithRequiredKeys(strict.JSONSchemaMap{}, "ready")}
 	schemaProperties(policy)["most"].(strict.JSONSchemaMap)["enum"] = append([]string{rules.PowerNone.String()}, rules.PowerNone.ValidValues()...) //nolint:forcetypeassert // every property is one
 	properties["policy"] = tableArraySchema(properties["policy"], policy)
+	properties["reserve"] = tableArraySchema(properties["reserve"], strict.GenerateSchema(&reservation{}))
 	properties["assign"] = tableArraySchema(properties["assign"], strict.GenerateSchema(&tierAndLabelAssignment{}))
 	return encodeSchema(schemaWithRequiredKeys(daemon, "plans", "prometheus"), "The daemon's file of Bakewatch")
 }

@@ -16,7 +16,7 @@ type templateSection struct {
 }
 
 // keysOnlyForPlans describe one service, or would chain templates.
-var keysOnlyForPlans = []string{"service", "owner", "aliases", "depends_on", "reference_services", "extends"}
+var keysOnlyForPlans = []string{"service", "owner", "aliases", "depends_on", "reference_services", "weather", "extends"}
 
 // loadTemplateSections reads every [template.NAME]. It reports what is wrong whatever a plan adds, so that
 // such a mistake rejects the daemon's file instead of breaking every plan.

@@ -1,9 +1,11 @@
 package kubernetes
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net/http"
+	"os"
 	"path/filepath"
 
 	"k8s.io/client-go/dynamic"
@@ -36,14 +38,10 @@ type Connection struct {
 
 // Connect reads the credentials. It sends no request.
 func (o *ConnectionOptions) Connect() (*Connection, error) {
-	files := clientcmd.NewDefaultClientConfigLoadingRules()
-	files.ExplicitPath, files.MigrationRules = o.Kubeconfig, nil
-	for _, file := range files.GetLoadingPrecedence() {
-		if err := userfile.CheckSize(file, userfile.MaxYAML); err != nil {
-			return nil, fmt.Errorf("reading the kubeconfig: %w", err)
-		}
+	loader, err := o.newLoader()
+	if err != nil {
+		return nil, err
 	}
-	loader := clientcmd.NewNonInteractiveDeferredLoadingClientConfig(files, &clientcmd.ConfigOverrides{CurrentContext: o.Context})
 	config, err := loader.ClientConfig()
 	if clientcmd.IsEmptyConfig(err) {
 		return nil, errors.New("found no Kubernetes cluster: set kubeconfig, or run Bakewatch in a pod with a service account")
@@ -63,4 +61,33 @@ func (o *ConnectionOptions) Connect() (*Connection, error) {
 	refuseRedirect := func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
 	client, err := dynamic.NewForConfigAndClient(config, &http.Client{Transport: singleWriteTransport{transport}, CheckRedirect: refuseRedirect})
 	return &Connection{Client: client, DefaultNamespace: namespace}, err
+}
+
+func (o *ConnectionOptions) newLoader() (clientcmd.ClientConfig, error) {
+	files := clientcmd.NewDefaultClientConfigLoadingRules()
+	files.ExplicitPath, files.MigrationRules = o.Kubeconfig, nil
+	for _, file := range files.GetLoadingPrecedence() {
+		if err := userfile.CheckSize(file, userfile.MaxYAML); err != nil {
+			return nil, fmt.Errorf("reading the kubeconfig: %w", err)
+		}
+	}
+	return clientcmd.NewNonInteractiveDeferredLoadingClientConfig(files, &clientcmd.ConfigOverrides{CurrentContext: o.Context}), nil
+}
+
+// findCluster runs no program and sends no request. Without a usable kubeconfig, the options stand for the cluster.
+func (o *ConnectionOptions) findCluster() (cluster, namespace string) {
+	cluster = o.Kubeconfig + " " + o.Context
+	loader, err := o.newLoader()
+	if info, statErr := os.Stat(o.Kubeconfig); err != nil || statErr == nil && !info.Mode().IsRegular() {
+		return cluster, ""
+	}
+	config, _ := loader.RawConfig() // Connect reports it
+	if c := config.Contexts[cmp.Or(o.Context, config.CurrentContext)]; c != nil && config.Clusters[c.Cluster] != nil {
+		server := config.Clusters[c.Cluster] // one proxy can lead to several clusters
+		cluster, namespace = fmt.Sprintln(server.Server, server.TLSServerName, server.ProxyURL), c.Namespace
+	}
+	if namespace == "" {
+		namespace, _, _ = loader.Namespace() // in a pod, its own
+	}
+	return cluster, namespace
 }

@@ -1,7 +1,9 @@
 package kubernetes
 
 import (
+	"cmp"
 	"fmt"
+	"sync"
 
 	"github.com/bakewatch/bakewatch/actions"
 	"github.com/bakewatch/bakewatch/integrations/kubernetes/workload"
@@ -24,4 +26,16 @@ func (o *Options) LocateWorkload(service string, with map[string]any) (namespace
 	_ = outbound.DecodeAndCheckRollbackOptions(with, &options) // the plan's loader reports it
 	kind, name := options.Workload(service)
 	return options.Namespace, fmt.Sprintf("%q", []string{o.Kubeconfig, o.Context, kind.Name, options.Namespace, name})
+}
+
+// NewWorkloadFinder is like LocateWorkload, but its function reads the server and the default namespace from the kubeconfig, once.
+func (o *Options) NewWorkloadFinder() func(service string, with map[string]any) (cluster, namespace, kindAndName string) {
+	findCluster := sync.OnceValues(o.findCluster)
+	return func(service string, with map[string]any) (string, string, string) {
+		var options RollbackOptions
+		_ = outbound.DecodeAndCheckRollbackOptions(with, &options) // the plan's loader reports it
+		kind, name := options.Workload(service)
+		cluster, namespace := findCluster()
+		return cluster, cmp.Or(options.Namespace, namespace, "default"), kind.Name + "/" + name
+	}
 }

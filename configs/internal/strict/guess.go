@@ -9,9 +9,6 @@ import (
 	"github.com/bakewatch/bakewatch/rules"
 )
 
-// newKeysByOldKey maps old names of keys to the new ones, which are too different to be guessed.
-var newKeysByOldKey = map[string]string{"weather": "reference_services"}
-
 // DidYouMeanHint returns `did you mean "x"?` if a known word is similar to the wrong one.
 // Otherwise it lists the known words, unless they are too many.
 func DidYouMeanHint(wrong string, known []string) string {
@@ -34,10 +31,6 @@ func FindSimilarWord(wrong string, known []string) string {
 	for _, word := range known {
 		if word == "" {
 			continue
-		}
-		if word == newKeysByOldKey[wrong] {
-			best = word
-			break
 		}
 		if d := editDistance(strings.ToLower(wrong), strings.ToLower(word)); d <= distance && (best == "" || d < distance) {
 			best, distance = word, d
