@@ -44,13 +44,21 @@ func sortAndMarkRollbacks(unsorted []Deployment) []Deployment {
 	all := slices.Clone(unsorted)
 	slices.SortStableFunc(all, func(a, b Deployment) int { return a.Event.OccurredAt.Compare(b.Event.OccurredAt) })
 	lanes := map[rules.LaneID]*laneHistory{}
+	type release struct {
+		lane    rules.LaneID
+		version string
+	}
+	seen := map[release]bool{} // spares new versions the search
 	for i := range all {
 		d := &all[i]
 		d.Event.EventID = fmt.Sprint("replay-", i)
 		if lanes[d.Event.LaneID()] == nil {
 			lanes[d.Event.LaneID()] = &laneHistory{{Event: rules.Deployment{Version: d.Event.PreviousVersion}}}
+			seen[release{d.Event.LaneID(), d.Event.PreviousVersion}] = true
 		}
-		lanes[d.Event.LaneID()].add(d)
+		r := release{d.Event.LaneID(), d.Event.Version}
+		lanes[r.lane].add(d, seen[r])
+		seen[r] = true
 	}
 	return all
 }
@@ -72,11 +80,14 @@ func keepPeriod(all []Deployment, period rules.TimeRange) (kept []Deployment) {
 // laneHistory has the deployments that weren't undone, the live one last.
 type laneHistory []*Deployment
 
-func (h *laneHistory) add(d *Deployment) {
+func (h *laneHistory) add(d *Deployment, isKnownVersion bool) {
 	live := (*h)[len(*h)-1]
 	live.replacedAt = d.Event.OccurredAt
 	d.Event.PreviousVersion = cmp.Or(d.Event.PreviousVersion, live.Event.Version)
-	kept := len(*h)
+	kept := 0
+	if isKnownVersion {
+		kept = len(*h)
+	}
 	for kept > 0 && (*h)[kept-1].Event.Version != d.Event.Version {
 		kept--
 	}
@@ -106,10 +117,15 @@ func (h *laneHistory) undoAllAfter(kept int, at time.Time) {
 // ApplyMarks marks the deployments with the service and version of a mark as bad, unless the mark says otherwise. It returns
 // a sentence for each mark that matches none.
 func ApplyMarks(deployments, marks []Deployment) (notes []string) {
+	indexes := map[[2]string][]int{}
+	for i, d := range deployments {
+		key := [2]string{d.Event.Service, d.Event.Version}
+		indexes[key] = append(indexes[key], i)
+	}
 	for _, mark := range marks {
 		isUsed := false
-		for i, d := range deployments {
-			if d.Event.Service == mark.Event.Service && d.Event.Version == mark.Event.Version && cmp.Or(mark.Event.Environment, d.Event.Environment) == d.Event.Environment {
+		for _, i := range indexes[[2]string{mark.Event.Service, mark.Event.Version}] {
+			if d := &deployments[i]; cmp.Or(mark.Event.Environment, d.Event.Environment) == d.Event.Environment {
 				deployments[i].MarkedBad, isUsed = cmp.Or(mark.MarkedBad, new(true)), true
 			}
 		}

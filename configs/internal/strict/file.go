@@ -57,6 +57,10 @@ func ParseTOMLFileContent(name string, data []byte) (file *TOMLFile, ok bool) {
 	}
 	root.setFile(f)
 	f.positionTree = root
+	if list := root.findLongList(); list != nil {
+		f.addProblemAt(list.keySpan, Problem{Message: fmt.Sprintf("the list has more than %d entries", maxListEntries), Hint: "shorten it"})
+		return f, false
+	}
 	if err := toml.Unmarshal(data, &f.valuesByKey); err != nil {
 		f.addSyntaxError(err)
 		return f, false

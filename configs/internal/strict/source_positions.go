@@ -3,6 +3,8 @@ package strict
 import (
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
 
 	"github.com/pelletier/go-toml/v2/unstable"
@@ -43,6 +45,21 @@ func (n *sourcePositionTree) setFile(f *TOMLFile) {
 	for _, item := range n.listItemPositions {
 		item.setFile(f)
 	}
+}
+
+// maxListEntries bounds the checks that compare each entry with all others.
+const maxListEntries = 10_000
+
+func (n *sourcePositionTree) findLongList() *sourcePositionTree {
+	if len(n.listItemPositions) > maxListEntries {
+		return n
+	}
+	for _, below := range slices.AppendSeq(slices.Clip(n.listItemPositions), maps.Values(n.childrenByKey)) {
+		if list := below.findLongList(); list != nil {
+			return list
+		}
+	}
+	return nil
 }
 
 // getOrAddChild returns the key's node. In an array of tables, keys belong to the last table.
