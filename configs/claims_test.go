@@ -97,8 +97,11 @@ func TestRefusedPlanKeepsItsOwnWorkloadUntilTheOtherIsFree(t *testing.T) {
 	if config = h.writeAndLoadPlans(nil); config.Problems.HasErrors() {
 		t.Fatal(config.Problems)
 	}
-	if config = h.writeAndLoadPlans(map[string]string{"a.toml": teamPlan("a", one)}); config.HasPlanFor("a", "production") || !config.HasPlanFor("b", "production") {
-		t.Errorf("a file that came back took its old workload: %v", config.Problems)
+	for range 2 {
+		if config = h.writeAndLoadPlans(map[string]string{"a.toml": teamPlan("a", one)}); config.HasPlanFor("a", "production") || !config.HasPlanFor("b", "production") {
+			t.Errorf("a file that came back took its old workload: %v", config.Problems)
+		}
+		h.forgetLoadedConfig()
 	}
 }
 

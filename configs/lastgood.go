@@ -96,7 +96,7 @@ func LoadPlansOrLastGoodAndStoreNew(ctx context.Context, d *DaemonConfig, c Comp
 		switch {
 		case err != nil:
 			config.addPlanFileWarning(d, file, fmt.Sprintf("cannot read the last good version: %v", err))
-		case !ok:
+		case !ok || p.Service == "":
 			config.addPlanFileWarning(d, file, "there is no earlier good version, so the service is not watched")
 		default:
 			config.addLastGoodPlan(d, c, p)
@@ -106,10 +106,11 @@ func LoadPlansOrLastGoodAndStoreNew(ctx context.Context, d *DaemonConfig, c Comp
 		useLastGood(file)
 	}
 	earlier := newEarlierPlans(ctx, previous, store)
-	config.replaceRefusedPlans(earlier, useLastGood)
+	outdated := config.replaceRefusedPlans(earlier, useLastGood)
 	config.makeNewAliasesYield(earlier)
 	if store != nil {
 		config.storeChangedPlans(ctx, d, previous, config.PlansInForce[:len(config.PlansInForce)-len(config.FilesOnLastGoodPlan)], store) // last good versions come last
+		config.storeChangedPlans(ctx, d, previous, outdated, store)
 	}
 	config.Problems = append(config.Problems, c.referenceServiceWarnings(w, config.PlansInForce)...).SortedWithoutDuplicates()
 	config.plansBeforeShadowMode, config.PlansInForce = config.PlansInForce, d.plansWithShadowModeIfSet(config.PlansInForce)
@@ -140,14 +141,15 @@ func newEarlierPlans(ctx context.Context, previous LoadedConfig, store LastGoodP
 const lastGoodStaysText = "the last good version stays active"
 
 // replaceRefusedPlans treats a plan with another service's claim as broken. Its last good version makes claims too, so this repeats.
-func (s *LoadedConfig) replaceRefusedPlans(earlier earlierPlans, useLastGood func(file string)) {
+// It returns an empty plan to store for each last good version that lost, or that would count as a holder at the next start.
+func (s *LoadedConfig) replaceRefusedPlans(earlier earlierPlans, useLastGood func(file string)) (outdated []rules.Plan) {
 	for d := s.DaemonConfig; ; {
 		refused, problems := d.settleClaims(s.PlansInForce, earlier)
 		for _, ofFile := range problems {
 			s.Problems = append(s.Problems, ofFile...)
 		}
 		if len(refused) == 0 {
-			return
+			return outdated
 		}
 		s.PlansInForce = slices.DeleteFunc(s.PlansInForce, func(p rules.Plan) bool { return refused[p.File] })
 		for _, file := range slices.Sorted(maps.Keys(refused)) {
@@ -156,6 +158,7 @@ func (s *LoadedConfig) replaceRefusedPlans(earlier earlierPlans, useLastGood fun
 				useLastGood(file)
 				continue
 			}
+			outdated = append(outdated, rules.Plan{File: file, Hash: "none"})
 			s.FilesOnLastGoodPlan = slices.Delete(s.FilesOnLastGoodPlan, i, i+1)
 			s.Problems = slices.DeleteFunc(s.Problems, func(p Problem) bool { return p.Message == lastGoodStaysText && p.File == d.resolvePath(file) })
 			s.addPlanFileWarning(d, file, "the last good version conflicts with another service, so this one is not watched")
