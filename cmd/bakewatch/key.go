@@ -16,7 +16,7 @@ func newKeyCommandWithSubcommands(p *cliProgram) *cobra.Command {
 		Use:   "key",
 		Short: "Create keys, and sign and check messages",
 	}
-	cmd.AddCommand(newGenerateKeyCommand(p), newSignMessageCommand(p), newVerifyMessageCommand(p))
+	cmd.AddCommand(newGenerateKeyCommand(p), newSignMessageCommand(p), newVerifyMessageCommand(p), newReplaceKeysCommand(p))
 	return cmd
 }
 

@@ -15,7 +15,7 @@ import (
 	"github.com/bakewatch/bakewatch/watcher"
 )
 
-func connectToDaemon(ctx context.Context, to connectionOptions) (*daemonClient, error) {
+func connectToNATS(ctx context.Context, to connectionOptions, hasPrivateInbox bool) (*nats.Conn, error) {
 	cfg := nats.Config{ExternalServerURLs: to.natsURL, CredsFile: to.natsCredsFile, NKeyFile: to.natsNKeyFile, TLS: to.natsTLS}
 	if to.storeDir != "" {
 		local, err := nats.ConfigForDaemonUsingStoreDir(to.storeDir)
@@ -24,8 +24,12 @@ func connectToDaemon(ctx context.Context, to connectionOptions) (*daemonClient, 
 		}
 		cfg = local
 	}
-	cfg.Timeout, cfg.Partition = daemonRequestTimeout, to.partition
-	conn, err := nats.StartOrConnectWithoutStreamCheck(ctx, cfg)
+	cfg.Timeout, cfg.Partition, cfg.HasPrivateInbox = daemonRequestTimeout, to.partition, hasPrivateInbox
+	return nats.StartOrConnectWithoutStreamCheck(ctx, cfg)
+}
+
+func connectToDaemon(ctx context.Context, to connectionOptions) (*daemonClient, error) {
+	conn, err := connectToNATS(ctx, to, false)
 	if err != nil {
 		return nil, err
 	}
