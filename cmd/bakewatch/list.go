@@ -13,7 +13,7 @@ import (
 )
 
 func newListLanesCommand(p *cliProgram) *cobra.Command {
-	open := false
+	var open, withQueries bool
 	cmd := &cobra.Command{
 		Use:   "list",
 		Short: "List all services: what is live, and what is being watched",
@@ -21,7 +21,7 @@ func newListLanesCommand(p *cliProgram) *cobra.Command {
 		RunE: p.toCobraRunFuncWithDaemon(func(ctx context.Context, daemon *daemonClient, _ []string) error {
 			ctx, cancel := withDaemonRequestTimeout(ctx)
 			defer cancel()
-			lanes, err := daemon.desk.ListLanes(ctx)
+			lanes, err := watcher.ListLanes(ctx, daemon.desk, withQueries)
 			if err != nil {
 				return err
 			}
@@ -29,6 +29,7 @@ func newListLanesCommand(p *cliProgram) *cobra.Command {
 		}),
 	}
 	cmd.Flags().BoolVar(&open, "open", false, "list only services that are being watched now, or wait for an approval")
+	cmd.Flags().BoolVar(&withQueries, "query", false, "with --output json, include the PromQL of the latest evaluations")
 	return p.addConnectionFlags(cmd)
 }
 

@@ -8,7 +8,7 @@ import (
 	"log/slog"
 	"time"
 
-	"github.com/nats-io/nats.go/micro"
+	"github.com/nats-io/nats.go"
 
 	"github.com/bakewatch/bakewatch/actions/authority"
 	"github.com/bakewatch/bakewatch/integrations/nats/signing"
@@ -21,11 +21,11 @@ const replayProtectionTTL = 2*signing.MaxSignatureAge + time.Minute
 
 // authenticateIfSignedAndRejectReplay returns a proof of the sender's identity: the key of the signature,
 // or the claimed name if the request isn't signed. It refuses requests with an invalid signature.
-func (s *deskServer) authenticateIfSignedAndRejectReplay(ctx context.Context, req micro.Request, claimedName string) (authority.IdentityProof, error) {
-	if !signing.HasSignature(req.Headers()) {
+func (s *deskServer) authenticateIfSignedAndRejectReplay(ctx context.Context, req *nats.Msg, claimedName string) (authority.IdentityProof, error) {
+	if !signing.HasSignature(req.Header) {
 		return authority.NewClaimedLocalNameProof(claimedName), nil
 	}
-	signed, err := signing.VerifySignature(signing.SignedContent{Cluster: s.SignedClusterName, Subject: req.Subject(), Body: req.Data()}, req.Headers())
+	signed, err := signing.VerifySignature(signing.SignedContent{Cluster: s.SignedClusterName, Subject: req.Subject, Body: req.Data}, req.Header)
 	if err != nil {
 		return authority.IdentityProof{}, newUnprovenSenderError(err)
 	}
@@ -54,7 +54,7 @@ func newUnprovenSenderError(err error) error {
 }
 
 // recordVoteIfRefusedAsUnproven records a vote or an order that was refused because its sender is unknown.
-func (s *deskServer) recordVoteIfRefusedAsUnproven(ctx context.Context, req micro.Request, request any, err error) {
+func (s *deskServer) recordVoteIfRefusedAsUnproven(ctx context.Context, req *nats.Msg, request any, err error) {
 	if !errors.Is(err, authority.ErrIdentityNotProven) {
 		return
 	}
@@ -66,7 +66,7 @@ func (s *deskServer) recordVoteIfRefusedAsUnproven(ctx context.Context, req micr
 		vote.WatchRef = action.WatchRef
 	}
 	unproven := watcher.UnprovenVote{QuestionSeq: vote.Vote.QuestionSeq, Choice: vote.Vote.Choice, IdentityProofError: cmp.Or(signing.SentinelErrorWrappedBy(err), authority.ErrIdentityNotProven)}
-	if key, ok := signing.ClaimedPublicKey(req.Headers()); ok {
+	if key, ok := signing.ClaimedPublicKey(req.Header); ok {
 		unproven.ClaimedProof = "the key " + key
 	}
 	err = s.RecordUnprovenVote(ctx, vote.WatchRef, unproven)

@@ -24,6 +24,7 @@ type deskClient struct {
 	signingKey        *signing.PrivateKey // nil: requests aren't signed
 	signedClusterName string              // empty: the daemon's
 	partition         string              // empty: the daemon without partitions
+	listsQueries      bool
 }
 
 var _ watcher.Desk = deskClient{}
@@ -46,9 +47,15 @@ func FetchClientSignatureRequirements(ctx context.Context, nc *nats.Conn) (Clien
 	return sendUnsignedRequest[ClientSignatureRequirements](ctx, deskClient{nc: nc}, methodClientSignatureRequirements, emptyRequestOrReply{})
 }
 
+// WithQueries is for watcher.ListLanes.
+func (d deskClient) WithQueries() watcher.Desk {
+	d.listsQueries = true
+	return d
+}
+
 func (d deskClient) ListLanes(ctx context.Context) ([]watcher.LaneView, error) {
 	var lanes []watcher.LaneView
-	var r listLanesRequest
+	r := listLanesRequest{WantsQueries: d.listsQueries}
 	for {
 		page, err := sendUnsignedRequest[listLanesReply](ctx, d, methodListLanes, r)
 		if err != nil {

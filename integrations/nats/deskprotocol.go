@@ -28,7 +28,8 @@ const (
 // newer daemon.
 type (
 	listLanesRequest struct {
-		AfterLane *rules.LaneID `json:"after,omitempty"` // the last lane of the previous page
+		AfterLane    *rules.LaneID `json:"after,omitempty"` // the last lane of the previous page
+		WantsQueries bool          `json:"query,omitempty"`
 	}
 	listLanesReply struct {
 		Lanes   []watcher.LaneView `json:"lanes"`

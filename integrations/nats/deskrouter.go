@@ -72,6 +72,12 @@ func askPartitions[T any](r deskRouter, partitions []string, ask func(deskClient
 	return results, errs
 }
 
+// WithQueries is for watcher.ListLanes.
+func (r deskRouter) WithQueries() watcher.Desk {
+	r.direct.listsQueries = true
+	return r
+}
+
 // ListLanes fails if a partition is down, because a list without its watches would look fine.
 func (r deskRouter) ListLanes(ctx context.Context) ([]watcher.LaneView, error) {
 	lanes, err := r.direct.ListLanes(ctx)

@@ -12,9 +12,11 @@ import (
 	"time"
 	"unicode/utf8"
 
+	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/micro"
 
 	"github.com/bakewatch/bakewatch/actions/authority"
+	"github.com/bakewatch/bakewatch/integrations/nats/internal/service"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
 )
@@ -89,15 +91,11 @@ func (c *Conn) StartDeskServer(cfg DeskServerConfig) (stop func() error, err err
 		DeskServerConfig: cfg, ctx: ctx, partition: c.cfg.Partition,
 		maxReplySize: int(c.nc.MaxPayload()) - 1024, // room for headers
 	}
-	service, err := micro.AddService(c.nc, micro.Config{
-		Name: "bakewatch", Version: apiVersion, Description: "The API of Bakewatch",
+	running, err := service.Start(c.nc, service.Config{
+		Name: "bakewatch", Version: apiVersion, Description: "The API of Bakewatch", Endpoints: s.listEndpoints(), Guard: c.guardReplies,
 	})
-	if err != nil {
-		cancel()
-		return nil, fmt.Errorf("serve the desk: %w", err)
-	}
 	stop = func() error {
-		err := service.Stop()
+		err := running.Stop()
 		s.mu.Lock()
 		s.isStopped = true
 		s.mu.Unlock()
@@ -105,7 +103,7 @@ func (c *Conn) StartDeskServer(cfg DeskServerConfig) (stop func() error, err err
 		cancel()
 		return err
 	}
-	if err := errors.Join(s.addEndpoints(service.AddGroup(appendPartition(apiSubjectPrefix, ".", s.partition))), s.addPromotionAdviceEndpoint(service), s.addSharedAboutEndpoint(service)); err != nil {
+	if err != nil {
 		return nil, errors.Join(fmt.Errorf("serve the desk: %w", err), stop())
 	}
 	// Wait until the server knows the subscriptions.
@@ -115,35 +113,41 @@ func (c *Conn) StartDeskServer(cfg DeskServerConfig) (stop func() error, err err
 	return stop, nil
 }
 
-func (s *deskServer) addEndpoints(group micro.Group) error {
+func (s *deskServer) listEndpoints() []service.Endpoint {
 	d := s.Desk
-	return errors.Join(
-		group.AddEndpoint(methodListLanes, s.toMicroHandler(newAnonymousReadHandler(s.listLanesPage))),
-		group.AddEndpoint(methodShowWatch, s.toMicroHandler(newAnonymousReadHandler(func(ctx context.Context, r showWatchRequest) (watcher.WatchView, error) {
+	endpoints := []service.Endpoint{
+		s.newEndpoint(methodListLanes, newAnonymousReadHandler(s.listLanesPage)),
+		s.newEndpoint(methodShowWatch, newAnonymousReadHandler(func(ctx context.Context, r showWatchRequest) (watcher.WatchView, error) {
 			return d.ShowWatch(ctx, r.WatchRef)
-		}))),
-		group.AddEndpoint(methodClientSignatureRequirements, s.toMicroHandler(newAnonymousReadHandler(s.describeDaemon))),
-		group.AddEndpoint(methodRecordVote, s.toMicroHandler(newHandlerWithIdentityProof(s, func(ctx context.Context, r voteRequest, by authority.IdentityProof) (watcher.WatchView, error) {
+		})),
+		s.newEndpoint(methodClientSignatureRequirements, newAnonymousReadHandler(s.describeDaemon)),
+		s.newEndpoint(methodRecordVote, newHandlerWithIdentityProof(s, func(ctx context.Context, r voteRequest, by authority.IdentityProof) (watcher.WatchView, error) {
 			return d.RecordVote(ctx, r.WatchRef, authority.Vote{QuestionSeq: r.Vote.QuestionSeq, Choice: r.Vote.Choice, Reason: r.Vote.Reason, Proof: by})
-		}))),
-		group.AddEndpoint(methodCancelWatch, s.toMicroHandler(newHandlerWithIdentityProof(s, newWatchActionHandler(d.CancelWatch)))),
-		group.AddEndpoint(methodRequestRollback, s.toMicroHandler(newHandlerWithIdentityProof(s, newWatchActionHandler(d.OpenRollbackQuestion)))),
-		group.AddEndpoint(methodReportFalseAlarm, s.toMicroHandler(newHandlerWithIdentityProof(s, newWatchActionHandler(d.ReportFalseAlarm)))),
-		group.AddEndpoint(methodDisarmRollbacks, s.toMicroHandler(newHandlerWithIdentityProof(s, func(ctx context.Context, r rollbackArmingRequest, by authority.IdentityProof) (emptyRequestOrReply, error) {
+		})),
+		s.newEndpoint(methodCancelWatch, newHandlerWithIdentityProof(s, newWatchActionHandler(d.CancelWatch))),
+		s.newEndpoint(methodRequestRollback, newHandlerWithIdentityProof(s, newWatchActionHandler(d.OpenRollbackQuestion))),
+		s.newEndpoint(methodReportFalseAlarm, newHandlerWithIdentityProof(s, newWatchActionHandler(d.ReportFalseAlarm))),
+		s.newEndpoint(methodDisarmRollbacks, newHandlerWithIdentityProof(s, func(ctx context.Context, r rollbackArmingRequest, by authority.IdentityProof) (emptyRequestOrReply, error) {
 			return emptyRequestOrReply{}, d.DisarmRollbacks(ctx, r.toArmingOrder(by))
-		}))),
-		group.AddEndpoint(methodArmRollbacks, s.toMicroHandler(newHandlerWithIdentityProof(s, func(ctx context.Context, r rollbackArmingRequest, by authority.IdentityProof) (emptyRequestOrReply, error) {
+		})),
+		s.newEndpoint(methodArmRollbacks, newHandlerWithIdentityProof(s, func(ctx context.Context, r rollbackArmingRequest, by authority.IdentityProof) (emptyRequestOrReply, error) {
 			return emptyRequestOrReply{}, d.ArmRollbacks(ctx, r.toArmingOrder(by))
-		}))),
-	)
+		})),
+		{Name: "verdict", Subject: promotionAdviceSubjectPrefix + "*.*", QueueGroup: appendPartition(micro.DefaultQueueGroup, "-", s.partition), Handle: s.respondWithPromotionAdvice},
+	}
+	if s.partition != "" { // any partition tells a client which partitions there are
+		shared := s.newEndpoint("partitions", newAnonymousReadHandler(s.describeDaemon))
+		shared.Subject = apiSubject("", methodClientSignatureRequirements)
+		endpoints = append(endpoints, shared)
+	}
+	return endpoints
 }
 
-// addSharedAboutEndpoint lets any partition tell a client which partitions there are.
-func (s *deskServer) addSharedAboutEndpoint(service micro.Service) error {
-	if s.partition == "" {
-		return nil
+func (s *deskServer) newEndpoint(method string, handle requestHandler) service.Endpoint {
+	return service.Endpoint{
+		Name: method, Subject: apiSubject(s.partition, method), QueueGroup: micro.DefaultQueueGroup,
+		Handle: func(req *nats.Msg) error { return s.handleAndRespond(req, handle) },
 	}
-	return service.AddEndpoint("partitions", s.toMicroHandler(newAnonymousReadHandler(s.describeDaemon)), micro.WithEndpointSubject(apiSubject("", methodClientSignatureRequirements)))
 }
 
 func (s *deskServer) describeDaemon(ctx context.Context, r aboutRequest) (aboutReply, error) {
@@ -161,8 +165,8 @@ func (s *deskServer) describeDaemon(ctx context.Context, r aboutRequest) (aboutR
 	return reply, nil
 }
 
-func (s *deskServer) methodOf(req micro.Request) string {
-	return strings.TrimPrefix(req.Subject(), apiSubject(s.partition, ""))
+func (s *deskServer) methodOf(req *nats.Msg) string {
+	return strings.TrimPrefix(req.Subject, apiSubject(s.partition, ""))
 }
 
 // newWatchActionHandler adapts the Desk methods that cancel, roll back or report a false alarm.
@@ -175,11 +179,11 @@ func newWatchActionHandler(method func(context.Context, watcher.WatchRef, author
 var errInvalidRequest = watcher.ErrInvalidRequest
 
 // requestHandler returns the reply as JSON.
-type requestHandler func(context.Context, micro.Request) ([]byte, error)
+type requestHandler func(context.Context, *nats.Msg) ([]byte, error)
 
 // newAnonymousReadHandler handles requests that change nothing, without authentication.
 func newAnonymousReadHandler[Request, Reply any](handle func(context.Context, Request) (Reply, error)) requestHandler {
-	return func(ctx context.Context, req micro.Request) ([]byte, error) {
+	return func(ctx context.Context, req *nats.Msg) ([]byte, error) {
 		request, err := decodeRequest[Request](req)
 		if err != nil {
 			return nil, err
@@ -197,7 +201,7 @@ func newHandlerWithIdentityProof[Request interface {
 	senderName() string
 	reason() string
 }, Reply any](s *deskServer, handle func(context.Context, Request, authority.IdentityProof) (Reply, error)) requestHandler {
-	return func(ctx context.Context, req micro.Request) ([]byte, error) {
+	return func(ctx context.Context, req *nats.Msg) ([]byte, error) {
 		request, err := decodeRequest[Request](req)
 		if err != nil {
 			return nil, err
@@ -218,26 +222,14 @@ func newHandlerWithIdentityProof[Request interface {
 	}
 }
 
-func decodeRequest[Request any](req micro.Request) (request Request, err error) {
-	if len(req.Data()) == 0 {
+func decodeRequest[Request any](req *nats.Msg) (request Request, err error) {
+	if len(req.Data) == 0 {
 		return request, nil
 	}
-	if err := json.Unmarshal(req.Data(), &request); err != nil {
+	if err := json.Unmarshal(req.Data, &request); err != nil {
 		return request, fmt.Errorf("%w: %w", errInvalidRequest, err)
 	}
 	return request, nil
-}
-
-// toMicroHandler handles the requests of a method one after another. It must respond before it
-// returns, because the micro service then reads the error from the request.
-func (s *deskServer) toMicroHandler(handle requestHandler) micro.Handler {
-	return micro.HandlerFunc(func(req micro.Request) {
-		if !s.beginRequestUnlessStopped() {
-			return // without a reply, the client asks the next daemon
-		}
-		defer s.activeRequestsWaitGroup.Done()
-		s.handleAndRespond(req, handle)
-	})
 }
 
 // beginRequestUnlessStopped returns false if the server is stopping. Otherwise stop waits for this request.
@@ -251,37 +243,32 @@ func (s *deskServer) beginRequestUnlessStopped() bool {
 	return true
 }
 
-func (s *deskServer) handleAndRespond(req micro.Request, handle requestHandler) {
+func (s *deskServer) handleAndRespond(req *nats.Msg, handle requestHandler) error {
+	if !s.beginRequestUnlessStopped() {
+		return nil // without a reply, the client asks the next daemon
+	}
+	defer s.activeRequestsWaitGroup.Done()
 	reply, err := s.callHandlerAndRecoverPanic(handle, req)
 	if err == nil && len(reply) > s.maxReplySize {
 		err = fmt.Errorf("%w: %d bytes, the maximum is %d", errReplyTooLarge, len(reply), s.maxReplySize)
 	}
-	if err == nil {
-		err = req.Respond(reply)
-	} else {
-		err = s.respondWithError(req, err)
-	}
-	if err != nil {
-		s.Log.Warn("can't respond to request", slog.String("subject", req.Subject()), slog.Any("error", err))
-	}
-}
-
-func (s *deskServer) respondWithError(req micro.Request, err error) error {
-	code := errorCodeOf(err)
-	if code == errorCodeUnauthorized {
-		s.Log.Warn("request refused", slog.String("subject", req.Subject()), slog.Any("reason", err))
+	if errorCodeOf(err) == errorCodeUnauthorized {
+		s.Log.Warn("request refused", slog.String("subject", req.Subject), slog.Any("reason", err))
 		s.OnUnauthenticatedRequest(s.methodOf(req))
 	}
-	return req.Error(code, sanitizeAndTruncateHeaderValue(err.Error(), maxHeaderValueBytes), nil)
+	if err := respond(req, reply, err); err != nil {
+		s.Log.Warn("can't respond to request", slog.String("subject", req.Subject), slog.Any("error", err))
+	}
+	return err
 }
 
-func (s *deskServer) callHandlerAndRecoverPanic(handle requestHandler, req micro.Request) (_ []byte, err error) {
+func (s *deskServer) callHandlerAndRecoverPanic(handle requestHandler, req *nats.Msg) (_ []byte, err error) {
 	ctx, cancel := context.WithTimeout(s.ctx, deskRequestTimeout)
 	defer cancel()
 	defer func() {
 		if value := recover(); value != nil {
 			err = fmt.Errorf("panic: %v", value)
-			s.Log.Error("panic while handling request", slog.String("subject", req.Subject()), slog.Any("panic", value))
+			s.Log.Error("panic while handling request", slog.String("subject", req.Subject), slog.Any("panic", value))
 		}
 	}()
 	return handle(ctx, req)
@@ -289,7 +276,7 @@ func (s *deskServer) callHandlerAndRecoverPanic(handle requestHandler, req micro
 
 // listLanesPage returns a page of lanes that fits into a reply.
 func (s *deskServer) listLanesPage(ctx context.Context, r listLanesRequest) (listLanesReply, error) {
-	lanes, err := s.Desk.ListLanes(ctx)
+	lanes, err := watcher.ListLanes(ctx, s.Desk, r.WantsQueries)
 	if err != nil {
 		return listLanesReply{}, err
 	}

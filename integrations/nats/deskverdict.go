@@ -7,39 +7,37 @@ import (
 	"net/url"
 	"strings"
 
-	"github.com/nats-io/nats.go/micro"
+	"github.com/nats-io/nats.go"
 
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
 )
 
-// addPromotionAdviceEndpoint serves bakewatch.verdict.<environment>.<service>, which says whether a version
+// respondWithPromotionAdvice serves bakewatch.verdict.<environment>.<service>, which says whether a version
 // may be promoted. A dot in a name is written as %2E. The body can contain the version and stage.
-func (s *deskServer) addPromotionAdviceEndpoint(service micro.Service) error {
-	respond := s.toMicroHandler(s.handlePromotionAdviceRequest)
-	return service.AddEndpoint("verdict", micro.HandlerFunc(func(req micro.Request) {
-		if !s.isAboutLaneOfOtherPartition(req) {
-			respond.Handle(req)
-		}
-	}), micro.WithEndpointSubject(promotionAdviceSubjectPrefix+"*.*"), micro.WithEndpointQueueGroup(appendPartition(micro.DefaultQueueGroup, "-", s.partition)))
+func (s *deskServer) respondWithPromotionAdvice(req *nats.Msg) error {
+	if s.isAboutLaneOfOtherPartition(req) {
+		return nil
+	}
+	return s.handleAndRespond(req, s.handlePromotionAdviceRequest)
 }
 
 // isAboutLaneOfOtherPartition is needed because every partition receives the request.
-func (s *deskServer) isAboutLaneOfOtherPartition(req micro.Request) bool {
+func (s *deskServer) isAboutLaneOfOtherPartition(req *nats.Msg) bool {
 	var about watcher.PromotionAdviceRequest
-	if s.partition == "" || fillAdviceRequestFromSubject(req.Subject(), &about) != nil {
+	if s.partition == "" || fillAdviceRequestFromSubject(req.Subject, &about) != nil {
 		return false
 	}
 	owner := s.Claims.OwnerOf(rules.LaneID{Service: about.Service, Environment: about.Environment})
 	return owner != "" && owner != s.partition
 }
 
-func (s *deskServer) handlePromotionAdviceRequest(ctx context.Context, req micro.Request) ([]byte, error) {
+func (s *deskServer) handlePromotionAdviceRequest(ctx context.Context, req *nats.Msg) ([]byte, error) {
 	request, err := decodeRequest[watcher.PromotionAdviceRequest](req)
 	if err != nil {
 		return nil, err
 	}
-	if err := fillAdviceRequestFromSubject(req.Subject(), &request); err != nil {
+	if err := fillAdviceRequestFromSubject(req.Subject, &request); err != nil {
 		return nil, err
 	}
 	advice, err := watcher.AdvisePromotion(ctx, s.Desk, request)

@@ -78,18 +78,14 @@ func (c *Conn) respondToPreparation(serving context.Context, handle PreparationH
 		SignedContent: signing.SignedContent{Subject: msg.Subject, Body: msg.Data}, Headers: msg.Header,
 		IsEvidence: prefix == evidenceSubjectPrefix, EventSubject: eventSubjectPrefix + strings.TrimPrefix(msg.Subject, prefix),
 	})
-	response := nats.NewMsg(msg.Reply)
+	var data []byte
 	if err == nil {
-		response.Data, err = json.Marshal(reply)
+		data, err = json.Marshal(reply)
 	}
-	switch {
-	case errors.Is(err, ErrOtherPartition), err != nil && serving.Err() != nil, msg.Reply == "":
+	if errors.Is(err, ErrOtherPartition) || err != nil && serving.Err() != nil || msg.Reply == "" {
 		return
-	case err != nil:
-		response.Header.Set(micro.ErrorCodeHeader, errorCodeOf(err))
-		response.Header.Set(micro.ErrorHeader, sanitizeAndTruncateHeaderValue(err.Error(), maxHeaderValueBytes))
 	}
-	if err := c.nc.PublishMsg(response); err != nil {
+	if err := respond(msg, data, err); err != nil {
 		c.log.Warn("can't respond to request", slog.String("subject", msg.Subject), slog.Any("error", err))
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nats.go/micro"
 	"golang.org/x/time/rate"
 
 	"github.com/bakewatch/bakewatch/rules/eventsource"
@@ -38,4 +39,15 @@ func (c *Conn) guardReplies(handle nats.MsgHandler) nats.MsgHandler {
 			c.log.Warn("request dropped: its reply subject is no inbox", slog.String("subject", msg.Subject), slog.String("reply", fmt.Sprintf("%.200s", msg.Reply)))
 		})
 	}
+}
+
+// respond sends the data, or else the failure in the headers of a NATS service.
+func respond(request *nats.Msg, data []byte, failure error) error {
+	if failure == nil {
+		return request.Respond(data)
+	}
+	return request.RespondMsg(&nats.Msg{Header: nats.Header{
+		micro.ErrorCodeHeader: {errorCodeOf(failure)},
+		micro.ErrorHeader:     {sanitizeAndTruncateHeaderValue(failure.Error(), maxHeaderValueBytes)},
+	}})
 }

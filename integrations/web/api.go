@@ -84,6 +84,7 @@ func NewAPIAndPageHandlers(cfg APIAndPagesConfig) MountedHandlers {
 	for _, pattern := range dashboard.PagePatterns() {
 		mounts.PasswordProtectedHandlers[pattern] = a.newPageHandler("read", a.handleDashboardPage)
 	}
+	mounts.SelfAuthenticatingHandlers["GET /question/{watch}"] = http.HandlerFunc(redirectToWatchPage)
 	if cfg.LoadLinkSigner != nil {
 		mounts.SelfAuthenticatingHandlers[AnswerLinkPathPrefix+"{token...}"] = a.newPageHandler("link", a.handleAnswerLink)
 	}

@@ -42,8 +42,8 @@ type (
 	}
 )
 
-func listLanesForAPI(ctx context.Context, desk watcher.Desk, _ *http.Request) (any, error) {
-	lanes, err := desk.ListLanes(ctx)
+func listLanesForAPI(ctx context.Context, desk watcher.Desk, r *http.Request) (any, error) {
+	lanes, err := watcher.ListLanes(ctx, desk, r.URL.Query().Get("query") == "true")
 	if lanes == nil {
 		lanes = []watcher.LaneView{}
 	}

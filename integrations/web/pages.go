@@ -48,6 +48,13 @@ func (a *apiServer) handleDashboardPage(w http.ResponseWriter, r *http.Request) 
 	return a.Dashboard.ServePage(w, r, a.identifyViewer(r))
 }
 
+// redirectToWatchPage keeps the links in old messages working. The address is relative, because a proxy may add a prefix.
+func redirectToWatchPage(w http.ResponseWriter, r *http.Request) {
+	query := url.URL{RawQuery: r.URL.RawQuery}
+	w.Header().Set("Location", ".."+dashboard.WatchPathPrefix+url.PathEscape(r.PathValue("watch"))+query.String())
+	w.WriteHeader(http.StatusMovedPermanently)
+}
+
 // handlePageVote votes on the question that the form names, so that an old page can't answer a newer one.
 func (a *apiServer) handlePageVote(w http.ResponseWriter, r *http.Request) error {
 	by, err := a.authenticatePageRequest(r)

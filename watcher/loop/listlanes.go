@@ -10,13 +10,11 @@ import (
 )
 
 // ListLanes implements watcher.Desk. It leaves out what makes a long list large.
-func (o *Owner) ListLanes(context.Context) ([]watcher.LaneView, error) {
-	views, err := o.ListLanesInDetail()
+func (o *Owner) ListLanes(ctx context.Context) ([]watcher.LaneView, error) {
+	views, err := watcher.ListLanes(ctx, o, true)
 	for _, view := range views {
 		if w := view.OpenWatch; w != nil {
-			w.Plan, w.Deployment = nil, nil
-			w.Evaluations = watcher.EvaluationsWithoutQueries(watcher.EvaluationsWithoutCurves(w.Evaluations))
-			w.Ruling.Evaluations = watcher.EvaluationsWithoutCurves(w.Ruling.Evaluations)
+			w.Evaluations = watcher.EvaluationsWithoutQueries(w.Evaluations)
 		}
 	}
 	return views, err
