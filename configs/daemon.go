@@ -113,7 +113,9 @@ type HTTPServerConfig struct {
 	TrustLocalRequests          bool             `toml:"believe_local" doc:"Without logins, trust the names that requests from this machine give. Never use it behind a proxy."`
 	ExternalURL                 string           `toml:"external_url" doc:"Public address of this server for links in messages, such as \"https://bakewatch.example.com\"."`
 	AllowedHosts                []string         `toml:"allowed_hosts" doc:"More host names under which clients reach this server, such as \"bakewatch.monitoring\" or \"*.example.com\"."`
-	TrustedProxies              []string         `toml:"trusted_proxies" doc:"Networks of your reverse proxies, such as \"10.0.0.0/24\". Their X-Forwarded-For tells whose password was wrong."`
+	TrustedProxies              []string         `toml:"trusted_proxies" doc:"Networks of your reverse proxies, such as \"10.0.0.0/24\". Their X-Forwarded-For tells whose password or token was wrong."`
+	RequiresLogin               bool             `toml:"require_login" doc:"All reading needs a password, an OpenID login or a token that may read."`
+	GuardsReady                 bool             `toml:"guard_ready" doc:"If /events has a secret, ready needs one too."`
 	OIDCSectionDecodedElsewhere decodedElsewhere `toml:"oidc" doc:"Login with OpenID Connect."`
 }
 

@@ -66,6 +66,7 @@ func (d *DaemonConfig) loadEventSourceSections(root strict.Table) {
 		d.checkSourcePath(t, source.Path)
 		d.checkSourceSubject(t, source.Subject)
 		checkSourceAuthentication(t, source)
+		checkSourceRights(t, source)
 		d.checkSourceAgainstTrust(t, source)
 		checkAnnouncedNames(t, source.Services, source.Environments)
 		d.Events.Sources = append(d.Events.Sources, source)

@@ -18,7 +18,7 @@ func TestMissingHostRequirements(t *testing.T) {
 		"header file":                  {"http_headers = { X-A = { files = ['hunter2'] } }", "http_headers.X-A.files[0]: cannot be read"},
 		"header variable":              {"http_headers = { X-A = { env = 'hunter2' } }", "http_headers.X-A.env: the environment variable is not set"},
 		"web config file":              {"[http]\nweb_config_file = 'hunter2'", "6:19: warning: http: web_config_file: cannot be read"},
-		"NATS credentials":             {"[nats]\nurl = 'nats://x'\ncreds_file = 'hunter2'", "creds_file: cannot be read"},
+		"NATS credentials":             {"[nats]\nurl = 'nats://x'\ncreds_file = 'hunter2'\n[trust]\nrequired = false", "creds_file: cannot be read"},
 		"channel secret":               {"[channel.c]\nuse = 'webhook'\nurl_file = 'bakewatch.toml'\nsecret_file = 'hunter2'", `8:15: warning: channel "c": secret_file: cannot be read`},
 		"executor token variable":      {"[executor.e]\nuse = 'webhook'\nurl_file = 'bakewatch.toml'\ntoken_env = 'hunter2'", "token_env: the environment variable is not set"},
 		"existing files and variables": {"basic_auth = { username = 'u', password_env = 'BAKEWATCH_TEST_SET' }\ntls_config = { ca_file = 'bakewatch.toml' }", ""},

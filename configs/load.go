@@ -90,6 +90,7 @@ func (d *DaemonConfig) loadSections(root strict.Table, c ComponentCatalog) {
 	d.createWorkloadFinders()
 	d.loadPolicySections(root)
 	d.loadEventSourceSections(root)
+	d.warnOfOpenAccess(root, c)
 	d.checkEventSigners(root.Subtable("trust").WithSectionName("trust"))
 	if hasNoNotificationChannels(d.ChannelsForMessagesWithoutPlan) {
 		d.ChannelsForMessagesWithoutPlan = rules.NotificationChannels{ChatChannels: []string{LogChannelName}}

@@ -59,7 +59,7 @@ const (
 
 // [http.oidc] needs an external URL.
 const (
-	externalURLTOML = "[http]\nexternal_url = 'https://bakewatch.example'\n"
+	externalURLTOML = "[http]\nrequire_login = true\nexternal_url = 'https://bakewatch.example'\n"
 	oidcSectionTOML = "[http.oidc]\nissuer = 'https://login.example'\n"
 )
 

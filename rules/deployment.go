@@ -94,6 +94,8 @@ type Deployment struct {
 	EventSource string `json:"source,omitempty"`
 	// Repairs are the optional fields that were cleaned or dropped, so that the deployment is still watched.
 	Repairs Repairs `json:"repairs,omitempty"`
+	// ProvenSender is the source or announcer whose secret or key came with the event. No message can set it.
+	ProvenSender string `json:"proven_sender,omitempty"`
 	// UnknownFieldsByName are fields of the event that Bakewatch does not know. It only shows them.
 	UnknownFieldsByName map[string]json.RawMessage `json:"extra,omitempty"`
 }

@@ -174,7 +174,7 @@ func (l Lane) candidateAfterEvent(d rules.Deployment, plan rules.Plan, now time.
 	if !isKnown && len(d.Evidence) == 0 {
 		return nil
 	}
-	p := Preparation{Deployment: d, SenderName: cmp.Or(d.EventSource, d.DeployedBy)}
+	p := Preparation{Deployment: d, SenderName: cmp.Or(d.ProvenSender, d.EventSource, d.DeployedBy)}
 	c := known.WithPreparation(p, plan, now)
 	if c.isTooLarge() {
 		p.Deployment = rules.Deployment{

@@ -243,3 +243,19 @@ func TestSecurityPageHasTheTestedSigningExample(t *testing.T) {
 		}
 	}
 }
+
+func TestKeyReplaceStoresNewKeysUnheard(t *testing.T) {
+	d, folder := startFakeDaemon(t), t.TempDir()
+	writeTestFile(t, filepath.Join(folder, defaultDaemonConfigFile), fmt.Sprintf("plans = ['*']\nprometheus.main.url = 'http://127.0.0.1:9'\nnats.store = %q", d.storeDir))
+	inbox, _ := d.natsConn.RawConn().SubscribeSync("_INBOX.>")
+	facts, _ := d.natsConn.FactStore(t.Context())
+	output := runCommandInFolder(t, folder, []string{"key", "replace"})
+	for _, kind := range []string{nats.FactKindVoteLinkKey, nats.FactKindLoginCookieKey} {
+		if key, err := facts.Get(t.Context(), kind, "key"); len(key.Value) != 32 {
+			t.Errorf("%s: %v\n%s", kind, err, output)
+		}
+	}
+	if heard, _, _ := inbox.Pending(); heard > 0 {
+		t.Errorf("%d replies came to the shared inbox", heard)
+	}
+}

@@ -2,6 +2,7 @@ package nats_test
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"reflect"
@@ -236,6 +237,25 @@ func TestLongReasonIsRefused(t *testing.T) {
 		desk.lastCallText = ""
 		if err := call(strings.Repeat("ü", watcher.MaxPersonReasonLength+1)); err == nil || desk.lastCallText != "" || !strings.Contains(err.Error(), "1001 characters") {
 			t.Errorf("%s with a longer reason: got %v, want an error", name, err)
+		}
+	}
+}
+
+// detailedDesk has its lanes only in detail.
+type detailedDesk struct{ fakeDesk }
+
+func (*detailedDesk) ListLanesInDetail() (lanes []watcher.LaneView, err error) {
+	err = json.Unmarshal([]byte(`[{"watch": {"ruling": {}, "evaluations": [{"query": "up"}]}}]`), &lanes)
+	return lanes, err
+}
+
+func TestListsHaveQueriesOnRequest(t *testing.T) {
+	conn := startEmbeddedServerAndConnect(t, t.TempDir())
+	serveDeskAndConnect(t, conn, &detailedDesk{})
+	for _, withQueries := range []bool{false, true} {
+		lanes, err := watcher.ListLanes(t.Context(), conn.NewDeskRouter(nil, ""), withQueries)
+		if text, _ := json.Marshal(lanes); err != nil || strings.Contains(string(text), `"query":"up"`) != withQueries {
+			t.Errorf("with queries %t: %s %v", withQueries, text, err)
 		}
 	}
 }

@@ -3,6 +3,8 @@ package nats_test
 import (
 	"context"
 	"encoding/json"
+	"os"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -34,6 +36,10 @@ func startGuardedServer(t *testing.T, daemonUser, partition string) guardedServe
 			$JS.API.CONSUMER.*.BAKEWATCH_JOURNAL.> $JS.API.CONSUMER.MSG.NEXT.BAKEWATCH_JOURNAL.> $JS.ACK.BAKEWATCH_JOURNAL.>`, "_INBOX.>"),
 		user("admin", ">", ">"),
 	}})
+	return serveOn(t, s, partition)
+}
+
+func serveOn(t *testing.T, s *server.Server, partition string) guardedServer {
 	conn, err := nats.StartOrConnectAndEnsureStreams(t.Context(), nats.Config{
 		ExternalServerURLs: s.ClientURL(), CreateStreams: true, Partition: partition, EventSubjects: append(nats.DefaultEventSubjects(), "cd.*"),
 	})
@@ -140,4 +146,28 @@ func TestDiscoveryCountsRequestsAndErrors(t *testing.T) {
 		reply, err := admin.Request("$SRV.STATS.bakewatch", nil, waitTimeout)
 		return err == nil && json.Unmarshal(reply.Data, &stats) == nil && stats.Endpoints[0].NumRequests == 2 && stats.Endpoints[0].NumErrors == 1
 	})
+}
+
+// The server's own acknowledgement goes to any reply subject, but only within the sender's account.
+func TestAPipelineInItsOwnAccountCannotWriteFacts(t *testing.T) {
+	docs, _ := os.ReadFile("../../docs/operations.md")
+	accounts := regexp.MustCompile(`(?s)accounts \{.*?\n\}`).FindString(string(docs))
+	var options server.Options
+	if err := options.ProcessConfigString(strings.NewReplacer("nkey: UDAEMON…", "user: daemon, password: daemon", "nkey: UPIPELINE…", "user: pipeline, password: pipeline").Replace(accounts)); err != nil {
+		t.Fatal(err)
+	}
+	options.NoAuthUser = "daemon"
+	s := serveOn(t, startExternalServer(t, options), "")
+	heard := s.overhear("daemon", "bakewatch.fact.>", func() {
+		pipeline := s.connect("pipeline")
+		pipeline.PublishRequest("deployments.production.shop", "bakewatch.fact.disarm.=2a", nil)
+		for subject, want := range map[string]string{"deployments.production.shop": `"seq":2`, "bakewatch.ready.production.shop": "yes"} {
+			if reply, err := pipeline.Request(subject, nil, waitTimeout); err != nil || !strings.Contains(string(reply.Data), want) {
+				t.Fatal(subject, reply, err)
+			}
+		}
+	})
+	if len(heard) > 0 {
+		t.Errorf("the server published on %q", heard)
+	}
 }

@@ -8,6 +8,7 @@ import (
 	"io"
 	"mime"
 	"net/http"
+	"slices"
 	"unicode/utf8"
 
 	"github.com/bakewatch/bakewatch/actions/authority"
@@ -44,6 +45,8 @@ type (
 
 func listLanesForAPI(ctx context.Context, desk watcher.Desk, r *http.Request) (any, error) {
 	lanes, err := watcher.ListLanes(ctx, desk, r.URL.Query().Get("query") == "true")
+	from := senderOf(r)
+	lanes = slices.DeleteFunc(lanes, func(l watcher.LaneView) bool { return !from.maySee(l.Lane) })
 	if lanes == nil {
 		lanes = []watcher.LaneView{}
 	}
@@ -51,7 +54,7 @@ func listLanesForAPI(ctx context.Context, desk watcher.Desk, r *http.Request) (a
 }
 
 func fetchWatchForAPI(ctx context.Context, desk watcher.Desk, r *http.Request) (any, error) {
-	return desk.ShowWatch(ctx, watchRefFromRequest(r))
+	return scopeDesk(desk, r).ShowWatch(ctx, watchRefFromRequest(r))
 }
 
 func recordAPIVote(ctx context.Context, desk watcher.Desk, r *http.Request, q voteRequest, by authority.IdentityProof) (any, error) {

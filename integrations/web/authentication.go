@@ -1,6 +1,7 @@
 package web
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -62,6 +63,9 @@ func (a *apiServer) newPasswordUnlessLoggedInMiddleware(inside, password http.Ha
 		case tried && err == nil:
 			inside.ServeHTTP(w, r)
 		case token && (a.isPasswordRequired() || !errors.Is(err, authority.ErrIdentityNotProven)):
+			if errors.Is(err, errLoginRequired) {
+				err = cmp.Or(senderOf(r).throttle(0), err)
+			}
 			a.logCountAndWriteError(w, "login", err)
 		default:
 			password.ServeHTTP(w, r)

@@ -60,6 +60,8 @@ func writeEventResponse(w http.ResponseWriter, response EventResponse) {
 	switch response.Status {
 	case http.StatusServiceUnavailable:
 		w.Header().Set("Retry-After", "5")
+	case http.StatusTooManyRequests:
+		setRetryAfter(w)
 	case http.StatusUnauthorized: // some clients send a password only when asked
 		w.Header().Set("WWW-Authenticate", `Basic realm="Bakewatch events"`)
 	}

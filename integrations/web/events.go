@@ -26,6 +26,8 @@ type EventRequest struct {
 	BodyErr error
 	// AccessErr says why the sender may not use a path that has no secret.
 	AccessErr error
+
+	sender *sender
 }
 
 // EventReceiver authenticates, reads and stores events.
@@ -45,7 +47,7 @@ func (m *MountedHandlers) MountEventReceiver(receiver EventReceiver, webConfigFi
 			writeEventResponse(w, NewEventRefusal(http.StatusMethodNotAllowed, errors.New("send events with POST")))
 			return
 		}
-		in := EventRequest{Path: eventPath(r), Query: r.URL.Query(), Headers: r.Header, AccessErr: checkAccessWithoutSecret(r, webConfigFile)}
+		in := EventRequest{Path: eventPath(r), Query: r.URL.Query(), Headers: r.Header, AccessErr: checkAccessWithoutSecret(r, webConfigFile), sender: senderOf(r)}
 		in.Body, in.BodyErr = readEventBody(w, r)
 		writeEventResponse(w, receiver.ReceiveEvents(r.Context(), in))
 	})

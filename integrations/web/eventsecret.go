@@ -26,6 +26,8 @@ var hashesByScheme = map[eventsource.SignatureScheme]func() hash.Hash{
 type EventSecret struct {
 	outbound.Secret
 	source *eventsource.Source
+	// Old is accepted too, while senders change over. It may be zero.
+	Old outbound.Secret
 }
 
 // ReadEventSecret reads the source's file or environment variable.
@@ -33,7 +35,8 @@ func ReadEventSecret(s *eventsource.Source) (EventSecret, error) {
 	secret, secretErr := outbound.ReadSecret("secret", s.SecretFile, s.SecretEnv)
 	token, tokenErr := outbound.ReadSecret("token", s.TokenFile, s.TokenEnv)
 	password, passwordErr := outbound.ReadSecret("password", s.PasswordFile, s.PasswordEnv)
-	return EventSecret{cmp.Or(secret, token, password), s}, errors.Join(secretErr, tokenErr, passwordErr)
+	old, oldErr := outbound.ReadSecret("old_secret", s.OldSecretFile, s.OldSecretEnv)
+	return EventSecret{cmp.Or(secret, token, password), s, old}, errors.Join(secretErr, tokenErr, passwordErr, oldErr)
 }
 
 // SignsBody reports whether requests carry a signature instead of the secret. Whoever has seen such a
@@ -42,24 +45,52 @@ func (e EventSecret) SignsBody() bool {
 	return e.source.SecretFile+e.source.SecretEnv != "" && hashesByScheme[e.source.SignatureScheme] != nil
 }
 
-// Authenticate checks that the sender knows the secret. Its error quotes nothing from the request.
+// Authenticate checks that the sender knows the secret, and throttles guesses. Its error quotes nothing from the request.
 func (e EventSecret) Authenticate(in EventRequest) error {
+	what, sent := e.findCredential(in.Headers)
+	if sent != "" { // some clients send a password only after a refusal
+		proven := e.countProvenBytes(in)
+		if err := in.sender.throttle(proven); err != nil || proven > 0 {
+			return err
+		}
+	}
+	switch {
+	case e.source.Username != "":
+		return fmt.Errorf("the %s is missing or wrong", what)
+	case e.SignsBody() && sent == "":
+		return fmt.Errorf("the %s is missing; set the source's secret in your tool", what)
+	case e.SignsBody():
+		return fmt.Errorf("the %s is wrong; check that your tool has the same secret and signs the body with %s", what, e.source.SignatureScheme)
+	case sent == "":
+		return fmt.Errorf("the %s is missing", what)
+	}
+	return fmt.Errorf("the %s is wrong", what)
+}
+
+func (e EventSecret) findCredential(headers http.Header) (what, sent string) {
+	_, password, _ := (&http.Request{Header: headers}).BasicAuth()
 	s := e.source
 	switch {
 	case e.SignsBody():
-		return e.checkSignature(in)
+		return "signature in the header " + s.SignatureHeader, headers.Get(s.SignatureHeader)
 	case s.SecretFile+s.SecretEnv != "":
-		return e.checkSentSecret("secret in the header "+s.SignatureHeader, in.Headers.Get(s.SignatureHeader))
+		return "secret in the header " + s.SignatureHeader, headers.Get(s.SignatureHeader)
 	case s.Username != "":
-		user, password, _ := (&http.Request{Header: in.Headers}).BasicAuth()
-		if !e.equals(password) || user != s.Username {
-			return errors.New("the user or password of basic auth is missing or wrong")
-		}
-		return nil
-	case in.Headers.Get(s.TokenHeader) != "":
-		return e.checkSentSecret("token in the header "+s.TokenHeader, trimBearer(in.Headers.Get(s.TokenHeader)))
+		return "user or password of basic auth", password
 	}
-	return e.checkSentSecret("token in the header "+cmp.Or(s.TokenHeader, `"Authorization: Bearer"`), trimBearer(in.Headers.Get("Authorization")))
+	return "token in the header " + cmp.Or(s.TokenHeader, `"Authorization: Bearer"`), trimBearer(cmp.Or(headers.Get(s.TokenHeader), headers.Get("Authorization")))
+}
+
+// countProvenBytes returns the length of the secret that the sender knows, or 0.
+func (e EventSecret) countProvenBytes(in EventRequest) int {
+	_, sent := e.findCredential(in.Headers)
+	user, _, _ := (&http.Request{Header: in.Headers}).BasicAuth()
+	for _, secret := range []string{e.Reveal(), e.Old.Reveal()} {
+		if secret != "" && e.proves(sent, secret, in.Body) && (e.source.Username == "" || user == e.source.Username) {
+			return len(secret)
+		}
+	}
+	return 0
 }
 
 func trimBearer(value string) string {
@@ -69,37 +100,21 @@ func trimBearer(value string) string {
 	return value
 }
 
-func (e EventSecret) checkSentSecret(what, sent string) error {
-	switch {
-	case sent == "":
-		return fmt.Errorf("the %s is missing", what)
-	case !e.equals(sent):
-		return fmt.Errorf("the %s is wrong", what)
-	}
-	return nil
-}
-
-// equals compares hashes, so that its duration tells nothing about the secret.
-func (e EventSecret) equals(sent string) bool {
-	got, want := sha256.Sum256([]byte(sent)), sha256.Sum256([]byte(e.Reveal()))
-	return hmac.Equal(got[:], want[:])
-}
-
-// checkSignature accepts hex and base64, with or without a prefix such as "sha256=". The prefix doesn't choose the hash.
-func (e EventSecret) checkSignature(in EventRequest) error {
-	header, scheme := e.source.SignatureHeader, e.source.SignatureScheme
-	sent := in.Headers.Get(header)
-	if sent == "" {
-		return fmt.Errorf("the signature in the header %s is missing; set the source's secret in your tool", header)
+// proves compares hashes, so that its duration tells nothing about the secret. A signature is hex or base64,
+// with or without a prefix such as "sha256=". The prefix doesn't choose the hash.
+func (e EventSecret) proves(sent, secret string, body []byte) bool {
+	if !e.SignsBody() {
+		got, want := sha256.Sum256([]byte(sent)), sha256.Sum256([]byte(secret))
+		return hmac.Equal(got[:], want[:])
 	}
 	sent = strings.TrimRight(sent, "=")
 	sent = sent[strings.IndexByte(sent, '=')+1:]
-	mac := hmac.New(hashesByScheme[scheme], []byte(e.Reveal()))
-	mac.Write(in.Body)
+	mac := hmac.New(hashesByScheme[e.source.SignatureScheme], []byte(secret))
+	mac.Write(body)
 	for _, decode := range []func(string) ([]byte, error){hex.DecodeString, base64.RawStdEncoding.DecodeString} {
 		if signature, err := decode(sent); err == nil && hmac.Equal(signature, mac.Sum(nil)) {
-			return nil
+			return true
 		}
 	}
-	return fmt.Errorf("the signature in the header %s is wrong; check that your tool has the same secret and signs the body with %s", header, scheme)
+	return false
 }

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"crypto/sha256"
-	"fmt"
 	"net/http"
 	"net/netip"
 	"sync"
@@ -63,6 +62,9 @@ func (l *passwordLimiter) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 			status = l.checkPassword(r.Context(), l.getOrCreateAttempts(r, user), hashes[user], password)
 		}
 	}
+	if from := senderOf(r); status != http.StatusOK && from.limiter != nil {
+		from.limiter.reportWrong("password", from.client)
+	}
 	switch status {
 	case http.StatusOK:
 		l.next.ServeHTTP(w, r)
@@ -71,7 +73,7 @@ func (l *passwordLimiter) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		writeText(w, status, http.StatusText(status))
 	default:
 		time.Sleep(wrongPasswordDelay) // slows down clients that try again at once
-		w.Header().Set("Retry-After", fmt.Sprint(wrongPasswordInterval.Seconds()))
+		setRetryAfter(w)
 		writeText(w, status, "too many wrong passwords: try again in "+wrongPasswordInterval.String())
 	}
 }

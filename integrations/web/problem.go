@@ -40,6 +40,7 @@ var problemsByError = []struct {
 	hint   string
 }{
 	{errInvalidRequest, http.StatusBadRequest, "Invalid request", "See " + APIPathPrefix + "openapi.json."},
+	{ErrTooManyWrongSecrets, http.StatusTooManyRequests, "Too many wrong tokens", "Check the token, and try again."},
 	{errLoginRequired, http.StatusUnauthorized, "Not logged in", "Log in at " + LoginPath + ", or send a password or token. [http] in the daemon's file says which of them work."},
 	{
 		errNoLoginConfigured, http.StatusForbidden, "No login configured",
@@ -77,6 +78,9 @@ func writeProblem(w http.ResponseWriter, err error) {
 		text = []byte(`{}`)
 	}
 	w.Header().Set("Content-Type", "application/problem+json")
+	if p.Status == http.StatusTooManyRequests {
+		setRetryAfter(w)
+	}
 	w.WriteHeader(p.Status)
 	_, _ = printable.Writer{Raw: w}.Write(append(text, '\n'))
 }

@@ -78,12 +78,15 @@ func (a *apiServer) handleEvidence(w http.ResponseWriter, r *http.Request) {
 func receivePreparation[Reply any](a *apiServer, w http.ResponseWriter, r *http.Request, receive func(context.Context, PreparationRequest) (Reply, error)) (reply Reply, err error) {
 	ctx, cancel := context.WithTimeout(r.Context(), apiRequestTimeout)
 	defer cancel()
-	in := PreparationRequest{EventRequest: EventRequest{Query: r.URL.Query(), Headers: r.Header}, IsReadOnly: r.Method != http.MethodPost}
+	in := PreparationRequest{EventRequest: EventRequest{Query: r.URL.Query(), Headers: r.Header, sender: senderOf(r)}, IsReadOnly: r.Method != http.MethodPost}
 	if !in.IsReadOnly {
 		in.SourceName, in.AccessErr = in.Query.Get("source"), checkAccessWithoutSecret(r, a.WebConfigFile)
 		if in.Body, err = readEventBody(w, r); err != nil {
 			return reply, err
 		}
+	}
+	if secret := in.sender.secret; !secret.IsZero() {
+		in.SourceName = secret.source.Name
 	}
 	return receive(ctx, in)
 }

@@ -30,6 +30,10 @@ type ServerConfig struct {
 
 	AllowedHosts   []string       // public names of this server; "*.example.com" matches all below it
 	TrustedProxies []netip.Prefix // their X-Forwarded-For names the client
+
+	RequiresLogin bool                 // for all reading, also without passwords
+	ListSecrets   func() []EventSecret // optional; of equal secrets, the first counts
+	OnWrongSecret func(kind string)    // optional; the kind is "token" or "password"
 }
 
 // Server is a listening HTTP server.
@@ -55,8 +59,8 @@ func NewListeningServer(ctx context.Context, cfg ServerConfig) (*Server, error) 
 	// The timeouts keep slow clients from exhausting connections: some handlers need no password.
 	s.httpServer = &http.Server{Handler: mux, ReadHeaderTimeout: 10 * time.Second, ReadTimeout: cmp.Or(cfg.RequestReadTimeout, time.Minute), IdleTimeout: time.Minute, MaxHeaderBytes: 64 << 10}
 	s.listener = &beforeFirstAcceptListener{Listener: listener, beforeFirstAccept: func() {
-		password := newPasswordLimiter(cfg, s.httpServer.Handler)
-		s.httpServer.Handler = s.withHostCheck(mux, cfg.MountedHandlers.newPasswordHandlerWithExceptions(mux, password))
+		password := s.withRequiredLogin(mux, newPasswordLimiter(cfg, s.httpServer.Handler))
+		s.httpServer.Handler = s.withHostCheck(mux, s.withTokens(mux, newSecretLimiter(cfg), cfg.MountedHandlers.newPasswordHandlerWithExceptions(mux, password)))
 	}}
 	return s, nil
 }

@@ -45,7 +45,7 @@ func (a *apiServer) fetchPromotionAdvice(r *http.Request, gate string) (watcher.
 	if err != nil {
 		return watcher.PromotionAdvice{}, err
 	}
-	return watcher.AdvisePromotion(ctx, desk, watcher.PromotionAdviceRequest{
+	return watcher.AdvisePromotion(ctx, scopeDesk(desk, r), watcher.PromotionAdviceRequest{
 		Service: service, Environment: ask.Get("environment"), Version: ask.Get("version"), Stage: ask.Get("stage"),
 	})
 }

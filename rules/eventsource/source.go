@@ -33,6 +33,10 @@ type Source struct {
 	PasswordFile string `toml:"password_file" doc:"Password for basic auth."`
 	PasswordEnv  string `toml:"password_env" doc:"Password for basic auth."`
 
+	OldSecretFile string  `toml:"old_secret_file" doc:"The previous secret, token or password. It still works while you replace it."`
+	OldSecretEnv  string  `toml:"old_secret_env" doc:"The previous secret, token or password. It still works while you replace it."`
+	Rights        []Right `toml:"may" doc:"What its secret allows for its services and environments. Default: announce and evidence."`
+
 	Transport   // with the reading's values as defaults
 	Expressions // only its own
 }

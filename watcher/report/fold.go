@@ -63,6 +63,7 @@ func (l *LaneHistory) addEntry(e watcher.Entry) {
 	if r, w := l.NewestRelease(), l.OpenWatch; r != nil && w != nil {
 		r.Phase, r.DeployedAt, r.LiveAt, r.IsRollback = w.Phase(), cmp.Or(w.Deployment.OccurredAt, w.OpenedAt), w.BakeStartedAt, w.IsRollbackDeployment
 		r.Change.DeployedBy, r.Change.Authors, r.Change.ReleaseName = w.Deployment.DeployedBy, w.Deployment.Authors, w.Deployment.Release
+		r.Change.SentBy = w.Deployment.ProvenSender
 		if c := w.Candidate; c != nil {
 			r.Change.Authors, r.Change.ReleaseName = listOr(r.Change.Authors, c.Deployment.Authors), cmp.Or(r.Change.ReleaseName, c.Deployment.Release)
 		}

@@ -62,6 +62,7 @@ type Change struct {
 	Commit      string            `json:"commit,omitempty"`
 	Artifact    string            `json:"artifact,omitempty"`
 	DeployedBy  string            `json:"by,omitempty"`
+	SentBy      string            `json:"proven_sender,omitempty"`
 	Authors     []string          `json:"authors,omitempty"`
 	Notes       string            `json:"notes,omitempty"`
 	Links       map[string]string `json:"links,omitempty"`

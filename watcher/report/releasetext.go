@@ -113,6 +113,7 @@ func (r *Release) ListChangeFacts() []Fact {
 		{"Artifact", c.Artifact},
 		{"Written by", strings.Join(c.Authors, ", ")},
 		{"Deployed by", c.DeployedBy},
+		{"Sent by", c.SentBy},
 	}, func(f Fact) bool { return f.Text == "" })
 }
 

@@ -281,7 +281,7 @@ func (d *Daemon) handleDeploymentEvent(ctx context.Context, owner *loop.Owner, i
 	case events.IsOwnEvent(deployment, d.cfg.DaemonConfigAtStart.ClusterName):
 		return nil
 	}
-	if err := d.checkEventSignatureIfRequired(in, deployment); err != nil {
+	if err := d.authenticateEvent(in, &deployment); err != nil {
 		return actions.MarkErrorPermanent(err)
 	}
 	deployment.OccurredAt = d.clock.correctEventTime(deployment.OccurredAt, in.StoredAt)

@@ -19,7 +19,7 @@ func (d *Daemon) newAPIHandlers() web.MountedHandlers {
 	settings := d.cfg.DaemonConfigAtStart.HTTP
 	cfg := web.APIAndPagesConfig{
 		Dashboard: d.newDashboard(), PreparationReceiver: httpPreparationReceiver{d},
-		LocalDeskIfActiveReplica: d.localDeskIfActiveReplica, WebConfigFile: settings.WebConfigFile, TrustNamesFromLocalhost: settings.TrustLocalRequests,
+		LocalDeskIfActiveReplica: d.localDeskIfActiveReplica, WebConfigFile: settings.WebConfigFile, TrustNamesFromLocalhost: settings.TrustLocalRequests && !settings.RequiresLogin,
 		IdentifyPersonByProof: d.identifyPersonByProof, OnUnauthenticatedRequest: d.metrics.countUnauthenticatedRequest, RecordUnprovenVote: d.recordUnprovenVote, LoginService: d.newLoginService(), Log: d.cfg.Log,
 	}
 	if settings.ExternalURL != "" {

@@ -237,7 +237,7 @@ func TestCallbacksAndLoginNeedNoPassword(t *testing.T) {
 	at := oidctest.StartFakeProvider(t, testLoginCallbackURL)
 	d, _ := startTestDaemon(t, writeAndLoadOIDCTestConfig(t, t.TempDir(), at, "web_config_file = 'web.yml'\n"))
 	open := slices.Sorted(maps.Keys(d.newHTTPHandlers().SelfAuthenticatingHandlers))
-	if want := []string{"/answer/{token...}", "/events", "/events/", "GET /assets/", "GET /callback", "GET /login", "POST /api/v1/pagerduty/webhook", "POST /api/v1/slack/actions", "POST /logout"}; !slices.Equal(open, want) {
+	if want := []string{"/answer/{token...}", "/events", "/events/", "GET /assets/", "GET /callback", "GET /login", "GET /question/{watch}", "POST /api/v1/pagerduty/webhook", "POST /api/v1/slack/actions", "POST /logout"}; !slices.Equal(open, want) {
 		t.Errorf("paths without a password: %q", open)
 	}
 	for _, path := range []string{"/api/v1/pagerduty/webhook", "/api/v1/slack/actions"} {

@@ -27,7 +27,7 @@ func (d *Daemon) readUnhandledEvents(ctx context.Context, lane rules.LaneID) (fo
 		if err != nil || deployment.LaneID() != lane || events.IsOwnEvent(deployment, d.cfg.DaemonConfigAtStart.ClusterName) {
 			return
 		}
-		if d.checkEventSignatureIfRequired(in, deployment) == nil {
+		if d.authenticateEvent(in, &deployment) == nil {
 			deployment.OccurredAt = d.clock.correctEventTime(deployment.OccurredAt, in.StoredAt)
 			found = append(found, deployment)
 		}

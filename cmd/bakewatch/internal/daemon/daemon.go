@@ -138,6 +138,8 @@ func (d *Daemon) openWebServer(ctx context.Context) (err error) {
 	d.webServer, err = web.NewListeningServer(ctx, web.ServerConfig{
 		AllowedHosts: d.cfg.DaemonConfigAtStart.HTTP.HostNames(), TrustedProxies: d.cfg.DaemonConfigAtStart.HTTP.TrustedProxyNetworks(),
 		ListenAddress: d.cfg.DaemonConfigAtStart.HTTP.ListenAddress, WebConfigFile: d.cfg.DaemonConfigAtStart.HTTP.WebConfigFile,
+		RequiresLogin: d.cfg.DaemonConfigAtStart.HTTP.RequiresLogin, OnWrongSecret: d.metrics.countWrongSecret,
+		ListSecrets:           func() []web.EventSecret { return d.activeConfig.Load().listSecrets() },
 		ServedMetricsRegistry: d.metrics.registry, CheckHealthy: d.natsConn.CheckEmbeddedStore, CheckReady: d.checkReady, ReloadConfigAndPlans: d.ReloadConfig, MountedHandlers: d.newHTTPHandlers(), Log: d.cfg.Log,
 	})
 	return err

@@ -9,6 +9,7 @@ import (
 	"github.com/bakewatch/bakewatch/integrations/nats/events"
 	"github.com/bakewatch/bakewatch/integrations/nats/signing"
 	"github.com/bakewatch/bakewatch/rules"
+	"github.com/bakewatch/bakewatch/rules/eventsource"
 )
 
 // errEventNotTrusted means that an event is valid, but not signed by an authorized key.
@@ -28,40 +29,64 @@ func (d *Daemon) identifyPersonByProof(proof authority.IdentityProof) (string, e
 	return d.currentPeopleDirectory().IdentifyPersonByProof(proof)
 }
 
-// checkEventSignatureIfRequired checks an event's signature, if signatures are required. Its age counts up to
+// authenticateEvent notes who has signed the event, and fails if a required signature isn't valid. Its age counts up to
 // when NATS received it, so that events may wait or be delivered again.
-func (d *Daemon) checkEventSignatureIfRequired(in nats.ReceivedMessage, deployment rules.Deployment) error {
-	trust := d.activeConfig.Load().loadedConfig.DaemonConfig.SignatureRequirements
-	if !trust.RequiresSignatures() {
-		return nil
-	}
-	if err := d.authorizeAndRememberSignedEvent(in, deployment, trust.EventSigners); err != nil {
+func (d *Daemon) authenticateEvent(in nats.ReceivedMessage, deployment *rules.Deployment) error {
+	config := d.activeConfig.Load()
+	trust := config.loadedConfig.DaemonConfig.SignatureRequirements
+	sender, err := d.identifySigner(in, deployment, trust.EventSigners)
+	switch {
+	case err == nil:
+		deployment.ProvenSender = sender
+	case trust.RequiresSignatures():
 		return fmt.Errorf("%w: %w", errEventNotTrusted, err)
+	default:
+		deployment.EventSource = config.markClaimedName(deployment.EventSource)
 	}
 	return nil
 }
 
-func (d *Daemon) authorizeAndRememberSignedEvent(in nats.ReceivedMessage, deployment rules.Deployment, announcers rules.TrustedEventSigners) error {
+// markClaimedName keeps a claim from looking like a sender that can prove its name.
+func (f *activeConfig) markClaimedName(name string) string {
+	if f.secretsBySource[name] != nil {
+		return name + " (not proven)"
+	}
+	return name
+}
+
+func (d *Daemon) identifySigner(in nats.ReceivedMessage, deployment *rules.Deployment, announcers rules.TrustedEventSigners) (string, error) {
 	attributes, err := events.CloudEventHeadersByLowerCaseName(in.Headers)
 	if err != nil {
-		return err
+		return "", err
 	}
 	signed, err := signing.VerifySignature(signing.SignedContent{Subject: in.Subject, Headers: attributes, Body: in.Data}, in.Headers)
 	if err != nil {
-		return err
+		return "", err
 	}
 	// While this machine's clock is off, a sender may or may not share it.
 	storedAt := d.clock.correctTimestamp(in.StoredAt)
 	if err := signed.CheckFreshness(storedAt); err != nil && signed.CheckFreshness(in.StoredAt) != nil {
-		return err
+		return "", err
 	}
-	if _, err := announcers.FindAuthorizedSigner(signed.PublicKey, deployment); err != nil {
-		switch source := d.activeConfig.Load().findSourceByPublicKey(signed.PublicKey); {
-		case source == nil:
-			return err
-		case !source.MayAnnounce(deployment):
-			return fmt.Errorf("[events.%s] may not announce %s in %s", source.Name, deployment.Service, deployment.Environment)
+	name, err := announcers.FindAuthorizedSigner(signed.PublicKey, *deployment)
+	if err != nil {
+		if source := d.activeConfig.Load().findSourceByPublicKey(signed.PublicKey); source != nil {
+			name, err = source.Name, limitEventToSource(deployment, source)
 		}
 	}
-	return d.eventReplayDetector.CheckReplayAndRemember(signed, in.Seq, storedAt)
+	if err != nil {
+		return "", err
+	}
+	return name, d.eventReplayDetector.CheckReplayAndRemember(signed, in.Seq, storedAt)
+}
+
+// limitEventToSource drops evidence that the source may not give, so that the deployment is still watched.
+func limitEventToSource(d *rules.Deployment, source *eventsource.Source) error {
+	if !source.MayAnnounce(*d) || !source.May(eventsource.RightAnnounce) {
+		return fmt.Errorf("[events.%s] may not announce %s in %s", source.Name, d.Service, d.Environment)
+	}
+	if !source.May(eventsource.RightEvidence) {
+		d.Evidence = nil
+	}
+	return nil
 }

@@ -266,7 +266,7 @@ func TestSignatureAgeCountsUntilEventIsStored(t *testing.T) {
 		msg := signTestMessage(t, ci, newUnsignedTestEventMessage(t, "1", "checkout", "production"), long)
 		in := nats.ReceivedMessage{Subject: msg.Subject, Headers: msg.Header, Data: msg.Data, Seq: 7, StoredAt: test.stored}
 		for range 2 {
-			if err := d.checkEventSignatureIfRequired(in, deployment); !errors.Is(err, test.want) || (err == nil) != (test.want == nil) {
+			if err := d.authenticateEvent(in, &deployment); !errors.Is(err, test.want) || (err == nil) != (test.want == nil) {
 				t.Errorf("%s: %v, want %v", name, err, test.want)
 			}
 		}

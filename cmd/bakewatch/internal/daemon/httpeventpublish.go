@@ -55,6 +55,11 @@ func encodeAsNativeEvent(deployment rules.Deployment) (subject string, data []by
 }
 
 func (d *Daemon) publishAsSource(ctx context.Context, e httpEvent, deployment rules.Deployment) error {
+	if source := e.config.eventCatalog().SourceByName(e.SourceName); source != nil {
+		if err := limitEventToSource(&deployment, source); err != nil {
+			return err
+		}
+	}
 	subject, data, err := encodeAsNativeEvent(deployment)
 	if err != nil {
 		return err

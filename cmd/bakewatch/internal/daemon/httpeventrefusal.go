@@ -57,7 +57,7 @@ func (d *Daemon) countRefusedHTTPEvent(status int) {
 	switch status {
 	case http.StatusConflict:
 		return
-	case http.StatusUnauthorized, http.StatusForbidden:
+	case http.StatusUnauthorized, http.StatusForbidden, http.StatusTooManyRequests:
 		result = "not-trusted"
 	case http.StatusServiceUnavailable:
 		result = "to-be-retried"

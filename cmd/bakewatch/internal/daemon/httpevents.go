@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"strings"
 	"time"
 
 	"golang.org/x/time/rate"
@@ -77,7 +78,11 @@ func (r httpEventReceiver) receiveEvent(ctx context.Context, e httpEvent) web.Ev
 	if err != nil {
 		return r.refuseEvent(ctx, e, err)
 	}
-	return web.NewStoredEventResponse(deployment, r.describeMissingPlan(deployment))
+	response := web.NewStoredEventResponse(deployment, r.describeMissingPlan(deployment))
+	if source := e.config.eventCatalog().SourceByName(e.SourceName); source != nil && len(deployment.Evidence) > 0 && !source.May(eventsource.RightEvidence) {
+		response.Warning = strings.TrimSpace(fmt.Sprintf("%s The evidence is ignored: %v.", response.Warning, newMissingRightError(source, eventsource.RightEvidence)))
+	}
+	return response
 }
 
 // unverifiedRequestError refuses a request that anyone could have sent.
@@ -97,8 +102,13 @@ func (f *activeConfig) authenticateEventRequest(in web.EventRequest, source *eve
 	case f.secretsBySource[source.Name] == nil:
 		return unverifiedRequestError{http.StatusServiceUnavailable, errors.New("the daemon can't read the source's secret; see its log")}
 	}
-	if err := f.secretsBySource[source.Name].Authenticate(in); err != nil {
+	switch err := f.secretsBySource[source.Name].Authenticate(in); {
+	case errors.Is(err, web.ErrTooManyWrongSecrets):
+		return unverifiedRequestError{http.StatusTooManyRequests, err}
+	case err != nil:
 		return unverifiedRequestError{http.StatusUnauthorized, err}
+	case !source.May(eventsource.RightAnnounce):
+		return unverifiedRequestError{http.StatusForbidden, errors.New(`may has no "announce"`)}
 	}
 	return nil
 }

@@ -21,6 +21,7 @@ type metrics struct {
 	plansByStateGauge                 *prometheus.GaugeVec
 	deploymentEventsCounter           *prometheus.CounterVec
 	unauthenticatedRequestsCounter    *prometheus.CounterVec
+	wrongSecretsCounter               *prometheus.CounterVec
 	journalEntriesCounter             *prometheus.CounterVec
 	openWatchesGauge                  prometheus.Gauge
 	closedWatchesCounter              *prometheus.CounterVec
@@ -54,6 +55,7 @@ func newMetrics(version string) *metrics {
 		plansByStateGauge:                 f.NewGaugeVec(prometheus.GaugeOpts{Name: "bakewatch_plans", Help: "Active plans. stale: the file is invalid, and its last valid version is used."}, []string{"state"}),
 		deploymentEventsCounter:           counter("events_total", "Deployment events by result.", "result"),
 		unauthenticatedRequestsCounter:    counter("requests_refused_total", "Votes and commands refused because the sender's identity was not proven.", "method"),
+		wrongSecretsCounter:               counter("wrong_secrets_total", "HTTP requests with a wrong token or password.", "kind"),
 		journalEntriesCounter:             counter("journal_entries_total", "Journal entries written.", "kind"),
 		closedWatchesCounter:              counter("watches_closed_total", "Ended watches.", "outcome"),
 		rollbackDecisionsByDeciderCounter: counter("decisions_total", "Rollback decisions by who made them.", "by"),
@@ -71,6 +73,7 @@ func newMetrics(version string) *metrics {
 	f.NewGaugeVec(prometheus.GaugeOpts{Name: "bakewatch_build_info", Help: "Always 1, with the version as a label."}, []string{"version"}).WithLabelValues(version).Set(1)
 	startCountersAtZero(m.failedAppendsCounter, watcher.AllEntryKinds()...)
 	startCountersAtZero(m.deploymentEventsCounter, "accepted", "not-trusted", "not-understood", "to-be-retried")
+	startCountersAtZero(m.wrongSecretsCounter, "token", "password")
 	startCountersAtZero(m.rollbacksCounter, actions.ResultDone, actions.ResultFailed, actions.ResultUnknown)
 	startCountersAtZero(m.rollbackDecisionsByDeciderCounter, watcher.DecidedAutomatically, watcher.DecidedByVotes, watcher.DecidedByOrder, watcher.DecidedByVoteTimeout, watcher.DecidedByVetoCountdown)
 	startCountersAtZero(m.closedWatchesCounter, watcher.OutcomePassed, watcher.OutcomeRolledBack, watcher.OutcomeRollbackFailed, watcher.OutcomeRollbackResultUnknown,
@@ -155,6 +158,8 @@ func (m *metrics) countDeploymentEventResult(err error) {
 func (m *metrics) countUnauthenticatedRequest(method string) {
 	m.unauthenticatedRequestsCounter.WithLabelValues(method).Inc()
 }
+
+func (m *metrics) countWrongSecret(kind string) { m.wrongSecretsCounter.WithLabelValues(kind).Inc() }
 
 // countVoteIfIdentityUnproven counts a vote if it was refused because the voter's identity isn't proven.
 func (m *metrics) countVoteIfIdentityUnproven(method string, err error) {

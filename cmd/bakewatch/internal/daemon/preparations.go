@@ -30,7 +30,7 @@ func (f *activeConfig) readPreparation(eventSubject string, body []byte) (prepar
 	if err != nil {
 		return preparationRequest{}, fmt.Errorf("%w: %w", watcher.ErrInvalidRequest, err)
 	}
-	return preparationRequest{deployment: deployment, senderName: deployment.DeployedBy, failsOpen: events.DoesRequestFailOpen(body)}, nil
+	return preparationRequest{deployment: deployment, senderName: f.markClaimedName(deployment.DeployedBy), failsOpen: events.DoesRequestFailOpen(body)}, nil
 }
 
 func (d *Daemon) handlePreparationFromNATS(ctx context.Context, owner *loop.Owner, in nats.PreparationRequest) (any, error) {
@@ -93,18 +93,18 @@ func (h httpPreparationReceiver) HasSourceSecret(name string) bool {
 
 // AnswerReady implements web.PreparationReceiver.
 func (h httpPreparationReceiver) AnswerReady(ctx context.Context, in web.PreparationRequest) (watcher.ReadyAnswer, error) {
-	return handlePreparationFromHTTP(ctx, h.Daemon, in, h.answerReady)
+	return handlePreparationFromHTTP(ctx, h.Daemon, in, false, h.answerReady)
 }
 
 // RecordEvidence implements web.PreparationReceiver.
 func (h httpPreparationReceiver) RecordEvidence(ctx context.Context, in web.PreparationRequest) (watcher.EvidenceReceipt, error) {
 	in.Query = nil // only the body counts
-	return handlePreparationFromHTTP(ctx, h.Daemon, in, h.recordEvidence)
+	return handlePreparationFromHTTP(ctx, h.Daemon, in, true, h.recordEvidence)
 }
 
-func handlePreparationFromHTTP[Reply any](ctx context.Context, d *Daemon, in web.PreparationRequest, handle func(context.Context, *loop.Owner, preparationRequest) (Reply, error)) (reply Reply, err error) {
+func handlePreparationFromHTTP[Reply any](ctx context.Context, d *Daemon, in web.PreparationRequest, isEvidence bool, handle func(context.Context, *loop.Owner, preparationRequest) (Reply, error)) (reply Reply, err error) {
 	config := d.activeConfig.Load()
-	r, err := config.authenticateAndReadPreparation(in)
+	r, err := config.authenticateAndReadPreparation(in, isEvidence)
 	if err != nil {
 		return reply, err
 	}
@@ -126,7 +126,7 @@ func handlePreparationFromHTTP[Reply any](ctx context.Context, d *Daemon, in web
 	return reply, err
 }
 
-func (f *activeConfig) authenticateAndReadPreparation(in web.PreparationRequest) (r preparationRequest, err error) {
+func (f *activeConfig) authenticateAndReadPreparation(in web.PreparationRequest, isEvidence bool) (r preparationRequest, err error) {
 	secret := f.secretsBySource[in.SourceName]
 	if in.SourceName != "" {
 		if err = errors.New("source must be an [events.NAME] with a secret or token"); secret != nil {
@@ -143,20 +143,21 @@ func (f *activeConfig) authenticateAndReadPreparation(in web.PreparationRequest)
 		r, err = f.readPreparation("", in.Body)
 	}
 	r.failsOpen = r.failsOpen || in.Query.Get("fail_open") == "true"
-	switch source := f.eventCatalog().SourceByName(in.SourceName); {
-	case err != nil, r.distrust != nil:
-	case in.IsReadOnly:
-		r.distrust = errors.New("GET only reads")
-	case secret != nil && !source.MayAnnounce(r.deployment):
-		err = fmt.Errorf("%w: [events.%s] may not announce %s in %s", watcher.ErrSenderNotTrusted, source.Name, r.deployment.Service, r.deployment.Environment)
-	case secret != nil:
-		r.senderName = source.Name
-	case f.loadedConfig.DaemonConfig.SignatureRequirements.RequiresSignatures():
-		r.distrust = errors.New("[trust] requires signatures, so add source=NAME and the secret of that [events.NAME]")
-	default:
-		r.distrust = in.AccessErr
+	if err != nil {
+		return r, err
 	}
-	return r, err
+	if in.IsReadOnly && r.distrust == nil {
+		r.distrust = errors.New("GET only reads")
+	}
+	if secret != nil {
+		err = r.limitToSource(f.eventCatalog().SourceByName(in.SourceName), isEvidence)
+	} else {
+		err = r.limitWithoutSecret(f, in.AccessErr, isEvidence)
+	}
+	if err != nil {
+		return r, fmt.Errorf("%w: %w", watcher.ErrSenderNotTrusted, err)
+	}
+	return r, nil
 }
 
 // readPreparationFromQuery accepts a missing version, because Flagger's webhooks don't know it.

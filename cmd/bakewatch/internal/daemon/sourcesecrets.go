@@ -10,6 +10,7 @@ import (
 
 	"github.com/bakewatch/bakewatch/integrations/nats/events"
 	"github.com/bakewatch/bakewatch/integrations/nats/signing"
+	"github.com/bakewatch/bakewatch/integrations/outbound"
 	"github.com/bakewatch/bakewatch/integrations/web"
 	"github.com/bakewatch/bakewatch/internal/userfile"
 	"github.com/bakewatch/bakewatch/rules/eventsource"
@@ -18,9 +19,10 @@ import (
 // sourceSecret authenticates the senders of one [events.NAME].
 type sourceSecret struct {
 	web.EventSecret
-	// signingKey signs the source's events in the stream, as an announcer's key does. It is derived from
+	// The first key signs the source's events in the stream, as an announcer's key does. It is derived from
 	// the secret, so all replicas have it, and NATS holds nothing with which to forge a signature.
-	signingKey func() (signing.PrivateKey, error)
+	// That of the old secret follows, for events that still wait.
+	signingKeys []func() (signing.PrivateKey, error)
 }
 
 // readSourceSecrets leaves out the secrets that it can't read. Their sources then accept nothing.
@@ -31,12 +33,28 @@ func (f *activeConfig) readSourceSecrets(cluster string) (problems []error) {
 		case err != nil:
 			problems = append(problems, fmt.Errorf("[events.%s]: %w", source.Name, err))
 		case !secret.IsZero():
-			f.secretsBySource[source.Name] = &sourceSecret{secret, sync.OnceValues(func() (signing.PrivateKey, error) {
-				return signing.DeriveKey(secret.Reveal(), "source "+source.Name+" of "+cluster)
-			})}
+			derive := func(from outbound.Secret) func() (signing.PrivateKey, error) {
+				return sync.OnceValues(func() (signing.PrivateKey, error) {
+					return signing.DeriveKey(from.Reveal(), "source "+source.Name+" of "+cluster)
+				})
+			}
+			known := &sourceSecret{secret, []func() (signing.PrivateKey, error){derive(secret.Secret)}}
+			if !secret.Old.IsZero() {
+				known.signingKeys = append(known.signingKeys, derive(secret.Old))
+			}
+			f.secretsBySource[source.Name] = known
 		}
 	}
 	return problems
+}
+
+func (f *activeConfig) listSecrets() (secrets []web.EventSecret) {
+	for _, source := range f.eventCatalog().Sources {
+		if secret := f.secretsBySource[source.Name]; secret != nil {
+			secrets = append(secrets, secret.EventSecret)
+		}
+	}
+	return secrets
 }
 
 func (f *activeConfig) eventCatalog() eventsource.Catalog { return f.loadedConfig.DaemonConfig.Events }
@@ -51,7 +69,7 @@ func (f *activeConfig) signAsSource(name string, content signing.SignedContent, 
 	if secret == nil {
 		return nil, nil
 	}
-	key, err := secret.signingKey()
+	key, err := secret.signingKeys[0]()
 	if err != nil {
 		return nil, err
 	}
@@ -61,8 +79,10 @@ func (f *activeConfig) signAsSource(name string, content signing.SignedContent, 
 // findSourceByPublicKey returns the source that signs with the key, or nil.
 func (f *activeConfig) findSourceByPublicKey(publicKey string) *eventsource.Source {
 	for name, secret := range f.secretsBySource {
-		if key, err := secret.signingKey(); err == nil && key.PublicKey() == publicKey {
-			return f.eventCatalog().SourceByName(name)
+		for _, derive := range secret.signingKeys {
+			if key, err := derive(); err == nil && key.PublicKey() == publicKey {
+				return f.eventCatalog().SourceByName(name)
+			}
 		}
 	}
 	return nil
@@ -73,9 +93,11 @@ const minRedactedSecretLength = 12
 
 // redactSecrets is for senders that put a secret where it doesn't belong.
 func (f *activeConfig) redactSecrets(text string) string {
-	for _, secret := range f.secretsBySource {
-		if len(secret.Reveal()) >= minRedactedSecretLength {
-			text = strings.ReplaceAll(text, secret.Reveal(), secret.String())
+	for _, known := range f.secretsBySource {
+		for _, secret := range []outbound.Secret{known.Secret, known.Old} {
+			if len(secret.Reveal()) >= minRedactedSecretLength {
+				text = strings.ReplaceAll(text, secret.Reveal(), secret.String())
+			}
 		}
 	}
 	return text

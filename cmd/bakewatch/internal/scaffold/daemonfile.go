@@ -36,5 +36,7 @@ func RenderDaemonFile(a PrometheusAddress) string {
 		settings = append(settings, setting{key: "basic_auth", value: fmt.Sprintf("{ username = %s, password_env = %q }", quoteTOML(a.Username), PasswordVariable)})
 	}
 	return "# From bakewatch init. Messages go to the daemon's log until you add a [channel.NAME] and [notify].\n" +
-		"plans = [\"plans/**/*.toml\"]\n\n[prometheus.main]\n" + formatSettings(settings)
+		"plans = [\"plans/**/*.toml\"]\n\n" +
+		"[http]\nguard_ready = true   # once /events has a token, ready needs it too\n\n" +
+		"[prometheus.main]\n" + formatSettings(settings)
 }

@@ -1,0 +1,38 @@
+package web
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+
+	"github.com/bakewatch/bakewatch/rules"
+	"github.com/bakewatch/bakewatch/watcher"
+)
+
+// maySee is false for the lanes outside the services and environments of the sender's token.
+func (s *sender) maySee(lane rules.LaneID) bool {
+	return s.secret.IsZero() || s.secret.source.MayAnnounce(rules.Deployment{Service: lane.Service, Environment: lane.Environment})
+}
+
+// scopedDesk shows only the watches that the sender may see.
+type scopedDesk struct {
+	watcher.Desk
+	sender *sender
+}
+
+func scopeDesk(desk watcher.Desk, r *http.Request) watcher.Desk {
+	if from := senderOf(r); !from.secret.IsZero() {
+		return scopedDesk{desk, from}
+	}
+	return desk
+}
+
+// ShowWatch also hides the desk's refusals, which name other lanes.
+func (d scopedDesk) ShowWatch(ctx context.Context, ref watcher.WatchRef) (watcher.WatchView, error) {
+	view, err := d.Desk.ShowWatch(ctx, ref)
+	if errors.Is(err, watcher.ErrNotFound) || errors.Is(err, watcher.ErrRefused) || err == nil && !d.sender.maySee(view.Lane) {
+		return watcher.WatchView{}, fmt.Errorf("%w among the watches that [events.%s] may read; check the name, and add the environment", watcher.ErrNotFound, d.sender.secret.source.Name)
+	}
+	return view, err
+}
