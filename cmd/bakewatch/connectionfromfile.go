@@ -30,7 +30,7 @@ func connectionOptionsFromConfig(daemon *configs.DaemonConfig) connectionOptions
 		return connectionOptions{storeDir: n.StoreDir, rollbackDisarmFile: daemon.RollbackDisarmFilePath(), signedClusterName: daemon.ClusterName}
 	}
 	return connectionOptions{
-		natsURL: n.ExternalServerURLs, natsCredsFile: n.CredsFile, natsNKeyFile: n.NKeyFile, partition: daemon.PartitionName(),
+		natsURL: n.ExternalServerURLs, natsCredsFile: n.CredsFile, natsNKeyFile: n.NKeyFile, natsReplicas: max(n.ReplicasOfNewStreams, 1), partition: daemon.PartitionName(),
 		natsTLS:            nats.TLSFiles{CAFile: n.TLS.CAFile, CertFile: n.TLS.CertFile, KeyFile: n.TLS.KeyFile},
 		rollbackDisarmFile: daemon.RollbackDisarmFilePath(), signedClusterName: daemon.ClusterName,
 	}

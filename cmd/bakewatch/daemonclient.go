@@ -47,6 +47,7 @@ type connectionOptions struct {
 	natsCredsFile    string
 	natsNKeyFile     string
 	natsTLS          nats.TLSFiles
+	natsReplicas     int // of new streams; 0: unknown
 	storeDir         string
 	partition        string // empty: all, if there are any
 	daemonConfigFile string // has all of the above

@@ -3,10 +3,13 @@ package main
 import (
 	"context"
 	"errors"
+	"os"
 	"slices"
+	"time"
 
 	"github.com/spf13/cobra"
 
+	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/backup"
 	"github.com/bakewatch/bakewatch/integrations/nats"
 	"github.com/bakewatch/bakewatch/rules/quantity"
 	"github.com/bakewatch/bakewatch/watcher"
@@ -25,17 +28,19 @@ func newJournalCommandWithSubcommands(p *cliProgram) *cobra.Command {
 func newVerifyJournalCommand(p *cliProgram) *cobra.Command {
 	authority := false
 	cmd := &cobra.Command{
-		Use:   "verify",
+		Use:   "verify [BACKUP or STORE]",
 		Short: "Check that no journal entry was changed or removed",
 		Long: `Check that no entry of the journal was changed or removed. Old entries that expired are fine. With
 --authority, also check that the plan allowed every rollback: votes, deadlines and budgets.
 
+It reads a backup, or a stopped or copied store, by itself and without changing it. That needs room in $TMPDIR.
+
 Exits 1 if something is wrong.`,
-		Args: requireExactArguments(),
-		RunE: p.toCobraRunFuncWithDaemon(func(ctx context.Context, daemon *daemonClient, _ []string) error {
+		Args: cobra.MaximumNArgs(1),
+		RunE: p.toCobraRunFunc(func(cmd *cobra.Command, args []string) error {
 			auditor := audit.NewAuditor()
 			incomplete := []nats.IntegrityViolation{}
-			found, err := daemon.readAndVerifyJournal(ctx, func(e watcher.Entry) {
+			found, err := p.verifyJournal(cmd.Context(), args, func(e watcher.Entry) {
 				if field := e.MissingRequiredField(); field != "" {
 					incomplete = append(incomplete, nats.IntegrityViolation{Lane: e.Lane, Seq: e.Seq, Description: "has no " + field, IsUnreadable: true})
 					return
@@ -45,7 +50,7 @@ Exits 1 if something is wrong.`,
 			if err != nil {
 				return err
 			}
-			report := journalVerificationReport{JournalVerificationReport: found, Violations: append(incomplete, found.Violations...)}
+			report := journalVerificationReport{JournalVerificationReport: found.JournalVerificationReport, BackupAt: found.At, Violations: append(incomplete, found.Violations...)}
 			if authority {
 				report.AuthorityAudit = &auditor.Result
 			}
@@ -56,10 +61,39 @@ Exits 1 if something is wrong.`,
 	return p.addConnectionFlags(cmd)
 }
 
+// verifyJournal asks a daemon only if it runs in the very store that is named, or has an external NATS.
+func (p *cliProgram) verifyJournal(ctx context.Context, args []string, each func(watcher.Entry)) (found backup.Report, _ error) {
+	if len(args) > 0 {
+		if _, err := os.Stat(args[0]); err != nil {
+			return found, err
+		}
+		p.connectionFlagValues = connectionOptions{storeDir: args[0]}
+	}
+	to, err := p.resolveConnectionAndExecutors()
+	if err != nil {
+		return found, err
+	}
+	if info, err := os.Stat(to.storeDir); err == nil {
+		if !info.IsDir() {
+			return backup.VerifyFile(ctx, to.storeDir, each)
+		}
+		found, err = backup.VerifyStore(ctx, to.storeDir, each)
+		if _, isRunning := errors.AsType[*nats.StoreLockedError](err); !isRunning {
+			return found, err
+		}
+	}
+	err = p.withDaemonClient(ctx, func(daemon *daemonClient) (err error) {
+		found.JournalVerificationReport, err = daemon.readAndVerifyJournal(ctx, each)
+		return err
+	})
+	return found, err
+}
+
 type journalVerificationReport struct {
 	nats.JournalVerificationReport
 	Violations     []nats.IntegrityViolation `json:"flaws"` // [] when there are none
 	AuthorityAudit *audit.Result             `json:"authority,omitempty"`
+	BackupAt       time.Time                 `json:"backup_at,omitzero"`
 }
 
 func (p *cliProgram) printJournalVerificationAndReturnFailure(r journalVerificationReport) error {
@@ -89,6 +123,9 @@ func (p *cliProgram) printJournalVerificationAndReturnFailure(r journalVerificat
 
 func (p *cliProgram) printJournalVerificationAsText(r journalVerificationReport) {
 	out := p.newTerminalPrinter()
+	if !r.BackupAt.IsZero() {
+		out.printLine(noStyle, "backup of %s", r.BackupAt.Format(time.DateTime+" MST"))
+	}
 	for _, flaw := range r.Violations {
 		out.printLine(redStyle, "%s", flaw)
 	}

@@ -61,7 +61,7 @@ func newRootCommand(p *cliProgram) *cobra.Command {
 		}
 	}
 	add(helpGroupDaemon, newRunDaemonCommand(p), newDemoCommand(p), newInitPlansCommand(p), newCheckConfigCommand(p), newReplayCommand(p), newJournalCommandWithSubcommands(p), newHealthCommand(p),
-		newNotifyCommandWithSubcommands(p), newDeadCommandWithSubcommands(p))
+		newNotifyCommandWithSubcommands(p), newDeadCommandWithSubcommands(p), newBackupCommand(p), newRestoreCommand(p))
 	add(helpGroupPipeline, newTestPlansCommand(p), newReportEvidenceCommand(p), newAskReadyCommand(p), newAnnounceDeploymentCommand(p), newWaitForWatchCommand(p))
 	add(helpGroupPeople, newListLanesCommand(p), newShowWatchCommand(p), newExplainRulingCommand(p), newTailJournalCommand(p), newAnswerQuestionCommand(p), newOverrideCommand(p),
 		newCancelWatchCommand(p), newRequestRollbackCommand(p), newReportFalseAlarmCommand(p), newRuleRecordsCommand(p), newReleaseReportCommand(p), newDisarmRollbacksCommand(p), newArmRollbacksCommand(p), newKeyCommandWithSubcommands(p))

@@ -31,6 +31,8 @@ type Config struct {
 	// ListenAddress is where the embedded server accepts connections from commands on
 	// this machine; default: any free port on 127.0.0.1.
 	ListenAddress string
+	// IsScratch is for a temporary store. Its server opens no port, and doesn't wait for the disk.
+	IsScratch bool
 
 	// ExternalServerURLs are the URLs of an external NATS, separated by commas.
 	ExternalServerURLs string

@@ -104,7 +104,8 @@ func (e *embeddedServer) serverStartOptions(cfg Config) (*server.Options, error)
 		JetStream:  true,
 		StoreDir:   cfg.StoreDir,
 		// By default, the server syncs every 2 minutes and can lose acknowledged writes.
-		SyncAlways: true,
+		SyncAlways: !cfg.IsScratch,
+		DontListen: cfg.IsScratch,
 		MaxPayload: EmbeddedServerMaxPayload,
 		NoSigs:     true,
 

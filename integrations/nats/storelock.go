@@ -2,7 +2,9 @@ package nats
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"time"
@@ -52,7 +54,8 @@ func writeHolderToLockFile(path string, now time.Time) error {
 	if err != nil {
 		host = "unknown host"
 	}
-	line, err := json.Marshal(StoreLockedError{PID: os.Getpid(), Host: host, LockedSince: now.UTC().Truncate(time.Second)})
+	dir, _ := filepath.Abs(filepath.Dir(path))
+	line, err := json.Marshal(lockHolder{StoreLockedError{PID: os.Getpid(), Host: host, LockedSince: now.UTC().Truncate(time.Second)}, dir})
 	if err != nil {
 		return err
 	}
@@ -70,4 +73,39 @@ func readStoreLockedError(store string) error {
 		return &StoreLockedError{StoreDir: store} // the holder hasn't written its name yet
 	}
 	return held
+}
+
+// lockHolder is what the lock file says.
+type lockHolder struct {
+	StoreLockedError
+	Dir string `json:"dir"`
+}
+
+// LockStoreToRead keeps daemons out of a store directory, and changes nothing in it. The error is a *StoreLockedError
+// if a daemon uses this very directory. Its address file can't tell, because a copy has that too.
+func LockStoreToRead(store string) (unlock func(), _ error) {
+	lock := flock.New(filepath.Join(store, storeLockFileName), flock.SetFlag(os.O_RDONLY))
+	switch held, err := lock.TryRLock(); {
+	case errors.Is(err, fs.ErrNotExist):
+	case err != nil:
+		return nil, fmt.Errorf("lock store %s: %w", store, err)
+	case !held && !isLinkedCopy(store):
+		return nil, readStoreLockedError(store)
+	}
+	return func() { _ = lock.Close() }, nil
+}
+
+// isLinkedCopy reports whether the store only shares the lock file of another, as after cp -al.
+func isLinkedCopy(store string) bool {
+	var holder lockHolder
+	path := filepath.Join(store, storeLockFileName)
+	text, err := os.ReadFile(path)
+	return err == nil && json.Unmarshal(text, &holder) == nil && holder.Dir != "" &&
+		isSameFile(path, filepath.Join(holder.Dir, storeLockFileName)) && !isSameFile(store, holder.Dir)
+}
+
+func isSameFile(a, b string) bool {
+	infoA, errA := os.Stat(a)
+	infoB, errB := os.Stat(b)
+	return errA == nil && errB == nil && os.SameFile(infoA, infoB)
 }
