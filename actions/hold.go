@@ -44,10 +44,11 @@ func (r RollbackRunner) ReviewHold(ctx context.Context, h Hold) (_ HoldStatus, e
 	return holder.ReviewHold(ctx, h.HeldObject, h.Intent.IdempotencyKey)
 }
 
-func (r RollbackRunner) connectHoldRecorder(x Executor, g Grant) {
+func (r RollbackRunner) connectHoldRecorder(x Executor, g Grant, recorded *string) {
 	if holder, ok := x.(Holder); ok && r.RecordHold != nil {
 		holder.SetHoldRecorder(func(ctx context.Context, heldObject string) error {
 			now := time.Now()
+			*recorded = heldObject
 			return r.RecordHold(ctx, Hold{Intent: g.intent, HeldObject: heldObject, StartedAt: now, RollbackEndsBy: now.Add(g.MaxDuration())})
 		})
 	}

@@ -10,6 +10,8 @@ type RollbackResult struct {
 	FailureOrDoubtReason string `json:"reason,omitempty"`
 	// Notes has one line for each note of a RollbackNoter.
 	Notes string `json:"notes,omitempty"`
+	// HeldObject is that of the rollback's Hold, if it has recorded one.
+	HeldObject string `json:"held,omitempty"`
 }
 
 // RollbackResultStatus says whether a rollback worked.

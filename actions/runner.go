@@ -106,12 +106,13 @@ func (r RollbackRunner) createExecutorAndRun(ctx context.Context, g Grant, resul
 	if err != nil {
 		return resultWithoutExecutor(err)
 	}
-	r.connectHoldRecorder(x, g)
+	var heldObject string
+	r.connectHoldRecorder(x, g, &heldObject)
 	if announcedName := g.supervision.AnnouncedName; announcedName != nil {
 		x = executorWithAnnouncedNames{x, announcedName}
 	}
 	result = carryOut(ctx, x)
-	result.Notes = collectNotes(ctx, x)
+	result.Notes, result.HeldObject = collectNotes(ctx, x), heldObject
 	return result
 }
 

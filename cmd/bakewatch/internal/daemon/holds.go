@@ -40,14 +40,18 @@ func (d *Daemon) storeHold(ctx context.Context, h trackedHold) error {
 
 // reviewHoldsRegularly keeps nothing in memory, so the next active replica simply goes on.
 func (d *Daemon) reviewHoldsRegularly(ctx context.Context) error {
-	for {
+	var restoreErr error
+	for isFirst := true; ; isFirst = false {
+		if isFirst || restoreErr != nil {
+			restoreErr = restoreJournaledHolds(ctx, d.journal, d.factStore, d.partitionName())
+		}
 		facts, err := d.factStore.ListFactsOfKind(ctx, nats.FactKindHold)
 		var reviews errgroup.Group
 		reviews.SetLimit(maxConcurrentHoldReviews)
 		for _, fact := range facts {
 			reviews.Go(func() error { return d.reviewHold(ctx, fact) })
 		}
-		if err = errors.Join(err, reviews.Wait()); err != nil && ctx.Err() == nil {
+		if err = errors.Join(restoreErr, err, reviews.Wait()); err != nil && ctx.Err() == nil {
 			d.cfg.Log.Warn("reading or storing holds failed; retrying", "err", err)
 		}
 		select {
@@ -74,7 +78,7 @@ func (d *Daemon) reviewHold(ctx context.Context, fact nats.Fact) error {
 	}
 	d.sendHoldMessage(ctx, &h)
 	if h.canBeForgotten(time.Now()) {
-		return d.factStore.Delete(ctx, fact.Kind, fact.Key)
+		return errors.Join(d.factStore.Put(ctx, factKindEndedHold, fact.Key, nil), d.factStore.Delete(ctx, fact.Kind, fact.Key))
 	}
 	if value, _ := json.Marshal(h); slices.Equal(value, fact.Value) {
 		return nil
