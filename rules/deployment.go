@@ -77,6 +77,8 @@ type Deployment struct {
 	// StoppedReason is a sentence if the step is cancelled because Bakewatch saw the service stop. The previous
 	// version doesn't come back then. No message can set it.
 	StoppedReason string `json:"-"`
+	// MovesTo is the partition that has the plan now, and gets the event next. No message can set it.
+	MovesTo string `json:"-"`
 
 	// These are only for reports.
 	PlannedAt    time.Time `json:"planned_at,omitzero"`   // when the version should go live

@@ -49,6 +49,8 @@ func (l Lane) newEntryInResponseToDeploymentEvent(in LaneInput) (Entry, bool) {
 		return Entry{}, false // its deployment isn't watched
 	case l.isOutdatedEvent(d, in.Now):
 		return newEventNote(NoteTopicOutdatedEvent, d, fmt.Sprintf("Ignored an old event. %s was deployed before %s.", d.Version, l.newestDeployedVersion())), true
+	case d.MovesTo != "":
+		return l.newHandoverEntry(d, in)
 	case in.DeploymentEvent.Plan == nil && w != nil && !w.mayExecutorBeRunning():
 		reason := fmt.Sprintf("%s went live without a rollback plan.", d.Version)
 		ledger := l.ledgerAfterReplacement(in, d, reason)
@@ -58,11 +60,38 @@ func (l Lane) newEntryInResponseToDeploymentEvent(in LaneInput) (Entry, bool) {
 	case l.isUndoByGitOps(d, in.Now):
 		return l.newUndoneByGitOpsNote(in), true
 	case w != nil && w.mayExecutorBeRunning():
-		e := newEventNote(NoteTopicNewerDeploymentWaits, d, fmt.Sprintf("%s was deployed while %s is being rolled back. It is watched as soon as that ends.", d.Version, w.Deployment.Version))
-		e.Plan = planForJournal(*in.DeploymentEvent.Plan, d)
-		return e, true
+		return w.newWaitingNote(d, in.DeploymentEvent.Plan), true
 	}
 	return l.newWatchOpenedEntry(d, in.DeploymentEvent.Plan, in), true
+}
+
+func (w *Watch) newWaitingNote(d rules.Deployment, plan *rules.Plan) Entry {
+	e := newEventNote(NoteTopicNewerDeploymentWaits, d, fmt.Sprintf("%s was deployed while %s is being rolled back. It is watched as soon as that ends.", d.Version, w.Deployment.Version))
+	e.Plan = planForJournal(*plan, d)
+	return e
+}
+
+// newHandoverEntry ends the open watch, and leaves the event to the next partition. A running rollback must know of
+// the deployment at once, so that stays here, with the rollback's plan.
+func (l Lane) newHandoverEntry(d rules.Deployment, in LaneInput) (Entry, bool) {
+	w := l.OpenWatch
+	switch {
+	case w == nil:
+		return Entry{}, false
+	case w.mayExecutorBeRunning():
+		return w.newWaitingNote(d, w.Plan), true
+	}
+	l.Ledger = l.ledgerBefore(d)
+	reason := fmt.Sprintf("%s replaces it, and partition %s watches that.", d.Version, d.MovesTo)
+	return Entry{Kind: EntryWatchClosed, Outcome: w.outcomeIfSupersededNow(), Text: reason, Ledger: new(l.ledgerAfterReplacement(in, d, reason))}, true
+}
+
+// ledgerBefore leaves out a failed rollout that the deployment replaces.
+func (l Lane) ledgerBefore(d rules.Deployment) Ledger {
+	if l.OpenWatch.HasRolloutFailed() && d.Step != rules.DeploymentRolledBackToVersion && !l.Ledger.isReturnByPeople(d) {
+		return l.ledgerWithoutDeployment()
+	}
+	return l.Ledger
 }
 
 // isDuplicateEvent reports whether the lane has recorded the event, or what it says.
@@ -132,9 +161,7 @@ func (l Lane) newWatchOpenedEntry(d rules.Deployment, plan *rules.Plan, in LaneI
 	if d.Strategy == rules.StrategyFeatureToggle {
 		plan = planForFlag(plan)
 	}
-	if w := l.OpenWatch; w.HasRolloutFailed() && d.Step != rules.DeploymentRolledBackToVersion && !l.Ledger.isReturnByPeople(d) {
-		l.Ledger = l.ledgerWithoutDeployment()
-	}
+	l.Ledger = l.ledgerBefore(d)
 	ledger, e := l.Ledger, Entry{Kind: EntryWatchOpened, Deployment: &d, Plan: planForJournal(*plan, d)}
 	if d.PreviousVersion == "" {
 		d.PreviousVersion = ledger.LiveVersion

@@ -87,6 +87,18 @@ func (r *ClaimRegistry) ReplaceClaims(ctx context.Context, wanted map[string]Wan
 	return r.updateAllClaims(ctx, wanted, false)
 }
 
+// ReplaceClaimsOf is ReplaceClaims for one service.
+func (r *ClaimRegistry) ReplaceClaimsOf(ctx context.Context, service string, wanted WantedService) error {
+	_, err := r.updateClaims(ctx, service, wanted, false)
+	return err
+}
+
+// FindSuccessor returns who would own the lane if this partition released it, or "".
+func (r *ClaimRegistry) FindSuccessor(ctx context.Context, lane rules.LaneID) (string, error) {
+	record, err := r.updateClaims(ctx, lane.Service, WantedService{}, true)
+	return record.Claims.withEnvironments(r.partition, nil).ownerOf(lane.Environment), err
+}
+
 func (r *ClaimRegistry) updateAllClaims(ctx context.Context, wanted map[string]WantedService, keepsOthers bool) error {
 	var writes errgroup.Group
 	writes.SetLimit(maxConcurrentClaimWrites)

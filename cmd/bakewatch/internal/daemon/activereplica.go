@@ -118,7 +118,10 @@ func (d *Daemon) loadLanesWithRetries(ctx context.Context, owner *loop.Owner) er
 	pace := backoff.NewExponentialBackOff(backoff.WithMaxInterval(5*time.Second), backoff.WithMaxElapsedTime(0))
 	defer d.loadErr.Store(nil)
 	return backoff.RetryNotify(func() error {
-		return owner.LoadJournal(ctx)
+		if err := owner.LoadJournal(ctx); err != nil {
+			return err
+		}
+		return d.rollbackSwitch.keepJournaledOrders(ctx, d.journal, d.partitionName())
 	}, backoff.WithContext(pace, ctx), func(err error, pause time.Duration) {
 		d.loadErr.Store(&err)
 		d.cfg.Log.Error("reading the journal failed; no rules are evaluated until it succeeds", "err", err, "retry_in", pause)
@@ -242,7 +245,7 @@ func (d *Daemon) consumeDeploymentEvents(ctx context.Context, owner *loop.Owner)
 		if err != nil || !isOwn {
 			return err
 		}
-		err = d.handleDeploymentEvent(ctx, owner, in)
+		err = d.handleDeploymentEvent(ctx, handover{d.natsConn, d.activeConfig.Load(), owner, in.Seq}.submit, in)
 		d.metrics.countDeploymentEventResult(err)
 		return err
 	})
@@ -269,7 +272,7 @@ func (d *Daemon) parseDeploymentEvent(in nats.ReceivedMessage) (rules.Deployment
 	return event.Deployment, err
 }
 
-func (d *Daemon) handleDeploymentEvent(ctx context.Context, owner *loop.Owner, in nats.ReceivedMessage) error {
+func (d *Daemon) handleDeploymentEvent(ctx context.Context, submit func(context.Context, rules.Deployment) error, in nats.ReceivedMessage) error {
 	deployment, err := d.parseDeploymentEvent(in)
 	var nothing *events.NothingToWatchError
 	switch {
@@ -285,5 +288,5 @@ func (d *Daemon) handleDeploymentEvent(ctx context.Context, owner *loop.Owner, i
 		return actions.MarkErrorPermanent(err)
 	}
 	deployment.OccurredAt = d.clock.correctEventTime(deployment.OccurredAt, in.StoredAt)
-	return owner.SubmitDeploymentEvent(ctx, deployment)
+	return submit(ctx, deployment)
 }

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/bakewatch/bakewatch/actions/authority"
-	"github.com/bakewatch/bakewatch/integrations/nats"
 	"github.com/bakewatch/bakewatch/watcher/loop"
 )
 
@@ -48,13 +47,13 @@ func (s *rollbackSwitch) deleteExpiredOrders(ctx context.Context, now time.Time)
 	}
 	s.expiryMu.Lock()
 	defer s.expiryMu.Unlock()
-	facts, err := s.factStore.ListFactsOfKind(ctx, nats.FactKindDisarm)
+	orders, err := s.readOrders(ctx)
 	if err != nil {
 		return err
 	}
-	for _, fact := range facts {
-		if decodeDisarmOrder(fact).isExpiredAt(now) {
-			if err := s.ArmServiceOrAll(ctx, fact.Key, ""); err != nil {
+	for service, order := range orders {
+		if order.isExpiredAt(now) {
+			if err := s.ArmServiceOrAll(ctx, service, ""); err != nil {
 				return err
 			}
 		}

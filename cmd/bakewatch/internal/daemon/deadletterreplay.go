@@ -54,7 +54,7 @@ func (r deadLetterReplayer) replayNATSEvent(ctx context.Context, letter nats.Dea
 	if err := r.checkNoNewerDeployment(deployment); err != nil {
 		return deployment, err
 	}
-	return deployment, r.handleDeploymentEvent(ctx, r.owner, in)
+	return deployment, r.handleDeploymentEvent(ctx, r.owner.SubmitDeploymentEvent, in)
 }
 
 func (r deadLetterReplayer) replayHTTPEvent(ctx context.Context, letter nats.DeadLetter) (rules.Deployment, error) {

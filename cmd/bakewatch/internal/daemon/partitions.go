@@ -114,12 +114,16 @@ func (d *Daemon) claimPlannedAndWatchedLanes(ctx context.Context, owner *loop.Ow
 	if err != nil {
 		return err
 	}
-	for _, lane := range watched {
+	return d.claims.ReplaceClaims(ctx, withLanes(wanted, watched))
+}
+
+func withLanes(wanted map[string]nats.WantedService, lanes []rules.LaneID) map[string]nats.WantedService {
+	for _, lane := range lanes {
 		service := wanted[lane.Service]
 		service.Environments = append(service.Environments, lane.Environment)
 		wanted[lane.Service] = service
 	}
-	return d.claims.ReplaceClaims(ctx, wanted)
+	return wanted
 }
 
 // addClaimConflicts adds one problem for each partition that owns services of this one's plans.

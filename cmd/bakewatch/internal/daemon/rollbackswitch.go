@@ -3,7 +3,6 @@ package daemon
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"log/slog"
 	"maps"
 	"os"
@@ -30,7 +29,18 @@ type rollbackSwitch struct {
 
 	refreshMu sync.Mutex // one refresh at a time, so that an older state can't replace a newer one
 	expiryMu  sync.Mutex // so that a new order isn't deleted in place of an expired one
+
+	// Guarded by refreshMu.
+	orders   map[string]storedRollbackDisarmOrder // by service
+	isActive func() bool                          // see keepJournaledOrders
 }
+
+// These are in journals, and are read from there.
+const (
+	disarmTimeLayout     = "2006-01-02 15:04 MST"
+	disarmFileSuffix     = ", until bakewatch arm --local)"
+	unreadableFileSuffix = " exists but can't be read"
+)
 
 var _ watcher.ArmableServiceLister = (*rollbackSwitch)(nil)
 
@@ -52,35 +62,40 @@ func (o storedRollbackDisarmOrder) isExpiredAt(at time.Time) bool {
 	return !o.ExpiresAt.IsZero() && !at.Before(o.ExpiresAt)
 }
 
+func (o storedRollbackDisarmOrder) outlasts(other storedRollbackDisarmOrder) bool {
+	return o.ExpiresAt.IsZero() || !other.ExpiresAt.IsZero() && o.ExpiresAt.After(other.ExpiresAt)
+}
+
 func (o storedRollbackDisarmOrder) String() string {
 	details := o.DisarmedBy
 	if !o.ExpiresAt.IsZero() {
-		details += ", until " + o.ExpiresAt.Format("2006-01-02 15:04 MST")
+		details += ", until " + o.ExpiresAt.Format(disarmTimeLayout)
 	}
 	return strings.TrimSpace(o.Reason + " (" + details + ")")
 }
 
 func newRollbackSwitch(facts *nats.FactStore, file string, now func() time.Time, log *slog.Logger) *rollbackSwitch {
-	return &rollbackSwitch{factStore: facts, disarmFilePath: file, now: now, log: log}
+	return &rollbackSwitch{factStore: facts, disarmFilePath: file, now: now, log: log, isActive: func() bool { return false }}
 }
 
 // DisarmServiceOrAll implements loop.RollbackSwitch.
 func (s *rollbackSwitch) DisarmServiceOrAll(ctx context.Context, service, by, reason string, duration time.Duration) error {
+	now := s.now()
+	return s.storeUnlessShorter(ctx, disarmedServiceFactKey(service), storedRollbackDisarmOrder{DisarmedBy: by, Reason: reason, DisarmedAt: now, ExpiresAt: now.Add(duration)})
+}
+
+func (s *rollbackSwitch) storeUnlessShorter(ctx context.Context, key string, order storedRollbackDisarmOrder) error {
 	s.expiryMu.Lock()
 	defer s.expiryMu.Unlock()
-	now := s.now()
-	order := storedRollbackDisarmOrder{DisarmedBy: by, Reason: reason, DisarmedAt: now, ExpiresAt: now.Add(duration)}
-	switch earlier, err := s.factStore.Get(ctx, nats.FactKindDisarm, disarmedServiceFactKey(service)); {
-	case err == nil && !decodeDisarmOrder(earlier).isExpiredAt(order.ExpiresAt):
-		return s.refreshDisarmReasons(ctx)
-	case err != nil && !errors.Is(err, nats.ErrFactNotFound):
+	orders, err := s.readOrders(ctx)
+	if earlier, ok := orders[key]; err != nil || ok && earlier.outlasts(order) {
 		return err
 	}
 	text, err := json.Marshal(order)
 	if err != nil {
 		return err
 	}
-	if err := s.factStore.Put(ctx, nats.FactKindDisarm, disarmedServiceFactKey(service), text); err != nil {
+	if err := s.factStore.Put(ctx, nats.FactKindDisarm, key, text); err != nil {
 		return err
 	}
 	return s.refreshDisarmReasons(ctx)
@@ -91,6 +106,9 @@ func (s *rollbackSwitch) ArmServiceOrAll(ctx context.Context, service, _ string)
 	if err := s.factStore.Delete(ctx, nats.FactKindDisarm, disarmedServiceFactKey(service)); err != nil {
 		return err
 	}
+	s.refreshMu.Lock()
+	delete(s.orders, disarmedServiceFactKey(service))
+	s.refreshMu.Unlock()
 	return s.refreshDisarmReasons(ctx)
 }
 
@@ -142,18 +160,32 @@ func (s *rollbackSwitch) refreshDisarmReasonsPeriodically(ctx context.Context) e
 }
 
 func (s *rollbackSwitch) refreshDisarmReasons(ctx context.Context) error {
+	_, err := s.readOrders(ctx)
+	return err
+}
+
+func (s *rollbackSwitch) readOrders(ctx context.Context) (map[string]storedRollbackDisarmOrder, error) {
 	s.refreshMu.Lock()
 	defer s.refreshMu.Unlock()
 	facts, err := s.factStore.ListFactsOfKind(ctx, nats.FactKindDisarm)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	state := make(map[string]string, len(facts))
+	if !s.isActive() { // another replica may have armed
+		s.orders = map[string]storedRollbackDisarmOrder{}
+	}
 	for _, fact := range facts {
-		state[fact.Key] = decodeDisarmOrder(fact).String()
+		order := decodeDisarmOrder(fact)
+		if known, ok := s.orders[fact.Key]; !ok || !known.outlasts(order) {
+			s.orders[fact.Key] = order
+		}
+	}
+	state := make(map[string]string, len(s.orders))
+	for service, order := range s.orders {
+		state[service] = order.String()
 	}
 	s.storedDisarmReasonsByService.Store(&state)
-	return nil
+	return maps.Clone(s.orders), nil
 }
 
 // readReasonFromDisarmFile reads the file at every call, so that it works at once in an emergency.
@@ -166,8 +198,8 @@ func (s *rollbackSwitch) readReasonFromDisarmFile() (string, bool) {
 	case os.IsNotExist(err):
 		return "", false
 	case err != nil:
-		return "the file " + s.disarmFilePath + " exists but can't be read", true
+		return "the file " + s.disarmFilePath + unreadableFileSuffix, true
 	}
 	why := strings.TrimSpace(strings.ToValidUTF8(string(text[:min(len(text), 200)]), ""))
-	return strings.TrimSpace(why + " (file " + s.disarmFilePath + ", until bakewatch arm --local)"), true
+	return strings.TrimSpace(why + " (file " + s.disarmFilePath + disarmFileSuffix), true
 }

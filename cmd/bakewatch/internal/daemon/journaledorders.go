@@ -1,0 +1,64 @@
+package daemon
+
+import (
+	"context"
+	"regexp"
+	"strings"
+	"time"
+
+	"github.com/bakewatch/bakewatch/watcher"
+	"github.com/bakewatch/bakewatch/watcher/loop"
+)
+
+// keepJournaledOrders brings back the orders that the facts have lost. Until ctx ends, an order then ends only if
+// this replica ends it.
+func (s *rollbackSwitch) keepJournaledOrders(ctx context.Context, journal loop.Journal, partition string) error {
+	entries, err := journal.ReadEntriesToRebuildLane(ctx, loop.BudgetJournalLaneID)
+	if err != nil {
+		return err
+	}
+	if err := s.refreshDisarmReasons(ctx); err != nil {
+		return err
+	}
+	s.refreshMu.Lock()
+	s.isActive = func() bool { return ctx.Err() == nil }
+	s.refreshMu.Unlock()
+	for service, order := range foldDisarmOrders(entries, partition) {
+		if !order.isExpiredAt(s.now()) && order.String() != (*s.storedDisarmReasonsByService.Load())[service] {
+			if err := s.storeUnlessShorter(ctx, service, order); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+func foldDisarmOrders(entries []watcher.Entry, partition string) map[string]storedRollbackDisarmOrder {
+	orders := map[string]storedRollbackDisarmOrder{}
+	for i := range entries {
+		switch c := entries[i].ArmingChange; {
+		case c == nil || entries[i].Partition != partition:
+		case c.DisarmedReason == "":
+			delete(orders, c.Service)
+		case strings.HasSuffix(c.DisarmedReason, disarmFileSuffix), strings.HasSuffix(c.DisarmedReason, unreadableFileSuffix):
+			// The file is no order, and only hides one.
+		default:
+			orders[c.Service] = parseDisarmOrder(c.DisarmedReason, entries[i].At)
+		}
+	}
+	return orders
+}
+
+var disarmOrderPattern = regexp.MustCompile(`(?s)^(?:(.*) )?\((.*?)(?:, until ([^,()]*))?\)$`)
+
+// parseDisarmOrder undoes String, because released journals have only that text. In doubt, the order never expires.
+func parseDisarmOrder(text string, at time.Time) storedRollbackDisarmOrder {
+	order := storedRollbackDisarmOrder{Reason: text, DisarmedAt: at}
+	if parts := disarmOrderPattern.FindStringSubmatch(text); parts != nil {
+		order.Reason, order.DisarmedBy = parts[1], parts[2]
+		if until, err := time.Parse(disarmTimeLayout, parts[3]); err == nil {
+			order.ExpiresAt = until.Add(time.Minute - 1) // the text has no seconds
+		}
+	}
+	return order
+}
