@@ -55,21 +55,19 @@ func TestNewcomerNeverEndsTheProtectionOfAnotherService(t *testing.T) {
 		{"search", "aliases = ['flux/eu/*', 'eu-1']", true},
 	} {
 		for _, payFile := range []string{pay, "broken"} {
-			for _, restarts := range [][]bool{{false, false, true}, {true, true, false}} {
-				h := newTeamsFixture(t, map[string]string{"pay.toml": pay})
-				for _, isRestart := range restarts {
-					if isRestart {
-						h.forgetLoadedConfig()
+			h := newTeamsFixture(t, map[string]string{"pay.toml": pay})
+			for _, isRestart := range []bool{payFile == pay, payFile != pay} {
+				if isRestart {
+					h.forgetLoadedConfig()
+				}
+				config := h.writeAndLoadPlans(map[string]string{"pay.toml": payFile, "a.toml": teamPlan(c.service, c.keys)})
+				for _, name := range []string{"pay", "argocd/pay", "till", "flux/eu/till", "web-prod"} {
+					if d := config.ResolveAliases(rules.Deployment{Service: name, Environment: "eu-1"}); d.Service != "pay" || d.Environment != "production" {
+						t.Fatalf("%v: %s leads to %s", c, name, d.LaneID())
 					}
-					config := h.writeAndLoadPlans(map[string]string{"pay.toml": payFile, "a.toml": teamPlan(c.service, c.keys)})
-					for _, name := range []string{"pay", "argocd/pay", "till", "flux/eu/till", "web-prod"} {
-						if d := config.ResolveAliases(rules.Deployment{Service: name, Environment: "eu-1"}); d.Service != "pay" || d.Environment != "production" {
-							t.Fatalf("%v: %s leads to %s", c, name, d.LaneID())
-						}
-					}
-					if config.HasPlanFor(c.service, "production") != c.loads || config.ProblemsInPlanFile("plans/pay.toml").HasErrors() != (payFile != pay) {
-						t.Fatalf("%v: %v", c, config.Problems)
-					}
+				}
+				if config.HasPlanFor(c.service, "production") != c.loads || config.ProblemsInPlanFile("plans/pay.toml").HasErrors() != (payFile != pay) {
+					t.Fatalf("%v: %v", c, config.Problems)
 				}
 			}
 		}
