@@ -37,6 +37,7 @@ var errDamagedFile = errors.New("the backup is damaged or cut short; copy it aga
 
 type manifest struct {
 	At         time.Time                 `json:"at"`
+	Server     string                    `json:"nats_version"`
 	Snapshots  []snapshot                `json:"snapshots"`
 	LateFacts  []jetstream.RawStreamMsg  `json:"late_facts,omitempty"`
 	DisarmFile *string                   `json:"disarm_file,omitempty"`

@@ -80,6 +80,9 @@ func (r *Report) restoreStreams(ctx context.Context, m manifest, cfg nats.Config
 		if err == nil {
 			return nil
 		}
+		if here := conn.RawConn().ConnectedServerVersion(); here != m.Server && len(created) > 0 {
+			err = fmt.Errorf("%w; the backup is from NATS %.20q, so upgrade this one (%s) if it is older", err, m.Server, here)
+		}
 		for _, name := range created {
 			if left := conn.JetStream().DeleteStream(context.WithoutCancel(ctx), name); left != nil && !errors.Is(left, jetstream.ErrStreamNotFound) {
 				err = errors.Join(err, fmt.Errorf("delete stream %s before you try again: %w", name, left))

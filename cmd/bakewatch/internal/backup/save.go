@@ -71,6 +71,7 @@ func (m *manifest) addStore(ctx context.Context, cfg nats.Config, scratchParent 
 }
 
 func (m *manifest) addStreams(ctx context.Context, conn *nats.Conn, to io.Writer) error {
+	m.Server = conn.RawConn().ConnectedServerVersion()
 	for _, name := range streamNames {
 		switch err := m.addStream(ctx, conn, name, to); {
 		case err == nil:
