@@ -31,9 +31,7 @@ func Mend(dir string) error {
 		if len(blocks) == 0 && len(m.read(stream+"/meta.sum")) > 0 {
 			m.keep(stream + "/msgs/all.blk")
 		}
-		if len(blocks) > 1 || len(blocks) == 1 && len(m.read(blocks[0])) > 0 { // or a crash came while it was created
-			m.mendSettings(stream, stream)
-		}
+		m.mendSettings(stream, stream)
 		for _, position := range m.list(stream + "/obs/*/o.dat") {
 			consumer := path.Dir(position)
 			m.mendSettings(consumer, stream+"/"+path.Base(consumer))
