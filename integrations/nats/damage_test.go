@@ -25,7 +25,7 @@ func damageAtRandom(t *testing.T, fromSeed, seeds uint64) {
 				past = released
 			}
 			s := past.clone(t)
-			s.isExternal = os.Getenv("EXT") != ""
+			s.isExternal = seed%8 == 1 || seed%8 == 3
 			if seed%4 == 1 { // as after a crash
 				s.must(os.Remove(s.path("BAKEWATCH_JOURNAL/msgs/index.db")))
 			}
@@ -60,6 +60,9 @@ func (s *keptStore) damageOneFile(random *rand.Rand) bool {
 		return err
 	}))
 	name, how := names[random.IntN(len(names))], []string{"zeroed", "zeroed", "cut", "cut", "flipped", "flipped", "missing"}[random.IntN(7)]
+	if s.isExternal { // its other files are the server's business
+		name = journalBlock
+	}
 	isChanged := true
 	s.edit(name, func(old []byte) []byte {
 		b, at := bytes.Clone(old), random.IntN(len(old))

@@ -33,7 +33,7 @@ type Journal struct {
 	appendTimeouts appendTimeouts
 	checkStore     func() error
 	store          store.Store
-	format         atomic.Pointer[string] // see store.FormatHeader; nil: there is no Keeper
+	keeper         atomic.Pointer[Keeper] // the latest; nil: there was none
 
 	mu                    sync.Mutex
 	lastSeqAndHashByLane  map[string]lastSeqAndHashOfLane // by lane token; the next entry contains the hash
@@ -134,8 +134,8 @@ func (j *Journal) publishEntryExactlyOnce(ctx context.Context, token string, e w
 			return 0, backoff.Permanent(readErr)
 		case readErr == nil && isWrongLastSequenceError(err):
 			// There is no newer entry, but the condition failed: the previous entry was
-			// deleted because of its age, or another write is in progress.
-			return 0, backoff.Permanent(loop.ErrJournalConflict)
+			// deleted because of its age, another write is in progress, or the lane's end is damaged.
+			return j.publishBehindDamagedEnd(ctx, token, e, body)
 		case readErr != nil:
 			return 0, fmt.Errorf("%w (and reading the journal failed: %w)", err, readErr)
 		}
@@ -152,15 +152,17 @@ func (j *Journal) publishEntryExactlyOnce(ctx context.Context, token string, e w
 }
 
 func (j *Journal) publishEntry(ctx context.Context, token string, e watcher.Entry, body []byte) (uint64, error) {
+	return j.publishIf(ctx, entrySubject(token, e.Kind), body, jetstream.WithExpectLastSequenceForSubject(e.Seq, laneSubjectFilter(token)))
+}
+
+func (j *Journal) publishIf(ctx context.Context, subject string, body []byte, condition jetstream.PublishOpt) (uint64, error) {
 	ctx, cancel := context.WithTimeout(ctx, j.appendTimeouts.perRequest)
 	defer cancel()
-	msg := &nats.Msg{Subject: entrySubject(token, e.Kind), Data: body}
-	if format := j.format.Load(); format != nil {
-		msg.Header = nats.Header{store.FormatHeader: {*format}}
+	msg := &nats.Msg{Subject: subject, Data: body}
+	if k := j.keeper.Load(); k != nil {
+		msg.Header = k.EntryHeader(msg.Subject, body)
 	}
-	ack, err := j.js.PublishMsg(ctx, msg,
-		jetstream.WithExpectStream(JournalStreamName),
-		jetstream.WithExpectLastSequenceForSubject(e.Seq, laneSubjectFilter(token)))
+	ack, err := j.js.PublishMsg(ctx, msg, jetstream.WithExpectStream(JournalStreamName), condition)
 	if err != nil {
 		return 0, err
 	}
@@ -193,6 +195,10 @@ func (j *Journal) lookUpEntryHash(ctx context.Context, token string, seq uint64)
 	if last.seq == seq {
 		return last.hash, nil
 	}
+	return j.readEntryHash(ctx, token, seq)
+}
+
+func (j *Journal) readEntryHash(ctx context.Context, token string, seq uint64) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, j.appendTimeouts.perRequest)
 	defer cancel()
 	msg, err := j.stream.GetMsg(ctx, seq)

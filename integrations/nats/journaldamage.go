@@ -1,16 +1,19 @@
 package nats
 
 import (
+	"context"
 	"encoding/json"
 	"errors"
 	"maps"
 	"slices"
 
+	"github.com/cenkalti/backoff/v4"
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/bakewatch/bakewatch/actions"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
+	"github.com/bakewatch/bakewatch/watcher/loop"
 )
 
 const maxUnreadableReasonLength = 160
@@ -50,4 +53,24 @@ func namesItsLane(e watcher.Entry) bool { return e.Lane != rules.LaneID{} }
 
 func withoutUnreadableEntries(entries []watcher.Entry) []watcher.Entry {
 	return slices.DeleteFunc(entries, isUnreadable)
+}
+
+// publishBehindDamagedEnd appends to a lane whose last message the server can't read, so that every condition on the
+// lane fails. The condition is then that the whole journal is unchanged. For any other lane it reports a conflict.
+func (j *Journal) publishBehindDamagedEnd(ctx context.Context, token string, e watcher.Entry, body []byte) (uint64, error) {
+	stream, err := j.js.Stream(ctx, JournalStreamName)
+	if err != nil {
+		return 0, err
+	}
+	last, err := lastSeqForSubject(ctx, stream, laneSubjectFilter(token))
+	if err != nil {
+		return 0, err
+	}
+	if e.Seq > 0 {
+		_, err = j.readEntryHash(ctx, token, e.Seq)
+	}
+	if last > 0 || err != nil {
+		return 0, backoff.Permanent(loop.ErrJournalConflict)
+	}
+	return j.publishIf(ctx, entrySubject(token, e.Kind), body, jetstream.WithExpectLastSequence(stream.CachedInfo().State.LastSeq))
 }

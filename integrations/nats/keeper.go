@@ -1,8 +1,6 @@
 package nats
 
 import (
-	"strconv"
-
 	"github.com/bakewatch/bakewatch/integrations/nats/internal/store"
 )
 
@@ -17,8 +15,9 @@ var ErrEntriesLost = store.ErrDamaged
 
 // NewKeeper returns a keeper of this journal.
 func (j *Journal) NewKeeper(cfg KeeperConfig) *Keeper {
-	j.format.Store(new(strconv.Itoa(store.Format)))
-	return store.NewKeeper(j.store, j, cfg)
+	k := store.NewKeeper(j.store, j, cfg)
+	j.keeper.Store(k)
+	return k
 }
 
 func (c *Conn) store() store.Store {

@@ -124,6 +124,29 @@ func TestLostStreamsArePagedAbout(t *testing.T) {
 	}
 }
 
+func TestFactsThatWentBackArePagedAbout(t *testing.T) {
+	s := newStoreWithPast(t, true)
+	s.isExternal = true
+	s.edit("BAKEWATCH_FACTS/msgs/1.blk", func(b []byte) []byte { return b[:len(b)/2] })
+	s.start()
+	if target, pages := s.deployBad("shop", "4-bad"), s.deliver(); target != "3-migration" || !strings.Contains(pages, "Facts are lost") {
+		t.Errorf("target %q, pages %q", target, pages)
+	}
+}
+
+func TestLanesGoOnBehindAnEntryThatTheServerCannotRead(t *testing.T) {
+	past := newStoreWithPast(t, true)
+	for _, service := range []string{"search", "baking"} { // the last of a lane, and the last of all
+		s := past.clone(t)
+		s.isExternal = true
+		s.edit(journalBlock, func(b []byte) []byte { b[bytes.LastIndex(b, []byte(service))] ^= 1; return b })
+		s.start()
+		if target, other, pages := s.deployBad(service, "3-bad"), s.deployBad("quiet", "2-bad"), s.deliver(); target != "" || other != "1" || !strings.Contains(pages, service) {
+			t.Errorf("%s went back to %q, and quiet to %q; pages %q", service, target, other, pages)
+		}
+	}
+}
+
 func TestNothingIsAppendedAfterTheServerComesBackWithLess(t *testing.T) {
 	s := newStoreWithPast(t, true)
 	s.isExternal = true

@@ -15,9 +15,6 @@ import (
 // A store without a mark has format 1.
 const Format = 1
 
-// FormatHeader is on the entries that a Keeper writes. So the journal shows that there were facts about it.
-const FormatHeader = "Bakewatch-Format"
-
 // ErrNewerFormat means that this build must leave the store alone.
 var ErrNewerFormat = errors.New("the store is from a newer version of Bakewatch")
 

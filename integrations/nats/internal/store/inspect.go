@@ -6,6 +6,7 @@ import (
 	"errors"
 	"math"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -105,9 +106,9 @@ func findUnreadable(ctx context.Context, journal jetstream.Stream, span Span) (l
 		return nil, nil
 	}
 	var delivered Spans
-	cfg := jetstream.ConsumerConfig{DeliverPolicy: jetstream.DeliverByStartSequencePolicy, OptStartSeq: span.From, HeadersOnly: true}
+	cfg := jetstream.ConsumerConfig{DeliverPolicy: jetstream.DeliverByStartSequencePolicy, OptStartSeq: span.From}
 	err := scan(ctx, journal, cfg, func(msg jetstream.Msg, seq uint64) {
-		if delivered = delivered.then(seq); msg.Subject() == PlaceholderSubject {
+		if delivered = delivered.then(seq); !isIntact(msg.Subject(), msg.Headers(), msg.Data()) {
 			lost = lost.then(seq)
 		}
 	})
@@ -117,7 +118,7 @@ func findUnreadable(ctx context.Context, journal jetstream.Stream, span Span) (l
 	// Only the stream's leader can say that an entry isn't there.
 	for _, gap := range (Spans{span}).without(delivered) {
 		for seq := gap.From; seq <= gap.To; seq++ {
-			if msg, err := journal.GetMsg(ctx, seq); errors.Is(err, jetstream.ErrMsgNotFound) || err == nil && msg.Subject == PlaceholderSubject {
+			if msg, err := journal.GetMsg(ctx, seq); errors.Is(err, jetstream.ErrMsgNotFound) || err == nil && !isIntact(msg.Subject, msg.Header, msg.Data) {
 				lost = append(lost, Span{seq, seq})
 			} else if err != nil {
 				return nil, err
@@ -127,24 +128,31 @@ func findUnreadable(ctx context.Context, journal jetstream.Stream, span Span) (l
 	return lost.with(), nil
 }
 
-// hasLostRecord reports whether a Keeper has run here, although the facts don't say so.
+// hasLostRecord reports whether the facts know less than they once did.
 func (s Store) hasLostRecord(ctx context.Context, r Record) (bool, error) {
-	if isMissing := r.FirstAt.IsZero(); !isMissing || s.hasFormatFile() {
-		return isMissing, nil
+	if r.FirstAt.IsZero() && s.hasFormatFile() {
+		return true, nil
 	}
+	last, err := s.readLastEntry(ctx)
+	if err != nil || last.Header.Get(recordedHeader) == "" {
+		return false, err
+	}
+	recorded, _ := strconv.ParseUint(last.Header.Get(recordedHeader), 10, 64)
+	r, err = s.ReadRecord(ctx) // again, because other partitions go on writing
+	return r.FirstAt.IsZero() || r.end < recorded, err
+}
+
+// readLastEntry returns an empty message if the server finds none.
+func (s Store) readLastEntry(ctx context.Context) (*jetstream.RawStreamMsg, error) {
 	journal, err := s.JetStream.Stream(ctx, s.Journal)
 	if err != nil {
-		return false, err
+		return nil, err
 	}
 	last, err := journal.GetLastMsgForSubject(ctx, "bakewatch.journal.>")
 	if errors.Is(err, jetstream.ErrMsgNotFound) {
-		return false, nil
+		return &jetstream.RawStreamMsg{}, nil
 	}
-	if err != nil || last.Header.Get(FormatHeader) == "" {
-		return false, err
-	}
-	r, err = s.ReadRecord(ctx) // another partition may have just begun
-	return r.FirstAt.IsZero(), err
+	return last, err
 }
 
 // findConsumersAhead returns Bakewatch's consumers that are past the end of their stream. They would skip new messages.

@@ -142,17 +142,18 @@ func (k *Keeper) countReconnects() uint64 { return k.store.JetStream.Conn().Stat
 
 // check returns ErrDamaged if the journal has lost more than people know of. It accepts what has expired.
 func (k *Keeper) check(ctx context.Context, depth uint64) error {
-	reconnects := k.countReconnects()
+	reconnects, written := k.countReconnects(), k.recorder.writtenEnd.Load()
 	record, err := k.store.ReadRecord(ctx)
 	if err != nil {
 		return err
 	}
+	hasLostFacts := record.FirstAt.IsZero() || record.end < written
 	record.end = max(record.end, k.recorder.lastSeq())
 	damage, err := k.store.Inspect(ctx, record, depth)
 	if err != nil {
 		return err
 	}
-	if damage.Lost = damage.Lost.without(record.Lost); !damage.isNone() || record.FirstAt.IsZero() || k.isDamaged.Load() {
+	if damage.Lost = damage.Lost.without(record.Lost); !damage.isNone() || hasLostFacts || k.isDamaged.Load() {
 		k.isDamaged.Store(true)
 		return ErrDamaged
 	}

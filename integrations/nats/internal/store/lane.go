@@ -48,7 +48,7 @@ func (l storedLane) diagnose(lost loss) diagnosis {
 		return lostUnknown
 	case !hasSummary && (l.gapEnd() > 0 || !hasStart && lost.last() > 0 || mayLackEnd && needsSummary(new(watcher.RebuildLane(l.id, l.entries)))):
 		return lostUnknown
-	case !hasSummary, hasStart && l.gapEnd() == 0 && l.summary.Seq == l.lastThatMatters().Seq:
+	case !hasSummary, hasStart && l.gapEnd() == 0 && l.summary.Hash == l.lastThatMatters().Hash:
 		return whole
 	case hasStart, l.summary.HasOpenWatch, lost.last() > 0 && lost.Spans[0].From <= l.summary.Seq:
 		return lostKnown

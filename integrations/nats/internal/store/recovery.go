@@ -14,8 +14,8 @@ import (
 	"github.com/bakewatch/bakewatch/watcher/loop"
 )
 
-// loadDepth bounds how long a takeover reads. Damage to older entries shows when they are read for the history.
-const loadDepth = 100_000
+// loadDepth bounds how long a takeover reads. An older entry that a lane needs is checked with that lane.
+const loadDepth = 20_000
 
 // maxNamedServices keeps the note about the damage small. Beyond it, all teams are paged.
 const maxNamedServices = 1000
@@ -32,6 +32,7 @@ type recovery struct {
 	hasLostFacts bool
 	reset        []string // consumers
 	doubted      []rules.LaneID
+	budgetLane   []watcher.Entry
 }
 
 func (r *recovery) inspect(ctx context.Context) (err error) {
@@ -76,7 +77,15 @@ func (r *recovery) guessLostEnd(ctx context.Context) error {
 }
 
 func (r *recovery) fillLostEnd(ctx context.Context) error {
-	for seq := r.damage.journal.State.LastSeq; seq < max(r.damage.Lost.last(), r.record.Lost.last()); {
+	state, end := r.damage.journal.State, max(r.damage.Lost.last(), r.record.Lost.last())
+	last, err := r.store.readLastEntry(ctx)
+	if err != nil {
+		return err
+	}
+	if last.Sequence == 0 && state.Msgs > 0 && end == state.LastSeq { // a damaged last message hides all others
+		end++
+	}
+	for seq := state.LastSeq; seq < end; {
 		ack, err := r.store.JetStream.Publish(ctx, PlaceholderSubject, nil, jetstream.WithExpectStream(r.store.Journal))
 		if err != nil {
 			return fmt.Errorf("mark entry %d as lost: %w", seq+1, err)
@@ -130,6 +139,9 @@ func (r *recovery) loadLanes(ctx context.Context) error {
 func (r *recovery) loadLane(ctx context.Context, id rules.LaneID, entries []watcher.Entry) error {
 	lane := storedLane{id: id, entries: entries, summary: r.summaries[id]}
 	delete(r.summaries, id)
+	if id == loop.BudgetJournalLaneID {
+		r.budgetLane = entries
+	}
 	found := lane.diagnose(r.loss)
 	// An earlier attempt may have mended the lane, and failed before it told anyone.
 	if last := lane.last(); found >= lostKnown || last.NoteTopic == watcher.NoteTopicEntriesLost && r.loss.last() > 0 && last.Seq > r.loss.last() {
@@ -160,15 +172,12 @@ func (r *recovery) report(ctx context.Context) error {
 	if err := r.cfg.PrepareChannels(ctx); err != nil {
 		return err
 	}
-	entries, err := r.journal.ReadEntriesToRebuildLane(ctx, loop.BudgetJournalLaneID)
+	note, err := r.append(ctx, storedLane{id: loop.BudgetJournalLaneID, entries: r.budgetLane}, note)
 	if err != nil {
 		return err
 	}
-	if note, err = r.append(ctx, storedLane{id: loop.BudgetJournalLaneID, entries: entries}, note); err != nil {
-		return err
-	}
 	r.recorder.add(nil, note)
-	if err := r.fold(loop.BudgetJournalLaneID, append(entries, note)); err != nil || len(r.damage.Files) == 0 {
+	if err := r.fold(loop.BudgetJournalLaneID, append(r.budgetLane, note)); err != nil || len(r.damage.Files) == 0 {
 		return err
 	}
 	return storefiles.MarkReported(r.store.Dir, now)

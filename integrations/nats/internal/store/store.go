@@ -11,6 +11,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 )
 
@@ -40,14 +41,14 @@ type checked struct {
 	Lost     Spans     `json:"lost,omitempty"`
 }
 
-// readFact returns the zero value if there is no such fact.
+// readFact returns the zero value if there is no such fact, or if it is damaged.
 func readFact[T any](ctx context.Context, s Store, subject string) (value T, _ error) {
 	var msg *jetstream.RawStreamMsg
 	facts, err := s.JetStream.Stream(ctx, s.Facts)
 	if err == nil {
 		msg, err = facts.GetLastMsgForSubject(ctx, subject)
 	}
-	if err == nil {
+	if err == nil && isIntact(msg.Subject, msg.Header, msg.Data) {
 		err = json.Unmarshal(msg.Data, &value)
 	}
 	if err != nil && !errors.Is(err, jetstream.ErrMsgNotFound) && !errors.Is(err, jetstream.ErrStreamNotFound) {
@@ -59,7 +60,8 @@ func readFact[T any](ctx context.Context, s Store, subject string) (value T, _ e
 func writeFact[T any](ctx context.Context, s Store, subject string, value T, options ...jetstream.PublishOpt) error {
 	body, err := json.Marshal(value)
 	if err == nil {
-		_, err = s.JetStream.Publish(ctx, subject, body, append(options, jetstream.WithExpectStream(s.Facts))...)
+		msg := &nats.Msg{Subject: subject, Data: body, Header: nats.Header{checksumHeader: {checksum(subject, body)}}}
+		_, err = s.JetStream.PublishMsg(ctx, msg, append(options, jetstream.WithExpectStream(s.Facts))...)
 	}
 	if err != nil {
 		return fmt.Errorf("write %s: %w", subject, err)

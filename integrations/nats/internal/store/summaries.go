@@ -8,6 +8,7 @@ import (
 	"errors"
 	"maps"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/nats-io/nats.go/jetstream"
@@ -25,7 +26,8 @@ type summary struct {
 
 type summaryHead struct {
 	Lane         rules.LaneID `json:"lane,omitzero"`
-	Seq          uint64       `json:"seq"` // of the lane's last entry that matters
+	Seq          uint64       `json:"seq"`            // of the lane's last entry that matters
+	Hash         string       `json:"hash,omitempty"` // of that entry
 	HasOpenWatch bool         `json:"open,omitempty"`
 }
 
@@ -58,7 +60,7 @@ func (s Store) listSummaries(ctx context.Context) (map[rules.LaneID]summaryHead,
 	unread := info.State.Subjects
 	err = scan(ctx, facts, jetstream.ConsumerConfig{FilterSubject: summaryPrefix + "*"}, func(msg jetstream.Msg, _ uint64) {
 		delete(unread, msg.Subject())
-		if head := (summaryHead{}); json.Unmarshal(msg.Data(), &head) == nil {
+		if head := (summaryHead{}); isIntact(msg.Subject(), msg.Headers(), msg.Data()) && json.Unmarshal(msg.Data(), &head) == nil {
 			heads[head.Lane] = head
 		}
 	})
@@ -79,7 +81,7 @@ type recorder struct {
 	changed chan struct{}
 
 	flushing   sync.Mutex
-	writtenEnd uint64
+	writtenEnd atomic.Uint64
 
 	mu        sync.Mutex
 	end       uint64
@@ -89,6 +91,7 @@ type recorder struct {
 type laneChange struct {
 	lane      *watcher.Lane
 	seq       uint64
+	hash      string
 	at        time.Time
 	partition string
 }
@@ -99,7 +102,7 @@ func (r *recorder) add(l *watcher.Lane, e watcher.Entry) {
 	defer r.mu.Unlock()
 	r.end = max(r.end, e.Seq)
 	if l != nil && matters(e) && needsSummary(l) {
-		r.unwritten[l.ID] = laneChange{l, e.Seq, e.At, e.Partition}
+		r.unwritten[l.ID] = laneChange{l, e.Seq, e.Hash, e.At, e.Partition}
 	}
 	select {
 	case r.changed <- struct{}{}:
@@ -120,7 +123,7 @@ func (r *recorder) flush(ctx context.Context) error {
 	r.mu.Lock()
 	end, changes := r.end, maps.Clone(r.unwritten)
 	r.mu.Unlock()
-	if len(changes) == 0 && end == r.writtenEnd {
+	if len(changes) == 0 && end == r.writtenEnd.Load() {
 		return nil
 	}
 	facts, err := r.store.JetStream.Stream(ctx, r.store.Facts)
@@ -138,14 +141,14 @@ func (r *recorder) flush(ctx context.Context) error {
 	if err := r.advance(ctx, facts, endSubject, summary{summaryHead: summaryHead{Seq: end}}); err != nil {
 		return err
 	}
-	r.writtenEnd = end
+	r.writtenEnd.Store(end)
 	return nil
 }
 
 func (r *recorder) write(ctx context.Context, facts jetstream.Stream, c laneChange) error {
 	note := c.lane.Summary(c.at)
 	note.Partition = c.partition
-	if err := r.advance(ctx, facts, summarySubject(c.lane.ID), summary{summaryHead{c.lane.ID, c.seq, c.lane.OpenWatch != nil}, note}); err != nil {
+	if err := r.advance(ctx, facts, summarySubject(c.lane.ID), summary{summaryHead{c.lane.ID, c.seq, c.hash, c.lane.OpenWatch != nil}, note}); err != nil {
 		return err
 	}
 	r.mu.Lock()
@@ -163,7 +166,7 @@ func (r *recorder) advance(ctx context.Context, facts jetstream.Stream, subject 
 		if errors.Is(err, jetstream.ErrMsgNotFound) {
 			return writeFact(ctx, r.store, subject, next) // without a condition: it may be there, but damaged
 		}
-		if head := (summaryHead{}); err != nil || json.Unmarshal(old.Data, &head) == nil && head.Seq >= next.Seq {
+		if head := (summaryHead{}); err != nil || isIntact(old.Subject, old.Header, old.Data) && json.Unmarshal(old.Data, &head) == nil && head.Seq >= next.Seq {
 			return err
 		}
 		err = writeFact(ctx, r.store, subject, next, jetstream.WithExpectLastSequencePerSubject(old.Sequence))

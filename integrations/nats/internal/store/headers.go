@@ -1,0 +1,33 @@
+package store
+
+import (
+	"hash/crc32"
+	"strconv"
+
+	"github.com/nats-io/nats.go"
+)
+
+const (
+	// The server's own checksum leaves out where the body begins.
+	checksumHeader = "Bakewatch-Checksum"
+	// recordedHeader is the record's end when an entry was written. So the journal shows if the facts go back.
+	recordedHeader = "Bakewatch-Recorded"
+)
+
+func checksum(subject string, body []byte) string {
+	return strconv.FormatUint(uint64(crc32.Update(crc32.ChecksumIEEE([]byte(subject)), crc32.IEEETable, body)), 16)
+}
+
+// isIntact is true for a message without a checksum, unless it is a placeholder.
+func isIntact(subject string, header nats.Header, body []byte) bool {
+	want := header.Get(checksumHeader)
+	return subject != PlaceholderSubject && (want == "" || want == checksum(subject, body))
+}
+
+// EntryHeader returns the header for a message of the journal.
+func (k *Keeper) EntryHeader(subject string, body []byte) nats.Header {
+	return nats.Header{
+		checksumHeader: {checksum(subject, body)},
+		recordedHeader: {strconv.FormatUint(k.recorder.writtenEnd.Load(), 10)},
+	}
+}
