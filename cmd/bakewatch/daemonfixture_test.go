@@ -447,6 +447,9 @@ func (s *daemonFixture) checkInvariantsAndReadJournal(conn *nats.Conn, journal *
 	for _, err := range watchertest.FindInvariantViolations(r) {
 		s.Error(err)
 	}
+	if slices.ContainsFunc(entries, func(e watcher.Entry) bool { return e.NoteTopic == watcher.NoteTopicStoreDamaged }) {
+		s.Error("a whole store was called damaged")
+	}
 	verified, err := journal.Verify(s.Context(), nil)
 	if err != nil || len(verified.Violations) > 0 {
 		s.Errorf("the journal is invalid: %v %v", verified.Violations, err)

@@ -8,6 +8,8 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/httptest"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 
@@ -18,11 +20,12 @@ import (
 func TestNothingFailsSilently(t *testing.T) {
 	t.Parallel()
 	runOverlappingSubtests(t, map[string]func(operatorFixture){
-		"a damaged lane":  testDamagedLaneIsReportedAndRepaired,
-		"an unknown lane": testLaneWithoutReadableEntryIsPaged,
-		"a refused entry": testRefusedDecisionIsPaged,
-		"status 401":      newPrometheusPageTest("status 401", func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(401) }),
-		"a timeout":       newPrometheusPageTest("timeout", func(_ http.ResponseWriter, r *http.Request) { r.ParseForm(); <-r.Context().Done() }),
+		"a damaged lane":   testDamagedLaneIsReportedAndRepaired,
+		"a shortened file": testShortenedJournalIsPagedAndClearedByAPerson,
+		"an unknown lane":  testLaneWithoutReadableEntryIsPaged,
+		"a refused entry":  testRefusedDecisionIsPaged,
+		"status 401":       newPrometheusPageTest("status 401", func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(401) }),
+		"a timeout":        newPrometheusPageTest("timeout", func(_ http.ResponseWriter, r *http.Request) { r.ParseForm(); <-r.Context().Done() }),
 		"partial data": newPrometheusPageTest("partial data", func(w http.ResponseWriter, _ *http.Request) {
 			fmt.Fprint(w, `{"status":"success","warnings":["a store is down"],"data":{"resultType":"vector","result":[]}}`)
 		}),
@@ -56,6 +59,36 @@ func testDamagedLaneIsReportedAndRepaired(s operatorFixture) {
 	if out, code := s.runCommand("journal", "verify"); code != 1 || !strings.Contains(out, `"-2s"`) || strings.Contains(out, "was changed") {
 		s.Errorf("journal verify: exit %d: %s", code, out)
 	}
+}
+
+func testShortenedJournalIsPagedAndClearedByAPerson(s operatorFixture) {
+	s.letFirstVersionPass()
+	block := filepath.Join(s.storeDir(), "jetstream", "$G", "streams", nats.JournalStreamName, "msgs", "1.blk")
+	before, err := os.Stat(block)
+	if err != nil {
+		s.Fatal(err)
+	}
+	daemon := s.startDaemon("")
+	s.deployAndAnnounce("1.1.0")
+	s.waitForNotification("opened", "1.1.0")
+	daemon.stopGracefully()
+	if err := os.Truncate(block, before.Size()+100); err != nil {
+		s.Fatal(err)
+	}
+	s.startDaemon("")
+	if page := s.waitForNotification("store-damaged", "production/shop"); page.Audience != actions.AudiencePage {
+		s.Errorf("sent to %s", page.Audience)
+	}
+	s.waitForHTTP("/-/ready", 503, "lost entries")
+	s.deployAndAnnounce("2.0.0")
+	s.waitForNotification("ruled", "may have missed a deployment")
+	if out, code := s.runCommand("journal", "verify"); code != 1 || !strings.Contains(out, "lost") || len(s.readPerformedRollbacks()) > 0 {
+		s.Errorf("journal verify: exit %d: %s; rollbacks: %v", code, out, s.readPerformedRollbacks())
+	}
+	if out, code := s.runCommand("arm", "--after-damage", "--service", "shop", "--as", "ben"); code != 0 {
+		s.Fatalf("arm: exit %d: %s", code, out)
+	}
+	s.expectOneRollbackTo("1.0.0")
 }
 
 func testLaneWithoutReadableEntryIsPaged(s operatorFixture) {

@@ -73,6 +73,9 @@ func (s *keptStore) damageOneFile(random *rand.Rand) bool {
 		case "flipped":
 			b[at] ^= 1 << random.IntN(8)
 		default:
+			if strings.HasPrefix(name, "BAKEWATCH_FACTS/msgs/1") { // within a record: one that is gone whole may never have been written
+				at = max(bytes.LastIndex(b[:at], []byte("bakewatch.fact")), 1)
+			}
 			b = b[:at]
 		}
 		isChanged = !bytes.Equal(b, old)

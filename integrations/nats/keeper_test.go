@@ -135,6 +135,7 @@ func TestFactsThatWentBackArePagedAbout(t *testing.T) {
 }
 
 func TestLanesGoOnBehindAnEntryThatTheServerCannotRead(t *testing.T) {
+	t.Parallel()
 	past := newStoreWithPast(t, true)
 	for _, service := range []string{"search", "baking"} { // the last of a lane, and the last of all
 		s := past.clone(t)

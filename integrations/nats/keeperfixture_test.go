@@ -48,7 +48,7 @@ type keptStore struct {
 }
 
 func newKeptStore(t *testing.T) *keptStore {
-	return &keptStore{T: t, dir: t.TempDir(), now: time.Now().UTC().Add(-48 * time.Hour)}
+	return &keptStore{T: t, dir: t.TempDir(), now: time.Date(2026, 3, 2, 9, 0, 0, 0, time.UTC)}
 }
 
 func (s *keptStore) must(err error) {

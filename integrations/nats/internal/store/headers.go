@@ -1,6 +1,7 @@
 package store
 
 import (
+	"fmt"
 	"hash/crc32"
 	"strconv"
 
@@ -15,7 +16,7 @@ const (
 )
 
 func checksum(subject string, body []byte) string {
-	return strconv.FormatUint(uint64(crc32.Update(crc32.ChecksumIEEE([]byte(subject)), crc32.IEEETable, body)), 16)
+	return fmt.Sprintf("%08x", crc32.Update(crc32.ChecksumIEEE([]byte(subject)), crc32.IEEETable, body))
 }
 
 // isIntact is true for a message without a checksum, unless it is a placeholder.

@@ -77,6 +77,9 @@ func (s Store) Inspect(ctx context.Context, r Record, depth uint64) (d Damage, e
 	if d.journal, err = journal.Info(ctx, jetstream.WithDeletedDetails(true)); err != nil {
 		return d, err
 	}
+	if c := d.journal.Cluster; d.journal.Config.Replicas > 1 && (c == nil || c.Leader == "") {
+		return d, errors.New("the journal has no leader") // a replica has answered, which may lag behind
+	}
 	state := d.journal.State
 	for _, seq := range state.Deleted {
 		lost = append(lost, Span{max(seq, 1), seq}) // an empty stream lists a sequence 0

@@ -85,14 +85,13 @@ func (r *recovery) fillLostEnd(ctx context.Context) error {
 	if last.Sequence == 0 && state.Msgs > 0 && end == state.LastSeq { // a damaged last message hides all others
 		end++
 	}
-	for seq := state.LastSeq; seq < end; {
-		ack, err := r.store.JetStream.Publish(ctx, PlaceholderSubject, nil, jetstream.WithExpectStream(r.store.Journal))
-		if err != nil {
+	for seq := state.LastSeq; seq < end; seq++ {
+		// The condition fails if another partition is doing the same.
+		if _, err := r.store.JetStream.Publish(ctx, PlaceholderSubject, nil, jetstream.WithExpectLastSequence(seq)); err != nil {
 			return fmt.Errorf("mark entry %d as lost: %w", seq+1, err)
 		}
-		seq = ack.Sequence
-		r.record.Lost = r.record.Lost.with(Span{seq, seq}) // another partition may be filling too
 	}
+	r.record.Lost = r.record.Lost.with(Span{state.LastSeq + 1, end})
 	return nil
 }
 
