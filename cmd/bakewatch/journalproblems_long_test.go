@@ -69,7 +69,7 @@ func testShortenedJournalIsPagedAndClearedByAPerson(s operatorFixture) {
 		s.Fatal(err)
 	}
 	daemon := s.startDaemon("")
-	s.deployAndAnnounce("1.1.0")
+	s.publishDeploymentEvent(newFinishedTestDeployment(s.Service, "1.1.0"))
 	s.waitForNotification("opened", "1.1.0")
 	daemon.stopGracefully()
 	if err := os.Truncate(block, before.Size()+100); err != nil {

@@ -120,10 +120,10 @@ func TestDeskClientCallsEveryMethod(t *testing.T) {
 		"wrong {checkout production} local ana load test": func() error {
 			return checkView(deskClient.ReportFalseAlarm(t.Context(), ref, authority.NewClaimedLocalNameProof("ana"), "load test"))
 		},
-		"disarm {checkout local ana holiday true 0s}": func() error {
+		"disarm {checkout local ana holiday true 0s false}": func() error {
 			return deskClient.DisarmRollbacks(t.Context(), watcher.RollbackArmingOrder{Service: "checkout", RequesterProof: authority.NewClaimedLocalNameProof("ana"), DisarmedReason: "holiday", AllowsUnknownService: true})
 		},
-		"arm {checkout local ana  false 0s}": func() error {
+		"arm {checkout local ana  false 0s false}": func() error {
 			return deskClient.ArmRollbacks(t.Context(), watcher.RollbackArmingOrder{Service: "checkout", RequesterProof: authority.NewClaimedLocalNameProof("ana")})
 		},
 	}
@@ -147,7 +147,7 @@ func TestDeskClientCallsEveryMethod(t *testing.T) {
 			}
 		}
 		desk.returnedError = errors.New("disk full")
-		if err := calls["arm {checkout local ana  false 0s}"](); err == nil || err.Error() != "disk full" || errors.Is(err, watcher.ErrRefused) {
+		if err := calls["arm {checkout local ana  false 0s false}"](); err == nil || err.Error() != "disk full" || errors.Is(err, watcher.ErrRefused) {
 			t.Errorf("got %v", err)
 		}
 	})

@@ -79,7 +79,7 @@ func TestSignatureIdentifiesSender(t *testing.T) {
 	ana := newSigningKey(t)
 	b := newAuthenticatedFakeDesk(t, t.TempDir(), ana)
 	serveDesk(t, b.conn, b.cfg)
-	if code, text := b.sendRequestAndReadError(t, newSignedDisarmRequest(t, ana, "main", time.Now())); code != "" || b.lastCallText != "disarm { signature "+ana.PublicKey()+" moving false 0s}" {
+	if code, text := b.sendRequestAndReadError(t, newSignedDisarmRequest(t, ana, "main", time.Now())); code != "" || b.lastCallText != "disarm { signature "+ana.PublicKey()+" moving false 0s false}" {
 		t.Errorf("got error %s %s, call %q", code, text, b.lastCallText)
 	}
 	for name, deskClient := range map[string]watcher.Desk{
@@ -98,10 +98,10 @@ func TestSignatureIdentifiesSender(t *testing.T) {
 					_, err := deskClient.CancelWatch(t.Context(), ref, authority.NewClaimedLocalNameProof("zoe"), "why")
 					return err
 				},
-				"disarm { " + by + " why false 0s}": func() error {
+				"disarm { " + by + " why false 0s false}": func() error {
 					return deskClient.DisarmRollbacks(t.Context(), watcher.RollbackArmingOrder{DisarmedReason: "why"})
 				},
-				"arm {checkout " + by + "  true 0s}": func() error {
+				"arm {checkout " + by + "  true 0s false}": func() error {
 					return deskClient.ArmRollbacks(t.Context(), watcher.RollbackArmingOrder{Service: "checkout", AllowsUnknownService: true, RequesterProof: authority.NewClaimedLocalNameProof("zoe")})
 				},
 			} {

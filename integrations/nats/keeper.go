@@ -1,6 +1,8 @@
 package nats
 
 import (
+	"context"
+
 	"github.com/bakewatch/bakewatch/integrations/nats/internal/store"
 )
 
@@ -19,6 +21,9 @@ func (j *Journal) NewKeeper(cfg KeeperConfig) *Keeper {
 	j.keeper.Store(k)
 	return k
 }
+
+// AcceptOlderFacts is for a restored store: a backup copies the facts first, while the journal grows.
+func (c *Conn) AcceptOlderFacts(ctx context.Context) error { return c.store().AcceptOlderFacts(ctx) }
 
 func (c *Conn) store() store.Store {
 	s := store.Store{JetStream: c.js, Journal: JournalStreamName, Facts: FactStreamName, Events: c.cfg.eventStreamName()}

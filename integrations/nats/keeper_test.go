@@ -124,13 +124,19 @@ func TestLostStreamsArePagedAbout(t *testing.T) {
 	}
 }
 
-func TestFactsThatWentBackArePagedAbout(t *testing.T) {
-	s := newStoreWithPast(t, true)
-	s.isExternal = true
-	s.edit("BAKEWATCH_FACTS/msgs/1.blk", func(b []byte) []byte { return b[:len(b)/2] })
-	s.start()
-	if target, pages := s.deployBad("shop", "4-bad"), s.deliver(); target != "3-migration" || !strings.Contains(pages, "Facts are lost") {
-		t.Errorf("target %q, pages %q", target, pages)
+func TestFactsThatWentBackArePagedAboutUnlessTheyWereRestored(t *testing.T) {
+	past := newStoreWithPast(t, true)
+	for _, isRestored := range []bool{false, true} {
+		s := past.clone(t)
+		s.isExternal = true
+		s.edit("BAKEWATCH_FACTS/msgs/1.blk", func(b []byte) []byte { return b[:len(b)/2] })
+		if s.must(s.open()); isRestored {
+			s.must(s.conn.AcceptOlderFacts(t.Context()))
+		}
+		s.must(s.load())
+		if target, pages := s.deployBad("shop", "4-bad"), s.deliver(); target != "3-migration" || strings.Contains(pages, "Facts are lost") == isRestored {
+			t.Errorf("restored: %t; target %q, pages %q", isRestored, target, pages)
+		}
 	}
 }
 

@@ -77,6 +77,9 @@ func (r *Report) restoreStreams(ctx context.Context, m manifest, cfg nats.Config
 		if err == nil {
 			err = r.verify(ctx, conn, m.Damage, each)
 		}
+		if err == nil && len(r.Violations) == 0 {
+			err = conn.AcceptOlderFacts(ctx)
+		}
 		if err == nil {
 			return nil
 		}

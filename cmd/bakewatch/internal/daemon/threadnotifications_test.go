@@ -18,6 +18,7 @@ import (
 	"github.com/bakewatch/bakewatch/actions/authority"
 	"github.com/bakewatch/bakewatch/configs"
 	"github.com/bakewatch/bakewatch/integrations/log"
+	"github.com/bakewatch/bakewatch/integrations/nats"
 	"github.com/bakewatch/bakewatch/integrations/slack"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
@@ -118,7 +119,7 @@ func startNotificationTestDaemon(t *testing.T, cfg Config, w *fakeSlack) *notifi
 	if err != nil {
 		t.Fatal(err)
 	}
-	owner, err := d.newOwnerOfAllLanes(1)
+	owner, err := d.newOwnerOfAllLanes(1, d.journal.NewKeeper(nats.KeeperConfig{}))
 	if err != nil {
 		t.Fatal(err)
 	}

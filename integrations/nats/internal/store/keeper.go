@@ -22,6 +22,12 @@ const (
 	flushPause = 50 * time.Millisecond
 )
 
+// Journal has the entries that are there.
+type Journal interface {
+	loop.Journal
+	loop.WatchHistoryReader
+}
+
 // KeeperConfig is what a Keeper needs from the daemon.
 type KeeperConfig struct {
 	ReplicaName string
@@ -37,6 +43,8 @@ type KeeperConfig struct {
 
 // Keeper is a loop.Journal that hands out no lane with entries missing, unless a later entry says so.
 type Keeper struct {
+	loop.WatchHistoryReader
+
 	cfg       KeeperConfig
 	store     Store
 	journal   loop.Journal
@@ -47,9 +55,9 @@ type Keeper struct {
 }
 
 // NewKeeper returns a keeper for one term as the active replica. Load the lanes, then call Run.
-func NewKeeper(s Store, journal loop.Journal, cfg KeeperConfig) *Keeper {
+func NewKeeper(s Store, journal Journal, cfg KeeperConfig) *Keeper {
 	return &Keeper{
-		cfg: cfg, store: s, journal: journal,
+		WatchHistoryReader: journal, cfg: cfg, store: s, journal: journal,
 		recorder: &recorder{store: s, changed: make(chan struct{}, 1), unwritten: map[rules.LaneID]laneChange{}},
 	}
 }

@@ -175,3 +175,16 @@ func (r *recorder) advance(ctx context.Context, facts jetstream.Stream, subject 
 		}
 	}
 }
+
+// AcceptOlderFacts says that the facts are behind the journal for a good reason. The next Keeper brings the summaries up to date.
+func (s Store) AcceptOlderFacts(ctx context.Context) error {
+	record, err := s.ReadRecord(ctx)
+	if err != nil || record.FirstAt.IsZero() {
+		return err
+	}
+	last, err := s.readLastEntry(ctx)
+	if err != nil || last.Sequence <= record.end {
+		return err
+	}
+	return writeFact(ctx, s, endSubject, summaryHead{Seq: last.Sequence})
+}
