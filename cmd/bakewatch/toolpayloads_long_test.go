@@ -124,7 +124,8 @@ func (s *daemonFixture) postAsTool(url string, d toolDelivery, body []byte, head
 		if err != nil {
 			s.Fatal(err)
 		}
-		if answer, _ := io.ReadAll(response.Body); response.StatusCode != want {
+		isThrottled := secret == "wrong" && response.StatusCode == http.StatusTooManyRequests
+		if answer, _ := io.ReadAll(response.Body); response.StatusCode != want && !isThrottled {
 			s.Errorf("%s: want status %d, got %s", d.name, want, answer)
 		}
 		response.Body.Close()

@@ -21,7 +21,7 @@ func (r *preparationRequest) limitToSource(source *eventsource.Source, isEvidenc
 	case isEvidence: // a scanner doesn't say who deploys, or what the release is about
 		r.deployment = rules.Deployment{
 			Service: d.Service, Environment: d.Environment, Version: d.Version, Strategy: d.Strategy, FeatureFlag: d.FeatureFlag,
-			Commit: d.Commit, Artifact: d.Artifact, Evidence: d.Evidence,
+			Commit: d.Commit, Artifact: d.Artifact, Evidence: d.Evidence, Repairs: d.Repairs,
 		}
 	case source.May(eventsource.RightRead) && len(d.Evidence) == 0:
 		r.distrust = newMissingRightError(source, eventsource.RightAnnounce)
