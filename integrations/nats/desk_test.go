@@ -245,7 +245,7 @@ func TestLongReasonIsRefused(t *testing.T) {
 type detailedDesk struct{ fakeDesk }
 
 func (*detailedDesk) ListLanesInDetail() (lanes []watcher.LaneView, err error) {
-	err = json.Unmarshal([]byte(`[{"watch": {"ruling": {}, "evaluations": [{"query": "up"}]}}]`), &lanes)
+	err = json.Unmarshal([]byte(`[{"watch": {"ruling": {}, "answers": [{"query": "up"}]}}]`), &lanes)
 	return lanes, err
 }
 

@@ -35,12 +35,12 @@ func (d *Daemon) authenticateEvent(in nats.ReceivedMessage, deployment *rules.De
 	config := d.activeConfig.Load()
 	trust := config.loadedConfig.DaemonConfig.SignatureRequirements
 	sender, err := d.identifySigner(in, deployment, trust.EventSigners)
-	switch {
+	switch arrivedAt := config.eventCatalog().SourceBySubject(in.Subject); {
 	case err == nil:
 		deployment.ProvenSender = sender
 	case trust.RequiresSignatures():
 		return fmt.Errorf("%w: %w", errEventNotTrusted, err)
-	default:
+	case arrivedAt == nil || arrivedAt.Name != deployment.EventSource: // NATS permissions guard a source's own subject
 		deployment.EventSource = config.markClaimedName(deployment.EventSource)
 	}
 	return nil
