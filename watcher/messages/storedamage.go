@@ -3,6 +3,7 @@ package messages
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/bakewatch/bakewatch/actions"
 	"github.com/bakewatch/bakewatch/rules"
@@ -14,11 +15,13 @@ func newStoreDamageMessage(e watcher.Entry) (actions.Message, []actions.Audience
 		Topic: string(e.NoteTopic), Level: actions.LevelUrgent, Service: "bakewatch", At: e.At,
 		ProblemID: fmt.Sprintf("%s-%d", e.NoteTopic, e.Seq), IncidentState: actions.AttentionNeeded,
 	}
-	m.Title, m.Lines = SplitFirstSentence(e.Text)
-	m.Lines = append(m.Lines, "Check the disk of NATS. Details: bakewatch journal verify")
+	title, rest := SplitFirstSentence(e.Text)
+	effect, details := SplitFirstSentence(strings.Join(rest, " "))
+	next := "Check the disk of NATS. The daemon's log says what is damaged."
 	if len(e.DamagedServices) > 0 {
-		m.Lines = append(m.Lines, "Compare bakewatch list with what is live, and announce what it lacks. To allow automatic rollbacks sooner: bakewatch arm --after-damage --service NAME")
+		next = "Check the disk of NATS, and announce what bakewatch list lacks. Then, to allow automatic rollbacks sooner: bakewatch arm --after-damage --service NAME"
 	}
+	m.Title, m.Lines = title, append([]string{effect + ".", next}, details...)
 	return m, []actions.Audience{actions.AudiencePage, actions.AudienceChat}
 }
 

@@ -182,6 +182,7 @@ func (r *recovery) report(ctx context.Context) error {
 	return storefiles.MarkReported(r.store.Dir, now)
 }
 
+// describe puts the effect second, because a pager shows only that.
 func (r *recovery) describe(keptIn string) string {
 	sentences := []string{"Bakewatch's store is damaged."}
 	say := func(isTrue bool, sentence string) {
@@ -190,14 +191,14 @@ func (r *recovery) describe(keptIn string) string {
 		}
 	}
 	d := r.damage
+	say(len(r.doubted) > 0, "Open watches have ended, and nothing is rolled back automatically until a version passes, for "+listSome(r.doubted)+".")
+	say(len(r.doubted) == 0, "All services are watched and rolled back as before.")
 	say(len(d.Lost) > 0, "Lost journal entries: "+listSome(d.Lost)+".")
 	say(len(d.Early) > 0, "Journal entries that are gone before their max_age: "+listSome(d.Early)+".")
 	say(r.hasLostFacts, "Facts are lost, so check disarms and holds. Links and logins may have ended.")
 	say(d.hasBlockOf(r.store.Events), "Events are lost, so announce the latest deployments again if bakewatch list lacks them.")
 	say(len(r.reset) > 0, "These consumers were past the end of their stream, and start anew: "+listSome(r.reset)+".")
 	say(len(d.Files) > 0, "Damaged or missing files: "+listSome(d.Files)+". What was left of them is in "+keptIn+".")
-	say(len(r.doubted) > 0, "Open watches have ended, and nothing is rolled back automatically until a version passes, for "+listSome(r.doubted)+".")
-	say(len(r.doubted) == 0, "All services are watched and rolled back as before.")
 	return strings.Join(sentences, " ")
 }
 
