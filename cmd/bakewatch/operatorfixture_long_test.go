@@ -77,11 +77,11 @@ func (s operatorFixture) deployAndAnnounce(version string, flags ...string) {
 func (s operatorFixture) waitForHTTP(path string, status int, text string) {
 	s.Helper()
 	expectTrueWithin(s.T, 30*time.Second, fmt.Sprintf("%s returns %d with %q", path, status, text), func() bool {
-		address := loggedHTTPAddressPattern.FindStringSubmatch(s.daemonOutput.String())
-		if address == nil {
+		addresses := loggedHTTPAddressPattern.FindAllStringSubmatch(s.daemonOutput.String(), -1)
+		if addresses == nil {
 			return false
 		}
-		response, err := http.Get("http://" + address[1] + path)
+		response, err := http.Get("http://" + addresses[len(addresses)-1][1] + path)
 		if err != nil {
 			return false
 		}

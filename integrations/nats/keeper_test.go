@@ -231,3 +231,16 @@ func TestStoreOfNewerFormatIsRefused(t *testing.T) {
 		s.isExternal = true
 	}
 }
+
+func TestAcknowledgementInPlaceOfTheRecordIsNotBelieved(t *testing.T) {
+	s := newStoreWithPast(t, true)
+	s.must(s.open())
+	for _, fact := range []string{"end", "format"} {
+		_, err := s.conn.JetStream().Publish(t.Context(), "bakewatch.fact.store."+fact, []byte(`{"stream":"DEPLOYMENTS","seq":500}`))
+		s.must(err)
+	}
+	s.must(s.load())
+	if target, pages := s.deployBad("shop", "4-bad"), s.deliver(); target != "3-migration" || s.lastSeq > 500 || !strings.Contains(pages, "Facts are lost") {
+		t.Errorf("target %q, last entry %d, pages %q", target, s.lastSeq, pages)
+	}
+}

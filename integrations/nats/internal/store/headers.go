@@ -21,8 +21,12 @@ func checksum(subject string, body []byte) string {
 
 // isIntact is true for a message without a checksum, unless it is a placeholder.
 func isIntact(subject string, header nats.Header, body []byte) bool {
-	want := header.Get(checksumHeader)
-	return subject != PlaceholderSubject && (want == "" || want == checksum(subject, body))
+	return subject != PlaceholderSubject && (header.Get(checksumHeader) == "" || isSealed(subject, header, body))
+}
+
+// isSealed is required of the record, because the server puts its acknowledgements on any subject that a client names.
+func isSealed(subject string, header nats.Header, body []byte) bool {
+	return header.Get(checksumHeader) == checksum(subject, body)
 }
 
 // EntryHeader returns the header for a message of the journal.

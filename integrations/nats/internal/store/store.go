@@ -48,8 +48,12 @@ func readFact[T any](ctx context.Context, s Store, subject string) (value T, _ e
 	if err == nil {
 		msg, err = facts.GetLastMsgForSubject(ctx, subject)
 	}
-	if err == nil && isIntact(msg.Subject, msg.Header, msg.Data) {
+	switch {
+	case err != nil:
+	case isSealed(msg.Subject, msg.Header, msg.Data):
 		err = json.Unmarshal(msg.Data, &value)
+	case subject == formatSubject: // a newer format may seal in another way
+		_ = json.Unmarshal(msg.Data, &value)
 	}
 	if err != nil && !errors.Is(err, jetstream.ErrMsgNotFound) && !errors.Is(err, jetstream.ErrStreamNotFound) {
 		return value, fmt.Errorf("read %s: %w", subject, err)

@@ -60,7 +60,7 @@ func (s Store) listSummaries(ctx context.Context) (map[rules.LaneID]summaryHead,
 	unread := info.State.Subjects
 	err = scan(ctx, facts, jetstream.ConsumerConfig{FilterSubject: summaryPrefix + "*"}, func(msg jetstream.Msg, _ uint64) {
 		delete(unread, msg.Subject())
-		if head := (summaryHead{}); isIntact(msg.Subject(), msg.Headers(), msg.Data()) && json.Unmarshal(msg.Data(), &head) == nil {
+		if head := (summaryHead{}); isSealed(msg.Subject(), msg.Headers(), msg.Data()) && json.Unmarshal(msg.Data(), &head) == nil {
 			heads[head.Lane] = head
 		}
 	})
@@ -166,7 +166,7 @@ func (r *recorder) advance(ctx context.Context, facts jetstream.Stream, subject 
 		if errors.Is(err, jetstream.ErrMsgNotFound) {
 			return writeFact(ctx, r.store, subject, next) // without a condition: it may be there, but damaged
 		}
-		if head := (summaryHead{}); err != nil || isIntact(old.Subject, old.Header, old.Data) && json.Unmarshal(old.Data, &head) == nil && head.Seq >= next.Seq {
+		if head := (summaryHead{}); err != nil || isSealed(old.Subject, old.Header, old.Data) && json.Unmarshal(old.Data, &head) == nil && head.Seq >= next.Seq {
 			return err
 		}
 		err = writeFact(ctx, r.store, subject, next, jetstream.WithExpectLastSequencePerSubject(old.Sequence))
