@@ -87,8 +87,9 @@ func (s Store) Inspect(ctx context.Context, r Record, depth uint64) (d Damage, e
 	lost = append(lost, Span{state.LastSeq + 1, max(r.end, before.LastSeq)})
 	first := max(state.FirstSeq, 1)
 	d.Lost = r.Lost.with(lost...).without(Spans{{1, first - 1}})
-	mayBePurged := r.FirstAt.IsZero() && !d.journal.Config.DenyPurge
-	if !mayBePurged && !mayHaveExpired(d.journal, cmp.Or(r.FirstAt, d.journal.Created)) {
+	// Without a record, only the stream's age tells, and not if it may have been purged or was restored.
+	canTell := !r.FirstAt.IsZero() || d.journal.Config.DenyPurge && (state.Msgs == 0 || state.FirstTime.After(d.journal.Created))
+	if canTell && !mayHaveExpired(d.journal, cmp.Or(r.FirstAt, d.journal.Created)) {
 		d.Early = d.Early.with(Span{max(r.FirstSeq, d.journal.Config.FirstSeq, 1), first - 1})
 	}
 	if len(d.Early) > 0 && (d.hasBlockOf(s.Journal) || r.end == 0 && state.Msgs == 0) {
