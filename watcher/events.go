@@ -228,8 +228,9 @@ func (l Lane) newWaitingDeploymentWatchEntry(in LaneInput) (Entry, bool) {
 	return e, true
 }
 
-// idempotencyKey identifies an action of a watch. It is the same after every restart.
-func idempotencyKey(lane rules.LaneID, watch uint64, action string) string {
-	sum := sha256.Sum256(fmt.Appendf(nil, "%s\x00%s\x00%s\x00%d\x00%s", lane.Environment, lane.Service, lane.FeatureFlag, watch, action))
+// idempotencyKey identifies an action of a watch. It is the same after every restart. It includes the event, because
+// a restored journal uses the numbers of later watches again.
+func idempotencyKey(lane rules.LaneID, w *Watch, action string) string {
+	sum := sha256.Sum256(fmt.Appendf(nil, "%s\x00%s\x00%s\x00%d\x00%s\x00%s", lane.Environment, lane.Service, lane.FeatureFlag, w.Seq, w.Deployment.EventID, action))
 	return hex.EncodeToString(sum[:16])
 }

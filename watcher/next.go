@@ -201,7 +201,7 @@ func (l Lane) newRollbackIntentEntry(LaneInput) (Entry, bool) {
 	}
 	rollback, _ := w.Plan.RollbackForStrategy(w.Deployment.Strategy)
 	intent := actions.RollbackIntent{
-		IdempotencyKey: idempotencyKey(l.ID, w.Seq, "rollback"), ExecutorName: rollback.ExecutorName, ExecutorOptions: rollback.ExecutorOptions, Timeout: rollback.Timeout,
+		IdempotencyKey: idempotencyKey(l.ID, w, "rollback"), ExecutorName: rollback.ExecutorName, ExecutorOptions: rollback.ExecutorOptions, Timeout: rollback.Timeout,
 		Subject: actions.RollbackSubject{
 			Service: l.ID.Service, Environment: l.ID.Environment, DeploymentStrategy: string(w.Deployment.Strategy),
 			FeatureFlag: l.ID.FeatureFlag, Slot: w.Deployment.Slot, FromVersion: w.Deployment.Version, TargetVersion: w.Ruling.RollbackTarget.Version,
@@ -209,7 +209,7 @@ func (l Lane) newRollbackIntentEntry(LaneInput) (Entry, bool) {
 		},
 	}
 	if fallback := w.Ruling.FallbackExecutorName; fallback != "" {
-		intent.IdempotencyKey, intent.ExecutorName, intent.ExecutorOptions, intent.RunsFallbackInsteadOfRollback = idempotencyKey(l.ID, w.Seq, "otherwise"), fallback, nil, true
+		intent.IdempotencyKey, intent.ExecutorName, intent.ExecutorOptions, intent.RunsFallbackInsteadOfRollback = idempotencyKey(l.ID, w, "otherwise"), fallback, nil, true
 		intent.Subject.TargetVersion = ""
 	}
 	return Entry{Kind: EntryRollbackIntended, RollbackIntent: &intent}, true

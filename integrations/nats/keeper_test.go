@@ -16,6 +16,7 @@ import (
 
 	"github.com/bakewatch/bakewatch/actions/authority"
 	"github.com/bakewatch/bakewatch/integrations/nats"
+	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
 )
 
@@ -242,5 +243,20 @@ func TestAcknowledgementInPlaceOfTheRecordIsNotBelieved(t *testing.T) {
 	s.must(s.load())
 	if target, pages := s.deployBad("shop", "4-bad"), s.deliver(); target != "3-migration" || s.lastSeq > 500 || !strings.Contains(pages, "Facts are lost") {
 		t.Errorf("target %q, last entry %d, pages %q", target, s.lastSeq, pages)
+	}
+}
+
+func TestRollbackAfterARestoreHasItsOwnKey(t *testing.T) {
+	backup, keys := newStoreWithPast(t, true), map[string]uint64{}
+	for hours := range time.Duration(2) {
+		s := backup.clone(t)
+		s.now = s.now.Add(hours * time.Hour)
+		s.start()
+		s.announce("shop", "4-bad")
+		w := s.judge("shop", time.Minute, rules.VerdictBreached)
+		keys[w.RollbackIntent.IdempotencyKey] = w.Seq
+	}
+	if len(keys) != 2 {
+		t.Errorf("a tool would drop the second rollback: %v", keys)
 	}
 }
