@@ -23,7 +23,7 @@ to log in again. It connects with the daemon's credentials. With partitions, run
 				return err
 			}
 			if err := replaceSharedKeys(cmd.Context(), to); err != nil {
-				return withErrorHint(err, to.hintAfterFailedConnection())
+				return withErrorHint(err, "%s", to.hintAfterFailedConnection())
 			}
 			if p.outputFormat == outputFormatJSON {
 				return p.printJSON(map[string]bool{"replaced": true})

@@ -192,7 +192,7 @@ func TestProgram(t *testing.T) {
 			want connectionOptions
 		}{
 			"embedded NATS": {"store = 'mine'", connectionOptions{storeDir: "mine", rollbackDisarmFile: "mine/disarm", signedClusterName: "bakewatch"}},
-			"external NATS": {"url = 'nats://n:1'\nnkey_file = 'n.nk'", connectionOptions{natsURL: "nats://n:1", natsNKeyFile: "n.nk", rollbackDisarmFile: "disarm", signedClusterName: "bakewatch"}},
+			"external NATS": {"url = 'nats://n:1'\nnkey_file = 'n.nk'", connectionOptions{natsURL: "nats://n:1", natsNKeyFile: "n.nk", natsReplicas: 1, rollbackDisarmFile: "disarm", signedClusterName: "bakewatch"}},
 		} {
 			t.Run(name, func(t *testing.T) {
 				t.Chdir(t.TempDir())
@@ -214,7 +214,7 @@ func TestProgram(t *testing.T) {
 		for text, want := range map[string]connectionOptions{
 			"colour = 'red'\n[nats]\nstore = 'mine'\n": {storeDir: "mine", rollbackDisarmFile: "mine/disarm"},
 			"plans = []\n": {storeDir: "data/nats", rollbackDisarmFile: "data/nats/disarm"},
-			"[nats]\nurl = 'nats://n:1'\ncreds_file = 'a.creds'": {natsURL: "nats://n:1", natsCredsFile: "a.creds", rollbackDisarmFile: "disarm"},
+			"[nats]\nurl = 'nats://n:1'\ncreds_file = 'a.creds'": {natsURL: "nats://n:1", natsCredsFile: "a.creds", natsReplicas: 1, rollbackDisarmFile: "disarm"},
 		} {
 			writeTestFile(t, defaultDaemonConfigFile, text)
 			b.usedConnectionOptions = nil

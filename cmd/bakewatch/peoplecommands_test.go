@@ -261,7 +261,7 @@ func TestJournalVerifyAuthority(t *testing.T) {
 	}
 	vote := authority.Vote{QuestionSeq: 2, Person: "ben", Choice: authority.ChoiceRollBack, Proof: authority.NewClaimedLocalNameProof("ben")}
 	b.fakeJournalEntries = []watcher.Entry{
-		{Seq: 1, Lane: lane, Kind: watcher.EntryWatchOpened, Plan: &rules.Plan{}, Deployment: &rules.Deployment{Version: "2.4.0", DeployedBy: "ana"}},
+		{Seq: 1, Lane: lane, Kind: watcher.EntryWatchOpened, Plan: &rules.Plan{Authorities: []rules.AuthorityClause{asked.MatchedAuthority}}, Deployment: &rules.Deployment{Version: "2.4.0", DeployedBy: "ana"}},
 		{Seq: 2, Lane: lane, Kind: watcher.EntryRulingChanged, Ruling: asked},
 		{Seq: 3, Lane: lane, Kind: watcher.EntryVoted, Vote: &vote},
 		{Seq: 4, Lane: lane, Kind: watcher.EntryRollbackDecided, Ruling: asked, RollbackDecision: &watcher.RollbackDecision{DecisionMethod: watcher.DecidedByVotes, Votes: []authority.Vote{vote}}},
