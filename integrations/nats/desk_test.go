@@ -123,8 +123,8 @@ func TestDeskClientCallsEveryMethod(t *testing.T) {
 		"disarm {checkout local ana holiday true 0s false}": func() error {
 			return deskClient.DisarmRollbacks(t.Context(), watcher.RollbackArmingOrder{Service: "checkout", RequesterProof: authority.NewClaimedLocalNameProof("ana"), DisarmedReason: "holiday", AllowsUnknownService: true})
 		},
-		"arm {checkout local ana  false 0s false}": func() error {
-			return deskClient.ArmRollbacks(t.Context(), watcher.RollbackArmingOrder{Service: "checkout", RequesterProof: authority.NewClaimedLocalNameProof("ana")})
+		"arm {checkout local ana  false 0s true}": func() error {
+			return deskClient.ArmRollbacks(t.Context(), watcher.RollbackArmingOrder{Service: "checkout", RequesterProof: authority.NewClaimedLocalNameProof("ana"), ClearsDamage: true})
 		},
 	}
 	for want, call := range calls {
@@ -147,7 +147,7 @@ func TestDeskClientCallsEveryMethod(t *testing.T) {
 			}
 		}
 		desk.returnedError = errors.New("disk full")
-		if err := calls["arm {checkout local ana  false 0s false}"](); err == nil || err.Error() != "disk full" || errors.Is(err, watcher.ErrRefused) {
+		if err := calls["arm {checkout local ana  false 0s true}"](); err == nil || err.Error() != "disk full" || errors.Is(err, watcher.ErrRefused) {
 			t.Errorf("got %v", err)
 		}
 	})

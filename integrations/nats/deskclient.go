@@ -102,7 +102,7 @@ func (d deskClient) ArmRollbacks(ctx context.Context, order watcher.RollbackArmi
 }
 
 func newRollbackArmingRequest(order watcher.RollbackArmingOrder) rollbackArmingRequest {
-	return rollbackArmingRequest{unsignedRequestSenderInfo: newUnsignedRequestSenderInfo(order.RequesterProof), Service: order.Service, Reason: order.DisarmedReason, AllowsUnknownService: order.AllowsUnknownService, DisarmDuration: order.DisarmDuration}
+	return rollbackArmingRequest{unsignedRequestSenderInfo: newUnsignedRequestSenderInfo(order.RequesterProof), Service: order.Service, Reason: order.DisarmedReason, AllowsUnknownService: order.AllowsUnknownService, ClearsDamage: order.ClearsDamage, DisarmDuration: order.DisarmDuration}
 }
 
 func newUnsignedRequestSenderInfo(by authority.IdentityProof) unsignedRequestSenderInfo {

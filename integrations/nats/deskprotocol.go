@@ -58,6 +58,7 @@ type (
 		Service              string         `json:"service,omitempty"`
 		Reason               string         `json:"reason,omitempty"`
 		AllowsUnknownService bool           `json:"force,omitempty"`
+		ClearsDamage         bool           `json:"after_damage,omitempty"`
 		DisarmDuration       rules.Duration `json:"for,omitempty"`
 	}
 	emptyRequestOrReply struct{}
@@ -86,7 +87,7 @@ func (r watchActionRequest) reason() string    { return r.Reason }
 func (r rollbackArmingRequest) reason() string { return r.Reason }
 
 func (r rollbackArmingRequest) toArmingOrder(by authority.IdentityProof) watcher.RollbackArmingOrder {
-	return watcher.RollbackArmingOrder{Service: r.Service, RequesterProof: by, DisarmedReason: r.Reason, AllowsUnknownService: r.AllowsUnknownService, DisarmDuration: r.DisarmDuration}
+	return watcher.RollbackArmingOrder{Service: r.Service, RequesterProof: by, DisarmedReason: r.Reason, AllowsUnknownService: r.AllowsUnknownService, ClearsDamage: r.ClearsDamage, DisarmDuration: r.DisarmDuration}
 }
 
 // Error codes in replies, with the meaning they have in HTTP.
