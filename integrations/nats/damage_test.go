@@ -41,6 +41,9 @@ func damageAtRandom(t *testing.T, fromSeed, seeds uint64) {
 					t.Errorf("%s went back to %q; doubted: %t", service, target, isDoubted)
 				}
 			}
+			if _, err := s.keeper.ReadEntriesToRebuildLane(t.Context(), laneOf("shop")); err != nil {
+				t.Errorf("the daemon would load again: %v", err)
+			}
 			if pages, flaws := s.deliver(), s.verify(); pages == "" && (mustPage || len(flaws) > 0) {
 				t.Errorf("no one was paged; flaws: %v", flaws)
 			}

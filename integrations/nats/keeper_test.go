@@ -260,3 +260,15 @@ func TestRollbackAfterARestoreHasItsOwnKey(t *testing.T) {
 		t.Errorf("a tool would drop the second rollback: %v", keys)
 	}
 }
+
+func TestLanesLoadEvenIfTheirSummariesAreRefused(t *testing.T) {
+	s := newStoreWithPast(t, false)
+	s.must(s.open())
+	cfg := s.stream(nats.FactStreamName).Config
+	cfg.MaxMsgSize = 300
+	_, err := s.conn.JetStream().UpdateStream(t.Context(), cfg)
+	s.must(errors.Join(err, s.load()))
+	if target := s.deployBad("shop", "4-bad"); target != "3-migration" || s.keeper.Flush(t.Context()) == nil {
+		t.Errorf("target %q, or the limit has no effect", target)
+	}
+}

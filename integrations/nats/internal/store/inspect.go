@@ -185,7 +185,7 @@ func (c checked) after(d Damage) checked {
 		state.FirstTime = d.journal.TimeStamp
 	}
 	first := max(state.FirstSeq, 1)
-	return checked{FirstSeq: first, FirstAt: state.FirstTime, Lost: c.Lost.with(d.Lost...).without(Spans{{1, first - 1}})}
+	return checked{FirstSeq: first, FirstAt: cmp.Or(state.FirstTime, c.FirstAt, d.journal.Created), Lost: c.Lost.with(d.Lost...).without(Spans{{1, first - 1}})}
 }
 
 // InspectAll reads the whole journal. It does without the record if the user may not read facts.

@@ -86,8 +86,13 @@ func (r *recovery) fillLostEnd(ctx context.Context) error {
 		end++
 	}
 	for seq := state.LastSeq; seq < end; seq++ {
-		// The condition fails if another partition is doing the same.
-		if _, err := r.store.JetStream.Publish(ctx, PlaceholderSubject, nil, jetstream.WithExpectLastSequence(seq)); err != nil {
+		// The condition fails if another partition is doing the same. But a single server that has cut a file
+		// while reading it compares with the old end, until its next write.
+		condition := jetstream.WithExpectLastSequence(seq)
+		if seq == state.LastSeq && r.damage.journal.Config.Replicas == 1 {
+			condition = jetstream.WithExpectStream(r.store.Journal)
+		}
+		if _, err := r.store.JetStream.Publish(ctx, PlaceholderSubject, nil, condition); err != nil {
 			return fmt.Errorf("mark entry %d as lost: %w", seq+1, err)
 		}
 	}
@@ -205,8 +210,8 @@ func (r *recovery) describe(keptIn string) string {
 // accept brings the record up to date. The format comes last, because it says that there is a record.
 func (r *recovery) accept(ctx context.Context) error {
 	r.recorder.add(nil, watcher.Entry{Seq: r.damage.journal.State.LastSeq})
-	if err := r.Flush(ctx); err != nil {
-		return err
+	if err := r.Flush(ctx); err != nil { // a limit on the facts must not keep all services unwatched
+		r.cfg.Log.Warn("can't write the summaries of lanes, trying again later", "err", err)
 	}
 	if err := writeFact(ctx, r.store, checkedSubject, r.record.after(r.damage)); err != nil {
 		return err
