@@ -93,10 +93,11 @@ quality-full: ## The same from thousands of deployments of every kind; several h
 quality-tune: ## Tune the other tools of make quality anew
 	$(GO) run ./cmd/benchmark -tune
 
+# By default, shrinking one large input can take the whole minute.
 fuzz: ## Fuzz every target for FUZZTIME (default 1m) each
 	@for target in $(FUZZ); do \
 		echo "fuzz $$target"; \
-		$(GO) test -run '^$$' -fuzz "^$${target#*:}$$" -fuzztime $(FUZZTIME) "$${target%:*}"; \
+		$(GO) test -run '^$$' -fuzz "^$${target#*:}$$" -fuzztime $(FUZZTIME) -fuzzminimizetime 20x "$${target%:*}"; \
 	done
 
 lint: ## Check format, vet, and lint
