@@ -10,6 +10,8 @@ import (
 	"strings"
 
 	"github.com/nats-io/nkeys"
+
+	"github.com/bakewatch/bakewatch/integrations/nats/internal/storefiles"
 )
 
 // Commands on this machine read these files in the store directory to connect to the
@@ -52,20 +54,7 @@ func writeAddressFile(store, url string) error {
 	if err != nil {
 		return err
 	}
-	return writeFileAtomically(filepath.Join(store, serverAddressFileName), text)
-}
-
-// writeFileAtomically makes sure that a crash can't leave a half-written file.
-func writeFileAtomically(path string, text []byte) error {
-	file, err := os.OpenFile(path+".new", os.O_WRONLY|os.O_CREATE|os.O_TRUNC, 0o600)
-	if err != nil {
-		return err
-	}
-	_, err = file.Write(text)
-	if err := errors.Join(err, file.Sync(), file.Close()); err != nil {
-		return err
-	}
-	return os.Rename(path+".new", path)
+	return storefiles.Replace(filepath.Join(store, serverAddressFileName), text)
 }
 
 // loadOrCreateServerLoginKey returns the key for connecting to the embedded server. It stays the
@@ -98,7 +87,7 @@ func createAndSaveServerLoginKey(path string) (nkeys.KeyPair, error) {
 	if err != nil {
 		return nil, fmt.Errorf("create the store's key: %w", err)
 	}
-	if err := writeFileAtomically(path, append(seed, '\n')); err != nil {
+	if err := storefiles.Replace(path, append(seed, '\n')); err != nil {
 		return nil, fmt.Errorf("save the store's key: %w", err)
 	}
 	return pair, nil
