@@ -43,6 +43,9 @@ func run() error {
 	if err := r.loadToday(".."); err != nil {
 		return err
 	}
+	for name := range r.files {
+		r.followAliases(name)
+	}
 	var breaks []string
 	for _, name := range slices.Sorted(maps.Keys(r.files)) {
 		for _, change := range r.compare(name) {
@@ -104,6 +107,25 @@ func (r *release) loadToday(root string) error {
 		}
 	}
 	return err
+}
+
+// followAliases gives a type that has moved behind an alias its released name and package again.
+// apidiff would call the move a break. This way it compares the fields and methods.
+func (r *release) followAliases(name string) {
+	today, released := r.today[name], r.check(name).Scope()
+	if today == nil {
+		return
+	}
+	for _, id := range released.Names() {
+		was, _ := released.Lookup(id).(*types.TypeName)
+		is, _ := today.Scope().Lookup(id).(*types.TypeName)
+		if was == nil || is == nil || was.IsAlias() || !is.IsAlias() {
+			continue
+		}
+		if moved, ok := types.Unalias(is.Type()).(*types.Named); ok {
+			*moved.Obj() = *types.NewTypeName(is.Pos(), today, id, moved)
+		}
+	}
 }
 
 func (r *release) compare(name string) []apidiff.Change {
