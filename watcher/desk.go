@@ -172,3 +172,6 @@ type QuestionView struct {
 	State  *authority.Question `json:"-"` // says who may vote
 	Joined *JoinedQuestionRef  `json:"-"` // votes on that question count here too
 }
+
+// ErrNotActive means that this replica is a standby or has been stopped.
+var ErrNotActive = errors.New("this replica is not active")

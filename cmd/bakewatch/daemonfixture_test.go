@@ -30,7 +30,6 @@ import (
 	"github.com/bakewatch/bakewatch/integrations/webhook"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
-	"github.com/bakewatch/bakewatch/watcher/loop"
 	"github.com/bakewatch/bakewatch/watcher/watchertest"
 )
 
@@ -202,7 +201,7 @@ func (s *daemonFixture) wasAudienceNotifiedOfTopic(audience actions.Audience, to
 }
 
 // writePassedDeploymentToJournal writes into the journal that version 1.0.0 was deployed an hour ago and passed.
-func (s *daemonFixture) writePassedDeploymentToJournal(journal loop.Journal) {
+func (s *daemonFixture) writePassedDeploymentToJournal(journal watcher.Journal) {
 	s.Helper()
 	d := newFinishedTestDeployment(s.Service, "1.0.0")
 	d.OccurredAt = time.Now().Add(-time.Hour).UTC()
@@ -212,7 +211,7 @@ func (s *daemonFixture) writePassedDeploymentToJournal(journal loop.Journal) {
 }
 
 // appendPassedWatchToJournal writes into the journal that the deployment passed after two minutes. It returns the lane.
-func appendPassedWatchToJournal(ctx context.Context, journal loop.Journal, l watcher.Lane, d rules.Deployment) (watcher.Lane, error) {
+func appendPassedWatchToJournal(ctx context.Context, journal watcher.Journal, l watcher.Lane, d rules.Deployment) (watcher.Lane, error) {
 	plan := &rules.Plan{Service: d.Service, BakeDuration: rules.Duration(time.Minute), Rules: []rules.RuleSpec{{Name: "broken", Kind: "query"}}}
 	drive := func(in watcher.LaneInput) error {
 		for {

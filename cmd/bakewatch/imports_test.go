@@ -83,6 +83,7 @@ func TestImportProblemsAreFound(t *testing.T) {
 		{"integrations/slack/a_test.go", `import "` + modulePathPrefix + `integrations/contract"`, ""},
 		{"integrations/slack/a.go", `import "` + modulePathPrefix + `integrations/outbound"`, ""},
 		{"integrations/new/part/a.go", `import "` + modulePathPrefix + `integrations/new"`, ""},
+		{"integrations/nats/a.go", `import "` + modulePathPrefix + `watcher/loop"`, "don't know the loop"},
 		{"rules/up/a_test.go", `import "` + modulePathPrefix + `watcher"`, "rules may only import rules"},
 		{"configs/a.go", `import "` + modulePathPrefix + `integrations/web"`, "configs may only import configs, rules"},
 		{"cmd/bakewatch/a.go", `import "` + modulePathPrefix + `cmd/benchmark/peers"`, "the benchmark is not part of Bakewatch"},
@@ -176,6 +177,8 @@ func forbiddenImportReason(folder, imported string, inTest bool) string {
 		return from[0] + " may only import " + strings.Join(allowed, ", ")
 	case matchesAnyPackagePattern([]string{"cmd/bakewatch/..."}, folder) && matchesAnyPackagePattern([]string{"cmd/benchmark/..."}, imported):
 		return "the benchmark is not part of Bakewatch"
+	case from[0] == "integrations" && imported == "watcher/loop" && !inTest:
+		return "adapters implement the ports of watcher and rules, and don't know the loop"
 	case from[0] != "integrations" || to[0] != "integrations" || from[1] == to[1] || to[1] == "outbound" || to[1] == "freeport":
 		return ""
 	case to[1] != "contract":

@@ -18,7 +18,6 @@ import (
 
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
-	"github.com/bakewatch/bakewatch/watcher/loop"
 )
 
 // With runAsDaemonEnvVar, this test binary is bakewatch. killPointEnvVar says when it kills itself.
@@ -36,7 +35,7 @@ func runTestBinaryAsDaemon() int {
 		if err != nil {
 			return p.printErrorAndReturnExitCode(err)
 		}
-		p.wrapJournal = func(j loop.Journal) loop.Journal { return &processKillingJournal{Journal: j, killPoint: point} }
+		p.wrapJournal = func(j watcher.Journal) watcher.Journal { return &processKillingJournal{Journal: j, killPoint: point} }
 	}
 	return p.run(ctx, os.Args[1:])
 }
@@ -63,7 +62,7 @@ func parseKillPoint(text string) (p journalKillPoint, err error) {
 
 // processKillingJournal kills the process at an append.
 type processKillingJournal struct {
-	loop.Journal
+	watcher.Journal
 	killPoint           journalKillPoint
 	matchingAppendCount int
 }
@@ -97,7 +96,7 @@ func killThisProcess() {
 	select {}
 }
 
-var _ loop.Journal = (*processKillingJournal)(nil)
+var _ watcher.Journal = (*processKillingJournal)(nil)
 
 // testProcess is a running bakewatch.
 type testProcess struct {

@@ -112,7 +112,7 @@ authority = [{ decide = "auto" }]
 }
 
 type oneLaneJournal struct {
-	loop.Journal
+	watcher.Journal
 	lane rules.LaneID
 }
 

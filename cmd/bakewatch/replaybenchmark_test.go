@@ -13,7 +13,6 @@ import (
 	"github.com/bakewatch/bakewatch/integrations/prometheus/history"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher/backtest"
-	"github.com/bakewatch/bakewatch/watcher/loop"
 	"github.com/bakewatch/bakewatch/watcher/simulation"
 )
 
@@ -58,23 +57,23 @@ max = 100
 	}
 	defer archive.Close()
 	server, _ := archive.NewSampler(plans[0].PrometheusName)
-	replay := func(b *testing.B, sampler loop.Sampler) {
+	replay := func(b *testing.B, sampler rules.Sampler) {
 		c := backtest.Config{Simulation: simulation.Config{Plans: plans, Sampler: sampler, BuildRules: newComponentCatalog().BuildRules}, Period: rules.TimeRange{To: pastStart.Add(72 * time.Hour)}}
 		if results, err := backtest.Replay(context.Background(), c, deployments); err != nil || results[deploymentCount-1].Grade != backtest.GradeHealthy {
 			b.Fatal(err, results)
 		}
 	}
-	readPast := func(folder string) loop.Sampler {
+	readPast := func(folder string) rules.Sampler {
 		return history.NewSampler(b.Context(), history.Config{Server: server, Now: time.Now(), Folder: folder})
 	}
 	replay(b, readPast(folder))
 	for _, way := range []struct {
 		name       string
-		newSampler func() loop.Sampler
+		newSampler func() rules.Sampler
 	}{
-		{"queries as the daemon sends them", func() loop.Sampler { return server }},
-		{"queries read ahead and shared", func() loop.Sampler { return readPast("") }},
-		{"without queries", func() loop.Sampler { return readPast(folder) }},
+		{"queries as the daemon sends them", func() rules.Sampler { return server }},
+		{"queries read ahead and shared", func() rules.Sampler { return readPast("") }},
+		{"without queries", func() rules.Sampler { return readPast(folder) }},
 	} {
 		b.Run(way.name, func(b *testing.B) {
 			for b.Loop() {

@@ -10,7 +10,7 @@ import (
 
 	"github.com/bakewatch/bakewatch/configs"
 	"github.com/bakewatch/bakewatch/integrations/nats/signing"
-	"github.com/bakewatch/bakewatch/watcher/loop"
+	"github.com/bakewatch/bakewatch/watcher"
 )
 
 // cliProgram is one run of the program: what tests can replace, and the flags that commands share.
@@ -20,7 +20,7 @@ type cliProgram struct {
 	getenv          func(string) string
 	now             func() time.Time
 	connectToDaemon connectFunc
-	wrapJournal     func(loop.Journal) loop.Journal // for tests; nil: the daemon's journal is used as it is
+	wrapJournal     func(watcher.Journal) watcher.Journal // for tests; nil: the daemon's journal is used as it is
 
 	configuredExecutors map[string]configs.ChannelOrExecutorConfig // from the daemon's file; nil if it wasn't read
 

@@ -17,7 +17,6 @@ import (
 	"github.com/bakewatch/bakewatch/integrations/freeport"
 	"github.com/bakewatch/bakewatch/integrations/nats"
 	"github.com/bakewatch/bakewatch/watcher"
-	"github.com/bakewatch/bakewatch/watcher/loop"
 )
 
 func startThreeNATSServers(t *testing.T) []*server.Server {
@@ -107,7 +106,7 @@ func TestJournalOnClusterSurvivesLossOfLeader(t *testing.T) {
 				defer mu.Unlock()
 				if err == nil {
 					won = append(won, e)
-				} else if !errors.Is(err, loop.ErrJournalConflict) {
+				} else if !errors.Is(err, watcher.ErrJournalConflict) {
 					t.Logf("round %d: %v", round, err)
 				}
 			})

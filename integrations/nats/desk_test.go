@@ -15,7 +15,6 @@ import (
 	"github.com/bakewatch/bakewatch/integrations/nats"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
-	"github.com/bakewatch/bakewatch/watcher/loop"
 )
 
 // fakeDesk records calls and returns fixed values.
@@ -135,7 +134,7 @@ func TestDeskClientCallsEveryMethod(t *testing.T) {
 		})
 	}
 	t.Run("errors keep their type and text", func(t *testing.T) {
-		for _, kind := range []error{watcher.ErrNotFound, watcher.ErrRefused, loop.ErrJournalConflict, authority.ErrIdentityNotProven} {
+		for _, kind := range []error{watcher.ErrNotFound, watcher.ErrRefused, watcher.ErrJournalConflict, authority.ErrIdentityNotProven} {
 			desk.returnedError = fmt.Errorf("ana: %w", kind)
 			for name, call := range calls {
 				if err := call(); !errors.Is(err, kind) || err.Error() != desk.returnedError.Error() {

@@ -6,10 +6,9 @@ import (
 	"github.com/bakewatch/bakewatch/actions/authority"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
-	"github.com/bakewatch/bakewatch/watcher/loop"
 )
 
-var _ loop.WatchHistoryReader = (*Journal)(nil)
+var _ watcher.WatchHistoryReader = (*Journal)(nil)
 
 // The methods of the API. Their subjects are bakewatch.api.<method>.
 const (
@@ -112,7 +111,7 @@ var errorCodeMappings = []struct {
 	{errorCodeForbidden, watcher.ErrSenderNotTrusted, watcher.ErrRefused},
 	{errorCodeUnauthorized, authority.ErrIdentityNotProven, watcher.ErrRefused},
 	{errorCodeNotFound, watcher.ErrNotFound, nil},
-	{errorCodeConflict, loop.ErrJournalConflict, nil},
+	{errorCodeConflict, watcher.ErrJournalConflict, nil},
 	{errorCodeRefused, watcher.ErrRefused, nil},
 }
 

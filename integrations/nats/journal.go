@@ -20,11 +20,10 @@ import (
 	"github.com/bakewatch/bakewatch/integrations/nats/internal/store"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
-	"github.com/bakewatch/bakewatch/watcher/loop"
 )
 
 // Journal is the append-only log of all lanes in the stream BAKEWATCH_JOURNAL. It implements
-// loop.Journal and is safe for concurrent use.
+// watcher.Journal and is safe for concurrent use.
 type Journal struct {
 	js             jetstream.JetStream
 	stream         jetstream.Stream
@@ -50,7 +49,7 @@ type lastSeqAndHashOfLane struct {
 	hash string
 }
 
-var _ loop.Journal = (*Journal)(nil)
+var _ watcher.Journal = (*Journal)(nil)
 
 var errEntryTooLarge = errors.New("the entry exceeds the server's max_payload")
 
@@ -68,7 +67,7 @@ func (c *Conn) Journal(ctx context.Context) (*Journal, error) {
 }
 
 // AppendIfLaneUnchanged writes the entry if e.Seq is still the sequence of the lane's last entry, and returns
-// loop.ErrJournalConflict otherwise. It sets WriteNonce and PreviousLaneEntryHash if they are empty.
+// watcher.ErrJournalConflict otherwise. It sets WriteNonce and PreviousLaneEntryHash if they are empty.
 //
 // If the acknowledgement gets lost, the method looks for the entry in the journal. If the entry isn't
 // there, it tries again under the same condition, so that the entry is written at most once.
@@ -130,7 +129,7 @@ func (j *Journal) publishEntryExactlyOnce(ctx context.Context, token string, e w
 		switch {
 		case readErr == nil && found > 0:
 			return found, nil
-		case errors.Is(readErr, loop.ErrJournalConflict):
+		case errors.Is(readErr, watcher.ErrJournalConflict):
 			return 0, backoff.Permanent(readErr)
 		case readErr == nil && isWrongLastSequenceError(err):
 			// There is no newer entry, but the condition failed: the previous entry was
@@ -183,7 +182,7 @@ func (j *Journal) findOwnWrite(ctx context.Context, token string, e watcher.Entr
 	}
 	var written watcher.Entry
 	if json.Unmarshal(msg.Data, &written) != nil || written.WriteNonce != e.WriteNonce {
-		return 0, loop.ErrJournalConflict
+		return 0, watcher.ErrJournalConflict
 	}
 	return msg.Sequence, nil
 }
@@ -203,13 +202,13 @@ func (j *Journal) readEntryHash(ctx context.Context, token string, seq uint64) (
 	defer cancel()
 	msg, err := j.stream.GetMsg(ctx, seq)
 	if errors.Is(err, jetstream.ErrMsgNotFound) {
-		return "", loop.ErrJournalConflict
+		return "", watcher.ErrJournalConflict
 	}
 	if err != nil {
 		return "", fmt.Errorf("read entry %d: %w", seq, err)
 	}
 	if of, _, ok := parseLaneTokenAndEntryKind(msg.Subject); !ok || of != token {
-		return "", fmt.Errorf("entry %d belongs to another lane: %w", seq, loop.ErrJournalConflict)
+		return "", fmt.Errorf("entry %d belongs to another lane: %w", seq, watcher.ErrJournalConflict)
 	}
 	return hashEntryBody(msg.Data), nil
 }

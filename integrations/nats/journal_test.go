@@ -12,7 +12,6 @@ import (
 	"github.com/bakewatch/bakewatch/integrations/nats"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
-	"github.com/bakewatch/bakewatch/watcher/loop"
 )
 
 var checkoutLaneID = rules.LaneID{Environment: "production", Service: "checkout"}
@@ -134,7 +133,7 @@ func TestAppendAfterWrongEntryIsConflict(t *testing.T) {
 	for name, after := range map[string]uint64{"no entry": 0, "an older entry": written[0].Seq, "a future entry": 99} {
 		t.Run(name, func(t *testing.T) {
 			_, err := j.AppendIfLaneUnchanged(t.Context(), newJournalEntry(checkoutLaneID, watcher.EntryRollbackDecided, after))
-			if !errors.Is(err, loop.ErrJournalConflict) {
+			if !errors.Is(err, watcher.ErrJournalConflict) {
 				t.Errorf("got %v, want a conflict", err)
 			}
 		})
@@ -155,7 +154,7 @@ func TestOnlyOneConcurrentAppendSucceeds(t *testing.T) {
 		for range writers {
 			wg.Go(func() {
 				e, err := j.AppendIfLaneUnchanged(t.Context(), newJournalEntry(checkoutLaneID, watcher.EntryRollbackDecided, after))
-				if errors.Is(err, loop.ErrJournalConflict) {
+				if errors.Is(err, watcher.ErrJournalConflict) {
 					return
 				}
 				if err != nil {

@@ -13,7 +13,6 @@ import (
 	"github.com/bakewatch/bakewatch/actions"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
-	"github.com/bakewatch/bakewatch/watcher/loop"
 )
 
 const maxUnreadableReasonLength = 160
@@ -70,7 +69,7 @@ func (j *Journal) publishBehindDamagedEnd(ctx context.Context, token string, e w
 		_, err = j.readEntryHash(ctx, token, e.Seq)
 	}
 	if last > 0 || err != nil {
-		return 0, backoff.Permanent(loop.ErrJournalConflict)
+		return 0, backoff.Permanent(watcher.ErrJournalConflict)
 	}
 	return j.publishIf(ctx, entrySubject(token, e.Kind), body, jetstream.WithExpectLastSequence(stream.CachedInfo().State.LastSeq))
 }

@@ -17,7 +17,6 @@ import (
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
 	"github.com/bakewatch/bakewatch/watcher/audit"
-	"github.com/bakewatch/bakewatch/watcher/loop"
 	"github.com/bakewatch/bakewatch/watcher/messages"
 	"github.com/bakewatch/bakewatch/watcher/record"
 	"github.com/bakewatch/bakewatch/watcher/report"
@@ -159,7 +158,7 @@ func (s *keptStore) deliver() (pages string) {
 
 func (s *keptStore) drive(service string, after time.Duration, in watcher.LaneInput) *watcher.Watch {
 	s.Helper()
-	var journal loop.Journal = s.journal
+	var journal watcher.Journal = s.journal
 	if s.keeper != nil {
 		journal = s.keeper
 	}

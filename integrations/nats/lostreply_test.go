@@ -10,7 +10,6 @@ import (
 
 	"github.com/bakewatch/bakewatch/integrations/nats"
 	"github.com/bakewatch/bakewatch/watcher"
-	"github.com/bakewatch/bakewatch/watcher/loop"
 )
 
 func TestAppendFindsEntryAfterLostReply(t *testing.T) {
@@ -82,7 +81,7 @@ func TestAppendTimesOut(t *testing.T) {
 	s.Shutdown()
 	s.WaitForShutdown()
 	_, err := j.AppendIfLaneUnchanged(t.Context(), newJournalEntry(checkoutLaneID, watcher.EntryWatchOpened, 0))
-	if err == nil || errors.Is(err, loop.ErrJournalConflict) {
+	if err == nil || errors.Is(err, watcher.ErrJournalConflict) {
 		t.Errorf("got %v, want a timeout", err)
 	}
 }

@@ -16,7 +16,6 @@ import (
 	"github.com/bakewatch/bakewatch/integrations/pagerduty"
 	"github.com/bakewatch/bakewatch/integrations/pagerduty/pagerdutytest"
 	"github.com/bakewatch/bakewatch/watcher"
-	"github.com/bakewatch/bakewatch/watcher/loop"
 )
 
 type fakeAcknowledgementRecorder struct {
@@ -147,7 +146,7 @@ func TestOnlyTemporaryErrorsMakePagerDutyRetry(t *testing.T) {
 	}{
 		"closed question": {fmt.Errorf("%w: no question is open", watcher.ErrRefused), http.StatusAccepted},
 		"unknown watch":   {fmt.Errorf("%w: 12", watcher.ErrNotFound), http.StatusAccepted},
-		"standby replica": {loop.ErrNotActive, http.StatusServiceUnavailable},
+		"standby replica": {watcher.ErrNotActive, http.StatusServiceUnavailable},
 		"journal timeout": {errors.New("timeout"), http.StatusServiceUnavailable},
 	} {
 		t.Run(name, func(t *testing.T) {

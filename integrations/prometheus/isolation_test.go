@@ -15,7 +15,6 @@ import (
 
 	"github.com/bakewatch/bakewatch/integrations/prometheus"
 	"github.com/bakewatch/bakewatch/rules"
-	"github.com/bakewatch/bakewatch/watcher/loop"
 )
 
 const tickInterval = 15 * time.Second
@@ -67,7 +66,7 @@ func runTick(t *testing.T, s *prometheus.Sampler, server *fakeServerTransport, q
 	began, before := time.Now(), server.requestCount.Load()
 	got := tickOutcome{results: make([]rules.QueryResult, len(queries)), delays: make([]time.Duration, len(queries))}
 	var delivered atomic.Int64
-	s.StreamResults(ctx, loop.QueryStream{From: began, MaxSpread: spread, Queries: rules.CompactQueries(queries), Deliver: func(i int, results []rules.QueryResult) {
+	s.StreamResults(ctx, rules.QueryStream{From: began, MaxSpread: spread, Queries: rules.CompactQueries(queries), Deliver: func(i int, results []rules.QueryResult) {
 		got.results[i], got.delays[i] = results[0], time.Since(began)
 		delivered.Add(1)
 	}})

@@ -12,12 +12,11 @@ import (
 
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/promql"
-	"github.com/bakewatch/bakewatch/watcher/loop"
 )
 
 var (
-	_ loop.Sampler          = (*Sampler)(nil)
-	_ loop.StreamingSampler = (*Sampler)(nil)
+	_ rules.Sampler          = (*Sampler)(nil)
+	_ rules.StreamingSampler = (*Sampler)(nil)
 )
 
 // Sampler sends queries to its sources. Equal queries are sent once, and those that differ only in label values
@@ -68,25 +67,25 @@ func (s *Sampler) LargestClockSkew() time.Duration {
 	return largest
 }
 
-// QueryInstant implements loop.Sampler.
+// QueryInstant implements rules.Sampler.
 func (s *Sampler) QueryInstant(ctx context.Context, at time.Time, queries []rules.Query) []rules.QueryResult {
 	all := make([]rules.QueryResult, len(queries))
-	s.StreamResults(ctx, loop.QueryStream{From: at, Queries: rules.CompactQueries(queries), Deliver: func(i int, results []rules.QueryResult) { all[i] = results[0] }})
+	s.StreamResults(ctx, rules.QueryStream{From: at, Queries: rules.CompactQueries(queries), Deliver: func(i int, results []rules.QueryResult) { all[i] = results[0] }})
 	return all
 }
 
-// QueryRange implements loop.Sampler. The step must be whole milliseconds.
+// QueryRange implements rules.Sampler. The step must be whole milliseconds.
 func (s *Sampler) QueryRange(ctx context.Context, from, to time.Time, step time.Duration, queries []rules.Query) [][]rules.QueryResult {
 	all := make([][]rules.QueryResult, len(queries))
-	s.StreamResults(ctx, loop.QueryStream{
+	s.StreamResults(ctx, rules.QueryStream{
 		From: from, To: to, Step: max(step, time.Millisecond), Queries: rules.CompactQueries(queries),
 		Deliver: func(i int, results []rules.QueryResult) { all[i] = results },
 	})
 	return all
 }
 
-// StreamResults implements loop.StreamingSampler.
-func (s *Sampler) StreamResults(ctx context.Context, stream loop.QueryStream) {
+// StreamResults implements rules.StreamingSampler.
+func (s *Sampler) StreamResults(ctx context.Context, stream rules.QueryStream) {
 	if areShortcutsWorthTrying(stream) {
 		s.tryShortcutsThenFullQueries(ctx, stream)
 		return
@@ -94,7 +93,7 @@ func (s *Sampler) StreamResults(ctx context.Context, stream loop.QueryStream) {
 	s.sendToSources(ctx, stream, fullTemplate)
 }
 
-func (s *Sampler) sendToSources(ctx context.Context, stream loop.QueryStream, templateOf templateChooser) {
+func (s *Sampler) sendToSources(ctx context.Context, stream rules.QueryStream, templateOf templateChooser) {
 	if stream.Step == 0 {
 		stream.To = stream.From
 	}

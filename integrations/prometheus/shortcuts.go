@@ -11,7 +11,6 @@ import (
 
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/promql"
-	"github.com/bakewatch/bakewatch/watcher/loop"
 )
 
 const (
@@ -32,13 +31,13 @@ type templateChooser func(rules.Query) string
 func fullTemplate(q rules.Query) string     { return q.PromQLTemplate }
 func cheapestTemplate(q rules.Query) string { return cmp.Or(q.ShortcutTemplate, q.PromQLTemplate) }
 
-func areShortcutsWorthTrying(s loop.QueryStream) bool {
+func areShortcutsWorthTrying(s rules.QueryStream) bool {
 	return len(s.Queries) >= minQueriesForShortcuts && (s.Step == 0 || s.To.Sub(s.From) < max(maxRangeForShortcuts, minInstantsPerPart*s.Step))
 }
 
 // tryShortcutsThenFullQueries sends a query in full only if its shortcut has no valid result. That doesn't wait for
 // the other shortcuts, because one of them may be slow.
-func (s *Sampler) tryShortcutsThenFullQueries(ctx context.Context, stream loop.QueryStream) {
+func (s *Sampler) tryShortcutsThenFullQueries(ctx context.Context, stream rules.QueryStream) {
 	retries := &fullQueries{sampler: s, stream: stream}
 	shortcuts := stream
 	shortcuts.Deliver = func(i int, results []rules.QueryResult) {
@@ -64,7 +63,7 @@ func needsFullQuery(shortcut rules.QueryResult) bool {
 // fullQueries collects the queries of a stream whose shortcuts failed.
 type fullQueries struct {
 	sampler     *Sampler
-	stream      loop.QueryStream
+	stream      rules.QueryStream
 	undelivered sync.WaitGroup
 
 	mu      sync.Mutex
@@ -97,7 +96,7 @@ func (f *fullQueries) sendWaiting(ctx context.Context) {
 	}
 	defer f.undelivered.Add(-len(waiting))
 
-	var parts []loop.QueryStream
+	var parts []rules.QueryStream
 	count := len(waiting[0].results)
 	length := max(minInstantsPerPart, (count+maxPartsOfRange-1)/maxPartsOfRange)
 	for first := 0; first < count; first += length {
@@ -111,9 +110,9 @@ func (f *fullQueries) sendWaiting(ctx context.Context) {
 }
 
 // newStreamOfPart has the queries whose shortcuts are invalid at one of the instants from first to before end.
-func (f *fullQueries) newStreamOfPart(waiting []*incompleteQuery, first, end int) loop.QueryStream {
+func (f *fullQueries) newStreamOfPart(waiting []*incompleteQuery, first, end int) rules.QueryStream {
 	s := f.stream
-	part := loop.QueryStream{From: s.From.Add(time.Duration(first) * s.Step), To: s.From.Add(time.Duration(end-1) * s.Step), Step: s.Step}
+	part := rules.QueryStream{From: s.From.Add(time.Duration(first) * s.Step), To: s.From.Add(time.Duration(end-1) * s.Step), Step: s.Step}
 	var members []*incompleteQuery
 	for _, q := range waiting {
 		if slices.ContainsFunc(q.results[first:end], needsFullQuery) {

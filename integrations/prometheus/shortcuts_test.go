@@ -11,7 +11,6 @@ import (
 
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/promql"
-	"github.com/bakewatch/bakewatch/watcher/loop"
 )
 
 func TestShortcutsOfRulesChangeNoResult(t *testing.T) {
@@ -75,7 +74,7 @@ func TestRangeAsksInFullOnlyForThePartsWithAnInvalidShortcut(t *testing.T) {
 			queries[i].ShortcutTemplate = `sum(cheap{job="$service"})`
 		}
 		got := make([][]rules.QueryResult, len(queries)+1)
-		s.StreamResults(t.Context(), loop.QueryStream{
+		s.StreamResults(t.Context(), rules.QueryStream{
 			From: time.Unix(0, 0), To: time.Unix(119, 0), Step: time.Second, Queries: rules.CompactQueries(append(queries, queries[7])),
 			Deliver: func(i int, results []rules.QueryResult) { got[i] = append(got[i], results...) },
 		})

@@ -20,7 +20,6 @@ import (
 	"github.com/bakewatch/bakewatch/integrations/web"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
-	"github.com/bakewatch/bakewatch/watcher/loop"
 )
 
 // fakeDesk records its calls, and returns returnedView and returnedError.
@@ -270,8 +269,8 @@ func TestErrorsHaveAStatusAndAHint(t *testing.T) {
 		"unknown watch":            {testHTTPRequest{method: "GET", path: web.APIPathPrefix + "watches/nothing"}, nil, 404, "no watch"},
 		"refused":                  {cancels(`{"reason":"x"}`), fmt.Errorf("%w: too late", watcher.ErrRefused), 422, "too late"},
 		"unknown person":           {cancels(`{"reason":"x"}`), fmt.Errorf("%w: %w", watcher.ErrRefused, authority.ErrIdentityNotProven), 403, "person.NAME"},
-		"journal conflict":         {cancels(`{"reason":"x"}`), fmt.Errorf("lane: %w", loop.ErrJournalConflict), 409, "Try again"},
-		"standby":                  {cancels(`{"reason":"x"}`), fmt.Errorf("%w: bakewatch-2 is", loop.ErrNotActive), 503, "bakewatch-2"},
+		"journal conflict":         {cancels(`{"reason":"x"}`), fmt.Errorf("lane: %w", watcher.ErrJournalConflict), 409, "Try again"},
+		"standby":                  {cancels(`{"reason":"x"}`), fmt.Errorf("%w: bakewatch-2 is", watcher.ErrNotActive), 503, "bakewatch-2"},
 		"timeout":                  {cancels(`{"reason":"x"}`), context.DeadlineExceeded, 503, "Try again"},
 		"internal error":           {cancels(`{"reason":"x"}`), io.ErrUnexpectedEOF, 500, "log"},
 		"unknown field":            {cancels(`{"reason":"x","by":"eve"}`), nil, 400, "by"},

@@ -19,7 +19,6 @@ import (
 	"github.com/bakewatch/bakewatch/integrations/web"
 	"github.com/bakewatch/bakewatch/integrations/web/dashboard"
 	"github.com/bakewatch/bakewatch/watcher"
-	"github.com/bakewatch/bakewatch/watcher/loop"
 )
 
 // fakeIdentityProvider accepts tokens "token-of-NAME" and codes "code-of-NAME".
@@ -252,7 +251,7 @@ func TestOnlyValidSessionCookiesAreAccepted(t *testing.T) {
 			l.LoadCookieKey = func(context.Context) ([]byte, error) { return []byte(strings.Repeat("o", web.SecretKeyLength)), nil }
 		}), session.Value, 401},
 		"no key yet": {at(func(l *web.LoginService) {
-			l.LoadCookieKey = func(context.Context) ([]byte, error) { return nil, loop.ErrNotActive }
+			l.LoadCookieKey = func(context.Context) ([]byte, error) { return nil, watcher.ErrNotActive }
 		}), session.Value, 503},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -13,7 +13,6 @@ import (
 	"github.com/bakewatch/bakewatch/integrations/web"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
-	"github.com/bakewatch/bakewatch/watcher/loop"
 )
 
 // openAPIOperation has the fields that the test uses of an operation.
@@ -56,7 +55,7 @@ func TestResponsesMatchTheOpenAPIDocument(t *testing.T) {
 		"disarm": `{"service":"checkout"}`, "arm": `{"service":"checkout"}`, "evidence": `{"service":"checkout","version":"2"}`,
 	}
 	refused := fmt.Errorf("%w: too late", watcher.ErrRefused)
-	standby := fmt.Errorf("%w: another is", loop.ErrNotActive)
+	standby := fmt.Errorf("%w: another is", watcher.ErrNotActive)
 	paths, compiler := fetchOpenAPISpec(t, startAPIServerAndReturnURL(t, newDeskWithQuestion(), trustNamesFromLocalhost))
 	escape := strings.NewReplacer("~", "~0", "/", "~1")
 	for path, methods := range paths {

@@ -9,7 +9,6 @@ import (
 	"github.com/bakewatch/bakewatch/actions/authority"
 	"github.com/bakewatch/bakewatch/internal/printable"
 	"github.com/bakewatch/bakewatch/watcher"
-	"github.com/bakewatch/bakewatch/watcher/loop"
 )
 
 var (
@@ -52,12 +51,12 @@ var problemsByError = []struct {
 	{errInvalidLink, http.StatusNotFound, "Invalid link", "Open the complete link from the newest message."},
 	{errPathNotFound, http.StatusNotFound, "Not found", "See " + APIPathPrefix + "openapi.json."},
 	{watcher.ErrNotFound, http.StatusNotFound, "Not found", "See " + APIPathPrefix + "watches."},
-	{loop.ErrJournalConflict, http.StatusConflict, "Conflict", "Try again: something else changed at the same time."},
+	{watcher.ErrJournalConflict, http.StatusConflict, "Conflict", "Try again: something else changed at the same time."},
 	{errRequestTooLarge, http.StatusRequestEntityTooLarge, "Request too large", "Send at most 16 KiB."},
 	{ErrEventTooLarge, http.StatusRequestEntityTooLarge, "Request too large", "Send summaries of reports, as bakewatch evidence does."},
 	{errContentTypeNotJSON, http.StatusUnsupportedMediaType, "Not JSON", "Set Content-Type: application/json."},
 	{watcher.ErrRefused, http.StatusUnprocessableEntity, "Refused", "Check the current state of the watch."},
-	{loop.ErrNotActive, http.StatusServiceUnavailable, "Not the active replica", "Send the request to the active replica."},
+	{watcher.ErrNotActive, http.StatusServiceUnavailable, "Not the active replica", "Send the request to the active replica."},
 	{errProviderUnavailable, http.StatusServiceUnavailable, "Login unavailable", "Try again later. If it keeps failing, check the OpenID provider."},
 	{context.DeadlineExceeded, http.StatusServiceUnavailable, "Timeout", "Try again. If it keeps failing, see the daemon's log."},
 }

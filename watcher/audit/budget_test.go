@@ -10,7 +10,6 @@ import (
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
 	"github.com/bakewatch/bakewatch/watcher/audit"
-	"github.com/bakewatch/bakewatch/watcher/loop"
 )
 
 var startTime = time.Date(2026, 1, 2, 3, 0, 0, 0, time.UTC)
@@ -35,7 +34,7 @@ func (l *journalBuilder) addDecidedWatch(by string, budget *watcher.OverallBudge
 		Plan: &rules.Plan{Authorities: []rules.AuthorityClause{{Power: rules.PowerAuto}}},
 	})
 	if charged {
-		l.appendEntry(watcher.Entry{Kind: watcher.EntryBudgetCharged, Lane: loop.BudgetJournalLaneID, BudgetCharge: &watcher.RollbackBudgetCharge{Lane: lane, WatchSeq: seq, DecisionMethod: by, OverallBudgetLimit: budget}})
+		l.appendEntry(watcher.Entry{Kind: watcher.EntryBudgetCharged, Lane: watcher.BudgetJournalLaneID, BudgetCharge: &watcher.RollbackBudgetCharge{Lane: lane, WatchSeq: seq, DecisionMethod: by, OverallBudgetLimit: budget}})
 	}
 	l.appendEntry(watcher.Entry{
 		Kind: watcher.EntryRollbackDecided, Lane: lane, WatchSeq: seq, Ruling: &authority.Ruling{Power: rules.PowerAuto},
@@ -69,7 +68,7 @@ func TestBudgetOfAllLanesIsAudited(t *testing.T) {
 		"another rollback is charged before the decision is written": {func(l *journalBuilder) {
 			l.addDecidedWatch(watcher.DecidedAutomatically, atMost(1, time.Hour), true)
 			decided := l.entries[2]
-			l.entries[2] = watcher.Entry{Seq: 3, At: l.entries[1].At, Kind: watcher.EntryBudgetCharged, Lane: loop.BudgetJournalLaneID, BudgetCharge: &watcher.RollbackBudgetCharge{WatchSeq: 99, DecisionMethod: watcher.DecidedByVotes}}
+			l.entries[2] = watcher.Entry{Seq: 3, At: l.entries[1].At, Kind: watcher.EntryBudgetCharged, Lane: watcher.BudgetJournalLaneID, BudgetCharge: &watcher.RollbackBudgetCharge{WatchSeq: 99, DecisionMethod: watcher.DecidedByVotes}}
 			l.entries = append(l.entries, decided)
 		}, "", 0},
 		"not charged": {func(l *journalBuilder) {

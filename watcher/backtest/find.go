@@ -8,12 +8,11 @@ import (
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/promql"
 	"github.com/bakewatch/bakewatch/rules/servicehealth"
-	"github.com/bakewatch/bakewatch/watcher/loop"
 )
 
 // Search says where to look for a service's deployments in the metrics.
 type Search struct {
-	Sampler     loop.Sampler
+	Sampler     rules.Sampler
 	Plan        rules.Plan
 	Environment string
 	Period      rules.TimeRange

@@ -12,9 +12,6 @@ import (
 	"github.com/bakewatch/bakewatch/watcher"
 )
 
-// BudgetJournalLaneID is the journal lane that records the rollbacks charged to the budgets.
-var BudgetJournalLaneID = rules.LaneID{Service: watcher.AllServicesWildcard}
-
 // rollbackBudgetTracker counts rollbacks in all lanes. Many at once suggest that the metrics are wrong,
 // not the deployments. The counts are in the journal, so that they survive restarts and all
 // replicas and partitions share them.

@@ -2,7 +2,6 @@ package loop
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"strconv"
 
@@ -10,9 +9,6 @@ import (
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
 )
-
-// ErrNotActive means that this replica is a standby or has been stopped.
-var ErrNotActive = errors.New("this replica is not active")
 
 var _ watcher.Desk = (*Owner)(nil)
 

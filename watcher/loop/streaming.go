@@ -10,23 +10,6 @@ import (
 	"github.com/bakewatch/bakewatch/rules"
 )
 
-// QueryStream is a request to a StreamingSampler.
-type QueryStream struct {
-	From, To time.Time
-	Step     time.Duration // 0: an instant query at From
-	// MaxSpread is how long the sampler may take to send the queries, to spare the server.
-	MaxSpread time.Duration
-	Queries   []rules.CompactQuery
-	// Deliver gets the results of Queries[index] at each instant. It is called once for each query, from any goroutine.
-	Deliver func(index int, results []rules.QueryResult)
-}
-
-// StreamingSampler is optional for a Sampler. With it, a slow query delays only the watch that needs it.
-type StreamingSampler interface {
-	// StreamResults returns when all results are delivered.
-	StreamResults(ctx context.Context, stream QueryStream)
-}
-
 // maxResultDelay is how long the results of a watch wait for those of others, so that they are evaluated together.
 const maxResultDelay = 100 * time.Millisecond
 

@@ -23,7 +23,7 @@ import (
 type Config struct {
 	Start      time.Time
 	Plans      []rules.Plan
-	Sampler    loop.Sampler
+	Sampler    rules.Sampler
 	BuildRules func(rules.Plan) ([]rules.Rule, error)
 
 	OverallBudget *rules.UnattendedRollbackBudget // nil: unlimited

@@ -20,7 +20,6 @@ import (
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/kinds"
 	"github.com/bakewatch/bakewatch/watcher"
-	"github.com/bakewatch/bakewatch/watcher/loop"
 	"github.com/bakewatch/bakewatch/watcher/simulation"
 )
 
@@ -46,7 +45,7 @@ func loadPlans(t *testing.T) []rules.Plan {
 
 // queryRecorder collects the distinct queries, by template. It ignores deadlines, which are in real time.
 type queryRecorder struct {
-	sampler           loop.Sampler
+	sampler           rules.Sampler
 	mu                sync.Mutex
 	queriesByTemplate map[string][]rules.Query
 }
@@ -77,7 +76,7 @@ func (r *queryRecorder) QueryRange(ctx context.Context, from, to time.Time, step
 }
 
 // watchDeployments runs the daemon's loop. It returns what the loop asked, and each verdict with its time.
-func watchDeployments(t *testing.T, sampler loop.Sampler) (queriesByTemplate map[string][]rules.Query, verdicts map[string]rules.Evaluation) {
+func watchDeployments(t *testing.T, sampler rules.Sampler) (queriesByTemplate map[string][]rules.Query, verdicts map[string]rules.Evaluation) {
 	recorder, plans := &queryRecorder{sampler: sampler, queriesByTemplate: map[string][]rules.Query{}}, loadPlans(t)
 	verdicts = map[string]rules.Evaluation{}
 	s, err := simulation.New(t.Context(), simulation.Config{

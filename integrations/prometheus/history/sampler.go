@@ -16,7 +16,6 @@ import (
 
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/promql"
-	"github.com/bakewatch/bakewatch/watcher/loop"
 )
 
 const (
@@ -32,7 +31,7 @@ const (
 
 // Config configures a Sampler.
 type Config struct {
-	Server loop.Sampler
+	Server rules.Sampler
 	Now    time.Time // nothing later is read ahead
 	// Folder keeps answers for the next run; empty: they aren't kept.
 	Folder string
@@ -41,7 +40,7 @@ type Config struct {
 	Stop      func(error)
 }
 
-// Sampler implements loop.Sampler. It ignores the deadlines of its callers, because those are meant for simulated time.
+// Sampler implements rules.Sampler. It ignores the deadlines of its callers, because those are meant for simulated time.
 // It returns no error that a retry could mend. It is safe for concurrent use.
 type Sampler struct {
 	Config
@@ -100,7 +99,7 @@ func (s *Sampler) lockRange(key rangeKey) *cachedRange {
 	return r
 }
 
-// QueryInstant implements loop.Sampler.
+// QueryInstant implements rules.Sampler.
 func (s *Sampler) QueryInstant(_ context.Context, at time.Time, queries []rules.Query) []rules.QueryResult {
 	results := make([]rules.QueryResult, len(queries))
 	var reading sync.WaitGroup
@@ -137,7 +136,7 @@ func (s *Sampler) readInstant(q rules.Query, at time.Time) rules.QueryResult {
 	return r.results[at.Sub(r.from)/r.step]
 }
 
-// QueryRange implements loop.Sampler.
+// QueryRange implements rules.Sampler.
 func (s *Sampler) QueryRange(_ context.Context, from, to time.Time, step time.Duration, queries []rules.Query) [][]rules.QueryResult {
 	results := make([][]rules.QueryResult, len(queries))
 	var reading sync.WaitGroup

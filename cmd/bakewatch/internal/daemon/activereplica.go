@@ -129,11 +129,11 @@ func (d *Daemon) loadLanesWithRetries(ctx context.Context, owner *loop.Owner) er
 }
 
 func (d *Daemon) newOwnerOfAllLanes(epoch uint64, keeper *nats.Keeper) (*loop.Owner, error) {
-	var journal loop.Journal = keeper
+	var journal watcher.Journal = keeper
 	if d.cfg.WrapJournal != nil {
 		journal = d.cfg.WrapJournal(journal)
 	}
-	var sampler loop.Sampler = d.prometheusSampler
+	var sampler rules.Sampler = d.prometheusSampler
 	if d.cfg.WrapSampler != nil {
 		sampler = d.cfg.WrapSampler(sampler)
 	}

@@ -39,25 +39,25 @@ func (d *Daemon) ownerIfActiveReplica(ctx context.Context) (*loop.Owner, error) 
 	}
 	lease, err := d.natsConn.NewLease(ctx, d.cfg.LeaseTiming)
 	if err != nil {
-		return nil, fmt.Errorf("%w: %w", loop.ErrNotActive, err)
+		return nil, fmt.Errorf("%w: %w", watcher.ErrNotActive, err)
 	}
 	holder, err := lease.CurrentHolder(ctx)
 	switch {
 	case errors.Is(err, nats.ErrFactNotFound):
-		return nil, fmt.Errorf("%w, and no other is yet: try again in a few seconds", loop.ErrNotActive)
+		return nil, fmt.Errorf("%w, and no other is yet: try again in a few seconds", watcher.ErrNotActive)
 	case err != nil:
-		return nil, fmt.Errorf("%w, and the active one can't be found: %w", loop.ErrNotActive, err)
+		return nil, fmt.Errorf("%w, and the active one can't be found: %w", watcher.ErrNotActive, err)
 	case holder.Holder == d.cfg.ReplicaName:
-		return nil, fmt.Errorf("%w yet: it is still reading the journal", loop.ErrNotActive)
+		return nil, fmt.Errorf("%w yet: it is still reading the journal", watcher.ErrNotActive)
 	}
-	return nil, fmt.Errorf("%w: ask %s", loop.ErrNotActive, holder.Holder)
+	return nil, fmt.Errorf("%w: ask %s", watcher.ErrNotActive, holder.Holder)
 }
 
 // recordUnprovenVote records a vote of an unidentified person. Only the leader can write it.
 func (d *Daemon) recordUnprovenVote(ctx context.Context, ref watcher.WatchRef, answer watcher.UnprovenVote) error {
 	owner := d.ownerOfAllLanesIfActive.Load()
 	if owner == nil {
-		return loop.ErrNotActive
+		return watcher.ErrNotActive
 	}
 	return owner.RecordUnprovenVote(ctx, ref, answer)
 }

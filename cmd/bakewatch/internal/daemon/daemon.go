@@ -20,6 +20,8 @@ import (
 	"github.com/bakewatch/bakewatch/integrations/slack"
 	"github.com/bakewatch/bakewatch/integrations/web"
 	"github.com/bakewatch/bakewatch/integrations/web/dashboard"
+	"github.com/bakewatch/bakewatch/rules"
+	"github.com/bakewatch/bakewatch/watcher"
 	"github.com/bakewatch/bakewatch/watcher/loop"
 )
 
@@ -37,9 +39,9 @@ type Config struct {
 	// DiscoveryInterval is zero except in the demo.
 	DiscoveryInterval time.Duration
 	// WrapJournal lets tests stop the process before or after an entry is appended.
-	WrapJournal func(loop.Journal) loop.Journal
+	WrapJournal func(watcher.Journal) watcher.Journal
 	// WrapSampler lets the demo add simulated services.
-	WrapSampler func(loop.Sampler) loop.Sampler
+	WrapSampler func(rules.Sampler) rules.Sampler
 }
 
 // Daemon is one replica of Bakewatch with its connections.

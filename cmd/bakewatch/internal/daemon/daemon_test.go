@@ -17,7 +17,6 @@ import (
 	"github.com/bakewatch/bakewatch/integrations/nats"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
-	"github.com/bakewatch/bakewatch/watcher/loop"
 )
 
 func TestFailedStartReleasesItsResources(t *testing.T) {
@@ -77,7 +76,7 @@ func TestNotificationsWithoutChannelsWaitForNewConfiguration(t *testing.T) {
 
 // fakeLoadFailingJournal fails to load a number of times.
 type fakeLoadFailingJournal struct {
-	loop.Journal
+	watcher.Journal
 	remainingFailures atomic.Int32
 }
 
@@ -92,7 +91,7 @@ func TestDaemonRetriesLoadingJournalBeforeItIsActive(t *testing.T) {
 	cfg := newMinimalTestConfig(t, "127.0.0.1:0", log.NewChannelKind())
 	journal := &fakeLoadFailingJournal{}
 	journal.remainingFailures.Store(2)
-	cfg.WrapJournal = func(j loop.Journal) loop.Journal { journal.Journal = j; return journal }
+	cfg.WrapJournal = func(j watcher.Journal) watcher.Journal { journal.Journal = j; return journal }
 	d, err := OpenDaemon(t.Context(), cfg)
 	if err != nil {
 		t.Fatal(err)

@@ -9,7 +9,6 @@ import (
 
 	"github.com/bakewatch/bakewatch/integrations/web/dashboard"
 	"github.com/bakewatch/bakewatch/watcher"
-	"github.com/bakewatch/bakewatch/watcher/loop"
 )
 
 func (d *Daemon) newDashboard() *dashboard.Dashboard {
@@ -35,7 +34,7 @@ func (d *Daemon) listLanesInDetail(ctx context.Context) ([]watcher.LaneView, err
 func (d *Daemon) countChanges(context.Context) (uint64, error) {
 	owner := d.ownerOfAllLanesIfActive.Load()
 	if owner == nil {
-		return 0, loop.ErrNotActive
+		return 0, watcher.ErrNotActive
 	}
 	return owner.CountChanges(), nil
 }

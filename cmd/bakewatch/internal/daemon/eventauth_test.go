@@ -21,7 +21,6 @@ import (
 	"github.com/bakewatch/bakewatch/integrations/nats/signing"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
-	"github.com/bakewatch/bakewatch/watcher/loop"
 )
 
 func newTestSigningKey(t *testing.T) signing.PrivateKey {
@@ -214,7 +213,7 @@ func (d *Daemon) mayTestKeyAnnounceCheckout(key signing.PrivateKey) bool {
 }
 
 type fakeUnwritableJournal struct {
-	loop.Journal
+	watcher.Journal
 	appendAttemptedCh          chan struct{}
 	closeAppendAttemptedChOnce sync.Once
 }
@@ -229,7 +228,7 @@ func TestRedeliveredSignedEventIsNotAReplay(t *testing.T) {
 	folder := t.TempDir()
 	cfg := writeAndLoadSignedEventsTestConfig(t, folder, newTestEventSignerTOML(ci))
 	journal := &fakeUnwritableJournal{appendAttemptedCh: make(chan struct{})}
-	cfg.WrapJournal = func(j loop.Journal) loop.Journal { journal.Journal = j; return journal }
+	cfg.WrapJournal = func(j watcher.Journal) watcher.Journal { journal.Journal = j; return journal }
 	d, stop := startTestDaemon(t, cfg)
 	publishTestEvent(t, d, signTestMessage(t, ci, newUnsignedTestEventMessage(t, "1", "checkout", "production"), time.Now()))
 	select {

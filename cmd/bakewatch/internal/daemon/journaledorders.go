@@ -7,13 +7,12 @@ import (
 	"time"
 
 	"github.com/bakewatch/bakewatch/watcher"
-	"github.com/bakewatch/bakewatch/watcher/loop"
 )
 
 // keepJournaledOrders brings back the orders that the facts have lost. Until ctx ends, an order then ends only if
 // this replica ends it.
-func (s *rollbackSwitch) keepJournaledOrders(ctx context.Context, journal loop.Journal, partition string) error {
-	entries, err := journal.ReadEntriesToRebuildLane(ctx, loop.BudgetJournalLaneID)
+func (s *rollbackSwitch) keepJournaledOrders(ctx context.Context, journal watcher.Journal, partition string) error {
+	entries, err := journal.ReadEntriesToRebuildLane(ctx, watcher.BudgetJournalLaneID)
 	if err != nil {
 		return err
 	}

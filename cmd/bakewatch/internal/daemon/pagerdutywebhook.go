@@ -9,7 +9,6 @@ import (
 	"github.com/bakewatch/bakewatch/actions/authority"
 	"github.com/bakewatch/bakewatch/integrations/pagerduty"
 	"github.com/bakewatch/bakewatch/watcher"
-	"github.com/bakewatch/bakewatch/watcher/loop"
 )
 
 // listenForPagerDutyAcknowledgements accepts PagerDuty's webhooks until ctx ends, with the secrets of the
@@ -30,7 +29,7 @@ func (d *Daemon) listenForPagerDutyAcknowledgements(ctx context.Context, desk wa
 func (d *Daemon) handlePagerDutyWebhook(w http.ResponseWriter, r *http.Request) {
 	switch hook := d.pagerDutyWebhookHandler.Load(); {
 	case hook == nil:
-		http.Error(w, loop.ErrNotActive.Error(), http.StatusServiceUnavailable)
+		http.Error(w, watcher.ErrNotActive.Error(), http.StatusServiceUnavailable)
 	case len(hook.SigningSecrets) == 0:
 		http.Error(w, "no channel has a webhook_secret_file or webhook_secret_env", http.StatusNotFound)
 	default:

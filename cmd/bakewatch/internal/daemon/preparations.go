@@ -113,7 +113,7 @@ func handlePreparationFromHTTP[Reply any](ctx context.Context, d *Daemon, in web
 		return reply, err
 	}
 	if lane := r.deployment.LaneID(); d.isLaneOfOtherPartition(lane) {
-		return reply, fmt.Errorf("%w for %s: ask the partition %s", loop.ErrNotActive, lane, d.claims.OwnerOf(lane))
+		return reply, fmt.Errorf("%w for %s: ask the partition %s", watcher.ErrNotActive, lane, d.claims.OwnerOf(lane))
 	}
 	sent := httpEvent{Message: events.Message{SourceName: in.SourceName, Data: in.Body, StoredAt: time.Now()}, config: config}
 	err = d.publishSignedBodyOnlyOnce(ctx, sent, func(time.Time) error {

@@ -9,7 +9,6 @@ import (
 	"github.com/bakewatch/bakewatch/actions/authority"
 	"github.com/bakewatch/bakewatch/integrations/slack"
 	"github.com/bakewatch/bakewatch/watcher"
-	"github.com/bakewatch/bakewatch/watcher/loop"
 )
 
 // listenForSlackButtons records votes from Slack until ctx ends, for the channels of the current
@@ -31,7 +30,7 @@ func (d *Daemon) listenForSlackButtons(ctx context.Context, desk watcher.Desk) e
 func (d *Daemon) handleSlackCallback(w http.ResponseWriter, r *http.Request) {
 	buttons := d.slackButtonListener.Load()
 	if buttons == nil {
-		http.Error(w, loop.ErrNotActive.Error(), http.StatusServiceUnavailable)
+		http.Error(w, watcher.ErrNotActive.Error(), http.StatusServiceUnavailable)
 		return
 	}
 	d.metrics.serveCallbackAndCountUnsigned("slack", buttons, w, r)

@@ -168,7 +168,7 @@ type testLaneDriver struct {
 }
 
 // newTestLaneWithOpenQuestion returns a lane where 1.0.0 has passed and a question about 2.0.0 is open.
-func newTestLaneWithOpenQuestion(t *testing.T, journal loop.Journal) *testLaneDriver {
+func newTestLaneWithOpenQuestion(t *testing.T, journal watcher.Journal) *testLaneDriver {
 	t.Helper()
 	yes := true
 	s := &testLaneDriver{t, watcher.Lane{ID: rules.LaneID{Environment: "test", Service: "shop"}}, &rules.Plan{
@@ -190,17 +190,17 @@ func newTestLaneWithOpenQuestion(t *testing.T, journal loop.Journal) *testLaneDr
 	return s
 }
 
-func (s *testLaneDriver) recordDeployment(journal loop.Journal, version string, at time.Time) {
+func (s *testLaneDriver) recordDeployment(journal watcher.Journal, version string, at time.Time) {
 	s.applyInputAndAppendEntries(journal, watcher.LaneInput{Now: at, DeploymentEvent: &watcher.DeploymentEventWithPlan{Deployment: newTestDeployment(version, at), Plan: s.plan}})
 }
 
-func (s *testLaneDriver) recordVerdict(journal loop.Journal, verdict rules.Verdict, at time.Time) {
+func (s *testLaneDriver) recordVerdict(journal watcher.Journal, verdict rules.Verdict, at time.Time) {
 	s.applyInputAndAppendEntries(journal, watcher.LaneInput{Now: at, EvaluationRound: &watcher.EvaluationRound{
 		WatchSeq: s.OpenWatch.Seq, Evaluations: []rules.Evaluation{{RuleName: "errors", Verdict: verdict, MaxPower: rules.PowerAuto, Reason: "3 > 2"}},
 	}})
 }
 
-func (s *testLaneDriver) applyInputAndAppendEntries(journal loop.Journal, in watcher.LaneInput) {
+func (s *testLaneDriver) applyInputAndAppendEntries(journal watcher.Journal, in watcher.LaneInput) {
 	s.Helper()
 	entries, err := journal.ReadEntriesToRebuildLane(s.Context(), s.ID)
 	if err != nil {

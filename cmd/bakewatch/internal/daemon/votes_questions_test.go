@@ -9,7 +9,6 @@ import (
 	"github.com/bakewatch/bakewatch/actions/authority"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
-	"github.com/bakewatch/bakewatch/watcher/loop"
 )
 
 // testVotingPlanTOML needs three votes of oncall within two hours. Its rules aren't evaluated during
@@ -52,7 +51,7 @@ chat = ["log"]
 type testQuestionStateDriver struct {
 	*testing.T
 	watcher.Lane
-	journal          loop.Journal
+	journal          watcher.Journal
 	simulatedTime    time.Time
 	firstQuestionSeq uint64
 }
@@ -160,7 +159,7 @@ func (s *testQuestionStateDriver) expectQuestionState(what testQuestionState) {
 }
 
 // createQuestionsForVoteTestCases gives every case a lane with a question in its state.
-func createQuestionsForVoteTestCases(t *testing.T, journal loop.Journal, plan rules.Plan, cells []voteTestCase) {
+func createQuestionsForVoteTestCases(t *testing.T, journal watcher.Journal, plan rules.Plan, cells []voteTestCase) {
 	t.Helper()
 	for i := range cells {
 		plan.Service = fmt.Sprint("cell-", i)

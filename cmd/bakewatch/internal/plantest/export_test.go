@@ -9,12 +9,11 @@ import (
 	"github.com/bakewatch/bakewatch/integrations/prometheus/embedded"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
-	"github.com/bakewatch/bakewatch/watcher/loop"
 	"github.com/bakewatch/bakewatch/watcher/simulation"
 )
 
 // RunBehind runs the script's first test with a proxy before its Prometheus, and returns the journal.
-func (r Runner) RunBehind(ctx context.Context, script *Script, proxy func(loop.Sampler, func() time.Time) loop.Sampler) (journal []watcher.Entry, err error) {
+func (r Runner) RunBehind(ctx context.Context, script *Script, proxy func(rules.Sampler, func() time.Time) rules.Sampler) (journal []watcher.Entry, err error) {
 	config, errConfig := r.loadConfig(script)
 	run := &testRun{testedConfig: config, ctx: ctx, start: defaultStart, watchesByLane: map[rules.LaneID]*recordedWatch{}}
 	archive := embedded.NewArchive(&run.samples)

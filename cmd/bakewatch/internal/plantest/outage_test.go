@@ -16,12 +16,11 @@ import (
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
 	"github.com/bakewatch/bakewatch/watcher/audit"
-	"github.com/bakewatch/bakewatch/watcher/loop"
 )
 
 // outage begins at a request, so that it can fall between any two. It loses no sample.
 type outage struct {
-	loop.Sampler
+	rules.Sampler
 	firstRequest  int
 	length        time.Duration
 	hidesOnlyPast bool
@@ -79,7 +78,7 @@ notify.page = ["pager"]
 	if err != nil {
 		t.Fatal(err)
 	}
-	journal, err := newRunner("testdata/life/bakewatch.toml").RunBehind(t.Context(), script, func(s loop.Sampler, now func() time.Time) loop.Sampler {
+	journal, err := newRunner("testdata/life/bakewatch.toml").RunBehind(t.Context(), script, func(s rules.Sampler, now func() time.Time) rules.Sampler {
 		o.Sampler, o.now = s, now
 		return o
 	})

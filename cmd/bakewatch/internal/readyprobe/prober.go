@@ -15,7 +15,6 @@ import (
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/servicehealth"
 	"github.com/bakewatch/bakewatch/watcher"
-	"github.com/bakewatch/bakewatch/watcher/loop"
 	"github.com/bakewatch/bakewatch/watcher/ready"
 )
 
@@ -33,7 +32,7 @@ type Request struct {
 	Now        time.Time
 	IsTrusted  bool // others have a smaller rate limit of their own
 
-	Sampler           loop.Sampler
+	Sampler           rules.Sampler
 	ExecutorFactories map[string]actions.ExecutorFactory
 	Notifiers         map[string]actions.Notifier
 }

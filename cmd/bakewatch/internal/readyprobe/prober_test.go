@@ -12,14 +12,13 @@ import (
 
 	"github.com/bakewatch/bakewatch/actions"
 	"github.com/bakewatch/bakewatch/rules"
-	"github.com/bakewatch/bakewatch/watcher/loop"
 	"github.com/bakewatch/bakewatch/watcher/watchertest"
 )
 
 // slowTool is an executor that ignores its context, and a Prometheus without series.
 type slowTool struct {
 	actions.Executor
-	loop.Sampler
+	rules.Sampler
 	delay time.Duration
 	calls atomic.Int32
 }

@@ -9,7 +9,6 @@ import (
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/kinds"
 	"github.com/bakewatch/bakewatch/watcher"
-	"github.com/bakewatch/bakewatch/watcher/loop"
 	"github.com/bakewatch/bakewatch/watcher/simulation"
 )
 
@@ -23,7 +22,7 @@ type outcome struct {
 var ruleCache = kinds.NewRuleCache()
 
 // judge runs the daemon's loop until the watch ends, a rollback is decided, or the samples end. No one answers questions.
-func (s *scene) judge(ctx context.Context, plans []rules.Plan, sampler loop.Sampler) (o outcome, err error) {
+func (s *scene) judge(ctx context.Context, plans []rules.Plan, sampler rules.Sampler) (o outcome, err error) {
 	isClosed, began := false, timeOf(s.beginsAt)
 	daemon, err := simulation.New(ctx, simulation.Config{
 		Start: deployedAt, Plans: plans, Sampler: sampler, BuildRules: ruleCache.BuildRules,

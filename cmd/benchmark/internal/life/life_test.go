@@ -12,14 +12,13 @@ import (
 
 	"github.com/bakewatch/bakewatch/integrations/prometheus/embedded"
 	"github.com/bakewatch/bakewatch/rules"
-	"github.com/bakewatch/bakewatch/watcher/loop"
 )
 
 // checkedSampler also sends each instant query the way that the daemon does.
 type checkedSampler struct {
 	*sampler
 	t      *testing.T
-	daemon loop.Sampler
+	daemon rules.Sampler
 }
 
 func (s checkedSampler) QueryInstant(ctx context.Context, at time.Time, queries []rules.Query) []rules.QueryResult {

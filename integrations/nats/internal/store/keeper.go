@@ -10,7 +10,6 @@ import (
 
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
-	"github.com/bakewatch/bakewatch/watcher/loop"
 )
 
 // ErrDamaged means that entries were lost after the lanes were loaded. Load them again.
@@ -24,8 +23,8 @@ const (
 
 // Journal has the entries that are there.
 type Journal interface {
-	loop.Journal
-	loop.WatchHistoryReader
+	watcher.Journal
+	watcher.WatchHistoryReader
 }
 
 // KeeperConfig is what a Keeper needs from the daemon.
@@ -41,13 +40,13 @@ type KeeperConfig struct {
 	Log             *slog.Logger
 }
 
-// Keeper is a loop.Journal that hands out no lane with entries missing, unless a later entry says so.
+// Keeper is a watcher.Journal that hands out no lane with entries missing, unless a later entry says so.
 type Keeper struct {
-	loop.WatchHistoryReader
+	watcher.WatchHistoryReader
 
 	cfg       KeeperConfig
 	store     Store
-	journal   loop.Journal
+	journal   watcher.Journal
 	recorder  *recorder
 	isDamaged atomic.Bool
 	// reconnects is their number at the last check. A server that restarts may come back with less.
@@ -65,7 +64,7 @@ func NewKeeper(s Store, journal Journal, cfg KeeperConfig) *Keeper {
 // RecordEntry is for loop.Config.OnEntry.
 func (k *Keeper) RecordEntry(l *watcher.Lane, e watcher.Entry) { k.recorder.add(l, e) }
 
-// AppendIfLaneUnchanged implements loop.Journal.
+// AppendIfLaneUnchanged implements watcher.Journal.
 func (k *Keeper) AppendIfLaneUnchanged(ctx context.Context, e watcher.Entry) (watcher.Entry, error) {
 	if k.isDamaged.Load() || k.reconnects.Load() != k.countReconnects() {
 		if err := k.check(ctx, loadDepth); err != nil {
@@ -73,13 +72,13 @@ func (k *Keeper) AppendIfLaneUnchanged(ctx context.Context, e watcher.Entry) (wa
 		}
 	}
 	written, err := k.journal.AppendIfLaneUnchanged(ctx, e)
-	if err == nil && e.Lane == loop.BudgetJournalLaneID {
+	if err == nil && e.Lane == watcher.BudgetJournalLaneID {
 		k.recorder.add(nil, written)
 	}
 	return written, err
 }
 
-// ReadEntriesToRebuildLane implements loop.Journal.
+// ReadEntriesToRebuildLane implements watcher.Journal.
 func (k *Keeper) ReadEntriesToRebuildLane(ctx context.Context, id rules.LaneID) ([]watcher.Entry, error) {
 	head, err := readFact[summaryHead](ctx, k.store, summarySubject(id))
 	if err != nil {
@@ -101,7 +100,7 @@ func (k *Keeper) ReadEntriesToRebuildLane(ctx context.Context, id rules.LaneID) 
 	return k.mend(ctx, lane, found, loss{})
 }
 
-// LoadEntriesToRebuildEachLane implements loop.Journal. If the store is damaged, it first says so in every lane that
+// LoadEntriesToRebuildEachLane implements watcher.Journal. If the store is damaged, it first says so in every lane that
 // may have lost an entry, and ends with the note that pages people. It can be repeated after an error or a crash.
 func (k *Keeper) LoadEntriesToRebuildEachLane(ctx context.Context, fold func(rules.LaneID, []watcher.Entry) error) error {
 	k.reconnects.Store(k.countReconnects())

@@ -8,7 +8,6 @@ import (
 
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
-	"github.com/bakewatch/bakewatch/watcher/loop"
 )
 
 // storedLane is what is left of a lane.
@@ -34,7 +33,7 @@ const (
 )
 
 func (l storedLane) diagnose(lost loss) diagnosis {
-	if l.id == loop.BudgetJournalLaneID {
+	if l.id == watcher.BudgetJournalLaneID {
 		return whole
 	}
 	var (
@@ -136,7 +135,7 @@ func (k *Keeper) planMending(ctx context.Context, stored storedLane, lane watche
 // append leaves a lane with the partition that wrote to it last.
 func (k *Keeper) append(ctx context.Context, to storedLane, e watcher.Entry) (watcher.Entry, error) {
 	e.Lane, e.Seq, e.At, e.ReplicaName, e.LeaseEpoch = to.id, to.last().Seq, k.cfg.Now(), k.cfg.ReplicaName, k.cfg.LeaseEpoch
-	if e.Partition = cmp.Or(to.last().Partition, e.Partition, k.cfg.Partition); k.cfg.Partition == "" || to.id == loop.BudgetJournalLaneID {
+	if e.Partition = cmp.Or(to.last().Partition, e.Partition, k.cfg.Partition); k.cfg.Partition == "" || to.id == watcher.BudgetJournalLaneID {
 		e.Partition = k.cfg.Partition
 	}
 	return k.journal.AppendIfLaneUnchanged(ctx, e)

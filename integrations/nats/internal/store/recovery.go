@@ -11,7 +11,6 @@ import (
 	"github.com/bakewatch/bakewatch/integrations/nats/internal/storefiles"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
-	"github.com/bakewatch/bakewatch/watcher/loop"
 )
 
 // loadDepth bounds how long a takeover reads. An older entry that a lane needs is checked with that lane.
@@ -143,7 +142,7 @@ func (r *recovery) loadLanes(ctx context.Context) error {
 func (r *recovery) loadLane(ctx context.Context, id rules.LaneID, entries []watcher.Entry) error {
 	lane := storedLane{id: id, entries: entries, summary: r.summaries[id]}
 	delete(r.summaries, id)
-	if id == loop.BudgetJournalLaneID {
+	if id == watcher.BudgetJournalLaneID {
 		r.budgetLane = entries
 	}
 	found := lane.diagnose(r.loss)
@@ -176,12 +175,12 @@ func (r *recovery) report(ctx context.Context) error {
 	if err := r.cfg.PrepareChannels(ctx); err != nil {
 		return err
 	}
-	note, err := r.append(ctx, storedLane{id: loop.BudgetJournalLaneID, entries: r.budgetLane}, note)
+	note, err := r.append(ctx, storedLane{id: watcher.BudgetJournalLaneID, entries: r.budgetLane}, note)
 	if err != nil {
 		return err
 	}
 	r.recorder.add(nil, note)
-	if err := r.fold(loop.BudgetJournalLaneID, append(r.budgetLane, note)); err != nil || len(r.damage.Files) == 0 {
+	if err := r.fold(watcher.BudgetJournalLaneID, append(r.budgetLane, note)); err != nil || len(r.damage.Files) == 0 {
 		return err
 	}
 	return storefiles.MarkReported(r.store.Dir, now)

@@ -17,7 +17,7 @@ import (
 
 // WriteJournal plays the month into an empty journal. Call it before the daemon runs: channels only get
 // later entries, and the daemon continues the open watches as it does after a restart.
-func (m *Month) WriteJournal(ctx context.Context, journal loop.Journal, config *configs.DaemonConfig, catalog configs.ComponentCatalog) (err error) {
+func (m *Month) WriteJournal(ctx context.Context, journal watcher.Journal, config *configs.DaemonConfig, catalog configs.ComponentCatalog) (err error) {
 	plans, problems := configs.LoadConfiguredPlans(config, catalog)
 	if problems.HasErrors() {
 		return problems

@@ -6,26 +6,25 @@ import (
 	"time"
 
 	"github.com/bakewatch/bakewatch/rules"
-	"github.com/bakewatch/bakewatch/watcher/loop"
 )
 
 // WrapSampler returns a sampler that simulates the metrics of the month's lanes, also after its end. It passes
 // other queries on.
-func (m *Month) WrapSampler(others loop.Sampler) loop.Sampler { return sampler{m, others} }
+func (m *Month) WrapSampler(others rules.Sampler) rules.Sampler { return sampler{m, others} }
 
 type sampler struct {
 	month  *Month
-	others loop.Sampler
+	others rules.Sampler
 }
 
-// QueryInstant implements loop.Sampler.
+// QueryInstant implements rules.Sampler.
 func (s sampler) QueryInstant(ctx context.Context, at time.Time, queries []rules.Query) []rules.QueryResult {
 	return routeQueries(s.month, queries,
 		func(q rules.Query) rules.QueryResult { return s.month.simulateQuery(q, at, at, time.Second)[0] },
 		func(rest []rules.Query) []rules.QueryResult { return s.others.QueryInstant(ctx, at, rest) })
 }
 
-// QueryRange implements loop.Sampler.
+// QueryRange implements rules.Sampler.
 func (s sampler) QueryRange(ctx context.Context, from, to time.Time, step time.Duration, queries []rules.Query) [][]rules.QueryResult {
 	return routeQueries(s.month, queries,
 		func(q rules.Query) []rules.QueryResult { return s.month.simulateQuery(q, from, to, step) },
