@@ -26,7 +26,7 @@ type ComponentCatalog struct {
 	NewOIDCOptions func() rules.ComponentOptions
 	// HasPasswordUsers reports whether a web config file has users with passwords.
 	HasPasswordUsers func(webConfigFile string) (bool, error)
-	// These kinds are planned for a later version.
+	// Deprecated: They are ignored. Such kinds are unknown.
 	UnsupportedRuleKindNames, UnsupportedExecutorKindNames, UnsupportedChannelKindNames []string
 	// ExecutorHintsByTool say what to write for a tool, such as helm, that an executor with another name covers.
 	ExecutorHintsByTool map[string]string
@@ -69,7 +69,7 @@ func traitsOfOptions(options rules.ComponentOptions) rules.EvaluationTraits {
 }
 
 // findKindNamedByValueOfKey finds the kind that the table's key names, or reports an error.
-func findKindNamedByValueOfKey(t strict.Table, key string, kinds []rules.ComponentKind, unsupported []string) (rules.ComponentKind, bool) {
+func findKindNamedByValueOfKey(t strict.Table, key string, kinds []rules.ComponentKind) (rules.ComponentKind, bool) {
 	name, isString := t.Values()[key].(string)
 	names := make([]string, 0, len(kinds))
 	for _, kind := range kinds {
@@ -83,8 +83,6 @@ func findKindNamedByValueOfKey(t strict.Table, key string, kinds []rules.Compone
 		t.AddError("", key+" is required", "set it to "+strict.QuoteAndJoinWords(names))
 	case !isString:
 		t.AddError(key, key+" must be a string", "use "+strict.QuoteAndJoinWords(names))
-	case slices.Contains(unsupported, name):
-		t.AddUnsupportedValueError(key, key+" = \""+name+"\"")
 	default:
 		t.AddError(key, "unknown "+key+" \""+strict.ShortenText(name)+"\"", strict.DidYouMeanHint(name, names))
 	}

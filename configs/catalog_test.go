@@ -12,7 +12,7 @@ import (
 // must not import real ones.
 func newCatalogWithFakeIntegrations() configs.ComponentCatalog {
 	return configs.ComponentCatalog{
-		RuleKinds: kinds.AllRuleKinds(), UnsupportedRuleKindNames: kinds.UnsupportedRuleKindNames(), BuildRules: kinds.BuildRules,
+		RuleKinds: kinds.AllRuleKinds(), BuildRules: kinds.BuildRules,
 		ExecutorKinds: []rules.ComponentKind{
 			{Name: "exec", NewDefaultOptions: func() rules.ComponentOptions { return &fakeExecOptions{} }, NewRollbackOptions: func() rules.ComponentOptions { return &fakeExecRollbackOptions{} }},
 			{Name: "webhook", NewDefaultOptions: func() rules.ComponentOptions { return &fakeWebhookOptions{} }, NewRollbackOptions: func() rules.ComponentOptions { return &fakeWebhookRollbackOptions{} }},
@@ -24,10 +24,8 @@ func newCatalogWithFakeIntegrations() configs.ComponentCatalog {
 			{Name: "hidden", NewDefaultOptions: func() rules.ComponentOptions { return &secretURLOptions{} }},
 			{Name: "slack", NewDefaultOptions: func() rules.ComponentOptions { return &fakeWebhookOptions{} }},
 		},
-		OnCallProviderKinds:          []rules.ComponentKind{{Name: "pagerduty", NewDefaultOptions: func() rules.ComponentOptions { return &fakeWebhookOptions{URL: "https://api.example.com"} }}},
-		NewOIDCOptions:               func() rules.ComponentOptions { return &fakeOIDCOptions{Claim: "sub"} },
-		UnsupportedExecutorKindNames: []string{"kubernetes", "helm", "argocd"},
-		UnsupportedChannelKindNames:  []string{"pagerduty", "email", "alertmanager"},
+		OnCallProviderKinds: []rules.ComponentKind{{Name: "pagerduty", NewDefaultOptions: func() rules.ComponentOptions { return &fakeWebhookOptions{URL: "https://api.example.com"} }}},
+		NewOIDCOptions:      func() rules.ComponentOptions { return &fakeOIDCOptions{Claim: "sub"} },
 	}
 }
 

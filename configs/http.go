@@ -29,7 +29,7 @@ func (d *DaemonConfig) checkHTTPSectionAndLoadOIDC(t strict.Table, c ComponentCa
 
 func (d *DaemonConfig) loadOIDCSection(t strict.Table, c ComponentCatalog) {
 	if c.NewOIDCOptions == nil {
-		t.AddUnsupportedValueError("oidc", "key \"oidc\"")
+		t.AddError("oidc", `unknown key "oidc"`, "remove it")
 		return
 	}
 	d.OIDCOptions = c.NewOIDCOptions()

@@ -78,9 +78,9 @@ func (d *DaemonConfig) loadSections(root strict.Table, c ComponentCatalog) {
 		root.AddError("prometheus", "a Prometheus server is required", "add [prometheus.main] with url = … or embedded = true")
 	}
 	d.checkHTTPSectionAndLoadOIDC(root.Subtable("http").WithSectionName("http"), c)
-	d.Channels = loadIntegrationSections(root, "channel", c.ChannelKinds, c.UnsupportedChannelKindNames, nil, c.newCommonChannelOptionsOrEmpty)
+	d.Channels = loadIntegrationSections(root, "channel", c.ChannelKinds, nil, c.newCommonChannelOptionsOrEmpty)
 	d.addLogChannelIfMissing(c)
-	d.Executors = loadIntegrationSections(root, "executor", c.ExecutorKinds, c.UnsupportedExecutorKindNames, c.ExecutorHintsByTool, func() rules.ComponentOptions { return &emptyOptions{} })
+	d.Executors = loadIntegrationSections(root, "executor", c.ExecutorKinds, c.ExecutorHintsByTool, func() rules.ComponentOptions { return &emptyOptions{} })
 	d.loadOnCallProviderSections(root, c)
 	d.checkGroupsAndPeople(root)
 	d.checkChannelsWithSignedLinks(root.TablesByName("channel"))
@@ -101,7 +101,7 @@ func (d *DaemonConfig) loadSections(root strict.Table, c ComponentCatalog) {
 
 // loadIntegrationSections reads every [channel.NAME] or [executor.NAME]. newCommonOptions returns the
 // options that all kinds have.
-func loadIntegrationSections(root strict.Table, key string, kinds []rules.ComponentKind, unsupported []string, hintsByTool map[string]string,
+func loadIntegrationSections(root strict.Table, key string, kinds []rules.ComponentKind, hintsByTool map[string]string,
 	newCommonOptions func() rules.ComponentOptions,
 ) map[string]ChannelOrExecutorConfig {
 	tools := map[string]ChannelOrExecutorConfig{}
@@ -110,7 +110,7 @@ func loadIntegrationSections(root strict.Table, key string, kinds []rules.Compon
 			t.AddError("use", `"`+use+`" is not a kind of `+key, hintsByTool[use])
 			continue
 		}
-		kind, ok := findKindNamedByValueOfKey(t, "use", kinds, unsupported)
+		kind, ok := findKindNamedByValueOfKey(t, "use", kinds)
 		if !ok {
 			continue
 		}
@@ -118,7 +118,7 @@ func loadIntegrationSections(root strict.Table, key string, kinds []rules.Compon
 			t.AddError("use", `the name "log" is reserved for Bakewatch's own log`, "choose another name")
 		}
 		options, common := kind.NewDefaultOptions(), newCommonOptions()
-		t.WithUnsupportedKeys(kind.UnsupportedOptions...).Decode(&struct {
+		t.Decode(&struct {
 			Use string `toml:"use"`
 		}{}, options, common)
 		t.AddJoinedErrors(options.Check())

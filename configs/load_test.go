@@ -100,8 +100,6 @@ func TestLoadDaemonConfigProblems(t *testing.T) {
 		"unknown key":                        {minimalDaemonTOML + "[http]\nlisen = 'x:1'", `did you mean "listen"?`},
 		"address without port":               {minimalDaemonTOML + "[http]\nlisten = '127.0.0.1'", "an address with a port"},
 		"unknown kind of executor":           {minimalDaemonTOML + "[executor.e]\nuse = 'exce'", `did you mean "exec"?`},
-		"unsupported kind of executor":       {minimalDaemonTOML + "[executor.e]\nuse = 'kubernetes'", `use = "kubernetes" is not yet supported`},
-		"unsupported kind of channel":        {minimalDaemonTOML + "[channel.e]\nuse = 'pagerduty'", `use = "pagerduty" is not yet supported`},
 		"executor without use":               {minimalDaemonTOML + "[executor.e]\ncommand = ['/x']", "use is required"},
 		"error of the executor's options":    {minimalDaemonTOML + "[executor.e]\nuse = 'exec'", "command: is required"},
 		"channel log of another kind":        {minimalDaemonTOML + "[channel.log]\nuse = 'slack'\nurl_file = 'x'", "Bakewatch's own log"},

@@ -41,14 +41,11 @@ func loadPresetSections(root strict.Table, c ComponentCatalog) map[string]instru
 		for _, kindName := range selectors.Keys() {
 			keys := selectors.Subtable(kindName)
 			i := slices.IndexFunc(c.RuleKinds, func(k rules.ComponentKind) bool { return k.Name == kindName })
-			switch {
-			case i >= 0:
+			if i >= 0 {
 				options := c.RuleKinds[i].NewDefaultOptions()
-				keys.WithUnsupportedKeys(c.RuleKinds[i].UnsupportedOptions...).Decode(options)
+				keys.Decode(options)
 				keys.IgnoringMissingKeys().AddJoinedErrors(options.Check()) // once, not for each plan
-			case slices.Contains(c.UnsupportedRuleKindNames, kindName):
-				t.AddUnsupportedValueError("rule."+kindName, fmt.Sprintf("kind = %q", kindName))
-			default:
+			} else {
 				t.AddError("rule."+kindName, fmt.Sprintf("unknown kind %q", kindName), strict.DidYouMeanHint(kindName, namesOfKinds(c.RuleKinds)))
 			}
 		}
@@ -72,8 +69,7 @@ func loadBuiltinPresets(c ComponentCatalog) (map[string]instrumentationPreset, P
 	if !ok {
 		return nil, file.Problems
 	}
-	known := ComponentCatalog{RuleKinds: c.RuleKinds, UnsupportedRuleKindNames: c.UnsupportedRuleKindNames}
-	presets := loadPresetSections(file.RootTable(), known)
+	presets := loadPresetSections(file.RootTable(), ComponentCatalog{RuleKinds: c.RuleKinds})
 	for name, p := range presets {
 		p.isBuiltin = true
 		presets[name] = p.withProxyCounters()

@@ -24,7 +24,6 @@ func GenerateConfigReferencePage(c ComponentCatalog) string {
 	for _, kind := range c.RuleKinds {
 		r.writeSection(fmt.Sprintf("#### `kind = %q`", kind.Name), "", kind.NewDefaultOptions())
 	}
-	r.writeUnsupportedNames("kinds of rules", c.UnsupportedRuleKindNames)
 	r.writeSection("### `[[stage]]`", "Stages that aren't listed bake as long as the plan's `bake`.", &rules.StageSpec{})
 	r.writeSection("### `[[rollback]]`", "", pointerTo(rollbackSpecDefaults()))
 	r.writeSection("### `[[authority]]`", "The first one that matches decides. The keys down to `attribution` are matchers. Those that aren't set match everything.", pointerTo(authorityClauseDefaults()))
@@ -56,12 +55,10 @@ func (r *referencePageWriter) writeDaemonConfigPart(c ComponentCatalog) {
 			r.writeKeyTable(strict.StructKeyDocs(kind.NewRollbackOptions()))
 		}
 	}
-	r.writeUnsupportedNames("kinds of executors", c.UnsupportedExecutorKindNames)
 	r.writeSection("### `[channel.NAME]`", "Every channel has these keys and those of its kind.", c.newCommonChannelOptionsOrEmpty())
 	for _, kind := range c.ChannelKinds {
 		r.writeSection(fmt.Sprintf("### `[channel.NAME]` with `use = %q`", kind.Name), "", kind.NewDefaultOptions())
 	}
-	r.writeUnsupportedNames("kinds of channels", c.UnsupportedChannelKindNames)
 }
 
 type referencePageWriter struct {
@@ -92,19 +89,12 @@ func (r *referencePageWriter) writeKeyTable(keys []strict.KeyDoc) {
 	r.markdownBuilder.WriteString("| key | type | |\n|---|---|---|\n")
 	r.writeKeys("", keys)
 	r.markdownBuilder.WriteString("\n")
-	var unsupported []string
-	for _, key := range keys {
-		if key.IsUnsupported {
-			unsupported = append(unsupported, "`"+key.Name+"`")
-		}
-	}
-	r.writeUnsupportedNames("keys", unsupported)
 }
 
 // writeKeys writes a row for each key, followed by rows for the keys of nested tables.
 func (r *referencePageWriter) writeKeys(prefix string, keys []strict.KeyDoc) {
 	for i, key := range keys {
-		if key.IsUnsupported || i > 0 && key.Description == keys[i-1].Description {
+		if i > 0 && key.Description == keys[i-1].Description {
 			continue // token_env is in the row of token_file
 		}
 		name, text := "`"+prefix+key.Name+"`", key.Description
@@ -133,10 +123,4 @@ var nonAnchorCharsPattern = regexp.MustCompile(`[^a-z0-9_ -]`)
 func headingAnchor(heading string) string {
 	text := nonAnchorCharsPattern.ReplaceAllString(strings.ToLower(strings.TrimLeft(heading, "# ")), "")
 	return strings.ReplaceAll(text, " ", "-")
-}
-
-func (r *referencePageWriter) writeUnsupportedNames(subject string, names []string) {
-	if len(names) > 0 {
-		r.writeParagraph(fmt.Sprintf("Not yet supported %s: %s.", subject, strings.Join(names, ", ")))
-	}
 }

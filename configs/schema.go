@@ -68,15 +68,10 @@ func oneOfKindsSchema(key string, kinds []rules.ComponentKind, common any) stric
 	choices := make([]strict.JSONSchemaMap, 0, len(kinds))
 	for _, kind := range kinds {
 		own := strict.GenerateSchema(kind.NewDefaultOptions())
-		properties := schemaProperties(own)
-		for _, name := range kind.UnsupportedOptions {
-			properties[name] = strict.NotYetSupportedKeyJSONSchema("")
-		}
 		if common != nil {
 			own = strict.MergeSchemas(strict.GenerateSchema(common), own)
-			properties = schemaProperties(own)
 		}
-		properties[key] = strict.JSONSchemaMap{"const": kind.Name}
+		schemaProperties(own)[key] = strict.JSONSchemaMap{"const": kind.Name}
 		choices = append(choices, schemaWithRequiredKeys(own, key))
 	}
 	return strict.JSONSchemaMap{"oneOf": choices}

@@ -78,7 +78,7 @@ func TestDaemonOptionsAreUsed(t *testing.T) {
 		for i := range in.NumField() {
 			f := in.Field(i)
 			if f.Type.NumMethod() == 0 && f.Type.Kind() == reflect.Struct && f.Type.NumField() == 0 {
-				continue // unsupported, or decoded elsewhere
+				continue // decoded elsewhere
 			}
 			if key := f.Tag.Get("toml"); key != "" && key != "-" && !read[f.Name] {
 				t.Errorf("%s: no code uses %s.%s", key, in.Name(), f.Name)

@@ -57,12 +57,12 @@ func (l *planLoader) checkTemplate(name string) {
 
 // checkTemplateRule accepts missing keys, because plans and their presets can add them.
 func (l *planLoader) checkTemplateRule(t strict.Table) {
-	kind, ok := findKindNamedByValueOfKey(t, "kind", l.componentCatalog.RuleKinds, l.componentCatalog.UnsupportedRuleKindNames)
+	kind, ok := findKindNamedByValueOfKey(t, "kind", l.componentCatalog.RuleKinds)
 	if !ok {
 		return
 	}
 	options := kind.NewDefaultOptions()
-	t.WithUnsupportedKeys(kind.UnsupportedOptions...).Decode(&ruleTOMLSection{}, options)
+	t.Decode(&ruleTOMLSection{}, options)
 	t.IgnoringMissingKeys().AddJoinedErrors(options.Check())
 }
 

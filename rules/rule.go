@@ -107,7 +107,7 @@ type ComponentKind struct {
 	// NewRollbackOptions is for executors only: the options that a plan's [[rollback]] sets under
 	// `with`. nil: there are none.
 	NewRollbackOptions func() ComponentOptions
-	// UnsupportedOptions are keys that a plan gets a "not yet supported" error for.
+	// Deprecated: They are ignored. Such keys are unknown.
 	UnsupportedOptions []string
 }
 

@@ -25,9 +25,8 @@ import (
 // be added here.
 func newComponentCatalog() configs.ComponentCatalog {
 	return configs.ComponentCatalog{
-		RuleKinds:                kinds.AllRuleKinds(),
-		UnsupportedRuleKindNames: kinds.UnsupportedRuleKindNames(),
-		BuildRules:               kinds.NewRuleCache().BuildRules,
+		RuleKinds:  kinds.AllRuleKinds(),
+		BuildRules: kinds.NewRuleCache().BuildRules,
 
 		NewCommonChannelOptions: func() rules.ComponentOptions { return &actions.CommonChannelOptions{} },
 
@@ -41,9 +40,7 @@ func newComponentCatalog() configs.ComponentCatalog {
 		NewOIDCOptions:      func() rules.ComponentOptions { return oidc.DefaultOptions() },
 		HasPasswordUsers:    web.HasPasswordUsers,
 
-		ExecutorHintsByTool:          newExecutorHintsByTool(),
-		UnsupportedExecutorKindNames: []string{"consul", "envoy", "etcd", "flagd", "git", "nomad", "traefik"},
-		UnsupportedChannelKindNames:  []string{"cdevents", "nats", "opsgenie", "teams"},
+		ExecutorHintsByTool: newExecutorHintsByTool(),
 	}
 }
 

@@ -36,20 +36,6 @@ func TestEveryIntegrationIsInTheCatalog(t *testing.T) {
 	}
 }
 
-func TestSupportedKindsAreNotListedAsUnsupported(t *testing.T) {
-	c := newComponentCatalog()
-	for _, list := range []struct {
-		supported   []rules.ComponentKind
-		unsupported []string
-	}{{c.RuleKinds, c.UnsupportedRuleKindNames}, {c.ExecutorKinds, c.UnsupportedExecutorKindNames}, {c.ChannelKinds, c.UnsupportedChannelKindNames}} {
-		for _, kind := range list.supported {
-			if slices.Contains(list.unsupported, kind.Name) {
-				t.Errorf("%s is in both lists", kind.Name)
-			}
-		}
-	}
-}
-
 func TestShippedExamplesAreValid(t *testing.T) {
 	b := newCLITest(t)
 	b.runAndExpectExitCode(0, "check", "--config", "../../configs/bakewatch.toml")

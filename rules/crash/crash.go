@@ -23,7 +23,7 @@ type Options struct {
 
 // NewRuleKind returns the kind of rule "crash".
 func NewRuleKind() rules.ComponentKind {
-	return rules.ComponentKind{Name: "crash", NewDefaultOptions: func() rules.ComponentOptions { return &Options{} }, UnsupportedOptions: threshold.CommonUnsupportedOptions("per")}
+	return rules.ComponentKind{Name: "crash", NewDefaultOptions: func() rules.ComponentOptions { return &Options{} }}
 }
 
 // Check implements rules.ComponentOptions.

@@ -25,7 +25,7 @@ type Options struct {
 
 // NewRuleKind returns the kind of rule "error-rate".
 func NewRuleKind() rules.ComponentKind {
-	return rules.ComponentKind{Name: "error-rate", NewDefaultOptions: func() rules.ComponentOptions { return &Options{} }, UnsupportedOptions: threshold.CommonUnsupportedOptions()}
+	return rules.ComponentKind{Name: "error-rate", NewDefaultOptions: func() rules.ComponentOptions { return &Options{} }}
 }
 
 // Check implements rules.ComponentOptions.

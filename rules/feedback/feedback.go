@@ -27,7 +27,7 @@ type Options struct {
 
 // NewRuleKind returns the kind of rule "feedback".
 func NewRuleKind() rules.ComponentKind {
-	return rules.ComponentKind{Name: "feedback", NewDefaultOptions: func() rules.ComponentOptions { return &Options{} }, UnsupportedOptions: threshold.CommonUnsupportedOptions()}
+	return rules.ComponentKind{Name: "feedback", NewDefaultOptions: func() rules.ComponentOptions { return &Options{} }}
 }
 
 // Check implements rules.ComponentOptions.

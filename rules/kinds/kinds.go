@@ -43,9 +43,6 @@ func AllRuleKinds() []rules.ComponentKind {
 	}
 }
 
-// UnsupportedRuleKindNames lists the kinds that a plan gets a "not yet supported" error for.
-func UnsupportedRuleKindNames() []string { return nil }
-
 // BuildRules builds the rules of a plan, in its order. It joins the errors of all rules.
 func BuildRules(plan rules.Plan) ([]rules.Rule, error) { return buildEachRule(plan, buildRule) }
 

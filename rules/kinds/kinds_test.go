@@ -67,7 +67,7 @@ func TestEveryKindHasAReadmeAnExampleAndTests(t *testing.T) {
 }
 
 func TestKindsAreUnique(t *testing.T) {
-	seen := kinds.UnsupportedRuleKindNames()
+	var seen []string
 	for _, kind := range kinds.AllRuleKinds() {
 		if slices.Contains(seen, kind.Name) {
 			t.Errorf("%s is listed twice", kind.Name)
@@ -173,14 +173,6 @@ func TestReadmesHaveAllOptions(t *testing.T) {
 				}
 				if !strings.Contains(string(readme), "`"+name+"`") {
 					t.Errorf("README.md lacks the option `%s`", name)
-				}
-			}
-			for _, unsupported := range kind.UnsupportedOptions {
-				if _, exists := options.FieldByNameFunc(func(n string) bool {
-					f, _ := options.FieldByName(n)
-					return f.Tag.Get("toml") == unsupported
-				}); exists {
-					t.Errorf("%s is both an option and unsupported", unsupported)
 				}
 			}
 		})

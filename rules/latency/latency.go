@@ -30,7 +30,7 @@ type Options struct {
 
 // NewRuleKind returns the kind of rule "latency".
 func NewRuleKind() rules.ComponentKind {
-	return rules.ComponentKind{Name: "latency", NewDefaultOptions: func() rules.ComponentOptions { return &Options{Quantile: 0.99} }, UnsupportedOptions: threshold.CommonUnsupportedOptions()}
+	return rules.ComponentKind{Name: "latency", NewDefaultOptions: func() rules.ComponentOptions { return &Options{Quantile: 0.99} }}
 }
 
 // Check implements rules.ComponentOptions.

@@ -24,7 +24,7 @@ type Options struct {
 
 // NewRuleKind returns the kind of rule "query".
 func NewRuleKind() rules.ComponentKind {
-	return rules.ComponentKind{Name: "query", NewDefaultOptions: func() rules.ComponentOptions { return &Options{} }, UnsupportedOptions: threshold.CommonUnsupportedOptions()}
+	return rules.ComponentKind{Name: "query", NewDefaultOptions: func() rules.ComponentOptions { return &Options{} }}
 }
 
 // Check implements rules.ComponentOptions.

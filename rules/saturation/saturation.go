@@ -24,9 +24,8 @@ type Options struct {
 // NewRuleKind returns the kind of rule "saturation".
 func NewRuleKind() rules.ComponentKind {
 	return rules.ComponentKind{
-		Name:               "saturation",
-		NewDefaultOptions:  func() rules.ComponentOptions { return &Options{MaxRatio: quantity.MustParse("90%")} },
-		UnsupportedOptions: threshold.CommonUnsupportedOptions(),
+		Name:              "saturation",
+		NewDefaultOptions: func() rules.ComponentOptions { return &Options{MaxRatio: quantity.MustParse("90%")} },
 	}
 }
 

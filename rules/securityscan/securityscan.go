@@ -36,7 +36,6 @@ func NewRuleKind() rules.ComponentKind {
 		NewDefaultOptions: func() rules.ComponentOptions {
 			return &Options{CountedSeverities: []string{"critical", "high"}, MaxFindings: quantity.MustParse("0")}
 		},
-		UnsupportedOptions: threshold.CommonUnsupportedOptions(),
 	}
 }
 

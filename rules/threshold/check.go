@@ -84,6 +84,3 @@ func CheckMaxRatio(key string, ratio quantity.Quantity) error {
 func NewMissingLimitError(key string) error {
 	return &rules.ConfigKeyError{Key: key, Hint: "set " + key, Err: errors.New("a limit is required")}
 }
-
-// CommonUnsupportedOptions returns the options that no kind of rule supports yet, and more.
-func CommonUnsupportedOptions(more ...string) []string { return append([]string{"bake"}, more...) }

@@ -32,7 +32,6 @@ func NewRuleKind() rules.ComponentKind {
 		NewDefaultOptions: func() rules.ComponentOptions {
 			return &Options{PlannedShare: quantity.MustParse("100%"), MinFractionOfPlannedShare: quantity.MustParse("90%"), GracePeriod: rules.Duration(20 * time.Minute)}
 		},
-		UnsupportedOptions: threshold.CommonUnsupportedOptions(),
 	}
 }
 

@@ -27,7 +27,6 @@ func NewRuleKind() rules.ComponentKind {
 		NewDefaultOptions: func() rules.ComponentOptions {
 			return &Options{TargetsSelector: "up", MinTargetsUp: quantity.MustParse("1")}
 		},
-		UnsupportedOptions: threshold.CommonUnsupportedOptions(),
 	}
 }
 

@@ -60,15 +60,12 @@ func fieldsByKey(structs []any) (targets map[string][]structField, known []strin
 }
 
 func (t Table) addUnknownKeyError(key string, known []string) {
-	switch {
-	case slices.Contains(t.unsupportedKeys, key):
-		t.addErrorAtKeyName(key, fmt.Sprintf("key %q is not yet supported", key), unsupportedKeyHint)
-	case IsSecretKey(key):
+	if IsSecretKey(key) {
 		t.addInlineSecretError(key, known)
-	default:
-		hint := cmp.Or(secretSourceHint(key, known), DidYouMeanHint(key, known))
-		t.addErrorAtKeyName(key, fmt.Sprintf("unknown key %q", ShortenText(key)), hint)
+		return
 	}
+	hint := cmp.Or(secretSourceHint(key, known), DidYouMeanHint(key, known))
+	t.addErrorAtKeyName(key, fmt.Sprintf("unknown key %q", ShortenText(key)), hint)
 }
 
 // secretSourceHint names the keys of a secret that is kept elsewhere, such as token_file and token_env.
@@ -86,11 +83,7 @@ func (t Table) addInlineSecretError(key string, known []string) {
 }
 
 func (t Table) decodeKey(f structField, key string) {
-	switch f.value.Type() {
-	case unsupportedKeyType:
-		t.addErrorAtKeyName(key, fmt.Sprintf("key %q is not yet supported", key), unsupportedKeyHint)
-		return
-	case decodedElsewhereType:
+	if f.value.Type() == decodedElsewhereType {
 		return
 	}
 	if strings.HasSuffix(key, "_file") {

@@ -10,17 +10,10 @@ import (
 	"github.com/prometheus/common/model"
 )
 
-// UnsupportedKeyMarker is the type of a field whose key is planned for a later version. Files that
-// set it are refused.
-type UnsupportedKeyMarker struct{}
-
 // DecodedElsewhere is the type of a field whose key is valid, but which Table.Decode leaves to other code.
 type DecodedElsewhere struct{}
 
-var (
-	unsupportedKeyType   = reflect.TypeFor[UnsupportedKeyMarker]()
-	decodedElsewhereType = reflect.TypeFor[DecodedElsewhere]()
-)
+var decodedElsewhereType = reflect.TypeFor[DecodedElsewhere]()
 
 type structField struct {
 	tomlKey, description string

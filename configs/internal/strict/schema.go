@@ -23,16 +23,8 @@ func GenerateSchema(pointer any) JSONSchemaMap {
 	return JSONSchemaMap{"type": "object", "properties": properties, "additionalProperties": false}
 }
 
-// NotYetSupportedKeyJSONSchema is the schema of a key that is planned for a later version. It accepts no value.
-func NotYetSupportedKeyJSONSchema(doc string) JSONSchemaMap {
-	return JSONSchemaMap{"description": strings.TrimSpace("Not yet supported. " + doc), "not": JSONSchemaMap{}}
-}
-
 func (f structField) jsonSchema() JSONSchemaMap {
-	switch f.value.Type() {
-	case unsupportedKeyType:
-		return NotYetSupportedKeyJSONSchema(f.description)
-	case decodedElsewhereType:
+	if f.value.Type() == decodedElsewhereType {
 		return JSONSchemaMap{"description": f.description}
 	}
 	schema := schemaOfType(f.value.Type())
@@ -119,7 +111,6 @@ func MergeSchemas(a, b JSONSchemaMap) JSONSchemaMap {
 // KeyDoc documents a key of a table.
 type KeyDoc struct {
 	Name, Type, Default, Description string
-	IsUnsupported                    bool
 	NestedKeys                       []KeyDoc // if the value is a table or a list of tables
 }
 
@@ -134,8 +125,6 @@ func structKeyDocs(table reflect.Value) (keys []KeyDoc) {
 		switch t := f.value.Type(); {
 		case t == decodedElsewhereType:
 			continue
-		case t == unsupportedKeyType:
-			key.IsUnsupported = true
 		case len(allowedEnumValues(t)) > 0:
 			key.Type = strings.ReplaceAll(QuoteAndJoinWords(allowedEnumValues(t)), " or", ",")
 		default:

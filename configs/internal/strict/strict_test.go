@@ -151,7 +151,6 @@ type testOptionsOfEveryType struct {
 	Duration         model.Duration             `toml:"wait"`
 	VersionJoin      *rules.VersionJoin         `toml:"join"`
 	FilePath         string                     `toml:"some_file"`
-	UnsupportedKey   UnsupportedKeyMarker       `toml:"soon" doc:"soon"`
 	DecodedElsewhere DecodedElsewhere           `toml:"other"`
 }
 

@@ -18,7 +18,6 @@ type Table struct {
 	valuesByKey        map[string]any
 	positionTree       *sourcePositionTree
 	sectionName        string
-	unsupportedKeys    []string          // planned for a later version
 	defaultOrigins     map[string]string // where the values of keys that the file doesn't set come from
 	missingKeyHints    map[string]string
 	ignoresMissingKeys bool
@@ -26,12 +25,6 @@ type Table struct {
 
 // WithSectionName returns the table with a name for its problems, such as `rule "5xx"`.
 func (t Table) WithSectionName(where string) Table { t.sectionName = where; return t }
-
-// WithUnsupportedKeys returns the table with additional keys that are refused as not yet supported.
-func (t Table) WithUnsupportedKeys(keys ...string) Table {
-	t.unsupportedKeys = append(slices.Clone(t.unsupportedKeys), keys...)
-	return t
-}
 
 // WithDefaults returns the table with values for keys that it doesn't set. Problems with these
 // values name their origin.
@@ -150,8 +143,6 @@ func (t Table) TableArray(key string) []Table {
 	return tables
 }
 
-const unsupportedKeyHint = "remove it"
-
 // addErrorAtKeyName reports a problem with the key itself, not with its value.
 func (t Table) addErrorAtKeyName(key, message, hint string) {
 	at := t.positionTree.childPosition(key)
@@ -186,11 +177,6 @@ func (t Table) FileErrorCount() int {
 // NewProblemAtKey returns a problem at the key's position. The caller adds the message.
 func (t Table) NewProblemAtKey(key string) Problem {
 	return t.file.locateProblem(t.positionOf(key).valueSpan, Problem{SectionName: t.sectionName})
-}
-
-// AddUnsupportedValueError reports that a value is planned for a later version.
-func (t Table) AddUnsupportedValueError(key, message string) {
-	t.AddError(key, message+" is not yet supported", unsupportedKeyHint)
 }
 
 func (t Table) addProblem(key string, p Problem) {

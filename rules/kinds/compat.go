@@ -1,0 +1,6 @@
+package kinds
+
+// UnsupportedRuleKindNames returns nil.
+//
+// Deprecated: A kind that AllRuleKinds lacks is unknown.
+func UnsupportedRuleKindNames() []string { return nil }
