@@ -9,15 +9,14 @@ import (
 	"time"
 
 	"github.com/bakewatch/bakewatch/actions"
+	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/probe"
 	"github.com/bakewatch/bakewatch/configs"
 	"github.com/bakewatch/bakewatch/rules"
-	"github.com/bakewatch/bakewatch/rules/kinds"
 )
 
 // Prometheus answers queries, and lists what is in its index. *prometheus.Sampler implements it.
 type Prometheus interface {
-	QueryInstant(ctx context.Context, at time.Time, queries []rules.Query) []rules.QueryResult
-	QueryRange(ctx context.Context, from, to time.Time, step time.Duration, queries []rules.Query) [][]rules.QueryResult
+	rules.Sampler
 	ListLabelNames(ctx context.Context, prometheusName, selector string, period rules.TimeRange) ([]string, error)
 	ListLabelValues(ctx context.Context, prometheusName, label, selector string, period rules.TimeRange) ([]string, error)
 }
@@ -75,7 +74,7 @@ func (c *Checker) checkRules(ctx context.Context, plan rules.Plan) (findings []F
 func (c *Checker) probePrometheus(ctx context.Context, name string) error {
 	p := c.newProber(ctx, name)
 	p.query("vector(1)")
-	if !p.hadSeries(selector{metric: "up"}) && len(p.listMetrics(selector{})) == 0 && p.err == nil {
+	if !p.hadSeries(probe.Selector{Metric: "up"}) && len(p.listMetrics(probe.Selector{})) == 0 && p.err == nil {
 		return errors.New("it has no series at all")
 	}
 	return p.err
@@ -101,17 +100,6 @@ func environmentsToCheck(plan rules.Plan) []string {
 		return []string{""}
 	}
 	return plan.CoveredEnvironments
-}
-
-// buildRule builds one rule of the plan, without its reference services.
-func buildRule(plan rules.Plan, spec rules.RuleSpec) (rules.Rule, error) {
-	spec.ReferenceServices = nil
-	plan.Rules = []rules.RuleSpec{spec}
-	built, err := kinds.BuildRules(plan)
-	if err != nil {
-		return nil, err
-	}
-	return built[0], nil
 }
 
 const sharedAnswerLifetime = 5 * time.Minute

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/bakewatch/bakewatch/actions"
+	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/probe"
 	"github.com/bakewatch/bakewatch/configs"
 	"github.com/bakewatch/bakewatch/rules"
 )
@@ -65,11 +66,7 @@ func (c *Checker) dryRunExecutor(ctx context.Context, name string, with map[stri
 	if err != nil {
 		return "", errors.New(err.Error()) // it may only lack what an event brings, so no key is to blame
 	}
-	err = actions.ErrNoDryRun
-	if checker, ok := executor.(actions.RollbackChecker); ok {
-		err = checker.CheckRollback(ctx)
-	}
-	if !errors.Is(err, actions.ErrNoDryRun) {
+	if err = probe.TryRollback(ctx, executor); !errors.Is(err, actions.ErrNoDryRun) {
 		return "its dry run passed", err
 	}
 	if subject.DeploymentStrategy == string(rules.StrategyFeatureToggle) {

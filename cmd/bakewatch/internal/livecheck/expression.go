@@ -6,13 +6,14 @@ import (
 	"github.com/prometheus/common/model"
 	"github.com/prometheus/prometheus/promql/parser"
 
+	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/probe"
 	"github.com/bakewatch/bakewatch/rules/promql"
 	"github.com/bakewatch/bakewatch/rules/quantity"
 )
 
 // operand is a selector in an expression.
 type operand struct {
-	selector
+	probe.Selector
 	mustBeCounter bool
 }
 
@@ -20,12 +21,12 @@ type operand struct {
 // "… or vector(0)", so it is only a mistake if it looks like one, or if the whole expression returns nothing.
 func (c *ruleCheck) checkExpression(key string) {
 	operands := c.parseOperands(key)
-	var absent []selector
+	var absent []probe.Selector
 	series := 0.0
 	for _, o := range operands {
-		count := c.countSeries(o.selector)
+		count := c.countSeries(o.Selector)
 		if series += count; count == 0 {
-			absent = append(absent, o.selector)
+			absent = append(absent, o.Selector)
 		}
 	}
 	if series > maxSeriesPerRule {
@@ -33,15 +34,15 @@ func (c *ruleCheck) checkExpression(key string) {
 			withHint("select fewer: [select] doesn't apply to %s", key))
 		return
 	}
-	isNarrowed := slices.ContainsFunc(operands, func(o operand) bool { return slices.ContainsFunc(o.matchers, narrowsToService) })
+	isNarrowed := slices.ContainsFunc(operands, func(o operand) bool { return slices.ContainsFunc(o.Matchers, narrowsToService) })
 	for _, o := range operands {
-		c.findExampleValues(o.selector)
-		c.checkExclusions(o.selector)
+		c.findExampleValues(o.Selector)
+		c.checkExclusions(o.Selector)
 		if o.mustBeCounter {
-			c.checkIsCounter(key, o.selector)
+			c.checkIsCounter(key, o.Selector)
 		}
 		if !isNarrowed {
-			c.checkSelectsOneService(key, o.selector)
+			c.checkSelectsOneService(key, o.Selector)
 		}
 	}
 	results, isTried := c.runRuleQueries(key, series)
@@ -59,7 +60,7 @@ func (c *ruleCheck) checkExpression(key string) {
 	}
 }
 
-func (c *ruleCheck) explainAbsentOperand(key string, s selector, returnsNothing bool) {
+func (c *ruleCheck) explainAbsentOperand(key string, s probe.Selector, returnsNothing bool) {
 	if c.hadSeries(s) {
 		if returnsNothing {
 			c.findSeries(key, s)
@@ -95,8 +96,8 @@ func (c *ruleCheck) parseOperands(key string) (operands []operand) {
 		if !isSelector || vector.Name == "" {
 			return nil
 		}
-		o := operand{selector: selector{vector.Name, bindMatchers(key, vector.LabelMatchers, c.placeholderValues)}}
-		o.selector = o.keepMatchers(func(m matcher) bool { return m.Name != model.MetricNameLabel })
+		o := operand{Selector: probe.Selector{Metric: vector.Name, Matchers: bindMatchers(key, vector.LabelMatchers, c.placeholderValues)}}
+		o.Selector = o.Keep(func(m probe.Matcher) bool { return m.Name != model.MetricNameLabel })
 		if len(parents) >= 2 {
 			call, isCall := parents[len(parents)-2].(*parser.Call)
 			o.mustBeCounter = isCall && slices.Contains([]string{"rate", "irate", "increase"}, call.Func.Name)

@@ -11,6 +11,7 @@ import (
 
 	"github.com/prometheus/common/model"
 
+	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/probe"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/latency"
 	"github.com/bakewatch/bakewatch/rules/quantity"
@@ -18,41 +19,41 @@ import (
 
 // histogram is a native histogram, or a classic one with edges.
 type histogram struct {
-	selector // without a suffix
-	isNative bool
+	probe.Selector // without a suffix
+	isNative       bool
 	// edges are the finite ones that all series have, in order. spellings has how each is written in the label le.
 	edges     []float64
 	spellings map[float64][]string
 }
 
-func (h histogram) buckets() selector { return h.withMetric(h.metric + "_bucket") }
+func (h histogram) buckets() probe.Selector { return h.WithMetric(h.Metric + "_bucket") }
 
 // totalSeries has one series for each histogram.
-func (h histogram) totalSeries() selector {
+func (h histogram) totalSeries() probe.Selector {
 	if h.isNative {
-		return h.selector
+		return h.Selector
 	}
-	return h.buckets().with(labelEquals(model.BucketLabel, "+Inf"))
+	return h.buckets().With(probe.Equals(model.BucketLabel, "+Inf"))
 }
 
-func (c *ruleCheck) findHistogram(key string, s selector) (h histogram, isFound bool) {
-	h = histogram{selector: s, isNative: c.queryNumber("count(histogram_count(%s))", s) > 0}
+func (c *ruleCheck) findHistogram(key string, s probe.Selector) (h histogram, isFound bool) {
+	h = histogram{Selector: s, isNative: c.queryNumber("count(histogram_count(%s))", s) > 0}
 	hasBuckets := !h.isNative && c.hadSeries(h.buckets())
 	switch {
 	case !hasBuckets && c.spec.Origin == rules.OriginPreset && (!h.isNative || c.options["max"] == nil):
-		c.report(newFinding(LevelNote, "buckets", key, "%s has no classic buckets, so latency isn't judged", s.metric).
+		c.report(newFinding(LevelNote, "buckets", key, "%s has no classic buckets, so latency isn't judged", s.Metric).
 			withHint("let the service export them (Spring Boot: management.metrics.distribution.percentiles-histogram), or list a rule with max for a native histogram"))
 		return h, false
 	case h.isNative:
 		return h, true
-	case !hasBuckets && c.hadSeries(s.withMetric(s.metric+"_count")):
-		c.report(newFinding(LevelError, "buckets", key, "%s has no buckets: it is a summary, or a timer without a histogram", s.metric).
+	case !hasBuckets && c.hadSeries(s.WithMetric(s.Metric+"_count")):
+		c.report(newFinding(LevelError, "buckets", key, "%s has no buckets: it is a summary, or a timer without a histogram", s.Metric).
 			withHint("let the service export buckets (Spring Boot: management.metrics.distribution.percentiles-histogram), or use a rule of kind query"))
 		return h, false
 	case !hasBuckets && c.countSeries(s) > 0:
-		c.report(newFinding(LevelError, "buckets", key, "%s is no histogram", s.metric).withHint("select one, or use a rule of kind query"))
+		c.report(newFinding(LevelError, "buckets", key, "%s is no histogram", s.Metric).withHint("select one, or use a rule of kind query"))
 		return h, false
-	case !hasBuckets && c.hadSeries(selector{metric: s.metric}) && !c.hadSeries(selector{metric: h.buckets().metric}):
+	case !hasBuckets && c.hadSeries(probe.Selector{Metric: s.Metric}) && !c.hadSeries(probe.Selector{Metric: h.buckets().Metric}):
 		h.isNative = true
 		return h, c.findSeries(key, s)
 	case !c.findSeries(key, h.buckets()):
@@ -90,18 +91,18 @@ func (c *ruleCheck) checkBuckets(key string, h histogram, series float64) (slow 
 		return slow, false
 	}
 	switch {
-	case strings.HasSuffix(h.metric, "_bytes"):
-		return refuse(key, "select a histogram of durations", "%s measures bytes, not time", h.metric)
+	case strings.HasSuffix(h.Metric, "_bytes"):
+		return refuse(key, "select a histogram of durations", "%s measures bytes, not time", h.Metric)
 	case h.isNative && limit == 0 && c.spec.LoadTestSummary == nil:
-		return refuse(key, "set max", "%s is a native histogram, which needs max", h.metric)
+		return refuse(key, "set max", "%s is a native histogram, which needs max", h.Metric)
 	case h.isNative:
 		return countedSlowRequests(h, limit, format(limit)), limit > 0
 	case len(edges) == 0:
-		return refuse(key, "let all instances export the same buckets", "the series of %s have no bucket in common", h.metric)
-	case strings.HasSuffix(h.metric, "_seconds") && perSecond != 1:
-		return refuse("unit", "remove unit", "by its name, %s is in seconds", h.metric)
+		return refuse(key, "let all instances export the same buckets", "the series of %s have no bucket in common", h.Metric)
+	case strings.HasSuffix(h.Metric, "_seconds") && perSecond != 1:
+		return refuse("unit", "remove unit", "by its name, %s is in seconds", h.Metric)
 	case options.HistogramUnit == "" && perSecond == 1 && limit < 10 && looksLikeMilliseconds(h):
-		return refuse(key, `set unit = "ms"`, "the buckets of %s go from %v to %v, which looks like milliseconds, but the rule takes them for seconds", h.metric, edges[0], edges[len(edges)-1])
+		return refuse(key, `set unit = "ms"`, "the buckets of %s go from %v to %v, which looks like milliseconds, but the rule takes them for seconds", h.Metric, edges[0], edges[len(edges)-1])
 	}
 	cutoff := limit
 	if limit == 0 {
@@ -110,7 +111,7 @@ func (c *ruleCheck) checkBuckets(key string, h histogram, series float64) (slow 
 	i := slices.IndexFunc(edges, func(edge float64) bool { return edge >= cutoff*(1-1e-9) })
 	switch {
 	case i < 0 && limit > 0:
-		return refuse("max", "lower max, or add a bucket", "max is %s, but the highest bucket of %s ends at %s", options.MaxLatencyAtQuantile, h.metric, format(edges[len(edges)-1]))
+		return refuse("max", "lower max, or add a bucket", "max is %s, but the highest bucket of %s ends at %s", options.MaxLatencyAtQuantile, h.Metric, format(edges[len(edges)-1]))
 	case i < 0:
 		i = len(edges) - 1
 	case limit > 0 && edges[i] > limit*maxEdgeExcess:
@@ -118,7 +119,7 @@ func (c *ruleCheck) checkBuckets(key string, h histogram, series float64) (slow 
 		for _, edge := range edges[max(0, i-1) : i+1] {
 			choices = append(choices, formatEdgeAsLimit(edge/perSecond))
 		}
-		c.report(newFinding(LevelWarning, "buckets", "max", "%s has no bucket that ends at %s, so requests only count as slow above %s", h.metric, options.MaxLatencyAtQuantile, format(edges[i])).
+		c.report(newFinding(LevelWarning, "buckets", "max", "%s has no bucket that ends at %s, so requests only count as slow above %s", h.Metric, options.MaxLatencyAtQuantile, format(edges[i])).
 			withHint("set max = %s, or add a bucket", rules.JoinOr(choices)))
 	}
 	return countedSlowRequests(h, edges[i], format(edges[i])), true
@@ -126,7 +127,7 @@ func (c *ruleCheck) checkBuckets(key string, h histogram, series float64) (slow 
 
 // looksLikeMilliseconds is true for buckets like 5 to 10,000. Those of slow jobs, such as 1 to 3,600, have a name that says seconds.
 func looksLikeMilliseconds(h histogram) bool {
-	return !strings.Contains(h.metric, "second") && h.edges[0] >= 0.5 && h.edges[len(h.edges)-1] >= 1000
+	return !strings.Contains(h.Metric, "second") && h.edges[0] >= 0.5 && h.edges[len(h.edges)-1] >= 1000
 }
 
 // formatEdgeAsLimit rounds down to three digits, so that this edge is the next one.

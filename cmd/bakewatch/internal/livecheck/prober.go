@@ -11,6 +11,7 @@ import (
 
 	"github.com/prometheus/common/model"
 
+	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/probe"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/promql"
 )
@@ -81,11 +82,11 @@ func (p *prober) queryHistory(span time.Duration, expr string) []float64 {
 	return values
 }
 
-func (p *prober) countSeries(s selector) float64 { return p.queryNumber("count(%s)", s) }
+func (p *prober) countSeries(s probe.Selector) float64 { return p.queryNumber("count(%s)", s) }
 
 // currentValues returns the values that a label has now, the most frequent first.
 func (p *prober) currentValues(label string, expr any) (values []string) {
-	samples := slices.Clone(p.query("topk(%d, count by (%s) (%s))", maxCountedValues, formatLabelList(label), expr))
+	samples := slices.Clone(p.query("topk(%d, count by (%s) (%s))", maxCountedValues, probe.LabelList(label), expr))
 	slices.SortFunc(samples, func(a, b rules.Sample) int {
 		return cmp.Or(cmp.Compare(b.Value, a.Value), strings.Compare(a.Labels[label], b.Labels[label]))
 	})
@@ -102,9 +103,9 @@ func (p *prober) searchedPeriod() rules.TimeRange {
 }
 
 // listValues returns the values that a label had in the searchedPast.
-func (p *prober) listValues(label string, s selector) (values []string) {
+func (p *prober) listValues(label string, s probe.Selector) (values []string) {
 	text := s.String()
-	if s.metric == "" && len(s.matchers) == 0 {
+	if s.Metric == "" && len(s.Matchers) == 0 {
 		text = "" // the server needn't look at any series
 	}
 	if p.err == nil {
@@ -113,9 +114,11 @@ func (p *prober) listValues(label string, s selector) (values []string) {
 	return values
 }
 
-func (p *prober) listMetrics(s selector) []string { return p.listValues(model.MetricNameLabel, s) }
+func (p *prober) listMetrics(s probe.Selector) []string {
+	return p.listValues(model.MetricNameLabel, s)
+}
 
-func (p *prober) listLabels(s selector) (names []string) {
+func (p *prober) listLabels(s probe.Selector) (names []string) {
 	if p.err == nil {
 		names, p.err = p.server.ListLabelNames(p.ctx, p.prometheusName, s.String(), p.searchedPeriod())
 	}
@@ -123,16 +126,16 @@ func (p *prober) listLabels(s selector) (names []string) {
 }
 
 // hadSeries reports whether anything matched in the searchedPast.
-func (p *prober) hadSeries(s selector) bool { return len(p.listMetrics(s)) > 0 }
+func (p *prober) hadSeries(s probe.Selector) bool { return len(p.listMetrics(s)) > 0 }
 
 // hasLabel asks the current series, because a label may have been renamed. Without any, it asks the past ones.
-func (p *prober) hasLabel(s selector, label string) bool {
-	labelled := s.with(labelPresent(label))
+func (p *prober) hasLabel(s probe.Selector, label string) bool {
+	labelled := s.With(probe.Present(label))
 	return p.countSeries(labelled) > 0 || p.countSeries(s) == 0 && p.hadSeries(labelled)
 }
 
 // describeDataAge says how much of the searchedPast the series cover.
-func (p *prober) describeDataAge(s selector) string {
+func (p *prober) describeDataAge(s probe.Selector) string {
 	for _, days := range []int{30, 21, 14, 7, 2} {
 		switch {
 		case len(p.queryAt(p.at.Add(time.Hour-time.Duration(days)*day), "count(%s)", s)) == 0:

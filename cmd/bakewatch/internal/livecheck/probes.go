@@ -3,12 +3,13 @@ package livecheck
 import (
 	"slices"
 
+	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/probe"
 	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/scaffold"
 	"github.com/bakewatch/bakewatch/rules/promql"
 )
 
 // probeMatchers returns what the rule adds to a key's selector to leave probes out. They are too long for messages.
-func (c *ruleCheck) probeMatchers(key string) []matcher {
+func (c *ruleCheck) probeMatchers(key string) []probe.Matcher {
 	own, errOwn := promql.ParseSelector(c.option(key))
 	scope, errScope := promql.NewSeriesScope(c.selection)
 	if errOwn != nil || errScope != nil {
@@ -18,21 +19,21 @@ func (c *ruleCheck) probeMatchers(key string) []matcher {
 }
 
 // checkProbes points out routes that may be on the wrong side. Only the team knows, so these are notes.
-func (c *ruleCheck) checkProbes(key string, total selector) {
+func (c *ruleCheck) checkProbes(key string, total probe.Selector) {
 	note := func(format string, args ...any) Finding {
 		return newFinding(LevelNote, "probes", "select.probes", format, args...)
 	}
-	users := total.with(c.probeMatchers(key)...)
-	if len(users.matchers) == len(total.matchers) {
+	users := total.With(c.probeMatchers(key)...)
+	if len(users.Matchers) == len(total.Matchers) {
 		return
 	}
 	names := slices.DeleteFunc(c.listLabels(total), func(name string) bool { return !slices.Contains(c.selection.RouteLabels, name) })
 	switch {
 	case len(names) == 0:
-		c.report(note("%s has no known label with the route, so health checks count like users", total.metric).
+		c.report(note("%s has no known label with the route, so health checks count like users", total.Metric).
 			withHint("if another label has it, name it in select.route_labels"))
 	case c.countSeries(users) == 0:
-		c.report(note("by %s, all series of %s are probes, so rules count nothing", formatWords(names), total.metric).
+		c.report(note("by %s, all series of %s are probes, so rules count nothing", formatWords(names), total.Metric).
 			withHint("if they are users' requests, set select.usual_probes or select.route_labels"))
 	default:
 		var routes []string

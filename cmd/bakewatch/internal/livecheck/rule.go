@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/probe"
 	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/survey"
 	"github.com/bakewatch/bakewatch/configs"
 	"github.com/bakewatch/bakewatch/rules"
@@ -59,7 +60,7 @@ func (c *Checker) newRuleCheck(ctx context.Context, plan rules.Plan, spec rules.
 		check.selection = plan.SeriesSelection
 	}
 	var err error
-	check.rule, err = buildRule(plan, spec)
+	check.rule, err = probe.BuildRule(plan, spec)
 	return check, err
 }
 
@@ -111,16 +112,16 @@ func (c *ruleCheck) run() {
 }
 
 // checkEvents checks what the rule counts among the total, and which regressions it can see in that.
-func (c *ruleCheck) checkEvents(key string, total selector, h histogram, series float64) {
+func (c *ruleCheck) checkEvents(key string, total probe.Selector, h histogram, series float64) {
 	switch partKey := c.findKey(partCounterKeys); {
 	case slices.Contains(histogramKeys, key):
-		h.selector = h.with(c.probeMatchers(key)...)
+		h.Selector = h.With(c.probeMatchers(key)...)
 		if slow, isCountable := c.checkBuckets(key, h, series); isCountable {
 			c.checkSensitivity(slow, series)
 		}
 	case partKey != "":
 		if part := c.selectorOf(partKey); c.checkPart(partKey, part, key, total) {
-			c.checkSensitivity(countedShare(partKey, part.with(c.probeMatchers(partKey)...), total.with(c.probeMatchers(key)...)), series)
+			c.checkSensitivity(countedShare(partKey, part.With(c.probeMatchers(partKey)...), total.With(c.probeMatchers(key)...)), series)
 		}
 	case key == "restarts":
 		c.checkSensitivity(countedRestarts(total), series)
@@ -146,15 +147,15 @@ func (c *ruleCheck) findKey(keys []string) string {
 }
 
 // selectorOf returns the series of all versions that a key selects. The matchers of [select] come first.
-func (c *ruleCheck) selectorOf(key string) selector {
+func (c *ruleCheck) selectorOf(key string) probe.Selector {
 	own, err := promql.ParseSelector(c.option(key))
 	if err != nil {
 		c.err = err
-		return selector{}
+		return probe.Selector{}
 	}
-	shared := selector{own.MetricName(), bindLabelValues("select.match", c.selection.LabelMatchers, c.placeholderValues)}
-	shared = shared.keepMatchers(func(m matcher) bool { return !own.OverridesDefaultMatcherFor(m.Name) })
-	return shared.with(bindMatchers(key, own.Matchers(), c.placeholderValues)...)
+	shared := probe.Selector{Metric: own.MetricName(), Matchers: bindLabelValues("select.match", c.selection.LabelMatchers, c.placeholderValues)}
+	shared = shared.Keep(func(m probe.Matcher) bool { return !own.OverridesDefaultMatcherFor(m.Name) })
+	return shared.With(bindMatchers(key, own.Matchers(), c.placeholderValues)...)
 }
 
 // report drops the finding if an answer is missing, because it may only follow from that.

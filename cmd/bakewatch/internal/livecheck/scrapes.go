@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/probe"
 	"github.com/bakewatch/bakewatch/rules"
 )
 
@@ -12,7 +13,7 @@ import (
 const scrapeTolerance = 2 * time.Second
 
 // checkScrapes compares how often samples arrive with interval, and how late with settle.
-func (c *ruleCheck) checkScrapes(s selector) {
+func (c *ruleCheck) checkScrapes(s probe.Selector) {
 	askedAt := c.at
 	if !c.isLookingAtPast {
 		askedAt = c.now().Truncate(time.Millisecond) // samples have arrived since the check began
@@ -21,7 +22,7 @@ func (c *ruleCheck) checkScrapes(s selector) {
 	if len(newest) == 0 {
 		return
 	}
-	scrapeInterval, isKnown := c.measureScrapeInterval(s.metric, newest[0])
+	scrapeInterval, isKnown := c.measureScrapeInterval(s.Metric, newest[0])
 	if !isKnown {
 		return
 	}
@@ -41,9 +42,9 @@ func (c *ruleCheck) checkScrapes(s selector) {
 
 // measureScrapeInterval steps back through the last samples of one series. It takes the shortest gap, because a scrape may have failed.
 func (c *ruleCheck) measureScrapeInterval(metric string, newest rules.Sample) (interval time.Duration, isKnown bool) {
-	series := selector{metric: metric}
+	series := probe.Selector{Metric: metric}
 	for _, name := range labelNamesOf([]rules.Sample{newest}) {
-		series = series.with(labelEquals(name, newest.Labels[name]))
+		series = series.With(probe.Equals(name, newest.Labels[name]))
 	}
 	var gaps []time.Duration
 	for at := timeOfSeconds(newest.Value); len(gaps) < 3; {

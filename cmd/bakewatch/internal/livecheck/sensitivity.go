@@ -11,6 +11,7 @@ import (
 	"github.com/prometheus/common/model"
 	"github.com/prometheus/prometheus/model/labels"
 
+	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/probe"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/compare"
 	"github.com/bakewatch/bakewatch/rules/eprocess"
@@ -26,16 +27,16 @@ type countedEvents struct {
 	symptom             string // "failing"
 }
 
-func increaseExpr(s selector) string {
+func increaseExpr(s probe.Selector) string {
 	return fmt.Sprintf("sum(increase(%s[%s]))", s, rules.Duration(historyStep))
 }
 
-func countedShare(key string, part, total selector) countedEvents {
+func countedShare(key string, part, total probe.Selector) countedEvents {
 	words := map[string][2]string{"errors": {"requests", "failing"}, "uses": {"sessions", "using it"}, "complaints": {"sessions", "complaining"}}[key]
 	return countedEvents{key: key, partExpr: increaseExpr(part), totalExpr: increaseExpr(total), totalNoun: words[0], symptom: words[1]}
 }
 
-func countedRestarts(s selector) countedEvents {
+func countedRestarts(s probe.Selector) countedEvents {
 	return countedEvents{key: "restarts", partExpr: increaseExpr(s), totalExpr: fmt.Sprintf("count(%s) * %v", s, historyStep.Seconds())}
 }
 
@@ -51,7 +52,7 @@ func countedSlowRequests(h histogram, edge float64, edgeText string) countedEven
 	for _, spelling := range h.spellings[edge] {
 		patterns = append(patterns, regexp.QuoteMeta(spelling))
 	}
-	e.partExpr = e.totalExpr + " - " + increaseExpr(h.buckets().with(newMatcher(labels.MatchRegexp, model.BucketLabel, strings.Join(patterns, "|"))))
+	e.partExpr = e.totalExpr + " - " + increaseExpr(h.buckets().With(probe.NewMatcher(labels.MatchRegexp, model.BucketLabel, strings.Join(patterns, "|"))))
 	return e
 }
 

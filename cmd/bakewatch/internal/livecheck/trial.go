@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/probe"
 	"github.com/bakewatch/bakewatch/internal/evaluate"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/counting"
@@ -13,16 +14,16 @@ import (
 )
 
 // findExampleValues takes values for the placeholders that only an event can fill from the series.
-func (c *ruleCheck) findExampleValues(s selector) {
-	service := s.keepMatchers(func(m matcher) bool {
-		return m.openPlaceholder != "" || !slices.Contains(counting.HTTPStatusLabels(), m.Name)
+func (c *ruleCheck) findExampleValues(s probe.Selector) {
+	service := s.Keep(func(m probe.Matcher) bool {
+		return m.OpenPlaceholder != "" || !slices.Contains(counting.HTTPStatusLabels(), m.Name)
 	})
-	for _, m := range s.matchers {
-		if m.openPlaceholder == "" || c.exampleValues[m.openPlaceholder] != "" {
+	for _, m := range s.Matchers {
+		if m.OpenPlaceholder == "" || c.exampleValues[m.OpenPlaceholder] != "" {
 			continue
 		}
 		if values := c.currentValues(m.Name, service); len(values) > 0 {
-			c.exampleValues[m.openPlaceholder] = values[0]
+			c.exampleValues[m.OpenPlaceholder] = values[0]
 		}
 	}
 }
@@ -54,10 +55,10 @@ func (c *ruleCheck) runRuleQueries(key string, series float64) (results []rules.
 		result := c.server.QueryInstant(c.ctx, c.at, []rules.Query{query})[0]
 		durations = append(durations, quantity.Format(max(time.Millisecond, c.now().Sub(startedAt).Round(time.Millisecond)).Seconds(), quantity.UnitSeconds))
 		switch failed, _ := errors.AsType[*rules.QueryError](result.Err); {
-		case failed != nil && failed.Reason == rules.QueryPlaceholderUnbound:
+		case probe.FailedFor(result.Err, rules.QueryPlaceholderUnbound):
 			c.report(newFinding(LevelNote, "cost", key, "the rule's own queries were not tried, because they need values from an event"))
 			return nil, false
-		case failed != nil && slices.Contains([]rules.QueryErrorReason{rules.QueryInvalid, rules.QueryResultWrongType, rules.QueryResultTooLarge}, failed.Reason):
+		case probe.FailedFor(result.Err, rules.QueryInvalid, rules.QueryResultWrongType, rules.QueryResultTooLarge):
 			c.report(newFinding(LevelError, "query", key, "the rule's query fails: %v", failed.Err))
 			return nil, false
 		}
@@ -77,7 +78,7 @@ func (c *ruleCheck) runRuleQueries(key string, series float64) (results []rules.
 func (c *ruleCheck) reportCurrentValue(key string, results []rules.QueryResult) {
 	spec := c.spec
 	spec.MinBreachDuration, spec.WarmUpDuration = 0, 0
-	rule, err := buildRule(c.plan, spec)
+	rule, err := probe.BuildRule(c.plan, spec)
 	if err != nil {
 		c.err = err
 		return

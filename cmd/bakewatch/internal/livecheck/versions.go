@@ -4,10 +4,10 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
-	"regexp"
 	"slices"
 	"strings"
 
+	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/probe"
 	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/survey"
 	"github.com/bakewatch/bakewatch/rules"
 )
@@ -15,18 +15,18 @@ import (
 const checkVersionsName = "versions"
 
 // checkVersions checks that the series tell versions apart in the way that the plan says.
-func (c *ruleCheck) checkVersions(key string, s selector) {
+func (c *ruleCheck) checkVersions(key string, s probe.Selector) {
 	c.findExampleValues(s)
-	own := slices.IndexFunc(s.matchers, func(m matcher) bool { return m.openPlaceholder == "version" })
+	own := slices.IndexFunc(s.Matchers, func(m probe.Matcher) bool { return m.OpenPlaceholder == "version" })
 	switch label := c.selection.VersionLabel; {
 	case own >= 0:
-		c.reportLiveVersions(s.matchers[own].key, s.matchers[own].Name, s)
+		c.reportLiveVersions(s.Matchers[own].Key, s.Matchers[own].Name, s)
 	case label != "" && c.overridesLabel(key, label):
 	case label != "" && c.hasLabel(s, label):
 		c.reportLiveVersions("select.version", label, s)
-		c.warnOfSeriesWithoutVersion("select.version", s, s.with(labelPresent(label)).String())
+		c.warnOfSeriesWithoutVersion("select.version", s, s.With(probe.Present(label)).String())
 	case label != "":
-		c.report(newFinding(LevelError, checkVersionsName, "select.version", "%s has no label %s; its labels are %s", s.metric, formatWord(label), formatWords(c.listLabels(s))).
+		c.report(newFinding(LevelError, checkVersionsName, "select.version", "%s has no label %s; its labels are %s", s.Metric, formatWord(label), formatWords(c.listLabels(s))).
 			withHint("%s", c.suggestVersionSelection(s, "remove version, to compare only with the time before")))
 	case c.selection.VersionJoin != nil:
 		c.checkJoin(*c.selection.VersionJoin, s)
@@ -38,22 +38,19 @@ func (c *ruleCheck) checkVersions(key string, s selector) {
 	}
 }
 
-// notAVersionLabelPattern matches the usual labels of targets and requests.
-var notAVersionLabelPattern = regexp.MustCompile(`^(exported_)?(instance|pod|job|namespace|container|endpoint|service|app|code|status|status_code|method|path|route|handler|uri)$`)
-
 func (c *ruleCheck) reportLiveVersions(key, label string, expr any) {
 	versions := c.currentValues(label, expr)
 	if len(versions) == 0 {
 		return
 	}
 	c.exampleValues["version"] = versions[0]
-	if len(versions) == 1 && slices.Contains([]string{"latest", "unknown", "main", "master", "dev", "(devel)"}, strings.ToLower(versions[0])) {
+	if len(versions) == 1 && probe.FixedVersion.MatchString(versions[0]) {
 		c.report(newFinding(LevelWarning, checkVersionsName, key, "%s is %s, which won't change with a deployment", formatWord(label), versions[0]).
 			withHint("set it to the version that you announce"))
 		return
 	}
 	slices.Sort(versions)
-	if notAVersionLabelPattern.MatchString(label) || runtimeVersionLabelPattern.MatchString(label) {
+	if probe.UsualLabel.MatchString(label) || probe.RuntimeLabel.MatchString(label) {
 		c.report(newFinding(LevelWarning, checkVersionsName, key, "%s is %s, which doesn't look like the version of the service", formatWord(label), formatWords(versions)).
 			withHint("use a label with the version that you announce, or a join"))
 		return
@@ -61,45 +58,39 @@ func (c *ruleCheck) reportLiveVersions(key, label string, expr any) {
 	c.report(newFinding(LevelNote, checkVersionsName, key, "%s tells versions apart. Live now: %s", formatWord(label), formatWords(versions)))
 }
 
-func (c *ruleCheck) warnOfSeriesWithoutVersion(key string, s selector, versionedExpr string) {
+func (c *ruleCheck) warnOfSeriesWithoutVersion(key string, s probe.Selector, versionedExpr string) {
 	if all, versioned := c.countSeries(s), c.queryNumber("count(%s)", versionedExpr); versioned < all/2 { // a few are of pods that come or go
 		c.report(newFinding(LevelWarning, checkVersionsName, key, "only %v of the %v series of %s have a version, and the others aren't counted", versioned, all, s).
 			withHint("give all instances a version"))
 	}
 }
 
-func (c *ruleCheck) checkPartHasVersion(key string, part selector) {
+func (c *ruleCheck) checkPartHasVersion(key string, part probe.Selector) {
 	if label := c.selection.VersionLabel; label != "" && !c.overridesLabel(key, label) && c.hadSeries(part) && !c.hasLabel(part, label) {
-		c.report(newFinding(LevelError, checkVersionsName, key, "%s has no label %s, so no version has any %s", part.metric, formatWord(label), key).
+		c.report(newFinding(LevelError, checkVersionsName, key, "%s has no label %s, so no version has any %s", part.Metric, formatWord(label), key).
 			withHint("add the label, or use join in [select]"))
 	}
 }
 
-// Info metrics and labels that have the version of a runtime or library, not that of the service.
-var (
-	runtimeInfoMetricPattern   = regexp.MustCompile(`^(jvm|java|go|python|nodejs|ruby|php|dotnet|erlang|kube_node|kubernetes|nginx_ingress_controller|envoy|istio|flask_exporter)_(build_|runtime_|version_)?info$`)
-	runtimeVersionLabelPattern = regexp.MustCompile(`(?i)(^|_)(go|java|jvm|python|node|runtime|sdk|distro|scope|os|kernel|kubelet|protocol|http|tls|api|chart)_?version$`)
-)
-
-func (c *ruleCheck) checkJoin(join rules.VersionJoin, s selector) {
-	on := formatLabelList(join.SharedLabels...)
+func (c *ruleCheck) checkJoin(join rules.VersionJoin, s probe.Selector) {
+	on := probe.LabelList(join.SharedLabels...)
 	shared := bindLabelValues("select.match", c.selection.LabelMatchers, c.placeholderValues)
-	info := selector{join.MetricName, shared}.keepMatchers(func(m matcher) bool { return slices.Contains(join.SharedLabels, m.Name) })
+	info := probe.Selector{Metric: join.MetricName, Matchers: shared}.Keep(func(m probe.Matcher) bool { return slices.Contains(join.SharedLabels, m.Name) })
 	joined := fmt.Sprintf("%s and on (%s) %s", info, on, s)
 	refuse := func(key, format string, args ...any) {
 		c.report(newFinding(LevelError, checkVersionsName, key, format, args...).withHint("%s", c.suggestVersionSelection(s, "remove join, to compare only with the time before")))
 	}
-	if !c.hadSeries(selector{metric: join.MetricName}) {
-		cause, hasSimilar := c.explainMissingMetric("select.join.metric", info, selector{})
+	if !c.hadSeries(probe.Selector{Metric: join.MetricName}) {
+		cause, hasSimilar := c.explainMissingMetric("select.join.metric", info, probe.Selector{})
 		if !hasSimilar {
 			cause.Hint = c.suggestVersionSelection(s, cause.Hint)
 		}
 		c.report(cause.Finding)
 		return
 	}
-	for _, side := range []selector{s, {metric: join.MetricName}} {
-		if i := slices.IndexFunc(join.SharedLabels, func(label string) bool { return !c.hadSeries(side.with(labelPresent(label))) }); i >= 0 {
-			refuse("select.join.on", "%s has no label %s to join on; its labels are %s", side.metric, formatWord(join.SharedLabels[i]), formatWords(c.listLabels(side)))
+	for _, side := range []probe.Selector{s, {Metric: join.MetricName}} {
+		if i := slices.IndexFunc(join.SharedLabels, func(label string) bool { return !c.hadSeries(side.With(probe.Present(label))) }); i >= 0 {
+			refuse("select.join.on", "%s has no label %s to join on; its labels are %s", side.Metric, formatWord(join.SharedLabels[i]), formatWords(c.listLabels(side)))
 			return
 		}
 	}
@@ -108,15 +99,15 @@ func (c *ruleCheck) checkJoin(join rules.VersionJoin, s selector) {
 		refuse("select.join.on", "no series of %s has the same %s as one of %s", join.MetricName, rules.JoinAnd(join.SharedLabels), s)
 	case len(versions) == 0:
 		refuse("select.join.label", "%s has no label %s for this service; its labels are %s", join.MetricName, formatWord(join.VersionLabel), formatWords(labelNamesOf(c.query("topk(1, %s)", joined))))
-	case runtimeInfoMetricPattern.MatchString(join.MetricName) || runtimeVersionLabelPattern.MatchString(join.VersionLabel):
+	case probe.RuntimeMetric.MatchString(join.MetricName) || probe.RuntimeLabel.MatchString(join.VersionLabel):
 		refuse("select.join.metric", "%s of %s is the version of the runtime (%s), not of the service, so no deployment will match it", join.VersionLabel, join.MetricName, formatWords(versions))
-	case c.newSurvey().IsShared(s.metric) && c.newSurvey().IsShared(join.MetricName):
+	case c.newSurvey().IsShared(s.Metric) && c.newSurvey().IsShared(join.MetricName):
 		refuse("select.join.metric", "%s of %s is the version of the proxy or exporter (%s), not of the service, so no deployment will match it", join.VersionLabel, join.MetricName, formatWords(versions))
 	case !slices.ContainsFunc(join.SharedLabels, isInstanceLabel) && c.queryNumber("max(count by (%s) (%s))", on, joined) > 1:
 		refuse("select.join.on", "several series of %s have the same %s, so nothing is counted while two versions run", join.MetricName, rules.JoinAnd(join.SharedLabels))
 	default:
 		c.reportLiveVersions("select.join", join.VersionLabel, joined)
-		c.warnOfSeriesWithoutVersion("select.join", s, fmt.Sprintf("%s and on (%s) %s", s, on, info.with(labelPresent(join.VersionLabel))))
+		c.warnOfSeriesWithoutVersion("select.join", s, fmt.Sprintf("%s and on (%s) %s", s, on, info.With(probe.Present(join.VersionLabel))))
 	}
 }
 
@@ -132,10 +123,10 @@ func labelNamesOf(samples []rules.Sample) []string {
 }
 
 // checkSlots accepts a slot that is idle now.
-func (c *ruleCheck) checkSlots(key string, s selector) {
+func (c *ruleCheck) checkSlots(key string, s probe.Selector) {
 	var live []string
 	for _, name := range slices.Sorted(maps.Keys(c.selection.SlotMatchers)) {
-		slot := s.with(bindLabelValues("select.slots."+name, c.selection.SlotMatchers[name], c.placeholderValues)...)
+		slot := s.With(bindLabelValues("select.slots."+name, c.selection.SlotMatchers[name], c.placeholderValues)...)
 		if c.countSeries(slot) > 0 {
 			live, c.exampleValues["slot"] = append(live, name), name
 		} else if !c.hadSeries(slot) {
@@ -150,7 +141,7 @@ func (c *ruleCheck) checkSlots(key string, s selector) {
 }
 
 // suggestVersionSelection proposes what init would write.
-func (c *ruleCheck) suggestVersionSelection(s selector, otherwise string) string {
+func (c *ruleCheck) suggestVersionSelection(s probe.Selector, otherwise string) string {
 	var found []survey.VersionSource
 	if c.err == nil {
 		found, c.err = c.newSurvey().FindVersionSources(c.ctx, s.String())
@@ -166,7 +157,7 @@ func (c *ruleCheck) suggestVersionSelection(s selector, otherwise string) string
 
 func findVersionLabel(names []string) string {
 	for _, name := range names {
-		if strings.HasSuffix(name, "version") && !runtimeVersionLabelPattern.MatchString(name) && !strings.HasPrefix(name, "source_") {
+		if strings.HasSuffix(name, "version") && !probe.RuntimeLabel.MatchString(name) && !strings.HasPrefix(name, "source_") {
 			return name
 		}
 	}

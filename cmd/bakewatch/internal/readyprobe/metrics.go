@@ -3,14 +3,13 @@ package readyprobe
 import (
 	"cmp"
 	"context"
-	"errors"
 	"slices"
 	"sync"
 	"time"
 
+	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/probe"
 	"github.com/bakewatch/bakewatch/internal/evaluate"
 	"github.com/bakewatch/bakewatch/rules"
-	"github.com/bakewatch/bakewatch/rules/kinds"
 	"github.com/bakewatch/bakewatch/rules/servicehealth"
 	"github.com/bakewatch/bakewatch/rules/threshold"
 	"github.com/bakewatch/bakewatch/watcher/ready"
@@ -84,15 +83,14 @@ func newRuleTrial(plan rules.Plan, spec rules.RuleSpec, live rules.Deployment, e
 	t.start = end.Add(-min(time.Duration(spec.Window+spec.MinBreachDuration), maxEvaluatedInstants*t.step).Truncate(t.step))
 	live.OccurredAt = t.start.Add(-t.step)
 	plan.SeriesSelection.VersionLabel, plan.SeriesSelection.VersionJoin, plan.SeriesSelection.SlotMatchers = "", nil, nil
-	spec.ReferenceServices, spec.ControlGroups, spec.WarmUpDuration = nil, nil, 0
+	spec.ControlGroups, spec.WarmUpDuration = nil, 0
 	for _, spec.EvaluationMethod = range []string{"threshold", ""} {
-		plan.Rules = []rules.RuleSpec{spec}
-		built, err := kinds.BuildRules(plan)
+		built, err := probe.BuildRule(plan, spec)
 		if err != nil {
 			continue
 		}
-		if t.queries = built[0].Queries(live); spec.EvaluationMethod != "" {
-			t.rule = evaluate.StartRule(spec, built[0], live)
+		if t.queries = built.Queries(live); spec.EvaluationMethod != "" {
+			t.rule = evaluate.StartRule(spec, built, live)
 		} else {
 			t.start = end
 		}
@@ -110,7 +108,7 @@ func (t *ruleTrial) evaluate() (e rules.Evaluation, ok bool) {
 		row := make([]rules.QueryResult, len(t.results))
 		for i := range row {
 			row[i] = t.results[i][instant]
-			if failed, is := errors.AsType[*rules.QueryError](row[i].Err); is && failed.Reason == rules.QueryPlaceholderUnbound {
+			if probe.FailedFor(row[i].Err, rules.QueryPlaceholderUnbound) {
 				return e, false
 			}
 		}

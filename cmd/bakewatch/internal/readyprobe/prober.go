@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/bakewatch/bakewatch/actions"
+	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/probe"
 	"github.com/bakewatch/bakewatch/configs"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/servicehealth"
@@ -104,10 +105,8 @@ func (r Request) withExecutor(rollback rules.RollbackSpec, ask func(context.Cont
 
 // dryRunExecutor falls back on asking for the live version, which shows at least that the tool answers.
 func dryRunExecutor(ctx context.Context, executor actions.Executor) (string, error) {
-	if checker, ok := executor.(actions.RollbackChecker); ok {
-		if err := checker.CheckRollback(ctx); !errors.Is(err, actions.ErrNoDryRun) {
-			return "its dry run passed", err
-		}
+	if err := probe.TryRollback(ctx, executor); !errors.Is(err, actions.ErrNoDryRun) {
+		return "its dry run passed", err
 	}
 	version, err := executor.LiveVersion(ctx)
 	if errors.Is(err, actions.ErrLiveVersionNotConfigured) {

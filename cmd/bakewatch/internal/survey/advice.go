@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/probe"
 	"github.com/bakewatch/bakewatch/configs"
 	"github.com/bakewatch/bakewatch/rules/promql"
 )
@@ -30,19 +31,19 @@ func (s Survey) IsShared(metric string) bool { return s.presetOf(metric).IsShare
 
 // surveyOf takes all series of a selector without placeholders for one candidate.
 func (s Survey) surveyOf(series string) (presetSurvey, *Candidate) {
-	parsed, err := parseSelector(promql.EscapeDollars(series))
-	preset := s.presetOf(parsed.metric)
+	parsed, err := probe.ParseSelector(promql.EscapeDollars(series))
+	preset := s.presetOf(parsed.Metric)
 	return presetSurvey{s, instrumentation{preset: preset, requests: parsed, usersRequests: parsed, versionLabel: preset.SeriesSelection.VersionLabel}}, &Candidate{err: err}
 }
 
 func (s Survey) presetOf(metric string) configs.Preset {
 	i := slices.IndexFunc(s.Presets, func(p configs.Preset) bool {
-		requests, _ := parseSelector(p.RequestsSelector) // the loader has checked both
-		histogram, _ := parseSelector(p.HistogramSelector)
-		if program, _, _ := strings.Cut(requests.metric, "_"); p.IsShared && !p.IsUserDefined {
+		requests, _ := probe.ParseSelector(p.RequestsSelector) // the loader has checked both
+		histogram, _ := probe.ParseSelector(p.HistogramSelector)
+		if program, _, _ := strings.Cut(requests.Metric, "_"); p.IsShared && !p.IsUserDefined {
 			return strings.HasPrefix(metric, program+"_")
 		}
-		return metric == requests.metric || strings.TrimSuffix(metric, "_bucket") == histogram.metric
+		return metric == requests.Metric || strings.TrimSuffix(metric, "_bucket") == histogram.Metric
 	})
 	if i < 0 {
 		return configs.Preset{}

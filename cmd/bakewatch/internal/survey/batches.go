@@ -2,12 +2,18 @@ package survey
 
 import (
 	"context"
-	"errors"
 	"maps"
+	"regexp"
 	"slices"
+	"strconv"
+	"strings"
 	"time"
 
+	"github.com/prometheus/prometheus/model/labels"
+
+	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/probe"
 	"github.com/bakewatch/bakewatch/rules"
+	"github.com/bakewatch/bakewatch/rules/promql"
 )
 
 // One query is about so many candidates and series at most, unless a single candidate has more series.
@@ -23,22 +29,22 @@ func (c *Candidate) labelNames() []string { return slices.Sorted(maps.Keys(c.Lab
 
 // groupingWith returns the list for a by that keeps the candidates apart, and the values of more labels.
 func (b batch) groupingWith(more ...string) string {
-	return formatLabelNames(append(b[0].labelNames(), more...)...)
+	return probe.LabelList(append(b[0].labelNames(), more...)...)
 }
 
 // narrow returns the selector for the series of the batch. It may also select a few others.
-func (b batch) narrow(s selector) selector {
+func (b batch) narrow(s probe.Selector) probe.Selector {
 	sets := make([]map[string]string, len(b))
 	for i, c := range b {
 		sets[i] = c.Labels
 	}
-	return s.withValuesOf(sets, b[0].labelNames())
+	return withValuesOf(s, sets, b[0].labelNames())
 }
 
 func splitIntoBatches(candidates []*Candidate) (batches []batch) {
 	byLabelNames := map[string]batch{}
 	for _, c := range candidates {
-		if key := formatLabelNames(c.labelNames()...); c.err == nil {
+		if key := probe.LabelList(c.labelNames()...); c.err == nil {
 			byLabelNames[key] = append(byLabelNames[key], c)
 		}
 	}
@@ -63,11 +69,10 @@ func (s Survey) queryBatches(ctx context.Context, at time.Time, candidates []*Ca
 		}
 		var halves []batch
 		for i, result := range s.QueryInstant(ctx, at, queries) {
-			failed, _ := errors.AsType[*rules.QueryError](result.Err)
 			switch b := batches[i]; {
 			case result.Err == nil:
 				read(b, result.Samples)
-			case failed != nil && failed.Reason == rules.QueryResultTooLarge && len(b) > 1:
+			case probe.FailedFor(result.Err, rules.QueryResultTooLarge) && len(b) > 1:
 				halves = append(halves, b[:len(b)/2], b[len(b)/2:])
 			default:
 				for _, c := range b {
@@ -93,4 +98,27 @@ func (s Survey) queryEachCandidate(ctx context.Context, at time.Time, candidates
 			}
 		}
 	})
+}
+
+// withValuesOf allows, for each named label, the values that any of the label sets has. Prometheus looks such a
+// list up in its index.
+func withValuesOf(s probe.Selector, sets []map[string]string, names []string) probe.Selector {
+	for _, name := range names {
+		values := map[string]bool{}
+		for _, set := range sets {
+			values[promql.EscapeDollars(regexp.QuoteMeta(set[name]))] = true
+		}
+		list := strings.Join(slices.Sorted(maps.Keys(values)), "|")
+		s = s.With(probe.Matcher{Matcher: &labels.Matcher{Type: labels.MatchRegexp, Name: name, Value: list}}) // only the server compiles it
+	}
+	return s
+}
+
+// keyOfLabels is equal for label sets that agree in the named labels.
+func keyOfLabels(set map[string]string, names []string) string {
+	var key []byte
+	for _, name := range names {
+		key = strconv.AppendQuote(key, set[name])
+	}
+	return string(key)
 }

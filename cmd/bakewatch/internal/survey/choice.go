@@ -7,6 +7,7 @@ import (
 	"strconv"
 	"strings"
 
+	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/probe"
 	"github.com/bakewatch/bakewatch/rules/promql"
 )
 
@@ -99,7 +100,7 @@ func (c *Candidate) String() string {
 	var parts []string
 	for _, name := range c.labelNames() {
 		if value := c.Labels[name]; value != "" {
-			parts = append(parts, formatLabelNames(name)+"="+quoteShortened(value))
+			parts = append(parts, probe.LabelList(name)+"="+quoteShortened(value))
 		}
 	}
 	return strings.Join(parts, ", ")

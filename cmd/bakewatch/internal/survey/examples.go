@@ -8,8 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/prometheus/prometheus/model/labels"
-
+	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/probe"
 	"github.com/bakewatch/bakewatch/rules"
 )
 
@@ -52,11 +51,11 @@ func (c *Candidate) ExampleValue(label string) (value string) {
 
 // findHistograms looks for classic buckets that tell versions apart as the requests do.
 func (p presetSurvey) findHistograms(ctx context.Context, candidates []*Candidate) {
-	if p.histogram.metric == "" {
+	if p.histogram.Metric == "" {
 		return
 	}
-	buckets := p.histogram.with(&labels.Matcher{Name: "le", Value: "+Inf"})
-	buckets.metric += "_bucket"
+	buckets := p.histogram.With(probe.Equals("le", "+Inf"))
+	buckets.Metric += "_bucket"
 	p.queryEachCandidate(ctx, p.Now, candidates, func(b batch) string {
 		return fmt.Sprintf("topk by (%s) (1, timestamp(%s))", b.groupingWith(), b.narrow(buckets))
 	}, func(c *Candidate, samples []rules.Sample) {
@@ -85,7 +84,7 @@ func (p presetSurvey) measureScrapeIntervals(ctx context.Context, candidates []*
 				sets[i] = c.examples[n][0]
 				maps.Copy(names, sets[i])
 			}
-			series := p.requests.withValuesOf(sets, slices.Sorted(maps.Keys(names)))
+			series := withValuesOf(p.requests, sets, slices.Sorted(maps.Keys(names)))
 			return fmt.Sprintf("quantile_over_time(0.5, min by (%s) (timestamp(%s) - timestamp(%[2]s offset 10s) > 0)[10m:10s])", b.groupingWith(), series)
 		}, func(c *Candidate, samples []rules.Sample) {
 			c.ScrapeInterval = time.Duration(math.Round(samples[0].Value)) * time.Second

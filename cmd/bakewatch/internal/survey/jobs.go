@@ -7,8 +7,8 @@ import (
 	"slices"
 
 	"github.com/prometheus/common/model"
-	"github.com/prometheus/prometheus/model/labels"
 
+	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/probe"
 	"github.com/bakewatch/bakewatch/rules"
 )
 
@@ -52,9 +52,7 @@ func (s Survey) findRequestCounters(ctx context.Context, targets []rules.Sample)
 	for i, up := range targets {
 		asked[i] = &Candidate{Labels: map[string]string{jobLabel: up.Labels[jobLabel], "instance": up.Labels["instance"]}}
 	}
-	counters := selector{}.with(
-		&labels.Matcher{Type: labels.MatchRegexp, Name: model.MetricNameLabel, Value: conventions.Counters},
-		&labels.Matcher{Type: labels.MatchNotRegexp, Name: model.MetricNameLabel, Value: conventions.OtherCounters})
+	counters := probe.MetricsLike(conventions.Counters, conventions.OtherCounters)
 	s.queryEachCandidate(ctx, s.Now, asked, func(b batch) string {
 		return fmt.Sprintf("topk by (%s) (%d, count by (%s) (%s))", b.groupingWith(), maxCountersNamed, b.groupingWith(model.MetricNameLabel), b.narrow(counters))
 	}, func(c *Candidate, samples []rules.Sample) {

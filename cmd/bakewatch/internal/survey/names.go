@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/probe"
 	"github.com/bakewatch/bakewatch/rules"
 )
 
@@ -18,7 +19,7 @@ const exportedPrefix = "exported_"
 // listCandidates lists the values of the preset's service label, and then the services and scopes within each. With
 // two steps, a label with too many values only hides its own service.
 func (p presetSurvey) listCandidates(ctx context.Context) ([]*Candidate, error) {
-	expr := fmt.Sprintf("count by (%s) (%s)", formatLabelNames(p.serviceLabel, exportedPrefix+p.serviceLabel), p.requests)
+	expr := fmt.Sprintf("count by (%s) (%s)", probe.LabelList(p.serviceLabel, exportedPrefix+p.serviceLabel), p.requests)
 	listed := p.QueryInstant(ctx, p.Now, []rules.Query{{PrometheusName: p.PrometheusName, PromQLTemplate: expr}})[0]
 	if listed.Err != nil {
 		return nil, listed.Err

@@ -6,8 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/prometheus/prometheus/model/labels"
-
+	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/probe"
 	"github.com/bakewatch/bakewatch/rules"
 )
 
@@ -20,7 +19,7 @@ const (
 
 // routesExpr returns the busiest routes: 1 if requests come like clockwork, -1 if not, and 0 if that is unknown.
 // Users arrive at random, so the variance of their count is at least its mean. No probe comes more than twice a second.
-func routesExpr(byService, byRoute string, requests selector) string {
+func routesExpr(byService, byRoute string, requests probe.Selector) string {
 	counts := fmt.Sprintf("sum by (%s) (increase(%s[2m]))[20m:2m]", byRoute, requests)
 	judged := fmt.Sprintf("sgn((avg_over_time(%[1]s) >= 2) / 10 - stdvar_over_time(%[1]s)) and count_over_time(%[1]s) >= 10", counts)
 	busiest := fmt.Sprintf("topk by (%s) (%d, max by (%s) (rate(%s[20m])) > 0)", byService, maxRoutesRead, byRoute, requests)
@@ -78,7 +77,7 @@ func (p presetSurvey) findUsers(ctx context.Context, candidates []*Candidate) {
 func (p presetSurvey) findRoutes(ctx context.Context, candidates []*Candidate) {
 	routeless := p.requests
 	for _, name := range p.preset.SeriesSelection.RouteLabels {
-		routeless = routeless.with(&labels.Matcher{Name: name})
+		routeless = routeless.With(probe.Equals(name, ""))
 	}
 	p.queryEachCandidate(ctx, p.Now, candidates, func(b batch) string {
 		return fmt.Sprintf("count by (%s) (%s unless %s)", b.groupingWith(), b.narrow(p.requests), b.narrow(routeless))

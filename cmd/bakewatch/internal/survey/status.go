@@ -4,9 +4,13 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strconv"
+	"strings"
 
+	"github.com/prometheus/common/model"
 	"github.com/prometheus/prometheus/model/labels"
 
+	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/probe"
 	"github.com/bakewatch/bakewatch/rules"
 )
 
@@ -16,7 +20,7 @@ const maxStatusesPerCandidate = 20
 // its status label by its successes.
 func (p presetSurvey) findErrorsSelectors(ctx context.Context, candidates []*Candidate) {
 	var names []string
-	for _, m := range p.errors.matchers {
+	for _, m := range p.errors.Matchers {
 		names = append(names, m.Name)
 	}
 	for _, status := range conventions.Statuses {
@@ -26,15 +30,15 @@ func (p presetSurvey) findErrorsSelectors(ctx context.Context, candidates []*Can
 		return fmt.Sprintf("topk by (%s) (%d, sum by (%s) (%s))", b.groupingWith(), maxStatusesPerCandidate, b.groupingWith(names...), b.narrow(p.requests))
 	}, func(c *Candidate, statuses []rules.Sample) {
 		c.statuses, c.ErrorsSelector = statuses, p.preset.ErrorsSelector
-		if !canSelectErrors(p.errors, p.requests.metric, statuses) {
+		if !canSelectErrors(p.errors, p.requests.Metric, statuses) {
 			c.ErrorsSelector = p.buildConventionalErrorsSelector(statuses)
 		}
 	})
 }
 
 // canSelectErrors reports whether the series have the labels that the selector asks for, with values of the same sort.
-func canSelectErrors(errors selector, requestsMetric string, statuses []rules.Sample) bool {
-	return errors.metric != requestsMetric || !slices.ContainsFunc(errors.matchers, func(m *labels.Matcher) bool {
+func canSelectErrors(errors probe.Selector, requestsMetric string, statuses []rules.Sample) bool {
+	return errors.Metric != requestsMetric || !slices.ContainsFunc(errors.Matchers, func(m probe.Matcher) bool {
 		isAnyValueSelected := m.Matches("") || m.Matches("any value") // such a label may appear with the first error
 		wantsHTTPStatus := m.Matches("500") || m.Matches("5xx")
 		return !isAnyValueSelected && !slices.ContainsFunc(statuses, func(s rules.Sample) bool {
@@ -45,24 +49,36 @@ func canSelectErrors(errors selector, requestsMetric string, statuses []rules.Sa
 }
 
 func (i instrumentation) buildConventionalErrorsSelector(statuses []rules.Sample) string {
-	requests, _ := parseSelector(i.preset.RequestsSelector) // parseInstrumentation has checked it
+	requests, _ := probe.ParseSelector(i.preset.RequestsSelector) // parseInstrumentation has checked it
 	for _, status := range conventions.Statuses {
 		for _, name := range status.Labels {
 			if slices.ContainsFunc(statuses, func(s rules.Sample) bool { return status.Values.MatchString(s.Labels[name]) }) {
-				return requests.with(&labels.Matcher{Type: labels.MatchRegexp, Name: name, Value: status.Errors}).String()
+				return formatForPlan(requests.With(probe.NewMatcher(labels.MatchRegexp, name, status.Errors)))
 			}
 		}
 	}
 	return ""
 }
 
+// formatForPlan puts the metric first, as people do, and writes only ASCII.
+func formatForPlan(s probe.Selector) string {
+	name, parts := s.Metric, []string{}
+	if !model.LegacyValidation.IsValidMetricName(name) {
+		name, parts = "", append(parts, strconv.QuoteToASCII(name))
+	}
+	for _, m := range s.Matchers {
+		parts = append(parts, probe.LabelList(m.Name)+m.Type.String()+strconv.QuoteToASCII(m.Value))
+	}
+	return name + "{" + strings.Join(parts, ",") + "}"
+}
+
 // CanSelectErrors is false if a plan's errors ask for a status that the candidate's requests can't have.
 func (c *Candidate) CanSelectErrors(errorsSelector string) bool {
-	errors, errErrors := parseSelector(errorsSelector)
-	requests, errRequests := parseSelector(c.Preset.RequestsSelector)
+	errors, errErrors := probe.ParseSelector(errorsSelector)
+	requests, errRequests := probe.ParseSelector(c.Preset.RequestsSelector)
 	// Only status labels were read. The others, such as a path, are the team's choice.
-	errors.matchers = filter(errors.matchers, func(m *labels.Matcher) bool {
+	errors = errors.Keep(func(m probe.Matcher) bool {
 		return slices.ContainsFunc(conventions.Statuses, func(s statusConvention) bool { return slices.Contains(s.Labels, m.Name) })
 	})
-	return errErrors == nil && errRequests == nil && canSelectErrors(errors, requests.metric, c.statuses)
+	return errErrors == nil && errRequests == nil && canSelectErrors(errors, requests.Metric, c.statuses)
 }

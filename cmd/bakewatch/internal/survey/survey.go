@@ -123,7 +123,7 @@ func (s Survey) findCandidates(ctx context.Context, preset configs.Preset) ([]*C
 	p.measureScrapeIntervals(ctx, usable)
 	for _, c := range candidates {
 		if c.err != nil {
-			c.err = fmt.Errorf("%s: %w", i.requests.metric, c.err)
+			c.err = fmt.Errorf("%s: %w", i.requests.Metric, c.err)
 		}
 	}
 	return candidates, nil

@@ -7,8 +7,8 @@ import (
 	"slices"
 
 	"github.com/prometheus/common/model"
-	"github.com/prometheus/prometheus/model/labels"
 
+	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/probe"
 	"github.com/bakewatch/bakewatch/rules"
 )
 
@@ -29,10 +29,8 @@ type historyByMetric map[string]*seriesHistory
 
 // readJoinedSeries returns the series of the join's metrics that belong to the candidates' examples.
 func (p presetSurvey) readJoinedSeries(ctx context.Context, candidates []*Candidate, join joinConvention) map[*Candidate]historyByMetric {
-	metrics := selector{}.with(
-		&labels.Matcher{Type: labels.MatchRegexp, Name: model.MetricNameLabel, Value: join.Metric},
-		&labels.Matcher{Type: labels.MatchNotRegexp, Name: model.MetricNameLabel, Value: join.Except})
-	grouping, found := formatLabelNames(slices.Concat(join.On, join.Labels, []string{model.MetricNameLabel})...), map[*Candidate]historyByMetric{}
+	metrics := probe.MetricsLike(join.Metric, join.Except)
+	grouping, found := probe.LabelList(slices.Concat(join.On, join.Labels, []string{model.MetricNameLabel})...), map[*Candidate]historyByMetric{}
 	for n, ago := range lookbacks {
 		asked := filter(candidates, func(c *Candidate) bool { return len(c.examples[n]) > 0 && (n == 0 || found[c] != nil) })
 		p.queryBatches(ctx, p.Now.Add(-ago), asked, func(b batch) string {
@@ -40,7 +38,7 @@ func (p presetSurvey) readJoinedSeries(ctx context.Context, candidates []*Candid
 			for _, c := range b {
 				examples = append(examples, c.examples[n]...)
 			}
-			return fmt.Sprintf("group by (%s) (%s)", grouping, metrics.withValuesOf(examples, join.On))
+			return fmt.Sprintf("group by (%s) (%s)", grouping, withValuesOf(metrics, examples, join.On))
 		}, func(b batch, samples []rules.Sample) { addJoinedSeries(found, n, b, samples, join.On) })
 	}
 	return found
@@ -70,7 +68,7 @@ func addJoinedSeries(found map[*Candidate]historyByMetric, lookbackIndex int, b 
 // WasJoinTried reports whether VersionSources would have this join if it found a version.
 func (c *Candidate) WasJoinTried(j rules.VersionJoin) bool {
 	return slices.ContainsFunc(instrumentation{preset: c.Preset}.versionJoins(), func(tried joinConvention) bool {
-		isMetric := labels.MustNewMatcher(labels.MatchRegexp, "", tried.Metric).Matches(j.MetricName) && !labels.MustNewMatcher(labels.MatchRegexp, "", tried.Except).Matches(j.MetricName)
+		isMetric := probe.MetricsLike(tried.Metric, tried.Except).Accepts(model.MetricNameLabel, j.MetricName)
 		return isMetric && slices.Equal(tried.On, j.SharedLabels) && slices.Contains(tried.Labels, j.VersionLabel)
 	})
 }

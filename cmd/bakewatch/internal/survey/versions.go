@@ -5,6 +5,7 @@ import (
 	"regexp"
 	"slices"
 
+	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/probe"
 	"github.com/bakewatch/bakewatch/rules"
 )
 
@@ -91,7 +92,7 @@ func (c *Candidate) addVersionSource(v VersionSource, history seriesHistory) {
 	var seen []string
 	for n, series := range history {
 		for _, s := range series {
-			if value := s[v.Label]; rules.IsValidVersion(value) && !conventions.NoVersion.MatchString(value) {
+			if value := s[v.Label]; rules.IsValidVersion(value) && !probe.FixedVersion.MatchString(value) && !conventions.NoVersion.MatchString(value) {
 				seen = append(seen, value)
 			}
 		}
