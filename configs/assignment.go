@@ -43,8 +43,7 @@ func (d *DaemonConfig) loadAssignSections(root strict.Table) {
 }
 
 func (d *DaemonConfig) newPlanSelector(t strict.Table, planGlobs, serviceGlobs []string) planSelector {
-	addErrorIfListEmpty(t, "plans")
-	addErrorIfListEmpty(t, "services")
+	addErrorIfListEmpty(t, "plans", "services")
 	checkPlanGlobs(t, planGlobs)
 	checkNameGlobs(t, "services", serviceGlobs)
 	s := planSelector{serviceGlobs: serviceGlobs, locationByKey: map[string]Problem{}}

@@ -45,9 +45,7 @@ func (d *DaemonConfig) loadCalendarSections(root strict.Table) {
 
 func (f calendarTOMLSection) toCalendar(t strict.Table) rules.Calendar {
 	keys := []string{"weekdays", "hours", "days_of_month", "months", "years", "holidays"}
-	for _, key := range keys {
-		addErrorIfListEmpty(t, key)
-	}
+	addErrorIfListEmpty(t, keys...)
 	if !slices.ContainsFunc(keys, t.HasKey) {
 		t.AddError("", "the calendar has no times", "set "+rules.JoinOr(keys))
 	}

@@ -50,11 +50,11 @@ func (c ComponentCatalog) newCommonChannelOptionsOrEmpty() rules.ComponentOption
 
 // traitsOfRule returns the traits of a rule's kind, or none if the kind is unknown.
 func (c ComponentCatalog) traitsOfRule(s rules.RuleSpec) rules.EvaluationTraits {
-	i := slices.IndexFunc(c.RuleKinds, func(k rules.ComponentKind) bool { return k.Name == s.Kind })
-	if i < 0 {
+	kind, ok := findKind(c.RuleKinds, s.Kind)
+	if !ok {
 		return rules.EvaluationTraits{}
 	}
-	options := c.RuleKinds[i].NewDefaultOptions()
+	options := kind.NewDefaultOptions()
 	if len(s.Options) > 0 && json.Unmarshal(s.Options, options) != nil {
 		return rules.EvaluationTraits{}
 	}
@@ -71,13 +71,10 @@ func traitsOfOptions(options rules.ComponentOptions) rules.EvaluationTraits {
 // findKindNamedByValueOfKey finds the kind that the table's key names, or reports an error.
 func findKindNamedByValueOfKey(t strict.Table, key string, kinds []rules.ComponentKind) (rules.ComponentKind, bool) {
 	name, isString := t.Values()[key].(string)
-	names := make([]string, 0, len(kinds))
-	for _, kind := range kinds {
-		if kind.Name == name && isString {
-			return kind, true
-		}
-		names = append(names, kind.Name)
+	if kind, ok := findKind(kinds, name); ok && isString {
+		return kind, true
 	}
+	names := namesOfKinds(kinds)
 	switch {
 	case !t.HasKey(key):
 		t.AddError("", key+" is required", "set it to "+strict.QuoteAndJoinWords(names))
@@ -87,4 +84,19 @@ func findKindNamedByValueOfKey(t strict.Table, key string, kinds []rules.Compone
 		t.AddError(key, "unknown "+key+" \""+strict.ShortenText(name)+"\"", strict.DidYouMeanHint(name, names))
 	}
 	return rules.ComponentKind{}, false
+}
+
+func findKind(kinds []rules.ComponentKind, name string) (rules.ComponentKind, bool) {
+	if i := slices.IndexFunc(kinds, func(k rules.ComponentKind) bool { return k.Name == name }); i >= 0 {
+		return kinds[i], true
+	}
+	return rules.ComponentKind{}, false
+}
+
+func namesOfKinds(kinds []rules.ComponentKind) []string {
+	names := make([]string, 0, len(kinds))
+	for _, kind := range kinds {
+		names = append(names, kind.Name)
+	}
+	return names
 }

@@ -53,11 +53,3 @@ func mayOverlap(a, b []string) bool {
 	}
 	return covers(a, b) || covers(b, a)
 }
-
-func rejectClusterOnlyKeys(t strict.Table) {
-	for _, key := range clusterOnlyKeys {
-		if t.HasKey(key) {
-			t.AddError(key, key+` is only for use = "kubernetes"`, "remove it")
-		}
-	}
-}

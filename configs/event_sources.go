@@ -54,7 +54,7 @@ func (d *DaemonConfig) loadEventSourceSections(root strict.Table) {
 			d.loadClusterSource(t, source)
 			continue
 		}
-		rejectClusterOnlyKeys(t)
+		rejectKeys(t, clusterOnlyKeys, `is only for use = "kubernetes"`, "remove it")
 		source.Transport = d.findTransportOfReading(t)
 		t.Decode(source)
 		source.SignatureHeader = cmp.Or(source.SignatureHeader, "X-Hub-Signature-256")

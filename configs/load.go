@@ -64,7 +64,7 @@ func (d *DaemonConfig) loadSections(root strict.Table, c ComponentCatalog) {
 		root.AddError("plans", "plans is required", `add plans = ["plans/**/*.toml"]`)
 	}
 	checkPlanGlobs(root, d.PlanGlobs)
-	if !isValidName(d.ClusterName) {
+	if !rules.IsValidName(d.ClusterName) {
 		root.AddError("cluster", fmt.Sprintf("cluster: %q is not a valid name", strict.ShortenText(d.ClusterName)), validNameHint)
 	} else if d.NATS.IsPartitioned && (!root.HasKey("cluster") || strings.ContainsAny(d.ClusterName, "./@:+")) {
 		root.AddError("cluster", "cluster: a partition needs its own name, of letters, digits, - and _", `write it like cluster = "team-shop"`)
@@ -134,11 +134,7 @@ func (d *DaemonConfig) checkNATSSectionAndSetDefaults(t strict.Table) {
 	n := &d.NATS
 	requireCertificateAndKeyTogether(t.Subtable("tls"), n.TLS)
 	if n.IsEmbedded() {
-		for _, key := range []string{"creds_file", "nkey_file", "tls", "create_streams", "replicas", "partitioned"} {
-			if t.HasKey(key) {
-				t.AddError(key, key+" is only for external clusters", "remove it, or set url")
-			}
-		}
+		rejectKeys(t, []string{"creds_file", "nkey_file", "tls", "create_streams", "replicas", "partitioned"}, "is only for external clusters", "remove it, or set url")
 		if n.StoreDir == "" {
 			n.StoreDir = filepath.Join("data", "nats")
 		}
@@ -147,11 +143,7 @@ func (d *DaemonConfig) checkNATSSectionAndSetDefaults(t strict.Table) {
 		warnIfNATSListenerIsPublic(t, n.ListenAddress)
 		return
 	}
-	for _, key := range []string{"store", "listen"} {
-		if t.HasKey(key) {
-			t.AddError(key, key+" is only for the embedded server", "remove it, or remove url")
-		}
-	}
+	rejectKeys(t, []string{"store", "listen"}, "is only for the embedded server", "remove it, or remove url")
 	if t.HasKey("replicas") && !slices.Contains([]int{1, 3, 5}, n.ReplicasOfNewStreams) {
 		t.AddError("replicas", "replicas must be 1, 3 or 5", "the cluster needs at least as many servers")
 	}
@@ -189,13 +181,9 @@ func warnIfNATSListenerIsPublic(t strict.Table, listen string) {
 
 // addLogChannelIfMissing adds the channel "log" if the file doesn't configure it.
 func (d *DaemonConfig) addLogChannelIfMissing(c ComponentCatalog) {
-	if _, isConfigured := d.Channels[LogChannelName]; isConfigured {
-		return
-	}
-	for _, kind := range c.ChannelKinds {
-		if kind.Name == LogChannelName {
-			d.Channels[LogChannelName] = ChannelOrExecutorConfig{Kind: kind, Options: kind.NewDefaultOptions(), CommonChannelOptions: c.newCommonChannelOptionsOrEmpty()}
-		}
+	_, isConfigured := d.Channels[LogChannelName]
+	if kind, ok := findKind(c.ChannelKinds, LogChannelName); ok && !isConfigured {
+		d.Channels[LogChannelName] = ChannelOrExecutorConfig{Kind: kind, Options: kind.NewDefaultOptions(), CommonChannelOptions: c.newCommonChannelOptionsOrEmpty()}
 	}
 }
 

@@ -34,7 +34,7 @@ func (d *DaemonConfig) loadPrometheusServerSection(name string, t strict.Table) 
 		t.RecordRequiredEnvVariable("http_headers."+header+".env", h.EnvVariable)
 		s.Headers[header] = h
 	}
-	if !isValidName(name) {
+	if !rules.IsValidName(name) {
 		t.AddError("", "this is not a valid name", validNameHint)
 	}
 	d.PrometheusServers[name] = s
@@ -71,11 +71,7 @@ var (
 )
 
 func (s PrometheusServerConfig) checkEmbeddedServer(t strict.Table) {
-	for _, key := range remotePrometheusKeys {
-		if t.HasKey(key) {
-			t.AddError(key, key+" is only for remote servers", "remove it, or remove embedded = true")
-		}
-	}
+	rejectKeys(t, remotePrometheusKeys, "is only for remote servers", "remove it, or remove embedded = true")
 	if (len(s.ScrapeTargets) == 0) == (s.ScrapeConfigFile == "") {
 		t.AddError("scrape", "the embedded server needs either scrape or scrape_file", `set scrape = ["127.0.0.1:8080"], or scrape_file to a Prometheus configuration`)
 	}
@@ -83,21 +79,13 @@ func (s PrometheusServerConfig) checkEmbeddedServer(t strict.Table) {
 		t.AddError("max_bytes", fmt.Sprintf("max_bytes must be at least %d", minPlausibleStoreLimitBytes), "write 10737418240 for 10 GiB, or remove it for no limit")
 	}
 	if s.ScrapeConfigFile != "" {
-		for _, key := range []string{"scrape_interval", "job", "labels"} {
-			if t.HasKey(key) {
-				t.AddError(key, key+" is only for scrape", "set it in scrape_file")
-			}
-		}
+		rejectKeys(t, []string{"scrape_interval", "job", "labels"}, "is only for scrape", "set it in scrape_file")
 	}
 	s.checkScrapeTargets(t)
 }
 
 func (s PrometheusServerConfig) checkRemoteServer(t strict.Table) {
-	for _, key := range embeddedPrometheusKeys {
-		if t.HasKey(key) {
-			t.AddError(key, key+" is only for the embedded server", "remove it, or set embedded = true")
-		}
-	}
+	rejectKeys(t, embeddedPrometheusKeys, "is only for the embedded server", "remove it, or set embedded = true")
 	if s.URL == "" {
 		t.AddError("url", "url is required", `add url = "http://prometheus:9090", or embedded = true`)
 	} else if !isHTTPURL(s.URL) {

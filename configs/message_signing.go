@@ -69,7 +69,7 @@ func checkAnnouncedNames(t strict.Table, services, environments []string) {
 		}
 	}
 	for i, environment := range environments {
-		if !isValidName(environment) {
+		if !rules.IsValidName(environment) {
 			t.AddError(fmt.Sprintf("environments.%d", i), fmt.Sprintf("environments: %q is not a valid name", strict.ShortenText(environment)), validNameHint)
 		}
 	}

@@ -15,10 +15,7 @@ var onCallSchedulePattern = regexp.MustCompile(`^(pagerduty):[A-Za-z0-9]{1,32}$`
 // loadOnCallProviderSections reads every [schedule.PROVIDER].
 func (d *DaemonConfig) loadOnCallProviderSections(root strict.Table, c ComponentCatalog) {
 	d.OnCallProviderOptionsByName = map[string]rules.ComponentOptions{}
-	names := make([]string, 0, len(c.OnCallProviderKinds))
-	for _, kind := range c.OnCallProviderKinds {
-		names = append(names, kind.Name)
-	}
+	names := namesOfKinds(c.OnCallProviderKinds)
 	for name, t := range root.TablesByName("schedule") {
 		i := slices.Index(names, name)
 		if i < 0 {

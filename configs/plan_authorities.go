@@ -17,9 +17,7 @@ func (l *planLoader) loadAuthorities() {
 	for _, t := range l.rootTable.TableArray("authority") {
 		a := authorityClauseDefaults()
 		t.Decode(&a)
-		for _, key := range []string{"severity", "environments", "strategies", "tier", "calendar", "rules", "deployers", "attribution"} {
-			addErrorIfListEmpty(t, key)
-		}
+		addErrorIfListEmpty(t, "severity", "environments", "strategies", "tier", "calendar", "rules", "deployers", "attribution")
 		l.applyDefaultsAndCheckPowerKeys(t, &a)
 		l.checkNamedRulesExist(t, a.RuleNames)
 		l.daemonConfig.checkCalendarsExist(t, "calendar", a.CalendarNames)

@@ -44,11 +44,7 @@ func (l *planLoader) rejectComparisonKeys(t strict.Table, traits rules.Evaluatio
 	case traits.UsesComparison:
 		message, hint = "has no meaning without compare_to", "remove it, or add compare_to"
 	}
-	for _, key := range []string{"compare_to", "worse_by", "better_by", "load_test"} {
-		if t.HasKey(key) {
-			t.AddError(key, key+" "+message, hint)
-		}
-	}
+	rejectKeys(t, []string{"compare_to", "worse_by", "better_by", "load_test"}, message, hint)
 }
 
 // describeMissingForControl returns what the plan lacks to compare with the control, or "".
@@ -90,7 +86,7 @@ func checkOtherServiceNames(t strict.Table, list, service string, names []string
 	for i, name := range names {
 		key := fmt.Sprintf("%s.%d", list, i)
 		switch {
-		case !isValidName(name):
+		case !rules.IsValidName(name):
 			t.AddError(key, fmt.Sprintf("%s: %q is not a valid name", list, strict.ShortenText(name)), validNameHint)
 		case name == service:
 			t.AddError(key, list+" must not contain the service itself", "remove it")

@@ -25,12 +25,12 @@ func (l *planLoader) addPresetRulesIfNone() {
 }
 
 func (c ComponentCatalog) areRuleOptionsComplete(kindName string, values map[string]any) bool {
-	i := slices.IndexFunc(c.RuleKinds, func(k rules.ComponentKind) bool { return k.Name == kindName })
-	if i < 0 {
+	kind, ok := findKind(c.RuleKinds, kindName)
+	if !ok {
 		return false
 	}
 	empty, _ := strict.ParseTOMLFileContent("", nil)
-	options := c.RuleKinds[i].NewDefaultOptions()
+	options := kind.NewDefaultOptions()
 	empty.RootTable().WithDefaults(values, "").Decode(options)
 	return options.Check() == nil
 }

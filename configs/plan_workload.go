@@ -72,7 +72,7 @@ func (d *DaemonConfig) guessEnvironmentOfNamespace(namespace string) string {
 	if len(d.KnownEnvironments) == 1 {
 		fallback = d.KnownEnvironments[0]
 	}
-	if sources := d.Events.ClusterSources; len(sources) == 1 && len(sources[0].Environments) == 1 && isValidName(sources[0].Environments[0]) {
+	if sources := d.Events.ClusterSources; len(sources) == 1 && len(sources[0].Environments) == 1 && rules.IsValidName(sources[0].Environments[0]) {
 		fallback = sources[0].Environments[0]
 	}
 	return cmp.Or(eventsource.FindTestEnvironment(namespace), fallback)

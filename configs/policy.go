@@ -38,9 +38,7 @@ func (d *DaemonConfig) loadPolicySections(root strict.Table) {
 }
 
 func (d *DaemonConfig) checkPowerLimitPolicy(t strict.Table, p rules.PowerLimitPolicy) {
-	for _, key := range []string{"environments", "strategies", "tier", "calendar"} {
-		addErrorIfListEmpty(t, key)
-	}
+	addErrorIfListEmpty(t, "environments", "strategies", "tier", "calendar")
 	if slices.ContainsFunc(d.PowerLimitPolicies, func(o rules.PowerLimitPolicy) bool { return o.Name == p.Name }) {
 		t.AddError("name", fmt.Sprintf("name: another policy is also named %q", strict.ShortenText(p.Name)), "set different names")
 	}

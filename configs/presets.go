@@ -40,9 +40,8 @@ func loadPresetSections(root strict.Table, c ComponentCatalog) map[string]instru
 		selectors := t.Subtable("rule")
 		for _, kindName := range selectors.Keys() {
 			keys := selectors.Subtable(kindName)
-			i := slices.IndexFunc(c.RuleKinds, func(k rules.ComponentKind) bool { return k.Name == kindName })
-			if i >= 0 {
-				options := c.RuleKinds[i].NewDefaultOptions()
+			if kind, ok := findKind(c.RuleKinds, kindName); ok {
+				options := kind.NewDefaultOptions()
 				keys.Decode(options)
 				keys.IgnoringMissingKeys().AddJoinedErrors(options.Check()) // once, not for each plan
 			} else {
@@ -112,12 +111,4 @@ func (p instrumentationPreset) fillRuleSelectorsIfNoneSet(t strict.Table, kind, 
 		return t.WithMissingKeyHint(fmt.Sprintf("set it too, because preset %q is only for rules without %s", name, rules.JoinOr(keys)), keys...)
 	}
 	return t.WithDefaults(p.RuleSelectors[kind], fmt.Sprintf("preset %q", name))
-}
-
-func namesOfKinds(kinds []rules.ComponentKind) []string {
-	names := make([]string, 0, len(kinds))
-	for _, kind := range kinds {
-		names = append(names, kind.Name)
-	}
-	return names
 }

@@ -145,11 +145,7 @@ func (d *DaemonConfig) checkReadySection(t strict.Table, s readyTOMLSection) {
 	if len(s.Phases) == 0 {
 		return
 	}
-	for _, key := range []string{"evidence", "approvals"} {
-		if t.HasKey(key) {
-			t.AddError(key, key+" is not allowed beside [[ready.phase]]", "move it into a phase")
-		}
-	}
+	rejectKeys(t, []string{"evidence", "approvals"}, "is not allowed beside [[ready.phase]]", "move it into a phase")
 	if len(s.Phases) > maxReleasePhases {
 		t.AddError("phase", fmt.Sprintf("there are %d phases, but at most %d are allowed", len(s.Phases), maxReleasePhases), "join some of them")
 	}
@@ -164,7 +160,7 @@ func (d *DaemonConfig) checkReleasePhase(t strict.Table, phase rules.ReleasePhas
 	switch {
 	case !t.HasKey("name"):
 		t.AddError("name", "name is required", `add name = "test"`)
-	case !isValidName(phase.Name):
+	case !rules.IsValidName(phase.Name):
 		t.AddError("name", fmt.Sprintf("name: %q is not a valid name", strict.ShortenText(phase.Name)), validNameHint)
 	case slices.ContainsFunc(earlier, func(p rules.ReleasePhase) bool { return p.Name == phase.Name }):
 		t.AddError("name", fmt.Sprintf("name: another phase is also named %q", phase.Name), "set different names")

@@ -13,7 +13,7 @@ import (
 // GenerateConfigReferencePage returns docs/plan-reference.md, which documents every key of a plan and of
 // the daemon's file. It is made from the structs that the files are decoded into.
 func GenerateConfigReferencePage(c ComponentCatalog) string {
-	planKeys := fmt.Sprint(strict.StructKeyDocs(pointerTo(planSettingsDefaults())))
+	planKeys := fmt.Sprint(strict.StructKeyDocs(new(planSettingsDefaults())))
 	r := &referencePageWriter{anchorsByTable: map[string]string{planKeys: "a-plan"}}
 	r.writeParagraph("# Reference of the plan and of the daemon's file")
 	r.writeParagraph("Generated from the code. Other keys are errors. A linked *table* has the keys that are listed there.")
@@ -25,15 +25,15 @@ func GenerateConfigReferencePage(c ComponentCatalog) string {
 		r.writeSection(fmt.Sprintf("#### `kind = %q`", kind.Name), "", kind.NewDefaultOptions())
 	}
 	r.writeSection("### `[[stage]]`", "Stages that aren't listed bake as long as the plan's `bake`.", &rules.StageSpec{})
-	r.writeSection("### `[[rollback]]`", "", pointerTo(rollbackSpecDefaults()))
-	r.writeSection("### `[[authority]]`", "The first one that matches decides. The keys down to `attribution` are matchers. Those that aren't set match everything.", pointerTo(authorityClauseDefaults()))
+	r.writeSection("### `[[rollback]]`", "", new(rollbackSpecDefaults()))
+	r.writeSection("### `[[authority]]`", "The first one that matches decides. The keys down to `attribution` are matchers. Those that aren't set match everything.", new(authorityClauseDefaults()))
 	r.writeDaemonConfigPart(c)
 	return r.markdownBuilder.String()
 }
 
 func (r *referencePageWriter) writeDaemonConfigPart(c ComponentCatalog) {
 	r.writeSection("## The daemon's file", "Paths are relative to this file. `…_file` and `…_env` name the file or environment variable that holds the value, because secrets can't be in this file. Proxies are only used if they are set here.", daemonConfigDefaults(""))
-	r.writeSection("### `[prometheus.NAME]`", "", pointerTo(prometheusServerConfigDefaults()))
+	r.writeSection("### `[prometheus.NAME]`", "", new(prometheusServerConfigDefaults()))
 	if c.NewOIDCOptions != nil {
 		r.writeSection("### `[http.oidc]`", "People log in as the person whose `oidc` matches. Needs `external_url` in `[http]`.", c.NewOIDCOptions())
 	}
@@ -41,7 +41,7 @@ func (r *referencePageWriter) writeDaemonConfigPart(c ComponentCatalog) {
 		r.writeSection(fmt.Sprintf("### `[schedule.%s]`", kind.Name), fmt.Sprintf("For groups with `schedule = \"%s:ID\"`.", kind.Name), kind.NewDefaultOptions())
 	}
 	r.writeSection("### `[events.NAME]`", "A source of [events](events.md).", &eventsource.Source{})
-	r.writeSection("### `[calendar.NAME]`", "A calendar is on if every key that is set has a matching value.", pointerTo(calendarSectionDefaults()))
+	r.writeSection("### `[calendar.NAME]`", "A calendar is on if every key that is set has a matching value.", new(calendarSectionDefaults()))
 	r.writeSection("### `[[policy]]`", "All policies that match apply. Matchers that aren't set match everything.", &policyTOMLSection{})
 	r.writeSection("### `[[assign]]`", "Later ones win. Matchers that aren't set match everything.", &tierAndLabelAssignment{})
 	r.writeSection("### `[[reserve]]`", "What several of them name is open to the plans of each. What none names is open to all.", &reservation{})

@@ -26,17 +26,17 @@ func PlanJSONSchema(c ComponentCatalog) ([]byte, error) {
 // addPlanSectionSchemas completes the schema of a plan or a template.
 func addPlanSectionSchemas(plan strict.JSONSchemaMap, c ComponentCatalog) {
 	properties := schemaProperties(plan)
-	properties["rule"] = tableArraySchema(properties["rule"], ruleSchema(c))
-	properties["rollback"] = tableArraySchema(properties["rollback"], schemaWithRequiredKeys(strict.GenerateSchema(pointerTo(rollbackSpecDefaults())), "use"))
-	properties["authority"] = tableArraySchema(properties["authority"], schemaWithRequiredKeys(strict.GenerateSchema(pointerTo(authorityClauseDefaults())), "decide"))
+	properties["rule"] = tableArraySchema(properties["rule"], oneOfKindsSchema("kind", c.RuleKinds, &ruleTOMLSection{}))
+	properties["rollback"] = tableArraySchema(properties["rollback"], schemaWithRequiredKeys(strict.GenerateSchema(new(rollbackSpecDefaults())), "use"))
+	properties["authority"] = tableArraySchema(properties["authority"], schemaWithRequiredKeys(strict.GenerateSchema(new(authorityClauseDefaults())), "decide"))
 }
 
 // DaemonConfigJSONSchema returns the JSON Schema of the daemon's file.
 func DaemonConfigJSONSchema(c ComponentCatalog) ([]byte, error) {
 	daemon := strict.GenerateSchema(daemonConfigDefaults(""))
 	properties := schemaProperties(daemon)
-	properties["defaults"] = strict.GenerateSchema(pointerTo(planSettingsDefaults()))
-	properties["prometheus"] = namedTablesSchema(properties["prometheus"], strict.GenerateSchema(pointerTo(prometheusServerConfigDefaults())))
+	properties["defaults"] = strict.GenerateSchema(new(planSettingsDefaults()))
+	properties["prometheus"] = namedTablesSchema(properties["prometheus"], strict.GenerateSchema(new(prometheusServerConfigDefaults())))
 	properties["channel"] = namedTablesSchema(properties["channel"], oneOfKindsSchema("use", c.ChannelKinds, c.newCommonChannelOptionsOrEmpty()))
 	properties["executor"] = namedTablesSchema(properties["executor"], oneOfKindsSchema("use", c.ExecutorKinds, nil))
 	properties["schedule"] = copySchemaDescription(properties["schedule"], onCallProvidersSchema(c))
@@ -49,7 +49,7 @@ func DaemonConfigJSONSchema(c ComponentCatalog) ([]byte, error) {
 	addPlanSectionSchemas(template, c)
 	properties["template"] = namedTablesSchema(properties["template"], template)
 	properties["events"] = namedTablesSchema(properties["events"], strict.GenerateSchema(&eventsource.Source{}))
-	properties["calendar"] = namedTablesSchema(properties["calendar"], strict.GenerateSchema(pointerTo(calendarSectionDefaults())))
+	properties["calendar"] = namedTablesSchema(properties["calendar"], strict.GenerateSchema(new(calendarSectionDefaults())))
 	policy := strict.GenerateSchema(&policyTOMLSection{})
 	policy["anyOf"] = []strict.JSONSchemaMap{schemaWithRequiredKeys(strict.JSONSchemaMap{}, "most"), schemaWithRequiredKeys(strict.JSONSchemaMap{}, "ready")}
 	schemaProperties(policy)["most"].(strict.JSONSchemaMap)["enum"] = append([]string{rules.PowerNone.String()}, rules.PowerNone.ValidValues()...) //nolint:forcetypeassert // every property is one
@@ -57,10 +57,6 @@ func DaemonConfigJSONSchema(c ComponentCatalog) ([]byte, error) {
 	properties["reserve"] = tableArraySchema(properties["reserve"], strict.GenerateSchema(&reservation{}))
 	properties["assign"] = tableArraySchema(properties["assign"], strict.GenerateSchema(&tierAndLabelAssignment{}))
 	return encodeSchema(schemaWithRequiredKeys(daemon, "plans", "prometheus"), "The daemon's file of Bakewatch")
-}
-
-func ruleSchema(c ComponentCatalog) strict.JSONSchemaMap {
-	return oneOfKindsSchema("kind", c.RuleKinds, &ruleTOMLSection{})
 }
 
 // oneOfKindsSchema returns the schema of a table whose other keys depend on the value of key.
@@ -123,5 +119,3 @@ func encodeSchema(schema strict.JSONSchemaMap, title string) ([]byte, error) {
 	}
 	return append(text, '\n'), nil
 }
-
-func pointerTo[T any](value T) *T { return &value }

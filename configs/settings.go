@@ -15,9 +15,6 @@ import (
 
 const validNameHint = "use up to 128 letters, digits and . _ / @ : + -, starting with a letter or digit, without two dots in a row"
 
-// isValidName checks the name of a service, environment or server.
-func isValidName(name string) bool { return rules.IsValidName(name) }
-
 // checkPlanSettings checks the settings of [defaults] or of a plan.
 func checkPlanSettings(t strict.Table, s DefaultablePlanSettings) {
 	addErrorIfDurationNotPositive(t, map[string]rules.Duration{
@@ -29,7 +26,7 @@ func checkPlanSettings(t strict.Table, s DefaultablePlanSettings) {
 	addErrorIfListEmpty(t, "environments")
 	for i, environment := range s.CoveredEnvironments {
 		key := fmt.Sprintf("environments.%d", i)
-		if !isValidName(environment) {
+		if !rules.IsValidName(environment) {
 			t.AddError(key, fmt.Sprintf("environments: %q is not a valid name", strict.ShortenText(environment)), validNameHint)
 		} else if slices.Index(s.CoveredEnvironments, environment) < i {
 			t.AddError(key, fmt.Sprintf("environments: %q is listed twice", environment), "remove one of them")
@@ -66,9 +63,20 @@ func addErrorIfDurationNotPositive(t strict.Table, durations map[string]rules.Du
 }
 
 // addErrorIfListEmpty reports an empty list, because it could mean all or none.
-func addErrorIfListEmpty(t strict.Table, key string) {
-	if list, is := t.Values()[key].([]any); is && len(list) == 0 {
-		t.AddError(key, key+" must not be empty", "remove it, or add a value")
+func addErrorIfListEmpty(t strict.Table, keys ...string) {
+	for _, key := range keys {
+		if list, is := t.Values()[key].([]any); is && len(list) == 0 {
+			t.AddError(key, key+" must not be empty", "remove it, or add a value")
+		}
+	}
+}
+
+// rejectKeys reports those of the keys that are set. The reason follows the key, such as "is only for scrape".
+func rejectKeys(t strict.Table, keys []string, reason, hint string) {
+	for _, key := range keys {
+		if t.HasKey(key) {
+			t.AddError(key, key+" "+reason, hint)
+		}
 	}
 }
 

@@ -23,11 +23,7 @@ var keysOnlyForPlans = []string{"service", "owner", "aliases", "depends_on", "re
 func (d *DaemonConfig) loadTemplateSections(root strict.Table, c ComponentCatalog) {
 	d.templates = root.TablesByName("template")
 	for name, t := range d.templates {
-		for _, key := range keysOnlyForPlans {
-			if t.HasKey(key) {
-				t.AddError(key, key+" is not allowed in a template", "set it in the plans")
-			}
-		}
+		rejectKeys(t, keysOnlyForPlans, "is not allowed in a template", "set it in the plans")
 		l := &planLoader{daemonConfig: d, componentCatalog: c, instrumentationPresets: d.instrumentationPresets, rootTable: t.WithoutKeys(keysOnlyForPlans...)}
 		l.checkTemplate(name)
 	}
