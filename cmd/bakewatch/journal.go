@@ -17,12 +17,7 @@ import (
 )
 
 func newJournalCommandWithSubcommands(p *cliProgram) *cobra.Command {
-	cmd := &cobra.Command{
-		Use:   "journal",
-		Short: "Check the record of all decisions and rollbacks",
-	}
-	cmd.AddCommand(newVerifyJournalCommand(p))
-	return cmd
+	return newCommandGroup("journal", "Check the record of all decisions and rollbacks", newVerifyJournalCommand(p))
 }
 
 func newVerifyJournalCommand(p *cliProgram) *cobra.Command {

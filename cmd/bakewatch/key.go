@@ -12,12 +12,7 @@ import (
 )
 
 func newKeyCommandWithSubcommands(p *cliProgram) *cobra.Command {
-	cmd := &cobra.Command{
-		Use:   "key",
-		Short: "Create keys, and sign and check messages",
-	}
-	cmd.AddCommand(newGenerateKeyCommand(p), newSignMessageCommand(p), newVerifyMessageCommand(p), newReplaceKeysCommand(p))
-	return cmd
+	return newCommandGroup("key", "Create keys, and sign and check messages", newGenerateKeyCommand(p), newSignMessageCommand(p), newVerifyMessageCommand(p), newReplaceKeysCommand(p))
 }
 
 const defaultNewKeyFile = "bakewatch.nk"

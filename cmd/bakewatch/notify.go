@@ -17,12 +17,7 @@ import (
 )
 
 func newNotifyCommandWithSubcommands(p *cliProgram) *cobra.Command {
-	cmd := &cobra.Command{
-		Use:   "notify",
-		Short: "Test notification channels",
-	}
-	cmd.AddCommand(newSendTestMessageCommand(p))
-	return cmd
+	return newCommandGroup("notify", "Test notification channels", newSendTestMessageCommand(p))
 }
 
 func newSendTestMessageCommand(p *cliProgram) *cobra.Command {

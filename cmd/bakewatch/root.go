@@ -75,6 +75,12 @@ func newRootCommand(p *cliProgram) *cobra.Command {
 	return root
 }
 
+func newCommandGroup(name, short string, subcommands ...*cobra.Command) *cobra.Command {
+	cmd := &cobra.Command{Use: name, Short: short}
+	cmd.AddCommand(subcommands...)
+	return cmd
+}
+
 // makeUnknownSubcommandsFail makes an unknown subcommand an error. By default, cobra prints the help and exits 0.
 func makeUnknownSubcommandsFail(c *cobra.Command) {
 	c.Args = cobra.NoArgs

@@ -1,6 +1,7 @@
 package prometheus
 
 import (
+	"cmp"
 	"encoding/base64"
 	"errors"
 	"fmt"
@@ -47,13 +48,13 @@ func (c Config) String() string {
 }
 
 func (c *Config) applyDefaultsAndCheck() error {
-	setDefault(&c.QueryTimeout, 10*time.Second)
-	setDefault(&c.MaxConcurrentQueries, 8)
-	setDefault(&c.MaxQueriesPerSecond, 500)
-	setDefault(&c.MaxResponseBytes, 8<<20)
-	setDefault(&c.MaxSeriesPerResponse, 10_000)
-	setDefault(&c.MaxQueriesPerBatch, 500)
-	setDefault(&c.MaxQueryBytes, 256<<10)
+	c.QueryTimeout = cmp.Or(c.QueryTimeout, 10*time.Second)
+	c.MaxConcurrentQueries = cmp.Or(c.MaxConcurrentQueries, 8)
+	c.MaxQueriesPerSecond = cmp.Or(c.MaxQueriesPerSecond, 500)
+	c.MaxResponseBytes = cmp.Or(c.MaxResponseBytes, 8<<20)
+	c.MaxSeriesPerResponse = cmp.Or(c.MaxSeriesPerResponse, 10_000)
+	c.MaxQueriesPerBatch = cmp.Or(c.MaxQueriesPerBatch, 500)
+	c.MaxQueryBytes = cmp.Or(c.MaxQueryBytes, 256<<10)
 	if c.Now == nil {
 		c.Now = time.Now
 	}
@@ -159,11 +160,4 @@ func secretsInURLParameters(address string) (all []config.Secret) {
 		}
 	}
 	return all
-}
-
-func setDefault[T comparable](value *T, fallback T) {
-	var zero T
-	if *value == zero {
-		*value = fallback
-	}
 }

@@ -1,6 +1,7 @@
 package embedded
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -46,14 +47,14 @@ type Config struct {
 const minScrapeInterval = 100 * time.Millisecond
 
 func (c *Config) applyDefaultsAndCheck() error {
-	setDefault(&c.NameInMetricsAndLogs, "local")
-	setDefault(&c.JobName, "bakewatch")
-	setDefault(&c.ScrapeInterval, 15*time.Second)
-	setDefault(&c.Retention, 15*24*time.Hour)
-	setDefault(&c.MaxSamplesPerScrape, 50_000)
-	setDefault(&c.QueryTimeout, 30*time.Second)
-	setDefault(&c.MaxConcurrentQueries, 4)
-	setDefault(&c.MaxSamplesPerQuery, 5_000_000)
+	c.NameInMetricsAndLogs = cmp.Or(c.NameInMetricsAndLogs, "local")
+	c.JobName = cmp.Or(c.JobName, "bakewatch")
+	c.ScrapeInterval = cmp.Or(c.ScrapeInterval, 15*time.Second)
+	c.Retention = cmp.Or(c.Retention, 15*24*time.Hour)
+	c.MaxSamplesPerScrape = cmp.Or(c.MaxSamplesPerScrape, 50_000)
+	c.QueryTimeout = cmp.Or(c.QueryTimeout, 30*time.Second)
+	c.MaxConcurrentQueries = cmp.Or(c.MaxConcurrentQueries, 4)
+	c.MaxSamplesPerQuery = cmp.Or(c.MaxSamplesPerQuery, 5_000_000)
 	if c.CorrectTimestamp == nil {
 		c.CorrectTimestamp = func(t time.Time) time.Time { return t }
 	}
@@ -84,11 +85,4 @@ func (c *Config) validate() error {
 		}
 	}
 	return errors.Join(errs...)
-}
-
-func setDefault[T comparable](value *T, fallback T) {
-	var zero T
-	if *value == zero {
-		*value = fallback
-	}
 }
