@@ -136,13 +136,8 @@ func inputsOfEveryKind(l watcher.Lane) []watcher.LaneInput {
 func assertEntryCountBounded(t *testing.T, l watcher.Lane, in watcher.LaneInput) {
 	t.Helper()
 	in.Now = time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC)
-	for range maxEntriesPerInput {
-		e, ok := l.NextEntry(in)
-		if !ok {
-			return
-		}
+	settle(&l, in, func(e watcher.Entry) watcher.Lane {
 		e.Seq++
-		l = l.WithEntryApplied(e)
-	}
-	t.Errorf("%+v leads to more than %d entries", in, maxEntriesPerInput)
+		return l.WithEntryApplied(e)
+	})
 }

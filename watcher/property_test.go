@@ -300,21 +300,13 @@ func checkLaneInvariantsOnRandomInputs(t *rapid.T, p *rules.Plan, drawInput func
 		in := drawInput(t, l.Lane, l.now, p)
 		in.Now = l.now
 		h.recordRound(l.Lane, in)
-		for written := 0; ; written++ {
-			e, ok := l.NextEntry(in)
-			if !ok {
-				break
-			}
-			if written == maxEntriesPerInput {
-				t.Fatalf("the input leads to more than %d entries", maxEntriesPerInput)
-			}
-			before := l.Lane
+		settle(&l.Lane, in, func(e watcher.Entry) watcher.Lane {
 			back := l.appendToJournal(e)
-			h.checkAndRecordEntry(t, before, back, in.EvaluationRound)
-			l.Lane = l.WithEntryApplied(back)
+			h.checkAndRecordEntry(t, l.Lane, back, in.EvaluationRound)
 			e.Seq = back.Seq
 			raw = applyWithoutChangingOriginal(raw, e)
-		}
+			return l.WithEntryApplied(back)
+		})
 		assertLaneInvariants(t, l)
 	}
 	assertSameLane(t, "fold without the journal", l.Lane, raw)

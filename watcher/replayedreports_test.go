@@ -26,10 +26,10 @@ func newEvidenceLane() *evidenceLane {
 func (l *evidenceLane) applyInput(in watcher.LaneInput) {
 	l.now = l.now.Add(time.Minute)
 	in.Now = l.now
-	for e, ok := l.NextEntry(in); ok; e, ok = l.NextEntry(in) {
+	settle(&l.Lane, in, func(e watcher.Entry) watcher.Lane {
 		e.Seq = l.LastEntrySeq + 1
-		l.Lane = l.WithEntryApplied(e)
-	}
+		return l.WithEntryApplied(e)
+	})
 }
 
 func (l *evidenceLane) sendReport(version string, r rules.TestResult) error {
