@@ -54,7 +54,7 @@ test-race: ## Run the tests of all packages that have goroutines under the race 
 test-long: test-tools ## Run the longer tests: faults, kills, clusters, simulation, a browser
 	PATH="$$PATH:$(KUBERNETES)/bin" $(GO) test -vet=off -tags long -parallel 3 -timeout 25m -run '^($(LONG_TESTS))$$' $(sort $(dir $(LONG_FILES)))
 
-test-servers: ## Compare the answers of real Prometheus, VictoriaMetrics and Thanos servers (about 5 minutes)
+test-servers: ## Compare the answers of real Prometheus and VictoriaMetrics servers, and of a Thanos on PATH
 	tools/servers/install '$(SERVERS)'
 	PATH="$(SERVERS)/bin:$$PATH" $(GO) test -vet=off -tags servers -count 1 -timeout 25m -v ./cmd/internal/servertest
 

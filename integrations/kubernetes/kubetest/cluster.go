@@ -39,7 +39,7 @@ func Start(t testing.TB) *Cluster {
 	}
 	for _, program := range []string{"etcd", "kube-apiserver", "kube-controller-manager", "kubectl"} {
 		if _, err := exec.LookPath(program); err != nil {
-			t.Skipf("%s isn't on the PATH: run make test-long, which gets it", program)
+			t.Skipf("%s isn't on the PATH: make test-long gets it, if you have micromamba", program)
 		}
 	}
 	shared.Lock()
