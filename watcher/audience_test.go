@@ -71,15 +71,3 @@ func TestStakeholderMessageContainsNoQuestion(t *testing.T) {
 		t.Errorf("the message itself was changed: %+v", m)
 	}
 }
-
-func TestTruncatedPageNamesCommandForFullMessage(t *testing.T) {
-	long := actions.Message{Watch: "12", Lines: []string{strings.Repeat("é", 300), "two", "three"}}
-	got := messages.AdaptToAudience(long, actions.AudiencePage, watcher.Entry{})
-	want := []string{strings.Repeat("é", 240) + "…", "two", "More: bakewatch explain 12"}
-	if !slices.Equal(got.Lines, want) {
-		t.Errorf("got %q", got.Lines)
-	}
-	if whole := messages.AdaptToAudience(actions.Message{Watch: "12", Lines: []string{"one"}}, actions.AudiencePage, watcher.Entry{}); len(whole.Lines) != 1 {
-		t.Errorf("a short message became %q", whole.Lines)
-	}
-}

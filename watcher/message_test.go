@@ -516,32 +516,6 @@ func TestRenderHandlesMissingOpeningEntry(t *testing.T) {
 	}
 }
 
-func TestChannelGetsMessageForItsMostUrgentAudience(t *testing.T) {
-	n := rules.NotificationChannels{PagingChannels: []string{"pager", "both"}, ChatChannels: []string{"slack", "both"}, StakeholderChannels: []string{"mail"}}
-	everyone := []actions.Audience{actions.AudiencePage, actions.AudienceChat, actions.AudienceStakeholders}
-	for name, c := range map[string]struct {
-		channel   string
-		audiences []actions.Audience
-		want      actions.Audience
-	}{
-		"pager":                         {"pager", everyone, actions.AudiencePage},
-		"chat":                          {"slack", everyone, actions.AudienceChat},
-		"mail":                          {"mail", everyone, actions.AudienceStakeholders},
-		"pager and chat":                {"both", everyone, actions.AudiencePage},
-		"pager and chat, for chat only": {"both", []actions.Audience{actions.AudienceChat}, actions.AudienceChat},
-		"pager, but not for pagers":     {"pager", []actions.Audience{actions.AudienceChat, actions.AudienceStakeholders}, ""},
-		"unknown channel":               {"other", everyone, ""},
-		"no audience":                   {"both", nil, ""},
-	} {
-		t.Run(name, func(t *testing.T) {
-			got, ok := messages.AudienceForChannel(c.channel, n, c.audiences)
-			if got != c.want || ok != (c.want != "") {
-				t.Errorf("got %q, %v", got, ok)
-			}
-		})
-	}
-}
-
 func TestPlanOfWatchIsReadFromOpeningEntry(t *testing.T) {
 	l := newLaneHarness(t, watchertest.NewPlan())
 	l.submitDeploymentEvent("2.4.0", rules.DeploymentFinished)

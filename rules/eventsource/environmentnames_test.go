@@ -12,3 +12,11 @@ func TestATestStepIsNoTestEnvironment(t *testing.T) {
 		}
 	}
 }
+
+func TestProductionIsNamedSoAndIsNoTestEnvironment(t *testing.T) {
+	for name, want := range map[string]bool{"PROD_eu": true, "https://live.example.dev/": true, "pre-prod": false, "product": false, "eu": false} {
+		if IsProduction(name) != want {
+			t.Errorf("%s: want %t", name, want)
+		}
+	}
+}
