@@ -31,6 +31,9 @@ var allowedImportsByTopLevelFolder = map[string][]string{
 // userFilePackage reads people's files for all that may do IO.
 const userFilePackage = "internal/userfile"
 
+// historyPackage lies between integrations and watcher. It is in internal only so that both cmd and integrations reach it.
+const historyPackage = "internal/history"
+
 // purePackages depend on their arguments alone. Their code reads no clock, starts no goroutine and
 // does no IO; their tests may.
 var purePackages = []string{
@@ -94,6 +97,8 @@ func TestImportProblemsAreFound(t *testing.T) {
 		{"internal/evaluate/a.go", `var combine = rules.CombineTestsAndMarkBreaches`, ""},
 		{"internal/evaluate/a.go", `import "os"`, "must not do IO"},
 		{"watcher/a.go", `import "` + modulePathPrefix + `internal/userfile"`, "must not do IO"},
+		{"watcher/loop/a.go", `import "` + modulePathPrefix + `internal/history"`, "it builds on watcher"},
+		{"internal/history/a.go", `import "` + modulePathPrefix + `integrations/web"`, "may only import"},
 		{"watcher/a.go", `import "net"`, "must not do IO"},
 		{"watcher/a.go", `import "net/netip"`, ""},
 		{"actions/a.go", `import "github.com/nats-io/nats.go"`, "must not do IO"},
@@ -171,6 +176,13 @@ func forbiddenImportReason(folder, imported string, inTest bool) string {
 	case imported == userFilePackage && folder != imported:
 		if !slices.Contains([]string{"cmd", "configs", "integrations"}, from[0]) || matchesAnyPackagePattern(purePackages, folder) {
 			return "it must not do IO"
+		}
+		return ""
+	case folder == historyPackage:
+		return forbiddenImportReason("watcher", imported, inTest)
+	case imported == historyPackage:
+		if from[0] != "cmd" && from[0] != "integrations" {
+			return "it builds on watcher"
 		}
 		return ""
 	case !slices.Contains(allowed, to[0]):

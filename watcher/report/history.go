@@ -25,7 +25,7 @@ type History struct {
 
 // LaneHistory is a lane with its releases.
 type LaneHistory struct {
-	*watcher.Lane               // may be shared: replace it to change it
+	*watcher.Lane
 	Releases         []*Release // oldest first
 	lastEntryAt      time.Time
 	preparationSteps []preparationStep
@@ -62,14 +62,10 @@ func (h *History) AddEntry(e watcher.Entry) {
 	}
 }
 
-// ShareLanes saves memory: it replaces its own lanes by those that were folded from the same entries. They must never change.
-func (h *History) ShareLanes(lanes iter.Seq[*watcher.Lane]) {
-	for lane := range lanes {
-		if l := h.lanes[lane.ID]; l != nil && l.LastEntrySeq == lane.LastEntrySeq && lane.DamageReason == "" && lane.SuspendedReason == "" {
-			l.Lane = lane
-		}
-	}
-}
+// ShareLanes does nothing.
+//
+// Deprecated: A history keeps its own lanes.
+func (h *History) ShareLanes(iter.Seq[*watcher.Lane]) {}
 
 // ForgetBefore drops older releases, and lanes without a newer entry.
 func (h *History) ForgetBefore(t time.Time) {

@@ -4,7 +4,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"math/rand/v2"
-	"reflect"
 	"slices"
 	"strings"
 	"testing"
@@ -94,38 +93,6 @@ func newRandomStory(random *rand.Rand) *story {
 		steps[random.IntN(len(steps))]()
 	}
 	return s
-}
-
-func TestSharingLanesChangesNeitherThemNorAnyRelease(t *testing.T) {
-	for seed := range uint64(50) {
-		random := rand.New(rand.NewPCG(seed, 0))
-		s := newRandomStory(random)
-		foldUntil := func(end int) *watcher.Lane {
-			lane := watcher.RebuildLane(s.lane.ID, s.entries[:end])
-			lane.Candidates = []watcher.Candidate{{}} // a history drops them
-			return &lane
-		}
-		var sharing History
-		offered := map[*watcher.Lane]int{}
-		for i, e := range s.entries {
-			sharing.AddEntry(e)
-			end := min(i+random.IntN(3), len(s.entries)) // the loop may be behind or ahead
-			lane := foldUntil(end)
-			offered[lane] = end
-			sharing.ShareLanes(slices.Values([]*watcher.Lane{lane}))
-			if isShared := sharing.lanes[lane.ID].Lane == lane; isShared != (end == i+1) {
-				t.Fatalf("seed %d: after %d entries, the lane of %d is shared: %v", seed, i+1, end, isShared)
-			}
-		}
-		for lane, end := range offered {
-			if !reflect.DeepEqual(lane, foldUntil(end)) {
-				t.Fatalf("seed %d: the lane of %d entries was changed", seed, end)
-			}
-		}
-		if !reflect.DeepEqual(sharing.releases, s.releases) {
-			t.Fatalf("seed %d: the releases differ", seed)
-		}
-	}
 }
 
 func TestFiguresStayPossibleWhateverHappensAndWhicheverEntriesAreLost(t *testing.T) {

@@ -131,7 +131,8 @@ func TestReportFilesNeedNoServer(t *testing.T) {
 	h.deploy("shop", "production", "2", rules.DeploymentFinished)
 	h.deploy("shop", "production", "1", rules.DeploymentRolledBackToVersion)
 	var files strings.Builder
-	history := &h.History.releases
+	var history *report.History
+	h.History.Read(func(releases *report.History) { history = releases })
 	if err := errors.Join(WriteReportFile(&files, history.BuildReport(report.Scope{To: h.now})), WriteReleaseFile(&files, history.FindRelease("1"), time.UTC)); err != nil {
 		t.Fatal(err)
 	}

@@ -44,7 +44,7 @@ func (d *Dashboard) findProblemLeftByLastWatch(lane watcher.LaneView, now time.T
 		return p, false
 	}
 	w := newShownWatch(last.ToView(lane.Lane), now)
-	switch release := d.History.findRelease(last.WatchSeq); {
+	switch release := d.History.FindRelease(last.WatchSeq); {
 	case w.needsManualRollback():
 		p.Support, p.NeedsPerson = w.NextStep(), true
 	case last.Outcome == watcher.OutcomeBreachedButLeftLive:

@@ -117,7 +117,7 @@ func (e endedWatch) Shown() *shownWatch { return newShownWatch(e.ToView(e.lane.L
 
 // Why says what was wrong and how it was handled, or returns "".
 func (e endedWatch) Why() string {
-	switch release := e.history.findRelease(e.WatchSeq); {
+	switch release := e.history.FindRelease(e.WatchSeq); {
 	case e.IsFalseAlarm:
 		return "It was a false alarm."
 	case release.HadTrouble():

@@ -82,7 +82,7 @@ func newPlansPage(set PlanSet, h *History, query url.Values, now time.Time) plan
 	service := query.Get("service")
 	p := plansPage{Search: cmp.Or(query.Get("q"), service)}
 	var records []record.RuleTrackRecord
-	records, p.HasRecords = h.buildRecords(now)
+	records, p.HasRecords = h.BuildRecords(now)
 	urgency := map[string]int{}
 	for _, r := range records {
 		if r.PowerProposal.Direction != record.PowerProposalKeep {

@@ -17,7 +17,7 @@ type releasePage struct {
 }
 
 func (d *Dashboard) buildReleasePage(r pageRequest) (page, error) {
-	return d.History.buildPage("Report", func(h *report.History) (page, error) {
+	return d.buildHistoryPage("Report", func(h *report.History) (page, error) {
 		release := h.FindRelease(r.PathValue("release"))
 		if release == nil {
 			return page{}, fmt.Errorf("%w: the history has no watch or event %q", watcher.ErrNotFound, r.PathValue("release"))

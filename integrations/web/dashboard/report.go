@@ -36,7 +36,7 @@ func (d *Dashboard) buildReportPage(r pageRequest) (page, error) {
 		return page{}, fmt.Errorf("%w: %q is not a period such as 30d", watcher.ErrNotFound, since)
 	}
 	scope := report.Scope{From: r.now.Add(-time.Duration(period)), To: r.now, Service: query.Get("service"), Environment: query.Get("environment")}
-	return d.History.buildPage("Report", func(h *report.History) (page, error) {
+	return d.buildHistoryPage("Report", func(h *report.History) (page, error) {
 		return page{Title: "Report", templateName: "report", content: newReportPage(h.BuildReport(scope), query, releasesPerReportPage)}, nil
 	})
 }
@@ -98,4 +98,12 @@ func newDeploymentChart(r report.Report) deploymentChart {
 		c.Bars[i].Date, c.Bars[i].Height = formatDay(r.From.AddDate(0, 0, i*daysPerBar), r.To), max(1, reportChartPixels*c.Bars[i].Count/c.MaxCount)
 	}
 	return c
+}
+
+// buildHistoryPage calls build, which must copy what it keeps. The page is written afterwards, so that a slow browser holds no lock.
+func (d *Dashboard) buildHistoryPage(section string, build func(*report.History) (page, error)) (p page, err error) {
+	p = page{Title: "Reading the journal", UpdatesItself: true, templateName: "reading history"}
+	d.History.Read(func(h *report.History) { p, err = build(h) })
+	p.Section = section
+	return p, err
 }

@@ -42,7 +42,7 @@ func (d *Dashboard) buildServicePage(r pageRequest) (page, error) {
 	}
 	lanes, err := d.ListLanes(r.Context())
 	isActive := err == nil // a standby still knows the past
-	return d.History.buildPage("Services", func(h *report.History) (page, error) {
+	return d.buildHistoryPage("Services", func(h *report.History) (page, error) {
 		p := newServicePage(h, id, r.now)
 		if p.Environment == "" && !slices.ContainsFunc(d.ListPlans().Plans, func(plan rules.Plan) bool { return plan.Service == id.Service }) {
 			return page{}, fmt.Errorf("%w: %q has no plan and no such deployment", watcher.ErrNotFound, id.Service)

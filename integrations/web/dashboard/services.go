@@ -35,7 +35,7 @@ type serviceRow struct {
 }
 
 func (d *Dashboard) buildServicesPage(r pageRequest) (page, error) {
-	return d.History.buildPage("Services", func(h *report.History) (page, error) {
+	return d.buildHistoryPage("Services", func(h *report.History) (page, error) {
 		return page{Title: "Services", templateName: "services", content: newServicesPage(h, d.ListPlans().Plans, r.URL.Query(), r.now)}, nil
 	})
 }

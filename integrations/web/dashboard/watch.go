@@ -71,7 +71,7 @@ func (d *Dashboard) loadWatch(ctx context.Context, lanes []watcher.LaneView, num
 	if view == nil {
 		return watcher.WatchView{}, nil, fmt.Errorf("%w: the journal doesn't say how watch %d ended", watcher.ErrNotFound, seq)
 	}
-	view.IsFalseAlarm = view.IsFalseAlarm || d.History.findRelease(seq).IsFalseAlarm // it may have been reported much later
+	view.IsFalseAlarm = view.IsFalseAlarm || d.History.FindRelease(seq).IsFalseAlarm // it may have been reported much later
 	ended := watcher.CompleteEndedWatchView(*view, entries)
 	ended.Evaluations = watcher.EvaluationsWithJournaledCurves(ended.Evaluations, seq, entries)
 	return ended, entries, nil

@@ -31,16 +31,11 @@ func (d *Daemon) followHistory(ctx context.Context) error {
 }
 
 func (d *Daemon) shrinkHistoryPeriodically(ctx context.Context) error {
-	shareTicks, forgetTicks := time.Tick(15*time.Second), time.Tick(time.Hour)
-	for {
+	for ticks := time.Tick(time.Hour); ; {
 		select {
 		case <-ctx.Done():
 			return nil
-		case <-shareTicks:
-			if owner := d.ownerOfAllLanesIfActive.Load(); owner != nil {
-				d.history.ShareLanes(owner.AllLanes)
-			}
-		case <-forgetTicks:
+		case <-ticks:
 			now := d.clock.now()
 			d.history.ForgetBefore(now.Add(-nats.JournalMaxAge), now.Add(-record.DefaultPeriod))
 		}

@@ -1,4 +1,5 @@
-package dashboard
+// Package history keeps the releases and the rules' records of a running daemon, as folded from the journal.
+package history
 
 import (
 	"iter"
@@ -12,7 +13,7 @@ import (
 	"github.com/bakewatch/bakewatch/watcher/report"
 )
 
-// History is what the pages know about the past, so that they never read the journal. It is safe for concurrent use.
+// History is what the dashboard and `ready` know about the past. It is safe for concurrent use.
 type History struct {
 	mu         sync.RWMutex
 	releases   report.History
@@ -20,8 +21,8 @@ type History struct {
 	isCaughtUp bool
 }
 
-// NewHistory returns a history that waits for the journal's entries.
-func NewHistory(now time.Time) *History {
+// New returns a history that waits for the journal's entries.
+func New(now time.Time) *History {
 	return &History{records: record.NewRuleRecordBuilder(now.Add(-record.DefaultPeriod))}
 }
 
@@ -40,12 +41,10 @@ func (h *History) MarkCaughtUp() {
 	h.isCaughtUp = true
 }
 
-// ShareLanes is that of report.History.
-func (h *History) ShareLanes(lanes iter.Seq[*watcher.Lane]) {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	h.releases.ShareLanes(lanes)
-}
+// ShareLanes does nothing.
+//
+// Deprecated: A history keeps its own lanes.
+func (h *History) ShareLanes(iter.Seq[*watcher.Lane]) {}
 
 // ForgetBefore drops old releases, and old watches from the rules' records.
 func (h *History) ForgetBefore(releases, records time.Time) {
@@ -63,33 +62,27 @@ func (h *History) SumDegradedTime(lane rules.LaneID, since time.Time) (sum time.
 	return sum, isKnown && h.isCaughtUp
 }
 
-// buildPage calls build, which must copy what it keeps. The page is written afterwards, so that a slow browser holds no lock.
-func (h *History) buildPage(section string, build func(*report.History) (page, error)) (page, error) {
+// Read calls read, which must copy what it keeps. It doesn't until the old entries have been added.
+func (h *History) Read(read func(*report.History)) {
 	h.mu.RLock()
 	defer h.mu.RUnlock()
-	if !h.isCaughtUp {
-		return page{Title: "Reading the journal", Section: section, UpdatesItself: true, templateName: "reading history"}, nil
+	if h.isCaughtUp {
+		read(&h.releases)
 	}
-	p, err := build(&h.releases)
-	p.Section = section
-	return p, err
 }
 
-func (h *History) buildRecords(now time.Time) (records []record.RuleTrackRecord, isCaughtUp bool) {
-	h.mu.RLock()
-	defer h.mu.RUnlock()
-	if !h.isCaughtUp {
-		return nil, false
-	}
-	return h.records.BuildRecords(now), true
+// BuildRecords returns how well each rule has done.
+func (h *History) BuildRecords(now time.Time) (records []record.RuleTrackRecord, isCaughtUp bool) {
+	h.Read(func(*report.History) { records, isCaughtUp = h.records.BuildRecords(now), true })
+	return records, isCaughtUp
 }
 
-// findRelease returns a copy, which is zero if the watch isn't known yet. Its slices must not be read.
-func (h *History) findRelease(watch uint64) report.Release {
-	h.mu.RLock()
-	defer h.mu.RUnlock()
-	if r := h.releases.FindRelease(strconv.FormatUint(watch, 10)); r != nil && r.WatchSeq == watch && h.isCaughtUp {
-		return *r
-	}
-	return report.Release{}
+// FindRelease returns a copy, which is zero if the watch isn't known yet. Its slices must not be read.
+func (h *History) FindRelease(watch uint64) (found report.Release) {
+	h.Read(func(releases *report.History) {
+		if r := releases.FindRelease(strconv.FormatUint(watch, 10)); r != nil && r.WatchSeq == watch {
+			found = *r
+		}
+	})
+	return found
 }
