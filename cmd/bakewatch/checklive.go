@@ -10,7 +10,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/bakewatch/bakewatch/actions"
-	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/daemon"
+	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/daemon/settings"
 	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/livecheck"
 	"github.com/bakewatch/bakewatch/configs"
 	"github.com/bakewatch/bakewatch/integrations/kubernetes"
@@ -49,7 +49,7 @@ func (p *cliProgram) checkPlansLive(ctx context.Context, d *configs.DaemonConfig
 	if !isOffline {
 		checker.FindExecutorFactory = newExecutorFactoryFinder(d)
 		checker.FindNotifier = func(name string) (actions.Notifier, error) {
-			return daemon.NewChannelNotifier(name, d.Channels[name], slog.New(slog.DiscardHandler))
+			return settings.NewChannelNotifier(name, d.Channels[name], slog.New(slog.DiscardHandler))
 		}
 	}
 	byPlan := make([][]livecheck.LocatedFinding, len(plans))

@@ -11,7 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/bakewatch/bakewatch/actions"
-	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/daemon"
+	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/daemon/settings"
 	"github.com/bakewatch/bakewatch/configs"
 	"github.com/bakewatch/bakewatch/rules"
 )
@@ -77,7 +77,7 @@ func (p *cliProgram) loadNotificationChannel(file, name string) (configuredChann
 	if err != nil {
 		return configuredChannel{}, err
 	}
-	notifier, err := daemon.NewChannelNotifier(name, tool, log)
+	notifier, err := settings.NewChannelNotifier(name, tool, log)
 	if err != nil {
 		return configuredChannel{}, withErrorHint(err, "correct this channel in %s", file)
 	}

@@ -25,7 +25,11 @@ import (
 
 // movedDeclarations leads from a declaration in json.txt to where its fields are now, because Go names that aren't
 // public may change: "integrations/nats.voteRequest ", "integrations/nats/internal/desk.vote ".
-var movedDeclarations = strings.NewReplacer()
+var movedDeclarations = strings.NewReplacer(
+	"daemon.signedBodyRecord ", "daemon/intake.signedBodyRecord ",
+	"daemon.storedRollbackDisarmOrder ", "daemon/arming.disarmOrder ",
+	"daemon.trackedHold ", "daemon/holds.trackedHold ",
+)
 
 func TestReleasedCommandsAndFlagsRemain(t *testing.T) {
 	have := surface{}

@@ -194,7 +194,7 @@ func TestVoteByLinkShowsItsResult(t *testing.T) {
 // sendTestKeepVoteByLink returns the status and text of the page.
 func sendTestKeepVoteByLink(t *testing.T, d *Daemon, person string, question uint64) (int, string) {
 	t.Helper()
-	links, err := d.newLinkSigner(t.Context())
+	links, err := d.identities.newLinkSigner(t.Context())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -253,8 +253,8 @@ func TestCallbacksAndLoginNeedNoPassword(t *testing.T) {
 
 func TestStandbyNamesActiveReplica(t *testing.T) {
 	d, _ := startTestDaemon(t, writeAndLoadTestConfig(t, t.TempDir(), ""))
-	d.ownerOfAllLanesIfActive.Store(nil) // as on a standby
-	d.cfg.ReplicaName = "two"
+	d.role.owner.Store(nil) // as on a standby
+	d.role.replicaName = "two"
 	status, text := sendTestHTTPRequestToDaemon(t, d, "GET", web.APIPathPrefix+"watches", "", withReaderTestPassword)
 	if status != http.StatusServiceUnavailable || !strings.Contains(text, "not active: ask test") {
 		t.Errorf("%d %s", status, text)
@@ -267,8 +267,8 @@ func TestAnswerLinksStayValidAfterRestart(t *testing.T) {
 	var made []string
 	for range 2 {
 		d, stop := startTestDaemon(t, writeAndLoadTestConfig(t, folder, ""))
-		expectTrueEventually(t, "links can be signed", func() bool { _, err := d.newLinkSigner(context.Background()); return err == nil })
-		links, err := d.newLinkSigner(t.Context())
+		expectTrueEventually(t, "links can be signed", func() bool { _, err := d.identities.newLinkSigner(context.Background()); return err == nil })
+		links, err := d.identities.newLinkSigner(t.Context())
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -293,7 +293,7 @@ func TestQuestionToOnePersonHasPersonalLink(t *testing.T) {
 	deployTestVersionAndAwaitWatch(t, d, "2.0")
 	channel, others := d.cfg.DaemonConfigAtStart.Channels["mail"], d.cfg.DaemonConfigAtStart.Channels["log"]
 	question := actions.Message{Watch: "7", Links: map[string]string{"runbook": "https://wiki.example"}, Question: &actions.MessageQuestion{WatchID: "7", QuestionSeq: 9}}
-	linked := d.addWatchLink(t.Context(), channel, question)
+	linked := d.sender.AddWatchLink(t.Context(), channel, question)
 	path, ours := strings.CutPrefix(linked.Links[actions.AnswerLinkLabel], "https://bakewatch.example")
 	if !ours || linked.Links["runbook"] == "" || len(question.Links) != 1 {
 		t.Fatalf("links %q, before %q", linked.Links, question.Links)
@@ -302,8 +302,8 @@ func TestQuestionToOnePersonHasPersonalLink(t *testing.T) {
 		t.Errorf("link to an unknown watch: %d %s", status, text)
 	}
 	for what, links := range map[string]map[string]string{
-		"a message without a question": d.addWatchLink(t.Context(), channel, actions.Message{Watch: "7"}).Links,
-		"a channel for several people": d.addWatchLink(t.Context(), others, actions.Message{Watch: "7", Question: question.Question}).Links,
+		"a message without a question": d.sender.AddWatchLink(t.Context(), channel, actions.Message{Watch: "7"}).Links,
+		"a channel for several people": d.sender.AddWatchLink(t.Context(), others, actions.Message{Watch: "7", Question: question.Question}).Links,
 	} {
 		if !slices.Equal(slices.Collect(maps.Values(links)), []string{"https://bakewatch.example/watches/7"}) {
 			t.Errorf("%s links to %q, want only the watch", what, links)

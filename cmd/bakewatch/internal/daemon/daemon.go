@@ -5,24 +5,32 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"sync/atomic"
+	"net/http"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+	"golang.org/x/time/rate"
 
+	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/daemon/arming"
+	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/daemon/clock"
+	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/daemon/holds"
+	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/daemon/intake"
+	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/daemon/metrics"
+	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/daemon/notify"
+	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/daemon/oncall"
+	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/daemon/partition"
+	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/daemon/settings"
 	"github.com/bakewatch/bakewatch/configs"
+	"github.com/bakewatch/bakewatch/integrations/kubernetes"
 	"github.com/bakewatch/bakewatch/integrations/nats"
-	"github.com/bakewatch/bakewatch/integrations/nats/signing"
-	"github.com/bakewatch/bakewatch/integrations/oidc"
 	"github.com/bakewatch/bakewatch/integrations/pagerduty"
 	prom "github.com/bakewatch/bakewatch/integrations/prometheus"
 	"github.com/bakewatch/bakewatch/integrations/prometheus/embedded"
 	"github.com/bakewatch/bakewatch/integrations/slack"
 	"github.com/bakewatch/bakewatch/integrations/web"
-	"github.com/bakewatch/bakewatch/integrations/web/dashboard"
+	"github.com/bakewatch/bakewatch/internal/history"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
-	"github.com/bakewatch/bakewatch/watcher/loop"
 )
 
 // Config configures a Daemon.
@@ -47,35 +55,32 @@ type Config struct {
 // Daemon is one replica of Bakewatch with its connections.
 type Daemon struct {
 	cfg                       Config
-	metrics                   *metrics
+	metrics                   *metrics.Metrics
+	clock                     *clock.Steady
+	settings                  *settings.Current
 	natsConn                  *nats.Conn
 	factStore                 *nats.FactStore
 	journal                   *nats.Journal
-	loadErr                   atomic.Pointer[error] // nil unless reading the lanes fails
 	lease                     *nats.Lease
-	claims                    *nats.ClaimRegistry                 // nil without partitions
-	claimConflicts            atomic.Pointer[map[string][]string] // see ClaimRegistry.ListConflicts
-	joinedPartitionsAt        time.Time
 	prometheusSampler         *prom.Sampler
 	embeddedPrometheusServers []*embedded.Server
 	webServer                 *web.Server
-	history                   *dashboard.History
-	rollbackSwitch            *rollbackSwitch
-	clock                     *steadyClock
-	externalPrometheusSources []*prom.Source
-	configWatcher             *configs.ConfigWatcher
-	activeConfig              atomic.Pointer[activeConfig]
-	eventReplayDetector       signing.ReplayDetector
-	slackButtonListener       atomic.Pointer[slack.ButtonListener]     // nil on a standby
-	pagerDutyWebhookHandler   atomic.Pointer[pagerduty.WebhookHandler] // nil on a standby
-	onCallTracker             *onCallTracker
-	ownerOfAllLanesIfActive   atomic.Pointer[loop.Owner] // nil on a standby
-	voteLinkSigningKey        replicaSharedKey
-	loginCookieKey            replicaSharedKey
-	identityProvider          *oidc.Provider // nil: people can't log in
-	isActiveReplica           atomic.Bool
-	isStopping                atomic.Bool
 	cleanups                  []func()
+
+	loader         *settings.Loader
+	partition      *partition.Member
+	intake         *intake.Receiver
+	preparations   *intake.Preparations
+	sender         *notify.Sender
+	onCallTracker  *oncall.Tracker
+	rollbackSwitch *arming.Switch
+	clockFollower  *clock.Follower
+	holds          *holds.Keeper
+	role           *role
+	health         *health
+	identities     *identities
+	callbacks      *callbacks
+	pages          *pages
 }
 
 // maxShutdownDelayByRollback is how long a running rollback may delay the shutdown.
@@ -83,22 +88,49 @@ const maxShutdownDelayByRollback = 6 * time.Second
 
 // OpenDaemon connects to NATS, loads the plans and opens all ports. Run does the rest.
 func OpenDaemon(ctx context.Context, cfg Config) (*Daemon, error) {
-	d := &Daemon{cfg: cfg, clock: newSteadyClock(), metrics: newMetrics(cfg.BakewatchVersion), voteLinkSigningKey: replicaSharedKey{factKind: nats.FactKindVoteLinkKey}, loginCookieKey: replicaSharedKey{factKind: nats.FactKindLoginCookieKey}}
-	for _, step := range []func(context.Context) error{
-		d.startOrConnectToNATS, d.joinPartitions, d.createRollbackSwitch, d.activatePlansAndCreateFileWatcher, d.createSamplerAndStartEmbeddedPrometheus, d.startClockAtPrometheusTimeIfFarOff, d.createIdentityProvider, d.openWebServer,
-	} {
-		if err := step(ctx); err != nil {
-			d.runCleanups()
-			return nil, err
-		}
+	d := &Daemon{cfg: cfg, clock: clock.New(), metrics: metrics.New(cfg.BakewatchVersion), settings: &settings.Current{AtStart: cfg.DaemonConfigAtStart}}
+	if err := d.open(ctx); err != nil {
+		d.runCleanups()
+		return nil, err
 	}
 	return d, nil
+}
+
+func (d *Daemon) open(ctx context.Context) error {
+	if err := d.startOrConnectToNATS(ctx); err != nil {
+		return err
+	}
+	d.wire()
+	for _, step := range []func(context.Context) error{
+		d.partition.Join, d.createRollbackSwitch, d.loadPlans, d.createSamplerAndStartEmbeddedPrometheus, d.clockFollower.SetIfFarOff, d.identities.createIdentityProvider, d.openWebServer,
+	} {
+		if err := step(ctx); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// wire creates the parts that only need NATS and each other. It starts nothing.
+func (d *Daemon) wire() {
+	conn, facts, log := d.natsConn, d.factStore, d.cfg.Log
+	d.role = &role{natsConn: conn, replicaName: d.cfg.ReplicaName, timing: d.cfg.LeaseTiming}
+	d.partition = &partition.Member{Name: d.cfg.DaemonConfigAtStart.PartitionName(), Settings: d.settings, Conn: conn, Journal: d.journal, Log: log}
+	d.identities = &identities{settings: d.settings, factStore: facts, role: d.role, log: log}
+	d.callbacks = &callbacks{settings: d.settings, metrics: d.metrics, log: log}
+	d.intake = &intake.Receiver{Settings: d.settings, Partition: d.partition, Conn: conn, Facts: facts, Clock: d.clock, Metrics: d.metrics, Log: log, UnverifiedLetters: rate.NewLimiter(1, 100)}
+	d.sender = &notify.Sender{Settings: d.settings, Partition: d.partition, Conn: conn, Journal: d.journal, LinkSigner: d.identities.newLinkSigner, Clock: d.clock, Metrics: d.metrics, Log: log}
+	d.holds = &holds.Keeper{Facts: facts, Journal: d.journal, Partition: d.partition.Name, FindExecutor: d.settings.FindExecutor, Send: d.sender.SendToChats, Log: log}
+	d.onCallTracker = oncall.New(d.settings, d.metrics.FailingSchedules, log)
+	d.clockFollower = &clock.Follower{Clock: d.clock, Jump: d.role.stepClock, Log: log}
+	d.health = &health{settings: d.settings, natsConn: conn, journal: d.journal, partition: d.partition, role: d.role}
+	d.health.registerStateGauges(d.metrics.Registry)
 }
 
 func (d *Daemon) startOrConnectToNATS(ctx context.Context) error {
 	n := d.cfg.DaemonConfigAtStart.NATS
 	cfg := nats.Config{
-		ReplicaName: d.cfg.ReplicaName, Partition: d.partitionName(), ExistingEventStream: n.DeploymentStreamName, CreateStreams: n.CreateStreams, ReplicasOfNewStreams: n.ReplicasOfNewStreams, Log: d.cfg.Log,
+		ReplicaName: d.cfg.ReplicaName, Partition: d.cfg.DaemonConfigAtStart.PartitionName(), ExistingEventStream: n.DeploymentStreamName, CreateStreams: n.CreateStreams, ReplicasOfNewStreams: n.ReplicasOfNewStreams, Log: d.cfg.Log,
 		EventSubjects:      append(nats.DefaultEventSubjects(), d.cfg.DaemonConfigAtStart.Events.Subjects()...),
 		ExternalServerURLs: n.ExternalServerURLs, CredsFile: n.CredsFile, NKeyFile: n.NKeyFile,
 		TLS: nats.TLSFiles{CAFile: n.TLS.CAFile, CertFile: n.TLS.CertFile, KeyFile: n.TLS.KeyFile},
@@ -111,7 +143,6 @@ func (d *Daemon) startOrConnectToNATS(ctx context.Context) error {
 		return err
 	}
 	d.natsConn = conn
-	d.metrics.registerStateGauges(d)
 	d.addCleanup(func() {
 		ending, cancel := context.WithTimeout(context.WithoutCancel(ctx), 2*time.Second)
 		defer cancel()
@@ -127,31 +158,41 @@ func (d *Daemon) startOrConnectToNATS(ctx context.Context) error {
 }
 
 func (d *Daemon) createRollbackSwitch(ctx context.Context) error {
-	d.rollbackSwitch = newRollbackSwitch(d.factStore, d.cfg.DaemonConfigAtStart.RollbackDisarmFilePath(), d.clock.now, d.cfg.Log)
-	d.rollbackSwitch.listServicesWithPlans = d.listServicesWithPlans
-	if err := d.rollbackSwitch.refreshDisarmReasons(ctx); err != nil {
+	d.rollbackSwitch = arming.New(d.factStore, d.cfg.DaemonConfigAtStart.RollbackDisarmFilePath(), d.clock, d.settings.Services, d.cfg.Log)
+	if err := d.rollbackSwitch.Refresh(ctx); err != nil {
 		return fmt.Errorf("read whether rollbacks are disarmed: %w", err)
 	}
 	return nil
 }
 
+func (d *Daemon) loadPlans(ctx context.Context) error {
+	d.loader = &settings.Loader{
+		Settings: d.settings, File: d.cfg.DaemonConfigFilePath, Catalog: d.cfg.ComponentCatalog, Conn: d.natsConn, Facts: d.factStore, Claims: d.partition.Claims, Metrics: d.metrics, Log: d.cfg.Log,
+		OnReload: func(ctx context.Context, before, now configs.LoadedConfig) {
+			d.onCallTracker.PollAll()
+			d.sender.ReportBrokenPlans(ctx, before, now)
+		},
+	}
+	return d.loader.Open(ctx)
+}
+
+// ReloadConfig reads the daemon's file and the plans again, and returns the problems in them.
+func (d *Daemon) ReloadConfig(ctx context.Context) error { return d.loader.Reload(ctx) }
+
 func (d *Daemon) openWebServer(ctx context.Context) (err error) {
-	d.history = dashboard.NewHistory(d.clock.now())
+	d.pages = &pages{
+		settings: d.settings, configFile: d.cfg.DaemonConfigFilePath, catalog: d.cfg.ComponentCatalog, embeddedCount: len(d.embeddedPrometheusServers),
+		journal: d.journal, history: history.New(d.clock.Now()), partition: d.partition, role: d.role, clock: d.clock, log: d.cfg.Log,
+	}
+	d.preparations = &intake.Preparations{Receiver: d.intake, OnCall: d.onCallTracker, History: d.pages.history, ActiveOwner: d.role.ownerIfActiveReplica}
 	d.webServer, err = web.NewListeningServer(ctx, web.ServerConfig{
 		AllowedHosts: d.cfg.DaemonConfigAtStart.HTTP.HostNames(), TrustedProxies: d.cfg.DaemonConfigAtStart.HTTP.TrustedProxyNetworks(),
 		ListenAddress: d.cfg.DaemonConfigAtStart.HTTP.ListenAddress, WebConfigFile: d.cfg.DaemonConfigAtStart.HTTP.WebConfigFile,
-		RequiresLogin: d.cfg.DaemonConfigAtStart.HTTP.RequiresLogin, OnWrongSecret: d.metrics.countWrongSecret,
-		ListSecrets:           func() []web.EventSecret { return d.activeConfig.Load().listSecrets() },
-		ServedMetricsRegistry: d.metrics.registry, CheckHealthy: d.natsConn.CheckEmbeddedStore, CheckReady: d.checkReady, ReloadConfigAndPlans: d.ReloadConfig, MountedHandlers: d.newHTTPHandlers(), Log: d.cfg.Log,
+		RequiresLogin: d.cfg.DaemonConfigAtStart.HTTP.RequiresLogin, OnWrongSecret: d.metrics.CountWrongSecret,
+		ListSecrets:           func() []web.EventSecret { return d.settings.Load().ListSecrets() },
+		ServedMetricsRegistry: d.metrics.Registry, CheckHealthy: d.natsConn.CheckEmbeddedStore, CheckReady: d.health.checkReady, ReloadConfigAndPlans: d.ReloadConfig, MountedHandlers: d.newHTTPHandlers(), Log: d.cfg.Log,
 	})
 	return err
-}
-
-func (d *Daemon) checkReady() error {
-	if d.isStopping.Load() {
-		return errors.New("stopping")
-	}
-	return errors.Join(append(d.listLaneDamages(), d.natsConn.CheckReady())...)
 }
 
 // HTTPAddress returns the host and port of the HTTP server.
@@ -164,7 +205,7 @@ func (d *Daemon) NATSConn() *nats.Conn { return d.natsConn }
 func (d *Daemon) Journal() *nats.Journal { return d.journal }
 
 // MetricsRegistry returns the daemon's own metrics.
-func (d *Daemon) MetricsRegistry() *prometheus.Registry { return d.metrics.registry }
+func (d *Daemon) MetricsRegistry() *prometheus.Registry { return d.metrics.Registry }
 
 func (d *Daemon) addCleanup(undo func()) { d.cleanups = append(d.cleanups, undo) }
 
@@ -180,24 +221,24 @@ func (d *Daemon) Run(ctx context.Context) error {
 	defer d.runCleanups()
 	serving, stopServing := context.WithCancel(context.WithoutCancel(ctx))
 	defer stopServing()
-	context.AfterFunc(ctx, func() { d.isStopping.Store(true) })
+	context.AfterFunc(ctx, func() { d.health.isStopping.Store(true) })
 
 	beside := newTaskGroup(serving)
 	beside.startTask("HTTP", d.webServer.Run)
 	beside.startTask("NATS", d.natsConn.RecoverEmbeddedStoreAfterDiskErrors)
-	beside.startTask("problems", d.notifyOfJournalProblems)
-	beside.startTask("plans", d.configWatcher.Run)
-	beside.startTask("switches", d.rollbackSwitch.refreshDisarmReasonsPeriodically)
-	beside.startTask("clock", d.followLastingClockSteps)
-	beside.startTask("schedules", d.onCallTracker.run)
-	beside.startTask("history", d.followHistory)
-	beside.startTask("old history", d.shrinkHistoryPeriodically)
-	beside.startTask("logins", d.waitForIdentityProvider)
+	beside.startTask("problems", func(ctx context.Context) error { return d.sender.ReportProblems(ctx, d.health.findJournalProblems) })
+	beside.startTask("plans", d.loader.Watcher.Run)
+	beside.startTask("switches", d.rollbackSwitch.Run)
+	beside.startTask("clock", d.clockFollower.Run)
+	beside.startTask("schedules", d.onCallTracker.Run)
+	beside.startTask("history", d.pages.followHistory)
+	beside.startTask("old history", d.pages.shrinkHistoryPeriodically)
+	beside.startTask("logins", d.identities.waitForIdentityProvider)
 	for _, s := range d.embeddedPrometheusServers {
 		beside.startTask("Prometheus", s.RunScraping)
 	}
-	if d.claims != nil {
-		beside.startTask("claims", d.claims.FollowClaims)
+	if d.partition.Claims != nil {
+		beside.startTask("claims", d.partition.Claims.FollowClaims)
 	}
 	if d.cfg.PodName != "" {
 		beside.startTask("pod", d.keepActivePodLabelCurrent)
@@ -208,7 +249,7 @@ func (d *Daemon) Run(ctx context.Context) error {
 			err = nil // stopped while starting
 		}
 		stopServing()
-		return errors.Join(err, beside.wait())
+		return errors.Join(err, beside.Wait())
 	}
 	d.lease = lease
 	acting, stopActing := context.WithCancelCause(ctx)
@@ -223,5 +264,42 @@ func (d *Daemon) Run(ctx context.Context) error {
 		}
 	})
 	stopServing()
-	return errors.Join(err, beside.wait())
+	return errors.Join(err, beside.Wait())
+}
+
+// newAPIHandlers returns the HTTP API. Every replica serves it, but only the leader can answer.
+func (d *Daemon) newAPIHandlers() web.MountedHandlers {
+	options := d.cfg.DaemonConfigAtStart.HTTP
+	cfg := web.APIAndPagesConfig{
+		Dashboard: d.pages.newDashboard(), PreparationReceiver: d.preparations,
+		LocalDeskIfActiveReplica: d.role.localDeskIfActiveReplica, WebConfigFile: options.WebConfigFile, TrustNamesFromLocalhost: options.TrustLocalRequests && !options.RequiresLogin,
+		IdentifyPersonByProof: d.settings.Identify, OnUnauthenticatedRequest: d.metrics.CountRefused, RecordUnprovenVote: d.role.recordUnprovenVote, LoginService: d.identities.newLoginService(), Log: d.cfg.Log,
+	}
+	if options.ExternalURL != "" {
+		cfg.LoadLinkSigner = d.identities.newLinkSigner
+	}
+	return web.NewAPIAndPageHandlers(cfg)
+}
+
+// newHTTPHandlers returns the API, events, the embedded Prometheus, and the callbacks of Slack and
+// PagerDuty. Callbacks are authenticated by their signature.
+func (d *Daemon) newHTTPHandlers() web.MountedHandlers {
+	mounts := d.newAPIHandlers()
+	mounts.SelfAuthenticatingHandlers["POST "+slack.InteractionCallbackPath] = http.HandlerFunc(d.callbacks.handleSlackCallback)
+	mounts.SelfAuthenticatingHandlers["POST "+pagerduty.WebhookPath] = http.HandlerFunc(d.callbacks.handlePagerDutyWebhook)
+	mounts.MountEventReceiver(d.intake, d.cfg.DaemonConfigAtStart.HTTP.WebConfigFile)
+	if len(d.embeddedPrometheusServers) > 0 {
+		mounts.PasswordProtectedHandlers["/prometheus/"] = web.RequirePasswordOrLocalClient(d.cfg.DaemonConfigAtStart.HTTP.WebConfigFile, d.embeddedPrometheusServers[0].NewLimitedHandler())
+	}
+	return mounts
+}
+
+// keepActivePodLabelCurrent shows Kubernetes whether this replica can answer people.
+func (d *Daemon) keepActivePodLabelCurrent(ctx context.Context) error {
+	cluster, err := new(kubernetes.ConnectionOptions).Connect()
+	if err != nil {
+		return fmt.Errorf("label the pod %s: %w", d.cfg.PodName, err)
+	}
+	cluster.KeepActivePodLabelCurrent(ctx, d.cfg.PodName, func() bool { return d.role.owner.Load() != nil }, d.cfg.Log)
+	return nil
 }

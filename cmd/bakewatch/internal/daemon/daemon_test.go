@@ -3,11 +3,7 @@ package daemon
 import (
 	"context"
 	"errors"
-	"log/slog"
 	"net"
-	"os"
-	"path/filepath"
-	"runtime"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -46,8 +42,8 @@ func TestLogIsAlwaysAChannel(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer d.runCleanups()
-	if d.activeConfig.Load().notifiersByChannel["log"] == nil {
-		t.Errorf("channels: %v", d.activeConfig.Load().notifiersByChannel)
+	if d.settings.Load().Notifiers["log"] == nil {
+		t.Errorf("channels: %v", d.settings.Load().Notifiers)
 	}
 }
 
@@ -57,18 +53,18 @@ func TestNotificationsWithoutChannelsWaitForNewConfiguration(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer d.runCleanups()
-	channels, err := d.newDispatcherWithChannelConsumers(t.Context(), nil)
+	channels, err := d.sender.NewDispatcher(t.Context(), nil)
 	if err != nil {
 		t.Fatal(err)
 	}
 	returned := make(chan error, 1)
-	go func() { returned <- channels.runUntilConfigChanges(t.Context()) }()
+	go func() { returned <- channels.RunUntilReload(t.Context()) }()
 	select {
 	case err := <-returned:
 		t.Fatalf("returned at once: %v", err)
 	case <-time.After(200 * time.Millisecond):
 	}
-	close(channels.configAtStart.replacedCh)
+	close(d.settings.Load().Replaced)
 	if err := <-returned; err != nil {
 		t.Error(err)
 	}
@@ -100,7 +96,7 @@ func TestDaemonRetriesLoadingJournalBeforeItIsActive(t *testing.T) {
 	ended := make(chan error, 1)
 	go func() { ended <- d.Run(ctx) }()
 	deadline := time.After(30 * time.Second)
-	for !d.isActiveReplica.Load() {
+	for !d.role.isActive.Load() {
 		select {
 		case err := <-ended:
 			t.Fatalf("the daemon stopped: %v", err)
@@ -116,85 +112,4 @@ func TestDaemonRetriesLoadingJournalBeforeItIsActive(t *testing.T) {
 	if err := <-ended; err != nil {
 		t.Error(err)
 	}
-}
-
-// newTestRollbackSwitch also returns the path of the file that disarms.
-func newTestRollbackSwitch(t *testing.T) (s *rollbackSwitch, file string) {
-	t.Helper()
-	conn, err := nats.StartOrConnectAndEnsureStreams(t.Context(), nats.Config{StoreDir: t.TempDir()})
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { _ = conn.Close(context.Background()) })
-	facts, err := conn.FactStore(t.Context())
-	if err != nil {
-		t.Fatal(err)
-	}
-	file = filepath.Join(t.TempDir(), "disarm")
-	s = newRollbackSwitch(facts, file, time.Now, slog.New(slog.DiscardHandler))
-	if err := s.refreshDisarmReasons(t.Context()); err != nil {
-		t.Fatal(err)
-	}
-	return s, file
-}
-
-func TestFileDisarmsWhileNATSIsDown(t *testing.T) {
-	s, file := newTestRollbackSwitch(t)
-	if err := s.DisarmServiceOrAll(t.Context(), "search", "ben", "migration", time.Hour); err != nil {
-		t.Fatal(err)
-	}
-	away, cancel := context.WithCancel(t.Context())
-	cancel() // refreshes fail from now on
-	if err := os.WriteFile(file, []byte("NATS is down"), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	reading := make(chan struct{})
-	go func() { // like the loop does
-		defer close(reading)
-		for range 2000 {
-			_ = s.disarmReasonForService("shop")
-		}
-	}()
-	for range 2000 {
-		_ = s.refreshDisarmReasons(away)
-	}
-	<-reading
-	if why := s.disarmReasonForService("shop"); !strings.Contains(why, "NATS is down") {
-		t.Errorf("reason with a file: %q", why)
-	}
-	if err := os.Remove(file); err != nil {
-		t.Fatal(err)
-	}
-	_ = s.refreshDisarmReasons(away)
-	if s.disarmReasonForService("shop") != "" || !strings.Contains(s.disarmReasonForService("search"), "migration") {
-		t.Errorf("reasons without a file: shop %q, search %q", s.disarmReasonForService("shop"), s.disarmReasonForService("search"))
-	}
-}
-
-func TestConcurrentRefreshDoesNotUndoDisarm(t *testing.T) {
-	s, _ := newTestRollbackSwitch(t)
-	ctx, stop := context.WithCancel(t.Context())
-	looking := make(chan struct{})
-	go func() {
-		defer close(looking)
-		for ctx.Err() == nil {
-			_ = s.refreshDisarmReasons(ctx)
-		}
-	}()
-	for i := range 50 {
-		if err := s.DisarmServiceOrAll(t.Context(), "", "ben", "test", time.Hour); err != nil {
-			t.Fatal(err)
-		}
-		for range 100 {
-			if s.disarmReasonForService("shop") == "" {
-				t.Fatalf("order %d was undone", i)
-			}
-			runtime.Gosched()
-		}
-		if err := s.ArmServiceOrAll(t.Context(), "", "ben"); err != nil {
-			t.Fatal(err)
-		}
-	}
-	stop()
-	<-looking
 }

@@ -16,7 +16,7 @@ func TestHTTPDeadLetterIsReplayedWithItsOwnRightsAndTime(t *testing.T) {
 	stranger := h.post(401, "/events/token?app=shop", `{"tag": "3"}`).DeadLetter
 	letter := h.readDeadLetter(older)
 	copied, _ := h.natsConn.StoreHTTPDeadLetter(t.Context(), letter)
-	letter.Headers.Set(queryHeader, "app=cart")
+	letter.Headers.Set("Url-Query", "app=cart")
 	forged, _ := h.natsConn.StoreHTTPDeadLetter(t.Context(), letter)
 
 	h.expectReplay(newer, "body.typo")

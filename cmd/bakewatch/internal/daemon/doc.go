@@ -5,5 +5,6 @@
 // Replicas elect a leader with a lease. Only the leader handles events, evaluates rules and sends
 // notifications.
 //
-// Start reading at New (daemon.go), then Daemon.runAsActiveReplica (activereplica.go).
+// Daemon only wires and leads. Each job has a package below this one, or a small type here, and never gets the Daemon.
+// Start reading at OpenDaemon (daemon.go), then Daemon.runAsActiveReplica (activereplica.go).
 package daemon

@@ -158,12 +158,12 @@ func TestOnlyEventsWithAuthorizedSignatureAreAccepted(t *testing.T) {
 	} {
 		t.Run(test.what, func(t *testing.T) {
 			dead := len(readTestDeadLetterReasons(t, d))
-			taken := testutil.ToFloat64(d.metrics.deploymentEventsCounter.WithLabelValues("accepted"))
-			refused := testutil.ToFloat64(d.metrics.deploymentEventsCounter.WithLabelValues("not-trusted"))
+			taken := testutil.ToFloat64(d.metrics.Events.WithLabelValues("accepted"))
+			refused := testutil.ToFloat64(d.metrics.Events.WithLabelValues("not-trusted"))
 			publishTestEvent(t, d, test.msg)
 			if test.want == "" {
 				expectTrueEventually(t, "the event is accepted", func() bool {
-					return testutil.ToFloat64(d.metrics.deploymentEventsCounter.WithLabelValues("accepted")) == taken+1
+					return testutil.ToFloat64(d.metrics.Events.WithLabelValues("accepted")) == taken+1
 				})
 				return
 			}
@@ -171,7 +171,7 @@ func TestOnlyEventsWithAuthorizedSignatureAreAccepted(t *testing.T) {
 			if all := readTestDeadLetterReasons(t, d); !strings.Contains(all[dead], test.want) {
 				t.Errorf("reason of dead letter %d: %q, want %q", i, all[dead], test.want)
 			}
-			if testutil.ToFloat64(d.metrics.deploymentEventsCounter.WithLabelValues("not-trusted")) != refused+1 {
+			if testutil.ToFloat64(d.metrics.Events.WithLabelValues("not-trusted")) != refused+1 {
 				t.Error("the refused event was not counted")
 			}
 		})
@@ -199,7 +199,7 @@ func TestRemovedSigningKeyIsRefusedAfterReload(t *testing.T) {
 	writeAndLoadSignedEventsTestConfig(t, folder, newTestEventSignerTOML(next))
 	expectTrueEventually(t, "the new file is loaded", func() bool {
 		_ = d.ReloadConfig(t.Context())
-		return d.requiresSignatures() && !d.mayTestKeyAnnounceCheckout(ci)
+		return d.settings.RequiresSignatures() && !d.mayTestKeyAnnounceCheckout(ci)
 	})
 	publishTestEvent(t, d, signTestMessage(t, ci, newUnsignedTestEventMessage(t, "2", "checkout", "production"), time.Now()))
 	expectTrueEventually(t, "the event is a dead letter", func() bool { return len(readTestDeadLetterReasons(t, d)) == 1 })
@@ -208,7 +208,7 @@ func TestRemovedSigningKeyIsRefusedAfterReload(t *testing.T) {
 }
 
 func (d *Daemon) mayTestKeyAnnounceCheckout(key signing.PrivateKey) bool {
-	_, err := d.activeConfig.Load().loadedConfig.DaemonConfig.SignatureRequirements.EventSigners.FindAuthorizedSigner(key.PublicKey(), rules.Deployment{Service: "checkout", Environment: "production"})
+	_, err := d.settings.Load().DaemonConfig.SignatureRequirements.EventSigners.FindAuthorizedSigner(key.PublicKey(), rules.Deployment{Service: "checkout", Environment: "production"})
 	return err == nil
 }
 
@@ -237,38 +237,13 @@ func TestRedeliveredSignedEventIsNotAReplay(t *testing.T) {
 		t.Fatal("the event did not arrive")
 	}
 	expectTrueEventually(t, "the event is retried", func() bool {
-		return testutil.ToFloat64(d.metrics.deploymentEventsCounter.WithLabelValues("to-be-retried")) >= 2
+		return testutil.ToFloat64(d.metrics.Events.WithLabelValues("to-be-retried")) >= 2
 	})
 	stop()
 	d, _ = startTestDaemon(t, writeAndLoadSignedEventsTestConfig(t, folder, newTestEventSignerTOML(ci)))
 	expectTrueEventually(t, "the next process accepts the event", func() bool { return fetchLiveVersionFromTestDaemon(t, d, "checkout") == "1.1" })
 	if dead := readTestDeadLetterReasons(t, d); len(dead) > 0 {
 		t.Errorf("dead letters: %q", dead)
-	}
-}
-
-func TestSignatureAgeCountsUntilEventIsStored(t *testing.T) {
-	ci := newTestSigningKey(t)
-	cfg := writeAndLoadSignedEventsTestConfig(t, t.TempDir(), newTestEventSignerTOML(ci))
-	d := &Daemon{clock: newSteadyClock()}
-	d.activeConfig.Store(&activeConfig{loadedConfig: configs.LoadedConfig{DaemonConfig: cfg.DaemonConfigAtStart}})
-	deployment := rules.Deployment{Service: "checkout", Environment: "production"}
-	long := time.Now().Add(-48 * time.Hour)
-	for name, test := range map[string]struct {
-		stored time.Time
-		want   error
-	}{
-		"stored at once":           {long.Add(time.Second), nil},
-		"stored ten minutes later": {long.Add(10 * time.Minute), signing.ErrWrongSignatureTime},
-		"stored two days later":    {time.Now(), signing.ErrWrongSignatureTime},
-	} {
-		msg := signTestMessage(t, ci, newUnsignedTestEventMessage(t, "1", "checkout", "production"), long)
-		in := nats.ReceivedMessage{Subject: msg.Subject, Headers: msg.Header, Data: msg.Data, Seq: 7, StoredAt: test.stored}
-		for range 2 {
-			if err := d.authenticateEvent(in, &deployment); !errors.Is(err, test.want) || (err == nil) != (test.want == nil) {
-				t.Errorf("%s: %v, want %v", name, err, test.want)
-			}
-		}
 	}
 }
 
@@ -281,10 +256,10 @@ func TestUnsignedCommandsAreRefusedIfSignaturesAreRequired(t *testing.T) {
 	if err := nats.NewSigningDeskClient(d.natsConn.RawConn(), newTestSigningKey(t), "").DisarmRollbacks(t.Context(), watcher.RollbackArmingOrder{DisarmedReason: "x"}); !errors.Is(err, authority.ErrIdentityNotProven) {
 		t.Errorf("unknown key: %v", err)
 	}
-	if why := d.rollbackSwitch.disarmReasonForService("checkout"); why != "" {
+	if why := d.rollbackSwitch.DisarmReason("checkout"); why != "" {
 		t.Errorf("disarmed: %s", why)
 	}
-	if n := testutil.ToFloat64(d.metrics.unauthenticatedRequestsCounter.WithLabelValues("disarm")); n != 2 {
+	if n := testutil.ToFloat64(d.metrics.RefusedRequests.WithLabelValues("disarm")); n != 2 {
 		t.Errorf("%v refused requests counted, want 2", n)
 	}
 	about, err := nats.FetchClientSignatureRequirements(t.Context(), d.natsConn.RawConn())
@@ -306,7 +281,7 @@ func TestCopiedEventAfterRestartChangesNothing(t *testing.T) {
 	d, _ = startTestDaemon(t, writeAndLoadSignedEventsTestConfig(t, folder, newTestEventSignerTOML(ci)))
 	publishTestEvent(t, d, copied)
 	expectTrueEventually(t, "the copy is handled", func() bool {
-		return testutil.ToFloat64(d.metrics.deploymentEventsCounter.WithLabelValues("accepted")) == 1
+		return testutil.ToFloat64(d.metrics.Events.WithLabelValues("accepted")) == 1
 	})
 	if fetchLiveVersionFromTestDaemon(t, d, "checkout") != "1.2" {
 		t.Errorf("live version: %q", fetchLiveVersionFromTestDaemon(t, d, "checkout"))

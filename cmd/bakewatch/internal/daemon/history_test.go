@@ -24,7 +24,7 @@ func TestPlansPageShowsWhereAMistakeIsButNoSecret(t *testing.T) {
 	cfg := writeAndLoadTestConfig(t, folder, "")
 	d, _ := startTestDaemon(t, cfg)
 	for _, c := range []struct{ file, content, place string }{
-		{d.listPlansForDashboard().Plans[0].File, "\ntoken = 'hunter2'", ":2:1"},
+		{d.pages.listPlansForDashboard().Plans[0].File, "\ntoken = 'hunter2'", ":2:1"},
 		{filepath.Base(cfg.DaemonConfigFilePath), "[defaults]\nbake = 'hunter2'", ":2:8"},
 	} {
 		writeTestFiles(t, folder, map[string]string{c.file: c.content})

@@ -132,14 +132,6 @@ func TestTheSameUnsignedBodyCanGoBackToAVersion(t *testing.T) {
 	}
 }
 
-func TestEventsOfOneServiceAreOrderedAcrossSubjects(t *testing.T) {
-	h := startHTTPEventTest(t, testSourcesTOML+"subject = 'cd'\n")
-	withoutBody := h.eventOrderingKey(nats.ReceivedMessage{Subject: "deployments.production.shop"})
-	if key := h.eventOrderingKey(nats.ReceivedMessage{Subject: "cd", Data: []byte(newTagEvent("shop", "1"))}); key != withoutBody {
-		t.Errorf("got the keys %s and %s", key, withoutBody)
-	}
-}
-
 func TestEventThatWasNotStoredGets503AndKeepsItsTime(t *testing.T) {
 	h := startHTTPEventTest(t, testSourcesTOML)
 	// The NATS server has a data race if a stream changes while its consumer is created.

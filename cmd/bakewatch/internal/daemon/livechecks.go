@@ -1,16 +1,19 @@
 package daemon
 
 import (
-	"cmp"
 	"context"
-	"errors"
 	"fmt"
-	"slices"
+	"log/slog"
 	"time"
 
 	"github.com/bakewatch/bakewatch/actions"
+	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/daemon/clock"
+	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/daemon/notify"
+	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/daemon/settings"
 	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/livecheck"
+	"github.com/bakewatch/bakewatch/configs"
 	"github.com/bakewatch/bakewatch/integrations/nats"
+	prom "github.com/bakewatch/bakewatch/integrations/prometheus"
 	"github.com/bakewatch/bakewatch/rules"
 )
 
@@ -21,12 +24,20 @@ const (
 	liveCheckIdlePause  = time.Minute
 )
 
-// checkPlansLiveRegularly takes one of the query slots at most, so it doesn't delay watches.
-func (d *Daemon) checkPlansLiveRegularly(ctx context.Context) error {
-	if d.cfg.WrapSampler != nil {
-		return nil // the demo's simulated services are in no Prometheus
-	}
-	monitor := d.newLiveCheckMonitor(time.Now)
+// liveChecks tries the plans against Prometheus, executors and channels.
+type liveChecks struct {
+	settings  *settings.Current
+	catalog   configs.ComponentCatalog
+	sampler   *prom.Sampler
+	factStore *nats.FactStore
+	sender    *notify.Sender
+	clock     *clock.Steady
+	log       *slog.Logger
+}
+
+// checkRegularly takes one of the query slots at most, so it doesn't delay watches.
+func (l *liveChecks) checkRegularly(ctx context.Context) error {
+	monitor := l.newLiveCheckMonitor(time.Now)
 	var configReplaced <-chan struct{}
 	for pause := liveCheckStartDelay; ; {
 		select {
@@ -35,13 +46,13 @@ func (d *Daemon) checkPlansLiveRegularly(ctx context.Context) error {
 		case <-configReplaced:
 		case <-time.After(pause):
 		}
-		config := d.activeConfig.Load()
-		hadWork, err := monitor.Step(ctx, config.loadedConfig.PlansInForce)
+		config := l.settings.Load()
+		hadWork, err := monitor.Step(ctx, config.PlansInForce)
 		if err != nil && ctx.Err() == nil {
-			d.cfg.Log.Warn("checking plans failed; retrying", "err", err)
+			l.log.Warn("checking plans failed; retrying", "err", err)
 		}
-		if pause, configReplaced = liveCheckIdlePause, config.replacedCh; hadWork && err == nil {
-			pause, configReplaced = liveCheckPauseFor(len(config.loadedConfig.PlansInForce)), nil
+		if pause, configReplaced = liveCheckIdlePause, config.Replaced; hadWork && err == nil {
+			pause, configReplaced = liveCheckPauseFor(len(config.PlansInForce)), nil
 		}
 	}
 }
@@ -51,28 +62,28 @@ func liveCheckPauseFor(planCount int) time.Duration {
 	return liveCheckPause * time.Duration(min(max(1, planCount/20), 5))
 }
 
-func (d *Daemon) newLiveCheckMonitor(now func() time.Time) *livecheck.Monitor {
+func (l *liveChecks) newLiveCheckMonitor(now func() time.Time) *livecheck.Monitor {
 	checker := &livecheck.Checker{
-		Prometheus: d.prometheusSampler, Now: d.clock.now, Presets: d.cfg.DaemonConfigAtStart.PresetsWithErrorRate(d.cfg.ComponentCatalog),
+		Prometheus: l.sampler, Now: l.clock.Now, Presets: l.settings.AtStart.PresetsWithErrorRate(l.catalog),
 		FindExecutorFactory: func(name string) (actions.ExecutorFactory, error) {
-			return findByName(d.activeConfig.Load().executorFactories, name)
+			return findByName(l.settings.Load().Executors, name)
 		},
 		FindNotifier: func(name string) (actions.Notifier, error) {
-			return findByName(d.activeConfig.Load().notifiersByChannel, name)
+			return findByName(l.settings.Load().Notifiers, name)
 		},
 	}
 	locate := func(plan rules.Plan, f livecheck.Finding) livecheck.LocatedFinding {
-		return f.Locate(d.activeConfig.Load().loadedConfig.DaemonConfig, plan)
+		return f.Locate(l.settings.Load().DaemonConfig, plan)
 	}
 	return &livecheck.Monitor{
-		CheckPlan: checker.CheckPlan, Store: liveCheckRecordStore{d.factStore}, Now: now, SendDigest: d.sendPlanDigest,
+		CheckPlan: checker.CheckPlan, Store: liveCheckRecordStore{l.factStore}, Now: now, SendDigest: l.sender.SendDigest,
 		FormatFinding: func(plan rules.Plan, f livecheck.Finding) string { return locate(plan, f).String() },
 		OnFinding: func(plan rules.Plan, f livecheck.Finding) {
 			what := "a live check found a problem"
 			if f.Level == livecheck.LevelUnknown {
 				what = "a live check is incomplete; retrying later"
 			}
-			d.cfg.Log.Warn(what, append(problemLogAttrs(locate(plan, f).Problem), "service", plan.Service, "check", f.CheckName)...)
+			l.log.Warn(what, append(settings.ProblemLogAttrs(locate(plan, f).Problem), "service", plan.Service, "check", f.CheckName)...)
 		},
 	}
 }
@@ -84,37 +95,6 @@ func findByName[T any](all map[string]T, name string) (T, error) {
 		return found, fmt.Errorf("the daemon's file has no %s", name)
 	}
 	return found, nil
-}
-
-// sendPlanDigest never pages. Plans without a chat use that of the daemon's file.
-func (d *Daemon) sendPlanDigest(ctx context.Context, key string, m actions.Message, plans []rules.Plan) error {
-	config := d.activeConfig.Load()
-	var chats []string
-	for _, plan := range plans {
-		chats = append(chats, plan.NotificationChannels.ChatChannels...)
-	}
-	if len(chats) == 0 {
-		chats = config.loadedConfig.DaemonConfig.ChannelsForMessagesWithoutPlan.ChatChannels
-	}
-	m.Cluster = d.cfg.DaemonConfigAtStart.ClusterName
-	wasSent, firstErr := false, error(nil)
-	for _, chat := range slices.Compact(slices.Sorted(slices.Values(chats))) {
-		notifier, err := findByName(config.notifiersByChannel, chat)
-		if err == nil {
-			sending, cancel := context.WithTimeout(ctx, actions.MaxNotifyTimeout)
-			_, err = notifier.Notify(sending, key+"-"+chat, m)
-			cancel()
-			d.metrics.countMessageAttempt(chat, err)
-		}
-		if err != nil {
-			d.cfg.Log.Error("sending a digest failed", "channel", chat, "owner", m.Owner, "err", err)
-		}
-		wasSent, firstErr = wasSent || err == nil, cmp.Or(firstErr, err)
-	}
-	if wasSent {
-		return nil
-	}
-	return cmp.Or(firstErr, errors.New("there is no chat"))
 }
 
 type liveCheckRecordStore struct{ factStore *nats.FactStore }

@@ -44,9 +44,9 @@ func TestDigestReachesTheChatOnceAcrossRestarts(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		monitor := d.newLiveCheckMonitor(func() time.Time { return now })
+		monitor := d.newLiveChecks().newLiveCheckMonitor(func() time.Time { return now })
 		for range 6 {
-			if _, err := monitor.Step(t.Context(), d.activeConfig.Load().loadedConfig.PlansInForce); err != nil {
+			if _, err := monitor.Step(t.Context(), d.settings.Load().PlansInForce); err != nil {
 				t.Error(err)
 			}
 			now = now.Add(5 * time.Hour)

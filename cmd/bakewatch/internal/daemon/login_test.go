@@ -138,7 +138,7 @@ func TestQuestionToSeveralPeopleLinksToLoginPage(t *testing.T) {
 	}
 	view := fetchTestCheckoutWatchByHTTP(t, d)
 	asked := actions.MessageQuestion{WatchID: fmt.Sprint(view.WatchSeq), QuestionSeq: view.Question.QuestionSeq}
-	linked := d.addWatchLink(t.Context(), d.cfg.DaemonConfigAtStart.Channels["log"], actions.Message{Watch: asked.WatchID, Question: &asked})
+	linked := d.sender.AddWatchLink(t.Context(), d.cfg.DaemonConfigAtStart.Channels["log"], actions.Message{Watch: asked.WatchID, Question: &asked})
 	path, ours := strings.CutPrefix(linked.Links[actions.AnswerLinkLabel], strings.TrimSuffix(testLoginCallbackURL, web.LoginCallbackPath))
 	if !ours {
 		t.Fatalf("%q", linked.Links)

@@ -17,7 +17,7 @@ func TestOnlyLastingMissedTicksAreToldAndPageNoOne(t *testing.T) {
 		}
 	}
 	p, isTold := newMissedTicksProblem(loop.MissedTicks{Count: 9, FirstAt: began, LastAt: began.Add(2 * time.Minute)}, channels)
-	if !isTold || len(p.channels.PagingChannels) > 0 || len(p.channels.ChatChannels) != 1 || !strings.Contains(p.message.Lines[0], "9 ticks in 2m") {
+	if !isTold || len(p.Channels.PagingChannels) > 0 || len(p.Channels.ChatChannels) != 1 || !strings.Contains(p.Message.Lines[0], "9 ticks in 2m") {
 		t.Errorf("%+v", p)
 	}
 }

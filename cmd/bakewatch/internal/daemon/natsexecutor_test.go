@@ -27,7 +27,7 @@ func TestNATSExecutorWithoutURLUsesTheDaemonsServer(t *testing.T) {
 	tool.Flush()
 
 	runner := actions.RollbackRunner{FindExecutorFactoryByName: func(name string) (actions.ExecutorFactory, bool) {
-		return d.activeConfig.Load().executorFactories[name], true
+		return d.settings.Load().Executors[name], true
 	}}
 	subject := actions.RollbackSubject{Service: "shop", Environment: "production"}
 	if live, err := runner.QueryLiveVersion(t.Context(), rules.RollbackSpec{ExecutorName: "deployer"}, subject); live != "1.1.0" {

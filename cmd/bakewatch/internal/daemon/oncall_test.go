@@ -14,6 +14,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/prometheus/client_golang/prometheus/testutil"
+
 	"github.com/bakewatch/bakewatch/actions/authority"
 	"github.com/bakewatch/bakewatch/configs"
 	"github.com/bakewatch/bakewatch/integrations/exec"
@@ -155,7 +157,7 @@ func TestApproversArePagedOnlyIfThePlanAsksForIt(t *testing.T) {
 	number := fmt.Sprint(answer.CandidateSeq)
 	expectTrueEventually(t, "an incident opens", func() bool { return p.hasReceivedEvent("trigger", "bakewatch/main/"+number) })
 	approval := authority.Vote{Choice: authority.ChoiceApprove, Proof: authority.NewClaimedLocalNameProof("cleo")}
-	must(d.ownerOfAllLanesIfActive.Load().RecordVote(t.Context(), watcher.WatchRef{NumberEventIDOrService: number}, approval))(t)
+	must(d.role.owner.Load().RecordVote(t.Context(), watcher.WatchRef{NumberEventIDOrService: number}, approval))(t)
 	expectTrueEventually(t, "it ends", func() bool { return p.hasReceivedEvent("resolve", "bakewatch/main/"+number) })
 	if text := p.visibleTextOfEvents(); strings.Contains(text, "quiet") || !strings.Contains(text, "bakewatch answer "+number+" approve") {
 		t.Error(text)
@@ -228,7 +230,7 @@ func TestPersonOnCallIsAskedAndAcknowledgementExtendsDeadline(t *testing.T) {
 		t.Fatal(err)
 	}
 	expectTrueEventually(t, "max is on call", func() bool {
-		return slices.Equal(d.onCallTracker.onCallPeopleForPlan(*view.Plan, time.Now()).PeopleByGroup["duty"], []string{"max"})
+		return slices.Equal(d.onCallTracker.PeopleFor(*view.Plan, time.Now()).PeopleByGroup["duty"], []string{"max"})
 	})
 	if code := postTestAcknowledgementWebhook(t, d, pagerdutytest.WebhookSecret, key, "PMAX123"); code != http.StatusAccepted || !strings.Contains(said.String(), "max is not one of the people asked") {
 		t.Errorf("acknowledgement of a person who is on call now, but wasn't asked: %d", code)
@@ -271,7 +273,7 @@ func TestFallbackIsAskedWhilePagerDutyIsDown(t *testing.T) {
 	if !strings.Contains(p.visibleTextOfEvents(), why) {
 		t.Errorf("the notification lacks the reason:\n%s", p.visibleTextOfEvents())
 	}
-	if got := readTestScheduleFailingMetric(t, d.onCallTracker)["pagerduty:PABC123"]; got != 1 {
+	if got := testutil.ToFloat64(d.metrics.FailingSchedules.WithLabelValues("pagerduty:PABC123")); got != 1 {
 		t.Errorf("metric: %v, want 1", got)
 	}
 	if !strings.Contains(said.String(), "reading the on-call schedule failed") || strings.Contains(said.String(), pagerdutytest.RESTAPIToken) {

@@ -89,11 +89,11 @@ func (p *voteTestDaemon) giveAndCheckOrder(t *testing.T, c voteTestCase) {
 		if err := p.rollbackSwitch.DisarmServiceOrAll(t.Context(), c.serviceToDisarm(), "pia", "moving", time.Hour); err != nil {
 			t.Fatal(err)
 		}
-		p.ownerOfAllLanesIfActive.Load().RecordArmingChanges(t.Context())
+		p.role.owner.Load().RecordArmingChanges(t.Context())
 	}
-	before := p.rollbackSwitch.disarmReasonForService(c.serviceToDisarm())
+	before := p.rollbackSwitch.DisarmReason(c.serviceToDisarm())
 	accepted, response := c.sendVote(t, c)
-	if switched := before != p.rollbackSwitch.disarmReasonForService(c.serviceToDisarm()); accepted != c.isOrderAllowed() || switched != (accepted && c.isArmingOrder()) {
+	if switched := before != p.rollbackSwitch.DisarmReason(c.serviceToDisarm()); accepted != c.isOrderAllowed() || switched != (accepted && c.isArmingOrder()) {
 		t.Errorf("%s, %s: accepted %t, switched %t, response %.200q", c.voteChoiceToSend, c, accepted, switched, response)
 	}
 }

@@ -7,6 +7,8 @@ import (
 
 	"github.com/nats-io/nats.go/jetstream"
 
+	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/daemon/metrics"
+	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/daemon/settings"
 	"github.com/bakewatch/bakewatch/configs"
 	"github.com/bakewatch/bakewatch/integrations/nats"
 	"github.com/bakewatch/bakewatch/integrations/nats/events"
@@ -39,10 +41,12 @@ func startSteppedPartitions(t *testing.T) (a, b *steppedPartition) {
 		cfg.Partition = name
 		conn := must(nats.StartOrConnectAndEnsureStreams(t.Context(), cfg))(t)
 		t.Cleanup(func() { _ = conn.Close(context.WithoutCancel(t.Context())) })
-		p := &steppedPartition{Daemon: &Daemon{natsConn: conn}, t: t}
+		p := &steppedPartition{Daemon: &Daemon{natsConn: conn, journal: must(conn.Journal(t.Context()))(t), metrics: metrics.New("test")}, t: t}
 		p.cfg.DaemonConfigAtStart = &configs.DaemonConfig{ClusterName: name}
 		p.cfg.DaemonConfigAtStart.NATS.IsPartitioned = true
-		if err := p.joinPartitions(t.Context()); err != nil {
+		p.settings = &settings.Current{AtStart: p.cfg.DaemonConfigAtStart}
+		p.wire()
+		if err := p.partition.Join(t.Context()); err != nil {
 			t.Fatal(err)
 		}
 		stream := must(conn.JetStream().StreamNameBySubject(t.Context(), "deployments.production.shop"))(t)
@@ -55,12 +59,12 @@ func startSteppedPartitions(t *testing.T) (a, b *steppedPartition) {
 }
 
 func (p *steppedPartition) loadPlansAndReplaceClaims(services ...string) {
-	config := &activeConfig{claims: p.claims, loadedConfig: configs.LoadedConfig{DaemonConfig: p.cfg.DaemonConfigAtStart}}
+	config := &settings.Snapshot{Claims: p.partition.Claims, LoadedConfig: configs.LoadedConfig{DaemonConfig: p.cfg.DaemonConfigAtStart}}
 	for _, service := range services {
-		config.loadedConfig.PlansInForce = append(config.loadedConfig.PlansInForce, rules.Plan{Service: service})
+		config.PlansInForce = append(config.PlansInForce, rules.Plan{Service: service})
 	}
-	p.activeConfig.Store(config)
-	if err := p.claims.ReplaceClaims(p.t.Context(), config.listWantedServices()); err != nil {
+	p.settings.Store(config)
+	if err := p.partition.Claims.ReplaceClaims(p.t.Context(), config.WantedServices()); err != nil {
 		p.t.Fatal(err)
 	}
 }
@@ -83,7 +87,7 @@ func (p *steppedPartition) expectToReceive(want string) {
 	}
 	meta := must(p.unacked.Metadata())(p.t)
 	got := "skips"
-	isOwn, err := p.claimEvent(p.t.Context(), nats.ReceivedMessage{Subject: p.unacked.Subject(), Data: p.unacked.Data(), Seq: meta.Sequence.Stream, StoredAt: meta.Timestamp})
+	isOwn, err := p.partition.ClaimEvent(p.t.Context(), nats.ReceivedMessage{Subject: p.unacked.Subject(), Data: p.unacked.Data(), Seq: meta.Sequence.Stream, StoredAt: meta.Timestamp})
 	switch {
 	case err != nil:
 		got = "keeps"
@@ -91,7 +95,7 @@ func (p *steppedPartition) expectToReceive(want string) {
 		got = "handles"
 	}
 	if got != want {
-		p.t.Fatalf("%s %s the event (%v), want %q", p.partitionName(), got, err, want)
+		p.t.Fatalf("%s %s the event (%v), want %q", p.partition.Name, got, err, want)
 	}
 	if err == nil {
 		if err := p.unacked.DoubleAck(p.t.Context()); err != nil {
@@ -125,16 +129,15 @@ func TestOnePartitionHandlesAnEventWhileItsServiceMoves(t *testing.T) {
 
 func TestRolloutIsKeptUntilTheOwnerHasRecordedIt(t *testing.T) {
 	old, next := startSteppedPartitions(t)
-	old.journal, next.journal = must(old.natsConn.Journal(t.Context()))(t), must(next.natsConn.Journal(t.Context()))(t)
 	rollout := rules.Deployment{EventID: "1", Service: "shop", Environment: "production", Version: "2", Step: rules.DeploymentStarted, OccurredAt: time.Now().UTC()}
-	if next.checkOwnerHasRecordedRollout(t.Context(), "a", rollout) == nil {
+	if next.partition.CheckRolloutIsRecorded(t.Context(), "a", rollout) == nil {
 		t.Error("the rollout is dropped")
 	}
 	opened, _ := watcher.Lane{ID: rollout.LaneID()}.NextEntry(watcher.LaneInput{
 		Now: rollout.OccurredAt, DeploymentEvent: &watcher.DeploymentEventWithPlan{Deployment: rollout, Plan: &rules.Plan{Service: "shop"}},
 	})
 	must(old.journal.AppendIfLaneUnchanged(t.Context(), opened))(t)
-	if err := next.checkOwnerHasRecordedRollout(t.Context(), "a", rollout); err != nil {
+	if err := next.partition.CheckRolloutIsRecorded(t.Context(), "a", rollout); err != nil {
 		t.Error(err)
 	}
 }
@@ -150,7 +153,7 @@ func TestFirstPartitionToStartLeavesEventsToLaterOnes(t *testing.T) {
 
 func TestOnePartitionReportsAnEventWithoutPlanAfterTheStart(t *testing.T) {
 	a, b := startSteppedPartitions(t)
-	a.joinedPartitionsAt, b.joinedPartitionsAt = time.Time{}, time.Time{}
+	a.partition.JoinedAt, b.partition.JoinedAt = time.Time{}, time.Time{}
 	a.announceShop()
 	b.expectToReceive("handles")
 	a.expectToReceive("skips")

@@ -24,11 +24,11 @@ func (d *Daemon) createSamplerAndStartEmbeddedPrometheus(context.Context) error 
 		}
 		sources = append(sources, source)
 		if !p.IsEmbedded {
-			d.externalPrometheusSources = append(d.externalPrometheusSources, source)
+			d.clockFollower.SkewMeters = append(d.clockFollower.SkewMeters, source.MeasureClockSkew)
 		}
 	}
 	var err error
-	d.prometheusSampler, err = prom.NewSampler(d.metrics.registry, sources...)
+	d.prometheusSampler, err = prom.NewSampler(d.metrics.Registry, sources...)
 	if err == nil {
 		d.addCleanup(func() { _ = d.prometheusSampler.Close() })
 	}
@@ -40,18 +40,19 @@ func (d *Daemon) buildSourceConfigAndStartEmbedded(name string, p configs.Promet
 	cfg.Log = d.cfg.Log
 	if !p.IsEmbedded {
 		var err error
-		cfg.Now = d.clock.now
+		cfg.Now = d.clock.Now
 		cfg.HTTPClientConfig, err = p.PrometheusClientConfig()
 		return cfg, err
 	}
 	within := newEmbeddedPrometheusConfig(name, p)
-	within.Log, within.Registerer = d.cfg.Log, d.metrics.registry
-	within.CorrectTimestamp = d.clock.correctTimestamp
+	within.Log, within.Registerer = d.cfg.Log, d.metrics.Registry
+	within.CorrectTimestamp = d.clock.CorrectTimestamp
 	server, err := embedded.Open(within)
 	if err != nil {
 		return cfg, err
 	}
 	d.embeddedPrometheusServers = append(d.embeddedPrometheusServers, server)
+	d.clockFollower.Stores = append(d.clockFollower.Stores, server.FollowClockStepBack)
 	d.addCleanup(func() {
 		if err := server.Close(); err != nil {
 			d.cfg.Log.Warn("the embedded Prometheus did not close cleanly", "err", err)

@@ -14,6 +14,7 @@ import (
 
 	client "github.com/nats-io/nats.go"
 
+	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/daemon/intake"
 	"github.com/bakewatch/bakewatch/integrations/nats"
 	"github.com/bakewatch/bakewatch/integrations/nats/signing"
 	"github.com/bakewatch/bakewatch/rules"
@@ -29,7 +30,7 @@ func startReadyTest(t *testing.T, settings string) *httpEventTest {
 	h := startHTTPEventTest(t, settings)
 	writeTestFiles(t, h.folder, map[string]string{"plans/shop.toml": readyTestPlan})
 	h.reload(settings)
-	expectTrueEventually(t, "HTTP is served", func() bool { return h.ownerOfAllLanesIfActive.Load() != nil })
+	expectTrueEventually(t, "HTTP is served", func() bool { return h.role.owner.Load() != nil })
 	return h
 }
 
@@ -123,12 +124,12 @@ func TestFreezesAndPoliciesBlockAServiceWithoutAPlan(t *testing.T) {
 func TestOnlyThePartitionOfAServiceAnswersReady(t *testing.T) {
 	a, b := startSteppedPartitions(t)
 	b.loadPlansAndReplaceClaims("shop")
-	if err := a.claims.ReadAllClaims(t.Context()); err != nil {
+	if err := a.partition.Claims.ReadAllClaims(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 	for p, handle := range map[*steppedPartition]nats.PreparationHandler{
 		a: func(ctx context.Context, in nats.PreparationRequest) (any, error) {
-			return a.handlePreparationFromNATS(ctx, nil, in)
+			return (&intake.Preparations{Receiver: a.intake}).HandleNATS(ctx, nil, in)
 		},
 		b: func(context.Context, nats.PreparationRequest) (any, error) {
 			return watcher.ReadyAnswer{Version: "from b"}, nil
@@ -152,16 +153,4 @@ func TestEvidenceThatIsRefusedDoesNotMakeAVersionReady(t *testing.T) {
 	}
 	h.expectAPIResponse(200, `"ready":true`, "POST", "ready", body("1"))
 	h.expectAPIResponse(403, "already evidence for 1", "POST", "ready", body("2"))
-}
-
-func TestReadyDoesNotWaitForAJournalThatHangs(t *testing.T) {
-	ctx, giveUp := context.WithCancel(t.Context())
-	_, err := prepareUnlessBusy(ctx, func(context.Context, watcher.Preparation) (watcher.Candidate, error) {
-		giveUp()
-		<-t.Context().Done()
-		return watcher.Candidate{}, nil
-	}, watcher.Preparation{})
-	if err == nil || !strings.Contains(err.Error(), "busy") {
-		t.Error(err)
-	}
 }

@@ -15,6 +15,7 @@ import (
 	"golang.org/x/crypto/bcrypt"
 
 	"github.com/bakewatch/bakewatch/integrations/nats"
+	"github.com/bakewatch/bakewatch/integrations/nats/signing"
 	"github.com/bakewatch/bakewatch/watcher"
 )
 
@@ -40,7 +41,7 @@ func startRightsTest(t *testing.T, settings string) *httpEventTest {
 	}
 	writeTestFiles(t, h.folder, files)
 	h.start()
-	expectTrueEventually(t, "HTTP is served", func() bool { return h.ownerOfAllLanesIfActive.Load() != nil })
+	expectTrueEventually(t, "HTTP is served", func() bool { return h.role.owner.Load() != nil })
 	return h
 }
 
@@ -125,13 +126,13 @@ func TestATokenHasOnlyItsRightsAndServices(t *testing.T) {
 
 func TestOldAndNewTokensOverlap(t *testing.T) {
 	h := startRightsTest(t, testTrustTOML+guardedEventsTOML)
-	oldKey := must(h.activeConfig.Load().secretsBySource["teamci"].signingKeys[0]())(t)
+	oldKey := must(h.settings.Load().SignAsSource("teamci", signing.SignedContent{}, time.Now()))(t)[signing.HeaderPublicKey][0]
 	replaced := testTrustTOML + strings.Replace(guardedEventsTOML, "'ci'", "'next'", 1)
 	h.reload(replaced + "old_secret_file = 'ci'\n")
 	h.expectAs("ci", "/events", testedShop, 202, "")
 	h.expectLive("shop", "1")
 	h.expectAs("next", "/events", testedShop, 202, "")
-	if config := h.activeConfig.Load(); config.findSourceByPublicKey(oldKey.PublicKey()) == nil || config.redactSecrets("ci-of-the-rights-test") != "[redacted]" {
+	if config := h.settings.Load(); config.FindSourceByKey(oldKey) == nil || config.Redact("ci-of-the-rights-test") != "[redacted]" {
 		t.Error("the old token must stay secret, and its waiting events valid")
 	}
 	h.reload(replaced)
@@ -162,7 +163,7 @@ func TestTheRecordNamesTheProvenSender(t *testing.T) {
 	h.expectAs("", "/events/open", strings.NewReplacer("shop", "cart", "e1", "e2").Replace(testedShop), 202, "")
 	h.expectLive("cart", "1")
 	for service, want := range map[string][2]string{"shop": {"other", "other"}, "cart": {"", "teamci (not proven)"}} {
-		owner := h.ownerOfAllLanesIfActive.Load()
+		owner := h.role.owner.Load()
 		view := must(owner.ShowWatch(t.Context(), watcher.WatchRef{NumberEventIDOrService: service}))(t)
 		entries := must(h.journal.ReadWatchByNumber(t.Context(), view.WatchSeq))(t)
 		if got := [2]string{entries[0].Deployment.ProvenSender, entries[0].Candidate.TestResults[0].ReportedBy}; got != want {
@@ -174,18 +175,18 @@ func TestTheRecordNamesTheProvenSender(t *testing.T) {
 
 func TestReplicasTakeUpReplacedKeysButNoKnownText(t *testing.T) {
 	h := startRightsTest(t, "")
-	for _, key := range []*replicaSharedKey{&h.voteLinkSigningKey, &h.loginCookieKey} {
+	for kind, key := range map[string]*replicaSharedKey{nats.FactKindVoteLinkKey: &h.identities.linkKey, nats.FactKindLoginCookieKey: &h.identities.cookieKey} {
 		read := func() []byte {
 			key.readAt = time.Time{}
-			return must(key.getOrCreateKey(t.Context(), h.Daemon))(t)
+			return must(h.identities.getOrCreateKey(t.Context(), key, kind))(t)
 		}
 		first := read()
 		if !bytes.Equal(first, read()) || ReplaceSharedKeys(t.Context(), h.factStore) != nil || bytes.Equal(first, read()) {
-			t.Errorf("the %s key must stay until it is replaced", key.factKind)
+			t.Errorf("the %s key must stay until it is replaced", kind)
 		}
 		known := []byte(`{"stream":"` + nats.DefaultDeploymentStreamName + `","seq":1}`)
-		if h.factStore.Put(t.Context(), key.factKind, sharedKeyFactName, known) != nil || bytes.Equal(known, read()) {
-			t.Errorf("an acknowledgement became the %s key", key.factKind)
+		if h.factStore.Put(t.Context(), kind, sharedKeyFactName, known) != nil || bytes.Equal(known, read()) {
+			t.Errorf("an acknowledgement became the %s key", kind)
 		}
 	}
 }

@@ -28,5 +28,3 @@ func (g *taskGroup) startTask(name string, part func(context.Context) error) {
 		return nil
 	})
 }
-
-func (g *taskGroup) wait() error { return g.Wait() }

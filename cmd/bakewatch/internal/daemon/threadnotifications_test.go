@@ -16,6 +16,7 @@ import (
 
 	"github.com/bakewatch/bakewatch/actions"
 	"github.com/bakewatch/bakewatch/actions/authority"
+	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/daemon/settings"
 	"github.com/bakewatch/bakewatch/configs"
 	"github.com/bakewatch/bakewatch/integrations/log"
 	"github.com/bakewatch/bakewatch/integrations/nats"
@@ -92,7 +93,7 @@ func (w *fakeSlack) ServeHTTP(out http.ResponseWriter, r *http.Request) {
 }
 
 // newConfigWithChannel returns a configuration with this Slack as the only channel.
-func (w *fakeSlack) newConfigWithChannel(t *testing.T, set configs.LoadedConfig) *activeConfig {
+func (w *fakeSlack) newConfigWithChannel(t *testing.T, set configs.LoadedConfig) *settings.Snapshot {
 	t.Helper()
 	t.Setenv("SLACK_TOKEN", "xoxb-1")
 	t.Setenv("SLACK_SECRET", "secret")
@@ -102,14 +103,14 @@ func (w *fakeSlack) newConfigWithChannel(t *testing.T, set configs.LoadedConfig)
 	if err != nil {
 		t.Fatal(err)
 	}
-	return &activeConfig{loadedConfig: set, notifiersByChannel: map[string]actions.Notifier{"chat": notifier}, replacedCh: make(chan struct{})}
+	return &settings.Snapshot{LoadedConfig: set, Notifiers: map[string]actions.Notifier{"chat": notifier}, Replaced: make(chan struct{})}
 }
 
 // notificationTestDaemon is a daemon that handles no events and sends notifications only on request.
 type notificationTestDaemon struct {
 	*Daemon
 	ownerOfAllLanes         *loop.Owner
-	activeConfigWithChannel *activeConfig
+	activeConfigWithChannel *settings.Snapshot
 	stop                    func()
 }
 
@@ -129,7 +130,7 @@ func startNotificationTestDaemon(t *testing.T, cfg Config, w *fakeSlack) *notifi
 	ctx, cancel := context.WithCancel(t.Context())
 	ran := make(chan error, 1)
 	go func() { ran <- owner.Run(ctx, time.Second) }()
-	return &notificationTestDaemon{d, owner, w.newConfigWithChannel(t, d.activeConfig.Load().loadedConfig), sync.OnceFunc(func() {
+	return &notificationTestDaemon{d, owner, w.newConfigWithChannel(t, d.settings.Load().LoadedConfig), sync.OnceFunc(func() {
 		cancel()
 		if err := <-ran; err != nil {
 			t.Error(err)
@@ -155,7 +156,7 @@ func (p *notificationTestDaemon) notifyAboutEntriesAfter(t *testing.T, lane rule
 		if historyErr != nil {
 			t.Fatal(historyErr)
 		}
-		err = errors.Join(err, p.notifyChannelAndRecordDelivery(t.Context(), p.ownerOfAllLanes, p.activeConfigWithChannel, "chat", e, history))
+		err = errors.Join(err, p.sender.Deliver(t.Context(), p.ownerOfAllLanes, p.activeConfigWithChannel, "chat", e, history))
 	}
 	return last, err
 }

@@ -248,7 +248,7 @@ func (p *voteTestDaemon) checkRefusedRequestCount(t *testing.T) {
 
 func (p *voteTestDaemon) refusedRequestCount(t *testing.T) (n int) {
 	t.Helper()
-	families, err := p.metrics.registry.Gather()
+	families, err := p.metrics.Registry.Gather()
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -208,12 +208,12 @@ func (p *voteTestDaemon) startWithQuestionsForVoteCases(t *testing.T, text strin
 	if p.Daemon, err = OpenDaemon(t.Context(), loadTestDaemonConfigFile(t, cfg)); err != nil {
 		t.Fatal(err)
 	}
-	if plans := p.activeConfig.Load().loadedConfig.PlansInForce; len(plans) == 1 {
+	if plans := p.settings.Load().PlansInForce; len(plans) == 1 {
 		createQuestionsForVoteTestCases(t, p.journal, plans[0], p.voteCases)
 	}
 	runTestDaemonInBackground(t, p.Daemon)
 	expectTrueEventually(t, "Slack and PagerDuty are connected", func() bool {
-		return p.slackButtonListener.Load() != nil && p.pagerDutyWebhookHandler.Load() != nil && (p.slackWorkspace == nil || p.slackWorkspace.HasAppConnected())
+		return p.callbacks.slack.Load() != nil && p.callbacks.pagerDuty.Load() != nil && (p.slackWorkspace == nil || p.slackWorkspace.HasAppConnected())
 	})
 }
 
@@ -338,7 +338,7 @@ func (p *voteTestDaemon) newOIDCToken(t *testing.T, c voteTestCase) string {
 // voteByLink uses a person's link. The unknown person signs one with another key.
 func (p *voteTestDaemon) voteByLink(t *testing.T, c voteTestCase) (bool, string) {
 	t.Helper()
-	links, err := p.newLinkSigner(t.Context())
+	links, err := p.identities.newLinkSigner(t.Context())
 	if c.testVoterRole == voterRoleUnknownPerson {
 		links, err = web.NewLinkSigner([]byte(strings.Repeat("k", web.SecretKeyLength)), "http://127.0.0.1")
 	}

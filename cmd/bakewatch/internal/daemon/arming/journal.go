@@ -1,0 +1,63 @@
+package arming
+
+import (
+	"context"
+	"regexp"
+	"strings"
+	"time"
+
+	"github.com/bakewatch/bakewatch/watcher"
+)
+
+// KeepJournaledOrders brings back the orders that the facts have lost. Until ctx ends, an order then ends only if
+// this replica ends it.
+func (s *Switch) KeepJournaledOrders(ctx context.Context, journal watcher.Journal, partition string) error {
+	entries, err := journal.ReadEntriesToRebuildLane(ctx, watcher.BudgetJournalLaneID)
+	if err != nil {
+		return err
+	}
+	if err := s.Refresh(ctx); err != nil {
+		return err
+	}
+	s.refreshMu.Lock()
+	s.isActive = func() bool { return ctx.Err() == nil }
+	s.refreshMu.Unlock()
+	for service, order := range foldDisarmOrders(entries, partition) {
+		if !order.isExpiredAt(s.clock.Now()) && order.String() != (*s.storedDisarmReasonsByService.Load())[service] {
+			if err := s.storeUnlessShorter(ctx, service, order); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+func foldDisarmOrders(entries []watcher.Entry, partition string) map[string]disarmOrder {
+	orders := map[string]disarmOrder{}
+	for i := range entries {
+		switch c := entries[i].ArmingChange; {
+		case c == nil || entries[i].Partition != partition:
+		case c.DisarmedReason == "":
+			delete(orders, c.Service)
+		case strings.HasSuffix(c.DisarmedReason, disarmFileSuffix), strings.HasSuffix(c.DisarmedReason, unreadableFileSuffix):
+			// The file is no order, and only hides one.
+		default:
+			orders[c.Service] = parseDisarmOrder(c.DisarmedReason, entries[i].At)
+		}
+	}
+	return orders
+}
+
+var disarmOrderPattern = regexp.MustCompile(`(?s)^(?:(.*) )?\((.*?)(?:, until ([^,()]*))?\)$`)
+
+// parseDisarmOrder undoes String, because released journals have only that text. In doubt, the order never expires.
+func parseDisarmOrder(text string, at time.Time) disarmOrder {
+	order := disarmOrder{Reason: text, DisarmedAt: at}
+	if parts := disarmOrderPattern.FindStringSubmatch(text); parts != nil {
+		order.Reason, order.DisarmedBy = parts[1], parts[2]
+		if until, err := time.Parse(disarmTimeLayout, parts[3]); err == nil {
+			order.ExpiresAt = until.Add(time.Minute - 1) // the text has no seconds
+		}
+	}
+	return order
+}

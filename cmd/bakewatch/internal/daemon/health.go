@@ -1,0 +1,173 @@
+package daemon
+
+import (
+	"errors"
+	"fmt"
+	"sync/atomic"
+	"time"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"github.com/prometheus/client_golang/prometheus/promauto"
+
+	"github.com/bakewatch/bakewatch/actions"
+	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/daemon/notify"
+	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/daemon/partition"
+	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/daemon/settings"
+	"github.com/bakewatch/bakewatch/integrations/nats"
+	"github.com/bakewatch/bakewatch/rules"
+	"github.com/bakewatch/bakewatch/watcher/loop"
+	"github.com/bakewatch/bakewatch/watcher/messages"
+)
+
+// How long a problem must last before people are paged.
+const (
+	journalProblemPageDelay = 3 * time.Second
+	externalNATSPageDelay   = 30 * time.Second // longer than the restart of a server
+)
+
+// health finds what is wrong with this replica, for probes, metrics and people.
+type health struct {
+	settings   *settings.Current
+	natsConn   *nats.Conn
+	journal    *nats.Journal
+	partition  *partition.Member
+	role       *role
+	loadErr    atomic.Pointer[error] // nil unless reading the lanes fails
+	isStopping atomic.Bool
+}
+
+func (h *health) listLaneDamages() (damages []error) {
+	if err := h.loadErr.Load(); err != nil {
+		return []error{*err}
+	}
+	if owner := h.role.owner.Load(); owner != nil {
+		for _, p := range owner.JournalProblems() {
+			if p.DamageReason != "" {
+				damages = append(damages, fmt.Errorf("%s: %s", p.Lane, p.DamageReason))
+			}
+		}
+	}
+	return damages
+}
+
+// findJournalProblems knows those of single lanes only while this replica is active.
+func (h *health) findJournalProblems() (problems map[notify.ProblemKey]notify.Problem, knowsLanes bool) {
+	config := h.settings.Load().LoadedConfig
+	problems = map[notify.ProblemKey]notify.Problem{}
+	if err := h.natsConn.CheckReady(); err != nil {
+		p := notify.Problem{Channels: config.DaemonConfig.ChannelsForMessagesWithoutPlan, Delay: externalNATSPageDelay}
+		next := "It continues by itself when NATS is back."
+		if h.settings.AtStart.NATS.IsEmbedded() {
+			p.Delay, next = journalProblemPageDelay, "Free space on that disk, and it continues by itself. Then announce refused deployments again."
+		}
+		p.Message = actions.Message{
+			Topic: "journal-down", Level: actions.LevelUrgent, Service: "bakewatch", Lines: []string{fmt.Sprintf("Cause: %v.", err), next},
+			Title: fmt.Sprintf("Bakewatch (%s) can't write its journal, so it rolls nothing back", h.role.replicaName),
+		}
+		problems[notify.ProblemKey{Topic: p.Message.Topic}] = p
+	}
+	if err := h.loadErr.Load(); err != nil && len(problems) == 0 {
+		m := actions.Message{
+			Topic: "journal-unreadable", Level: actions.LevelUrgent, Service: "bakewatch", Title: "Bakewatch can't read its journal, so it watches nothing",
+			Lines: []string{fmt.Sprintf("Cause: %v.", *err), "It keeps trying. Check the log of NATS, and see \"A damaged store\" in docs/operations.md."},
+		}
+		channels := messages.ChannelsForStoreDamage(nil, config.DaemonConfig.ChannelsForMessagesWithoutPlan, config.PlansInForce)
+		problems[notify.ProblemKey{Topic: m.Topic}] = notify.Problem{Message: m, Channels: channels, Delay: journalProblemPageDelay}
+	}
+	owner := h.role.owner.Load()
+	if owner == nil {
+		return problems, false
+	}
+	// This doesn't make the daemon unready, because no one may know which deployment would repair the lane.
+	if seqs := h.journal.ListEntriesOfUnknownLanes(); len(seqs) > 0 {
+		m := messages.BuildDamageMessageWithoutService("an unknown service", fmt.Sprintf("Journal entry %d is damaged.", seqs[0]),
+			"If bakewatch list lacks a service, announce its live version again.")
+		problems[notify.ProblemKey{Topic: m.Topic}] = notify.Problem{Message: m, Channels: config.DaemonConfig.ChannelsForMessagesWithoutPlan, Delay: journalProblemPageDelay}
+	}
+	h.addClaimConflicts(problems)
+	if p, isWorthTelling := newMissedTicksProblem(owner.CurrentMissedTicks(), config.DaemonConfig.ChannelsForMessagesWithoutPlan); isWorthTelling {
+		problems[notify.ProblemKey{Topic: p.Message.Topic}] = p
+	}
+	for _, p := range owner.JournalProblems() {
+		if p.Message.Topic == "" {
+			continue
+		}
+		channels := config.DaemonConfig.ChannelsForMessagesWithoutPlan
+		if plan, ok := config.PlanForServiceAndEnvironment(p.Lane.Service, p.Lane.Environment); ok {
+			channels = plan.NotificationChannels
+		}
+		problems[notify.ProblemKey{Topic: p.Message.Topic, Lane: p.Lane}] = notify.Problem{Message: p.Message, Channels: channels, Delay: journalProblemPageDelay}
+	}
+	return problems, true
+}
+
+// addClaimConflicts adds one problem for each partition that owns services of this one's plans.
+func (h *health) addClaimConflicts(problems map[notify.ProblemKey]notify.Problem) {
+	conflicts := h.partition.Conflicts.Load()
+	if conflicts == nil {
+		return
+	}
+	const maxNamedServices = 5
+	for owner, services := range *conflicts {
+		if more := len(services) - maxNamedServices; more > 0 {
+			services = append(services[:maxNamedServices:maxNamedServices], fmt.Sprintf("%d more", more))
+		}
+		m := actions.Message{
+			Topic: "partition-conflict", Level: actions.LevelWarning, Service: "bakewatch",
+			Title: fmt.Sprintf("Partitions %s and %s both have plans for %s", owner, h.partition.Name, rules.JoinAnd(services)),
+			Lines: []string{
+				fmt.Sprintf("Where they overlap, only %s watches and rolls back, because it was first.", owner),
+				"Remove the plans from one partition, or give them different environments.",
+			},
+		}
+		key := notify.ProblemKey{Topic: m.Topic, Lane: rules.LaneID{Service: owner}} // with a lane, a takeover doesn't resolve it
+		problems[key] = notify.Problem{Message: m, Channels: h.settings.Load().DaemonConfig.ChannelsForMessagesWithoutPlan, Delay: journalProblemPageDelay}
+	}
+}
+
+// People aren't told about fewer missed ticks, or a shorter series.
+const (
+	minMissedTicksToTell    = 3
+	minMissedTicksDuration  = 2 * time.Minute
+	missedTicksMessageTopic = "ticks-missed"
+)
+
+// newMissedTicksProblem returns one message for all watches. It pages no one, because rules catch up.
+func newMissedTicksProblem(missed loop.MissedTicks, channels rules.NotificationChannels) (p notify.Problem, isWorthTelling bool) {
+	if missed.Count < minMissedTicksToTell || missed.LastAt.Sub(missed.FirstAt) < minMissedTicksDuration {
+		return p, false
+	}
+	p.Channels.ChatChannels = channels.ChatChannels
+	p.Message = actions.Message{
+		Topic: missedTicksMessageTopic, Level: actions.LevelWarning, Service: "bakewatch", Title: "Bakewatch evaluates rules late",
+		Lines: []string{
+			fmt.Sprintf("Rules missed %d ticks in %s. They catch up, but bad versions are found later.", missed.Count, rules.Duration(missed.LastAt.Sub(missed.FirstAt).Round(time.Second))),
+			"Check the load on Prometheus and on Bakewatch, or raise the plans' interval.",
+		},
+	}
+	return p, true
+}
+
+func (h *health) checkReady() error {
+	if h.isStopping.Load() {
+		return errors.New("stopping")
+	}
+	return errors.Join(append(h.listLaneDamages(), h.natsConn.CheckReady())...)
+}
+
+// registerStateGauges adds the gauges that are read from the daemon at every scrape.
+func (h *health) registerStateGauges(r prometheus.Registerer) {
+	gauge := func(name, help string, read func() int) {
+		promauto.With(r).NewGaugeFunc(prometheus.GaugeOpts{Name: name, Help: help}, func() float64 { return float64(read()) })
+	}
+	gauge("bakewatch_active", "1 if this replica is the leader, 0 if it is a standby or can't write to its store.", func() int {
+		if h.role.isActive.Load() && h.natsConn.CheckEmbeddedStore() == nil {
+			return 1
+		}
+		return 0
+	})
+	gauge("bakewatch_lanes_damaged", "Lanes with a journal entry that can't be read.", func() int { return len(h.listLaneDamages()) })
+	gauge("bakewatch_watches_asking", "Open watches with a question or a countdown.", func() int { return h.role.countOpenWatches().Asking })
+	gauge("bakewatch_watches_blind", "Open watches with a rule that gets no usable answer from Prometheus.", func() int { return h.role.countOpenWatches().Blind })
+	gauge("bakewatch_watches_behind", "Open watches with a rule that isn't evaluated yet, reads its baseline or catches up.", func() int { return h.role.countOpenWatches().Behind })
+}

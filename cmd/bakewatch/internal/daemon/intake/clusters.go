@@ -1,0 +1,94 @@
+package intake
+
+import (
+	"context"
+	"strings"
+	"sync"
+
+	"github.com/bakewatch/bakewatch/actions"
+	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/daemon/settings"
+	"github.com/bakewatch/bakewatch/integrations/kubernetes"
+	"github.com/bakewatch/bakewatch/integrations/kubernetes/rollouts"
+	"github.com/bakewatch/bakewatch/integrations/nats"
+	"github.com/bakewatch/bakewatch/rules"
+	"github.com/bakewatch/bakewatch/watcher/loop"
+)
+
+// FollowClusters starts again after each reload, because the plans say which workloads count.
+func (r *Receiver) FollowClusters(ctx context.Context, owner *loop.Owner) error {
+	for ctx.Err() == nil {
+		r.followClustersUntilReload(ctx, owner, r.Settings.Load())
+	}
+	return nil
+}
+
+func (r *Receiver) followClustersUntilReload(ctx context.Context, owner *loop.Owner, config *settings.Snapshot) {
+	ctx, cancel := config.UntilReplaced(ctx)
+	defer cancel()
+	// These events don't pass through NATS, so they can't be forged there and need no signature.
+	announce := func(ctx context.Context, event rules.Deployment) error {
+		owning, err := r.Partition.ClaimIfPlanned(ctx, event.LaneID())
+		if err != nil {
+			return err
+		}
+		if owning != r.Partition.Name {
+			return r.Partition.CheckRolloutIsRecorded(ctx, owning, event)
+		}
+		err = owner.SubmitDeploymentEvent(ctx, event)
+		r.countResult(err)
+		return err
+	}
+	var following sync.WaitGroup
+	for _, source := range config.EventCatalog().ClusterSources {
+		cluster, problems := config.Clusters[source.Name], r.Metrics.SourceProblems.WithLabelValues(source.Name)
+		if cluster == nil {
+			problems.Set(1)
+			continue
+		}
+		following.Go(func() {
+			rollouts.Follow(ctx, rollouts.Config{
+				Source: source, Client: cluster.Client, Plans: listPlansWithWorkloads(config), ResolveAliases: config.ResolveAliases,
+				Store: rolloutStore{r.Facts, source.Name + " "}, Announce: announce,
+				SetProblemCount: func(n int) { problems.Set(float64(n)) }, Now: r.Clock.Now, Log: r.Log.With("source", source.Name),
+			})
+		})
+	}
+	<-ctx.Done()
+	following.Wait()
+	r.Metrics.SourceProblems.Reset()
+}
+
+func listPlansWithWorkloads(f *settings.Snapshot) (plans []rollouts.Plan) {
+	for i := range f.PlansInForce {
+		plan := rollouts.Plan{Plan: &f.PlansInForce[i]}
+		rollback, _ := plan.RollbackForStrategy(rules.StrategyRolling)
+		if factory := f.Executors[rollback.ExecutorName]; factory != nil {
+			if executor, err := factory.NewExecutor(rollback.ExecutorOptions, actions.RollbackSubject{Service: plan.Service}); err == nil {
+				plan.Workload, plan.Container = kubernetes.FindWorkloadOfExecutor(executor)
+			}
+		}
+		plans = append(plans, plan)
+	}
+	return plans
+}
+
+// rolloutStore implements rollouts.Store in NATS.
+type rolloutStore struct {
+	factStore *nats.FactStore
+	keyPrefix string
+}
+
+func (s rolloutStore) Put(ctx context.Context, key string, value []byte) error {
+	return s.factStore.Put(ctx, nats.FactKindRollout, s.keyPrefix+key, value)
+}
+
+func (s rolloutStore) LoadAll(ctx context.Context) (map[string][]byte, error) {
+	facts, err := s.factStore.ListFactsOfKind(ctx, nats.FactKindRollout)
+	values := map[string][]byte{}
+	for _, fact := range facts {
+		if key, isOwn := strings.CutPrefix(fact.Key, s.keyPrefix); isOwn {
+			values[key] = fact.Value
+		}
+	}
+	return values, err
+}

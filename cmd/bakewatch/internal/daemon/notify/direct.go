@@ -1,0 +1,118 @@
+package notify
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/bakewatch/bakewatch/actions"
+	"github.com/bakewatch/bakewatch/configs"
+	"github.com/bakewatch/bakewatch/rules"
+)
+
+// sendNow tries once, and leaves no trace in the journal.
+func (s *Sender) sendNow(ctx context.Context, to actions.Notifier, channel, key string, m actions.Message) error {
+	ctx, cancel := context.WithTimeout(ctx, actions.MaxNotifyTimeout)
+	defer cancel()
+	m.Cluster = s.Settings.AtStart.ClusterName
+	_, err := to.Notify(ctx, key+"-"+channel, m)
+	s.Metrics.CountMessage(channel, err)
+	return err
+}
+
+// SendToChats sends a message about a hold to the chats that don't have it yet.
+func (s *Sender) SendToChats(ctx context.Context, key string, m actions.Message, skipped []string) (done []string, shouldRetry bool) {
+	config := s.Settings.Load()
+	chats := config.DaemonConfig.ChannelsForMessagesWithoutPlan.ChatChannels
+	if plan := s.Partition.FindPlan(rules.Deployment{Service: m.Service, Environment: m.Environment}); plan != nil {
+		m.Owner, chats = plan.Owner, plan.NotificationChannels.ChatChannels
+	}
+	for _, chat := range chats {
+		notifier := config.Notifiers[chat]
+		if notifier == nil || slices.Contains(skipped, chat) {
+			continue
+		}
+		err := s.sendNow(ctx, notifier, chat, key, m)
+		if err != nil {
+			s.Log.Error("notifying about a hold failed", "channel", chat, "service", m.Service, "err", err)
+		}
+		if err == nil || actions.ClassifyError(err) == actions.ErrorClassPermanent {
+			done = append(done, chat)
+		} else {
+			shouldRetry = true
+		}
+	}
+	return done, shouldRetry
+}
+
+// SendDigest never pages. Plans without a chat use that of the daemon's file.
+func (s *Sender) SendDigest(ctx context.Context, key string, m actions.Message, plans []rules.Plan) error {
+	config := s.Settings.Load()
+	var chats []string
+	for _, plan := range plans {
+		chats = append(chats, plan.NotificationChannels.ChatChannels...)
+	}
+	if len(chats) == 0 {
+		chats = config.DaemonConfig.ChannelsForMessagesWithoutPlan.ChatChannels
+	}
+	wasSent, firstErr := false, error(nil)
+	for _, chat := range slices.Compact(slices.Sorted(slices.Values(chats))) {
+		err := fmt.Errorf("the daemon's file has no %s", chat)
+		if notifier, exists := config.Notifiers[chat]; exists {
+			err = s.sendNow(ctx, notifier, chat, key, m)
+		}
+		if err != nil {
+			s.Log.Error("sending a digest failed", "channel", chat, "owner", m.Owner, "err", err)
+		}
+		wasSent, firstErr = wasSent || err == nil, cmp.Or(firstErr, err)
+	}
+	if wasSent {
+		return nil
+	}
+	return cmp.Or(firstErr, errors.New("there is no chat"))
+}
+
+// ReportBrokenPlans notifies the owners of plans that just became invalid. It tries once. Logs
+// and metrics show the problem until it is fixed.
+func (s *Sender) ReportBrokenPlans(ctx context.Context, before, now configs.LoadedConfig) {
+	for _, plan := range now.PlansInForce {
+		if !slices.Contains(now.FilesOnLastGoodPlan, plan.File) || slices.Contains(before.FilesOnLastGoodPlan, plan.File) {
+			continue
+		}
+		message := newBrokenPlanMessage(plan, now.ProblemsInPlanFile(plan.File))
+		for name, channel := range s.Settings.Load().Notifiers {
+			if !slices.Contains(plan.NotificationChannels.ChatChannels, name) && !slices.Contains(plan.NotificationChannels.PagingChannels, name) {
+				continue
+			}
+			go s.sendBrokenPlanMessage(ctx, name, channel, plan.Hash, message)
+		}
+	}
+}
+
+func newBrokenPlanMessage(plan rules.Plan, problems configs.Problems) actions.Message {
+	m := actions.Message{
+		Topic: "plan-broken", Level: actions.LevelWarning, Audience: actions.AudienceChat, At: time.Now(),
+		Service: plan.Service, Owner: plan.Owner,
+		Title: fmt.Sprintf("The plan of %s is invalid. Its last valid version stays active", plan.Service),
+	}
+	for _, p := range problems {
+		if !p.IsWarning {
+			m.Lines = append(m.Lines, p.String())
+		}
+	}
+	m.Lines = m.Lines[:min(len(m.Lines), 10)]
+	return m
+}
+
+func (s *Sender) sendBrokenPlanMessage(ctx context.Context, name string, channel actions.Notifier, key string, m actions.Message) {
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 20*time.Second)
+	defer cancel()
+	_, err := channel.Notify(ctx, "plan-"+key+"-"+name, m)
+	s.Metrics.CountMessage(name, err)
+	if err != nil {
+		s.Log.Error("notifying about an invalid plan failed", "channel", name, "service", m.Service, "err", err)
+	}
+}

@@ -1,0 +1,125 @@
+package daemon
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"log/slog"
+	"net/url"
+	"path/filepath"
+	"runtime/debug"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/daemon/clock"
+	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/daemon/partition"
+	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/daemon/settings"
+	"github.com/bakewatch/bakewatch/configs"
+	"github.com/bakewatch/bakewatch/integrations/nats"
+	"github.com/bakewatch/bakewatch/integrations/web/dashboard"
+	"github.com/bakewatch/bakewatch/internal/history"
+	"github.com/bakewatch/bakewatch/rules"
+	"github.com/bakewatch/bakewatch/watcher"
+	"github.com/bakewatch/bakewatch/watcher/record"
+)
+
+// pages feeds the dashboard.
+type pages struct {
+	settings      *settings.Current
+	configFile    string
+	catalog       configs.ComponentCatalog
+	embeddedCount int // of Prometheus servers
+	journal       *nats.Journal
+	history       *history.History
+	partition     *partition.Member
+	role          *role
+	clock         *clock.Steady
+	log           *slog.Logger
+}
+
+func (g *pages) newDashboard() *dashboard.Dashboard {
+	return dashboard.New(dashboard.Sources{
+		ListLanes:    g.role.listLanesInDetail,
+		ReadWatch:    g.journal.ReadWatchByNumber,
+		CountChanges: g.role.countChanges,
+		QueryURL:     g.buildQueryURL,
+		ListPlans:    g.listPlansForDashboard,
+		History:      g.history,
+		Now:          func() time.Time { return g.clock.Now().Local() },
+	})
+}
+
+// buildQueryURL leads to the graph page of Prometheus. The embedded one has only an API.
+func (g *pages) buildQueryURL(prometheusName, query string, at time.Time) string {
+	server := g.settings.AtStart.PrometheusServers[prometheusName]
+	if server.IsEmbedded && g.embeddedCount == 1 {
+		return "prometheus/api/v1/query?" + url.Values{"query": {query}, "time": {at.UTC().Format(time.RFC3339)}}.Encode()
+	}
+	base, err := url.Parse(cmp.Or(server.ExternalURL, server.URL))
+	if err != nil || base.Host == "" {
+		return ""
+	}
+	graph := base.JoinPath("graph")
+	graph.User = nil // a password
+	parameters := url.Values{"g0.expr": {query}, "g0.tab": {"0"}, "g0.end_input": {at.UTC().Format(time.DateTime)}}
+	graph.RawQuery = strings.ReplaceAll(parameters.Encode(), "+", "%20")
+	return graph.String()
+}
+
+// followHistory keeps the dashboard's history current, on every replica. Nothing waits for it.
+func (g *pages) followHistory(ctx context.Context) error {
+	return g.journal.FollowAllEntries(ctx, func(e watcher.Entry) {
+		defer func() { // a report is never worth stopping the watches for
+			if p := recover(); p != nil {
+				g.log.Error("reports leave out an entry; please report this bug", "seq", e.Seq, "panic", p, "stack", string(debug.Stack()))
+			}
+		}()
+		if g.partition.BelongsInHistory(e) {
+			g.history.AddEntry(e)
+		}
+	}, g.history.MarkCaughtUp)
+}
+
+func (g *pages) shrinkHistoryPeriodically(ctx context.Context) error {
+	for ticks := time.Tick(time.Hour); ; {
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-ticks:
+			now := g.clock.Now()
+			g.history.ForgetBefore(now.Add(-nats.JournalMaxAge), now.Add(-record.DefaultPeriod))
+		}
+	}
+}
+
+// listPlansForDashboard leaves out what may hold a secret: lines of files, and the options of executors.
+func (g *pages) listPlansForDashboard() dashboard.PlanSet {
+	loaded := g.settings.Load().LoadedConfig
+	set := dashboard.PlanSet{Plans: loaded.PlansInForce, StaleFiles: loaded.FilesOnLastGoodPlan}
+	set.Explain = func(p rules.Plan) dashboard.PlanExplanation {
+		p.Rollbacks = slices.Clone(p.Rollbacks)
+		for i := range p.Rollbacks {
+			p.Rollbacks[i].ExecutorOptions = nil
+		}
+		return dashboard.PlanExplanation(g.catalog.ExplainPlanInParts(p))
+	}
+	for _, p := range loaded.Problems {
+		set.Mistakes = append(set.Mistakes, toMistake(p, g.configFile))
+	}
+	return set
+}
+
+func toMistake(p configs.Problem, daemonFile string) dashboard.Mistake {
+	m := dashboard.Mistake{Place: p.File, Section: p.SectionName, Message: p.Message, Hint: p.Hint, IsWarning: p.IsWarning}
+	if relative, err := filepath.Rel(filepath.Dir(daemonFile), p.File); err == nil && filepath.IsLocal(relative) {
+		m.Place = relative
+	}
+	if p.Line > 0 {
+		m.Place += fmt.Sprintf(":%d:%d", p.Line, p.Column)
+	}
+	if filepath.Base(p.File) == filepath.Base(daemonFile) && !p.IsWarning {
+		m.Message, m.Hint = "the error is not shown here, because it may quote a secret", "run bakewatch check"
+	}
+	return m
+}
