@@ -33,6 +33,8 @@ type timeline struct {
 	versions   map[string]*versionState
 	lastSeenAt time.Time // of any version
 	gaps       []gap
+	loads      []load       // of the whole service, at each instant with data
+	leader     *versionSpan // the last that carried the service
 }
 
 type versionSpan struct {
@@ -41,6 +43,11 @@ type versionSpan struct {
 	lastServed  time.Time // zero: it got no requests
 	followsData bool      // false: it was there when the data began, or after a long gap
 	createdAt   time.Time // of a ReplicaSet
+
+	pausedAt, resumedAt time.Time // around the last time in which only other versions ran
+	ledAt               time.Time // when it last carried the service
+	peakShare           float64
+	lastLoad            int // the index in loads of its last instant
 }
 
 type versionState struct {
@@ -65,13 +72,17 @@ func (t *timeline) addInstant(at time.Time, present rules.QueryResult, requests 
 		t.gaps[len(t.gaps)-1].To = at.Add(searchStep)
 		return
 	}
-	total, byVersion := 0.0, map[string]float64{}
+	total, byVersion := load{}, map[string]float64{}
 	for _, s := range requests {
-		total, byVersion[s.Labels[t.label]] = total+s.Value, s.Value
+		total.requests, byVersion[s.Labels[t.label]] = total.requests+s.Value, s.Value
 	}
 	for _, s := range present.Samples {
+		total.instances += t.countInstances(s.Value)
+	}
+	t.loads = append(t.loads, total)
+	for _, s := range present.Samples {
 		if version := s.Labels[t.label]; rules.IsValidVersion(version) {
-			t.addVersion(at, version, s.Value, byVersion[version], total)
+			t.addVersion(at, version, s.Value, byVersion[version], total.requests)
 		}
 	}
 	t.lastSeenAt = at
@@ -112,14 +123,21 @@ func (t *timeline) addVersion(at time.Time, version string, value, requestsPerSe
 		t.endSpanOfIdleVersion(v)
 		return
 	}
-	if v.span == nil || t.lastSeenAt.Sub(v.span.to) > maxPause {
-		v.span = &versionSpan{version: version, from: at, followsData: at.Sub(t.lastSeenAt) <= maxPause}
+	if v.span == nil || t.lastSeenAt.Sub(v.span.to) > maxPause && !t.wasUnscraped(v.span) {
+		v.span = &versionSpan{version: version, from: at, to: at, followsData: at.Sub(t.lastSeenAt) <= maxPause}
 		if t.isOfReplicaSets {
 			v.span.createdAt = time.Unix(int64(value), 0).UTC()
 		}
 		t.spans = append(t.spans, v.span)
 	}
-	if v.span.to = at; serves {
+	if requestsPerSecond == 0 && totalPerSecond > 0 && v.requestsOfOthers >= minRequestsToCallIdle && !v.span.lastServed.IsZero() {
+		return // its series only linger
+	}
+	if v.span.to.Before(t.lastSeenAt) {
+		v.span.pausedAt, v.span.resumedAt = v.span.to, at
+	}
+	t.followLead(at, v, load{requestsPerSecond, t.countInstances(value)})
+	if v.span.to, v.span.lastLoad = at, len(t.loads)-1; serves {
 		v.span.lastServed = at
 	}
 }
@@ -168,6 +186,9 @@ func (t *timeline) listDeployments() (found []Deployment) {
 	for _, s := range t.spans {
 		if s.from.After(start) {
 			returnIfEndedBefore(s.from.Add(-searchStep))
+			if t.isStray(s, live) {
+				continue
+			}
 			found = append(found, t.newDeploymentOfSpan(s, live))
 		}
 		live = s
@@ -178,7 +199,7 @@ func (t *timeline) listDeployments() (found []Deployment) {
 
 func (t *timeline) newestSpanThatOutlasts(ended *versionSpan) *versionSpan {
 	for _, s := range slices.Backward(t.spans) {
-		if !s.from.After(ended.from) && s.to.Sub(ended.to) > maxPause {
+		if !s.from.After(ended.from) && (s.to.Sub(ended.to) > maxPause || s.ledAt.Sub(ended.to) > searchStep) {
 			return s
 		}
 	}

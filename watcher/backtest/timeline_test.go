@@ -49,26 +49,40 @@ func describeDeployments(found []Deployment) string {
 
 func TestDeploymentsAreFoundInVersionChanges(t *testing.T) {
 	for name, c := range map[string]struct{ versions, want, wantNote string }{
-		"a switch and back":            {"a 0-60 9, b 60-80 9, a 80-200 9", "b@59! a@79<", ""},
-		"back after three minutes":     {"a 0-60 9, b 60-63 9, a 63-200 9", "b@59! a@62<", ""},
-		"minutes apart":                {"a 0-60 9, b 60-62 9, c 62-64 9, d 64-200 9", "b@59 c@61 d@63", ""},
-		"back over two versions":       {"a 0-60 9, b 60-80 9, c 80-100 9, a 100-200 9", "b@59! c@79! a@99<", ""},
-		"a second try is no rollback":  {"a 0-60 9, b 60-80 9, a 80-100 9, b 100-200 9", "b@59! a@79< b@99", ""},
-		"a canary is given up":         {"a 0-200 9, b 60-90 1", "b@59! a@89<", ""},
-		"blue-green keeps both slots":  {"a 0-60 9, a 60-90 0, a 90-200 9, b 20-60 0, b 60-90 9, b 90-200 0", "b@59! a@89<", ""},
-		"a pod for debugging":          {"a 0-200 9, debug 60-90 0", "", ""},
-		"an idle service":              {"a 0-60 0, b 60-200 0", "b@59", ""},
-		"idle after the switch":        {"a 0-62 9, b 60-100 0, c 100-200 0", "b@59 c@99", ""},
-		"an idle slot stays idle":      {"a 0-60 9, a 60-200 0, b 20-200 0", "", ""},
-		"a small canary is named":      {"a 0-200 99, b 60-90 1", "", "at most 2% of the requests: b."},
-		"a version restarts":           {"a 0-200 9, b 60-70 1, b 73-200 1", "b@59", ""},
-		"a hole is no deployment":      {"a 0-60 9, a 120-200 9", "", "from 2026-03-01 01:00 to 02:00. Prometheus has no such series"},
-		"a deployment within a hole":   {"a 0-60 9, b 120-200 9", "b@119?", "no such series"},
-		"retention ends in a rollout":  {"a 100-105 9, b 100-200 9", "", "from 2026-03-01 00:00 to 01:40"},
-		"the label had another name":   {"- 0-100 9, a 100-150 9, b 150-200 9", "b@149", "no version in the label version"},
-		"a hostile label is left out":  {`a 0-200 9, "}<b> 50-60 9`, "", ""},
-		"the service is switched off":  {"a 0-60 9, b 50-100 9", "b@49", "from 2026-03-01 01:40"},
-		"a canary runs during the end": {"a 0-200 9, b 190-200 1", "b@189", ""},
+		"a switch and back":                    {"a 0-60 9, b 60-80 9, a 80-200 9", "b@59! a@79<", ""},
+		"back after three minutes":             {"a 0-60 9, b 60-63 9, a 63-200 9", "b@59! a@62<", ""},
+		"minutes apart":                        {"a 0-60 9, b 60-62 9, c 62-64 9, d 64-200 9", "b@59 c@61 d@63", ""},
+		"back over two versions":               {"a 0-60 9, b 60-80 9, c 80-100 9, a 100-200 9", "b@59! c@79! a@99<", ""},
+		"a second try is no rollback":          {"a 0-60 9, b 60-80 9, a 80-100 9, b 100-200 9", "b@59! a@79< b@99", ""},
+		"a canary is given up":                 {"a 0-200 9, b 60-90 1", "b@59! a@89<", ""},
+		"blue-green keeps both slots":          {"a 0-60 9, a 60-90 0, a 90-200 9, b 20-60 0, b 60-90 9, b 90-200 0", "b@59! a@89<", ""},
+		"a pod for debugging":                  {"a 0-200 9, debug 60-90 0", "", ""},
+		"an idle service":                      {"a 0-60 0, b 60-200 0", "b@59", ""},
+		"idle after the switch":                {"a 0-62 9, b 60-100 0, c 100-200 0", "b@59 c@99", ""},
+		"an idle slot stays idle":              {"a 0-60 9, a 60-200 0, b 20-200 0", "", ""},
+		"a small canary is named":              {"a 0-200 99, b 60-90 1", "", "at most 2% of the requests: b."},
+		"a version restarts":                   {"a 0-200 9, b 60-70 1, b 73-200 1", "b@59", ""},
+		"a hole is no deployment":              {"a 0-60 9, a 120-200 9", "", "from 2026-03-01 01:00 to 02:00. Prometheus has no such series"},
+		"a deployment within a hole":           {"a 0-60 9, b 120-200 9", "b@119?", "no such series"},
+		"retention ends in a rollout":          {"a 100-105 9, b 100-200 9", "", "from 2026-03-01 00:00 to 01:40"},
+		"the label had another name":           {"- 0-100 9, a 100-150 9, b 150-200 9", "b@149", "no version in the label version"},
+		"a hostile label is left out":          {`a 0-200 9, "}<b> 50-60 9`, "", ""},
+		"the service is switched off":          {"a 0-60 9, b 50-100 9", "b@49", "from 2026-03-01 01:40"},
+		"a short return before the fix":        {"a 0-60 9, b 60-63 9, a 63-65 9, c 65-200 9", "b@59! a@62< c@64", ""},
+		"a short return, and series linger":    {"a 0-60 9, a 60-63 0, b 60-63 9, b 63-67 0, a 63-66 9, a 66-70 0, c 66-200 9", "b@59! a@62< c@65", ""},
+		"a short return without requests":      {"a 0-60 0, b 60-63 0, a 63-65 0, c 65-200 0", "b@59! a@62< c@64", ""},
+		"a short return, then a second try":    {"a 0-60 9, b 60-63 9, a 63-66 9, b 66-200 9", "b@59! a@62< b@65", ""},
+		"a short return at the end":            {"a 0-195 9, b 195-198 9, a 198-200 9", "b@194! a@197<", ""},
+		"a short return from a canary":         {"a 0-93 9, b 60-90 1, c 93-200 9", "b@59! a@89< c@92", ""},
+		"a return leaves an instance behind":   {"a 0-60 9, b 60-80 9, b 80-200 3, a 80-200 6", "b@59! a@79<", ""},
+		"a return from a version that stalls":  {"a 0-60 9, b 60-80 1, a 80-200 9", "b@59! a@79<", ""},
+		"a canary replaces a canary":           {"a 0-200 9, b 60-90 1, c 90-200 1", "b@59 c@89", ""},
+		"an old instance flaps":                {"a 0-60 9, b 60-200 9, a 62-63 1, a 80-82 1, a 100-101 9, a 198-200 1", "b@59", ""},
+		"an old instance flaps in a rollout":   {"a 0-60 9, b 60-100 9, a 98-103 1, c 100-200 9", "b@59 c@99", ""},
+		"scrapes fail in turn":                 {"a 0-60 8, a 60-80 4, a 82-200 4, b 60-82 4, b 84-200 4", "b@59", ""},
+		"only an old instance is scraped":      {"a 0-60 9, a 60-200 1, b 60-80 8, b 100-200 8", "b@59", ""},
+		"scrapes fail before the next version": {"a 0-60 9, a 60-83 1, b 60-80 8, c 83-200 8", "b@59 c@82", ""},
+		"a canary runs during the end":         {"a 0-200 9, b 190-200 1", "b@189", ""},
 	} {
 		timeline := traceVersions(200, strings.Split(c.versions, ", ")...)
 		got, notes := describeDeployments(timeline.listDeployments()), strings.Join(append(timeline.describeGaps(), timeline.describeSmallVersions()...), " ")
@@ -78,24 +92,32 @@ func TestDeploymentsAreFoundInVersionChanges(t *testing.T) {
 	}
 }
 
-// Whatever the overlap and however long ended series linger, the deployments that are found are those that happened.
+// Whatever the pace and the overlap, and however long ended series linger, the deployments that are found are those that happened.
 func TestRandomHistoriesAreFoundAsTheyHappened(t *testing.T) {
 	for seed := range uint64(300) {
 		random := rand.New(rand.NewPCG(seed, 0))
 		overlap, linger := random.IntN(6), 4*random.IntN(2)
+		shortest, spread := 20, 40
+		if seed%2 == 1 {
+			overlap, shortest, spread = 0, 1, 8
+		}
 		versions, starts, bad := []string{"v0"}, []int{0}, map[string]bool{}
 		for i := 1; i < 8; i++ {
 			version := fmt.Sprint("v", i)
 			if n := len(versions); n > 1 && !bad[versions[n-2]] && random.IntN(3) == 0 {
 				version, bad[versions[n-1]] = versions[n-2], true
 			}
-			versions, starts = append(versions, version), append(starts, starts[i-1]+20+random.IntN(40))
+			versions, starts = append(versions, version), append(starts, starts[i-1]+shortest+random.IntN(spread))
 		}
 		end := starts[7] + 60
 		var lines []string
 		for i, version := range versions {
 			until := append(starts, end)[i+1] + overlap
-			lines = append(lines, fmt.Sprintf("%s %d-%d 5", version, starts[i], until), fmt.Sprintf("%s %d-%d 0", version, until, until+linger))
+			gone := until + linger
+			if n := slices.Index(versions[i+1:], version); n >= 0 {
+				gone = min(gone, starts[i+1+n])
+			}
+			lines = append(lines, fmt.Sprintf("%s %d-%d 5", version, starts[i], until), fmt.Sprintf("%s %d-%d 0", version, until, gone))
 		}
 		found := sortAndMarkRollbacks(traceVersions(end, lines...).listDeployments())
 		isSame := len(found) == 7
