@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/bakewatch/bakewatch/rules"
+	"github.com/bakewatch/bakewatch/watcher/internal/undo"
 )
 
 // Deployment is a deployment that really happened.
@@ -22,6 +23,7 @@ type Deployment struct {
 	Doubt string
 
 	replacedAt, rolledBackAt time.Time // zero: it wasn't
+	isFromJournal            bool      // its rollback is marked already
 }
 
 func (d Deployment) isRollback() bool { return d.Event.Step == rules.DeploymentRolledBackToVersion }
@@ -33,32 +35,20 @@ func (d Deployment) isBad() bool {
 	return !d.rolledBackAt.IsZero()
 }
 
-// A rollback makes a deployment bad within these times. Later ones usually have other reasons.
-const (
-	maxTimeToRollbackWhileLive    = 7 * 24 * time.Hour
-	maxTimeToRollbackOnceReplaced = 24 * time.Hour
-)
-
 // sortAndMarkRollbacks returns the deployments in the order of time, each with an ID, its predecessor and its end.
 func sortAndMarkRollbacks(unsorted []Deployment) []Deployment {
 	all := slices.Clone(unsorted)
 	slices.SortStableFunc(all, func(a, b Deployment) int { return a.Event.OccurredAt.Compare(b.Event.OccurredAt) })
-	lanes := map[rules.LaneID]*laneHistory{}
-	type release struct {
-		lane    rules.LaneID
-		version string
-	}
-	seen := map[release]bool{} // spares new versions the search
+	lanes, live := map[rules.LaneID]undo.Lane{}, map[rules.LaneID]*Deployment{}
 	for i := range all {
-		d := &all[i]
-		d.Event.EventID = fmt.Sprint("replay-", i)
-		if lanes[d.Event.LaneID()] == nil {
-			lanes[d.Event.LaneID()] = &laneHistory{{Event: rules.Deployment{Version: d.Event.PreviousVersion}}}
-			seen[release{d.Event.LaneID(), d.Event.PreviousVersion}] = true
+		d, id := &all[i], all[i].Event.LaneID()
+		before, lane := cmp.Or(live[id], &Deployment{Event: rules.Deployment{Version: d.Event.PreviousVersion}}), lanes[id]
+		d.Event.EventID, d.Event.PreviousVersion = fmt.Sprint("replay-", i), cmp.Or(d.Event.PreviousVersion, before.Event.Version)
+		d.Event.ShouldWatchAgain = d.Event.ShouldWatchAgain || d.Event.Version == before.Event.Version
+		if !d.isFromJournal {
+			markReturn(lane.Add(uint64(i+1), d.Event), func(n uint64) *Deployment { return &all[n-1] })
 		}
-		r := release{d.Event.LaneID(), d.Event.Version}
-		lanes[r.lane].add(d, seen[r])
-		seen[r] = true
+		before.replacedAt, live[id], lanes[id] = d.Event.OccurredAt, d, lane
 	}
 	return all
 }
@@ -77,41 +67,14 @@ func keepPeriod(all []Deployment, period rules.TimeRange) (kept []Deployment) {
 	return kept
 }
 
-// laneHistory has the deployments that weren't undone, the live one last.
-type laneHistory []*Deployment
-
-func (h *laneHistory) add(d *Deployment, isKnownVersion bool) {
-	live := (*h)[len(*h)-1]
-	live.replacedAt = d.Event.OccurredAt
-	d.Event.PreviousVersion = cmp.Or(d.Event.PreviousVersion, live.Event.Version)
-	kept := 0
-	if isKnownVersion {
-		kept = len(*h)
-	}
-	for kept > 0 && (*h)[kept-1].Event.Version != d.Event.Version {
-		kept--
-	}
-	switch {
-	case kept == len(*h):
-		d.Event.ShouldWatchAgain = true
-	case kept > 0 && d.Event.FeatureFlag == "": // flags are switched on and off as a matter of course
+func markReturn(r undo.Return, find func(id uint64) *Deployment) {
+	if r.ID != 0 {
+		d := find(r.ID)
 		d.Event.Step, d.LaterEvents = rules.DeploymentRolledBackToVersion, nil
-		h.undoAllAfter(kept, d.Event.OccurredAt)
-	case d.isRollback():
-		h.undoAllAfter(len(*h)-1, d.Event.OccurredAt)
 	}
-	*h = append(*h, d)
-}
-
-func (h *laneHistory) undoAllAfter(kept int, at time.Time) {
-	maxAge := maxTimeToRollbackWhileLive
-	for _, d := range slices.Backward((*h)[kept:]) {
-		if at.Sub(d.Event.OccurredAt) <= maxAge {
-			d.rolledBackAt = at
-		}
-		maxAge = maxTimeToRollbackOnceReplaced
+	for _, id := range r.RolledBack {
+		find(id).rolledBackAt = r.At
 	}
-	*h = (*h)[:kept]
 }
 
 // ApplyMarks marks the deployments with the service and version of a mark as bad, unless the mark says otherwise. It returns

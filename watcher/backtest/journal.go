@@ -3,9 +3,9 @@ package backtest
 import (
 	"slices"
 
-	"github.com/bakewatch/bakewatch/actions"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
+	"github.com/bakewatch/bakewatch/watcher/internal/undo"
 )
 
 // JournalReader collects the deployments of a journal. The zero value is ready to use.
@@ -13,28 +13,33 @@ type JournalReader struct {
 	Deployments []Deployment
 
 	indexByWatch  map[uint64]int
-	targetByWatch map[uint64]string
+	lanes         map[rules.LaneID]undo.Lane
+	isRollingBack map[uint64]bool // by watch
 }
 
 // AddEntry adds the journal's next entry. Bakewatch's own rollbacks count like those of people.
 func (j *JournalReader) AddEntry(e watcher.Entry) {
 	if j.indexByWatch == nil {
-		j.indexByWatch, j.targetByWatch = map[uint64]int{}, map[uint64]string{}
+		j.indexByWatch, j.lanes, j.isRollingBack = map[uint64]int{}, map[rules.LaneID]undo.Lane{}, map[uint64]bool{}
 	}
 	if e.MissingRequiredField() != "" {
 		return
 	}
+	lane := j.lanes[e.Lane]
+	back := lane.AddEntry(e)
+	j.lanes[e.Lane] = lane
 	if e.Kind == watcher.EntryWatchOpened || e.NoteTopic == watcher.NoteTopicNoPlan {
 		j.addDeployment(e)
 	} else if i, isKnown := j.indexByWatch[e.NotedEndedWatchSeq]; isKnown && e.NoteTopic == watcher.NoteTopicFalseAlarm {
 		j.Deployments[i].MarkedBad = new(false)
 	} else if i, isKnown := j.indexByWatch[e.WatchSeq]; isKnown {
-		j.addEntryOfWatch(&j.Deployments[i], e)
+		j.addEntryOfWatch(&j.Deployments[i], e, back)
 	}
+	markReturn(back, func(seq uint64) *Deployment { return &j.Deployments[j.indexByWatch[seq]] })
 }
 
 func (j *JournalReader) addDeployment(e watcher.Entry) {
-	d := Deployment{Event: *e.Deployment, LastPassedVersion: e.Deployment.PreviousVersion}
+	d := Deployment{Event: *e.Deployment, LastPassedVersion: e.Deployment.PreviousVersion, isFromJournal: true}
 	if e.Ledger != nil {
 		healthy := slices.Insert(slices.Clone(e.Ledger.HealthyVersions), 0, "")
 		d.LastPassedVersion = healthy[len(healthy)-1]
@@ -46,10 +51,10 @@ func (j *JournalReader) addDeployment(e watcher.Entry) {
 	j.Deployments = append(j.Deployments, d)
 }
 
-func (j *JournalReader) addEntryOfWatch(d *Deployment, e watcher.Entry) {
+func (j *JournalReader) addEntryOfWatch(d *Deployment, e watcher.Entry, back undo.Return) {
 	later := d.Event
 	switch {
-	case e.Kind == watcher.EntryStepReported && j.targetByWatch[e.WatchSeq] == "":
+	case e.Kind == watcher.EntryStepReported && !j.isRollingBack[e.WatchSeq]:
 		later = *e.Deployment
 		if e.RenamedFrom != "" { // the metrics, and later rollbacks, have the new name
 			d.Event.Version, d.LaterEvents = later.Version, nil
@@ -57,11 +62,11 @@ func (j *JournalReader) addEntryOfWatch(d *Deployment, e watcher.Entry) {
 	case e.Kind == watcher.EntryWatchClosed && e.Outcome == watcher.OutcomeCancelled:
 		later.Step = rules.DeploymentCancelled
 	case e.Kind == watcher.EntryRollbackIntended && !e.RollbackIntent.RunsFallbackInsteadOfRollback:
-		j.targetByWatch[e.WatchSeq] = e.RollbackIntent.Subject.TargetVersion
+		j.isRollingBack[e.WatchSeq] = true
 		return
-	case e.Kind == watcher.EntryRollbackEnded && e.RollbackResult.Status == actions.ResultDone && j.targetByWatch[e.WatchSeq] != "":
-		later.Step, later.Version, later.PreviousVersion, later.OccurredAt = rules.DeploymentRolledBackToVersion, j.targetByWatch[e.WatchSeq], d.Event.Version, e.At
-		j.Deployments = append(j.Deployments, Deployment{Event: later})
+	case back.ByBakewatch:
+		later.Step, later.Version, later.PreviousVersion, later.OccurredAt = rules.DeploymentRolledBackToVersion, back.To, d.Event.Version, e.At
+		j.Deployments = append(j.Deployments, Deployment{Event: later, isFromJournal: true})
 		return
 	default:
 		return

@@ -10,6 +10,7 @@ import (
 
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
+	"github.com/bakewatch/bakewatch/watcher/internal/undo"
 	"github.com/bakewatch/bakewatch/watcher/simulation"
 )
 
@@ -105,7 +106,7 @@ func listEvents(deployments []Deployment, end time.Time) (events []rules.Deploym
 // then, and must not become part of the next baseline.
 func (r *replayer) rollbackEndsAt(w *watcher.Watch) time.Time {
 	if result := r.resultsByWatch[w.Seq]; result != nil && result.IsBad {
-		if replacedAt := result.deployment.replacedAt; replacedAt.After(w.RollbackIntendedAt) && replacedAt.Sub(w.RollbackIntendedAt) < maxTimeToRollbackOnceReplaced {
+		if replacedAt := result.deployment.replacedAt; replacedAt.After(w.RollbackIntendedAt) && replacedAt.Sub(w.RollbackIntendedAt) < undo.OnceReplaced {
 			return replacedAt
 		}
 	}

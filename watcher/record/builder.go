@@ -11,6 +11,7 @@ import (
 	"github.com/bakewatch/bakewatch/actions/authority"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
+	"github.com/bakewatch/bakewatch/watcher/internal/undo"
 )
 
 // RuleRecordBuilder builds the records of all rules from a journal's entries.
@@ -26,7 +27,7 @@ func NewRuleRecordBuilder(since time.Time) *RuleRecordBuilder {
 }
 
 type laneHistory struct {
-	liveVersion               string
+	returns                   undo.Lane
 	openWatch                 *watchHistory
 	countedPastAndOpenWatches []*watchHistory // oldest first, including the open one
 }
@@ -57,8 +58,8 @@ type watchHistory struct {
 	rollbackDecisionMethod  string // as in watcher.RollbackDecision; empty if nothing was decided
 	wasRolledBack           bool
 	wasKeptByVotes          bool
-	manualRollbackAt        time.Time // when people rolled back themselves; zero if they didn't
-	wasReportedAsFalseAlarm bool      // by a person
+	wasRolledBackByPeople   bool
+	wasReportedAsFalseAlarm bool // by a person
 	endedAt                 time.Time
 	outcome                 watcher.WatchOutcome // empty while it is open
 }
@@ -83,25 +84,20 @@ func (b *RuleRecordBuilder) AddEntry(e watcher.Entry) {
 		l = &laneHistory{}
 		b.lanesByID[e.Lane] = l
 	}
+	l.applyFeedback(e)
 	if e.Kind == watcher.EntryWatchOpened {
 		b.applyWatchOpenedEntry(l, e)
 		return
-	}
-	if e.Kind == watcher.EntryNoted {
-		l.applyNote(e)
 	}
 	if l.openWatch != nil {
 		l.openWatch.applyEntry(e)
 	}
 	if e.Kind == watcher.EntryWatchClosed {
 		l.openWatch = nil
-		if e.Ledger != nil {
-			l.liveVersion = e.Ledger.LiveVersion // differs after a rollback or a cancellation
-		}
 	}
 }
 
-// applyWatchOpenedEntry also ends the open watch. The deployment may be a manual rollback of earlier versions.
+// applyWatchOpenedEntry also ends the open watch.
 func (b *RuleRecordBuilder) applyWatchOpenedEntry(l *laneHistory, e watcher.Entry) {
 	if e.Deployment == nil || e.Plan == nil {
 		return
@@ -109,8 +105,6 @@ func (b *RuleRecordBuilder) applyWatchOpenedEntry(l *laneHistory, e watcher.Entr
 	if l.openWatch != nil {
 		l.openWatch.endWatch(e.At, e.Outcome)
 	}
-	l.markManuallyRolledBackWatches(e)
-	l.liveVersion = e.Deployment.Version
 	opening := &watchOpening{
 		at: e.At, deployment: e.Deployment, plan: e.Plan, ruleDefinitions: b.cachedOrNewRuleDefinitions(e), isRollbackDeployment: e.IsRollbackDeployment,
 		wasRolledBackBefore: e.Ledger != nil && slices.Contains(e.Ledger.QuarantinedVersions, e.Deployment.Version),
@@ -125,19 +119,14 @@ func (b *RuleRecordBuilder) applyWatchOpenedEntry(l *laneHistory, e watcher.Entr
 	}
 }
 
-// applyNote applies notes that may be about ended watches.
-func (l *laneHistory) applyNote(e watcher.Entry) {
-	switch e.NoteTopic {
-	case watcher.NoteTopicFalseAlarm:
+// applyFeedback applies what people did, which may be about ended watches.
+func (l *laneHistory) applyFeedback(e watcher.Entry) {
+	back, isFalseAlarm := l.returns.AddEntry(e), e.NoteTopic == watcher.NoteTopicFalseAlarm
+	if isFalseAlarm || len(back.RolledBack) > 0 && !back.ByBakewatch {
 		for _, w := range l.countedPastAndOpenWatches {
-			w.wasReportedAsFalseAlarm = w.wasReportedAsFalseAlarm || w.watchSeq == e.NotedEndedWatchSeq
+			w.wasReportedAsFalseAlarm = w.wasReportedAsFalseAlarm || isFalseAlarm && w.watchSeq == e.NotedEndedWatchSeq
+			w.wasRolledBackByPeople = w.wasRolledBackByPeople || !w.wasRolledBack && slices.Contains(back.RolledBack, w.watchSeq)
 		}
-	case watcher.NoteTopicNoPlan:
-		l.markManuallyRolledBackWatches(e)
-		if e.Deployment != nil {
-			l.liveVersion = e.Deployment.Version
-		}
-	default:
 	}
 }
 

@@ -1,18 +1,10 @@
 package record
 
 import (
-	"slices"
 	"time"
 
-	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
-)
-
-// A manual rollback within this time after the watch counts as agreement. A breach may hurt people only
-// days later, for example a memory leak. Later rollbacks usually have other reasons.
-const (
-	manualRollbackWindowWhileLive    = 7 * 24 * time.Hour
-	manualRollbackWindowOnceReplaced = 24 * time.Hour // a newer version is live
+	"github.com/bakewatch/bakewatch/watcher/internal/undo"
 )
 
 type breachFeedback int
@@ -24,13 +16,6 @@ const (
 	feedbackUnopposedRollback // an automatic rollback that no one reported as a false alarm
 )
 
-func (l *laneHistory) manualRollbackWindow(w *watchHistory) time.Duration {
-	if l.liveVersion == w.version {
-		return manualRollbackWindowWhileLive
-	}
-	return manualRollbackWindowOnceReplaced
-}
-
 // inferBreachFeedback returns whether people agreed with a breach. Actions count more than inaction, and
 // later ones more than earlier ones.
 func (w *watchHistory) inferBreachFeedback(b *ruleBreach, now time.Time) breachFeedback {
@@ -38,9 +23,9 @@ func (w *watchHistory) inferBreachFeedback(b *ruleBreach, now time.Time) breachF
 	switch {
 	case w.wasReportedAsFalseAlarm:
 		return feedbackDisagreedWithBreach
-	case !w.manualRollbackAt.IsZero(), w.rollbackDecisionMethod == watcher.DecidedByVotes, w.rollbackDecisionMethod == watcher.DecidedByOrder:
+	case w.wasRolledBackByPeople, w.rollbackDecisionMethod == watcher.DecidedByVotes, w.rollbackDecisionMethod == watcher.DecidedByOrder:
 		return feedbackAgreedWithBreach
-	case w.rollbackDecisionMethod != "" && w.wasRolledBack && w.outcome != "" && past >= manualRollbackWindowOnceReplaced:
+	case w.rollbackDecisionMethod != "" && w.wasRolledBack && w.outcome != "" && past >= undo.OnceReplaced:
 		return feedbackUnopposedRollback
 	case w.rollbackDecisionMethod != "":
 		return feedbackUnknown
@@ -48,7 +33,7 @@ func (w *watchHistory) inferBreachFeedback(b *ruleBreach, now time.Time) breachF
 		return feedbackDisagreedWithBreach
 	case b.wasRollbackRequested && w.outcome != "":
 		return feedbackAgreedWithBreach
-	case w.outcome != "" && past >= w.laneHistory.manualRollbackWindow(w) && w.keptVersionDespiteBreach(b):
+	case w.outcome != "" && past >= w.laneHistory.returns.Window(w.version) && w.keptVersionDespiteBreach(b):
 		return feedbackDisagreedWithBreach
 	}
 	return feedbackUnknown
@@ -65,25 +50,4 @@ func (w *watchHistory) keptVersionDespiteBreach(b *ruleBreach) bool {
 	case watcher.OutcomeRolledBack, watcher.OutcomeRollbackFailed, watcher.OutcomeRollbackResultUnknown, watcher.OutcomeCancelled:
 	}
 	return false
-}
-
-// markManuallyRolledBackWatches marks the watches that a redeployment of an older version undoes: those of newer
-// versions, unless Bakewatch rolled them back itself.
-func (l *laneHistory) markManuallyRolledBackWatches(e watcher.Entry) {
-	d := e.Deployment
-	if d == nil || len(l.countedPastAndOpenWatches) == 0 {
-		return
-	}
-	if d.Step != rules.DeploymentRolledBackToVersion && !e.IsRollbackDeployment {
-		return
-	}
-	for _, w := range slices.Backward(l.countedPastAndOpenWatches) {
-		if w.version == d.Version {
-			return
-		}
-		late := w.outcome != "" && e.At.Sub(w.endedAt) > l.manualRollbackWindow(w)
-		if !w.wasRolledBack && !late {
-			w.manualRollbackAt = e.At
-		}
-	}
 }

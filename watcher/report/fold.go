@@ -7,13 +7,11 @@ import (
 
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
+	"github.com/bakewatch/bakewatch/watcher/internal/undo"
 )
 
 // fixesLabel is the event's label that names the version which this one repairs.
 const fixesLabel = "fixes"
-
-// maxRevertDelay is how long after a deployment going back means that it failed. Later, it usually has other reasons.
-const maxRevertDelay = 7 * 24 * time.Hour
 
 func (l *LaneHistory) addEntry(e watcher.Entry) {
 	before, applied := *l.Lane, e
@@ -34,20 +32,22 @@ func (l *LaneHistory) addEntry(e watcher.Entry) {
 			l.recordRecovery(e.At)
 		}
 	}
+	back := l.returns.AddEntry(e)
+	l.recordReturn(back, e.Deployment)
 	switch w := l.OpenWatch; {
 	case w != nil && w.Seq == e.Seq:
-		l.recordReplacement(last, w.Deployment, w.IsRollbackDeployment)
+		l.recordReplacement(last, w.Deployment)
 		l.Releases = append(l.Releases, newRelease(w, before))
 	case e.NoteTopic == watcher.NoteTopicNoPlan && e.Deployment != nil && e.Deployment.Version != before.Ledger.LiveVersion:
 		d := *e.Deployment
 		d.OccurredAt = e.At
 		if last != nil && last.Version == before.Ledger.LiveVersion {
-			l.recordReplacement(last, d, d.Step == rules.DeploymentRolledBackToVersion)
+			l.recordReplacement(last, d)
 		}
 	case e.Kind == watcher.EntryStepReported && w != nil && e.Deployment.Version == w.Deployment.Version && len(l.Releases) > 1:
-		d := *e.Deployment // only a later step may say that it is a rollback or a fix
+		d := *e.Deployment // only a later step may say that it is a fix
 		d.OccurredAt = last.DeployedAt
-		l.recordReplacement(l.Releases[len(l.Releases)-2], d, w.IsRollbackDeployment)
+		l.recordReplacement(l.Releases[len(l.Releases)-2], d)
 	case e.NoteTopic == watcher.NoteTopicRollbackUndone && last != nil:
 		last.Outcome, last.RecoveredAt, last.MayBeDegradedLonger = watcher.OutcomeRollbackFailed, time.Time{}, true
 		last.addDecision(e.At, e.Text)
@@ -61,7 +61,7 @@ func (l *LaneHistory) addEntry(e watcher.Entry) {
 		l.addCandidateEntry(e)
 	}
 	if r, w := l.NewestRelease(), l.OpenWatch; r != nil && w != nil {
-		r.Phase, r.DeployedAt, r.LiveAt, r.IsRollback = w.Phase(), cmp.Or(w.Deployment.OccurredAt, w.OpenedAt), w.BakeStartedAt, w.IsRollbackDeployment
+		r.Phase, r.DeployedAt, r.LiveAt, r.IsRollback = w.Phase(), cmp.Or(w.Deployment.OccurredAt, w.OpenedAt), w.BakeStartedAt, r.IsRollback || back.ID == w.Seq
 		r.Change.DeployedBy, r.Change.Authors, r.Change.ReleaseName = w.Deployment.DeployedBy, w.Deployment.Authors, w.Deployment.Release
 		r.Change.SentBy = w.Deployment.ProvenSender
 		if c := w.Candidate; c != nil {
@@ -105,9 +105,6 @@ func (r *Release) applyEntry(e watcher.Entry, w *watcher.Watch) {
 		r.endBreach()
 	case e.Kind == watcher.EntryWatchClosed, e.Kind == watcher.EntryWatchOpened:
 		r.Phase, r.Outcome = watcher.PhaseClosed, cmp.Or(e.Outcome, watcher.OutcomeSuperseded)
-		if e.Outcome == watcher.OutcomeCancelled && e.Ledger != nil && e.Ledger.LiveVersion != r.Version && r.breachedRule != "" {
-			r.setRemedy(RemedyRevert, e.Ledger.LiveVersion, e.At) // the deployment tool gave up
-		}
 	}
 }
 
@@ -115,26 +112,42 @@ func (r *Release) setRemedy(remedy Remedy, version string, at time.Time) {
 	r.Remedy, r.RemedyVersion, r.DecidedAt = remedy, version, at
 }
 
-// recordReplacement records what a deployment says about earlier releases. The replaced one may be nil.
-func (l *LaneHistory) recordReplacement(replaced *Release, d rules.Deployment, isRollback bool) {
-	remedy := func(r *Release, remedy Remedy, text string) {
-		if r == nil || r.Version == d.Version || r.Remedy != "" {
-			return
+// recordReturn marks the releases that people rolled back. There is no event if the deployment tool gave up.
+func (l *LaneHistory) recordReturn(back undo.Return, d *rules.Deployment) {
+	for i, seq := range back.RolledBack {
+		r := findByWatchSeq(l.Releases, seq)
+		if r == nil || back.ByBakewatch || r.Remedy != "" && r.Remedy != RemedyFix {
+			continue
 		}
-		r.setRemedy(remedy, d.Version, d.OccurredAt)
-		r.MayBeDegradedLonger = r.MayBeDegradedLonger || r.Symptom == ""
-		r.addDecision(d.OccurredAt, cmp.Or(d.DeployedBy, "The deployment tool")+text)
+		if d != nil {
+			r.addReplacement(back.At, d.DeployedBy, " went back to "+back.To+".")
+		}
+		if r.Remedy == "" { // otherwise people had decided when they tried a fix
+			r.DecidedAt = back.At
+		}
+		r.Remedy, r.RemedyVersion, r.repeatsFailure = RemedyRevert, back.To, r.IsRepeat && i < len(back.RolledBack)-1
+	}
+}
+
+// recordReplacement records which earlier releases a deployment fixes. The replaced one may be nil.
+func (l *LaneHistory) recordReplacement(replaced *Release, d rules.Deployment) {
+	fix := func(r *Release, text string) {
+		if r != nil && r.Version != d.Version && r.Remedy == "" {
+			r.setRemedy(RemedyFix, d.Version, d.OccurredAt)
+			r.addReplacement(d.OccurredAt, d.DeployedBy, text)
+		}
 	}
 	if version := d.Labels[fixesLabel]; version != "" {
-		remedy(findNewest(l.Releases, func(r *Release) bool { return r.Version == version }), RemedyFix, " deployed "+d.Version+" to fix it.")
+		fix(findNewest(l.Releases, func(r *Release) bool { return r.Version == version }), " deployed "+d.Version+" to fix it.")
 	}
-	switch {
-	case replaced == nil:
-	case isRollback && d.OccurredAt.Sub(replaced.DeployedAt) <= maxRevertDelay && !replaced.IsRollback:
-		remedy(replaced, RemedyRevert, " went back to "+d.Version+".")
-	case replaced.breachedRule != "" && replaced.KeptBy == "" && !replaced.IsFalseAlarm && replaced.Outcome != watcher.OutcomeCancelled:
-		remedy(replaced, RemedyFix, " replaced it with "+d.Version+".")
+	if replaced != nil && replaced.breachedRule != "" && replaced.KeptBy == "" && !replaced.IsFalseAlarm && replaced.Outcome != watcher.OutcomeCancelled {
+		fix(replaced, " replaced it with "+d.Version+".")
 	}
+}
+
+func (r *Release) addReplacement(at time.Time, by, text string) {
+	r.MayBeDegradedLonger = r.MayBeDegradedLonger || r.Symptom == ""
+	r.addDecision(at, cmp.Or(by, "The deployment tool")+text)
 }
 
 // recordRecovery ends the failures before a time at which the service is known to be healthy.

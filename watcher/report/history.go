@@ -10,6 +10,7 @@ import (
 
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
+	"github.com/bakewatch/bakewatch/watcher/internal/undo"
 )
 
 // maxHistoryBytes is enough for about 60,000 usual releases. Beyond it, the oldest are forgotten.
@@ -29,6 +30,7 @@ type LaneHistory struct {
 	Releases         []*Release // oldest first
 	lastEntryAt      time.Time
 	preparationSteps []preparationStep
+	returns          undo.Lane
 }
 
 // AddEntry adds the journal's next entry. It skips watches whose `opened` entry the journal has dropped.

@@ -50,6 +50,7 @@ type Release struct {
 	Measurements []Measurement `json:"measurements,omitempty"`
 
 	breachedRule         string // empty while none is
+	repeatsFailure       bool   // an earlier watch of the version was rolled back with it
 	isDegraded           bool
 	degradedUntil        time.Time // DegradedFor is counted up to here
 	degradedBeforeBreach rules.Duration
@@ -140,7 +141,7 @@ func (r *Release) HasPassed() bool { return r.Outcome == watcher.OutcomePassed &
 // isChange reports whether the release brought something new to users.
 func (r *Release) isChange() bool {
 	wasCalledOff := r.Outcome == watcher.OutcomeCancelled && r.LiveAt.IsZero()
-	return !r.IsRollback && (r.HasFailed() || !r.IsRepeat && !wasCalledOff)
+	return !r.IsRollback && !r.repeatsFailure && (r.HasFailed() || !r.IsRepeat && !wasCalledOff)
 }
 
 func (r *Release) hasResult() bool { return r.Outcome != "" || r.HasFailed() }
