@@ -52,6 +52,7 @@ type versionSpan struct {
 
 type versionState struct {
 	span             *versionSpan // the latest; nil: it was never live
+	seenAt           time.Time
 	idleSince        time.Time
 	requestsOfOthers float64 // since idleSince
 	isIdle           bool
@@ -123,15 +124,16 @@ func (t *timeline) addVersion(at time.Time, version string, value, requestsPerSe
 		t.endSpanOfIdleVersion(v)
 		return
 	}
+	wasAway := t.lastSeenAt.Sub(v.seenAt) > maxPause
+	if v.seenAt = at; v.span != nil && !wasAway && requestsPerSecond == 0 && v.hasStopped(totalPerSecond) {
+		return
+	}
 	if v.span == nil || t.lastSeenAt.Sub(v.span.to) > maxPause && !t.wasUnscraped(v.span) {
 		v.span = &versionSpan{version: version, from: at, to: at, followsData: at.Sub(t.lastSeenAt) <= maxPause}
 		if t.isOfReplicaSets {
 			v.span.createdAt = time.Unix(int64(value), 0).UTC()
 		}
 		t.spans = append(t.spans, v.span)
-	}
-	if requestsPerSecond == 0 && totalPerSecond > 0 && v.requestsOfOthers >= minRequestsToCallIdle && !v.span.lastServed.IsZero() {
-		return // its series only linger
 	}
 	if v.span.to.Before(t.lastSeenAt) {
 		v.span.pausedAt, v.span.resumedAt = v.span.to, at

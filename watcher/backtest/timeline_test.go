@@ -70,6 +70,7 @@ func TestDeploymentsAreFoundInVersionChanges(t *testing.T) {
 		"the service is switched off":          {"a 0-60 9, b 50-100 9", "b@49", "from 2026-03-01 01:40"},
 		"a short return before the fix":        {"a 0-60 9, b 60-63 9, a 63-65 9, c 65-200 9", "b@59! a@62< c@64", ""},
 		"a short return, and series linger":    {"a 0-60 9, a 60-63 0, b 60-63 9, b 63-67 0, a 63-66 9, a 66-70 0, c 66-200 9", "b@59! a@62< c@65", ""},
+		"a short return with few requests":     {"a 0-60 .5, a 60-63 0, b 60-63 .5, b 63-67 0, a 63-66 .5, a 66-70 0, c 66-200 .5", "b@59! a@62< c@65", ""},
 		"a short return without requests":      {"a 0-60 0, b 60-63 0, a 63-65 0, c 65-200 0", "b@59! a@62< c@64", ""},
 		"a short return, then a second try":    {"a 0-60 9, b 60-63 9, a 63-66 9, b 66-200 9", "b@59! a@62< b@65", ""},
 		"a short return at the end":            {"a 0-195 9, b 195-198 9, a 198-200 9", "b@194! a@197<", ""},
@@ -99,7 +100,7 @@ func TestRandomHistoriesAreFoundAsTheyHappened(t *testing.T) {
 		overlap, linger := random.IntN(6), 4*random.IntN(2)
 		shortest, spread := 20, 40
 		if seed%2 == 1 {
-			overlap, shortest, spread = 0, 1, 8
+			overlap, shortest, spread = 0, 2, 8
 		}
 		versions, starts, bad := []string{"v0"}, []int{0}, map[string]bool{}
 		for i := 1; i < 8; i++ {
@@ -127,6 +128,29 @@ func TestRandomHistoriesAreFoundAsTheyHappened(t *testing.T) {
 		}
 		if !isSame {
 			t.Fatalf("seed %d: %v gave %s", seed, lines, describeDeployments(found))
+		}
+	}
+}
+
+// A version may get no request for minutes, and any scrape may fail.
+func TestChanceAndFailedScrapesAreNoReturn(t *testing.T) {
+	for seed := range uint64(300) {
+		random := rand.New(rand.NewPCG(seed, 0))
+		perMinute, shareOfNew := []int{1, 5, 20, 100}[seed%4], []float64{.3, .5, .9}[seed%3]
+		lines := []string{fmt.Sprintf("a 0-10 %g", float64(perMinute)/60)}
+		for minute := 10; minute < 60; minute++ {
+			rates := map[bool]float64{}
+			for range random.IntN(perMinute+1) + perMinute/2 {
+				rates[random.Float64() < shareOfNew] += 1.0 / 60
+			}
+			for i, version := range []string{"a", "b"} {
+				if minute == 10 || random.IntN(20) > 0 {
+					lines = append(lines, fmt.Sprintf("%s %d-%d %g", version, minute, minute+1, rates[i == 1]))
+				}
+			}
+		}
+		if got := describeDeployments(traceVersions(60, lines...).listDeployments()); got != "b@9" {
+			t.Errorf("seed %d, %d requests a minute, %g of them to b: got %s", seed, perMinute, shareOfNew, got)
 		}
 	}
 }
