@@ -55,7 +55,7 @@ func New(ctx context.Context, c Config) (s *Simulation, err error) {
 		c.RollbackEndsAt = PlannedRollbackEnd
 	}
 	s = &Simulation{config: c, journal: &memoryJournal{}, entriesByOpenLane: map[rules.LaneID][]watcher.Entry{}}
-	s.unixNanos.Store(c.Start.UnixNano())
+	s.SkipTo(c.Start)
 	s.loop, err = loop.NewSimulation(ctx, loop.Config{
 		ReplicaName: "simulation", Journal: s.journal, Sampler: c.Sampler, Now: s.Now, BuildRules: c.BuildRules,
 		RollbackRunner: PretendRollbackRunner{}, PlanForDeployment: s.findPlan,
@@ -95,7 +95,7 @@ func (s *Simulation) AssumePassed(id rules.LaneID, version string) {
 // Announce reports a deployment that happens now.
 func (s *Simulation) Announce(ctx context.Context, d rules.Deployment) error {
 	d.OccurredAt = cmp.Or(d.OccurredAt, s.Now())
-	return s.apply(ctx, d.LaneID(), watcher.LaneInput{DeploymentEvent: &watcher.DeploymentEventWithPlan{Deployment: d, Plan: s.findPlan(d)}})
+	return s.Apply(ctx, d.LaneID(), watcher.LaneInput{DeploymentEvent: &watcher.DeploymentEventWithPlan{Deployment: d, Plan: s.findPlan(d)}})
 }
 
 // Vote answers the lane's open question. The error says why the vote doesn't count.
@@ -106,13 +106,16 @@ func (s *Simulation) Vote(ctx context.Context, id rules.LaneID, person string, c
 	}
 	vote := authority.Vote{QuestionSeq: w.Question.QuestionSeq, Person: person, Proof: authority.NewClaimedLocalNameProof(person), Choice: choice, At: s.Now()}
 	refusal := w.CheckVote(vote)
-	return cmp.Or(s.apply(ctx, id, watcher.LaneInput{Vote: &vote}), refusal)
+	return cmp.Or(s.Apply(ctx, id, watcher.LaneInput{Vote: &vote}), refusal)
 }
+
+// SkipTo only moves the clock ahead. Rules catch up at the next stop, which is much faster than stopping each time.
+func (s *Simulation) SkipTo(at time.Time) { s.unixNanos.Store(at.UnixNano()) }
 
 // AdvanceTo lets time pass. It stops at every evaluation and at the end of every rollback, and skips the time between.
 func (s *Simulation) AdvanceTo(ctx context.Context, end time.Time) error {
 	for s.Now().Before(end) && ctx.Err() == nil {
-		s.unixNanos.Store(s.nextStop(end).UnixNano())
+		s.SkipTo(s.nextStop(end))
 		for id := range s.entriesByOpenLane {
 			if w := s.Lane(id).OpenWatch; w.Phase() == watcher.PhaseRollingBack && !s.config.RollbackEndsAt(w).After(s.Now()) {
 				s.loop.EndRollback(ctx, id)
@@ -148,7 +151,8 @@ func (s *Simulation) nextStop(end time.Time) time.Time {
 	return end
 }
 
-func (s *Simulation) apply(ctx context.Context, id rules.LaneID, in watcher.LaneInput) error {
+// Apply gives a lane any input, now.
+func (s *Simulation) Apply(ctx context.Context, id rules.LaneID, in watcher.LaneInput) error {
 	if err := s.loop.ApplyInput(ctx, id, in); err != nil {
 		return fmt.Errorf("simulate %s: %w", id, err)
 	}
