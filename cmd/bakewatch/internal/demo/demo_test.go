@@ -19,10 +19,6 @@ import (
 	"github.com/bakewatch/bakewatch/watcher"
 )
 
-func TestVulnerableVersionIsRolledBack(t *testing.T) {
-	runDemoExpectingBreachedRule(t, shop.BehaviorVulnerable, "security-scan")
-}
-
 func TestPersonVotesInTheTerminal(t *testing.T) {
 	t.Parallel()
 	report, story := runDemoExpectingSuccess(t, demo.Config{BadBehavior: shop.BehaviorVulnerable, VotingOptions: &demo.VotingOptions{VoteInput: strings.NewReader("\nperhaps\nl\nL\n ROLL-BACK \nk\n")}})
@@ -30,6 +26,7 @@ func TestPersonVotesInTheTerminal(t *testing.T) {
 	if last.Outcome != string(watcher.OutcomeRolledBack) || last.PersonVote != authority.ChoiceRollBack || last.RulingPower != "ask" {
 		t.Errorf("%+v", last)
 	}
+	expectBreachedRule(t, last, "security-scan")
 	decided := expectInOrder(t, story,
 		"Question: shop 1.2.0 (demo): 2 findings. Roll back to 1.1.0?", "Without an answer within 1m, 1.2.0 stays live.", "ana can't vote to keep their own release.",
 		"You vote: looking.", "You vote: roll-back.", "Bakewatch decides to roll back")
@@ -72,17 +69,9 @@ func runDemoExpectingSuccess(t *testing.T, cfg demo.Config) (report demo.Report,
 	return report, strings.Join(strings.Fields(story.String()), " ")
 }
 
-// runDemoExpectingBreachedRule expects that the bad version breaches this rule; empty: that it passes.
-func runDemoExpectingBreachedRule(t *testing.T, bad shop.VersionBehavior, rule string) demo.DeploymentReport {
+func expectBreachedRule(t *testing.T, d demo.DeploymentReport, rule string) {
 	t.Helper()
-	t.Parallel()
-	report, story := runDemoExpectingSuccess(t, demo.Config{BadBehavior: bad})
-	last := report.Deployments[1]
-	if last.BreachedRuleName != rule || (rule != "") != (last.SecondsFromDeployToRollbackDecision != nil && last.SecondsFromDeployToRecovery != nil) {
-		t.Errorf("breached rule %q, want %q: %+v\n%s", last.BreachedRuleName, rule, last, story)
+	if d.BreachedRuleName != rule || (rule != "") != (d.SecondsFromDeployToRollbackDecision != nil && d.SecondsFromDeployToRecovery != nil) {
+		t.Errorf("breached rule %q, want %q: %+v", d.BreachedRuleName, rule, d)
 	}
-	if bad != shop.BehaviorGood && !strings.Contains(story, "Bakewatch decides to roll back") {
-		t.Errorf("the story lacks the decision:\n%s", story)
-	}
-	return last
 }

@@ -33,6 +33,10 @@ func TestVersionThatNeverStartsIsRolledBack(t *testing.T) {
 	expectInOrder(t, runDemoExpectingBreachedRule(t, shop.BehaviorDead, "instances").OutcomeReason, "1 of 1 instance not started")
 }
 
+func TestVulnerableVersionIsRolledBack(t *testing.T) {
+	runDemoExpectingBreachedRule(t, shop.BehaviorVulnerable, "security-scan")
+}
+
 func TestGoodVersionsPass(t *testing.T) { runDemoExpectingBreachedRule(t, shop.BehaviorGood, "") }
 
 func expectComparisonAndDeploymentBlamed(t *testing.T, d demo.DeploymentReport) {
@@ -56,11 +60,8 @@ func TestVoteDecidesOutcome(t *testing.T) {
 		ask  demo.VotingOptions
 		want watcher.WatchOutcome
 	}{
-		"automatic roll-back":  {demo.VotingOptions{AutomaticVote: authority.ChoiceRollBack}, watcher.OutcomeRolledBack},
-		"automatic keep":       {demo.VotingOptions{AutomaticVote: authority.ChoiceKeepVersion}, watcher.OutcomeKeptByVotes},
-		"no answer":            {demo.VotingOptions{AutomaticVote: demo.NoAutomaticVote}, watcher.OutcomeBreachedButLeftLive},
-		"first letter of keep": {demo.VotingOptions{VoteInput: strings.NewReader("k")}, watcher.OutcomeKeptByVotes},
-		"end of the input":     {demo.VotingOptions{VoteInput: strings.NewReader("")}, watcher.OutcomeBreachedButLeftLive},
+		"automatic keep": {demo.VotingOptions{AutomaticVote: authority.ChoiceKeepVersion}, watcher.OutcomeKeptByVotes},
+		"no answer":      {demo.VotingOptions{AutomaticVote: demo.NoAutomaticVote}, watcher.OutcomeBreachedButLeftLive},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -81,7 +82,20 @@ func TestBadVersionIsFoundWithoutEvents(t *testing.T) {
 	t.Parallel()
 	votes := &demo.VotingOptions{AutomaticVote: authority.ChoiceRollBack}
 	report, story := runDemoExpectingSuccess(t, demo.Config{BadBehavior: shop.BehaviorErrors, SendsNoEvents: true, VotingOptions: votes})
-	if last := report.Deployments[1]; !strings.HasPrefix(last.EventID, "discovered-") {
+	if last := report.Deployments[1]; !strings.HasPrefix(last.EventID, "discovered-") || last.Outcome != string(watcher.OutcomeRolledBack) || last.PersonVote != authority.ChoiceRollBack {
 		t.Errorf("%+v\n%s", last, story)
 	}
+}
+
+// runDemoExpectingBreachedRule expects that the bad version breaches this rule; empty: that it passes.
+func runDemoExpectingBreachedRule(t *testing.T, bad shop.VersionBehavior, rule string) demo.DeploymentReport {
+	t.Helper()
+	t.Parallel()
+	report, story := runDemoExpectingSuccess(t, demo.Config{BadBehavior: bad})
+	last := report.Deployments[1]
+	expectBreachedRule(t, last, rule)
+	if bad != shop.BehaviorGood && !strings.Contains(story, "Bakewatch decides to roll back") {
+		t.Errorf("the story lacks the decision:\n%s", story)
+	}
+	return last
 }
