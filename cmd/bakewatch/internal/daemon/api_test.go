@@ -105,7 +105,7 @@ func sendTestHTTPRequestToDaemon(t *testing.T, d *Daemon, method, path, body str
 	}
 	request.Header.Set("Content-Type", "application/json")
 	as(request)
-	response, err := (&http.Client{Timeout: 20 * time.Second}).Do(request)
+	response, err := (&http.Client{Timeout: patience}).Do(request)
 	if err != nil {
 		t.Fatal(err)
 	}

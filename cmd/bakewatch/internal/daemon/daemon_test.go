@@ -88,28 +88,8 @@ func TestDaemonRetriesLoadingJournalBeforeItIsActive(t *testing.T) {
 	journal := &fakeLoadFailingJournal{}
 	journal.remainingFailures.Store(2)
 	cfg.WrapJournal = func(j watcher.Journal) watcher.Journal { journal.Journal = j; return journal }
-	d, err := OpenDaemon(t.Context(), cfg)
-	if err != nil {
-		t.Fatal(err)
-	}
-	ctx, stop := context.WithCancel(t.Context())
-	ended := make(chan error, 1)
-	go func() { ended <- d.Run(ctx) }()
-	deadline := time.After(30 * time.Second)
-	for !d.role.isActive.Load() {
-		select {
-		case err := <-ended:
-			t.Fatalf("the daemon stopped: %v", err)
-		case <-deadline:
-			t.Fatal("the daemon never became active")
-		case <-time.After(10 * time.Millisecond):
-		}
-	}
+	startTestDaemon(t, cfg)
 	if left := journal.remainingFailures.Load(); left >= 0 {
 		t.Errorf("the daemon is active without a journal; %d failures left", left)
-	}
-	stop()
-	if err := <-ended; err != nil {
-		t.Error(err)
 	}
 }

@@ -233,7 +233,7 @@ func TestRedeliveredSignedEventIsNotAReplay(t *testing.T) {
 	publishTestEvent(t, d, signTestMessage(t, ci, newUnsignedTestEventMessage(t, "1", "checkout", "production"), time.Now()))
 	select {
 	case <-journal.appendAttemptedCh:
-	case <-time.After(30 * time.Second):
+	case <-time.After(patience):
 		t.Fatal("the event did not arrive")
 	}
 	expectTrueEventually(t, "the event is retried", func() bool {

@@ -19,6 +19,9 @@ import (
 	"github.com/bakewatch/bakewatch/rules/kinds"
 )
 
+// patience is how long a test waits for something that must happen, even on a slow and loaded machine.
+const patience = 5 * time.Minute
+
 // newMinimalTestConfig returns the configuration of a daemon without plans.
 func newMinimalTestConfig(t *testing.T, listen string, channels ...rules.ComponentKind) Config {
 	t.Helper()
@@ -49,6 +52,7 @@ func newUnloadedTestConfig(folder string, catalog configs.ComponentCatalog) Conf
 	catalog.RuleKinds, catalog.BuildRules = kinds.AllRuleKinds(), kinds.BuildRules
 	return Config{
 		DaemonConfigFilePath: filepath.Join(folder, "bakewatch.toml"), ComponentCatalog: catalog, ReplicaName: "test", BakewatchVersion: "test", Log: slog.New(slog.DiscardHandler),
+		LeaseTiming: nats.LeaseTiming{TTL: 3 * time.Minute, RenewDeadline: 2 * time.Minute},
 	}
 }
 
@@ -86,15 +90,17 @@ func runTestDaemonInBackground(t *testing.T, d *Daemon) (stop func()) {
 	})
 	t.Cleanup(stop)
 	expectTrueEventually(t, "the daemon is active", func() bool {
-		_, err := nats.FetchClientSignatureRequirements(t.Context(), d.natsConn.RawConn())
-		return err == nil
+		if len(ended) > 0 {
+			t.Fatal("the daemon has stopped") // stop says why
+		}
+		return d.role.owner.Load() != nil
 	})
 	return stop
 }
 
 func expectTrueEventually(t *testing.T, what string, is func() bool) {
 	t.Helper()
-	deadline := time.After(30 * time.Second)
+	deadline := time.After(patience)
 	for !is() {
 		select {
 		case <-deadline:

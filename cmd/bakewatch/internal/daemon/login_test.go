@@ -8,7 +8,6 @@ import (
 	"os"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/bakewatch/bakewatch/actions"
 	"github.com/bakewatch/bakewatch/integrations/oidc/oidctest"
@@ -53,7 +52,7 @@ func logInTestUserWithBrowser(t *testing.T, d *Daemon, at *oidctest.FakeProvider
 		t.Fatal(err)
 	}
 	stay := func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
-	client := &http.Client{Jar: jar, CheckRedirect: stay, Timeout: 20 * time.Second}
+	client := &http.Client{Jar: jar, CheckRedirect: stay, Timeout: patience}
 	gets := func(path string) *http.Response {
 		request, err := http.NewRequestWithContext(t.Context(), http.MethodGet, "http://"+d.HTTPAddress()+path, nil)
 		if err != nil {

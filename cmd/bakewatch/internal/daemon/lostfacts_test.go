@@ -23,7 +23,6 @@ func TestDisarmOrdersOutliveTheirFacts(t *testing.T) {
 	t.Parallel()
 	ctx, cfg := t.Context(), newMinimalTestConfig(t, "127.0.0.1:0")
 	d, stop := startTestDaemon(t, cfg)
-	expectTrueEventually(t, "it has lanes", func() bool { return d.role.owner.Load() != nil })
 	s, owner := d.rollbackSwitch, d.role.owner.Load()
 	expectNoErrors(t, s.DisarmServiceOrAll(ctx, "longer", "ana", "short", time.Hour))
 	older := must(d.factStore.Get(ctx, nats.FactKindDisarm, "longer"))(t)

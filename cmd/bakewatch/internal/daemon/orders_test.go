@@ -3,6 +3,7 @@ package daemon
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"testing"
 	"time"
@@ -15,23 +16,18 @@ import (
 
 // Links, Slack and PagerDuty carry only votes, so they aren't in this matrix.
 func TestOrderRulesAreTheSameForAllTransports(t *testing.T) {
-	t.Parallel()
-	for name, start := range map[string]func(*testing.T, func([]testVoteTransport) []voteTestCase) *voteTestDaemon{"without required signatures": startVoteTestDaemonTrustingLocal, "with required signatures": startVoteTestDaemonRequiringProof} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			p := start(t, orderTestCasesForTransports)
-			for _, c := range p.voteCases {
-				p.giveAndCheckOrder(t, c)
-			}
-			entries := p.readJournal(t)
-			for _, c := range p.voteCases {
-				c.checkOrderInJournal(t, entries)
-			}
-			if findings := audit.CheckEntries(entries).Findings; len(findings) > 0 {
-				t.Error(findings)
-			}
-		})
-	}
+	playVoteCases(t, orderTestCasesForTransports, func(t *testing.T, p *voteTestDaemon) {
+		for _, c := range p.voteCases {
+			p.giveAndCheckOrder(t, c)
+		}
+		entries := p.readJournal(t)
+		for _, c := range p.voteCases {
+			c.checkOrderInJournal(t, entries)
+		}
+		if findings := audit.CheckEntries(entries).Findings; len(findings) > 0 {
+			t.Error(findings)
+		}
+	})
 }
 
 func orderTestCasesForTransports(transports []testVoteTransport) (cases []voteTestCase) {
@@ -41,7 +37,7 @@ func orderTestCasesForTransports(transports []testVoteTransport) (cases []voteTe
 		}
 		add := func(order authority.VoteChoice, state testQuestionState, duration time.Duration) {
 			with.voteChoiceToSend = order
-			for who := range testVoterNamesByRole {
+			for _, who := range slices.Sorted(maps.Keys(testVoterNamesByRole)) {
 				cases = append(cases, voteTestCase{testVoteTransport: with, testVoterRole: who, testQuestionState: state, disarmDuration: rules.Duration(duration)})
 			}
 		}

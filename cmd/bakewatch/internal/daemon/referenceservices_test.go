@@ -96,7 +96,7 @@ func runTestDaemonOnSimulatedOutage(t *testing.T, plan string) watcher.WatchView
 // waitForRecentTestEvaluation waits for an evaluation from the last 30 seconds.
 func waitForRecentTestEvaluation(t *testing.T, d *Daemon, now time.Time) watcher.WatchView {
 	t.Helper()
-	desk, deadline := nats.NewUnsignedDeskClient(d.NATSConn().RawConn()), time.Now().Add(time.Minute)
+	desk, deadline := nats.NewUnsignedDeskClient(d.NATSConn().RawConn()), time.Now().Add(patience)
 	for {
 		view, err := desk.ShowWatch(t.Context(), watcher.WatchRef{NumberEventIDOrService: "checkout"})
 		if err == nil && len(view.Evaluations) > 0 && !view.Evaluations[0].EvaluatedInstant.Before(now.Add(-30*time.Second)) && view.Evaluations[0].SequentialTest != nil && view.Evaluations[0].SequentialTest.OnHoldReason == "" {

@@ -167,21 +167,22 @@ func extractJournaledTestVotes(e watcher.Entry) []journaledTestVote {
 // The test covers every transport, role and state of a question. The same rules apply to all of
 // them, refused votes are in the journal, and voters are told why.
 func TestVotingRulesAreTheSameForAllTransports(t *testing.T) {
-	t.Parallel()
-	for name, open := range map[string]func(*testing.T, func([]testVoteTransport) []voteTestCase) *voteTestDaemon{"without required signatures": startVoteTestDaemonTrustingLocal, "with required signatures": startVoteTestDaemonRequiringProof} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			p := open(t, voteTestCasesForTransports)
-			for _, c := range p.voteCases {
-				p.castAndCheckVote(t, c)
-			}
-			entries := p.readJournal(t)
-			for _, c := range p.voteCases {
-				c.checkVoteInJournal(t, entries)
-			}
-			p.checkAuditAndRefusedVoteCounts(t, entries)
-			p.checkRefusedRequestCount(t)
-		})
+	unproven := map[string]int{} // by the kind of daemon
+	playVoteCases(t, voteTestCasesForTransports, func(t *testing.T, p *voteTestDaemon) {
+		for _, c := range p.voteCases {
+			p.castAndCheckVote(t, c)
+		}
+		entries := p.readJournal(t)
+		for _, c := range p.voteCases {
+			c.checkVoteInJournal(t, entries)
+		}
+		unproven[t.Name()] += p.checkAuditAndRefusedVoteCounts(t, entries)
+		p.checkRefusedRequestCount(t)
+	})
+	for name, count := range unproven {
+		if count == 0 {
+			t.Errorf("%s: no unproven vote was audited", name)
+		}
 	}
 }
 
@@ -211,13 +212,13 @@ func (c voteTestCase) checkVoteInJournal(t *testing.T, entries []watcher.Entry) 
 	}
 }
 
-func (p *voteTestDaemon) checkAuditAndRefusedVoteCounts(t *testing.T, entries []watcher.Entry) {
+func (p *voteTestDaemon) checkAuditAndRefusedVoteCounts(t *testing.T, entries []watcher.Entry) (unproved int) {
 	t.Helper()
 	result, broken := audit.CheckEntries(entries), watchertest.FindInvariantViolations(watchertest.RunResult{Entries: entries})
 	if len(result.Findings) > 0 || len(broken) > 0 {
 		t.Errorf("findings: %v; violated invariants: %v", result.Findings, broken)
 	}
-	refused, unproved := 0, 0
+	refused := 0
 	for _, c := range p.voteCases {
 		_, written, _ := c.expectedResult()
 		if strings.HasPrefix(written.summary, "refused") {
@@ -227,9 +228,10 @@ func (p *voteTestDaemon) checkAuditAndRefusedVoteCounts(t *testing.T, entries []
 			unproved++
 		}
 	}
-	if result.RefusedVoteCount != refused || result.UnprovenVoteCount != unproved || refused == 0 || unproved == 0 {
+	if result.RefusedVoteCount != refused || result.UnprovenVoteCount != unproved || refused == 0 {
 		t.Errorf("audited %d refused and %d unproven votes, want %d and %d", result.RefusedVoteCount, result.UnprovenVoteCount, refused, unproved)
 	}
+	return unproved
 }
 
 // checkRefusedRequestCount expects that every vote of an unidentified person is counted.

@@ -18,6 +18,7 @@ import (
 
 	"github.com/bakewatch/bakewatch/actions"
 	"github.com/bakewatch/bakewatch/actions/authority"
+	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/daemon/settings"
 	"github.com/bakewatch/bakewatch/configs"
 	"github.com/bakewatch/bakewatch/integrations/httpapi"
 	"github.com/bakewatch/bakewatch/integrations/log"
@@ -68,6 +69,32 @@ type voteTestDaemon struct {
 	oidcProvider           *oidctest.FakeProvider
 	oidcTokensByVoterRole  map[testVoterRole]string // creating them is slow
 	voteCases              []voteTestCase
+	stop                   func()
+}
+
+// maxCasesPerDaemon keeps the cost linear: the loop looks at every open question four times a second, which for hundreds of
+// them fills a thread under the race detector.
+const maxCasesPerDaemon = 100
+
+// playVoteCases spreads the cases over daemons of both kinds. newCases must always return them in the same order.
+func playVoteCases(t *testing.T, newCases func([]testVoteTransport) []voteTestCase, play func(*testing.T, *voteTestDaemon)) {
+	t.Parallel()
+	for name, start := range map[string]func(*testing.T, func([]testVoteTransport) []voteTestCase) *voteTestDaemon{"without required signatures": startVoteTestDaemonTrustingLocal, "with required signatures": startVoteTestDaemonRequiringProof} {
+		t.Run(name, func(t *testing.T) {
+			for turn, turns := 0, 1; turn < turns; turn++ {
+				p := start(t, func(transports []testVoteTransport) (dealt []voteTestCase) {
+					all := newCases(transports)
+					turns = 1 + len(all)/maxCasesPerDaemon
+					for i := turn; i < len(all); i += turns {
+						dealt = append(dealt, all[i])
+					}
+					return dealt
+				})
+				play(t, p)
+				p.stop()
+			}
+		})
+	}
 }
 
 // startVoteTestDaemonTrustingLocal trusts names from local connections.
@@ -211,7 +238,10 @@ func (p *voteTestDaemon) startWithQuestionsForVoteCases(t *testing.T, text strin
 	if plans := p.settings.Load().PlansInForce; len(plans) == 1 {
 		createQuestionsForVoteTestCases(t, p.journal, plans[0], p.voteCases)
 	}
-	runTestDaemonInBackground(t, p.Daemon)
+	// No case reads a notification, and each channel would read a watch's history for every entry.
+	p.sender.Settings = &settings.Current{AtStart: p.settings.AtStart}
+	p.sender.Settings.Store(&settings.Snapshot{LoadedConfig: p.settings.Load().LoadedConfig})
+	p.stop = runTestDaemonInBackground(t, p.Daemon)
 	expectTrueEventually(t, "Slack and PagerDuty are connected", func() bool {
 		return p.callbacks.slack.Load() != nil && p.callbacks.pagerDuty.Load() != nil && (p.slackWorkspace == nil || p.slackWorkspace.HasAppConnected())
 	})
@@ -264,7 +294,7 @@ func (p *voteTestDaemon) voteBySignedNATS(t *testing.T, c voteTestCase) (bool, s
 	if err != nil {
 		t.Fatal(err)
 	}
-	reply, err := nc.RequestMsg(&client.Msg{Subject: subject, Header: headers, Data: body}, 10*time.Second)
+	reply, err := nc.RequestMsg(&client.Msg{Subject: subject, Header: headers, Data: body}, patience)
 	if err != nil {
 		t.Fatal(err)
 	}
