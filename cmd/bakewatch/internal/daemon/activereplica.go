@@ -32,7 +32,9 @@ func (d *Daemon) runAsActiveReplica(ctx context.Context, epoch uint64) error {
 	if err != nil {
 		return err
 	}
-	firstUnloadedSeq, err := d.preparePartitionWithRetries(ctx)
+	firstUnloadedSeq, err := backoff.RetryNotifyWithData(func() (uint64, error) { return d.preparePartitionToLoadLanes(ctx) }, retryUntilDone(ctx), func(err error, pause time.Duration) {
+		d.cfg.Log.Error("reading which daemons share this NATS failed; no rules are evaluated until it succeeds", "err", err, "retry_in", pause)
+	})
 	if err != nil {
 		return err
 	}
@@ -104,6 +106,10 @@ func (d *Daemon) newLiveChecks() *liveChecks {
 	return &liveChecks{d.settings, d.cfg.ComponentCatalog, d.prometheusSampler, d.factStore, d.sender, d.clock, d.cfg.Log}
 }
 
+func retryUntilDone(ctx context.Context) backoff.BackOff {
+	return backoff.WithContext(backoff.NewExponentialBackOff(backoff.WithMaxInterval(5*time.Second), backoff.WithMaxElapsedTime(0)), ctx)
+}
+
 func plannedLanes(plans []rules.Plan, knownEnvironments []string) (lanes []rules.LaneID) {
 	if len(knownEnvironments) == 0 {
 		knownEnvironments = []string{"production"} // as for an event without one
@@ -121,14 +127,13 @@ func plannedLanes(plans []rules.Plan, knownEnvironments []string) (lanes []rules
 // loadLanesWithRetries retries until it has read all lanes, because without them open watches would be
 // forgotten.
 func (d *Daemon) loadLanesWithRetries(ctx context.Context, owner *loop.Owner) error {
-	pace := backoff.NewExponentialBackOff(backoff.WithMaxInterval(5*time.Second), backoff.WithMaxElapsedTime(0))
 	defer d.health.loadErr.Store(nil)
 	return backoff.RetryNotify(func() error {
 		if err := owner.LoadJournal(ctx); err != nil {
 			return err
 		}
 		return d.rollbackSwitch.KeepJournaledOrders(ctx, d.journal, d.partition.Name)
-	}, backoff.WithContext(pace, ctx), func(err error, pause time.Duration) {
+	}, retryUntilDone(ctx), func(err error, pause time.Duration) {
 		d.health.loadErr.Store(&err)
 		d.cfg.Log.Error("reading the journal failed; no rules are evaluated until it succeeds", "err", err, "retry_in", pause)
 	})
@@ -149,7 +154,7 @@ func (d *Daemon) newOwnerOfAllLanes(epoch uint64, keeper *nats.Keeper) (*loop.Ow
 		RollbackRunner:               d.holds.Runner(),
 		BuildRules:                   d.cfg.ComponentCatalog.BuildRules,
 		PlanForDeployment:            d.partition.FindPlan,
-		SuggestPlan:                  d.settings.SuggestPlan,
+		SuggestPlan:                  func(of rules.Deployment) string { return d.settings.Load().SuggestPlanFor(of) },
 		ConfirmLease:                 func(ctx context.Context) error { return d.confirmLease(ctx, epoch) },
 		ReadUnhandledEvents:          d.intake.ReadUnhandled,
 		PlansInEnvironment:           d.settings.PlansIn,
@@ -204,15 +209,6 @@ func (d *Daemon) serveDeskOverNATSAndHTTP(ctx context.Context, owner *loop.Owner
 	defer d.role.owner.Store(nil)
 	<-ctx.Done()
 	return stop()
-}
-
-func (d *Daemon) preparePartitionWithRetries(ctx context.Context) (nextSeq uint64, err error) {
-	pace := backoff.NewExponentialBackOff(backoff.WithMaxInterval(5*time.Second), backoff.WithMaxElapsedTime(0))
-	return backoff.RetryNotifyWithData(func() (uint64, error) {
-		return d.preparePartitionToLoadLanes(ctx)
-	}, backoff.WithContext(pace, ctx), func(err error, pause time.Duration) {
-		d.cfg.Log.Error("reading which daemons share this NATS failed; no rules are evaluated until it succeeds", "err", err, "retry_in", pause)
-	})
 }
 
 // preparePartitionToLoadLanes claims the services of all plans. It releases none, because open watches aren't known

@@ -2,6 +2,7 @@ package daemon
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"net/http"
@@ -56,10 +57,17 @@ type voteRecorder struct {
 	metrics *metrics.Metrics
 }
 
+func (v voteRecorder) record(ctx context.Context, method, watch string, vote authority.Vote) (watcher.WatchView, error) {
+	view, err := v.desk.RecordVote(ctx, watcher.WatchRef{NumberEventIDOrService: watch}, vote)
+	if errors.Is(err, authority.ErrIdentityNotProven) {
+		v.metrics.CountRefused(method)
+	}
+	return view, err
+}
+
 // RecordVote implements slack.VoteRecorder.
 func (v voteRecorder) RecordVote(ctx context.Context, watch string, vote authority.Vote) (string, error) {
-	view, err := v.desk.RecordVote(ctx, watcher.WatchRef{NumberEventIDOrService: watch}, vote)
-	v.metrics.CountIfUnproven("slack", err)
+	view, err := v.record(ctx, "slack", watch, vote)
 	if err != nil {
 		return "", err
 	}
@@ -107,8 +115,7 @@ func (c *callbacks) handlePagerDutyWebhook(w http.ResponseWriter, r *http.Reques
 // OnIncidentAcknowledged implements pagerduty.AcknowledgementHandler, as a vote for more time. An incident belongs to a
 // watch, not to a question, so an acknowledgement from before the open question doesn't count.
 func (v voteRecorder) OnIncidentAcknowledged(ctx context.Context, ack pagerduty.Acknowledgement) error {
-	watch := watcher.WatchRef{NumberEventIDOrService: ack.WatchID}
-	view, err := v.desk.ShowWatch(ctx, watch)
+	view, err := v.desk.ShowWatch(ctx, watcher.WatchRef{NumberEventIDOrService: ack.WatchID})
 	if err != nil || view.PreparedCandidate != nil { // an approval has no deadline to extend
 		return err
 	}
@@ -119,7 +126,6 @@ func (v voteRecorder) OnIncidentAcknowledged(ctx context.Context, ack pagerduty.
 		}
 		looking.QuestionSeq = q.QuestionSeq
 	}
-	_, err = v.desk.RecordVote(ctx, watch, looking)
-	v.metrics.CountIfUnproven("pagerduty", err)
+	_, err = v.record(ctx, "pagerduty", ack.WatchID, looking)
 	return err
 }

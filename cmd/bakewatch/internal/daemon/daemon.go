@@ -143,7 +143,7 @@ func (d *Daemon) startOrConnectToNATS(ctx context.Context) error {
 		return err
 	}
 	d.natsConn = conn
-	d.addCleanup(func() {
+	d.cleanups = append(d.cleanups, func() {
 		ending, cancel := context.WithTimeout(context.WithoutCancel(ctx), 2*time.Second)
 		defer cancel()
 		if err := conn.Close(ending); err != nil {
@@ -207,8 +207,6 @@ func (d *Daemon) Journal() *nats.Journal { return d.journal }
 // MetricsRegistry returns the daemon's own metrics.
 func (d *Daemon) MetricsRegistry() *prometheus.Registry { return d.metrics.Registry }
 
-func (d *Daemon) addCleanup(undo func()) { d.cleanups = append(d.cleanups, undo) }
-
 func (d *Daemon) runCleanups() {
 	for i := len(d.cleanups) - 1; i >= 0; i-- {
 		d.cleanups[i]()
@@ -267,24 +265,19 @@ func (d *Daemon) Run(ctx context.Context) error {
 	return errors.Join(err, beside.Wait())
 }
 
-// newAPIHandlers returns the HTTP API. Every replica serves it, but only the leader can answer.
-func (d *Daemon) newAPIHandlers() web.MountedHandlers {
+// newHTTPHandlers returns the API, events, the embedded Prometheus, and the callbacks of Slack and
+// PagerDuty. Callbacks are authenticated by their signature. Every replica serves the API, but only the leader can answer.
+func (d *Daemon) newHTTPHandlers() web.MountedHandlers {
 	options := d.cfg.DaemonConfigAtStart.HTTP
 	cfg := web.APIAndPagesConfig{
 		Dashboard: d.pages.newDashboard(), PreparationReceiver: d.preparations,
-		LocalDeskIfActiveReplica: d.role.localDeskIfActiveReplica, WebConfigFile: options.WebConfigFile, TrustNamesFromLocalhost: options.TrustLocalRequests && !options.RequiresLogin,
+		LocalDeskIfActiveReplica: func(ctx context.Context) (watcher.Desk, error) { return d.role.ownerIfActiveReplica(ctx) }, WebConfigFile: options.WebConfigFile, TrustNamesFromLocalhost: options.TrustLocalRequests && !options.RequiresLogin,
 		IdentifyPersonByProof: d.settings.Identify, OnUnauthenticatedRequest: d.metrics.CountRefused, RecordUnprovenVote: d.role.recordUnprovenVote, LoginService: d.identities.newLoginService(), Log: d.cfg.Log,
 	}
 	if options.ExternalURL != "" {
 		cfg.LoadLinkSigner = d.identities.newLinkSigner
 	}
-	return web.NewAPIAndPageHandlers(cfg)
-}
-
-// newHTTPHandlers returns the API, events, the embedded Prometheus, and the callbacks of Slack and
-// PagerDuty. Callbacks are authenticated by their signature.
-func (d *Daemon) newHTTPHandlers() web.MountedHandlers {
-	mounts := d.newAPIHandlers()
+	mounts := web.NewAPIAndPageHandlers(cfg)
 	mounts.SelfAuthenticatingHandlers["POST "+slack.InteractionCallbackPath] = http.HandlerFunc(d.callbacks.handleSlackCallback)
 	mounts.SelfAuthenticatingHandlers["POST "+pagerduty.WebhookPath] = http.HandlerFunc(d.callbacks.handlePagerDutyWebhook)
 	mounts.MountEventReceiver(d.intake, d.cfg.DaemonConfigAtStart.HTTP.WebConfigFile)

@@ -144,7 +144,7 @@ func (i *identities) readKeyOrCreateIfActive(ctx context.Context, kind string) (
 	case !errors.Is(err, nats.ErrFactNotFound):
 		return nil, err
 	}
-	if _, err := i.role.localDeskIfActiveReplica(ctx); err != nil {
+	if _, err := i.role.ownerIfActiveReplica(ctx); err != nil {
 		return nil, err
 	}
 	return storeNewKey(ctx, i.factStore, kind)

@@ -30,7 +30,7 @@ func (d *Daemon) createSamplerAndStartEmbeddedPrometheus(context.Context) error 
 	var err error
 	d.prometheusSampler, err = prom.NewSampler(d.metrics.Registry, sources...)
 	if err == nil {
-		d.addCleanup(func() { _ = d.prometheusSampler.Close() })
+		d.cleanups = append(d.cleanups, func() { _ = d.prometheusSampler.Close() })
 	}
 	return err
 }
@@ -53,7 +53,7 @@ func (d *Daemon) buildSourceConfigAndStartEmbedded(name string, p configs.Promet
 	}
 	d.embeddedPrometheusServers = append(d.embeddedPrometheusServers, server)
 	d.clockFollower.Stores = append(d.clockFollower.Stores, server.FollowClockStepBack)
-	d.addCleanup(func() {
+	d.cleanups = append(d.cleanups, func() {
 		if err := server.Close(); err != nil {
 			d.cfg.Log.Warn("the embedded Prometheus did not close cleanly", "err", err)
 		}

@@ -42,10 +42,6 @@ func (r *role) ownerIfActiveReplica(ctx context.Context) (*loop.Owner, error) {
 	return nil, fmt.Errorf("%w: ask %s", watcher.ErrNotActive, holder.Holder)
 }
 
-func (r *role) localDeskIfActiveReplica(ctx context.Context) (watcher.Desk, error) {
-	return r.ownerIfActiveReplica(ctx)
-}
-
 // recordUnprovenVote records a vote of an unidentified person. Only the leader can write it.
 func (r *role) recordUnprovenVote(ctx context.Context, ref watcher.WatchRef, answer watcher.UnprovenVote) error {
 	owner := r.owner.Load()

@@ -121,5 +121,5 @@ func (r *Receiver) describeMissingPlan(deployment rules.Deployment) string {
 	if r.Partition.FindPlan(deployment) != nil || r.Partition.IsForeign(deployment.LaneID()) {
 		return ""
 	}
-	return strings.TrimSpace(fmt.Sprintf("No plan matches %s in %s, so it isn't watched. %s", deployment.Service, deployment.Environment, r.Settings.SuggestPlan(deployment)))
+	return strings.TrimSpace(fmt.Sprintf("No plan matches %s in %s, so it isn't watched. %s", deployment.Service, deployment.Environment, r.Settings.Load().SuggestPlanFor(deployment)))
 }

@@ -2,7 +2,6 @@
 package metrics
 
 import (
-	"errors"
 	"net/http"
 	"time"
 
@@ -11,7 +10,6 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promauto"
 
 	"github.com/bakewatch/bakewatch/actions"
-	"github.com/bakewatch/bakewatch/actions/authority"
 	"github.com/bakewatch/bakewatch/watcher"
 )
 
@@ -143,13 +141,6 @@ func (m *Metrics) CountRefused(method string) {
 
 // CountWrongSecret counts a wrong token or password.
 func (m *Metrics) CountWrongSecret(kind string) { m.wrongSecretsCounter.WithLabelValues(kind).Inc() }
-
-// CountIfUnproven counts a vote if it was refused because the voter's identity isn't proven.
-func (m *Metrics) CountIfUnproven(method string, err error) {
-	if errors.Is(err, authority.ErrIdentityNotProven) {
-		m.CountRefused(method)
-	}
-}
 
 // ServeCallback serves a callback and counts it if its signature is invalid.
 func (m *Metrics) ServeCallback(method string, h http.Handler, w http.ResponseWriter, r *http.Request) {

@@ -197,7 +197,10 @@ func (r *Tracker) recordPollResult(schedule string, people []pagerduty.OnCallUse
 	d.lastErr = err
 	if err != nil {
 		r.failing.WithLabelValues(schedule).Set(1)
-		pause := max(d.retryBackoff.NextBackOff(), requestedRetryDelay(err))
+		pause := d.retryBackoff.NextBackOff()
+		if classed, ok := errors.AsType[*actions.Error](err); ok {
+			pause = max(pause, classed.RetryAfter)
+		}
 		d.nextPollAt = now.Add(pause)
 		if before.lastErr == nil {
 			log.Warn("reading the on-call schedule failed", "err", err, "retry_in", pause)
@@ -225,15 +228,6 @@ func (r *Tracker) warnOfUnknownPeople(log *slog.Logger, people []pagerduty.OnCal
 
 func newPagerDutyIdentityProof(one pagerduty.OnCallUser) authority.IdentityProof {
 	return authority.IdentityProof{Method: authority.AuthPagerDuty, Subject: one.ID}
-}
-
-// requestedRetryDelay returns the error's Retry-After.
-func requestedRetryDelay(err error) time.Duration {
-	var classed *actions.Error
-	if errors.As(err, &classed) {
-		return classed.RetryAfter
-	}
-	return 0
 }
 
 // PeopleFor returns who is on call for the plan's groups, by the names that they vote with.

@@ -54,11 +54,6 @@ type Current struct {
 	AtStart *configs.DaemonConfig // for what only changes with a restart
 }
 
-// SuggestPlan says which plan the deployment may have meant.
-func (c *Current) SuggestPlan(deployment rules.Deployment) string {
-	return c.Load().SuggestPlanFor(deployment)
-}
-
 // PlansIn returns the plans that cover an environment.
 func (c *Current) PlansIn(environment string) (plans []rules.Plan) {
 	for _, plan := range c.Load().PlansInForce {
