@@ -8,8 +8,6 @@ import (
 	"log/slog"
 	"sync"
 
-	"github.com/nats-io/nats.go"
-	"github.com/nats-io/nats.go/jetstream"
 	"golang.org/x/sync/errgroup"
 
 	"github.com/bakewatch/bakewatch/rules"
@@ -148,7 +146,7 @@ func (r *ClaimRegistry) updateClaims(ctx context.Context, service string, wanted
 			return have, nil
 		}
 		value, _ := json.Marshal(next) // strings never fail
-		seq, err := r.facts.putIfUnchanged(ctx, Fact{Kind: factKindClaims, Key: service, Value: value, Seq: fact.Seq})
+		seq, err := r.facts.putIfUnchanged(ctx, Fact{Kind: factKindClaims, Key: service, Value: value, Seq: fact.Seq}, 0)
 		if err == nil {
 			return r.rememberClaims(Fact{Key: service, Value: value, Seq: seq}), nil
 		}
@@ -158,20 +156,11 @@ func (r *ClaimRegistry) updateClaims(ctx context.Context, service string, wanted
 	}
 }
 
-// putIfUnchanged stores the fact if its Seq is still current (0: there is none), and returns the new one.
-func (f *FactStore) putIfUnchanged(ctx context.Context, fact Fact, options ...jetstream.PublishOpt) (uint64, error) {
-	subject, err := f.factSubject(fact.Kind, fact.Key)
-	if err != nil {
-		return 0, err
-	}
-	return f.publish(ctx, &nats.Msg{Subject: subject, Data: fact.Value}, append(options, jetstream.WithExpectLastSequencePerSubject(fact.Seq))...)
-}
-
 // ClaimEvent reports whether this partition was the first to ask for the event. It is for events that belong to no
 // partition. The answer is the same if the event is delivered again.
 func (r *ClaimRegistry) ClaimEvent(ctx context.Context, in ReceivedMessage) (bool, error) {
 	key := fmt.Sprintf("%d-%d", in.Seq, in.StoredAt.UnixNano()) // a new stream counts from 1 again
-	_, err := r.facts.putIfUnchanged(ctx, Fact{Kind: factKindEventClaim, Key: key, Value: []byte(r.partition)}, jetstream.WithMsgTTL(eventClaimTTL))
+	_, err := r.facts.putIfUnchanged(ctx, Fact{Kind: factKindEventClaim, Key: key, Value: []byte(r.partition)}, eventClaimTTL)
 	if !isWrongLastSequenceError(err) {
 		return err == nil, err
 	}

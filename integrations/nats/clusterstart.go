@@ -26,16 +26,13 @@ const (
 // returns the last error of ensureStreamOrOnlyCheck.
 func (c *Conn) ensureStreamDuringClusterStart(ctx context.Context, want requiredStream) error {
 	var lastErr error
-	_ = backoff.RetryNotify(func() error {
+	_ = retryAndWarn(ctx, c.log.With(slog.String("stream", want.Name)), "NATS is not ready for the stream", func(func()) error {
 		attempt, cancel := context.WithTimeout(ctx, c.cfg.Timeout)
 		defer cancel()
 		if lastErr = c.ensureStreamOrOnlyCheck(attempt, want); lastErr != nil && !isClusterStartingError(lastErr) {
 			return backoff.Permanent(lastErr)
 		}
 		return lastErr
-	}, backoff.WithContext(newUnlimitedRetryBackoff(), ctx), func(err error, _ time.Duration) {
-		c.log.Warn("NATS is not ready for the stream, trying again",
-			slog.String("stream", want.Name), slog.Any("error", err))
 	})
 	return lastErr
 }

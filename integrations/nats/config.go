@@ -1,6 +1,7 @@
 package nats
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -92,21 +93,13 @@ func (c *Config) applyDefaultsAndValidate() error {
 	if c.ReplicaName == "" {
 		c.ReplicaName = defaultReplicaName()
 	}
-	if c.ListenAddress == "" {
-		c.ListenAddress = DefaultListenAddress
-	}
+	c.ListenAddress = cmp.Or(c.ListenAddress, DefaultListenAddress)
 	if len(c.EventSubjects) == 0 {
 		c.EventSubjects = DefaultEventSubjects()
 	}
-	if c.ReplicasOfNewStreams == 0 {
-		c.ReplicasOfNewStreams = 1
-	}
-	if c.Timeout == 0 {
-		c.Timeout = DefaultTimeout
-	}
-	if c.Log == nil {
-		c.Log = slog.New(slog.DiscardHandler)
-	}
+	c.ReplicasOfNewStreams = cmp.Or(c.ReplicasOfNewStreams, 1)
+	c.Timeout = cmp.Or(c.Timeout, DefaultTimeout)
+	c.Log = cmp.Or(c.Log, slog.New(slog.DiscardHandler))
 	return errors.Join(errs...)
 }
 

@@ -63,11 +63,7 @@ func (c *Conn) startServerIfEmbeddedAndConnect(ctx context.Context) (err error) 
 		if c.embeddedServer, err = lockStoreAndStartEmbeddedServer(ctx, c.cfg); err != nil {
 			return err
 		}
-		serverOptions, err := c.embeddedServer.clientOptions()
-		if err != nil {
-			return err
-		}
-		options = append(options, serverOptions...)
+		options = append(options, c.embeddedServer.clientOptions()...)
 	} else {
 		serverOptions, err := externalClientOptions(c.cfg)
 		if err != nil {

@@ -78,8 +78,8 @@ func (c *Conn) ListDeadLetters(ctx context.Context, limit int) ([]DeadLetter, er
 	if err != nil || end == 0 {
 		return letters, err
 	}
-	err = scanStreamUpToSeq(ctx, stream, jetstream.OrderedConsumerConfig{HeadersOnly: true}, end, func(msg jetstream.Msg, _ uint64) error {
-		letters = append(letters, decodeDeadLetter(toReceivedMessage(msg)))
+	err = scanStreamUpToSeq(ctx, stream, jetstream.OrderedConsumerConfig{HeadersOnly: true}, end, func(msg ReceivedMessage) error {
+		letters = append(letters, decodeDeadLetter(msg))
 		letters = letters[max(0, len(letters)-limit):]
 		return nil
 	})
@@ -114,7 +114,7 @@ func (c *Conn) readStoredMessage(ctx context.Context, streamName string, seq uin
 	if err != nil {
 		return ReceivedMessage{}, fmt.Errorf("read message %d of stream %s: %w", seq, streamName, err)
 	}
-	return ReceivedMessage{Subject: msg.Subject, Headers: msg.Header, Data: msg.Data, Seq: msg.Sequence, StoredAt: msg.Time}, nil
+	return fromStored(msg), nil
 }
 
 func decodeDeadLetter(in ReceivedMessage) DeadLetter {

@@ -27,8 +27,6 @@ type deskClient struct {
 	listsQueries      bool
 }
 
-var _ watcher.Desk = deskClient{}
-
 // NewUnsignedDeskClient returns a client for the Desk of the active daemon. Its errors wrap the same
 // sentinel errors as the daemon's (such as watcher.ErrNotFound), or ErrNoDaemonResponse. Requests
 // aren't signed, so the only possible proof of identity is a local name.

@@ -8,8 +8,6 @@ import (
 	"github.com/bakewatch/bakewatch/watcher"
 )
 
-var _ watcher.WatchHistoryReader = (*Journal)(nil)
-
 // The methods of the API. Their subjects are bakewatch.api.<method>.
 const (
 	methodListLanes                   = "list"

@@ -93,9 +93,7 @@ func (r deskRouter) ListLanes(ctx context.Context) ([]watcher.LaneView, error) {
 		return nil, fmt.Errorf("%w; to ask only one of %s, add --cluster", err, rules.JoinAnd(about.Partitions))
 	}
 	lanes = slices.Concat(lists...)
-	slices.SortStableFunc(lanes, func(a, b watcher.LaneView) int {
-		return cmp.Or(cmp.Compare(a.Lane.Environment, b.Lane.Environment), cmp.Compare(a.Lane.Service, b.Lane.Service), cmp.Compare(a.Lane.FeatureFlag, b.Lane.FeatureFlag))
-	})
+	slices.SortStableFunc(lanes, func(a, b watcher.LaneView) int { return compareLaneIDs(a.Lane, b.Lane) })
 	return lanes, nil
 }
 

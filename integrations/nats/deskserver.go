@@ -27,8 +27,6 @@ const (
 	apiVersion         = "1.0.0"
 )
 
-var errReplyTooLarge = errors.New("the reply exceeds the server's max_payload")
-
 // DeskServerConfig configures StartDeskServer. Only Desk and FactStore are required.
 type DeskServerConfig struct {
 	Desk               watcher.Desk
@@ -65,9 +63,7 @@ func (c *DeskServerConfig) applyDefaults(conn *Conn) {
 	if c.Now == nil {
 		c.Now = time.Now
 	}
-	if c.Log == nil {
-		c.Log = conn.log
-	}
+	c.Log = cmp.Or(c.Log, conn.log)
 }
 
 type deskServer struct {
@@ -103,11 +99,10 @@ func (c *Conn) StartDeskServer(cfg DeskServerConfig) (stop func() error, err err
 		cancel()
 		return err
 	}
-	if err != nil {
-		return nil, errors.Join(fmt.Errorf("serve the desk: %w", err), stop())
+	if err == nil {
+		err = c.nc.FlushTimeout(deskRequestTimeout) // until the server knows the subscriptions
 	}
-	// Wait until the server knows the subscriptions.
-	if err := c.nc.FlushTimeout(deskRequestTimeout); err != nil {
+	if err != nil {
 		return nil, errors.Join(fmt.Errorf("serve the desk: %w", err), stop())
 	}
 	return stop, nil
@@ -116,11 +111,11 @@ func (c *Conn) StartDeskServer(cfg DeskServerConfig) (stop func() error, err err
 func (s *deskServer) listEndpoints() []service.Endpoint {
 	d := s.Desk
 	endpoints := []service.Endpoint{
-		s.newEndpoint(methodListLanes, newAnonymousReadHandler(s.listLanesPage)),
-		s.newEndpoint(methodShowWatch, newAnonymousReadHandler(func(ctx context.Context, r showWatchRequest) (watcher.WatchView, error) {
+		s.newEndpoint(methodListLanes, newJSONHandler(s.listLanesPage)),
+		s.newEndpoint(methodShowWatch, newJSONHandler(func(ctx context.Context, _ *nats.Msg, r showWatchRequest) (watcher.WatchView, error) {
 			return d.ShowWatch(ctx, r.WatchRef)
 		})),
-		s.newEndpoint(methodClientSignatureRequirements, newAnonymousReadHandler(s.describeDaemon)),
+		s.newEndpoint(methodClientSignatureRequirements, newJSONHandler(s.describeDaemon)),
 		s.newEndpoint(methodRecordVote, newHandlerWithIdentityProof(s, func(ctx context.Context, r voteRequest, by authority.IdentityProof) (watcher.WatchView, error) {
 			return d.RecordVote(ctx, r.WatchRef, authority.Vote{QuestionSeq: r.Vote.QuestionSeq, Choice: r.Vote.Choice, Reason: r.Vote.Reason, Proof: by})
 		})),
@@ -136,7 +131,7 @@ func (s *deskServer) listEndpoints() []service.Endpoint {
 		{Name: "verdict", Subject: promotionAdviceSubjectPrefix + "*.*", QueueGroup: appendPartition(micro.DefaultQueueGroup, "-", s.partition), Handle: s.respondWithPromotionAdvice},
 	}
 	if s.partition != "" { // any partition tells a client which partitions there are
-		shared := s.newEndpoint("partitions", newAnonymousReadHandler(s.describeDaemon))
+		shared := s.newEndpoint("partitions", newJSONHandler(s.describeDaemon))
 		shared.Subject = apiSubject("", methodClientSignatureRequirements)
 		endpoints = append(endpoints, shared)
 	}
@@ -150,7 +145,7 @@ func (s *deskServer) newEndpoint(method string, handle requestHandler) service.E
 	}
 }
 
-func (s *deskServer) describeDaemon(ctx context.Context, r aboutRequest) (aboutReply, error) {
+func (s *deskServer) describeDaemon(ctx context.Context, _ *nats.Msg, r aboutRequest) (aboutReply, error) {
 	if s.partition != "" && r.IsForOrder {
 		ctx, cancel := context.WithTimeout(ctx, partitionLookupTimeout/2)
 		defer cancel()
@@ -176,19 +171,17 @@ func newWatchActionHandler(method func(context.Context, watcher.WatchRef, author
 	}
 }
 
-var errInvalidRequest = watcher.ErrInvalidRequest
-
 // requestHandler returns the reply as JSON.
 type requestHandler func(context.Context, *nats.Msg) ([]byte, error)
 
-// newAnonymousReadHandler handles requests that change nothing, without authentication.
-func newAnonymousReadHandler[Request, Reply any](handle func(context.Context, Request) (Reply, error)) requestHandler {
+// newJSONHandler doesn't authenticate, so by itself it is for requests that change nothing.
+func newJSONHandler[Request, Reply any](handle func(context.Context, *nats.Msg, Request) (Reply, error)) requestHandler {
 	return func(ctx context.Context, req *nats.Msg) ([]byte, error) {
-		request, err := decodeRequest[Request](req)
-		if err != nil {
-			return nil, err
+		var request Request
+		if err := json.Unmarshal(req.Data, &request); err != nil && len(req.Data) > 0 {
+			return nil, fmt.Errorf("%w: %w", watcher.ErrInvalidRequest, err)
 		}
-		reply, err := handle(ctx, request)
+		reply, err := handle(ctx, req, request)
 		if err != nil {
 			return nil, err
 		}
@@ -201,35 +194,17 @@ func newHandlerWithIdentityProof[Request interface {
 	senderName() string
 	reason() string
 }, Reply any](s *deskServer, handle func(context.Context, Request, authority.IdentityProof) (Reply, error)) requestHandler {
-	return func(ctx context.Context, req *nats.Msg) ([]byte, error) {
-		request, err := decodeRequest[Request](req)
-		if err != nil {
-			return nil, err
-		}
+	return newJSONHandler(func(ctx context.Context, req *nats.Msg, request Request) (none Reply, _ error) {
 		if n := utf8.RuneCountInString(request.reason()); n > watcher.MaxPersonReasonLength {
-			return nil, fmt.Errorf("%w: the reason has %d characters, the maximum is %d", errInvalidRequest, n, watcher.MaxPersonReasonLength)
+			return none, fmt.Errorf("%w: the reason has %d characters, the maximum is %d", watcher.ErrInvalidRequest, n, watcher.MaxPersonReasonLength)
 		}
 		by, err := s.authenticateIfSignedAndRejectReplay(ctx, req, request.senderName())
 		if err != nil {
 			s.recordVoteIfRefusedAsUnproven(ctx, req, request, err)
-			return nil, err
+			return none, err
 		}
-		reply, err := handle(ctx, request, by)
-		if err != nil {
-			return nil, err
-		}
-		return json.Marshal(reply)
-	}
-}
-
-func decodeRequest[Request any](req *nats.Msg) (request Request, err error) {
-	if len(req.Data) == 0 {
-		return request, nil
-	}
-	if err := json.Unmarshal(req.Data, &request); err != nil {
-		return request, fmt.Errorf("%w: %w", errInvalidRequest, err)
-	}
-	return request, nil
+		return handle(ctx, request, by)
+	})
 }
 
 // beginRequestUnlessStopped returns false if the server is stopping. Otherwise stop waits for this request.
@@ -250,7 +225,7 @@ func (s *deskServer) handleAndRespond(req *nats.Msg, handle requestHandler) erro
 	defer s.activeRequestsWaitGroup.Done()
 	reply, err := s.callHandlerAndRecoverPanic(handle, req)
 	if err == nil && len(reply) > s.maxReplySize {
-		err = fmt.Errorf("%w: %d bytes, the maximum is %d", errReplyTooLarge, len(reply), s.maxReplySize)
+		err = fmt.Errorf("the reply exceeds the server's max_payload: %d bytes, the maximum is %d", len(reply), s.maxReplySize)
 	}
 	if errorCodeOf(err) == errorCodeUnauthorized {
 		s.Log.Warn("request refused", slog.String("subject", req.Subject), slog.Any("reason", err))
@@ -275,7 +250,7 @@ func (s *deskServer) callHandlerAndRecoverPanic(handle requestHandler, req *nats
 }
 
 // listLanesPage returns a page of lanes that fits into a reply.
-func (s *deskServer) listLanesPage(ctx context.Context, r listLanesRequest) (listLanesReply, error) {
+func (s *deskServer) listLanesPage(ctx context.Context, _ *nats.Msg, r listLanesRequest) (listLanesReply, error) {
 	lanes, err := watcher.ListLanes(ctx, s.Desk, r.WantsQueries)
 	if err != nil {
 		return listLanesReply{}, err

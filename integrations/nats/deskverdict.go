@@ -2,7 +2,6 @@ package nats
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 	"net/url"
 	"strings"
@@ -19,7 +18,7 @@ func (s *deskServer) respondWithPromotionAdvice(req *nats.Msg) error {
 	if s.isAboutLaneOfOtherPartition(req) {
 		return nil
 	}
-	return s.handleAndRespond(req, s.handlePromotionAdviceRequest)
+	return s.handleAndRespond(req, newJSONHandler(s.handlePromotionAdviceRequest))
 }
 
 // isAboutLaneOfOtherPartition is needed because every partition receives the request.
@@ -32,19 +31,11 @@ func (s *deskServer) isAboutLaneOfOtherPartition(req *nats.Msg) bool {
 	return owner != "" && owner != s.partition
 }
 
-func (s *deskServer) handlePromotionAdviceRequest(ctx context.Context, req *nats.Msg) ([]byte, error) {
-	request, err := decodeRequest[watcher.PromotionAdviceRequest](req)
-	if err != nil {
-		return nil, err
-	}
+func (s *deskServer) handlePromotionAdviceRequest(ctx context.Context, req *nats.Msg, request watcher.PromotionAdviceRequest) (watcher.PromotionAdvice, error) {
 	if err := fillAdviceRequestFromSubject(req.Subject, &request); err != nil {
-		return nil, err
+		return watcher.PromotionAdvice{}, err
 	}
-	advice, err := watcher.AdvisePromotion(ctx, s.Desk, request)
-	if err != nil {
-		return nil, err
-	}
-	return json.Marshal(advice)
+	return watcher.AdvisePromotion(ctx, s.Desk, request)
 }
 
 // fillAdviceRequestFromSubject sets the environment and service. If the body contains them too, they must
@@ -57,10 +48,10 @@ func fillAdviceRequestFromSubject(subject string, request *watcher.PromotionAdvi
 	}{{environment, &request.Environment}, {service, &request.Service}} {
 		name, err := url.PathUnescape(field.token)
 		if err != nil {
-			return fmt.Errorf("%w: invalid name %q in the subject: %w", errInvalidRequest, field.token, err)
+			return fmt.Errorf("%w: invalid name %q in the subject: %w", watcher.ErrInvalidRequest, field.token, err)
 		}
 		if *field.value != "" && *field.value != name {
-			return fmt.Errorf("%w: %q in the body, but %q in the subject", errInvalidRequest, *field.value, name)
+			return fmt.Errorf("%w: %q in the body, but %q in the subject", watcher.ErrInvalidRequest, *field.value, name)
 		}
 		*field.value = name
 	}

@@ -1,6 +1,7 @@
 package nats
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -53,21 +54,11 @@ func (c *EntryDispatcherConfig) applyDefaults() {
 	if c.IsUrgent == nil {
 		c.IsUrgent = func(watcher.Entry) bool { return true }
 	}
-	if c.SummaryWait == 0 {
-		c.SummaryWait = 3 * time.Second
-	}
-	if c.MaxAttempts == 0 {
-		c.MaxAttempts = 12
-	}
-	if c.InitialBackoff == 0 {
-		c.InitialBackoff = time.Second
-	}
-	if c.MaxBackoff == 0 {
-		c.MaxBackoff = 2 * time.Minute
-	}
-	if c.DeliveryTimeout == 0 {
-		c.DeliveryTimeout = 20 * time.Second
-	}
+	c.SummaryWait = cmp.Or(c.SummaryWait, 3*time.Second)
+	c.MaxAttempts = cmp.Or(c.MaxAttempts, 12)
+	c.InitialBackoff = cmp.Or(c.InitialBackoff, time.Second)
+	c.MaxBackoff = cmp.Or(c.MaxBackoff, 2*time.Minute)
+	c.DeliveryTimeout = cmp.Or(c.DeliveryTimeout, 20*time.Second)
 }
 
 // EntryDispatcher delivers journal entries to channels, each at least once. Every channel has
@@ -118,15 +109,14 @@ func (c *Conn) NewEntryDispatcherWithConsumers(ctx context.Context, cfg EntryDis
 // returns nil.
 func (d *EntryDispatcher) Run(ctx context.Context) error {
 	var wait sync.WaitGroup
-	errs := make([]error, len(d.channels))
-	for i, channel := range d.channels {
-		wait.Go(func() { errs[i] = d.deliverEntriesToChannel(ctx, channel) })
+	for _, channel := range d.channels {
+		wait.Go(func() { d.deliverEntriesToChannel(ctx, channel) })
 		if d.cfg.BelongsInSummary != nil {
 			wait.Go(func() { d.deliverSummariesToChannel(ctx, channel) })
 		}
 	}
 	wait.Wait()
-	return errors.Join(errs...)
+	return nil
 }
 
 func (d *EntryDispatcher) createOrUpdateConsumer(ctx context.Context, channel EntrySubscriber) (jetstream.Consumer, error) {
@@ -158,7 +148,7 @@ func (d *EntryDispatcher) createOrUpdateConsumerOfKinds(ctx context.Context, nam
 	return consumer, nil
 }
 
-func (d *EntryDispatcher) deliverEntriesToChannel(ctx context.Context, channel EntrySubscriber) error {
+func (d *EntryDispatcher) deliverEntriesToChannel(ctx context.Context, channel EntrySubscriber) {
 	log := d.log.With(slog.String("channel", channel.Name))
 	f := &keyedWorkerPool{
 		js: d.journal.js, log: log, natsMaxPayloadBytes: d.natsMaxPayloadBytes, maxUnfinishedMessages: maxUnackedEntries, maxWorkers: maxConcurrentDeliveriesPerChannel,
@@ -171,7 +161,7 @@ func (d *EntryDispatcher) deliverEntriesToChannel(ctx context.Context, channel E
 		f.pauseRoutineMessages(d.deliverOrScheduleRetry(ctx, log, channel, msg))
 		return 0
 	}
-	return f.receiveAndProcessMessages(ctx)
+	f.receiveAndProcessMessages(ctx)
 }
 
 // priorityOfEntry keeps the entries of a watch in order, or an old all-clear could resolve a new page.

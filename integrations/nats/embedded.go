@@ -145,12 +145,8 @@ func (e *embeddedServer) checkHealth() error {
 }
 
 // clientOptions returns the options to connect without a socket.
-func (e *embeddedServer) clientOptions() ([]nats.Option, error) {
-	public, err := e.serverLoginKey.PublicKey()
-	if err != nil {
-		return nil, fmt.Errorf("read the store's key: %w", err)
-	}
-	return []nats.Option{nats.InProcessServer(e), nats.Nkey(public, e.serverLoginKey.Sign)}, nil
+func (e *embeddedServer) clientOptions() []nats.Option {
+	return []nats.Option{nats.InProcessServer(e), nats.Nkey(e.options.Nkeys[0].Nkey, e.serverLoginKey.Sign)}
 }
 
 // stopAndUnlockStore shuts the server down and unlocks the store. The server may not have started.

@@ -1,6 +1,7 @@
 package nats
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -8,21 +9,10 @@ import (
 	"sync"
 	"time"
 
-	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/bakewatch/bakewatch/actions"
 )
-
-// ReceivedMessage is a message from the events' stream, not yet checked in any way.
-type ReceivedMessage struct {
-	Subject       string
-	Headers       nats.Header
-	Data          []byte
-	Seq           uint64    // in its stream
-	StoredAt      time.Time // when the server took it
-	DeliveryCount int       // from 1; includes deliveries that the handler never saw
-}
 
 // EventConsumerConfig configures an EventConsumer. All fields are optional.
 type EventConsumerConfig struct {
@@ -65,21 +55,13 @@ type failureCounts struct{ all, panics int }
 
 // NewEventConsumer returns a consumer of deployment events. Call Run to start it.
 func (c *Conn) NewEventConsumer(cfg EventConsumerConfig) *EventConsumer {
-	if cfg.ConsumerName == "" {
-		cfg.ConsumerName = appendPartition(defaultEventConsumerName, "-", c.cfg.Partition)
-	}
+	cfg.ConsumerName = cmp.Or(cfg.ConsumerName, appendPartition(defaultEventConsumerName, "-", c.cfg.Partition))
 	if cfg.OrderingKeyFunc == nil {
 		cfg.OrderingKeyFunc = func(in ReceivedMessage) string { return in.Subject }
 	}
-	if cfg.InitialBackoff == 0 {
-		cfg.InitialBackoff = time.Second
-	}
-	if cfg.MaxBackoff == 0 {
-		cfg.MaxBackoff = 30 * time.Second
-	}
-	if cfg.InitialLookback == 0 {
-		cfg.InitialLookback = time.Hour
-	}
+	cfg.InitialBackoff = cmp.Or(cfg.InitialBackoff, time.Second)
+	cfg.MaxBackoff = cmp.Or(cfg.MaxBackoff, 30*time.Second)
+	cfg.InitialLookback = cmp.Or(cfg.InitialLookback, time.Hour)
 	return &EventConsumer{
 		js: c.js, cfg: cfg, streamName: c.cfg.eventStreamName(), isOfPartition: c.cfg.Partition != "", natsMaxPayloadBytes: int(c.nc.MaxPayload()), log: c.log, failuresBySeq: map[uint64]failureCounts{},
 		jetStreamConsumerConfig: jetstream.ConsumerConfig{
@@ -109,12 +91,11 @@ func (c *EventConsumer) Run(ctx context.Context, handle func(context.Context, Re
 			return c.processAndAckEvent(ctx, msg, handle)
 		},
 	}
-	sweepCtx, stopSweeper := context.WithCancel(ctx)
 	var sweeper sync.WaitGroup
-	sweeper.Go(func() { c.sweepUndeliverableEventsRegularly(sweepCtx) })
-	defer sweeper.Wait()
-	defer stopSweeper()
-	return f.receiveAndProcessMessages(ctx)
+	sweeper.Go(func() { c.sweepUndeliverableEventsRegularly(ctx) })
+	f.receiveAndProcessMessages(ctx)
+	sweeper.Wait()
+	return nil
 }
 
 // createOrUpdateConsumer creates or updates the durable consumer. The start position of an existing one
@@ -167,14 +148,6 @@ func (c *EventConsumer) orderingKey(msg jetstream.Msg) (key string) {
 		}
 	}()
 	return c.cfg.OrderingKeyFunc(toReceivedMessage(msg))
-}
-
-func toReceivedMessage(msg jetstream.Msg) ReceivedMessage {
-	in := ReceivedMessage{Subject: msg.Subject(), Headers: msg.Headers(), Data: msg.Data()}
-	if meta, err := msg.Metadata(); err == nil {
-		in.Seq, in.StoredAt, in.DeliveryCount = meta.Sequence.Stream, meta.Timestamp, int(meta.NumDelivered)
-	}
-	return in
 }
 
 func (c *EventConsumer) processAndAckEvent(ctx context.Context, msg jetstream.Msg, handle func(context.Context, ReceivedMessage) error) time.Duration {
@@ -261,13 +234,4 @@ func (c *EventConsumer) requeueWithDelay(msg jetstream.Msg, delay time.Duration)
 	if err := redeliverAfter(c.js, msg, delay); err != nil && !errors.Is(err, jetstream.ErrMsgAlreadyAckd) {
 		c.log.Debug("can't requeue event, it will be delivered again after the ack timeout", slog.Any("error", err))
 	}
-}
-
-// exponentialBackoff returns the delay after an attempt, counted from 1.
-func exponentialBackoff(initial, limit time.Duration, attempt int) time.Duration {
-	delay := initial
-	for ; attempt > 1 && delay < limit; attempt-- {
-		delay *= 2
-	}
-	return min(delay, limit)
 }

@@ -11,34 +11,29 @@ import (
 	"strings"
 	"time"
 
-	"github.com/cenkalti/backoff/v4"
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 )
 
 // Kinds of facts.
 const (
-	FactKindLastGoodPlan   = "plan"   // a service's last valid plan
-	FactKindDisarm         = "disarm" // why rollbacks are disarmed
-	FactKindHold           = "hold"   // what a rollback has paused, such as auto-sync
-	FactKindLease          = "lease"  // which daemon is active
-	FactKindSeenSignature  = "signed" // the key and id of a signed request, to detect replays
-	FactKindSignedBody     = "body"   // when a source first received a signed body, to detect replays
-	FactKindVoteLinkKey    = "link"   // the key that signs links for voting
-	FactKindLoginCookieKey = "login"  // the key that encrypts login cookies
+	FactKindLastGoodPlan   = "plan"    // a service's last valid plan
+	FactKindDisarm         = "disarm"  // why rollbacks are disarmed
+	FactKindHold           = "hold"    // what a rollback has paused, such as auto-sync
+	FactKindLease          = "lease"   // which daemon is active
+	FactKindSeenSignature  = "signed"  // the key and id of a signed request, to detect replays
+	FactKindSignedBody     = "body"    // when a source first received a signed body, to detect replays
+	FactKindVoteLinkKey    = "link"    // the key that signs links for voting
+	FactKindLoginCookieKey = "login"   // the key that encrypts login cookies
+	FactKindRollout        = "rollout" // what was announced last of a workload in Kubernetes
+	FactKindLiveCheck      = "check"   // when a plan was last checked against Prometheus, or its owner got a digest
 )
-
-// FactKindRollout is what was announced last of a workload in Kubernetes.
-const FactKindRollout = "rollout"
 
 // Kinds of facts that all partitions share, like FactKindLease.
 const (
 	factKindClaims     = "claims" // which partitions have a plan for a service
 	factKindEventClaim = "event"  // which partition handles an event that no plan covers
 )
-
-// FactKindLiveCheck is when a plan was last checked against Prometheus, or its owner got a digest.
-const FactKindLiveCheck = "check"
 
 // Errors of Get and PutExpiringMarkerIfAbsent.
 var (
@@ -104,58 +99,40 @@ func (f *FactStore) Put(ctx context.Context, kind, key string, value []byte) err
 
 // PutExpiring is Put for a fact that expires after ttl (at least 1s), or never if ttl is 0.
 func (f *FactStore) PutExpiring(ctx context.Context, kind, key string, value []byte, ttl time.Duration) error {
-	subject, err := f.factSubject(kind, key)
-	if err == nil {
-		_, err = f.publish(ctx, &nats.Msg{Subject: subject, Data: value}, jetstream.WithMsgTTL(ttl))
-	}
-	if err != nil {
-		return fmt.Errorf("put fact %s %q: %w", kind, key, err)
-	}
-	return nil
+	_, err := f.publish(ctx, Fact{Kind: kind, Key: key, Value: value}, ttl)
+	return describeFactError("put", kind, key, err)
 }
 
 // PutExpiringMarkerIfAbsent stores a fact without a value that expires after ttl (at least 1s). If the fact
 // already exists, it returns ErrFactExists.
 func (f *FactStore) PutExpiringMarkerIfAbsent(ctx context.Context, kind, key string, ttl time.Duration) error {
-	subject, err := f.factSubject(kind, key)
-	if err == nil {
-		_, err = f.publish(ctx, &nats.Msg{Subject: subject}, jetstream.WithExpectLastSequencePerSubject(0), jetstream.WithMsgTTL(ttl))
-	}
+	_, err := f.putIfUnchanged(ctx, Fact{Kind: kind, Key: key}, ttl)
 	if isWrongLastSequenceError(err) {
 		err = ErrFactExists
 	}
-	if err != nil {
-		return fmt.Errorf("put new fact %s %q: %w", kind, key, err)
-	}
-	return nil
+	return describeFactError("put new", kind, key, err)
 }
 
 // Get returns a fact, or ErrFactNotFound.
 func (f *FactStore) Get(ctx context.Context, kind, key string) (Fact, error) {
-	subject, err := f.factSubject(kind, key)
-	if err != nil {
-		return Fact{}, fmt.Errorf("get fact %s %q: %w", kind, key, err)
-	}
-	fact, err := f.readLatestFactOrDeletion(ctx, subject)
-	if err == nil && fact.IsDeleted {
-		err = ErrFactNotFound
-	}
-	if err != nil {
-		return Fact{}, fmt.Errorf("get fact %s %q: %w", kind, key, err)
+	fact, err := f.readLatestFactOrDeletion(ctx, kind, key)
+	if err != nil || fact.IsDeleted {
+		return Fact{}, describeFactError("get", kind, key, cmp.Or(err, ErrFactNotFound))
 	}
 	return fact, nil
 }
 
 // Delete deletes a fact. It succeeds if there is none.
 func (f *FactStore) Delete(ctx context.Context, kind, key string) error {
-	subject, err := f.factSubject(kind, key)
+	_, err := f.publish(ctx, Fact{Kind: kind, Key: key, IsDeleted: true}, deletionMarkerTTL)
+	return describeFactError("delete", kind, key, err)
+}
+
+func describeFactError(verb, kind, key string, err error) error {
 	if err == nil {
-		_, err = f.publish(ctx, newDeletionMarker(subject), jetstream.WithMsgTTL(deletionMarkerTTL))
+		return nil
 	}
-	if err != nil {
-		return fmt.Errorf("delete fact %s %q: %w", kind, key, err)
-	}
-	return nil
+	return fmt.Errorf("%s fact %s %q: %w", verb, kind, key, err)
 }
 
 // ListFactsOfKind returns all facts of a kind, in the order of their last change.
@@ -165,26 +142,16 @@ func (f *FactStore) ListFactsOfKind(ctx context.Context, kind string) ([]Fact, e
 		return nil, err
 	}
 	facts := map[string]Fact{}
-	end, err := lastSeqForSubject(ctx, f.stream, f.subjectPrefix+kind+".*")
-	if err != nil {
-		return nil, fmt.Errorf("list facts of kind %s: %w", kind, err)
-	}
-	if end == 0 {
-		return nil, nil
-	}
-	err = scanStreamUpToSeq(ctx, f.stream, cfg, end, func(msg jetstream.Msg, _ uint64) error {
-		fact, err := f.decodeFact(msg)
-		if err != nil {
-			f.log.Warn("skipping unreadable fact", slog.String("subject", msg.Subject()), slog.Any("error", err))
-			return nil
+	err = scanSubject(ctx, f.stream, cfg.FilterSubjects[0], cfg, func(msg ReceivedMessage) {
+		if fact, ok := f.decodeFact(kind, msg); ok {
+			facts[fact.Key] = fact
 		}
-		facts[fact.Key] = fact
-		return nil
 	})
 	if err != nil {
 		return nil, fmt.Errorf("list facts of kind %s: %w", kind, err)
 	}
-	return removeDeletedAndSortFacts(facts), nil
+	maps.DeleteFunc(facts, func(_ string, f Fact) bool { return f.IsDeleted })
+	return slices.SortedFunc(maps.Values(facts), func(a, b Fact) int { return cmp.Compare(a.Seq, b.Seq) }), nil
 }
 
 // FollowFactsOfKind calls each for all facts of a kind, and then for every change. It reconnects after
@@ -192,59 +159,49 @@ func (f *FactStore) ListFactsOfKind(ctx context.Context, kind string) ([]Fact, e
 //
 // Changes can arrive late. If you depend on a fact, also read it regularly.
 func (f *FactStore) FollowFactsOfKind(ctx context.Context, kind string, each func(Fact)) error {
-	retries := newUnlimitedRetryBackoff()
-	err := backoff.Retry(func() error {
-		err := f.followUntilError(ctx, kind, func(fact Fact) { retries.Reset(); each(fact) })
-		if ctx.Err() == nil {
-			f.log.Warn("can't watch facts, trying again", slog.String("kind", kind), slog.Any("error", err))
-		}
-		return err
-	}, backoff.WithContext(retries, ctx))
-	if ctx.Err() != nil {
-		return nil
-	}
-	return err
-}
-
-func (f *FactStore) followUntilError(ctx context.Context, kind string, each func(Fact)) error {
 	cfg, err := f.newFactConsumerConfig(kind)
 	if err != nil {
-		return backoff.Permanent(err)
-	}
-	consumer, discard, err := newTemporaryConsumer(ctx, f.stream, cfg)
-	if err != nil {
 		return err
 	}
-	defer discard()
-	messages, err := consumer.Messages(jetstream.PullExpiry(pullExpiry), jetstream.PullHeartbeat(pullHeartbeat))
-	if err != nil {
-		return err
-	}
-	defer messages.Stop()
-	for {
-		msg, err := messages.Next(jetstream.NextContext(ctx))
-		if err != nil {
-			return err
-		}
-		fact, err := f.decodeFact(msg)
-		if err != nil {
-			f.log.Warn("skipping unreadable fact", slog.String("subject", msg.Subject()), slog.Any("error", err))
-			continue
-		}
-		each(fact)
-	}
+	_ = retryAndWarn(ctx, f.log.With(slog.String("kind", kind)), "can't watch facts", func(progressed func()) error { // only ctx ends it
+		return scanStreamUpToSeq(ctx, f.stream, cfg, noEnd, func(msg ReceivedMessage) error {
+			if fact, ok := f.decodeFact(kind, msg); ok {
+				progressed()
+				each(fact)
+			}
+			return nil
+		})
+	})
+	return nil
 }
 
-func (f *FactStore) publish(ctx context.Context, msg *nats.Msg, options ...jetstream.PublishOpt) (uint64, error) {
-	ack, err := f.js.PublishMsg(ctx, msg, append(options, jetstream.WithExpectStream(FactStreamName))...)
+// putIfUnchanged stores the fact if its Seq is still current (0: there is none), and returns the new one.
+func (f *FactStore) putIfUnchanged(ctx context.Context, fact Fact, ttl time.Duration) (uint64, error) {
+	return f.publish(ctx, fact, ttl, jetstream.WithExpectLastSequencePerSubject(fact.Seq))
+}
+
+func (f *FactStore) publish(ctx context.Context, fact Fact, ttl time.Duration, options ...jetstream.PublishOpt) (uint64, error) {
+	subject, err := f.factSubject(fact.Kind, fact.Key)
+	if err != nil {
+		return 0, err
+	}
+	msg := &nats.Msg{Subject: subject, Data: fact.Value}
+	if fact.IsDeleted {
+		msg.Header = nats.Header{deletionMarkerHeader: {"1"}}
+	}
+	ack, err := f.js.PublishMsg(ctx, msg, append(options, jetstream.WithMsgTTL(ttl), jetstream.WithExpectStream(FactStreamName))...)
 	if err != nil {
 		return 0, err
 	}
 	return ack.Sequence, nil
 }
 
-// readLatestFactOrDeletion reads the last message on a subject from the stream's leader. It can be a deletion.
-func (f *FactStore) readLatestFactOrDeletion(ctx context.Context, subject string) (Fact, error) {
+// readLatestFactOrDeletion reads a fact's last message from the stream's leader. It can be a deletion.
+func (f *FactStore) readLatestFactOrDeletion(ctx context.Context, kind, key string) (Fact, error) {
+	subject, err := f.factSubject(kind, key)
+	if err != nil {
+		return Fact{}, err
+	}
 	msg, err := f.stream.GetLastMsgForSubject(ctx, subject)
 	if errors.Is(err, jetstream.ErrMsgNotFound) {
 		return Fact{}, ErrFactNotFound
@@ -252,19 +209,8 @@ func (f *FactStore) readLatestFactOrDeletion(ctx context.Context, subject string
 	if err != nil {
 		return Fact{}, err
 	}
-	fact, err := f.parseFactSubject(msg.Subject)
-	fact.Value, fact.Seq, fact.StoredAt = msg.Data, msg.Sequence, msg.Time
-	fact.IsDeleted = msg.Header.Get(deletionMarkerHeader) != ""
-	return fact, err
-}
-
-func removeDeletedAndSortFacts(facts map[string]Fact) []Fact {
-	maps.DeleteFunc(facts, func(_ string, f Fact) bool { return f.IsDeleted })
-	return slices.SortedFunc(maps.Values(facts), func(a, b Fact) int { return cmp.Compare(a.Seq, b.Seq) })
-}
-
-func newDeletionMarker(subject string) *nats.Msg {
-	return &nats.Msg{Subject: subject, Header: nats.Header{deletionMarkerHeader: {"1"}}}
+	fact, _ := f.decodeFact(kind, fromStored(msg)) // its subject was made from a key
+	return fact, nil
 }
 
 func (f *FactStore) newFactConsumerConfig(kind string) (jetstream.OrderedConsumerConfig, error) {
@@ -277,26 +223,10 @@ func (f *FactStore) newFactConsumerConfig(kind string) (jetstream.OrderedConsume
 	}, nil
 }
 
-func (f *FactStore) decodeFact(msg jetstream.Msg) (Fact, error) {
-	fact, err := f.parseFactSubject(msg.Subject())
+func (f *FactStore) decodeFact(kind string, msg ReceivedMessage) (_ Fact, ok bool) {
+	key, err := decodeKeyFromToken(strings.TrimPrefix(msg.Subject, f.subjectPrefix+kind+"."))
 	if err != nil {
-		return Fact{}, err
+		f.log.Warn("skipping unreadable fact", slog.String("subject", msg.Subject), slog.Any("error", err))
 	}
-	meta, err := msg.Metadata()
-	if err != nil {
-		return Fact{}, err
-	}
-	fact.Value, fact.Seq, fact.StoredAt = msg.Data(), meta.Sequence.Stream, meta.Timestamp
-	fact.IsDeleted = msg.Headers().Get(deletionMarkerHeader) != ""
-	return fact, nil
-}
-
-// parseFactSubject returns a fact with the kind and key from the subject.
-func (f *FactStore) parseFactSubject(subject string) (Fact, error) {
-	kind, token, ok := strings.Cut(strings.TrimPrefix(subject, f.subjectPrefix), ".")
-	if !ok {
-		return Fact{}, fmt.Errorf("subject %q has no key", subject)
-	}
-	key, err := decodeKeyFromToken(token)
-	return Fact{Kind: kind, Key: key}, err
+	return Fact{Kind: kind, Key: key, Value: msg.Data, Seq: msg.Seq, StoredAt: msg.StoredAt, IsDeleted: msg.Headers.Get(deletionMarkerHeader) != ""}, err == nil
 }

@@ -1,6 +1,7 @@
 package nats
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"crypto/sha256"
@@ -49,10 +50,6 @@ type lastSeqAndHashOfLane struct {
 	hash string
 }
 
-var _ watcher.Journal = (*Journal)(nil)
-
-var errEntryTooLarge = errors.New("the entry exceeds the server's max_payload")
-
 // Journal returns the journal of this connection.
 func (c *Conn) Journal(ctx context.Context) (*Journal, error) {
 	stream, err := c.js.Stream(ctx, JournalStreamName)
@@ -91,9 +88,7 @@ func (j *Journal) completeAndEncodeEntry(ctx context.Context, token string, e *w
 	if !isValidSubjectToken(string(e.Kind)) {
 		return nil, fmt.Errorf("%q is not an entry kind", e.Kind)
 	}
-	if e.SchemaVersion == 0 {
-		e.SchemaVersion = watcher.EntrySchemaVersion
-	}
+	e.SchemaVersion = cmp.Or(e.SchemaVersion, watcher.EntrySchemaVersion)
 	if e.WriteNonce == "" {
 		e.WriteNonce = rand.Text()
 	}
@@ -109,7 +104,7 @@ func (j *Journal) completeAndEncodeEntry(ctx context.Context, token string, e *w
 		return nil, err
 	}
 	if j.maxEntrySize > 0 && len(body) > j.maxEntrySize-1024 { // room for the headers
-		return nil, fmt.Errorf("%w: %d bytes, the maximum is %d", errEntryTooLarge, len(body), j.maxEntrySize)
+		return nil, fmt.Errorf("the entry exceeds the server's max_payload: %d bytes, the maximum is %d", len(body), j.maxEntrySize)
 	}
 	return body, nil
 }
@@ -224,26 +219,9 @@ func (j *Journal) rememberLastEntry(token string, e watcher.Entry) {
 	}
 }
 
-// isWrongLastSequenceError reports whether the condition of a write failed. Replicated streams return the
-// second code.
-func isWrongLastSequenceError(err error) bool {
-	var refused *jetstream.APIError
-	return errors.As(err, &refused) &&
-		(refused.ErrorCode == jetstream.JSErrCodeStreamWrongLastSequence ||
-			refused.ErrorCode == jetstream.JSErrCodeStreamWrongLastSequenceConstant)
-}
-
 func hashEntryBody(body []byte) string {
 	sum := sha256.Sum256(body)
 	return hex.EncodeToString(sum[:])
-}
-
-// newUnlimitedRetryBackoff returns a backoff without a limit: the context ends the retries.
-func newUnlimitedRetryBackoff() backoff.BackOff {
-	return backoff.NewExponentialBackOff(
-		backoff.WithInitialInterval(50*time.Millisecond),
-		backoff.WithMaxInterval(time.Second),
-		backoff.WithMaxElapsedTime(0))
 }
 
 // decodeEntry returns a *DamagedEntryError if the message is not a valid entry.

@@ -19,21 +19,21 @@ const maxUnreadableReasonLength = 160
 
 // decodeEntryOrPlaceholder returns the entry, or what is known about it and why it can't be read. A placeholder
 // keeps its place in the lane, so that the next entry can follow it.
-func decodeEntryOrPlaceholder(msg jetstream.Msg, seq uint64) watcher.Entry {
-	e, err := decodeEntry(msg.Subject(), seq, msg.Data())
+func decodeEntryOrPlaceholder(msg ReceivedMessage) watcher.Entry {
+	e, err := decodeEntry(msg.Subject, msg.Seq, msg.Data)
 	if err == nil {
 		return e
 	}
-	token, kind, _ := parseLaneTokenAndEntryKind(msg.Subject())
+	token, kind, _ := parseLaneTokenAndEntryKind(msg.Subject)
 	e = watcher.Entry{
-		Kind: kind, At: toReceivedMessage(msg).StoredAt.UTC(), Seq: seq, Hash: hashEntryBody(msg.Data()),
+		Kind: kind, At: msg.StoredAt.UTC(), Seq: msg.Seq, Hash: hashEntryBody(msg.Data),
 		UnreadableReason: actions.TruncateText(actions.ToPrintableSingleLine(errors.Unwrap(err).Error()), maxUnreadableReasonLength),
 	}
 	var header struct {
 		Lane         rules.LaneID `json:"lane"`
 		PreviousHash string       `json:"prev"`
 	}
-	if json.Unmarshal(msg.Data(), &header) == nil && laneSubjectToken(header.Lane) == token {
+	if json.Unmarshal(msg.Data, &header) == nil && laneSubjectToken(header.Lane) == token {
 		e.Lane, e.PreviousLaneEntryHash = header.Lane, header.PreviousHash
 	}
 	return e

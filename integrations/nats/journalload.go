@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"log/slog"
+	"maps"
 	"slices"
 
 	"github.com/nats-io/nats.go/jetstream"
@@ -61,42 +62,24 @@ func (j *Journal) passLaneEntriesToCallback(ctx context.Context, token string, e
 
 // findLatestWatchSpans finds all lanes by the last message of each subject.
 func (j *Journal) findLatestWatchSpans(ctx context.Context) ([]latestWatchSpan, error) {
-	found := map[string]*latestWatchSpan{}
-	end, err := lastSeqForSubject(ctx, j.stream, journalSubjectPrefix+">")
-	if end == 0 || err != nil {
-		return nil, err
-	}
-	err = scanStreamUpToSeq(ctx, j.stream, jetstream.OrderedConsumerConfig{
-		FilterSubjects: []string{journalSubjectPrefix + ">"},
-		DeliverPolicy:  jetstream.DeliverLastPerSubjectPolicy, HeadersOnly: true,
-	}, end, func(msg jetstream.Msg, seq uint64) error {
-		token, kind, ok := parseLaneTokenAndEntryKind(msg.Subject())
+	found := map[string]latestWatchSpan{}
+	cfg := jetstream.OrderedConsumerConfig{DeliverPolicy: jetstream.DeliverLastPerSubjectPolicy, HeadersOnly: true}
+	err := scanSubject(ctx, j.stream, journalSubjectPrefix+">", cfg, func(msg ReceivedMessage) {
+		token, kind, ok := parseLaneTokenAndEntryKind(msg.Subject)
 		if !ok {
-			return nil // Verify reports it
+			return // Verify reports it
 		}
 		s := found[token]
-		if s == nil {
-			s = &latestWatchSpan{laneSubjectToken: token}
-			found[token] = s
-		}
-		s.lastSeq = max(s.lastSeq, seq)
+		s.laneSubjectToken, s.lastSeq = token, max(s.lastSeq, msg.Seq)
 		if kind == watcher.EntryWatchOpened || kind == watcher.EntryWatchClosed {
-			s.firstSeq = max(s.firstSeq, seq)
+			s.firstSeq = max(s.firstSeq, msg.Seq)
 		}
-		return nil
+		found[token] = s
 	})
-	if err != nil {
-		return nil, err
-	}
-	spans := make([]latestWatchSpan, 0, len(found))
-	for _, s := range found {
-		spans = append(spans, *s)
-	}
 	// Lanes with neighboring entries are read together, so that less is read twice.
-	slices.SortFunc(spans, func(a, b latestWatchSpan) int {
+	return slices.SortedFunc(maps.Values(found), func(a, b latestWatchSpan) int {
 		return cmp.Or(cmp.Compare(a.firstSeq, b.firstSeq), cmp.Compare(a.lastSeq, b.lastSeq))
-	})
-	return spans, nil
+	}), err
 }
 
 type loadedLaneEntries struct {
@@ -113,11 +96,11 @@ func (j *Journal) readLatestWatchEntriesByLane(ctx context.Context, chunk []late
 		subjects[i] = laneSubjectFilter(s.laneSubjectToken)
 		end = max(end, s.lastSeq)
 	}
-	err := j.scanMessages(ctx, chunk[0].firstSeq, end, subjects, func(msg jetstream.Msg, seq uint64) error {
-		token, _, _ := parseLaneTokenAndEntryKind(msg.Subject())
+	err := j.scanMessages(ctx, chunk[0].firstSeq, end, subjects, func(msg ReceivedMessage) error {
+		token, _, _ := parseLaneTokenAndEntryKind(msg.Subject)
 		lane := lanes[token]
-		if lane != nil && seq >= lane.firstSeq {
-			lane.entries = append(lane.entries, decodeEntryOrPlaceholder(msg, seq))
+		if lane != nil && msg.Seq >= lane.firstSeq {
+			lane.entries = append(lane.entries, decodeEntryOrPlaceholder(msg))
 		}
 		return nil
 	})

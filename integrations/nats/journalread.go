@@ -2,20 +2,13 @@ package nats
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"time"
+	"slices"
 
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
-)
-
-const (
-	pullExpiry    = 10 * time.Second
-	pullHeartbeat = 2 * time.Second // detects a lost connection within seconds
-	scanBatchSize = 256
 )
 
 // ReadEntriesToRebuildLane returns a lane's entries since the last "opened" or "closed" entry, including it. If
@@ -75,13 +68,7 @@ func (j *Journal) ReadWatch(ctx context.Context, lane rules.LaneID, watch, upTo 
 	if err != nil {
 		return nil, fmt.Errorf("read watch %d of lane %s from the journal: %w", watch, lane, err)
 	}
-	kept := entries[:0]
-	for _, e := range withoutUnreadableEntries(entries) {
-		if e.WatchSeq == watch || e.Seq == watch || e.Seq == upTo {
-			kept = append(kept, e)
-		}
-	}
-	return kept, nil
+	return slices.DeleteFunc(withoutUnreadableEntries(entries), func(e watcher.Entry) bool { return e.WatchSeq != watch && e.Seq != watch && e.Seq != upTo }), nil
 }
 
 // ReadLaneFromSeq returns a lane's entries from this sequence on.
@@ -101,8 +88,8 @@ func (j *Journal) ReadLaneFromSeq(ctx context.Context, lane rules.LaneID, seq ui
 // after the second one, or the read waits until it times out.
 func (j *Journal) readLaneRange(ctx context.Context, token string, from, to uint64) ([]watcher.Entry, error) {
 	var entries []watcher.Entry
-	err := j.scanMessages(ctx, from, to, []string{laneSubjectFilter(token)}, func(msg jetstream.Msg, seq uint64) error {
-		entries = append(entries, decodeEntryOrPlaceholder(msg, seq))
+	err := j.scanMessages(ctx, from, to, []string{laneSubjectFilter(token)}, func(msg ReceivedMessage) error {
+		entries = append(entries, decodeEntryOrPlaceholder(msg))
 		return nil
 	})
 	return entries, err
@@ -119,90 +106,16 @@ func trimBeforeLastOpenedOrClosed(entries []watcher.Entry) []watcher.Entry {
 }
 
 // scanMessages calls each for all messages on the subjects between two sequences. See scanStreamUpToSeq.
-func (j *Journal) scanMessages(ctx context.Context, from, to uint64, subjects []string, each func(jetstream.Msg, uint64) error) error {
+func (j *Journal) scanMessages(ctx context.Context, from, to uint64, subjects []string, each func(ReceivedMessage) error) error {
 	return scanStreamUpToSeq(ctx, j.stream, jetstream.OrderedConsumerConfig{
 		FilterSubjects: subjects, DeliverPolicy: jetstream.DeliverByStartSequencePolicy, OptStartSeq: max(from, 1),
 	}, to, each)
 }
 
-// lastSeqForSubject returns the sequence of the last message on a subject, or 0. It asks the
-// stream's leader.
-func lastSeqForSubject(ctx context.Context, stream jetstream.Stream, subject string) (uint64, error) {
-	last, err := stream.GetLastMsgForSubject(ctx, subject)
-	if errors.Is(err, jetstream.ErrMsgNotFound) {
-		return 0, nil
-	}
-	if err != nil {
-		return 0, err
-	}
-	return last.Sequence, nil
-}
-
-var errReadStalled = errors.New("timeout while reading the stream")
-
-// scanStreamUpToSeq reads until it reaches the sequence to, which the caller got from the leader. The
-// consumer can be on a replica that lags behind, so its own end is not reliable.
-func scanStreamUpToSeq(ctx context.Context, stream jetstream.Stream, cfg jetstream.OrderedConsumerConfig, to uint64, each func(jetstream.Msg, uint64) error) error {
-	consumer, discard, err := newTemporaryConsumer(ctx, stream, cfg)
-	if err != nil {
-		return err
-	}
-	defer discard()
-	ahead := min(max(consumer.CachedInfo().NumPending, 1), scanBatchSize)
-	messages, err := consumer.Messages(jetstream.PullMaxMessages(int(ahead)),
-		jetstream.PullExpiry(pullExpiry), jetstream.PullHeartbeat(pullHeartbeat))
-	if err != nil {
-		return err
-	}
-	defer messages.Stop()
-	for {
-		msg, seq, err := nextMessage(ctx, messages)
-		if err != nil {
-			return err
-		}
-		// A fact that was overwritten in the meantime has only a later message.
-		if seq <= to || cfg.DeliverPolicy == jetstream.DeliverLastPerSubjectPolicy {
-			if err := each(msg, seq); err != nil {
-				return err
-			}
-		}
-		if seq >= to {
-			return nil
-		}
-	}
-}
-
-// newTemporaryConsumer returns an ordered consumer. Call discard after use, because the server
-// limits the number of consumers.
-func newTemporaryConsumer(ctx context.Context, stream jetstream.Stream, cfg jetstream.OrderedConsumerConfig) (_ jetstream.Consumer, discard func(), err error) {
-	cfg.InactiveThreshold = time.Minute
-	// By default, the client retries forever, even after the context has ended.
-	cfg.MaxResetAttempts = 3
-	consumer, err := stream.OrderedConsumer(ctx, cfg)
-	if err != nil {
-		return nil, nil, err
-	}
-	return consumer, func() {
-		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Second)
-		defer cancel()
-		// After an error, the server deletes it a minute later.
-		_ = stream.DeleteConsumer(ctx, consumer.CachedInfo().Name)
-	}, nil
-}
-
-func nextMessage(ctx context.Context, messages jetstream.MessagesContext) (jetstream.Msg, uint64, error) {
-	nextCtx, cancel := context.WithTimeout(ctx, 2*pullExpiry)
-	defer cancel()
-	msg, err := messages.Next(jetstream.NextContext(nextCtx))
-	if err != nil {
-		if nextCtx.Err() != nil && ctx.Err() == nil {
-			err = errReadStalled
-		}
-		return nil, 0, err
-	}
-	meta, err := msg.Metadata()
-	if err != nil {
-		return nil, 0, err
-	}
-	return msg, meta.Sequence.Stream, nil
+// ReadEntriesOfKind returns the readable entries of a rare kind in all lanes.
+func (j *Journal) ReadEntriesOfKind(ctx context.Context, kind watcher.EntryKind) (entries []watcher.Entry, _ error) {
+	err := scanSubject(ctx, j.stream, entrySubject("*", kind), jetstream.OrderedConsumerConfig{}, func(msg ReceivedMessage) {
+		entries = append(entries, decodeEntryOrPlaceholder(msg))
+	})
+	return withoutUnreadableEntries(entries), err
 }

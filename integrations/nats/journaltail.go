@@ -2,11 +2,9 @@ package nats
 
 import (
 	"context"
-	"errors"
 	"log/slog"
 
 	"github.com/cenkalti/backoff/v4"
-	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/bakewatch/bakewatch/integrations/nats/internal/store"
 	"github.com/bakewatch/bakewatch/watcher"
@@ -18,25 +16,39 @@ import (
 //
 // Entries can arrive late. If you depend on them, also read the journal regularly.
 func (j *Journal) FollowEntries(ctx context.Context, from uint64, each func(watcher.Entry) error) error {
-	var callbackErr error
-	retries := newUnlimitedRetryBackoff()
-	err := backoff.Retry(func() error {
-		err := j.followUntilError(ctx, &from, func(e watcher.Entry) error {
-			retries.Reset()
-			if callbackErr = each(e); callbackErr != nil {
-				return backoff.Permanent(callbackErr)
+	err := retryAndWarn(ctx, j.log, "can't follow the journal", func(progressed func()) error {
+		if from == 0 {
+			info, err := j.stream.Info(ctx)
+			if err != nil {
+				return err
 			}
-			return nil
-		})
-		if ctx.Err() == nil && callbackErr == nil {
-			j.log.Warn("can't follow the journal, trying again", slog.Any("error", err))
+			from = info.State.LastSeq + 1
 		}
-		return err
-	}, backoff.WithContext(retries, ctx))
+		return j.followUpTo(ctx, &from, noEnd, func(e watcher.Entry) error { progressed(); return backoff.Permanent(each(e)) })
+	})
 	if ctx.Err() != nil {
 		return nil
 	}
 	return err
+}
+
+// FollowAllEntries calls each for every readable entry, old and new, until the context ends. It calls caughtUp once,
+// after the entries that were there at the start.
+func (j *Journal) FollowAllEntries(ctx context.Context, each func(watcher.Entry), caughtUp func()) error {
+	next := uint64(1)
+	handle := func(e watcher.Entry) error { each(e); return ctx.Err() }
+	err := retryAndWarn(ctx, j.log, "can't read the journal's history", func(func()) error {
+		last, err := lastSeqForSubject(ctx, j.stream, journalSubjectPrefix+">")
+		if err != nil || last < next {
+			return err
+		}
+		return j.followUpTo(ctx, &next, last, handle)
+	})
+	if err != nil {
+		return err
+	}
+	caughtUp()
+	return j.FollowEntries(ctx, next, handle)
 }
 
 // NextSeq returns the sequence that the next entry will have at least.
@@ -45,61 +57,17 @@ func (j *Journal) NextSeq(ctx context.Context) (uint64, error) {
 	return last + 1, err
 }
 
-// followUntilError follows the journal until an error. It sets from to the next sequence to read.
-func (j *Journal) followUntilError(ctx context.Context, from *uint64, each func(watcher.Entry) error) error {
-	cfg := jetstream.OrderedConsumerConfig{
-		FilterSubjects: []string{journalSubjectPrefix + ">"},
-		DeliverPolicy:  jetstream.DeliverByStartSequencePolicy, OptStartSeq: *from,
-	}
-	if *from == 0 {
-		info, err := j.stream.Info(ctx)
-		if err != nil {
-			return err
+// followUpTo calls each for the readable entries of all lanes. It sets from to the next sequence to read.
+func (j *Journal) followUpTo(ctx context.Context, from *uint64, to uint64, each func(watcher.Entry) error) error {
+	return j.scanMessages(ctx, *from, to, []string{journalSubjectPrefix + ">"}, func(msg ReceivedMessage) error {
+		if e, err := decodeEntry(msg.Subject, msg.Seq, msg.Data); err == nil {
+			if err := each(e); err != nil {
+				return err
+			}
+		} else if msg.Subject != store.PlaceholderSubject {
+			j.log.Error("skipping damaged entry", slog.Any("error", err))
 		}
-		*from = info.State.LastSeq + 1
-		cfg.OptStartSeq = *from
-	}
-	consumer, discard, err := newTemporaryConsumer(ctx, j.stream, cfg)
-	if err != nil {
-		return err
-	}
-	defer discard()
-	messages, err := consumer.Messages(jetstream.PullMaxMessages(scanBatchSize),
-		jetstream.PullExpiry(pullExpiry), jetstream.PullHeartbeat(pullHeartbeat))
-	if err != nil {
-		return err
-	}
-	defer messages.Stop()
-	for {
-		msg, err := messages.Next(jetstream.NextContext(ctx))
-		if err != nil {
-			return err
-		}
-		if err := j.handleFollowedMessage(msg, from, each); err != nil {
-			return err
-		}
-	}
-}
-
-func (j *Journal) handleFollowedMessage(msg jetstream.Msg, from *uint64, each func(watcher.Entry) error) error {
-	meta, err := msg.Metadata()
-	if err != nil {
-		return err
-	}
-	seq := meta.Sequence.Stream
-	e, err := decodeEntry(msg.Subject(), seq, msg.Data())
-	var damage *DamagedEntryError
-	switch {
-	case msg.Subject() == store.PlaceholderSubject:
-	case errors.As(err, &damage):
-		j.log.Error("skipping damaged entry", slog.Any("error", err))
-	case err != nil:
-		return err
-	default:
-		if err := each(e); err != nil {
-			return err
-		}
-	}
-	*from = seq + 1
-	return nil
+		*from = msg.Seq + 1
+		return nil
+	})
 }

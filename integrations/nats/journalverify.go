@@ -5,8 +5,6 @@ import (
 	"fmt"
 	"slices"
 
-	"github.com/nats-io/nats.go/jetstream"
-
 	"github.com/bakewatch/bakewatch/integrations/nats/internal/store"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
@@ -97,30 +95,30 @@ func (v *journalVerifier) addViolation(lane rules.LaneID, seq uint64, format str
 	v.Violations = append(v.Violations, IntegrityViolation{Lane: lane, Seq: seq, Description: fmt.Sprintf(format, args...)})
 }
 
-func (v *journalVerifier) verifyMessage(msg jetstream.Msg, seq uint64) error {
+func (v *journalVerifier) verifyMessage(msg ReceivedMessage) error {
 	v.EntryCount++
-	token, _, ok := parseLaneTokenAndEntryKind(msg.Subject())
+	token, _, ok := parseLaneTokenAndEntryKind(msg.Subject)
 	if !ok {
-		v.addViolation(rules.LaneID{}, seq, "has the invalid subject %q", msg.Subject())
+		v.addViolation(rules.LaneID{}, msg.Seq, "has the invalid subject %q", msg.Subject)
 		return nil
 	}
 	before, known := v.lastSeqAndHashByLane[token]
-	v.lastSeqAndHashByLane[token] = lastSeqAndHashOfLane{seq: seq, hash: hashEntryBody(msg.Data())}
-	e := decodeEntryOrPlaceholder(msg, seq)
+	v.lastSeqAndHashByLane[token] = lastSeqAndHashOfLane{seq: msg.Seq, hash: hashEntryBody(msg.Data)}
+	e := decodeEntryOrPlaceholder(msg)
 	if e.NoteTopic == watcher.NoteTopicEntriesLost {
-		v.lastLossNoteSeq = seq
+		v.lastLossNoteSeq = msg.Seq
 	}
 	if isUnreadable(e) {
-		v.Violations = append(v.Violations, IntegrityViolation{Lane: e.Lane, Seq: seq, Description: "can't be read: " + e.UnreadableReason, IsUnreadable: true})
+		v.Violations = append(v.Violations, IntegrityViolation{Lane: e.Lane, Seq: msg.Seq, Description: "can't be read: " + e.UnreadableReason, IsUnreadable: true})
 	} else if v.onEntry != nil {
 		v.onEntry(e)
 	}
 	switch {
 	case isUnreadable(e) && !namesItsLane(e): // the hash in it is lost too
 	case known && e.PreviousLaneEntryHash != before.hash:
-		v.addViolation(e.Lane, seq, "does not follow entry %d, which was changed, or an entry between them is missing", before.seq)
+		v.addViolation(e.Lane, msg.Seq, "does not follow entry %d, which was changed, or an entry between them is missing", before.seq)
 	case !known && e.PreviousLaneEntryHash != "" && !v.isStartTruncated:
-		v.addViolation(e.Lane, seq, "follows an entry that is missing")
+		v.addViolation(e.Lane, msg.Seq, "follows an entry that is missing")
 	}
 	return nil
 }

@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/nats-io/nats.go"
-	"github.com/nats-io/nats.go/jetstream"
 )
 
 // ErrLeaseLost is the cause of a canceled context when a daemon must stop being active.
@@ -30,7 +29,7 @@ type Lease struct {
 	nc                *nats.Conn
 	log               *slog.Logger
 	ownRecordTemplate LeaseRecord
-	subject           string
+	key, subject      string
 	timing            LeaseTiming
 }
 
@@ -66,7 +65,8 @@ func (c *Conn) NewLease(ctx context.Context, timing LeaseTiming) (*Lease, error)
 		return nil, err
 	}
 	facts = facts.sharedFacts() // see CheckPartitioningIsUniform
-	subject, err := facts.factSubject(FactKindLease, appendPartition(leaseFactKey, "/", c.cfg.Partition))
+	key := appendPartition(leaseFactKey, "/", c.cfg.Partition)
+	subject, err := facts.factSubject(FactKindLease, key)
 	if err != nil {
 		return nil, err
 	}
@@ -74,7 +74,7 @@ func (c *Conn) NewLease(ctx context.Context, timing LeaseTiming) (*Lease, error)
 	if c.embeddedServer != nil {
 		record.EmbeddedServerID = c.instanceID
 	}
-	return &Lease{factStore: facts, nc: c.nc, log: c.log, ownRecordTemplate: record, subject: subject, timing: timing}, nil
+	return &Lease{factStore: facts, nc: c.nc, log: c.log, ownRecordTemplate: record, key: key, subject: subject, timing: timing}, nil
 }
 
 // LeaseRecord says who holds the lease.
@@ -191,7 +191,7 @@ func (l *Lease) isOwnOrOfEndedProcess(other LeaseRecord) bool {
 // readRecord returns the lease, or ErrFactNotFound. The sequence is the condition for the next
 // write.
 func (l *Lease) readRecord(ctx context.Context) (LeaseRecord, uint64, error) {
-	fact, err := l.factStore.readLatestFactOrDeletion(ctx, l.subject)
+	fact, err := l.factStore.readLatestFactOrDeletion(ctx, FactKindLease, l.key)
 	if err != nil {
 		return LeaseRecord{}, 0, err
 	}
@@ -202,9 +202,7 @@ func (l *Lease) readRecord(ctx context.Context) (LeaseRecord, uint64, error) {
 	if err := json.Unmarshal(fact.Value, &record); err != nil {
 		return LeaseRecord{}, fact.Seq, fmt.Errorf("read the lease: %w", err)
 	}
-	if record.Epoch == 0 {
-		record.Epoch = fact.Seq
-	}
+	record.Epoch = cmp.Or(record.Epoch, fact.Seq)
 	record.seq = fact.Seq
 	return record, fact.Seq, nil
 }
@@ -216,8 +214,7 @@ func (l *Lease) writeRecordIfUnchanged(ctx context.Context, r *LeaseRecord) erro
 		return err
 	}
 	sentAt := time.Now()
-	seq, err := l.factStore.publish(ctx, &nats.Msg{Subject: l.subject, Data: body},
-		jetstream.WithMsgTTL(l.timing.TTL), jetstream.WithExpectLastSequencePerSubject(r.seq))
+	seq, err := l.factStore.putIfUnchanged(ctx, Fact{Kind: FactKindLease, Key: l.key, Value: body, Seq: r.seq}, l.timing.TTL)
 	if err != nil {
 		return err
 	}

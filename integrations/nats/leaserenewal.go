@@ -6,8 +6,6 @@ import (
 	"fmt"
 	"log/slog"
 	"time"
-
-	"github.com/nats-io/nats.go/jetstream"
 )
 
 // runRenewAndRelease renews the lease while act runs, and releases it afterwards.
@@ -96,8 +94,7 @@ func (l *Lease) release(ctx context.Context, r LeaseRecord) {
 	ctx, cancel := context.WithTimeout(ctx, min(l.timing.RenewInterval, leaseReleaseTimeout))
 	defer cancel()
 	deleteAfter := func(seq uint64) error {
-		_, err := l.factStore.publish(ctx, newDeletionMarker(l.subject),
-			jetstream.WithMsgTTL(deletionMarkerTTL), jetstream.WithExpectLastSequencePerSubject(seq))
+		_, err := l.factStore.putIfUnchanged(ctx, Fact{Kind: FactKindLease, Key: l.key, IsDeleted: true, Seq: seq}, deletionMarkerTTL)
 		return err
 	}
 	err := deleteAfter(r.seq)

@@ -42,13 +42,12 @@ func (l *Lease) CheckPartitioningIsUniform(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	own, err := l.factStore.parseFactSubject(l.subject)
 	for _, other := range leases {
-		if (other.Key == leaseFactKey) != (own.Key == leaseFactKey) {
+		if (other.Key == leaseFactKey) != (l.key == leaseFactKey) {
 			return fmt.Errorf("%w: stop the other daemon (lease %q) and its standbys first; if it has crashed, wait %s", ErrMixedPartitioning, other.Key, l.timing.TTL)
 		}
 	}
-	return err
+	return nil
 }
 
 // InheritFactsOnce copies the facts of a kind from the time before partitions, at a partition's first start.

@@ -6,16 +6,14 @@ import (
 	"log/slog"
 	"slices"
 	"strings"
-	"sync"
+	"sync/atomic"
 )
 
 // serverLog forwards the embedded server's log to slog. It also remembers the first fatal
 // error, because the server reports a full or broken disk only in its log.
 type serverLog struct {
-	log *slog.Logger
-
-	mu            sync.Mutex
-	firstFatalErr error
+	log            *slog.Logger
+	firstFatalText atomic.Pointer[string]
 }
 
 // diskErrorPhrases identify errors after which the server runs on, but doesn't store messages.
@@ -29,7 +27,7 @@ func (l *serverLog) Tracef(string, ...any)              {}
 func (l *serverLog) Fatalf(format string, args ...any) {
 	text := formatLogText(format, args)
 	l.log.Error(text)
-	l.recordFatalError(text)
+	l.firstFatalText.CompareAndSwap(nil, &text)
 }
 
 func (l *serverLog) Errorf(format string, args ...any) {
@@ -37,28 +35,15 @@ func (l *serverLog) Errorf(format string, args ...any) {
 	l.log.Error(text)
 	lower := strings.ToLower(text)
 	if slices.ContainsFunc(diskErrorPhrases, func(phrase string) bool { return strings.Contains(lower, phrase) }) {
-		l.recordFatalError(text)
+		l.firstFatalText.CompareAndSwap(nil, &text)
 	}
-}
-
-func (l *serverLog) recordFatalError(text string) {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if l.firstFatalErr == nil {
-		l.firstFatalErr = errors.New("embedded NATS: " + text)
-	}
-}
-
-func (l *serverLog) forgetFatalError() {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.firstFatalErr = nil
 }
 
 func (l *serverLog) fatalError() error {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.firstFatalErr
+	if text := l.firstFatalText.Load(); text != nil {
+		return errors.New("embedded NATS: " + *text)
+	}
+	return nil
 }
 
 func formatLogText(format string, args []any) string {

@@ -66,10 +66,7 @@ func writeHolderToLockFile(path string, now time.Time) error {
 func readStoreLockedError(store string) error {
 	held := &StoreLockedError{StoreDir: store}
 	text, err := os.ReadFile(filepath.Join(store, storeLockFileName))
-	if err != nil {
-		return held
-	}
-	if json.Unmarshal(text, held) != nil {
+	if err != nil || json.Unmarshal(text, held) != nil {
 		return &StoreLockedError{StoreDir: store} // the holder hasn't written its name yet
 	}
 	return held

@@ -91,7 +91,7 @@ func (c *Conn) closeAndReopenStore(ctx context.Context, cause error) error {
 		return err
 	}
 	e.stop()
-	e.log.forgetFatalError()
+	e.log.firstFatalText.Store(nil)
 	if err := e.start(ctx); err != nil {
 		return err
 	}

@@ -1,6 +1,7 @@
 package nats
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -23,6 +24,9 @@ const (
 )
 
 const oneDay = 24 * time.Hour
+
+// JournalMaxAge is how long the journal keeps an entry.
+const JournalMaxAge = 400 * oneDay
 
 // DefaultEventSubjects returns the subjects of native events and of CDEvents about services.
 func DefaultEventSubjects() []string { return []string{"deployments.>", "dev.cdevents.service.>"} }
@@ -74,10 +78,7 @@ func (c Config) requiredStreams() []requiredStream {
 }
 
 func (c Config) eventStreamName() string {
-	if c.ExistingEventStream != "" {
-		return c.ExistingEventStream
-	}
-	return DefaultDeploymentStreamName
+	return cmp.Or(c.ExistingEventStream, DefaultDeploymentStreamName)
 }
 
 // EnsureStreamsOrOnlyCheck checks the settings of all streams. If allowed, it first creates or updates

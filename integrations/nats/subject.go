@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"net/url"
-	"strconv"
 	"strings"
 
 	"github.com/bakewatch/bakewatch/rules"
@@ -48,8 +47,6 @@ func parseLaneTokenAndEntryKind(subject string) (token string, kind watcher.Entr
 
 const maxEncodedKeyLength = 512 // well below the server's limit for a subject
 
-var errKeyTooLong = errors.New("the key is too long")
-
 // encodeKeyAsToken returns the key as a valid token of a subject. Bytes other than letters,
 // digits, minus and underscore become =XX.
 func encodeKeyAsToken(key string) (string, error) {
@@ -65,7 +62,7 @@ func encodeKeyAsToken(key string) (string, error) {
 	case b.Len() == 0:
 		return "=", nil // a token must not be empty
 	case b.Len() > maxEncodedKeyLength:
-		return "", errKeyTooLong
+		return "", errors.New("the key is too long")
 	}
 	return b.String(), nil
 }
@@ -75,23 +72,7 @@ func decodeKeyFromToken(token string) (string, error) {
 	if token == "=" {
 		return "", nil
 	}
-	var b strings.Builder
-	for i := 0; i < len(token); i++ {
-		if token[i] != '=' {
-			b.WriteByte(token[i])
-			continue
-		}
-		if i+2 >= len(token) {
-			return "", fmt.Errorf("token %q ends inside an escape sequence", token)
-		}
-		c, err := strconv.ParseUint(token[i+1:i+3], 16, 8)
-		if err != nil {
-			return "", fmt.Errorf("token %q: %w", token, err)
-		}
-		b.WriteByte(byte(c))
-		i += 2
-	}
-	return b.String(), nil
+	return url.PathUnescape(strings.ReplaceAll(strings.ReplaceAll(token, "%", "%25"), "=", "%"))
 }
 
 func isTokenCharacter(c byte) bool {

@@ -8,7 +8,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/cenkalti/backoff/v4"
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/bakewatch/bakewatch/actions"
@@ -39,7 +38,7 @@ func (d *EntryDispatcher) createOrUpdateSummaryConsumer(ctx context.Context, cha
 func (d *EntryDispatcher) deliverSummariesToChannel(ctx context.Context, channel EntrySubscriber) {
 	log := d.log.With(slog.String("channel", channel.Name))
 	var notBefore time.Time
-	_ = backoff.RetryNotify(func() error {
+	_ = retryAndWarn(ctx, log, "can't receive notes for a summary", func(func()) error {
 		for {
 			notes, err := d.collectNotes(ctx, channel, notBefore)
 			if err != nil {
@@ -50,8 +49,6 @@ func (d *EntryDispatcher) deliverSummariesToChannel(ctx context.Context, channel
 				notBefore = time.Now().Add(summaryInterval)
 			}
 		}
-	}, backoff.WithContext(newUnlimitedRetryBackoff(), ctx), func(err error, _ time.Duration) {
-		log.Warn("can't receive notes for a summary, trying again", slog.Any("error", err))
 	})
 }
 
@@ -61,7 +58,7 @@ func (d *EntryDispatcher) collectNotes(ctx context.Context, channel EntrySubscri
 	if err != nil {
 		return notes, err
 	}
-	pull, err := consumer.Messages(jetstream.PullMaxMessages(maxMessagesInMemory), jetstream.PullExpiry(pullExpiry), jetstream.PullHeartbeat(pullHeartbeat))
+	pull, err := pullFrom(consumer, jetstream.PullMaxMessages(maxMessagesInMemory))
 	if err != nil {
 		return notes, err
 	}

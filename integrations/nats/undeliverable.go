@@ -66,7 +66,7 @@ func (c *EventConsumer) sweepUndeliverableEventsOnce(ctx context.Context) error 
 // moveToDeadLettersAndDelete moves the event to the dead letters. It deletes the event, because an
 // event that was never delivered can't be acknowledged.
 func (c *EventConsumer) moveToDeadLettersAndDelete(ctx context.Context, stream jetstream.Stream, msg *jetstream.RawStreamMsg) error {
-	in := ReceivedMessage{Subject: msg.Subject, Headers: msg.Header, Data: msg.Data, Seq: msg.Sequence, StoredAt: msg.Time}
+	in := fromStored(msg)
 	reason := errors.New("header Status: not allowed in an event without a body, because NATS clients treat it as a status message; remove the header")
 	if err := publishDeadLetter(ctx, c.js, c.natsMaxPayloadBytes, c.streamName, in, reason); err != nil {
 		return err

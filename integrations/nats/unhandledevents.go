@@ -78,7 +78,7 @@ func (c *EventConsumer) ReadUnhandledEvents(ctx context.Context, each func(Recei
 	}
 	for _, msg := range events {
 		if msg != nil && coversSubject(c.jetStreamConsumerConfig.FilterSubjects, msg.Subject) {
-			each(ReceivedMessage{Subject: msg.Subject, Headers: msg.Header, Data: msg.Data, Seq: msg.Sequence, StoredAt: msg.Time})
+			each(fromStored(msg))
 		}
 	}
 	return nil

@@ -8,7 +8,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/cenkalti/backoff/v4"
 	"github.com/nats-io/nats.go/jetstream"
 	"golang.org/x/sync/semaphore"
 )
@@ -54,9 +53,9 @@ type keyedWorkerPool struct {
 	activeWorkersWaitGroup sync.WaitGroup
 }
 
-// receiveAndProcessMessages processes messages until the context ends, and reconnects after errors. It returns nil
+// receiveAndProcessMessages processes messages until the context ends, and reconnects after errors. It returns
 // after the last message was processed.
-func (p *keyedWorkerPool) receiveAndProcessMessages(ctx context.Context) error {
+func (p *keyedWorkerPool) receiveAndProcessMessages(ctx context.Context) {
 	p.messageSlots, p.byteBudget, p.workerSlots = semaphore.NewWeighted(p.maxUnfinishedMessages), semaphore.NewWeighted(maxBytesInMemory), semaphore.NewWeighted(p.maxWorkers)
 	p.queuesByKey, p.pausedKeys, p.unfinishedMessages = map[string][]queuedMessage{}, map[string]*pausedKey{}, map[jetstream.Msg]struct{}{}
 	p.routineWorkerSlots, p.endRoutineWaitByKey = semaphore.NewWeighted(maxRoutineWorkers), map[string]context.CancelFunc{}
@@ -71,18 +70,7 @@ func (p *keyedWorkerPool) receiveAndProcessMessages(ctx context.Context) error {
 	defer context.AfterFunc(ctx, func() { time.AfterFunc(workerShutdownTimeout, stopWork) })()
 	defer p.waitForWorkersAndRequeueRest()
 
-	retries := newUnlimitedRetryBackoff()
-	err := backoff.Retry(func() error {
-		err := p.pullMessages(ctx, workCtx, retries.Reset)
-		if ctx.Err() == nil {
-			p.log.Warn("can't receive messages, trying again", slog.Any("error", err))
-		}
-		return err
-	}, backoff.WithContext(retries, ctx))
-	if ctx.Err() != nil {
-		return nil
-	}
-	return err
+	_ = retryAndWarn(ctx, p.log, "can't receive messages", func(progressed func()) error { return p.pullMessages(ctx, workCtx, progressed) }) // only ctx ends it
 }
 
 // waitForWorkersAndRequeueRest waits for the workers and returns all other messages to the server.
@@ -101,9 +89,8 @@ func (p *keyedWorkerPool) pullMessages(ctx, workCtx context.Context, onMessage f
 	if err != nil {
 		return err
 	}
-	messages, err := consumer.Messages(
-		jetstream.PullMaxMessagesWithBytesLimit(maxPrefetchedMessages, max(maxPrefetchedBytes, 2*p.natsMaxPayloadBytes)), // a larger message would block the rest
-		jetstream.PullExpiry(pullExpiry), jetstream.PullHeartbeat(pullHeartbeat))
+	limit := max(maxPrefetchedBytes, 2*p.natsMaxPayloadBytes) // a larger message would block the rest
+	messages, err := pullFrom(consumer, jetstream.PullMaxMessagesWithBytesLimit(maxPrefetchedMessages, limit))
 	if err != nil {
 		return err
 	}

@@ -1,0 +1,122 @@
+package nats
+
+import (
+	"context"
+	"errors"
+	"math"
+	"time"
+
+	"github.com/nats-io/nats.go"
+	"github.com/nats-io/nats.go/jetstream"
+)
+
+const (
+	pullExpiry    = 10 * time.Second
+	pullHeartbeat = 2 * time.Second // detects a lost connection within seconds
+	scanBatchSize = 256
+)
+
+// noEnd lets scanStreamUpToSeq wait for new messages until an error.
+const noEnd uint64 = math.MaxUint64
+
+// ReceivedMessage is a message from a stream, not yet checked in any way.
+type ReceivedMessage struct {
+	Subject       string
+	Headers       nats.Header
+	Data          []byte
+	Seq           uint64    // in its stream
+	StoredAt      time.Time // when the server took it
+	DeliveryCount int       // from 1; includes deliveries that the handler never saw
+}
+
+func toReceivedMessage(msg jetstream.Msg) ReceivedMessage {
+	in := ReceivedMessage{Subject: msg.Subject(), Headers: msg.Headers(), Data: msg.Data()}
+	if meta, err := msg.Metadata(); err == nil {
+		in.Seq, in.StoredAt, in.DeliveryCount = meta.Sequence.Stream, meta.Timestamp, int(meta.NumDelivered)
+	}
+	return in
+}
+
+func fromStored(msg *jetstream.RawStreamMsg) ReceivedMessage {
+	return ReceivedMessage{Subject: msg.Subject, Headers: msg.Header, Data: msg.Data, Seq: msg.Sequence, StoredAt: msg.Time}
+}
+
+// lastSeqForSubject returns the sequence of the last message on a subject, or 0. It asks the
+// stream's leader.
+func lastSeqForSubject(ctx context.Context, stream jetstream.Stream, subject string) (uint64, error) {
+	last, err := stream.GetLastMsgForSubject(ctx, subject)
+	if errors.Is(err, jetstream.ErrMsgNotFound) {
+		return 0, nil
+	}
+	if err != nil {
+		return 0, err
+	}
+	return last.Sequence, nil
+}
+
+// scanStreamUpToSeq reads until it reaches the sequence to, which the caller got from the leader. The
+// consumer can be on a replica that lags behind, so its own end is not reliable.
+func scanStreamUpToSeq(ctx context.Context, stream jetstream.Stream, cfg jetstream.OrderedConsumerConfig, to uint64, each func(ReceivedMessage) error) error {
+	cfg.InactiveThreshold = time.Minute
+	cfg.MaxResetAttempts = 3 // by default, the client retries forever, even after the context has ended
+	consumer, err := stream.OrderedConsumer(ctx, cfg)
+	if err != nil {
+		return err
+	}
+	defer func() { // the server limits the number of consumers
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), time.Second)
+		defer cancel()
+		_ = stream.DeleteConsumer(ctx, consumer.CachedInfo().Name) // or the server does, a minute later
+	}()
+	ahead := uint64(scanBatchSize)
+	if to != noEnd {
+		ahead = min(max(consumer.CachedInfo().NumPending, 1), ahead)
+	}
+	messages, err := pullFrom(consumer, jetstream.PullMaxMessages(ahead))
+	if err != nil {
+		return err
+	}
+	defer messages.Stop()
+	for {
+		msg, err := nextMessage(ctx, messages, to != noEnd)
+		// A fact that was overwritten in the meantime has only a later message.
+		if err == nil && (msg.Seq <= to || cfg.DeliverPolicy == jetstream.DeliverLastPerSubjectPolicy) {
+			err = each(msg)
+		}
+		if err != nil || msg.Seq >= to {
+			return err
+		}
+	}
+}
+
+// scanSubject reads the messages that a subject has now.
+func scanSubject(ctx context.Context, stream jetstream.Stream, subject string, cfg jetstream.OrderedConsumerConfig, each func(ReceivedMessage)) error {
+	end, err := lastSeqForSubject(ctx, stream, subject)
+	if err != nil || end == 0 {
+		return err
+	}
+	cfg.FilterSubjects = []string{subject}
+	return scanStreamUpToSeq(ctx, stream, cfg, end, func(msg ReceivedMessage) error { each(msg); return nil })
+}
+
+// pullFrom starts to receive the consumer's messages.
+func pullFrom(consumer jetstream.Consumer, limit jetstream.PullMessagesOpt) (jetstream.MessagesContext, error) {
+	return consumer.Messages(limit, jetstream.PullExpiry(pullExpiry), jetstream.PullHeartbeat(pullHeartbeat))
+}
+
+func nextMessage(ctx context.Context, messages jetstream.MessagesContext, isDue bool) (ReceivedMessage, error) {
+	waiting := ctx
+	if isDue {
+		var cancel func()
+		waiting, cancel = context.WithTimeout(ctx, 2*pullExpiry)
+		defer cancel()
+	}
+	msg, err := messages.Next(jetstream.NextContext(waiting))
+	if err == nil {
+		return toReceivedMessage(msg), nil // an ordered consumer delivers nothing without a sequence
+	}
+	if waiting.Err() != nil && ctx.Err() == nil {
+		err = errors.New("timeout while reading the stream")
+	}
+	return ReceivedMessage{}, err
+}
