@@ -2,28 +2,24 @@ package nats
 
 import (
 	"context"
-	"crypto/rand"
-	"errors"
-	"fmt"
-	"log/slog"
-	"sync"
-	"time"
 
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
+
+	"github.com/bakewatch/bakewatch/integrations/nats/internal/cluster"
+	"github.com/bakewatch/bakewatch/integrations/nats/internal/desk"
+	"github.com/bakewatch/bakewatch/integrations/nats/internal/dispatch"
+	"github.com/bakewatch/bakewatch/integrations/nats/internal/embedded"
+	"github.com/bakewatch/bakewatch/integrations/nats/internal/intake"
+	"github.com/bakewatch/bakewatch/integrations/nats/internal/journal"
+	"github.com/bakewatch/bakewatch/integrations/nats/internal/link"
+	"github.com/bakewatch/bakewatch/integrations/nats/signing"
+	"github.com/bakewatch/bakewatch/rules"
+	"github.com/bakewatch/bakewatch/watcher"
 )
 
 // Conn is a connection to NATS, including the embedded server if there is one.
-type Conn struct {
-	cfg            Config
-	log            *slog.Logger
-	embeddedServer *embeddedServer // nil: external
-	nc             *nats.Conn
-	js             jetstream.JetStream
-	closedCh       chan struct{}
-	shutdownOnce   sync.Once
-	instanceID     string // random, so that it differs after a restart
-}
+type Conn struct{ link *link.Conn }
 
 // StartOrConnectAndEnsureStreams starts the embedded server or connects to the external one. Then it checks the
 // streams, and creates them if the configuration allows it. The error is a
@@ -35,7 +31,7 @@ func StartOrConnectAndEnsureStreams(ctx context.Context, cfg Config) (*Conn, err
 		return nil, err
 	}
 	if err := c.EnsureStreamsOrOnlyCheck(ctx); err != nil {
-		c.shutdown()
+		c.link.Shutdown()
 		return nil, err
 	}
 	return c, nil
@@ -43,140 +39,138 @@ func StartOrConnectAndEnsureStreams(ctx context.Context, cfg Config) (*Conn, err
 
 // StartOrConnectWithoutStreamCheck is like StartOrConnectAndEnsureStreams, but doesn't check or create streams.
 func StartOrConnectWithoutStreamCheck(ctx context.Context, cfg Config) (*Conn, error) {
-	if err := cfg.applyDefaultsAndValidate(); err != nil {
+	c, err := link.Open(ctx, cfg)
+	if err != nil {
 		return nil, err
 	}
-	c := &Conn{cfg: cfg, log: cfg.Log, closedCh: make(chan struct{}), instanceID: rand.Text()}
-	if err := c.startServerIfEmbeddedAndConnect(ctx); err != nil {
-		c.shutdown()
-		return nil, err
-	}
-	return c, nil
+	return &Conn{c}, nil
 }
 
-func (c *Conn) startServerIfEmbeddedAndConnect(ctx context.Context) (err error) {
-	options := c.commonClientOptions()
-	if c.cfg.HasPrivateInbox { // the client's own tokens are a sequence, so they can be guessed
-		options = append(options, nats.CustomInboxPrefix(privateInboxPrefix+rand.Text()))
-	}
-	if c.cfg.IsEmbedded() {
-		if c.embeddedServer, err = lockStoreAndStartEmbeddedServer(ctx, c.cfg); err != nil {
-			return err
-		}
-		options = append(options, c.embeddedServer.clientOptions()...)
-	} else {
-		serverOptions, err := externalClientOptions(c.cfg)
-		if err != nil {
-			return err
-		}
-		options = append(options, serverOptions...)
-	}
-	if c.nc, err = nats.Connect(c.cfg.ExternalServerURLs, options...); err != nil {
-		return fmt.Errorf("connect to NATS at %s: %w", c.displayAddress(), err)
-	}
-	if c.js, err = jetstream.New(c.nc, jetstream.WithDefaultTimeout(c.cfg.Timeout)); err != nil {
-		return fmt.Errorf("create the JetStream client: %w", err)
-	}
-	return nil
-}
-
-// commonClientOptions returns the options for both kinds of server. The reconnect buffer is off,
-// because it could send a write minutes after the caller gave up.
-func (c *Conn) commonClientOptions() []nats.Option {
-	return []nats.Option{
-		nats.Name("bakewatch " + c.cfg.ReplicaName),
-		nats.Timeout(c.cfg.Timeout),
-		nats.MaxReconnects(-1),
-		nats.ReconnectWait(250 * time.Millisecond),
-		nats.ReconnectJitter(250*time.Millisecond, 250*time.Millisecond),
-		nats.ReconnectBufSize(-1),
-		nats.PingInterval(10 * time.Second),
-		nats.MaxPingsOutstanding(2),
-		nats.DisconnectErrHandler(func(_ *nats.Conn, err error) {
-			if err != nil {
-				c.log.Warn("NATS connection lost", slog.Any("error", err))
-			}
-		}),
-		nats.ReconnectHandler(func(nc *nats.Conn) {
-			c.log.Info("NATS connection restored", slog.String("url", nc.ConnectedUrlRedacted()))
-		}),
-		nats.ErrorHandler(func(_ *nats.Conn, _ *nats.Subscription, err error) {
-			c.log.Warn("NATS client error", slog.Any("error", err))
-		}),
-		nats.ClosedHandler(func(*nats.Conn) { close(c.closedCh) }),
-	}
-}
-
-func externalClientOptions(cfg Config) ([]nats.Option, error) {
-	var options []nats.Option
-	if cfg.CredsFile != "" {
-		options = append(options, credentialsOption(cfg.CredsFile))
-	}
-	if cfg.NKeyFile != "" {
-		option, err := nkeyOption(cfg.NKeyFile)
-		if err != nil {
-			return nil, fmt.Errorf("nkey file %s: %w", cfg.NKeyFile, err)
-		}
-		options = append(options, option)
-	}
-	if cfg.TLS.CAFile != "" || cfg.TLS.CertFile != "" {
-		options = append(options, tlsOption(cfg))
-	}
-	return options, nil
-}
-
-// displayAddress returns the server's address without passwords, for errors and logs.
-func (c *Conn) displayAddress() string {
-	if c.cfg.IsEmbedded() {
-		return "store " + c.cfg.StoreDir
-	}
-	return redactURLs(c.cfg.ExternalServerURLs)
+// ConfigForDaemonUsingStoreDir returns the configuration to connect to the embedded server of the
+// daemon that uses this store directory, or ErrNoDaemonUsesStoreDir.
+func ConfigForDaemonUsingStoreDir(store string) (Config, error) {
+	url, keyFile, err := embedded.Find(store)
+	return Config{ExternalServerURLs: url, NKeyFile: keyFile}, err
 }
 
 // RawConn returns the NATS connection, for requests and subjects without a stream.
-func (c *Conn) RawConn() *nats.Conn { return c.nc }
+func (c *Conn) RawConn() *nats.Conn { return c.link.NATS }
 
 // JetStream returns the connection's JetStream.
-func (c *Conn) JetStream() jetstream.JetStream { return c.js }
+func (c *Conn) JetStream() jetstream.JetStream { return c.link.JS }
 
 // CheckReady returns an error if the connection is down or the embedded server can't write.
-func (c *Conn) CheckReady() error {
-	if err := c.CheckEmbeddedStore(); err != nil {
-		return err
-	}
-	if status := c.nc.Status(); status != nats.CONNECTED {
-		return fmt.Errorf("NATS at %s is not connected: %s", c.displayAddress(), status)
-	}
-	return nil
-}
+func (c *Conn) CheckReady() error { return c.link.CheckReady() }
 
 // Close drains the connection and stops the embedded server, which writes its data to disk.
-// The context limits the draining, but not the server's shutdown.
-func (c *Conn) Close(ctx context.Context) error {
-	var errs []error
-	err := c.nc.Drain()
-	// While disconnected there is nothing to drain, because nothing is buffered.
-	if err != nil && !errors.Is(err, nats.ErrConnectionClosed) && !errors.Is(err, nats.ErrConnectionReconnecting) {
-		errs = append(errs, fmt.Errorf("drain NATS: %w", err))
-		c.nc.Close()
-	}
-	select {
-	case <-c.closedCh:
-	case <-ctx.Done():
-		errs = append(errs, fmt.Errorf("drain NATS: %w", context.Cause(ctx)))
-	}
-	c.shutdown()
-	return errors.Join(errs...)
+func (c *Conn) Close(ctx context.Context) error { return c.link.Close(ctx) }
+
+// EnsureStreamsOrOnlyCheck checks the settings of all streams. If allowed, it first creates or updates them.
+func (c *Conn) EnsureStreamsOrOnlyCheck(ctx context.Context) error { return c.link.EnsureStreams(ctx) }
+
+// CheckEmbeddedStore returns an error while the embedded server can't write. With an external server it returns nil.
+func (c *Conn) CheckEmbeddedStore() error { return c.link.Server.Check() }
+
+// RecoverEmbeddedStoreAfterDiskErrors runs until ctx ends, or returns an error if waiting for disk space won't help.
+func (c *Conn) RecoverEmbeddedStoreAfterDiskErrors(ctx context.Context) error {
+	return c.link.RecoverStore(ctx)
 }
 
-// shutdown runs only once: later, another process may use the store.
-func (c *Conn) shutdown() {
-	c.shutdownOnce.Do(func() {
-		if c.nc != nil {
-			c.nc.Close()
-		}
-		if c.embeddedServer != nil {
-			c.embeddedServer.stopAndUnlockStore()
-		}
-	})
+// AcceptOlderFacts is for a restored store: a backup copies the facts first, while the journal grows.
+func (c *Conn) AcceptOlderFacts(ctx context.Context) error {
+	return c.link.Store().AcceptOlderFacts(ctx)
+}
+
+// Journal returns the journal of this connection.
+func (c *Conn) Journal(ctx context.Context) (*Journal, error) { return journal.Open(ctx, c.link) }
+
+// FactStore returns the fact store of this connection. Each partition has its own.
+func (c *Conn) FactStore(ctx context.Context) (*FactStore, error) {
+	return cluster.OpenFacts(ctx, c.link)
+}
+
+// NewLease returns the lease. Call RunWheneverHeld to acquire it.
+func (c *Conn) NewLease(ctx context.Context, timing LeaseTiming) (*Lease, error) {
+	return cluster.NewLease(ctx, c.link, timing)
+}
+
+// NewClaimRegistry reads all claims. Call FollowClaims to keep them current.
+func (c *Conn) NewClaimRegistry(ctx context.Context) (*ClaimRegistry, error) {
+	return cluster.NewClaimRegistry(ctx, c.link)
+}
+
+// NewEventConsumer returns a consumer of deployment events. Call Run to start it.
+func (c *Conn) NewEventConsumer(cfg EventConsumerConfig) *EventConsumer {
+	return intake.NewConsumer(c.link, cfg)
+}
+
+// PublishEvent returns nil once the events' stream has stored the message.
+func (c *Conn) PublishEvent(ctx context.Context, subject string, headers map[string][]string, data []byte) error {
+	return intake.Publish(ctx, c.link, subject, headers, data)
+}
+
+// HasPartitionHandledEvent reports whether the partition is done with the event and all before it.
+func (c *Conn) HasPartitionHandledEvent(ctx context.Context, partition string, seq uint64) (bool, error) {
+	return intake.HasPartitionHandled(ctx, c.link, partition, seq)
+}
+
+// StoreHTTPDeadLetter stores an event that was refused over HTTP, and returns its number.
+func (c *Conn) StoreHTTPDeadLetter(ctx context.Context, letter DeadLetter) (uint64, error) {
+	return intake.StoreHTTPDeadLetter(ctx, c.link, letter)
+}
+
+// ListDeadLetters returns up to limit of the newest dead letters, oldest first and without their bodies.
+func (c *Conn) ListDeadLetters(ctx context.Context, limit int) ([]DeadLetter, error) {
+	return intake.ListDeadLetters(ctx, c.link, limit)
+}
+
+// ReadDeadLetter returns a dead letter, or ErrDeadLetterNotFound.
+func (c *Conn) ReadDeadLetter(ctx context.Context, seq uint64) (DeadLetter, error) {
+	return intake.ReadDeadLetter(ctx, c.link, seq)
+}
+
+// ReadOriginalEvent returns the message in the events' stream that became this dead letter.
+func (c *Conn) ReadOriginalEvent(ctx context.Context, letter DeadLetter) (ReceivedMessage, error) {
+	return intake.ReadOriginalEvent(ctx, c.link, letter)
+}
+
+// NewEntryDispatcherWithConsumers creates the consumers of the channels.
+func (c *Conn) NewEntryDispatcherWithConsumers(ctx context.Context, cfg EntryDispatcherConfig, channels ...EntrySubscriber) (*EntryDispatcher, error) {
+	return dispatch.New(ctx, c.link, cfg, channels...)
+}
+
+// StartDeskServer serves the API for commands and tools. The returned stop waits for running requests.
+func (c *Conn) StartDeskServer(cfg DeskServerConfig) (stop func() error, err error) {
+	return desk.Serve(c.link, cfg)
+}
+
+// NewDeskRouter returns a client like NewSigningDeskClient, or like NewUnsignedDeskClient if key is nil.
+func (c *Conn) NewDeskRouter(key *signing.PrivateKey, cluster string) watcher.Desk {
+	return desk.NewRouter(c.link, key, cluster)
+}
+
+// StartDeadLetterReplayServer answers RequestDeadLetterReplay until ctx ends. It removes the dead letters that replay accepts.
+func (c *Conn) StartDeadLetterReplayServer(ctx context.Context, replay ReplayDeadLetterFunc) error {
+	return desk.ServeReplays(ctx, c.link, replay)
+}
+
+// RequestDeadLetterReplay asks the active daemon to handle a dead letter again, and returns its answer.
+func (c *Conn) RequestDeadLetterReplay(ctx context.Context, seq uint64) (string, error) {
+	return desk.RequestReplay(ctx, c.link, seq)
+}
+
+// StartPreparationServer serves bakewatch.ready.*.* and bakewatch.evidence.*.* until ctx ends.
+func (c *Conn) StartPreparationServer(ctx context.Context, handle PreparationHandler) error {
+	return desk.ServePreparations(ctx, c.link, handle)
+}
+
+// AskReady asks whether the version may be deployed now. The key may be nil. failsOpen says that the caller would go ahead
+// without an answer.
+func (c *Conn) AskReady(ctx context.Context, key *signing.PrivateKey, d rules.Deployment, failsOpen bool) (watcher.ReadyAnswer, error) {
+	return desk.AskReady(ctx, c.link, key, d, failsOpen)
+}
+
+// ReportEvidence records d.Evidence for the version. The key may be nil.
+func (c *Conn) ReportEvidence(ctx context.Context, key *signing.PrivateKey, d rules.Deployment) (watcher.EvidenceReceipt, error) {
+	return desk.ReportEvidence(ctx, c.link, key, d)
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/bakewatch/bakewatch/actions"
+	"github.com/bakewatch/bakewatch/integrations/nats/internal/wire"
 	"github.com/bakewatch/bakewatch/rules"
 )
 
@@ -34,7 +35,7 @@ func (e *executor) IsIdempotent() bool { return e.options.IsToolIdempotent }
 
 // Rollback sends one request, and waits for its outcome until the context ends.
 func (e *executor) Rollback(ctx context.Context, key string) error {
-	request, err := e.prepareRequest(ctx, rollbackSubjectPrefix, e.options.ProgressSubjects)
+	request, err := e.prepareRequest(ctx, wire.RollbackPrefix, e.options.ProgressSubjects)
 	if err != nil {
 		return err
 	}
@@ -68,7 +69,7 @@ func (e *executor) LiveVersion(ctx context.Context) (string, error) {
 func (e *executor) requestLiveVersion(ctx context.Context) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, DefaultTimeout)
 	defer cancel()
-	request, err := e.prepareRequest(ctx, liveVersionSubjectPrefix, "")
+	request, err := e.prepareRequest(ctx, wire.LiveVersionPrefix, "")
 	if err != nil {
 		return "", err
 	}
@@ -101,7 +102,7 @@ func (e *executor) requestLiveVersion(ctx context.Context) (string, error) {
 // CheckRollback connects, subscribes and asks for the live version. It sends nothing on the rollback's subject,
 // because a tool could take any message there for a rollback.
 func (e *executor) CheckRollback(ctx context.Context) error {
-	request, err := e.prepareRequest(ctx, rollbackSubjectPrefix, e.options.ProgressSubjects)
+	request, err := e.prepareRequest(ctx, wire.RollbackPrefix, e.options.ProgressSubjects)
 	if err != nil {
 		return err
 	}

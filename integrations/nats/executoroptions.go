@@ -11,6 +11,7 @@ import (
 	"github.com/nats-io/nats-server/v2/server"
 
 	"github.com/bakewatch/bakewatch/actions"
+	"github.com/bakewatch/bakewatch/integrations/nats/internal/wire"
 	"github.com/bakewatch/bakewatch/integrations/outbound"
 	"github.com/bakewatch/bakewatch/internal/userfile"
 	"github.com/bakewatch/bakewatch/rules"
@@ -76,18 +77,18 @@ func (o *ExecutorOptions) Check() error {
 
 // isValidProgressFilter refuses the subjects of requests, because a subscription there hides that no tool is subscribed.
 func isValidProgressFilter(filter string) bool {
-	for _, reserved := range []string{rollbackSubjectPrefix + "*.*", liveVersionSubjectPrefix + "*.*", "bakewatch.>"} {
+	for _, reserved := range []string{wire.RollbackPrefix + "*.*", wire.LiveVersionPrefix + "*.*", "bakewatch.>"} {
 		if server.SubjectsCollide(filter, reserved) {
 			return false
 		}
 	}
-	return len(filter) <= maxEncodedKeyLength && server.IsValidSubject(filter) && filter == actions.ToPrintableSingleLine(filter)
+	return len(filter) <= wire.MaxTokenLength && server.IsValidSubject(filter) && filter == actions.ToPrintableSingleLine(filter)
 }
 
 // WithDaemonServer returns a copy that uses the daemon's NATS if it has no url.
 func (o *ExecutorOptions) WithDaemonServer(conn *Conn) *ExecutorOptions {
 	options := *o
-	options.daemonServer = conn.cfg
+	options.daemonServer = conn.link.Config
 	return &options
 }
 
@@ -120,7 +121,7 @@ func (f *executorFactory) NewExecutor(with map[string]any, subject actions.Rollb
 
 // Describe says in one line what a rollback does.
 func (f *executorFactory) Describe() string {
-	return "sends a NATS request on " + rollbackSubjectPrefix + "ENVIRONMENT.SERVICE"
+	return "sends a NATS request on " + wire.RollbackPrefix + "ENVIRONMENT.SERVICE"
 }
 
 // checkClientFiles finds an unreadable file now, instead of during the first rollback.

@@ -13,6 +13,7 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/bakewatch/bakewatch/actions"
+	"github.com/bakewatch/bakewatch/integrations/nats/internal/wire"
 	"github.com/bakewatch/bakewatch/rules"
 )
 
@@ -140,7 +141,7 @@ func (r *requestedRollback) newNoOutcomeError() error {
 	case r.lastProblem != "":
 		text += ": " + r.lastProblem
 	case !r.isRunning:
-		text += ": its subscriber only listens, is slow, or may not publish on " + toolReplySubjectPrefix + ">"
+		text += ": its subscriber only listens, is slow, or may not publish on " + wire.ToolReplyPrefix + ">"
 	}
 	return actions.MarkErrorOutcomeUnknown(errors.New(text))
 }

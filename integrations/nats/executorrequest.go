@@ -11,15 +11,8 @@ import (
 	"github.com/nats-io/nats.go"
 
 	"github.com/bakewatch/bakewatch/actions"
+	"github.com/bakewatch/bakewatch/integrations/nats/internal/wire"
 	"github.com/bakewatch/bakewatch/rules"
-)
-
-// Each prefix is followed by the environment and the service, so that NATS permissions can say who may reply for
-// which service. Only rollbacks match "rollback.>", so a tool can't mistake another message for one.
-const (
-	rollbackSubjectPrefix    = "rollback."
-	liveVersionSubjectPrefix = "rollback-live."
-	toolReplySubjectPrefix   = "rollback-reply."
 )
 
 const maxWaitingToolMessages = 1 << 14
@@ -47,7 +40,7 @@ func (e *executor) prepareRequest(ctx context.Context, subjectPrefix, progress s
 	}
 	lane := strings.Join(tokens, ".")
 	r := &toolRequest{
-		conn: conn, subject: subjectPrefix + lane, replySubject: toolReplySubjectPrefix + lane + "." + rand.Text(),
+		conn: conn, subject: subjectPrefix + lane, replySubject: wire.ToolReplyPrefix + lane + "." + rand.Text(),
 		messages: make(chan *nats.Msg, maxWaitingToolMessages),
 	}
 	if err = r.subscribe(ctx, r.replySubject); err == nil && progress != "" {
