@@ -4,4 +4,7 @@ package nats_test
 
 import "testing"
 
-func TestThousandRandomDamagesAreLoudAndHarmless(t *testing.T) { damageAtRandom(t, 1000, 1000) }
+func TestThousandRandomDamagesAreLoudAndHarmless(t *testing.T) {
+	t.Parallel()
+	damageAtRandom(t, 1000, 1000)
+}

@@ -7,8 +7,11 @@ import (
 	"math/rand/v2"
 	"os"
 	"path"
+	"runtime"
 	"strings"
 	"testing"
+
+	"golang.org/x/sync/errgroup"
 )
 
 func TestRandomDamageIsLoudAndHarmless(t *testing.T) { damageAtRandom(t, 0, 8) }
@@ -17,14 +20,17 @@ func TestRandomDamageIsLoudAndHarmless(t *testing.T) { damageAtRandom(t, 0, 8) }
 func damageAtRandom(t *testing.T, fromSeed, seeds uint64) {
 	t.Helper()
 	withRecord, released := newStoreWithPast(t, true), newStoreWithPast(t, false)
+	// Some seeds wait seconds for a server that can't deliver a message, so more run at once than t.Parallel allows.
+	var running errgroup.Group
+	running.SetLimit(4 * min(runtime.GOMAXPROCS(0), 4))
 	for seed := fromSeed; seed < fromSeed+seeds; seed++ {
-		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
-			t.Parallel()
+		damage := func(t *testing.T) {
 			random, past := rand.New(rand.NewPCG(seed, 1)), withRecord
 			if seed%4 == 0 {
 				past = released
 			}
 			s := past.clone(t)
+			s.isScratch = true // the damage is done before it starts
 			s.isExternal = seed%8 == 1 || seed%8 == 3
 			if seed%4 == 1 { // as after a crash
 				s.must(os.Remove(s.path("BAKEWATCH_JOURNAL/msgs/index.db")))
@@ -47,8 +53,10 @@ func damageAtRandom(t *testing.T, fromSeed, seeds uint64) {
 			if pages, flaws := s.deliver(), s.verify(); pages == "" && (mustPage || len(flaws) > 0) {
 				t.Errorf("no one was paged; flaws: %v", flaws)
 			}
-		})
+		}
+		running.Go(func() error { t.Run(fmt.Sprint("seed=", seed), damage); return nil })
 	}
+	running.Wait()
 }
 
 // damageOneFile reports whether data is lost. The server rebuilds indexes, and a channel's position can't be checked.

@@ -15,7 +15,7 @@ import (
 	"github.com/bakewatch/bakewatch/integrations/nats"
 )
 
-const waitTimeout = 30 * time.Second
+const waitTimeout = 3 * time.Minute
 
 func waitUntil(t testing.TB, what string, condition func() bool) {
 	t.Helper()

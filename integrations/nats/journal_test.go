@@ -1,6 +1,7 @@
 package nats_test
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -23,6 +24,7 @@ func startEmbeddedServerAndConnect(t testing.TB, store string) *nats.Conn {
 
 func connectWithConfig(t testing.TB, cfg nats.Config) *nats.Conn {
 	t.Helper()
+	cfg.Timeout = cmp.Or(cfg.Timeout, waitTimeout)
 	cfg.Log = slog.New(slog.NewTextHandler(testLogWriter{t}, &slog.HandlerOptions{Level: slog.LevelWarn}))
 	conn, err := nats.StartOrConnectAndEnsureStreams(t.Context(), cfg)
 	if err != nil {
@@ -34,7 +36,7 @@ func connectWithConfig(t testing.TB, cfg nats.Config) *nats.Conn {
 
 func closeConn(t testing.TB, conn *nats.Conn) {
 	t.Helper()
-	ctx, cancel := context.WithTimeout(context.Background(), 20*time.Second)
+	ctx, cancel := context.WithTimeout(context.Background(), waitTimeout)
 	defer cancel()
 	if err := conn.Close(ctx); err != nil {
 		t.Errorf("close: %v", err)

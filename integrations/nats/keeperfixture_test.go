@@ -36,6 +36,7 @@ type keptStore struct {
 	*testing.T
 	dir        string
 	isExternal bool
+	isScratch  bool // its server doesn't wait for the disk
 	now        time.Time
 
 	server  *server.Server
@@ -68,11 +69,12 @@ func (s *keptStore) clone(t *testing.T) *keptStore {
 }
 
 func (s *keptStore) open() (err error) {
-	cfg := nats.Config{StoreDir: s.dir, ListenAddress: "127.0.0.1:0", Log: newDiscardLogger()}
+	cfg := nats.Config{StoreDir: s.dir, IsScratch: s.isScratch, ListenAddress: "127.0.0.1:0", Log: newDiscardLogger()}
 	if s.isExternal {
 		s.server = startExternalServer(s, server.Options{StoreDir: s.dir})
 		cfg = nats.Config{ExternalServerURLs: s.server.ClientURL(), CreateStreams: true, Log: cfg.Log}
 	}
+	cfg.Timeout = waitTimeout
 	if s.conn, err = nats.StartOrConnectAndEnsureStreams(s.Context(), cfg); err != nil {
 		return err
 	}

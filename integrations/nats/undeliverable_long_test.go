@@ -14,6 +14,7 @@ import (
 )
 
 func TestEventThatLooksLikeStatusMessageBecomesDeadLetter(t *testing.T) {
+	t.Parallel() // it only waits for sweeps
 	for name, headers := range map[string]client.Header{
 		"an error that ends the pull": {"Status": {"409"}, "Description": {"Consumer Deleted"}},
 		"an idle heartbeat":           {"Status": {"100"}},
