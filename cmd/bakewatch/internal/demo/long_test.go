@@ -56,6 +56,7 @@ func TestOutageOfAllVersionsCausesNoRollback(t *testing.T) {
 }
 
 func TestVoteDecidesOutcome(t *testing.T) {
+	t.Parallel()
 	for name, test := range map[string]struct {
 		ask  demo.VotingOptions
 		want watcher.WatchOutcome
