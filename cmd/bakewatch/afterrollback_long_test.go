@@ -25,7 +25,7 @@ func TestUndoneRollbackPagesAndFailsTheWatch(t *testing.T) {
 		s.startDaemon("")
 		s.setLiveVersion("2.0.0")
 		s.publishDeploymentEvent(newFinishedTestDeployment(s.Service, "2.0.0"))
-		expectTrueWithin(t, time.Minute, "it is rolled back", func() bool { return s.wasAudienceNotifiedOfTopic(actions.AudienceChat, "done") })
+		expectTrueWithin(t, patience, "it is rolled back", func() bool { return s.wasAudienceNotifiedOfTopic(actions.AudienceChat, "done") })
 		undo := time.AfterFunc(delay, func() { _ = os.WriteFile(filepath.Join(s.Dir, "live"), []byte("2.0.0\n"), 0o600) })
 		defer undo.Stop()
 		fixtures[delay] = s
@@ -35,7 +35,7 @@ func TestUndoneRollbackPagesAndFailsTheWatch(t *testing.T) {
 		expectTrueWithin(t, delay+time.Minute, "the page about "+s.Service, func() bool {
 			return s.wasAudienceNotifiedOfTopic(actions.AudiencePage, string(watcher.NoteTopicRollbackUndone))
 		})
-		expectTrueWithin(t, time.Minute, s.Service+" is shown as failed", func() bool {
+		expectTrueWithin(t, patience, s.Service+" is shown as failed", func() bool {
 			return slices.ContainsFunc(s.listLanes(), func(l watcher.LaneView) bool {
 				last := l.PastWatches[len(l.PastWatches)-1]
 				return l.LiveVersion == "2.0.0" && last.Outcome == watcher.OutcomeRollbackFailed && strings.Contains(last.Reason, "auto-sync")

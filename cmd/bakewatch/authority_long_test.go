@@ -168,12 +168,12 @@ func (s *testScriptShopAndPager) hasPagerMessageMatching(pattern *regexp.Regexp)
 }
 
 func waitUntilInTestScript(ts *testscript.TestScript, what string, isTrue func() bool) {
-	deadline, tick := time.After(time.Minute), time.NewTicker(100*time.Millisecond)
+	deadline, tick := time.After(patience), time.NewTicker(100*time.Millisecond)
 	defer tick.Stop()
 	for !isTrue() {
 		select {
 		case <-deadline:
-			ts.Fatalf("not within a minute: %s", what)
+			ts.Fatalf("not within %s: %s", patience, what)
 		case <-tick.C:
 		}
 	}

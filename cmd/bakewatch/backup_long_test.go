@@ -69,7 +69,7 @@ func (s *daemonFixture) prepareStore(cfg nats.Config, facts ...nats.Fact) {
 
 func (s *daemonFixture) awaitEntry(what string, is func(watcher.Entry) bool) {
 	s.Helper()
-	pollUntilTrue(s.T, journalPollInterval, time.Minute, what, func() bool { return slices.ContainsFunc(s.readJournal(), is) })
+	pollUntilTrue(s.T, journalPollInterval, patience, what, func() bool { return slices.ContainsFunc(s.readJournal(), is) })
 }
 
 func TestRestoredDaemonHasTheSameListDisarmHoldAndQuestion(t *testing.T) {
@@ -108,7 +108,7 @@ func TestRestoredDaemonHasTheSameListDisarmHoldAndQuestion(t *testing.T) {
 			s.expectExit(0, "restore", file)
 			s.expectExit(0, "journal", "verify")
 			defer s.startDaemon("").stopGracefully()
-			expectTrueWithin(t, time.Minute, "it is active", func() bool { return s.listLanes() != nil })
+			expectTrueWithin(t, patience, "it is active", func() bool { return s.listLanes() != nil })
 			if after := s.describeState(); after != before || !strings.Contains(after, "migration") || !strings.Contains(after, "hold k") {
 				t.Errorf("before:\n%s\nafter:\n%s", before, after)
 			}
@@ -155,7 +155,7 @@ func TestDeploymentDuringAMoveIsRolledBackByTheNewPartition(t *testing.T) {
 	old.stopGracefully()
 
 	defer s.startDaemon("", "--config", "next.toml").stopGracefully()
-	expectTrueWithin(t, time.Minute, "the new partition receives events", func() bool {
+	expectTrueWithin(t, patience, "the new partition receives events", func() bool {
 		return s.tryOnceWithNATS(func(ctx context.Context, conn *nats.Conn) error {
 			_, err := conn.JetStream().Consumer(ctx, nats.DefaultDeploymentStreamName, "bakewatch-next")
 			return err

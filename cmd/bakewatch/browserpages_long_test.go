@@ -12,7 +12,6 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/chromedp/chromedp"
 
@@ -70,7 +69,7 @@ func (b *browserTab) openDemoWithQuestion() (home string) {
 	b.Helper()
 	folder, output := b.TempDir(), &testProcessOutput{}
 	startBakewatchTestProcess(b.T, folder, output, []string{"TMPDIR=" + folder}, "demo", "--ask")
-	expectTrueWithin(b.T, 3*time.Minute, "the demo asks", func() bool { return strings.Contains(output.String(), "Question: ") })
+	expectTrueWithin(b.T, patience, "the demo asks", func() bool { return strings.Contains(output.String(), "Question: ") })
 	b.open(regexp.MustCompile(`http://\S+\?as=\w+`).FindString(output.String()))
 	b.waitUntil(pageShows(rollBackButton) + " && " + pageShows(".question .plot"))
 	return runInBrowser(b, chromedp.Location())

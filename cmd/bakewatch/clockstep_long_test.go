@@ -45,7 +45,7 @@ func (s operatorFixture) stepDaemonClock(offset time.Duration) {
 
 func (s operatorFixture) waitUntilClockStepsAreLogged(n int) {
 	s.Helper()
-	expectTrueWithin(s.T, 30*time.Second, "the daemon notices the step", func() bool { return strings.Count(s.daemonOutput.String(), clockStepLogKey) >= n })
+	expectTrueWithin(s.T, patience, "the daemon notices the step", func() bool { return strings.Count(s.daemonOutput.String(), clockStepLogKey) >= n })
 }
 
 func TestClockStepNeitherMovesBakeNorLosesDeployment(t *testing.T) {
@@ -95,7 +95,7 @@ func TestClockStepNeitherMovesBakeNorLosesDeployment(t *testing.T) {
 
 		createEmptyTestFile(t, s.Dir, "slow")
 		s.deployAndAnnounce("2.0.0")
-		expectTrueWithin(t, time.Minute, "the rollback starts", func() bool { return len(readTestFileLines(t, s.Dir, "calls")) > 0 })
+		expectTrueWithin(t, patience, "the rollback starts", func() bool { return len(readTestFileLines(t, s.Dir, "calls")) > 0 })
 		s.stepDaemonClock(c.by)
 		os.Remove(s.Dir + "/slow")
 		s.expectOneRollbackTo("1.2.0")
@@ -112,7 +112,7 @@ func TestRetryScheduledWhileClockIsAheadComesOnTime(t *testing.T) {
 	s.limitEntrySize(1)
 	s.stepDaemonClock(time.Hour)
 	s.deployAndAnnounce("1.0.0")
-	expectTrueWithin(t, time.Minute, "the event waits for a retry", func() bool { return strings.Contains(s.daemonOutput.String(), "can't process event") })
+	expectTrueWithin(t, patience, "the event waits for a retry", func() bool { return strings.Contains(s.daemonOutput.String(), "can't process event") })
 	s.stepDaemonClock(0)
 	s.limitEntrySize(-1)
 	s.waitForNotification("opened", "1.0.0")

@@ -163,17 +163,17 @@ func TestKillWithAWaitingDeployment(t *testing.T) {
 		s.setLiveVersion("2.0.0")
 		bad, good := newFinishedTestDeployment(s.Service, "2.0.0"), newFinishedTestDeployment(s.Service, "1.1.0")
 		s.publishDeploymentEvent(bad)
-		expectTrueWithin(t, time.Minute, "the rollback has started", func() bool { return len(readTestFileLines(t, s.Dir, "calls")) > 0 })
+		expectTrueWithin(t, patience, "the rollback has started", func() bool { return len(readTestFileLines(t, s.Dir, "calls")) > 0 })
 		good.OccurredAt = time.Now().UTC()
 		s.publishDeploymentEvent(good)
-		expectTrueWithin(t, time.Minute, "the newer deployment waits", func() bool {
+		expectTrueWithin(t, patience, "the newer deployment waits", func() bool {
 			return slices.ContainsFunc(s.readJournal(), func(e watcher.Entry) bool { return e.NoteTopic == watcher.NoteTopicNewerDeploymentWaits })
 		})
 		if err := os.Remove(filepath.Join(s.Dir, "slow")); err != nil {
 			t.Fatal(err)
 		}
 		var lanes []watcher.LaneView
-		expectTrueWithin(t, time.Minute, "the newer deployment is watched", func() bool {
+		expectTrueWithin(t, patience, "the newer deployment is watched", func() bool {
 			lanes = s.listLanes()
 			return len(lanes) == 1 && lanes[0].OpenWatch != nil && lanes[0].OpenWatch.Version == good.Version
 		})

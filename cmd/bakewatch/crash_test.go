@@ -6,7 +6,6 @@ import (
 	"slices"
 	"sync"
 	"testing"
-	"time"
 
 	"github.com/bakewatch/bakewatch/actions"
 	"github.com/bakewatch/bakewatch/integrations/nats"
@@ -37,11 +36,11 @@ func (c crashScenario) runScenario(t *testing.T, o *testPrometheusWithTarget, se
 	if c.RequiresVote { // with an additional step
 		d.Step = rules.DeploymentStarted
 		s.publishDeploymentEvent(d)
-		expectTrueWithin(t, time.Minute, "the first step is in the journal", func() bool { return len(s.readJournal()) > 2 })
+		expectTrueWithin(t, patience, "the first step is in the journal", func() bool { return len(s.readJournal()) > 2 })
 		d.Step = rules.DeploymentFinished
 	}
 	s.publishDeploymentEvent(d)
-	pollUntilTrue(t, journalPollInterval, time.Minute, "the rules are evaluated once without a breach", func() bool {
+	pollUntilTrue(t, journalPollInterval, patience, "the rules are evaluated once without a breach", func() bool {
 		return slices.ContainsFunc(s.readJournal(), func(e watcher.Entry) bool { return e.Kind == watcher.EntryVerdicts })
 	})
 	s.setLiveVersion("2.0.0")

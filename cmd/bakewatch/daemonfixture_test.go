@@ -350,7 +350,7 @@ func (s *daemonFixture) publishDeploymentEvent(d rules.Deployment) {
 	if err != nil {
 		s.Fatal(err)
 	}
-	expectTrueWithin(s.T, time.Minute, "the event "+d.EventID+" is stored", func() bool {
+	expectTrueWithin(s.T, patience, "the event "+d.EventID+" is stored", func() bool {
 		return s.tryOnceWithNATS(func(ctx context.Context, conn *nats.Conn) error {
 			_, err := conn.JetStream().Publish(ctx, subject, event)
 			return err
@@ -394,7 +394,7 @@ func (s *daemonFixture) readJournal() (entries []watcher.Entry) {
 // voteIfAskedAndWaitForWatchEnd votes if there is a question, and waits until the end of the watch was notified.
 func (s *daemonFixture) voteIfAskedAndWaitForWatchEnd(d rules.Deployment) {
 	s.Helper()
-	pollUntilTrue(s.T, journalPollInterval, 100*time.Second, "the end of the watch of "+d.EventID+" is notified", func() bool {
+	pollUntilTrue(s.T, journalPollInterval, patience, "the end of the watch of "+d.EventID+" is notified", func() bool {
 		var opened, closed uint64
 		for _, e := range s.readJournal() {
 			switch {

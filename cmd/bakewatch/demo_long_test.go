@@ -17,7 +17,7 @@ func TestDemoWithItsMonthTellsTheSameStoryAndStaysUp(t *testing.T) {
 	t.Parallel()
 	folder, output := t.TempDir(), &testProcessOutput{}
 	startBakewatchTestProcess(t, folder, output, []string{"TMPDIR=" + folder}, "demo")
-	expectTrueWithin(t, 3*time.Minute, "the story ends", func() bool { return strings.Contains(output.String(), "until you press Ctrl-C") })
+	expectTrueWithin(t, patience, "the story ends", func() bool { return strings.Contains(output.String(), "until you press Ctrl-C") })
 	for _, want := range []string{"Dashboard: http://127.0.0.1:", "/?as=you", "1.1.0 passes.", "The watch of 1.2.0 ends: it was rolled back."} {
 		if !strings.Contains(output.String(), want) {
 			t.Errorf("%q is missing in\n%s", want, output)

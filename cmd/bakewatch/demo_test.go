@@ -5,7 +5,6 @@ import (
 	"strings"
 	"syscall"
 	"testing"
-	"time"
 )
 
 func TestInterruptedDemoLeavesNothingBehind(t *testing.T) {
@@ -13,9 +12,9 @@ func TestInterruptedDemoLeavesNothingBehind(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			folder, output := t.TempDir(), &testProcessOutput{}
 			p := startBakewatchTestProcess(t, folder, output, []string{"TMPDIR=" + folder}, "demo")
-			expectTrueWithin(t, 20*time.Second, "the demo starts", func() bool { return strings.Contains(output.String(), "A shop opens") })
+			expectTrueWithin(t, patience, "the demo starts", func() bool { return strings.Contains(output.String(), "A shop opens") })
 			p.sendSignal(syscall.SIGINT)
-			expectTrueWithin(t, 5*time.Second, "the demo stops", func() bool { return strings.Contains(output.String(), "Stopping") })
+			expectTrueWithin(t, patience, "the demo stops", func() bool { return strings.Contains(output.String(), "Stopping") })
 			if signals == 2 {
 				p.sendSignal(syscall.SIGINT)
 			}

@@ -40,7 +40,7 @@ func startTestProcessAndAwaitReady(t *testing.T, ready func() bool, name string,
 			t.Logf("%s's log:\n%s", filepath.Base(name), p.output.lastLinesOrRaceReport(10))
 		}
 	})
-	expectTrueWithin(t, time.Minute, filepath.Base(name)+" is ready", ready)
+	expectTrueWithin(t, patience, filepath.Base(name)+" is ready", ready)
 	return p
 }
 
@@ -268,7 +268,7 @@ func (s *externalServersFixture) deployAndPublishCDEvent(at *shop.Shop, service,
 
 func (s *externalServersFixture) waitForEndedWatch(service, version string) (past watcher.PastWatch) {
 	s.Helper()
-	expectTrueWithin(s.T, 90*time.Second, service+" "+version+" is finished", func() bool {
+	expectTrueWithin(s.T, patience, service+" "+version+" is finished", func() bool {
 		for _, lane := range s.listLanes() {
 			i := slices.IndexFunc(lane.PastWatches, func(p watcher.PastWatch) bool { return p.Version == version })
 			if lane.Lane.Service == service && i >= 0 {
@@ -329,7 +329,7 @@ func TestPrometheusOutageRollsNothingBack(t *testing.T) {
 
 func (s *externalServersFixture) waitForEntry(kind watcher.EntryKind, topic watcher.NoteTopic) {
 	s.Helper()
-	expectTrueWithin(s.T, time.Minute, fmt.Sprintf("%s %s", kind, topic), func() bool {
+	expectTrueWithin(s.T, patience, fmt.Sprintf("%s %s", kind, topic), func() bool {
 		return slices.ContainsFunc(s.readJournal(), func(e watcher.Entry) bool { return e.Kind == kind && e.NoteTopic == topic })
 	})
 }

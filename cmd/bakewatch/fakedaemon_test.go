@@ -37,7 +37,7 @@ func startFakeDaemon(t *testing.T) *fakeDaemon {
 		t.Fatal(err)
 	}
 	t.Cleanup(func() {
-		ctx, cancel := context.WithTimeout(context.Background(), 20*time.Second)
+		ctx, cancel := context.WithTimeout(context.Background(), patience)
 		defer cancel()
 		if err := stop(); err != nil {
 			t.Error(err)
@@ -117,7 +117,7 @@ func TestCommandsReachTheDaemon(t *testing.T) {
 			t.Fatal(err)
 		}
 		first := appendTestNoteToJournal(t, journal, watcher.Entry{Text: "the first"})
-		ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
+		ctx, cancel := context.WithTimeout(t.Context(), patience)
 		defer cancel()
 		received := make(chan watcher.Entry)
 		tailed := make(chan error, 1)
@@ -184,7 +184,7 @@ func expectNextEntryText(t *testing.T, received <-chan watcher.Entry, text strin
 		if e.Text != text {
 			t.Errorf("got %q, want %q", e.Text, text)
 		}
-	case <-time.After(20 * time.Second):
+	case <-time.After(patience):
 		t.Fatalf("no entry %q", text)
 	}
 }

@@ -34,7 +34,7 @@ func TestQuestionIsNotDelayedByMadeUpServices(t *testing.T) {
 	s.createOrReplaceDaemonFile("pager.url", slowPager.URL)
 	s.withStoppedDaemonStore(func(_ *nats.Conn, journal *nats.Journal) { s.writePassedDeploymentToJournal(journal) })
 	daemon := s.startDaemon("")
-	expectTrueWithin(t, time.Minute, "the daemon answers", func() bool { return s.listLanes() != nil })
+	expectTrueWithin(t, patience, "the daemon answers", func() bool { return s.listLanes() != nil })
 
 	s.publishMadeUpServices()
 	s.setLiveVersion("2.0.0")
@@ -74,7 +74,7 @@ func (s *daemonFixture) publishMadeUpServices() {
 // waitForNotifications returns the matching notifications as soon as there is one.
 func (s *daemonFixture) waitForNotifications(what string, matches func(actions.Message) bool) (found []actions.Message) {
 	s.Helper()
-	expectTrueWithin(s.T, time.Minute, what+" arrives", func() bool {
+	expectTrueWithin(s.T, patience, what+" arrives", func() bool {
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		found = slices.DeleteFunc(slices.Clone(s.receivedNotifications), func(m actions.Message) bool { return !matches(m) })

@@ -9,7 +9,6 @@ import (
 	"sync"
 	"syscall"
 	"testing"
-	"time"
 
 	"github.com/nats-io/nats-server/v2/server"
 
@@ -48,7 +47,7 @@ func freezeDaemonAfterEveryIntent(t *testing.T, prometheus *testPrometheusWithTa
 		s.publishDeploymentEvent(newFinishedTestDeployment(service, version))
 	}
 	waitForLogWithoutCall := func(line string, count int) {
-		expectTrueWithin(t, time.Minute, fmt.Sprintf("%q is logged %d times", line, count), func() bool {
+		expectTrueWithin(t, patience, fmt.Sprintf("%q is logged %d times", line, count), func() bool {
 			if len(readTestFileLines(t, s.Dir, "calls")) > 0 {
 				t.Fatal("the executor was called")
 			}

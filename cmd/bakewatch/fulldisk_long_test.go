@@ -55,7 +55,7 @@ func (s operatorFixture) startDaemonOnSmallDisk() (daemon *testProcess, setFull 
 
 // announceUntilRefused returns the IDs of the events that were acknowledged. They are large, to use up the last free page.
 func (s operatorFixture) announceUntilRefused(prefix string) (ids []string) {
-	expectTrueWithin(s.T, 30*time.Second, "an event is refused", func() bool {
+	expectTrueWithin(s.T, patience, "an event is refused", func() bool {
 		d := newFinishedTestDeployment(fmt.Sprint(prefix, len(ids)), "1")
 		d.Notes = strings.Repeat("x", 1000)
 		subject, event, _ := events.Encode(d)
@@ -105,7 +105,7 @@ func testAcknowledgedEventsSurviveFullDisk(s operatorFixture) {
 	s.deployAndAnnounce("2.0.0")
 	s.expectOneRollbackTo("1.0.0")
 	for _, id := range acknowledged {
-		expectTrueWithin(s.T, time.Minute, id+" is in the journal", func() bool {
+		expectTrueWithin(s.T, patience, id+" is in the journal", func() bool {
 			return slices.ContainsFunc(s.readJournal(), func(e watcher.Entry) bool { return e.Deployment != nil && e.Deployment.EventID == id })
 		})
 	}
@@ -117,7 +117,7 @@ func testRunningRollbackFinishesOnFullDisk(s operatorFixture) {
 	_, setFull := s.startDaemonOnSmallDisk()
 	createEmptyTestFile(s.T, s.Dir, "slow")
 	s.deployAndAnnounce("2.0.0")
-	expectTrueWithin(s.T, time.Minute, "the rollback starts", func() bool { return len(readTestFileLines(s.T, s.Dir, "calls")) > 0 })
+	expectTrueWithin(s.T, patience, "the rollback starts", func() bool { return len(readTestFileLines(s.T, s.Dir, "calls")) > 0 })
 	setFull(true)
 	s.announceUntilRefused("during")
 	s.waitForNotification("journal-down", "Free space")
@@ -141,7 +141,7 @@ func testLostJournalEndsDaemon(s operatorFixture) {
 	setFull(false)
 	select {
 	case <-daemon.exitedCh:
-	case <-time.After(time.Minute):
+	case <-time.After(patience):
 		s.Fatal("the daemon runs on without its journal")
 	}
 	if code := daemon.command.ProcessState.ExitCode(); code != 1 || !strings.Contains(s.daemonOutput.String(), "can't be opened again") {

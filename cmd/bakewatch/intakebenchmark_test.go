@@ -116,7 +116,7 @@ func startBenchmarkDaemon(b *testing.B, interval string) *benchmarkDaemon {
 	h := &benchmarkDaemon{configDir: b.TempDir()}
 	writeBenchmarkDaemonConfig(b, h.configDir, interval)
 	h.testProcess = startBakewatchTestProcess(b, h.configDir, &testProcessOutput{}, nil, "run", "--config", "bakewatch.toml", "--log-level", "warn")
-	expectTrueWithin(b, time.Minute, "the daemon is running", func() bool {
+	expectTrueWithin(b, patience, "the daemon is running", func() bool {
 		cfg, err := nats.ConfigForDaemonUsingStoreDir(filepath.Join(h.configDir, "nats"))
 		if err != nil {
 			return false

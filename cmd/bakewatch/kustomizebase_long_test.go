@@ -34,12 +34,12 @@ func TestKustomizeBaseRunsAndItsServiceFollowsTheActiveReplica(t *testing.T) {
 	}
 	first, second, _ := strings.Cut(listPodsBehind("bakewatch-replicas"), " ")
 	active := startDaemonOfPod(t, cluster, first)
-	pollUntilTrue(t, time.Second, time.Minute, "the Service leads to the first pod", func() bool { return listPodsBehind("bakewatch") == first })
+	pollUntilTrue(t, time.Second, patience, "the Service leads to the first pod", func() bool { return listPodsBehind("bakewatch") == first })
 	startDaemonOfPod(t, cluster, second)
 	active.kill()
 	cluster.Kubectl(t, "wait", "--namespace=bakewatch", "pod/"+second, `--for=jsonpath={.metadata.labels.bakewatch\.dev/active}=true`, "--timeout=1m")
 	startDaemonOfPod(t, cluster, first)
-	pollUntilTrue(t, time.Second, time.Minute, "the Service leads only to the second pod", func() bool { return listPodsBehind("bakewatch") == second })
+	pollUntilTrue(t, time.Second, patience, "the Service leads only to the second pod", func() bool { return listPodsBehind("bakewatch") == second })
 }
 
 func followKubernetesGuide(t *testing.T, cluster *kubetest.Cluster) {

@@ -70,7 +70,7 @@ func TestMalformedEventsBecomeDeadLetters(t *testing.T) {
 	s := newDaemonFixture(t, startTestPrometheusWithTarget(t), "tidy", v)
 	p := s.startDaemon("")
 	var conn *nats.Conn
-	expectTrueWithin(t, time.Minute, "the daemon is running", func() bool {
+	expectTrueWithin(t, patience, "the daemon is running", func() bool {
 		conn = s.openNATSConnOrNil(t.Context())
 		if conn == nil {
 			return false
@@ -90,7 +90,7 @@ func TestMalformedEventsBecomeDeadLetters(t *testing.T) {
 	}
 	d := newFinishedTestDeployment(s.Service, "1.0.0")
 	s.publishDeploymentEvent(d)
-	expectTrueWithin(t, time.Minute, "the valid event is watched", func() bool { return len(s.readJournal()) > 0 })
+	expectTrueWithin(t, patience, "the valid event is watched", func() bool { return len(s.readJournal()) > 0 })
 	s.waitUntilEventsHandled(conn)
 	letters := s.readDeadLetterReasons(conn)
 	if len(letters) != sent {
@@ -112,7 +112,7 @@ func TestMalformedEventsBecomeDeadLetters(t *testing.T) {
 
 func (s *daemonFixture) waitUntilEventsHandled(conn *nats.Conn) {
 	s.Helper()
-	expectTrueWithin(s.T, time.Minute, "every event is handled", func() bool {
+	expectTrueWithin(s.T, patience, "every event is handled", func() bool {
 		c, err := conn.JetStream().Consumer(s.Context(), nats.DefaultDeploymentStreamName, "bakewatch")
 		if err != nil {
 			return false
@@ -181,15 +181,15 @@ func TestRepeatedEventsOpenOneWatch(t *testing.T) {
 		for range 5 {
 			s.publishDeploymentEvent(d)
 		}
-		expectTrueWithin(t, time.Minute, "all events are handled", func() bool {
+		expectTrueWithin(t, patience, "all events are handled", func() bool {
 			return s.tryOnceWithNATS(func(ctx context.Context, conn *nats.Conn) error { s.waitUntilEventsHandled(conn); return nil })
 		})
 		p.kill()
 	}
 	p := s.startDaemon("")
-	expectTrueWithin(t, time.Minute, "a notification says that it is watched", func() bool { return s.wasAudienceNotifiedOfTopic(actions.AudienceChat, "opened") })
+	expectTrueWithin(t, patience, "a notification says that it is watched", func() bool { return s.wasAudienceNotifiedOfTopic(actions.AudienceChat, "opened") })
 	var lanes []watcher.LaneView
-	expectTrueWithin(t, time.Minute, "the daemon answers", func() bool { lanes = s.listLanes(); return lanes != nil })
+	expectTrueWithin(t, patience, "the daemon answers", func() bool { lanes = s.listLanes(); return lanes != nil })
 	p.stopGracefully()
 	s.withStoppedDaemonStore(func(conn *nats.Conn, journal *nats.Journal) {
 		opened := 0
@@ -208,7 +208,7 @@ var loggedHTTPAddressPattern = regexp.MustCompile(`msg="bakewatch is running" ht
 
 func (p *testProcess) waitForHTTPURL() (url string) {
 	p.t.Helper()
-	expectTrueWithin(p.t, time.Minute, "the daemon is running", func() bool {
+	expectTrueWithin(p.t, patience, "the daemon is running", func() bool {
 		found := loggedHTTPAddressPattern.FindAllStringSubmatch(p.output.String(), -1)
 		select {
 		case <-p.exitedCh:
@@ -258,10 +258,10 @@ func TestReloadKeepsTheLastValidPlan(t *testing.T) {
 	if status == http.StatusOK || !strings.Contains(said, "plan.toml:") || !strings.Contains(said, "maks") {
 		t.Errorf("reload with a broken plan: %d %s", status, said)
 	}
-	expectTrueWithin(t, time.Minute, "the owner is notified", func() bool { return s.wasAudienceNotifiedOfTopic(actions.AudienceChat, "plan-broken") })
+	expectTrueWithin(t, patience, "the owner is notified", func() bool { return s.wasAudienceNotifiedOfTopic(actions.AudienceChat, "plan-broken") })
 	before := strings.Count(p.output.String(), "parts of the old one stay in use")
 	p.sendSignal(syscall.SIGHUP)
-	expectTrueWithin(t, time.Minute, "SIGHUP reloads the plan", func() bool {
+	expectTrueWithin(t, patience, "SIGHUP reloads the plan", func() bool {
 		return strings.Count(p.output.String(), "parts of the old one stay in use") > before
 	})
 	p.kill() // the last valid plan also survives a restart

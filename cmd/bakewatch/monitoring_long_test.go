@@ -64,7 +64,7 @@ func scrapeDaemonsDuringRollback(t *testing.T) (s daemonScrapes) {
 
 func scrapeOnceSeriesIsOne(t *testing.T, daemonLog *testProcessOutput, series string) (s scrape) {
 	t.Helper()
-	expectTrueWithin(t, time.Minute, series+" is 1", func() bool {
+	expectTrueWithin(t, patience, series+" is 1", func() bool {
 		address := loggedHTTPAddressPattern.FindStringSubmatch(daemonLog.String())
 		if address == nil {
 			return false

@@ -11,7 +11,6 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
@@ -76,7 +75,7 @@ func (s operatorFixture) deployAndAnnounce(version string, flags ...string) {
 
 func (s operatorFixture) waitForHTTP(path string, status int, text string) {
 	s.Helper()
-	expectTrueWithin(s.T, 30*time.Second, fmt.Sprintf("%s returns %d with %q", path, status, text), func() bool {
+	expectTrueWithin(s.T, patience, fmt.Sprintf("%s returns %d with %q", path, status, text), func() bool {
 		addresses := loggedHTTPAddressPattern.FindAllStringSubmatch(s.daemonOutput.String(), -1)
 		if addresses == nil {
 			return false
@@ -98,7 +97,7 @@ func (s operatorFixture) waitUntilActive() {
 
 func (s operatorFixture) waitForNotification(topic, text string) (m actions.Message) {
 	s.Helper()
-	expectTrueWithin(s.T, time.Minute, fmt.Sprintf("a notification %q says %q", topic, text), func() bool {
+	expectTrueWithin(s.T, patience, fmt.Sprintf("a notification %q says %q", topic, text), func() bool {
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		return slices.ContainsFunc(s.receivedNotifications, func(got actions.Message) bool {

@@ -55,7 +55,7 @@ func startTestNATSCluster(t *testing.T) (urls string, nodes []*server.Server) {
 // stopLeaderOfJournal stops the node whose loss is felt most.
 func stopLeaderOfJournal(t *testing.T, nodes []*server.Server) {
 	t.Helper()
-	expectTrueWithin(t, time.Minute, "the journal has a leader", func() bool {
+	expectTrueWithin(t, patience, "the journal has a leader", func() bool {
 		i := slices.IndexFunc(nodes, func(n *server.Server) bool {
 			return n.JetStreamIsStreamLeader(server.DEFAULT_GLOBAL_ACCOUNT, nats.JournalStreamName)
 		})
@@ -85,7 +85,7 @@ func (p *testPartition) start() {
 	p.Helper()
 	before := strings.Count(p.daemonOutput.String(), "this replica is active")
 	p.process = p.startDaemon("", "--replica", p.Service)
-	expectTrueWithin(p.T, 2*time.Minute, p.Service+" is active", func() bool { return strings.Count(p.daemonOutput.String(), "this replica is active") > before })
+	expectTrueWithin(p.T, patience, p.Service+" is active", func() bool { return strings.Count(p.daemonOutput.String(), "this replica is active") > before })
 }
 
 func (p *testPartition) copyPlanFrom(other *testPartition) {
@@ -110,7 +110,7 @@ func (p *testPartition) publishSignedEvent(service, version string) {
 	if err != nil {
 		p.Fatal(err)
 	}
-	expectTrueWithin(p.T, time.Minute, "the event is stored", func() bool {
+	expectTrueWithin(p.T, patience, "the event is stored", func() bool {
 		return p.tryOnceWithNATS(func(ctx context.Context, conn *nats.Conn) error {
 			headers, err := p.announcerKey.Sign(signing.SignedContent{Subject: subject, Body: event}, time.Now())
 			if err != nil {
@@ -131,7 +131,7 @@ func (p *testPartition) findEntries(service string, matches func(watcher.Entry) 
 
 func (p *testPartition) waitForOwnEntry(service, what string, matches func(watcher.Entry) bool) (found watcher.Entry) {
 	p.Helper()
-	pollUntilTrue(p.T, journalPollInterval, 2*time.Minute, service+": "+what, func() bool {
+	pollUntilTrue(p.T, journalPollInterval, patience, service+": "+what, func() bool {
 		entries := p.findEntries(service, matches)
 		if len(entries) > 0 {
 			found = entries[0]
@@ -261,7 +261,7 @@ func TestThreePartitionsOnACluster(t *testing.T) {
 		}
 	}
 	shop.startDaemon("", "--replica", "standby")
-	expectTrueWithin(t, time.Minute, "shop has a standby", func() bool { return strings.Contains(shop.daemonOutput.String(), "on standby") })
+	expectTrueWithin(t, patience, "shop has a standby", func() bool { return strings.Contains(shop.daemonOutput.String(), "on standby") })
 	shop.setLiveVersion("2.0.0")
 	shop.publishSignedEvent("shop", "2.0.0")
 	watch := shop.waitForOwnWatch("shop", "2.0.0")
@@ -271,7 +271,7 @@ func TestThreePartitionsOnACluster(t *testing.T) {
 	}
 	shop.process.kill()
 	stopLeaderOfJournal(t, nodes)
-	expectTrueWithin(t, 2*time.Minute, "the standby takes over", func() bool { return shop.tryCommand("show", "shop") })
+	expectTrueWithin(t, patience, "the standby takes over", func() bool { return shop.tryCommand("show", "shop") })
 	shop.command(true, "", "answer", fmt.Sprint(watch.Seq), "roll-back", "--key", keyFile)
 	shop.expectOneRollbackTo("1.0.0")
 	shop.waitForOwnEntry("shop", "the vote is signed", func(e watcher.Entry) bool { return e.Vote != nil && e.Vote.Proof.Subject == key.PublicKey() })
@@ -281,7 +281,7 @@ func TestThreePartitionsOnACluster(t *testing.T) {
 		t.Fatal(err)
 	}
 	shop.waitForNotification("partition-conflict", "Resolved")
-	expectTrueWithin(t, time.Minute, "all partitions answer", func() bool { return shop.tryCommand("list") && shop.tryCommand("show", "search") })
+	expectTrueWithin(t, patience, "all partitions answer", func() bool { return shop.tryCommand("list") && shop.tryCommand("show", "search") })
 	shop.command(true, "rolled", "show", "search")
 	shop.command(true, "search", "list")
 	search.publishSignedEvent("search", "1.2.0")
@@ -289,7 +289,7 @@ func TestThreePartitionsOnACluster(t *testing.T) {
 		t.Errorf("the quarantine is lost: %+v", opened.Ledger)
 	}
 
-	expectTrueWithin(t, 2*time.Minute, "events without a plan are reported", func() bool {
+	expectTrueWithin(t, patience, "events without a plan are reported", func() bool {
 		return len(shop.findEntries("unplanned", func(e watcher.Entry) bool { return e.Kind == watcher.EntryNoted })) >= 2
 	})
 	for service, want := range map[string]int{"unplanned": 2, "old": 1} {
@@ -301,7 +301,7 @@ func TestThreePartitionsOnACluster(t *testing.T) {
 		t.Errorf("want one note for each order and partition:\n%s", formatEntriesForTestFailure(notes))
 	}
 	var letters []nats.DeadLetter
-	expectTrueWithin(t, time.Minute, "the invalid event is a dead letter", func() bool {
+	expectTrueWithin(t, patience, "the invalid event is a dead letter", func() bool {
 		return shop.tryOnceWithNATS(func(ctx context.Context, conn *nats.Conn) (err error) {
 			letters, err = conn.ListDeadLetters(ctx, 10)
 			return err

@@ -118,7 +118,7 @@ func (f *realFleet) startUsersAndPrometheus() {
 func (f *realFleet) waitForAll(what string, is func(*realService) bool) {
 	f.Helper()
 	for _, s := range f.Services {
-		expectTrueWithin(f.T, 90*time.Second, s.Name+" "+what, func() bool { return is(s) })
+		expectTrueWithin(f.T, patience, s.Name+" "+what, func() bool { return is(s) })
 	}
 }
 

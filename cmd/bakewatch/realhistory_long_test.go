@@ -34,7 +34,7 @@ func (p *realPrometheus) query(expr string) model.Vector {
 func (p *realPrometheus) waitForScrapes(targets int) {
 	p.t.Helper()
 	expr := "up == 1 and timestamp(up) > " + model.Now().String()
-	pollUntilTrue(p.t, time.Second, time.Minute, "all targets are scraped", func() bool { return len(p.query(expr)) == targets })
+	pollUntilTrue(p.t, time.Second, patience, "all targets are scraped", func() bool { return len(p.query(expr)) == targets })
 }
 
 // extendBackwards writes the half hour before start, because baselines end minutes before a deployment. It holds the

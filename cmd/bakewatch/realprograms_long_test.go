@@ -137,7 +137,7 @@ func (f *realFleet) expectMessages(t *testing.T, s *realService) {
 func (f *realFleet) expectOutcomes() {
 	outcomes := map[string]watcher.WatchOutcome{}
 	var journal []watcher.Entry
-	pollUntilTrue(f.T, journalPollInterval, time.Minute, "the journal is read", func() bool { journal = f.readJournal(); return journal != nil })
+	pollUntilTrue(f.T, journalPollInterval, patience, "the journal is read", func() bool { journal = f.readJournal(); return journal != nil })
 	for _, e := range journal {
 		if e.Kind == watcher.EntryWatchClosed {
 			outcomes[e.Lane.Service] = e.Outcome

@@ -49,7 +49,7 @@ prometheus.other = { url = %[1]q }
 	})
 	stopOn(t, err)
 	runUntilTestEnds(t, d.Run)
-	expectTrueWithin(t, time.Minute, "the daemon is active", func() bool {
+	expectTrueWithin(t, patience, "the daemon is active", func() bool {
 		_, err := nats.FetchClientSignatureRequirements(t.Context(), d.NATSConn().RawConn())
 		return err == nil
 	})
@@ -96,7 +96,7 @@ func findServedSubjects(t *testing.T, d *daemon.Daemon, lines []string) surface 
 			served.add(subject, "is stored in", stream)
 			continue
 		}
-		expectTrueWithin(t, 30*time.Second, "the released subject "+line, func() bool { // they are subscribed one by one
+		expectTrueWithin(t, patience, "the released subject "+line, func() bool { // they are subscribed one by one
 			_, err := d.NATSConn().RawConn().Request(subject, nil, 10*time.Second)
 			return err == nil
 		})

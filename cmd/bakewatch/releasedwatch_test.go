@@ -44,7 +44,7 @@ func TestReleasedWatchKeepsItsPlanAndRuling(t *testing.T) {
 	runUntilTestEnds(t, func(ctx context.Context) error { return owner.Run(ctx, time.Second) })
 
 	ref, view := watcher.WatchRef{NumberEventIDOrService: opened.Deployment.EventID}, watcher.WatchView{}
-	expectTrueWithin(t, time.Minute, "the watch is evaluated again", func() bool {
+	expectTrueWithin(t, patience, "the watch is evaluated again", func() bool {
 		view, _ = owner.ShowWatch(t.Context(), ref)
 		return slices.ContainsFunc(view.Evaluations, func(e rules.Evaluation) bool { return e.EvaluatedInstant.After(ruled.At) })
 	})
@@ -59,7 +59,7 @@ func TestReleasedWatchKeepsItsPlanAndRuling(t *testing.T) {
 		QuestionSeq: releasedRulingSeq, Choice: authority.ChoiceRollBack, Proof: authority.NewClaimedLocalNameProof("ben"),
 	})
 	stopOn(t, err)
-	expectTrueWithin(t, time.Minute, "the second vote rolls back to 1.0.0 with the recorded executor", func() bool {
+	expectTrueWithin(t, patience, "the second vote rolls back to 1.0.0 with the recorded executor", func() bool {
 		written, _ := journal.ReadLaneFromSeq(t.Context(), opened.Lane, releasedWatchSeq)
 		return slices.ContainsFunc(written, func(e watcher.Entry) bool {
 			return e.RollbackIntent != nil && e.RollbackIntent.ExecutorName == "tool" && e.RollbackIntent.Subject.TargetVersion == "1.0.0"

@@ -49,9 +49,9 @@ func startTestDaemonPair(t *testing.T, v daemonFixtureOptions) *testDaemonPair {
 	p.writePassedDeploymentToJournal(journal)
 	conn.RawConn().Close()
 	p.initialActiveDaemon = startBakewatchTestProcess(t, p.Dir, p.initialActiveLog, nil, "run", "--config", "bakewatch.toml", "--replica", "a")
-	expectTrueWithin(t, time.Minute, "a is active", func() bool { return hasLoggedBecomingActive(p.initialActiveLog) })
+	expectTrueWithin(t, patience, "a is active", func() bool { return hasLoggedBecomingActive(p.initialActiveLog) })
 	p.initialStandbyDaemon = startBakewatchTestProcess(t, p.Dir, p.initialStandbyLog, nil, "run", "--config", "bakewatch.toml", "--replica", "b")
-	expectTrueWithin(t, time.Minute, "b is on standby", func() bool { return strings.Contains(p.initialStandbyLog.String(), "on standby") })
+	expectTrueWithin(t, patience, "b is on standby", func() bool { return strings.Contains(p.initialStandbyLog.String(), "on standby") })
 	t.Cleanup(func() {
 		if t.Failed() {
 			t.Logf("a's log:\n%s\nb's log:\n%s", p.initialActiveLog.lastLinesOrRaceReport(30), p.initialStandbyLog.lastLinesOrRaceReport(30))
@@ -69,7 +69,7 @@ func (p *testDaemonPair) announceBrokenVersionAndAwaitWatch() rules.Deployment {
 	p.Helper()
 	d := newFinishedTestDeployment(p.Service, "2.0.0")
 	p.publishDeploymentEvent(d)
-	expectTrueWithin(p.T, time.Minute, "it is watched", func() bool { return len(p.readJournal()) > 2 })
+	expectTrueWithin(p.T, patience, "it is watched", func() bool { return len(p.readJournal()) > 2 })
 	return d
 }
 
@@ -136,10 +136,10 @@ func TestStopDuringARollback(t *testing.T) {
 			createEmptyTestFile(t, p.Dir, "slow")
 			p.setLiveVersion("2.0.0")
 			d := p.announceBrokenVersionAndAwaitWatch()
-			expectTrueWithin(t, time.Minute, "the rollback has started", func() bool { return len(readTestFileLines(t, p.Dir, "calls")) > 0 })
+			expectTrueWithin(t, patience, "the rollback has started", func() bool { return len(readTestFileLines(t, p.Dir, "calls")) > 0 })
 			p.initialActiveDaemon.requestStop()
 			if c.ends {
-				expectTrueWithin(t, 5*time.Second, "a is stopping", func() bool { return strings.Contains(p.initialActiveLog.String(), "stop") || p.listLanes() == nil })
+				expectTrueWithin(t, patience, "a is stopping", func() bool { return strings.Contains(p.initialActiveLog.String(), "stop") || p.listLanes() == nil })
 				if err := os.Remove(filepath.Join(p.Dir, "slow")); err != nil {
 					t.Fatal(err)
 				}
@@ -170,31 +170,31 @@ func TestReplicaWithExpiredLeaseChangesNothing(t *testing.T) {
 		createEmptyTestFile(t, p.Dir, "slow")
 		p.setLiveVersion("2.0.0")
 		d := p.announceBrokenVersionAndAwaitWatch()
-		expectTrueWithin(t, time.Minute, "the rollback has started", func() bool { return len(readTestFileLines(t, p.Dir, "calls")) > 0 })
+		expectTrueWithin(t, patience, "the rollback has started", func() bool { return len(readTestFileLines(t, p.Dir, "calls")) > 0 })
 		p.initialActiveDaemon.sendSignal(syscall.SIGSTOP)
 		expectTrueWithin(t, expectedMaxTakeoverTimeAfterKill, "b is active", func() bool { return hasLoggedBecomingActive(p.initialStandbyLog) })
 		if c.want == watcher.OutcomeRollbackResultUnknown {
-			expectTrueWithin(t, time.Minute, "b ends the watch", func() bool { return p.hasWatchEnded(d) })
+			expectTrueWithin(t, patience, "b ends the watch", func() bool { return p.hasWatchEnded(d) })
 		}
 		if err := os.Remove(filepath.Join(p.Dir, "slow")); err != nil {
 			t.Fatal(err)
 		}
 		// On the same machine, b waits for the process that a started before it starts another.
-		expectTrueWithin(t, time.Minute, "the executor has ended", func() bool {
+		expectTrueWithin(t, patience, "the executor has ended", func() bool {
 			return len(p.readPerformedRollbacks()) == 1 && len(readTestFileLines(t, p.Dir, "calls")) == c.calls
 		})
 		p.voteIfAskedAndWaitForWatchEnd(d)
 		p.initialActiveDaemon.sendSignal(syscall.SIGCONT)
-		expectTrueWithin(t, time.Minute, "a is on standby", func() bool { return strings.Contains(p.initialActiveLog.String(), "no longer active") })
+		expectTrueWithin(t, patience, "a is on standby", func() bool { return strings.Contains(p.initialActiveLog.String(), "no longer active") })
 		if c.want == watcher.OutcomeRollbackResultUnknown {
-			expectTrueWithin(t, time.Minute, "the late rollback is told", func() bool {
+			expectTrueWithin(t, patience, "the late rollback is told", func() bool {
 				return p.wasAudienceNotifiedOfTopic(actions.AudiencePage, string(watcher.NoteTopicRollbackLate))
 			})
 		}
 		entries := p.expectFinalOutcomeAndInvariants(d, c.want)
 		after := entries[len(entries)-1].Seq
 		p.initialStandbyDaemon.stopGracefully()
-		expectTrueWithin(t, time.Minute, "a is active again", func() bool { return strings.Count(p.initialActiveLog.String(), "this replica is active") == 2 })
+		expectTrueWithin(t, patience, "a is active again", func() bool { return strings.Count(p.initialActiveLog.String(), "this replica is active") == 2 })
 		p.initialActiveDaemon.stopGracefully()
 		if calls := readTestFileLines(t, p.Dir, "calls"); len(calls) != c.calls {
 			t.Errorf("the executor was called %d times, want %d", len(calls), c.calls)

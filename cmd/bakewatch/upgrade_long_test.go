@@ -8,7 +8,6 @@ import (
 	"path/filepath"
 	"sync"
 	"testing"
-	"time"
 
 	"github.com/bakewatch/bakewatch/integrations/nats"
 	"github.com/bakewatch/bakewatch/watcher"
@@ -50,11 +49,11 @@ func (s *daemonFixture) switchBuildsDuringQuestionAndRollback(firstBuild, second
 	daemon := start(firstBuild)
 	s.setLiveVersion(d.Version)
 	s.publishDeploymentEvent(d)
-	expectTrueWithin(s.T, time.Minute, "people are asked", func() bool { return s.countQuestionsSent() > 0 })
+	expectTrueWithin(s.T, patience, "people are asked", func() bool { return s.countQuestionsSent() > 0 })
 	daemon.stopGracefully()
 
 	daemon = start(secondBuild)
-	expectTrueWithin(s.T, time.Minute, "the vote starts the rollback", func() bool {
+	expectTrueWithin(s.T, patience, "the vote starts the rollback", func() bool {
 		s.voteForRollback(d)
 		return len(readTestFileLines(s.T, s.Dir, "calls")) > 0
 	})

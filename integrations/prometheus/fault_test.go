@@ -125,7 +125,7 @@ func newSamplerForHandler(t *testing.T, handler http.HandlerFunc) *prometheus.Sa
 	t.Helper()
 	server := httptest.NewServer(handler)
 	t.Cleanup(server.Close)
-	return newSampler(t, prometheus.Config{URL: server.URL, QueryTimeout: 20 * time.Second, MaxSeriesPerResponse: 10})
+	return newSampler(t, prometheus.Config{URL: server.URL, QueryTimeout: 3 * time.Minute, MaxSeriesPerResponse: 10})
 }
 
 // longQuery is long enough for the quicker decoder.

@@ -77,7 +77,7 @@ func newSampler(t *testing.T, cfg prometheus.Config) *prometheus.Sampler {
 // waitForValue repeats the query until it returns one sample with this value, and returns its time.
 func waitForValue(t *testing.T, s *prometheus.Sampler, expr string, want float64) time.Time {
 	t.Helper()
-	deadline := time.Now().Add(20 * time.Second)
+	deadline := time.Now().Add(3 * time.Minute)
 	tick := time.NewTicker(20 * time.Millisecond)
 	defer tick.Stop()
 	for {

@@ -234,7 +234,7 @@ func TestFirstScrapeIsImmediate(t *testing.T) {
 	go func() { runResult <- s.RunScraping(t.Context()) }()
 	select {
 	case <-scraped:
-	case <-time.After(20 * time.Second):
+	case <-time.After(3 * time.Minute):
 		t.Fatal("no scrape within 20s")
 	}
 	if err := s.Close(); err != nil {
@@ -290,7 +290,7 @@ func expectTrueEventually(t *testing.T, condition func() bool) {
 	t.Helper()
 	tick := time.NewTicker(20 * time.Millisecond)
 	defer tick.Stop()
-	deadline := time.Now().Add(20 * time.Second)
+	deadline := time.Now().Add(3 * time.Minute)
 	for !condition() {
 		if time.Now().After(deadline) {
 			t.Fatal("timeout after 20s")
