@@ -125,6 +125,13 @@ func (r replayTest) expectGrades(want string) {
 	}
 }
 
+// skipSlowReplay is for replays that only have other data than those which run under the race detector.
+func skipSlowReplay(t *testing.T) {
+	if testing.Short() {
+		t.Skip("PromQL is slow under the race detector")
+	}
+}
+
 const shopGrades = "1.1 healthy, 1.2 caught, 1.3 can't tell, 1.4 can't tell, 1.5 healthy, 1.6 false alarm"
 
 func TestReplayTellsWhatWouldHaveHappenedWhenAndWhy(t *testing.T) {
@@ -143,6 +150,7 @@ func TestReplayTellsWhatWouldHaveHappenedWhenAndWhy(t *testing.T) {
 }
 
 func TestReplayOfAPlanInShadowModeCallsOnlyHealthyWhatItsRulesDo(t *testing.T) {
+	skipSlowReplay(t)
 	r := newReplayTest(t, "http://127.0.0.1:1")
 	writeTestFile(t, filepath.Join(r.folder, "plans/shop.toml"), "mode = 'shadow'\n"+replayedShopPlan)
 	r.replayFile("--format", "json")
@@ -150,6 +158,7 @@ func TestReplayOfAPlanInShadowModeCallsOnlyHealthyWhatItsRulesDo(t *testing.T) {
 }
 
 func TestReplayReadsDeploymentsFromAList(t *testing.T) {
+	skipSlowReplay(t)
 	r := newReplayTest(t, "http://127.0.0.1:1")
 	list := filepath.Join(r.folder, "deployments.csv")
 	writeTestFile(t, list, "time,service,version\n2026-03-01T13:24:00Z,shop,1.1\n2026-03-01T12:59:00Z,shop,1.2\n2026-03-01T11:59:00Z,shop,1.1\n"+
@@ -250,6 +259,7 @@ func TestReplayNeverCallsADeploymentHealthyThatLostAnInstant(t *testing.T) {
 
 // The test's evidence outlasts the outage, and the other services look fine again before it has faded.
 func TestAVersionThatRecoversWithASharedOutageIsNotRolledBack(t *testing.T) {
+	skipSlowReplay(t)
 	r := newReplayTest(t, "http://127.0.0.1:1")
 	for errorShareAfterwards, wantsRollback := range map[float64]bool{0.0027: false, 0.2: true} {
 		var text strings.Builder

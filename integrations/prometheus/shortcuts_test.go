@@ -19,7 +19,7 @@ func TestShortcutsOfRulesChangeNoResult(t *testing.T) {
 		addServiceSeries(t, p, newCanary(service, i), i)
 	}
 	var shapes promql.ShapeCache
-	for name, selection := range seriesSelections {
+	for name, selection := range selectionsToTry() {
 		var queries, full []rules.Query
 		for _, rule := range buildFiveRules(t, selection) {
 			for i, service := range services {

@@ -29,6 +29,14 @@ var seriesSelections = map[string]rules.SeriesSelection{
 	"slots":           {LabelMatchers: serviceMatchers, SlotMatchers: map[string]map[string]string{"blue": {"slot": "blue"}, "green": {"slot": "green"}}},
 }
 
+// selectionsToTry leaves one to the race detector, under which PromQL is slow. They differ only in their queries.
+func selectionsToTry() map[string]rules.SeriesSelection {
+	if testing.Short() {
+		return map[string]rules.SeriesSelection{"version label": seriesSelections["version label"]}
+	}
+	return seriesSelections
+}
+
 // buildFiveRules returns rules that send every form of query.
 func buildFiveRules(t testing.TB, selection rules.SeriesSelection) []rules.Rule {
 	t.Helper()
@@ -115,7 +123,7 @@ func TestQueriesOfRulesAreWidened(t *testing.T) {
 		addServiceSeries(t, p, newCanary(service, i), i)
 	}
 	var shapes promql.ShapeCache
-	for name, selection := range seriesSelections {
+	for name, selection := range selectionsToTry() {
 		var queries, baselines []rules.Query
 		for _, rule := range buildFiveRules(t, selection) {
 			for i, service := range services {

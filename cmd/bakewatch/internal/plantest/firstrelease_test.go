@@ -18,6 +18,7 @@ authority = [{ decide = "auto" }, { decide = "ask" }]
 `
 
 func TestMetricsShowTheTargetOfAFirstRelease(t *testing.T) {
+	runInParallel(t, false)
 	serve := func(version string, minutesAgo, minutes, good, bad int) string {
 		const series = "  http_requests_total{job=\"shop\", handler=\"/\", version=%q, code=\"%d\"} 0+%dx%d stale\n"
 		return fmt.Sprintf("load 15s from -%dm\n"+series+series, minutesAgo, version, 200, good, 4*minutes, version, 500, bad, 4*minutes)
@@ -47,6 +48,7 @@ func TestMetricsShowTheTargetOfAFirstRelease(t *testing.T) {
 }
 
 func TestDefaultRulesStopADeadFirstRelease(t *testing.T) {
+	runInParallel(t, false)
 	const past = `test t
 load 15s from -1h
   http_requests_total{job="shop", instance="a", version="1.0", code="200"} 0+150x240 stale

@@ -27,13 +27,10 @@ func runLifeScripts(t *testing.T, names ...string) {
 // forSeeds runs the script that write returns for each seed.
 func forSeeds(t *testing.T, seeds uint64, plan string, write func(*rand.Rand) string) {
 	t.Helper()
-	t.Parallel()
+	runInParallel(t, false)
 	folder := t.TempDir()
 	if err := os.CopyFS(folder, os.DirFS("testdata/life")); err != nil {
 		t.Fatal(err)
-	}
-	if testing.Short() {
-		seeds = 1
 	}
 	script := "plan plans/" + plan + ".toml\npassed 1.0\n"
 	for seed := range seeds {

@@ -135,7 +135,7 @@ func tryOutages(t *testing.T, seeds uint64) {
 		"compared":       {testRule, bad + release, "back to 1.0"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			t.Parallel()
+			runInParallel(t, name == "one bad host" || name == "shared trouble" || name == "first release")
 			for seed := range seeds {
 				r := rand.New(rand.NewPCG(seed, uint64(len(c.script))))
 				o := &outage{firstRequest: 1 + int(seed*7%30), length: time.Duration(60+r.IntN(120)) * time.Second}
@@ -152,6 +152,7 @@ func tryOutages(t *testing.T, seeds uint64) {
 }
 
 func TestPlainLimitWarnsWithoutItsPastAndActsOnceThatIsRead(t *testing.T) {
+	runInParallel(t, true)
 	const crashRule = `rule = [{ kind = "crash", restarts = "restarts_total", max = 2, compare_to = ["before"] }]` + "\n"
 	restarts := func(n int) string {
 		return failing("shop", "a", 0, 0) + fmt.Sprintf("  restarts_total{job=\"shop\", version=\"1.1\"} 0+%dx60\n", n)
@@ -172,6 +173,7 @@ func TestPlainLimitWarnsWithoutItsPastAndActsOnceThatIsRead(t *testing.T) {
 }
 
 func TestSilenceRollsBackAtAnyErrorRate(t *testing.T) {
+	runInParallel(t, false)
 	const asks = `authority = [{ decide = "ask", needs = { oncall = 1 }, within = "4m", silence = "roll-back" }]`
 	for _, percent := range []int{5, 100} {
 		if got := new(outage).run(t, testRule+asks, failing("shop", "a", 0, percent)+release); got != "ask back to 1.0" {

@@ -47,6 +47,15 @@ func requireScriptPasses(tb testing.TB, daemonFile, path string) {
 	}
 }
 
+// runInParallel leaves only some tests to the race detector. The others give the same goroutines other data.
+func runInParallel(t *testing.T, evenIfShort bool) {
+	t.Helper()
+	if testing.Short() && !evenIfShort {
+		t.Skip("PromQL is slow under the race detector")
+	}
+	t.Parallel()
+}
+
 func TestEveryShippedPlanHasTestsThatPass(t *testing.T) {
 	var plans []string
 	for _, folder := range []string{"/plans", "/../docs/example"} {
@@ -62,9 +71,7 @@ func TestEveryShippedPlanHasTestsThatPass(t *testing.T) {
 	}
 	for _, plan := range plans {
 		t.Run(filepath.Base(plan), func(t *testing.T) {
-			if testing.Short() && filepath.Base(plan) != "blue-green" {
-				t.Skip("PromQL is slow under the race detector")
-			}
+			runInParallel(t, filepath.Base(plan) == "blue-green")
 			runScriptFileAndRequirePass(t, plan+plantest.FileExtension)
 		})
 	}
