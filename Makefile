@@ -22,6 +22,8 @@ RACY       = $(shell $(GO) list ./... | grep -Evx "$$($(GO) list -m)/($(PURE)|$(
 # Long tests are those in files with the build tag `long`. The everyday tests beside them aren't run again.
 LONG_FILES = $(shell grep -rlE --include='*_test.go' '^//go:build (.*[ (])?long([ )]|$$)' .)
 LONG_TESTS = $(shell grep -hoE '^func (Test|Fuzz|Example)[A-Za-z0-9_]*' $(LONG_FILES) | cut -c6- | paste -sd'|' -)
+# Packages start in the order given. These take longest, and would otherwise run alone at the end.
+SLOWEST    = ./cmd/bakewatch ./watcher/loop ./integrations/nats
 # Every fuzz target as folder:name.
 FUZZ       = $(shell grep -ro --include='*_test.go' '^func Fuzz[A-Za-z0-9_]*' . | sed -E 's|/[^/]*:func |:|' | sort -u)
 # Checks the accessibility of the dashboard. Without npm, its test is skipped.
@@ -48,11 +50,11 @@ test: ## Run the everyday tests
 # By default, every process would sleep for 1s when it exits. Vet is left to lint.
 # The detector crashes if two threads fire timers of one synctest bubble (go.dev/issue/78156). It finds races on one thread too.
 test-race: ## Run the tests of all packages that have goroutines under the race detector
-	CGO_ENABLED=1 GORACE=atexit_sleep_ms=50 $(GO) test -vet=off -race -cpu 1 -short -timeout 20m $(RACY)
+	CGO_ENABLED=1 GORACE=atexit_sleep_ms=50 $(GO) test -vet=off -race -cpu 1 -short -timeout 20m $(SLOWEST) $(RACY)
 
 # Long tests mostly wait, so three fit on two cores.
 test-long: test-tools ## Run the longer tests: faults, kills, clusters, simulation, a browser
-	PATH="$$PATH:$(KUBERNETES)/bin" $(GO) test -vet=off -tags long -parallel 3 -timeout 25m -run '^($(LONG_TESTS))$$' $(sort $(dir $(LONG_FILES)))
+	PATH="$$PATH:$(KUBERNETES)/bin" $(GO) test -vet=off -tags long -parallel 3 -timeout 25m -run '^($(LONG_TESTS))$$' $(SLOWEST) $(sort $(dir $(LONG_FILES)))
 
 test-servers: ## Compare the answers of real Prometheus and VictoriaMetrics servers, and of a Thanos on PATH
 	tools/servers/install '$(SERVERS)'

@@ -27,7 +27,7 @@ import (
 // The scripts show what each kind of [[authority]] does when a real service gets worse. The daemon is
 // a separate process, with embedded NATS and Prometheus.
 func TestAuthorities(t *testing.T) {
-	runScriptsSimultaneously(t, 4, testscript.Params{
+	runScriptsSimultaneously(t, maxSimultaneousStories, testscript.Params{
 		Dir: "testdata/authority", Setup: startScriptServicesAndWriteConfig,
 		Cmds: map[string]func(*testscript.TestScript, bool, []string){
 			"deploy": deployToShopInTestScript, "eventually": retryUntilSuccessInTestScript, "exits": runAndExpectExitCodeInTestScript, "live": expectLiveVersionInTestScript, "paged": expectPagerMessageInTestScript,

@@ -81,6 +81,7 @@ func expectedEntryKindsWithoutCrash(v daemonFixtureOptions) []watcher.EntryKind 
 }
 
 func TestKillDuringTheExecutorsCall(t *testing.T) {
+	t.Parallel()
 	runCrashScenarios(t, "effect", []crashScenario{
 		{plainFixtureOptions, "", killBeforeRollbackEffectFile, watcher.OutcomeRollbackResultUnknown},
 		{plainFixtureOptions, "", killDuringRollbackEffectFile, watcher.OutcomeRollbackResultUnknown},
@@ -117,6 +118,7 @@ func TestKillAfterEveryAppendOfOneWatch(t *testing.T) {
 }
 
 func TestKillAtRandomTimes(t *testing.T) {
+	t.Parallel()
 	o := startTestPrometheusWithTarget(t)
 	var wait sync.WaitGroup
 	defer wait.Wait()
@@ -150,6 +152,7 @@ func TestKillAtRandomTimes(t *testing.T) {
 // A version that is deployed during a rollback is watched after it. If the rollback was interrupted, it is
 // not repeated, because it could replace the newer version.
 func TestKillWithAWaitingDeployment(t *testing.T) {
+	t.Parallel()
 	interrupted := []string{"before noted 1", "after noted 1", "before done 1"}
 	killPoints := map[string]string{}
 	for _, at := range []string{"", "before noted 1", "after noted 1", "before done 1", "after done 1", "before opened 2", "after opened 2"} {

@@ -105,7 +105,7 @@ func TestRestartDuringARollback(t *testing.T) {
 }
 
 // crashScenarioSlots limits how many scenarios of all tests run at a time.
-var crashScenarioSlots = make(chan struct{}, 12)
+var crashScenarioSlots = make(chan struct{}, 16)
 
 // runCrashScenarios runs several scenarios at a time, because they mostly wait.
 func runCrashScenarios(t *testing.T, name string, crashes []crashScenario) {

@@ -26,33 +26,32 @@ func TestDemoWithItsMonthTellsTheSameStoryAndStaysUp(t *testing.T) {
 }
 
 func TestDemoReportHasThePersonsAnswer(t *testing.T) {
-	for name, test := range map[string]struct {
+	t.Parallel()
+	type answer struct {
 		args  []string
 		typed string
 		asked bool // on stderr
-	}{
+	}
+	runOverlappingSubtests(t, map[string]answer{
 		"automatic answer": {args: []string{"--answer", "keep"}},
 		"typed answer":     {typed: "keep\n", asked: true},
-	} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			ctx, stop := context.WithTimeout(t.Context(), 3*time.Minute)
-			defer stop()
-			var out, errs bytes.Buffer
-			args := append([]string{"demo", "--once", "--ask", "--output", "json"}, test.args...)
-			if code := runProgram(ctx, args, strings.NewReader(test.typed), &out, &errs); code != 0 {
-				t.Fatalf("exit %d\n%s%s", code, &out, &errs)
-			}
-			var report demo.Report
-			if err := json.Unmarshal(out.Bytes(), &report); err != nil {
-				t.Fatalf("%v\n%s", err, &out)
-			}
-			if last := report.Deployments[1]; last.Outcome != "kept" || last.PersonVote != "keep" {
-				t.Errorf("%+v", last)
-			}
-			if strings.Contains(errs.String(), "Question: shop 1.2.0") != test.asked {
-				t.Errorf("stderr is\n%s", &errs)
-			}
-		})
-	}
+	}, func(t *testing.T, test answer) {
+		ctx, stop := context.WithTimeout(t.Context(), 3*time.Minute)
+		defer stop()
+		var out, errs bytes.Buffer
+		args := append([]string{"demo", "--once", "--ask", "--output", "json"}, test.args...)
+		if code := runProgram(ctx, args, strings.NewReader(test.typed), &out, &errs); code != 0 {
+			t.Fatalf("exit %d\n%s%s", code, &out, &errs)
+		}
+		var report demo.Report
+		if err := json.Unmarshal(out.Bytes(), &report); err != nil {
+			t.Fatalf("%v\n%s", err, &out)
+		}
+		if last := report.Deployments[1]; last.Outcome != "kept" || last.PersonVote != "keep" {
+			t.Errorf("%+v", last)
+		}
+		if strings.Contains(errs.String(), "Question: shop 1.2.0") != test.asked {
+			t.Errorf("stderr is\n%s", &errs)
+		}
+	})
 }

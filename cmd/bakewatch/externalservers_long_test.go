@@ -44,33 +44,6 @@ func startTestProcessAndAwaitReady(t *testing.T, ready func() bool, name string,
 	return p
 }
 
-// buildAndStartTestNATSServer builds the NATS server that we embed, and runs it as a separate process.
-func buildAndStartTestNATSServer(t *testing.T) string {
-	t.Helper()
-	folder := t.TempDir()
-	binary := filepath.Join(folder, "nats-server")
-	if out, err := exec.Command("go", "build", "-o", binary, "github.com/nats-io/nats-server/v2").CombinedOutput(); err != nil {
-		t.Fatalf("%v\n%s", err, out)
-	}
-	var url string
-	startTestProcessAndAwaitReady(t, func() bool {
-		files, err := filepath.Glob(filepath.Join(folder, "*.ports"))
-		if err != nil || len(files) == 0 {
-			return false
-		}
-		text, err := os.ReadFile(files[0])
-		var ports struct {
-			NATS []string `json:"nats"`
-		}
-		if err != nil || json.Unmarshal(text, &ports) != nil || len(ports.NATS) == 0 {
-			return false
-		}
-		url = ports.NATS[0]
-		return true
-	}, binary, "-a", "127.0.0.1", "-p", "-1", "-js", "-sd", filepath.Join(folder, "js"), "--ports_file_dir", folder)
-	return url
-}
-
 // realPrometheus is the binary of the Linux distribution.
 type realPrometheus struct {
 	*testProcess
@@ -159,7 +132,7 @@ func startDaemonWithExternalServers(t *testing.T) *externalServersFixture {
 	s := &externalServersFixture{daemonFixture: &daemonFixture{T: t, Dir: t.TempDir(), ExecutorProgram: self, daemonOutput: &testProcessOutput{}, webhookSecret: newTestWebhookSecret()}}
 	s.ShopWithExecExecutor, s.ShopWithWebhookExecutor = startShopForTest(t, "by-exec"), startShopForTest(t, "by-webhook")
 	s.prometheusServer = startRealPrometheus(t, map[string][]string{"by-exec": s.ShopWithExecExecutor.InstanceAddresses(), "by-webhook": s.ShopWithWebhookExecutor.InstanceAddresses()})
-	s.NATSURL, s.PrometheusURL = buildAndStartTestNATSServer(t), s.prometheusServer.serverURL
+	s.NATSURL, s.PrometheusURL = startEmptyNATS(t), s.prometheusServer.serverURL
 	if err := os.Mkdir(filepath.Join(s.Dir, "plans"), 0o700); err != nil {
 		t.Fatal(err)
 	}
@@ -290,6 +263,13 @@ func (s *externalServersFixture) expectOutcome(service, version string, want wat
 
 func TestExternalServers(t *testing.T) {
 	t.Parallel()
+	runOverlappingSubtests(t, map[string]func(*testing.T){
+		"only bad versions are rolled back":          testOnlyBadVersionsAreRolledBack,
+		"an outage of Prometheus rolls nothing back": testPrometheusOutageRollsNothingBack,
+	}, func(t *testing.T, test func(*testing.T)) { test(t) })
+}
+
+func testOnlyBadVersionsAreRolledBack(t *testing.T) {
 	s := startDaemonWithExternalServers(t)
 	s.deployAndAnnounce(s.ShopWithExecExecutor, "by-exec", "1.1.0", shop.BehaviorGood)
 	s.deployAndPublishCDEvent(s.ShopWithWebhookExecutor, "by-webhook", "1.1.0", "1.0.0", shop.BehaviorGood)
@@ -308,8 +288,7 @@ func TestExternalServers(t *testing.T) {
 	s.stopDaemonAndCheckInvariants()
 }
 
-func TestPrometheusOutageRollsNothingBack(t *testing.T) {
-	t.Parallel()
+func testPrometheusOutageRollsNothingBack(t *testing.T) {
 	s := startDaemonWithExternalServers(t)
 	s.deployAndAnnounce(s.ShopWithExecExecutor, "by-exec", "1.1.0", shop.BehaviorGood)
 	s.waitForEntry(watcher.EntryWatchOpened, "")

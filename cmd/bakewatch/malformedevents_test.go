@@ -40,7 +40,7 @@ func startStoppableTestNATSServer(t *testing.T, options server.Options) *server.
 	}
 	go s.Start()
 	t.Cleanup(func() { s.Shutdown(); s.WaitForShutdown() })
-	if !s.ReadyForConnections(30 * time.Second) {
+	if !s.ReadyForConnections(patience) {
 		t.Fatal("the NATS server doesn't start")
 	}
 	return s

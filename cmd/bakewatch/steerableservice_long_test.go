@@ -165,8 +165,9 @@ func (s *steerableService) collectPodMetrics(v *steerableVersion, p steerablePod
 	p = p.countersOfOneProcess(int(behavior.processesPerPod), s.scrapeCount)
 	podLabels := map[string]string{"job": s.name, "instance": p.name + ":8080", "pod": p.name, "version": v.name}
 	maps.Copy(podLabels, s.extraLabels)
+	labels := formatLabels(podLabels)
 	add := func(metric string, value float64, moreLabels ...string) {
-		metrics = append(metrics, seriesValue{formatSeries(metric, podLabels, moreLabels...), math.Floor(value)})
+		metrics = append(metrics, seriesValue{formatSeries(metric, labels, moreLabels...), math.Floor(value)})
 	}
 	add("up", 1)
 	add("http_requests_total", p.succeededRequests, "code", "200")
@@ -181,7 +182,7 @@ func (s *steerableService) collectPodMetrics(v *steerableVersion, p steerablePod
 		add("http_request_duration_seconds_bucket", count, "le", edge)
 	}
 	add("http_request_duration_seconds_count", all)
-	podLabels = map[string]string{"job": "kube-state-metrics", "pod": p.name, "container": s.name}
+	labels = formatLabels(map[string]string{"job": "kube-state-metrics", "pod": p.name, "container": s.name})
 	add("kube_pod_container_status_restarts_total", p.restarts)
 	return metrics
 }
@@ -199,7 +200,7 @@ func (p steerablePod) countersOfOneProcess(processes, scrape int) steerablePod {
 // collectRecordedRates returns the requests per second as a recording rule stores them.
 func (s *steerableService) collectRecordedRates(v *steerableVersion) []seriesValue {
 	rate, errorShare := s.requestsPerSecond*v.trafficShare, s.behaviorsByVersion[v.name].errorShare
-	versionLabels := map[string]string{"job": s.name, "version": v.name}
+	versionLabels := formatLabels(map[string]string{"job": s.name, "version": v.name})
 	return []seriesValue{
 		{formatSeries("job:http_requests:rate1m", versionLabels, "code", "200"), rate * (1 - errorShare)},
 		{formatSeries("job:http_requests:rate1m", versionLabels, "code", "500"), rate * errorShare},
@@ -207,14 +208,18 @@ func (s *steerableService) collectRecordedRates(v *steerableVersion) []seriesVal
 }
 
 // formatSeries returns `metric{name="value",…}`.
-func formatSeries(metric string, labels map[string]string, moreLabels ...string) string {
-	var pairs []string
-	for name, value := range labels {
-		pairs = append(pairs, fmt.Sprintf("%s=%q", name, value))
-	}
+func formatSeries(metric, labels string, moreLabels ...string) string {
 	for pair := range slices.Chunk(moreLabels, 2) {
-		pairs = append(pairs, fmt.Sprintf("%s=%q", pair[0], pair[1]))
+		labels += "," + pair[0] + "=" + strconv.Quote(pair[1])
+	}
+	return metric + "{" + labels + "}"
+}
+
+func formatLabels(labels map[string]string) string {
+	pairs := make([]string, 0, len(labels))
+	for name, value := range labels {
+		pairs = append(pairs, name+"="+strconv.Quote(value))
 	}
 	slices.Sort(pairs)
-	return metric + "{" + strings.Join(pairs, ",") + "}"
+	return strings.Join(pairs, ",")
 }

@@ -30,11 +30,23 @@ import (
 // maxSimultaneousStories is more than testing allows on small machines, because stories mostly wait.
 const maxSimultaneousStories = 8
 
+// listStories puts those first that wait longest, so that none of them runs alone at the end.
+func listStories(t *testing.T) (files []string) {
+	for _, pattern := range []string{"says_when_*", "load_test_*", "canary_*", "version_*", "*"} {
+		found, _ := filepath.Glob("testdata/stories/" + pattern + ".txtar")
+		if len(found) == 0 {
+			t.Fatalf("no story matches %s", pattern)
+		}
+		files = append(files, slices.DeleteFunc(found, func(file string) bool { return slices.Contains(files, file) })...)
+	}
+	return files
+}
+
 // Stories are scripts that say what people see when a service with a past is deployed: see testdata/stories/README.md.
 // The daemon is a separate process.
 func TestStories(t *testing.T) {
 	runScriptsSimultaneously(t, maxSimultaneousStories, testscript.Params{
-		Dir: "testdata/stories", Setup: createEmptyStory,
+		Files: listStories(t), Setup: createEmptyStory,
 		Cmds: map[string]func(*testscript.TestScript, bool, []string){
 			"history": addPastPeriodInStory, "start": startDaemonInStory, "shutdown": stopDaemonInStory,
 			"deploy": deployInStory, "serve": changeBehaviorInStory, "relabel": relabelServiceInStory,

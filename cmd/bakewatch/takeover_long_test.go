@@ -96,7 +96,16 @@ func (p *testDaemonPair) expectFinalOutcomeAndInvariants(d rules.Deployment, wan
 	return entries
 }
 
-func TestTakeoverAfterKill(t *testing.T) {
+// These check the documented times, so they overlap only with each other.
+func TestStandbyTakesOver(t *testing.T) {
+	runOverlappingSubtests(t, map[string]func(*testing.T){
+		"after a kill":                   testTakeoverAfterKill,
+		"after a stop during a rollback": testStopDuringARollback,
+		"from a frozen replica":          testReplicaWithExpiredLeaseChangesNothing,
+	}, func(t *testing.T, test func(*testing.T)) { test(t) })
+}
+
+func testTakeoverAfterKill(t *testing.T) {
 	p := startTestDaemonPair(t, plainFixtureOptions)
 	d := p.announceBrokenVersionAndAwaitWatch()
 	p.initialActiveDaemon.kill()
@@ -111,6 +120,7 @@ func TestTakeoverAfterKill(t *testing.T) {
 	p.initialStandbyDaemon.stopGracefully()
 }
 
+// Other daemons that start at the same time could use up its two seconds.
 func TestTakeoverAfterStop(t *testing.T) {
 	p := startTestDaemonPair(t, plainFixtureOptions)
 	d := p.announceBrokenVersionAndAwaitWatch()
@@ -123,7 +133,7 @@ func TestTakeoverAfterStop(t *testing.T) {
 	p.initialStandbyDaemon.stopGracefully()
 }
 
-func TestStopDuringARollback(t *testing.T) {
+func testStopDuringARollback(t *testing.T) {
 	for name, c := range map[string]struct {
 		ends bool
 		want watcher.WatchOutcome
@@ -156,7 +166,7 @@ func TestStopDuringARollback(t *testing.T) {
 	}
 }
 
-func TestReplicaWithExpiredLeaseChangesNothing(t *testing.T) {
+func testReplicaWithExpiredLeaseChangesNothing(t *testing.T) {
 	type scenario struct {
 		daemonFixtureOptions
 		want  watcher.WatchOutcome

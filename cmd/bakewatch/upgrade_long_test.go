@@ -18,7 +18,9 @@ const previousBuildRevision = "a145d25"
 
 // One build asks, the other takes the vote and starts the rollback, and the first one finishes it.
 func TestUpgradeAndDowngradeLoseAndRepeatNothing(t *testing.T) {
-	previous, o := buildPreviousRevision(t), startTestPrometheusWithTarget(t)
+	previous := buildPreviousRevision(t) // alone, because it takes every core
+	t.Parallel()
+	o := startTestPrometheusWithTarget(t)
 	this, err := os.Executable()
 	if err != nil {
 		t.Fatal(err)
@@ -90,7 +92,7 @@ func buildPreviousRevision(t *testing.T) (program string) {
 	if out, err := exec.Command("git", "-C", "../..", "archive", "-o", filepath.Join(folder, "source.tar"), previousBuildRevision).CombinedOutput(); err != nil {
 		t.Skipf("the previous build needs a clone with its history: %v: %s", err, out)
 	}
-	build := exec.Command("sh", "-c", "tar -xf source.tar && go build ./cmd/bakewatch")
+	build := exec.Command("sh", "-c", "tar -xf source.tar && go build -gcflags='./...=-N -l -dwarf=false' -ldflags=-s ./cmd/bakewatch")
 	build.Dir = folder
 	if out, err := build.CombinedOutput(); err != nil {
 		t.Fatalf("%v: %s", err, out)
