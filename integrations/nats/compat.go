@@ -20,36 +20,66 @@ import (
 
 // Each type is documented in the package of its job. Its exported fields and methods are public API.
 type (
-	Keeper                      = store.Keeper
-	KeeperConfig                = store.KeeperConfig
-	ReceivedMessage             = wire.Message
-	StoreLockedError            = embedded.StoreLockedError
-	Config                      = link.Config
-	TLSFiles                    = link.TLSFiles
-	Journal                     = journal.Journal
-	DamagedEntryError           = journal.DamagedEntryError
-	IntegrityViolation          = journal.IntegrityViolation
-	JournalVerificationReport   = journal.VerificationReport
-	Fact                        = cluster.Fact
-	FactStore                   = cluster.FactStore
-	Lease                       = cluster.Lease
-	LeaseTiming                 = cluster.LeaseTiming
-	LeaseRecord                 = cluster.LeaseRecord
-	ClaimRegistry               = cluster.ClaimRegistry
-	WantedService               = cluster.WantedService
-	PlanAliases                 = cluster.PlanAliases
-	EventConsumer               = intake.Consumer
-	EventConsumerConfig         = intake.ConsumerConfig
-	DeadLetter                  = intake.DeadLetter
-	EntryDispatcher             = dispatch.Dispatcher
-	EntryDispatcherConfig       = dispatch.Config
-	EntrySubscriber             = dispatch.Subscriber
-	DeliverEntryFunc            = dispatch.DeliverFunc
-	DeskServerConfig            = desk.ServerConfig
+	// Keeper is [store.Keeper].
+	Keeper = store.Keeper
+	// KeeperConfig is [store.KeeperConfig].
+	KeeperConfig = store.KeeperConfig
+	// ReceivedMessage is [wire.Message].
+	ReceivedMessage = wire.Message
+	// StoreLockedError is [embedded.StoreLockedError].
+	StoreLockedError = embedded.StoreLockedError
+	// Config is [link.Config].
+	Config = link.Config
+	// TLSFiles is [link.TLSFiles].
+	TLSFiles = link.TLSFiles
+	// Journal is [journal.Journal].
+	Journal = journal.Journal
+	// DamagedEntryError is [journal.DamagedEntryError].
+	DamagedEntryError = journal.DamagedEntryError
+	// IntegrityViolation is [journal.IntegrityViolation].
+	IntegrityViolation = journal.IntegrityViolation
+	// JournalVerificationReport is [journal.VerificationReport].
+	JournalVerificationReport = journal.VerificationReport
+	// Fact is [cluster.Fact].
+	Fact = cluster.Fact
+	// FactStore is [cluster.FactStore].
+	FactStore = cluster.FactStore
+	// Lease is [cluster.Lease].
+	Lease = cluster.Lease
+	// LeaseTiming is [cluster.LeaseTiming].
+	LeaseTiming = cluster.LeaseTiming
+	// LeaseRecord is [cluster.LeaseRecord].
+	LeaseRecord = cluster.LeaseRecord
+	// ClaimRegistry is [cluster.ClaimRegistry].
+	ClaimRegistry = cluster.ClaimRegistry
+	// WantedService is [cluster.WantedService].
+	WantedService = cluster.WantedService
+	// PlanAliases is [cluster.PlanAliases].
+	PlanAliases = cluster.PlanAliases
+	// EventConsumer is [intake.Consumer].
+	EventConsumer = intake.Consumer
+	// EventConsumerConfig is [intake.ConsumerConfig].
+	EventConsumerConfig = intake.ConsumerConfig
+	// DeadLetter is [intake.DeadLetter].
+	DeadLetter = intake.DeadLetter
+	// EntryDispatcher is [dispatch.Dispatcher].
+	EntryDispatcher = dispatch.Dispatcher
+	// EntryDispatcherConfig is [dispatch.Config].
+	EntryDispatcherConfig = dispatch.Config
+	// EntrySubscriber is [dispatch.Subscriber].
+	EntrySubscriber = dispatch.Subscriber
+	// DeliverEntryFunc is [dispatch.DeliverFunc].
+	DeliverEntryFunc = dispatch.DeliverFunc
+	// DeskServerConfig is [desk.ServerConfig].
+	DeskServerConfig = desk.ServerConfig
+	// ClientSignatureRequirements is [desk.ClientSignatureRequirements].
 	ClientSignatureRequirements = desk.ClientSignatureRequirements
-	PreparationRequest          = desk.PreparationRequest
-	PreparationHandler          = desk.PreparationHandler
-	ReplayDeadLetterFunc        = desk.ReplayFunc
+	// PreparationRequest is [desk.PreparationRequest].
+	PreparationRequest = desk.PreparationRequest
+	// PreparationHandler is [desk.PreparationHandler].
+	PreparationHandler = desk.PreparationHandler
+	// ReplayDeadLetterFunc is [desk.ReplayFunc].
+	ReplayDeadLetterFunc = desk.ReplayFunc
 )
 
 // Names of streams, facts and headers, defaults and limits.

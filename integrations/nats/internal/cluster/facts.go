@@ -61,7 +61,7 @@ type Fact struct {
 	IsDeleted bool      // set only by FollowFactsOfKind
 }
 
-// OpenFacts keeps the latest value for each kind and key in the stream BAKEWATCH_FACTS.
+// FactStore keeps the latest value for each kind and key in the stream BAKEWATCH_FACTS.
 type FactStore struct {
 	js     jetstream.JetStream
 	stream jetstream.Stream

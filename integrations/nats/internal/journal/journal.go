@@ -23,7 +23,7 @@ import (
 	"github.com/bakewatch/bakewatch/watcher"
 )
 
-// Open is the append-only log of all lanes in the stream BAKEWATCH_JOURNAL. It implements
+// Journal is the append-only log of all lanes in the stream BAKEWATCH_JOURNAL. It implements
 // watcher.Journal and is safe for concurrent use.
 type Journal struct {
 	js             jetstream.JetStream
