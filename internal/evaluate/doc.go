@@ -8,5 +8,8 @@
 //	rule.Add(at, results)              // for each of plan.Rules, at every instant
 //	plan.Combine(nil)                  // the evaluations of that instant
 //
+// A caller that can't wait for its queries uses a Watch around the Plan. It knows which instants each rule lacks
+// (progress.go), learns baselines step by step (learning.go), traces breaches (trace.go) and records curves.
+//
 // Start reading at plan.go.
 package evaluate

@@ -18,6 +18,8 @@ type Config struct {
 	Startups func(ruleName string) []rules.StartupRecord
 	// VerifiesRollback means that Deployment is the target of a rollback.
 	VerifiesRollback bool
+	// CurveBeforeRollback returns the curve that a rule of a Watch goes on with; nil: all begin anew.
+	CurveBeforeRollback func(ruleName string) *rules.Curve
 }
 
 // Plan is the evidence of a plan's rules about one deployment.

@@ -6,11 +6,12 @@ import (
 
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
+	"github.com/bakewatch/bakewatch/watcher/loop/internal/lanes"
 )
 
 // announcement is a deployment event whose sender waits for it to be recorded.
 type announcement struct {
-	addressedInput
+	lanes.Input
 	recordingResultCh chan error
 }
 
@@ -20,8 +21,8 @@ const maxAnnouncementsWithoutPlan = 8
 // SubmitDeploymentEvent passes a deployment event to its lane. It returns when the event is in the
 // journal or needs no entry. After an error, send the event again.
 func (o *Owner) SubmitDeploymentEvent(ctx context.Context, d rules.Deployment) error {
-	e := announcement{addressedInput{d.LaneID(), watcher.LaneInput{DeploymentEvent: &watcher.DeploymentEventWithPlan{Deployment: d, Plan: o.PlanForDeployment(d)}}}, make(chan error, 1)}
-	if e.laneInput.DeploymentEvent.Plan == nil {
+	e := announcement{lanes.Input{Lane: d.LaneID(), LaneInput: watcher.LaneInput{DeploymentEvent: &watcher.DeploymentEventWithPlan{Deployment: d, Plan: o.PlanForDeployment(d)}}}, make(chan error, 1)}
+	if e.LaneInput.DeploymentEvent.Plan == nil {
 		select {
 		case o.slotsWithoutPlan <- struct{}{}:
 			defer func() { <-o.slotsWithoutPlan }()
@@ -29,14 +30,14 @@ func (o *Owner) SubmitDeploymentEvent(ctx context.Context, d rules.Deployment) e
 			return ctx.Err()
 		}
 		if o.SuggestPlan != nil {
-			e.laneInput.DeploymentEvent.PlanSuggestion = o.SuggestPlan(d)
+			e.LaneInput.DeploymentEvent.PlanSuggestion = o.SuggestPlan(d)
 		}
 	}
 	select {
 	case o.announcementsCh <- e:
 		return <-e.recordingResultCh
-	case <-o.inputClosedCh:
-		return ErrNotActive
+	case <-o.tasks.Closed:
+		return watcher.ErrNotActive
 	case <-ctx.Done():
 		return ctx.Err()
 	}
@@ -46,7 +47,7 @@ func (o *Owner) SubmitDeploymentEvent(ctx context.Context, d rules.Deployment) e
 // to the journal concurrently, each one entry at a time.
 func (o *Owner) handleWaitingAnnouncements(ctx context.Context, first announcement) {
 	events := o.collectWaitingAnnouncements(first)
-	if len(events) == maxConcurrentInputs {
+	if len(events) == lanes.MaxConcurrentInputs {
 		defer func() { o.lastFullBatchOfEventsAt = o.Now() }()
 	}
 	for len(events) > 0 {
@@ -63,9 +64,9 @@ func (o *Owner) areEventsQueuingUp(now time.Time) bool {
 
 // handleOneAnnouncementPerLane handles events at the same time, so each must be of another lane.
 func (o *Owner) handleOneAnnouncementPerLane(ctx context.Context, events []announcement) {
-	inputs := make([]addressedInput, len(events))
+	inputs := make([]lanes.Input, len(events))
 	for i, e := range events {
-		inputs[i] = e.addressedInput
+		inputs[i] = e.Input
 	}
 	for i, err := range o.applyInputsAndStartRollbacks(ctx, inputs) {
 		events[i].recordingResultCh <- err
@@ -75,7 +76,7 @@ func (o *Owner) handleOneAnnouncementPerLane(ctx context.Context, events []annou
 // collectWaitingAnnouncements returns the event and those that wait already.
 func (o *Owner) collectWaitingAnnouncements(first announcement) []announcement {
 	events := []announcement{first}
-	for len(events) < maxConcurrentInputs {
+	for len(events) < lanes.MaxConcurrentInputs {
 		select {
 		case e := <-o.announcementsCh:
 			events = append(events, e)
@@ -90,11 +91,11 @@ func (o *Owner) collectWaitingAnnouncements(first announcement) []announcement {
 func splitFirstEventPerLane(events []announcement) (now, later []announcement) {
 	lanes := map[rules.LaneID]bool{}
 	for _, e := range events {
-		if lanes[e.lane] {
+		if lanes[e.Lane] {
 			later = append(later, e)
 			continue
 		}
-		lanes[e.lane] = true
+		lanes[e.Lane] = true
 		now = append(now, e)
 	}
 	return now, later

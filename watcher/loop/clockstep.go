@@ -10,18 +10,19 @@ import (
 // StepClock calls step, which changes what Config.Now returns, and moves the open watches by as much. Bakes,
 // questions and checks for an undo keep the time that they had left. After an error, step wasn't called.
 func (o *Owner) StepClock(ctx context.Context, by time.Duration, step func()) error {
-	return o.runInLoopAndWait(ctx, func(ctx context.Context) error {
+	return o.tasks.Call(ctx, func(ctx context.Context) error {
 		oldNow := o.Now()
 		step()
-		for id, h := range o.laneStatesByID {
-			h.liveVersionTracker = nil // its next query is due by the old clock
+		for _, lane := range o.lanes.All {
+			o.versions.OnClockStep(lane)
+			h := o.stateOf(lane)
 			if h.OpenWatch != nil {
 				h.clockStep = &watcher.ClockStep{WatchSeq: h.OpenWatch.Seq, Total: h.totalClockStep() + by}
 			} else {
 				h.clockStep = h.NewUndoCheckClockStep(oldNow, by)
 			}
 			if h.clockStep != nil {
-				_ = o.applyInputAndStartRollback(ctx, id, watcher.LaneInput{}) // after an error, the next input records it first
+				_ = o.applyInputAndStartRollback(ctx, h.ID, watcher.LaneInput{}) // after an error, the next input records it first
 			}
 		}
 		return nil

@@ -3,6 +3,9 @@ package loop
 import (
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
+	"github.com/bakewatch/bakewatch/watcher/loop/internal/desk"
+	"github.com/bakewatch/bakewatch/watcher/loop/internal/lanes"
+	"github.com/bakewatch/bakewatch/watcher/loop/internal/schedule"
 )
 
 type (
@@ -16,6 +19,15 @@ type (
 	StreamingSampler = rules.StreamingSampler
 	// QueryStream is [rules.QueryStream].
 	QueryStream = rules.QueryStream
+	// RollbackSwitch stores whether rollbacks are disarmed.
+	RollbackSwitch = desk.RollbackSwitch
+	// OpenWatchCounts counts open watches by their state.
+	OpenWatchCounts = lanes.OpenWatchCounts
+	// MissedTicks is a series of ticks at which some rules weren't evaluated in time.
+	MissedTicks = schedule.MissedTicks
+
+	// frontDesk gives an Owner the methods of its desk, without an exported field.
+	frontDesk = desk.Desk
 )
 
 // These are the values of package watcher.
@@ -24,3 +36,6 @@ var (
 	ErrNotActive        = watcher.ErrNotActive
 	BudgetJournalLaneID = watcher.BudgetJournalLaneID
 )
+
+// CurrentMissedTicks returns the series that goes on, or zero. It doesn't wait for the loop.
+func (o *Owner) CurrentMissedTicks() MissedTicks { return o.scheduler.CurrentMissedTicks() }

@@ -2,8 +2,8 @@ package loop
 
 import (
 	"math"
-	"slices"
 
+	"github.com/bakewatch/bakewatch/internal/evaluate"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
 )
@@ -13,44 +13,16 @@ const maxEvaluationsWithCurvesBytes = 32 << 10
 
 // addCurvesToEntry adds curves to the entries that people are notified of or look back at. In between, the journal needs
 // none: after a restart they are rebuilt with the evidence.
-func (s *watchEvaluator) addCurvesToEntry(e watcher.Entry) watcher.Entry {
+func addCurvesToEntry(s *evaluate.Watch, e watcher.Entry) watcher.Entry {
 	switch {
 	case e.Kind == watcher.EntryRollbackVerification, e.Outcome != "":
-		e.Evaluations = dropCurvesToFit(s.currentCurves().addToCopyOf(e.Evaluations), maxEvaluationsWithCurvesBytes)
+		e.Evaluations = dropCurvesToFit(s.Curves().AddTo(e.Evaluations), maxEvaluationsWithCurvesBytes)
 	case e.Ruling != nil:
 		ruling := *e.Ruling
-		ruling.Evaluations = dropCurvesToFit(s.currentCurves().addToCopyOf(ruling.Evaluations), maxEvaluationsWithCurvesBytes)
+		ruling.Evaluations = dropCurvesToFit(s.Curves().AddTo(ruling.Evaluations), maxEvaluationsWithCurvesBytes)
 		e.Ruling = &ruling
 	}
 	return e
-}
-
-// ruleCurves are the curves of a watch's rules so far. They are shared and never change.
-type ruleCurves []ruleCurve
-
-type ruleCurve struct {
-	ruleName string
-	curve    *rules.Curve
-}
-
-func (s *watchEvaluator) currentCurves() ruleCurves {
-	curves := make(ruleCurves, len(s.ruleStates))
-	for i, f := range s.ruleStates {
-		curves[i] = ruleCurve{f.Name, f.curveRecorder.Curve()}
-	}
-	return curves
-}
-
-// addToCopyOf returns the evaluations with the curves. A journaled curve stays while the rule catches up with it.
-func (curves ruleCurves) addToCopyOf(evaluations []rules.Evaluation) []rules.Evaluation {
-	evaluations = slices.Clone(evaluations)
-	for _, c := range curves {
-		i := slices.IndexFunc(evaluations, func(e rules.Evaluation) bool { return e.RuleName == c.ruleName })
-		if i >= 0 && c.curve.EndsAt().After(evaluations[i].Curve.EndsAt()) {
-			evaluations[i].Curve = c.curve
-		}
-	}
-	return evaluations
 }
 
 // dropCurvesToFit removes the least interesting curves until the evaluations fit into maxBytes. It

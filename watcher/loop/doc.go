@@ -5,7 +5,6 @@
 // One goroutine, [Owner.Run], owns all lanes. Prometheus queries and rollbacks run in the
 // background and send their results back to it.
 //
-// Start reading at Owner (owner.go), then Owner.appendEntriesForInput (drive.go): it is the step that every
-// input takes. Owner.tick (tick.go) evaluates the rules that are due. The ports to the outside
-// world are in ports.go. Work for thousands of watches is done in portions (portions.go), so that no input waits for it.
+// Start reading at Owner.Run (run.go), then Owner.appendEntriesForInput (drive.go): it is the step that every input
+// takes. stages.go lists the way from evaluations to a ruling. Each other job is a package in internal, which knows no Owner.
 package loop

@@ -9,6 +9,7 @@ import (
 
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
+	"github.com/bakewatch/bakewatch/watcher/loop/internal/lanes"
 )
 
 // maxEntriesPerInput limits the entries and conflicts per input, so that a lane can neither fill
@@ -39,27 +40,19 @@ func (o *Owner) applyInputAndStartRollback(ctx context.Context, id rules.LaneID,
 	})
 }
 
-type addressedInput struct {
-	lane      rules.LaneID
-	laneInput watcher.LaneInput
-}
-
-// maxConcurrentInputs is how many lanes wait for the journal together.
-const maxConcurrentInputs = 128
-
 // applyInputsAndStartRollbacks returns an error or nil for each input. Each must be for another lane, and none may be a round.
-func (o *Owner) applyInputsAndStartRollbacks(ctx context.Context, inputs []addressedInput) []error {
+func (o *Owner) applyInputsAndStartRollbacks(ctx context.Context, inputs []lanes.Input) []error {
 	errs := make([]error, len(inputs))
 	var writing sync.WaitGroup
 	for i, in := range inputs {
-		h := o.getOrCreateLaneState(in.lane)
+		h := o.getOrCreateLaneState(in.Lane)
 		writing.Go(func() {
-			errs[i] = o.runAndSuspendLaneOnRepeatedPanic(ctx, h, func() error { return o.appendEntriesForInput(ctx, h, in.laneInput) })
+			errs[i] = o.runAndSuspendLaneOnRepeatedPanic(ctx, h, func() error { return o.appendEntriesForInput(ctx, h, in.LaneInput) })
 		})
 	}
 	writing.Wait()
 	for i, in := range inputs {
-		if h := o.getOrCreateLaneState(in.lane); errs[i] == nil {
+		if h := o.getOrCreateLaneState(in.Lane); errs[i] == nil {
 			errs[i] = o.runAndSuspendLaneOnRepeatedPanic(ctx, h, func() error { return o.startPendingRollback(ctx, h) })
 		}
 	}
@@ -71,8 +64,8 @@ func (o *Owner) applyInputsAndStartRollbacks(ctx context.Context, inputs []addre
 // may pass the same input again. It changes only this lane, and reads others only for a round. So
 // several lanes may get other inputs concurrently.
 func (o *Owner) appendEntriesForInput(ctx context.Context, h *laneState, in watcher.LaneInput) (err error) {
-	defer o.publishLaneView(h) // evaluations change without an entry
-	h.nothingDueUntil = time.Time{}
+	defer o.lanes.Publish(h.State) // evaluations change without an entry
+	h.IdleUntil = time.Time{}
 	if err := o.recordUnwrittenVotes(ctx, h); err != nil {
 		return err
 	}
@@ -87,7 +80,7 @@ func (o *Owner) appendEntriesForInput(ctx context.Context, h *laneState, in watc
 			return nil
 		}
 		if e.Kind == watcher.EntryRulingChanged && in.EvaluationRound != nil && in.JoinableQuestions == nil {
-			if in.JoinableQuestions = o.listJoinableQuestions(h, in); in.JoinableQuestions != nil {
+			if in.JoinableQuestions = o.lanes.JoinableQuestions(h.State, in); in.JoinableQuestions != nil {
 				continue // rules again. Only now is it worth looking at all lanes.
 			}
 		}
@@ -96,7 +89,7 @@ func (o *Owner) appendEntriesForInput(ctx context.Context, h *laneState, in watc
 			in.IsJournalBusy = o.statusEntryLimiter.TokensAt(in.Now) < 1
 		}
 		if e.Kind == watcher.EntryRollbackDecided {
-			if in.ActiveSafetyGuards.BudgetSpentReason, err = o.checkAndChargeRollbackBudget(ctx, h, e); err != nil {
+			if in.ActiveSafetyGuards.BudgetSpentReason, err = o.budget.Charge(ctx, h.Lane, e); err != nil {
 				o.recordFailedAppend(h, watcher.Entry{Kind: watcher.EntryBudgetCharged, Ruling: e.Ruling}, fmt.Errorf("charge the rollback budget: %w", err))
 				return err
 			}
@@ -119,15 +112,15 @@ func (o *Owner) completeLaneInput(h *laneState, in watcher.LaneInput) watcher.La
 	in.IsJournalBusy, in.SkipsRepeatedVerdicts = room < 1, room < entriesReservedForNewVerdicts
 	in.ActiveSafetyGuards = o.ActiveSafetyGuardsForService(h.ID.Service)
 	if h.OpenWatch != nil {
-		if h.watchEvaluator.isCurrentForWatch(h.OpenWatch) {
-			in.LastEvaluations = h.watchEvaluator.lastEvaluations
+		if h.Current() != nil {
+			in.LastEvaluations = h.Evaluator.Evaluations
 		}
-		in.JoinedQuestionState = o.findStateOfJoinedQuestion(h.OpenWatch)
+		in.JoinedQuestionState = o.lanes.JoinedQuestionState(h.OpenWatch)
 		if in.Vote != nil && in.KnownVoteRefusal == nil {
 			// Check this before the input escalates the question, which may admit more voters.
 			in.KnownVoteRefusal = h.OpenWatch.CheckVote(*in.Vote)
 		}
-		in.ActiveSafetyGuards.BudgetSpentReason = o.rollbackBudgetTracker.currentBudgetSpentReason(*h.Lane, in.Now)
+		in.ActiveSafetyGuards.BudgetSpentReason = o.budget.SpentReason(*h.Lane, in.Now)
 		if len(h.OpenWatch.Plan.OnCallScheduleByGroup) > 0 {
 			in.OnCall = o.OnCallPeopleForPlan(*h.OpenWatch.Plan)
 		}
@@ -138,11 +131,11 @@ func (o *Owner) completeLaneInput(h *laneState, in watcher.LaneInput) watcher.La
 // appendAndApplyEntryOrReloadLane appends an entry and applies it to the lane once the journal has acknowledged it.
 func (o *Owner) appendAndApplyEntryOrReloadLane(ctx context.Context, h *laneState, e watcher.Entry) error {
 	e.ReplicaName, e.LeaseEpoch, e.Partition = o.ReplicaName, o.LeaseEpoch, o.Partition
-	if h.watchEvaluator.isCurrentForWatch(h.OpenWatch) {
-		e = h.watchEvaluator.addCurvesToEntry(e)
+	if h.Current() != nil {
+		e = addCurvesToEntry(h.Evaluator, e)
 	}
 	written, err := o.Journal.AppendIfLaneUnchanged(ctx, e)
-	if errors.Is(err, ErrJournalConflict) {
+	if errors.Is(err, watcher.ErrJournalConflict) {
 		o.Logger.Info("another replica wrote to this lane; reading it again", "lane", h.ID.String(), "kind", string(e.Kind), "after", e.Seq)
 		return o.reloadLane(ctx, h)
 	}
@@ -150,7 +143,7 @@ func (o *Owner) appendAndApplyEntryOrReloadLane(ctx context.Context, h *laneStat
 		return err
 	}
 	h.Lane = new(h.WithEntryApplied(written))
-	o.publishLaneView(h)
+	o.lanes.Publish(h.State)
 	if o.OnEntry != nil {
 		o.OnEntry(h.Lane, written)
 	}
@@ -159,11 +152,9 @@ func (o *Owner) appendAndApplyEntryOrReloadLane(ctx context.Context, h *laneStat
 		o.changeCount.Add(1)
 	}
 	if written.ClockStep != 0 {
-		h.watchEvaluator, h.liveVersionTracker = nil, nil // their instants are those of the old clock
+		h.DropEvaluator() // its instants are those of the old clock
 	}
-	if s := h.watchEvaluator; s != nil && (written.IsCompanionEvent || written.RenamedFrom != "") {
-		s.nextVersionMatchAt = written.At
-	}
+	o.versions.OnEntry(h.State, written)
 	if mayRollbackWaitFor(written) {
 		h.blockedEntry = nil
 	}
@@ -202,8 +193,8 @@ func (o *Owner) reloadLane(ctx context.Context, h *laneState) error {
 }
 
 func (o *Owner) restoreLaneFromEntries(h *laneState, entries []watcher.Entry) {
-	defer o.publishLaneView(h)
-	h.nothingDueUntil = time.Time{}
+	defer o.lanes.Publish(h.State)
+	h.IdleUntil = time.Time{}
 	wasSuspended := h.SuspendedReason != ""
 	if h.Lane = new(watcher.RebuildLane(h.ID, entries)); h.SuspendedReason != "" && !wasSuspended {
 		o.Logger.Error("lane is suspended", "lane", h.ID.String(), "reason", h.SuspendedReason)
@@ -211,4 +202,18 @@ func (o *Owner) restoreLaneFromEntries(h *laneState, entries []watcher.Entry) {
 	if h.DamageReason != "" {
 		o.Logger.Error("lane is damaged", "lane", h.ID.String(), "reason", h.DamageReason)
 	}
+}
+
+// recordUnwrittenVotes comes before every other input. Otherwise a countdown that has ended meanwhile
+// would roll back as if no one had objected.
+func (o *Owner) recordUnwrittenVotes(ctx context.Context, h *laneState) error {
+	votes := h.UnwrittenVotes
+	h.UnwrittenVotes = nil // recordFailedAppend puts a vote to keep back
+	for i := range votes {
+		if err := o.appendEntriesForInput(ctx, h, watcher.LaneInput{Vote: &votes[i]}); err != nil {
+			h.UnwrittenVotes = append(h.UnwrittenVotes, votes[i+1:]...)
+			return err
+		}
+	}
+	return nil
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/bakewatch/bakewatch/actions/authority"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
+	"github.com/bakewatch/bakewatch/watcher/loop/internal/lanes"
 	"github.com/bakewatch/bakewatch/watcher/messages"
 )
 
@@ -51,23 +52,11 @@ func (o *Owner) publishJournalProblems(problems []JournalProblem) {
 		if limit := o.CurrentOverallBudgetLimit(); limit != nil && o.Now().Sub(e.At) < time.Duration(limit.Period) {
 			reason := fmt.Sprintf("Journal entry %d (%s) is damaged.", e.Seq, e.Kind)
 			m := messages.BuildDamageMessageWithoutService("the rollback budget", reason, "It counts as one rollback against the budget of all services, but against no plan's budget.")
-			problems = append(problems, JournalProblem{BudgetJournalLaneID, reason, m})
+			problems = append(problems, JournalProblem{watcher.BudgetJournalLaneID, reason, m})
 		}
 	}
-	slices.SortStableFunc(problems, func(a, b JournalProblem) int { return compareLaneIDs(a.Lane, b.Lane) })
+	slices.SortStableFunc(problems, func(a, b JournalProblem) int { return lanes.CompareIDs(a.Lane, b.Lane) })
 	o.journalProblems.Store(&problems)
-}
-
-func (o *Owner) rememberLastDamagedCharge() {
-	lane := o.rollbackBudgetTracker.budgetJournalLane
-	if lane.DamageReason != "" {
-		o.Logger.Warn("the lane of the rollback budget is damaged", "reason", lane.DamageReason)
-	}
-	for _, e := range lane.BudgetLaneChargeEntries {
-		if e.BudgetCharge.WatchSeq == 0 {
-			o.lastDamagedCharge = e
-		}
-	}
 }
 
 // blockedEntry is an entry that the journal refuses, and that a rollback may wait for.
@@ -82,7 +71,7 @@ const appendErrorLogInterval = 10 * time.Second
 func (o *Owner) recordFailedAppend(h *laneState, e watcher.Entry, err error) {
 	o.MetricsRecorder.CountFailedAppend(e.Kind)
 	if e.Kind == watcher.EntryVoted && e.Vote.Choice == authority.ChoiceKeepVersion {
-		h.unwrittenVotes = append(h.unwrittenVotes, *e.Vote)
+		h.UnwrittenVotes = append(h.UnwrittenVotes, *e.Vote)
 	}
 	isNewlyBlocked := h.blockedEntry == nil && mayRollbackWaitFor(e)
 	if isNewlyBlocked || time.Since(h.appendErrorLoggedAt) >= appendErrorLogInterval {

@@ -27,7 +27,7 @@ func (o *Owner) logPanicAndSuspendLaneIfRepeated(ctx context.Context, h *laneSta
 	if h.panicCount >= maxPanicsPerLane && h.SuspendedReason == "" {
 		h.Lane = new(*h.Lane)
 		h.SuspendedReason = fmt.Sprintf("It caused %d panics. The last one: %v.", h.panicCount, cause)
-		o.publishLaneView(h)
+		o.lanes.Publish(h.State)
 		o.journalLaneSuspension(ctx, h)
 	}
 	return fmt.Errorf("lane %s: panic: %v", h.ID, cause)

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"iter"
 
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
@@ -28,12 +27,12 @@ func (o *Owner) checkNotWatchedByOtherPartition(id rules.LaneID, entries []watch
 
 // ObserveEntry tells a partition what the others do. Call it for every entry since LoadJournal began, in order.
 func (o *Owner) ObserveEntry(e watcher.Entry) {
-	if e.Partition == o.Partition || e.Lane == BudgetJournalLaneID {
+	if e.Partition == o.Partition || e.Lane == watcher.BudgetJournalLaneID {
 		return
 	}
-	o.sendFunctionToLoop(func(ctx context.Context) {
+	o.tasks.Send(func(ctx context.Context) {
 		lane := watcher.Lane{ID: e.Lane}
-		if h := o.findLaneInAnyPartition(e.Lane); h != nil {
+		if h := o.lanes.Find(e.Lane); h != nil {
 			lane = *h.Lane
 		}
 		switch {
@@ -46,28 +45,12 @@ func (o *Owner) ObserveEntry(e watcher.Entry) {
 	})
 }
 
-// rememberLaneOfOtherPartition keeps only what attribution needs of a plan. If the lane was this partition's, it is
-// emptied: its next input meets a conflict in the journal, and reads it again.
-func (o *Owner) rememberLaneOfOtherPartition(lane watcher.Lane) {
-	if lane.OpenWatch != nil {
-		w := *lane.OpenWatch
-		w.Plan = new(reducePlanForAttribution(*w.Plan))
-		o.plansOfOtherPartitions[lane.ID] = w.Plan
-		lane.OpenWatch = &w
-	}
-	o.lanesOfOtherPartitions[lane.ID] = &laneState{Lane: &lane}
-	if h := o.laneStatesByID[lane.ID]; h != nil {
-		*h = laneState{Lane: &watcher.Lane{ID: lane.ID}, index: h.index}
-		o.laneSnapshotsByID.Delete(lane.ID)
-	}
-}
-
 // RedistributeLanes takes over the lanes that this partition has gained, and forgets those it has lost.
 func (o *Owner) RedistributeLanes(ctx context.Context) error {
 	var gained []rules.LaneID
-	err := o.runInLoopAndWait(ctx, func(context.Context) error {
-		for h := range o.lanesOfAllPartitionsFrom(0) {
-			switch owner, isHeld := o.PartitionOfLane(h.ID), o.laneStatesByID[h.ID] == h; {
+	err := o.tasks.Call(ctx, func(context.Context) error {
+		for h := range o.lanes.Everywhere(0) {
+			switch owner, isHeld := o.PartitionOfLane(h.ID), o.lanes.Own(h.ID) == h; {
 			case owner == o.Partition && !isHeld:
 				gained = append(gained, h.ID)
 			case owner != o.Partition && owner != "" && isHeld && h.LastEntrySeq > 0:
@@ -78,7 +61,7 @@ func (o *Owner) RedistributeLanes(ctx context.Context) error {
 	})
 	for _, id := range gained { // one at a time, so that watches go on in between
 		if err == nil {
-			err = o.runInLoopAndWait(ctx, func(ctx context.Context) error { return o.reloadLane(ctx, o.getOrCreateLaneState(id)) })
+			err = o.tasks.Call(ctx, func(ctx context.Context) error { return o.reloadLane(ctx, o.getOrCreateLaneState(id)) })
 		}
 	}
 	return err
@@ -86,8 +69,8 @@ func (o *Owner) RedistributeLanes(ctx context.Context) error {
 
 // ListWatchedLanes returns this partition's lanes that have an open watch.
 func (o *Owner) ListWatchedLanes(ctx context.Context) (watched []rules.LaneID, err error) {
-	err = o.runInLoopAndWait(ctx, func(context.Context) error {
-		for _, h := range o.laneStates {
+	err = o.tasks.Call(ctx, func(context.Context) error {
+		for _, h := range o.lanes.All {
 			if h.OpenWatch != nil {
 				watched = append(watched, h.ID)
 			}
@@ -97,31 +80,10 @@ func (o *Owner) ListWatchedLanes(ctx context.Context) (watched []rules.LaneID, e
 	return watched, err
 }
 
-// findLaneInAnyPartition returns the newest state of a lane, or nil.
-func (o *Owner) findLaneInAnyPartition(id rules.LaneID) *laneState {
-	own, other := o.laneStatesByID[id], o.lanesOfOtherPartitions[id]
-	if other != nil && (own == nil || own.LastEntrySeq < other.LastEntrySeq) {
-		return other
-	}
-	return own
-}
-
-// lanesOfAllPartitionsFrom yields each lane once, as findLaneInAnyPartition returns it. It begins at an index of laneStates.
-func (o *Owner) lanesOfAllPartitionsFrom(index int) iter.Seq[*laneState] {
-	return func(yield func(*laneState) bool) {
-		for i := range o.laneStates {
-			h := o.laneStates[(index+i)%len(o.laneStates)]
-			if o.lanesOfOtherPartitions[h.ID] != nil {
-				h = o.findLaneInAnyPartition(h.ID)
-			}
-			if !yield(h) {
-				return
-			}
-		}
-		for id, h := range o.lanesOfOtherPartitions {
-			if o.laneStatesByID[id] == nil && !yield(h) {
-				return
-			}
-		}
+func (o *Owner) rememberLaneOfOtherPartition(lane watcher.Lane) {
+	o.lanes.RememberForeign(lane)
+	if h := o.lanes.Own(lane.ID); h != nil {
+		o.states.Forget(h)
+		o.versions.Forget(h)
 	}
 }

@@ -20,13 +20,6 @@ type RollbackRunner interface {
 	QueryLiveVersion(ctx context.Context, rollback rules.RollbackSpec, subject actions.RollbackSubject) (string, error)
 }
 
-// RollbackSwitch stores whether rollbacks are disarmed. An empty service means all services.
-type RollbackSwitch interface {
-	// DisarmServiceOrAll never shortens an earlier order, because that would be a way to arm.
-	DisarmServiceOrAll(ctx context.Context, service, by, reason string, duration time.Duration) error
-	ArmServiceOrAll(ctx context.Context, service, by string) error
-}
-
 // MetricsRecorder receives what the loop does, to count it.
 type MetricsRecorder interface {
 	CountEntry(e watcher.Entry)
@@ -44,9 +37,14 @@ type MetricsRecorder interface {
 
 type noopMetricsRecorder struct{}
 
-func (noopMetricsRecorder) ObserveTimeToDecision(time.Duration)                {}
-func (noopMetricsRecorder) ObserveTimeToFirstVerdict(time.Duration)            {}
-func (noopMetricsRecorder) CountEntry(watcher.Entry)                           {}
-func (noopMetricsRecorder) CountFailedAppend(watcher.EntryKind)                {}
-func (noopMetricsRecorder) SetOpenWatches(int)                                 {}
+func (noopMetricsRecorder) ObserveTimeToDecision(time.Duration) {}
+
+func (noopMetricsRecorder) ObserveTimeToFirstVerdict(time.Duration) {}
+
+func (noopMetricsRecorder) CountEntry(watcher.Entry) {}
+
+func (noopMetricsRecorder) CountFailedAppend(watcher.EntryKind) {}
+
+func (noopMetricsRecorder) SetOpenWatches(int) {}
+
 func (noopMetricsRecorder) ObserveTickAndMissedEvaluations(time.Duration, int) {}

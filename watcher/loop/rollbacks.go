@@ -29,11 +29,11 @@ func (o *Owner) startPendingRollback(ctx context.Context, h *laneState) error {
 	if !owed {
 		return nil
 	}
-	c, known := o.backgroundTasks.grantExecutionsByIdempotencyKey[grant.IdempotencyKey()]
+	c, known := o.grants[grant.IdempotencyKey()]
 	// This process wrote the intent, but the acknowledgement was lost.
 	if !known && h.OpenWatch.RollbackIntentLeaseHolder == (watcher.LeaseHolder{ReplicaName: o.ReplicaName, LeaseEpoch: o.LeaseEpoch}) {
 		c, known = &grantExecution{runOrResume: o.RollbackRunner.Run}, true
-		o.backgroundTasks.grantExecutionsByIdempotencyKey[grant.IdempotencyKey()] = c
+		o.grants[grant.IdempotencyKey()] = c
 	}
 	switch {
 	case !known:
@@ -42,7 +42,7 @@ func (o *Owner) startPendingRollback(ctx context.Context, h *laneState) error {
 		return nil
 	}
 	c.started = true
-	o.backgroundTasks.runningRollbackCount++
+	o.runningRollbackCount++
 	go func(lane watcher.Lane, grant actions.Grant) { // copies, because the loop goes on changing the lane
 		end := o.superviseRollback(lane, grant, c)
 		select {
@@ -62,12 +62,12 @@ func (o *Owner) takeOverRollbackIfOverdue(ctx context.Context, h *laneState, gra
 	if err := o.reloadLane(ctx, h); err != nil {
 		return err
 	}
-	o.backgroundTasks.grantExecutionsByIdempotencyKey[grant.IdempotencyKey()] = &grantExecution{runOrResume: o.RollbackRunner.Resume}
+	o.grants[grant.IdempotencyKey()] = &grantExecution{runOrResume: o.RollbackRunner.Resume}
 	return nil // the next tick resumes it, if it hasn't ended
 }
 
 func (o *Owner) handleRollbackEnd(ctx context.Context, end rollbackEnd) {
-	o.backgroundTasks.runningRollbackCount--
+	o.runningRollbackCount--
 	if !end.wasCancelledByShutdown {
 		o.recordRollbackEnd(ctx, end)
 	}
@@ -79,7 +79,7 @@ func (o *Owner) recordRollbackEnd(ctx context.Context, end rollbackEnd) {
 		o.unwrittenRollbackEnds = append(o.unwrittenRollbackEnds, end)
 		return
 	}
-	delete(o.backgroundTasks.grantExecutionsByIdempotencyKey, end.result.IdempotencyKey)
+	delete(o.grants, end.result.IdempotencyKey)
 }
 
 func (o *Owner) retryUnwrittenRollbackEnds(ctx context.Context) {

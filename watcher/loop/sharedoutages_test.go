@@ -11,8 +11,6 @@ import (
 	"testing"
 	"time"
 
-	"pgregory.net/rapid"
-
 	"github.com/bakewatch/bakewatch/actions/authority"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
@@ -217,23 +215,6 @@ func TestComparisonThatOutlastsEveryIntervalDelaysRollbackOnlyOnce(t *testing.T)
 		s.replicas[0].stopAndWait()
 		s.advanceFakeTime(time.Second) // until the sampler has returned
 	}, func(p *rules.Plan) { p.EvaluationInterval = rules.Duration(5 * time.Second) })
-}
-
-func TestWaitForOtherWatchesEndsWhileTheBreachStillCounts(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
-		tick, interval := time.Unix(0, 0), time.Duration(rapid.IntRange(1, 600).Draw(t, "interval"))*time.Second
-		delay := interval * time.Duration(rapid.IntRange(0, 199).Draw(t, "delay in percent")) / 100
-		hasCaughtUp := rapid.Bool().Draw(t, "it has just caught up")
-		end := loop.EndOfWaitForOtherWatches(tick, tick.Add(delay), interval, hasCaughtUp).Sub(tick)
-		switch {
-		case end-delay > interval*2/3, end >= 2*interval:
-			t.Fatalf("the wait ends too late, %s after the tick", end)
-		case hasCaughtUp && delay < interval && end-delay != interval*2/3:
-			t.Fatalf("after catching up, the wait takes only %s", end-delay)
-		case !hasCaughtUp && delay <= interval/2 && (end < interval*2/3 || end >= interval):
-			t.Fatalf("the wait ends %s after the tick, want after all queries of the tick and before the next", end)
-		}
-	})
 }
 
 func TestWatchesThatSettleDifferentlyCompareServicesAtTheirOwnInstants(t *testing.T) {

@@ -14,18 +14,13 @@ type Simulation struct {
 	endedRollbacks map[rules.LaneID]rollbackEnd
 }
 
-// maxSimulatedBackgroundTasks is how many tasks of one tick can leave their result and end.
-const maxSimulatedBackgroundTasks = 4096
-
 // NewSimulation returns a simulation whose queries and rollbacks use ctx.
 func NewSimulation(ctx context.Context, c Config) (*Simulation, error) {
 	o, err := NewOwner(c)
 	if err != nil {
 		return nil, err
 	}
-	o.backgroundTasks.ctx = ctx
-	o.loopFunctionsCh = make(chan func(context.Context), maxSimulatedBackgroundTasks)
-	o.requestsCh = o.loopFunctionsCh
+	o.tasks.Simulate(ctx)
 	return &Simulation{owner: o, endedRollbacks: map[rules.LaneID]rollbackEnd{}}, nil
 }
 
@@ -41,8 +36,8 @@ func (s *Simulation) SetLedger(id rules.LaneID, l watcher.Ledger) {
 
 // Evaluations returns the latest evaluations of the lane's open watch. The journal only has some of them.
 func (s *Simulation) Evaluations(id rules.LaneID) []rules.Evaluation {
-	if h := s.owner.getOrCreateLaneState(id); h.watchEvaluator.isCurrentForWatch(h.OpenWatch) {
-		return h.watchEvaluator.lastEvaluations
+	if h := s.owner.getOrCreateLaneState(id); h.Current() != nil {
+		return h.Evaluator.Evaluations
 	}
 	return nil
 }
@@ -71,14 +66,8 @@ func (s *Simulation) EndRollback(ctx context.Context, id rules.LaneID) {
 
 func (s *Simulation) finishBackgroundTasks(ctx context.Context) {
 	o := s.owner
-	for {
-		o.backgroundTasks.runningQueriesWaitGroup.Wait()
-		if len(o.loopFunctionsCh) == 0 {
-			break
-		}
-		(<-o.loopFunctionsCh)(ctx)
-	}
-	for len(s.endedRollbacks) < o.backgroundTasks.runningRollbackCount {
+	o.tasks.Settle(ctx)
+	for len(s.endedRollbacks) < o.runningRollbackCount {
 		end := <-o.endedRollbacksCh
 		s.endedRollbacks[end.lane] = end
 	}

@@ -21,7 +21,7 @@ const confirmationTimeout = 5 * time.Second
 // superviseRollback runs or resumes the watch's rollback. Like everything in this file, it runs outside the loop and
 // trusts only the server: after a freeze, the loop's memory is old.
 func (o *Owner) superviseRollback(lane watcher.Lane, grant actions.Grant, c *grantExecution) rollbackEnd {
-	ctx, key := o.backgroundTasks.ctx, grant.IdempotencyKey()
+	ctx, key := o.tasks.Ctx, grant.IdempotencyKey()
 	id, w := lane.ID, lane.OpenWatch
 	var wasCalled atomic.Bool
 	result := c.runOrResume(ctx, grant.WithSupervision(actions.Supervision{
@@ -30,7 +30,7 @@ func (o *Owner) superviseRollback(lane watcher.Lane, grant actions.Grant, c *gra
 		AnnouncedName: lane.AnnouncedNameOfLiveVersion,
 		OnCall:        func() { wasCalled.Store(true) },
 		OnDelay: func(ctx context.Context, delay actions.RollbackDelay) {
-			_ = o.runInLoopAndWait(ctx, func(ctx context.Context) error {
+			_ = o.tasks.Call(ctx, func(ctx context.Context) error {
 				return o.applyInputAndStartRollback(ctx, id, watcher.LaneInput{RollbackDelay: delay})
 			})
 		},

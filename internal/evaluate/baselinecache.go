@@ -1,0 +1,180 @@
+package evaluate
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/bakewatch/bakewatch/rules"
+)
+
+// Baselines holds query results from before deployments, shared by all rules that need the same
+// ones. It lives in memory only. The zero value is empty.
+type Baselines struct {
+	seriesByKey map[baselineKey]*pastSeries
+	// urgentQueue has the requests of plain limits, and of rules that hold long results in memory.
+	urgentQueue, otherQueue baselineQueue
+	waitingRules            []*Progress // those that have their series
+	lastEvictionAt          time.Time
+}
+
+const (
+	// maxCachedBaselineInstants limits the memory: an instant takes about 60 bytes if its query returns one
+	// series. Results that a rule waits for are never evicted, so rules wait for their turn.
+	maxCachedBaselineInstants = 500_000
+	// maxIdleBaselineInstants is what stays when no rule waits: a week of one watch.
+	maxIdleBaselineInstants = 100_000
+	// maxIdleBaselineSeries is for those of a single instant, which take about 1 kB each.
+	maxIdleBaselineSeries = 200
+	// unusedBaselineTTL is how long results are kept for the next watch.
+	unusedBaselineTTL = time.Hour
+	// maxInstantsPerBaselineRequest is the size of one request: a week of minutes takes six. If the server
+	// can't cope, requests shrink down to minInstantsPerBaselineRequest.
+	maxInstantsPerBaselineRequest = 2000
+	minInstantsPerBaselineRequest = 50
+	// maxInstantsOfShortRequest tells minutes from days.
+	maxInstantsOfShortRequest = 250
+)
+
+func (p *Baselines) addToQueue(f *Progress) {
+	r := f.learning
+	if r.isQueued = true; r.holdsLongResults || r.Request.IsOptional() && !r.isRequestLong() {
+		p.urgentQueue.add(f)
+	} else {
+		p.otherQueue.add(f)
+	}
+}
+
+func (r *learning) isRequestLong() bool {
+	return r.Request.InstantCount() > maxInstantsOfShortRequest
+}
+
+// releaseSeries ends the wait of a rule. The series stay in the cache for others.
+func (r *learning) releaseSeries() {
+	for _, series := range r.requestedSeries {
+		series.waitingRuleCount--
+	}
+	r.requestedSeries = nil
+}
+
+func (r *pastSeries) isUnused() bool { return r.waitingRuleCount == 0 && !r.isQueryRunning }
+
+// dropRulesNoLongerWaiting removes rules that have their results or whose watch is over.
+func (p *Baselines) dropRulesNoLongerWaiting() {
+	p.waitingRules = slices.DeleteFunc(p.waitingRules, func(f *Progress) bool {
+		r := f.learning
+		if r != nil && !f.Watch.IsCurrent() {
+			r.releaseSeries()
+		}
+		return r == nil || r.requestedSeries == nil
+	})
+}
+
+// evictUnused deletes results that no rule waits for, oldest first, once they expire or the cache
+// is full.
+func (p *Baselines) evictUnused(now time.Time) {
+	var unused []*pastSeries
+	for _, r := range p.seriesByKey {
+		if r.isUnused() {
+			unused = append(unused, r)
+		}
+	}
+	slices.SortFunc(unused, func(a, b *pastSeries) int { return a.lastUsedAt.Compare(b.lastUsedAt) })
+	size, isIdle := p.Size(), len(p.waitingRules) == 0
+	for _, r := range unused {
+		isFull := size > maxCachedBaselineInstants || isIdle && (size > maxIdleBaselineInstants || len(p.seriesByKey) > maxIdleBaselineSeries)
+		if !isFull && now.Sub(r.lastUsedAt) < unusedBaselineTTL {
+			break
+		}
+		size -= r.requestedInstantCount
+		delete(p.seriesByKey, r.key)
+	}
+	if isIdle {
+		p.seriesByKey, p.waitingRules = maps.Collect(maps.All(p.seriesByKey)), nil // neither shrinks by itself
+	}
+	p.lastEvictionAt = now
+}
+
+// Size returns the size of the cache, including results that are still to come.
+func (p *Baselines) Size() (instants int) {
+	for _, r := range p.seriesByKey {
+		instants += r.requestedInstantCount
+	}
+	return instants
+}
+
+// reserveSeriesForQueuedRules gives queued rules their entries in the cache while there is room. Unused entries count
+// as room. The only rule always gets its entries, however large.
+func (p *Baselines) reserveSeriesForQueuedRules(now time.Time) (hasReserved bool) {
+	if len(p.urgentQueue.groups)+len(p.otherQueue.groups) == 0 {
+		return false
+	}
+	room := maxCachedBaselineInstants
+	for _, r := range p.seriesByKey {
+		if !r.isUnused() {
+			room -= r.requestedInstantCount
+		}
+	}
+	reserve := func(f *Progress) bool {
+		if !f.Watch.IsCurrent() {
+			return true
+		}
+		r := f.learning
+		keys := make([]baselineKey, len(r.Request.Queries))
+		for i, q := range r.Request.Queries {
+			if keys[i] = newBaselineKey(q, r.Request); p.seriesByKey[keys[i]] == nil || p.seriesByKey[keys[i]].isUnused() {
+				room -= r.Request.InstantCount()
+			}
+		}
+		if room < 0 && len(p.waitingRules) > 0 {
+			return false
+		}
+		r.requestedSeries = make([]*pastSeries, len(keys))
+		for i, key := range keys {
+			r.requestedSeries[i] = p.findOrCreateSeries(key, r.Request.Queries[i], r.Request, now)
+		}
+		p.waitingRules, hasReserved = append(p.waitingRules, f), true
+		return true
+	}
+	// If every bit of room were filled at once, rules would start one by one, and share no request.
+	isWorthBeginning := func(instantCount int) bool {
+		return room >= min(instantCount, maxCachedBaselineInstants*3/4) || len(p.waitingRules) == 0
+	}
+	if p.urgentQueue.removeWhile(isWorthBeginning, reserve) {
+		p.otherQueue.removeWhile(isWorthBeginning, reserve)
+	}
+	return hasReserved
+}
+
+func (p *Baselines) findOrCreateSeries(key baselineKey, q rules.Query, over rules.BaselineRequest, now time.Time) *pastSeries {
+	r := p.seriesByKey[key]
+	if p.seriesByKey == nil {
+		p.seriesByKey = map[baselineKey]*pastSeries{}
+	}
+	if r == nil {
+		r = &pastSeries{key: key, query: q, from: over.From, step: over.Step, requestedInstantCount: over.InstantCount(), nextQueryInstantCount: maxInstantsPerBaselineRequest}
+		p.seriesByKey[key] = r
+	}
+	r.lastUsedAt, r.lastRequestError = now, nil // a new waiter retries after a failure
+	r.waitingRuleCount++
+	return r
+}
+
+// groupDueQueriesAndMarkRunning returns the requests to send now. Queries for the same instants share one.
+func (p *Baselines) groupDueQueriesAndMarkRunning() map[Batch][]*pastSeries {
+	requests := map[Batch][]*pastSeries{}
+	for _, f := range p.waitingRules {
+		for _, r := range f.learning.requestedSeries {
+			left := r.requestedInstantCount - len(r.results)
+			if r.isQueryRunning || r.lastRequestError != nil || left == 0 {
+				continue
+			}
+			r.isQueryRunning = true
+			from := r.from.Add(time.Duration(len(r.results)) * r.step)
+			to := from.Add(time.Duration(min(r.nextQueryInstantCount, left)-1) * r.step)
+			b := Batch{Prometheus: r.query.PrometheusName, From: from, To: to, Step: r.step, Timeout: rangeQueryTimeout}
+			requests[b] = append(requests[b], r)
+		}
+	}
+	return requests
+}

@@ -1,0 +1,159 @@
+package evaluate
+
+import (
+	"slices"
+	"time"
+
+	"github.com/bakewatch/bakewatch/rules"
+)
+
+// learning is how far a rule has learned its baseline: what was normal before the
+// deployment. Until it is done, the rule is inconclusive and its evaluations wait.
+type learning struct {
+	*Baseline
+	failureCount        int  // of those at which the server answered other queries
+	holdsLongResults    bool // of earlier requests
+	isQueued            bool
+	requestedSeries     []*pastSeries // one per query of the request; nil: it waits for its turn
+	isProcessingResults bool          // Learn is running in the background
+}
+
+// Queue queues the rules that have no baseline yet. After a failure they retry at the
+// next instant.
+func (p *Baselines) Queue(w *Watch, last time.Time) {
+	for _, f := range w.Rules {
+		f.addStandInIfLate(last)
+		if f.learning == nil && f.successor != nil {
+			f = f.successor
+		}
+		if f.learning != nil && !f.learning.isQueued && (f.Err == nil || last.After(f.lastAttemptedInstant)) {
+			p.addToQueue(f)
+		}
+	}
+}
+
+// Advance returns the work that the caller must do: lessons whose results have arrived, and what others still need to
+// have read. blind has a watch for each rule whose baseline has failed.
+func (p *Baselines) Advance(now time.Time) (lessons []*Lesson, readings []Reading, blind []*Watch) {
+	p.dropRulesNoLongerWaiting()
+	if p.reserveSeriesForQueuedRules(now) || now.Sub(p.lastEvictionAt).Abs() >= time.Minute {
+		p.evictUnused(now)
+	}
+	for _, f := range p.waitingRules {
+		switch whole, failed := f.learning.haveAllResultsArrived(); {
+		case whole:
+			lessons = append(lessons, f.newLesson(nil))
+		case failed != nil && f.canSkipBaseline():
+			f.addSuccessor()
+			lessons = append(lessons, f.newLesson(failed))
+		case failed != nil:
+			f.makeBlindAfterBaselineFailure(failed, f.Watch.Latest(now))
+			blind = append(blind, f.Watch)
+		}
+	}
+	p.dropRulesNoLongerWaiting()
+	for b, parts := range Merge(p.groupDueQueriesAndMarkRunning(), maxInstantsPerBaselineRequest) {
+		readings = append(readings, Reading{b, parts})
+	}
+	return lessons, readings, blind
+}
+
+// haveAllResultsArrived reports whether all results of the request have arrived, or why one failed.
+func (r *learning) haveAllResultsArrived() (whole bool, failed error) {
+	if r.requestedSeries == nil || r.isProcessingResults {
+		return false, nil
+	}
+	whole = true
+	for _, part := range r.requestedSeries {
+		if part.lastRequestError != nil {
+			return false, part.lastRequestError
+		}
+		whole = whole && len(part.results) == part.requestedInstantCount
+	}
+	return whole, nil
+}
+
+// maxOptionalBaselineFailures is how often an optional baseline may fail before the rule continues without
+// it.
+const maxOptionalBaselineFailures = 3
+
+func (f *Progress) canSkipBaseline() bool {
+	r := f.learning
+	return !f.needsWholePast && r.Request.IsOptional() && r.failureCount >= maxOptionalBaselineFailures
+}
+
+// makeBlindAfterBaselineFailure makes the rule blind until its baseline can be read.
+func (f *Progress) makeBlindAfterBaselineFailure(err error, last time.Time) {
+	f.FailBaseline(err)
+	f.lastAttemptedInstant = last
+	r := f.learning
+	if !slices.ContainsFunc(r.requestedSeries, func(p *pastSeries) bool { return p.lastRequestError != nil && p.wasServerDown }) {
+		r.failureCount++
+	}
+	if f.needsWholePast { // the request may be too heavy for the server, and a stand-in does the work
+		f.lastAttemptedInstant = last.Add(time.Duration(r.failureCount/maxOptionalBaselineFailures) * f.Watch.Interval)
+	}
+	r.isQueued = false
+	r.releaseSeries()
+}
+
+// Reading is one request for the past.
+type Reading struct {
+	Batch
+	parts []Part[*pastSeries]
+}
+
+// Queries returns what to ask for.
+func (r Reading) Queries() (queries []rules.Query) {
+	for _, part := range r.parts {
+		for _, series := range part.Members {
+			queries = append(queries, series.query)
+		}
+	}
+	return queries
+}
+
+// Answer takes the results of Queries. A failure while the whole server is down doesn't count against a baseline.
+func (r Reading) Answer(results [][]rules.QueryResult, isServerDown bool) {
+	for _, part := range r.parts {
+		for _, series := range part.Members {
+			series.addResultsUntilRetry(r.Cut(part.Batch, results[0]))
+			series.wasServerDown, results = isServerDown, results[1:]
+		}
+	}
+}
+
+// Lesson is the results of a rule's request. Set Excluded, call Learn in any goroutine, and then Baselines.Finish.
+type Lesson struct {
+	Rule     *Progress
+	Excluded []rules.TimeRange
+	learning *learning
+	results  [][]rules.QueryResult
+	learned  Learned
+}
+
+// newLesson gives the error unread to results that are missing from an optional baseline.
+func (f *Progress) newLesson(unread error) *Lesson {
+	f.learning.isProcessingResults = true
+	l := &Lesson{Rule: f, learning: f.learning}
+	for _, series := range f.learning.requestedSeries {
+		l.results = append(l.results, series.resultsPaddedWithError(unread))
+	}
+	return l
+}
+
+// Learn takes a while.
+func (l *Lesson) Learn() { l.learned = l.learning.Learn(l.results, l.Excluded) }
+
+// Finish queues the rule's next request, or lets its evaluations start. It returns false if the rule just goes on reading.
+func (p *Baselines) Finish(l *Lesson) (hasChanged bool) {
+	f, hadFailed := l.Rule, l.Rule.Err != nil
+	l.learning.releaseSeries()
+	f.Advance(l.learned)
+	if f.scheduleNextStep(l.learning.holdsLongResults || l.learning.isRequestLong()); f.learning != nil {
+		p.addToQueue(f)
+		return hadFailed
+	}
+	f.Watch.replaceRule(f)
+	return true
+}

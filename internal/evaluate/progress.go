@@ -1,0 +1,146 @@
+package evaluate
+
+import (
+	"errors"
+	"time"
+
+	"github.com/bakewatch/bakewatch/rules"
+)
+
+// Progress is a rule of a Watch, and how far it has been evaluated.
+type Progress struct {
+	*Rule
+	Trace
+	Watch           *Watch
+	IsQuerying      bool // from BeginQuery until the caller has passed its evaluation on
+	HasJustCaughtUp bool // its last results were for several instants
+
+	prometheus           string
+	next                 time.Time // the first instant that is not evaluated yet
+	lastAttemptedInstant time.Time // the last instant that was queried, or was due while a query ran
+	waitsForItsTurn      bool      // to catch up; then it isn't blind, although its last query timed out
+	learning             *learning // nil: the baseline is learned, or the rule needs none
+	waitsForPastSince    time.Time
+	successor            *Progress // nil: this is no stand-in
+	needsWholePast       bool      // it skips no optional baseline
+	curveRecorder        rules.CurveRecorder
+}
+
+// Limits of one request that catches up.
+const (
+	MaxCatchUp        = 500
+	rangeQueryTimeout = 2 * time.Minute
+)
+
+func (w *Watch) newProgress(rule *Rule, c Config) *Progress {
+	at := c.Deployment.OccurredAt
+	f := &Progress{Rule: rule, Trace: Trace{deployedAt: at}, Watch: w, prometheus: c.Plan.PrometheusName, next: w.firstAfter(at)}
+	if c.CurveBeforeRollback != nil {
+		f.curveRecorder = rules.NewCurveRecorderAfterRollback(c.CurveBeforeRollback(rule.Name), at)
+	}
+	f.scheduleNextStep(false)
+	return f
+}
+
+// scheduleNextStep notes what the rule needs next: a baseline, its instants, or nothing ever again.
+func (f *Progress) scheduleNextStep(holdsLongResults bool) {
+	f.learning = nil
+	switch {
+	case f.IsBroken:
+		f.next = Never
+	case f.Baseline != nil:
+		f.learning = &learning{Baseline: f.Baseline, holdsLongResults: holdsLongResults}
+	}
+}
+
+// BeginQueryIfDue returns the instants that the rule must be evaluated at now.
+func (f *Progress) BeginQueryIfDue(last time.Time) (b Batch, isDue bool) {
+	switch {
+	case f.learning != nil:
+		return b, false // evaluations wait for the baseline
+	case f.IsQuerying:
+		f.lastAttemptedInstant = last
+		return b, false // it catches up later
+	case f.next.After(last), f.Err != nil && !last.After(f.lastAttemptedInstant):
+		return b, false // up to date, or already tried at this instant: don't overload a server in trouble
+	}
+	return f.BeginQuery(last), true
+}
+
+// BeginQuery returns the instants that the rule is behind by, up to last.
+func (f *Progress) BeginQuery(last time.Time) Batch {
+	first, step := f.next, f.Watch.Interval
+	f.lastAttemptedInstant, f.IsQuerying = last, true
+	if !last.After(first) {
+		return Batch{Prometheus: f.prometheus, From: first, To: first, Timeout: step}
+	}
+	if longest := first.Add((MaxCatchUp - 1) * step); last.After(longest) {
+		last = longest
+	}
+	return Batch{Prometheus: f.prometheus, From: first, To: last, Step: step, Timeout: rangeQueryTimeout}
+}
+
+// AddBatch evaluates the rule at every instant of a batch: results[i][j] is query i at the j-th
+// instant. It stops at an instant that must be queried again. It overwrites the buffer. wasBehindOthers says that the
+// time ran out while the server was answering other rules.
+func (f *Progress) AddBatch(b Batch, results [][]rules.QueryResult, buffer []rules.QueryResult, wasBehindOthers bool) {
+	defer func() { f.waitsForItsTurn = wasBehindOthers && f.hasTimedOut() }()
+	defer f.BlindOnPanic()
+	at, step := b.From, b.Step
+	f.HasJustCaughtUp = step != 0
+	for j := 0; !at.After(b.To); j++ {
+		row := buffer[:0]
+		for _, ofQuery := range results {
+			row = append(row, ofQuery[j])
+		}
+		f.evaluateInstant(at, row)
+		if f.MustRetry() || step == 0 {
+			return
+		}
+		at = at.Add(step)
+	}
+}
+
+// evaluateInstant evaluates the rule at one instant, and goes on to the next unless this one must be queried again.
+func (f *Progress) evaluateInstant(at time.Time, results []rules.QueryResult) {
+	f.Add(at, results)
+	if f.Err == nil {
+		f.updateTroubleStart(f.Last, f.Watch.Interval)
+	}
+	if !f.MustRetry() {
+		f.next = at.Add(f.Watch.Interval)
+	}
+	if !f.Last.EvaluatedInstant.IsZero() { // it is zero after a panic
+		f.curveRecorder.Record(f.Last)
+	}
+}
+
+func (f *Progress) hasTimedOut() bool {
+	failed, isKnown := errors.AsType[*rules.QueryError](f.Err)
+	return isKnown && failed.Reason == rules.QueryTimedOut
+}
+
+// HasMissedTick reports whether a new instant is due although the one before it isn't evaluated: its query still
+// runs, timed out, or was never sent. Other errors make the rule blind, which is told by itself.
+func (f *Progress) HasMissedTick(last time.Time) bool {
+	if f.learning != nil || f.lastAttemptedInstant.IsZero() || !last.After(f.lastAttemptedInstant) {
+		return false
+	}
+	isInTime := f.Err == nil && !f.next.Before(last)
+	hasOtherError := f.Err != nil && !f.hasTimedOut()
+	return f.IsQuerying || !isInTime && !hasOtherError
+}
+
+// MayStillBreachAt reports whether the evaluation of an instant is on its way.
+func (f *Progress) MayStillBreachAt(instant time.Time) bool {
+	switch {
+	case f.IsShadow:
+		return false
+	case !f.next.After(instant):
+		waitsForRetry := f.Err != nil && !f.IsQuerying && !f.waitsForItsTurn
+		return !waitsForRetry
+	}
+	// A statistical test is marked as breached only when its evaluation is submitted.
+	isAboutToBeSubmitted := f.IsQuerying && !f.lastAttemptedInstant.After(instant)
+	return isAboutToBeSubmitted && f.IsInTrouble()
+}

@@ -1,0 +1,125 @@
+package evaluate
+
+import (
+	"slices"
+	"time"
+
+	"github.com/bakewatch/bakewatch/rules"
+)
+
+// Watch evaluates a plan while time passes, and queries are late or fail. It lives in memory only. After a restart it is
+// rebuilt from Prometheus, and must come to the same evaluations.
+type Watch struct {
+	Grid
+	Lane             rules.LaneID
+	VerifiesRollback bool        // the rollback's target is evaluated, not the watched version
+	Rules            []*Progress // in the order of the plan
+
+	// These are as of the last Combine.
+	Evaluations      []rules.Evaluation
+	HealthyRounds    int // consecutive rounds without a breach
+	MetricsLostSince time.Time
+	NoRuleDueUntil   time.Time // see noRuleDueUntil
+
+	subject                   Subject
+	plan                      *Plan
+	rollout                   rules.Rollout
+	healthyRoundsCountedUntil time.Time // the last instant counted in HealthyRounds
+}
+
+// Subject is what a Watch is about. It changes with later events.
+type Subject interface {
+	// Describe says what to evaluate.
+	Describe() Config
+	// Current returns the Watch whose evaluations count now, or nil.
+	Current() *Watch
+}
+
+// StartWatch starts the evidence of every rule.
+func StartWatch(lane rules.LaneID, subject Subject) *Watch {
+	c := subject.Describe()
+	w := &Watch{Grid: GridOf(c.Plan), Lane: lane, VerifiesRollback: c.VerifiesRollback, subject: subject, plan: Start(c)}
+	for _, rule := range w.plan.Rules {
+		w.Rules = append(w.Rules, w.newProgress(rule, c))
+	}
+	return w
+}
+
+// IsCurrent reports whether the evaluations still count.
+func (w *Watch) IsCurrent() bool { return w.subject.Current() == w }
+
+// FollowRollout is that of Plan.
+func (w *Watch) FollowRollout(rollout rules.Rollout) {
+	w.rollout = rollout
+	w.plan.FollowRollout(rollout)
+}
+
+// Combine renews Evaluations and what follows from them. An enforced rule is catching up while it reads its baseline, or
+// instants that it has missed.
+func (w *Watch) Combine(now time.Time) (isCatchingUp bool) {
+	w.NoRuleDueUntil = w.noRuleDueUntil(now)
+	last, blind, behind, calm := w.Latest(now), false, false, len(w.Rules) > 0
+	w.Evaluations = w.plan.Combine(func(i int) string { return w.Rules[i].noVerdictYetReason(last) })
+	for i, f := range w.Rules {
+		if f.IsShadow {
+			continue
+		}
+		verdict := w.Evaluations[i].Verdict
+		blind = blind || verdict == rules.VerdictBlind
+		behind = behind || f.noVerdictYetReason(last) != ""
+		calm = calm && (verdict == rules.VerdictHealthy || verdict == rules.VerdictLowTraffic || w.Evaluations[i].Sign == rules.SignNotJudged)
+	}
+	w.updateHealthyRoundsAndMetricsLoss(now, last, blind, calm)
+	return behind
+}
+
+func (w *Watch) updateHealthyRoundsAndMetricsLoss(now, last time.Time, blind, calm bool) {
+	switch {
+	case !calm:
+		w.HealthyRounds, w.healthyRoundsCountedUntil = 0, last
+	case last.After(w.healthyRoundsCountedUntil) && !w.IsQuerying():
+		w.HealthyRounds, w.healthyRoundsCountedUntil = w.HealthyRounds+1, last
+	}
+	switch {
+	case !blind:
+		w.MetricsLostSince = time.Time{}
+	case w.MetricsLostSince.IsZero():
+		w.MetricsLostSince = now
+	}
+}
+
+// noVerdictYetReason says why the rule has no verdict yet although its queries succeed; empty: it has
+// one.
+func (f *Progress) noVerdictYetReason(last time.Time) string {
+	switch {
+	case f.Err != nil && !f.waitsForItsTurn:
+	case f.learning != nil:
+		return "Reading the baseline."
+	case last.Sub(f.next) >= f.Watch.Interval:
+		return "Catching up with missed evaluations."
+	}
+	return ""
+}
+
+// IsUpToDate is false while a rule isn't evaluated yet, reads its baseline or catches up.
+func IsUpToDate(e rules.Evaluation) bool {
+	return e.Verdict != rules.VerdictInconclusive || !e.EvaluatedInstant.IsZero() && e.MaxPower != rules.PowerNone
+}
+
+// noRuleDueUntil returns the latest instant, or the zero time while a rule still has instants to
+// catch up with. Nothing is queried before a later instant. Rules that failed, or wait for their
+// baseline or their results, don't count: they continue at the next instant, or when these arrive.
+func (w *Watch) noRuleDueUntil(now time.Time) time.Time {
+	last := w.Latest(now)
+	for _, f := range w.Rules {
+		if f.Err == nil && !f.IsQuerying && !f.next.After(last) && (f.learning == nil || !f.learning.isQueued) {
+			return time.Time{}
+		}
+	}
+	return last
+}
+
+// IsQuerying reports whether any rule waits for results.
+func (w *Watch) IsQuerying() bool {
+	return slices.ContainsFunc(w.Rules, func(f *Progress) bool { return f.IsQuerying })
+}

@@ -1,0 +1,169 @@
+// Package budget counts rollbacks in all lanes. Many at once suggest that the metrics are wrong, not the deployments. The
+// counts are in the journal, so that they survive restarts and all replicas and partitions share them.
+package budget
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/bakewatch/bakewatch/rules"
+	"github.com/bakewatch/bakewatch/watcher"
+)
+
+// maxAppends limits the entries and conflicts of one call.
+const maxAppends = 100
+
+// Config is what a Tracker works with.
+type Config struct {
+	Journal                watcher.Journal
+	ReplicaName, Partition string
+	LeaseEpoch             uint64
+	Limit                  func() *rules.UnattendedRollbackBudget // for all lanes together; nil: unlimited
+	CountEntry             func(watcher.Entry)
+	Now                    func() time.Time
+	Log                    *slog.Logger
+}
+
+// Tracker is for any goroutine.
+type Tracker struct {
+	Config
+	mu   sync.Mutex
+	lane watcher.Lane
+}
+
+// New returns a tracker without charges.
+func New(c Config) *Tracker {
+	return &Tracker{Config: c, lane: watcher.Lane{ID: watcher.BudgetJournalLaneID}}
+}
+
+// Load comes before all other calls. It returns the last charge that is damaged, or zero.
+func (b *Tracker) Load(entries []watcher.Entry) (damaged watcher.Entry) {
+	if b.lane = watcher.RebuildLane(b.lane.ID, entries); b.lane.DamageReason != "" {
+		b.Log.Warn("the lane of the rollback budget is damaged", "reason", b.lane.DamageReason)
+	}
+	for _, e := range b.lane.BudgetLaneChargeEntries {
+		if e.BudgetCharge.WatchSeq == 0 {
+			damaged = e
+		}
+	}
+	return damaged
+}
+
+// SpentReason says why the lane may not roll back without votes; empty: it may.
+func (b *Tracker) SpentReason(l watcher.Lane, now time.Time) string {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.budgetSpentReason(l, b.currentOverallBudgetLimit(), now)
+}
+
+// currentOverallBudgetLimit returns the budget of the current configuration.
+func (b *Tracker) currentOverallBudgetLimit() watcher.OverallBudgetLimitSnapshot {
+	return watcher.OverallBudgetLimitSnapshot{Limit: b.Limit()}
+}
+
+func (b *Tracker) budgetSpentReason(l watcher.Lane, of watcher.OverallBudgetLimitSnapshot, now time.Time) string {
+	// The lane's own charge may be from a decision that the journal refused.
+	anywhere := func(s watcher.RollbackBudgetCharge) bool { return s.WatchSeq != l.OpenWatch.Seq }
+	here := func(s watcher.RollbackBudgetCharge) bool { return s.Lane == l.ID && anywhere(s) }
+	if all := of.Limit; all != nil && b.countMatchingChargesInPeriod(now, *all, anywhere) >= all.MaxUnattendedRollbacks {
+		return fmt.Sprintf("The rollback budget of all services is used up (%s).", all)
+	}
+	if own := l.OpenWatch.Plan.UnattendedRollbackBudget; own != nil && b.countMatchingChargesInPeriod(now, *own, here) >= own.MaxUnattendedRollbacks {
+		return fmt.Sprintf("The rollback budget of %s is used up (%s).", l.ID, own)
+	}
+	return ""
+}
+
+// countMatchingChargesInPeriod returns how many matching rollbacks were charged within the budget's period.
+func (b *Tracker) countMatchingChargesInPeriod(now time.Time, of rules.UnattendedRollbackBudget, these func(watcher.RollbackBudgetCharge) bool) (n int) {
+	for _, e := range slices.Backward(b.lane.BudgetLaneChargeEntries) {
+		if !e.At.After(now.Add(-time.Duration(of.Period))) {
+			break
+		}
+		if these(*e.BudgetCharge) {
+			n++
+		}
+	}
+	return n
+}
+
+// isWatchCharged reports whether the watch was charged before. A decision that is repeated after a
+// conflict counts once.
+func (b *Tracker) isWatchCharged(watch uint64) bool {
+	return slices.ContainsFunc(b.lane.BudgetLaneChargeEntries, func(e watcher.Entry) bool { return e.BudgetCharge.WatchSeq == watch })
+}
+
+// Charge records a rollback that is about to be decided. If another lane has used up the
+// budget, it returns the reason instead. Rollbacks that people decided are charged, but never
+// refused. Decision and charge contain the budget, so that the journal can be audited.
+func (b *Tracker) Charge(ctx context.Context, l *watcher.Lane, decided watcher.Entry) (refused string, err error) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	of := b.currentOverallBudgetLimit()
+	decided.RollbackDecision.OverallBudgetLimit = &of
+	for range maxAppends {
+		switch {
+		case b.isWatchCharged(l.OpenWatch.Seq), of.Limit == nil && l.OpenWatch.Plan.UnattendedRollbackBudget == nil:
+			return "", nil
+		case !decided.RollbackDecision.IsByPeople():
+			if refused = b.budgetSpentReason(*l, of, decided.At); refused != "" {
+				return refused, nil
+			}
+		}
+		charge := watcher.RollbackBudgetCharge{Lane: l.ID, WatchSeq: l.OpenWatch.Seq, DecisionMethod: decided.RollbackDecision.DecisionMethod, OverallBudgetLimit: &of}
+		err := b.appendEntry(ctx, watcher.Entry{Kind: watcher.EntryBudgetCharged, At: decided.At, BudgetCharge: &charge})
+		if !errors.Is(err, watcher.ErrJournalConflict) {
+			return "", err
+		}
+	}
+	return "", fmt.Errorf("budget: %w", watcher.ErrJournalConflict)
+}
+
+// appendEntry appends and applies an entry, or reads the lane again after a conflict.
+func (b *Tracker) appendEntry(ctx context.Context, e watcher.Entry) error {
+	e.SchemaVersion, e.Lane, e.MustBeUnderstood = watcher.EntrySchemaVersion, watcher.BudgetJournalLaneID, watcher.MustUnderstandEntryKinds[e.Kind]
+	e.ReplicaName, e.LeaseEpoch, e.Partition = b.ReplicaName, b.LeaseEpoch, b.Partition
+	e.Seq, e.PreviousLaneEntryHash = b.lane.LastEntrySeq, b.lane.LastEntryHash
+	written, err := b.Journal.AppendIfLaneUnchanged(ctx, e)
+	if err == nil {
+		b.lane = b.lane.WithEntryApplied(written)
+		b.CountEntry(written)
+		return nil
+	}
+	if errors.Is(err, watcher.ErrJournalConflict) {
+		entries, readErr := b.Journal.ReadEntriesToRebuildLane(ctx, watcher.BudgetJournalLaneID)
+		if readErr != nil {
+			return fmt.Errorf("read the budget again: %w", readErr)
+		}
+		b.lane = watcher.RebuildLane(watcher.BudgetJournalLaneID, entries)
+	}
+	return err
+}
+
+// armingNoteTimeout is short, because rollbacks wait for the budget's lane, and people for their order.
+const armingNoteTimeout = 2 * time.Second
+
+// AppendArmingNotes appends notes until next has no more. They go to the budget's lane, which is about all services.
+func (b *Tracker) AppendArmingNotes(ctx context.Context, next func(watcher.ArmingHistory) (watcher.Entry, bool)) error {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	ctx, cancel := context.WithTimeout(ctx, armingNoteTimeout)
+	defer cancel()
+	for range maxAppends {
+		e, ok := next(b.lane.ArmingHistory.OfPartition(b.Partition))
+		if !ok {
+			break
+		}
+		e.At = b.Now()
+		if err := b.appendEntry(ctx, e); err != nil && !errors.Is(err, watcher.ErrJournalConflict) {
+			b.Log.Error("journaling an order to disarm or arm failed", "note", e.Text, "err", err)
+			return err
+		}
+	}
+	return nil
+}

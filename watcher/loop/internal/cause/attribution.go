@@ -1,0 +1,90 @@
+package cause
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/bakewatch/bakewatch/internal/evaluate"
+	"github.com/bakewatch/bakewatch/rules"
+	"github.com/bakewatch/bakewatch/rules/suspect"
+	"github.com/bakewatch/bakewatch/watcher/loop/internal/lanes"
+	"github.com/bakewatch/bakewatch/watcher/loop/internal/rounds"
+)
+
+// Attribute adds the likely cause to every breach, from the instances that are known so far.
+func (f *Finder) Attribute(_ context.Context, r rounds.Round) []rounds.Wait {
+	for i, rule := range r.Lane.Evaluator.Rules {
+		if a := &r.Evaluations[i]; !r.VerifiesRollback && a.Verdict == rules.VerdictBreached && rule.NeedsCause(*a) {
+			a.Attribution = f.findBreachCause(r.Lane, rule, *a, r.Now)
+		}
+	}
+	return nil
+}
+
+func (f *Finder) findBreachCause(h *lanes.State, rule *evaluate.Progress, a rules.Evaluation, now time.Time) (blamed rules.BreachAttribution) {
+	defer func() {
+		if p := recover(); p != nil {
+			f.Loop.Log.Error("finding the cause of a breach panicked", "lane", h.ID.String(), "rule", rule.Name, "cause", fmt.Sprint(p))
+			blamed = rules.BreachAttribution{Cause: rules.CauseUnknown, Reasons: []string{"Finding the cause failed."}}
+		}
+	}()
+	return suspect.FindLikelyBreachCause(f.gatherAttributionFacts(h, rule, a, now))
+}
+
+func (f *Finder) gatherAttributionFacts(h *lanes.State, rule *evaluate.Progress, a rules.Evaluation, now time.Time) suspect.BreachFacts {
+	facts := rule.BreachFacts(h.OpenWatch.Deployment, a)
+	for _, other := range f.surveyEnvironment(h.ID.Environment, now).listOtherDeployments(h, facts) {
+		facts.OtherDeployments = append(facts.OtherDeployments, f.describeOtherDeployment(h, facts, other))
+	}
+	for _, service := range h.OpenWatch.Plan.DependsOn {
+		if since, troubled := f.unexplainedTroubleSince(rules.LaneID{Environment: h.ID.Environment, Service: service}, now); troubled {
+			facts.TroubledDependencies = append(facts.TroubledDependencies, suspect.TroubledDependency{Name: service, InTroubleSince: since})
+		}
+	}
+	return facts
+}
+
+func (f *Finder) describeOtherDeployment(h *lanes.State, facts suspect.BreachFacts, other recentDeployment) suspect.OtherDeployment {
+	return suspect.OtherDeployment{
+		NameAndVersion: strings.TrimSpace(other.lane.Service+" "+other.lane.FeatureFlag) + " " + other.version, DeployedAt: other.liveSince, IsBreached: other.isLikelyCauseOfOwnBreach,
+		IsDependencyOrSameService:          other.lane.Service == h.ID.Service || slices.Contains(h.OpenWatch.Plan.DependsOn, other.lane.Service),
+		ShareOfAffectedInstancesOnItsHosts: shareOfAffectedOnSharedHosts(facts.InstanceEventCountsByVersion.NewVersion, newVersionInstanceEventCounts(f.Lanes.Own(other.lane))),
+	}
+}
+
+// newVersionInstanceEventCounts returns the instances of the lane's new version, if a breach made them known.
+func newVersionInstanceEventCounts(h *lanes.State) []rules.InstanceEventCounts {
+	if h == nil || h.Evaluator == nil {
+		return nil
+	}
+	for _, rule := range h.Evaluator.Rules {
+		if space := rule.Instances(); len(space.NewVersion) > 0 {
+			return space.NewVersion
+		}
+	}
+	return nil
+}
+
+// unexplainedTroubleSince reports whether a lane is in trouble that its own recent deployment doesn't
+// explain, and since when, if that is known.
+func (f *Finder) unexplainedTroubleSince(id rules.LaneID, now time.Time) (since time.Time, troubled bool) {
+	h := f.Lanes.Find(id)
+	if h == nil || h.OpenWatch == nil || !h.OpenWatch.IsBreached() {
+		return time.Time{}, false
+	}
+	if h.Evaluator != nil {
+		for _, rule := range h.Evaluator.Rules {
+			if onset := rule.TroubleSince; rule.IsNearBreach(rule.Last) && !onset.IsZero() && (since.IsZero() || onset.Before(since)) {
+				since = onset
+			}
+		}
+	} else if h.IsForeign {
+		since = h.OpenWatch.Ruling.BreachAttribution().BeganAt
+	}
+	own := h.OpenWatch.Deployment.OccurredAt.After(cmp.Or(since, now).Add(-time.Hour)) && h.OpenWatch.IsLikelyCauseOfBreach()
+	return since, !own
+}

@@ -1,0 +1,151 @@
+package desk
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/bakewatch/bakewatch/actions/authority"
+	"github.com/bakewatch/bakewatch/rules"
+	"github.com/bakewatch/bakewatch/watcher"
+	"github.com/bakewatch/bakewatch/watcher/loop/internal/lanes"
+)
+
+// RollbackSwitch stores whether rollbacks are disarmed. An empty service means all services.
+type RollbackSwitch interface {
+	// DisarmServiceOrAll never shortens an earlier order, because that would be a way to arm.
+	DisarmServiceOrAll(ctx context.Context, service, by, reason string, duration time.Duration) error
+	ArmServiceOrAll(ctx context.Context, service, by string) error
+}
+
+// DisarmRollbacks implements watcher.Desk.
+func (d *Desk) DisarmRollbacks(ctx context.Context, request watcher.RollbackArmingOrder) error {
+	duration := cmp.Or(time.Duration(request.DisarmDuration), authority.EmergencyDisarmDuration)
+	return d.checkAndRunArmingOrder(ctx, authority.OrderDisarm, request, func(person string) error {
+		return d.cfg.RollbackSwitch.DisarmServiceOrAll(ctx, request.Service, person, request.DisarmedReason, duration)
+	})
+}
+
+// ArmRollbacks implements watcher.Desk.
+func (d *Desk) ArmRollbacks(ctx context.Context, request watcher.RollbackArmingOrder) error {
+	return d.checkAndRunArmingOrder(ctx, authority.OrderArm, request, func(person string) error {
+		return d.cfg.RollbackSwitch.ArmServiceOrAll(ctx, request.Service, person)
+	})
+}
+
+func (d *Desk) checkAndRunArmingOrder(ctx context.Context, kind authority.VoteChoice, request watcher.RollbackArmingOrder, setSwitch func(person string) error) error {
+	order, err := d.identifyOrderOrRecordRefusal(ctx, watcher.WatchRef{}, kind, request.RequesterProof, request.DisarmedReason)
+	if err != nil {
+		return err
+	}
+	if d.cfg.RollbackSwitch == nil {
+		return fmt.Errorf("%w: this daemon can't disarm rollbacks", watcher.ErrRefused)
+	}
+	if refusal := d.cfg.CurrentArmingPermissions().CheckOrder(order.Person, kind, time.Duration(request.DisarmDuration)); refusal != nil {
+		return errors.Join(fmt.Errorf("%w: %w", watcher.ErrRefused, refusal), d.recordRefusedOrder(ctx, watcher.WatchRef{}, order, refusal))
+	}
+	if err := d.checkServiceOfArmingOrder(ctx, request); err != nil {
+		return err
+	}
+	d.armingMu.Lock()
+	defer d.armingMu.Unlock()
+	if err := setSwitch(order.Person); err != nil {
+		return err
+	}
+	d.appendArmingChanges(ctx, map[string]*authority.Vote{cmp.Or(request.Service, watcher.AllServicesWildcard): &order})
+	if kind != authority.OrderArm || !request.ClearsDamage {
+		return nil
+	}
+	return d.cfg.Loop.Call(ctx, func(ctx context.Context) error {
+		var inputs []lanes.Input
+		for _, h := range d.cfg.Lanes.All {
+			if h.Ledger.DamagedEntrySeq != 0 && cmp.Or(request.Service, h.ID.Service) == h.ID.Service {
+				inputs = append(inputs, lanes.Input{Lane: h.ID, LaneInput: watcher.LaneInput{DamageClearance: &order}})
+			}
+		}
+		return cmp.Or(d.cfg.ApplyAll(ctx, inputs)...)
+	})
+}
+
+// checkServiceOfArmingOrder refuses unknown services: after a typo, people would believe that the service is disarmed.
+func (d *Desk) checkServiceOfArmingOrder(ctx context.Context, order watcher.RollbackArmingOrder) error {
+	catalog, ok := d.cfg.RollbackSwitch.(watcher.ArmableServiceLister)
+	if !ok || order.AllowsUnknownService || order.Service == "" {
+		return nil
+	}
+	var known []string
+	err := d.cfg.Loop.Call(ctx, func(context.Context) error {
+		known = d.deployedPlannedOrDisarmedServices(catalog)
+		return nil
+	})
+	if err != nil || slices.Contains(known, order.Service) {
+		return err
+	}
+	return fmt.Errorf("%w: unknown service %q: it has no deployment and no plan; known services: %s", watcher.ErrRefused, order.Service, formatNameList(known))
+}
+
+// deployedPlannedOrDisarmedServices returns every service that was deployed, has a plan or is disarmed.
+func (d *Desk) deployedPlannedOrDisarmedServices(catalog watcher.ArmableServiceLister) []string {
+	names := catalog.PlannedServices()
+	for name := range catalog.DisarmReasonsByService() {
+		names = append(names, name)
+	}
+	for _, h := range d.cfg.Lanes.All {
+		names = append(names, h.ID.Service)
+	}
+	slices.Sort(names)
+	names = slices.DeleteFunc(names, func(name string) bool { return name == watcher.AllServicesWildcard })
+	return slices.Compact(names)
+}
+
+const maxNamesListed = 20
+
+func formatNameList(names []string) string {
+	switch {
+	case len(names) == 0:
+		return "none"
+	case len(names) > maxNamesListed:
+		return strings.Join(names[:maxNamesListed], ", ") + fmt.Sprintf(" and %d more", len(names)-maxNamesListed)
+	}
+	return strings.Join(names, ", ")
+}
+
+// viewsOfDisarmedServicesWithoutLane returns disarmed services that no lane would show.
+func (d *Desk) viewsOfDisarmedServicesWithoutLane(lanes []watcher.LaneView) []watcher.LaneView {
+	catalog, ok := d.cfg.RollbackSwitch.(watcher.ArmableServiceLister)
+	if !ok {
+		return nil
+	}
+	orders := catalog.DisarmReasonsByService()
+	for _, view := range lanes {
+		delete(orders, view.Lane.Service)
+		delete(orders, watcher.AllServicesWildcard)
+	}
+	var views []watcher.LaneView
+	for _, service := range slices.Sorted(maps.Keys(orders)) {
+		views = append(views, watcher.LaneView{Lane: rules.LaneID{Service: service}, DisarmedReason: orders[service]})
+	}
+	return views
+}
+
+// RecordArmingChanges journals how the rollback switch has changed, which notifies people. Call it regularly.
+func (d *Desk) RecordArmingChanges(ctx context.Context) {
+	d.armingMu.Lock()
+	defer d.armingMu.Unlock()
+	d.appendArmingChanges(ctx, nil)
+}
+
+func (d *Desk) appendArmingChanges(ctx context.Context, ordersByService map[string]*authority.Vote) {
+	lister, ok := d.cfg.RollbackSwitch.(watcher.ArmableServiceLister)
+	if !ok {
+		return
+	}
+	reasons := lister.DisarmReasonsByService()
+	// The switch is set even if this fails. The error is logged, and the next call tries again.
+	_ = d.cfg.Budget.AppendArmingNotes(ctx, func(h watcher.ArmingHistory) (watcher.Entry, bool) { return h.NextChangeNote(reasons, ordersByService) })
+}

@@ -1,0 +1,88 @@
+package desk
+
+import (
+	"fmt"
+	"slices"
+	"strconv"
+
+	"github.com/bakewatch/bakewatch/watcher"
+	"github.com/bakewatch/bakewatch/watcher/loop/internal/lanes"
+)
+
+// findWatch finds a watch by its number, its event's ID or its service, in this order. Of a service
+// it returns the open watch or the last one. If several lanes match, it asks for the environment.
+func (d *Desk) findWatch(ref watcher.WatchRef) (watcher.WatchView, *lanes.State, error) {
+	for _, is := range []watchMatcher{newWatchMatcherByNumber(ref.NumberEventIDOrService), newWatchMatcherByEventID(ref.NumberEventIDOrService), newWatchMatcherByServiceName(ref.NumberEventIDOrService)} {
+		var best watcher.WatchView
+		var in *lanes.State
+		for _, h := range d.cfg.Lanes.All {
+			if ref.Environment != "" && ref.Environment != h.ID.Environment || ref.SkipsFeatureFlagLanes && h.ID.FeatureFlag != "" {
+				continue
+			}
+			view, ok := d.findNewestMatchingWatchInLane(h, is)
+			if ok && in != nil {
+				return watcher.WatchView{}, nil, fmt.Errorf("%w: %q matches %s and %s: add the environment or use the watch's number", watcher.ErrRefused, ref.NumberEventIDOrService, in.ID, h.ID)
+			}
+			if ok {
+				best, in = view, h
+			}
+		}
+		if in != nil {
+			return best, in, nil
+		}
+	}
+	return watcher.WatchView{}, nil, d.watchNotFoundError(ref)
+}
+
+func (d *Desk) watchNotFoundError(ref watcher.WatchRef) error {
+	var elsewhere []string
+	for _, h := range d.cfg.Lanes.All {
+		switch id := h.ID; {
+		case id.Service != ref.NumberEventIDOrService, ref.SkipsFeatureFlagLanes && id.FeatureFlag != "":
+		case h.Ledger.LiveVersion == "" && len(h.Ledger.UnannouncedVersions) > 0:
+			return fmt.Errorf("%w: %s has no watch, because %s was never announced", watcher.ErrNotFound, id, h.Ledger.UnannouncedVersions[len(h.Ledger.UnannouncedVersions)-1])
+		case h.Ledger.LiveVersion == "" && len(h.Candidates) > 0: // it was only prepared
+		case ref.Environment == "" || ref.Environment == id.Environment:
+			return fmt.Errorf("%w: %s has no watch, because %s was deployed without a plan", watcher.ErrNotFound, id, h.Ledger.LiveVersion)
+		default:
+			elsewhere = append(elsewhere, id.Environment)
+		}
+	}
+	if len(elsewhere) > 0 {
+		slices.Sort(elsewhere)
+		return fmt.Errorf("%w: %s was never deployed to %s, only to %s", watcher.ErrNotFound, ref.NumberEventIDOrService, ref.Environment, formatNameList(slices.Compact(elsewhere)))
+	}
+	return fmt.Errorf("%w: no watch, event or deployed service is called %q", watcher.ErrNotFound, ref.NumberEventIDOrService)
+}
+
+// watchMatcher reports whether a reference matches a watch.
+type watchMatcher func(service string, watch uint64, events []string) bool
+
+func newWatchMatcherByNumber(name string) watchMatcher {
+	return func(_ string, watch uint64, _ []string) bool { return name == strconv.FormatUint(watch, 10) }
+}
+
+func newWatchMatcherByEventID(name string) watchMatcher {
+	return func(_ string, _ uint64, events []string) bool { return slices.Contains(events, name) }
+}
+
+func newWatchMatcherByServiceName(name string) watchMatcher {
+	return func(service string, _ uint64, _ []string) bool { return name == service }
+}
+
+// findNewestMatchingWatchInLane returns the lane's newest matching watch.
+func (d *Desk) findNewestMatchingWatchInLane(h *lanes.State, is watchMatcher) (watcher.WatchView, bool) {
+	if w := h.OpenWatch; w != nil && is(h.ID.Service, w.Seq, append(w.OtherEventIDs(), w.Deployment.EventID)) {
+		return d.viewOfOpenWatch(h), true
+	}
+	for i, past := range slices.Backward(h.Ledger.PastWatches) {
+		if is(h.ID.Service, past.WatchSeq, append(slices.Clip(past.OtherEventIDs), past.EventID)) {
+			view := past.ToView(h.ID)
+			if h.OpenWatch == nil && i == len(h.Ledger.PastWatches)-1 {
+				view.LiveMismatch = h.Ledger.LiveMismatch
+			}
+			return view, true
+		}
+	}
+	return watcher.WatchView{}, false
+}

@@ -1,0 +1,62 @@
+package desk
+
+import (
+	"context"
+	"slices"
+
+	"github.com/bakewatch/bakewatch/rules"
+	"github.com/bakewatch/bakewatch/watcher"
+	"github.com/bakewatch/bakewatch/watcher/loop/internal/lanes"
+)
+
+// ListLanes implements watcher.Desk. It leaves out what makes a long list large.
+func (d *Desk) ListLanes(ctx context.Context) ([]watcher.LaneView, error) {
+	views, err := watcher.ListLanes(ctx, d, true)
+	for _, view := range views {
+		if w := view.OpenWatch; w != nil {
+			w.Evaluations = watcher.EvaluationsWithoutQueries(w.Evaluations)
+		}
+	}
+	return views, err
+}
+
+// ListLanesInDetail is ListLanes with the plans, deployments, queries and curves of open watches. It reads what the loop
+// has published, so neither waits for the other.
+func (d *Desk) ListLanesInDetail() ([]watcher.LaneView, error) {
+	if err := d.cfg.Loop.Err(); err != nil {
+		return nil, err
+	}
+	var views []watcher.LaneView
+	for l := range d.cfg.Lanes.Snapshots {
+		func() {
+			defer d.cfg.Lanes.LogPanicOfView(l.ID)
+			// Disarming changes no lane, so the loop can't publish it.
+			views = append(views, l.View(d.cfg.ActiveSafetyGuardsForService(l.ID.Service).DisarmedReason))
+		}()
+	}
+	views = append(views, d.viewsOfDisarmedServicesWithoutLane(views)...)
+	slices.SortFunc(views, func(a, b watcher.LaneView) int { return lanes.CompareIDs(a.Lane, b.Lane) })
+	return views, nil
+}
+
+// AllLanes yields the lanes without waiting for the loop. They never change.
+func (d *Desk) AllLanes(yield func(*watcher.Lane) bool) {
+	d.cfg.Lanes.Snapshots(func(l *lanes.Snapshot) bool { return yield(l.Lane) })
+}
+
+// CountOpenWatches doesn't wait for the loop.
+func (d *Desk) CountOpenWatches() lanes.OpenWatchCounts { return d.cfg.Lanes.CountOpenWatches() }
+
+// PreviewWatch says what the lane would do if the version were deployed now. The plan may be nil. It reads what the loop
+// has published, so neither waits for the other.
+func (d *Desk) PreviewWatch(deployment rules.Deployment, plan *rules.Plan) watcher.WatchPreview {
+	in := watcher.LaneInput{
+		Now: d.cfg.Loop.Now(), DeploymentEvent: &watcher.DeploymentEventWithPlan{Deployment: deployment, Plan: plan}, ActiveSafetyGuards: d.cfg.ActiveSafetyGuardsForService(deployment.Service),
+	}
+	if plan != nil {
+		in.OnCall = d.cfg.OnCallPeopleForPlan(*plan)
+	}
+	l, _ := d.cfg.Lanes.Snapshot(deployment.LaneID())
+	in.LastEvaluations = l.Evaluations
+	return l.PreviewWatch(in)
+}

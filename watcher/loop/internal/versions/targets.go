@@ -1,0 +1,82 @@
+package versions
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"github.com/bakewatch/bakewatch/internal/evaluate"
+	"github.com/bakewatch/bakewatch/rules"
+	"github.com/bakewatch/bakewatch/watcher"
+	"github.com/bakewatch/bakewatch/watcher/loop/internal/lanes"
+	"github.com/bakewatch/bakewatch/watcher/loop/internal/rounds"
+	"github.com/bakewatch/bakewatch/watcher/loop/internal/served"
+)
+
+// maxTargetSearches run at once. Watches with a breach may use as many again.
+const maxTargetSearches = 2
+
+// targetSearch is the last search for a lane's watch. It is repeated if the version gets another name.
+type targetSearch struct {
+	watchSeq       uint64
+	version, label string
+	retryAt        time.Time
+	hasFailed      bool // the last one that ended
+}
+
+func (f *Follower) recordLiveVersion(lane rules.LaneID, version string, at time.Time) {
+	if rules.IsValidName(version) {
+		f.sightings[lane] = f.sightings[lane].With(version, at)
+	}
+}
+
+// searchIfDue starts one search for each watch that needs it.
+func (f *Follower) searchIfDue(h *lanes.State, now time.Time) {
+	w := h.OpenWatch
+	if w == nil || f.runningSearches >= 2*maxTargetSearches || f.runningSearches >= maxTargetSearches && !w.IsBreached() {
+		return
+	}
+	this := targetSearch{w.Seq, w.Deployment.Version, w.CurrentlyJudgedDeployment().Version, evaluate.Never, false}
+	last := f.searches.Of(h)
+	if last.watchSeq == this.watchSeq && last.version == this.version && last.label == this.label && now.Before(last.retryAt) {
+		return
+	}
+	hadFailed := last.hasFailed && last.watchSeq == w.Seq
+	search := served.Search{Watch: w, Sightings: f.sightings[h.ID]}
+	if *last = this; !h.NeedsServedVersions(search.LastLive()) {
+		return
+	}
+	this.hasFailed = hadFailed
+	*last = this
+	f.runningSearches++
+	f.Loop.Go(func() {
+		versions, err := search.Run(func(from, to time.Time, step time.Duration, queries []rules.Query) [][]rules.QueryResult {
+			return f.Queries.Run(evaluate.Batch{From: from, To: to, Step: step, Timeout: 30 * time.Second}, queries, make(chan struct{}, 1))
+		})
+		f.Loop.Send(func(ctx context.Context) {
+			if f.runningSearches--; *last != this || h.OpenWatch == nil || h.OpenWatch.Seq != w.Seq {
+				return
+			}
+			last.hasFailed = err != nil && !evaluate.IsRefusal(err)
+			if evaluate.IsRefusal(err) {
+				f.Loop.Log.Warn("can't look for a rollback target in the metrics", "lane", h.ID.String(), "err", err)
+			}
+			if f.Apply(ctx, h.ID, watcher.LaneInput{ServedVersions: versions}) != nil || last.hasFailed {
+				last.retryAt = f.Loop.Now().Add(2 * time.Duration(w.Plan.EvaluationInterval))
+			}
+		})
+	})
+}
+
+// AwaitTarget repeats a failed search as soon as a breach shows that Prometheus is back, and holds the breach for one instant.
+func (f *Follower) AwaitTarget(_ context.Context, r rounds.Round) []rounds.Wait {
+	search := f.searches.Of(r.Lane)
+	isMissing := search.hasFailed && !r.VerifiesRollback && slices.ContainsFunc(r.Evaluations, func(e rules.Evaluation) bool { return e.Verdict == rules.VerdictBreached })
+	if !f.searchRetries.OfEvaluator(r.Lane).Holds(r.Lane.Evaluator.Latest(r.Now), isMissing) {
+		return nil
+	}
+	if search.retryAt.Before(evaluate.Never) {
+		search.retryAt = r.Now
+	}
+	return []rounds.Wait{{For: "a second search for a rollback target"}}
+}
