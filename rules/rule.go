@@ -63,6 +63,8 @@ type Evaluation struct {
 	Startup *StartupRecord `json:"first_minutes,omitempty"`
 	// SequentialTest is nil for a rule with a plain limit.
 	SequentialTest *SequentialTest `json:"test,omitempty"`
+	// Breakdown is nil if the rule judges only the sum.
+	Breakdown *Breakdown `json:"breakdown,omitempty"`
 	// Comparisons are in the order of the plan.
 	Comparisons           []ComparisonResult     `json:"compared,omitempty"`
 	ReferenceObservations []ReferenceObservation `json:"reference_services,omitempty"`
