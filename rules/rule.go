@@ -211,8 +211,10 @@ type RuleSpec struct {
 	PlanSeriesSelectionUse PlanSeriesSelectionUse `json:"select,omitempty" toml:"select" doc:"none ignores [select], for metrics of other exporters such as kube-state-metrics. Default: the plan's [select]."`
 
 	Origin RuleOrigin `json:"origin,omitempty"`
-	// IsRaised means that the plan makes a rule of KindWork critical by name, so that it needs no second witness.
+	// IsRaised means that the plan makes a rule of kind work or latency critical by name, so that it needs no second witness or control.
 	IsRaised bool `json:"raised,omitempty"`
+	// DistributionMode is that of a latency rule's middle and mean. It is unset in plans that were stored without them.
+	DistributionMode EnforcementMode `json:"distribution,omitempty"`
 
 	// Options are the options of the kind. Package kinds decodes them.
 	Options json.RawMessage `json:"options"`

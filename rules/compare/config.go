@@ -42,6 +42,7 @@ type Config struct {
 	ReadResults  func(got []rules.QueryResult, cutoff float64) (threshold.Observation, error)
 	// LearnedCutoff is for plans that set none. With AdditionalLearnedCutoff, the same results are judged a second time.
 	LearnedCutoff, AdditionalLearnedCutoff LearnedCutoff
+	Distribution                           *Distribution // nil: only the events beyond the cutoffs are judged
 	// NewInstanceLocator counts events by instance; nil: the kind can't.
 	NewInstanceLocator func(cutoff float64) rules.AffectedInstanceLocatorFuncs
 }

@@ -16,6 +16,9 @@ type countReader struct {
 	note                      string
 	shownQueryIndex           uint8
 	isMissingCountTakenAsZero bool
+	isLowerBound              bool
+	// takesLowerBounds is for the version. In a control or the history, they would make it look worse.
+	takesLowerBounds bool
 }
 
 // readCounts returns MissingCounts with every error. It never returns more bad events than events.
@@ -28,6 +31,9 @@ func (r *countReader) readCounts(c *Config, got []rules.QueryResult, cutoff floa
 	o, err := c.ReadResults(got, cutoff)
 	if err != nil {
 		return eprocess.MissingCounts, err
+	}
+	if r.isLowerBound = o.IsLowerBound; o.IsLowerBound && !r.takesLowerBounds {
+		return eprocess.MissingCounts, rules.NewQueryError(rules.QueryWrongMetric, "can't compare: the buckets have changed")
 	}
 	counts := eprocess.Counts{Total: o.TotalEvents, Bad: min(o.BadEvents, o.TotalEvents)}
 	if !counts.IsKnown() {

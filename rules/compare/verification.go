@@ -30,6 +30,9 @@ func (r *Rule) NewVerificationEvidence(d rules.Deployment) rules.Evidence {
 	if c.PlainLimitRule != nil || c.Limit != nil && !c.learnsCutoff() {
 		v.nextPart = historyComplete
 	}
+	if c.Distribution != nil && c.learnsCutoff() {
+		return newPinnedVerification(v)
+	}
 	return v
 }
 

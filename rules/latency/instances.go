@@ -2,7 +2,6 @@ package latency
 
 import (
 	"errors"
-	"math"
 
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/promql"
@@ -55,29 +54,18 @@ func readInstanceEventCounts(got []rules.QueryResult, limit, unitsPerSecond floa
 }
 
 func addClassicSlowAndTotalByInstance(bad, total map[string]float64, counts, series rules.QueryResult, limit, unitsPerSecond float64) error {
-	have := map[float64]float64{}
-	err := addByBucketEdge(have, series, unitsPerSecond)
-	if err != nil {
-		return err
-	}
-	edge, err := findLowestSharedEdgeAboveLimit(have, limit)
-	if err != nil {
-		return err
-	}
 	of := map[string][]rules.Sample{}
 	for _, sample := range counts.Samples {
 		name := promql.InstanceNameOfSample(sample)
 		of[name] = append(of[name], sample)
 	}
 	for name, samples := range of {
-		counted := map[float64]float64{}
-		err := addByBucketEdge(counted, rules.QueryResult{Samples: samples}, unitsPerSecond)
+		o, err := readClassicSlowRequests(rules.QueryResult{Samples: samples}, series, limit, unitsPerSecond)
 		if err != nil {
 			return err
 		}
-		all := counted[math.Inf(1)]
-		bad[name] += countSlowRequests(all, counted[edge])
-		total[name] += all
+		bad[name] += o.BadEvents
+		total[name] += o.TotalEvents
 	}
 	return nil
 }

@@ -1,6 +1,6 @@
 // Package latency is the rule kind latency. A limit of 500ms for p99 means that at most 1% of
 // requests may take longer than 500ms. So the rule counts requests in a classic or native
-// histogram, and needs no quantile.
+// histogram, and needs no quantile. Package shift judges the middle and the mean.
 //
 // Start reading at Options, then read.go.
 package latency
@@ -114,11 +114,12 @@ func (o *Options) BuildRule(setting rules.RuleSettings) (rules.Rule, error) {
 	} else if limit == 0 {
 		choice.LearnedCutoff = o.newLimitFinderForLastDay(scope, selector, setting.PrometheusName)
 	}
+	choice.Distribution = o.newDistribution(choice.Config, limit)
 	return compare.NewTestOrLimitRule(choice)
 }
 
 // newQueryBuilder returns the queries whose results parseSlowAndTotalRequests reads. The limit is in the histogram's unit.
-// It is 0 if it is the quantile of the last day: then, native histograms can't be used.
+// It is 0 until the quantile of the last day is known, which only native histograms need in their queries.
 func newQueryBuilder(scope promql.SeriesScope, selector *promql.Selector, source string, limit float64) promql.ArmQueryBuilder {
 	return scope.NewArmQueryBuilder(source, func(arm promql.ComparisonArm, step rules.Duration) []promql.Expr {
 		h := scope.HistogramOfArm(selector, arm)

@@ -3,11 +3,13 @@ package latency
 import (
 	"errors"
 	"math"
+	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/counting"
+	"github.com/bakewatch/bakewatch/rules/internal/shift"
 	"github.com/bakewatch/bakewatch/rules/quantity"
 	"github.com/bakewatch/bakewatch/rules/threshold"
 )
@@ -74,6 +76,10 @@ func readNativeSlowRequests(all, fast rules.QueryResult) (threshold.Observation,
 }
 
 func readClassicSlowRequests(counts, series rules.QueryResult, limit, unitsPerSecond float64) (threshold.Observation, error) {
+	ranges, err := shift.ReadRanges(counts.Samples, unitsPerSecond)
+	if err != nil || hasOnlyRanges(series) {
+		return threshold.Observation{BadEvents: ranges.SurelyAbove(limit), TotalEvents: ranges.Total()}, err
+	}
 	have, counted := map[float64]float64{}, map[float64]float64{} // made here, they stay on the stack: a baseline has thousands of instants
 	if err := errors.Join(addByBucketEdge(have, series, unitsPerSecond), addByBucketEdge(counted, counts, unitsPerSecond)); err != nil {
 		return threshold.Observation{}, err
@@ -83,12 +89,18 @@ func readClassicSlowRequests(counts, series rules.QueryResult, limit, unitsPerSe
 		return threshold.Observation{}, err
 	}
 	total := counted[math.Inf(1)]
-	observation := threshold.Observation{BadEvents: countSlowRequests(total, counted[edge]), TotalEvents: total, GoodEventsCountedEarly: max(0, counted[edge]-total)}
+	observation := threshold.Observation{BadEvents: countSlowRequests(total, counted[edge]) + ranges.SurelyAbove(edge), TotalEvents: total + ranges.Total(), GoodEventsCountedEarly: max(0, counted[edge]-total)}
 	if !isSameBucketEdge(edge, limit) {
 		observation.Note = "Measured at " + quantity.Format(edge, quantity.UnitSeconds) + ", the next bucket of the histogram."
 	}
 	return observation, nil
 }
+
+func hasOnlyRanges(series rules.QueryResult) bool {
+	return !slices.ContainsFunc(series.Samples, func(s rules.Sample) bool { return !shift.IsRange(s) })
+}
+
+var errNoCommonBucket = errors.New("the series have no common bucket")
 
 // countSlowRequests ignores rounding errors below 0.
 func countSlowRequests(total, fast float64) float64 { return max(0, total-fast) }
@@ -98,6 +110,9 @@ func isSameBucketEdge(a, b float64) bool { return math.Abs(a-b) <= 1e-9*math.Abs
 // addByBucketEdge adds a result to the counts by the label le, in seconds: 0.5 and 0.50 are the same.
 func addByBucketEdge(counts map[float64]float64, result rules.QueryResult, unitsPerSecond float64) error {
 	for _, sample := range result.Samples {
+		if shift.IsRange(sample) {
+			continue
+		}
 		edge, err := strconv.ParseFloat(sample.Labels["le"], 64)
 		if err != nil || math.IsNaN(edge) {
 			return rules.NewQueryError(rules.QueryResultWrongType, "a bucket has le=%q", sample.Labels["le"])
@@ -124,7 +139,7 @@ func findLowestSharedEdgeAboveLimit(series map[float64]float64, limit float64) (
 		}
 	}
 	if math.IsInf(best, 1) {
-		return 0, rules.NewQueryError(rules.QueryResultWrongType, "the series have no common bucket at or above %s", quantity.Format(limit, quantity.UnitSeconds))
+		return 0, rules.NewQueryError(rules.QueryResultWrongType, "%w at or above %s", errNoCommonBucket, quantity.Format(limit, quantity.UnitSeconds))
 	}
 	return best, nil
 }

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strconv"
 
+	"github.com/prometheus/prometheus/model/labels"
+
 	"github.com/bakewatch/bakewatch/rules"
 )
 
@@ -15,12 +17,15 @@ type HistogramSeries struct {
 	nativeSeries        Series
 }
 
+// totalBucketMatcher also takes buckets with vmrange instead of le. They are plain counters, so each is its own total.
+var totalBucketMatcher = labels.MustNewMatcher(labels.MatchRegexp, "le", `\+Inf|`)
+
 // HistogramOfArm returns the arm's histogram. The selector has its name without _bucket.
 func (s SeriesScope) HistogramOfArm(selector *Selector, a ComparisonArm) HistogramSeries {
 	buckets := selector.WithMetricName(selector.MetricName() + "_bucket")
 	h := HistogramSeries{
 		classicBucketSeries: s.SeriesOfArm(buckets, a),
-		totalBucket:         s.SeriesOfArm(buckets.WithDefaultMatchers(newEqualMatcher("le", "+Inf")), a).withProbes(),
+		totalBucket:         s.SeriesOfArm(buckets.WithDefaultMatchers(totalBucketMatcher), a).withProbes(),
 		nativeSeries:        s.SeriesOfArm(selector, a),
 	}
 	h.classicBucketSeries.versionFilterSetOperators += fmt.Sprintf(" unless ignoring (le) histogram_count(%s%s)", h.nativeSeries.selector.withProbes(), formatOffsetModifier(a.TimeOffset))
@@ -37,7 +42,7 @@ func (h HistogramSeries) ClassicQuantileExpr(q float64, span rules.Duration) str
 // SummedBucketIncreaseExpr returns the exact increase of the classic buckets over the interval, by le. Only
 // the last bucket can tell if a series was reset: another may already be higher than before.
 func (h HistogramSeries) SummedBucketIncreaseExpr(interval rules.Duration) string {
-	return fmt.Sprintf("sum by (le) (%s)", h.bucketIncreaseExpr(interval))
+	return fmt.Sprintf("sum by (le, vmrange) (%s)", h.bucketIncreaseExpr(interval))
 }
 
 func (h HistogramSeries) bucketIncreaseExpr(interval rules.Duration) string {
@@ -47,7 +52,7 @@ func (h HistogramSeries) bucketIncreaseExpr(interval rules.Duration) string {
 
 // SeriesPerBucketExpr returns how many series each classic bucket has, by le.
 func (h HistogramSeries) SeriesPerBucketExpr() string {
-	return fmt.Sprintf("count by (le) (%s%s)", h.classicBucketSeries.lastValueExpr(maxLastValueAge, 0), h.classicBucketSeries.versionFilterSetOperators)
+	return fmt.Sprintf("count by (le, vmrange) (%s%s)", h.classicBucketSeries.lastValueExpr(maxLastValueAge, 0), h.classicBucketSeries.versionFilterSetOperators)
 }
 
 // SummedNativeIncreaseExpr returns how many observations the native histogram had during the interval.

@@ -56,7 +56,7 @@ func (s SeriesScope) seriesOfOtherVersions(selector *Selector, d rules.Deploymen
 
 // BucketIncreaseByInstanceExpr is SummedBucketIncreaseExpr by instance and le.
 func (h HistogramSeries) BucketIncreaseByInstanceExpr(span rules.Duration) string {
-	return fmt.Sprintf("sum by (%s, le) (%s)", instanceLabel, h.bucketIncreaseExpr(span))
+	return fmt.Sprintf("sum by (%s, le, vmrange) (%s)", instanceLabel, h.bucketIncreaseExpr(span))
 }
 
 // NativeIncreaseByInstanceExpr is SummedNativeIncreaseExpr by instance.

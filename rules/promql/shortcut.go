@@ -34,7 +34,7 @@ func (s Series) SummedIncrease(interval rules.Duration) Expr {
 
 // SummedBucketIncrease is SummedBucketIncreaseExpr with a shortcut.
 func (h HistogramSeries) SummedBucketIncrease(interval rules.Duration) Expr {
-	return Expr{h.SummedBucketIncreaseExpr(interval), fmt.Sprintf("sum by (le) (%s)", h.classicBucketSeries.steadyIncreaseExpr(interval))}
+	return Expr{h.SummedBucketIncreaseExpr(interval), fmt.Sprintf("sum by (le, vmrange) (%s)", h.classicBucketSeries.steadyIncreaseExpr(interval))}
 }
 
 // SkippedUnlessNative gives a template about the native histogram the shortcut that there is none.

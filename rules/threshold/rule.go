@@ -34,6 +34,8 @@ type Observation struct {
 	// question at most.
 	IsMissingCountTakenAsZero bool
 	ShownQueryIndex           uint8 // the query that people are shown
+	// IsLowerBound means that there may be more bad events. Nothing can be compared with such counts.
+	IsLowerBound bool
 }
 
 // Limits are in the base unit of Unit; nil: no limit.

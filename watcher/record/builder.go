@@ -272,7 +272,7 @@ func (b *RuleRecordBuilder) cachedOrNewRuleDefinitions(e watcher.Entry) []ruleDe
 // newRuleDefinition leaves out the rule's mode and severity, so that it keeps its record when they change.
 func newRuleDefinition(spec rules.RuleSpec) ruleDefinition {
 	spec.EnforcementMode, spec.Severity, spec.OnNoData, spec.ReferenceServices, spec.LoadTestSummary = 0, 0, 0, nil, nil
-	spec.Origin, spec.IsRaised = "", false
+	spec.Origin, spec.IsRaised, spec.DistributionMode = "", false, 0
 	text, err := json.Marshal(spec)
 	if err != nil {
 		return unique.Make(spec.Name + ": " + err.Error())

@@ -75,9 +75,9 @@ func (v versionMetrics) interpretQuery(query string) func(age time.Duration) []r
 		return constant(instances...)
 	case strings.HasPrefix(query, "max by (instance"): // none restarts
 		return constant()
-	case strings.HasPrefix(query, "sum by (instance"), has("quantile"), has("duration_seconds") && !has("_bucket"):
+	case strings.HasPrefix(query, "sum by (instance"), has("quantile"), has("vmrange) (increase("), has("duration_seconds") && !has("_bucket"):
 		return constant() // there are no counts by instance and no native histograms
-	case has("count by (le)"):
+	case has("count by (le"):
 		return constant(rules.Sample{Labels: fastBucket, Value: 1}, rules.Sample{Labels: totalBucket, Value: 1})
 	case strings.HasPrefix(query, "count("), strings.HasPrefix(query, "topk"):
 		return constant(rules.Sample{Value: 1})

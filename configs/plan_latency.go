@@ -1,0 +1,18 @@
+package configs
+
+import (
+	"cmp"
+
+	"github.com/bakewatch/bakewatch/rules"
+)
+
+// resolveDistribution lets a latency rule judge the middle and the mean. It needs the severity as the plan wrote it.
+func (l *planLoader) resolveDistribution(spec *rules.RuleSpec) {
+	if spec.Kind != "latency" || spec.EvaluationMethod != "" {
+		return
+	}
+	spec.IsRaised, spec.DistributionMode = spec.Severity == rules.SeverityCritical, rules.ModeEnforce
+	if l.daemonConfig != nil {
+		spec.DistributionMode = cmp.Or(l.daemonConfig.NewRulesMode, rules.ModeEnforce)
+	}
+}

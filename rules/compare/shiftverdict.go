@@ -1,0 +1,106 @@
+package compare
+
+import (
+	"time"
+
+	"github.com/bakewatch/bakewatch/rules"
+)
+
+const (
+	// shiftWeight is the share of the rule's false alarms that the middle gets, and the mean too. Their evidence grows fast.
+	shiftWeight = 0.025
+	// slowBlocksToRollBack are minutes after the warm-up.
+	slowBlocksToRollBack = 5
+)
+
+// combine returns the evaluation of the tail or that of the middle and the mean, with the weighted mean of all e-values.
+func (e *distributionEvidence) combine(tail rules.Evaluation) rules.Evaluation {
+	if e.isShiftShown = false; !e.isCounted {
+		if e.test.HasPast() && tail.Sign == rules.SignNeverHadData {
+			tail.Sign, tail.Reason = "", "There is no series of durations."
+		}
+		return tail
+	}
+	bet, ofTail := e.test.Leader(), 1.0
+	if tail.SequentialTest != nil {
+		ofTail = tail.SequentialTest.EValue
+	}
+	ofShift := shiftWeight * (e.test.Mean.EValue + e.test.Middle.EValue)
+	isUncompared := tail.SequentialTest == nil || e.versionReader.isLowerBound && e.atPlanCutoff.Limit == nil
+	result := tail
+	switch {
+	case bet.IsSlow && bet.IsSuspicious():
+		result, ofTail, ofShift = e.chooseGraver(tail, ofTail, ofShift)
+	case tail.SequentialTest == nil && e.atPlanCutoff.Limit == nil && e.test.CanJudgeMean() && tail.Verdict != rules.VerdictBreached:
+		result, e.isShiftShown = e.evaluateShift(tail), true
+	case tail.SequentialTest == nil:
+		return tail
+	}
+	result.SequentialTest = &rules.SequentialTest{EValue: (1-2*shiftWeight)*ofTail + ofShift}
+	if result.IsProvenHealthy && (bet.EValue > 1 || isUncompared) {
+		result.Verdict, result.IsProvenHealthy = rules.VerdictInconclusive, false
+	}
+	if bet.IsSuspicious() {
+		result.BakeEndVerdictIfInconclusive = rules.VerdictInconclusive
+	}
+	return result
+}
+
+// chooseGraver also returns the e-values that count. That of a test with less power must not prove the breach of one with more.
+func (e *distributionEvidence) chooseGraver(tail rules.Evaluation, ofTail, ofShift float64) (_ rules.Evaluation, countedOfTail, countedOfShift float64) {
+	const roomForOtherRules = 8
+	shifted, required := e.evaluateShift(tail), e.requiredEValue()
+	isTailProven := tail.Verdict == rules.VerdictBreached || ofTail >= roomForOtherRules*required
+	switch {
+	case ofShift >= required && !isTailProven && ofShift > ofTail,
+		ofShift >= roomForOtherRules*required && shifted.MaxPower > tail.MaxPower,
+		!isTailProven && ofShift > ofTail && tail.Sign != rules.SignColdStart:
+		e.isShiftShown = true
+		return shifted, min(ofTail, 1), ofShift
+	}
+	tail.Reason += " " + e.test.DescribeTimes()
+	return tail, ofTail, min(ofShift, 1)
+}
+
+func (e *distributionEvidence) evaluateShift(tail rules.Evaluation) rules.Evaluation {
+	result := e.newEvaluation(rules.VerdictInconclusive, "")
+	result.Limit, result.Startup, result.Attribution = nil, tail.Startup, tail.Attribution
+	var kind rules.ControlGroupKind
+	if e.controlArm > 0 {
+		kind = e.controls[e.controlArm-firstControlArmIndex].kind
+	}
+	e.test.Describe(&result, kind, e.controlName(kind))
+	switch {
+	case tail.Sign == rules.SignNeverHadData:
+		result.Reason += " There are no buckets, so only the mean is judged."
+	case tail.SequentialTest == nil:
+		result.Reason += " " + tail.Reason
+	case e.versionReader.isLowerBound:
+		result.Reason += " " + e.versionReader.note
+	}
+	if result.BakeEndVerdictIfInconclusive = rules.VerdictLowTraffic; e.test.HasEnoughTraffic() {
+		result.BakeEndVerdictIfInconclusive = rules.VerdictHealthy
+	}
+	e.limitPowerOfShift(&result)
+	return result
+}
+
+func (e *distributionEvidence) limitPowerOfShift(result *rules.Evaluation) {
+	bet := e.test.Leader()
+	blocks := bet.ConfirmedBlocks
+	if e.Settings.IsRaised {
+		blocks = bet.WarmBlocks
+	}
+	switch {
+	case e.Settings.DistributionMode < rules.ModeEnforce:
+		result.LimitPower(e.Settings.DistributionMode.MaxPower(), "The daemon's new_rules holds back the middle and the mean of durations.")
+	case e.test.IsMixUnknown():
+		result.LimitPower(rules.PowerAsk, "The routes are new or too many to tell apart, so slow ones may only be called more.")
+	case !bet.HasControl && !e.Settings.IsRaised:
+		result.LimitPower(rules.PowerAsk, "No older version is running to compare with, so the requests may have changed instead.")
+	case blocks < slowBlocksToRollBack:
+		if result.MaxPower = rules.PowerAsk; blocks > 0 {
+			result.AutoRollbackExpectedAt = e.test.ForecastBlocks(slowBlocksToRollBack - blocks).Truncate(time.Second)
+		}
+	}
+}

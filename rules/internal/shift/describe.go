@@ -1,0 +1,78 @@
+package shift
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/bakewatch/bakewatch/rules"
+	"github.com/bakewatch/bakewatch/rules/quantity"
+)
+
+func formatTime(seconds float64) string { return quantity.Format(seconds, quantity.UnitSeconds) }
+
+func formatShare(share float64) string { return quantity.Format(share, quantity.UnitRatio) }
+
+// Note returns a sentence about what isn't judged, or "".
+func (t *Test) Note() string { return cmp.Or(t.lastNote, t.note) }
+
+// Describe sets the figures and the reason of an evaluation to those of the last block.
+func (t *Test) Describe(e *rules.Evaluation, controlKind rules.ControlGroupKind, controlName string) {
+	v, c := &t.last.version, &t.last.control
+	var sentences []string
+	compare := func(kind rules.ControlGroupKind, level, count float64) {
+		e.Comparisons = append(e.Comparisons, rules.ComparisonResult{ControlKind: kind, ControlLevelOrLimit: level, ControlTotalEvents: count, Unit: e.Unit})
+	}
+	if t.Middle.IsSlow {
+		sentences = append(sentences, t.describeMiddle())
+	}
+	switch i := t.middleEdge; {
+	case t.Mean.IsSlow, t.Mean.EValue > 0 && !t.Middle.IsSlow:
+		e.Unit, e.MeasuredValue = string(quantity.UnitSeconds), new(v.mean())
+		sentences = append(sentences, t.describeMean())
+		if t.Mean.HasControl {
+			compare(controlKind, c.mean(), c.count)
+			sentences = append(sentences, fmt.Sprintf("%s, same minutes: %s.", controlName, formatTime(c.mean())))
+		}
+		compare(rules.ControlBeforeDeployment, v.usualSum/v.count, t.whole.count)
+	case t.Middle.IsSlow:
+		e.Unit, e.MeasuredValue, e.BadEvents, e.TotalEvents = string(quantity.UnitRatio), new(v.above[i]/v.total), v.above[i], v.total
+		if t.Middle.HasControl {
+			compare(controlKind, c.above[i]/c.total, c.total)
+			e.Comparisons[0].ControlBadEvents = c.above[i]
+			sentences = append(sentences, fmt.Sprintf("%s, same minutes: %s over %s.", controlName, formatShare(c.above[i]/c.total), formatTime(t.edges[i])))
+		}
+		compare(rules.ControlBeforeDeployment, v.usualAbove[i]/v.total, v.total)
+	default:
+		sentences = append(sentences, "There are too few requests yet to judge their mean duration.")
+	}
+	e.Reason = strings.Join(sentences, " ")
+}
+
+// DescribeTimes returns one sentence about a slow block.
+func (t *Test) DescribeTimes() string {
+	if t.Mean.IsSlow {
+		return t.describeMean()
+	}
+	return t.describeMiddle()
+}
+
+func (t *Test) describeMean() string {
+	v := &t.last.version
+	return fmt.Sprintf("Requests take %s on average, usually %s.", formatTime(v.mean()), formatTime(v.usualSum/v.count))
+}
+
+// describeMiddle names only edges, because a histogram knows no other times.
+func (t *Test) describeMiddle() string {
+	v := &t.last.version
+	now := len(t.edges) - 1
+	for now >= 0 && v.above[now] < v.total/2 {
+		now--
+	}
+	if usual := slices.IndexFunc(v.usualAbove, func(above float64) bool { return above <= v.total/2 }); usual >= 0 && usual < now {
+		return fmt.Sprintf("Most requests take over %s, usually under %s.", formatTime(t.edges[now]), formatTime(t.edges[usual]))
+	}
+	i := t.middleEdge
+	return fmt.Sprintf("%s of requests take over %s, usually %s.", formatShare(v.above[i]/v.total), formatTime(t.edges[i]), formatShare(v.usualAbove[i]/v.total))
+}

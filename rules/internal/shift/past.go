@@ -1,0 +1,236 @@
+package shift
+
+import (
+	"maps"
+	"math"
+	"slices"
+	"strings"
+
+	"github.com/bakewatch/bakewatch/rules"
+)
+
+// past is what was usual before the deployment.
+type past struct {
+	whole        route
+	routes       map[string]*route
+	isMixUnknown bool // there are too many routes
+	note         string
+
+	// shareMargins has, for each edge, how far the share above it may rise, as an angle. It is nil if the middle isn't judged.
+	shareMargins []float64
+	// meanMargin is the logarithm of how many times the mean may rise. It is 0 if the mean isn't judged.
+	meanMargin float64
+	// spread is the standard deviation of one request's duration, in means.
+	spread float64
+}
+
+type route struct {
+	mean   float64 // in seconds; 0: unknown
+	count  float64 // of the last day
+	recent timing  // the last row
+	above  []float32
+}
+
+// timing is how long some requests took together. The sum is NaN if it is unknown.
+type timing struct{ count, sum float64 }
+
+func (t timing) plus(u timing) timing { return timing{t.count + u.count, t.sum + u.sum} }
+
+// mean is 0 if it is unknown.
+func (t timing) mean() float64 {
+	if t.count > 0 && isAmount(t.sum) {
+		return t.sum / t.count
+	}
+	return 0
+}
+
+const (
+	minPastRequests = 100
+	// minRequests make a mean or a share worth comparing.
+	minRequests = 30
+	// minShareMargin is the angle from 50% to 65%, or from 1% to 6%.
+	minShareMargin = 0.15
+	rowsPerHour    = 12
+)
+
+func (p *past) hasMiddle() bool { return p.shareMargins != nil }
+
+func (p *past) hasMean() bool { return p.meanMargin > 0 }
+
+// angle gives a share of n requests the standard error 1/(2√n), whatever the share is.
+func angle(share float64) float64 { return math.Asin(math.Sqrt(min(1, max(0, share)))) }
+
+// fasterEdge returns the index of the last edge that edge i is clearly slower than, or -1. If more requests are above edge i
+// than were above that one, some are surely that much slower. More requests above the same edge may only have gone from 49ms to 51ms.
+func (s *Survey) fasterEdge(i int) int {
+	j := i - 1
+	for j >= 0 && s.slowerThan(s.edges[j]) > s.edges[i]*(1+edgeSlack) {
+		j--
+	}
+	return j
+}
+
+// riseAbove returns the angle by which the share above edge i exceeds the usual, beyond chance.
+func (s *Survey) riseAbove(i int, b Buckets) float64 {
+	j, total := s.fasterEdge(i), b.Total()
+	if j < 0 || total == 0 {
+		return 0
+	}
+	return max(0, angle(b.SurelyAbove(s.edges[i])/total)-angle(float64(s.whole.above[j]))-1/math.Sqrt(total))
+}
+
+func (s *Survey) learnBuckets(a answers, instants []int) {
+	rows := make([]Buckets, day/row)
+	for _, i := range slices.Backward(instants) {
+		samples := a.at(0, i)
+		if rows[i] = s.readBuckets(samples, nil); s.edges != nil {
+			continue
+		}
+		s.edges = limitEdges(slices.Sorted(maps.Keys(s.sumByEdge(samples)))) // the service may be scaled to zero now
+		if s.hasRanges = slices.ContainsFunc(samples, IsRange); s.hasRanges {
+			s.edges = rangeEdges()
+		}
+	}
+	all := slices.Concat(rows...)
+	if all.Total() == 0 || s.edges == nil {
+		return
+	}
+	if s.whole.above = all.sharesAbove(s.edges); !s.IsNative {
+		s.chooseTailEdge()
+	}
+	if all.Total() < minPastRequests {
+		return
+	}
+	rises := make([]float64, len(rows))
+	for i := range s.edges {
+		for j, b := range rows {
+			rises[j] = s.riseAbove(i, b)
+		}
+		sameTimeYesterday := slices.Max(rises[:rowsPerHour])
+		s.shareMargins = append(s.shareMargins, max(marginAbove(rises), sameTimeYesterday+minShareMargin))
+	}
+}
+
+func (s *Survey) chooseTailEdge() {
+	i := slices.IndexFunc(s.whole.above, func(share float32) bool { return float64(share) <= (1-s.Quantile)*(1+1e-6) })
+	if i < 0 {
+		i = len(s.edges) - 1
+		s.IsBeyondBuckets = s.whole.above[i] > 0.5
+	}
+	if !s.IsBeyondBuckets {
+		s.TailEdge = s.edges[i]
+	}
+}
+
+// marginAbove returns a quarter more than the largest rise. A single outage counts as twice the largest of other hours, at most.
+func marginAbove(rises []float64) float64 {
+	const outageRows = 2 * rowsPerHour
+	largest := slices.Max(rises)
+	i := slices.Index(rises, largest)
+	if others := slices.Concat(rises[:max(0, i-outageRows)], rises[min(len(rises), i+outageRows):]); len(others) > 0 {
+		largest = min(largest, 2*slices.Max(others))
+	}
+	return 1.25 * largest
+}
+
+// routeOf leaves out the names of labels, so that a route is the same after its label was renamed.
+func (s *Survey) routeOf(sample rules.Sample) string {
+	values := make([]string, 0, 8)
+	for _, label := range s.routeLabels {
+		if value := sample.Labels[label]; value != "" {
+			values = append(values, value)
+		}
+	}
+	return strings.Join(values, " ")
+}
+
+func (s *Survey) readTimings(counts, sums []rules.Sample) map[string]timing {
+	timings, seconds := map[string]timing{}, map[string]float64{}
+	for _, sample := range sums {
+		seconds[s.routeOf(sample)] += sample.Value / s.UnitsPerSecond
+	}
+	for _, sample := range counts {
+		name := s.routeOf(sample)
+		sum, isKnown := seconds[name]
+		if !isKnown || !isAmount(sum) {
+			sum = math.NaN()
+		}
+		if sample.Value > 0 && isAmount(sample.Value) {
+			timings[name] = timing{timings[name].count + sample.Value, sum}
+		}
+	}
+	return timings
+}
+
+func (s *Survey) learnRoutes(a answers) {
+	ofDay, recent := s.readTimings(a.at(0, 0), a.at(1, 0)), s.readTimings(a.at(2, 0), a.at(3, 0))
+	s.routes = map[string]*route{}
+	var all timing
+	for _, name := range slices.Sorted(maps.Keys(ofDay)) {
+		t := ofDay[name]
+		if s.routes[name] = (&route{mean: t.mean(), count: t.count, recent: recent[name], above: s.whole.above}); t.mean() > 0 {
+			all, s.whole.recent = all.plus(t), s.whole.recent.plus(recent[name])
+		}
+	}
+	if s.whole.mean, s.whole.count = all.mean(), all.count; all.count == 0 && len(ofDay) > 0 && len(a.at(1, 0)) > 0 {
+		s.note = badSumNote
+	}
+	lastRow := s.readBuckets(a.at(4, 0), nil)
+	for i := range s.shareMargins {
+		s.shareMargins[i] = max(s.shareMargins[i], s.riseAbove(i, lastRow)+minShareMargin)
+	}
+}
+
+func (s *Survey) learnBucketsByRoute(samples []rules.Sample) {
+	byRoute := map[string][]rules.Sample{}
+	for _, sample := range samples {
+		byRoute[s.routeOf(sample)] = append(byRoute[s.routeOf(sample)], sample)
+	}
+	for name, r := range s.routes {
+		r.above = s.readBuckets(byRoute[name], nil).sharesAbove(s.edges)
+	}
+}
+
+// learnMeans finds how far the mean rose by itself within a bake, and how much it varies by chance.
+func (s *Survey) learnMeans(a answers, instants []int) {
+	var means, steps []float64
+	var t timing
+	for _, i := range instants {
+		if next := (timing{a.value(0, i), a.value(1, i) / s.UnitsPerSecond}); next.mean() > 0 {
+			t = t.plus(next)
+		}
+		if t.count < minRequests {
+			continue
+		}
+		if len(means) > 0 {
+			steps = append(steps, math.Abs(math.Log(t.mean()/means[len(means)-1]))*math.Sqrt(t.count/2))
+		}
+		means, t = append(means, t.mean()), timing{}
+	}
+	if len(steps) == 0 || s.whole.count < minPastRequests {
+		return
+	}
+	typical, rises := quantile(means, 0.5), make([]float64, len(means))
+	for i, mean := range means {
+		rises[i] = math.Log(mean / max(typical, min(means[max(0, i-2)], means[max(0, i-7)])))
+	}
+	s.meanMargin = max(math.Log(s.Factor), marginAbove(rises), 0.01)
+	s.spread = min(10, max(1, quantile(steps, 0.9)/1.645)) // as if the steps were normal
+	withoutOutages := min(1, quantile(means[max(0, len(means)-int(day/row)):], 0.5)/s.whole.mean)
+	for _, r := range s.routes {
+		r.settleMean(withoutOutages)
+	}
+	s.whole.settleMean(withoutOutages)
+}
+
+// settleMean takes the slower of the day and the last minutes. An outage may have raised the first, and lowered the second.
+func (r *route) settleMean(withoutOutages float64) {
+	if r.recent.count >= minRequests && r.recent.mean() > 0 {
+		r.mean *= withoutOutages
+	}
+	r.mean = max(r.mean, r.recent.mean())
+}
+
+func quantile(values []float64, q float64) float64 {
+	return slices.Sorted(slices.Values(values))[int(q*float64(len(values)))]
+}

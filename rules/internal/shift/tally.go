@@ -1,0 +1,151 @@
+package shift
+
+import (
+	"maps"
+	"math"
+	"slices"
+
+	"github.com/bakewatch/bakewatch/rules"
+)
+
+// Results are those of one arm at one instant.
+type Results struct {
+	// Buckets and Series are the rule's own: the increase of each bucket, and how many series it has.
+	Buckets, Series rules.QueryResult
+	// Further are those of Test.Queries.
+	Further []rules.QueryResult
+}
+
+// tally adds up what one arm did, and what is usual for its mix of routes.
+type tally struct {
+	timing
+	usualSum          float64
+	total             float64   // of the buckets
+	above, usualAbove []float64 // by edge
+	hasNewRoutes      bool      // most requests go to them
+}
+
+const (
+	badSumNote = "The sum of durations is missing, negative or not a number, so the mean isn't judged."
+	// maxCurrentRoutes leaves room for new ones.
+	maxCurrentRoutes = 4 * maxRoutes
+)
+
+// add returns a sentence if something can't be counted.
+func (t *tally) add(s *Survey, r Results) (note string) {
+	for _, result := range r.Further {
+		if result.Err != nil {
+			return "The middle and the mean aren't judged now. " + rules.DescribeQueryError(result.Err)
+		}
+	}
+	var timings map[string]timing
+	if len(r.Further) >= 2 {
+		if len(r.Further[0].Samples) > maxCurrentRoutes {
+			return "There are too many new routes to judge the middle and the mean."
+		}
+		timings = s.readTimings(r.Further[0].Samples, r.Further[1].Samples)
+	}
+	if len(r.Further) > 2 {
+		r.Buckets, r.Series = r.Further[2], rules.QueryResult{}
+	}
+	mix, isNew := s.findMix(timings)
+	t.hasNewRoutes = t.hasNewRoutes || isNew
+	if s.hasMiddle() {
+		t.addBuckets(s, s.readBuckets(r.Buckets.Samples, r.Series.Samples), mix)
+	}
+	for _, m := range mix {
+		switch {
+		case !s.hasMean(), m.usual == nil, m.usual.mean == 0:
+		case math.IsNaN(m.sum):
+			note = badSumNote
+		default:
+			t.timing, t.usualSum = t.plus(m.timing), t.usualSum+m.count*m.usual.mean
+		}
+	}
+	return note
+}
+
+type routeTiming struct {
+	timing
+	usual *route // nil: the route is new
+}
+
+// findMix compares with the whole service if nearly all routes are new, because then they were renamed.
+func (s *Survey) findMix(timings map[string]timing) (mix []routeTiming, isNew bool) {
+	var all timing
+	var known float64
+	for _, name := range slices.Sorted(maps.Keys(timings)) {
+		m := routeTiming{timing: timings[name]}
+		if usual := s.routes[name]; usual != nil {
+			if known += m.count; usual.count >= minRequests {
+				m.usual = usual
+			}
+		}
+		mix, all = append(mix, m), all.plus(m.timing)
+	}
+	if known < all.count/10 {
+		return []routeTiming{{all, &s.whole}}, true
+	}
+	return mix, false
+}
+
+// addBuckets expects the requests of new routes to be above every edge.
+func (t *tally) addBuckets(s *Survey, b Buckets, mix []routeTiming) {
+	total, counted := b.Total(), 0.0
+	if len(s.routes) == 0 {
+		mix = []routeTiming{{timing{count: total}, &s.whole}}
+	}
+	for _, m := range mix {
+		counted += m.count
+	}
+	if total == 0 || counted == 0 {
+		return
+	}
+	if t.total += total; t.above == nil {
+		t.above, t.usualAbove = make([]float64, len(s.edges)), make([]float64, len(s.edges))
+	}
+	for i, edge := range s.edges {
+		within := 0.0
+		for _, m := range mix {
+			if m.usual != nil {
+				within += m.count * float64(1-m.usual.above[i])
+			}
+		}
+		t.above[i] += b.SurelyAbove(edge)
+		t.usualAbove[i] += total * max(0, 1-within/counted)
+	}
+}
+
+// minMiddleShare is how many requests must be above an edge for it to belong to the middle.
+const minMiddleShare = 0.25
+
+// meanExcess returns by how many margins the mean is above the usual one, and above the control's if there is one.
+func (s *Survey) meanExcess(version, control *tally) float64 {
+	usual, variance := version.usualSum/version.count, 1/version.count
+	if control != nil {
+		usual, variance = usual*max(1, control.sum/control.usualSum), variance+1/control.count
+	}
+	if version.mean() < usual+minSlowdown {
+		return 0
+	}
+	return math.Log(version.mean()/usual) / max(s.meanMargin, math.Log1p(2.5*s.spread*math.Sqrt(variance)))
+}
+
+// middleExcess is meanExcess for the edge at which it is largest, among those with at least minShare of the requests above.
+func (s *Survey) middleExcess(version, control *tally, minShare float64) (excess float64, edge int) {
+	for i := range s.edges {
+		j, share := s.fasterEdge(i), version.above[i]/version.total
+		if j < 0 || share < minShare {
+			continue
+		}
+		usual, variance := angle(version.usualAbove[j]/version.total), 1/version.total
+		if control != nil {
+			usual += max(0, angle(control.above[j]/control.total)-angle(control.usualAbove[j]/control.total))
+			variance += 1 / control.total
+		}
+		if x := (angle(share) - usual) / (s.shareMargins[i] + math.Sqrt(variance)); x > excess {
+			excess, edge = x, i
+		}
+	}
+	return excess, edge
+}

@@ -1,0 +1,157 @@
+package shift
+
+import (
+	"time"
+
+	"github.com/bakewatch/bakewatch/rules"
+	"github.com/bakewatch/bakewatch/rules/promql"
+)
+
+// Test judges blocks of at least a minute and minRequests. It bets that a block is beyond its margin, which for a healthy
+// version happens in at most 1 of 8 blocks. It happens far less often, but slow minutes come together.
+type Test struct {
+	*Survey
+	// BlockDuration is a minute, unless the bake is very short.
+	BlockDuration time.Duration
+	// NeedsControl is for plans that don't compare with the time before.
+	NeedsControl bool
+	Mean, Middle Bet
+
+	open, last block
+	lastNote   string
+	middleEdge int // of the last block
+	blocks     int
+}
+
+type block struct {
+	version, control tally
+	from, to         time.Time
+	isCold           bool
+}
+
+// Bet is the evidence about the mean or the middle.
+type Bet struct {
+	// EValue is 0 until a block was judged.
+	EValue float64
+	Onset  time.Time
+	// IsSlow and HasControl are of the last block.
+	IsSlow, HasControl bool
+	// WarmBlocks counts the last slow blocks in a row after the warm-up. ConfirmedBlocks counts those that a control confirmed.
+	WarmBlocks, ConfirmedBlocks int
+}
+
+const (
+	gain      = 8
+	largeGain = 32 // beyond twice the margin
+	// suspiciousEValue takes two slow blocks. It is all that the warm-up can give.
+	suspiciousEValue = gain * gain
+	maxEValue        = 1e12
+	minControlCount  = 10
+)
+
+// IsSuspicious reports whether the version must not pass now.
+func (b *Bet) IsSuspicious() bool { return b.EValue >= suspiciousEValue }
+
+func (b *Bet) add(excess float64, of *block, hasControl bool) {
+	if b.EValue <= 1 {
+		b.EValue, b.Onset = 1, of.from
+	}
+	if b.IsSlow, b.HasControl = excess > 1, hasControl; !b.IsSlow {
+		b.EValue, b.WarmBlocks, b.ConfirmedBlocks = max(1, min(b.EValue/gain, gain*suspiciousEValue)), 0, 0
+		return
+	}
+	factor := float64(gain)
+	if excess > 2 {
+		factor = largeGain
+	}
+	if of.isCold {
+		b.EValue = max(b.EValue, min(b.EValue*factor, suspiciousEValue))
+		return
+	}
+	b.EValue, b.WarmBlocks = min(b.EValue*factor, maxEValue), b.WarmBlocks+1
+	if b.ConfirmedBlocks++; !hasControl {
+		b.ConfirmedBlocks = 0
+	}
+}
+
+// HasPast reports whether there is anything to compare with.
+func (t *Test) HasPast() bool { return !t.isForTailOnly && (t.hasMean() || t.hasMiddle()) }
+
+// Queries returns what to ask about an arm at each evaluation.
+func (t *Test) Queries(arm promql.ComparisonArm, interval rules.Duration) []rules.Query {
+	if !t.HasPast() || len(t.routes) == 0 {
+		return nil
+	}
+	return t.buildQueries(arm, t.durationsOf(arm).StepExprs(interval, t.routeLabels), true)
+}
+
+// Step is one evaluation.
+type Step struct {
+	From, To         time.Time
+	Version, Control Results
+	IsCold           bool
+	// IsShared says that other services are slow too.
+	IsShared bool
+	// HasNoTail lets the middle stand in for a tail that can't be compared.
+	HasNoTail bool
+}
+
+// Add counts a step, and judges its block if that is full.
+func (t *Test) Add(s Step) {
+	b := &t.open
+	if b.version.count+b.version.total == 0 {
+		*b = block{from: s.From}
+	}
+	t.lastNote, b.isCold = b.version.add(t.Survey, s.Version), b.isCold || s.IsCold
+	b.control.add(t.Survey, s.Control)
+	if b.to = s.To; s.To.Sub(b.from) < t.BlockDuration || max(b.version.count, b.version.total) < minRequests {
+		return
+	}
+	judge := func(bet *Bet, count, controlCount float64, excess func(control *tally) float64) {
+		switch hasControl := controlCount >= minControlCount; {
+		case count < minRequests/2, t.NeedsControl && !hasControl:
+			*bet = Bet{}
+		case hasControl:
+			bet.add(excess(&b.control), b, true)
+		case s.IsShared:
+			bet.add(0, b, false)
+		default:
+			bet.add(excess(nil), b, false)
+		}
+	}
+	minShare := minMiddleShare
+	if s.HasNoTail {
+		minShare = 0
+	}
+	judge(&t.Mean, b.version.count, b.control.count, func(control *tally) float64 { return t.meanExcess(&b.version, control) })
+	judge(&t.Middle, b.version.total, b.control.total, func(control *tally) (excess float64) {
+		excess, t.middleEdge = t.middleExcess(&b.version, control, minShare)
+		return excess
+	})
+	t.last, t.open, t.blocks = *b, block{}, t.blocks+1
+}
+
+// Leader returns the bet with more evidence.
+func (t *Test) Leader() *Bet {
+	if t.Middle.EValue > t.Mean.EValue {
+		return &t.Middle
+	}
+	return &t.Mean
+}
+
+// IsMixUnknown reports whether a changed mix of routes may look like a slowdown.
+func (t *Test) IsMixUnknown() bool { return t.isMixUnknown || t.last.version.hasNewRoutes }
+
+// CanJudgeMean reports whether the mean has a past, and the last step a valid sum.
+func (t *Test) CanJudgeMean() bool { return t.hasMean() && t.lastNote == "" }
+
+// HasServed reports whether the version has had a request.
+func (t *Test) HasServed() bool { return t.blocks > 0 || t.open.version.count+t.open.version.total > 0 }
+
+// HasEnoughTraffic reports whether a large slowdown would have been noticed.
+func (t *Test) HasEnoughTraffic() bool { return t.blocks >= 2 && t.Mean.EValue > 0 }
+
+// ForecastBlocks returns when so many more blocks will be full.
+func (t *Test) ForecastBlocks(n int) time.Time {
+	return t.last.to.Add(time.Duration(n) * t.last.to.Sub(t.last.from))
+}

@@ -1,0 +1,56 @@
+package latency
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+
+	"github.com/bakewatch/bakewatch/rules"
+	"github.com/bakewatch/bakewatch/rules/compare"
+	"github.com/bakewatch/bakewatch/rules/internal/shift"
+	"github.com/bakewatch/bakewatch/rules/quantity"
+	"github.com/bakewatch/bakewatch/rules/threshold"
+)
+
+// newDistribution returns nil for a plan that was stored without it, and for one that compares with nothing.
+func (o *Options) newDistribution(c compare.Config, limit float64) *compare.Distribution {
+	s, perSecond := c.Settings, o.HistogramUnitsPerSecond()
+	if s.DistributionMode == rules.ModeUnset || s.ControlGroups != nil && len(s.ControlGroups) == 0 {
+		return nil
+	}
+	source := shift.Source{
+		Scope: c.Scope, Selector: c.Selectors[0], PrometheusName: s.PrometheusName, UnitsPerSecond: perSecond, RouteLabels: s.SeriesSelection.RouteLabels,
+		Quantile: o.Quantile, Factor: cmp.Or(s.RegressionMargin.Factor, rules.DefaultRegressionMargin.Factor),
+	}
+	return &compare.Distribution{Source: source, FixedCutoff: limit, Pin: func(c *compare.Config, edge float64, isNative bool) {
+		reader := edgeReader{edge: edge, queriedLimit: limit, unitsPerSecond: perSecond, isPlanCutoff: c.LearnedCutoff.BuildQueries == nil}
+		if isNative {
+			reader.queriedLimit, c.BuildQueries = edge, newQueryBuilder(c.Scope, source.Selector, s.PrometheusName, edge*perSecond)
+		}
+		c.ReadResults, c.SymptomVerb, c.LearnedCutoff.DescribeSymptom = reader.read, "take longer than "+formatTime(edge), nil
+	}}
+}
+
+func formatTime(seconds float64) string { return quantity.Format(seconds, quantity.UnitSeconds) }
+
+// edgeReader counts the requests above one edge, which the history has.
+type edgeReader struct {
+	edge, queriedLimit, unitsPerSecond float64
+	isPlanCutoff                       bool
+}
+
+func (r edgeReader) read(got []rules.QueryResult, _ float64) (threshold.Observation, error) {
+	if len(got[nativeSeriesCountResultIndex].Samples) > 0 && !isSameBucketEdge(r.edge, r.queriedLimit) {
+		return threshold.Observation{}, rules.NewQueryError(rules.QueryWrongMetric, "can't compare the slowest requests: the histogram is native now, and was classic")
+	}
+	o, err := parseSlowAndTotalRequests(got, r.edge, r.edge, r.unitsPerSecond)
+	switch {
+	case errors.Is(err, errNoCommonBucket):
+		err = rules.NewQueryError(rules.QueryWrongMetric, "can't compare the slowest requests: the buckets have changed, and none ends at %s or above", formatTime(r.edge))
+	case o.Note != "":
+		o.IsLowerBound, o.Note = true, fmt.Sprintf("The buckets have changed, so Bakewatch can't compare at %s, and more requests may be that slow. %s", formatTime(r.edge), o.Note)
+	case r.isPlanCutoff && !isSameBucketEdge(r.edge, r.queriedLimit):
+		o.Note = fmt.Sprintf("%s is the first bucket edge above the limit of %s.", formatTime(r.edge), formatTime(r.queriedLimit))
+	}
+	return o, err
+}
