@@ -16,6 +16,7 @@ type RecordedMeasure struct {
 type ServiceRecording struct {
 	Name             string
 	Measures         []RecordedMeasure
+	Durations        DurationSeries       // optional
 	KnownDeployments []DeploymentToReplay // in any order
 	// UnhealthyPeriods are left out of baselines and of good deployments.
 	UnhealthyPeriods []rules.TimeRange
@@ -33,7 +34,7 @@ type DeploymentToReplay struct {
 
 // LongestRowDuration returns the longest row duration of the measures.
 func (r ServiceRecording) LongestRowDuration() time.Duration {
-	var longest time.Duration
+	longest := r.Durations.UsualRowDuration
 	for _, m := range r.Measures {
 		longest = max(longest, m.TimeSeries.UsualRowDuration)
 	}
@@ -42,6 +43,7 @@ func (r ServiceRecording) LongestRowDuration() time.Duration {
 
 // TimeRange returns the start of the first row and the end of the last one.
 func (r ServiceRecording) TimeRange() (from, to time.Time) {
+	from, to = CountsSeries(r.Durations).TimeRange()
 	for _, m := range r.Measures {
 		first, last := m.TimeSeries.TimeRange()
 		if first.IsZero() {
@@ -106,7 +108,8 @@ func (r ServiceRecording) hasAnyCountsBetween(from, to time.Time) bool {
 			return true
 		}
 	}
-	return false
+	_, _, hasDurations := r.Durations.between(from, to)
+	return hasDurations
 }
 
 func (r ServiceRecording) withShorterRows(step time.Duration) ServiceRecording {

@@ -23,6 +23,9 @@ func buildRules(plan rules.Plan) (built []rules.Rule, _ error) {
 
 // buildRuleForMeasure returns the rule that compares a measure with what was recorded before the deployment.
 func buildRuleForMeasure(setting rules.RuleSettings) (rules.Rule, error) {
+	if setting.DistributionMode != rules.ModeUnset {
+		return buildDurationsRule(setting)
+	}
 	return compare.NewRule(compare.Config{
 		Settings: setting, CountedEventsNoun: setting.Name, TotalEventsNoun: "requests", SymptomVerb: map[string]string{"errors": "fail"}[setting.Name],
 		BuildQueries: func(_ promql.ComparisonArm, step rules.Duration) []rules.Query {

@@ -129,7 +129,7 @@ func readIssueStartTime(file string) (int64, error) {
 
 // writeRecording counts a request as slow if it takes longer than so many seconds.
 func writeRecording(folder, name string, rows []metricsRow, slow float64) error {
-	lines := [][]string{{"time", "total", "errors", "slow"}}
+	lines := [][]string{{"time", "total", "errors", "slow", "duration_sum"}}
 	for _, r := range rows {
 		lines = append(lines, r.toRecordingLine(slow))
 	}

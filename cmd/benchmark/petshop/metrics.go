@@ -13,6 +13,7 @@ type metricsRow struct {
 	startUnixSeconds    int64
 	requestCount        float64
 	availabilityPercent float64
+	meanSeconds         float64
 	latencyPercentiles  latencyPercentiles
 }
 
@@ -52,6 +53,7 @@ func parseMetricsRow(cells []string, columns map[string]int) (r metricsRow, err 
 		"microservice metric statistic": &time,
 		"PetSite requests Sum":          &r.requestCount,
 		"PetSite availability Average":  &r.availabilityPercent,
+		"PetSite latency Average":       &r.meanSeconds,
 		"PetSite latency p50":           &r.latencyPercentiles[0],
 		"PetSite latency p90":           &r.latencyPercentiles[1],
 		"PetSite latency p95":           &r.latencyPercentiles[2],
@@ -71,11 +73,12 @@ func parseMetricsRow(cells []string, columns map[string]int) (r metricsRow, err 
 	return r, nil
 }
 
-// toRecordingLine returns a line of the recording: time, all requests, errors, slow requests.
+// toRecordingLine returns a line of the recording: time, all requests, errors, slow requests, and the sum of durations.
 func (r metricsRow) toRecordingLine(slow float64) []string {
 	total := math.Round(r.requestCount)
 	return []string{
 		strconv.FormatInt(r.startUnixSeconds, 10), formatCountOrEmpty(total), formatCountOrEmpty(total * (1 - r.availabilityPercent/100)), formatCountOrEmpty(total * estimateShareSlowerThan(slow, r.latencyPercentiles)),
+		strconv.FormatFloat(total*r.meanSeconds, 'f', 2, 64),
 	}
 }
 

@@ -22,7 +22,7 @@ const countsHeaderHint = `begin the file with "time,total,bad"`
 
 // ParseCountsCSV reads a recording from CSV. The header is `time,total,NAME…`. Each row has the start of its
 // period, the number of all events, and for each NAME the number of bad ones. Empty values and NaN are
-// gaps. Rows can be in any order.
+// gaps. Rows can be in any order. The column duration_sum has the seconds that all events took together.
 //
 // Errors are Problems with this file name, or those of the reader.
 func ParseCountsCSV(file string, from io.Reader) ([]replay.RecordedMeasure, error) {
@@ -95,7 +95,7 @@ func (r *table) parseCountsLineIntoBuilders(line int, cells []string, tables []s
 		bad, counted, good := r.parseCount(line, name, cells[i])
 		switch {
 		case !ok || !good:
-		case counted && known && bad > total:
+		case counted && known && bad > total && name != replay.DurationsName:
 			r.addProblem(line, "total must include the bad events", "%s is %v, but total is %v", name, bad, total)
 		default:
 			tables[0].addLine(line, at, replay.EventCounts{Total: total, Bad: bad}, known && counted)
@@ -130,6 +130,8 @@ func (r *table) parseCount(line int, column, cell string) (value float64, known,
 		r.addProblem(line, "write the count of this row", "%s: %v is negative", column, value)
 	case value > maxEventCount:
 		r.addProblem(line, "leave unknown values empty", "%s: %v is too large", column, value)
+	case column == replay.DurationsName:
+		return value, true, true
 	default:
 		return math.Round(value), true, true
 	}

@@ -72,7 +72,7 @@ func loadRecordingsOfFolder(folder string) ([]replay.ServiceRecording, error) {
 		} else {
 			var measures []replay.RecordedMeasure
 			measures, err = openAndParseFile(file, parseCounts)
-			recordings = append(recordings, replay.ServiceRecording{Name: strings.TrimSuffix(filepath.Base(file), ".csv"), Measures: measures})
+			recordings = append(recordings, newRecording(strings.TrimSuffix(filepath.Base(file), ".csv"), measures))
 		}
 		if wrong, ok := asProblems(err); ok {
 			problems = append(problems, wrong...)
@@ -84,6 +84,18 @@ func loadRecordingsOfFolder(folder string) ([]replay.ServiceRecording, error) {
 		return nil, problems
 	}
 	return recordings, assignDeploymentsByRecordingName(filepath.Join(folder, deploymentsFileName), labels, recordings)
+}
+
+func newRecording(name string, columns []replay.RecordedMeasure) replay.ServiceRecording {
+	r := replay.ServiceRecording{Name: name}
+	for _, column := range columns {
+		if column.RuleName == replay.DurationsName {
+			r.Durations = replay.DurationSeries(column.TimeSeries)
+		} else {
+			r.Measures = append(r.Measures, column)
+		}
+	}
+	return r
 }
 
 func escapeGlob(path string) string {

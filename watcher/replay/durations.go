@@ -1,0 +1,66 @@
+package replay
+
+import (
+	"regexp"
+	"time"
+
+	"github.com/bakewatch/bakewatch/rules"
+	"github.com/bakewatch/bakewatch/rules/latency"
+)
+
+// DurationsName is that of a recording's sum of durations, and of the rule that judges it.
+const DurationsName = "duration_sum"
+
+// durationsMetric is what the latency rule takes the recorded durations for: a summary.
+const durationsMetric = "recorded_duration_seconds"
+
+const durationsSourceName = "durations"
+
+// DurationSeries holds how long requests took. In its rows, Bad is the sum of their durations in seconds.
+type DurationSeries CountsSeries
+
+// between returns the recorded part of a period. It assumes that a row's requests came evenly, and were equally slow.
+func (s DurationSeries) between(from, to time.Time) (count, seconds float64, ok bool) {
+	for _, row := range s.Rows[CountsSeries(s).indexOfFirstRowEndingAfter(from):] {
+		if !row.From.Before(to) {
+			break
+		}
+		length := row.To.Sub(row.From)
+		share := float64(min(length, to.Sub(row.From))-max(0, from.Sub(row.From))) / float64(length)
+		count, seconds, ok = count+share*row.Total, seconds+share*row.Bad, true
+	}
+	return count, seconds, ok
+}
+
+// durationsQueryPattern finds what a query of the latency rule adds up, and over which time.
+var durationsQueryPattern = regexp.MustCompile(`^sum [^_]*` + durationsMetric + `_(count|sum)[^\[]*?(?:\[| offset )(\w+)`)
+
+// newAnswerer answers a query of the latency rule. Those about buckets have no result.
+func (s DurationSeries) newAnswerer(q rules.Query) func(at time.Time) rules.QueryResult {
+	var window rules.Duration
+	match := durationsQueryPattern.FindStringSubmatch(q.PromQLTemplate)
+	if match == nil || window.UnmarshalText([]byte(match[2])) != nil {
+		return func(time.Time) rules.QueryResult { return rules.QueryResult{} }
+	}
+	return func(at time.Time) rules.QueryResult {
+		value, seconds, ok := s.between(at.Add(-time.Duration(window)), at)
+		if !ok {
+			return rules.QueryResult{}
+		}
+		if match[1] == "sum" {
+			value = seconds
+		}
+		return rules.QueryResult{Samples: []rules.Sample{{Value: value}}}
+	}
+}
+
+// asDurationsRule turns the rule of a measure into the default latency rule.
+func asDurationsRule(spec rules.RuleSpec) rules.RuleSpec {
+	spec.Name, spec.Kind, spec.DistributionMode = DurationsName, "latency", rules.ModeEnforce
+	return spec
+}
+
+func buildDurationsRule(setting rules.RuleSettings) (rules.Rule, error) {
+	setting.PrometheusName = durationsSourceName
+	return (&latency.Options{HistogramSelector: durationsMetric, Quantile: 0.99}).BuildRule(setting)
+}
