@@ -141,12 +141,12 @@ func replaceResults(got []rules.QueryResult, n int) (results []rules.QueryResult
 
 func (e *distributionEvidence) addToTest(got, ofTest []rules.QueryResult, tail rules.Evaluation) {
 	step := shift.Step{
-		From: e.testedAt.Add(-e.evaluationInterval()), To: e.testedAt, Version: shift.Results{Buckets: got[0], Series: got[1], Further: ofTest},
+		From: e.testedAt.Add(-e.evaluationInterval()), To: e.testedAt, Version: shift.Results{Own: got, Further: ofTest},
 		IsShared:  slices.ContainsFunc(tail.ReferenceObservations, func(o rules.ReferenceObservation) bool { return o.IncreaseAboveNormal > 0 }),
 		HasNoTail: e.versionReader.isLowerBound,
 	}
 	if first := e.controlArm * e.queriesPerArm; first > 0 {
-		step.Version.Further, step.Control = ofTest[:len(ofTest)/2], shift.Results{Buckets: got[first], Series: got[first+1], Further: ofTest[len(ofTest)/2:]}
+		step.Version.Further, step.Control = ofTest[:len(ofTest)/2], shift.Results{Own: got[first:], Further: ofTest[len(ofTest)/2:]}
 	}
 	_, isTooEarly := e.startFilter.TooEarlyReason(step.To)
 	hasSeries := e.lastStatus.IsCounted || len(ofTest) > 0 && len(ofTest[0].Samples) > 0

@@ -2,10 +2,13 @@ package replay
 
 import (
 	"regexp"
+	"slices"
 	"time"
 
 	"github.com/bakewatch/bakewatch/rules"
+	"github.com/bakewatch/bakewatch/rules/compare"
 	"github.com/bakewatch/bakewatch/rules/latency"
+	"github.com/bakewatch/bakewatch/rules/promql"
 )
 
 // DurationsName is that of a recording's sum of durations, and of the rule that judges it.
@@ -54,10 +57,28 @@ func (s DurationSeries) newAnswerer(q rules.Query) func(at time.Time) rules.Quer
 	}
 }
 
-// asDurationsRule turns the rule of a measure into the default latency rule.
-func asDurationsRule(spec rules.RuleSpec) rules.RuleSpec {
+// slowMeasureName is the measure that shares one rule with the durations, as the tail and the mean do in a latency rule.
+const slowMeasureName = "slow"
+
+// addDurationsRule takes the rules of the measures, and the settings that they share.
+func addDurationsRule(specs []rules.RuleSpec, spec rules.RuleSpec) []rules.RuleSpec {
+	if i := slices.IndexFunc(specs, func(s rules.RuleSpec) bool { return s.Name == slowMeasureName }); i >= 0 {
+		specs[i].DistributionMode = rules.ModeEnforce
+		return specs
+	}
 	spec.Name, spec.Kind, spec.DistributionMode = DurationsName, "latency", rules.ModeEnforce
-	return spec
+	return append(specs, spec)
+}
+
+// newDistribution returns nil for the rules of other measures.
+func newDistribution(setting rules.RuleSettings) *compare.Distribution {
+	if setting.DistributionMode == rules.ModeUnset {
+		return nil
+	}
+	d := &compare.Distribution{}
+	d.Selector, _ = promql.ParseSelector(durationsMetric) // it is a plain name
+	d.PrometheusName, d.UnitsPerSecond, d.Factor = durationsSourceName, 1, rules.DefaultRegressionMargin.Factor
+	return d
 }
 
 func buildDurationsRule(setting rules.RuleSettings) (rules.Rule, error) {

@@ -23,11 +23,12 @@ func buildRules(plan rules.Plan) (built []rules.Rule, _ error) {
 
 // buildRuleForMeasure returns the rule that compares a measure with what was recorded before the deployment.
 func buildRuleForMeasure(setting rules.RuleSettings) (rules.Rule, error) {
-	if setting.DistributionMode != rules.ModeUnset {
+	if setting.Kind == "latency" {
 		return buildDurationsRule(setting)
 	}
 	return compare.NewRule(compare.Config{
 		Settings: setting, CountedEventsNoun: setting.Name, TotalEventsNoun: "requests", SymptomVerb: map[string]string{"errors": "fail"}[setting.Name],
+		Distribution: newDistribution(setting),
 		BuildQueries: func(_ promql.ComparisonArm, step rules.Duration) []rules.Query {
 			return []rules.Query{newCountsQuery(setting.Name, step)}
 		},

@@ -20,6 +20,8 @@ type past struct {
 	shareMargins []float64
 	// meanMargin is the logarithm of how many times the mean may rise. It is 0 if the mean isn't judged.
 	meanMargin float64
+	// spikeMargin is the same for a single row. Only a rise that lasts longer counts below it.
+	spikeMargin float64
 	// spread is the standard deviation of one request's duration, in means.
 	spread float64
 }
@@ -214,7 +216,11 @@ func (s *Survey) learnMeans(a answers, instants []int) {
 	for i, mean := range means {
 		rises[i] = math.Log(mean / max(typical, min(means[max(0, i-2)], means[max(0, i-7)])))
 	}
-	s.meanMargin = max(math.Log(s.Factor), marginAbove(rises), 0.01)
+	s.spikeMargin = marginAbove(rises)
+	for i := range len(rises) - 1 {
+		rises[i] = min(rises[i], rises[i+1])
+	}
+	s.meanMargin = max(math.Log(s.Factor), marginAbove(rises[:len(rises)-1]), 0.01)
 	s.spread = min(10, max(1, quantile(steps, 0.9)/1.645)) // as if the steps were normal
 	withoutOutages := min(1, quantile(means[max(0, len(means)-int(day/row)):], 0.5)/s.whole.mean)
 	for _, r := range s.routes {

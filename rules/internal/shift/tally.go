@@ -10,8 +10,8 @@ import (
 
 // Results are those of one arm at one instant.
 type Results struct {
-	// Buckets and Series are the rule's own: the increase of each bucket, and how many series it has.
-	Buckets, Series rules.QueryResult
+	// Own are the rule's. For a histogram, they begin with the increase of each bucket, and how many series it has.
+	Own []rules.QueryResult
 	// Further are those of Test.Queries.
 	Further []rules.QueryResult
 }
@@ -46,12 +46,12 @@ func (t *tally) add(s *Survey, r Results) (note string) {
 		timings = s.readTimings(r.Further[0].Samples, r.Further[1].Samples)
 	}
 	if len(r.Further) > 2 {
-		r.Buckets, r.Series = r.Further[2], rules.QueryResult{}
+		r.Own = []rules.QueryResult{r.Further[2], {}}
 	}
 	mix, isNew := s.findMix(timings)
 	t.hasNewRoutes = t.hasNewRoutes || isNew
-	if s.hasMiddle() {
-		t.addBuckets(s, s.readBuckets(r.Buckets.Samples, r.Series.Samples), mix)
+	if s.hasMiddle() && len(r.Own) > 0 {
+		t.addBuckets(s, s.readBuckets(r.Own[0].Samples, r.Own[1].Samples), mix)
 	}
 	for _, m := range mix {
 		switch {
@@ -119,8 +119,8 @@ func (t *tally) addBuckets(s *Survey, b Buckets, mix []routeTiming) {
 // minMiddleShare is how many requests must be above an edge for it to belong to the middle.
 const minMiddleShare = 0.25
 
-// meanExcess returns by how many margins the mean is above the usual one, and above the control's if there is one.
-func (s *Survey) meanExcess(version, control *tally) float64 {
+// meanGain compares the mean with the usual one, and with the control's if there is one.
+func (s *Survey) meanGain(version, control *tally) float64 {
 	usual, variance := version.usualSum/version.count, 1/version.count
 	if control != nil {
 		usual, variance = usual*max(1, control.sum/control.usualSum), variance+1/control.count
@@ -128,11 +128,16 @@ func (s *Survey) meanExcess(version, control *tally) float64 {
 	if version.mean() < usual+minSlowdown {
 		return 0
 	}
-	return math.Log(version.mean()/usual) / max(s.meanMargin, math.Log1p(2.5*s.spread*math.Sqrt(variance)))
+	rise, margin := math.Log(version.mean()/usual), max(s.meanMargin, math.Log1p(2.5*s.spread*math.Sqrt(variance)))
+	if rise > margin && rise <= s.spikeMargin {
+		return spikeGain
+	}
+	return gainOf(rise / max(margin, s.spikeMargin))
 }
 
-// middleExcess is meanExcess for the edge at which it is largest, among those with at least minShare of the requests above.
-func (s *Survey) middleExcess(version, control *tally, minShare float64) (excess float64, edge int) {
+// middleGain is meanGain for the edge at which it is largest, among those with at least minShare of the requests above.
+func (s *Survey) middleGain(version, control *tally, minShare float64) (_ float64, edge int) {
+	excess := 0.0
 	for i := range s.edges {
 		j, share := s.fasterEdge(i), version.above[i]/version.total
 		if j < 0 || share < minShare {
@@ -147,5 +152,5 @@ func (s *Survey) middleExcess(version, control *tally, minShare float64) (excess
 			excess, edge = x, i
 		}
 	}
-	return excess, edge
+	return gainOf(excess), edge
 }

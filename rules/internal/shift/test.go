@@ -42,6 +42,7 @@ type Bet struct {
 
 const (
 	gain      = 8
+	spikeGain = 4  // too little for one row to prove anything
 	largeGain = 32 // beyond twice the margin
 	// suspiciousEValue takes two slow blocks. It is all that the warm-up can give.
 	suspiciousEValue = gain * gain
@@ -52,17 +53,24 @@ const (
 // IsSuspicious reports whether the version must not pass now.
 func (b *Bet) IsSuspicious() bool { return b.EValue >= suspiciousEValue }
 
-func (b *Bet) add(excess float64, of *block, hasControl bool) {
+// gainOf returns what a rise by so many margins multiplies the evidence with; 0: the block isn't slow.
+func gainOf(margins float64) float64 {
+	switch {
+	case margins > 2:
+		return largeGain
+	case margins > 1:
+		return gain
+	}
+	return 0
+}
+
+func (b *Bet) add(factor float64, of *block, hasControl bool) {
 	if b.EValue <= 1 {
 		b.EValue, b.Onset = 1, of.from
 	}
-	if b.IsSlow, b.HasControl = excess > 1, hasControl; !b.IsSlow {
+	if b.IsSlow, b.HasControl = factor > 0, hasControl; !b.IsSlow {
 		b.EValue, b.WarmBlocks, b.ConfirmedBlocks = max(1, min(b.EValue/gain, gain*suspiciousEValue)), 0, 0
 		return
-	}
-	factor := float64(gain)
-	if excess > 2 {
-		factor = largeGain
 	}
 	if of.isCold {
 		b.EValue = max(b.EValue, min(b.EValue*factor, suspiciousEValue))
@@ -107,26 +115,26 @@ func (t *Test) Add(s Step) {
 	if b.to = s.To; s.To.Sub(b.from) < t.BlockDuration || max(b.version.count, b.version.total) < minRequests {
 		return
 	}
-	judge := func(bet *Bet, count, controlCount float64, excess func(control *tally) float64) {
+	judge := func(bet *Bet, count, controlCount float64, findGain func(control *tally) float64) {
 		switch hasControl := controlCount >= minControlCount; {
 		case count < minRequests/2, t.NeedsControl && !hasControl:
 			*bet = Bet{}
 		case hasControl:
-			bet.add(excess(&b.control), b, true)
+			bet.add(findGain(&b.control), b, true)
 		case s.IsShared:
 			bet.add(0, b, false)
 		default:
-			bet.add(excess(nil), b, false)
+			bet.add(findGain(nil), b, false)
 		}
 	}
 	minShare := minMiddleShare
 	if s.HasNoTail {
 		minShare = 0
 	}
-	judge(&t.Mean, b.version.count, b.control.count, func(control *tally) float64 { return t.meanExcess(&b.version, control) })
-	judge(&t.Middle, b.version.total, b.control.total, func(control *tally) (excess float64) {
-		excess, t.middleEdge = t.middleExcess(&b.version, control, minShare)
-		return excess
+	judge(&t.Mean, b.version.count, b.control.count, func(control *tally) float64 { return t.meanGain(&b.version, control) })
+	judge(&t.Middle, b.version.total, b.control.total, func(control *tally) (factor float64) {
+		factor, t.middleEdge = t.middleGain(&b.version, control, minShare)
+		return factor
 	})
 	t.last, t.open, t.blocks = *b, block{}, t.blocks+1
 }
