@@ -187,6 +187,7 @@ func (e *planExplainer) explainRule(p rules.Plan, s rules.RuleSpec) {
 	if warmUp := e.describeWarmUp(s); warmUp != e.describeWarmUp(p.Rules[0]) {
 		e.writeLine("    It %s.", warmUp)
 	}
+	e.explainBy(s)
 	if s.OnNoData != rules.WaitOnNoData {
 		e.writeLine("    Without data: %s.", allowedActionTextByPower[s.OnNoData.MaxPower()])
 	}

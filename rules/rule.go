@@ -202,6 +202,10 @@ type RuleSpec struct {
 	RegressionMargin    Margin             `json:"worse_by,omitzero" toml:"worse_by" doc:"Smallest difference that matters, such as 1.25x or +0.1pp. Default: 1.25x."`
 	RequiredImprovement Margin             `json:"better_by,omitzero" toml:"better_by" doc:"Instead of worse_by: how much better the version must be, such as 1.1x or +0.5pp. The rule is breached once it's proven not to be."`
 
+	By []string `json:"by,omitempty" toml:"by" doc:"For error-rate and latency: up to 3 labels whose values are judged one by one, besides the routes. They ask at most, unless you set severity to critical. [] judges only the sum."`
+	// JudgesRoutes is set when a plan is loaded, unless by is [].
+	JudgesRoutes bool `json:"by_route,omitempty"`
+
 	// LoadTestSummary holds the results from the file that the option load_test names. Without it, see Plan.WithReportedLoadTest.
 	LoadTestSummary *LoadTestSummary `json:"load_test,omitempty"`
 

@@ -106,6 +106,9 @@ func (f *Progress) evaluateInstant(at time.Time, results []rules.QueryResult) {
 	f.Add(at, results)
 	if f.Err == nil {
 		f.updateTroubleStart(f.Last, f.Watch.Interval)
+		if part, _ := f.leadingPart(f.Last); part != f.part {
+			f.part, f.lastInstanceQuery = part, nil
+		}
 	}
 	if !f.MustRetry() {
 		f.next = at.Add(f.Watch.Interval)

@@ -15,6 +15,7 @@ type Trace struct {
 	TroubleSince      time.Time      // zero: no trouble
 	lastFineAt        time.Time      // the last instant whose measured value was fine; zero: there was none
 	lastInstanceQuery *instanceQuery // nil: not queried yet
+	part              string         // the route that it was about; empty: all
 	instancesRetry    SecondTry
 	// outage is the last attribution of this trouble to a shared outage; nil: there was none.
 	outage *rules.BreachAttribution
@@ -71,8 +72,19 @@ func (f *Progress) NeedsCause(a rules.Evaluation) bool {
 	return f.learning == nil && f.Err == nil && f.IsNearBreach(a)
 }
 
+// leadingPart narrows an evaluation to the route that it rests on, if any. The sum's counts would hide who else has its trouble.
+func (f *Progress) leadingPart(a rules.Evaluation) (name string, narrowed rules.Evaluation) {
+	if parts, is := f.Evidence.(interface {
+		LeadingPart(rules.Evaluation) (string, rules.Evaluation)
+	}); is {
+		return parts.LeadingPart(a)
+	}
+	return "", a
+}
+
 // BreachFacts returns what the rule itself knows about the cause of its evaluation.
 func (f *Progress) BreachFacts(d rules.Deployment, a rules.Evaluation) suspect.BreachFacts {
+	_, a = f.leadingPart(a)
 	return suspect.BreachFacts{
 		Version: d.Version, PreviousVersion: d.PreviousVersion, EvaluatedAt: a.EvaluatedInstant, DeployedAt: d.OccurredAt,
 		HasPlainLimit: a.SequentialTest == nil, Comparisons: a.Comparisons, ReferenceObservations: a.ReferenceObservations,

@@ -9,6 +9,7 @@ import (
 
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/eprocess"
+	"github.com/bakewatch/bakewatch/rules/internal/routes"
 	"github.com/bakewatch/bakewatch/rules/promql"
 	"github.com/bakewatch/bakewatch/rules/quantity"
 	"github.com/bakewatch/bakewatch/rules/threshold"
@@ -43,6 +44,8 @@ type Config struct {
 	// LearnedCutoff is for plans that set none. With AdditionalLearnedCutoff, the same results are judged a second time.
 	LearnedCutoff, AdditionalLearnedCutoff LearnedCutoff
 	Distribution                           *Distribution // nil: only the events beyond the cutoffs are judged
+	// Routes counts events by route; nil: the kind can't.
+	Routes *routes.Source
 	// NewInstanceLocator counts events by instance; nil: the kind can't.
 	NewInstanceLocator func(cutoff float64) rules.AffectedInstanceLocatorFuncs
 }

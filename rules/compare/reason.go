@@ -177,7 +177,7 @@ func (e *evidence) describeAverage() string {
 	if e.Settings.WarmUpDuration > 0 {
 		since = "Since the warm-up: "
 	}
-	return since + e.formatLevel(e.countsSinceWarmUp.BadShare()) + "."
+	return since + e.formatLevel(e.shareSinceWarmUp()) + "."
 }
 
 func (e *evidence) describeHold(f eprocess.Finding, didOthersGetWorse bool) string {

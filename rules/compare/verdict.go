@@ -99,7 +99,7 @@ func (e *evidence) isLimitBrokenOnAverage() bool {
 	case e.FewerIsWorse:
 		return e.countsSinceWarmUp.BadShare() < *e.Limit
 	}
-	return e.countsSinceWarmUp.BadShare() > *e.Limit
+	return e.shareSinceWarmUp() > *e.Limit
 }
 
 // isUnusual reports whether the counts have many times the usual bad events.

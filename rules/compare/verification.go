@@ -31,9 +31,9 @@ func (r *Rule) NewVerificationEvidence(d rules.Deployment) rules.Evidence {
 		v.nextPart = historyComplete
 	}
 	if c.Distribution != nil && c.learnsCutoff() {
-		return newPinnedVerification(v)
+		return v.withRoutes(newPinnedVerification(v))
 	}
-	return v
+	return v.withRoutes(v)
 }
 
 // AddQueryResultsAndEvaluate implements rules.Evidence. It ignores the results of controls.

@@ -10,6 +10,7 @@ import (
 	"github.com/bakewatch/bakewatch/rules/compare"
 	"github.com/bakewatch/bakewatch/rules/counting"
 	"github.com/bakewatch/bakewatch/rules/eprocess"
+	"github.com/bakewatch/bakewatch/rules/internal/routes"
 	"github.com/bakewatch/bakewatch/rules/promql"
 	"github.com/bakewatch/bakewatch/rules/quantity"
 	"github.com/bakewatch/bakewatch/rules/threshold"
@@ -55,6 +56,9 @@ func (o *Options) BuildRule(setting rules.RuleSettings) (rules.Rule, error) {
 			Settings: setting, CountedEventsNoun: "errors", TotalEventsNoun: "requests", SymptomVerb: "fail", Limit: compare.OptionalLimit(o.MaxErrorRatio),
 			Scope: scope, Selectors: counters.Selectors(), BuildQueries: scope.NewArmQueryBuilder(setting.PrometheusName, checked.BuildExprs), ReadResults: newCheckedReader(checked),
 			ReadLoadTestCounts: newLoadTestCountsFunc(setting.LoadTestSummary),
+			Routes: &routes.Source{Requests: all, SumFailed: func(scope promql.SeriesScope, arm promql.ComparisonArm, step rules.Duration) promql.Expr {
+				return scope.SeriesOfArm(bad, arm).SummedIncrease(step)
+			}},
 			NewInstanceLocator: counters.NewInstanceLocator,
 		},
 		MinRequests: o.MinRequests, LimitKey: "max",

@@ -14,6 +14,7 @@ import (
 
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/compare"
+	"github.com/bakewatch/bakewatch/rules/internal/routes"
 	"github.com/bakewatch/bakewatch/rules/promql"
 	"github.com/bakewatch/bakewatch/rules/quantity"
 	"github.com/bakewatch/bakewatch/rules/threshold"
@@ -104,6 +105,7 @@ func (o *Options) BuildRule(setting rules.RuleSettings) (rules.Rule, error) {
 			NewInstanceLocator: func(mark float64) rules.AffectedInstanceLocatorFuncs {
 				return newAffectedInstanceLocator(scope, selector, setting.PrometheusName, cmp.Or(limit, mark), perSecond)
 			},
+			Routes:             &routes.Source{Requests: selector, UnitsPerSecond: perSecond, FixedCutoff: limit},
 			ReadLoadTestCounts: tested.countRequestsAboveLimit,
 		},
 		MinRequests: o.MinRequests, LimitKey: "max", FixedCutoff: limit,

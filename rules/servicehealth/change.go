@@ -81,7 +81,11 @@ func (c HealthChange) GotWorse(errorShare float64) bool {
 	case c.isDuration:
 		return c.current.requests >= minRequests && before > 0 && now >= minSlowdown*before
 	}
-	return c.current.sum >= minFailedRequests && now-before >= max(minErrorRise, minPartOfOwnRise*errorShare) && now >= minFactor*before
+	rise := minErrorRise
+	if errorShare > 0 { // an outage that breaks one small route here may do the same elsewhere
+		rise = min(rise, max(rise/10, errorShare/2))
+	}
+	return c.current.sum >= minFailedRequests && now-before >= max(rise, minPartOfOwnRise*errorShare) && now >= minFactor*before
 }
 
 // ServicesThatGotWorse returns their names, sorted, without those to leave out.

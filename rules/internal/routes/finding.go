@@ -1,0 +1,141 @@
+package routes
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/bakewatch/bakewatch/rules"
+	"github.com/bakewatch/bakewatch/rules/eprocess"
+)
+
+// Context is what the test of the sum has found.
+type Context struct {
+	IsSuspicious bool
+	// IsShared says that a control or a reference service is in trouble too.
+	IsShared bool
+}
+
+// Finding is what the test of one part shows. Its EValue is weighted, so it adds to the sum's.
+type Finding struct {
+	eprocess.Finding
+	// AskReason is a sentence if no evidence about this part justifies more than a question.
+	AskReason string
+	IsInDoubt bool
+
+	split   *Split
+	part    *part
+	isWorse bool
+}
+
+// Findings returns one for each part that has had requests.
+func (s *Split) Findings(c Context) (all []Finding) {
+	if s.judgeConfig == nil || s.isRenamed() {
+		return nil
+	}
+	var excess, requests float64
+	all = make([]Finding, 0, len(s.parts))
+	for _, p := range s.parts {
+		if p.arms[0].all.Total == 0 {
+			continue
+		}
+		f := Finding{split: s, part: p}
+		if p.isAboveNull() {
+			f.Finding = p.judge.Finding()
+			c.IsShared = c.IsShared || slices.ContainsFunc(f.Controls, func(c eprocess.ControlFinding) bool { return c.IsUsable && c.IsAffected })
+		}
+		all, excess, requests = append(all, f), excess+p.excess(), requests+p.counts(0).Total
+	}
+	for i := range all {
+		if f := &all[i]; f.part.isAboveNull() {
+			own := f.part.counts(0).Total
+			f.weigh(c, standsOut(f.part.excess(), own, excess-f.part.excess(), requests-own+s.rest.counts(0).Total))
+		}
+	}
+	return all
+}
+
+// standsOut is false for trouble of the whole service. That is for the sum to judge, which knows it better.
+func standsOut(excess, requests, otherExcess, otherRequests float64) bool {
+	return otherRequests > 0 && excess/requests >= 4*otherExcess/otherRequests
+}
+
+func (f *Finding) weigh(c Context, isLocal bool) {
+	s, p := f.split, f.part
+	if f.HasNoUsableControl && len(p.judge.Config().Baselines) == 0 {
+		return // there is nothing to compare with
+	}
+	// In a shared outage, the control of one part among many is spared by chance.
+	needed := 20.0
+	if c.IsShared {
+		needed = s.judgeConfig.RequiredEValue
+	}
+	isConfirmed := !f.HasNoUsableControl && !slices.ContainsFunc(f.Controls, func(c eprocess.ControlFinding) bool { return c.IsUsable && c.EValue < needed })
+	f.EValue *= s.partWeight()
+	f.IsInDoubt = p.isStillFarWorse() || max(f.EValue, s.partWeight()*f.BaselineEValue) >= 2 && p.badStepShare >= 0.2
+	f.isWorse = f.IsInDoubt || c.IsSuspicious || f.EValue >= 2
+	if c.IsShared && !isConfirmed {
+		f.EValue, f.IsOnHold = 0, true
+	}
+	if !isLocal {
+		f.EValue = 0
+	}
+	switch {
+	case s.Label != "" && !s.Settings.IsRaised:
+		f.AskReason = "The trouble is limited to some values of " + s.Label + ", so their own requests may cause it."
+	case isConfirmed:
+	case p.usual == nil:
+		f.AskReason = f.Name() + " has no past to compare with."
+	case !isAtLeast(s.edges[p.edge].seconds, slices.Min(s.cutoffs)):
+		f.AskReason = f.Name() + " may still be as fast as the service's other routes, and no control confirms the change."
+	}
+}
+
+// SortWorstFirst orders findings for people.
+func SortWorstFirst(all []Finding) {
+	rank := func(f Finding) int {
+		switch {
+		case !f.isWorse:
+			return 2
+		case f.split.Label != "":
+			return 1
+		}
+		return 0
+	}
+	slices.SortStableFunc(all, func(a, b Finding) int {
+		return cmp.Or(cmp.Compare(rank(a), rank(b)), cmp.Compare(b.part.excess(), a.part.excess()))
+	})
+}
+
+// Onset returns when the part got worse.
+func (f Finding) Onset() (time.Time, bool) {
+	steps, ok := f.part.judge.OnsetStep()
+	at, deployedAt := f.part.firstStepAt.Add(time.Duration(steps-1)*f.split.stepDuration()), f.split.Arms[0].Deployment.OccurredAt
+	if at.Before(deployedAt) {
+		at = deployedAt
+	}
+	return at, ok
+}
+
+// Locator counts the part by instance.
+func (f Finding) Locator() rules.AffectedInstanceLocatorFuncs { return f.split.locateInstances(f.part) }
+
+// Narrow returns the evaluation with the part's counts instead of the sum's.
+func (f Finding) Narrow(e rules.Evaluation) rules.Evaluation {
+	p := f.part
+	e.BadEvents, e.TotalEvents, e.Comparisons = p.counts(0).Bad, p.counts(0).Total, nil
+	add := func(kind rules.ControlGroupKind, c eprocess.Counts, isAffected bool) {
+		e.Comparisons = append(e.Comparisons, rules.ComparisonResult{
+			ControlKind: kind, ControlBadEvents: c.Bad, ControlTotalEvents: c.Total, ControlLevelOrLimit: c.BadShare(), IsControlAffected: isAffected,
+		})
+	}
+	for i, c := range f.Controls {
+		if c.IsUsable {
+			add(f.split.Controls[i], p.counts(1+i), c.IsAffected)
+		}
+	}
+	if p.usual != nil {
+		add(rules.ControlBeforeDeployment, p.usualCounts(), false)
+	}
+	return e
+}

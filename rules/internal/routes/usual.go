@@ -1,0 +1,185 @@
+package routes
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/bakewatch/bakewatch/rules"
+	"github.com/bakewatch/bakewatch/rules/eprocess"
+)
+
+// usual is a part's last day.
+type usual struct {
+	counts       [maxEdges]eprocess.Counts // without its outages
+	trafficShare float64
+	wasEverBad   bool
+}
+
+// The least shares that count as worse. A spotless day says little about one route among hundreds.
+const (
+	minErrorShare = 0.002
+	minSlowShare  = 0.025
+	minShareOfNew = 0.05
+	// maxTestableShare leaves out parts that are nearly always bad.
+	maxTestableShare = 0.8
+)
+
+func (s *Split) learnDay(request rules.BaselineRequest, results [][]rules.QueryResult, excluded []rules.TimeRange) error {
+	rows, totals := make([]sample, request.InstantCount()), map[string]float64{}
+	s.oldKinds = map[kind]bool{}
+	var failure error
+	for i := range rows {
+		at := request.From.Add(time.Duration(i) * request.Step)
+		row, err := s.read(resultsAt(results, i), s.nameOf)
+		if failure = cmp.Or(err, failure); len(row.names) == 0 || (rules.TimeRange{From: at.Add(-request.Step), To: at}).OverlapsAny(excluded) {
+			continue
+		}
+		rows[i] = row
+		for name, t := range row.byName {
+			totals[name] += t.total
+			for k := range t.kinds {
+				if len(s.oldKinds) < maxRead {
+					s.oldKinds[k] = true
+				}
+			}
+		}
+	}
+	if failure != nil && (len(totals) == 0 || rules.VerdictForError(failure) == rules.VerdictBlind) {
+		return failure // with a part of the day, old routes would seem new
+	}
+	s.learnParts(rows, totals)
+	if s.stage, s.quantiles = active, nil; s.Verifies {
+		s.stage = findingBroken
+	}
+	return nil
+}
+
+func (s *Split) learnParts(rows []sample, totals map[string]float64) {
+	names := slices.SortedFunc(maps.Keys(totals), func(a, b string) int { return cmp.Or(cmp.Compare(totals[b], totals[a]), cmp.Compare(a, b)) })
+	all := 0.0
+	for _, name := range names {
+		all += totals[name]
+	}
+	calm := withoutSharedTrouble(rows)
+	s.usuals = map[string]*usual{}
+	for _, name := range names[:min(len(names), maxRead)] {
+		if totals[name] < minPastRequests {
+			break
+		}
+		u, p := &usual{trafficShare: totals[name] / all}, &part{name: name}
+		if seconds, isKnown := s.quantiles[name]; isKnown {
+			p.edge = max(0, s.edgeAbove(max(seconds, minSlowSeconds)))
+		}
+		for i := range s.edges {
+			b, _ := eprocess.EstimateBaseline(column(calm, name, i), s.baselineOptions())
+			if u.counts[i] = b.SampleCounts; i == p.edge {
+				p.baseline = s.addMargins(b, column(rows, name, i))
+			}
+		}
+		u.wasEverBad, p.usual, s.usuals[name] = eprocess.Sum(column(rows, name, p.edge)).Bad > 0, u, u
+		if name != "" && u.counts[p.edge].Total > 0 && len(s.parts) < maxJudged {
+			s.parts = append(s.parts, p)
+		}
+	}
+	s.oldCount = len(s.parts)
+	s.learnUsualMix(calm)
+}
+
+// minSlowSeconds keeps a route that takes 20ms instead of 5ms from being blamed.
+const minSlowSeconds = 0.05
+
+func column(rows []sample, name string, edge int) []eprocess.Counts {
+	counts := make([]eprocess.Counts, len(rows))
+	for i, row := range rows {
+		counts[i] = row.counts(name, edge)
+	}
+	return counts
+}
+
+// withoutSharedTrouble drops the rows in which most parts were far worse than the service usually is. A small route has too few
+// requests to tell an outage by itself.
+func withoutSharedTrouble(rows []sample) []sample {
+	var shares []float64
+	for _, row := range rows {
+		if sum := row.sum(0); sum.Total > 0 {
+			shares = append(shares, sum.BadShare())
+		}
+	}
+	limit := max(0.01, 10*median(shares))
+	rows = slices.Clone(rows)
+	for i, row := range rows {
+		worse := 0
+		for _, name := range row.names {
+			if row.counts(name, 0).BadShare() > limit {
+				worse++
+			}
+		}
+		if sum := row.sum(0); 2*worse > len(row.names) && worse > 1 && sum.Bad >= 30 && sum.BadShare() > limit {
+			rows[i] = sample{}
+		}
+	}
+	return rows
+}
+
+func median(values []float64) float64 {
+	if slices.Sort(values); len(values) == 0 {
+		return 0
+	}
+	return values[len(values)/2]
+}
+
+func (s *Split) baselineOptions() eprocess.BaselineOptions {
+	return eprocess.BaselineOptions{StepsPerMinute: 1 / s.stepDuration().Minutes(), MinutesPerRow: rowDuration.Minutes(), AddRegressionMargin: s.Settings.RegressionMargin.AddTo}
+}
+
+func (s *Split) leastShare() float64 {
+	if s.isHistogram() {
+		return minSlowShare
+	}
+	return minErrorShare
+}
+
+// worsen multiplies a share, but goes at most half of the way to 1.
+func worsen(share, factor float64) float64 { return min(factor*share, (1+share)/2) }
+
+// addMargins allows a part twice its usual share, and twice what it had just before the deployment.
+func (s *Split) addMargins(b eprocess.Baseline, rows []eprocess.Counts) eprocess.Baseline {
+	b.NullShare = max(b.NullShare, worsen(b.UsualShare, 2), s.leastShare())
+	for _, last := range []eprocess.Counts{eprocess.SumLast(rows, 1), eprocess.SumLast(rows, 6)} {
+		if last.Bad >= 3 {
+			b.NullShare = max(b.NullShare, worsen(last.BadShare(), 2))
+		}
+	}
+	return b
+}
+
+// shareEpisodes expects of every part the short trouble that any has had. Among hundreds, the next is always another one.
+func (s *Split) shareEpisodes(b *eprocess.Baseline) {
+	troubled := 0
+	for _, p := range s.parts {
+		if p.baseline.MaxEpisodeSteps > 0 {
+			troubled++
+			b.MaxBlipSteps = max(b.MaxBlipSteps, p.baseline.MaxBlipSteps)
+		}
+	}
+	if troubled > 1 {
+		b.MaxBlipSteps = max(b.MaxBlipSteps, int(rowDuration/s.stepDuration()))
+	}
+}
+
+// baselineOfNew allows a part without a past twice the share of the worst old one. Nothing says how long it should take, so
+// half of its requests may be slow.
+func (s *Split) baselineOfNew() eprocess.Baseline {
+	null := minShareOfNew
+	if s.isHistogram() {
+		null = 0.5
+	}
+	for _, p := range s.parts[:s.oldCount] {
+		if share := worsen(p.usual.counts[0].BadShare(), 2); s.isHistogram() || share < maxTestableShare/2 {
+			null = max(null, share)
+		}
+	}
+	return eprocess.NewFixedBaseline(null, eprocess.Baseline{}, false)
+}

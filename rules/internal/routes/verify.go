@@ -1,0 +1,56 @@
+package routes
+
+import (
+	"slices"
+	"time"
+
+	"github.com/bakewatch/bakewatch/rules"
+)
+
+// A repaired part must show so many requests in the last minute, or since the rollback.
+const (
+	minVerifiedRequests = 5
+	verifiedWindow      = rules.Duration(time.Minute)
+)
+
+// recoveredShare doesn't rest on the null, which the bad version may have raised.
+func (s *Split) recoveredShare(p *part) float64 {
+	return max(2*s.leastShare(), worsen(p.baseline.UsualShare, 4))
+}
+
+// learnBroken keeps the parts that were clearly bad just before the rollback, and worse than the others.
+func (s *Split) learnBroken(got []rules.QueryResult) error {
+	found, err := s.read(got, s.nameOf)
+	all := found.sum(0)
+	s.parts = slices.DeleteFunc(s.parts, func(p *part) bool {
+		p.arms = make([]armCounts, 1)
+		c, inSum := found.counts(p.name, p.edge), found.counts(p.name, 0)
+		return !isClearlyAbove(c, s.recoveredShare(p)) || !standsOut(c.Bad, c.Total, all.Bad-inSum.Bad, all.Total-inSum.Total)
+	})
+	s.stage = active
+	return err
+}
+
+// Verify adds what Read has read. It returns VerdictHealthy if every part that was broken has served well since.
+func (s *Split) Verify(at time.Time) (verdict rules.Verdict, reason string) {
+	verdict = rules.VerdictHealthy
+	if !s.IsActive() {
+		return verdict, ""
+	}
+	for _, p := range s.parts {
+		if s.last != nil {
+			p.arms[0].last = s.last[0].counts(p.name, p.edge)
+			p.addToWindow(at, verifiedWindow)
+		}
+		f, c := Finding{split: s, part: p}, p.counts(0)
+		switch {
+		case verdict == rules.VerdictBreached:
+		case isClearlyAbove(c, s.recoveredShare(p)):
+			verdict, reason = rules.VerdictBreached, f.describeSymptom(c)+" "+f.describePast()
+		case c.Total < minVerifiedRequests || c.BadShare() > s.recoveredShare(p):
+			verdict, reason = rules.VerdictInconclusive, f.Name()+" has had too few good requests to show that it has recovered."
+		}
+	}
+	s.last = nil
+	return verdict, reason
+}
