@@ -10,7 +10,7 @@ import (
 	"github.com/bakewatch/bakewatch/rules/internal/routes"
 )
 
-// addRoutes adds the evidence of the gravest route to the sum's. That is at most the weighted mean of all tests.
+// addRoutes takes the weighted evidence of the gravest test. That is at most the weighted mean of all tests.
 func (e *routedEvidence) addRoutes(result *rules.Evaluation) {
 	context := e.newContext(*result)
 	var findings []routes.Finding
@@ -75,7 +75,7 @@ func (e *routedEvidence) addGravest(result *rules.Evaluation, findings []routes.
 	if result.SequentialTest = &test; e.leader == nil {
 		return
 	}
-	test.EValue += e.leader.EValue
+	test.EValue = max(test.EValue, e.leader.EValue)
 	result.Attribution, result.Sign = rules.BreachAttribution{}, ""
 	e.setPower(result, *e.leader)
 }

@@ -16,7 +16,7 @@ type Context struct {
 	IsShared bool
 }
 
-// Finding is what the test of one part shows. Its EValue is weighted, so it adds to the sum's.
+// Finding is what the test of one part shows. Its EValue is weighted.
 type Finding struct {
 	eprocess.Finding
 	// AskReason is a sentence if no evidence about this part justifies more than a question.

@@ -38,6 +38,7 @@ type Split struct {
 	quantiles                               map[string]float64 // until the day is read
 	usuals                                  map[string]*usual
 	oldKinds                                map[kind]bool
+	spikes                                  int
 	usualMix                                [maxEdges]float64
 
 	parts       []*part // the old ones, busiest first, and then the new ones
@@ -169,7 +170,9 @@ func (s *Split) addNewParts() {
 func (s *Split) start(c eprocess.JudgeConfig) {
 	c.RequiredEValue /= s.partWeight()
 	c.HasLimit, c.HasReferenceServices = false, false
-	s.shareEpisodes(&c.History)
+	if s.spikes > 1 { // among hundreds of parts, the next one to have a spike is always another
+		c.History.MaxBlipSteps = max(c.History.MaxBlipSteps, int(rowDuration/s.stepDuration()))
+	}
 	s.judgeConfig, s.byName, s.rest.arms = &c, map[string]*part{}, make([]armCounts, len(s.Arms))
 	for _, p := range s.parts {
 		s.startPart(p)

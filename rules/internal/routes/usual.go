@@ -72,13 +72,15 @@ func (s *Split) learnParts(rows []sample, totals map[string]float64) {
 		if seconds, isKnown := s.quantiles[name]; isKnown {
 			p.edge = max(0, s.edgeAbove(max(seconds, minSlowSeconds)))
 		}
+		own := column(rows, name, p.edge)
 		for i := range s.edges {
 			b, _ := eprocess.EstimateBaseline(column(calm, name, i), s.baselineOptions())
 			if u.counts[i] = b.SampleCounts; i == p.edge {
-				p.baseline = s.addMargins(b, column(rows, name, i))
+				p.baseline = s.addMargins(b, own)
 			}
 		}
-		u.wasEverBad, p.usual, s.usuals[name] = eprocess.Sum(column(rows, name, p.edge)).Bad > 0, u, u
+		u.wasEverBad, p.usual, s.usuals[name] = eprocess.Sum(own).Bad > 0, u, u
+		s.spikes += countSpikes(own, p.baseline.NullShare)
 		if name != "" && u.counts[p.edge].Total > 0 && len(s.parts) < maxJudged {
 			s.parts = append(s.parts, p)
 		}
@@ -155,18 +157,14 @@ func (s *Split) addMargins(b eprocess.Baseline, rows []eprocess.Counts) eprocess
 	return b
 }
 
-// shareEpisodes expects of every part the short trouble that any has had. Among hundreds, the next is always another one.
-func (s *Split) shareEpisodes(b *eprocess.Baseline) {
-	troubled := 0
-	for _, p := range s.parts {
-		if p.baseline.MaxEpisodeSteps > 0 {
-			troubled++
-			b.MaxBlipSteps = max(b.MaxBlipSteps, p.baseline.MaxBlipSteps)
+// countSpikes counts how often a part was far worse than its null, and recovered.
+func countSpikes(rows []eprocess.Counts, null float64) (spikes int) {
+	for i := 1; i < len(rows); i++ {
+		if share := worsen(null, 2); isClearlyAbove(rows[i-1], share) && !isClearlyAbove(rows[i], share) {
+			spikes++
 		}
 	}
-	if troubled > 1 {
-		b.MaxBlipSteps = max(b.MaxBlipSteps, int(rowDuration/s.stepDuration()))
-	}
+	return spikes
 }
 
 // baselineOfNew allows a part without a past twice the share of the worst old one. Nothing says how long it should take, so
