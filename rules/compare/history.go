@@ -47,7 +47,7 @@ const (
 	historyCutoff historyPart = iota
 	historyLastHalfHour
 	historyLastDay
-	historyRestOfWeek // only if the last day has few bad events
+	historyRestOfWeek // only if the last day isn't enough
 	historyComplete
 )
 
@@ -135,7 +135,7 @@ func (h *historyLoader) goToNextPart(isAfterGap bool) {
 	switch {
 	case h.nextPart == historyLastDay && h.config.Rate != nil: // a day never has enough
 		h.nextPart = historyRestOfWeek
-	case h.nextPart == historyRestOfWeek && eprocess.Sum(h.rows).Bad >= eprocess.EnoughBadEvents:
+	case h.nextPart == historyRestOfWeek && eprocess.IsOneDayEnough(h.rows, h.baselineOptions(), 2*time.Duration(h.config.Settings.BakeDuration)):
 		h.nextPart = historyComplete
 	}
 	if h.isComplete() {
@@ -213,10 +213,7 @@ func (h *historyLoader) estimateBaselineAndFreeRows() (b eprocess.Baseline, ok b
 	if c.Rate != nil {
 		estimate, minTotal = eprocess.EstimateRateBaseline, c.Rate.MinHistoryTotal
 	}
-	b, ok = estimate(rows, eprocess.BaselineOptions{
-		StepsPerMinute: 1 / c.stepDuration().Minutes(), MinutesPerRow: h.rowDuration().Minutes(),
-		AddRegressionMargin: c.addRegressionMargin, FewerIsWorse: c.FewerIsWorse,
-	})
+	b, ok = estimate(rows, h.baselineOptions())
 	switch {
 	case !ok || b.SampleCounts.Total < minTotal:
 		h.missingReason = cmp.Or(h.missingReason, noHistoryReason)
@@ -226,4 +223,11 @@ func (h *historyLoader) estimateBaselineAndFreeRows() (b eprocess.Baseline, ok b
 		return b, true
 	}
 	return eprocess.Baseline{}, false
+}
+
+func (h *historyLoader) baselineOptions() eprocess.BaselineOptions {
+	return eprocess.BaselineOptions{
+		StepsPerMinute: 1 / h.config.stepDuration().Minutes(), MinutesPerRow: h.rowDuration().Minutes(),
+		AddRegressionMargin: h.config.addRegressionMargin, FewerIsWorse: h.config.FewerIsWorse,
+	}
 }

@@ -256,8 +256,8 @@ func TestResultsWithEarlierTimeChangeNothing(t *testing.T) {
 
 func TestBadVersionPeriodsAreExcludedFromHistory(t *testing.T) {
 	s := newSimulatedService(0.002, 300)
-	from := deployedAt.Add(-6 * time.Hour)
-	bad := rules.TimeRange{From: from, To: from.Add(5 * time.Hour)}
+	from := deployedAt.Add(-15 * time.Hour) // most of the day, so it doesn't look like an outage
+	bad := rules.TimeRange{From: from, To: from.Add(14 * time.Hour)}
 	s.historyAt = func(at time.Time) counts {
 		if bad.Contains(at) {
 			return s.drawCounts(50)

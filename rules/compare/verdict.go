@@ -44,6 +44,10 @@ func (e *evidence) evaluateFinding(f eprocess.Finding) rules.Evaluation {
 		result.Verdict, result.MaxPower = rules.VerdictBreached, rules.PowerAsk
 	case e.versionReader.isMissingCountTakenAsZero, e.mayBeGrowingEarlierTrouble(f), e.hasOnlyReportedLoadTest(f):
 		result.MaxPower = rules.PowerAsk
+	case isProven && e.isLikeYesterday(f):
+		result.LimitPower(rules.PowerAsk, likeYesterdayReason)
+	case isProven && f.IsBelowFloor && f.BadStepsUntilRollback > e.judge.Config().StepsPerBake:
+		result.LimitPower(rules.PowerAsk, eprocess.BelowFloorReason)
 	case f.BadStepsUntilRollback > 0:
 		if result.MaxPower = rules.PowerAsk; isProven {
 			result.AutoRollbackExpectedAt = e.forecastRollback(f)
@@ -104,7 +108,8 @@ func (e *evidence) isLimitBrokenOnAverage() bool {
 
 // isUnusual reports whether the counts have many times the usual bad events.
 func (e *evidence) isUnusual(c eprocess.Counts) bool {
-	return e.judge.Config().HasHistory && !e.FewerIsWorse && !e.requiresImprovement() && e.judge.Config().History.IsUnusual(c)
+	return e.judge.Config().HasHistory && !e.FewerIsWorse && !e.requiresImprovement() && e.judge.Config().History.IsUnusual(c) &&
+		c.BadShare() > 2*e.meanDailyShare()
 }
 
 // hasStayedUnusual reports whether whole extensions of the bake were unusual, so that people must decide. A service with known

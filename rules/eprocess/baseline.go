@@ -26,6 +26,10 @@ type Baseline struct {
 	WorstEpisodeShare float64
 	// SampleCounts are the events that the baseline was estimated from.
 	SampleCounts Counts
+
+	maxBurstEvents float64 // 0: it has no bursts
+	hasBatches     bool
+	timeOfDay      *timeOfDay // nil: all times are alike
 }
 
 // BaselineOptions describe the rows of a history, and what difference matters.
@@ -65,8 +69,9 @@ func clampShare(share float64) float64 { return max(minShare, min(maxNullShare, 
 
 // EstimateBaseline learns what is normal from up to seven days of rows, oldest first. ok is false if they have no events.
 func EstimateBaseline(rows []Counts, o BaselineOptions) (b Baseline, ok bool) {
-	rows = lastDaysWithEnoughBadEvents(rows, o)
-	usualRows := withoutOutliers(withoutOutages(rows))
+	allDays := withoutOutages(rows, o)
+	lastDays := lastDaysWithEnoughBadEvents(allDays, o)
+	usualRows := withoutOutliers(lastDays)
 	sample := Sum(usualRows)
 	if !sample.hasEvents() {
 		return Baseline{}, false
@@ -86,8 +91,11 @@ func EstimateBaseline(rows []Counts, o BaselineOptions) (b Baseline, ok bool) {
 			// There are too few bad events to measure drift, but this may be the worse part of the day.
 			b.NullShare = clampShare(max(b.NullShare, o.AddRegressionMargin(min(2*b.UsualShare, lowerShareBound(lastHours, b.Dispersion, z90)))))
 		}
+		b.timeOfDay = b.learnTimeOfDay(rows, o)
+		b.learnBursts(allDays, o)
 	}
-	b.learnEpisodes(rows, o)
+	b.hasBatches = comeInBatches(rows)
+	b.learnEpisodes(lastDays, o)
 	return b, true
 }
 
@@ -112,6 +120,7 @@ func NewFixedBaseline(null float64, history Baseline, hasHistory bool) Baseline 
 	b := Baseline{UsualShare: null, ShareConfidenceBound: null, Dispersion: assumedDispersion, StepsPerCluster: 1}
 	if hasHistory {
 		b = history
+		b.maxBurstEvents = 0
 	}
 	b.NullShare, b.WorstUnchangedShare, b.SampleCounts = clampShare(null), clampShare(null), Counts{}
 	return b

@@ -10,11 +10,13 @@
 // The package knows only counts: no query, no clock, no rule. Read it in this order:
 //
 //	baseline.go      what is normal for the service
+//	timeofday.go     and at this time of day
 //	startup.go       what a version may do while it warms up
 //	process.go       how evidence adds up
 //	baselinetest.go  is the version worse than normal, or above its limit?
 //	onsets.go        since when?
 //	waiting.go       how long must that last?
+//	harm.go          and how much harm must it do?
 //	controltest.go   is it worse than the old version in the same minutes?
 //	judge.go         feeds all tests
 //	finding.go       what follows from them

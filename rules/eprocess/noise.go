@@ -22,25 +22,6 @@ func lastDaysWithEnoughBadEvents(rows []Counts, o BaselineOptions) (last []Count
 	return last
 }
 
-// withoutOutages makes the rows missing in which most events were bad, if the service is mostly far better. Otherwise some hours
-// of outage would make any version look normal.
-func withoutOutages(rows []Counts) []Counts {
-	isOutage := func(c Counts) bool { return c.Bad >= 30 && 2*c.Bad >= c.Total }
-	if !slices.ContainsFunc(rows, isOutage) {
-		return rows
-	}
-	others := slices.Clone(rows)
-	for i, c := range others {
-		if isOutage(c) {
-			others[i] = MissingCounts
-		}
-	}
-	if sum := Sum(others); sum.BadShare() < 0.05 && 2*sum.Total > Sum(rows).Total {
-		return others
-	}
-	return rows
-}
-
 // withoutOutliers returns a copy in which rows far above the usual share are missing, up to 3% of them. Trimming a fixed part
 // would remove all errors of a quiet service.
 func withoutOutliers(rows []Counts) []Counts {

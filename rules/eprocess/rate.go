@@ -17,7 +17,8 @@ func EstimateRateBaseline(rows []Counts, o BaselineOptions) (b Baseline, ok bool
 	if b, ok = EstimateBaseline(groups, o); !ok {
 		return b, false
 	}
-	usualGroups := withoutOutliers(lastDaysWithEnoughBadEvents(groups, o))
+	b.timeOfDay, b.maxBurstEvents = nil, 0 // these are about requests
+	usualGroups := withoutOutliers(lastDaysWithEnoughBadEvents(withoutOutages(groups, o), o))
 	usualRows := slices.Clone(rows[(len(groups)-len(usualGroups))*rowsPerCrashLoop:])
 	for i := range usualRows {
 		if !usualGroups[i/rowsPerCrashLoop].IsKnown() {

@@ -14,6 +14,8 @@ type Tolerance struct {
 	Share float64
 	// IgnoresTotalFailure judges a step in which nearly all events are bad like any other.
 	IgnoresTotalFailure bool
+	// Elapsed is the time since the deployment. The history may tolerate more at that time of day.
+	Elapsed time.Duration
 }
 
 func (t Tolerance) isTotalFailure(c Counts) bool {

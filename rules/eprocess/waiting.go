@@ -52,7 +52,8 @@ func (t *testWithOnsets) stepsIfLikeKnownEpisode() (steps int, isLikeEpisode boo
 
 func (t *testWithOnsets) mayBeBlip() bool {
 	_, isLikeEpisode := t.stepsIfLikeKnownEpisode()
-	return (t.baseline.MaxBlipSteps > 0 || isLikeEpisode) && !t.afterBlip.isEnough(t.TestSettings) && !t.hasFailedTotallyForSeconds(totalFailureSecondsToRollBack)
+	isShort := (t.baseline.MaxBlipSteps > 0 || isLikeEpisode) && !t.afterBlip.isEnough(t.TestSettings)
+	return (isShort || t.mayBeBurst()) && !t.hasFailedTotallyForSeconds(totalFailureSecondsToRollBack)
 }
 
 func (t *testWithOnsets) stepsToWaitForRollback() int {

@@ -1,0 +1,72 @@
+package eprocess
+
+import "math"
+
+// The floor of harm. Real services have small bursts that no history predicts, and only a control tells them from a regression.
+const (
+	minHarmEvents = 50    // more bad events than usual
+	minHarmShare  = 0.001 // of the events in the same steps
+)
+
+// BelowFloorReason explains Finding.IsBelowFloor.
+const BelowFloorReason = "The harm is small so far: a rollback without asking takes 50 more bad requests than usual, and 0.1% of the requests."
+
+// stepsUntilHarm returns how many more steps like these reach the floor: 0 if they have, and +Inf if their share is too small.
+func (b Baseline) stepsUntilHarm(c Counts, steps int) float64 {
+	excess, _ := b.ExcessBadEvents(c)
+	if excess <= minHarmShare*c.Total {
+		return math.Inf(1)
+	}
+	return max(0, math.Ceil(float64(steps)*(minHarmEvents-excess)/excess))
+}
+
+func (t *testWithOnsets) stepsUntilHarm() float64 {
+	steps := t.baseline.stepsUntilHarm(t.totalFailure.counts, t.totalFailure.steps)
+	for i := range t.onsets {
+		if o := &t.onsets[i]; o.logEvidence > 0 {
+			steps = min(steps, t.baseline.stepsUntilHarm(o.badStepCounts, o.badSteps))
+		}
+	}
+	return steps
+}
+
+func (c *JudgeConfig) countsBadRequests() bool {
+	return !c.FewerIsWorse && c.LargeRegressionRate == 0 && c.ApplyRequiredImprovement == nil
+}
+
+// waitForHarm puts off a rollback that no control of the same minutes confirms.
+func (j *Judge) waitForHarm(f *Finding) {
+	for i, c := range f.Controls {
+		if c.IsUsable && (j.config.IsControlFromThePast == nil || !j.config.IsControlFromThePast[i]) {
+			return
+		}
+	}
+	steps := j.leadingTest(*f).stepsUntilHarm()
+	if j.config.countsBadRequests() && steps > float64(f.BadStepsUntilRollback) {
+		f.IsBelowFloor, f.BadStepsUntilRollback = true, int(min(steps, float64(j.config.StepsPerBake+1)))
+	}
+}
+
+// learnBursts finds how many bad events the service's recurring bursts may have. One client can cause a few dozen, whatever the
+// traffic and the dispersion. Larger trouble is told from a blip by its length.
+func (b *Baseline) learnBursts(rows []Counts, o BaselineOptions) {
+	var bursts, largest float64
+	for _, c := range SumInGroups(rows, o.rowsInMinutes(10)) {
+		if excess, _ := b.ExcessBadEvents(c); c.BadShare() > 3*b.UsualShare && isClearlyAbove(c, b.UsualShare, assumedDispersion) {
+			bursts, largest = bursts+1, max(largest, excess)
+		}
+	}
+	if bursts >= 2 {
+		b.maxBurstEvents = min(3*largest, 2*minHarmEvents)
+	}
+}
+
+// mayBeBurst reports whether the trouble is no larger than bursts that the service has recovered from.
+func (t *testWithOnsets) mayBeBurst() bool {
+	for i := range t.onsets {
+		if excess, _ := t.baseline.ExcessBadEvents(t.onsets[i].badStepCounts); excess >= t.baseline.maxBurstEvents {
+			return false
+		}
+	}
+	return t.baseline.maxBurstEvents > 0
+}

@@ -1,0 +1,64 @@
+package eprocess
+
+import "slices"
+
+const (
+	// outageFactor is how many times worse than the median half hour an outage is.
+	outageFactor = 5
+	// minOutageMinutes leaves shorter trouble to learnEpisodes.
+	minOutageMinutes = 30
+	// maxOutagesPerDay tells outages from a service whose share swings widely.
+	maxOutagesPerDay = 2
+)
+
+// withoutOutages makes the rows of long outages missing. Otherwise they would make any version look normal. One that hasn't
+// ended stays, unless most events fail: it may be how the service is now.
+func withoutOutages(rows []Counts, o BaselineOptions) []Counts {
+	if o.FewerIsWorse {
+		return rows
+	}
+	size := o.rowsInMinutes(10)
+	periods, limit := SumInGroups(rows, size), outageFactor*medianShare(SumInGroups(rows, o.rowsInMinutes(30)))
+	others, outages := slices.Clone(rows), 0.0
+	for from := 0; from < len(periods); from++ {
+		to, busy := endOfTrouble(periods, from, limit)
+		sum := Sum(periods[from:to])
+		if busy >= 2 && busy*size > o.rowsInMinutes(minOutageMinutes) && sum.Bad >= minHarmEvents && (to < len(periods)-1 || sum.BadShare() >= 0.5) {
+			for i := max(0, from-1) * size; i < min(len(rows), (to+1)*size); i++ { // with its edges
+				others[i] = MissingCounts
+			}
+			outages++
+		}
+		from = to
+	}
+	if outages > maxOutagesPerDay*max(1, float64(len(rows))*o.rowMinutes()/minutesPerDay) || !Sum(others).hasEvents() {
+		return rows
+	}
+	return others
+}
+
+// endOfTrouble returns the next period that keeps to the limit, and how many before it had events.
+func endOfTrouble(periods []Counts, from int, limit float64) (to, busy int) {
+	for to = from; to < len(periods); to++ {
+		if periods[to].BadShare() > limit {
+			busy++
+		} else if periods[to].hasEvents() || busy == 0 {
+			break
+		}
+	}
+	return to, busy
+}
+
+func medianShare(periods []Counts) float64 {
+	shares := make([]float64, 0, len(periods))
+	for _, c := range periods {
+		if c.hasEvents() {
+			shares = append(shares, c.smoothedShare())
+		}
+	}
+	if len(shares) == 0 {
+		return 1
+	}
+	slices.Sort(shares)
+	return shares[len(shares)/2]
+}
