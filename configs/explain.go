@@ -1,6 +1,7 @@
 package configs
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"maps"
@@ -183,7 +184,10 @@ func (e *planExplainer) explainRule(p rules.Plan, s rules.RuleSpec) {
 		return
 	}
 	traits := e.componentCatalog.traitsOfRule(s)
-	e.writeLine("Rule %q (%s, %s) is breached %s.", s.Name, s.Kind, s.Severity, describeBreachCondition(p.SeriesSelection, s, traits))
+	e.writeLine("Rule %q (%s, %s) is breached %s.", s.Name, s.Kind, s.Severity, cmp.Or(describeOwnCondition(p, s), describeBreachCondition(p.SeriesSelection, s, traits)))
+	if isImplicit(s) {
+		return
+	}
 	if warmUp := e.describeWarmUp(s); warmUp != e.describeWarmUp(p.Rules[0]) {
 		e.writeLine("    It %s.", warmUp)
 	}

@@ -17,7 +17,7 @@ func hasStatisticalTests(p rules.Plan) bool {
 // plainLimitsNotCountedNote limits the promise about false alarms to tests, if the plan also has plain limits.
 func (e *planExplainer) plainLimitsNotCountedNote(p rules.Plan) string {
 	if slices.ContainsFunc(p.Rules, func(s rules.RuleSpec) bool {
-		return s.EvaluationMethod == evaluationMethodThreshold && !s.WatchesLife() || e.componentCatalog.traitsOfRule(s).HasPlainLimitBesidesComparison
+		return s.EvaluationMethod == evaluationMethodThreshold && !s.WatchesLife() && !isImplicit(s) || e.componentCatalog.traitsOfRule(s).HasPlainLimitBesidesComparison
 	}) {
 		return ", not counting plain limits"
 	}

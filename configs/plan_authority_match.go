@@ -20,7 +20,7 @@ func (l *planLoader) warnIfAuthorityCannotMatch(t strict.Table, a rules.Authorit
 		addAuthorityNeverMatchesWarning(t, "environments", "the plan is not for any of these environments")
 	}
 	if len(a.RuleSeverities) > 0 && len(p.Rules) > 0 && !slices.ContainsFunc(p.Rules, func(s rules.RuleSpec) bool {
-		return slices.Contains(a.RuleSeverities, s.Severity) && (len(a.RuleNames) == 0 || slices.Contains(a.RuleNames, s.Name))
+		return slices.Contains(a.RuleSeverities, s.Severity) && (!s.IsSideRule() || s.Origin == "" || a.Power <= rules.PowerNotify) && (len(a.RuleNames) == 0 || slices.Contains(a.RuleNames, s.Name))
 	}) {
 		addAuthorityNeverMatchesWarning(t, "severity", "no rule has this severity")
 	}

@@ -15,6 +15,11 @@ import (
 func (l *planLoader) checkRuleComparisonKeys(t strict.Table, traits rules.EvaluationTraits, spec *rules.RuleSpec) {
 	nothing := spec.ControlGroups != nil && len(spec.ControlGroups) == 0
 	switch {
+	case spec.Kind == rules.KindResources:
+		checkResourcesComparisonKeys(t, spec)
+	case comparesGauge(t, spec.Kind):
+		rejectKeys(t, []string{"better_by", "load_test"}, `has no meaning for rules of kind "query"`, "remove it")
+		return // the rule checks its controls, because [select] doesn't apply to it
 	case spec.EvaluationMethod == evaluationMethodThreshold:
 		l.rejectComparisonKeys(t, traits, spec.Kind)
 	case nothing && t.HasKey("worse_by"):

@@ -33,7 +33,7 @@ func (l *planLoader) findRequestSource() requestSource {
 				rank += 1 << bit
 			}
 		}
-		if found.Requests+found.Histogram != "" && rank > bestRank {
+		if found.Requests+found.Histogram != "" && rank > bestRank && (bestRank == 0 || !spec.IsSideRule()) {
 			best, bestRank = found, rank
 		} else if bestRank == 0 {
 			best.mode = max(best.mode, found.mode)
@@ -46,7 +46,7 @@ func (l *planLoader) ownPreset() instrumentationPreset {
 	return l.instrumentationPresets[l.decodedPlanFile.InstrumentationPresetName]
 }
 
-// addLifeRules adds the rules instances and work after the others, unless the plan has them or nothing counts its requests.
+// addLifeRules adds the rules instances, work and resources after the others, unless the plan has them or nothing counts its requests.
 func (l *planLoader) addLifeRules(origin rules.RuleOrigin) {
 	source := l.findRequestSource()
 	if !l.decodedPlanFile.HasImplicitRules || source.Requests+source.Histogram == "" || l.rootTable.FileErrorCount() > 0 {
@@ -72,10 +72,13 @@ func (l *planLoader) addLifeRules(origin rules.RuleOrigin) {
 	}
 }
 
+// isImplicit reports whether addLifeRules added the rule.
+func isImplicit(s rules.RuleSpec) bool { return (s.WatchesLife() || s.IsSideRule()) && s.Origin != "" }
+
 // sizeOfImplicitLifeRules is in bytes of JSON. They must not push a valid plan over its limit.
 func sizeOfImplicitLifeRules(p rules.Plan) (size int) {
 	for _, spec := range p.Rules {
-		if spec.WatchesLife() && spec.Origin != "" {
+		if isImplicit(spec) {
 			text, _ := json.Marshal(spec) // the whole plan was encoded
 			size += len(text)
 		}
@@ -83,9 +86,9 @@ func sizeOfImplicitLifeRules(p rules.Plan) (size int) {
 	return size
 }
 
-// withLifeRuleDefaults gives a rule of kind work or instances its selectors, unless it has its own.
+// withLifeRuleDefaults gives a rule of kind work, instances or resources its selectors, unless it has its own.
 func (l *planLoader) withLifeRuleDefaults(t strict.Table, kind string) strict.Table {
-	if !(rules.RuleSpec{Kind: kind}).WatchesLife() {
+	if !(rules.RuleSpec{Kind: kind}).WatchesLife() && kind != rules.KindResources {
 		return t
 	}
 	source := l.findRequestSource()
@@ -108,6 +111,8 @@ func (l *planLoader) lifeRuleDefaults(kind string, source requestSource) map[str
 	switch {
 	case kind == rules.KindWork:
 		keys["requests"], keys["histogram"] = source.Requests, source.Histogram
+	case kind == rules.KindResources:
+		return l.resourcesDefaults(source)
 	case kind != rules.KindInstances:
 	case preset.Backends.Healthy+preset.Backends.Unavailable != "":
 		keys["healthy"], keys["unavailable"], keys["requests"] = preset.Backends.Healthy, preset.Backends.Unavailable, preset.RuleSelectors["error-rate"]["requests"]

@@ -13,7 +13,7 @@ const presetPlanTOML = planHeaderTOML + "preset = 'prometheus-http'\n"
 
 func TestPlanOfThreeLinesOnlyNotifies(t *testing.T) {
 	p := loadOnePlan(t, daemonWithVotersTOML+"[notify]\npage = ['log']\n", presetPlanTOML)
-	if len(p.Rules) != 4 || p.Rules[0].EnforcementMode != rules.ModeNotify || len(p.Rollbacks)+len(p.Authorities) > 0 || !slices.Equal(p.NotificationChannels.PagingChannels, []string{"log"}) {
+	if len(p.Rules) != 5 || p.Rules[0].EnforcementMode != rules.ModeNotify || len(p.Rollbacks)+len(p.Authorities) > 0 || !slices.Equal(p.NotificationChannels.PagingChannels, []string{"log"}) {
 		t.Errorf("%+v", p)
 	}
 }

@@ -189,12 +189,12 @@ func (PlanSeriesSelectionUse) ValidValues() []string {
 type RuleSpec struct {
 	Name              string          `json:"name" toml:"name" doc:"Name of the rule. Default: its kind."`
 	Kind              string          `json:"kind" toml:"kind" doc:"What to measure. Required."`
-	Severity          Severity        `json:"severity" toml:"severity" doc:"critical may roll back, warning may ask, info may notify. Default: critical."`
+	Severity          Severity        `json:"severity" toml:"severity" doc:"critical may roll back, warning may ask, info may notify. Default: critical, but warning for alerts and info for resources."`
 	EnforcementMode   EnforcementMode `json:"mode" toml:"mode" doc:"Default: the plan's."`
 	EvaluationMethod  string          `json:"judge" toml:"judge" doc:"threshold compares the window with a plain limit, which healthy deployments can break by chance. Default: a test for rules that count events, otherwise threshold."`
 	Window            Duration        `json:"window" toml:"window" doc:"Sliding window. Default: the plan's."`
 	WarmUpDuration    Duration        `json:"warm_up" toml:"warm_up" doc:"Evaluations this early don't count. Default: the plan's, for queries with $window at least the window."`
-	MinBreachDuration Duration        `json:"for" toml:"for" doc:"How long the limit must be broken without a pause. Default: once is enough, and 2m15s for work and instances."`
+	MinBreachDuration Duration        `json:"for" toml:"for" doc:"How long the limit must be broken without a pause. Default: once is enough, but 2m15s for work, instances and queries that compare, 1m for alerts and 5m for resources."`
 	OnNoData          NoDataAction    `json:"on_no_data" toml:"on_no_data" doc:"What to do without data. Default: wait."`
 
 	// ControlGroups is nil if the plan does not set it: see DefaultControls.
@@ -215,7 +215,7 @@ type RuleSpec struct {
 	PlanSeriesSelectionUse PlanSeriesSelectionUse `json:"select,omitempty" toml:"select" doc:"none ignores [select], for metrics of other exporters such as kube-state-metrics. Default: the plan's [select]."`
 
 	Origin RuleOrigin `json:"origin,omitempty"`
-	// IsRaised means that the plan makes a rule of kind work or latency critical by name, so that it needs no second witness or control.
+	// IsRaised means that the plan makes a rule critical by name, so that it needs no second witness or control.
 	IsRaised bool `json:"raised,omitempty"`
 	// DistributionMode is that of a latency rule's middle and mean. It is unset in plans that were stored without them.
 	DistributionMode EnforcementMode `json:"distribution,omitempty"`

@@ -8,6 +8,15 @@ const (
 	KindInstances = "instances"
 )
 
+// The kinds of rules that can speak against a version, but never for it.
+const (
+	KindResources = "resources"
+	KindAlerts    = "alerts"
+)
+
+// IsSideRule reports whether the rule is of KindResources or KindAlerts.
+func (s RuleSpec) IsSideRule() bool { return s.Kind == KindResources || s.Kind == KindAlerts }
+
 // RuleOrigin says why a plan has a rule that it doesn't list; empty: it lists the rule.
 type RuleOrigin string
 

@@ -112,7 +112,7 @@ func (w *Watch) wasRollbackTargetSeenLive(evaluations []rules.Evaluation) bool {
 	return w.RollbackIntent.RunsFallbackInsteadOfRollback || w.TargetLiveEventID != "" ||
 		slices.ContainsFunc(evaluations, func(e rules.Evaluation) bool {
 			spec, _ := w.Plan.FindRule(e.RuleName)
-			return e.Verdict == rules.VerdictHealthy && spec.Kind != rules.KindInstances // they may be up with any version
+			return e.Verdict == rules.VerdictHealthy && spec.Kind != rules.KindInstances && !spec.IsSideRule() // they may be up with any version
 		})
 }
 
@@ -145,7 +145,7 @@ func (l Lane) newWatchEndOrBakeExtensionEntry(in LaneInput) (Entry, bool) {
 	case unjudged == "" && l.Ledger.isEarlierVersionLiveInstead():
 		return l.newWatchClosedEntry(in.Now, OutcomeUndecided, fmt.Sprintf("It can't pass, because the executor last saw %s live.", l.Ledger.LastKnownLiveVersion())), true
 	case unjudged == "":
-		return l.newWatchClosedEntry(in.Now, OutcomePassed, withCaveatsOfPass(l.describeQuarantineEnd(), in.EvaluationRound.Evaluations)), true
+		return l.newWatchClosedEntry(in.Now, OutcomePassed, w.withCaveatsOfPass(l.describeQuarantineEnd(), in.EvaluationRound.Evaluations)), true
 	case w.BakeExtensionCount < maxBakeExtensions:
 		return Entry{Kind: EntryNoted, NoteTopic: NoteTopicBakeExtended, Text: fmt.Sprintf("%s is watched for another %s. %s", w.Deployment.Version, w.Plan.BakeDuration, unjudged)}, true
 	}
@@ -226,7 +226,7 @@ func (w *Watch) provenHealthyReasons(evaluations []rules.Evaluation) (proofs str
 			reasons = append(reasons, e.Reason)
 		}
 	}
-	return withCaveatsOfPass(strings.Join(reasons, " "), evaluations), len(reasons) > 0
+	return w.withCaveatsOfPass(strings.Join(reasons, " "), evaluations), len(reasons) > 0
 }
 
 // withVerdictsAtBakeEnd returns the evaluations with the verdicts that apply once the bake is over: a

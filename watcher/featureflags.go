@@ -52,13 +52,15 @@ func (l Lane) AnnouncedNameOfLiveVersion(answer string) string {
 }
 
 // planForFlag returns the plan without its selection of versions, because no series has a flag's state as its version.
-// Rules of the kinds traffic, work and instances go too, since a flag has no share and no instances of its own.
+// Rules of the kinds traffic, work, instances and resources go too, since a flag has no share and no instances of its own.
 func planForFlag(plan *rules.Plan) *rules.Plan {
 	forFlag, s := *plan, plan.SeriesSelection
 	forFlag.SeriesSelection.VersionLabel, forFlag.SeriesSelection.VersionJoin, forFlag.SeriesSelection.SlotMatchers = "", nil, nil
-	forFlag.Rules = slices.DeleteFunc(slices.Clone(plan.Rules), func(r rules.RuleSpec) bool { return r.Kind == "traffic" || r.WatchesLife() })
+	forFlag.Rules = slices.DeleteFunc(slices.Clone(plan.Rules), func(r rules.RuleSpec) bool {
+		return r.Kind == "traffic" || r.WatchesLife() || r.Kind == rules.KindResources
+	})
 	selectsVersions := s.VersionLabel != "" || s.VersionJoin != nil || len(s.SlotMatchers) > 0
-	if !selectsVersions && !slices.ContainsFunc(plan.Rules, rules.RuleSpec.WatchesLife) || len(forFlag.Rules) == 0 { // a watch without rules would pass
+	if !selectsVersions && !slices.ContainsFunc(plan.Rules, func(r rules.RuleSpec) bool { return r.WatchesLife() || r.IsSideRule() }) || len(forFlag.Rules) == 0 { // a watch without rules would pass
 		return plan
 	}
 	return &forFlag

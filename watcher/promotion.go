@@ -133,7 +133,7 @@ func (v WatchView) describeStatus() string {
 		sentences = append(sentences, v.Reason)
 	}
 	for _, e := range v.Evaluations {
-		if e.Verdict != rules.VerdictHealthy && (e.Reason == "" || !strings.Contains(v.Reason, e.Reason)) {
+		if e.Verdict != rules.VerdictHealthy && !isQuiet(v.Plan, e) && (e.Reason == "" || !strings.Contains(v.Reason, e.Reason)) {
 			sentences = append(sentences, strings.TrimSpace(fmt.Sprintf("Rule %q is %s. %s", e.RuleName, e.Verdict, e.Reason)))
 		}
 	}

@@ -37,7 +37,7 @@ func (l Lane) newSignNote(in LaneInput) (Entry, bool) {
 			continue
 		}
 		switch spec, _ := w.Plan.FindRule(e.RuleName); {
-		case spec.EnforcementMode == rules.ModeShadow, spec.WatchesLife() && spec.Origin != "":
+		case spec.EnforcementMode == rules.ModeShadow, spec.WatchesLife() && spec.Origin != "", isQuiet(w.Plan, e):
 		case e.Verdict == rules.VerdictInconclusive && !w.wasColdStartNoted:
 			return Entry{Kind: EntryNoted, NoteTopic: NoteTopicColdStart, Text: e.Reason}, true
 		case e.Verdict == rules.VerdictNoData && !slices.Contains(w.rulesNotedWithoutData, e.RuleName) && w.shouldHaveData(evaluations, e.EvaluatedInstant):
@@ -74,12 +74,23 @@ func (w *Watch) isInDoubt(evaluations []rules.Evaluation) bool {
 	})
 }
 
+// isQuiet reports whether a rule has nothing to say, and no pass would rest on it anyway.
+func isQuiet(plan *rules.Plan, e rules.Evaluation) bool {
+	if plan == nil || e.Sign != rules.SignNotJudged {
+		return false
+	}
+	spec, _ := plan.FindRule(e.RuleName)
+	return spec.IsSideRule()
+}
+
 // withCaveatsOfPass adds what the pass doesn't rest on.
-func withCaveatsOfPass(text string, evaluations []rules.Evaluation) string {
+func (w *Watch) withCaveatsOfPass(text string, evaluations []rules.Evaluation) string {
 	for _, e := range evaluations {
 		switch e.Sign {
 		case rules.SignNotJudged:
-			text += fmt.Sprintf(" Rule %q wasn't judged. %s", e.RuleName, e.Reason)
+			if !isQuiet(w.Plan, e) {
+				text += fmt.Sprintf(" Rule %q wasn't judged. %s", e.RuleName, e.Reason)
+			}
 		case rules.SignIdle:
 			text += " " + e.Reason
 		default:

@@ -12,6 +12,9 @@ import (
 func ListPossibleQuorums(c RulingInput) (quorums []map[string]int) {
 	breach := rules.Evaluation{Attribution: rules.BreachAttribution{Cause: rules.CauseThisDeployment}}
 	for _, spec := range c.Plan.Rules {
+		if spec.IsSideRule() && spec.Severity == rules.SeverityInfo {
+			continue
+		}
 		_, clause := findFirstMatchingAuthority(c, breach, spec, doesAuthorityNameVoterGroups)
 		needs := rules.MaxRequiredVotes(clause.RequiredVotesByGroup, policyRequiredVotesByGroup(c))
 		if len(needs) > 0 && !slices.ContainsFunc(quorums, func(known map[string]int) bool { return maps.Equal(known, needs) }) {

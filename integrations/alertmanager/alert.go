@@ -67,9 +67,11 @@ func (c *channel) buildAlerts(key string, m actions.Message, now time.Time) []al
 			StartsAt: at, EndsAt: at.Add(c.autoResolveAfter), GeneratorURL: firstNonRunbookURL(m),
 		}}
 	}
-	alerts := make([]alert, len(allSeverities))
-	for i, severity := range allSeverities {
-		alerts[i] = alert{Labels: c.buildLabels(over, severity), Annotations: buildAnnotations(key, m), EndsAt: at}
+	var alerts []alert
+	for _, over.WatchesAlerts = range []bool{false, true} { // the watch that ended may have had another plan
+		for _, severity := range allSeverities {
+			alerts = append(alerts, alert{Labels: c.buildLabels(over, severity), Annotations: buildAnnotations(key, m), EndsAt: at})
+		}
 	}
 	return alerts
 }
@@ -82,6 +84,9 @@ func (c *channel) buildLabels(m actions.Message, severity string) model.LabelSet
 	}
 	own := map[model.LabelName]string{
 		"bakewatch": m.Cluster, "service": m.Service, "environment": m.Environment, "version": m.Version, "watch": m.Watch,
+	}
+	if m.WatchesAlerts {
+		own["watches_alerts"] = "true"
 	}
 	if m.Watch == "" {
 		own["topic"] = m.Topic

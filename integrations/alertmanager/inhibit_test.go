@@ -15,12 +15,15 @@ import (
 
 func TestShippedInhibitRuleMutesOnlyWhatBakewatchPagesFor(t *testing.T) {
 	page := newMessage(actions.LevelUrgent, actions.AttentionNeeded, 5)
+	byAlert := page
+	byAlert.WatchesAlerts = true
 	for name, c := range map[string]struct {
 		sent               []actions.Message
 		alertName, service model.LabelValue
 		wantMuted          bool
 	}{
 		"the same breach":        {[]actions.Message{page}, "HighErrorRate", "checkout", true},
+		"the alert is the cause": {[]actions.Message{byAlert}, "HighErrorRate", "checkout", false},
 		"another symptom":        {[]actions.Message{page}, "DiskFull", "checkout", false},
 		"another service":        {[]actions.Message{page}, "HighErrorRate", "basket", false},
 		"Bakewatch pages nobody": {[]actions.Message{newMessage(actions.LevelUrgent, actions.AttentionNotNeeded, 5)}, "HighErrorRate", "checkout", false},

@@ -21,6 +21,7 @@ func (s signs) share() {
 	s.addSecondWitness()
 	s.keepVerdictsWhileIdle()
 	s.excuseRulesWithoutData()
+	s.denyPassBySideRules()
 	for _, j := range s {
 		if j.rule.origin == rules.OriginAdded && j.Verdict == rules.VerdictBreached {
 			j.LimitPower(rules.PowerAsk, "The plan doesn't list this rule.")
@@ -84,10 +85,25 @@ func (r *Rule) rememberIfHealthy(e *rules.Evaluation) {
 	}
 }
 
+// IsSideRule is that of rules.RuleSpec.
+func (r *Rule) IsSideRule() bool { return rules.RuleSpec{Kind: r.kind}.IsSideRule() }
+
+// denyPassBySideRules is for a plan that enforces no other rule. A version that does nothing needs no CPU and fires no alert.
+func (s signs) denyPassBySideRules() {
+	if slices.ContainsFunc(s, func(j judged) bool { return j.rule.IsShadow || !j.rule.IsSideRule() }) {
+		return
+	}
+	for _, j := range s {
+		if j.BakeEndVerdictIfInconclusive = rules.VerdictLowTraffic; j.Verdict == rules.VerdictHealthy || j.Sign == rules.SignNotJudged {
+			j.Verdict, j.Sign, j.Reason = rules.VerdictLowTraffic, "", j.Reason+" To pass, a version needs a rule that sees its work."
+		}
+	}
+}
+
 // excuseRulesWithoutData lets a version pass without a default rule that can't see this service, if another one can.
 func (s signs) excuseRulesWithoutData() {
 	seesWork := func(j judged) bool { return j.rule.kind != rules.KindInstances && j.Sign != rules.SignNeverHadData }
-	if !slices.ContainsFunc(s, seesWork) {
+	if !slices.ContainsFunc(s, func(j judged) bool { return seesWork(j) && !j.rule.IsSideRule() }) {
 		return
 	}
 	for _, j := range s {

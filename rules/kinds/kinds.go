@@ -15,7 +15,9 @@ import (
 	"github.com/bakewatch/bakewatch/rules/crash"
 	"github.com/bakewatch/bakewatch/rules/errorrate"
 	"github.com/bakewatch/bakewatch/rules/feedback"
+	"github.com/bakewatch/bakewatch/rules/internal/alerts"
 	"github.com/bakewatch/bakewatch/rules/internal/instances"
+	"github.com/bakewatch/bakewatch/rules/internal/resources"
 	"github.com/bakewatch/bakewatch/rules/internal/work"
 	"github.com/bakewatch/bakewatch/rules/latency"
 	"github.com/bakewatch/bakewatch/rules/query"
@@ -32,6 +34,8 @@ func AllRuleKinds() []rules.ComponentKind {
 		latency.NewRuleKind(),
 		instances.NewRuleKind(),
 		work.NewRuleKind(),
+		resources.NewRuleKind(),
+		alerts.NewRuleKind(),
 		securityscan.NewRuleKind(),
 		crash.NewRuleKind(),
 		up.NewRuleKind(),

@@ -15,11 +15,13 @@ func TestQueriesOfLifeRulesCanBeMerged(t *testing.T) {
 	var shapes promql.ShapeCache
 	d := rules.Deployment{Service: "checkout", Version: "2", OccurredAt: time.Unix(1_700_000_000, 0)}
 	plan := newPlan(
+		rules.RuleSpec{Kind: rules.KindResources, Options: []byte(`{"requests":"r"}`)},
+		rules.RuleSpec{Kind: rules.KindResources, Options: []byte(`{"requests":"r","containers_only":true}`)},
 		rules.RuleSpec{Kind: rules.KindWork, Options: []byte(`{"requests":"r"}`)},
 		rules.RuleSpec{Kind: rules.KindWork, Options: []byte(`{"histogram":"h"}`)},
 		rules.RuleSpec{Kind: rules.KindInstances, Options: []byte(`{"targets":"up","requests":"r"}`)},
 		rules.RuleSpec{Kind: rules.KindInstances, Options: []byte(`{"healthy":"h","unavailable":"u","requests":"r"}`)})
-	aPod := rules.QueryResult{Samples: []rules.Sample{{Labels: map[string]string{"pod": "p"}, Value: 1}}}
+	aPod := rules.QueryResult{Samples: []rules.Sample{{Labels: map[string]string{"namespace": "n", "pod": "p"}, Value: 1}}}
 	join := &rules.VersionJoin{MetricName: "target_info", SharedLabels: []string{"job", "instance"}, VersionLabel: "v"}
 	for _, plan.SeriesSelection = range []rules.SeriesSelection{{}, {VersionLabel: "v"}, {VersionJoin: join}} {
 		plan.SeriesSelection.LabelMatchers = map[string]string{"job": "$service"}

@@ -1,5 +1,5 @@
 // Package query is the rule kind query: any PromQL expression that returns a single number,
-// compared with max and min.
+// compared with max and min, or with its value for the old version.
 //
 // Start reading at Options.
 package query
@@ -20,6 +20,7 @@ type Options struct {
 	Expr     string            `json:"expr" toml:"expr" doc:"PromQL that returns one number."`
 	MaxValue quantity.Quantity `json:"max,omitzero" toml:"max" doc:"Highest allowed value, in the base unit or with a unit: 2GiB, 500ms, 90%, 12."`
 	MinValue quantity.Quantity `json:"min,omitzero" toml:"min" doc:"Lowest allowed value."`
+	Worse    string            `json:"worse,omitempty" toml:"worse" doc:"With compare_to or worse_by: whether higher or lower values are worse. Default: higher."`
 }
 
 // NewRuleKind returns the kind of rule "query".
@@ -39,7 +40,9 @@ func (o *Options) Lookback(window rules.Duration) rules.Duration {
 
 func (o *Options) checkLimits() error {
 	switch {
-	case o.MaxValue.IsZero() && o.MinValue.IsZero():
+	case o.Worse != "" && o.Worse != "higher" && o.Worse != "lower":
+		return &rules.ConfigKeyError{Key: "worse", Hint: "for the margin, set worse_by", Err: errors.New(`must be "higher" or "lower"`)}
+	case o.MaxValue.IsZero() && o.MinValue.IsZero() && o.Worse == "":
 		return threshold.NewMissingLimitError("max")
 	case o.MaxValue.IsZero() || o.MinValue.IsZero():
 		return nil
@@ -64,7 +67,7 @@ func (o *Options) BuildRule(setting rules.RuleSettings) (rules.Rule, error) {
 		return nil, err
 	}
 	text := template.String()
-	return threshold.NewRule(threshold.Config{
+	limit, err := threshold.NewRule(threshold.Config{
 		RuleSettings: setting,
 		MeasureKind:  threshold.MeasureCurrentValue,
 		Limits:       o.limits(),
@@ -82,6 +85,10 @@ func (o *Options) BuildRule(setting rules.RuleSettings) (rules.Rule, error) {
 			return observation, err
 		},
 	})
+	if err != nil || o.Worse == "" {
+		return limit, err
+	}
+	return o.newComparison(setting, scope, template, limit)
 }
 
 func (o *Options) limits() threshold.Limits {

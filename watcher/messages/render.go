@@ -111,6 +111,7 @@ func newMessageWithCommonFields(w *watcher.Watch, e watcher.Entry) actions.Messa
 		m.Target = w.RollbackTarget.Version
 	}
 	m.Links = LinksOfDeployment(w.Deployment, *w.Plan)
+	m.WatchesAlerts = slices.ContainsFunc(w.Plan.Rules, func(s rules.RuleSpec) bool { return s.Kind == rules.KindAlerts })
 	return m
 }
 

@@ -70,6 +70,10 @@ func (c *ruleCheck) run() {
 		c.checkInstances()
 		return
 	}
+	if c.spec.IsSideRule() {
+		c.checkSideRule()
+		return
+	}
 	if c.isCheckedByOtherRule() {
 		return
 	}

@@ -92,6 +92,8 @@ func (c *ruleCheck) reportCurrentValue(key string, results []rules.QueryResult) 
 		c.report(newFinding(LevelError, "query", key, "%s", strings.TrimPrefix(reason, "Prometheus gives no usable answer: ")).withHint("make it one number, such as with max() or sum()"))
 	case e.Verdict == rules.VerdictBreached && slices.Contains(expressionKeys, key):
 		c.report(newFinding(LevelWarning, "limit-broken", key, "the limit is broken without a deployment. %s", reason).withHint("check the limit and its unit"))
+	case c.option("worse") != "":
+		c.report(newFinding(LevelNote, "sensitivity", "kind", "the rule compares this value after a deployment. %s", reason))
 	default:
 		c.report(newFinding(LevelNote, "sensitivity", "kind", "the rule sees only what breaks its limit. %s", reason))
 	}

@@ -139,7 +139,7 @@ func unexplainedBreachBeganAt(h *lanes.State) (began time.Time, is bool) {
 	}
 	for _, a := range w.Ruling.Evaluations {
 		spec, _ := w.Plan.FindRule(a.RuleName)
-		if a.Verdict == rules.VerdictBreached && spec.EnforcementMode != rules.ModeShadow && !a.Attribution.HasHealthyControl {
+		if a.Verdict == rules.VerdictBreached && spec.EnforcementMode != rules.ModeShadow && spec.Kind != rules.KindResources && !a.Attribution.HasHealthyControl {
 			return a.Attribution.BeganAt, !a.Attribution.BeganAt.IsZero()
 		}
 	}
@@ -158,7 +158,8 @@ func unreportedBreachBeganAt(s *evaluate.Watch, plan *rules.Plan) (began time.Ti
 		if !isBreached || rule.IsShadow || last.Attribution.HasHealthyControl {
 			continue
 		}
-		if onset := rule.Onset(); !onset.IsZero() {
+		spec, _ := plan.FindRule(rule.Name)
+		if onset := rule.Onset(); !onset.IsZero() && spec.Kind != rules.KindResources { // a leak elsewhere is no outage
 			return onset, true
 		}
 	}

@@ -1,0 +1,7 @@
+package plantest_test
+
+import "testing"
+
+func TestResourcesAlertsAndGaugesBlameOnlyWhatIsNew(t *testing.T) {
+	runLifeScripts(t, "resources", "containers", "alerts", "gauges")
+}

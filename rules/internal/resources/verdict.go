@@ -1,0 +1,158 @@
+package resources
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/bakewatch/bakewatch/rules"
+	"github.com/bakewatch/bakewatch/rules/internal/lessons"
+	"github.com/bakewatch/bakewatch/rules/quantity"
+)
+
+const (
+	defaultCPUFactor = 1.5
+	minExtraCores    = 0.01 // for each instance
+	// patientSteps is the least warm-up of an instance, and how long a finding must last by default.
+	patientSteps = 5
+)
+
+type evidence struct {
+	*rule
+	lessons.Queue
+	deployedAt time.Time
+	labelsTell bool
+	further    []rules.Query
+	missing    string // why nothing can be compared
+
+	recent      usage   // before the deployment
+	byAge       []usage // by steps since an earlier start
+	countBefore int
+
+	fleet       fleet
+	worseSince  time.Time
+	worseAt     time.Time
+	wasBreached bool // and not healthy since
+}
+
+// finding is about one resource. It is zero if that wasn't measured.
+type finding struct {
+	share float64 // of what is allowed
+	text  string
+}
+
+// FurtherQueries returns the queries for the metrics that exist.
+func (e *evidence) FurtherQueries() []rules.Query { return e.further }
+
+// AddQueryResultsAndEvaluate implements rules.Evidence.
+func (e *evidence) AddQueryResultsAndEvaluate(at time.Time, got []rules.QueryResult) rules.Evaluation {
+	if err := cmp.Or(lessons.FirstError(got), e.Err); err != nil {
+		return e.unjudged(rules.VerdictNoData, rules.DescribeQueryError(err))
+	}
+	if len(got) == 0 {
+		return e.unjudged(rules.VerdictNoData, e.missing)
+	}
+	own, control := e.split(e.fleet.add(at, got, e.versionLabel))
+	worst, other := e.judgeCPU(own, control), e.judgeMemory(own, control)
+	if other.share > max(1, worst.share) {
+		worst, other = other, worst
+	}
+	share := max(worst.share, other.share)
+	if share == 0 {
+		return e.unjudged(rules.VerdictLowTraffic, fmt.Sprintf("CPU and memory are compared once an instance has served for %s.", rules.Duration(e.warmUp())))
+	}
+	result := rules.Evaluation{
+		Verdict: e.decide(at, share > 1), BakeEndVerdictIfInconclusive: rules.VerdictHealthy, MaxPower: rules.PowerAuto,
+		Reason: strings.TrimSpace(worst.text + " " + other.text), MeasuredValue: &share, Limit: new(1.0), Unit: string(quantity.UnitRatio),
+	}
+	if result.Verdict == rules.VerdictBreached {
+		e.wasBreached, result.Attribution.Cause = true, rules.CauseThisDeployment
+	} else if e.wasBreached {
+		result.Sign = rules.SignDoubt
+	}
+	return result
+}
+
+func (e *evidence) decide(at time.Time, isWorse bool) rules.Verdict {
+	if !isWorse && e.wasBreached && at.Sub(e.worseAt) <= e.span {
+		return rules.VerdictInconclusive // the rate of a series that has ended falls for so long
+	}
+	if !isWorse {
+		e.worseSince, e.wasBreached = time.Time{}, false
+		return rules.VerdictHealthy
+	}
+	e.worseSince, e.worseAt = cmp.Or(e.worseSince, at), at
+	// A short burst stays in a rate for its whole span.
+	if e.wasBreached || at.Sub(e.worseSince) >= cmp.Or(time.Duration(e.settings.MinBreachDuration), max(patientSteps*e.step, e.span+2*e.step)) {
+		return rules.VerdictBreached
+	}
+	return rules.VerdictInconclusive
+}
+
+// unjudged lets the version pass without a default rule, unless that has last seen a breach.
+func (e *evidence) unjudged(verdict rules.Verdict, reason string) rules.Evaluation {
+	result := rules.Evaluation{Verdict: verdict, MaxPower: rules.PowerAuto, Reason: reason}
+	if e.worseSince = (time.Time{}); e.settings.Origin != "" && !e.wasBreached {
+		result.Sign = rules.SignNotJudged
+	}
+	return result
+}
+
+func (e *evidence) warmUp() time.Duration {
+	return max(time.Duration(e.settings.WarmUpDuration), patientSteps*e.step, e.span)
+}
+
+func (e *evidence) ageOf(i *instance) time.Duration {
+	return max(0, i.seenAt.Sub(cmp.Or(i.bornAt, e.deployedAt)))
+}
+
+// split returns the version's instances that are warm, and the usage of other versions' busy ones. Without a label,
+// the version's are those that started with it, if any did.
+func (e *evidence) split(seen []*instance) (own []*instance, control usage) {
+	isNew := func(i *instance) bool { return i.isSelected && i.bornAt.After(e.surelyBefore()) }
+	goesByStart := !e.labelsTell && slices.ContainsFunc(seen, isNew)
+	for _, i := range seen {
+		switch {
+		case isNew(i) || i.isSelected && !goesByStart:
+			if i.recordMemory(e.ageOf(i), e.step); min(e.ageOf(i), i.seenAt.Sub(e.deployedAt)) >= e.warmUp() {
+				own = append(own, i)
+			}
+		case i.requests >= max(minLoad, e.recent.requests/e.recent.readings/4):
+			control.add(i)
+		}
+	}
+	return own, control
+}
+
+// judgeCPU compares with the most of: the time before, earlier instances of the same age, and other versions now.
+func (e *evidence) judgeCPU(own []*instance, control usage) finding {
+	var now usage
+	usual := 0.0
+	for _, i := range own {
+		if i.cores > 0 && i.requests >= minLoad {
+			now.add(i)
+			usual += max(e.recent.coresFor(i)+e.extraCoresAtAge(i), control.coresFor(i))
+		}
+	}
+	if now.readings == 0 || e.recent.cores == 0 {
+		return finding{}
+	}
+	if int(now.readings) < e.countBefore { // the leader may be among the few
+		usual = max(usual, e.recent.mostCores+usual*(1-1/now.readings))
+	}
+	allowed := max(usual*cmp.Or(e.settings.RegressionMargin.Factor, defaultCPUFactor), usual+minExtraCores*now.readings)
+	return finding{now.cores / allowed, fmt.Sprintf("A request takes %s of CPU. Usual at this load: up to %s.",
+		quantity.Format(now.cores/now.requests, quantity.UnitSeconds), quantity.Format(usual/now.requests, quantity.UnitSeconds))}
+}
+
+// extraCoresAtAge is what earlier instances needed beyond the usual while they were as young, as for compiling.
+func (e *evidence) extraCoresAtAge(i *instance) float64 {
+	young := e.atAge(e.ageOf(i))
+	if young.cpuReadings == 0 {
+		return 0
+	}
+	then := &instance{requests: young.requests / young.readings}
+	return max(0, young.coresFor(then)-e.recent.coresFor(then)) * young.loadFactor(i)
+}

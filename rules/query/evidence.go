@@ -1,0 +1,116 @@
+package query
+
+import (
+	"cmp"
+	"fmt"
+	"math"
+	"time"
+
+	"github.com/bakewatch/bakewatch/rules"
+	"github.com/bakewatch/bakewatch/rules/internal/lessons"
+	"github.com/bakewatch/bakewatch/rules/quantity"
+	"github.com/bakewatch/bakewatch/rules/threshold"
+)
+
+// evidence is that of a comparison. The value must stay worse than every control, by the margin.
+type evidence struct {
+	*comparison
+	deployedAt       time.Time
+	verifiesRollback bool
+	ofLimit          rules.Evidence // nil: there is no limit
+
+	control     []rules.Query
+	controlKind rules.ControlGroupKind
+	controlName string
+	past        lessons.Queue
+	before      []float64
+	lastWeek    map[int64]float64 // by the Unix time a week later
+
+	worseSince, worseAt time.Time
+}
+
+// AddQueryResultsAndEvaluate implements rules.Evidence.
+func (e *evidence) AddQueryResultsAndEvaluate(at time.Time, got []rules.QueryResult) rules.Evaluation {
+	compared := e.compare(at, got)
+	if e.ofLimit == nil {
+		return compared
+	}
+	limited := e.ofLimit.AddQueryResultsAndEvaluate(at, got[:1])
+	if limited.Verdict == rules.VerdictHealthy || compared.Verdict == rules.VerdictBreached &&
+		(limited.Verdict != rules.VerdictBreached || limited.Attribution.Cause.MaxPower() < compared.MaxPower) {
+		return compared
+	}
+	return limited
+}
+
+func (e *evidence) compare(at time.Time, got []rules.QueryResult) rules.Evaluation {
+	result := rules.Evaluation{MaxPower: rules.PowerAuto, Unit: string(e.unit), IsLimitMinimum: e.sign < 0, ShownQueryNumber: 1}
+	if at.Sub(e.deployedAt) < time.Duration(e.settings.WarmUpDuration) {
+		result.Reason = fmt.Sprintf("The first %s don't count.", e.settings.WarmUpDuration)
+		return result
+	}
+	seen, err := threshold.ObservationFromSingleValueQuery(got)
+	if err != nil {
+		result.Verdict, result.Reason = rules.VerdictForError(err), rules.DescribeQueryError(err)
+		return result
+	}
+	result.MeasuredValue, result.Reason = &seen.Value, "The query returns "+quantity.Format(seen.Value, e.unit)+"."
+	_, isTrial := e.past.NextBaselineRequest() // a check that reads no past
+	switch levels := e.findLevels(at, got[1:]); {
+	case len(levels) > 0:
+		e.judge(at, &result, levels)
+	case e.verifiesRollback:
+		result.Verdict = rules.VerdictLowTraffic
+	case !isTrial:
+		result.Verdict, result.Reason = rules.VerdictNoData, result.Reason+" There is no value to compare it with."
+	}
+	return result
+}
+
+func (e *evidence) judge(at time.Time, result *rules.Evaluation, levels []level) {
+	worst := math.Inf(-1)
+	for _, l := range levels {
+		worst = max(worst, l.value)
+		result.Reason += fmt.Sprintf(" %s: %s.", l.name, quantity.Format(e.sign*l.value, e.unit))
+	}
+	limit := addMargin(worst, cmp.Or(e.settings.RegressionMargin, rules.DefaultRegressionMargin))
+	result.Limit = new(e.sign * limit)
+	result.Reason += " Limit: " + quantity.Format(*result.Limit, e.unit) + "."
+	if value := *result.MeasuredValue; e.sign*value <= limit {
+		result.Verdict = rules.VerdictHealthy
+		return
+	}
+	if at.Sub(e.worseAt) > time.Duration(e.settings.EvaluationInterval) {
+		e.worseSince = at
+	}
+	if e.worseAt = at; at.Sub(e.worseSince) < e.settings.Patience() {
+		result.Sign = rules.SignDoubt
+		result.Reason += fmt.Sprintf(" This has lasted %s, a breach needs %s.", rules.Duration(at.Sub(e.worseSince)), rules.Duration(e.settings.Patience()))
+		return
+	}
+	result.Verdict, result.Attribution.Cause = rules.VerdictBreached, rules.CauseThisDeployment
+	if doubt := e.findDoubt(levels, limit); doubt != "" {
+		result.LimitPower(rules.PowerAsk, doubt)
+	}
+}
+
+// findDoubt says why a breach may have an innocent cause, such as more traffic. A live control comes first in levels.
+func (e *evidence) findDoubt(levels []level, limit float64) string {
+	switch live := levels[0]; {
+	case e.past.Err != nil, live.isLive && len(levels) == 1:
+		return "It is unknown what the value was before the deployment."
+	case limit == 0:
+		return "The value is usually 0, so any change is beyond worse_by."
+	case !e.settings.IsRaised && (!live.isLive || math.Abs(live.value) < math.Abs(levels[1].value)/2):
+		return "No older version is at work to compare with."
+	}
+	return ""
+}
+
+// addMargin returns the value that is higher by the margin, also below zero. It stays finite, as JSON needs it.
+func addMargin(value float64, m rules.Margin) float64 {
+	if value < 0 && m.Factor > 0 {
+		return value / m.Factor
+	}
+	return min(m.AddTo(value), math.MaxFloat64)
+}
