@@ -128,11 +128,11 @@ func (e *evidence) judge(a *alert) (state, string) {
 		return breached, "still fires"
 	case fires && e.at.Sub(a.firing.from) >= wait && e.at.Sub(e.deployedAt) >= time.Duration(e.settings.WarmUpDuration):
 		a.breachedAt = e.at
-		return breached, fmt.Sprintf("fires. It began %s after the deployment", rules.Duration(a.active.from.Sub(e.deployedAt).Round(time.Second)))
+		return breached, "has begun to fire"
 	case e.at.Sub(a.breachedAt) < hold:
 		return justEnded, "fired after the deployment, less than 5m ago"
 	case fires:
-		return beginning, "has just begun to fire"
+		return beginning, "fires, but not for long enough yet"
 	case a.active.to.Equal(e.at):
 		return beginning, "is pending"
 	}
