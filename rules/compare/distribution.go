@@ -1,6 +1,7 @@
 package compare
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -81,7 +82,14 @@ func (e *distributionEvidence) NextBaselineRequest() (rules.BaselineRequest, boo
 // LearnBaseline implements rules.EvidenceNeedingBaseline.
 func (e *distributionEvidence) LearnBaseline(results [][]rules.QueryResult, excluded []rules.TimeRange) {
 	if e.test.IsDone() {
+		// If the survey found no edge, the history asks for the quantile itself.
+		h := &cmp.Or(e.atLearnedCutoff, e.atPlanCutoff).history
+		wasUnknown := h.isCutoffUnknown()
 		e.twoCutoffEvidence.LearnBaseline(results, excluded)
+		if edge := e.test.EdgeFrom(h.cutoff); wasUnknown && h.cutoff > 0 && edge > 0 {
+			h.cutoff = edge
+			e.Distribution.Pin(h.config, edge, false)
+		}
 		return
 	}
 	if e.test.Learn(results, excluded); !e.test.IsDone() {

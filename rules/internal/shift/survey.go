@@ -88,7 +88,8 @@ func (s *Survey) durationsOf(arm promql.ComparisonArm) promql.Durations {
 	return d
 }
 
-// Request returns what to query next. Long requests end at a round time, so that watches of one service share them.
+// Request returns what to query next. Long requests end at a round time, so that watches of one service share them. Only the first
+// is required, so that the survey waits for a server that is away.
 func (s *Survey) Request() rules.BaselineRequest {
 	arm := promql.WholeServiceArm(rules.Deployment{Service: s.service, Environment: s.environment})
 	d, to, span := s.durationsOf(arm), s.end.Truncate(2*row), row
@@ -107,7 +108,7 @@ func (s *Survey) Request() rules.BaselineRequest {
 	default:
 		span, templates = 7*day, d.CountAndSumExprs(row, nil, 0)
 	}
-	return rules.BaselineRequest{Queries: s.buildQueries(arm, templates, s.stage >= stageRoutes), From: to.Add(row - span), To: to, Step: row}
+	return rules.BaselineRequest{Queries: s.buildQueries(arm, templates, s.stage > stageLayout), From: to.Add(row - span), To: to, Step: row}
 }
 
 func (s *Source) buildQueries(arm promql.ComparisonArm, templates []string, isOptional bool) []rules.Query {
@@ -138,9 +139,11 @@ func (a answers) value(query, instant int) float64 {
 
 // Learn takes the results of Request. Times at which bad versions were live aren't usual, but the starts of good ones are.
 func (s *Survey) Learn(results [][]rules.QueryResult, excluded []rules.TimeRange) {
-	if i := slices.IndexFunc(results, func(r []rules.QueryResult) bool { return len(r) > 0 && r[len(r)-1].Err != nil }); i >= 0 {
-		s.stage, s.past = stageDone, past{note: "The middle and the mean aren't judged. " + rules.DescribeQueryError(results[i][len(results[i])-1].Err)}
-		return
+	for _, ofQuery := range results {
+		if n := len(ofQuery); n > 0 && ofQuery[n-1].Err != nil {
+			s.giveUp(ofQuery[n-1].Err)
+			return
+		}
 	}
 	a := answers(results)
 	switch s.stage {
@@ -164,6 +167,18 @@ func (s *Survey) Learn(results [][]rules.QueryResult, excluded []rules.TimeRange
 	s.stage++
 	for !s.needsStage() {
 		s.stage++
+	}
+}
+
+// giveUp keeps what doesn't depend on the request that failed.
+func (s *Survey) giveUp(err error) {
+	switch reason := rules.DescribeQueryError(err); s.stage {
+	case stageBucketsByRoute:
+		s.stage, s.shareMargins, s.note = stageMeansOfWeek, nil, "The middle isn't judged. "+reason
+	case stageMeansOfWeek:
+		s.stage, s.note = stageDone, "The mean isn't judged. "+reason
+	default:
+		s.stage, s.past = stageDone, past{note: "The middle and the mean aren't judged. " + reason}
 	}
 }
 
