@@ -17,10 +17,11 @@ import (
 	"github.com/bakewatch/bakewatch/rules/quantity"
 )
 
-// histogram is a native histogram, or a classic one with edges.
+// histogram is a native histogram, a classic one with edges, one with vmrange, or a summary.
 type histogram struct {
-	probe.Selector // without a suffix
-	isNative       bool
+	probe.Selector       // without a suffix
+	isNative             bool
+	hasRanges, isSummary bool
 	// edges are the finite ones that all series have, in order. spellings has how each is written in the label le.
 	edges     []float64
 	spellings map[float64][]string
@@ -33,6 +34,9 @@ func (h histogram) totalSeries() probe.Selector {
 	if h.isNative {
 		return h.Selector
 	}
+	if h.hasRanges || h.isSummary {
+		return h.WithMetric(h.Metric + "_count")
+	}
 	return h.buckets().With(probe.Equals(model.BucketLabel, "+Inf"))
 }
 
@@ -40,15 +44,18 @@ func (c *ruleCheck) findHistogram(key string, s probe.Selector) (h histogram, is
 	h = histogram{Selector: s, isNative: c.queryNumber("count(histogram_count(%s))", s) > 0}
 	hasBuckets := !h.isNative && c.hadSeries(h.buckets())
 	switch {
-	case !hasBuckets && c.spec.Origin == rules.OriginPreset && (!h.isNative || c.options["max"] == nil):
-		c.report(newFinding(LevelNote, "buckets", key, "%s has no classic buckets, so latency isn't judged", s.Metric).
-			withHint("let the service export them (Spring Boot: management.metrics.distribution.percentiles-histogram), or list a rule with max for a native histogram"))
-		return h, false
 	case h.isNative:
 		return h, true
+	case !hasBuckets && c.options["max"] == nil && c.judgesMean() && c.hadSeries(s.WithMetric(s.Metric+"_sum")):
+		c.report(newFinding(LevelNote, "buckets", key, "%s has no buckets, so only the mean is judged", s.Metric).withHint(exportBucketsHint))
+		h.isSummary = true
+		return h, c.findSeries(key, h.totalSeries())
+	case !hasBuckets && c.spec.Origin == rules.OriginPreset:
+		c.report(newFinding(LevelNote, "buckets", key, "%s has no buckets, so latency isn't judged", s.Metric).withHint(exportBucketsHint))
+		return h, false
 	case !hasBuckets && c.hadSeries(s.WithMetric(s.Metric+"_count")):
 		c.report(newFinding(LevelError, "buckets", key, "%s has no buckets: it is a summary, or a timer without a histogram", s.Metric).
-			withHint("let the service export buckets (Spring Boot: management.metrics.distribution.percentiles-histogram), or use a rule of kind query"))
+			withHint(exportBucketsHint + ". Without max, its _sum and _count are enough"))
 		return h, false
 	case !hasBuckets && c.countSeries(s) > 0:
 		c.report(newFinding(LevelError, "buckets", key, "%s is no histogram", s.Metric).withHint("select one, or use a rule of kind query"))
@@ -59,8 +66,19 @@ func (c *ruleCheck) findHistogram(key string, s probe.Selector) (h histogram, is
 	case !c.findSeries(key, h.buckets()):
 		return h, false
 	}
-	h.edges, h.spellings = findSharedEdges(c.query("count by (le) (%s)", h.buckets()))
+	series := c.query("count by (le, vmrange) (%s)", h.buckets())
+	h.edges, h.spellings = findSharedEdges(series)
+	h.hasRanges = slices.ContainsFunc(series, func(s rules.Sample) bool { return s.Labels["vmrange"] != "" })
 	return h, true
+}
+
+const exportBucketsHint = "let the service export buckets (Spring Boot: management.metrics.distribution.percentiles-histogram)"
+
+func (c *ruleCheck) judgesMean() bool {
+	isUsable := func(kind rules.ControlGroupKind) bool {
+		return kind != rules.ControlLoadTest && kind != rules.ControlLastWeek
+	}
+	return c.spec.DistributionMode > rules.ModeShadow && c.spec.RequiredImprovement.IsZero() && (c.spec.ControlGroups == nil || slices.ContainsFunc(c.spec.ControlGroups, isUsable))
 }
 
 func findSharedEdges(seriesPerBucket []rules.Sample) (edges []float64, spellings map[float64][]string) {
@@ -94,7 +112,11 @@ func (c *ruleCheck) checkBuckets(key string, h histogram, series float64) (slow 
 	case strings.HasSuffix(h.Metric, "_bytes"):
 		return refuse(key, "select a histogram of durations", "%s measures bytes, not time", h.Metric)
 	case h.isNative && limit == 0 && c.spec.LoadTestSummary == nil:
-		return refuse(key, "set max", "%s is a native histogram, which needs max", h.Metric)
+		usual := c.queryNumber("histogram_quantile(%v, sum(increase(%s[%s]))) >= 0", options.Quantile, h.Selector, rules.Duration(historySpanFor(series)))
+		edge := math.Exp2(math.Ceil(math.Log2(usual))) // as the rule rounds it
+		return countedSlowRequests(h, edge, format(edge)), edge > 0
+	case h.hasRanges, h.isSummary:
+		return slow, false
 	case h.isNative:
 		return countedSlowRequests(h, limit, format(limit)), limit > 0
 	case len(edges) == 0:
@@ -114,6 +136,8 @@ func (c *ruleCheck) checkBuckets(key string, h histogram, series float64) (slow 
 		return refuse("max", "lower max, or add a bucket", "max is %s, but the highest bucket of %s ends at %s", options.MaxLatencyAtQuantile, h.Metric, format(edges[len(edges)-1]))
 	case i < 0:
 		i = len(edges) - 1
+	case limit == 0 && i == 0 && cutoff > 0:
+		c.report(newFinding(LevelNote, "buckets", key, "nearly all requests are in the first bucket of %s, so only the mean shows a slowdown below %s", h.Metric, format(edges[0])).withHint("add smaller buckets"))
 	case limit > 0 && edges[i] > limit*maxEdgeExcess:
 		var choices []string
 		for _, edge := range edges[max(0, i-1) : i+1] {

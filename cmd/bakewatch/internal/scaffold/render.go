@@ -90,7 +90,9 @@ func renderRemarks(service survey.Service) string {
 		fmt.Fprintf(&text, "# Only version %s was seen. Make sure that %s changes with each deployment.\n", c.VersionSources[0].LiveVersions[0], c.VersionSources[0].Label)
 	}
 	if c.Preset.HistogramSelector != "" && !c.HasHistogram {
-		fmt.Fprintf(&text, "# Latency isn't judged: %q has no classic buckets for these series.\n", c.Preset.HistogramSelector)
+		fmt.Fprintf(&text, "# Latency isn't judged: %q has no durations for these series.\n", c.Preset.HistogramSelector)
+	} else if c.HasOnlyMean {
+		fmt.Fprintf(&text, "# Only the mean latency is judged: %q has no buckets.\n", c.Preset.HistogramSelector)
 	}
 	if c.HasOnlyProbes {
 		text.WriteString("# So far it has answered only probes, which no rule counts. If they are its work, set select.usual_probes = []\n")

@@ -69,7 +69,7 @@ func proposeChanges(p existingPlan, candidates []*survey.Candidate) (changes []s
 		propose("add a [[rule]] with kind = %q and histogram = %s", latencyKind, quoteTOML(c.Preset.HistogramSelector))
 	case p.hasDefaultRules() && !c.HasUnversionedHistogram:
 	case histogram != "" && histogram == c.Preset.HistogramSelector && !c.HasHistogram && p.latency.MaxLatencyAtQuantile.IsZero():
-		propose("remove the latency rule, or set its max for a native histogram: %s has no classic buckets", histogram)
+		propose("remove the latency rule: %s has no durations for these series", histogram)
 	}
 	return changes
 }

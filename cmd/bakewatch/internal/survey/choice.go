@@ -37,6 +37,7 @@ func (c *Candidate) merits() (merits []float64) {
 		c.Preset.IsUserDefined,
 		!c.HasOnlyProbes,
 		len(c.VersionSources) > 0,
+		c.HasHistogram && !c.HasOnlyMean,
 		c.HasHistogram,
 		c.ErrorsSelector == c.Preset.ErrorsSelector,
 		!c.Preset.IsShared,

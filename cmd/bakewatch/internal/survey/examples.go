@@ -49,18 +49,19 @@ func (c *Candidate) ExampleValue(label string) (value string) {
 	return value
 }
 
-// findHistograms looks for classic buckets that tell versions apart as the requests do.
+// findHistograms looks for buckets of any kind, or else a sum of durations, that tell versions apart as the requests do.
 func (p presetSurvey) findHistograms(ctx context.Context, candidates []*Candidate) {
 	if p.histogram.Metric == "" {
 		return
 	}
-	buckets := p.histogram.With(probe.Equals("le", "+Inf"))
-	buckets.Metric += "_bucket"
+	buckets, sum := p.histogram.WithMetric(p.histogram.Metric+"_bucket"), p.histogram.WithMetric(p.histogram.Metric+"_sum")
 	p.queryEachCandidate(ctx, p.Now, candidates, func(b batch) string {
-		return fmt.Sprintf("topk by (%s) (1, timestamp(%s))", b.groupingWith(), b.narrow(buckets))
+		return fmt.Sprintf("topk by (%s) (1, timestamp(%s) or timestamp(%s) or timestamp(histogram_count(%s)) or -timestamp(%s))", b.groupingWith(),
+			b.narrow(buckets.With(probe.Equals("le", "+Inf"))), b.narrow(buckets.With(probe.Present("vmrange"))), b.narrow(p.histogram), b.narrow(sum))
 	}, func(c *Candidate, samples []rules.Sample) {
 		c.HasHistogram = len(c.VersionSources) == 0 || c.VersionSources[0].fitsSeries(samples[0].Labels)
 		c.HasUnversionedHistogram = !c.HasHistogram
+		c.HasOnlyMean = c.HasHistogram && samples[0].Value < 0
 	})
 }
 

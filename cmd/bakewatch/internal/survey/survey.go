@@ -49,6 +49,7 @@ type Candidate struct {
 	// ErrorsSelector is the preset's unless the status has another label; "": nothing marks errors.
 	ErrorsSelector string
 	HasHistogram   bool
+	HasOnlyMean    bool // the histogram has no buckets
 	// HasUnversionedHistogram means that there are buckets, but without the requests' version.
 	HasUnversionedHistogram bool
 	// VersionSources has the best first.
