@@ -26,7 +26,7 @@ func (e *distributionEvidence) combine(tail rules.Evaluation) rules.Evaluation {
 		ofTail = tail.SequentialTest.EValue
 	}
 	ofShift := shiftWeight * (e.test.Mean.EValue + e.test.Middle.EValue)
-	isUncompared := tail.SequentialTest == nil || e.versionReader.isLowerBound && e.atPlanCutoff.Limit == nil
+	isUncompared := e.versionReader.isLowerBound && e.atPlanCutoff.Limit == nil
 	result := tail
 	switch {
 	case bet.IsSlow && bet.IsSuspicious():
@@ -80,6 +80,9 @@ func (e *distributionEvidence) evaluateShift(tail rules.Evaluation) rules.Evalua
 	}
 	if result.BakeEndVerdictIfInconclusive = rules.VerdictLowTraffic; e.test.HasEnoughTraffic() {
 		result.BakeEndVerdictIfInconclusive = rules.VerdictHealthy
+	}
+	if e.test.Leader().IsSettled() {
+		result.Verdict, result.IsProvenHealthy = rules.VerdictHealthy, true
 	}
 	e.limitPowerOfShift(&result)
 	return result

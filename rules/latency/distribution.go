@@ -7,6 +7,7 @@ import (
 
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/compare"
+	"github.com/bakewatch/bakewatch/rules/internal/routes"
 	"github.com/bakewatch/bakewatch/rules/internal/shift"
 	"github.com/bakewatch/bakewatch/rules/quantity"
 	"github.com/bakewatch/bakewatch/rules/threshold"
@@ -19,7 +20,7 @@ func (o *Options) newDistribution(c compare.Config, limit float64) *compare.Dist
 		return nil
 	}
 	source := shift.Source{
-		Scope: c.Scope, Selector: c.Selectors[0], PrometheusName: s.PrometheusName, UnitsPerSecond: perSecond, RouteLabels: s.SeriesSelection.RouteLabels,
+		Scope: c.Scope, Selector: c.Selectors[0], PrometheusName: s.PrometheusName, UnitsPerSecond: perSecond, Groupings: routes.Groupings(s),
 		Quantile: o.Quantile, Factor: cmp.Or(s.RegressionMargin.Factor, rules.DefaultRegressionMargin.Factor),
 	}
 	return &compare.Distribution{Source: source, FixedCutoff: limit, Pin: func(c *compare.Config, edge float64, isNative bool) {

@@ -11,10 +11,9 @@ import (
 
 // past is what was usual before the deployment.
 type past struct {
-	whole        route
-	routes       map[string]*route
-	isMixUnknown bool // there are too many routes
-	note         string
+	whole  route
+	routes map[string]*route
+	note   string
 
 	// shareMargins has, for each edge, how far the share above it may rise, as an angle. It is nil if the middle isn't judged.
 	shareMargins []float64
@@ -138,7 +137,7 @@ func marginAbove(rises []float64) float64 {
 // routeOf leaves out the names of labels, so that a route is the same after its label was renamed.
 func (s *Survey) routeOf(sample rules.Sample) string {
 	values := make([]string, 0, 8)
-	for _, label := range s.routeLabels {
+	for _, label := range s.routeLabels() {
 		if value := sample.Labels[label]; value != "" {
 			values = append(values, value)
 		}

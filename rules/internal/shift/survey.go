@@ -16,9 +16,9 @@ type Source struct {
 	Selector       *promql.Selector // without a suffix
 	PrometheusName string
 	UnitsPerSecond float64
-	RouteLabels    []string
-	Quantile       float64 // where the tail begins
-	Factor         float64 // the smallest slowdown that matters
+	Groupings      [][]string // labels that tell routes apart; the first set with at most maxRoutes counts
+	Quantile       float64    // where the tail begins
+	Factor         float64    // the smallest slowdown that matters
 }
 
 const (
@@ -56,15 +56,15 @@ type Survey struct {
 	// IsBeyondBuckets says that most requests take longer than the last edge, so that there is no tail to count.
 	IsBeyondBuckets bool
 
-	hasRanges   bool
-	routeLabels []string  // nil: routes aren't told apart
-	edges       []float64 // finite, in seconds
+	hasRanges bool
+	grouping  int
+	edges     []float64 // finite, in seconds
 	past
 }
 
 // NewSurvey starts the survey for a deployment. One for the tail only finds edges, and allows no Test.
 func (s *Source) NewSurvey(d rules.Deployment, isForTailOnly bool) *Survey {
-	return &Survey{Source: s, service: d.Service, environment: d.Environment, end: d.OccurredAt.Add(-rules.MaxDeployAnnouncementDelay), routeLabels: s.RouteLabels, isForTailOnly: isForTailOnly}
+	return &Survey{Source: s, service: d.Service, environment: d.Environment, end: d.OccurredAt.Add(-rules.MaxDeployAnnouncementDelay), isForTailOnly: isForTailOnly}
 }
 
 // IsDone reports whether there are no more requests.
@@ -76,6 +76,14 @@ func (s *Survey) EdgeFrom(limit float64) float64 {
 		return s.edges[i]
 	}
 	return 0
+}
+
+// routeLabels returns nil if routes aren't told apart.
+func (s *Survey) routeLabels() []string {
+	if s.grouping == len(s.Groupings) {
+		return nil
+	}
+	return s.Groupings[s.grouping]
 }
 
 func (s *Survey) durationsOf(arm promql.ComparisonArm) promql.Durations {
@@ -102,9 +110,9 @@ func (s *Survey) Request() rules.BaselineRequest {
 	case stageBucketsOfDay:
 		span, templates = day, []string{d.BucketsExpr(row, nil)}
 	case stageRoutes:
-		to, templates = s.end.Truncate(time.Minute), slices.Concat(d.CountAndSumExprs(day, s.routeLabels, maxRoutes+1), d.CountAndSumExprs(row, s.routeLabels, maxRoutes+1), []string{d.BucketsExpr(row, nil)})
+		to, templates = s.end.Truncate(time.Minute), slices.Concat(d.CountAndSumExprs(day, s.routeLabels(), maxRoutes+1), d.CountAndSumExprs(row, s.routeLabels(), maxRoutes+1), []string{d.BucketsExpr(row, nil)})
 	case stageBucketsByRoute:
-		templates = []string{d.BucketsExpr(day, s.routeLabels)}
+		templates = []string{d.BucketsExpr(day, s.routeLabels())}
 	default:
 		span, templates = 7*day, d.CountAndSumExprs(row, nil, 0)
 	}
@@ -154,8 +162,8 @@ func (s *Survey) Learn(results [][]rules.QueryResult, excluded []rules.TimeRange
 	case stageBucketsOfDay:
 		s.learnBuckets(a, s.usualInstants(excluded))
 	case stageRoutes:
-		if len(a.at(0, 0)) > maxRoutes && s.routeLabels != nil {
-			s.routeLabels, s.isMixUnknown = nil, true
+		if len(a.at(0, 0)) > maxRoutes && s.routeLabels() != nil {
+			s.grouping++
 			return // and ask again
 		}
 		s.learnRoutes(a)

@@ -38,6 +38,7 @@ type Bet struct {
 	IsSlow, HasControl bool
 	// WarmBlocks counts the last slow blocks in a row after the warm-up. ConfirmedBlocks counts those that a control confirmed.
 	WarmBlocks, ConfirmedBlocks int
+	usualBlocks                 int // in a row
 }
 
 const (
@@ -52,6 +53,9 @@ const (
 
 // IsSuspicious reports whether the version must not pass now.
 func (b *Bet) IsSuspicious() bool { return b.EValue >= suspiciousEValue }
+
+// IsSettled reports whether the bake may end early.
+func (b *Bet) IsSettled() bool { return b.usualBlocks >= 5 }
 
 // gainOf returns what a rise by so many margins multiplies the evidence with; 0: the block isn't slow.
 func gainOf(margins float64) float64 {
@@ -70,8 +74,10 @@ func (b *Bet) add(factor float64, of *block, hasControl bool) {
 	}
 	if b.IsSlow, b.HasControl = factor > 0, hasControl; !b.IsSlow {
 		b.EValue, b.WarmBlocks, b.ConfirmedBlocks = max(1, min(b.EValue/gain, gain*suspiciousEValue)), 0, 0
+		b.usualBlocks++
 		return
 	}
+	b.usualBlocks = 0
 	if of.isCold {
 		b.EValue = max(b.EValue, min(b.EValue*factor, suspiciousEValue))
 		return
@@ -90,7 +96,7 @@ func (t *Test) Queries(arm promql.ComparisonArm, interval rules.Duration) []rule
 	if !t.HasPast() || len(t.routes) == 0 {
 		return nil
 	}
-	return t.buildQueries(arm, t.durationsOf(arm).StepExprs(interval, t.routeLabels), true)
+	return t.buildQueries(arm, t.durationsOf(arm).StepExprs(interval, t.routeLabels()), true)
 }
 
 // Step is one evaluation.
@@ -148,7 +154,7 @@ func (t *Test) Leader() *Bet {
 }
 
 // IsMixUnknown reports whether a changed mix of routes may look like a slowdown.
-func (t *Test) IsMixUnknown() bool { return t.isMixUnknown || t.last.version.hasNewRoutes }
+func (t *Test) IsMixUnknown() bool { return t.grouping > 0 || t.last.version.hasNewRoutes }
 
 // CanJudgeMean reports whether the mean has a past, and the last step a valid sum.
 func (t *Test) CanJudgeMean() bool { return t.hasMean() && t.lastNote == "" }
@@ -157,7 +163,9 @@ func (t *Test) CanJudgeMean() bool { return t.hasMean() && t.lastNote == "" }
 func (t *Test) HasServed() bool { return t.blocks > 0 || t.open.version.count+t.open.version.total > 0 }
 
 // HasEnoughTraffic reports whether a large slowdown would have been noticed.
-func (t *Test) HasEnoughTraffic() bool { return t.blocks >= 2 && t.Mean.EValue > 0 }
+func (t *Test) HasEnoughTraffic() bool {
+	return t.blocks >= 2 && t.Mean.EValue > 0 || t.Mean.usualBlocks > 0
+}
 
 // ForecastBlocks returns when so many more blocks will be full.
 func (t *Test) ForecastBlocks(n int) time.Time {
