@@ -1,0 +1,5 @@
+package plantest_test
+
+import "testing"
+
+func TestBrokenRouteIsRolledBack(t *testing.T) { runLifeScripts(t, "one-route") }
