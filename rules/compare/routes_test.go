@@ -41,32 +41,38 @@ func TestRoutesAreJudgedOneByOne(t *testing.T) {
 		w.config.Settings.By, w.config.Settings.SeriesSelection.RouteLabels = []string{"tenant"}, nil
 	}
 	failLater := func(w *routeWorld) { w.isUnreadable = func(age time.Duration) bool { return age > 3*time.Minute } }
+	failYesterday := func(w *routeWorld) {
+		today, broken := w.service, newShop(1)
+		w.past, w.service = 25*time.Hour, func(age time.Duration) []route { return changeAt(-1420*time.Minute, broken, today(age))(age) }
+	}
 	flaky, surge := newShop(0, newRoute("/flaky", 1, 0.4)), newShop(0, newRoute("/flaky", 60, 0.4))
 	for name, c := range map[string]struct {
 		before, after []route
 		change        func(*routeWorld)
 		want, says    string
 	}{
-		"a small dead route":                    {newShop(0), newShop(1), nil, rollsBack, "It never failed before. All other routes are fine. The errors are NoCard (new). In all: "},
-		"a plan that judges only the sum":       {newShop(0), newShop(1), func(w *routeWorld) { w.config.Settings.JudgesRoutes = false }, passes, ""},
-		"a route that works in the control":     {newShop(0), newShop(1), func(w *routeWorld) { w.control = changeAt(0, nil, newShop(0)) }, rollsBack, "POST /pay fails 100% ("},
-		"a route that fails in the control too": {newShop(0), newShop(1), func(w *routeWorld) { w.control = w.service }, waits, "may have the same trouble"},
-		"a route that always failed":            {newShop(1), newShop(1), nil, passes, ""},
-		"a route that broke before":             {nil, nil, func(w *routeWorld) { w.service = changeAt(-9*time.Minute, newShop(0), newShop(1)) }, passes, ""},
-		"a new route that fails":                {newShop(0), newShop(0, newRoute("/new", 30, 1)), nil, asks, "It is new"},
-		"a new route that works":                {newShop(0), newShop(0, newRoute("/new", 30, 0.02)), nil, passes, ""},
-		"unmatched requests":                    {newShop(0), newShop(0, newRoute("UNKNOWN", 0.5, 1)), nil, passes, ""},
-		"one tenant":                            {newShop(0), newShop(1), byTenant, asks, "tenant=acme fails 100%"},
-		"one tenant in a raised rule":           {newShop(0), newShop(1), func(w *routeWorld) { byTenant(w); w.config.Settings.IsRaised = true }, rollsBack, ""},
-		"a route in doubt that can't be read":   {newShop(0), newShop(1), failLater, waits, "can't be read"},
-		"a changed mix":                         {flaky, surge, nil, passes, "The mix of routes has changed"},
-		"a changed mix that can't be read":      {flaky, surge, failLater, passes, "can't be read"},
-		"a changed mix above max":               {flaky, surge, func(w *routeWorld) { w.config.Limit = new(0.05) }, rollsBack, ""},
-		"another known route label":             {newShop(0), withRouteLabel("route", newShop(1)), nil, rollsBack, "POST /pay"},
-		"an unknown route label":                {flaky, withRouteLabel("url", newShop(0, newRoute("/flaky", 1, 0.4))), nil, passes, "another label"},
-		"renamed routes that all fail":          {newShop(0), []route{newRoute("/v2", 100, 0.5)}, nil, rollsBack, "The errors are status 500."},
-		"raw paths in the new version":          {newShop(0), newRawPaths(1200), nil, passes, "more than 1,000 routes"},
-		"raw paths all along":                   {newRawPaths(1200), newRawPaths(1200), nil, passes, "more than 1,000 routes"},
+		"a small dead route":                         {newShop(0), newShop(1), nil, rollsBack, "It never failed before. All other routes are fine. The errors are NoCard (new). In all: "},
+		"a plan that judges only the sum":            {newShop(0), newShop(1), func(w *routeWorld) { w.config.Settings.JudgesRoutes = false }, passes, ""},
+		"a route that works in the control":          {newShop(0), newShop(1), func(w *routeWorld) { w.control = changeAt(0, nil, newShop(0)) }, rollsBack, "POST /pay fails 100% ("},
+		"a route that fails in the control too":      {newShop(0), newShop(1), func(w *routeWorld) { w.control = w.service }, waits, "may have the same trouble"},
+		"a route that always failed":                 {newShop(1), newShop(1), nil, passes, ""},
+		"a route that broke before":                  {nil, nil, func(w *routeWorld) { w.service = changeAt(-9*time.Minute, newShop(0), newShop(1)) }, passes, ""},
+		"a new route that fails":                     {newShop(0), newShop(0, newRoute("/new", 30, 1)), nil, asks, "It is new"},
+		"a new route that works":                     {newShop(0), newShop(0, newRoute("/new", 30, 0.02)), nil, passes, ""},
+		"unmatched requests":                         {newShop(0), newShop(0, newRoute("UNKNOWN", 0.5, 1)), nil, passes, ""},
+		"unmatched requests that multiply and fail":  {[]route{newRoute("/a", 100, 0), newRoute("UNKNOWN", 0.1, 0)}, []route{newRoute("/a", 70, 0), newRoute("UNKNOWN", 30, 1)}, nil, rollsBack, ""},
+		"a route that failed at this time yesterday": {newShop(0), newShop(1), failYesterday, asks, ""},
+		"one tenant":                                 {newShop(0), newShop(1), byTenant, asks, "tenant=acme fails 100%"},
+		"one tenant in a raised rule":                {newShop(0), newShop(1), func(w *routeWorld) { byTenant(w); w.config.Settings.IsRaised = true }, rollsBack, ""},
+		"a route in doubt that can't be read":        {newShop(0), newShop(1), failLater, waits, "can't be read"},
+		"a changed mix":                              {flaky, surge, nil, passes, "The mix of routes has changed"},
+		"a changed mix that can't be read":           {flaky, surge, failLater, passes, "can't be read"},
+		"a changed mix above max":                    {flaky, surge, func(w *routeWorld) { w.config.Limit = new(0.05) }, rollsBack, ""},
+		"another known route label":                  {newShop(0), withRouteLabel("route", newShop(1)), nil, rollsBack, "POST /pay"},
+		"an unknown route label":                     {flaky, withRouteLabel("url", newShop(0, newRoute("/flaky", 1, 0.4))), nil, passes, "another label"},
+		"renamed routes that all fail":               {newShop(0), []route{newRoute("/v2", 100, 0.5)}, nil, rollsBack, "The errors are status 500."},
+		"raw paths in the new version":               {newShop(0), newRawPaths(1200), nil, passes, "more than 1,000 routes"},
+		"raw paths all along":                        {newRawPaths(1200), newRawPaths(1200), nil, passes, "more than 1,000 routes"},
 	} {
 		t.Run(name+" "+c.want, func(t *testing.T) {
 			w := newRouteWorld(1, c.before, c.after)

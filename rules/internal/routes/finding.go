@@ -14,6 +14,8 @@ type Context struct {
 	IsSuspicious bool
 	// IsShared says that a control or a reference service is in trouble too.
 	IsShared bool
+	// IsDaily says that the service is worse at this time on most days.
+	IsDaily bool
 }
 
 // Finding is what the test of one part shows. Its EValue is weighted.
@@ -40,7 +42,7 @@ func (s *Split) Findings(c Context) (all []Finding) {
 			continue
 		}
 		f := Finding{split: s, part: p}
-		if p.isAboveNull() {
+		if p.wasShared = p.wasShared && p.isAboveNull(); p.isAboveNull() {
 			f.Finding = p.judge.Finding()
 			c.IsShared = c.IsShared || slices.ContainsFunc(f.Controls, func(c eprocess.ControlFinding) bool { return c.IsUsable && c.IsAffected })
 		}
@@ -62,33 +64,49 @@ func standsOut(excess, requests, otherExcess, otherRequests float64) bool {
 
 func (f *Finding) weigh(c Context, isLocal bool) {
 	s, p := f.split, f.part
-	if f.HasNoUsableControl && len(p.judge.Config().Baselines) == 0 {
-		return // there is nothing to compare with
+	if f.HasNoUsableControl && len(p.judge.Config().Baselines) == 0 || c.IsDaily && f.isLikeYesterday() {
+		f.EValue = 0
+		return
 	}
 	// In a shared outage, the control of one part among many is spared by chance.
 	needed := 20.0
-	if c.IsShared {
+	if p.wasShared = p.wasShared || c.IsShared; p.wasShared {
 		needed = s.judgeConfig.RequiredEValue
 	}
 	isConfirmed := !f.HasNoUsableControl && !slices.ContainsFunc(f.Controls, func(c eprocess.ControlFinding) bool { return c.IsUsable && c.EValue < needed })
 	f.EValue *= s.partWeight()
 	f.IsInDoubt = p.isStillFarWorse() || max(f.EValue, s.partWeight()*f.BaselineEValue) >= 2 && p.badStepShare >= 0.2
 	f.isWorse = f.IsInDoubt || c.IsSuspicious || f.EValue >= 2
-	if c.IsShared && !isConfirmed {
+	if !isConfirmed && (c.IsShared || p.wasShared && !f.IsInDoubt) {
 		f.EValue, f.IsOnHold = 0, true
 	}
 	if !isLocal {
 		f.EValue = 0
 	}
-	switch {
+	f.AskReason = f.findAskReason(isConfirmed)
+}
+
+func (f Finding) findAskReason(isConfirmed bool) string {
+	switch s, p := f.split, f.part; {
 	case s.Label != "" && !s.Settings.IsRaised:
-		f.AskReason = "The trouble is limited to some values of " + s.Label + ", so their own requests may cause it."
+		return "The trouble is limited to some values of " + s.Label + ", so their own requests may cause it."
 	case isConfirmed:
 	case p.usual == nil:
-		f.AskReason = f.Name() + " has no past to compare with."
+		return f.Name() + " has no past to compare with."
+	case p.wasShared:
+		return "The control group or other services had trouble at the same time."
+	case f.isLikeYesterday():
+		return f.Name() + " did about as badly at this time yesterday."
 	case !isAtLeast(s.edges[p.edge].seconds, slices.Min(s.cutoffs)):
-		f.AskReason = f.Name() + " may still be as fast as the service's other routes, and no control confirms the change."
+		return f.Name() + " may still be as fast as the service's other routes, and no control confirms the change."
+	case f.IsBelowFloor && f.BadStepsUntilRollback > s.judgeConfig.StepsPerBake:
+		return eprocess.BelowFloorReason
 	}
+	return ""
+}
+
+func (f Finding) isLikeYesterday() bool {
+	return f.HasNoUsableControl && f.part.usual != nil && f.part.counts(0).BadShare() < 2*f.part.usual.shareYesterday
 }
 
 // SortWorstFirst orders findings for people.

@@ -10,6 +10,9 @@ import (
 // mixMargin is how much worse a mix may be before it is corrected. It is well within what the test of the sum allows.
 const mixMargin = 1.1
 
+// clusterCredit allows for errors that come together.
+const clusterCredit = 20
+
 // Mix takes those bad requests out of a sum that only a changed mix of routes has caused. It never adds any: what a better mix
 // hides, the test of each route finds.
 type Mix struct {
@@ -22,6 +25,8 @@ type armMix struct {
 	requests, expected, excused float64
 	// fraction is carried, because a part of an error would prove nearly as much as a whole one.
 	fraction float64
+	// credit is how many bad requests the mix can still explain. Without it, a route that is called more could fail at will.
+	credit float64
 }
 
 // NewMix returns the Mix for one test of the sum, or nil if the split can't tell.
@@ -29,7 +34,7 @@ func (s *Split) NewMix() *Mix {
 	if !s.IsActive() || s.Label != "" || s.oldCount == 0 {
 		return nil
 	}
-	return &Mix{split: s, arms: make([]armMix, len(s.Arms))}
+	return &Mix{split: s, arms: slices.Repeat([]armMix{{credit: clusterCredit}}, len(s.Arms))}
 }
 
 // learnUsualMix takes the median half hour if that is better than the whole day: the sum's baseline leaves out a nightly export.
@@ -77,7 +82,7 @@ func (m *Mix) Adjust(cutoff float64, byArm []eprocess.Counts) {
 		excused := 2 * sum.Total * a.excused / max(1, a.requests) // missing routes must not bring the blame back
 		if found := s.last[arm]; found.hasEdge[edge] && len(found.names) > 0 {
 			var expected float64
-			excused, expected = s.excuse(found, edge, mixMargin*target)
+			excused, expected = a.excuse(s, found, edge, mixMargin*target)
 			const kept = 0.9
 			a.requests, a.expected, a.excused = kept*a.requests+sum.Total, kept*a.expected+expected, kept*a.excused+excused
 		}
@@ -93,7 +98,7 @@ func (m *Mix) Adjust(cutoff float64, byArm []eprocess.Counts) {
 
 // excuse scales down the bad requests of the routes that are usually worse than the target, until the mix is expected to
 // meet it. Those of new routes count as far as the old routes have them too.
-func (s *Split) excuse(found sample, edge int, target float64) (excused, expected float64) {
+func (a *armMix) excuse(s *Split, found sample, edge int, target float64) (excused, expected float64) {
 	var fresh, old eprocess.Counts
 	var badOfHard, expectedOfHard float64
 	all := found.sum(edge)
@@ -111,11 +116,13 @@ func (s *Split) excuse(found sample, edge int, target float64) (excused, expecte
 			badOfHard, expectedOfHard = badOfHard+c.Bad, expectedOfHard+e
 		}
 	}
-	isTotalFailure := old.BadShare() >= 0.8 && expected < 0.2*old.Total && old.Total >= 10
-	if surplus := expected - target*old.Total; surplus > 0 && expectedOfHard > 0 && !isTotalFailure {
-		excused = badOfHard * surplus / expectedOfHard
+	if surplus := expected - target*old.Total; surplus > 0 && expectedOfHard > 0 {
+		a.credit = min(a.credit+3*surplus, clusterCredit+10*surplus)
+		excused = min(a.credit, badOfHard*surplus/expectedOfHard)
+		a.credit -= excused
 	}
-	return excused + max(0, fresh.Bad-fresh.Total*(old.Bad-excused)/max(1, old.Total)*min(1, old.Total/max(1, fresh.Total))), expected
+	alsoOfOld := (old.Bad - excused) * min(1, fresh.Total/max(1, old.Total))
+	return excused + max(0, fresh.Bad-alsoOfOld), expected
 }
 
 // ExcusedShare returns the share of the version's recent requests that were bad but didn't count.

@@ -27,6 +27,7 @@ type part struct {
 	firstStepAt time.Time
 	// badStepShare is the share of its last few steps with requests that were bad.
 	badStepShare float64
+	wasShared    bool // its present trouble was that of others too
 }
 
 type armCounts struct{ last, step, window, all eprocess.Counts }
@@ -35,8 +36,7 @@ const maxKindsPerPart = 8
 
 func (p *part) remember(name string, t *tally) {
 	if name == p.name && t.total > 0 && (p.labels == nil || t.bad[p.edge] > 0) {
-		p.labels = maps.Clone(t.labels)
-		delete(p.labels, "le")
+		p.labels = t.labels
 	}
 	for _, k := range sortKinds(t.kinds) {
 		if p.kinds == nil {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/bakewatch/bakewatch/rules"
+	"github.com/bakewatch/bakewatch/rules/internal/shift"
 	"github.com/bakewatch/bakewatch/rules/promql"
 )
 
@@ -62,8 +63,8 @@ func (s *Split) listExpr(whole promql.ComparisonArm) promql.Expr {
 	const hour = rules.Duration(time.Hour)
 	series, more := s.Scope.SeriesOfArm(s.Requests, whole).OverTimeExpr("last_over_time", hour), exceptionLabels
 	if s.isHistogram() {
-		classic := s.Scope.SeriesOfArm(s.buckets().WithDefaultRegexMatcher("le", `\+Inf`), whole).OverTimeExpr("last_over_time", hour)
-		series, more = fmt.Sprintf("%s or histogram_count(%s)", classic, series), []string{"le"}
+		classic := s.Scope.SeriesOfArm(s.buckets().WithDefaultRegexMatcher("le", `\+Inf|`), whole).OverTimeExpr("last_over_time", hour)
+		series, more = fmt.Sprintf("%s or histogram_count(%s)", classic, series), []string{"le", shift.RangeLabel}
 	}
 	return promql.Expr{Template: fmt.Sprintf("topk(%d, count by (%s) (%s))", maxSamples, joinLabels(s.labels(), more), series)}
 }
@@ -127,7 +128,8 @@ func (s *Split) learnLabels(listed []rules.Sample, cutoffs []float64) error {
 		names[s.nameOf(one.Labels)] = true
 	}
 	delete(names, "")
-	s.cutoffs, s.isNative = cutoffs[:min(len(cutoffs), maxEdges-2)], s.isHistogram() && !has("le")
+	s.hasRanges = s.isHistogram() && !has("le") && has(shift.RangeLabel)
+	s.cutoffs, s.isNative = cutoffs[:min(len(cutoffs), maxEdges-2)], s.isHistogram() && !has("le") && !s.hasRanges
 	switch {
 	case len(names) > maxRead:
 		return errTooMany
@@ -135,7 +137,7 @@ func (s *Split) learnLabels(listed []rules.Sample, cutoffs []float64) error {
 		s.stage, s.note = off, "No series had the label "+s.Label+" before the deployment, so it isn't judged."
 	case len(names) == 0 && !slices.ContainsFunc(exceptionLabels, has), len(cutoffs) == 0:
 		s.stage = off
-	case s.isHistogram() && !s.isNative:
+	case s.isClassic():
 		s.stage = findingEdges
 	default:
 		for _, seconds := range s.cutoffs {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/eprocess"
+	"github.com/bakewatch/bakewatch/rules/internal/shift"
 )
 
 // maxEdges is for the cutoffs of the sum's tests, and two for routes that are much faster or slower.
@@ -73,7 +74,7 @@ func (s *Split) read(got []rules.QueryResult, nameOf func(labels map[string]stri
 	if err := checkResults(got); err != nil {
 		return sample{}, err
 	}
-	found, isClassic := sample{byName: map[string]*tally{}}, s.isHistogram() && !s.isNative
+	found, isClassic := sample{byName: map[string]*tally{}}, s.isClassic()
 	for i, r := range got {
 		if isClassic && i > 0 {
 			break
@@ -98,6 +99,12 @@ func (s *Split) read(got []rules.QueryResult, nameOf func(labels map[string]stri
 
 func (s *Split) addToTally(t *tally, query int, one rules.Sample) {
 	switch le := one.Labels["le"]; {
+	case s.hasRanges:
+		b, _ := shift.ReadRanges([]rules.Sample{one}, s.UnitsPerSecond) // the sum reports an invalid one
+		t.total += b.Total()
+		for i, e := range s.edges {
+			t.bad[i] += b.SurelyAbove(e.seconds)
+		}
 	case query == 0 && (le == "" || le == "+Inf"):
 		if t.total += one.Value; s.isHistogram() {
 			for i := range t.bad {

@@ -11,6 +11,7 @@ import (
 	"github.com/prometheus/common/model"
 
 	"github.com/bakewatch/bakewatch/rules"
+	"github.com/bakewatch/bakewatch/rules/internal/shift"
 	"github.com/bakewatch/bakewatch/rules/promql"
 )
 
@@ -76,6 +77,8 @@ func (s *Split) countQueries(scope promql.SeriesScope, arm promql.ComparisonArm,
 		return s.optional(arm,
 			regroup(scope.SeriesOfArm(s.Requests, arm).SummedIncrease(step), joinLabels(by), unlessIdle),
 			regroup(s.SumFailed(scope, arm, step), joinLabels(by, kindLabels), unlessIdle))
+	case s.hasRanges:
+		return s.optional(arm, regroup(scope.HistogramOfArm(s.Requests, arm).SummedBucketIncrease(step), joinLabels(by, []string{shift.RangeLabel}), unlessIdle))
 	case s.isNative:
 		h := scope.HistogramOfArm(s.Requests, arm)
 		exprs := []promql.Expr{regroup(promql.Expr{Template: h.SummedNativeIncreaseExpr(step)}, joinLabels(by), unlessIdle)}
@@ -88,8 +91,13 @@ func (s *Split) countQueries(scope promql.SeriesScope, arm promql.ComparisonArm,
 	return s.optional(arm, regroup(h.SummedBucketIncrease(step), joinLabels(by, []string{"le"}), unlessIdle), promql.Expr{Template: h.SeriesPerBucketExpr()})
 }
 
+func (s *Split) isClassic() bool { return s.isHistogram() && !s.isNative && !s.hasRanges }
+
 func (s *Split) queriesPerArm() int {
-	if s.isNative {
+	switch {
+	case s.hasRanges:
+		return 1
+	case s.isNative:
 		return 1 + len(s.edges)
 	}
 	return 2
@@ -148,8 +156,10 @@ func findEdge(edges []edge, le string) int {
 func (s *Split) locateInstances(p *part) rules.AffectedInstanceLocatorFuncs {
 	selection := s.Settings.SeriesSelection
 	selection.LabelMatchers = map[string]string{}
-	for name, value := range p.labels {
-		selection.LabelMatchers[name] = promql.EscapeDollars(value)
+	for _, name := range s.labels() {
+		if value := p.labels[name]; value != "" {
+			selection.LabelMatchers[name] = promql.EscapeDollars(value)
+		}
 	}
 	maps.Copy(selection.LabelMatchers, s.Settings.SeriesSelection.LabelMatchers)
 	scope, err := promql.NewSeriesScope(selection)

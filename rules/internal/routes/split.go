@@ -31,13 +31,14 @@ type Split struct {
 	note   string // why the last results don't count
 
 	methodLabels, routeLabels, actionLabels []string
-	isNative                                bool
+	isNative, hasRanges                     bool
 	cutoffs                                 []float64
 	edges                                   []edge
 	bucketPattern                           string
 	quantiles                               map[string]float64 // until the day is read
 	usuals                                  map[string]*usual
 	oldKinds                                map[kind]bool
+	expectsNewNames                         bool // many requests go to rare ones, such as paths with IDs
 	spikes                                  int
 	usualMix                                [maxEdges]float64
 
@@ -140,7 +141,9 @@ func (s *Split) countArm(arm int, found sample, sum eprocess.Counts) {
 	}
 }
 
-func (s *Split) isNew(name string) bool { return name != "" && s.usuals[name] == nil }
+func (s *Split) isNew(name string) bool {
+	return name != "" && s.usuals[name] == nil && !s.expectsNewNames
+}
 
 func (s *Split) findPart(name string) *part {
 	switch p := s.byName[name]; {

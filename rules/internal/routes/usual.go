@@ -15,13 +15,15 @@ type usual struct {
 	counts       [maxEdges]eprocess.Counts // without its outages
 	trafficShare float64
 	wasEverBad   bool
+	// shareYesterday is that of trouble in the hour after this time; 0: there was none.
+	shareYesterday float64
 }
 
 // The least shares that count as worse. A spotless day says little about one route among hundreds.
 const (
-	minErrorShare = 0.002
-	minSlowShare  = 0.025
-	minShareOfNew = 0.05
+	minErrorShare                = 0.002
+	minSlowShare                 = 0.025
+	minShareOfNew, maxShareOfNew = 0.01, 0.1
 	// maxTestableShare leaves out parts that are nearly always bad.
 	maxTestableShare = 0.8
 )
@@ -58,7 +60,7 @@ func (s *Split) learnDay(request rules.BaselineRequest, results [][]rules.QueryR
 
 func (s *Split) learnParts(rows []sample, totals map[string]float64) {
 	names := slices.SortedFunc(maps.Keys(totals), func(a, b string) int { return cmp.Or(cmp.Compare(totals[b], totals[a]), cmp.Compare(a, b)) })
-	all := 0.0
+	var all, known float64
 	for _, name := range names {
 		all += totals[name]
 	}
@@ -80,12 +82,14 @@ func (s *Split) learnParts(rows []sample, totals map[string]float64) {
 			}
 		}
 		u.wasEverBad, p.usual, s.usuals[name] = eprocess.Sum(own).Bad > 0, u, u
-		s.spikes += countSpikes(own, p.baseline.NullShare)
+		s.spikes += countSpikes(column(calm, name, p.edge), p.baseline.NullShare)
+		u.shareYesterday = worstShare(own[:time.Hour/rowDuration], p.baseline.NullShare)
+		known += u.trafficShare
 		if name != "" && u.counts[p.edge].Total > 0 && len(s.parts) < maxJudged {
 			s.parts = append(s.parts, p)
 		}
 	}
-	s.oldCount = len(s.parts)
+	s.oldCount, s.expectsNewNames = len(s.parts), all > 0 && known < 0.8
 	s.learnUsualMix(calm)
 }
 
@@ -157,6 +161,15 @@ func (s *Split) addMargins(b eprocess.Baseline, rows []eprocess.Counts) eprocess
 	return b
 }
 
+func worstShare(rows []eprocess.Counts, null float64) (worst float64) {
+	for _, c := range rows {
+		if isClearlyAbove(c, null) {
+			worst = max(worst, c.BadShare())
+		}
+	}
+	return worst
+}
+
 // countSpikes counts how often a part was far worse than its null, and recovered.
 func countSpikes(rows []eprocess.Counts, null float64) (spikes int) {
 	for i := 1; i < len(rows); i++ {
@@ -170,14 +183,12 @@ func countSpikes(rows []eprocess.Counts, null float64) (spikes int) {
 // baselineOfNew allows a part without a past twice the share of the worst old one. Nothing says how long it should take, so
 // half of its requests may be slow.
 func (s *Split) baselineOfNew() eprocess.Baseline {
-	null := minShareOfNew
+	null, most := minShareOfNew, maxShareOfNew
 	if s.isHistogram() {
-		null = 0.5
+		null, most = 0.5, 1
 	}
 	for _, p := range s.parts[:s.oldCount] {
-		if share := worsen(p.usual.counts[0].BadShare(), 2); s.isHistogram() || share < maxTestableShare/2 {
-			null = max(null, share)
-		}
+		null = max(null, min(most, worsen(p.usual.counts[0].BadShare(), 2)))
 	}
 	return eprocess.NewFixedBaseline(null, eprocess.Baseline{}, false)
 }
