@@ -103,3 +103,12 @@ type RuleWithOwnRollbackVerification interface {
 	// NewVerificationEvidence starts the evidence about the target of a rollback, which counts from d.OccurredAt.
 	NewVerificationEvidence(d Deployment) Evidence
 }
+
+// WarmUpSource says from where a rule knows how long each instance warms up.
+type WarmUpSource string
+
+// The sources of a warm-up.
+const (
+	WarmUpFromPlan   WarmUpSource = "plan"
+	WarmUpFromStarts WarmUpSource = "starts" // earlier starts may shorten or lengthen the default
+)

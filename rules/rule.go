@@ -217,6 +217,8 @@ type RuleSpec struct {
 	Origin RuleOrigin `json:"origin,omitempty"`
 	// IsRaised means that the plan makes a rule critical by name, so that it needs no second witness or control.
 	IsRaised bool `json:"raised,omitempty"`
+	// WarmUpSource is empty if the warm-up belongs to the version as a whole.
+	WarmUpSource WarmUpSource `json:"warm_up_from,omitempty"`
 	// DistributionMode is that of a latency rule's middle and mean. It is unset in plans that were stored without them.
 	DistributionMode EnforcementMode `json:"distribution,omitempty"`
 

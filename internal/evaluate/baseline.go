@@ -7,8 +7,8 @@ import (
 )
 
 // maxBaselineRequests limits the requests of one rule: for its own baseline and that of every
-// reference service. That is up to 6 requests for each of 6 services and 2 cutoffs.
-const maxBaselineRequests = 80
+// reference service. That is up to 6 requests for each of 6 services and 2 cutoffs, and those for routes and starts.
+const maxBaselineRequests = 120
 
 // Baseline is one step of learning what was normal before the deployment.
 type Baseline struct {

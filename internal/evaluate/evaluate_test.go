@@ -160,7 +160,7 @@ func TestFaultyRuleIsBlindAndOthersGoOn(t *testing.T) {
 		"panicked: start":        {panicsIn: "start"},
 		"panicked: learn":        {panicsIn: "learn", baselinesLeft: 1},
 		"panicked: add":          {panicsIn: "add"},
-		"more than 80 baselines": {baselinesLeft: 81},
+		"more than 120 baselines": {baselinesLeft: 121},
 	} {
 		p := evaluate.Start(newConfig(faulty, &fakeRule{baselinesLeft: 80}))
 		for _, r := range p.Rules {

@@ -10,6 +10,7 @@ import (
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/eprocess"
 	"github.com/bakewatch/bakewatch/rules/internal/routes"
+	"github.com/bakewatch/bakewatch/rules/internal/warmup"
 	"github.com/bakewatch/bakewatch/rules/promql"
 	"github.com/bakewatch/bakewatch/rules/quantity"
 	"github.com/bakewatch/bakewatch/rules/threshold"
@@ -46,6 +47,8 @@ type Config struct {
 	Distribution                           *Distribution // nil: only the events beyond the cutoffs are judged
 	// Routes counts events by route; nil: the kind can't.
 	Routes *routes.Source
+	// Starts reads the counters of each instance; nil: the kind can't, or Distribution does.
+	Starts *warmup.Source
 	// NewInstanceLocator counts events by instance; nil: the kind can't.
 	NewInstanceLocator func(cutoff float64) rules.AffectedInstanceLocatorFuncs
 }

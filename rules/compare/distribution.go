@@ -165,7 +165,7 @@ func (e *distributionEvidence) addToTest(got, ofTest []rules.QueryResult, tail r
 		e.firstServedAt = step.From
 	}
 	// Starts that were clean in the tail may still be slow in the middle, so they don't shorten this warm-up.
-	age := min(step.From.Sub(e.firstServedAt), e.timeServing())
+	age := min(step.From.Sub(e.firstServedAt), e.warmUpAge())
 	step.IsCold = age < time.Duration(e.Settings.WarmUpDuration) || e.toleranceOfLastStep().Share > 0
 	e.test.Add(step)
 }

@@ -89,7 +89,7 @@ func (e *routedEvidence) AddQueryResultsAndEvaluate(at time.Time, got []rules.Qu
 		unknown := eprocess.WarmUp{Duration: time.Duration(main.Settings.WarmUpDuration)}
 		step := routes.Step{
 			At: at, Judge: main.judge.Config(), Counts: main.lastCounts,
-			Tolerance: main.toleranceOfLastStep(), LeastTolerance: unknown.ToleranceAt(main.timeServing() - main.stepDuration()),
+			Tolerance: main.toleranceOfLastStep(), LeastTolerance: unknown.ToleranceAt(main.warmUpAge() - main.stepDuration()),
 		}
 		for _, s := range e.splits.all {
 			s.Count(step)

@@ -90,6 +90,8 @@ func (e *routedEvidence) setPower(result *rules.Evaluation, f routes.Finding) {
 		result.LimitPower(rules.PowerAsk, f.AskReason)
 	case main.earlierTrouble.IsOngoing && f.HasNoUsableControl:
 		result.LimitPower(rules.PowerAsk, "The service was already in trouble before the deployment.")
+	case f.OnlyAskReason != "":
+		result.LimitPower(rules.PowerAsk, f.OnlyAskReason)
 	case f.BadStepsUntilRollback > 0:
 		result.MaxPower, result.AutoRollbackExpectedAt = rules.PowerAsk, main.forecastRollback(f.Finding)
 	}

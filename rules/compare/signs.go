@@ -14,7 +14,7 @@ import (
 // markColdStart says first that a young version is far worse than usual, if only the warm-up keeps that from being a breach.
 func (e *evidence) markColdStart(result *rules.Evaluation, f eprocess.Finding) {
 	counts, usual := e.windowCountsOfArm(versionArmIndex), e.judge.Config().History.SampleCounts.BadShare()
-	isTolerated := e.warmUp.ToleranceAt(e.timeServing()).Share > 0 && f.EValue < e.requiredEValue() && !f.IsOnHold && result.Attribution.Cause == ""
+	isTolerated := (e.warmUp.ToleranceAt(e.warmUpAge()).Share > 0 || e.warmUpAge() < e.starts.habit.Duration) && f.EValue < e.requiredEValue() && !f.IsOnHold && result.Attribution.Cause == ""
 	if !isTolerated || !e.isUnusual(counts) || result.Verdict != rules.VerdictInconclusive {
 		return
 	}
@@ -22,7 +22,7 @@ func (e *evidence) markColdStart(result *rules.Evaluation, f eprocess.Finding) {
 	if times := counts.BadShare() / usual; times < 1000 {
 		symptom = fmt.Sprintf("%s times the usual %s", quantity.FormatNumber(math.Round(times)), e.CountedEventsNoun)
 	}
-	until := e.deployedAt().Add(e.warmUpStart.age + e.warmUp.Duration).UTC().Format("15:04 UTC")
+	until := e.lastResultAt.Add(e.warmUp.Duration - e.warmUpAge()).UTC().Format("15:04 UTC")
 	result.Sign, result.Reason = rules.SignColdStart, fmt.Sprintf("%s. Tolerated as a cold start until %s. %s", symptom, until, result.Reason)
 }
 

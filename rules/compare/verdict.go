@@ -44,10 +44,8 @@ func (e *evidence) evaluateFinding(f eprocess.Finding) rules.Evaluation {
 		result.Verdict, result.MaxPower = rules.VerdictBreached, rules.PowerAsk
 	case e.versionReader.isMissingCountTakenAsZero, e.mayBeGrowingEarlierTrouble(f), e.hasOnlyReportedLoadTest(f):
 		result.MaxPower = rules.PowerAsk
-	case isProven && e.isLikeYesterday(f):
-		result.LimitPower(rules.PowerAsk, likeYesterdayReason)
-	case isProven && f.IsBelowFloor && f.BadStepsUntilRollback > e.judge.Config().StepsPerBake:
-		result.LimitPower(rules.PowerAsk, eprocess.BelowFloorReason)
+	case isProven && f.OnlyAskReason != "":
+		result.LimitPower(rules.PowerAsk, f.OnlyAskReason)
 	case f.BadStepsUntilRollback > 0:
 		if result.MaxPower = rules.PowerAsk; isProven {
 			result.AutoRollbackExpectedAt = e.forecastRollback(f)
@@ -86,7 +84,7 @@ func (e *evidence) hasBaselineOrControl(f eprocess.Finding) bool {
 func (e *evidence) verdictAtBakeEnd(f eprocess.Finding) rules.Verdict {
 	switch {
 	case f.IsSuspicious(e.requiredEValue()), e.isLimitBrokenOnAverage(), !f.UsesReferenceServices && e.isUnusual(e.countsSinceWarmUp),
-		e.requiresImprovement() && !e.hasBaselineOrControl(f), e.isInSecondWarmUp() && e.isUnusual(e.windowCountsOfArm(versionArmIndex)):
+		e.requiresImprovement() && !e.hasBaselineOrControl(f), e.isWarmingUpLate() && e.isUnusual(e.windowCountsOfArm(versionArmIndex)):
 		return rules.VerdictInconclusive
 	case !f.HasEnoughTraffic:
 		return rules.VerdictLowTraffic
@@ -163,10 +161,10 @@ func (e *evidence) mayBeGrowingEarlierTrouble(f eprocess.Finding) bool {
 
 // forecastRollback returns when the evidence allows a rollback without a question, if the trouble goes on.
 func (e *evidence) forecastRollback(f eprocess.Finding) time.Time {
-	lastStepEnd := e.timeServing() - time.Duration(e.unfinishedStep.evaluations)*e.evaluationInterval()
+	lastStepEnd := e.warmUpAge() - time.Duration(e.unfinishedStep.evaluations)*e.evaluationInterval()
 	age := lastStepEnd + time.Duration(f.BadStepsUntilRollback)*e.stepDuration()
 	if f.RollbackWaitsForWarmUp && e.warmUp.ToleranceAt(lastStepEnd-e.stepDuration()).Share > 0 {
 		age = max(age, e.warmUp.Duration+2*min(e.stepDuration(), minStepDuration))
 	}
-	return e.deployedAt().Add(e.warmUpStart.age + age)
+	return e.deployedAt().Add(e.versionAge() - e.warmUpAge() + age)
 }

@@ -45,8 +45,3 @@ func (e *evidence) updateWarmUpStart(version eprocess.Counts) {
 		s.age = e.versionAge()
 	}
 }
-
-// isInSecondWarmUp includes the minute that it takes to find trouble afterwards.
-func (e *evidence) isInSecondWarmUp() bool {
-	return e.warmUpStart.isSecond && e.timeServing() < e.warmUp.Duration+time.Minute
-}

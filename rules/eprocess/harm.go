@@ -8,8 +8,7 @@ const (
 	minHarmShare  = 0.001 // of the events in the same steps
 )
 
-// BelowFloorReason explains Finding.IsBelowFloor.
-const BelowFloorReason = "The harm is small so far: a rollback without asking takes 50 more bad requests than usual, and 0.1% of the requests."
+const belowFloorReason = "The harm is small so far: a rollback without asking takes 50 more bad requests than usual, and 0.1% of the requests."
 
 // stepsUntilHarm returns how many more steps like these reach the floor: 0 if they have, and +Inf if their share is too small.
 func (b Baseline) stepsUntilHarm(c Counts, steps int) float64 {
@@ -41,9 +40,15 @@ func (j *Judge) waitForHarm(f *Finding) {
 			return
 		}
 	}
-	steps := j.leadingTest(*f).stepsUntilHarm()
-	if j.config.countsBadRequests() && steps > float64(f.BadStepsUntilRollback) {
-		f.IsBelowFloor, f.BadStepsUntilRollback = true, int(min(steps, float64(j.config.StepsPerBake+1)))
+	t, never := j.leadingTest(*f), j.config.StepsPerBake+1
+	switch steps := t.stepsUntilHarm(); {
+	case !j.config.countsBadRequests():
+	case steps >= float64(never):
+		f.BadStepsUntilRollback, f.OnlyAskReason = never, belowFloorReason
+	case !f.HasFailedTotally && t.isLikeYesterday(j.tolerance.Elapsed):
+		f.BadStepsUntilRollback, f.OnlyAskReason = never, likeYesterdayReason
+	default:
+		f.BadStepsUntilRollback = max(f.BadStepsUntilRollback, int(steps))
 	}
 }
 

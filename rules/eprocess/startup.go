@@ -16,6 +16,8 @@ type Tolerance struct {
 	IgnoresTotalFailure bool
 	// Elapsed is the time since the deployment. The history may tolerate more at that time of day.
 	Elapsed time.Duration
+	// IsDaily says that a longer history has trouble at this time every day. Then yesterday's was no outage.
+	IsDaily bool
 }
 
 func (t Tolerance) isTotalFailure(c Counts) bool {

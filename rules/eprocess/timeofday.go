@@ -77,8 +77,11 @@ func (b Baseline) SharesAt(elapsed time.Duration) (usual, once float64) {
 }
 
 // dailyIncrease returns by which share the null is higher at this time after the deployment.
-func (b Baseline) dailyIncrease(elapsed time.Duration) float64 {
-	usual, _ := b.SharesAt(elapsed)
+func (b Baseline) dailyIncrease(t Tolerance) float64 {
+	usual, once := b.SharesAt(t.Elapsed)
+	if t.IsDaily {
+		usual = max(usual, once)
+	}
 	return max(0, dailyFactor*usual-b.NullShare)
 }
 
@@ -98,4 +101,14 @@ func IsOneDayEnough(rows []Counts, o BaselineOptions, watch time.Duration) bool 
 		}
 	}
 	return true
+}
+
+const likeYesterdayReason = "It was about as bad at this time yesterday, so it may happen every day."
+
+// isLikeYesterday reports whether the trouble may come every day, although the history is too short to show that.
+func (t *testWithOnsets) isLikeYesterday(elapsed time.Duration) bool {
+	_, once := t.baseline.SharesAt(elapsed)
+	size, _ := t.mostLikelySize()
+	share := t.onsets[size].badStepCounts.BadShare()
+	return share < 2*once && once < 2*share
 }

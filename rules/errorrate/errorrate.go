@@ -59,7 +59,7 @@ func (o *Options) BuildRule(setting rules.RuleSettings) (rules.Rule, error) {
 			Routes: &routes.Source{Requests: all, SumFailed: func(scope promql.SeriesScope, arm promql.ComparisonArm, step rules.Duration) promql.Expr {
 				return scope.SeriesOfArm(bad, arm).SummedIncrease(step)
 			}},
-			NewInstanceLocator: counters.NewInstanceLocator,
+			NewInstanceLocator: counters.NewInstanceLocator, Starts: counters.NewStartsSource(&setting),
 		},
 		MinRequests: o.MinRequests, LimitKey: "max",
 	})

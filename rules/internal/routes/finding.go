@@ -99,8 +99,6 @@ func (f Finding) findAskReason(isConfirmed bool) string {
 		return f.Name() + " did about as badly at this time yesterday."
 	case !isAtLeast(s.edges[p.edge].seconds, slices.Min(s.cutoffs)):
 		return f.Name() + " may still be as fast as the service's other routes, and no control confirms the change."
-	case f.IsBelowFloor && f.BadStepsUntilRollback > s.judgeConfig.StepsPerBake:
-		return eprocess.BelowFloorReason
 	}
 	return ""
 }

@@ -1,0 +1,100 @@
+package compare
+
+import (
+	"slices"
+	"time"
+
+	"github.com/bakewatch/bakewatch/rules"
+	"github.com/bakewatch/bakewatch/rules/eprocess"
+	"github.com/bakewatch/bakewatch/rules/internal/warmup"
+)
+
+// starts is what a test knows about the starts of instances. The zero value knows nothing.
+type starts struct {
+	habit        warmup.Habit
+	meanDuration time.Duration // for which the mean is usually slow
+	cold         warmup.Cold   // in the last evaluation
+	coldShare    float64       // of the step's events, by any measure
+	replacedAt   time.Time     // when the oldest instance started, while all are cold again
+	isInDoubt    bool
+}
+
+const (
+	// After clean starts, a test tolerates this part of what it otherwise would. So it asks at once, and rolls back after
+	// cleanWarmUp of the time.
+	cleanTolerance, cleanWarmUp = 0.01, 0.4
+	// nearlyAll is the share from which events fail totally.
+	nearlyAll = 0.8
+)
+
+func (e *evidence) usualNull() float64 {
+	return e.historyOrAssumedBaseline(e.judge.Config()).NullShare
+}
+
+// learnHabit believes the journal if that has a cold start or a false alarm. It reaches further back than a week.
+func (e *evidence) learnHabit(h warmup.Habit) {
+	h.IsClean = h.IsClean && !slices.ContainsFunc(lastItems(e.warmUp.EarlierStartups, 20), func(s rules.StartupRecord) bool { return s.CleanInARow == 0 })
+	h.Duration = min(h.Duration, 2*time.Duration(e.Settings.BakeDuration)) // the last extension is left to judge in
+	if e.starts.habit, e.warmUp.Duration = h, max(e.warmUp.Duration, h.Duration); h.IsClean {
+		e.warmUp.Duration = time.Duration(cleanWarmUp * float64(e.warmUp.Duration))
+	}
+}
+
+// warmUpAge is for how long the oldest instances have served.
+func (e *evidence) warmUpAge() time.Duration {
+	return min(e.timeServing(), e.lastResultAt.Sub(e.starts.replacedAt))
+}
+
+// withoutColdInstances keeps a total failure, which is no cold start.
+func (e *evidence) withoutColdInstances(c evaluationCounts) evaluationCounts {
+	version := c.byArm[versionArmIndex]
+	if e.starts.cold.OfTotal > 0 && (version.BadShare() < nearlyAll || e.Distribution != nil) {
+		c.byArm = slices.Clone(c.byArm)
+		c.byArm[versionArmIndex] = e.starts.cold.RemoveFrom(version)
+	}
+	return c
+}
+
+// endUnusualWarmUp takes a lengthened warm-up from a version that does far worse than earlier ones did in theirs.
+func (e *evidence) endUnusualWarmUp() {
+	planned, c := time.Duration(e.Settings.WarmUpDuration), e.windowCountsOfArm(versionArmIndex)
+	if e.warmUp.Duration > planned && e.warmUpAge() >= planned && c.BadShare() > 2*e.starts.habit.Share && e.isUnusual(c) {
+		e.warmUp.Duration, e.starts.habit = planned, warmup.Habit{}
+	}
+}
+
+// ownTolerance allows for a cold process, nearly all of whose requests are a little slower than usual. That is no total
+// failure. If the plan has a cutoff of its own, only that one counts during the warm-up.
+func (e *evidence) ownTolerance() eprocess.Tolerance {
+	from := e.warmUpAge() - e.stepDuration()
+	t := e.warmUp.MeanToleranceBetween(from, e.warmUpAge())
+	if h := e.starts.habit; h.IsClean {
+		t.Share *= cleanTolerance
+	} else if max(0, from) < h.Duration {
+		t.Share, t.IgnoresTotalFailure = max(t.Share, h.Share), t.IgnoresTotalFailure || h.Share == 1
+	}
+	t.Elapsed = e.versionAge()
+	if e.learnsCutoff() {
+		t.IgnoresTotalFailure = true
+		if t.Share > 0 && e.AdditionalLearnedCutoff.BuildQueries != nil {
+			t.Share = 1
+		}
+	}
+	return t
+}
+
+// toleranceOfLastStep is for the other tests of the rule. They can't leave out cold instances, and know only one day.
+func (e *evidence) toleranceOfLastStep() eprocess.Tolerance {
+	t := e.ownTolerance()
+	usual, _ := e.judge.Config().History.SharesAt(t.Elapsed)
+	if t.Share, t.IsDaily = min(1, t.Share+e.starts.coldShare), usual > 0; e.starts.meanDuration > 0 && e.warmUpAge() <= e.starts.meanDuration {
+		t.Share = 1
+	}
+	return t
+}
+
+// isWarmingUpLate includes the minute that it takes to find trouble afterwards.
+func (e *evidence) isWarmingUpLate() bool {
+	isLate := e.warmUpStart.isSecond || !e.starts.replacedAt.IsZero() || e.warmUp.Duration > time.Duration(e.Settings.WarmUpDuration)
+	return e.starts.isInDoubt || isLate && e.warmUpAge() < e.warmUp.Duration+time.Minute
+}

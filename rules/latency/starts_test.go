@@ -1,0 +1,125 @@
+package latency_test
+
+import (
+	"fmt"
+	"math"
+	"math/rand/v2"
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/bakewatch/bakewatch/rules"
+	"github.com/bakewatch/bakewatch/rules/errorrate"
+	"github.com/bakewatch/bakewatch/rules/internal/promtest"
+	"github.com/bakewatch/bakewatch/rules/latency"
+)
+
+// startingPod serves 5 requests a second. Its bad ones both fail and are slow. Times are minutes after the deployment.
+type startingPod struct{ from, to, coldFor, coldShare, share float64 }
+
+func (p startingPod) store(t *testing.T, s *promtest.InProcessServer, name int, random *rand.Rand, hasBuckets bool) {
+	version, series := "1", map[string][]promtest.Sample{}
+	if p.from >= 0 {
+		version = "2"
+	}
+	var bad, all float64
+	for at := p.from + 0.25; at <= p.to; at += 0.25 {
+		share := 0.002 + p.share
+		if at <= p.from+p.coldFor {
+			share += p.coldShare
+		}
+		for range 75 {
+			all, bad = all+1, bad+math.Floor(random.Float64()+share)
+		}
+		values := map[string]float64{"failed{": bad, "d_count{": all, "d_sum{": 0.05*all + 0.75*bad}
+		if hasBuckets {
+			values[`d_bucket{le="0.1",`], values[`d_bucket{le="1.0",`], values[`d_bucket{le="+Inf",`] = all-bad, all, all
+		}
+		for metric, value := range values {
+			series[metric] = append(series[metric], promtest.Sample{SecondsAfterDeployment: 60 * at, Value: value})
+		}
+	}
+	for metric, samples := range series {
+		end := promtest.Sample{SecondsAfterDeployment: 60*p.to + 15, Value: promtest.StaleMarker}
+		s.AddSamples(t, fmt.Sprintf(`%sinstance="%d",version=%q}`, metric, name, version), append(samples, end)...)
+	}
+}
+
+// judgeStarts returns the minutes of the question and the rollback; 0: never.
+func judgeStarts(t *testing.T, measure string, pods []startingPod, minutes float64, seed uint64) (question, rollback float64, last rules.Evaluation) {
+	s, random := promtest.NewInProcessServer(t), rand.New(rand.NewPCG(seed, 1))
+	for i, p := range pods {
+		p.store(t, s, i, random, measure == "tail")
+	}
+	settings := promtest.NewRuleSettings(measure)
+	settings.SeriesSelection.VersionLabel, settings.BakeDuration, settings.DistributionMode = "version", rules.Duration(30*time.Minute), rules.ModeEnforce
+	settings.WarmUpDuration, settings.WarmUpSource = rules.Duration(5*time.Minute), rules.WarmUpFromStarts
+	var options rules.RuleOptions = &latency.Options{HistogramSelector: "d", Quantile: 0.99}
+	if measure == "errors" {
+		options = &errorrate.Options{ErrorsSelector: "failed", RequestsSelector: "d_count"}
+	}
+	rule, d := promtest.BuildRule(t, options, settings), rules.Deployment{Service: "shop", Version: "2", OccurredAt: promtest.DeploymentTime}
+	e := rule.NewEvidence(d)
+	s.AnswerBaselineRequests(t, e, promtest.TimeAfterDeployment(60*pods[0].from))
+	queries := append(rule.Queries(d), e.(interface{ FurtherQueries() []rules.Query }).FurtherQueries()...)
+	for minute := 0.25; minute <= minutes && rollback == 0; minute += 0.25 {
+		at := promtest.TimeAfterDeployment(60 * minute)
+		if last = e.AddQueryResultsAndEvaluate(at, s.RunQueries(t, at, queries)); last.SequentialTest == nil || last.SequentialTest.EValue < rules.RequiredMeanEValue(0) {
+			continue
+		}
+		if question == 0 {
+			question = minute
+		}
+		if last.MaxPower == rules.PowerAuto {
+			rollback = minute
+		}
+	}
+	return question, rollback, last
+}
+
+// podsEvery returns pods that start one after another, each like the first.
+func podsEvery(minutes float64, count int, p startingPod) (pods []startingPod) {
+	for range count {
+		pods = append(pods, p)
+		p.from, p.to = p.from+minutes, p.to+minutes
+	}
+	return pods
+}
+
+func TestWarmUpFollowsInstancesAndEarlierStarts(t *testing.T) {
+	unknown, clean := []startingPod{{from: -60}}, podsEvery(35, 3, startingPod{from: -105, to: -70})
+	steady := podsEvery(0, 6, startingPod{from: -130})
+	slow := slices.Concat(steady, podsEvery(40, 2, startingPod{from: -90, to: -65, coldFor: 9, coldShare: 0.1}))
+	badReleases := slices.Concat(steady, podsEvery(40, 2, startingPod{from: -90, to: -78, share: 0.1}))
+	oneOutage := slices.Concat(steady, []startingPod{{from: -70, to: -40, coldFor: 12, coldShare: 0.1}})
+	rolling := podsEvery(2, 7, startingPod{to: 20, coldFor: 1.5, coldShare: 0.45})
+	slowStart, failing := []startingPod{{to: 20, coldFor: 12, coldShare: 0.15}}, podsEvery(0, 2, startingPod{to: 20, share: 0.05})
+	for name, c := range map[string]struct {
+		measure          string
+		past, pods       []startingPod
+		earliest, latest float64 // of the rollback; 0: it isn't even blamed
+	}{
+		"pods fail one by one at first":       {"errors", unknown, rolling, 0, 0},
+		"pods are slow one by one":            {"tail", unknown, rolling, 0, 0},
+		"a summary is slow pod by pod":        {"mean", unknown, rolling, 0, 0},
+		"the only pod is replaced":            {"errors", unknown, podsEvery(9, 2, startingPod{to: 9, coldFor: 2, coldShare: 0.3}), 0, 0},
+		"starts always fail for long":         {"errors", slow, slowStart, 0, 0},
+		"starts are always slow for long":     {"tail", slow, slowStart, 0, 0},
+		"a summary is always slow for long":   {"mean", slow, slowStart, 0, 0},
+		"a start is far worse than those":     {"errors", slow, []startingPod{{to: 20, share: 0.7}}, 5, 7},
+		"starts were clean":                   {"errors", clean, failing, 2, 3},
+		"one clean start says little":         {"errors", unknown, failing, 5, 6},
+		"bad releases are no usual starts":    {"errors", badReleases, slowStart, 5, 7},
+		"nor is an outage during one start":   {"errors", oneOutage, slowStart, 5, 7},
+		"autoscaling doesn't excuse the warm": {"errors", unknown, podsEvery(1, 9, startingPod{to: 20, coldFor: 1, coldShare: 0.4, share: 0.1}), 5, 7},
+		"a crash loop isn't excused for ever": {"errors", unknown, podsEvery(2, 9, startingPod{to: 2, share: 0.2}), 5, 12},
+	} {
+		t.Run(name, func(t *testing.T) {
+			question, rollback, last := judgeStarts(t, c.measure, slices.Concat(c.past, c.pods), 18, 1)
+			isPassed := question == 0 && last.BakeEndVerdictIfInconclusive == rules.VerdictHealthy
+			if rollback < c.earliest || rollback > c.latest || c.latest == 0 && !isPassed {
+				t.Errorf("asked at minute %v, rolled back at %v, would end as %v: %s", question, rollback, last.BakeEndVerdictIfInconclusive, last.Reason)
+			}
+		})
+	}
+}
