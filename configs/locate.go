@@ -20,6 +20,7 @@ func (d *DaemonConfig) LocatePlanKey(plan rules.Plan, ruleName, key string) Prob
 	}
 	candidates := []string{key, "extends", "service"}
 	switch {
+	case key == "alerts":
 	case ruleName != "":
 		candidates = []string{"preset", "extends", "service"}
 	case strings.HasPrefix(key, "select."):

@@ -59,6 +59,10 @@ func TestCorrectPlansGetOnlyNotes(t *testing.T) {
 	})
 }
 
+func TestEachAlertIsDescribedByItsPast(t *testing.T) {
+	checkPlansAgainstGolden(t, "alerts", func(Finding) bool { return true }, func(rules.Plan, []Finding) {})
+}
+
 func TestMissingAnswerIsNeitherPassNorMistake(t *testing.T) { failRequestsInTurn(t, 59) }
 
 // failRequestsInTurn fails every n-th request of each plan's check, one at a time. The result must say so, and must have no

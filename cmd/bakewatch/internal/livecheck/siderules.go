@@ -57,7 +57,7 @@ func (c *ruleCheck) checkAlerts(past alertsPast) {
 	for _, name := range options.Alerts {
 		switch text, isIgnored := past.DescribePast(name); {
 		case isIgnored:
-			c.report(newFinding(LevelWarning, "alerts", "alerts", "%q %s", name, text))
+			c.report(newFinding(LevelWarning, "alerts", "alerts", "%q %s", name, text).withHint("name alerts that are quiet without a deployment"))
 		case text != "" || slices.Contains(known, name):
 			c.report(newFinding(LevelNote, "alerts", "alerts", "%q %s", name, cmp.Or(text, "exists, and was quiet in the last week")))
 		default:
