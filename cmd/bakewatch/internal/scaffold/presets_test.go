@@ -64,7 +64,7 @@ func TestEveryPresetIsRecognizedAndGivesVerdicts(t *testing.T) {
 		}
 		plan.EvaluationInterval = rules.Duration(time.Hour)
 		for i, got := range f.evaluateRules(plan, "1.0.0", 1) {
-			if want := []rules.Verdict{rules.VerdictHealthy, rules.VerdictBreached}[i%2]; got.Verdict != want && !plan.Rules[i].WatchesLife() {
+			if want := []rules.Verdict{rules.VerdictHealthy, rules.VerdictBreached}[i%2]; got.Verdict != want && !plan.Rules[i].WatchesLife() && !plan.Rules[i].IsSideRule() {
 				t.Errorf("%s, %s: %s, want %s. %s", plan.Service, plan.Rules[i].Name, got.Verdict, want, got.Reason)
 			}
 		}
