@@ -30,6 +30,9 @@ func describeBreachCondition(selected rules.SeriesSelection, s rules.RuleSpec, n
 	if s.MinBreachDuration > 0 {
 		limit = "once its limit is broken for " + s.MinBreachDuration.String()
 	}
+	if s.ReadsReports() {
+		return limit + " by a result that bakewatch evidence reports"
+	}
 	if !n.IgnoresWindow {
 		limit += ", measured over " + s.Window.String()
 	}

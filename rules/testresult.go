@@ -31,6 +31,9 @@ type TestResult struct {
 	IsRepeatable bool             `json:"repeatable,omitempty"`
 	TestedAt     time.Time        `json:"tested_at,omitzero"` // as the report says
 	LoadTest     *LoadTestSummary `json:"load_test,omitempty"`
+	Findings     *ScanFindings    `json:"findings,omitempty"` // nil: no scanner has counted them
+	// IsIncomplete means that nothing was tested, so the result says nothing about the version.
+	IsIncomplete bool `json:"incomplete,omitempty"`
 }
 
 // Describe returns text such as "functional (unit) passed: 212 tests, 0 failed".

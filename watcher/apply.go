@@ -36,6 +36,7 @@ func (l Lane) WithEntryApplied(e Entry) Lane {
 	case known:
 		apply(&l, e)
 		l.applyCandidatesOfEntry(e)
+		l.applyReportsOfEntry(e)
 	}
 	return l
 }
@@ -365,6 +366,9 @@ func applyRulingAndReplaceQuestion(w *Watch, e Entry) {
 	}
 	w.Stage, w.LastAskedAt = w.Stage.withPassWithdrawn(), e.At
 	w.Question = w.newQuestion(*e.Ruling, e.Seq, e.At)
+	if e.PagedByWatchSeq != w.Seq {
+		w.pagedQuestionSeq = e.Seq
+	}
 }
 
 // applyReminderOrEscalation records the reminder. An escalation restarts the deadline.

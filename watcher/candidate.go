@@ -112,7 +112,7 @@ func (c Candidate) WithPreparation(p Preparation, plan rules.Plan, now time.Time
 	if p.Answer != nil {
 		c = c.withAnswer(RecordedReadiness{Readiness: *p.Answer, AskedBy: p.SenderName, AnsweredAt: now})
 	}
-	return c.withReplacedReportsOf(before).withVotesCounted(plan, now)
+	return c.withoutFindingIDsIfTooLarge().withReplacedReportsOf(before).withVotesCounted(plan, now)
 }
 
 // mergeReleaseDescription takes the fields that are set. Labels stay, because policies may depend on them.
@@ -182,7 +182,8 @@ func (c Candidate) withTestResult(r RecordedTestResult) Candidate {
 	switch {
 	case i < 0:
 		c.TestResults = append(slices.Clip(c.TestResults), r)
-	case isSameJSON(c.TestResults[i].TestResult, r.TestResult), r.HasPassed && !r.TestedAt.IsZero() && r.TestedAt.Before(c.TestResults[i].earliestTime()):
+	case isSameJSON(c.TestResults[i].TestResult, r.TestResult), isSameJSON(c.TestResults[i].TestResult, withoutFindingIDs(r.TestResult)),
+		r.HasPassed && !r.TestedAt.IsZero() && r.TestedAt.Before(c.TestResults[i].earliestTime()):
 		return c
 	default:
 		c.TestResults = slices.Clone(c.TestResults)

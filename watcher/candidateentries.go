@@ -72,7 +72,7 @@ func (l Lane) newCandidateEntry(laneInput LaneInput) (Entry, bool) {
 		case in.Vote != nil:
 			return c.newVoteEntry(*in, now), true
 		}
-		if next := c.WithPreparation(*in.Preparation, in.Plan, now); !isSameJSON(next, c) {
+		if next := l.OpenWatch.withRenewedResults(c.WithPreparation(*in.Preparation, in.Plan, now), in.Preparation.Deployment.Evidence, now); !isSameJSON(next, c) {
 			topic, text := describeCandidateUpdate(c, next)
 			return next.toEntry(topic, text, in.Plan, now), true
 		}

@@ -87,7 +87,7 @@ type Entry struct {
 	NotificationDelivery *NotificationDelivery   `json:"told,omitempty"`       // told
 	NoteTopic            NoteTopic               `json:"topic,omitempty"`      // noted
 	NotedEndedWatchSeq   uint64                  `json:"about,omitempty"`      // noted: the ended watch that the note is about
-	PagedByWatchSeq      uint64                  `json:"paged_by,omitempty"`   // noted, reminded: another watch has paged about the same problem
+	PagedByWatchSeq      uint64                  `json:"paged_by,omitempty"`   // this or another watch has paged about the same problem
 	Text                 string                  `json:"text,omitempty"`       // noted, verified, closed: full sentences; opened: the question that closes; reminded: why the breach isn't seen
 	ServiceRecovered     bool                    `json:"ok,omitempty"`         // verified: the target is live and healthy
 	Outcome              WatchOutcome            `json:"outcome,omitempty"`    // closed; opened: of the superseded watch
@@ -97,6 +97,9 @@ type Entry struct {
 
 	Order        *authority.Vote `json:"order,omitempty"`  // closed, decided, noted: the person's order that led to it
 	ArmingChange *ArmingChange   `json:"arming,omitempty"` // noted, without a topic
+
+	PagesOwner      bool `json:"pages_owner,omitempty"`   // ruled: the joined question has paged another owner
+	OtherWatchCount int  `json:"other_watches,omitempty"` // of the same owner, which may join this entry's page
 
 	DamagedServices []string `json:"damaged_services,omitempty"` // noted: see NoteTopicStoreDamaged
 

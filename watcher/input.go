@@ -40,6 +40,7 @@ type LaneInput struct {
 	LastEvaluations     []rules.Evaluation // of the open watch; nil before the first round
 	JoinableQuestions   []JoinableQuestion // may be joined instead of asking again; the oldest first
 	JoinedQuestionState JoinedQuestionState
+	IsPageDue           bool // the page that the ruling joined is over, so it is made again; unset it after that
 	IsJournalBusy       bool // entries that no decision depends on can wait
 	// SkipsRepeatedVerdicts leaves the room in the journal to verdicts that have changed.
 	SkipsRepeatedVerdicts bool

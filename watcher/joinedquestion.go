@@ -63,3 +63,12 @@ func (w *Watch) findWatchThatPagesInstead(e Entry, in LaneInput) uint64 {
 	}
 	return 0
 }
+
+// ToVoteOnOpenQuestion keeps the commands of a page working after another rule was breached without a new page. A vote to
+// keep must name the new question, because its voter may not know of that rule.
+func (w *Watch) ToVoteOnOpenQuestion(vote authority.Vote) authority.Vote {
+	if q := w.Question; q != nil && (vote.QuestionSeq == 0 || vote.QuestionSeq == w.pagedQuestionSeq && vote.Choice != authority.ChoiceKeepVersion) {
+		vote.QuestionSeq = q.QuestionSeq
+	}
+	return vote
+}

@@ -44,6 +44,7 @@ type Watch struct {
 	WasRolledBackBefore  bool // this version was rolled back here before
 	// Candidate is as it was when the watch opened; nil: there was none. Lane.FindCandidate has what came later.
 	Candidate *Candidate
+	reports   *rules.Reports // nil: no rule reads any
 
 	IsUnannounced   bool               // it was discovered, and no event has joined it
 	VersionLabels   VersionLabels      // those of the ledger
@@ -65,6 +66,7 @@ type Watch struct {
 	LastAskedAt                time.Time
 	QuestionPausedAt           time.Time
 	LinkedQuestion             *JoinedQuestionRef // a vote on that question counts on the open one
+	pagedQuestionSeq           uint64             // the open question, or an earlier one whose page stands for it
 	LastVote                   *authority.Vote
 	OpenQuestionRefusedVotes   []RefusedVote // on the open question
 	OpenQuestionReminders      []Reminder    // of the open question

@@ -29,7 +29,7 @@ func (l Lane) NextEntry(in LaneInput) (Entry, bool) {
 				ledger := e.Ledger.withStartupsOfLastWatch(e.Evaluations)
 				e.Ledger = &ledger
 			}
-			return l.withCandidates(e), true
+			return l.withCandidates(l.withReportsInLedger(e)), true
 		}
 	}
 	return Entry{}, false
@@ -130,7 +130,7 @@ func (l Lane) newBreachRulingEntry(in LaneInput) (Entry, bool) {
 	case w.isFirstBreachSinceMissingData(ruling): // unless it is recorded, the version could pass right after it
 	case w.isRulingWeakerForMissingData(ruling):
 		return Entry{}, false
-	case ruling.IsEquivalentTo(*w.Ruling) && !w.mustAskAgain(in) && !l.hasSilenceGainedPower(in):
+	case ruling.IsEquivalentTo(*w.Ruling) && !in.IsPageDue && !w.mustAskAgain(in) && !l.hasSilenceGainedPower(in):
 		return w.newAutoRollbackRescheduledNote(ruling)
 	case w.Question != nil && ruling.DecidingRuleName == "" && !w.Question.MatchedAuthority.WithdrawQuestionOnRecovery:
 		return w.newBreachOverDuringQuestionNote(ruling)

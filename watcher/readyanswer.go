@@ -33,5 +33,6 @@ type ReadyAnswer struct {
 type EvidenceReceipt struct {
 	Lane        rules.LaneID         `json:"lane"`
 	Version     string               `json:"version"`
-	TestResults []RecordedTestResult `json:"evidence"` // all that the version has now
+	TestResults []RecordedTestResult `json:"evidence"`       // all that the version has now
+	Note        string               `json:"note,omitempty"` // which watches it counts for
 }

@@ -31,8 +31,9 @@ func newReportEvidenceCommand(p *cliProgram) *cobra.Command {
 	o := evidenceOptions{failingSeverity: testreport.SeverityHigh}
 	cmd := &cobra.Command{
 		Use:   "evidence --service SERVICE --version VERSION [FILE...]",
-		Short: "Report the results of a version's tests, before its release",
-		Long: `Report the results of a version's tests, for "bakewatch ready" and the release's record.
+		Short: "Report the results of a version's tests and scans",
+		Long: `Report the results of a version's tests, for "bakewatch ready", the release's record,
+and rules of kind check and security-scan.
 It reads JUnit XML, summaries of k6 and JMeter, SARIF, and the JSON of Trivy and Grype; - is stdin.
 Only summaries are sent. It exits 0 once they are recorded, even if tests failed.`,
 		Example: `  bakewatch evidence --service checkout --version 2.4.0 junit.xml k6.json trivy.json
@@ -131,6 +132,9 @@ func (p *cliProgram) reportEvidence(ctx context.Context, daemon *daemonClient, d
 	out.printLine(noStyle, "Evidence for %s %s in %s:", receipt.Lane.Service, receipt.Version, receipt.Lane.Environment)
 	for _, r := range receipt.TestResults {
 		out.printLine(noStyle, "  %s", r.Describe())
+	}
+	if receipt.Note != "" {
+		out.printLine(noStyle, "%s", receipt.Note)
 	}
 	return nil
 }

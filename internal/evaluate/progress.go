@@ -46,7 +46,7 @@ func (w *Watch) newProgress(rule *Rule, c Config) *Progress {
 func (f *Progress) scheduleNextStep(holdsLongResults bool) {
 	f.learning = nil
 	switch {
-	case f.IsBroken:
+	case f.IsBroken, f.readsReports():
 		f.next = Never
 	case f.Baseline != nil:
 		f.learning = &learning{Baseline: f.Baseline, holdsLongResults: holdsLongResults}
@@ -139,6 +139,8 @@ func (f *Progress) MayStillBreachAt(instant time.Time) bool {
 	switch {
 	case f.IsShadow:
 		return false
+	case f.readsReports():
+		return f.Last.EvaluatedInstant.Before(instant)
 	case !f.next.After(instant):
 		waitsForRetry := f.Err != nil && !f.IsQuerying && !f.waitsForItsTurn
 		return !waitsForRetry

@@ -103,7 +103,7 @@ func (s signs) denyPassBySideRules() {
 // excuseRulesWithoutData lets a version pass without a default rule that can't see this service, if another one can.
 func (s signs) excuseRulesWithoutData() {
 	seesWork := func(j judged) bool { return j.rule.kind != rules.KindInstances && j.Sign != rules.SignNeverHadData }
-	if !slices.ContainsFunc(s, func(j judged) bool { return seesWork(j) && !j.rule.IsSideRule() }) {
+	if !slices.ContainsFunc(s, func(j judged) bool { return seesWork(j) && !j.rule.IsSideRule() && !j.rule.readsReports() }) {
 		return
 	}
 	for _, j := range s {

@@ -59,6 +59,7 @@ func (w *Watch) FollowRollout(rollout rules.Rollout) {
 func (w *Watch) Combine(now time.Time) (isCatchingUp bool) {
 	w.NoRuleDueUntil = w.noRuleDueUntil(now)
 	last, blind, behind, calm := w.Latest(now), false, false, len(w.Rules) > 0
+	w.evaluateReports(last)
 	w.Evaluations = w.plan.Combine(func(i int) string { return w.Rules[i].noVerdictYetReason(last) })
 	for i, f := range w.Rules {
 		if f.IsShadow {

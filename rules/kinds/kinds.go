@@ -16,6 +16,7 @@ import (
 	"github.com/bakewatch/bakewatch/rules/errorrate"
 	"github.com/bakewatch/bakewatch/rules/feedback"
 	"github.com/bakewatch/bakewatch/rules/internal/alerts"
+	"github.com/bakewatch/bakewatch/rules/internal/check"
 	"github.com/bakewatch/bakewatch/rules/internal/instances"
 	"github.com/bakewatch/bakewatch/rules/internal/resources"
 	"github.com/bakewatch/bakewatch/rules/internal/work"
@@ -37,6 +38,7 @@ func AllRuleKinds() []rules.ComponentKind {
 		resources.NewRuleKind(),
 		alerts.NewRuleKind(),
 		securityscan.NewRuleKind(),
+		check.NewRuleKind(),
 		crash.NewRuleKind(),
 		up.NewRuleKind(),
 		saturation.NewRuleKind(),

@@ -1,7 +1,7 @@
-// Package securityscan is the rule kind security-scan: how many findings the metrics of a scanner
-// have for the version.
+// Package securityscan is the rule kind security-scan: how many findings a scanner has for the version,
+// by its metrics or by its report.
 //
-// Start reading at Options, then newonly.go.
+// Start reading at Options, then newonly.go and reported.go.
 package securityscan
 
 import (
@@ -20,12 +20,12 @@ import (
 
 // Options are those of a [[rule]] of kind security-scan.
 type Options struct {
-	FindingsSelector     string            `json:"findings" toml:"findings" doc:"Number of findings, with $version: trivy_image_vulnerabilities{image_tag=\"$version\"}."`
+	FindingsSelector     string            `json:"findings,omitempty" toml:"findings" doc:"Number of findings, with $version: trivy_image_vulnerabilities{image_tag=\"$version\"}. Default: the scans that bakewatch evidence reports."`
 	CountedSeverities    []string          `json:"severities" toml:"severities" doc:"Values of the label severity that count, in any case."`
 	MaxFindings          quantity.Quantity `json:"max" toml:"max" doc:"Allowed number of findings."`
 	CountNewFindingsOnly bool              `json:"new_only,omitempty" toml:"new_only" doc:"Count only findings that the previous version didn't have."`
 	FindingIDLabel       string            `json:"id,omitempty" toml:"id" doc:"For new_only: label that identifies findings, such as vulnerability_id. Default: compare numbers per severity."`
-	MaxScanAge           rules.Duration    `json:"scanned_within,omitzero" toml:"scanned_within" doc:"Older scans count as no data. Needs scanned. Default: any age."`
+	MaxScanAge           rules.Duration    `json:"scanned_within,omitzero" toml:"scanned_within" doc:"Older scans count as no data. With findings, it needs scanned. Default: any age."`
 	ScanTimeSelector     string            `json:"scanned,omitempty" toml:"scanned" doc:"Unix time of the scan."`
 }
 
@@ -41,6 +41,9 @@ func NewRuleKind() rules.ComponentKind {
 
 // Check implements rules.ComponentOptions.
 func (o *Options) Check() error {
+	if o.FindingsSelector == "" {
+		return errors.Join(o.checkReportedOptions(), o.checkMaxFindings(), o.checkFindingIDLabel())
+	}
 	_, errFindings := o.parseFindingsSelector()
 	_, errScanned := o.parseScanTimeSelector()
 	return errors.Join(errFindings, errScanned, o.checkMaxFindings(), o.checkSeverities(), o.checkFindingIDLabel())
@@ -109,6 +112,9 @@ func (o *Options) Traits() rules.EvaluationTraits { return rules.EvaluationTrait
 // BuildRule implements rules.RuleOptions. It ignores [select], because scans are about images and
 // not about running targets.
 func (o *Options) BuildRule(setting rules.RuleSettings) (rules.Rule, error) {
+	if o.FindingsSelector == "" {
+		return o.newReportedRule(setting), nil
+	}
 	findings, errFindings := o.parseFindingsSelector()
 	scanned, errScanned := o.parseScanTimeSelector()
 	if err := errors.Join(errFindings, errScanned); err != nil {

@@ -305,7 +305,8 @@ func TestOptionsAreChecked(t *testing.T) {
 		key    string
 	}{
 		"findings of any version":  {func(o *securityscan.Options) { o.FindingsSelector = "findings" }, "findings"},
-		"no findings":              {func(o *securityscan.Options) { o.FindingsSelector = "" }, "findings"},
+		"scanned without findings": {func(o *securityscan.Options) { o.FindingsSelector, o.ScanTimeSelector = "", "scanned" }, "findings"},
+		"unreported severity":      {func(o *securityscan.Options) { o.FindingsSelector, o.CountedSeverities = "", []string{"grave"} }, "severities"},
 		"half a finding":           {func(o *securityscan.Options) { o.MaxFindings = quantity.MustParse("0.5") }, "max"},
 		"an empty severity":        {func(o *securityscan.Options) { o.CountedSeverities = []string{" "} }, "severities"},
 		"scanned alone":            {func(o *securityscan.Options) { o.ScanTimeSelector = "scanned_at" }, "scanned"},

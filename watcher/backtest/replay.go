@@ -117,6 +117,7 @@ func (r *replayer) recordEntry(entries []watcher.Entry) {
 	e := entries[len(entries)-1]
 	if e.Kind != watcher.EntryWatchOpened {
 		if result := r.resultsByWatch[e.WatchSeq]; result != nil {
+			result.recordPage(entries)
 			result.recordEntry(e)
 		}
 		return

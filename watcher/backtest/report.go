@@ -14,6 +14,8 @@ type Report struct {
 	Period   rules.TimeRange `json:"period"`
 	Headline string          `json:"headline"`
 	Tally
+	Pages       int         `json:"pages"`
+	Rollbacks   int         `json:"rollbacks"`
 	Rules       []RuleTally `json:"rules"`
 	Deployments []Result    `json:"deployments"`
 	Notes       []string    `json:"notes,omitempty"`
@@ -75,6 +77,7 @@ func NewReport(period rules.TimeRange, results []Result, notes []string) Report 
 	for _, name := range slices.Sorted(maps.Keys(ruleNames)) {
 		r.Rules = append(r.Rules, tallyRule(name, results))
 	}
+	r.countPagesAndRollbacks()
 	r.Headline = r.describeTally()
 	return r
 }

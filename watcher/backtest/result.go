@@ -41,6 +41,8 @@ type Result struct {
 	AskedAt           time.Time            `json:"asked,omitzero"`
 	RollbackDecidedAt time.Time            `json:"rolled_back,omitzero"`
 	Outcome           watcher.WatchOutcome `json:"outcome,omitempty"` // empty: the watch didn't end
+	// HasPaged is false if it only joined the page of another deployment.
+	HasPaged bool `json:"paged,omitempty"`
 	// Doubts say where data is missing.
 	Doubts []string `json:"doubts,omitempty"`
 	// BreachedAtByRule has the first breach that isn't blamed on something else, also of rules in shadow mode.

@@ -72,6 +72,7 @@ func TestGradesCompareBakewatchWithPeople(t *testing.T) {
 		wantText string
 	}{
 		"both roll back":                        {nil, "failing 0, a 20", Tally{Caught: 1}, "stopped 1 of the 1 that you rolled back, 18m sooner"},
+		"pages are counted":                     {nil, "failing 0, b 20", Tally{FalseAlarms: 1, Healthy: 1}, "1 page and 1 rollback."},
 		"only people do":                        {nil, "b 0, a 40", Tally{Missed: 1}, "You rolled it back after 40m."},
 		"only Bakewatch does":                   {nil, "failing 0", Tally{FalseAlarms: 1}, "would have blamed 1."},
 		"people do after the period":            {nil, "failing 0, a 90", Tally{Caught: 1}, "after 1h30m"},

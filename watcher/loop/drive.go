@@ -101,6 +101,7 @@ func (o *Owner) appendEntriesForInput(ctx context.Context, h *laneState, in watc
 			o.recordFailedAppend(h, e, err)
 			return err
 		}
+		in.IsPageDue = false
 	}
 	return fmt.Errorf("lane %s: one input led to more than %d entries", h.ID, maxEntriesPerInput)
 }
@@ -116,6 +117,7 @@ func (o *Owner) completeLaneInput(h *laneState, in watcher.LaneInput) watcher.La
 			in.LastEvaluations = h.Evaluator.Evaluations
 		}
 		in.JoinedQuestionState = o.lanes.JoinedQuestionState(h.OpenWatch)
+		o.pages.Complete(h.OpenWatch, &in)
 		if in.Vote != nil && in.KnownVoteRefusal == nil {
 			// Check this before the input escalates the question, which may admit more voters.
 			in.KnownVoteRefusal = h.OpenWatch.CheckVote(*in.Vote)
@@ -134,7 +136,12 @@ func (o *Owner) appendAndApplyEntryOrReloadLane(ctx context.Context, h *laneStat
 	if h.Current() != nil {
 		e = addCurvesToEntry(h.Evaluator, e)
 	}
+	before := h.Lane
+	o.pages.Join(before, &e)
 	written, err := o.Journal.AppendIfLaneUnchanged(ctx, e)
+	if err != nil {
+		o.pages.Forget(e)
+	}
 	if errors.Is(err, watcher.ErrJournalConflict) {
 		o.Logger.Info("another replica wrote to this lane; reading it again", "lane", h.ID.String(), "kind", string(e.Kind), "after", e.Seq)
 		return o.reloadLane(ctx, h)
@@ -143,6 +150,7 @@ func (o *Owner) appendAndApplyEntryOrReloadLane(ctx context.Context, h *laneStat
 		return err
 	}
 	h.Lane = new(h.WithEntryApplied(written))
+	o.pages.Record(before, h.Lane, written)
 	o.lanes.Publish(h.State)
 	if o.OnEntry != nil {
 		o.OnEntry(h.Lane, written)
@@ -195,6 +203,7 @@ func (o *Owner) reloadLane(ctx context.Context, h *laneState) error {
 func (o *Owner) restoreLaneFromEntries(h *laneState, entries []watcher.Entry) {
 	defer o.lanes.Publish(h.State)
 	h.IdleUntil = time.Time{}
+	o.pages.Restore(h.OpenWatch, h.ID, entries)
 	wasSuspended := h.SuspendedReason != ""
 	if h.Lane = new(watcher.RebuildLane(h.ID, entries)); h.SuspendedReason != "" && !wasSuspended {
 		o.Logger.Error("lane is suspended", "lane", h.ID.String(), "reason", h.SuspendedReason)

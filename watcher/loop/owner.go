@@ -14,6 +14,7 @@ import (
 	"github.com/bakewatch/bakewatch/watcher/loop/internal/cause"
 	"github.com/bakewatch/bakewatch/watcher/loop/internal/desk"
 	"github.com/bakewatch/bakewatch/watcher/loop/internal/lanes"
+	"github.com/bakewatch/bakewatch/watcher/loop/internal/pages"
 	"github.com/bakewatch/bakewatch/watcher/loop/internal/query"
 	"github.com/bakewatch/bakewatch/watcher/loop/internal/rounds"
 	"github.com/bakewatch/bakewatch/watcher/loop/internal/schedule"
@@ -33,6 +34,7 @@ type Owner struct {
 	rounds    *rounds.Pipeline
 	causes    *cause.Finder
 	versions  *versions.Follower
+	pages     *pages.Book
 
 	hasStarted       atomic.Bool   // Run was called
 	loopDoneCh       chan struct{} // closed when Run returns
@@ -60,7 +62,7 @@ func NewOwner(c Config) (*Owner, error) {
 		return nil, err
 	}
 	o := &Owner{
-		Config: c, tasks: tasks.NewLoop(c.Now, c.Logger), lanes: lanes.NewTable(c.Logger), loopDoneCh: make(chan struct{}),
+		Config: c, tasks: tasks.NewLoop(c.Now, c.Logger), lanes: lanes.NewTable(c.Logger), pages: pages.NewBook(c.Logger), loopDoneCh: make(chan struct{}),
 		announcementsCh: make(chan announcement), slotsWithoutPlan: make(chan struct{}, maxAnnouncementsWithoutPlan),
 		statusEntryLimiter: rate.NewLimiter(maxStatusEntriesPerSecond, maxStatusEntriesAtOnce),
 		grants:             map[string]*grantExecution{}, endedRollbacksCh: make(chan rollbackEnd),

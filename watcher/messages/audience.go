@@ -53,7 +53,7 @@ func shortenMessageForPager(m actions.Message, about watcher.Entry) actions.Mess
 	if !slices.Equal(lines, m.Lines) && m.Watch != "" {
 		lines = append(lines, "More: bakewatch explain "+m.Watch)
 	}
-	m.Lines = lines
+	m.Lines = append(lines, describeJoinableWatches(about)...)
 	return m
 }
 

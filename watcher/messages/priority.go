@@ -22,6 +22,8 @@ func MayAskOrPage(e watcher.Entry) bool {
 		return false
 	case watcher.EntryWatchClosed:
 		return e.Outcome != watcher.OutcomePassed
+	case watcher.EntryRulingChanged: // the deadline of a joined question starts with its message too
+		return true
 	default:
 		return e.PagedByWatchSeq == 0
 	}

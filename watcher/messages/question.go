@@ -156,7 +156,7 @@ func renderQuestion(m *actions.Message, e messageContext) []actions.Audience {
 		about = "about the same outage"
 	}
 	m.Lines = append(m.Lines, fmt.Sprintf("A vote on question %d %s counts here too.", e.JoinedQuestion.QuestionSeq, about))
-	if len(e.watchAfter.Plan.NotificationChannels.ChatChannels) == 0 {
+	if e.PagesOwner || len(e.watchAfter.Plan.NotificationChannels.ChatChannels) == 0 {
 		return pageAndChatAudiences
 	}
 	return chatAudienceOnly // one page per release or outage is enough
@@ -209,7 +209,7 @@ func fillQuestionMessage(m *actions.Message, e messageContext, left time.Duratio
 	m.Lines = append(m.Lines, describeVoteCount(w.Question)+" "+explainBarredVoters(w.Question))
 	m.Question = newMessageQuestion(w, isUnseen)
 	if outage := w.Ruling.BreachAttribution().SharedOutage; outage != nil {
-		putSharedOutageFirst(m, *outage, w.LinkedQuestion == nil)
+		putSharedOutageFirst(m, *outage, w.LinkedQuestion == nil || e.PagesOwner)
 	}
 }
 

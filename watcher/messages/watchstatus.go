@@ -144,10 +144,17 @@ func (s WatchStatus) DescribeNextStep() string {
 		return fmt.Sprintf("The rollout isn't finished. After it, %s is watched for %s.", s.Version, s.Plan.BakeDuration)
 	case !s.BakeEndsAt.IsZero() && s.Now.After(s.BakeEndsAt):
 		return fmt.Sprintf("The bake is over. %s is watched until the result is clear.", s.Version)
+	case s.Finding() == "" && s.Plan != nil && slices.ContainsFunc(s.Evaluations, s.awaitsReport):
+		return fmt.Sprintf("It is watched until %s, and can't pass until bakewatch evidence reports a good result.", s.FormatDeadline(s.BakeEndsAt))
 	case s.Finding() == "":
 		return fmt.Sprintf("If that stays so, it passes at %s.", s.FormatDeadline(s.BakeEndsAt))
 	}
 	return fmt.Sprintf("It is watched until %s.", s.FormatDeadline(s.BakeEndsAt))
+}
+
+func (s WatchStatus) awaitsReport(e rules.Evaluation) bool {
+	spec, _ := s.Plan.FindRule(e.RuleName)
+	return e.Verdict != rules.VerdictHealthy && spec.EnforcementMode != rules.ModeShadow && spec.ReadsReports()
 }
 
 // DoesAutoRollbackComeFirst reports whether Bakewatch is expected to roll back before the question's deadline matters.

@@ -14,7 +14,7 @@ type Figure struct {
 	Key   string   `json:"key"`
 	Name  string   `json:"name"`
 	Value *float64 `json:"value"`          // nil: not known
-	Unit  string   `json:"unit,omitempty"` // seconds, ratio or per-day
+	Unit  string   `json:"unit,omitempty"` // seconds, ratio, count or per-day
 	Text  string   `json:"text"`           // the value for people
 	// Basis says what the value rests on, or what would make it known.
 	Basis      string `json:"basis,omitempty"`

@@ -8,6 +8,7 @@ import (
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
 	"github.com/bakewatch/bakewatch/watcher/internal/undo"
+	"github.com/bakewatch/bakewatch/watcher/messages"
 )
 
 // fixesLabel is the event's label that names the version which this one repairs.
@@ -24,6 +25,9 @@ func (l *LaneHistory) addEntry(e watcher.Entry) {
 			last.Version, last.EventID = e.Deployment.Version, e.Deployment.EventID
 		}
 		last.applyEntry(e, before.OpenWatch)
+		if p := before.OpenWatch.Plan; len(p.NotificationChannels.PagingChannels)+len(p.PagingChannelsByGroup) > 0 && messages.IsPage(before, e) {
+			last.PageMessages++
+		}
 		wasHealthy := e.Outcome == watcher.OutcomeSuperseded && !last.HadTrouble() && slices.Contains(l.Ledger.HealthyVersions, last.Version)
 		switch {
 		case e.Outcome == watcher.OutcomePassed, wasHealthy:

@@ -46,6 +46,9 @@ type Release struct {
 	DegradedFor         rules.Duration `json:"degraded,omitempty"`
 	MayBeDegradedLonger bool           `json:"degraded_longer,omitempty"`
 
+	// PageMessages went to the plan's page channels, reminders and updates included.
+	PageMessages int `json:"page_messages,omitempty"`
+
 	Decisions    []Decision    `json:"decisions,omitempty"`
 	Measurements []Measurement `json:"measurements,omitempty"`
 

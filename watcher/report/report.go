@@ -67,6 +67,7 @@ func (h *History) BuildReport(scope Scope) Report {
 	changes, period := filterReleases(r.Releases, (*Release).isChange), r.To.Sub(r.From)
 	deployments := r.ListDeployments()
 	r.DORA, r.Success, r.Response = computeDORA(deployments, period), computeSuccess(changes, period), computeResponse(changes)
+	r.Response = append(r.Response, computeInterruptions(r.Releases)...)
 	r.Headline = describeDeployments(deployments)
 	r.addCountNote("Rollbacks by people, repeated watches and cancelled rollouts don't count as deployments", len(r.Releases)-len(changes))
 	r.addCountNote("Switched feature flags count as releases, but not as deployments", len(changes)-len(deployments))

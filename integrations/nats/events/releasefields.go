@@ -101,6 +101,7 @@ func readTestResult(f fieldReader, prefix, version string) rules.TestResult {
 		Digest:   f.readText(prefix+"digest", digestConstraint),
 		TestedAt: dropAbsurdTime(f.readTime(prefix + "tested_at")),
 		LoadTest: readLoadTest(f, prefix+"load_test"),
+		Findings: readFindings(f, prefix+"findings"),
 	}
 	r.Digest = r.Digest[max(0, len(r.Digest)-64):] // without "sha256:", so that digests can be compared
 	if r.Kind == "" {
@@ -110,6 +111,7 @@ func readTestResult(f fieldReader, prefix, version string) rules.TestResult {
 		f.recordFirstError(prefix+"passed", "write true or false", "missing")
 	}
 	f.takeAndDecodeField(prefix+"repeatable", "true or false", &r.IsRepeatable)
+	f.takeAndDecodeField(prefix+"incomplete", "true or false", &r.IsIncomplete)
 	if tested := f.readText(prefix+"version", versionConstraint); tested != "" && !rules.IsSameVersion(tested, version) {
 		f.recordFirstError(prefix+"version", "test "+quoteValue(version), "the result is for %s", quoteValue(tested))
 	}

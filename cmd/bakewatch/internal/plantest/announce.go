@@ -77,7 +77,7 @@ func parseDeployment(args []string) (d rules.Deployment, err error) {
 func setDeploymentField(d *rules.Deployment, key, value string) error {
 	textFields := map[string]*string{
 		"service": &d.Service, "environment": &d.Environment, "step": (*string)(&d.Step), "strategy": (*string)(&d.Strategy), "stage": &d.StageName,
-		"slot": &d.Slot, "flag": &d.FeatureFlag, "cohort": &d.Cohort, "previous": &d.PreviousVersion, "by": &d.DeployedBy, "release": &d.Release,
+		"slot": &d.Slot, "flag": &d.FeatureFlag, "cohort": &d.Cohort, "previous": &d.PreviousVersion, "by": &d.DeployedBy, "release": &d.Release, "commit": &d.Commit,
 	}
 	label, isLabel := strings.CutPrefix(key, "label.")
 	switch {

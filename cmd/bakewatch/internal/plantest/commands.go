@@ -25,6 +25,7 @@ var commandsByName = map[string]struct {
 	"load":     {"load 15s, or load 15s from -1d", parseLoadCommand},
 	"passed":   {"passed 1.0.0", parsePassedCommand},
 	"announce": {"announce 1.1.0 by=ana", parseAnnounceCommand},
+	"evidence": {"evidence 1.1.0 failed name=smoke", parseEvidenceCommand},
 	"advance":  {"advance 10m", parseAdvanceCommand},
 	"answer":   {"answer ana roll-back, or answer ana keep refused", parseAnswerCommand},
 	"expect":   {expectationExamples, parseExpectCommand},

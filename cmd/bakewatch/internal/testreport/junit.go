@@ -133,7 +133,7 @@ func (j *junitTotals) toResult(digest string) rules.TestResult {
 	case j.hasFailedSuite:
 		r.Summary += ", but a suite reports failures"
 	case j.tests == j.skipped:
-		r.Summary += ", none ran"
+		r.Summary, r.IsIncomplete = r.Summary+", none ran", true
 	default:
 		r.HasPassed = true
 	}

@@ -63,7 +63,7 @@ func (s *scan) addSARIFRun(run sarif.Run) {
 			rule = driver.Rules[r.RuleIndex]
 		}
 		if isFinding(r) {
-			s.findingsBySeverity[rateSARIFResult(r, valueOf(rule))]++
+			s.addFinding(rateSARIFResult(r, valueOf(rule)), cmp.Or(id, valueOf(valueOf(rule).ID)))
 		}
 	}
 }

@@ -1,6 +1,7 @@
 package testreport
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"slices"
@@ -46,7 +47,7 @@ func parseSeverity(name string) Severity {
 type scan struct {
 	toolName, finishedAt string
 	images, commits      []string // what was scanned
-	findingsBySeverity   [SeverityCritical + 1]int
+	idsBySeverity        [SeverityCritical + 1][]string
 	incompleteReason     string // why finding nothing proves nothing
 }
 
@@ -57,9 +58,10 @@ func (s scan) toResult(o Options) (rules.TestResult, error) {
 	}
 	r := rules.TestResult{Kind: rules.TestSecurity, Name: s.toolName, TestedAt: parseTime(s.finishedAt), HasPassed: s.incompleteReason == ""}
 	r.IsRepeatable = s.finishedAt == "" && image == "" && len(s.commits) == 0
+	r.Findings, r.IsIncomplete = s.listFindings(), s.incompleteReason != ""
 	var counts []string
-	for severity, count := range slices.Backward(s.findingsBySeverity[:]) {
-		if count > 0 {
+	for severity, ids := range slices.Backward(s.idsBySeverity[:]) {
+		if count := len(ids); count > 0 {
 			counts = append(counts, quantity.FormatNumber(float64(count))+" "+Severity(severity).String())
 			r.HasPassed = r.HasPassed && Severity(severity) < o.FailingSeverity
 		}
@@ -76,7 +78,7 @@ func (s scan) toResult(o Options) (rules.TestResult, error) {
 	return r, checkCommits(s.commits, o.Release)
 }
 
-type trivyFinding struct{ Severity, Status string }
+type trivyFinding struct{ Severity, Status, VulnerabilityID, ID, RuleID, Name string }
 
 // summarizeTrivy declares the few fields that it needs, because the module with Trivy's types is the whole scanner.
 // The same goes for Grype.
@@ -106,7 +108,7 @@ func summarizeTrivy(text []byte, o Options) (rules.TestResult, error) {
 	for _, r := range report.Results {
 		for _, finding := range slices.Concat(r.Vulnerabilities, r.Misconfigurations, r.Secrets, r.Licenses) {
 			if finding.Status != "PASS" && finding.Status != "EXCEPTION" {
-				s.findingsBySeverity[parseSeverity(finding.Severity)]++
+				s.addFinding(parseSeverity(finding.Severity), cmp.Or(finding.VulnerabilityID, finding.ID, finding.RuleID, finding.Name))
 			}
 		}
 	}
@@ -115,7 +117,7 @@ func summarizeTrivy(text []byte, o Options) (rules.TestResult, error) {
 
 func summarizeGrype(text []byte, o Options) (rules.TestResult, error) {
 	var report struct {
-		Matches    []struct{ Vulnerability struct{ Severity string } }
+		Matches    []struct{ Vulnerability struct{ ID, Severity string } }
 		Source     struct{ Target json.RawMessage }
 		Descriptor struct{ Timestamp string }
 	}
@@ -135,7 +137,7 @@ func summarizeGrype(text []byte, o Options) (rules.TestResult, error) {
 		s.incompleteReason = "the report doesn't show what Grype scanned"
 	}
 	for _, match := range report.Matches {
-		s.findingsBySeverity[parseSeverity(match.Vulnerability.Severity)]++
+		s.addFinding(parseSeverity(match.Vulnerability.Severity), match.Vulnerability.ID)
 	}
 	return s.toResult(o)
 }

@@ -67,6 +67,7 @@ func Summarize(files []File, o Options) (results []rules.TestResult, err error) 
 	for i, r := range results {
 		results[i].Name, results[i].Summary = toShortLine(r.Name, 120), toShortLine(r.Summary, 512)
 	}
+	limitFindingIDs(results)
 	return results, nil
 }
 

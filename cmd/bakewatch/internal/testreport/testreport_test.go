@@ -166,3 +166,31 @@ func FuzzSummarize(f *testing.F) {
 		}
 	})
 }
+
+func TestScanKeepsTheIDsOfItsWorstFindings(t *testing.T) {
+	minor := strings.Repeat(`{"VulnerabilityID": "CVE-2", "Severity": "LOW"},`, rules.MaxFindingIDs)
+	results, err := summarize(testOptions, `{"SchemaVersion": 2, "ArtifactName": "shop:2.4.0", "Results": [{"Vulnerabilities": [`+minor+
+		`{"VulnerabilityID": "CVE-1", "Severity": "HIGH"}], "Secrets": [{"RuleID": "\u001b`+strings.Repeat("x", 99)+`", "Severity": "CRITICAL"}]}]}`, junit(""))
+	if err != nil {
+		t.Fatal(err)
+	}
+	d := testOptions.Release
+	d.Evidence = results
+	body, _ := events.EncodeRequest(events.Request{Deployment: d})
+	if d, err = (events.Reader{}).ReadRequest("", body); err != nil {
+		t.Fatal(err)
+	}
+	if f := *d.Evidence[0].Findings; f["high"].IDs[0] != "CVE-1" || len(f["critical"].IDs) != 1 || f["low"].IDs != nil || f["low"].Count != rules.MaxFindingIDs || !d.Evidence[1].IsIncomplete {
+		t.Errorf("got %s", body)
+	}
+}
+
+func TestFindingsThatDoNotAddUpAreRefused(t *testing.T) {
+	for _, f := range []rules.ScanFindings{{"grave": {}}, {"high": {Count: -1}}, {"high": {IDs: []string{"a"}}}, {"high": {Count: 1, IDs: []string{"a\n"}}}} {
+		d := testOptions.Release
+		d.Evidence = []rules.TestResult{{Kind: rules.TestSecurity, Findings: &f}}
+		if _, err := events.EncodeRequest(events.Request{Deployment: d}); err == nil || !strings.Contains(err.Error(), "evidence.0.findings") {
+			t.Errorf("%v: %v", f, err)
+		}
+	}
+}

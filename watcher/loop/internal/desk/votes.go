@@ -32,6 +32,9 @@ func (d *Desk) RecordVote(ctx context.Context, ref watcher.WatchRef, vote author
 		vote.At = d.cfg.Loop.Now()
 		if joined := d.listLanesThatJoinedClosedQuestion(found, vote); len(joined) > 0 {
 			view, err = d.recordVoteThroughClosedQuestion(ctx, found.WatchSeq, vote, joined)
+			if err == nil && found.Question != nil && h.OpenWatch.ToVoteOnOpenQuestion(vote).QuestionSeq == found.Question.QuestionSeq {
+				_ = d.recordAndForwardVote(ctx, h, vote) // its page stands for the new question too; the journal has any refusal
+			}
 		} else {
 			view, err = d.runIfWatchIsOpen(found, h, func() error { return d.recordAndForwardVote(ctx, h, vote) })
 		}
@@ -41,9 +44,7 @@ func (d *Desk) RecordVote(ctx context.Context, ref watcher.WatchRef, vote author
 }
 
 func (d *Desk) recordAndForwardVote(ctx context.Context, h *lanes.State, vote authority.Vote) error {
-	if q := h.OpenWatch.Question; q != nil && vote.QuestionSeq == 0 {
-		vote.QuestionSeq = q.QuestionSeq
-	}
+	vote = h.OpenWatch.ToVoteOnOpenQuestion(vote)
 	votedOn, refused := *h.OpenWatch, h.OpenWatch.CheckVote(vote)
 	if err := d.cfg.Apply(ctx, h.ID, watcher.LaneInput{Vote: &vote}); err != nil {
 		if refused == nil && vote.Choice == authority.ChoiceKeepVersion {

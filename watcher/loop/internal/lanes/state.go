@@ -69,6 +69,7 @@ func (h *State) follow() {
 		rollout = rules.Rollout{EndedAt: h.judged.RollbackEndedAt}
 	}
 	h.Evaluator.FollowRollout(rollout)
+	h.Evaluator.FollowReports(h.judged.Reports())
 }
 
 // HasBegun reports whether the first evaluation of the open watch is due.

@@ -92,7 +92,9 @@ func (p *Preparations) recordEvidence(ctx context.Context, owner *loop.Owner, r 
 		return receipt, fmt.Errorf("%w: evidence is missing", watcher.ErrInvalidRequest)
 	}
 	candidate, err := owner.Prepare(ctx, watcher.Preparation{Deployment: r.deployment, SenderName: r.senderName})
-	receipt.TestResults = candidate.TestResults
+	if err == nil {
+		receipt.TestResults, receipt.Note = candidate.TestResults, owner.DescribeUseOfEvidence(candidate)
+	}
 	return receipt, err
 }
 

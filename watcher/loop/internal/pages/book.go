@@ -1,0 +1,207 @@
+// Package pages makes one cause one page for each owner. The first watch pages, and the entries of the others name it
+// instead. It never shares a vote or changes a ruling. Its state is a fold of the journal.
+//
+// Start reading at Book.Join.
+package pages
+
+import (
+	"cmp"
+	"fmt"
+	"log/slog"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/bakewatch/bakewatch/rules"
+	"github.com/bakewatch/bakewatch/watcher"
+)
+
+const (
+	// A watch joins an incident within maxPause of the one before it, and within maxAge of the first.
+	maxPause = 5 * time.Minute
+	maxAge   = 30 * time.Minute
+	// grace is how long a watch stays quiet after the page that it joined is over. Services recover one after the other.
+	grace = 2 * time.Minute
+)
+
+// incident is one cause, for one recipient.
+type incident struct {
+	cause           cause
+	firstAt, lastAt time.Time
+	pages           map[string]*page // the latest, by its terms
+}
+
+type page struct {
+	watch, seq uint64
+	state      state
+	endedAt    time.Time
+}
+
+// member is an open watch.
+type member struct {
+	recipient recipient
+	lastSeq   uint64
+	hasChat   bool // a chat has confirmed a message
+	incident  *incident
+	trouble   event
+	own       *page // nil: it has never paged
+	joined    *page // by its last ruling
+}
+
+// Book knows who was paged about what. Several lanes may use it at once.
+type Book struct {
+	log         *slog.Logger
+	mu          sync.Mutex
+	members     map[uint64]*member
+	memberCount map[recipient]int
+	incidents   map[recipient][]*incident
+	restored    []event // not applied yet, because lanes are loaded in any order
+}
+
+// NewBook returns an empty book.
+func NewBook(log *slog.Logger) *Book {
+	return &Book{log: log, members: map[uint64]*member{}, memberCount: map[recipient]int{}, incidents: map[recipient][]*incident{}}
+}
+
+// logPanic is deferred. The book renders messages, and a panic there must not stop a rollback.
+func (b *Book) logPanic() {
+	if p := recover(); p != nil {
+		b.log.Error("joining pages panicked", "cause", fmt.Sprint(p))
+	}
+}
+
+func (b *Book) lock() {
+	b.mu.Lock()
+	slices.SortFunc(b.restored, func(x, y event) int { return cmp.Compare(x.seq, y.seq) })
+	for _, v := range b.restored {
+		b.apply(v)
+	}
+	b.restored = nil
+}
+
+// Join marks an entry that needs no page of its own. Call Record once it is written, or else Forget.
+func (b *Book) Join(before *watcher.Lane, e *watcher.Entry) {
+	defer b.logPanic()
+	w := before.OpenWatch
+	if w == nil || len(w.Plan.NotificationChannels.ChatChannels) == 0 { // it would be told nowhere
+		return
+	}
+	v := newEvent(before, *e)
+	if !v.isPage && e.JoinedQuestion == nil {
+		return
+	}
+	b.lock()
+	defer b.mu.Unlock()
+	m := b.memberOf(w)
+	p := b.findPage(m, v)
+	isQuestion := e.Reminder != nil || e.Kind == watcher.EntryRulingChanged && e.Ruling.Power >= rules.PowerAsk
+	switch {
+	case e.JoinedQuestion != nil:
+		asker := b.members[e.JoinedQuestion.WatchSeq]
+		if p == nil && asker != nil && asker.recipient != m.recipient {
+			e.PagesOwner, e.OtherWatchCount = true, b.memberCount[m.recipient]-1
+		}
+	case p != nil && (m.hasChat || !isQuestion): // a deadline starts with a confirmed delivery
+		e.PagedByWatchSeq = p.watch
+	case v.role != roleAllClear && e.Kind != watcher.EntryWatchClosed:
+		e.OtherWatchCount = b.memberCount[m.recipient] - 1
+	}
+	if p == nil && v.terms == termsOfRollback { // one vote decides for many lanes, which write at the same time
+		b.enterIncident(m, v).pages[v.terms] = &page{watch: v.watch}
+	}
+}
+
+// Forget takes back the page of an entry that wasn't written.
+func (b *Book) Forget(e watcher.Entry) {
+	b.lock()
+	defer b.mu.Unlock()
+	if m := b.members[e.WatchSeq]; m != nil && m.incident != nil {
+		if p := m.incident.pages[termsOfRollback]; p != nil && p.watch == e.WatchSeq && p.seq == 0 {
+			delete(m.incident.pages, termsOfRollback)
+		}
+	}
+}
+
+// findPage returns the page that stands for the event, or nil. Whoever was paged about a watch hears how it goes on.
+func (b *Book) findPage(m *member, v event) *page {
+	switch {
+	case v.terms == termsOfRollback && m.own == nil && m.joined != nil && m.joined.state == stateOpen:
+		return m.joined
+	case v.role == roleTrouble:
+		return b.findPageOfTrouble(m, v)
+	case m.own != nil || m.incident == nil:
+		return nil
+	case v.role == roleAllClear:
+		return m.joined
+	}
+	p := m.incident.pages[m.trouble.terms]
+	if p != nil && (p.state == stateOpen || p.state == stateRolledBack && m.trouble.rollsBackUnanswered && !v.endsWatch) {
+		return p
+	}
+	return nil
+}
+
+func (b *Book) findPageOfTrouble(m *member, v event) *page {
+	in := b.findIncident(m, v)
+	if in == nil {
+		return nil
+	}
+	switch p := in.pages[v.terms]; {
+	case p == nil || p.state != stateOpen:
+		return nil
+	case p.watch == v.watch && !v.addsRule, p.watch != v.watch && m.own != nil && m.own.state == stateOpen:
+		return nil
+	default:
+		return p
+	}
+}
+
+// findIncident keeps a watch in its incident when more of its rules are breached.
+func (b *Book) findIncident(m *member, v event) *incident {
+	if in := m.incident; in != nil && in.cause.outside == v.cause.outside {
+		return in
+	}
+	for _, in := range b.incidents[m.recipient] {
+		if in.isRecent(v.at) && in.cause.mayBe(v.cause) {
+			return in
+		}
+	}
+	return nil
+}
+
+func (in *incident) isRecent(now time.Time) bool {
+	return now.Sub(in.lastAt).Abs() <= maxPause && now.Sub(in.firstAt) <= maxAge
+}
+
+func (b *Book) enterIncident(m *member, v event) *incident {
+	in := b.findIncident(m, v)
+	if in == nil {
+		in = &incident{cause: v.cause, firstAt: v.at, pages: map[string]*page{}}
+		recent := slices.DeleteFunc(b.incidents[m.recipient], func(old *incident) bool { return !old.isRecent(v.at) })
+		b.incidents[m.recipient] = append(recent, in)
+	}
+	if m.incident != in {
+		m.incident, in.lastAt = in, v.at
+	}
+	return in
+}
+
+// Complete tells a watch that the page which it joined is over. Silence then says nothing about its question, and a breach
+// that goes on needs a page of its own.
+func (b *Book) Complete(w *watcher.Watch, in *watcher.LaneInput) {
+	if w.Ruling.Power == rules.PowerNone || w.RollbackDecision != nil {
+		return
+	}
+	b.lock()
+	defer b.mu.Unlock()
+	switch m := b.members[w.Seq]; {
+	case m == nil || m.joined == nil || m.joined.watch == w.Seq:
+	case w.Question != nil:
+		if w.LinkedQuestion == nil && m.joined.state == stateOver && rollsBackOnSilence(w.Ruling) {
+			in.JoinedQuestionState = watcher.JoinedQuestionWithdrawn
+		}
+	case m.incident != nil && w.LinkedQuestion == nil:
+		p := cmp.Or(m.incident.pages[m.trouble.terms], m.joined)
+		in.IsPageDue = p.watch != w.Seq && p.state != stateOpen && in.Now.Sub(p.endedAt) >= grace
+	}
+}

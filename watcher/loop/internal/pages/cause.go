@@ -1,0 +1,87 @@
+package pages
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"github.com/bakewatch/bakewatch/actions/authority"
+	"github.com/bakewatch/bakewatch/rules"
+	"github.com/bakewatch/bakewatch/watcher"
+)
+
+// recipient is who a page reaches. Receivers route by all of these.
+type recipient struct{ environment, owner, channels string }
+
+func recipientOf(w *watcher.Watch) recipient {
+	return recipient{w.Deployment.Environment, w.Plan.Owner, strings.Join(slices.Sorted(slices.Values(w.Plan.NotificationChannels.PagingChannels)), "\n")}
+}
+
+// cause is what is known about why a watch is in trouble.
+type cause struct {
+	outside string // a shared outage, a suspect or missing data; empty: the deployment may be the cause
+	release string
+	// symptoms are the breached rules. With an outside cause, none means that any symptom fits.
+	symptoms         []string
+	route, errorKind string
+}
+
+func causeOf(w *watcher.Watch, r *authority.Ruling) cause {
+	a, c := r.BreachAttribution(), cause{release: w.Deployment.Release}
+	switch {
+	case a.SharedOutage != nil:
+		return cause{outside: "outage"}
+	case a.SuspectName != "":
+		return cause{outside: "suspect " + a.SuspectName}
+	case r.IsForMissingData:
+		c.outside = "no data"
+	case a.Cause == rules.CauseAffectsAllVersions:
+		c.outside = string(a.Cause)
+	}
+	for _, e := range r.Evaluations {
+		if spec, _ := w.Plan.FindRule(e.RuleName); slices.Contains(r.BreachedRuleNames, e.RuleName) {
+			c.symptoms = append(c.symptoms, symptomOf(spec))
+		}
+		if b := e.Breakdown; b != nil && e.RuleName == r.DecidingRuleName {
+			if c.route = findOnlyBadPart(b.Parts); len(b.ErrorKinds) > 0 {
+				c.errorKind = b.ErrorKinds[0].Name
+			}
+		}
+	}
+	return c
+}
+
+// symptomOf adds the options where the kind alone doesn't say what is measured.
+func symptomOf(spec rules.RuleSpec) string {
+	if spec.Origin != "" || spec.WatchesLife() || slices.Contains([]string{"error-rate", "latency", "crash", "up", "traffic", "security-scan"}, spec.Kind) {
+		return spec.Kind
+	}
+	if spec.Name != spec.Kind {
+		return spec.Kind + " " + spec.Name
+	}
+	return spec.Kind + string(spec.Options)
+}
+
+// findOnlyBadPart returns the route that fails ten times as often as any other, or "".
+func findOnlyBadPart(parts []rules.Part) string {
+	if len(parts) < 2 || !parts[0].IsWorse || slices.ContainsFunc(parts[1:], func(p rules.Part) bool {
+		return 10*p.BadEvents*parts[0].TotalEvents > parts[0].BadEvents*p.TotalEvents
+	}) {
+		return ""
+	}
+	return parts[0].Name
+}
+
+// mayBe reports whether two watches seem to have one cause. Whatever tells them apart counts, because a second page
+// costs less than a missing one.
+func (c cause) mayBe(other cause) bool {
+	differ := func(a, b string) bool { return cmp.Or(a, b) != cmp.Or(b, a) }
+	switch {
+	case c.outside != other.outside, differ(c.release, other.release):
+		return false
+	case c.release != "" && other.release != "", c.outside != "" && c.symptoms == nil:
+		return true
+	}
+	return !differ(c.route, other.route) && !differ(c.errorKind, other.errorKind) &&
+		slices.ContainsFunc(c.symptoms, func(s string) bool { return slices.Contains(other.symptoms, s) })
+}

@@ -1,0 +1,32 @@
+package messages
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/bakewatch/bakewatch/actions"
+	"github.com/bakewatch/bakewatch/watcher"
+)
+
+// IsPage reports whether the message about an entry goes to the pagers of the watch that is open before it.
+func IsPage(before watcher.Lane, e watcher.Entry) bool {
+	render, known := renderersByEntryKind[e.Kind]
+	if !known || before.OpenWatch == nil || e.PagedByWatchSeq != 0 || !MayAskOrPage(e) {
+		return false
+	}
+	before.DamageReason = ""
+	after := before.WithEntryApplied(e)
+	if after.SuspendedReason != "" || after.DamageReason != "" {
+		return false
+	}
+	w := cmp.Or(after.OpenWatch, before.OpenWatch)
+	return slices.Contains(render(&actions.Message{}, messageContext{before.OpenWatch, w, before.Ledger, e}), actions.AudiencePage)
+}
+
+// describeJoinableWatches tells whoever is paged that other services won't page for the same problem.
+func describeJoinableWatches(e watcher.Entry) []string {
+	if e.OtherWatchCount == 0 {
+		return nil
+	}
+	return []string{"This page also stands for any of your " + formatCountWithNoun(e.OtherWatchCount+1, "watched deployment") + " with the same problem. To see them: bakewatch list --open"}
+}
