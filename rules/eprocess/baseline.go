@@ -69,9 +69,9 @@ func clampShare(share float64) float64 { return max(minShare, min(maxNullShare, 
 
 // EstimateBaseline learns what is normal from up to seven days of rows, oldest first. ok is false if they have no events.
 func EstimateBaseline(rows []Counts, o BaselineOptions) (b Baseline, ok bool) {
-	allDays := withoutOutages(rows, o)
+	allDays, outages := withoutOutages(rows, o)
 	lastDays := lastDaysWithEnoughBadEvents(allDays, o)
-	usualRows := withoutOutliers(lastDays)
+	usualRows := withoutOutliers(withoutTotalFailures(lastDays))
 	sample := Sum(usualRows)
 	if !sample.hasEvents() {
 		return Baseline{}, false
@@ -95,6 +95,9 @@ func EstimateBaseline(rows []Counts, o BaselineOptions) (b Baseline, ok bool) {
 		b.learnBursts(allDays, o)
 	}
 	b.hasBatches = comeInBatches(rows)
+	if outages > 1 { // then another may come
+		lastDays = rows[len(rows)-len(lastDays):]
+	}
 	b.learnEpisodes(lastDays, o)
 	return b, true
 }

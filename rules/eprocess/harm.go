@@ -66,12 +66,13 @@ func (b *Baseline) learnBursts(rows []Counts, o BaselineOptions) {
 	}
 }
 
-// mayBeBurst reports whether the trouble is no larger than bursts that the service has recovered from.
+// mayBeBurst reports whether the trouble is no larger than bursts that the service has recovered from, and hasn't lasted.
 func (t *testWithOnsets) mayBeBurst() bool {
+	const maxSeconds = 420 // of bad steps
 	for i := range t.onsets {
 		if excess, _ := t.baseline.ExcessBadEvents(t.onsets[i].badStepCounts); excess >= t.baseline.maxBurstEvents {
 			return false
 		}
 	}
-	return t.baseline.maxBurstEvents > 0
+	return t.baseline.maxBurstEvents > 0 && t.badStepsSinceOnset() < t.stepsInSeconds(maxSeconds)
 }

@@ -86,14 +86,14 @@ func TestFailedRunOfJobCountsAsOneMinute(t *testing.T) {
 	}
 }
 
-func TestBurstOfUsualSizeIsNoBreachHoweverLongItLasts(t *testing.T) {
+func TestBurstOfUsualSizeIsNoBreachUntilItLasts(t *testing.T) {
 	config := configWithoutControl(baselineOf(2, func(minute int) Counts {
 		if -minute%700 > 690 {
 			return Counts{60, 4}
 		}
 		return Counts{60, float64(-minute % 5 / 4)}
 	}))
-	if question, _ := stepsToAct(config, always(Counts{15, 1})); question < 40 || question > 115 {
+	if question, _ := stepsToAct(config, always(Counts{15, 1})); question < 28 || question > 45 {
 		t.Errorf("asked after %d errors, and bursts have 36", question)
 	}
 }

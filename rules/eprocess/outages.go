@@ -12,18 +12,18 @@ const (
 )
 
 // withoutOutages makes the rows of long outages missing. Otherwise they would make any version look normal. One that hasn't
-// ended stays, unless most events fail: it may be how the service is now.
-func withoutOutages(rows []Counts, o BaselineOptions) []Counts {
+// ended stays: it may be how the service is now.
+func withoutOutages(rows []Counts, o BaselineOptions) (others []Counts, outages float64) {
 	if o.FewerIsWorse {
-		return rows
+		return rows, 0
 	}
 	size := o.rowsInMinutes(10)
 	periods, limit := SumInGroups(rows, size), outageFactor*medianShare(SumInGroups(rows, o.rowsInMinutes(30)))
-	others, outages := slices.Clone(rows), 0.0
+	others = slices.Clone(rows)
 	for from := 0; from < len(periods); from++ {
 		to, busy := endOfTrouble(periods, from, limit)
 		sum := Sum(periods[from:to])
-		if busy >= 2 && busy*size > o.rowsInMinutes(minOutageMinutes) && sum.Bad >= minHarmEvents && (to < len(periods)-1 || sum.BadShare() >= 0.5) {
+		if busy >= 2 && busy*size > o.rowsInMinutes(minOutageMinutes) && sum.Bad >= minHarmEvents && to < len(periods)-1 {
 			for i := max(0, from-1) * size; i < min(len(rows), (to+1)*size); i++ { // with its edges
 				others[i] = MissingCounts
 			}
@@ -32,9 +32,9 @@ func withoutOutages(rows []Counts, o BaselineOptions) []Counts {
 		from = to
 	}
 	if outages > maxOutagesPerDay*max(1, float64(len(rows))*o.rowMinutes()/minutesPerDay) || !Sum(others).hasEvents() {
-		return rows
+		return rows, 0
 	}
-	return others
+	return others, outages
 }
 
 // endOfTrouble returns the next period that keeps to the limit, and how many before it had events.
@@ -61,4 +61,22 @@ func medianShare(periods []Counts) float64 {
 	}
 	slices.Sort(shares)
 	return shares[len(shares)/2]
+}
+
+// withoutTotalFailures makes the rows missing in which most events were bad, however often, if the service is mostly far better.
+func withoutTotalFailures(rows []Counts) []Counts {
+	isOutage := func(c Counts) bool { return c.Bad >= 30 && 2*c.Bad >= c.Total }
+	if !slices.ContainsFunc(rows, isOutage) {
+		return rows
+	}
+	others := slices.Clone(rows)
+	for i, c := range others {
+		if isOutage(c) {
+			others[i] = MissingCounts
+		}
+	}
+	if sum := Sum(others); sum.BadShare() < 0.05 && 2*sum.Total > Sum(rows).Total {
+		return others
+	}
+	return rows
 }

@@ -18,7 +18,8 @@ func EstimateRateBaseline(rows []Counts, o BaselineOptions) (b Baseline, ok bool
 		return b, false
 	}
 	b.timeOfDay, b.maxBurstEvents = nil, 0 // these are about requests
-	usualGroups := withoutOutliers(lastDaysWithEnoughBadEvents(withoutOutages(groups, o), o))
+	groups, _ = withoutOutages(groups, o)
+	usualGroups := withoutOutliers(lastDaysWithEnoughBadEvents(groups, o))
 	usualRows := slices.Clone(rows[(len(groups)-len(usualGroups))*rowsPerCrashLoop:])
 	for i := range usualRows {
 		if !usualGroups[i/rowsPerCrashLoop].IsKnown() {

@@ -88,7 +88,7 @@ func (b Baseline) dailyIncrease(t Tolerance) float64 {
 // IsOneDayEnough reports whether more days would add little to these rows, for a watch of this length. They add much if the
 // day has few bad events besides an outage, or had trouble at the time of the watch.
 func IsOneDayEnough(rows []Counts, o BaselineOptions, watch time.Duration) bool {
-	if Sum(rows).Bad < EnoughBadEvents || Sum(withoutOutages(rows, o)).Bad < EnoughBadEvents {
+	if usual, _ := withoutOutages(rows, o); !Sum(usual).IsKnown() || Sum(usual).Bad < EnoughBadEvents {
 		return false
 	}
 	b, _ := EstimateBaseline(rows, o)

@@ -43,3 +43,17 @@ func TestDailyTroubleIsToleratedOnlyAtItsTimeAndSize(t *testing.T) {
 		}
 	}
 }
+
+func TestTroubleLikeThatOfTheOnlyKnownDayOnlyAsks(t *testing.T) {
+	config := configWithoutControl(baselineOf(1, func(minute int) Counts {
+		if minute < 90-minutesPerDay {
+			return Counts{600, 32}
+		}
+		return Counts{600, 1}
+	}))
+	for bad, rollsBack := range map[float64]bool{8: false, 45: true} {
+		if question, rollback := stepsToAct(config, always(Counts{150, bad})); question == 0 || rollback > 0 != rollsBack {
+			t.Errorf("%v of 150: asked at step %d, rolled back at %d", bad, question, rollback)
+		}
+	}
+}
