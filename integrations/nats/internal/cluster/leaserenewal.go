@@ -7,6 +7,8 @@ import (
 	"log/slog"
 	"time"
 
+	"github.com/cenkalti/backoff/v4"
+
 	"github.com/bakewatch/bakewatch/integrations/nats/internal/wire"
 )
 
@@ -89,23 +91,28 @@ func (l *Lease) renewOnce(ctx context.Context, r *LeaseRecord, deadline time.Tim
 	return l.writeRecordIfUnchanged(ctx, r)
 }
 
-const leaseReleaseTimeout = 2 * time.Second
+const (
+	leaseReleaseTimeout = 2 * time.Second
+	leaseReleasePause   = 10 * time.Millisecond
+)
 
 // release deletes the lease, so that a standby takes over at once.
 func (l *Lease) release(ctx context.Context, r LeaseRecord) {
 	ctx, cancel := context.WithTimeout(ctx, min(l.timing.RenewInterval, leaseReleaseTimeout))
 	defer cancel()
-	deleteAfter := func(seq uint64) error {
-		_, err := l.factStore.putIfUnchanged(ctx, Fact{Kind: FactKindLease, Key: l.key, IsDeleted: true, Seq: seq}, deletionMarkerTTL)
-		return err
-	}
-	err := deleteAfter(r.seq)
-	if wire.IsConflict(err) {
-		// The last renewal may have arrived without an acknowledgement.
-		if found, _, readErr := l.readRecord(ctx); readErr == nil && found.HolderNonce == r.HolderNonce && found.Epoch == r.Epoch {
-			err = deleteAfter(found.seq)
+	err := backoff.Retry(func() error {
+		_, err := l.factStore.putIfUnchanged(ctx, Fact{Kind: FactKindLease, Key: l.key, IsDeleted: true, Seq: r.seq}, deletionMarkerTTL)
+		if !wire.IsConflict(err) {
+			return backoff.Permanent(err)
 		}
-	}
+		// The last renewal may have arrived without an acknowledgement, or still be on its way through a cluster.
+		found, _, readErr := l.readRecord(ctx)
+		if readErr != nil || found.HolderNonce != r.HolderNonce || found.Epoch != r.Epoch {
+			return backoff.Permanent(err)
+		}
+		r.seq = found.seq
+		return err
+	}, backoff.WithContext(backoff.NewConstantBackOff(leaseReleasePause), ctx))
 	if err != nil {
 		l.log.Warn("can't release the lease, a standby has to wait until it expires", slog.Any("error", err))
 	}
