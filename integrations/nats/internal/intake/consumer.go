@@ -19,7 +19,7 @@ import (
 	"github.com/bakewatch/bakewatch/integrations/nats/internal/workers"
 )
 
-// ConsumerConfig configures an Consumer. All fields are optional.
+// ConsumerConfig configures a Consumer. All fields are optional.
 type ConsumerConfig struct {
 	ConsumerName string // of the durable consumer; default "bakewatch" or "bakewatch-PARTITION"
 	// OrderingKeyFunc returns the same key for events that must be processed in order;
