@@ -209,6 +209,18 @@ func TestDamagedStoreIsReportedAndLeftAsItIs(t *testing.T) {
 	}
 }
 
+func TestKilledStoreIsNotDamaged(t *testing.T) {
+	t.Parallel()
+	from := newEmbedded(t)
+	conn, dir := fill(t, from), from.NATS.StoreDir
+	address, sum := must(os.ReadFile(filepath.Join(dir, "nats.json"))), filepath.Join(dir, dataFolder, "$G/streams", nats.JournalStreamName, "meta.sum")
+	check(conn.Close(t.Context()), os.WriteFile(filepath.Join(dir, "nats.json"), address, 0o600))
+	check(os.WriteFile(sum, []byte("of older settings"), 0o600), os.Chtimes(sum, time.Time{}, time.Unix(1, 0)))
+	if r := must(VerifyStore(t.Context(), dir, nil)); len(r.Violations) > 0 {
+		t.Error(r.Violations)
+	}
+}
+
 func TestOnlyTheDaemonsOwnStoreCountsAsRunning(t *testing.T) {
 	t.Parallel()
 	live := newEmbedded(t)

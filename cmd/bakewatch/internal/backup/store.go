@@ -63,7 +63,7 @@ func withCopy(ctx context.Context, dir, scratchParent string, use func(*nats.Con
 		damage = append(damage, missingFacts)
 	}
 	return withScratch(scratchParent, func(scratch nats.Config) error {
-		for _, name := range []string{dataFolder, "format", "damaged/new"} {
+		for _, name := range []string{dataFolder, "format", "damaged/new", "nats.json", "starting"} { // the last two tell of a kill
 			if err := copyTree(filepath.Join(dir, name), filepath.Join(scratch.StoreDir, name)); err != nil {
 				return fmt.Errorf("copy store %s: %w", dir, err)
 			}
@@ -87,7 +87,10 @@ func copyTree(from, to string) error {
 	case err != nil:
 		return err
 	case info.Mode().IsRegular():
-		return copyFile(from, to)
+		if err := copyFile(from, to); err != nil {
+			return err
+		}
+		return os.Chtimes(to, info.ModTime(), info.ModTime()) // tells an unfinished change from damage
 	}
 	entries, err := os.ReadDir(from)
 	err = errors.Join(err, os.MkdirAll(to, 0o700))

@@ -59,7 +59,8 @@ func Start(ctx context.Context, cfg Config) (_ *Server, err error) {
 	if err := store.CheckFormatFile(cfg.StoreDir); err != nil {
 		return nil, err
 	}
-	if err := storefiles.Mend(cfg.StoreDir); err != nil {
+	lastURL, _, _ := Find(cfg.StoreDir) // only Close clears it
+	if err := storefiles.Mend(cfg.StoreDir, lastURL != ""); err != nil {
 		return nil, err
 	}
 	if e.serverLoginKey, err = loadOrCreateServerLoginKey(cfg.StoreDir); err != nil {
@@ -76,6 +77,9 @@ func (e *Server) start(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("configure embedded NATS: %w", err)
 	}
+	if err := storefiles.MarkStarting(e.cfg.StoreDir); err != nil {
+		return err
+	}
 	s.SetLoggerV2(e.log, false, false, false)
 	e.server.Store(s)
 	go s.Start()
@@ -85,7 +89,7 @@ func (e *Server) start(ctx context.Context) error {
 	if address, ok := s.Addr().(*net.TCPAddr); ok {
 		e.options.Port = address.Port // so that clients find the next server too
 	}
-	return writeAddressFile(e.cfg.StoreDir, s.ClientURL())
+	return errors.Join(writeAddressFile(e.cfg.StoreDir, s.ClientURL()), storefiles.MarkStarted(e.cfg.StoreDir))
 }
 
 func (e *Server) stop() {

@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"crypto/sha256"
 	"encoding/binary"
-	"encoding/hex"
+	"fmt"
 	"hash"
 
 	"github.com/minio/highwayhash"
@@ -14,15 +14,21 @@ import (
 //
 //	length(4) sequence(8) time(8) subject length(2) subject [header length(4) headers] body checksum(8)
 const (
-	prefixSize   = 22
-	checksumSize = 8
-	hasHeaders   = 1 << 31 // in the length
+	prefixSize    = 22
+	checksumSize  = 8
+	hasHeaders    = 1 << 31 // in the length
+	seqFlags      = 3 << 62 // the record is erased, or a tombstone
+	maxRecordSize = 32 << 20
 )
 
 func newChecksum(name string) hash.Hash64 {
 	key := sha256.Sum256([]byte(name))
 	sum, _ := highwayhash.New64(key[:]) // fails only for a key of another size
 	return sum
+}
+
+func newBlockChecksum(stream string, number int) hash.Hash64 {
+	return newChecksum(fmt.Sprintf("%s-%d", stream, number))
 }
 
 // intactRecords returns the block without the bytes that are no record. Each record has a checksum, so those
@@ -71,9 +77,10 @@ func isHeaderLength(n int, content []byte) bool {
 // isCompressed is true only if an operator has turned on compression.
 func isCompressed(block []byte) bool { return bytes.HasPrefix(block, []byte("cmp")) }
 
-func hasChecksum(settings, want []byte, sum hash.Hash64) bool {
-	sum.Write(settings)
-	return hex.EncodeToString(sum.Sum(nil)) == string(want)
+func checksumOf(content []byte, name string) []byte {
+	sum := newChecksum(name)
+	sum.Write(content)
+	return sum.Sum(nil)
 }
 
 // isPosition reports whether b has the form of a consumer's position, which has no checksum: two bytes of

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"encoding/binary"
 	"slices"
+	"strings"
 	"testing"
 )
 
@@ -36,4 +37,29 @@ func FuzzShortenedPositionIsRefused(f *testing.F) {
 			t.Errorf("%v is a position without its last byte too", b)
 		}
 	})
+}
+
+func TestOnlyARecordThatAKillCutIsUnfinished(t *testing.T) {
+	sized := func(seq uint64, size int) []byte {
+		return newRecord(seq, strings.Repeat("x", size-len(newRecord(0, ""))))
+	}
+	flipped := func(b []byte, at int) []byte { b[at] ^= 1; return b }
+	check := func(name string, block []byte, indexed uint64, want int) {
+		if got := finishedSize(block, newChecksum("S-1"), indexed); got != want {
+			t.Errorf("%s: got %d, want %d", name, got, want)
+		}
+	}
+	for written := 1; written < 50; written++ {
+		first := sized(7, pageSize-written)
+		check("message", slices.Concat(first, sized(8, 50))[:pageSize], 7, len(first))
+		check("tombstone", slices.Concat(first, sized(1<<62|3, 50))[:pageSize], 7, len(first))
+		check("once whole", slices.Concat(first, sized(8, 50))[:pageSize], 8, pageSize)
+	}
+	check("first of its block", sized(8, 5000)[:pageSize], 7, 0)
+	check("within a page", sized(8, 5000)[:4000], 0, 4000)
+	check("whole", sized(8, pageSize), 0, pageSize)
+	check("flipped body", flipped(sized(8, pageSize), 99), 0, pageSize)
+	check("flipped length", flipped(slices.Concat(sized(7, 96), sized(8, 4000)), 2), 0, pageSize)
+	check("zeros", make([]byte, pageSize), 0, pageSize)
+	check("ones", bytes.Repeat([]byte{255}, pageSize), 0, pageSize)
 }

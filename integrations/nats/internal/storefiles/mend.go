@@ -5,6 +5,7 @@
 package storefiles
 
 import (
+	"encoding/hex"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -23,9 +24,14 @@ const (
 )
 
 // Mend takes what is damaged out of the streams in a store directory, and keeps the damaged files. See Unreported.
-func Mend(dir string) error {
+// wasRunning says that the last server started and never stopped.
+func Mend(dir string, wasRunning bool) error {
+	wasStarting := exists(filepath.Join(dir, startingFile))
 	m := mender{dir: dir, files: os.DirFS(filepath.Join(dir, streamsFolder))}
 	for _, stream := range m.list("[^.]*") { // the server deletes those with a dot
+		if wasRunning || wasStarting {
+			m.settleAfterKill(stream, wasStarting)
+		}
 		blocks := m.list(stream + "/msgs/*.blk")
 		m.mendBlocks(stream, blocks)
 		if len(blocks) == 0 && len(m.read(stream+"/meta.sum")) > 0 {
@@ -54,22 +60,29 @@ type mender struct {
 }
 
 func (m *mender) mendBlocks(stream string, blocks []string) {
-	last := 0
-	for _, name := range blocks {
-		last = max(last, blockNumber(name))
-	}
 	for _, name := range blocks {
 		block := m.read(name)
 		if isCompressed(block) {
 			continue
 		}
-		if intact := intactRecords(block, newChecksum(fmt.Sprintf("%s-%d", stream, blockNumber(name)))); len(intact) < len(block) {
+		if intact := intactRecords(block, newBlockChecksum(stream, blockNumber(name))); len(intact) < len(block) {
 			m.keep(name)
 			// A block that its index doesn't know makes the server rebuild that, and still remember the last sequence.
-			m.write(streamsFolder, fmt.Sprintf("%s/msgs/%d.blk", stream, last+1), nil)
+			m.write(streamsFolder, blockName(stream, lastBlockNumber(blocks)+1), nil)
 			m.write(streamsFolder, name, intact)
 		}
 	}
+}
+
+func blockName(stream string, number int) string {
+	return fmt.Sprintf("%s/msgs/%d.blk", stream, number)
+}
+
+func lastBlockNumber(blocks []string) (last int) {
+	for _, name := range blocks {
+		last = max(last, blockNumber(name))
+	}
+	return last
 }
 
 func blockNumber(name string) int {
@@ -80,7 +93,7 @@ func blockNumber(name string) int {
 // mendSettings removes damaged settings. The daemon then creates the stream or consumer again, which finds its data.
 func (m *mender) mendSettings(folder, name string) {
 	settings, sum := m.read(folder+"/meta.inf"), m.read(folder+"/meta.sum")
-	if len(settings)+len(sum) > 0 && !hasChecksum(settings, sum, newChecksum(name)) {
+	if len(settings)+len(sum) > 0 && hex.EncodeToString(checksumOf(settings, name)) != string(sum) {
 		m.keepAndRemove(folder + "/meta.inf")
 		m.keepAndRemove(folder + "/meta.sum")
 	}
@@ -95,7 +108,12 @@ func (m *mender) keep(name string) {
 }
 
 func (m *mender) keepAndRemove(name string) {
-	if m.keep(name); m.err == nil {
+	m.keep(name)
+	m.remove(name)
+}
+
+func (m *mender) remove(name string) {
+	if m.err == nil {
 		m.err = os.RemoveAll(filepath.Join(m.dir, streamsFolder, name))
 	}
 }
