@@ -16,6 +16,7 @@ type evidence struct {
 
 	countsSinceDeploymentFilter counting.CountsSinceDeploymentFilter
 	badEventCarryOver           counting.BadEventCarryOver
+	largestTear                 float64         // the most events that were counted early, also before the deployment
 	window                      counting.Window // of bad, good and all events
 	limitBrokenSince            time.Time       // zero: it is not broken
 	lastObservedAt              time.Time
@@ -39,6 +40,7 @@ func (e *evidence) AddQueryResultsAndEvaluate(at time.Time, got []rules.QueryRes
 func (e *evidence) addResults(at time.Time, got []rules.QueryResult) counting.InstantStatus {
 	observation, err := e.readObservation(got)
 	if err == nil && e.MeasureKind == MeasureBadRatio { // also during the warm-up, whose last scrape may be ahead
+		e.largestTear = max(e.largestTear, observation.GoodEventsCountedEarly)
 		observation.BadEvents = e.badEventCarryOver.CapBadEventsAtTotal(observation.BadEvents-observation.GoodEventsCountedEarly, max(observation.TotalEvents, observation.BadEvents))
 	}
 	isFirstAfterGap := e.MeasureKind != MeasureCurrentValue && e.countsSinceDeploymentFilter.UpdateAndCheckFirstAfterGap(at, err == nil)
@@ -107,6 +109,7 @@ func (e *evidence) setVerdictAndReasonFromWindow(evaluation *rules.Evaluation, l
 	}
 	if broken {
 		e.setBreachedVerdictIfLongEnough(evaluation)
+		e.doubtBreachIfMiscounted(evaluation)
 		e.considerPast(evaluation)
 	} else {
 		e.limitBrokenSince = time.Time{}

@@ -101,6 +101,7 @@ func (e *evidenceWithLookBack) LearnBaseline(results [][]rules.QueryResult, bad 
 			e.past.add(evaluation, e.Limits)
 		}
 	}
+	e.largestTear = max(e.largestTear, replayed.largestTear)
 	e.baselineRequest, e.replacedDeployment = rules.BaselineRequest{}, nil
 }
 
@@ -120,7 +121,7 @@ func (p *limitCheckBeforeDeployment) add(e rules.Evaluation, limits Limits) {
 	p.wasMeasured = true
 	value := *e.MeasuredValue
 	switch {
-	case e.Verdict != rules.VerdictBreached:
+	case e.Verdict != rules.VerdictBreached && e.Sign != rules.SignDoubt: // a doubt doesn't show that the limit was kept
 	case limits.isAboveMax(value) && (p.worstAboveMax == nil || value > *p.worstAboveMax):
 		p.worstAboveMax = &value
 	case !limits.isAboveMax(value) && (p.worstBelowMin == nil || value < *p.worstBelowMin):
