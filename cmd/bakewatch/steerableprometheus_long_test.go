@@ -3,16 +3,15 @@
 package main
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"math"
 	"net/http"
 	"net/http/httptest"
-	"os"
-	"path/filepath"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
@@ -20,52 +19,93 @@ import (
 	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/model/value"
 	"github.com/prometheus/prometheus/promql/parser"
-	"github.com/prometheus/prometheus/storage"
 	"github.com/prometheus/prometheus/tsdb"
 
 	"github.com/bakewatch/bakewatch/integrations/prometheus/embedded"
 )
 
-// steerableServices are the services of one story, with their past. Prometheus scrapes them together.
+// steerableServices are the services of one story, with their past. Their samples are written when they are needed,
+// with the times of punctual scrapes. A real scraper would leave gaps on a busy machine.
 type steerableServices struct {
 	mu             sync.Mutex
 	servicesByName map[string]*steerableService
-	countedUntil   time.Time // zero: the past isn't over
+	countedUntil   time.Time
+	store          *tsdb.DB // nil: it isn't open
+	scrapedAt      time.Time
+	lastScrape     []seriesValue
+	labelsBySeries map[string]labels.Labels
 }
 
 // changeService changes a service, which is created if it's new. Its requests until now still count as before.
 func (s *steerableServices) changeService(name string, change func(*steerableService) error) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.countRequestsUntil(time.Now())
+	if err := s.scrapeUntil(time.Now()); err != nil {
+		return err
+	}
 	if s.servicesByName[name] == nil {
 		s.servicesByName[name] = newSteerableService(name)
 	}
 	return change(s.servicesByName[name])
 }
 
-// countRequestsUntil needs the lock.
-func (s *steerableServices) countRequestsUntil(now time.Time) {
-	if s.countedUntil.IsZero() {
-		return
+const steerableScrapeInterval = 500 * time.Millisecond
+
+// scrapeUntil writes the scrapes that are due. It needs the lock.
+func (s *steerableServices) scrapeUntil(now time.Time) error {
+	if s.store == nil {
+		return nil
 	}
+	for now.Sub(s.scrapedAt) >= steerableScrapeInterval {
+		if err := s.scrape(s.scrapedAt.Add(steerableScrapeInterval)); err != nil {
+			return err
+		}
+	}
+	s.countRequestsUntil(now)
+	return nil
+}
+
+func (s *steerableServices) countRequestsUntil(now time.Time) {
 	for _, service := range s.servicesByName {
 		service.countRequestsDuring(now.Sub(s.countedUntil))
 	}
 	s.countedUntil = now
 }
 
-// ServeHTTP is the target that Prometheus scrapes.
-func (s *steerableServices) ServeHTTP(w http.ResponseWriter, _ *http.Request) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.countRequestsUntil(time.Now())
-	w.Header().Set("Content-Type", "text/plain; version=0.0.4")
+// scrape writes a sample of every series, and ends those that are gone, as Prometheus does.
+func (s *steerableServices) scrape(at time.Time) error {
+	s.countRequestsUntil(at)
+	values := make(map[string]float64, len(s.lastScrape))
+	for _, m := range s.lastScrape {
+		values[m.series] = math.Float64frombits(value.StaleNaN)
+	}
+	s.scrapedAt, s.lastScrape = at, s.lastScrape[:0]
 	for _, service := range s.servicesByName {
-		for _, m := range service.collectMetrics() {
-			fmt.Fprintln(w, m.series, m.value)
+		s.lastScrape = append(s.lastScrape, service.collectMetrics()...)
+	}
+	for _, m := range s.lastScrape {
+		values[m.series] = m.value
+	}
+	appender := s.store.Appender(context.Background())
+	for series, v := range values {
+		known, err := s.parseSeries(series)
+		if err == nil {
+			_, err = appender.Append(0, known, at.UnixMilli(), v)
+		}
+		if err != nil {
+			return errors.Join(fmt.Errorf("%s at %s: %w", series, at, err), appender.Rollback())
 		}
 	}
+	return appender.Commit()
+}
+
+func (s *steerableServices) parseSeries(series string) (known labels.Labels, err error) {
+	known, found := s.labelsBySeries[series]
+	if !found {
+		known, err = parser.NewParser(parser.Options{}).ParseMetric(series)
+		s.labelsBySeries[series] = known
+	}
+	return known, err
 }
 
 // steerablePastPeriod is a part of a service's past, in which a version did the same all the time.
@@ -89,103 +129,81 @@ func setStartOfPastPeriods(periods []steerablePastPeriod, end time.Time) {
 	}
 }
 
-// pastWriter writes samples of a time before the first scrape.
-type pastWriter struct {
-	storage.Appender
-	labelsBySeries map[string]labels.Labels
-}
-
-func (w *pastWriter) append(at time.Time, metrics []seriesValue) error {
-	for _, m := range metrics {
-		known, found := w.labelsBySeries[m.series]
-		if !found {
-			var err error
-			if known, err = parser.NewParser(parser.Options{}).ParseMetric(m.series); err != nil {
+// writePast opens the store, and writes a scrape for every second of the past.
+func (s *steerableServices) writePast(storeDir string, periods []steerablePastPeriod, end time.Time) (err error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	options := tsdb.DefaultOptions()
+	options.WALSegmentSize, options.StripeSize = -1, 1<<8 // no log, and few series
+	if s.store, err = tsdb.Open(storeDir, promslog.NewNopLogger(), nil, options, nil); err != nil {
+		return err
+	}
+	s.store.DisableCompactions()
+	periods = slices.SortedStableFunc(slices.Values(periods), func(a, b steerablePastPeriod) int { return a.startsAt.Compare(b.startsAt) })
+	s.countedUntil, s.labelsBySeries = periods[0].startsAt.Add(-time.Second), map[string]labels.Labels{}
+	for at := periods[0].startsAt; at.Before(end); at = at.Add(time.Second) {
+		for len(periods) > 0 && !periods[0].startsAt.After(at) {
+			if err := s.beginPastPeriod(periods[0]); err != nil {
 				return err
 			}
-			w.labelsBySeries[m.series] = known
+			periods = periods[1:]
 		}
-		if _, err := w.Append(0, known, at.UnixMilli(), m.value); err != nil {
-			return fmt.Errorf("%s at %s: %w", m.series, at, err)
+		if err := s.scrape(at); err != nil {
+			return err
 		}
 	}
 	return nil
 }
 
-// writePast writes a sample of every series for every second of the past, into the folder of an embedded Prometheus
-// that isn't open.
-func (s *steerableServices) writePast(storeDir string, periods []steerablePastPeriod, end time.Time) (err error) {
-	db, err := tsdb.Open(filepath.Join(storeDir, "tsdb"), promslog.NewNopLogger(), nil, tsdb.DefaultOptions(), nil)
-	if err != nil {
-		return err
-	}
-	defer func() { err = errors.Join(err, db.Close()) }()
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	periods = slices.SortedStableFunc(slices.Values(periods), func(a, b steerablePastPeriod) int { return a.startsAt.Compare(b.startsAt) })
-	w := pastWriter{db.Appender(context.Background()), map[string]labels.Labels{}}
-	for at := periods[0].startsAt; at.Before(end); at = at.Add(time.Second) {
-		for len(periods) > 0 && !periods[0].startsAt.After(at) {
-			if err := s.beginPastPeriod(w, periods[0]); err != nil {
-				return err
-			}
-			periods = periods[1:]
-		}
-		for _, service := range s.servicesByName {
-			service.countRequestsDuring(time.Second)
-			if err := w.append(at, service.collectMetrics()); err != nil {
-				return err
-			}
-		}
-	}
-	s.countedUntil = end
-	return w.Commit()
-}
-
-// beginPastPeriod ends the series of pods that are gone, as Prometheus does at the next scrape.
-func (s *steerableServices) beginPastPeriod(w pastWriter, p steerablePastPeriod) error {
+func (s *steerableServices) beginPastPeriod(p steerablePastPeriod) error {
 	service := s.servicesByName[p.service]
 	if service == nil {
 		service = newSteerableService(p.service)
 		s.servicesByName[p.service] = service
 	}
-	before := service.collectMetrics()
 	if service.liveVersion() != p.version {
 		service.deploy(p.version, 1)
 	}
-	if err := service.steer(p.version, p.options); err != nil {
-		return err
-	}
-	after := service.collectMetrics()
-	var gone []seriesValue
-	for _, m := range before {
-		if !slices.ContainsFunc(after, func(still seriesValue) bool { return still.series == m.series }) {
-			gone = append(gone, seriesValue{m.series, math.Float64frombits(value.StaleNaN)})
-		}
-	}
-	return w.append(p.startsAt, gone)
+	return service.steer(p.version, p.options)
 }
 
-// startSteerablePrometheus scrapes the services twice a second, and returns the URL of the API.
-func startSteerablePrometheus(storeDir string, s *steerableServices) (url string, stop func() error, err error) {
-	target := httptest.NewServer(s)
-	scrapeFile := filepath.Join(storeDir, "scrape.yaml")
-	scrapes := fmt.Sprintf("scrape_configs: [{job_name: services, scrape_interval: 500ms, scrape_timeout: 500ms, honor_labels: true, static_configs: [{targets: [%q]}]}]",
-		strings.TrimPrefix(target.URL, "http://"))
-	if err := os.WriteFile(scrapeFile, []byte(scrapes), 0o600); err != nil {
-		return "", nil, err
+// answerQuery passes a request to Prometheus' API, once the samples up to now are written.
+func (s *steerableServices) answerQuery(w http.ResponseWriter, r *http.Request) error {
+	s.mu.Lock()
+	err := s.scrapeUntil(time.Now())
+	archive := embedded.NewArchive(s.store) // one for each request, because it runs one query at a time
+	s.mu.Unlock()
+	defer archive.Close()
+	form, errForm := io.ReadAll(r.Body)
+	if err := errors.Join(err, errForm); err != nil {
+		return err
 	}
-	server, err := embedded.Open(embedded.Config{StoreDir: storeDir, ScrapeConfigFile: scrapeFile})
+	request := r.Clone(r.Context())
+	request.URL.Scheme, request.URL.Host, request.Body = "http", r.Host, io.NopCloser(bytes.NewReader(form))
+	response, err := archive.Transport().RoundTrip(request)
 	if err != nil {
-		return "", nil, err
+		return err
 	}
-	ended := make(chan error, 1)
-	go func() { ended <- server.RunScraping(context.Background()) }()
-	api := httptest.NewServer(server.Handler())
+	defer response.Body.Close()
+	w.Header().Set("Content-Type", response.Header.Get("Content-Type"))
+	w.WriteHeader(response.StatusCode)
+	_, _ = io.Copy(w, response.Body) // the client may have given up
+	return nil
+}
+
+// startSteerablePrometheus returns the URL of the API. The past must be written.
+func startSteerablePrometheus(s *steerableServices) (url string, stop func() error) {
+	api := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if err := s.answerQuery(w, r); err != nil {
+			http.Error(w, err.Error(), http.StatusInternalServerError)
+		}
+	}))
 	return api.URL + "/prometheus", func() error {
 		api.Close()
-		err := errors.Join(server.Close(), <-ended)
-		target.Close()
-		return err
-	}, nil
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		store := s.store
+		s.store = nil
+		return store.Close()
+	}
 }

@@ -52,7 +52,7 @@ func TestStories(t *testing.T) {
 			"deploy": deployInStory, "serve": changeBehaviorInStory, "relabel": relabelServiceInStory,
 			"live": expectLiveVersionInStory, "notified": expectNotificationInStory, "api": printAPIResponseInStory, "logged": expectLogLineInStory,
 			"cluster": startClusterInStory, "kubectl": runKubectlInStory, "argocd": startFakeArgoCDInStory, "unleash": runUnleashCommandInStory,
-			"gates": expectAnswerOfGatesInStory, "hang": hangDaemonInStory,
+			"gates": expectAnswerOfGatesInStory, "hang": hangDaemonInStory, "prints": expectOutputInStory,
 			"replayed": expectSameRulingsInReplayInStory, "eventually": retryUntilSuccessInTestScript, "exits": runAndExpectExitCodeInTestScript,
 		},
 	})
@@ -134,7 +134,7 @@ func startDaemonInStory(ts *testscript.TestScript, neg bool, args []string) {
 	s := storyStateOfScript(ts)
 	if s.addressReplacer == nil {
 		ts.Check(s.endPast())
-		ts.Check(s.startServers(ts.Defer))
+		s.startServers(ts.Defer)
 		ts.Check(s.writeConfiguration())
 		ts.Check(ts.Exec("bakewatch", "check")) // with errors, the daemon would only ignore the plan
 	}
@@ -170,11 +170,8 @@ func (s *story) endPast() error {
 func (s *story) prometheusDir() string { return filepath.Join(s.dir, "prometheus") }
 
 // startServers starts what the daemon uses: Prometheus, the receiver of notifications and the deployment tool.
-func (s *story) startServers(atEnd func(func())) error {
-	prometheusURL, stop, err := startSteerablePrometheus(s.prometheusDir(), &s.services)
-	if err != nil {
-		return err
-	}
+func (s *story) startServers(atEnd func(func())) {
+	prometheusURL, stop := startSteerablePrometheus(&s.services)
 	atEnd(func() {
 		if err := stop(); err != nil {
 			s.Error(err)
@@ -185,7 +182,6 @@ func (s *story) startServers(atEnd func(func())) error {
 	atEnd(deployer.Close)
 	s.startServingClusterVersions(atEnd)
 	s.addressReplacer = strings.NewReplacer("$PROMETHEUS", prometheusURL, "$PAGER", pager.URL, "$DEPLOYER", deployer.URL)
-	return nil
 }
 
 // writePastWatchesToJournal writes that every watched version of the past has passed.
@@ -331,6 +327,18 @@ func expectLogLineInStory(ts *testscript.TestScript, neg bool, args []string) {
 		ts.Fatalf("usage: logged TEXT")
 	}
 	waitUntilInTestScript(ts, "the daemon logs "+args[0], func() bool { return strings.Contains(storyStateOfScript(ts).daemon.output.String(), args[0]) })
+}
+
+// expectOutputInStory is the command "prints REGEXP COMMAND...". One slow query can make a rule blind for a moment.
+func expectOutputInStory(ts *testscript.TestScript, neg bool, args []string) {
+	if neg || len(args) < 2 {
+		ts.Fatalf("usage: prints REGEXP COMMAND...")
+	}
+	pattern, err := regexp.Compile(args[0])
+	ts.Check(err)
+	waitUntilInTestScript(ts, fmt.Sprint(args), func() bool {
+		return ts.Exec(args[1], args[2:]...) == nil && pattern.MatchString(ts.ReadFile("stdout"))
+	})
 }
 
 // printAPIResponseInStory is the command "api PATH".

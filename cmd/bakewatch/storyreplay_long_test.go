@@ -5,10 +5,12 @@ package main
 import (
 	"encoding/json"
 	"io"
+	"strings"
 	"time"
 
 	"github.com/rogpeppe/go-internal/testscript"
 
+	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
 	"github.com/bakewatch/bakewatch/watcher/backtest"
 )
@@ -27,6 +29,9 @@ func expectSameRulingsInReplayInStory(ts *testscript.TestScript, _ bool, _ []str
 	}
 	for _, d := range report.Deployments {
 		want, got := live[d.Service+" "+d.Version], d.Rulings
+		for len(want) > max(1, len(got)) && precedesBaseline(want[0]) {
+			want = want[1:]
+		}
 		for len(got) > len(want) && !votedAt.IsZero() && got[len(got)-1].At.After(votedAt) {
 			got = got[:len(got)-1]
 		}
@@ -40,6 +45,11 @@ func expectSameRulingsInReplayInStory(ts *testscript.TestScript, _ bool, _ []str
 			}
 		}
 	}
+}
+
+// precedesBaseline reports whether the daemon told people of a broken limit while it still read the past. In a replay, that takes no time.
+func precedesBaseline(r backtest.Ruling) bool {
+	return r.Power <= rules.PowerAsk && strings.Contains(strings.Join(r.Reasons, " "), "It is unknown whether the limit was kept")
 }
 
 // readLiveRulings returns the rulings by service and version.
