@@ -32,7 +32,7 @@ func TestUndoneRollbackPagesAndFailsTheWatch(t *testing.T) {
 	}
 	t.Parallel()
 	for delay, s := range fixtures {
-		expectTrueWithin(t, delay+time.Minute, "the page about "+s.Service, func() bool {
+		expectTrueWithin(t, delay+patience, "the page about "+s.Service, func() bool {
 			return s.wasAudienceNotifiedOfTopic(actions.AudiencePage, string(watcher.NoteTopicRollbackUndone))
 		})
 		expectTrueWithin(t, patience, s.Service+" is shown as failed", func() bool {

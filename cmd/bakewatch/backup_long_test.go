@@ -91,7 +91,7 @@ func TestRestoredDaemonHasTheSameListDisarmHoldAndQuestion(t *testing.T) {
 			daemon := s.startDaemon("")
 			s.setLiveVersion("2.0.0")
 			s.publishDeploymentEvent(newFinishedTestDeployment(kind, "2.0.0"))
-			s.expectExit(exitCodeWaitingForPeople, "wait", newFinishedTestDeployment(kind, "2.0.0").EventID, "--until-asked", "--timeout", "1m")
+			s.expectExit(exitCodeWaitingForPeople, "wait", newFinishedTestDeployment(kind, "2.0.0").EventID, "--until-asked", "--timeout", patience.String())
 			before, file := s.describeState(), filepath.Join(t.TempDir(), "backup")
 			s.expectExit(0, "backup", file)
 			s.expectExit(1, "restore", file)
@@ -123,7 +123,7 @@ func TestRestoredDaemonHasTheSameListDisarmHoldAndQuestion(t *testing.T) {
 
 // describeState leaves out what changes with each evaluation.
 func (s *daemonFixture) describeState() string {
-	lanes := s.listLanes()
+	lanes := s.awaitLanes()
 	for i := range lanes {
 		if w := lanes[i].OpenWatch; w != nil {
 			lanes[i].OpenWatch = &watcher.WatchView{Question: w.Question}

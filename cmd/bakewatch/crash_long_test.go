@@ -108,7 +108,7 @@ func TestKillAfterEveryAppendOfOneWatch(t *testing.T) {
 	d := newFinishedTestDeployment(s.Service, "2.0.0")
 	s.publishDeploymentEvent(d)
 	s.voteIfAskedAndWaitForWatchEnd(d)
-	lanes := s.listLanes()
+	lanes := s.awaitLanes()
 	if k.deathCount() < 7 { // six entries, and at least one delivery
 		t.Errorf("the daemon died %d times", k.deathCount())
 	}

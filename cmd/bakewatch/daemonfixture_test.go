@@ -379,6 +379,13 @@ func (s *daemonFixture) listLanes() (lanes []watcher.LaneView) {
 	return lanes
 }
 
+// awaitLanes repeats listLanes until the daemon answers.
+func (s *daemonFixture) awaitLanes() (lanes []watcher.LaneView) {
+	s.Helper()
+	expectTrueWithin(s.T, patience, "the daemon lists its lanes", func() bool { lanes = s.listLanes(); return lanes != nil })
+	return lanes
+}
+
 // readJournal reads the whole journal through the running daemon.
 func (s *daemonFixture) readJournal() (entries []watcher.Entry) {
 	s.tryOnceWithNATS(func(ctx context.Context, conn *nats.Conn) error {

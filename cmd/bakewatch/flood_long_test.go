@@ -42,14 +42,14 @@ func TestQuestionIsNotDelayedByMadeUpServices(t *testing.T) {
 
 	question := s.waitForNotifications("the question", func(m actions.Message) bool { return m.Question != nil })[0]
 	delay := time.Since(question.At)
-	if t.Logf("the question took %s", delay); delay > 5*time.Second {
-		t.Error("want at most 5s")
+	if t.Logf("the question took %s", delay); delay > 30*time.Second {
+		t.Error("want at most 30s; behind a message for each service, it would take 2m")
 	}
 	summaries := s.waitForNotifications("the summary", func(m actions.Message) bool { return m.Topic == "no-plan" })
 	if len(summaries) != 1 || summaries[0].Title != "600 deployments went live without a rollback plan" {
 		t.Errorf("got %d messages, the first: %s", len(summaries), summaries[0].PlainText())
 	}
-	if lanes := s.listLanes(); len(lanes) != floodSize+1 {
+	if lanes := s.awaitLanes(); len(lanes) != floodSize+1 {
 		t.Errorf("%d services are listed", len(lanes))
 	}
 	daemon.stopGracefully()

@@ -270,7 +270,7 @@ func TestReloadKeepsTheLastValidPlan(t *testing.T) {
 	d := newFinishedTestDeployment(s.Service, "2.0.0")
 	s.publishDeploymentEvent(d)
 	s.voteIfAskedAndWaitForWatchEnd(d)
-	lanes := s.listLanes()
+	lanes := s.awaitLanes()
 	if past := lanes[0].PastWatches; past[len(past)-1].Outcome != watcher.OutcomeRolledBack {
 		t.Errorf("the watch of 2.0.0 ended as %s", past[len(past)-1].Outcome)
 	}

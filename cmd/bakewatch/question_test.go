@@ -157,7 +157,7 @@ chat = ["log"]
 // sees the rollback.
 func TestQuestionFromPageToRollback(t *testing.T) {
 	t.Parallel()
-	ctx, stop := context.WithTimeout(t.Context(), 2*time.Minute)
+	ctx, stop := context.WithTimeout(t.Context(), 2*patience)
 	defer stop()
 	pager := &fakePager{receivedQuestionsCh: make(chan actions.Message, 1)}
 	pagerDuty := &fakePagerDuty{actionsByIncident: map[string][]string{}}
@@ -194,7 +194,7 @@ func TestQuestionFromPageToRollback(t *testing.T) {
 		}
 	}
 	deploy("1.1.0", shop.BehaviorGood)
-	if code, out := bakewatch("wait", "event-1.1.0", "--timeout", "1m"); code != 0 {
+	if code, out := bakewatch("wait", "event-1.1.0", "--timeout", patience.String()); code != 0 {
 		t.Fatalf("1.1.0 ended with %d\n%s\n%s", code, out, &log)
 	}
 	deploy("1.2.0", shop.BehaviorErrors)
@@ -220,7 +220,7 @@ func TestQuestionFromPageToRollback(t *testing.T) {
 	if code, out := bakewatch("answer", "shop", "roll-back", "--as", "ben", "--reason", "customers complain"); code != 0 {
 		t.Errorf("answer: %d\n%s", code, out)
 	}
-	if code, out := bakewatch("wait", "event-1.2.0", "--timeout", "1m"); code != 1 {
+	if code, out := bakewatch("wait", "event-1.2.0", "--timeout", patience.String()); code != 1 {
 		t.Errorf("1.2.0 ended with %d\n%s", code, out)
 	}
 	if s.LiveVersion() != "1.1.0" {

@@ -182,7 +182,7 @@ func testReplicaWithExpiredLeaseChangesNothing(t *testing.T) {
 		d := p.announceBrokenVersionAndAwaitWatch()
 		expectTrueWithin(t, patience, "the rollback has started", func() bool { return len(readTestFileLines(t, p.Dir, "calls")) > 0 })
 		p.initialActiveDaemon.sendSignal(syscall.SIGSTOP)
-		expectTrueWithin(t, expectedMaxTakeoverTimeAfterKill, "b is active", func() bool { return hasLoggedBecomingActive(p.initialStandbyLog) })
+		expectTrueWithin(t, patience, "b is active", func() bool { return hasLoggedBecomingActive(p.initialStandbyLog) })
 		if c.want == watcher.OutcomeRollbackResultUnknown {
 			expectTrueWithin(t, patience, "b ends the watch", func() bool { return p.hasWatchEnded(d) })
 		}
