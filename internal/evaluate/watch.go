@@ -55,7 +55,7 @@ func (w *Watch) FollowRollout(rollout rules.Rollout) {
 }
 
 // Combine renews Evaluations and what follows from them. An enforced rule is catching up while it reads its baseline, or
-// instants that it has missed.
+// instants that it has missed. So is a breached stand-in, whose past may yet allow a rollback.
 func (w *Watch) Combine(now time.Time) (isCatchingUp bool) {
 	w.NoRuleDueUntil = w.noRuleDueUntil(now)
 	last, blind, behind, calm := w.Latest(now), false, false, len(w.Rules) > 0
@@ -66,7 +66,7 @@ func (w *Watch) Combine(now time.Time) (isCatchingUp bool) {
 		}
 		verdict := w.Evaluations[i].Verdict
 		blind = blind || verdict == rules.VerdictBlind
-		behind = behind || f.noVerdictYetReason(last) != ""
+		behind = behind || f.noVerdictYetReason(last) != "" || f.successor != nil && verdict == rules.VerdictBreached
 		calm = calm && (verdict == rules.VerdictHealthy || verdict == rules.VerdictLowTraffic || w.Evaluations[i].Sign == rules.SignNotJudged)
 	}
 	w.updateHealthyRoundsAndMetricsLoss(now, last, blind, calm)

@@ -52,7 +52,10 @@ func TestRollbackNeedsAPreviousVersionThatKeptTheLimit(t *testing.T) {
 				s.advanceFakeTime(time.Hour)
 				hotfixedAt = time.Now()
 				s.deployAndAnnounce("2.4.0")
-				s.advanceFakeTime(31 * time.Minute)
+				if s.advanceFakeTime(31 * time.Minute); c.isPastDown {
+					s.expectJournalSince(mark, "opened ruled") // the end of the bake waits for the past, up to blind_for
+					s.advanceFakeTime(5 * time.Minute)
+				}
 				s.expectJournalSince(mark, c.journal)
 				_, who, after := s.firstRulingOnVersion("2.4.0")
 				if who.String() != c.cause || after > time.Minute+15*time.Second {
