@@ -54,7 +54,7 @@ func (r *rule) surveyExprs() []string {
 	for i, candidates := range r.candidates {
 		var each []string
 		for index, s := range candidates {
-			each = append(each, fmt.Sprintf("%s * 0 + %d", r.all(s).SeriesCountExpr(), index))
+			each = append(each, fmt.Sprintf("count(%s) * 0 + %d", r.all(s).OverTimeExpr("count_over_time", rules.Duration(maxGap)), index))
 			exprs[i] = strings.Join(each, " or ")
 		}
 	}

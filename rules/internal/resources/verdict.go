@@ -69,7 +69,7 @@ func (e *evidence) AddQueryResultsAndEvaluate(at time.Time, got []rules.QueryRes
 	}
 	if result.Verdict == rules.VerdictBreached {
 		e.wasBreached, result.Attribution.Cause = true, rules.CauseThisDeployment
-	} else if e.wasBreached {
+	} else if result.Verdict == rules.VerdictInconclusive {
 		result.Sign = rules.SignDoubt
 	}
 	return result
