@@ -65,7 +65,7 @@ func TestRoutesAreJudgedOneByOne(t *testing.T) {
 		"one tenant":                                 {newShop(0), newShop(1), byTenant, asks, "tenant=acme fails 100%"},
 		"one tenant in a raised rule":                {newShop(0), newShop(1), func(w *routeWorld) { byTenant(w); w.config.Settings.IsRaised = true }, rollsBack, ""},
 		"a route in doubt that can't be read":        {newShop(0), newShop(1), failLater, waits, "can't be read"},
-		"a changed mix":                              {flaky, surge, nil, passes, "The mix of routes has changed"},
+		"a changed mix":                              {flaky, surge, nil, passes, "The mix of requests has changed"},
 		"a changed mix that can't be read":           {flaky, surge, failLater, passes, "can't be read"},
 		"a changed mix above max":                    {flaky, surge, func(w *routeWorld) { w.config.Limit = new(0.05) }, rollsBack, ""},
 		"another known route label":                  {newShop(0), withRouteLabel("route", newShop(1)), nil, rollsBack, "POST /pay"},

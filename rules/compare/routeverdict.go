@@ -108,7 +108,7 @@ func (e *routedEvidence) describe(result rules.Evaluation, ofRoutes string) stri
 		sentences = []string{ofRoutes, kinds, "In all:", result.Reason}
 	}
 	if mix := e.tests[0].mix; mix != nil && result.BadEvents >= 30 && 3*mix.ExcusedShare()*result.TotalEvents >= result.BadEvents {
-		sentences = append(sentences, "The mix of routes has changed, and the comparison allows for that.")
+		sentences = append(sentences, "The mix of requests has changed, and the comparison allows for that.")
 	}
 	return strings.Join(slices.DeleteFunc(append(sentences, result.Breakdown.Note), func(s string) bool { return s == "" }), " ")
 }

@@ -31,7 +31,7 @@ type armMix struct {
 
 // NewMix returns the Mix for one test of the sum, or nil if the split can't tell.
 func (s *Split) NewMix() *Mix {
-	if !s.IsActive() || s.Label != "" || s.oldCount == 0 {
+	if !s.IsActive() || s.oldCount == 0 {
 		return nil
 	}
 	return &Mix{split: s, arms: slices.Repeat([]armMix{{credit: clusterCredit}}, len(s.Arms))}
