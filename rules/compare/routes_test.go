@@ -95,6 +95,25 @@ func TestRoutesAreJudgedOneByOne(t *testing.T) {
 	}
 }
 
+func TestSpikeOfALargeRouteIsAwaitedIfSmallOnesHadSome(t *testing.T) {
+	for length, rollsBack := range map[time.Duration]bool{2 * time.Minute: false, time.Hour: true} {
+		w := newRouteWorld(1, nil, nil)
+		w.service = func(age time.Duration) []route {
+			all := newShop(0, newRoute("/cart", 20, 0))
+			if age < 0 && age%(40*time.Minute) == 0 {
+				all[1].share = 0.7
+			}
+			if since := age - 8*time.Minute; since > 0 && since <= length {
+				all[2].share = 0.4
+			}
+			return all
+		}
+		if o := w.bake(t, 16*time.Minute); o.blamedAt > 0 != rollsBack || o.rolledBackAt > 0 != rollsBack {
+			t.Errorf("for %s: %s", length, o)
+		}
+	}
+}
+
 func TestNamesOfRoutesStayShortLines(t *testing.T) {
 	before := newShop(0)
 	for i := range 30 {

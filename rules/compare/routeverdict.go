@@ -28,7 +28,7 @@ func (e *routedEvidence) addRoutes(result *rules.Evaluation) {
 		result.IsProvenHealthy, result.BakeEndVerdictIfInconclusive, result.Sign = false, rules.VerdictInconclusive, cmp.Or(result.Sign, rules.SignDoubt)
 	}
 	if result.Breakdown = routes.NewBreakdown(e.splits.all, findings, context); result.Breakdown != nil {
-		result.Reason = e.describe(*result, routes.Describe(findings))
+		result.Reason = e.describe(*result, routes.Describe(findings, result.SequentialTest.EValue >= e.tests[0].requiredEValue()))
 	}
 }
 
@@ -60,6 +60,9 @@ func (c claim) outweighs(other claim, required float64) bool {
 func (e *routedEvidence) addGravest(result *rules.Evaluation, findings []routes.Finding) {
 	required, test := e.tests[0].requiredEValue(), *result.SequentialTest
 	test.EValue *= 1 - routes.Weight
+	if e.tests[0].Limit == nil && 10*result.BadEvents < result.TotalEvents && routes.MayBeSpike(findings) {
+		test.EValue, result.BakeEndVerdictIfInconclusive = min(1, test.EValue), rules.VerdictInconclusive
+	}
 	best := claim{max(1, test.EValue), min(result.MaxPower, result.Attribution.Cause.MaxPower())}
 	if result.Verdict == rules.VerdictBreached {
 		best.eValue = max(best.eValue, 10*required)

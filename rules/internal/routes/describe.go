@@ -94,7 +94,7 @@ func (f Finding) describePast() string {
 }
 
 // Describe returns the sentences about the parts that carry the excess, or "" if there are none. The findings are sorted.
-func Describe(all []Finding) string {
+func Describe(all []Finding, isProven bool) string {
 	worse := carriers(all)
 	if len(worse) == 0 {
 		return ""
@@ -110,6 +110,7 @@ func Describe(all []Finding) string {
 		sentences = append(sentences, "All other "+first.split.noun()+" are fine.")
 	}
 	switch {
+	case isProven:
 	case first.IsOnHold:
 		sentences = append(sentences, first.Name()+" alone is no breach: the control group or other services may have the same trouble.")
 	case first.MayBeBlip:

@@ -123,6 +123,19 @@ func SortWorstFirst(all []Finding) {
 	})
 }
 
+// MayBeSpike reports whether one part carries the excess, and may still recover as parts have before. The sum doesn't know the
+// spikes of small routes, so it takes that of a large one for new. The findings are sorted.
+func MayBeSpike(all []Finding) bool {
+	worse := carriers(all)
+	return len(worse) > 0 && worse[0].mayRecover() && (len(worse) == 1 || worse[0].part.excess() >= 4*worse[1].part.excess())
+}
+
+// mayRecover is true before the part's own proof too, which takes longer than the sum's.
+func (f Finding) mayRecover() bool {
+	beganLate := f.BadSteps > 0 && 2*f.BadSteps*f.split.EvaluationsPerStep < f.split.evaluations
+	return f.MayBeBlip || f.HasNoUsableControl && beganLate && f.BadSteps <= f.part.baseline.MaxBlipSteps
+}
+
 // Onset returns when the part got worse.
 func (f Finding) Onset() (time.Time, bool) {
 	steps, ok := f.part.judge.OnsetStep()

@@ -82,7 +82,7 @@ func (s *Split) learnParts(rows []sample, totals map[string]float64) {
 			}
 		}
 		u.wasEverBad, p.usual, s.usuals[name] = eprocess.Sum(own).Bad > 0, u, u
-		s.spikes += countSpikes(column(calm, name, p.edge), p.baseline.NullShare)
+		s.spikes += countSpikes(column(calm, name, p.edge), worsen(max(p.baseline.UsualShare, s.leastShare()), 2))
 		u.shareYesterday = worstShare(own[:time.Hour/rowDuration], p.baseline.NullShare)
 		known += u.trafficShare
 		if name != "" && u.counts[p.edge].Total > 0 && len(s.parts) < maxJudged {
@@ -170,10 +170,10 @@ func worstShare(rows []eprocess.Counts, null float64) (worst float64) {
 	return worst
 }
 
-// countSpikes counts how often a part was far worse than its null, and recovered.
-func countSpikes(rows []eprocess.Counts, null float64) (spikes int) {
+// countSpikes counts how often a part was clearly above a share, and recovered. The null won't do, because spikes raise it.
+func countSpikes(rows []eprocess.Counts, share float64) (spikes int) {
 	for i := 1; i < len(rows); i++ {
-		if share := worsen(null, 2); isClearlyAbove(rows[i-1], share) && !isClearlyAbove(rows[i], share) {
+		if isClearlyAbove(rows[i-1], share) && !isClearlyAbove(rows[i], share) {
 			spikes++
 		}
 	}
