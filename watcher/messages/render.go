@@ -324,7 +324,7 @@ func renderWatchClosed(m *actions.Message, e messageContext) []actions.Audience 
 			next = "Check yourself whether it works."
 		}
 		m.Level, m.Lines = actions.LevelWarning, append(m.Lines, "Bakewatch has stopped watching it. "+next)
-		if w := e.watchBefore; w != nil && isOnlyFailover(w.Ruling) && len(w.Plan.NotificationChannels.ChatChannels) > 0 {
+		if w := e.watchBefore; w != nil && (isOnlyFailover(w.Ruling) || isOnlyAboutResources(w)) && len(w.Plan.NotificationChannels.ChatChannels) > 0 {
 			return chatAudienceOnly
 		}
 		return pageAndChatAudiences
@@ -338,6 +338,13 @@ func renderWatchClosed(m *actions.Message, e messageContext) []actions.Audience 
 		return chatAudienceOnly // the others were notified when it happened
 	}
 	return chatAudienceOnly
+}
+
+// isOnlyAboutResources reports whether the breach was meant for chat alone, and no question was left open.
+func isOnlyAboutResources(w *watcher.Watch) bool {
+	spec, _ := w.Plan.FindRule(w.Ruling.DecidingRuleName)
+	return len(w.Ruling.BreachedRuleNames) == 1 && spec.Kind == rules.KindResources && spec.Severity == rules.SeverityInfo &&
+		!w.WasQuestionUnanswered && !w.WasQuestionUndelivered
 }
 
 // describePlace returns the environment and the feature flag, if there is one.

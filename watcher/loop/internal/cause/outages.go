@@ -31,7 +31,7 @@ func (f *Finder) CheckOtherServices(_ context.Context, r rounds.Round) (waits []
 		*awaited = make([]awaitedCheck, len(r.Evaluations))
 	}
 	for i, rule := range r.Lane.Evaluator.Rules {
-		if a := &r.Evaluations[i]; !r.VerifiesRollback && a.Verdict == rules.VerdictBreached && !rule.IsShadow {
+		if a := &r.Evaluations[i]; !r.VerifiesRollback && a.Verdict == rules.VerdictBreached && !rule.IsShadow && !isSideNote(r.Lane, rule) {
 			waits = append(waits, f.checkBreach(r.Lane, rule, a, &(*awaited)[i])...)
 		}
 	}
@@ -41,6 +41,12 @@ func (f *Finder) CheckOtherServices(_ context.Context, r rounds.Round) (waits []
 		}
 	}
 	return waits
+}
+
+// isSideNote reports whether a rule only tells chat of something like a leak. That must not join the page of an outage.
+func isSideNote(h *lanes.State, rule *evaluate.Progress) bool {
+	spec, _ := h.OpenWatch.Plan.FindRule(rule.Name)
+	return spec.IsSideRule() && spec.Severity == rules.SeverityInfo
 }
 
 func (f *Finder) checkBreach(h *lanes.State, rule *evaluate.Progress, a *rules.Evaluation, awaited *awaitedCheck) []rounds.Wait {
