@@ -5,6 +5,7 @@ import (
 	"maps"
 	"regexp"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/prometheus/common/model"
@@ -111,7 +112,7 @@ func checkVersionJoin(t strict.Table, j rules.VersionJoin) {
 		t.AddError("join", "join needs metric, on and label", `write it like { metric = "target_info", on = ["job", "instance"], label = "service_version" }`)
 		return
 	}
-	if !model.LegacyValidation.IsValidMetricName(j.MetricName) {
+	if !model.LegacyValidation.IsValidMetricName(withoutDots(j.MetricName)) {
 		t.AddError("join.metric", fmt.Sprintf("join.metric: %q is not a valid metric name", strict.ShortenText(j.MetricName)), "")
 	}
 	checkLabelName(t, "join.label", j.VersionLabel)
@@ -120,9 +121,12 @@ func checkVersionJoin(t strict.Table, j rules.VersionJoin) {
 	}
 }
 
+// withoutDots lets a name have dots wherever it may have digits, as OpenTelemetry's do.
+func withoutDots(name string) string { return strings.ReplaceAll(name, ".", "0") }
+
 func checkLabelName(t strict.Table, key, label string) {
-	if !model.LegacyValidation.IsValidLabelName(label) {
-		t.AddError(key, fmt.Sprintf("%s: %q is not a valid label name", key, strict.ShortenText(label)), "use letters, digits and _, not starting with a digit")
+	if !model.LegacyValidation.IsValidLabelName(withoutDots(label)) {
+		t.AddError(key, fmt.Sprintf("%s: %q is not a valid label name", key, strict.ShortenText(label)), "use letters, digits, dots and _, starting with a letter or _")
 	}
 }
 
