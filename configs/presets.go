@@ -25,6 +25,8 @@ type instrumentationPreset struct {
 		Healthy     string `toml:"healthy" doc:"Gauge whose sum is the number of the service's backends that the proxy holds healthy."`
 		Unavailable string `toml:"unavailable" doc:"Counter of the requests for which the proxy reached no backend."`
 	} `toml:"backends" doc:"What a proxy knows about the service's instances."`
+	Errors      presetErrors `toml:"errors" doc:"What error-rate rules count besides the preset's errors."`
+	CanaryLabel string       `toml:"canary_label" doc:"Label that a proxy sets on the requests that it sends to a canary."`
 
 	isBuiltin                  bool
 	proxyRequests, proxyErrors string // with select.match
@@ -36,7 +38,11 @@ func loadPresetSections(root strict.Table, c ComponentCatalog) map[string]instru
 		var p instrumentationPreset
 		t.Decode(&p)
 		checkProbes(t.Subtable("select"), p.SeriesSelection)
-		p.checkBackends(t.Subtable("backends"))
+		checkSelectors(t.Subtable("backends"), "healthy", "unavailable")
+		checkSelectors(t.Subtable("errors"), "grpc", "callers")
+		if p.CanaryLabel != "" {
+			checkLabelName(t, "canary_label", p.CanaryLabel)
+		}
 		selectors := t.Subtable("rule")
 		for _, kindName := range selectors.Keys() {
 			keys := selectors.Subtable(kindName)
@@ -53,9 +59,9 @@ func loadPresetSections(root strict.Table, c ComponentCatalog) map[string]instru
 	return presets
 }
 
-func (p instrumentationPreset) checkBackends(t strict.Table) {
-	for key, text := range map[string]string{"healthy": p.Backends.Healthy, "unavailable": p.Backends.Unavailable} {
-		if text != "" {
+func checkSelectors(t strict.Table, keys ...string) {
+	for _, key := range keys {
+		if text := t.StringOrEmpty(key); text != "" {
 			_, err := promql.ParseRequiredSelectorOption(key, text)
 			t.AddJoinedErrors(err)
 		}

@@ -222,6 +222,9 @@ type RuleSpec struct {
 	// DistributionMode is that of a latency rule's middle and mean. It is unset in plans that were stored without them.
 	DistributionMode EnforcementMode `json:"distribution,omitempty"`
 
+	// Canary is set for rules of requests if their preset has a canary label.
+	Canary CanaryMark `json:"canary,omitzero"`
+
 	// Options are the options of the kind. Package kinds decodes them.
 	Options json.RawMessage `json:"options"`
 }

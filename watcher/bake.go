@@ -189,6 +189,9 @@ func (l Lane) describeQuarantineEnd() string {
 // waitsForCatchUp reports whether the end of a bake must wait because rules are still reading
 // what they missed, for example after a restart. It waits at most for the plan's blind_for.
 func (w *Watch) waitsForCatchUp(in LaneInput, ended time.Time) bool {
+	if late := in.EvaluationRound.Lateness; late > 0 && in.Now.Before(ended.Add(late)) {
+		return true
+	}
 	return in.EvaluationRound.CatchingUp && in.Now.Before(ended.Add(time.Duration(w.Plan.MaxBlindDuration)))
 }
 

@@ -64,11 +64,12 @@ type EvaluationRound struct {
 	WatchSeq                     uint64
 	VerifiesRollback             bool // the rollback's target was evaluated, not the watched version
 	Evaluations                  []rules.Evaluation
-	HasEvaluationOfPreviousRound bool      // a query is still running, so one evaluation is from the round before
-	CatchingUp                   bool      // an enforced rule still reads its baseline or evaluations that were missed
-	ConsecutiveHealthyRounds     int       // consecutive rounds without a breach
-	MetricsLostSince             time.Time // zero: Prometheus returns usable data
-	MetricsLossPagedByWatchSeq   uint64    // a watch that has paged the same people about it; 0: none has
+	HasEvaluationOfPreviousRound bool          // a query is still running, so one evaluation is from the round before
+	CatchingUp                   bool          // an enforced rule still reads its baseline or evaluations that were missed
+	Lateness                     time.Duration // how much longer than settle the rules wait for samples
+	ConsecutiveHealthyRounds     int           // consecutive rounds without a breach
+	MetricsLostSince             time.Time     // zero: Prometheus returns usable data
+	MetricsLossPagedByWatchSeq   uint64        // a watch that has paged the same people about it; 0: none has
 }
 
 // JoinableQuestion is an open question about another deployment of the same release, or in the same outage.

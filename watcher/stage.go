@@ -96,7 +96,7 @@ func (l Lane) newStagePassOrHoldEntry(in LaneInput) (Entry, bool) {
 	if !l.inputHasUsableEvaluations(in) || in.EvaluationRound.HasEvaluationOfPreviousRound || w.Question != nil || !w.isInAnyRolloutStage() {
 		return Entry{}, false
 	}
-	over := !in.Now.Before(w.stageBakeEndsAt())
+	over := !in.Now.Before(w.stageBakeEndsAt().Add(in.EvaluationRound.Lateness))
 	breached, unjudged := w.OneBreachedAndOneUnjudgedReason(withVerdictsAtBakeEnd(in.EvaluationRound.Evaluations))
 	switch {
 	case !w.Stage.PassedAt.IsZero():

@@ -105,6 +105,7 @@ func (f *Progress) AddBatch(b Batch, results [][]rules.QueryResult, buffer []rul
 func (f *Progress) evaluateInstant(at time.Time, results []rules.QueryResult) {
 	f.Add(at, results)
 	if f.Err == nil {
+		f.noteArrivals(at)
 		f.updateTroubleStart(f.Last, f.Watch.Interval)
 		if part, _ := f.leadingPart(f.Last); part != f.part {
 			f.part, f.lastInstanceQuery = part, nil

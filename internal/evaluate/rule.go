@@ -43,6 +43,9 @@ func (c Config) startRule(spec rules.RuleSpec, rule rules.Rule) (r *Rule) {
 			r = newBrokenRule(spec, fmt.Errorf("it panicked: %v", p))
 		}
 	}()
+	if c.VerifiesRollback && spec.Canary.Label != "" && c.Deployment.Strategy == rules.StrategyCanary {
+		c.Deployment.Strategy = rules.StrategyRolling // the target serves the requests without the label
+	}
 	r = newRule(spec)
 	r.Queries, r.Evidence = rules.CompactQueries(rule.Queries(c.Deployment)), c.newEvidence(rule)
 	if r.Locator, _ = r.Evidence.(rules.AffectedInstanceLocator); r.Locator == nil {

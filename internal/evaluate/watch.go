@@ -21,6 +21,7 @@ type Watch struct {
 	MetricsLostSince time.Time
 	NoRuleDueUntil   time.Time // see noRuleDueUntil
 
+	lateness                  lateness
 	subject                   Subject
 	plan                      *Plan
 	rollout                   rules.Rollout
@@ -57,10 +58,12 @@ func (w *Watch) FollowRollout(rollout rules.Rollout) {
 // Combine renews Evaluations and what follows from them. An enforced rule is catching up while it reads its baseline, or
 // instants that it has missed. So is a breached stand-in, whose past may yet allow a rollback.
 func (w *Watch) Combine(now time.Time) (isCatchingUp bool) {
+	w.recountLateSamples()
 	w.NoRuleDueUntil = w.noRuleDueUntil(now)
 	last, blind, behind, calm := w.Latest(now), false, false, len(w.Rules) > 0
 	w.evaluateReports(last)
 	w.Evaluations = w.plan.Combine(func(i int) string { return w.Rules[i].noVerdictYetReason(last) })
+	w.markLateSamples()
 	for i, f := range w.Rules {
 		if f.IsShadow {
 			continue

@@ -81,7 +81,7 @@ func (o *Options) Traits() rules.EvaluationTraits {
 // BuildRule implements rules.RuleOptions.
 func (o *Options) BuildRule(setting rules.RuleSettings) (rules.Rule, error) {
 	selector, err := o.parseHistogramSelector()
-	scope, errScope := promql.NewSeriesScope(setting.SeriesSelection)
+	scope, errScope := promql.NewRuleScope(setting)
 	if err := errors.Join(err, errScope); err != nil {
 		return nil, err
 	}

@@ -55,3 +55,6 @@ func (s Series) eventCountExpr(valueExpr string) string {
 	}
 	return valueExpr
 }
+
+// EventSumExpr is SumExpr for a counter, also within HistogramCountsExpr.
+func (s Series) EventSumExpr() string { return "sum(" + s.eventCountExpr(s.valuesExpr()) + ")" }

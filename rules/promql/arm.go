@@ -15,6 +15,9 @@ type ComparisonArm struct {
 	isPreviousVersion bool
 }
 
+// IsPreviousVersion reports whether this is the arm of the version that the deployment replaces.
+func (a ComparisonArm) IsPreviousVersion() bool { return a.isPreviousVersion }
+
 // DeployedVersionArm is the arm of the new version.
 func DeployedVersionArm(d rules.Deployment) ComparisonArm { return ComparisonArm{Deployment: d} }
 
@@ -39,6 +42,8 @@ func (s SeriesScope) PreviousVersionOrSlotArm(d rules.Deployment, selectors ...*
 	switch {
 	case len(s.slotMatchers) > 0:
 		return s.otherSlotArm(d)
+	case s.marksCanary(d):
+		return ComparisonArm{Deployment: d, isPreviousVersion: true}, ""
 	case !s.allSelectorsDependOnPlaceholder(selectors, "version"):
 		return ComparisonArm{}, "Versions can't be told apart."
 	case d.PreviousVersion == "":
@@ -94,6 +99,15 @@ func (s SeriesScope) ToggleOffUsersArm(d rules.Deployment, selectors ...*Selecto
 
 // SeriesOfArm returns the arm's series.
 func (s SeriesScope) SeriesOfArm(selector *Selector, a ComparisonArm) Series {
+	series := s.ownSeriesOfArm(selector, a)
+	if selector.other != nil {
+		series.other = new(s.ownSeriesOfArm(selector.other, a))
+		series.other.isOther = true
+	}
+	return series
+}
+
+func (s SeriesScope) ownSeriesOfArm(selector *Selector, a ComparisonArm) Series {
 	if a.SelectsAllVersions {
 		return Series{selector: s.ofService(selector), timeOffset: a.TimeOffset, ignoresRenames: true}
 	}
@@ -102,6 +116,9 @@ func (s SeriesScope) SeriesOfArm(selector *Selector, a ComparisonArm) Series {
 	}
 	series := s.SeriesOfDeployment(selector, a.Deployment)
 	series.timeOffset = a.TimeOffset
+	if s.marksCanary(a.Deployment) {
+		series.versionFilterSetOperators = s.buildCanaryFilter(a)
+	}
 	return series
 }
 

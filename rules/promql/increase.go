@@ -27,7 +27,9 @@ type Series struct {
 	// ignoresRenames saves the server the search for renamed series. A baseline has thousands of instants, and
 	// leaves out short spikes.
 	ignoresRenames    bool
-	isNativeHistogram bool // its observations are counted
+	isNativeHistogram bool    // its observations are counted
+	other             *Series // see Selector.Or
+	isOther           bool
 }
 
 // WithSeriesEndedInLastDay includes series that ended in the last day. Scanners, for example, only
@@ -37,7 +39,15 @@ func (s Series) WithSeriesEndedInLastDay() Series {
 	return s
 }
 
-func (s Series) valuesExpr() string {
+// Ago returns the series as they were that much earlier.
+func (s Series) Ago(span rules.Duration) Series {
+	s.timeOffset += span
+	return s
+}
+
+func (s Series) valuesExpr() string { return s.unite(Series.ownValuesExpr) }
+
+func (s Series) ownValuesExpr() string {
 	if s.lastValueLookback == "" {
 		return s.selector.String() + formatOffsetModifier(s.timeOffset) + s.versionFilterSetOperators
 	}
@@ -52,11 +62,13 @@ func (s Series) SummedIncreaseExpr(interval rules.Duration) string {
 }
 
 func (s Series) increaseExpr(interval rules.Duration) string {
-	increase := s.appendVersionFilterSetOperators(s.newCounterIncreaseBuilder().increaseExpr(interval))
+	increase := s.unite(func(s Series) string {
+		return s.appendVersionFilterSetOperators(s.newCounterIncreaseBuilder().increaseExpr(interval))
+	})
 	if s.ignoresRenames {
 		return increase
 	}
-	return increase + " or " + s.renamedSeriesCorrectionExpr(interval)
+	return increase + " or " + s.unite(func(s Series) string { return s.renamedSeriesCorrectionExpr(interval) })
 }
 
 // renamedSeriesCorrectionExpr returns minus what series had counted before they got other labels, by instance. Argo Rollouts,
@@ -68,7 +80,11 @@ func (s Series) increaseExpr(interval rules.Duration) string {
 func (s Series) renamedSeriesCorrectionExpr(interval rules.Duration) string {
 	ended := fmt.Sprintf("%s and (%s) unless (%s)", s.lastValueExpr(maxLastValueAge, 0), s.lastScrapedSeriesExpr(interval), s.lastScrapedSeriesExpr(0))
 	born := s.appendVersionFilterSetOperators(fmt.Sprintf("%s%s unless %s%s", s.selector, formatOffsetModifier(s.timeOffset), s.selector.withProbes(), formatOffsetModifier(s.timeOffset+interval)))
-	return fmt.Sprintf(`label_replace(-(sum by (%[1]s) (%[2]s) <= sum by (%[1]s) (%[3]s)) unless on (%[1]s) vector(0), "renamed", "yes", "", "")`, instanceLabel, ended, born)
+	mark := "yes"
+	if s.isOther {
+		mark = "too"
+	}
+	return fmt.Sprintf(`label_replace(-(sum by (%[1]s) (%[2]s) <= sum by (%[1]s) (%[3]s)) unless on (%[1]s) vector(0), "renamed", %[4]q, "", "")`, instanceLabel, ended, born, mark)
 }
 
 // lastScrapedSeriesExpr returns the series that the last scrape of their instance had, at the given time ago. The

@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 	"unique"
 
 	"github.com/prometheus/common/model"
@@ -21,6 +20,9 @@ type SeriesScope struct {
 	versionJoin   *rules.VersionJoin
 	slotMatchers  map[string][]*labels.Matcher
 	probes        probeFilter
+
+	canaryLabel    string
+	canaryRequests *Selector
 }
 
 // NewSeriesScope checks [select]. The error joins errors of type *rules.ConfigKeyError.
@@ -175,28 +177,24 @@ func (s SeriesScope) buildNewVersionFilter() string {
 	if s.versionJoin == nil {
 		return ""
 	}
-	by, own, others := s.versionJoinLabelsAndSelectors()
-	return fmt.Sprintf(" and on (%s) last_over_time(%s[%s]) unless on (%s) %s", by, own, maxLastValueAge, by, others)
+	return s.buildJoinFilter(labels.MatchEqual, labels.MatchNotEqual)
 }
 
 // buildOtherVersionsFilter is the opposite of buildNewVersionFilter.
 func (s SeriesScope) buildOtherVersionsFilter() string {
-	by, own, others := s.versionJoinLabelsAndSelectors()
-	return fmt.Sprintf(" and on (%s) last_over_time(%s[%s]) unless on (%s) %s", by, others, maxLastValueAge, by, own)
+	return s.buildJoinFilter(labels.MatchNotEqual, labels.MatchEqual)
 }
 
-// versionJoinLabelsAndSelectors returns the labels of the join, and the joined metric's series of this
-// version and of the others.
-func (s SeriesScope) versionJoinLabelsAndSelectors() (by string, own, others *Selector) {
-	on := make([]string, len(s.versionJoin.SharedLabels))
-	for i, label := range s.versionJoin.SharedLabels {
-		on[i] = quoteLabelIfNeeded(label)
+// buildJoinFilter goes by a target's newest sample. Pushed series have no staleness marker, so the old version stays for 5m.
+func (s SeriesScope) buildJoinFilter(wanted, unwanted labels.MatchType) string {
+	join := s.versionJoin
+	shared := slices.DeleteFunc(slices.Clone(s.labelMatchers), func(m *labels.Matcher) bool { return !slices.Contains(join.SharedLabels, m.Name) })
+	all := &Selector{metricName: join.MetricName, matchers: shared}
+	with := func(t labels.MatchType) *Selector {
+		return all.WithDefaultMatchers(labels.MustNewMatcher(t, join.VersionLabel, "$version"))
 	}
-	shared := slices.DeleteFunc(slices.Clone(s.labelMatchers), func(m *labels.Matcher) bool { return !slices.Contains(s.versionJoin.SharedLabels, m.Name) })
-	versions := (&Selector{metricName: s.versionJoin.MetricName}).WithDefaultMatchers(shared...)
-	own = versions.WithDefaultMatchers(newEqualMatcher(s.versionJoin.VersionLabel, "$version"))
-	others = versions.WithDefaultMatchers(labels.MustNewMatcher(labels.MatchNotEqual, s.versionJoin.VersionLabel, "$version"))
-	return strings.Join(on, ", "), own, others
+	return fmt.Sprintf(" and on (%[1]s) last_over_time(%[2]s[%[3]s]) unless on (%[1]s) timestamp(%[4]s) == on (%[1]s) group_left () max by (%[1]s) (timestamp(%[5]s))",
+		formatLabelList(join.SharedLabels), with(wanted), maxLastValueAge, with(unwanted), all)
 }
 
 func quoteLabelIfNeeded(name string) string {

@@ -79,7 +79,7 @@ func TestSeriesOfDeployment(t *testing.T) {
 		"join on a label in UTF-8": {
 			rules.SeriesSelection{VersionJoin: &rules.VersionJoin{MetricName: "target_info", SharedLabels: []string{"service.name"}, VersionLabel: "v"}},
 			`x`,
-			`count(x and on ("service.name") last_over_time(target_info{v="2"}[5m]) unless on ("service.name") target_info{v!="2"})`, true,
+			`count(x and on ("service.name") last_over_time(target_info{v="2"}[5m]) unless on ("service.name") timestamp(target_info{v!="2"}) == on ("service.name") group_left () max by ("service.name") (timestamp(target_info)))`, true,
 		},
 		"$version in the selector": {rules.SeriesSelection{}, `x{tag="$version"}`, `count(x{tag="2"})`, true},
 		"a version label in UTF-8": {rules.SeriesSelection{VersionLabel: "service.version"}, `x`, `count(x{"service.version"="2"})`, true},
@@ -87,7 +87,7 @@ func TestSeriesOfDeployment(t *testing.T) {
 		"join": {
 			rules.SeriesSelection{LabelMatchers: map[string]string{"job": "j", "team": "t"}, VersionJoin: &rules.VersionJoin{MetricName: "target_info", SharedLabels: []string{"job", "instance"}, VersionLabel: "v"}},
 			`x`,
-			`count(x{job="j",team="t"} and on (job, instance) last_over_time(target_info{job="j",v="2"}[5m]) unless on (job, instance) target_info{job="j",v!="2"})`, true,
+			`count(x{job="j",team="t"} and on (job, instance) last_over_time(target_info{job="j",v="2"}[5m]) unless on (job, instance) timestamp(target_info{job="j",v!="2"}) == on (job, instance) group_left () max by (job, instance) (timestamp(target_info{job="j"})))`, true,
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

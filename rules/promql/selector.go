@@ -19,6 +19,7 @@ type Selector struct {
 	matchers   []*labels.Matcher // without the name's
 	// probeMatchers leave probes out. Only a SeriesScope adds them.
 	probeMatchers []*labels.Matcher
+	other         *Selector // see Or
 
 	printOnce sync.Once // a query has a selector up to 15 times
 	text      string
@@ -137,6 +138,11 @@ func (s *Selector) WithDefaultRegexMatcher(label, pattern string) *Selector {
 		return s
 	}
 	return s.withMatchers(labels.MustNewMatcher(labels.MatchRegexp, label, pattern))
+}
+
+// WithOnlyEqualMatchers keeps the matchers with =, which usually say whose the series are.
+func (s *Selector) WithOnlyEqualMatchers() *Selector {
+	return &Selector{metricName: s.metricName, matchers: slices.DeleteFunc(s.Matchers(), func(m *labels.Matcher) bool { return m.Type != labels.MatchEqual })}
 }
 
 // WithLabelPresent selects only series that have this label.

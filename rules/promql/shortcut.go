@@ -29,7 +29,7 @@ func (s Series) infinityIfPresentExpr() string {
 
 // SummedIncrease is SummedIncreaseExpr with a shortcut, which reads each series 3 times instead of 15.
 func (s Series) SummedIncrease(interval rules.Duration) Expr {
-	return Expr{s.SummedIncreaseExpr(interval), fmt.Sprintf("sum(%s)", s.steadyIncreaseExpr(interval))}
+	return Expr{s.SummedIncreaseExpr(interval), fmt.Sprintf("sum(%s)", s.unite(func(s Series) string { return s.steadyIncreaseExpr(interval) }))}
 }
 
 // SummedBucketIncrease is SummedBucketIncreaseExpr with a shortcut.

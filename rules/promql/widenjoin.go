@@ -18,7 +18,7 @@ func (w widener) findJoinedSelector(e *parser.BinaryExpr) (*parser.VectorSelecto
 	if e.Op != parser.LAND && e.Op != parser.LUNLESS || !e.VectorMatching.On {
 		return nil, 0
 	}
-	right := e.RHS
+	right := withoutNewestFilter(e.RHS)
 	if call, is := right.(*parser.Call); is && call.Func.Name == "last_over_time" {
 		if matrix, is := call.Args[0].(*parser.MatrixSelector); is {
 			right = matrix.VectorSelector
@@ -34,6 +34,18 @@ func (w widener) findJoinedSelector(e *parser.BinaryExpr) (*parser.VectorSelecto
 	return nil, 0
 }
 
+// withoutNewestFilter returns the x of `timestamp(x) == on (…) group_left () …`, which keeps the labels of x.
+func withoutNewestFilter(expr parser.Expr) parser.Expr {
+	e, is := expr.(*parser.BinaryExpr)
+	if !is || e.Op != parser.EQLC || e.VectorMatching == nil || e.VectorMatching.Card != parser.CardManyToOne || len(e.VectorMatching.Include) > 0 {
+		return expr
+	}
+	if call, is := e.LHS.(*parser.Call); is && call.Func.Name == "timestamp" {
+		return call.Args[0]
+	}
+	return expr
+}
+
 var errUnsupportedJoin = errors.New("the join can't tell the services apart")
 
 // widenVersionJoin replaces the version's matcher by a filter for pairs of keys and version. A list of versions
@@ -46,7 +58,7 @@ func (w widener) widenVersionJoin(e *parser.BinaryExpr, left keyStates, selector
 		filter = parser.LUNLESS
 	}
 	selector.LabelMatchers = slices.Delete(selector.LabelMatchers, i, i+1)
-	right, err := w.widenSelector(selector)
+	right, err := w.widenUnmixed(e.RHS)
 	if err != nil {
 		return err
 	}

@@ -156,10 +156,10 @@ func newMeasure(plan rules.Plan, spec rules.RuleSpec, environment string) (m mea
 		if err := json.Unmarshal(spec.Options, &options); err != nil {
 			return measure{}, err
 		}
-		if m.sumExpr, err = s.increaseExpr(options.ErrorsSelector, ""); err != nil {
+		if m.sumExpr, err = s.addedIncreaseExpr(options.ErrorsSelector, options.GRPCErrors, options.CallerErrors); err != nil {
 			return measure{}, err
 		}
-		m.requestsExpr, err = s.increaseExpr(options.RequestsSelector, "")
+		m.requestsExpr, err = s.addedIncreaseExpr(options.RequestsSelector, options.CallerErrors)
 	case latency.NewRuleKind().Name:
 		var options latency.Options
 		if err := json.Unmarshal(spec.Options, &options); err != nil {
@@ -201,4 +201,20 @@ func (s serviceSeries) increaseExpr(selectorText, metricSuffix string) (func(win
 		text, _ := bind(window, ago) // the same selector was bound above
 		return text
 	}, nil
+}
+
+// addedIncreaseExpr adds up the increases of counters, of which all but the first may be empty. Any may have no series.
+func (s serviceSeries) addedIncreaseExpr(first string, more ...string) (func(window, ago rules.Duration) string, error) {
+	sum, err := s.increaseExpr(first, "")
+	for _, text := range more {
+		if text == "" || err != nil {
+			continue
+		}
+		before := sum
+		next, errNext := s.increaseExpr(text, "")
+		sum, err = func(window, ago rules.Duration) string {
+			return "sum(" + before(window, ago) + " or label_replace(" + next(window, ago) + `, "added", "yes", "", ""))`
+		}, errNext
+	}
+	return sum, err
 }

@@ -37,6 +37,9 @@ func (r *targetRule) Queries(d rules.Deployment) []rules.Query {
 			named = cmp.Or(r.targets, r.requests)
 		}
 		version = r.scope.SeriesOfDeployment(named, d).AggregatedExpr("count", "instance")
+		if r.settings.SeriesSelection.VersionJoin != nil && r.targets != nil && r.requests != nil { // an instance that pushes has no up
+			version += " or " + r.scope.SeriesOfDeployment(r.requests, d).AggregatedExpr("count", "instance")
+		}
 	}
 	return r.queries(d,
 		r.exprOf(r.targets, func(s promql.Series) string {

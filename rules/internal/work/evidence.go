@@ -8,6 +8,7 @@ import (
 
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/counting"
+	"github.com/bakewatch/bakewatch/rules/promql"
 	"github.com/bakewatch/bakewatch/rules/threshold"
 )
 
@@ -29,13 +30,26 @@ type evidence struct {
 	ofService, ofVersion shortfall
 	steady               steadyRun
 	isScraped, hadSeries bool
+
+	further    []rules.Query // nil once they are handed out
+	arrivals   arrivals
+	rejections rejections
 }
 
 func (r *rule) newEvidence(d rules.Deployment) *evidence {
 	return &evidence{
 		rule: r, history: r.newHistory(d), rollout: rules.RolloutOf(d), version: d.Version, deployedAt: d.OccurredAt,
 		isCanary: d.Strategy == rules.StrategyCanary, removesTraffic: d.Labels["traffic"] == "less",
+		further: optional(r.buildFurther(promql.DeployedVersionArm(d), r.settings.EvaluationInterval)),
 	}
+}
+
+// FurtherQueries returns what to ask after the rule's own queries. It is called once, after the baseline.
+func (e *evidence) FurtherQueries() (queries []rules.Query) {
+	if queries, e.further = e.further, nil; !e.rejections.hasUsual {
+		return queries[:min(1, len(queries))]
+	}
+	return queries
 }
 
 // FollowRollout tells how far the deployment has come.
@@ -52,8 +66,10 @@ func (e *evidence) AddQueryResultsAndEvaluate(at time.Time, got []rules.QueryRes
 		e.at, e.isScraped = at, len(got[versionSeries].Samples) > 0
 		e.hadSeries = e.hadSeries || hasSeries || e.isScraped
 		e.add(version, max(version, service))
+		e.addArrivals(got, service)
+		e.addRejections(got, version, max(version, service))
 	}
-	return e.evaluate()
+	return e.withRejections(e.evaluate())
 }
 
 func (e *evidence) add(version, service float64) {
@@ -125,6 +141,6 @@ func (e *evidence) sumRecent() (sum requestSums) {
 
 // Onset implements rules.OnsetDetector.
 func (e *evidence) Onset() (time.Time, bool) {
-	lasted := max(e.ofService.duration, e.ofVersion.duration)
+	lasted := max(e.ofService.duration, e.ofVersion.duration, e.rejections.lasted)
 	return e.at.Add(-min(lasted, e.at.Sub(e.deployedAt))), lasted > 0
 }

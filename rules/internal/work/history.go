@@ -29,13 +29,21 @@ func (r *rule) newHistory(d rules.Deployment) *history {
 	now, row := d.OccurredAt.Truncate(r.interval), r.rowDuration()
 	end := d.OccurredAt.Add(-rules.MaxDeployAnnouncementDelay).Truncate(max(10*time.Minute, row)) // as for an error rate, whose results it shares
 	longestWatch := min(day, time.Hour+3*time.Duration(r.settings.BakeDuration)).Truncate(row)
-	return &history{requests: []rules.BaselineRequest{
+	h := &history{requests: []rules.BaselineRequest{
 		{Queries: queries[:1], From: now.Add(-(30 * time.Minute).Truncate(r.interval)), To: now, Step: r.interval},
 		{Queries: queries[1:2], From: end.Add(row - day), To: end, Step: row},
 		{Queries: queries[1:2], From: end.Add(row - week), To: end.Add(longestWatch - week), Step: row},
 		{Queries: queries[2:], From: now, To: now, Step: r.interval},
 	}}
+	if r.rejectedPerRow.Template != "" {
+		rejected := optional(r.scope.BuildQueries(r.settings.PrometheusName, d, r.rejectedPerRow))
+		h.requests = slices.Insert(h.requests, rejectedRequest, rules.BaselineRequest{Queries: rejected, From: now.Truncate(row).Add(-30 * row), To: now.Truncate(row), Step: row})
+	}
+	return h
 }
+
+// rejectedRequest is the index of the request for 4xx, if there is one.
+const rejectedRequest = 3
 
 // NextBaselineRequest implements rules.EvidenceNeedingBaseline.
 func (e *evidence) NextBaselineRequest() (rules.BaselineRequest, bool) {
@@ -50,6 +58,9 @@ func (e *evidence) LearnBaseline(results [][]rules.QueryResult, excluded []rules
 	request, _ := e.NextBaselineRequest()
 	h := e.history
 	if len(h.read) < len(h.requests)-1 {
+		if len(h.read) == rejectedRequest {
+			e.rejections.learn(request, results[0], h.read[0], rules.PeriodsOfBadVersions(excluded))
+		}
 		h.read = append(h.read, readRates(request, results[0], rules.PeriodsOfBadVersions(excluded)))
 		return
 	}

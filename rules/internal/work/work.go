@@ -16,6 +16,7 @@ import (
 type Options struct {
 	Requests  string `json:"requests,omitempty" toml:"requests" doc:"Counter of all requests. Default: that of an earlier rule, or of the preset."`
 	Histogram string `json:"histogram,omitempty" toml:"histogram" doc:"Instead of requests: a histogram of their durations, without _bucket."`
+	Rejected  string `json:"rejected,omitempty" toml:"rejected" doc:"Counter of the requests that get a 4xx, or \"\" for none. Default: by the status label of errors, without 429 and unmatched routes."`
 }
 
 // NewRuleKind returns the kind of rule "work".
@@ -26,7 +27,15 @@ func NewRuleKind() rules.ComponentKind {
 // Check implements rules.ComponentOptions.
 func (o *Options) Check() error {
 	_, err := o.parseSelector()
-	return err
+	_, errRejected := o.parseRejected()
+	return errors.Join(err, errRejected)
+}
+
+func (o *Options) parseRejected() (selector *promql.Selector, err error) {
+	if o.Rejected != "" {
+		selector, err = promql.ParseRequiredSelectorOption("rejected", o.Rejected)
+	}
+	return selector, err
 }
 
 func (o *Options) parseSelector() (*promql.Selector, error) {
@@ -46,13 +55,15 @@ func (o *Options) Traits() rules.EvaluationTraits { return rules.EvaluationTrait
 func (o *Options) BuildRule(settings rules.RuleSettings) (rules.Rule, error) {
 	selector, err := o.parseSelector()
 	scope, errScope := promql.NewSeriesScope(settings.SeriesSelection)
-	if err := errors.Join(err, errScope); err != nil {
+	rejected, errRejected := o.parseRejected()
+	if err := errors.Join(err, errScope, errRejected); err != nil {
 		return nil, err
 	}
 	r := &rule{settings: settings, scope: scope, interval: time.Duration(settings.EvaluationInterval), patience: settings.Patience()}
 	all, versionLabel := scope.SeriesOfAllVersions(selector)
 	r.tellsVersionsApart = versionLabel != "" || scope.NarrowsSelectorToNewVersion(selector) || selector.SelectsPlaceholderValue("slot")
 	r.perInterval, r.perRow = o.count(all, settings.EvaluationInterval), o.count(all, rules.Duration(r.rowDuration()))
+	r.prepareFurtherQueries(o.arrivalsExpr(all, settings.EvaluationInterval), rejected)
 	counter := selector
 	if o.Histogram != "" {
 		counter = selector.WithMetricName(selector.MetricName() + "_count")
@@ -94,6 +105,10 @@ const (
 	versionRequests = iota
 	serviceRequests
 	versionSeries // with those of probes
+	// These are of FurtherQueries.
+	counterSums
+	versionRejected
+	serviceRejected
 )
 
 type rule struct {
@@ -104,11 +119,38 @@ type rule struct {
 	buildQueries        promql.ArmQueryBuilder
 	perInterval, perRow promql.Expr // the requests of the whole service
 	counterCheck        promql.Expr
+	buildFurther        promql.ArmQueryBuilder
+	rejectedPerRow      promql.Expr // empty: 4xx aren't counted
 }
 
 // Queries implements rules.Rule.
 func (r *rule) Queries(d rules.Deployment) []rules.Query {
 	return r.buildQueries(promql.DeployedVersionArm(d), r.settings.EvaluationInterval)
+}
+
+func (r *rule) prepareFurtherQueries(arrivals promql.Expr, rejected *promql.Selector) {
+	var all promql.Series
+	if rejected != nil {
+		all, _ = r.scope.SeriesOfAllVersions(rejected)
+		r.rejectedPerRow = all.SummedIncrease(rules.Duration(r.rowDuration()))
+	}
+	r.buildFurther = r.scope.NewArmQueryBuilder(r.settings.PrometheusName, func(arm promql.ComparisonArm, step rules.Duration) []promql.Expr {
+		if rejected == nil {
+			return []promql.Expr{arrivals}
+		}
+		version := r.scope.SeriesOfArm(rejected, arm).SummedIncrease(step)
+		if !r.tellsVersionsApart {
+			return []promql.Expr{arrivals, version, version}
+		}
+		return []promql.Expr{arrivals, version, all.SummedIncrease(step)}
+	})
+}
+
+func optional(queries []rules.Query) []rules.Query {
+	for i := range queries {
+		queries[i].IsOptional = true
+	}
+	return queries
 }
 
 // NewEvidence implements rules.Rule.

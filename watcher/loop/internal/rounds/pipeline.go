@@ -73,7 +73,7 @@ func (p *Pipeline) newRound(w *evaluate.Watch, now time.Time) Round {
 	h, isCatchingUp := p.lanes.Own(w.Lane), w.Combine(now)
 	h.IdleUntil = time.Time{}
 	return Round{Lane: h, Now: now, EvaluationRound: &watcher.EvaluationRound{
-		WatchSeq: h.OpenWatch.Seq, VerifiesRollback: w.VerifiesRollback, Evaluations: w.Evaluations, CatchingUp: isCatchingUp,
+		WatchSeq: h.OpenWatch.Seq, VerifiesRollback: w.VerifiesRollback, Evaluations: w.Evaluations, CatchingUp: isCatchingUp, Lateness: w.Lateness(),
 		HasEvaluationOfPreviousRound: w.IsQuerying(), ConsecutiveHealthyRounds: w.HealthyRounds, MetricsLostSince: w.MetricsLostSince,
 	}}
 }
