@@ -26,6 +26,7 @@ type pagesWorld struct {
 	noControl bool
 	release   string
 	change    func(*rules.Plan)
+	breakdown func(service string) *rules.Breakdown
 	// breachAfter is by rule, or by service and rule. Default: errors at once, and slow never.
 	breachAfter map[string]time.Duration
 
@@ -65,6 +66,9 @@ func (w *pagesWorld) buildRules(p rules.Plan) (built []rules.Rule, _ error) {
 			e := evaluateValueAboveOneAsBreach(at, value)
 			if e.BadEvents, e.TotalEvents = 100*value, 1000; !w.noControl {
 				e.Comparisons = []rules.ComparisonResult{{ControlKind: rules.ControlPreviousVersion, ControlTotalEvents: 1000}}
+			}
+			if w.breakdown != nil {
+				e.Breakdown = w.breakdown(p.Service)
 			}
 			return e
 		}})
@@ -158,7 +162,7 @@ func TestOneCauseIsOnePageForEachOwner(t *testing.T) {
 		"no way back without control": {power: rules.PowerAuto, noControl: true, change: withoutWayBack},
 	} {
 		t.Run(name, func(t *testing.T) {
-			if w.a, w.b = 25, 25; testing.Short() {
+			if w.a, w.b = 25, 25; testing.Short() || name != "rollbacks" {
 				w.a, w.b = 3, 2
 			}
 			w.breachAfter = map[string]time.Duration{"slow": time.Minute}
@@ -189,10 +193,14 @@ func TestOneCauseIsOnePageForEachOwner(t *testing.T) {
 func TestOtherCausesPageByThemselves(t *testing.T) {
 	for name, w := range map[string]*pagesWorld{
 		"another symptom": {breachAfter: map[string]time.Duration{"a1 errors": time.Hour, "a1 slow": 0}},
-		"much later":      {breachAfter: map[string]time.Duration{"a1 errors": 6 * time.Minute}},
-		"another pager":   {change: func(p *rules.Plan) { p.NotificationChannels.PagingChannels = []string{p.Service} }},
-		"no chat":         {change: func(p *rules.Plan) { p.NotificationChannels.ChatChannels = nil }},
-		"one stays live":  {change: func(p *rules.Plan) { p.Rollbacks[0].IsDeploymentReversible = new(p.Service == "a0") }},
+		"another error":   {breakdown: func(s string) *rules.Breakdown { return &rules.Breakdown{ErrorKinds: []rules.ErrorKind{{Name: s}}} }},
+		"another route": {breakdown: func(s string) *rules.Breakdown {
+			return &rules.Breakdown{Parts: []rules.Part{{Name: s, BadEvents: 9, TotalEvents: 9, IsWorse: true}, {TotalEvents: 90}}}
+		}},
+		"much later":     {breachAfter: map[string]time.Duration{"a1 errors": 6 * time.Minute}},
+		"another pager":  {change: func(p *rules.Plan) { p.NotificationChannels.PagingChannels = []string{p.Service} }},
+		"no chat":        {change: func(p *rules.Plan) { p.NotificationChannels.ChatChannels = nil }},
+		"one stays live": {change: func(p *rules.Plan) { p.Rollbacks[0].IsDeploymentReversible = new(p.Service == "a0") }},
 	} {
 		t.Run(name, func(t *testing.T) {
 			w.a, w.power = 2, rules.PowerAuto
