@@ -86,7 +86,7 @@ func (p testPod) generateSeries(random *rand.Rand) (all []prompb.TimeSeries) {
 		for key, v := range map[[4]string]float64{
 			{"http_requests_total", "code", "200"}: ok, {"http_requests_total", "code", "500"}: failed, {"feature_used_total"}: uses, {"restarts_total"}: restarts,
 			{histogram + "_bucket", "le", "0.1"}: math.Floor(ok * 0.9), {histogram + "_bucket", "le", "0.5"}: ok + failed - slow, {histogram + "_bucket", "le", "1"}: ok + failed,
-			{histogram + "_bucket", "le", "+Inf"}: ok + failed, {histogram + "_count"}: ok + failed,
+			{histogram + "_bucket", "le", "+Inf"}: ok + failed, {histogram + "_count"}: ok + failed, {histogram + "_sum"}: (ok+failed)/16 + slow,
 			{"up"}: 1, {"pool_used"}: float64(random.IntN(8)), {"pool_size"}: 10, {"build_info", "release", p.version}: 1,
 		} {
 			if key[0] == "http_requests_total" && !p.relabelledAt.IsZero() && at.After(p.relabelledAt) {
