@@ -198,11 +198,11 @@ func TestOtherBucketsNeverBreachAHealthyVersion(t *testing.T) {
 	for seed := range uint64(10) {
 		random := rand.New(rand.NewPCG(seed, 11))
 		c, width := calls{}, 0.3+random.Float64()
-		for range 400 {
-			c[0.1*math.Exp(width*random.NormFloat64())] += 20
+		for z := -3.0; z < 4; z += 0.05 {
+			c[0.1*math.Exp(width*z)] = math.Ceil(1000 * math.Exp(-z*z/2))
 		}
 		var old, changed []float64
-		for z := -1.0; z < 4; z += 0.4 * random.Float64() {
+		for z := 0.5; z < 4; z += 0.3 * random.Float64() {
 			edge := 0.1 * math.Exp(width*z)
 			if random.IntN(5) == 0 {
 				old = append(old, edge)
@@ -211,7 +211,11 @@ func TestOtherBucketsNeverBreachAHealthyVersion(t *testing.T) {
 				changed = append(changed, edge)
 			}
 		}
-		if last, power := (release{before: traffic{"/": c}, after: traffic{"/": c}, old: classic(old...), changed: classic(changed...)}).judge(t); power != rules.PowerNone {
+		last, power := (release{before: traffic{"/": c}, after: traffic{"/": c}, old: classic(old...), changed: classic(changed...)}).judge(t)
+		looksSlower := slices.ContainsFunc(last.Comparisons, func(c rules.ComparisonResult) bool {
+			return c.MissingReason == "" && *last.MeasuredValue > 1.01*c.ControlLevelOrLimit
+		})
+		if power != rules.PowerNone || looksSlower {
 			t.Errorf("from %.3f to %.3f: %s", old, changed, last.Reason)
 		}
 	}
