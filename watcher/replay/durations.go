@@ -36,7 +36,7 @@ func (s DurationSeries) between(from, to time.Time) (count, seconds float64, ok 
 }
 
 // durationsQueryPattern finds what a query of the latency rule adds up, and over which time.
-var durationsQueryPattern = regexp.MustCompile(`^sum [^_]*` + durationsMetric + `_(count|sum)[^\[]*?(?:\[| offset )(\w+)`)
+var durationsQueryPattern = regexp.MustCompile(`^(?:sum by|topk).*?` + durationsMetric + `_(count|sum)[^\[]*?(?:\[| offset )(\w+)`)
 
 // newAnswerer answers a query of the latency rule. Those about buckets have no result.
 func (s DurationSeries) newAnswerer(q rules.Query) func(at time.Time) rules.QueryResult {
