@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"math"
+	"slices"
 	"time"
 
 	"github.com/bakewatch/bakewatch/rules"
@@ -36,12 +37,18 @@ func (a answers) plus(row []float64) answers {
 	return answers{a.version + row[0], a.versionRejected + row[1], a.service + row[2], a.serviceRejected + row[3], a.expected + row[4]}
 }
 
+// learn leaves out the worst third of the minutes, because the version may have been live before it was announced.
 func (r *rejections) learn(request rules.BaselineRequest, results []rules.QueryResult, all rates, excluded []rules.TimeRange) {
-	for _, result := range results {
-		r.err = cmp.Or(r.err, result.Err)
+	var counts []float64
+	for i, result := range results {
+		count, _, err := threshold.ReadCount(result, "4xx")
+		at := request.From.Add(time.Duration(i) * request.Step)
+		if r.err = cmp.Or(r.err, result.Err); err == nil && !(rules.TimeRange{From: at.Add(-request.Step), To: at}).OverlapsAny(excluded) {
+			counts = append(counts, count)
+		}
 	}
-	if rate := mean(readRates(request, results, excluded).values); !math.IsNaN(rate) {
-		r.usualRate = rate
+	if slices.Sort(counts); len(counts) > 0 {
+		r.usualRate = counts[len(counts)*2/3] / request.Step.Seconds()
 	}
 	r.usualShare = r.usualRate / mean(all.values)
 	r.hasUsual = r.err == nil && r.usualShare < 1
