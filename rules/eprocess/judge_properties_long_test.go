@@ -167,6 +167,7 @@ func TestCleanerHistoryDoesNotDelayBreach(t *testing.T) {
 			steps[k] = Counts{Total: total, Bad: drawBinomial(r, total, p)}
 		}
 		breachStepWith := func(baseline Baseline) int {
+			baseline.maxBurstEvents = 0 // known bursts delay a breach on purpose
 			actions, _ := actionsAfterEachStep(newJudgeWithoutControl(baseline), steps, 0)
 			for k, d := range actions {
 				if d > 0 {

@@ -59,6 +59,8 @@ func (o *Options) BuildRule(setting rules.RuleSettings) (rules.Rule, error) {
 		EventCounters: counting.EventCounters{Scope: scope, BadSelector: bad, TotalSelector: all},
 		callers:       callers, versionLabel: setting.SeriesSelection.VersionLabel, recent: rules.Duration(setting.Patience()),
 	}
+	starts := counters.NewStartsSource(&setting)
+	starts.IsPartial = callers != nil
 	return compare.NewTestOrLimitRule(compare.TestOrLimitConfig{
 		Config: compare.Config{
 			Settings: setting, CountedEventsNoun: "errors", TotalEventsNoun: "requests", SymptomVerb: "fail", Limit: compare.OptionalLimit(o.MaxErrorRatio),
@@ -67,7 +69,7 @@ func (o *Options) BuildRule(setting rules.RuleSettings) (rules.Rule, error) {
 			Routes: &routes.Source{Requests: all, SumFailed: func(scope promql.SeriesScope, arm promql.ComparisonArm, step rules.Duration) promql.Expr {
 				return scope.SeriesOfArm(bad, arm).SummedIncrease(step)
 			}},
-			NewInstanceLocator: counters.NewInstanceLocator, Starts: counters.NewStartsSource(&setting),
+			NewInstanceLocator: counters.NewInstanceLocator, Starts: starts,
 		},
 		MinRequests: o.MinRequests, LimitKey: "max",
 	})

@@ -58,6 +58,9 @@ func judgeStarts(t *testing.T, measure string, pods []startingPod, minutes float
 	if measure == "errors" {
 		options = &errorrate.Options{ErrorsSelector: "failed", RequestsSelector: "d_count"}
 	}
+	if measure == "callers" {
+		options = &errorrate.Options{ErrorsSelector: "failed", RequestsSelector: "d_count", CallerErrors: "refused"}
+	}
 	rule, d := promtest.BuildRule(t, options, settings), rules.Deployment{Service: "shop", Version: "2", OccurredAt: promtest.DeploymentTime}
 	e := rule.NewEvidence(d)
 	s.AnswerBaselineRequests(t, e, promtest.TimeAfterDeployment(60*pods[0].from))
@@ -108,6 +111,7 @@ func TestWarmUpFollowsInstancesAndEarlierStarts(t *testing.T) {
 		"a summary is always slow for long":   {"mean", slow, slowStart, 0, 0},
 		"a start is far worse than those":     {"errors", slow, []startingPod{{to: 20, share: 0.7}}, 5, 7},
 		"starts were clean":                   {"errors", clean, failing, 2, 3},
+		"callers may have seen more":          {"callers", clean, failing, 5, 6},
 		"one clean start says little":         {"errors", unknown, failing, 5, 6},
 		"bad releases are no usual starts":    {"errors", badReleases, slowStart, 5, 7},
 		"nor is an outage during one start":   {"errors", oneOutage, slowStart, 5, 7},

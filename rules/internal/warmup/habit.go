@@ -41,7 +41,8 @@ func (p *Past) Habit(measure int, null float64) (h Habit) {
 		first, count = first.Plus(eprocess.Sum(o.minutes[:firstMinutes])), count+o.starts
 	}
 	if h.Share == 0 {
-		return Habit{IsClean: p.Err == nil && len(lengths) >= 2 && count >= minCleanStarts && first.Total >= minCleanEvents && !isAbove(first, null)}
+		isComplete := p.Err == nil && !p.source.IsPartial
+		return Habit{IsClean: isComplete && len(lengths) >= 2 && count >= minCleanStarts && first.Total >= minCleanEvents && !isAbove(first, null)}
 	}
 	slices.Sort(lengths)
 	h.Duration = min(maxDuration, time.Duration(lengths[max(0, len(lengths)-2)])*time.Minute*3/2+time.Minute)

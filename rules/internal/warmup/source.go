@@ -49,6 +49,8 @@ type Source struct {
 	Settings *rules.RuleSettings
 	Total    Counter
 	Measures []Measure // up to three
+	// IsPartial says that the rule also counts events that no instance does. Then no start is known to be clean.
+	IsPartial bool
 }
 
 // labels tell instances apart. Behind a proxy's metrics, only the version does.
