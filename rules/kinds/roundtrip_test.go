@@ -19,6 +19,8 @@ func drawOptionValue(t *rapid.T, field reflect.Value, name string) {
 		*value = rapid.String().Draw(t, name)
 	case *[]string:
 		*value = rapid.SliceOf(rapid.String()).Draw(t, name)
+	case *map[string]string:
+		*value = rapid.MapOfN(rapid.String(), rapid.String(), 1, 3).Draw(t, name)
 	case *bool:
 		*value = rapid.Bool().Draw(t, name)
 	case *int:
