@@ -57,6 +57,7 @@ func TestRoutesAreJudgedOneByOne(t *testing.T) {
 		"a route that fails in the control too":      {newShop(0), newShop(1), func(w *routeWorld) { w.control = w.service }, waits, "may have the same trouble"},
 		"a route that always failed":                 {newShop(1), newShop(1), nil, passes, ""},
 		"a route that broke before":                  {nil, nil, func(w *routeWorld) { w.service = changeAt(-9*time.Minute, newShop(0), newShop(1)) }, passes, ""},
+		"a route that broke just before":             {nil, nil, func(w *routeWorld) { w.service = changeAt(-3*time.Minute, newShop(0), newShop(1)) }, asks, "Usually: 0%"},
 		"a new route that fails":                     {newShop(0), newShop(0, newRoute("/new", 30, 1)), nil, asks, "It is new"},
 		"a new route that works":                     {newShop(0), newShop(0, newRoute("/new", 30, 0.02)), nil, passes, ""},
 		"unmatched requests":                         {newShop(0), newShop(0, newRoute("UNKNOWN", 0.5, 1)), nil, passes, ""},

@@ -18,6 +18,9 @@ func (e *routedEvidence) addRoutes(result *rules.Evaluation) {
 		findings = append(findings, s.Findings(context)...)
 	}
 	routes.SortWorstFirst(findings)
+	if reason := routes.EarlierTrouble(findings); reason != "" {
+		result.LimitPower(rules.PowerAsk, reason)
+	}
 	if e.splits.queryCount > 0 {
 		e.addGravest(result, findings)
 	}

@@ -14,6 +14,9 @@ import (
 // markColdStart says first that a young version is far worse than usual, if only the warm-up keeps that from being a breach.
 func (e *evidence) markColdStart(result *rules.Evaluation, f eprocess.Finding) {
 	counts, usual := e.windowCountsOfArm(versionArmIndex), e.judge.Config().History.SampleCounts.BadShare()
+	if e.mix != nil {
+		counts.Bad = max(0, counts.Bad-e.mix.ExcusedShare()*counts.Total)
+	}
 	isTolerated := (e.warmUp.ToleranceAt(e.warmUpAge()).Share > 0 || e.warmUpAge() < e.starts.habit.Duration) && f.EValue < e.requiredEValue() && !f.IsOnHold && result.Attribution.Cause == ""
 	if !isTolerated || !e.isUnusual(counts) || result.Verdict != rules.VerdictInconclusive {
 		return

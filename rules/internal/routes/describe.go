@@ -85,7 +85,7 @@ func (f Finding) describePast() string {
 	switch p := f.part; {
 	case p.usual == nil:
 		return "It is new, or was rarely called."
-	case p.usual.wasEverBad:
+	case p.usual.wasEverBad, p.usual.shareJustBefore > 0:
 		return "Usually: " + formatShare(p.usualCounts()) + "."
 	case f.split.isHistogram():
 		return "It never did before."

@@ -93,6 +93,8 @@ func (f Finding) findAskReason(isConfirmed bool) string {
 	case isConfirmed:
 	case p.usual == nil:
 		return f.Name() + " has no past to compare with."
+	case f.beganEarlier():
+		return f.describeEarlierTrouble()
 	case p.wasShared:
 		return "The control group or other services had trouble at the same time."
 	case f.isLikeYesterday():

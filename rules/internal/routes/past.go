@@ -20,6 +20,7 @@ const (
 	findingLabels stage = iota
 	findingEdges
 	readingDay
+	readingLastMinutes
 	findingBroken // only to verify a rollback
 	active
 	off
@@ -42,6 +43,8 @@ func (s *Split) NextRequest() (r rules.BaselineRequest, ok bool) {
 	case findingEdges:
 		r.From = at.Add(-rules.MaxDeployAnnouncementDelay)
 		r.To, r.Queries = r.From, s.optional(whole, s.edgeExprs(whole)...)
+	case readingLastMinutes:
+		r.From, r.Queries = at.Add(r.Step-rules.MaxDeployAnnouncementDelay), s.lastMinutesQueries()
 	case readingDay:
 		r.To, r.Step = at.Add(-rules.MaxDeployAnnouncementDelay), rowDuration
 		r.From = r.To.Add(rowDuration - 24*time.Hour)
@@ -89,6 +92,9 @@ func (s *Split) Learn(results [][]rules.QueryResult, excluded []rules.TimeRange,
 		s.stage = off
 	case s.stage == readingDay:
 		err = s.learnDay(request, results, excluded)
+	case s.stage == readingLastMinutes:
+		s.learnLastMinutes(results)
+		return // the parts can be judged without them
 	case err != nil:
 	case s.stage == findingLabels:
 		err = s.learnLabels(first[0].Samples, cutoffs)

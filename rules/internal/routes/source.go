@@ -162,7 +162,7 @@ func (s *Split) locateInstances(p *part) rules.AffectedInstanceLocatorFuncs {
 		}
 	}
 	maps.Copy(selection.LabelMatchers, s.Settings.SeriesSelection.LabelMatchers)
-	scope, err := promql.NewSeriesScope(selection)
+	scope, err := promql.NewRuleScope(rules.RuleSettings{RuleSpec: s.Settings.RuleSpec, SeriesSelection: selection})
 	return rules.AffectedInstanceLocatorFuncs{
 		BuildQueries: func(d rules.Deployment, span rules.Duration) []rules.Query {
 			rest, ok := s.Scope.OtherVersionsArm(d, s.Requests)

@@ -17,6 +17,8 @@ type usual struct {
 	wasEverBad   bool
 	// shareYesterday is that of trouble in the hour after this time; 0: there was none.
 	shareYesterday float64
+	// shareJustBefore is the same for the last minutes before the deployment.
+	shareJustBefore float64
 }
 
 // The least shares that count as worse. A spotless day says little about one route among hundreds.
@@ -54,6 +56,8 @@ func (s *Split) learnDay(request rules.BaselineRequest, results [][]rules.QueryR
 	s.learnParts(rows, totals)
 	if s.stage, s.quantiles = active, nil; s.Verifies {
 		s.stage = findingBroken
+	} else if s.canReadLastMinutes() {
+		s.stage = readingLastMinutes
 	}
 	return nil
 }
