@@ -26,6 +26,7 @@ type replayOptions struct {
 	deploymentSource, badListFile string
 	dataPath, cacheFolder         string
 	settings                      []string
+	pretendCount                  int
 	enforcesRules, listsAll       bool
 }
 
@@ -73,6 +74,7 @@ See docs/replay.md.`,
 	flags.StringVar(&o.cacheFolder, "cache", "", "keep Prometheus' answers in this folder for later replays")
 	flags.StringArrayVar(&o.settings, "set", nil, "also replay with another value, such as error-rate.max=2% or bake=1h")
 	flags.BoolVar(&o.enforcesRules, "enforce", false, "as if every rule were enforced; plans without an authority roll back by themselves")
+	flags.IntVar(&o.pretendCount, "pretend", 0, "also pretend this many deployments of each service at quiet moments, and print its false-alarm rate")
 	flags.BoolVar(&o.listsAll, "all", false, "also list the healthy deployments")
 	flags.StringVar(&o.format, "format", "text", "text, md, html or json")
 	flags.AddFlagSet(recordingFlags)
@@ -117,6 +119,8 @@ func (o replayOptions) checkAndGetPeriod(now time.Time) (period rules.TimeRange,
 		return period, newUsageError("--until %s is in the future", o.until)
 	case o.since <= 0 || period.To.Add(-time.Duration(o.since)).Year() < 2000:
 		return period, newUsageError("--since %s is no period: use one such as 90d", o.since)
+	case o.pretendCount < 0 || o.pretendCount > maxPretendedDeployments:
+		return period, newUsageError("--pretend %d: use a number from 0 to %d, such as 100", o.pretendCount, maxPretendedDeployments)
 	case !slices.Contains([]string{"text", "md", "html", "json"}, o.format):
 		return period, newUsageError("unknown --format %q: use text, md, html or json", o.format)
 	}

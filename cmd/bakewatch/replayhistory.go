@@ -115,9 +115,14 @@ func (r *historyReplay) findAndReplayDeployments(ctx context.Context) (*backtest
 		r.notes = append(r.notes, "Some plans only notify. To see when they would roll back, add --enforce.")
 	}
 	report := backtest.NewReport(r.period, results, r.notes)
+	if err == nil {
+		report.Pretended, err = r.pretendDeployments(ctx, r.plans, deployments)
+	}
 	if err == nil && r.changedPlans != nil {
 		results, err = r.replayWithPlans(ctx, "Replaying with --set", r.changedPlans, deployments)
-		report = report.WithAlternative(r.options.settings, results)
+		if report = report.WithAlternative(r.options.settings, results); err == nil {
+			report.Alternative.Pretended, err = r.pretendDeployments(ctx, r.changedPlans, deployments)
+		}
 	}
 	return &report, err
 }
@@ -201,6 +206,12 @@ func (r *historyReplay) keepDeploymentsOfLanes(all []backtest.Deployment) (kept 
 }
 
 func (r *historyReplay) replayWithPlans(ctx context.Context, title string, plans []rules.Plan, deployments []backtest.Deployment) ([]backtest.Result, error) {
+	progress := r.startProgressBar(title)
+	defer progress.finish()
+	return backtest.Replay(ctx, backtest.Config{Simulation: r.newSimulationConfig(plans), Period: r.period, OnProgress: progress.update}, deployments)
+}
+
+func (r *historyReplay) newSimulationConfig(plans []rules.Plan) simulation.Config {
 	c := simulation.Config{Sampler: r.sampler, BuildRules: newComponentCatalog().BuildRules, OverallBudget: r.config.UnattendedRollbackBudgets.AllLanes, LogChannels: r.config.LogChannelNames()}
 	for _, p := range plans {
 		environment := cmp.Or(r.options.environment, "production")
@@ -215,7 +226,5 @@ func (r *historyReplay) replayWithPlans(ctx context.Context, title string, plans
 		}
 		c.Plans = append(c.Plans, p)
 	}
-	progress := r.startProgressBar(title)
-	defer progress.finish()
-	return backtest.Replay(ctx, backtest.Config{Simulation: c, Period: r.period, OnProgress: progress.update}, deployments)
+	return c
 }

@@ -19,6 +19,8 @@ type Report struct {
 	Rules       []RuleTally `json:"rules"`
 	Deployments []Result    `json:"deployments"`
 	Notes       []string    `json:"notes,omitempty"`
+	// Pretended has the results of Pretend, which no other figure counts.
+	Pretended []OwnRate `json:"pretended,omitempty"`
 	// Alternative is the same replay with other settings; nil: there is none.
 	Alternative *Alternative `json:"alternative,omitempty"`
 }

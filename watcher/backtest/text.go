@@ -145,13 +145,13 @@ func (r Report) SummarySections() []Section {
 		}
 		return lines
 	}
-	sections := []Section{{"On call", r.describePagesAndRollbacks()}, {"Rules", describeRules(r.Rules)}, {"Notes", r.Notes}}
+	sections := []Section{{"On call", r.describePagesAndRollbacks()}, {"Rules", describeRules(r.Rules)}, {"Pretended deployments", r.describeOwnRates()}, {"Notes", r.Notes}}
 	if a := r.Alternative; a != nil {
 		changes := a.Changes
 		if len(changes) == 0 {
 			changes = []string{"No deployment would have been handled differently."}
 		}
-		sections = append(sections, Section{"With " + rules.JoinAnd(a.Settings), slices.Concat([]string{a.Headline}, changes, a.describePagesAndRollbacks(), describeRules(a.Rules))})
+		sections = append(sections, Section{"With " + rules.JoinAnd(a.Settings), slices.Concat([]string{a.Headline}, changes, a.describePagesAndRollbacks(), describeRules(a.Rules), a.describeOwnRates())})
 	}
 	return slices.DeleteFunc(sections, func(s Section) bool { return len(s.Lines) == 0 })
 }
