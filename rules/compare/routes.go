@@ -10,6 +10,9 @@ import (
 	"github.com/bakewatch/bakewatch/rules/promql"
 )
 
+// RouteSource is the type of Config.Routes.
+type RouteSource = routes.Source
+
 // sumEvidence is the tests of all requests together.
 type sumEvidence interface {
 	rules.EvidenceNeedingBaseline

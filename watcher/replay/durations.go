@@ -3,6 +3,7 @@ package replay
 import (
 	"regexp"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/bakewatch/bakewatch/rules"
@@ -38,23 +39,24 @@ func (s DurationSeries) between(from, to time.Time) (count, seconds float64, ok 
 // durationsQueryPattern finds what a query of the latency rule adds up, and over which time.
 var durationsQueryPattern = regexp.MustCompile(`^(?:sum by|topk).*?` + durationsMetric + `_(count|sum)[^\[]*?(?:\[| offset )(\w+)`)
 
-// newAnswerer answers a query of the latency rule. Those about buckets have no result.
-func (s DurationSeries) newAnswerer(q rules.Query) func(at time.Time) rules.QueryResult {
+// newDurationsAnswerer answers a query of the latency rule. Those about buckets have no result.
+func (r ServiceRecording) newDurationsAnswerer(q rules.Query) func(at time.Time) rules.QueryResult {
 	var window rules.Duration
 	match := durationsQueryPattern.FindStringSubmatch(q.PromQLTemplate)
 	if match == nil || window.UnmarshalText([]byte(match[2])) != nil {
 		return func(time.Time) rules.QueryResult { return rules.QueryResult{} }
 	}
-	return func(at time.Time) rules.QueryResult {
-		value, seconds, ok := s.between(at.Add(-time.Duration(window)), at)
-		if !ok {
-			return rules.QueryResult{}
-		}
-		if match[1] == "sum" {
-			value = seconds
-		}
-		return rules.QueryResult{Samples: []rules.Sample{{Value: value}}}
+	routes := r.RouteDurations
+	if len(routes) == 0 || !strings.Contains(match[0], routeLabel) {
+		routes = map[string]CountsSeries{"": CountsSeries(r.Durations)}
 	}
+	return answerByRoute(routes, func(s CountsSeries, at time.Time) (float64, bool) {
+		count, seconds, ok := DurationSeries(s).between(at.Add(-time.Duration(window)), at)
+		if match[1] == "sum" {
+			return seconds, ok
+		}
+		return count, ok
+	})
 }
 
 // slowMeasureName is the measure that shares one rule with the durations, as the tail and the mean do in a latency rule.
@@ -78,6 +80,9 @@ func newDistribution(setting rules.RuleSettings) *compare.Distribution {
 	d := &compare.Distribution{}
 	d.Selector, _ = promql.ParseSelector(durationsMetric) // it is a plain name
 	d.PrometheusName, d.UnitsPerSecond, d.Factor = durationsSourceName, 1, rules.DefaultRegressionMargin.Factor
+	if setting.JudgesRoutes {
+		d.Groupings = [][]string{{routeLabel}}
+	}
 	return d
 }
 

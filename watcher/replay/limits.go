@@ -22,7 +22,11 @@ func (r ServiceRecording) checkSize(step time.Duration) error {
 	}
 	steps := 0
 	for _, m := range r.Measures {
-		steps += len(m.TimeSeries.Rows) * int((m.TimeSeries.UsualRowDuration+step-1)/step)
+		rows := len(m.TimeSeries.Rows)
+		for _, route := range m.Routes {
+			rows += len(route.Rows)
+		}
+		steps += rows * int((m.TimeSeries.UsualRowDuration+step-1)/step)
 	}
 	if steps > maxSteps {
 		return fmt.Errorf("%s: its columns have %d steps of %s, but at most %d are allowed; split the recording", r.Name, steps, step, maxSteps)

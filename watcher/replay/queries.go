@@ -23,11 +23,18 @@ func newCountsQuery(measure string, window rules.Duration) rules.Query {
 	return rules.Query{PrometheusName: recordingSourceName, PromQLTemplate: measure + "[" + window.String() + "]"}
 }
 
+func (r ServiceRecording) newAnswerer(q rules.Query) func(at time.Time) rules.QueryResult {
+	if q.PrometheusName == durationsSourceName {
+		return r.newDurationsAnswerer(q)
+	}
+	if answer := r.newRoutesAnswerer(q); answer != nil {
+		return answer
+	}
+	return func(at time.Time) rules.QueryResult { return r.answerQuery(q, at) }
+}
+
 // answerQuery answers a query of newCountsQuery. The result is empty unless the whole window was recorded.
 func (r ServiceRecording) answerQuery(q rules.Query, at time.Time) rules.QueryResult {
-	if q.PrometheusName == durationsSourceName {
-		return r.Durations.newAnswerer(q)(at)
-	}
 	name, rest, _ := strings.Cut(q.PromQLTemplate, "[")
 	var window rules.Duration
 	if err := window.UnmarshalText([]byte(strings.TrimSuffix(rest, "]"))); err != nil {
@@ -103,10 +110,7 @@ func (r ServiceRecording) answerBaselineRequest(p rules.BaselineRequest) [][]rul
 	results := make([][]rules.QueryResult, len(p.Queries))
 	for i, q := range p.Queries {
 		results[i] = make([]rules.QueryResult, p.InstantCount())
-		answer := func(at time.Time) rules.QueryResult { return r.answerQuery(q, at) }
-		if q.PrometheusName == durationsSourceName {
-			answer = r.Durations.newAnswerer(q)
-		}
+		answer := r.newAnswerer(q)
 		for j := range results[i] {
 			results[i][j] = answer(p.From.Add(time.Duration(j) * p.Step))
 		}

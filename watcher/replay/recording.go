@@ -10,14 +10,17 @@ import (
 type RecordedMeasure struct {
 	RuleName   string // also says what is counted: "errors"
 	TimeSeries CountsSeries
+	// Routes are optional. They add up to TimeSeries row by row, and need no row where they were idle.
+	Routes map[string]CountsSeries
 }
 
 // ServiceRecording holds the counts and the known deployments of one service.
 type ServiceRecording struct {
 	Name             string
 	Measures         []RecordedMeasure
-	Durations        DurationSeries       // optional
-	KnownDeployments []DeploymentToReplay // in any order
+	Durations        DurationSeries          // optional
+	RouteDurations   map[string]CountsSeries // Durations, divided like the Routes of a measure
+	KnownDeployments []DeploymentToReplay    // in any order
 	// UnhealthyPeriods are left out of baselines and of good deployments.
 	UnhealthyPeriods []rules.TimeRange
 	// KnowsAllGoodDeployments says that KnownDeployments contains all good deployments. Otherwise,
@@ -115,8 +118,7 @@ func (r ServiceRecording) hasAnyCountsBetween(from, to time.Time) bool {
 func (r ServiceRecording) withShorterRows(step time.Duration) ServiceRecording {
 	measures := make([]RecordedMeasure, len(r.Measures))
 	for i, m := range r.Measures {
-		m.TimeSeries = m.TimeSeries.SplitIntoShorterRows(step, r.UnhealthyPeriods)
-		measures[i] = m
+		measures[i] = m.withShorterRows(step, r.UnhealthyPeriods)
 	}
 	r.Measures = measures
 	return r

@@ -28,7 +28,7 @@ func buildRuleForMeasure(setting rules.RuleSettings) (rules.Rule, error) {
 	}
 	return compare.NewRule(compare.Config{
 		Settings: setting, CountedEventsNoun: setting.Name, TotalEventsNoun: "requests", SymptomVerb: map[string]string{"errors": "fail"}[setting.Name],
-		Distribution: newDistribution(setting),
+		Distribution: newDistribution(setting), Routes: newRouteSource(setting.Name),
 		BuildQueries: func(_ promql.ComparisonArm, step rules.Duration) []rules.Query {
 			return []rules.Query{newCountsQuery(setting.Name, step)}
 		},

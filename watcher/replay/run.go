@@ -137,7 +137,7 @@ func (w *replayedWatch) evaluateRulesAndUpdateLane(at time.Time) {
 	for _, rule := range w.evaluator.Rules {
 		results := make([]rules.QueryResult, len(rule.Queries))
 		for i, q := range rule.Queries {
-			results[i] = w.recording.answerQuery(q.Expand(), at)
+			results[i] = w.recording.newAnswerer(q.Expand())(at)
 		}
 		rule.Add(at, results)
 	}

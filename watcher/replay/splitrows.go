@@ -15,13 +15,17 @@ import (
 // much as the original ones outside of the unhealthy periods. Evenly spread bad events would make the
 // baseline look calmer than it was. The result is deterministic.
 func (s CountsSeries) SplitIntoShorterRows(step time.Duration, unhealthy []rules.TimeRange) CountsSeries {
+	return s.split(step, unhealthy, 0)
+}
+
+func (s CountsSeries) split(step time.Duration, unhealthy []rules.TimeRange, seed uint64) CountsSeries {
 	if step <= 0 || step >= s.UsualRowDuration {
 		return s
 	}
 	clump := (s.badEventDispersion(unhealthy) + 1) / 2
 	fine := CountsSeries{UsualRowDuration: step, Rows: make([]CountsRow, 0, len(s.Rows)*int(s.UsualRowDuration/step))}
 	for _, row := range s.Rows {
-		fine.Rows = append(fine.Rows, row.splitIntoShorterRows(step, clump)...)
+		fine.Rows = append(fine.Rows, row.splitIntoShorterRows(step, clump, seed)...)
 	}
 	return fine
 }
@@ -49,7 +53,7 @@ func (s CountsSeries) badEventDispersion(unhealthy []rules.TimeRange) float64 {
 
 // splitIntoShorterRows draws geometric clump sizes with the given mean. The parts then have a dispersion of
 // 2·clump − 1 (a compound Poisson process).
-func (r CountsRow) splitIntoShorterRows(step time.Duration, clump float64) []CountsRow {
+func (r CountsRow) splitIntoShorterRows(step time.Duration, clump float64, seed uint64) []CountsRow {
 	var parts []CountsRow
 	for from := r.From; from.Before(r.To); from = from.Add(step) {
 		to := from.Add(step)
@@ -59,7 +63,7 @@ func (r CountsRow) splitIntoShorterRows(step time.Duration, clump float64) []Cou
 		until, since := r.countsBefore(to), r.countsBefore(from)
 		parts = append(parts, CountsRow{From: from, To: to, EventCounts: EventCounts{Total: until.Total - since.Total}})
 	}
-	random := rand.New(rand.NewPCG(uint64(r.From.UnixNano()), uint64(r.Bad))) //nolint:gosec // repeatable, no secret
+	random := rand.New(rand.NewPCG(uint64(r.From.UnixNano()), seed+uint64(r.Bad))) //nolint:gosec // repeatable, no secret
 	for left := r.Bad; left > 0; {
 		size := min(left, drawGeometricClumpSize(random, max(clump, r.Bad/maxClumpsPerRow)))
 		left -= size

@@ -23,6 +23,7 @@ const countsHeaderHint = `begin the file with "time,total,bad"`
 // ParseCountsCSV reads a recording from CSV. The header is `time,total,NAME…`. Each row has the start of its
 // period, the number of all events, and for each NAME the number of bad ones. Empty values and NaN are
 // gaps. Rows can be in any order. The column duration_sum has the seconds that all events took together.
+// With a column route, each route has its own rows.
 //
 // Errors are Problems with this file name, or those of the reader.
 func ParseCountsCSV(file string, from io.Reader) ([]replay.RecordedMeasure, error) {
@@ -41,6 +42,9 @@ func parseCounts(file string, data []byte) ([]replay.RecordedMeasure, error) {
 	names := r.parseCountsHeader()
 	if len(r.collectedProblems) > 0 {
 		return nil, r.allProblems()
+	}
+	if column := findRouteColumn(data); column >= 0 {
+		return r.parseRoutes(names, column)
 	}
 	tables := make([]seriesBuilder, len(names))
 	err = r.forEachRow(maxCounts/len(names), func(line int, cells []string) {

@@ -90,7 +90,7 @@ func newRecording(name string, columns []replay.RecordedMeasure) replay.ServiceR
 	r := replay.ServiceRecording{Name: name}
 	for _, column := range columns {
 		if column.RuleName == replay.DurationsName {
-			r.Durations = replay.DurationSeries(column.TimeSeries)
+			r.Durations, r.RouteDurations = replay.DurationSeries(column.TimeSeries), column.Routes
 		} else {
 			r.Measures = append(r.Measures, column)
 		}

@@ -78,6 +78,9 @@ func (f Finding) describeSymptom(c eprocess.Counts) string {
 	if f.split.isHistogram() {
 		return f.Name() + " takes over " + quantity.Format(f.split.edges[f.part.edge].seconds, quantity.UnitSeconds) + " for " + formatShare(c) + " of requests" + formatCounts(c)
 	}
+	if f.split.CountsAs != "" {
+		return f.Name() + " counts as " + f.split.CountsAs + " for " + formatShare(c) + " of requests" + formatCounts(c)
+	}
 	return f.Name() + " fails " + formatShare(c) + formatCounts(c)
 }
 
@@ -87,7 +90,7 @@ func (f Finding) describePast() string {
 		return "It is new, or was rarely called."
 	case p.usual.wasEverBad, p.usual.shareJustBefore > 0:
 		return "Usually: " + formatShare(p.usualCounts()) + "."
-	case f.split.isHistogram():
+	case f.split.isHistogram(), f.split.CountsAs != "":
 		return "It never did before."
 	}
 	return "It never failed before."

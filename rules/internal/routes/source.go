@@ -19,7 +19,9 @@ import (
 type Source struct {
 	Requests *promql.Selector // the counter, or the histogram without _bucket
 	// SumFailed returns PromQL of the form sum(…); nil: Requests is a histogram.
-	SumFailed      func(scope promql.SeriesScope, arm promql.ComparisonArm, step rules.Duration) promql.Expr
+	SumFailed func(scope promql.SeriesScope, arm promql.ComparisonArm, step rules.Duration) promql.Expr
+	// CountsAs is for requests that are bad without failing, such as "slow".
+	CountsAs       string
 	UnitsPerSecond float64
 	FixedCutoff    float64 // in seconds; 0: it is learned
 }
