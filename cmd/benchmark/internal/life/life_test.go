@@ -69,3 +69,18 @@ func TestPageCountsPassesQuestionsPagesAndRollbacks(t *testing.T) {
 		}
 	}
 }
+
+func TestMissedGoalsComeFirstAndFewDeploymentsProveNoRate(t *testing.T) {
+	got := formatGoals([]result{{world{name: "200 routes"}, []outcome{{}}}, {world{group: event, name: "x"}, []outcome{{}, {isRolledBack: true}}}})
+	if want := "| x | no rollback | 1 of 2 | **missed** |\n| 200 routes | at most 1 in 1,000 rolled back | 0 of 1 | too few to tell |\n"; !strings.HasPrefix(got, want) {
+		t.Errorf("got\n%swant first\n%s", got, want)
+	}
+}
+
+func TestEveryGoalHasItsWorld(t *testing.T) {
+	for name := range goalsByWorld {
+		if !slices.ContainsFunc(worlds, func(w world) bool { return w.name == name }) {
+			t.Errorf("no world is called %q", name)
+		}
+	}
+}

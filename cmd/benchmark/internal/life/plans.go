@@ -37,12 +37,14 @@ func loadPlans(s service) ([]rules.Plan, error) {
 		return nil, err
 	}
 	defer os.RemoveAll(folder) //nolint:errcheck // it is temporary
-	names := []string{watched}
-	if s.hasNeighbors {
-		names = append(names, "cart", "search")
-	}
-	for _, name := range names {
+	for _, name := range append([]string{watched}, s.neighborNames()...) {
 		text := fmt.Appendf(nil, planFile, name)
+		if s.alertFlaps {
+			text = fmt.Appendln(text, `alerts = ["Backlog"]`)
+		}
+		if s.layout == smallTenant {
+			text = fmt.Appendln(text, `rule = [{ kind = "error-rate", by = ["tenant"] }, { kind = "latency" }]`)
+		}
 		if !s.lacksVersions {
 			text = append(text, `select.version = "version"`...)
 		}

@@ -29,13 +29,17 @@ const (
 	probesPassed
 	probesFailed
 	observed
+	seconds
 	firstBucket
 )
 
 var buckets = [...]struct {
 	edge   string
 	beyond float64 // of the requests that are beyond the edge before
-}{{"0.1", 0.1}, {"0.5", 0.06}, {"+Inf", 0}}
+	mean   float64 // in seconds
+}{{"0.1", 0.1, 0.03}, {"0.5", 0.06, 0.25}, {"+Inf", 0, 1}}
+
+type counters [firstBucket + len(buckets)]float64
 
 // pod is one target of Prometheus.
 type pod struct {
@@ -48,11 +52,13 @@ type pod struct {
 	stuck          span   // it finishes only stuckShare of its users' requests
 	stuckShare     float64
 	isSidecar      bool
+	coldFor        int     // it is slow for so long
+	leak           float64 // bytes a second
 
 	startedAt      int
-	counters       [firstBucket + len(buckets)]float64
-	isListed, isUp bool      // at the last scrape
-	series         []*series // up, the start time, the counters
+	counters       []counters // by route, the main one first
+	isListed, isUp bool       // at the last scrape
+	series         []*series  // up, the start time, CPU, memory, the counters
 }
 
 func (p *pod) runs(t int) bool {
@@ -69,7 +75,7 @@ func (p *pod) restart(t int) {
 	for _, s := range p.down {
 		if s.until <= t && s.until > p.startedAt {
 			p.startedAt = s.until
-			clear(p.counters[:])
+			clear(p.counters)
 		}
 	}
 }
@@ -86,50 +92,69 @@ func (p *pod) scrape(s *scene, t int) {
 	if p.series == nil {
 		p.addSeries(s)
 	}
-	write := func(to *series, v float64, exists bool) {
-		if exists {
-			to.add(t, v)
-		} else if len(to.own)+len(to.past) > 0 {
-			to.add(t, stale)
-		}
-	}
 	up := 0.0
 	if p.isUp {
 		up = 1
 	}
-	if write(p.series[0], up, p.isListed); !p.isUp && !wasUp {
+	if p.series[0].write(t, up, p.isListed); !p.isUp && !wasUp {
 		return
 	}
-	write(p.series[1], float64(timeOf(p.startedAt).Unix()), p.isUp && !s.lacksStartTimes)
-	for i, count := range p.counters {
-		write(p.series[2+i], count, p.isUp && p.counters[min(i, observed)] > 0)
+	for i, v := range p.readProcess(s, t) {
+		p.series[1+i].write(t, v, p.isUp && !s.lacksStartTimes)
+	}
+	next := p.series[1+len(processMetrics):]
+	for route, c := range p.counters {
+		for i, count := range c {
+			if isProbe := i == probesPassed || i == probesFailed; next[i] != nil && (route == 0 || !isProbe) {
+				next[i].write(t, count, p.isUp && c[min(i, observed)] > 0)
+			}
+		}
+		next = next[len(c):]
 	}
 }
 
+func (s *series) write(t int, v float64, exists bool) {
+	if exists {
+		s.add(t, v)
+	} else if len(s.own)+len(s.past) > 0 {
+		s.add(t, stale)
+	}
+}
+
+var processMetrics = [...]string{"process_start_time_seconds", "process_cpu_seconds_total", "process_resident_memory_bytes"}
+
+func (p *pod) readProcess(s *scene, t int) [len(processMetrics)]float64 {
+	age := float64(t - p.startedAt)
+	cpu, memory := age/100, 200e6+20e6*s.random.Float64()+p.leak*age
+	for _, c := range p.counters {
+		cpu += c[observed] / 100
+	}
+	if s.heapGrows {
+		memory += 600e6 * min(1, age/hour)
+	}
+	return [...]float64{float64(timeOf(p.startedAt).Unix()), cpu, memory}
+}
+
+func (p *pod) addOneSeries(s *scene, metric string, more ...string) {
+	p.series = append(p.series, s.store.findOrAdd(append(more, "__name__", metric, "job", p.job, "instance", p.name+p.port, "pod", p.name, "node", p.node)...))
+}
+
 func (p *pod) addSeries(s *scene) {
-	add := func(metric string, more ...string) {
-		p.series = append(p.series, s.store.findOrAdd(append(more, "__name__", metric, "job", p.job, "instance", p.name+p.port, "pod", p.name, "node", p.node)...))
-	}
-	version, path := p.version, "/orders"
-	if s.lacksVersions {
-		version = ""
-	}
+	first := route{path: "/orders"}
 	switch {
 	case s.lacksRoutes:
-		path = ""
+		first.path = ""
 	case s.hasRawPaths:
-		path += "/" + p.name
+		first.path += "/" + p.name
+	case s.layout == smallTenant:
+		first.tenant = "large"
 	}
-	add("up")
-	add("process_start_time_seconds")
-	for _, code := range []string{"200", "500", "404"} {
-		add("http_requests_total", "version", version, "path", path, "code", code)
+	p.addOneSeries(s, "up")
+	for _, metric := range processMetrics {
+		p.addOneSeries(s, metric)
 	}
-	for _, code := range []string{"200", "503"} {
-		add("http_requests_total", "version", version, "path", "/readyz", "code", code)
-	}
-	add("http_request_duration_seconds_count", "version", version, "path", path)
-	for _, b := range buckets {
-		add("http_request_duration_seconds_bucket", "version", version, "path", path, "le", b.edge)
+	p.addRouteSeries(s, first)
+	for _, r := range otherRoutes[s.layout] {
+		p.addRouteSeries(s, r)
 	}
 }

@@ -11,8 +11,15 @@ import (
 const pageFormat = `# Decision quality: all default rules together
 
 [Decision quality](decision-quality.md#all-default-rules-together) explains these figures, and how to generate this page (seed %d).
-Each column counts deployments. *Bare metrics* have neither start times nor a version label.
+Each column but *pages* counts deployments. *Bare metrics* have neither process metrics nor a version label.
 
+## Goals
+
+Every other bad version should never pass, and every other healthy one never be rolled back. They are listed here only if they miss that.
+
+| condition | goal | went wrong | |
+|---|---|---|---|
+%[7]s
 ## Bad versions
 
 Times are the median and the longest. They count from the start of the rollout if instances fail from the beginning, from the end of the
@@ -24,13 +31,10 @@ rollout if they run but never serve, and otherwise from when the trouble begins.
 %[2]s%[4]s%[5]s
 ## Healthy versions to which something happens
 
-%[2]s%[6]s
-† Only as far as today's rules see it. None reads 4xx, single routes or the mean latency, and only one service is deployed.
-A growing heap and a flapping alert have no row, because no default rule reads memory or alerts.
-`
+%[2]s%[6]s`
 
-const tableHead = `| condition | deployments | passed | asked | paged | rolled back |
-|---|---|---|---|---|---|
+const tableHead = `| condition | deployments | passed | asked | paged | rolled back | pages |
+|---|---|---|---|---|---|---|
 `
 
 type result struct {
@@ -43,13 +47,14 @@ func formatPage(results []result, seed uint64) string {
 	for _, r := range results {
 		rows[r.group] += r.formatRow()
 	}
-	return fmt.Sprintf(pageFormat, seed, tableHead, rows[bad], rows[ordinary], rows[oddInput], rows[event])
+	return fmt.Sprintf(pageFormat, seed, tableHead, rows[bad], rows[ordinary], rows[oddInput], rows[event], formatGoals(results))
 }
 
 func (r result) formatRow() string {
-	var passed, asked int
+	var passed, asked, pageCount int
 	var pages, rollbacks []time.Duration
 	for _, o := range r.outcomes {
+		pageCount += o.pages
 		if o.hasPassed {
 			passed++
 		}
@@ -63,7 +68,7 @@ func (r result) formatRow() string {
 			rollbacks = append(rollbacks, o.rolledBackAfter)
 		}
 	}
-	return fmt.Sprintf("| %s | %d | %d | %d | %s | %s |\n", r.name, len(r.outcomes), passed, asked, r.formatTimes(pages), r.formatTimes(rollbacks))
+	return fmt.Sprintf("| %s | %d | %d | %d | %s | %s | %d |\n", r.name, len(r.outcomes), passed, asked, r.formatTimes(pages), r.formatTimes(rollbacks), pageCount)
 }
 
 func (r result) formatTimes(times []time.Duration) string {

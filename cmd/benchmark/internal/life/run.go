@@ -57,8 +57,11 @@ func (c Config) Run(ctx context.Context) (string, error) {
 func deploymentsPerPast(deployments int) int { return int(math.Ceil(math.Sqrt(float64(deployments)))) }
 
 func (c Config) count(w world) int {
-	if w.group == ordinary {
+	switch {
+	case w.group == ordinary:
 		return c.Plain
+	case w.service.layout == manyRoutes, w.service.neighbors > 2: // each costs as much as dozens of others
+		return (c.Others + 7) / 8
 	}
 	return c.Others
 }

@@ -24,12 +24,21 @@ func timeOf(second int) time.Time { return deployedAt.Add(time.Duration(second) 
 
 // service is all that shapes a past. Its zero value is an ordinary service.
 type service struct {
-	rate, probes float64 // a second; probes are for each pod
-	rhythm       rhythm
-	age          int
+	rate, probes   float64 // a second; probes are for each pod
+	rhythm         rhythm
+	layout         layout
+	age, neighbors int
 
-	lacksStartTimes, lacksVersions, lacksRoutes, hasRawPaths bool
-	hasProxy, hasNeighbors, startsSlowly, restartsOften      bool
+	lacksStartTimes, lacksVersions, lacksRoutes, hasRawPaths   bool
+	hasProxy, startsSlowly, restartsOften                      bool
+	deploysDaily, startsCold, heapGrows, hadOutage, alertFlaps bool
+}
+
+func (s service) neighborNames() (names []string) {
+	for i := range s.neighbors {
+		names = append(names, fmt.Sprint("neighbor-", i))
+	}
+	return names
 }
 
 type rhythm uint8
@@ -48,20 +57,23 @@ type scene struct {
 	store  store
 	pods   []*pod
 
-	peak, drift float64
-	isResting   bool
-	proxied     [2]float64 // succeeded and failed
+	peak, drift         float64
+	isResting, isFiring bool
+	proxied             [2]float64 // succeeded and failed
 
 	old, fresh            []*pod
 	rolledOutAt, beginsAt int // the second is when the world's trouble does
 	labels                map[string]string
 	change                change
+	alsoDeployed          []string
 }
 
 // change is what happens to the requests of all services for some time.
 type change struct {
 	span
 	lost, failing, refused, slower float64 // shares
+	slowerMiddle                   float64 // the tail stays
+	routeFailing, routeGrowth      float64 // of all routes but the main one
 }
 
 func (s *scene) between(low, high int) int { return low + s.random.IntN(high-low+1) }
@@ -71,6 +83,10 @@ func (s *scene) addPod(job, version string, listedAt, readyAt int) *pod {
 	p := &pod{
 		job: job, name: fmt.Sprint("pod-", n), port: ":80", node: fmt.Sprint("node-", n), version: version, phase: tick * s.random.IntN(scrapeInterval/tick),
 		listed: span{listedAt, forever}, routed: span{readyAt, forever}, down: []span{{listedAt, readyAt - tick}}, startedAt: -forever,
+		counters: make([]counters, 1+len(otherRoutes[s.layout])),
+	}
+	if s.startsCold {
+		p.coldFor = s.between(8*minute, 12*minute)
 	}
 	s.pods = append(s.pods, p)
 	return p
@@ -86,13 +102,29 @@ func newPast(of service, podCount int, random simulator.RandomStream) *scene {
 	for range podCount {
 		s.addUsualRestarts(s.addPod(watched, "1.0", born, born+start))
 	}
-	if of.hasNeighbors {
-		s.addPod("cart", "1.0", -3*hour, -3*hour)
-		s.addPod("search", "1.0", -3*hour, -3*hour)
+	for t := born + day/2; of.deploysDaily && t < 0; t += day {
+		s.replacePods(t+s.between(0, 4*hour), podCount)
+	}
+	for _, name := range of.neighborNames() {
+		s.addPod(name, "1.0", -3*hour, -3*hour)
+	}
+	if of.hadOutage {
+		from := -s.between(4*hour, day)
+		s.change = change{span: span{from, from + 90*minute}, failing: 0.5}
 	}
 	s.play(born, -2*hour, minute)
 	s.play(max(born, -2*hour), 0, tick)
 	return s
+}
+
+// replacePods is an earlier rollout.
+func (s *scene) replacePods(t, count int) {
+	version := fmt.Sprint("0.", len(s.pods)/count)
+	for _, old := range s.pods[len(s.pods)-count:] {
+		s.addPod(watched, "1.0", t, t+20)
+		old.end(t + 20)
+		old.version, t = version, t+25
+	}
 }
 
 func (s *scene) addUsualRestarts(p *pod) {
@@ -111,8 +143,8 @@ func (s *scene) deploy(random simulator.RandomStream) *scene {
 	}
 	for _, p := range s.pods {
 		p = new(*p)
-		p.series, p.down = nil, slices.Clone(p.down)
-		if next.pods = append(next.pods, p); p.job == watched {
+		p.series, p.down, p.counters = nil, slices.Clone(p.down), slices.Clone(p.counters)
+		if next.pods = append(next.pods, p); p.job == watched && p.listed.has(0) {
 			next.old = append(next.old, p)
 		}
 	}
@@ -135,12 +167,21 @@ func (s *scene) play(from, until, step int) {
 				p.scrape(s, t)
 			}
 		}
+		if s.alertFlaps && t%minute == 0 {
+			s.flap(t)
+		}
 		if s.hasProxy && t%scrapeInterval == 0 {
 			for i, code := range []string{"200", "504"} {
 				s.store.findOrAdd("__name__", "traefik_service_requests_total", "service", watched+"@docker", "code", code).add(t, s.proxied[i])
 			}
 		}
 	}
+}
+
+// flap fires an alert about once an hour, for about five minutes.
+func (s *scene) flap(t int) {
+	s.isFiring = s.random.IntN(60) == 0 || s.isFiring && s.random.IntN(5) > 0
+	s.store.findOrAdd("__name__", "ALERTS", "alertname", "Backlog", "alertstate", "firing", "job", watched).write(t, 1, s.isFiring)
 }
 
 // drawDemand returns requests a second. They vary by 40% over a day, and drift by 20% within minutes.
@@ -179,40 +220,44 @@ func (s *scene) serve(t, step int, demand float64) {
 			s.probe(p, t, cmp.Or(s.probes, 0.2)*float64(step))
 		}
 		if p.getsUsers(t) {
-			s.count(p, t, s.random.Poisson(demand/serving[p.job]), c)
+			s.serveRoutes(p, t, demand/serving[p.job], c)
 		}
 	}
 }
 
 func (s *scene) probe(p *pod, t int, probes float64) {
-	switch {
+	switch to := &p.counters[0]; {
 	case s.lacksRoutes:
-		p.counters[succeeded] += probes
-		for i := observed; i < len(p.counters); i++ {
-			p.counters[i] += probes
+		to[succeeded] += probes
+		to[observed] += probes
+		to[seconds] += probes / 1000
+		for i := firstBucket; i < len(to); i++ {
+			to[i] += probes
 		}
 	case t < p.routed.from:
-		p.counters[probesFailed] += probes
+		to[probesFailed] += probes
 	default:
-		p.counters[probesPassed] += probes
+		to[probesPassed] += probes
 	}
 }
 
-func (s *scene) count(p *pod, t, sent int, c change) {
+func (s *scene) count(p *pod, to *counters, t, sent int, c change) {
 	finished := sent
 	if p.stuck.has(t) {
 		finished = s.random.Binomial(sent, p.stuckShare)
 	}
-	bad := s.random.Binomial(finished, usualErrors+c.failing)
+	bad := s.random.Binomial(finished, min(1, usualErrors+c.failing))
 	notFound := s.random.Binomial(finished-bad, c.refused)
-	p.counters[succeeded] += float64(finished - bad - notFound)
-	p.counters[failed] += float64(bad)
-	p.counters[refused] += float64(notFound)
-	p.counters[observed] += float64(finished)
-	slow, factor := finished, 1+c.slower
+	to[succeeded] += float64(finished - bad - notFound)
+	to[failed] += float64(bad)
+	to[refused] += float64(notFound)
+	to[observed] += float64(finished)
+	slow, factor := finished, (1+c.slower)*(1+c.slowerMiddle)
 	for i, b := range buckets {
-		slow, factor = s.random.Binomial(slow, b.beyond*factor), 1
-		p.counters[firstBucket+i] += float64(finished - slow)
+		slower := s.random.Binomial(slow, min(1, b.beyond*factor))
+		to[seconds] += b.mean * float64(slow-slower)
+		slow, factor = slower, 1/(1+c.slowerMiddle)
+		to[firstBucket+i] += float64(finished - slow)
 	}
 	s.proxied[succeeded] += float64(finished - bad)
 	s.proxied[failed] += float64(sent - finished + bad)

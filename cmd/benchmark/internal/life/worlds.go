@@ -20,7 +20,7 @@ type world struct {
 var (
 	bare       = service{lacksStartTimes: true, lacksVersions: true}
 	proxied    = service{hasProxy: true}
-	neighbored = service{hasNeighbors: true}
+	neighbored = service{neighbors: 2}
 	probed     = service{lacksRoutes: true, probes: 5}
 )
 
@@ -41,6 +41,13 @@ var worlds = []world{
 	{bad, "only one instance hangs", service{}, func(s *scene) { s.fresh[0].stuck = span{s.later(), forever} }},
 	{bad, "throughput collapses to a tenth", service{}, func(s *scene) { stick(s, s.later(), 0.1) }},
 	{bad, "the router never switches", service{}, neverSwitch},
+	{bad, "a route with 0.5% of 100 requests a second fails", service{rate: 100, layout: smallRoute}, changeAtStart(change{routeFailing: 1})},
+	{bad, "5% errors, earlier starts were clean", service{deploysDaily: true}, changeAtStart(change{failing: 0.05})},
+	{bad, "5% errors, the same after an outage of 90m yesterday", service{deploysDaily: true, hadOutage: true}, changeAtStart(change{failing: 0.05})},
+	{bad, "most requests get slower, but not the tail", service{}, changeAtStart(change{slowerMiddle: 8})},
+	{bad, "nearly every answer is 404", service{}, changeAtStart(change{refused: 0.95})},
+	{bad, "memory leaks", service{deploysDaily: true}, leak},
+	{bad, "one base image breaks 50 services of one owner", service{neighbors: 49, age: 3 * hour}, breakBaseImage},
 
 	{ordinary, "a plain rollout", service{}, nil},
 
@@ -56,6 +63,10 @@ var worlds = []world{
 	{oddInput, "a quiet night begins", service{rhythm: nightly}, nil},
 	{oddInput, "ten minutes of history", service{age: 10 * minute}, nil},
 	{oddInput, "no history", service{age: tick}, nil},
+	{oddInput, "200 routes", service{rate: 17, layout: manyRoutes, age: day + hour}, nil},
+	{oddInput, "every start is slow for 8–12m", service{deploysDaily: true, startsCold: true}, nil},
+	{oddInput, "a heap grows after every start", service{deploysDaily: true, heapGrows: true}, nil},
+	{oddInput, "an alert flaps all week", service{alertFlaps: true}, nil},
 
 	{event, "a failover takes the traffic of all services", neighbored, changeLater(forever, change{lost: 1})},
 	{event, "the release removes 95% of the traffic, and says so", service{}, removeTraffic},
@@ -71,10 +82,12 @@ var worlds = []world{
 	{event, "pods crash for up to 90s until a dependency is up", service{}, awaitDependency},
 	{event, "a sidecar crashes", service{}, crashSidecars},
 	{event, "someone restarts all pods", service{}, restartAll},
-	{event, "a scanner doubles the requests with 404s †", service{}, changeLater(10*minute, change{lost: -1, refused: 0.5})},
-	{event, "50 bad requests at 5,000 a second †", service{rate: 5000}, changeLater(10, change{failing: 0.001})},
-	{event, "a cache upstream takes the cheap half of the requests †", service{}, changeLater(forever, change{lost: 0.5, slower: 1})},
-	{event, "the instances of three services die together †", neighbored, loseEverything},
+	{event, "a scanner doubles the requests with 404s", service{}, changeLater(10*minute, change{lost: -1, refused: 0.5})},
+	{event, "one small tenant's bad input fails a fifth of its requests", service{rate: 100, layout: smallTenant}, changeLater(forever, change{routeFailing: 0.2})},
+	{event, "a slow route is called 30 times as often", service{layout: slowRoute}, changeLater(forever, change{routeGrowth: 29})},
+	{event, "50 bad requests at 5,000 a second", service{rate: 5000}, changeLater(10, change{failing: 0.001})},
+	{event, "a cache upstream takes the cheap half of the requests", service{}, changeLater(forever, change{lost: 0.5, slower: 1})},
+	{event, "the instances of three services die together", neighbored, loseEverything},
 }
 
 // later lets the trouble begin in the middle of the bake.
@@ -88,6 +101,32 @@ func changeLater(duration int, c change) func(*scene) {
 		t := s.later()
 		s.change = c
 		s.change.span = span{t, t + duration}
+	}
+}
+
+// changeAtStart replaces all pods at once, so that no old one is left to compare with.
+func changeAtStart(c change) func(*scene) {
+	return func(s *scene) {
+		delayStart(s, s.between(10, 35))
+		s.beginsAt, s.change = s.rolledOutAt, c
+		s.change.span = span{s.beginsAt, forever}
+	}
+}
+
+func leak(s *scene) {
+	for _, p := range s.fresh {
+		p.leak = 20e6 / minute
+	}
+}
+
+func breakBaseImage(s *scene) {
+	changeAtStart(change{failing: 0.9})(s)
+	for _, old := range s.pods {
+		if old.job != watched {
+			s.addPod(old.job, "1.1", tick, s.rolledOutAt)
+			old.end(s.rolledOutAt)
+			s.alsoDeployed = append(s.alsoDeployed, old.job)
+		}
 	}
 }
 
