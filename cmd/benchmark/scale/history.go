@@ -19,8 +19,12 @@ func (s *services) writeHistory(ctx context.Context, folder string) error {
 		if err != nil {
 			return err
 		}
-		for i := 0; i < s.count && err == nil; i++ {
-			err = s.appendScrapes(block.Appender(ctx), serviceName(i), from, min(from+blockDuration, end))
+		var scrapes [][]seriesValue
+		for age := from; age < min(from+blockDuration, end); age += interval {
+			scrapes = append(scrapes, s.compute(s.startedAt, age, 0))
+		}
+		for i := 0; i < s.count*s.pods && err == nil; i++ {
+			err = appendScrapes(block.Appender(ctx), serviceName(i/s.pods), i%s.pods, s.startedAt.Add(from), scrapes)
 		}
 		if err == nil {
 			_, err = block.Flush(ctx)
@@ -32,12 +36,12 @@ func (s *services) writeHistory(ctx context.Context, folder string) error {
 	return nil
 }
 
-func (s *services) appendScrapes(appender storage.Appender, service string, fromAge, toAge time.Duration) (err error) {
-	for i, series := range computeSeries(0, 0) {
-		names := labels.FromStrings("__name__", series.metric, "job", service, "version", "1", "instance", service+"-1", series.label, series.labelValue).WithoutEmpty()
+func appendScrapes(appender storage.Appender, service string, pod int, from time.Time, scrapes [][]seriesValue) (err error) {
+	for i, series := range scrapes[0] {
+		names := labels.FromStrings("__name__", series.metric, "job", service, "version", "1", "instance", podName(service, "1", pod), "path", series.route, series.label, series.labelValue).WithoutEmpty()
 		var ref storage.SeriesRef
-		for age := fromAge; age < toAge; age += interval {
-			if ref, err = appender.Append(ref, names, s.startedAt.Add(age).UnixMilli(), computeSeries(age, 0)[i].value); err != nil {
+		for n, scrape := range scrapes {
+			if ref, err = appender.Append(ref, names, from.Add(time.Duration(n)*interval).UnixMilli(), scrape[i].value); err != nil {
 				return errors.Join(err, appender.Rollback())
 			}
 		}

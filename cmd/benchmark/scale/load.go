@@ -63,7 +63,7 @@ func (r *run) announceOne(ctx context.Context, service, version, previous string
 
 // announceAllAndPrintStart ends when every rule of every watch is evaluated and up to date.
 func (r *run) announceAllAndPrintStart(ctx context.Context) error {
-	r.services.deployAll(r.sharedFailure > 0)
+	r.services.deployAll(r.sharedFailure > 0 || r.isRealistic)
 	// A deployment is announced as finished when its instances run.
 	if err := sleep(ctx, time.Until(time.Now().Truncate(interval).Add(2*interval+announcingPhase))); err != nil {
 		return err
@@ -94,6 +94,7 @@ func (r *run) announceAllAndPrintStart(ctx context.Context) error {
 	if err := errors.Join(err, errBehind); err != nil {
 		return err
 	}
+	r.cost.start, r.cost.startSeconds = last.at.Sub(first.at), last.prometheus.cpuSeconds()-first.prometheus.cpuSeconds()
 	fmt.Printf("start: watches=%d first_verdicts_s=%.0f within_two_intervals=%.0f all_rules_evaluated_s=%.0f %s blind=%.0f\n",
 		r.watchCount, firstVerdicts.Seconds(), last.daemon.sum(fmt.Sprintf(`bakewatch_first_verdict_seconds_bucket{le="%.0f"}`, 2*interval.Seconds())),
 		last.at.Sub(first.at).Seconds(), last.describeWorkSince(first, mostMB), last.daemon.sum("bakewatch_watches_blind "))
@@ -117,8 +118,9 @@ func (r *run) measureSteadyState(ctx context.Context) (string, error) {
 		return "", fmt.Errorf("%d healthy versions were rolled back", count)
 	}
 	seconds := last.at.Sub(first.at).Seconds()
+	r.cost.steadyCores = (last.prometheus.cpuSeconds() - first.prometheus.cpuSeconds()) / seconds
 	fmt.Printf("steady: seconds=%.0f most_blind=%.0f series=%.0f next_gc_mb=%.0f\n", seconds, mostBlind, last.prometheus.sum("prometheus_tsdb_head_series "), last.daemon.sum("go_memstats_next_gc_bytes ")/1e6)
-	return fmt.Sprintf("scale: watches=%.0f rules=%d interval_s=%.0f queries_per_second=%.1f server_cpu_share=%.3f own_cpu_share=%.3f rss_mb=%.0f ticks_missed=%.0f",
-		last.daemon.sum("bakewatch_watches "), rulesPerPlan, interval.Seconds(), (last.prometheus.queryCount()-first.prometheus.queryCount())/seconds,
-		(last.prometheus.cpuSeconds()-first.prometheus.cpuSeconds())/seconds, (last.daemon.cpuSeconds()-first.daemon.cpuSeconds())/seconds, mostMB, last.missedTicks()-first.missedTicks()), nil
+	return fmt.Sprintf("scale: watches=%.0f rules=%s interval_s=%.0f queries_per_second=%.1f server_cpu_share=%.3f own_cpu_share=%.3f rss_mb=%.0f ticks_missed=%.0f",
+		last.daemon.sum("bakewatch_watches "), r.describeRules(), interval.Seconds(), (last.prometheus.queryCount()-first.prometheus.queryCount())/seconds,
+		r.cost.steadyCores, (last.daemon.cpuSeconds()-first.daemon.cpuSeconds())/seconds, mostMB, last.missedTicks()-first.missedTicks()), nil
 }

@@ -17,11 +17,11 @@ import (
 )
 
 type options struct {
-	bakewatchPath, judge                  string
+	bakewatchPath, besidePath, judge      string
 	watchCount, comparedCount, breakCount int
 	duration, history, outage, bake       time.Duration
 	sharedFailure                         time.Duration
-	restarts, keepsFolder                 bool
+	restarts, keepsFolder, isRealistic    bool
 }
 
 const (
@@ -43,9 +43,11 @@ func main() {
 	flag.DurationVar(&o.sharedFailure, "shared-failure", 0, "how long all services fail at the end, with no old version beside them")
 	flag.BoolVar(&o.restarts, "restart", false, "restart the daemon at the end, to time its recovery")
 	flag.BoolVar(&o.keepsFolder, "keep", false, "keep the files and logs")
+	flag.BoolVar(&o.isRealistic, "realistic", false, "services of 5 pods with 20 routes and a histogram, and the default rules; use -watches=100")
+	flag.StringVar(&o.besidePath, "beside", "", "another binary to measure afterwards, to compare Prometheus' CPU")
 	flag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	err := measureInTemporaryFolder(ctx, o)
+	err := measureAll(ctx, o)
 	stop()
 	if err != nil {
 		fmt.Fprintln(os.Stderr, "scale:", err)
@@ -53,15 +55,18 @@ func main() {
 	}
 }
 
-func measureInTemporaryFolder(ctx context.Context, o options) error {
+func measureInTemporaryFolder(ctx context.Context, o options, cost *serverCost) error {
 	if o.watchCount < 1 || o.breakCount < 0 || o.breakCount > o.watchCount || o.comparedCount < 0 || o.duration < interval {
 		return errors.New("-watches must be at least 1 and at least -break, and -duration at least 15s")
+	}
+	if o.isRealistic && o.watchCount > maxRealisticServices {
+		return fmt.Errorf("-realistic allows at most %d services: add -watches=100", maxRealisticServices)
 	}
 	folder, err := os.MkdirTemp("", "bakewatch-scale-")
 	if err != nil {
 		return err
 	}
-	if err := measure(ctx, o, folder); err != nil || o.keepsFolder {
+	if err := measure(ctx, o, folder, cost); err != nil || o.keepsFolder {
 		fmt.Fprintln(os.Stderr, "The files and logs are in", folder)
 		return err
 	}
@@ -69,8 +74,8 @@ func measureInTemporaryFolder(ctx context.Context, o options) error {
 }
 
 // measure prints a line for each step as it ends, except that `scale:` and `widening:` come last.
-func measure(ctx context.Context, o options, folder string) error {
-	services := startServices(o.watchCount, o.history)
+func measure(ctx context.Context, o options, folder string, cost *serverCost) error {
+	services := startServices(o)
 	defer services.server.Close()
 	if err := services.writeHistory(ctx, filepath.Join(folder, "tsdb")); err != nil {
 		return fmt.Errorf("write the history: %w", err)
@@ -80,7 +85,7 @@ func measure(ctx context.Context, o options, folder string) error {
 		return err
 	}
 	defer prometheus.stop()
-	r := &run{options: o, services: services, prometheus: prometheus, queryURL: prometheus.url}
+	r := &run{options: o, cost: cost, services: services, prometheus: prometheus, queryURL: prometheus.url}
 	if o.outage > 0 {
 		proxy := r.startProxy()
 		defer proxy.Close()
@@ -89,7 +94,7 @@ func measure(ctx context.Context, o options, folder string) error {
 	if err := r.passFirstVersions(ctx, folder); err != nil {
 		return err
 	}
-	if r.daemon, err = r.startDaemon(ctx, folder, planFile, o.watchCount); err != nil {
+	if r.daemon, err = r.startDaemon(ctx, folder, o.plan(), o.watchCount); err != nil {
 		return err
 	}
 	defer func() { r.daemon.stop() }()
@@ -121,16 +126,27 @@ func measure(ctx context.Context, o options, folder string) error {
 		err = r.restartAndPrintRecovery(ctx, folder)
 	}
 	fmt.Println(steadyLine)
-	if err != nil || o.comparedCount == 0 {
+	if err != nil {
 		return err
 	}
+	return r.compare(ctx, lastHealthyAt)
+}
+
+func (r *run) compare(ctx context.Context, lastHealthyAt time.Time) error {
 	r.daemon.stop()
+	switch {
+	case r.besidePath != "":
+		return r.measureScraping(ctx)
+	case r.isRealistic, r.comparedCount == 0:
+		return nil
+	}
 	return r.compareWithNaiveAndPrint(ctx, lastHealthyAt)
 }
 
 // run is one measurement.
 type run struct {
 	options
+	cost               *serverCost
 	services           *services
 	prometheus, daemon *process
 	journal            journalFollower

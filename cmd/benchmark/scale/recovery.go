@@ -40,7 +40,7 @@ func (r *run) loseServerAndPrintRecovery(ctx context.Context) error {
 
 func (r *run) restartAndPrintRecovery(ctx context.Context, folder string) error {
 	r.daemon.stop()
-	daemon, err := r.startDaemon(ctx, folder, planFile, r.watchCount)
+	daemon, err := r.startDaemon(ctx, folder, r.plan(), r.watchCount)
 	if err != nil {
 		return err
 	}

@@ -16,11 +16,12 @@ import (
 const targetCount = 20
 
 // services serves the metrics of all services, and takes their rollbacks. Version 2 runs beside version 1, or
-// instead of it, once it is deployed. Each has one instance with nine series and 20 requests a second.
+// instead of it, once it is deployed. By default each has one instance with nine series and 20 requests a second.
 type services struct {
-	count     int
-	startedAt time.Time
-	server    *httptest.Server
+	count, pods int
+	compute     func(startedAt time.Time, age, brokenFor time.Duration) []seriesValue
+	startedAt   time.Time
+	server      *httptest.Server
 
 	mu               sync.Mutex
 	deployedAt       time.Time
@@ -32,8 +33,11 @@ type services struct {
 
 func serviceName(i int) string { return fmt.Sprintf("service-%05d", i) }
 
-func startServices(count int, age time.Duration) *services {
-	s := &services{count: count, startedAt: time.Now().Add(-age), brokenAt: map[string]time.Time{}, brokenScrapes: map[string][]time.Time{}, rollbackCalledAt: map[string]time.Time{}}
+func startServices(o options) *services {
+	s := &services{count: o.watchCount, pods: 1, compute: computeSeries, startedAt: time.Now().Add(-o.history), brokenAt: map[string]time.Time{}, brokenScrapes: map[string][]time.Time{}, rollbackCalledAt: map[string]time.Time{}}
+	if o.isRealistic {
+		s.pods, s.compute = realisticPods, computeRealisticSeries
+	}
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /metrics/{target}", s.serveMetrics)
 	mux.HandleFunc("POST /rollback", s.recordRollback)
@@ -83,30 +87,30 @@ func (s *services) serveMetrics(w http.ResponseWriter, r *http.Request) {
 		}
 		s.mu.Unlock()
 		if !isVersion1Gone {
-			writeInstance(out, name, "1", now.Sub(s.startedAt), 0)
+			s.writePods(out, name, "1", s.compute(s.startedAt, now.Sub(s.startedAt), 0))
 		}
 		if !deployedAt.IsZero() && now.After(deployedAt) {
-			writeInstance(out, name, "2", now.Sub(deployedAt), brokenFor)
+			s.writePods(out, name, "2", s.compute(deployedAt, now.Sub(deployedAt), brokenFor))
 		}
 	}
 	_ = out.Flush() // Prometheus reports a failed scrape
 }
 
-// seriesValue is a series of an instance. It has at most one label of its own.
+// seriesValue is a series of an instance. It has at most one label besides its route.
 type seriesValue struct {
-	metric, label, labelValue string
-	value                     float64
+	metric, route, label, labelValue string
+	value                            float64
 }
 
-func computeSeries(age, brokenFor time.Duration) [9]seriesValue {
+func computeSeries(_ time.Time, age, brokenFor time.Duration) []seriesValue {
 	requests := math.Floor(20 * age.Seconds())
 	failed := math.Floor(requests/1000) + math.Floor(10*brokenFor.Seconds())
-	return [...]seriesValue{
-		{"http_requests_total", "code", "200", requests - failed},
-		{"http_requests_total", "code", "500", failed},
-		{"http_request_duration_seconds_bucket", "le", "0.1", requests - math.Floor(requests/20)},
-		{"http_request_duration_seconds_bucket", "le", "0.5", requests - math.Floor(requests/1000)},
-		{"http_request_duration_seconds_bucket", "le", "+Inf", requests},
+	return []seriesValue{
+		{"http_requests_total", "", "code", "200", requests - failed},
+		{"http_requests_total", "", "code", "500", failed},
+		{"http_request_duration_seconds_bucket", "", "le", "0.1", requests - math.Floor(requests/20)},
+		{"http_request_duration_seconds_bucket", "", "le", "0.5", requests - math.Floor(requests/1000)},
+		{"http_request_duration_seconds_bucket", "", "le", "+Inf", requests},
 		{metric: "http_request_duration_seconds_count", value: requests},
 		{metric: "restarts_total"},
 		{metric: "ready", value: 1},
@@ -114,10 +118,22 @@ func computeSeries(age, brokenFor time.Duration) [9]seriesValue {
 	}
 }
 
-func writeInstance(out *bufio.Writer, service, version string, age, brokenFor time.Duration) {
-	target := `{job="` + service + `",version="` + version + `",instance="` + service + "-" + version + `"`
-	for _, series := range computeSeries(age, brokenFor) {
+func podName(service, version string, pod int) string {
+	return service + "-" + version + "-" + strconv.Itoa(pod)
+}
+
+func (s *services) writePods(out *bufio.Writer, service, version string, all []seriesValue) {
+	for pod := range s.pods {
+		writeInstance(out, `{job="`+service+`",version="`+version+`",instance="`+podName(service, version, pod)+`"`, all)
+	}
+}
+
+func writeInstance(out *bufio.Writer, target string, all []seriesValue) {
+	for _, series := range all {
 		line := append(append(out.AvailableBuffer(), series.metric...), target...)
+		if series.route != "" {
+			line = append(line, `,path="`+series.route+`"`...)
+		}
 		if series.label != "" {
 			line = append(line, ","+series.label+`="`+series.labelValue+`"`...)
 		}
