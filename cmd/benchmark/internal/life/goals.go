@@ -48,13 +48,13 @@ var goalsByWorld = map[string][]goal{
 	"5% errors, earlier starts were clean":                 {rollbackWithin(3 * time.Minute)},
 	"5% errors, the same after an outage of 90m yesterday": {rollbackWithin(3 * time.Minute)},
 	"memory leaks": {says("memory"), noRollback},
-	"one base image breaks 50 services of one owner": {onePage},
-	"every start is slow for 8–12m":                  {{"at most 5 in 1,000 rolled back", noRollback.isMet, 0.005}},
-	"a failover takes the traffic of all services":   {noRollback, noPage},
-	"a slow route is called 30 times as often":       {noRollback, noPage},
-	"a scanner doubles the requests with 404s":       {noRollback, noPage},
-	"a heap grows after every start":                 {noRollback, noPage},
-	"an alert flaps all week":                        {noRollback, noPage},
+	"one base image breaks 50 services of one owner, first 8m": {onePage},
+	"every start is slow for 8–12m":                            {{"at most 5 in 1,000 rolled back", noRollback.isMet, 0.005}},
+	"a failover takes the traffic of all services":             {noRollback, noPage},
+	"a slow route is called 30 times as often":                 {noRollback, noPage},
+	"a scanner doubles the requests with 404s":                 {noRollback, noPage},
+	"a heap grows after every start":                           {noRollback, noPage},
+	"an alert flaps all week":                                  {noRollback, noPage},
 }
 
 func (w world) goals() (goals []goal, areOwn bool) {

@@ -54,7 +54,7 @@ func (s *scene) judge(ctx context.Context, plans []rules.Plan, sampler rules.Sam
 		return o, err
 	}
 	err = s.announce(ctx, daemon, rules.DeploymentStarted, 0)
-	for t := scrapeInterval; t <= horizon && err == nil && len(ended) <= len(s.alsoDeployed); t += scrapeInterval {
+	for t := scrapeInterval; t <= s.endsAt && err == nil && len(ended) <= len(s.alsoDeployed); t += scrapeInterval {
 		if err = daemon.AdvanceTo(ctx, timeOf(t)); t >= s.rolledOutAt && t < s.rolledOutAt+scrapeInterval {
 			err = cmp.Or(err, s.announce(ctx, daemon, rules.DeploymentFinished, s.rolledOutAt))
 		}

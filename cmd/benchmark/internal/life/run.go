@@ -96,6 +96,6 @@ func (w world) play(before *scene, random simulator.RandomStream) *scene {
 	if w.script != nil {
 		w.script(s)
 	}
-	s.play(0, horizon, tick)
+	s.play(0, s.endsAt, tick)
 	return s
 }

@@ -65,6 +65,7 @@ type scene struct {
 	rolledOutAt, beginsAt int // the second is when the world's trouble does
 	labels                map[string]string
 	change                change
+	endsAt                int
 	alsoDeployed          []string
 }
 
@@ -137,7 +138,7 @@ func (s *scene) addUsualRestarts(p *pod) {
 // deploy returns a scene in which new pods replace those of this past, one after the other.
 func (s *scene) deploy(random simulator.RandomStream) *scene {
 	next := new(*s)
-	next.random, next.store, next.pods = random, nil, nil
+	next.random, next.store, next.pods, next.endsAt = random, nil, nil, horizon
 	for _, past := range s.store {
 		next.store = append(next.store, &series{labels: past.labels, past: past.own})
 	}

@@ -47,7 +47,7 @@ var worlds = []world{
 	{bad, "most requests get slower, but not the tail", service{}, changeAtStart(change{slowerMiddle: 8})},
 	{bad, "nearly every answer is 404", service{}, changeAtStart(change{refused: 0.95})},
 	{bad, "memory leaks", service{deploysDaily: true}, leak},
-	{bad, "one base image breaks 50 services of one owner", service{neighbors: 49, age: 3 * hour}, breakBaseImage},
+	{bad, "one base image breaks 50 services of one owner, first 8m", service{neighbors: 49, age: 3 * hour}, breakBaseImage},
 
 	{ordinary, "a plain rollout", service{}, nil},
 
@@ -121,6 +121,7 @@ func leak(s *scene) {
 
 func breakBaseImage(s *scene) {
 	changeAtStart(change{failing: 0.9})(s)
+	s.endsAt = 8 * minute // a whole bake of each costs too much
 	for _, old := range s.pods {
 		if old.job != watched {
 			s.addPod(old.job, "1.1", tick, s.rolledOutAt)
