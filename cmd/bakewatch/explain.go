@@ -106,6 +106,7 @@ func (p *cliProgram) printRulingExplanation(w watcher.WatchView, reference strin
 			title += " at " + formatTime(at, p.now())
 		}
 		out.printSection(title, rule.formatEvidenceAndSettings())
+		printRoutes(out, rule.Evaluation)
 	}
 	return nil
 }

@@ -55,6 +55,7 @@ func (p *cliProgram) printWatch(w watcher.WatchView, reference string) error {
 		return nil
 	}
 	out := p.newTerminalPrinter()
+	printWorseRoutes(out, w.Evaluations)
 	if len(w.Evaluations) > 0 {
 		rows := make([]tableRow, len(w.Evaluations))
 		for i, e := range w.Evaluations {

@@ -60,7 +60,7 @@ func (w *shownWatch) Headline() headline {
 	case w.Question != nil && stateOfRule(worst) == stateWell, w.State == stateWell && len(w.VotesWhenVersionKept) > 0 && w.IsBreachOutOfSight():
 		return headline{w.Name() + " is well again", "When people were asked: " + shortenReason(w.Reason)}
 	case stateOfRule(worst) == stateBreached, stateOfRule(worst) == stateWorse:
-		return headline{w.describeSymptom(worst.Reason), joinSentences(w.describeComparisons(worst), describeDoubtAboutCause(ruling.BreachAttribution()))}
+		return headline{w.describeSymptom(worst.Reason), joinSentences(w.describeSupport(worst), describeDoubtAboutCause(ruling.BreachAttribution()))}
 	case w.IsBreachOutOfSight():
 		return headline{w.describeSymptom(w.Finding()), "That was measured earlier. Now: " + worst.Reason}
 	case w.Finding() != "":
