@@ -117,6 +117,7 @@ func openShopWithTraffic(ctx context.Context, cfg Config, tell *storyPrinter) (*
 	if err != nil {
 		return nil, err
 	}
+	customers.UsesRoutes = cfg.BadBehavior == shop.BehaviorRoute
 	go customers.Run(ctx)
 	tell.printLine("A shop opens: %d instances of version 1.0.0, with %d requests per second.", shopInstanceCount, requestsPerSecond)
 	return s, nil

@@ -86,6 +86,7 @@ var behaviorDescriptions = map[shop.VersionBehavior]string{
 	shop.BehaviorVulnerable: "A scanner found two critical vulnerabilities.",
 	shop.BehaviorHang:       "It hangs: it is up and reports no errors, but answers no customer.",
 	shop.BehaviorDead:       "It never starts.",
+	shop.BehaviorRoute:      "One of its four routes always fails.",
 }
 
 // expectedOutcome returns how the watch must end. An outage of all versions must not lead to a

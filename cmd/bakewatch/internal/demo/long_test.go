@@ -17,6 +17,10 @@ func TestVersionWithErrorsIsRolledBack(t *testing.T) {
 	expectComparisonAndDeploymentBlamed(t, runDemoExpectingBreachedRule(t, shop.BehaviorErrors, "error-rate"))
 }
 
+func TestBrokenRouteIsNamedAndRolledBack(t *testing.T) {
+	expectInOrder(t, runDemoExpectingBreachedRule(t, shop.BehaviorRoute, "error-rate").OutcomeReason, "POST /pay fails 100%", "All other routes are fine.", "status 503")
+}
+
 func TestSlowVersionIsRolledBack(t *testing.T) {
 	expectComparisonAndDeploymentBlamed(t, runDemoExpectingBreachedRule(t, shop.BehaviorSlow, "latency"))
 }

@@ -2,6 +2,7 @@ package shop
 
 import (
 	"fmt"
+	"net/http"
 	"slices"
 	"strings"
 	"time"
@@ -19,11 +20,12 @@ const (
 	BehaviorVulnerable VersionBehavior = "scan"    // a scanner found two critical vulnerabilities
 	BehaviorHang       VersionBehavior = "hang"    // only scrapes are answered
 	BehaviorDead       VersionBehavior = "dead"    // an instance never starts
+	BehaviorRoute      VersionBehavior = "route"   // every payment fails
 )
 
 // AllBehaviors lists all behaviors, starting with the good one.
 func AllBehaviors() []VersionBehavior {
-	return []VersionBehavior{BehaviorGood, BehaviorErrors, BehaviorSlow, BehaviorCrash, BehaviorVulnerable, BehaviorHang, BehaviorDead}
+	return []VersionBehavior{BehaviorGood, BehaviorErrors, BehaviorSlow, BehaviorCrash, BehaviorVulnerable, BehaviorHang, BehaviorDead, BehaviorRoute}
 }
 
 // ParseBehavior returns the behavior with this name.
@@ -39,6 +41,13 @@ func ParseBehavior(name string) (VersionBehavior, error) {
 }
 
 const requestsUntilCrash = 100
+
+type route struct{ method, path string }
+
+var payRoute = route{http.MethodPost, "/pay"}
+
+// browsingRoutes share the requests that aren't payments.
+var browsingRoutes = []route{{http.MethodGet, "/articles"}, {http.MethodGet, "/search"}, {http.MethodPost, "/cart"}}
 
 // failsRequest reports whether the n-th request fails: 2 of 25. The share is exact, so that the
 // demo and its tests are reproducible.

@@ -29,10 +29,10 @@ func (p *shopHandler) newMux(service string, restarts func() float64) http.Handl
 	named := prometheus.WrapRegistererWith(prometheus.Labels{"service": service, "version": p.name}, registry)
 	requests := prometheus.NewCounterVec(prometheus.CounterOpts{
 		Name: "http_requests_total", Help: "Requests by status code.",
-	}, []string{"code", "method"})
+	}, []string{"code", "method", "handler"})
 	duration := prometheus.NewHistogramVec(prometheus.HistogramOpts{
 		Name: "http_request_duration_seconds", Help: "Response times.", Buckets: latencyBuckets,
-	}, []string{"code", "method"})
+	}, []string{"code", "method", "handler"})
 	findings := prometheus.NewGaugeVec(prometheus.GaugeOpts{
 		Name: "shop_scan_findings", Help: "Vulnerabilities found by the last scan of this version.",
 	}, []string{"severity"})
@@ -50,13 +50,20 @@ func (p *shopHandler) newMux(service string, restarts func() float64) http.Handl
 	findings.WithLabelValues("high").Set(0)
 	scanned.Set(float64(p.vulnerabilityScannedAt.UnixMilli()) / 1000)
 	build.Set(1)
-	requests.WithLabelValues("200", "get") // start at 0, so that the first request is an increase
-	requests.WithLabelValues("500", "get")
+	requests.WithLabelValues("200", "get", "") // start at 0, so that the first request is an increase
+	requests.WithLabelValues("500", "get", "")
 
 	mux := http.NewServeMux()
 	mux.Handle("GET /metrics", promhttp.HandlerFor(registry, promhttp.HandlerOpts{}))
-	mux.Handle("GET /{$}", promhttp.InstrumentHandlerCounter(requests,
-		promhttp.InstrumentHandlerDuration(duration, http.HandlerFunc(p.serveShopPage))))
+	handle := func(pattern, name string) {
+		labels := prometheus.Labels{"handler": name}
+		mux.Handle(pattern, promhttp.InstrumentHandlerCounter(requests.MustCurryWith(labels),
+			promhttp.InstrumentHandlerDuration(duration.MustCurryWith(labels), http.HandlerFunc(p.serveShopPage))))
+	}
+	handle("GET /{$}", "") // as a service without a route label
+	for _, r := range append([]route{payRoute}, browsingRoutes...) {
+		handle(r.method+" "+r.path, r.path)
+	}
 	return p.abortAfterCrash(mux)
 }
 
@@ -86,6 +93,10 @@ func (p *shopHandler) serveShopPage(w http.ResponseWriter, r *http.Request) {
 	case <-r.Context().Done():
 		return
 	case <-time.After(p.behavior.responseTimeOfRequest(n, p.slowResponseTime)):
+	}
+	if p.behavior == BehaviorRoute && r.URL.Path == payRoute.path {
+		http.Error(w, "the till is closed", http.StatusServiceUnavailable)
+		return
 	}
 	if p.behavior.failsRequest(n) || p.shopHasOutage.Load() && BehaviorErrors.failsRequest(n) {
 		http.Error(w, "out of stock photos", http.StatusInternalServerError)

@@ -18,6 +18,8 @@ const (
 // TrafficGenerator sends real requests at a steady rate to the instances in turn. If too many
 // requests are running, it skips and counts the next one.
 type TrafficGenerator struct {
+	UsesRoutes bool // instead of the front page; set it before Run
+
 	instanceAddresses []string
 	requestsPerSecond int
 	httpClient        *http.Client
@@ -56,7 +58,7 @@ func (t *TrafficGenerator) Run(ctx context.Context) {
 			target := t.instanceAddresses[n%len(t.instanceAddresses)]
 			flight.Go(func() {
 				defer func() { <-t.requestSlots }()
-				t.sendRequest(ctx, target)
+				t.sendRequest(ctx, target, t.chooseRoute(n/len(t.instanceAddresses)))
 			})
 		default:
 			t.skippedCount.Add(1)
@@ -64,9 +66,20 @@ func (t *TrafficGenerator) Run(ctx context.Context) {
 	}
 }
 
-func (t *TrafficGenerator) sendRequest(ctx context.Context, target string) {
+// chooseRoute returns the route of an instance's n-th request.
+func (t *TrafficGenerator) chooseRoute(n int) route {
+	switch {
+	case !t.UsesRoutes:
+		return route{http.MethodGet, "/"}
+	case n%10 == 0:
+		return payRoute
+	}
+	return browsingRoutes[n%len(browsingRoutes)]
+}
+
+func (t *TrafficGenerator) sendRequest(ctx context.Context, target string, r route) {
 	t.sentCount.Add(1)
-	request, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+target+"/", http.NoBody)
+	request, err := http.NewRequestWithContext(ctx, r.method, "http://"+target+r.path, http.NoBody)
 	if err != nil {
 		t.failedCount.Add(1)
 		return
