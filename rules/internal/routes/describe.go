@@ -86,6 +86,8 @@ func (f Finding) describeSymptom(c eprocess.Counts) string {
 
 func (f Finding) describePast() string {
 	switch p := f.part; {
+	case p.usual == nil && f.newRow().ComparedWith != "":
+		return "In the control group: " + formatShare(p.counts(1)) + formatCounts(p.counts(1))
 	case p.usual == nil:
 		return "It is new, or was rarely called."
 	case p.usual.wasEverBad, p.usual.shareJustBefore > 0:

@@ -39,7 +39,9 @@ func (s *Split) NextRequest() (r rules.BaselineRequest, ok bool) {
 	r = rules.BaselineRequest{From: at, To: at, Step: time.Minute}
 	switch s.stage {
 	case findingLabels:
-		r.Queries = s.optional(whole, s.listExpr(whole))
+		// With a very short interval, the service may be younger than this minute.
+		r.From = d.OccurredAt.Truncate(min(time.Minute, 4*time.Duration(s.Settings.EvaluationInterval)))
+		r.To, r.Queries = r.From, s.optional(whole, s.listExpr(whole))
 	case findingEdges:
 		r.From = at.Add(-rules.MaxDeployAnnouncementDelay)
 		r.To, r.Queries = r.From, s.optional(whole, s.edgeExprs(whole)...)

@@ -18,7 +18,7 @@ func TestVersionWithErrorsIsRolledBack(t *testing.T) {
 }
 
 func TestBrokenRouteIsNamedAndRolledBack(t *testing.T) {
-	expectInOrder(t, runDemoExpectingBreachedRule(t, shop.BehaviorRoute, "error-rate").OutcomeReason, "POST /pay fails 100%", "All other routes are fine.", "status 503")
+	expectInOrder(t, runDemoExpectingBreachedRule(t, shop.BehaviorRoute, "error-rate").OutcomeReason, "POST /pay fails 100%", "In the control group: 0%", "All other routes are fine.", "status 503")
 }
 
 func TestSlowVersionIsRolledBack(t *testing.T) {
