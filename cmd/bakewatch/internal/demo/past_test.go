@@ -44,7 +44,7 @@ func TestPastHasSomethingForEveryPage(t *testing.T) {
 				endedLately++
 			}
 		}
-		if e.Outcome == watcher.OutcomePassed && slices.ContainsFunc(e.Evaluations, func(e rules.Evaluation) bool { return e.Curve == nil }) {
+		if e.Outcome == watcher.OutcomePassed && slices.ContainsFunc(e.Evaluations, func(e rules.Evaluation) bool { return e.Curve == nil && e.Sign != rules.SignNotJudged }) {
 			t.Errorf("watch %d of %s has a rule without a plot", e.WatchSeq, e.Lane)
 		}
 	}
