@@ -67,10 +67,12 @@ func (e *evidence) AddQueryResultsAndEvaluate(at time.Time, got []rules.QueryRes
 		Verdict: e.decide(at, share > 1), BakeEndVerdictIfInconclusive: rules.VerdictHealthy, MaxPower: rules.PowerAuto,
 		Reason: strings.TrimSpace(worst.text + " " + other.text), MeasuredValue: &share, Limit: new(1.0), Unit: string(quantity.UnitRatio),
 	}
-	if result.Verdict == rules.VerdictBreached {
+	switch result.Verdict {
+	case rules.VerdictBreached:
 		e.wasBreached, result.Attribution.Cause = true, rules.CauseThisDeployment
-	} else if result.Verdict == rules.VerdictInconclusive {
+	case rules.VerdictInconclusive:
 		result.Sign = rules.SignDoubt
+	default:
 	}
 	return result
 }

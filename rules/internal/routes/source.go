@@ -60,37 +60,36 @@ func joinLabels(names ...[]string) string {
 
 var sumPattern = regexp.MustCompile(`^sum( by \([^)]*\))? ?`)
 
-// regroup turns a sum into a bounded one by these labels.
-func regroup(e promql.Expr, by, filter string) promql.Expr {
+// regroup turns a sum into a bounded one by these labels, without idle groups.
+func regroup(e promql.Expr, by string) promql.Expr {
 	change := func(text string) string {
 		if text == "" {
 			return ""
 		}
-		return fmt.Sprintf("topk(%d, sum by (%s) %s%s)", maxSamples, by, sumPattern.ReplaceAllString(text, ""), filter)
+		return fmt.Sprintf("topk(%d, sum by (%s) %s != 0)", maxSamples, by, sumPattern.ReplaceAllString(text, ""))
 	}
 	return promql.Expr{Template: change(e.Template), Shortcut: change(e.Shortcut)}
 }
 
 // countQueries returns what read reads. Of a classic histogram they select only a few buckets.
 func (s *Split) countQueries(scope promql.SeriesScope, arm promql.ComparisonArm, step rules.Duration, by []string) []rules.Query {
-	const unlessIdle = " != 0"
 	switch {
 	case !s.isHistogram():
 		return s.optional(arm,
-			regroup(scope.SeriesOfArm(s.Requests, arm).SummedIncrease(step), joinLabels(by), unlessIdle),
-			regroup(s.SumFailed(scope, arm, step), joinLabels(by, kindLabels), unlessIdle))
+			regroup(scope.SeriesOfArm(s.Requests, arm).SummedIncrease(step), joinLabels(by)),
+			regroup(s.SumFailed(scope, arm, step), joinLabels(by, kindLabels)))
 	case s.hasRanges:
-		return s.optional(arm, regroup(scope.HistogramOfArm(s.Requests, arm).SummedBucketIncrease(step), joinLabels(by, []string{shift.RangeLabel}), unlessIdle))
+		return s.optional(arm, regroup(scope.HistogramOfArm(s.Requests, arm).SummedBucketIncrease(step), joinLabels(by, []string{shift.RangeLabel})))
 	case s.isNative:
 		h := scope.HistogramOfArm(s.Requests, arm)
-		exprs := []promql.Expr{regroup(promql.Expr{Template: h.SummedNativeIncreaseExpr(step)}, joinLabels(by), unlessIdle)}
+		exprs := []promql.Expr{regroup(promql.Expr{Template: h.SummedNativeIncreaseExpr(step)}, joinLabels(by))}
 		for _, e := range s.edges {
-			exprs = append(exprs, regroup(promql.Expr{Template: h.SummedNativeWithinLimitIncreaseExpr(e.le, step)}, joinLabels(by), unlessIdle))
+			exprs = append(exprs, regroup(promql.Expr{Template: h.SummedNativeWithinLimitIncreaseExpr(e.le, step)}, joinLabels(by)))
 		}
 		return s.optional(arm, exprs...)
 	}
 	h := scope.HistogramOfArm(s.Requests.WithDefaultRegexMatcher("le", s.bucketPattern), arm)
-	return s.optional(arm, regroup(h.SummedBucketIncrease(step), joinLabels(by, []string{"le"}), unlessIdle), promql.Expr{Template: h.SeriesPerBucketExpr()})
+	return s.optional(arm, regroup(h.SummedBucketIncrease(step), joinLabels(by, []string{"le"})), promql.Expr{Template: h.SeriesPerBucketExpr()})
 }
 
 func (s *Split) isClassic() bool { return s.isHistogram() && !s.isNative && !s.hasRanges }
