@@ -152,3 +152,15 @@ func (e *evidence) shareSinceWarmUp() float64 {
 	c := e.countsSinceWarmUp
 	return eprocess.Counts{Total: c.Total, Bad: min(c.Total, c.Bad+e.excusedSinceWarmUp)}.BadShare()
 }
+
+// usualRequests returns how many a window had before the deployment.
+func (e *evidence) usualRequests() float64 {
+	return e.warmUpStart.serviceTraffic.eventsPerEvaluation * e.windowDuration().Seconds() / e.evaluationInterval().Seconds()
+}
+
+// isThinnedOut is for a mix that changed where no label shows it.
+func (e *evidence) isThinnedOut(f eprocess.Finding) bool {
+	c := e.windowCountsOfArm(versionArmIndex)
+	return e.testsForHigherBadShare() && f.HasNoUsableControl && !f.HasFailedTotally && (e.Limit == nil || c.BadShare() <= *e.Limit) &&
+		routes.IsThinnedOut(c, e.usualRequests(), e.judge.Config().History.NullShare)
+}

@@ -38,8 +38,9 @@ func (e *routedEvidence) addRoutes(result *rules.Evaluation) {
 func (e *routedEvidence) newContext(sum rules.Evaluation) routes.Context {
 	daily, _ := e.tests[0].judge.Config().History.SharesAt(e.tests[0].versionAge())
 	return routes.Context{
-		IsDaily:      daily > 0,
-		IsSuspicious: sum.Verdict == rules.VerdictBreached || sum.SequentialTest.EValue >= e.tests[0].requiredEValue()/10,
+		UsualRequests: e.tests[0].usualRequests(),
+		IsDaily:       daily > 0,
+		IsSuspicious:  sum.Verdict == rules.VerdictBreached || sum.SequentialTest.EValue >= e.tests[0].requiredEValue()/10,
 		IsShared: slices.ContainsFunc(sum.Comparisons, func(c rules.ComparisonResult) bool { return c.IsControlAffected && c.MissingReason == "" }) ||
 			slices.ContainsFunc(sum.ReferenceObservations, func(o rules.ReferenceObservation) bool { return o.IncreaseAboveNormal > 0 }),
 	}

@@ -16,6 +16,8 @@ type Context struct {
 	IsShared bool
 	// IsDaily says that the service is worse at this time on most days.
 	IsDaily bool
+	// UsualRequests is how many a window had before the deployment.
+	UsualRequests float64
 }
 
 // Finding is what the test of one part shows. Its EValue is weighted.
@@ -83,10 +85,10 @@ func (f *Finding) weigh(c Context, isLocal bool) {
 	if !isLocal {
 		f.EValue = 0
 	}
-	f.AskReason = f.findAskReason(isConfirmed)
+	f.AskReason = f.findAskReason(c, isConfirmed)
 }
 
-func (f Finding) findAskReason(isConfirmed bool) string {
+func (f Finding) findAskReason(c Context, isConfirmed bool) string {
 	switch s, p := f.split, f.part; {
 	case s.Label != "" && !s.Settings.IsRaised:
 		return "The trouble is limited to some values of " + s.Label + ", so their own requests may cause it."
@@ -95,6 +97,8 @@ func (f Finding) findAskReason(isConfirmed bool) string {
 		return f.Name() + " has no past to compare with."
 	case f.beganEarlier():
 		return f.describeEarlierTrouble()
+	case IsThinnedOut(p.counts(0), c.UsualRequests*p.usual.trafficShare, p.baseline.NullShare):
+		return ThinnedOutReason
 	case p.wasShared:
 		return "The control group or other services had trouble at the same time."
 	case f.isLikeYesterday():
