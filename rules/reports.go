@@ -37,6 +37,14 @@ const (
 // ScanFindings are by severity.
 type ScanFindings map[string]Findings
 
+// MarshalJSON never writes null, which would be read as findings that no one has counted.
+func (f ScanFindings) MarshalJSON() ([]byte, error) {
+	if f == nil {
+		return []byte("{}"), nil
+	}
+	return json.Marshal(map[string]Findings(f))
+}
+
 // ScanSeverities lists the keys of ScanFindings, the worst first.
 func ScanSeverities() []string { return []string{"critical", "high", "medium", "low"} }
 
