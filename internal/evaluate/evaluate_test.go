@@ -157,9 +157,9 @@ func TestEvidenceNeverSeesAFailedRequiredQuery(t *testing.T) {
 
 func TestFaultyRuleIsBlindAndOthersGoOn(t *testing.T) {
 	for want, faulty := range map[string]*fakeRule{
-		"panicked: start":        {panicsIn: "start"},
-		"panicked: learn":        {panicsIn: "learn", baselinesLeft: 1},
-		"panicked: add":          {panicsIn: "add"},
+		"panicked: start":         {panicsIn: "start"},
+		"panicked: learn":         {panicsIn: "learn", baselinesLeft: 1},
+		"panicked: add":           {panicsIn: "add"},
 		"more than 120 baselines": {baselinesLeft: 121},
 	} {
 		p := evaluate.Start(newConfig(faulty, &fakeRule{baselinesLeft: 80}))
