@@ -462,7 +462,7 @@ func TestConcurrentBaselineQueriesAreLimited(t *testing.T) {
 func TestRuleThatCannotLearnItsBaselineIsBlind(t *testing.T) {
 	for name, wants := range map[string]func(rules.Deployment) []rules.BaselineRequest{
 		"it requests too many baselines": func(d rules.Deployment) (all []rules.BaselineRequest) {
-			for range 81 {
+			for range 121 {
 				all = append(all, newPrecedingWeekRequestFunc("requests")(d)...)
 			}
 			return all
