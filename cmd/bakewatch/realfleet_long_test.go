@@ -69,7 +69,7 @@ func (f *realFleet) addService(program, behavior string, want realResult) {
 	s := &realService{Name: program + "-" + behavior, Program: program, Port: f.reservePort(), behavior: behavior, want: want, stopProcess: func() {}}
 	s.command = []string{filepath.Join(f.Dir, "services"), "client_golang"}
 	switch program {
-	case "otel":
+	case "otel", "grpc":
 		s.command[1] = program
 	case "express":
 		s.command = []string{"node", realServicesDir + "/express.js"}

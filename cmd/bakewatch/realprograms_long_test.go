@@ -37,7 +37,13 @@ func wantedRealResults() map[string]map[string]realResult {
 	haproxy := maps.Clone(caddy)
 	haproxy["hung"] = library["errors"] // it answers 504 after its timeout
 	delete(haproxy, "slow")             // it has no histogram
-	return map[string]map[string]realResult{"golang": library, "otel": library, "express": library, "caddy": caddy, "haproxy": haproxy}
+	otel := maps.Clone(library)
+	otel["route"] = realResult{watcher.OutcomeRolledBack, `/pay fails 100% .*All other routes are fine.*status 500 \(new\)`}
+	golang := maps.Clone(otel)
+	golang["median"] = realResult{"", `(?i)half .*take|on average`}
+	golang["leak"] = realResult{watcher.OutcomeBreachedButLeftLive, `(?i)memory`}
+	grpc := map[string]realResult{"good": library["good"], "errors": {watcher.OutcomeRolledBack, `gRPC status INTERNAL \(new\)`}}
+	return map[string]map[string]realResult{"golang": golang, "otel": otel, "grpc": grpc, "express": library, "caddy": caddy, "haproxy": haproxy}
 }
 
 func TestRealProgramsPassOnlyIfTheyAreGood(t *testing.T) {
@@ -60,7 +66,9 @@ func TestRealProgramsPassOnlyIfTheyAreGood(t *testing.T) {
 	})
 	f.waitUntilActive()
 	// No version has passed yet. Without a version label, only the executor can name the target.
-	f.waitForAll("is asked what is live", func(s *realService) bool { return s.wasAsked.Load() || s.Program == "golang" || s.Program == "otel" })
+	f.waitForAll("is asked what is live", func(s *realService) bool {
+		return s.wasAsked.Load() || slices.Contains([]string{"golang", "otel", "grpc"}, s.Program)
+	})
 
 	byName := map[string]*realService{}
 	for _, s := range f.Services {
@@ -124,6 +132,11 @@ func (f *realFleet) expectMessages(t *testing.T, s *realService) {
 		told = waitFor("pager", watcher.EntryRollbackDecided)
 		waitFor("chat", watcher.EntryRollbackVerification)
 		waitFor("chat", watcher.EntryWatchClosed)
+	case watcher.OutcomeBreachedButLeftLive:
+		told = waitFor("chat", watcher.EntryRulingChanged)
+		if waitFor("chat", watcher.EntryWatchClosed); len(f.messagesTo("pager", s)) > 0 {
+			t.Error("a rule that only notifies paged")
+		}
 	default:
 		if told = waitFor("pager", watcher.EntryRulingChanged); told.Question == nil || told.Question.Silence != "keep" {
 			t.Errorf("the question is %+v, want one where silence keeps the version", told.Question)

@@ -79,12 +79,19 @@ func (s *realService) sendRequests(ctx context.Context) {
 			running.Go(func() {
 				defer s.draining.RUnlock()
 				defer waiting.Add(-1)
-				if isServed(ctx, client, s.UsersPort, "/orders") {
+				if isServed(ctx, client, s.UsersPort, s.routeOfRequest(n)) {
 					s.served.Add(1)
 				}
 			})
 		}
 	}
+}
+
+func (s *realService) routeOfRequest(n int) string {
+	if s.behavior == "route" && n%5 == 0 {
+		return "/pay"
+	}
+	return "/orders"
 }
 
 func isServed(ctx context.Context, client *http.Client, port int, route string) bool {

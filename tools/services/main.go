@@ -1,13 +1,15 @@
-// Command services is a small web service that the long tests deploy. express.js is the same for Node.
+// Command services is a small web service that the long tests deploy. express.js is a smaller one for Node.
 //
-// Usage: services client_golang|otel PORT VERSION good|errors|slow|hung|dead|crashing
+// Usage: services client_golang|otel|grpc PORT VERSION good|errors|slow|hung|dead|crashing|route|median|leak
 package main
 
 import (
+	"bytes"
 	"io"
 	"log"
 	"net/http"
 	"os"
+	"runtime"
 	"sync/atomic"
 	"time"
 
@@ -31,6 +33,8 @@ func main() {
 		log.Fatal("can't start")
 	case "crashing":
 		time.AfterFunc(8*time.Second, func() { log.Fatal("crashed") })
+	case "leak":
+		go leakMemory()
 	}
 	go func() { // so that it never outlives the test
 		_, _ = io.Copy(io.Discard, os.Stdin)
@@ -38,11 +42,19 @@ func main() {
 	}()
 
 	registry, instrument := prometheus.NewRegistry(), useClientGolang
-	if library == "otel" {
+	switch library {
+	case "otel":
 		instrument = useOpenTelemetry
+	case "grpc":
+		instrument = useGRPC
 	}
 	handle := instrument(registry, version)
 	handle("/orders", serveOrders(behavior))
+	handle("/pay", func(w http.ResponseWriter, _ *http.Request) {
+		if behavior == "route" {
+			w.WriteHeader(http.StatusInternalServerError)
+		}
+	})
 	handle("/healthz", func(http.ResponseWriter, *http.Request) {})
 	http.Handle("/metrics", promhttp.HandlerFor(registry, promhttp.HandlerOpts{DisableCompression: true}))
 	log.Fatal(http.ListenAndServe("127.0.0.1:"+port, nil))
@@ -60,8 +72,20 @@ func serveOrders(behavior string) http.HandlerFunc {
 			time.Sleep(6 * time.Second)
 		case n%20 == 0: // puts the usual p99 beyond the delays of a busy machine
 			time.Sleep(1100 * time.Millisecond)
+		case behavior == "median":
+			time.Sleep(600 * time.Millisecond)
 		}
 	}
+}
+
+// leakMemory keeps 2MiB more each second, for five minutes.
+func leakMemory() {
+	var kept [300][]byte
+	for i := range kept {
+		kept[i] = bytes.Repeat([]byte{1}, 2<<20)
+		time.Sleep(time.Second)
+	}
+	runtime.KeepAlive(&kept)
 }
 
 type handleFunc func(route string, h http.HandlerFunc)
@@ -78,13 +102,17 @@ func useClientGolang(registry *prometheus.Registry, version string) handleFunc {
 	}
 }
 
-// useOpenTelemetry exports the version in target_info, and nothing about the process.
-func useOpenTelemetry(registry *prometheus.Registry, version string) handleFunc {
+// newMeters exports the version in target_info, and nothing about the process.
+func newMeters(registry *prometheus.Registry, version string) *metric.MeterProvider {
 	reader, err := exporter.New(exporter.WithRegisterer(registry))
 	if err != nil {
 		log.Fatal(err)
 	}
-	meters := metric.NewMeterProvider(metric.WithReader(reader), metric.WithResource(resource.NewSchemaless(attribute.String("service.version", version))))
+	return metric.NewMeterProvider(metric.WithReader(reader), metric.WithResource(resource.NewSchemaless(attribute.String("service.version", version))))
+}
+
+func useOpenTelemetry(registry *prometheus.Registry, version string) handleFunc {
+	meters := newMeters(registry, version)
 	return func(route string, h http.HandlerFunc) {
 		http.Handle(route, otelhttp.NewHandler(h, route, otelhttp.WithMeterProvider(meters)))
 	}
