@@ -33,7 +33,8 @@ func (p *realPrometheus) query(expr string) model.Vector {
 
 func (p *realPrometheus) waitForScrapes(targets int) {
 	p.t.Helper()
-	expr := "up == 1 and timestamp(up) > " + model.Now().String()
+	// Commands read 5s back, where a restart may have cancelled a scrape.
+	expr := "up == 1 and timestamp(up) > " + model.Now().String() + " unless min_over_time(up[11s]) == 0"
 	pollUntilTrue(p.t, time.Second, patience, "all targets are scraped", func() bool { return len(p.query(expr)) == targets })
 }
 

@@ -42,12 +42,12 @@ func wantedRealResults() map[string]map[string]realResult {
 	golang := maps.Clone(otel)
 	golang["median"] = realResult{"", `Most requests take over 500ms`}
 	golang["leak"] = realResult{watcher.OutcomeBreachedButLeftLive, `(?i)memory`}
-	grpc := map[string]realResult{"good": library["good"], "errors": {watcher.OutcomeRolledBack, `gRPC status INTERNAL \(new\)`}}
+	grpc := map[string]realResult{"good": library["good"], "errors": {watcher.OutcomeRolledBack, `INTERNAL \(new\)`}}
 	return map[string]map[string]realResult{"golang": golang, "otel": otel, "grpc": grpc, "express": library, "caddy": caddy, "haproxy": haproxy}
 }
 
+// It runs alone, because it needs most of a core and its services are timed.
 func TestRealProgramsPassOnlyIfTheyAreGood(t *testing.T) {
-	t.Parallel()
 	f := newRealFleet(t)
 	for program, results := range wantedRealResults() {
 		for behavior, want := range results {

@@ -18,7 +18,7 @@ app.get("/orders", (_, response) => {
   if (behavior === "errors" && n % 3 === 0) response.status(500).end();
   else if (behavior === "slow" && n % 2 === 0) setTimeout(() => response.end(), 6000);
   else if (n % 20 === 0) setTimeout(() => response.end(), 1100);
-  else response.end();
+  else setTimeout(() => response.end(), 150);
 });
 app.get("/healthz", (_, response) => response.end());
 app.listen(port, "127.0.0.1", (error) => {

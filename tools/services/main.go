@@ -74,6 +74,8 @@ func serveOrders(behavior string) http.HandlerFunc {
 			time.Sleep(1100 * time.Millisecond)
 		case behavior == "median":
 			time.Sleep(600 * time.Millisecond)
+		default: // does the same for the mean
+			time.Sleep(150 * time.Millisecond)
 		}
 	}
 }
