@@ -44,16 +44,20 @@ func (t *testWithOnsets) stepsIfLikeKnownEpisode() (steps int, isLikeEpisode boo
 	}
 	size, _ := t.mostLikelySize()
 	o := &t.onsets[size]
+	return t.stepsWithEvents - o.earlierStepsWithEvents, !t.beganWithDeployment() && b.timesWorse(o.badStepCounts.BadShare(), b.WorstEpisodeShare) <= 3
+}
+
+func (t *testWithOnsets) beganWithDeployment() bool {
+	size, _ := t.mostLikelySize()
 	// With few bad events, the onset seems to be after the warm-up. The first minutes show that it was earlier.
-	beganWithDeployment := t.isBadSinceFirstStep() ||
-		o.earlierStepsWithEvents < t.stepsInSeconds(600) && b.timesWorse(t.firstThreeMinutes.BadShare(), b.NullShare) > 2
-	return t.stepsWithEvents - o.earlierStepsWithEvents, !beganWithDeployment && b.timesWorse(o.badStepCounts.BadShare(), b.WorstEpisodeShare) <= 3
+	return t.isBadSinceFirstStep() ||
+		t.onsets[size].earlierStepsWithEvents < t.stepsInSeconds(600) && t.baseline.timesWorse(t.firstThreeMinutes.BadShare(), t.baseline.NullShare) > 2
 }
 
 func (t *testWithOnsets) mayBeBlip() bool {
 	_, isLikeEpisode := t.stepsIfLikeKnownEpisode()
 	isShort := (t.baseline.MaxBlipSteps > 0 || isLikeEpisode) && !t.afterBlip.isEnough(t.TestSettings)
-	return (isShort || t.mayBeBurst()) && !t.hasFailedTotallyForSeconds(totalFailureSecondsToRollBack)
+	return (isShort || t.mayBeBurst() && !t.beganWithDeployment()) && !t.hasFailedTotallyForSeconds(totalFailureSecondsToRollBack)
 }
 
 func (t *testWithOnsets) stepsToWaitForRollback() int {
