@@ -52,9 +52,9 @@ test: ## Run the everyday tests
 test-race: ## Run the tests of all packages that have goroutines under the race detector
 	CGO_ENABLED=1 GORACE=atexit_sleep_ms=50 $(GO) test -vet=off -race -cpu 1 -short -timeout 20m $(SLOWEST) $(RACY)
 
-# Long tests mostly wait, so three fit on two cores.
+# Long tests mostly wait, so three fit on two cores. Those that replay would spend a quarter of their time collecting garbage.
 test-long: test-tools ## Run the longer tests: faults, kills, clusters, simulation, a browser
-	PATH="$$PATH:$(KUBERNETES)/bin" $(GO) test -vet=off -tags long -parallel 3 -timeout 25m -run '^($(LONG_TESTS))$$' $(SLOWEST) $(sort $(dir $(LONG_FILES)))
+	GOGC=300 PATH="$$PATH:$(KUBERNETES)/bin" $(GO) test -vet=off -tags long -parallel 3 -timeout 30m -run '^($(LONG_TESTS))$$' $(SLOWEST) $(sort $(dir $(LONG_FILES)))
 
 test-servers: ## Compare the answers of real Prometheus and VictoriaMetrics servers, and of a Thanos on PATH
 	tools/servers/install '$(SERVERS)'
