@@ -90,7 +90,9 @@ func (r *rejections) displaced() float64 {
 		usual = max(usual, (a.serviceRejected-a.versionRejected)/others)
 	}
 	excess, lost := a.versionRejected-usual*a.version, (1-r.usualShare)*a.expected-(a.service-a.serviceRejected)
-	if excess < max(surgeShare*(1-usual)*a.version, 4*math.Sqrt(usual*a.version)) || !hasControl && lost < minLostShare*excess {
+	// The expected requests are a lower bound, and may be far below the real ones. Losing half of even those is enough.
+	enough := min(minLostShare*excess, max(minExpectedToBreach, (1-r.usualShare)*a.expected/2))
+	if excess < max(surgeShare*(1-usual)*a.version, 4*math.Sqrt(usual*a.version)) || !hasControl && lost < enough {
 		return 0
 	}
 	return excess
