@@ -87,7 +87,11 @@ func (e *evidence) addToWindow(c evaluationCounts) {
 	}
 	e.window.Add(c.at, e.Settings.Window, row...)
 	sums := append(e.windowSumsByArm[:0], make([]eprocess.Counts, len(c.byArm))...)
+	e.busyInWindow = 0
 	e.window.ForEachRow(row, func() {
+		if row[2*versionArmIndex] > 0 {
+			e.busyInWindow++
+		}
 		for arm := range sums {
 			sums[arm] = sums[arm].Plus(eprocess.Counts{Total: row[2*arm], Bad: row[2*arm+1]})
 		}

@@ -153,9 +153,9 @@ func (e *evidence) shareSinceWarmUp() float64 {
 	return eprocess.Counts{Total: c.Total, Bad: min(c.Total, c.Bad+e.excusedSinceWarmUp)}.BadShare()
 }
 
-// usualRequests returns how many a window had before the deployment.
+// usualRequests returns how many a window had before the deployment. Idle evaluations are no lost traffic.
 func (e *evidence) usualRequests() float64 {
-	return e.warmUpStart.serviceTraffic.eventsPerEvaluation * e.windowDuration().Seconds() / e.evaluationInterval().Seconds()
+	return e.warmUpStart.serviceTraffic.eventsPerEvaluation * e.busyInWindow
 }
 
 // isThinnedOut is for a mix that changed where no label shows it.

@@ -93,7 +93,17 @@ func TestBurstOfUsualSizeIsNoBreachUntilItLasts(t *testing.T) {
 		}
 		return Counts{60, float64(-minute % 5 / 4)}
 	}))
-	if question, _ := stepsToAct(config, always(Counts{15, 1})); question < 28 || question > 45 {
-		t.Errorf("asked after %d errors, and bursts have 36", question)
+	const cleanSteps = 40
+	question, _ := stepsToAct(config, func(step int) Counts {
+		if step <= cleanSteps {
+			return Counts{15, 0}
+		}
+		return Counts{15, 1}
+	})
+	if errors := question - cleanSteps; errors < 28 || errors > 45 {
+		t.Errorf("asked after %d errors, and bursts have 36", errors)
+	}
+	if question, _ := stepsToAct(config, always(Counts{15, 1})); question == 0 || question >= 28 {
+		t.Errorf("asked after %d errors, although they began with the deployment", question)
 	}
 }

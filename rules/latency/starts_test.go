@@ -113,7 +113,7 @@ func TestWarmUpFollowsInstancesAndEarlierStarts(t *testing.T) {
 		"starts were clean":                   {"errors", clean, failing, 2, 3},
 		"callers may have seen more":          {"callers", clean, failing, 5, 6},
 		"one clean start says little":         {"errors", unknown, failing, 5, 6},
-		"bad releases are no usual starts":    {"errors", badReleases, slowStart, 5, 7},
+		"bad releases are no usual starts":    {"errors", badReleases, podsEvery(0, 6, slowStart[0]), 5, 7},
 		"nor is an outage during one start":   {"errors", oneOutage, slowStart, 5, 7},
 		"autoscaling doesn't excuse the warm": {"errors", unknown, podsEvery(1, 9, startingPod{to: 20, coldFor: 1, coldShare: 0.4, share: 0.1}), 5, 7},
 		"a crash loop isn't excused for ever": {"errors", unknown, podsEvery(2, 9, startingPod{to: 2, share: 0.2}), 5, 12},
