@@ -66,7 +66,8 @@ func (a *announcer) isNewlyCreated(s *snapshot) bool {
 func (a *announcer) announceChanges(ctx context.Context, r record, s *snapshot) (record, error) {
 	for {
 		var event *rules.Deployment
-		if event, r = r.nextEvent(s, a.Now()); event != nil {
+		event, r = r.nextEvent(s, a.Now())
+		if a.reportFollowed(r, s); event != nil {
 			event.EventSource = a.Source.Name
 			if err := a.Announce(ctx, *event); err != nil {
 				return r, err

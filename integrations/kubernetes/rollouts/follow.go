@@ -19,7 +19,7 @@ import (
 	"github.com/bakewatch/bakewatch/rules/eventsource"
 )
 
-// Config says which cluster to follow, and where its events go. All fields are required.
+// Config says which cluster to follow, and where its events go.
 type Config struct {
 	Source         *eventsource.Source
 	Client         dynamic.Interface
@@ -31,6 +31,11 @@ type Config struct {
 	SetProblemCount func(int)
 	Now             func() time.Time
 	Log             *slog.Logger
+
+	// OnFollowed is optional. It is called for each lane at the start, after each change, and before each announcement.
+	OnFollowed func(Followed)
+	// OnListed is optional. It is called once all lanes that existed at the start were handled.
+	OnListed func()
 }
 
 // Store keeps the values of one source across restarts and replicas.
@@ -71,6 +76,9 @@ func Follow(ctx context.Context, c Config) {
 	if a.firstStartAt.IsZero() {
 		a.firstStartAt = startedAt.Truncate(time.Second)
 		a.retryUntilStoreAnswers(ctx, func(ctx context.Context) error { return a.storeAsJSON(ctx, firstStartKey, a.firstStartAt) })
+	}
+	if a.OnListed != nil {
+		a.OnListed()
 	}
 	a.Log.Info("following rollouts", "lanes", len(a.records))
 	for ctx.Err() == nil {

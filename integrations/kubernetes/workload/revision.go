@@ -48,3 +48,24 @@ func (w Workload) LabelSelector() string {
 	matchLabels, _, _ := unstructured.NestedStringMap(w.Object, "spec", "selector", "matchLabels")
 	return labels.Set(matchLabels).String()
 }
+
+// RevisionID is enough of a revision to find its version and its pods.
+type RevisionID struct {
+	Owner         ID
+	Name          string
+	Configuration string // as in Version
+}
+
+// IdentifyRevision reads a ReplicaSet or a ControllerRevision, and may change it.
+func IdentifyRevision(object *unstructured.Unstructured) RevisionID {
+	return RevisionID{ControllerOf(object), object.GetName(), readRevision(object).Template.hash()}
+}
+
+// ControllerOf returns the zero ID for an object without a controller.
+func ControllerOf(object *unstructured.Unstructured) ID {
+	owner := metav1.GetControllerOf(object)
+	if owner == nil {
+		return ID{}
+	}
+	return ID{owner.Kind, object.GetNamespace(), owner.Name}
+}

@@ -10,6 +10,7 @@ import (
 	"github.com/cenkalti/backoff/v4"
 
 	"github.com/bakewatch/bakewatch/actions/authority"
+	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/cluster"
 	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/daemon/clock"
 	"github.com/bakewatch/bakewatch/integrations/nats"
 	"github.com/bakewatch/bakewatch/rules"
@@ -144,7 +145,7 @@ func (d *Daemon) newOwnerOfAllLanes(epoch uint64, keeper *nats.Keeper) (*loop.Ow
 	if d.cfg.WrapJournal != nil {
 		journal = d.cfg.WrapJournal(journal)
 	}
-	var sampler rules.Sampler = d.prometheusSampler
+	var sampler rules.Sampler = cluster.Sampler{Inventory: d.intake.Inventory, Next: d.prometheusSampler}
 	if d.cfg.WrapSampler != nil {
 		sampler = d.cfg.WrapSampler(sampler)
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"golang.org/x/time/rate"
 
+	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/cluster"
 	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/daemon/arming"
 	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/daemon/clock"
 	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/daemon/holds"
@@ -118,7 +119,7 @@ func (d *Daemon) wire() {
 	d.partition = &partition.Member{Name: d.cfg.DaemonConfigAtStart.PartitionName(), Settings: d.settings, Conn: conn, Journal: d.journal, Log: log}
 	d.identities = &identities{settings: d.settings, factStore: facts, role: d.role, log: log}
 	d.callbacks = &callbacks{settings: d.settings, metrics: d.metrics, log: log}
-	d.intake = &intake.Receiver{Settings: d.settings, Partition: d.partition, Conn: conn, Facts: facts, Clock: d.clock, Metrics: d.metrics, Log: log, UnverifiedLetters: rate.NewLimiter(1, 100)}
+	d.intake = &intake.Receiver{Inventory: cluster.NewInventory(d.clock.Now, log), Settings: d.settings, Partition: d.partition, Conn: conn, Facts: facts, Clock: d.clock, Metrics: d.metrics, Log: log, UnverifiedLetters: rate.NewLimiter(1, 100)}
 	d.sender = &notify.Sender{Settings: d.settings, Partition: d.partition, Conn: conn, Journal: d.journal, LinkSigner: d.identities.newLinkSigner, Clock: d.clock, Metrics: d.metrics, Log: log}
 	d.holds = &holds.Keeper{Facts: facts, Journal: d.journal, Partition: d.partition.Name, FindExecutor: d.settings.FindExecutor, Send: d.sender.SendToChats, Log: log}
 	d.onCallTracker = oncall.New(d.settings, d.metrics.FailingSchedules, log)

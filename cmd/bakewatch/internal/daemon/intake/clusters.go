@@ -6,6 +6,7 @@ import (
 	"sync"
 
 	"github.com/bakewatch/bakewatch/actions"
+	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/cluster"
 	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/daemon/settings"
 	"github.com/bakewatch/bakewatch/integrations/kubernetes"
 	"github.com/bakewatch/bakewatch/integrations/kubernetes/rollouts"
@@ -16,10 +17,22 @@ import (
 
 // FollowClusters starts again after each reload, because the plans say which workloads count.
 func (r *Receiver) FollowClusters(ctx context.Context, owner *loop.Owner) error {
+	defer r.Inventory.Stop()
 	for ctx.Err() == nil {
-		r.followClustersUntilReload(ctx, owner, r.Settings.Load())
+		config := r.Settings.Load()
+		r.Inventory.Track(ctx, listConnectedSources(config))
+		r.followClustersUntilReload(ctx, owner, config)
 	}
 	return nil
+}
+
+func listConnectedSources(config *settings.Snapshot) (sources []cluster.Source) {
+	for _, source := range config.EventCatalog().ClusterSources {
+		if connection := config.Clusters[source.Name]; connection != nil {
+			sources = append(sources, cluster.Source{Source: source, Client: connection.Client})
+		}
+	}
+	return sources
 }
 
 func (r *Receiver) followClustersUntilReload(ctx context.Context, owner *loop.Owner, config *settings.Snapshot) {
@@ -40,15 +53,16 @@ func (r *Receiver) followClustersUntilReload(ctx context.Context, owner *loop.Ow
 	}
 	var following sync.WaitGroup
 	for _, source := range config.EventCatalog().ClusterSources {
-		cluster, problems := config.Clusters[source.Name], r.Metrics.SourceProblems.WithLabelValues(source.Name)
-		if cluster == nil {
+		connection, problems := config.Clusters[source.Name], r.Metrics.SourceProblems.WithLabelValues(source.Name)
+		if connection == nil {
 			problems.Set(1)
 			continue
 		}
 		following.Go(func() {
 			rollouts.Follow(ctx, rollouts.Config{
-				Source: source, Client: cluster.Client, Plans: listPlansWithWorkloads(config), ResolveAliases: config.ResolveAliases,
+				Source: source, Client: connection.Client, Plans: listPlansWithWorkloads(config), ResolveAliases: config.ResolveAliases,
 				Store: rolloutStore{r.Facts, source.Name + " "}, Announce: announce,
+				OnFollowed: func(f rollouts.Followed) { r.Inventory.SetFollowed(source.Name, f) }, OnListed: func() { r.Inventory.SetListed(source.Name) },
 				SetProblemCount: func(n int) { problems.Set(float64(n)) }, Now: r.Clock.Now, Log: r.Log.With("source", source.Name),
 			})
 		})

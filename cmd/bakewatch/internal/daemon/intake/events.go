@@ -9,6 +9,7 @@ import (
 	"golang.org/x/time/rate"
 
 	"github.com/bakewatch/bakewatch/actions"
+	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/cluster"
 	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/daemon/clock"
 	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/daemon/metrics"
 	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/daemon/partition"
@@ -23,6 +24,7 @@ import (
 // Receiver takes deployment events. It publishes those from HTTP as native events, which needs no lease and works on
 // every replica.
 type Receiver struct {
+	Inventory           *cluster.Inventory
 	Settings            *settings.Current
 	Partition           *partition.Member
 	Conn                *nats.Conn

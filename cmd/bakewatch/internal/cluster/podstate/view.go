@@ -1,0 +1,80 @@
+// Package podstate presents what Kubernetes knows of a service's pods as series. It does no IO.
+package podstate
+
+import (
+	"iter"
+	"time"
+
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+
+	"github.com/bakewatch/bakewatch/rules"
+)
+
+// MetricPrefix begins the names of all series.
+const MetricPrefix = "bakewatch_pod"
+
+// View is a lane's part of the cluster at one instant.
+type View struct {
+	At      time.Time
+	Lane    rules.LaneID
+	Problem Problem // unless it is zero, the rest is empty
+
+	Workload  string // its name
+	Container string // empty: the plan names none
+	Revisions []Revision
+	Warnings  []Warning // about the workload itself
+	// Others are the pods of all other workloads in sight. They can be very many.
+	Others iter.Seq[Pod]
+	// Node returns false if the node is gone, or if nodes may not be read.
+	Node func(name string) (Node, bool)
+	// WarningsOf returns the warnings about one of the lane's pods.
+	WarningsOf func(pod string) []Warning
+}
+
+// Revision is a ReplicaSet or a ControllerRevision. After a restart, a version has several.
+type Revision struct {
+	Version  string // as it was announced; empty: an older one
+	Pods     []Pod
+	Warnings []Warning
+}
+
+// Problem says why a lane's pods aren't known.
+type Problem struct {
+	Kind ProblemKind
+	Text string // a sentence
+}
+
+// ProblemKind is the class of a Problem.
+type ProblemKind string
+
+// The classes.
+const (
+	Unseen     ProblemKind = "unseen" // the API server was away, or this replica wasn't reading it yet
+	Forbidden  ProblemKind = "forbidden"
+	Unfollowed ProblemKind = "unfollowed" // no workload belongs to the lane
+)
+
+// Node is the state of a node.
+type Node struct{ IsReady, IsCordoned, IsUnderPressure bool }
+
+// Warning is an Event of the type Warning.
+type Warning struct {
+	Reason, Message string
+	LastAt          time.Time
+}
+
+// Pod is what is kept of a pod.
+type Pod struct{ Name string }
+
+// Read keeps nothing that refers to the object.
+func Read(object *unstructured.Unstructured) Pod { return Pod{Name: object.GetName()} }
+
+// Series returns the samples of all metrics. The label __name__ tells them apart.
+func Series(v View) (samples []rules.Sample) {
+	for _, revision := range v.Revisions {
+		for _, pod := range revision.Pods {
+			samples = append(samples, rules.Sample{Labels: map[string]string{"__name__": MetricPrefix, "version": revision.Version, "pod": pod.Name}, Value: 1})
+		}
+	}
+	return samples
+}

@@ -1,0 +1,45 @@
+package rollouts
+
+import (
+	"k8s.io/apimachinery/pkg/types"
+
+	"github.com/bakewatch/bakewatch/integrations/kubernetes/workload"
+	"github.com/bakewatch/bakewatch/rules"
+)
+
+// Followed says where a lane runs. It doesn't change once it is handed over.
+type Followed struct {
+	Lane      rules.LaneID
+	Workload  workload.ID
+	UID       types.UID // empty if the workload was deleted
+	Container string    // empty: the plan names none
+	Version   string    // of the workload's template, as it is announced
+	// PodOwners are the workloads whose pods do the service's work.
+	PodOwners []workload.ID
+	// NameRevision returns the version as it was announced, or "" for a revision that is forgotten.
+	NameRevision func(workload.RevisionID) string
+}
+
+func (a *announcer) reportFollowed(r record, s *snapshot) {
+	if a.OnFollowed == nil {
+		return
+	}
+	a.OnFollowed(Followed{
+		Lane: s.lane, Workload: s.id(), UID: s.UID, Container: s.container, Version: r.Version,
+		PodOwners: []workload.ID{s.id()}, NameRevision: r.nameRevision,
+	})
+}
+
+func (r record) nameRevision(revision workload.RevisionID) string {
+	for _, name := range []string{r.Version, r.PreviousVersion, r.LastLiveVersion} {
+		if _, configuration := rules.SplitConfiguration(name); configuration == revision.Configuration {
+			return name
+		}
+	}
+	for _, first := range r.FirstConfigurations {
+		if first.Configuration == revision.Configuration {
+			return first.Name
+		}
+	}
+	return ""
+}
