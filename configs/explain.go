@@ -163,6 +163,8 @@ func (e *planExplainer) explainSeriesSelection(s rules.SeriesSelection) {
 		e.writeLine("The label %s tells versions apart.", s.VersionLabel)
 	case s.VersionJoin != nil:
 		e.writeLine("The label %s of %s, joined on %s, tells versions apart.", s.VersionJoin.VersionLabel, s.VersionJoin.MetricName, rules.JoinAnd(s.VersionJoin.SharedLabels))
+	case s.PodLabel != "":
+		e.writeLine("The pods of each version tell versions apart, by the label %s.", s.PodLabel)
 	case len(s.SlotMatchers) > 0:
 		e.writeLine("Each slot has its own series: %s.", rules.JoinAnd(describeLabelsOfVersionSlots(s.SlotMatchers)))
 	default:

@@ -74,7 +74,7 @@ func canRuleTellVersionsApart(selected rules.SeriesSelection, s rules.RuleSpec) 
 
 // canSelectionTellVersionsApart reports whether [select] tells versions apart.
 func canSelectionTellVersionsApart(s rules.SeriesSelection) bool {
-	return s.VersionLabel != "" || s.VersionJoin != nil || len(s.SlotMatchers) > 0
+	return s.VersionLabel != "" || s.VersionJoin != nil || len(s.SlotMatchers) > 0 || s.PodLabel != ""
 }
 
 // ruleUsesPlaceholder reports whether the rule's queries depend on the placeholder.

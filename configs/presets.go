@@ -105,6 +105,7 @@ func (p instrumentationPreset) fillMissingSeriesSelection(s rules.SeriesSelectio
 	}
 	if !hasVersionKey && !canSelectionTellVersionsApart(s) {
 		s.VersionLabel, s.VersionJoin, s.SlotMatchers = p.SeriesSelection.VersionLabel, p.SeriesSelection.VersionJoin, p.SeriesSelection.SlotMatchers
+		s.PodLabel = p.SeriesSelection.PodLabel
 	}
 	return s
 }

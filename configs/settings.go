@@ -83,18 +83,21 @@ func rejectKeys(t strict.Table, keys []string, reason, hint string) {
 
 func checkSeriesSelection(t strict.Table, s rules.SeriesSelection) {
 	methods := 0
-	for _, set := range []bool{s.VersionLabel != "", s.VersionJoin != nil, len(s.SlotMatchers) > 0} {
+	for _, set := range []bool{s.VersionLabel != "", s.VersionJoin != nil, len(s.SlotMatchers) > 0, s.PodLabel != ""} {
 		if set {
 			methods++
 		}
 	}
 	if methods > 1 {
-		t.AddError("", "select: only one of version, join and slots is allowed", "keep the one that tells versions apart")
+		t.AddError("", "select: only one of version, join, slots and pods is allowed", "keep the one that tells versions apart")
 	}
 	checkLabelMatchers(t, "match", s.LabelMatchers)
 	checkProbes(t, s)
 	if s.VersionLabel != "" {
 		checkLabelName(t, "version", s.VersionLabel)
+	}
+	if s.PodLabel != "" {
+		checkLabelName(t, "pods", s.PodLabel)
 	}
 	if j := s.VersionJoin; j != nil {
 		checkVersionJoin(t, *j)

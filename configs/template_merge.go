@@ -9,7 +9,7 @@ import (
 )
 
 // versionSelectionKeys are the keys of [select] that exclude each other.
-var versionSelectionKeys = []string{"version", "join", "slots"}
+var versionSelectionKeys = []string{"version", "join", "slots", "pods"}
 
 // mergePlanWithTemplate returns the plan as if its author had copied the template into it. A plan's own
 // rollbacks and authorities replace all of the template's: the first match wins, so a mix could

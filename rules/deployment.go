@@ -79,6 +79,10 @@ type Deployment struct {
 	StoppedReason string `json:"-"`
 	// MovesTo is the partition that has the plan now, and gets the event next. No message can set it.
 	MovesTo string `json:"-"`
+	// Revision and PreviousRevision are the announced names, such as 2.3.9+config.5d41402a, where Version and
+	// PreviousVersion are named as in the metrics. Only a watch sets them, for its rules.
+	Revision         string `json:"-"`
+	PreviousRevision string `json:"-"`
 
 	// These are only for reports.
 	PlannedAt    time.Time `json:"planned_at,omitzero"`   // when the version should go live

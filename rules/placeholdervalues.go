@@ -10,7 +10,9 @@ var recentPlaceholderValues, _ = lru.New[[len(placeholderNames)]string, map[stri
 // PlaceholderValues returns the values of the placeholders in a query, by name without the dollar
 // sign. Unknown values are missing. The map is shared, and must not be changed.
 func (d Deployment) PlaceholderValues() map[string]string {
-	values := [...]string{d.Service, d.Environment, d.Version, d.PreviousVersion, d.FeatureFlag, d.Cohort, d.Slot}
+	version, _ := SplitConfiguration(d.Version)
+	previous, _ := SplitConfiguration(d.PreviousVersion)
+	values := [...]string{d.Service, d.Environment, version, previous, d.FeatureFlag, d.Cohort, d.Slot}
 	byName, isRecent := recentPlaceholderValues.Get(values)
 	if isRecent {
 		return byName

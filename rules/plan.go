@@ -115,13 +115,14 @@ func (p Plan) CoversEnvironment(environment string) bool {
 }
 
 // SeriesSelection says how to find the service's series, and how to tell its versions apart: by at
-// most one of VersionLabel, VersionJoin and SlotMatchers. Without any of them, versions cannot be
+// most one of VersionLabel, VersionJoin, SlotMatchers and PodLabel. Without any of them, versions cannot be
 // told apart.
 type SeriesSelection struct {
 	LabelMatchers map[string]string            `json:"match,omitempty" toml:"match" doc:"Label values to add to every selector. They can contain placeholders."`
 	VersionLabel  string                       `json:"version,omitempty" toml:"version" doc:"Label that tells versions apart."`
 	VersionJoin   *VersionJoin                 `json:"join,omitempty" toml:"join" doc:"If another metric of the same target has the version."`
 	SlotMatchers  map[string]map[string]string `json:"slots,omitempty" toml:"slots" doc:"Matchers of each slot. The event names the slot."`
+	PodLabel      string                       `json:"pods,omitempty" toml:"pods" doc:"Label with the pod's name. The followed cluster says which pods a version has."`
 
 	// A series is a probe's if one of RouteLabels has a route of Probes or UsualProbes.
 	RouteLabels []string `json:"route_labels,omitempty" toml:"route_labels" doc:"Labels that may hold a request's route. At most 8. Default: the preset's."`

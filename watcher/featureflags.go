@@ -56,10 +56,11 @@ func (l Lane) AnnouncedNameOfLiveVersion(answer string) string {
 func planForFlag(plan *rules.Plan) *rules.Plan {
 	forFlag, s := *plan, plan.SeriesSelection
 	forFlag.SeriesSelection.VersionLabel, forFlag.SeriesSelection.VersionJoin, forFlag.SeriesSelection.SlotMatchers = "", nil, nil
+	forFlag.SeriesSelection.PodLabel = ""
 	forFlag.Rules = slices.DeleteFunc(slices.Clone(plan.Rules), func(r rules.RuleSpec) bool {
 		return r.Kind == "traffic" || r.WatchesLife() || r.Kind == rules.KindResources
 	})
-	selectsVersions := s.VersionLabel != "" || s.VersionJoin != nil || len(s.SlotMatchers) > 0
+	selectsVersions := s.VersionLabel != "" || s.VersionJoin != nil || len(s.SlotMatchers) > 0 || s.PodLabel != ""
 	if !selectsVersions && !slices.ContainsFunc(plan.Rules, func(r rules.RuleSpec) bool { return r.WatchesLife() || r.IsSideRule() }) || len(forFlag.Rules) == 0 { // a watch without rules would pass
 		return plan
 	}

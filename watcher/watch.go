@@ -50,9 +50,13 @@ func (w *Watch) BakeEndsAt() time.Time {
 }
 
 // CurrentlyJudgedDeployment returns the deployment that the rules evaluate now: the watched one or, after a
-// rollback, its target. Its versions are named as in the metrics.
+// rollback, its target. Its versions are named as in the metrics, or as announced if pods tell them apart.
 func (w *Watch) CurrentlyJudgedDeployment() rules.Deployment {
 	d, labelOf := w.deploymentWithoutConfigurations(), w.VersionLabels.labelOf
+	if w.Plan != nil && w.Plan.SeriesSelection.PodLabel != "" {
+		d, labelOf = w.Deployment, func(name string) string { return name }
+	}
+	d.Revision, d.PreviousRevision = w.Deployment.Version, w.Deployment.PreviousVersion
 	isRedeployment := d.Version == d.PreviousVersion
 	d.Version, d.PreviousVersion = labelOf(d.Version), labelOf(d.PreviousVersion)
 	if d.Version == d.PreviousVersion && !isRedeployment {
@@ -61,7 +65,8 @@ func (w *Watch) CurrentlyJudgedDeployment() rules.Deployment {
 	if w.RollbackResult == nil || w.RollbackIntent == nil || w.RollbackIntent.RunsFallbackInsteadOfRollback {
 		return d
 	}
-	d.Version, d.PreviousVersion, d.OccurredAt = labelOf(w.RollbackIntent.Subject.TargetVersion), labelOf(w.RollbackIntent.Subject.FromVersion), w.RollbackEndedAt
+	d.Revision, d.PreviousRevision = w.RollbackIntent.Subject.TargetVersion, w.RollbackIntent.Subject.FromVersion
+	d.Version, d.PreviousVersion, d.OccurredAt = labelOf(d.Revision), labelOf(d.PreviousRevision), w.RollbackEndedAt
 	d.Slot = oppositeSlot(w.Plan.SeriesSelection.SlotMatchers, d.Slot)
 	if d.Strategy == rules.StrategyFeatureToggle && w.isIntendedRollbackTarget(flagOff) {
 		d.Cohort = flagOff // the cohort that had the flag on has no users anymore

@@ -27,7 +27,7 @@ func TestNoPageShowsControlCharactersOfTheJournal(t *testing.T) {
 	}
 	f.now = f.now.Add(time.Hour)
 	d.Service, d.Environment, d.Version, d.Step, d.FeatureFlag, d.FailureStatus = "checkout", "production", "2.5.0", rules.DeploymentFinished, "", ""
-	d.MovesTo = ""
+	d.MovesTo, d.Revision, d.PreviousRevision = "", "", ""
 	l.apply(watcher.LaneInput{DeploymentEvent: &watcher.DeploymentEventWithPlan{Plan: l.plan, Deployment: d}})
 	l.breach()
 	for _, path := range []string{"/", l.watchPath(), "/services", "/services/checkout", "/report", fmt.Sprint("/releases/", l.OpenWatch.Seq)} {
