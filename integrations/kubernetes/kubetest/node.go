@@ -24,11 +24,12 @@ func addNode(ctx context.Context, client dynamic.Interface) error {
 }
 
 // markPodsReady does the kubelet's part until ctx ends. What fails is tried again in the next round.
+// Pods that name another scheduler are left to their test.
 func markPodsReady(ctx context.Context, client dynamic.Interface) {
 	const readySince = `{"status": {"phase": "Running", "conditions": [{"type": "Ready", "status": "True", "lastTransitionTime": %q}]}}`
 	pods := client.Resource(schema.GroupVersionResource{Version: "v1", Resource: "pods"})
 	wait.UntilWithContext(ctx, func(ctx context.Context) {
-		pending, err := pods.List(ctx, metav1.ListOptions{FieldSelector: "status.phase=Pending", LabelSelector: "!" + NeverReadyLabel, ResourceVersion: "0"})
+		pending, err := pods.List(ctx, metav1.ListOptions{FieldSelector: "status.phase=Pending,spec.schedulerName=default-scheduler", LabelSelector: "!" + NeverReadyLabel, ResourceVersion: "0"})
 		if err != nil {
 			return
 		}
