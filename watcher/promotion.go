@@ -40,11 +40,21 @@ type PromotionAdviceRequest struct {
 	Environment string `json:"environment,omitempty"`
 	Version     string `json:"version,omitempty"`
 	Stage       string `json:"stage,omitempty"`
+	// Revision is what the workload's controller calls the rollout, such as Argo's pod template hash.
+	Revision string `json:"revision,omitempty"`
+}
+
+// promotionAdviser is a Desk that knows more about a rollout than its watch.
+type promotionAdviser interface {
+	AdvisePromotion(context.Context, PromotionAdviceRequest) (PromotionAdvice, error)
 }
 
 // AdvisePromotion returns ErrNotFound for a service that was never watched, and the errors of
 // Desk.ShowWatch.
 func AdvisePromotion(ctx context.Context, desk Desk, about PromotionAdviceRequest) (PromotionAdvice, error) {
+	if adviser, ok := desk.(promotionAdviser); ok {
+		return adviser.AdvisePromotion(ctx, about)
+	}
 	view, err := desk.ShowWatch(ctx, WatchRef{NumberEventIDOrService: about.Service, Environment: about.Environment, SkipsFeatureFlagLanes: true})
 	if err != nil {
 		return PromotionAdvice{}, err
@@ -52,7 +62,11 @@ func AdvisePromotion(ctx context.Context, desk Desk, about PromotionAdviceReques
 	if view.Lane.Service != about.Service {
 		return PromotionAdvice{}, fmt.Errorf("service %q was never watched: %w", about.Service, ErrNotFound)
 	}
-	return view.PromotionAdviceFor(about.Version, about.Stage), nil
+	advice := view.PromotionAdviceFor(about.Version, about.Stage)
+	if about.Revision != "" {
+		advice.Verdict, advice.Reason = PromotionVerdictHold, fmt.Sprintf(`Revision %q is unknown. Does a source with use = "kubernetes" follow the workload?`, about.Revision)
+	}
+	return advice, nil
 }
 
 // PromotionAdviceFor returns whether the version may be promoted from the stage. Empty arguments mean the
@@ -64,12 +78,19 @@ func (v WatchView) PromotionAdviceFor(version, stage string) PromotionAdvice {
 	}
 	advice.Verdict, advice.Reason = v.promotionVerdict(), v.describeStatus()
 	switch {
-	case version != "" && version != v.Version:
+	case version != "" && !v.isCalled(version):
 		advice.Verdict, advice.Reason = PromotionVerdictHold, fmt.Sprintf("The last watched version is %s, not %s. Was %s announced?", v.Version, version, version)
 	case advice.Verdict == PromotionVerdictPromote && stage != "" && v.Outcome == "" && stage != v.stageName():
 		advice.Verdict, advice.Reason = PromotionVerdictHold, fmt.Sprintf("The deployment is at stage %s, not %s. Was %s announced?", v.stageName(), stage, stage)
 	}
 	return advice
+}
+
+// isCalled accepts a name without its configuration, which callers can't know. In a URL, an unescaped plus sign is a space.
+func (v WatchView) isCalled(name string) bool {
+	name, configuration := rules.SplitConfiguration(strings.ReplaceAll(name, " ", "+"))
+	version, watched := rules.SplitConfiguration(v.Version)
+	return rules.IsSameVersion(name, version) && (configuration == "" || configuration == watched)
 }
 
 func (v WatchView) stageName() string {

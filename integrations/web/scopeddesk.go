@@ -31,8 +31,24 @@ func scopeDesk(desk watcher.Desk, r *http.Request) watcher.Desk {
 // ShowWatch also hides the desk's refusals, which name other lanes.
 func (d scopedDesk) ShowWatch(ctx context.Context, ref watcher.WatchRef) (watcher.WatchView, error) {
 	view, err := d.Desk.ShowWatch(ctx, ref)
-	if errors.Is(err, watcher.ErrNotFound) || errors.Is(err, watcher.ErrRefused) || err == nil && !d.sender.maySee(view.Lane) {
-		return watcher.WatchView{}, fmt.Errorf("%w among the watches that [events.%s] may read; check the name, and add the environment", watcher.ErrNotFound, d.sender.secret.source.Name)
+	if hidden := d.hide(view.Lane, err); hidden != nil {
+		return watcher.WatchView{}, hidden
 	}
 	return view, err
+}
+
+// AdvisePromotion is called by watcher.AdvisePromotion.
+func (d scopedDesk) AdvisePromotion(ctx context.Context, about watcher.PromotionAdviceRequest) (watcher.PromotionAdvice, error) {
+	advice, err := watcher.AdvisePromotion(ctx, d.Desk, about)
+	if hidden := d.hide(rules.LaneID{Service: advice.Service, Environment: advice.DeployedEnvironment}, err); hidden != nil {
+		return watcher.PromotionAdvice{}, hidden
+	}
+	return advice, err
+}
+
+func (d scopedDesk) hide(lane rules.LaneID, err error) error {
+	if errors.Is(err, watcher.ErrNotFound) || errors.Is(err, watcher.ErrRefused) || err == nil && !d.sender.maySee(lane) {
+		return fmt.Errorf("%w among the watches that [events.%s] may read; check the name, and add the environment", watcher.ErrNotFound, d.sender.secret.source.Name)
+	}
+	return nil
 }

@@ -46,6 +46,6 @@ func (a *apiServer) fetchPromotionAdvice(r *http.Request, gate string) (watcher.
 		return watcher.PromotionAdvice{}, err
 	}
 	return watcher.AdvisePromotion(ctx, scopeDesk(desk, r), watcher.PromotionAdviceRequest{
-		Service: service, Environment: ask.Get("environment"), Version: ask.Get("version"), Stage: ask.Get("stage"),
+		Service: service, Environment: ask.Get("environment"), Version: ask.Get("version"), Stage: ask.Get("stage"), Revision: ask.Get("revision"),
 	})
 }

@@ -18,10 +18,16 @@ func (a *announcer) updateLane(ctx context.Context, lane rules.LaneID) error {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
 	s, err := a.findWorkloadOfLane(lane)
-	if s == nil {
+	r, isKnown := a.records[lane]
+	switch {
+	case err != nil || s == nil && !isKnown:
 		return err
+	case s == nil:
+		r.IsOutOfSight = true
+		return a.storeRecordIfChanged(ctx, lane, r)
+	case s.argo != nil:
+		return a.updateArgoLane(ctx, r, s)
 	}
-	r := a.records[lane]
 	if r.Workload != s.id() && !a.isNewlyCreated(s) {
 		r = r.withExistingWorkload(s)
 	}
@@ -44,6 +50,7 @@ func (a *announcer) findWorkloadOfLane(lane rules.LaneID) (*snapshot, error) {
 		ofKind, _ := in.snapshots.ByIndex(laneIndex, laneKey(lane)) // the index exists
 		found = append(found, ofKind...)
 	}
+	found = withoutWorkloadRefs(found)
 	switch last := a.records[lane].Workload; {
 	case len(found) > 1:
 		return nil, fmt.Errorf("both %s and %s could be this service: give each the label \"environment\", or set the source's namespaces", asSnapshot(found[0]).id(), asSnapshot(found[1]).id())

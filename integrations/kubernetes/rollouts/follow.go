@@ -98,7 +98,7 @@ func (a *announcer) startInformersAndWait(ctx context.Context, running *sync.Wai
 		for _, kind := range followedKinds {
 			in := a.newInformer(kind, namespace)
 			a.informers = append(a.informers, in)
-			conditions = append(conditions, func() bool { return in.HasSynced() || in.isForbidden.Load() })
+			conditions = append(conditions, func() bool { return in.HasSynced() || in.isUnlisted.Load() })
 			running.Go(func() { in.RunWithContext(ctx) })
 		}
 	}

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"sync/atomic"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -17,8 +18,7 @@ import (
 	"github.com/bakewatch/bakewatch/rules"
 )
 
-// followedKinds lacks Argo Rollouts, whose own notifications also tell their stages.
-var followedKinds = []workload.Kind{workload.Deployment, workload.StatefulSet, workload.DaemonSet}
+var followedKinds = []workload.Kind{workload.Deployment, workload.StatefulSet, workload.DaemonSet, workload.ArgoRollout}
 
 const laneIndex = "lane"
 
@@ -27,11 +27,11 @@ func laneKey(lane rules.LaneID) string { return lane.Environment + " " + lane.Se
 // informer keeps the snapshots of one kind of workload.
 type informer struct {
 	cache.Controller
-	announcer   *announcer
-	kind        workload.Kind
-	namespace   string // empty: all
-	snapshots   cache.Indexer
-	isForbidden atomic.Bool
+	announcer  *announcer
+	kind       workload.Kind
+	namespace  string // empty: all
+	snapshots  cache.Indexer
+	isUnlisted atomic.Bool // forbidden or not installed; the informer keeps trying
 }
 
 func (a *announcer) newInformer(kind workload.Kind, namespace string) *informer {
@@ -96,8 +96,17 @@ func (in *informer) watch(ctx context.Context, options metav1.ListOptions) (watc
 
 func (in *informer) reportResult(verb string, err error) {
 	subject := in.kind.Resource.Resource + " in " + cmp.Or(in.namespace, "all namespaces")
-	if in.isForbidden.Store(apierrors.IsForbidden(err)); apierrors.IsForbidden(err) {
+	isCustom, isForbidden := in.kind.Resource.Group != workload.Deployment.Resource.Group, apierrors.IsForbidden(err)
+	wasUnlisted := in.isUnlisted.Swap(isForbidden || isCustom && apierrors.IsNotFound(err))
+	if isForbidden {
 		err = fmt.Errorf("grant the right to %s %s, or change the source's namespaces: %w", verb, subject, err)
+	}
+	// Most clusters lack a custom resource, and a missing right hides whether they do.
+	if isCustom && in.isUnlisted.Load() && !slices.ContainsFunc(in.announcer.Plans, func(p Plan) bool { return p.Workload.Kind == in.kind.Name }) {
+		if isForbidden && !wasUnlisted {
+			in.announcer.Log.Warn("not following "+subject+", if there are any", "err", err)
+		}
+		err = nil
 	}
 	in.announcer.problems.report(subject, err)
 }

@@ -22,6 +22,12 @@ type record struct {
 	// These are on the cluster's clock.
 	ChangedAt time.Time `json:"changed_at,omitzero"`
 	FailedAt  time.Time `json:"failed_at,omitzero"`
+
+	Argo argoRecord `json:"argo,omitzero"`
+	// These are for ReadAttempt.
+	Container    string    `json:"container,omitempty"`
+	AttemptedAt  time.Time `json:"attempted_at,omitzero"`
+	IsOutOfSight bool      `json:"out_of_sight,omitempty"`
 }
 
 // phase is what was announced last of a version.
@@ -33,6 +39,7 @@ const (
 	phaseFinished    phase = "finished"
 	phaseFailed      phase = "failed"
 	phaseStopped     phase = "stopped"
+	phaseAborted     phase = "aborted"
 )
 
 // A rollout that is noticed late gets the cluster's time, so that its baseline ends before it. That time is too coarse for short
@@ -60,6 +67,14 @@ func (r record) startsNewVersion(s *snapshot) bool {
 
 // nextEvent returns the next event about the workload, or nil, and the record to store once it is announced.
 func (r record) nextEvent(s *snapshot, now time.Time) (*rules.Deployment, record) {
+	r.Container, r.IsOutOfSight = s.container, false
+	if s.argo != nil {
+		return r.nextArgoEvent(s, now)
+	}
+	return r.nextRollingEvent(s, now)
+}
+
+func (r record) nextRollingEvent(s *snapshot, now time.Time) (*rules.Deployment, record) {
 	name, firstConfigurations := r.FirstConfigurations.Name(s.version)
 	changedAt := now
 	if delay := now.Sub(s.changedAt); s.changedAt.After(r.ChangedAt) && delay > minBackdating && delay < maxBackdating {

@@ -32,6 +32,7 @@ type snapshot struct {
 	repairs    rules.Repairs
 	changedAt  time.Time // of the template; a guess
 	failedAt   time.Time
+	argo       *argoState // nil for other kinds
 }
 
 func newSnapshot(w workload.Workload, match laneMatch) *snapshot {
@@ -42,6 +43,7 @@ func newSnapshot(w workload.Workload, match laneMatch) *snapshot {
 	if !match.hasLane() {
 		return s
 	}
+	s.argo = readArgoState(w)
 	s.version, s.versionErr = w.Version(match.container)
 	switch s.state, _ = w.Rollout(); {
 	case w.HasZeroReplicas():

@@ -35,12 +35,19 @@ func (w Workload) IsCurrent(r Revision) bool {
 	return w.Kind == ArgoRollout && w.IsStatusCurrent() && r.GetLabels()[argoHashLabel] == field[string](w.Object, "status", "currentPodHash")
 }
 
-// TemplateAfterAbort returns the stable template once all pods have it and are available, and nil until then.
+// routesOnlyTo reports whether an Argo Rollout sends all traffic to one revision. It keeps the pods of others for a while.
+func (w Workload) routesOnlyTo(hash string) bool {
+	weights := field[map[string]any](w.Object, "status", "canary", "weights")
+	isWeighted := field[string](weights, "stable", "podTemplateHash") == hash && field[int64](weights, "canary", "weight") == 0 && weights["verified"] != false
+	return hash != "" && (isWeighted || field[string](w.Object, "status", "blueGreen", "activeSelector") == hash)
+}
+
+// TemplateAfterAbort returns the stable template once all pods that serve have it and are available, and nil until then.
 func (w Workload) TemplateAfterAbort(revisions []Revision) (stable Template) {
 	for _, r := range revisions {
 		if w.IsStable(r) && r.AvailablePods() >= w.countPods().desired {
 			stable = r.Template
-		} else if field[int64](r.Object, "status", "replicas") > 0 {
+		} else if field[int64](r.Object, "status", "replicas") > 0 && !w.routesOnlyTo(field[string](w.Object, "status", "stableRS")) {
 			return nil
 		}
 	}

@@ -31,7 +31,7 @@ func (w Workload) Rollout() (state RolloutState, progress string) {
 		return RolloutFailed, "aborted, " + progress
 	case pods.updated >= pods.desired && pods.total == pods.updated && pods.available >= pods.updated && !w.AwaitsPromotion():
 		return RolloutComplete, progress
-	case w.isPastProgressDeadline():
+	case w.hasCondition("ProgressDeadlineExceeded"):
 		return RolloutFailed, "past its progress deadline, " + progress
 	}
 	return RolloutInProgress, progress
@@ -48,17 +48,21 @@ func (w Workload) countPods() podCounts {
 	if !isSet {
 		desired = 1
 	}
+	if w.routesOnlyTo(field[string](w.Object, "status", "currentPodHash")) { // the other pods are idle
+		return podCounts{desired, status("updatedReplicas"), status("updatedReplicas"), status("availableReplicas")}
+	}
 	return podCounts{desired, status("replicas"), status("updatedReplicas"), status("availableReplicas")}
 }
 
-// IsStatusCurrent reports whether the controller has seen the last change. Argo Rollouts writes the generation as text.
+// IsStatusCurrent reports whether the controller has seen the last change. Argo Rollouts writes the generation as text,
+// and also if it rejects the change.
 func (w Workload) IsStatusCurrent() bool {
-	return fmt.Sprint(field[any](w.Object, "status", "observedGeneration")) == fmt.Sprint(w.GetGeneration())
+	return fmt.Sprint(field[any](w.Object, "status", "observedGeneration")) == fmt.Sprint(w.GetGeneration()) && !w.hasCondition("InvalidSpec")
 }
 
-func (w Workload) isPastProgressDeadline() bool {
+func (w Workload) hasCondition(reason string) bool {
 	return slices.ContainsFunc(field[[]any](w.Object, "status", "conditions"), func(condition any) bool {
-		return field[string](condition, "reason") == "ProgressDeadlineExceeded"
+		return field[string](condition, "reason") == reason
 	})
 }
 

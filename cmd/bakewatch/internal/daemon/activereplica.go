@@ -12,6 +12,7 @@ import (
 	"github.com/bakewatch/bakewatch/actions/authority"
 	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/cluster"
 	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/daemon/clock"
+	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/daemon/intake"
 	"github.com/bakewatch/bakewatch/integrations/nats"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
@@ -200,7 +201,7 @@ func (d *Daemon) serveDeskOverNATSAndHTTP(ctx context.Context, owner *loop.Owner
 		return err
 	}
 	stop, err := d.natsConn.StartDeskServer(nats.DeskServerConfig{
-		Desk: owner, Claims: d.partition.Claims, SeenSignatureStore: d.factStore, SignedClusterName: d.cfg.DaemonConfigAtStart.ClusterName, AdvertisesRequiredSignatures: d.settings.RequiresSignatures, IdentifyPersonByProof: d.settings.Identify,
+		Desk: intake.Gate{Owner: owner, Receiver: d.intake}, Claims: d.partition.Claims, SeenSignatureStore: d.factStore, SignedClusterName: d.cfg.DaemonConfigAtStart.ClusterName, AdvertisesRequiredSignatures: d.settings.RequiresSignatures, IdentifyPersonByProof: d.settings.Identify,
 		OnUnauthenticatedRequest: d.metrics.CountRefused, RecordUnprovenVote: owner.RecordUnprovenVote, Log: d.cfg.Log,
 	})
 	if err != nil {

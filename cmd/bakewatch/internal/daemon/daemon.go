@@ -272,7 +272,11 @@ func (d *Daemon) newHTTPHandlers() web.MountedHandlers {
 	options := d.cfg.DaemonConfigAtStart.HTTP
 	cfg := web.APIAndPagesConfig{
 		Dashboard: d.pages.newDashboard(), PreparationReceiver: d.preparations,
-		LocalDeskIfActiveReplica: func(ctx context.Context) (watcher.Desk, error) { return d.role.ownerIfActiveReplica(ctx) }, WebConfigFile: options.WebConfigFile, TrustNamesFromLocalhost: options.TrustLocalRequests && !options.RequiresLogin,
+		LocalDeskIfActiveReplica: func(ctx context.Context) (watcher.Desk, error) {
+			owner, err := d.role.ownerIfActiveReplica(ctx)
+			return intake.Gate{Owner: owner, Receiver: d.intake}, err
+		},
+		WebConfigFile: options.WebConfigFile, TrustNamesFromLocalhost: options.TrustLocalRequests && !options.RequiresLogin,
 		IdentifyPersonByProof: d.settings.Identify, OnUnauthenticatedRequest: d.metrics.CountRefused, RecordUnprovenVote: d.role.recordUnprovenVote, LoginService: d.identities.newLoginService(), Log: d.cfg.Log,
 	}
 	if options.ExternalURL != "" {

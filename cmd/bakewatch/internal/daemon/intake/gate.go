@@ -1,0 +1,89 @@
+package intake
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/bakewatch/bakewatch/integrations/kubernetes/rollouts"
+	"github.com/bakewatch/bakewatch/integrations/nats"
+	"github.com/bakewatch/bakewatch/rules"
+	"github.com/bakewatch/bakewatch/watcher"
+	"github.com/bakewatch/bakewatch/watcher/loop"
+)
+
+// clusterTimeout leaves time to answer within the 10s that Argo Rollouts and Flagger wait.
+const clusterTimeout = 4 * time.Second
+
+// Gate is a desk whose verdicts are about what the cluster is rolling out right now.
+type Gate struct {
+	*loop.Owner
+	Receiver *Receiver
+}
+
+// AdvisePromotion is called by watcher.AdvisePromotion.
+func (g Gate) AdvisePromotion(ctx context.Context, about watcher.PromotionAdviceRequest) (watcher.PromotionAdvice, error) {
+	last, notFound := watcher.AdvisePromotion(ctx, g.Owner, about)
+	if notFound != nil && !errors.Is(notFound, watcher.ErrNotFound) {
+		return last, notFound
+	}
+	last.Service, last.DeployedEnvironment = about.Service, cmp.Or(last.DeployedEnvironment, about.Environment, "production")
+	attempt, err := g.Receiver.readAttempt(ctx, rules.LaneID{Service: last.Service, Environment: last.DeployedEnvironment})
+	switch {
+	case err != nil:
+		return hold(last, "Bakewatch can't tell which revision is rolling out: %v.", err), nil
+	case attempt == rollouts.Attempt{}:
+		return last, notFound
+	}
+	view := watcher.WatchView{Lane: rules.LaneID{Service: last.Service, Environment: last.DeployedEnvironment}}
+	if notFound == nil { // again, because the attempt may have been announced in between
+		view, err = g.ShowWatch(ctx, watcher.WatchRef{NumberEventIDOrService: last.Service, Environment: last.DeployedEnvironment, SkipsFeatureFlagLanes: true})
+	}
+	return adviseOnAttempt(view, attempt, about), err
+}
+
+func adviseOnAttempt(view watcher.WatchView, attempt rollouts.Attempt, about watcher.PromotionAdviceRequest) watcher.PromotionAdvice {
+	advice := view.PromotionAdviceFor(about.Version, about.Stage)
+	isOtherVersion := attempt.Version != "" && !rules.IsSameVersion(attempt.Version, view.Version)
+	switch decidedAt := cmp.Or(view.RollbackStartedAt, view.ClosedAt); {
+	case attempt.IsPending:
+		return hold(advice, "The last change of %s isn't watched yet.", attempt.Workload)
+	case about.Revision != "" && about.Revision != attempt.Revision:
+		return hold(advice, "%s isn't rolling out revision %q.", attempt.Workload, about.Revision)
+	case isOtherVersion && attempt.IsRestart:
+		advice.Verdict, advice.Reason = watcher.PromotionVerdictPromote, fmt.Sprintf("%s only restarts its stable version.", attempt.Workload)
+	case view.WatchSeq == 0, isOtherVersion, !decidedAt.IsZero() && decidedAt.Before(attempt.StartedAt):
+		return hold(advice, "The current rollout of %s hasn't been judged.", attempt.Workload)
+	}
+	return advice
+}
+
+func hold(advice watcher.PromotionAdvice, format string, args ...any) watcher.PromotionAdvice {
+	advice.Verdict, advice.Reason = watcher.PromotionVerdictHold, fmt.Sprintf(format, args...)
+	return advice
+}
+
+// readAttempt returns the zero Attempt if no cluster source follows the lane.
+func (r *Receiver) readAttempt(ctx context.Context, lane rules.LaneID) (rollouts.Attempt, error) {
+	ctx, cancel := context.WithTimeout(ctx, clusterTimeout)
+	defer cancel()
+	for _, source := range listConnectedSources(r.Settings.Load()) {
+		if !source.MayAnnounce(rules.Deployment{Service: lane.Service, Environment: lane.Environment}) {
+			continue
+		}
+		if attempt, err := rollouts.ReadAttempt(ctx, source.Client, lane, rolloutStore{r.Facts, source.Name + " "}.load); err != nil || attempt != (rollouts.Attempt{}) {
+			return attempt, err
+		}
+	}
+	return rollouts.Attempt{}, nil
+}
+
+func (s rolloutStore) load(ctx context.Context, key string) ([]byte, error) {
+	fact, err := s.factStore.Get(ctx, nats.FactKindRollout, s.keyPrefix+key)
+	if errors.Is(err, nats.ErrFactNotFound) {
+		return nil, nil
+	}
+	return fact.Value, err
+}
