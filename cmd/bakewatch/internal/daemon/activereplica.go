@@ -11,9 +11,11 @@ import (
 
 	"github.com/bakewatch/bakewatch/actions/authority"
 	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/cluster"
+	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/cluster/marks"
 	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/daemon/clock"
 	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/daemon/intake"
 	"github.com/bakewatch/bakewatch/integrations/nats"
+	"github.com/bakewatch/bakewatch/integrations/web/dashboard"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
 	"github.com/bakewatch/bakewatch/watcher/loop"
@@ -30,7 +32,14 @@ func (d *Daemon) runAsActiveReplica(ctx context.Context, epoch uint64) error {
 			return err
 		},
 	})
-	owner, err := d.newOwnerOfAllLanes(epoch, keeper)
+	marker := &marks.Writer{Followed: d.intake.Inventory.Followed, Now: d.clock.Now, Log: log}
+	if d.settings.AtStart.HTTP.ExternalURL != "" {
+		marker.WatchURL = d.settings.ExternalURL(dashboard.WatchPathPrefix)
+	}
+	owner, err := d.newOwnerOfAllLanes(epoch, keeper, func(lane *watcher.Lane, e watcher.Entry) {
+		keeper.RecordEntry(lane, e)
+		marker.RecordEntry(lane, e)
+	})
 	if err != nil {
 		return err
 	}
@@ -70,6 +79,7 @@ func (d *Daemon) runAsActiveReplica(ctx context.Context, epoch uint64) error {
 	feeding.startTask("desk", func(ctx context.Context) error { return d.serveDeskOverNATSAndHTTP(ctx, owner) })
 	feeding.startTask("disarm orders", func(ctx context.Context) error { return d.rollbackSwitch.RunExpiry(ctx, owner.RecordArmingChanges) })
 	feeding.startTask("holds", d.holds.Run)
+	feeding.startTask("marks", marker.Run)
 	if d.cfg.WrapSampler == nil { // the demo's simulated services are in no Prometheus
 		feeding.startTask("live checks", d.newLiveChecks().checkRegularly)
 	}
@@ -141,8 +151,7 @@ func (d *Daemon) loadLanesWithRetries(ctx context.Context, owner *loop.Owner) er
 	})
 }
 
-func (d *Daemon) newOwnerOfAllLanes(epoch uint64, keeper *nats.Keeper) (*loop.Owner, error) {
-	var journal watcher.Journal = keeper
+func (d *Daemon) newOwnerOfAllLanes(epoch uint64, journal watcher.Journal, onEntry func(*watcher.Lane, watcher.Entry)) (*loop.Owner, error) {
 	if d.cfg.WrapJournal != nil {
 		journal = d.cfg.WrapJournal(journal)
 	}
@@ -151,7 +160,7 @@ func (d *Daemon) newOwnerOfAllLanes(epoch uint64, keeper *nats.Keeper) (*loop.Ow
 		sampler = d.cfg.WrapSampler(sampler)
 	}
 	return loop.NewOwner(loop.Config{
-		ReplicaName: d.cfg.ReplicaName, LeaseEpoch: epoch, Journal: journal, OnEntry: keeper.RecordEntry, Sampler: sampler, Now: d.clock.Now,
+		ReplicaName: d.cfg.ReplicaName, LeaseEpoch: epoch, Journal: journal, OnEntry: onEntry, Sampler: sampler, Now: d.clock.Now,
 		Partition: d.partition.Name, PartitionOfLane: d.partition.Claims.OwnerOf,
 		RollbackRunner:               d.holds.Runner(),
 		BuildRules:                   d.cfg.ComponentCatalog.BuildRules,

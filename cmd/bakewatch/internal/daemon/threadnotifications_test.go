@@ -120,7 +120,7 @@ func startNotificationTestDaemon(t *testing.T, cfg Config, w *fakeSlack) *notifi
 	if err != nil {
 		t.Fatal(err)
 	}
-	owner, err := d.newOwnerOfAllLanes(1, d.journal.NewKeeper(nats.KeeperConfig{}))
+	owner, err := d.newOwnerOfAllLanes(1, d.journal.NewKeeper(nats.KeeperConfig{}), nil)
 	if err != nil {
 		t.Fatal(err)
 	}
