@@ -105,10 +105,11 @@ func describeLabelsOfVersionSlots(slots map[string]map[string]string) []string {
 
 func (e *planExplainer) explainLifeRule(p rules.Plan, s rules.RuleSpec) {
 	patience := rules.Duration(rules.RuleSettings{RuleSpec: s, EvaluationInterval: p.EvaluationInterval, BakeDuration: p.BakeDuration}.Patience())
-	condition := "instances keep restarting, or are down"
-	if s.Kind == rules.KindWork {
-		condition = "the version serves less than a fifth of the expected requests"
-	}
+	condition := map[string]string{
+		rules.KindInstances: "instances keep restarting, or are down",
+		rules.KindWork:      "the version serves less than a fifth of the expected requests",
+		rules.KindPods:      "pods keep crashing, can't start or aren't ready",
+	}[s.Kind]
 	e.writeLine("Rule %q (%s, %s) is breached once %s for %s.", s.Name, s.Kind, s.Severity, condition, patience)
 	switch {
 	case s.Origin == rules.OriginAdded:

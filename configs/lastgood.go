@@ -227,7 +227,7 @@ func (s *LoadedConfig) addLastGoodPlan(d *DaemonConfig, c ComponentCatalog, p ru
 
 // unusableLastGoodPlanReason returns why a last good version can't be used with this daemon's file, or "".
 func unusableLastGoodPlanReason(d *DaemonConfig, c ComponentCatalog, p rules.Plan) string {
-	if _, known := d.PrometheusServers[p.PrometheusName]; !known {
+	if _, known := d.PrometheusServers[p.PrometheusName]; !known && p.PrometheusName != "" {
 		return fmt.Sprintf("there is no [prometheus.%s]", p.PrometheusName)
 	}
 	for _, r := range p.Rollbacks {

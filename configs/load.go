@@ -74,9 +74,6 @@ func (d *DaemonConfig) loadSections(root strict.Table, c ComponentCatalog) {
 	for name, t := range root.TablesByName("prometheus") {
 		d.loadPrometheusServerSection(name, t)
 	}
-	if len(d.PrometheusServers) == 0 {
-		root.AddError("prometheus", "a Prometheus server is required", "add [prometheus.main] with url = … or embedded = true")
-	}
 	d.checkHTTPSectionAndLoadOIDC(root.Subtable("http").WithSectionName("http"), c)
 	d.Channels = loadIntegrationSections(root, "channel", c.ChannelKinds, nil, c.newCommonChannelOptionsOrEmpty)
 	d.addLogChannelIfMissing(c)
@@ -91,6 +88,9 @@ func (d *DaemonConfig) loadSections(root strict.Table, c ComponentCatalog) {
 	d.loadPolicySections(root)
 	d.loadEventSourceSections(root)
 	d.warnOfOpenAccess(root, c)
+	if len(d.PrometheusServers) == 0 && len(d.Events.ClusterSources) == 0 {
+		root.AddError("prometheus", "a Prometheus server is required", "add [prometheus.main] with url = … or embedded = true")
+	}
 	d.checkEventSigners(root.Subtable("trust").WithSectionName("trust"))
 	if hasNoNotificationChannels(d.ChannelsForMessagesWithoutPlan) {
 		d.ChannelsForMessagesWithoutPlan = rules.NotificationChannels{ChatChannels: []string{LogChannelName}}

@@ -60,16 +60,21 @@ func (l *planLoader) addLifeRules(origin rules.RuleOrigin) {
 		if isListed || len(l.lifeRuleDefaults(kind.Name, source)) == 0 {
 			continue
 		}
-		keys, name := map[string]any{"kind": kind.Name, "mode": source.mode.String()}, kind.Name
+		keys := map[string]any{"kind": kind.Name, "mode": source.mode.String()}
 		if source.selectionUse != "" {
 			keys["select"] = string(source.selectionUse)
 		}
-		for _, isTaken := l.resolvedPlan.FindRule(name); isTaken; _, isTaken = l.resolvedPlan.FindRule(name) {
-			name = "default-" + name
-		}
-		t := l.rootTable.WithoutKeys("rule").WithDefaultAtKey("rule", []any{keys}, "service").TableArray("rule")[0]
-		l.loadRuleIntoPlan(l.daemonConfig.applyOverrides(t, name, kind.Name), kind, name, origin)
+		l.addImplicitRule(kind, keys, origin)
 	}
+}
+
+func (l *planLoader) addImplicitRule(kind rules.ComponentKind, keys map[string]any, origin rules.RuleOrigin) {
+	name := kind.Name
+	for _, isTaken := l.resolvedPlan.FindRule(name); isTaken; _, isTaken = l.resolvedPlan.FindRule(name) {
+		name = "default-" + name
+	}
+	t := l.rootTable.WithoutKeys("rule").WithDefaultAtKey("rule", []any{keys}, "service").TableArray("rule")[0]
+	l.loadRuleIntoPlan(l.daemonConfig.applyOverrides(t, name, kind.Name), kind, name, origin)
 }
 
 // isImplicit reports whether addLifeRules added the rule.

@@ -194,7 +194,7 @@ type RuleSpec struct {
 	EvaluationMethod  string          `json:"judge" toml:"judge" doc:"threshold compares the window with a plain limit, which healthy deployments can break by chance. Default: a test for rules that count events, otherwise threshold."`
 	Window            Duration        `json:"window" toml:"window" doc:"Sliding window. Default: the plan's."`
 	WarmUpDuration    Duration        `json:"warm_up" toml:"warm_up" doc:"Evaluations this early don't count. Default: the plan's, for queries with $window at least the window."`
-	MinBreachDuration Duration        `json:"for" toml:"for" doc:"How long the limit must be broken without a pause. Default: once is enough, but 2m15s for work, instances and queries that compare, 1m for alerts and 5m for resources."`
+	MinBreachDuration Duration        `json:"for" toml:"for" doc:"How long the limit must be broken without a pause. Default: once is enough, but 2m15s for work, instances, pods and queries that compare, 1m for alerts and 5m for resources."`
 	OnNoData          NoDataAction    `json:"on_no_data" toml:"on_no_data" doc:"What to do without data. Default: wait."`
 
 	// ControlGroups is nil if the plan does not set it: see DefaultControls.

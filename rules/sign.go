@@ -6,6 +6,7 @@ import "time"
 const (
 	KindWork      = "work"
 	KindInstances = "instances"
+	KindPods      = "pods"
 )
 
 // The kinds of rules that can speak against a version, but never for it.
@@ -26,8 +27,13 @@ const (
 	OriginAdded  RuleOrigin = "added"  // the plan lists others, so this one never rolls back without people
 )
 
-// WatchesLife reports whether the rule is of KindWork or KindInstances.
-func (s RuleSpec) WatchesLife() bool { return s.Kind == KindWork || s.Kind == KindInstances }
+// WatchesLife reports whether the rule is of KindWork, KindInstances or KindPods.
+func (s RuleSpec) WatchesLife() bool {
+	return s.Kind == KindWork || s.Kind == KindInstances || s.Kind == KindPods
+}
+
+// JudgesOnlyPods reports whether the plan's one rule is of KindPods, so that it needs no Prometheus.
+func (p Plan) JudgesOnlyPods() bool { return len(p.Rules) == 1 && p.Rules[0].Kind == KindPods }
 
 // Patience returns how long a version may show no sign of life. The default leaves time to act within three minutes.
 func (s RuleSettings) Patience() time.Duration {
@@ -59,6 +65,7 @@ const (
 	SignCrashLoop        Sign = "crash-loop"        // counters fall because processes restart
 	SignCountersFell     Sign = "counters-fell"     // it isn't known yet why
 	SignSeveralProcesses Sign = "several-processes" // they fall because several processes answer at one address
+	SignHeldUp           Sign = "held-up"           // some pods wait for the cluster, and others serve
 	SignNeverHadData     Sign = "never-had-data"    // neither before the deployment nor since
 	SignNotJudged        Sign = "not-judged"        // likewise, and the version may pass without this rule
 )

@@ -127,7 +127,7 @@ func (l Ledger) didNotServe(version string) bool {
 // failsToServe reports whether the version is known not to do its users' work, so that it is no way back.
 func (w *Watch) failsToServe() bool {
 	isDown := w.IsLikelyCauseOfBreach() && w.KeptByVoteAt.IsZero() && slices.ContainsFunc(w.Plan.Rules, func(spec rules.RuleSpec) bool {
-		return (spec.Kind == rules.KindWork || spec.Kind == rules.KindInstances) && slices.Contains(w.Ruling.BreachedRuleNames, spec.Name)
+		return spec.WatchesLife() && slices.Contains(w.Ruling.BreachedRuleNames, spec.Name)
 	})
 	return isDown || w.HasRolloutFailed() || w.LastTrafficNoteTopic == NoteTopicTrafficOnOtherVersions
 }

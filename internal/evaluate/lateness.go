@@ -61,7 +61,7 @@ func (w *Watch) recountLateSamples() {
 	w.Delay += wait - l.wait
 	*l = lateness{wait: wait}
 	for _, f := range w.Rules {
-		if f.learning == nil && !f.IsBroken {
+		if f.learning == nil && !f.IsBroken && !f.JudgesPods() {
 			w.replaceRule(f.startAnew())
 		}
 	}

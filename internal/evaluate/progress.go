@@ -35,6 +35,9 @@ const (
 func (w *Watch) newProgress(rule *Rule, c Config) *Progress {
 	at := c.Deployment.OccurredAt
 	f := &Progress{Rule: rule, Trace: Trace{deployedAt: at}, Watch: w, prometheus: c.Plan.PrometheusName, next: w.firstAfter(at)}
+	if rule.JudgesPods() {
+		f.prometheus = podState
+	}
 	if c.CurveBeforeRollback != nil {
 		f.curveRecorder = rules.NewCurveRecorderAfterRollback(c.CurveBeforeRollback(rule.Name), at)
 	}

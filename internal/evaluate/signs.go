@@ -18,9 +18,11 @@ type signs []judged
 // share lets each rule know what the others saw.
 func (s signs) share() {
 	s.doubtFallenCounters()
+	s.deferToPods()
 	s.addSecondWitness()
 	s.keepVerdictsWhileIdle()
 	s.excuseRulesWithoutData()
+	s.excuseUnknownPods()
 	s.denyPassBySideRules()
 	for _, j := range s {
 		if j.rule.origin == rules.OriginAdded && j.Verdict == rules.VerdictBreached {

@@ -18,6 +18,7 @@ import (
 	"github.com/bakewatch/bakewatch/rules/internal/alerts"
 	"github.com/bakewatch/bakewatch/rules/internal/check"
 	"github.com/bakewatch/bakewatch/rules/internal/instances"
+	"github.com/bakewatch/bakewatch/rules/internal/pods"
 	"github.com/bakewatch/bakewatch/rules/internal/resources"
 	"github.com/bakewatch/bakewatch/rules/internal/work"
 	"github.com/bakewatch/bakewatch/rules/latency"
@@ -34,6 +35,7 @@ func AllRuleKinds() []rules.ComponentKind {
 		errorrate.NewRuleKind(),
 		latency.NewRuleKind(),
 		instances.NewRuleKind(),
+		pods.NewRuleKind(),
 		work.NewRuleKind(),
 		resources.NewRuleKind(),
 		alerts.NewRuleKind(),

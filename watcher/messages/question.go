@@ -67,7 +67,7 @@ func mustPage(r *authority.Ruling, plan *rules.Plan) bool {
 
 func isOnlyFailover(r *authority.Ruling) bool {
 	return len(r.BreachedRuleNames) == 1 && slices.ContainsFunc(r.Evaluations, func(e rules.Evaluation) bool {
-		return e.RuleName == r.DecidingRuleName && e.Sign.MeansNoWork() && e.Attribution.Cause == rules.CauseAffectsAllVersions
+		return e.RuleName == r.DecidingRuleName && (e.Sign.MeansNoWork() || e.Sign == rules.SignHeldUp) && e.Attribution.Cause == rules.CauseAffectsAllVersions
 	})
 }
 

@@ -27,6 +27,9 @@ func (r release) checkPlan() finding {
 }
 
 func (r release) checkData() finding {
+	if r.Plan.JudgesOnlyPods() {
+		return newMet("The plan judges only pods, so it needs no metrics.")
+	}
 	if r.Metrics.Err != nil {
 		return newUnknown("Prometheus: %s.", formatError(r.Metrics.Err))
 	}
@@ -71,6 +74,8 @@ func (r release) checkHealth() finding {
 		return newNotMet("The service fails more often or is much slower than half an hour ago.")
 	case r.checkData().state != rules.ConditionMet:
 		return newUnknown("Metrics are missing.")
+	case r.Plan.JudgesOnlyPods():
+		return newMet("No watch reports trouble. Requests aren't judged.")
 	case isAnyHealthy:
 		return newMet("No limit is broken.")
 	case isWorse != nil:

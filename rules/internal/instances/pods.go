@@ -29,6 +29,12 @@ func (r *targetRule) podQueries(d rules.Deployment) []rules.Query {
 	}, " or "))
 }
 
+// HasOnlyFailedScrapes reports whether no process keeps restarting, and no proxy sees harm.
+func (e *targetEvidence) HasOnlyFailedScrapes() bool {
+	version, _ := e.split()
+	return e.witness.describeHarm() == "" && len(version.where(func(i *instance) bool { return len(i.restarts) > 1 })) == 0
+}
+
 // FurtherQueries returns what to ask after the rule's own queries. The past has shown whether there are pods and a proxy.
 func (e *targetEvidence) FurtherQueries() []rules.Query { return e.furtherQueries }
 

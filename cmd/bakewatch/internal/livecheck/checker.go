@@ -49,6 +49,9 @@ func (c *Checker) CheckPlan(ctx context.Context, plan rules.Plan) []Finding {
 }
 
 func (c *Checker) checkRules(ctx context.Context, plan rules.Plan) (findings []Finding) {
+	if plan.PrometheusName == "" || plan.JudgesOnlyPods() {
+		return nil
+	}
 	server := "prometheus." + plan.PrometheusName
 	if _, err := c.askOnceForAllPlans(server, func() (string, error) { return "", c.probePrometheus(ctx, plan.PrometheusName) }); err != nil {
 		return []Finding{newFinding(LevelUnknown, "prometheus", server+".url", "the rules that use [%s] were not checked: %s", server, describeQueryError(err))}

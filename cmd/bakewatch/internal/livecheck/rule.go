@@ -74,7 +74,7 @@ func (c *ruleCheck) run() {
 		c.checkSideRule()
 		return
 	}
-	if c.spec.ReadsReports() || c.isCheckedByOtherRule() {
+	if c.spec.ReadsReports() || c.spec.Kind == rules.KindPods || c.isCheckedByOtherRule() {
 		return
 	}
 	if key := c.findKey(expressionKeys); key != "" {

@@ -32,6 +32,9 @@ func (f *Finder) findBreachCause(h *lanes.State, rule *evaluate.Progress, a rule
 			blamed = rules.BreachAttribution{Cause: rules.CauseUnknown, Reasons: []string{"Finding the cause failed."}}
 		}
 	}()
+	if rule.JudgesPods() && a.Attribution.Cause != "" { // Kubernetes has named it
+		return a.Attribution
+	}
 	return suspect.FindLikelyBreachCause(f.gatherAttributionFacts(h, rule, a, now))
 }
 

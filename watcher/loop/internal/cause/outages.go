@@ -61,6 +61,10 @@ func (f *Finder) checkBreach(h *lanes.State, rule *evaluate.Progress, a *rules.E
 	switch isComplete := func() bool { return check.updateAndCheckIfComplete(f.Loop.Now()) }; {
 	case !isComplete():
 		return []rounds.Wait{{For: "other services", IsOver: isComplete}}
+	case rule.JudgesPods(): // it has compared the pods of other workloads itself, and needs no Prometheus
+		others := suspect.OtherServices{GotWorse: f.findOtherServicesInTrouble(h, check, *a).GotWorse}
+		a.Attribution = others.RecognizeSharedOutage(h.ID.Service, check.troubleSince, a.Attribution)
+		return nil
 	case awaited.retry.Holds(check.evaluationInstant, check.wasServerAway):
 		awaited.check = nil
 		return []rounds.Wait{{For: "a second look at other services"}}
@@ -145,7 +149,7 @@ func unexplainedBreachBeganAt(h *lanes.State) (began time.Time, is bool) {
 	}
 	for _, a := range w.Ruling.Evaluations {
 		spec, _ := w.Plan.FindRule(a.RuleName)
-		if a.Verdict == rules.VerdictBreached && spec.EnforcementMode != rules.ModeShadow && spec.Kind != rules.KindResources && !a.Attribution.HasHealthyControl {
+		if a.Verdict == rules.VerdictBreached && spec.EnforcementMode != rules.ModeShadow && mayShowOutage(spec) && !a.Attribution.HasHealthyControl {
 			return a.Attribution.BeganAt, !a.Attribution.BeganAt.IsZero()
 		}
 	}
@@ -165,11 +169,16 @@ func unreportedBreachBeganAt(s *evaluate.Watch, plan *rules.Plan) (began time.Ti
 			continue
 		}
 		spec, _ := plan.FindRule(rule.Name)
-		if onset := rule.Onset(); !onset.IsZero() && spec.Kind != rules.KindResources { // a leak elsewhere is no outage
+		if onset := rule.Onset(); !onset.IsZero() && mayShowOutage(spec) {
 			return onset, true
 		}
 	}
 	return time.Time{}, false
+}
+
+// mayShowOutage is false for a leak, and for pods: a wrong tag or a lack of room elsewhere explains no errors here.
+func mayShowOutage(spec rules.RuleSpec) bool {
+	return spec.Kind != rules.KindResources && spec.Kind != rules.KindPods
 }
 
 // isBeyondPlainLimit reports whether a limit is broken, even if not yet for long enough. It leaves out the kinds of

@@ -71,7 +71,10 @@ func (f *Follower) searchIfDue(h *lanes.State, now time.Time) {
 // AwaitTarget repeats a failed search as soon as a breach shows that Prometheus is back, and holds the breach for one instant.
 func (f *Follower) AwaitTarget(_ context.Context, r rounds.Round) []rounds.Wait {
 	search := f.searches.Of(r.Lane)
-	isMissing := search.hasFailed && !r.VerifiesRollback && slices.ContainsFunc(r.Evaluations, func(e rules.Evaluation) bool { return e.Verdict == rules.VerdictBreached })
+	isMissing := search.hasFailed && !r.VerifiesRollback && slices.ContainsFunc(r.Evaluations, func(e rules.Evaluation) bool {
+		spec, _ := r.Lane.OpenWatch.Plan.FindRule(e.RuleName)
+		return e.Verdict == rules.VerdictBreached && spec.Kind != rules.KindPods
+	})
 	if !f.searchRetries.OfEvaluator(r.Lane).Holds(r.Lane.Evaluator.Latest(r.Now), isMissing) {
 		return nil
 	}

@@ -1,0 +1,173 @@
+package pods
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/bakewatch/bakewatch/rules"
+)
+
+// maxLearnedStart keeps a pod that failed one probe after days from looking like a slow start.
+const maxLearnedStart = 15 * time.Minute
+
+type podID struct{ name, version string }
+
+// pod is its series of one instant, and what earlier ones add. A time without a series is when the rule first saw it.
+type pod struct {
+	podID
+	labels, waiting map[string]string
+	isReady         bool
+	wasReady        bool
+
+	startedAt, readyChangedAt, runsSince time.Time
+	timeToStart                          time.Duration
+
+	crashes     *crashes // of the container that the series are about
+	byContainer map[string]*crashes
+	pullError   string // older kubelets drop it while they back off
+	trouble
+}
+
+// crashes are those of one container.
+type crashes struct {
+	labels          map[string]string
+	total, forgiven int
+	firstAt, lastAt time.Time     // the first one isn't forgiven
+	lifetime        time.Duration // before the last one
+}
+
+func (c *crashes) count() int { return c.total - c.forgiven }
+
+// podSeries are the results about one pod.
+type podSeries struct {
+	ready, waiting, crashes rules.Sample
+	seconds                 map[string]time.Duration
+}
+
+func groupByPod(got []rules.QueryResult) map[string]*podSeries {
+	byName := map[string]*podSeries{}
+	for result := range secondsResult + 1 {
+		for _, s := range got[result].Samples {
+			switch p := byName[s.Labels["pod"]]; {
+			case !(s.Value >= 0 && s.Value < 1e9):
+			case result == readyResult:
+				byName[s.Labels["pod"]] = &podSeries{ready: s, seconds: map[string]time.Duration{}}
+			case p == nil:
+			case result == secondsResult:
+				p.seconds[s.Labels["of"]] = time.Duration(s.Value * float64(time.Second))
+			case result == waitingResult && s.Value > 0:
+				p.waiting = s
+			case result == crashesResult && s.Value > p.crashes.Value:
+				p.crashes = s
+			}
+		}
+	}
+	return byName
+}
+
+// timeOf returns the zero time if there is no such series.
+func (s *podSeries) timeOf(what string, now time.Time) time.Time {
+	if age, isKnown := s.seconds[what]; isKnown {
+		return now.Add(-age)
+	}
+	return time.Time{}
+}
+
+func (e *evidence) read(got []rules.QueryResult) {
+	before := e.pods
+	e.pods, e.own, e.earlier, e.evicted, e.neighbors = map[podID]*pod{}, nil, nil, nil, map[string]float64{}
+	for name, s := range groupByPod(got) {
+		id := podID{name, s.ready.Labels["version"]}
+		p := before[id]
+		if p == nil || s.timeOf("age", e.at).Sub(p.startedAt) > time.Second { // a StatefulSet uses the name again
+			p = &pod{podID: id, byContainer: map[string]*crashes{}}
+		}
+		e.pods[id] = p
+		e.update(p, s)
+		e.addToGroup(p)
+	}
+	for _, group := range [][]*pod{e.own, e.earlier, e.evicted} {
+		slices.SortFunc(group, func(a, b *pod) int { return strings.Compare(a.name, b.name) })
+		for _, p := range group {
+			p.timeToStart = max(p.timeToStart, e.longestStart*5/4)
+			e.forgiveCrashes(p)
+			p.trouble = e.findTrouble(p)
+		}
+	}
+	for _, s := range got[neighborsResult].Samples {
+		e.neighbors[s.Labels["trouble"]] = s.Value
+	}
+}
+
+func (e *evidence) addToGroup(p *pod) {
+	switch isOwn := isSameRevision(p.version, e.version); {
+	case p.waiting["reason"] == "Evicted":
+		if isOwn && p.readyChangedAt.After(e.deployedAt) && e.at.Sub(p.readyChangedAt) < maxCrashGap {
+			e.evicted = append(e.evicted, p)
+		}
+	case isOwn:
+		if e.own = append(e.own, p); e.firstStartAt.IsZero() || p.startedAt.Before(e.firstStartAt) {
+			e.firstStartAt = p.startedAt
+		}
+	case e.previous == "" || p.version == "" || isSameRevision(p.version, e.previous):
+		e.earlier = append(e.earlier, p)
+		if took := p.readyChangedAt.Sub(p.startedAt); p.isReady && took <= maxLearnedStart {
+			e.longestStart = max(e.longestStart, took)
+		}
+	}
+}
+
+// isSameRevision allows for a pipeline that spells the version in another way than the image does.
+func isSameRevision(a, b string) bool {
+	a, configurationOfA := rules.SplitConfiguration(a)
+	b, configurationOfB := rules.SplitConfiguration(b)
+	return configurationOfA == configurationOfB && rules.IsSameVersion(a, b)
+}
+
+func (e *evidence) update(p *pod, s *podSeries) {
+	if isReady := s.ready.Value > 0; isReady != p.isReady || p.startedAt.IsZero() {
+		p.isReady, p.readyChangedAt = isReady, e.at
+	}
+	if p.waiting != nil {
+		p.runsSince = e.at
+	}
+	p.labels, p.waiting = s.ready.Labels, s.waiting.Labels
+	p.startedAt = cmp.Or(s.timeOf("age", e.at), p.startedAt, e.at)
+	p.readyChangedAt = cmp.Or(s.timeOf("readiness", e.at), p.readyChangedAt)
+	p.timeToStart = max(e.patience, e.warmUp, s.seconds["probe"])
+	container := p.labels["container"]
+	c := cmp.Or(p.byContainer[container], &crashes{})
+	if total := int(s.crashes.Value); total > c.total {
+		lastAt := cmp.Or(s.timeOf("crash", e.at), e.at)
+		lifetime, isKnown := s.seconds["lifetime"]
+		if !isKnown {
+			lifetime = lastAt.Sub(latest(p.runsSince, p.startedAt))
+		}
+		c.labels, c.total, c.lastAt, c.lifetime = s.crashes.Labels, total, lastAt, lifetime
+	}
+	p.crashes, p.byContainer[container] = c, c
+	p.runsSince = cmp.Or(s.timeOf("run", e.at), latest(p.runsSince, p.startedAt, c.lastAt))
+	p.wasReady = p.wasReady || p.isReady || p.readyChangedAt.Sub(p.startedAt) > e.patience/4
+}
+
+// forgiveCrashes leaves out those from before the deployment, and those at the start that have stopped. It needs no
+// history for that, which a restart of the daemon would lose.
+func (e *evidence) forgiveCrashes(p *pod) {
+	c := p.crashes
+	lastRunAt := c.lastAt.Add(-c.lifetime)
+	switch isAtStart := c.lastAt.Sub(p.startedAt) < p.timeToStart; {
+	case c.count() == 0:
+	case p.isReady && !e.mayCrashAgain(p) && (isAtStart || c.lastAt.Before(e.deployedAt)):
+		c.forgiven, c.firstAt = c.total, time.Time{}
+	case c.lifetime > e.patience && (lastRunAt.Sub(p.startedAt) < min(p.timeToStart, c.lifetime/2) || lastRunAt.Before(e.deployedAt)):
+		c.forgiven, c.firstAt = c.total-1, c.lastAt
+	case c.firstAt.IsZero() && c.count() == 1:
+		c.firstAt = c.lastAt
+	case c.firstAt.IsZero(): // the kubelet restarts at once, and then waits for 10s, 20s, 40s and so on
+		c.firstAt = latest(p.startedAt, lastRunAt.Add(-10*time.Second*(1<<min(c.count()-2, 5)-1)))
+	}
+}
+
+func latest(times ...time.Time) time.Time { return slices.MaxFunc(times, time.Time.Compare) }

@@ -1,0 +1,147 @@
+package pods
+
+import (
+	"cmp"
+	"fmt"
+	"regexp"
+	"strings"
+	"time"
+)
+
+// symptom completes "2 of 3 pods …".
+type symptom string
+
+const (
+	outOfMemory symptom = "ran out of memory"
+	crashing    symptom = "crashed"
+	noImage     symptom = "can't pull the image"
+	noConfig    symptom = "can't get the configuration"
+	unready     symptom = "stopped being ready"
+	neverReady  symptom = "didn't become ready"
+	heldUp      symptom = "can't run" // for a reason outside the release
+	starting    symptom = "didn't start yet"
+	evicted     symptom = "had to be evicted"
+)
+
+// trouble is zero for a pod that is fine.
+type trouble struct {
+	symptom   symptom
+	since     time.Time
+	isLasting bool
+}
+
+// maxCrashGap is how long the next crash is awaited at most.
+const maxCrashGap = 15 * time.Minute
+
+// symptomByReason has the kubelet's reasons for waiting. Any other means heldUp.
+var symptomByReason = map[string]symptom{
+	"CrashLoopBackOff": crashing, "RunContainerError": crashing, "PostStartHookError": crashing, "Terminated": crashing,
+	"ErrImagePull": noImage, "ImagePullBackOff": noImage, "InvalidImageName": noImage, "ErrImageNeverPull": noImage, "SignatureValidationFailed": noImage,
+	"CreateContainerConfigError": noConfig, "CreateContainerError": noConfig, "FailedMount": noConfig,
+	"ContainerCreating": starting, "PodInitializing": starting, "ReadinessGatesNotReady": starting,
+}
+
+// Only the message tells a mistake in the release from trouble of a registry or a node.
+var (
+	quotedName   = regexp.MustCompile(`"[^"]*"|\S+/\S+:\S+`)
+	outage       = regexp.MustCompile(`(?i)timeout|timed out|deadline|cancel|dial tcp|connection|no such host|unreachable|unavailable|\b(5\d\d|429|EOF|TLS|QPS)\b|too ?many ?requests|rate limit|x509|no space|input/output`)
+	missingImage = regexp.MustCompile(`(?i)not ?found|(manifest|name) unknown|no match|invalid reference`)
+	deniedImage  = regexp.MustCompile(`(?i)unauthorized|forbidden|credentials|expired|\b40[13]\b`)
+	wrongConfig  = regexp.MustCompile(`(?i)(configmap|secret)s? +not found|non-existent|couldn't find key|runAsNonRoot|no command specified|executable file`)
+)
+
+func says(pattern *regexp.Regexp, message string) bool {
+	return pattern.MatchString(quotedName.ReplaceAllString(message, ""))
+}
+
+func (p *pod) symptomOfWaiting() symptom {
+	if p.waiting == nil {
+		return ""
+	}
+	s, message := cmp.Or(symptomByReason[p.waiting["reason"]], heldUp), p.waiting["message"]
+	if s == noImage && (p.waiting["reason"] != "ImagePullBackOff" || p.pullError == "" || strings.Contains(message, ": ")) {
+		p.pullError = message
+	}
+	if s == noImage && says(outage, p.pullError) || s == noConfig && !says(wrongConfig, message) || s == crashing && p.crashes.count() == 0 {
+		return heldUp
+	}
+	return s
+}
+
+func (e *evidence) findTrouble(p *pod) trouble {
+	since, allowed := latest(p.readyChangedAt, p.startedAt), e.patience
+	s := p.symptomOfWaiting()
+	switch {
+	case s == crashing, s == "" && p.crashes.count() > 0 && e.mayCrashAgain(p) && (p.isReady || e.at.Sub(p.runsSince) < p.timeToStart):
+		return e.judgeCrashes(p)
+	case p.isReady:
+		return trouble{}
+	case s == "" && p.wasReady && !p.runsSince.After(since):
+		s = unready
+	case s == "": // waiting costs nothing while the previous version serves
+		if s, since, allowed = neverReady, p.runsSince, p.timeToStart; e.doesEarlierServe() {
+			allowed = max(allowed, 2*e.patience)
+		}
+	case s == starting:
+		allowed = max(p.timeToStart, 4*e.patience)
+	case s == p.symptom:
+		since = p.since
+	case p.symptom != "":
+		since = e.at
+	}
+	return trouble{s, since, e.at.Sub(latest(since, e.deployedAt)) >= allowed}
+}
+
+// mayCrashAgain is true until the container has clearly outlived its last run.
+func (e *evidence) mayCrashAgain(p *pod) bool {
+	return e.at.Sub(p.runsSince) < min(p.crashes.lifetime*3/2+e.patience/2, maxCrashGap)
+}
+
+// judgeCrashes takes a container that runs again as cured until its next crash: a dependency may be up now.
+func (e *evidence) judgeCrashes(p *pod) trouble {
+	c := p.crashes
+	t, until := trouble{symptom: crashing, since: c.firstAt}, c.lastAt
+	if p.waiting != nil {
+		until = e.at
+	}
+	t.isLasting = until.Sub(latest(c.firstAt, e.deployedAt)) >= e.patience && until.Sub(p.startedAt) >= p.timeToStart
+	if c.labels["reason"] == "OOMKilled" { // after a good start, that is no wait for a dependency
+		t.symptom, t.isLasting = outOfMemory, t.isLasting || p.wasReady && c.lifetime >= e.patience/2 && c.lastAt.After(e.deployedAt)
+	}
+	return t
+}
+
+func (p *pod) hasCrashed() bool { return p.symptom == crashing || p.symptom == outOfMemory }
+
+// describe returns a sentence with the reason, the exit code and the message.
+func (p *pod) describe() string {
+	text, reason, message := fmt.Sprintf("Pod %.80q", p.name), word(p.waiting["reason"]), p.waiting["message"]
+	if container := word(p.labels["container"]); container != "" {
+		text += ", container " + container
+	}
+	switch c := p.crashes; {
+	case p.hasCrashed():
+		reason = strings.TrimPrefix(strings.TrimPrefix(reason, "Terminated")+" after ", " after ") + cmp.Or(word(c.labels["reason"]), "Error")
+		reason, message = fmt.Sprintf("%s, exit code %s, crash %d", reason, cmp.Or(word(c.labels["exit_code"]), "unknown"), c.total), c.labels["message"]
+	case symptomByReason[reason] == noImage:
+		message = p.pullError
+	case reason == "":
+		reason, message = "not ready", p.labels["message"]
+	}
+	return text + ": " + reason + quote(message) + "."
+}
+
+var word = regexp.MustCompile(`^[\w-]{0,63}`).FindString
+
+// quote keeps both ends of a long message, because logs and wrapped errors end with their cause. A pod can write any text.
+func quote(message string) string {
+	const half = 120
+	runes := []rune(strings.Join(strings.Fields(strings.ReplaceAll(message, `"`, "'")), " "))
+	switch n := len(runes); {
+	case n == 0:
+		return ""
+	case n > 2*half:
+		runes = append(append(runes[:half:half], '…'), runes[n-half:]...)
+	}
+	return fmt.Sprintf(": %q", string(runes))
+}
