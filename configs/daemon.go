@@ -25,7 +25,7 @@ type DaemonConfig struct {
 
 	PlanDefaults                      DefaultablePlanSettings    `toml:"defaults" doc:"Defaults for all plans."`
 	NATS                              NATSConfig                 `toml:"nats" doc:"Event bus and journal. Embedded unless url is set."`
-	PrometheusSectionDecodedElsewhere decodedElsewhere           `toml:"prometheus" doc:"Prometheus servers, by name."`
+	PrometheusSectionDecodedElsewhere decodedElsewhere           `toml:"prometheus" doc:"Prometheus servers, by name. Required, unless a source follows a cluster."`
 	HTTP                              HTTPServerConfig           `toml:"http" doc:"The HTTP API."`
 	ChannelsForMessagesWithoutPlan    rules.NotificationChannels `toml:"notify" doc:"For messages that don't belong to a plan, and for plans without channels. Default: chat = [\"log\"]."`
 	SignatureRequirements             SignatureRequirements      `toml:"trust" doc:"Signatures of events, votes and commands."`

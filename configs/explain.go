@@ -44,7 +44,9 @@ func (c ComponentCatalog) ExplainPlanInParts(p rules.Plan) (parts PlanExplanatio
 	e.explainReadiness(p)
 	e.explainNotifications(p.NotificationChannels)
 	e.explainBakeAndQueries(p)
-	e.explainSeriesSelection(p.SeriesSelection)
+	if !p.JudgesOnlyPods() {
+		e.explainSeriesSelection(p.SeriesSelection)
+	}
 	if p.TemplateName != "" {
 		e.writeLine("This includes what the plan takes from template %q.", p.TemplateName)
 	}
@@ -116,6 +118,10 @@ func (e *planExplainer) explainBakeAndQueries(p rules.Plan) {
 		e.writeLine("With an objective of %s, the error budget is %s in 30 days.", p.Objective, rules.Duration(p.Objective.ErrorBudget(rules.ErrorBudgetPeriod)))
 	}
 	e.explainStages(p)
+	if p.JudgesOnlyPods() {
+		e.writeLine("Bakewatch reads pod state every %s, and doesn't judge requests. It notifies you if a rollout takes longer than %s.", p.EvaluationInterval, p.MaxRolloutDuration)
+		return
+	}
 	source := "Prometheus"
 	if p.PrometheusName != "" {
 		source = fmt.Sprintf("Prometheus %q", p.PrometheusName)

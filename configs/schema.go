@@ -56,7 +56,7 @@ func DaemonConfigJSONSchema(c ComponentCatalog) ([]byte, error) {
 	properties["policy"] = tableArraySchema(properties["policy"], policy)
 	properties["reserve"] = tableArraySchema(properties["reserve"], strict.GenerateSchema(&reservation{}))
 	properties["assign"] = tableArraySchema(properties["assign"], strict.GenerateSchema(&tierAndLabelAssignment{}))
-	return encodeSchema(schemaWithRequiredKeys(daemon, "plans", "prometheus"), "The daemon's file of Bakewatch")
+	return encodeSchema(schemaWithRequiredKeys(daemon, "plans"), "The daemon's file of Bakewatch")
 }
 
 // oneOfKindsSchema returns the schema of a table whose other keys depend on the value of key.

@@ -100,6 +100,8 @@ func (o initOptions) choosePrometheus(d *configs.DaemonConfig, address scaffold.
 		return name != cmp.Or(o.prometheusName, name) || address.URL != "" && address.URL != strings.TrimSuffix(d.PrometheusServers[name].URL, "/")
 	})
 	switch {
+	case len(all) == 0:
+		return "", newUsageError("%s has no Prometheus to read: add [prometheus.main] with its url", d.FilePath)
 	case len(names) == 1:
 		return names[0], nil
 	case slices.Contains(names, d.PlanDefaults.PrometheusName):

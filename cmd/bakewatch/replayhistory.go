@@ -89,6 +89,9 @@ func (r *historyReplay) chooseLanes() error {
 	if len(r.lanes) == 0 {
 		return newUsageError("no plan is for %s: write plans with bakewatch init", environment)
 	}
+	if r.lanes = slices.DeleteFunc(r.lanes, func(l replayedLane) bool { return l.plan.JudgesOnlyPods() }); len(r.lanes) == 0 {
+		return newUsageError("these plans judge only pods, whose past isn't stored: try them with bakewatch test")
+	}
 	return nil
 }
 

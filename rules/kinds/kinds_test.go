@@ -114,7 +114,7 @@ func newPlan(specs ...rules.RuleSpec) rules.Plan {
 }
 
 func TestReadmesShowTheExampleAndItsQueries(t *testing.T) {
-	d := rules.Deployment{Service: "checkout", Version: "2.4.0", OccurredAt: time.Unix(1_700_000_000, 0)}
+	d := rules.Deployment{Service: "checkout", Environment: "production", Version: "2.4.0", OccurredAt: time.Unix(1_700_000_000, 0)}
 	for _, kind := range kinds.AllRuleKinds() {
 		t.Run(kind.Name, func(t *testing.T) {
 			built, err := kinds.BuildRules(newPlan(readExampleRuleSpec(t, kind)))

@@ -56,7 +56,7 @@ func renderRuling(m *actions.Message, e messageContext) []actions.Audience {
 }
 
 // mustPage reports whether a breach that is only notified needs a person now. Missing work does in any mode, unless other
-// services have lost theirs too.
+// services have lost theirs too. Pods that are held up while others serve don't.
 func mustPage(r *authority.Ruling, plan *rules.Plan) bool {
 	missesWork := slices.ContainsFunc(r.Evaluations, func(e rules.Evaluation) bool {
 		spec, _ := plan.FindRule(e.RuleName)

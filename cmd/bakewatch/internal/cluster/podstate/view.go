@@ -5,8 +5,6 @@ import (
 	"iter"
 	"time"
 
-	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
-
 	"github.com/bakewatch/bakewatch/rules"
 )
 
@@ -61,20 +59,4 @@ type Node struct{ IsReady, IsCordoned, IsUnderPressure bool }
 type Warning struct {
 	Reason, Message string
 	LastAt          time.Time
-}
-
-// Pod is what is kept of a pod.
-type Pod struct{ Name string }
-
-// Read keeps nothing that refers to the object.
-func Read(object *unstructured.Unstructured) Pod { return Pod{Name: object.GetName()} }
-
-// Series returns the samples of all metrics. The label __name__ tells them apart.
-func Series(v View) (samples []rules.Sample) {
-	for _, revision := range v.Revisions {
-		for _, pod := range revision.Pods {
-			samples = append(samples, rules.Sample{Labels: map[string]string{"__name__": MetricPrefix, "version": revision.Version, "pod": pod.Name}, Value: 1})
-		}
-	}
-	return samples
 }
