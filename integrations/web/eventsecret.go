@@ -68,7 +68,7 @@ func (e EventSecret) Authenticate(in EventRequest) error {
 }
 
 func (e EventSecret) findCredential(headers http.Header) (what, sent string) {
-	_, password, _ := (&http.Request{Header: headers}).BasicAuth()
+	user, password, isBasic := (&http.Request{Header: headers}).BasicAuth()
 	s := e.source
 	switch {
 	case e.SignsBody():
@@ -77,6 +77,8 @@ func (e EventSecret) findCredential(headers http.Header) (what, sent string) {
 		return "secret in the header " + s.SignatureHeader, headers.Get(s.SignatureHeader)
 	case s.Username != "":
 		return "user or password of basic auth", password
+	case isBasic && user == "" && headers.Get(s.TokenHeader) == "": // Flagger can set no header, only http://:TOKEN@host
+		return "token in the URL", password
 	}
 	return "token in the header " + cmp.Or(s.TokenHeader, `"Authorization: Bearer"`), trimBearer(cmp.Or(headers.Get(s.TokenHeader), headers.Get("Authorization")))
 }
