@@ -2,6 +2,7 @@ apiVersion: apps/v1
 kind: Deployment
 metadata:
   name: bakewatch
+  annotations: {bakewatch.dev/watch: "false"}
 spec:
   replicas: 2                  # one is active, the other takes over
   selector:
@@ -49,10 +50,12 @@ spec:
             - {name: daemon, mountPath: /etc/bakewatch/daemon}
             - {name: plans, mountPath: /etc/bakewatch/plans}
             - {name: secrets, mountPath: /etc/bakewatch/secrets}
+            - {name: access, mountPath: /etc/bakewatch/access}
       volumes:
         - {name: daemon, configMap: {name: bakewatch}}
         - {name: plans, configMap: {name: bakewatch-plans}}
         - {name: secrets, secret: {secretName: bakewatch, optional: true}}
+        - {name: access, secret: {secretName: bakewatch-access, optional: true}}
 ---
 apiVersion: policy/v1
 kind: PodDisruptionBudget

@@ -1,8 +1,8 @@
-# Bakewatch with a standby. docs/kubernetes.md says how to use it from your own kustomization.
+# Bakewatch with a standby. README.md says how to use it from your own kustomization.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 namespace: bakewatch
-resources: [deployment.yaml, service.yaml, serviceaccount.yaml, servicemonitor.yaml, role.yaml]
+resources: [deployment.yaml, networkpolicy.yaml, service.yaml, serviceaccount.yaml, servicemonitor.yaml, role.yaml, role-nodes.yaml]
 patches:                       # as a ClusterRole it can be bound in any namespace; until then it grants nothing
   - target: {kind: Role, name: bakewatch}
     patch: "{apiVersion: rbac.authorization.k8s.io/v1, kind: ClusterRole, metadata: {name: bakewatch}}"

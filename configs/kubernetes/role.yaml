@@ -10,20 +10,27 @@ rules:
     verbs: [get, patch, list, watch]
   - apiGroups: [argoproj.io]
     resources: [rollouts]
-    verbs: [get, patch]
+    verbs: [get, patch, list, watch]
+  - apiGroups: [flagger.app]
+    resources: [canaries]
+    verbs: [list, watch]
   # Abort an Argo Rollout, or skip its steps on the way back.
   - apiGroups: [argoproj.io]
     resources: [rollouts/status]
     verbs: [patch]
-  # Find the revision to go back to.
+  # Find the revision to go back to (list), and the revision of each pod (watch).
   - apiGroups: [apps]
     resources: [replicasets, controllerrevisions]
-    verbs: [list]
-  # Notice that its ConfigMaps were edited or deleted.
+    verbs: [list, watch]
+  # Notice that its ConfigMaps were edited or deleted (get, list, watch), and bring them back (create, patch).
   - apiGroups: [""]
     resources: [configmaps]
-    verbs: [get]
-  # Wait for pods that shut down (list). Unblock a StatefulSet whose pod never becomes ready (delete).
+    verbs: [get, list, watch, create, patch]
+  # Judge the state of pods (list, watch). Unblock a StatefulSet whose pod never becomes ready (delete).
   - apiGroups: [""]
     resources: [pods]
-    verbs: [list, delete]
+    verbs: [list, watch, delete]
+  # Read why a pod doesn't start (list, watch), and show watches on their workloads (create).
+  - apiGroups: [""]
+    resources: [events]
+    verbs: [list, watch, create]

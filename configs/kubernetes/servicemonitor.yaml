@@ -9,3 +9,5 @@ spec:
   endpoints:
     - port: http
       honorLabels: true        # the label service is the watched service, not this Service
+      authorization:
+        credentials: {name: bakewatch-access, key: read-token}

@@ -53,6 +53,19 @@ func (w *testWorkload) useRole(rights []right) {
 	w.waitUntil(func() bool { return x.checkRights(w.Context(), []right{marker}) == nil })
 }
 
+// isNeededByEveryRollback leaves out the rights to follow the cluster, and to bring ConfigMaps back.
+func isNeededByEveryRollback(r right, kind workload.Kind) bool {
+	switch r.resource.Resource {
+	case "events", "canaries":
+		return false
+	case "configmaps":
+		return r.verb == "get"
+	case kind.Resource.Resource:
+		return r.verb != "list" && r.verb != "watch"
+	}
+	return r.verb != "watch"
+}
+
 func TestEveryRightOfTheRoleIsNamedIfItIsMissing(t *testing.T) {
 	w, rights := newTestWorkload(t, workload.ArgoRollout), readRoleRights(t)
 	kindByResource := map[string]workload.Kind{"pods": workload.StatefulSet, "configmaps": workload.Deployment}
@@ -64,8 +77,8 @@ func TestEveryRightOfTheRoleIsNamedIfItIsMissing(t *testing.T) {
 	}
 	for i, r := range rights {
 		w.admin.kind = kindByResource[r.resource.Resource]
-		if r.resource.Resource == w.admin.kind.Resource.Resource && (r.verb == "list" || r.verb == "watch") {
-			continue // package rollouts needs and tests these
+		if !isNeededByEveryRollback(r, w.admin.kind) {
+			continue
 		}
 		w.useRole(slices.Delete(slices.Clone(rights), i, i+1))
 		text := strings.ReplaceAll(fmt.Sprint(w.newExecutor().CheckRollback(t.Context())), `resource "`, "")

@@ -1,0 +1,20 @@
+# configs/kubernetes has the same rights, and says what each is for.
+workloads:
+  - {apiGroups: [apps], resources: [deployments, statefulsets, daemonsets], verbs: [get, patch, list, watch]}
+  - {apiGroups: [argoproj.io], resources: [rollouts], verbs: [get, patch, list, watch]}
+  - {apiGroups: [argoproj.io], resources: [rollouts/status], verbs: [patch]}
+  - {apiGroups: [flagger.app], resources: [canaries], verbs: [list, watch]}
+  - {apiGroups: [apps], resources: [replicasets, controllerrevisions], verbs: [list, watch]}
+  - {apiGroups: [""], resources: [configmaps], verbs: [get, list, watch, create, patch]}
+  - {apiGroups: [""], resources: [pods], verbs: [list, watch, delete]}
+  - {apiGroups: [""], resources: [events], verbs: [list, watch, create]}
+gitops:
+  - {apiGroups: [argoproj.io], resources: [applications], verbs: [get, list, patch]}
+  - {apiGroups: [argoproj.io], resources: [applicationsets], verbs: [get]}
+  - {apiGroups: [kustomize.toolkit.fluxcd.io], resources: [kustomizations], verbs: [get, patch]}
+  - {apiGroups: [helm.toolkit.fluxcd.io], resources: [helmreleases], verbs: [get, patch]}
+  - {apiGroups: [source.toolkit.fluxcd.io], resources: [gitrepositories, ocirepositories, buckets], verbs: [get]}
+nodes:
+  - {apiGroups: [""], resources: [nodes], verbs: [list, watch]}
+active-pod:
+  - {apiGroups: [""], resources: [pods], verbs: [patch]}

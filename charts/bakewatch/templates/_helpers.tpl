@@ -1,0 +1,46 @@
+{{- define "bakewatch.name" -}}
+{{ contains "bakewatch" .Release.Name | ternary .Release.Name (print .Release.Name "-bakewatch") | trunc 54 | trimSuffix "-" }}
+{{- end }}
+
+{{- define "bakewatch.secret" -}}
+{{ .Values.existingSecret | default (print (include "bakewatch.name" .) "-access") }}
+{{- end }}
+
+{{- define "bakewatch.labels" -}}
+app.kubernetes.io/name: bakewatch, app.kubernetes.io/instance: {{ quote .Release.Name }}
+{{- end }}
+
+{{- /* The daemon's file is built as data and encoded once, so that no value can become TOML. */}}
+{{- define "bakewatch.config" }}
+{{- $v := .Values }}
+{{- if eq (empty $v.namespaces) (not $v.clusterWide) }}
+  {{- fail "set either namespaces, such as [shop], or clusterWide: true" }}
+{{- end }}
+{{- $c := .Files.Get "files/bakewatch.toml" | fromToml }}
+{{- $_ := set $c.template.default "mode" $v.mode }}
+{{- with $v.namespaces }}
+  {{- $_ = set $c.events.cluster "namespaces" . }}
+  {{- $_ = set $c.workloads.default "namespaces" . }}
+{{- end }}
+{{- with $v.workloadLabels }}{{ $_ = set $c.workloads.default "labels" . }}{{ end }}
+{{- with $v.prometheus }}{{ $_ = set $c "prometheus" (dict "main" (dict "url" .)) }}{{ end }}
+{{- with $v.externalURL }}{{ $_ = set $c.http "external_url" . }}{{ end }}
+{{- if $v.nats.url }}
+  {{- $_ = set $c "nats" (dict "url" $v.nats.url "create_streams" true "replicas" (int $v.nats.streamReplicas)) }}
+  {{- $_ = set $c "trust" (dict "required" true) }}
+  {{- with $v.nats.nkeySecret }}{{ $_ = set $c.nats "nkey_file" (printf "../secrets/%s/nats.nk" .) }}{{ end }}
+  {{- with $v.nats.credsSecret }}{{ $_ = set $c.nats "creds_file" (printf "../secrets/%s/nats.creds" .) }}{{ end }}
+{{- else }}
+  {{- $_ = set $c "nats" (dict "store" "/var/lib/bakewatch/nats" "listen" "127.0.0.1:4222") }}
+{{- end }}
+{{- $own := fromToml $v.config }}
+{{- with $own.Error }}{{ fail (print "config: " .) }}{{ end }}
+{{- if dig "nats" "url" "" $own }}{{ fail "config: set the value nats.url instead of url in [nats]" }}{{ end }}
+{{- /* A group has either people or a schedule, so yours replaces the chart's. */}}
+{{- if dig "group" "oncall" "schedule" "" $own }}{{ $_ = unset $c.group "oncall" }}{{ end }}
+{{- $c = mustMergeOverwrite $c $own }}
+{{- if and $v.nats.url (not (or $c.nats.nkey_file $c.nats.creds_file (dig "tls" "cert_file" "" $c.nats))) }}
+  {{- fail "nats.url needs nats.nkeySecret or nats.credsSecret: on a NATS without users, every pod can rewrite the journal" }}
+{{- end }}
+{{- toToml $c }}
+{{- end }}

@@ -1,0 +1,98 @@
+{{- $v := .Values }}
+{{- $name := include "bakewatch.name" . }}
+{{- $labels := include "bakewatch.labels" . }}
+{{- $hasStandby := and $v.nats.url $v.nats.standby }}
+{{- $secrets := concat ($v.secrets | default list) (list $v.nats.nkeySecret $v.nats.credsSecret) | compact | uniq }}
+apiVersion: apps/v1
+kind: Deployment
+metadata:
+  name: {{ $name }}
+  namespace: {{ quote .Release.Namespace }}
+  labels: { {{- $labels -}} }
+  annotations: {bakewatch.dev/watch: "false"}
+spec:
+  replicas: {{ if $hasStandby }}2{{ else }}1{{ end }}
+  {{- if $v.nats.url }}
+  strategy: {type: RollingUpdate, rollingUpdate: {maxSurge: 1, maxUnavailable: 0}}
+  {{- else }}
+  strategy: {type: Recreate}   # only one pod can open the store
+  {{- end }}
+  selector:
+    matchLabels: { {{- $labels -}} }
+  template:
+    metadata:
+      labels: { {{- $labels -}} }
+      annotations: {{ merge (dict "checksum/config" (include "bakewatch.config" . | sha256sum)) ($v.podAnnotations | default dict) | toJson }}
+    spec:
+      serviceAccountName: {{ $name }}
+      enableServiceLinks: false   # they would be variables named BAKEWATCH_…
+      securityContext: {{ toJson $v.podSecurityContext }}
+      {{- range $key, $value := pick $v "imagePullSecrets" "priorityClassName" "nodeSelector" "tolerations" }}
+      {{- if $value }}
+      {{ $key }}: {{ toJson $value }}
+      {{- end }}
+      {{- end }}
+      {{- if $hasStandby }}
+      topologySpreadConstraints:
+        - topologyKey: kubernetes.io/hostname
+          maxSkew: 1
+          whenUnsatisfiable: ScheduleAnyway
+          labelSelector:
+            matchLabels: { {{- $labels -}} }
+      {{- end }}
+      containers:
+        - name: bakewatch
+          image: {{ required "set image to the one that you built from the Dockerfile and pushed" $v.image | quote }}
+          args: [run, --config=/etc/bakewatch/daemon/bakewatch.toml, --output=json{{ if $v.nats.url }}, --pod=$(POD){{ end }}]
+          env:
+            - name: POD
+              valueFrom: {fieldRef: {fieldPath: metadata.name}}
+          ports:
+            - {name: http, containerPort: 9595}
+          # The command also works with TLS and passwords. Without --ready, one damaged lane doesn't hide the dashboard.
+          {{- range $probe, $failures := dict "startupProbe" 90 "readinessProbe" 3 "livenessProbe" 12 }}
+          {{ $probe }}:
+            exec: {command: [bakewatch, health, --config=/etc/bakewatch/daemon/bakewatch.toml]}
+            timeoutSeconds: 5
+            failureThreshold: {{ $failures }}
+          {{- end }}
+          terminationMessagePolicy: FallbackToLogsOnError
+          resources: {{ toJson $v.resources }}
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities: {drop: [ALL]}
+          volumeMounts:
+            - {name: daemon, mountPath: /etc/bakewatch/daemon}
+            - {name: plans, mountPath: /etc/bakewatch/plans}
+            - {name: access, mountPath: /etc/bakewatch/access}
+            {{- range $i, $secret := $secrets }}
+            - {name: secret-{{ $i }}, mountPath: /etc/bakewatch/secrets/{{ $secret }}}
+            {{- end }}
+            {{- if not $v.nats.url }}
+            - {name: store, mountPath: /var/lib/bakewatch}
+            {{- end }}
+      volumes:
+        - {name: daemon, configMap: {name: {{ $name }}}}
+        - {name: plans, configMap: {name: {{ $name }}-plans}}
+        - {name: access, secret: {secretName: {{ include "bakewatch.secret" . | quote }}}}
+        {{- range $i, $secret := $secrets }}
+        - {name: secret-{{ $i }}, secret: {secretName: {{ quote $secret }}}}
+        {{- end }}
+        {{- if not $v.nats.url }}
+        - {name: store, persistentVolumeClaim: {claimName: {{ $v.persistence.existingClaim | default $name | quote }}}}
+        {{- end }}
+{{- if $hasStandby }}
+---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: {{ $name }}
+  namespace: {{ quote .Release.Namespace }}
+  labels: { {{- $labels -}} }
+spec:
+  maxUnavailable: 1
+  unhealthyPodEvictionPolicy: AlwaysAllow
+  selector:
+    matchLabels: { {{- $labels -}} }
+{{- end }}

@@ -1,0 +1,69 @@
+# Required: the image that you built and pushed, with its tag or digest.
+image: ""
+imagePullSecrets: []
+
+# Required: the namespaces to protect, or clusterWide for all, including kube-system.
+namespaces: []
+clusterWide: false
+# Protect only workloads with these labels.
+workloadLabels: {}
+# shadow only records, notify says what Bakewatch would do, enforce rolls back.
+mode: notify
+# Address of your Prometheus. Without it, only the state of pods is judged.
+prometheus: ""
+# Where links in messages and Events lead. The default fits kubectl port-forward.
+externalURL: http://localhost:9595
+
+# Any TOML of the daemon's file. Its keys win over the chart's.
+config: ""
+# Plans as TOML, by name. They win over derived plans.
+plans: {}
+# Your Secrets to mount. In config, their files are ../secrets/NAME/KEY.
+secrets: []
+# Replaces the generated Secret. Set it if you render the chart with helm template or Argo CD.
+existingSecret: ""
+
+# The volume of the embedded NATS, which has the journal.
+persistence:
+  size: 5Gi
+  storageClass: ""
+  existingClaim: ""
+
+# An external NATS with JetStream, instead of the embedded one.
+nats:
+  url: ""
+  nkeySecret: ""   # a Secret with the key nats.nk
+  credsSecret: ""  # or one with the key nats.creds
+  streamReplicas: 3
+  standby: true
+
+rbac:
+  create: true
+  # Read nodes, to tell a lost node from a bad release. This needs a ClusterRole.
+  nodes: true
+  # For holds: where Argo CD's Applications, or Flux's Kustomizations, HelmReleases and sources are.
+  gitopsNamespaces: []
+
+# No pod can connect, except those that you name here. They still need a token or a login.
+networkPolicy:
+  enabled: true
+  namespaces: []   # such as [monitoring, argo-rollouts, ingress-nginx]
+  from: []         # NetworkPolicy peers
+
+# For the Prometheus Operator. Also add Prometheus' namespace to networkPolicy.
+serviceMonitor:
+  enabled: false
+  labels: {}
+
+resources:
+  requests: {cpu: 100m, memory: 256Mi}
+  limits: {memory: 1Gi}
+podSecurityContext:
+  runAsNonRoot: true
+  seccompProfile: {type: RuntimeDefault}
+  fsGroup: 65532
+  fsGroupChangePolicy: OnRootMismatch
+podAnnotations: {}
+priorityClassName: ""
+nodeSelector: {}
+tolerations: []
