@@ -190,7 +190,7 @@ func (l *planLoader) checkPlanCanActAndReachPeople() {
 	}
 	if !canSelectionTellVersionsApart(l.resolvedPlan.SeriesSelection) && !l.rootTable.Subtable("select").HasKey("version") && l.rootTable.FileErrorCount() == 0 {
 		l.rootTable.AddWarning("select", "nothing tells versions apart, so rules judge the old and the new version together",
-			"set the label with the version in [select] version, or use join or slots")
+			"set the label with the version in [select] version, or use join or slots. If Bakewatch follows the workload in Kubernetes, set pods = \"pod\"")
 	}
 }
 

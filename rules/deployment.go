@@ -83,6 +83,10 @@ type Deployment struct {
 	// PreviousVersion are named as in the metrics. Only a watch sets them, for its rules.
 	Revision         string `json:"-"`
 	PreviousRevision string `json:"-"`
+	// WasPreviousHealthy means that a followed cluster had all pods of PreviousVersion available. No message can set it.
+	WasPreviousHealthy bool `json:"previous_healthy,omitempty"`
+	// IsAdjustment means that only resources or the names of Secrets changed. No message can set it.
+	IsAdjustment bool `json:"adjustment,omitempty"`
 
 	// These are only for reports.
 	PlannedAt    time.Time `json:"planned_at,omitzero"`   // when the version should go live

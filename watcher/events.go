@@ -181,6 +181,9 @@ func (l Lane) newWatchOpenedEntry(d rules.Deployment, plan *rules.Plan, in LaneI
 		ledger = ledger.withQuarantinedVersion(ledger.LiveVersion)
 	}
 	ledger = ledger.withDeploymentApplied(d).withoutQuarantinedLabels()
+	if ledger.trustsPreviousVersion(d) {
+		ledger.ServedVersion = d.PreviousVersion
+	}
 	e.Ledger = &ledger
 	return e
 }

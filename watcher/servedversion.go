@@ -95,6 +95,11 @@ func (l Ledger) mayReturnTo(version string, d rules.Deployment) bool {
 	return slices.Contains(l.HealthyVersions, version) || past.Outcome == OutcomeCancelled && version == d.PreviousVersion
 }
 
+// trustsPreviousVersion takes the cluster's word for a version that was never watched.
+func (l Ledger) trustsPreviousVersion(d rules.Deployment) bool {
+	return d.WasPreviousHealthy && !l.hasWatchedVersion(d.PreviousVersion) && l.mayReturnTo(d.PreviousVersion, d)
+}
+
 func (l Lane) isBetterTarget(found authority.RollbackTarget) bool {
 	w, current := l.OpenWatch, l.OpenWatch.RollbackTarget
 	rollback, _ := w.Plan.RollbackForStrategy(w.Deployment.Strategy)

@@ -86,6 +86,9 @@ func findSafetyPowerLimits(c RulingInput) (limits []PowerLimit) {
 	if c.IsRollbackDeployment {
 		limit("a rollback of a rollback", rules.PowerNotify, "This deployment is itself a rollback.")
 	}
+	if c.Deployment.IsAdjustment {
+		limit("only an adjustment", rules.PowerAsk, "Only resources or the name of a Secret changed, which may be a response to an incident.")
+	}
 	if c.WasRolledBackBefore {
 		limit("same again", rules.PowerNotify, c.Deployment.Version+" was rolled back here before.")
 	}

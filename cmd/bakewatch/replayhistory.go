@@ -227,7 +227,21 @@ func (r *historyReplay) newSimulationConfig(plans []rules.Plan) simulation.Confi
 		if p = newComponentCatalog().PlanWithReferenceServicesInRules(p, environment, plans); r.options.enforcesRules {
 			p = backtest.WithEnforcedRules(p)
 		}
-		c.Plans = append(c.Plans, p)
+		c.Plans = append(c.Plans, r.withoutPods(p))
 	}
 	return c
+}
+
+// withoutPods judges versions together, because only a running daemon knows their pods.
+func (r *historyReplay) withoutPods(p rules.Plan) rules.Plan {
+	const note = "Plans with pods in [select] are replayed without a control: the old and the new version are judged together."
+	if p.SeriesSelection.PodLabel == "" {
+		return p
+	}
+	if r.findLane(p.Service) != nil && !slices.Contains(r.notes, note) {
+		r.notes = append(r.notes, note)
+	}
+	p.SeriesSelection.PodLabel = ""
+	p.Rules = slices.DeleteFunc(slices.Clone(p.Rules), func(spec rules.RuleSpec) bool { return spec.Kind == "traffic" })
+	return p
 }

@@ -79,8 +79,9 @@ type baselineKey struct {
 // newBaselineKey ignores placeholder values that the query doesn't use, so deployments of the same service share results.
 func newBaselineKey(q rules.Query, p rules.BaselineRequest) baselineKey {
 	var values []byte
+	selectsPods := strings.Contains(q.PromQLTemplate, "$pods_") // the lane decides which
 	for _, name := range slices.Sorted(maps.Keys(q.PlaceholderValues)) {
-		if strings.Contains(q.PromQLTemplate, "$"+name) {
+		if strings.Contains(q.PromQLTemplate, "$"+name) || selectsPods && (name == "service" || name == "environment") {
 			values = strconv.AppendQuote(append(values, name...), q.PlaceholderValues[name])
 		}
 	}

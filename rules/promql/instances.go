@@ -35,7 +35,7 @@ func (s SeriesScope) canSeparateOtherVersions(selector *Selector, d rules.Deploy
 		return false
 	case s.versionLabel != "":
 		return !selector.OverridesDefaultMatcherFor(s.versionLabel)
-	case s.versionJoin != nil:
+	case s.versionJoin != nil, s.selectsPodsOf(selector):
 		return true
 	}
 	other, missing := s.otherSlotArm(d)
@@ -47,6 +47,8 @@ func (s SeriesScope) seriesOfOtherVersions(selector *Selector, d rules.Deploymen
 	case s.versionLabel != "":
 		other := labels.MustNewMatcher(labels.MatchNotEqual, s.versionLabel, "$version")
 		return Series{selector: s.ofService(selector).withMatchers(other)}
+	case s.podLabel != "":
+		return Series{selector: s.ofRevision(selector, labels.MatchNotRegexp)}
 	case s.versionJoin != nil:
 		return Series{selector: s.ofService(selector), versionFilterSetOperators: s.buildOtherVersionsFilter()}
 	}

@@ -88,7 +88,7 @@ func BindMatcherPlaceholders(m *labels.Matcher, values map[string]string) (*labe
 }
 
 func bindMatcherValue(m *labels.Matcher, values map[string]string) (string, error) {
-	if name, isPlaceholder := strings.CutPrefix(m.Value, "$"); isPlaceholder && values[name] != "" && !isRegexMatcher(m) {
+	if name, isPlaceholder := strings.CutPrefix(m.Value, "$"); isPlaceholder && values[name] != "" && (!isRegexMatcher(m) || isPodPattern(m.Value)) {
 		return values[name], nil // the usual case needs no regular expression
 	}
 	var unbound error
@@ -115,6 +115,8 @@ func describeMissingPlaceholderValue(name string) string {
 	switch name {
 	case "previous":
 		return "the previous version is unknown"
+	case PodsOfRevision:
+		return "the version is unknown"
 	case "slot":
 		return "the event names no slot of the plan"
 	}

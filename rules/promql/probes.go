@@ -62,7 +62,7 @@ func (f probeFilter) asksForProbe(m *labels.Matcher) bool {
 
 // ofService returns the selector for all versions of the service, without probes.
 func (s SeriesScope) ofService(selector *Selector) *Selector {
-	return s.probes.apply(selector.WithDefaultMatchers(s.labelMatchers...))
+	return s.probes.apply(s.ofWorkload(selector.WithDefaultMatchers(s.labelMatchers...)))
 }
 
 // ProbeMatchers returns the matchers that leave probes out of the selector. Their dollar signs are doubled.

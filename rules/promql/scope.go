@@ -19,6 +19,7 @@ type SeriesScope struct {
 	versionLabel  string
 	versionJoin   *rules.VersionJoin
 	slotMatchers  map[string][]*labels.Matcher
+	podLabel      string
 	probes        probeFilter
 
 	canaryLabel    string
@@ -36,6 +37,9 @@ func NewSeriesScope(s rules.SeriesSelection) (SeriesScope, error) {
 	if s.VersionLabel != "" {
 		scope.versionLabel = s.VersionLabel
 		wrong = append(wrong, CheckLabelName("select.version", s.VersionLabel))
+	}
+	if scope.podLabel = s.PodLabel; s.PodLabel != "" {
+		wrong = append(wrong, CheckLabelName("select.pods", s.PodLabel))
 	}
 	if s.VersionJoin != nil {
 		scope.versionJoin = s.VersionJoin
@@ -67,6 +71,9 @@ func usedVersionSelectionKeys(s rules.SeriesSelection) []string {
 	}
 	if len(s.SlotMatchers) > 0 {
 		ways = append(ways, "slots")
+	}
+	if s.PodLabel != "" {
+		ways = append(ways, "pods")
 	}
 	return ways
 }
@@ -124,7 +131,7 @@ func (s SeriesScope) SelectsNewVersionOnly(selector *Selector) bool {
 	if s.versionLabel != "" && !selector.OverridesDefaultMatcherFor(s.versionLabel) {
 		return true
 	}
-	return s.versionJoin != nil || selector.SelectsPlaceholderValue("version")
+	return s.versionJoin != nil || s.selectsPodsOf(selector) || selector.SelectsPlaceholderValue("version")
 }
 
 // NarrowsSelectorToNewVersion reports whether SeriesOfDeployment selects only a part of the
@@ -136,7 +143,7 @@ func (s SeriesScope) NarrowsSelectorToNewVersion(selector *Selector) bool {
 		return false
 	case s.versionLabel != "":
 		return !whole.OverridesDefaultMatcherFor(s.versionLabel)
-	case s.versionJoin != nil:
+	case s.versionJoin != nil, s.selectsPodsOf(selector):
 		return true
 	}
 	for _, slot := range s.slotMatchers {
@@ -153,11 +160,17 @@ func (s SeriesScope) PlaceholderValues(d rules.Deployment) map[string]string {
 	if _, known := s.slotMatchers[d.Slot]; len(s.slotMatchers) > 0 && !known {
 		d.Slot = ""
 	}
+	if s.podLabel != "" {
+		return placeholderValuesWithPods(d)
+	}
 	return d.PlaceholderValues()
 }
 
 // SeriesOfDeployment returns the series of the new version.
 func (s SeriesScope) SeriesOfDeployment(selector *Selector, d rules.Deployment) Series {
+	if s.selectsPodsOf(selector) {
+		return Series{selector: s.ofRevision(selector, labels.MatchRegexp)}
+	}
 	selector = s.ofService(selector)
 	switch {
 	case s.versionLabel != "":

@@ -56,7 +56,7 @@ func (t *Template) checkAndCollectPlaceholderMatchers(text string, selector *par
 			continue
 		}
 		for _, name := range findPlaceholderNames(m.Value) {
-			if hint, err := checkMatcherPlaceholderName(name); err != nil {
+			if hint, err := checkMatcherPlaceholderName(name); err != nil && !isPodPattern(m.Value) {
 				return newTemplateErrorAt(findPlaceholderPosition(text, selector.PosRange, name), hint, err)
 			}
 			if isRegexMatcher(m) && placeholderAfterBackslashPattern.MatchString(m.Value) {

@@ -121,7 +121,7 @@ func checkVersionsSeparable(scope promql.SeriesScope, requests *promql.Selector,
 	switch {
 	case scope.NarrowsSelectorToNewVersion(requests):
 		return nil
-	case s.VersionLabel == "" && s.VersionJoin == nil && len(s.SlotMatchers) == 0:
+	case s.VersionLabel == "" && s.VersionJoin == nil && len(s.SlotMatchers) == 0 && s.PodLabel == "":
 		return &rules.ConfigKeyError{
 			Key: "select", Hint: "set version, join or slots in [select], and remove select = \"none\" from the rule",
 			Err: errors.New("versions cannot be told apart"),

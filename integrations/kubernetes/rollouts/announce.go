@@ -28,7 +28,7 @@ func (a *announcer) updateLane(ctx context.Context, lane rules.LaneID) error {
 	case s.argo != nil:
 		return a.updateArgoLane(ctx, r, s)
 	}
-	if r.Workload != s.id() && !a.isNewlyCreated(s) {
+	if r.Workload != s.id() && !a.isNewlyCreated(s) || r.predatesNameOf(s) {
 		r = r.withExistingWorkload(s)
 	}
 	for _, missed := range a.findMissedRollouts(ctx, r, s) {
@@ -74,6 +74,7 @@ func (a *announcer) announceChanges(ctx context.Context, r record, s *snapshot) 
 	for {
 		var event *rules.Deployment
 		event, r = r.nextEvent(s, a.Now())
+		r = r.withRevisionFacts(s, event)
 		if a.reportFollowed(r, s); event != nil {
 			event.EventSource = a.Source.Name
 			if err := a.Announce(ctx, *event); err != nil {

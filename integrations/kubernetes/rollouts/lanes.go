@@ -22,6 +22,8 @@ type laneMatch struct {
 	lane           rules.LaneID
 	container      string
 	mismatchReason string // why it has no lane, although it is named like a service
+
+	readsVersionLabel bool
 }
 
 func (m laneMatch) hasLane() bool { return m.lane.Service != "" }
@@ -40,7 +42,8 @@ func (c Config) matchLane(w workload.Workload) laneMatch {
 	case c.Plans[i].Workload != workload.ID{} && c.Plans[i].Workload != id:
 		return laneMatch{mismatchReason: fmt.Sprintf("the plan of %s rolls back %s", d.Service, c.Plans[i].Workload)}
 	}
-	return laneMatch{lane: d.LaneID(), container: c.Plans[i].Container}
+	selection := c.Plans[i].SeriesSelection
+	return laneMatch{lane: d.LaneID(), container: c.Plans[i].Container, readsVersionLabel: selection.VersionLabel != "" || selection.VersionJoin != nil}
 }
 
 func (c Config) nameServiceAndEnvironment(w workload.Workload) rules.Deployment {

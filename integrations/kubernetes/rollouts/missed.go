@@ -34,7 +34,7 @@ func (a *announcer) findMissedRollouts(ctx context.Context, r record, s *snapsho
 			slices.Reverse(missed)
 			return missed
 		case err == nil && version != s.version:
-			missed = append(missed, &snapshot{TypeMeta: s.TypeMeta, ObjectMeta: s.ObjectMeta, laneMatch: s.laneMatch, version: version, changedAt: revision.GetCreationTimestamp().UTC()})
+			missed = append(missed, &snapshot{TypeMeta: s.TypeMeta, ObjectMeta: s.ObjectMeta, laneMatch: s.laneMatch, version: version, substance: revision.Template.HashSubstance(), changedAt: revision.GetCreationTimestamp().UTC()})
 		}
 	}
 	return nil // without the record's revision, the others may be older than it

@@ -19,6 +19,7 @@ type record struct {
 	Phase               phase                        `json:"phase,omitempty"`
 	EventCount          int                          `json:"events,omitempty"`
 	LastEventAt         time.Time                    `json:"last_event_at,omitzero"`
+	Facts               revisionFacts                `json:"facts,omitzero"`
 	// These are on the cluster's clock.
 	ChangedAt time.Time `json:"changed_at,omitzero"`
 	FailedAt  time.Time `json:"failed_at,omitzero"`

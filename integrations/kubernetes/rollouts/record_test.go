@@ -16,7 +16,7 @@ func TestAVersionFinishesExactlyWhenAllPodsRunIt(t *testing.T) {
 		for range 20 {
 			tag := rapid.SampledFrom([]string{"1", "2", "3", "latest"}).Draw(t, "tag")
 			changes := rapid.SliceOfN(rapid.SampledFrom([]fieldChange{unavailable, scaledToZero, paused, pastDeadline}), 0, 2).Draw(t, "changes")
-			s := newSnapshot(newDeployment("web", tag, changes...), laneMatch{lane: rules.LaneID{Service: "shop"}})
+			s := newSnapshot(newDeployment("web", tag, changes...), laneMatch{lane: rules.LaneID{Service: "shop"}, readsVersionLabel: true})
 			isLive := s.state == workload.RolloutComplete && tag != "latest"
 			for count := 1; ; count++ {
 				var e *rules.Deployment

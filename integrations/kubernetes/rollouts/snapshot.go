@@ -23,6 +23,9 @@ type snapshot struct {
 	metav1.ObjectMeta // without labels, annotations and managed fields
 	laneMatch
 
+	substance    string
+	isMostlyDown bool
+
 	// The rest is only read if the workload has a lane.
 	version    workload.Version
 	versionErr error
@@ -44,7 +47,8 @@ func newSnapshot(w workload.Workload, match laneMatch) *snapshot {
 		return s
 	}
 	s.argo = readArgoState(w)
-	s.version, s.versionErr = w.Version(match.container)
+	s.version, s.versionErr = match.readVersion(w)
+	s.substance, s.isMostlyDown = w.Template().HashSubstance(), w.IsMostlyDown()
 	switch s.state, _ = w.Rollout(); {
 	case w.HasZeroReplicas():
 		s.state = workload.RolloutScaledToZero

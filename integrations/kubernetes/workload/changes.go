@@ -29,5 +29,11 @@ func (w Workload) LastProgressUpdate() (at time.Time) {
 	return at
 }
 
+// IsMostlyDown reports whether fewer than half of the pods are available.
+func (w Workload) IsMostlyDown() bool {
+	pods := w.countPods()
+	return w.IsStatusCurrent() && 2*pods.available < pods.desired
+}
+
 // HasZeroReplicas is true as soon as the workload is scaled to 0, before its controller has seen that.
 func (w Workload) HasZeroReplicas() bool { return field[any](w.Object, "spec", "replicas") == int64(0) }

@@ -3,6 +3,7 @@ package workload
 import (
 	"crypto/sha256"
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -48,7 +49,16 @@ var (
 )
 
 // hash is part of names in journals, so it must stay the same in later releases.
-func (t Template) hash() string {
+func (t Template) hash() string { return t.hashWithout(func([]string) bool { return false }) }
+
+// HashSubstance is the same for templates that differ only in resources, or in the names of Secrets.
+func (t Template) HashSubstance() string {
+	return t.hashWithout(func(path []string) bool { return adjustableField.MatchString(strings.Join(path, "/")) })
+}
+
+var adjustableField = regexp.MustCompile(`^spec/(.*/)?(resources/(limits|requests)/.*|secretName|(secret|\w*[sS]ecret(Key)?Ref|imagePullSecrets/\d+)/name)$`)
+
+func (t Template) hashWithout(isLeftOut func(path []string) bool) string {
 	var lines []string
 	visitValues(map[string]any(t), nil, func(path []string, value string) {
 		if slices.Contains(path, "resources") {
@@ -56,7 +66,7 @@ func (t Template) hash() string {
 				value = quantity.String()
 			}
 		}
-		if name := path[len(path)-1]; value != "" && value != defaultValues[name] && !slices.Contains(unhashedFields, name) {
+		if name := path[len(path)-1]; value != "" && value != defaultValues[name] && !slices.Contains(unhashedFields, name) && !isLeftOut(path) {
 			lines = append(lines, fmt.Sprintf("%q=%q", path, value))
 		}
 	})

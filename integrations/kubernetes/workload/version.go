@@ -24,6 +24,8 @@ type Version struct {
 	Name          string `json:"name"`          // the image's tag, else VersionLabel, else the image's digest
 	Configuration string `json:"configuration"` // a hash of the template, which `kubectl rollout restart` doesn't change
 	Image         string `json:"image,omitempty"`
+	// IsUnnamed means that Name is "latest", or the tags of several containers. Image is then empty, unless one floats.
+	IsUnnamed bool `json:"unnamed,omitempty"`
 }
 
 // NameWithConfiguration returns a name such as 2.3.9+config.5d41402a.
@@ -46,7 +48,7 @@ func (v Version) IsCalled(name string) bool {
 // HasFloatingImage reports whether the image is whatever was pushed last.
 func (v Version) HasFloatingImage() bool {
 	_, tag, digest := splitImage(v.Image)
-	return tag == "" && digest == ""
+	return v.Image != "" && tag == "" && digest == ""
 }
 
 // FirstConfigurations holds the configuration with which each recent version of a workload was first seen. Whoever
@@ -75,20 +77,42 @@ func (w Workload) Version(container string) (Version, error) {
 
 // VersionOf returns the version of one of the workload's templates.
 func (w Workload) VersionOf(t Template, container string) (Version, error) {
-	image, err := t.findImage(container, w.GetName())
+	images, err := t.findImages(container, w.GetName())
 	if err != nil {
 		return Version{}, fmt.Errorf("%s %w", w, err)
 	}
+	if len(images) > 1 {
+		return t.versionOfAll(images), nil
+	}
+	image := images[0]
 	_, tag, digest := splitImage(image)
 	label := t.metadata("labels", VersionLabel)
-	name := cmp.Or(tag, label, digest)
+	name := cmp.Or(tag, label, digest, latestTag)
 	if w.GetAnnotations()[versionFromAnnotation] == "label" { // not the default: many charts leave the label at an old version
 		name = cmp.Or(label, name)
 	}
-	if !rules.IsValidName(name) || name == "latest" {
+	if !rules.IsValidName(name) {
 		return Version{}, fmt.Errorf("%s has no version: give the image %s a tag other than latest, or a digest", w, image)
 	}
-	return Version{Name: name, Configuration: t.hash(), Image: image}, nil
+	return Version{Name: name, Configuration: t.hash(), Image: image, IsUnnamed: name == latestTag}, nil
+}
+
+const latestTag = "latest"
+
+// versionOfAll has a name such as 1.2-9, from the tags of all images.
+func (t Template) versionOfAll(images []string) Version {
+	const maxName = 100 // leaves room for the configuration
+	v, tags := Version{Configuration: t.hash(), IsUnnamed: true}, make([]string, len(images))
+	for i, image := range images {
+		_, tag, digest := splitImage(image)
+		if tags[i] = cmp.Or(tag, fmt.Sprintf("%.12s", strings.TrimPrefix(digest, "sha256:")), latestTag); tags[i] == latestTag {
+			v.Image = image
+		}
+	}
+	if v.Name = strings.Join(tags, "-"); len(v.Name) > maxName || !rules.IsValidName(v.Name) {
+		v.Name = "template-" + v.Configuration
+	}
+	return v
 }
 
 // splitImage returns no tag for "latest".
@@ -98,25 +122,24 @@ func splitImage(image string) (name, tag, digest string) {
 	return name, tag, digest
 }
 
-// findImage never falls back to the first of several containers, which may be a sidecar.
-func (t Template) findImage(container, workloadName string) (string, error) {
+// findImages returns the service's own image, or all if that is unclear. The first container may be a sidecar.
+func (t Template) findImages(container, workloadName string) ([]string, error) {
 	var names, images []string
 	for _, c := range field[[]any](t["spec"], "containers") {
 		names, images = append(names, field[string](c, "name")), append(images, field[string](c, "image"))
 	}
 	if i := slices.Index(names, cmp.Or(container, t.metadata("annotations", defaultContainerAnnotation), workloadName)); i >= 0 {
-		return images[i], nil
+		return images[i : i+1], nil
 	}
-	if images = slices.Compact(images); len(images) > 1 {
-		images = slices.DeleteFunc(images, func(image string) bool { name, _, _ := splitImage(image); return name != workloadName })
-	}
+	images = slices.Compact(images)
+	own := slices.DeleteFunc(slices.Clone(images), func(image string) bool { name, _, _ := splitImage(image); return name != workloadName })
 	switch {
 	case len(names) == 0:
-		return "", errors.New("has no pod template of its own")
+		return nil, errors.New("has no pod template of its own")
 	case container != "":
-		return "", fmt.Errorf("has no container %q, only %s", container, strings.Join(names, ", "))
-	case len(images) != 1:
-		return "", fmt.Errorf("has the containers %s: choose one with `container`, or with the pod annotation %s", strings.Join(names, ", "), defaultContainerAnnotation)
+		return nil, fmt.Errorf("has no container %q, only %s", container, strings.Join(names, ", "))
+	case len(own) == 1:
+		return own, nil
 	}
-	return images[0], nil
+	return images, nil
 }

@@ -31,13 +31,13 @@ func (r *targetRule) Queries(d rules.Deployment) []rules.Query {
 	if label := r.settings.SeriesSelection.VersionLabel; label != "" && !slices.Contains(by, label) {
 		by = append(by, label)
 	}
-	if r.doLabelsTell(d) || r.hasSlots() {
+	if r.doLabelsTell(d) || r.selectsTargets() {
 		named := cmp.Or(r.requests, r.targets)
-		if r.hasSlots() || r.settings.SeriesSelection.VersionJoin != nil {
+		if r.selectsTargets() || r.settings.SeriesSelection.VersionJoin != nil {
 			named = cmp.Or(r.targets, r.requests)
 		}
 		version = r.scope.SeriesOfDeployment(named, d).AggregatedExpr("count", "instance")
-		if r.settings.SeriesSelection.VersionJoin != nil && r.targets != nil && r.requests != nil { // an instance that pushes has no up
+		if (r.settings.SeriesSelection.VersionJoin != nil || r.selectsPods()) && r.targets != nil && r.requests != nil { // an instance that pushes has no up
 			version += " or " + r.scope.SeriesOfDeployment(r.requests, d).AggregatedExpr("count", "instance")
 		}
 	}
@@ -71,7 +71,12 @@ func (r *targetRule) restartsExpr(span time.Duration) string {
 	return fmt.Sprintf("sum(%s) or %s", r.allVersions(r.startTimes()).OverTimeExpr("changes", rules.Duration(span)), byCounter)
 }
 
-func (r *targetRule) hasSlots() bool { return len(r.settings.SeriesSelection.SlotMatchers) > 0 }
+// selectsTargets reports whether a target that is down is known to be the version's or not.
+func (r *targetRule) selectsTargets() bool {
+	return len(r.settings.SeriesSelection.SlotMatchers) > 0 || r.selectsPods()
+}
+
+func (r *targetRule) selectsPods() bool { return r.settings.SeriesSelection.PodLabel != "" }
 
 // doLabelsTell reports whether labels show which processes are those of the deployment.
 func (r *targetRule) doLabelsTell(d rules.Deployment) bool {
@@ -145,7 +150,7 @@ func (e *targetEvidence) add(at time.Time, got []rules.QueryResult) {
 	previous, counted := at.Add(-min(e.interval, at.Sub(e.deployedAt))), 0.0
 	for name, r := range e.read(got) {
 		i := e.byName[name]
-		if i == nil || i.pod != r.pod { // a new pod can get the address of an old one
+		if i == nil || i.pod != r.pod || e.selectsPods() && i.role == roleOther && r.isVersion { // a new pod can get the address of an old one, or its name too
 			i = &instance{name: name, host: r.host, pod: r.pod, since: previous, isNew: true}
 			if e.isLikelyVersion(at, r) {
 				i.role = roleVersion
@@ -211,7 +216,7 @@ func (e *targetEvidence) readTarget(up rules.Sample) reading {
 	if port := strings.LastIndex(host, ":"); port > 0 {
 		host = host[:port]
 	}
-	r := reading{host: cmp.Or(up.Labels["node"], host, "?"), pod: up.Labels["pod"], isDown: up.Value == 0, isOtherOnes: e.hasSlots()}
+	r := reading{host: cmp.Or(up.Labels["node"], host, "?"), pod: up.Labels["pod"], isDown: up.Value == 0, isOtherOnes: e.selectsTargets()}
 	if named := up.Labels[e.settings.SeriesSelection.VersionLabel]; named != "" {
 		r.isOtherOnes = strings.TrimPrefix(named, "v") != strings.TrimPrefix(e.version, "v")
 		r.isVersion = e.labelsTell && !r.isOtherOnes

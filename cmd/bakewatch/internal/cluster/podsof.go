@@ -13,11 +13,15 @@ import (
 // Pods are those that a version has, or had within the last hour.
 type Pods struct {
 	Workload    workload.ID
+	Owners      []workload.ID // see rollouts.Followed
 	ReplicaSets []string
-	Named       []NamedPod // of a StatefulSet or DaemonSet, whose names don't tell the revision
+	Named       []NamedPod // whose names don't tell the revision: of a StatefulSet or DaemonSet, or cut short
 	// Problem says why the lists may lack pods.
 	Problem podstate.Problem
 }
+
+// MaxPodPrefix is where Kubernetes cuts the name of a pod, before it adds five random characters.
+const MaxPodPrefix = 58
 
 // NamedPod is one life of a pod. A StatefulSet uses the name again.
 type NamedPod struct {
@@ -34,15 +38,13 @@ func (inv *Inventory) PodsOf(id rules.LaneID, version string) Pods {
 	m := l.mirror
 	m.mu.RLock()
 	defer m.mu.RUnlock()
-	found := Pods{Workload: l.Workload, Problem: m.problemAt(revisionResource(l.Workload), l.Workload.Namespace, m.now())}
-	if makesPods(l.Workload.Kind) {
-		found.Problem = cmp.Or(found.Problem, m.problemAt(podResource, l.Workload.Namespace, m.now()))
-	}
+	found := Pods{Workload: l.Workload, Owners: l.PodOwners, Problem: m.problemAt(revisionResource(l.Workload), l.Workload.Namespace, m.now())}
 	for _, owner := range l.PodOwners {
 		for _, states := range m.revisions[owner] {
 			switch r := states.latest(); {
 			case r == nil || l.NameRevision(*r) != version:
-			case makesPods(owner.Kind):
+			case makesPods(owner.Kind), len(r.Name) >= MaxPodPrefix:
+				found.Problem = cmp.Or(found.Problem, m.problemAt(podResource, l.Workload.Namespace, m.now()))
 				found.Named = append(found.Named, m.namePods(*r)...)
 			default:
 				found.ReplicaSets = append(found.ReplicaSets, r.Name)
@@ -55,7 +57,7 @@ func (inv *Inventory) PodsOf(id rules.LaneID, version string) Pods {
 }
 
 func (m *mirror) namePods(r workload.RevisionID) (named []NamedPod) {
-	for _, states := range m.pods[r.Owner] {
+	for _, states := range m.pods[parentOfPods(r)] {
 		if p := states.latest(); p != nil && p.isOf(r) {
 			named = append(named, NamedPod{p.name, p.createdAt, states.deletedAt()})
 		}

@@ -12,6 +12,7 @@ import (
 	"github.com/bakewatch/bakewatch/actions/authority"
 	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/cluster"
 	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/cluster/marks"
+	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/cluster/podselect"
 	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/daemon/clock"
 	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/daemon/intake"
 	"github.com/bakewatch/bakewatch/integrations/nats"
@@ -155,7 +156,8 @@ func (d *Daemon) newOwnerOfAllLanes(epoch uint64, journal watcher.Journal, onEnt
 	if d.cfg.WrapJournal != nil {
 		journal = d.cfg.WrapJournal(journal)
 	}
-	var sampler rules.Sampler = cluster.Sampler{Inventory: d.intake.Inventory, Next: d.prometheusSampler}
+	byPods := podselect.Sampler{PodsOf: d.intake.Inventory.PodsOf, FindPlan: d.partition.FindPlan, Next: d.prometheusSampler}
+	var sampler rules.Sampler = cluster.Sampler{Inventory: d.intake.Inventory, Next: byPods}
 	if d.cfg.WrapSampler != nil {
 		sampler = d.cfg.WrapSampler(sampler)
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/probe"
 	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/survey"
 	"github.com/bakewatch/bakewatch/rules"
+	"github.com/bakewatch/bakewatch/rules/promql"
 )
 
 const checkVersionsName = "versions"
@@ -30,11 +31,30 @@ func (c *ruleCheck) checkVersions(key string, s probe.Selector) {
 			withHint("%s", c.suggestVersionSelection(s, "remove version, to compare only with the time before")))
 	case c.selection.VersionJoin != nil:
 		c.checkJoin(*c.selection.VersionJoin, s)
+	case c.selection.PodLabel != "":
+		c.checkPods(key, s)
 	case len(c.selection.SlotMatchers) > 0:
 		c.checkSlots(key, s)
 	case c.spec.PlanSeriesSelectionUse != rules.IgnorePlanSeriesSelection && !strings.Contains(c.option(key), "$version"):
 		c.report(newFinding(LevelNote, checkVersionsName, "select.version", "versions can't be told apart, so rules compare only with the time before").
 			withHint("%s", c.suggestVersionSelection(s, "")))
+	}
+}
+
+// checkPods checks only the labels. Which pods a version has is the daemon's to know.
+func (c *ruleCheck) checkPods(key string, s probe.Selector) {
+	label, namespace := c.selection.PodLabel, promql.NamespaceLabelOf(c.selection.PodLabel)
+	_, isMatched := c.selection.LabelMatchers[namespace]
+	switch {
+	case c.overridesLabel(key, label):
+	case !c.hasLabel(s, label):
+		c.report(newFinding(LevelError, checkVersionsName, "select.pods", "%s has no label %s; its labels are %s", s.Metric, formatWord(label), formatWords(c.listLabels(s))).
+			withHint("set pods to the label with the pod's name"))
+	case !isMatched && !c.overridesLabel(key, namespace) && !c.hasLabel(s, namespace):
+		c.report(newFinding(LevelError, checkVersionsName, "select.pods", "%s has no label %s, so pods of other namespaces can't be left out", s.Metric, formatWord(namespace)).
+			withHint(`add the label or, if match selects only one namespace anyway, add %q = "" to it`, namespace))
+	default:
+		c.report(newFinding(LevelNote, checkVersionsName, "select.pods", "pods tell versions apart. These must be the workload's own: %s", formatWords(c.currentValues(label, s))))
 	}
 }
 
@@ -66,7 +86,7 @@ func (c *ruleCheck) warnOfSeriesWithoutVersion(key string, s probe.Selector, ver
 }
 
 func (c *ruleCheck) checkPartHasVersion(key string, part probe.Selector) {
-	if label := c.selection.VersionLabel; label != "" && !c.overridesLabel(key, label) && c.hadSeries(part) && !c.hasLabel(part, label) {
+	if label := cmp.Or(c.selection.VersionLabel, c.selection.PodLabel); label != "" && !c.overridesLabel(key, label) && c.hadSeries(part) && !c.hasLabel(part, label) {
 		c.report(newFinding(LevelError, checkVersionsName, key, "%s has no label %s, so no version has any %s", part.Metric, formatWord(label), key).
 			withHint("add the label, or use join in [select]"))
 	}

@@ -83,6 +83,7 @@ func newRuleTrial(plan rules.Plan, spec rules.RuleSpec, live rules.Deployment, e
 	t.start = end.Add(-min(time.Duration(spec.Window+spec.MinBreachDuration), maxEvaluatedInstants*t.step).Truncate(t.step))
 	live.OccurredAt = t.start.Add(-t.step)
 	plan.SeriesSelection.VersionLabel, plan.SeriesSelection.VersionJoin, plan.SeriesSelection.SlotMatchers = "", nil, nil
+	plan.SeriesSelection.PodLabel = ""
 	spec.ControlGroups, spec.WarmUpDuration = nil, 0
 	for _, spec.EvaluationMethod = range []string{"threshold", ""} {
 		built, err := probe.BuildRule(plan, spec)

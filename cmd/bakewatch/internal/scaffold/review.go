@@ -103,7 +103,7 @@ func describeWrongVersionSelection(s rules.SeriesSelection, c *survey.Candidate)
 }
 
 func tellsVersionsApart(s rules.SeriesSelection) bool {
-	return s.VersionLabel != "" || s.VersionJoin != nil || len(s.SlotMatchers) > 0
+	return s.VersionLabel != "" || s.VersionJoin != nil || len(s.SlotMatchers) > 0 || s.PodLabel != ""
 }
 
 func usesVersionSource(s rules.SeriesSelection, v survey.VersionSource) bool {

@@ -1,0 +1,54 @@
+package rollouts
+
+import (
+	"errors"
+
+	"github.com/bakewatch/bakewatch/integrations/kubernetes/workload"
+	"github.com/bakewatch/bakewatch/rules"
+)
+
+// revisionFacts are what only the cluster can tell a lane about a rollout.
+type revisionFacts struct {
+	// HealthyVersion was seen with all its pods available, and hasn't lost most of them since.
+	HealthyVersion string `json:"healthy,omitempty"`
+	// Substance is workload.Template.HashSubstance of Version.
+	Version      string `json:"version,omitempty"`
+	Substance    string `json:"substance,omitempty"`
+	IsAdjustment bool   `json:"adjustment,omitempty"`
+}
+
+// withRevisionFacts follows each step of the record. It completes the event, if there is one.
+func (r record) withRevisionFacts(s *snapshot, event *rules.Deployment) record {
+	f := &r.Facts
+	name, _ := r.FirstConfigurations.Name(s.version)
+	isCurrent := name == r.Version && s.versionErr == nil
+	if isCurrent && f.Version != name || r.Version == "" {
+		f.IsAdjustment = f.Version != "" && s.substance != "" && f.Substance == s.substance
+		f.Version, f.Substance = r.Version, s.substance
+	}
+	switch {
+	case event != nil:
+		event.WasPreviousHealthy = f.HealthyVersion != "" && f.HealthyVersion == event.PreviousVersion
+		event.IsAdjustment = f.IsAdjustment && f.Version == event.Version
+	case !isCurrent:
+	case s.state == workload.RolloutComplete:
+		f.HealthyVersion = name
+	case s.isMostlyDown && f.HealthyVersion == name:
+		f.HealthyVersion = ""
+	}
+	return r
+}
+
+// predatesNameOf reports whether an earlier build stored the record, and had no name for the template. That is no rollout.
+func (r record) predatesNameOf(s *snapshot) bool {
+	return r.Workload == s.id() && r.Facts == revisionFacts{} && s.version.IsUnnamed
+}
+
+// readVersion refuses a name that the plan would look for in the metrics, and never find.
+func (m laneMatch) readVersion(w workload.Workload) (workload.Version, error) {
+	version, err := w.Version(m.container)
+	if version.IsUnnamed && m.readsVersionLabel {
+		return workload.Version{}, errors.New(w.String() + " has no version that a label could show: use pods in the plan's [select], or set `container` to one with a tag other than latest")
+	}
+	return version, err
+}
