@@ -24,3 +24,14 @@ func TestConfigurationIsJudgedAsRedeploymentOfItsVersion(t *testing.T) {
 			"the first configuration", l.AnnouncedName(version), version)
 	}
 }
+
+func TestPodsTellConfigurationsApartAndAnAdjustmentOnlyAsks(t *testing.T) {
+	for want, isAdjustment := range map[string]bool{"auto": false, "ask": true} {
+		l, name := newLaneHarness(t, watchertest.NewPlan(withAutoRollbackElseVoting)), rules.NameConfiguration("1", "5d41402a")
+		l.plan.SeriesSelection = rules.SeriesSelection{PodLabel: "pod"}
+		l.submitDeploymentEvent(name, rules.DeploymentFinished, withPreviousVersion("1"), seenHealthy, func(d *rules.Deployment) { d.IsAdjustment = isAdjustment })
+		judged := l.OpenWatch.CurrentlyJudgedDeployment()
+		l.submitVerdicts(rules.VerdictBreached)
+		assertEntryLabelsOfSteps(t, "judged", judged.Version, name, "$version", judged.PlaceholderValues()["version"], "1", "power", l.OpenWatch.Ruling.Power.String(), want)
+	}
+}

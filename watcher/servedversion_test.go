@@ -72,3 +72,30 @@ func TestUpgradeGivesNoTargetToAWatchWithAnOldRuling(t *testing.T) {
 	l.findServedVersion("1")
 	assertEntryLabelsOfSteps(t, "still breached", l.submitVerdicts(rules.VerdictBreached), "")
 }
+
+func seenHealthy(d *rules.Deployment) { d.WasPreviousHealthy = true }
+
+func TestRevisionThatTheClusterShowedHealthyIsATargetUnlessTheLaneKnowsBetter(t *testing.T) {
+	for want, past := range map[string]func(*laneHarness){
+		"auto 2": func(*laneHarness) {},
+		"auto 1": func(l *laneHarness) {
+			l.deployAndPass("1").submitDeploymentEvent("2", rules.DeploymentFinished)
+			l.submitVerdicts(rules.VerdictBreached)
+			l.endRollback(actions.ResultDone)
+		},
+		"notify 2": func(l *laneHarness) {
+			l.submitDeploymentEvent("3", rules.DeploymentStarted, func(d *rules.Deployment) { d.IsReversible = new(false) })
+			l.submitDeploymentEvent("3", rules.DeploymentCancelled)
+		},
+		"ask 1": func(l *laneHarness) {
+			l.submitDeploymentEvent("2", rules.DeploymentFinished, withPreviousVersion("1"), seenHealthy)
+		},
+	} {
+		l := newLaneHarness(t, watchertest.NewPlan(withAutoRollbackElseVoting))
+		past(l)
+		l.advanceClock(time.Minute).submitDeploymentEvent("9", rules.DeploymentFinished, withPreviousVersion("2"), seenHealthy)
+		l.Lane = watcher.RebuildLane(l.ID, watchertest.SelectEntriesReadOnRestart(l.entries))
+		l.submitVerdicts(rules.VerdictBreached)
+		assertEntryLabelsOfSteps(t, "the ruling", l.OpenWatch.Ruling.Power.String()+" "+l.OpenWatch.Ruling.RollbackTarget.Version, want)
+	}
+}
