@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/bakewatch/bakewatch/actions"
+	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/probe"
 	"github.com/bakewatch/bakewatch/configs"
 	"github.com/bakewatch/bakewatch/integrations/kubernetes"
 	"github.com/bakewatch/bakewatch/rules"
@@ -47,8 +48,8 @@ func dryRunRollback(ctx context.Context, options actions.ExecutorOptions, servic
 		return errors.New(err.Error()) // no key of the plan is to blame
 	}
 	x, err := factory.NewExecutor(rollback.ExecutorOptions, actions.RollbackSubject{Service: service})
-	if checker, ok := x.(actions.RollbackChecker); ok && err == nil {
-		return checker.CheckRollback(ctx)
+	if err != nil {
+		return err
 	}
-	return err
+	return probe.TryRollback(ctx, x)
 }

@@ -1,76 +1,192 @@
 package kubernetes
 
 import (
+	"cmp"
 	"context"
+	"encoding/json"
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/labels"
+	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/schema"
+	"k8s.io/client-go/dynamic"
 
 	"github.com/bakewatch/bakewatch/actions"
+	"github.com/bakewatch/bakewatch/integrations/kubernetes/internal/undo"
 	"github.com/bakewatch/bakewatch/integrations/kubernetes/workload"
 )
 
 var configMapResource = schema.GroupVersionResource{Version: "v1", Resource: "configmaps"}
 
-// maxApplyDuration is how much later than its workload one deployment may create a ConfigMap.
-const maxApplyDuration = time.Minute
+const (
+	restoredAnnotation = "bakewatch.dev/restored-for"
+	storeTimeout       = 5 * time.Second // most rollbacks can do without the copies
+)
 
-func (x *executor) getConfigMap(ctx context.Context, name string) (*unstructured.Unstructured, error) {
-	configMap, err := x.Client.Resource(configMapResource).Namespace(x.namespace).Get(ctx, name, metav1.GetOptions{})
-	return configMap, classifyReadError(err)
+func (x *executor) configMaps() dynamic.ResourceInterface {
+	return x.Client.Resource(configMapResource).Namespace(x.namespace)
 }
 
-// checkConfigMapsExist refuses a revision whose pods can't start. A ConfigMap that can't be read doesn't stop a rollback.
-func (x *executor) checkConfigMapsExist(ctx context.Context, target workload.Revision) error {
-	for name, isRequired := range target.Template.ConfigMaps() {
-		if _, err := x.getConfigMap(ctx, name); isRequired && apierrors.IsNotFound(err) {
-			return actions.MarkErrorPermanent(fmt.Errorf("%s needs the ConfigMap %s/%s, which was deleted: deploy both again", x.subject.TargetVersion, x.namespace, name))
+func getConfigMap(ctx context.Context, configMaps dynamic.ResourceInterface, name string) (*undo.ConfigMap, error) {
+	object, err := configMaps.Get(ctx, name, metav1.GetOptions{})
+	if err != nil {
+		return nil, classifyReadError(err)
+	}
+	var c undo.ConfigMap
+	return &c, runtime.DefaultUnstructuredConverter.FromUnstructured(object.Object, &c)
+}
+
+// getConfigMaps returns those of the workload's template that exist.
+func getConfigMaps(ctx context.Context, client dynamic.Interface, w workload.Workload) (present []*undo.ConfigMap, _ error) {
+	for _, name := range slices.Sorted(maps.Keys(w.Template().ConfigMaps())) {
+		if c, err := getConfigMap(ctx, client.Resource(configMapResource).Namespace(w.GetNamespace()), name); err == nil {
+			present = append(present, c)
+		} else if !apierrors.IsNotFound(err) {
+			return nil, err
+		}
+	}
+	return present, nil
+}
+
+func (x *executor) loadHistory(ctx context.Context, w workload.Workload, target workload.Template) (history undo.History, _ error) {
+	if x.copies == nil || len(target.ConfigMaps()) == 0 {
+		return history, nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, storeTimeout)
+	defer cancel()
+	stored, _, err := x.copies.Get(ctx, string(w.GetUID()))
+	_ = json.Unmarshal(stored, &history) // what can't be read is no copy
+	return history, classifyReadError(err)
+}
+
+type configMapWrite struct {
+	live, wanted *undo.ConfigMap // live is nil if it was deleted
+	isRequired   bool            // the target's pods can't start without this write
+}
+
+// planConfigMaps refuses a revision whose pods can't start. A ConfigMap that Bakewatch may not read doesn't stop a rollback.
+func (x *executor) planConfigMaps(ctx context.Context, w workload.Workload, target workload.Revision) (writes []configMapWrite, _ error) {
+	history, storeErr := x.loadHistory(ctx, w, target.Template)
+	isRequired := target.Template.ConfigMaps()
+	for _, name := range slices.Sorted(maps.Keys(isRequired)) {
+		live, err := getConfigMap(ctx, x.configMaps(), name)
+		past, isGone := history.Find(name, target.Template, w.Template()), apierrors.IsNotFound(err)
+		_, isStillUsed := w.Template().ConfigMaps()[name]
+		switch {
+		case storeErr != nil && (isGone && isRequired[name] || x.with.RestoreConfigMaps):
+			return nil, storeErr
+		case isGone && isRequired[name] && past.Last == nil:
+			return nil, actions.MarkErrorPermanent(fmt.Errorf("%s needs the ConfigMap %s/%s, which was deleted, and Bakewatch has no copy: deploy both again", x.subject.TargetVersion, x.namespace, name))
+		case past.Last == nil:
+		case isGone && (isRequired[name] || !isStillUsed): // first, because only this write can fail the rollback
+			writes = slices.Insert(writes, 0, configMapWrite{nil, past.Last, isRequired[name]})
+		case err != nil && actions.ClassifyError(err) != actions.ErrorClassPermanent:
+			return nil, err
+		case err != nil:
+		case x.hasWritten(live) && live.Hash() == past.Last.Hash(), x.whyNotRestored(ctx, w, live, past) == "":
+			writes = append(writes, configMapWrite{live: live, wanted: past.Last})
+		}
+	}
+	return writes, nil
+}
+
+// whyNotRestored returns "" if an edit in place may be undone.
+func (x *executor) whyNotRestored(ctx context.Context, w workload.Workload, live *undo.ConfigMap, past undo.Past) string {
+	switch {
+	case past.Brought == "":
+		return "the edit didn't come with this release"
+	case past.Brought != live.Hash():
+		return "it was edited again after the release"
+	}
+	return x.findObstacle(ctx, w, live)
+}
+
+// findObstacle is the part of whyNotRestored that is known before a release.
+func (x *executor) findObstacle(ctx context.Context, w workload.Workload, live *undo.ConfigMap) string {
+	switch {
+	case live.Immutable:
+		return "it is immutable"
+	case !x.with.RestoreConfigMaps:
+		return "the rollback's `with` lacks restore_configmaps = true"
+	}
+	switch user, err := x.findOtherUser(ctx, w, live.Name); {
+	case err != nil:
+		return fmt.Sprintf("Bakewatch can't see what else uses it: %v", err)
+	case user != "":
+		return user + " uses it too"
+	}
+	return ""
+}
+
+// findOtherUser looks at pods too, which stand for Jobs, and for the kinds that Bakewatch may not list.
+func (x *executor) findOtherUser(ctx context.Context, w workload.Workload, configMap string) (string, error) {
+	ownLabels, _ := labels.ConvertSelectorToLabelsMap(w.LabelSelector())
+	for _, kind := range slices.Concat(workloadKinds, []workload.Kind{{Name: "Pod", Resource: podResource}}) {
+		isPod := kind.Resource == podResource
+		list, err := x.Client.Resource(kind.Resource).Namespace(x.namespace).List(ctx, metav1.ListOptions{})
+		if !isPod && (apierrors.IsNotFound(err) || apierrors.IsForbidden(err)) {
+			continue
+		} else if err != nil {
+			return "", classifyReadError(err)
+		}
+		for _, object := range list.Items {
+			other := workload.Workload{Kind: kind, Unstructured: &object}
+			template, isOwn := other.Template(), other.GetUID() == w.GetUID()
+			if isPod {
+				template, isOwn = object.Object, ownLabels.AsSelector().Matches(labels.Set(object.GetLabels()))
+			}
+			if _, isUser := template.ConfigMaps()[configMap]; isUser && !isOwn {
+				return other.String(), nil
+			}
+		}
+	}
+	return "", nil
+}
+
+// writeConfigMaps can be repeated. If the API server refuses a write that the pods can start without, the rollback goes on.
+func (x *executor) writeConfigMaps(ctx context.Context, writes []configMapWrite) error {
+	for _, write := range writes {
+		name, err := write.wanted.Name, x.writeConfigMap(ctx, write)
+		if err == nil {
+			write.isRequired, err = false, classifyWriteError(handBack(ctx, x.configMaps(), name, write.wanted.ManagedFields))
+		}
+		switch {
+		case err == nil:
+		case actions.ClassifyError(err) != actions.ErrorClassPermanent:
+			return err
+		case write.isRequired:
+			return fmt.Errorf("%s needs the ConfigMap %s/%s, which was deleted: deploy both again. Creating it failed: %w", x.subject.TargetVersion, x.namespace, name, err)
+		default:
+			x.refusals[name] = err.Error()
 		}
 	}
 	return nil
 }
 
-// configurationNotes says where the target may run with another configuration than it passed with.
-func (x *executor) configurationNotes(ctx context.Context, w workload.Workload) (notes []string) {
-	revisions, err := x.listRevisionsOfVersion(ctx, w, x.subject.TargetVersion)
-	if err != nil || len(revisions) == 0 {
-		return nil
+func (x *executor) writeConfigMap(ctx context.Context, write configMapWrite) error {
+	c := *cmp.Or(write.live, write.wanted)
+	c.Annotations, c.ManagedFields = labels.Merge(c.Annotations, labels.Set{restoredAnnotation: x.nameRestore()}), nil
+	if write.live != nil {
+		undo.UpdateLastApplied(c.Annotations, c.Content(), write.wanted.Content())
+		return replaceFields(ctx, x.configMaps(), &c, map[string]any{"/metadata/annotations": c.Annotations, "/data": write.wanted.Data, "/binaryData": write.wanted.BinaryData})
 	}
-	target := revisions[max(0, slices.IndexFunc(revisions, w.IsStable))]
-	if w.IsAborted() && w.IsStable(target) {
-		notes = append(notes, fmt.Sprintf("%s is aborted, and stays degraded until you deploy another version than %s.", w, x.subject.FromVersion))
-	} else if current, _ := x.versionOf(w, w.Template()); current.Name != x.subject.TargetVersion {
-		return nil
+	object, err := runtime.DefaultUnstructuredConverter.ToUnstructured(&c)
+	if err == nil {
+		_, err = x.configMaps().Create(ctx, &unstructured.Unstructured{Object: object}, metav1.CreateOptions{FieldManager: workload.FieldManager})
 	}
-	restored, _ := x.versionOf(w, target.Template)
-	if slices.ContainsFunc(revisions, func(r workload.Revision) bool { other, _ := x.versionOf(w, r.Template); return other != restored }) {
-		notes = append(notes, fmt.Sprintf("%s was deployed with several configurations. Check that %s %s has the right one.", restored.Name, target.GetKind(), target.GetName()))
-	}
-	for _, name := range slices.Sorted(maps.Keys(target.Template.ConfigMaps())) {
-		switch configMap, err := x.getConfigMap(ctx, name); {
-		case apierrors.IsNotFound(err):
-		case err != nil:
-			notes = append(notes, fmt.Sprintf("Check whether the ConfigMap %s was edited. Bakewatch can't read it: %v.", name, err))
-		case wasEditedAfter(configMap, target.GetCreationTimestamp().Time):
-			notes = append(notes, fmt.Sprintf("The ConfigMap %s/%s was edited in place after %s was first deployed. The rollback doesn't undo that. If the edit is to blame, revert it and restart the pods.", x.namespace, name, restored.Name))
-		}
-	}
-	return notes
+	return classifyWriteError(err)
 }
 
-// wasEditedAfter is also true for a ConfigMap that was deleted and created again.
-func wasEditedAfter(configMap *unstructured.Unstructured, deployedAt time.Time) bool {
-	createdAt := configMap.GetCreationTimestamp().Time
-	return createdAt.Sub(deployedAt) > maxApplyDuration || slices.ContainsFunc(configMap.GetManagedFields(), func(write metav1.ManagedFieldsEntry) bool {
-		fields := fmt.Sprint(write.FieldsV1)
-		hasData := strings.Contains(fields, `"f:data"`) || strings.Contains(fields, `"f:binaryData"`)
-		return hasData && write.Time != nil && write.Time.After(deployedAt) && write.Time.After(createdAt)
-	})
+func (x *executor) nameRestore() string {
+	return x.subject.TargetVersion + " in watch " + x.subject.WatchID
+}
+
+func (x *executor) hasWritten(c *undo.ConfigMap) bool {
+	return c.Annotations[restoredAnnotation] == x.nameRestore()
 }

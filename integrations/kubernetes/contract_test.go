@@ -39,7 +39,7 @@ func TestExecutorKeepsTheContract(t *testing.T) {
 func startFakeAPIServer(t *testing.T, behavior contract.ToolBehavior) (contract.FakeTool, bool) {
 	const (
 		spec       = `"spec": {"template": {"spec": {"containers": [{"image": "checkout:%s"}]}}}`
-		deployment = `{"apiVersion": "apps/v1", "kind": "Deployment", "metadata": {"uid": "u", "generation": 1}, ` + spec + `,
+		deployment = `{"apiVersion": "apps/v1", "kind": "Deployment", "metadata": {"name": "checkout", "uid": "u", "generation": 1}, ` + spec + `,
 			"status": {"observedGeneration": 1, "replicas": 1, "updatedReplicas": 1, "availableReplicas": 1}}`
 		revisions = `{"kind": "ReplicaSetList", "items": [{"metadata": {"ownerReferences": [{"uid": "u", "controller": true}]}, ` + spec + `}]}`
 	)

@@ -10,6 +10,7 @@ import (
 
 	"github.com/bakewatch/bakewatch/actions"
 	"github.com/bakewatch/bakewatch/integrations/kubernetes/gitops"
+	"github.com/bakewatch/bakewatch/integrations/kubernetes/internal/undo"
 	"github.com/bakewatch/bakewatch/integrations/kubernetes/workload"
 )
 
@@ -31,6 +32,10 @@ type executor struct {
 	hasRestoredTemplate, hasAborted bool
 	heldOwner                       gitops.Ref
 	deletedPods                     []string
+	ownersBefore                    undo.Owners
+	restoredRevision                string
+	isWriteComplete                 bool
+	refusals                        map[string]string // why a ConfigMap couldn't be restored
 }
 
 // IsIdempotent is true: a rollback names its target, and changes nothing if that is there.

@@ -37,6 +37,8 @@ type testWorkload struct {
 	subject    actions.RollbackSubject
 	timeout    time.Duration
 	hold       string
+	copies     ConfigMapStore
+	restores   bool // ConfigMaps
 }
 
 // newTestWorkload deploys the versions. Its rollback goes from 2.0 to 1.0.
@@ -131,11 +133,12 @@ func (w *testWorkload) intercept(handle func(response http.ResponseWriter, r *ht
 func (w *testWorkload) newFactory() *executorFactory {
 	factory, err := (&Options{ConnectionOptions: ConnectionOptions{Kubeconfig: w.kubeconfig}}).BuildExecutorFactory("cluster", slog.New(slog.DiscardHandler))
 	w.must(err)
+	UseConfigMapStore(factory, w.copies)
 	return factory.(*executorFactory)
 }
 
 func (w *testWorkload) with() map[string]any {
-	return map[string]any{"namespace": w.admin.namespace, strings.ToLower(w.admin.kind.Name): "checkout", "hold": w.hold}
+	return map[string]any{"namespace": w.admin.namespace, strings.ToLower(w.admin.kind.Name): "checkout", "hold": w.hold, "restore_configmaps": w.restores}
 }
 
 func (w *testWorkload) newExecutor() *executor {

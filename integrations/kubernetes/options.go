@@ -52,6 +52,8 @@ type RollbackOptions struct {
 	ArgoRollout string `toml:"rollout" json:"rollout,omitempty" doc:"Name of an Argo Rollout, instead of a Deployment."`
 	Container   string `toml:"container" json:"container,omitempty" doc:"Container whose image has the version. Default: the only one, kubectl's default, or the one named like the workload."`
 	Hold        string `toml:"hold" json:"hold,omitempty" doc:"\"argocd\" or \"flux\": pauses the tool that manages the workload, until Git names another version."`
+
+	RestoreConfigMaps bool `toml:"restore_configmaps" json:"restore_configmaps,omitempty" doc:"Also undoes the release's edits of ConfigMaps that no other workload uses, unless they were edited again."`
 }
 
 // Check checks the options.
@@ -103,12 +105,13 @@ func (o *Options) BuildExecutorFactory(name string, log *slog.Logger) (actions.E
 type executorFactory struct {
 	*Connection
 	gitOps *gitops.Client
+	copies ConfigMapStore // nil outside the daemon
 	log    *slog.Logger
 }
 
 // NewExecutor makes the executor for one subject.
 func (f *executorFactory) NewExecutor(with map[string]any, subject actions.RollbackSubject) (actions.Executor, error) {
-	x := &executor{executorFactory: f, subject: subject}
+	x := &executor{executorFactory: f, subject: subject, refusals: map[string]string{}}
 	if err := outbound.DecodeAndCheckRollbackOptions(with, &x.with); err != nil {
 		return nil, err
 	}

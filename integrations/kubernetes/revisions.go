@@ -91,8 +91,9 @@ func (x *executor) CheckTargetExists(ctx context.Context) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	if err := cmp.Or(x.checkImageIsPinned(w, target.Template), x.checkConfigMapsExist(ctx, target)); err != nil {
+	caveat, err := x.checkConfigMaps(ctx, w, target)
+	if err := cmp.Or(x.checkImageIsPinned(w, target.Template), err); err != nil {
 		return "", err
 	}
-	return fmt.Sprintf("%s has it as revision %d", w, target.Number), nil
+	return fmt.Sprintf("%s has it as revision %d%s", w, target.Number, caveat), nil
 }

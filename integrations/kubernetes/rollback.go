@@ -8,6 +8,7 @@ import (
 	"time"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/bakewatch/bakewatch/actions"
 	"github.com/bakewatch/bakewatch/integrations/kubernetes/workload"
@@ -56,6 +57,7 @@ func (x *executor) takeNextStep(ctx context.Context, key string) error {
 	if err != nil {
 		return err
 	}
+	x.completeWrite(ctx, w, key)
 	version, err := x.versionOf(w, w.Template())
 	x.firstSeenConfiguration = cmp.Or(x.firstSeenConfiguration, version.Configuration)
 	switch {
@@ -99,13 +101,22 @@ func (x *executor) restoreRevision(ctx context.Context, w workload.Workload, tar
 	if err := w.CheckCanRollOut(); err != nil {
 		return actions.MarkErrorPermanent(err)
 	}
-	if err := cmp.Or(x.checkImageIsPinned(w, target.Template), x.checkConfigMapsExist(ctx, target)); err != nil {
+	writes, err := x.planConfigMaps(ctx, w, target)
+	if err := cmp.Or(x.checkImageIsPinned(w, target.Template), err); err != nil {
 		return err
 	}
 	if err := x.holdGitOps(ctx, w, key); err != nil {
 		return err
 	}
-	return x.writeTemplate(ctx, w, target.Template, key)
+	if len(writes) > 0 { // if the template is refused, the bad version must not be left with the target's ConfigMaps
+		if err := x.writeTemplate(ctx, w, target, key, metav1.DryRunAll); err != nil {
+			return err
+		}
+	}
+	if err := x.writeConfigMaps(ctx, writes); err != nil {
+		return err
+	}
+	return x.writeTemplate(ctx, w, target, key)
 }
 
 // finishRollout is for a workload that has the target's template. It helps where the controller would wait forever.

@@ -11,8 +11,10 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/client-go/dynamic"
 
 	"github.com/bakewatch/bakewatch/actions"
+	"github.com/bakewatch/bakewatch/integrations/kubernetes/internal/undo"
 	"github.com/bakewatch/bakewatch/integrations/kubernetes/workload"
 )
 
@@ -34,15 +36,32 @@ func (x *executor) isAnnotated(w workload.Workload, key string) bool {
 }
 
 // writeTemplate replaces the whole template. A merge would keep what the bad version added.
-func (x *executor) writeTemplate(ctx context.Context, w workload.Workload, t workload.Template, key string) error {
+func (x *executor) writeTemplate(ctx context.Context, w workload.Workload, target workload.Revision, key string, dryRun ...string) error {
 	annotations := map[string]string{}
 	maps.Copy(annotations, w.GetAnnotations())
 	annotations[workload.RollbackKeyAnnotation], annotations[workload.RollbackReasonAnnotation] = key, x.describeReason()
-	return classifyWriteError(x.patchWorkload(ctx, types.JSONPatchType, []map[string]any{
-		{"op": "add", "path": "/metadata/resourceVersion", "value": w.GetResourceVersion()},
-		{"op": "add", "path": "/metadata/annotations", "value": annotations},
-		{"op": "add", "path": "/spec/template", "value": t},
-	}))
+	annotations[workload.RollbackHashAnnotation] = target.Template.Hash()
+	// The controller would copy the bad release's cause to the target. If Git has one cause for both, it must stay in sync.
+	if x.heldOwner.Name == "" || annotations[changeCauseAnnotation] != target.GetAnnotations()[changeCauseAnnotation] {
+		delete(annotations, changeCauseAnnotation)
+	}
+	inSpec := func(t map[string]any) map[string]any { return map[string]any{"spec": map[string]any{"template": t}} }
+	undo.UpdateLastApplied(annotations, inSpec(w.Template()), inSpec(target.Template))
+	x.ownersBefore, x.restoredRevision = w.GetManagedFields(), target.GetName()
+	fields := map[string]any{"/metadata/annotations": annotations, "/spec/template": target.Template}
+	return replaceFields(ctx, x.Client.Resource(w.Kind.Resource).Namespace(x.namespace), w, fields, dryRun...)
+}
+
+func replaceFields(ctx context.Context, objects dynamic.ResourceInterface, read metav1.Object, valuesByPath map[string]any, dryRun ...string) error {
+	patch := []map[string]any{{"op": "add", "path": "/metadata/resourceVersion", "value": read.GetResourceVersion()}}
+	for _, path := range slices.Sorted(maps.Keys(valuesByPath)) {
+		patch = append(patch, map[string]any{"op": "add", "path": path, "value": valuesByPath[path]})
+	}
+	body, err := json.Marshal(patch)
+	if err == nil {
+		_, err = objects.Patch(ctx, read.GetName(), types.JSONPatchType, body, metav1.PatchOptions{FieldManager: workload.FieldManager, DryRun: dryRun})
+	}
+	return classifyWriteError(err)
 }
 
 func (x *executor) setArgoStatusFlag(ctx context.Context, w workload.Workload, flag string) error {

@@ -9,15 +9,25 @@ import (
 // LastTemplateChange returns the field manager that wrote last, of those that own a part of the pod template.
 // It is a guess: the time is that of the manager's last write to any field, and removing a field leaves no trace.
 func (w Workload) LastTemplateChange() (manager string, at time.Time) {
+	var rolledBackAt time.Time // a rollback hands the template's fields back, and keeps only its annotations
 	for _, entry := range field[[]any](w.Object, "metadata", "managedFields") {
 		owned := field[map[string]any](entry, "fieldsV1", "f:spec", "f:template")
 		wroteAt, _ := time.Parse(time.RFC3339, field[string](entry, "time"))
 		if owned != nil && (wroteAt.After(at) || wroteAt.Equal(at) && strings.Contains(fmt.Sprint(owned), "f:image:")) {
 			manager, at = field[string](entry, "manager"), wroteAt
 		}
+		if field[string](entry, "manager") == FieldManager && field[string](entry, "subresource") == "" {
+			rolledBackAt = wroteAt
+		}
+	}
+	if !rolledBackAt.IsZero() && !rolledBackAt.Before(at) && w.GetAnnotations()[RollbackHashAnnotation] == w.Template().hash() {
+		return FieldManager, rolledBackAt
 	}
 	return manager, at
 }
+
+// Hash returns what a Version has as its Configuration.
+func (t Template) Hash() string { return t.hash() }
 
 // LastProgressUpdate returns when a Deployment last made progress or missed its deadline.
 func (w Workload) LastProgressUpdate() (at time.Time) {

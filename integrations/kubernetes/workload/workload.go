@@ -31,6 +31,7 @@ const (
 	FieldManager             = "bakewatch"
 	RollbackKeyAnnotation    = "bakewatch.dev/rollback-key"
 	RollbackReasonAnnotation = "bakewatch.dev/rollback-reason"
+	RollbackHashAnnotation   = "bakewatch.dev/rollback-template"
 )
 
 // Workload is an object as it was read from the API server.

@@ -132,6 +132,8 @@ func describeDryRun(kind, key, name, confirmed string, err error) Finding {
 		return newFinding(LevelNote, kind, key, "%s %s: %s", kind, name, confirmed)
 	case errors.Is(err, actions.ErrNoDryRun):
 		return newFinding(LevelNote, kind, key, "%s %s was not tried: %v", kind, name, err)
+	case errors.Is(err, probe.ErrIncomplete):
+		return newFinding(LevelWarning, kind, key, "%s %s: %v", kind, name, err)
 	case isKeyWrong && kind == "executor":
 		return newFinding(LevelError, kind, key, "%s %s would fail: %v", kind, name, refusal.Err).withHint("%s", refusal.Hint)
 	case actions.ClassifyError(err) == actions.ErrorClassPermanent:

@@ -3,7 +3,9 @@ package probe
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/bakewatch/bakewatch/actions"
 	"github.com/bakewatch/bakewatch/rules"
@@ -27,10 +29,24 @@ func FailedFor(err error, reasons ...rules.QueryErrorReason) bool {
 	return is && slices.Contains(reasons, failed.Reason)
 }
 
+// ErrIncomplete means that a rollback would work, but leave something undone.
+var ErrIncomplete = errors.New("its dry run passed, with limits")
+
+type caveatLister interface {
+	RollbackCaveats(context.Context) []string
+}
+
 // TryRollback returns actions.ErrNoDryRun if the executor has none.
 func TryRollback(ctx context.Context, executor actions.Executor) error {
-	if checker, ok := executor.(actions.RollbackChecker); ok {
-		return checker.CheckRollback(ctx)
+	checker, ok := executor.(actions.RollbackChecker)
+	if !ok {
+		return actions.ErrNoDryRun
 	}
-	return actions.ErrNoDryRun
+	err := checker.CheckRollback(ctx)
+	if lister, ok := executor.(caveatLister); ok && err == nil {
+		if caveats := lister.RollbackCaveats(ctx); len(caveats) > 0 {
+			return fmt.Errorf("%w. %s", ErrIncomplete, strings.TrimSuffix(strings.Join(caveats, " "), "."))
+		}
+	}
+	return err
 }

@@ -105,7 +105,9 @@ func (r Request) withExecutor(rollback rules.RollbackSpec, ask func(context.Cont
 
 // dryRunExecutor falls back on asking for the live version, which shows at least that the tool answers.
 func dryRunExecutor(ctx context.Context, executor actions.Executor) (string, error) {
-	if err := probe.TryRollback(ctx, executor); !errors.Is(err, actions.ErrNoDryRun) {
+	if err := probe.TryRollback(ctx, executor); errors.Is(err, probe.ErrIncomplete) {
+		return err.Error(), nil // no reason to stop a release
+	} else if !errors.Is(err, actions.ErrNoDryRun) {
 		return "its dry run passed", err
 	}
 	version, err := executor.LiveVersion(ctx)

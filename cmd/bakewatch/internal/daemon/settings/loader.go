@@ -96,6 +96,7 @@ func (l *Loader) newSnapshot(set configs.LoadedConfig) (*Snapshot, error) {
 		if err != nil {
 			problems = append(problems, fmt.Errorf("[executor.%s]: %w", name, err))
 		}
+		kubernetes.UseConfigMapStore(binder, ConfigMapStore{l.Facts})
 		f.Executors[name] = binder
 	}
 	for name, tool := range set.DaemonConfig.Channels {
