@@ -64,7 +64,9 @@ func (h *History) Observe(w workload.Workload, configMaps []*ConfigMap, now time
 	current := last
 	if configuration := w.Template().Hash(); last.Configuration != configuration || last.Uses == nil {
 		current = release{Configuration: configuration, Uses: map[string]use{}}
-		current.Deployed.By, current.Deployed.At = w.LastTemplateChange()
+		if len(h.Releases) > 0 { // the first has no way back, so it claims no edit
+			current.Deployed.By, current.Deployed.At = w.LastTemplateChange()
+		}
 		h.Releases = append(h.Releases[max(0, len(h.Releases)+1-maxReleases):], current)
 	}
 	isNeeded := w.Template().ConfigMaps()
@@ -86,10 +88,10 @@ func (u use) withEdit(hash string, edit, deployed write) use {
 	return u
 }
 
-// beginUse takes the last edit away from the release before, if it is part of this one. If it fits both, the nearer gets it.
+// beginUse takes the last edit away from the release before, if it is part of this one.
 func (r release) beginUse(c *ConfigMap, before release) {
 	u, hash := before.Uses[c.Name], c.Hash()
-	isTaken := u.Brought == hash && u.Edit.At.Sub(before.Deployed.At) < r.Deployed.At.Sub(u.Edit.At)
+	isTaken := u.Brought == hash && r.Deployed.At.Sub(u.Edit.At) > maxLag
 	if isTaken || !u.Edit.isPartOf(r.Deployed) {
 		r.Uses[c.Name] = use{Found: hash, Last: hash}
 		return

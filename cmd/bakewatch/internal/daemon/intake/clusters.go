@@ -18,10 +18,14 @@ import (
 // FollowClusters starts again after each reload, because the plans say which workloads count.
 func (r *Receiver) FollowClusters(ctx context.Context, owner *loop.Owner) error {
 	defer r.Inventory.Stop()
+	keeper := kubernetes.NewConfigMapKeeper(settings.ConfigMapStore{Facts: r.Facts}, r.Log)
+	var keeping sync.WaitGroup
+	defer keeping.Wait()
+	keeping.Go(func() { keeper.Run(ctx) })
 	for ctx.Err() == nil {
 		config := r.Settings.Load()
 		r.Inventory.Track(ctx, listConnectedSources(config))
-		r.followClustersUntilReload(ctx, owner, config)
+		r.followClustersUntilReload(ctx, owner, keeper, config)
 	}
 	return nil
 }
@@ -35,7 +39,7 @@ func listConnectedSources(config *settings.Snapshot) (sources []cluster.Source) 
 	return sources
 }
 
-func (r *Receiver) followClustersUntilReload(ctx context.Context, owner *loop.Owner, config *settings.Snapshot) {
+func (r *Receiver) followClustersUntilReload(ctx context.Context, owner *loop.Owner, keeper *kubernetes.ConfigMapKeeper, config *settings.Snapshot) {
 	ctx, cancel := config.UntilReplaced(ctx)
 	defer cancel()
 	// These events don't pass through NATS, so they can't be forged there and need no signature.
@@ -58,11 +62,15 @@ func (r *Receiver) followClustersUntilReload(ctx context.Context, owner *loop.Ow
 			problems.Set(1)
 			continue
 		}
+		onFollowed := func(f rollouts.Followed) {
+			r.Inventory.SetFollowed(source.Name, f)
+			keeper.Follow(ctx, source.Name, connection.Client, f.Workload, string(f.UID)+f.Version)
+		}
 		following.Go(func() {
 			rollouts.Follow(ctx, rollouts.Config{
 				Source: source, Client: connection.Client, Plans: listPlansWithWorkloads(config), ResolveAliases: config.ResolveAliases,
 				Store: rolloutStore{r.Facts, source.Name + " "}, Announce: announce,
-				OnFollowed: func(f rollouts.Followed) { r.Inventory.SetFollowed(source.Name, f) }, OnListed: func() { r.Inventory.SetListed(source.Name) },
+				OnFollowed: onFollowed, OnListed: func() { r.Inventory.SetListed(source.Name) },
 				SetProblemCount: func(n int) { problems.Set(float64(n)) }, Now: r.Clock.Now, Log: r.Log.With("source", source.Name),
 			})
 		})
