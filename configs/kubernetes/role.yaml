@@ -18,14 +18,14 @@ rules:
   - apiGroups: [argoproj.io]
     resources: [rollouts/status]
     verbs: [patch]
-  # Find the revision to go back to (list), and the revision of each pod (watch).
+  # Find the revision to go back to (list) and that of each pod (watch). Show a rollback in `rollout history` (patch).
   - apiGroups: [apps]
     resources: [replicasets, controllerrevisions]
-    verbs: [list, watch]
-  # Notice that its ConfigMaps were edited or deleted (get, list, watch), and bring them back (create, patch).
+    verbs: [list, watch, patch]
+  # Notice that its ConfigMaps were edited or deleted (get, watch), and bring them back (create, patch).
   - apiGroups: [""]
     resources: [configmaps]
-    verbs: [get, list, watch, create, patch]
+    verbs: [get, watch, create, patch]
   # Judge the state of pods (list, watch). Unblock a StatefulSet whose pod never becomes ready (delete).
   - apiGroups: [""]
     resources: [pods]

@@ -53,13 +53,15 @@ func (w *testWorkload) useRole(rights []right) {
 	w.waitUntil(func() bool { return x.checkRights(w.Context(), []right{marker}) == nil })
 }
 
-// isNeededByEveryRollback leaves out the rights to follow the cluster, and to bring ConfigMaps back.
+// isNeededByEveryRollback leaves out the rights to follow the cluster, to write the change cause, and to bring ConfigMaps back.
 func isNeededByEveryRollback(r right, kind workload.Kind) bool {
 	switch r.resource.Resource {
 	case "events", "canaries":
 		return false
 	case "configmaps":
 		return r.verb == "get"
+	case kind.RevisionResource.Resource:
+		return r.verb == "list"
 	case kind.Resource.Resource:
 		return r.verb != "list" && r.verb != "watch"
 	}

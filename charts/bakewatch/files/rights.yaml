@@ -4,8 +4,8 @@ workloads:
   - {apiGroups: [argoproj.io], resources: [rollouts], verbs: [get, patch, list, watch]}
   - {apiGroups: [argoproj.io], resources: [rollouts/status], verbs: [patch]}
   - {apiGroups: [flagger.app], resources: [canaries], verbs: [list, watch]}
-  - {apiGroups: [apps], resources: [replicasets, controllerrevisions], verbs: [list, watch]}
-  - {apiGroups: [""], resources: [configmaps], verbs: [get, list, watch, create, patch]}
+  - {apiGroups: [apps], resources: [replicasets, controllerrevisions], verbs: [list, watch, patch]}
+  - {apiGroups: [""], resources: [configmaps], verbs: [get, watch, create, patch]}
   - {apiGroups: [""], resources: [pods], verbs: [list, watch, delete]}
   - {apiGroups: [""], resources: [events], verbs: [list, watch, create]}
 gitops:
