@@ -12,6 +12,11 @@ import (
 	"strings"
 )
 
+const maxConfigMapBytes = 1 << 20
+
+// unreadable stands for a remote base or a missing file. Like a variable, it may hide anything.
+const unreadable = "${}"
+
 // readArtifact returns the documents that a Kustomization uses, from the .tar.gz that Flux has made of its source.
 func readArtifact(body io.Reader, folder string) ([]any, error) {
 	unzipped, err := gzip.NewReader(body)
@@ -26,7 +31,7 @@ func readArtifact(body io.Reader, folder string) ([]any, error) {
 		} else if err != nil {
 			return nil, err
 		}
-		if extension := path.Ext(header.Name); extension == ".yaml" || extension == ".yml" {
+		if isYAML(header.Name) || header.Typeflag == tar.TypeReg && header.Size <= maxConfigMapBytes {
 			text, err := io.ReadAll(archive)
 			if err != nil {
 				return nil, err
@@ -48,10 +53,13 @@ func (files yamlFiles) read(name string, visited map[string]bool) (documents []a
 	visited[name] = true
 	var next []string
 	if text, isFile := files[name]; !isFile {
-		next = files.listFolder(name)
+		if next = files.listFolder(name); len(next) == 0 {
+			return []any{unreadable}, nil
+		}
 	} else if documents, err = parseYAML(text); err != nil {
 		return nil, fmt.Errorf("%s is not valid YAML", name)
 	} else if isKustomizationFile(name) && len(documents) > 0 {
+		files.insertConfigFiles(documents[0], path.Dir(name))
 		for _, key := range []string{"resources", "bases", "components", "patches", "patchesStrategicMerge", "patchesJson6902", "transformers"} {
 			for _, entry := range field[[]any](documents[0], key) {
 				next = append(next, path.Join(path.Dir(name), field[string](entry)+field[string](entry, "path")))
@@ -68,13 +76,34 @@ func (files yamlFiles) read(name string, visited map[string]bool) (documents []a
 	return documents, nil
 }
 
+// insertConfigFiles replaces the names of the files that a kustomization.yaml makes ConfigMaps of with their texts.
+func (files yamlFiles) insertConfigFiles(kustomization any, folder string) {
+	for _, generator := range field[[]any](kustomization, "configMapGenerator") {
+		for _, list := range []string{"envs", "files"} {
+			entries := field[[]any](generator, list)
+			for i, entry := range entries {
+				key, name, hasKey := strings.Cut(field[string](entry), "=")
+				if !hasKey {
+					key, name = map[string]string{"files": path.Base(key)}[list], key
+				}
+				entries[i] = unreadable
+				if text, exists := files[path.Join(folder, name)]; exists {
+					entries[i] = configFile{key, text}
+				}
+			}
+		}
+	}
+}
+
+func isYAML(name string) bool { return path.Ext(name) == ".yaml" || path.Ext(name) == ".yml" }
+
 // listFolder returns a folder's kustomization.yaml, or else all files below it.
 func (files yamlFiles) listFolder(folder string) (names []string) {
 	for name := range files {
 		if isKustomizationFile(name) && path.Dir(name) == folder {
 			return []string{name}
 		}
-		if strings.HasPrefix(name, strings.TrimSuffix(folder, "/")+"/") {
+		if isYAML(name) && strings.HasPrefix(name, strings.TrimSuffix(folder, "/")+"/") {
 			names = append(names, name)
 		}
 	}
@@ -83,5 +112,5 @@ func (files yamlFiles) listFolder(folder string) (names []string) {
 }
 
 func isKustomizationFile(name string) bool {
-	return strings.HasPrefix(path.Base(name), "kustomization.y")
+	return isYAML(name) && strings.HasPrefix(path.Base(name), "kustomization.y")
 }

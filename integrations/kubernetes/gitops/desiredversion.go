@@ -3,8 +3,6 @@ package gitops
 import (
 	"cmp"
 	"context"
-	"crypto/sha256"
-	"fmt"
 	"maps"
 	"slices"
 )
@@ -18,7 +16,7 @@ type versionOrigin struct {
 
 // lookForOtherVersion reports whether the claim's origin names another version now. It notes in the claim what it has read.
 func (c *Client) lookForOtherVersion(ctx context.Context, owner *object, cl *claim) (bool, error) {
-	source, err := c.findSource(ctx, owner, ParseRef(cl.Workload))
+	source, err := c.findSource(ctx, owner, cl)
 	current := fingerprint(owner, source.revision)
 	if err == nil {
 		cl.FirstFingerprint = cmp.Or(cl.FirstFingerprint, current)
@@ -26,16 +24,23 @@ func (c *Client) lookForOtherVersion(ctx context.Context, owner *object, cl *cla
 	if current == cl.LastFingerprint {
 		return false, err
 	}
-	repository, badTag := splitImage(cl.BadVersion.Image)
-	tagsByPlace := map[string][]string{"spec": findTags(owner.Object["spec"], repository), "chart": findChartVersions(owner)}
+	var manifests []any
 	if source.readManifests != nil {
-		var manifests []any
 		manifests, err = source.readManifests(ctx)
-		tagsByPlace["source"] = findTags(manifests, repository)
 	}
 	if err == nil {
 		cl.LastFingerprint = current
 	}
+	if cl.Config != nil {
+		if err != nil {
+			return false, err
+		}
+		var isFixed bool
+		isFixed, cl.IsUnclear = cl.Config.compareWithGit(append(manifests, specWithoutPause(owner)))
+		return isFixed || cl.Config.HelmRelease == helmReleaseID(owner), nil
+	}
+	repository, badTag := splitImage(cl.BadVersion.Image)
+	tagsByPlace := map[string][]string{"spec": findTags(owner.Object["spec"], repository), "source": findTags(manifests, repository), "chart": findChartVersions(owner)}
 	if rendered := tagsByPlace["source"]; owner.GetKind() == kindApplication && len(rendered) > 0 { // Argo CD's answer is exact
 		cl.IsUnclear = false
 		return !slices.Contains(rendered, badTag), nil
@@ -54,9 +59,13 @@ func (c *Client) lookForOtherVersion(ctx context.Context, owner *object, cl *cla
 
 // fingerprint changes when the owner may deploy something else.
 func fingerprint(owner *object, revision string) string {
+	return hashText(toJSON(specWithoutPause(owner)) + revision)
+}
+
+func specWithoutPause(owner *object) map[string]any {
 	spec := maps.Clone(field[map[string]any](owner.Object, "spec"))
 	delete(spec, pauseField(owner)[1])
-	return fmt.Sprintf("%.6x", sha256.Sum256([]byte(toJSON(spec)+revision)))
+	return spec
 }
 
 // findChartVersions is for charts that are numbered like their image. Values from elsewhere may set another tag.

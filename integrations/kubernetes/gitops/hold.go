@@ -3,6 +3,7 @@ package gitops
 import (
 	"context"
 	"encoding/json"
+	"maps"
 	"slices"
 	"time"
 
@@ -34,6 +35,9 @@ type claim struct {
 	FirstFingerprint string `json:"first"`
 	LastFingerprint  string `json:"last,omitempty"`
 	IsUnclear        bool   `json:"unclear,omitempty"` // whether Git named BadVersion at LastFingerprint
+
+	Config  *configChanges `json:"config,omitempty"` // nil if the release changed the image's tag
+	Stopped *string        `json:"stops,omitempty"`  // see describeStopped; nil before the first review
 }
 
 func pauseField(owner *object) []string {
@@ -112,6 +116,35 @@ const firstReadTimeout = 2 * time.Second
 // Hold pauses the owner of a workload for the rollback with this key. It may be repeated. If a person has paused the
 // owner, it changes nothing.
 func (c *Client) Hold(ctx context.Context, ref Ref, key string, w workload.Workload, bad workload.Version) error {
+	return c.HoldForRollback(ctx, ref, key, Rollback{Workload: w, Bad: bad})
+}
+
+// Rollback says what a hold is for.
+type Rollback struct {
+	Workload       workload.Workload // with the bad template
+	Bad, Target    workload.Version
+	TargetTemplate workload.Template
+	BadCreatedAt   time.Time // of the bad revision; zero if it is unknown
+	// The data of each template's ConfigMaps by their names, as far as it is known.
+	BadConfigMaps, TargetConfigMaps map[string]map[string]any
+}
+
+// findConfigChanges returns nil if the image's tag tells the two versions apart.
+func (r Rollback) findConfigChanges(owner *object) *configChanges {
+	_, badTag := splitImage(r.Bad.Image)
+	if _, tag := splitImage(r.Target.Image); r.TargetTemplate == nil || tag != badTag {
+		return nil
+	}
+	objects := slices.Concat([]string{r.Workload.GetName()}, slices.Collect(maps.Keys(r.BadConfigMaps)), slices.Collect(maps.Keys(r.TargetConfigMaps)))
+	slices.Sort(objects)
+	return &configChanges{
+		Objects: slices.Compact(objects), HelmRelease: helmReleaseBefore(owner, r.BadCreatedAt),
+		Changes: findChanges(liveSettings(r.Workload.Template(), r.BadConfigMaps), liveSettings(r.TargetTemplate, r.TargetConfigMaps)),
+	}
+}
+
+// HoldForRollback is like Hold, and also sees Git take back a change of the configuration.
+func (c *Client) HoldForRollback(ctx context.Context, ref Ref, key string, r Rollback) error {
 	reading, cancel := context.WithTimeout(ctx, firstReadTimeout)
 	defer cancel()
 	return c.update(ctx, ref, func(owner *object) mergePatch {
@@ -122,7 +155,10 @@ func (c *Client) Hold(ctx context.Context, ref Ref, key string, w workload.Workl
 		if !isIntact {
 			h = hold{ValueToRestore: field[any](owner.Object, pauseField(owner)...), Claims: map[string]claim{}}
 		}
-		added := claim{Workload: w.String(), BadVersion: bad, FirstRevision: comparedRevision(owner), Since: time.Now().UTC().Truncate(time.Second)}
+		added := claim{
+			Workload: r.Workload.String(), BadVersion: r.Bad, Config: r.findConfigChanges(owner),
+			FirstRevision: comparedRevision(owner), Since: time.Now().UTC().Truncate(time.Second),
+		}
 		if namesOther, _ := c.lookForOtherVersion(reading, owner, &added); namesOther {
 			added.LastFingerprint = "" // the first review finds it again
 		}

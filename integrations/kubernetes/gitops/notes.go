@@ -25,7 +25,7 @@ func (c *Client) Notes(ctx context.Context, workload *object, badVersion string,
 	isClaimed := slices.ContainsFunc(slices.Collect(maps.Values(h.Claims)), func(cl claim) bool { return cl.Workload == refOf(workload).String() })
 	switch {
 	case isIntact && isClaimed:
-		notes = append(notes, h.describe(owner, badVersion))
+		notes = append(notes, h.describe(owner, badVersion, c.describeStopped(ctx, owner, refOf(workload))))
 	case wasRolledBack && !isIntact && isPaused(owner):
 		notes = append(notes, fmt.Sprintf("%s was paused already, so Bakewatch won't resume it. Fix the version in Git before its next sync.", ref))
 	}
@@ -35,7 +35,7 @@ func (c *Client) Notes(ctx context.Context, workload *object, badVersion string,
 	return notes
 }
 
-func (h hold) describe(owner *object, badVersion string) string {
+func (h hold) describe(owner *object, badVersion, stopped string) string {
 	ref := refOf(owner)
 	state := fmt.Sprintf("%s is suspended", ref)
 	command := fmt.Sprintf("flux resume %s %s -n %s", strings.ToLower(ref.Kind), ref.Name, ref.Namespace)
@@ -44,5 +44,5 @@ func (h hold) describe(owner *object, badVersion string) string {
 		state = fmt.Sprintf("Auto-sync of %s is off", ref)
 		command = fmt.Sprintf("kubectl -n %s patch applications.argoproj.io %s --type merge -p '%s'", ref.Namespace, ref.Name, patch)
 	}
-	return fmt.Sprintf("%s, so it deploys nothing. Bakewatch resumes it when it sees that Git no longer names %s. To resume it yourself: %s", state, badVersion, command)
+	return fmt.Sprintf("%s, so it deploys nothing.%s Bakewatch resumes it when it sees that Git no longer names %s. To resume it yourself: %s", state, stopped, badVersion, command)
 }

@@ -38,21 +38,28 @@ func (c *Client) reviewClaim(ctx context.Context, owner *object, key string, cur
 	case !isIntact:
 		return actions.HoldStatus{Text: fmt.Sprintf("A person or another tool has resumed it. If Git still names %s, that is deployed again.", reviewed.BadVersion.Name)}, newAnnotationPatch(nil)
 	}
+	before := toJSON(reviewed)
 	namesOther, err := c.lookForOtherVersion(ctx, owner, &reviewed)
 	if namesOther || isSyncedWithOtherVersion(owner, reviewed, current) {
 		delete(h.Claims, key)
 		return actions.HoldStatus{Text: "Git no longer names the version that was rolled back. " + h.describeOtherClaims(owner)}, h.toPatch(owner)
 	}
-	status := actions.HoldStatus{IsHeld: true, Text: h.describe(owner, reviewed.BadVersion.Name)}
+	if reviewed.Stopped == nil || toJSON(reviewed) != before {
+		reviewed.Stopped = new(c.describeStopped(ctx, owner, ParseRef(reviewed.Workload)))
+	}
+	status := actions.HoldStatus{IsHeld: true, Text: h.describe(owner, reviewed.BadVersion.Name, *reviewed.Stopped)}
 	if err != nil {
 		status.Doubt = fmt.Sprintf("Bakewatch can't read which version Git names: %v. If Git is fixed, resume it yourself.", err)
 	} else if reviewed.IsUnclear && reviewed.LastFingerprint != reviewed.FirstFingerprint {
 		status.Doubt = "Git has changed, but Bakewatch can't see which version it names. If Git is fixed, resume it yourself."
+		if reviewed.Config != nil {
+			status.Doubt = "Git has changed, but may still have the configuration that was rolled back. If Git is fixed, resume it yourself."
+		}
 		if owner.GetKind() == kindApplication && c.argoURL == "" {
 			status.Doubt += " With argocd_url in the executor, Bakewatch can ask Argo CD."
 		}
 	}
-	if reviewed == h.Claims[key] {
+	if toJSON(reviewed) == before {
 		return status, nil
 	}
 	h.Claims[key] = reviewed

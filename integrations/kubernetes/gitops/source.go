@@ -23,10 +23,10 @@ type source struct {
 	readManifests func(context.Context) ([]any, error) // nil: they can't be read
 }
 
-func (c *Client) findSource(ctx context.Context, owner *object, workload Ref) (s source, _ error) {
+func (c *Client) findSource(ctx context.Context, owner *object, cl *claim) (s source, _ error) {
 	if owner.GetKind() == kindApplication {
 		if s.revision = comparedRevision(owner); c.argoURL != "" {
-			s.readManifests = func(ctx context.Context) ([]any, error) { return c.askArgoCDForImages(ctx, owner, workload) }
+			s.readManifests = func(ctx context.Context) ([]any, error) { return c.askArgoCD(ctx, owner, cl) }
 		}
 		return s, nil
 	}
@@ -57,8 +57,8 @@ func comparedRevision(app *object) string {
 	return revision
 }
 
-// askArgoCDForImages returns the images of the workload as Argo CD renders it from Git.
-func (c *Client) askArgoCDForImages(ctx context.Context, app *object, workload Ref) (images []any, _ error) {
+// askArgoCD returns what a claim is about as Argo CD renders it from Git: the workload's images, or the workload and ConfigMaps.
+func (c *Client) askArgoCD(ctx context.Context, app *object, cl *claim) (rendered []any, _ error) {
 	query := url.Values{"appNamespace": {app.GetNamespace()}, "revision": {field[string](app.Object, "status", "sync", "revision")}}
 	address := fmt.Sprintf("%s/api/v1/applications/%s/manifests?%s", strings.TrimSuffix(c.argoURL, "/"), url.PathEscape(app.GetName()), query.Encode())
 	var answer struct{ Manifests []string }
@@ -66,15 +66,23 @@ func (c *Client) askArgoCDForImages(ctx context.Context, app *object, workload R
 	if err := c.download(ctx, address, header, func(body io.Reader) error { return json.NewDecoder(body).Decode(&answer) }); err != nil {
 		return nil, err
 	}
+	workload := ParseRef(cl.Workload)
 	for _, text := range answer.Manifests {
 		var m object
-		if m.UnmarshalJSON([]byte(text)) == nil && workload == (Ref{m.GetKind(), cmp.Or(m.GetNamespace(), workload.Namespace), m.GetName()}) {
+		if m.UnmarshalJSON([]byte(text)) != nil || cmp.Or(m.GetNamespace(), workload.Namespace) != workload.Namespace {
+			continue
+		}
+		isWorkload := m.GetKind() == workload.Kind && m.GetName() == workload.Name
+		if cl.Config != nil && (isWorkload || m.GetKind() == "ConfigMap") {
+			m.SetName(generatedSuffix.ReplaceAllString(m.GetName(), ""))
+			rendered = append(rendered, m.Object)
+		} else if isWorkload {
 			for _, container := range field[[]any](m.Object, "spec", "template", "spec", "containers") {
-				images = append(images, field[string](container, "image"))
+				rendered = append(rendered, field[string](container, "image"))
 			}
 		}
 	}
-	return images, nil
+	return rendered, nil
 }
 
 func (c *Client) download(ctx context.Context, address string, header http.Header, read func(io.Reader) error) error {
