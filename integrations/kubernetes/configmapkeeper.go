@@ -175,7 +175,7 @@ func (k *ConfigMapKeeper) storeCopies(ctx context.Context, client dynamic.Interf
 		return err
 	}
 	stored, storedAt, err := k.store.Get(ctx, string(w.GetUID()))
-	if err != nil || stored == nil && present == nil {
+	if err != nil || stored == nil && present == nil && len(undo.VersionMetadata(w.GetLabels())) == 0 {
 		return err
 	}
 	var history undo.History

@@ -55,7 +55,7 @@ func getConfigMaps(ctx context.Context, client dynamic.Interface, w workload.Wor
 }
 
 func (x *executor) loadHistory(ctx context.Context, w workload.Workload, target workload.Template) (history undo.History, _ error) {
-	if x.copies == nil || len(target.ConfigMaps()) == 0 {
+	if x.copies == nil || len(target.ConfigMaps()) == 0 && x.with.Hold == "" {
 		return history, nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, storeTimeout)

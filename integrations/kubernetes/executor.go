@@ -36,6 +36,8 @@ type executor struct {
 	restoredRevision                string
 	isWriteComplete                 bool
 	refusals                        map[string]string // why a ConfigMap couldn't be restored
+
+	targetLabels, targetAnnotations map[string]string // written with the template, if Argo CD is held
 }
 
 // IsIdempotent is true: a rollback names its target, and changes nothing if that is there.

@@ -4,11 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"time"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
 	"github.com/bakewatch/bakewatch/actions"
 	"github.com/bakewatch/bakewatch/integrations/kubernetes/gitops"
+	"github.com/bakewatch/bakewatch/integrations/kubernetes/internal/undo"
 	"github.com/bakewatch/bakewatch/integrations/kubernetes/workload"
 	"github.com/bakewatch/bakewatch/rules"
 )
@@ -20,7 +22,7 @@ func (x *executor) SetHoldRecorder(record func(context.Context, string) error) {
 
 // holdGitOps runs when the target's revision is found, right before the template is written, and again after a conflict.
 // It doesn't run before an abort, or if the target is there already.
-func (x *executor) holdGitOps(ctx context.Context, w workload.Workload, key string) error {
+func (x *executor) holdGitOps(ctx context.Context, w workload.Workload, target workload.Revision, writes []configMapWrite, key string) error {
 	owner, err := x.gitOps.FindOwnerToHold(ctx, w.Unstructured, x.with.Hold)
 	if refusal, ok := errors.AsType[*rules.ConfigKeyError](err); ok {
 		return actions.MarkErrorPermanent(refusal.Err)
@@ -38,7 +40,45 @@ func (x *executor) holdGitOps(ctx context.Context, w workload.Workload, key stri
 		}
 	}
 	x.heldOwner = owner
-	return classifyGitOpsError(x.gitOps.Hold(ctx, owner, key, w, bad))
+	reading, cancel := context.WithTimeout(ctx, holdReadTimeout)
+	defer cancel()
+	history, _ := x.loadHistory(reading, w, target.Template)
+	if x.with.Hold == gitops.ArgoCD {
+		x.targetLabels, x.targetAnnotations = history.Relabel(w, target, x.with.Container)
+	}
+	r := gitops.Rollback{Workload: w, Bad: bad, TargetTemplate: target.Template}
+	r.Target, _ = x.versionOf(w, target.Template)
+	x.addConfigurations(reading, &r, history)
+	for _, write := range writes {
+		if write.live != nil {
+			r.RestoredConfigMaps = append(r.RestoredConfigMaps, write.live.Name)
+		}
+	}
+	return classifyGitOpsError(x.gitOps.HoldForRollback(ctx, owner, key, r))
+}
+
+// holdReadTimeout is how long a rollback waits for what only helps to end its hold.
+const holdReadTimeout = 5 * time.Second
+
+// addConfigurations leaves out what can't be read. The hold may then need a person to end it.
+func (x *executor) addConfigurations(ctx context.Context, r *gitops.Rollback, history undo.History) {
+	bad := r.Workload.Template()
+	read := func(t workload.Template, isTarget bool) map[string]map[string]string {
+		data := map[string]map[string]string{}
+		for name := range t.ConfigMaps() {
+			live, err := getConfigMap(ctx, x.configMaps(), name)
+			if past := history.Find(name, t, bad); isTarget && past.Last != nil && (apierrors.IsNotFound(err) || past.Brought != "") {
+				data[name] = past.Last.Data
+			} else if err == nil {
+				data[name] = live.Data
+			}
+		}
+		return data
+	}
+	r.BadConfigMaps, r.TargetConfigMaps = read(bad, false), read(r.TargetTemplate, true)
+	if revisions, _ := x.listRevisionsOfVersion(ctx, r.Workload, x.subject.FromVersion); len(revisions) > 0 {
+		r.BadCreatedAt = revisions[0].GetCreationTimestamp().Time
+	}
 }
 
 // checkGitOps is the dry run of holdGitOps.

@@ -52,3 +52,16 @@ func TestPlainHelmIsRolledBackWithANote(t *testing.T) {
 	w.patch(`{"metadata": {"labels": {"app.kubernetes.io/managed-by": "Helm", "app.kubernetes.io/instance": "shop"}}}`)
 	w.expectRollback(actions.ResultDone, "helm upgrade", "1.0")
 }
+
+func TestUnderArgoCDTheVersionLabelGoesBackToo(t *testing.T) {
+	w := newTestWorkload(t, workload.Deployment, "1.0", "2.0")
+	applications := schema.GroupVersionResource{Group: "argoproj.io", Version: "v1alpha1", Resource: "applications"}
+	w.cluster.DefineResource(t, applications.Group, applications.Version, "Application")
+	w.apply(applications, "Application", "shop", "spec: {syncPolicy: {automated: {}}}")
+	w.patch(`{"metadata": {"labels": {"argocd.argoproj.io/instance": "` + w.admin.namespace + `_shop", "version": "2.0"}}}`)
+	w.hold, w.kubeconfig = "argocd", w.cluster.Kubeconfig
+	w.expectRollback(actions.ResultDone, "Auto-sync", "1.0")
+	if got := w.cluster.Kubectl(t, "get", "deployments", "-n", w.admin.namespace, "-o", "jsonpath={.items[0].metadata.labels.version}"); got != "1.0" {
+		t.Errorf("with the label %q, a revert stays OutOfSync", got)
+	}
+}

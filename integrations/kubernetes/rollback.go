@@ -105,7 +105,7 @@ func (x *executor) restoreRevision(ctx context.Context, w workload.Workload, tar
 	if err := cmp.Or(x.checkImageIsPinned(w, target.Template), err); err != nil {
 		return err
 	}
-	if err := x.holdGitOps(ctx, w, key); err != nil {
+	if err := x.holdGitOps(ctx, w, target, writes, key); err != nil {
 		return err
 	}
 	if len(writes) > 0 { // if the template is refused, the bad version must not be left with the target's ConfigMaps

@@ -9,6 +9,7 @@ import (
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/client-go/dynamic"
@@ -49,6 +50,9 @@ func (x *executor) writeTemplate(ctx context.Context, w workload.Workload, targe
 	undo.UpdateLastApplied(annotations, inSpec(w.Template()), inSpec(target.Template))
 	x.ownersBefore, x.restoredRevision = w.GetManagedFields(), target.GetName()
 	fields := map[string]any{"/metadata/annotations": annotations, "/spec/template": target.Template}
+	if maps.Copy(annotations, x.targetAnnotations); len(x.targetLabels) > 0 {
+		fields["/metadata/labels"] = labels.Merge(w.GetLabels(), x.targetLabels)
+	}
 	return replaceFields(ctx, x.Client.Resource(w.Kind.Resource).Namespace(x.namespace), w, fields, dryRun...)
 }
 

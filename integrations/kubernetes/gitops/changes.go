@@ -14,8 +14,9 @@ import (
 // configChanges is what a release changed that kept its image. Git is fixed when it has taken back or replaced all of
 // them, because any one may be to blame.
 type configChanges struct {
-	Objects []string `json:"objects"` // the names of the workload and its ConfigMaps
-	Changes []change `json:"changes,omitempty"`
+	Objects  []string `json:"objects"`            // the names of the workload and its ConfigMaps
+	Restored []string `json:"restored,omitempty"` // see Rollback
+	Changes  []change `json:"changes,omitempty"`
 	// FirstSettings is a hash of what Git said about the objects when it was first read.
 	FirstSettings string `json:"first,omitempty"`
 	// HelmRelease is the one before the bad one: see helmReleaseID.
@@ -50,10 +51,12 @@ var (
 func hashText(text string) string { return fmt.Sprintf("%.6x", sha256.Sum256([]byte(text))) }
 
 // liveSettings returns those of a template and its ConfigMaps, by their path and value.
-func liveSettings(t workload.Template, configMaps map[string]map[string]any) map[string]setting {
+func liveSettings(t workload.Template, configMaps map[string]map[string]string) map[string]setting {
 	all := slices.DeleteFunc(setting{}.flatten(map[string]any(t)), func(s setting) bool { return workload.IsDefault(s.key(0), s.value) })
 	for name, data := range configMaps {
-		all = append(all, setting{object: generatedSuffix.ReplaceAllString(name, "")}.flatten(data)...)
+		for key, text := range data {
+			all = append(all, setting{object: generatedSuffix.ReplaceAllString(name, "")}.below(key).flatten(text)...)
+		}
 	}
 	byID := map[string]setting{}
 	for _, s := range all {

@@ -33,7 +33,7 @@ func TestOnlyUndoingTheBadConfigurationFixesGit(t *testing.T) {
 	good, bad := envText("FAIL", "0"), envText("FAIL", "0.3")
 	for name, c := range map[string]struct {
 		good, bad         string // the live containers
-		goodData, badData map[string]any
+		goodData, badData map[string]string
 		git               yamlFiles   // where it differs from the bad container
 		unrelated, fixes  []yamlFiles // each is one commit on top of that
 	}{
@@ -55,13 +55,13 @@ func TestOnlyUndoingTheBadConfigurationFixesGit(t *testing.T) {
 		},
 		"a probe with defaults": {bad: "livenessProbe: {tcpSocket: {port: 81}, timeoutSeconds: 1}", git: cart("livenessProbe: {tcpSocket: {port: 81}}"), fixes: []yamlFiles{cart("")}},
 		"a generated literal": {
-			good: oldMap, bad: newMap, goodData: map[string]any{"POOL": "9"}, badData: map[string]any{"POOL": "1"},
+			good: oldMap, bad: newMap, goodData: map[string]string{"POOL": "9"}, badData: map[string]string{"POOL": "1"},
 			git:       overlay("configMapGenerator: [{name: settings, literals: [POOL=1]}, {name: other, literals: [POOL=1]}]"),
 			unrelated: []yamlFiles{overlay("configMapGenerator: [{name: settings, literals: [POOL=1, LOG=info]}]")},
 			fixes:     []yamlFiles{overlay("configMapGenerator: [{name: settings, literals: [POOL=9]}, {name: other, literals: [POOL=1]}]")},
 		},
 		"a line of a file": {
-			good: oldMap, bad: newMap, goodData: map[string]any{"a.conf": "pool 9;\nlog on;"}, badData: map[string]any{"a.conf": "pool 1;\nlog on;"},
+			good: oldMap, bad: newMap, goodData: map[string]string{"a.conf": "pool 9;\nlog on;"}, badData: map[string]string{"a.conf": "pool 1;\nlog on;"},
 			git:       with(overlay("configMapGenerator: [{name: settings, files: [etc/a.conf]}]"), yamlFiles{"/etc/a.conf": "pool 1;\nlog on;"}),
 			unrelated: []yamlFiles{{"/etc/a.conf": "pool 1;\nlog off;"}, overlay("configMapGenerator: [{name: settings, files: [typo]}]")},
 			fixes:     []yamlFiles{{"/etc/a.conf": "pool 5;\nlog on;"}},
@@ -72,7 +72,7 @@ func TestOnlyUndoingTheBadConfigurationFixesGit(t *testing.T) {
 		}
 		rollback := Rollback{
 			Workload: live(c.bad), TargetTemplate: live(c.good).Template(),
-			BadConfigMaps: map[string]map[string]any{"settings-4444444444": c.badData}, TargetConfigMaps: map[string]map[string]any{"settings-2222222222": c.goodData},
+			BadConfigMaps: map[string]map[string]string{"settings-4444444444": c.badData}, TargetConfigMaps: map[string]map[string]string{"settings-2222222222": c.goodData},
 		}
 		first := with(with(cart(c.bad), worker(c.bad)), c.git)
 		for i, commit := range append(c.unrelated, c.fixes...) {

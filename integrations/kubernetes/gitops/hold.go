@@ -126,7 +126,8 @@ type Rollback struct {
 	TargetTemplate workload.Template
 	BadCreatedAt   time.Time // of the bad revision; zero if it is unknown
 	// The data of each template's ConfigMaps by their names, as far as it is known.
-	BadConfigMaps, TargetConfigMaps map[string]map[string]any
+	BadConfigMaps, TargetConfigMaps map[string]map[string]string
+	RestoredConfigMaps              []string // whose edit the rollback undoes
 }
 
 // findConfigChanges returns nil if the image's tag tells the two versions apart.
@@ -138,7 +139,7 @@ func (r Rollback) findConfigChanges(owner *object) *configChanges {
 	objects := slices.Concat([]string{r.Workload.GetName()}, slices.Collect(maps.Keys(r.BadConfigMaps)), slices.Collect(maps.Keys(r.TargetConfigMaps)))
 	slices.Sort(objects)
 	return &configChanges{
-		Objects: slices.Compact(objects), HelmRelease: helmReleaseBefore(owner, r.BadCreatedAt),
+		Objects: slices.Compact(objects), Restored: r.RestoredConfigMaps, HelmRelease: helmReleaseBefore(owner, r.BadCreatedAt),
 		Changes: findChanges(liveSettings(r.Workload.Template(), r.BadConfigMaps), liveSettings(r.TargetTemplate, r.TargetConfigMaps)),
 	}
 }

@@ -42,13 +42,16 @@ func TestHolds(t *testing.T) {
 	cluster.Apply(t, namespace, strings.Replace(string(must(os.ReadFile("../../../configs/kubernetes/role-gitops.yaml"))), "namespace: bakewatch", "namespace: "+namespace, 1))
 	bakewatch, person := connect(cluster.ServiceAccountKubeconfig(t, namespace, "bakewatch")), connect(cluster.Kubeconfig)
 	for name, test := range map[string]func(*holdTest){
-		"the-last-of-two-services-restores-auto-sync": testTwoServices,
-		"a-revert-ends-it-but-not-any-commit":         testRevert,
-		"argo-cd-tells-of-a-fix":                      testArgoCDAPI,
-		"the-command-in-the-note-resumes":             testResumeCommand,
-		"what-a-person-suspended-stays-so":            testPersonSuspends,
-		"a-version-that-moves-out-of-sight-is-no-fix": testHelmValues,
-		"only-the-own-overlay-counts":                 testFluxArtifact,
+		"the-last-of-two-services-restores-auto-sync":  testTwoServices,
+		"a-revert-ends-it-but-not-any-commit":          testRevert,
+		"argo-cd-tells-of-a-fix":                       testArgoCDAPI,
+		"the-command-in-the-note-resumes":              testResumeCommand,
+		"what-a-person-suspended-stays-so":             testPersonSuspends,
+		"a-version-that-moves-out-of-sight-is-no-fix":  testHelmValues,
+		"only-the-own-overlay-counts":                  testFluxArtifact,
+		"a-value-must-change-if-the-image-is-the-same": testConfigurationOnly,
+		"a-restored-configmap-must-be-synced-too":      testRestoredConfigMap,
+		"the-note-names-what-else-stops":               testStopped,
 	} {
 		t.Run(name, func(t *testing.T) {
 			test(&holdTest{t, cluster, bakewatch, person, Ref{Namespace: namespace, Name: name}})
@@ -171,6 +174,47 @@ func testFluxArtifact(t *holdTest) {
 	t.review("checkout", paused, "flux resume kustomization")
 	commit("1-2")
 	t.review("checkout", resumed, "has resumed")
+}
+
+func (t *holdTest) holdConfiguration() {
+	w := t.newWorkload("checkout", "2")
+	version := must(w.Version(""))
+	must(0, t.bakewatch.HoldForRollback(t.Context(), t.owner, "checkout", Rollback{
+		Workload: w, Bad: version, Target: version, TargetTemplate: w.Template(), RestoredConfigMaps: []string{"db"},
+		BadConfigMaps: map[string]map[string]string{"db": {"POOL_SIZE": "1"}}, TargetConfigMaps: map[string]map[string]string{"db": {"POOL_SIZE": "9"}},
+	}))
+}
+
+func testConfigurationOnly(t *holdTest) {
+	t.create(kindHelmRelease, `spec: {values: {tag: 2, poolSize: 1, replicas: 1}}`)
+	t.holdConfiguration()
+	t.edit(kindHelmRelease, `spec: {values: {tag: 3, replicas: 9}}`)
+	t.review("checkout", paused, "may still have the configuration")
+	t.edit(kindHelmRelease, `spec: {values: {poolSize: 5}}`)
+	t.review("checkout", resumed, "has resumed")
+}
+
+func testRestoredConfigMap(t *holdTest) {
+	const status = `status: {sync: {revision: %s}, resources: [{kind: ConfigMap, namespace: shop, name: db, status: %[1]s},
+		{kind: Deployment, namespace: shop, name: checkout, status: Synced}, {kind: Rollout, namespace: shop, name: cart}]}`
+	t.create(kindApplication, autoSyncSpec)
+	t.holdConfiguration()
+	t.edit(kindApplication, fmt.Sprintf(status, "OutOfSync"))
+	t.review("checkout", paused, "stops changes to Rollout shop/cart.")
+	t.edit(kindApplication, fmt.Sprintf(status, "Synced"))
+	t.review("checkout", resumed, "has resumed")
+}
+
+func testStopped(t *holdTest) {
+	for name, on := range map[string]string{"mail": "{name: shop}", "news": "{name: mail}", "wiki": "{name: shop, namespace: other}"} {
+		t.owner.Name = name
+		t.create(kindKustomization, "spec: {dependsOn: ["+on+"]}")
+	}
+	t.owner.Name = "shop"
+	t.create(kindKustomization, `spec: {dependsOn: [{name: news}]},
+		status: {inventory: {entries: [{id: shop_checkout_apps_Deployment}, {id: shop_db_apps_StatefulSet}, {id: shop_db__Service}]}}`)
+	t.hold("checkout")
+	t.review("checkout", paused, fmt.Sprintf("to StatefulSet shop/db. What depends on it stops too: Kustomization %s/mail, Kustomization %[1]s/news.", t.owner.Namespace))
 }
 
 func must[T any](value T, err error) T {

@@ -75,8 +75,14 @@ var ignoredImagePattern = regexp.MustCompile(`[./](image|containers(/\d+|\[\d*\]
 func isSyncedWithOtherVersion(app *object, cl claim, current workload.Version) bool {
 	comparedAt, _ := time.Parse(time.RFC3339, field[string](app.Object, "status", "reconciledAt"))
 	isFresh := comparedRevision(app) != cl.FirstRevision || comparedAt.Sub(cl.Since) > maxStatusLag
+	ref := ParseRef(cl.Workload)
+	if cl.Config != nil && slices.ContainsFunc(cl.Config.Restored, func(name string) bool {
+		return field[string](resourceStatus(app, Ref{"ConfigMap", ref.Namespace, name}), "status") == "OutOfSync"
+	}) {
+		return false
+	}
 	return isFresh && current.Name != "" && current.Configuration != cl.BadVersion.Configuration &&
-		field[string](resourceStatus(app, ParseRef(cl.Workload)), "status") == "Synced" &&
+		field[string](resourceStatus(app, ref), "status") == "Synced" &&
 		!ignoredImagePattern.MatchString(toJSON(field[any](app.Object, "spec", "ignoreDifferences")))
 }
 

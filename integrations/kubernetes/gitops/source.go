@@ -8,6 +8,7 @@ import (
 	"io"
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
 	"time"
 )
@@ -81,6 +82,9 @@ func (c *Client) askArgoCD(ctx context.Context, app *object, cl *claim) (rendere
 				rendered = append(rendered, field[string](container, "image"))
 			}
 		}
+	}
+	if !slices.ContainsFunc(rendered, func(m any) bool { return field[string](m, "kind") == workload.Kind }) {
+		rendered = append(rendered, unreadable) // no configuration is seen, which is no fix
 	}
 	return rendered, nil
 }

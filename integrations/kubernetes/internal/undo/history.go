@@ -27,6 +27,8 @@ type release struct {
 	Configuration string         `json:"configuration"` // the template's hash
 	Deployed      write          `json:"deployed"`
 	Uses          map[string]use `json:"uses"` // by name
+
+	Labels map[string]string `json:"labels,omitempty"` // see VersionMetadata
 }
 
 type write struct {
@@ -69,6 +71,7 @@ func (h *History) Observe(w workload.Workload, configMaps []*ConfigMap, now time
 		}
 		h.Releases = append(h.Releases[max(0, len(h.Releases)+1-maxReleases):], current)
 	}
+	h.Releases[len(h.Releases)-1].Labels = VersionMetadata(w.GetLabels())
 	isNeeded := w.Template().ConfigMaps()
 	for _, c := range configMaps {
 		isNeeded[c.Name] = true
