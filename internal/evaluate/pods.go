@@ -28,7 +28,9 @@ func (s signs) deferToPods() {
 		case j.rule.kind != rules.KindInstances && !j.Sign.MeansNoWork(), !isBreached && j.Harm == "":
 		case pods.Verdict == rules.VerdictBreached && pods.MaxPower < rules.PowerAuto:
 			j.LimitPower(pods.MaxPower, pods.MaxPowerReason)
-		case pods.Sign == rules.SignDoubt && (*pods.MeasuredValue == 0 || readsScrapes):
+		case pods.Sign == rules.SignDoubt && *pods.MeasuredValue == 0 && !readsScrapes: // users wait, so people must know
+			j.LimitPower(rules.PowerAsk, "Its pods may still be starting.")
+		case pods.Sign == rules.SignDoubt && readsScrapes:
 			j.Verdict, j.Sign, j.Harm, j.AutoRollbackExpectedAt = rules.VerdictInconclusive, rules.SignDoubt, "", time.Time{}
 		case pods.Verdict == rules.VerdictHealthy && readsScrapes && scrapes.HasOnlyFailedScrapes():
 			j.LimitPower(rules.PowerAsk, "Kubernetes sees the pods ready, so only the scrapes may fail.")

@@ -36,7 +36,7 @@ func (w *Watch) newProgress(rule *Rule, c Config) *Progress {
 	at := c.Deployment.OccurredAt
 	f := &Progress{Rule: rule, Trace: Trace{deployedAt: at}, Watch: w, prometheus: c.Plan.PrometheusName, next: w.firstAfter(at)}
 	if rule.JudgesPods() {
-		f.prometheus = podState
+		f.prometheus, f.next = podState, f.next.Add(-2*w.Interval) // a rollout may end the previous version's pods at once
 	}
 	if c.CurveBeforeRollback != nil {
 		f.curveRecorder = rules.NewCurveRecorderAfterRollback(c.CurveBeforeRollback(rule.Name), at)
@@ -117,7 +117,7 @@ func (f *Progress) evaluateInstant(at time.Time, results []rules.QueryResult) {
 	if !f.MustRetry() {
 		f.next = at.Add(f.Watch.Interval)
 	}
-	if !f.Last.EvaluatedInstant.IsZero() { // it is zero after a panic
+	if !f.Last.EvaluatedInstant.IsZero() && !at.Before(f.deployedAt) { // it is zero after a panic
 		f.curveRecorder.Record(f.Last)
 	}
 }

@@ -76,6 +76,7 @@ type evidence struct {
 
 	firstStartAt time.Time     // of any pod of the version; zero: it never had one
 	longestStart time.Duration // of the previous version
+	problem      string
 	problemSince time.Time
 }
 

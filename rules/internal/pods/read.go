@@ -113,7 +113,7 @@ func (e *evidence) addToGroup(p *pod) {
 		}
 	case e.previous == "" || p.version == "" || isSameRevision(p.version, e.previous):
 		e.earlier = append(e.earlier, p)
-		if took := p.readyChangedAt.Sub(p.startedAt); p.isReady && took <= maxLearnedStart {
+		if took := p.readyChangedAt.Sub(p.startedAt); p.isReady && took <= maxLearnedStart && p.crashes.lifetime < e.patience/2 {
 			e.longestStart = max(e.longestStart, took)
 		}
 	}

@@ -6,6 +6,7 @@ import (
 	"regexp"
 	"strings"
 	"time"
+	"unicode"
 )
 
 // symptom completes "2 of 3 pods …".
@@ -20,7 +21,6 @@ const (
 	neverReady  symptom = "didn't become ready"
 	heldUp      symptom = "can't run" // for a reason outside the release
 	starting    symptom = "didn't start yet"
-	evicted     symptom = "had to be evicted"
 )
 
 // trouble is zero for a pod that is fine.
@@ -43,7 +43,7 @@ var symptomByReason = map[string]symptom{
 
 // Only the message tells a mistake in the release from trouble of a registry or a node.
 var (
-	quotedName   = regexp.MustCompile(`"[^"]*"|\S+/\S+:\S+`)
+	quotedName   = regexp.MustCompile(`"[^"]*"|\S+:\S+`)
 	outage       = regexp.MustCompile(`(?i)timeout|timed out|deadline|cancel|dial tcp|connection|no such host|unreachable|unavailable|\b(5\d\d|429|EOF|TLS|QPS)\b|too ?many ?requests|rate limit|x509|no space|input/output`)
 	missingImage = regexp.MustCompile(`(?i)not ?found|(manifest|name) unknown|no match|invalid reference`)
 	deniedImage  = regexp.MustCompile(`(?i)unauthorized|forbidden|credentials|expired|\b40[13]\b`)
@@ -74,6 +74,8 @@ func (e *evidence) findTrouble(p *pod) trouble {
 	switch {
 	case s == crashing, s == "" && p.crashes.count() > 0 && e.mayCrashAgain(p) && (p.isReady || e.at.Sub(p.runsSince) < p.timeToStart):
 		return e.judgeCrashes(p)
+	case p.isReady && p.symptom == unready && e.at.Sub(since) < e.patience/2: // it may come and go
+		return trouble{symptom: unready, since: e.at}
 	case p.isReady:
 		return trouble{}
 	case s == "" && p.wasReady && !p.runsSince.After(since):
@@ -136,7 +138,8 @@ var word = regexp.MustCompile(`^[\w-]{0,63}`).FindString
 // quote keeps both ends of a long message, because logs and wrapped errors end with their cause. A pod can write any text.
 func quote(message string) string {
 	const half = 120
-	runes := []rune(strings.Join(strings.Fields(strings.ReplaceAll(message, `"`, "'")), " "))
+	words := strings.FieldsFunc(strings.ReplaceAll(message, `"`, "'"), func(r rune) bool { return r == ' ' || !unicode.IsPrint(r) })
+	runes := []rune(strings.Join(words, " "))
 	switch n := len(runes); {
 	case n == 0:
 		return ""

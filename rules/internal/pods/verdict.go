@@ -16,10 +16,12 @@ func (e *evidence) AddQueryResultsAndEvaluate(at time.Time, got []rules.QueryRes
 	e.at, e.onset = at, time.Time{}
 	problem := e.findProblem(got[problemResult])
 	if problem != nil && problem["reason"] != "FailedCreate" {
-		return e.judgeWithoutPods(problem["reason"] == "unseen", "Pod state is unknown. "+problem["message"])
+		return e.judgeWithoutPods("Pod state is unknown. " + problem["message"])
 	}
 	e.read(got)
-	e.collectExcuses()
+	if e.collectExcuses(); !at.After(e.deployedAt) {
+		return e.doubt("Not evaluated yet.")
+	}
 	result := e.judgePods()
 	if problem != nil && result.Verdict != rules.VerdictBreached && (len(e.own) == 0 || !e.rollout.HasEndedBy(at)) {
 		refused := e.doubt("Kubernetes refuses to create pods" + quote(problem["message"]) + ".")
@@ -36,20 +38,22 @@ func (e *evidence) AddQueryResultsAndEvaluate(at time.Time, got []rules.QueryRes
 func (e *evidence) findProblem(result rules.QueryResult) map[string]string {
 	for _, s := range result.Samples {
 		if s.Value > 0 && isSameRevision(cmp.Or(s.Labels["version"], e.version), e.version) {
-			e.problemSince = cmp.Or(e.problemSince, e.at)
+			if e.problem != s.Labels["reason"] {
+				e.problem, e.problemSince = s.Labels["reason"], e.at
+			}
 			return s.Labels
 		}
 	}
-	e.problemSince = time.Time{}
+	e.problem = ""
 	return nil
 }
 
 // judgeWithoutPods lets other rules stand in only if no pod of the version was ever in sight, and none is expected.
-func (e *evidence) judgeWithoutPods(isTemporary bool, reason string) rules.Evaluation {
+func (e *evidence) judgeWithoutPods(reason string) rules.Evaluation {
 	result := rules.Evaluation{Verdict: rules.VerdictNoData, MaxPower: rules.PowerAuto, Reason: strings.TrimSpace(reason)}
 	switch {
-	case isTemporary && e.pods != nil && e.at.Sub(e.problemSince) >= e.patience:
-	case isTemporary: // as after each start of the daemon
+	case e.problem == "unseen" && e.at.Sub(e.problemSince) >= e.patience:
+	case e.problem == "unseen", e.problem == "unread":
 		return e.doubt(result.Reason)
 	case e.firstStartAt.IsZero():
 		result.Sign = rules.SignNeverHadData
@@ -63,7 +67,7 @@ func (*evidence) doubt(reason string) rules.Evaluation {
 
 func (e *evidence) judgePods() rules.Evaluation {
 	if len(e.own) == 0 {
-		return e.judgeWithoutPods(false, "No pod of this version is known.")
+		return e.judgeWithoutPods("No pod of this version is known.")
 	}
 	lasting := where(e.own, func(p *pod) bool { return p.isLasting })
 	failing := where(lasting, func(p *pod) bool { return p.symptom != heldUp && p.symptom != starting })
@@ -75,7 +79,7 @@ func (e *evidence) judgePods() rules.Evaluation {
 	case e.areMany(waiting), isRollingOut && len(waiting) > 0:
 		return e.blameCluster(e.describe(waiting))
 	case len(e.evicted) >= 3 && e.areMany(e.evicted):
-		return e.blameCluster(fmt.Sprintf("%d pods %s. %s", len(e.evicted), evicted, e.evicted[0].describe()))
+		return e.blameCluster(fmt.Sprintf("%d pods were evicted. %s", len(e.evicted), e.evicted[0].describe()))
 	case e.areMany(where(failing, isDown)):
 		result := e.blameVersion(failing)
 		result.LimitPower(rules.PowerNotify, "It is only one pod, so its node may be the cause.")

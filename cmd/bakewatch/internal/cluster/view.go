@@ -14,7 +14,7 @@ import (
 	"github.com/bakewatch/bakewatch/rules"
 )
 
-var notRead = podstate.Problem{Kind: podstate.Unseen, Text: "Bakewatch wasn't reading the cluster at that time."}
+var notRead = podstate.Problem{Kind: podstate.Unseen, IsUnread: true, Text: "Bakewatch wasn't reading the cluster at that time."}
 
 // inspect calls read with a view that is valid until it returns.
 func (inv *Inventory) inspect(id rules.LaneID, at time.Time, read func(podstate.View)) {

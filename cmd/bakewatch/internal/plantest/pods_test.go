@@ -28,10 +28,18 @@ type onlyPodState struct {
 }
 
 func (s onlyPodState) QueryInstant(ctx context.Context, at time.Time, queries []rules.Query) []rules.QueryResult {
+	return s.choose(queries).QueryInstant(ctx, at, queries)
+}
+
+func (s onlyPodState) QueryRange(ctx context.Context, from, to time.Time, step time.Duration, queries []rules.Query) [][]rules.QueryResult {
+	return s.choose(queries).QueryRange(ctx, from, to, step, queries)
+}
+
+func (s onlyPodState) choose(queries []rules.Query) rules.Sampler {
 	if slices.ContainsFunc(queries, func(q rules.Query) bool { return !strings.HasPrefix(q.PromQLTemplate, "bakewatch_pod") }) {
-		return s.outage.QueryInstant(ctx, at, queries)
+		return s.outage
 	}
-	return s.pods.QueryInstant(ctx, at, queries)
+	return s.pods
 }
 
 func runWithPod(t *testing.T, plan, rest string, outageLength time.Duration) []watcher.Entry {

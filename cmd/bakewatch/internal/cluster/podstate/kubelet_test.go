@@ -138,8 +138,8 @@ type world struct {
 }
 
 func (w world) view(now int) podstate.View {
-	if now < w.seenSince {
-		return podstate.View{Problem: podstate.Problem{Kind: podstate.Unseen}}
+	if w.seenSince > 0 && now < w.seenSince {
+		return podstate.View{Problem: podstate.Problem{Kind: podstate.Unseen, IsUnread: true}}
 	}
 	read := func(pods []pod, prefix, version string) (all []podstate.Pod) {
 		for i, p := range pods {
@@ -161,6 +161,15 @@ func (w world) view(now int) podstate.View {
 	}
 }
 
+func (w world) answer(r *evaluate.Rule, now int) []rules.QueryResult {
+	samples, got := podstate.Series(w.view(now)), make([]rules.QueryResult, len(r.Queries))
+	for i, q := range r.Queries {
+		metric, _, _ := strings.Cut(q.Expand().PromQLTemplate, "{")
+		got[i].Samples = slices.DeleteFunc(slices.Clone(samples), func(s rules.Sample) bool { return s.Labels["__name__"] != metric })
+	}
+	return got
+}
+
 // judge returns the first breach with the most power, or else the last evaluation.
 func (w world) judge(t *testing.T) (result string, at int, e rules.Evaluation) {
 	t.Helper()
@@ -169,13 +178,9 @@ func (w world) judge(t *testing.T) (result string, at int, e rules.Evaluation) {
 		Deployment: rules.Deployment{Version: "2", PreviousVersion: "1", OccurredAt: instant(0)},
 	})
 	plan.FollowRollout(rules.Rollout{EndedAt: instant(cmp.Or(w.finishedAt, forever))})
-	for now, r := 15, plan.Rules[0]; now <= 900 && result != "auto"; now += 15 {
-		samples, got := podstate.Series(w.view(now)), make([]rules.QueryResult, len(r.Queries))
-		for i, q := range r.Queries {
-			metric, _, _ := strings.Cut(q.Expand().PromQLTemplate, "{")
-			got[i].Samples = slices.DeleteFunc(slices.Clone(samples), func(s rules.Sample) bool { return s.Labels["__name__"] != metric })
-		}
-		switch r.Add(instant(now), got); {
+	r := plan.Rules[0]
+	for now := -15; now <= 900 && result != "auto"; now += 15 {
+		switch r.Add(instant(now), w.answer(r, now)); {
 		case r.Err != nil:
 			t.Fatal(r.Err)
 		case r.Last.Verdict == rules.VerdictBreached && (e.Verdict != rules.VerdictBreached || r.Last.MaxPower > e.MaxPower):

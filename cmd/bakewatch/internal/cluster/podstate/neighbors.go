@@ -7,8 +7,9 @@ import (
 
 // failure is what a pod may have in common with those of other workloads. Running out of its own memory isn't.
 type failure struct {
-	since    time.Time // zero: there is none
-	registry string    // empty: it has its images
+	since       time.Time // zero: there is none
+	registry    string    // empty: it has its images
+	mayBeOutage bool      // of the registry, which may have begun long ago
 }
 
 func (p Pod) findFailure(at time.Time) failure {
@@ -23,7 +24,7 @@ func (p Pod) findFailure(at time.Time) failure {
 			if !hasPath || !strings.ContainsAny(registry, ".:") {
 				registry = "docker.io"
 			}
-			return failure{p.readyChangedAt, registry}
+			return failure{p.readyChangedAt, registry, !strings.Contains(c.waiting.message, "not found") && !strings.Contains(c.waiting.message, "manifest unknown")}
 		case c.isFine, c.crash != nil && (c.crash.reason == "OOMKilled" || c.crash.count >= crashesOfOldLoop):
 		case c.crash != nil && c.crash.count >= 2, c.runsSince.IsZero() && c.crash != nil:
 			return failure{since: p.readyChangedAt}
@@ -53,7 +54,7 @@ func (w *writer) addNeighbors() {
 	byWorkload := map[string]tally{}
 	for p := range w.Others {
 		t := byWorkload[p.workload]
-		if f := p.findFailure(w.At); f.registry == own.registry && own.since.Sub(f.since) < 10*time.Minute {
+		if f := p.findFailure(w.At); f.registry == own.registry && (own.since.Sub(f.since) < 10*time.Minute || own.mayBeOutage && f.mayBeOutage) {
 			if t.failing++; p.startedAt.Before(startedAt) && f.since.Sub(p.startedAt) > time.Minute {
 				t.older++
 			}

@@ -23,6 +23,9 @@ type writer struct {
 // Series returns the samples of all metrics. The label __name__ tells them apart.
 func Series(v View) []rules.Sample {
 	w := &writer{View: v}
+	if v.Problem.IsUnread {
+		v.Problem.Kind = "unread"
+	}
 	if v.Problem.Kind != "" {
 		w.add("problem", 1, "reason", string(v.Problem.Kind), "message", v.Problem.Text)
 		return w.samples
@@ -145,7 +148,7 @@ func (c container) isBeingCreated() bool {
 
 // chooseContainer returns the one that is worst off. Among equals that fail, a sidecar may be what the others lack.
 func (v View) chooseContainer(p Pod, version string, peers []Pod) (worst container, isSidecar bool) {
-	image, highest := v.findMainImage(p, version), -1
+	image, highest, hasSidecarLoop := v.findMainImage(p, version), -1, false
 	for _, c := range p.containers {
 		isUnchanged := len(peers) == 0 || slices.ContainsFunc(peers, func(peer Pod) bool {
 			return slices.ContainsFunc(peer.containers, func(other container) bool { return other.code == c.code })
@@ -154,24 +157,29 @@ func (v View) chooseContainer(p Pod, version string, peers []Pod) (worst contain
 		if isOwn == (c.isBeingCreated() || c.isFine) {
 			rank++
 		}
+		hasSidecarLoop = hasSidecarLoop || !isOwn && c.mayCrashAgain(v.At) && c.crash.count >= 2
 		if rank > highest {
 			worst, isSidecar, highest = c, !isOwn, rank
 		}
 	}
-	return worst, isSidecar
+	return worst, isSidecar || hasSidecarLoop
+}
+
+func (c container) mayCrashAgain(at time.Time) bool {
+	return c.crash != nil && (c.runsSince.IsZero() || at.Sub(c.runsSince) < 2*min(c.crash.at.Sub(c.crash.startedAt), 7*time.Minute)+time.Minute)
 }
 
 func (c container) rankTrouble(at time.Time) int {
-	switch hasCrashed := c.crash != nil && at.Sub(c.crash.at) < 15*time.Minute; {
+	switch {
 	case c.isInit && c.isFine:
 		return 0
 	case c.isBeingCreated():
 		return 4
-	case c.waiting.reason != "", !c.isFine && hasCrashed:
+	case c.waiting.reason != "", !c.isFine && c.mayCrashAgain(at):
 		return 6
 	case !c.isFine:
 		return 5
-	case hasCrashed && at.Sub(c.runsSince) < 2*c.crash.at.Sub(c.crash.startedAt)+time.Minute:
+	case c.mayCrashAgain(at):
 		return 2
 	}
 	return 1

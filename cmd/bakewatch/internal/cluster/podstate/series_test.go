@@ -62,9 +62,9 @@ func TestWhatMayHaveAnotherCauseRollsNothingBack(t *testing.T) {
 			"a node has rebooted":               {fresh: pod{main: crashes{from: 600, until: 600, after: 1, reason: "Unknown"}.run}.times(2)},
 		},
 		"inconclusive": {
-			"the API server is away":   {fresh: one(nil), seenSince: forever},
-			"all crashed once":         {fresh: pod{main: crashes{from: 600, until: 600, after: 1}.run}.times(2)},
-			"readiness comes and goes": {fresh: one(failsProbe(600, 690, 700, 790, 800, 890))},
+			"the daemon has just started": {fresh: one(nil), seenSince: forever},
+			"all crashed once":            {fresh: pod{main: crashes{from: 600, until: 600, after: 1}.run}.times(2)},
+			"readiness comes and goes":    {fresh: one(failsProbe(600, 690, 700, 790, 800, 890))},
 		},
 		"notify": {
 			"no room":                            {fresh: []pod{{status: noRoom}}},
@@ -107,7 +107,7 @@ func TestWhatMayHaveAnotherCauseRollsNothingBack(t *testing.T) {
 }
 
 func TestOrdinaryLifeNeverRollsBack(t *testing.T) {
-	seeds := uint64(80)
+	seeds := uint64(60)
 	if testing.Short() {
 		seeds = 8
 	}

@@ -40,6 +40,8 @@ type Revision struct {
 type Problem struct {
 	Kind ProblemKind
 	Text string // a sentence
+	// IsUnread means that it is Unseen only because this replica had not begun to read.
+	IsUnread bool
 }
 
 // ProblemKind is the class of a Problem.
