@@ -46,9 +46,6 @@ func (e *evidence) collectExcuses() {
 		if n := e.neighbors["pull"]; p.symptom == noImage && (n >= 2 || n >= 1 && !says(missingImage, p.pullError)) {
 			add(noImage, rules.PowerNotify, "Other workloads can't pull from that registry either.")
 		}
-		if p.labels["only_resources"] != "" {
-			add(crashing, rules.PowerAsk, "Only resources or the names of Secrets have changed.")
-		}
 		if p.labels["sidecar"] != "" && p.hasCrashed() && p.isLasting {
 			add(crashing, rules.PowerAsk, sidecarReason)
 		}

@@ -83,7 +83,7 @@ func failsProbe(flips ...int) process {
 type pod struct {
 	born, lostAt, endsAt, probe int
 	main, sidecar, init         process
-	image, sidecarImage, memory string // a sidecar without an image is injected
+	sidecarImage                string // a sidecar without an image is injected
 	node                        string
 	status                      obj // replaces the kubelet's
 }
@@ -104,7 +104,7 @@ func (p pod) read(name, version string, now int) podstate.Pod {
 		specs, _ := spec[kind+"s"].([]any)
 		statuses, _ := status[kind+"Statuses"].([]any)
 		status[kind+"Statuses"], spec[kind+"s"] = append(statuses, s), append(specs, obj{
-			"name": name, "image": image, "resources": obj{"memory": p.memory}, "startupProbe": obj{"periodSeconds": int64(1), "failureThreshold": int64(p.probe)},
+			"name": name, "image": image, "startupProbe": obj{"periodSeconds": int64(1), "failureThreshold": int64(p.probe)},
 		})
 	}
 	if p.main == nil {
@@ -112,7 +112,7 @@ func (p pod) read(name, version string, now int) podstate.Pod {
 	}
 	add("initContainer", "migrate", "shop:"+version, p.init)
 	add("container", "proxy", cmp.Or(p.sidecarImage, "proxy:"+version), p.sidecar)
-	add("container", "shop", cmp.Or(p.image, "shop:"+version), p.main)
+	add("container", "shop", "shop:"+version, p.main)
 	if p.sidecarImage != "" {
 		owned[`k:{"name":"proxy"}`] = obj{}
 	}

@@ -2,8 +2,6 @@ package podstate
 
 import (
 	"cmp"
-	"fmt"
-	"hash/fnv"
 	"slices"
 	"strings"
 	"time"
@@ -19,7 +17,6 @@ type Pod struct {
 	startedAt, readyChangedAt        time.Time
 	isReady, isEnding, hasSandbox    bool
 	obstacle                         status // outside its containers
-	fingerprint                      fingerprint
 	containers                       []container
 }
 
@@ -28,7 +25,6 @@ type status struct{ reason, message string }
 
 type container struct {
 	name, image                  string
-	code                         uint32
 	isInit, isInTemplate, isFine bool // an init container is fine when it is done, any other when it is ready
 	probeSeconds                 int64
 	runsSince                    time.Time
@@ -57,9 +53,6 @@ func Read(u *unstructured.Unstructured) Pod {
 	p.readyChangedAt = later(p.startedAt, ready.time("lastTransitionTime"))
 	p.readContainers(u.Object, "initContainers", "initContainerStatuses")
 	p.readContainers(u.Object, "containers", "containerStatuses")
-	for _, volume := range spec.list("volumes") {
-		p.fingerprint.add("", map[string]any{"configMap": volume["configMap"], "secret": volume["secret"]})
-	}
 	switch scheduled := state.find("conditions", "type", "PodScheduled"); {
 	case state.text("reason") == "Evicted":
 		p.obstacle = state.status()
@@ -84,11 +77,6 @@ func (p *Pod) readContainers(pod object, specs, statuses string) {
 		c.isInTemplate = slices.ContainsFunc(pod.child("metadata").list("managedFields"), func(owner object) bool {
 			return owner.child("fieldsV1").child("f:spec").child("f:" + specs)[`k:{"name":"`+c.name+`"}`] != nil
 		})
-		var own fingerprint
-		if own.add(c.name, map[string]any(spec)); c.isInTemplate {
-			p.fingerprint = fingerprint{p.fingerprint.code + own.code, p.fingerprint.resources + own.resources}
-		}
-		c.code = own.code
 		c.readStatus(pod.child("status").find(statuses, "name", c.name))
 		p.containers = append(p.containers, c)
 	}
@@ -111,32 +99,6 @@ func (c *container) readStatus(s object) {
 	}
 	if last != nil && !strings.HasSuffix(last.text("reason"), "Unknown") { // that is left by a node that has rebooted
 		c.crash = &crash{last.status(), count, last.number("exitCode"), last.time("startedAt"), last.time("finishedAt")}
-	}
-}
-
-// fingerprint hashes what a pod runs apart from its resources and the names of its Secrets.
-type fingerprint struct{ code, resources uint32 }
-
-func (f *fingerprint) add(path string, value any) {
-	switch value := value.(type) {
-	case nil:
-	case map[string]any:
-		for name, child := range value {
-			if name != "volumeMounts" { // the token's has a random name
-				f.add(path+"."+name, child)
-			}
-		}
-	case []any:
-		for i, child := range value {
-			f.add(fmt.Sprint(path, i), child)
-		}
-	default:
-		hash := fnv.New32a()
-		if _, _ = fmt.Fprint(hash, path, "=", value); strings.Contains(path, ".resources") || strings.Contains(path, ".secret") {
-			f.resources += hash.Sum32()
-		} else {
-			f.code += hash.Sum32()
-		}
 	}
 }
 

@@ -95,11 +95,6 @@ func (w *writer) addPod(p Pod, version string, peers []Pod) {
 	if isSidecar {
 		labels["sidecar"] = "true"
 	}
-	if slices.ContainsFunc(peers, func(peer Pod) bool {
-		return peer.fingerprint.code == p.fingerprint.code && peer.fingerprint != p.fingerprint
-	}) {
-		labels["only_resources"] = "true"
-	}
 	addSeconds := func(of string, from, to time.Time) {
 		if !from.IsZero() {
 			w.add("seconds", max(0, to.Sub(from).Seconds()), "pod", p.Name, "of", of)
@@ -151,7 +146,7 @@ func (v View) chooseContainer(p Pod, version string, peers []Pod) (worst contain
 	image, highest, hasSidecarLoop := v.findMainImage(p, version), -1, false
 	for _, c := range p.containers {
 		isUnchanged := len(peers) == 0 || slices.ContainsFunc(peers, func(peer Pod) bool {
-			return slices.ContainsFunc(peer.containers, func(other container) bool { return other.code == c.code })
+			return slices.ContainsFunc(peer.containers, func(other container) bool { return other.image == c.image })
 		})
 		rank, isOwn := 2*c.rankTrouble(v.At), c.image == image || c.isInTemplate && !isUnchanged
 		if isOwn == (c.isBeingCreated() || c.isFine) {
