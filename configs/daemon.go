@@ -13,7 +13,7 @@ import (
 type DaemonConfig struct {
 	FilePath string `toml:"-"`
 
-	PlanGlobs   []string `toml:"plans" doc:"Globs of the plans. ** matches any depth. Required."`
+	PlanGlobs   []string `toml:"plans" doc:"Globs of the plans. ** matches any depth. Required without [workloads]."`
 	ClusterName string   `toml:"cluster" doc:"Name of this Bakewatch in published events, and of its partition."`
 	ShadowMode  bool     `toml:"shadow" doc:"Only record, whatever the plans say."`
 
@@ -45,6 +45,8 @@ type DaemonConfig struct {
 	PresetSectionDecodedElsewhere   decodedElsewhere `toml:"preset" doc:"Your own presets, by name."`
 	TemplateSectionDecodedElsewhere decodedElsewhere `toml:"template" doc:"What plans can extend, by name."`
 
+	WorkloadsSectionDecodedElsewhere decodedElsewhere `toml:"workloads" doc:"Workloads in Kubernetes that get a plan without a file, by name."`
+
 	Events            eventsource.Catalog                `toml:"-"`
 	PrometheusServers map[string]PrometheusServerConfig  `toml:"-"`
 	Channels          map[string]ChannelOrExecutorConfig `toml:"-"`
@@ -64,6 +66,7 @@ type DaemonConfig struct {
 	assignmentSelectors    []planSelector // of each assignment
 	reserved               reservations
 	workloadFinders        map[string]workloadFinder // by executor
+	workloadBlocks         []workloadBlock
 	namesByPerson          map[string][]string
 }
 

@@ -39,7 +39,7 @@ func (d *DaemonConfig) findPlanFiles() ([]string, Problems) {
 			found[i] = filepath.Join(folder, name)
 		}
 		found = slices.DeleteFunc(found, isFolder)
-		if len(found) == 0 {
+		if len(found) == 0 && !d.DerivesPlans("") {
 			problems = append(problems, Problem{File: d.FilePath, Message: fmt.Sprintf("plans: no file matches %q", glob), IsWarning: true})
 		}
 		files = append(files, found...)

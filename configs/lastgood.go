@@ -114,11 +114,15 @@ func LoadPlansOrLastGoodAndStoreNew(ctx context.Context, d *DaemonConfig, c Comp
 	}
 	config.Problems = append(config.Problems, c.referenceServiceWarnings(w, config.PlansInForce)...).SortedWithoutDuplicates()
 	config.plansBeforeShadowMode, config.PlansInForce = config.PlansInForce, d.plansWithShadowModeIfSet(config.PlansInForce)
-	config.plansByService = map[string][]*rules.Plan{}
-	for i, p := range config.PlansInForce {
-		config.plansByService[p.Service] = append(config.plansByService[p.Service], &config.PlansInForce[i])
-	}
+	config.indexPlans()
 	return config
+}
+
+func (s *LoadedConfig) indexPlans() {
+	s.plansByService = map[string][]*rules.Plan{}
+	for i, p := range s.PlansInForce {
+		s.plansByService[p.Service] = append(s.plansByService[p.Service], &s.PlansInForce[i])
+	}
 }
 
 // newEarlierPlans asks the store only at start, because it also has files that were removed.

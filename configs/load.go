@@ -44,6 +44,7 @@ func decodeDaemonConfig(file *strict.TOMLFile, c ComponentCatalog) (*DaemonConfi
 	maps.Copy(presets, loadPresetSections(root, c))
 	d.instrumentationPresets, d.localRequirements = presets, file.LocalRequirements
 	d.loadTemplateSections(root, c)
+	d.loadWorkloadSections(root, c)
 	problems = append(file.Problems, problems...).SortedWithoutDuplicates()
 	if problems.HasErrors() {
 		return nil, problems
@@ -60,7 +61,7 @@ func daemonConfigDefaults(path string) *DaemonConfig {
 }
 
 func (d *DaemonConfig) loadSections(root strict.Table, c ComponentCatalog) {
-	if len(d.PlanGlobs) == 0 {
+	if len(d.PlanGlobs) == 0 && len(root.TablesByName("workloads")) == 0 {
 		root.AddError("plans", "plans is required", `add plans = ["plans/**/*.toml"]`)
 	}
 	checkPlanGlobs(root, d.PlanGlobs)

@@ -159,7 +159,7 @@ func (l *planLoader) checkNamedRulesExist(t strict.Table, names []string) {
 		known = append(known, spec.Name)
 	}
 	for i, name := range names {
-		if !slices.Contains(known, name) && !l.fileHasRuleEvenIfInvalid(name) {
+		if !slices.Contains(known, name) && !l.fileHasRuleEvenIfInvalid(name) && !slices.Contains(l.optionalRules, name) {
 			t.AddError(fmt.Sprintf("rules.%d", i), fmt.Sprintf("rules: there is no rule named %q", strict.ShortenText(name)), strict.DidYouMeanHint(name, known))
 		}
 	}

@@ -29,7 +29,9 @@ func (d *DaemonConfig) warnIfPolicyIsWiderThanWritten(t strict.Table, p rules.Po
 // policyCoverageWarnings warns where policies and assignments protect less than they seem to.
 func (d *DaemonConfig) policyCoverageWarnings(plans []rules.Plan) (problems Problems) {
 	for _, s := range slices.Concat(d.policySelectors, d.assignmentSelectors) {
-		problems = slices.Concat(problems, s.unusedGlobWarnings(plans), s.planInOtherFolderWarnings(plans))
+		if problems = append(problems, s.planInOtherFolderWarnings(plans)...); !d.DerivesPlans("") { // else any name may come
+			problems = append(problems, s.unusedGlobWarnings(plans)...)
+		}
 	}
 	for i, s := range d.policySelectors {
 		for _, plan := range plans {

@@ -48,6 +48,7 @@ func DaemonConfigJSONSchema(c ComponentCatalog) ([]byte, error) {
 	template := strict.GenerateSchema(&templateSection{})
 	addPlanSectionSchemas(template, c)
 	properties["template"] = namedTablesSchema(properties["template"], template)
+	properties["workloads"] = namedTablesSchema(properties["workloads"], strict.GenerateSchema(new(workloadBlockDefaults())))
 	properties["events"] = namedTablesSchema(properties["events"], strict.GenerateSchema(&eventsource.Source{}))
 	properties["calendar"] = namedTablesSchema(properties["calendar"], strict.GenerateSchema(new(calendarSectionDefaults())))
 	policy := strict.GenerateSchema(&policyTOMLSection{})
@@ -56,7 +57,8 @@ func DaemonConfigJSONSchema(c ComponentCatalog) ([]byte, error) {
 	properties["policy"] = tableArraySchema(properties["policy"], policy)
 	properties["reserve"] = tableArraySchema(properties["reserve"], strict.GenerateSchema(&reservation{}))
 	properties["assign"] = tableArraySchema(properties["assign"], strict.GenerateSchema(&tierAndLabelAssignment{}))
-	return encodeSchema(schemaWithRequiredKeys(daemon, "plans"), "The daemon's file of Bakewatch")
+	daemon["if"], daemon["else"] = schemaWithRequiredKeys(strict.JSONSchemaMap{}, "workloads"), schemaWithRequiredKeys(strict.JSONSchemaMap{}, "plans")
+	return encodeSchema(daemon, "The daemon's file of Bakewatch")
 }
 
 // oneOfKindsSchema returns the schema of a table whose other keys depend on the value of key.

@@ -11,6 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/cluster/derive"
 	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/livecheck"
 	"github.com/bakewatch/bakewatch/configs"
 	"github.com/bakewatch/bakewatch/rules"
@@ -62,6 +63,13 @@ act. This changes nothing and sends no message. Exits 3 if an answer is missing.
 			if err != nil {
 				return err
 			}
+			for d := range found.plansByDaemonConfig {
+				if len(args) == 0 && !c.isOffline && (c.explainPlans || c.isLive) {
+					if err := p.addDerivedPlans(cmd.Context(), &found, d); err != nil {
+						return err
+					}
+				}
+			}
 			if c.isLive {
 				if err := p.addLiveFindings(cmd.Context(), &found, c.isOffline); err != nil {
 					return err
@@ -86,6 +94,7 @@ type configCheckResult struct {
 	// plansByDaemonConfig has the valid plans again. Those without a valid daemon's file are under nil.
 	plansByDaemonConfig map[*configs.DaemonConfig][]rules.Plan
 	liveFindings        []livecheck.LocatedFinding
+	unprotected         []derive.Unprotected
 }
 
 func (c configCheckOptions) checkPlanFilesOrDaemonConfig(args []string) (configCheckResult, error) {

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/cluster/derive"
 	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/livecheck"
 	"github.com/bakewatch/bakewatch/configs"
 	"github.com/bakewatch/bakewatch/rules"
@@ -88,6 +89,9 @@ func (p *cliProgram) printConfigCheckResultAsText(found configCheckResult, c con
 			out.printLine(noStyle, "%s: %s", plan.Service, line)
 		}
 	}
+	for _, w := range found.unprotected {
+		out.printLine(yellowStyle, "%s is not protected: %s", w.Workload, w.Reason)
+	}
 	counts := countByLevel(problems)
 	if c.isLive { // a plan that loads may still not be good
 		fmt.Fprintf(p.stderr, "plans: %d, errors: %d, warnings: %d, can't tell: %d\n", len(found.validPlans), counts[livecheck.LevelError], counts[livecheck.LevelWarning], counts[livecheck.LevelUnknown])
@@ -102,6 +106,8 @@ type configCheckJSONReport struct {
 	ValidPlans []checkedPlanJSONReport   `json:"plans"`
 	Problems   []configProblemJSONReport `json:"problems"`
 	Notes      []configProblemJSONReport `json:"notes,omitempty"`
+
+	Unprotected []derive.Unprotected `json:"unprotected,omitempty"`
 }
 
 type checkedPlanJSONReport struct {
@@ -129,7 +135,7 @@ func (f configCheckResult) toJSONReport(c configCheckOptions) configCheckJSONRep
 	notes, problems := f.notesAndProblems()
 	report := configCheckJSONReport{
 		HasPassed: exitCodeOfProblems(problems, c.failOnWarnings) == 0, ValidPlans: []checkedPlanJSONReport{},
-		Problems: toProblemJSONReports(problems), Notes: toProblemJSONReports(notes),
+		Problems: toProblemJSONReports(problems), Notes: toProblemJSONReports(notes), Unprotected: f.unprotected,
 	}
 	for _, plan := range f.validPlans {
 		one := checkedPlanJSONReport{Service: plan.Service, File: plan.File, QuorumsForCI: configs.ExplainQuorumsForCI(plan)}

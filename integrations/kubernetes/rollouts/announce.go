@@ -50,14 +50,15 @@ func (a *announcer) findWorkloadOfLane(lane rules.LaneID) (*snapshot, error) {
 		ofKind, _ := in.snapshots.ByIndex(laneIndex, laneKey(lane)) // the index exists
 		found = append(found, ofKind...)
 	}
+	found = a.keepPlanned(found)
 	found = withoutWorkloadRefs(found)
 	switch last := a.records[lane].Workload; {
 	case len(found) > 1:
 		return nil, fmt.Errorf("both %s and %s could be this service: give each the label \"environment\", or set the source's namespaces", asSnapshot(found[0]).id(), asSnapshot(found[1]).id())
 	case len(found) == 1:
 		return asSnapshot(found[0]), nil
-	case slices.ContainsFunc(a.informers, func(in *informer) bool { return in.knowsAsDeleted(last) }):
-		deleted := &snapshot{laneMatch: laneMatch{lane: lane}}
+	case a.hasLostPlan(lane, last), slices.ContainsFunc(a.informers, func(in *informer) bool { return in.knowsAsDeleted(last) }):
+		deleted := &snapshot{laneMatch: laneMatch{lane: lane, hasLostPlan: a.hasLostPlan(lane, last)}}
 		deleted.Kind, deleted.Namespace, deleted.Name, deleted.DeletionTimestamp = last.Kind, last.Namespace, last.Name, &metav1.Time{}
 		return deleted, nil
 	}
@@ -77,6 +78,7 @@ func (a *announcer) announceChanges(ctx context.Context, r record, s *snapshot) 
 		r = r.withRevisionFacts(s, event)
 		if a.reportFollowed(r, s); event != nil {
 			event.EventSource = a.Source.Name
+			a.markIrreversible(event, s)
 			if err := a.Announce(ctx, *event); err != nil {
 				return r, err
 			}

@@ -6,6 +6,7 @@ import (
 	"log/slog"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/go-logr/logr"
@@ -15,6 +16,7 @@ import (
 	"k8s.io/client-go/tools/cache"
 	"k8s.io/client-go/util/workqueue"
 
+	"github.com/bakewatch/bakewatch/integrations/kubernetes/workload"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/eventsource"
 )
@@ -36,6 +38,8 @@ type Config struct {
 	OnFollowed func(Followed)
 	// OnListed is optional. It is called once all lanes that existed at the start were handled.
 	OnListed func()
+	// Deriver is optional. Its plans are not among Plans.
+	Deriver Deriver
 }
 
 // Store keeps the values of one source across restarts and replicas.
@@ -53,6 +57,10 @@ type announcer struct {
 	problems     problemLog
 	records      map[rules.LaneID]record
 	firstStartAt time.Time // zero during the source's first start
+
+	arePlansCurrent atomic.Bool
+	candidates      map[workload.ID]Candidate // as the Deriver knows them
+	derived         map[rules.LaneID]workload.ID
 }
 
 // Follow announces rollouts until ctx ends. It retries whatever fails. Only one replica may run it at a time.
@@ -70,6 +78,7 @@ func Follow(ctx context.Context, c Config) {
 	if !a.startInformersAndWait(ctx, &informers) {
 		return
 	}
+	a.keepPlanned(nil) // also if no workload is left
 	for range a.changedLanes.Len() {
 		a.handleNextLane(ctx)
 	}
@@ -86,15 +95,18 @@ func Follow(ctx context.Context, c Config) {
 	}
 }
 
+func (c Config) namespaces() []string {
+	if len(c.Source.Namespaces) == 0 {
+		return []string{metav1.NamespaceAll}
+	}
+	return slices.Compact(slices.Sorted(slices.Values(c.Source.Namespaces)))
+}
+
 // startInformersAndWait waits for all that may be read, so that no lane is handled before its namesakes are known.
 func (a *announcer) startInformersAndWait(ctx context.Context, running *sync.WaitGroup) bool {
-	namespaces := slices.Compact(slices.Sorted(slices.Values(a.Source.Namespaces)))
-	if len(namespaces) == 0 {
-		namespaces = []string{metav1.NamespaceAll}
-	}
 	ctx = logr.NewContext(ctx, logr.Discard()) // client-go would repeat the problems, in its own format
 	var conditions []cache.InformerSynced
-	for _, namespace := range namespaces {
+	for _, namespace := range a.namespaces() {
 		for _, kind := range followedKinds {
 			in := a.newInformer(kind, namespace)
 			a.informers = append(a.informers, in)

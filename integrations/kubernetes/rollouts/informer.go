@@ -47,9 +47,13 @@ func (a *announcer) newInformer(kind workload.Kind, namespace string) *informer 
 		},
 		Indexers: cache.Indexers{laneIndex: func(object any) ([]string, error) { return []string{laneKey(asSnapshot(object).lane)}, nil }},
 		Handler: cache.ResourceEventHandlerFuncs{
-			AddFunc:    func(object any) { a.logMismatch(asSnapshot(object)); a.enqueueLaneOf(object) },
-			UpdateFunc: func(before, after any) { a.enqueueLaneOf(before); a.enqueueLaneOf(after) },
-			DeleteFunc: a.enqueueLaneOf,
+			AddFunc: func(object any) {
+				a.logMismatch(asSnapshot(object))
+				a.noteChange(nil, object)
+				a.enqueueLaneOf(object)
+			},
+			UpdateFunc: func(before, after any) { a.noteChange(before, after); a.enqueueLaneOf(before); a.enqueueLaneOf(after) },
+			DeleteFunc: func(object any) { a.noteChange(object, nil); a.enqueueLaneOf(object) },
 		},
 	})
 	in.snapshots, in.Controller = store.(cache.Indexer), controller

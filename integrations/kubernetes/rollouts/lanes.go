@@ -17,19 +17,23 @@ type Plan struct {
 	Container string
 }
 
-// laneMatch says to which lane a workload belongs. It is zero if no plan is about the workload.
+// laneMatch says to which lane a workload belongs. The lane is zero if no plan is about the workload.
 type laneMatch struct {
 	lane           rules.LaneID
 	container      string
 	mismatchReason string // why it has no lane, although it is named like a service
 
 	readsVersionLabel bool
+
+	candidate   *Candidate
+	isDerived   bool
+	hasLostPlan bool
 }
 
 func (m laneMatch) hasLane() bool { return m.lane.Service != "" }
 
-// matchLane never gives a lane another workload than its plan rolls back: a namesake in another namespace could cause that rollback.
-func (c Config) matchLane(w workload.Workload) laneMatch {
+// matchPlanFile never gives a lane another workload than its plan rolls back: a namesake in another namespace could cause that rollback.
+func (c Config) matchPlanFile(w workload.Workload) laneMatch {
 	id, d := w.ID(), c.nameServiceAndEnvironment(w)
 	i := slices.IndexFunc(c.Plans, func(p Plan) bool { return p.Service == d.Service && p.CoversEnvironment(d.Environment) })
 	switch {

@@ -90,6 +90,8 @@ func (s *snapshot) id() workload.ID {
 // whyNotRunning returns a sentence if the workload runs no version that could be watched.
 func (s *snapshot) whyNotRunning() string {
 	switch {
+	case s.hasLostPlan:
+		return s.id().String() + " no longer has this plan."
 	case s.DeletionTimestamp != nil:
 		return s.id().String() + " was deleted."
 	case s.state == workload.RolloutScaledToZero:

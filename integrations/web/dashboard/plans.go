@@ -27,6 +27,8 @@ type PlanSet struct {
 	StaleFiles []string // are broken, so their last valid version is in force
 	Mistakes   []Mistake
 	Explain    func(rules.Plan) PlanExplanation
+	// Unprotected has the workloads without a plan as Place, and the reason as Message.
+	Unprotected []Mistake
 }
 
 // PlanExplanation is a plan as sentences, one a line. Details of a sentence follow it, indented.
@@ -46,6 +48,7 @@ type Mistake struct {
 type plansPage struct {
 	Search           string
 	Errors, Warnings mistakeList
+	Unprotected      mistakeList
 	Plans            []explainedPlan
 	Pager            pager
 	HasRecords       bool // false while the journal is being read
@@ -106,6 +109,11 @@ func newPlansPage(set PlanSet, h *History, query url.Values, now time.Time) plan
 	for _, plan := range plans {
 		p.Plans = append(p.Plans, explainPlan(set, *plan, records))
 	}
+	for _, m := range set.Unprotected {
+		if containsAllWords(p.Search, m.Place, m.Message) {
+			p.Unprotected.add(m)
+		}
+	}
 	for _, m := range set.Mistakes {
 		if file, _, _ := strings.Cut(m.Place, ":"); isListedFile[file] || containsAllWords(p.Search, file) {
 			p.addMistake(m)
@@ -119,6 +127,10 @@ func (p *plansPage) addMistake(m Mistake) {
 	if m.IsWarning {
 		list = &p.Warnings
 	}
+	list.add(m)
+}
+
+func (list *mistakeList) add(m Mistake) {
 	if list.Count++; list.Count <= maxMistakesShown {
 		list.Shown = append(list.Shown, m)
 	}

@@ -145,7 +145,7 @@ func (d *Daemon) loadLanesWithRetries(ctx context.Context, owner *loop.Owner) er
 		if err := owner.LoadJournal(ctx); err != nil {
 			return err
 		}
-		return d.rollbackSwitch.KeepJournaledOrders(ctx, d.journal, d.partition.Name)
+		return errors.Join(d.intake.Deriver.Restore(ctx), d.rollbackSwitch.KeepJournaledOrders(ctx, d.journal, d.partition.Name))
 	}, retryUntilDone(ctx), func(err error, pause time.Duration) {
 		d.health.loadErr.Store(&err)
 		d.cfg.Log.Error("reading the journal failed; no rules are evaluated until it succeeds", "err", err, "retry_in", pause)

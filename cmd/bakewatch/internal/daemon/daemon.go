@@ -12,6 +12,7 @@ import (
 	"golang.org/x/time/rate"
 
 	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/cluster"
+	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/cluster/derive"
 	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/daemon/arming"
 	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/daemon/clock"
 	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/daemon/holds"
@@ -120,11 +121,12 @@ func (d *Daemon) wire() {
 	d.identities = &identities{settings: d.settings, factStore: facts, role: d.role, log: log}
 	d.callbacks = &callbacks{settings: d.settings, metrics: d.metrics, log: log}
 	d.intake = &intake.Receiver{Inventory: cluster.NewInventory(d.clock.Now, log), Settings: d.settings, Partition: d.partition, Conn: conn, Facts: facts, Clock: d.clock, Metrics: d.metrics, Log: log, UnverifiedLetters: rate.NewLimiter(1, 100)}
+	d.intake.Deriver = &derive.Deriver{Catalog: d.cfg.ComponentCatalog, Store: facts, Now: d.clock.Now, Log: log}
 	d.sender = &notify.Sender{Settings: d.settings, Partition: d.partition, Conn: conn, Journal: d.journal, LinkSigner: d.identities.newLinkSigner, Clock: d.clock, Metrics: d.metrics, Log: log}
 	d.holds = &holds.Keeper{Facts: facts, Journal: d.journal, Partition: d.partition.Name, FindExecutor: d.settings.FindExecutor, Send: d.sender.SendToChats, Log: log}
 	d.onCallTracker = oncall.New(d.settings, d.metrics.FailingSchedules, log)
 	d.clockFollower = &clock.Follower{Clock: d.clock, Jump: d.role.stepClock, Log: log}
-	d.health = &health{settings: d.settings, natsConn: conn, journal: d.journal, partition: d.partition, role: d.role}
+	d.health = &health{settings: d.settings, natsConn: conn, journal: d.journal, partition: d.partition, role: d.role, failingSources: &d.intake.FailingSources}
 	d.health.registerStateGauges(d.metrics.Registry)
 }
 
@@ -169,6 +171,7 @@ func (d *Daemon) createRollbackSwitch(ctx context.Context) error {
 func (d *Daemon) loadPlans(ctx context.Context) error {
 	d.loader = &settings.Loader{
 		Settings: d.settings, File: d.cfg.DaemonConfigFilePath, Catalog: d.cfg.ComponentCatalog, Conn: d.natsConn, Facts: d.factStore, Claims: d.partition.Claims, Metrics: d.metrics, Log: d.cfg.Log,
+		Deriver: d.intake.Deriver,
 		OnReload: func(ctx context.Context, before, now configs.LoadedConfig) {
 			d.onCallTracker.PollAll()
 			d.sender.ReportBrokenPlans(ctx, before, now)
@@ -227,6 +230,7 @@ func (d *Daemon) Run(ctx context.Context) error {
 	beside.startTask("NATS", d.natsConn.RecoverEmbeddedStoreAfterDiskErrors)
 	beside.startTask("problems", func(ctx context.Context) error { return d.sender.ReportProblems(ctx, d.health.findJournalProblems) })
 	beside.startTask("plans", d.loader.Watcher.Run)
+	beside.startTask("workloads", d.intake.Deriver.Run)
 	beside.startTask("switches", d.rollbackSwitch.Run)
 	beside.startTask("clock", d.clockFollower.Run)
 	beside.startTask("schedules", d.onCallTracker.Run)

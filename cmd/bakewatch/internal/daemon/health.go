@@ -3,6 +3,7 @@ package daemon
 import (
 	"errors"
 	"fmt"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -13,6 +14,7 @@ import (
 	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/daemon/notify"
 	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/daemon/partition"
 	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/daemon/settings"
+	"github.com/bakewatch/bakewatch/configs"
 	"github.com/bakewatch/bakewatch/integrations/nats"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher/loop"
@@ -27,13 +29,14 @@ const (
 
 // health finds what is wrong with this replica, for probes, metrics and people.
 type health struct {
-	settings   *settings.Current
-	natsConn   *nats.Conn
-	journal    *nats.Journal
-	partition  *partition.Member
-	role       *role
-	loadErr    atomic.Pointer[error] // nil unless reading the lanes fails
-	isStopping atomic.Bool
+	settings       *settings.Current
+	natsConn       *nats.Conn
+	journal        *nats.Journal
+	partition      *partition.Member
+	role           *role
+	failingSources *sync.Map
+	loadErr        atomic.Pointer[error] // nil unless reading the lanes fails
+	isStopping     atomic.Bool
 }
 
 func (h *health) listLaneDamages() (damages []error) {
@@ -85,6 +88,7 @@ func (h *health) findJournalProblems() (problems map[notify.ProblemKey]notify.Pr
 		problems[notify.ProblemKey{Topic: m.Topic}] = notify.Problem{Message: m, Channels: config.DaemonConfig.ChannelsForMessagesWithoutPlan, Delay: journalProblemPageDelay}
 	}
 	h.addClaimConflicts(problems)
+	h.addFailingClusters(problems, config.DaemonConfig)
 	if p, isWorthTelling := newMissedTicksProblem(owner.CurrentMissedTicks(), config.DaemonConfig.ChannelsForMessagesWithoutPlan); isWorthTelling {
 		problems[notify.ProblemKey{Topic: p.Message.Topic}] = p
 	}
@@ -99,6 +103,21 @@ func (h *health) findJournalProblems() (problems map[notify.ProblemKey]notify.Pr
 		problems[notify.ProblemKey{Topic: p.Message.Topic, Lane: p.Lane}] = notify.Problem{Message: p.Message, Channels: channels, Delay: journalProblemPageDelay}
 	}
 	return problems, true
+}
+
+// addFailingClusters is for derived plans, where nothing else would show that a workload is missing.
+func (h *health) addFailingClusters(problems map[notify.ProblemKey]notify.Problem, file *configs.DaemonConfig) {
+	for _, source := range file.Events.ClusterSources {
+		if isFailing, _ := h.failingSources.Load(source.Name); isFailing != true || !file.DerivesPlans(source.Name) {
+			continue
+		}
+		m := actions.Message{
+			Topic: "cluster-unread", Level: actions.LevelWarning, Service: "bakewatch", Title: fmt.Sprintf("Bakewatch can't follow all rollouts of [events.%s]", source.Name),
+			Lines: []string{"It keeps the plans and open watches, and catches up when it can.", `For the cause, search its log for "can't follow rollouts".`},
+		}
+		chats := rules.NotificationChannels{ChatChannels: file.ChannelsForMessagesWithoutPlan.ChatChannels}
+		problems[notify.ProblemKey{Topic: m.Topic + "-" + source.Name}] = notify.Problem{Message: m, Channels: chats, Delay: time.Minute}
+	}
 }
 
 // addClaimConflicts adds one problem for each partition that owns services of this one's plans.

@@ -95,7 +95,7 @@ func (g *pages) shrinkHistoryPeriodically(ctx context.Context) error {
 
 // listPlansForDashboard leaves out what may hold a secret: lines of files, and the options of executors.
 func (g *pages) listPlansForDashboard() dashboard.PlanSet {
-	loaded := g.settings.Load().LoadedConfig
+	loaded := g.settings.Load()
 	set := dashboard.PlanSet{Plans: loaded.PlansInForce, StaleFiles: loaded.FilesOnLastGoodPlan}
 	set.Explain = func(p rules.Plan) dashboard.PlanExplanation {
 		p.Rollbacks = slices.Clone(p.Rollbacks)
@@ -103,6 +103,9 @@ func (g *pages) listPlansForDashboard() dashboard.PlanSet {
 			p.Rollbacks[i].ExecutorOptions = nil
 		}
 		return dashboard.PlanExplanation(g.catalog.ExplainPlanInParts(p))
+	}
+	for _, w := range loaded.Unprotected {
+		set.Unprotected = append(set.Unprotected, dashboard.Mistake{Place: w.Workload, Message: w.Reason})
 	}
 	for _, p := range loaded.Problems {
 		set.Mistakes = append(set.Mistakes, toMistake(p, g.configFile))

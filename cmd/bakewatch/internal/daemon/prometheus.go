@@ -30,6 +30,7 @@ func (d *Daemon) createSamplerAndStartEmbeddedPrometheus(context.Context) error 
 	var err error
 	d.prometheusSampler, err = prom.NewSampler(d.metrics.Registry, sources...)
 	if err == nil {
+		d.intake.Deriver.Query = d.prometheusSampler.QueryInstant
 		d.cleanups = append(d.cleanups, func() { _ = d.prometheusSampler.Close() })
 	}
 	return err

@@ -13,20 +13,23 @@ var conventionsTOML string
 
 // labelConventions is conventions.toml, which explains the fields.
 type labelConventions struct {
-	NameLabels    []string           `toml:"name_labels"`
-	SharedJobs    anchoredPattern    `toml:"shared_jobs"`
-	ScopeLabels   []string           `toml:"scope_labels"`
-	NonProduction anchoredPattern    `toml:"non_production"`
-	ProcessLabels []string           `toml:"process_labels"`
-	OwnerLabels   []string           `toml:"owner_labels"`
-	VersionLabels []string           `toml:"version_labels"`
-	NoVersion     anchoredPattern    `toml:"no_version"`
-	StandInLabels []string           `toml:"stand_in_labels"`
-	ProbeRoutes   anchoredPattern    `toml:"probe_routes"`
-	Counters      string             `toml:"counters"`
-	OtherCounters string             `toml:"other_counters"`
-	Joins         []joinConvention   `toml:"join"`
-	Statuses      []statusConvention `toml:"status"`
+	NameLabels      []string           `toml:"name_labels"`
+	SharedJobs      anchoredPattern    `toml:"shared_jobs"`
+	ScopeLabels     []string           `toml:"scope_labels"`
+	NonProduction   anchoredPattern    `toml:"non_production"`
+	ProcessLabels   []string           `toml:"process_labels"`
+	NamespaceLabels []string           `toml:"namespace_labels"`
+	PodLabels       []string           `toml:"pod_labels"`
+	OwnPodLabels    []string           `toml:"own_pod_labels"`
+	OwnerLabels     []string           `toml:"owner_labels"`
+	VersionLabels   []string           `toml:"version_labels"`
+	NoVersion       anchoredPattern    `toml:"no_version"`
+	StandInLabels   []string           `toml:"stand_in_labels"`
+	ProbeRoutes     anchoredPattern    `toml:"probe_routes"`
+	Counters        string             `toml:"counters"`
+	OtherCounters   string             `toml:"other_counters"`
+	Joins           []joinConvention   `toml:"join"`
+	Statuses        []statusConvention `toml:"status"`
 }
 
 type joinConvention struct {

@@ -21,8 +21,8 @@ const (
 	randomSuffix  = "[a-z0-9]{5}"
 )
 
-// matchWorkloads matches the pods of all revisions, because baselines are older than those that the cluster remembers.
-func matchWorkloads(owners []workload.ID) string {
+// MatchWorkloads matches the pods of all revisions, because baselines are older than those that the cluster remembers.
+func MatchWorkloads(owners []workload.ID) string {
 	patterns := make([]string, len(owners))
 	for i, owner := range owners {
 		prefix := owner.Name + "-"

@@ -71,7 +71,7 @@ func (s Sampler) findPeriods(asked question, stream rules.QueryStream) (periods 
 func (s Sampler) newSelector(asked question) func(time.Time) selection {
 	pods := s.PodsOf(asked.lane, asked.revision)
 	plan := cmp.Or(s.FindPlan(rules.Deployment{Service: asked.lane.Service, Environment: asked.lane.Environment}), &rules.Plan{})
-	whole := selection{namespace: regexp.QuoteMeta(pods.Workload.Namespace), workload: matchWorkloads(pods.Owners)}
+	whole := selection{namespace: regexp.QuoteMeta(pods.Workload.Namespace), workload: MatchWorkloads(pods.Owners)}
 	switch {
 	case asked.revision == "" && pods.Problem.Kind == podstate.Unfollowed && plan.SeriesSelection.PodLabel == "": // a reference service
 		whole = selection{namespace: ".*", workload: ".*"}

@@ -18,6 +18,7 @@ import (
 // FollowClusters starts again after each reload, because the plans say which workloads count.
 func (r *Receiver) FollowClusters(ctx context.Context, owner *loop.Owner) error {
 	defer r.Inventory.Stop()
+	defer r.Deriver.StandBy()
 	keeper := kubernetes.NewConfigMapKeeper(settings.ConfigMapStore{Facts: r.Facts}, r.Log)
 	var keeping sync.WaitGroup
 	defer keeping.Wait()
@@ -51,15 +52,19 @@ func (r *Receiver) followClustersUntilReload(ctx context.Context, owner *loop.Ow
 		if owning != r.Partition.Name {
 			return r.Partition.CheckRolloutIsRecorded(ctx, owning, event)
 		}
+		r.Deriver.Prepare(ctx, event)
 		err = owner.SubmitDeploymentEvent(ctx, event)
 		r.countResult(err)
 		return err
 	}
 	var following sync.WaitGroup
 	for _, source := range config.EventCatalog().ClusterSources {
-		connection, problems := config.Clusters[source.Name], r.Metrics.SourceProblems.WithLabelValues(source.Name)
+		connection, setProblemCount := config.Clusters[source.Name], func(n int) {
+			r.Metrics.SourceProblems.WithLabelValues(source.Name).Set(float64(n))
+			r.FailingSources.Store(source.Name, n > 0)
+		}
 		if connection == nil {
-			problems.Set(1)
+			setProblemCount(1)
 			continue
 		}
 		onFollowed := func(f rollouts.Followed) {
@@ -68,10 +73,11 @@ func (r *Receiver) followClustersUntilReload(ctx context.Context, owner *loop.Ow
 		}
 		following.Go(func() {
 			rollouts.Follow(ctx, rollouts.Config{
-				Source: source, Client: connection.Client, Plans: listPlansWithWorkloads(config), ResolveAliases: config.ResolveAliases,
-				Store: rolloutStore{r.Facts, source.Name + " "}, Announce: announce,
+				Source: source, Client: connection.Client, Plans: ListPlansWithWorkloads(config.Files.PlansInForce, config.Executors), ResolveAliases: config.ResolveAliases,
+				Deriver: r.Deriver.ForSource(config.DaemonConfig, source.Name),
+				Store:   rolloutStore{r.Facts, source.Name + " "}, Announce: announce,
 				OnFollowed: onFollowed, OnListed: func() { r.Inventory.SetListed(source.Name) },
-				SetProblemCount: func(n int) { problems.Set(float64(n)) }, Now: r.Clock.Now, Log: r.Log.With("source", source.Name),
+				SetProblemCount: setProblemCount, Now: r.Clock.Now, Log: r.Log.With("source", source.Name),
 			})
 		})
 	}
@@ -80,11 +86,12 @@ func (r *Receiver) followClustersUntilReload(ctx context.Context, owner *loop.Ow
 	r.Metrics.SourceProblems.Reset()
 }
 
-func listPlansWithWorkloads(f *settings.Snapshot) (plans []rollouts.Plan) {
-	for i := range f.PlansInForce {
-		plan := rollouts.Plan{Plan: &f.PlansInForce[i]}
+// ListPlansWithWorkloads asks the executors what each plan rolls back.
+func ListPlansWithWorkloads(files []rules.Plan, executors map[string]actions.ExecutorFactory) (plans []rollouts.Plan) {
+	for i := range files {
+		plan := rollouts.Plan{Plan: &files[i]}
 		rollback, _ := plan.RollbackForStrategy(rules.StrategyRolling)
-		if factory := f.Executors[rollback.ExecutorName]; factory != nil {
+		if factory := executors[rollback.ExecutorName]; factory != nil {
 			if executor, err := factory.NewExecutor(rollback.ExecutorOptions, actions.RollbackSubject{Service: plan.Service}); err == nil {
 				plan.Workload, plan.Container = kubernetes.FindWorkloadOfExecutor(executor)
 			}

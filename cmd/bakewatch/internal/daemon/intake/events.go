@@ -5,11 +5,13 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"sync"
 
 	"golang.org/x/time/rate"
 
 	"github.com/bakewatch/bakewatch/actions"
 	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/cluster"
+	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/cluster/derive"
 	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/daemon/clock"
 	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/daemon/metrics"
 	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/daemon/partition"
@@ -26,6 +28,7 @@ import (
 type Receiver struct {
 	Inventory           *cluster.Inventory
 	Settings            *settings.Current
+	Deriver             *derive.Deriver
 	Partition           *partition.Member
 	Conn                *nats.Conn
 	Facts               *nats.FactStore
@@ -33,6 +36,7 @@ type Receiver struct {
 	Metrics             *metrics.Metrics
 	Log                 *slog.Logger
 	UnverifiedLetters   *rate.Limiter // keeps strangers from flooding the disk and the log
+	FailingSources      sync.Map      // of names to bool
 	eventReplayDetector signing.ReplayDetector
 }
 

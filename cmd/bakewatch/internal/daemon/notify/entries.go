@@ -95,7 +95,7 @@ func (s *Sender) NewDispatcher(ctx context.Context, owner *loop.Owner) (Dispatch
 		channels = append(channels, nats.EntrySubscriber{
 			Name: name, EntryKinds: notifiedEntryKinds,
 			DeliverEntry: func(ctx context.Context, e watcher.Entry, history []watcher.Entry, _ int) error {
-				return s.Deliver(ctx, owner, now, name, e, history)
+				return s.Deliver(ctx, owner, s.Settings.WithLatestPlans(now), name, e, history)
 			},
 			DeliverSummary: func(ctx context.Context, notes []watcher.Entry) error {
 				return s.sendSummary(ctx, now, name, notes)

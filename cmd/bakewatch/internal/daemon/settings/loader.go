@@ -10,7 +10,9 @@ import (
 	"slices"
 
 	"github.com/bakewatch/bakewatch/actions"
+	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/cluster/derive"
 	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/daemon/metrics"
+	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/readyprobe"
 	"github.com/bakewatch/bakewatch/configs"
 	"github.com/bakewatch/bakewatch/integrations/kubernetes"
 	"github.com/bakewatch/bakewatch/integrations/nats"
@@ -26,6 +28,7 @@ type Loader struct {
 	Conn     *nats.Conn
 	Facts    *nats.FactStore
 	Claims   *nats.ClaimRegistry // nil without partitions
+	Deriver  *derive.Deriver
 	Metrics  *metrics.Metrics
 	Log      *slog.Logger
 	OnReload func(ctx context.Context, before, now configs.LoadedConfig)
@@ -41,7 +44,10 @@ func (l *Loader) Open(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	l.Settings.Store(tools)
+	l.publish(tools)
+	if err := l.Deriver.Restore(ctx); err != nil {
+		return fmt.Errorf("read the workloads: %w", err)
+	}
 	l.Watcher, err = configs.NewConfigWatcher(configs.ConfigWatcher{
 		DaemonConfigFilePath: l.File, ComponentCatalog: l.Catalog, InitialConfig: set, LastGoodPlanStore: kept, Log: l.Log,
 		OnChange: func(set configs.LoadedConfig) { l.activate(ctx, set) },
@@ -71,13 +77,26 @@ func (l *Loader) activate(ctx context.Context, set configs.LoadedConfig) {
 		before := l.Settings.Load()
 		tools = &Snapshot{LoadedConfig: set, Claims: l.Claims, Executors: before.Executors, Notifiers: before.Notifiers, schedules: before.schedules, PagerDutySecrets: before.PagerDutySecrets, Secrets: tools.Secrets, Clusters: tools.Clusters, Replaced: make(chan struct{})}
 	}
-	before := l.Settings.Swap(tools)
+	before := l.Settings.Load()
+	l.publish(tools)
 	close(before.Replaced)
 	if err := l.checkSubjectsAreReceived(set.DaemonConfig); err != nil {
 		l.Log.Error("restart needed", "err", err)
 	}
 	l.logProblemsAndUpdatePlanMetrics(set)
 	l.OnReload(ctx, before.LoadedConfig, set)
+}
+
+// publish puts the files in force together with the derived plans, now and whenever those change.
+func (l *Loader) publish(files *Snapshot) {
+	files.Files, files.Prober = files.LoadedConfig, &readyprobe.Prober{}
+	l.Deriver.Configure(files.Files, func(derived derive.Result) {
+		next := *files
+		next.LoadedConfig, next.Unprotected = files.WithDerivedPlans(derived.Plans), derived.Unprotected
+		next.Problems = slices.Concat(files.Problems, derived.Warnings)
+		l.Settings.Store(&next)
+		l.Metrics.Plans.WithLabelValues("good").Set(float64(len(next.PlansInForce) - len(next.FilesOnLastGoodPlan)))
+	})
 }
 
 func (l *Loader) newSnapshot(set configs.LoadedConfig) (*Snapshot, error) {
@@ -173,10 +192,9 @@ func (l *Loader) logProblemsAndUpdatePlanMetrics(set configs.LoadedConfig) {
 		}
 		level("problem in the configuration", ProblemLogAttrs(p)...)
 	}
-	l.Metrics.Plans.WithLabelValues("good").Set(float64(len(set.PlansInForce) - len(set.FilesOnLastGoodPlan)))
 	l.Metrics.Plans.WithLabelValues("stale").Set(float64(len(set.FilesOnLastGoodPlan)))
 	level := l.Log.Info
-	if len(set.PlansInForce) == 0 {
+	if len(set.PlansInForce) == 0 && (set.DaemonConfig == nil || !set.DaemonConfig.DerivesPlans("")) {
 		level = l.Log.Warn // probably a mistake
 	}
 	level("plans loaded", "plans", len(set.PlansInForce), "stale", len(set.FilesOnLastGoodPlan), "errors", errs, "warnings", len(set.Problems)-errs)

@@ -10,6 +10,7 @@ import (
 
 	"github.com/bakewatch/bakewatch/actions"
 	"github.com/bakewatch/bakewatch/actions/authority"
+	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/cluster/derive"
 	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/readyprobe"
 	"github.com/bakewatch/bakewatch/configs"
 	"github.com/bakewatch/bakewatch/integrations/kubernetes"
@@ -24,6 +25,8 @@ import (
 // daemon's file names.
 type Snapshot struct {
 	configs.LoadedConfig
+	Files            configs.LoadedConfig // without derived plans
+	Unprotected      []derive.Unprotected
 	Executors        map[string]actions.ExecutorFactory
 	Notifiers        map[string]actions.Notifier
 	schedules        map[string]*pagerduty.ScheduleClient // by the NAME of [schedule.NAME]
@@ -31,8 +34,8 @@ type Snapshot struct {
 	Secrets          map[string]*sourceSecret             // by the NAME of [events.NAME]
 	Clusters         map[string]*kubernetes.Connection    // likewise
 	Claims           *nats.ClaimRegistry                  // nil without partitions
-	Prober           readyprobe.Prober
-	Replaced         chan struct{} // closed when another configuration is active
+	Prober           *readyprobe.Prober
+	Replaced         chan struct{} // closed by a reload, but not when derived plans change
 }
 
 // UntilReplaced returns a context that also ends when another configuration is active.
@@ -46,6 +49,14 @@ func (f *Snapshot) UntilReplaced(ctx context.Context) (context.Context, context.
 		}
 	}()
 	return ctx, cancel
+}
+
+// WithLatestPlans returns the active snapshot if it differs from f only in derived plans, and otherwise f.
+func (c *Current) WithLatestPlans(f *Snapshot) *Snapshot {
+	if latest := c.Load(); latest.Replaced == f.Replaced {
+		return latest
+	}
+	return f
 }
 
 // Current holds the active Snapshot. Its methods read that of the moment.

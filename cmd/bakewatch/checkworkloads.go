@@ -1,0 +1,67 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"time"
+
+	"github.com/bakewatch/bakewatch/actions"
+	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/cluster/derive"
+	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/daemon/intake"
+	"github.com/bakewatch/bakewatch/configs"
+	"github.com/bakewatch/bakewatch/integrations/kubernetes"
+	"github.com/bakewatch/bakewatch/integrations/kubernetes/rollouts"
+	"github.com/bakewatch/bakewatch/integrations/kubernetes/workload"
+	"github.com/bakewatch/bakewatch/rules/eventsource"
+)
+
+// addDerivedPlans derives plans as a daemon does at its first start. What can't be read is a warning.
+func (p *cliProgram) addDerivedPlans(ctx context.Context, found *configCheckResult, d *configs.DaemonConfig) error {
+	if !d.DerivesPlans("") {
+		return nil
+	}
+	sampler, err := openSampler(d)
+	if err != nil {
+		return err
+	}
+	defer sampler.Close()
+	var result derive.Result
+	files := configs.LoadedConfig{DaemonConfig: d, PlansInForce: found.validPlans}
+	deriver := &derive.Deriver{Catalog: newComponentCatalog(), Query: sampler.QueryInstant, Now: p.now, Log: slog.New(slog.DiscardHandler)}
+	deriver.Configure(files, func(latest derive.Result) { result = latest })
+	for _, source := range d.Events.ClusterSources {
+		if err := readWorkloads(ctx, files, source, deriver.ForSource(d, source.Name)); err != nil {
+			warning := d.LocateKey("events." + source.Name)
+			warning.Message, warning.Hint, warning.IsWarning = fmt.Sprintf("can't list all workloads, so plans may be missing: %v", err), "--offline skips this", true
+			found.problems = append(found.problems, warning)
+		}
+	}
+	deriver.SurveyAll(ctx)
+	found.validPlans, found.problems, found.unprotected = append(found.validPlans, result.Plans...), append(found.problems, result.Warnings...), result.Unprotected
+	found.plansByDaemonConfig[d] = found.validPlans
+	return nil
+}
+
+func readWorkloads(ctx context.Context, files configs.LoadedConfig, source *eventsource.Source, deriver rollouts.Deriver) error {
+	if deriver == nil {
+		return nil
+	}
+	connection, err := (&kubernetes.ConnectionOptions{Kubeconfig: source.Kubeconfig, Context: source.Context}).Connect()
+	if err != nil {
+		return err
+	}
+	executors, find := map[string]actions.ExecutorFactory{}, newExecutorFactoryFinder(files.DaemonConfig)
+	for name, executor := range files.DaemonConfig.Executors {
+		if _, isCluster := executor.Options.(*kubernetes.Options); isCluster {
+			executors[name], _ = find(name) // the dry run of its plans reports it
+		}
+	}
+	ctx, cancel := context.WithTimeout(ctx, time.Minute)
+	defer cancel()
+	all, err := rollouts.ListCandidates(ctx, rollouts.Config{
+		Source: source, Client: connection.Client, Plans: intake.ListPlansWithWorkloads(files.PlansInForce, executors), ResolveAliases: files.ResolveAliases, Deriver: deriver,
+	})
+	deriver.Update(all, func(workload.ID) bool { return true })
+	return err
+}

@@ -1,0 +1,208 @@
+package configs
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/bakewatch/bakewatch/configs/internal/strict"
+	"github.com/bakewatch/bakewatch/rules"
+	"github.com/bakewatch/bakewatch/rules/promql"
+)
+
+// Workload is what a plan is derived from.
+type Workload struct {
+	Source, Kind, Namespace, Name string
+	Labels                        map[string]string
+	// These are the annotations bakewatch.dev/…, as they are written.
+	Watch, Template, Reversible string
+	Metrics                     WorkloadMetrics
+	// AbsenceQuery is set while it is unknown whether there are metrics. It returns 1 if there are none, and else nothing.
+	AbsenceQuery string
+}
+
+// WorkloadMetrics says where a workload's requests are counted. It is zero if they aren't.
+type WorkloadMetrics struct {
+	Preset         string         `json:"preset"`
+	Errors         string         `json:"errors,omitempty"` // if the preset's selector doesn't fit
+	NamespaceLabel string         `json:"namespace_label"`
+	PodLabel       string         `json:"pod_label"`
+	Job            string         `json:"job,omitempty"` // if several scrape the same pods
+	ScrapeInterval rules.Duration `json:"scrape_interval,omitempty"`
+}
+
+// DerivePlan loads the plan of a workload. Errors say why it has none. Warnings are about its annotations.
+func (d *DaemonConfig) DerivePlan(w Workload, c ComponentCatalog) (rules.Plan, Problems) {
+	b, isSelected := d.findBlock(w)
+	if !isSelected {
+		return rules.Plan{}, Problems{{Message: "no [workloads.NAME] selects it"}}
+	}
+	if w.Watch == "false" {
+		return rules.Plan{}, Problems{{Message: `it has the annotation bakewatch.dev/watch: "false"`}}
+	}
+	if lane := d.laneOfWorkload(b, w); !b.source.MayAnnounce(rules.Deployment{Service: lane.Service, Environment: lane.Environment}) {
+		return rules.Plan{}, Problems{{Message: fmt.Sprintf("[events.%s] may not announce %s in %s", b.Source, lane.Service, lane.Environment)}}
+	}
+	return d.loadWorkloadPlan(b, w, c)
+}
+
+// workloadLoader writes the keys that the workload's plan file would have.
+type workloadLoader struct {
+	planLoader
+	Workload
+	block workloadBlock
+}
+
+func (d *DaemonConfig) loadWorkloadPlan(b workloadBlock, w Workload, c ComponentCatalog) (rules.Plan, Problems) {
+	c.DryRunRollback = nil
+	l := workloadLoader{planLoader{daemonConfig: d, componentCatalog: c, instrumentationPresets: d.instrumentationPresets, planFolders: d.planFolders(), usesShortForm: true}, w, b}
+	path := derivedFolder + w.Source + "/" + w.Namespace + "/" + w.Name
+	file, _ := strict.ParseTOMLFileContent(path, nil)
+	l.rootTable = file.RootTable()
+	l.extendTemplate()
+	l.selectSeries()
+	l.dropRulesWithoutMetrics()
+	l.aimRollbacks()
+	l.decodeAndBuildPlan(d.resolvePath(path))
+	l.awaitMetrics()
+	l.addQuestion()
+	warnings := l.checkAnnotations()
+	l.normalizeAndHashPlanWithinLimit(file)
+	return d.plansWithShadowModeIfSet([]rules.Plan{l.resolvedPlan})[0], append(file.Problems.WithoutWarnings(), warnings...)
+}
+
+func (l *workloadLoader) set(key string, value any) {
+	l.rootTable = l.rootTable.WithDefaultAtKey(key, value, key)
+}
+
+func (l *workloadLoader) extendTemplate() {
+	d := l.daemonConfig
+	lane := d.laneOfWorkload(l.block, l.Workload)
+	l.set("service", lane.Service)
+	l.set("environments", []any{lane.Environment})
+	l.set("owner", cmp.Or(l.Labels[l.block.OwnerLabel], l.Namespace))
+	for _, key := range []string{"tier", "labels"} { // policies match them, so another template must not change them
+		if value, isSet := d.templates[l.block.Template].Values()[key]; isSet {
+			l.set(key, value)
+		}
+	}
+	if name := l.block.templateOf(l.Workload); name != "" {
+		l.set("extends", name)
+		l.applyTemplate()
+	}
+}
+
+// selectSeries replaces the matchers that name the service, such as job = "$service", by the namespace and the pods.
+func (l *workloadLoader) selectSeries() {
+	m, defaults, selection := l.Metrics, l.daemonConfig.PlanDefaults, l.rootTable.Subtable("select")
+	name := cmp.Or(l.rootTable.StringOrEmpty("preset"), m.Preset)
+	l.set("preset", name)
+	preset, match := l.instrumentationPresets[name], map[string]any{}
+	if m.Errors != "" && name == m.Preset {
+		l.instrumentationPresets, preset.RuleSelectors = maps.Clone(l.instrumentationPresets), maps.Clone(preset.RuleSelectors)
+		setMapEntry(&preset.RuleSelectors, "error-rate", map[string]any{"errors": m.Errors, "requests": preset.errorRateKey("requests")})
+		l.instrumentationPresets[name] = preset
+	}
+	for _, matchers := range []map[string]string{preset.SeriesSelection.LabelMatchers, {"job": m.Job}, defaults.SeriesSelection.LabelMatchers} {
+		for label, value := range matchers {
+			if value != "" && !strings.Contains(value, "$service") {
+				match[label] = value
+			}
+		}
+	}
+	maps.Copy(match, selection.Subtable("match").Values())
+	maps.DeleteFunc(match, func(_ string, value any) bool { return strings.Contains(fmt.Sprint(value), "$service") })
+	pods := cmp.Or(m.PodLabel, selection.StringOrEmpty("pods"), "pod")
+	usual := promql.NamespaceLabelOf(pods)
+	match[usual] = "" // select.pods would require it
+	match[cmp.Or(m.NamespaceLabel, usual)] = l.Namespace
+	selection = selection.WithoutKeys(versionSelectionKeys...).WithDefaultAtKey("match", match, "match").WithDefaultAtKey("pods", pods, "pods")
+	l.rootTable = l.rootTable.WithSubtable("select", selection).WithoutKeys("discover")
+	if m.ScrapeInterval > defaults.EvaluationInterval && !l.rootTable.HasKey("interval") && !l.rootTable.HasKey("window") {
+		l.set("interval", min(m.ScrapeInterval, defaults.QueryWindow).String())
+	}
+}
+
+// dropRulesWithoutMetrics lets one template serve workloads with and without request metrics.
+func (l *workloadLoader) dropRulesWithoutMetrics() {
+	selectors := l.instrumentationPresets[l.rootTable.StringOrEmpty("preset")].RuleSelectors
+	needs := map[string]string{"error-rate": "error-rate", "latency": "latency", rules.KindWork: "error-rate", rules.KindInstances: "error-rate", rules.KindResources: "error-rate"}
+	l.optionalRules = slices.Collect(maps.Keys(needs))
+	kept := slices.DeleteFunc(l.rootTable.TableArray("rule"), func(t strict.Table) bool {
+		l.optionalRules = append(l.optionalRules, nameOfRuleTable(t))
+		needed := needs[t.StringOrEmpty("kind")]
+		return needed != "" && selectors[needed] == nil && !slices.ContainsFunc([]string{"requests", "histogram", "targets"}, t.HasKey)
+	})
+	if l.rootTable = l.rootTable.WithTableArray("rule", kept); len(kept) == 0 {
+		l.rootTable = l.rootTable.WithoutKeys("rule")
+	}
+}
+
+// aimRollbacks only ever lowers the template's reversible.
+func (l *workloadLoader) aimRollbacks() {
+	tables := l.rootTable.TableArray("rollback")
+	for i, t := range tables {
+		if l.daemonConfig.workloadFinders[t.StringOrEmpty("use")] != nil {
+			with := t.Subtable("with").WithoutKeys("deployment", "statefulset", "daemonset", "rollout").Values()
+			with["namespace"], with[strings.ToLower(l.Kind)] = l.Namespace, l.Name
+			t = t.WithDefaultAtKey("with", with, "with").WithDefaultAtKey("use", l.block.Executor, "use")
+		}
+		switch {
+		case l.Reversible != "" && l.Reversible != "true":
+			t = t.WithDefaultAtKey("reversible", false, "use")
+		case l.Reversible == "" && l.Kind == "StatefulSet" && t.Values()["reversible"] == true:
+			t = t.WithoutKeys("reversible")
+		}
+		tables[i] = t
+	}
+	l.rootTable = l.rootTable.WithTableArray("rollback", tables)
+}
+
+// awaitMetrics adds a rule that is never breached, and has data only if the workload turns out to have no request metrics.
+func (l *workloadLoader) awaitMetrics() {
+	if kind, ok := findKind(l.componentCatalog.RuleKinds, "query"); ok && l.AbsenceQuery != "" {
+		keys := map[string]any{"kind": kind.Name, "expr": l.AbsenceQuery, "max": int64(2), "select": "none"}
+		l.loadRuleIntoPlan(l.rootTable.WithDefaultAtKey("rule", []any{keys}, "").TableArray("rule")[0], kind, "metrics-unknown", "")
+	}
+}
+
+// addQuestion gives a StatefulSet people to ask, which decide = "auto" doesn't name.
+func (l *workloadLoader) addQuestion() {
+	p, group := &l.resolvedPlan, l.chooseDefaultVoterGroup()
+	if l.Kind != "StatefulSet" || l.Reversible != "" || group == "" || asksPeople(*p) {
+		return
+	}
+	for i := range p.Authorities {
+		if a := &p.Authorities[i]; a.Power == rules.PowerAuto {
+			a.Power, a.WithdrawQuestionOnRecovery, a.SnoozeDurationAfterKeep = rules.PowerAsk, true, authorityClauseDefaults().SnoozeDurationAfterKeep
+			l.fillMissingQuestionKeys(strict.Table{}, a)
+		}
+	}
+	l.daemonConfig.copyDaemonSettingsToPlan(p)
+}
+
+// checkAnnotations lets the plan only notify if it isn't clear what the workload's authors want.
+func (l *workloadLoader) checkAnnotations() (warnings Problems) {
+	check := func(name, value string, allowed ...string) {
+		if value == "" || slices.Contains(allowed, value) {
+			return
+		}
+		hint := "remove it"
+		if allowed = slices.DeleteFunc(allowed, func(word string) bool { return word == "" }); len(allowed) > 0 {
+			hint = "use " + strict.QuoteAndJoinWords(allowed)
+		}
+		warnings = append(warnings, Problem{
+			File: l.resolvedPlan.File, IsWarning: true, Hint: hint,
+			Message: fmt.Sprintf("the annotation bakewatch.dev/%s can't be %q, so Bakewatch only notifies", name, strict.ShortenText(value)),
+		})
+		for i, r := range l.resolvedPlan.Rules {
+			l.resolvedPlan.Rules[i].EnforcementMode = min(r.EnforcementMode, rules.ModeNotify)
+		}
+	}
+	check("watch", l.Watch, "true", "false")
+	check("reversible", l.Reversible, "true", "false")
+	check("template", l.Template, append([]string{l.block.Template}, l.block.Templates...)...)
+	return warnings
+}
