@@ -131,10 +131,10 @@ func (p pod) read(name, version string, now int) podstate.Pod {
 
 // world has one healthy old pod, unless it says otherwise. Each of the others is a workload.
 type world struct {
-	fresh, old, others    []pod
-	finishedAt, seenSince int
-	node                  *podstate.Node
-	warning               podstate.Warning // repeated, unless it has a time
+	fresh, old, others             []pod
+	finishedAt, seenSince, pullsAt int
+	node                           *podstate.Node
+	warning                        podstate.Warning
 }
 
 func (w world) view(now int) podstate.View {
@@ -149,10 +149,13 @@ func (w world) view(now int) podstate.View {
 		}
 		return all
 	}
-	if w.warning.LastAt = cmp.Or(w.warning.LastAt, instant(now)); w.old == nil {
+	if w.warning.LastAt = instant(1); w.old == nil {
 		w.old = []pod{{born: dayAgo}}
 	}
 	warnings := []podstate.Warning{w.warning}
+	if w.pullsAt > 0 && now >= w.pullsAt {
+		warnings = append(warnings, podstate.Warning{Reason: "Pulling", LastAt: instant(w.pullsAt)})
+	}
 	return podstate.View{
 		At: instant(now), Workload: "shop", Others: slices.Values(read(w.others, "other-", "7")),
 		Revisions:  []podstate.Revision{{Version: "1", Pods: read(w.old, "old-", "1")}, {Version: "2", Pods: read(w.fresh, "new-", "2"), Warnings: warnings}},

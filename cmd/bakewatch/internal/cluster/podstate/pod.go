@@ -46,7 +46,7 @@ func Read(u *unstructured.Unstructured) Pod {
 		Name: u.GetName(), node: spec.text("nodeName"), defaultContainer: metadata.child("annotations").text("kubectl.kubernetes.io/default-container"),
 		workload:  u.GetNamespace() + "/" + strings.TrimSuffix(u.GetGenerateName(), metadata.child("labels").text("pod-template-hash")+"-"),
 		startedAt: later(metadata.time("creationTimestamp"), state.time("startTime")),
-		isReady:   ready.text("status") == "True", hasSandbox: state.find("conditions", "type", "PodReadyToStartContainers").text("status") == "True",
+		isReady:   ready.text("status") == "True", hasSandbox: state.find("conditions", "type", "PodReadyToStartContainers").text("status") == "True" || state.text("podIP") != "",
 		isEnding: u.GetDeletionTimestamp() != nil || state.text("phase") == "Failed" || state.text("phase") == "Succeeded" ||
 			state.find("conditions", "type", "DisruptionTarget").text("status") == "True",
 	}

@@ -126,13 +126,10 @@ func (v View) explainWaiting(p Pod, c container, warnings []Warning) status {
 		if w := findWarning(warnings, p.startedAt, "Failed"); w.Reason != "" {
 			return status{c.waiting.reason, w.Message}
 		}
-	case c.isBeingCreated() && !p.hasSandbox:
-		// The kubelet doubles its pause between tries. A warning that isn't repeated is over, and the image is being pulled.
-		w := findWarning(warnings, p.startedAt, "FailedMount", "FailedAttachVolume", "FailedCreatePodSandBox")
-		if v.At.Sub(w.LastAt) <= max(100*time.Second, w.LastAt.Sub(p.startedAt)+15*time.Second) {
+	case c.isBeingCreated() && !p.hasSandbox && findWarning(warnings, p.startedAt, "Pulling").Reason == "": // volumes come before images
+		if w := findWarning(warnings, p.startedAt, "FailedMount", "FailedAttachVolume", "FailedCreatePodSandBox"); w.Reason != "" {
 			return status{w.Reason, w.Message}
 		}
-		return status{c.waiting.reason, w.Message}
 	}
 	return c.waiting
 }

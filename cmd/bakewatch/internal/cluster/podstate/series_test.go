@@ -50,8 +50,6 @@ func TestBadReleaseMayBeRolledBackInTime(t *testing.T) {
 }
 
 func TestWhatMayHaveAnotherCauseRollsNothingBack(t *testing.T) {
-	lateConfigMap := noConfigMap
-	lateConfigMap.LastAt = instant(4)
 	for want, worlds := range map[string]map[string]world{
 		"healthy": {
 			"crashes at the start have stopped": {fresh: pod{main: crashes{until: 60, after: 2, readyIn: 70}.run}.times(3)},
@@ -75,7 +73,7 @@ func TestWhatMayHaveAnotherCauseRollsNothingBack(t *testing.T) {
 			"the registry is down":               {fresh: one(backsOff), warning: podstate.Warning{Reason: "Failed", Message: "Failed to pull image: 503 Service Unavailable"}},
 			"others can't pull":                  {fresh: one(backsOff), others: one(backsOff)},
 			"others can't pull for an hour":      {fresh: one(backsOff), others: []pod{{born: -3600, main: backsOff}}},
-			"a slow pull after a late ConfigMap": {fresh: one(creating), warning: lateConfigMap},
+			"a slow pull after a late ConfigMap": {fresh: one(creating), warning: noConfigMap, pullsAt: 30},
 			"the kubelet can't read ConfigMaps":  {fresh: one(waits("CreateContainerConfigError", "failed to sync configmap cache"))},
 			"a migration doesn't end":            {fresh: []pod{{init: startsIn(forever), main: waits("PodInitializing", "")}}},
 			"a fresh old pod crashes too":        {fresh: one(crashLoop), old: append(pod{born: dayAgo}.times(5), pod{born: 60, main: crashLoop})},
