@@ -27,8 +27,8 @@ func (x *executor) CheckRollback(ctx context.Context) error {
 	if err := x.checkGitOps(ctx, w); err != nil { // first, because it is the plan that must change
 		return err
 	}
-	if err := w.CheckCanRollOut(); err != nil {
-		return actions.MarkErrorPermanent(err)
+	if err := x.checkCanRollOut(ctx, w); err != nil {
+		return err
 	}
 	if limit, isSet, _ := unstructured.NestedInt64(w.Object, "spec", "revisionHistoryLimit"); isSet && limit == 0 {
 		return actions.MarkErrorPermanent(fmt.Errorf("%s keeps no revision to go back to: raise its revisionHistoryLimit", w))

@@ -45,6 +45,12 @@ func (x *executor) IsIdempotent() bool { return true }
 
 // LiveVersion returns the version that all pods run.
 func (x *executor) LiveVersion(ctx context.Context) (string, error) {
+	switch canary, err := x.readCanary(ctx); {
+	case err != nil:
+		return "", err
+	case canary.Service != nil:
+		return canary.liveVersion(ctx)
+	}
 	w, err := x.getWorkload(ctx)
 	if err != nil {
 		return "", err

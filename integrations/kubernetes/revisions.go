@@ -10,6 +10,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/bakewatch/bakewatch/actions"
+	"github.com/bakewatch/bakewatch/integrations/kubernetes/internal/flagger"
 	"github.com/bakewatch/bakewatch/integrations/kubernetes/workload"
 	"github.com/bakewatch/bakewatch/rules"
 )
@@ -21,7 +22,7 @@ func (x *executor) versionOf(w workload.Workload, t workload.Template) (workload
 		return version, actions.MarkErrorPermanent(err)
 	}
 	names := append([]string{x.subject.FromVersion, x.subject.TargetVersion}, strings.Fields(x.subject.KnownConfigurations)...)
-	names = slices.DeleteFunc(names, func(name string) bool { return !version.IsCalled(name) })
+	names = slices.DeleteFunc(names, func(name string) bool { return !version.IsCalled(flagger.WithoutData(name)) })
 	if i := slices.IndexFunc(names, hasConfiguration); i >= 0 {
 		version.Name = names[i]
 	} else if len(names) > 0 && !slices.Contains(names, version.Name) {
@@ -31,7 +32,7 @@ func (x *executor) versionOf(w workload.Workload, t workload.Template) (workload
 }
 
 func hasConfiguration(name string) bool {
-	_, configuration := rules.SplitConfiguration(name)
+	_, configuration := rules.SplitConfiguration(flagger.WithoutData(name))
 	return configuration != ""
 }
 

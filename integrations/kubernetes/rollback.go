@@ -53,6 +53,16 @@ func (x *executor) Rollback(ctx context.Context, key string) error {
 func (x *executor) takeNextStep(ctx context.Context, key string) error {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
+	switch canary, err := x.readCanary(ctx); {
+	case err != nil:
+		return err
+	case canary.Service != nil:
+		return canary.takeStep(ctx, key)
+	}
+	return x.takeStepOnWorkload(ctx, key)
+}
+
+func (x *executor) takeStepOnWorkload(ctx context.Context, key string) error {
 	w, err := x.getWorkload(ctx)
 	if err != nil {
 		return err
@@ -98,8 +108,8 @@ func (x *executor) leaveBadVersion(ctx context.Context, w workload.Workload, key
 }
 
 func (x *executor) restoreRevision(ctx context.Context, w workload.Workload, target workload.Revision, key string) error {
-	if err := w.CheckCanRollOut(); err != nil {
-		return actions.MarkErrorPermanent(err)
+	if err := x.checkCanRollOut(ctx, w); err != nil {
+		return err
 	}
 	writes, err := x.planConfigMaps(ctx, w, target)
 	if err := cmp.Or(x.checkImageIsPinned(w, target.Template), err); err != nil {

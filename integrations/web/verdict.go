@@ -12,7 +12,7 @@ import (
 const gateValueForAnyVerdict = "none"
 
 // handlePromotionGate responds with 200 if the verdict equals the gate parameter (default: promote), and otherwise
-// with 403. It ignores the body, which Flagger sends.
+// with 403.
 func (a *apiServer) handlePromotionGate(w http.ResponseWriter, r *http.Request) {
 	gate := r.URL.Query().Get("gate")
 	if gate == "" {
@@ -39,6 +39,10 @@ func (a *apiServer) fetchPromotionAdvice(r *http.Request, gate string) (watcher.
 	case gate != gateValueForAnyVerdict && gate != string(watcher.PromotionVerdictPromote) && gate != string(watcher.PromotionVerdictRollBack):
 		return watcher.PromotionAdvice{}, fmt.Errorf("%w: gate must be %s, %s or %s", errInvalidRequest, watcher.PromotionVerdictPromote, watcher.PromotionVerdictRollBack, gateValueForAnyVerdict)
 	}
+	revision, err := readRevision(r)
+	if err != nil {
+		return watcher.PromotionAdvice{}, err
+	}
 	ctx, cancel := context.WithTimeout(r.Context(), apiRequestTimeout)
 	defer cancel()
 	desk, err := a.LocalDeskIfActiveReplica(ctx)
@@ -46,6 +50,6 @@ func (a *apiServer) fetchPromotionAdvice(r *http.Request, gate string) (watcher.
 		return watcher.PromotionAdvice{}, err
 	}
 	return watcher.AdvisePromotion(ctx, scopeDesk(desk, r), watcher.PromotionAdviceRequest{
-		Service: service, Environment: ask.Get("environment"), Version: ask.Get("version"), Stage: ask.Get("stage"), Revision: ask.Get("revision"),
+		Service: service, Environment: ask.Get("environment"), Version: ask.Get("version"), Stage: ask.Get("stage"), Revision: revision,
 	})
 }

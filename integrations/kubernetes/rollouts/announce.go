@@ -28,6 +28,13 @@ func (a *announcer) updateLane(ctx context.Context, lane rules.LaneID) error {
 	case s.argo != nil:
 		return a.updateArgoLane(ctx, r, s)
 	}
+	if isCanary, err := a.updateCanaryLane(ctx, r, s); isCanary || err != nil {
+		return err
+	}
+	return a.updateRollingLane(ctx, r, s)
+}
+
+func (a *announcer) updateRollingLane(ctx context.Context, r record, s *snapshot) (err error) {
 	if r.Workload != s.id() && !a.isNewlyCreated(s) || r.predatesNameOf(s) {
 		r = r.withExistingWorkload(s)
 	}

@@ -25,6 +25,7 @@ type Attempt struct {
 	Revision  string    // the controller's name for it
 	StartedAt time.Time // results from before belong to an earlier attempt
 	IsRestart bool      // the stable version only gets new pods
+	Canary    CanaryAttempt
 }
 
 // ReadAttempt compares the lane's value in the Store with its workload. It asks the API server, because a controller may
@@ -35,7 +36,11 @@ func ReadAttempt(ctx context.Context, client dynamic.Interface, lane rules.LaneI
 	if err != nil || json.Unmarshal(value, &r) != nil || r.IsOutOfSight {
 		return Attempt{}, err
 	}
-	s, err := readSnapshot(ctx, client, r.Workload, laneMatch{lane: lane, container: r.Container})
+	match := laneMatch{lane: lane, container: r.Container}
+	s, err := readCanarySnapshot(ctx, client, r.Workload, match)
+	if s == nil && err == nil {
+		s, err = readSnapshot(ctx, client, r.Workload, match)
+	}
 	if s == nil {
 		return Attempt{}, err
 	}
@@ -45,6 +50,9 @@ func ReadAttempt(ctx context.Context, client dynamic.Interface, lane rules.LaneI
 func (r record) attempt(s *snapshot) Attempt {
 	if s.versionErr != nil && r.Version == "" { // only other sources can name its versions
 		return Attempt{}
+	}
+	if s.canary != nil {
+		return r.canaryAttempt(s)
 	}
 	if s.argo == nil {
 		return Attempt{Workload: s.id(), IsPending: r.startsNewVersion(s)}

@@ -112,6 +112,7 @@ func withFakeCluster(t *testing.T, test func(*fakeCluster)) {
 		for _, kind := range followedKinds {
 			lists[kind.Resource], lists[kind.RevisionResource] = kind.Name+"List", "RevisionList"
 		}
+		delete(lists, schema.GroupVersionResource{}) // Canaries have no revisions
 		client := fake.NewSimpleDynamicClientWithCustomListKinds(runtime.NewScheme(), lists)
 		c := &fakeCluster{newFakeDaemon(client), t, client}
 		c.put("web", "1")

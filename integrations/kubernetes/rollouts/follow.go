@@ -111,8 +111,10 @@ func (a *announcer) startInformersAndWait(ctx context.Context, running *sync.Wai
 			in := a.newInformer(kind, namespace)
 			a.informers = append(a.informers, in)
 			conditions = append(conditions, func() bool { return in.HasSynced() || in.isUnlisted.Load() })
-			running.Go(func() { in.RunWithContext(ctx) })
 		}
+	}
+	for _, in := range a.informers { // their handlers read the list
+		running.Go(func() { in.RunWithContext(ctx) })
 	}
 	const subject = "the cluster"
 	tooSlow := time.AfterFunc(2*requestTimeout, func() { a.problems.report(subject, errors.New("the API server still hasn't listed the workloads")) })
@@ -132,6 +134,10 @@ func (a *announcer) retryUntilStoreAnswers(ctx context.Context, try func(context
 func (a *announcer) enqueueLaneOf(object any) {
 	if s := asSnapshot(object); s.hasLane() {
 		a.changedLanes.Add(s.lane)
+	} else if s.canaryTarget.Name != "" {
+		if target := asSnapshot(a.lookUp(s.canaryTarget)); target.hasLane() {
+			a.changedLanes.Add(target.lane)
+		}
 	}
 }
 

@@ -24,10 +24,14 @@ func (a *announcer) reportFollowed(r record, s *snapshot) {
 	if a.OnFollowed == nil {
 		return
 	}
-	a.OnFollowed(Followed{
+	f := Followed{
 		Lane: s.lane, Workload: s.id(), UID: s.UID, Container: s.container, Version: r.Version,
 		PodOwners: []workload.ID{s.id()}, NameRevision: r.nameRevision,
-	})
+	}
+	if s.canary != nil {
+		f.PodOwners, f.NameRevision = append(f.PodOwners, primaryOf(s.id())), r.Canary.nameRevision
+	}
+	a.OnFollowed(f)
 }
 
 func (r record) nameRevision(revision workload.RevisionID) string {

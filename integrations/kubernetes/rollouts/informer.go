@@ -14,11 +14,12 @@ import (
 	"k8s.io/apimachinery/pkg/watch"
 	"k8s.io/client-go/tools/cache"
 
+	"github.com/bakewatch/bakewatch/integrations/kubernetes/internal/flagger"
 	"github.com/bakewatch/bakewatch/integrations/kubernetes/workload"
 	"github.com/bakewatch/bakewatch/rules"
 )
 
-var followedKinds = []workload.Kind{workload.Deployment, workload.StatefulSet, workload.DaemonSet, workload.ArgoRollout}
+var followedKinds = []workload.Kind{workload.Deployment, workload.StatefulSet, workload.DaemonSet, workload.ArgoRollout, flagger.Kind}
 
 const laneIndex = "lane"
 
@@ -70,6 +71,9 @@ func asSnapshot(object any) *snapshot {
 
 func (in *informer) takeSnapshot(object *unstructured.Unstructured) *snapshot {
 	w := workload.Workload{Kind: in.kind, Unstructured: object}
+	if in.kind == flagger.Kind {
+		return newSnapshot(w, laneMatch{})
+	}
 	return newSnapshot(w, in.announcer.matchLane(w))
 }
 

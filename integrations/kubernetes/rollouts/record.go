@@ -24,7 +24,8 @@ type record struct {
 	ChangedAt time.Time `json:"changed_at,omitzero"`
 	FailedAt  time.Time `json:"failed_at,omitzero"`
 
-	Argo argoRecord `json:"argo,omitzero"`
+	Argo   argoRecord   `json:"argo,omitzero"`
+	Canary canaryRecord `json:"canary,omitzero"`
 	// These are for ReadAttempt.
 	Container    string    `json:"container,omitempty"`
 	AttemptedAt  time.Time `json:"attempted_at,omitzero"`
@@ -69,7 +70,10 @@ func (r record) startsNewVersion(s *snapshot) bool {
 // nextEvent returns the next event about the workload, or nil, and the record to store once it is announced.
 func (r record) nextEvent(s *snapshot, now time.Time) (*rules.Deployment, record) {
 	r.Container, r.IsOutOfSight = s.container, false
-	if s.argo != nil {
+	if s.canary != nil {
+		return r.nextCanaryEvent(s, now)
+	}
+	if r.Canary = (canaryRecord{}); s.argo != nil {
 		return r.nextArgoEvent(s, now)
 	}
 	return r.nextRollingEvent(s, now)

@@ -9,6 +9,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 
+	"github.com/bakewatch/bakewatch/integrations/kubernetes/internal/flagger"
 	"github.com/bakewatch/bakewatch/integrations/kubernetes/workload"
 	"github.com/bakewatch/bakewatch/internal/userfile"
 	"github.com/bakewatch/bakewatch/rules"
@@ -22,6 +23,7 @@ type snapshot struct {
 	metav1.TypeMeta
 	metav1.ObjectMeta // without labels, annotations and managed fields
 	laneMatch
+	canaryTarget workload.ID // of a Canary or a primary
 
 	substance    string
 	isMostlyDown bool
@@ -35,7 +37,8 @@ type snapshot struct {
 	repairs    rules.Repairs
 	changedAt  time.Time // of the template; a guess
 	failedAt   time.Time
-	argo       *argoState // nil for other kinds
+	argo       *argoState   // nil for other kinds
+	canary     *canaryState // only from readCanarySnapshot
 }
 
 func newSnapshot(w workload.Workload, match laneMatch) *snapshot {
@@ -43,7 +46,7 @@ func newSnapshot(w workload.Workload, match laneMatch) *snapshot {
 		Namespace: w.GetNamespace(), Name: w.GetName(), UID: w.GetUID(), ResourceVersion: w.GetResourceVersion(),
 		CreationTimestamp: w.GetCreationTimestamp(), DeletionTimestamp: w.GetDeletionTimestamp(),
 	}}
-	if !match.hasLane() {
+	if s.canaryTarget = flagger.TargetOf(w); !match.hasLane() {
 		return s
 	}
 	s.argo = readArgoState(w)

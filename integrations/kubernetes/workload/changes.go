@@ -45,5 +45,11 @@ func (w Workload) IsMostlyDown() bool {
 	return w.IsStatusCurrent() && 2*pods.available < pods.desired
 }
 
+// HasOutdatedPods reports whether pods of an earlier template may still run.
+func (w Workload) HasOutdatedPods() bool {
+	pods := w.countPods()
+	return !w.IsStatusCurrent() || pods.total > pods.updated
+}
+
 // HasZeroReplicas is true as soon as the workload is scaled to 0, before its controller has seen that.
 func (w Workload) HasZeroReplicas() bool { return field[any](w.Object, "spec", "replicas") == int64(0) }

@@ -31,6 +31,7 @@ func (w Workload) Revisions(objects []unstructured.Unstructured) (revisions []Re
 func readRevision(object *unstructured.Unstructured) Revision {
 	if template := field[map[string]any](object.Object, "data", "spec", "template"); template != nil {
 		delete(template, "$patch")
+		unstructured.RemoveNestedField(template, "spec", "nodeSelector", FlaggerStopSelector)
 		return Revision{object, field[int64](object.Object, "revision"), template}
 	}
 	annotations, template := object.GetAnnotations(), field[map[string]any](object.Object, "spec", "template")

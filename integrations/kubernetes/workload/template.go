@@ -37,9 +37,12 @@ func (t Template) ConfigMaps() (isRequiredByName map[string]bool) {
 	return isRequiredByName
 }
 
+// FlaggerStopSelector is the node selector with which Flagger scales a DaemonSet to zero.
+const FlaggerStopSelector = "flagger.app/scale-to-zero"
+
 // The API server fills in defaults in a ReplicaSet, but not in an Argo Rollout. Both must have the same hash.
 var (
-	unhashedFields = []string{"kubectl.kubernetes.io/restartedAt", "imagePullPolicy", "serviceAccount"}
+	unhashedFields = []string{"kubectl.kubernetes.io/restartedAt", "imagePullPolicy", "serviceAccount", FlaggerStopSelector}
 	defaultValues  = map[string]string{
 		"dnsPolicy": "ClusterFirst", "restartPolicy": "Always", "schedulerName": "default-scheduler", "terminationGracePeriodSeconds": "30",
 		"terminationMessagePath": "/dev/termination-log", "terminationMessagePolicy": "File", "protocol": "TCP", "scheme": "HTTP", "path": "/",

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/bakewatch/bakewatch/integrations/kubernetes/rollouts"
@@ -34,6 +35,8 @@ func (g Gate) AdvisePromotion(ctx context.Context, about watcher.PromotionAdvice
 	switch {
 	case err != nil:
 		return hold(last, "Bakewatch can't tell which revision is rolling out: %v.", err), nil
+	case strings.HasPrefix(about.Revision, flaggerRevisionPrefix):
+		return g.adviseFlagger(ctx, rules.LaneID{Service: last.Service, Environment: last.DeployedEnvironment}, attempt, about)
 	case attempt == rollouts.Attempt{}:
 		return last, notFound
 	}

@@ -1,0 +1,15 @@
+# Add this to spec.analysis of a Canary. Replace the service, the environment and READ_TOKEN. See docs/stages.md.
+# While Bakewatch is away, the canary waits. Don't use the types rollout or pre-rollout: they count waiting as a failure.
+webhooks:
+  - name: bakewatch
+    type: confirm-promotion
+    muteAlert: true
+    url: http://:READ_TOKEN@bakewatch.bakewatch.svc:9595/api/v1/verdict?service=checkout&environment=production
+  - name: bakewatch-rollback
+    type: rollback
+    url: http://:READ_TOKEN@bakewatch.bakewatch.svc:9595/api/v1/verdict?service=checkout&environment=production&gate=roll-back
+  # Optional: each weight must pass, not only the last. This needs a source with use = "kubernetes".
+  # - name: bakewatch-traffic
+  #   type: confirm-traffic-increase
+  #   muteAlert: true
+  #   url: http://:READ_TOKEN@bakewatch.bakewatch.svc:9595/api/v1/verdict?service=checkout&environment=production&stage=next
