@@ -41,8 +41,10 @@ func ReadAttempt(ctx context.Context, client dynamic.Interface, lane rules.LaneI
 	if s == nil && err == nil {
 		s, err = readSnapshot(ctx, client, r.Workload, match)
 	}
-	if s == nil {
-		return Attempt{}, err
+	if err != nil {
+		return Attempt{Workload: r.Workload, IsPending: true}, err
+	} else if s == nil {
+		return Attempt{}, nil
 	}
 	return r.attempt(s), nil
 }

@@ -47,7 +47,7 @@ func ReadProgress(w workload.Workload) Progress {
 	case text(w, "status", "blueGreen", "activeSelector") == p.Hash:
 		p.Step, p.Stage, p.Analysis = 1, "100%", text(w, "status", "blueGreen", "postPromotionAnalysisRunStatus", "name")
 	case isPaused || preview != "":
-		p.Stage, p.Analysis = "preview", preview
+		p.Stage, p.Analysis = "0%", preview // no traffic is due
 	}
 	return p
 }

@@ -31,16 +31,20 @@ func (g Gate) AdvisePromotion(ctx context.Context, about watcher.PromotionAdvice
 		return last, notFound
 	}
 	last.Service, last.DeployedEnvironment = about.Service, cmp.Or(last.DeployedEnvironment, about.Environment, "production")
-	attempt, err := g.Receiver.readAttempt(ctx, rules.LaneID{Service: last.Service, Environment: last.DeployedEnvironment})
+	lane := rules.LaneID{Service: last.Service, Environment: last.DeployedEnvironment}
+	attempt, err := g.Receiver.readAttempt(ctx, lane)
+	if err == nil && attempt == (rollouts.Attempt{}) {
+		attempt, err = g.Receiver.readNotifiedAttempt(ctx, lane)
+	}
 	switch {
 	case err != nil:
 		return hold(last, "Bakewatch can't tell which revision is rolling out: %v.", err), nil
 	case strings.HasPrefix(about.Revision, flaggerRevisionPrefix):
 		return g.adviseFlagger(ctx, rules.LaneID{Service: last.Service, Environment: last.DeployedEnvironment}, attempt, about)
 	case attempt == rollouts.Attempt{}:
-		return last, notFound
+		return watcher.AdvisePromotion(ctx, g.Owner, about)
 	}
-	view := watcher.WatchView{Lane: rules.LaneID{Service: last.Service, Environment: last.DeployedEnvironment}}
+	view := watcher.WatchView{Lane: lane}
 	if notFound == nil { // again, because the attempt may have been announced in between
 		view, err = g.ShowWatch(ctx, watcher.WatchRef{NumberEventIDOrService: last.Service, Environment: last.DeployedEnvironment, SkipsFeatureFlagLanes: true})
 	}
@@ -52,13 +56,13 @@ func adviseOnAttempt(view watcher.WatchView, attempt rollouts.Attempt, about wat
 	isOtherVersion := attempt.Version != "" && !rules.IsSameVersion(attempt.Version, view.Version)
 	switch decidedAt := cmp.Or(view.RollbackStartedAt, view.ClosedAt); {
 	case attempt.IsPending:
-		return hold(advice, "The last change of %s isn't watched yet.", attempt.Workload)
+		return hold(advice, "The last change of %s isn't watched yet.", about.Service)
 	case about.Revision != "" && about.Revision != attempt.Revision:
-		return hold(advice, "%s isn't rolling out revision %q.", attempt.Workload, about.Revision)
+		return hold(advice, "%s isn't rolling out revision %q.", about.Service, about.Revision)
 	case isOtherVersion && attempt.IsRestart:
-		advice.Verdict, advice.Reason = watcher.PromotionVerdictPromote, fmt.Sprintf("%s only restarts its stable version.", attempt.Workload)
+		advice.Verdict, advice.Reason = watcher.PromotionVerdictPromote, fmt.Sprintf("%s only restarts its stable version.", about.Service)
 	case view.WatchSeq == 0, isOtherVersion, !decidedAt.IsZero() && decidedAt.Before(attempt.StartedAt):
-		return hold(advice, "The current rollout of %s hasn't been judged.", attempt.Workload)
+		return hold(advice, "The current rollout of %s hasn't been judged.", about.Service)
 	}
 	return advice
 }

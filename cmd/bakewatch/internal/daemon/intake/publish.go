@@ -60,7 +60,7 @@ func (r *Receiver) publishAsSource(ctx context.Context, e httpEvent, deployment 
 			return err
 		}
 	}
-	subject, data, err := encodeAsNativeEvent(deployment)
+	subject, data, err := encodeAsNativeEvent(withArgoLabel(deployment, e.Data))
 	if err != nil {
 		return err
 	}

@@ -1,0 +1,70 @@
+package intake
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/bakewatch/bakewatch/integrations/kubernetes/rollouts"
+	"github.com/bakewatch/bakewatch/rules"
+	"github.com/bakewatch/bakewatch/watcher"
+)
+
+func TestGateAnswersOnlyFromTheCurrentAttempt(t *testing.T) {
+	const watched = "2.1.0+config.aa"
+	for name, c := range map[string]struct {
+		attempt           rollouts.Attempt
+		version, revision string
+		isAnswered        bool
+	}{
+		"nothing is named":      {rollouts.Attempt{Version: watched}, "", "", true},
+		"another spelling":      {rollouts.Attempt{Version: watched, Revision: "a"}, "v2.1.0", "a", true},
+		"another revision":      {rollouts.Attempt{Version: watched, Revision: "a"}, "2.1.0", "b", false},
+		"another name":          {rollouts.Attempt{Version: watched}, "2.1.0+config.bb", "", false},
+		"another configuration": {rollouts.Attempt{Version: "2.1.0"}, "2.1.0", "", false},
+		"an unannounced change": {rollouts.Attempt{IsPending: true}, "", "", false},
+		"a retry":               {rollouts.Attempt{Version: watched, StartedAt: time.Unix(2, 0)}, "", "", false},
+	} {
+		for _, outcome := range []watcher.WatchOutcome{watcher.OutcomePassed, watcher.OutcomeRolledBack} {
+			view := watcher.WatchView{WatchSeq: 1, Version: watched, Outcome: outcome, ClosedAt: time.Unix(1, 0)}
+			got := adviseOnAttempt(view, c.attempt, watcher.PromotionAdviceRequest{Version: c.version, Revision: c.revision})
+			if (got.Verdict != watcher.PromotionVerdictHold) != c.isAnswered {
+				t.Errorf("%s, after %s: got %+v", name, outcome, got)
+			}
+		}
+	}
+}
+
+func TestArgoNotificationsAreCompletedFromEarlierOnes(t *testing.T) {
+	// A line has the step, revision, version and configuration, and then the event that follows.
+	for name, lines := range map[string][]string{
+		"a retry":         {"stage 2 2.0 a: stage r-2 2.0", "cancelled 2 2.0 a: cancelled r-2 2.0", "stage 2 2.0 a: stage r-2-retry-1 2.0", "finished 2 2.0 a: finished r-2-retry-1 2.0"},
+		"back to stable":  {"finished 2 2.0 a: finished r-2 2.0", "started 3 3.0 b: started r-3 3.0", "started 4 2.0 a: finished r-4 2.0"},
+		"back after that": {"finished 2 2.0 a: finished r-2 2.0", "finished 3 3.0 b: finished r-3 3.0", "started 4 2.0 a: started r-4 2.0"},
+		"a variable":      {"finished 2 2.0 a: finished r-2 2.0", "started 3 2.0 b: started r-3 2.0+config.b"},
+		"after upgrading": {"started 2 1.0 b: started r-2 1.0+config.b"},
+	} {
+		var r argoRecord
+		for _, line := range lines {
+			given, want, _ := strings.Cut(line, ": ")
+			f := strings.Fields(given)
+			d, n := rules.Deployment{Step: rules.DeploymentStep(f[0]), EventID: "r-" + f[1], Version: f[2]}, argoNotification{Configuration: f[3]}
+			d, r = r.withLastWatch(watcher.WatchView{EventID: "r-1", Version: "1.0", Outcome: watcher.OutcomePassed}, d, n).complete(d, n)
+			if got := fmt.Sprintf("%s %s %s", d.Step, d.EventID, d.Version); got != want {
+				t.Errorf("%s: got %q for %q", name, got, line)
+			}
+		}
+	}
+}
+
+func TestNotificationAboutAFollowedRolloutOnlyAddsItsGuards(t *testing.T) {
+	var got []rules.Deployment
+	for _, d := range []rules.Deployment{{Version: "2"}, {Version: "3", IsReversible: new(false)}, {Version: "2", IsReversible: new(false)}} {
+		d.Step = rules.DeploymentStarted
+		submitGuards(d, rollouts.Attempt{}, watcher.WatchView{Version: "2+config.a"}, func(d rules.Deployment) error { got = append(got, d); return nil })
+	}
+	if len(got) != 1 || got[0].Version != "2+config.a" || *got[0].IsReversible {
+		t.Errorf("got %+v", got)
+	}
+}
