@@ -10,6 +10,7 @@ import (
 
 	"github.com/bakewatch/bakewatch/actions"
 	"github.com/bakewatch/bakewatch/integrations/kubernetes/gitops"
+	"github.com/bakewatch/bakewatch/integrations/kubernetes/internal/argo"
 	"github.com/bakewatch/bakewatch/integrations/kubernetes/internal/undo"
 	"github.com/bakewatch/bakewatch/integrations/kubernetes/workload"
 )
@@ -31,6 +32,7 @@ type executor struct {
 	firstSeenConfiguration          string
 	hasRestoredTemplate, hasAborted bool
 	heldOwner                       gitops.Ref
+	pollsForAbort                   int
 	deletedPods                     []string
 	ownersBefore                    undo.Owners
 	restoredRevision                string
@@ -90,5 +92,9 @@ func (x *executor) getWorkload(ctx context.Context) (workload.Workload, error) {
 	if apierrors.IsNotFound(err) {
 		err = fmt.Errorf("%w in the namespace %s: check the plan's `with`", err, x.namespace)
 	}
-	return workload.Workload{Kind: x.kind, Unstructured: object}, classifyReadError(err)
+	w := workload.Workload{Kind: x.kind, Unstructured: object}
+	if err == nil {
+		err = argo.ResolveTemplate(ctx, x.Client, w)
+	}
+	return w, classifyReadError(err)
 }

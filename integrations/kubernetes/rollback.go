@@ -67,7 +67,11 @@ func (x *executor) takeStepOnWorkload(ctx context.Context, key string) error {
 	if err != nil {
 		return err
 	}
-	x.completeWrite(ctx, w, key)
+	holder, err := x.getTemplateHolder(ctx, w)
+	if err != nil {
+		return err
+	}
+	x.completeWrite(ctx, holder, key)
 	version, err := x.versionOf(w, w.Template())
 	x.firstSeenConfiguration = cmp.Or(x.firstSeenConfiguration, version.Configuration)
 	switch {
@@ -79,16 +83,16 @@ func (x *executor) takeStepOnWorkload(ctx context.Context, key string) error {
 		return x.finishRollout(ctx, w)
 	case version.Name != x.subject.FromVersion:
 		return actions.MarkErrorPermanent(fmt.Errorf("%s has %s now, not %s", w, version.Name, x.subject.FromVersion))
-	case x.hasRestoredTemplate || x.isAnnotated(w, key) || x.hasAborted && !w.IsAborted():
+	case x.hasRestoredTemplate || x.isAnnotated(holder, key) || x.hasAborted && !w.IsAborted():
 		return actions.ErrRollbackUndone
 	case version.Configuration != x.firstSeenConfiguration:
 		return actions.MarkErrorPermanent(fmt.Errorf("%s got another configuration in the meantime", w))
 	}
-	return x.leaveBadVersion(ctx, w, key)
+	return x.leaveBadVersion(ctx, w, holder, key)
 }
 
 // leaveBadVersion aborts the rollout if that leads to the target, and else restores the target's template.
-func (x *executor) leaveBadVersion(ctx context.Context, w workload.Workload, key string) error {
+func (x *executor) leaveBadVersion(ctx context.Context, w, holder workload.Workload, key string) error {
 	if w.Kind == workload.ArgoRollout && !w.IsStatusCurrent() {
 		return actions.MarkErrorSafeToRetry(fmt.Errorf("the controller of %s hasn't seen its last change", w))
 	}
@@ -96,37 +100,37 @@ func (x *executor) leaveBadVersion(ctx context.Context, w workload.Workload, key
 	switch {
 	case err != nil:
 	case w.IsStable(target) && w.IsAborted():
-		return x.checkTargetIsLive(ctx, w)
+		return cmp.Or(x.explainAbort(ctx, w), x.checkTargetIsLive(ctx, w))
 	case w.IsStable(target):
-		err = x.setArgoStatusFlag(ctx, w, "abort")
+		err = x.patchArgoStatus(ctx, w, map[string]any{"abort": true, "promoteFull": nil}) // a full promotion would clear the abort
 		x.hasAborted = err == nil
 	default:
-		err = x.restoreRevision(ctx, w, target, key)
+		err = x.restoreRevision(ctx, w, holder, target, key)
 		x.hasRestoredTemplate = err == nil
 	}
 	return cmp.Or(err, x.newProgressError(w, fmt.Sprintf("going back to revision %d", target.Number)))
 }
 
-func (x *executor) restoreRevision(ctx context.Context, w workload.Workload, target workload.Revision, key string) error {
+func (x *executor) restoreRevision(ctx context.Context, w, holder workload.Workload, target workload.Revision, key string) error {
 	if err := x.checkCanRollOut(ctx, w); err != nil {
 		return err
 	}
 	writes, err := x.planConfigMaps(ctx, w, target)
-	if err := cmp.Or(x.checkImageIsPinned(w, target.Template), err); err != nil {
+	if err := cmp.Or(checkHoldsTemplate(holder), x.checkImageIsPinned(w, target.Template), err); err != nil {
 		return err
 	}
-	if err := x.holdGitOps(ctx, w, target, writes, key); err != nil {
+	if err := x.holdGitOps(ctx, holder, target, writes, key); err != nil {
 		return err
 	}
 	if len(writes) > 0 { // if the template is refused, the bad version must not be left with the target's ConfigMaps
-		if err := x.writeTemplate(ctx, w, target, key, metav1.DryRunAll); err != nil {
+		if err := x.writeTemplate(ctx, holder, target, key, metav1.DryRunAll); err != nil {
 			return err
 		}
 	}
 	if err := x.writeConfigMaps(ctx, writes); err != nil {
 		return err
 	}
-	return x.writeTemplate(ctx, w, target, key)
+	return x.writeTemplate(ctx, holder, target, key)
 }
 
 // finishRollout is for a workload that has the target's template. It helps where the controller would wait forever.
@@ -137,7 +141,7 @@ func (x *executor) finishRollout(ctx context.Context, w workload.Workload) error
 	case err != nil:
 		return actions.MarkErrorPermanent(err)
 	case w.IsStatusCurrent() && w.AwaitsPromotion() && !w.SkipsSteps() && !w.IsAborted():
-		return cmp.Or(x.setArgoStatusFlag(ctx, w, "promoteFull"), progress)
+		return cmp.Or(x.patchArgoStatus(ctx, w, map[string]any{"promoteFull": true}), progress)
 	case w.IsBlockedByUnreadyPods():
 		return cmp.Or(x.deleteUnreadyBadPod(ctx, w), progress)
 	}

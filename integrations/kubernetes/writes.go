@@ -68,15 +68,6 @@ func replaceFields(ctx context.Context, objects dynamic.ResourceInterface, read 
 	return classifyWriteError(err)
 }
 
-func (x *executor) setArgoStatusFlag(ctx context.Context, w workload.Workload, flag string) error {
-	patch := map[string]any{"metadata": map[string]any{"resourceVersion": w.GetResourceVersion()}, "status": map[string]any{flag: true}}
-	err := x.patchWorkload(ctx, types.MergePatchType, patch, "status")
-	if apierrors.IsNotFound(err) { // older definitions of Rollout have no subresource
-		err = x.patchWorkload(ctx, types.MergePatchType, patch)
-	}
-	return classifyWriteError(err)
-}
-
 func (x *executor) patchWorkload(ctx context.Context, format types.PatchType, patch any, subresource ...string) error {
 	body, err := json.Marshal(patch)
 	if err == nil {

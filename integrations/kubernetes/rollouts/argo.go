@@ -91,7 +91,7 @@ func (a *announcer) updateArgoLane(ctx context.Context, r record, s *snapshot) (
 	case err != nil:
 		return err
 	case r.Workload != s.id() && (stable != s || !a.isNewlyCreated(s)):
-		r = r.withExistingWorkload(stable)
+		r = r.withExistingWorkload(stable).withRevisionFacts(stable, nil)
 		if r.Argo = (argoRecord{}); stable == s && s.argo.AwaitsPromotion() { // it still needs its watch
 			r.Version, r.LastLiveVersion = "", ""
 		}
@@ -115,7 +115,10 @@ func (a *announcer) findNewStable(ctx context.Context, r record, s *snapshot) (*
 	w, revisions, err := a.readRevisions(ctx, s)
 	if i := slices.IndexFunc(revisions, w.IsStable); i >= 0 {
 		if version, err := w.VersionOf(revisions[i].Template, s.container); err == nil {
-			return &snapshot{TypeMeta: s.TypeMeta, ObjectMeta: s.ObjectMeta, laneMatch: s.laneMatch, version: version, changedAt: revisions[i].GetCreationTimestamp().UTC()}, nil
+			return &snapshot{
+				TypeMeta: s.TypeMeta, ObjectMeta: s.ObjectMeta, laneMatch: s.laneMatch, version: version,
+				substance: revisions[i].Template.HashSubstance(), changedAt: revisions[i].GetCreationTimestamp().UTC(),
+			}, nil
 		}
 	}
 	return s, err

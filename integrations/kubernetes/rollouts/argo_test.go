@@ -10,6 +10,7 @@ import (
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/runtime"
+	utilruntime "k8s.io/apimachinery/pkg/util/runtime"
 	clienttesting "k8s.io/client-go/testing"
 
 	"github.com/bakewatch/bakewatch/integrations/kubernetes/workload"
@@ -149,6 +150,9 @@ func TestRolloutTakesItsTemplateFromItsWorkloadRef(t *testing.T) {
 }
 
 func TestRolloutsAreFollowedOnceTheyCanBeListed(t *testing.T) {
+	handlers := utilruntime.ErrorHandlers
+	defer func() { utilruntime.ErrorHandlers = handlers }()
+	utilruntime.ErrorHandlers = nil // one of them waits for the real clock
 	resource := workload.ArgoRollout.Resource.GroupResource()
 	for _, refusal := range []error{apierrors.NewNotFound(resource, ""), apierrors.NewForbidden(resource, "", errors.New("no"))} {
 		withFakeRollout(t, func(c *fakeCluster) {

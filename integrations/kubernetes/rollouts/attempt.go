@@ -50,7 +50,7 @@ func ReadAttempt(ctx context.Context, client dynamic.Interface, lane rules.LaneI
 }
 
 func (r record) attempt(s *snapshot) Attempt {
-	if s.versionErr != nil && r.Version == "" { // only other sources can name its versions
+	if (s.versionErr != nil || s.version.IsUnnamed) && r.Version == "" { // only other sources can name its versions
 		return Attempt{}
 	}
 	if s.canary != nil {
