@@ -69,3 +69,8 @@ func checkHoldsTemplate(w workload.Workload) error {
 	}
 	return nil
 }
+
+// ReadWorkload lets the gate check a Rollout that no source follows.
+func (x *executor) ReadWorkload(ctx context.Context) (workload.Workload, error) {
+	return x.getWorkload(ctx)
+}

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/httptest"
+	"strings"
+	"sync"
 	"testing"
 
 	"github.com/bakewatch/bakewatch/actions"
@@ -52,5 +54,28 @@ func TestArgoRolloutIsAbortedOnlyIfThatLeadsToTheTarget(t *testing.T) {
 				t.Errorf("got %+v", result)
 			}
 		})
+	}
+}
+
+func TestRolloutWithAWorkloadRefIsAbortedWithTheReason(t *testing.T) {
+	t.Parallel()
+	w := newTestWorkload(t, workload.ArgoRollout)
+	w.apply(workload.Deployment.Resource, "Deployment", "template", "spec: {replicas: 0, "+strings.ReplaceAll(checkoutSpec("2.0", "", ""), "app: checkout", "app: template")+"}")
+	w.applySpec(checkoutSpec("2.0", "", ""))
+	w.patch(`{"spec": {"template": null, "workloadRef": {"apiVersion": "apps/v1", "kind": "Deployment", "name": "template"}}, "status": {"workloadObservedGeneration": "1"}}`)
+	w.setArgoState("1.0", map[string]int{"1.0": 1, "2.0": 1})
+	w.useRole(readRoleRights(t))
+	var aborting sync.Once
+	w.intercept(func(response http.ResponseWriter, r *http.Request, server http.Handler) {
+		answer := httptest.NewRecorder()
+		if server.ServeHTTP(answer, r); r.Method == http.MethodPatch && answer.Code == http.StatusOK {
+			aborting.Do(func() { w.patch(`{"status": {"conditions": [{"reason": "RolloutAborted", "message": "Aborted"}]}}`) })
+			w.setArgoState("1.0", map[string]int{"1.0": 1, "2.0": 0})
+		}
+		sendRecorded(response, answer)
+	})
+	w.expectRollback(actions.ResultDone, "", "2.0")
+	if status := fmt.Sprint(w.get().Object["status"]); !strings.Contains(status, "Aborted. Bakewatch: Rolled back from 2.0 to 1.0.") {
+		t.Errorf("got the status %s", status)
 	}
 }

@@ -107,6 +107,9 @@ func (x *executor) releaseUnusedHold(ctx context.Context, key string, rollbackEr
 		return
 	}
 	w, err := x.getWorkload(ctx)
+	if err == nil {
+		w, err = x.getTemplateHolder(ctx, w)
+	}
 	if apierrors.IsNotFound(err) || err == nil && !x.isAnnotated(w, key) {
 		err = x.gitOps.Release(ctx, x.heldOwner, key)
 	}

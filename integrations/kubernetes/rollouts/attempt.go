@@ -64,7 +64,7 @@ func (r record) attempt(s *snapshot) Attempt {
 	return Attempt{
 		Workload: s.id(), IsPending: event != nil || name != r.Version || r.Argo.isStale(s),
 		Version: name, Revision: s.argo.Hash, StartedAt: r.AttemptedAt,
-		IsRestart: s.argo.AwaitsPromotion() && name == r.LastLiveVersion && s.argo.StableHash == r.Argo.StableHash,
+		IsRestart: s.argo.AwaitsPromotion() && r.Phase != phaseStarted && name == r.LastLiveVersion && s.argo.StableHash == r.Argo.StableHash,
 	}
 }
 

@@ -11,6 +11,9 @@ import (
 func (w Workload) LastTemplateChange() (manager string, at time.Time) {
 	var rolledBackAt time.Time // a rollback hands the template's fields back, and keeps only its annotations
 	for _, entry := range field[[]any](w.Object, "metadata", "managedFields") {
+		if field[string](entry, "manager") == "rollouts-controller" { // it only adds empty fields
+			continue
+		}
 		owned := field[map[string]any](entry, "fieldsV1", "f:spec", "f:template")
 		wroteAt, _ := time.Parse(time.RFC3339, field[string](entry, "time"))
 		if owned != nil && (wroteAt.After(at) || wroteAt.Equal(at) && strings.Contains(fmt.Sprint(owned), "f:image:")) {

@@ -48,6 +48,7 @@ var (
 		"terminationMessagePath": "/dev/termination-log", "terminationMessagePolicy": "File", "protocol": "TCP", "scheme": "HTTP", "path": "/",
 		"timeoutSeconds": "1", "periodSeconds": "10", "successThreshold": "1", "failureThreshold": "3", "initialDelaySeconds": "0",
 		"apiVersion": "v1", "defaultMode": "420", "divisor": "0", "expirationSeconds": "3600", "readOnly": "false", "hostNetwork": "false",
+		"hostPID": "false", "hostIPC": "false", "hostPort": "0", "stdin": "false", "stdinOnce": "false", "tty": "false",
 	}
 )
 
@@ -64,7 +65,7 @@ var adjustableField = regexp.MustCompile(`^spec/(.*/)?(resources/(limits|request
 func (t Template) hashWithout(isLeftOut func(path []string) bool) string {
 	var lines []string
 	visitValues(map[string]any(t), nil, func(path []string, value string) {
-		if slices.Contains(path, "resources") {
+		if slices.Contains(path, "resources") || slices.Contains(path, "emptyDir") {
 			if quantity, err := resource.ParseQuantity(value); err == nil {
 				value = quantity.String()
 			}

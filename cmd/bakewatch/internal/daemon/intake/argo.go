@@ -11,6 +11,7 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	kubejson "k8s.io/apimachinery/pkg/util/json"
 
+	"github.com/bakewatch/bakewatch/actions"
 	"github.com/bakewatch/bakewatch/integrations/kubernetes/rollouts"
 	"github.com/bakewatch/bakewatch/integrations/kubernetes/workload"
 	"github.com/bakewatch/bakewatch/rules"
@@ -19,6 +20,8 @@ import (
 
 // argoLabel carries an argoNotification from the replica that got it to the active one.
 const argoLabel = "bakewatch_argo"
+
+const argoRevisionAnnotation = "rollout.argoproj.io/revision"
 
 // argoNotification is what tells the revisions of a Rollout apart.
 type argoNotification struct{ Configuration, Hash, StableHash string }
@@ -33,7 +36,7 @@ func withArgoLabel(d rules.Deployment, body []byte) rules.Deployment {
 		object = inner
 	}
 	w := workload.Workload{Kind: workload.ArgoRollout, Unstructured: &unstructured.Unstructured{Object: object}}
-	if w.GetAnnotations()["rollout.argoproj.io/revision"] == "" {
+	if w.GetAnnotations()[argoRevisionAnnotation] == "" {
 		return d
 	}
 	hash, _, _ := unstructured.NestedString(object, "status", "currentPodHash")
@@ -118,5 +121,23 @@ func (r *Receiver) readNotifiedAttempt(ctx context.Context, lane rules.LaneID) (
 		return rollouts.Attempt{}, err
 	}
 	waiting, err := r.ReadUnhandled(ctx, lane)
-	return rollouts.Attempt{IsPending: len(waiting) > 0, Revision: record.Hash}, err
+	attempt := rollouts.Attempt{IsPending: len(waiting) > 0, Revision: record.Hash}
+	plan := r.Partition.FindPlan(rules.Deployment{Service: lane.Service, Environment: lane.Environment})
+	if err != nil || plan == nil || attempt.IsPending {
+		return attempt, err
+	}
+	if executor, ok := newExecutorOf(plan, r.Settings.Load().Executors).(workloadReader); ok { // notifications come late, or never
+		ctx, cancel := context.WithTimeout(ctx, clusterTimeout)
+		defer cancel()
+		w, err := executor.ReadWorkload(ctx)
+		if err != nil && actions.ClassifyError(err) != actions.ErrorClassPermanent {
+			return attempt, err
+		}
+		attempt.IsPending = err == nil && record.lagsBehind(w)
+	}
+	return attempt, nil
+}
+
+type workloadReader interface {
+	ReadWorkload(context.Context) (workload.Workload, error)
 }

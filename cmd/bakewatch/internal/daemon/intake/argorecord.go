@@ -66,3 +66,9 @@ func (r argoRecord) complete(d rules.Deployment, n argoNotification) (rules.Depl
 	}
 	return d, r
 }
+
+// lagsBehind reports whether the notified Rollout has a newer revision, or was retried.
+func (r argoRecord) lagsBehind(w workload.Workload) bool {
+	revision, isNotified := strings.CutPrefix(r.EventID, string(w.GetUID())+"-")
+	return isNotified && (!w.IsStatusCurrent() || revision != w.GetAnnotations()[argoRevisionAnnotation] || r.IsAborted && !w.IsAborted())
+}

@@ -90,15 +90,23 @@ func (r *Receiver) followClustersUntilReload(ctx context.Context, owner *loop.Ow
 func ListPlansWithWorkloads(files []rules.Plan, executors map[string]actions.ExecutorFactory) (plans []rollouts.Plan) {
 	for i := range files {
 		plan := rollouts.Plan{Plan: &files[i]}
-		rollback, _ := plan.RollbackForStrategy(rules.StrategyRolling)
-		if factory := executors[rollback.ExecutorName]; factory != nil {
-			if executor, err := factory.NewExecutor(rollback.ExecutorOptions, actions.RollbackSubject{Service: plan.Service}); err == nil {
-				plan.Workload, plan.Container = kubernetes.FindWorkloadOfExecutor(executor)
-			}
-		}
+		plan.Workload, plan.Container = kubernetes.FindWorkloadOfExecutor(newExecutorOf(plan.Plan, executors))
 		plans = append(plans, plan)
 	}
 	return plans
+}
+
+// newExecutorOf returns nil if the plan has no usable executor for rollouts.
+func newExecutorOf(plan *rules.Plan, executors map[string]actions.ExecutorFactory) actions.Executor {
+	for _, strategy := range []rules.DeploymentStrategy{rules.StrategyRolling, rules.StrategyCanary, rules.StrategyBlueGreen} {
+		rollback, _ := plan.RollbackForStrategy(strategy)
+		if factory := executors[rollback.ExecutorName]; factory != nil {
+			if executor, err := factory.NewExecutor(rollback.ExecutorOptions, actions.RollbackSubject{Service: plan.Service}); err == nil {
+				return executor
+			}
+		}
+	}
+	return nil
 }
 
 // rolloutStore implements rollouts.Store in NATS.

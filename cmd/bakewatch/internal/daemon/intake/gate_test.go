@@ -6,7 +6,10 @@ import (
 	"testing"
 	"time"
 
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+
 	"github.com/bakewatch/bakewatch/integrations/kubernetes/rollouts"
+	"github.com/bakewatch/bakewatch/integrations/kubernetes/workload"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
 )
@@ -66,5 +69,16 @@ func TestNotificationAboutAFollowedRolloutOnlyAddsItsGuards(t *testing.T) {
 	}
 	if len(got) != 1 || got[0].Version != "2+config.a" || *got[0].IsReversible {
 		t.Errorf("got %+v", got)
+	}
+}
+
+func TestLostNotificationShowsInTheRollout(t *testing.T) {
+	w := workload.Workload{Kind: workload.ArgoRollout, Unstructured: &unstructured.Unstructured{}}
+	w.UnmarshalJSON([]byte(`{"kind": "Rollout", "status": {"observedGeneration": "4"},
+		"metadata": {"uid": "r", "generation": 4, "annotations": {"rollout.argoproj.io/revision": "2"}}}`))
+	for r, want := range map[*argoRecord]bool{{EventID: "r-2"}: false, {EventID: "r-1"}: true, {EventID: "r-2", IsAborted: true}: true} {
+		if r.lagsBehind(w) != want {
+			t.Errorf("%+v: want %v", r, want)
+		}
 	}
 }
