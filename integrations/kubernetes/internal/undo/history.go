@@ -49,7 +49,8 @@ type use struct {
 // isPartOf wants one tool to have made both writes, unless the workload's tool writes only one object at a time.
 func (edit write) isPartOf(deployed write) bool {
 	lead := deployed.At.Sub(edit.At)
-	return edit.By != "" && slices.Contains([]string{edit.By, "kubectl-set", "kubectl-patch"}, deployed.By) && -maxLag <= lead && lead <= maxLead
+	isPrepared := lead >= 0 && (deployed.By == "kubectl-set" || deployed.By == "kubectl-patch")
+	return edit.By != "" && (edit.By == deployed.By || isPrepared) && -maxLag <= lead && lead <= maxLead
 }
 
 // Observe adds the present state of a workload, and of those of its ConfigMaps that exist.
