@@ -31,6 +31,9 @@ func (l *planLoader) loadRollbacks() {
 		t.AddJoinedErrors(l.checkSpecWithItsExecutor(file))
 		l.checkFallbackExecutor(t, file)
 		l.limitPlanToEnvironmentOfWorkload(t, file)
+		if file.ExecutorOptions["restore_configmaps"] == true && l.daemonConfig != nil && !l.mayHavePods() {
+			t.AddWarning("with", "restore_configmaps has no effect, because Bakewatch only copies the ConfigMaps of workloads that it follows", `add an [events.NAME] with use = "kubernetes"`)
+		}
 		l.dryRunRollback(t, file)
 		for i, earlier := range l.resolvedPlan.Rollbacks {
 			if listMatcherCovers(earlier.DeploymentStrategies, file.DeploymentStrategies) {

@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"log/slog"
+	"slices"
 	"sync"
 	"time"
 
@@ -120,14 +121,14 @@ func (k *ConfigMapKeeper) update(running context.Context, id keptID) error {
 	if n == nil {
 		return nil
 	}
-	w, err := readWorkload(ctx, client, id.ID)
+	w, holder, err := readWorkload(ctx, client, id.ID)
 	if err != nil {
 		return err
 	}
 	names := w.Template().ConfigMaps()
 	// A crash, or an earlier Bakewatch, may have left a rollback incomplete. After a later release, this could change the pods.
-	if manager, _ := w.LastTemplateChange(); k.setConfigMaps(id, names) && manager == workload.FieldManager {
-		if err := handBack(ctx, client.Resource(w.Kind.Resource).Namespace(id.Namespace), id.Name, nil); err != nil {
+	if manager, _ := holder.LastTemplateChange(); k.setConfigMaps(id, names) && manager == workload.FieldManager {
+		if err := handBack(ctx, client.Resource(holder.Kind.Resource).Namespace(id.Namespace), holder.GetName(), nil); err != nil {
 			k.log.Warn("can't hand the fields of a rollback back", "workload", id.String(), "err", err)
 		}
 	}
@@ -138,14 +139,17 @@ func (k *ConfigMapKeeper) update(running context.Context, id keptID) error {
 	return k.storeCopies(ctx, client, w)
 }
 
-func readWorkload(ctx context.Context, client dynamic.Interface, id workload.ID) (w workload.Workload, err error) {
-	for _, w.Kind = range workloadKinds {
-		if w.Kind.Name == id.Kind {
-			break
-		}
+// readWorkload also returns the object that holds its template, whose field managers say who deploys.
+func readWorkload(ctx context.Context, client dynamic.Interface, id workload.ID) (w, holder workload.Workload, err error) {
+	kind := workloadKinds[max(0, slices.IndexFunc(workloadKinds, func(k workload.Kind) bool { return k.Name == id.Kind }))]
+	x := &executor{executorFactory: &executorFactory{Connection: &Connection{Client: client}}, kind: kind, namespace: id.Namespace, name: id.Name}
+	if w, err = x.getWorkload(ctx); err != nil {
+		return w, holder, err
 	}
-	w.Unstructured, err = client.Resource(w.Kind.Resource).Namespace(id.Namespace).Get(ctx, id.Name, metav1.GetOptions{})
-	return w, err
+	if holder, err = x.getTemplateHolder(ctx, w); err == nil {
+		w.SetManagedFields(holder.GetManagedFields())
+	}
+	return w, holder, err
 }
 
 // findFollowed forgets a workload that is no longer followed, and returns nil then.

@@ -18,6 +18,7 @@ import (
 	"k8s.io/client-go/dynamic"
 
 	"github.com/bakewatch/bakewatch/actions"
+	"github.com/bakewatch/bakewatch/integrations/kubernetes/internal/argo"
 	"github.com/bakewatch/bakewatch/integrations/kubernetes/internal/undo"
 	"github.com/bakewatch/bakewatch/integrations/kubernetes/workload"
 )
@@ -137,7 +138,7 @@ func (x *executor) findOtherUser(ctx context.Context, w workload.Workload, confi
 		}
 		for _, object := range list.Items {
 			other := workload.Workload{Kind: kind, Unstructured: &object}
-			template, isOwn := other.Template(), other.GetUID() == w.GetUID()
+			template, isOwn := other.Template(), other.ID() == w.ID() || other.ID() == argo.WorkloadRef(w)
 			if isPod {
 				template, isOwn = object.Object, ownLabels.AsSelector().Matches(labels.Set(object.GetLabels()))
 			}
@@ -147,6 +148,17 @@ func (x *executor) findOtherUser(ctx context.Context, w workload.Workload, confi
 		}
 	}
 	return "", nil
+}
+
+// restoreStableConfigMaps comes before an abort, which starts pods of the stable revision. It never stops the abort.
+func (x *executor) restoreStableConfigMaps(ctx context.Context, w workload.Workload, stable workload.Revision) {
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout/2)
+	defer cancel()
+	writes, err := x.planConfigMaps(ctx, w, stable)
+	err = cmp.Or(err, x.writeConfigMaps(ctx, writes))
+	if x.hasTriedConfigMaps = err == nil || actions.ClassifyError(err) == actions.ErrorClassPermanent; err != nil {
+		x.log.Warn("restoring ConfigMaps failed", "watch", x.subject.WatchID, "err", err)
+	}
 }
 
 // writeConfigMaps can be repeated. If the API server refuses a write that the pods can start without, the rollback goes on.

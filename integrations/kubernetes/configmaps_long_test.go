@@ -164,3 +164,19 @@ func TestRollbackThatStopsAfterAConfigMapSaysSoAndCanGoOn(t *testing.T) {
 		t.Error(w.settings().ManagedFields)
 	}
 }
+
+func TestAbortBringsBackTheConfigMapOfTheStableRevision(t *testing.T) {
+	w := newTestWorkload(t, workload.ArgoRollout)
+	w.keepConfigMaps()
+	w.apply(configMapResource, "ConfigMap", "settings", "data: {pool: large}")
+	w.applySpec(checkoutSpec("1.0", "", usesSettings))
+	w.waitForCopies()
+	w.applySpec(checkoutSpec("2.0", "", ""))
+	w.setArgoState("1.0", map[string]int{"1.0": 1, "2.0": 1})
+	w.cluster.Kubectl(t, "patch", "replicaset/checkout-1.0", "--namespace", w.admin.namespace, "--patch", "spec: {template: {spec: {containers: [{name: app, "+usesSettings+"}]}}}")
+	w.must(w.admin.configMaps().Delete(t.Context(), "settings", metav1.DeleteOptions{}))
+	if err := w.newExecutor().takeNextStep(t.Context(), "key"); !w.get().IsAborted() {
+		t.Error(err)
+	}
+	w.expectSettings("map[pool:large]")
+}

@@ -44,10 +44,15 @@ func (x *executor) describeLeftovers(ctx context.Context, w workload.Workload, t
 	if revisions, _ := x.listRevisionsOfVersion(ctx, w, x.subject.FromVersion); len(revisions) > 0 {
 		bad = revisions[0].Template
 	}
-	putBack := undo.ListAdded(map[string]any(bad), map[string]any(target.Template))
+	var putBack []string
+	if !w.IsAborted() {
+		putBack = undo.ListAdded(map[string]any(bad), map[string]any(target.Template))
+	}
 	history, _ := x.loadHistory(ctx, w, target.Template)
 	for _, name := range slices.Sorted(maps.Keys(target.Template.ConfigMaps())) {
 		switch live, err := getConfigMap(ctx, x.configMaps(), name); {
+		case apierrors.IsNotFound(err) && target.Template.ConfigMaps()[name]:
+			notes = append(notes, fmt.Sprintf("The ConfigMap %s/%s is gone, so new pods of %s can't start. Deploy it again.", x.namespace, name, x.subject.TargetVersion))
 		case apierrors.IsNotFound(err):
 		case err != nil:
 			notes = append(notes, fmt.Sprintf("Check whether the ConfigMap %s was edited. Bakewatch can't read it: %v.", name, err))
@@ -59,8 +64,8 @@ func (x *executor) describeLeftovers(ctx context.Context, w workload.Workload, t
 			}
 		}
 	}
-	if !w.IsAborted() {
-		notes = append(notes, describeHelmMerge(w, putBack), describeTakenFields(w.String(), w.GetManagedFields()))
+	if holder, err := x.getTemplateHolder(ctx, w); err == nil {
+		notes = append(notes, describeHelmMerge(holder, putBack), describeTakenFields(holder.String(), holder.GetManagedFields()))
 	}
 	return slices.DeleteFunc(notes, func(note string) bool { return note == "" })
 }

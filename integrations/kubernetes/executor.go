@@ -36,6 +36,7 @@ type executor struct {
 	deletedPods                     []string
 	ownersBefore                    undo.Owners
 	restoredRevision                string
+	hasTriedConfigMaps              bool
 	isWriteComplete                 bool
 	refusals                        map[string]string // why a ConfigMap couldn't be restored
 

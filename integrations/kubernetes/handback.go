@@ -89,7 +89,7 @@ func describeHelmMerge(w workload.Workload, putBack []string) string {
 	switch {
 	case release == "" || undo.IsAppliedOnServer(w.GetManagedFields()):
 		return ""
-	case w.Kind == workload.ArgoRollout:
+	case w.Kind == workload.ArgoRollout && !w.IsAborted():
 		harm = "only writes what differs from the bad release"
 	case len(putBack) == 0:
 		return ""

@@ -97,6 +97,9 @@ func (x *executor) leaveBadVersion(ctx context.Context, w, holder workload.Workl
 		return actions.MarkErrorSafeToRetry(fmt.Errorf("the controller of %s hasn't seen its last change", w))
 	}
 	target, err := x.findTargetRevision(ctx, w)
+	if err == nil && w.IsStable(target) && !x.hasTriedConfigMaps {
+		x.restoreStableConfigMaps(ctx, w, target)
+	}
 	switch {
 	case err != nil:
 	case w.IsStable(target) && w.IsAborted():

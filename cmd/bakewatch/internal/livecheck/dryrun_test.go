@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/bakewatch/bakewatch/actions"
+	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/probe"
 	"github.com/bakewatch/bakewatch/rules"
 )
 
@@ -37,4 +38,16 @@ func TestManyPlansWaitOnceForASilentExecutor(t *testing.T) {
 			t.Errorf("waited %s", waited)
 		}
 	})
+}
+
+type limitedExecutor struct{ actions.Executor }
+
+func (limitedExecutor) CheckRollback(context.Context) error      { return nil }
+func (limitedExecutor) RollbackCaveats(context.Context) []string { return []string{"It keeps a key."} }
+
+func TestCaveatsOfARollbackAreAWarning(t *testing.T) {
+	got := describeDryRun("executor", "use", "cluster", "", probe.TryRollback(t.Context(), limitedExecutor{}))
+	if got.Level != LevelWarning || got.Message != "executor cluster: its dry run passed, with limits. It keeps a key" {
+		t.Errorf("got %+v", got)
+	}
 }
