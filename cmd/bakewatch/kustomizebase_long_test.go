@@ -3,7 +3,6 @@
 package main
 
 import (
-	"encoding/json"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -11,14 +10,13 @@ import (
 	"testing"
 	"time"
 
-	"github.com/nats-io/nats-server/v2/server"
-
 	"github.com/bakewatch/bakewatch/integrations/kubernetes/kubetest"
 )
 
-// The test follows docs/kubernetes.md. Then it does the kubelet's part: it runs a daemon for each pod.
+// The test follows configs/kubernetes/README.md. Then it does the kubelet's part: it runs a daemon for each pod.
 func TestKustomizeBaseRunsAndItsServiceFollowsTheActiveReplica(t *testing.T) {
 	t.Parallel()
+	needHelm(t)
 	cluster := kubetest.Start(t)
 	cluster.DefineResource(t, "monitoring.coreos.com", "v1", "ServiceMonitor")
 	cluster.Kubectl(t, "create", "namespace", "shop")
@@ -33,23 +31,27 @@ func TestKustomizeBaseRunsAndItsServiceFollowsTheActiveReplica(t *testing.T) {
 		return cluster.Kubectl(t, "get", "pods", "--namespace=bakewatch", "--selector="+selector[1:], "--output=jsonpath={.items[*].metadata.name}")
 	}
 	first, second, _ := strings.Cut(listPodsBehind("bakewatch-replicas"), " ")
-	active := startDaemonOfPod(t, cluster, first)
+	active := startReplicaOfBase(t, cluster, first)
 	pollUntilTrue(t, time.Second, patience, "the Service leads to the first pod", func() bool { return listPodsBehind("bakewatch") == first })
-	startDaemonOfPod(t, cluster, second)
+	active.expectAccessOnlyWithSecrets(t)
+	startReplicaOfBase(t, cluster, second)
 	active.kill()
 	cluster.Kubectl(t, "wait", "--namespace=bakewatch", "pod/"+second, `--for=jsonpath={.metadata.labels.bakewatch\.dev/active}=true`, "--timeout=1m")
-	startDaemonOfPod(t, cluster, first)
+	startReplicaOfBase(t, cluster, first)
 	pollUntilTrue(t, time.Second, patience, "the Service leads only to the second pod", func() bool { return listPodsBehind("bakewatch") == second })
 }
 
 func followKubernetesGuide(t *testing.T, cluster *kubetest.Cluster) {
 	t.Helper()
 	folder := t.TempDir()
-	if err := os.CopyFS(filepath.Join(folder, "base"), os.DirFS(repositoryRoot+"/configs/kubernetes")); err != nil {
-		t.Fatal(err)
+	for name, source := range map[string]string{"base": repositoryRoot + "/configs/kubernetes", "chart": chartFolder} {
+		if err := os.CopyFS(filepath.Join(folder, name), os.DirFS(source)); err != nil {
+			t.Fatal(err)
+		}
 	}
-	onThisMachine := strings.NewReplacer("nats://nats:4222", startInProcessTestNATSServer(t, server.Options{}), "= 3", "= 1",
-		"0.0.0.0:9595", "127.0.0.1:0", "prometheus-operated.monitoring:9090", "127.0.0.1:1")
+	natsURL, seed := startNATSWithOneUser(t)
+	writeTestFile(t, filepath.Join(folder, "nats.nk"), seed)
+	onThisMachine := strings.NewReplacer("nats://nats:4222", natsURL, "= 3", "= 1", "prometheus-operated.monitoring:9090", "127.0.0.1:1")
 	writeTestFile(t, filepath.Join(folder, "bakewatch.toml"), onThisMachine.Replace(readTestFile(t, filepath.Join(folder, "base", "bakewatch.toml"))))
 	writeTestFile(t, filepath.Join(folder, "checkout.toml"), `service = "checkout"
 		owner    = "shop"
@@ -58,7 +60,7 @@ func followKubernetesGuide(t *testing.T, cluster *kubetest.Cluster) {
 		rollback = [{ use = "cluster", with = { namespace = "shop" } }]
 		authority = [{ decide = "notify" }]
 		notify.page = ["log"]`)
-	for _, block := range parseMarkdownPage("", readTestFile(t, repositoryRoot+"/docs/kubernetes.md")).codeBlocks {
+	for _, block := range parseMarkdownPage("", readTestFile(t, repositoryRoot+"/configs/kubernetes/README.md")).codeBlocks {
 		switch block.infoString {
 		case "yaml kustomization":
 			writeTestFile(t, filepath.Join(folder, "kustomization.yaml"), block.blockText)
@@ -77,36 +79,16 @@ func readInstalledField(t *testing.T, cluster *kubetest.Cluster, object, templat
 	return cluster.Kubectl(t, "get", "--namespace=bakewatch", object, "--output=go-template="+template)
 }
 
-// startDaemonOfPod runs a daemon with the pod's arguments, ConfigMaps and rights. It must log no error.
-func startDaemonOfPod(t *testing.T, cluster *kubetest.Cluster, pod string) *testProcess {
+// startReplicaOfBase runs the daemon of a pod. It must log no error.
+func startReplicaOfBase(t *testing.T, cluster *kubetest.Cluster, pod string) *podDaemon {
 	t.Helper()
-	root := t.TempDir()
-	mounts := readInstalledField(t, cluster, "pod/"+pod, `{{range $volume := .spec.volumes}}{{range (index $.spec.containers 0).volumeMounts}}
-		{{if and $volume.configMap (eq .name $volume.name)}}{{$volume.configMap.name}}:{{.mountPath}}{{end}}{{end}}{{end}}`)
-	for mount := range strings.FieldsSeq(mounts) {
-		configMap, path, _ := strings.Cut(mount, ":")
-		var files struct{ Data map[string]string }
-		if err := json.Unmarshal([]byte(cluster.Kubectl(t, "get", "--namespace=bakewatch", "configmap/"+configMap, "--output=json")), &files); err != nil {
-			t.Fatal(err)
-		}
-		for name, text := range files.Data { // laid out as the kubelet does
-			writeTestFile(t, filepath.Join(root, path, "..data", name), text)
-			if err := os.Symlink("..data/"+name, filepath.Join(root, path, name)); err != nil {
-				t.Fatal(err)
-			}
-		}
-	}
-	kubeconfig := cluster.ServiceAccountKubeconfig(t, "bakewatch", "bakewatch")
-	cluster.Kubectl(t, "config", "set-context", "--current", "--namespace=bakewatch", "--kubeconfig="+kubeconfig)
-	args := readInstalledField(t, cluster, "pod/"+pod, `{{range (index .spec.containers 0).args}}{{.}} {{end}}`)
-	log := &testProcessOutput{}
+	d := startDaemonOfPod(t, cluster, "bakewatch", pod)
 	t.Cleanup(func() {
-		if t.Failed() || strings.Contains(log.String(), `"ERROR"`) || !strings.Contains(log.String(), `"plans":1`) {
-			t.Errorf("log of %s:\n%s", pod, log)
+		if log := d.output.String(); strings.Contains(log, `"ERROR"`) || !strings.Contains(log, `"plans":1`) {
+			t.Errorf("%s logged an error, or has no plan", pod)
 		}
 	})
-	return startBakewatchTestProcess(t, root, log, []string{"KUBECONFIG=" + kubeconfig},
-		strings.Fields(strings.NewReplacer("/etc/", root+"/etc/", "$(POD)", pod).Replace(args))...)
+	return d
 }
 
 func readTestFile(t *testing.T, path string) string {

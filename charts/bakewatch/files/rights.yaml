@@ -13,6 +13,7 @@ gitops:
   - {apiGroups: [argoproj.io], resources: [applicationsets], verbs: [get]}
   - {apiGroups: [kustomize.toolkit.fluxcd.io], resources: [kustomizations], verbs: [get, patch]}
   - {apiGroups: [helm.toolkit.fluxcd.io], resources: [helmreleases], verbs: [get, patch]}
+  - {apiGroups: [kustomize.toolkit.fluxcd.io, helm.toolkit.fluxcd.io], resources: [kustomizations, helmreleases], verbs: [list]}
   - {apiGroups: [source.toolkit.fluxcd.io], resources: [gitrepositories, ocirepositories, buckets], verbs: [get]}
 nodes:
   - {apiGroups: [""], resources: [nodes], verbs: [list, watch]}

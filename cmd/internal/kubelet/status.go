@@ -17,6 +17,9 @@ const (
 	syncTime     = 12 * time.Second // a pod's status shows a back-off only at the kubelet's next sync
 )
 
+// TimeToCrash is how old a pod of the behavior crash is at its first exit.
+const TimeToCrash = startTime + 2*time.Second
+
 type container struct {
 	Name  string `json:"name"`
 	Image string `json:"image"`
@@ -45,7 +48,7 @@ type exit struct {
 }
 
 var exitsByBehavior = map[string]exit{
-	"crash": {2 * time.Second, 1, "Error", "panic: DATABASE_URL is not set"},
+	"crash": {TimeToCrash - startTime, 1, "Error", "panic: DATABASE_URL is not set"},
 	"oom":   {2 * time.Minute, 137, "OOMKilled", ""},
 }
 

@@ -108,6 +108,8 @@ func TestATokenHasOnlyItsRightsAndServices(t *testing.T) {
 			for path, status := range map[string]int{"/api/v1/watches/e2": 404, "/api/v1/verdict?service=cart&gate=none": 404, "/api/v1/ready?service=cart&gate=none": 403, "/metrics": 401} {
 				h.expectAs("reader", path, "", status, "")
 				h.expectAs("all", path, "", 200, "")
+				h.expectAs(":all-of-the-rights-test", path, "", 200, "") // as in a URL
+				h.expectAs(":reader-of-the-rights-test", path, "", status, "")
 			}
 			for _, path := range []string{"/", "/plans", "/question/1", "/metrics", "/api/v1/watches", "/api/v1/verdict?service=shop", askShop} {
 				h.expectAs("", path, "", 401, "")
