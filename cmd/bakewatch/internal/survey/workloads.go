@@ -72,7 +72,7 @@ func (p presetSurvey) listPods(ctx context.Context, workloads []Workload) (_ map
 		counts := fmt.Sprintf("count by (job, exported_job, %s) (%s)", pods, b.narrow(p.requests))
 		stems := fmt.Sprintf("sum by (%s) (%s)", pods, counts)
 		for _, label := range slices.Backward(conventions.PodLabels) {
-			stems = fmt.Sprintf(`label_replace(%s, "stem", "$$1", %q, "(.+)-[^-]*")`, stems, label)
+			stems = fmt.Sprintf(`label_replace(%s, "stem", "$1", %q, "(.+)-[^-]*")`, stems, label)
 		}
 		return fmt.Sprintf("%s and on (%s) topk by (%s, stem) (1, %s)", counts, pods, probe.LabelList(conventions.NamespaceLabels...), stems)
 	}, func(_ *Candidate, rows []rules.Sample) {
