@@ -12,7 +12,7 @@ func NewFailedShareQuery(plan rules.Plan, environment string) (rules.Query, bool
 	const period = rules.Duration(rules.ErrorBudgetPeriod)
 	for _, m := range measuresOfPlan(plan, environment) {
 		if !m.isDuration && !m.countsInstances {
-			return rules.Query{PrometheusName: m.prometheusName, PromQLTemplate: fmt.Sprintf("(%s or vector(0)) / (%s > 0)", m.sumExpr(period, 0), m.requestsExpr(period, 0))}, true
+			return m.newQuery(fmt.Sprintf("(%s or vector(0)) / (%s > 0)", m.sumExpr(period, 0), m.requestsExpr(period, 0))), true
 		}
 	}
 	return rules.Query{}, false

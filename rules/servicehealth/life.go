@@ -25,8 +25,8 @@ func (m measure) withInstances(s serviceSeries, spec rules.RuleSpec) (measure, e
 		return s.scope.SeriesOfArm(of, arm).OverTimeExpr(function, window)
 	}
 	bind := func(template string) string {
-		bound, _ := promql.BindTemplate(template, s.scope.PlaceholderValues(s.serviceAndEnvironment)) // checked below
-		return promql.EscapeDollars(bound)
+		bound, _ := s.bind(template) // checked below
+		return bound
 	}
 	m.countsInstances = true
 	m.requestsExpr = func(window, ago rules.Duration) string {

@@ -37,6 +37,8 @@ type measure struct {
 	requestsExpr    func(window, ago rules.Duration) string
 	prometheusName  string
 	evaluationEvery time.Duration
+	// lateValues are set if the expressions keep their placeholders, because only the sampler knows the pods.
+	lateValues map[string]string
 }
 
 // ComparedPeriods says which times are compared.
@@ -74,6 +76,10 @@ func NewComparison(plans []rules.Plan, environment string, p ComparedPeriods) Co
 		for j, expr := range m.partExprs(p) {
 			parts = append(parts, fmt.Sprintf("label_replace(%s, %q, %q, \"\", \"\")", expr, indexLabel, strconv.Itoa(i*exprsPerMeasure+j)))
 		}
+		if m.lateValues != nil {
+			c.Queries = append(c.Queries, m.newQuery(strings.Join(parts, " or ")))
+			continue
+		}
 		// A measure stays in one query, so that a failure can't pass for an absence of errors.
 		queriesByPrometheus[m.prometheusName] = joinLastQueryOrAppend(queriesByPrometheus[m.prometheusName], strings.Join(parts, " or "))
 	}
@@ -83,6 +89,10 @@ func NewComparison(plans []rules.Plan, environment string, p ComparedPeriods) Co
 		}
 	}
 	return c
+}
+
+func (m measure) newQuery(expr string) rules.Query {
+	return rules.Query{PrometheusName: m.prometheusName, PromQLTemplate: expr, PlaceholderValues: m.lateValues}
 }
 
 func joinLastQueryOrAppend(queries []string, expr string) []string {
@@ -146,8 +156,11 @@ func newMeasure(plan rules.Plan, spec rules.RuleSpec, environment string) (m mea
 	if err != nil {
 		return measure{}, err
 	}
-	s := serviceSeries{scope, rules.Deployment{Service: plan.Service, Environment: environment}}
+	s := serviceSeries{scope, rules.Deployment{Service: plan.Service, Environment: environment}, selection.PodLabel != ""}
 	m = measure{service: plan.Service, prometheusName: plan.PrometheusName, evaluationEvery: max(time.Duration(plan.EvaluationInterval), time.Second)}
+	if s.bindsLate {
+		m.lateValues = scope.PlaceholderValues(s.serviceAndEnvironment)
+	}
 	switch spec.Kind {
 	case rules.KindInstances:
 		return m.withInstances(s, spec)
@@ -180,6 +193,15 @@ func newMeasure(plan rules.Plan, spec rules.RuleSpec, environment string) (m mea
 type serviceSeries struct {
 	scope                 promql.SeriesScope
 	serviceAndEnvironment rules.Deployment
+	bindsLate             bool
+}
+
+func (s serviceSeries) bind(template string) (string, error) {
+	bound, err := promql.BindTemplate(template, s.scope.PlaceholderValues(s.serviceAndEnvironment))
+	if s.bindsLate {
+		return template, err
+	}
+	return promql.EscapeDollars(bound), err
 }
 
 // increaseExpr returns PromQL for the increase of a metric with this suffix. It fails if the selector needs
@@ -191,8 +213,7 @@ func (s serviceSeries) increaseExpr(selectorText, metricSuffix string) (func(win
 	}
 	series := s.scope.SeriesOfArm(selector, promql.WholeServiceArm(s.serviceAndEnvironment))
 	bind := func(window, ago rules.Duration) (string, error) {
-		bound, err := promql.BindTemplate(series.EstimatedIncreaseExpr(metricSuffix, window, ago), s.scope.PlaceholderValues(s.serviceAndEnvironment))
-		return promql.EscapeDollars(bound), err
+		return s.bind(series.EstimatedIncreaseExpr(metricSuffix, window, ago))
 	}
 	if _, err := bind(rules.Duration(time.Minute), 0); err != nil {
 		return nil, err

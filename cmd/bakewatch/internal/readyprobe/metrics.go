@@ -4,12 +4,14 @@ import (
 	"cmp"
 	"context"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
 	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/probe"
 	"github.com/bakewatch/bakewatch/internal/evaluate"
 	"github.com/bakewatch/bakewatch/rules"
+	"github.com/bakewatch/bakewatch/rules/promql"
 	"github.com/bakewatch/bakewatch/rules/servicehealth"
 	"github.com/bakewatch/bakewatch/rules/threshold"
 	"github.com/bakewatch/bakewatch/watcher/ready"
@@ -27,6 +29,9 @@ var kindsAboutNewVersion = []string{"traffic", "adoption", "security-scan", "che
 // readMetrics evaluates the plan's rules for all versions together. live has the version for queries that name one.
 func (r Request) readMetrics(ctx context.Context, live rules.Deployment) (m ready.Metrics) {
 	plan := r.Plan
+	if plan.SeriesSelection.PodLabel != "" {
+		r.Sampler, live.ShouldWatchAgain = allRevisions{r.Sampler}, true // no pod is new
+	}
 	end := r.Now.Add(-time.Duration(plan.IngestionDelay)).Truncate(time.Duration(plan.EvaluationInterval))
 	var trials []*ruleTrial
 	for _, spec := range plan.Rules {
@@ -53,6 +58,18 @@ func (r Request) readMetrics(ctx context.Context, live rules.Deployment) (m read
 	}
 	m.Evaluations = append(m.Evaluations, breaches...)
 	return m
+}
+
+// allRevisions asks for the workload's pods where a rule asks for a version's.
+type allRevisions struct{ rules.Sampler }
+
+func (s allRevisions) QueryRange(ctx context.Context, from, to time.Time, step time.Duration, queries []rules.Query) [][]rules.QueryResult {
+	widen := strings.NewReplacer("$"+promql.PodsOfRevision, "$"+promql.PodsOfWorkload).Replace
+	queries = slices.Clone(queries)
+	for i, q := range queries {
+		queries[i].PromQLTemplate, queries[i].ShortcutTemplate = widen(q.PromQLTemplate), widen(q.ShortcutTemplate)
+	}
+	return s.Sampler.QueryRange(ctx, from, to, step, queries)
 }
 
 // readFailedShare returns nil if there were no requests.
@@ -83,7 +100,6 @@ func newRuleTrial(plan rules.Plan, spec rules.RuleSpec, live rules.Deployment, e
 	t.start = end.Add(-min(time.Duration(spec.Window+spec.MinBreachDuration), maxEvaluatedInstants*t.step).Truncate(t.step))
 	live.OccurredAt = t.start.Add(-t.step)
 	plan.SeriesSelection.VersionLabel, plan.SeriesSelection.VersionJoin, plan.SeriesSelection.SlotMatchers = "", nil, nil
-	plan.SeriesSelection.PodLabel = ""
 	spec.ControlGroups, spec.WarmUpDuration = nil, 0
 	for _, spec.EvaluationMethod = range []string{"threshold", ""} {
 		built, err := probe.BuildRule(plan, spec)

@@ -57,7 +57,7 @@ func (p *Prober) Probe(ctx context.Context, r Request) ready.Probes {
 	metrics := start(func(ctx context.Context) (any, error) { return r.readMetrics(ctx, live), nil }, "metrics", live.Service, live.Environment, live.Version)
 	var budget *sharedCall
 	if q, isCounted := servicehealth.NewFailedShareQuery(r.Plan, live.Environment); isCounted && r.Plan.Objective != 0 {
-		budget = p.calls.startOrJoin(ctx, q.PrometheusName+" "+q.PromQLTemplate, r.IsTrusted, failedShareLifetime, func(ctx context.Context) (any, error) { return r.readFailedShare(ctx, q) })
+		budget = p.calls.startOrJoin(ctx, fmt.Sprint(q), r.IsTrusted, failedShareLifetime, func(ctx context.Context) (any, error) { return r.readFailedShare(ctx, q) })
 	}
 	channels := map[string]*sharedCall{}
 	for _, name := range ready.ListChannels(r.Plan) {

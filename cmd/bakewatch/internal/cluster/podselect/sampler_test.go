@@ -18,6 +18,7 @@ import (
 	"github.com/bakewatch/bakewatch/integrations/kubernetes/workload"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/promql"
+	"github.com/bakewatch/bakewatch/rules/servicehealth"
 )
 
 var deployedAt = time.Unix(1e9, 0)
@@ -132,6 +133,24 @@ func TestUnknownPodsAreMissingData(t *testing.T) {
 		s := &server{pods: []string{"shop-00000"}}
 		if got := strings.Join(s.ask(c.kind, "shop", c.pods, cluster.Pods{}, 1), " "); got != c.want {
 			t.Errorf("%s: got %q, want %q", name, got, c.want)
+		}
+	}
+}
+
+func TestANeighborsErrorsAreNoPartOfAServicesHealth(t *testing.T) {
+	plan := rules.Plan{
+		Service: "shop", SeriesSelection: rules.SeriesSelection{PodLabel: "pod"},
+		Rules: []rules.RuleSpec{{Kind: "error-rate", Options: []byte(`{"errors": "up", "requests": "up"}`)}},
+	}
+	sampler := Sampler{Next: &server{pods: []string{"shop-0", "cart-0"}}, FindPlan: func(rules.Deployment) *rules.Plan { return &plan }, PodsOf: func(lane rules.LaneID, _ string) cluster.Pods {
+		id := workload.ID{Kind: "StatefulSet", Namespace: "web", Name: lane.Service}
+		return cluster.Pods{Workload: id, Owners: []workload.ID{id}}
+	}}
+	budget, _ := servicehealth.NewFailedShareQuery(plan, "production")
+	outage := servicehealth.NewComparison([]rules.Plan{plan}, "production", servicehealth.ComparedPeriods{}).Queries[0]
+	for _, results := range sampler.QueryRange(t.Context(), deployedAt, deployedAt, time.Minute, []rules.Query{budget, outage}) {
+		if len(results[0].Samples) != 1 {
+			t.Errorf("got %v, want only web/shop-0", results)
 		}
 	}
 }
