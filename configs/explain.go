@@ -183,6 +183,9 @@ func (e *planExplainer) describeWarmUp(s rules.RuleSpec) string {
 	if toleratesBadEventsInWarmUp(s, e.componentCatalog.traitsOfRule(s)) {
 		return fmt.Sprintf("tolerates more bad requests in the first %s", s.WarmUpDuration)
 	}
+	if s.Kind == rules.KindPods {
+		return fmt.Sprintf("gives pods at least %s to start", s.WarmUpDuration)
+	}
 	return fmt.Sprintf("ignores the first %s", s.WarmUpDuration)
 }
 

@@ -188,7 +188,7 @@ func (l *planLoader) checkPlanCanActAndReachPeople() {
 	if allowsRollback && len(l.resolvedPlan.Rollbacks) == 0 && !l.rootTable.HasKey("rollback") {
 		l.rootTable.AddWarning("", "an authority allows rollbacks, but there is no [[rollback]], so Bakewatch will only notify", "add a [[rollback]]")
 	}
-	if !canSelectionTellVersionsApart(l.resolvedPlan.SeriesSelection) && !l.rootTable.Subtable("select").HasKey("version") && l.rootTable.FileErrorCount() == 0 {
+	if !l.resolvedPlan.JudgesOnlyPods() && !canSelectionTellVersionsApart(l.resolvedPlan.SeriesSelection) && !l.rootTable.Subtable("select").HasKey("version") && l.rootTable.FileErrorCount() == 0 {
 		l.rootTable.AddWarning("select", "nothing tells versions apart, so rules judge the old and the new version together",
 			"set the label with the version in [select] version, or use join or slots. If Bakewatch follows the workload in Kubernetes, set pods = \"pod\"")
 	}

@@ -40,7 +40,7 @@ func causeOf(w *watcher.Watch, r *authority.Ruling) cause {
 	}
 	for _, e := range r.Evaluations {
 		if spec, _ := w.Plan.FindRule(e.RuleName); slices.Contains(r.BreachedRuleNames, e.RuleName) {
-			c.symptoms = append(c.symptoms, symptomOf(spec))
+			c.symptoms = append(c.symptoms, symptomOf(spec)+findPodSymptom(spec, e))
 		}
 		if b := e.Breakdown; b != nil && e.RuleName == r.DecidingRuleName {
 			if c.route = findOnlyBadPart(b.Parts); len(b.ErrorKinds) > 0 {
@@ -60,6 +60,16 @@ func symptomOf(spec rules.RuleSpec) string {
 		return spec.Kind + " " + spec.Name
 	}
 	return spec.Kind + string(spec.Options)
+}
+
+// findPodSymptom returns what follows "2 of 3 pods", so that a crash doesn't join the page about a missing image.
+func findPodSymptom(spec rules.RuleSpec, e rules.Evaluation) string {
+	if spec.Kind != rules.KindPods {
+		return ""
+	}
+	sentence, _, _ := strings.Cut(e.Reason, ".")
+	_, rest, _ := strings.Cut(sentence, " pod")
+	return strings.TrimPrefix(rest, "s")
 }
 
 // findOnlyBadPart returns the route that fails ten times as often as any other, or "".
