@@ -41,7 +41,7 @@ func (c *Client) lookForOtherVersion(ctx context.Context, owner *object, cl *cla
 	}
 	repository, badTag := splitImage(cl.BadVersion.Image)
 	tagsByPlace := map[string][]string{"spec": findTags(owner.Object["spec"], repository), "source": findTags(manifests, repository), "chart": findChartVersions(owner)}
-	if rendered := tagsByPlace["source"]; owner.GetKind() == kindApplication && len(rendered) > 0 { // Argo CD's answer is exact
+	if rendered := tagsByPlace["source"]; owner.GetKind() == kindApplication && len(rendered) > 0 && cl.BadVersion.Image != "" { // Argo CD's answer is exact
 		cl.IsUnclear = false
 		return !slices.Contains(rendered, badTag), nil
 	}

@@ -30,10 +30,12 @@ type identity struct {
 	service, environment string
 	wanted               map[string]string
 	isExact              bool // the plan names the labels
+	isShared             bool // other workloads have the wanted labels too
 }
 
 func (r *rule) identify(d rules.Deployment) identity {
 	id := identity{service: d.Service, environment: d.Environment, wanted: map[string]string{}, isExact: len(r.labels) > 0}
+	id.isShared = !id.isExact && r.settings.SeriesSelection.PodLabel != ""
 	templates := r.settings.SeriesSelection.LabelMatchers
 	if id.isExact {
 		templates = r.labels
@@ -50,7 +52,7 @@ func (r *rule) identify(d rules.Deployment) identity {
 func (id identity) findOwner(has map[string]string) owner {
 	isNamed := slices.ContainsFunc(serviceLabels, func(name string) bool { return has[name] == id.service })
 	namesAny := slices.ContainsFunc(serviceLabels, func(name string) bool { return has[name] != "" })
-	matchesAll, differs := len(id.wanted) > 0, false
+	matchesAll, differs := len(id.wanted) > 0 && !id.isShared, false
 	for name, value := range id.wanted {
 		matchesAll = matchesAll && has[name] == value
 		isNamed = isNamed || has[name] == value && strings.Contains(value, id.service) && slices.Contains(serviceLabels, name)

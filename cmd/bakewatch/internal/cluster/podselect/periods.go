@@ -72,10 +72,7 @@ func (s Sampler) newSelector(asked question) func(time.Time) selection {
 	pods := s.PodsOf(asked.lane, asked.revision)
 	plan := cmp.Or(s.FindPlan(rules.Deployment{Service: asked.lane.Service, Environment: asked.lane.Environment}), &rules.Plan{})
 	whole := selection{namespace: regexp.QuoteMeta(pods.Workload.Namespace), workload: MatchWorkloads(pods.Owners)}
-	switch {
-	case asked.revision == "" && pods.Problem.Kind == podstate.Unfollowed && plan.SeriesSelection.PodLabel == "": // a reference service
-		whole = selection{namespace: ".*", workload: ".*"}
-	case len(pods.Owners) == 0, asked.revision != "" && pods.Problem.Kind != "":
+	if len(pods.Owners) == 0 || asked.revision != "" && pods.Problem.Kind != "" {
 		whole.problem = describeUnknownPods(pods)
 	}
 	dueAt, _ := time.Parse(time.RFC3339Nano, asked.dueAt)
