@@ -8,7 +8,7 @@ import (
 
 // PlanForUnplannedService returns a plan without rules. It has only the freezes and policies that apply to the service.
 func (d *DaemonConfig) PlanForUnplannedService(service string) rules.Plan {
-	plan := d.withoutOwnTierAndLabels(rules.Plan{Service: service})
+	plan := d.withoutOwnTierAndLabels(rules.Plan{Service: service, File: d.guessDerivedFile(service)})
 	d.copyDaemonSettingsToPlan(&plan)
 	return plan
 }

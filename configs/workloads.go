@@ -159,6 +159,16 @@ func (d *DaemonConfig) laneOfWorkload(b workloadBlock, w Workload) rules.LaneID 
 // derivedFolder begins the File of derived plans, which is workloads/SOURCE/NAMESPACE/NAME.
 const derivedFolder = "workloads/"
 
+// guessDerivedFile keeps a workload under its policies where its plan isn't known. It returns "" for other services.
+func (d *DaemonConfig) guessDerivedFile(service string) string {
+	for _, b := range d.workloadBlocks {
+		if dot := strings.LastIndex(service, "."); dot > 0 && isEmptyOrAnyGlobMatches(b.Namespaces, service[dot+1:]) {
+			return derivedFolder + b.Source + "/" + service[dot+1:] + "/" + service[:dot]
+		}
+	}
+	return ""
+}
+
 // workloadNameOf returns "" unless the plan is derived.
 func workloadNameOf(p rules.Plan) string {
 	if rest, ok := strings.CutPrefix(p.File, derivedFolder); ok {

@@ -31,9 +31,10 @@ type Candidate struct {
 	Template   string `json:"template,omitempty"`
 	Reversible string `json:"reversible,omitempty"`
 
-	WorkloadRef workload.ID `json:"workload_ref,omitzero"`
-	IsCovered   bool        `json:"covered,omitempty"`  // by a plan file, or as Flagger's copy of another workload
-	Obstacle    string      `json:"obstacle,omitempty"` // why it can have no plan
+	WorkloadRef workload.ID  `json:"workload_ref,omitzero"`
+	IsPrimary   bool         `json:"primary,omitempty"`  // Flagger's copy of another workload
+	FileLane    rules.LaneID `json:"file_lane,omitzero"` // if it has a plan file
+	Obstacle    string       `json:"obstacle,omitempty"` // why it can have no plan
 }
 
 // Deriver gives plans to the workloads that have no plan file.
@@ -60,7 +61,7 @@ func newCandidate(w workload.Workload) *Candidate {
 	return &Candidate{
 		ID: w.ID(), CreatedAt: w.GetCreationTimestamp().Unix(), Labels: w.GetLabels(), WorkloadRef: argo.WorkloadRef(w),
 		Watch: annotation("bakewatch.dev/watch"), Template: annotation("bakewatch.dev/template"), Reversible: annotation(reversibleAnnotation),
-		IsCovered: slices.ContainsFunc(w.GetOwnerReferences(), func(o metav1.OwnerReference) bool { return o.Kind == "Canary" }),
+		IsPrimary: slices.ContainsFunc(w.GetOwnerReferences(), func(o metav1.OwnerReference) bool { return o.Kind == "Canary" }),
 	}
 }
 
@@ -75,19 +76,20 @@ func isBakewatch(w workload.Workload) bool {
 // matchLane prefers a plan file to a derived plan.
 func (c Config) matchLane(w workload.Workload) laneMatch {
 	m, own := c.matchPlanFile(w), newCandidate(w)
-	m.candidate, own.IsCovered = own, own.IsCovered || m.hasLane()
-	if c.Deriver == nil || own.IsCovered {
-		own.Labels = nil
+	m.candidate, own.FileLane = own, m.lane
+	if c.Deriver == nil || own.IsPrimary || m.hasLane() {
+		own.Labels = nil // they aren't needed
 		return m
 	}
 	lane := c.Deriver.LaneOf(*own)
 	i := slices.IndexFunc(c.Plans, func(p Plan) bool {
-		return p.CoversEnvironment(lane.Environment) && (p.Workload == own.ID || p.Workload == workload.ID{} && (p.Service == own.Name || p.Service == lane.Service))
+		isNamed := p.Workload.Namespace == own.Namespace && p.Workload.Name == own.Name
+		return p.CoversEnvironment(lane.Environment) && (isNamed || p.Workload == workload.ID{} && (p.Service == own.Name || p.Service == lane.Service))
 	})
 	switch {
 	case lane == rules.LaneID{}:
-	case i >= 0 && c.Plans[i].Service == lane.Service:
-		m.lane, own.IsCovered = lane, true
+	case i >= 0 && c.Plans[i].Service == lane.Service && c.Plans[i].Workload.Name == "":
+		m.lane, own.FileLane = lane, lane
 	case i >= 0: // a label must not swap the file for a template
 		own.Obstacle = cmp.Or(m.mismatchReason, c.Plans[i].File+" doesn't follow it")
 	case isBakewatch(w):

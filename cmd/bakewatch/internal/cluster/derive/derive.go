@@ -168,10 +168,15 @@ func (d *Deriver) derive() {
 func (d *Deriver) listServices() []*entry {
 	services := maps.Clone(d.entries)
 	for k, e := range d.entries {
-		if delete(services, key{e.Source, e.WorkloadRef}); e.IsCovered {
+		if delete(services, key{e.Source, e.WorkloadRef}); e.IsPrimary {
 			delete(services, k)
 		}
 	}
+	claims := map[rules.LaneID]int{}
+	for _, e := range services {
+		claims[e.FileLane]++
+	}
+	maps.DeleteFunc(services, func(_ key, e *entry) bool { return e.FileLane.Service != "" && claims[e.FileLane] == 1 })
 	return slices.SortedFunc(maps.Values(services), func(a, b *entry) int {
 		return cmp.Or(cmp.Compare(a.Namespace, b.Namespace), cmp.Compare(a.Name, b.Name), cmp.Compare(a.CreatedAt, b.CreatedAt), cmp.Compare(a.Kind, b.Kind), cmp.Compare(a.Source, b.Source))
 	})
@@ -184,6 +189,8 @@ func (d *Deriver) loadPlan(e *entry, w configs.Workload, lane rules.LaneID) stri
 		e.plan, e.problems = d.files.DaemonConfig.DerivePlan(w, d.Catalog)
 	}
 	switch holder := d.holders[lane]; {
+	case e.FileLane.Service != "":
+		return "the plan file of " + e.FileLane.String() + " fits several workloads"
 	case e.problems.HasErrors():
 		return e.problems[0].Message
 	case e.Obstacle != "":

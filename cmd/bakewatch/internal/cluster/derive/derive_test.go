@@ -68,6 +68,20 @@ func TestEachWorkloadHasOnePlanOrAReason(t *testing.T) {
 	})
 }
 
+func TestAPlanFileThatFitsTwoWorkloadsProtectsNeither(t *testing.T) {
+	r, lane := newReplica(t, daemonFile, facts{}), rules.LaneID{Service: "web", Environment: "production"}
+	r.list(rollouts.Candidate{ID: inShop("Deployment", "web"), FileLane: lane}, rollouts.Candidate{ID: inShop("DaemonSet", "web"), FileLane: lane})
+	if len(r.Unprotected) != 2 || len(r.Plans) > 0 {
+		t.Errorf("got %d plans and %q", len(r.Plans), r.Unprotected)
+	}
+}
+
+func TestAWorkloadWithoutAPlanIsStillUnderItsPolicy(t *testing.T) {
+	if p := newReplica(t, daemonFile, facts{}).files.DaemonConfig.PlanForUnplannedService("pay.shop"); len(p.PowerLimitPolicies) != 1 {
+		t.Errorf("got the policies %v", p.PowerLimitPolicies)
+	}
+}
+
 func TestAnnotationsRaiseNoPowerAndLeaveNoPolicy(t *testing.T) {
 	r, pay, db := newReplica(t, daemonFile, facts{}), inShop("Deployment", "pay"), inShop("StatefulSet", "pay")
 	for _, c := range []struct {

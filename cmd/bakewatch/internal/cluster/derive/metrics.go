@@ -24,7 +24,7 @@ const (
 
 func (d *Deriver) podsOf(e *entry) survey.Workload {
 	owners := []workload.ID{e.ID}
-	if primary := d.entries[key{e.Source, workload.ID{Kind: e.Kind, Namespace: e.Namespace, Name: e.Name + "-primary"}}]; primary != nil && primary.IsCovered {
+	if primary := d.entries[key{e.Source, workload.ID{Kind: e.Kind, Namespace: e.Namespace, Name: e.Name + "-primary"}}]; primary != nil && primary.IsPrimary {
 		owners = append(owners, primary.ID) // between Flagger's rollouts, only that has pods
 	}
 	return survey.Workload{Namespace: e.Namespace, Pods: podselect.MatchWorkloads(owners)}
