@@ -162,7 +162,7 @@ func (l *workloadLoader) aimRollbacks() {
 
 // awaitMetrics adds a rule that is never breached, and has data only if the workload turns out to have no request metrics.
 func (l *workloadLoader) awaitMetrics() {
-	if kind, ok := findKind(l.componentCatalog.RuleKinds, "query"); ok && l.AbsenceQuery != "" {
+	if kind, ok := findKind(l.componentCatalog.RuleKinds, "query"); ok && l.AbsenceQuery != "" && l.rootTable.StringOrEmpty("preset") == "" {
 		keys := map[string]any{"kind": kind.Name, "expr": l.AbsenceQuery, "max": int64(2), "select": "none"}
 		l.loadRuleIntoPlan(l.rootTable.WithDefaultAtKey("rule", []any{keys}, "").TableArray("rule")[0], kind, "metrics-unknown", "")
 	}

@@ -64,10 +64,11 @@ act. This changes nothing and sends no message. Exits 3 if an answer is missing.
 				return err
 			}
 			for d := range found.plansByDaemonConfig {
-				if len(args) == 0 && !c.isOffline && (c.explainPlans || c.isLive) {
-					if err := p.addDerivedPlans(cmd.Context(), &found, d); err != nil {
-						return err
-					}
+				if len(args) > 0 || !d.DerivesPlans("") {
+					break
+				}
+				if err := p.addDerivedPlans(cmd.Context(), &found, d, c); err != nil {
+					return err
 				}
 			}
 			if c.isLive {

@@ -17,8 +17,9 @@ import (
 )
 
 // addDerivedPlans derives plans as a daemon does at its first start. What can't be read is a warning.
-func (p *cliProgram) addDerivedPlans(ctx context.Context, found *configCheckResult, d *configs.DaemonConfig) error {
-	if !d.DerivesPlans("") {
+func (p *cliProgram) addDerivedPlans(ctx context.Context, found *configCheckResult, d *configs.DaemonConfig, c configCheckOptions) error {
+	if c.isOffline || !c.explainPlans && !c.isLive {
+		fmt.Fprintln(p.stderr, "The workloads' plans aren't counted. To read them from the cluster: bakewatch check --explain")
 		return nil
 	}
 	sampler, err := openSampler(d)

@@ -187,7 +187,7 @@ func (a *announcer) hasLostPlan(lane rules.LaneID, last workload.ID) bool {
 // missing, it returns the rest with the error.
 func ListCandidates(ctx context.Context, c Config) (all []Candidate, forbidden error) {
 	for _, namespace := range c.namespaces() {
-		for _, kind := range followedKinds {
+		for _, kind := range []workload.Kind{workload.Deployment, workload.StatefulSet, workload.DaemonSet, workload.ArgoRollout} {
 			err := pager.New(func(ctx context.Context, options metav1.ListOptions) (runtime.Object, error) {
 				return c.Client.Resource(kind.Resource).Namespace(namespace).List(ctx, options)
 			}).EachListItem(ctx, metav1.ListOptions{}, func(object runtime.Object) error {

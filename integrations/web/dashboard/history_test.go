@@ -123,6 +123,8 @@ func TestThousandsOfServicesAndPlansAreSearchedAndPaged(t *testing.T) {
 	h.expectPage("/services?q=S1&page=2", "51 to 100 of 1,000", "s1050", `href="services?page=3&amp;q=S1"`)
 	h.expectPage("/plans", "2,000 mistakes", "s1999", "The file is broken")
 	h.expectPage("/plans?service=s1234", "1 mistake ", "s1234.toml:3:1")
+	h.plans.Unprotected = []Mistake{{Place: "Deployment shop/web", Message: "<b>"}, {Place: "Deployment eu/web"}}
+	h.expectPage("/plans?q=shop", "not protected: 1", "shop/web", "&lt;b&gt;")
 	h.expectPage("/report?all", "2,000 deployments", "1 to 100 of 2,000")
 }
 

@@ -138,8 +138,8 @@ func (s Survey) NewAbsenceQuery() func(pods string) string {
 	return func(pods string) string {
 		var counts []string
 		for _, label := range conventions.PodLabels {
-			counts = append(counts, fmt.Sprintf("count({__name__=~%q, %s=~%q})", names, label, pods))
+			counts = append(counts, fmt.Sprintf("count(last_over_time({__name__=~%q, %s=~%q}[1h]))", names, label, pods))
 		}
-		return "absent(" + strings.Join(counts, " or ") + ")"
+		return "absent(" + strings.Join(counts, " or ") + ") and on () count(up offset 90s)" // after its start, a server has nothing until it has scraped
 	}
 }

@@ -179,7 +179,7 @@ func TestMetricsAreFoundByNamespaceAndPod(t *testing.T) {
 
 func TestOutagesTakeNeitherPlansNorMetricsAway(t *testing.T) {
 	first, web, cache := newReplica(t, withPrometheus, facts{}), inShop("StatefulSet", "web"), inShop("StatefulSet", "cache")
-	first.scrape(t, `http_requests_total{namespace="shop", pod="web-0", code="200"}`, `http_requests_total{namespace="shop", pod="late-0", code="200"}`)
+	first.scrape(t, "up", `http_requests_total{namespace="shop", pod="web-0", code="200"}`, `http_requests_total{namespace="shop", pod="late-0", code="200"}`)
 	first.list(rollouts.Candidate{ID: web}, rollouts.Candidate{ID: cache})
 	first.SurveyAll(t.Context())
 	must(t, first.save(t.Context()))
@@ -201,6 +201,9 @@ func TestOutagesTakeNeitherPlansNorMetricsAway(t *testing.T) {
 		query := rules.Query{PrometheusName: "main", PromQLTemplate: next.entries[key{"cluster", inShop("StatefulSet", name)}].input.AbsenceQuery}
 		if got := first.Query(t.Context(), noon, []rules.Query{query})[0]; got.Err != nil || len(got.Samples) != want {
 			t.Errorf("once Prometheus is back, the rule of %s gets %v", name, got)
+		}
+		if got := first.Query(t.Context(), noon.Add(-2*time.Minute), []rules.Query{query})[0]; len(got.Samples) > 0 {
+			t.Errorf("%s can pass before the first scrape", name)
 		}
 	}
 }
