@@ -9,6 +9,7 @@ spec:
     - {name: environment, value: ""}
     - {name: version, value: ""}
     - {name: revision, value: ""}
+    - {name: stage, value: ""}   # as in a URL: 100%25
     - {name: url, value: "http://bakewatch.bakewatch.svc:9595"}
     - {name: token, valueFrom: {secretKeyRef: {name: bakewatch-gate, key: token}}}
   metrics:
@@ -24,6 +25,6 @@ spec:
       consecutiveErrorLimit: 1000000
       provider:
         web:
-          url: "{{args.url}}/api/v1/verdict?gate=none&service={{args.service}}&environment={{args.environment}}&version={{args.version}}&revision={{args.revision}}"
+          url: "{{args.url}}/api/v1/verdict?gate=none&service={{args.service}}&environment={{args.environment}}&version={{args.version}}&revision={{args.revision}}&stage={{args.stage}}"
           headers: [{key: Authorization, value: "Bearer {{args.token}}"}]
           jsonPath: "{$.verdict}"

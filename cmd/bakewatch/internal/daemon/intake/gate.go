@@ -59,12 +59,20 @@ func adviseOnAttempt(view watcher.WatchView, attempt rollouts.Attempt, about wat
 		return hold(advice, "The last change of %s isn't watched yet.", about.Service)
 	case about.Revision != "" && about.Revision != attempt.Revision:
 		return hold(advice, "%s isn't rolling out revision %q.", about.Service, about.Revision)
+	case asksAboutUndone(view, attempt, about):
 	case isOtherVersion && attempt.IsRestart:
 		advice.Verdict, advice.Reason = watcher.PromotionVerdictPromote, fmt.Sprintf("%s only restarts its stable version.", about.Service)
 	case view.WatchSeq == 0, isOtherVersion, !decidedAt.IsZero() && decidedAt.Before(attempt.StartedAt):
 		return hold(advice, "The current rollout of %s hasn't been judged.", about.Service)
 	}
 	return advice
+}
+
+// asksAboutUndone reports whether a pipeline names the version that a rollback has replaced.
+func asksAboutUndone(view watcher.WatchView, attempt rollouts.Attempt, about watcher.PromotionAdviceRequest) bool {
+	live, _ := rules.SplitConfiguration(attempt.Version)
+	return view.Outcome == watcher.OutcomeRolledBack && view.RollbackTarget == attempt.Version && attempt.StartedAt.Before(view.ClosedAt) &&
+		about.Revision == "" && about.Version != "" && !rules.IsSameVersion(about.Version, live)
 }
 
 func hold(advice watcher.PromotionAdvice, format string, args ...any) watcher.PromotionAdvice {

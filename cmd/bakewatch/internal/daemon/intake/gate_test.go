@@ -82,3 +82,12 @@ func TestLostNotificationShowsInTheRollout(t *testing.T) {
 		}
 	}
 }
+
+func TestRolledBackVersionKeepsItsVerdictOnlyByName(t *testing.T) {
+	view := watcher.WatchView{WatchSeq: 1, Version: "2", RollbackTarget: "1", Outcome: watcher.OutcomeRolledBack, ClosedAt: time.Unix(1, 0)}
+	for version, want := range map[string]watcher.PromotionVerdict{"2": "roll-back", "1": "hold", "": "hold"} {
+		if got := adviseOnAttempt(view, rollouts.Attempt{Version: "1"}, watcher.PromotionAdviceRequest{Version: version}); got.Verdict != want {
+			t.Errorf("%q: got %+v", version, got)
+		}
+	}
+}
