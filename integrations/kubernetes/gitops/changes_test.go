@@ -39,7 +39,8 @@ func TestOnlyUndoingTheBadConfigurationFixesGit(t *testing.T) {
 	}{
 		"a variable": {good: good, bad: bad, fixes: []yamlFiles{cart(good), cart(envText("FAIL", "0.1")), cart("")}, unrelated: []yamlFiles{
 			worker(good), cart(bad + ", tty: true"), overlay("images: [{name: cart, newTag: '2'}]"), cart(envText("FAIL", "${FAIL}")),
-			cart("envFrom: [{secretRef: {name: cart}}]"), with(cart(good), overlay(patch)), {"/kustomization.yaml": "resources: [https://git.example/cart]"},
+			cart("envFrom: [{secretRef: {name: cart}}]"), with(cart(good), overlay(patch)),
+			{"/kustomization.yaml": "resources: [https://git.example/cart]"},
 		}},
 		"a patch":            {good: good, bad: bad, git: with(cart(good), overlay(patch)), unrelated: []yamlFiles{worker(good), cart(envText("FAIL", "1"))}, fixes: []yamlFiles{overlay("")}},
 		"a removed variable": {good: good, unrelated: []yamlFiles{worker(good)}, fixes: []yamlFiles{cart(good)}},

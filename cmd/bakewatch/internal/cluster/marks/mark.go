@@ -36,7 +36,7 @@ func classifyEntry(e watcher.Entry) (eventType, reason string) {
 	switch {
 	case e.Kind == watcher.EntryWatchOpened:
 		return normal, "Watching"
-	case e.Ruling != nil && e.Kind == watcher.EntryRollbackDecided && e.Order != nil:
+	case e.RollbackDecision != nil && e.RollbackDecision.IsByPeople():
 		return warning, "RollbackOrdered"
 	case e.Ruling != nil && e.Kind == watcher.EntryRollbackDecided:
 		return warning, "Breached"
@@ -66,7 +66,14 @@ var reasonsByResult = map[actions.RollbackResultStatus]string{
 
 // describeEntry may quote a pod's own words, so it returns one short, printable line.
 func describeEntry(lane *watcher.Lane, e watcher.Entry) string {
+	if r := e.RollbackResult; r != nil { // without its notes, whose commands must not be cut off
+		e.RollbackResult = &actions.RollbackResult{Status: r.Status, LiveVersion: r.LiveVersion, FailureOrDoubtReason: r.FailureOrDoubtReason}
+	}
 	text := messages.DescribeEntry(e)
+	if e.Ruling != nil && len(e.Ruling.Reasons) > 0 { // the text only has the first sentence
+		_, evidence, _ := strings.Cut(e.Ruling.Reasons[0], ". ")
+		text = strings.TrimSpace(text + " " + evidence)
+	}
 	if w := lane.OpenWatch; w != nil && e.Ruling != nil {
 		text = w.Deployment.Version + ": " + text
 	}
