@@ -112,12 +112,14 @@ func startWorkloadStory(t *testing.T, releases []storyRelease) *workloadStory {
 	needHelm(t)
 	s := &workloadStory{Cluster: kubetest.Start(t)}
 	s.namespace = s.NewNamespace(t)
-	prometheus := startRealPrometheusInFolder(t, t.TempDir(), fmt.Sprintf(
+	folder := t.TempDir()
+	prometheus := startRealPrometheusInFolder(t, folder, fmt.Sprintf(
 		"scrape_configs: [{job_name: pods, scrape_interval: 5s, http_sd_configs: [{url: '%s/targets', refresh_interval: 2s}]}]", s.startKubelet(t)))
 	var manifest strings.Builder
 	for _, r := range releases {
 		fmt.Fprintf(&manifest, workloadStoryDeployment, r.service)
 	}
+	start := time.Now()
 	s.Apply(t, s.namespace, manifest.String())
 	chat := httptest.NewServer(http.HandlerFunc(s.receiveMessage))
 	t.Cleanup(chat.Close)
@@ -125,9 +127,11 @@ func startWorkloadStory(t *testing.T, releases []storyRelease) *workloadStory {
 	own := s.NewNamespace(t)
 	pods := installChart(t, s.Cluster, own, fmt.Sprintf(workloadStoryValues, s.namespace, prometheus.serverURL, chat.URL))
 	s.kubectl(t, "wait", "deployments", "--all", "--for=condition=Available", "--timeout=3m")
-	pollUntilTrue(t, time.Second, patience, "all pods have served for a minute", func() bool {
-		return len(prometheus.query(`http_requests_total offset 1m > 0`)) == 3*len(releases)
+	pollUntilTrue(t, time.Second, patience, "all pods have served requests", func() bool {
+		return len(prometheus.query(`http_requests_total > 400`)) == 3*len(releases)
 	})
+	prometheus.extendBackwards(folder+"/data", start)
+	prometheus.waitForScrapes(3 * len(releases))
 	s.daemon = startDaemonOfPod(t, s.Cluster, own, pods[0])
 	pollUntilTrue(t, time.Second, patience, "every workload is known with its version", func() bool {
 		return strings.Contains(s.daemon.output.String(), "following rollouts")
