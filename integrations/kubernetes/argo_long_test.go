@@ -58,7 +58,6 @@ func TestArgoRolloutIsAbortedOnlyIfThatLeadsToTheTarget(t *testing.T) {
 }
 
 func TestRolloutWithAWorkloadRefIsAbortedWithTheReason(t *testing.T) {
-	t.Parallel()
 	w := newTestWorkload(t, workload.ArgoRollout)
 	w.apply(workload.Deployment.Resource, "Deployment", "template", "spec: {replicas: 0, "+strings.ReplaceAll(checkoutSpec("2.0", "", ""), "app: checkout", "app: template")+"}")
 	w.applySpec(checkoutSpec("2.0", "", ""))

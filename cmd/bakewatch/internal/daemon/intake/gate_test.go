@@ -2,10 +2,12 @@ package intake
 
 import (
 	"fmt"
+	"os"
 	"strings"
 	"testing"
 	"time"
 
+	"go.yaml.in/yaml/v2"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
 	"github.com/bakewatch/bakewatch/integrations/kubernetes/rollouts"
@@ -88,6 +90,29 @@ func TestRolledBackVersionKeepsItsVerdictOnlyByName(t *testing.T) {
 	for version, want := range map[string]watcher.PromotionVerdict{"2": "roll-back", "1": "hold", "": "hold"} {
 		if got := adviseOnAttempt(view, rollouts.Attempt{Version: "1"}, watcher.PromotionAdviceRequest{Version: version}); got.Verdict != want {
 			t.Errorf("%q: got %+v", version, got)
+		}
+	}
+}
+
+// Argo rejects a step without a count, and passes one that reaches it without a success limit. It retries errors every 10s.
+func TestAnalysisTemplatesOutlastAnAbsence(t *testing.T) {
+	for name, isStep := range map[string]bool{"analysistemplate": true, "analysistemplate-background": false} {
+		var template struct {
+			Spec struct {
+				Metrics []struct {
+					Count     int
+					Holds     int `yaml:"inconclusiveLimit"`
+					Successes int `yaml:"consecutiveSuccessLimit"`
+					Errors    int `yaml:"consecutiveErrorLimit"`
+				}
+			}
+		}
+		text, _ := os.ReadFile("../../../../../configs/kubernetes/" + name + ".yaml")
+		if err := yaml.Unmarshal(text, &template); err != nil || len(template.Spec.Metrics) != 1 {
+			t.Fatal(name, err)
+		}
+		if m := template.Spec.Metrics[0]; (m.Count > 0) != isStep || (m.Successes == 1) != isStep || m.Holds < m.Count || m.Errors < 8640 {
+			t.Errorf("%s: got %+v", name, m)
 		}
 	}
 }
