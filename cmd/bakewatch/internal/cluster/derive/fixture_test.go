@@ -117,7 +117,6 @@ func follow(t *testing.T, files []rollouts.Plan, test func(*follower)) {
 		for _, kind := range []workload.Kind{workload.Deployment, workload.StatefulSet, workload.DaemonSet, workload.ArgoRollout} {
 			lists[kind.Resource], lists[kind.RevisionResource] = kind.Name+"List", "RevisionList"
 		}
-		lists[schema.GroupVersionResource{Group: "flagger.app", Version: "v1beta1", Resource: "canaries"}] = "CanaryList"
 		f := &follower{newReplica(t, daemonFile, facts{}), t, fake.NewSimpleDynamicClientWithCustomListKinds(runtime.NewScheme(), lists), make(chan string, 100)}
 		var running sync.WaitGroup
 		t.Cleanup(running.Wait)
