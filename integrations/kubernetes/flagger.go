@@ -7,8 +7,7 @@ import (
 	"fmt"
 	"slices"
 
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/labels"
 
 	"github.com/bakewatch/bakewatch/actions"
 	"github.com/bakewatch/bakewatch/integrations/kubernetes/internal/flagger"
@@ -43,24 +42,13 @@ func (x *executor) checkCanRollOut(ctx context.Context, w workload.Workload) err
 	return nil
 }
 
-// isOnlyData reports whether the two versions differ only in ConfigMaps or Secrets.
-func (c canaryRollback) isOnlyData() bool {
-	from, to := c.subject.FromVersion, c.subject.TargetVersion
-	return from != to && flagger.WithoutData(from) == flagger.WithoutData(to)
-}
-
-// hasBadData reports whether the Canary's status is about the version to leave. One of the two names may lack its data.
-func (c canaryRollback) hasBadData() bool {
-	template := flagger.WithoutData(c.subject.FromVersion)
-	name := flagger.WithData(template, c.Data())
-	return name == c.subject.FromVersion || template == c.subject.FromVersion && name != c.subject.TargetVersion
-}
-
 func (c canaryRollback) namePrimary() (string, error) {
 	version, err := c.versionOf(c.Target, c.Origin)
 	switch {
 	case !c.isOnlyData() || flagger.WithoutData(version.Name) != flagger.WithoutData(c.subject.FromVersion):
 		return version.Name, err
+	case c.hasRestoredPrimary():
+		return c.subject.TargetVersion, nil
 	case c.IsPromoted() && c.hasBadData():
 		return c.subject.FromVersion, nil
 	case c.IsPromoted(), c.Status.Phase == "Failed" && c.hasBadData():
@@ -99,7 +87,7 @@ func (c canaryRollback) takeStep(ctx context.Context, key string) error {
 	}
 	waiting := c.newProgressError(c.Target, cmp.Or(progress, errors.New("going back")).Error())
 	if c.isOnlyData() {
-		return cmp.Or(c.checkFlaggerAborts(), waiting)
+		return cmp.Or(c.undoData(ctx), waiting)
 	}
 	version, err := c.versionOf(c.Target, c.Target.Template())
 	if err == nil && version.Name == c.subject.TargetVersion {
@@ -113,49 +101,25 @@ func (c canaryRollback) takeStep(ctx context.Context, key string) error {
 	return cmp.Or(err, waiting)
 }
 
-func (c canaryRollback) checkFlaggerAborts() error {
-	problem := "Flagger has promoted it"
-	switch {
-	case !c.hasBadData():
-		problem = "there is another change since"
-	case c.IsPromoted():
-	case c.IsAnalyzing() && !c.HasRollbackHook():
-		problem = "the Canary lacks Bakewatch's rollback hook"
-	default:
-		return nil
-	}
-	return actions.MarkErrorPermanent(fmt.Errorf("%s only changed a ConfigMap or Secret of %s, and %s: revert that change yourself", c.subject.FromVersion, c.Target, problem))
-}
-
 func (c canaryRollback) restorePrimary(ctx context.Context) error {
-	if c.HasOneTemplate() {
+	if c.HasOneTemplate() && !c.isOnlyData() {
 		return nil
 	}
 	revisions, err := c.listRevisions(ctx, c.Primary)
-	i := slices.IndexFunc(revisions, func(r workload.Revision) bool { return flagger.IsCopy(r.Template, c.Target.Template()) })
+	i := slices.IndexFunc(revisions, func(r workload.Revision) bool {
+		return flagger.IsCopy(r.Template, c.Target.Template()) && r.Template.Hash() != c.Primary.Template().Hash()
+	})
 	if i < 0 {
 		return cmp.Or(err, c.newProgressError(c.Primary, "it has no such revision, so Flagger must promote it again"))
 	}
 	if err := c.copyRestoredConfigMaps(ctx); err != nil {
 		return err
 	}
-	return replaceFields(ctx, c.Client.Resource(c.kind.Resource).Namespace(c.namespace), c.Primary, map[string]any{"/spec/template": revisions[i].Template})
+	fields := map[string]any{"/spec/template": revisions[i].Template, "/metadata/annotations": labels.Merge(c.Primary.GetAnnotations(), labels.Set{restoredAnnotation: c.nameRestore()})}
+	return replaceFields(ctx, c.Client.Resource(c.kind.Resource).Namespace(c.namespace), c.Primary, fields)
 }
 
-// copyRestoredConfigMaps gives the primary's copies what this rollback has restored for the target.
-func (c canaryRollback) copyRestoredConfigMaps(ctx context.Context) error {
-	for name := range c.Target.Template().ConfigMaps() {
-		restored, err := getConfigMap(ctx, c.configMaps(), name)
-		if err == nil && c.hasWritten(restored) {
-			var copied *unstructured.Unstructured
-			copied, err = c.configMaps().Get(ctx, name+flagger.PrimarySuffix, metav1.GetOptions{})
-			if err = classifyReadError(err); err == nil && workload.ControllerOf(copied) == workload.ControllerOf(c.Primary.Unstructured) {
-				err = replaceFields(ctx, c.configMaps(), copied, map[string]any{"/data": restored.Data})
-			}
-		}
-		if err != nil && actions.ClassifyError(err) != actions.ErrorClassPermanent {
-			return err
-		}
-	}
-	return nil
+// hasRestoredPrimary is true until Flagger's next promotion, which replaces the annotations.
+func (c canaryRollback) hasRestoredPrimary() bool {
+	return c.Primary.GetAnnotations()[restoredAnnotation] == c.nameRestore()
 }

@@ -3,6 +3,8 @@
 package kubernetes
 
 import (
+	"crypto/rand"
+	"crypto/sha256"
 	"fmt"
 	"strings"
 	"testing"
@@ -15,7 +17,8 @@ import (
 )
 
 func (w *testWorkload) setCanary(phase, secretHash string) {
-	w.apply(flagger.Kind.Resource, "Canary", "checkout", fmt.Sprintf(`status: {phase: %s, trackedConfigs: {secret/checkout: %s}}`, phase, secretHash))
+	settingsHash := sha256.Sum256(fmt.Appendf(nil, `{"pool":%q}`, w.settings().Data["pool"]))
+	w.apply(flagger.Kind.Resource, "Canary", "checkout", fmt.Sprintf(`status: {phase: %s, trackedConfigs: {secret/checkout: %s, configmap/settings: "%.8x"}}`, phase, secretHash, settingsHash))
 }
 
 func (w *testWorkload) canary() canaryRollback {
@@ -29,15 +32,18 @@ func (w *testWorkload) promoteCanary(version string) {
 	w.setCanary("Succeeded", "a")
 	canary, err := w.admin.Client.Resource(flagger.Kind.Resource).Namespace(w.admin.namespace).Get(w.Context(), "checkout", metav1.GetOptions{})
 	w.must(err)
-	spec := strings.NewReplacer("app: checkout", "app: checkout-primary", "metadata: {", "metadata: {annotations: {flagger-id: id"+version+"}, ").Replace(checkoutSpec(version, "", ""))
-	w.apply(workload.Deployment.Resource, "Deployment", "checkout-primary", fmt.Sprintf(
-		"metadata: {ownerReferences: [{apiVersion: flagger.app/v1beta1, kind: Canary, name: checkout, uid: %q, controller: true}]}\nspec: {%s}", canary.GetUID(), spec))
+	owned := fmt.Sprintf("metadata: {ownerReferences: [{apiVersion: flagger.app/v1beta1, kind: Canary, name: checkout, uid: %q, controller: true}]}\n", canary.GetUID())
+	toPrimary := strings.NewReplacer("app: checkout", "app: checkout-primary", "settings", "settings-primary", "metadata: {", "metadata: {annotations: {flagger-id: id"+rand.Text()+"}, ")
+	w.apply(configMapResource, "ConfigMap", "settings-primary", owned+"data: {pool: "+w.settings().Data["pool"]+"}")
+	w.apply(workload.Deployment.Resource, "Deployment", "checkout-primary", owned+"spec: {"+toPrimary.Replace(checkoutSpec(version, "", usesSettings))+"}")
 	w.patch(`{"spec": {"replicas": 0}}`)
 	w.waitUntil(func() bool { live, _ := w.admin.LiveVersion(w.Context()); return live == version })
 }
 
 func newCanaryTarget(t *testing.T) *testWorkload {
-	w := newTestWorkload(t, workload.Deployment, "1.0")
+	w := newTestWorkload(t, workload.Deployment)
+	w.keepConfigMaps()
+	w.deployWithSettings("1.0", "data: {pool: large}")
 	w.cluster.DefineResource(t, "flagger.app", "v1beta1", "Canary")
 	w.promoteCanary("1.0")
 	w.patch(`{"spec": {"replicas": 1}}`)
@@ -46,10 +52,10 @@ func newCanaryTarget(t *testing.T) *testWorkload {
 
 func TestCanaryIsRolledBackBeforeAndAfterPromotion(t *testing.T) {
 	w := newCanaryTarget(t)
-	w.deploy("2.0", "")
+	w.deploy("2.0", usesSettings)
 	w.setCanary("Progressing", "a")
 	w.expectRollback(actions.ResultDone, "", "1.0")
-	w.deploy("3.0", "")
+	w.deploy("3.0", usesSettings)
 	w.promoteCanary("3.0")
 	w.subject.FromVersion = "3.0"
 	w.must(w.newExecutor().CheckRollback(w.Context()))
@@ -69,4 +75,21 @@ func TestChangedSecretIsOnlyRolledBackOnceFlaggerHasAborted(t *testing.T) {
 	w.expectRollback(actions.ResultFailed, "Flagger has promoted it", "1.0")
 	w.setCanary("Failed", "b")
 	w.expectRollback(actions.ResultDone, "", "1.0")
+}
+
+func TestPromotedConfigMapGoesBackOnlyIfThePlanAsks(t *testing.T) {
+	w := newCanaryTarget(t)
+	before := w.canary().Primary.Template().Hash()
+	w.cluster.Kubectl(t, "patch", "--namespace", w.admin.namespace, "configmap/settings", "--patch", `{"data": {"pool": "small"}}`)
+	w.waitForCopies()
+	w.promoteCanary("1.0")
+	w.subject.FromVersion, w.restores = flagger.WithData("1.0", w.canary().Data()), false
+	w.expectRollback(actions.ResultFailed, "restore_configmaps", "1.0")
+	w.restores = true
+	w.expectRollback(actions.ResultDone, "", "1.0")
+	w.expectSettings("map[pool:large]")
+	copied, err := getConfigMap(t.Context(), w.admin.configMaps(), "settings-primary")
+	if w.must(err); copied.Data["pool"] != "large" || w.canary().Primary.Template().Hash() != before {
+		t.Errorf("the primary has %v, and %v", copied.Data, w.canary().Primary.Template())
+	}
 }

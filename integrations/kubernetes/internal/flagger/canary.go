@@ -4,8 +4,10 @@ package flagger
 import (
 	"cmp"
 	"crypto/sha256"
+	"encoding/json"
 	"fmt"
 	"hash/fnv"
+	"maps"
 	"regexp"
 	"slices"
 	"strings"
@@ -100,6 +102,15 @@ func (c Canary) Data() string {
 		return ""
 	}
 	return fmt.Sprintf("%.4x", sha256.Sum256(fmt.Append(nil, *c.Status.TrackedConfigs)))
+}
+
+// DataWith is what Data would be if a ConfigMap had this content.
+func (c Canary) DataWith(configMap string, content map[string]string) string {
+	text, _ := json.Marshal(content) // strings always can
+	tracked := map[string]string{}
+	maps.Copy(tracked, *cmp.Or(c.Status.TrackedConfigs, &tracked))
+	tracked["configmap/"+configMap], c.Status.TrackedConfigs = fmt.Sprintf("%.8x", sha256.Sum256(text)), &tracked
+	return c.Data()
 }
 
 // WithData returns a name such as 2.3.9+config.data-5d41402a, for a template that comes again with other data.
