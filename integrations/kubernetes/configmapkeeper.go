@@ -192,14 +192,14 @@ func (k *ConfigMapKeeper) storeCopies(ctx context.Context, client dynamic.Interf
 	return k.store.Put(ctx, string(w.GetUID()), text, copyLifetime)
 }
 
-// watch misses no content, because each watch without a resource version begins with all objects.
+// watch misses no content, because each watch begins with all objects.
 func (k *ConfigMapKeeper) watch(ctx context.Context, n *keptNamespace, namespace string) {
 	var warnOnce sync.Once
 	wait.JitterUntilWithContext(ctx, func(ctx context.Context) {
 		k.mu.Lock()
 		client := n.client
 		k.mu.Unlock()
-		changes, err := client.Resource(configMapResource).Namespace(namespace).Watch(ctx, metav1.ListOptions{})
+		changes, err := client.Resource(configMapResource).Namespace(namespace).Watch(ctx, metav1.ListOptions{ResourceVersion: "0"}) // the latest would time out with an older etcd
 		if apierrors.IsForbidden(err) {
 			warnOnce.Do(func() {
 				k.log.Warn("edits of ConfigMaps are only seen at releases: grant the right to watch configmaps", "namespace", namespace)
