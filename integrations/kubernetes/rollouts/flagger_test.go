@@ -183,3 +183,19 @@ func TestMissedPromotionIsAnnouncedAndItsRollbackNeedsNoNewWatch(t *testing.T) {
 		}
 	})
 }
+
+func TestChecksumsAreThoseThatFlaggerSent(t *testing.T) {
+	var c flagger.Canary // recorded from Flagger 1.42
+	c.Status.LastAppliedSpec, c.Status.TrackedConfigs = "6785857bdd", &map[string]string{"configmap/late": "ece1fa5e6f63aea7", "secret/late": "81c9b2633e85ef3b"}
+	if c.Checksum() != "5d4c988b5f" || c.DataWith("late", map[string]string{"v": "a"}) != c.Data() || c.DataWith("late", nil) == c.Data() {
+		t.Errorf("got %s and %s", c.Checksum(), c.Data())
+	}
+}
+
+func TestVariableThatEndsInPrimaryIsNoCopyByFlagger(t *testing.T) {
+	for field, want := range map[string]bool{"secretName": true, "value": false} {
+		if flagger.IsCopy(workload.Template{field: "db-primary"}, workload.Template{field: "db"}) != want {
+			t.Errorf("%s: want %t", field, want)
+		}
+	}
+}
