@@ -8,5 +8,8 @@ func (x *executor) RollbackNotes(ctx context.Context) []string {
 	if err != nil {
 		return nil
 	}
+	if canary := (canaryRollback{executor: x}); canary.isOnlyData() {
+		return []string{"Only a ConfigMap or Secret changed. Revert it in your source too, or the next canary runs with it."}
+	}
 	return append(x.gitOpsNotes(ctx, w), x.configurationNotes(ctx, w)...)
 }
