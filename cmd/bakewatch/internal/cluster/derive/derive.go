@@ -68,11 +68,12 @@ type record struct {
 
 type entry struct {
 	record
-	prometheus string
-	input      configs.Workload // of plan and problems
-	plan       rules.Plan
-	problems   configs.Problems
-	reason     string // why it is not protected
+	prometheus  string
+	rolledOutAt time.Time
+	input       configs.Workload // of plan and problems
+	plan        rules.Plan
+	problems    configs.Problems
+	reason      string // why it is not protected
 }
 
 func (r record) toWorkload() configs.Workload {
@@ -87,7 +88,7 @@ func (d *Deriver) Configure(files configs.LoadedConfig, publish func(Result)) {
 	kept := map[key]*entry{}
 	for k, e := range d.entries {
 		if files.DaemonConfig.DerivesPlans(k.source) {
-			kept[k] = &entry{record: e.record, reason: e.reason}
+			kept[k] = &entry{record: e.record, reason: e.reason, rolledOutAt: e.rolledOutAt}
 		}
 	}
 	d.entries = kept

@@ -166,7 +166,7 @@ func TestMetricsAreFoundByNamespaceAndPod(t *testing.T) {
 		"twice":     `kubernetes_pod_name map[job:a kubernetes_namespace: namespace:shop] 30s error-rate {"errors":"rails_requests_total{http_code`,
 	} {
 		r.list(rollouts.Candidate{ID: inShop("Deployment", name)})
-		r.Prepare(t.Context(), rules.Deployment{Service: name + ".shop", Environment: "production", Step: rules.DeploymentStarted})
+		r.Prepare(t.Context(), rules.LaneID{Service: name + ".shop", Environment: "production"})
 		if len(r.Warnings)+len(r.Unprotected) > 0 {
 			t.Fatal(r.Warnings, r.Unprotected)
 		}
@@ -195,6 +195,7 @@ func TestOutagesTakeNeitherPlansNorMetricsAway(t *testing.T) {
 		}
 	}
 	for name, want := range map[string]int{"cache": 1, "late": 0} {
+		next.Prepare(t.Context(), rules.LaneID{Service: name + ".shop", Environment: "production"})
 		if _, waits := next.planOf(name + ".shop").FindRule("metrics-unknown"); !waits {
 			t.Fatalf("%s can pass on pod state alone: %v", name, next.Unprotected)
 		}

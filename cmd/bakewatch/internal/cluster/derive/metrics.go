@@ -35,9 +35,9 @@ func (d *Deriver) addMetrics(w *configs.Workload, e *entry, prometheus string, a
 	case prometheus == "":
 	case slices.ContainsFunc(d.presets, func(p configs.Preset) bool { return p.Name == e.Metrics.Preset }):
 		w.Metrics = e.Metrics
-	case d.surveyErrs[prometheus] != nil:
+	case d.surveyErrs[prometheus] != nil && d.Now().Sub(e.rolledOutAt) < time.Hour:
 		w.AbsenceQuery = absence()(d.podsOf(e).Pods)
-	case prometheus != e.prometheus: // no survey has asked about it
+	case d.surveyErrs[prometheus] == nil && prometheus != e.prometheus: // no survey has asked about it
 		d.surveyedAt = time.Time{}
 	}
 	e.prometheus = prometheus
@@ -54,16 +54,34 @@ func (d *Deriver) surveyWarnings() (warnings configs.Problems) {
 }
 
 // Prepare is called before an event can open a watch, because its workload may have got metrics since the last survey.
-func (d *Deriver) Prepare(ctx context.Context, event rules.Deployment) {
-	d.mu.Lock()
-	e := d.holders[event.LaneID()]
-	isDue := event.Step == rules.DeploymentStarted && e != nil && e.prometheus != "" && e.input.Metrics.Preset == "" && d.Now().Sub(d.surveyedAt).Abs() > surveyLifetime
-	d.mu.Unlock()
-	if isDue {
+func (d *Deriver) Prepare(ctx context.Context, lane rules.LaneID) {
+	if d.markRollout(lane) {
 		ctx, cancel := context.WithTimeout(ctx, surveyLifetime)
 		defer cancel()
 		d.survey(ctx, func(e *entry) bool { return e.input.Metrics.Preset == "" })
 	}
+}
+
+// markRollout spares an outage of Prometheus from loading all plans again.
+func (d *Deriver) markRollout(lane rules.LaneID) (needsSurvey bool) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	e := d.holders[lane]
+	if e == nil || e.prometheus == "" || e.input.Metrics.Preset != "" {
+		return false
+	}
+	if e.rolledOutAt = d.Now(); d.surveyErrs[e.prometheus] != nil {
+		d.derive()
+	}
+	return d.Now().Sub(d.surveyedAt).Abs() > surveyLifetime
+}
+
+// queryInTurn keeps each request small, and leaves the other slots to watches.
+func (d *Deriver) queryInTurn(ctx context.Context, at time.Time, queries []rules.Query) (results []rules.QueryResult) {
+	for one := range slices.Chunk(queries, 1) {
+		results = append(results, d.Query(ctx, at, one)...)
+	}
+	return results
 }
 
 // SurveyAll looks for the request metrics of all workloads.
@@ -74,7 +92,7 @@ func (d *Deriver) survey(ctx context.Context, isWanted func(*entry) bool) {
 	asked, presets := d.listToSurvey(isWanted)
 	found, errs := map[key]configs.WorkloadMetrics{}, map[string]error{}
 	for name, workloads := range asked {
-		metrics, err := survey.Survey{QueryInstant: d.Query, PrometheusName: name, Now: d.Now(), Presets: presets}.FindWorkloads(ctx, slices.Collect(maps.Values(workloads)))
+		metrics, err := survey.Survey{QueryInstant: d.queryInTurn, PrometheusName: name, Now: d.Now(), Presets: presets}.FindWorkloads(ctx, slices.Collect(maps.Values(workloads)))
 		if err != nil {
 			errs[name] = err
 			d.Log.Warn("can't look for the workloads' request metrics", "prometheus", name, "err", err)

@@ -35,11 +35,10 @@ func (d *Deriver) Run(ctx context.Context) error {
 		}
 		var err error
 		if isActive, pause := d.readState(); isActive {
-			if time.Since(surveyedAt) > pause {
+			if err = d.save(ctx); time.Since(surveyedAt) > pause {
 				d.SurveyAll(ctx)
 				surveyedAt = time.Now()
 			}
-			err = d.save(ctx)
 		} else if time.Since(readAt) > retryInterval {
 			readAt, err = time.Now(), d.Restore(ctx)
 		}

@@ -52,7 +52,9 @@ func (r *Receiver) followClustersUntilReload(ctx context.Context, owner *loop.Ow
 		if owning != r.Partition.Name {
 			return r.Partition.CheckRolloutIsRecorded(ctx, owning, event)
 		}
-		r.Deriver.Prepare(ctx, event)
+		if event.Step != rules.DeploymentCancelled {
+			r.Deriver.Prepare(ctx, event.LaneID())
+		}
 		err = owner.SubmitDeploymentEvent(ctx, event)
 		r.countResult(err)
 		return err

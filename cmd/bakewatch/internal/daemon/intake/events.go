@@ -50,8 +50,9 @@ func (r *Receiver) Consume(ctx context.Context, owner *loop.Owner) error {
 		config := r.Settings.Load()
 		err = r.handleDeploymentEvent(ctx, func(ctx context.Context, event rules.Deployment) error {
 			return r.submitWithArgo(ctx, owner, withArgoLabel(event, in.Data), func(event rules.Deployment) error {
-return r.Partition.Submit(ctx, owner, config, in.Seq, event)
-})
+				r.Deriver.Prepare(ctx, event.LaneID())
+				return r.Partition.Submit(ctx, owner, config, in.Seq, event)
+			})
 		}, in)
 		r.countResult(err)
 		return err
