@@ -3,10 +3,12 @@
 package main
 
 import (
+	"context"
 	"encoding/json"
 	"fmt"
 	"net/http"
 	"net/http/httptest"
+	"os/exec"
 	"regexp"
 	"slices"
 	"strings"
@@ -14,6 +16,7 @@ import (
 	"testing"
 	"time"
 
+	"k8s.io/apimachinery/pkg/util/wait"
 	"k8s.io/client-go/dynamic"
 	"k8s.io/client-go/tools/clientcmd"
 
@@ -40,6 +43,7 @@ kind: Deployment
 metadata: {name: %[1]s}
 spec:
   replicas: 3
+  progressDeadlineSeconds: 200
   selector: {matchLabels: {app: %[1]s}}
   template:
     metadata: {labels: {app: %[1]s}}
@@ -69,16 +73,18 @@ func TestChartProtectsEveryWorkloadOfANamespace(t *testing.T) {
 	releases := []storyRelease{
 		{"cart", "2.0.0-crash", `(?s)code 1\b.*DATABASE_URL is not set`, "RolledBack"},
 		{"search", "2.0.0-missing", `ErrImagePull|ImagePullBackOff`, "RolledBack"},
-		{"reports", "2.0.0-oom", `OOMKilled.*137`, "RolledBack"},
 		{"checkout", "2.0.0-errors", `(19|20)[.0-9]*% of requests fail`, "RolledBack"},
+		{"reports", "2.0.0-oom", `OOMKilled.*137`, "RolledBack"},
 		{"catalog", "2.0.0", `passed`, "Passed"},
 		{"ranking", "2.0.0-huge", `Insufficient memory`, "Watching"},
 	}
 	s := startWorkloadStory(t, releases)
 	s.daemon.expectAccessOnlyWithSecrets(t)
 	released := time.Now()
+	var releasing sync.WaitGroup
+	t.Cleanup(releasing.Wait)
 	for _, r := range releases {
-		s.kubectl(t, "set", "image", "deployment/"+r.service, "app=registry.example.com/"+r.service+":"+r.tag)
+		releasing.Go(func() { s.release(t, r) })
 	}
 	firstCrash := s.findFirstCrash(t)
 	// A parallel subtest queues behind the other tests, so the releases bake while those run.
@@ -90,11 +96,7 @@ func TestChartProtectsEveryWorkloadOfANamespace(t *testing.T) {
 		for _, r := range releases {
 			s.expectOutcome(t, r)
 		}
-		for _, m := range s.messagesAbout("cart") {
-			if m.Topic == string(watcher.EntryRollbackDecided) {
-				t.Logf("the rollback began %s after the first crash", m.At.Sub(firstCrash).Round(time.Second))
-			}
-		}
+		t.Logf("the rollback began %s after the first crash", s.findDecision("cart").Sub(firstCrash).Round(time.Second))
 		if _, answer := s.daemon.request(t, "read-token in the URL", "/api/v1/verdict?service=catalog."+s.namespace, "{}"); !strings.Contains(answer, `"promote"`) {
 			t.Errorf("the gate of the good release answers %s", answer)
 		}
@@ -161,6 +163,32 @@ func (s *workloadStory) startKubelet(t *testing.T) (url string) {
 func (s *workloadStory) kubectl(t *testing.T, args ...string) string {
 	t.Helper()
 	return s.Kubectl(t, append(args, "--namespace", s.namespace)...)
+}
+
+// release lets reports wait. Its restarts would begin in the seconds in which checkout's errors are proven,
+// and whether that counts as a shared outage would depend on the machine's speed.
+func (s *workloadStory) release(t *testing.T, r storyRelease) {
+	isDue := func(context.Context) (bool, error) {
+		return r.service != "reports" || !s.findDecision("checkout").IsZero(), nil
+	}
+	if wait.PollUntilContextCancel(t.Context(), time.Second, true, isDue) != nil {
+		return
+	}
+	kubectl := exec.CommandContext(t.Context(), "kubectl", "set", "image", "deployment/"+r.service, "app=registry.example.com/"+r.service+":"+r.tag,
+		"--namespace", s.namespace, "--kubeconfig", s.Kubeconfig, "--cache-dir", s.Kubeconfig+".cache")
+	if output, err := kubectl.CombinedOutput(); err != nil {
+		t.Errorf("%v\n%s", err, output)
+	}
+}
+
+// findDecision returns when the service's rollback was decided, or zero.
+func (s *workloadStory) findDecision(service string) time.Time {
+	for _, m := range s.messagesAbout(service) {
+		if m.Topic == string(watcher.EntryRollbackDecided) {
+			return m.At
+		}
+	}
+	return time.Time{}
 }
 
 // findFirstCrash goes by the age of the revision, because its pods may be gone by now.
