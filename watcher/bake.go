@@ -283,8 +283,8 @@ func (l Lane) newMissingDataOrSlowRolloutEntry(in LaneInput) (Entry, bool) {
 	switch {
 	case in.IsJournalBusy && !mustPage && !w.isInAnyRolloutStage():
 	case mustPage, isLostForLong && !w.AreMetricsLost:
-		text := fmt.Sprintf("Prometheus has returned no usable data for %s. %s Until that is fixed, nothing is judged or rolled back.",
-			rules.Duration(in.Now.Sub(round.MetricsLostSince).Round(time.Second)), w.blindReason(round.Evaluations))
+		text := fmt.Sprintf("Prometheus has returned no usable data for %s. %s Until that is fixed, %s.",
+			rules.Duration(in.Now.Sub(round.MetricsLostSince).Round(time.Second)), w.blindReason(round.Evaluations), w.describeWhatIsJudgedBlindly())
 		return Entry{Kind: EntryNoted, NoteTopic: NoteTopicMetricsLost, Evaluations: round.Evaluations, Text: text, PagedByWatchSeq: round.MetricsLossPagedByWatchSeq}, true
 	case w.AreMetricsLost && round.MetricsLostSince.IsZero() && !round.awaitsFirstResults():
 		return Entry{Kind: EntryNoted, NoteTopic: NoteTopicMetricsBack, Text: "Prometheus returns data again. Bakewatch is evaluating what it missed."}, true
@@ -297,4 +297,11 @@ func (l Lane) newMissingDataOrSlowRolloutEntry(in LaneInput) (Entry, bool) {
 // awaitsFirstResults reports whether the round says nothing about Prometheus yet, as after a restart.
 func (r *EvaluationRound) awaitsFirstResults() bool {
 	return r.CatchingUp && !slices.ContainsFunc(r.Evaluations, func(e rules.Evaluation) bool { return !e.EvaluatedInstant.IsZero() })
+}
+
+func (w *Watch) describeWhatIsJudgedBlindly() string {
+	if slices.ContainsFunc(w.Plan.Rules, func(s rules.RuleSpec) bool { return s.Kind == rules.KindPods }) {
+		return "the version can't pass, and only the state of its pods is judged"
+	}
+	return "nothing is judged or rolled back"
 }

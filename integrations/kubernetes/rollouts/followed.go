@@ -14,6 +14,7 @@ type Followed struct {
 	UID       types.UID // empty if the workload was deleted
 	Container string    // empty: the plan names none
 	Version   string    // of the workload's template, as it is announced
+	IsHealthy bool      // Version has had all its pods available, and hasn't lost most of them since
 	// PodOwners are the workloads whose pods do the service's work.
 	PodOwners []workload.ID
 	// NameRevision returns the version as it was announced, or "" for a revision that is forgotten.
@@ -26,7 +27,7 @@ func (a *announcer) reportFollowed(r record, s *snapshot) {
 	}
 	f := Followed{
 		Lane: s.lane, Workload: s.id(), UID: s.UID, Container: s.container, Version: r.Version,
-		PodOwners: []workload.ID{s.id()}, NameRevision: r.nameRevision,
+		PodOwners: []workload.ID{s.id()}, NameRevision: r.nameRevision, IsHealthy: r.Version != "" && r.Facts.HealthyVersion == r.Version,
 	}
 	if s.canary != nil {
 		f.PodOwners, f.NameRevision = append(f.PodOwners, primaryOf(s.id())), r.Canary.nameRevision

@@ -102,7 +102,7 @@ func (p *Preparations) addFactsOfLaneAndServers(ctx context.Context, owner *loop
 		return
 	}
 	plan, lane := f.Plan, f.Deployment.LaneID()
-	f.Preview = owner.PreviewWatch(f.Deployment, &plan)
+	f.Preview = p.previewWatch(owner, f.Deployment, &plan)
 	f.GroupsWithUnreadSchedule = p.OnCall.UnreadGroups(plan, time.Now())
 	if sum, isKnown := p.History.SumDegradedTime(lane.WithoutFeatureFlag(), f.Now.Add(-rules.ErrorBudgetPeriod)); isKnown {
 		f.DegradedTime = &sum
@@ -117,6 +117,16 @@ func (p *Preparations) addFactsOfLaneAndServers(ctx context.Context, owner *loop
 		Plan: plan, Deployment: f.Deployment, Preview: f.Preview, Now: f.Now, IsTrusted: isTrusted,
 		Sampler: owner.Sampler, ExecutorFactories: config.Executors, Notifiers: config.Notifiers,
 	})
+}
+
+// previewWatch asks the cluster for the way back from a first release, as its rollout will.
+func (p *Preparations) previewWatch(owner *loop.Owner, d rules.Deployment, plan *rules.Plan) watcher.WatchPreview {
+	preview := owner.PreviewWatch(d, plan)
+	if running, _ := p.Inventory.Followed(d.LaneID()); preview.LiveLabel == "" && running.Version != "" {
+		d.PreviousVersion, d.WasPreviousHealthy = running.Version, running.IsHealthy
+		return owner.PreviewWatch(d, plan)
+	}
+	return preview
 }
 
 // waitUntilStakeholdersAreTold spares the first request a no that would be a yes a moment later.
