@@ -7,6 +7,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/bakewatch/bakewatch/integrations/kubernetes/workload"
 )
@@ -20,7 +21,8 @@ type configChanges struct {
 	// FirstSettings is a hash of what Git said about the objects when it was first read.
 	FirstSettings string `json:"first,omitempty"`
 	// HelmRelease is the one before the bad one: see helmReleaseID.
-	HelmRelease string `json:"helm,omitempty"`
+	HelmRelease  string    `json:"helm,omitempty"`
+	BadCreatedAt time.Time `json:"created,omitzero"`
 }
 
 // change is a setting that the bad release set or removed.

@@ -77,7 +77,7 @@ func TestOnlyUndoingTheBadConfigurationFixesGit(t *testing.T) {
 		}
 		first := with(with(cart(c.bad), worker(c.bad)), c.git)
 		for i, commit := range append(c.unrelated, c.fixes...) {
-			stored := toJSON(rollback.findConfigChanges(&object{}))
+			stored := toJSON(rollback.findConfigChanges())
 			for step, files := range []yamlFiles{first, with(first, commit), with(first, commit)} {
 				var changes configChanges
 				json.Unmarshal([]byte(stored), &changes)
@@ -99,6 +99,13 @@ func TestTheLastGoodHelmReleaseIsRecognized(t *testing.T) {
 	noon := time.Date(2026, 1, 1, 12, 0, 1, 0, time.UTC)
 	if got := helmReleaseBefore(bad, noon); got != helmReleaseID(reverted) {
 		t.Errorf("got %q, want %q", got, helmReleaseID(reverted))
+	}
+	upgrading, cl := bad.DeepCopy(), claim{Config: &configChanges{BadCreatedAt: noon}}
+	delete(upgrading.Object, "status")
+	for i, owner := range []*object{upgrading, bad, reverted} {
+		if isFixed, _ := new(Client).lookForOtherVersion(t.Context(), owner, &cl); isFixed != (owner == reverted) {
+			t.Errorf("fixed = %v at step %d", isFixed, i)
+		}
 	}
 	if got := helmReleaseBefore(bad, noon.Add(-time.Minute)); got != "" {
 		t.Errorf("%s had the bad revision already", got)

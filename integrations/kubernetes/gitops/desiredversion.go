@@ -21,6 +21,9 @@ func (c *Client) lookForOtherVersion(ctx context.Context, owner *object, cl *cla
 	if err == nil {
 		cl.FirstFingerprint = cmp.Or(cl.FirstFingerprint, current)
 	}
+	if cl.Config != nil && cl.Config.HelmRelease == "" { // an upgrade only enters the history when it ends
+		cl.Config.HelmRelease = helmReleaseBefore(owner, cl.Config.BadCreatedAt)
+	}
 	if current == cl.LastFingerprint {
 		return false, err
 	}

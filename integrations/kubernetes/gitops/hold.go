@@ -131,7 +131,7 @@ type Rollback struct {
 }
 
 // findConfigChanges returns nil if the image's tag tells the two versions apart.
-func (r Rollback) findConfigChanges(owner *object) *configChanges {
+func (r Rollback) findConfigChanges() *configChanges {
 	_, badTag := splitImage(r.Bad.Image)
 	if _, tag := splitImage(r.Target.Image); r.TargetTemplate == nil || tag != badTag {
 		return nil
@@ -139,7 +139,7 @@ func (r Rollback) findConfigChanges(owner *object) *configChanges {
 	objects := slices.Concat([]string{r.Workload.GetName()}, slices.Collect(maps.Keys(r.BadConfigMaps)), slices.Collect(maps.Keys(r.TargetConfigMaps)))
 	slices.Sort(objects)
 	return &configChanges{
-		Objects: slices.Compact(objects), Restored: r.RestoredConfigMaps, HelmRelease: helmReleaseBefore(owner, r.BadCreatedAt),
+		Objects: slices.Compact(objects), Restored: r.RestoredConfigMaps, BadCreatedAt: r.BadCreatedAt,
 		Changes: findChanges(liveSettings(r.Workload.Template(), r.BadConfigMaps), liveSettings(r.TargetTemplate, r.TargetConfigMaps)),
 	}
 }
@@ -157,7 +157,7 @@ func (c *Client) HoldForRollback(ctx context.Context, ref Ref, key string, r Rol
 			h = hold{ValueToRestore: field[any](owner.Object, pauseField(owner)...), Claims: map[string]claim{}}
 		}
 		added := claim{
-			Workload: r.Workload.String(), BadVersion: r.Bad, Config: r.findConfigChanges(owner),
+			Workload: r.Workload.String(), BadVersion: r.Bad, Config: r.findConfigChanges(),
 			FirstRevision: comparedRevision(owner), Since: time.Now().UTC().Truncate(time.Second),
 		}
 		if namesOther, _ := c.lookForOtherVersion(reading, owner, &added); namesOther {
