@@ -48,6 +48,7 @@ type world struct {
 	*Inventory
 	t        *testing.T
 	client   *fake.FakeDynamicClient
+	frozen   atomic.Int64 // nanoseconds in which nothing ran
 	podError atomic.Pointer[error]
 	podWatch atomic.Pointer[watch.Interface]
 }
@@ -59,6 +60,7 @@ func inWorld(t *testing.T, kind string, test func(*testing.T, *world)) {
 			lists[resource] = kind + "List"
 		}
 		w := &world{Inventory: NewInventory(time.Now, slog.New(slog.DiscardHandler)), t: t, client: fake.NewSimpleDynamicClientWithCustomListKinds(runtime.NewScheme(), lists)}
+		w.now = func() time.Time { return time.Now().Add(time.Duration(w.frozen.Load())) }
 		w.podError.Store(new(error))
 		w.client.PrependReactor("list", "pods", func(clienttesting.Action) (bool, runtime.Object, error) {
 			err := *w.podError.Load()
@@ -155,6 +157,18 @@ func TestPodsAreUnknownWhileTheyCannotBeRead(t *testing.T) {
 			w.want(webLane, during, want)
 		})
 	}
+}
+
+func TestPodsAreUnknownWhileTheProcessIsFrozen(t *testing.T) {
+	inWorld(t, "Deployment", func(_ *testing.T, w *world) {
+		before, during := pass(time.Minute+time.Second), time.Now().Add(time.Minute)
+		w.frozen.Store(int64(5 * time.Minute))
+		w.want(webLane, during, "unseen")
+		pass(time.Minute)
+		w.want(webLane, before, "others:0")
+		w.want(webLane, during, "unseen")
+		w.want(webLane, w.now(), "others:0")
+	})
 }
 
 func TestLaneIsUnfollowedOnlyOnceAllWorkloadsAreListed(t *testing.T) {

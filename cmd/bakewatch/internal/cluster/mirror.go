@@ -31,6 +31,7 @@ type mirror struct {
 
 	mu        sync.RWMutex
 	source    Source
+	stalls    stalls
 	pods      history[pod]
 	revisions history[workload.RevisionID]
 	nodes     history[podstate.Node]
@@ -40,11 +41,11 @@ type mirror struct {
 
 func startMirror(ctx context.Context, running *sync.WaitGroup, s Source, now func() time.Time, log *slog.Logger) *mirror {
 	m := &mirror{
-		now: now, log: log, source: s, problems: map[feedID]timeline[podstate.Problem]{},
+		now: now, log: log, source: s, stalls: stalls{lastBeatAt: now()}, problems: map[feedID]timeline[podstate.Problem]{},
 		pods: history[pod]{}, revisions: history[workload.RevisionID]{}, nodes: history[podstate.Node]{}, warnings: history[podstate.Warning]{},
 	}
 	ctx, m.stop = context.WithCancel(logr.NewContext(ctx, logr.Discard())) // client-go would repeat the problems
-	tasks := []func(context.Context){m.forgetRegularly, (&feed[podstate.Node]{feedID: feedID{resource: nodeResource}, mirror: m, read: readNode, history: m.nodes}).run}
+	tasks := []func(context.Context){m.beatRegularly, m.forgetRegularly, (&feed[podstate.Node]{feedID: feedID{resource: nodeResource}, mirror: m, read: readNode, history: m.nodes}).run}
 	namespaces := slices.Compact(slices.Sorted(slices.Values(s.Namespaces)))
 	if len(namespaces) == 0 {
 		namespaces = []string{metav1.NamespaceAll}
@@ -79,6 +80,14 @@ func (m *mirror) adopt(s Source) bool {
 		m.source = s
 	}
 	return isSame
+}
+
+func (m *mirror) beatRegularly(ctx context.Context) {
+	wait.UntilWithContext(ctx, func(context.Context) {
+		m.mu.Lock()
+		defer m.mu.Unlock()
+		m.stalls.beat(m.now())
+	}, heartbeatInterval)
 }
 
 func (m *mirror) forgetRegularly(ctx context.Context) {

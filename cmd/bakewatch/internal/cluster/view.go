@@ -61,7 +61,7 @@ func revisionResource(w workload.ID) schema.GroupVersionResource {
 }
 
 func (m *mirror) problemAt(resource schema.GroupVersionResource, namespace string, at time.Time) podstate.Problem {
-	if m.now().Sub(at) > memorySpan {
+	if now := m.now(); now.Sub(at) > memorySpan || m.stalls.contain(at, now) {
 		return notRead
 	}
 	return *cmp.Or(m.problems[feedID{resource, namespace}].at(at), m.problems[feedID{resource: resource}].at(at), &notRead)

@@ -54,12 +54,15 @@ func (f facts) ListFactsOfKind(context.Context, string) (all []nats.Fact, _ erro
 	}
 	return all, nil
 }
+
 func (f facts) Put(_ context.Context, _, key string, value []byte) error { f[key] = value; return nil }
-func (f facts) Delete(_ context.Context, _, key string) error            { delete(f, key); return nil }
+
+func (f facts) Delete(_ context.Context, _, key string) error { delete(f, key); return nil }
 
 type records map[string][]byte
 
-func (r records) LoadAll(context.Context) (map[string][]byte, error)    { return maps.Clone(r), nil }
+func (r records) LoadAll(context.Context) (map[string][]byte, error) { return maps.Clone(r), nil }
+
 func (r records) Put(_ context.Context, key string, value []byte) error { r[key] = value; return nil }
 
 type replica struct {
