@@ -70,7 +70,7 @@ func placeholderValuesWithPods(d rules.Deployment) map[string]string {
 	values := maps.Clone(d.PlaceholderValues())
 	values[PodsNamespace], values[PodsOfWorkload] = ".*", ".*"
 	if d.Version != "" {
-		values[PodsRevision], values[PodsOfRevision] = d.Version, regexp.QuoteMeta(d.Version)+"-[^-]+"
+		values[PodsRevision], values[PodsOfRevision] = d.Version, regexp.QuoteMeta(d.Version)+"-[a-z0-9]+" // a negated class takes milliseconds to compile
 	}
 	if d.Version != "" && (d.Revision == "" || d.Revision == d.Version) {
 		values[PodsDueAt] = d.OccurredAt.Format(time.RFC3339Nano)

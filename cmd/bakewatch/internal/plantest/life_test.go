@@ -18,7 +18,7 @@ func runLifeScripts(t *testing.T, names ...string) {
 	t.Helper()
 	for _, name := range names {
 		t.Run(name, func(t *testing.T) {
-			t.Parallel()
+			runInParallel(t, name == "four-lines")
 			requireScriptPasses(t, "testdata/life/bakewatch.toml", "testdata/life/"+name+".plantest")
 		})
 	}
