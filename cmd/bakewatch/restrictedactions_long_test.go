@@ -32,7 +32,7 @@ var allowedPlacesByRestrictedAction = map[string][]string{
 	},
 	"creates an executor": {
 		"actions.RollbackRunner.createExecutor",
-		"cmd/bakewatch.dryRunRollback", "cmd/bakewatch/internal/livecheck.Checker.dryRunExecutor", "cmd/bakewatch/internal/daemon/intake.listPlansWithWorkloads", // they only ask it
+		"cmd/bakewatch.dryRunRollback", "cmd/bakewatch/internal/livecheck.Checker.dryRunExecutor", "cmd/bakewatch/internal/daemon/intake.newExecutorOf", // they only ask it
 		"cmd/bakewatch/internal/readyprobe.Request.withExecutor", // likewise
 		"integrations/kubernetes/harness_long_test.go",
 		"integrations/nats/executor_test.go", "cmd/bakewatch/internal/examplescripts/script_test.go",

@@ -112,7 +112,7 @@ func (in *informer) reportResult(verb string, err error) {
 	// Most clusters lack a custom resource, and a missing right hides whether they do.
 	if isCustom && in.isUnlisted.Load() && !slices.ContainsFunc(in.announcer.Plans, func(p Plan) bool { return p.Workload.Kind == in.kind.Name }) {
 		if isForbidden && !wasUnlisted {
-			in.announcer.Log.Warn("not following "+subject+", if there are any", "err", err)
+			in.announcer.Log.Warn("ignoring "+subject+", if there are any", "err", err)
 		}
 		err = nil
 	}
