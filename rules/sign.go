@@ -60,6 +60,7 @@ const (
 	SignColdStart        Sign = "cold-start"        // far more bad events than usual, which are tolerated for now
 	SignDoubt            Sign = "doubt"             // the next minutes will tell, and the version can't pass until then
 	SignIdle             Sign = "idle"              // the version has served, and the service now rests as it usually does
+	SignRemark           Sign = "remark"            // the version does no harm, but its pass should mention the reason
 	SignNoUsers          Sign = "no-users"          // other versions do the work
 	SignWorkStopped      Sign = "work-stopped"      // no version does
 	SignCrashLoop        Sign = "crash-loop"        // counters fall because processes restart
