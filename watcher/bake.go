@@ -153,7 +153,7 @@ func (l Lane) newWatchEndOrBakeExtensionEntry(in LaneInput) (Entry, bool) {
 	case w.BakeExtensionCount < maxBakeExtensions:
 		return Entry{Kind: EntryNoted, NoteTopic: NoteTopicBakeExtended, Text: fmt.Sprintf("%s is watched for another %s. %s", w.Deployment.Version, w.Plan.BakeDuration, unjudged)}, true
 	}
-	return l.newWatchClosedEntry(in.Now, OutcomeUndecided, unjudged), true
+	return l.newUnjudgedWatchClosedEntry(in, unjudged), true
 }
 
 func describeUnansweredBreach(unjudged string) string {

@@ -183,7 +183,7 @@ func (l Lane) newWatchOpenedEntry(d rules.Deployment, plan *rules.Plan, in LaneI
 	if d.Version != ledger.LiveVersion && (d.Step == rules.DeploymentRolledBackToVersion || ledger.isTargetOfLastUnconfirmedRollback(d.Version)) {
 		ledger = ledger.withQuarantinedVersion(ledger.LiveVersion)
 	}
-	ledger = ledger.withDeploymentApplied(d).withoutQuarantinedLabels()
+	ledger = ledger.withDeploymentApplied(d).withoutQuarantinedLabels().withoutTargetFixedBy(d)
 	if ledger.trustsPreviousVersion(d) {
 		ledger.ServedVersion = d.PreviousVersion
 	}

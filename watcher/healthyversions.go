@@ -2,7 +2,6 @@ package watcher
 
 import (
 	"slices"
-	"time"
 
 	"github.com/bakewatch/bakewatch/rules"
 )
@@ -10,10 +9,6 @@ import (
 // maxRememberedVersions limits each of the ledger's lists of versions. A team that deploys every 20 minutes can go
 // back to any healthy version of the last day.
 const maxRememberedVersions = 100
-
-// minHealthyBakeOfReplacedVersion is how long a version must have been live to be a rollback target if a newer one
-// replaced it before it passed.
-const minHealthyBakeOfReplacedVersion = 10 * time.Minute
 
 // withVersionLast moves or appends the version to the end of the list. It ignores an empty one.
 func withVersionLast(list []string, version string) []string {
@@ -87,33 +82,4 @@ func (l Ledger) withPassedVersion(version string) Ledger {
 	}
 	l.HealthyVersions, l.DamagedEntrySeq = withVersionLast(l.HealthyVersions, version), 0
 	return l
-}
-
-// ledgerAfterReplacement returns the ledger after a newer deployment ended the open watch. If people went back, the
-// replaced version doesn't count as healthy.
-func (l Lane) ledgerAfterReplacement(in LaneInput, newer rules.Deployment, reason string) Ledger {
-	w, replacedAt := l.OpenWatch, in.Now
-	if !newer.OccurredAt.IsZero() && newer.OccurredAt.Before(in.Now) {
-		replacedAt = newer.OccurredAt
-	}
-	past := w.toPastWatch(in.Now, w.outcomeIfSupersededNow(), reason)
-	if l.Ledger.isReturnByPeople(newer) || l.Ledger.isEarlierVersionLiveInstead() || !w.wasHealthyUntil(replacedAt, w.lastEvaluations(in)) {
-		return l.Ledger.withPastWatch(past)
-	}
-	past.BreachedRuleName = "" // a rule in shadow mode
-	ledger := l.Ledger.withPastWatch(past)
-	ledger.HealthyVersions = withVersionLast(ledger.HealthyVersions, w.Deployment.Version)
-	return ledger
-}
-
-// wasHealthyUntil reports whether the version was live for long enough, would have passed if its bake had ended then,
-// and never was breached or asked about. Evaluations from before a long gap say nothing.
-func (w *Watch) wasHealthyUntil(replacedAt time.Time, last []rules.Evaluation) bool {
-	isTooYoung := w.BakeStartedAt.IsZero() || replacedAt.Sub(w.BakeStartedAt) < minHealthyBakeOfReplacedVersion
-	wasDoubted := w.RollbackDecision != nil || w.hasOpenOrPausedQuestion() || !w.KeptByVoteAt.IsZero() || w.isEnforcedRuleBreached() || !w.LastBreachEndedAt.IsZero()
-	wasSeenLately := slices.ContainsFunc(last, func(e rules.Evaluation) bool {
-		return replacedAt.Sub(e.EvaluatedInstant) <= time.Duration(w.Plan.MaxBlindDuration)
-	})
-	breached, unjudged := w.OneBreachedAndOneUnjudgedReason(withVerdictsAtBakeEnd(last))
-	return !isTooYoung && !wasDoubted && wasSeenLately && breached == "" && unjudged == ""
 }

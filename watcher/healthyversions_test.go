@@ -232,7 +232,7 @@ func TestQuarantineEndsOnlyWhenVersionPassesWholeWatch(t *testing.T) {
 	}
 }
 
-func TestReplacedVersionIsTargetIfItWasHealthyForTenMinutes(t *testing.T) {
+func TestReplacedVersionIsTargetIfItServedWithoutDoubt(t *testing.T) {
 	const isTarget, isNoTarget = true, false
 	submitTwice := func(first, second rules.Evaluation) func(*laneHarness) {
 		return func(l *laneHarness) {
@@ -247,13 +247,13 @@ func TestReplacedVersionIsTargetIfItWasHealthyForTenMinutes(t *testing.T) {
 		"healthy":                      {submitTwice(healthyEvaluationWithoutTest, healthyEvaluationWithoutTest), isTarget},
 		"a test has found nothing":     {submitTwice(alwaysInconclusiveEvaluation, healthyOnlyAtBakeEndEvaluation), isTarget},
 		"blind at first, then healthy": {submitTwice(blindEvaluation, healthyEvaluationWithoutTest), isTarget},
-		"too young": {func(l *laneHarness) {
-			l.advanceClock(9*time.Minute + 59*time.Second).submitEvaluations(healthyEvaluationWithoutTest)
-		}, isNoTarget},
+		"young": {func(l *laneHarness) {
+			l.advanceClock(time.Minute).submitEvaluations(healthyEvaluationWithoutTest)
+		}, isTarget},
 		"breached":            {submitTwice(healthyEvaluationWithoutTest, breachedEvaluation), isNoTarget},
 		"breached, then fine": {submitTwice(breachedEvaluation, healthyEvaluationWithoutTest), isNoTarget},
 		"blind":               {submitTwice(healthyEvaluationWithoutTest, blindEvaluation), isNoTarget},
-		"too little traffic":  {submitTwice(lowTrafficOnlyAtBakeEndEvaluation, lowTrafficOnlyAtBakeEndEvaluation), isNoTarget},
+		"no request counted":  {submitTwice(lowTrafficOnlyAtBakeEndEvaluation, lowTrafficOnlyAtBakeEndEvaluation), isNoTarget},
 		"suspicious":          {submitTwice(healthyEvaluationWithoutTest, alwaysInconclusiveEvaluation), isNoTarget},
 		"never evaluated":     {func(l *laneHarness) { l.advanceClock(20 * time.Minute) }, isNoTarget},
 		"not evaluated lately": {func(l *laneHarness) {

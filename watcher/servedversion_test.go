@@ -88,7 +88,7 @@ func TestRevisionThatTheClusterShowedHealthyIsATargetUnlessTheLaneKnowsBetter(t 
 			l.submitDeploymentEvent("3", rules.DeploymentCancelled)
 		},
 		"ask 1": func(l *laneHarness) {
-			l.submitDeploymentEvent("2", rules.DeploymentFinished, withPreviousVersion("1"), seenHealthy)
+			l.submitDeploymentEvent("2", rules.DeploymentStarted, withPreviousVersion("1"), seenHealthy)
 		},
 	} {
 		l := newLaneHarness(t, watchertest.NewPlan(withAutoRollbackElseVoting))

@@ -28,7 +28,8 @@ func (l *LaneHistory) addEntry(e watcher.Entry) {
 		if p := before.OpenWatch.Plan; len(p.NotificationChannels.PagingChannels)+len(p.PagingChannelsByGroup) > 0 && messages.IsPage(before, e) {
 			last.PageMessages++
 		}
-		wasHealthy := e.Outcome == watcher.OutcomeSuperseded && !last.HadTrouble() && slices.Contains(l.Ledger.HealthyVersions, last.Version)
+		wasHealthy := e.Outcome == watcher.OutcomeSuperseded && !last.HadTrouble() && slices.Contains(l.Ledger.HealthyVersions, last.Version) &&
+			!slices.ContainsFunc(l.Ledger.PastWatches, func(p watcher.PastWatch) bool { return p.WatchSeq == before.OpenWatch.Seq && p.IsUnproven })
 		switch {
 		case e.Outcome == watcher.OutcomePassed, wasHealthy:
 			l.recordRecovery(last.LiveAt)
