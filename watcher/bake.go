@@ -17,7 +17,7 @@ const healthyRoundsToVerify = 4
 func (l Lane) newWatchClosedEntry(at time.Time, outcome WatchOutcome, reason string) Entry {
 	ledger := l.Ledger.withPastWatch(l.OpenWatch.toPastWatch(at, outcome, reason))
 	if outcome == OutcomePassed {
-		ledger = ledger.withPassedVersion(l.OpenWatch.Deployment.Version)
+		ledger = ledger.withDoubtEndedBy(l.OpenWatch).withPassedVersion(l.OpenWatch.Deployment.Version)
 	}
 	return Entry{Kind: EntryWatchClosed, Outcome: outcome, Text: reason, Ledger: &ledger}
 }

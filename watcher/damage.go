@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/bakewatch/bakewatch/actions/authority"
 )
@@ -51,6 +52,21 @@ func (l Ledger) doubtTargetAfterDamage(target authority.RollbackTarget) authorit
 	return target
 }
 
+// withDoubtEndedBy takes a watch that has passed. One from before a restore proves nothing, because the
+// deployments that are missing came after it.
+func (l Ledger) withDoubtEndedBy(passed *Watch) Ledger {
+	isFromBackup := !l.RestoredAt.IsZero() && (passed.Seq < l.DamagedEntrySeq || passed.Deployment.OccurredAt.Before(l.RestoredAt))
+	if l.DamagedEntrySeq == 0 || isFromBackup {
+		return l
+	}
+	l.HealthyVersions = nil // a lost floor or quarantine may apply to them
+	l.DamagedEntrySeq, l.RestoredAt = 0, time.Time{}
+	return l
+}
+
 func (l Ledger) doubtAfterDamage() string {
+	if !l.RestoredAt.IsZero() {
+		return "Bakewatch was restored from a backup, so it may have missed a deployment that can't be undone."
+	}
 	return fmt.Sprintf("Journal entry %d is damaged, so Bakewatch may have missed a deployment that can't be undone.", l.DamagedEntrySeq)
 }

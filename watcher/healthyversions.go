@@ -77,9 +77,6 @@ func (l Ledger) withoutSuspicion(version string) Ledger {
 // withPassedVersion makes a version that passed a whole watch the best rollback target. That ends its quarantine.
 func (l Ledger) withPassedVersion(version string) Ledger {
 	l = l.withoutSuspicion(version)
-	if l.DamagedEntrySeq != 0 {
-		l.HealthyVersions = nil // a lost floor or quarantine may apply to them
-	}
-	l.HealthyVersions, l.DamagedEntrySeq = withVersionLast(l.HealthyVersions, version), 0
+	l.HealthyVersions = withVersionLast(l.HealthyVersions, version)
 	return l
 }
