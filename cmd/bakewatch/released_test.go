@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"path"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -14,16 +15,29 @@ import (
 
 // releasedSums pins the files in testdata/released. Only the released build could write them, so no sum ever changes.
 var releasedSums = map[string]string{
-	"api.txtar.gz":    "efa216114f0eade03f293fa3d6bb0a6d5ad5e6af8d8000633830229a9efba8fe",
-	"commands.txt":    "55e9348b8f4565b28b39bbdb55303f4f94933b567bb697b22ea26d3cf8a3adf5",
-	"folded.jsonl.gz": "e0d0d4f99a64d4aae3a7b77371d98dd005667075dbf1ecef50b3d9c488153045",
-	"journal.txt.gz":  "ba2bac6ef962f554a8cc613c00eaada4835a41e539da6731f63958951b72ca6b",
-	"json.txt":        "74dbd5a01da64ea84f574fe3dc5d2c231f8148d1b18f27c495b8c7271e1b4341",
-	"keys.txt":        "754a3906c89563981c94f11a6058ea02440f8e4a171004de5e77c99922595585",
-	"metrics.txt":     "82af75b66f546b7cb78e6d7d86c6bac864331b9c086c9ff3e78740e34e009dc1",
-	"routes.txt":      "8adec76a4c63333373bd235b3ed990c3e63c9736e4eebf08095bf4ed23a338ba",
-	"subjects.txt":    "c0d83640ceae4e4eae780bb4796f2af2e9657d841ab86eb7dfbdaa98749595a1",
-	"wire.txt":        "cabe4bff8c6dda692e572e28264e76c4ab563a52647f6455d1eec3d62d3c922e",
+	"7161eb92/api.txtar.gz":    "efa216114f0eade03f293fa3d6bb0a6d5ad5e6af8d8000633830229a9efba8fe",
+	"7161eb92/commands.txt":    "55e9348b8f4565b28b39bbdb55303f4f94933b567bb697b22ea26d3cf8a3adf5",
+	"7161eb92/folded.jsonl.gz": "e0d0d4f99a64d4aae3a7b77371d98dd005667075dbf1ecef50b3d9c488153045",
+	"7161eb92/journal.txt.gz":  "ba2bac6ef962f554a8cc613c00eaada4835a41e539da6731f63958951b72ca6b",
+	"7161eb92/json.txt":        "74dbd5a01da64ea84f574fe3dc5d2c231f8148d1b18f27c495b8c7271e1b4341",
+	"7161eb92/keys.txt":        "754a3906c89563981c94f11a6058ea02440f8e4a171004de5e77c99922595585",
+	"7161eb92/metrics.txt":     "82af75b66f546b7cb78e6d7d86c6bac864331b9c086c9ff3e78740e34e009dc1",
+	"7161eb92/routes.txt":      "8adec76a4c63333373bd235b3ed990c3e63c9736e4eebf08095bf4ed23a338ba",
+	"7161eb92/subjects.txt":    "c0d83640ceae4e4eae780bb4796f2af2e9657d841ab86eb7dfbdaa98749595a1",
+	"7161eb92/wire.txt":        "cabe4bff8c6dda692e572e28264e76c4ab563a52647f6455d1eec3d62d3c922e",
+
+	"2793bf27/api.txtar.gz":    "538ee20ea583a521e1ec3d4b6702e8a5f0fbb5d3dd4918c7faefb6c936771de0",
+	"2793bf27/commands.txt":    "0207bc15f987cb11638b69d0a19eb45c92b873edb1d1c79278cb42f998244540",
+	"2793bf27/folded.jsonl.gz": "2ed13b7752ba97ea64edb77e8f1b666a717c2e19874e9454da8a2d3fa595767b",
+	"2793bf27/json.txt":        "f8dfeb5264ead02f484aa8c5c030c87220f5ad6f0bd4f5d79121bdb19b075542",
+	"2793bf27/keys.txt":        "0f689e44c3cfc34b2a64d4e6c2f566b607178e386bcc87ec5e991cb0bb440cff",
+	"2793bf27/metrics.txt":     "92425a132abf5cbc4a56e1eed07a292da8879cac698bd52a74beb511b61b6638",
+	"2793bf27/plantests.zip":   "4679a9fca5a345cb4fb77f1f3155bd9f59ff14b8a366d2110eee57e5221c8617",
+	"2793bf27/routes.txt":      "ccca1881b281f30de964e81a690f7fa533cee4f3e365e6ff6ae209d6cd6e85ff",
+	"2793bf27/store.backup":    "fb0d449a0e38f509a8913421b97b72c80cc029c6d0960dd04e52fd9e8d7a4eb2",
+	"2793bf27/store.zip":       "a11f168af06c3bac7b60272d3fb65e57bd22f6e24a5729d2057590fd55efca0f",
+	"2793bf27/stored.txt":      "599745ce4dd62df7aae9a55bbf2c38e3bf025485d40d3c6e177cf2f811f8a221",
+	"2793bf27/wire.txt":        "8e9edcacd0e15cf002fc91559ac83b7562d5bb72274da9d1368610277631102a",
 }
 
 func TestReleasedFilesAreAsRecorded(t *testing.T) {
@@ -51,6 +65,20 @@ func readReleasedLines(t *testing.T, name string) []string {
 		stopOn(t, err)
 	}
 	return strings.Split(strings.TrimSuffix(string(data), "\n"), "\n")
+}
+
+// readReleasedList joins the lists of all releases. Each has only what its release added.
+func readReleasedList(t *testing.T, list string) (lines []string) {
+	t.Helper()
+	for name := range releasedSums {
+		if path.Base(name) == list {
+			lines = append(lines, readReleasedLines(t, name)...)
+		}
+	}
+	if len(lines) == 0 {
+		t.Fatalf("no release has %s", list)
+	}
+	return lines
 }
 
 func stopOn(t *testing.T, err error) {

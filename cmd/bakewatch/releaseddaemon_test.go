@@ -24,8 +24,8 @@ import (
 
 func TestReleasedRoutesSubjectsAndMetricsRemain(t *testing.T) {
 	d := startDaemonWithoutPlans(t)
-	findServedRoutes(t, d, readReleasedLines(t, "routes.txt")).expectAllOf(t, "routes.txt")
-	findServedSubjects(t, d, readReleasedLines(t, "subjects.txt")).expectAllOf(t, "subjects.txt")
+	findServedRoutes(t, d, readReleasedList(t, "routes.txt")).expectAllOf(t, "routes.txt")
+	findServedSubjects(t, d, readReleasedList(t, "subjects.txt")).expectAllOf(t, "subjects.txt")
 	describeMetrics(d.MetricsRegistry()).expectAllOf(t, "metrics.txt")
 }
 

@@ -19,9 +19,19 @@ import (
 )
 
 func TestReleasedJournalFoldsAsItDid(t *testing.T) {
+	t.Parallel()
 	_, entries := openReleasedJournal(t)
+	expectRecordedFold(t, entries, "7161eb92/folded.jsonl.gz")
+}
+
+func expectRecordedFold(t *testing.T, entries []watcher.Entry, recording string) {
+	t.Helper()
+	steps := readReleasedLines(t, recording)
+	if len(entries) < len(steps) {
+		t.Fatalf("read %d of %d entries", len(entries), len(steps))
+	}
 	lanes, recorded := map[rules.LaneID]watcher.Lane{}, map[rules.LaneID]foldedValues{}
-	for i, changes := range readReleasedLines(t, "folded.jsonl.gz") {
+	for i, changes := range steps {
 		e := entries[i]
 		if recorded[e.Lane] == nil {
 			lanes[e.Lane], recorded[e.Lane] = watcher.Lane{ID: e.Lane}, foldedValues{}
@@ -47,7 +57,7 @@ func openReleasedJournal(t *testing.T) (journal *nats.Journal, entries []watcher
 	conn, err := nats.StartOrConnectAndEnsureStreams(t.Context(), nats.Config{StoreDir: t.TempDir()})
 	stopOn(t, err)
 	t.Cleanup(func() { stopOn(t, conn.Close(context.Background())) })
-	lines := readReleasedLines(t, "journal.txt.gz")
+	lines := readReleasedLines(t, "7161eb92/journal.txt.gz")
 	for _, line := range lines {
 		subject, body, _ := strings.Cut(line, " ")
 		_, err = conn.JetStream().Publish(t.Context(), subject, []byte(body))

@@ -14,7 +14,7 @@ import (
 )
 
 // previousBuildRevision is the build that people upgrade from. Move it with each release.
-const previousBuildRevision = "a145d25"
+const previousBuildRevision = "2793bf27"
 
 // One build asks, the other takes the vote and starts the rollback, and the first one finishes it.
 func TestUpgradeAndDowngradeLoseAndRepeatNothing(t *testing.T) {

@@ -1,6 +1,6 @@
-// Apicheck fails if apidiff finds an incompatible change since the release. Run it with make api.
+// Apicheck fails if apidiff finds an incompatible change since a release. Run it with make api.
 //
-// The release is recorded as declarations in Go. The command apidiff would need the compiler's
+// A release is recorded as declarations in Go. The command apidiff would need the compiler's
 // export data, whose format changes with Go's version.
 package main
 
@@ -16,6 +16,7 @@ import (
 	"maps"
 	"os"
 	"path"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -25,8 +26,8 @@ import (
 	"golang.org/x/tools/txtar"
 )
 
-// aliased matches changes of the internal types that package configs exports by an alias.
-var aliased = regexp.MustCompile(`/configs/internal/strict: (\(\*)?Problems?\b`)
+// changedName finds the name that a message of apidiff begins with, as in "(*Journal).Append: removed".
+var changedName = regexp.MustCompile(`\w+`)
 
 func main() {
 	if err := run(); err != nil {
@@ -36,29 +37,43 @@ func main() {
 }
 
 func run() error {
+	recordings, err := filepath.Glob("../testdata/released/*/api.txtar.gz")
+	if err != nil || len(recordings) == 0 {
+		return errors.New("no recorded release was found: run make api")
+	}
+	for _, recording := range recordings {
+		err = errors.Join(err, checkRelease(recording))
+	}
+	return err
+}
+
+func checkRelease(recording string) error {
+	commit := filepath.Base(filepath.Dir(recording))
 	r := release{positions: token.NewFileSet(), files: map[string][]*ast.File{}, checked: map[string]*types.Package{}, today: map[string]*types.Package{}}
-	if err := r.read("../testdata/released/api.txtar.gz"); err != nil {
+	if err := r.read(recording); err != nil {
 		return err
 	}
 	if err := r.loadToday(".."); err != nil {
 		return err
 	}
+	public := publicTypes{}
 	for name := range r.files {
 		r.followAliases(name)
+		public.addPackage(r.check(name))
 	}
 	var breaks []string
 	for _, name := range slices.Sorted(maps.Keys(r.files)) {
 		for _, change := range r.compare(name) {
-			line := name + ": " + change.Message
-			if !change.Compatible && (!strings.Contains(name, "/internal/") || aliased.MatchString(line)) {
-				breaks = append(breaks, line)
+			isPublic := !isInternal(name) || public[r.check(name).Scope().Lookup(changedName.FindString(change.Message))]
+			if isPublic && !change.Compatible {
+				breaks = append(breaks, name+": "+change.Message)
 			}
 		}
 	}
 	if len(breaks) > 0 {
-		return fmt.Errorf("%s\nthis breaks the released Go API; see \"What is released\" in CONTRIBUTING.md", strings.Join(breaks, "\n"))
+		return fmt.Errorf("%s\nthis breaks the Go API of %s; see \"What is released\" in CONTRIBUTING.md", strings.Join(breaks, "\n"), commit)
 	}
-	fmt.Printf("%d packages are compatible with the release\n", len(r.files))
+	fmt.Printf("%d packages are compatible with %s\n", len(r.files), commit)
 	return nil
 }
 

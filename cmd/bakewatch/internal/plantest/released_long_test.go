@@ -1,0 +1,104 @@
+//go:build long
+
+package plantest_test
+
+import (
+	"archive/zip"
+	"bytes"
+	"io/fs"
+	"os"
+	"path"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/plantest"
+)
+
+const repositoryRoot = shippedConfigFolder + "/.."
+
+// correctedResults are the released tests that expect a wrong result, each with the changelog's words for it.
+var correctedResults = map[string]string{}
+
+func TestReleasedPlanTestsKeepTheirResults(t *testing.T) {
+	t.Parallel()
+	folder, scripts, changed := unpackReleasedPlanTests(t)
+	for _, name := range scripts {
+		isAffectedBy := func(file string) bool {
+			return file == name || path.Ext(file) == ".toml" && strings.HasPrefix(file, path.Dir(name))
+		}
+		isShipped := strings.HasPrefix(name, "configs/")
+		if !isShipped && !slices.ContainsFunc(changed, isAffectedBy) {
+			continue // the other tests of this package run the very same files
+		}
+		t.Run(path.Base(name), func(t *testing.T) {
+			t.Parallel()
+			file := filepath.Join(folder, name)
+			if isShipped {
+				requireScriptPasses(t, filepath.Join(folder, "configs/bakewatch.toml"), file)
+			} else {
+				requireSameResults(t, file)
+			}
+		})
+	}
+}
+
+// unpackReleasedPlanTests also tells which files are different today, or gone.
+func unpackReleasedPlanTests(t *testing.T) (folder string, scripts, changed []string) {
+	released, err := zip.OpenReader(repositoryRoot + "/testdata/released/2793bf27/plantests.zip")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer released.Close()
+	folder = t.TempDir()
+	if err := os.CopyFS(folder, released); err != nil {
+		t.Fatal(err)
+	}
+	for _, file := range released.File {
+		was, _ := fs.ReadFile(released, file.Name)
+		is, _ := os.ReadFile(filepath.Join(repositoryRoot, file.Name))
+		if !bytes.Equal(was, is) {
+			changed = append(changed, file.Name)
+		}
+		if path.Ext(file.Name) == plantest.FileExtension {
+			scripts = append(scripts, file.Name)
+		}
+	}
+	return folder, scripts, changed
+}
+
+var wantedWords = regexp.MustCompile(`(?m)^expect message "[^"]*"`)
+
+// requireSameResults lets messages be reworded, as long as the same channels get one.
+func requireSameResults(t *testing.T, file string) {
+	text := wantedWords.ReplaceAllString(readText(t, file), `expect message ""`)
+	script, err := plantest.ParseScript(file, text)
+	if err != nil {
+		t.Fatal(err)
+	}
+	daemonFile := "bakewatch.toml"
+	if filepath.Base(file) == "only-pods.plantest" {
+		daemonFile = "no-prometheus.toml"
+	}
+	changelog := readText(t, repositoryRoot+"/CHANGELOG.md")
+	for _, r := range newRunner(filepath.Join(filepath.Dir(file), daemonFile)).RunScript(t.Context(), script) {
+		words, isCorrected := correctedResults[r.Name]
+		switch {
+		case isCorrected && !strings.Contains(changelog, words):
+			t.Errorf("%s: the changelog lacks %q", r.Name, words)
+		case !isCorrected && r.Status != plantest.StatusPassed:
+			t.Errorf("%s: %s", r.Name, strings.Join(r.Details, "\n"))
+		}
+	}
+}
+
+func readText(t *testing.T, file string) string {
+	t.Helper()
+	text, err := os.ReadFile(file)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return string(text)
+}

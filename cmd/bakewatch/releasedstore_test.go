@@ -1,0 +1,54 @@
+package main
+
+import (
+	"archive/zip"
+	"bytes"
+	"context"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/bakewatch/bakewatch/integrations/nats"
+	"github.com/bakewatch/bakewatch/watcher"
+)
+
+func TestReleasedStoreOpensWhole(t *testing.T) {
+	t.Parallel()
+	packed, store := readReleased(t, "2793bf27/store.zip"), t.TempDir()
+	files, err := zip.NewReader(bytes.NewReader(packed), int64(len(packed)))
+	stopOn(t, err)
+	stopOn(t, os.CopyFS(store, files))
+	expectReleasedContents(t, store)
+}
+
+func TestReleasedBackupIsRestoredWhole(t *testing.T) {
+	t.Parallel()
+	store := filepath.Join(t.TempDir(), "store")
+	newCLITest(t).runAndExpectExitCode(0, "restore", "--store", store, filepath.Join(repositoryRoot, "testdata/released/2793bf27/store.backup"))
+	expectReleasedContents(t, store)
+}
+
+func expectReleasedContents(t *testing.T, store string) {
+	t.Helper()
+	newCLITest(t).runAndExpectExitCode(0, "journal", "verify", "--authority", store)
+
+	conn, err := nats.StartOrConnectAndEnsureStreams(t.Context(), nats.Config{StoreDir: store})
+	stopOn(t, err)
+	defer func() { stopOn(t, conn.Close(context.Background())) }()
+	journal, err := conn.Journal(t.Context())
+	stopOn(t, err)
+	var entries []watcher.Entry
+	_, err = journal.Verify(t.Context(), func(e watcher.Entry) { entries = append(entries, e) })
+	stopOn(t, err)
+	expectRecordedFold(t, entries, "2793bf27/folded.jsonl.gz")
+
+	for _, line := range readReleasedLines(t, "2793bf27/stored.txt") {
+		name, subject, _ := strings.Cut(line, " ")
+		stream, err := conn.JetStream().Stream(t.Context(), name)
+		stopOn(t, err)
+		if _, err := stream.GetLastMsgForSubject(t.Context(), subject); err != nil {
+			t.Errorf("%s: %v", line, err)
+		}
+	}
+}
