@@ -119,11 +119,13 @@ type Entry struct {
 	FailsRollout bool                      `json:"fails_rollout,omitempty"` // noted: the tool gave up before the rollout finished
 
 	VersionLabels     VersionLabels `json:"version_labels,omitempty"` // noted, step: those that change
+	ControlLabel      string        `json:"control_label,omitempty"`  // noted
 	IsLabelInferred   bool          `json:"inferred,omitempty"`       // noted, step: only the time links the watched version to its label
 	DiscoveredVersion string        `json:"discovered,omitempty"`     // opened, noted: it wasn't announced
 	ConfirmsDiscovery bool          `json:"confirms,omitempty"`       // step: the plan's authority applies in full from now on
 	RenamedFrom       string        `json:"renamed_from,omitempty"`   // step: the watch takes this event's version instead
 	IsCompanionEvent  bool          `json:"companion,omitempty"`      // step: about another part of the watched rollout
+	FixedTarget       string        `json:"fixed_target,omitempty"`   // step: the event says that it fixes this version, so that is no rollback target
 }
 
 // MissingRequiredField names a field that the entry's kind requires and that isn't set, or returns "".
@@ -198,6 +200,7 @@ const (
 	NoteTopicLiveVersionMatches  NoteTopic = "live-matches"     // again
 	NoteTopicVersionMatched      NoteTopic = "version-matched"  // to a label in the metrics
 	NoteTopicVersionDiscovered   NoteTopic = "discovered"       // in the metrics, and not watched
+	NoteTopicControlFound        NoteTopic = "control-found"    // in the metrics
 	NoteTopicTargetFound         NoteTopic = "target-found"     // in the metrics, or by the executor
 	NoteTopicRollbackUndone      NoteTopic = "rollback-undone"  // the bad version is back
 	NoteTopicRollbackInterrupted NoteTopic = "still-running"    // after a restart or takeover

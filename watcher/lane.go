@@ -48,6 +48,7 @@ type Watch struct {
 
 	IsUnannounced   bool               // it was discovered, and no event has joined it
 	VersionLabels   VersionLabels      // those of the ledger
+	controlLabel    string             // of the old version, if only the metrics name it
 	LabelInferredAt time.Time          // zero: the version's label follows from a name
 	CompanionEvents []rules.Deployment // about other parts of the rollout, such as sidecars
 

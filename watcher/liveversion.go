@@ -156,6 +156,8 @@ func applyLiveVersionNoteToLane(l *Lane, e Entry) {
 		l.Ledger.LiveMismatch = e.LiveMismatch
 	case NoteTopicTargetFound:
 		applyFoundTarget(l, e)
+	case NoteTopicControlFound:
+		newOpenWatchApplier(applyFoundControl)(l, e)
 	case NoteTopicVersionMatched:
 		applyVersionMatch(l, e)
 	case NoteTopicVersionDiscovered:

@@ -67,6 +67,7 @@ var nextEntryFuncs = []func(Lane, LaneInput) (Entry, bool){
 	Lane.newMissingDataOrSlowRolloutEntry,
 	Lane.newCompanionInMetricsEntry,
 	Lane.newVersionMatchNote,
+	Lane.newControlFoundNote,
 	Lane.newTargetFoundNote,
 	Lane.newDiscoveryEntry,
 	Lane.newTrafficNote,

@@ -1,6 +1,7 @@
 package watcher
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -58,7 +59,7 @@ func (w *Watch) CurrentlyJudgedDeployment() rules.Deployment {
 	}
 	d.Revision, d.PreviousRevision = w.Deployment.Version, w.Deployment.PreviousVersion
 	isRedeployment := d.Version == d.PreviousVersion
-	d.Version, d.PreviousVersion = labelOf(d.Version), labelOf(d.PreviousVersion)
+	d.Version, d.PreviousVersion = labelOf(d.Version), cmp.Or(w.controlLabel, labelOf(d.PreviousVersion))
 	if d.Version == d.PreviousVersion && !isRedeployment {
 		d.PreviousVersion = "" // earlier watches gave both one label, and a version is no control for itself
 	}

@@ -42,7 +42,8 @@ func (f *Follower) MatchIfDue(h *lanes.State, now time.Time) time.Time {
 	if s.Evaluations == nil && now.Sub(w.Deployment.OccurredAt) < servicehealth.FirstTrafficCheckDelay(*w.Plan) {
 		return *next
 	}
-	if doAllRulesFindSeries(s) && !w.MayVersionMatchChange(now) && slices.Contains(h.Ledger.HealthyVersions, w.Deployment.PreviousVersion) {
+	isPreviousKnown := slices.Contains(h.Ledger.HealthyVersions, w.Deployment.PreviousVersion) && len(h.Ledger.UnannouncedVersions) == 0
+	if doAllRulesFindSeries(s) && !w.MayVersionMatchChange(now) && isPreviousKnown {
 		return *next // the usual deployment costs no query
 	}
 	source, ok := servicehealth.NewVersionSource(*w.Plan, h.ID.Environment)
