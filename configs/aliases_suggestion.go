@@ -35,13 +35,15 @@ func (s LoadedConfig) SuggestPlanFor(d rules.Deployment) string {
 		changed.Aliases = append(slices.Clip(changed.Aliases), e)
 	}
 	var lines []string
+	condition := "If it is meant"
 	if e := trial.ResolveAliases(d).Environment; !p.CoversEnvironment(e) {
 		lines = append(lines, formatTOMLListLine("environments", append(slices.Clone(p.CoveredEnvironments), e)))
+		condition = "If " + e + " has other series, copy it. If it selects the right ones"
 	}
 	if len(changed.Aliases) > len(p.Aliases) {
 		lines = append(lines, formatTOMLListLine("aliases", changed.Aliases))
 	}
-	return fmt.Sprintf("The closest plan is %s. If it is meant, set this there: %s", p.File, strings.Join(lines, " and "))
+	return fmt.Sprintf("The closest plan is %s. %s, set this there: %s", p.File, condition, strings.Join(lines, " and "))
 }
 
 // findClosestPlan looks for the longest service that the name contains, and then for a typo.

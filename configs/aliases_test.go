@@ -60,7 +60,7 @@ func TestFollowingTheSuggestionMakesTheEventMatch(t *testing.T) {
 			Environment: rapid.StringMatching(`/?(production|staging|prod)(/eu-1)?`).Draw(t, "environment"),
 		}
 		suggestion, plan := config.SuggestPlanFor(config.ResolveAliases(d)), &config.PlansInForce[0]
-		_, lines, _ := strings.Cut(suggestion, "shop.toml. If it is meant, set this there: ")
+		_, lines, _ := strings.Cut(suggestion, ", set this there: ")
 		keys := struct{ Aliases, Environments []string }{plan.Aliases, plan.CoveredEnvironments}
 		_, err := toml.Decode(strings.ReplaceAll(lines, " and ", "\n"), &keys)
 		plan.Aliases, plan.CoveredEnvironments = keys.Aliases, keys.Environments

@@ -25,7 +25,10 @@ func newAnnounceDeploymentCommand(p *cliProgram) *cobra.Command {
 		Use:   "announce --service SERVICE --version VERSION",
 		Short: "Announce a deployment, so that Bakewatch watches it",
 		Long: `Announce a deployment, so that Bakewatch watches it. This prints the event's ID, for "bakewatch wait".
-It returns as soon as NATS has stored the event.`,
+It returns as soon as NATS has stored the event, and warns if the daemon has no plan for it.
+
+If a rollout fails after --step started, send --step failed. The watch then goes on, because
+some instances may run the version. --step cancelled ends it.`,
 		Example: `  bakewatch announce --service checkout --version 2.4.0 --by ana
   bakewatch announce --service checkout --version 2.4.0 --strategy canary --step stage --stage 25%`,
 		Args: requireExactArguments(),
@@ -58,7 +61,7 @@ func (p *cliProgram) announceDeployment(ctx context.Context, daemon *daemonClien
 		return withErrorHint(errors.New("the event wasn't sent, because the daemon only accepts signed events"),
 			"sign it with --key FILE; the key must be in [trust.announcer.NAME] of the daemon's file")
 	}
-	already := willEventStartNoWatch(looking, daemon, d)
+	warning := describeWhyUnwatched(looking, daemon, d)
 	err := publishEvent(ctx, daemon, subject, event)
 	if told := new(exitError); errors.As(err, &told) {
 		return err
@@ -66,10 +69,17 @@ func (p *cliProgram) announceDeployment(ctx context.Context, daemon *daemonClien
 	if err != nil {
 		return withErrorHint(err, "the event may have been stored; to send it again without a second watch, add --id %s", d.EventID)
 	}
-	if already {
-		fmt.Fprintf(p.stderr, "%s is already live in %s, so it isn't watched again. To watch it, add --retry.\n", d.Version, d.Environment)
+	if warning != "" {
+		fmt.Fprintln(p.stderr, replaceUnprintable(warning))
 	}
 	return p.printAnnouncedDeployment(d)
+}
+
+// stepFailed is sent as a cancellation with a failure status, like the failures that deployment tools report.
+const stepFailed rules.DeploymentStep = "failed"
+
+func listAnnouncedSteps() []rules.DeploymentStep {
+	return append(rules.AllDeploymentSteps(), stepFailed)
 }
 
 // announceOptions are the flags of announce.
@@ -87,7 +97,7 @@ func (a *announceOptions) addFlags(cmd *cobra.Command) {
 	flags := cmd.Flags()
 	flags.Lookup("version").Usage = "version that goes live; for --step rolled-back, the version that is live again (required)"
 	flags.StringVar(&a.EventID, "id", "", "ID of the event (default: random); events with the same ID, step and stage count once")
-	flags.StringVar(&a.stepFlag, "step", string(rules.DeploymentFinished), "what happened: "+rules.JoinOr(rules.AllDeploymentSteps()))
+	flags.StringVar(&a.stepFlag, "step", string(rules.DeploymentFinished), "what happened: "+rules.JoinOr(listAnnouncedSteps()))
 	flags.StringVar(&a.StageName, "stage", "", "stage of the rollout, such as 25%")
 	flags.BoolVar(&a.ShouldWatchAgain, "retry", false, "watch the version again although it is already live")
 }
@@ -139,8 +149,11 @@ func (a *announceOptions) validateAndBuildDeployment(p *cliProgram) (rules.Deplo
 	d := a.Deployment
 	d.Step, d.Strategy = rules.DeploymentStep(a.stepFlag), rules.DeploymentStrategy(a.strategyFlag)
 	d.OccurredAt = p.now().UTC()
+	if d.Step == stepFailed {
+		d.Step, d.FailureStatus = rules.DeploymentCancelled, string(stepFailed)
+	}
 	if !slices.Contains(rules.AllDeploymentSteps(), d.Step) {
-		return d, newUsageError("unknown --step %q: use %s", a.stepFlag, rules.JoinOr(rules.AllDeploymentSteps()))
+		return d, newUsageError("unknown --step %q: use %s", a.stepFlag, rules.JoinOr(listAnnouncedSteps()))
 	}
 	if a.internalInstructions != "" || a.userInstructions != "" {
 		d.InstructionsByAudience = map[string]string{rules.AudienceInternal: a.internalInstructions, rules.AudienceUsers: a.userInstructions}
@@ -200,15 +213,32 @@ func isGeneratedEventID(id, service, version string) bool {
 // preAnnounceCheckTimeout is short, because the checks before an announcement must not delay a pipeline.
 const preAnnounceCheckTimeout = 2 * time.Second
 
-// willEventStartNoWatch reports whether the event will start no watch. Without an answer it is false.
-func willEventStartNoWatch(ctx context.Context, daemon *daemonClient, d rules.Deployment) bool {
-	if d.ShouldWatchAgain || d.Step == rules.DeploymentCancelled {
-		return false
+// describeWhyUnwatched returns a warning if the event will lead to no watch. Without an answer it returns "".
+func describeWhyUnwatched(ctx context.Context, daemon *daemonClient, d rules.Deployment) string {
+	if plans, ok := daemon.desk.(interface {
+		FetchMissingPlan(context.Context, rules.LaneID) string
+	}); ok {
+		if text := plans.FetchMissingPlan(ctx, d.LaneID()); text != "" {
+			return "Warning: " + text
+		}
 	}
-	lanes, _ := daemon.desk.ListLanes(ctx)
-	return slices.ContainsFunc(lanes, func(l watcher.LaneView) bool {
-		return l.Lane == d.LaneID() && rules.IsSameVersion(l.LiveVersion, d.Version) && l.OpenWatch == nil && !l.IsLiveVersionUnannounced && !l.IsLiveVersionUnwatched
-	})
+	hasFailed := d.FailureStatus != ""
+	if d.ShouldWatchAgain || d.Step == rules.DeploymentCancelled && !hasFailed {
+		return ""
+	}
+	lanes, err := daemon.desk.ListLanes(ctx)
+	var lane watcher.LaneView
+	if i := slices.IndexFunc(lanes, func(l watcher.LaneView) bool { return l.Lane == d.LaneID() }); i >= 0 {
+		lane = lanes[i]
+	}
+	switch {
+	case err != nil, lane.OpenWatch != nil:
+	case hasFailed:
+		return "A failed rollout is watched only if you announced it first, with --step started."
+	case rules.IsSameVersion(lane.LiveVersion, d.Version) && !lane.IsLiveVersionUnannounced && !lane.IsLiveVersionUnwatched:
+		return fmt.Sprintf("%s is already live in %s, so it isn't watched again. To watch it, add --retry.", d.Version, d.Environment)
+	}
+	return ""
 }
 
 // doesDaemonRequireSignedEvents reports whether the daemon refuses unsigned events. Without an answer it is false.

@@ -219,6 +219,12 @@ func TestAnnounce(t *testing.T) {
 			}
 		}
 	})
+	t.Run("a failed rollout is no plain cancellation", func(t *testing.T) {
+		b := newCLITest(t)
+		b.runAndExpectExitCode(0, "announce", "--service", "checkout", "--version", "2.4.0", "--step", "failed", "--output", "json")
+		b.expectStdoutContains(`"failure_status": "failed"`)
+		b.expectStderrContains("--step started")
+	})
 	t.Run("prints only the event's ID", func(t *testing.T) {
 		b := newCLITest(t)
 		b.runAndExpectExitCode(0, "announce", "--service", "checkout", "--version", "2.4.0", "--strategy", "canary", "--step", "stage", "--stage", "25%",

@@ -81,10 +81,10 @@ func setDeploymentField(d *rules.Deployment, key, value string) error {
 	}
 	label, isLabel := strings.CutPrefix(key, "label.")
 	switch {
+	case key == "failed", key == "step" && value == "failed":
+		d.Step, d.FailureStatus = rules.DeploymentCancelled, value
 	case textFields[key] != nil:
 		*textFields[key] = value
-	case key == "failed":
-		d.Step, d.FailureStatus = rules.DeploymentCancelled, value
 	case key == "author":
 		d.Authors = append(d.Authors, value)
 	case key == "reversible":

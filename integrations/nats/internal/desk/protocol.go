@@ -69,11 +69,13 @@ type (
 		Service     string `json:"service,omitempty"`
 		Environment string `json:"environment,omitempty"`
 		IsForOrder  bool   `json:"for_order,omitempty"` // it must not miss a partition that has just joined
+		ChecksPlan  bool   `json:"check_plan,omitempty"`
 	}
 	aboutReply struct {
 		ClientSignatureRequirements
 		Partitions          []string `json:"partitions,omitempty"`         // also those that are down
 		PartitionsOfService []string `json:"service_partitions,omitempty"` // those that claim the request's service
+		MissingPlan         string   `json:"no_plan,omitempty"`            // sentences, if the request asks for them
 	}
 )
 

@@ -161,6 +161,7 @@ func (s *server) describeDaemon(ctx context.Context, _ *nats.Msg, r aboutRequest
 	if s.partition != "" {
 		reply.Partitions, reply.PartitionsOfService = cluster.ListPartitions(s.Claims), cluster.ListOwners(s.Claims, r.Service, r.Environment)
 	}
+	reply.MissingPlan = s.describeMissingPlan(r)
 	return reply, nil
 }
 

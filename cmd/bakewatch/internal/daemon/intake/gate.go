@@ -24,6 +24,11 @@ type Gate struct {
 	Receiver *Receiver
 }
 
+// DescribeMissingPlan returns a warning if an event with these names would find no plan, or else "".
+func (g Gate) DescribeMissingPlan(d rules.Deployment) string {
+	return g.Receiver.describeMissingPlan(g.Receiver.Settings.Load().ResolveAliases(d))
+}
+
 func (g Gate) adviseOnRollout(ctx context.Context, about watcher.PromotionAdviceRequest) (watcher.PromotionAdvice, error) {
 	last, notFound := watcher.AdvisePromotion(ctx, g.Owner, about)
 	if notFound != nil && !errors.Is(notFound, watcher.ErrNotFound) {
