@@ -31,7 +31,7 @@ Lines above the first test run before each test.
   expect ruling POWER             none, notify, ask, veto or auto
   expect outcome OUTCOME          open, or how the watch ended, such as passed or rolled-back
   expect rollback VERSION         a rollback to this version has begun
-  expect no rollback
+  expect no rollback              nor one before the latest announce, unless it was expected
   expect [no] message ["TEXT"] [to=CHANNEL]
 
 answer and expect are about the latest announce. Its keys are service, environment, strategy, step,

@@ -44,13 +44,13 @@ func parseExpectation(args []string) (stepFunc, error) {
 		return func(r *testRun) error { return compareWords("ruling", r.currentWatch().ruling.Power.String(), args[1]) },
 			checkWordIsOneOf(args[1], append([]string{rules.PowerNone.String()}, rules.PowerNone.ValidValues()...))
 	case hasForm(2, "outcome"):
-		return func(r *testRun) error { return compareWords("outcome", string(r.currentWatch().outcome), args[1]) },
+		return func(r *testRun) error { return r.checkOutcome(watcher.WatchOutcome(args[1])) },
 			checkWordIsOneOf(args[1], append(watcher.AllWatchOutcomes(), outcomeOpen))
 	case hasForm(2, "rollback"):
 		version, err := unquoteWord(args[1])
 		return func(r *testRun) error { return r.checkRollbackTarget(version) }, err
 	case hasForm(2, "no", "rollback"):
-		return func(r *testRun) error { return r.checkRollbackTarget("") }, nil
+		return (*testRun).checkNoRollback, nil
 	case len(args) > 1 && args[0] == "message":
 		return parseMessageExpectation(args[1:], true)
 	case len(args) > 1 && args[0] == "no" && args[1] == "message":
@@ -82,9 +82,32 @@ func (r *testRun) checkVerdict(rule, want string) error {
 	return unmetExpectationError("the rule hasn't been evaluated yet; advance first")
 }
 
+func (r *testRun) checkOutcome(want watcher.WatchOutcome) error {
+	if want == watcher.OutcomeRolledBack {
+		r.acceptRollback()
+	}
+	return compareWords("outcome", string(r.currentWatch().outcome), string(want))
+}
+
+// acceptRollback records that the test expects the rollback of the current watch.
+func (r *testRun) acceptRollback() {
+	r.rollbacks = slices.DeleteFunc(r.rollbacks, func(b recordedRollback) bool { return b.watch == r.currentWatch() })
+}
+
+// checkNoRollback also fails for a rollback that a later announce would hide.
+func (r *testRun) checkNoRollback() error {
+	for _, b := range r.rollbacks {
+		if b.watch != r.currentWatch() && (b.lane == r.currentLane || b.announcementCount < r.announcementCount) {
+			return unmetExpectationError(fmt.Sprintf("there was a rollback to %s earlier, of %s %s; if that is right, expect it before the next announce", b.watch.rollbackTarget, b.lane, b.watch.version))
+		}
+	}
+	return r.checkRollbackTarget("")
+}
+
 func (r *testRun) checkRollbackTarget(want string) error {
 	switch got := r.currentWatch().rollbackTarget; got {
 	case want:
+		r.acceptRollback()
 		return nil
 	case "":
 		return unmetExpectationError("there was no rollback")

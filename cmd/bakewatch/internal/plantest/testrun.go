@@ -32,6 +32,8 @@ type testRun struct {
 	currentLane       rules.LaneID  // of the latest announce
 	messages          []sentMessage // since the latest announce
 	watchesByLane     map[rules.LaneID]*recordedWatch
+	// rollbacks are those that no expect has named yet, oldest first.
+	rollbacks []recordedRollback
 }
 
 // recordedWatch is what the journal says about a lane's latest watch, even after it has ended.
@@ -42,6 +44,12 @@ type recordedWatch struct {
 	ruling         authority.Ruling
 	rollbackTarget string
 	outcome        watcher.WatchOutcome
+}
+
+type recordedRollback struct {
+	lane              rules.LaneID
+	watch             *recordedWatch
+	announcementCount int // when it began
 }
 
 type sentMessage struct {
@@ -105,6 +113,7 @@ func (r *testRun) recordEntry(e watcher.Entry) {
 	}
 	if e.RollbackIntent != nil && !e.RollbackIntent.RunsFallbackInsteadOfRollback {
 		w.evaluations, w.rollbackTarget = r.latestEvaluations(e.Lane), e.RollbackIntent.Subject.TargetVersion
+		r.rollbacks = append(r.rollbacks, recordedRollback{e.Lane, w, r.announcementCount})
 	}
 	w.outcome = cmp.Or(e.Outcome, w.outcome)
 }
