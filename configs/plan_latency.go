@@ -1,8 +1,6 @@
 package configs
 
 import (
-	"cmp"
-
 	"github.com/bakewatch/bakewatch/rules"
 )
 
@@ -11,8 +9,5 @@ func (l *planLoader) resolveDistribution(spec *rules.RuleSpec) {
 	if spec.Kind != "latency" || spec.EvaluationMethod != "" {
 		return
 	}
-	spec.IsRaised, spec.DistributionMode = spec.Severity == rules.SeverityCritical, rules.ModeEnforce
-	if l.daemonConfig != nil {
-		spec.DistributionMode = cmp.Or(l.daemonConfig.NewRulesMode, rules.ModeEnforce)
-	}
+	spec.IsRaised, spec.DistributionMode = spec.Severity == rules.SeverityCritical, l.newRulesLimit()
 }

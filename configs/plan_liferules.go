@@ -25,6 +25,12 @@ type requestSource struct {
 func (l *planLoader) findRequestSource() requestSource {
 	best, bestRank := requestSource{mode: rules.ModeShadow}, 0
 	best.Requests, _ = l.ownPreset().RuleSelectors["error-rate"]["requests"].(string)
+	if l.decodedPlanFile.MergesRules && best.Requests != "" { // only the default rule can change them
+		spec, _ := l.resolvedPlan.FindRule("error-rate")
+		_ = json.Unmarshal(spec.Options, &best) // it has none if it is switched off
+		best.selectionUse = spec.PlanSeriesSelectionUse
+		return best
+	}
 	for _, spec := range l.resolvedPlan.Rules {
 		found, rank := requestSource{mode: spec.EnforcementMode, selectionUse: spec.PlanSeriesSelectionUse}, 1
 		_ = json.Unmarshal(spec.Options, &found) // the loader has encoded them
@@ -52,12 +58,12 @@ func (l *planLoader) addLifeRules(origin rules.RuleOrigin) {
 	if !l.decodedPlanFile.HasImplicitRules || source.Requests+source.Histogram == "" || l.rootTable.FileErrorCount() > 0 {
 		return
 	}
-	if l.daemonConfig != nil && l.daemonConfig.NewRulesMode != rules.ModeUnset {
-		source.mode = min(source.mode, l.daemonConfig.NewRulesMode)
+	if l.decodedPlanFile.MergesRules { // one rule's mode must not weaken the others
+		source.mode = l.decodedPlanFile.EnforcementMode
 	}
+	source.mode = min(source.mode, l.newRulesLimit())
 	for _, kind := range l.componentCatalog.RuleKinds {
-		isListed := slices.ContainsFunc(l.resolvedPlan.Rules, func(s rules.RuleSpec) bool { return s.Kind == kind.Name })
-		if isListed || len(l.lifeRuleDefaults(kind.Name, source)) == 0 {
+		if l.listsDefaultRule(kind.Name) || len(l.lifeRuleDefaults(kind.Name, source)) == 0 {
 			continue
 		}
 		keys := map[string]any{"kind": kind.Name, "mode": source.mode.String()}
@@ -73,7 +79,7 @@ func (l *planLoader) addImplicitRule(kind rules.ComponentKind, keys map[string]a
 	for _, isTaken := l.resolvedPlan.FindRule(name); isTaken; _, isTaken = l.resolvedPlan.FindRule(name) {
 		name = "default-" + name
 	}
-	t := l.rootTable.WithoutKeys("rule").WithDefaultAtKey("rule", []any{keys}, "service").TableArray("rule")[0]
+	t := l.newRuleTable(keys, "service")
 	l.loadRuleIntoPlan(l.daemonConfig.applyOverrides(t, name, kind.Name), kind, name, origin)
 }
 
@@ -83,7 +89,7 @@ func isImplicit(s rules.RuleSpec) bool { return (s.WatchesLife() || s.IsSideRule
 // sizeOfImplicitLifeRules is in bytes of JSON. They must not push a valid plan over its limit.
 func sizeOfImplicitLifeRules(p rules.Plan) (size int) {
 	for _, spec := range p.Rules {
-		if isImplicit(spec) {
+		if isImplicit(spec) || spec.IsAddedErrorRule() {
 			text, _ := json.Marshal(spec) // the whole plan was encoded
 			size += len(text)
 		}

@@ -1,10 +1,10 @@
 package configs
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 
+	"github.com/bakewatch/bakewatch/configs/internal/strict"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/eventsource"
 )
@@ -17,17 +17,18 @@ func (l *planLoader) mayHavePods() bool {
 	})
 }
 
-// addPodsRule adds the rule pods after the others, in the strongest of their modes.
+// addPodsRule adds the rule pods after the others. Without merge_rules, it has the strongest of their modes.
 func (l *planLoader) addPodsRule(origin rules.RuleOrigin) {
 	kind, exists := findKind(l.componentCatalog.RuleKinds, rules.KindPods)
-	if !exists || !l.decodedPlanFile.HasImplicitRules || !l.mayHavePods() {
+	if !exists || !l.decodedPlanFile.HasImplicitRules || !l.mayHavePods() || l.listsDefaultRule(kind.Name) {
 		return
 	}
-	mode, limit := rules.ModeUnset, cmp.Or(l.daemonConfig.NewRulesMode, rules.ModeEnforce)
+	mode, limit := rules.ModeUnset, l.newRulesLimit()
 	for _, spec := range l.resolvedPlan.Rules {
-		if mode = max(mode, spec.EnforcementMode); spec.Kind == rules.KindPods {
-			return
-		}
+		mode = max(mode, spec.EnforcementMode)
+	}
+	if l.decodedPlanFile.MergesRules {
+		mode = l.decodedPlanFile.EnforcementMode
 	}
 	if len(l.resolvedPlan.Rules) == 0 { // in shadow mode, it would let every version pass
 		mode, limit, l.usesShortForm = l.decodedPlanFile.EnforcementMode, max(limit, rules.ModeNotify), true
@@ -37,7 +38,9 @@ func (l *planLoader) addPodsRule(origin rules.RuleOrigin) {
 
 // checkRulesHaveSources is for a daemon that lacks a Prometheus, or a cluster.
 func (l *planLoader) checkRulesHaveSources() {
-	for i, spec := range l.resolvedPlan.Rules {
+	tables := l.rootTable.TableArray("rule")
+	for _, spec := range l.resolvedPlan.Rules {
+		i := slices.IndexFunc(tables, func(t strict.Table) bool { return nameOfRuleTable(t) == spec.Name })
 		switch key := fmt.Sprintf("rule.%d.kind", i); {
 		case l.daemonConfig == nil:
 		case spec.Kind == rules.KindPods && !l.mayHavePods():

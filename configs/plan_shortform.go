@@ -10,20 +10,6 @@ import (
 // defaultVoterGroup is asked if the plan's owner has no group.
 const defaultVoterGroup = "oncall"
 
-// addPresetRulesIfNone gives a plan without rules one of each kind for which its preset has all required keys.
-func (l *planLoader) addPresetRulesIfNone() {
-	if l.rootTable.HasKey("rule") {
-		return
-	}
-	var tables []any
-	for _, kindName := range l.instrumentationPresets[l.decodedPlanFile.InstrumentationPresetName].defaultRuleKinds(l.componentCatalog) {
-		tables = append(tables, map[string]any{"kind": kindName})
-	}
-	if len(tables) > 0 {
-		l.rootTable, l.usesShortForm = l.rootTable.WithDefaultAtKey("rule", tables, "preset"), true
-	}
-}
-
 func (c ComponentCatalog) areRuleOptionsComplete(kindName string, values map[string]any) bool {
 	kind, ok := findKind(c.RuleKinds, kindName)
 	if !ok {

@@ -3,6 +3,7 @@ package configs
 import (
 	"cmp"
 	"encoding/json"
+	"slices"
 
 	"github.com/bakewatch/bakewatch/configs/internal/strict"
 	"github.com/bakewatch/bakewatch/rules"
@@ -11,12 +12,13 @@ import (
 
 var defaultSeverityByKind = map[string]rules.Severity{rules.KindResources: rules.SeverityInfo, rules.KindAlerts: rules.SeverityWarning}
 
-// addAlertsRule adds the rule that the key alerts stands for. Unlike a [[rule]], it leaves the plan its preset's rules.
+// addAlertsRule adds the rule that the key alerts stands for. It leaves the plan its preset's rules.
 func (l *planLoader) addAlertsRule() {
+	isOff := slices.ContainsFunc(l.rootTable.TableArray("rule"), func(t strict.Table) bool { return nameOfRuleTable(t) == rules.KindAlerts && isSwitchedOff(t) })
 	for _, kind := range l.componentCatalog.RuleKinds {
-		if kind.Name == rules.KindAlerts && len(l.decodedPlanFile.AlertNames) > 0 {
+		if kind.Name == rules.KindAlerts && len(l.decodedPlanFile.AlertNames) > 0 && !isOff {
 			keys := map[string]any{"kind": kind.Name, "alerts": l.rootTable.Values()["alerts"]}
-			t := l.rootTable.WithoutKeys("rule").WithDefaultAtKey("rule", []any{keys}, "alerts").TableArray("rule")[0]
+			t := l.newRuleTable(keys, "alerts")
 			l.loadRuleIntoPlan(l.daemonConfig.applyOverrides(t, kind.Name), kind, kind.Name, "")
 		}
 	}
@@ -65,8 +67,10 @@ func describeOwnCondition(p rules.Plan, s rules.RuleSpec) string {
 	switch _ = json.Unmarshal(s.Options, &options); { // the loader has encoded them
 	case s.Kind == rules.KindAlerts:
 		return "once an alert fires that began after the deployment, unless it fired before, flaps, or began for other services too"
+	case s.Kind == rules.KindResources && s.Origin != "":
+		return "once memory keeps growing beyond that of earlier instances, or is over 4x theirs"
 	case s.Kind == rules.KindResources:
-		return "once a request keeps taking " + cmp.Or(s.RegressionMargin.String(), "1.5x") + " the usual CPU, or memory keeps growing beyond that of earlier instances"
+		return "once a request keeps taking " + cmp.Or(s.RegressionMargin.String(), "1.5x") + " the usual CPU, or memory keeps growing beyond that of earlier instances, or is over 4x theirs"
 	case options.Worse == "":
 		return ""
 	}

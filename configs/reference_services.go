@@ -141,7 +141,7 @@ func (c ComponentCatalog) unusableReferenceServiceWarnings(p rules.Plan, service
 	for _, spec := range p.Rules {
 		for _, environment := range environments {
 			reason := c.newReferenceServiceForRule(p, spec, service, environment, services[service]).MissingReason
-			if reason != "" && c.canRuleUseReferenceServices(spec) {
+			if reason != "" && c.canRuleUseReferenceServices(spec) && !spec.IsAddedErrorRule() {
 				warning.Message = "reference_services: " + strings.TrimSuffix(reason, ".")
 				problems = append(problems, warning)
 			}

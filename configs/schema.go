@@ -15,8 +15,8 @@ const jsonSchemaVersionURL = "https://json-schema.org/draft/2020-12/schema"
 func PlanJSONSchema(c ComponentCatalog) ([]byte, error) {
 	plan := strict.GenerateSchema(&planFileContent{DefaultablePlanSettings: planSettingsDefaults()})
 	addPlanSectionSchemas(plan, c)
-	// Without extends, a rule can't take its kind from a template.
-	plan["if"] = schemaWithRequiredKeys(strict.JSONSchemaMap{}, "extends")
+	// A rule can take its kind only from a template or a default rule.
+	plan["if"] = strict.JSONSchemaMap{"anyOf": []strict.JSONSchemaMap{schemaWithRequiredKeys(strict.JSONSchemaMap{}, "extends"), schemaWithRequiredKeys(strict.JSONSchemaMap{}, "merge_rules")}}
 	plan["else"] = strict.JSONSchemaMap{"properties": strict.JSONSchemaMap{"rule": strict.JSONSchemaMap{"items": schemaWithRequiredKeys(strict.JSONSchemaMap{}, "kind")}}}
 	rule := schemaProperties(plan)["rule"].(strict.JSONSchemaMap) //nolint:forcetypeassert // every property is one
 	rule["items"] = strict.JSONSchemaMap{"if": schemaWithRequiredKeys(strict.JSONSchemaMap{}, "kind"), "then": rule["items"], "else": schemaWithRequiredKeys(strict.JSONSchemaMap{}, "name")}

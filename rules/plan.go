@@ -40,6 +40,8 @@ type Plan struct {
 	ReferenceServices []string `json:"reference_services,omitempty"`
 
 	Discovery DiscoveryMode `json:"discover,omitempty"`
+	// MergesRules means that a further [[rule]] would take no other away.
+	MergesRules bool `json:"merge_rules,omitempty"`
 
 	// StageSpecs has the stages that the plan names. See StageBakeDuration for others.
 	StageSpecs []StageSpec `json:"stages,omitempty"`

@@ -60,8 +60,9 @@ func planForFlag(plan *rules.Plan) *rules.Plan {
 	forFlag.Rules = slices.DeleteFunc(slices.Clone(plan.Rules), func(r rules.RuleSpec) bool {
 		return r.Kind == "traffic" || r.WatchesLife() || r.Kind == rules.KindResources
 	})
+	hasOwnRule := slices.ContainsFunc(forFlag.Rules, func(r rules.RuleSpec) bool { return !r.IsAddedErrorRule() })
 	selectsVersions := s.VersionLabel != "" || s.VersionJoin != nil || len(s.SlotMatchers) > 0 || s.PodLabel != ""
-	if !selectsVersions && !slices.ContainsFunc(plan.Rules, func(r rules.RuleSpec) bool { return r.WatchesLife() || r.IsSideRule() }) || len(forFlag.Rules) == 0 { // a watch without rules would pass
+	if !selectsVersions && !slices.ContainsFunc(plan.Rules, func(r rules.RuleSpec) bool { return r.WatchesLife() || r.IsSideRule() }) || !hasOwnRule { // a watch without rules would pass
 		return plan
 	}
 	return &forFlag

@@ -40,6 +40,7 @@ func (l Lane) newSignNote(in LaneInput) (Entry, bool) {
 		}
 		switch spec, _ := w.Plan.FindRule(e.RuleName); {
 		case spec.EnforcementMode == rules.ModeShadow, spec.WatchesLife() && spec.Origin != "" && (spec.Kind != rules.KindPods || e.Sign == rules.SignNotJudged), isQuiet(w.Plan, e):
+		case spec.IsAddedErrorRule():
 		case e.Verdict == rules.VerdictInconclusive && !w.wasColdStartNoted:
 			return Entry{Kind: EntryNoted, NoteTopic: NoteTopicColdStart, Text: e.Reason}, true
 		case e.Verdict == rules.VerdictNoData && !slices.Contains(w.rulesNotedWithoutData, e.RuleName) && w.shouldHaveData(evaluations, e.EvaluatedInstant):
@@ -96,7 +97,7 @@ func (w *Watch) withCaveatsOfPass(text string, evaluations []rules.Evaluation) s
 			if !isQuiet(w.Plan, e) {
 				text += fmt.Sprintf(" Rule %q wasn't judged. %s", e.RuleName, e.Reason)
 			}
-		case rules.SignIdle:
+		case rules.SignIdle, rules.SignRemark:
 			text += " " + e.Reason
 		default:
 		}

@@ -48,9 +48,9 @@ func TestCheckExplainsWhatIsDecided(t *testing.T) {
 		power                      rules.Power
 		said                       string
 	}{
-		{"checkout", "production", "5xx", rules.StrategyRolling, day, rules.PowerAuto, "1. Severity critical: Bakewatch rolls back at once."},
-		{"checkout", "production", "slow", rules.StrategyRolling, day, rules.PowerAsk, "2. Otherwise: 1 of oncall must agree"},
-		{"checkout", "production", "5xx", rules.StrategyRolling, freeze, rules.PowerAsk, "People must agree while calendar freeze is on"},
+		{"checkout", "production", "error-rate", rules.StrategyRolling, day, rules.PowerAuto, "1. Severity critical: Bakewatch rolls back at once."},
+		{"checkout", "production", "latency", rules.StrategyRolling, day, rules.PowerAsk, "2. Otherwise: 1 of oncall must agree"},
+		{"checkout", "production", "error-rate", rules.StrategyRolling, freeze, rules.PowerAsk, "People must agree while calendar freeze is on"},
 		{"checkout", "production", "scan", rules.StrategyRolling, day, rules.PowerNotify, `Bakewatch only notifies about "scan"`},
 		{"orders", "staging", "error-rate", rules.StrategyRolling, night, rules.PowerAuto, "1. In staging: Bakewatch rolls back at once."},
 		{"orders", "staging", "latency", rules.StrategyRolling, day, rules.PowerAsk, `Bakewatch asks first about "latency"`},

@@ -85,17 +85,36 @@ func (p *Plan) FollowRollout(rollout rules.Rollout) {
 	}
 }
 
-// forEachGroup keeps shadow rules apart, so that they neither add evidence to the others nor use up their false alarms.
+// testGroup names tests that share the plan's false alarms.
+type testGroup int
+
+const (
+	ownTests testGroup = iota
+	shadowTests
+	addedTests
+)
+
+func (r *Rule) testGroup() testGroup {
+	switch {
+	case r.isAddedErrorRule():
+		return addedTests
+	case r.IsShadow:
+		return shadowTests
+	}
+	return ownTests
+}
+
+// forEachGroup keeps shadow and added rules apart, so that they neither add evidence to the others nor use up their false alarms.
 func (p *Plan) forEachGroup(evaluations []rules.Evaluation, change func(group []rules.Evaluation)) {
-	if !slices.ContainsFunc(p.Rules, func(r *Rule) bool { return r.IsShadow }) {
+	if !slices.ContainsFunc(p.Rules, func(r *Rule) bool { return r.testGroup() != ownTests }) {
 		change(evaluations)
 		return
 	}
-	for _, isShadow := range []bool{false, true} {
+	for _, tests := range []testGroup{ownTests, shadowTests, addedTests} {
 		var group []rules.Evaluation
 		var indexes []int
 		for i, r := range p.Rules {
-			if r.IsShadow == isShadow {
+			if r.testGroup() == tests {
 				group, indexes = append(group, evaluations[i]), append(indexes, i)
 			}
 		}

@@ -21,10 +21,14 @@ func (s signs) share() {
 	s.deferToPods()
 	s.addSecondWitness()
 	s.keepVerdictsWhileIdle()
-	s.excuseRulesWithoutData()
-	s.excuseUnknownPods()
-	s.denyPassBySideRules()
+	own := s.withoutAddedErrorRule()
+	own.excuseRulesWithoutData()
+	own.excuseUnknownPods()
+	own.denyPassBySideRules()
 	for _, j := range s {
+		if j.rule.isAddedErrorRule() {
+			standAsideUnlessInDoubt(j.Evaluation)
+		}
 		if j.rule.origin == rules.OriginAdded && j.Verdict == rules.VerdictBreached {
 			j.LimitPower(rules.PowerAsk, "The plan doesn't list this rule.")
 		}

@@ -126,7 +126,7 @@ func roundToSeconds(d time.Duration) rules.Duration { return rules.Duration(d.Ro
 // else nil. It skips rules in shadow mode and rules on metrics of other exporters.
 func findRequestsSelector(plan rules.Plan) (selector *promql.Selector, isHistogram bool) {
 	for _, spec := range plan.Rules {
-		if spec.EnforcementMode == rules.ModeShadow || spec.PlanSeriesSelectionUse == rules.IgnorePlanSeriesSelection || spec.IsSideRule() {
+		if spec.EnforcementMode == rules.ModeShadow || spec.PlanSeriesSelectionUse == rules.IgnorePlanSeriesSelection || spec.IsSideRule() || spec.IsAddedErrorRule() {
 			continue
 		}
 		found := parseRequestSelectors(spec.Options)

@@ -12,7 +12,7 @@ import (
 const restartSearchStep = 5 * time.Minute
 
 const restartsNote = "No label names the version, so a restart of all instances counts as a deployment, and your rollbacks can't be seen. " +
-	`Add a label to the metrics, and select.version = "version" to the plan.`
+	`Add a label to the metrics, and set select.version = "version" in the plan.`
 
 // findRestarts names each version after its time.
 func (s Search) findRestarts(ctx context.Context, query rules.Query) (found []Deployment, notes []string) {

@@ -14,7 +14,7 @@ func (c *ruleCheck) checkInstances() {
 		c.findSeries(key, c.selectorOf(key))
 	default:
 		c.report(newFinding(LevelNote, "sensitivity", "kind", "no series tells which instances are up, so a version that never starts is asked about, not rolled back").
-			withHint(`list a rule with kind = %q, select = "none" and targets = 'up{…}'`, rules.KindInstances))
+			withHint(`if a job scrapes the instances, list a rule with kind = %q, select = "none" and targets = 'up{job="JOB"}'%s`, rules.KindInstances, c.adviseMerging()))
 	}
 }
 

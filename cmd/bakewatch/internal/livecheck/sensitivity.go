@@ -127,7 +127,7 @@ func (c *ruleCheck) readHistory(events countedEvents, span time.Duration) (histo
 // countTests returns how many rules share the plan's false alarms.
 func (c *ruleCheck) countTests() (tests int) {
 	for _, spec := range c.plan.Rules {
-		if spec.EvaluationMethod == "" {
+		if spec.EvaluationMethod == "" && !spec.IsAddedErrorRule() {
 			tests++
 		}
 	}

@@ -31,7 +31,7 @@ func (c *ruleCheck) checkVersions(key string, s probe.Selector) {
 		c.warnOfSeriesWithoutVersion("select.version", s, s.With(probe.Present(label)).String())
 	case label != "":
 		c.report(newFinding(LevelError, checkVersionsName, "select.version", "%s has no label %s; its labels are %s", s.Metric, formatWord(label), formatWords(c.listLabels(s))).
-			withHint("%s", c.suggestVersionSelection(s, "remove version, to compare only with the time before")))
+			withHint("%s", c.suggestVersionSelection(s, `set version = "", to compare only with the time before`)))
 	case c.selection.VersionJoin != nil:
 		c.checkJoin(*c.selection.VersionJoin, s)
 	case c.selection.PodLabel != "":
@@ -112,7 +112,7 @@ func (c *ruleCheck) checkJoin(join rules.VersionJoin, s probe.Selector) {
 	info := probe.Selector{Metric: join.MetricName, Matchers: shared}.Keep(func(m probe.Matcher) bool { return slices.Contains(join.SharedLabels, m.Name) })
 	joined := fmt.Sprintf("%s and on (%s) %s", info, on, s)
 	refuse := func(key, format string, args ...any) {
-		c.report(newFinding(LevelError, checkVersionsName, key, format, args...).withHint("%s", c.suggestVersionSelection(s, "remove join, to compare only with the time before")))
+		c.report(newFinding(LevelError, checkVersionsName, key, format, args...).withHint("%s", c.suggestVersionSelection(s, `set version = "" instead of join, to compare only with the time before`)))
 	}
 	if !c.hadSeries(probe.Selector{Metric: join.MetricName}) {
 		cause, hasSimilar := c.explainMissingMetric("select.join.metric", info, probe.Selector{})

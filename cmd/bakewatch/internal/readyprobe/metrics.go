@@ -35,7 +35,7 @@ func (r Request) readMetrics(ctx context.Context, live rules.Deployment) (m read
 	end := r.Now.Add(-time.Duration(plan.IngestionDelay)).Truncate(time.Duration(plan.EvaluationInterval))
 	var trials []*ruleTrial
 	for _, spec := range plan.Rules {
-		if t, ok := newRuleTrial(plan, spec, live, end); ok && !spec.WatchesLife() && !spec.IsSideRule() {
+		if t, ok := newRuleTrial(plan, spec, live, end); ok && !spec.WatchesLife() && !spec.IsSideRule() && !spec.IsAddedErrorRule() {
 			trials = append(trials, t)
 		}
 	}

@@ -27,6 +27,9 @@ type point struct {
 // findErrorRule returns the options of the plan's first error rate rule about the service's own series, or none.
 func findErrorRule(plan *rules.Plan) errorrate.Options {
 	for _, spec := range plan.Rules {
+		if spec.IsAddedErrorRule() { // a target from it would let the plan's other rules roll back where they couldn't
+			continue
+		}
 		var options errorrate.Options
 		if spec.Kind == errorrate.NewRuleKind().Name && spec.PlanSeriesSelectionUse != rules.IgnorePlanSeriesSelection && json.Unmarshal(spec.Options, &options) == nil {
 			return options

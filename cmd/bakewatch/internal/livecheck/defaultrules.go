@@ -1,0 +1,19 @@
+package livecheck
+
+import "github.com/bakewatch/bakewatch/rules"
+
+// checkAddedErrorRule finds no mistakes, because the plan never asked for this rule.
+func (c *ruleCheck) checkAddedErrorRule() {
+	if c.hadSeries(c.selectorOf("requests")) {
+		c.report(newFinding(LevelNote, "sensitivity", "kind", "the plan's rules replace the preset's, so failing requests lead to a question at most").
+			withHint("to keep the preset's rules, set merge_rules = true at the top of the plan"))
+	}
+}
+
+// adviseMerging ends a hint that leads to the plan's first [[rule]], if that would take the others away.
+func (c *ruleCheck) adviseMerging() string {
+	if c.plan.MergesRules || c.spec.Origin != rules.OriginPreset {
+		return ""
+	}
+	return " (before you add a [[rule]], set merge_rules = true at the top of the plan)"
+}

@@ -1,0 +1,104 @@
+package configs
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"github.com/bakewatch/bakewatch/configs/internal/strict"
+	"github.com/bakewatch/bakewatch/rules"
+)
+
+// implicitRuleKinds are the default rules that no preset needs to define.
+var implicitRuleKinds = []string{rules.KindInstances, rules.KindWork, rules.KindResources, rules.KindPods}
+
+// mergePresetRules puts the preset's rules first, each with the keys that the plan sets under its name.
+// It returns the names of those that the plan doesn't list.
+func (l *planLoader) mergePresetRules() (unlisted []string) {
+	kinds, own := l.ownPreset().defaultRuleKinds(l.componentCatalog), l.rootTable.TableArray("rule")
+	for i, t := range own {
+		if name := nameOfRuleTable(t); slices.Contains(kinds, name) || slices.Contains(implicitRuleKinds, name) {
+			own[i] = asDefaultRule(t, name)
+		}
+	}
+	var defaults []strict.Table
+	for _, kind := range kinds {
+		defaults = append(defaults, l.newRuleTable(map[string]any{"kind": kind}, "preset"))
+		if !l.fileHasRuleEvenIfInvalid(kind) {
+			unlisted = append(unlisted, kind)
+		}
+	}
+	if merged := mergeRulesByName(own, defaults); len(merged) > 0 {
+		l.rootTable, l.usesShortForm = l.rootTable.WithTableArray("rule", merged), true
+	}
+	return unlisted
+}
+
+// asDefaultRule gives the rule the kind that it is named after. With another, it would take the default rule away.
+func asDefaultRule(t strict.Table, kind string) strict.Table {
+	if !t.HasKey("kind") {
+		return t.WithDefaultAtKey("kind", kind, "name")
+	}
+	if t.StringOrEmpty("kind") != kind {
+		t.AddError("name", fmt.Sprintf("name: %q is a default rule of another kind", kind), "choose another name")
+	}
+	return t
+}
+
+// newRuleTable returns a rule that follows from a key of the plan. Its problems point to that key.
+func (l *planLoader) newRuleTable(keys map[string]any, originKey string) strict.Table {
+	return l.rootTable.WithoutKeys("rule").WithDefaultAtKey("rule", []any{keys}, originKey).TableArray("rule")[0]
+}
+
+func isSwitchedOff(rule strict.Table) bool { return rule.Values()["enabled"] == false }
+
+// listsDefaultRule reports whether the plan sets the default rule of this kind itself, or switches it off.
+// Without merge_rules, any rule of that kind stands for it.
+func (l *planLoader) listsDefaultRule(kind string) bool {
+	if l.decodedPlanFile.MergesRules {
+		return l.fileHasRuleEvenIfInvalid(kind)
+	}
+	return slices.ContainsFunc(l.rootTable.TableArray("rule"), func(t strict.Table) bool { return t.StringOrEmpty("kind") == kind })
+}
+
+// newRulesLimit is the highest mode of a rule that came with an upgrade.
+func (l *planLoader) newRulesLimit() rules.EnforcementMode {
+	if l.daemonConfig == nil {
+		return rules.ModeEnforce
+	}
+	return cmp.Or(l.daemonConfig.NewRulesMode, rules.ModeEnforce)
+}
+
+// addErrorRule gives the preset's error-rate back to a plan whose rules have replaced it.
+// The plan was valid without the rule, so it is left out if it doesn't fit.
+func (l *planLoader) addErrorRule() {
+	kind, exists := findKind(l.componentCatalog.RuleKinds, "error-rate")
+	switch {
+	case !exists, !l.decodedPlanFile.HasImplicitRules, l.rootTable.FileErrorCount() > 0:
+		return
+	case l.listsDefaultRule(kind.Name), l.fileHasRuleEvenIfInvalid(kind.Name):
+		return
+	case l.daemonConfig != nil && len(l.daemonConfig.PrometheusServers) == 0:
+		return
+	}
+	scratch, _ := strict.ParseTOMLFileContent("", nil) // takes the rule's problems
+	keys := map[string]any{"kind": kind.Name, "mode": min(l.decodedPlanFile.EnforcementMode, l.newRulesLimit()).String()}
+	t := scratch.RootTable().WithDefaults(keys, "").WithDefaults(l.ownPreset().RuleSelectors[kind.Name], "")
+	listed := l.resolvedPlan.Rules
+	l.loadRuleIntoPlan(l.daemonConfig.applyOverrides(t, kind.Name), kind, kind.Name, rules.OriginAdded)
+	if scratch.Problems.HasErrors() {
+		l.resolvedPlan.Rules = listed
+	}
+}
+
+// checkAnyRuleIsOn is needed because a watch without rules would let every version pass.
+func (l *planLoader) checkAnyRuleIsOn() {
+	if len(l.resolvedPlan.Rules) > 0 || l.rootTable.FileErrorCount() > 0 {
+		return
+	}
+	hint := "leave one on"
+	if !l.decodedPlanFile.MergesRules {
+		hint += ", or keep the default rules with merge_rules = true at the top of the plan"
+	}
+	l.rootTable.AddError("rule", "every rule is switched off", hint)
+}
