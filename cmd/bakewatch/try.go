@@ -83,7 +83,7 @@ func (t *trial) writePlansAndReport(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	t.findings.DataStart, t.findings.NextSteps = r.dataStart, t.listNextSteps(r.lanes[0].Service, address)
+	t.findings.DataStart, t.findings.NextSteps = r.dataStart, t.listNextSteps(r.lanes[0], address)
 	return t.showReport(ctx, t.findings.AddTo(*report))
 }
 

@@ -14,7 +14,7 @@ import (
 	"github.com/bakewatch/bakewatch/watcher/backtest"
 )
 
-func (t *trial) listNextSteps(service string, address scaffold.PrometheusAddress) []string {
+func (t *trial) listNextSteps(lane replayedLane, address scaffold.PrometheusAddress) []string {
 	start, config := "Start watching", ""
 	if address.Password != "" {
 		start = "Set " + scaffold.PasswordVariable + ", and start watching"
@@ -22,10 +22,17 @@ func (t *trial) listNextSteps(service string, address scaffold.PrometheusAddress
 	if t.daemonConfigFile != defaultDaemonConfigFile {
 		config = fmt.Sprintf(" --config %q", t.daemonConfigFile)
 	}
+	flags := "--service " + lane.Service + " --version VERSION"
+	if lane.Environment != "production" {
+		flags += " --environment " + lane.Environment
+	}
+	if s := lane.plan.SeriesSelection; s.VersionLabel == "" && s.VersionJoin == nil {
+		flags += " --previous OLD_VERSION"
+	}
 	return []string{
 		"This replay enforced every rule, but a new plan only notifies. To let it roll back, see its comments or: bakewatch check" + config,
 		start + ": bakewatch run" + config,
-		"After each deployment: bakewatch announce --service " + service + " --version VERSION" + config,
+		"After each deployment: bakewatch announce " + flags + config,
 	}
 }
 

@@ -40,7 +40,8 @@ func RenderDaemonFile(a PrometheusAddress) string {
 		"plans = [\"plans/**/*.toml\"]\n\n" +
 		"[http]\nguard_ready = true   # once /events has a token, ready needs it too\n\n" +
 		"[prometheus.main]\n" + formatSettings(settings) + `
-# To roll back, uncomment this. The command must deploy version $BAKEWATCH_TO of $BAKEWATCH_SERVICE.
+# To roll back, uncomment this. The command must deploy version $BAKEWATCH_TO of $BAKEWATCH_SERVICE in $BAKEWATCH_ENVIRONMENT.
+# If your metrics have no version label, add live = ["./live.sh"], a command that prints the running version.
 # [executor.deployer]
 # use     = "exec"
 # command = ["./rollback.sh"]

@@ -33,7 +33,7 @@ func (f Folder) loadExistingPlans() existingPlans {
 	for _, plan := range plans {
 		p := existingPlan{Plan: plan}
 		for kind, options := range map[string]any{errorRateKind: &p.errorRate, latencyKind: &p.latency} {
-			if i := slices.IndexFunc(plan.Rules, func(r rules.RuleSpec) bool { return r.Kind == kind }); i >= 0 {
+			if i := slices.IndexFunc(plan.Rules, func(r rules.RuleSpec) bool { return r.Kind == kind && !r.IsAddedErrorRule() }); i >= 0 {
 				_ = json.Unmarshal(plan.Rules[i].Options, options) // the loader has encoded them
 			}
 		}
@@ -81,7 +81,23 @@ func (p existingPlan) measuresRequestsOf(c *survey.Candidate) bool {
 	return p.requestsMetric == metricNameOf(c.Preset.RequestsSelector)
 }
 
-func (p existingPlan) hasDefaultRules() bool { return p.Rules[0].Origin == rules.OriginPreset }
+// takesFromPreset reports whether the plan has the rule without listing it.
+func (p existingPlan) takesFromPreset(kind string) bool {
+	spec, _ := p.FindRule(kind)
+	return spec.Origin == rules.OriginPreset
+}
+
+// describePlaceOfRule says where a rule's keys go, so that no other rule is lost.
+func (p existingPlan) describePlaceOfRule(kind string) string {
+	if !p.takesFromPreset(kind) {
+		return "in the " + kind + " rule"
+	}
+	place := "in a new [[rule]] with kind = " + quoteTOML(kind)
+	if !p.MergesRules {
+		place += ", and merge_rules = true at the top"
+	}
+	return place
+}
 
 func (p existingPlan) selects(c *survey.Candidate) bool {
 	for name, value := range p.SeriesSelection.LabelMatchers {

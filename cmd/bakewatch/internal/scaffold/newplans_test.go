@@ -103,7 +103,7 @@ func TestNewPlans(t *testing.T) {
 			"", `
 			http_requests_total{job="shop",code="de",statusCode="200"}
 			http_request_duration_seconds_bucket{job="shop",le="+Inf"}`,
-			[]string{`errors = 'http_requests_total{statusCode=~"5.."}'`, `kind = "latency"`, `kind = "instances"`, `kind = "work"`},
+			[]string{`errors = 'http_requests_total{statusCode=~"5.."}'`, "merge_rules = true", "!enabled"},
 		},
 		"the status is a word": {
 			"", `http_requests_total{job="shop",status="success"}`,
@@ -113,7 +113,7 @@ func TestNewPlans(t *testing.T) {
 			"", `
 			http_requests_total{job="shop",code="200",version="1"}
 			http_request_duration_seconds_bucket{job="shop",le="+Inf"}`,
-			[]string{"Latency isn't judged", `kind = "error-rate"`, `!kind = "latency"`},
+			[]string{"Latency isn't judged", `kind = "latency" enabled = false`},
 		},
 		"a consumer whose HTTP port answers only probes": {
 			"", `

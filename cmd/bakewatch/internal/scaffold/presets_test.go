@@ -59,12 +59,13 @@ func TestEveryPresetIsRecognizedAndGivesVerdicts(t *testing.T) {
 		f.writeFile(file, text)
 	}
 	for _, plan := range f.loadPlans() {
-		if plan.Rules[0].EvaluationMethod == "" {
+		plan.Rules = slices.DeleteFunc(plan.Rules, func(r rules.RuleSpec) bool { return r.Name == r.Kind }) // all but the limits
+		if len(plan.Rules) == 0 {
 			continue
 		}
 		plan.EvaluationInterval = rules.Duration(time.Hour)
 		for i, got := range f.evaluateRules(plan, "1.0.0", 1) {
-			if want := []rules.Verdict{rules.VerdictHealthy, rules.VerdictBreached}[i%2]; got.Verdict != want && !plan.Rules[i].WatchesLife() && !plan.Rules[i].IsSideRule() {
+			if want := []rules.Verdict{rules.VerdictHealthy, rules.VerdictBreached}[i%2]; got.Verdict != want {
 				t.Errorf("%s, %s: %s, want %s. %s", plan.Service, plan.Rules[i].Name, got.Verdict, want, got.Reason)
 			}
 		}

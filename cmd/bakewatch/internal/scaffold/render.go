@@ -27,7 +27,10 @@ func (f Folder) renderPlan(service survey.Service) string {
 	if c.Owner == "" {
 		settings[1].comment = "name the team"
 	}
-	settings = append(settings, setting{"preset", quoteTOML(c.Preset.Name), describeTraffic(c)})
+	settings = append(settings,
+		setting{"environments", formatList([]string{f.chooseEnvironment(service)}), "where these series come from"},
+		setting{"preset", quoteTOML(c.Preset.Name), describeTraffic(c)},
+		setting{"merge_rules", "true", "rules that you add keep the preset's"})
 	if defaults.EnforcementMode == rules.ModeEnforce {
 		settings = append(settings, setting{"mode", quoteTOML("notify"), "remove it once you trust the plan"})
 	}
@@ -99,6 +102,7 @@ func renderRemarks(service survey.Service) string {
 	c := service.Candidates[0]
 	if len(c.VersionSources) == 0 {
 		text.WriteString("# No label tells versions apart, so a deployment is compared with the time before it.\n")
+		text.WriteString("# For a first rollback, " + wayBackAdvice + ".\n")
 	} else if !c.VersionSources[0].HasChanged {
 		fmt.Fprintf(&text, "# Only version %s was seen. Make sure that %s changes with each deployment.\n", c.VersionSources[0].LiveVersions[0], c.VersionSources[0].Label)
 	}
@@ -112,7 +116,7 @@ func renderRemarks(service survey.Service) string {
 	}
 	others := listCandidatesLeftOut(service)
 	if len(others) > 0 {
-		text.WriteString("# More series have this name. Set environments here, and copy the plan for each other environment:\n")
+		text.WriteString("# More series have this name. For each other environment, copy the plan and change environments and the labels to match:\n")
 	}
 	for i, other := range others {
 		if i == maxOtherCandidatesNamed {
@@ -129,37 +133,22 @@ func listCandidatesLeftOut(service survey.Service) []*survey.Candidate {
 	return slices.DeleteFunc(slices.Clone(service.Candidates[1:]), func(c *survey.Candidate) bool { return c.Preset.Name != service.Candidates[0].Preset.Name })
 }
 
-// renderRules returns "" if the preset's rules fit as they are. Without data, they don't keep a version from passing.
-func renderRules(c *survey.Candidate) string {
-	lacksHistogram, hasOwnErrors := c.Preset.HistogramSelector != "" && !c.HasHistogram, c.ErrorsSelector != c.Preset.ErrorsSelector
-	if !c.HasUnversionedHistogram && !hasOwnErrors {
-		return ""
+// wayBackAdvice is for a service whose metrics don't say which version ran before.
+const wayBackAdvice = `give the executor live = ["./live.sh"], which prints the running version, or announce with --previous VERSION`
+
+// renderRules returns the changes that the preset's rules need. Without data, they don't keep a version from passing.
+func renderRules(c *survey.Candidate) (text string) {
+	if c.ErrorsSelector != c.Preset.ErrorsSelector {
+		text += renderRule(errorRateKind, newErrorRateSettings(c)...)
 	}
-	var text strings.Builder
-	kinds := slices.Clone(c.Preset.DefaultRuleKinds)
-	for _, kind := range lifeRuleKinds(c) { // unlisted, they could never roll back by themselves
-		if !slices.Contains(kinds, kind) {
-			kinds = append(kinds, kind)
-		}
+	if c.HasUnversionedHistogram && !c.HasHistogram {
+		text += renderRule(latencyKind, setting{"enabled", "false", "its series have no version"})
 	}
-	for _, kind := range kinds {
-		settings := []setting{{key: "kind", value: quoteTOML(kind)}}
-		if kind == errorRateKind && hasOwnErrors {
-			settings = append(settings, newErrorRateSettings(c)...)
-		}
-		if kind != latencyKind || !lacksHistogram {
-			text.WriteString("\n[[rule]]\n" + formatSettings(settings))
-		}
-	}
-	return text.String()
+	return text
 }
 
-// lifeRuleKinds has no instances unless the plan selects the service's own targets.
-func lifeRuleKinds(c *survey.Candidate) []string {
-	if c.Preset.IsShared || c.Preset.IsSidecar {
-		return []string{rules.KindWork}
-	}
-	return []string{rules.KindInstances, rules.KindWork}
+func renderRule(kind string, settings ...setting) string {
+	return "\n[[rule]]\n" + formatSettings(append([]setting{{key: "kind", value: quoteTOML(kind)}}, settings...))
 }
 
 func newErrorRateSettings(c *survey.Candidate) []setting {

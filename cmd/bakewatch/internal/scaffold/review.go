@@ -62,14 +62,15 @@ func proposeChanges(p existingPlan, candidates []*survey.Candidate) (changes []s
 		propose("set %s: %s", newVersionSetting(c), reason)
 	}
 	if !c.CanSelectErrors(p.errorRate.ErrorsSelector) {
-		propose("set %s in the error-rate rule: %s can't match", rules.JoinAnd(newErrorRateSettings(c)), p.errorRate.ErrorsSelector)
+		propose("set %s %s: %s can't match", rules.JoinAnd(newErrorRateSettings(c)), p.describePlaceOfRule(errorRateKind), p.errorRate.ErrorsSelector)
 	}
 	switch histogram := p.latency.HistogramSelector; {
+	case histogram == "" && p.MergesRules: // the team has switched it off
 	case histogram == "" && c.HasHistogram:
 		propose("add a [[rule]] with kind = %q and histogram = %s", latencyKind, quoteTOML(c.Preset.HistogramSelector))
-	case p.hasDefaultRules() && !c.HasUnversionedHistogram:
+	case p.takesFromPreset(latencyKind) && !c.HasUnversionedHistogram:
 	case histogram != "" && histogram == c.Preset.HistogramSelector && !c.HasHistogram && p.latency.MaxLatencyAtQuantile.IsZero():
-		propose("remove the latency rule: %s has no durations for these series", histogram)
+		propose("set enabled = false %s: %s has no durations for these series", p.describePlaceOfRule(latencyKind), histogram)
 	}
 	return changes
 }

@@ -88,13 +88,20 @@ func (f Folder) createPlan(service survey.Service) Result {
 	}
 	best := service.Candidates[0]
 	summary := best.Preset.Name + ", " + describeVersionSource(best) + ", " + describeTraffic(best)
+	if environment := f.chooseEnvironment(service); environment != defaultEnvironment {
+		summary += "; announce with --environment " + environment
+	}
 	if len(listCandidatesLeftOut(service)) > 0 {
 		summary += "; only the series with " + best.String()
 	}
 	if best.HasStandInName() {
 		summary += "; put the service's name in the plan"
 	}
-	return Result{Service: service.Name, Status: StatusCreated, File: path, Details: append([]string{summary}, adviseProbes(f.Daemon.PlanDefaults.SeriesSelection, best)...)}
+	details := append([]string{summary}, adviseProbes(f.Daemon.PlanDefaults.SeriesSelection, best)...)
+	if len(best.VersionSources) == 0 {
+		details = append(details, "for a first rollback, "+wayBackAdvice)
+	}
+	return Result{Service: service.Name, Status: StatusCreated, File: path, Details: details}
 }
 
 // CreateFile writes a new file and its folder. It fails if the name exists, even as a link.
