@@ -14,7 +14,7 @@ prometheus: ""
 # Where links in messages and Events lead. The default fits kubectl port-forward.
 externalURL: http://localhost:9595
 
-# Any TOML of the daemon's file. Its keys win over the chart's.
+# Any TOML of the daemon's file. Its keys win over the chart's. Set merge_rules = true in a template that lists rules.
 config: ""
 # Plans as TOML, by name. They win over derived plans.
 plans: {}
