@@ -40,6 +40,7 @@ func (e *evidence) LearnStartups(earlier []rules.StartupRecord) { e.warmUp.Earli
 func (e *evidence) startJudge() {
 	lastHalfHour := e.history.lastHalfHour
 	c := &eprocess.JudgeConfig{TestSettings: e.testSettings(), FewerIsWorse: e.FewerIsWorse, HasReferenceServices: len(e.referenceServices) > 0}
+	c.CountsAllErrors = e.Settings.Kind == "error-rate"
 	if c.History, c.HasHistory = e.history.estimateBaselineAndFreeRows(); c.HasHistory {
 		e.earlierTrouble = c.History.FindEarlierTrouble(eprocess.SumInGroups(lastHalfHour, e.evaluationsPerStep()), c.RequiredEValue)
 	}

@@ -19,6 +19,8 @@ type JudgeConfig struct {
 	HasLimit bool
 	// FewerIsWorse says that the counted events are wanted. All baselines must agree with it.
 	FewerIsWorse bool
+	// CountsAllErrors says that the bad events are the failed requests of the whole version: no slow ones, and no single route.
+	CountsAllErrors bool
 	// SmallestRegressionShare is what a proof of health must rule out.
 	SmallestRegressionShare float64
 	// ApplyRequiredImprovement returns the share that is as much better as the plan requires. nil: the version must not be

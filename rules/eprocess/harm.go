@@ -8,6 +8,14 @@ const (
 	minHarmShare  = 0.001 // of the events in the same steps
 )
 
+// A version that has hardly ever worked does all the harm that a quiet service allows. Time tells that from a burst.
+const (
+	minOutageSeconds = 300 // the longest cold start that an unknown service is allowed
+	minOutageEvents  = 20  // more than one client's retries
+	// minOutageToGoodEvents allows for the old version's last answers, where no label tells versions apart.
+	minOutageToGoodEvents = 2
+)
+
 const belowFloorReason = "The harm is small so far: a rollback without asking takes 50 more bad requests than usual, and 0.1% of the requests."
 
 // stepsUntilHarm returns how many more steps like these reach the floor: 0 if they have, and +Inf if their share is too small.
@@ -29,6 +37,18 @@ func (t *testWithOnsets) stepsUntilHarm() float64 {
 	return steps
 }
 
+// stepsUntilOutage returns how many more steps make a total failure an outage: 0 if it is one, and +Inf if there is none.
+func (j *Judge) stepsUntilOutage(t *testWithOnsets) float64 {
+	if !j.config.CountsAllErrors || t.totalFailure.steps == 0 {
+		return math.Inf(1)
+	}
+	lasted, failed := float64(t.steps-t.stepsBeforeTotalFailure), t.totalFailure.counts.Bad
+	needed := max(minOutageEvents, minOutageToGoodEvents*(j.versionSum.Total-j.versionSum.Bad))
+	// The silence after a burst doesn't show that it goes on.
+	seenFor := t.lastStepWithEvents - t.stepsBeforeTotalFailure
+	return max(0, float64(t.stepsInSeconds(minOutageSeconds)-seenFor), math.Ceil(lasted*(needed-failed)/failed))
+}
+
 func (c *JudgeConfig) countsBadRequests() bool {
 	return !c.FewerIsWorse && c.LargeRegressionRate == 0 && c.ApplyRequiredImprovement == nil
 }
@@ -41,7 +61,7 @@ func (j *Judge) waitForHarm(f *Finding) {
 		}
 	}
 	t, never := j.leadingTest(*f), j.config.StepsPerBake+1
-	switch steps := t.stepsUntilHarm(); {
+	switch steps := min(t.stepsUntilHarm(), j.stepsUntilOutage(t)); {
 	case !j.config.countsBadRequests():
 	case steps >= float64(never):
 		f.BadStepsUntilRollback, f.OnlyAskReason = never, belowFloorReason

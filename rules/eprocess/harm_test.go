@@ -56,6 +56,39 @@ func TestRollbackWithoutControlOrLimitWaitsForHarm(t *testing.T) {
 	}
 }
 
+func TestQuietVersionThatNeverWorkedNeedsFewerErrors(t *testing.T) {
+	t.Parallel()
+	good, bad := Counts{1, 0}, Counts{1, 1}
+	for name, c := range map[string]struct {
+		countsAllErrors bool
+		first           Counts
+		firstSteps      int
+		then            Counts
+		rollback        int
+	}{
+		"four a minute all fail":         {true, bad, 0, bad, 20},
+		"twice as many take as long":     {true, bad, 0, Counts{2, 2}, 20},
+		"the old version answered first": {true, good, 12, bad, 36},
+		"it had worked for ten minutes":  {true, good, 40, bad, 91},
+		"it recovers in time":            {true, bad, 19, good, 0},
+		"a burst, then silence":          {true, Counts{5, 5}, 6, Counts{}, 0},
+		"a burst, then no data":          {true, Counts{5, 5}, 6, MissingCounts, 0},
+		"a route, or slow requests":      {false, bad, 0, bad, 51},
+	} {
+		config := configWithoutControl(exactBaseline(1e-6))
+		config.CountsAllErrors = c.countsAllErrors
+		_, rollback := stepsToAct(config, func(step int) Counts {
+			if step <= c.firstSteps {
+				return c.first
+			}
+			return c.then
+		})
+		if rollback != c.rollback {
+			t.Errorf("%s: rolled back at step %d, want %d", name, rollback, c.rollback)
+		}
+	}
+}
+
 func TestFailedRunOfJobCountsAsOneMinute(t *testing.T) {
 	for name, c := range map[string]struct {
 		busyMinutes        int

@@ -200,6 +200,7 @@ func (s *Split) startPart(p *part) {
 	} else {
 		c.Baselines = nil
 	}
+	c.CountsAllErrors = false
 	p.judge = eprocess.NewJudge(c)
 	p.clearStep()
 }
