@@ -172,6 +172,8 @@ type RuleSettings struct {
 	SeriesSelection    SeriesSelection
 	BakeDuration       Duration
 	PlanFalseAlarmRate Probability // of all rules of the plan together; 0: the default
+	// PlanErrors and PlanRequests are the counters of the plan's error rate. Only rules of KindWork get them.
+	PlanErrors, PlanRequests string
 }
 
 // PlanSeriesSelectionUse says whether the plan's [select] applies to a rule; empty: it does.

@@ -58,10 +58,14 @@ func buildEachRule(plan rules.Plan, build func(rules.RuleSettings) (rules.Rule, 
 	built := make([]rules.Rule, 0, len(plan.Rules))
 	var wrong []error
 	for _, spec := range plan.Rules {
-		rule, err := build(rules.RuleSettings{
+		settings := rules.RuleSettings{
 			RuleSpec: spec, EvaluationInterval: plan.EvaluationInterval, PrometheusName: plan.PrometheusName, SeriesSelection: plan.SeriesSelection, BakeDuration: plan.BakeDuration,
 			PlanFalseAlarmRate: plan.FalseAlarmRate,
-		})
+		}
+		if spec.Kind == rules.KindWork {
+			settings.PlanErrors, settings.PlanRequests = findErrorCounters(plan, spec.PlanSeriesSelectionUse)
+		}
+		rule, err := build(settings)
 		if err != nil {
 			wrong = append(wrong, fmt.Errorf("rule %q: %w", spec.Name, err))
 			continue
@@ -69,6 +73,18 @@ func buildEachRule(plan rules.Plan, build func(rules.RuleSettings) (rules.Rule, 
 		built = append(built, rule)
 	}
 	return built, errors.Join(wrong...)
+}
+
+// findErrorCounters returns the selectors of the plan's first error rate that uses [select] in this way, if there is one.
+func findErrorCounters(plan rules.Plan, use rules.PlanSeriesSelectionUse) (failed, requests string) {
+	for _, spec := range plan.Rules {
+		if spec.Kind == "error-rate" && spec.PlanSeriesSelectionUse == use {
+			var o errorrate.Options
+			_ = json.Unmarshal(spec.Options, &o) // building that rule reports the error
+			return o.ErrorsSelector, o.RequestsSelector
+		}
+	}
+	return "", ""
 }
 
 // buildRule builds a rule and those of its reference services.

@@ -2,6 +2,7 @@ package work
 
 import (
 	"errors"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -34,6 +35,7 @@ type evidence struct {
 	further    []rules.Query // nil once they are handed out
 	arrivals   arrivals
 	rejections rejections
+	probes     *probes // nil: the service has users
 }
 
 func (r *rule) newEvidence(d rules.Deployment) *evidence {
@@ -41,13 +43,18 @@ func (r *rule) newEvidence(d rules.Deployment) *evidence {
 		rule: r, history: r.newHistory(d), rollout: rules.RolloutOf(d), version: d.Version, deployedAt: d.OccurredAt,
 		isCanary: d.Strategy == rules.StrategyCanary, removesTraffic: d.Labels["traffic"] == "less",
 		further: optional(r.buildFurther(promql.DeployedVersionArm(d), r.settings.EvaluationInterval)),
+		probes:  r.newProbes(d),
 	}
 }
 
 // FurtherQueries returns what to ask after the rule's own queries. It is called once, after the baseline.
 func (e *evidence) FurtherQueries() (queries []rules.Query) {
 	if queries, e.further = e.further, nil; !e.rejections.hasUsual {
-		return queries[:min(1, len(queries))]
+		queries = queries[:min(1, len(queries))]
+	}
+	if e.probes != nil {
+		e.probes.isQueried = true
+		return slices.Concat(queries, e.probes.queries)
 	}
 	return queries
 }
@@ -62,14 +69,16 @@ func (e *evidence) AddQueryResultsAndEvaluate(at time.Time, got []rules.QueryRes
 	if err := errors.Join(errVersion, errService); err != nil {
 		return rules.Evaluation{Verdict: rules.VerdictForError(err), MaxPower: rules.PowerAuto, Reason: rules.DescribeQueryError(err)}
 	}
+	got, ofProbes := e.probes.cutResults(got)
 	if at.After(e.at) {
 		e.at, e.isScraped = at, len(got[versionSeries].Samples) > 0
 		e.hadSeries = e.hadSeries || hasSeries || e.isScraped
 		e.add(version, max(version, service))
 		e.addArrivals(got, service)
 		e.addRejections(got, version, max(version, service))
+		e.addProbes(ofProbes, version)
 	}
-	return e.withRejections(e.evaluate())
+	return e.withProbes(e.withRejections(e.evaluate()))
 }
 
 func (e *evidence) add(version, service float64) {
@@ -141,6 +150,6 @@ func (e *evidence) sumRecent() (sum requestSums) {
 
 // Onset implements rules.OnsetDetector.
 func (e *evidence) Onset() (time.Time, bool) {
-	lasted := max(e.ofService.duration, e.ofVersion.duration, e.rejections.lasted)
+	lasted := max(e.ofService.duration, e.ofVersion.duration, e.rejections.lasted, e.probes.lasted())
 	return e.at.Add(-min(lasted, e.at.Sub(e.deployedAt))), lasted > 0
 }

@@ -47,14 +47,21 @@ const rejectedRequest = 3
 
 // NextBaselineRequest implements rules.EvidenceNeedingBaseline.
 func (e *evidence) NextBaselineRequest() (rules.BaselineRequest, bool) {
-	if e.history == nil {
-		return rules.BaselineRequest{}, false
+	switch {
+	case e.history != nil:
+		return e.history.requests[len(e.history.read)], true
+	case e.probes != nil:
+		return e.probes.NextBaselineRequest()
 	}
-	return e.history.requests[len(e.history.read)], true
+	return rules.BaselineRequest{}, false
 }
 
 // LearnBaseline implements rules.EvidenceNeedingBaseline.
 func (e *evidence) LearnBaseline(results [][]rules.QueryResult, excluded []rules.TimeRange) {
+	if e.history == nil {
+		e.probes.LearnBaseline(results, excluded)
+		return
+	}
 	request, _ := e.NextBaselineRequest()
 	h := e.history
 	if len(h.read) < len(h.requests)-1 {
@@ -67,6 +74,9 @@ func (e *evidence) LearnBaseline(results [][]rules.QueryResult, excluded []rules
 	// Every fall of a series counts with its whole value, so several processes at one address seem to have served far more.
 	if e.history = nil; counting.CheckIsCounter(results[0][0].Samples, "requests") == nil {
 		e.habit = learnHabit(h.read[0], h.read[1], h.read[2])
+	}
+	if e.habit.level >= minUserRate {
+		e.probes = nil
 	}
 }
 

@@ -72,6 +72,7 @@ func (o *Options) BuildRule(settings rules.RuleSettings) (rules.Rule, error) {
 
 	settings.SeriesSelection.RouteLabels = nil
 	withProbes, err := promql.NewSeriesScope(settings.SeriesSelection)
+	r.prepareProbeQueries(withProbes)
 	r.buildQueries = scope.NewArmQueryBuilder(settings.PrometheusName, func(arm promql.ComparisonArm, step rules.Duration) []promql.Expr {
 		version := o.count(scope.SeriesOfArm(selector, arm), step)
 		scraped := promql.Expr{Template: o.apply(withProbes.SeriesOfArm(selector, arm), func(s promql.Series) string {
@@ -120,7 +121,8 @@ type rule struct {
 	perInterval, perRow promql.Expr // the requests of the whole service
 	counterCheck        promql.Expr
 	buildFurther        promql.ArmQueryBuilder
-	rejectedPerRow      promql.Expr // empty: 4xx aren't counted
+	rejectedPerRow      promql.Expr            // empty: 4xx aren't counted
+	buildProbeQueries   promql.ArmQueryBuilder // nil: probes can't be judged
 }
 
 // Queries implements rules.Rule.
