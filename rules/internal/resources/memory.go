@@ -13,6 +13,8 @@ import (
 const (
 	memoryFactor   = 1.25
 	minExtraMemory = 32 << 20
+	// maxHarmlessMemoryFactor is for memory that doesn't grow. A larger cache or another runtime stays below it.
+	maxHarmlessMemoryFactor = 4
 	// minGrowth is a share of the usual memory.
 	minGrowth = 0.05
 	// maxLikeLoad is how many times as busy as earlier starts an instance may be. Beyond it, caches fill sooner.
@@ -78,11 +80,16 @@ func (e *evidence) judgeMemoryOf(i *instance, control usage) finding {
 	share := i.bytes / max(usual*memoryFactor, usual+minExtraMemory)
 	from, to, isSteady := i.steadyGrowth()
 	usualGrowth := e.peakUntil(to.age) - e.peakUntil(from.age)
-	if share <= 1 || !isSteady || to.bytes-from.bytes < 1.5*usualGrowth+minGrowth*usual {
-		return finding{min(share, 1), fmt.Sprintf("Memory: %s. %s: up to %s.", formatBytes(i.bytes), whose, formatBytes(usual))}
+	if share > 1 && isSteady && to.bytes-from.bytes >= 1.5*usualGrowth+minGrowth*usual {
+		return finding{share: share, text: fmt.Sprintf("Memory keeps growing: from %s to %s in %s. %s: up to %s.",
+			formatBytes(from.bytes), formatBytes(i.bytes), rules.Duration((age - from.age).Round(time.Second)), whose, formatBytes(usual))}
 	}
-	return finding{share, fmt.Sprintf("Memory keeps growing: from %s to %s in %s. %s: up to %s.",
-		formatBytes(from.bytes), formatBytes(i.bytes), rules.Duration((age - from.age).Round(time.Second)), whose, formatBytes(usual))}
+	text := fmt.Sprintf("Memory: %s. %s: up to %s.", formatBytes(i.bytes), whose, formatBytes(usual))
+	// A version may take at its start what earlier ones took over days.
+	if i.bytes > maxHarmlessMemoryFactor*max(usual, e.recent.peak) {
+		return finding{share: share, text: text}
+	}
+	return finding{share: min(share, 1), text: text, isRemark: share > 1}
 }
 
 func formatBytes(n float64) string { return quantity.Format(n, quantity.UnitBytes) }

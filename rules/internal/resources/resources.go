@@ -1,5 +1,5 @@
-// Package resources is the rule kind resources: a version must not need much more CPU a request than the old one, and its
-// memory must not keep growing beyond that of earlier instances.
+// Package resources is the rule kind resources: a version's memory must not keep growing, or be many times that of earlier
+// instances. More CPU a request is a breach if the plan lists the rule, and otherwise a remark.
 //
 // Start reading at verdict.go. past.go learns what is usual, and metrics.go which metrics the service has.
 package resources

@@ -39,9 +39,12 @@ type evidence struct {
 
 // finding is about one resource. It is zero if that wasn't measured.
 type finding struct {
-	share float64 // of what is allowed
-	text  string
+	share    float64 // of what is allowed
+	text     string
+	isRemark bool // it is more than usual, but does no harm
 }
+
+func (f finding) isBreach() bool { return f.share > 1 && !f.isRemark }
 
 // FurtherQueries returns the queries for the metrics that exist.
 func (e *evidence) FurtherQueries() []rules.Query { return e.further }
@@ -56,7 +59,7 @@ func (e *evidence) AddQueryResultsAndEvaluate(at time.Time, got []rules.QueryRes
 	}
 	own, control := e.split(e.fleet.add(at, got, e.versionLabel))
 	worst, other := e.judgeCPU(own, control), e.judgeMemory(own, control)
-	if other.share > max(1, worst.share) {
+	if other.isBreach() && (!worst.isBreach() || other.share > worst.share) {
 		worst, other = other, worst
 	}
 	share := max(worst.share, other.share)
@@ -64,7 +67,7 @@ func (e *evidence) AddQueryResultsAndEvaluate(at time.Time, got []rules.QueryRes
 		return e.unjudged(rules.VerdictLowTraffic, fmt.Sprintf("CPU and memory are compared once an instance has served for %s.", rules.Duration(e.warmUp())))
 	}
 	result := rules.Evaluation{
-		Verdict: e.decide(at, share > 1), BakeEndVerdictIfInconclusive: rules.VerdictHealthy, MaxPower: rules.PowerAuto,
+		Verdict: e.decide(at, worst.isBreach()), BakeEndVerdictIfInconclusive: rules.VerdictHealthy, MaxPower: rules.PowerAuto,
 		Reason: strings.TrimSpace(worst.text + " " + other.text), MeasuredValue: &share, Limit: new(1.0), Unit: string(quantity.UnitRatio),
 	}
 	switch result.Verdict {
@@ -73,8 +76,26 @@ func (e *evidence) AddQueryResultsAndEvaluate(at time.Time, got []rules.QueryRes
 	case rules.VerdictInconclusive:
 		result.Sign = rules.SignDoubt
 	default:
+		if worst.isRemark || other.isRemark {
+			result.Sign, result.Reason = rules.SignRemark, describeRemarks(worst, other)
+		}
 	}
 	return result
+}
+
+func describeRemarks(findings ...finding) string {
+	text := "It now costs more to run."
+	for _, f := range findings {
+		if f.isRemark {
+			text += " " + f.text
+		}
+	}
+	return text
+}
+
+// limitsCPU reports whether people have asked for this rule. Users don't feel more CPU.
+func (e *evidence) limitsCPU() bool {
+	return e.settings.Origin == "" || e.settings.Severity > rules.SeverityInfo
 }
 
 func (e *evidence) decide(at time.Time, isWorse bool) rules.Verdict {
@@ -145,8 +166,9 @@ func (e *evidence) judgeCPU(own []*instance, control usage) finding {
 		usual = max(usual, e.recent.mostCores+usual*(1-1/now.readings))
 	}
 	allowed := max(usual*cmp.Or(e.settings.RegressionMargin.Factor, defaultCPUFactor), usual+minExtraCores*now.readings)
-	return finding{now.cores / allowed, fmt.Sprintf("A request takes %s of CPU. Usual at this load: up to %s.",
-		quantity.Format(now.cores/now.requests, quantity.UnitSeconds), quantity.Format(usual/now.requests, quantity.UnitSeconds))}
+	text := fmt.Sprintf("A request takes %s of CPU. Usual at this load: up to %s.",
+		quantity.Format(now.cores/now.requests, quantity.UnitSeconds), quantity.Format(usual/now.requests, quantity.UnitSeconds))
+	return finding{share: now.cores / allowed, text: text, isRemark: now.cores > allowed && !e.limitsCPU()}
 }
 
 // extraCoresAtAge is what earlier instances needed beyond the usual while they were as young, as for compiling.
