@@ -254,6 +254,7 @@ func applyDeploymentStep(l *Lane, e Entry) {
 		e.Deployment = new(*e.Deployment)
 		e.Deployment.Version = l.OpenWatch.Deployment.Version
 	}
+	applyFixedTarget(l, e)
 	wasIrreversible := l.OpenWatch != nil && isIrreversible(l.OpenWatch.Deployment)
 	newOpenWatchApplier(func(w *Watch, e Entry) {
 		d := *e.Deployment

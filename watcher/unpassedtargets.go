@@ -141,3 +141,16 @@ func (l Ledger) withoutTarget(version string) Ledger {
 	l.HealthyVersions = withoutVersion(l.HealthyVersions, version)
 	return l
 }
+
+// applyFixedTarget is for a later step that is the first to say what the deployment fixes.
+func applyFixedTarget(l *Lane, e Entry) {
+	if e.FixedTarget == "" {
+		return
+	}
+	l.Ledger = l.Ledger.withoutTarget(e.FixedTarget)
+	newOpenWatchApplier(func(w *Watch, _ Entry) {
+		if w.RollbackDecision == nil && w.RollbackTarget.Version == e.FixedTarget {
+			w.RollbackTarget = l.Ledger.rollbackTarget(w.Deployment, *w.Plan)
+		}
+	})(l, e)
+}

@@ -46,7 +46,7 @@ func (l Lane) openOrDisarmedQuestion(in LaneInput) *authority.Question {
 // newDeploymentStepEntry records a later step of a deployment. During a question it leaves out the step's people,
 // so that an event can't change who votes or how many votes are needed. Links count only in the first event.
 func (l Lane) newDeploymentStepEntry(step rules.Deployment, in LaneInput) Entry {
-	e := Entry{Kind: EntryStepReported, Deployment: &step}
+	e := Entry{Kind: EntryStepReported, Deployment: &step, FixedTarget: l.Ledger.targetFixedBy(step)}
 	q := l.openOrDisarmedQuestion(in)
 	if q == nil {
 		return e
