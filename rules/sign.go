@@ -23,7 +23,7 @@ type RuleOrigin string
 
 // The origins.
 const (
-	OriginPreset RuleOrigin = "preset" // the plan lists no rule
+	OriginPreset RuleOrigin = "preset" // the plan lists no rule, or merges its rules
 	OriginAdded  RuleOrigin = "added"  // the plan lists others, so this one never rolls back without people
 )
 
