@@ -12,6 +12,8 @@ const (
 	NoteTopicEntriesLost   NoteTopic = "entries-lost"   // the lane may have lost some
 	NoteTopicDamageCleared NoteTopic = "damage-cleared" // a person has checked it since
 	NoteTopicStoreDamaged  NoteTopic = "store-damaged"  // in the budget's lane
+	NoteTopicLaneRestored  NoteTopic = "lane-restored"  // it lacks whatever came after the backup
+	NoteTopicStoreRestored NoteTopic = "store-restored" // in the budget's lane
 )
 
 // Summary returns a note that can stand in for all entries of the lane. An open watch ends in it.
@@ -65,9 +67,12 @@ func applyLossNoteToLane(l *Lane, e Entry) {
 	switch e.NoteTopic {
 	case NoteTopicEntriesLost:
 		l.DamageReason, l.WasDamageReported = cmp.Or(e.Text, "The journal has lost entries."), true
+	case NoteTopicLaneRestored:
+		applyRestoreNote(l, e)
 	case NoteTopicDamageCleared:
 		doubt := l.Ledger.doubtAfterDamage()
 		l.Ledger.DamagedEntrySeq, l.DamageReason, l.WasDamageReported = 0, "", false
+		l.Ledger.RestoredAt = time.Time{}
 		newOpenWatchApplier(func(w *Watch, _ Entry) {
 			if w.RollbackTarget.DoubtReason == doubt {
 				w.RollbackTarget.DoubtReason = ""

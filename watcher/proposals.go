@@ -58,6 +58,8 @@ func (l Lane) NextProposalStep(p Proposal, guards ActiveSafetyGuards) (actions.G
 	switch {
 	case guards.DisarmedReason != "":
 		r.NeedsPeople = "rollbacks are disarmed"
+	case !l.Ledger.RestoredAt.IsZero() && p.IntentSeq < l.Ledger.DamagedEntrySeq:
+		r.NeedsPeople = "Bakewatch was restored from a backup"
 	case l.Ledger.LastKnownLiveVersion() != target && !l.OpenWatch.awaitsMergeOf(p.WatchSeq):
 		r.NeedsPeople = target + " isn't known to be live"
 	}

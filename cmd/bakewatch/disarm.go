@@ -68,7 +68,7 @@ func newArmRollbacksCommand(p *cliProgram) *cobra.Command {
 		Long: `Allow rollbacks again. You must be in one of the daemon's arm_groups. Use the same --service or
 --local as for "bakewatch disarm".
 
-After the journal has lost entries, Bakewatch asks before a rollback until a version has passed.
+After lost entries or a restore, Bakewatch asks before a rollback until a version has passed.
 --after-damage ends that too. First check that "bakewatch list" knows what is live, and announce
 every missing deployment that can't be undone.`,
 		Args: requireExactArguments(),
@@ -80,7 +80,7 @@ every missing deployment that can't be undone.`,
 		}),
 	}
 	a.addFlags(p, cmd)
-	cmd.Flags().BoolVar(&a.clearsDamage, "after-damage", false, "also trust what is left of a damaged journal")
+	cmd.Flags().BoolVar(&a.clearsDamage, "after-damage", false, "also trust what is left of a damaged or restored journal")
 	cmd.MarkFlagsMutuallyExclusive("after-damage", "local", "file")
 	return p.addConnectionFlags(cmd)
 }

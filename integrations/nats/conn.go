@@ -2,6 +2,7 @@ package nats
 
 import (
 	"context"
+	"time"
 
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
@@ -79,6 +80,11 @@ func (c *Conn) RecoverEmbeddedStoreAfterDiskErrors(ctx context.Context) error {
 // AcceptOlderFacts is for a restored store: a backup copies the facts first, while the journal grows.
 func (c *Conn) AcceptOlderFacts(ctx context.Context) error {
 	return c.link.Store().AcceptOlderFacts(ctx)
+}
+
+// MarkRestored makes the next active daemon page, and doubt the rollback targets that it knows from the backup.
+func (c *Conn) MarkRestored(ctx context.Context, backupAt time.Time) error {
+	return c.link.Store().MarkRestored(ctx, backupAt)
 }
 
 // Journal returns the journal of this connection.

@@ -39,6 +39,7 @@ func damageAtRandom(t *testing.T, fromSeed, seeds uint64) {
 			if seed%4 == 2 {
 				mustPage = s.damageOneFile(random) || mustPage
 			}
+			foreseen := s.verifyCopy()
 			s.start()
 			for _, service := range keptServices {
 				isDoubted := s.lanes[laneOf(service)].Ledger.DamagedEntrySeq != 0
@@ -50,8 +51,12 @@ func damageAtRandom(t *testing.T, fromSeed, seeds uint64) {
 			if _, err := s.keeper.ReadEntriesToRebuildLane(t.Context(), laneOf("shop")); err != nil {
 				t.Errorf("the daemon would load again: %v", err)
 			}
-			if pages, flaws := s.deliver(), s.verify(); pages == "" && (mustPage || len(flaws) > 0) {
+			pages, flaws := s.deliver(), s.verify()
+			if pages == "" && (mustPage || len(flaws) > 0) {
 				t.Errorf("no one was paged; flaws: %v", flaws)
+			}
+			if (pages == "") != (len(foreseen) == 0) {
+				t.Errorf("verify found %v, but the daemon paged %q", foreseen, pages)
 			}
 		}
 		running.Go(func() error { t.Run(fmt.Sprint("seed=", seed), damage); return nil })

@@ -131,12 +131,12 @@ func (s *keptStore) newPhone(deliver nats.DeliverEntryFunc) (*nats.EntryDispatch
 		nats.EntrySubscriber{Name: "phone", EntryKinds: watcher.AllEntryKinds(), DeliverEntry: deliver})
 }
 
-// deliver sends all messages that are due, and returns the pages about damage.
+// deliver sends all messages that are due, and returns the pages about the store.
 func (s *keptStore) deliver() (pages string) {
 	s.Helper()
 	heard, isLastHeard := make(chan string, 1000), make(chan bool, 1000)
 	phone, err := s.newPhone(func(_ context.Context, e watcher.Entry, history []watcher.Entry, _ int) error {
-		if m, to := messages.BuildMessageAboutLastEntry(history); m.Topic == "store-damaged" && slices.Contains(to, actions.AudiencePage) {
+		if m, to := messages.BuildMessageAboutLastEntry(history); strings.HasPrefix(m.Topic, "store-") && slices.Contains(to, actions.AudiencePage) {
 			heard <- strings.Join(m.Lines, " ")
 		}
 		if e.Seq == s.lastSeq {

@@ -22,7 +22,7 @@ func BuildMessageAboutLastEntry(entries []watcher.Entry) (actions.Message, []act
 	if last.ArmingChange != nil {
 		return newArmingMessage(last), chatAudienceOnly
 	}
-	if last.NoteTopic == watcher.NoteTopicStoreDamaged {
+	if last.NoteTopic == watcher.NoteTopicStoreDamaged || last.NoteTopic == watcher.NoteTopicStoreRestored {
 		return newStoreDamageMessage(last)
 	}
 	if last.Kind == watcher.EntryCandidatePrepared {
@@ -206,6 +206,7 @@ var levelAndAudiencesByNoteTopic = map[watcher.NoteTopic]struct {
 }{
 	watcher.NoteTopicNoPlan:                   {actions.LevelWarning, chatAudienceOnly},
 	watcher.NoteTopicStoreDamaged:             {actions.LevelUrgent, pageAndChatAudiences},
+	watcher.NoteTopicStoreRestored:            {actions.LevelUrgent, pageAndChatAudiences},
 	watcher.NoteTopicOutdatedEvent:            {actions.LevelInfo, chatAudienceOnly},
 	watcher.NoteTopicNewerDeploymentWaits:     {actions.LevelWarning, chatAudienceOnly},
 	watcher.NoteTopicNewerDeploymentCancelled: {actions.LevelInfo, chatAudienceOnly},

@@ -18,7 +18,10 @@ func newStoreDamageMessage(e watcher.Entry) (actions.Message, []actions.Audience
 	title, rest := SplitFirstSentence(e.Text)
 	effect, details := SplitFirstSentence(strings.Join(rest, " "))
 	next := "Check the disk of NATS. The daemon's log says what is damaged."
-	if len(e.DamagedServices) > 0 {
+	switch {
+	case e.NoteTopic == watcher.NoteTopicStoreRestored:
+		next = "To allow automatic rollbacks sooner, announce what bakewatch list lacks, and run: bakewatch arm --after-damage --service NAME"
+	case len(e.DamagedServices) > 0:
 		next = "Check the disk of NATS, and announce what bakewatch list lacks. Then, to allow automatic rollbacks sooner: bakewatch arm --after-damage --service NAME"
 	}
 	m.Title, m.Lines = title, append([]string{effect + ".", next}, details...)

@@ -18,7 +18,7 @@ type IntegrityViolation struct {
 	Description string       `json:"what"`
 	// IsUnreadable means that the entry can't be decoded. That alone doesn't show that it was changed.
 	IsUnreadable bool `json:"unreadable,omitempty"`
-	// IsLoss means that entries are missing, or that a file is damaged. For a file, Seq is 0.
+	// IsLoss means that entries are missing, or that another part of the store is damaged. Seq is 0 then.
 	IsLoss bool `json:"lost,omitempty"`
 }
 
@@ -63,6 +63,9 @@ func (j *Journal) Verify(ctx context.Context, each func(watcher.Entry)) (Verific
 	if len(v.Violations) == 0 && v.lastLossNoteSeq > 0 { // the oldest entries leave no gap
 		v.Violations = []IntegrityViolation{{Seq: v.lastLossNoteSeq, Description: "says that earlier entries were lost", IsLoss: true}}
 	}
+	if err == nil && len(v.Violations) == 0 { // no hash vouches for the last entry of a lane
+		err = v.addUnmatchedLanes(ctx, damage, j)
+	}
 	v.LaneCount = len(v.lastSeqAndHashByLane)
 	if err != nil {
 		return v.VerificationReport, fmt.Errorf("verify the journal: %w", err)
@@ -70,7 +73,18 @@ func (j *Journal) Verify(ctx context.Context, each func(watcher.Entry)) (Verific
 	return v.VerificationReport, nil
 }
 
-func (v *verifier) addDamage(d store.Damage) {
+func (v *verifier) addUnmatchedLanes(ctx context.Context, found store.Findings, j *Journal) error {
+	lanes, err := found.ListUnmatchedLanes(ctx, j)
+	for _, lane := range lanes {
+		v.Violations = append(v.Violations, IntegrityViolation{Lane: lane, Description: fmt.Sprintf("the last entries of %s are changed or missing", lane), IsLoss: true})
+	}
+	return err
+}
+
+func (v *verifier) addDamage(d store.Findings) {
+	for _, sentence := range d.OtherLosses {
+		v.Violations = append(v.Violations, IntegrityViolation{Description: sentence, IsLoss: true})
+	}
 	for _, file := range d.Files {
 		v.Violations = append(v.Violations, IntegrityViolation{Description: "the file " + file + " is damaged or missing", IsLoss: true})
 	}

@@ -4,13 +4,11 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"math"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
 
-	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/bakewatch/bakewatch/integrations/nats/internal/storefiles"
@@ -77,8 +75,8 @@ func (s Store) Inspect(ctx context.Context, r Record, depth uint64) (d Damage, e
 	if d.journal, err = journal.Info(ctx, jetstream.WithDeletedDetails(true)); err != nil {
 		return d, err
 	}
-	if c := d.journal.Cluster; d.journal.Config.Replicas > 1 && (c == nil || c.Leader == "") {
-		return d, errors.New("the journal has no leader") // a replica has answered, which may lag behind
+	if !hasLeader(d.journal) {
+		return d, errors.New("the journal has no leader")
 	}
 	state := d.journal.State
 	for _, seq := range state.Deleted {
@@ -159,9 +157,21 @@ func (s Store) readLastEntry(ctx context.Context) (*jetstream.RawStreamMsg, erro
 	return last, err
 }
 
+func (s Store) findAllConsumersAhead(ctx context.Context) ([]*jetstream.ConsumerInfo, error) {
+	ofJournal, err := s.findConsumersAhead(ctx, s.Journal)
+	if err != nil {
+		return nil, err
+	}
+	ofEvents, err := s.findConsumersAhead(ctx, s.Events)
+	return append(ofJournal, ofEvents...), err
+}
+
 // findConsumersAhead returns Bakewatch's consumers that are past the end of their stream. They would skip new messages.
 func (s Store) findConsumersAhead(ctx context.Context, name string) (ahead []*jetstream.ConsumerInfo, _ error) {
 	stream, err := s.JetStream.Stream(ctx, name)
+	if errors.Is(err, jetstream.ErrStreamNotFound) {
+		return nil, nil
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -186,20 +196,4 @@ func (c checked) after(d Damage) checked {
 	}
 	first := max(state.FirstSeq, 1)
 	return checked{FirstSeq: first, FirstAt: cmp.Or(state.FirstTime, c.FirstAt, d.journal.Created), Lost: c.Lost.with(d.Lost...).without(Spans{{1, first - 1}})}
-}
-
-// InspectAll reads the whole journal. It does without the record if the user may not read facts.
-func (s Store) InspectAll(ctx context.Context) (Damage, error) {
-	asking, cancel := context.WithTimeout(ctx, time.Second) // the server doesn't answer what it forbids
-	defer cancel()
-	if err := s.CheckFormat(asking); errors.Is(err, context.DeadlineExceeded) && errors.Is(s.JetStream.Conn().LastError(), nats.ErrPermissionViolation) {
-		damage, err := s.Inspect(ctx, Record{}, math.MaxUint64)
-		damage.Early = nil // only the record could tell them from expired ones
-		return damage, err
-	}
-	record, err := s.ReadRecord(ctx)
-	if err := cmp.Or(s.CheckFormat(ctx), err); err != nil {
-		return Damage{}, err
-	}
-	return s.Inspect(ctx, record, math.MaxUint64)
 }

@@ -105,7 +105,7 @@ func (k *Keeper) ReadEntriesToRebuildLane(ctx context.Context, id rules.LaneID) 
 func (k *Keeper) LoadEntriesToRebuildEachLane(ctx context.Context, fold func(rules.LaneID, []watcher.Entry) error) error {
 	k.reconnects.Store(k.countReconnects())
 	r := recovery{Keeper: k, fold: fold}
-	for _, step := range []func(context.Context) error{k.store.CheckFormat, r.inspect, r.fillLostEnd, r.resetConsumers, r.loadLanes, r.report, r.accept} {
+	for _, step := range []func(context.Context) error{k.store.CheckFormat, r.inspect, r.fillLostEnd, r.resetConsumers, r.loadLanes, r.reportDamage, r.reportRestore, r.accept} {
 		if err := step(ctx); err != nil {
 			return err
 		}
@@ -127,7 +127,7 @@ func (k *Keeper) Run(ctx context.Context) error {
 			changed = k.recorder.changed
 			continue
 		case <-changed:
-			err = k.Flush(ctx)
+			err = k.recorder.flush(ctx)
 			changed, paused = nil, time.After(flushPause)
 		case <-checks.C:
 			err = errors.Join(k.Flush(ctx), k.check(ctx, 0))
@@ -143,7 +143,9 @@ func (k *Keeper) Run(ctx context.Context) error {
 }
 
 // Flush brings the record up to date. Call it after the last entry.
-func (k *Keeper) Flush(ctx context.Context) error { return k.recorder.flush(ctx) }
+func (k *Keeper) Flush(ctx context.Context) error {
+	return errors.Join(k.recorder.flush(ctx), k.store.advanceEnds(ctx))
+}
 
 func (k *Keeper) countReconnects() uint64 { return k.store.JetStream.Conn().Stats().Reconnects }
 

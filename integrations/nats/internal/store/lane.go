@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 
 	"github.com/bakewatch/bakewatch/rules"
@@ -16,6 +17,30 @@ type storedLane struct {
 	entries []watcher.Entry
 	summary summaryHead // zero: it has none
 }
+
+// eachLane visits every lane that has entries or a summary.
+func eachLane(ctx context.Context, journal watcher.Journal, summaries map[rules.LaneID]summaryHead, visit func(storedLane) error) error {
+	unvisited := maps.Clone(summaries)
+	err := journal.LoadEntriesToRebuildEachLane(ctx, func(id rules.LaneID, entries []watcher.Entry) error {
+		delete(unvisited, id)
+		return visit(storedLane{id, entries, summaries[id]})
+	})
+	if err != nil {
+		return err
+	}
+	for id, head := range unvisited {
+		entries, err := journal.ReadEntriesToRebuildLane(ctx, id) // it may have some that don't say whose they are
+		if err == nil {
+			err = visit(storedLane{id, entries, head})
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func compareLanes(a, b rules.LaneID) int { return cmp.Compare(a.String(), b.String()) }
 
 // loss is what the journal has newly lost, of whichever lanes.
 type loss struct {
@@ -97,17 +122,24 @@ func (k *Keeper) mend(ctx context.Context, stored storedLane, found diagnosis, l
 		return stored.entries, nil
 	}
 	lane := watcher.RebuildLane(stored.id, stored.entries)
-	if found != whole && lane.SuspendedReason == "" {
-		next, err := k.planMending(ctx, stored, lane, found, lost)
+	if found == whole || lane.SuspendedReason != "" {
+		return k.appendAll(ctx, stored, lane, nil)
+	}
+	next, err := k.planMending(ctx, stored, lane, found, lost)
+	if err != nil {
+		return nil, err
+	}
+	return k.appendAll(ctx, stored, lane, next)
+}
+
+// appendAll also brings the lane's summary up to date, and returns all its entries.
+func (k *Keeper) appendAll(ctx context.Context, stored storedLane, lane watcher.Lane, next []watcher.Entry) ([]watcher.Entry, error) {
+	for _, e := range next {
+		written, err := k.append(ctx, stored, e)
 		if err != nil {
 			return nil, err
 		}
-		for _, e := range next {
-			if e, err = k.append(ctx, stored, e); err != nil {
-				return nil, err
-			}
-			lane, stored.entries = lane.WithEntryApplied(e), append(stored.entries, e)
-		}
+		lane, stored.entries = lane.WithEntryApplied(written), append(stored.entries, written)
 	}
 	k.recorder.add(&lane, stored.lastThatMatters())
 	return stored.entries, nil

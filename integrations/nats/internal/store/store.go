@@ -28,10 +28,12 @@ const PlaceholderSubject = "bakewatch.journal.lost"
 
 // All partitions share these facts.
 const (
-	formatSubject  = "bakewatch.fact.store.format"
-	endSubject     = "bakewatch.fact.store.end" // the last sequence; the summaries include all entries up to it
-	checkedSubject = "bakewatch.fact.store.checked"
-	summaryPrefix  = "bakewatch.fact.lane."
+	formatSubject   = "bakewatch.fact.store.format"
+	endSubject      = "bakewatch.fact.store.end" // the last sequence; the summaries include all entries up to it
+	checkedSubject  = "bakewatch.fact.store.checked"
+	reachedSubject  = "bakewatch.fact.store.reached"  // see streamEnds
+	restoredSubject = "bakewatch.fact.store.restored" // see restoreMark
+	summaryPrefix   = "bakewatch.fact.lane."
 )
 
 // checked is the journal as it was when people last knew all about it.

@@ -49,6 +49,9 @@ func summarySubject(id rules.LaneID) string {
 
 func (s Store) listSummaries(ctx context.Context) (map[rules.LaneID]summaryHead, error) {
 	facts, err := s.JetStream.Stream(ctx, s.Facts)
+	if errors.Is(err, jetstream.ErrStreamNotFound) {
+		return map[rules.LaneID]summaryHead{}, nil
+	}
 	if err != nil {
 		return nil, err
 	}

@@ -1,7 +1,6 @@
 package storefiles
 
 import (
-	"bytes"
 	"encoding/binary"
 	"encoding/hex"
 	"encoding/json"
@@ -46,7 +45,7 @@ func (m *mender) settleAfterKill(stream string, wasStarting bool) {
 }
 
 func (m *mender) dropUnfinishedRecord(stream string, number int) {
-	name, indexed := blockName(stream, number), lastIndexedSeq(m.read(stream+"/msgs/index.db"), stream)
+	name, indexed := blockName(stream, number), m.readIndex(stream).lastSeq
 	block := m.read(name)
 	if end := finishedSize(block, newBlockChecksum(stream, number), indexed); end < len(block) && m.err == nil {
 		m.err = os.Truncate(filepath.Join(m.dir, streamsFolder, name), int64(end))
@@ -87,18 +86,4 @@ func finishedSize(block []byte, sum hash.Hash64, indexed uint64) int {
 		return len(block)
 	}
 	return len(block) - len(rest)
-}
-
-// lastIndexedSeq returns 0 unless the index is intact. After two bytes of version, that has the numbers of messages and
-// bytes, the first sequence and its time, and the last sequence.
-func lastIndexedSeq(index []byte, stream string) (seq uint64) {
-	end := len(index) - checksumSize
-	if end < 2 || !bytes.Equal(checksumOf(index[:end], stream), index[end:]) {
-		return 0
-	}
-	fields := bytes.NewReader(index[2:end])
-	for range 5 {
-		seq, _ = binary.ReadUvarint(fields)
-	}
-	return seq
 }

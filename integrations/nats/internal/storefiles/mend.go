@@ -19,6 +19,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/bakewatch/bakewatch/integrations/nats/internal/wire"
 )
 
 const (
@@ -37,6 +39,9 @@ func Mend(dir string, wasRunning bool) error {
 			m.settleAfterKill(stream, wasStarting)
 		}
 		blocks := m.list(stream + "/msgs/*.blk")
+		if stream != wire.JournalStream && !wasStarting { // the journal deletes nothing, so every gap shows
+			m.compareWithIndex(stream, wasRunning)
+		}
 		m.mendBlocks(stream, blocks)
 		if len(blocks) == 0 && len(m.read(stream+"/meta.sum")) > 0 {
 			m.keep(stream + "/msgs/all.blk")

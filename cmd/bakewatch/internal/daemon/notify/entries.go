@@ -179,7 +179,7 @@ func notificationChannelsOfWatch(now *settings.Snapshot, history []watcher.Entry
 	if len(history) == 1 && history[0].ArmingChange != nil {
 		return messages.ChannelsForArmingChange(*history[0].ArmingChange, now.DaemonConfig.ChannelsForMessagesWithoutPlan, now.PlansInForce)
 	}
-	if len(history) == 1 && history[0].NoteTopic == watcher.NoteTopicStoreDamaged {
+	if len(history) == 1 && (history[0].NoteTopic == watcher.NoteTopicStoreDamaged || history[0].NoteTopic == watcher.NoteTopicStoreRestored) {
 		return messages.ChannelsForStoreDamage(history[0].DamagedServices, now.DaemonConfig.ChannelsForMessagesWithoutPlan, now.PlansInForce)
 	}
 	plan := messages.PlanFromEntries(history)
