@@ -43,7 +43,7 @@ func (e *executor) Rollback(ctx context.Context, key string) error {
 	if err := ctx.Err(); err != nil {
 		return actions.MarkErrorSafeToRetry(fmt.Errorf("couldn't start %s: %w", e.options.RollbackCommand[0], err))
 	}
-	lock, err := e.waitAndTakeLockOfSameRollback(ctx, key)
+	locks, err := e.takeLocks(ctx, key)
 	if err != nil {
 		return actions.MarkErrorOutcomeUnknown(fmt.Errorf("couldn't start %s: %w", e.options.RollbackCommand[0], err))
 	}
@@ -52,8 +52,8 @@ func (e *executor) Rollback(ctx context.Context, key string) error {
 		ctx, cancel = withoutCancelWhenDaemonStops(ctx)
 		defer cancel()
 	}
-	ended, err := e.runCommand(ctx, commandSpec{argv: e.options.RollbackCommand, idempotencyKey: key, terminationGracePeriod: time.Duration(e.options.TerminationGracePeriod), inheritedLockFile: lock})
-	releaseLock(lock, ended.hasUnkillableProcesses)
+	ended, err := e.runCommand(ctx, commandSpec{argv: e.options.RollbackCommand, idempotencyKey: key, terminationGracePeriod: time.Duration(e.options.TerminationGracePeriod), inheritedLocks: locks})
+	releaseLocks(locks, ended.hasUnkillableProcesses)
 	if err != nil {
 		return classifyStartError(e.options.RollbackCommand[0], err)
 	}

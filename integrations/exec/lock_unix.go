@@ -39,9 +39,6 @@ func isLockFileStillAtPath(file *os.File) bool {
 // releaseLock removes the lock's file, so that background processes that still have it open block no
 // one. Processes that couldn't be stopped keep the lock.
 func releaseLock(lock *os.File, hasRemainingProcesses bool) {
-	if lock == nil {
-		return
-	}
 	if !hasRemainingProcesses {
 		_ = os.Remove(lock.Name())
 	}

@@ -175,6 +175,7 @@ type executorFactory struct {
 	inheritedEnv    map[string]outbound.Secret // by name
 	secretsToRedact []outbound.Secret
 	log             *slog.Logger
+	lockDir         string // may be empty
 
 	liveVersionTimeout time.Duration
 }

@@ -27,7 +27,7 @@ type commandSpec struct {
 	idempotencyKey         string
 	stdout                 io.Writer // nil adds it to the result's output, in order with stderr
 	terminationGracePeriod time.Duration
-	inheritedLockFile      *os.File // may be nil
+	inheritedLocks         []*os.File
 }
 
 type commandResult struct {
@@ -63,8 +63,8 @@ func (e *executor) runCommand(ctx context.Context, c commandSpec) (commandResult
 	if err := cmd.Start(); err != nil {
 		return commandResult{}, err
 	}
-	if c.inheritedLockFile != nil {
-		_ = c.inheritedLockFile.Close() // now only the command's processes hold the lock
+	for _, lock := range c.inheritedLocks {
+		_ = lock.Close() // now only the command's processes hold the lock
 	}
 	waitErr := cmd.Wait()
 	if ended.wasStopped = !stoppedAt.IsZero(); ended.wasStopped { // its children may have ignored SIGTERM
@@ -98,9 +98,7 @@ func (e *executor) newCommand(ctx context.Context, c commandSpec, output io.Writ
 	if c.stdout != nil {
 		cmd.Stdout = c.stdout
 	}
-	if c.inheritedLockFile != nil {
-		cmd.ExtraFiles = []*os.File{c.inheritedLockFile}
-	}
+	cmd.ExtraFiles = c.inheritedLocks
 	cmd.WaitDelay = c.terminationGracePeriod
 	configureOwnProcessGroup(cmd)
 	return cmd, nil
