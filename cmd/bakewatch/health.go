@@ -24,8 +24,8 @@ func newHealthCommand(p *cliProgram) *cobra.Command {
 		Long: `Check over HTTP that the daemon on this machine runs. Exits 0 if it does, otherwise 1. A daemon that
 asks for a password or a certificate counts as running.
 
-With --ready, the daemon must also be connected to NATS, have no damaged lane and not be stopping.
-A standby is ready.`,
+With --ready, its API must also answer, its store must be there, and no lane may be damaged.
+A standby is ready while the active replica answers.`,
 		Args: requireExactArguments(),
 		RunE: p.toCobraRunFunc(func(cmd *cobra.Command, _ []string) error {
 			if file != "" {

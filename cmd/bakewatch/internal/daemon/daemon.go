@@ -123,10 +123,10 @@ func (d *Daemon) wire() {
 	d.intake = &intake.Receiver{Inventory: cluster.NewInventory(d.clock.Now, log), Settings: d.settings, Partition: d.partition, Conn: conn, Facts: facts, Clock: d.clock, Metrics: d.metrics, Log: log, UnverifiedLetters: rate.NewLimiter(1, 100)}
 	d.intake.Deriver = &derive.Deriver{Catalog: d.cfg.ComponentCatalog, Store: facts, Now: d.clock.Now, Log: log}
 	d.sender = &notify.Sender{Settings: d.settings, Partition: d.partition, Conn: conn, Journal: d.journal, LinkSigner: d.identities.newLinkSigner, Clock: d.clock, Metrics: d.metrics, Log: log}
-	d.holds = &holds.Keeper{Facts: facts, Journal: d.journal, Partition: d.partition.Name, FindExecutor: d.settings.FindExecutor, Send: d.sender.SendToChats, Log: log}
+	d.holds = &holds.Keeper{Facts: facts, Journal: d.journal, Partition: d.partition.Name, FindExecutor: d.findExecutor, Send: d.sender.SendToChats, Log: log}
 	d.onCallTracker = oncall.New(d.settings, d.metrics.FailingSchedules, log)
 	d.clockFollower = &clock.Follower{Clock: d.clock, Jump: d.role.stepClock, Log: log}
-	d.health = &health{settings: d.settings, natsConn: conn, journal: d.journal, partition: d.partition, role: d.role, failingSources: &d.intake.FailingSources}
+	d.health = &health{settings: d.settings, natsConn: conn, store: d.newStoreMonitor(), journal: d.journal, partition: d.partition, role: d.role, failingSources: &d.intake.FailingSources}
 	d.health.registerStateGauges(d.metrics.Registry)
 }
 
@@ -228,7 +228,7 @@ func (d *Daemon) Run(ctx context.Context) error {
 
 	beside := newTaskGroup(serving)
 	beside.startTask("HTTP", d.webServer.Run)
-	beside.startTask("NATS", d.natsConn.RecoverEmbeddedStoreAfterDiskErrors)
+	beside.startTask("NATS", d.health.watchStore)
 	beside.startTask("problems", func(ctx context.Context) error { return d.sender.ReportProblems(ctx, d.health.findJournalProblems) })
 	beside.startTask("plans", d.loader.Watcher.Run)
 	beside.startTask("workloads", d.intake.Deriver.Run)

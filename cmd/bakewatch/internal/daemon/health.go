@@ -14,6 +14,7 @@ import (
 	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/daemon/notify"
 	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/daemon/partition"
 	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/daemon/settings"
+	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/presence"
 	"github.com/bakewatch/bakewatch/configs"
 	"github.com/bakewatch/bakewatch/integrations/nats"
 	"github.com/bakewatch/bakewatch/rules"
@@ -31,6 +32,7 @@ const (
 type health struct {
 	settings       *settings.Current
 	natsConn       *nats.Conn
+	store          *presence.Monitor
 	journal        *nats.Journal
 	partition      *partition.Member
 	role           *role
@@ -57,7 +59,10 @@ func (h *health) listLaneDamages() (damages []error) {
 func (h *health) findJournalProblems() (problems map[notify.ProblemKey]notify.Problem, knowsLanes bool) {
 	config := h.settings.Load().LoadedConfig
 	problems = map[notify.ProblemKey]notify.Problem{}
-	if err := h.natsConn.CheckReady(); err != nil {
+	if err := h.store.Check(); err != nil {
+		p := h.newLostStoreProblem(err)
+		problems[notify.ProblemKey{Topic: p.Message.Topic}] = p
+	} else if err := h.natsConn.CheckReady(); err != nil {
 		p := notify.Problem{Channels: config.DaemonConfig.ChannelsForMessagesWithoutPlan, Delay: externalNATSPageDelay}
 		next := "It continues by itself when NATS is back."
 		if h.settings.AtStart.NATS.IsEmbedded() {
@@ -171,7 +176,10 @@ func (h *health) checkReady() error {
 	if h.isStopping.Load() {
 		return errors.New("stopping")
 	}
-	return errors.Join(append(h.listLaneDamages(), h.natsConn.CheckReady())...)
+	if err := errors.Join(append(h.listLaneDamages(), h.store.Check(), h.natsConn.CheckReady())...); err != nil {
+		return err
+	}
+	return h.role.checkAPIAnswers(h.partition.Name)
 }
 
 // registerStateGauges adds the gauges that are read from the daemon at every scrape.
@@ -180,7 +188,7 @@ func (h *health) registerStateGauges(r prometheus.Registerer) {
 		promauto.With(r).NewGaugeFunc(prometheus.GaugeOpts{Name: name, Help: help}, func() float64 { return float64(read()) })
 	}
 	gauge("bakewatch_active", "1 if this replica is the leader, 0 if it is a standby or can't write to its store.", func() int {
-		if h.role.isActive.Load() && h.natsConn.CheckEmbeddedStore() == nil {
+		if h.role.isActive.Load() && h.natsConn.CheckEmbeddedStore() == nil && h.store.Check() == nil {
 			return 1
 		}
 		return 0

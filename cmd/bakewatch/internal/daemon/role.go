@@ -42,6 +42,27 @@ func (r *role) ownerIfActiveReplica(ctx context.Context) (*loop.Owner, error) {
 	return nil, fmt.Errorf("%w: ask %s", watcher.ErrNotActive, holder.Holder)
 }
 
+// apiCheckTimeout is shorter than that of bakewatch health.
+const apiCheckTimeout = 2 * time.Second
+
+// checkAPIAnswers asks the leader, if that is another replica. Its lease alone would outlast it.
+func (r *role) checkAPIAnswers(partition string) error {
+	if r.owner.Load() != nil {
+		return nil
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), apiCheckTimeout)
+	defer cancel()
+	subject := "bakewatch.api.about"
+	if partition != "" {
+		subject = "bakewatch.api." + partition + ".about"
+	}
+	_, err := r.natsConn.RawConn().RequestWithContext(ctx, subject, []byte("{}"))
+	if err != nil || r.isActive.Load() { // a new leader answers over NATS before it does over HTTP
+		return errors.New("the API doesn't answer yet: no replica has the lease and has read the journal")
+	}
+	return nil
+}
+
 // recordUnprovenVote records a vote of an unidentified person. Only the leader can write it.
 func (r *role) recordUnprovenVote(ctx context.Context, ref watcher.WatchRef, answer watcher.UnprovenVote) error {
 	owner := r.owner.Load()
