@@ -1,14 +1,20 @@
 package main
 
 import (
+	"context"
 	"errors"
 	"fmt"
+	"os"
 	"time"
 
 	"github.com/spf13/cobra"
 
 	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/backup"
+	"github.com/bakewatch/bakewatch/internal/printable"
 )
+
+// pipedBackup in place of a file's name means standard input or output.
+const pipedBackup = "-"
 
 func newBackupCommand(p *cliProgram) *cobra.Command {
 	return p.addConnectionFlags(&cobra.Command{
@@ -16,6 +22,9 @@ func newBackupCommand(p *cliProgram) *cobra.Command {
 		Short: "Save the journal, disarms, holds, keys and events in a new file",
 		Long: `Save the journal, disarms, holds, keys and events of all partitions in a new file, and check that it can be
 restored. The daemon may be running. Keep the file secret, because it has the keys of links and logins.
+
+If FILE is -, the backup goes to standard output, and the report to standard error. It then works in $TMPDIR,
+or in the store if it can't write there.
 
 If the store is damaged, it saves what is left and exits 1.
 
@@ -28,27 +37,44 @@ files of other machines. With --nats, it has no disarm file.`,
 			if err != nil {
 				return err
 			}
-			report, err := backup.Save(cmd.Context(), store, args[0], p.now())
+			report, err := p.saveBackup(cmd.Context(), store, args[0])
 			if err != nil {
 				return err
 			}
-			return p.printBackupReport(report, "Saved "+args[0]+". Keep it secret, because it has the keys of links and logins.",
+			saved, reporter := args[0], *p
+			if saved == pipedBackup {
+				saved, reporter.stdout = "the backup", p.stderr
+			}
+			return reporter.printBackupReport(report, "Saved "+saved+". Keep it secret, because it has the keys of links and logins.",
 				withErrorHint(errors.New("the store is damaged, and the backup has only what is left"), "keep your earlier backups"))
 		}),
 	})
 }
 
-const adviceAfterRestore = `Restored the backup of %s. Bakewatch knows nothing of what happened since.
-If anything was deployed since then, it could roll back past an irreversible version. In that case:
-  1. Before you start the daemon, run: bakewatch disarm --local --reason restored
-  2. Start it, and announce those deployments again, oldest first, with --reversible false where that applies.
-  3. Repeat later orders to disarm, check bakewatch list, and run: bakewatch arm --local`
+func (p *cliProgram) saveBackup(ctx context.Context, from backup.Store, name string) (backup.Report, error) {
+	if name != pipedBackup {
+		return backup.Save(ctx, from, name, p.now())
+	}
+	if isTerminal(p.stdout) {
+		return backup.Report{}, newUsageError("a terminal would garble the backup; add >FILE, and leave out -t with docker or kubectl")
+	}
+	return backup.SaveTo(ctx, from, printable.Unwrap(p.stdout), p.now())
+}
+
+const adviceAfterRestore = `Restored the backup of %s. You can start the daemon.
+It may have missed deployments that can't be undone, so it pages once, and rollbacks of a service need a person until
+its next version passes. Repeat later disarms and rejections. To allow automatic rollbacks sooner:
+  1. Announce what bakewatch list lacks, oldest first, with --reversible false where that applies.
+  2. Run: bakewatch arm --after-damage --service NAME`
 
 func newRestoreCommand(p *cliProgram) *cobra.Command {
 	return p.addConnectionFlags(&cobra.Command{
 		Use:   "restore FILE",
 		Short: "Restore a backup to an empty store or NATS",
 		Long: `Restore a backup to an empty store or NATS, of either kind. Stop all daemons first. It never overwrites data.
+If FILE is -, it reads standard input.
+
+Afterwards, rollbacks of a service need a person until its next version passes.
 
 If the backup is of a damaged store, it restores what is left and exits 1.
 
@@ -60,14 +86,31 @@ streams that it made there. The numbers of later watches and messages are used a
 			if err != nil {
 				return err
 			}
-			report, err := backup.Restore(cmd.Context(), args[0], store)
+			report, err := p.restoreBackup(cmd.Context(), args[0], store)
 			if err != nil {
 				return err
 			}
 			return p.printBackupReport(report, fmt.Sprintf(adviceAfterRestore, report.At.Format(time.DateTime+" MST")),
-				withErrorHint(errors.New("the backup is restored, but its store was damaged"), "follow the steps above in any case, or use an earlier backup"))
+				withErrorHint(errors.New("the backup is restored, but its store was damaged"), `use an earlier backup, or check "bakewatch list" and end any disarm with "bakewatch arm --local"`))
 		}),
 	})
+}
+
+func (p *cliProgram) restoreBackup(ctx context.Context, name string, to backup.Store) (backup.Report, error) {
+	if name != pipedBackup {
+		return backup.Restore(ctx, name, to)
+	}
+	if err := p.checkBackupIsPiped(); err != nil {
+		return backup.Report{}, err
+	}
+	return backup.RestoreFrom(ctx, p.stdin, to)
+}
+
+func (p *cliProgram) checkBackupIsPiped() error {
+	if file, isFile := p.stdin.(*os.File); isFile && isTerminal(file) {
+		return newUsageError("a backup can't come from a terminal; add <FILE, and leave out -t with docker or kubectl")
+	}
+	return nil
 }
 
 func (p *cliProgram) findStore() (backup.Store, error) {

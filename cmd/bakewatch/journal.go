@@ -29,6 +29,9 @@ func newVerifyJournalCommand(p *cliProgram) *cobra.Command {
 --authority, also check that the plan allowed every rollback: votes, deadlines and budgets.
 
 It reads a backup, or a stopped or copied store, by itself and without changing it. That needs room in $TMPDIR.
+If BACKUP is -, it reads standard input.
+
+It also finds lost facts, events and dead letters, as the daemon does, if your NATS user may read them.
 
 Exits 1 if something is wrong.`,
 		Args: cobra.MaximumNArgs(1),
@@ -58,6 +61,12 @@ Exits 1 if something is wrong.`,
 
 // verifyJournal asks a daemon only if it runs in the very store that is named, or has an external NATS.
 func (p *cliProgram) verifyJournal(ctx context.Context, args []string, each func(watcher.Entry)) (found backup.Report, _ error) {
+	if slices.Contains(args, pipedBackup) {
+		if err := p.checkBackupIsPiped(); err != nil {
+			return found, err
+		}
+		return backup.VerifyFrom(ctx, p.stdin, each)
+	}
 	if len(args) > 0 {
 		if _, err := os.Stat(args[0]); err != nil {
 			return found, err

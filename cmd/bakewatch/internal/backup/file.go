@@ -23,11 +23,12 @@ import (
 
 // A file is its first line, the snapshots, the manifest, the manifest's size in 8 bytes, and the SHA-256 of all that.
 const (
-	firstLine       = "Bakewatch backup, format %d\n"
-	format          = 1
-	trailerSize     = 8 + sha256.Size
-	maxManifestSize = 16 << 20
-	maxFileSize     = 1 << 40
+	firstLine        = "Bakewatch backup, format %d\n"
+	format           = 1
+	trailerSize      = 8 + sha256.Size
+	maxFirstLineSize = 64
+	maxManifestSize  = 16 << 20
+	maxFileSize      = 1 << 40
 )
 
 // streamNames end with the journal, so that it has every event that counts as handled, and every entry that a fact names.
@@ -87,13 +88,20 @@ func withFile(name string, use func(manifest) error) error {
 	return use(m)
 }
 
-func readFile(file io.ReaderAt, size int64) (m manifest, _ error) {
+func checkFirstLine(head io.Reader) error {
 	var found int
-	if _, err := fmt.Fscanf(io.NewSectionReader(file, 0, 64), firstLine, &found); err != nil {
-		return m, errors.New("this isn't a file from bakewatch backup; if it is compressed or encrypted, unpack it first")
+	if _, err := fmt.Fscanf(head, firstLine, &found); err != nil {
+		return errors.New("this isn't a file from bakewatch backup; if it is compressed or encrypted, unpack it first")
 	}
 	if found != format {
-		return m, fmt.Errorf("the backup has format %d, and this version knows only format %d; use the version that wrote it", found, format)
+		return fmt.Errorf("the backup has format %d, and this version knows only format %d; use the version that wrote it", found, format)
+	}
+	return nil
+}
+
+func readFile(file io.ReaderAt, size int64) (m manifest, _ error) {
+	if err := checkFirstLine(io.NewSectionReader(file, 0, maxFirstLineSize)); err != nil {
+		return m, err
 	}
 	start, end := int64(len(fmt.Sprintf(firstLine, format))), size-trailerSize
 	if end < start {

@@ -20,16 +20,18 @@ import (
 
 // Restore fills a store that has no journal and no facts. After an error, it removes what it has made.
 func Restore(ctx context.Context, name string, to Store) (r Report, err error) {
-	err = withFile(name, func(m manifest) error {
-		if len(m.Damage) > 0 && m.DisarmFile == nil { // the daemon may not see this damage for itself
-			m.DisarmFile = new("restored from a damaged store")
-		}
-		if !to.NATS.IsEmbedded() {
-			return m.withDisarmFile(to.DisarmFile, func() error { return r.restoreStreams(ctx, m, to.NATS, nil) })
-		}
-		return r.restoreFolder(ctx, m, to)
-	})
+	err = withFile(name, func(m manifest) error { return r.restore(ctx, m, to) })
 	return r, err
+}
+
+func (r *Report) restore(ctx context.Context, m manifest, to Store) error {
+	if len(m.Damage) > 0 && m.DisarmFile == nil { // the daemon may not see this damage for itself
+		m.DisarmFile = new("restored from a damaged store")
+	}
+	if !to.NATS.IsEmbedded() {
+		return m.withDisarmFile(to.DisarmFile, func() error { return r.restoreStreams(ctx, m, to.NATS, nil) })
+	}
+	return r.restoreFolder(ctx, m, to)
 }
 
 func (r *Report) restoreFolder(ctx context.Context, m manifest, to Store) error {
@@ -41,6 +43,11 @@ func (r *Report) restoreFolder(ctx context.Context, m manifest, to Store) error 
 	if _, err := os.Lstat(data); err == nil {
 		return fmt.Errorf("store %s has data, which restore never overwrites; stop the daemon and move the store away", dir)
 	}
+	unlock, err := nats.LockStoreToRead(dir) // a daemon may still run on files that were deleted
+	if err != nil {
+		return err
+	}
+	defer unlock()
 	return withScratch(dir, func(scratch nats.Config) error {
 		if err := r.restoreStreams(ctx, m, scratch, nil); err != nil {
 			return err
@@ -74,11 +81,11 @@ func (r *Report) restoreStreams(ctx context.Context, m manifest, cfg nats.Config
 			return err
 		}
 		created, err := r.uploadAll(ctx, m, conn, cfg)
+		if err == nil && len(m.Damage) == 0 {
+			err = conn.AcceptOlderFacts(ctx)
+		}
 		if err == nil {
 			err = r.verify(ctx, conn, m.Damage, each)
-		}
-		if err == nil && len(r.Violations) == 0 {
-			err = conn.AcceptOlderFacts(ctx)
 		}
 		if err == nil {
 			return nil
@@ -162,7 +169,8 @@ func (s snapshot) adaptTo(cfg nats.Config) error {
 	return nil
 }
 
-// completeFacts adds the late facts and ends all leases. That of an embedded NATS would last for days.
+// completeFacts adds the late facts and the mark of a restore, so that the journal is never there without it.
+// It ends all leases, because that of an embedded NATS would last for days.
 func (m *manifest) completeFacts(ctx context.Context, conn *nats.Conn) error {
 	for _, fact := range m.LateFacts {
 		if !strings.HasPrefix(fact.Subject, factPrefix) {
@@ -171,6 +179,9 @@ func (m *manifest) completeFacts(ctx context.Context, conn *nats.Conn) error {
 		if _, err := conn.JetStream().PublishMsg(ctx, &client.Msg{Subject: fact.Subject, Header: fact.Header, Data: fact.Data}); err != nil {
 			return err
 		}
+	}
+	if err := conn.MarkRestored(ctx, m.At); err != nil {
+		return err
 	}
 	facts, err := conn.FactStore(ctx)
 	if err != nil {

@@ -26,12 +26,17 @@ func Save(ctx context.Context, from Store, name string, now time.Time) (r Report
 	if _, err := os.Lstat(name); err == nil {
 		return r, fmt.Errorf("%s exists, and a backup never replaces a file; choose another name", name)
 	}
+	return withDraft(ctx, from, filepath.Dir(name), now, func(draft string) error { return moveIntoPlace(draft, name) })
+}
+
+// withDraft passes on a temporary backup that has stood a trial restore.
+func withDraft(ctx context.Context, from Store, scratchParent string, now time.Time, use func(draft string) error) (r Report, err error) {
 	m := manifest{At: now.UTC().Truncate(time.Second)}
 	if !isMissing(from.DisarmFile) {
 		text, _ := userfile.ReadText(from.DisarmFile, 1<<20) // it disarms even if it can't be read
 		m.DisarmFile = new(string(text))
 	}
-	err = withScratch(filepath.Dir(name), func(scratch nats.Config) error {
+	err = withScratch(scratchParent, func(scratch nats.Config) error {
 		draft := filepath.Join(scratch.StoreDir, "backup")
 		err := createFile(draft, func(file io.Writer) error {
 			return writeFile(file, func(to io.Writer) (manifest, error) {
@@ -45,7 +50,7 @@ func Save(ctx context.Context, from Store, name string, now time.Time) (r Report
 		if err := r.verifyFile(ctx, draft, scratch, nil); err != nil {
 			return fmt.Errorf("try the backup: %w", err)
 		}
-		return moveIntoPlace(draft, name)
+		return use(draft)
 	})
 	return r, err
 }

@@ -1,10 +1,13 @@
 package backup
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"slices"
 	"time"
 
+	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/presence"
 	"github.com/bakewatch/bakewatch/integrations/nats"
 	"github.com/bakewatch/bakewatch/watcher"
 )
@@ -23,6 +26,9 @@ func VerifyStore(ctx context.Context, dir string, each func(watcher.Entry)) (r R
 	err = withCopy(ctx, dir, "", func(conn *nats.Conn, damage []nats.IntegrityViolation) error {
 		return r.verify(ctx, conn, damage, each)
 	})
+	if _, isRunning := errors.AsType[*nats.StoreLockedError](err); isRunning {
+		return r, cmp.Or(presence.CheckFiles(dir), err) // the daemon would still answer from memory
+	}
 	return r, err
 }
 
@@ -42,6 +48,7 @@ func (r *Report) verify(ctx context.Context, conn *nats.Conn, known []nats.Integ
 		return err
 	}
 	r.JournalVerificationReport, err = journal.Verify(ctx, each)
-	r.Violations = slices.Concat(known, r.Violations)
+	isKnown := func(v nats.IntegrityViolation) bool { return slices.Contains(known, v) }
+	r.Violations = slices.Concat(known, slices.DeleteFunc(r.Violations, isKnown))
 	return err
 }
