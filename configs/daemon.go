@@ -58,6 +58,7 @@ type DaemonConfig struct {
 	Calendars                   map[string]rules.Calendar         `toml:"-"`
 	PowerLimitPolicies          []rules.PowerLimitPolicy          `toml:"-"`
 
+	source                 *strict.TOMLFile
 	instrumentationPresets map[string]instrumentationPreset
 	planOverrides          []planOverride
 	templates              map[string]strict.Table

@@ -234,11 +234,9 @@ func unusableLastGoodPlanReason(d *DaemonConfig, c ComponentCatalog, p rules.Pla
 	if _, known := d.PrometheusServers[p.PrometheusName]; !known && p.PrometheusName != "" {
 		return fmt.Sprintf("there is no [prometheus.%s]", p.PrometheusName)
 	}
-	for _, r := range p.Rollbacks {
-		for _, executor := range []string{r.ExecutorName, r.ExecutorNameIfRollbackImpossible} {
-			if _, known := d.Executors[executor]; !known && executor != "" {
-				return fmt.Sprintf("there is no [executor.%s]", executor)
-			}
+	for _, use := range d.listExecutorUses(p) {
+		if _, known := d.Executors[use.executor]; !known {
+			return fmt.Sprintf("there is no [executor.%s]", use.executor)
 		}
 	}
 	if _, reason := d.findReservedUse(p); reason != "" {

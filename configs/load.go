@@ -36,8 +36,17 @@ func ParseDaemonConfig(path string, text []byte, c ComponentCatalog) (*DaemonCon
 	return decodeDaemonConfig(file, c)
 }
 
+// Values returns the keys of a loaded file as they are written. Don't change them.
+func (d *DaemonConfig) Values() map[string]any { return d.source.RootTable().Values() }
+
+// WithValues is LoadDaemonConfig for the same file with other keys, such as those that a reload can apply.
+func (d *DaemonConfig) WithValues(values map[string]any, c ComponentCatalog) (*DaemonConfig, Problems) {
+	return decodeDaemonConfig(d.source.WithValues(values), c)
+}
+
 func decodeDaemonConfig(file *strict.TOMLFile, c ComponentCatalog) (*DaemonConfig, Problems) {
 	d := daemonConfigDefaults(file.FilePath)
+	d.source = file
 	root := file.RootTable()
 	root.Decode(d)
 	d.UnattendedRollbackBudgets.PerLane, d.UnattendedRollbackBudgets.AllLanes = nilIfUnlimitedBudget(d.UnattendedRollbackBudgets.PerLane), nilIfUnlimitedBudget(d.UnattendedRollbackBudgets.AllLanes)

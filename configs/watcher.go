@@ -34,6 +34,10 @@ type ConfigWatcher struct {
 	DebounceDelay time.Duration
 	// PollInterval is how often to read the files without a notification, for each 1,000 plans. Default: 1 minute.
 	PollInterval time.Duration
+	// Load reads the files. Default: LoadDaemonConfig and LoadPlansOrLastGoodAndStoreNew.
+	Load func(ctx context.Context, before LoadedConfig) LoadedConfig
+	// ShouldRetry reports whether unchanged files would load differently now, as when a secret has arrived. It may be nil.
+	ShouldRetry func() bool
 
 	reloadRequestsCh chan chan LoadedConfig
 }
@@ -48,6 +52,12 @@ func NewConfigWatcher(w ConfigWatcher) (*ConfigWatcher, error) {
 	}
 	if w.PollInterval <= 0 {
 		w.PollInterval = time.Minute
+	}
+	if w.Load == nil {
+		w.Load = w.loadConfigOrKeepPrevious
+	}
+	if w.ShouldRetry == nil {
+		w.ShouldRetry = func() bool { return false }
 	}
 	w.reloadRequestsCh = make(chan chan LoadedConfig)
 	return &w, nil
@@ -102,10 +112,11 @@ func (w *ConfigWatcher) Run(ctx context.Context) error {
 		case reply = <-w.reloadRequestsCh:
 		}
 		hash := w.hashConfigFiles(current.DaemonConfig)
-		if hash == loadedHash && reply == nil && !slices.ContainsFunc(current.hashedLoadTestFiles, hashedLoadTestFile.hasChanged) {
+		hasChanged := hash != loadedHash || slices.ContainsFunc(current.hashedLoadTestFiles, hashedLoadTestFile.hasChanged)
+		if reply == nil && !hasChanged && !w.ShouldRetry() {
 			continue
 		}
-		current = w.loadConfigOrKeepPrevious(ctx, current)
+		current = w.Load(ctx, current)
 		w.watchConfigFolders(fileEvents, current)
 		loadedHash = hash
 		poll.Reset(w.pollIntervalFor(current))

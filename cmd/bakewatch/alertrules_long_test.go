@@ -64,6 +64,7 @@ func listAlertScenarios(s daemonScrapes) []alertScenario {
 		{"first refused request", "BakewatchRequestsRefused", becomesOne(`bakewatch_requests_refused_total{method="link"}`), standby},
 		{"cluster is out of reach", "BakewatchSourceFailing", becomesOne(`bakewatch_source_problems{source="cluster"}`), standby},
 		{"schedule fails", "BakewatchScheduleFailing", becomesOne(`bakewatch_schedule_failing{schedule="pagerduty:P1"}`), standby},
+		{"restart needed", "BakewatchConfigNotApplied", becomesOne(`bakewatch_config_unapplied{name="http.listen",reason="restart"}`), standby},
 		{"broken plans", "BakewatchPlanBroken", keepsRising(`bakewatch_plans{state="stale"}`), standby},
 	}
 }

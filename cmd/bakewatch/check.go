@@ -135,7 +135,9 @@ func (c configCheckOptions) checkDaemonConfigFileAndPlans() (configCheckResult, 
 		return configCheckResult{problems: problems}, nil
 	}
 	plans, more := configs.LoadConfiguredPlans(daemon, c.newCatalogWithClusterCheck())
-	return configCheckResult{validPlans: plans, problems: append(problems, more...), plansByDaemonConfig: map[*configs.DaemonConfig][]rules.Plan{daemon: plans}}, nil
+	found := configCheckResult{validPlans: plans, problems: append(problems, more...), plansByDaemonConfig: map[*configs.DaemonConfig][]rules.Plan{daemon: plans}}
+	found.addClientFindings(daemon)
+	return found, nil
 }
 
 // groupPlansByDaemonConfigFile groups plans by their daemon's file, or "" without one.

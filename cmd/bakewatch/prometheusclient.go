@@ -3,7 +3,7 @@ package main
 import (
 	"fmt"
 
-	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/daemon"
+	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/daemon/clients"
 	"github.com/bakewatch/bakewatch/configs"
 	prom "github.com/bakewatch/bakewatch/integrations/prometheus"
 )
@@ -30,7 +30,7 @@ func openSampler(d *configs.DaemonConfig, adjustments ...func(*prom.Config)) (*p
 }
 
 func newCommandPrometheusConfig(d *configs.DaemonConfig, server configs.PrometheusServerConfig) (cfg prom.Config, err error) {
-	cfg = daemon.NewPrometheusConfig(server)
+	cfg = clients.NewPrometheusConfig(server)
 	if !server.IsEmbedded {
 		cfg.HTTPClientConfig, err = server.PrometheusClientConfig()
 		return cfg, err

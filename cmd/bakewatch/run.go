@@ -22,7 +22,7 @@ func newRunDaemonCommand(p *cliProgram) *cobra.Command {
 		Short: "Run the daemon",
 		Long: `Run the daemon. It watches announced deployments, and acts as the plans say.
 
-SIGHUP reloads the plans. SIGTERM stops the daemon within ten seconds. A second daemon on the same
+SIGHUP reloads its files. SIGTERM stops the daemon within ten seconds. A second daemon on the same
 NATS is a standby, and takes over if the first one stops.`,
 		Example: "  bakewatch run --config /etc/bakewatch/bakewatch.toml",
 		Args:    requireExactArguments(),
@@ -66,7 +66,7 @@ func (p *cliProgram) runDaemon(ctx context.Context, file, replica, pod string, l
 	}
 	defer logWhenStopping(ctx, log)()
 	log.Info("bakewatch is running", "http", d.HTTPAddress(), "cluster", cfg.ClusterName)
-	stop := startReloadingOnHangup(ctx, hangups, d, log)
+	stop := startReloadingOnHangup(ctx, hangups, d)
 	defer stop()
 	err = d.Run(ctx)
 	log.Info("bakewatch has stopped")
@@ -109,15 +109,13 @@ func replicaNameOrDefault(name string) string {
 	return fmt.Sprintf("%s-%d", host, os.Getpid())
 }
 
-func startReloadingOnHangup(ctx context.Context, hangups <-chan os.Signal, d *daemon.Daemon, log *slog.Logger) (stop func()) {
+func startReloadingOnHangup(ctx context.Context, hangups <-chan os.Signal, d *daemon.Daemon) (stop func()) {
 	done := make(chan struct{})
 	go func() {
 		for {
 			select {
 			case <-hangups:
-				if err := d.ReloadConfig(ctx); err != nil {
-					log.Error("the new configuration has errors, so parts of the old one stay in use", "err", err)
-				}
+				_ = d.ReloadConfig(ctx) // the daemon logs and reports what it didn't apply
 			case <-done:
 				return
 			}

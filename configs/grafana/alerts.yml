@@ -127,3 +127,11 @@ groups:
         annotations:
           summary: A plan's file has errors.
           description: Its last good version stays active. Run `bakewatch check` to see the errors.
+
+      - alert: BakewatchConfigNotApplied
+        expr: max by (job, name, reason) (bakewatch_config_unapplied{reason!="open-watch"}) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: Bakewatch hasn't applied {{ $labels.name }} as it is written.
+          description: It has an error or needs a restart. Search the daemon's log for "not applied as written".

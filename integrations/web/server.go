@@ -46,7 +46,7 @@ type Server struct {
 // NewListeningServer starts to listen. Run serves the requests.
 func NewListeningServer(ctx context.Context, cfg ServerConfig) (*Server, error) {
 	if cfg.WebConfigFile != "" {
-		if err := validateWebConfig(cfg.WebConfigFile); err != nil {
+		if _, err := CheckConfigFile(cfg.WebConfigFile); err != nil {
 			return nil, fmt.Errorf("web config file: %w", err)
 		}
 	}

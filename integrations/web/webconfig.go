@@ -3,7 +3,10 @@ package web
 import (
 	"cmp"
 	"errors"
+	"fmt"
 	"path/filepath"
+	"slices"
+	"strings"
 
 	toolkit "github.com/prometheus/exporter-toolkit/web"
 	"go.yaml.in/yaml/v2"
@@ -11,32 +14,33 @@ import (
 	"github.com/bakewatch/bakewatch/internal/userfile"
 )
 
-// validateWebConfig adds limits to the toolkit's checks, and names the encoding of certificates that it can't read.
-func validateWebConfig(file string) error {
+// CheckConfigFile reads a web config file as the server does at its start. It adds limits to the toolkit's checks, and
+// names the encoding of certificates that it can't read.
+func CheckConfigFile(file string) (usesTLS bool, err error) {
 	text, err := userfile.ReadText(file, userfile.MaxYAML)
 	if err != nil {
-		return err
+		return false, err
 	}
-	var config struct {
-		TLS struct {
-			Cert string `yaml:"cert_file"`
-			Key  string `yaml:"key_file"`
-			CA   string `yaml:"client_ca_file"`
-		} `yaml:"tls_server_config"`
-	}
+	var config toolkit.Config
 	_ = yaml.Unmarshal(text, &config) // the toolkit reports it
+	tls := &config.TLSConfig
+	tls.SetDirectory(filepath.Dir(file))
+	paths := slices.DeleteFunc([]string{tls.TLSCertPath, tls.TLSKeyPath, tls.ClientCAs}, func(path string) bool { return path == "" })
 	var encodingErr error
-	for _, path := range []string{config.TLS.Cert, config.TLS.Key, config.TLS.CA} {
-		if !filepath.IsAbs(path) {
-			path = filepath.Join(filepath.Dir(file), path)
-		}
+	for _, path := range paths {
 		if err := userfile.CheckSize(path, userfile.MaxPEM); err != nil {
-			return err
+			return false, err
 		}
 		encodingErr = cmp.Or(encodingErr, userfile.CheckPlain(path, userfile.MaxPEM))
 	}
-	if err := toolkit.Validate(file); err != nil {
-		return errors.Join(err, encodingErr)
+	err = toolkit.Validate(file)
+	if err == nil {
+		return tls.IsEnabled(), nil
 	}
-	return nil
+	for _, path := range paths { // the toolkit doesn't wrap its errors, and check must know a missing file from a wrong one
+		if _, readErr := userfile.ReadBytes(path, userfile.MaxPEM); readErr != nil && strings.Contains(err.Error(), path) {
+			return false, fmt.Errorf("tls_server_config: %w", readErr)
+		}
+	}
+	return false, errors.Join(err, encodingErr)
 }

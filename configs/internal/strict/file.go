@@ -86,6 +86,11 @@ func (f *TOMLFile) RootTable() Table {
 	return Table{file: f, valuesByKey: f.valuesByKey, positionTree: f.positionTree}
 }
 
+// WithValues returns the file with other values, before they are decoded. Keys keep their positions.
+func (f *TOMLFile) WithValues(values map[string]any) *TOMLFile {
+	return &TOMLFile{FilePath: f.FilePath, content: f.content, lineOffsets: f.lineOffsets, positionTree: f.positionTree, valuesByKey: values}
+}
+
 // ResolvePath resolves a path that is relative to the file's folder.
 func (f *TOMLFile) ResolvePath(path string) string {
 	if path == "" || filepath.IsAbs(path) {

@@ -46,6 +46,15 @@ type Config struct {
 
 const minScrapeInterval = 100 * time.Millisecond
 
+// Check reads the configuration and its scrape file as Open does, but leaves the store alone.
+func Check(cfg Config) error {
+	if err := cfg.applyDefaultsAndCheck(); err != nil {
+		return err
+	}
+	_, err := cfg.loadScrapeConfig()
+	return err
+}
+
 func (c *Config) applyDefaultsAndCheck() error {
 	c.NameInMetricsAndLogs = cmp.Or(c.NameInMetricsAndLogs, "local")
 	c.JobName = cmp.Or(c.JobName, "bakewatch")

@@ -172,7 +172,7 @@ func (d *Daemon) createRollbackSwitch(ctx context.Context) error {
 func (d *Daemon) loadPlans(ctx context.Context) error {
 	d.loader = &settings.Loader{
 		Settings: d.settings, File: d.cfg.DaemonConfigFilePath, Catalog: d.cfg.ComponentCatalog, Conn: d.natsConn, Facts: d.factStore, Claims: d.partition.Claims, Metrics: d.metrics, Log: d.cfg.Log,
-		Deriver: d.intake.Deriver,
+		Deriver: d.intake.Deriver, OpenWatches: d.listOpenWatches,
 		OnReload: func(ctx context.Context, before, now configs.LoadedConfig) {
 			d.onCallTracker.PollAll()
 			d.sender.ReportBrokenPlans(ctx, before, now)
@@ -181,7 +181,20 @@ func (d *Daemon) loadPlans(ctx context.Context) error {
 	return d.loader.Open(ctx)
 }
 
-// ReloadConfig reads the daemon's file and the plans again, and returns the problems in them.
+func (d *Daemon) listOpenWatches() (watches []*watcher.Watch, areKnown bool) {
+	owner := d.role.owner.Load()
+	if owner == nil {
+		return nil, false
+	}
+	for lane := range owner.AllLanes {
+		if lane.OpenWatch != nil && !d.partition.IsForeign(lane.ID) {
+			watches = append(watches, lane.OpenWatch)
+		}
+	}
+	return watches, true
+}
+
+// ReloadConfig reads the daemon's file and the plans again, and returns what it didn't apply.
 func (d *Daemon) ReloadConfig(ctx context.Context) error { return d.loader.Reload(ctx) }
 
 func (d *Daemon) openWebServer(ctx context.Context) (err error) {
@@ -231,6 +244,9 @@ func (d *Daemon) Run(ctx context.Context) error {
 	beside.startTask("NATS", d.health.watchStore)
 	beside.startTask("problems", func(ctx context.Context) error { return d.sender.ReportProblems(ctx, d.health.findJournalProblems) })
 	beside.startTask("plans", d.loader.Watcher.Run)
+	beside.startTask("reloads", func(ctx context.Context) error {
+		return d.sender.ReportUnapplied(ctx, d.cfg.ReplicaName, d.loader.ListUnapplied)
+	})
 	beside.startTask("workloads", d.intake.Deriver.Run)
 	beside.startTask("switches", d.rollbackSwitch.Run)
 	beside.startTask("clock", d.clockFollower.Run)

@@ -3,8 +3,8 @@ package daemon
 import (
 	"context"
 	"fmt"
-	"time"
 
+	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/daemon/clients"
 	"github.com/bakewatch/bakewatch/configs"
 	prom "github.com/bakewatch/bakewatch/integrations/prometheus"
 	"github.com/bakewatch/bakewatch/integrations/prometheus/embedded"
@@ -37,7 +37,7 @@ func (d *Daemon) createSamplerAndStartEmbeddedPrometheus(context.Context) error 
 }
 
 func (d *Daemon) buildSourceConfigAndStartEmbedded(name string, p configs.PrometheusServerConfig) (prom.Config, error) {
-	cfg := NewPrometheusConfig(p)
+	cfg := clients.NewPrometheusConfig(p)
 	cfg.Log = d.cfg.Log
 	if !p.IsEmbedded {
 		var err error
@@ -45,7 +45,7 @@ func (d *Daemon) buildSourceConfigAndStartEmbedded(name string, p configs.Promet
 		cfg.HTTPClientConfig, err = p.PrometheusClientConfig()
 		return cfg, err
 	}
-	within := newEmbeddedPrometheusConfig(name, p)
+	within := clients.NewEmbeddedPrometheusConfig(name, p)
 	within.Log, within.Registerer = d.cfg.Log, d.metrics.Registry
 	within.CorrectTimestamp = d.clock.CorrectTimestamp
 	server, err := embedded.Open(within)
@@ -61,20 +61,4 @@ func (d *Daemon) buildSourceConfigAndStartEmbedded(name string, p configs.Promet
 	})
 	cfg.URL, cfg.TransportOverride = server.URLForTransport(), server.Transport()
 	return cfg, nil
-}
-
-// NewPrometheusConfig returns the address and the limits of a server, without its HTTP client.
-func NewPrometheusConfig(p configs.PrometheusServerConfig) prom.Config {
-	return prom.Config{
-		URL: p.URL, QueryTimeout: time.Duration(p.QueryTimeout), MaxConcurrentQueries: p.QueryLimits.MaxConcurrentQueries, MaxQueriesPerSecond: float64(p.QueryLimits.MaxQueriesPerSecond),
-		MaxSeriesPerResponse: p.QueryLimits.MaxSeriesPerResponse, MaxResponseBytes: int64(p.QueryLimits.MaxResponseBytes),
-		MaxQueriesPerBatch: p.QueryLimits.MaxQueriesPerBatch, MaxQueryBytes: p.QueryLimits.MaxQueryBytes, CloudLogin: p.Cloud,
-	}
-}
-
-func newEmbeddedPrometheusConfig(name string, p configs.PrometheusServerConfig) embedded.Config {
-	return embedded.Config{
-		NameInMetricsAndLogs: name, StoreDir: p.StoreDir, ScrapeTargets: p.ScrapeTargets, ScrapeConfigFile: p.ScrapeConfigFile, JobName: p.ScrapeJobLabelValue, ExtraTargetLabels: p.ExtraTargetLabels,
-		ScrapeInterval: time.Duration(p.ScrapeInterval), Retention: time.Duration(p.Retention), MaxStoreBytes: int64(p.MaxStoreBytes),
-	}
 }

@@ -78,16 +78,26 @@ func (s *Sender) SendDigest(ctx context.Context, key string, m actions.Message, 
 // ReportBrokenPlans notifies the owners of plans that just became invalid. It tries once. Logs
 // and metrics show the problem until it is fixed.
 func (s *Sender) ReportBrokenPlans(ctx context.Context, before, now configs.LoadedConfig) {
+	isInForce := map[string]bool{}
 	for _, plan := range now.PlansInForce {
-		if !slices.Contains(now.FilesOnLastGoodPlan, plan.File) || slices.Contains(before.FilesOnLastGoodPlan, plan.File) {
+		isInForce[plan.File] = true
+	}
+	for _, plan := range before.PlansInForce {
+		becameStale := slices.Contains(now.FilesOnLastGoodPlan, plan.File) && !slices.Contains(before.FilesOnLastGoodPlan, plan.File)
+		wasDropped := !isInForce[plan.File] && now.ProblemsInPlanFile(plan.File).HasErrors()
+		if !becameStale && !wasDropped {
 			continue
 		}
-		message := newBrokenPlanMessage(plan, now.ProblemsInPlanFile(plan.File))
+		message, key := newBrokenPlanMessage(plan, now.ProblemsInPlanFile(plan.File)), plan.Hash
+		if wasDropped {
+			message.Title = fmt.Sprintf("The plan of %s is invalid, and so is its last version. It protects no new deployment", plan.Service)
+			key += "-dropped"
+		}
 		for name, channel := range s.Settings.Load().Notifiers {
 			if !slices.Contains(plan.NotificationChannels.ChatChannels, name) && !slices.Contains(plan.NotificationChannels.PagingChannels, name) {
 				continue
 			}
-			go s.sendBrokenPlanMessage(ctx, name, channel, plan.Hash, message)
+			go s.sendBrokenPlanMessage(ctx, name, channel, key, message)
 		}
 	}
 }

@@ -71,25 +71,25 @@ func (s *Sender) notifyChannelOfProblemAndItsEnd(ctx context.Context, channel st
 	case <-ended:
 		return
 	case <-time.After(p.Delay):
-		s.sendProblemMessageWithRetries(ctx, channel, m)
+		s.sendProblemMessageWithRetries(ctx, channel, m.ProblemID, m)
 	}
 	select {
 	case <-ctx.Done():
 	case <-ended:
 		m.Title, m.Lines = "Resolved: "+m.Title, []string{"To see what is watched now: bakewatch list"}
 		m.Level, m.IncidentState = actions.LevelGood, actions.AttentionResolved
-		s.sendProblemMessageWithRetries(ctx, channel, m)
+		s.sendProblemMessageWithRetries(ctx, channel, m.ProblemID, m)
 	}
 }
 
-func (s *Sender) sendProblemMessageWithRetries(ctx context.Context, channel string, m actions.Message) {
+func (s *Sender) sendProblemMessageWithRetries(ctx context.Context, channel, key string, m actions.Message) {
 	m.At = s.Clock.Now()
 	err := backoff.Retry(func() error {
 		notifier, exists := s.Settings.Load().Notifiers[channel]
 		if !exists {
 			return nil
 		}
-		err := s.sendNow(ctx, notifier, channel, fmt.Sprintf("%s-%s", m.ProblemID, m.Level), m)
+		err := s.sendNow(ctx, notifier, channel, fmt.Sprintf("%s-%s", key, m.Level), m)
 		if actions.ClassifyError(err) == actions.ErrorClassPermanent {
 			return backoff.Permanent(err)
 		}

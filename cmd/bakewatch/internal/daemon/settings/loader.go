@@ -1,23 +1,21 @@
 package settings
 
 import (
-	"bytes"
 	"context"
-	"encoding/json"
-	"errors"
 	"fmt"
 	"log/slog"
+	"maps"
 	"slices"
 
 	"github.com/bakewatch/bakewatch/actions"
 	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/cluster/derive"
+	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/daemon/clients"
 	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/daemon/metrics"
 	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/readyprobe"
 	"github.com/bakewatch/bakewatch/configs"
 	"github.com/bakewatch/bakewatch/integrations/kubernetes"
 	"github.com/bakewatch/bakewatch/integrations/nats"
-	"github.com/bakewatch/bakewatch/integrations/pagerduty"
-	"github.com/bakewatch/bakewatch/rules"
+	"github.com/bakewatch/bakewatch/watcher"
 )
 
 // Loader fills Settings from the files.
@@ -32,59 +30,91 @@ type Loader struct {
 	Metrics  *metrics.Metrics
 	Log      *slog.Logger
 	OnReload func(ctx context.Context, before, now configs.LoadedConfig)
-	Watcher  *configs.ConfigWatcher // set by Open
+	// OpenWatches returns false on a standby.
+	OpenWatches func() (watches []*watcher.Watch, areKnown bool)
+	Watcher     *configs.ConfigWatcher // set by Open
+
+	atStart, running revision // after Open, only Watcher uses them
 }
 
 // Open activates the plans and starts watching their files.
-func (l *Loader) Open(ctx context.Context) error {
-	kept := lastGoodPlanStore{l.Facts}
-	set := configs.LoadPlansOrLastGoodAndStoreNew(ctx, l.Settings.AtStart, l.Catalog, configs.LoadedConfig{}, kept)
-	l.logProblemsAndUpdatePlanMetrics(set) // before newSnapshot, whose error may follow from these problems
-	tools, err := l.newSnapshot(set)
-	if err != nil {
+func (l *Loader) Open(ctx context.Context) (err error) {
+	file := l.Settings.AtStart
+	first := newRevision(file, l.newBuilder().Build(file))
+	if err := first.clients.CheckStart(); err != nil { // before a plan that can't work becomes the last good one
+		l.logProblems(file.MissingLocalRequirementWarnings())
 		return err
 	}
-	l.publish(tools)
+	for _, section := range first.failed {
+		first.report(section.String(), first.clients[section].Limitation, first.clients.DescribeFailure(file, section))
+	}
+	l.atStart, l.running = first, first
+	set := l.loadPlans(ctx, configs.LoadedConfig{})
+	l.publish(l.newSnapshot(set, nil))
+	l.logProblemsAndUpdatePlanMetrics(set)
+	l.logUnapplied()
+	l.Metrics.Registry.MustRegister(unappliedCollector(l.ListUnapplied))
 	if err := l.Deriver.Restore(ctx); err != nil {
 		return fmt.Errorf("read the workloads: %w", err)
 	}
 	l.Watcher, err = configs.NewConfigWatcher(configs.ConfigWatcher{
-		DaemonConfigFilePath: l.File, ComponentCatalog: l.Catalog, InitialConfig: set, LastGoodPlanStore: kept, Log: l.Log,
+		DaemonConfigFilePath: l.File, InitialConfig: set, Log: l.Log, Load: l.load, ShouldRetry: l.haveFailuresChanged,
 		OnChange: func(set configs.LoadedConfig) { l.activate(ctx, set) },
 	})
 	return err
 }
 
-// Reload reads the daemon's file and the plans again. It returns the problems in them. Valid
-// files are used in any case.
+// Reload reads the daemon's file and the plans again, and applies all that it can. It returns the rest as an UnappliedError.
 func (l *Loader) Reload(ctx context.Context) error {
-	set, err := l.Watcher.Reload(ctx)
-	if err != nil {
+	if _, err := l.Watcher.Reload(ctx); err != nil {
 		return err
 	}
-	if set.Problems.HasErrors() {
-		return set.Problems
+	if unapplied := l.ListUnapplied(); len(unapplied) > 0 {
+		return UnappliedError(unapplied)
 	}
-	return l.checkSubjectsAreReceived(set.DaemonConfig)
+	return nil
 }
 
-// activate activates another configuration. Open watches keep their plan. Changes to NATS,
-// Prometheus and HTTP need a restart.
+func (l *Loader) newBuilder() clients.Builder {
+	return clients.Builder{Log: l.Log, Conn: l.Conn, ConfigMaps: ConfigMapStore{l.Facts}}
+}
+
+// load is the first half of every reload, whether a request, a signal or a changed file began it.
+func (l *Loader) load(ctx context.Context, before configs.LoadedConfig) configs.LoadedConfig {
+	v := reviser{catalog: l.Catalog, builder: l.newBuilder(), atStart: l.atStart, running: l.running, plans: before.PlansInForce}
+	written, problems := configs.LoadDaemonConfig(l.File, l.Catalog)
+	if written == nil {
+		l.running = v.keepPrevious(problems.WithoutWarnings().String())
+	} else {
+		l.running = v.revise(written)
+	}
+	for _, u := range l.running.unapplied { // for the dashboard
+		problems = append(problems, configs.Problem{File: l.File, Message: u.String(), IsWarning: true})
+	}
+	set := l.loadPlans(ctx, before)
+	set.Problems = append(set.Problems, problems...).SortedWithoutDuplicates()
+	return set
+}
+
+func (l *Loader) loadPlans(ctx context.Context, before configs.LoadedConfig) configs.LoadedConfig {
+	set := configs.LoadPlansOrLastGoodAndStoreNew(ctx, l.running.file, l.Catalog, before, lastGoodPlanStore{l.Facts})
+	set.Problems = l.running.explainMissing(set.Problems)
+	return set
+}
+
+// haveFailuresChanged lets a section apply by itself once its secret or script has arrived.
+func (l *Loader) haveFailuresChanged() bool {
+	return len(l.running.failed) > 0 && !slices.Equal(l.running.failed, l.newBuilder().Build(l.running.tried).ListFailed())
+}
+
+// activate is the second half of a reload. Open watches keep their plan.
 func (l *Loader) activate(ctx context.Context, set configs.LoadedConfig) {
-	tools, err := l.newSnapshot(set)
-	if err != nil {
-		l.Log.Error("reload failed: keeping the previous executors, channels and schedules", "err", err)
-		before := l.Settings.Load()
-		tools = &Snapshot{LoadedConfig: set, Claims: l.Claims, Executors: before.Executors, Notifiers: before.Notifiers, schedules: before.schedules, PagerDutySecrets: before.PagerDutySecrets, Secrets: tools.Secrets, Clusters: tools.Clusters, Replaced: make(chan struct{})}
-	}
 	before := l.Settings.Load()
-	l.publish(tools)
+	l.publish(l.newSnapshot(set, l.retire(before, l.running.clients)))
 	close(before.Replaced)
-	if err := l.checkSubjectsAreReceived(set.DaemonConfig); err != nil {
-		l.Log.Error("restart needed", "err", err)
-	}
 	l.logProblemsAndUpdatePlanMetrics(set)
-	l.OnReload(ctx, before.LoadedConfig, set)
+	l.logUnapplied()
+	l.OnReload(ctx, before.Files, set)
 }
 
 // publish puts the files in force together with the derived plans, now and whenever those change.
@@ -99,99 +129,62 @@ func (l *Loader) publish(files *Snapshot) {
 	})
 }
 
-func (l *Loader) newSnapshot(set configs.LoadedConfig) (*Snapshot, error) {
-	f := &Snapshot{LoadedConfig: set, Claims: l.Claims, Executors: map[string]actions.ExecutorFactory{}, Notifiers: map[string]actions.Notifier{}, schedules: map[string]*pagerduty.ScheduleClient{}, Replaced: make(chan struct{})}
-	var problems []error
-	for name, tool := range set.DaemonConfig.Executors {
-		options, ok := tool.Options.(actions.ExecutorOptions)
-		if !ok {
-			problems = append(problems, fmt.Errorf("[executor.%s]: %s is not an executor", name, tool.Kind.Name))
-			continue
-		}
-		if onNATS, ok := options.(*nats.ExecutorOptions); ok {
-			options = onNATS.WithDaemonServer(l.Conn)
-		}
-		binder, err := options.BuildExecutorFactory(name, l.Log)
-		if err != nil {
-			problems = append(problems, fmt.Errorf("[executor.%s]: %w", name, err))
-		}
-		kubernetes.UseConfigMapStore(binder, ConfigMapStore{l.Facts})
-		f.Executors[name] = binder
+func (l *Loader) newSnapshot(set configs.LoadedConfig, retired clients.Set) *Snapshot {
+	f := &Snapshot{
+		LoadedConfig: set, Claims: l.Claims, Replaced: make(chan struct{}),
+		clients: l.running.clients, retired: retired, unapplied: slices.Concat(l.running.unapplied, listBrokenFiles(set)),
+		Executors: map[string]actions.ExecutorFactory{}, Notifiers: map[string]actions.Notifier{}, Secrets: map[string]*sourceSecret{}, Clusters: map[string]*kubernetes.Connection{},
 	}
-	for name, tool := range set.DaemonConfig.Channels {
-		notifier, err := NewChannelNotifier(name, tool, l.Log)
-		if err != nil {
-			problems = append(problems, err)
+	all := maps.Clone(f.clients)
+	maps.Copy(all, retired)
+	for section, c := range all {
+		switch name := section.Name; {
+		case c.Executor != nil:
+			f.Executors[name] = c.Executor
+		case c.Notifier != nil:
+			f.Notifiers[name] = c.Notifier
+			l.Metrics.AddChannel(name)
+		case c.Cluster != nil:
+			f.Clusters[name] = c.Cluster
+		case !c.EventSecret.IsZero():
+			f.Secrets[name] = newSourceSecret(c.EventSecret, name, l.Settings.AtStart.ClusterName)
 		}
-		f.Notifiers[name] = notifier
-		l.Metrics.AddChannel(name)
+		if !c.WebhookSecret.IsZero() {
+			f.PagerDutySecrets = append(f.PagerDutySecrets, c.WebhookSecret)
+		}
 	}
-	problems = append(problems, f.addPagerDutyClientsAndSecrets(set.DaemonConfig)...)
-	problems = append(problems, f.readSourceSecrets(l.Settings.AtStart.ClusterName)...)
-	problems = append(problems, f.connectToClusters()...)
-	return f, errors.Join(problems...)
+	return f
 }
 
-func (f *Snapshot) addPagerDutyClientsAndSecrets(file *configs.DaemonConfig) (problems []error) {
-	for name, tool := range file.Channels {
-		options, ok := tool.Options.(*pagerduty.Options)
-		if !ok {
-			continue
-		}
-		secret, err := options.ReadWebhookSecret()
-		switch {
-		case err != nil:
-			problems = append(problems, fmt.Errorf("[channel.%s]: %w", name, err))
-		case !secret.IsZero():
-			f.PagerDutySecrets = append(f.PagerDutySecrets, secret)
-		}
-	}
-	for service, options := range file.OnCallProviderOptionsByName {
-		kind, ok := options.(*pagerduty.ScheduleOptions)
-		if !ok {
-			problems = append(problems, fmt.Errorf("[schedule.%s]: this service has no schedules", service))
-			continue
-		}
-		schedule, err := kind.NewClient()
-		if err != nil {
-			problems = append(problems, fmt.Errorf("[schedule.%s]: %w", service, err))
-			continue
-		}
-		f.schedules[service] = schedule
-	}
-	return problems
-}
-
-// NewChannelNotifier returns a channel of the daemon's file, with its template.
+// NewChannelNotifier returns a single channel of the daemon's file, for commands.
 func NewChannelNotifier(name string, tool configs.ChannelOrExecutorConfig, log *slog.Logger) (actions.Notifier, error) {
-	options, ok := tool.Options.(actions.ChannelOptions)
-	if !ok {
-		return nil, fmt.Errorf("[channel.%s]: %s is not a channel", name, tool.Kind.Name)
-	}
-	notifier, err := options.NewNotifier(name, log)
-	if err != nil {
-		return nil, fmt.Errorf("[channel.%s]: %w", name, err)
-	}
-	if every, has := tool.CommonChannelOptions.(*actions.CommonChannelOptions); has {
-		notifier, err = actions.NewTemplatedNotifier(notifier, every.Template, log.With("channel", name))
-	}
+	notifier, err := clients.NewNotifier(name, tool, log)
 	if err != nil {
 		return nil, fmt.Errorf("[channel.%s]: %w", name, err)
 	}
 	return notifier, nil
 }
 
-// logProblemsAndUpdatePlanMetrics logs every problem and updates the metrics.
-func (l *Loader) logProblemsAndUpdatePlanMetrics(set configs.LoadedConfig) {
-	errs := 0
-	for _, p := range set.Problems {
-		level := l.Log.Warn
-		if !p.IsWarning {
-			errs++
-			level = l.Log.Error
+func (l *Loader) logUnapplied() {
+	for _, u := range l.ListUnapplied() {
+		l.Log.Warn("not applied as written", "name", u.Name, "consequence", u.Consequence, "cause", u.Cause)
+	}
+}
+
+func (l *Loader) logProblems(problems configs.Problems) {
+	for _, p := range problems {
+		level := l.Log.Error
+		if p.IsWarning {
+			level = l.Log.Warn
 		}
 		level("problem in the configuration", ProblemLogAttrs(p)...)
 	}
+}
+
+// logProblemsAndUpdatePlanMetrics logs every problem and updates the metrics.
+func (l *Loader) logProblemsAndUpdatePlanMetrics(set configs.LoadedConfig) {
+	l.logProblems(set.Problems)
+	errs := len(set.Problems.WithoutWarnings())
 	l.Metrics.Plans.WithLabelValues("stale").Set(float64(len(set.FilesOnLastGoodPlan)))
 	level := l.Log.Info
 	if len(set.PlansInForce) == 0 && (set.DaemonConfig == nil || !set.DaemonConfig.DerivesPlans("")) {
@@ -213,56 +206,4 @@ func ProblemLogAttrs(p configs.Problem) []any {
 		}
 	}
 	return said
-}
-
-// lastGoodPlanStore keeps the last valid version of every plan in NATS.
-type lastGoodPlanStore struct{ factStore *nats.FactStore }
-
-func (l lastGoodPlanStore) Put(ctx context.Context, p rules.Plan) error {
-	text, err := json.Marshal(p)
-	if err != nil {
-		return err
-	}
-	if stored, err := l.factStore.Get(ctx, nats.FactKindLastGoodPlan, p.File); err == nil && bytes.Equal(stored.Value, text) {
-		return nil // every start puts all plans, and each write waits for the disk
-	}
-	return l.factStore.Put(ctx, nats.FactKindLastGoodPlan, p.File, text)
-}
-
-func (l lastGoodPlanStore) Get(ctx context.Context, file string) (p rules.Plan, ok bool, err error) {
-	fact, err := l.factStore.Get(ctx, nats.FactKindLastGoodPlan, file)
-	switch {
-	case errors.Is(err, nats.ErrFactNotFound):
-		return p, false, nil
-	case err != nil:
-		return p, false, err
-	}
-	err = json.Unmarshal(fact.Value, &p)
-	return p, err == nil, err
-}
-
-// connectToClusters leaves out the clusters whose credentials it can't read.
-func (f *Snapshot) connectToClusters() (problems []error) {
-	f.Clusters = map[string]*kubernetes.Connection{}
-	for _, source := range f.EventCatalog().ClusterSources {
-		options := kubernetes.ConnectionOptions{Kubeconfig: source.Kubeconfig, Context: source.Context}
-		if cluster, err := options.Connect(); err != nil {
-			problems = append(problems, fmt.Errorf("[events.%s]: %w", source.Name, err))
-		} else {
-			f.Clusters[source.Name] = cluster
-		}
-	}
-	return problems
-}
-
-// checkSubjectsAreReceived fails if a reload has added a subject. The stream and its consumer are
-// shared by all replicas, so they only change at a start.
-func (l *Loader) checkSubjectsAreReceived(reloaded *configs.DaemonConfig) error {
-	received := l.Settings.AtStart.Events.Subjects()
-	for _, source := range reloaded.Events.Sources {
-		if source.Subject != "" && !slices.Contains(received, source.Subject) {
-			return fmt.Errorf("[events.%s] has the new subject %s: restart the daemon to receive its events", source.Name, source.Subject)
-		}
-	}
-	return nil
 }

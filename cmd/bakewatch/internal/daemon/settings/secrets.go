@@ -1,7 +1,6 @@
 package settings
 
 import (
-	"fmt"
 	"strings"
 	"sync"
 	"time"
@@ -22,27 +21,16 @@ type sourceSecret struct {
 	signingKeys []func() (signing.PrivateKey, error)
 }
 
-// readSourceSecrets leaves out the secrets that it can't read. Their sources then accept nothing.
-func (f *Snapshot) readSourceSecrets(cluster string) (problems []error) {
-	f.Secrets = map[string]*sourceSecret{}
-	for _, source := range f.EventCatalog().Sources {
-		switch secret, err := web.ReadEventSecret(source); {
-		case err != nil:
-			problems = append(problems, fmt.Errorf("[events.%s]: %w", source.Name, err))
-		case !secret.IsZero():
-			derive := func(from outbound.Secret) func() (signing.PrivateKey, error) {
-				return sync.OnceValues(func() (signing.PrivateKey, error) {
-					return signing.DeriveKey(from.Reveal(), "source "+source.Name+" of "+cluster)
-				})
-			}
-			known := &sourceSecret{secret, []func() (signing.PrivateKey, error){derive(secret.Secret)}}
-			if !secret.Old.IsZero() {
-				known.signingKeys = append(known.signingKeys, derive(secret.Old))
-			}
-			f.Secrets[source.Name] = known
+func newSourceSecret(secret web.EventSecret, source, cluster string) *sourceSecret {
+	known := &sourceSecret{EventSecret: secret}
+	for _, from := range []outbound.Secret{secret.Secret, secret.Old} {
+		if !from.IsZero() {
+			known.signingKeys = append(known.signingKeys, sync.OnceValues(func() (signing.PrivateKey, error) {
+				return signing.DeriveKey(from.Reveal(), "source "+source+" of "+cluster)
+			}))
 		}
 	}
-	return problems
+	return known
 }
 
 // ListSecrets returns those of all sources.

@@ -11,6 +11,7 @@ import (
 	"github.com/bakewatch/bakewatch/actions"
 	"github.com/bakewatch/bakewatch/actions/authority"
 	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/cluster/derive"
+	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/daemon/clients"
 	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/readyprobe"
 	"github.com/bakewatch/bakewatch/configs"
 	"github.com/bakewatch/bakewatch/integrations/kubernetes"
@@ -29,13 +30,15 @@ type Snapshot struct {
 	Unprotected      []derive.Unprotected
 	Executors        map[string]actions.ExecutorFactory
 	Notifiers        map[string]actions.Notifier
-	schedules        map[string]*pagerduty.ScheduleClient // by the NAME of [schedule.NAME]
-	PagerDutySecrets []outbound.Secret                    // of PagerDuty
-	Secrets          map[string]*sourceSecret             // by the NAME of [events.NAME]
-	Clusters         map[string]*kubernetes.Connection    // likewise
-	Claims           *nats.ClaimRegistry                  // nil without partitions
+	PagerDutySecrets []outbound.Secret                 // of PagerDuty
+	Secrets          map[string]*sourceSecret          // by the NAME of [events.NAME]
+	Clusters         map[string]*kubernetes.Connection // likewise
+	Claims           *nats.ClaimRegistry               // nil without partitions
 	Prober           *readyprobe.Prober
 	Replaced         chan struct{} // closed by a reload, but not when derived plans change
+
+	clients, retired clients.Set // Executors and Notifiers have those of both
+	unapplied        []Unapplied
 }
 
 // UntilReplaced returns a context that also ends when another configuration is active.
@@ -131,15 +134,19 @@ func (c *Current) ExternalURL(path string) string {
 // FetchOnCall returns who is on call in a schedule such as pagerduty:PABC.
 func (c *Current) FetchOnCall(ctx context.Context, schedule string) ([]pagerduty.OnCallUser, error) {
 	service, id, _ := strings.Cut(schedule, ":")
-	asked, known := c.Load().schedules[service]
-	if !known {
+	asked := c.Load().findSchedule(service)
+	if asked == nil {
 		return nil, fmt.Errorf("[schedule.%s] was removed", service)
 	}
 	return asked.FetchOnCallUsers(ctx, id)
 }
 
 // PagerDutyAPI returns nil without [schedule.pagerduty].
-func (f *Snapshot) PagerDutyAPI() *pagerduty.ScheduleClient { return f.schedules["pagerduty"] }
+func (f *Snapshot) PagerDutyAPI() *pagerduty.ScheduleClient { return f.findSchedule("pagerduty") }
+
+func (f *Snapshot) findSchedule(service string) *pagerduty.ScheduleClient {
+	return f.clients[clients.Section{Kind: clients.Schedule, Name: service}].Schedule
+}
 
 // ResolveAliases uses the plans of all partitions. Otherwise one partition's alias could take another one's events.
 func (f *Snapshot) ResolveAliases(d rules.Deployment) rules.Deployment {

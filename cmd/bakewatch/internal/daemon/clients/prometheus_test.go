@@ -1,4 +1,4 @@
-package daemon
+package clients
 
 import (
 	"testing"
@@ -11,7 +11,7 @@ func TestQueryLimitsAndStoreSizeAreApplied(t *testing.T) {
 	if got := NewPrometheusConfig(p); got.MaxConcurrentQueries != 2 || got.MaxQueriesPerSecond != 7 || got.MaxSeriesPerResponse != 3 || got.MaxResponseBytes != 4 {
 		t.Errorf("query limits: %+v", got)
 	}
-	if got := newEmbeddedPrometheusConfig("main", p); got.MaxStoreBytes != 1<<30 {
+	if got := NewEmbeddedPrometheusConfig("main", p); got.MaxStoreBytes != 1<<30 {
 		t.Errorf("maximum store size: %d bytes", got.MaxStoreBytes)
 	}
 }

@@ -1,0 +1,91 @@
+package clients
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io/fs"
+	"log/slog"
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/bakewatch/bakewatch/configs"
+)
+
+// hostError is about what only the daemon's machine must have, such as a script or access to a cluster.
+type hostError struct{ error }
+
+func (e hostError) Unwrap() error { return e.error }
+
+// Check builds the clients on a machine that may not be the daemon's. What is there but wrong is a warning. What isn't
+// there is a note, unless the file's own warnings name it.
+func Check(file *configs.DaemonConfig) (warnings, notes configs.Problems) {
+	for section, build := range (Builder{Log: slog.New(slog.DiscardHandler)}).listSections(file) {
+		if checkInputs(file, section) != nil {
+			continue
+		}
+		c := build()
+		if c.Err == nil {
+			continue
+		}
+		p := file.LocateKey(section.String())
+		p.SectionName, p.Message = section.String(), strings.Join(strings.Fields(c.Err.Error()), " ")
+		consequence := cmp.Or(c.Limitation, "the daemon doesn't start")
+		if _, isOfHost := errors.AsType[hostError](c.Err); isOfHost || errors.Is(c.Err, fs.ErrNotExist) || errors.Is(c.Err, fs.ErrPermission) {
+			p.Hint = "if that is so on the daemon's machine, " + consequence
+			notes = append(notes, p)
+			continue
+		}
+		p.Hint, p.IsWarning = "until you correct this, "+consequence, true
+		warnings = append(warnings, p)
+	}
+	return warnings.SortedWithoutDuplicates(), notes.SortedWithoutDuplicates()
+}
+
+// DescribeFailure says why a section failed. It leaves out the name of a missing file or variable, because people put
+// secrets there by mistake.
+func (s Set) DescribeFailure(file *configs.DaemonConfig, section Section) string {
+	return strings.Join(strings.Fields(cmp.Or(checkInputs(file, section), s[section].Err).Error()), " ")
+}
+
+// checkInputs fails if a file or an environment variable of the section is missing.
+func checkInputs(file *configs.DaemonConfig, section Section) error {
+	table, _ := file.Values()[string(section.Kind)].(map[string]any)
+	return checkInput(filepath.Dir(file.FilePath), section.Name, table[section.Name])
+}
+
+func checkInput(folder, key string, value any) error {
+	switch value := value.(type) {
+	case map[string]any:
+		for _, key := range slices.Sorted(maps.Keys(value)) {
+			if err := checkInput(folder, key, value[key]); err != nil {
+				return err
+			}
+		}
+	case string:
+		if value != "" && (key == "env" || strings.HasSuffix(key, "_env")) && os.Getenv(value) == "" {
+			return fmt.Errorf("%s: the environment variable is not set", key)
+		}
+		if value != "" && strings.HasSuffix(key, "_file") {
+			return checkFile(folder, key, value)
+		}
+	}
+	return nil
+}
+
+func checkFile(folder, key, name string) error {
+	if !filepath.IsAbs(name) {
+		name = filepath.Join(folder, name)
+	}
+	info, err := os.Stat(name)
+	if err != nil {
+		return fmt.Errorf("%s: %w", key, errors.Unwrap(err))
+	}
+	if !info.Mode().IsRegular() { // reading a pipe would wait, or take the daemon's secret
+		return fmt.Errorf("%s: it is not a regular file", key)
+	}
+	return nil
+}
