@@ -37,6 +37,13 @@ func (d *DaemonConfig) loadClusterSource(t strict.Table, source *eventsource.Sou
 		t.RecordRequiredFile("kubeconfig", source.Kubeconfig)
 	}
 	checkAnnouncedNames(t, source.Services, source.Environments)
+	// A cluster is no sender with rights. As in plans, its lists select, and an empty one selects all.
+	if len(source.Services) == 0 {
+		source.Services = nil
+	}
+	if len(source.Environments) == 0 {
+		source.Environments = nil
+	}
 	for _, other := range d.Events.ClusterSources {
 		if mayOverlap(source.Environments, other.Environments) && mayOverlap(source.Services, other.Services) {
 			t.AddWarning("", fmt.Sprintf("[events.%s] may announce the same services, so a rollout in one cluster could roll back the other", other.Name), "give each its own environments or services")

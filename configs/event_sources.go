@@ -69,6 +69,7 @@ func (d *DaemonConfig) loadEventSourceSections(root strict.Table) {
 		checkSourceRights(t, source)
 		d.checkSourceAgainstTrust(t, source)
 		checkAnnouncedNames(t, source.Services, source.Environments)
+		warnOfEmptyScope(t, source.Services, source.Environments)
 		d.Events.Sources = append(d.Events.Sources, source)
 	}
 }

@@ -56,10 +56,21 @@ func checkEventSigner(t strict.Table, a rules.TrustedEventSigner) {
 	if len(a.NKeys) == 0 {
 		t.AddError("nkeys", "nkeys is required", "add nkeys = [\"U…\"] with a key from `bakewatch key new`")
 	}
-	if len(a.Services) == 0 {
+	if a.Services == nil {
 		t.AddError("services", "services is required", `add services = ["checkout", "shop-*"], or ["*"] for all`)
 	}
 	checkAnnouncedNames(t, a.Services, a.Environments)
+	warnOfEmptyScope(t, a.Services, a.Environments)
+}
+
+// warnOfEmptyScope is no error: a reload would refuse the file, and keep the rights that were just taken away.
+func warnOfEmptyScope(t strict.Table, services, environments []string) {
+	if services != nil && len(services) == 0 {
+		t.AddWarning("services", "services = [] grants nothing, so this sender is refused for every service", `list its services, or write ["*"] for all`)
+	}
+	if environments != nil && len(environments) == 0 {
+		t.AddWarning("environments", "environments = [] grants nothing, so this sender is refused in every environment", "list its environments, or remove the key for all")
+	}
 }
 
 func checkAnnouncedNames(t strict.Table, services, environments []string) {

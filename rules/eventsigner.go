@@ -13,13 +13,14 @@ import (
 type TrustedEventSigner struct {
 	NKeys        []string `toml:"nkeys" json:"nkeys,omitempty" doc:"Public NKeys (U…). Use two while you replace one."`
 	Services     []string `toml:"services" json:"services,omitempty" doc:"Services it may announce. * at the end matches any rest."`
-	Environments []string `toml:"environments" json:"environments,omitempty" doc:"Environments it may announce. Default: all."`
+	Environments []string `toml:"environments" json:"environments,omitzero" doc:"Environments it may announce. Default: all."`
 }
 
-// MayAnnounce reports whether the signer has permission for the service in the environment.
+// MayAnnounce reports whether the signer has permission for the service in the environment. Nil Environments
+// are all, and empty ones are none.
 func (s TrustedEventSigner) MayAnnounce(service, environment string) bool {
 	return slices.ContainsFunc(s.Services, func(pattern string) bool { return matchesTrailingWildcard(service, pattern) }) &&
-		(len(s.Environments) == 0 || slices.Contains(s.Environments, environment))
+		(s.Environments == nil || slices.Contains(s.Environments, environment))
 }
 
 func matchesTrailingWildcard(name, pattern string) bool {

@@ -82,7 +82,7 @@ func (e EventSecret) opens(r *http.Request, pattern string) bool {
 	case isPreparation(pattern):
 		return isForGates && r.URL.Query().Get("source") == ""
 	case pattern == "GET /metrics": // they name all services
-		return s.May(eventsource.RightRead) && len(s.Environments) == 0 && (len(s.Services) == 0 || slices.Contains(s.Services, "*"))
+		return s.May(eventsource.RightRead) && s.Environments == nil && (s.Services == nil || slices.Contains(s.Services, "*"))
 	case pattern != APIPathPrefix:
 		return false
 	case r.URL.EscapedPath() == readyPath:

@@ -46,10 +46,11 @@ func (s *Source) HasSecret() bool {
 	return s.SecretFile+s.SecretEnv+s.TokenFile+s.TokenEnv+s.PasswordFile+s.PasswordEnv != ""
 }
 
-// MayAnnounce reports whether the source's services and environments include the deployment.
+// MayAnnounce reports whether the source's services and environments include the deployment. A nil list
+// includes all, and an empty one nothing.
 func (s *Source) MayAnnounce(d rules.Deployment) bool {
 	scope := rules.TrustedEventSigner{Services: s.Services, Environments: s.Environments}
-	if len(s.Services) == 0 {
+	if s.Services == nil {
 		scope.Services = []string{"*"}
 	}
 	return scope.MayAnnounce(d.Service, d.Environment)

@@ -192,3 +192,21 @@ func TestReplicasTakeUpReplacedKeysButNoKnownText(t *testing.T) {
 		}
 	}
 }
+
+func TestEmptyListTakesAllRightsFromATokenAndASigner(t *testing.T) {
+	const token = "require_login = true\n" + testTrustTOML + "[events.all]\ntoken_file = 'all'\nmay = ['read', 'announce', 'evidence']\n"
+	h, key := startRightsTest(t, token), newTestSigningKey(t).PublicKey()
+	h.expectAs("all", "/events/all", testedShop, 202, "")
+	h.expectLive("shop", "1")
+	for _, scope := range []string{"services = []\n", "services = ['*']\nenvironments = []\n"} {
+		h.reload(token + scope + "[trust.announcer.ci]\nnkeys = ['" + key + "']\n" + scope)
+		h.expectAs("all", "/events/all", testedShop, 403, "may not announce")
+		h.expectAs("all", "/api/v1/evidence", testedShop, 403, "")
+		h.expectAs("all", "/api/v1/watches/shop", "", 404, "")
+		h.expectAs("all", "/metrics", "", 401, "")
+		now := h.settings.Load()
+		if now.DaemonConfig.SignatureRequirements.EventSigners["ci"].MayAnnounce("shop", "production") || strings.Count(now.Problems.String(), "grants nothing") != 2 {
+			t.Errorf("with %q, the signer may announce, or a warning is missing in:\n%s", scope, now.Problems)
+		}
+	}
+}
