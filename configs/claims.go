@@ -6,18 +6,20 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/bakewatch/bakewatch/internal/proposal"
 	"github.com/bakewatch/bakewatch/rules"
 )
 
-// claim is a workload or a name. Only one service can have it.
+// claim is a workload, a name or a place in Git. Only one service can have it.
 type claim struct{ kind, scope, name string }
 
-const workloadClaim, nameClaim = "workload", "name"
+const workloadClaim, nameClaim, gitClaim = "workload", "name", "place in Git"
 
 // claimant is a plan that makes a claim at a key.
 type claimant struct {
 	plan *rules.Plan
 	key  string
+	git  proposal.Claim // zero for other kinds
 }
 
 // earlierPlans returns what was in force for a plan's file or service.
@@ -46,6 +48,9 @@ func (d *DaemonConfig) listClaims(p rules.Plan) map[claim]string {
 			}
 		}
 	}
+	for c, by := range d.listGitClaims(&p) {
+		keys[c] = by.key
+	}
 	return keys
 }
 
@@ -53,8 +58,9 @@ func (d *DaemonConfig) listClaims(p rules.Plan) map[claim]string {
 func (d *DaemonConfig) settleClaims(plans []rules.Plan, earlier earlierPlans) (refused map[string]bool, problems map[string]Problems) {
 	claimants := map[claim][]claimant{}
 	for i, p := range plans {
+		inGit := d.listGitClaims(&plans[i])
 		for c, key := range d.listClaims(p) {
-			claimants[c] = append(claimants[c], claimant{&plans[i], key})
+			claimants[c] = append(claimants[c], claimant{&plans[i], key, inGit[c].git})
 		}
 	}
 	refused, problems = map[string]bool{}, map[string]Problems{}
@@ -65,15 +71,19 @@ func (d *DaemonConfig) settleClaims(plans []rules.Plan, earlier earlierPlans) (r
 		ranks := d.rankServices(c, all, earlier)
 		slices.SortStableFunc(all, func(a, b claimant) int { return ranks[b.plan.Service] - ranks[a.plan.Service] })
 		for _, own := range all {
-			rival := all[slices.IndexFunc(all, own.isRivalOf)]
+			i := slices.IndexFunc(all, own.isRivalOf)
+			if i < 0 {
+				continue
+			}
+			rival := all[i]
 			rank, rivalRank := ranks[own.plan.Service], ranks[rival.plan.Service]
 			if rank > rivalRank {
 				continue
 			}
 			p := d.describeConflict(c, own, rival)
 			problems[own.plan.File] = append(problems[own.plan.File], p)
-			// A plan that was in force with its claim keeps protecting, unless it could roll back the other's workload.
-			if !p.IsWarning && (rank < rankOfHolder || rank < rivalRank && c.kind == workloadClaim) {
+			// A plan that was in force with its claim keeps protecting, unless it could roll back the other service.
+			if !p.IsWarning && (rank < rankOfHolder || rank < rivalRank && c.kind != nameClaim) {
 				refused[own.plan.File] = true
 			}
 		}
@@ -81,11 +91,17 @@ func (d *DaemonConfig) settleClaims(plans []rules.Plan, earlier earlierPlans) (r
 	return refused, problems
 }
 
-func (c claimant) isRivalOf(other claimant) bool { return c.plan.Service != other.plan.Service }
+func (c claimant) isOfOtherService(other claimant) bool { return c.plan.Service != other.plan.Service }
+
+// isRivalOf lets services have one place in Git if people merge their changes, or if the daemon's file says that they share it.
+func (c claimant) isRivalOf(other claimant) bool {
+	mayShare := c.git.Place != "" && !c.git.Overrides(other.plan.Service) && !other.git.Overrides(c.plan.Service)
+	return c.isOfOtherService(other) && !mayShare
+}
 
 // isContested lets services share the name of an environment.
 func (c claim) isContested(all []claimant) bool {
-	return slices.ContainsFunc(all, all[0].isRivalOf) && (c.kind == workloadClaim || !looksLikeEnvironment(c.name) || slices.ContainsFunc(all, c.isNamedAfter))
+	return slices.ContainsFunc(all, all[0].isOfOtherService) && (c.kind != nameClaim || !looksLikeEnvironment(c.name) || slices.ContainsFunc(all, c.isNamedAfter))
 }
 
 func (c claim) isNamedAfter(by claimant) bool {
@@ -118,6 +134,9 @@ func (d *DaemonConfig) rankServices(c claim, all []claimant, earlier earlierPlan
 func (d *DaemonConfig) describeConflict(c claim, own, rival claimant) Problem {
 	p, kind := d.LocatePlanKey(*own.plan, "", own.key), c.kind
 	p.Hint = "only one service can have it, so change one of the plans"
+	if c.kind == gitClaim {
+		p.Hint = fmt.Sprintf("change path or key; if both really have one version, add shared_versions = [[%q, %q]] to the executor", rival.plan.Service, own.plan.Service)
+	}
 	if c.kind == nameClaim && own.key != "service" {
 		kind, p.Hint = "alias", fmt.Sprintf("remove it from one plan, or write %q if it is an environment", yieldingPrefix+c.name)
 		p.IsWarning = rival.key == "service" || looksLikeEnvironment(c.name) || !c.isNamedAfter(own) && !c.isNamedAfter(rival) // it may be a namespace or a cluster

@@ -29,9 +29,13 @@ func (x *executor) CheckProposal(ctx context.Context, sources proposal.SourceFin
 	if at.notFound != nil {
 		return "", at.notFound
 	}
+	foreign, err := x.describeForeignVersion(ctx, at, nil)
+	if err != nil {
+		return "", err
+	}
 	mode := x.with.Write
 	action := map[writeMode]string{writePullRequest: "opens a pull request", writeMerge: "opens and merges a pull request", writePush: "pushes a commit"}[mode]
-	if shared := cmp.Or(at.found.SharedWith, at.describeOtherReader(at.found.Path)); shared != "" {
+	if shared := cmp.Or(foreign, at.found.SharedWith, at.describeOtherReader(at.found.Path)); shared != "" {
 		mode, action = writePullRequest, "opens a pull request that people must merge, because "+shared
 	}
 	if mode != writePush && at.forge == nil {

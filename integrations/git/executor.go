@@ -54,7 +54,8 @@ func (o *options) connect(address string) (c connection, err error) {
 
 type factory struct {
 	*options
-	clones clones
+	clones        clones
+	listNeighbors func(environment string) []proposal.Neighbor // nil outside the daemon
 }
 
 // NewExecutor makes the executor for one subject.

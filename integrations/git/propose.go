@@ -72,7 +72,11 @@ func findOwnCommit(ctx context.Context, clone *repo.Clone, key string) (string, 
 
 // write does as much as the plan allows, and leaves the rest to people.
 func (x *executor) write(ctx context.Context, at *location, c change.Change, r proposal.Request) (_ proposal.Status, err error) {
-	needsPeople := cmp.Or(c.NeedsPeople, r.NeedsPeople)
+	foreign, err := x.describeForeignVersion(ctx, at, c.Files)
+	if err != nil {
+		return r.Last, err
+	}
+	needsPeople := cmp.Or(foreign, c.NeedsPeople, r.NeedsPeople)
 	for _, file := range slices.Sorted(maps.Keys(c.Files)) {
 		needsPeople = cmp.Or(needsPeople, at.describeOtherReader(file))
 	}

@@ -67,6 +67,14 @@ func (o *rollbackOptions) paths() []string {
 	return slices.Concat([]string{o.Path}, o.MorePaths)
 }
 
+// branchOrDefault returns "" for a branch that may be the default one.
+func (o *rollbackOptions) branchOrDefault() string {
+	if o.Branch == "main" || o.Branch == "master" {
+		return ""
+	}
+	return o.Branch
+}
+
 // fill replaces the placeholders.
 func (o *rollbackOptions) fill(service, environment string) rollbackOptions {
 	workload, namespace := splitService(service)
@@ -116,12 +124,8 @@ func (o *options) CheckRollbackSpec(spec rules.RollbackSpec) error {
 func (o *options) LocateFiles(service, environment string, values map[string]any) (uniqueNames []string, isUnattended bool) {
 	with, _ := decodeRollbackOptions(values, service, environment)
 	repository, _ := o.findRepository(with.Repository)
-	branch := with.Branch
-	if branch == "main" || branch == "master" { // may be the default one
-		branch = ""
-	}
 	for _, p := range slices.Concat([]string{with.Path}, with.MorePaths) {
-		uniqueNames = append(uniqueNames, fmt.Sprintf("%q", []string{nameRepository(repository), branch, path.Clean(p)}))
+		uniqueNames = append(uniqueNames, fmt.Sprintf("%q", []string{nameRepository(repository), with.branchOrDefault(), path.Clean(p)}))
 	}
 	return uniqueNames, with.Write == writeMerge || with.Write == writePush
 }

@@ -116,7 +116,7 @@ func (i *Image) readPart(part string, v *Value, vars Variables) {
 
 // Lookup returns the version under a key such as a.b[0].c or a.b.0.c, once for each document that has it.
 func (f *File) Lookup(key string, vars Variables) (images []Image) {
-	key = strings.TrimPrefix(strings.NewReplacer("[", ".", "]", "", `"`, "", `\.`, ".").Replace(key), ".")
+	key = NormalizeKey(key)
 	for _, v := range f.Values {
 		if v.Key != key && v.Slot != key {
 			continue
@@ -130,4 +130,9 @@ func (f *File) Lookup(key string, vars Variables) (images []Image) {
 		images = append(images, image)
 	}
 	return images
+}
+
+// NormalizeKey writes a.b[0].c as a.b.0.c.
+func NormalizeKey(key string) string {
+	return strings.TrimPrefix(strings.NewReplacer("[", ".", "]", "", `"`, "", `\.`, ".").Replace(key), ".")
 }

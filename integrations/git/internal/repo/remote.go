@@ -112,6 +112,15 @@ func (r *Remote) Head(ctx context.Context, branch string) (commit string, err er
 	return ref.Hash().String(), nil
 }
 
+// DefaultBranch returns the name of the branch that "" stands for.
+func (r *Remote) DefaultBranch(ctx context.Context) (string, error) {
+	ref, err := r.resolve(ctx, "")
+	if err != nil {
+		return "", r.explain(ctx, err)
+	}
+	return strings.TrimPrefix(ref.Name().String(), "refs/heads/"), nil
+}
+
 // Fetch gets the last commit of a branch, without the content of files if the server allows that.
 func (r *Remote) Fetch(ctx context.Context, branch string) (*Clone, error) {
 	ref, err := r.resolve(ctx, branch)

@@ -14,15 +14,17 @@ import (
 	"github.com/bakewatch/bakewatch/integrations/oidc"
 	"github.com/bakewatch/bakewatch/integrations/pagerduty"
 	"github.com/bakewatch/bakewatch/integrations/web"
+	"github.com/bakewatch/bakewatch/internal/proposal"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/eventsource"
 )
 
 // Builder has what clients need from the daemon. Outside it, Log is enough.
 type Builder struct {
-	Log        *slog.Logger
-	Conn       *nats.Conn
-	ConfigMaps kubernetes.ConfigMapStore
+	Log           *slog.Logger
+	Conn          *nats.Conn
+	ConfigMaps    kubernetes.ConfigMapStore
+	ListNeighbors func(environment string) []proposal.Neighbor
 }
 
 // Build tries every section, whatever becomes of the others.
@@ -80,6 +82,9 @@ func (b Builder) buildExecutor(name string, tool configs.ChannelOrExecutorConfig
 		return Client{Err: err}
 	}
 	kubernetes.UseConfigMapStore(factory, b.ConfigMaps)
+	if inGit, ok := factory.(proposal.NeighborAware); ok {
+		inGit.UseNeighbors(b.ListNeighbors)
+	}
 	for _, p := range missing {
 		if p.SectionName == fmt.Sprintf("executor %q", name) && strings.HasPrefix(p.Message, "command") {
 			return Client{Executor: factory, Err: hostError{errors.New(p.Message)}, Limitation: "its rollbacks fail"}

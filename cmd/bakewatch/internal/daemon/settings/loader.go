@@ -76,7 +76,7 @@ func (l *Loader) Reload(ctx context.Context) error {
 }
 
 func (l *Loader) newBuilder() clients.Builder {
-	return clients.Builder{Log: l.Log, Conn: l.Conn, ConfigMaps: ConfigMapStore{l.Facts}}
+	return clients.Builder{Log: l.Log, Conn: l.Conn, ConfigMaps: ConfigMapStore{l.Facts}, ListNeighbors: l.Settings.listNeighbors}
 }
 
 // load is the first half of every reload, whether a request, a signal or a changed file began it.
