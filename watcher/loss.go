@@ -18,12 +18,16 @@ const (
 
 // Summary returns a note that can stand in for all entries of the lane. An open watch ends in it.
 func (l Lane) Summary(at time.Time) Entry {
+	return l.summarize(at, "Its entries are missing from the journal.")
+}
+
+func (l Lane) summarize(at time.Time, whyWatchEnds string) Entry {
 	candidates := l.withCandidates(Entry{Kind: EntryWatchClosed, At: at}).OtherCandidates
 	if w := l.OpenWatch; w != nil {
 		if w.WaitingDeploymentEntry != nil {
 			l.Ledger = l.Ledger.withRollbackFloorIfIrreversible(*w.WaitingDeploymentEntry.Deployment)
 		}
-		l.DamageReason = "Its entries are missing from the journal."
+		l.DamageReason = whyWatchEnds
 		l.abandonOpenWatch(Entry{At: at})
 	}
 	return Entry{

@@ -16,11 +16,12 @@ func (l Lane) EntriesAfterRestore(now time.Time, text string) []Entry {
 	if w == nil || l.SuspendedReason != "" || !w.isRollbackOwed() {
 		return []Entry{note}
 	}
-	summary := l.Summary(now)
+	const reason = "Its rollback was under way when the backup was made, and isn't repeated after the restore. Later deployments may be missing."
+	summary := l.summarize(now, reason)
 	ended, _ := summary.Ledger.lastWatchOf(w.Deployment.Version)
 	closed := Entry{
-		Kind: EntryWatchClosed, WatchSeq: w.Seq, Outcome: ended.Outcome, Ledger: summary.Ledger, OtherCandidates: summary.OtherCandidates, MustBeUnderstood: true,
-		Text: "Its rollback was under way when the backup was made, and isn't repeated after the restore. Check which version is live.",
+		Kind: EntryWatchClosed, WatchSeq: w.Seq, Outcome: ended.Outcome, Text: reason,
+		Ledger: summary.Ledger, OtherCandidates: summary.OtherCandidates, MustBeUnderstood: true,
 	}
 	return []Entry{closed, note}
 }
