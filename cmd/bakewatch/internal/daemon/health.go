@@ -62,11 +62,15 @@ func (h *health) findJournalProblems() (problems map[notify.ProblemKey]notify.Pr
 	if err := h.store.Check(); err != nil {
 		p := h.newLostStoreProblem(err)
 		problems[notify.ProblemKey{Topic: p.Message.Topic}] = p
-	} else if err := h.natsConn.CheckReady(); err != nil {
+	}
+	if err := h.natsConn.CheckReady(); err != nil {
 		p := notify.Problem{Channels: config.DaemonConfig.ChannelsForMessagesWithoutPlan, Delay: externalNATSPageDelay}
 		next := "It continues by itself when NATS is back."
 		if h.settings.AtStart.NATS.IsEmbedded() {
 			p.Delay, next = journalProblemPageDelay, "Free space on that disk, and it continues by itself. Then announce refused deployments again."
+		}
+		if h.store.Check() != nil {
+			next = "Its store is gone, so restore a backup."
 		}
 		p.Message = actions.Message{
 			Topic: "journal-down", Level: actions.LevelUrgent, Service: "bakewatch", Lines: []string{fmt.Sprintf("Cause: %v.", err), next},

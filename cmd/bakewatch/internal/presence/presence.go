@@ -24,6 +24,9 @@ import (
 // checkInterval is short, because the server closes idle files, and a backup can only save what is still open.
 const checkInterval = time.Second
 
+// exitDelay is enough to notice a loss, and to send the page with a few retries.
+const exitDelay = 15 * time.Second
+
 // Monitor watches one store.
 type Monitor struct {
 	find       func(context.Context) error
@@ -63,22 +66,25 @@ func (m *Monitor) Check() error {
 	return nil
 }
 
-// Run watches until ctx ends or keepOpen fails. keepOpen restarts an embedded server after disk errors. It is stopped
-// once files are gone, because a restart would lose the last copy, and an exit would lose the page.
+// Run watches until ctx ends or keepOpen fails, which restarts an embedded server after disk errors. If the store is
+// gone then, Run returns late: the daemon must page before it exits, because the next one may find no trace.
 func (m *Monitor) Run(ctx context.Context, keepOpen func(context.Context) error) error {
 	var watcher sync.WaitGroup
 	defer watcher.Wait()
-	watching, stop := context.WithCancel(ctx)
+	ctx, stop := context.WithCancel(ctx)
 	defer stop()
-	watcher.Go(func() {
-		defer stop()
-		m.watch(watching)
-	})
-	if err := keepOpen(watching); err != nil && m.Check() == nil && m.find(ctx) == nil {
-		return err
+	watcher.Go(func() { m.watch(ctx) })
+	err := keepOpen(ctx)
+	switch {
+	case err == nil: // at once for an external server
+		<-ctx.Done()
+	case m.find(ctx) != nil:
+		select {
+		case <-ctx.Done():
+		case <-time.After(exitDelay):
+		}
 	}
-	<-ctx.Done()
-	return nil
+	return err
 }
 
 // watch returns once files are gone. Those that appear later aren't the ones that the server has written to.

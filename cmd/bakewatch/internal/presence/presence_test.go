@@ -8,7 +8,6 @@ import (
 	"testing"
 	"testing/fstest"
 	"testing/synctest"
-	"time"
 
 	"github.com/bakewatch/bakewatch/integrations/nats"
 )
@@ -40,10 +39,8 @@ func TestDaemonOutlivesItsStoreToTellOfIt(t *testing.T) {
 			if err := errors.Join(created, c.change(dir)); err != nil {
 				t.Fatal(err)
 			}
-			ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
-			defer cancel()
-			exit := m.Run(ctx, func(context.Context) error { return errDisk })
-			if (m.Check() != nil) != c.isLost || errors.Is(exit, errDisk) == c.isLost {
+			exit := m.Run(t.Context(), func(context.Context) error { return errDisk })
+			if (m.Check() != nil) != c.isLost || !errors.Is(exit, errDisk) {
 				t.Errorf("%s: found %v, ended with %v", name, m.Check(), exit)
 			}
 		})
