@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/bakewatch/bakewatch/configs/internal/strict"
 	"github.com/bakewatch/bakewatch/rules"
 )
 
@@ -239,6 +240,11 @@ func unusableLastGoodPlanReason(d *DaemonConfig, c ComponentCatalog, p rules.Pla
 			return fmt.Sprintf("there is no [executor.%s]", use.executor)
 		}
 	}
+	for _, r := range p.Rollbacks {
+		if !knowsRollbackOptions(d.Executors[r.ExecutorName].Kind, r.ExecutorOptions) {
+			return fmt.Sprintf("[executor.%s] is of another kind now", r.ExecutorName)
+		}
+	}
 	if _, reason := d.findReservedUse(p); reason != "" {
 		return reason
 	}
@@ -261,6 +267,15 @@ func unusableLastGoodPlanReason(d *DaemonConfig, c ComponentCatalog, p rules.Pla
 		return err.Error()
 	}
 	return ""
+}
+
+func knowsRollbackOptions(kind rules.ComponentKind, with map[string]any) bool {
+	if kind.NewRollbackOptions == nil {
+		return len(with) == 0
+	}
+	file, _ := strict.ParseTOMLFileContent("", nil)
+	file.RootTable().WithDefaults(with, "with").RejectKeysNotInStructs(kind.NewRollbackOptions())
+	return !file.Problems.HasErrors()
 }
 
 // firstMissingGroupOrCalendar returns a group or calendar that the daemon's file no longer has, or "".

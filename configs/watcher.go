@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"reflect"
 	"slices"
 	"strings"
 	"time"
@@ -40,6 +41,7 @@ type ConfigWatcher struct {
 	ShouldRetry func() bool
 
 	reloadRequestsCh chan chan LoadedConfig
+	initialHash      [sha256.Size]byte // zero: InitialConfig is outdated
 }
 
 // NewConfigWatcher checks the watcher's fields and sets defaults.
@@ -60,7 +62,15 @@ func NewConfigWatcher(w ConfigWatcher) (*ConfigWatcher, error) {
 		w.ShouldRetry = func() bool { return false }
 	}
 	w.reloadRequestsCh = make(chan chan LoadedConfig)
+	if !w.InitialConfig.DaemonConfig.hasChangedOnDisk() {
+		w.initialHash = w.hashConfigFiles(w.InitialConfig.DaemonConfig)
+	}
 	return &w, nil
+}
+
+func (d *DaemonConfig) hasChangedOnDisk() bool {
+	file, ok := strict.ReadTOMLFile(d.FilePath)
+	return ok && d.source != nil && !reflect.DeepEqual(file.RootTable().Values(), d.Values())
 }
 
 // Reload loads everything now, calls OnChange and returns the result. It only fails if ctx ends.
@@ -88,11 +98,11 @@ func (w *ConfigWatcher) Run(ctx context.Context) error {
 	defer fileEvents.Close() //nolint:errcheck // nothing is lost
 	current := w.InitialConfig
 	w.watchConfigFolders(fileEvents, current)
-	loadedHash := w.hashConfigFiles(current.DaemonConfig)
+	loadedHash := w.initialHash
 	poll := time.NewTicker(w.pollIntervalFor(current))
 	defer poll.Stop()
-	debounce := time.NewTimer(0)
-	debounce.Stop()
+	debounce := time.NewTimer(w.DebounceDelay) // a start can take minutes, in which files may change
+	defer debounce.Stop()
 	for {
 		var reply chan LoadedConfig
 		select {

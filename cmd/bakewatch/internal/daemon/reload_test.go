@@ -138,6 +138,7 @@ func TestReloadAppliesWhatWorksAndNamesTheRest(t *testing.T) {
 		"the replacement fails":           {newToolTOML, "new", "room", "old", []string{"executor.new:", wholeFile, stalePlan}},
 		"a group needs the failed one":    {oldToolsTOML + badChat + "group.oncall.page = ['other']", "old", "team", "old", []string{"channel.other:", wholeFile}},
 		"a restart holds up nothing else": {working + "http.require_login = true\nprometheus.second.url = 'URL'", "new", "room", "new", []string{"http.require_login: restart", "prometheus.second: restart"}},
+		"a default is written out":        {oldToolsTOML + "http.require_login = false", "old", "team", "old", nil},
 		"a new subject":                   {oldToolsTOML + "events.cd.subject = 'cd.>'", "old", "team", "old", []string{"events.cd.subject: restart"}},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -155,7 +156,6 @@ func TestReloadAppliesWhatWorksAndNamesTheRest(t *testing.T) {
 
 func TestChangedFilesApplyByThemselvesOnceTheSecretArrives(t *testing.T) {
 	r := startReloadTest(t, "")
-	r.expectUnapplied() // the files are watched from here on
 	r.write(oldToolsTOML+newToolTOML, "new", "team")
 	r.expectPost("/room", "executor.new: no plan can use it yet")
 	r.expectPost("/team", "it needs [executor.new], which is not applied yet")
@@ -215,4 +215,22 @@ func TestDaemonStartsWithoutTheSecretOfOneSource(t *testing.T) {
 	r := startReloadTest(t, "events.token.token_file = 'nowhere'")
 	r.expectPost("/room", "events.token: it refuses all requests")
 	r.postWithToken(503, "", newTagEvent("cart", "1"))
+}
+
+func TestFileThatChangesDuringTheStartIsApplied(t *testing.T) {
+	r := startReloadTest(t, "")
+	r.stop()
+	r.write(oldToolsTOML+"shadow = true", "old", "team")
+	d, _ := startTestDaemon(t, r.cfg) // with the file as it was read before
+	expectTrueEventually(t, "shadow mode is on", func() bool { return d.settings.Load().DaemonConfig.ShadowMode })
+}
+
+func TestLastGoodPlanNeedsAnExecutorThatKnowsItsOptions(t *testing.T) {
+	const script = "executor.new = { use = 'exec', command = ['/bin/true'] }"
+	r := startReloadTest(t, script)
+	plan := string(must(os.ReadFile(filepath.Join(r.folder, "plans/shop.toml")))(t))
+	writeTestFiles(t, r.folder, map[string]string{"plans/shop.toml": strings.Replace(plan, `"old"`, `"new", with.args = ["shop"]`, 1), "new.secret": webhookKey})
+	r.expectUnapplied()
+	writeTestFiles(t, r.folder, map[string]string{"bakewatch.toml": strings.ReplaceAll(reloadTestTOML+oldToolsTOML+newToolTOML, "URL", r.url)})
+	r.expectUnapplied("plans/shop.toml: no version of it is active")
 }

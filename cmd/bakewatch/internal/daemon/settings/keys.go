@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/daemon/clients"
+	"github.com/bakewatch/bakewatch/configs"
 )
 
 // table is a table of the daemon's file, as it is written.
@@ -50,6 +51,21 @@ func listRestartKeys(parent key, running, written table) (keys []key) {
 		}
 	}
 	return keys
+}
+
+// meansTheSame reports whether the key's section means the same in both files, as when a default is written out.
+func (k key) meansTheSame(a, b *configs.DaemonConfig) bool {
+	switch k[0] {
+	case "cluster":
+		return a.ClusterName == b.ClusterName
+	case "nats":
+		return a.NATS == b.NATS
+	case "http":
+		return reflect.DeepEqual(a.HTTP, b.HTTP) && reflect.DeepEqual(a.OIDCOptions, b.OIDCOptions)
+	case "prometheus":
+		return reflect.DeepEqual(a.PrometheusServers, b.PrometheusServers)
+	}
+	return false
 }
 
 // lookUp returns nil if the table doesn't have the key.

@@ -49,6 +49,9 @@ type reviser struct {
 func (v reviser) revise(written *configs.DaemonConfig) revision {
 	next := v.build(written)
 	for _, k := range listRestartKeys(nil, v.running.file.Values(), written.Values()) {
+		if k.meansTheSame(v.running.file, written) {
+			continue
+		}
 		next.withheld = append(next.withheld, k)
 		next.askForRestart(k.String())
 	}
