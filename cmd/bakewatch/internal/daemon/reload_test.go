@@ -226,7 +226,7 @@ func TestFileThatChangesDuringTheStartIsApplied(t *testing.T) {
 }
 
 func TestLastGoodPlanNeedsAnExecutorThatKnowsItsOptions(t *testing.T) {
-	const script = "executor.new = { use = 'exec', command = ['/bin/true'] }"
+	const script = "executor.new = { use = 'exec', command = ['/bin/sh'] }"
 	r := startReloadTest(t, script)
 	plan := string(must(os.ReadFile(filepath.Join(r.folder, "plans/shop.toml")))(t))
 	writeTestFiles(t, r.folder, map[string]string{"plans/shop.toml": strings.Replace(plan, `"old"`, `"new", with.args = ["shop"]`, 1), "new.secret": webhookKey})
