@@ -128,7 +128,12 @@ func describeBreach(r *authority.Ruling) (symptom string, comparison, details []
 
 // explainPowerLimits says why Bakewatch does less than the plan allows.
 func explainPowerLimits(r *authority.Ruling) (lines []string) {
+	// Without a target, more evidence would change nothing.
+	lacksTarget := slices.ContainsFunc(r.PowerLimits, func(l authority.PowerLimit) bool { return l.Name == "no target" })
 	for _, limit := range r.PowerLimits {
+		if lacksTarget && limit.Name == "evidence" {
+			continue
+		}
 		limit.MaxPower = min(limit.MaxPower, max(r.Power, rules.PowerNotify)) // "asking first" only if someone is asked
 		lines = append(lines, DescribePowerLimit(limit))
 	}
