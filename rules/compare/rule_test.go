@@ -110,7 +110,7 @@ func TestRuleHasNoDataWithNothingToCompareWith(t *testing.T) {
 	d.PreviousVersion = ""
 	result, breachedAfter := evaluateUntilBreach(newEvidenceWithHistory(t, newTestConfig(), d, s), 20, func(int) []counts { return []counts{s.drawCounts(100)} })
 	if breachedAfter != 0 || result.Verdict != rules.VerdictNoData || result.SequentialTest != nil ||
-		!strings.Contains(result.Reason, "The previous version is unknown. There is no history.") {
+		!strings.Contains(result.Reason, "There is no older version to compare with. There is no history.") {
 		t.Errorf("after %d evaluations: %+v", breachedAfter, result)
 	}
 }

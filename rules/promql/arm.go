@@ -47,7 +47,7 @@ func (s SeriesScope) PreviousVersionOrSlotArm(d rules.Deployment, selectors ...*
 	case !s.allSelectorsDependOnPlaceholder(selectors, "version"):
 		return ComparisonArm{}, "Versions can't be told apart."
 	case d.PreviousVersion == "":
-		return ComparisonArm{}, "The previous version is unknown."
+		return ComparisonArm{}, "There is no older version to compare with."
 	case d.PreviousVersion == d.Version:
 		return ComparisonArm{}, "The previous version is the same."
 	}
