@@ -25,6 +25,18 @@ type WatchPreview struct {
 	RollbackSubject actions.RollbackSubject
 	// Lanes are those of the service in all environments, with this one; nil: unknown. Don't change them.
 	Lanes []*Lane
+	// Opened is a copy of the lane in which the watch is open. It is zero without a plan.
+	Opened Lane
+}
+
+// TargetAmong returns the watch's rollback target once a search has found these versions.
+func (p WatchPreview) TargetAmong(served []ServedVersion) authority.RollbackTarget {
+	note, isBetter := p.Opened.newTargetFoundNote(LaneInput{ServedVersions: served})
+	if !isBetter {
+		return p.RulingInput.RollbackTarget
+	}
+	applyFoundTarget(&p.Opened, note)
+	return p.Opened.OpenWatch.RollbackTarget
 }
 
 // PreviewWatch opens the watch of in.DeploymentEvent on a copy of the lane, so it chooses the target and the voters
@@ -44,8 +56,8 @@ func (l Lane) PreviewWatch(in LaneInput) WatchPreview {
 	}
 	opened := l.newWatchOpenedEntry(d, in.DeploymentEvent.Plan, in)
 	opened.Lane, opened.At, opened.Seq = l.ID, in.Now, l.LastEntrySeq+1
-	after := l.WithEntryApplied(opened)
-	p.RulingInput = after.rulingInput(in, nil)
+	p.Opened = l.WithEntryApplied(opened)
+	p.RulingInput = p.Opened.rulingInput(in, nil)
 	p.RollbackSubject = actions.RollbackSubject{
 		Service: l.ID.Service, Environment: l.ID.Environment, FeatureFlag: l.ID.FeatureFlag, DeploymentStrategy: string(d.Strategy), Slot: d.Slot,
 		FromVersion: l.Ledger.LiveVersion, TargetVersion: p.RulingInput.RollbackTarget.Version, KnownConfigurations: l.knownConfigurations(),

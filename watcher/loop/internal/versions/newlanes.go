@@ -39,18 +39,26 @@ func (f *Follower) askAboutNewLane(id rules.LaneID) bool {
 	if plan == nil { // of another partition
 		return false
 	}
-	i := slices.IndexFunc(plan.Rollbacks, func(r rules.RollbackSpec) bool {
-		return !slices.Contains(r.DeploymentStrategies, rules.StrategyFeatureToggle)
-	})
-	if i < 0 {
+	rollback, isPolled := findPolledRollback(plan)
+	if !isPolled {
 		return false
 	}
 	askedAt := f.Loop.Now()
-	version, err := f.QueryLiveVersion(f.Loop.Ctx, plan.Rollbacks[i], actions.RollbackSubject{Service: id.Service, Environment: id.Environment})
+	version, err := f.QueryLiveVersion(f.Loop.Ctx, rollback, actions.RollbackSubject{Service: id.Service, Environment: id.Environment})
 	if err == nil {
 		f.Loop.Send(func(context.Context) { f.recordLiveVersion(id, version, askedAt) })
 	}
 	return !errors.Is(err, actions.ErrLiveVersionNotConfigured)
+}
+
+// findPolledRollback returns the rollback whose executor is asked about a new lane.
+func findPolledRollback(plan *rules.Plan) (rules.RollbackSpec, bool) {
+	for _, r := range plan.Rollbacks {
+		if !slices.Contains(r.DeploymentStrategies, rules.StrategyFeatureToggle) {
+			return r, plan.Discovery != rules.DiscoverNothing
+		}
+	}
+	return rules.RollbackSpec{}, false
 }
 
 // listPlannedLanes also returns the time between two rounds, which is shorter for quick plans.
