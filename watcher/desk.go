@@ -105,6 +105,10 @@ type Protection struct {
 	Reason   string      `json:"why,omitempty"`  // sentences
 	NextStep string      `json:"next,omitempty"` // says where Line goes
 	Line     string      `json:"line,omitempty"`
+	// Target is the version that a rollback would go to, if that is known.
+	Target string `json:"target,omitempty"`
+	// DependsOn names what couldn't be found out. It continues "That depends on".
+	DependsOn string `json:"depends_on,omitempty"`
 }
 
 // WatchView is a watch as people see it. In lists, and once the journal has dropped the

@@ -40,8 +40,8 @@ names. Exits 1 if there are errors.
 Each plan is checked against the bakewatch.toml in its own folder or the nearest one above, unless
 you name a file with --config.
 
-Without errors, say what would happen to a bad release, and which line takes the next step. This
-assumes a version to go back to. "list" knows that, and the budget, and whether rollbacks are armed.
+Without errors, say what would happen to a release that fails every request, what that depends on,
+and which line takes the next step. "list" also knows the past, the budget and whether rollbacks are armed.
 
 With --live, also ask Prometheus about every selector, and executors and channels whether they could
 act. This changes nothing and sends no message. Exits 3 if an answer is missing.`,
@@ -80,7 +80,7 @@ act. This changes nothing and sends no message. Exits 3 if an answer is missing.
 					return err
 				}
 			}
-			found.protection = found.assessProtection(p.now())
+			found.protection = found.assessProtection(cmd.Context(), p.now)
 			return p.printConfigCheckResultAndReturnFailure(found, c)
 		}),
 	}

@@ -16,6 +16,7 @@ import (
 	"github.com/bakewatch/bakewatch/integrations/kubernetes"
 	"github.com/bakewatch/bakewatch/integrations/nats"
 	"github.com/bakewatch/bakewatch/rules"
+	"github.com/bakewatch/bakewatch/watcher"
 )
 
 // maxConcurrentLiveChecks is also how many requests Prometheus gets at a time.
@@ -29,20 +30,21 @@ func (p *cliProgram) addLiveFindings(ctx context.Context, found *configCheckResu
 		if d == nil || len(plans) == 0 {
 			continue
 		}
-		findings, err := p.checkPlansLive(ctx, d, plans, isOffline)
+		findings, forecasts, err := p.checkPlansLive(ctx, d, plans, isOffline)
 		if err != nil {
 			return err
 		}
 		found.liveFindings = append(found.liveFindings, findings...)
+		found.protection = append(found.protection, forecasts...)
 	}
 	return nil
 }
 
-// checkPlansLive asks the servers, executors and channels of a daemon's file about its valid plans.
-func (p *cliProgram) checkPlansLive(ctx context.Context, d *configs.DaemonConfig, plans []rules.Plan, isOffline bool) ([]livecheck.LocatedFinding, error) {
+// checkPlansLive asks the servers, executors and channels of a daemon's file about its valid plans, and forecasts their lanes.
+func (p *cliProgram) checkPlansLive(ctx context.Context, d *configs.DaemonConfig, plans []rules.Plan, isOffline bool) ([]livecheck.LocatedFinding, []watcher.LaneView, error) {
 	sampler, err := openSampler(d)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	defer sampler.Close()
 	checker := &livecheck.Checker{Prometheus: sampler, Now: p.now, Presets: d.PresetsWithErrorRate(newComponentCatalog())}
@@ -64,7 +66,7 @@ func (p *cliProgram) checkPlansLive(ctx context.Context, d *configs.DaemonConfig
 		})
 	}
 	err = checks.Wait()
-	return slices.Concat(byPlan...), err
+	return slices.Concat(byPlan...), forecastPlans(ctx, d, plans, checker), err
 }
 
 // newExecutorFactoryFinder builds each executor once, when a plan needs it.

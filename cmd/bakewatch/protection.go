@@ -9,26 +9,39 @@ import (
 	"strings"
 	"time"
 
-	"github.com/bakewatch/bakewatch/actions/authority"
+	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/livecheck"
 	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/protection"
+	"github.com/bakewatch/bakewatch/configs"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
 )
 
 const maxLanesNamedTogether = 10
 
-// assessProtection knows only the files, so it assumes a healthy version to go back to.
-func (f configCheckResult) assessProtection(now time.Time) (lanes []watcher.LaneView) {
-	for d, plans := range f.plansByDaemonConfig {
-		if d == nil {
-			continue // voters and policies are unknown
+// maxForecastTime is enough to ask Prometheus and executors about thousands of plans.
+const maxForecastTime = 5 * time.Minute
+
+// forecastPlans asks whatever the checker can ask.
+func forecastPlans(ctx context.Context, d *configs.DaemonConfig, plans []rules.Plan, checker *livecheck.Checker) (lanes []watcher.LaneView) {
+	var subjects []protection.Subject
+	for i, plan := range plans {
+		for _, id := range protection.ListLanes(plan, d) {
+			subjects = append(subjects, protection.Subject{Lane: id, Plan: &plans[i]})
 		}
-		for _, plan := range plans {
-			facts := protection.Facts{Daemon: d, Switches: d.ReadPlanSwitches(plan)}
-			for _, id := range protection.ListLanes(plan, d) {
-				facts.RulingInput = authority.RulingInput{Plan: plan, Deployment: protection.NewRelease(plan, id), Now: now, RollbackTarget: authority.RollbackTarget{Version: "the last version"}}
-				lanes = append(lanes, watcher.LaneView{Lane: id, Protection: new(protection.Assess(facts))})
-			}
+	}
+	forecaster := protection.Forecaster{Daemon: d, Checker: checker}
+	for i, p := range forecaster.ForecastAll(ctx, subjects, maxForecastTime) {
+		lanes = append(lanes, watcher.LaneView{Lane: subjects[i].Lane, Protection: &p})
+	}
+	return lanes
+}
+
+// assessProtection returns the forecasts of --live, or else those that the files allow.
+func (f configCheckResult) assessProtection(ctx context.Context, now func() time.Time) []watcher.LaneView {
+	lanes := f.protection
+	for d, plans := range f.plansByDaemonConfig {
+		if d != nil && f.protection == nil { // without the daemon's file, voters and policies are unknown
+			lanes = append(lanes, forecastPlans(ctx, d, plans, &livecheck.Checker{Now: now})...)
 		}
 	}
 	slices.SortFunc(lanes, func(a, b watcher.LaneView) int { return cmp.Compare(a.Lane.String(), b.Lane.String()) })
@@ -39,7 +52,7 @@ func fetchProtection(ctx context.Context, desk watcher.Desk) ([]watcher.LaneView
 	if client, ok := desk.(interface{ WithProtection() watcher.Desk }); ok {
 		desk = client.WithProtection()
 	}
-	ctx, cancel := context.WithTimeout(ctx, time.Minute) // thousands of plans take seconds
+	ctx, cancel := context.WithTimeout(ctx, maxForecastTime)
 	defer cancel()
 	lanes, err := desk.ListLanes(ctx)
 	if slices.ContainsFunc(lanes, func(l watcher.LaneView) bool { return l.Protection == nil }) {
@@ -59,17 +72,38 @@ func (p *cliProgram) listProtection(ctx context.Context, desk watcher.Desk) erro
 	rows := make([]tableRow, len(lanes))
 	for i, l := range lanes {
 		next := strings.TrimPrefix(l.Protection.NextStep+": "+l.Protection.Line, ": ")
-		rows[i].cells = []string{l.Lane.String(), l.Protection.Outcome, cmp.Or(next, "-"), cmp.Or(l.Protection.Reason, "-")}
+		rows[i].cells = []string{l.Lane.String(), l.Protection.Outcome, cmp.Or(next, "-"), cmp.Or(describeDetails(l.Protection), "-")}
 	}
 	p.newTerminalPrinter().printTable("", []string{"SERVICE", "A BAD RELEASE", "NEXT STEP", "DETAILS"}, rows)
 	return nil
 }
 
-// printProtection names lanes together that differ only in where their line goes.
+func describeDetails(p *watcher.Protection) string {
+	text := p.Reason
+	if p.Target != "" {
+		text = strings.TrimSpace("It would go back to " + p.Target + ". " + text)
+	}
+	if p.DependsOn != "" {
+		text += " That depends on " + p.DependsOn + "."
+	}
+	return strings.TrimSpace(text)
+}
+
 func printProtection(out terminalPrinter, lanes []watcher.LaneView) {
+	for _, paragraph := range describeProtection(lanes) {
+		indent := ""
+		for _, line := range paragraph {
+			out.printLine(noStyle, "%s%s", indent, line)
+			indent = "  "
+		}
+	}
+}
+
+// describeProtection names lanes together that differ only in their target, and in where their line goes.
+func describeProtection(lanes []watcher.LaneView) (paragraphs [][]string) {
 	var firsts []*watcher.Protection
 	names := map[string][]string{}
-	keyOf := func(p *watcher.Protection) string { return p.Outcome + p.Reason + p.Line }
+	keyOf := func(p *watcher.Protection) string { return p.Outcome + p.Reason + p.DependsOn + p.Line }
 	for _, l := range lanes {
 		key := keyOf(l.Protection)
 		if names[key] = append(names[key], l.Lane.String()); len(names[key]) == 1 {
@@ -84,9 +118,14 @@ func printProtection(out terminalPrinter, lanes []watcher.LaneView) {
 		if more := len(group) - maxLanesNamedTogether; more > 0 {
 			group = append(group[:maxLanesNamedTogether], fmt.Sprintf("%d more", more))
 		}
-		out.printLine(noStyle, "%s: A bad release %s", rules.JoinAnd(group), strings.TrimSpace(p.Outcome+". "+p.Reason))
-		if p.Line != "" {
-			out.printLine(noStyle, "  %s: %s: %s", next, p.NextStep, p.Line)
+		lines := []string{rules.JoinAnd(group) + ": A bad release " + strings.TrimSpace(p.Outcome+". "+p.Reason)}
+		if p.DependsOn != "" {
+			lines = append(lines, "That depends on "+p.DependsOn+".")
 		}
+		if p.Line != "" {
+			lines = append(lines, next+": "+p.NextStep+": "+p.Line)
+		}
+		paragraphs = append(paragraphs, lines)
 	}
+	return paragraphs
 }

@@ -150,12 +150,16 @@ func (t *trial) noteLimit(count int, noun string) {
 		count, noun, maxTriedServices)}
 }
 
-func (t *trial) checkPlans(ctx context.Context, r *historyReplay) (err error) {
+func (t *trial) checkPlans(ctx context.Context, r *historyReplay) error {
 	defer t.startProgressBar("Checking plans").finish()
 	plans := make([]rules.Plan, len(r.lanes))
 	for i, lane := range r.lanes {
 		plans[i] = lane.plan
 	}
-	t.findings.Checks, err = t.checkPlansLive(ctx, r.config, plans, true)
+	checks, forecasts, err := t.checkPlansLive(ctx, r.config, plans, true)
+	t.findings.Checks = checks
+	for _, lines := range describeProtection(forecasts) {
+		t.findings.Forecasts = append(t.findings.Forecasts, strings.Join(lines, " "))
+	}
 	return err
 }

@@ -73,8 +73,13 @@ func (e *executor) Rollback(ctx context.Context, key string) error {
 
 // CheckRollback only looks for the program, because any run could be taken for a rollback.
 func (e *executor) CheckRollback(context.Context) error {
-	if _, err := exec.LookPath(e.options.RollbackCommand[0]); err != nil {
-		return fmt.Errorf("this machine can't start its program: %w", errors.Unwrap(err))
+	program := e.options.RollbackCommand[0]
+	_, err := exec.LookPath(program)
+	if cause, repeatsPath := errors.AsType[*fs.PathError](err); repeatsPath {
+		err = &exec.Error{Name: program, Err: cause.Err}
+	}
+	if err != nil {
+		return fmt.Errorf("this machine can't start its program: %w", err)
 	}
 	return fmt.Errorf("its program exists, but %w", actions.ErrNoDryRun)
 }

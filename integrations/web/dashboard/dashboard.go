@@ -47,6 +47,8 @@ type Sources struct {
 	ListPlans func() PlanSet
 	// AssessProtection says what would happen to a bad release, or returns nil. It is optional.
 	AssessProtection func(rules.LaneID) *watcher.Protection
+	// ForecastLanes is used instead, if it is set. It gets all lanes of a page at once, and may wait for other servers.
+	ForecastLanes func(context.Context, []rules.LaneID) map[rules.LaneID]*watcher.Protection
 	// History must be fed with the journal's entries.
 	History *History
 	// Now returns the time, in the zone that the pages show.

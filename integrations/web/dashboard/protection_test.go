@@ -12,10 +12,10 @@ func TestServicesSayWhatHappensToABadRelease(t *testing.T) {
 	f := newFixture()
 	f.plans = []rules.Plan{{Service: "mail"}}
 	f.AssessProtection = func(id rules.LaneID) *watcher.Protection {
-		return &watcher.Protection{Outcome: "would only be reported", NextStep: "Add to " + id.Service, Line: "reversible = true"}
+		return &watcher.Protection{Outcome: "would only be reported", DependsOn: "a target", NextStep: "Add to " + id.Service, Line: "reversible = true"}
 	}
-	f.expectTextsInOrder(t, "/services", "mail", "A bad release would only be reported")
-	f.expectTextsInOrder(t, "/services/mail", "A bad release would only be reported", "Add to mail", "reversible = true")
+	f.expectTextsInOrder(t, "/services", "mail", "A bad release would only be reported", "That depends on a target.")
+	f.expectTextsInOrder(t, "/services/mail", "A bad release would only be reported", "That depends on a target.", "Add to mail", "reversible = true")
 }
 
 func TestWatchThatEndedBeforeMidnightSaysYesterday(t *testing.T) {

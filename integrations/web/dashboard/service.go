@@ -44,20 +44,22 @@ func (d *Dashboard) buildServicePage(r pageRequest) (page, error) {
 	}
 	lanes, err := d.ListLanes(r.Context())
 	isActive := err == nil // a standby still knows the past
-	return d.buildHistoryPage("Services", func(h *report.History) (page, error) {
+	built, err := d.buildHistoryPage("Services", func(h *report.History) (page, error) {
 		p := newServicePage(h, id, r.now)
 		if p.Environment == "" && !slices.ContainsFunc(d.ListPlans().Plans, func(plan rules.Plan) bool { return plan.Service == id.Service }) {
 			return page{}, fmt.Errorf("%w: %q has no plan and no such deployment", watcher.ErrNotFound, id.Service)
 		}
 		p.addPresent(lanes, r)
-		if d.AssessProtection != nil {
-			p.Protection = d.AssessProtection(p.LaneID)
-		}
 		if d.ListEnvironments != nil && p.Environment != "" {
 			p.Versions = listVersionRows(d.ListEnvironments(p.LaneID))
 		}
 		return page{Title: id.Service, UpdatesItself: isActive, templateName: "service", content: p}, nil
 	})
+	if p, isBuilt := built.content.(servicePage); isBuilt {
+		p.Protection = d.forecast(r.Context(), []rules.LaneID{p.LaneID})[p.LaneID]
+		built.content = p
+	}
+	return built, err
 }
 
 // newServicePage shows the first lane that matches. Without any, the page has no environment.

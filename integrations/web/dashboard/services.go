@@ -2,6 +2,7 @@ package dashboard
 
 import (
 	"cmp"
+	"context"
 	"net/url"
 	"slices"
 	"time"
@@ -37,13 +38,35 @@ type serviceRow struct {
 }
 
 func (d *Dashboard) buildServicesPage(r pageRequest) (page, error) {
-	return d.buildHistoryPage("Services", func(h *report.History) (page, error) {
+	built, err := d.buildHistoryPage("Services", func(h *report.History) (page, error) {
 		p := newServicesPage(h, d.ListPlans().Plans, r.URL.Query(), r.now)
-		for i := 0; d.AssessProtection != nil && i < len(p.Rows); i++ {
-			p.Rows[i].Protection = d.AssessProtection(p.Rows[i].LaneID)
-		}
 		return page{Title: "Services", templateName: "services", content: p}, nil
 	})
+	p, _ := built.content.(servicesPage)
+	ids := make([]rules.LaneID, len(p.Rows))
+	for i, row := range p.Rows {
+		ids[i] = row.LaneID
+	}
+	forecasts := d.forecast(r.Context(), ids)
+	for i, id := range ids {
+		p.Rows[i].Protection = forecasts[id]
+	}
+	return built, err
+}
+
+// forecast may wait, so the history must not be locked.
+func (d *Dashboard) forecast(ctx context.Context, ids []rules.LaneID) map[rules.LaneID]*watcher.Protection {
+	if d.ForecastLanes != nil {
+		return d.ForecastLanes(ctx, ids)
+	}
+	if d.AssessProtection == nil {
+		return nil
+	}
+	forecasts := map[rules.LaneID]*watcher.Protection{}
+	for _, id := range ids {
+		forecasts[id] = d.AssessProtection(id)
+	}
+	return forecasts
 }
 
 func newServicesPage(h *report.History, plans []rules.Plan, query url.Values, now time.Time) servicesPage {

@@ -213,8 +213,14 @@ func (d *Daemon) serveDeskOverNATSAndHTTP(ctx context.Context, owner *loop.Owner
 	}); err != nil {
 		return err
 	}
+	desk := &protectionDesk{Gate: intake.Gate{Owner: owner, Receiver: d.intake}, member: d.partition, checker: d.newLiveChecks().newChecker()}
+	if d.cfg.WrapSampler != nil { // the demo's simulated services are in no Prometheus
+		desk.checker.Prometheus = nil
+	}
+	d.pages.desk.Store(desk)
+	defer d.pages.desk.Store(nil)
 	stop, err := d.natsConn.StartDeskServer(nats.DeskServerConfig{
-		Desk: protectionDesk{intake.Gate{Owner: owner, Receiver: d.intake}, d.partition}, Claims: d.partition.Claims, SeenSignatureStore: d.factStore, SignedClusterName: d.cfg.DaemonConfigAtStart.ClusterName, AdvertisesRequiredSignatures: d.settings.RequiresSignatures, IdentifyPersonByProof: d.settings.Identify,
+		Desk: desk, Claims: d.partition.Claims, SeenSignatureStore: d.factStore, SignedClusterName: d.cfg.DaemonConfigAtStart.ClusterName, AdvertisesRequiredSignatures: d.settings.RequiresSignatures, IdentifyPersonByProof: d.settings.Identify,
 		OnUnauthenticatedRequest: d.metrics.CountRefused, RecordUnprovenVote: owner.RecordUnprovenVote, Log: d.cfg.Log,
 	})
 	if err != nil {

@@ -62,9 +62,9 @@ func liveCheckPauseFor(planCount int) time.Duration {
 	return liveCheckPause * time.Duration(min(max(1, planCount/20), 5))
 }
 
-func (l *liveChecks) newLiveCheckMonitor(now func() time.Time) *livecheck.Monitor {
-	checker := &livecheck.Checker{
-		Prometheus: l.sampler, Now: l.clock.Now, Presets: l.settings.AtStart.PresetsWithErrorRate(l.catalog),
+func (l *liveChecks) newChecker() *livecheck.Checker {
+	return &livecheck.Checker{
+		Prometheus: l.sampler, Now: l.clock.Now,
 		FindExecutorFactory: func(name string) (actions.ExecutorFactory, error) {
 			return findByName(l.settings.Load().Executors, name)
 		},
@@ -72,11 +72,19 @@ func (l *liveChecks) newLiveCheckMonitor(now func() time.Time) *livecheck.Monito
 			return findByName(l.settings.Load().Notifiers, name)
 		},
 	}
+}
+
+func (l *liveChecks) newLiveCheckMonitor(now func() time.Time) *livecheck.Monitor {
+	checker := l.newChecker()
+	checkPlan := func(ctx context.Context, plan rules.Plan) []livecheck.Finding { // a monitor checks one plan at a time
+		checker.Presets = l.settings.Load().DaemonConfig.PresetsWithErrorRate(l.catalog)
+		return checker.CheckPlan(ctx, plan)
+	}
 	locate := func(plan rules.Plan, f livecheck.Finding) livecheck.LocatedFinding {
 		return f.Locate(l.settings.Load().DaemonConfig, plan)
 	}
 	return &livecheck.Monitor{
-		CheckPlan: checker.CheckPlan, Store: liveCheckRecordStore{l.factStore}, Now: now, SendDigest: l.sender.SendDigest,
+		CheckPlan: checkPlan, Store: liveCheckRecordStore{l.factStore}, Now: now, SendDigest: l.sender.SendDigest,
 		FormatFinding: func(plan rules.Plan, f livecheck.Finding) string { return locate(plan, f).String() },
 		OnFinding: func(plan rules.Plan, f livecheck.Finding) {
 			what := "a live check found a problem"

@@ -10,6 +10,7 @@ import (
 	"runtime/debug"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/daemon/clock"
@@ -38,6 +39,7 @@ type pages struct {
 	role          *role
 	clock         *clock.Steady
 	log           *slog.Logger
+	desk          atomic.Pointer[protectionDesk] // nil on a standby
 }
 
 func (g *pages) newDashboard() *dashboard.Dashboard {
@@ -48,7 +50,7 @@ func (g *pages) newDashboard() *dashboard.Dashboard {
 		CountChanges:     g.role.countChanges,
 		QueryURL:         g.buildQueryURL,
 		ListPlans:        g.listPlansForDashboard,
-		AssessProtection: g.assessProtection,
+		ForecastLanes:    g.forecastLanes,
 		History:          g.history,
 		Now:              func() time.Time { return g.clock.Now().Local() },
 	})
@@ -66,20 +68,27 @@ func (g *pages) listLanes(ctx context.Context) ([]watcher.LaneView, error) {
 	return lanes, err
 }
 
-// assessProtection takes the first environment of a service that has only a plan.
-func (g *pages) assessProtection(id rules.LaneID) *watcher.Protection {
-	loaded := g.settings.Load()
-	for i := 0; id.Environment == "" && i < len(loaded.PlansInForce); i++ {
-		if loaded.PlansInForce[i].Service == id.Service {
-			id = protection.ListLanes(loaded.PlansInForce[i], loaded.DaemonConfig)[0]
-			p := g.assessProtection(id)
-			if p != nil {
-				p.Outcome = "in " + id.Environment + " " + p.Outcome
-			}
-			return p
+// forecastLanes takes the first environment of a service that has only a plan.
+func (g *pages) forecastLanes(ctx context.Context, ids []rules.LaneID) map[rules.LaneID]*watcher.Protection {
+	desk, loaded := g.desk.Load(), g.settings.Load()
+	if desk == nil {
+		return nil
+	}
+	lanes := slices.Clone(ids)
+	for i, id := range ids {
+		first := slices.IndexFunc(loaded.PlansInForce, func(p rules.Plan) bool { return p.Service == id.Service })
+		if id.Environment == "" && first >= 0 {
+			lanes[i] = protection.ListLanes(loaded.PlansInForce[first], loaded.DaemonConfig)[0]
 		}
 	}
-	return protectionDesk{intake.Gate{Owner: g.role.owner.Load()}, g.partition}.AssessProtection(id)
+	forecasts := desk.ForecastLanes(ctx, lanes)
+	for i, lane := range lanes {
+		if p := forecasts[lane]; p != nil && lane != ids[i] {
+			p.Outcome = "in " + lane.Environment + " " + p.Outcome
+			forecasts[ids[i]] = p
+		}
+	}
+	return forecasts
 }
 
 func (g *pages) listEnvironments(id rules.LaneID) []*watcher.Lane {

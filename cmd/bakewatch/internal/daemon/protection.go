@@ -1,25 +1,36 @@
 package daemon
 
 import (
-	"slices"
-	"strings"
+	"context"
+	"sync"
+	"time"
 
-	"github.com/bakewatch/bakewatch/actions/authority"
+	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/cluster"
 	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/daemon/intake"
 	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/daemon/partition"
+	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/livecheck"
 	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/protection"
+	"github.com/bakewatch/bakewatch/configs"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
+	"github.com/bakewatch/bakewatch/watcher/loop"
 )
+
+// maxForecastWait is how long a page of lanes waits for Prometheus and executors. A request to the desk may take 10s.
+const maxForecastWait = 4 * time.Second
 
 // protectionDesk adds to the desk what would happen to a bad release.
 type protectionDesk struct {
 	intake.Gate
-	member *partition.Member
+	member  *partition.Member
+	checker *livecheck.Checker
+
+	mu         sync.Mutex
+	forecaster *protection.Forecaster
 }
 
 // ListPlannedLanes returns only the IDs: of all lanes, and of those that a plan is still waiting for.
-func (d protectionDesk) ListPlannedLanes() (views []watcher.LaneView) {
+func (d *protectionDesk) ListPlannedLanes() (views []watcher.LaneView) {
 	loaded, ids, isDeployed := d.member.Settings.Load(), map[rules.LaneID]bool{}, map[string]bool{}
 	for l := range d.AllLanes {
 		ids[l.ID], isDeployed[l.ID.Service] = true, true
@@ -37,30 +48,39 @@ func (d protectionDesk) ListPlannedLanes() (views []watcher.LaneView) {
 	return views
 }
 
-// AssessProtection returns nil on a standby, and for a lane of another partition.
-func (d protectionDesk) AssessProtection(id rules.LaneID) *watcher.Protection {
-	if d.Owner == nil || d.member.IsForeign(id) {
-		return nil
+// ForecastLanes leaves out the lanes of other partitions.
+func (d *protectionDesk) ForecastLanes(ctx context.Context, ids []rules.LaneID) map[rules.LaneID]*watcher.Protection {
+	var subjects []protection.Subject
+	for _, id := range ids {
+		if !d.member.IsForeign(id) {
+			subjects = append(subjects, protection.Subject{Lane: id, Plan: d.member.FindPlan(rules.Deployment{Service: id.Service, Environment: id.Environment})})
+		}
 	}
-	loaded := d.member.Settings.Load()
-	plan, isPlanned := loaded.PlanForServiceAndEnvironment(id.Service, id.Environment)
-	if !isPlanned {
-		return &watcher.Protection{Outcome: "wouldn't be watched", NextStep: "Write a plan", Line: "bakewatch init"}
+	forecasts := map[rules.LaneID]*watcher.Protection{}
+	for i, p := range d.forecasterOf(d.member.Settings.Load().DaemonConfig).ForecastAll(ctx, subjects, maxForecastWait) {
+		forecasts[subjects[i].Lane] = &p
 	}
-	preview := d.PreviewWatch(protection.NewRelease(plan, id), &plan)
-	if preview.SuspendedReason != "" {
-		return &watcher.Protection{Outcome: "wouldn't be watched", Reason: preview.SuspendedReason}
+	return forecasts
+}
+
+// forecasterOf forgets all answers at a reload.
+func (d *protectionDesk) forecasterOf(file *configs.DaemonConfig) *protection.Forecaster {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if d.forecaster == nil || d.forecaster.Daemon != file {
+		d.forecaster = &protection.Forecaster{Daemon: file, Checker: d.checker, Lanes: followedLanes{d.Owner, d.Receiver.Inventory}}
 	}
-	f := protection.Facts{RulingInput: preview.RulingInput, Daemon: loaded.DaemonConfig, Switches: loaded.DaemonConfig.ReadPlanSwitches(plan)}
-	// A followed cluster names the target only with the next rollout.
-	isTargetOpen := (f.RollbackTarget.Version == "" || f.RollbackTarget.DoubtReason != "") && f.RollbackTarget.BelowRollbackFloorReason == "" &&
-		slices.ContainsFunc(f.Plan.Rules, func(s rules.RuleSpec) bool { return s.Kind == rules.KindPods })
-	if isTargetOpen {
-		f.RollbackTarget = authority.RollbackTarget{Version: "the revision before"}
-	}
-	p := protection.Assess(f)
-	if isTargetOpen && p.Power >= rules.PowerAsk {
-		p.Reason = strings.TrimSpace("The cluster must show that the revision before it was healthy. " + p.Reason)
-	}
-	return &p
+	return d.forecaster
+}
+
+// followedLanes adds what a followed cluster will say with the next rollout.
+type followedLanes struct {
+	*loop.Owner
+	inventory *cluster.Inventory
+}
+
+func (l followedLanes) PreviewWatch(d rules.Deployment, plan *rules.Plan) watcher.WatchPreview {
+	running, _ := l.inventory.Followed(d.LaneID())
+	d.PreviousVersion, d.WasPreviousHealthy = running.Version, running.IsHealthy
+	return l.Owner.PreviewWatch(d, plan)
 }

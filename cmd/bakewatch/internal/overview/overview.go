@@ -20,6 +20,7 @@ type Findings struct {
 	Checks    []livecheck.LocatedFinding
 	Notes     []string
 	DataStart time.Time // zero: unknown
+	Forecasts []string
 	NextSteps []string
 }
 
@@ -38,6 +39,7 @@ func (f Findings) AddTo(r backtest.Report) backtest.Report {
 		{Title: "What it would have missed", Lines: describeDeployments(r, backtest.GradeMissed)},
 		{Title: "What it would have blamed, perhaps wrongly", Lines: describeDeployments(r, backtest.GradeFalseAlarm)},
 		{Title: "What it can't see", Lines: unseen},
+		{Title: "What your plans would do now", Lines: f.Forecasts},
 		{Title: "Next", Lines: f.NextSteps},
 	}, func(s backtest.Section) bool { return len(s.Lines) == 0 })
 	return r

@@ -1,7 +1,3 @@
-// Package protection says what would happen to a bad release now, and which line takes the next step towards a rollback.
-// It asks the authority for a ruling on a clear breach, and never proposes to lift a policy or reversible = false.
-//
-// Start reading at Assess.
 package protection
 
 import (
@@ -11,15 +7,21 @@ import (
 
 	"github.com/bakewatch/bakewatch/actions/authority"
 	"github.com/bakewatch/bakewatch/configs"
+	"github.com/bakewatch/bakewatch/internal/evaluate"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
 )
 
-// Facts are all that Assess depends on.
-type Facts struct {
+// facts are all that a forecast depends on.
+type facts struct {
 	authority.RulingInput
 	Daemon   *configs.DaemonConfig
 	Switches configs.PlanSwitches
+
+	errorRules      map[string]check // by name
+	executor        check
+	targetCondition string // empty: the target is known
+	lacksJournal    bool
 }
 
 var outcomes = map[rules.Power]string{
@@ -27,15 +29,25 @@ var outcomes = map[rules.Power]string{
 	rules.PowerVeto: "would be rolled back unless people object", rules.PowerAuto: "would be rolled back",
 }
 
-// Assess judges a release that clearly breaches every rule, and is the cause.
-func Assess(f Facts) watcher.Protection {
-	ruling := f.decide(f.Plan.Rules...)
-	if f.Switches.LacksConfirmingChannel && (ruling.Power == rules.PowerVeto || ruling.ActionOnVoteTimeout() == rules.RollBackOnVoteTimeout) {
-		f.NotificationUndeliveredReason = "No channel confirms delivery, so no countdown begins."
-		ruling = f.decide(f.Plan.Rules...)
+// describe puts the forecast into words.
+func (f facts) describe() watcher.Protection {
+	ruling := f.decideOnFailure()
+	p := watcher.Protection{Power: ruling.Power, Outcome: f.describeOutcome(ruling), DependsOn: rules.JoinAnd(f.listConditions(ruling))}
+	reasons := slices.Concat(f.listObstacles(), f.listLimits(ruling), f.describeOtherRules(ruling))
+	switch later := f.withSureTarget().decideOnFailure(); {
+	case f.executor.obstacle != "" && ruling.Power >= rules.PowerAsk:
+		p.Power, p.Outcome = rules.PowerNotify, "would stay live, because its rollback would fail"
+	case f.executor.obstacle == "" && f.lacksJournal && later.Power > ruling.Power:
+		p.Outcome += " until a version has passed"
+		reasons = slices.Insert(reasons, 0, "After that, it "+f.describeOutcome(later)+".")
 	}
-	p := watcher.Protection{Power: ruling.Power, Outcome: f.describeOutcome(ruling)}
-	reasons := f.listReasons(ruling)
+	if witnesses, isSure := f.listWitnesses(); !isSure && len(witnesses) > 0 {
+		strongest := slices.DeleteFunc(slices.Clone(witnesses), func(spec rules.RuleSpec) bool { return f.decide(spec).Power < ruling.Power })
+		p.Outcome += " (noticed only if it breaches rule " + rules.JoinOr(listNames(strongest)) + ")"
+	}
+	if p.Power >= rules.PowerAsk && ruling.FallbackExecutorName == "" && f.RollbackTarget.Version != assumedVersion {
+		p.Target = f.RollbackTarget.Version
+	}
 	if steps := f.listSteps(); len(steps) > 0 {
 		p.NextStep, p.Line = steps[0].text, steps[0].line
 		var keys []string
@@ -50,22 +62,37 @@ func Assess(f Facts) watcher.Protection {
 	return p
 }
 
-// decide returns the ruling on a breach of these rules.
-func (f Facts) decide(specs ...rules.RuleSpec) authority.Ruling {
-	f.Plan.Rules, f.Evaluations = specs, nil
-	for _, spec := range specs {
-		e := rules.Evaluation{RuleName: spec.Name, Verdict: rules.VerdictBreached, MaxPower: rules.PowerAuto, Attribution: rules.BreachAttribution{Cause: rules.CauseThisDeployment}}
-		if spec.Origin == rules.OriginAdded {
-			e.MaxPower = rules.PowerAsk
-		}
-		f.Evaluations = append(f.Evaluations, e)
+// decideOnFailure returns the ruling on a total failure.
+func (f facts) decideOnFailure() authority.Ruling {
+	witnesses, _ := f.listWitnesses()
+	ruling := f.decide(witnesses...)
+	if f.Switches.LacksConfirmingChannel && (ruling.Power == rules.PowerVeto || ruling.ActionOnVoteTimeout() == rules.RollBackOnVoteTimeout) {
+		f.NotificationUndeliveredReason = "No channel confirms delivery, so no countdown begins."
+		return f.decide(witnesses...)
 	}
+	return ruling
+}
+
+// decide returns the ruling on a breach of these rules.
+func (f facts) decide(specs ...rules.RuleSpec) authority.Ruling {
+	f.Plan.Rules, f.Evaluations = specs, evaluate.AssumeBreaches(specs)
 	return authority.DecideRulingOnBreaches(f.RulingInput)
 }
 
-func (f Facts) describeOutcome(r authority.Ruling) string {
+// findAction returns the rollback or the fallback that would run. It is zero if there is neither.
+func (f facts) findAction() rules.RollbackSpec {
+	rollback, _ := f.Plan.RollbackForStrategy(f.Deployment.Strategy)
+	if authority.RollbackImpossibleReason(f.RulingInput) != "" {
+		return rules.RollbackSpec{ExecutorName: rollback.ExecutorNameIfRollbackImpossible}
+	}
+	return rollback
+}
+
+func (f facts) describeOutcome(r authority.Ruling) string {
 	text := outcomes[r.Power]
 	switch {
+	case r.DecidingRuleName == "":
+		return "would stay live, because no rule counts its failed requests"
 	case r.Power < rules.PowerAsk:
 		return text
 	case r.FallbackExecutorName != "":
@@ -82,38 +109,70 @@ func (f Facts) describeOutcome(r authority.Ruling) string {
 	return text
 }
 
-// listReasons names the guards that hold the ruling back, and the critical rules that may do less. Steps say the rest.
-func (f Facts) listReasons(r authority.Ruling) (reasons []string) {
-	for _, l := range r.PowerLimits {
-		if l.IsSafetyGuard && l.Name != "no way back" && (l.Name != "not reversible" || authority.RollbackImpossibleReason(f.RulingInput) != "") {
-			reasons = append(reasons, l.Reason)
-		}
-	}
+func (f facts) listObstacles() (sentences []string) {
 	for _, spec := range f.Plan.Rules {
-		if power := f.decide(spec).Power; power < r.Power && rank(spec) == rules.PowerAuto {
-			reasons = append(reasons, fmt.Sprintf("If it breaches just %s, it %s.", spec.Name, outcomes[power]))
+		if obstacle := f.errorRules[spec.Name].obstacle; obstacle != "" {
+			sentences = append(sentences, fmt.Sprintf("Rule %s can't work: %s.", spec.Name, obstacle))
 		}
 	}
-	return reasons
-}
-
-// rank puts critical rules first, and those last that no line can let roll back.
-func rank(spec rules.RuleSpec) rules.Power {
-	if spec.Origin == rules.OriginAdded {
-		return rules.PowerNone
+	if obstacle := f.executor.obstacle; obstacle != "" {
+		sentences = append(sentences, fmt.Sprintf("Executor %s can't work: %s.", f.findAction().ExecutorName, strings.TrimSuffix(obstacle, ".")))
 	}
-	return spec.Severity.MaxPower()
+	return sentences
 }
 
-func (f Facts) needsMerge() bool {
+// listLimits names what holds the ruling back. Steps say the rest.
+func (f facts) listLimits(r authority.Ruling) (sentences []string) {
+	_, hasWayBack := f.Plan.RollbackForStrategy(f.Deployment.Strategy)
+	for _, l := range r.PowerLimits {
+		switch {
+		case l.Name == "no way back", l.Name == "not reversible" && authority.RollbackImpossibleReason(f.RulingInput) == "":
+		case isAboutTarget(l) && !hasWayBack: // none is looked for
+		case l.Name == "evidence":
+			sentences = append(sentences, "Rule "+r.DecidingRuleName+" asks at most.", l.Reason)
+		case l.IsSafetyGuard:
+			sentences = append(sentences, l.Reason)
+		}
+	}
+	return sentences
+}
+
+// describeOtherRules names the critical rules that the plan gives another power.
+func (f facts) describeOtherRules(r authority.Ruling) (sentences []string) {
+	powers := map[string]rules.Power{}
+	for _, spec := range f.Plan.Rules {
+		powers[spec.Name] = f.decide(spec).Power
+	}
+	for power := rules.PowerNone; power <= rules.PowerAuto; power++ {
+		others := f.listRules(func(spec rules.RuleSpec) bool {
+			return powers[spec.Name] == power && rank(spec) == rules.PowerAuto && f.errorRules[spec.Name].obstacle == ""
+		})
+		if len(others) > 0 && power != powers[r.DecidingRuleName] && f.executor.obstacle == "" {
+			sentences = append(sentences, fmt.Sprintf("A breach of %s alone %s.", rules.JoinOr(listNames(others)), effects[power]))
+		}
+	}
+	return sentences
+}
+
+var effects = map[rules.Power]string{
+	rules.PowerNone: "is only recorded", rules.PowerNotify: "is only reported", rules.PowerAsk: "leads to a question",
+	rules.PowerVeto: "may start a countdown", rules.PowerAuto: "may roll back",
+}
+
+// rank returns the most that a rule may do in any mode.
+func rank(spec rules.RuleSpec) rules.Power {
+	return min(spec.Severity.MaxPower(), evaluate.AssumeBreaches([]rules.RuleSpec{spec})[0].MaxPower)
+}
+
+func (f facts) needsMerge() bool {
 	rollback, _ := f.Plan.RollbackForStrategy(f.Deployment.Strategy)
 	write := rollback.ExecutorOptions["write"]
 	return f.Daemon.Executors[rollback.ExecutorName].Kind.Name == "git" && write != "merge" && write != "push"
 }
 
-// NewRelease returns a rolling deployment, unless the lane is a flag's or the plan can only roll back other strategies.
-func NewRelease(plan rules.Plan, id rules.LaneID) rules.Deployment {
-	d := rules.Deployment{Service: id.Service, Environment: id.Environment, FeatureFlag: id.FeatureFlag, Version: "the next version", Step: rules.DeploymentFinished, Strategy: rules.StrategyRolling}
+// newRelease returns a rolling deployment, unless the lane is a flag's or the plan can only roll back other strategies.
+func newRelease(plan rules.Plan, id rules.LaneID) rules.Deployment {
+	d := rules.Deployment{Service: id.Service, Environment: id.Environment, FeatureFlag: id.FeatureFlag, Version: nextVersion, Step: rules.DeploymentFinished, Strategy: rules.StrategyRolling}
 	if _, isPlanned := plan.RollbackForStrategy(d.Strategy); id.FeatureFlag != "" {
 		d.Strategy = rules.StrategyFeatureToggle
 	} else if !isPlanned && len(plan.Rollbacks) > 0 {

@@ -28,8 +28,9 @@ var catalog = configs.ComponentCatalog{
 }
 
 const (
-	executorLine = `executor.deploy = { use = "exec", command = ["./rollback.sh"], live = ["bin/live"], dir = "." }`
-	groupLine    = `group.oncall.people = ["ana", "ben"]`
+	executorLine        = `executor.deployer = { use = "exec", command = ["./rollback.sh"], live = ["bin/live"], dir = "." }`
+	executorWithoutLive = `executor.deployer = { use = "exec", command = ["./rollback.sh"] }`
+	groupLine           = `group.oncall.people = ["ana", "ben"]`
 )
 
 // table is lines of TOML.
@@ -59,7 +60,7 @@ type world struct {
 	disarmed, target string
 }
 
-func (w world) load(t *testing.T, folder string) Facts {
+func (w world) load(t *testing.T, folder string) facts {
 	t.Helper()
 	for name, text := range map[string]string{
 		"bakewatch.toml": "plans = ['shop.toml']\nprometheus.main.url = 'http://127.0.0.1:9'\n" + strings.Join(w.daemon, "\n") + "\n[template.base]\n" + w.template.render("template.base."),
@@ -77,10 +78,10 @@ func (w world) load(t *testing.T, folder string) Facts {
 	if len(plans) != 1 {
 		t.Fatal(w, problems)
 	}
-	return Facts{authority.RulingInput{
-		Plan: plans[0], Deployment: NewRelease(plans[0], ListLanes(plans[0], d)[0]), Now: time.Unix(1e9, 0),
+	return facts{RulingInput: authority.RulingInput{
+		Plan: plans[0], Deployment: newRelease(plans[0], ListLanes(plans[0], d)[0]), Now: time.Unix(1e9, 0),
 		RollbackTarget: authority.RollbackTarget{Version: w.target}, RollbacksDisarmedReason: w.disarmed,
-	}, d, d.ReadPlanSwitches(plans[0])}
+	}, Daemon: d, Switches: d.ReadPlanSwitches(plans[0])}
 }
 
 // follow does what the words say, as a reader would.
@@ -94,7 +95,7 @@ func (w *world) follow(p watcher.Protection) {
 	switch i := max(number-1, 0); {
 	case p.Line == "bakewatch arm":
 		w.disarmed = ""
-	case strings.HasPrefix(p.Line, "bakewatch announce"):
+	case strings.HasPrefix(p.Line, "bakewatch announce"), strings.HasPrefix(p.Line, "live ="):
 		w.target = "1"
 	case says("top of the daemon's file"):
 		w.daemon.set(p.Line)
@@ -126,7 +127,7 @@ func drawWorld(random *rand.Rand) (world, rules.Power) {
 			l["rule"] = []table{{`kind = "error-rate"`, pick(modes...), pick("", "", `severity = "warning"`, `severity = "info"`)}}
 		}
 		if w.daemon[0] != "" && random.IntN(2) == 0 {
-			l["rollback"] = []table{{`use = "deploy"`, pick("", "reversible = true"), pick("", `strategies = ["canary"]`)}}
+			l["rollback"] = []table{{`use = "deployer"`, pick("", "reversible = true"), pick("", `strategies = ["canary"]`)}}
 		}
 		for range random.IntN(3) {
 			decide := pick("notify", "auto")
@@ -141,19 +142,15 @@ func drawWorld(random *rand.Rand) (world, rules.Power) {
 	return w, most
 }
 
-func TestOutcomeIsTheRulingAndTheLinesLeadAsFarAsPoliciesAllow(t *testing.T) {
+func TestTheLinesLeadAsFarAsPoliciesAllow(t *testing.T) {
 	folder := t.TempDir()
 	for seed := range uint64(25) {
 		w, most := drawWorld(rand.New(rand.NewPCG(seed, 1)))
 		for steps := 0; ; steps++ {
 			f := w.load(t, folder)
-			p := Assess(f)
-			for _, spec := range f.Plan.Rules {
-				evidence := map[bool]rules.Power{true: rules.PowerAsk, false: rules.PowerAuto}[spec.Origin == rules.OriginAdded]
-				f.Evaluations = append(f.Evaluations, rules.Evaluation{RuleName: spec.Name, Verdict: rules.VerdictBreached, MaxPower: evidence})
-			}
-			if want := authority.DecideRulingOnBreaches(f.RulingInput).Power; p.Power != want || steps > 15 || p.Line == "" && want != most {
-				t.Fatalf("seed %d, step %d: the ruling is %s, at most %s, but got %+v\n%q", seed, steps, want, most, p, w)
+			p := f.describe()
+			if steps > 15 || p.Line == "" && p.Power != most {
+				t.Fatalf("seed %d, step %d: want %s, but got %+v\n%q", seed, steps, most, p, w)
 			}
 			if p.Line == "" {
 				break
@@ -165,29 +162,29 @@ func TestOutcomeIsTheRulingAndTheLinesLeadAsFarAsPoliciesAllow(t *testing.T) {
 
 func newProtectedWorld() world {
 	return world{daemon: table{executorLine, groupLine}, target: "1", plan: layer{
-		"": {{`mode = "enforce"`}}, "rollback": {{`use = "deploy"`, "reversible = true"}}, "authority": {{`decide = "auto"`}, {`decide = "ask"`}},
+		"": {{`mode = "enforce"`}}, "rollback": {{`use = "deployer"`, "reversible = true"}}, "authority": {{`decide = "auto"`}, {`decide = "ask"`}},
 	}}
 }
 
 func TestWhatHoldsARollbackBackIsNamed(t *testing.T) {
-	derive := func(f *Facts) { f.Plan.Service, f.Plan.File = "shop.a", "workloads/c/a/shop" }
-	for want, change := range map[string]func(*Facts){
-		`^would be rolled back\|\|\|$`:                        func(*Facts) {},
-		`^would only be reported.*can't be rolled back.\|\|$`: func(f *Facts) { f.Plan.Rollbacks[0].IsDeploymentReversible = new(false) },
-		`^would stay live, and drain would run.*\|\|$`: func(f *Facts) {
+	derive := func(f *facts) { f.Plan.Service, f.Plan.File = "shop.a", "workloads/c/a/shop" }
+	for want, change := range map[string]func(*facts){
+		`^would be rolled back\|\|\|$`:                        func(*facts) {},
+		`^would only be reported.*can't be rolled back.\|\|$`: func(f *facts) { f.Plan.Rollbacks[0].IsDeploymentReversible = new(false) },
+		`^would stay live, and drain would run.*\|\|$`: func(f *facts) {
 			f.Plan.Rollbacks[0].IsDeploymentReversible, f.Plan.Rollbacks[0].ExecutorNameIfRollbackImpossible = new(false), "drain"
 		},
-		`if people agree\|Spent.\|\|$`:               func(f *Facts) { f.BudgetSpentReason = "Spent." },
-		`just error-rate, it would only be recorded`: func(f *Facts) { f.Plan.Rules[0].EnforcementMode = rules.ModeShadow },
-		`if people agree\|No channel confirms`:       func(f *Facts) { f.Plan.Authorities[0].Power, f.Switches.LacksConfirmingChannel = rules.PowerVeto, true },
-		`once you merge.*write = "merge"$`: func(f *Facts) {
-			tool := f.Daemon.Executors["deploy"]
+		`if people agree\|Spent.\|\|$`:                                 func(f *facts) { f.BudgetSpentReason = "Spent." },
+		`^would only be recorded\|A breach of latency.* may roll back`: func(f *facts) { f.Plan.Rules[0].EnforcementMode = rules.ModeShadow },
+		`if people agree\|No channel confirms`:                         func(f *facts) { f.Plan.Authorities[0].Power, f.Switches.LacksConfirmingChannel = rules.PowerVeto, true },
+		`once you merge.*write = "merge"$`: func(f *facts) {
+			tool := f.Daemon.Executors["deployer"]
 			tool.Kind.Name = "git"
-			f.Daemon.Executors["deploy"] = tool
+			f.Daemon.Executors["deployer"] = tool
 		},
-		`template.base.rollback.*use = "deploy"$`: func(f *Facts) { derive(f); f.Plan.Rollbacks = nil },
-		`template = "standard"$`:                  func(f *Facts) { derive(f); f.Plan.Rollbacks, f.Plan.TemplateName = nil, "" },
-		`annotate the workload`: func(f *Facts) {
+		`template.base.rollback.*use = "deployer"$`: func(f *facts) { derive(f); f.Plan.Rollbacks = nil },
+		`template = "standard"$`:                    func(f *facts) { derive(f); f.Plan.Rollbacks, f.Plan.TemplateName = nil, "" },
+		`annotate the workload`: func(f *facts) {
 			derive(f)
 			f.Plan.Rollbacks[0].IsDeploymentReversible, f.Switches.IsTemplateReversible = nil, true
 		},
@@ -195,7 +192,7 @@ func TestWhatHoldsARollbackBackIsNamed(t *testing.T) {
 		f := newProtectedWorld().load(t, t.TempDir())
 		f.Plan.Rules, f.Plan.Rollbacks, f.Plan.Authorities = slices.Clone(f.Plan.Rules), slices.Clone(f.Plan.Rollbacks), slices.Clone(f.Plan.Authorities) // loaded plans share them
 		change(&f)
-		p := Assess(f)
+		p := f.describe()
 		if got := strings.Join([]string{p.Outcome, p.Reason, p.NextStep, p.Line}, "|"); !regexp.MustCompile(want).MatchString(got) {
 			t.Errorf("got %s, want %s", got, want)
 		}
@@ -205,7 +202,7 @@ func TestWhatHoldsARollbackBackIsNamed(t *testing.T) {
 func TestProposedExecutorFindsItsProgramBesideTheFile(t *testing.T) {
 	folder := t.TempDir()
 	t.Chdir(filepath.Dir(folder))
-	o := newProtectedWorld().load(t, filepath.Base(folder)).Daemon.Executors["deploy"].Options.(*exec.Options)
+	o := newProtectedWorld().load(t, filepath.Base(folder)).Daemon.Executors["deployer"].Options.(*exec.Options)
 	if o.RollbackCommand[0] != folder+"/rollback.sh" || o.LiveVersionCommand[0] != folder+"/bin/live" || o.WorkingDir != folder {
 		t.Errorf("got %+v", o)
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/bakewatch/bakewatch/actions/authority"
 	"github.com/bakewatch/bakewatch/configs"
 	"github.com/bakewatch/bakewatch/rules"
+	"github.com/bakewatch/bakewatch/watcher"
 )
 
 // step is a line to write or run. The text says where, and the key names it in a list.
@@ -17,11 +18,15 @@ type step struct{ key, text, line string }
 const daemonFile = "the daemon's file"
 
 // listSteps returns what the most promising rule lacks for its next level: reporting, asking, or rolling back.
-func (f Facts) listSteps() []step {
-	if len(f.Plan.Rules) == 0 {
-		return nil
+func (f facts) listSteps() []step {
+	witnesses, _ := f.listWitnesses()
+	switch {
+	case len(witnesses) == 0 && slices.ContainsFunc(f.Plan.Rules, countsErrors):
+		return []step{{"selectors", "Correct the rule's selectors. To see how", "bakewatch check --live"}}
+	case len(witnesses) == 0:
+		return []step{{"rule", "To count them, switch on or add a " + f.placeTable("rule") + ", with", `kind = "error-rate"`}}
 	}
-	spec := slices.MaxFunc(f.Plan.Rules, func(a, b rules.RuleSpec) int {
+	spec := slices.MaxFunc(witnesses, func(a, b rules.RuleSpec) int {
 		return cmp.Or(cmp.Compare(rank(a), rank(b)), cmp.Compare(f.decide(a).Power, f.decide(b).Power))
 	})
 	ruling, ceiling := f.decide(spec), rules.PowerAuto
@@ -39,6 +44,8 @@ func (f Facts) listSteps() []step {
 		return []step{{"shadow", "At the top of " + daemonFile + ", set", "shadow = false"}}
 	case f.isDerived() && f.Plan.TemplateName == "":
 		return []step{{"template", "Add a [template.standard] to " + daemonFile + ", and to its [workloads.NAME]", `template = "standard"`}}
+	case spec.Origin == rules.OriginAdded && countsErrors(spec):
+		return []step{{"merge_rules", "To give the preset's rules their full power, set at the top of " + f.place(""), "merge_rules = true"}}
 	case spec.EnforcementMode == rules.ModeShadow:
 		return []step{f.newModeStep(spec, rules.ModeNotify)}
 	}
@@ -47,14 +54,26 @@ func (f Facts) listSteps() []step {
 		return steps
 	case f.RollbacksDisarmedReason != "":
 		return []step{{"arm", "When it is safe, run this, with the --service or --local that disarmed them", "bakewatch arm"}}
-	case (f.RollbackTarget.Version == "" || f.RollbackTarget.DoubtReason != "") && f.Deployment.FeatureFlag == "" && ruling.FallbackExecutorName == "":
-		return []step{{"announce", "Let a good version pass first. If none is baking, run", fmt.Sprintf("bakewatch announce --service %s --environment %s --version VERSION", f.Plan.Service, f.Deployment.Environment)}}
+	case f.lacksSureTarget() && f.Deployment.FeatureFlag == "" && ruling.FallbackExecutorName == "":
+		return []step{f.newTargetStep()}
 	}
 	return nil
 }
 
+func (f facts) newTargetStep() step {
+	const noLabel = "The metrics have no version label. Announce with --previous VERSION, which people must confirm, or "
+	text := "Let a good version pass first. If none is baking, run"
+	switch isFirst := f.Deployment.PreviousVersion == ""; {
+	case isFirst && f.lacksVersionNames():
+		return step{"live", noLabel + "add a command that prints the live version to [executor." + f.findAction().ExecutorName + "]", `live = ["./live.sh"]`}
+	case isFirst && f.RollbackTarget.Version == "" && !hasVersionLabel(f.Plan) && !followsCluster(f.Plan):
+		text = noLabel + "set live in the executor, or let a good version pass first"
+	}
+	return step{"announce", text, watcher.AnnounceCommand(f.Deployment.LaneID(), "VERSION")}
+}
+
 // listPlanSteps ends with the mode, so that nothing acts before the rest is in place.
-func (f Facts) listPlanSteps(spec rules.RuleSpec, ceiling rules.Power) (steps []step) {
+func (f facts) listPlanSteps(spec rules.RuleSpec, ceiling rules.Power) (steps []step) {
 	shadowed := spec
 	shadowed.EnforcementMode = rules.ModeShadow // so the ruling names the authority that matches, not the one that lends voters
 	match, asks := f.decide(shadowed), f.decide(spec).Power == rules.PowerAsk
@@ -95,18 +114,18 @@ func (f Facts) listPlanSteps(spec rules.RuleSpec, ceiling rules.Power) (steps []
 	return steps
 }
 
-func (f Facts) listRollbackSteps() (steps []step) {
+func (f facts) listRollbackSteps() (steps []step) {
 	name := "NAME"
 	switch names := slices.Collect(maps.Keys(f.Daemon.Executors)); {
 	case len(names) == 1:
 		name = names[0]
 	case len(names) == 0:
-		steps = []step{{"executor", "Say how to roll back at the top of " + daemonFile + ", such as", `executor.deploy = { use = "exec", command = ["./rollback.sh"] }`}}
+		steps = []step{{"executor", "Say how to roll back at the top of " + daemonFile + ", such as", `executor.deployer = { use = "exec", command = ["./rollback.sh"] }`}}
 	}
 	return append(steps, step{"rollback", "Add a " + f.placeTable("rollback") + ", with", fmt.Sprintf("use = %q", name)})
 }
 
-func (f Facts) newModeStep(spec rules.RuleSpec, mode rules.EnforcementMode) step {
+func (f facts) newModeStep(spec rules.RuleSpec, mode rules.EnforcementMode) step {
 	key, line := "rule."+spec.Name+".mode", fmt.Sprintf("mode = %q", mode)
 	switch {
 	case cmp.Or(f.Switches.Own[key], f.Switches.Template[key]) == spec.EnforcementMode.String():
@@ -119,13 +138,13 @@ func (f Facts) newModeStep(spec rules.RuleSpec, mode rules.EnforcementMode) step
 	return step{"mode", "At the top of " + f.place("") + ", set", line} // a plan's own mode wins over its template's
 }
 
-func (f Facts) isDerived() bool { return configs.WorkloadNameOf(f.Plan) != "" }
+func (f facts) isDerived() bool { return configs.WorkloadNameOf(f.Plan) != "" }
 
-func (f Facts) isInherited(key string) bool {
+func (f facts) isInherited(key string) bool {
 	return f.isDerived() || f.Switches.Own[key] == "" && f.Switches.Template[key] != ""
 }
 
-func (f Facts) place(key string) string {
+func (f facts) place(key string) string {
 	if f.isInherited(key) {
 		return "[template." + f.Plan.TemplateName + "] in " + daemonFile
 	}
@@ -133,7 +152,7 @@ func (f Facts) place(key string) string {
 }
 
 // placeTable leads to the template if the tables are there, because one in the plan would replace them all.
-func (f Facts) placeTable(key string) string {
+func (f facts) placeTable(key string) string {
 	if f.isInherited(key) {
 		return "[[template." + f.Plan.TemplateName + "." + key + "]] in " + daemonFile
 	}

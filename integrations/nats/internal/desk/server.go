@@ -257,7 +257,27 @@ func (s *server) callHandlerAndRecoverPanic(handle requestHandler, req *nats.Msg
 // protectionDesk is a desk that knows the plans.
 type protectionDesk interface {
 	ListPlannedLanes() []watcher.LaneView
-	AssessProtection(rules.LaneID) *watcher.Protection
+	ForecastLanes(context.Context, []rules.LaneID) map[rules.LaneID]*watcher.Protection
+}
+
+// maxForecastsPerPage is about as many as Prometheus and the executors can answer for within one request.
+const maxForecastsPerPage = 50
+
+// forecastPage returns the next lanes with their forecasts.
+func forecastPage(ctx context.Context, plans protectionDesk, after *rules.LaneID) (page []watcher.LaneView, hasMore bool) {
+	var ids []rules.LaneID
+	for _, l := range plans.ListPlannedLanes() {
+		if after == nil || compareLaneIDs(l.Lane, *after) > 0 {
+			ids = append(ids, l.Lane)
+		}
+	}
+	slices.SortFunc(ids, compareLaneIDs)
+	next := ids[:min(len(ids), maxForecastsPerPage)]
+	forecasts := plans.ForecastLanes(ctx, next)
+	for _, id := range next {
+		page = append(page, watcher.LaneView{Lane: id, Protection: forecasts[id]})
+	}
+	return page, len(next) < len(ids)
 }
 
 // listLanesPage returns a page of lanes that fits into a reply.
@@ -266,19 +286,14 @@ func (s *server) listLanesPage(ctx context.Context, _ *nats.Msg, r listLanesRequ
 	if err != nil {
 		return listLanesReply{}, err
 	}
-	plans, assesses := s.Desk.(protectionDesk)
-	if assesses = assesses && r.WantsProtection; assesses {
-		lanes = plans.ListPlannedLanes()
-		slices.SortFunc(lanes, func(a, b watcher.LaneView) int { return compareLaneIDs(a.Lane, b.Lane) })
-	}
 	reply := listLanesReply{Lanes: []watcher.LaneView{}}
+	if plans, forecasts := s.Desk.(protectionDesk); forecasts && r.WantsProtection {
+		lanes, reply.HasMore = forecastPage(ctx, plans, r.AfterLane)
+	}
 	remainingBytes := s.maxReplySize / 2
 	for _, lane := range lanes {
 		if r.AfterLane != nil && compareLaneIDs(lane.Lane, *r.AfterLane) <= 0 {
 			continue
-		}
-		if assesses { // only for this page
-			lane.Protection = plans.AssessProtection(lane.Lane)
 		}
 		text, err := json.Marshal(lane)
 		if err != nil {
