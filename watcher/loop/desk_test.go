@@ -68,7 +68,7 @@ func TestShowReturnsDetailsOfEndedWatch(t *testing.T) {
 			t.Errorf("superseded watch: outcome %q, evaluations %+v, %v", got.Outcome, got.Evaluations, err)
 		}
 		got, err := desk.ShowWatch(s.t.Context(), watcher.WatchRef{NumberEventIDOrService: "event-2"})
-		if err != nil || got.Outcome != watcher.OutcomeRolledBack || got.Phase != watcher.PhaseClosed || got.RollbackTarget != "1" {
+		if err != nil || got.Outcome != watcher.OutcomeRolledBack || got.Phase != watcher.PhaseClosed || got.RollbackTarget != "1.5" {
 			t.Fatalf("%+v, %v", got, err)
 		}
 		if got.RollbackDecision == nil || got.RollbackDecision.Votes[0].Reason != "ours" || got.RollbackResult == nil || got.VerificationText == "" {
