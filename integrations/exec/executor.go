@@ -1,12 +1,14 @@
 package exec
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
 	"maps"
+	"os"
 	"os/exec"
 	"slices"
 	"strings"
@@ -77,6 +79,9 @@ func (e *executor) CheckRollback(context.Context) error {
 	_, err := exec.LookPath(program)
 	if cause, repeatsPath := errors.AsType[*fs.PathError](err); repeatsPath {
 		err = &exec.Error{Name: program, Err: cause.Err}
+	}
+	if _, errDir := os.Stat(cmp.Or(e.options.WorkingDir, "/")); errDir != nil {
+		err = &exec.Error{Name: program, Err: fmt.Errorf("its dir: %w", errDir)}
 	}
 	if err != nil {
 		return fmt.Errorf("this machine can't start its program: %w", err)

@@ -24,6 +24,11 @@ func TestOfflineForecastSaysWhatItDependsOn(t *testing.T) {
 		"the script is missing": {
 			func(w *world) { w.daemon.set(executorLine) }, `^would stay live, because its rollback would fail\|Executor deployer .*rollback.sh.*\|.*the machine`,
 		},
+		"its folder is missing": {
+			func(w *world) {
+				w.daemon.set(`executor.deployer = { use = "exec", command = ["/bin/sh"], dir = "gone" }`)
+			}, `would fail.*its dir: .*gone`,
+		},
 		"nothing names the first version": {
 			func(w *world) { w.plan[""] = []table{{`mode = "enforce"`}} },
 			`^would only be reported until a version has passed\|After that, it would be rolled back\..*--previous.*\|live = `,
