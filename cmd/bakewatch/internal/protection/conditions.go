@@ -55,7 +55,7 @@ func (f facts) listRuleConditions(r authority.Ruling) (conditions []string) {
 			conditions = append(conditions, "on_no_data in rule "+spec.Name)
 		}
 	}
-	if r.DecidingRuleName == "" && len(f.errorRules) > 0 {
+	if r.DecidingRuleName == "" && slices.ContainsFunc(f.Plan.Rules, countsErrors) {
 		conditions = append(conditions, "whether the next version brings the missing series")
 	}
 	deciding, _ := f.Plan.FindRule(r.DecidingRuleName)

@@ -83,6 +83,7 @@ func (fc *Forecaster) Forecast(ctx context.Context, s Subject) watcher.Protectio
 	f.executor = fc.checkExecutor(ctx, f, preview.RollbackSubject)
 	f.RollbackTarget, f.targetCondition = fc.findTarget(ctx, f, s, preview)
 	f.errorRules = fc.checkErrorRules(ctx, f)
+	f.Plan.Rules = f.listRules(func(spec rules.RuleSpec) bool { return !f.standsAside(spec) })
 	return f.describe()
 }
 
@@ -104,7 +105,7 @@ func (fc *Forecaster) checkErrorRules(ctx context.Context, f facts) map[string]c
 	for _, spec := range f.listRules(countsErrors) {
 		c := check{err: errNotAsked}
 		if fc.Checker.Prometheus != nil {
-			c.obstacle, c.err = fc.ruleObstacles.get(ctx, f.newKey(spec.Name), func(ctx context.Context) (string, error) {
+			c.obstacle, c.err = fc.ruleObstacles.get(ctx, f.Plan.PrometheusName, f.newKey(spec.Name), func(ctx context.Context) (string, error) {
 				return fc.Checker.FindErrorRuleObstacle(ctx, f.Plan, spec, f.Deployment.Environment)
 			})
 		}
@@ -133,7 +134,7 @@ func (fc *Forecaster) checkExecutor(ctx context.Context, f facts, subject action
 		defer cancel()
 	}
 	subject.FromVersion, subject.TargetVersion = "", "" // as in the daily check: the executor can't know the next version
-	c.obstacle, c.err = fc.executorObstacles.get(ctx, f.newKey(rollback.ExecutorName), func(ctx context.Context) (string, error) {
+	c.obstacle, c.err = fc.executorObstacles.get(ctx, rollback.ExecutorName, f.newKey(rollback.ExecutorName), func(ctx context.Context) (string, error) {
 		return checker.FindExecutorObstacle(ctx, rollback, subject)
 	})
 	return c

@@ -5,11 +5,12 @@ import (
 	"errors"
 	"fmt"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
 const (
-	// maxCallsAtOnce is for each kind of question. It leaves most of Prometheus' query slots to the watches.
+	// maxCallsAtOnce is for each server and kind of question. It leaves most of Prometheus' query slots to the watches.
 	maxCallsAtOnce = 2
 	// callTimeout is that of the daemon's dry runs.
 	callTimeout = 15 * time.Second
@@ -25,9 +26,15 @@ var errLate = errors.New("it hasn't answered yet")
 
 // memo limits and shares the calls to other servers. Its zero value is ready to use.
 type memo[T any] struct {
-	mu    sync.Mutex
-	slots chan struct{}
-	calls map[string]*call[T]
+	mu      sync.Mutex
+	servers map[string]*server
+	calls   map[string]*call[T]
+}
+
+// server keeps a Prometheus or an executor that hangs from holding up the others.
+type server struct {
+	slots  chan struct{}
+	isAway atomic.Bool // for a while after a timeout, so that a hundred plans wait once
 }
 
 type call[T any] struct {
@@ -37,8 +44,8 @@ type call[T any] struct {
 }
 
 // get waits until ctx ends. A call that has started goes on, so that the next request gets a slow server's answer.
-func (m *memo[T]) get(ctx context.Context, key string, ask func(context.Context) (T, error)) (none T, _ error) {
-	c := m.startOrJoin(ctx, key, ask)
+func (m *memo[T]) get(ctx context.Context, serverName, key string, ask func(context.Context) (T, error)) (none T, _ error) {
+	c := m.startOrJoin(ctx, serverName, key, ask)
 	select {
 	case <-c.done:
 	case <-ctx.Done():
@@ -51,24 +58,27 @@ func (m *memo[T]) get(ctx context.Context, key string, ask func(context.Context)
 	}
 }
 
-func (m *memo[T]) startOrJoin(ctx context.Context, key string, ask func(context.Context) (T, error)) *call[T] {
+func (m *memo[T]) startOrJoin(ctx context.Context, serverName, key string, ask func(context.Context) (T, error)) *call[T] {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.calls == nil {
-		m.calls, m.slots = map[string]*call[T]{}, make(chan struct{}, maxCallsAtOnce)
+		m.calls, m.servers = map[string]*call[T]{}, map[string]*server{}
+	}
+	if m.servers[serverName] == nil {
+		m.servers[serverName] = &server{slots: make(chan struct{}, maxCallsAtOnce)}
 	}
 	if c := m.calls[key]; c != nil {
 		return c
 	}
-	c := &call[T]{done: make(chan struct{}), err: errLate}
+	c, s := &call[T]{done: make(chan struct{}), err: errLate}, m.servers[serverName]
 	m.calls[key] = c
 	go func() {
 		defer close(c.done)
 		select {
-		case m.slots <- struct{}{}:
+		case s.slots <- struct{}{}:
 			began := time.Now()
-			c.run(context.WithoutCancel(ctx), ask)
-			<-m.slots
+			c.run(context.WithoutCancel(ctx), s, ask)
+			<-s.slots
 			time.AfterFunc(c.lifetime(time.Since(began)), func() { m.forget(key) })
 		case <-ctx.Done():
 			m.forget(key)
@@ -83,7 +93,10 @@ func (m *memo[T]) forget(key string) {
 	delete(m.calls, key)
 }
 
-func (c *call[T]) run(ctx context.Context, ask func(context.Context) (T, error)) {
+func (c *call[T]) run(ctx context.Context, s *server, ask func(context.Context) (T, error)) {
+	if s.isAway.Load() {
+		return
+	}
 	defer func() { // a forecast is never worth stopping the watches for
 		if p := recover(); p != nil {
 			c.err = fmt.Errorf("panic: %v", p)
@@ -92,6 +105,10 @@ func (c *call[T]) run(ctx context.Context, ask func(context.Context) (T, error))
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
 	c.value, c.err = ask(ctx)
+	if ctx.Err() != nil {
+		s.isAway.Store(true)
+		time.AfterFunc(maxErrorLifetime, func() { s.isAway.Store(false) })
+	}
 }
 
 func (c *call[T]) lifetime(took time.Duration) time.Duration {

@@ -10,6 +10,24 @@ import (
 	"time"
 )
 
+func TestServerThatHangsIsWaitedForOnceAndStopsNoOther(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		var m memo[string]
+		began := time.Now()
+		for key := range 100 {
+			_, _ = m.get(t.Context(), "hung", fmt.Sprint(key), func(ctx context.Context) (string, error) {
+				<-ctx.Done()
+				return "", ctx.Err()
+			})
+		}
+		_, err := m.get(t.Context(), "other", "key", func(context.Context) (string, error) { return "", nil })
+		if err != nil || time.Since(began) != callTimeout {
+			t.Errorf("got %v after %s", err, time.Since(began))
+		}
+	})
+}
+
 func TestSlowServerGetsFewCallsAndItsLateAnswersAreKeptForAWhile(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
@@ -18,7 +36,7 @@ func TestSlowServerGetsFewCallsAndItsLateAnswersAreKeptForAWhile(t *testing.T) {
 		get := func(key int) error {
 			ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 			defer cancel()
-			_, err := m.get(ctx, fmt.Sprint(key), func(context.Context) (string, error) {
+			_, err := m.get(ctx, "slow", fmt.Sprint(key), func(context.Context) (string, error) {
 				calls.Add(1)
 				<-time.After(10 * time.Second)
 				return "", nil

@@ -44,7 +44,7 @@ func (f facts) listSteps() []step {
 		return []step{{"shadow", "At the top of " + daemonFile + ", set", "shadow = false"}}
 	case f.isDerived() && f.Plan.TemplateName == "":
 		return []step{{"template", "Add a [template.standard] to " + daemonFile + ", and to its [workloads.NAME]", `template = "standard"`}}
-	case spec.Origin == rules.OriginAdded && countsErrors(spec):
+	case spec.IsAddedErrorRule():
 		return []step{{"merge_rules", "To give the preset's rules their full power, set at the top of " + f.place(""), "merge_rules = true"}}
 	case spec.EnforcementMode == rules.ModeShadow:
 		return []step{f.newModeStep(spec, rules.ModeNotify)}

@@ -20,7 +20,7 @@ const nextVersion, assumedVersion = "the next version", "the-last-version"
 
 // findTarget offers the lane what the search finds. If that isn't known, it offers a healthy version, and makes it a condition.
 func (fc *Forecaster) findTarget(ctx context.Context, f facts, s Subject, preview watcher.WatchPreview) (_ authority.RollbackTarget, condition string) {
-	served, err := fc.searches.get(ctx, f.newKey(fmt.Sprint(preview.Opened.LastEntrySeq)), func(ctx context.Context) ([]watcher.ServedVersion, error) {
+	served, err := fc.searches.get(ctx, f.Plan.PrometheusName, f.newKey(fmt.Sprint(preview.Opened.LastEntrySeq)), func(ctx context.Context) ([]watcher.ServedVersion, error) {
 		return fc.lanes().PreviewTargetSearch(ctx, preview)
 	})
 	if err != nil && f.lacksSureTarget() && !f.lacksVersionNames() {
