@@ -14,6 +14,9 @@ func TestDocsShowTheOutputOfCheckAndTest(t *testing.T) {
 	compared := 0
 	for _, p := range readGuidePages(t) {
 		folder := t.TempDir()
+		if err := os.CopyFS(folder, os.DirFS(filepath.Join(repositoryRoot, "docs", "example"))); err != nil { // as the reader has its scripts
+			t.Fatal(err)
+		}
 		for _, block := range p.codeBlocks {
 			first, shown, _ := strings.Cut(block.blockText, "\n")
 			switch _, args, _ := strings.Cut(first, "bakewatch "); {

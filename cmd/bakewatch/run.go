@@ -66,7 +66,7 @@ func (p *cliProgram) runDaemon(ctx context.Context, file, replica, pod string, l
 	}
 	defer logWhenStopping(ctx, log)()
 	log.Info("bakewatch is running", "http", d.HTTPAddress(), "cluster", cfg.ClusterName)
-	stop := startReloadingOnHangup(ctx, hangups, d)
+	stop := startReloadingOnHangup(ctx, hangups, d, log)
 	defer stop()
 	err = d.Run(ctx)
 	log.Info("bakewatch has stopped")
@@ -109,13 +109,15 @@ func replicaNameOrDefault(name string) string {
 	return fmt.Sprintf("%s-%d", host, os.Getpid())
 }
 
-func startReloadingOnHangup(ctx context.Context, hangups <-chan os.Signal, d *daemon.Daemon) (stop func()) {
+func startReloadingOnHangup(ctx context.Context, hangups <-chan os.Signal, d *daemon.Daemon, log *slog.Logger) (stop func()) {
 	done := make(chan struct{})
 	go func() {
 		for {
 			select {
 			case <-hangups:
-				_ = d.ReloadConfig(ctx) // the daemon logs and reports what it didn't apply
+				if err := d.ReloadConfig(ctx); err != nil {
+					log.Error("the new configuration is not fully applied, so parts of the old one stay in use", "err", err)
+				}
 			case <-done:
 				return
 			}
