@@ -109,7 +109,7 @@ func (f *realFleet) writePlansWithInit() {
 	for _, s := range f.Services {
 		file := "plans/" + s.Name + ".toml"
 		plan := strings.Join(readTestFileLines(f.T, f.Dir, file), "\n")
-		f.createOrReplaceDaemonFile(file, fmt.Sprintf("extends = 'quick'\nenvironments = [%q]\n%s\n", s.Name, plan))
+		f.createOrReplaceDaemonFile(file, "extends = 'quick'\n"+strings.Replace(plan, `["production"]`, fmt.Sprintf("[%q]", s.Name), 1)+"\n")
 	}
 	if out, code := f.runCommand("check"); code != 0 {
 		f.Fatalf("check: exit %d\n%s", code, out)
