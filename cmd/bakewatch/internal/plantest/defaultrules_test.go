@@ -42,9 +42,9 @@ func TestAnAddedRuleHidesNoErrors(t *testing.T) {
 		"no countdown begins":          {queue + "authority = [{ decide = 'veto', needs = { oncall = 1 }, within = '1m' }]", bad + announce + asks},
 		"a good version passes":        {autoOrAsk + queue, good + announce + passes},
 		"without series":               {autoOrAsk + queue, announce + passes},
-		"with few requests":            {autoOrAsk + queue, loadRequests("1.0", 60, 60, 2, 0) + loadRequests("1.1", 0, 20, 2, 0) + announce + passes},
+		"with few requests":            {autoOrAsk + queue, loadRequests("1.0", 60, 60, 4, 0) + loadRequests("1.1", 0, 20, 4, 0) + announce + passes},
 		"without a past":               {autoOrAsk + queue, loadRequests("1.1", 0, 20, 300, 0) + announce + passes},
-		"no other rule gains a target": {autoOrAsk + strings.Replace(queue, "(1)", "(11)", 1), good + "announce 1.1\nadvance 3m\nexpect ruling notify"},
+		"no other rule gains a target": {autoOrAsk + strings.Replace(queue, "vector(1)", "max(queue)", 1), good + "load 30s from -1h\n  queue 0x120 50x20\nannounce 1.1\nadvance 3m\nexpect ruling notify"},
 	} {
 		if got := runOneTest(t, presetPlanTOML+c.plan, "test t\n"+c.script); !strings.HasPrefix(got, "passed") {
 			t.Errorf("%s: %s", name, got)
