@@ -20,16 +20,26 @@ SCALE     ?=
 # Flags of the benchmark, such as -update, -runs=N or -cells='^cold start'. See go run ./cmd/benchmark -help.
 QUALITY   ?=
 
-# Pure packages start no goroutine (cmd/bakewatch/imports_test.go checks that), so the race detector would find nothing there.
-PURE       = rules(/.*)?|internal/evaluate|actions/authority|watcher(/(messages|plot|audit|record|replay|report))?|cmd/benchmark/(bakewatch|oracle|peers|simulator)
-# Nor do these two, which take minutes under it.
-SERIAL     = configs|cmd/bakewatch/internal/scaffold
-RACY       = $(shell $(GO) list ./... | grep -Evx "$$($(GO) list -m)/($(PURE)|$(SERIAL))")
+MODULES    = . tools tools/dist tools/services
+# The folders of the main module's Go files that match a pattern.
+folders    = $(sort $(dir $(shell grep -rlE --include='*.go' --exclude-dir=tools --exclude-dir=testdata '$(1)' .)))
+# Code that starts goroutines, or guards against them. Elsewhere, the race detector would find nothing.
+CONCURRENT = ^\s*go [a-z]|\.Go\b|AfterFunc|"sync(/atomic)?"|httptest\.NewServer
+# These take minutes under it. The daemon's tests use the caches of configs and rules, and benchmarks aren't shipped.
+SERIAL     = ./configs/ ./rules/% ./cmd/benchmark/% ./cmd/bakewatch/internal/scaffold/
+RACY       = $(filter-out $(SERIAL),$(call folders,$(CONCURRENT)))
+# Debug information takes time to compile, and reports of races don't need it.
+RACE       = -race -gcflags=all=-dwarf=false
 # Long tests are those in files with the build tag `long`. The everyday tests beside them aren't run again.
 LONG_FILES = $(shell grep -rlE --include='*_test.go' '^//go:build (.*[ (])?long([ )]|$$)' .)
 LONG_TESTS = $(shell grep -hoE '^func (Test|Fuzz|Example)[A-Za-z0-9_]*' $(LONG_FILES) | cut -c6- | paste -sd'|' -)
+LONG       = $(sort $(dir $(LONG_FILES)))
+# Long tests on a simulated clock. They only compute, so it doesn't matter how busy the machine is.
+SIMULATED  = ./rules/% ./watcher/% ./cmd/bakewatch/internal/plantest/
+# Tests that replay would spend a quarter of their time collecting garbage.
+TEST_LONG  = GOGC=300 $(GO) test -vet=off -tags long -timeout 60m -run '^($(LONG_TESTS))$$'
 # Packages start in the order given. These take longest, and would otherwise run alone at the end.
-SLOWEST    = ./cmd/bakewatch ./watcher/loop ./integrations/nats
+SLOWEST    = ./cmd/bakewatch ./integrations/nats
 # Every fuzz target as folder:name.
 FUZZ       = $(shell grep -ro --include='*_test.go' '^func Fuzz[A-Za-z0-9_]*' . | sed -E 's|/[^/]*:func |:|' | sort -u)
 # Checks the accessibility of the dashboard. Without npm, its test is skipped.
@@ -42,10 +52,10 @@ GITEA      ?= $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/bakewatch/gitea
 SERVERS    ?= $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/bakewatch/servers
 
 .DEFAULT_GOAL := help
-.PHONY: help build dist dist-check test test-race test-long test-servers test-tools screenshots bench intake scale scale-full quality quality-full quality-tune fuzz lint api vuln fmt
+.PHONY: help build dist dist-check test test-race build-race test-long test-real test-simulated test-full test-servers test-tools screenshots bench intake scale scale-full quality quality-full quality-tune fuzz lint api vuln fmt
 
 help: ## Show this list
-	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-12s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
+	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-14s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
 
 build: ## Build the static binary bin/bakewatch
 	CGO_ENABLED=0 $(GO) build -trimpath -ldflags '$(LDFLAGS)' -o bin/bakewatch ./cmd/bakewatch
@@ -56,7 +66,7 @@ dist: ## Build a release in dist/: archives, deb, rpm, image and chart (PLATFORM
 	bin/dist -version '$(RELEASE)' -image '$(IMAGE)' -env '$(DIST_ENV)' $(PLATFORMS)
 
 dist-check: ## Try the release in dist/ on this Linux machine, without installing it
-	PATH="$$PATH:$(KUBERNETES)/bin" tools/dist/check '$(RELEASE)'
+	PATH="$(KUBERNETES)/bin:$$PATH" tools/dist/check '$(RELEASE)'
 
 test: ## Run the everyday tests
 	$(GO) test ./...
@@ -65,11 +75,23 @@ test: ## Run the everyday tests
 # By default, every process would sleep for 1s when it exits. Vet is left to lint.
 # The detector crashes if two threads fire timers of one synctest bubble (go.dev/issue/78156). It finds races on one thread too.
 test-race: ## Run the tests of all packages that have goroutines under the race detector
-	CGO_ENABLED=1 GORACE=atexit_sleep_ms=50 $(GO) test -vet=off -race -cpu 1 -short -timeout 20m $(SLOWEST) $(RACY)
+	CGO_ENABLED=1 GORACE=atexit_sleep_ms=50 $(GO) test -vet=off $(RACE) -p 3 -cpu 1 -short -timeout 20m $(SLOWEST) $(RACY)
 
-# Long tests mostly wait, so three fit on two cores. Those that replay would spend a quarter of their time collecting garbage.
-test-long: test-tools ## Run the longer tests: faults, kills, clusters, simulation, a browser
-	GOGC=300 PATH="$$PATH:$(KUBERNETES)/bin:$(GITEA)/bin" $(GO) test -vet=off -tags long -parallel 3 -timeout 45m -run '^($(LONG_TESTS))$$' $(SLOWEST) $(sort $(dir $(LONG_FILES)))
+# Lets CI compile for test-race while other tests wait.
+build-race:
+	CGO_ENABLED=1 $(GO) list $(RACE) -export -deps -test $(RACY) >/dev/null
+
+test-long: test-simulated test-real ## Run the longer tests, which are the next two
+
+test-simulated: ## Run the long tests on a simulated clock
+	@$(TEST_LONG) $(filter $(SIMULATED),$(LONG))
+
+# They mostly wait, so more of them run at once than there are cores.
+test-real: test-tools ## Run the long tests in real time: faults, kills, clusters, a browser
+	@PATH="$(KUBERNETES)/bin:$$PATH:$(GITEA)/bin" $(TEST_LONG) -parallel 5 $(SLOWEST) $(filter-out $(SIMULATED),$(LONG))
+
+test-full: ## Run the longer tests with all their seeds and services, before a release
+	BAKEWATCH_TEST_FULL=1 $(MAKE) test-long
 
 test-servers: ## Compare the answers of real Prometheus and VictoriaMetrics servers, and of a Thanos on PATH
 	tools/servers/install '$(SERVERS)'
@@ -118,13 +140,17 @@ fuzz: ## Fuzz every target for FUZZTIME (default 1m) each
 		$(GO) test -run '^$$' -fuzz "^$${target#*:}$$" -fuzztime $(FUZZTIME) -fuzzminimizetime 20x "$${target%:*}"; \
 	done
 
-lint: ## Check format, vet, and lint
+lint: ## Check format, vet, and lint, in all modules
 	@unformatted="$$($(TOOL) gofumpt -l .)"; \
 	if [ -n "$$unformatted" ]; then echo "not formatted; run make fmt:"; echo "$$unformatted"; exit 1; fi
-	$(GO) vet -tags long,servers ./...
-	$(TOOL) golangci-lint run --allow-parallel-runners --build-tags long,servers ./...
+	linter="$$($(TOOL) -n golangci-lint)"; \
+	for module in $(MODULES); do \
+		$(GO) -C $$module vet -tags long,servers ./...; \
+		(cd $$module && "$$linter" run --config '$(CURDIR)/.golangci.yml' --allow-parallel-runners --build-tags long,servers ./...); \
+	done
 
 api: ## Check that the released Go API still works
+	$(GO) -C tools test -vet=off ./apicheck
 	$(GO) -C tools run ./apicheck
 
 vuln: ## Look for known vulnerabilities, if their database (VULNDB) can be reached

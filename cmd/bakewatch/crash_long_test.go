@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/bakewatch/bakewatch/integrations/nats"
+	"github.com/bakewatch/bakewatch/internal/testsize"
 	"github.com/bakewatch/bakewatch/watcher"
 	"github.com/bakewatch/bakewatch/watcher/watchertest"
 )
@@ -50,7 +51,11 @@ func expectedOutcomeAfterCrash(v daemonFixtureOptions, at string) watcher.WatchO
 // A first run without a crash shows which appends there are.
 func TestKillBeforeAndAfterEveryAppend(t *testing.T) {
 	variants := map[string]daemonFixtureOptions{}
-	for _, v := range []daemonFixtureOptions{plainFixtureOptions, liveVersionFixtureOptions, idempotentFixtureOptions, idempotentLiveVersionFixtureOptions, votingLiveVersionFixtureOptions, {Idempotent: true, RequiresVote: true}} {
+	options := []daemonFixtureOptions{plainFixtureOptions, idempotentFixtureOptions, votingLiveVersionFixtureOptions}
+	if testsize.IsFull() {
+		options = append(options, liveVersionFixtureOptions, idempotentLiveVersionFixtureOptions, daemonFixtureOptions{Idempotent: true, RequiresVote: true})
+	}
+	for _, v := range options {
 		variants[v.String()] = v
 	}
 	runOverlappingSubtests(t, variants, func(t *testing.T, v daemonFixtureOptions) {

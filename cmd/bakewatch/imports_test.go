@@ -34,8 +34,8 @@ const userFilePackage = "internal/userfile"
 // historyPackage lies between integrations and watcher. It is in internal only so that both cmd and integrations reach it.
 const historyPackage = "internal/history"
 
-// testServerPackages start servers for the tests of several top-level folders.
-var testServerPackages = []string{"internal/gittest", "internal/giteatest"}
+// testHelperPackages serve the tests of several top-level folders.
+var testHelperPackages = []string{"internal/gittest", "internal/giteatest", "internal/testsize"}
 
 // standingPackage builds on watcher too, and the packages below watcher build on it.
 const standingPackage = "internal/standing"
@@ -132,7 +132,7 @@ func findImportAndPurityProblems(t *testing.T, name string, source []byte) (prob
 	if err != nil {
 		t.Fatal(err)
 	}
-	folder, inTest := path.Dir(name), strings.HasSuffix(name, "_test.go") || slices.Contains(testServerPackages, path.Dir(name))
+	folder, inTest := path.Dir(name), strings.HasSuffix(name, "_test.go") || slices.Contains(testHelperPackages, path.Dir(name))
 	report := func(n ast.Node, problem string) {
 		if problem != "" {
 			problems = append(problems, fmt.Sprintf("%s: %s %s", files.Position(n.Pos()), folder, problem))
@@ -176,10 +176,10 @@ func forbiddenImportReason(folder, imported string, inTest bool) string {
 	if imported == "internal/printable" { // for all that write what people read
 		return ""
 	}
-	if imported == "internal/proposal" && !strings.HasPrefix(folder, "rules") || inTest && slices.Contains(testServerPackages, imported) {
+	if imported == "internal/proposal" && !strings.HasPrefix(folder, "rules") || inTest && slices.Contains(testHelperPackages, imported) {
 		return ""
 	}
-	if imported == "integrations/freeport" && slices.Contains(testServerPackages, folder) {
+	if imported == "integrations/freeport" && slices.Contains(testHelperPackages, folder) {
 		return ""
 	}
 	from, to := strings.Split(folder, "/"), strings.Split(imported, "/")

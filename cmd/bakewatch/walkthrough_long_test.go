@@ -15,15 +15,18 @@ import (
 	"time"
 
 	"github.com/bakewatch/bakewatch/cmd/internal/fleet"
+	"github.com/bakewatch/bakewatch/internal/testsize"
 	"github.com/bakewatch/bakewatch/watcher/backtest"
 )
 
-// The test types what the page says, against a real Prometheus with a generated month of 30 services.
+// The test types what the page says, against a real Prometheus with a generated month. The page shows the
+// result of the full size.
 func TestWalkthroughFindsThePlantedBadDeployments(t *testing.T) {
 	t.Parallel()
 	prometheusBinaryPathOrSkip(t)
+	serviceCount := testsize.Choose(3, 30) // the first three each have a bad deployment
 	// The samples end in the future, so that they are still current after the backfill.
-	services, err := fleet.New(fleet.Config{End: time.Now().Add(time.Hour), Duration: 30 * 24 * time.Hour})
+	services, err := fleet.New(fleet.Config{End: time.Now().Add(time.Hour), Duration: 30 * 24 * time.Hour, ServiceCount: serviceCount})
 	folder := t.TempDir()
 	if err == nil {
 		err = services.Backfill(t.Context(), folder)
@@ -48,12 +51,12 @@ func TestWalkthroughFindsThePlantedBadDeployments(t *testing.T) {
 	for _, block := range parseMarkdownPage("", string(text)).codeBlocks {
 		if block.infoString == "sh walkthrough" { // with a cache, further replays take seconds
 			output = run(regexp.MustCompile(`bakewatch (try|replay)`).ReplaceAllString(block.blockText, "$0 --cache answers"))
-		} else if shown, _, _ := strings.Cut(block.blockText, "back, "); block.infoString == "text walkthrough" && !strings.Contains(output, shown) {
+		} else if shown, _, _ := strings.Cut(block.blockText, "back, "); block.infoString == "text walkthrough" && !matchShownResult(shown).MatchString(output) {
 			t.Errorf("the page shows\n%sgot\n%s", block.blockText, output)
 		}
 	}
 	plans, _ := filepath.Glob(filepath.Join(folder, "plans", "*.toml"))
-	if page, _ := os.ReadFile(filepath.Join(folder, "bakewatch-report.html")); len(plans) != 30 || strings.Count(string(page), `class="plot`) < 7 {
+	if page, _ := os.ReadFile(filepath.Join(folder, "bakewatch-report.html")); len(plans) != serviceCount || strings.Count(string(page), `class="plot`) < testsize.Choose(3, 7) {
 		t.Errorf("%d plans, and a report of %d bytes", len(plans), len(page))
 	}
 
@@ -76,4 +79,11 @@ func TestWalkthroughFindsThePlantedBadDeployments(t *testing.T) {
 	if !slices.Equal(planted, caught) || report.FalseAlarms > 0 || len(report.Deployments)+len(planted) != len(services.Deployments()) {
 		t.Errorf("planted %v, caught %v: %s", planted, caught, report.Headline)
 	}
+}
+
+// matchShownResult allows other numbers for fewer services.
+func matchShownResult(shown string) *regexp.Regexp {
+	exact := regexp.QuoteMeta(shown)
+	anyNumbers := regexp.MustCompile(`\d+`).ReplaceAllLiteralString(exact, `\d+`)
+	return regexp.MustCompile(testsize.Choose(anyNumbers, exact))
 }

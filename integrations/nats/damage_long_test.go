@@ -2,9 +2,13 @@
 
 package nats_test
 
-import "testing"
+import (
+	"testing"
 
-func TestThousandRandomDamagesAreLoudAndHarmless(t *testing.T) {
+	"github.com/bakewatch/bakewatch/internal/testsize"
+)
+
+func TestManyRandomDamagesAreLoudAndHarmless(t *testing.T) {
 	t.Parallel()
-	damageAtRandom(t, 1000, 1000)
+	damageAtRandom(t, 1000, testsize.Choose[uint64](150, 1000))
 }

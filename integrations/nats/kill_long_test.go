@@ -14,17 +14,18 @@ import (
 	"time"
 
 	"github.com/bakewatch/bakewatch/integrations/nats"
+	"github.com/bakewatch/bakewatch/internal/testsize"
 	"github.com/bakewatch/bakewatch/watcher"
 )
 
 const killedStoreEnvVar = "BAKEWATCH_TEST_KILLED_STORE"
 
-func TestHundredsOfKillsAreNoDamage(t *testing.T) {
+func TestManyKillsAreNoDamage(t *testing.T) {
 	if dir := os.Getenv(killedStoreEnvVar); dir != "" {
 		(&keptStore{T: t, dir: dir, now: time.Now()}).writeUntilKilled()
 	}
 	t.Parallel()
-	for i := range 100 {
+	for i := range testsize.Choose(25, 100) {
 		t.Run(fmt.Sprint("store=", i), func(t *testing.T) {
 			s := newKeptStore(t)
 			for range 3 {
@@ -45,7 +46,7 @@ func TestHundredsOfKillsAreNoDamage(t *testing.T) {
 
 // startWriterAndKill kills soon after one of the writer's three dots, so that a slow machine reaches every stage too.
 func (s *keptStore) startWriterAndKill() {
-	writer := exec.CommandContext(s.Context(), os.Args[0], "-test.run=^TestHundredsOfKillsAreNoDamage$", "-test.timeout=5m")
+	writer := exec.CommandContext(s.Context(), os.Args[0], "-test.run=^TestManyKillsAreNoDamage$", "-test.timeout=5m")
 	writer.Env = append(os.Environ(), killedStoreEnvVar+"="+s.dir)
 	output, err := writer.StdoutPipe()
 	s.must(err)

@@ -2,12 +2,16 @@
 
 package loop_test
 
-import "testing"
+import (
+	"testing"
+
+	"github.com/bakewatch/bakewatch/internal/testsize"
+)
 
 func TestEveryRollbackIsAuthorizedInLongRandomSimulation(t *testing.T) {
-	simulateAndAuditWatches(t, 10_000)
+	simulateAndAuditWatches(t, testsize.Choose(2_000, 10_000))
 }
 
 func TestAtMostOneRollbackInManyRandomSharedOutages(t *testing.T) {
-	simulateRandomSharedOutages(t, 100)
+	simulateRandomSharedOutages(t, testsize.Choose(30, 100))
 }

@@ -2,6 +2,12 @@
 
 package livecheck
 
-import "testing"
+import (
+	"testing"
 
-func TestAnyMissingAnswerIsNeitherPassNorMistake(t *testing.T) { failRequestsInTurn(t, 1) }
+	"github.com/bakewatch/bakewatch/internal/testsize"
+)
+
+func TestAnyMissingAnswerIsNeitherPassNorMistake(t *testing.T) {
+	failRequestsInTurn(t, testsize.Choose(5, 1))
+}

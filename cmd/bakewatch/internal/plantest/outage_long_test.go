@@ -2,6 +2,12 @@
 
 package plantest_test
 
-import "testing"
+import (
+	"testing"
 
-func TestOutageAtAnyRequestChangesNoDecision(t *testing.T) { tryOutages(t, 12) }
+	"github.com/bakewatch/bakewatch/internal/testsize"
+)
+
+func TestOutageAtAnyRequestChangesNoDecision(t *testing.T) {
+	tryOutages(t, testsize.Choose[uint64](3, 12))
+}
