@@ -20,11 +20,21 @@ type hostError struct{ error }
 
 func (e hostError) Unwrap() error { return e.error }
 
+// errEmptyFile may be a placeholder: a pipeline without the secrets needs one to pass check --strict.
+var errEmptyFile = errors.New("the file is empty")
+
+func isOfHost(err error) bool {
+	_, isMarked := errors.AsType[hostError](err)
+	return isMarked || errors.Is(err, fs.ErrNotExist) || errors.Is(err, fs.ErrPermission)
+}
+
 // Check builds the clients on a machine that may not be the daemon's. What is there but wrong is a warning. What isn't
 // there is a note, unless the file's own warnings name it.
 func Check(file *configs.DaemonConfig) (warnings, notes configs.Problems) {
 	for section, build := range (Builder{Log: slog.New(slog.DiscardHandler)}).listSections(file) {
-		if checkInputs(file, section) != nil {
+		missing := checkInputs(file, section)
+		hasPlaceholder := errors.Is(missing, errEmptyFile)
+		if missing != nil && !hasPlaceholder {
 			continue
 		}
 		c := build()
@@ -34,7 +44,7 @@ func Check(file *configs.DaemonConfig) (warnings, notes configs.Problems) {
 		p := file.LocateKey(section.String())
 		p.SectionName, p.Message = section.String(), strings.Join(strings.Fields(c.Err.Error()), " ")
 		consequence := cmp.Or(c.Limitation, "the daemon doesn't start")
-		if _, isOfHost := errors.AsType[hostError](c.Err); isOfHost || errors.Is(c.Err, fs.ErrNotExist) || errors.Is(c.Err, fs.ErrPermission) {
+		if isOfHost(c.Err) || hasPlaceholder {
 			p.Hint = "if that is so on the daemon's machine, " + consequence
 			notes = append(notes, p)
 			continue
@@ -51,7 +61,7 @@ func (s Set) DescribeFailure(file *configs.DaemonConfig, section Section) string
 	return strings.Join(strings.Fields(cmp.Or(checkInputs(file, section), s[section].Err).Error()), " ")
 }
 
-// checkInputs fails if a file or an environment variable of the section is missing.
+// checkInputs fails if a file or an environment variable of the section is missing, or else if a file is empty.
 func checkInputs(file *configs.DaemonConfig, section Section) error {
 	table, _ := file.Values()[string(section.Kind)].(map[string]any)
 	return checkInput(filepath.Dir(file.FilePath), section.Name, table[section.Name])
@@ -60,11 +70,15 @@ func checkInputs(file *configs.DaemonConfig, section Section) error {
 func checkInput(folder, key string, value any) error {
 	switch value := value.(type) {
 	case map[string]any:
+		var empty error
 		for _, key := range slices.Sorted(maps.Keys(value)) {
-			if err := checkInput(folder, key, value[key]); err != nil {
+			err := checkInput(folder, key, value[key])
+			if err != nil && !errors.Is(err, errEmptyFile) {
 				return err
 			}
+			empty = cmp.Or(empty, err)
 		}
+		return empty
 	case string:
 		if value != "" && (key == "env" || strings.HasSuffix(key, "_env")) && os.Getenv(value) == "" {
 			return fmt.Errorf("%s: the environment variable is not set", key)
@@ -86,6 +100,9 @@ func checkFile(folder, key, name string) error {
 	}
 	if !info.Mode().IsRegular() { // reading a pipe would wait, or take the daemon's secret
 		return fmt.Errorf("%s: it is not a regular file", key)
+	}
+	if info.Size() == 0 {
+		return fmt.Errorf("%s: %w", key, errEmptyFile)
 	}
 	return nil
 }

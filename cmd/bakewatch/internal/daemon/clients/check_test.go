@@ -50,7 +50,7 @@ func TestCheckWarnsOfWhatIsWrongButNotOfWhatIsElsewhere(t *testing.T) {
 		"a typo beside those":          {keys: webFile, content: "tls_server_config: {cert_file: a.pem, key_file: a.key, typo: 1}", warnings: 1},
 		"a typo in the scrape file":    {keys: "prometheus.own = { embedded = true, scrape_file = 'file' }", content: "scrape_config: []", warnings: 1},
 		"a CA that is none":            {keys: "prometheus.main.tls_config.ca_file = 'file'", content: "x", warnings: 1},
-		"an empty token":               {keys: "events.ci.token_file = 'file'", warnings: 1, starts: true},
+		"a placeholder for a token":    {keys: "events.ci.token_file = 'file'", notes: 1, starts: true},
 		"a secret's file is elsewhere": {keys: "channel.a = { use = 'webhook', url_file = 'nowhere' }"},
 		"a variable is elsewhere":      {keys: "prometheus.main.authorization.credentials_env = 'BAKEWATCH_TEST_UNSET'"},
 		"a script is elsewhere":        {keys: "executor.a = { use = 'exec', command = ['./nowhere'] }", notes: 1, starts: true},
