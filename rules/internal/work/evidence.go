@@ -76,7 +76,7 @@ func (e *evidence) AddQueryResultsAndEvaluate(at time.Time, got []rules.QueryRes
 		e.add(version, max(version, service))
 		e.addArrivals(got, service)
 		e.addRejections(got, version, max(version, service))
-		e.addProbes(ofProbes, version)
+		e.addProbes(ofProbes)
 	}
 	return e.withProbes(e.withRejections(e.evaluate()))
 }

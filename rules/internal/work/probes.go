@@ -30,7 +30,7 @@ const (
 // probes judges the health checks of a service without users, such as a worker. They can only speak against a version.
 type probes struct {
 	lessons.Queue
-	queries   []rules.Query // of failed and of all requests
+	queries   []rules.Query
 	isQueried bool
 	usual     probeCounts
 
@@ -39,6 +39,13 @@ type probes struct {
 	failure     probeFailure
 	recoveredAt time.Time // from a breach
 }
+
+// The results of the probes' queries.
+const (
+	failedWithProbes = iota
+	allWithProbes
+	allOfUsers // by the same counter, which the rule's own count may not be
+)
 
 type probeCounts struct{ failed, all float64 }
 
@@ -62,7 +69,11 @@ func (r *rule) prepareProbeQueries(withProbes promql.SeriesScope) {
 		return // the plan has no error rate, or that counts the probes itself
 	}
 	r.buildProbeQueries = withProbes.NewArmQueryBuilder(r.settings.PrometheusName, func(arm promql.ComparisonArm, step rules.Duration) []promql.Expr {
-		return []promql.Expr{withProbes.SeriesOfArm(failed, arm).SummedIncrease(step), withProbes.SeriesOfArm(all, arm).SummedIncrease(step)}
+		return []promql.Expr{
+			failedWithProbes: withProbes.SeriesOfArm(failed, arm).SummedIncrease(step),
+			allWithProbes:    withProbes.SeriesOfArm(all, arm).SummedIncrease(step),
+			allOfUsers:       r.scope.SeriesOfArm(all, arm).SummedIncrease(step),
+		}
 	})
 }
 
@@ -77,7 +88,7 @@ func (r *rule) newProbes(d rules.Deployment) *probes {
 		Request: rules.BaselineRequest{Queries: r.buildProbeQueries(promql.WholeServiceArm(d), rules.Duration(row)), From: end.Add(-probePastRows * row), To: end, Step: row},
 		Add: func(at time.Time, got []rules.QueryResult) {
 			if !p.WasBad(at, row) {
-				p.usual = p.usual.plus(readProbes(got, 0))
+				p.usual = p.usual.plus(readProbes(got))
 			}
 		},
 	})
@@ -85,10 +96,11 @@ func (r *rule) newProbes(d rules.Deployment) *probes {
 }
 
 // readProbes leaves out the users' requests, any of which may have failed. It returns zero for unusable results.
-func readProbes(got []rules.QueryResult, users float64) probeCounts {
-	failed, _, errFailed := threshold.ReadCount(got[0], "errors")
-	all, _, errAll := threshold.ReadCount(got[1], "requests")
-	if cmp.Or(lessons.FirstError(got), errFailed, errAll) != nil {
+func readProbes(got []rules.QueryResult) probeCounts {
+	failed, _, errFailed := threshold.ReadCount(got[failedWithProbes], "errors")
+	all, _, errAll := threshold.ReadCount(got[allWithProbes], "requests")
+	users, _, errUsers := threshold.ReadCount(got[allOfUsers], "requests")
+	if cmp.Or(lessons.FirstError(got), errFailed, errAll, errUsers) != nil {
 		return probeCounts{}
 	}
 	return probeCounts{failed: max(0, min(failed, all)-users), all: max(0, all-users)}
@@ -110,11 +122,11 @@ func (p *probes) lasted() time.Duration {
 	return p.failure.last.Sub(p.failure.first)
 }
 
-func (e *evidence) addProbes(got []rules.QueryResult, users float64) {
+func (e *evidence) addProbes(got []rules.QueryResult) {
 	if _, isDue := e.dueShare(); got == nil || !isDue {
 		return
 	}
-	p, counts := e.probes, readProbes(got, users)
+	p, counts := e.probes, readProbes(got)
 	row := []float64{counts.failed, counts.all}
 	p.window.Add(e.at, rules.Duration(max(e.interval, probeWindow)), row...)
 	p.recent = probeCounts{}

@@ -9,5 +9,5 @@ func TestRollbackGoesToTheVersionThatServed(t *testing.T) {
 
 func TestTotalFailureIsNoticedWithFewUsersOrNone(t *testing.T) {
 	t.Parallel()
-	runLifeScripts(t, "quiet", "health-checks")
+	runLifeScripts(t, "quiet", "health-checks", "other-counter")
 }
