@@ -20,7 +20,11 @@ import (
 // rolls back.
 func TestRacingReplicasDecideAndRollBackAtMostOnce(t *testing.T) {
 	t.Parallel()
-	for seed := range uint64(reduceIfShort(25)) {
+	raceReplicas(t, 6)
+}
+
+func raceReplicas(t *testing.T, seeds uint64) {
+	for seed := range seeds {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			random := rand.New(rand.NewPCG(seed, 1))
 			w := &fakeServiceAndPrometheus{badVersions: []string{"2.4.0"}, reportsLiveVersion: random.IntN(2) == 0, isRollbackIdempotent: random.IntN(2) == 0}

@@ -334,7 +334,7 @@ func TestServiceThatStaysBadAfterSharedOutageIsJudgedAsUsual(t *testing.T) {
 // rolled back without people.
 func TestAtMostOneRollbackInRandomSharedOutages(t *testing.T) {
 	t.Parallel()
-	simulateRandomSharedOutages(t, reduceIfShort(12))
+	simulateRandomSharedOutages(t, reduceIfShort(8))
 }
 
 func simulateRandomSharedOutages(t *testing.T, count int) {

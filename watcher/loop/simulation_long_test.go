@@ -15,3 +15,5 @@ func TestEveryRollbackIsAuthorizedInLongRandomSimulation(t *testing.T) {
 func TestAtMostOneRollbackInManyRandomSharedOutages(t *testing.T) {
 	simulateRandomSharedOutages(t, testsize.Choose(30, 100))
 }
+
+func TestManyRacesOfReplicasRollBackAtMostOnce(t *testing.T) { raceReplicas(t, 25) }

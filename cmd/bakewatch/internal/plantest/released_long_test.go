@@ -20,7 +20,9 @@ import (
 const repositoryRoot = shippedConfigFolder + "/.."
 
 // correctedResults are the released tests that expect a wrong result, each with the changelog's words for it.
-var correctedResults = map[string]string{}
+var correctedResults = map[string]string{
+	"a breach stays when its metric ends": "More CPU a request is a remark",
+}
 
 func TestReleasedPlanTestsKeepTheirResults(t *testing.T) {
 	t.Parallel()

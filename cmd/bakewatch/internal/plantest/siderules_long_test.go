@@ -1,3 +1,5 @@
+//go:build long
+
 package plantest_test
 
 import "testing"
