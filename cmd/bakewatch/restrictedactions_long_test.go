@@ -26,6 +26,7 @@ var allowedPlacesByRestrictedAction = map[string][]string{
 	"calls Executor.Rollback": {
 		"actions.RollbackRunner.rollBackWithRetriesAndConfirm",
 		"integrations/nats/executor_test.go", "cmd/bakewatch/internal/examplescripts/script_test.go",
+		"cmd/bakewatch/internal/daemon/gitneighbors_test.go", "cmd/bakewatch/internal/daemon/store_test.go",
 		"actions/timeout_test.go", "integrations/contract/executor.go",
 		"integrations/exec/exec_test.go", "integrations/exec/reaper_linux_test.go", "integrations/exec/stop_test.go",
 		"integrations/httpapi/recipes_test.go", "integrations/httpapi/webhook_test.go",
@@ -33,9 +34,10 @@ var allowedPlacesByRestrictedAction = map[string][]string{
 	"creates an executor": {
 		"actions.RollbackRunner.createExecutor",
 		"cmd/bakewatch.dryRunRollback", "cmd/bakewatch/internal/livecheck.Checker.newExecutor", "cmd/bakewatch/internal/daemon/intake.newExecutorOf", // they only ask it
-		"cmd/bakewatch/internal/readyprobe.Request.withExecutor", // likewise
+		"cmd/bakewatch/internal/readyprobe.Request.withExecutor", "cmd/bakewatch/internal/daemon/settings.Snapshot.newExecutor", // likewise
 		"integrations/kubernetes/harness_long_test.go", "integrations/git/harness_test.go",
 		"integrations/nats/executor_test.go", "cmd/bakewatch/internal/examplescripts/script_test.go",
+		"cmd/bakewatch/internal/daemon/gitneighbors_test.go", "cmd/bakewatch/internal/daemon/store_test.go",
 		"integrations/contract/executor.go",
 		"integrations/exec/exec_test.go", "integrations/exec/stop_test.go", "integrations/httpapi/recipes_test.go", "integrations/httpapi/webhook_test.go",
 	},
