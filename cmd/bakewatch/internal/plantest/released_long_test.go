@@ -75,7 +75,7 @@ var wantedWords = regexp.MustCompile(`(?m)^expect message "[^"]*"`)
 
 // requireSameResults lets messages be reworded, as long as the same channels get one.
 func requireSameResults(t *testing.T, file string) {
-	text := wantedWords.ReplaceAllString(readText(t, file), `expect message ""`)
+	text := wantedWords.ReplaceAllString(readText(t, file), `expect message " "`) // every message has a space
 	script, err := plantest.ParseScript(file, text)
 	if err != nil {
 		t.Fatal(err)
