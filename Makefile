@@ -35,7 +35,7 @@ LONG_FILES = $(shell grep -rlE --include='*_test.go' '^//go:build (.*[ (])?long(
 LONG_TESTS = $(shell grep -hoE '^func (Test|Fuzz|Example)[A-Za-z0-9_]*' $(LONG_FILES) | cut -c6- | paste -sd'|' -)
 LONG       = $(sort $(dir $(LONG_FILES)))
 # Long tests on a simulated clock. They only compute, so it doesn't matter how busy the machine is.
-SIMULATED  = ./rules/% ./watcher/% ./cmd/bakewatch/internal/plantest/
+SIMULATED  = ./rules/% ./cmd/benchmark/% ./watcher/% ./cmd/bakewatch/internal/plantest/
 # Tests that replay would spend a quarter of their time collecting garbage.
 TEST_LONG  = GOGC=300 $(GO) test -vet=off -tags long -timeout 60m -run '^($(LONG_TESTS))$$'
 # Packages start in the order given. These take longest, and would otherwise run alone at the end.

@@ -43,3 +43,5 @@ expect verdict instances healthy
 expect verdict error-rate no-data`
 	})
 }
+
+func TestNoneOfManyVersionsThatStopServingPasses(t *testing.T) { stopServingAtRandom(t, 6) }

@@ -62,8 +62,11 @@ load 15s
   http_requests_total{job="shop", version="1.1", code="200"} _ %s
 `
 
-func TestVersionThatServesNoUserAtTheEndOfItsBakeNeverPasses(t *testing.T) {
-	forSeeds(t, 6, "shop", func(r *rand.Rand) string {
+func TestVersionThatServesNoUserAtTheEndOfItsBakeNeverPasses(t *testing.T) { stopServingAtRandom(t, 2) }
+
+func stopServingAtRandom(t *testing.T, seeds uint64) {
+	t.Helper()
+	forSeeds(t, seeds, "shop", func(r *rand.Rand) string {
 		users, stopsAt := 15*math.Pow(100, r.Float64()), r.IntN(37)
 		served := countUp(r, users, 0, stopsAt, 60)
 		if r.IntN(3) == 0 {

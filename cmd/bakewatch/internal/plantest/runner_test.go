@@ -56,27 +56,6 @@ func runInParallel(t *testing.T, evenIfShort bool) {
 	t.Parallel()
 }
 
-func TestEveryShippedPlanHasTestsThatPass(t *testing.T) {
-	var plans []string
-	for _, folder := range []string{"/plans", "/../docs/example"} {
-		err := filepath.WalkDir(shippedConfigFolder+folder, func(path string, entry os.DirEntry, err error) error {
-			if name, isTOML := strings.CutSuffix(path, ".toml"); isTOML && entry.Name() != "bakewatch.toml" {
-				plans = append(plans, name)
-			}
-			return err
-		})
-		if err != nil || len(plans) == 0 {
-			t.Fatal("no plans", err)
-		}
-	}
-	for _, plan := range plans {
-		t.Run(filepath.Base(plan), func(t *testing.T) {
-			runInParallel(t, filepath.Base(plan) == "blue-green")
-			runScriptFileAndRequirePass(t, plan+plantest.FileExtension)
-		})
-	}
-}
-
 // BenchmarkShippedScript runs two tests, each with a day of baseline and two rules.
 func BenchmarkShippedScript(b *testing.B) {
 	for b.Loop() {

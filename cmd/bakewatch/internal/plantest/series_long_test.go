@@ -54,3 +54,5 @@ func TestSamplesBeyondTheBoundAreReported(t *testing.T) {
 		return deployLate(60, 12, 60) + "expect message \"Samples arrive more than 2m5s late\"\nexpect no message \"(production) passed\"\nexpect no rollback"
 	})
 }
+
+func TestPodsTellRevisionsApart(t *testing.T) { runLifeScripts(t, "revisions") }

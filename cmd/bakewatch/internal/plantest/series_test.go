@@ -3,5 +3,3 @@ package plantest_test
 import "testing"
 
 func TestNewestInfoNamesTheVersion(t *testing.T) { runLifeScripts(t, "pushed") }
-
-func TestPodsTellRevisionsApart(t *testing.T) { runLifeScripts(t, "revisions") }
