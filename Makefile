@@ -75,7 +75,7 @@ test: ## Run the everyday tests
 # By default, every process would sleep for 1s when it exits. Vet is left to lint.
 # The detector crashes if two threads fire timers of one synctest bubble (go.dev/issue/78156). It finds races on one thread too.
 test-race: ## Run the tests of all packages that have goroutines under the race detector
-	CGO_ENABLED=1 GORACE=atexit_sleep_ms=50 $(GO) test -vet=off $(RACE) -p 3 -cpu 1 -short -timeout 20m $(SLOWEST) $(RACY)
+	GOGC=300 CGO_ENABLED=1 GORACE=atexit_sleep_ms=50 $(GO) test -vet=off $(RACE) -cpu 1 -short -timeout 20m $(SLOWEST) ./watcher/loop $(RACY)
 
 # Lets CI compile for test-race while other tests wait.
 build-race:

@@ -135,6 +135,7 @@ func skipSlowReplay(t *testing.T) {
 const shopGrades = "1.1 healthy, 1.2 caught, 1.3 can't tell, 1.4 can't tell, 1.5 healthy, 1.6 false alarm"
 
 func TestReplayTellsWhatWouldHaveHappenedWhenAndWhy(t *testing.T) {
+	skipSlowReplay(t)
 	r := newReplayTest(t, "http://127.0.0.1:1")
 	r.replayFile()
 	r.expectStdoutContains(

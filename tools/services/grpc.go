@@ -46,7 +46,7 @@ func toMethod(h http.HandlerFunc) grpc.MethodHandler {
 }
 
 func serveGRPC(server *grpc.Server) *grpc.ClientConn {
-	listener, err := net.Listen("tcp", "127.0.0.1:0")
+	listener, err := new(net.ListenConfig).Listen(context.Background(), "tcp", "127.0.0.1:0")
 	if err != nil {
 		log.Fatal(err)
 	}

@@ -21,6 +21,9 @@ import (
 )
 
 func TestPastHasSomethingForEveryPage(t *testing.T) {
+	if testing.Short() {
+		t.Skip("under the race detector, simulating the month starves the tests in real time")
+	}
 	t.Parallel()
 	entries, now := readPast(t), time.Now()
 	if result := audit.CheckEntries(entries); len(result.Findings) > 0 || result.AcceptedVoteCount != 8 {

@@ -99,6 +99,7 @@ func TestConcurrentRefreshDoesNotUndoDisarm(t *testing.T) {
 		defer close(looking)
 		for ctx.Err() == nil {
 			_ = s.Refresh(ctx)
+			runtime.Gosched() // on one thread, each yield below would otherwise cost a whole time slice
 		}
 	}()
 	for i := range 50 {
