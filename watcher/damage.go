@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/bakewatch/bakewatch/actions/authority"
@@ -44,10 +45,14 @@ func (l *Lane) abandonOpenWatch(damaged Entry) {
 	l.Ledger, l.OpenWatch = l.Ledger.withPastWatch(w.toPastWatch(damaged.At, outcome, l.DamageReason)), nil
 }
 
-// doubtTargetAfterDamage makes people confirm a target from before a damaged entry.
+// doubtTargetAfterDamage makes people confirm a target from before a damaged entry. A milder doubt must not hide this one.
 func (l Ledger) doubtTargetAfterDamage(target authority.RollbackTarget) authority.RollbackTarget {
-	if l.DamagedEntrySeq != 0 && target.Version != "" && target.DoubtReason == "" {
-		target.DoubtReason = l.doubtAfterDamage()
+	if l.DamagedEntrySeq == 0 || target.Version == "" {
+		return target
+	}
+	doubt := l.doubtAfterDamage()
+	if !strings.HasPrefix(target.DoubtReason, doubt) {
+		target.DoubtReason = strings.TrimSpace(doubt + " " + target.DoubtReason)
 	}
 	return target
 }

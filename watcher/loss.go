@@ -3,6 +3,7 @@ package watcher
 import (
 	"cmp"
 	"slices"
+	"strings"
 	"time"
 )
 
@@ -78,9 +79,7 @@ func applyLossNoteToLane(l *Lane, e Entry) {
 		l.Ledger.DamagedEntrySeq, l.DamageReason, l.WasDamageReported = 0, "", false
 		l.Ledger.RestoredAt = time.Time{}
 		newOpenWatchApplier(func(w *Watch, _ Entry) {
-			if w.RollbackTarget.DoubtReason == doubt {
-				w.RollbackTarget.DoubtReason = ""
-			}
+			w.RollbackTarget.DoubtReason = strings.TrimSpace(strings.TrimPrefix(w.RollbackTarget.DoubtReason, doubt))
 		})(l, e)
 	default:
 	}
