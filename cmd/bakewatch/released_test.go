@@ -33,6 +33,7 @@ var releasedSums = map[string]string{
 	"2793bf27/keys.txt":        "0f689e44c3cfc34b2a64d4e6c2f566b607178e386bcc87ec5e991cb0bb440cff",
 	"2793bf27/metrics.txt":     "92425a132abf5cbc4a56e1eed07a292da8879cac698bd52a74beb511b61b6638",
 	"2793bf27/plantests.zip":   "4679a9fca5a345cb4fb77f1f3155bd9f59ff14b8a366d2110eee57e5221c8617",
+	"2793bf27/quality.csv.gz":  "7e57b952bd13c0587ebda0ebc5c7f72b453a26d00c83f46e398f0d6d69e7b7c4",
 	"2793bf27/routes.txt":      "ccca1881b281f30de964e81a690f7fa533cee4f3e365e6ff6ae209d6cd6e85ff",
 	"2793bf27/store.backup":    "fb0d449a0e38f509a8913421b97b72c80cc029c6d0960dd04e52fd9e8d7a4eb2",
 	"2793bf27/store.zip":       "a11f168af06c3bac7b60272d3fb65e57bd22f6e24a5729d2057590fd55efca0f",
