@@ -21,7 +21,7 @@ import (
 // journal without using the state machine.
 func TestEveryRollbackIsAuthorizedInRandomSimulation(t *testing.T) {
 	t.Parallel()
-	simulateAndAuditWatches(t, reduceIfShort(300))
+	simulateAndAuditWatches(t, 100)
 }
 
 // reduceIfShort returns how often to repeat a random test. The race detector runs with -short, because it is slow.

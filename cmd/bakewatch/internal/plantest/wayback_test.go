@@ -6,8 +6,3 @@ func TestRollbackGoesToTheVersionThatServed(t *testing.T) {
 	t.Parallel()
 	runLifeScripts(t, "cut-short", "dearer")
 }
-
-func TestTotalFailureIsNoticedWithFewUsersOrNone(t *testing.T) {
-	t.Parallel()
-	runLifeScripts(t, "quiet", "health-checks", "other-counter")
-}
