@@ -31,22 +31,27 @@ var allowedImportsByTopLevelFolder = map[string][]string{
 // userFilePackage reads people's files for all that may do IO.
 const userFilePackage = "internal/userfile"
 
-// historyPackage lies between integrations and watcher. It is in internal only so that both cmd and integrations reach it.
-const historyPackage = "internal/history"
-
 // testHelperPackages serve the tests of several top-level folders.
 var testHelperPackages = []string{"internal/gittest", "internal/giteatest", "internal/testsize"}
 
-// standingPackage builds on watcher too, and the packages below watcher build on it.
-const standingPackage = "internal/standing"
+// picturePackage holds the types that rules judge from. The reader that fills them is below it.
+const picturePackage = "internal/picture"
+
+// sharedPackages lists the packages of internal that further top-level folders may import.
+var sharedPackages = map[string][]string{
+	"rules":        {"internal/printable", picturePackage + "/..."},
+	"actions":      {"internal/printable", "internal/proposal"},
+	"configs":      {"internal/printable", "internal/proposal", "internal/login"},
+	"integrations": {"internal/printable", "internal/proposal", "internal/login", "internal/pastcache", "internal/versionstate"},
+}
 
 // purePackages depend on their arguments alone. Their code reads no clock, starts no goroutine and
 // does no IO; their tests may.
 var purePackages = []string{
 	"rules/...",
 	"actions/authority",
-	"internal/evaluate", "internal/login", "internal/printable", "internal/proposal", standingPackage,
-	"watcher", "watcher/messages", "watcher/plot", "watcher/audit", "watcher/ready", "watcher/record", "watcher/replay", "watcher/report", "watcher/internal/undo",
+	"internal/evaluate", "internal/login", "internal/printable", "internal/proposal", "internal/versionstate", "internal/pastcache", picturePackage + "/...",
+	"watcher", "watcher/messages", "watcher/plot", "watcher/audit", "watcher/ready", "watcher/record", "watcher/replay", "watcher/report", "watcher/internal/standing", "watcher/internal/undo",
 	"cmd/benchmark/bakewatch", "cmd/benchmark/oracle", "cmd/benchmark/peers", "cmd/benchmark/simulator",
 }
 
@@ -60,6 +65,12 @@ var forbiddenIOImports = []struct{ packages, imports []string }{
 var (
 	evaluatingFuncNames = []string{"AddQueryResultsAndEvaluate", "CombineTestsAndMarkBreaches"}
 	evaluatingPackages  = []string{"rules/...", "internal/evaluate"}
+)
+
+// clientNames ask Prometheus. The clientlessPackages only declare them: they return queries, and are given the results.
+var (
+	clientNames        = []string{"Sampler", "StreamingSampler", "QueryInstant", "QueryRange", "StreamResults"}
+	clientlessPackages = []string{"rules/...", picturePackage + "/..."}
 )
 
 var forbiddenClockFuncNames = []string{"Now", "Since", "Until", "After", "NewTimer", "NewTicker", "Tick", "AfterFunc", "Sleep"}
@@ -103,8 +114,23 @@ func TestImportProblemsAreFound(t *testing.T) {
 		{"internal/evaluate/a.go", `var combine = rules.CombineTestsAndMarkBreaches`, ""},
 		{"internal/evaluate/a.go", `import "os"`, "must not do IO"},
 		{"watcher/a.go", `import "` + modulePathPrefix + `internal/userfile"`, "must not do IO"},
-		{"watcher/loop/a.go", `import "` + modulePathPrefix + `internal/history"`, "it builds on watcher"},
-		{"internal/history/a.go", `import "` + modulePathPrefix + `integrations/web"`, "may only import"},
+		{"internal/evaluate/a_test.go", `import "` + modulePathPrefix + `watcher"`, "internal may only import internal, rules"},
+		{"internal/giteatest/a.go", `import "` + modulePathPrefix + `integrations/freeport"`, "internal may only import"},
+		{"internal/picture/a.go", `import "` + modulePathPrefix + `rules"`, ""},
+		{"internal/picture/a.go", `import "` + modulePathPrefix + `rules/counting"`, "only types"},
+		{"internal/picture/a.go", `import "github.com/prometheus/prometheus/promql/parser"`, "no PromQL"},
+		{"internal/picture/read/a.go", `import "` + modulePathPrefix + `rules/counting"`, ""},
+		{"rules/up/a.go", `import "` + modulePathPrefix + `internal/picture/read"`, ""},
+		{"rules/up/a.go", `import "` + modulePathPrefix + `internal/pastcache"`, "rules may only import"},
+		{"integrations/prometheus/a.go", `import "` + modulePathPrefix + `internal/pastcache"`, ""},
+		{"internal/pastcache/a.go", `var now = time.Now`, "take the time as an argument"},
+		{"internal/picture/read/a.go", `func f() { go f() }`, "starts a goroutine"},
+		{"internal/picture/read/a.go", `var s rules.StreamingSampler`, "knows no client"},
+		{"rules/a.go", `func f(s Sampler) {}`, "knows no client"},
+		{"rules/up/a.go", `var results = s.QueryRange()`, "knows no client"},
+		{"rules/up/a.go", `type Sampler interface{ QueryInstant() }`, "knows no client"},
+		{"rules/a.go", `type Sampler interface{ QueryInstant() }`, ""},
+		{"rules/up/a_test.go", `var s rules.Sampler`, ""},
 		{"watcher/a.go", `import "net"`, "must not do IO"},
 		{"watcher/a.go", `import "net/netip"`, ""},
 		{"actions/a.go", `import "github.com/nats-io/nats.go"`, "must not do IO"},
@@ -146,6 +172,10 @@ func findImportAndPurityProblems(t *testing.T, name string, source []byte) (prob
 	}
 	isPure := matchesAnyPackagePattern(purePackages, folder)
 	ast.Inspect(file, func(n ast.Node) bool {
+		if declared, is := n.(*ast.TypeSpec); is && folder == "rules" && slices.Contains(clientNames, declared.Name.Name) {
+			return false
+		}
+		report(n, findClientProblem(folder, n))
 		report(n, findEvaluationProblem(folder, n))
 		if isPure {
 			report(n, findPurityProblem(n))
@@ -163,6 +193,9 @@ func findImportProblem(folder string, spec *ast.ImportSpec, inTest bool) string 
 		}
 		return ""
 	}
+	if folder == picturePackage && !inTest && strings.HasPrefix(imported, "github.com/prometheus/") {
+		return "imports " + imported + ", but knows no PromQL: leave that to its reader"
+	}
 	for _, rule := range forbiddenIOImports {
 		if !inTest && folder != userFilePackage && matchesAnyPackagePattern(rule.packages, folder) && matchesAnyPackagePattern(rule.imports, imported) {
 			return "imports " + imported + ", but must not do IO: leave that to the caller"
@@ -173,32 +206,16 @@ func findImportProblem(folder string, spec *ast.ImportSpec, inTest bool) string 
 
 // forbiddenImportReason says why a folder must not import another one of this module; "" if it may.
 func forbiddenImportReason(folder, imported string, inTest bool) string {
-	if imported == "internal/printable" { // for all that write what people read
-		return ""
-	}
-	if imported == "internal/proposal" && !strings.HasPrefix(folder, "rules") || inTest && slices.Contains(testHelperPackages, imported) {
-		return ""
-	}
-	if imported == "integrations/freeport" && slices.Contains(testHelperPackages, folder) {
-		return ""
-	}
 	from, to := strings.Split(folder, "/"), strings.Split(imported, "/")
 	allowed := append([]string{from[0]}, allowedImportsByTopLevelFolder[from[0]]...)
 	switch {
+	case folder == picturePackage && imported != "rules" && !inTest:
+		return "it holds only types, and may import nothing but rules itself"
+	case matchesAnyPackagePattern(sharedPackages[from[0]], imported), inTest && slices.Contains(testHelperPackages, imported):
+		return ""
 	case imported == userFilePackage && folder != imported:
 		if !slices.Contains([]string{"cmd", "configs", "integrations"}, from[0]) || matchesAnyPackagePattern(purePackages, folder) {
 			return "it must not do IO"
-		}
-		return ""
-	case imported == "internal/login" && (from[0] == "configs" || from[0] == "integrations"):
-		return ""
-	case imported == standingPackage && from[0] == "integrations":
-		return ""
-	case folder == historyPackage, folder == standingPackage:
-		return forbiddenImportReason("watcher", imported, inTest)
-	case imported == historyPackage:
-		if from[0] != "cmd" && from[0] != "integrations" {
-			return "it builds on watcher"
 		}
 		return ""
 	case !slices.Contains(allowed, to[0]):
@@ -213,6 +230,13 @@ func forbiddenImportReason(folder, imported string, inTest bool) string {
 		return "integrations must not import each other; share code through integrations/outbound"
 	case !inTest:
 		return "the contract suite is only for tests"
+	}
+	return ""
+}
+
+func findClientProblem(folder string, n ast.Node) string {
+	if use, is := n.(*ast.Ident); is && slices.Contains(clientNames, use.Name) && matchesAnyPackagePattern(clientlessPackages, folder) {
+		return "uses " + use.Name + ", but knows no client: return queries, and let the caller ask"
 	}
 	return ""
 }

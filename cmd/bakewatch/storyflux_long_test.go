@@ -24,6 +24,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/wait"
 	"k8s.io/apimachinery/pkg/util/yaml"
 
+	"github.com/bakewatch/bakewatch/integrations/freeport"
 	"github.com/bakewatch/bakewatch/integrations/kubernetes/workload"
 	"github.com/bakewatch/bakewatch/internal/giteatest"
 )
@@ -79,7 +80,7 @@ func runFluxCommandInStory(ts *testscript.TestScript, neg bool, args []string) {
 }
 
 func (f *fakeFlux) start(ts *testscript.TestScript, s *story) {
-	gitea := giteatest.Start(s)
+	gitea := giteatest.Start(s, freeport.Reserve)
 	f.cluster, f.repository = s.cluster, gitea.NewRepository(s, map[string]string{fluxManifestPath: ts.ReadFile(fluxManifestPath)})
 	ts.Check(os.WriteFile(ts.MkAbs("gitea.token"), []byte(gitea.NewToken(s, "write:repository")), 0o600))
 	ts.Check(os.WriteFile(ts.MkAbs("daemon.toml"), []byte(strings.ReplaceAll(ts.ReadFile("daemon.toml"), "$REPOSITORY", f.repository.URL)), 0o600))

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/bakewatch/bakewatch/integrations/freeport"
 	"github.com/bakewatch/bakewatch/internal/giteatest"
 	"github.com/bakewatch/bakewatch/internal/proposal"
 )
@@ -18,7 +19,7 @@ type giteaRollback struct {
 }
 
 func TestPullRequestsOnGitea(t *testing.T) {
-	server := giteatest.Start(t)
+	server := giteatest.Start(t, freeport.Reserve)
 	for name, c := range map[string]struct {
 		write          writeMode
 		story          func(giteaRollback)

@@ -3,18 +3,18 @@ package giteatest
 
 import (
 	"bytes"
+	"context"
 	"crypto/rand"
 	"encoding/json"
 	"fmt"
 	"io"
+	"net"
 	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"testing"
 	"time"
-
-	"github.com/bakewatch/bakewatch/integrations/freeport"
 )
 
 // User is the administrator, who owns all repositories.
@@ -64,12 +64,12 @@ type Server struct {
 }
 
 // Start runs the gitea on PATH until the test ends. Without one, it skips the test.
-func Start(t testing.TB) *Server {
+func Start(t testing.TB, reservePort func(context.Context) (*net.TCPAddr, error)) *Server {
 	t.Helper()
 	if _, err := exec.LookPath("gitea"); err != nil {
 		t.Skipf("%v: make test-long gets it", err)
 	}
-	address, err := freeport.Reserve(t.Context())
+	address, err := reservePort(t.Context())
 	must(t, err)
 	folder, err := os.MkdirTemp("", "gitea") // t.TempDir would fail the test if a last git process still writes
 	must(t, err)

@@ -124,7 +124,7 @@ func (r *release) loadToday(root string) error {
 	return err
 }
 
-// followAliases gives a type that has moved behind an alias its released name and package again.
+// followAliases gives a type that has moved behind an alias, or back, the same name and package on both sides.
 // apidiff would call the move a break. This way it compares the fields and methods.
 func (r *release) followAliases(name string) {
 	today, released := r.today[name], r.check(name).Scope()
@@ -134,12 +134,19 @@ func (r *release) followAliases(name string) {
 	for _, id := range released.Names() {
 		was, _ := released.Lookup(id).(*types.TypeName)
 		is, _ := today.Scope().Lookup(id).(*types.TypeName)
-		if was == nil || is == nil || was.IsAlias() || !is.IsAlias() {
-			continue
+		switch {
+		case was == nil || is == nil || was.IsAlias() == is.IsAlias():
+		case is.IsAlias():
+			renameToAlias(is)
+		default:
+			renameToAlias(was)
 		}
-		if moved, ok := types.Unalias(is.Type()).(*types.Named); ok {
-			*moved.Obj() = *types.NewTypeName(is.Pos(), today, id, moved)
-		}
+	}
+}
+
+func renameToAlias(alias *types.TypeName) {
+	if moved, ok := types.Unalias(alias.Type()).(*types.Named); ok {
+		*moved.Obj() = *types.NewTypeName(alias.Pos(), alias.Pkg(), alias.Name(), moved)
 	}
 }
 

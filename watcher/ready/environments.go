@@ -6,10 +6,16 @@ import (
 	"slices"
 	"time"
 
-	"github.com/bakewatch/bakewatch/internal/standing"
+	"github.com/bakewatch/bakewatch/internal/versionstate"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
+	"github.com/bakewatch/bakewatch/watcher/internal/standing"
 )
+
+// FindVersionState says where a version stands in a lane, as the checks of other environments see it.
+func FindVersionState(l *watcher.Lane, version string) versionstate.State {
+	return standing.Of(l, version).State
+}
 
 func (r release) laneIn(environment string) *watcher.Lane {
 	for _, l := range r.Preview.Lanes {
@@ -34,7 +40,7 @@ func (r release) checkLanesAreKnown() finding {
 // listDoubtsElsewhere returns the other environments in which the version was rolled back, or may have been.
 func (r release) listDoubtsElsewhere() (doubts []standing.Standing) {
 	for _, l := range r.Preview.Lanes {
-		if s := standing.Of(l, r.Deployment.Version); l.ID.Environment != r.Deployment.Environment && (s.State.IsRollback() || s.State == standing.Unknown) {
+		if s := standing.Of(l, r.Deployment.Version); l.ID.Environment != r.Deployment.Environment && (s.State.IsRollback() || s.State == versionstate.Unknown) {
 			doubts = append(doubts, s)
 		}
 	}
@@ -80,14 +86,14 @@ func (r release) checkWaves() finding {
 	}
 	var passed, others []standing.Standing
 	for _, name := range slices.Sorted(maps.Keys(soakByEnvironment)) {
-		if s := standing.Of(r.laneIn(name), r.Deployment.Version); s.State == standing.Passed {
+		if s := standing.Of(r.laneIn(name), r.Deployment.Version); s.State == versionstate.Passed {
 			passed = append(passed, s)
 		} else {
 			others = append(others, s)
 		}
 	}
 	switch text := standing.Describe(r.Deployment.Version, others); {
-	case slices.ContainsFunc(others, func(s standing.Standing) bool { return s.State != standing.Unknown }):
+	case slices.ContainsFunc(others, func(s standing.Standing) bool { return s.State != versionstate.Unknown }):
 		return newNotMet("%s It must pass there first.", text)
 	case len(others) > 0:
 		return newUnknown("%s To see why: bakewatch list", text)

@@ -4,19 +4,20 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/bakewatch/bakewatch/internal/standing"
+	"github.com/bakewatch/bakewatch/internal/versionstate"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
+	"github.com/bakewatch/bakewatch/watcher/ready"
 )
 
 // maxRecentVersions are shown, and up to as many older ones that are still live somewhere.
 const maxRecentVersions = 5
 
-var statesByStanding = map[standing.State]state{
-	standing.RolledBack: {"back", "Rolled back"}, standing.RollingBack: stateRollingBack, standing.RollbackNeeded: {"no", "Needed a rollback"},
-	standing.Troubled: {"worse", "Had trouble"}, standing.Unknown: {"lost", "Can’t tell"}, standing.FalseAlarm: {"kept", "False alarm"},
-	standing.NotPassed: {"undecided", "No pass"}, standing.Baking: {"rolling", "Being watched"}, standing.Passed: {"passed", "Passed"},
-	standing.Absent: {"quiet", "Not watched"},
+var statesByStanding = map[versionstate.State]state{
+	versionstate.RolledBack: {"back", "Rolled back"}, versionstate.RollingBack: stateRollingBack, versionstate.RollbackNeeded: {"no", "Needed a rollback"},
+	versionstate.Troubled: {"worse", "Had trouble"}, versionstate.Unknown: {"lost", "Can’t tell"}, versionstate.FalseAlarm: {"kept", "False alarm"},
+	versionstate.NotPassed: {"undecided", "No pass"}, versionstate.Baking: {"rolling", "Being watched"}, versionstate.Passed: {"passed", "Passed"},
+	versionstate.Absent: {"quiet", "Not watched"},
 }
 
 // versionRow says where a version stands. It groups environments by state, so that ten of them fit on a phone.
@@ -61,13 +62,13 @@ func listVersionRows(lanes []*watcher.Lane) (rows []versionRow) {
 }
 
 func newVersionRow(lanes []*watcher.Lane, version string) versionRow {
-	row, byState := versionRow{Version: version}, map[standing.State][]shownEnvironment{}
+	row, byState := versionRow{Version: version}, map[versionstate.State][]shownEnvironment{}
 	for _, l := range lanes {
-		s := standing.Of(l, version).State
+		s := ready.FindVersionState(l, version)
 		live, _ := rules.SplitConfiguration(l.Ledger.LastKnownLiveVersion())
 		byState[s] = append(byState[s], shownEnvironment{l.ID.Environment, rules.IsSameVersion(live, version)})
 	}
-	for _, s := range standing.StatesWorstFirst {
+	for _, s := range versionstate.WorstFirst {
 		if byState[s] != nil {
 			row.Groups = append(row.Groups, environmentGroup{statesByStanding[s], newShortList(byState[s], maxOtherLanesShown)})
 		}

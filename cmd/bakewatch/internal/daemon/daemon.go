@@ -30,7 +30,7 @@ import (
 	"github.com/bakewatch/bakewatch/integrations/prometheus/embedded"
 	"github.com/bakewatch/bakewatch/integrations/slack"
 	"github.com/bakewatch/bakewatch/integrations/web"
-	"github.com/bakewatch/bakewatch/internal/history"
+	"github.com/bakewatch/bakewatch/integrations/web/dashboard"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
 )
@@ -200,9 +200,9 @@ func (d *Daemon) ReloadConfig(ctx context.Context) error { return d.loader.Reloa
 func (d *Daemon) openWebServer(ctx context.Context) (err error) {
 	d.pages = &pages{
 		settings: d.settings, configFile: d.cfg.DaemonConfigFilePath, catalog: d.cfg.ComponentCatalog, embeddedCount: len(d.embeddedPrometheusServers),
-		journal: d.journal, history: history.New(d.clock.Now()), partition: d.partition, role: d.role, clock: d.clock, log: d.cfg.Log,
+		journal: d.journal, history: dashboard.NewHistory(d.clock.Now()), partition: d.partition, role: d.role, clock: d.clock, log: d.cfg.Log,
 	}
-	d.preparations = &intake.Preparations{Receiver: d.intake, OnCall: d.onCallTracker, History: d.pages.history, ActiveOwner: d.role.ownerIfActiveReplica}
+	d.preparations = &intake.Preparations{Receiver: d.intake, OnCall: d.onCallTracker, SumDegradedTime: d.pages.history.SumDegradedTime, ActiveOwner: d.role.ownerIfActiveReplica}
 	d.webServer, err = web.NewListeningServer(ctx, web.ServerConfig{
 		AllowedHosts: d.cfg.DaemonConfigAtStart.HTTP.HostNames(), TrustedProxies: d.cfg.DaemonConfigAtStart.HTTP.TrustedProxyNetworks(),
 		ListenAddress: d.cfg.DaemonConfigAtStart.HTTP.ListenAddress, WebConfigFile: d.cfg.DaemonConfigAtStart.HTTP.WebConfigFile,

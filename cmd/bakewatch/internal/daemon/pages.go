@@ -21,7 +21,6 @@ import (
 	"github.com/bakewatch/bakewatch/configs"
 	"github.com/bakewatch/bakewatch/integrations/nats"
 	"github.com/bakewatch/bakewatch/integrations/web/dashboard"
-	"github.com/bakewatch/bakewatch/internal/history"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
 	"github.com/bakewatch/bakewatch/watcher/record"
@@ -34,7 +33,7 @@ type pages struct {
 	catalog       configs.ComponentCatalog
 	embeddedCount int // of Prometheus servers
 	journal       *nats.Journal
-	history       *history.History
+	history       *dashboard.History
 	partition     *partition.Member
 	role          *role
 	clock         *clock.Steady

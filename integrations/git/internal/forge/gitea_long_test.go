@@ -9,12 +9,13 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/bakewatch/bakewatch/integrations/freeport"
 	"github.com/bakewatch/bakewatch/integrations/outbound"
 	"github.com/bakewatch/bakewatch/internal/giteatest"
 )
 
 func TestRealGiteaPassesTheSuite(t *testing.T) {
-	server := giteatest.Start(t)
+	server := giteatest.Start(t, freeport.Reserve)
 	runSuite(t, func(t *testing.T) world {
 		w := realGitea{t, server, server.NewRepository(t, map[string]string{"version": "0"})}
 		w.Call(t, "POST", "/branches", giteatest.Object{"new_branch_name": base})

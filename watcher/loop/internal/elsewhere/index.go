@@ -7,9 +7,9 @@ import (
 	"sync"
 	"time"
 
-	"github.com/bakewatch/bakewatch/internal/standing"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
+	"github.com/bakewatch/bakewatch/watcher/internal/standing"
 	"github.com/bakewatch/bakewatch/watcher/loop/internal/tasks"
 )
 

@@ -13,7 +13,6 @@ import (
 	"github.com/bakewatch/bakewatch/integrations/nats/events"
 	"github.com/bakewatch/bakewatch/integrations/nats/signing"
 	"github.com/bakewatch/bakewatch/integrations/web"
-	"github.com/bakewatch/bakewatch/internal/history"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/eventsource"
 	"github.com/bakewatch/bakewatch/watcher"
@@ -23,9 +22,9 @@ import (
 // Preparations answers `ready` and `evidence` requests. It trusts the senders whose events are trusted.
 type Preparations struct {
 	*Receiver
-	OnCall      *oncall.Tracker
-	History     *history.History
-	ActiveOwner func(context.Context) (*loop.Owner, error) // fails on a standby
+	OnCall          *oncall.Tracker
+	SumDegradedTime func(lane rules.LaneID, since time.Time) (sum time.Duration, isKnown bool)
+	ActiveOwner     func(context.Context) (*loop.Owner, error) // fails on a standby
 }
 
 // preparationRequest is a `ready` or an `evidence` request that was read and authenticated.

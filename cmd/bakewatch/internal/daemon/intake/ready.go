@@ -104,7 +104,7 @@ func (p *Preparations) addFactsOfLaneAndServers(ctx context.Context, owner *loop
 	plan, lane := f.Plan, f.Deployment.LaneID()
 	f.Preview = p.previewWatch(owner, f.Deployment, &plan)
 	f.GroupsWithUnreadSchedule = p.OnCall.UnreadGroups(plan, time.Now())
-	if sum, isKnown := p.History.SumDegradedTime(lane.WithoutFeatureFlag(), f.Now.Add(-rules.ErrorBudgetPeriod)); isKnown {
+	if sum, isKnown := p.SumDegradedTime(lane.WithoutFeatureFlag(), f.Now.Add(-rules.ErrorBudgetPeriod)); isKnown {
 		f.DegradedTime = &sum
 	}
 	// A stranger must not choose the values with which a script runs, or where an executor looks.

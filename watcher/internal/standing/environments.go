@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/bakewatch/bakewatch/internal/versionstate"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/eventsource"
 	"github.com/bakewatch/bakewatch/watcher"
@@ -50,7 +51,7 @@ func OnePerEnvironment(id rules.LaneID, lanes []*watcher.Lane) []*watcher.Lane {
 func Revision(l *watcher.Lane) string {
 	parts, lastClosed := listSuspects(l), uint64(0)
 	for _, p := range l.Ledger.PastWatches {
-		if state := stateAfter(p); state.IsRollback() || state == FalseAlarm {
+		if state := stateAfter(p); state.IsRollback() || state == versionstate.FalseAlarm {
 			parts = append(parts, string(state))
 		}
 		lastClosed = p.WatchSeq
@@ -67,7 +68,7 @@ func Revision(l *watcher.Lane) string {
 // Describe returns a sentence for each state, such as "2.4.0 was rolled back in frankfurt and ohio."
 func Describe(version string, standings []Standing) string {
 	var sentences []string
-	for _, state := range StatesWorstFirst {
+	for _, state := range versionstate.WorstFirst {
 		var names []string
 		for _, s := range standings {
 			if s.State == state {

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/bakewatch/bakewatch/internal/versionstate"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
 )
@@ -36,30 +37,30 @@ func newLane(story string) *watcher.Lane {
 }
 
 func TestWhereVersion2Stands(t *testing.T) {
-	for story, want := range map[string]State{
-		"1:passed":                                  Absent,
-		"v2:passed 3:passed 2:superseded":           Passed,
-		"2:undecided":                               NotPassed,
-		"2:passed 2:left":                           Troubled,
-		"2:passed 2:rolled-back:1":                  RolledBack,
-		"2:reverted 1:passed":                       RolledBack,
-		"2:rollback-failed:1 2:cancelled":           RollbackNeeded,
-		"2:unknown:1":                               RollbackNeeded,
-		"2:superseded:1 3:passed":                   RollbackNeeded,
-		"2:wrong:1":                                 FalseAlarm,
-		"2:wrong:1 2:rolled-back:1":                 RolledBack,
-		"2:rolled-back:1 2:passed":                  Passed,
-		"2:rolled-back:1 2+config.a:passed":         Passed,
-		"2:passed 2+config.a:rolled-back:2":         Passed,
-		"2:passed 2+config.a:reverted 2:superseded": Passed,
-		"2:superseded 2+config.a:rolled-back:1":     RolledBack,
-		"2:passed 2+config.a:reverted 1:passed":     RolledBack,
+	for story, want := range map[string]versionstate.State{
+		"1:passed":                                  versionstate.Absent,
+		"v2:passed 3:passed 2:superseded":           versionstate.Passed,
+		"2:undecided":                               versionstate.NotPassed,
+		"2:passed 2:left":                           versionstate.Troubled,
+		"2:passed 2:rolled-back:1":                  versionstate.RolledBack,
+		"2:reverted 1:passed":                       versionstate.RolledBack,
+		"2:rollback-failed:1 2:cancelled":           versionstate.RollbackNeeded,
+		"2:unknown:1":                               versionstate.RollbackNeeded,
+		"2:superseded:1 3:passed":                   versionstate.RollbackNeeded,
+		"2:wrong:1":                                 versionstate.FalseAlarm,
+		"2:wrong:1 2:rolled-back:1":                 versionstate.RolledBack,
+		"2:rolled-back:1 2:passed":                  versionstate.Passed,
+		"2:rolled-back:1 2+config.a:passed":         versionstate.Passed,
+		"2:passed 2+config.a:rolled-back:2":         versionstate.Passed,
+		"2:passed 2+config.a:reverted 2:superseded": versionstate.Passed,
+		"2:superseded 2+config.a:rolled-back:1":     versionstate.RolledBack,
+		"2:passed 2+config.a:reverted 1:passed":     versionstate.RolledBack,
 	} {
 		if got := Of(newLane(story), "2").State; got != want {
 			t.Errorf("%s: it %s, want: it %s", story, got, want)
 		}
 	}
-	if got := Of(&watcher.Lane{Ledger: watcher.Ledger{QuarantinedVersions: []string{"2"}}}, "2").State; got != RolledBack {
+	if got := Of(&watcher.Lane{Ledger: watcher.Ledger{QuarantinedVersions: []string{"2"}}}, "2").State; got != versionstate.RolledBack {
 		t.Errorf("after its watch is forgotten, it %s", got)
 	}
 }
@@ -82,13 +83,13 @@ func TestOnlyAPassPassesAndRevisionMissesNoRollback(t *testing.T) {
 			story += []string{" 1:", " 2:", " 3:"}[random.IntN(3)] + outcomes[random.IntN(len(outcomes))]
 			l := newLane(story)
 			state := Of(l, "2").State
-			if state == Passed && strings.LastIndex(story, "2:passed") <= max(strings.LastIndex(story, "2:r"), strings.LastIndex(story, "2:unknown")) {
+			if state == versionstate.Passed && strings.LastIndex(story, "2:passed") <= max(strings.LastIndex(story, "2:r"), strings.LastIndex(story, "2:unknown")) {
 				t.Fatalf("%s passes", story)
 			}
 			if state.IsRollback() != Of(before, "2").State.IsRollback() && Revision(l) == Revision(before) {
 				t.Fatalf("%s keeps its revision", story)
 			}
-			if l.Ledger.DamagedEntrySeq = 1; Of(l, "2").State == Passed {
+			if l.Ledger.DamagedEntrySeq = 1; Of(l, "2").State == versionstate.Passed {
 				t.Fatalf("%s passes after damage", story)
 			}
 		}

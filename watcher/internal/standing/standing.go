@@ -9,53 +9,31 @@ import (
 	"slices"
 	"time"
 
+	"github.com/bakewatch/bakewatch/internal/versionstate"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
 )
 
-// State completes the sentence "2.4.0 … in staging".
-type State string
-
-// The states.
-const (
-	RolledBack     State = "was rolled back" // by Bakewatch or by people
-	RollingBack    State = "is being rolled back"
-	RollbackNeeded State = "needed a rollback" // which failed, has no known result, or gave way to a fallback or a newer version
-	Troubled       State = "got into trouble"
-	Unknown        State = "has an incomplete record"
-	FalseAlarm     State = "had a false alarm"
-	NotPassed      State = "has no pass on record"
-	Baking         State = "is still being watched"
-	Passed         State = "has passed"
-	Absent         State = "hasn't been watched"
-)
-
-// StatesWorstFirst has every state.
-var StatesWorstFirst = []State{RolledBack, RollingBack, RollbackNeeded, Troubled, Unknown, FalseAlarm, NotPassed, Baking, Passed, Absent}
-
-// IsRollback is true from the decision on: the version is no better if its rollback waits or fails.
-func (s State) IsRollback() bool { return s == RolledBack || s == RollingBack || s == RollbackNeeded }
-
 // Standing is where a version stands in one lane.
 type Standing struct {
 	Lane     rules.LaneID
-	State    State
+	State    versionstate.State
 	WatchSeq uint64    // that led to the state; 0: the lane doesn't remember one
 	PassedAt time.Time // set if it has passed
 }
 
 // Of folds what a lane remembers of a version. A rollback counts until it is reported as a false alarm, or the version passes there.
 func Of(l *watcher.Lane, version string) Standing {
-	s, past, suspects := Standing{Lane: l.ID, State: Absent}, l.Ledger.PastWatches, listSuspects(l)
+	s, past, suspects := Standing{Lane: l.ID, State: versionstate.Absent}, l.Ledger.PastWatches, listSuspects(l)
 	if slices.ContainsFunc(suspects, func(name string) bool { return !hasWatchOf(past, name) && isAbout(name, name, version) }) {
-		s.State = RolledBack
+		s.State = versionstate.RolledBack
 	}
 	for i, p := range past {
 		state, target := stateAfter(p), p.AttemptedRollbackTarget
-		if state != RollbackNeeded && slices.Contains(suspects, p.Version) && !hasWatchOf(past[i+1:], p.Version) {
-			state, target = RolledBack, cmp.Or(target, versionAfter(l, i))
+		if state != versionstate.RollbackNeeded && slices.Contains(suspects, p.Version) && !hasWatchOf(past[i+1:], p.Version) {
+			state, target = versionstate.RolledBack, cmp.Or(target, versionAfter(l, i))
 		}
-		if state == Passed && isSameCode(p.Version, version) || isAbout(p.Version, target, version) {
+		if state == versionstate.Passed && isSameCode(p.Version, version) || isAbout(p.Version, target, version) {
 			s = s.then(state, p.WatchSeq, p.ClosedAt)
 		}
 	}
@@ -64,21 +42,21 @@ func Of(l *watcher.Lane, version string) Standing {
 	}
 	switch {
 	case !s.State.IsRollback() && (l.SuspendedReason != "" || l.Ledger.DamagedEntrySeq != 0):
-		return Standing{Lane: l.ID, State: Unknown}
-	case s.State == Absent && containsCode(l.Ledger.HealthyVersions, version):
-		s.State = NotPassed // its watch is forgotten, and may have been cut short
+		return Standing{Lane: l.ID, State: versionstate.Unknown}
+	case s.State == versionstate.Absent && containsCode(l.Ledger.HealthyVersions, version):
+		s.State = versionstate.NotPassed // its watch is forgotten, and may have been cut short
 	}
 	return s
 }
 
 // then adds a later watch of the version.
-func (s Standing) then(state State, watch uint64, closedAt time.Time) Standing {
+func (s Standing) then(state versionstate.State, watch uint64, closedAt time.Time) Standing {
 	switch {
-	case s.State == Passed && state != Troubled && !state.IsRollback():
+	case s.State == versionstate.Passed && state != versionstate.Troubled && !state.IsRollback():
 		return s
-	case state == Passed:
+	case state == versionstate.Passed:
 		return Standing{s.Lane, state, watch, closedAt}
-	case s.State.IsRollback() && state != FalseAlarm && !state.IsRollback():
+	case s.State.IsRollback() && state != versionstate.FalseAlarm && !state.IsRollback():
 		return s
 	}
 	return Standing{Lane: s.Lane, State: state, WatchSeq: watch}
@@ -91,34 +69,34 @@ func versionAfter(l *watcher.Lane, pastWatch int) string {
 	return l.Ledger.LiveVersion
 }
 
-func stateAfter(p watcher.PastWatch) State {
+func stateAfter(p watcher.PastWatch) versionstate.State {
 	switch {
 	case p.Outcome == watcher.OutcomePassed:
-		return Passed
+		return versionstate.Passed
 	case p.IsFalseAlarm:
-		return FalseAlarm
+		return versionstate.FalseAlarm
 	case p.Outcome == watcher.OutcomeRolledBack:
-		return RolledBack
+		return versionstate.RolledBack
 	case p.Outcome == watcher.OutcomeRollbackFailed, p.Outcome == watcher.OutcomeRollbackResultUnknown, p.AttemptedRollbackTarget != "", p.FallbackExecutorName != "":
-		return RollbackNeeded
+		return versionstate.RollbackNeeded
 	case p.Outcome == watcher.OutcomeBreachedButLeftLive, p.BreachedRuleName != "":
-		return Troubled
+		return versionstate.Troubled
 	}
-	return NotPassed
+	return versionstate.NotPassed
 }
 
-func stateDuring(w *watcher.Watch) State {
+func stateDuring(w *watcher.Watch) versionstate.State {
 	switch {
 	case w.RollbackDecision == nil && (w.Question != nil || w.IsBreached()):
-		return Troubled
+		return versionstate.Troubled
 	case w.RollbackDecision == nil:
-		return Baking
+		return versionstate.Baking
 	case w.Ruling.FallbackExecutorName != "", w.RollbackResult != nil && !w.HasRollbackOrFallbackSucceeded():
-		return RollbackNeeded
+		return versionstate.RollbackNeeded
 	case w.RollbackResult == nil:
-		return RollingBack
+		return versionstate.RollingBack
 	}
-	return RolledBack
+	return versionstate.RolledBack
 }
 
 // Soak returns how long a version has been live without a break since it passed, and whether that time still grows.

@@ -1,5 +1,4 @@
-// Package history keeps the releases and the rules' records of a running daemon, as folded from the journal.
-package history
+package dashboard
 
 import (
 	"iter"
@@ -13,7 +12,7 @@ import (
 	"github.com/bakewatch/bakewatch/watcher/report"
 )
 
-// History is what the dashboard and `ready` know about the past. It is safe for concurrent use.
+// History is what the pages know about the past, so that they never read the journal. It is safe for concurrent use.
 type History struct {
 	mu         sync.RWMutex
 	releases   report.History
@@ -21,8 +20,8 @@ type History struct {
 	isCaughtUp bool
 }
 
-// New returns a history that waits for the journal's entries.
-func New(now time.Time) *History {
+// NewHistory returns a history that waits for the journal's entries.
+func NewHistory(now time.Time) *History {
 	return &History{records: record.NewRuleRecordBuilder(now.Add(-record.DefaultPeriod))}
 }
 
