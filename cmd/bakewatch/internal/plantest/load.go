@@ -41,6 +41,9 @@ func parseLoadCommand(p *scriptParser, args []string) (run stepFunc, err error) 
 	}
 	block.step, err = parseDuration(args[0])
 	return func(r *testRun) error {
+		if block.lookback > 0 {
+			r.past.Clear()
+		}
 		for _, s := range block.series {
 			r.samples.replaceFrom(r.simulation.Now().Add(-block.lookback), block.step, s)
 		}

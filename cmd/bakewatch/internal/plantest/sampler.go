@@ -6,6 +6,7 @@ import (
 
 	"github.com/bakewatch/bakewatch/integrations/prometheus"
 	"github.com/bakewatch/bakewatch/integrations/prometheus/embedded"
+	"github.com/bakewatch/bakewatch/internal/pastcache"
 	"github.com/bakewatch/bakewatch/rules"
 )
 
@@ -13,7 +14,11 @@ import (
 type patientSampler struct {
 	ctx     context.Context //nolint:containedctx // it replaces that of each call
 	sampler *prometheus.Sampler
+	past    *pastcache.Cache
 }
+
+// PastCache implements pastcache.Owner, because load can change the past.
+func (s patientSampler) PastCache() *pastcache.Cache { return s.past }
 
 // newArchiveSampler lets the archive stand for every Prometheus of the plans.
 func newArchiveSampler(ctx context.Context, archive *embedded.Archive, plans []rules.Plan) (patientSampler, error) {
@@ -22,7 +27,7 @@ func newArchiveSampler(ctx context.Context, archive *embedded.Archive, plans []r
 		names = append(names, p.PrometheusName)
 	}
 	sampler, err := archive.NewSampler(names...)
-	return patientSampler{ctx: ctx, sampler: sampler}, err
+	return patientSampler{ctx: ctx, sampler: sampler, past: pastcache.For(sampler)}, err
 }
 
 func (s patientSampler) QueryInstant(_ context.Context, at time.Time, queries []rules.Query) []rules.QueryResult {

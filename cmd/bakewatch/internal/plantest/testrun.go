@@ -12,6 +12,7 @@ import (
 	"github.com/bakewatch/bakewatch/actions"
 	"github.com/bakewatch/bakewatch/actions/authority"
 	"github.com/bakewatch/bakewatch/integrations/prometheus/embedded"
+	"github.com/bakewatch/bakewatch/internal/pastcache"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
 	"github.com/bakewatch/bakewatch/watcher/simulation"
@@ -26,6 +27,7 @@ type testRun struct {
 	ctx        context.Context //nolint:containedctx // a run is one call
 	start      time.Time
 	simulation *simulation.Simulation
+	past       *pastcache.Cache
 	samples    sampleStore
 
 	announcementCount int
@@ -84,6 +86,7 @@ func (r *testRun) startSimulation(archive *embedded.Archive) error {
 	if err != nil {
 		return err
 	}
+	r.past = sampler.past
 	r.simulation, err = simulation.New(r.ctx, simulation.Config{
 		Start: r.start, Plans: r.plans, Sampler: sampler, BuildRules: r.buildRules, OverallBudget: r.overallBudget, LogChannels: r.logChannels,
 		OnEntry: func(entries []watcher.Entry) { r.recordEntry(entries[len(entries)-1]) },

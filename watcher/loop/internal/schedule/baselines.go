@@ -32,7 +32,12 @@ func (s *Scheduler) startReading(r evaluate.Reading) {
 	isLookBack := r.To.Sub(r.From) <= maxLookBack && slices.ContainsFunc(queries, func(q rules.Query) bool { return q.IsOptional })
 	pace := s.getOrCreateRangeQuerySlots(rangeQuerySlotsKey{r.Prometheus, true, isLookBack})
 	s.Loop.Go(func() {
-		results := s.Queries.Run(r.Batch, queries, pace)
+		request := rules.BaselineRequest{Queries: queries, From: r.From, To: r.To, Step: r.Step}
+		results := s.past.Read(s.Loop.Now(), request, func(missing rules.BaselineRequest) [][]rules.QueryResult {
+			b := r.Batch
+			b.From, b.To = missing.From, missing.To
+			return s.Queries.Run(b, missing.Queries, pace)
+		})
 		isDown := slices.ContainsFunc(results, hasTransientError)
 		if isDown { // tell an outage from a past that can't be read
 			now, probe := s.Loop.Now(), []rules.Query{{PrometheusName: r.Prometheus, PromQLTemplate: "vector(1)"}}

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/bakewatch/bakewatch/internal/evaluate"
+	"github.com/bakewatch/bakewatch/internal/pastcache"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher/loop/internal/lanes"
 	"github.com/bakewatch/bakewatch/watcher/loop/internal/query"
@@ -37,6 +38,7 @@ type Config struct {
 type Scheduler struct {
 	Config
 	Baselines            evaluate.Baselines
+	past                 *pastcache.Cache
 	turns                lanes.Slots[turn]
 	waitingCatchUps      map[string][]*evaluate.Progress      // by Prometheus
 	rangeQuerySlotsByKey map[rangeQuerySlotsKey]chan struct{} // limit concurrent range queries
@@ -61,5 +63,8 @@ type Report struct {
 
 // New returns a scheduler that has nothing under way.
 func New(c Config) *Scheduler {
-	return &Scheduler{Config: c, waitingCatchUps: map[string][]*evaluate.Progress{}, rangeQuerySlotsByKey: map[rangeQuerySlotsKey]chan struct{}{}, learningSlots: make(chan struct{}, 2)}
+	return &Scheduler{
+		Config: c, past: pastcache.For(c.Queries.Sampler),
+		waitingCatchUps: map[string][]*evaluate.Progress{}, rangeQuerySlotsByKey: map[rangeQuerySlotsKey]chan struct{}{}, learningSlots: make(chan struct{}, 2),
+	}
 }
