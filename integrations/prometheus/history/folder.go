@@ -13,11 +13,9 @@ import (
 
 	"github.com/prometheus/common/model"
 
+	"github.com/bakewatch/bakewatch/internal/pastcache"
 	"github.com/bakewatch/bakewatch/rules"
 )
-
-// minAgeOfKeptAnswers leaves time for late samples.
-const minAgeOfKeptAnswers = 10 * time.Minute
 
 // storedSeries is one series of an answer.
 type storedSeries struct {
@@ -28,10 +26,10 @@ type storedSeries struct {
 
 // readFolderOrServer keeps answers without errors in the folder. A folder that can't be read or written only costs time.
 func (s *Sampler) readFolderOrServer(q rules.Query, from time.Time, step time.Duration, count int) []rules.QueryResult {
-	if s.Folder == "" || s.Now.Sub(from.Add(time.Duration(count-1)*step)) < minAgeOfKeptAnswers {
+	if s.Folder == "" || s.Now.Sub(from.Add(time.Duration(count-1)*step)) < pastcache.MinAge {
 		return s.readFromServer(q, from, step, count)
 	}
-	file := filepath.Join(s.Folder, fmt.Sprintf("%x", sha256.Sum256(fmt.Appendf(nil, "%q %d %d %d", keyOfQuery(q), from.UnixNano(), step, count))))
+	file := filepath.Join(s.Folder, fmt.Sprintf("%x", sha256.Sum256(fmt.Appendf(nil, "%q %d %d %d", pastcache.KeyOf(q), from.UnixNano(), step, count))))
 	if content, err := os.ReadFile(file); err == nil {
 		if results, ok := decodeAnswer(content, count); ok {
 			return results

@@ -6,16 +6,14 @@ package history
 
 import (
 	"context"
+	"math"
 	"slices"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
 
-	lru "github.com/hashicorp/golang-lru/v2"
-
+	"github.com/bakewatch/bakewatch/internal/pastcache"
 	"github.com/bakewatch/bakewatch/rules"
-	"github.com/bakewatch/bakewatch/rules/promql"
 )
 
 const (
@@ -25,8 +23,12 @@ const (
 	readAheadDuration = 40 * time.Minute
 	// maxReadAheadStep tells a rule's next evaluation from the same query in a later watch.
 	maxReadAheadStep = 10 * time.Minute
-	// maxRangesInMemory take about 150 MB if they are all of the largest size.
-	maxRangesInMemory = 2000
+	// maxReadAheadSamples keeps what is read ahead for a large service within one response.
+	maxReadAheadSamples = 200_000
+	// maxPackedBytes is more than a daemon has, because a replay goes through the releases of weeks in minutes.
+	maxPackedBytes = 2 * pastcache.MaxBytes
+	// maxUnpackedBytes bounds the results that are read ahead. Those that are dropped can be unpacked again.
+	maxUnpackedBytes = 128 << 20
 )
 
 // Config configures a Sampler.
@@ -45,59 +47,20 @@ type Config struct {
 type Sampler struct {
 	Config
 	ctx             context.Context
-	rangesMu        sync.Mutex // makes looking up and adding one step
-	ranges          *lru.Cache[rangeKey, *cachedRange]
+	past            *pastcache.Cache
+	windows         *windows
 	stepsByTemplate sync.Map // time.Duration by string
 	hasGivenUp      atomic.Bool
 }
 
 // NewSampler returns a sampler whose queries end with ctx.
 func NewSampler(ctx context.Context, c Config) *Sampler {
-	ranges, _ := lru.New[rangeKey, *cachedRange](maxRangesInMemory) // fails only for a size below 1
-	return &Sampler{Config: c, ctx: ctx, ranges: ranges}
+	const anyAge = math.MaxInt64
+	return &Sampler{Config: c, ctx: ctx, past: pastcache.New(maxPackedBytes, anyAge), windows: newWindows(maxUnpackedBytes)}
 }
 
 // HasGivenUpOnInstants reports whether another run may get answers that this one didn't.
 func (s *Sampler) HasGivenUpOnInstants() bool { return s.hasGivenUp.Load() }
-
-// queryKey leaves out placeholders that the query doesn't use, so deployments of a service share their baselines.
-type queryKey struct{ prometheus, template, values string }
-
-func keyOfQuery(q rules.Query) queryKey {
-	key := queryKey{prometheus: q.PrometheusName, template: q.PromQLTemplate}
-	for _, name := range promql.MatcherPlaceholderNames() {
-		if strings.Contains(q.PromQLTemplate, "$"+name) {
-			key.values += q.PlaceholderValues[name] + "\x00"
-		}
-	}
-	return key
-}
-
-// rangeKey has only the query for what was read ahead of instant queries.
-type rangeKey struct {
-	queryKey
-	fromUnixNanos int64
-	step          time.Duration
-}
-
-type cachedRange struct {
-	mu      sync.Mutex // held while it is read from the server
-	from    time.Time
-	step    time.Duration
-	results []rules.QueryResult
-}
-
-func (s *Sampler) lockRange(key rangeKey) *cachedRange {
-	s.rangesMu.Lock()
-	r, isKnown := s.ranges.Get(key)
-	if !isKnown {
-		r = &cachedRange{}
-		s.ranges.Add(key, r)
-	}
-	s.rangesMu.Unlock()
-	r.mu.Lock()
-	return r
-}
 
 // QueryInstant implements rules.Sampler.
 func (s *Sampler) QueryInstant(_ context.Context, at time.Time, queries []rules.Query) []rules.QueryResult {
@@ -112,19 +75,24 @@ func (s *Sampler) QueryInstant(_ context.Context, at time.Time, queries []rules.
 
 // readInstant learns from two calls with a rule's query how often it is evaluated, and then reads ahead at that pace.
 func (s *Sampler) readInstant(q rules.Query, at time.Time) rules.QueryResult {
-	r := s.lockRange(rangeKey{queryKey: keyOfQuery(q)})
+	key := pastcache.KeyOf(q)
+	r := s.windows.lock(key)
 	defer r.mu.Unlock()
 	last := r.from.Add(time.Duration(len(r.results)-1) * r.step)
+	read := func(step time.Duration, count int) {
+		r.from, r.step, r.results = at, step, s.readRange(q, at, step, count)
+		s.windows.updateSize(key, r)
+	}
 	readAhead := func(step time.Duration) {
-		count := s.countInstantsUntilNow(at, step, min(int(readAheadDuration/step), MaxInstantsPerRequest))
-		r.from, r.step, r.results = at, step, s.readFolderOrServer(q, at, step, count)
+		most := min(int(readAheadDuration/step), MaxInstantsPerRequest, max(1, maxReadAheadSamples/max(1, r.countSeries())))
+		read(step, s.countInstantsUntilNow(at, step, most))
 	}
 	switch step := at.Sub(last); {
 	case r.results == nil, at.Before(r.from), step > maxReadAheadStep, q.PlaceholderValues == nil:
 		if usualStep, isKnown := s.stepsByTemplate.Load(q.PromQLTemplate); isKnown && q.PlaceholderValues != nil {
 			readAhead(usualStep.(time.Duration))
 		} else {
-			r.from, r.step, r.results = at, time.Second, s.readFolderOrServer(q, at, time.Second, 1)
+			read(time.Second, 1)
 		}
 	case step > 0:
 		s.stepsByTemplate.Store(q.PromQLTemplate, step)
@@ -147,28 +115,23 @@ func (s *Sampler) QueryRange(_ context.Context, from, to time.Time, step time.Du
 	return results
 }
 
-// readRange reads long ranges in slices with fixed borders, which later ranges and later runs can use again.
 func (s *Sampler) readRange(q rules.Query, from time.Time, step time.Duration, count int) []rules.QueryResult {
-	if count <= MaxInstantsPerRequest/4 {
+	if count <= 1 { // an instant query may sort its result, and the cache has an order of its own
 		return s.readFolderOrServer(q, from, step, count)
 	}
-	results := make([]rules.QueryResult, 0, count)
-	for len(results) < count {
-		next := from.Add(time.Duration(len(results)) * step)
-		offset := int(next.UnixNano() / int64(step) % MaxInstantsPerRequest)
-		end := min(offset+count-len(results), MaxInstantsPerRequest)
-		results = append(results, s.readSlice(q, next.Add(-time.Duration(offset)*step), step, end)[offset:end]...)
-	}
-	return slices.Clip(results)
+	request := rules.BaselineRequest{Queries: []rules.Query{q}, From: from, To: from.Add(time.Duration(count-1) * step), Step: step}
+	return s.past.Read(s.Now, request, s.readMissing)[0]
 }
 
-func (s *Sampler) readSlice(q rules.Query, from time.Time, step time.Duration, minCount int) []rules.QueryResult {
-	r := s.lockRange(rangeKey{keyOfQuery(q), from.UnixNano(), step})
-	defer r.mu.Unlock()
-	if len(r.results) < minCount {
-		r.results = s.readFolderOrServer(q, from, step, max(minCount, s.countInstantsUntilNow(from, step, MaxInstantsPerRequest)))
+// readMissing gets a single query, once for each of its gaps.
+func (s *Sampler) readMissing(r rules.BaselineRequest) [][]rules.QueryResult {
+	count := r.InstantCount()
+	results := make([]rules.QueryResult, 0, count)
+	for len(results) < count {
+		next := r.From.Add(time.Duration(len(results)) * r.Step)
+		results = append(results, s.readFolderOrServer(r.Queries[0], next, r.Step, min(count-len(results), MaxInstantsPerRequest))...)
 	}
-	return r.results
+	return slices.Repeat([][]rules.QueryResult{results}, len(r.Queries))
 }
 
 // countInstantsUntilNow returns a number from 1 to limit.

@@ -139,3 +139,15 @@ func TestAReplayWaitsForARestartButNotForever(t *testing.T) {
 		})
 	}
 }
+
+func TestWhatIsReadAheadIsBoundedInBytes(t *testing.T) {
+	t.Parallel()
+	s, ctx := newTestSampler(t, &fakeServer{}, "")
+	s.windows = newWindows(25_000) // two bakes
+	for i := range 40 {
+		s.QueryInstant(ctx, testNow.Add(-24*time.Hour+time.Duration(i)*15*time.Second), queryOfVersion(string(rune('a'+i/4))))
+	}
+	if got := s.windows.byQuery.Len(); got != 2 {
+		t.Errorf("%d windows are kept", got)
+	}
+}
