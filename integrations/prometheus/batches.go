@@ -77,10 +77,14 @@ func (c *call) appendWideBatches(batches []batch, shape *promql.Shape, group []d
 	most := min(s.cfg.MaxQueriesPerBatch, s.learnedLimits.find(c.sizeLimitKey(shape), maxInstantsPerBatch)/c.grid.count)
 	most = min(most, int(maxRangePerBatch/max(shape.LongestRange, time.Minute)))
 	room := s.maxQueryBytes() - shape.EmptyBytes()
+	maxFill := c.maxFillPercent(shape)
 	for first := 0; first < len(group); {
 		end, bytes := first+1, shape.EstimateAddedBytes(group[first].values)
+		fill := c.estimateFillPercent(shape, group[first])
 		for ; end < len(group) && end-first < most; end++ {
-			if bytes += shape.EstimateAddedBytes(group[end].values); bytes > room {
+			bytes += shape.EstimateAddedBytes(group[end].values)
+			fill += c.estimateFillPercent(shape, group[end])
+			if bytes > room || fill > maxFill {
 				break
 			}
 		}
@@ -88,6 +92,10 @@ func (c *call) appendWideBatches(batches []batch, shape *promql.Shape, group []d
 		first = end
 	}
 	return batches
+}
+
+func (c *call) maxFillPercent(shape *promql.Shape) float64 {
+	return float64(c.source.learnedLimits.find(c.fillLimitKey(shape), plannedFillPercent))
 }
 
 func (b batch) widen() *promql.WideQuery {

@@ -19,6 +19,7 @@ type call struct {
 	templateOf templateChooser
 	grid       timeGrid
 	isInstant  bool
+	priority   priority
 	deliver    func(index int, results []rules.QueryResult)
 
 	running      sync.WaitGroup
@@ -121,20 +122,23 @@ func (c *call) sendAlone(ctx context.Context, b batch, search *culpritSearch, is
 			culprits.markFast(b.shape, member)
 		}
 	}
+	if !hasFailed {
+		c.learnSizes(b, [][]rules.QueryResult{results}, 0)
+	}
 	search.recordResult(b, !hasFailed, !hasFailed && !isSlow)
 	c.deliverToAll(member, results)
 }
 
 func (c *call) bind(shape *promql.Shape, q distinctQuery) boundQuery {
 	if shape == nil {
-		return boundQuery{source: c.source, promQL: q.values[0]}
+		return boundQuery{source: c.source, promQL: q.values[0], priority: c.priority}
 	}
 	query := c.queries[q.index].Expand()
 	text, err := promql.BindTemplate(c.templateOf(query), query.PlaceholderValues)
 	if err != nil {
 		return boundQuery{bindError: toQueryError(err)}
 	}
-	return boundQuery{source: c.source, promQL: text}
+	return boundQuery{source: c.source, promQL: text, priority: c.priority}
 }
 
 func (c *call) deliverToAll(q distinctQuery, results []rules.QueryResult) {

@@ -27,6 +27,8 @@ type Config struct {
 	CloudLogin login.Cloud
 	// TransportOverride replaces the network, for a server in the same process.
 	TransportOverride http.RoundTripper
+	// IsArchive means stored samples that only this process reads. Queries are then neither paced nor aligned.
+	IsArchive bool
 
 	QueryTimeout         time.Duration // default 10s
 	MaxConcurrentQueries int           // default 8

@@ -6,6 +6,6 @@
 // query, because the next evaluation sends it again. Errors and logs contain no secrets.
 //
 // Start reading at Sampler (sampler.go). Then read planBatches (batches.go), sendWide (halving.go),
-// Source (source.go) and redactAndClassifyError
+// boundQuery.request (request.go), Source (source.go), pacer (pacing.go) and redactAndClassifyError
 // (errors.go), which returns the rules.QueryErrorReason for an error.
 package prometheus

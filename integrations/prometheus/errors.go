@@ -12,6 +12,7 @@ import (
 
 	v1 "github.com/prometheus/client_golang/api/prometheus/v1"
 	"github.com/prometheus/common/model"
+	"github.com/prometheus/prometheus/model/labels"
 
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/quantity"
@@ -34,8 +35,6 @@ func (s *Source) redactAndClassifyError(err error) *rules.QueryError {
 		return rules.NewQueryError(rules.QueryInvalid, "%s", s.redactAndShortenText(api.Msg))
 	case errors.As(err, &api) && (api.Type == v1.ErrTimeout || api.Type == v1.ErrCanceled):
 		return rules.NewQueryError(rules.QueryTimedOut, "%s", s.redactAndShortenText(api.Msg))
-	case errors.As(err, &api) && strings.Contains(api.Msg, "unexpected value type"): // the result is a string
-		return rules.NewQueryError(rules.QueryResultWrongType, "the query must return a vector or scalar: %s", s.redactAndShortenText(api.Msg))
 	case errors.As(err, &api):
 		return rules.NewQueryError(rules.QueryServerUnreachable, "not a response from Prometheus, check the URL: %s", s.redactAndShortenText(api.Msg))
 	}
@@ -60,10 +59,10 @@ func (s *Source) checkSkewAndWarnings(warnings v1.Warnings) *rules.QueryError {
 	return nil
 }
 
-func newWrongResultTypeError(value model.Value) *rules.QueryError {
+func newWrongResultTypeError(resultType string) *rules.QueryError {
 	result := "nothing"
-	if value != nil {
-		result = "a " + value.Type().String()
+	if resultType != "" {
+		result = "a " + resultType
 	}
 	return rules.NewQueryError(rules.QueryResultWrongType, "the query returned %s instead of a vector or scalar", result)
 }
@@ -77,7 +76,11 @@ func newWrongTimestampError(got model.Time, at time.Time) *rules.QueryError {
 
 func formatTimeForError(t time.Time) string { return t.UTC().Format(time.RFC3339Nano) }
 
-func newUnexpectedHistogramError(metric model.Metric) *rules.QueryError {
+func newUnexpectedHistogramError(series []labels.Label) *rules.QueryError {
+	metric := model.Metric{}
+	for _, l := range series {
+		metric[model.LabelName(l.Name)] = model.LabelValue(l.Value)
+	}
 	return rules.NewQueryError(rules.QueryResultWrongType, "%v is a native histogram, not a number; use histogram_count or histogram_fraction", metric)
 }
 
@@ -135,4 +138,8 @@ func (s *Source) redactAndShortenText(text string) string {
 		return string(runes[:maxLength]) + "…"
 	}
 	return text
+}
+
+func (s *Source) newTooManySeriesError(series int) *rules.QueryError {
+	return rules.NewQueryError(rules.QueryResultTooLarge, "the result has %d series, but the limit is %d; aggregate more, select fewer, or increase limits.series", series, s.cfg.MaxSeriesPerResponse)
 }

@@ -3,7 +3,6 @@ package prometheus_test
 import (
 	"encoding/json"
 	"errors"
-	"fmt"
 	"io"
 	"math"
 	"net/http"
@@ -105,7 +104,9 @@ var serverFaultCases = map[string]struct {
 	"binary data":                        {newFixedReplyHandler(200, "\x00\x01garbage"), rules.QueryServerUnreachable, "not a response from Prometheus"},
 	"an HTML page":                       {newFixedReplyHandler(200, "<!DOCTYPE html><title>Welcome</title>"), rules.QueryServerUnreachable, "not a response from Prometheus"},
 	"an empty body":                      {newFixedReplyHandler(200, ""), rules.QueryServerUnreachable, "not a response from Prometheus"},
-	"unexpected JSON":                    {newFixedReplyHandler(200, `{"ok":true}`), rules.QueryResultWrongType, "nothing"},
+	"unexpected JSON":                    {newFixedReplyHandler(200, `{"ok":true}`), rules.QueryServerUnreachable, "not a response from Prometheus"},
+	"no data":                            {newFixedReplyHandler(200, `{"status":"success"}`), rules.QueryResultWrongType, "nothing"},
+	"too many samples":                   {newAPIErrorHandler(422, "execution", "query processing would load too many samples into memory"), rules.QueryResultTooLarge, "samples"},
 	"truncated JSON":                     {newFixedReplyHandler(200, `{"status":"success","data":{"resultType":"vector","result":[{"metr`), rules.QueryServerUnreachable, "not a response from Prometheus"},
 	"a truncated body":                   {truncatedBodyHandler, rules.QueryServerUnreachable, "EOF"},
 	"an error with status 200":           {newAPIErrorHandler(200, "internal", "but"), rules.QueryServerUnreachable, ""},
@@ -128,9 +129,6 @@ func newSamplerForHandler(t *testing.T, handler http.HandlerFunc) *prometheus.Sa
 	return newSampler(t, prometheus.Config{URL: server.URL, QueryTimeout: 3 * time.Minute, MaxSeriesPerResponse: 10})
 }
 
-// longQuery is long enough for the quicker decoder.
-var longQuery = newQuery(`up{job=~"` + strings.Repeat("service|", 3000) + `"}`)
-
 func TestErrorReasons(t *testing.T) {
 	for name, fault := range serverFaultCases {
 		t.Run(name, func(t *testing.T) {
@@ -141,9 +139,6 @@ func TestErrorReasons(t *testing.T) {
 			now := time.Now()
 			instant := s.QueryInstant(t.Context(), now, []rules.Query{newQuery("up")})[0]
 			assertFailure(t, instant, fault.want, fault.text)
-			if long := s.QueryInstant(t.Context(), now, []rules.Query{longQuery})[0]; rules.VerdictForError(long.Err) != rules.VerdictBlind || long.Err == nil {
-				t.Errorf("a long query: %+v", long)
-			}
 			if fault.want == rules.QueryResultWrongType || strings.Contains(fault.text, "11 series") {
 				return // a range query expects a matrix
 			}
@@ -193,11 +188,8 @@ func TestUnusualResultsAreNoErrors(t *testing.T) {
 		"the maximum number of series": {newSuccessHandler("vector", newSeriesResultListJSON(10), ""), []float64{1, 1, 1, 1, 1, 1, 1, 1, 1, 1}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			results := newSamplerForHandler(t, test.handler).QueryInstant(t.Context(), time.Now(), []rules.Query{newQuery("up"), longQuery})
+			results := newSamplerForHandler(t, test.handler).QueryInstant(t.Context(), time.Now(), []rules.Query{newQuery("up")})
 			got := results[0]
-			if fmt.Sprint(results[1]) != fmt.Sprint(got) {
-				t.Errorf("a long query gets %v instead of %v", results[1], got)
-			}
 			if got.Err != nil || len(got.Samples) != len(test.want) {
 				t.Fatalf("got %+v, want %v", got, test.want)
 			}

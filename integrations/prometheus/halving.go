@@ -14,21 +14,28 @@ import (
 // sendWide sends a batch as one query. If that fails, or takes unusually long, it sends parts of it.
 func (c *call) sendWide(ctx context.Context, b batch, search *culpritSearch) {
 	s := c.source
+	if c.estimateFillPercent(b.shape, b.members...) > 100 { // by the answers since it was planned
+		search.isOverfull.Store(true)
+		c.sendHalvesInTurn(ctx, b, search)
+		return
+	}
 	wide := b.widen()
 	if len(wide.PromQL) > s.maxQueryBytes() {
 		c.sendHalvesInTurn(ctx, b, search)
 		return
 	}
+	q := mergedQuery{boundQuery: boundQuery{source: s, promQL: wide.PromQL, priority: c.priority}, wide: wide}
 	var results [][]rules.QueryResult
 	var failed *rules.QueryError
 	if c.isInstant {
-		results, failed = s.queryWide(ctx, wide, c.grid, true, s.shouldDivideSlowBatch)
+		results, failed = q.queryOnce(ctx, c.grid, true, s.shouldDivideSlowBatch)
 	} else {
-		results, failed = s.queryWideRange(ctx, wide, c.grid)
+		results, failed = q.queryRange(ctx, c.grid)
 	}
 	switch {
 	case failed == nil:
 		c.hasSucceeded.Store(true)
+		c.learnSizes(b, results, q.mostSeries)
 		search.recordResult(b, true, true)
 		for i, member := range b.members {
 			c.deliverToAll(member, results[i])
@@ -114,6 +121,7 @@ type culpritSearch struct {
 	call          *call
 	whole         batch
 	unprovenCount atomic.Int64 // members without a prompt, successful result
+	isOverfull    atomic.Bool  // a part was divided for its estimated size
 }
 
 func newSearch(c *call, whole batch) *culpritSearch {
@@ -137,6 +145,21 @@ func (s *culpritSearch) recordResult(part batch, hasSucceeded, wasPrompt bool) {
 	}
 	s.call.source.halvingBudget.giveBack()
 	if wasPrompt && s.unprovenCount.Add(-int64(len(part.members))) == 0 && outcomes.succeededInParts.Add(1) > outcomes.succeededAtOnce.Load() {
-		s.call.source.learnedLimits.lower(s.call.sizeLimitKey(part.shape), (size+1)/2*s.call.grid.count)
+		s.halveLaterBatches()
+	}
+}
+
+// minHeavyFillPercent is the mean size from which members are limited by their series, not by their number. Otherwise
+// a batch of two large services would have thousands of small ones sent alone.
+const minHeavyFillPercent = 1
+
+func (s *culpritSearch) halveLaterBatches() {
+	c, shape, size := s.call, s.whole.shape, len(s.whole.members)
+	switch fill := c.estimateFillPercent(shape, s.whole.members...); {
+	case fill > 100, s.isOverfull.Load(): // the learned sizes see to it
+	case fill/float64(size) >= minHeavyFillPercent:
+		c.source.learnedLimits.lower(c.fillLimitKey(shape), int(fill/2))
+	default:
+		c.source.learnedLimits.lower(c.sizeLimitKey(shape), (size+1)/2*c.grid.count)
 	}
 }

@@ -47,7 +47,7 @@ func listFromIndex[Words ~[]Word, Word ~string](ctx context.Context, s *Sampler,
 	if !known {
 		return nil, rules.NewQueryError(rules.QueryInvalid, "[prometheus.%s] does not exist", prometheusName)
 	}
-	_, failed := source.queryWithinLimits(ctx, func(ctx context.Context) (model.Value, v1.Warnings, v1.Infos, error) {
+	_, failed := source.queryWithinLimits(ctx, priorityPresent, func(ctx context.Context) (model.Value, v1.Warnings, v1.Infos, error) {
 		if source.dialect() == dialectMinimal {
 			found, warnings, err := search.query(ctx, source)
 			words = found

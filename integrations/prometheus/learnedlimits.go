@@ -22,6 +22,7 @@ type learnedLimits struct {
 type limitKey struct {
 	shape     *promql.Shape
 	isInstant bool
+	isFill    bool // the limit is on the percent of a response that a batch fills instead
 }
 
 type learnedLimit struct {
@@ -29,7 +30,13 @@ type learnedLimit struct {
 	expiresAt time.Time
 }
 
-func (c *call) sizeLimitKey(shape *promql.Shape) limitKey { return limitKey{shape, c.isInstant} }
+func (c *call) sizeLimitKey(shape *promql.Shape) limitKey {
+	return limitKey{shape: shape, isInstant: c.isInstant}
+}
+
+func (c *call) fillLimitKey(shape *promql.Shape) limitKey {
+	return limitKey{shape: shape, isInstant: c.isInstant, isFill: true}
+}
 
 func (l *learnedLimits) find(key limitKey, configured int) int {
 	l.mu.Lock()

@@ -69,7 +69,7 @@ func (s *Source) tryToTakeSlowSlot(ctx context.Context) bool {
 func (s *Source) answersPromptly(ctx context.Context) bool {
 	ctx, cancel := context.WithTimeout(ctx, s.patience()/2)
 	defer cancel()
-	return !s.circuitBreaker.isOpen() && s.probeServer(ctx) == nil
+	return !s.circuitBreaker.isOpen() && !s.pacer.presentPause.isRunning() && s.probeServer(ctx) == nil
 }
 
 // slots has an element for each running query.

@@ -4,9 +4,6 @@ import (
 	"context"
 	"errors"
 
-	v1 "github.com/prometheus/client_golang/api/prometheus/v1"
-	"github.com/prometheus/common/model"
-
 	"github.com/bakewatch/bakewatch/rules"
 )
 
@@ -20,7 +17,7 @@ func (q boundQuery) evaluateRange(ctx context.Context, grid timeGrid) []rules.Qu
 		fillWithError(results, q.bindError)
 		return results
 	}
-	s := splittingRangeQuery{boundQuery: q, maxTimestampsPerRequest: min(maxPointsPerRequest, q.source.maxTimestampsOf(grid))}
+	s := splittingRangeQuery{boundQuery: q.alignedTo(grid), maxTimestampsPerRequest: min(maxPointsPerRequest, q.source.maxTimestampsOf(grid))}
 	s.queryInChunks(ctx, grid, results)
 	return results
 }
@@ -31,13 +28,11 @@ func (s *splittingRangeQuery) queryWithExactTimestamps(ctx context.Context, grid
 	if s.serverRoundsTimestamps {
 		return s.sendInstantQueryForEachTimestamp(ctx, grid, results)
 	}
-	value, failed := s.source.queryWithinLimits(ctx, func(ctx context.Context) (model.Value, v1.Warnings, v1.Infos, error) {
-		interval := v1.Range{Start: grid.start, End: grid.timeAt(grid.count - 1), Step: grid.step}
-		return s.source.prometheusAPI.QueryRange(ctx, s.promQL, interval, s.source.timeoutOption())
-	})
+	response, failed := s.request(ctx, grid, false, nil)
 	if failed == nil {
-		failed = s.source.assignSamplesToTimestamps(value, grid, results)
+		response.copyTo(results)
 	}
+	response.release()
 	if failed != nil && errors.Is(failed, errTimestampsRounded) {
 		s.serverRoundsTimestamps = true
 		return s.sendInstantQueryForEachTimestamp(ctx, grid, results)
@@ -59,29 +54,3 @@ func (s *splittingRangeQuery) sendInstantQueryForEachTimestamp(ctx context.Conte
 }
 
 var errTimestampsRounded = errors.New("the server changed the timestamps")
-
-// assignSamplesToTimestamps adds every sample to the result of its timestamp.
-func (s *Source) assignSamplesToTimestamps(value model.Value, grid timeGrid, results []rules.QueryResult) *rules.QueryError {
-	clear(results)
-	matrix, ok := value.(model.Matrix)
-	if !ok {
-		return newWrongResultTypeError(value)
-	}
-	if len(matrix) > s.cfg.MaxSeriesPerResponse {
-		return s.newTooManySeriesError(len(matrix))
-	}
-	for _, series := range matrix {
-		if len(series.Histograms) > 0 {
-			return newUnexpectedHistogramError(series.Metric)
-		}
-		labels := toLabelMap(series.Metric)
-		for _, point := range series.Values {
-			i, ok := grid.indexOf(point.Timestamp)
-			if !ok {
-				return rules.NewQueryError(rules.QueryResultWrongType, "%w: it returned %s", errTimestampsRounded, formatTimeForError(point.Timestamp.Time()))
-			}
-			results[i].Samples = append(results[i].Samples, rules.Sample{Labels: labels, Value: float64(point.Value)})
-		}
-	}
-	return nil
-}

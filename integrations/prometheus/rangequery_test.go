@@ -122,7 +122,7 @@ func TestLongRangeIsSplit(t *testing.T) {
 func TestRangeWithTooLargeResponseIsHalved(t *testing.T) {
 	server := &fakeRampServer{maxPointsWithoutTooLargeError: 30}
 	queryAndAssertRampValues(t, newFakeServerTransport(server.ServeHTTP).newSampler(t), 100)
-	if !slices.Equal(server.requestPointCounts, []int{100, 50, 25, 25, 50, 25, 25}) {
+	if !slices.Equal(server.requestPointCounts, []int{100, 50, 25, 25, 25, 25}) {
 		t.Fatalf("got requests with %v points", server.requestPointCounts)
 	}
 }

@@ -23,9 +23,9 @@ type splittingRangeQuery struct {
 
 func (s *splittingRangeQuery) queryInChunks(ctx context.Context, grid timeGrid, results []rules.QueryResult) {
 	for i := 0; i < grid.count; {
-		count := min(s.maxTimestampsPerRequest, grid.count-i)
-		s.queryAndHalveRangeOnFailure(ctx, grid.subGrid(i, count), results[i:i+count])
-		i += count
+		chunk := s.nextChunk(grid, i, s.maxTimestampsPerRequest)
+		s.queryAndHalveRangeOnFailure(ctx, chunk, results[i:i+chunk.count])
+		i += chunk.count
 	}
 }
 
@@ -48,9 +48,12 @@ func (s *splittingRangeQuery) queryAndHalveRangeOnFailure(ctx context.Context, g
 	case s.failingTimestampCount >= maxFailingTimestampsToFind || s.doTestQueriesAllFail(ctx, grid, failed):
 		fillWithError(results, failed)
 	default:
-		half := grid.count / 2
+		half, failingBefore := grid.count/2, s.failingTimestampCount
 		s.queryInChunks(ctx, grid.subGrid(0, half), results[:half])
 		s.queryInChunks(ctx, grid.subGrid(half, grid.count-half), results[half:])
+		if failed.Reason == rules.QueryResultTooLarge && s.failingTimestampCount == failingBefore { // only the length was at fault
+			s.maxTimestampsPerRequest = min(s.maxTimestampsPerRequest, grid.count-half)
+		}
 	}
 }
 

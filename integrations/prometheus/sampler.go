@@ -113,7 +113,7 @@ func (s *Sampler) sendToSources(ctx context.Context, stream rules.QueryStream, t
 			source.culprits.forgetExpired()
 			c := &call{
 				source: source, queries: stream.Queries, nextEqual: make([]int32, len(stream.Queries)), templateOf: templateOf,
-				grid: grid, isInstant: stream.Step == 0, deliver: stream.Deliver,
+				grid: grid, isInstant: stream.Step == 0, priority: source.priorityOf(stream), deliver: stream.Deliver,
 			}
 			c.sendSpreadOut(ctx, c.planBatches(groups), stream.MaxSpread)
 		})

@@ -30,8 +30,10 @@ type Source struct {
 	circuitBreaker  *circuitBreaker
 	querySlots      slots
 	rateLimiter     *rate.Limiter
+	pacer           *pacer
 	metrics         sourceMetrics
 
+	isVictoriaMetrics func() bool
 	configuredDialect dialect
 	isMinimalUntil    atomic.Int64 // in Unix seconds; another server may take the address
 
@@ -40,6 +42,7 @@ type Source struct {
 	culprits                       *culpritList
 	halvingBudget                  halvingBudget
 	learnedLimits                  learnedLimits
+	resultSizes                    *resultSizes
 	recentLongestResponse          atomic.Int64 // a time.Duration
 }
 
@@ -55,6 +58,7 @@ func NewSource(name string, cfg Config) (*Source, error) {
 	s.querySlots, s.slowQuerySlots, s.wideRangeSlots = newSlots(concurrency), newSlots(concurrency/2), newSlots(concurrency/4)
 	s.culprits, s.learnedLimits.limitsByKey = &culpritList{culpritsByKey: map[culpritKey]culprit{}}, map[limitKey]learnedLimit{}
 	s.rateLimiter = rate.NewLimiter(rate.Limit(s.cfg.MaxQueriesPerSecond), max(1, int(s.cfg.MaxQueriesPerSecond)))
+	s.pacer, s.resultSizes = newPacer(concurrency), newResultSizes()
 	s.metrics = newSourceMetrics(s)
 	return s, nil
 }
@@ -70,7 +74,8 @@ func (s *Source) checkConfigAndCreateClients() error {
 	cloudauth.Wrap(s.httpClient, s.cfg.CloudLogin)
 	s.configuredDialect = findDialect(s.cfg)
 	s.transport = &responseCheckingTransport{nextTransport: s.httpClient.Transport, maxBodyBytes: s.cfg.MaxResponseBytes, now: s.cfg.Now}
-	s.httpClient.Transport = dialectTransport{&histogramDefiningTransport{responseCheckingTransport: s.transport}, s}
+	defining := &histogramDefiningTransport{responseCheckingTransport: s.transport}
+	s.httpClient.Transport, s.isVictoriaMetrics = dialectTransport{defining, s}, defining.isVictoriaMetrics.Load
 	client, err := api.NewClient(api.Config{Address: s.cfg.URL, Client: s.httpClient})
 	if err != nil {
 		return s.redactError(unwrapURLError(err))
@@ -114,13 +119,23 @@ func (s *Source) Collect(ch chan<- prometheus.Metric) { s.metrics.collect(ch) }
 type apiCallFunc func(context.Context) (model.Value, v1.Warnings, v1.Infos, error)
 
 // queryWithinLimits sends a request within the limits.
-func (s *Source) queryWithinLimits(ctx context.Context, request apiCallFunc) (model.Value, *rules.QueryError) {
+func (s *Source) queryWithinLimits(ctx context.Context, of priority, request apiCallFunc) (model.Value, *rules.QueryError) {
+	if of == priorityPast {
+		release, failed := s.waitForTurnOfPast(ctx)
+		defer release()
+		if failed != nil {
+			s.metrics.countQuery(failed)
+			return nil, failed
+		}
+	}
 	if failed := s.acquireQuerySlotAndWaitForLimits(ctx); failed != nil {
 		s.metrics.countQuery(failed)
 		return nil, failed
 	}
 	defer s.releaseQuerySlot()
+	sentAt := time.Now()
 	value, failed := s.sendRequestAndCountIt(ctx, request)
+	s.pacer.record(of, time.Since(sentAt), failed)
 	s.circuitBreaker.recordQueryResult(failed)
 	return value, failed
 }
@@ -131,7 +146,10 @@ func (s *Source) acquireQuerySlotAndWaitForLimits(ctx context.Context) *rules.Qu
 	if !s.querySlots.acquire(ctx) {
 		return newQueryNotSentError(ctx)
 	}
-	failed := s.circuitBreaker.runDueProbeAndCheckAllowed(ctx, s.probeServer)
+	failed := s.pacer.presentPause.waitOut(ctx)
+	if failed == nil {
+		failed = s.circuitBreaker.runDueProbeAndCheckAllowed(ctx, s.probeServer)
+	}
 	if failed == nil && s.rateLimiter.Wait(ctx) != nil {
 		failed = newQueryNotSentError(ctx)
 	}

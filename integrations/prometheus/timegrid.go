@@ -23,6 +23,12 @@ func newTimeGrid(from, to time.Time, step time.Duration) timeGrid {
 
 func (g timeGrid) timeAt(i int) time.Time { return g.start.Add(time.Duration(i) * g.step) }
 
+// untilAligned returns how much later the grid would start on a multiple of its step.
+func (g timeGrid) untilAligned() time.Duration {
+	phase := time.Duration(g.start.Round(time.Millisecond).UnixNano()) % g.step
+	return (g.step - phase) % g.step
+}
+
 // subGrid returns count timestamps, starting with the i-th.
 func (g timeGrid) subGrid(i, count int) timeGrid {
 	return timeGrid{start: g.timeAt(i), step: g.step, count: count}
@@ -30,7 +36,8 @@ func (g timeGrid) subGrid(i, count int) timeGrid {
 
 func (g timeGrid) indexOf(t model.Time) (int, bool) {
 	i := int((t.Time().Sub(g.start) + g.step/2) / g.step)
-	return i, i >= 0 && i < g.count && isWithinOneMillisecond(t, g.timeAt(i))
+	i = max(0, min(i, g.count-1))
+	return i, isWithinOneMillisecond(t, g.timeAt(i))
 }
 
 // isWithinOneMillisecond allows for rounding, because Prometheus stores milliseconds.

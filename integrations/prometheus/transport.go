@@ -7,6 +7,8 @@ import (
 	"io"
 	"net/http"
 	"net/url"
+	"regexp"
+	"strconv"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -91,7 +93,35 @@ func errorFromResponse(response *http.Response) *rules.QueryError {
 	if response.StatusCode == http.StatusUnauthorized {
 		text += "; set a login, or renew its password or token"
 	}
-	return rules.NewQueryError(reasonForStatus(response.StatusCode, reply.Type, isAPI), "%s", text)
+	reason, cause := reasonForStatus(response.StatusCode, reply.Type, isAPI), errors.New(text)
+	switch {
+	case response.StatusCode == http.StatusTooManyRequests, response.StatusCode == http.StatusServiceUnavailable:
+		cause = overloadError{cause, readRetryAfter(response.Header)}
+	case reason == rules.QueryInvalid && tooMuchDataPattern.MatchString(text):
+		reason = rules.QueryResultTooLarge
+	}
+	return &rules.QueryError{Reason: reason, Err: cause}
+}
+
+// tooMuchDataPattern matches limits of Prometheus, VictoriaMetrics, Mimir and Thanos. Only their text tells them from a wrong query.
+var tooMuchDataPattern = regexp.MustCompile(`too many samples|-search\.max(?:Samples|Points|UniqueTimeseries)|err-mimir-max-(?:chunks|series)|exceeded (?:samples|series|chunks) limit`)
+
+// overloadError is status 429 or 503.
+type overloadError struct {
+	error
+	retryAfter time.Duration // 0: the server doesn't say
+}
+
+// maxRetryAfter keeps one wrong header from blinding all watches for long.
+const maxRetryAfter = time.Minute
+
+func readRetryAfter(header http.Header) time.Duration {
+	text := header.Get("Retry-After")
+	if date, err := http.ParseTime(text); err == nil {
+		return min(max(0, time.Until(date)), maxRetryAfter)
+	}
+	seconds, _ := strconv.ParseUint(text, 10, 16) // 0 if it is no number, and the largest if it is too large
+	return min(time.Duration(seconds)*time.Second, maxRetryAfter)
 }
 
 func reasonForStatus(status int, kind string, isAPI bool) rules.QueryErrorReason {

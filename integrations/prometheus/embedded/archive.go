@@ -82,7 +82,7 @@ func (a *Archive) Transport() http.RoundTripper { return a.transport }
 func (a *Archive) NewSampler(names ...string) (*prom.Sampler, error) {
 	var sources []*prom.Source
 	for _, name := range slices.Compact(slices.Sorted(slices.Values(names))) {
-		source, err := prom.NewSource(name, prom.Config{URL: a.URL(), TransportOverride: a.transport, QueryTimeout: time.Hour, MaxQueriesPerSecond: 1e6})
+		source, err := prom.NewSource(name, prom.Config{URL: a.URL(), TransportOverride: a.transport, IsArchive: true, QueryTimeout: time.Hour, MaxQueriesPerSecond: 1e6})
 		if err != nil {
 			return nil, err
 		}
