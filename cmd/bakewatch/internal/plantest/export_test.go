@@ -19,6 +19,7 @@ func (r Runner) RunBehind(ctx context.Context, script *Script, proxy func(rules.
 	archive := embedded.NewArchive(&run.samples)
 	defer archive.Close() //nolint:errcheck // it has no files
 	sampler, errSampler := newArchiveSampler(ctx, archive, config.plans)
+	run.past = sampler.past
 	run.simulation, err = simulation.New(ctx, simulation.Config{
 		Start: run.start, Plans: config.plans, BuildRules: config.buildRules, Sampler: proxy(sampler, func() time.Time { return run.simulation.Now() }),
 		OnEntry: func(entries []watcher.Entry) {
