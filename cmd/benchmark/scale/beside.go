@@ -18,6 +18,9 @@ func (c *serverCost) ofTicks() float64 { return c.steadyCores - c.scrapeCores }
 
 // measureAll gives each binary a Prometheus of its own, one after the other.
 func measureAll(ctx context.Context, o options) error {
+	if o.measuresReleases {
+		return measureReleasesOfAll(ctx, o)
+	}
 	var own, other serverCost
 	if err := measureInTemporaryFolder(ctx, o, &own); err != nil || o.besidePath == "" {
 		return err

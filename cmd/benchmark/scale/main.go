@@ -10,6 +10,11 @@
 //   - beside: Prometheus' CPU without scraping, divided by that for the other binary
 //   - widening: the CPU for one tick's queries one by one, divided by that for merged queries
 //
+// With -releases, it measures three releases of one service instead:
+//   - release: the outcome, the work until then, and each rule's verdict. Queries are counted as sent, after merging.
+//   - reference: Prometheus' CPU for reading each sample of 30 minutes once, and for two graphs of the week
+//   - cost: Prometheus' CPU for a release, divided by the reference
+//
 // To profile the loop without Prometheus and NATS, use BenchmarkFleet in watcher/loop.
 //
 // Start reading at measure.
@@ -34,6 +39,9 @@ type options struct {
 	duration, history, outage, bake       time.Duration
 	sharedFailure                         time.Duration
 	restarts, keepsFolder, isRealistic    bool
+
+	measuresReleases                  bool
+	podCount, routeCount, bakeMinutes int
 }
 
 const (
@@ -57,6 +65,10 @@ func main() {
 	flag.BoolVar(&o.keepsFolder, "keep", false, "keep the files and logs")
 	flag.BoolVar(&o.isRealistic, "realistic", false, "services of 5 pods with 20 routes and a histogram, and the default rules; use -watches=100")
 	flag.StringVar(&o.besidePath, "beside", "", "another binary to measure afterwards, to compare Prometheus' CPU")
+	flag.BoolVar(&o.measuresReleases, "releases", false, "instead of many watches, release one service with a week of history three times: good, good, bad")
+	flag.IntVar(&o.podCount, "pods", 5, "with -releases: pods of the service")
+	flag.IntVar(&o.routeCount, "routes", 20, "with -releases: routes of the service")
+	flag.IntVar(&o.bakeMinutes, "minutes", 30, "with -releases: minutes of each bake; fewer than 30 are extrapolated")
 	flag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	err := measureAll(ctx, o)
@@ -74,11 +86,15 @@ func measureInTemporaryFolder(ctx context.Context, o options, cost *serverCost) 
 	if o.isRealistic && o.watchCount > maxRealisticServices {
 		return fmt.Errorf("-realistic allows at most %d services: add -watches=100", maxRealisticServices)
 	}
+	return o.runInTemporaryFolder(func(folder string) error { return measure(ctx, o, folder, cost) })
+}
+
+func (o options) runInTemporaryFolder(run func(folder string) error) error {
 	folder, err := os.MkdirTemp("", "bakewatch-scale-")
 	if err != nil {
 		return err
 	}
-	if err := measure(ctx, o, folder, cost); err != nil || o.keepsFolder {
+	if err := run(folder); err != nil || o.keepsFolder {
 		fmt.Fprintln(os.Stderr, "The files and logs are in", folder)
 		return err
 	}

@@ -21,8 +21,9 @@ import (
 
 // process is a server that has /metrics.
 type process struct {
-	url  string
-	stop func()
+	url    string
+	stop   func()
+	handle *os.Process
 }
 
 // startProcess writes the files, starts the program in the folder, and waits until the metric is above zero.
@@ -50,7 +51,7 @@ func startProcess(ctx context.Context, folder string, address net.Addr, files ma
 	}
 	var running sync.WaitGroup
 	running.Go(func() { _ = command.Wait(); kill() })
-	p := &process{url: "http://" + address.String(), stop: func() { kill(); running.Wait() }}
+	p := &process{url: "http://" + address.String(), handle: command.Process, stop: func() { kill(); running.Wait() }}
 	err = waitUntil(ctx, program+" is ready", 15*time.Minute, func() bool {
 		m, _ := p.readMetrics(ctx)
 		return m.sum(readyMetric) > 0
