@@ -84,7 +84,7 @@ func TestThePastYieldsButDoesNotStarve(t *testing.T) {
 		var evaluating sync.WaitGroup
 		evaluating.Go(func() { s.QueryInstant(t.Context(), time.Now(), newDistinctQueries(300)) })
 		synctest.Wait()
-		if took, err := readLast(t.Context(), s, 48*time.Hour, newDistinctQueries(10)); took < 5*time.Second || took > 15*time.Second || err != nil {
+		if took, err := readLast(t.Context(), s, 48*time.Hour, newDistinctQueries(10)); took < 7*time.Second || took > 15*time.Second || err != nil {
 			t.Errorf("took %v: %v", took, err)
 		}
 		evaluating.Wait()
