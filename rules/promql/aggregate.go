@@ -35,3 +35,8 @@ func (s Series) ScrapedWithin(span rules.Duration) Series {
 	s.versionFilterSetOperators += fmt.Sprintf(" and count_over_time(%s[%s]%s)", s.selector, span, formatOffsetModifier(s.timeOffset))
 	return s
 }
+
+// Parts returns the selector, and the set operators that narrow it to a version, if it needs any.
+func (s Series) Parts() (selector *Selector, filter string) {
+	return s.selector, s.versionFilterSetOperators
+}

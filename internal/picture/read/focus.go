@@ -1,0 +1,131 @@
+package read
+
+import (
+	"cmp"
+	"maps"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/prometheus/common/model"
+	"github.com/prometheus/prometheus/model/labels"
+
+	"github.com/bakewatch/bakewatch/internal/picture"
+	"github.com/bakewatch/bakewatch/rules"
+	"github.com/bakewatch/bakewatch/rules/counting"
+	"github.com/bakewatch/bakewatch/rules/promql"
+)
+
+// shownRange is that of rate() in a query for people. It holds two samples at any usual scrape interval.
+const shownRange = 5 * time.Minute
+
+// Show returns a query that draws the version's measure, for people to read and to paste. The rules count more exactly.
+func (r *Reader) Show(f picture.Focus) rules.QueryText {
+	if f.Measure == 0 {
+		return rules.QueryText{}
+	}
+	return rules.NewLazyQueryText(&focus{r.service, f})
+}
+
+// focus builds queries about one measure. It uses only what never changes after the survey.
+type focus struct {
+	*service
+	picture.Focus
+}
+
+// series leaves out just the probes that the service has.
+func (f *focus) series(selector *promql.Selector, g groups) selection {
+	series, n := f.of(selector, g), &f.layout.answers
+	if f.Measure.IsOfDurations() {
+		n = &f.layout.durations
+	}
+	for _, name := range slices.Sorted(maps.Keys(f.Labels)) {
+		series = series.with(&labels.Matcher{Name: name, Value: promql.EscapeDollars(f.Labels[name])})
+	}
+	for _, name := range slices.Sorted(maps.Keys(n.seenProbes)) {
+		var routes []string
+		for _, route := range n.seenProbes[name] {
+			routes = append(routes, promql.EscapeDollars(regexp.QuoteMeta(route)))
+		}
+		if f.Labels[name] == "" {
+			series = series.with(&labels.Matcher{Type: labels.MatchNotRegexp, Name: name, Value: strings.Join(routes, "|")})
+		}
+	}
+	return series
+}
+
+func (f *focus) String() string {
+	return counting.BoundTextOrTemplate(rules.Query{PromQLTemplate: f.graph(), PlaceholderValues: f.values(version)})
+}
+
+// rate returns the sum over all selections that exist.
+func (f *focus) rate(all ...selection) string {
+	var rates []string
+	for _, series := range all {
+		rates = append(rates, series.over("rate", shownRange))
+	}
+	expr := strings.Join(rates, " or ")
+	if len(all) > 1 && all[0].filter != "" {
+		expr = "(" + expr + ")"
+	}
+	if join := f.Selection.VersionJoin; join != nil {
+		info := f.info(*join).with(&labels.Matcher{Name: join.VersionLabel, Value: "$version"})
+		return "sum(" + expr + " and on (" + labelList(join.SharedLabels) + ") " + info.String() + ")"
+	}
+	if label := f.canaryLabel(f.deployment); label != "" {
+		return aggregate("sum", []string{label}, expr)
+	}
+	return "sum(" + expr + ")"
+}
+
+func (f *focus) rateOf(selectors ...*promql.Selector) string {
+	var all []selection
+	for _, selector := range selectors {
+		if selector != nil {
+			all = append(all, f.series(selector, version))
+		}
+	}
+	return f.rate(all...)
+}
+
+func (f *focus) graph() string {
+	switch f.Measure {
+	case picture.Errors:
+		return f.rateOf(f.Failures.Errors, f.Failures.GRPC, f.Failures.AtCallers) + " / " + f.rateOf(f.Requests, f.Failures.AtCallers)
+	case picture.Rejections:
+		return f.rateOf(f.Rejected) + " / " + f.rateOf(f.Requests)
+	case picture.Unavailable:
+		return f.rateOf(f.Unavailable) + " / " + f.rateOf(f.Requests)
+	case picture.InstancesUp:
+		return aggregate("max", []string{"instance"}, f.all(cmp.Or(f.Targets, f.Healthy, f.Requests)).String())
+	case picture.Requests:
+		return f.rateOf(f.Requests)
+	default:
+		return f.graphOfDurations(f.series(f.Histogram.Selector, version))
+	}
+}
+
+func (f *focus) graphOfDurations(h selection) string {
+	part := func(suffix string) string {
+		if f.layout.isNative {
+			return "histogram" + suffix + "(" + f.rate(h) + ")"
+		}
+		return f.rate(h.part(suffix))
+	}
+	edge := strconv.FormatFloat(f.Edge*f.unitsPerSecond(), 'g', 12, 64)
+	switch {
+	case f.Measure == picture.TimedRequests:
+		return part("_count")
+	case f.Measure == picture.MeanDuration, f.Edge == 0, f.layout.hasRanges:
+		return part("_sum") + " / " + part("_count")
+	case f.layout.isNative:
+		return "histogram_fraction(" + edge + ", +Inf, " + f.rate(h) + ")"
+	}
+	within := &labels.Matcher{Name: model.BucketLabel, Value: edge}
+	if !strings.Contains(edge, ".") { // libraries write 1 or 1.0
+		within = pattern(model.BucketLabel, edge+"|"+edge+".0")
+	}
+	return "1 - " + f.rate(h.part("_bucket").with(within)) + " / " + f.rate(h.part("_bucket").with(&labels.Matcher{Name: model.BucketLabel, Value: "+Inf"}))
+}

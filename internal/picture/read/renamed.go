@@ -1,0 +1,66 @@
+package read
+
+import "cmp"
+
+// twin is what a counter keeps when its target gets other labels.
+type twin struct {
+	class classKey
+	field field
+}
+
+// renaming compares the new series of an instance with those that it had one step ago.
+type renaming struct{ old, born []*track }
+
+// discountRenamed takes from new series what they had counted under other labels. Argo Rollouts, for example, relabels pods
+// at promotion. That has happened if each series of an instance has a new twin that goes on where it stands.
+func (t *table) discountRenamed() {
+	byInstance := map[string]*renaming{}
+	for _, tr := range t.order {
+		if name := tr.owner.instance; name != "" && tr.isPresent && tr.readAt.IsZero() {
+			r := cmp.Or(byInstance[name], &renaming{})
+			r.born = append(r.born, tr)
+			byInstance[name] = r
+		}
+	}
+	for _, tr := range t.order {
+		if r := byInstance[tr.owner.instance]; r != nil && tr.readAt.Equal(t.readAt) && !tr.isRenamed {
+			r.old = append(r.old, tr)
+		}
+	}
+	for _, r := range byInstance {
+		r.discount()
+	}
+}
+
+func (r *renaming) discount() {
+	if len(r.born) < len(r.old) {
+		return
+	}
+	counted, now := sumTwins(r.old), sumTwins(r.born)
+	for key, before := range counted {
+		if value, exists := now[key]; !exists || value < before {
+			return
+		}
+	}
+	for _, tr := range r.born {
+		for i := range tr.counters {
+			c := &tr.counters[i]
+			if key := (twin{tr.class.classKey, c.field}); now[key] > 0 {
+				c.increase -= counted[key] * (c.value / now[key])
+			}
+		}
+	}
+	for _, tr := range r.old {
+		tr.isRenamed = tr.total() > 0
+	}
+}
+
+func sumTwins(tracks []*track) map[twin]float64 {
+	sums := map[twin]float64{}
+	for _, tr := range tracks {
+		for _, c := range tr.counters {
+			sums[twin{tr.class.classKey, c.field}] += c.last
+		}
+	}
+	return sums
+}
