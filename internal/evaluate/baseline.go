@@ -2,18 +2,20 @@ package evaluate
 
 import (
 	"fmt"
+	"slices"
 
+	"github.com/bakewatch/bakewatch/internal/picture"
 	"github.com/bakewatch/bakewatch/rules"
 )
 
 // maxBaselineRequests limits the requests of one rule: for its own baseline and that of every
-// reference service. That is up to 6 requests for each of 6 services and 2 cutoffs, and those for routes and starts.
+// reference service. That is up to 6 requests for each of 6 services and 2 cutoffs. A reader has limits of its own.
 const maxBaselineRequests = 120
 
 // Baseline is one step of learning what was normal before the deployment.
 type Baseline struct {
 	Request rules.BaselineRequest
-	learner rules.EvidenceNeedingBaseline
+	learner learner
 	number  int // the first is 1
 }
 
@@ -21,10 +23,26 @@ type Baseline struct {
 type Learned struct {
 	next *Baseline
 	err  error
+	gaps []pastGap // of each rule of a group, after its last step
 }
 
-func nextBaseline(learner rules.EvidenceNeedingBaseline, number int) *Baseline {
-	request, ok := learner.NextBaselineRequest()
+// learner is a group, or the evidence of a rule with queries of its own.
+type learner interface {
+	nextRequest() (rules.BaselineRequest, bool)
+	learn(results [][]rules.QueryResult, periods picture.Periods) []pastGap
+}
+
+type ownLearner struct{ rules.EvidenceNeedingBaseline }
+
+func (l ownLearner) nextRequest() (rules.BaselineRequest, bool) { return l.NextBaselineRequest() }
+
+func (l ownLearner) learn(results [][]rules.QueryResult, periods picture.Periods) []pastGap {
+	l.LearnBaseline(results, slices.Concat(periods.Starting, periods.Bad))
+	return nil
+}
+
+func nextBaseline(learner learner, number int) *Baseline {
+	request, ok := learner.nextRequest()
 	if !ok {
 		return nil
 	}
@@ -34,41 +52,50 @@ func nextBaseline(learner rules.EvidenceNeedingBaseline, number int) *Baseline {
 // ReadBaseline takes all steps at once, for a caller that can wait for its queries.
 func (r *Rule) ReadBaseline(query func(rules.BaselineRequest) [][]rules.QueryResult, excluded []rules.TimeRange) {
 	for r.Baseline != nil {
-		r.Advance(r.Baseline.Learn(query(r.Baseline.Request), excluded))
+		r.Advance(r.Baseline.Learn(query(r.Baseline.Request), picture.PeriodsOf(excluded)))
 	}
 }
 
 // Learn takes the results of Request: results[i][j] is query i at the j-th instant. It takes a while, and changes only
 // the evidence. So it may run beside Plan.Combine, but not beside Rule.Add or another use of Rule.Evidence.
-func (b *Baseline) Learn(results [][]rules.QueryResult, excluded []rules.TimeRange) (l Learned) {
+func (b *Baseline) Learn(results [][]rules.QueryResult, periods picture.Periods) (l Learned) {
 	defer func() {
 		if p := recover(); p != nil {
 			l.err = fmt.Errorf("learning the baseline panicked: %v", p)
 		}
 	}()
-	b.learner.LearnBaseline(results, excluded)
+	gaps := b.learner.learn(results, periods)
 	next := nextBaseline(b.learner, b.number+1)
-	if next != nil && next.number > maxBaselineRequests {
+	if _, isOwn := b.learner.(ownLearner); isOwn && next != nil && next.number > maxBaselineRequests {
 		return Learned{err: fmt.Errorf("the rule requested more than %d baselines", maxBaselineRequests)}
 	}
-	return Learned{next: next}
+	return Learned{next: next, gaps: gaps}
 }
 
 // Advance goes on to the next step, if there is one. A rule that failed to learn is broken. After the last step,
 // the rule may have more Queries.
 func (r *Rule) Advance(l Learned) {
-	r.Baseline, r.Last, r.Err = l.next, Pending(r.Name), nil
-	if l.err != nil {
-		r.IsBroken = true
+	r.Baseline = l.next
+	for i, one := range r.withFollowers() {
+		one.Last, one.Err, one.IsBroken = Pending(one.Name), nil, l.err != nil
+		if l.gaps != nil {
+			one.pastGap = l.gaps[i]
+		}
+	}
+	switch more, hasMore := r.Evidence.(interface{ FurtherQueries() []rules.Query }); {
+	case l.err != nil:
 		r.makeBlind(l.err)
-	} else if more, is := r.Evidence.(interface{ FurtherQueries() []rules.Query }); is && l.next == nil {
+	case l.next != nil:
+	case r.group != nil:
+		r.group.updateQueries()
+	case hasMore:
 		r.Queries = append(r.Queries, rules.CompactQueries(more.FurtherQueries())...)
 	}
 }
 
 // FailBaseline leaves the rule without a verdict until its request can be answered.
 func (r *Rule) FailBaseline(err error) {
-	r.fail(err, "Reading the baseline failed. "+rules.DescribeQueryError(err))
+	r.fail(err, rules.Evaluation{Verdict: rules.VerdictForError(err), Reason: describeFailedBaseline(err)})
 }
 
 // plainLimit is evidence that may have a limit which works without a baseline. LimitAlone returns nil if it has none.

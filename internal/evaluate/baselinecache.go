@@ -5,12 +5,30 @@ import (
 	"slices"
 	"time"
 
+	"github.com/bakewatch/bakewatch/internal/picture/read"
 	"github.com/bakewatch/bakewatch/rules"
 )
 
 // Baselines holds query results from before deployments, shared by all rules that need the same
 // ones. It lives in memory only. The zero value is empty.
-type Baselines struct {
+type Baselines struct{ ofMinutes, ofDays pool }
+
+// maxLookBack tells the minutes that plain limits read from the days of other rules.
+const maxLookBack = 2 * time.Hour
+
+func (b *Baselines) poolOf(f *Progress) *pool {
+	r := f.learning.Request
+	if f.group != nil && f.group.depth < read.WholePast || f.group == nil && r.IsOptional() && r.To.Sub(r.From) <= maxLookBack {
+		return &b.ofMinutes
+	}
+	return &b.ofDays
+}
+
+// Size returns the size of the cache, including results that are still to come.
+func (b *Baselines) Size() int { return b.ofMinutes.size() + b.ofDays.size() }
+
+// pool has room for some requests at a time.
+type pool struct {
 	seriesByKey map[baselineKey]*pastSeries
 	// urgentQueue has the requests of plain limits, and of rules that hold long results in memory.
 	urgentQueue, otherQueue baselineQueue
@@ -34,11 +52,27 @@ const (
 	minInstantsPerBaselineRequest = 50
 	// maxInstantsOfShortRequest tells minutes from days.
 	maxInstantsOfShortRequest = 250
+	// maxReadingGroups limits how many pictures hold their past at once. Each may take a few megabytes.
+	maxReadingGroups = 200
+	// samplesPerInstant take as much memory as an instant with one.
+	samplesPerInstant = 4
 )
 
-func (p *Baselines) addToQueue(f *Progress) {
+// weightOfQuery returns the memory that one query of the rule's request takes, in instants.
+func (f *Progress) weightOfQuery() int {
+	r := f.learning.Request
+	if f.group == nil {
+		return r.InstantCount()
+	}
+	// The other answers have about as many samples together as the largest.
+	ofSamples := r.InstantCount() * 2 * f.group.reader.ExpectedSeries() / samplesPerInstant
+	return max(r.InstantCount()*len(r.Queries)+ofSamples, maxCachedBaselineInstants/maxReadingGroups) / len(r.Queries)
+}
+
+func (p *pool) addToQueue(f *Progress) {
 	r := f.learning
-	if r.isQueued = true; r.holdsLongResults || r.Request.IsOptional() && !r.isRequestLong() {
+	r.isQueued = true
+	if r.holdsLongResults || f.group == nil && r.Request.IsOptional() && !r.isRequestLong() {
 		p.urgentQueue.add(f)
 	} else {
 		p.otherQueue.add(f)
@@ -60,7 +94,7 @@ func (r *learning) releaseSeries() {
 func (r *pastSeries) isUnused() bool { return r.waitingRuleCount == 0 && !r.isQueryRunning }
 
 // dropRulesNoLongerWaiting removes rules that have their results or whose watch is over.
-func (p *Baselines) dropRulesNoLongerWaiting() {
+func (p *pool) dropRulesNoLongerWaiting() {
 	p.waitingRules = slices.DeleteFunc(p.waitingRules, func(f *Progress) bool {
 		r := f.learning
 		if r != nil && !f.Watch.IsCurrent() {
@@ -72,21 +106,23 @@ func (p *Baselines) dropRulesNoLongerWaiting() {
 
 // evictUnused deletes results that no rule waits for, oldest first, once they expire or the cache
 // is full.
-func (p *Baselines) evictUnused(now time.Time) {
+func (p *pool) evictUnused(now time.Time) {
 	var unused []*pastSeries
 	for _, r := range p.seriesByKey {
-		if r.isUnused() {
+		if r.isUnused() && r.isSingleUse && len(r.results) == r.requestedInstantCount {
+			delete(p.seriesByKey, r.key)
+		} else if r.isUnused() {
 			unused = append(unused, r)
 		}
 	}
 	slices.SortFunc(unused, func(a, b *pastSeries) int { return a.lastUsedAt.Compare(b.lastUsedAt) })
-	size, isIdle := p.Size(), len(p.waitingRules) == 0
+	size, isIdle := p.size(), len(p.waitingRules) == 0
 	for _, r := range unused {
 		isFull := size > maxCachedBaselineInstants || isIdle && (size > maxIdleBaselineInstants || len(p.seriesByKey) > maxIdleBaselineSeries)
 		if !isFull && now.Sub(r.lastUsedAt) < unusedBaselineTTL {
 			break
 		}
-		size -= r.requestedInstantCount
+		size -= r.weight
 		delete(p.seriesByKey, r.key)
 	}
 	if isIdle {
@@ -95,24 +131,23 @@ func (p *Baselines) evictUnused(now time.Time) {
 	p.lastEvictionAt = now
 }
 
-// Size returns the size of the cache, including results that are still to come.
-func (p *Baselines) Size() (instants int) {
+func (p *pool) size() (instants int) {
 	for _, r := range p.seriesByKey {
-		instants += r.requestedInstantCount
+		instants += r.weight
 	}
 	return instants
 }
 
 // reserveSeriesForQueuedRules gives queued rules their entries in the cache while there is room. Unused entries count
 // as room. The only rule always gets its entries, however large.
-func (p *Baselines) reserveSeriesForQueuedRules(now time.Time) (hasReserved bool) {
+func (p *pool) reserveSeriesForQueuedRules(now time.Time) (hasReserved bool) {
 	if len(p.urgentQueue.groups)+len(p.otherQueue.groups) == 0 {
 		return false
 	}
 	room := maxCachedBaselineInstants
 	for _, r := range p.seriesByKey {
 		if !r.isUnused() {
-			room -= r.requestedInstantCount
+			room -= r.weight
 		}
 	}
 	reserve := func(f *Progress) bool {
@@ -123,7 +158,7 @@ func (p *Baselines) reserveSeriesForQueuedRules(now time.Time) (hasReserved bool
 		keys := make([]baselineKey, len(r.Request.Queries))
 		for i, q := range r.Request.Queries {
 			if keys[i] = newBaselineKey(q, r.Request); p.seriesByKey[keys[i]] == nil || p.seriesByKey[keys[i]].isUnused() {
-				room -= r.Request.InstantCount()
+				room -= f.weightOfQuery()
 			}
 		}
 		if room < 0 && len(p.waitingRules) > 0 {
@@ -132,6 +167,7 @@ func (p *Baselines) reserveSeriesForQueuedRules(now time.Time) (hasReserved bool
 		r.requestedSeries = make([]*pastSeries, len(keys))
 		for i, key := range keys {
 			r.requestedSeries[i] = p.findOrCreateSeries(key, r.Request.Queries[i], r.Request, now)
+			r.requestedSeries[i].weight, r.requestedSeries[i].isSingleUse = f.weightOfQuery(), f.group != nil
 		}
 		p.waitingRules, hasReserved = append(p.waitingRules, f), true
 		return true
@@ -146,7 +182,7 @@ func (p *Baselines) reserveSeriesForQueuedRules(now time.Time) (hasReserved bool
 	return hasReserved
 }
 
-func (p *Baselines) findOrCreateSeries(key baselineKey, q rules.Query, over rules.BaselineRequest, now time.Time) *pastSeries {
+func (p *pool) findOrCreateSeries(key baselineKey, q rules.Query, over rules.BaselineRequest, now time.Time) *pastSeries {
 	r := p.seriesByKey[key]
 	if p.seriesByKey == nil {
 		p.seriesByKey = map[baselineKey]*pastSeries{}
@@ -161,7 +197,7 @@ func (p *Baselines) findOrCreateSeries(key baselineKey, q rules.Query, over rule
 }
 
 // groupDueQueriesAndMarkRunning returns the requests to send now. Queries for the same instants share one.
-func (p *Baselines) groupDueQueriesAndMarkRunning() map[Batch][]*pastSeries {
+func (p *pool) groupDueQueriesAndMarkRunning() map[Batch][]*pastSeries {
 	requests := map[Batch][]*pastSeries{}
 	for _, f := range p.waitingRules {
 		for _, r := range f.learning.requestedSeries {

@@ -26,7 +26,7 @@ type baselineRequestGroup struct {
 
 func (q *baselineQueue) add(f *Progress) {
 	request := f.learning.Request
-	kind := baselineRequestKind{step: request.Step, instantCount: request.InstantCount() * len(request.Queries)}
+	kind := baselineRequestKind{step: request.Step, instantCount: f.weightOfQuery() * len(request.Queries)}
 	if len(request.Queries) > 0 {
 		kind.firstTemplate = request.Queries[0].PromQLTemplate
 	}

@@ -20,6 +20,8 @@ type pastSeries struct {
 	requestedInstantCount int                 // in total
 	results               []rules.QueryResult // of the first instants; shared, so never modified
 	nextQueryInstantCount int                 // instants in the next request
+	weight                int                 // see weightOfQuery
+	isSingleUse           bool                // it is large, and package pastcache keeps it in less memory
 	isQueryRunning        bool
 	lastRequestError      error // of the last request
 	wasServerDown         bool  // right after that error

@@ -5,64 +5,73 @@ import (
 	"slices"
 	"time"
 
+	"github.com/bakewatch/bakewatch/internal/picture"
 	"github.com/bakewatch/bakewatch/rules"
 )
 
 const (
 	// maxLateness is how much longer than settle a watch waits for samples.
 	maxLateness = 2 * time.Minute
-	// maxLostShare of the requests may stay uncounted, because counting again costs as much as starting a watch.
-	maxLostShare = 0.01
+	// harmlessLateness only delays counts. Later samples make instances look dead, and versions idle.
+	harmlessLateness = 45 * time.Second
+	// maxSecondLooks limits how often a watch reads its gaps again, which costs as much as catching up.
+	maxSecondLooks = 3
 )
 
-// lateness follows the requests whose samples arrive after their instant was evaluated. No later increase has them, so the
-// watch waits longer from then on, and counts again from the deployment.
-type lateness struct {
-	wait          time.Duration // a multiple of the interval, so that the instants stay the same
-	counted, lost float64
-	// skew is how much lower an instant's counters were when they were read again. Replicas behind one address differ both ways.
-	skew         float64
-	at, lastLate time.Time
+// arrivals is what a step tells about samples that weren't there in time.
+type arrivals struct {
+	lateness time.Duration
+	// endsGap says that most requests came while their series were missing.
+	endsGap bool
 }
 
-// Lateness returns how much longer than settle the watch waits for samples.
-func (w *Watch) Lateness() time.Duration { return w.lateness.wait }
+func arrivalsOf(step *picture.Step) arrivals {
+	return arrivals{lateness: step.Lateness, endsGap: step.Skipped > max(1, step.Whole.Requests())}
+}
+
+// lateness follows the samples that arrive after their instant was evaluated. They count at a later one, so the bake ends
+// that much later. If they are very late, the watch waits for them from then on, and judges again from the deployment.
+type lateness struct {
+	wait time.Duration // a multiple of the interval, so that the instants stay the same
+	// lag is how late samples are even so, and lagAt when they last were.
+	lag   time.Duration
+	lagAt time.Time
+
+	gapEndedAt  time.Time
+	secondLooks int
+}
+
+// Lateness returns how much longer than settle the watch's samples take.
+func (w *Watch) Lateness() time.Duration { return w.lateness.wait + w.lateness.lag }
 
 func (f *Progress) noteArrivals(at time.Time) {
-	if e, is := f.Evidence.(interface {
-		Arrivals() (counted, late float64)
-	}); is && slices.Contains(f.Watch.Rules, f) {
-		counted, late := e.Arrivals()
-		f.Watch.lateness.add(at, counted, late)
-	}
-}
-
-func (l *lateness) add(at time.Time, counted, late float64) {
-	l.at, l.counted = at, l.counted+counted
-	switch {
-	case late < 0 && -late <= l.counted: // a larger fall is a series that has ended
-		l.skew = -2 * late
-	case late > l.skew:
-		l.lost, l.lastLate = l.lost+late, at
-	case late > 0:
-		l.skew = 0
-	}
-}
-
-func (l *lateness) hasLost() bool { return l.lost > maxLostShare*l.counted }
-
-// recountLateSamples doubles the wait. At the longest one, it counts again only once samples are in time.
-func (w *Watch) recountLateSamples() {
-	l := &w.lateness
-	if !l.hasLost() || l.wait >= maxLateness && l.at.Sub(l.lastLate) < maxLateness {
+	if f.group == nil || !slices.Contains(f.Watch.Rules, f) {
 		return
 	}
-	wait := (min(max(2*l.wait, 1), maxLateness) + w.Interval - 1).Truncate(w.Interval)
+	l, a := &f.Watch.lateness, f.group.arrivals
+	if a.lateness >= l.lag || at.Sub(l.lagAt) >= maxLateness {
+		l.lag, l.lagAt = a.lateness, at
+	}
+	if a.endsGap && !f.HasJustCaughtUp && at.After(l.gapEndedAt) && l.secondLooks < maxSecondLooks { // a queue may have filled the gap
+		l.gapEndedAt = at
+		l.secondLooks++
+		f.addSuccessor()
+	}
+}
+
+func (l *lateness) isTooLate() bool { return l.lag > harmlessLateness }
+
+func (w *Watch) waitForLateSamples() {
+	l := &w.lateness
+	if !l.isTooLate() || l.wait >= maxLateness {
+		return
+	}
+	wait := min(l.wait+l.lag+w.Interval, maxLateness+w.Interval-1).Truncate(w.Interval)
 	w.Delay += wait - l.wait
-	*l = lateness{wait: wait}
-	for _, f := range w.Rules {
-		if f.learning == nil && !f.IsBroken && !f.JudgesPods() {
-			w.replaceRule(f.startAnew())
+	l.wait, l.lag = wait, 0
+	for _, f := range slices.Clone(w.Rules) {
+		if f.learning == nil && !f.IsBroken && !f.JudgesPods() && !f.follows() {
+			w.replaceRule(f.startAnew(false))
 		}
 	}
 }
@@ -77,7 +86,7 @@ func (w *Watch) markLateSamples() {
 	for i, f := range w.Rules {
 		switch e := &w.Evaluations[i]; {
 		case !f.judgesRequests() && f.kind != rules.KindWork && f.kind != rules.KindInstances, e.Sign == rules.SignNotJudged:
-		case !w.lateness.hasLost():
+		case !w.lateness.isTooLate():
 			e.Reason += fmt.Sprintf(" Samples arrive late, so this is as of %s ago.", delay)
 		case e.Verdict == rules.VerdictBreached && f.judgesRequests():
 			e.LimitPower(rules.PowerAsk, tooLate)

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/bakewatch/bakewatch/internal/picture"
 	"github.com/bakewatch/bakewatch/rules"
 )
 
@@ -20,21 +21,35 @@ type learning struct {
 
 // Queue queues the rules that have no baseline yet. After a failure they retry at the
 // next instant.
-func (p *Baselines) Queue(w *Watch, last time.Time) {
+func (b *Baselines) Queue(w *Watch, last time.Time) {
 	for _, f := range w.Rules {
-		f.addStandInIfLate(last)
-		if f.learning == nil && f.successor != nil {
-			f = f.successor
+		if f.follows() {
+			continue
 		}
-		if f.learning != nil && !f.learning.isQueued && (f.Err == nil || last.After(f.lastAttemptedInstant)) {
-			p.addToQueue(f)
+		f.addStandInIfLate(last)
+		for _, one := range []*Progress{f, f.standIn, f.successor} {
+			if one == nil || one == f.successor && f.learning != nil {
+				continue
+			}
+			if one.learning != nil && !one.learning.isQueued && (one.Err == nil || last.After(one.lastAttemptedInstant)) {
+				b.poolOf(one).addToQueue(one)
+			}
 		}
 	}
 }
 
 // Advance returns the work that the caller must do: lessons whose results have arrived, and what others still need to
 // have read. blind has a watch for each rule whose baseline has failed.
-func (p *Baselines) Advance(now time.Time) (lessons []*Lesson, readings []Reading, blind []*Watch) {
+func (b *Baselines) Advance(now time.Time) (lessons []*Lesson, readings []Reading, blind []*Watch) {
+	lessons, readings, blind = b.ofMinutes.advance(now)
+	for i := range readings {
+		readings[i].IsUrgent = true
+	}
+	moreLessons, moreReadings, moreBlind := b.ofDays.advance(now)
+	return append(lessons, moreLessons...), append(readings, moreReadings...), append(blind, moreBlind...)
+}
+
+func (p *pool) advance(now time.Time) (lessons []*Lesson, readings []Reading, blind []*Watch) {
 	p.dropRulesNoLongerWaiting()
 	if p.reserveSeriesForQueuedRules(now) || now.Sub(p.lastEvictionAt).Abs() >= time.Minute {
 		p.evictUnused(now)
@@ -53,7 +68,7 @@ func (p *Baselines) Advance(now time.Time) (lessons []*Lesson, readings []Readin
 	}
 	p.dropRulesNoLongerWaiting()
 	for b, parts := range Merge(p.groupDueQueriesAndMarkRunning(), maxInstantsPerBaselineRequest) {
-		readings = append(readings, Reading{b, parts})
+		readings = append(readings, Reading{Batch: b, parts: parts})
 	}
 	return lessons, readings, blind
 }
@@ -100,7 +115,9 @@ func (f *Progress) makeBlindAfterBaselineFailure(err error, last time.Time) {
 // Reading is one request for the past.
 type Reading struct {
 	Batch
-	parts []Part[*pastSeries]
+	// IsUrgent says that a plain limit or a stand-in waits for it, so it must not wait for the days of other rules.
+	IsUrgent bool
+	parts    []Part[*pastSeries]
 }
 
 // Queries returns what to ask for.
@@ -123,10 +140,10 @@ func (r Reading) Answer(results [][]rules.QueryResult, isServerDown bool) {
 	}
 }
 
-// Lesson is the results of a rule's request. Set Excluded, call Learn in any goroutine, and then Baselines.Finish.
+// Lesson is the results of a rule's request. Set Periods, call Learn in any goroutine, and then Baselines.Finish.
 type Lesson struct {
 	Rule     *Progress
-	Excluded []rules.TimeRange
+	Periods  picture.Periods
 	learning *learning
 	results  [][]rules.QueryResult
 	learned  Learned
@@ -143,17 +160,18 @@ func (f *Progress) newLesson(unread error) *Lesson {
 }
 
 // Learn takes a while.
-func (l *Lesson) Learn() { l.learned = l.learning.Learn(l.results, l.Excluded) }
+func (l *Lesson) Learn() { l.learned = l.learning.Learn(l.results, l.Periods) }
 
 // Finish queues the rule's next request, or lets its evaluations start. It returns false if the rule just goes on reading.
-func (p *Baselines) Finish(l *Lesson) (hasChanged bool) {
+func (b *Baselines) Finish(l *Lesson) (hasChanged bool) {
 	f, hadFailed := l.Rule, l.Rule.Err != nil
 	l.learning.releaseSeries()
 	f.Advance(l.learned)
-	if f.scheduleNextStep(l.learning.holdsLongResults || l.learning.isRequestLong()); f.learning != nil {
-		p.addToQueue(f)
+	f.scheduleNextStep(f.group != nil || l.learning.holdsLongResults || l.learning.isRequestLong())
+	if f.learning != nil && !f.isNeedless() {
+		b.poolOf(f).addToQueue(f)
 		return hadFailed
 	}
-	f.Watch.replaceRule(f)
+	f.takeOver()
 	return true
 }

@@ -18,6 +18,8 @@ type Config struct {
 	Startups func(ruleName string) []rules.StartupRecord
 	// VerifiesRollback means that Deployment is the target of a rollback.
 	VerifiesRollback bool
+	// SkipsDays lets rules of the picture read less: tests only the last half hour, and plain limits no past.
+	SkipsDays bool
 	// CurveBeforeRollback returns the curve that a rule of a Watch goes on with; nil: all begin anew.
 	CurveBeforeRollback func(ruleName string) *rules.Curve
 }
@@ -43,6 +45,8 @@ func Start(c Config) *Plan {
 			p.Rules[i] = c.startRule(spec, built[i])
 		}
 	}
+	grid := GridOf(c.Plan)
+	c.startGroups(p.Rules, grid.firstAfter(c.Deployment.OccurredAt).Add(-grid.Interval))
 	return p
 }
 
@@ -79,7 +83,7 @@ func (p *Plan) Combine(whyBehind func(rule int) string) []rules.Evaluation {
 // beside Baseline.Learn.
 func (p *Plan) FollowRollout(rollout rules.Rollout) {
 	for _, r := range p.Rules {
-		if follower, is := r.Evidence.(interface{ FollowRollout(rules.Rollout) }); is {
+		if follower, is := As[interface{ FollowRollout(rules.Rollout) }](r); is {
 			follower.FollowRollout(rollout)
 		}
 	}

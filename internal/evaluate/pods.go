@@ -23,7 +23,7 @@ func (s signs) deferToPods() {
 	}
 	pods := s[i]
 	for _, j := range s {
-		scrapes, readsScrapes := j.rule.Evidence.(interface{ HasOnlyFailedScrapes() bool })
+		scrapes, readsScrapes := As[interface{ HasOnlyFailedScrapes() bool }](j.rule)
 		switch isBreached := j.Verdict == rules.VerdictBreached; {
 		case j.rule.kind != rules.KindInstances && !j.Sign.MeansNoWork(), !isBreached && j.Harm == "":
 		case pods.Verdict == rules.VerdictBreached && pods.MaxPower < rules.PowerAuto:

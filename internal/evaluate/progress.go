@@ -2,6 +2,7 @@ package evaluate
 
 import (
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/bakewatch/bakewatch/rules"
@@ -11,9 +12,16 @@ import (
 type Progress struct {
 	*Rule
 	Trace
-	Watch           *Watch
-	IsQuerying      bool // from BeginQuery until the caller has passed its evaluation on
-	HasJustCaughtUp bool // its last results were for several instants
+	*cursor
+	Watch         *Watch
+	curveRecorder rules.CurveRecorder
+}
+
+// cursor is how far the queries have come. The rules of a group share one.
+type cursor struct {
+	Members         []*Progress // the first does the queries
+	IsQuerying      bool        // from BeginQuery until the caller has passed its evaluation on
+	HasJustCaughtUp bool        // its last results were for several instants
 
 	prometheus           string
 	next                 time.Time // the first instant that is not evaluated yet
@@ -22,8 +30,8 @@ type Progress struct {
 	learning             *learning // nil: the baseline is learned, or the rule needs none
 	waitsForPastSince    time.Time
 	successor            *Progress // nil: this is no stand-in
+	standIn              *Progress // that is getting ready; nil: none
 	needsWholePast       bool      // it skips no optional baseline
-	curveRecorder        rules.CurveRecorder
 }
 
 // Limits of one request that catches up.
@@ -32,9 +40,21 @@ const (
 	rangeQueryTimeout = 2 * time.Minute
 )
 
+func (w *Watch) newProgresses(p *Plan, c Config) (all []*Progress) {
+	for _, rule := range p.Rules {
+		f := w.newProgress(rule, c)
+		if rule.follows() {
+			f.cursor = all[slices.Index(p.Rules, rule.group.members[0])].cursor
+		}
+		f.Members = append(f.Members, f)
+		all = append(all, f)
+	}
+	return all
+}
+
 func (w *Watch) newProgress(rule *Rule, c Config) *Progress {
 	at := c.Deployment.OccurredAt
-	f := &Progress{Rule: rule, Trace: Trace{deployedAt: at}, Watch: w, prometheus: c.Plan.PrometheusName, next: w.firstAfter(at)}
+	f := &Progress{Rule: rule, Trace: Trace{deployedAt: at}, Watch: w, cursor: &cursor{prometheus: c.Plan.PrometheusName, next: w.firstAfter(at)}}
 	if rule.JudgesPods() {
 		f.prometheus, f.next = podState, f.next.Add(-2*w.Interval) // a rollout may end the previous version's pods at once
 	}
@@ -59,8 +79,8 @@ func (f *Progress) scheduleNextStep(holdsLongResults bool) {
 // BeginQueryIfDue returns the instants that the rule must be evaluated at now.
 func (f *Progress) BeginQueryIfDue(last time.Time) (b Batch, isDue bool) {
 	switch {
-	case f.learning != nil:
-		return b, false // evaluations wait for the baseline
+	case f.learning != nil, f.follows():
+		return b, false // evaluations wait for the baseline, or for the leader
 	case f.IsQuerying:
 		f.lastAttemptedInstant = last
 		return b, false // it catches up later
@@ -89,7 +109,7 @@ func (f *Progress) BeginQuery(last time.Time) Batch {
 func (f *Progress) AddBatch(b Batch, results [][]rules.QueryResult, buffer []rules.QueryResult, wasBehindOthers bool) {
 	defer func() { f.waitsForItsTurn = wasBehindOthers && f.hasTimedOut() }()
 	defer f.BlindOnPanic()
-	at, step := b.From, b.Step
+	at, step, revision := b.From, b.Step, f.Revision()
 	f.HasJustCaughtUp = step != 0
 	for j := 0; !at.After(b.To); j++ {
 		row := buffer[:0]
@@ -97,7 +117,7 @@ func (f *Progress) AddBatch(b Batch, results [][]rules.QueryResult, buffer []rul
 			row = append(row, ofQuery[j])
 		}
 		f.evaluateInstant(at, row)
-		if f.MustRetry() || step == 0 {
+		if f.MustRetry() || step == 0 || f.Revision() != revision {
 			return
 		}
 		at = at.Add(step)
@@ -109,13 +129,22 @@ func (f *Progress) evaluateInstant(at time.Time, results []rules.QueryResult) {
 	f.Add(at, results)
 	if f.Err == nil {
 		f.noteArrivals(at)
+	}
+	if !f.MustRetry() {
+		f.next = at.Add(f.Watch.Interval)
+	}
+	for _, member := range f.Members {
+		member.record(at)
+	}
+}
+
+// record adds the last evaluation to the rule's trace and curve.
+func (f *Progress) record(at time.Time) {
+	if f.Err == nil && (f.group == nil || f.Last.Verdict != rules.VerdictBlind) {
 		f.updateTroubleStart(f.Last, f.Watch.Interval)
 		if part, _ := f.leadingPart(f.Last); part != f.part {
 			f.part, f.lastInstanceQuery = part, nil
 		}
-	}
-	if !f.MustRetry() {
-		f.next = at.Add(f.Watch.Interval)
 	}
 	if !f.Last.EvaluatedInstant.IsZero() && !at.Before(f.deployedAt) { // it is zero after a panic
 		f.curveRecorder.Record(f.Last)
@@ -130,7 +159,7 @@ func (f *Progress) hasTimedOut() bool {
 // HasMissedTick reports whether a new instant is due although the one before it isn't evaluated: its query still
 // runs, timed out, or was never sent. Other errors make the rule blind, which is told by itself.
 func (f *Progress) HasMissedTick(last time.Time) bool {
-	if f.learning != nil || f.lastAttemptedInstant.IsZero() || !last.After(f.lastAttemptedInstant) {
+	if f.learning != nil || f.follows() || f.lastAttemptedInstant.IsZero() || !last.After(f.lastAttemptedInstant) {
 		return false
 	}
 	isInTime := f.Err == nil && !f.next.Before(last)

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/bakewatch/bakewatch/internal/picture"
+	"github.com/bakewatch/bakewatch/internal/picture/read"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/counting"
 )
@@ -13,7 +15,7 @@ import (
 type Rule struct {
 	Name    string
 	Queries []rules.CompactQuery
-	// Evidence is for its optional interfaces, such as rules.OnsetDetector; nil: the rule didn't start.
+	// Evidence is nil if the rule didn't start, or judges from a picture. See As.
 	Evidence rules.Evidence
 	Locator  rules.AffectedInstanceLocator // nil: the rule can't tell instances apart
 	Baseline *Baseline                     // what to learn next; nil: nothing
@@ -23,6 +25,11 @@ type Rule struct {
 	IsBroken bool // it stays blind, whatever it is given
 	// HasPlainLimit means that UseLimitAlone can do without Baseline.
 	HasPlainLimit bool
+
+	judge          picture.Judge // instead of Evidence
+	group          *group
+	readsDurations bool
+	pastGap        pastGap
 
 	kind          string
 	origin        rules.RuleOrigin
@@ -34,7 +41,10 @@ type Rule struct {
 
 // StartRule starts a rule by itself. That is enough for a plain limit, but only Plan.Combine lets a test prove a breach.
 func StartRule(spec rules.RuleSpec, rule rules.Rule, d rules.Deployment) *Rule {
-	return Config{Deployment: d}.startRule(spec, rule)
+	c := Config{Deployment: d}
+	r := c.startRule(spec, rule)
+	c.startGroups([]*Rule{r}, d.OccurredAt)
+	return r
 }
 
 func (c Config) startRule(spec rules.RuleSpec, rule rules.Rule) (r *Rule) {
@@ -47,21 +57,26 @@ func (c Config) startRule(spec rules.RuleSpec, rule rules.Rule) (r *Rule) {
 		c.Deployment.Strategy = rules.StrategyRolling // the target serves the requests without the label
 	}
 	r = newRule(spec)
-	r.Queries, r.Evidence = rules.CompactQueries(rule.Queries(c.Deployment)), c.newEvidence(rule)
+	r.Evidence = c.newEvidence(rule)
+	comparison, isComparison := r.Evidence.(rules.EvidenceUsingStartups)
+	if isComparison && c.Startups != nil {
+		comparison.LearnStartups(c.Startups(spec.Name))
+	}
+	if own, isOfPicture := r.Evidence.(*read.Evidence); isOfPicture {
+		_, r.hasTest = own.Judge.(rules.EvidenceUsingStartups)
+		return r
+	}
+	r.Queries = rules.CompactQueries(rule.Queries(c.Deployment))
 	if r.Locator, _ = r.Evidence.(rules.AffectedInstanceLocator); r.Locator == nil {
 		r.Locator, _ = rule.(rules.AffectedInstanceLocator)
 	}
-	comparison, isComparison := r.Evidence.(rules.EvidenceUsingStartups)
 	if learner, is := r.Evidence.(rules.EvidenceNeedingBaseline); is {
-		r.Baseline = nextBaseline(learner, 1)
+		r.Baseline = nextBaseline(ownLearner{learner}, 1)
 		// A plain limit works without its past. A comparison may begin with an optional request too.
 		r.hasTest = !spec.WatchesLife() && (isComparison || r.Baseline == nil || !r.Baseline.Request.IsOptional())
 	}
 	limit, isLimit := r.Evidence.(plainLimit)
 	r.HasPlainLimit = isLimit && limit.LimitAlone() != nil
-	if isComparison && c.Startups != nil {
-		comparison.LearnStartups(c.Startups(spec.Name))
-	}
 	return r
 }
 
@@ -93,21 +108,30 @@ func Pending(ruleName string) rules.Evaluation {
 }
 
 // Add evaluates the results of Queries at one instant, and sets Last and Err. The evidence doesn't see an instant at
-// which a required query failed. The caller may reuse results afterwards.
+// which a required query failed. The caller may reuse results afterwards. A rule that leads others evaluates them too, and its
+// Queries may change.
 func (r *Rule) Add(at time.Time, results []rules.QueryResult) {
-	if r.IsBroken {
+	if r.IsBroken || r.follows() {
 		return
 	}
 	defer r.BlindOnPanic()
+	if r.group != nil {
+		r.group.add(at, results)
+		return
+	}
 	for i, result := range results {
 		if result.Err != nil && !r.Queries[i].Expand().IsOptional {
-			r.fail(result.Err, rules.DescribeQueryError(result.Err))
-			r.Last.EvaluatedInstant = at
+			r.failAt(at, result.Err)
 			return
 		}
 	}
 	e := r.Evidence.AddQueryResultsAndEvaluate(at, results)
-	e.RuleName, e.EvaluatedInstant, e.PromQL = r.Name, at, counting.ShownQueryText(e, r.Queries)
+	e.PromQL = counting.ShownQueryText(e, r.Queries)
+	r.setLast(at, e)
+}
+
+func (r *Rule) setLast(at time.Time, e rules.Evaluation) {
+	e.RuleName, e.EvaluatedInstant = r.Name, at
 	r.Last, r.Err, r.hasTest = e, nil, r.hasTest || e.SequentialTest != nil
 	r.rememberIfHealthy(&r.Last)
 }
@@ -130,12 +154,18 @@ func (r *Rule) BlindOnPanic() {
 }
 
 func (r *Rule) makeBlind(err error) {
-	r.fail(err, "The rule can't be evaluated: "+err.Error()+".")
-	r.Last.Verdict = rules.VerdictBlind
+	r.fail(err, rules.Evaluation{Verdict: rules.VerdictBlind, Reason: "The rule can't be evaluated: " + err.Error() + "."})
 }
 
-func (r *Rule) fail(err error, reason string) {
-	r.Err, r.Last = err, rules.Evaluation{RuleName: r.Name, Verdict: rules.VerdictForError(err), MaxPower: rules.PowerAuto, Reason: reason}
+func (r *Rule) failAt(at time.Time, err error) {
+	r.fail(err, rules.Evaluation{Verdict: rules.VerdictForError(err), Reason: rules.DescribeQueryError(err), EvaluatedInstant: at})
+}
+
+func (r *Rule) fail(err error, e rules.Evaluation) {
+	for _, one := range r.withFollowers() {
+		e.RuleName, e.MaxPower = one.Name, rules.PowerAuto
+		one.Err, one.Last = err, e
+	}
 }
 
 // current returns the evaluation to combine. A test without a verdict is on hold, but keeps its share of false alarms.

@@ -32,6 +32,7 @@ func (s signs) share() {
 		if j.rule.origin == rules.OriginAdded && j.Verdict == rules.VerdictBreached {
 			j.LimitPower(rules.PowerAsk, "The plan doesn't list this rule.")
 		}
+		j.rule.allowForPastGap(j.Evaluation)
 	}
 }
 

@@ -3,51 +3,81 @@ package evaluate
 import (
 	"slices"
 	"time"
+
+	"github.com/bakewatch/bakewatch/internal/picture/read"
 )
 
 // A rule that goes on without a part of its past is a stand-in. Its successor keeps reading, then takes its place and
 // catches up. So a failed or slow request delays what the past would show, but never loses it.
 
-// maxIntervalsLimitWaits is how long a plain limit waits for its past. Without that, it asks at most.
-const maxIntervalsLimitWaits = 4
+const (
+	// maxIntervalsLimitWaits is how long a plain limit waits for its past. Without that, it asks at most.
+	maxIntervalsLimitWaits = 4
+	// maxIntervalsGroupWaits is shorter than a test needs to prove a total failure.
+	maxIntervalsGroupWaits = 2
+)
 
-// startAnew returns the same rule without any evidence.
-func (f *Progress) startAnew() *Progress {
+// startAnew returns the same rule, with its followers, without any evidence.
+func (f *Progress) startAnew(skipsDays bool) *Progress {
 	c := f.Watch.subject.Describe()
+	c.SkipsDays = skipsDays
 	plan := Start(c)
 	plan.FollowRollout(f.Watch.rollout)
-	return f.Watch.newProgress(plan.Rules[slices.IndexFunc(plan.Rules, func(r *Rule) bool { return r.Name == f.Name })], c)
+	all := f.Watch.newProgresses(plan, c)
+	return all[slices.IndexFunc(all, func(other *Progress) bool { return other.Name == f.Name })]
 }
 
 // addSuccessor is for a rule that skips an optional baseline.
 func (f *Progress) addSuccessor() {
 	if f.successor == nil {
-		f.successor = f.startAnew()
+		f.successor = f.startAnew(false)
 		f.successor.needsWholePast = true
 	}
 }
 
-// addStandInIfLate lets a plain limit work while its past is slow or unreadable. In an outage, that would gain nothing.
+// addStandInIfLate lets a rule work while its past is slow or unreadable. In an outage, that would gain nothing.
 func (f *Progress) addStandInIfLate(last time.Time) {
-	if f.learning == nil || !f.HasPlainLimit {
+	hasPast := f.group != nil && f.group.depth > read.NoPast
+	if f.learning == nil || f.standIn != nil || !f.HasPlainLimit && !hasPast {
 		return
 	}
 	if f.waitsForPastSince.IsZero() || f.Err != nil && f.learning.failureCount == 0 {
 		f.waitsForPastSince = last
 	}
-	if last.Sub(f.waitsForPastSince) >= maxIntervalsLimitWaits*f.Watch.Interval {
-		standIn := f.startAnew()
-		standIn.UseLimitAlone()
-		standIn.learning, standIn.successor = nil, f
-		f.Watch.replaceRule(standIn)
+	patience := maxIntervalsLimitWaits * f.Watch.Interval
+	if hasPast && f.group.depth == read.WholePast {
+		patience = maxIntervalsGroupWaits * f.Watch.Interval
+	}
+	if last.Sub(f.waitsForPastSince) < patience {
+		return
+	}
+	standIn := f.startAnew(true)
+	standIn.successor = f
+	if hasPast {
+		f.standIn = standIn // it has a little to read too
+		return
+	}
+	standIn.UseLimitAlone()
+	standIn.learning = nil
+	f.Watch.replaceRule(standIn)
+}
+
+// takeOver puts a rule that has learned its past in place, unless it is a stand-in that is no longer needed.
+func (f *Progress) takeOver() {
+	f.standIn = nil
+	if !f.isNeedless() {
+		f.Watch.replaceRule(f)
 	}
 }
 
-func (w *Watch) replaceRule(with *Progress) {
-	for i, f := range w.Rules {
-		if f.Name == with.Name && f != with {
-			w.Rules[i], w.plan.Rules[i] = with, with.Rule
-			w.plan.FollowRollout(w.rollout)
-		}
+func (f *Progress) isNeedless() bool {
+	return f.successor != nil && f.successor.learning == nil && !f.successor.IsBroken
+}
+
+func (w *Watch) replaceRule(leader *Progress) {
+	for _, with := range leader.Members {
+		i := slices.IndexFunc(w.Rules, func(f *Progress) bool { return f.Name == with.Name })
+		w.Rules[i], w.plan.Rules[i] = with, with.Rule
 	}
+	w.plan.FollowRollout(w.rollout)
 }

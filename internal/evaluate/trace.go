@@ -47,7 +47,7 @@ func (f *Progress) IsInTrouble() bool { return !f.TroubleSince.IsZero() }
 
 // Onset returns when the trouble began. The evidence may know it more precisely.
 func (f *Progress) Onset() time.Time {
-	if dated, is := f.Evidence.(rules.OnsetDetector); is {
+	if dated, is := As[interface{ Onset() (time.Time, bool) }](f.Rule); is {
 		if at, known := dated.Onset(); known {
 			return at
 		}
@@ -72,11 +72,13 @@ func (f *Progress) NeedsCause(a rules.Evaluation) bool {
 	return f.learning == nil && f.Err == nil && f.IsNearBreach(a)
 }
 
+type dividedRule interface {
+	LeadingPart(rules.Evaluation) (string, rules.Evaluation)
+}
+
 // leadingPart narrows an evaluation to the route that it rests on, if any. The sum's counts would hide who else has its trouble.
 func (f *Progress) leadingPart(a rules.Evaluation) (name string, narrowed rules.Evaluation) {
-	if parts, is := f.Evidence.(interface {
-		LeadingPart(rules.Evaluation) (string, rules.Evaluation)
-	}); is {
+	if parts, is := As[dividedRule](f.Rule); is {
 		return parts.LeadingPart(a)
 	}
 	return "", a

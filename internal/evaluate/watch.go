@@ -40,9 +40,7 @@ type Subject interface {
 func StartWatch(lane rules.LaneID, subject Subject) *Watch {
 	c := subject.Describe()
 	w := &Watch{Grid: GridOf(c.Plan), Lane: lane, VerifiesRollback: c.VerifiesRollback, subject: subject, plan: Start(c)}
-	for _, rule := range w.plan.Rules {
-		w.Rules = append(w.Rules, w.newProgress(rule, c))
-	}
+	w.Rules = w.newProgresses(w.plan, c)
 	return w
 }
 
@@ -58,7 +56,7 @@ func (w *Watch) FollowRollout(rollout rules.Rollout) {
 // Combine renews Evaluations and what follows from them. An enforced rule is catching up while it reads its baseline, or
 // instants that it has missed. So is a breached stand-in, whose past may yet allow a rollback.
 func (w *Watch) Combine(now time.Time) (isCatchingUp bool) {
-	w.recountLateSamples()
+	w.waitForLateSamples()
 	w.NoRuleDueUntil = w.noRuleDueUntil(now)
 	last, blind, behind, calm := w.Latest(now), false, false, len(w.Rules) > 0
 	w.evaluateReports(last)
@@ -68,9 +66,13 @@ func (w *Watch) Combine(now time.Time) (isCatchingUp bool) {
 		if f.IsShadow {
 			continue
 		}
+		if f.pastGap.isPending && !IsUpToDate(w.Evaluations[i]) && f.successor.Err != nil {
+			w.Evaluations[i] = f.successor.Last
+			w.Evaluations[i].RuleName = f.Name
+		}
 		verdict := w.Evaluations[i].Verdict
 		blind = blind || verdict == rules.VerdictBlind
-		behind = behind || f.noVerdictYetReason(last) != "" || f.successor != nil && verdict == rules.VerdictBreached
+		behind = behind || f.pastGap.isPending || f.noVerdictYetReason(last) != "" || f.successor != nil && verdict == rules.VerdictBreached
 		calm = calm && (verdict == rules.VerdictHealthy || verdict == rules.VerdictLowTraffic || w.Evaluations[i].Sign == rules.SignNotJudged)
 	}
 	w.updateHealthyRoundsAndMetricsLoss(now, last, blind, calm)
@@ -98,7 +100,7 @@ func (f *Progress) noVerdictYetReason(last time.Time) string {
 	switch {
 	case f.Err != nil && !f.waitsForItsTurn:
 	case f.learning != nil:
-		return "Reading the baseline."
+		return readingReason
 	case last.Sub(f.next) >= f.Watch.Interval:
 		return "Catching up with missed evaluations."
 	}

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/bakewatch/bakewatch/internal/picture"
+	"github.com/bakewatch/bakewatch/internal/picture/read"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/eprocess"
 	"github.com/bakewatch/bakewatch/rules/internal/routes"
@@ -39,6 +41,9 @@ type Config struct {
 	PlainLimitRule *threshold.Rule
 	Scope          promql.SeriesScope
 	Selectors      []*promql.Selector
+	// Source and Observe are for the kinds that judge from the service's picture. The others have BuildQueries and ReadResults.
+	Source  *read.Source
+	Observe func(counts *picture.Counts, cutoff float64) (threshold.Observation, error)
 	// BuildQueries returns the queries that count one arm's events over a period, and ReadResults reads their results.
 	BuildQueries func(arm promql.ComparisonArm, period rules.Duration) []rules.Query
 	ReadResults  func(got []rules.QueryResult, cutoff float64) (threshold.Observation, error)
@@ -47,7 +52,7 @@ type Config struct {
 	Distribution                           *Distribution // nil: only the events beyond the cutoffs are judged
 	// Routes counts events by route; nil: the kind can't.
 	Routes *routes.Source
-	// Starts reads the counters of each instance; nil: the kind can't, or Distribution does.
+	// Starts names the counters of each instance; nil: the kind has none, or Source or Distribution does that.
 	Starts *warmup.Source
 	// NewInstanceLocator counts events by instance; nil: the kind can't.
 	NewInstanceLocator func(cutoff float64) rules.AffectedInstanceLocatorFuncs
@@ -55,6 +60,7 @@ type Config struct {
 
 // LearnedCutoff takes the cutoff from the service's history, such as a quantile of its latency. The zero value is none.
 type LearnedCutoff struct {
+	Quantile        float64 // of the picture's durations in the last day; instead of BuildQueries
 	BuildQueries    func(arm promql.ComparisonArm) []rules.Query
 	DescribeSymptom func(cutoff float64) string // "take longer than 500ms"
 }
@@ -94,7 +100,17 @@ func (c *Config) validate() error {
 
 func (c *Config) requiresImprovement() bool { return !c.Settings.RequiredImprovement.IsZero() }
 
-func (c *Config) learnsCutoff() bool { return c.LearnedCutoff.BuildQueries != nil }
+func (c *Config) learnsCutoff() bool { return c.LearnedCutoff.isSet() }
+
+func (l LearnedCutoff) isSet() bool { return l.BuildQueries != nil || l.Quantile > 0 }
+
+// measure returns what a rule that has a picture counts in it.
+func (c *Config) measure() picture.Measure {
+	if c.Source != nil && c.Source.Requests == nil {
+		return picture.SlowRequests
+	}
+	return picture.Errors
+}
 
 // testsForHigherBadShare is true for the usual rule. It tolerates cold starts; the others skip the warm-up.
 func (c *Config) testsForHigherBadShare() bool {

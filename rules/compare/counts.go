@@ -8,7 +8,7 @@ import (
 	"github.com/bakewatch/bakewatch/rules/eprocess"
 )
 
-// countReader reads the successive query results of one arm.
+// countReader reads the successive observations of one arm.
 type countReader struct {
 	carryOver                     counting.BadEventCarryOver
 	totalEvents, eventsAboveTotal float64
@@ -22,13 +22,8 @@ type countReader struct {
 }
 
 // readCounts returns MissingCounts with every error. It never returns more bad events than events.
-func (r *countReader) readCounts(c *Config, got []rules.QueryResult, cutoff float64) (eprocess.Counts, error) {
-	for _, result := range got {
-		if result.Err != nil {
-			return eprocess.MissingCounts, result.Err
-		}
-	}
-	o, err := c.ReadResults(got, cutoff)
+func (r *countReader) readCounts(c *Config, of events, cutoff float64) (eprocess.Counts, error) {
+	o, err := of.observe(c, cutoff)
 	if err != nil {
 		return eprocess.MissingCounts, err
 	}

@@ -1,5 +1,6 @@
 // Package compare is the rule behind all kinds that compare a version with the service's history, with controls and with a
-// limit. It turns query results into counts for package eprocess, and its findings into verdicts and reasons.
+// limit. It turns the service's picture, or the results of a kind's own queries,
+// into counts for package eprocess, and its findings into verdicts and reasons.
 //
 // Missing data is never taken for health or for a breach. A control without data doesn't count, and if there is nothing left
 // to compare with, the rule has no data.
@@ -8,5 +9,5 @@
 // minutes, because rates drift more in a day than most improvements are large. The baseline is read once per deployment,
 // since Prometheus is too slow to give it at every evaluation.
 //
-// Start reading at Config, then evidence.go and verdict.go.
+// Start reading at Config, then judge.go, evidence.go and verdict.go.
 package compare

@@ -20,7 +20,7 @@ const (
 	noHistoryReason        = "There is no history."
 )
 
-// historyLoader reads what a service counted before a deployment, one request at a time.
+// historyLoader reads what a service counted before a deployment, one request at a time. With a picture, see learnPast.
 type historyLoader struct {
 	config               *Config
 	service, environment string
@@ -135,7 +135,7 @@ func (h *historyLoader) goToNextPart(isAfterGap bool) {
 	switch {
 	case h.nextPart == historyLastDay && h.config.Rate != nil: // a day never has enough
 		h.nextPart = historyRestOfWeek
-	case h.nextPart == historyRestOfWeek && eprocess.IsOneDayEnough(h.rows, h.baselineOptions(), 2*time.Duration(h.config.Settings.BakeDuration)):
+	case h.nextPart == historyRestOfWeek && h.isEnough(h.rows):
 		h.nextPart = historyComplete
 	}
 	if h.isComplete() {
@@ -193,7 +193,7 @@ func (h *historyLoader) readRows(request rules.BaselineRequest, results [][]rule
 			continue
 		}
 		var err error
-		if rows[i], err = h.reader.readCounts(h.config, got, h.cutoff); err == nil {
+		if rows[i], err = h.reader.readCounts(h.config, events{results: got}, h.cutoff); err == nil {
 			continue
 		}
 		if failure, ok := errors.AsType[*rules.QueryError](err); !ok || failure.Reason != rules.QueryResultEmpty {

@@ -26,7 +26,14 @@ type TestOrLimitConfig struct {
 // NewTestOrLimitRule returns the rule that the plan's judge asks for.
 func NewTestOrLimitRule(c TestOrLimitConfig) (rules.Rule, error) {
 	if c.Settings.EvaluationMethod == "threshold" {
-		return c.newPlainLimitRule()
+		limit, err := c.newPlainLimitRule()
+		switch {
+		case err != nil:
+			return nil, err
+		case c.Source != nil:
+			return &limitRule{c, limit}, nil
+		}
+		return limit, nil
 	}
 	if c.MinRequests > 0 {
 		return nil, &rules.ConfigKeyError{Key: cmp.Or(c.MinRequestsKey, "min_requests"), Hint: `remove it, or set judge = "threshold"`, Err: errors.New("a statistical test needs no minimum")}
@@ -34,7 +41,7 @@ func NewTestOrLimitRule(c TestOrLimitConfig) (rules.Rule, error) {
 	return NewRule(c.Config)
 }
 
-func (c TestOrLimitConfig) newPlainLimitRule() (rules.Rule, error) {
+func (c TestOrLimitConfig) newPlainLimitRule() (*threshold.Rule, error) {
 	if c.Limit == nil {
 		return nil, threshold.NewMissingLimitError(c.LimitKey)
 	}
@@ -47,7 +54,7 @@ func (c TestOrLimitConfig) newPlainLimitRule() (rules.Rule, error) {
 		DescribeSymptom: func(e rules.Evaluation) string { return c.describeSymptom(*e.MeasuredValue, c.FixedCutoff) },
 		TotalEventsNoun: c.TotalEventsNoun, MinEvents: threshold.MinEventsForLimit(c.MinRequests, *c.Limit), VersionHasOwnSeries: c.Scope.AllSelectorsReadNewVersionOnly(c.Selectors...),
 		BuildQueries: func(d rules.Deployment) []rules.Query {
-			return c.BuildQueries(promql.DeployedVersionArm(d), c.Settings.EvaluationInterval)
+			return c.evaluationQueries(promql.DeployedVersionArm(d))
 		},
 		ReadResults:             func(got []rules.QueryResult) (threshold.Observation, error) { return c.ReadResults(got, c.FixedCutoff) },
 		AffectedInstanceLocator: locator,
@@ -77,11 +84,11 @@ func combineWithPlainLimit(ofTest, ofLimit rules.Evaluation) rules.Evaluation {
 }
 
 // LimitAlone returns the plain limit beside the test, for use until the baseline is read, or nil.
-func (e *evidence) LimitAlone() rules.Evidence {
-	if e.plainLimitEvidence == nil {
+func (e *queried) LimitAlone() rules.Evidence {
+	if e.plainLimit == nil {
 		return nil
 	}
-	return limitAlone{e.plainLimitEvidence, e.queriesPerArm}
+	return limitAlone{e.plainLimit, e.queriesPerArm}
 }
 
 // limitAlone neither passes a version nor blames it, because the test may disagree.

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/bakewatch/bakewatch/internal/picture"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/counting"
 	"github.com/bakewatch/bakewatch/rules/eprocess"
@@ -54,6 +55,10 @@ func (r *Rule) newReferenceServices(d rules.Deployment) (services []*referenceSe
 			s.unusableReason = cmp.Or(reference.MissingReason, "Its rule compares nothing.")
 			continue
 		}
+		if (rule.config.Source == nil) != (r.config.Source == nil) {
+			s.unusableReason = "Its rule is of another kind."
+			continue
+		}
 		s.history = newHistoryLoader(&rule.config, rules.Deployment{Service: s.name, Environment: d.Environment, OccurredAt: d.OccurredAt})
 		s.startFilter = counting.CountsSinceDeploymentFilter{DeployedAt: d.OccurredAt, EvaluationInterval: rule.config.evaluationInterval()}
 		if s.unusableReason = rule.config.describeUnboundPlaceholder(s.history.wholeServiceArm()); s.unusableReason == "" {
@@ -84,6 +89,18 @@ func (s *referenceService) learnHistory(results [][]rules.QueryResult) {
 	s.history.LearnBaseline(results, s.unusablePeriods.BadVersionPeriods)
 }
 
+func (s *referenceService) learnPast(past *picture.Past) {
+	switch {
+	case s.unusableReason != "":
+	case past == nil:
+		s.unusableReason = "Its history was not read."
+	case past.Err(s.history.config.measure()) != nil:
+		s.unusableReason = "Its history was not read. " + rules.DescribeQueryError(past.Err(s.history.config.measure()))
+	default:
+		s.history.learnPast(past, s.unusablePeriods.BadVersionPeriods)
+	}
+}
+
 func (s *referenceService) estimateBaseline() {
 	if s.unusableReason != "" {
 		return
@@ -95,11 +112,11 @@ func (s *referenceService) estimateBaseline() {
 }
 
 // addResults returns the counts of one evaluation. They are missing if they say nothing about other services.
-func (s *referenceService) addResults(at time.Time, got []rules.QueryResult) eprocess.Counts {
+func (s *referenceService) addResults(at time.Time, of events) eprocess.Counts {
 	if s.lastSkipReason = s.unusableReason; s.unusableReason != "" {
 		return eprocess.MissingCounts
 	}
-	counts, err := s.reader.readCounts(s.history.config, got, s.history.cutoff)
+	counts, err := s.reader.readCounts(s.history.config, of, s.history.cutoff)
 	switch isFirstAfterGap := s.startFilter.UpdateAndCheckFirstAfterGap(at, err == nil); {
 	case (rules.TimeRange{From: at.Add(-s.startFilter.EvaluationInterval), To: at}).OverlapsAny(s.unusablePeriods.PeriodsAffectedByOwnDeployments):
 		counts, s.lastSkipReason = eprocess.MissingCounts, "Its last deployment has not passed."

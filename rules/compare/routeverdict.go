@@ -11,36 +11,38 @@ import (
 )
 
 // addRoutes takes the weighted evidence of the gravest test. That is at most the weighted mean of all tests.
-func (e *routedEvidence) addRoutes(result *rules.Evaluation) {
+func (e *judge) addRoutes(result *rules.Evaluation) {
+	e.leader = nil
+	if len(e.splits) == 0 || !e.atPlanCutoff.lastStatus.IsCounted || result.SequentialTest == nil {
+		return
+	}
 	context := e.newContext(*result)
 	var findings []routes.Finding
-	for _, s := range e.splits.all {
+	for _, s := range e.splits {
 		findings = append(findings, s.Findings(context)...)
 	}
 	routes.SortWorstFirst(findings)
 	if reason := routes.EarlierTrouble(findings); reason != "" {
 		result.LimitPower(rules.PowerAsk, reason)
 	}
-	if e.splits.queryCount > 0 {
+	if slices.ContainsFunc(e.splits, (*routes.Split).IsActive) {
 		e.addGravest(result, findings)
 	}
 	if slices.ContainsFunc(findings, func(f routes.Finding) bool { return f.IsInDoubt }) {
-		if result.Verdict == rules.VerdictHealthy {
-			result.Verdict = rules.VerdictInconclusive
-		}
-		result.IsProvenHealthy, result.BakeEndVerdictIfInconclusive, result.Sign = false, rules.VerdictInconclusive, cmp.Or(result.Sign, rules.SignDoubt)
+		withholdPass(result)
+		result.Sign = cmp.Or(result.Sign, rules.SignDoubt)
 	}
-	if result.Breakdown = routes.NewBreakdown(e.splits.all, findings, context); result.Breakdown != nil {
-		result.Reason = e.describe(*result, routes.Describe(findings, result.SequentialTest.EValue >= e.tests[0].requiredEValue()))
+	if result.Breakdown = routes.NewBreakdown(e.splits, findings, context); result.Breakdown != nil {
+		result.Reason = e.describe(*result, routes.Describe(findings, result.SequentialTest.EValue >= e.atPlanCutoff.requiredEValue()))
 	}
 }
 
-func (e *routedEvidence) newContext(sum rules.Evaluation) routes.Context {
-	daily, _ := e.tests[0].judge.Config().History.SharesAt(e.tests[0].versionAge())
+func (e *judge) newContext(sum rules.Evaluation) routes.Context {
+	daily, _ := e.atPlanCutoff.judge.Config().History.SharesAt(e.atPlanCutoff.versionAge())
 	return routes.Context{
-		UsualRequests: e.tests[0].usualRequests(),
+		UsualRequests: e.atPlanCutoff.usualRequests(),
 		IsDaily:       daily > 0,
-		IsSuspicious:  sum.Verdict == rules.VerdictBreached || sum.SequentialTest.EValue >= e.tests[0].requiredEValue()/10,
+		IsSuspicious:  sum.Verdict == rules.VerdictBreached || sum.SequentialTest.EValue >= e.atPlanCutoff.requiredEValue()/10,
 		IsShared: slices.ContainsFunc(sum.Comparisons, func(c rules.ComparisonResult) bool { return c.IsControlAffected && c.MissingReason == "" }) ||
 			slices.ContainsFunc(sum.ReferenceObservations, func(o rules.ReferenceObservation) bool { return o.IncreaseAboveNormal > 0 }),
 	}
@@ -61,10 +63,10 @@ func (c claim) outweighs(other claim, required float64) bool {
 	return c.eValue > other.eValue
 }
 
-func (e *routedEvidence) addGravest(result *rules.Evaluation, findings []routes.Finding) {
-	required, test := e.tests[0].requiredEValue(), *result.SequentialTest
+func (e *judge) addGravest(result *rules.Evaluation, findings []routes.Finding) {
+	required, test := e.atPlanCutoff.requiredEValue(), *result.SequentialTest
 	test.EValue *= 1 - routes.Weight
-	if e.tests[0].Limit == nil && 10*result.BadEvents < result.TotalEvents && routes.MayBeSpike(findings) {
+	if e.atPlanCutoff.Limit == nil && 10*result.BadEvents < result.TotalEvents && routes.MayBeSpike(findings) {
 		test.EValue, result.BakeEndVerdictIfInconclusive = min(1, test.EValue), rules.VerdictInconclusive
 	}
 	best := claim{max(1, test.EValue), min(result.MaxPower, result.Attribution.Cause.MaxPower())}
@@ -89,8 +91,8 @@ func (e *routedEvidence) addGravest(result *rules.Evaluation, findings []routes.
 	e.setPower(result, *e.leader)
 }
 
-func (e *routedEvidence) setPower(result *rules.Evaluation, f routes.Finding) {
-	main := e.tests[0]
+func (e *judge) setPower(result *rules.Evaluation, f routes.Finding) {
+	main := e.atPlanCutoff
 	result.MaxPower, result.MaxPowerReason, result.AutoRollbackExpectedAt = rules.PowerAuto, "", time.Time{}
 	switch {
 	case f.AskReason != "":
@@ -105,7 +107,7 @@ func (e *routedEvidence) setPower(result *rules.Evaluation, f routes.Finding) {
 }
 
 // describe leads with the routes if some carry the excess.
-func (e *routedEvidence) describe(result rules.Evaluation, ofRoutes string) string {
+func (e *judge) describe(result rules.Evaluation, ofRoutes string) string {
 	kinds := routes.DescribeKinds(result.Breakdown.ErrorKinds)
 	sentences := []string{result.Reason, kinds}
 	if symptom, rest, ok := strings.Cut(result.Reason, ". "); ok && result.Sign != rules.SignColdStart {
@@ -114,7 +116,7 @@ func (e *routedEvidence) describe(result rules.Evaluation, ofRoutes string) stri
 	if ofRoutes != "" {
 		sentences = []string{ofRoutes, kinds, "In all:", result.Reason}
 	}
-	if mix := e.tests[0].mix; mix != nil && result.BadEvents >= 30 && 3*mix.ExcusedShare()*result.TotalEvents >= result.BadEvents {
+	if mix := e.atPlanCutoff.mix; mix != nil && result.BadEvents >= 30 && 3*mix.ExcusedShare()*result.TotalEvents >= result.BadEvents {
 		sentences = append(sentences, "The mix of requests has changed, and the comparison allows for that.")
 	}
 	return strings.Join(slices.DeleteFunc(append(sentences, result.Breakdown.Note), func(s string) bool { return s == "" }), " ")

@@ -14,25 +14,26 @@ const (
 )
 
 // combine returns the evaluation of the tail or that of the middle and the mean, with the weighted mean of all e-values.
-func (e *distributionEvidence) combine(tail rules.Evaluation) rules.Evaluation {
-	if e.isShiftShown = false; !e.isCounted {
-		if e.test.HasPast() && tail.Sign == rules.SignNeverHadData {
+func (e *judge) combine(tail rules.Evaluation) rules.Evaluation {
+	e.shift.isShown = false
+	if !e.shift.isCounted {
+		if e.shift.HasPast() && tail.Sign == rules.SignNeverHadData {
 			tail.Sign, tail.Reason = "", "There is no series of durations."
 		}
 		return tail
 	}
-	bet, ofTail := e.test.Leader(), 1.0
+	bet, ofTail := e.shift.Leader(), 1.0
 	if tail.SequentialTest != nil {
 		ofTail = tail.SequentialTest.EValue
 	}
-	ofShift := shiftWeight * (e.test.Mean.EValue + e.test.Middle.EValue)
+	ofShift := shiftWeight * (e.shift.Mean.EValue + e.shift.Middle.EValue)
 	isUncompared := e.versionReader.isLowerBound && e.atPlanCutoff.Limit == nil
 	result := tail
 	switch {
 	case bet.IsSlow && bet.IsSuspicious():
 		result, ofTail, ofShift = e.chooseGraver(tail, ofTail, ofShift)
-	case tail.SequentialTest == nil && e.atPlanCutoff.Limit == nil && e.test.CanJudgeMean() && tail.Verdict != rules.VerdictBreached:
-		result, e.isShiftShown = e.evaluateShift(tail), true
+	case tail.SequentialTest == nil && e.atPlanCutoff.Limit == nil && e.shift.CanJudgeMean() && tail.Verdict != rules.VerdictBreached:
+		result, e.shift.isShown = e.evaluateShift(tail), true
 	case tail.SequentialTest == nil:
 		return tail
 	}
@@ -47,7 +48,7 @@ func (e *distributionEvidence) combine(tail rules.Evaluation) rules.Evaluation {
 }
 
 // chooseGraver also returns the e-values that count. That of a test with less power must not prove the breach of one with more.
-func (e *distributionEvidence) chooseGraver(tail rules.Evaluation, ofTail, ofShift float64) (_ rules.Evaluation, countedOfTail, countedOfShift float64) {
+func (e *judge) chooseGraver(tail rules.Evaluation, ofTail, ofShift float64) (_ rules.Evaluation, countedOfTail, countedOfShift float64) {
 	const roomForOtherRules = 8
 	shifted, required := e.evaluateShift(tail), e.requiredEValue()
 	isTailProven := tail.Verdict == rules.VerdictBreached || ofTail >= roomForOtherRules*required
@@ -55,21 +56,17 @@ func (e *distributionEvidence) chooseGraver(tail rules.Evaluation, ofTail, ofShi
 	case ofShift >= required && !isTailProven && ofShift > ofTail,
 		ofShift >= roomForOtherRules*required && shifted.MaxPower > tail.MaxPower,
 		!isTailProven && ofShift > ofTail && tail.Sign != rules.SignColdStart:
-		e.isShiftShown = true
+		e.shift.isShown = true
 		return shifted, min(ofTail, 1), ofShift
 	}
-	tail.Reason += " " + e.test.DescribeTimes()
+	tail.Reason += " " + e.shift.DescribeTimes()
 	return tail, ofTail, min(ofShift, 1)
 }
 
-func (e *distributionEvidence) evaluateShift(tail rules.Evaluation) rules.Evaluation {
+func (e *judge) evaluateShift(tail rules.Evaluation) rules.Evaluation {
 	result := e.newEvaluation(rules.VerdictInconclusive, "")
 	result.Limit, result.Startup, result.Attribution = nil, tail.Startup, tail.Attribution
-	var kind rules.ControlGroupKind
-	if e.controlArm > 0 {
-		kind = e.controls[e.controlArm-firstControlArmIndex].kind
-	}
-	e.test.Describe(&result, kind, e.controlName(kind))
+	e.shift.Describe(&result, e.shift.control, e.controlName(e.shift.control))
 	switch {
 	case tail.Sign == rules.SignNeverHadData:
 		result.Reason += " There are no buckets, so only the mean is judged."
@@ -78,18 +75,18 @@ func (e *distributionEvidence) evaluateShift(tail rules.Evaluation) rules.Evalua
 	case e.versionReader.isLowerBound:
 		result.Reason += " " + e.versionReader.note
 	}
-	if result.BakeEndVerdictIfInconclusive = rules.VerdictLowTraffic; e.test.HasEnoughTraffic() {
+	if result.BakeEndVerdictIfInconclusive = rules.VerdictLowTraffic; e.shift.HasEnoughTraffic() {
 		result.BakeEndVerdictIfInconclusive = rules.VerdictHealthy
 	}
-	if e.test.Leader().IsSettled() {
+	if e.shift.Leader().IsSettled() {
 		result.Verdict, result.IsProvenHealthy = rules.VerdictHealthy, true
 	}
 	e.limitPowerOfShift(&result)
 	return result
 }
 
-func (e *distributionEvidence) limitPowerOfShift(result *rules.Evaluation) {
-	bet := e.test.Leader()
+func (e *judge) limitPowerOfShift(result *rules.Evaluation) {
+	bet := e.shift.Leader()
 	blocks := bet.ConfirmedBlocks
 	if e.Settings.IsRaised {
 		blocks = bet.WarmBlocks
@@ -97,13 +94,13 @@ func (e *distributionEvidence) limitPowerOfShift(result *rules.Evaluation) {
 	switch {
 	case e.Settings.DistributionMode < rules.ModeEnforce:
 		result.LimitPower(e.Settings.DistributionMode.MaxPower(), "The daemon's new_rules holds back the middle and the mean of durations.")
-	case e.test.IsMixUnknown():
+	case e.shift.IsMixUnknown():
 		result.LimitPower(rules.PowerAsk, "The routes are new or too many to tell apart, so slow ones may only be called more.")
 	case !bet.HasControl && !e.Settings.IsRaised:
 		result.LimitPower(rules.PowerAsk, "No older version is running to compare with, so the requests may have changed instead.")
 	case blocks < slowBlocksToRollBack:
 		if result.MaxPower = rules.PowerAsk; blocks > 0 {
-			result.AutoRollbackExpectedAt = e.test.ForecastBlocks(slowBlocksToRollBack - blocks).Truncate(time.Second)
+			result.AutoRollbackExpectedAt = e.shift.ForecastBlocks(slowBlocksToRollBack - blocks).Truncate(time.Second)
 		}
 	}
 }

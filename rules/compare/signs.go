@@ -40,8 +40,11 @@ func (e *evidence) hasNeverHadData() bool {
 }
 
 // statusWithoutCutoff names missing series rather than the history that they cause to be missing.
-func (e *evidence) statusWithoutCutoff(got []rules.QueryResult) counting.InstantStatus {
-	_, err := e.ReadResults(got[:e.queriesPerArm], 0)
+func (e *evidence) statusWithoutCutoff(version events) counting.InstantStatus {
+	_, err := version.observe(e.Config, 0)
+	if version.err != nil {
+		return counting.NewFailedInstantStatus(version.err)
+	}
 	if e.noteSeries(err); e.hasNeverHadData() {
 		return counting.InstantStatus{Verdict: rules.VerdictNoData, Reason: "The histogram has no buckets, neither now nor in the last day."}
 	}

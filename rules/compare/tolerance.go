@@ -76,7 +76,7 @@ func (e *evidence) ownTolerance() eprocess.Tolerance {
 	t.Elapsed = e.versionAge()
 	if e.learnsCutoff() {
 		t.IgnoresTotalFailure = true
-		if t.Share > 0 && e.AdditionalLearnedCutoff.BuildQueries != nil {
+		if t.Share > 0 && e.AdditionalLearnedCutoff.isSet() {
 			t.Share = 1
 		}
 	}

@@ -1,28 +1,17 @@
 package compare
 
 import (
-	"errors"
 	"slices"
 	"time"
 
 	"github.com/bakewatch/bakewatch/rules"
 )
 
-// twoCutoffEvidence judges the same events by the plan's cutoff and by the one that is usual for the service. With the first
-// alone, requests could get many times slower unnoticed.
-type twoCutoffEvidence struct {
-	*evidence       // the one of the two that gave the last evaluation, for its onset
-	atPlanCutoff    *evidence
-	atLearnedCutoff *evidence // nil once it is certain that there is no usual cutoff
-	// isCutoffPostponed is set if the server was away. An optional request is soon given up, so the required ones
-	// wait for the server, and then the cutoff is asked for once more.
-	isCutoffPostponed bool
-}
-
-// newLearnedCutoffConfig returns the config of the second judgement, or nil if there is none.
+// newLearnedCutoffConfig returns the config of the second judgement, or nil if there is none. By the plan's cutoff alone,
+// requests could get many times slower unnoticed.
 func newLearnedCutoffConfig(c Config) *Config {
 	kinds := slices.DeleteFunc(slices.Clone(c.Settings.ControlGroups), func(c rules.ControlGroupKind) bool { return c == rules.ControlLoadTest })
-	if hasNoControls := kinds != nil && len(kinds) == 0; hasNoControls || c.AdditionalLearnedCutoff.BuildQueries == nil {
+	if hasNoControls := kinds != nil && len(kinds) == 0; hasNoControls || !c.AdditionalLearnedCutoff.isSet() {
 		return nil
 	}
 	c.Settings.ControlGroups, c.LearnedCutoff = kinds, c.AdditionalLearnedCutoff
@@ -30,65 +19,22 @@ func newLearnedCutoffConfig(c Config) *Config {
 	return &c
 }
 
-// NextBaselineRequest implements rules.EvidenceNeedingBaseline. The usual cutoff comes first, so that both can learn from
-// the same results.
-func (e *twoCutoffEvidence) NextBaselineRequest() (rules.BaselineRequest, bool) {
-	if r, ok := e.atPlanCutoff.NextBaselineRequest(); e.atLearnedCutoff == nil || ok && !e.isFirstAttemptAtCutoff() {
-		return r, ok
-	}
-	r, ok := e.atLearnedCutoff.NextBaselineRequest()
-	markOptional(r.Queries) // the plan's cutoff works without them
-	return r, ok
-}
-
-func (e *twoCutoffEvidence) isFirstAttemptAtCutoff() bool {
-	return e.atLearnedCutoff.history.nextPart == historyCutoff && !e.isCutoffPostponed
-}
-
-func hasTransientError(results []rules.QueryResult) bool {
-	return slices.ContainsFunc(results, func(r rules.QueryResult) bool {
-		failed, ok := errors.AsType[*rules.QueryError](r.Err)
-		return ok && failed.Reason.IsTransient()
-	})
-}
-
-// LearnBaseline implements rules.EvidenceNeedingBaseline.
-func (e *twoCutoffEvidence) LearnBaseline(results [][]rules.QueryResult, excluded []rules.TimeRange) {
-	if e.atLearnedCutoff == nil {
-		e.atPlanCutoff.LearnBaseline(results, excluded)
-		return
-	}
-	if e.isFirstAttemptAtCutoff() && slices.ContainsFunc(results, hasTransientError) {
-		e.isCutoffPostponed = true
-		return
-	}
-	answered, _ := e.NextBaselineRequest()
-	for _, learner := range []*evidence{e.atPlanCutoff, e.atLearnedCutoff} {
-		if request, ok := learner.NextBaselineRequest(); ok && request.HasSameResultsAs(answered) {
-			learner.LearnBaseline(results, excluded)
-		}
-	}
-	if h := &e.atLearnedCutoff.history; h.isComplete() && h.isCutoffUnknown() {
-		e.atLearnedCutoff = nil
-	}
-}
-
 // SetUnusableReferencePeriods implements rules.EvidenceWithReferenceServices.
-func (e *twoCutoffEvidence) SetUnusableReferencePeriods(service string, periods rules.UnusableReferencePeriods) {
+func (e *judge) SetUnusableReferencePeriods(service string, periods rules.UnusableReferencePeriods) {
 	e.atPlanCutoff.SetUnusableReferencePeriods(service, periods)
 	if e.atLearnedCutoff != nil {
 		e.atLearnedCutoff.SetUnusableReferencePeriods(service, periods)
 	}
 }
 
-// AddQueryResultsAndEvaluate returns the graver of the two evaluations, with the mean of their e-values.
-func (e *twoCutoffEvidence) AddQueryResultsAndEvaluate(at time.Time, got []rules.QueryResult) rules.Evaluation {
+// evaluateSum returns the graver of the two evaluations, with the mean of their e-values.
+func (e *judge) evaluateSum(at time.Time, arms []events) rules.Evaluation {
 	e.evidence = e.atPlanCutoff
-	result := e.atPlanCutoff.AddQueryResultsAndEvaluate(at, got)
+	result := e.atPlanCutoff.add(at, arms)
 	if e.atLearnedCutoff == nil {
 		return result
 	}
-	other := e.atLearnedCutoff.AddQueryResultsAndEvaluate(at, got)
+	other := e.atLearnedCutoff.add(at, arms)
 	if result.SequentialTest == nil || other.SequentialTest == nil {
 		return result
 	}
@@ -107,7 +53,7 @@ func (e *twoCutoffEvidence) AddQueryResultsAndEvaluate(at time.Time, got []rules
 }
 
 // isGraverThan compares what the evaluations justify, and then their evidence.
-func (e *twoCutoffEvidence) isGraverThan(a, b rules.Evaluation) bool {
+func (e *judge) isGraverThan(a, b rules.Evaluation) bool {
 	justified := func(x rules.Evaluation) rules.Power {
 		if x.Verdict == rules.VerdictBreached || x.SequentialTest.EValue >= e.requiredEValue() {
 			return x.MaxPower

@@ -3,66 +3,73 @@ package compare
 import (
 	"time"
 
+	"github.com/bakewatch/bakewatch/internal/picture"
+	"github.com/bakewatch/bakewatch/internal/picture/read"
 	"github.com/bakewatch/bakewatch/rules"
-	"github.com/bakewatch/bakewatch/rules/promql"
+	"github.com/bakewatch/bakewatch/rules/internal/routes"
+	"github.com/bakewatch/bakewatch/rules/internal/shift"
 	"github.com/bakewatch/bakewatch/rules/threshold"
 )
 
 // recoveredFactor times the baseline's null counts as recovered, because the last evaluations still show some of the trouble.
 const recoveredFactor = 2
 
-// verificationEvidence holds the target of a rollback to a plain limit: the plan's, or one from the service's history.
-type verificationEvidence struct {
-	historyLoader
+// verification holds the target of a rollback to a plain limit: the plan's, or one from the service's history. It also waits for
+// the routes that were broken before.
+type verification struct {
+	*Config
+	history    historyLoader
 	deployment rules.Deployment
-	hasStarted bool
 	// The target may start cold too. It has recovered if it keeps the limit either from its start or after its warm-up.
-	sinceStart, sinceWarmUp rules.Evidence // nil: there is no limit
+	sinceStart, sinceWarmUp *threshold.Tracker // nil: there is no limit
+	splits                  []*routes.Split
+	at                      time.Time
 }
 
 // NewVerificationEvidence implements rules.RuleWithOwnRollbackVerification.
 func (r *Rule) NewVerificationEvidence(d rules.Deployment) rules.Evidence {
-	c := &r.config
-	if c.NoVerificationReason != "" {
+	switch c := &r.config; {
+	case c.NoVerificationReason != "":
 		return threshold.NewInapplicableEvidence(c.Settings.Name, c.NoVerificationReason)
+	case c.Source == nil:
+		return r.newQueriedVerification(d)
 	}
-	v := &verificationEvidence{historyLoader: newHistoryLoader(c, d), deployment: d}
+	source := r.source(d)
+	source.ReadsStarts = false
+	return read.NewEvidence(*source, d, r.newVerification(d))
+}
+
+func (r *Rule) newVerification(d rules.Deployment) *verification {
+	c := new(r.config) // pinning changes it
+	v := &verification{Config: c, history: newHistoryLoader(c, d), deployment: d}
 	if c.PlainLimitRule != nil || c.Limit != nil && !c.learnsCutoff() {
-		v.nextPart = historyComplete
+		v.history.nextPart = historyComplete
 	}
-	if c.Distribution != nil && c.learnsCutoff() {
-		return v.withRoutes(newPinnedVerification(v))
-	}
-	return v.withRoutes(v)
+	return v
 }
 
-// AddQueryResultsAndEvaluate implements rules.Evidence. It ignores the results of controls.
-func (v *verificationEvidence) AddQueryResultsAndEvaluate(at time.Time, got []rules.QueryResult) rules.Evaluation {
-	if !v.hasStarted {
-		v.hasStarted = true
-		v.startLimitEvidence()
-	}
-	got = got[:min(len(got), len(v.config.evaluationQueries(promql.DeployedVersionArm(v.deployment))))]
-	if v.sinceWarmUp == nil {
-		return v.evaluateWithoutLimit(at, got)
-	}
-	result := v.sinceWarmUp.AddQueryResultsAndEvaluate(at, got)
-	if v.sinceStart != nil {
-		if early := v.sinceStart.AddQueryResultsAndEvaluate(at, got); early.Verdict == rules.VerdictHealthy && result.Verdict != rules.VerdictBreached {
-			return early
-		}
-	}
-	return result
+// Learn implements picture.Judge.
+func (v *verification) Learn(past *picture.Past) {
+	v.pinEdge(past)
+	v.history.learnPast(past, nil)
+	v.start(past)
 }
 
-func (v *verificationEvidence) startLimitEvidence() {
-	if v.config.PlainLimitRule != nil {
-		v.sinceWarmUp = v.config.PlainLimitRule.NewVerificationEvidence(v.deployment)
-		return
+func (v *verification) pinEdge(past *picture.Past) {
+	if d := v.Distribution; d != nil && v.learnsCutoff() {
+		d.pin(&v.history, shift.SurveyOf(&d.Source, past, true))
 	}
-	c := TestOrLimitConfig{Config: *v.config, FixedCutoff: v.cutoff}
+}
+
+func (v *verification) start(past *picture.Past) {
+	if v.judgesRoutes() {
+		config := v.routesConfig(v.deployment.OccurredAt)
+		config.Verifies = true
+		v.splits = routes.NewSplits(config, past, v.history.appendCutoff(nil))
+	}
+	c := TestOrLimitConfig{Config: *v.Config, FixedCutoff: v.history.cutoff}
 	c.Settings.MinBreachDuration, c.Settings.EvaluationMethod = 0, "threshold"
-	switch baseline, hasHistory := v.estimateBaselineAndFreeRows(); {
+	switch baseline, hasHistory := v.history.estimateBaselineAndFreeRows(); {
 	case c.Limit != nil:
 	case c.Rate != nil: // without a minimum of its own, it would wait until one event is within the limit
 		c.Limit, c.MinRequests = new(max(recoveredFactor*baseline.NullShare, c.Rate.LargeRegressionRate)), 1
@@ -70,24 +77,66 @@ func (v *verificationEvidence) startLimitEvidence() {
 		c.Limit = new(recoveredFactor * baseline.NullShare)
 	}
 	if rule, err := c.newPlainLimitRule(); err == nil {
-		v.sinceWarmUp = rule.NewEvidence(v.deployment)
+		v.sinceWarmUp = rule.NewTracker(v.deployment)
 	}
 	c.Settings.WarmUpDuration = 0
 	if rule, err := c.newPlainLimitRule(); err == nil && c.testsForHigherBadShare() {
-		v.sinceStart = rule.NewEvidence(v.deployment)
+		v.sinceStart = rule.NewTracker(v.deployment)
 	}
 }
 
-// evaluateWithoutLimit says healthy only once the target has served requests, which shows that it is live.
-func (v *verificationEvidence) evaluateWithoutLimit(at time.Time, got []rules.QueryResult) rules.Evaluation {
-	result := rules.Evaluation{
-		RuleName: v.config.Settings.Name, EvaluatedInstant: at, MaxPower: rules.PowerAuto, Verdict: rules.VerdictLowTraffic,
-		Reason: "There is no limit to check. " + v.missingReason,
+// Focus implements picture.Judge.
+func (v *verification) Focus() picture.Focus { return v.focusAt(v.history.cutoff) }
+
+// Judge implements picture.Judge.
+func (v *verification) Judge(step *picture.Step) rules.Evaluation {
+	return v.evaluate(step, v.eventsOf(&step.Version))
+}
+
+func (v *verification) evaluate(step *picture.Step, version events) rules.Evaluation {
+	if step.At.After(v.at) && step.At.Sub(v.deployment.OccurredAt) >= v.evaluationInterval() {
+		v.at = step.At
+		for _, s := range v.splits {
+			s.Read(step)
+		}
 	}
-	if v.isCutoffUnknown() {
+	result := v.evaluateSum(step.At, version)
+	for _, s := range v.splits {
+		verdict, reason := s.Verify(step.At)
+		if verdict == rules.VerdictBreached || verdict != rules.VerdictHealthy && result.Verdict == rules.VerdictHealthy {
+			result.Verdict, result.Reason = verdict, reason+" In all: "+result.Reason
+		}
+	}
+	return result
+}
+
+func (v *verification) evaluateSum(at time.Time, version events) rules.Evaluation {
+	if v.sinceWarmUp == nil {
+		return v.evaluateWithoutLimit(at, version)
+	}
+	o, err := version.observe(v.Config, v.history.cutoff)
+	result := v.sinceWarmUp.Add(at, o, err)
+	if v.sinceStart == nil {
 		return result
 	}
-	switch counts, err := v.reader.readCounts(v.config, got, v.cutoff); {
+	early := v.sinceStart.Add(at, o, err)
+	if early.Verdict == rules.VerdictHealthy && result.Verdict != rules.VerdictBreached {
+		return early
+	}
+	return result
+}
+
+// evaluateWithoutLimit says healthy only once the target has served requests, which shows that it is live.
+func (v *verification) evaluateWithoutLimit(at time.Time, version events) rules.Evaluation {
+	h := &v.history
+	result := rules.Evaluation{
+		RuleName: v.Settings.Name, EvaluatedInstant: at, MaxPower: rules.PowerAuto,
+		Verdict: rules.VerdictLowTraffic, Reason: "There is no limit to check. " + h.missingReason,
+	}
+	if h.isCutoffUnknown() {
+		return result
+	}
+	switch counts, err := h.reader.readCounts(v.Config, version, h.cutoff); {
 	case err != nil:
 		result.Verdict, result.Reason = rules.VerdictForError(err), rules.DescribeQueryError(err)
 	case counts.Total > 0:

@@ -6,9 +6,10 @@ package errorrate
 import (
 	"errors"
 
+	"github.com/bakewatch/bakewatch/internal/picture"
+	"github.com/bakewatch/bakewatch/internal/picture/read"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/compare"
-	"github.com/bakewatch/bakewatch/rules/counting"
 	"github.com/bakewatch/bakewatch/rules/eprocess"
 	"github.com/bakewatch/bakewatch/rules/internal/routes"
 	"github.com/bakewatch/bakewatch/rules/promql"
@@ -34,10 +35,10 @@ func NewRuleKind() rules.ComponentKind {
 
 // Check implements rules.ComponentOptions.
 func (o *Options) Check() error {
-	_, errErrors := o.parseErrors()
+	_, errErrors := o.parseFailures()
 	_, errRequests := promql.ParseRequiredSelectorOption("requests", o.RequestsSelector)
-	_, errCallers := parseOptional("caller_errors", o.CallerErrors)
-	return errors.Join(errErrors, errRequests, errCallers, threshold.CheckMaxRatio("max", o.MaxErrorRatio), threshold.CheckMinRequests(o.MinRequests))
+
+	return errors.Join(errErrors, errRequests, threshold.CheckMaxRatio("max", o.MaxErrorRatio), threshold.CheckMinRequests(o.MinRequests))
 }
 
 // Traits implements rules.RuleOptions.
@@ -47,42 +48,46 @@ func (o *Options) Traits() rules.EvaluationTraits {
 
 // BuildRule implements rules.RuleOptions.
 func (o *Options) BuildRule(setting rules.RuleSettings) (rules.Rule, error) {
-	bad, errBad := o.parseErrors()
+	failures, errBad := o.parseFailures()
 	all, errAll := promql.ParseRequiredSelectorOption("requests", o.RequestsSelector)
 	scope, errScope := promql.NewRuleScope(setting)
-	callers, errCallers := parseOptional("caller_errors", o.CallerErrors)
-	if err := errors.Join(errBad, errAll, errScope, errCallers); err != nil {
+
+	if err := errors.Join(errBad, errAll, errScope); err != nil {
 		return nil, err
 	}
-	counters := compare.CounterPair{Scope: scope, PrometheusName: setting.PrometheusName, Part: bad, Whole: all}
-	checked := counts{
-		EventCounters: counting.EventCounters{Scope: scope, BadSelector: bad, TotalSelector: all},
-		callers:       callers, versionLabel: setting.SeriesSelection.VersionLabel, recent: rules.Duration(setting.Patience()),
-	}
-	starts := counters.NewStartsSource(&setting)
-	starts.IsPartial = callers != nil
+	failures.Patience = setting.Patience()
+	source := read.NewSource(&setting, scope)
+	source.Requests, source.Failures = all, failures
 	return compare.NewTestOrLimitRule(compare.TestOrLimitConfig{
 		Config: compare.Config{
 			Settings: setting, CountedEventsNoun: "errors", TotalEventsNoun: "requests", SymptomVerb: "fail", Limit: compare.OptionalLimit(o.MaxErrorRatio),
-			Scope: scope, Selectors: counters.Selectors(), BuildQueries: scope.NewArmQueryBuilder(setting.PrometheusName, checked.buildExprs), ReadResults: checked.read,
+			Scope: scope, Selectors: []*promql.Selector{failures.Errors, all},
+			Source: &source, Observe: observe, Routes: &routes.Source{},
 			ReadLoadTestCounts: newLoadTestCountsFunc(setting.LoadTestSummary),
-			Routes: &routes.Source{Requests: all, SumFailed: func(scope promql.SeriesScope, arm promql.ComparisonArm, step rules.Duration) promql.Expr {
-				return scope.SeriesOfArm(bad, arm).SummedIncrease(step)
-			}},
-			NewInstanceLocator: counters.NewInstanceLocator, Starts: starts,
 		},
 		MinRequests: o.MinRequests, LimitKey: "max",
 	})
 }
 
-// parseErrors returns the selector of all errors that the service counts itself.
-func (o *Options) parseErrors() (*promql.Selector, error) {
+var errNoSeries = rules.NewQueryError(rules.QueryResultEmpty, "there is no series of requests")
+
+func observe(c *picture.Counts, _ float64) (o threshold.Observation, _ error) {
+	a := c.Answers
+	if !a.HasSeries {
+		return o, errNoSeries
+	}
+	o.BadEvents, o.TotalEvents = a.Failed+a.FailedAtCallers, a.All+a.FailedAtCallers
+	if a.FailedAtCallers > 0 {
+		o.Note = "That includes requests that failed in the callers' proxies."
+	}
+	return o, nil
+}
+
+func (o *Options) parseFailures() (*read.Failures, error) {
 	bad, errBad := promql.ParseRequiredSelectorOption("errors", o.ErrorsSelector)
 	grpc, errGRPC := parseOptional("grpc_errors", o.GRPCErrors)
-	if err := errors.Join(errBad, errGRPC); err != nil {
-		return nil, err
-	}
-	return bad.Or(grpc), nil
+	callers, errCallers := parseOptional("caller_errors", o.CallerErrors)
+	return &read.Failures{Errors: bad, GRPC: grpc, AtCallers: callers}, errors.Join(errBad, errGRPC, errCallers)
 }
 
 func parseOptional(key, text string) (selector *promql.Selector, err error) {

@@ -5,9 +5,9 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/bakewatch/bakewatch/internal/picture"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/compare"
-	"github.com/bakewatch/bakewatch/rules/internal/routes"
 	"github.com/bakewatch/bakewatch/rules/internal/shift"
 	"github.com/bakewatch/bakewatch/rules/quantity"
 	"github.com/bakewatch/bakewatch/rules/threshold"
@@ -20,15 +20,12 @@ func (o *Options) newDistribution(c compare.Config, limit float64) *compare.Dist
 		return nil
 	}
 	source := shift.Source{
-		Scope: c.Scope, Selector: c.Selectors[0], PrometheusName: s.PrometheusName, UnitsPerSecond: perSecond, Groupings: routes.Groupings(s),
+		Scope: c.Scope, Selector: c.Selectors[0], PrometheusName: s.PrometheusName, UnitsPerSecond: perSecond,
 		Quantile: o.Quantile, Factor: cmp.Or(s.RegressionMargin.Factor, rules.DefaultRegressionMargin.Factor),
 	}
-	return &compare.Distribution{Source: source, FixedCutoff: limit, Pin: func(c *compare.Config, edge float64, isNative bool) {
-		reader := edgeReader{edge: edge, queriedLimit: limit, unitsPerSecond: perSecond, isPlanCutoff: c.LearnedCutoff.BuildQueries == nil}
-		if isNative {
-			reader.queriedLimit, c.BuildQueries = edge, newQueryBuilder(c.Scope, source.Selector, s.PrometheusName, edge*perSecond)
-		}
-		c.ReadResults, c.SymptomVerb, c.LearnedCutoff.DescribeSymptom = reader.read, "take longer than "+formatTime(edge), nil
+	return &compare.Distribution{Source: source, FixedCutoff: limit, Pin: func(c *compare.Config, edge float64, _ bool) {
+		reader := edgeReader{edge: edge, limit: limit, isPlanCutoff: c.LearnedCutoff.Quantile == 0}
+		c.Observe, c.SymptomVerb, c.LearnedCutoff.DescribeSymptom = reader.read, "take longer than "+formatTime(edge), nil
 	}}
 }
 
@@ -36,22 +33,19 @@ func formatTime(seconds float64) string { return quantity.Format(seconds, quanti
 
 // edgeReader counts the requests above one edge, which the history has.
 type edgeReader struct {
-	edge, queriedLimit, unitsPerSecond float64
-	isPlanCutoff                       bool
+	edge, limit  float64
+	isPlanCutoff bool
 }
 
-func (r edgeReader) read(got []rules.QueryResult, _ float64) (threshold.Observation, error) {
-	if len(got[nativeSeriesCountResultIndex].Samples) > 0 && !isSameBucketEdge(r.edge, r.queriedLimit) {
-		return threshold.Observation{}, rules.NewQueryError(rules.QueryWrongMetric, "can't compare the slowest requests: the histogram is native now, and was classic")
-	}
-	o, err := parseSlowAndTotalRequests(got, r.edge, r.edge, r.unitsPerSecond)
+func (r edgeReader) read(c *picture.Counts, _ float64) (threshold.Observation, error) {
+	o, err := countSlow(c.Durations.Buckets, r.edge)
 	switch {
 	case errors.Is(err, errNoCommonBucket):
 		err = rules.NewQueryError(rules.QueryWrongMetric, "can't compare the slowest requests: the buckets have changed, and none ends at %s or above", formatTime(r.edge))
 	case o.Note != "":
 		o.IsLowerBound, o.Note = true, fmt.Sprintf("The buckets have changed, so Bakewatch can't compare at %s, and more requests may be that slow. %s", formatTime(r.edge), o.Note)
-	case r.isPlanCutoff && !isSameBucketEdge(r.edge, r.queriedLimit):
-		o.Note = fmt.Sprintf("%s is the first bucket edge above the limit of %s.", formatTime(r.edge), formatTime(r.queriedLimit))
+	case r.isPlanCutoff && !picture.IsSameEdge(r.edge, r.limit):
+		o.Note = fmt.Sprintf("%s is the first bucket edge above the limit of %s.", formatTime(r.edge), formatTime(r.limit))
 	}
 	return o, err
 }

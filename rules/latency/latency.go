@@ -2,7 +2,7 @@
 // requests may take longer than 500ms. So the rule counts requests in a classic or native
 // histogram, and needs no quantile. Package shift judges the middle and the mean.
 //
-// Start reading at Options, then read.go.
+// Start reading at Options, then observe.go.
 package latency
 
 import (
@@ -10,8 +10,9 @@ import (
 	"errors"
 	"fmt"
 	"strconv"
-	"time"
 
+	"github.com/bakewatch/bakewatch/internal/picture"
+	"github.com/bakewatch/bakewatch/internal/picture/read"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/compare"
 	"github.com/bakewatch/bakewatch/rules/internal/routes"
@@ -94,57 +95,41 @@ func (o *Options) BuildRule(setting rules.RuleSettings) (rules.Rule, error) {
 		limit, symptom = tested.derivedLimitSeconds, o.describeSymptom(tested.derivedLimitSeconds, "the load test")
 	}
 	perSecond := o.HistogramUnitsPerSecond()
+	source := read.NewSource(&setting, scope)
+	source.Histogram = &read.Histogram{
+		Selector: selector, UnitsPerSecond: perSecond, Quantiles: []float64{o.Quantile},
+		Slowdown: cmp.Or(setting.RegressionMargin.Factor, rules.DefaultRegressionMargin.Factor),
+	}
+	if limit > 0 {
+		source.Histogram.Limits = []float64{limit}
+	}
 	choice := compare.TestOrLimitConfig{
 		Config: compare.Config{
 			Settings: setting, CountedEventsNoun: "slow requests", TotalEventsNoun: "requests", SymptomVerb: symptom,
 			Scope: scope, Selectors: []*promql.Selector{selector},
-			BuildQueries: newQueryBuilder(scope, selector, setting.PrometheusName, limit*perSecond),
-			ReadResults: func(got []rules.QueryResult, mark float64) (threshold.Observation, error) {
-				return parseSlowAndTotalRequests(got, limit, cmp.Or(mark, limit), perSecond)
+			Source: &source,
+			Observe: func(c *picture.Counts, learned float64) (threshold.Observation, error) {
+				return countSlow(c.Durations.Buckets, cmp.Or(learned, limit))
 			},
-			NewInstanceLocator: func(mark float64) rules.AffectedInstanceLocatorFuncs {
-				return newAffectedInstanceLocator(scope, selector, setting.PrometheusName, cmp.Or(limit, mark), perSecond)
-			},
-			Routes:             &routes.Source{Requests: selector, UnitsPerSecond: perSecond, FixedCutoff: limit},
+			Routes:             &routes.Source{UnitsPerSecond: perSecond, FixedCutoff: limit},
 			ReadLoadTestCounts: tested.countRequestsAboveLimit,
 		},
 		MinRequests: o.MinRequests, LimitKey: "max", FixedCutoff: limit,
 	}
 	if !o.MaxLatencyAtQuantile.IsZero() {
 		choice.Limit = new(ratioAboveQuantile(o.Quantile))
-		choice.AdditionalLearnedCutoff = o.newLimitFinderForLastDay(scope, selector, setting.PrometheusName)
+		choice.AdditionalLearnedCutoff = o.newLimitFinderForLastDay()
 	} else if limit == 0 {
-		choice.LearnedCutoff = o.newLimitFinderForLastDay(scope, selector, setting.PrometheusName)
+		choice.LearnedCutoff = o.newLimitFinderForLastDay()
 	}
 	choice.Distribution = o.newDistribution(choice.Config, limit)
 	return compare.NewTestOrLimitRule(choice)
 }
 
-// newQueryBuilder returns the queries whose results parseSlowAndTotalRequests reads. The limit is in the histogram's unit.
-// It is 0 until the quantile of the last day is known, which only native histograms need in their queries.
-func newQueryBuilder(scope promql.SeriesScope, selector *promql.Selector, source string, limit float64) promql.ArmQueryBuilder {
-	return scope.NewArmQueryBuilder(source, func(arm promql.ComparisonArm, step rules.Duration) []promql.Expr {
-		h := scope.HistogramOfArm(selector, arm)
-		buckets := h.SummedBucketIncrease(step)
-		if !arm.SelectsAllVersions {
-			buckets = scope.WithNegativeResets(buckets, selector.WithMetricName(selector.MetricName()+"_count"), arm)
-		}
-		return []promql.Expr{
-			buckets,
-			{Template: h.SeriesPerBucketExpr()},
-			h.SkippedUnlessNative(h.SummedNativeIncreaseExpr(step)),
-			h.SkippedUnlessNative(h.SummedNativeWithinLimitIncreaseExpr(limit, step)), h.SkippedUnlessNative(h.NativeSeriesCountExpr()),
-		}
-	})
-}
-
 // newLimitFinderForLastDay uses the service's quantile of the last day as the limit.
-func (o *Options) newLimitFinderForLastDay(scope promql.SeriesScope, selector *promql.Selector, source string) compare.LearnedCutoff {
+func (o *Options) newLimitFinderForLastDay() compare.LearnedCutoff {
 	return compare.LearnedCutoff{
-		BuildQueries: func(arm promql.ComparisonArm) []rules.Query {
-			quantile := scope.HistogramOfArm(selector, arm).ClassicQuantileExpr(o.Quantile, rules.Duration(24*time.Hour))
-			return scope.BuildQueriesFromTemplates(source, arm.Deployment, o.ConvertToSecondsExpr(quantile))
-		},
+		Quantile:        o.Quantile,
 		DescribeSymptom: func(mark float64) string { return o.describeSymptom(mark, "the last day") },
 	}
 }

@@ -27,18 +27,22 @@ type evidence struct {
 
 // AddQueryResultsAndEvaluate ignores instants that are not after the last one.
 func (e *evidence) AddQueryResultsAndEvaluate(at time.Time, got []rules.QueryResult) rules.Evaluation {
+	return e.observe(at, func() (Observation, error) { return e.readObservation(got) })
+}
+
+func (e *evidence) observe(at time.Time, read func() (Observation, error)) rules.Evaluation {
 	if e.lastObservedAt.IsZero() || at.After(e.lastObservedAt) {
 		if at.Sub(e.lastObservedAt) > e.evaluationInterval() {
 			e.limitBrokenSince = time.Time{} // what happened in between is unknown
 		}
 		e.lastObservedAt, e.lastStatus = at, counting.InstantStatus{} // it stays so after a panic
-		e.lastStatus = e.addResults(at, got)
+		e.lastStatus = e.add(at, read)
 	}
 	return e.evaluateLastInstant()
 }
 
-func (e *evidence) addResults(at time.Time, got []rules.QueryResult) counting.InstantStatus {
-	observation, err := e.readObservation(got)
+func (e *evidence) add(at time.Time, read func() (Observation, error)) counting.InstantStatus {
+	observation, err := read()
 	if err == nil && e.MeasureKind == MeasureBadRatio { // also during the warm-up, whose last scrape may be ahead
 		e.largestTear = max(e.largestTear, observation.GoodEventsCountedEarly)
 		observation.BadEvents = e.badEventCarryOver.CapBadEventsAtTotal(observation.BadEvents-observation.GoodEventsCountedEarly, max(observation.TotalEvents, observation.BadEvents))

@@ -43,8 +43,7 @@ func (e *evidence) withLookBack(d rules.Deployment) rules.Evidence {
 	if !areVersionsToldApart { // the last metrics may be of the new version
 		end = end.Add(-rules.MaxDeployAnnouncementDelay)
 	}
-	length := lookBackBeforeDeployment + time.Duration(e.RuleSettings.Window+e.RuleSettings.MinBreachDuration)
-	from := end.Add(-min(length, maxLookBackInstants*step).Truncate(step))
+	from := end.Add(-min(e.lookBackLength(), maxLookBackInstants*step).Truncate(step))
 	return &evidenceWithLookBack{evidence: e, replacedDeployment: &before, baselineRequest: rules.BaselineRequest{Queries: queries, From: from, To: end, Step: step}}
 }
 
@@ -81,10 +80,7 @@ func (e *evidenceWithLookBack) LimitAlone() rules.Evidence {
 // LearnBaseline implements rules.EvidenceNeedingBaseline.
 func (e *evidenceWithLookBack) LearnBaseline(results [][]rules.QueryResult, bad []rules.TimeRange) {
 	e.past = &limitCheckBeforeDeployment{version: e.replacedDeployment.Version}
-	config := *e.Config
-	config.RuleSettings.WarmUpDuration, config.GracePeriodAfterDeployment, config.VersionHasOwnSeries = 0, 0, true
-	replayed := (&Rule{config}).newEvidence(*e.replacedDeployment, e.baselineRequest.From.Add(-e.baselineRequest.Step))
-	replayed.omitsReasons = true
+	replayed := e.newReplay(*e.replacedDeployment, e.baselineRequest.From.Add(-e.baselineRequest.Step))
 	row := make([]rules.QueryResult, 0, len(results))
 	for j := range e.baselineRequest.InstantCount() {
 		at := e.baselineRequest.From.Add(time.Duration(j) * e.baselineRequest.Step)
@@ -103,6 +99,19 @@ func (e *evidenceWithLookBack) LearnBaseline(results [][]rules.QueryResult, bad 
 	}
 	e.largestTear = max(e.largestTear, replayed.largestTear)
 	e.baselineRequest, e.replacedDeployment = rules.BaselineRequest{}, nil
+}
+
+func (c *Config) lookBackLength() time.Duration {
+	return lookBackBeforeDeployment + time.Duration(c.RuleSettings.Window+c.RuleSettings.MinBreachDuration)
+}
+
+// newReplay returns the evidence about a version that has long been live.
+func (c *Config) newReplay(d rules.Deployment, from time.Time) *evidence {
+	config := *c
+	config.RuleSettings.WarmUpDuration, config.GracePeriodAfterDeployment, config.VersionHasOwnSeries = 0, 0, true
+	replayed := (&Rule{config}).newEvidence(d, from)
+	replayed.omitsReasons = true
+	return replayed
 }
 
 // limitCheckBeforeDeployment is how the limit was kept before the deployment.

@@ -3,8 +3,6 @@ package instances
 import (
 	"slices"
 	"time"
-
-	"github.com/bakewatch/bakewatch/rules"
 )
 
 // backends is what a proxy's health checks have shown.
@@ -16,23 +14,33 @@ type backends struct {
 	outages                    []time.Time // when the last healthy one was lost
 }
 
-func countZeros(result rules.QueryResult) (n int) {
-	for _, s := range result.Samples {
-		if s.Value == 0 {
+func countZeros(gauges []float64) (n int) {
+	for _, value := range gauges {
+		if value == 0 {
 			n++
 		}
 	}
 	return n
 }
 
-func (b *backends) learn(before rules.QueryResult, wasBadVersionLive bool) {
+// sum leaves out values that aren't usable.
+func sum(gauges []float64) (total float64) {
+	for _, value := range gauges {
+		if value > 0 {
+			total += value
+		}
+	}
+	return total
+}
+
+func (b *backends) learn(before []float64, wasBadVersionLive bool) {
 	b.wasHealthy, b.unhealthyBefore = sum(before) > 0 || wasBadVersionLive, countZeros(before)
 }
 
-func (b *backends) add(at time.Time, step time.Duration, now rules.QueryResult) {
+func (b *backends) add(at time.Time, step time.Duration, now []float64) {
 	wasUp, isUp := b.healthy != nil && *b.healthy > 0, sum(now) > 0
 	b.healthy, b.unhealthy, b.wasHealthy = nil, countZeros(now), b.wasHealthy || isUp
-	if len(now.Samples) > 0 {
+	if len(now) > 0 {
 		b.healthy = new(sum(now))
 	}
 	if b.allDown += step; b.healthy == nil || isUp || !b.wasHealthy {

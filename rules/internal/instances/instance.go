@@ -3,19 +3,9 @@ package instances
 import (
 	"slices"
 	"time"
-)
 
-// reading is what Prometheus has of one instance at one instant.
-type reading struct {
-	host, pod               string
-	podState                podState
-	isDown                  bool
-	startedAt               float64 // in Unix seconds; 0: unknown
-	requests                float64
-	resets                  float64 // of one of its series, in the last minutes
-	hasRequests, followsGap bool
-	isVersion, isOtherOnes  bool // labels say so; neither: they don't tell
-}
+	"github.com/bakewatch/bakewatch/internal/picture"
+)
 
 // instance is one target. It keeps its address if a deployment replaces its process.
 type instance struct {
@@ -31,13 +21,8 @@ type instance struct {
 	wasDownBefore   bool // and ever since
 	countsRequests  bool
 
-	startedAt      float64
-	isSeveral      bool // start times went back and forth
-	counter        counter
-	resets         float64
-	comebacks      int         // after failed scrapes
+	isShared       bool        // by several processes
 	restarts       []time.Time // without the deployment's own
-	unexplained    []time.Time // falls of the counter
 	doubtfulFallAt time.Time   // the last one that neither a start time nor a failed scrape showed to be a restart
 }
 
@@ -53,71 +38,38 @@ const (
 const memory = 30 * time.Minute
 
 // add also notices when the instance gets the version: its labels say so or, if they cannot, its process was replaced.
-func (i *instance) add(at, previous time.Time, r reading, labelsTell bool) {
-	i.seenAt, i.countsRequests = at, i.countsRequests || r.hasRequests
-	if i.isReady = r.podState == podReady; r.isDown && i.downSince.IsZero() || r.podState == podInitializing {
+func (i *instance) add(at, previous time.Time, now *picture.Instance, labelsTell bool) {
+	i.seenAt, i.countsRequests = at, i.countsRequests || now.CountsRequests
+	i.isReady = now.PodState == picture.PodReady
+	if !now.IsDown {
+		i.downSince, i.hasBeenUp, i.wasDownBefore = time.Time{}, true, false
+	} else if i.downSince.IsZero() || now.PodState == picture.PodInitializing {
 		i.downSince = previous
 	}
-	hasFallen := false
-	if !r.isDown {
-		hasFallen = i.addProcess(at, r)
-		i.downSince, i.hasBeenUp, i.wasDownBefore = time.Time{}, true, false
-	}
-	switch {
-	case r.isOtherOnes:
+	i.addProcess(at, now.Process)
+	switch isVersion := now.Version == picture.ThisVersion; {
+	case now.Version == picture.OtherVersion:
 		i.role = roleOther
-	case i.role != roleVersion && (r.isVersion || !labelsTell && hasFallen):
-		i.beginVersion(previous, r)
-	case labelsTell && r.hasRequests && !r.isVersion:
+	case i.role != roleVersion && (isVersion || !labelsTell && now.Process.IsReplaced):
+		i.beginVersion(previous, now)
+	case labelsTell && now.CountsRequests && !isVersion:
 		i.role = roleUnknown
 	}
-	isOld := func(t time.Time) bool { return at.Sub(t) > memory }
-	i.restarts, i.unexplained = slices.DeleteFunc(i.restarts, isOld), slices.DeleteFunc(i.unexplained, isOld)
+}
+
+func (i *instance) addProcess(at time.Time, p picture.Process) {
+	i.isShared = p.IsShared
+	if p.HasFallenDoubtfully {
+		i.doubtfulFallAt = at
+	}
+	i.restarts = slices.DeleteFunc(append(i.restarts, p.Restarts...), func(t time.Time) bool { return p.HasManyStartTimes || at.Sub(t) > memory })
+	slices.SortFunc(i.restarts, time.Time.Compare)
 }
 
 // beginVersion forgets the earlier process, and the restart that replaced it.
-func (i *instance) beginVersion(since time.Time, r reading) {
-	i.role, i.since, i.hasBeenUp = roleVersion, since, !r.isDown
-	i.restarts, i.unexplained, i.comebacks, i.isSeveral, i.doubtfulFallAt = nil, nil, 0, false, time.Time{}
-	i.counter = counter{isKnown: r.hasRequests, value: r.requests}
-}
-
-// startJitter is by how many seconds the start time of one process can vary.
-const startJitter = 1.5
-
-// addProcess reports whether another process answered than the last time.
-func (i *instance) addProcess(at time.Time, r reading) bool {
-	isBack, fall := !i.downSince.IsZero() && i.hasBeenUp, noFall
-	if isBack {
-		i.comebacks++
-	}
-	if r.hasRequests {
-		fall = i.counter.add(r.requests, r.resets > 0 || r.followsGap || isBack)
-	}
-	isRestart := (fall == beganAgain || fall != noFall && isBack) && len(i.unexplained) < 2
-	if r.startedAt > 0 && i.startedAt > 0 {
-		if r.startedAt < i.startedAt-startJitter {
-			i.isSeveral, i.restarts = true, nil
-		}
-		isRestart = r.startedAt > i.startedAt+startJitter && !i.isSeveral
-	}
-	i.startedAt = max(i.startedAt, r.startedAt)
-	hasSeriesFallen := fall != noFall || r.resets > i.resets && i.hasBeenUp && !r.followsGap
-	if i.resets = r.resets; hasSeriesFallen && !isBack && (!isRestart || i.startedAt == 0) {
-		i.doubtfulFallAt = at
-	}
-	switch {
-	case isRestart:
-		i.restarts = append(i.restarts, at)
-	case fall != noFall:
-		i.unexplained = append(i.unexplained, at)
-	}
-	// A process that lives for seconds has no time to climb, but scrapes fail while it is away.
-	if i.startedAt == 0 && i.comebacks >= 2 && !i.counter.keepsGrowing() {
-		i.restarts, i.unexplained = append(i.restarts, i.unexplained...), nil
-		slices.SortFunc(i.restarts, time.Time.Compare)
-	}
-	return isRestart || fall != noFall
+func (i *instance) beginVersion(since time.Time, now *picture.Instance) {
+	i.role, i.since, i.hasBeenUp = roleVersion, since, !now.IsDown
+	i.restarts, i.doubtfulFallAt = nil, time.Time{}
 }
 
 // forgiveStart forgets crashes at the start once they have stopped, as when a dependency wasn't up yet.
@@ -139,8 +91,4 @@ func (i *instance) timeDown(at time.Time) time.Duration {
 		return 0
 	}
 	return at.Sub(i.downSince)
-}
-
-func (i *instance) hasSeveralProcesses() bool {
-	return len(i.unexplained) >= 6 || len(i.unexplained) >= 3 && (i.startedAt > 0 || i.counter.keepsGrowing())
 }

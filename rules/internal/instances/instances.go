@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/bakewatch/bakewatch/internal/picture/read"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/promql"
 )
@@ -34,10 +35,8 @@ func NewRuleKind() rules.ComponentKind {
 // selectors are the parsed options. Each may be nil.
 type selectors struct {
 	targets, requests, healthy, unavailable *promql.Selector
-	proxies                                 []proxyCounters
+	proxies                                 []read.ProxyCounters
 }
-
-type proxyCounters struct{ requests, errors *promql.Selector }
 
 // Check implements rules.ComponentOptions.
 func (o *Options) Check() error {
@@ -66,7 +65,7 @@ func (o *Options) parse() (selectors, error) {
 		return s, &rules.ConfigKeyError{Key: "proxy_requests", Hint: fmt.Sprintf("give both the same number, at most %d", maxProxies), Err: fmt.Errorf("has %d counters, and proxy_errors has %d", n, len(o.ProxyErrors))}
 	}
 	for i, requests := range o.ProxyRequests {
-		s.proxies = append(s.proxies, proxyCounters{parse("proxy_requests", requests, true), parse("proxy_errors", o.ProxyErrors[i], true)})
+		s.proxies = append(s.proxies, read.ProxyCounters{Requests: parse("proxy_requests", requests, true), Errors: parse("proxy_errors", o.ProxyErrors[i], true)})
 	}
 	return s, errors.Join(wrong...)
 }
@@ -78,56 +77,39 @@ func (o *Options) Traits() rules.EvaluationTraits { return rules.EvaluationTrait
 
 // BuildRule implements rules.RuleOptions.
 func (o *Options) BuildRule(settings rules.RuleSettings) (rules.Rule, error) {
-	if !o.readsProxy() {
-		settings.SeriesSelection.RouteLabels = nil // a process that only answers probes restarts like any other
-	}
 	parsed, err := o.parse()
 	scope, errScope := promql.NewSeriesScope(settings.SeriesSelection)
 	if err := errors.Join(err, errScope); err != nil {
 		return nil, err
 	}
-	c := config{parsed, settings, scope, time.Duration(settings.EvaluationInterval), settings.Patience()}
-	if o.readsProxy() {
-		return &proxyRule{c}, nil
+	source := read.NewSource(&settings, scope)
+	source.Requests, source.Unavailable = parsed.requests, parsed.unavailable
+	source.Targets, source.Healthy, source.Proxies = parsed.targets, parsed.healthy, parsed.proxies
+	source.FollowsInstances, source.MaxSampleAge = true, time.Duration(settings.MaxSampleAge())
+	return &rule{source, newConfig(settings), o.readsProxy()}, nil
+}
+
+type rule struct {
+	read.Source
+	config     config
+	readsProxy bool
+}
+
+// NewEvidence implements rules.Rule.
+func (r *rule) NewEvidence(d rules.Deployment) rules.Evidence {
+	if r.readsProxy {
+		return read.NewEvidence(r.Source, d, &proxyEvidence{config: &r.config, deployedAt: d.OccurredAt, rollout: rules.RolloutOf(d), countsAnswers: r.Unavailable != nil})
 	}
-	return &targetRule{c}, nil
+	return read.NewEvidence(r.Source, d, r.config.newTargetEvidence(d))
 }
 
 type config struct {
-	selectors
 	settings           rules.RuleSettings
-	scope              promql.SeriesScope
 	interval, patience time.Duration
 }
 
-func (c *config) allVersions(s *promql.Selector) promql.Series {
-	all, _ := c.scope.SeriesOfAllVersions(s)
-	return all
-}
-
-// nothing stands for the query of an option that isn't set, so that every result keeps its place.
-const nothing = "vector(0) > 0"
-
-// exprOf returns a query about the series of all versions.
-func (c *config) exprOf(s *promql.Selector, build func(promql.Series) string) string {
-	if s == nil {
-		return nothing
-	}
-	return build(c.allVersions(s))
-}
-
-func (c *config) queries(d rules.Deployment, templates ...string) []rules.Query {
-	return c.scope.BuildQueriesFromTemplates(c.settings.PrometheusName, d, templates...)
-}
-
-// sum is 0 for a result without usable samples.
-func sum(result rules.QueryResult) (total float64) {
-	for _, s := range result.Samples {
-		if s.Value > 0 {
-			total += s.Value
-		}
-	}
-	return total
+func newConfig(settings rules.RuleSettings) config {
+	return config{settings, time.Duration(settings.EvaluationInterval), settings.Patience()}
 }
 
 func formatDuration(d time.Duration) string { return rules.Duration(d.Round(time.Second)).String() }

@@ -4,64 +4,22 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/bakewatch/bakewatch/internal/picture"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/counting"
-	"github.com/bakewatch/bakewatch/rules/promql"
 	"github.com/bakewatch/bakewatch/rules/quantity"
 )
-
-// proxyRule knows the instances only as a proxy's backends.
-type proxyRule struct{ config }
-
-// The results of its queries.
-const (
-	healthyResult = iota
-	answersResult
-	unavailableResult
-)
-
-// Queries implements rules.Rule.
-func (r *proxyRule) Queries(d rules.Deployment) []rules.Query {
-	return r.queriesOver(d, r.settings.EvaluationInterval)
-}
-
-// byBackend merges what the replicas of a proxy see. A gauge is either one for each backend, or their number.
-func (r *proxyRule) byBackend(s promql.Series) string {
-	return s.ScrapedWithin(r.settings.MaxSampleAge()).AggregatedExpr("max", "server", "upstream", "url")
-}
-
-func (r *proxyRule) queriesOver(d rules.Deployment, span rules.Duration) []rules.Query {
-	exprs := []promql.Expr{{Template: r.exprOf(r.healthy, r.byBackend)}, {Template: nothing}, {Template: nothing}}
-	if r.unavailable != nil {
-		exprs[answersResult] = r.scope.SeriesOfDeployment(r.requests, d).SummedIncrease(span)
-		exprs[unavailableResult] = r.scope.SeriesOfDeployment(r.unavailable, d).SummedIncrease(span)
-	}
-	return r.scope.BuildQueries(r.settings.PrometheusName, d, exprs...)
-}
-
-// NewEvidence implements rules.Rule.
-func (r *proxyRule) NewEvidence(d rules.Deployment) rules.Evidence {
-	e := &proxyEvidence{proxyRule: r, deployedAt: d.OccurredAt, rollout: rules.RolloutOf(d)}
-	e.readBefore(d, r.queriesOver(d, rules.Duration(5*time.Minute)), func(_ time.Time, got []rules.QueryResult) {
-		e.backends.learn(got[healthyResult], e.wasBadVersionLive)
-		e.wasUnavailable = !e.wasBadVersionLive && sum(got[unavailableResult]) >= max(minRequests, unavailableShare/2*sum(got[answersResult]))
-	})
-	if r.healthy != nil {
-		e.readStarts(&r.config, d, r.allVersions(r.healthy).SumExpr())
-		losses := "max(" + r.allVersions(r.healthy).OverTimeExpr("resets", rules.Duration(pastStep)) + ")"
-		e.readPeriod(d, r.queries(d, losses), 24*time.Hour, pastStep, e.learnRestarts)
-	}
-	return e
-}
 
 // unavailableShare of the requests is more than instances drop when they are replaced.
 const unavailableShare = 0.15
 
+// proxyEvidence knows the instances only as a proxy's backends.
 type proxyEvidence struct {
-	*proxyRule
+	*config
 	past
 	deployedAt           time.Time
 	rollout              rules.Rollout
+	countsAnswers        bool
 	hasData, wasBreached bool
 	wasUnavailable       bool
 
@@ -83,19 +41,43 @@ func (e *proxyEvidence) Onset() (time.Time, bool) {
 	return e.at.Add(-lasted), lasted > 0
 }
 
-// AddQueryResultsAndEvaluate implements rules.Evidence.
-func (e *proxyEvidence) AddQueryResultsAndEvaluate(at time.Time, got []rules.QueryResult) rules.Evaluation {
-	if at.After(e.at) {
-		e.add(at, got)
+// Learn implements picture.Judge.
+func (e *proxyEvidence) Learn(from *picture.Past) {
+	e.learn(from)
+	var backends []float64
+	var answers picture.Answers
+	for _, step := range from.UpToBefore(5 * time.Minute) {
+		backends = step.Proxy.Backends
+		answers.Add(step.Version.Answers)
+	}
+	e.backends.learn(backends, e.wasBadVersionLive)
+	e.wasUnavailable = !e.wasBadVersionLive && answers.Unavailable >= max(minRequests, unavailableShare/2*answers.All)
+}
+
+// Judge implements picture.Judge.
+func (e *proxyEvidence) Judge(step *picture.Step) rules.Evaluation {
+	if step.Fleet.Err != nil {
+		return picture.Unknown(step.Fleet.Err)
+	}
+	if step.At.After(e.at) {
+		e.add(step.At, step.Proxy.Backends, step.Version.Answers)
 	}
 	return e.evaluate()
 }
 
-func (e *proxyEvidence) add(at time.Time, got []rules.QueryResult) {
+// Focus implements picture.Judge.
+func (e *proxyEvidence) Focus() picture.Focus {
+	if e.failing > 0 {
+		return picture.Focus{Measure: picture.Unavailable}
+	}
+	return picture.Focus{}
+}
+
+func (e *proxyEvidence) add(at time.Time, backends []float64, now picture.Answers) {
 	step := min(e.interval, at.Sub(e.deployedAt))
-	e.at, e.hasData = at, len(got[healthyResult].Samples)+len(got[answersResult].Samples) > 0
-	e.backends.add(at, step, got[healthyResult])
-	e.recent.Add(at, rules.Duration(e.patience/2), sum(got[answersResult]), sum(got[unavailableResult]))
+	e.at, e.hasData = at, len(backends) > 0 || e.countsAnswers && now.HasSeries
+	e.backends.add(at, step, backends)
+	e.recent.Add(at, rules.Duration(e.patience/2), now.All, now.Unavailable)
 	answers, unavailable, _ := e.sumRecent()
 	least := unavailableShare * answers
 	if e.failing > 0 {
@@ -134,11 +116,11 @@ func (e *proxyEvidence) judgeAnswers(result *rules.Evaluation) {
 	if unavailable < minRequests || e.failing == 0 {
 		return
 	}
-	result.Verdict, result.ShownQueryNumber = rules.VerdictBreached, 1+unavailableResult
+	result.Verdict = rules.VerdictBreached
 	result.Reason = fmt.Sprintf("The proxy reaches no backend for %s of requests (%s of %s). This has lasted %s.",
 		quantity.Format(unavailable/answers, quantity.UnitRatio), quantity.FormatNumber(unavailable), quantity.FormatNumber(answers), formatDuration(e.failing))
 	switch {
-	case e.failing < e.timeToStart(&e.config) || !goesOn && !e.wasBreached:
+	case e.failing < e.timeToStart(e.config) || !goesOn && !e.wasBreached:
 		result.Verdict, result.Sign = rules.VerdictInconclusive, rules.SignDoubt
 	case e.wasUnavailable:
 		result.Attribution = rules.BreachAttribution{Cause: rules.CauseAffectsAllVersions}
@@ -149,7 +131,7 @@ func (e *proxyEvidence) judgeAnswers(result *rules.Evaluation) {
 }
 
 func (e *proxyEvidence) judgeBackends(result *rules.Evaluation) {
-	b, timeToStart := &e.backends, e.timeToStart(&e.config)
+	b, timeToStart := &e.backends, e.timeToStart(e.config)
 	switch n := len(b.outages); {
 	case n >= restartsOfCrashLoop && b.outages[n-1].Sub(e.deployedAt) >= timeToStart && e.areUnusual(n, e.at.Sub(b.outages[0])):
 		result.Verdict, result.Sign = rules.VerdictBreached, rules.SignCrashLoop

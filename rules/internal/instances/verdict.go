@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/bakewatch/bakewatch/internal/picture"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/quantity"
 )
@@ -48,7 +49,7 @@ func (e *targetEvidence) split() (version, others group) {
 }
 
 func (e *targetEvidence) evaluate() rules.Evaluation {
-	result := rules.Evaluation{Verdict: rules.VerdictHealthy, MaxPower: rules.PowerAuto, ShownQueryNumber: 1 + upResult, Harm: e.witness.describeHarm()}
+	result := rules.Evaluation{Verdict: rules.VerdictHealthy, MaxPower: rules.PowerAuto, Harm: e.witness.describeHarm()}
 	version, others := e.split()
 	if e.onset = (time.Time{}); len(version) == 0 {
 		result.Verdict, result.Reason = rules.VerdictNoData, "Prometheus knows no instance of this version."
@@ -75,7 +76,7 @@ func (e *targetEvidence) judgeCounters(result *rules.Evaluation, version group) 
 	for _, i := range version {
 		switch {
 		case e.at.Sub(i.doubtfulFallAt) > time.Duration(e.settings.Window)+e.interval:
-		case i.hasSeveralProcesses():
+		case i.isShared:
 			result.Sign = rules.SignSeveralProcesses
 			return
 		default:
@@ -95,7 +96,7 @@ func (e *targetEvidence) judgeRestarts(result *rules.Evaluation, version group) 
 			n, last = n+1, e.at
 		}
 		deaths, most, first = deaths+n, max(most, n), slices.MinFunc([]time.Time{first, i.restarts[0]}, time.Time.Compare)
-		goesOn = goesOn || last.Sub(i.since) >= e.timeToStart(&e.config) && e.at.Sub(last) < crashLoopEnd
+		goesOn = goesOn || last.Sub(i.since) >= e.timeToStart(e.config) && e.at.Sub(last) < crashLoopEnd
 	}
 	if restarts == 0 {
 		return nil
@@ -125,7 +126,7 @@ func (e *targetEvidence) judgeRestarts(result *rules.Evaluation, version group) 
 // judgeDown returns the instances that breach the rule, or that make it a witness.
 func (e *targetEvidence) judgeDown(result *rules.Evaluation, version group) group {
 	isServing := e.witness.seesUnscrapedWork() || slices.ContainsFunc(version, func(i *instance) bool { return i.isReady })
-	timeToStart := e.timeToStart(&e.config)
+	timeToStart := e.timeToStart(e.config)
 	down := e.findDown(version, e.patience, timeToStart)
 	if down == nil {
 		if early := e.findDown(version, 2*e.interval, e.patience/2); early != nil && result.Verdict != rules.VerdictBreached {
@@ -158,7 +159,7 @@ func (e *targetEvidence) findDown(version group, afterRunning, atStart time.Dura
 	down := version.where(func(i *instance) bool {
 		// The version has shown that it starts, so one that the autoscaler adds more likely waits for its host.
 		if isServed && !i.hasBeenUp && e.rollout.HasEndedBy(i.since.Add(-e.patience)) {
-			return i.timeDown(e.at) >= max(atStart, maxLearnedStart)
+			return i.timeDown(e.at) >= max(atStart, picture.MaxDowntime)
 		}
 		if i.isStarting() {
 			return i.timeDown(e.at) >= atStart

@@ -1,13 +1,11 @@
 package resources
 
 import (
-	"cmp"
 	"maps"
 	"slices"
 	"time"
 
-	"github.com/bakewatch/bakewatch/rules"
-	"github.com/bakewatch/bakewatch/rules/promql"
+	"github.com/bakewatch/bakewatch/internal/picture"
 )
 
 const (
@@ -17,78 +15,45 @@ const (
 	maxGap = 5 * time.Minute
 )
 
-type instanceID struct{ name, version string }
-
-func compareIDs(a, b instanceID) int {
-	return cmp.Or(cmp.Compare(a.name, b.name), cmp.Compare(a.version, b.version))
-}
-
 // instance is one process, as it was last seen.
 type instance struct {
 	bornAt, seenAt         time.Time // bornAt is zero if it was there from the first instant
 	cores, bytes, requests float64   // 0: unknown
 	isSelected             bool      // by the labels of the deployment
-	hasJustRestarted       bool
-	lows                   []low
+
+	lows []low
 }
 
 // fleet follows the instances of all versions, in the past or the present.
 type fleet struct {
-	byID map[instanceID]*instance
-	at   time.Time
+	byName map[string]*instance
+	at     time.Time
 }
 
-// isUsable is false for NaN too.
-func isUsable(value float64) bool { return value >= 0 && value < 1e15 }
-
-// valuesByID also adds up the versions of an instance, for metrics of a process that don't name theirs.
-func valuesByID(result rules.QueryResult, versionLabel string, addsUp bool) map[instanceID]float64 {
-	values := make(map[instanceID]float64, len(result.Samples))
-	for _, s := range result.Samples {
-		if id := (instanceID{promql.InstanceNameOfSample(s), s.Labels[versionLabel]}); isUsable(s.Value) {
-			if values[id] += s.Value; addsUp && id.version != "" {
-				values[instanceID{name: id.name}] += s.Value
+// add returns the instances that count users' requests at this step. Others may be sidecars.
+func (f *fleet) add(step *picture.Step) (seen []*instance) {
+	if f.byName == nil {
+		f.byName = map[string]*instance{}
+	}
+	measured := slices.DeleteFunc(slices.Clone(step.Fleet.Instances), func(i picture.Instance) bool { return i.Usage.Cores+i.Usage.Bytes == 0 })
+	for _, now := range measured[:min(len(measured), maxInstances)] {
+		i := f.byName[now.Name]
+		if i == nil || now.Process.IsReplaced {
+			i = &instance{}
+			f.byName[now.Name] = i
+			if !f.at.IsZero() {
+				i.bornAt = step.At
 			}
 		}
-	}
-	return values
-}
-
-// add returns the instances that count requests at this instant, in a fixed order. Others may be sidecars.
-func (f *fleet) add(at time.Time, got []rules.QueryResult, versionLabel string) (seen []*instance) {
-	var values [ownResult + 1]map[instanceID]float64
-	for i := range values {
-		values[i] = valuesByID(got[i], versionLabel, i > memoryResult)
-	}
-	ids := slices.AppendSeq(slices.Collect(maps.Keys(values[cpuResult])), maps.Keys(values[memoryResult]))
-	slices.SortFunc(ids, compareIDs)
-	ids = slices.Compact(ids)
-	for _, id := range ids[:min(len(ids), maxInstances)] {
-		i := f.find(id, at, values[restartsResult][id] > 0)
-		requests, serves := values[requestsResult][id]
-		i.cores, i.bytes, i.requests, i.isSelected = values[cpuResult][id], values[memoryResult][id], requests, values[ownResult][id] > 0
-		if serves {
+		i.seenAt, i.isSelected = step.At, now.IsSelected
+		i.cores, i.bytes, i.requests = now.Usage.Cores, now.Usage.Bytes, now.Usage.RequestsPerSecond
+		if now.CountsUsers {
 			seen = append(seen, i)
 		}
 	}
-	f.at = at
-	maps.DeleteFunc(f.byID, func(_ instanceID, i *instance) bool { return at.Sub(i.seenAt) > maxGap })
+	f.at = step.At
+	maps.DeleteFunc(f.byName, func(_ string, i *instance) bool { return step.At.Sub(i.seenAt) > maxGap })
 	return seen
-}
-
-func (f *fleet) find(id instanceID, at time.Time, hasRestarted bool) *instance {
-	if f.byID == nil {
-		f.byID = map[instanceID]*instance{}
-	}
-	i := f.byID[id]
-	if i == nil || hasRestarted && !i.hasJustRestarted {
-		if i = new(instance); !f.at.IsZero() {
-			i.bornAt = at
-		}
-		f.byID[id] = i
-	}
-	i.seenAt, i.hasJustRestarted = at, hasRestarted
-	return i
 }
 
 // usage sums up readings of instances.

@@ -1,13 +1,15 @@
 // Package resources is the rule kind resources: a version's memory must not keep growing, or be many times that of earlier
 // instances. More CPU a request is a breach if the plan lists the rule, and otherwise a remark.
 //
-// Start reading at verdict.go. past.go learns what is usual, and metrics.go which metrics the service has.
+// Start reading at verdict.go. past.go learns what is usual.
 package resources
 
 import (
 	"errors"
 	"time"
 
+	"github.com/bakewatch/bakewatch/internal/picture"
+	"github.com/bakewatch/bakewatch/internal/picture/read"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/promql"
 )
@@ -27,28 +29,22 @@ func NewRuleKind() rules.ComponentKind {
 
 // Check implements rules.ComponentOptions.
 func (o *Options) Check() error {
-	_, err := o.parse()
+	_, _, err := o.parse()
 	return err
 }
 
-func (o *Options) parse() (*rule, error) {
-	requests, err := promql.ParseRequiredSelectorOption("requests", o.Requests)
-	if err != nil {
-		return nil, err
-	}
-	r := &rule{requests: requests}
-	for i, own := range []string{o.CPU, o.Memory} {
-		switch {
-		case own != "":
-			selector, wrong := promql.ParseRequiredSelectorOption(known[i].key, own)
-			r.candidates[i], r.isNamed[i], err = []*promql.Selector{selector}, true, errors.Join(err, wrong)
-		case !o.ContainersOnly:
-			for _, name := range known[i].ofProcess {
-				r.candidates[i] = append(r.candidates[i], requests.WithMetricName(name))
-			}
+func (o *Options) parse() (requests *promql.Selector, usage *read.Usage, err error) {
+	requests, err = promql.ParseRequiredSelectorOption("requests", o.Requests)
+	parseOptional := func(key, text string) *promql.Selector {
+		if text == "" {
+			return nil
 		}
+		selector, wrong := promql.ParseRequiredSelectorOption(key, text)
+		err = errors.Join(err, wrong)
+		return selector
 	}
-	return r, err
+	usage = &read.Usage{CPU: parseOptional("cpu", o.CPU), Memory: parseOptional("memory", o.Memory), ContainersOnly: o.ContainersOnly}
+	return requests, usage, err
 }
 
 // Traits implements rules.RuleOptions.
@@ -56,52 +52,56 @@ func (o *Options) Traits() rules.EvaluationTraits { return rules.EvaluationTrait
 
 // BuildRule implements rules.RuleOptions.
 func (o *Options) BuildRule(settings rules.RuleSettings) (rules.Rule, error) {
-	r, err := o.parse()
+	requests, usage, err := o.parse()
 	scope, errScope := promql.NewSeriesScope(settings.SeriesSelection)
 	if err := errors.Join(err, errScope); err != nil {
 		return nil, err
 	}
-	interval := time.Duration(settings.EvaluationInterval)
-	r.settings, r.scope, r.by = settings, scope, []string{"instance"}
-	r.step = max(interval, min(time.Minute, time.Duration(settings.BakeDuration)/30).Truncate(interval))
-	r.span = max(4*interval, min(10*interval, 150*time.Second))
-	if _, r.versionLabel = scope.SeriesOfAllVersions(r.requests); r.versionLabel != "" {
-		r.by = append(r.by, r.versionLabel)
-	}
-	r.survey = r.surveyExprs()
+	r := newRule(settings)
+	usage.Span, usage.Step = r.span, r.step
+	r.source = read.NewSource(&settings, scope)
+	r.source.Requests, r.source.Usage = requests, usage
 	return r, nil
 }
 
 type rule struct {
-	settings     rules.RuleSettings
-	scope        promql.SeriesScope
-	requests     *promql.Selector
-	candidates   [2][]*promql.Selector // for CPU and memory; the first that exists is read
-	isNamed      [2]bool               // by the plan
-	survey       []string
-	versionLabel string
-	by           []string      // the labels of an instance
-	step         time.Duration // the resolution of the past: a minute, or less for a short bake
-	span         time.Duration // of rates
+	settings rules.RuleSettings
+	source   read.Source
+	step     time.Duration // the resolution of the past: a minute, or less for a short bake
+	span     time.Duration // of rates
 }
 
-// Queries implements rules.Rule. There are none until the past has shown which metrics exist.
-func (r *rule) Queries(rules.Deployment) []rules.Query { return nil }
+func newRule(settings rules.RuleSettings) *rule {
+	interval := time.Duration(settings.EvaluationInterval)
+	return &rule{
+		settings: settings,
+		step:     max(interval, min(time.Minute, time.Duration(settings.BakeDuration)/30).Truncate(interval)),
+		span:     max(4*interval, min(10*interval, 150*time.Second)),
+	}
+}
+
+// Queries implements rules.Rule.
+func (r *rule) Queries(d rules.Deployment) []rules.Query { return r.source.Queries(d) }
 
 // NewEvidence implements rules.Rule.
 func (r *rule) NewEvidence(d rules.Deployment) rules.Evidence {
-	e := &evidence{rule: r, deployedAt: d.OccurredAt, missing: "No metrics of CPU or memory were found from before the deployment."}
-	e.labelsTell = r.scope.SelectsNewVersionOnly(r.requests) && !d.ShouldWatchAgain && d.Version != d.PreviousVersion
-	e.readSurvey(d)
-	return e
+	return read.NewEvidence(r.source, d, &evidence{rule: r, deployedAt: d.OccurredAt})
 }
 
 // NewVerificationEvidence implements rules.RuleWithOwnRollbackVerification.
-func (r *rule) NewVerificationEvidence(rules.Deployment) rules.Evidence { return skipped{} }
+func (r *rule) NewVerificationEvidence(d rules.Deployment) rules.Evidence {
+	source := r.source
+	source.Usage = nil
+	return read.NewEvidence(source, d, skipped{})
+}
 
 // skipped is for the target of a rollback, which is the old version itself.
 type skipped struct{}
 
-func (skipped) AddQueryResultsAndEvaluate(time.Time, []rules.QueryResult) rules.Evaluation {
+func (skipped) Learn(*picture.Past) {}
+
+func (skipped) Focus() picture.Focus { return picture.Focus{} }
+
+func (skipped) Judge(*picture.Step) rules.Evaluation {
 	return rules.Evaluation{Verdict: rules.VerdictLowTraffic, Sign: rules.SignNotJudged, Reason: "CPU and memory aren't compared after a rollback."}
 }

@@ -7,8 +7,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/bakewatch/bakewatch/internal/picture"
 	"github.com/bakewatch/bakewatch/rules"
-	"github.com/bakewatch/bakewatch/rules/internal/lessons"
 	"github.com/bakewatch/bakewatch/rules/quantity"
 )
 
@@ -21,11 +21,11 @@ const (
 
 type evidence struct {
 	*rule
-	lessons.Queue
+
 	deployedAt time.Time
 	labelsTell bool
-	further    []rules.Query
-	missing    string // why nothing can be compared
+	pastErr    error
+	badAt      time.Time // the last step of a bad version, which stays in rates for their span
 
 	recent      usage   // before the deployment
 	byAge       []usage // by steps since an earlier start
@@ -46,18 +46,18 @@ type finding struct {
 
 func (f finding) isBreach() bool { return f.share > 1 && !f.isRemark }
 
-// FurtherQueries returns the queries for the metrics that exist.
-func (e *evidence) FurtherQueries() []rules.Query { return e.further }
+// Focus implements picture.Judge.
+func (*evidence) Focus() picture.Focus { return picture.Focus{} }
 
-// AddQueryResultsAndEvaluate implements rules.Evidence.
-func (e *evidence) AddQueryResultsAndEvaluate(at time.Time, got []rules.QueryResult) rules.Evaluation {
-	if err := cmp.Or(lessons.FirstError(got), e.Err); err != nil {
+// Judge implements picture.Judge.
+func (e *evidence) Judge(step *picture.Step) rules.Evaluation {
+	if err := cmp.Or(step.Fleet.Err, step.Fleet.UsageErr, e.pastErr); err != nil {
 		return e.unjudged(rules.VerdictNoData, rules.DescribeQueryError(err))
 	}
-	if len(got) == 0 {
-		return e.unjudged(rules.VerdictNoData, e.missing)
+	if !e.HasPast() {
+		return e.unjudged(rules.VerdictNoData, "No metrics of CPU or memory were found from before the deployment.")
 	}
-	own, control := e.split(e.fleet.add(at, got, e.versionLabel))
+	own, control := e.split(e.fleet.add(step))
 	worst, other := e.judgeCPU(own, control), e.judgeMemory(own, control)
 	if other.isBreach() && (!worst.isBreach() || other.share > worst.share) {
 		worst, other = other, worst
@@ -67,7 +67,7 @@ func (e *evidence) AddQueryResultsAndEvaluate(at time.Time, got []rules.QueryRes
 		return e.unjudged(rules.VerdictLowTraffic, fmt.Sprintf("CPU and memory are compared once an instance has served for %s.", rules.Duration(e.warmUp())))
 	}
 	result := rules.Evaluation{
-		Verdict: e.decide(at, worst.isBreach()), BakeEndVerdictIfInconclusive: rules.VerdictHealthy, MaxPower: rules.PowerAuto,
+		Verdict: e.decide(step.At, worst.isBreach()), BakeEndVerdictIfInconclusive: rules.VerdictHealthy, MaxPower: rules.PowerAuto,
 		Reason: strings.TrimSpace(worst.text + " " + other.text), MeasuredValue: &share, Limit: new(1.0), Unit: string(quantity.UnitRatio),
 	}
 	switch result.Verdict {

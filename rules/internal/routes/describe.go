@@ -8,6 +8,7 @@ import (
 	"strings"
 	"unicode"
 
+	"github.com/bakewatch/bakewatch/internal/picture"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/eprocess"
 	"github.com/bakewatch/bakewatch/rules/quantity"
@@ -49,7 +50,7 @@ func (s *Split) noun() string {
 }
 
 func (s *Split) describeFailure(err error) string {
-	if errors.Is(err, errTooMany) {
+	if errors.Is(err, picture.ErrTooManyParts) {
 		return fmt.Sprintf("There are more than %s %s, so only their sum is judged. Keep IDs out of the label.", quantity.FormatNumber(maxRead), s.noun())
 	}
 	return "The " + s.noun() + " can't be read, so only their sum is judged. " + rules.DescribeQueryError(err)
@@ -76,7 +77,7 @@ func formatCounts(c eprocess.Counts) string {
 
 func (f Finding) describeSymptom(c eprocess.Counts) string {
 	if f.split.isHistogram() {
-		return f.Name() + " takes over " + quantity.Format(f.split.edges[f.part.edge].seconds, quantity.UnitSeconds) + " for " + formatShare(c) + " of requests" + formatCounts(c)
+		return f.Name() + " takes over " + quantity.Format(f.split.edges[f.part.edge], quantity.UnitSeconds) + " for " + formatShare(c) + " of requests" + formatCounts(c)
 	}
 	if f.split.CountsAs != "" {
 		return f.Name() + " counts as " + f.split.CountsAs + " for " + formatShare(c) + " of requests" + formatCounts(c)
@@ -202,7 +203,7 @@ func (f Finding) newRow() rules.Part {
 
 // listKinds counts since the deployment, and leaves out those with less than a tenth of the commonest.
 func (s *Split) listKinds(parts []*part) (kinds []rules.ErrorKind) {
-	counts := map[kind]float64{}
+	counts := map[picture.Status]float64{}
 	for _, p := range parts {
 		for k, count := range p.kinds {
 			counts[k] += count
@@ -210,8 +211,8 @@ func (s *Split) listKinds(parts []*part) (kinds []rules.ErrorKind) {
 	}
 	knowsAll, sorted := len(s.usuals) > 0 && len(s.oldKinds) < maxRead, sortKinds(counts)
 	for _, k := range sorted[:min(len(sorted), maxNamed)] {
-		if k.name != "" && 10*counts[k] >= counts[sorted[0]] {
-			kinds = append(kinds, rules.ErrorKind{Label: k.label, Name: k.name, BadEvents: counts[k], IsNew: knowsAll && !s.oldKinds[k]})
+		if k.Name != "" && 10*counts[k] >= counts[sorted[0]] {
+			kinds = append(kinds, rules.ErrorKind{Label: k.Label, Name: shorten(k.Name), BadEvents: counts[k], IsNew: knowsAll && !s.oldKinds[k]})
 		}
 	}
 	return kinds
@@ -227,7 +228,7 @@ func DescribeKinds(kinds []rules.ErrorKind) string {
 		switch names[i] = k.Name; {
 		case strings.Contains(k.Label, "rpc"):
 			names[i] = "gRPC status " + k.Name
-		case !slices.Contains(exceptionLabels, k.Label), unicode.IsDigit(rune(k.Name[0])):
+		case !slices.Contains(picture.ExceptionLabels(), k.Label), unicode.IsDigit(rune(k.Name[0])):
 			names[i] = "status " + k.Name
 		}
 		if k.IsNew {

@@ -1,10 +1,10 @@
 // Package routes splits a rule's requests by route, or by another label. It tests each part by itself, and tells the
 // test of the sum which bad requests only a changed mix has caused.
 //
-// All its queries are optional. Without their results it adds no evidence, and forgets no doubt.
+// While the parts are unknown, it adds no evidence, and forgets no doubt.
 //
-//	source.go    the queries
-//	sample.go    their results, by part
+//	source.go    what is counted
+//	sample.go    the bad requests of each part
 //	past.go      which parts and bucket edges there are
 //	usual.go     what is usual for each part
 //	split.go     feeds the parts
@@ -15,11 +15,13 @@
 //	verify.go    whether a rollback has repaired the parts
 package routes
 
+import "github.com/bakewatch/bakewatch/internal/picture"
+
 // The bounds for each label. docs/plans.md states the first two.
 const (
-	maxRead   = 1000 // with more values, only the sum is judged
-	maxJudged = 300  // the busiest
-	maxNew    = 20   // later ones are judged together
+	maxRead   = picture.MaxParts // with more values, only the sum is judged
+	maxJudged = 300              // the busiest
+	maxNew    = 20               // later ones are judged together
 	// minPastRequests is how many a part must have had in the last day, or else it is new.
 	minPastRequests = 30
 )

@@ -2,28 +2,17 @@ package routes
 
 import (
 	"slices"
-	"time"
 
-	"github.com/bakewatch/bakewatch/rules"
+	"github.com/bakewatch/bakewatch/internal/picture"
 )
 
-// The last minutes before an announcement are in no baseline, because the new version may have served in them. Where versions
+// learnLastMinutes is needed because the last minutes before an announcement are in no baseline, because the new version may have served in them. Where versions
 // can be told apart, the others' show whether a part was in trouble already.
 
-func (s *Split) canReadLastMinutes() bool {
-	_, ok := s.Scope.OtherVersionsArm(s.Arms[0].Deployment, s.Requests)
-	return ok && s.oldCount > 0
-}
-
-func (s *Split) lastMinutesQueries() []rules.Query {
-	others, _ := s.Scope.OtherVersionsArm(s.Arms[0].Deployment, s.Requests)
-	return s.countQueries(s.Scope, others, rules.Duration(time.Minute), s.labels())
-}
-
-func (s *Split) learnLastMinutes(results [][]rules.QueryResult) {
-	rows := make([]sample, len(results[0]))
-	for i := range rows {
-		rows[i], _ = s.read(resultsAt(results, i), s.nameOf)
+func (s *Split) learnLastMinutes(steps []*picture.Step) {
+	rows := make([]sample, len(steps))
+	for i, step := range steps {
+		rows[i], _ = s.count(&step.Others)
 	}
 	for _, p := range s.parts {
 		counts := column(rows, p.name, p.edge)
@@ -32,7 +21,6 @@ func (s *Split) learnLastMinutes(results [][]rules.QueryResult) {
 		}
 		p.usual.shareJustBefore = worstShare(counts, p.baseline.NullShare)
 	}
-	s.stage = active
 }
 
 func (f Finding) beganEarlier() bool {

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/bakewatch/bakewatch/internal/picture"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/eprocess"
 )
@@ -103,7 +104,7 @@ func (f Finding) findAskReason(c Context, isConfirmed bool) string {
 		return "The control group or other services had trouble at the same time."
 	case f.isLikeYesterday():
 		return f.Name() + " did about as badly at this time yesterday."
-	case !isAtLeast(s.edges[p.edge].seconds, slices.Min(s.cutoffs)):
+	case !isAtLeast(s.edges[p.edge], slices.Min(s.cutoffs)):
 		return f.Name() + " may still be as fast as the service's other routes, and no control confirms the change."
 	}
 	return ""
@@ -145,15 +146,17 @@ func (f Finding) mayRecover() bool {
 // Onset returns when the part got worse.
 func (f Finding) Onset() (time.Time, bool) {
 	steps, ok := f.part.judge.OnsetStep()
-	at, deployedAt := f.part.firstStepAt.Add(time.Duration(steps-1)*f.split.stepDuration()), f.split.Arms[0].Deployment.OccurredAt
+	at, deployedAt := f.part.firstStepAt.Add(time.Duration(steps-1)*f.split.stepDuration()), f.split.DeployedAt
 	if at.Before(deployedAt) {
 		at = deployedAt
 	}
 	return at, ok
 }
 
-// Locator counts the part by instance.
-func (f Finding) Locator() rules.AffectedInstanceLocatorFuncs { return f.split.locateInstances(f.part) }
+// Focus is on the part alone. In the sum, a small route's errors vanish among the others'.
+func (f Finding) Focus() picture.Focus {
+	return picture.Focus{Measure: f.split.measure(), Edge: f.split.edges[f.part.edge], Labels: f.part.labels, ComparesInstances: true}
+}
 
 // Narrow returns the evaluation with the part's counts instead of the sum's.
 func (f Finding) Narrow(e rules.Evaluation) rules.Evaluation {

@@ -34,7 +34,7 @@ func (s *Split) NewMix() *Mix {
 	if !s.IsActive() || s.oldCount == 0 {
 		return nil
 	}
-	return &Mix{split: s, arms: slices.Repeat([]armMix{{credit: clusterCredit}}, len(s.Arms))}
+	return &Mix{split: s, arms: slices.Repeat([]armMix{{credit: clusterCredit}}, s.armCount())}
 }
 
 // learnUsualMix takes the median half hour if that is better than the whole day: the sum's baseline leaves out a nightly export.

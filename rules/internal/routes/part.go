@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/bakewatch/bakewatch/internal/picture"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/counting"
 	"github.com/bakewatch/bakewatch/rules/eprocess"
@@ -23,7 +24,7 @@ type part struct {
 
 	arms        []armCounts
 	window      counting.Window
-	kinds       map[kind]float64
+	kinds       map[picture.Status]float64
 	firstStepAt time.Time
 	// badStepShare is the share of its last few steps with requests that were bad.
 	badStepShare float64
@@ -40,7 +41,7 @@ func (p *part) remember(name string, t *tally) {
 	}
 	for _, k := range sortKinds(t.kinds) {
 		if p.kinds == nil {
-			p.kinds = map[kind]float64{}
+			p.kinds = map[picture.Status]float64{}
 		}
 		if len(p.kinds) < maxKindsPerPart || p.kinds[k] > 0 {
 			p.kinds[k] += t.kinds[k]
@@ -49,9 +50,9 @@ func (p *part) remember(name string, t *tally) {
 }
 
 // sortKinds returns the commonest first.
-func sortKinds(counts map[kind]float64) []kind {
-	return slices.SortedFunc(maps.Keys(counts), func(a, b kind) int {
-		return cmp.Or(cmp.Compare(counts[b], counts[a]), cmp.Compare(a.name, b.name), cmp.Compare(a.label, b.label))
+func sortKinds(counts map[picture.Status]float64) []picture.Status {
+	return slices.SortedFunc(maps.Keys(counts), func(a, b picture.Status) int {
+		return cmp.Or(cmp.Compare(counts[b], counts[a]), cmp.Compare(a.Name, b.Name), cmp.Compare(a.Label, b.Label))
 	})
 }
 

@@ -4,18 +4,16 @@ import (
 	"slices"
 	"time"
 
+	"github.com/bakewatch/bakewatch/internal/picture"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/eprocess"
-	"github.com/bakewatch/bakewatch/rules/promql"
 )
 
 // Config says what to split.
 type Config struct {
 	*Source
-	Settings *rules.RuleSettings
-	Scope    promql.SeriesScope
-	// Arms are the version's and then those of Controls.
-	Arms               []promql.ComparisonArm
+	Settings           *rules.RuleSettings
+	DeployedAt         time.Time
 	Controls           []rules.ControlGroupKind
 	EvaluationsPerStep int
 	// Verifies means that the version is the target of a rollback.
@@ -25,22 +23,19 @@ type Config struct {
 // Split is what a rule has seen of one deployment, by route or by one label.
 type Split struct {
 	*Config
-	Label  string // empty: by route
-	weight float64
-	stage  stage
-	note   string // why the last results don't count
+	Label    string // empty: by route
+	weight   float64
+	isActive bool
+	note     string // why the last results don't count
 
-	methodLabels, routeLabels, actionLabels []string
-	isNative, hasRanges                     bool
-	cutoffs                                 []float64
-	edges                                   []edge
-	bucketPattern                           string
-	quantiles                               map[string]float64 // until the day is read
-	usuals                                  map[string]*usual
-	oldKinds                                map[kind]bool
-	expectsNewNames                         bool // many requests go to rare ones, such as paths with IDs
-	spikes                                  int
-	usualMix                                [maxEdges]float64
+	cutoffs         []float64
+	edges           []float64          // in seconds. Errors have a single one, which is zero
+	quantiles       map[string]float64 // until the day is read
+	usuals          map[string]*usual
+	oldKinds        map[picture.Status]bool
+	expectsNewNames bool // many requests go to rare ones, such as paths with IDs
+	spikes          int
+	usualMix        [maxEdges]float64
 
 	parts       []*part // the old ones, busiest first, and then the new ones
 	oldCount    int
@@ -51,11 +46,11 @@ type Split struct {
 	evaluations int
 }
 
-// NewSplits returns one for the routes, and one for each label of the plan's by.
-func NewSplits(c *Config) (splits []*Split) {
+// NewSplits returns one for the routes, and one for each label of the plan's by. It leaves out those that have nothing to say.
+func NewSplits(c *Config, past *picture.Past, cutoffs []float64) (splits []*Split) {
 	routeLabels := c.Settings.SeriesSelection.RouteLabels
 	if c.Settings.JudgesRoutes && len(routeLabels) > 0 {
-		splits = append(splits, &Split{Config: c, methodLabels: methodLabels, routeLabels: routeLabels, actionLabels: actionLabels})
+		splits = append(splits, &Split{Config: c})
 	}
 	for _, label := range c.Settings.By {
 		if !slices.Contains(routeLabels, label) {
@@ -64,9 +59,15 @@ func NewSplits(c *Config) (splits []*Split) {
 	}
 	for _, s := range splits {
 		s.weight = Weight / float64(len(splits))
+		if err := s.learn(past, cutoffs); err != nil {
+			s.note = s.describeFailure(err)
+		}
 	}
-	return splits
+	return slices.DeleteFunc(splits, func(s *Split) bool { return !s.isActive && s.note == "" })
 }
+
+// armCount is for the version, and then each control.
+func (c *Config) armCount() int { return 1 + len(c.Controls) }
 
 func (s *Split) stepDuration() time.Duration {
 	return time.Duration(s.EvaluationsPerStep) * max(time.Second, time.Duration(s.Settings.EvaluationInterval))
@@ -75,17 +76,19 @@ func (s *Split) stepDuration() time.Duration {
 // partWeight is fixed before the first evaluation.
 func (s *Split) partWeight() float64 { return s.weight / float64(s.oldCount+maxNew+1) }
 
-// Read takes the results of Queries at one instant, for Mix and Count.
-func (s *Split) Read(got []rules.QueryResult) {
+// Read takes the next step, for Mix and Count.
+func (s *Split) Read(step *picture.Step) {
 	if !s.IsActive() {
 		return
 	}
-	s.last, s.note = make([]sample, len(s.Arms)), ""
-	for arm, n := 0, s.queriesPerArm(); arm < len(s.Arms); arm++ {
-		var err error
-		if s.last[arm], err = s.read(got[arm*n:][:n], s.nameOf); err != nil && arm == 0 {
-			s.note = s.describeFailure(err)
-		}
+	version, err := s.count(&step.Version)
+	s.last, s.note = []sample{version}, ""
+	if err != nil {
+		s.note = s.describeFailure(err)
+	}
+	for _, kind := range s.Controls {
+		control, _ := s.count(step.Control(kind))
+		s.last = append(s.last, control)
 	}
 }
 
@@ -176,14 +179,14 @@ func (s *Split) start(c eprocess.JudgeConfig) {
 	if s.spikes > 1 { // among hundreds of parts, the next one to have a spike is always another
 		c.History.MaxBlipSteps = max(c.History.MaxBlipSteps, int(rowDuration/s.stepDuration()))
 	}
-	s.judgeConfig, s.byName, s.rest.arms = &c, map[string]*part{}, make([]armCounts, len(s.Arms))
+	s.judgeConfig, s.byName, s.rest.arms = &c, map[string]*part{}, make([]armCounts, s.armCount())
 	for _, p := range s.parts {
 		s.startPart(p)
 	}
 }
 
 func (s *Split) startPart(p *part) {
-	p.arms, s.byName[p.name] = make([]armCounts, len(s.Arms)), p
+	p.arms, s.byName[p.name] = make([]armCounts, s.armCount()), p
 	c, b := *s.judgeConfig, &p.baseline
 	b.MaxBlipSteps = max(b.MaxBlipSteps, c.History.MaxBlipSteps)
 	if slices.Contains(s.Settings.ControlGroups, rules.ControlLoadTest) {

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/bakewatch/bakewatch/internal/picture"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/eprocess"
 )
@@ -30,17 +31,17 @@ const (
 	maxTestableShare = 0.8
 )
 
-func (s *Split) learnDay(request rules.BaselineRequest, results [][]rules.QueryResult, excluded []rules.TimeRange) error {
-	rows, totals := make([]sample, request.InstantCount()), map[string]float64{}
-	s.oldKinds = map[kind]bool{}
+func (s *Split) learnDay(steps []*picture.Step) error {
+	rows, totals := make([]sample, max(len(steps), int(picture.Day/rowDuration))), map[string]float64{}
+	s.oldKinds = map[picture.Status]bool{}
 	var failure error
-	for i := range rows {
-		at := request.From.Add(time.Duration(i) * request.Step)
-		row, err := s.read(resultsAt(results, i), s.nameOf)
-		if failure = cmp.Or(err, failure); len(row.names) == 0 || (rules.TimeRange{From: at.Add(-request.Step), To: at}).OverlapsAny(excluded) {
+	for i, step := range steps {
+		row, err := s.count(&step.Whole)
+		failure = cmp.Or(err, failure)
+		if len(row.names) == 0 || step.Mark != picture.Usual {
 			continue
 		}
-		rows[i] = row
+		rows[len(rows)-len(steps)+i] = row
 		for name, t := range row.byName {
 			totals[name] += t.total
 			for k := range t.kinds {
@@ -54,11 +55,6 @@ func (s *Split) learnDay(request rules.BaselineRequest, results [][]rules.QueryR
 		return failure // with a part of the day, old routes would seem new
 	}
 	s.learnParts(rows, totals)
-	if s.stage, s.quantiles = active, nil; s.Verifies {
-		s.stage = findingBroken
-	} else if s.canReadLastMinutes() {
-		s.stage = readingLastMinutes
-	}
 	return nil
 }
 

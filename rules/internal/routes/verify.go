@@ -4,7 +4,9 @@ import (
 	"slices"
 	"time"
 
+	"github.com/bakewatch/bakewatch/internal/picture"
 	"github.com/bakewatch/bakewatch/rules"
+	"github.com/bakewatch/bakewatch/rules/eprocess"
 )
 
 // A repaired part must show so many requests in the last minute, or since the rollback.
@@ -19,16 +21,20 @@ func (s *Split) recoveredShare(p *part) float64 {
 }
 
 // learnBroken keeps the parts that were clearly bad just before the rollback, and worse than the others.
-func (s *Split) learnBroken(got []rules.QueryResult) error {
-	found, err := s.read(got, s.nameOf)
-	all := found.sum(0)
+func (s *Split) learnBroken(lastMinutes []*picture.Step) {
+	var rows []sample
+	var all eprocess.Counts
+	for _, step := range lastMinutes {
+		for _, traffic := range []*picture.Traffic{&step.Others, &step.Whole} { // only one has parts
+			row, _ := s.count(traffic)
+			rows, all = append(rows, row), all.Plus(row.sum(0))
+		}
+	}
 	s.parts = slices.DeleteFunc(s.parts, func(p *part) bool {
 		p.arms = make([]armCounts, 1)
-		c, inSum := found.counts(p.name, p.edge), found.counts(p.name, 0)
+		c, inSum := eprocess.Sum(column(rows, p.name, p.edge)), eprocess.Sum(column(rows, p.name, 0))
 		return !isClearlyAbove(c, s.recoveredShare(p)) || !standsOut(c.Bad, c.Total, all.Bad-inSum.Bad, all.Total-inSum.Total)
 	})
-	s.stage = active
-	return err
 }
 
 // Verify adds what Read has read. It returns VerdictHealthy if every part that was broken has served well since.

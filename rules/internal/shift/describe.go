@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/bakewatch/bakewatch/internal/picture"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/quantity"
 )
@@ -48,6 +49,14 @@ func (t *Test) Describe(e *rules.Evaluation, controlKind rules.ControlGroupKind,
 		sentences = append(sentences, "There are too few requests yet to judge their mean duration.")
 	}
 	e.Reason = strings.Join(sentences, " ")
+}
+
+// Focus is on what Describe gives the figures of.
+func (t *Test) Focus() picture.Focus {
+	if t.Middle.IsSlow && !t.Mean.IsSlow {
+		return picture.Focus{Measure: picture.SlowRequests, Edge: t.edges[t.middleEdge]}
+	}
+	return picture.Focus{Measure: picture.MeanDuration}
 }
 
 // DescribeTimes returns one sentence about a slow block.

@@ -1,12 +1,10 @@
 package shift
 
 import (
-	"maps"
 	"math"
 	"slices"
-	"strings"
 
-	"github.com/bakewatch/bakewatch/rules"
+	"github.com/bakewatch/bakewatch/internal/picture"
 )
 
 // past is what was usual before the deployment.
@@ -39,7 +37,7 @@ func (t timing) plus(u timing) timing { return timing{t.count + u.count, t.sum +
 
 // mean is 0 if it is unknown.
 func (t timing) mean() float64 {
-	if t.count > 0 && isAmount(t.sum) {
+	if t.count > 0 && t.sum >= 0 {
 		return t.sum / t.count
 	}
 	return 0
@@ -65,14 +63,14 @@ func angle(share float64) float64 { return math.Asin(math.Sqrt(min(1, max(0, sha
 // than were above that one, some are surely that much slower. More requests above the same edge may only have gone from 49ms to 51ms.
 func (s *Survey) fasterEdge(i int) int {
 	j := i - 1
-	for j >= 0 && s.slowerThan(s.edges[j]) > s.edges[i]*(1+edgeSlack) {
+	for j >= 0 && s.slowerThan(s.edges[j]) > s.edges[i] && !picture.IsSameEdge(s.slowerThan(s.edges[j]), s.edges[i]) {
 		j--
 	}
 	return j
 }
 
 // riseAbove returns the angle by which the share above edge i exceeds the usual, beyond chance.
-func (s *Survey) riseAbove(i int, b Buckets) float64 {
+func (s *Survey) riseAbove(i int, b picture.Buckets) float64 {
 	j, total := s.fasterEdge(i), b.Total()
 	if j < 0 || total == 0 {
 		return 0
@@ -80,25 +78,21 @@ func (s *Survey) riseAbove(i int, b Buckets) float64 {
 	return max(0, angle(b.SurelyAbove(s.edges[i])/total)-angle(float64(s.whole.above[j]))-1/math.Sqrt(total))
 }
 
-func (s *Survey) learnBuckets(a answers, instants []int) {
-	rows := make([]Buckets, day/row)
-	for _, i := range slices.Backward(instants) {
-		samples := a.at(0, i)
-		if rows[i] = s.readBuckets(samples, nil); s.edges != nil {
-			continue
-		}
-		s.edges = limitEdges(slices.Sorted(maps.Keys(s.sumByEdge(samples)))) // the service may be scaled to zero now
-		if s.hasRanges = slices.ContainsFunc(samples, IsRange); s.hasRanges {
-			s.edges = rangeEdges()
+func (s *Survey) learnBuckets(lastDay []picture.Row) {
+	rows := make([]picture.Buckets, day/row)
+	var all, last picture.Buckets
+	for i, r := range lastDay {
+		if r.Mark.IsHealthy() {
+			last = r.Durations.Buckets
+			rows[len(rows)-len(lastDay)+i] = last
+			all.Add(last)
 		}
 	}
-	all := slices.Concat(rows...)
 	if all.Total() == 0 || s.edges == nil {
 		return
 	}
-	if s.whole.above = all.sharesAbove(s.edges); !s.IsNative {
-		s.chooseTailEdge()
-	}
+	s.whole.above = sharesAbove(all, s.edges)
+	s.chooseTailEdge()
 	if all.Total() < minPastRequests {
 		return
 	}
@@ -108,7 +102,7 @@ func (s *Survey) learnBuckets(a answers, instants []int) {
 			rises[j] = s.riseAbove(i, b)
 		}
 		sameTimeYesterday := slices.Max(rises[:rowsPerHour])
-		s.shareMargins = append(s.shareMargins, max(marginAbove(rises), sameTimeYesterday+minShareMargin))
+		s.shareMargins = append(s.shareMargins, max(marginAbove(rises), sameTimeYesterday+minShareMargin, s.riseAbove(i, last)+minShareMargin))
 	}
 }
 
@@ -117,6 +111,13 @@ func (s *Survey) chooseTailEdge() {
 	if i < 0 {
 		i = len(s.edges) - 1
 		s.IsBeyondBuckets = s.whole.above[i] > 0.5
+	}
+	// A native histogram keeps the powers of two when its resolution changes.
+	isPowerOfTwo := func(edge float64) bool {
+		return picture.IsSameEdge(edge*s.UnitsPerSecond, math.Exp2(math.Round(math.Log2(edge*s.UnitsPerSecond))))
+	}
+	if s.IsNative {
+		i += max(0, slices.IndexFunc(s.edges[i:], isPowerOfTwo))
 	}
 	if !s.IsBeyondBuckets {
 		s.TailEdge = s.edges[i]
@@ -134,70 +135,12 @@ func marginAbove(rises []float64) float64 {
 	return 1.25 * largest
 }
 
-// routeOf leaves out the names of labels, so that a route is the same after its label was renamed.
-func (s *Survey) routeOf(sample rules.Sample) string {
-	values := make([]string, 0, 8)
-	for _, label := range s.routeLabels() {
-		if value := sample.Labels[label]; value != "" {
-			values = append(values, value)
-		}
-	}
-	return strings.Join(values, " ")
-}
-
-func (s *Survey) readTimings(counts, sums []rules.Sample) map[string]timing {
-	timings, seconds := map[string]timing{}, map[string]float64{}
-	for _, sample := range sums {
-		seconds[s.routeOf(sample)] += sample.Value / s.UnitsPerSecond
-	}
-	for _, sample := range counts {
-		name := s.routeOf(sample)
-		sum, isKnown := seconds[name]
-		if !isKnown || !isAmount(sum) {
-			sum = math.NaN()
-		}
-		if sample.Value > 0 && isAmount(sample.Value) {
-			timings[name] = timing{timings[name].count + sample.Value, sum}
-		}
-	}
-	return timings
-}
-
-func (s *Survey) learnRoutes(a answers) {
-	ofDay, recent := s.readTimings(a.at(0, 0), a.at(1, 0)), s.readTimings(a.at(2, 0), a.at(3, 0))
-	s.routes = map[string]*route{}
-	var all timing
-	for _, name := range slices.Sorted(maps.Keys(ofDay)) {
-		t := ofDay[name]
-		if s.routes[name] = (&route{mean: t.mean(), count: t.count, recent: recent[name], above: s.whole.above}); t.mean() > 0 {
-			all, s.whole.recent = all.plus(t), s.whole.recent.plus(recent[name])
-		}
-	}
-	if s.whole.mean, s.whole.count = all.mean(), all.count; all.count == 0 && len(ofDay) > 0 && len(a.at(1, 0)) > 0 {
-		s.note = badSumNote
-	}
-	lastRow := s.readBuckets(a.at(4, 0), nil)
-	for i := range s.shareMargins {
-		s.shareMargins[i] = max(s.shareMargins[i], s.riseAbove(i, lastRow)+minShareMargin)
-	}
-}
-
-func (s *Survey) learnBucketsByRoute(samples []rules.Sample) {
-	byRoute := map[string][]rules.Sample{}
-	for _, sample := range samples {
-		byRoute[s.routeOf(sample)] = append(byRoute[s.routeOf(sample)], sample)
-	}
-	for name, r := range s.routes {
-		r.above = s.readBuckets(byRoute[name], nil).sharesAbove(s.edges)
-	}
-}
-
 // learnMeans finds how far the mean rose by itself within a bake, and how much it varies by chance.
-func (s *Survey) learnMeans(a answers, instants []int) {
+func (s *Survey) learnMeans(week []picture.Row) {
 	var means, steps []float64
 	var t timing
-	for _, i := range instants {
-		if next := (timing{a.value(0, i), a.value(1, i) / s.UnitsPerSecond}); next.mean() > 0 {
+	for i := range week {
+		if next := timingOf(&week[i].Durations); next.mean() > 0 && week[i].Mark.IsHealthy() {
 			t = t.plus(next)
 		}
 		if t.count < minRequests {

@@ -1,20 +1,15 @@
 package shift
 
 import (
+	"cmp"
+	"errors"
 	"maps"
 	"math"
 	"slices"
 
+	"github.com/bakewatch/bakewatch/internal/picture"
 	"github.com/bakewatch/bakewatch/rules"
 )
-
-// Results are those of one arm at one instant.
-type Results struct {
-	// Own are the rule's. For a histogram, they begin with the increase of each bucket, and how many series it has.
-	Own []rules.QueryResult
-	// Further are those of Test.Queries.
-	Further []rules.QueryResult
-}
 
 // tally adds up what one arm did, and what is usual for its mix of routes.
 type tally struct {
@@ -22,36 +17,33 @@ type tally struct {
 	usualSum          float64
 	total             float64   // of the buckets
 	above, usualAbove []float64 // by edge
+	maybeAbove        []float64 // with the buckets that contain the edge
 	hasNewRoutes      bool      // most requests go to them
 }
 
-const (
-	badSumNote = "The sum of durations is missing, negative or not a number, so the mean isn't judged."
-	// maxCurrentRoutes leaves room for new ones.
-	maxCurrentRoutes = 4 * maxRoutes
-)
+const badSumNote = "The sum of durations is missing, negative or not a number, so the mean isn't judged."
 
 // add returns a sentence if something can't be counted.
-func (t *tally) add(s *Survey, r Results) (note string) {
-	for _, result := range r.Further {
-		if result.Err != nil {
-			return "The middle and the mean aren't judged now. " + rules.DescribeQueryError(result.Err)
-		}
+func (t *tally) add(s *Survey, traffic *picture.Traffic) (note string) {
+	split := picture.Split{Parts: map[string]*picture.Part{"": {Counts: traffic.Counts}}}
+	if s.isDivided {
+		split = traffic.Split(picture.MeanDuration, s.division)
 	}
-	var timings map[string]timing
-	if len(r.Further) >= 2 {
-		if len(r.Further[0].Samples) > maxCurrentRoutes {
-			return "There are too many new routes to judge the middle and the mean."
-		}
-		timings = s.readTimings(r.Further[0].Samples, r.Further[1].Samples)
+	if err := cmp.Or(traffic.MeanErr, split.Err); errors.Is(err, picture.ErrTooManyParts) {
+		return "There are too many new routes to judge the middle and the mean."
+	} else if err != nil {
+		return "The middle and the mean aren't judged now. " + rules.DescribeQueryError(err)
 	}
-	if len(r.Further) > 2 {
-		r.Own = []rules.QueryResult{r.Further[2], {}}
+	timings := map[string]timing{}
+	for name, part := range split.Parts {
+		if part.Durations.Count > 0 && len(s.routes) > 0 {
+			timings[name] = timingOf(&part.Durations)
+		}
 	}
 	mix, isNew := s.findMix(timings)
 	t.hasNewRoutes = t.hasNewRoutes || isNew
-	if s.hasMiddle() && len(r.Own) > 0 {
-		t.addBuckets(s, s.readBuckets(r.Own[0].Samples, r.Own[1].Samples), mix)
+	if s.hasMiddle() && traffic.BucketsErr == nil {
+		t.addBuckets(s, traffic.Durations.Buckets, mix)
 	}
 	for _, m := range mix {
 		switch {
@@ -90,7 +82,7 @@ func (s *Survey) findMix(timings map[string]timing) (mix []routeTiming, isNew bo
 }
 
 // addBuckets expects the requests of new routes to be above every edge.
-func (t *tally) addBuckets(s *Survey, b Buckets, mix []routeTiming) {
+func (t *tally) addBuckets(s *Survey, b picture.Buckets, mix []routeTiming) {
 	total, counted := b.Total(), 0.0
 	if len(s.routes) == 0 {
 		mix = []routeTiming{{timing{count: total}, &s.whole}}
@@ -103,6 +95,7 @@ func (t *tally) addBuckets(s *Survey, b Buckets, mix []routeTiming) {
 	}
 	if t.total += total; t.above == nil {
 		t.above, t.usualAbove = make([]float64, len(s.edges)), make([]float64, len(s.edges))
+		t.maybeAbove = make([]float64, len(s.edges))
 	}
 	for i, edge := range s.edges {
 		within := 0.0
@@ -112,6 +105,7 @@ func (t *tally) addBuckets(s *Survey, b Buckets, mix []routeTiming) {
 			}
 		}
 		t.above[i] += b.SurelyAbove(edge)
+		t.maybeAbove[i] += b.MaybeAbove(edge)
 		t.usualAbove[i] += total * max(0, 1-within/counted)
 	}
 }
@@ -153,4 +147,15 @@ func (s *Survey) middleGain(version, control *tally, minShare float64) (_ float6
 		}
 	}
 	return gainOf(excess), edge
+}
+
+// mayHideSlowdown reports whether the version would be slow if its requests lay at the upper ends of its buckets, where
+// earlier versions had finer ones.
+func (s *Survey) mayHideSlowdown(version tally) bool {
+	if version.total == 0 || slices.Equal(version.above, version.maybeAbove) {
+		return false
+	}
+	version.above = version.maybeAbove
+	factor, _ := s.middleGain(&version, nil, 0)
+	return factor > 0
 }

@@ -3,8 +3,7 @@ package shift
 import (
 	"time"
 
-	"github.com/bakewatch/bakewatch/rules"
-	"github.com/bakewatch/bakewatch/rules/promql"
+	"github.com/bakewatch/bakewatch/internal/picture"
 )
 
 // Test judges blocks of at least a minute and minRequests. It bets that a block is beyond its margin, which for a healthy
@@ -91,18 +90,10 @@ func (b *Bet) add(factor float64, of *block, hasControl bool) {
 // HasPast reports whether there is anything to compare with.
 func (t *Test) HasPast() bool { return !t.isForTailOnly && (t.hasMean() || t.hasMiddle()) }
 
-// Queries returns what to ask about an arm at each evaluation.
-func (t *Test) Queries(arm promql.ComparisonArm, interval rules.Duration) []rules.Query {
-	if !t.HasPast() || len(t.routes) == 0 {
-		return nil
-	}
-	return t.buildQueries(arm, t.durationsOf(arm).StepExprs(interval, t.routeLabels()), true)
-}
-
 // Step is one evaluation.
 type Step struct {
 	From, To         time.Time
-	Version, Control Results
+	Version, Control *picture.Traffic
 	IsCold           bool
 	// IsShared says that other services are slow too.
 	IsShared bool
@@ -154,10 +145,15 @@ func (t *Test) Leader() *Bet {
 }
 
 // IsMixUnknown reports whether a changed mix of routes may look like a slowdown.
-func (t *Test) IsMixUnknown() bool { return t.grouping > 0 || t.last.version.hasNewRoutes }
+func (t *Test) IsMixUnknown() bool { return t.isMixUnknown || t.last.version.hasNewRoutes }
 
 // CanJudgeMean reports whether the mean has a past, and the last step a valid sum.
 func (t *Test) CanJudgeMean() bool { return t.hasMean() && t.lastNote == "" }
+
+// IsBlindToSlowdown reports whether the buckets can't be compared where the requests lie, and no mean decides.
+func (t *Test) IsBlindToSlowdown() bool {
+	return t.Mean.EValue == 0 && t.mayHideSlowdown(t.last.version)
+}
 
 // HasServed reports whether the version has had a request.
 func (t *Test) HasServed() bool { return t.blocks > 0 || t.open.version.count+t.open.version.total > 0 }

@@ -2,9 +2,10 @@ package warmup
 
 import (
 	"cmp"
+	"maps"
 	"time"
 
-	"github.com/bakewatch/bakewatch/rules"
+	"github.com/bakewatch/bakewatch/internal/picture"
 	"github.com/bakewatch/bakewatch/rules/eprocess"
 )
 
@@ -13,15 +14,16 @@ const (
 	maxPause = 75 * time.Second
 	// maxStarts is how often one instance may warm up.
 	maxStarts = 2
+	// Beyond maxRemembered instances, those that don't serve are forgotten.
+	maxRemembered = 2000
 )
 
 // Fleet follows the instances of a version. The oldest speak for it, and so do all that are warm. The others are young.
 type Fleet struct {
-	*Source
+	Tallies  []Tally // up to three
+	Interval time.Duration
 	// Duration is how long an instance warms up.
 	Duration time.Duration
-	// Err says why the instances are unknown at the last instant.
-	Err error
 
 	instances             map[string]*instance
 	at, firstAt, oldestAt time.Time // the last instant, the version's first start, and that of the oldest that serves
@@ -34,71 +36,66 @@ type Fleet struct {
 }
 
 type instance struct {
-	last                reading
 	startedAt, servedAt time.Time
 	restarts            int
 	isWarm              bool
 }
 
-func (f *Fleet) interval() time.Duration { return time.Duration(f.Settings.EvaluationInterval) }
-
-// Add takes the result of Source.Queries at the next instant.
-func (f *Fleet) Add(at time.Time, result rules.QueryResult) {
-	f.at, f.oldestAt, f.young, f.old, f.Err = at, time.Time{}, counts{}, counts{}, result.Err
-	names, readings := f.read(result)
-	if max(len(names), len(f.instances)) > maxInstances {
-		f.Err = errTooMany
-	}
-	if f.Err != nil {
-		return
-	}
-	if f.instances == nil { // these counters may have counted for days
+// Add takes the next step.
+func (f *Fleet) Add(step *picture.Step) {
+	f.at, f.oldestAt = step.At, time.Time{}
+	f.young, f.old = counts{}, counts{}
+	if f.instances == nil {
 		f.instances = map[string]*instance{}
-		for name, r := range readings {
-			f.instances[name] = &instance{last: r}
+	}
+	shares := step.Fleet.Shares
+	for i := range shares {
+		if shares[i].IsVersion {
+			f.update(&shares[i])
 		}
 	}
-	increases := make([]counts, len(names))
-	for i, name := range names {
-		increases[i] = f.update(name, readings[name])
-	}
-	for i, name := range names {
-		if in := f.instances[name]; !in.isWarm && f.isLater(in.startedAt, f.oldestAt) {
-			f.young.add(increases[i])
-		} else {
-			f.old.add(increases[i])
+	for i := range shares {
+		if !shares[i].IsVersion {
+			continue
+		}
+		sum := &f.old
+		if in := f.instances[shares[i].ID]; !in.isWarm && f.isLater(in.startedAt, f.oldestAt) {
+			sum = &f.young
+		}
+		for k, tally := range f.Tallies {
+			sum[k] = sum[k].Plus(tally(&shares[i].Counts))
 		}
 	}
 	f.rememberOld()
+	if len(f.instances) > maxRemembered {
+		maps.DeleteFunc(f.instances, func(_ string, in *instance) bool { return f.at.Sub(in.servedAt) > maxPause })
+	}
 }
 
 // isLater is false for instances that start together, although their first scrapes differ.
-func (f *Fleet) isLater(a, b time.Time) bool { return a.Sub(b) > f.interval() }
+func (f *Fleet) isLater(a, b time.Time) bool { return a.Sub(b) > f.Interval }
 
-func (f *Fleet) update(name string, now reading) counts {
-	in := f.instances[name]
+func (f *Fleet) update(now *picture.Share) {
+	in := f.instances[now.ID]
 	if in == nil {
 		in = &instance{}
-		f.instances[name] = in
-	}
-	if now.isResetSince(in.last) {
-		if in.last, in.restarts = (reading{}), in.restarts+1; in.restarts < maxStarts {
+		f.instances[now.ID] = in
+	} else if now.HasRestarted {
+		in.restarts++
+		if in.restarts < maxStarts {
 			in.startedAt, in.servedAt, in.isWarm = time.Time{}, time.Time{}, false
 		}
 	}
-	if now.total > in.last.total {
+	if now.Requests() > 0 {
 		f.noteServing(in)
 	}
 	if f.at.Sub(in.servedAt) <= maxPause && (f.oldestAt.IsZero() || in.startedAt.Before(f.oldestAt)) {
 		f.oldestAt = in.startedAt
 	}
-	increase := f.increase(in.last, now)
-	in.last = now
-	return increase
 }
 
 func (f *Fleet) noteServing(in *instance) {
-	from := f.at.Add(-f.interval())
+	from := f.at.Add(-f.Interval)
 	in.servedAt, in.startedAt, f.firstAt = f.at, cmp.Or(in.startedAt, from), cmp.Or(f.firstAt, from)
 	if in.isWarm || from.Sub(in.startedAt) < f.Duration {
 		return
@@ -111,7 +108,7 @@ func (f *Fleet) noteServing(in *instance) {
 // rememberOld keeps about four evaluations, but nothing of the oldest instances' own cold start.
 func (f *Fleet) rememberOld() {
 	keep := 0.75
-	if f.at.Sub(f.oldestAt) <= f.Duration+f.interval() {
+	if f.at.Sub(f.oldestAt) <= f.Duration+f.Interval {
 		keep = 0
 	}
 	for i, c := range f.recentOld {
@@ -124,7 +121,7 @@ func (f *Fleet) rememberOld() {
 // excuse reports whether the last instant may be excused, and notes that it was.
 func (f *Fleet) excuse() bool {
 	if f.excusedAt.Before(f.at) && f.excused < f.Duration*3/2 {
-		f.excused, f.excusedAt = f.excused+f.interval(), f.at
+		f.excused, f.excusedAt = f.excused+f.Interval, f.at
 	}
 	return f.excusedAt.Equal(f.at)
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/bakewatch/bakewatch/internal/picture"
 	"github.com/bakewatch/bakewatch/rules/eprocess"
 )
 
@@ -18,6 +19,8 @@ type Habit struct {
 
 const (
 	maxDuration = 25 * time.Minute
+	// A start is followed for so many minutes.
+	minMinutes, maxMinutes = 8, 25
 	// settledMinutes at the end of a start show how the instance does when it is warm, and firstMinutes whether it was cold.
 	settledMinutes, firstMinutes = 4, 3
 	// coldFactor is how many times worse than a warm instance a cold one is at least.
@@ -26,13 +29,13 @@ const (
 	minCleanStarts, minCleanEvents = 3, 500
 )
 
-// Habit takes the worst share that is usual for a measure. One occasion among several lengthens no warm-up: it may have been an outage.
-func (p *Past) Habit(measure int, null float64) (h Habit) {
+// LearnHabit takes the worst share that is usual for a measure. One occasion among several lengthens no warm-up: it may have been an outage.
+func LearnHabit(p *picture.FleetPast, tally Tally, null float64) (h Habit) {
 	var lengths []int
 	var first eprocess.Counts
 	count := 0
-	for _, starts := range p.occasions {
-		o := sumStarts(starts, measure, null)
+	for _, starts := range p.Starts {
+		o := sumStarts(starts, tally, null)
 		if o.starts == 0 {
 			continue
 		}
@@ -41,8 +44,7 @@ func (p *Past) Habit(measure int, null float64) (h Habit) {
 		first, count = first.Plus(eprocess.Sum(o.minutes[:firstMinutes])), count+o.starts
 	}
 	if h.Share == 0 {
-		isComplete := p.Err == nil && !p.source.IsPartial
-		return Habit{IsClean: isComplete && len(lengths) >= 2 && count >= minCleanStarts && first.Total >= minCleanEvents && !isAbove(first, null)}
+		return Habit{IsClean: p.StartsErr == nil && len(lengths) >= 2 && count >= minCleanStarts && first.Total >= minCleanEvents && !isAbove(first, null)}
 	}
 	slices.Sort(lengths)
 	h.Duration = min(maxDuration, time.Duration(lengths[max(0, len(lengths)-2)])*time.Minute*3/2+time.Minute)
@@ -57,18 +59,19 @@ type occasion struct {
 }
 
 // sumStarts leaves out instances that stayed bad. They were of a bad version, whether or not Bakewatch knows it.
-func sumStarts(starts []*start, measure int, null float64) (o occasion) {
+func sumStarts(starts []*picture.Start, tally Tally, null float64) (o occasion) {
 	for _, s := range starts {
-		var settled eprocess.Counts
-		for _, c := range s.minutes[len(s.minutes)-settledMinutes:] {
-			settled = settled.Plus(c[measure])
+		minutes := trim(s.Minutes, tally)
+		if len(minutes) < minMinutes || !s.Mark.IsHealthy() {
+			continue
 		}
+		settled := eprocess.SumLast(minutes, settledMinutes)
 		if settled.Total == 0 || isAbove(settled, 2*null) {
 			continue
 		}
 		o.starts, o.settled = o.starts+1, o.settled.Plus(settled)
-		for i, c := range s.minutes {
-			o.minutes[i] = o.minutes[i].Plus(c[measure])
+		for i, c := range minutes {
+			o.minutes[i] = o.minutes[i].Plus(c)
 		}
 	}
 	return o
@@ -92,4 +95,22 @@ func (o *occasion) coldMinutes() (length int, worst float64) {
 		worst = max(worst, c.BadShare())
 	}
 	return length, worst
+}
+
+// trim drops a trickle before the real traffic. It drops all of an old counter that Prometheus only began to see.
+func trim(all []picture.Counts, tally Tally) (minutes []eprocess.Counts) {
+	const factor = 10
+	if len(all) < minMinutes {
+		return nil
+	}
+	usual := all[len(all)-2].Requests()
+	if all[0].Requests() > factor*usual {
+		return nil
+	}
+	for i := range all {
+		if minutes != nil || factor*all[i].Requests() >= usual {
+			minutes = append(minutes, tally(&all[i]))
+		}
+	}
+	return minutes[:min(len(minutes), maxMinutes)]
 }

@@ -1,22 +1,20 @@
 package work
 
 import (
-	"errors"
-	"slices"
+	"cmp"
 	"strconv"
 	"strings"
 	"time"
 
+	"github.com/bakewatch/bakewatch/internal/picture"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/counting"
-	"github.com/bakewatch/bakewatch/rules/promql"
-	"github.com/bakewatch/bakewatch/rules/threshold"
 )
 
 // evidence asks two things: does the service do its usual work, and does the version do its part of it?
 type evidence struct {
 	*rule
-	history *history // nil: it is read
+
 	habit   habit
 	rollout rules.Rollout
 
@@ -32,53 +30,47 @@ type evidence struct {
 	steady               steadyRun
 	isScraped, hadSeries bool
 
-	further    []rules.Query // nil once they are handed out
-	arrivals   arrivals
+	shown      picture.Measure
 	rejections rejections
 	probes     *probes // nil: the service has users
 }
 
 func (r *rule) newEvidence(d rules.Deployment) *evidence {
 	return &evidence{
-		rule: r, history: r.newHistory(d), rollout: rules.RolloutOf(d), version: d.Version, deployedAt: d.OccurredAt,
+		rule: r, rollout: rules.RolloutOf(d), version: d.Version, deployedAt: d.OccurredAt,
 		isCanary: d.Strategy == rules.StrategyCanary, removesTraffic: d.Labels["traffic"] == "less",
-		further: optional(r.buildFurther(promql.DeployedVersionArm(d), r.settings.EvaluationInterval)),
-		probes:  r.newProbes(d),
 	}
-}
-
-// FurtherQueries returns what to ask after the rule's own queries. It is called once, after the baseline.
-func (e *evidence) FurtherQueries() (queries []rules.Query) {
-	if queries, e.further = e.further, nil; !e.rejections.hasUsual {
-		queries = queries[:min(1, len(queries))]
-	}
-	if e.probes != nil {
-		e.probes.isQueried = true
-		return slices.Concat(queries, e.probes.queries)
-	}
-	return queries
 }
 
 // FollowRollout tells how far the deployment has come.
 func (e *evidence) FollowRollout(r rules.Rollout) { e.rollout = r }
 
-// AddQueryResultsAndEvaluate implements rules.Evidence.
-func (e *evidence) AddQueryResultsAndEvaluate(at time.Time, got []rules.QueryResult) rules.Evaluation {
-	version, _, errVersion := threshold.ReadCount(got[versionRequests], "requests")
-	service, hasSeries, errService := threshold.ReadCount(got[serviceRequests], "requests")
-	if err := errors.Join(errVersion, errService); err != nil {
-		return rules.Evaluation{Verdict: rules.VerdictForError(err), MaxPower: rules.PowerAuto, Reason: rules.DescribeQueryError(err)}
+// Judge implements picture.Judge.
+func (e *evidence) Judge(step *picture.Step) rules.Evaluation {
+	e.shown = e.measure
+	if err := cmp.Or(step.Version.Err(e.measure), step.Whole.Err(e.measure)); err != nil {
+		return picture.Unknown(err)
 	}
-	got, ofProbes := e.probes.cutResults(got)
-	if at.After(e.at) {
-		e.at, e.isScraped = at, len(got[versionSeries].Samples) > 0
+	if step.At.After(e.at) {
+		version, _ := e.count(&step.Version.Counts)
+		service, hasSeries := e.count(&step.Whole.Counts)
+		e.at, e.isScraped = step.At, step.Version.IsScraped
 		e.hadSeries = e.hadSeries || hasSeries || e.isScraped
 		e.add(version, max(version, service))
-		e.addArrivals(got, service)
-		e.addRejections(got, version, max(version, service))
-		e.addProbes(ofProbes)
+		e.addRejections(step, version, max(version, service))
+		e.addProbes(cmp.Or(step.Related[healthChecks], step).Version.Probes)
 	}
 	return e.withProbes(e.withRejections(e.evaluate()))
+}
+
+// Focus implements picture.Judge.
+func (e *evidence) Focus() picture.Focus { return picture.Focus{Measure: e.shown} }
+
+func (r *rule) count(c *picture.Counts) (requests float64, hasSeries bool) {
+	if r.measure == picture.TimedRequests {
+		return c.Durations.Requests(), c.Durations.HasSeries
+	}
+	return c.Answers.All, c.Answers.HasSeries
 }
 
 func (e *evidence) add(version, service float64) {

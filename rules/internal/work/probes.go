@@ -6,12 +6,10 @@ import (
 	"math"
 	"time"
 
+	"github.com/bakewatch/bakewatch/internal/picture"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/counting"
-	"github.com/bakewatch/bakewatch/rules/internal/lessons"
-	"github.com/bakewatch/bakewatch/rules/promql"
 	"github.com/bakewatch/bakewatch/rules/quantity"
-	"github.com/bakewatch/bakewatch/rules/threshold"
 )
 
 const (
@@ -23,29 +21,17 @@ const (
 	minFailedProbes = 5
 	// probeWindow holds a check of the slowest usual prober.
 	probeWindow = time.Minute
-	// probePastRows are about half an hour.
-	probePastRows = 30
 )
 
 // probes judges the health checks of a service without users, such as a worker. They can only speak against a version.
 type probes struct {
-	lessons.Queue
-	queries   []rules.Query
-	isQueried bool
-	usual     probeCounts
+	usual probeCounts
 
 	window      counting.Window
 	recent      probeCounts // in the window
 	failure     probeFailure
 	recoveredAt time.Time // from a breach
 }
-
-// The results of the probes' queries.
-const (
-	failedWithProbes = iota
-	allWithProbes
-	allOfUsers // by the same counter, which the rule's own count may not be
-)
 
 type probeCounts struct{ failed, all float64 }
 
@@ -62,57 +48,21 @@ type probeFailure struct {
 	isBreach    bool
 }
 
-func (r *rule) prepareProbeQueries(withProbes promql.SeriesScope) {
-	failed, errFailed := promql.ParseRequiredSelectorOption("errors", r.settings.PlanErrors)
-	all, errAll := promql.ParseRequiredSelectorOption("requests", r.settings.PlanRequests)
-	if errFailed != nil || errAll != nil || len(r.scope.ProbeMatchers(all)) == 0 {
-		return // the plan has no error rate, or that counts the probes itself
-	}
-	r.buildProbeQueries = withProbes.NewArmQueryBuilder(r.settings.PrometheusName, func(arm promql.ComparisonArm, step rules.Duration) []promql.Expr {
-		return []promql.Expr{
-			failedWithProbes: withProbes.SeriesOfArm(failed, arm).SummedIncrease(step),
-			allWithProbes:    withProbes.SeriesOfArm(all, arm).SummedIncrease(step),
-			allOfUsers:       r.scope.SeriesOfArm(all, arm).SummedIncrease(step),
-		}
-	})
-}
+// healthChecks has the probes if another counter than the rule's own counts them.
+var healthChecks = picture.Relation{IsHealthChecks: true}
 
-func (r *rule) newProbes(d rules.Deployment) *probes {
-	if r.buildProbeQueries == nil {
-		return nil
+func learnProbes(past *picture.Past) *probes {
+	p := &probes{}
+	for _, step := range past.UpToBefore(recentLength) {
+		if step.Mark.IsHealthy() {
+			p.usual = p.usual.plus(countProbes(step.Whole.Probes))
+		}
 	}
-	row := r.rowDuration()
-	p := &probes{queries: optional(r.buildProbeQueries(promql.DeployedVersionArm(d), r.settings.EvaluationInterval))}
-	end := d.OccurredAt.Add(-rules.MaxDeployAnnouncementDelay).Truncate(row)
-	p.Ask(lessons.Lesson{
-		Request: rules.BaselineRequest{Queries: r.buildProbeQueries(promql.WholeServiceArm(d), rules.Duration(row)), From: end.Add(-probePastRows * row), To: end, Step: row},
-		Add: func(at time.Time, got []rules.QueryResult) {
-			if !p.WasBad(at, row) {
-				p.usual = p.usual.plus(readProbes(got))
-			}
-		},
-	})
 	return p
 }
 
-// readProbes leaves out the users' requests, any of which may have failed. It returns zero for unusable results.
-func readProbes(got []rules.QueryResult) probeCounts {
-	failed, _, errFailed := threshold.ReadCount(got[failedWithProbes], "errors")
-	all, _, errAll := threshold.ReadCount(got[allWithProbes], "requests")
-	users, _, errUsers := threshold.ReadCount(got[allOfUsers], "requests")
-	if cmp.Or(lessons.FirstError(got), errFailed, errAll, errUsers) != nil {
-		return probeCounts{}
-	}
-	return probeCounts{failed: max(0, min(failed, all)-users), all: max(0, all-users)}
-}
-
-// cutResults separates those of the probes' queries, which are the rule's last.
-func (p *probes) cutResults(got []rules.QueryResult) (others, own []rules.QueryResult) {
-	if p == nil || !p.isQueried {
-		return got, nil
-	}
-	n := len(got) - len(p.queries)
-	return got[:n], got[n:]
+func countProbes(a picture.Answers) probeCounts {
+	return probeCounts{failed: min(a.Failed, a.All), all: a.All}
 }
 
 func (p *probes) lasted() time.Duration {
@@ -122,11 +72,11 @@ func (p *probes) lasted() time.Duration {
 	return p.failure.last.Sub(p.failure.first)
 }
 
-func (e *evidence) addProbes(got []rules.QueryResult) {
-	if _, isDue := e.dueShare(); got == nil || !isDue {
+func (e *evidence) addProbes(now picture.Answers) {
+	if _, isDue := e.dueShare(); e.probes == nil || !isDue {
 		return
 	}
-	p, counts := e.probes, readProbes(got)
+	p, counts := e.probes, countProbes(now)
 	row := []float64{counts.failed, counts.all}
 	p.window.Add(e.at, rules.Duration(max(e.interval, probeWindow)), row...)
 	p.recent = probeCounts{}

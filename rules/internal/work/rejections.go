@@ -1,16 +1,15 @@
 package work
 
 import (
-	"cmp"
 	"fmt"
 	"math"
 	"slices"
 	"time"
 
+	"github.com/bakewatch/bakewatch/internal/picture"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/counting"
 	"github.com/bakewatch/bakewatch/rules/quantity"
-	"github.com/bakewatch/bakewatch/rules/threshold"
 )
 
 const (
@@ -27,7 +26,6 @@ type rejections struct {
 	window                counting.Window
 	surge                 answers // since it began
 	lasted                time.Duration
-	err                   error
 }
 
 // answers are counts of the version and of the whole service.
@@ -38,32 +36,27 @@ func (a answers) plus(row []float64) answers {
 }
 
 // learn leaves out the worst third of the minutes, because the version may have been live before it was announced.
-func (r *rejections) learn(request rules.BaselineRequest, results []rules.QueryResult, all rates, excluded []rules.TimeRange) {
+func (r *rejections) learn(minutes picture.Rows, all rates) {
 	var counts []float64
-	for i, result := range results {
-		count, _, err := threshold.ReadCount(result, "4xx")
-		at := request.From.Add(time.Duration(i) * request.Step)
-		if r.err = cmp.Or(r.err, result.Err); err == nil && !(rules.TimeRange{From: at.Add(-request.Step), To: at}).OverlapsAny(excluded) {
-			counts = append(counts, count)
+	for _, row := range minutes.List {
+		if row.Mark.IsHealthy() {
+			counts = append(counts, row.Answers.Rejected)
 		}
 	}
-	if slices.Sort(counts); len(counts) > 0 {
-		r.usualRate = counts[len(counts)*2/3] / request.Step.Seconds()
+	slices.Sort(counts)
+	if len(counts) > 0 {
+		r.usualRate = counts[len(counts)*2/3] / minutes.Duration.Seconds()
 	}
 	r.usualShare = r.usualRate / mean(all.values)
-	r.hasUsual = r.err == nil && r.usualShare < 1
+	r.hasUsual = r.usualShare < 1
 }
 
-func (e *evidence) addRejections(got []rules.QueryResult, version, service float64) {
-	if len(got) <= serviceRejected {
-		return
-	}
+func (e *evidence) addRejections(step *picture.Step, version, service float64) {
 	r := &e.rejections
-	own, _, errOwn := threshold.ReadCount(got[versionRejected], "4xx")
-	all, _, errAll := threshold.ReadCount(got[serviceRejected], "4xx")
-	if r.err = cmp.Or(got[versionRejected].Err, got[serviceRejected].Err, errOwn, errAll); r.err != nil {
+	if !r.hasUsual {
 		return
 	}
+	own, all := step.Version.Answers.Rejected, step.Whole.Answers.Rejected
 	row := []float64{version, min(own, version), service, min(max(own, all), service), e.expectedRate() * e.interval.Seconds()}
 	r.surge, r.lasted = r.surge.plus(row), r.lasted+e.interval
 	r.window.Add(e.at, rules.Duration(max(e.interval, min(time.Minute, e.patience/2))), row...)
@@ -100,15 +93,12 @@ func (r *rejections) displaced() float64 {
 
 func (e *evidence) withRejections(result rules.Evaluation) rules.Evaluation {
 	r := &e.rejections
-	if r.err != nil {
-		result.Reason += " Its 4xx are unknown. " + rules.DescribeQueryError(r.err)
-		return result
-	}
+
 	displaced := r.displaced()
 	if displaced < minExpectedToDoubt || result.Verdict == rules.VerdictBreached || e.removesTraffic || !e.habit.isKnown {
 		return result
 	}
-	result.Verdict, result.Sign, result.ShownQueryNumber = rules.VerdictInconclusive, rules.SignDoubt, 1+versionRejected
+	result.Verdict, result.Sign, e.shown = rules.VerdictInconclusive, rules.SignDoubt, picture.Rejections
 	result.Reason = fmt.Sprintf("%s of requests get a 4xx instead of a good answer (%s of %s). Usual: %s.",
 		quantity.Format(r.surge.versionRejected/r.surge.version, quantity.UnitRatio), formatCount(r.surge.versionRejected), formatCount(r.surge.version),
 		quantity.Format(r.usualShare, quantity.UnitRatio))

@@ -16,7 +16,7 @@ const maxAwaitedPause = 10 * time.Minute
 
 func (e *evidence) evaluate() rules.Evaluation {
 	recent, window := e.sumRecent(), e.recent.Duration(e.interval)
-	result := rules.Evaluation{MaxPower: rules.PowerAuto, Unit: unit, ShownQueryNumber: 1 + versionRequests}
+	result := rules.Evaluation{MaxPower: rules.PowerAuto, Unit: unit}
 	if e.habit.isKnown && e.rollout.HasEndedBy(e.at) {
 		result.Comparisons = []rules.ComparisonResult{{
 			ControlKind: rules.ControlBeforeDeployment, Unit: unit, ControlTotalEvents: recent.expected, ControlLevelOrLimit: recent.expected / window.Seconds(),

@@ -8,6 +8,8 @@ import (
 	"errors"
 	"time"
 
+	"github.com/bakewatch/bakewatch/internal/picture"
+	"github.com/bakewatch/bakewatch/internal/picture/read"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/promql"
 )
@@ -59,107 +61,65 @@ func (o *Options) BuildRule(settings rules.RuleSettings) (rules.Rule, error) {
 	if err := errors.Join(err, errScope, errRejected); err != nil {
 		return nil, err
 	}
-	r := &rule{settings: settings, scope: scope, interval: time.Duration(settings.EvaluationInterval), patience: settings.Patience()}
-	all, versionLabel := scope.SeriesOfAllVersions(selector)
+	r := newRule(settings)
+	_, versionLabel := scope.SeriesOfAllVersions(selector)
 	r.tellsVersionsApart = versionLabel != "" || scope.NarrowsSelectorToNewVersion(selector) || selector.SelectsPlaceholderValue("slot")
-	r.perInterval, r.perRow = o.count(all, settings.EvaluationInterval), o.count(all, rules.Duration(r.rowDuration()))
-	r.prepareFurtherQueries(o.arrivalsExpr(all, settings.EvaluationInterval), rejected)
-	counter := selector
-	if o.Histogram != "" {
-		counter = selector.WithMetricName(selector.MetricName() + "_count")
-	}
-	r.counterCheck.Template = scope.WithNegativeResets(promql.Expr{Template: "vector(0)"}, counter, promql.ComparisonArm{}).Template
-
-	settings.SeriesSelection.RouteLabels = nil
-	withProbes, err := promql.NewSeriesScope(settings.SeriesSelection)
-	r.prepareProbeQueries(withProbes)
-	r.buildQueries = scope.NewArmQueryBuilder(settings.PrometheusName, func(arm promql.ComparisonArm, step rules.Duration) []promql.Expr {
-		version := o.count(scope.SeriesOfArm(selector, arm), step)
-		scraped := promql.Expr{Template: o.apply(withProbes.SeriesOfArm(selector, arm), func(s promql.Series) string {
-			return s.ScrapedWithin(settings.MaxSampleAge()).SeriesCountExpr()
-		})}
-		if !r.tellsVersionsApart {
-			return []promql.Expr{version, version, scraped}
-		}
-		return []promql.Expr{version, r.perInterval, scraped}
-	})
-	return r, err
-}
-
-// count returns the same query as an error rate's, so that the server is asked once.
-func (o *Options) count(s promql.Series, span rules.Duration) promql.Expr {
+	r.source = read.NewSource(&settings, scope)
+	r.source.Rejected, r.source.MaxSampleAge = rejected, time.Duration(settings.MaxSampleAge())
+	r.countsRejections = rejected != nil
 	if o.Histogram == "" {
-		return s.SummedIncrease(span)
+		r.source.Requests = selector
+	} else {
+		r.source.Histogram, r.measure = &read.Histogram{Selector: selector}, picture.TimedRequests
 	}
-	return promql.Expr{Template: o.apply(s, func(s promql.Series) string { return s.SummedIncreaseExpr(span) })}
+	r.askForProbes()
+	return r, nil
 }
 
-func (o *Options) apply(s promql.Series, build func(promql.Series) string) string {
-	if o.Histogram == "" {
-		return build(s)
+// askForProbes takes the counters of the plan's error rate, which needn't be the rule's own.
+func (r *rule) askForProbes() {
+	failed, errFailed := promql.ParseRequiredSelectorOption("errors", r.settings.PlanErrors)
+	all, errAll := promql.ParseRequiredSelectorOption("requests", r.settings.PlanRequests)
+	if errFailed != nil || errAll != nil || len(r.source.Scope.ProbeMatchers(all)) == 0 {
+		return // the plan has no error rate, or that counts the probes itself
 	}
-	return s.HistogramCountsExpr(build)
+	r.judgesProbes = true
+	failures := &read.Failures{Errors: failed, IsForProbes: true}
+	if own := r.source.Requests; own != nil && own.String() == all.String() {
+		r.source.Failures = failures
+		return
+	}
+	other := read.NewSource(&r.settings, r.source.Scope)
+	other.Requests, other.Failures, other.Depth = all, failures, read.RecentPast
+	r.source.Related = []read.Related{{Relation: healthChecks, Source: other}}
 }
-
-// The results of a rule's queries.
-const (
-	versionRequests = iota
-	serviceRequests
-	versionSeries // with those of probes
-	// These are of FurtherQueries.
-	counterSums
-	versionRejected
-	serviceRejected
-)
 
 type rule struct {
-	settings            rules.RuleSettings
-	scope               promql.SeriesScope
-	interval, patience  time.Duration
-	tellsVersionsApart  bool
-	buildQueries        promql.ArmQueryBuilder
-	perInterval, perRow promql.Expr // the requests of the whole service
-	counterCheck        promql.Expr
-	buildFurther        promql.ArmQueryBuilder
-	rejectedPerRow      promql.Expr            // empty: 4xx aren't counted
-	buildProbeQueries   promql.ArmQueryBuilder // nil: probes can't be judged
+	settings           rules.RuleSettings
+	source             read.Source
+	measure            picture.Measure
+	interval, patience time.Duration
+	tellsVersionsApart bool
+	countsRejections   bool
+	judgesProbes       bool
+}
+
+func newRule(settings rules.RuleSettings) *rule {
+	return &rule{settings: settings, measure: picture.Requests, interval: time.Duration(settings.EvaluationInterval), patience: settings.Patience()}
 }
 
 // Queries implements rules.Rule.
 func (r *rule) Queries(d rules.Deployment) []rules.Query {
-	return r.buildQueries(promql.DeployedVersionArm(d), r.settings.EvaluationInterval)
-}
-
-func (r *rule) prepareFurtherQueries(arrivals promql.Expr, rejected *promql.Selector) {
-	var all promql.Series
-	if rejected != nil {
-		all, _ = r.scope.SeriesOfAllVersions(rejected)
-		r.rejectedPerRow = all.SummedIncrease(rules.Duration(r.rowDuration()))
-	}
-	r.buildFurther = r.scope.NewArmQueryBuilder(r.settings.PrometheusName, func(arm promql.ComparisonArm, step rules.Duration) []promql.Expr {
-		if rejected == nil {
-			return []promql.Expr{arrivals}
-		}
-		version := r.scope.SeriesOfArm(rejected, arm).SummedIncrease(step)
-		if !r.tellsVersionsApart {
-			return []promql.Expr{arrivals, version, version}
-		}
-		return []promql.Expr{arrivals, version, all.SummedIncrease(step)}
-	})
-}
-
-func optional(queries []rules.Query) []rules.Query {
-	for i := range queries {
-		queries[i].IsOptional = true
-	}
-	return queries
+	return r.source.Queries(d)
 }
 
 // NewEvidence implements rules.Rule.
-func (r *rule) NewEvidence(d rules.Deployment) rules.Evidence { return r.newEvidence(d) }
+func (r *rule) NewEvidence(d rules.Deployment) rules.Evidence {
+	return read.NewEvidence(r.source, d, r.newEvidence(d))
+}
 
 // NewVerificationEvidence implements rules.RuleWithOwnRollbackVerification.
 func (r *rule) NewVerificationEvidence(d rules.Deployment) rules.Evidence {
 	d.Step, d.Labels = rules.DeploymentFinished, nil
-	return r.newEvidence(d)
+	return read.NewEvidence(r.source, d, r.newEvidence(d))
 }

@@ -3,10 +3,12 @@ package lanes
 import (
 	"context"
 	"maps"
+	"slices"
 	"time"
 
 	"github.com/bakewatch/bakewatch/actions/authority"
 	"github.com/bakewatch/bakewatch/internal/evaluate"
+	"github.com/bakewatch/bakewatch/internal/picture"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
 )
@@ -70,6 +72,17 @@ func (h *State) follow() {
 	}
 	h.Evaluator.FollowRollout(rollout)
 	h.Evaluator.FollowReports(h.judged.Reports())
+}
+
+// Periods returns when good versions started, and when bad ones were live.
+func (h *State) Periods() (p picture.Periods) {
+	for _, past := range h.Ledger.PastWatches {
+		if !h.Ledger.DidWatchEndBadly(past) {
+			p.Starting = append(p.Starting, rules.PeriodAroundDeployment(past.OpenedAt))
+		}
+	}
+	p.Bad = slices.DeleteFunc(h.BadVersionPeriods(), func(period rules.TimeRange) bool { return slices.Contains(p.Starting, period) })
+	return p
 }
 
 // HasBegun reports whether the first evaluation of the open watch is due.

@@ -7,6 +7,7 @@ import (
 	"sync"
 
 	"github.com/bakewatch/bakewatch/internal/evaluate"
+	"github.com/bakewatch/bakewatch/internal/picture"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
 	"github.com/bakewatch/bakewatch/watcher/loop/internal/elsewhere"
@@ -60,12 +61,14 @@ func CompareIDs(a, b rules.LaneID) int {
 // deployed: changes in their metrics at that time may be their own doing. The result for an instant
 // doesn't depend on when it is evaluated, so a restart changes nothing.
 func (t *Table) ExcludeReferencePeriods(rule *evaluate.Progress) {
-	borrower, borrows := rule.Evidence.(rules.EvidenceWithReferenceServices)
-	if !borrows {
-		return
-	}
-	for _, service := range borrower.ReferenceServices() {
-		borrower.SetUnusableReferencePeriods(service, t.unusableReferencePeriodsOfService(rules.LaneID{Environment: rule.Watch.Lane.Environment, Service: service}))
+	for _, member := range rule.Members {
+		borrower, borrows := evaluate.As[picture.Borrower](member.Rule)
+		if !borrows {
+			continue
+		}
+		for _, service := range borrower.ReferenceServices() {
+			borrower.SetUnusableReferencePeriods(service, t.unusableReferencePeriodsOfService(rules.LaneID{Environment: rule.Watch.Lane.Environment, Service: service}))
+		}
 	}
 }
 

@@ -20,7 +20,7 @@ func (s *Scheduler) evaluateAnswers(ctx context.Context, answers []query.Answer)
 		if len(watches) == 0 || watches[len(watches)-1][0].Watch != a.Rule.Watch {
 			watches = append(watches, make([]*evaluate.Progress, 0, len(a.Rule.Watch.Rules)))
 		}
-		watches[len(watches)-1] = append(watches[len(watches)-1], a.Rule)
+		watches[len(watches)-1] = append(watches[len(watches)-1], a.Rule.Members...)
 	}, func(ctx context.Context) {
 		troubled, others := splitOffTroubled(watches)
 		tasks.InPortions(ctx, s.Loop, troubled, s.startRound, func(ctx context.Context) {

@@ -9,11 +9,7 @@ import (
 	"github.com/bakewatch/bakewatch/rules"
 )
 
-const (
-	// maxLookBack tells the minutes that plain limits read from the days of other rules.
-	maxLookBack  = 2 * time.Hour
-	probeTimeout = 5 * time.Second
-)
+const probeTimeout = 5 * time.Second
 
 // advanceBaselines does the work that the evaluator asks for.
 func (s *Scheduler) advanceBaselines(ctx context.Context, now time.Time) {
@@ -29,8 +25,7 @@ func (s *Scheduler) advanceBaselines(ctx context.Context, now time.Time) {
 
 func (s *Scheduler) startReading(r evaluate.Reading) {
 	queries := r.Queries()
-	isLookBack := r.To.Sub(r.From) <= maxLookBack && slices.ContainsFunc(queries, func(q rules.Query) bool { return q.IsOptional })
-	pace := s.getOrCreateRangeQuerySlots(rangeQuerySlotsKey{r.Prometheus, true, isLookBack})
+	pace := s.getOrCreateRangeQuerySlots(rangeQuerySlotsKey{r.Prometheus, true, r.IsUrgent, r.Len() == 1})
 	s.Loop.Go(func() {
 		request := rules.BaselineRequest{Queries: queries, From: r.From, To: r.To, Step: r.Step}
 		results := s.past.Read(s.Loop.Now(), request, func(missing rules.BaselineRequest) [][]rules.QueryResult {
@@ -58,7 +53,7 @@ func hasTransientError(results []rules.QueryResult) bool {
 func (s *Scheduler) startLearning(lessons []*evaluate.Lesson) {
 	for _, l := range lessons {
 		s.Lanes.ExcludeReferencePeriods(l.Rule)
-		l.Excluded = s.Lanes.Own(l.Rule.Watch.Lane).BadVersionPeriods()
+		l.Periods = s.Lanes.Own(l.Rule.Watch.Lane).Periods()
 	}
 	s.Loop.Go(func() {
 		s.learningSlots <- struct{}{}

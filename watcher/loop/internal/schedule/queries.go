@@ -43,6 +43,7 @@ type rangeQuerySlotsKey struct {
 	prometheusName       string
 	isForBaselineQueries bool
 	isForLookBacks       bool // a plain limit must not wait for those weeks either
+	isForOneInstant      bool // nor a survey for any range
 }
 
 // Concurrent range queries per Prometheus.

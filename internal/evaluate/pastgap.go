@@ -1,0 +1,76 @@
+package evaluate
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"github.com/bakewatch/bakewatch/internal/picture"
+	"github.com/bakewatch/bakewatch/internal/picture/read"
+	"github.com/bakewatch/bakewatch/rules"
+)
+
+// pastGap is what a rule couldn't read of its past. That must lead to neither a pass nor a rollback, but a total failure needs no past.
+type pastGap struct {
+	// isPending says that the days are still being read.
+	isPending bool
+	// ofDay says why the rule doesn't know what is usual, and ofWeek why it knows only a day.
+	ofDay, ofWeek error
+}
+
+// totalFailureShare of the requests is more than any start or time of day explains.
+const totalFailureShare = 0.8
+
+const readingReason = "Reading the baseline."
+
+// findPastGap finds none for a plain limit, which knows what to do without its past.
+func (r *Rule) findPastGap(past *picture.Past) pastGap {
+	g := r.group
+	if g.depth != read.WholePast {
+		return pastGap{isPending: g.isStandIn && g.depth == read.RecentPast}
+	}
+	gap := pastGap{ofDay: past.AnswersErr, ofWeek: g.reader.OlderPastErr()}
+	if r.readsDurations {
+		gap.ofDay = past.DurationsErr
+	}
+	if r.kind == rules.KindInstances {
+		gap.ofWeek = cmp.Or(gap.ofWeek, past.Fleet.DowntimesErr)
+	}
+	return gap
+}
+
+// allowForPastGap changes an evaluation after its test has been combined with the others.
+func (r *Rule) allowForPastGap(e *rules.Evaluation) {
+	gap := r.pastGap
+	if gap == (pastGap{}) || e.Verdict == rules.VerdictBlind {
+		return
+	}
+	err := cmp.Or(gap.ofDay, gap.ofWeek)
+	// Durations, CPU and memory vary too much in a day to be judged by half an hour.
+	isBreached := e.Verdict == rules.VerdictBreached && (!gap.isPending || !r.readsDurations && !r.IsSideRule())
+	switch {
+	case isBreached && r.kind == "error-rate" && e.MeasuredValue != nil && *e.MeasuredValue >= totalFailureShare:
+	case isBreached && gap.isPending:
+		e.LimitPower(rules.PowerAsk, "The baseline isn't read yet.")
+	case isBreached && !hasLiveControl(e) && (gap.ofDay != nil || !IsRefusal(err)):
+		e.LimitPower(rules.PowerAsk, "A part of the service's past can't be read.")
+	case isBreached:
+	case gap.isPending:
+		*e = rules.Evaluation{RuleName: e.RuleName, Verdict: rules.VerdictInconclusive, MaxPower: rules.PowerNone, EvaluatedInstant: e.EvaluatedInstant, Reason: readingReason}
+	case gap.ofDay != nil && !IsRefusal(err) && !r.IsSideRule():
+		*e = rules.Evaluation{RuleName: e.RuleName, Verdict: rules.VerdictBlind, MaxPower: rules.PowerAuto, EvaluatedInstant: e.EvaluatedInstant, Reason: describeFailedBaseline(err)}
+	}
+	if err != nil && !strings.Contains(e.Reason, rules.DescribeQueryError(err)) {
+		e.Reason += " A part of the past is unknown. " + rules.DescribeQueryError(err)
+	}
+}
+
+func hasLiveControl(e *rules.Evaluation) bool {
+	return slices.ContainsFunc(e.Comparisons, func(c rules.ComparisonResult) bool {
+		return c.MissingReason == "" && (c.ControlKind == rules.ControlPreviousVersion || c.ControlKind == rules.ControlToggleOff)
+	})
+}
+
+func describeFailedBaseline(err error) string {
+	return "Reading the baseline failed. " + rules.DescribeQueryError(err)
+}

@@ -1,0 +1,117 @@
+package compare
+
+import (
+	"cmp"
+	"time"
+
+	"github.com/bakewatch/bakewatch/internal/picture"
+	"github.com/bakewatch/bakewatch/internal/picture/read"
+	"github.com/bakewatch/bakewatch/rules"
+	"github.com/bakewatch/bakewatch/rules/threshold"
+)
+
+// limitRule holds a measure of the picture to a plain limit.
+type limitRule struct {
+	config TestOrLimitConfig
+	limit  *threshold.Rule
+}
+
+// replaced says what the deployment takes the place of. Without a control, that is the version's own series.
+func (r *limitRule) replaced(d rules.Deployment) (control rules.ControlGroupKind, isKnown bool) {
+	c := &r.config.Config
+	if d.Strategy == rules.StrategyFeatureToggle {
+		if _, missing := c.Scope.ToggleOffUsersArm(d, c.Selectors...); missing == "" {
+			return rules.ControlToggleOff, true
+		}
+		return "", true
+	}
+	d.Strategy = rules.StrategyRolling // before a canary, no request had its mark
+	if _, missing := c.Scope.PreviousVersionOrSlotArm(d, c.Selectors...); missing == "" {
+		return rules.ControlPreviousVersion, true
+	}
+	return "", d.PreviousVersion != "" || !c.Scope.AllSelectorsReadNewVersionOnly(c.Selectors...)
+}
+
+func (r *limitRule) source(d rules.Deployment) *read.Source {
+	s := r.config.baseSource()
+	s.Depth, s.Lookback = read.RecentPast, r.limit.LookBackLength()+rules.MaxDeployAnnouncementDelay
+	if control, _ := r.replaced(d); control != "" {
+		s.Controls = []rules.ControlGroupKind{control}
+	}
+	return s
+}
+
+// Queries implements rules.Rule.
+func (r *limitRule) Queries(d rules.Deployment) []rules.Query { return r.source(d).Queries(d) }
+
+// NewEvidence implements rules.Rule.
+func (r *limitRule) NewEvidence(d rules.Deployment) rules.Evidence {
+	j := &limitJudge{limitRule: r, tracker: r.limit.NewTracker(d), deployedAt: d.OccurredAt, replacedVersion: d.PreviousVersion}
+	if d.Strategy == rules.StrategyFeatureToggle {
+		j.replacedVersion = d.Version
+	}
+	j.control, j.looksBack = r.replaced(d)
+	return read.NewEvidence(*r.source(d), d, j)
+}
+
+// NewVerificationEvidence implements rules.RuleWithOwnRollbackVerification.
+func (r *limitRule) NewVerificationEvidence(d rules.Deployment) rules.Evidence {
+	source := r.source(d)
+	source.Depth = read.NoPast
+	return read.NewEvidence(*source, d, &limitJudge{limitRule: r, tracker: r.limit.NewTracker(d)})
+}
+
+type limitJudge struct {
+	*limitRule
+	tracker         *threshold.Tracker
+	looksBack       bool
+	deployedAt      time.Time
+	replacedVersion string
+	control         rules.ControlGroupKind
+	callers         unattributed
+}
+
+func (j *limitJudge) observe(t *picture.Traffic) (threshold.Observation, error) {
+	return j.config.eventsOf(t).observe(&j.config.Config, j.config.FixedCutoff)
+}
+
+// Learn implements picture.Judge. If the replaced version broke the limit too, a rollback may not help.
+func (j *limitJudge) Learn(past *picture.Past) {
+	j.callers.learn(past)
+	if !j.looksBack || past.Before == nil && past.Err(j.config.measure()) == nil {
+		return
+	}
+	end := j.deployedAt
+	if j.control == "" { // the last metrics may be of the new version
+		end = end.Add(-rules.MaxDeployAnnouncementDelay)
+	}
+	add := j.tracker.LookBack(j.replacedVersion, end)
+	related := past.Related[picture.Relation{Control: j.control}]
+	for _, step := range cmp.Or(related, past).Between(time.Time{}, end) {
+		traffic := &step.Version
+		if j.control != "" && related == nil {
+			traffic = &step.Previous
+		}
+		if step.Mark == picture.Usual || step.Mark == picture.Missing {
+			o, err := j.observe(traffic)
+			add(step.At, o, err)
+		}
+	}
+	if err := past.Err(j.config.measure()); err != nil {
+		add(end, threshold.Observation{}, err)
+	}
+}
+
+// Judge implements picture.Judge.
+func (j *limitJudge) Judge(step *picture.Step) rules.Evaluation {
+	o, err := j.observe(&step.Version)
+	result := j.tracker.Add(step.At, o, err)
+	j.callers.add(&j.config.Config, step)
+	if j.callers.recent.BadShare() > *j.config.Limit {
+		j.callers.addTo(&j.config.Config, &result)
+	}
+	return result
+}
+
+// Focus implements picture.Judge.
+func (j *limitJudge) Focus() picture.Focus { return j.config.focusAt(j.config.FixedCutoff) }
