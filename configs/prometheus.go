@@ -202,7 +202,7 @@ func secretFromEnv(name string) (config.Secret, error) {
 func prometheusServerConfigDefaults() PrometheusServerConfig {
 	return PrometheusServerConfig{
 		IngestionDelay: rules.Duration(5 * time.Second), QueryTimeout: rules.Duration(10 * time.Second),
-		QueryLimits:    QueryLimits{MaxConcurrentQueries: 8, MaxQueriesPerSecond: 500, MaxSeriesPerResponse: 10_000, MaxResponseBytes: 8 << 20, MaxQueriesPerBatch: 500, MaxQueryBytes: 256 << 10},
+		QueryLimits:    QueryLimits{MaxConcurrentQueries: 8, MaxQueriesPerSecond: 500, MaxSeriesPerResponse: 50_000, MaxResponseBytes: 32 << 20, MaxQueriesPerBatch: 500, MaxQueryBytes: 256 << 10},
 		ScrapeInterval: rules.Duration(15 * time.Second), Retention: rules.Duration(15 * 24 * time.Hour),
 	}
 }

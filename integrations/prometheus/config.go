@@ -33,8 +33,8 @@ type Config struct {
 	QueryTimeout         time.Duration // default 10s
 	MaxConcurrentQueries int           // default 8
 	MaxQueriesPerSecond  float64       // default 500
-	MaxResponseBytes     int64         // after decompression; default 8 MiB
-	MaxSeriesPerResponse int           // per response; default 10,000
+	MaxResponseBytes     int64         // after decompression; default 32 MiB
+	MaxSeriesPerResponse int           // per response; default 50,000
 	MaxQueriesPerBatch   int           // how many are merged into one; default 500; 1 merges none
 	MaxQueryBytes        int           // of a merged query; default 256 KiB
 
@@ -57,8 +57,8 @@ func (c *Config) applyDefaultsAndCheck() error {
 	c.QueryTimeout = cmp.Or(c.QueryTimeout, 10*time.Second)
 	c.MaxConcurrentQueries = cmp.Or(c.MaxConcurrentQueries, 8)
 	c.MaxQueriesPerSecond = cmp.Or(c.MaxQueriesPerSecond, 500)
-	c.MaxResponseBytes = cmp.Or(c.MaxResponseBytes, 8<<20)
-	c.MaxSeriesPerResponse = cmp.Or(c.MaxSeriesPerResponse, 10_000)
+	c.MaxResponseBytes = cmp.Or(c.MaxResponseBytes, 32<<20)
+	c.MaxSeriesPerResponse = cmp.Or(c.MaxSeriesPerResponse, 50_000)
 	c.MaxQueriesPerBatch = cmp.Or(c.MaxQueriesPerBatch, 500)
 	c.MaxQueryBytes = cmp.Or(c.MaxQueryBytes, 256<<10)
 	if c.Now == nil {

@@ -37,6 +37,7 @@ type cursor struct {
 // Limits of one request that catches up.
 const (
 	MaxCatchUp        = 500
+	maxCatchUpSamples = 400_000 // of one picture, about 8 MB
 	rangeQueryTimeout = 2 * time.Minute
 )
 
@@ -97,10 +98,17 @@ func (f *Progress) BeginQuery(last time.Time) Batch {
 	if !last.After(first) {
 		return Batch{Prometheus: f.prometheus, From: first, To: first, Timeout: step}
 	}
-	if longest := first.Add((MaxCatchUp - 1) * step); last.After(longest) {
+	if longest := first.Add(time.Duration(f.maxCatchUp()-1) * step); last.After(longest) {
 		last = longest
 	}
 	return Batch{Prometheus: f.prometheus, From: first, To: last, Step: step, Timeout: rangeQueryTimeout}
+}
+
+func (f *Progress) maxCatchUp() int {
+	if f.group == nil {
+		return MaxCatchUp
+	}
+	return min(MaxCatchUp, 2+maxCatchUpSamples/max(1, f.group.reader.SeriesCount()))
 }
 
 // AddBatch evaluates the rule at every instant of a batch: results[i][j] is query i at the j-th

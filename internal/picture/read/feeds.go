@@ -7,7 +7,6 @@ import (
 	"math"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/prometheus/common/model"
 
@@ -28,12 +27,12 @@ const (
 )
 
 const (
-	// maxListed bounds an answer below the default of limits.series, also if a new version writes raw paths.
-	maxListed = 8 * picture.MaxParts
-	// maxPlanned leaves room for a rollout, in which there are twice as many series.
-	maxPlanned = maxListed / 2
-	// usualScrape is the shortest common interval. At a longer step, a series may get a sample and end in between.
-	usualScrape = 15 * time.Second
+	// maxListed bounds a list of routes or instances, also if a new version writes raw paths.
+	maxListed = 16 * picture.MaxParts
+	// maxRead is the most series of one answer. It is below the default of limits.series.
+	maxRead = 40_000
+	// maxPlanned leaves room for a rollout, in which there are twice as many.
+	maxPlanned = maxRead / 2
 )
 
 // metric is one kind of counter in a table.
@@ -191,12 +190,12 @@ func (s *stream) findSubset(m, total metric) (subset, bool) {
 	return subset{m.quantity, bound}, isWithin && err == nil
 }
 
-// current returns the series as they stand. Most are buckets, for which a second look at those that have just ended costs too much.
+// current returns the series as they stand. If they are scraped more often than read, some may have got a sample and ended since.
 func (s *stream) current(series selection, about subject) string {
 	switch {
 	case s.recalls:
 		return series.over("last_over_time", seriesMemory)
-	case about == aboutNative, about != aboutAnswers && s.step <= usualScrape:
+	case about == aboutNative, s.layout.seesEachSample:
 		return series.String()
 	}
 	return "1 * (" + series.String() + " or " + series.over("last_over_time", s.step) + ")" // merging would send both sides of a bare or

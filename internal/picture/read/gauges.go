@@ -24,6 +24,7 @@ type sighting struct {
 	total, stamp    float64
 	ofUsers         float64 // in this step
 	hasSeriesFallen bool
+	hasOldSeries    bool // otherwise they all have other labels now, as after a deployment in place
 	isBehind        bool // see owner.isBehind
 }
 

@@ -61,7 +61,7 @@ func (p *process) addRunning(at time.Time, i *sighting, isBack, followsGap bool)
 	}
 	fell := noFall
 	if i.CountsRequests {
-		fell = p.total.add(i.total, i.hasSeriesFallen || followsGap || isBack)
+		fell = p.total.add(i.total, i.hasSeriesFallen || !i.hasOldSeries || followsGap || isBack)
 	}
 	isRestart := (fell == beganAgain || fell != noFall && isBack) && len(p.unexplained) < 2
 	if i.startedAt > 0 && p.startedAt > 0 {

@@ -170,6 +170,18 @@ func (r *Reader) Queries() (all []rules.Query) {
 	return all
 }
 
+// SeriesCount returns how many counters the reader follows.
+func (r *Reader) SeriesCount() (count int) {
+	for one := range r.all {
+		for _, t := range one.present.tables {
+			for _, tr := range t.order {
+				count += len(tr.counters)
+			}
+		}
+	}
+	return count
+}
+
 // Revision counts the changes of Queries.
 func (r *Reader) Revision() (sum int) {
 	for one := range r.all {

@@ -163,7 +163,7 @@ func (s *stream) endStep() {
 // adapt reports whether the queries must change: answers have become too large, or counters keep falling.
 func (s *stream) adapt() (hasChanged bool) {
 	for _, t := range s.tables {
-		isTooLarge := t.samples > maxListed || hasReason(t.err, rules.QueryResultTooLarge)
+		isTooLarge := t.samples > maxRead || hasReason(t.err, rules.QueryResultTooLarge)
 		if size := &s.layout.sizes[t.subject]; isTooLarge && !s.isFixed && t.detail < coarsestOf(t.subject) {
 			size.detail = t.detail + 1
 			hasChanged = true

@@ -28,6 +28,8 @@ type layout struct {
 	proxy               *ProxyCounters
 	usage               usageLayout
 	checksFalls         bool
+	// seesEachSample says that no series is scraped more often than it is read.
+	seesEachSample bool
 }
 
 // size is that of a subject.
@@ -89,7 +91,7 @@ func (s *service) newSurvey() *survey {
 			s.layout.hasPods = s.layout.hasPods || one.Labels["pod"] != ""
 		}})
 	}
-	v.queries = s.join(slices.Concat(feeds, v.usageFeeds(), v.proxyFeeds(), s.fallFeeds(func() *checks { return &v.checks })))
+	v.queries = s.join(slices.Concat(feeds, v.paceFeeds(), v.usageFeeds(), v.proxyFeeds(), s.fallFeeds(func() *checks { return &v.checks })))
 	return v
 }
 
@@ -154,6 +156,17 @@ func (v *survey) listFeeds(about subject, series ...selection) (feeds []feed) {
 		list(picture.ByKind, union(ofRoute, n.by))
 	}
 	return feeds
+}
+
+// paceFeeds count the samples of a few intervals. Before Prometheus 3, a range includes those at both of its ends.
+func (v *survey) paceFeeds() []feed {
+	const intervals = 8
+	series := v.all(v.mainSelector())
+	if v.Requests == nil {
+		series = series.part("_count")
+	}
+	expr := aggregate("max", nil, series.over("count_over_time", intervals*v.Interval))
+	return []feed{{topic: topic{subject: aboutTargets}, expr: expr, add: func(one rules.Sample) { v.layout.seesEachSample = one.Value <= intervals+1 }}}
 }
 
 func (v *survey) proxyFeeds() (feeds []feed) {
@@ -236,7 +249,7 @@ func (v *survey) chooseDetails() {
 	for i := range sizes {
 		switch s := &sizes[i]; {
 		case s.series <= maxPlanned:
-		case s.sums <= maxListed:
+		case s.sums <= maxPlanned:
 			s.detail = byInstance
 		default:
 			s.detail = summed

@@ -106,6 +106,7 @@ func (s *stream) noteLife(t *table, tr *track, in groups, served float64) {
 	}
 	i := s.sight(o.instance)
 	i.hasSeries = true
+	i.hasOldSeries = i.hasOldSeries || !o.isNew
 	i.IsSelected = i.IsSelected || in.has(version)
 	i.total += tr.total()
 	i.stamp = max(i.stamp, o.newStamp)
