@@ -8,8 +8,6 @@ import (
 	"os"
 	"runtime"
 	"runtime/pprof"
-	"slices"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"syscall"
@@ -27,61 +25,6 @@ var (
 	fleetWatchCount = flag.Int("watches", 1000, "open watches of BenchmarkFleet")
 	fleetHeapFile   = flag.String("liveheap", "", "file for a heap profile of BenchmarkFleet while its watches are open")
 )
-
-// healthyFleetSampler answers the queries of real rules. Its results are shared, so they cost next to nothing.
-type healthyFleetSampler struct{ samplesByTemplate sync.Map }
-
-func healthySamplesFor(template string) []rules.Sample {
-	buckets := func(fast, all float64) []rules.Sample {
-		return []rules.Sample{{Labels: map[string]string{"le": "0.1"}, Value: fast}, {Labels: map[string]string{"le": "0.5"}, Value: all}, {Labels: map[string]string{"le": "+Inf"}, Value: all}}
-	}
-	switch {
-	case strings.Contains(template, "bakewatch_part"):
-		return nil
-	case strings.Contains(template, "histogram_quantile"):
-		return []rules.Sample{{Value: 0.1}}
-	case strings.Contains(template, "_bucket") && strings.HasPrefix(template, "count"):
-		return buckets(1, 1)
-	case strings.Contains(template, "_bucket"):
-		return buckets(990, 1000)
-	case strings.Contains(template, "duration"):
-		return nil
-	case strings.Contains(template, "5.."), strings.HasPrefix(template, "count"), strings.Contains(template, "up{"):
-		return []rules.Sample{{Value: 1}}
-	case strings.Contains(template, "requests"):
-		return []rules.Sample{{Value: 1000}}
-	}
-	return []rules.Sample{{Value: 0}}
-}
-
-// resultsFor returns the results of more instants than any request has.
-func (s *healthyFleetSampler) resultsFor(q rules.Query) []rules.QueryResult {
-	if q.PlaceholderValues == nil {
-		return make([]rules.QueryResult, 1)
-	}
-	known, ok := s.samplesByTemplate.Load(q.PromQLTemplate)
-	if !ok {
-		known, _ = s.samplesByTemplate.LoadOrStore(q.PromQLTemplate, slices.Repeat([]rules.QueryResult{{Samples: healthySamplesFor(q.PromQLTemplate)}}, 4000))
-	}
-	results, _ := known.([]rules.QueryResult)
-	return results
-}
-
-func (s *healthyFleetSampler) QueryInstant(_ context.Context, _ time.Time, queries []rules.Query) []rules.QueryResult {
-	results := make([]rules.QueryResult, len(queries))
-	for i, q := range queries {
-		results[i] = s.resultsFor(q)[0]
-	}
-	return results
-}
-
-func (s *healthyFleetSampler) QueryRange(_ context.Context, from, to time.Time, step time.Duration, queries []rules.Query) [][]rules.QueryResult {
-	results := make([][]rules.QueryResult, len(queries))
-	for i, q := range queries {
-		results[i] = slices.Clip(s.resultsFor(q)[:to.Sub(from)/step+1])
-	}
-	return results
-}
 
 const fleetInterval = 15 * time.Second
 
@@ -117,7 +60,7 @@ func BenchmarkFleet(b *testing.B) {
 	clock.Store(time.Date(2026, 1, 1, 12, 0, 0, 0, time.UTC).UnixNano())
 	now := func() time.Time { return time.Unix(0, clock.Load()).UTC() }
 	owner, err := loop.NewOwner(loop.Config{
-		ReplicaName: "a", Journal: &discardingJournal{}, Sampler: &healthyFleetSampler{}, RollbackRunner: actions.RollbackRunner{FindExecutorFactoryByName: func(string) (actions.ExecutorFactory, bool) { return nil, false }},
+		ReplicaName: "a", Journal: &discardingJournal{}, Sampler: newHealthyFleetSampler(b, now()), RollbackRunner: actions.RollbackRunner{FindExecutorFactoryByName: func(string) (actions.ExecutorFactory, bool) { return nil, false }},
 		BuildRules: kinds.NewRuleCache().BuildRules, PlanForDeployment: newFleetPlan, Now: now,
 	})
 	if err != nil {
