@@ -12,17 +12,18 @@ type Mark uint8
 
 // The marks, the worst last.
 const (
-	Usual    Mark = iota
-	Starting      // a good version was being deployed
-	Missing       // it couldn't be read
-	Bad           // a version was live that failed or was rolled back
+	Usual     Mark = iota
+	Starting       // a good version was being deployed
+	Lingering      // a bad version stayed live after its watch. That isn't usual, but may show that trouble began earlier
+	Missing        // it couldn't be read
+	Bad            // a version was live that failed or was rolled back
 )
 
 // IsHealthy reports whether only good versions are known to have served.
 func (m Mark) IsHealthy() bool { return m <= Starting }
 
 // Periods is what the journal knows about the past.
-type Periods struct{ Starting, Bad []rules.TimeRange }
+type Periods struct{ Starting, Lingering, Bad []rules.TimeRange }
 
 // PeriodsOf sorts those that rules.EvidenceNeedingBaseline gets.
 func PeriodsOf(excluded []rules.TimeRange) Periods {
@@ -35,6 +36,8 @@ func (p Periods) Mark(end time.Time, span time.Duration) Mark {
 	switch period := (rules.TimeRange{From: end.Add(-span), To: end}); {
 	case period.OverlapsAny(p.Bad):
 		return Bad
+	case period.OverlapsAny(p.Lingering):
+		return Lingering
 	case period.OverlapsAny(p.Starting):
 		return Starting
 	}

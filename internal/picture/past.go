@@ -11,7 +11,9 @@ type Past struct {
 	Recent []*Step
 	// Before is the last of them that is surely from before the deployment; nil: it is unknown.
 	Before *Step
-	// LastMinutes follow it by the minute, and have only splits: of other versions or, if nothing tells them apart, of the whole service.
+	// LastHealthy is like Recent, but from before a bad version that filled most of that; nil: none did.
+	LastHealthy []*Step
+	// LastMinutes follow Before by the minute, and have only splits: of other versions or, if nothing tells them apart, of the whole service.
 	LastMinutes []*Step
 
 	// Minutes cover a day, or a week if a rule needs that many. A very large service has longer rows.
@@ -56,6 +58,11 @@ func (p *Past) UpToBefore(span time.Duration) []*Step {
 		return nil
 	}
 	return p.Between(p.Before.At.Add(-span), p.Before.At)
+}
+
+// HealthySteps returns those of good versions in the last half hour that had enough of them.
+func (p *Past) HealthySteps() []*Step {
+	return slices.DeleteFunc(slices.Concat(p.LastHealthy, p.UpToBefore(30*time.Minute)), func(s *Step) bool { return !s.Mark.IsHealthy() })
 }
 
 // Layout returns the buckets that good versions last had. The service may be scaled to zero now.

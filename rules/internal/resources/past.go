@@ -32,13 +32,8 @@ func (e *evidence) isEarlier(i *instance) bool {
 // Learn implements picture.Judge.
 func (e *evidence) Learn(past *picture.Past) {
 	e.labelsTell = past.Fleet.LabelsTellVersion
-	for _, step := range past.Between(e.deployedAt.Add(-recentSteps*e.step), e.deployedAt) {
-		earlier := e.addEarlier(&e.fleet, step)
-		for _, i := range earlier {
-			e.recent.add(i)
-		}
-		e.countBefore = max(e.countBefore, len(earlier))
-	}
+	e.learnRecent(&fleet{}, past.LastHealthy)
+	e.learnRecent(&e.fleet, past.Between(e.deployedAt.Add(-recentSteps*e.step), e.deployedAt))
 	for _, youth := range past.Fleet.Youths {
 		var young fleet
 		for _, step := range youth {
@@ -46,6 +41,16 @@ func (e *evidence) Learn(past *picture.Past) {
 				e.learnAge(i)
 			}
 		}
+	}
+}
+
+func (e *evidence) learnRecent(f *fleet, steps []*picture.Step) {
+	for _, step := range steps {
+		earlier := e.addEarlier(f, step)
+		for _, i := range earlier {
+			e.recent.add(i)
+		}
+		e.countBefore = max(e.countBefore, len(earlier))
 	}
 }
 

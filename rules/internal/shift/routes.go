@@ -37,6 +37,9 @@ func (s *Survey) learnRoutes(past *picture.Past) {
 		if r.count == 0 {
 			continue
 		}
+		if len(past.LastHealthy) > 0 && r.first.mean() > r.recent.mean() { // the last row may be of a quieter hour
+			r.recent = r.first
+		}
 		s.routes[name] = &route{mean: r.mean(), count: r.count, recent: r.recent, above: s.whole.above}
 		if len(days) > 1 {
 			s.routes[name].above = sharesAbove(r.buckets, s.edges)
@@ -54,8 +57,8 @@ func (s *Survey) learnRoutes(past *picture.Past) {
 // routeDay is a route's rows of the last day, without those of bad versions.
 type routeDay struct {
 	timing
-	recent  timing // the last row
-	buckets picture.Buckets
+	first, recent timing // the row of this time yesterday, and the last one
+	buckets       picture.Buckets
 }
 
 type routeDays map[string]*routeDay
@@ -65,7 +68,7 @@ func (days routeDays) add(parts map[string]*picture.Part) {
 		r.recent = timing{}
 	}
 	for name, part := range parts {
-		r := cmp.Or(days[name], &routeDay{})
+		r := cmp.Or(days[name], &routeDay{first: timingOf(&part.Durations)})
 		days[name] = r
 		r.recent = timingOf(&part.Durations)
 		r.buckets.Add(part.Durations.Buckets)

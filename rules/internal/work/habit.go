@@ -22,8 +22,8 @@ type habit struct {
 func learnHabit(recent, lastDay, lastWeek rates) habit {
 	before := known(recent.values)
 	h := habit{lowestUsual: findLowestUsual(before, recent.step)}
-	if earlier := known(lastDay.values); len(before) < 8 && len(earlier) > 0 { // a bad version was live, or no instance was
-		before = earlier[max(0, len(earlier)-30):]
+	if earlier := lastDay.likeNow(); len(before) < 8 && len(earlier) > 0 { // a bad version was live, or no instance was
+		before = earlier
 	}
 	if len(before) == 0 {
 		return habit{}
@@ -37,6 +37,17 @@ func learnHabit(recent, lastDay, lastWeek rates) habit {
 	h.addDay(lastDay, day)
 	h.addDay(lastWeek, week)
 	return h
+}
+
+// likeNow returns the last known values of a day. If those are old, night may have fallen, so a quieter start of the day comes first.
+func (r rates) likeNow() []float64 {
+	const count = 30
+	all := known(r.values)
+	last, first := all[max(0, len(all)-count):], known(r.values[:min(len(r.values), count)])
+	if isOld := len(known(r.values[max(0, len(r.values)-count):])) == 0; isOld && mean(first) < mean(last) {
+		return first
+	}
+	return last
 }
 
 func findLowestUsual(perSecond []float64, step time.Duration) float64 {

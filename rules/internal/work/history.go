@@ -17,14 +17,15 @@ const (
 
 // Learn implements picture.Judge. It takes the half hour before the deployment, the day before it, and the same hours a week earlier.
 func (e *evidence) Learn(past *picture.Past) {
-	recent := picture.Rows{Duration: e.interval}
-	for _, step := range past.Between(e.deployedAt.Add(-recentLength-e.interval), e.deployedAt) {
-		recent.List = append(recent.List, picture.Row{At: step.At, Mark: step.Mark, Counts: step.Whole.Counts})
-	}
+	recent := e.rowsOf(past.Between(e.deployedAt.Add(-recentLength-e.interval), e.deployedAt))
 	end, longestWatch := e.deployedAt.Add(-rules.MaxDeployAnnouncementDelay), min(day, time.Hour+3*time.Duration(e.settings.BakeDuration))
 	before := e.ratesOf(recent, e.deployedAt.Add(-recentLength), recentLength)
 	if !past.IsNoCounter { // several processes at one address seem to have served far more
 		e.habit = learnHabit(before, e.ratesOf(past.Minutes, end.Add(-day), day), e.ratesOf(past.Week, end.Add(-week), longestWatch))
+	}
+	if len(past.LastHealthy) > 0 {
+		recent = e.rowsOf(past.LastHealthy)
+		before = e.ratesOf(recent, past.LastHealthy[0].At, recentLength)
 	}
 	if e.countsRejections {
 		e.rejections.learn(recent.Coarsen(time.Minute), before)
@@ -32,6 +33,14 @@ func (e *evidence) Learn(past *picture.Past) {
 	if e.judgesProbes && e.habit.level < minUserRate {
 		e.probes = learnProbes(cmp.Or(past.Related[healthChecks], past))
 	}
+}
+
+func (r *rule) rowsOf(steps []*picture.Step) picture.Rows {
+	rows := picture.Rows{Duration: r.interval}
+	for _, step := range steps {
+		rows.List = append(rows.List, picture.Row{At: step.At, Mark: step.Mark, Counts: step.Whole.Counts})
+	}
+	return rows
 }
 
 // rates are requests a second at even steps. NaN is unknown.

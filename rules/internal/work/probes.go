@@ -53,10 +53,8 @@ var healthChecks = picture.Relation{IsHealthChecks: true}
 
 func learnProbes(past *picture.Past) *probes {
 	p := &probes{}
-	for _, step := range past.UpToBefore(recentLength) {
-		if step.Mark.IsHealthy() {
-			p.usual = p.usual.plus(countProbes(step.Whole.Probes))
-		}
+	for _, step := range past.HealthySteps() {
+		p.usual = p.usual.plus(countProbes(step.Whole.Probes))
 	}
 	return p
 }

@@ -74,11 +74,19 @@ func (h *State) follow() {
 	h.Evaluator.FollowReports(h.judged.Reports())
 }
 
-// Periods returns when good versions started, and when bad ones were live.
+// maxLingering is how long after its watch a bad version is kept from being usual. Rules need some of the last day to compare with.
+const maxLingering = 12 * time.Hour
+
+// Periods returns when good versions started, and when bad ones were live. One that people have voted to keep is usual from then on.
 func (h *State) Periods() (p picture.Periods) {
-	for _, past := range h.Ledger.PastWatches {
-		if !h.Ledger.DidWatchEndBadly(past) {
+	live := h.PeriodsAffectedByOwnDeployments(evaluate.Never)
+	for i, past := range h.Ledger.PastWatches {
+		switch {
+		case !h.Ledger.DidWatchEndBadly(past):
 			p.Starting = append(p.Starting, rules.PeriodAroundDeployment(past.OpenedAt))
+		case past.Outcome != watcher.OutcomeKeptByVotes && live[i].To.After(past.ClosedAt):
+			lasted := min(maxLingering, live[i].To.Sub(past.ClosedAt))
+			p.Lingering = append(p.Lingering, rules.TimeRange{From: past.ClosedAt, To: rules.PeriodAroundDeployment(past.ClosedAt.Add(lasted)).To})
 		}
 	}
 	p.Bad = slices.DeleteFunc(h.BadVersionPeriods(), func(period rules.TimeRange) bool { return slices.Contains(p.Starting, period) })
