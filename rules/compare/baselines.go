@@ -8,9 +8,7 @@ import (
 // NextBaselineRequest implements rules.EvidenceNeedingBaseline. The service's own history comes before those of its references.
 func (e *evidence) NextBaselineRequest() (rules.BaselineRequest, bool) {
 	if s := e.referenceServiceToLoad(); s != nil {
-		request, _ := s.history.NextBaselineRequest()
-		markOptional(request.Queries)
-		return request, true
+		return s.nextRequest(), true
 	}
 	return e.history.NextBaselineRequest()
 }
@@ -26,7 +24,7 @@ func (e *evidence) LearnBaseline(results [][]rules.QueryResult, excluded []rules
 
 func (e *evidence) referenceServiceToLoad() *referenceService {
 	for _, s := range e.referenceServices {
-		if e.history.isComplete() && s.unusableReason == "" && !s.history.isComplete() {
+		if e.history.isComplete() && s.isLearning() {
 			return s
 		}
 	}

@@ -25,6 +25,8 @@ func (c CounterPair) NewStartsSource(settings *rules.RuleSettings) *warmup.Sourc
 	return &warmup.Source{Scope: c.Scope, Settings: settings, Total: counter(c.Whole), Measures: []warmup.Measure{{Counter: counter(c.Part)}}}
 }
 
+func (c *Config) countsFailuresByRoute() bool { return c.judgesRoutes() && c.Routes.SumFailed != nil }
+
 // sourceOfParts returns nil if the rule has none of them.
 func (c *Config) sourceOfParts() *read.Source {
 	if c.Routes == nil && c.Starts == nil && c.Distribution == nil {
@@ -32,19 +34,23 @@ func (c *Config) sourceOfParts() *read.Source {
 	}
 	s := read.NewSource(&c.Settings, c.Scope)
 	switch {
-	case c.judgesRoutes() && c.Routes.SumFailed != nil:
+	case c.countsFailuresByRoute():
 		failed := c.Routes.SumFailed(promql.SeriesScope{}, promql.ComparisonArm{SelectsAllVersions: true}, c.Settings.EvaluationInterval)
 		s.Requests, s.Failures = c.Routes.Requests, &read.Failures{Errors: read.SelectorIn(failed.Template)}
-	case c.judgesRoutes():
-		s.Histogram = &read.Histogram{Selector: c.Routes.Requests, UnitsPerSecond: c.Routes.UnitsPerSecond}
 	case c.Starts != nil && c.followsStarts():
 		s = warmup.SourceOf(c.Starts, 0)
+	}
+	if c.judgesRoutes() && !c.countsFailuresByRoute() {
+		s.Histogram = &read.Histogram{Selector: c.Routes.Requests, UnitsPerSecond: c.Routes.UnitsPerSecond}
 	}
 	if d := c.Distribution; d != nil {
 		s.Histogram = shift.HistogramOf(&d.Source)
 		if s.Selection.RouteLabels == nil {
 			s.Selection.RouteLabels = slices.Concat(d.Groupings...)
 		}
+	}
+	if s.Histogram != nil && c.Routes != nil && c.Routes.FixedCutoff > 0 {
+		s.Histogram.Limits = []float64{c.Routes.FixedCutoff}
 	}
 	if s.Requests == nil && s.Histogram == nil || s.Failures != nil && s.Failures.Errors == nil {
 		return nil

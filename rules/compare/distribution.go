@@ -36,6 +36,7 @@ func (d *Distribution) pin(h *historyLoader, s *shift.Survey) {
 // shiftTest judges the middle and the mean.
 type shiftTest struct {
 	shift.Test
+	layouts       shift.Layouts
 	control       rules.ControlGroupKind // the one in the same minutes; empty: there is none
 	firstServedAt time.Time
 	isCounted     bool
@@ -57,6 +58,7 @@ func (e *judge) learnDistribution(past *picture.Past) {
 	isForTailOnly := t.NeedsControl && t.control == "" || e.requiresImprovement() || e.Settings.DistributionMode == rules.ModeShadow
 	t.Survey = shift.SurveyOf(&e.Distribution.Source, past, isForTailOnly)
 	t.BlockDuration = time.Duration(e.shortBakeTimeScale() * float64(time.Minute))
+	t.layouts = shift.NewLayouts(&e.Distribution.Source, past)
 	e.shift = t
 	for _, tail := range e.tests() {
 		e.Distribution.pin(&tail.history, t.Survey)
@@ -97,11 +99,31 @@ func (e *judge) withShift(tail rules.Evaluation) rules.Evaluation {
 	if note := e.shift.Note(); note != "" {
 		result.Reason += " " + note
 	}
-	if e.shift.isCounted && e.atPlanCutoff.Limit == nil && e.shift.IsBlindToSlowdown() {
-		result.Reason += " Its buckets are too wide to compare, and there is no mean to go by, so it may be slower."
-		withholdPass(&result)
+	if e.shift.Mean.EValue == 0 && result.SequentialTest != nil {
+		e.allowForLayouts(&result)
 	}
 	return result
+}
+
+func (e *judge) addToLayouts(now *picture.Step) {
+	if t := e.shift; t != nil && e.lastStatus.IsCounted && e.Settings.DistributionMode != rules.ModeShadow {
+		t.layouts.Add(&now.Version, now.Control(t.control), e.warmUpAge() > time.Duration(e.Settings.WarmUpDuration))
+	}
+}
+
+// allowForLayouts is for a version whose mean isn't tested. If its buckets may hide a slowdown, only the control's mean can clear it.
+func (e *judge) allowForLayouts(result *rules.Evaluation) {
+	doubt, isSlower := e.shift.layouts.Doubt()
+	if doubt == "" {
+		return
+	}
+	result.Reason += " " + doubt
+	withholdPass(result)
+	hasLasted := e.warmUpAge() >= time.Duration(e.Settings.WarmUpDuration)+slowBlocksToRollBack*e.shift.BlockDuration
+	if isSlower && hasLasted && result.Verdict != rules.VerdictBreached && result.SequentialTest.EValue < e.requiredEValue() {
+		result.Verdict = rules.VerdictBreached
+		result.LimitPower(min(rules.PowerAsk, e.Settings.DistributionMode.MaxPower()), "It is unknown how much the mean usually varies.")
+	}
 }
 
 func withholdPass(result *rules.Evaluation) {

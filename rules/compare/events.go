@@ -30,6 +30,16 @@ func (e events) observe(c *Config, cutoff float64) (threshold.Observation, error
 	return c.ReadResults(e.results, cutoff)
 }
 
+// isCoarser reports whether a control's slow requests begin at a higher edge, which would make the version look worse.
+func (e *evidence) isCoarser(control, version events) bool {
+	if control.counts == nil || version.counts == nil || !e.measure().IsOfDurations() {
+		return false
+	}
+	cutoff := e.focusAt(e.history.cutoff).Edge
+	ofControl, ofVersion := control.counts.Durations.Buckets.EdgeFrom(cutoff), version.counts.Durations.Buckets.EdgeFrom(cutoff)
+	return ofControl > ofVersion && !picture.IsSameEdge(ofControl, ofVersion)
+}
+
 // armsOf returns the events of the version, of each control, and of each reference service.
 func (e *evidence) armsOf(step *picture.Step) []events {
 	arms := append(make([]events, 0, e.armCount()), e.eventsOf(&step.Version))
@@ -39,7 +49,7 @@ func (e *evidence) armsOf(step *picture.Step) []events {
 	for _, s := range e.referenceServices {
 		related := step.Related[picture.Relation{Service: s.name}]
 		if related == nil || s.unusableReason != "" {
-			arms = append(arms, events{})
+			arms = append(arms, events{results: s.results})
 		} else {
 			arms = append(arms, s.history.config.eventsOf(&related.Whole))
 		}

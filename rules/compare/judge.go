@@ -51,7 +51,9 @@ func (e *judge) Learn(past *picture.Past) {
 	for _, t := range e.tests() {
 		t.history.learnPast(past, nil)
 		for _, s := range t.referenceServices {
-			s.learnPast(past.Related[picture.Relation{Service: s.name}])
+			if !s.hasOwnQueries() {
+				s.learnPast(past.Related[picture.Relation{Service: s.name}])
+			}
 		}
 	}
 	e.learnParts(past)
@@ -87,8 +89,9 @@ func (e *judge) evaluate(step *picture.Step, arms []events) rules.Evaluation {
 	result := e.evaluateSum(step.At, arms)
 	if isNew {
 		e.addToShift(step, result)
+		e.addToLayouts(step)
 		e.addToRoutes(step.At)
-		e.callers.add(e.Config, step)
+		e.callers.add(e.Config, step, e.deployedAt())
 	}
 	result = e.withShift(result)
 	result.Reason += e.describeStarts()

@@ -61,6 +61,20 @@ func (r *limitRule) NewVerificationEvidence(d rules.Deployment) rules.Evidence {
 	return read.NewEvidence(*source, d, &limitJudge{limitRule: r, tracker: r.limit.NewTracker(d)})
 }
 
+// InstanceEventCountQueries implements rules.AffectedInstanceLocator.
+func (r *limitRule) InstanceEventCountQueries(d rules.Deployment, span rules.Duration) []rules.Query {
+	return r.locator(d).InstanceEventCountQueries(d, span)
+}
+
+// ReadInstanceEventCounts implements rules.AffectedInstanceLocator. The results are alike for all deployments.
+func (r *limitRule) ReadInstanceEventCounts(got []rules.QueryResult) (rules.InstanceEventCountsByVersion, error) {
+	return r.locator(rules.Deployment{}).ReadInstanceEventCounts(got)
+}
+
+func (r *limitRule) locator(d rules.Deployment) rules.AffectedInstanceLocator {
+	return read.NewAlone(*r.config.baseSource(), d).Locator(r.Focus)
+}
+
 type limitJudge struct {
 	*limitRule
 	tracker         *threshold.Tracker
@@ -92,7 +106,7 @@ func (j *limitJudge) Learn(past *picture.Past) {
 		if j.control != "" && related == nil {
 			traffic = &step.Previous
 		}
-		if step.Mark == picture.Usual || step.Mark == picture.Missing {
+		if step.Mark != picture.Starting && step.Mark != picture.Bad {
 			o, err := j.observe(traffic)
 			add(step.At, o, err)
 		}
@@ -106,7 +120,7 @@ func (j *limitJudge) Learn(past *picture.Past) {
 func (j *limitJudge) Judge(step *picture.Step) rules.Evaluation {
 	o, err := j.observe(&step.Version)
 	result := j.tracker.Add(step.At, o, err)
-	j.callers.add(&j.config.Config, step)
+	j.callers.add(&j.config.Config, step, j.deployedAt)
 	if j.callers.recent.BadShare() > *j.config.Limit {
 		j.callers.addTo(&j.config.Config, &result)
 	}
@@ -114,4 +128,4 @@ func (j *limitJudge) Judge(step *picture.Step) rules.Evaluation {
 }
 
 // Focus implements picture.Judge.
-func (j *limitJudge) Focus() picture.Focus { return j.config.focusAt(j.config.FixedCutoff) }
+func (r *limitRule) Focus() picture.Focus { return r.config.focusAt(r.config.FixedCutoff) }

@@ -36,9 +36,10 @@ func (r *Rule) WithReferenceServices(references []ReferenceRule) (*Rule, error) 
 // referenceService follows another service, to compare it with its own history.
 type referenceService struct {
 	eprocess.ReferenceService
-	name            string
-	history         historyLoader
-	queries         []rules.Query
+	name    string
+	history historyLoader
+	queries []rules.Query
+	mixedReference
 	reader          countReader
 	startFilter     counting.CountsSinceDeploymentFilter
 	unusablePeriods rules.UnusableReferencePeriods
@@ -55,14 +56,14 @@ func (r *Rule) newReferenceServices(d rules.Deployment) (services []*referenceSe
 			s.unusableReason = cmp.Or(reference.MissingReason, "Its rule compares nothing.")
 			continue
 		}
-		if (rule.config.Source == nil) != (r.config.Source == nil) {
-			s.unusableReason = "Its rule is of another kind."
-			continue
-		}
-		s.history = newHistoryLoader(&rule.config, rules.Deployment{Service: s.name, Environment: d.Environment, OccurredAt: d.OccurredAt})
+		of := rules.Deployment{Service: s.name, Environment: d.Environment, OccurredAt: d.OccurredAt}
+		s.history = newHistoryLoader(&rule.config, of)
 		s.startFilter = counting.CountsSinceDeploymentFilter{DeployedAt: d.OccurredAt, EvaluationInterval: rule.config.evaluationInterval()}
 		if s.unusableReason = rule.config.describeUnboundPlaceholder(s.history.wholeServiceArm()); s.unusableReason == "" {
 			s.queries = rule.config.evaluationQueries(s.history.wholeServiceArm())
+			if rule.config.Source != nil && r.config.Source == nil {
+				s.readAlone(of)
+			}
 			markOptional(s.queries)
 		}
 	}
@@ -77,6 +78,10 @@ func markOptional(queries []rules.Query) {
 
 // learnHistory gives the service up if a query failed at every instant.
 func (s *referenceService) learnHistory(results [][]rules.QueryResult) {
+	if s.alone != nil {
+		s.learnAlone(results)
+		return
+	}
 	for _, ofQuery := range results {
 		if !slices.ContainsFunc(ofQuery, func(r rules.QueryResult) bool { return r.Err == nil }) {
 			if s.unusableReason = "Its history was not read."; len(ofQuery) > 0 {
@@ -115,6 +120,9 @@ func (s *referenceService) estimateBaseline() {
 func (s *referenceService) addResults(at time.Time, of events) eprocess.Counts {
 	if s.lastSkipReason = s.unusableReason; s.unusableReason != "" {
 		return eprocess.MissingCounts
+	}
+	if s.alone != nil && of.err == nil {
+		of = s.history.config.eventsOf(&s.alone.Read(at, of.results).Whole)
 	}
 	counts, err := s.reader.readCounts(s.history.config, of, s.history.cutoff)
 	switch isFirstAfterGap := s.startFilter.UpdateAndCheckFirstAfterGap(at, err == nil); {

@@ -24,7 +24,7 @@ func (r *Rule) source(d rules.Deployment) *read.Source {
 		s.WeekNeeds = append(s.WeekNeeds, r.learnedCutoffConfig.needsWeek)
 	}
 	for _, reference := range r.newReferenceServices(d) {
-		if reference.unusableReason == "" {
+		if reference.unusableReason == "" && !reference.hasOwnQueries() {
 			s.Related = append(s.Related, read.Related{Relation: picture.Relation{Service: reference.name}, Source: *reference.history.config.baseSource()})
 		}
 	}

@@ -74,7 +74,7 @@ func (e *judge) newFleet() *fleet {
 				add(t, warmup.SlowerThan(edge))
 			}
 		}
-	case e.Starts != nil && !e.judgesRoutes():
+	case e.Starts != nil && !e.countsFailuresByRoute():
 		add(e.atPlanCutoff, warmup.TallyOf(e.Starts.Measures[0]))
 	default:
 		add(e.atPlanCutoff, warmup.Failures)

@@ -16,6 +16,8 @@ const (
 	minUnattributed = 10
 	// unattributedFactor is how many times the usual share they must be, and minAskedShare how many of all requests for a question.
 	unattributedFactor, minAskedShare = 2, 0.01
+	// maxTrickle is how many of one evaluation count beyond the window, so that a blip is forgotten.
+	maxTrickle = 2
 )
 
 // unattributed follows the requests that fail at their callers without a version. They can't convict the new version, but if
@@ -23,7 +25,10 @@ const (
 type unattributed struct {
 	usual, recent eprocess.Counts
 	window        counting.Window
-	since, last   time.Time // of more than usual
+	// trickle is what has failed since the warm-up. A quiet service has too few requests in a window.
+	trickle     eprocess.Counts
+	at          time.Time
+	since, last time.Time // of more than usual
 }
 
 func countUnattributed(step *picture.Step) eprocess.Counts {
@@ -31,29 +36,48 @@ func countUnattributed(step *picture.Step) eprocess.Counts {
 }
 
 func (u *unattributed) learn(past *picture.Past) {
-	for _, step := range past.UpToBefore(30 * time.Minute) {
-		if step.Mark.IsHealthy() {
-			u.usual = u.usual.Plus(countUnattributed(step))
-		}
+	for _, step := range past.HealthySteps() {
+		u.usual = u.usual.Plus(countUnattributed(step))
 	}
 }
 
-func (u *unattributed) add(c *Config, step *picture.Step) {
-	if c.measure() != picture.Errors || !step.At.After(u.last) || step.Unattributed == 0 && u.last.IsZero() { // most services have none, and need no window
+// add skips steps that lack the service's own requests, because all others would seem to fail.
+func (u *unattributed) add(c *Config, step *picture.Step, deployedAt time.Time) {
+	if c.measure() != picture.Errors || !step.At.After(u.at) || !step.Whole.Answers.HasSeries {
 		return
 	}
+	u.at = step.At
 	now := countUnattributed(step)
-	row := []float64{now.Bad, now.Total}
-	u.window.Add(step.At, c.Settings.Window, row...)
-	u.recent = eprocess.Counts{}
-	u.window.ForEachRow(row, func() { u.recent = u.recent.Plus(eprocess.Counts{Bad: row[0], Total: row[1]}) })
-	if now.Bad > 0 {
-		u.last = step.At
+	if u.at.Sub(deployedAt) > time.Duration(c.Settings.WarmUpDuration) {
+		u.trickle = u.trickle.Plus(eprocess.Counts{Bad: min(now.Bad, maxTrickle), Total: now.Total})
 	}
-	if u.recent.Bad >= minUnattributed+unattributedFactor*u.usual.BadShare()*u.recent.Total {
-		u.since = cmp.Or(u.since, step.At)
+	if u.excess(now) > 0 && (u.since.IsZero() || now.BadShare() >= minAskedShare) { // a stray one doesn't prolong a blip
+		u.last = u.at
+	}
+	if u.last.IsZero() { // most services have none, and need no window
+		return
+	}
+	u.addToRecent(now, c.Settings.Window)
+	if u.excess(u.recent) >= minUnattributed {
+		u.since = cmp.Or(u.since, u.at)
 	} else {
 		u.since = time.Time{}
+	}
+}
+
+func (u *unattributed) excess(c eprocess.Counts) float64 {
+	return c.Bad - unattributedFactor*u.usual.BadShare()*c.Total
+}
+
+// addToRecent takes the window or, if that has too few, a trickle that goes on.
+func (u *unattributed) addToRecent(now eprocess.Counts, window rules.Duration) {
+	row := []float64{now.Bad, now.Total}
+	u.window.Add(u.at, window, row...)
+	u.recent = eprocess.Counts{}
+	u.window.ForEachRow(row, func() { u.recent = u.recent.Plus(eprocess.Counts{Bad: row[0], Total: row[1]}) })
+	goesOn := u.at.Sub(u.last) < 2*time.Duration(window)
+	if u.excess(u.recent) < minUnattributed && goesOn && u.trickle.BadShare() >= minAskedShare {
+		u.recent = u.trickle
 	}
 }
 

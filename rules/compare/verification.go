@@ -36,7 +36,7 @@ func (r *Rule) NewVerificationEvidence(d rules.Deployment) rules.Evidence {
 	}
 	source := r.source(d)
 	source.ReadsStarts = false
-	return read.NewEvidence(*source, d, r.newVerification(d))
+	return withQueriedReferences(read.NewEvidence(*source, d, r.newVerification(d)), r.newReferenceServices(d))
 }
 
 func (r *Rule) newVerification(d rules.Deployment) *verification {

@@ -10,6 +10,9 @@ func ShownQueryText(e rules.Evaluation, queries []rules.CompactQuery) rules.Quer
 	if e.ShownQueryNumber == 0 || int(e.ShownQueryNumber) > len(queries) {
 		return rules.QueryText{}
 	}
+	if e.PromQL != (rules.QueryText{}) { // the rule has a more readable one
+		return e.PromQL
+	}
 	return rules.NewLazyQueryText((*shownQuery)(&queries[e.ShownQueryNumber-1]))
 }
 

@@ -21,6 +21,7 @@ type Evidence struct {
 	Judge      picture.Judge
 	deployment rules.Deployment
 	alone      *Alone
+	further    []rules.Query
 	step       *picture.Step // the last one
 }
 
@@ -64,7 +65,13 @@ func (e *Evidence) LearnBaseline(results [][]rules.QueryResult, excluded []rules
 }
 
 // FurtherQueries returns what to ask after the rule's own queries, once the past has shown what the service needs.
-func (e *Evidence) FurtherQueries() []rules.Query { return e.reader().FurtherQueries() }
+func (e *Evidence) FurtherQueries() []rules.Query {
+	a := e.reader()
+	if _, isLearning := a.NextRequest(); !isLearning && !a.isPlanned && e.step == nil {
+		e.further = a.FurtherQueries()
+	}
+	return slices.Clone(e.further)
+}
 
 // AddQueryResultsAndEvaluate implements rules.Evidence.
 func (e *Evidence) AddQueryResultsAndEvaluate(at time.Time, got []rules.QueryResult) rules.Evaluation {
@@ -138,6 +145,11 @@ func keyOfQuery(q rules.Query) queryKey {
 // NewAlone returns one that has no queries yet.
 func NewAlone(source Source, d rules.Deployment) *Alone {
 	return &Alone{Reader: NewReader(source, d, time.Time{}), places: map[queryKey]int{}}
+}
+
+// NewAloneOfService returns one for a service that isn't being deployed, so its steps have only the whole traffic.
+func NewAloneOfService(source Source, d rules.Deployment) *Alone {
+	return &Alone{Reader: newReader(source, d, time.Time{}, picture.Relation{Service: d.Service}), places: map[queryKey]int{}}
 }
 
 // FirstQueries returns those for a service of which nothing is known.

@@ -15,7 +15,13 @@ func (s *service) readsCallersByVersion() bool {
 	return label != "" && s.Failures != nil && s.Failures.AtCallers != nil && !s.Failures.AtCallers.HasMatcherFor(label)
 }
 
-func (s *service) lacksVersion(o *owner) bool { return o.hasNoVersion && s.readsCallersByVersion() }
+// lacksVersion allows for versions that are known by their pods, slots or targets. A caller has its own.
+func (s *stream) lacksVersion(o *owner) bool {
+	if s.Selection.VersionLabel == "" {
+		return !s.groupsOf(o.place).has(version | previous)
+	}
+	return o.hasNoVersion && s.readsCallersByVersion()
+}
 
 // callerFeeds ask which versions have recently answered their callers.
 func (s *stream) callerFeeds() []feed {

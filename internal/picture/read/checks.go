@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/bakewatch/bakewatch/internal/picture"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/counting"
 	"github.com/bakewatch/bakewatch/rules/promql"
@@ -49,10 +50,13 @@ func (s *stream) checkFeeds() (feeds []feed) {
 func (s *service) fallFeeds(found func() *checks) (feeds []feed) {
 	const span, recently = 30 * time.Minute, 2 * time.Minute
 	add := func(series selection, name string, keep func(error)) {
-		expr := fmt.Sprintf("max(%s > %d and %s > 0 unless on (instance) %s > 2)",
+		expr := fmt.Sprintf("%s > %d and %s > 0 unless on (instance) %s > 2",
 			series.over("resets", span), promql.MaxResetsInHalfAnHour, series.over("resets", recently), series.named("up").over("resets", span))
+		expr = fmt.Sprintf("topk(%d, %s)", picture.MaxParts, aggregate("max", series.probes.names(), expr))
 		feeds = append(feeds, feed{topic: topic{subject: aboutFalls}, expr: expr, add: func(one rules.Sample) {
-			keep(counting.CheckIsCounter([]rules.Sample{{Value: -one.Value}}, name))
+			if ofUsers, _ := series.probes.bind(nil); ofUsers.match(one.Labels) {
+				keep(counting.CheckIsCounter([]rules.Sample{{Value: -one.Value}}, name))
+			}
 		}})
 	}
 	if s.Requests != nil {

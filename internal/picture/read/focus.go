@@ -26,13 +26,22 @@ func (r *Reader) Show(f picture.Focus) rules.QueryText {
 	if f.Measure == 0 {
 		return rules.QueryText{}
 	}
-	return rules.NewLazyQueryText(&focus{r.service, f})
+	return rules.NewLazyQueryText(&focus{r.service, f, r.isNative()})
+}
+
+// isNative also looks at the present, because the survey finds no histogram of a new service.
+func (r *Reader) isNative() bool {
+	has := func(about subject) bool {
+		return r.present != nil && slices.ContainsFunc(r.present.tables, func(t *table) bool { return t.subject == about && len(t.order) > 0 })
+	}
+	return r.service.layout.isNative || has(aboutNative) && !has(aboutBuckets)
 }
 
 // focus builds queries about one measure. It uses only what never changes after the survey.
 type focus struct {
 	*service
 	picture.Focus
+	isNative bool
 }
 
 // series leaves out just the probes that the service has.
@@ -109,7 +118,7 @@ func (f *focus) graph() string {
 
 func (f *focus) graphOfDurations(h selection) string {
 	part := func(suffix string) string {
-		if f.layout.isNative {
+		if f.isNative {
 			return "histogram" + suffix + "(" + f.rate(h) + ")"
 		}
 		return f.rate(h.part(suffix))
@@ -120,7 +129,7 @@ func (f *focus) graphOfDurations(h selection) string {
 		return part("_count")
 	case f.Measure == picture.MeanDuration, f.Edge == 0, f.layout.hasRanges:
 		return part("_sum") + " / " + part("_count")
-	case f.layout.isNative:
+	case f.isNative:
 		return "histogram_fraction(" + edge + ", +Inf, " + f.rate(h) + ")"
 	}
 	within := &labels.Matcher{Name: model.BucketLabel, Value: edge}

@@ -14,8 +14,8 @@ import (
 func (r *Reader) Locator(current func() picture.Focus) rules.AffectedInstanceLocatorFuncs {
 	return rules.AffectedInstanceLocatorFuncs{
 		BuildQueries: func(_ rules.Deployment, span rules.Duration) []rules.Query {
-			f := &focus{r.service, current()}
-			if !f.ComparesInstances || !f.groups.has(others) {
+			f := &focus{service: r.service, Focus: current()}
+			if !f.ComparesInstances || !f.canSelectOthers() {
 				return nil
 			}
 			queries := expand(f.newSpread(time.Duration(span)).queries)
@@ -25,10 +25,19 @@ func (r *Reader) Locator(current func() picture.Focus) rules.AffectedInstanceLoc
 			return queries
 		},
 		ReadResults: func(results []rules.QueryResult) (rules.InstanceEventCountsByVersion, error) {
-			f := &focus{r.service, current()}
+			f := &focus{service: r.service, Focus: current()}
 			return f.readSpread(f.newSpread(f.Interval), results)
 		},
 	}
+}
+
+// canSelectOthers is false if the selector of errors names the version. Then other versions would seem to have none.
+func (f *focus) canSelectOthers() bool {
+	if f.Measure != picture.Errors {
+		return f.groups.has(others)
+	}
+	_, isFound := f.Scope.OtherVersionsArm(f.deployment, f.Requests, f.Failures.Errors)
+	return isFound
 }
 
 // newSpread returns a stream whose one step has the sums by instance. They include instances that have just ended.

@@ -6,9 +6,8 @@ import (
 	"github.com/bakewatch/bakewatch/internal/picture"
 )
 
-// learnLastMinutes is needed because the last minutes before an announcement are in no baseline, because the new version may have served in them. Where versions
+// learnLastMinutes takes those that are in no baseline, because the new version may have served in them. Where versions
 // can be told apart, the others' show whether a part was in trouble already.
-
 func (s *Split) learnLastMinutes(steps []*picture.Step) {
 	rows := make([]sample, len(steps))
 	for i, step := range steps {

@@ -57,6 +57,12 @@ func (s *Split) learnEdges(past *picture.Past) {
 	if len(own) > 0 {
 		own = []float64{own[(len(own)-1)/2], own[len(own)-1]}
 	}
+	edges := layout.Edges()
+	for i, seconds := range own { // any time is an edge of fine buckets, but people want a round one
+		if above := slices.IndexFunc(edges, func(edge float64) bool { return isAtLeast(edge, seconds) }); above >= 0 {
+			own[i] = edges[above]
+		}
+	}
 	s.edges = nil
 	for _, seconds := range slices.Concat(s.cutoffs, own) {
 		if edge := layout.EdgeFrom(seconds); edge > 0 && !slices.Contains(s.edges, edge) {

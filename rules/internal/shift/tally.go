@@ -139,7 +139,7 @@ func (s *Survey) middleGain(version, control *tally, minShare float64) (_ float6
 		}
 		usual, variance := angle(version.usualAbove[j]/version.total), 1/version.total
 		if control != nil {
-			usual += max(0, angle(control.above[j]/control.total)-angle(control.usualAbove[j]/control.total))
+			usual += max(0, angle(control.maybeAbove[j]/control.total)-angle(control.usualAbove[j]/control.total))
 			variance += 1 / control.total
 		}
 		if x := (angle(share) - usual) / (s.shareMargins[i] + math.Sqrt(variance)); x > excess {
@@ -147,15 +147,4 @@ func (s *Survey) middleGain(version, control *tally, minShare float64) (_ float6
 		}
 	}
 	return gainOf(excess), edge
-}
-
-// mayHideSlowdown reports whether the version would be slow if its requests lay at the upper ends of its buckets, where
-// earlier versions had finer ones.
-func (s *Survey) mayHideSlowdown(version tally) bool {
-	if version.total == 0 || slices.Equal(version.above, version.maybeAbove) {
-		return false
-	}
-	version.above = version.maybeAbove
-	factor, _ := s.middleGain(&version, nil, 0)
-	return factor > 0
 }

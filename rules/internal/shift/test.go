@@ -150,11 +150,6 @@ func (t *Test) IsMixUnknown() bool { return t.isMixUnknown || t.last.version.has
 // CanJudgeMean reports whether the mean has a past, and the last step a valid sum.
 func (t *Test) CanJudgeMean() bool { return t.hasMean() && t.lastNote == "" }
 
-// IsBlindToSlowdown reports whether the buckets can't be compared where the requests lie, and no mean decides.
-func (t *Test) IsBlindToSlowdown() bool {
-	return t.Mean.EValue == 0 && t.mayHideSlowdown(t.last.version)
-}
-
 // HasServed reports whether the version has had a request.
 func (t *Test) HasServed() bool { return t.blocks > 0 || t.open.version.count+t.open.version.total > 0 }
 
