@@ -74,7 +74,7 @@ func (in *intake) add(one rules.Sample) {
 	s := in.findSlot(one.Labels)
 	tr := in.table.tracks[s.hash]
 	if tr == nil {
-		tr = &track{owner: in.findOwner(one.Labels), class: in.findClass(one.Labels)}
+		tr = &track{owner: in.findOwner(one.Labels), class: in.findClass(one.Labels), isSum: in.table.detail == byInstance}
 		in.table.tracks[s.hash] = tr
 		in.table.order = append(in.table.order, tr)
 	}

@@ -55,6 +55,8 @@ type counter struct {
 	increase         float64 // of this step
 	largestIncrease  float64
 	isPresent, isNew bool
+	wasAway          bool    // while the others of its track were there
+	overlap          float64 // see discountOverlap
 }
 
 // track is the counters that one process has for the same requests, such as the buckets of a route.
@@ -64,6 +66,7 @@ type track struct {
 	class     *class
 	readAt    time.Time // zero: it is new
 	isPresent bool
+	isSum     bool            // of the server, which series can enter and leave
 	skipped   float64         // see picture.Step
 	isRenamed bool            // another track goes on for it
 	bounds    []picture.Bound // of the last step
@@ -109,15 +112,33 @@ func (c *counter) movement(followsGap bool) movement {
 // maxFirstIncrease stands for the largest step of a counter that hasn't moved yet.
 const maxFirstIncrease = 100
 
-// count sets the increases. gap is for how long the track was missing from answers.
-func (t *track) count(gap time.Duration) (total movement) {
+// all returns a counter of all its requests. A histogram with ranges has none of its own.
+func (t *track) all() (sum counter) {
 	for i := range t.counters {
 		switch c := &t.counters[i]; {
 		case !c.isPresent:
 		case c.isTotal():
-			total = max(total, c.movement(gap > 0))
-			t.isRenamed = t.isRenamed && c.value == c.last
-		case c.isCumulative() && c.value < c.last-0.5: // a cut through a native histogram has rounding errors
+			return *c
+		case c.isRange:
+			sum.value += c.value
+			sum.last += c.last
+			sum.largestIncrease += c.largestIncrease
+			sum.overlap += c.overlap
+		}
+	}
+	return sum
+}
+
+// count sets the increases. gap is for how long the track was missing from answers.
+func (t *track) count(gap time.Duration) movement {
+	if t.isSum {
+		t.discountOverlap(gap)
+	}
+	all := t.all()
+	total := all.movement(gap > 0)
+	t.isRenamed = t.isRenamed && all.value == all.last
+	for i := range t.counters {
+		if c := &t.counters[i]; c.isPresent && c.isCumulative() && c.value < c.last-0.5 { // a cut through a native histogram has rounding errors
 			total = max(total, shrank)
 		}
 	}
@@ -128,16 +149,19 @@ func (t *track) count(gap time.Duration) (total movement) {
 			if hasBegun {
 				c.last = 0
 			}
+			c.wasAway = true
 			continue
 		}
-		c.increase = c.findIncrease(hasBegun, total, gap)
+		// A part of a sum that falls while the total grows has only lost series.
+		canResetAlone := c.quantity != seconds && !c.isCumulative() && (!t.isSum || c.wasAway || all.value == 0)
+		c.increase = c.findIncrease(hasBegun || canResetAlone && total == grew && c.movement(gap > 0) == wasReset, total, gap)
 		if !c.isNew {
 			c.largestIncrease = max(c.largestIncrease, c.increase)
 		}
 		if c.isTotal() && gap >= maxGap && total == grew {
 			t.skipped = c.value - c.last
 		}
-		c.last = c.value
+		c.last, c.wasAway = c.value, false
 		if c.isNew && !hasBegun && c.isCumulative() && !c.isTotal() {
 			c.increase = math.NaN() // what it had one step ago is unknown
 		}
@@ -146,9 +170,8 @@ func (t *track) count(gap time.Duration) (total movement) {
 }
 
 func (c *counter) findIncrease(hasBegun bool, total movement, gap time.Duration) float64 {
-	followsTotal := c.quantity == seconds || c.isCumulative()
 	switch {
-	case hasBegun, total == grew && !followsTotal && c.movement(gap > 0) == wasReset:
+	case hasBegun:
 		return c.value
 	case total == shrank, gap >= maxGap:
 		return 0

@@ -110,7 +110,7 @@ func (s *stream) requestFeeds() (feeds []feed) {
 	for _, about := range []subject{aboutAnswers, aboutCallers, aboutNative, aboutBuckets, aboutSums} {
 		metrics, d := s.metricsOf(about), s.layout.sizes[about].detail
 		if s.isPast {
-			d = max(d, byInstance)
+			d = max(d, byInstance, s.layout.sizes[about].detailOfPast)
 		}
 		if len(metrics) == 0 {
 			continue

@@ -29,6 +29,7 @@ type pass struct {
 	from, to       time.Time // of the instants that are left
 	step           time.Duration
 	instantsAtOnce int
+	isCut          bool    // by its limits
 	returned       int     // series of its largest answer
 	stream         *stream // nil: the results don't make steps
 	add            func(at time.Time, results []rules.QueryResult)
@@ -53,7 +54,7 @@ func (p *pass) limit(selected, returned int) {
 	p.returned = returned
 	most := min(maxPassSelectedPoints/selected, maxPassAnswerPoints/returned)
 	if int(p.to.Sub(p.from)/p.step) > most {
-		p.from = p.to.Add(-time.Duration(most) * p.step)
+		p.from, p.isCut = p.to.Add(-time.Duration(most)*p.step), true
 	}
 }
 
@@ -91,6 +92,11 @@ func (p *pass) learn(results [][]rules.QueryResult) {
 			row[i] = resultAt(byQuery[i], j)
 			row[i].Err = cmp.Or(p.givenUp[i], row[i].Err)
 		}
+		if s := p.stream; s != nil && s.adaptTo(s.queries, row) {
+			p.queries = expand(s.queries)
+			clear(p.givenUp)
+			return
+		}
 		p.add(p.from, row)
 		p.from = p.from.Add(p.step)
 	}
@@ -99,6 +105,14 @@ func (p *pass) learn(results [][]rules.QueryResult) {
 func isTransient(err error) bool {
 	failed, isKnown := errors.AsType[*rules.QueryError](err)
 	return isKnown && failed.Reason.IsTransient()
+}
+
+// worse prefers an error that may pass, because the answer may then still change a verdict.
+func worse(first, second error) error {
+	if first == nil || isTransient(second) && !isTransient(first) {
+		return second
+	}
+	return first
 }
 
 // load returns how many series the largest query of a stream of the past selects, and how many it returns.

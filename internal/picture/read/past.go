@@ -80,6 +80,7 @@ func (h *history) readSurvey() {
 	v := h.newSurvey()
 	h.passes = append(h.passes, newInstantPass(expand(v.queries), v.at(), func(results []rules.QueryResult) {
 		v.read(results)
+		h.err = v.err
 		p := h.past
 		p.IsNative, p.IsNoCounter = h.layout.isNative, v.checks.answersErr != nil || h.Requests == nil && v.checks.durationsErr != nil
 		p.AnswersBy, p.DurationsBy = maps.Clone(h.layout.answers.divisions), maps.Clone(h.layout.durations.divisions)
@@ -88,6 +89,8 @@ func (h *history) readSurvey() {
 		_, p.ComparisonErr = h.all(h.mainSelector()).matchers.bind(ofService)
 	}))
 }
+
+var errTooManySeries = rules.NewQueryError(rules.QueryResultEmpty, "the service has too many series to read all of it")
 
 // readSteps adds a pass for the steps after from, up to to. They are marked.
 func (h *history) readSteps(r reading, from, to time.Time, add func(*picture.Step)) *pass {
@@ -107,13 +110,16 @@ func (h *history) readSteps(r reading, from, to time.Time, add func(*picture.Ste
 			return
 		}
 		step.Mark = h.periods.Mark(at, r.step)
-		if step.Whole.AnswersErr != nil || h.Requests == nil && step.Whole.BucketsErr != nil {
+		if step.Skipped > step.Whole.Requests() || step.Whole.AnswersErr != nil || h.Requests == nil && step.Whole.BucketsErr != nil {
 			step.Mark = max(step.Mark, picture.Missing)
 		}
 		add(step)
 	})
 	p.stream = s
 	p.limit(s.load())
+	if p.isCut {
+		h.err = worse(h.err, errTooManySeries)
+	}
 	h.passes = append(h.passes, p)
 	return p
 }
@@ -186,6 +192,7 @@ func (h *history) searchBegin(before time.Time) {
 			h.begin, h.isSearched = at.Add(-searchStep), true
 		}
 	})
+	p.limit(max(h.layout.sizes[aboutAnswers].series, h.layout.sizes[aboutSums].series), len(feeds))
 	p.done = func() {
 		if !h.isSearched {
 			h.begin, h.isSearched = before, true
@@ -232,10 +239,13 @@ func (h *history) readDay() {
 	rows := &h.past.Minutes
 	rows.Duration = h.rowDuration()
 	r := reading{step: rows.Duration, quantities: ofRows, wanted: whole, readsInstances: true, readsShares: true}
-	h.readNeededSteps(r, h.surelyBefore().Add(-picture.Day), h.surelyBefore(), func(step *picture.Step) {
+	p := h.readNeededSteps(r, h.surelyBefore().Add(-picture.Day), h.surelyBefore(), func(step *picture.Step) {
 		rows.List = appendRow(rows.List, step)
 		h.noteStarts(step)
 	})
+	if p.isCut && p.from.After(h.begin) { // older days would leave a gap
+		h.begin, h.isSearched = p.from, true
+	}
 }
 
 func appendRow(rows []picture.Row, step *picture.Step) []picture.Row {
@@ -305,7 +315,7 @@ func (h *history) readOlderDays(r reading, day picture.Rows, see func(*picture.S
 		see(step)
 	})
 	p.done = func() {
-		h.err = cmp.Or(h.err, failed.ifMany())
+		h.err = worse(h.err, failed.ifMany())
 		for i := len(day.List); len(rows) > 0 && i < int(picture.Day/r.step); i++ { // the last day began with a gap
 			rows = append(rows, picture.Row{At: rows[len(rows)-1].At.Add(r.step)})
 		}

@@ -25,7 +25,10 @@ type process struct {
 	// isOld says that it ran before the deployment, and hasVersion that labels have named the deployed version since.
 	isOld, hasVersion bool
 	startedAt         float64
-	load              load
+	// knownSince is when startedAt was first seen, and formerStart that of the process which surely ran before.
+	knownSince  time.Time
+	formerStart float64
+	load        load
 	lifeSigns
 }
 
@@ -65,10 +68,11 @@ func (p *process) addRunning(at time.Time, i *sighting, isBack, followsGap bool)
 	}
 	isRestart := (fell == beganAgain || fell != noFall && isBack) && len(p.unexplained) < 2
 	if i.startedAt > 0 && p.startedAt > 0 {
-		p.hasManyStartTimes = p.hasManyStartTimes || i.startedAt < p.startedAt-startJitter && !i.isBehind
+		isOfLaggingReplica := i.isBehind || i.startedAt <= p.formerStart+startJitter && at.Sub(p.knownSince) < maxGap
+		p.hasManyStartTimes = p.hasManyStartTimes || i.startedAt < p.startedAt-startJitter && !isOfLaggingReplica
 		isRestart = i.startedAt > p.startedAt+startJitter && !p.hasManyStartTimes
 	}
-	p.startedAt = max(p.startedAt, i.startedAt)
+	p.noteStart(at, i.startedAt)
 
 	hasFallen := fell != noFall || i.hasSeriesFallen && p.hasBeenUp && !followsGap
 	change.HasFallenDoubtfully = hasFallen && !isBack && (!isRestart || p.startedAt == 0)
@@ -84,6 +88,17 @@ func (p *process) addRunning(at time.Time, i *sighting, isBack, followsGap bool)
 		p.unexplained = nil
 	}
 	return change
+}
+
+// noteStart tells a successor from a worker beside the known process, which has started before either was seen.
+func (p *process) noteStart(at time.Time, startedAt float64) {
+	if startedAt > p.startedAt+startJitter {
+		if startedAt > unixSeconds(p.knownSince) {
+			p.formerStart = p.startedAt
+		}
+		p.knownSince = at
+	}
+	p.startedAt = max(p.startedAt, startedAt)
 }
 
 // beginVersion forgets the process that the deployment has replaced.

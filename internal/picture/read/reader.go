@@ -90,7 +90,13 @@ func (r *Reader) startPresent() {
 func (r *Reader) prime() {
 	r.startPresent()
 	p := r.present.newPrimer(0)
-	r.history.passes = append(r.history.passes, newInstantPass(p.queries(), r.start, func(results []rules.QueryResult) { p.read(r.start, results) }))
+	r.history.passes = append(r.history.passes, newInstantPass(p.queries(), r.start, func(results []rules.QueryResult) {
+		if r.present.adaptTo(p.start, results) {
+			r.prime()
+		} else {
+			p.read(r.start, results)
+		}
+	}))
 }
 
 // all yields the reader and its related ones.
@@ -153,7 +159,7 @@ func (r *Reader) TakePast() *picture.Past {
 	return past
 }
 
-// OlderPastErr says why days before the last one are missing. It is known after TakePast.
+// OlderPastErr says why a part is missing that rules can do without, such as the days before the last one. It is known after TakePast.
 func (r *Reader) OlderPastErr() error { return r.pastErr }
 
 // Queries returns those of the next Read. They change seldom, and then Revision does too.
@@ -164,7 +170,7 @@ func (r *Reader) Queries() (all []rules.Query) {
 		all = append(all, expand(one.present.queries)...)
 	}
 	for i, q := range r.present.queries {
-		isMain := i == 0 || r.service.Requests == nil && q.subject == aboutBuckets && !q.isSplit
+		isMain := i == 0 || !q.isSplit && (q.subject == aboutAnswers || r.service.Requests == nil && q.subject == aboutBuckets)
 		all[i].IsOptional = !isMain && q.subject != aboutMembers
 	}
 	return all

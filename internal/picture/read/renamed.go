@@ -1,6 +1,10 @@
 package read
 
-import "cmp"
+import (
+	"cmp"
+	"slices"
+	"time"
+)
 
 // twin is what a counter keeps when its target gets other labels.
 type twin struct {
@@ -63,4 +67,31 @@ func sumTwins(tracks []*track) map[twin]float64 {
 		}
 	}
 	return sums
+}
+
+// minOverlapSteps is how many of its largest steps a sum must hold, so that no burst of requests happens to double it.
+const minOverlapSteps = 10
+
+// discountOverlap is discountRenamed for a sum by instance. That has each request twice until the old series end.
+func (t *track) discountOverlap(gap time.Duration) {
+	all := t.all()
+	hasEnded := all.overlap > 0 && all.value-all.overlap < all.last
+	hasBegun := gap == 0 && t.hasDoubled(all)
+	for i := range t.counters {
+		c := &t.counters[i]
+		if hasEnded {
+			c.overlap = 0
+		} else if hasBegun {
+			c.overlap = c.last
+		}
+		c.value = max(min(0, c.value), c.value-c.overlap)
+	}
+}
+
+func (t *track) hasDoubled(all counter) bool {
+	if all.overlap > 0 || all.largestIncrease == 0 || all.last <= minOverlapSteps*all.largestIncrease {
+		return false
+	}
+	hasLess := func(c counter) bool { return c.isPresent && c.value < 2*c.last-0.5 }
+	return all.value-2*all.last <= restartRoom*all.last/minOverlapSteps && !slices.ContainsFunc(t.counters, hasLess)
 }

@@ -36,6 +36,8 @@ type stream struct {
 	members        map[string]member
 	canaryServedAt time.Time
 	servedAt       servedAt
+	// sampledAt is the last instant at which the service had any sample.
+	sampledAt time.Time
 	// slots spares hashing the same labels at each instant of a range; nil: no range is being read.
 	slots map[slotKey]slot
 
@@ -130,18 +132,49 @@ func (s *stream) count(at time.Time, queries []query, results []rules.QueryResul
 			s.errs[q.topic] = err
 		}
 	}
+	hasSamples := false
 	for i := range queries {
 		if s.errs[queries[i].topic] == nil {
 			queries[i].deliver(results[i].Samples)
+			hasSamples = hasSamples || len(results[i].Samples) > 0
 		}
 	}
 	for _, t := range s.tables {
 		t.err = s.errs[t.topic]
-		if t.err == nil {
+		switch {
+		case t.err == nil:
 			t.count(at)
+			if s.hasLifetimeCounts(t) {
+				t.dropIncreases()
+			}
 			s.noteCanary(t)
+		case s.isPast:
+			t.readAt = time.Time{} // a row has only its own requests
 		}
 	}
+	if hasSamples {
+		s.sampledAt = at
+	}
+}
+
+// hasLifetimeCounts reports whether series only seem new, because the server lacks their earlier samples: its retention
+// begins here, it was down for long, or it is a replica with a new disk.
+func (s *stream) hasLifetimeCounts(t *table) bool {
+	switch {
+	case !s.sampledAt.IsZero():
+		return t.detail == summed && s.at.Sub(s.sampledAt) >= seriesMemory-maxGap
+	case s.isPast:
+		return true
+	case t.detail == summed:
+		return false
+	}
+	for name, i := range s.sightings {
+		before := s.fleet.processes[name]
+		if before != nil && before.total.value > 0 || i.startedAt > 0 && i.startedAt < unixSeconds(s.at.Add(-seriesMemory)) {
+			return true
+		}
+	}
+	return false
 }
 
 func (s *stream) noteCanary(t *table) {
@@ -164,8 +197,8 @@ func (s *stream) endStep() {
 func (s *stream) adapt() (hasChanged bool) {
 	for _, t := range s.tables {
 		isTooLarge := t.samples > maxRead || hasReason(t.err, rules.QueryResultTooLarge)
-		if size := &s.layout.sizes[t.subject]; isTooLarge && !s.isFixed && t.detail < coarsestOf(t.subject) {
-			size.detail = t.detail + 1
+		if isTooLarge && s.canCoarsen(t) {
+			s.coarsen(t)
 			hasChanged = true
 		}
 		for _, o := range t.owners {
@@ -174,6 +207,35 @@ func (s *stream) adapt() (hasChanged bool) {
 				hasChanged = true
 			}
 		}
+	}
+	return hasChanged
+}
+
+func (s *stream) canCoarsen(t *table) bool {
+	return t.detail < coarsestOf(t.subject) && (s.isPast || !s.isFixed)
+}
+
+// coarsen keeps the past and the present apart, because a server may refuse only ranges.
+func (s *stream) coarsen(t *table) {
+	if size := &s.layout.sizes[t.subject]; s.isPast {
+		size.detailOfPast = t.detail + 1
+	} else {
+		size.detail = t.detail + 1
+	}
+}
+
+// adaptTo is adapt for results that can be asked for again.
+func (s *stream) adaptTo(queries []query, results []rules.QueryResult) (hasChanged bool) {
+	for i, q := range queries {
+		for _, t := range s.tables {
+			if t.topic == q.topic && hasReason(resultAt(results, i).Err, rules.QueryResultTooLarge) && s.canCoarsen(t) {
+				s.coarsen(t)
+				hasChanged = true
+			}
+		}
+	}
+	if hasChanged {
+		s.plan()
 	}
 	return hasChanged
 }

@@ -34,9 +34,9 @@ type layout struct {
 
 // size is that of a subject.
 type size struct {
-	series int
-	sums   int // by instance
-	detail detail
+	series               int
+	sums                 int // by instance
+	detail, detailOfPast detail
 }
 
 func newLayout(s *Source) layout {
@@ -68,6 +68,8 @@ type survey struct {
 	seriesByEdge map[float64]float64
 	busiestProxy float64
 	checks       checks
+	// err says why the layout may lack something.
+	err error
 }
 
 // recentSpan reaches from before any instance of the version, because none may run at the moment of a deployment.
@@ -188,6 +190,10 @@ func (v *survey) read(results []rules.QueryResult) {
 		q, result := &v.queries[i], resultAt(results, i)
 		errs[q.topic] = cmp.Or(errs[q.topic], result.Err)
 		q.deliver(result.Samples)
+		// Many servers know no native histograms, and a division has an error of its own.
+		if isTransient(result.Err) || q.subject != aboutNative && !q.isSplit && !hasReason(result.Err, rules.QueryResultTooLarge) {
+			v.err = worse(v.err, result.Err)
+		}
 	}
 	l := &v.layout
 	l.checksFalls = l.checksFalls || v.checks.answersErr != nil || v.checks.durationsErr != nil

@@ -27,10 +27,11 @@ type table struct {
 	owners  map[string]*owner
 	classes map[classKey]*class
 
-	readAt  time.Time     // zero: nothing is known to subtract
-	elapsed time.Duration // between the last two answers
-	samples int           // at this step
-	err     error         // why this step has no counts
+	readAt   time.Time     // zero: nothing is known to subtract
+	filledAt time.Time     // of the last answer with series
+	elapsed  time.Duration // between the last two answers
+	samples  int           // at this step
+	err      error         // why this step has no counts
 }
 
 // owner is the series that one instance has for one version.
@@ -105,20 +106,31 @@ func (t *table) count(at time.Time) {
 	}
 	for _, tr := range t.order {
 		if tr.isPresent {
-			tr.readAt, tr.owner.readAt = at, at
+			tr.readAt, tr.owner.readAt, t.filledAt = at, at, at
+		} else if tr.owner.movement == wasReset {
+			tr.readAt = time.Time{} // it has ended with its process
 		}
 	}
 	t.elapsed = at.Sub(t.readAt)
 	t.readAt = at
 }
 
-// endStep also drops what has been gone for too long.
+// dropIncreases is for values that only show where the counters stand.
+func (t *table) dropIncreases() {
+	for _, tr := range t.order {
+		for i := range tr.counters {
+			tr.counters[i].increase = 0
+		}
+	}
+}
+
+// endStep also drops what has been gone for too long. An outage doesn't count, or all series would seem new after it.
 func (t *table) endStep() {
 	memory := seriesMemory
 	if len(t.order) > maxTracks || t.detail == summed {
 		memory = 0
 	}
-	oldest := t.readAt.Add(-memory)
+	oldest := t.filledAt.Add(-memory)
 	isGone := func(tr *track) bool { return tr.readAt.Before(oldest) || tr.isRenamed && tr.readAt.Before(t.readAt) }
 	for _, tr := range t.order {
 		tr.endStep()
