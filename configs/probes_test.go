@@ -70,8 +70,8 @@ func TestWrongProbesAreReported(t *testing.T) {
 	}
 }
 
-// VictoriaMetrics and the embedded server take 16 KiB.
-func TestQueriesWithoutProbesAreMergedAndShortEnough(t *testing.T) {
+// Probes are left out after reading, so their list makes no query longer.
+func TestQueriesAreMergedAndShortEnough(t *testing.T) {
 	built, err := kinds.BuildRules(loadOnePlan(t, minimalDaemonTOML, planHeaderTOML+`
 		select = { match = { job = "$service" }, join = { metric = "target_info", on = ["job", "instance"], label = "service_version" } }
 		rule = [
@@ -85,7 +85,7 @@ func TestQueriesWithoutProbesAreMergedAndShortEnough(t *testing.T) {
 	for _, rule := range built[:2] {
 		for _, q := range rule.Queries(rules.Deployment{Service: "shop", Version: "2", PreviousVersion: "1"}) {
 			size, alone := len(url.QueryEscape(q.PromQLTemplate)), shapes.ExplainWhySentAlone(q.PromQLTemplate)
-			if size > 14<<10 || alone != "" || !strings.Contains(q.PromQLTemplate, "/healthz") {
+			if size > 2<<10 || alone != "" {
 				t.Errorf("%d bytes, sent alone: %q\n%s", size, alone, q.PromQLTemplate)
 			}
 		}

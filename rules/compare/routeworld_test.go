@@ -1,6 +1,7 @@
 package compare_test
 
 import (
+	"cmp"
 	"fmt"
 	"math"
 	"math/rand/v2"
@@ -8,10 +9,13 @@ import (
 	"testing"
 	"time"
 
+	"github.com/bakewatch/bakewatch/internal/picture"
+	"github.com/bakewatch/bakewatch/internal/picture/read"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/compare"
+	"github.com/bakewatch/bakewatch/rules/internal/picturetest"
 	"github.com/bakewatch/bakewatch/rules/internal/routes"
-	"github.com/bakewatch/bakewatch/rules/promql"
+	"github.com/bakewatch/bakewatch/rules/threshold"
 )
 
 // route has so many requests a second, and this share of them fails.
@@ -32,7 +36,7 @@ func newRoutes(random *rand.Rand, n int) (all []route) {
 	return all
 }
 
-// routeWorld answers a rule's queries with random counts, much faster than a PromQL engine.
+// routeWorld draws a picture with random counts.
 type routeWorld struct {
 	random *rand.Rand
 	past   time.Duration
@@ -48,11 +52,12 @@ func newRouteWorld(seed uint64, before, after []route) *routeWorld {
 	c := newTestConfig()
 	c.SymptomVerb, c.Settings.WarmUpDuration = "fail", rules.Duration(5*time.Minute)
 	c.Settings.JudgesRoutes, c.Settings.SeriesSelection.RouteLabels = true, []string{"path", "route"}
-	c.Routes = &routes.Source{Requests: c.Selectors[0], SumFailed: func(promql.SeriesScope, promql.ComparisonArm, rules.Duration) promql.Expr {
-		return promql.Expr{Template: "sum(failed)"}
-	}}
-	c.BuildQueries = func(arm promql.ComparisonArm, _ rules.Duration) []rules.Query {
-		return c.Scope.BuildQueriesFromTemplates("main", arm.Deployment, "failed", "requests_total")
+	c.Routes, c.Source = &routes.Source{}, &read.Source{Scope: c.Scope, Requests: c.Selectors[0]}
+	c.Observe = func(c *picture.Counts, _ float64) (threshold.Observation, error) {
+		if !c.Answers.HasSeries {
+			return readTestResults(missingCounts.queryResults(), 0)
+		}
+		return threshold.Observation{BadEvents: c.Answers.Failed, TotalEvents: c.Answers.All}, nil
 	}
 	return &routeWorld{
 		random: rand.New(rand.NewPCG(seed, 7)), past: 3 * time.Hour, clusterSize: 1, config: c, minutes: map[time.Duration][]counts{},
@@ -105,41 +110,62 @@ func (w *routeWorld) drawPast(age, span time.Duration) []counts {
 	return sums
 }
 
-func answerRouteQuery(q rules.Query, all []route, drawn []counts) (result rules.QueryResult) {
-	text := q.PromQLTemplate
-	isFailed, isByRoute, isList := strings.Contains(text, "failed"), strings.HasPrefix(text, "topk"), strings.Contains(text, "count by")
-	if len(all) == 0 || !isByRoute && text != "failed" && text != "requests_total" {
-		return result
-	}
-	sum := 0.0
-	for i, c := range drawn {
-		if isFailed {
-			c.total = c.bad
-		}
-		if sum += c.total; isByRoute && (c.total > 0 || isList) {
-			result.Samples = append(result.Samples, rules.Sample{Labels: all[i].labels, Value: c.total})
-		}
-	}
-	if !isByRoute {
-		result.Samples = []rules.Sample{{Value: sum}}
-	}
-	return result
+func (w *routeWorld) division() picture.Division {
+	return picture.Division(strings.Join(w.config.Settings.By, ""))
 }
 
-func (w *routeWorld) teach(e rules.EvidenceNeedingBaseline) {
-	for request, ok := e.NextBaselineRequest(); ok; request, ok = e.NextBaselineRequest() {
-		results := make([][]rules.QueryResult, len(request.Queries))
-		for at := request.From; !at.After(request.To); at = at.Add(request.Step) {
-			var all []route
-			var drawn []counts
-			if age := at.Sub(deployedAt); age > -w.past {
-				all, drawn = w.service(age), w.drawPast(age, request.Step)
-			}
-			for i, q := range request.Queries {
-				results[i] = append(results[i], answerRouteQuery(q, all, drawn))
-			}
+func (r route) name(by picture.Division) string {
+	path := cmp.Or(r.labels["path"], r.labels["route"])
+	switch {
+	case by != picture.ByRoute:
+		return r.labels[string(by)]
+	case path == "", path == "UNKNOWN":
+		return ""
+	}
+	return strings.TrimSpace(strings.ToUpper(r.labels["method"]) + " " + path)
+}
+
+func (r route) status() picture.Status {
+	if name := r.labels["exception"]; name != "" {
+		return picture.Status{Label: "exception", Name: name}
+	}
+	return picture.Status{Label: "code", Name: r.labels["code"]}
+}
+
+func (w *routeWorld) traffic(all []route, drawn []counts, age time.Duration) (t picture.Traffic) {
+	split := &picture.Split{Parts: map[string]*picture.Part{}}
+	for i, c := range drawn {
+		answers, name := picture.Answers{All: c.total, Failed: c.bad, HasSeries: true}, all[i].name(w.division())
+		t.Answers.Add(answers)
+		if c.total == 0 {
+			continue
 		}
-		e.LearnBaseline(results, nil)
+		part := cmp.Or(split.Parts[name], &picture.Part{Labels: all[i].labels})
+		split.Parts[name] = part
+		part.Answers.Add(answers)
+		if c.bad > 0 {
+			part.Failures = map[picture.Status]float64{all[i].status(): part.Answers.Failed}
+		}
+	}
+	if len(split.Parts) > picture.MaxParts {
+		split = &picture.Split{Err: picture.ErrTooManyParts}
+	}
+	if w.isUnreadable(age) {
+		split = &picture.Split{Err: rules.NewQueryError(rules.QueryTimedOut, "too slow")}
+	}
+	t.AnswersBy = map[picture.Division]*picture.Split{w.division(): split}
+	return t
+}
+
+func (w *routeWorld) scene() picturetest.Scene {
+	live := func(at func(time.Duration) []route) picturetest.Traffic {
+		return func(age, span time.Duration) picture.Traffic { return w.traffic(at(age), w.draw(at(age), span), age) }
+	}
+	return picturetest.Scene{
+		Before: func(age, span time.Duration) picture.Traffic {
+			return w.traffic(w.service(age), w.drawPast(age, span), age)
+		},
+		Version: live(w.service), Control: live(w.control), History: w.past, Division: map[picture.Division]error{w.division(): nil},
 	}
 }
 
@@ -164,17 +190,10 @@ func (w *routeWorld) bake(t *testing.T, length time.Duration) routeOutcome {
 
 func (w *routeWorld) run(t *testing.T, length time.Duration, start func(*compare.Rule, rules.Deployment) rules.Evidence) (o routeOutcome) {
 	t.Helper()
-	rule, err := compare.NewRule(w.config)
-	if err != nil {
-		t.Fatal(err)
-	}
-	e, queries := start(rule, newTestDeployment()).(rules.EvidenceNeedingBaseline), rule.Queries(newTestDeployment())
-	w.teach(e)
-	if more, is := e.(interface{ FurtherQueries() []rules.Query }); is {
-		queries = append(queries, more.FurtherQueries()...)
-	}
+	judge, scene := start(mustBuild(t, w.config), newTestDeployment()).(*read.Evidence).Judge, w.scene()
+	judge.Learn(scene.Past())
 	for age := interval; age <= length && o.rolledBackAt == 0; age += interval {
-		all := []rules.Evaluation{e.AddQueryResultsAndEvaluate(deployedAt.Add(age), w.answerAt(age, queries))}
+		all := []rules.Evaluation{judge.Judge(scene.Step(age, interval))}
 		rules.CombineTestsAndMarkBreaches(all, 0)
 		if o.last = all[0]; o.last.Verdict != rules.VerdictBreached || o.last.Attribution.Cause == rules.CauseAffectsAllVersions {
 			continue
@@ -187,21 +206,4 @@ func (w *routeWorld) run(t *testing.T, length time.Duration, start func(*compare
 		}
 	}
 	return o
-}
-
-func (w *routeWorld) answerAt(age time.Duration, queries []rules.Query) []rules.QueryResult {
-	version, control := w.service(age), w.control(age)
-	ofVersion, ofControl := w.draw(version, interval), w.draw(control, interval)
-	got := make([]rules.QueryResult, len(queries))
-	for i, q := range queries {
-		switch {
-		case q.IsOptional && w.isUnreadable(age):
-			got[i].Err = rules.NewQueryError(rules.QueryTimedOut, "too slow")
-		case q.PlaceholderValues["version"] == "2":
-			got[i] = answerRouteQuery(q, version, ofVersion)
-		default:
-			got[i] = answerRouteQuery(q, control, ofControl)
-		}
-	}
-	return got
 }

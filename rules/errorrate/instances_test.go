@@ -28,10 +28,10 @@ func queryInstanceEventCounts(t *testing.T, server *promtest.InProcessServer, ru
 
 // instanceLocatorOf returns the evidence of a comparison, or the rule for a plain limit.
 func instanceLocatorOf(rule rules.Rule, d rules.Deployment) rules.AffectedInstanceLocator {
-	if spatial, is := rule.NewEvidence(d).(rules.AffectedInstanceLocator); is {
+	if spatial, is := rule.(rules.AffectedInstanceLocator); is {
 		return spatial
 	}
-	return rule.(rules.AffectedInstanceLocator)
+	return rule.NewEvidence(d).(rules.AffectedInstanceLocator)
 }
 
 func formatInstanceEventCounts(s rules.InstanceEventCountsByVersion) string {
@@ -140,6 +140,9 @@ func TestInstanceCounts(t *testing.T) {
 			}
 			for _, judge := range []string{"", "threshold"} {
 				setting.EvaluationMethod = judge
+				if _, is := promtest.BuildRule(t, o, setting).(rules.AffectedInstanceLocator); !is && judge == "threshold" {
+					t.Error("the rule of a plain limit locates no instances")
+				}
 				got, known := queryInstanceEventCounts(t, server, promtest.BuildRule(t, o, setting), d)
 				if known != (test.want != "") || formatInstanceEventCounts(got) != test.want {
 					t.Errorf("judge %q: got %q, want %q", judge, formatInstanceEventCounts(got), test.want)

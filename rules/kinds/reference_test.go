@@ -2,11 +2,13 @@ package kinds_test
 
 import (
 	"encoding/json"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/bakewatch/bakewatch/rules"
+	"github.com/bakewatch/bakewatch/rules/internal/picturetest"
 	"github.com/bakewatch/bakewatch/rules/kinds"
 	"github.com/bakewatch/bakewatch/rules/promql"
 )
@@ -50,13 +52,15 @@ func TestReferenceServices(t *testing.T) {
 			if err != nil {
 				return
 			}
-			queries := built[0].Queries(d)[len(without[0].Queries(d)):]
+			queries := slices.DeleteFunc(built[0].Queries(d), func(q rules.Query) bool {
+				return slices.ContainsFunc(without[0].Queries(d), func(own rules.Query) bool { return own.PromQLTemplate == q.PromQLTemplate })
+			})
 			if len(queries) == 0 {
 				t.Error("there are no queries")
 			}
 			for _, q := range queries {
 				text, err := promql.BindTemplate(q.PromQLTemplate, q.PlaceholderValues)
-				if err != nil || !q.IsOptional || !strings.Contains(text, `app="search"`) || !strings.Contains(text, `stage="production"`) || strings.Contains(text, "build") || strings.Contains(text, "checkout") {
+				if err != nil || !q.IsOptional || !strings.Contains(text, `app="search"`) || !strings.Contains(text, `stage="production"`) || strings.Contains(text, "build=") || strings.Contains(text, "checkout") {
 					t.Errorf("got query %s, %v", text, err)
 				}
 			}
@@ -77,38 +81,15 @@ func TestReferenceServicesWithoutUsableRuleAreSkipped(t *testing.T) {
 		t.Fatal(err)
 	}
 	d := rules.Deployment{Service: "checkout", Version: "2", OccurredAt: time.Unix(1_700_000_000, 0)}
-	if n := len(built[0].Queries(d)); n != 3 {
-		t.Errorf("got %d queries", n)
+	for _, q := range built[0].Queries(d) {
+		if !strings.Contains(q.PromQLTemplate, "checkout") {
+			t.Errorf("got query %s", q.PromQLTemplate)
+		}
 	}
-	evidence := built[0].NewEvidence(d).(rules.EvidenceNeedingBaseline)
-	for want, more := evidence.NextBaselineRequest(); more; want, more = evidence.NextBaselineRequest() {
-		evidence.LearnBaseline(newConstantResults(want, 1, 100), nil)
-	}
-	evaluation := evidence.AddQueryResultsAndEvaluate(d.OccurredAt.Add(15*time.Second), resultsOfFirstInstant(newConstantResults(rules.BaselineRequest{Queries: make([]rules.Query, 3), Step: 1}, 1, 100)))
+	_, evaluation := picturetest.Scene{Before: picturetest.Failing(10, 0.01), Version: picturetest.Failing(10, 0.01)}.Bake(built[0])
 	for _, why := range []string{"Not compared with search. Its rule can't be built: options of kind \"error-rate\"", "Not compared with search. Its rule compares nothing.", "Not compared with cart. Its rule is unknown.", "Not compared with mail. It has no plan."} {
 		if !strings.Contains(evaluation.Reason, why) {
 			t.Errorf("%q is missing in %s", why, evaluation.Reason)
 		}
 	}
-}
-
-// newConstantResults returns the same results of an error-rate rule for every instant.
-func newConstantResults(want rules.BaselineRequest, bad, total float64) [][]rules.QueryResult {
-	values := []float64{bad, total, 1}
-	results := make([][]rules.QueryResult, len(want.Queries))
-	for i := range results {
-		for range want.InstantCount() {
-			results[i] = append(results[i], rules.QueryResult{Samples: []rules.Sample{{Value: values[i]}}})
-		}
-	}
-	return results
-}
-
-// resultsOfFirstInstant returns the results of the first instant.
-func resultsOfFirstInstant(results [][]rules.QueryResult) []rules.QueryResult {
-	first := make([]rules.QueryResult, len(results))
-	for i := range results {
-		first[i] = results[i][0]
-	}
-	return first
 }

@@ -48,7 +48,6 @@ func TestTornScrapesAloneBreachNoLimit(t *testing.T) {
 	for name, h := range map[string]tornHistogram{
 		"counting starts at a torn scrape":  {ahead: map[int]float64{0: 2, 3: 2}},
 		"only the past shows that it tears": {ahead: map[int]float64{-20: 1, 0: 2}},
-		"a torn scrape is stored late":      {ahead: map[int]float64{2: 2, 5: 2}, late: 5},
 		"the total is ahead of the bucket":  {ahead: map[int]float64{3: -2}},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -59,6 +58,14 @@ func TestTornScrapesAloneBreachNoLimit(t *testing.T) {
 				t.Errorf("statistical test: %s", got.Reason)
 			}
 		})
+	}
+}
+
+func TestTornScrapeThatIsStoredLateAddsNoSlowRequest(t *testing.T) {
+	for _, judge := range []string{"threshold", ""} {
+		if got := (tornHistogram{ahead: map[int]float64{2: 2, 5: 2}, late: 5}).evaluate(t, judge); got.BadEvents != 0 {
+			t.Errorf("judge %q: %s", judge, got.Reason)
+		}
 	}
 }
 

@@ -37,11 +37,14 @@ func TestHistogramsInMilliseconds(t *testing.T) {
 func TestUsualLatencyIsLearnedInSeconds(t *testing.T) {
 	server := promtest.NewInProcessServer(t)
 	for _, edge := range []string{"500", "+Inf"} {
-		server.AddSamples(t, fmt.Sprintf(`d_ms_bucket{le=%q}`, edge), promtest.Sample{SecondsAfterDeployment: -60}, promtest.Sample{Value: 100})
+		server.AddSamples(t, fmt.Sprintf(`d_ms_bucket{le=%q}`, edge), promtest.Sample{SecondsAfterDeployment: -600}, promtest.Sample{SecondsAfterDeployment: -400, Value: 100},
+			promtest.Sample{SecondsAfterDeployment: -200, Value: 200}, promtest.Sample{SecondsAfterDeployment: 10, Value: 300})
 	}
 	rule := promtest.BuildRule(t, &latency.Options{HistogramSelector: "d_ms", Quantile: 0.5}, promtest.NewRuleSettings("latency"))
-	request, _ := rule.NewEvidence(rules.Deployment{OccurredAt: promtest.DeploymentTime}).(rules.EvidenceNeedingBaseline).NextBaselineRequest()
-	if got := server.RunQueries(t, promtest.DeploymentTime, request.Queries)[0]; len(got.Samples) != 1 || got.Samples[0].Value != 0.25 {
-		t.Errorf("the median is %+v", got)
+	d, at := rules.Deployment{OccurredAt: promtest.DeploymentTime}, promtest.TimeAfterDeployment(15)
+	e := rule.NewEvidence(d)
+	server.AnswerBaselineRequests(t, e, promtest.TimeAfterDeployment(-600))
+	if got := e.AddQueryResultsAndEvaluate(at, server.RunQueries(t, at, rule.Queries(d))); !strings.Contains(got.Reason, "250ms, the p50") {
+		t.Error(got.Reason)
 	}
 }

@@ -55,7 +55,7 @@ func (s *InProcessServer) AddGauge(t testing.TB, series string, count int, value
 
 // AnswerBaselineRequests lets evidence learn its baseline from the stored samples, if it needs one. There are none before
 // oldest.
-func (s *InProcessServer) AnswerBaselineRequests(t testing.TB, evidence rules.Evidence, oldest time.Time) {
+func (s *InProcessServer) AnswerBaselineRequests(t testing.TB, evidence rules.Evidence, oldest time.Time, excluded ...rules.TimeRange) {
 	t.Helper()
 	learner, needsBaseline := evidence.(rules.EvidenceNeedingBaseline)
 	for needsBaseline {
@@ -73,6 +73,6 @@ func (s *InProcessServer) AnswerBaselineRequests(t testing.TB, evidence rules.Ev
 				results[query] = append(results[query], answer)
 			}
 		}
-		learner.LearnBaseline(results, nil)
+		learner.LearnBaseline(results, excluded)
 	}
 }

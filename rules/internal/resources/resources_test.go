@@ -3,22 +3,58 @@ package resources
 import (
 	"fmt"
 	"math"
+	"slices"
+	"strings"
 	"testing"
 	"time"
 
+	"github.com/bakewatch/bakewatch/internal/picture"
+	"github.com/bakewatch/bakewatch/internal/picture/read"
 	"github.com/bakewatch/bakewatch/rules"
+	"github.com/bakewatch/bakewatch/rules/internal/picturetest"
 )
 
-func TestServiceWithoutMetricsCostsOneRequest(t *testing.T) {
-	r, err := (&Options{Requests: "r"}).BuildRule(rules.RuleSettings{EvaluationInterval: rules.Duration(time.Minute)})
+func TestServiceWithoutMetricsIsAskedForThemOnce(t *testing.T) {
+	r, err := (&Options{Requests: "r"}).BuildRule(picturetest.Settings())
 	if err != nil {
 		t.Fatal(err)
 	}
-	e := r.NewEvidence(rules.Deployment{OccurredAt: time.Unix(1_700_000_000, 0)}).(*evidence)
-	e.LearnBaseline([][]rules.QueryResult{{{}}, {{}}, {{}}, {{}}}, nil)
-	if _, more := e.NextBaselineRequest(); more || len(e.FurtherQueries()) > 0 {
-		t.Errorf("more of the past: %t, queries: %v", more, e.FurtherQueries())
+	e, count := r.NewEvidence(rules.Deployment{OccurredAt: picturetest.DeployedAt}).(*read.Evidence), 0
+	isAboutCPU := func(q rules.Query) bool { return strings.Contains(q.PromQLTemplate, "_cpu_") }
+	for request, more := e.NextBaselineRequest(); more; request, more = e.NextBaselineRequest() {
+		if slices.ContainsFunc(request.Queries, isAboutCPU) {
+			count++
+		}
+		e.LearnBaseline(slices.Repeat([][]rules.QueryResult{make([]rules.QueryResult, request.InstantCount())}, len(request.Queries)), nil)
 	}
+	if count != 1 || slices.ContainsFunc(e.FurtherQueries(), isAboutCPU) {
+		t.Errorf("%d requests, queries: %v", count, e.FurtherQueries())
+	}
+}
+
+// needing has an instance with 0.1 cores and 100 MB until an age, and so many times as much afterwards.
+func needing(from time.Duration, cpu, memory float64, periods picture.Periods) picturetest.Scene {
+	return picturetest.Scene{Periods: periods, Fleet: picture.FleetPast{LabelsTellVersion: true}, Amend: func(step *picture.Step, age time.Duration) {
+		u := picture.Usage{Cores: 0.1, Bytes: 1e8, RequestsPerSecond: 10}
+		if age > from {
+			u.Cores, u.Bytes = cpu*u.Cores, memory*u.Bytes
+		}
+		step.Fleet.Instances = []picture.Instance{{Name: fmt.Sprint(age > 0), IsSelected: age > 0, CountsUsers: true, Usage: u}}
+	}}
+}
+
+func TestUsageIsComparedWithThatOfGoodVersions(t *testing.T) {
+	t.Parallel()
+	none, left := picture.Periods{}, picture.Periods{Bad: picturetest.Between(-2*time.Hour, -100*time.Minute), Lingering: picturetest.Between(-100*time.Minute, 0)}
+	picturetest.Run(t, &Options{Requests: "r"}, map[string]picturetest.Case{
+		"as before":           {Scene: needing(0, 1, 1, none), Want: picturetest.Passes},
+		"no metrics":          {Want: picturetest.Waits, Says: "No metrics"},
+		"a larger cache":      {Scene: needing(0, 1, 2, none), Want: picturetest.Passes, Says: "costs more"},
+		"far more memory":     {Scene: needing(0, 1, 6, none), Want: picturetest.RollsBack},
+		"more CPU":            {Scene: needing(0, 3, 1, none), Want: picturetest.RollsBack, Says: "30ms of CPU"},
+		"like a good version": {Scene: needing(-2*time.Hour, 1, 6, none), Want: picturetest.Passes},
+		"like a bad version":  {Scene: needing(-2*time.Hour, 1, 6, left), Want: picturetest.RollsBack},
+	})
 }
 
 func TestOnlyMemoryThatKeepsRisingIsSteadyGrowth(t *testing.T) {
@@ -43,13 +79,14 @@ func TestOnlyMemoryThatKeepsRisingIsSteadyGrowth(t *testing.T) {
 	}
 }
 
-func TestFleetIsBoundedAndDropsWhatIsNoNumber(t *testing.T) {
-	var all rules.QueryResult
+func TestFleetIsBoundedAndDropsWhatIsUnknown(t *testing.T) {
+	step := &picture.Step{At: picturetest.DeployedAt}
 	for n := range 5000 {
-		all.Samples = append(all.Samples, rules.Sample{Labels: map[string]string{"instance": fmt.Sprint(n)}, Value: []float64{1, math.NaN(), -1, math.Inf(1)}[n%4]})
+		u := picture.Usage{Cores: float64(n % 2), Bytes: float64(n % 2)}
+		step.Fleet.Instances = append(step.Fleet.Instances, picture.Instance{Name: fmt.Sprint(n), CountsUsers: true, Usage: u})
 	}
 	var total usage
-	for _, i := range new(fleet).add(time.Unix(1, 0), []rules.QueryResult{all, all, {}, all, all}, "") {
+	for _, i := range new(fleet).add(step) {
 		total.add(i)
 	}
 	if total.cores != maxInstances || total.peak != 1 {
