@@ -16,6 +16,8 @@ import (
 // Another program may set Routes, Distribution or Starts beside its own BuildQueries. Those parts then come from a picture.
 
 // NewStartsSource returns the Config.Starts for a pair whose part is bad.
+//
+// Deprecated: Build a rule with errorrate.Options instead.
 func (c CounterPair) NewStartsSource(settings *rules.RuleSettings) *warmup.Source {
 	counter := func(s *promql.Selector) warmup.Counter {
 		return func(arm promql.ComparisonArm, by []string) string {

@@ -22,6 +22,8 @@ type EventCounters struct {
 // BuildExprs returns the queries for bad events, all events, and examples of all events. The examples replace
 // the number of series that the baseline asks for, so that checks need no query of their own. The count
 // of all events has no check in it, so that other rules share it.
+//
+// Deprecated: Build a rule with errorrate.Options instead.
 func (c EventCounters) BuildExprs(arm promql.ComparisonArm, step rules.Duration) []promql.Expr {
 	bad, total := c.Scope.SeriesOfArm(c.BadSelector, arm), c.Scope.SeriesOfArm(c.TotalSelector, arm)
 	presence := promql.Expr{Template: total.SeriesCountExpr()}

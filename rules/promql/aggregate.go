@@ -31,6 +31,8 @@ func (s Series) OverTimeExpr(function string, span rules.Duration) string {
 }
 
 // ScrapedWithin leaves out series without a recent sample. Without a staleness marker, Prometheus repeats the last one for 5m.
+//
+// Deprecated: No built-in rule needs it any more.
 func (s Series) ScrapedWithin(span rules.Duration) Series {
 	s.versionFilterSetOperators += fmt.Sprintf(" and count_over_time(%s[%s]%s)", s.selector, span, formatOffsetModifier(s.timeOffset))
 	return s

@@ -57,4 +57,6 @@ func (s Series) eventCountExpr(valueExpr string) string {
 }
 
 // EventSumExpr is SumExpr for a counter, also within HistogramCountsExpr.
+//
+// Deprecated: No built-in rule needs it any more.
 func (s Series) EventSumExpr() string { return "sum(" + s.eventCountExpr(s.valuesExpr()) + ")" }

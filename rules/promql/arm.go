@@ -16,6 +16,8 @@ type ComparisonArm struct {
 }
 
 // IsPreviousVersion reports whether this is the arm of the version that the deployment replaces.
+//
+// Deprecated: No built-in rule needs it any more.
 func (a ComparisonArm) IsPreviousVersion() bool { return a.isPreviousVersion }
 
 // DeployedVersionArm is the arm of the new version.

@@ -11,6 +11,8 @@ import (
 
 // Durations builds queries for the shape of a histogram or summary. Shares and means need no exact counts, so these queries
 // skip the first value of a series, and are much cheaper than those of HistogramSeries.
+//
+// Deprecated: Build a rule with latency.Options instead.
 type Durations struct {
 	Scope    SeriesScope
 	Selector *Selector // without a suffix

@@ -11,6 +11,8 @@ import (
 
 // HistogramSeries is a classic or native histogram. Instances may differ: those with a native histogram
 // count by it, because it is exact at any limit, and the others by their classic buckets.
+//
+// Deprecated: Its queries are costly. Build a rule with latency.Options instead.
 type HistogramSeries struct {
 	classicBucketSeries Series // of instances without a native histogram
 	totalBucket         Series // le="+Inf"
@@ -21,6 +23,8 @@ type HistogramSeries struct {
 var totalBucketMatcher = labels.MustNewMatcher(labels.MatchRegexp, "le", `\+Inf|`)
 
 // HistogramOfArm returns the arm's histogram. The selector has its name without _bucket.
+//
+// Deprecated: See HistogramSeries.
 func (s SeriesScope) HistogramOfArm(selector *Selector, a ComparisonArm) HistogramSeries {
 	buckets := selector.WithMetricName(selector.MetricName() + "_bucket")
 	h := HistogramSeries{

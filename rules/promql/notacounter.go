@@ -18,6 +18,8 @@ const MaxResetsInHalfAnHour = 12
 // often for a counter: minus the number of falls in the last half an hour. That includes other versions and the time
 // before the deployment, so that it is known at the first evaluation. The arm of the previous version leaves the check out,
 // because it would read the same series.
+//
+// Deprecated: No built-in rule needs it any more.
 func (s SeriesScope) WithNegativeResets(e Expr, selector *Selector, a ComparisonArm) Expr {
 	whole := s.ofService(selector)
 	if a.isPreviousVersion && !whole.SelectsPlaceholderValue("version") {

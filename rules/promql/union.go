@@ -2,6 +2,8 @@ package promql
 
 // Or returns a selector whose values and exact increases include the series of another. A series that both select counts once.
 // Selectors that are derived from the result don't keep the other one.
+//
+// Deprecated: No built-in rule needs it any more.
 func (s *Selector) Or(other *Selector) *Selector {
 	return &Selector{metricName: s.metricName, matchers: s.matchers, probeMatchers: s.probeMatchers, other: other}
 }

@@ -47,7 +47,7 @@ func (s *service) newHistory() *history {
 	case RecentPast:
 		h.stages = append(h.stages, h.readRecent)
 	case WholePast:
-		h.stages = append(h.stages, h.readNativeEdges, h.readRecent, h.readLastMinutes, h.readDay, h.readSplits, h.readWeek, h.readDowntimes, h.readStarts, h.readWeekOfMinutes)
+		h.stages = append(h.stages, h.readNativeEdges, h.readRecent, h.readLastMinutes, h.readLastHealthy, h.readDay, h.readSplits, h.readWeek, h.readDowntimes, h.readStarts, h.readWeekOfMinutes)
 	}
 	return h
 }

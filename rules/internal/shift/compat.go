@@ -45,6 +45,7 @@ func (s *Survey) Learn(results [][]rules.QueryResult, excluded []rules.TimeRange
 	}
 }
 
+//nolint:staticcheck // released names need it
 func (s *Survey) durationsOf(arm promql.ComparisonArm) promql.Durations {
 	return promql.Durations{Scope: s.Scope, Selector: s.Selector, Arm: arm, IsNative: s.IsNative}
 }
