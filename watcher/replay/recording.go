@@ -111,8 +111,7 @@ func (r ServiceRecording) hasAnyCountsBetween(from, to time.Time) bool {
 			return true
 		}
 	}
-	_, _, hasDurations := r.Durations.between(from, to)
-	return hasDurations
+	return r.Durations.between(from, to).HasSeries
 }
 
 func (r ServiceRecording) withShorterRows(step time.Duration) ServiceRecording {

@@ -3,69 +3,16 @@ package replay
 import (
 	"hash/crc32"
 	"maps"
-	"regexp"
 	"slices"
 	"time"
 
 	"github.com/bakewatch/bakewatch/rules"
-	"github.com/bakewatch/bakewatch/rules/compare"
-	"github.com/bakewatch/bakewatch/rules/promql"
 )
 
 const routeLabel = "route"
 
 func (r ServiceRecording) hasRoutes() bool {
 	return len(r.RouteDurations) > 0 || slices.ContainsFunc(r.Measures, func(m RecordedMeasure) bool { return len(m.Routes) > 0 })
-}
-
-// newRouteSource makes a measure look like two counters.
-func newRouteSource(measure string) *compare.RouteSource {
-	total, err := promql.ParseSelector(`recorded_total{measure="` + measure + `"}`)
-	if err != nil {
-		return nil
-	}
-	source := &compare.RouteSource{Requests: total, SumFailed: func(scope promql.SeriesScope, arm promql.ComparisonArm, step rules.Duration) promql.Expr {
-		return scope.SeriesOfArm(total.WithMetricName("recorded_bad"), arm).SummedIncrease(step)
-	}}
-	if measure != "errors" {
-		source.CountsAs = measure
-	}
-	return source
-}
-
-// routesQueryPattern finds which of these counters a query reads, and over which time.
-var routesQueryPattern = regexp.MustCompile(`^topk\(.*?recorded_(total|bad)\{measure="([^"]+)"(?:.*? offset |.*?\[)(\w+)`)
-
-// newRoutesAnswerer returns nil for other queries than those of newRouteSource.
-func (r ServiceRecording) newRoutesAnswerer(q rules.Query) func(at time.Time) rules.QueryResult {
-	var window rules.Duration
-	match := routesQueryPattern.FindStringSubmatch(q.PromQLTemplate)
-	i := slices.IndexFunc(r.Measures, func(m RecordedMeasure) bool { return match != nil && m.RuleName == match[2] })
-	if i < 0 || window.UnmarshalText([]byte(match[3])) != nil {
-		return nil
-	}
-	return answerByRoute(r.Measures[i].Routes, func(s CountsSeries, at time.Time) (float64, bool) {
-		counts := s.sumBetween(at.Add(-time.Duration(window)), at)
-		if match[1] == "bad" {
-			return counts.Bad, counts.Bad > 0
-		}
-		return counts.Total, counts.Total > 0
-	})
-}
-
-func answerByRoute(routes map[string]CountsSeries, read func(CountsSeries, time.Time) (float64, bool)) func(at time.Time) rules.QueryResult {
-	var labels []map[string]string
-	for _, name := range slices.Sorted(maps.Keys(routes)) {
-		labels = append(labels, map[string]string{routeLabel: name})
-	}
-	return func(at time.Time) (result rules.QueryResult) {
-		for _, l := range labels {
-			if value, ok := read(routes[l[routeLabel]], at); ok {
-				result.Samples = append(result.Samples, rules.Sample{Labels: l, Value: value})
-			}
-		}
-		return result
-	}
 }
 
 // sumBetween takes a gap for no requests.

@@ -3,6 +3,8 @@ package replay
 import (
 	"fmt"
 
+	"github.com/bakewatch/bakewatch/internal/picture"
+	"github.com/bakewatch/bakewatch/internal/picture/read"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/compare"
 	"github.com/bakewatch/bakewatch/rules/promql"
@@ -26,15 +28,25 @@ func buildRuleForMeasure(setting rules.RuleSettings) (rules.Rule, error) {
 	if setting.Kind == "latency" {
 		return buildDurationsRule(setting)
 	}
-	return compare.NewRule(compare.Config{
-		Settings: setting, CountedEventsNoun: setting.Name, TotalEventsNoun: "requests", SymptomVerb: map[string]string{"errors": "fail"}[setting.Name],
-		Distribution: newDistribution(setting), Routes: newRouteSource(setting.Name),
-		BuildQueries: func(_ promql.ComparisonArm, step rules.Duration) []rules.Query {
-			return []rules.Query{newCountsQuery(setting.Name, step)}
-		},
-		ReadResults: func(got []rules.QueryResult, _ float64) (threshold.Observation, error) {
-			counts, err := readCountsFromQueryResults(got)
-			return threshold.Observation{BadEvents: counts.Bad, TotalEvents: counts.Total}, err
-		},
-	})
+	source := read.NewSource(&setting, promql.SeriesScope{})
+	source.Requests, _ = promql.ParseSelector("recorded_total") // a plain name, which is never queried
+	c := compare.Config{
+		Settings: setting, CountedEventsNoun: setting.Name, TotalEventsNoun: "requests",
+		Source: &source, Observe: observe, Distribution: newDistribution(setting), Routes: &compare.RouteSource{},
+	}
+	if setting.Name == "errors" {
+		c.SymptomVerb = "fail"
+	} else {
+		c.Routes.CountsAs = setting.Name
+	}
+	return compare.NewRule(c)
+}
+
+var errNotRecorded = rules.NewQueryError(rules.QueryResultEmpty, "nothing was recorded at this time")
+
+func observe(c *picture.Counts, _ float64) (threshold.Observation, error) {
+	if !c.Answers.HasSeries {
+		return threshold.Observation{}, errNotRecorded
+	}
+	return threshold.Observation{BadEvents: c.Answers.Failed, TotalEvents: c.Answers.All}, nil
 }

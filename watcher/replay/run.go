@@ -84,6 +84,7 @@ type replayedWatch struct {
 	plan              rules.Plan
 	lane              watcher.Lane
 	evaluator         *evaluate.Plan
+	views             []view // of each rule
 	otherDetectorRuns []RunningDetector
 	deploymentResult  DeploymentResult
 }
@@ -98,11 +99,12 @@ func (w *replayedWatch) startRulesDetectorsAndWatch() error {
 		LiveVersion: previousVersionName, HealthyVersions: []string{previousVersionName},
 	}}
 	w.evaluator = evaluate.Start(evaluate.Config{Plan: &w.plan, Deployment: deployment, Build: buildRules, Startups: w.earlierStartups})
-	for _, rule := range w.evaluator.Rules {
-		rule.ReadBaseline(w.recording.answerBaselineRequest, w.recording.periodsLeftOutOfBaselines())
+	for i, rule := range w.evaluator.Rules {
 		if rule.IsBroken {
 			return fmt.Errorf("replay: %w", rule.Err)
 		}
+		w.views = append(w.views, w.recording.viewOf(w.plan.Rules[i]))
+		rule.LearnPast(w.views[i].past(deployment.OccurredAt, w.config.EvaluationInterval))
 	}
 	w.startOtherDetectors()
 	w.applyInput(watcher.LaneInput{Now: deployment.OccurredAt, DeploymentEvent: &watcher.DeploymentEventWithPlan{Deployment: deployment, Plan: &w.plan}})
@@ -134,14 +136,13 @@ func (w *replayedWatch) isOpenAndUndecided() bool {
 }
 
 func (w *replayedWatch) evaluateRulesAndUpdateLane(at time.Time) {
-	for _, rule := range w.evaluator.Rules {
-		results := make([]rules.QueryResult, len(rule.Queries))
-		for i, q := range rule.Queries {
-			results[i] = w.recording.newAnswerer(q.Expand())(at)
-		}
-		rule.Add(at, results)
+	for i, rule := range w.evaluator.Rules {
+		rule.AddStep(w.views[i].step(at, w.config.EvaluationInterval))
 	}
 	evaluations := w.evaluator.Combine(nil)
+	for i := range evaluations {
+		evaluations[i].PromQL = rules.QueryText{} // no server has the recording
+	}
 	for _, a := range evaluations {
 		if a.SequentialTest.OnHoldReason == "" && (w.deploymentResult.EvaluationWithHighestEValue.SequentialTest == nil || a.SequentialTest.EValue > w.deploymentResult.EvaluationWithHighestEValue.SequentialTest.EValue) {
 			w.deploymentResult.EvaluationWithHighestEValue = a

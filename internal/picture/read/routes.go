@@ -24,6 +24,14 @@ var (
 // unmatched is what libraries write, in any case, for a request that has no route.
 var unmatched = []string{"unknown", "not_found", "notfound", "redirection", "none", "unmatched", "<unmatched>", "other", "_other", "<unnamed view>", "/**", "/*", "*", "404"}
 
+// RouteName returns "" for a label's value that stands for no route.
+func RouteName(value string) string {
+	if slices.ContainsFunc(unmatched, func(u string) bool { return strings.EqualFold(u, value) }) {
+		return ""
+	}
+	return value
+}
+
 // naming is how the requests of one metric are divided.
 type naming struct {
 	methods, routes, actions, by []string
@@ -55,8 +63,8 @@ func (n *naming) nameOf(d picture.Division, series map[string]string) string {
 	if d != picture.ByRoute {
 		return joinValues(series, n.labelsOf(d))
 	}
-	name := joinValues(series, n.routes)
-	if name == "" || slices.ContainsFunc(unmatched, func(u string) bool { return strings.EqualFold(u, name) }) {
+	name := RouteName(joinValues(series, n.routes))
+	if name == "" {
 		return ""
 	}
 	if method := strings.ToUpper(joinValues(series, n.methods)); method != "" && !strings.HasPrefix(name, method+" ") {
