@@ -24,8 +24,10 @@ func (m *Month) WriteJournal(ctx context.Context, journal watcher.Journal, confi
 	ctx, fail := context.WithCancelCause(ctx)
 	defer fail(nil)
 	lastSeq := map[rules.LaneID]uint64{}
+	var s *simulation.Simulation
+	metrics := sampler{month: m, now: func() time.Time { return s.Now() }}
 	s, err := simulation.New(ctx, simulation.Config{
-		Start: m.deployments[0].event.OccurredAt, Plans: plans, Sampler: m.WrapSampler(nil), BuildRules: catalog.BuildRules,
+		Start: m.deployments[0].event.OccurredAt, Plans: plans, Sampler: metrics, BuildRules: catalog.BuildRules,
 		OverallBudget: config.UnattendedRollbackBudgets.AllLanes, LogChannels: config.LogChannelNames(),
 		OnEntry: func(entries []watcher.Entry) { // both journals count from 1
 			e := entries[len(entries)-1]

@@ -13,39 +13,44 @@ import (
 	"github.com/bakewatch/bakewatch/rules"
 )
 
-// simulateQuery returns the results at from, from+step, … up to to.
-func (m *Month) simulateQuery(q rules.Query, from, to time.Time, step time.Duration) []rules.QueryResult {
-	if q.PlaceholderValues["version"] != "" {
-		return m.computeResults(q, from, to, step)
-	}
-	// Baselines are most of the work, and one day is like another.
-	key := [...]any{q.PlaceholderValues["service"], q.PromQLTemplate, to.Sub(from), step}
-	results, ok := m.baselineCache.Load(key)
-	if !ok {
-		results, _ = m.baselineCache.LoadOrStore(key, m.computeResults(q, from, to, step))
-	}
-	return results.([]rules.QueryResult)
-}
+// retention is that of the simulated Prometheus. With a week, reading the past of each deployment would delay the demo's start.
+const retention = 3 * time.Hour
 
-func (m *Month) computeResults(q rules.Query, from, to time.Time, step time.Duration) []rules.QueryResult {
-	service, version := q.PlaceholderValues["service"], q.PlaceholderValues["version"]
-	what := service + " " + version
-	v := versionMetrics{usual: m.usual[service], name: what}
-	// Time counts from the lane's latest deployment, so that the figures are the same whenever the demo runs.
-	start, lane := from, rules.LaneID{Service: service, Environment: q.PlaceholderValues["environment"]}
-	for i := range m.deployments {
-		if d := &m.deployments[i]; version != "" && d.event.LaneID() == lane && !d.event.OccurredAt.After(from) {
-			if start, v.changed = d.event.OccurredAt, nil; d.What == what && strings.Contains(q.PromQLTemplate, "$version") {
-				v.changed = d.Metrics
+// simulateQuery returns the results at from, from+step, … up to to. Time counts from the lane's latest deployment, so that
+// the figures are the same whenever the demo runs.
+func (s sampler) simulateQuery(q rules.Query, from, to time.Time, step time.Duration) []rules.QueryResult {
+	values := q.PlaceholderValues
+	results := make([]rules.QueryResult, to.Sub(from)/step+1)
+	d := s.month.findLatest(rules.LaneID{Service: values["service"], Environment: values["environment"]}, s.now())
+	if d == nil {
+		return results
+	}
+	v := versionMetrics{usual: s.month.usual[values["service"]], name: values["service"] + " " + values["version"]}
+	if v.name == d.What {
+		v.changed = d.Metrics
+	}
+	all, isOwn := v.interpretOwnQuery(q.PromQLTemplate)
+	if !isOwn {
+		all = fleet{v, values, d.event.OccurredAt}.answer(s.month.parse(q.PromQLTemplate))
+	}
+	for i := range results {
+		age := from.Sub(d.event.OccurredAt) + time.Duration(i)*step
+		for _, one := range all {
+			if age > one.since {
+				results[i].Samples = append(results[i].Samples, rules.Sample{Labels: one.labels, Value: one.value(age)})
 			}
 		}
 	}
-	sample := v.interpretQuery(q.PromQLTemplate)
-	results := make([]rules.QueryResult, to.Sub(from)/step+1)
-	for i := range results {
-		results[i].Samples = sample(from.Sub(start) + time.Duration(i)*step)
-	}
 	return results
+}
+
+func (m *Month) findLatest(lane rules.LaneID, now time.Time) *deployment {
+	for i := len(m.deployments) - 1; i >= 0; i-- {
+		if d := &m.deployments[i]; !d.event.OccurredAt.After(now) && d.event.LaneID() == lane {
+			return d
+		}
+	}
+	return nil
 }
 
 // versionMetrics are the metrics of one version, as functions of its age.
@@ -54,62 +59,41 @@ type versionMetrics struct {
 	usual, changed levels
 }
 
-// The buckets of the latency histogram.
-var fastBucket, totalBucket = map[string]string{"le": "0.5"}, map[string]string{"le": "+Inf"}
-
-// instances are always up.
-var instances = []rules.Sample{{Labels: map[string]string{"instance": "a"}, Value: 1}, {Labels: map[string]string{"instance": "b"}, Value: 1}}
-
-// interpretQuery recognizes the queries of the month's plans by their text. A PromQL engine would need minutes
-// for the baselines of a month.
-func (v versionMetrics) interpretQuery(query string) func(age time.Duration) []rules.Sample {
+// interpretOwnQuery recognizes the rules that have queries of their own by their metrics.
+func (v versionMetrics) interpretOwnQuery(query string) (_ []series, isOwn bool) {
 	has := func(part string) bool { return strings.Contains(query, part) }
-	constant := func(samples ...rules.Sample) func(time.Duration) []rules.Sample {
-		return func(time.Duration) []rules.Sample { return samples }
-	}
-	single := func(value func(time.Duration) float64) func(time.Duration) []rules.Sample {
-		return func(age time.Duration) []rules.Sample { return []rules.Sample{{Value: value(age)}} }
+	one := series{since: -retention}
+	switch {
+	case has("feature_used_total"):
+		one.value = v.newIncrease(query, "sessions", "uses")
+	case has("support_tickets_total"):
+		one.value = v.newIncrease(query, "sessions", "complaints")
+	case has("sessions_total"):
+		one.value = v.newIncrease(query, "sessions")
+	case has("memory_used_ratio"):
+		one.value = v.newGauge("memory", 0.005)
+	case has("invoice_queue_length"):
+		length := v.newGauge("queue", 0.15)
+		one.value = func(age time.Duration) float64 { return math.Round(length(age)) }
+	default:
+		return nil, false
 	}
 	switch {
-	case strings.HasPrefix(query, "max by (instance") && has("(up{"), strings.HasPrefix(query, "count by (instance"):
-		return constant(instances...)
-	case strings.HasPrefix(query, "max by (instance"): // none restarts
-		return constant()
-	case strings.HasPrefix(query, "sum by (instance"), has("quantile"), has("vmrange) (increase("), has("duration_seconds") && !has("_bucket"):
-		return constant() // there are no counts by instance and no native histograms
-	case has("count by (le"):
-		return constant(rules.Sample{Labels: fastBucket, Value: 1}, rules.Sample{Labels: totalBucket, Value: 1})
+	case strings.HasPrefix(query, "sum by (instance"):
+		return nil, true
 	case strings.HasPrefix(query, "count("), strings.HasPrefix(query, "topk"):
-		return constant(rules.Sample{Value: 1})
-	case has("_bucket"):
-		total, slow := v.newCounter(query, "requests"), v.newCounter(query, "requests", "slow")
-		return func(age time.Duration) []rules.Sample {
-			return []rules.Sample{{Labels: fastBucket, Value: total(age) - slow(age)}, {Labels: totalBucket, Value: total(age)}}
-		}
-	case has(`code=~"5.."`):
-		return single(v.newCounter(query, "requests", "errors"))
-	case has("feature_used_total"):
-		return single(v.newCounter(query, "sessions", "uses"))
-	case has("support_tickets_total"):
-		return single(v.newCounter(query, "sessions", "complaints"))
-	case has("sessions_total"):
-		return single(v.newCounter(query, "sessions"))
-	case has("memory"):
-		return single(v.newGauge("memory", 0.005))
-	case has("queue"):
-		length := v.newGauge("queue", 0.15)
-		return single(func(age time.Duration) float64 { return math.Round(length(age)) })
+		one.value = alwaysOne
 	}
-	return single(v.newCounter(query, "requests"))
+	return []series{one}, true
 }
 
 func (v versionMetrics) level(metric string) float64 {
 	return cmp.Or(v.changed[metric], v.usual[metric])
 }
 
-// newCounter returns the increase of a counter over the query's interval. Its rate per minute is the product of the
+// newIncrease returns the increase of a counter over the query's interval. Its rate per minute is the product of the
 // metrics.
-func (v versionMetrics) newCounter(query string, metrics ...string) func(time.Duration) float64 {
+func (v versionMetrics) newIncrease(query string, metrics ...string) func(time.Duration) float64 {
 	_, offset, _ := strings.Cut(query, " offset ")
 	offset, _, _ = strings.Cut(offset, ")")
 	interval, _ := model.ParseDuration(offset)
@@ -125,7 +109,7 @@ func (v versionMetrics) newCounter(query string, metrics ...string) func(time.Du
 func (v versionMetrics) newGauge(metric string, relativeNoise float64) func(time.Duration) float64 {
 	from, to, noise := v.usual[metric], v.level(metric), v.newNoise(metric)
 	return func(age time.Duration) float64 {
-		return (to + (from-to)*math.Exp(-age.Minutes()/6)) * (1 + relativeNoise*noise(age))
+		return (to + (from-to)*math.Exp(-max(0, age).Minutes()/6)) * (1 + relativeNoise*noise(age))
 	}
 }
 

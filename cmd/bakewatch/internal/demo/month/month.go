@@ -25,10 +25,10 @@ var monthTOML string
 
 // Month is month.toml, placed in time.
 type Month struct {
-	endsAt        time.Time
-	usual         map[string]levels // by service
-	deployments   []deployment      // oldest first
-	baselineCache sync.Map
+	endsAt      time.Time
+	usual       map[string]levels // by service
+	deployments []deployment      // oldest first
+	parsed      sync.Map          // a parser.Expr for each query
 }
 
 // levels are the values of metrics, by their names in month.toml.

@@ -5,29 +5,34 @@ import (
 	"slices"
 	"time"
 
+	"github.com/bakewatch/bakewatch/internal/pastcache"
 	"github.com/bakewatch/bakewatch/rules"
 )
 
 // WrapSampler returns a sampler that simulates the metrics of the month's lanes, also after its end. It passes
 // other queries on.
-func (m *Month) WrapSampler(others rules.Sampler) rules.Sampler { return sampler{m, others} }
+func (m *Month) WrapSampler(others rules.Sampler) rules.Sampler { return sampler{m, others, time.Now} }
 
 type sampler struct {
 	month  *Month
 	others rules.Sampler
+	now    func() time.Time
 }
+
+// PastCache implements pastcache.Owner. It keeps nothing, because each deployment has a past of its own.
+func (sampler) PastCache() *pastcache.Cache { return pastcache.New(0, 0) }
 
 // QueryInstant implements rules.Sampler.
 func (s sampler) QueryInstant(ctx context.Context, at time.Time, queries []rules.Query) []rules.QueryResult {
 	return routeQueries(s.month, queries,
-		func(q rules.Query) rules.QueryResult { return s.month.simulateQuery(q, at, at, time.Second)[0] },
+		func(q rules.Query) rules.QueryResult { return s.simulateQuery(q, at, at, time.Second)[0] },
 		func(rest []rules.Query) []rules.QueryResult { return s.others.QueryInstant(ctx, at, rest) })
 }
 
 // QueryRange implements rules.Sampler.
 func (s sampler) QueryRange(ctx context.Context, from, to time.Time, step time.Duration, queries []rules.Query) [][]rules.QueryResult {
 	return routeQueries(s.month, queries,
-		func(q rules.Query) []rules.QueryResult { return s.month.simulateQuery(q, from, to, step) },
+		func(q rules.Query) []rules.QueryResult { return s.simulateQuery(q, from, to, step) },
 		func(rest []rules.Query) [][]rules.QueryResult { return s.others.QueryRange(ctx, from, to, step, rest) })
 }
 
