@@ -7,7 +7,9 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
+	"github.com/bakewatch/bakewatch/internal/evaluate"
 	"github.com/bakewatch/bakewatch/internal/printable"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/promql"
@@ -237,11 +239,14 @@ func (e *planExplainer) findWhySentAlone(p rules.Plan, s rules.RuleSpec) string 
 	p.Rules = []rules.RuleSpec{s}
 	built, _ := e.componentCatalog.BuildRules(p) // errors are reported when the plan is loaded
 	example := rules.Deployment{Service: p.Service, Environment: "production", Version: "2", PreviousVersion: "1", Strategy: rules.StrategyCanary}
+	example.OccurredAt = time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC) // any time will do
 	for slot := range p.SeriesSelection.SlotMatchers {
 		example.Slot = max(example.Slot, slot)
 	}
 	for _, rule := range built {
-		for _, q := range rule.Queries(example) {
+		started := evaluate.StartRule(s, rule, example)
+		started.SkipBaseline(evaluate.NoSamples)
+		for _, q := range started.ExpandQueries() {
 			if reason := queryShapes.ExplainWhySentAlone(q.PromQLTemplate); reason != "" {
 				return reason
 			}

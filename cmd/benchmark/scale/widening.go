@@ -13,6 +13,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/bakewatch/bakewatch/integrations/prometheus"
+	"github.com/bakewatch/bakewatch/internal/evaluate"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/kinds"
 )
@@ -28,15 +29,15 @@ const (
 func (r *run) compareWithNaiveAndPrint(ctx context.Context, at time.Time) error {
 	r.services.server.Close() // scrapes would count for both ways
 	watches := min(r.comparedCount, r.watchCount)
-	queries, err := r.listQueriesOfTick(watches)
-	if err != nil {
-		return err
-	}
 	source, err := prometheus.NewSource("main", prometheus.Config{URL: r.prometheus.url, MaxConcurrentQueries: naiveConcurrency, MaxQueriesPerSecond: 1e6, QueryTimeout: time.Minute})
 	if err != nil {
 		return err
 	}
 	sampler, err := prometheus.NewSampler(nil, source)
+	if err != nil {
+		return err
+	}
+	queries, err := r.listQueriesOfTick(ctx, sampler, watches)
 	if err != nil {
 		return err
 	}
@@ -62,16 +63,18 @@ func (r *run) compareWithNaiveAndPrint(ctx context.Context, at time.Time) error 
 	return nil
 }
 
-func (r *run) listQueriesOfTick(watches int) (queries []rules.Query, err error) {
+func (r *run) listQueriesOfTick(ctx context.Context, sampler rules.Sampler, watches int) (queries []rules.Query, err error) {
 	cache := kinds.NewRuleCache()
 	for i := range watches {
 		opened := r.journal.openedByService[serviceName(i)]
-		built, err := cache.BuildRules(*opened.Plan)
-		if err != nil {
-			return nil, err
-		}
-		for _, rule := range built {
-			queries = append(queries, rule.Queries(*opened.Deployment)...)
+		for _, rule := range evaluate.Start(evaluate.Config{Plan: opened.Plan, Deployment: *opened.Deployment, Build: cache.BuildRules}).Rules {
+			rule.SkipBaseline(func(q rules.BaselineRequest) [][]rules.QueryResult {
+				return sampler.QueryRange(ctx, q.From, q.To, q.Step, q.Queries)
+			})
+			if rule.IsBroken {
+				return nil, rule.Err
+			}
+			queries = append(queries, rule.ExpandQueries()...)
 		}
 	}
 	clear(r.journal.openedByService) // or the garbage collector would count them as own CPU

@@ -76,6 +76,7 @@ func (l *liveChecks) newChecker() *livecheck.Checker {
 
 func (l *liveChecks) newLiveCheckMonitor(now func() time.Time) *livecheck.Monitor {
 	checker := l.newChecker()
+	checker.SkipsNotes = true
 	checkPlan := func(ctx context.Context, plan rules.Plan) []livecheck.Finding { // a monitor checks one plan at a time
 		checker.Presets = l.settings.Load().DaemonConfig.PresetsWithErrorRate(l.catalog)
 		return checker.CheckPlan(ctx, plan)

@@ -27,6 +27,8 @@ type Checker struct {
 	Now        func() time.Time
 	// Presets say which metrics come from a proxy.
 	Presets []configs.Preset
+	// SkipsNotes spares Prometheus the costly queries that can't find a mistake.
+	SkipsNotes bool
 	// FindExecutorFactory and FindNotifier return those of the daemon's file by name; nil: they aren't asked.
 	FindExecutorFactory func(name string) (actions.ExecutorFactory, error)
 	FindNotifier        func(name string) (actions.Notifier, error)
@@ -57,20 +59,38 @@ func (c *Checker) checkRules(ctx context.Context, plan rules.Plan) (findings []F
 		return []Finding{newFinding(LevelUnknown, "prometheus", server+".url", "the rules that use [%s] were not checked: %s", server, describeQueryError(err))}
 	}
 	for _, environment := range environmentsToCheck(plan) {
-		for _, spec := range plan.Rules {
-			check, err := c.newRuleCheck(ctx, plan, spec, environment)
-			if err == nil {
-				check.run()
-				findings, err = append(findings, check.findings...), check.err
-			}
-			if err != nil {
-				f := newFinding(LevelUnknown, "prometheus", "kind", "the rule was not fully checked: %s", describeQueryError(err))
-				f.RuleName = spec.Name
-				findings = append(findings, f)
-			}
+		findings = append(findings, c.checkRulesIn(ctx, plan, environment)...)
+	}
+	return findings
+}
+
+func (c *Checker) checkRulesIn(ctx context.Context, plan rules.Plan, environment string) (findings []Finding) {
+	var checks []*ruleCheck
+	for _, spec := range plan.Rules {
+		check, err := c.newRuleCheck(ctx, plan, spec, environment)
+		if err != nil {
+			findings = append(findings, newUncheckedFinding(spec, err))
+			continue
+		}
+		check.run()
+		checks = append(checks, check)
+	}
+	if !c.SkipsNotes {
+		checkCost(checks)
+	}
+	for _, check := range checks {
+		findings = append(findings, check.findings...)
+		if check.err != nil {
+			findings = append(findings, newUncheckedFinding(check.spec, check.err))
 		}
 	}
 	return findings
+}
+
+func newUncheckedFinding(spec rules.RuleSpec, err error) Finding {
+	f := newFinding(LevelUnknown, "prometheus", "kind", "the rule was not fully checked: %s", describeQueryError(err))
+	f.RuleName = spec.Name
+	return f
 }
 
 // probePrometheus also fails for a server that has just started, where every name would seem wrong.

@@ -59,6 +59,25 @@ func TestCorrectPlansGetOnlyNotes(t *testing.T) {
 	})
 }
 
+func TestWithoutNotesTheMistakesAreTheSame(t *testing.T) {
+	t.Parallel()
+	want, _ := os.ReadFile(filepath.Join("testdata", "wrong.golden"))
+	daemon, plans := loadTestPlans(t, "wrong")
+	checker := newTestChecker(sharedPrometheus)
+	checker.Presets, checker.SkipsNotes = daemon.PresetsWithErrorRate(configs.ComponentCatalog{}), true
+	found := 0
+	for _, plan := range plans {
+		for _, f := range checker.CheckPlan(t.Context(), plan) {
+			if f.IsMistake() && strings.Contains(string(want), f.Message) {
+				found++
+			}
+		}
+	}
+	if lines := strings.Count(string(want), "\n"); found != lines {
+		t.Errorf("found %d of %d mistakes", found, lines)
+	}
+}
+
 func TestEachAlertIsDescribedByItsPast(t *testing.T) {
 	checkPlansAgainstGolden(t, "alerts", func(Finding) bool { return true }, func(rules.Plan, []Finding) {})
 }

@@ -18,7 +18,7 @@
 //	late-samples      samples that arrive later than settle; less than one more scrape may go unnoticed
 //	query             a query that doesn't give one number
 //	limit-broken      a limit that is broken without a deployment
-//	cost              how many series a rule reads, and how long that takes
+//	cost              the series and queries of a plan's evaluation, their time, and the size of its past
 //	sensitivity       the smallest regression that a rule can see, at the last day's mean traffic
 //	executor, channel whether they could act
 //	prometheus        a missing answer

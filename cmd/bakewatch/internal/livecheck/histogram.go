@@ -113,7 +113,7 @@ func (c *ruleCheck) checkBuckets(key string, h histogram, series float64) (slow 
 	switch {
 	case strings.HasSuffix(h.Metric, "_bytes"):
 		return refuse(key, "select a histogram of durations", "%s measures bytes, not time", h.Metric)
-	case h.isNative && limit == 0 && c.spec.LoadTestSummary == nil:
+	case h.isNative && limit == 0 && !c.skipsNotes && c.spec.LoadTestSummary == nil:
 		usual := c.queryNumber("histogram_quantile(%v, sum(increase(%s[%s]))) >= 0", options.Quantile, h.Selector, rules.Duration(historySpanFor(series)))
 		edge := math.Exp2(math.Ceil(math.Log2(usual))) // as the rule rounds it
 		return countedSlowRequests(h, edge, format(edge)), edge > 0
@@ -127,6 +127,8 @@ func (c *ruleCheck) checkBuckets(key string, h histogram, series float64) (slow 
 		return refuse("unit", "remove unit", "by its name, %s is in seconds", h.Metric)
 	case options.HistogramUnit == "" && perSecond == 1 && limit < 10 && looksLikeMilliseconds(h):
 		return refuse(key, `set unit = "ms"`, "the buckets of %s go from %v to %v, which looks like milliseconds, but the rule takes them for seconds", h.Metric, edges[0], edges[len(edges)-1])
+	case limit == 0 && c.skipsNotes:
+		return slow, false
 	}
 	cutoff := limit
 	if limit == 0 {

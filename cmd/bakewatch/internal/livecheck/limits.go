@@ -33,6 +33,23 @@ const minEventsForUsualShare = 1000
 // checkUsualShare warns of a rule that healthy versions would break. It goes by most of the history, so that an outage
 // doesn't count.
 func (c *ruleCheck) checkUsualShare(events countedEvents, history []eprocess.Counts) {
+	if f, isFound := c.findUsualBreach(events, history); isFound {
+		c.report(f)
+	}
+}
+
+// checkUsualShareLightly reads a day only to confirm what the last hours show, or if they are too quiet to show anything.
+func (c *ruleCheck) checkUsualShareLightly(events countedEvents, series float64) {
+	if _, hasLimit := c.shareLimit(events); !hasLimit && events.key != "errors" {
+		return
+	}
+	recent := c.readHistory(events, shortHistory)
+	if _, isFound := c.findUsualBreach(events, recent); isFound || eprocess.Sum(recent).Total < minEventsForUsualShare {
+		c.checkUsualShare(events, c.readHistory(events, historySpanFor(series)))
+	}
+}
+
+func (c *ruleCheck) findUsualBreach(events countedEvents, history []eprocess.Counts) (_ Finding, isFound bool) {
 	busy := slices.DeleteFunc(slices.Clone(history), func(row eprocess.Counts) bool { return !row.IsKnown() || row.Total == 0 })
 	sum := eprocess.Sum(busy)
 	isMostlyAbove := func(share float64) bool {
@@ -42,11 +59,12 @@ func (c *ruleCheck) checkUsualShare(events countedEvents, history []eprocess.Cou
 	usual := fmt.Sprintf("%s of %s are usually %s", quantity.Format(sum.BadShare(), quantity.UnitRatio), events.totalNoun, events.symptom)
 	switch limit, isSet := c.shareLimit(events); {
 	case events.key == "errors" && isMostlyAbove(0.5):
-		c.report(newFinding(LevelWarning, "errors-selector", events.key, "%s", usual).withHint("check that errors selects only failures"))
+		return newFinding(LevelWarning, "errors-selector", events.key, "%s", usual).withHint("check that errors selects only failures"), true
 	case isSet && isMostlyAbove(limit):
-		c.report(newFinding(LevelWarning, "limit-broken", "max", "%s, but the rule allows %s", usual, quantity.Format(limit, quantity.UnitRatio)).
-			withHint("raise max, or remove it to only compare"))
+		return newFinding(LevelWarning, "limit-broken", "max", "%s, but the rule allows %s", usual, quantity.Format(limit, quantity.UnitRatio)).
+			withHint("raise max, or remove it to only compare"), true
 	}
+	return Finding{}, false
 }
 
 // describePlainLimit says what a rule with judge = "threshold" sees.

@@ -8,8 +8,18 @@ import (
 	"github.com/bakewatch/bakewatch/rules/promql"
 )
 
-// probeMatchers returns what the rule adds to a key's selector to leave probes out. They are too long for messages.
-func (c *ruleCheck) probeMatchers(key string) []probe.Matcher {
+// probeMatchers leaves out those for labels that the series lack, because each has the whole list of probes.
+func (c *ruleCheck) probeMatchers(key string, series probe.Selector) []probe.Matcher {
+	all := c.allProbeMatchers(key)
+	if len(all) == 0 {
+		return nil
+	}
+	names := c.listLabels(series)
+	return slices.DeleteFunc(all, func(m probe.Matcher) bool { return !slices.Contains(names, m.Name) })
+}
+
+// allProbeMatchers returns what the rule adds to a key's selector to leave probes out. They are too long for messages.
+func (c *ruleCheck) allProbeMatchers(key string) []probe.Matcher {
 	own, errOwn := promql.ParseSelector(c.option(key))
 	scope, errScope := promql.NewSeriesScope(c.selection)
 	if errOwn != nil || errScope != nil {
@@ -23,10 +33,10 @@ func (c *ruleCheck) checkProbes(key string, total probe.Selector) {
 	note := func(format string, args ...any) Finding {
 		return newFinding(LevelNote, "probes", "select.probes", format, args...)
 	}
-	users := total.With(c.probeMatchers(key)...)
-	if len(users.Matchers) == len(total.Matchers) {
+	if len(c.allProbeMatchers(key)) == 0 {
 		return
 	}
+	users := total.With(c.probeMatchers(key, total)...)
 	names := slices.DeleteFunc(c.listLabels(total), func(name string) bool { return !slices.Contains(c.selection.RouteLabels, name) })
 	switch {
 	case len(names) == 0:

@@ -33,26 +33,30 @@ const maxSeriesPerRule = 20_000
 // ruleCheck checks one rule in one environment.
 type ruleCheck struct {
 	*prober
-	now       func() time.Time
-	plan      rules.Plan
-	spec      rules.RuleSpec
-	rule      rules.Rule
-	selection rules.SeriesSelection
-	options   map[string]any
-	presets   []configs.Preset
+	now        func() time.Time
+	plan       rules.Plan
+	spec       rules.RuleSpec
+	rule       rules.Rule
+	selection  rules.SeriesSelection
+	options    map[string]any
+	presets    []configs.Preset
+	skipsNotes bool
 
 	// placeholderValues has what the plan knows. exampleValues adds what an event could name, such as a live version.
 	placeholderValues, exampleValues map[string]string
 	// isLookingAtPast means that the series have ended, and that queries are about their last minutes.
 	isLookingAtPast bool
 	scrapeInterval  time.Duration // 0: unknown
-	findings        []Finding
+	// triedKey is blamed if a query of the rule fails; empty: its series weren't checked, so nothing is.
+	triedKey string
+	cost     cost
+	findings []Finding
 }
 
 func (c *Checker) newRuleCheck(ctx context.Context, plan rules.Plan, spec rules.RuleSpec, environment string) (*ruleCheck, error) {
 	d := rules.Deployment{Service: plan.Service, Environment: environment}
 	check := &ruleCheck{
-		prober: c.newProber(ctx, plan.PrometheusName), now: c.Now, plan: plan, spec: spec, presets: c.Presets,
+		prober: c.newProber(ctx, plan.PrometheusName), now: c.Now, plan: plan, spec: spec, presets: c.Presets, skipsNotes: c.SkipsNotes,
 		placeholderValues: d.PlaceholderValues(), exampleValues: maps.Clone(d.PlaceholderValues()),
 	}
 	if err := json.Unmarshal(spec.Options, &check.options); err != nil {
@@ -113,7 +117,7 @@ func (c *ruleCheck) run() {
 		return
 	}
 	c.checkVersions(key, total)
-	if key == "requests" {
+	if key == "requests" && !c.skipsNotes {
 		c.checkProbes(key, total)
 	}
 	if c.checkEvents(key, total, h, series); !c.hasError() {
@@ -125,13 +129,13 @@ func (c *ruleCheck) run() {
 func (c *ruleCheck) checkEvents(key string, total probe.Selector, h histogram, series float64) {
 	switch partKey := c.findKey(partCounterKeys); {
 	case slices.Contains(histogramKeys, key):
-		h.Selector = h.With(c.probeMatchers(key)...)
+		h.Selector = h.With(c.probeMatchers(key, h.totalSeries())...)
 		if slow, isCountable := c.checkBuckets(key, h, series); isCountable {
 			c.checkSensitivity(slow, series)
 		}
 	case partKey != "":
 		if part := c.selectorOf(partKey); c.checkPart(partKey, part, key, total) {
-			c.checkSensitivity(countedShare(partKey, part.With(c.probeMatchers(partKey)...), total.With(c.probeMatchers(key)...)), series)
+			c.checkSensitivity(countedShare(partKey, part.With(c.probeMatchers(partKey, part)...), total.With(c.probeMatchers(key, total)...)), series)
 		}
 	case key == "restarts":
 		c.checkSensitivity(countedRestarts(total), series)

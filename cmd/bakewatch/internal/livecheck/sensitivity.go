@@ -56,10 +56,12 @@ func countedSlowRequests(h histogram, edge float64, edgeText string) countedEven
 	return e
 }
 
+const shortHistory = 2 * time.Hour
+
 // historySpanFor limits a query to about 12 million samples, at a scrape every 15s.
 func historySpanFor(series float64) time.Duration {
 	if series > maxSeriesPerRule/10 {
-		return 2 * time.Hour
+		return shortHistory
 	}
 	return day
 }
@@ -68,6 +70,10 @@ func historySpanFor(series float64) time.Duration {
 func (c *ruleCheck) checkSensitivity(events countedEvents, series float64) {
 	if c.hasError() {
 		return // the rule sees nothing until that is fixed
+	}
+	if c.skipsNotes {
+		c.checkUsualShareLightly(events, series)
+		return
 	}
 	note := func(format string, args ...any) Finding {
 		return newFinding(LevelNote, "sensitivity", "kind", format, args...)
@@ -139,6 +145,5 @@ func formatShare(share float64, nouns string) string {
 	if share > 0.5 {
 		return quantity.Format(math.Ceil(share*20)/20, quantity.UnitRatio) + " of " + nouns
 	}
-	scale := math.Pow(10, max(0, math.Floor(math.Log10(1/share))-1)) // two digits are enough
-	return fmt.Sprintf("1 in %s %s", quantity.FormatNumber(math.Round(1/share/scale)*scale), nouns)
+	return fmt.Sprintf("1 in %s %s", quantity.FormatNumber(roundToTwoDigits(1/share)), nouns)
 }

@@ -20,12 +20,15 @@ func (c *ruleCheck) checkSideRule() {
 	for slot := range c.selection.SlotMatchers {
 		d.Slot = max(d.Slot, slot)
 	}
-	trial := evaluate.StartRule(c.spec, c.rule, d)
+	config := probe.NewTrial(c.plan, d, c.spec)
+	config.SkipsDays = true
+	trial := evaluate.Start(config).Rules[0]
 	trial.ReadBaseline(c.queryPast, nil)
-	switch past, isAlerts := trial.Evidence.(alertsPast); {
+	usage, isUsage := evaluate.As[interface{ HasPast() bool }](trial)
+	switch past, isAlerts := evaluate.As[alertsPast](trial); {
 	case isAlerts:
 		c.checkAlerts(past)
-	case len(trial.Queries) == 0:
+	case !isUsage || !usage.HasPast():
 		c.report(newFinding(LevelError, "query", "kind", "no instance that counts requests has a metric of CPU or memory, so no version can pass").withHint("set cpu or memory, or remove the rule"))
 	default:
 		c.report(newFinding(LevelNote, "sensitivity", "kind", "it finds CPU or memory of the instances that count requests"))

@@ -10,7 +10,6 @@ import (
 	"github.com/bakewatch/bakewatch/internal/evaluate"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/counting"
-	"github.com/bakewatch/bakewatch/rules/quantity"
 )
 
 // findExampleValues takes values for the placeholders that only an event can fill from the series.
@@ -37,7 +36,7 @@ func (c *ruleCheck) exampleDeployment() rules.Deployment {
 	}
 }
 
-// tryRule evaluates the rule once, and reports what that costs. For a rule of current values, it reports the result too.
+// tryRule runs the rule's own queries once. For a rule of current values, it reports the result too.
 func (c *ruleCheck) tryRule(key string, series float64) {
 	results, isTried := c.runRuleQueries(key, series)
 	if isTried && slices.Contains(gaugeKeys, key) {
@@ -45,33 +44,57 @@ func (c *ruleCheck) tryRule(key string, series float64) {
 	}
 }
 
+// runRuleQueries leaves a rule of the picture to checkCost, which reads that once for the plan.
 func (c *ruleCheck) runRuleQueries(key string, series float64) (results []rules.QueryResult, isTried bool) {
-	var durations []string
-	for _, query := range c.rule.Queries(c.exampleDeployment()) {
+	c.triedKey = key
+	trial := evaluate.StartRule(c.spec, c.rule, c.exampleDeployment())
+	if trial.JudgesPicture() {
+		return nil, false
+	}
+	c.cost.Series = int(series)
+	return c.runQueries(trial.ExpandQueries())
+}
+
+// runQueries adds to the rule's cost, and stops at a required query that fails.
+func (c *ruleCheck) runQueries(queries []rules.Query) (results []rules.QueryResult, isTried bool) {
+	for _, query := range queries {
 		if c.err != nil {
 			return nil, false
 		}
 		startedAt := c.now()
-		result := c.server.QueryInstant(c.ctx, c.at, []rules.Query{query})[0]
-		durations = append(durations, quantity.Format(max(time.Millisecond, c.now().Sub(startedAt).Round(time.Millisecond)).Seconds(), quantity.UnitSeconds))
-		switch failed, _ := errors.AsType[*rules.QueryError](result.Err); {
-		case probe.FailedFor(result.Err, rules.QueryPlaceholderUnbound):
-			c.report(newFinding(LevelNote, "cost", key, "the rule's own queries were not tried, because they need values from an event"))
-			return nil, false
-		case probe.FailedFor(result.Err, rules.QueryInvalid, rules.QueryResultWrongType, rules.QueryResultTooLarge):
-			c.report(newFinding(LevelError, "query", key, "the rule's query fails: %v", failed.Err))
+		result := c.ask(c.at, query)
+		c.cost.queries++
+		c.cost.took += c.now().Sub(startedAt)
+		if result.Err != nil && !query.IsOptional && c.triedKey != "" {
+			c.reportFailedQuery(result.Err)
 			return nil, false
 		}
-		results, c.err = append(results, result), result.Err
+		results = append(results, result)
 	}
-	found := quantity.FormatNumber(series) + " series"
-	if c.scrapeInterval > 0 {
-		found += ", scraped every " + rules.Duration(c.scrapeInterval).String()
+	return results, len(results) > 0 && c.err == nil
+}
+
+// ask runs a query of the rule. If the server refuses it, that is an answer.
+func (c *ruleCheck) ask(at time.Time, query rules.Query) rules.QueryResult {
+	if c.err != nil {
+		return rules.QueryResult{Err: c.err}
 	}
-	if series > 0 {
-		c.report(newFinding(LevelNote, "cost", key, "%s. Queries per evaluation: %s", found, strings.Join(durations, ", ")))
+	result := c.server.QueryInstant(c.ctx, at, []rules.Query{query})[0]
+	if !evaluate.IsRefusal(result.Err) {
+		c.err = result.Err
 	}
-	return results, c.err == nil
+	return result
+}
+
+func (c *ruleCheck) reportFailedQuery(err error) {
+	switch failed, _ := errors.AsType[*rules.QueryError](err); {
+	case probe.FailedFor(err, rules.QueryPlaceholderUnbound):
+		c.report(newFinding(LevelNote, "cost", c.triedKey, "the rule's own queries were not tried, because they need values from an event"))
+	case probe.FailedFor(err, rules.QueryInvalid, rules.QueryResultWrongType, rules.QueryResultTooLarge):
+		c.report(newFinding(LevelError, "query", c.triedKey, "the rule's query fails: %v", failed.Err))
+	default:
+		c.err = err
+	}
 }
 
 // reportCurrentValue lets the rule itself read the results, without its waiting times.

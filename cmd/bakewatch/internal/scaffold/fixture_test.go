@@ -4,6 +4,7 @@ import (
 	"context"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -17,6 +18,7 @@ import (
 	"github.com/bakewatch/bakewatch/configs"
 	"github.com/bakewatch/bakewatch/integrations/prometheus"
 	"github.com/bakewatch/bakewatch/integrations/prometheus/embedded"
+	"github.com/bakewatch/bakewatch/internal/evaluate"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/kinds"
 )
@@ -159,10 +161,14 @@ func (f *initFixture) evaluateRules(plan rules.Plan, version string, intervals i
 	d := rules.Deployment{Service: plan.Service, Environment: "production", Version: version, OccurredAt: testNow.Add(-time.Duration(intervals) * interval)}
 	evaluations := make([]rules.Evaluation, len(built))
 	for i, rule := range built {
-		evidence := rule.NewEvidence(d)
+		started := evaluate.StartRule(plan.Rules[i], rule, d)
+		started.SkipBaseline(func(r rules.BaselineRequest) [][]rules.QueryResult {
+			return slices.Collect(slices.Chunk(f.queryInstant(f.t.Context(), r.From, r.Queries), 1))
+		})
 		for at := d.OccurredAt.Add(interval); !at.After(testNow); at = at.Add(interval) {
-			evaluations[i] = evidence.AddQueryResultsAndEvaluate(at, f.queryInstant(f.t.Context(), at, rule.Queries(d)))
+			started.Add(at, f.queryInstant(f.t.Context(), at, started.ExpandQueries()))
 		}
+		evaluations[i] = started.Last
 	}
 	return evaluations
 }
