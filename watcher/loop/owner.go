@@ -85,9 +85,10 @@ func NewOwner(c Config) (*Owner, error) {
 		Loop: o.tasks, Apply: apply, Runner: advancer, ConfirmLease: c.ConfirmLease,
 		Guards: c.ActiveSafetyGuardsForService, PlanForDeployment: c.PlanForDeployment,
 	}
+	costs, _ := c.MetricsRecorder.(schedule.CostRecorder) // the released interface can't grow
 	o.scheduler = schedule.New(schedule.Config{
 		Loop: o.tasks, Lanes: o.lanes, Queries: queries, Rounds: o.rounds, BuildRules: c.BuildRules, Apply: apply,
-		MatchVersion: o.versions.MatchIfDue, AreEventsQueuingUp: o.areEventsQueuingUp,
+		MatchVersion: o.versions.MatchIfDue, AreEventsQueuingUp: o.areEventsQueuingUp, Costs: costs,
 		Guard: func(ctx context.Context, h *lanes.State, do func() error) error {
 			return o.runAndSuspendLaneOnRepeatedPanic(ctx, o.stateOf(h), do)
 		},

@@ -16,6 +16,7 @@ func (s *Scheduler) evaluateAnswers(ctx context.Context, answers []query.Answer)
 	var watches [][]*evaluate.Progress
 	tasks.InPortions(ctx, s.Loop, answers, func(_ context.Context, a query.Answer) {
 		s.Lanes.ExcludeReferencePeriods(a.Rule)
+		s.countPresent(a.Rule, a.Results)
 		a.Rule.AddBatch(*a.Batch, a.Results, buffer, a.WasBehindOthers)
 		if len(watches) == 0 || watches[len(watches)-1][0].Watch != a.Rule.Watch {
 			watches = append(watches, make([]*evaluate.Progress, 0, len(a.Rule.Watch.Rules)))

@@ -31,7 +31,9 @@ func (s *Scheduler) startReading(r evaluate.Reading) {
 		results := s.past.Read(s.Loop.Now(), request, func(missing rules.BaselineRequest) [][]rules.QueryResult {
 			b := r.Batch
 			b.From, b.To = missing.From, missing.To
-			return s.Queries.Run(b, missing.Queries, pace)
+			fetched := s.Queries.Run(b, missing.Queries, pace)
+			s.countPast(missing.Queries, fetched)
+			return fetched
 		})
 		isDown := slices.ContainsFunc(results, hasTransientError)
 		if isDown { // tell an outage from a past that can't be read

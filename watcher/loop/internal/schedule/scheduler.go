@@ -27,6 +27,7 @@ type Config struct {
 	Rounds     *rounds.Pipeline
 	BuildRules func(rules.Plan) ([]rules.Rule, error)
 	Apply      lanes.ApplyFunc
+	Costs      CostRecorder // optional
 	// Guard keeps a panic in do from harming other lanes.
 	Guard func(ctx context.Context, h *lanes.State, do func() error) error
 	// MatchVersion is called for a watch that is evaluated, and returns when to call it again at the latest.

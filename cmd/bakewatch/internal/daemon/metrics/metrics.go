@@ -15,6 +15,7 @@ import (
 
 // Metrics are the daemon's own metrics. It implements loop.MetricsRecorder.
 type Metrics struct {
+	*costs
 	Registry                          *prometheus.Registry
 	failedAppendsCounter              *prometheus.CounterVec
 	Plans                             *prometheus.GaugeVec
@@ -49,6 +50,7 @@ func New(version string) *Metrics {
 		return f.NewGauge(prometheus.GaugeOpts{Name: "bakewatch_" + name, Help: help})
 	}
 	m := &Metrics{
+		costs:                             newCosts(r, time.Now),
 		Registry:                          r,
 		failedAppendsCounter:              counter("journal_errors_total", "Journal entries that could not be written.", "kind"),
 		openWatchesGauge:                  gauge("watches", "Open watches."),
