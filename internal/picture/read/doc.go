@@ -12,5 +12,7 @@
 //	stream.go    from results to a picture.Step
 //	process.go   what a restart is
 //	past.go      which parts of the past are read, and in which order
+//	neighbors.go other services, near a breach
+//	focus.go     queries for people
 //	alone.go     a rule with a reader of its own
 package read

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/bakewatch/bakewatch/internal/evaluate"
+	"github.com/bakewatch/bakewatch/internal/picture"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/servicehealth"
 	"github.com/bakewatch/bakewatch/watcher/loop/internal/lanes"
@@ -16,15 +17,17 @@ import (
 // environmentCheck compares an environment's services with how they were before some trouble. Watches share it
 // if they are breached at the same instant of the same schedule, by trouble that began at about the same time.
 type environmentCheck struct {
-	environment         string
-	troubleSince        time.Time
-	evaluationInstant   time.Time
-	evaluationInterval  time.Duration
-	isQueryRunning      bool
-	wasServerAway       bool
-	otherWatches        otherWatchesWait
-	dependentsByService map[string][]string          // the services that name it in depends_on
-	changes             []servicehealth.HealthChange // empty: nothing is known
+	environment           string
+	troubleSince          time.Time
+	evaluationInstant     time.Time
+	evaluationInterval    time.Duration
+	isQueryRunning        bool
+	wasServerAway         bool
+	otherWatches          otherWatchesWait
+	dependentsByService   map[string][]string // the services that name it in depends_on
+	dependenciesByService map[string][]string
+	// neighbors has no ties. A service is there once for each period that is compared.
+	neighbors []picture.Neighbor
 }
 
 const (
@@ -56,7 +59,7 @@ func (f *Finder) findOrStartEnvironmentCheck(h *lanes.State, rule *evaluate.Prog
 	watchedElsewhere, unwatchedElsewhere := f.Lanes.ForeignPlans(h.ID.Environment, own)
 	c := &environmentCheck{
 		environment: h.ID.Environment, troubleSince: since, evaluationInstant: a.EvaluatedInstant, evaluationInterval: s.Interval,
-		otherWatches: f.newOtherWatchesWait(h, rule, tickAt), dependentsByService: map[string][]string{},
+		otherWatches: f.newOtherWatchesWait(h, rule, tickAt), dependentsByService: map[string][]string{}, dependenciesByService: map[string][]string{},
 	}
 	f.checks = append(f.checks, c)
 	// Each group has its own sample, so that a large partition doesn't crowd out the services of a small one.
@@ -108,21 +111,21 @@ func (f *Finder) startEnvironmentQuery(c *environmentCheck, comparisons []servic
 	}
 	c.isQueryRunning = true
 	f.Loop.Go(func() {
-		changes := make([][]servicehealth.HealthChange, len(comparisons))
+		neighbors := make([][]picture.Neighbor, len(comparisons))
 		away := make([]bool, len(comparisons))
 		var querying sync.WaitGroup
 		for i, comparison := range comparisons {
-			querying.Go(func() { changes[i], away[i] = f.queryServiceChanges(comparison, c.evaluationInstant, timeout) })
+			querying.Go(func() { neighbors[i], away[i] = f.readNeighbors(comparison, c.evaluationInstant, timeout) })
 		}
 		querying.Wait()
 		f.Loop.Send(func(ctx context.Context) {
-			c.isQueryRunning, c.changes, c.wasServerAway = false, slices.Concat(changes...), slices.Contains(away, true)
+			c.isQueryRunning, c.neighbors, c.wasServerAway = false, slices.Concat(neighbors...), slices.Contains(away, true)
 			f.Rounds.Resume(ctx)
 		})
 	})
 }
 
-func (f *Finder) queryServiceChanges(c servicehealth.Comparison, at time.Time, timeout time.Duration) (changes []servicehealth.HealthChange, wasServerAway bool) {
+func (f *Finder) readNeighbors(c servicehealth.Comparison, at time.Time, timeout time.Duration) (neighbors []picture.Neighbor, wasServerAway bool) {
 	defer func() {
 		if p := recover(); p != nil {
 			f.Loop.Log.Error("comparing the other services panicked", "cause", fmt.Sprint(p))
@@ -136,11 +139,12 @@ func (f *Finder) queryServiceChanges(c servicehealth.Comparison, at time.Time, t
 			f.Loop.Log.Warn("the other services couldn't be compared, so only other watches can show a shared outage", "err", r.Err)
 		}
 	}
-	return c.ReadChanges(results), slices.ContainsFunc(results, evaluate.IsServerAway)
+	return c.ReadNeighbors(results), slices.ContainsFunc(results, evaluate.IsServerAway)
 }
 
 func (c *environmentCheck) addDependents(plans []rules.Plan) {
 	for i := range plans {
+		c.dependenciesByService[plans[i].Service] = append(c.dependenciesByService[plans[i].Service], plans[i].DependsOn...)
 		for _, needed := range plans[i].DependsOn {
 			c.dependentsByService[needed] = append(c.dependentsByService[needed], plans[i].Service)
 		}
@@ -149,13 +153,40 @@ func (c *environmentCheck) addDependents(plans []rules.Plan) {
 
 // servicesDependingOn returns the services that name this one in depends_on, directly or through others.
 func (c *environmentCheck) servicesDependingOn(service string) map[string]bool {
+	return reachable(service, c.dependentsByService)
+}
+
+func reachable(service string, links map[string][]string) map[string]bool {
 	found := map[string]bool{}
 	for next := []string{service}; len(next) > 0; next = next[1:] {
-		for _, dependent := range c.dependentsByService[next[0]] {
-			if !found[dependent] {
-				found[dependent], next = true, append(next, dependent)
+		for _, linked := range links[next[0]] {
+			if !found[linked] {
+				found[linked], next = true, append(next, linked)
 			}
 		}
 	}
 	return found
+}
+
+// neighborsOf returns the other services, with their ties to this one.
+func (c *environmentCheck) neighborsOf(service string) (all []picture.Neighbor) {
+	callers, dependencies := c.servicesDependingOn(service), reachable(service, c.dependenciesByService)
+	for _, n := range c.neighbors {
+		if n.Name != service {
+			n.Tie = picture.Tie{IsDependency: dependencies[n.Name], IsCaller: callers[n.Name]}
+			all = append(all, n)
+		}
+	}
+	return all
+}
+
+// findWitnesses returns the sorted names of the neighbors that show something. Callers don't count: they suffer from the service.
+func findWitnesses(neighbors []picture.Neighbor, shows func(picture.Change) bool) (names []string) {
+	for _, n := range neighbors {
+		if !n.Tie.IsCaller && slices.ContainsFunc(n.Changes, shows) {
+			names = append(names, n.Name)
+		}
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
 }

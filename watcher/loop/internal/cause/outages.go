@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"github.com/bakewatch/bakewatch/internal/evaluate"
+	"github.com/bakewatch/bakewatch/internal/picture"
 	"github.com/bakewatch/bakewatch/rules"
-	"github.com/bakewatch/bakewatch/rules/servicehealth"
 	"github.com/bakewatch/bakewatch/rules/suspect"
 	"github.com/bakewatch/bakewatch/watcher/loop/internal/lanes"
 	"github.com/bakewatch/bakewatch/watcher/loop/internal/rounds"
@@ -90,8 +90,9 @@ func (f *Finder) findOtherServicesInTrouble(h *lanes.State, c *environmentCheck,
 		errorShare = a.BadEvents / a.TotalEvents
 	}
 	suffering := c.servicesDependingOn(h.ID.Service)
-	others.GotWorse = servicehealth.ServicesThatGotWorse(c.changes, errorShare, func(service string) bool { return service == h.ID.Service || suffering[service] })
-	others.Breached = c.servicesThatLostInstances(h)
+	neighbors := c.neighborsOf(h.ID.Service)
+	others.GotWorse = findWitnesses(neighbors, func(c picture.Change) bool { return c.GotWorse(errorShare) })
+	others.Breached = servicesThatLostInstances(h, neighbors)
 	for other := range f.Lanes.Everywhere(h.Index) {
 		id := other.ID
 		if id.Environment != h.ID.Environment || id.Service == h.ID.Service || suffering[id.Service] {
@@ -106,7 +107,7 @@ func (f *Finder) findOtherServicesInTrouble(h *lanes.State, c *environmentCheck,
 	}
 	if outage := h.OpenWatch.Ruling.BreachAttribution().SharedOutage; outage != nil {
 		for _, service := range outage.Services {
-			if service != h.ID.Service && !f.hasRecoveredFromOutage(rules.LaneID{Environment: h.ID.Environment, Service: service}, c.changes, errorShare) {
+			if service != h.ID.Service && !f.hasRecoveredFromOutage(rules.LaneID{Environment: h.ID.Environment, Service: service}, neighbors, errorShare) {
 				others.Breached = append(others.Breached, service)
 			}
 		}
@@ -116,11 +117,11 @@ func (f *Finder) findOtherServicesInTrouble(h *lanes.State, c *environmentCheck,
 
 // hasRecoveredFromOutage reports whether a service of a recorded outage is seen to be fine. Missing metrics and a watch
 // that ended prove nothing.
-func (f *Finder) hasRecoveredFromOutage(service rules.LaneID, changes []servicehealth.HealthChange, errorShare float64) bool {
+func (f *Finder) hasRecoveredFromOutage(service rules.LaneID, neighbors []picture.Neighbor, errorShare float64) bool {
 	isKnown := false
-	for _, c := range changes {
-		if c.Service == service.Service && c.IsKnown() {
-			if c.GotWorse(errorShare) {
+	for _, n := range neighbors {
+		if n.Name == service.Service && n.IsKnown() {
+			if n.GotWorse(errorShare) {
 				return false
 			}
 			isKnown = true

@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/bakewatch/bakewatch/internal/picture"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher/loop/internal/lanes"
 )
@@ -13,15 +14,15 @@ import (
 // two. Those that this one calls don't count, and neither do those that were just deployed themselves.
 func (c *environmentCheck) recognizeFailover(h *lanes.State, findLane func(rules.LaneID) *lanes.State) (rules.BreachAttribution, bool) {
 	busy, lost := map[string]bool{}, map[string]bool{}
-	for _, change := range c.changes {
-		wasBusy, hasLost := change.LostTraffic()
-		if !wasBusy || change.Service == h.ID.Service || c.servicesDependingOn(change.Service)[h.ID.Service] {
+	for _, n := range c.neighborsOf(h.ID.Service) {
+		wasBusy, hasLost := n.LostTraffic()
+		if !wasBusy || n.Tie.IsDependency {
 			continue
 		}
-		other := findLane(rules.LaneID{Environment: c.environment, Service: change.Service})
+		other := findLane(rules.LaneID{Environment: c.environment, Service: n.Name})
 		isJustDeployed := other != nil && other.OpenWatch != nil && c.troubleSince.Sub(other.OpenWatch.Deployment.OccurredAt).Abs() <= rules.MaxDeployAnnouncementDelay
-		if busy[change.Service] = true; hasLost && !isJustDeployed {
-			lost[change.Service] = true
+		if busy[n.Name] = true; hasLost && !isJustDeployed {
+			lost[n.Name] = true
 		}
 	}
 	if len(lost) < 2 || 2*len(lost) <= len(busy) {
@@ -32,18 +33,12 @@ func (c *environmentCheck) recognizeFailover(h *lanes.State, findLane func(rules
 }
 
 // servicesThatLostInstances is empty unless instances of the watched service are in trouble as well. Then one is enough for a shared outage.
-func (c *environmentCheck) servicesThatLostInstances(h *lanes.State) (services []string) {
+func servicesThatLostInstances(h *lanes.State, neighbors []picture.Neighbor) []string {
 	if !slices.ContainsFunc(h.Evaluator.Evaluations, func(e rules.Evaluation) bool {
 		spec, _ := h.OpenWatch.Plan.FindRule(e.RuleName)
 		return spec.Kind == rules.KindInstances && (e.Verdict == rules.VerdictBreached || e.Sign == rules.SignDoubt || e.Harm != "")
 	}) {
 		return nil
 	}
-	suffering := c.servicesDependingOn(h.ID.Service)
-	for _, change := range c.changes {
-		if change.LostMostInstances() && change.Service != h.ID.Service && !suffering[change.Service] {
-			services = append(services, change.Service)
-		}
-	}
-	return services
+	return findWitnesses(neighbors, picture.Change.LostMostInstances)
 }
