@@ -1,6 +1,7 @@
 package evaluate
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"time"
@@ -31,6 +32,7 @@ type Rule struct {
 	readsDurations bool
 	pastGap        pastGap
 
+	graph         rules.QueryText // shown instead of one of Queries
 	kind          string
 	origin        rules.RuleOrigin
 	mayRollBack   bool    // by its mode, severity and origin
@@ -67,6 +69,9 @@ func (c Config) startRule(spec rules.RuleSpec, rule rules.Rule) (r *Rule) {
 		return r
 	}
 	r.Queries = rules.CompactQueries(rule.Queries(c.Deployment))
+	if drawn, is := rule.(drawnRule); is {
+		r.graph = drawn.ShowGraph(c.Deployment)
+	}
 	if r.Locator, _ = r.Evidence.(rules.AffectedInstanceLocator); r.Locator == nil {
 		r.Locator, _ = rule.(rules.AffectedInstanceLocator)
 	}
@@ -78,6 +83,10 @@ func (c Config) startRule(spec rules.RuleSpec, rule rules.Rule) (r *Rule) {
 	limit, isLimit := r.Evidence.(plainLimit)
 	r.HasPlainLimit = isLimit && limit.LimitAlone() != nil
 	return r
+}
+
+type drawnRule interface {
+	ShowGraph(rules.Deployment) rules.QueryText
 }
 
 func (c Config) newEvidence(rule rules.Rule) rules.Evidence {
@@ -126,7 +135,7 @@ func (r *Rule) Add(at time.Time, results []rules.QueryResult) {
 		}
 	}
 	e := r.Evidence.AddQueryResultsAndEvaluate(at, results)
-	e.PromQL = counting.ShownQueryText(e, r.Queries)
+	e.PromQL = cmp.Or(r.graph, counting.ShownQueryText(e, r.Queries))
 	r.setLast(at, e)
 }
 

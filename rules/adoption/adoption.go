@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/bakewatch/bakewatch/internal/picture/read"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/compare"
 	"github.com/bakewatch/bakewatch/rules/promql"
@@ -70,7 +71,7 @@ func (o *Options) BuildRule(setting rules.RuleSettings) (rules.Rule, error) {
 	return compare.NewTestOrLimitRule(compare.TestOrLimitConfig{
 		Config: compare.Config{
 			Settings: setting, CountedEventsNoun: "uses", TotalEventsNoun: "sessions", SymptomVerb: "use it", FewerIsWorse: true, Limit: goal, NoVerificationReason: skipVerificationReason,
-			Scope: scope, Selectors: counters.Selectors(), BuildQueries: counters.BuildQueries,
+			Scope: scope, Selectors: counters.Selectors(), BuildQueries: counters.BuildQueries, Graph: &read.Graph{Scope: scope, Part: uses, Whole: per},
 			ReadResults: func(got []rules.QueryResult, _ float64) (threshold.Observation, error) {
 				observation, err := readUsesAndSessions(got)
 				observation.BadEvents = observation.GoodEvents
@@ -110,6 +111,7 @@ func (o *Options) newThresholdOnlyRule(counters compare.CounterPair, setting rul
 			return counters.BuildQueries(promql.DeployedVersionArm(d), setting.EvaluationInterval)
 		},
 		ReadResults: readUsesAndSessions,
+		Graph:       &read.Graph{Scope: counters.Scope, Part: counters.Part, Whole: counters.Whole},
 	})
 }
 

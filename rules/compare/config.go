@@ -54,6 +54,8 @@ type Config struct {
 	Routes *routes.Source
 	// Starts names the counters of each instance; nil: the kind has none, or Source or Distribution does that.
 	Starts *warmup.Source
+	// Graph is shown to people instead of the first query; nil: there is none.
+	Graph *read.Graph
 	// NewInstanceLocator counts events by instance; nil: the kind can't.
 	NewInstanceLocator func(cutoff float64) rules.AffectedInstanceLocatorFuncs
 }

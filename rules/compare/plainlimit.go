@@ -57,7 +57,7 @@ func (c TestOrLimitConfig) newPlainLimitRule() (*threshold.Rule, error) {
 			return c.evaluationQueries(promql.DeployedVersionArm(d))
 		},
 		ReadResults:             func(got []rules.QueryResult) (threshold.Observation, error) { return c.ReadResults(got, c.FixedCutoff) },
-		AffectedInstanceLocator: locator,
+		AffectedInstanceLocator: locator, Graph: c.Graph,
 	})
 }
 

@@ -3,6 +3,7 @@ package crash
 import (
 	"errors"
 
+	"github.com/bakewatch/bakewatch/internal/picture/read"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/compare"
 	"github.com/bakewatch/bakewatch/rules/promql"
@@ -49,6 +50,7 @@ func (c restartRuleBuilder) newLimitRule(setting rules.RuleSettings, limit float
 		MeasureKind:            threshold.MeasureBadEvents,
 		Limits:                 threshold.Limits{Max: &limit},
 		DescribeSymptom:        func(e rules.Evaluation) string { return quantity.FormatCountWithNoun(*e.MeasuredValue, "restarts") },
+		Graph:                  &read.Graph{Scope: c.seriesScope, Part: c.restartsSelector},
 		IgnoresEarlierVersions: true,
 		VersionHasOwnSeries:    c.seriesScope.SelectsNewVersionOnly(c.restartsSelector),
 		BuildQueries: func(d rules.Deployment) []rules.Query {
@@ -65,6 +67,7 @@ func (c restartRuleBuilder) newLimitRule(setting rules.RuleSettings, limit float
 func (c restartRuleBuilder) controlGroupComparisonConfig(setting rules.RuleSettings) compare.Config {
 	return compare.Config{
 		Settings: setting, CountedEventsNoun: "restarts", TotalEventsNoun: "pods",
+		Graph: &read.Graph{Scope: c.seriesScope, Part: c.restartsSelector},
 		Rate:  &compare.RateConfig{Unit: quantity.UnitPerPodSecond, LargeRegressionRate: crashLoopRestartsPerPodSecond, MinHistoryTotal: minHistoryPodSeconds},
 		Scope: c.seriesScope, Selectors: []*promql.Selector{c.restartsSelector}, BuildQueries: c.buildRestartsAndPodSecondsQueries,
 		ReadResults: func(got []rules.QueryResult, _ float64) (threshold.Observation, error) {

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/bakewatch/bakewatch/internal/picture/read"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/compare"
 	"github.com/bakewatch/bakewatch/rules/promql"
@@ -127,7 +128,7 @@ func (o *Options) newComplaintsRule(scope promql.SeriesScope, setting rules.Rule
 		Config: compare.Config{
 			Settings: setting, CountedEventsNoun: "complaints", TotalEventsNoun: "sessions", SymptomVerb: "have complaints", Limit: compare.OptionalLimit(o.MaxComplaintToSessionRatio),
 			Scope: scope, Selectors: counters.Selectors(), BuildQueries: counters.BuildQueries, ReadResults: compare.NewBadAndTotalReader("complaints", "sessions"),
-			NewInstanceLocator: counters.NewInstanceLocator,
+			NewInstanceLocator: counters.NewInstanceLocator, Graph: &read.Graph{Scope: scope, Part: complaints, Whole: per},
 		},
 		MinRequests: o.MinSessions, MinRequestsKey: "min_sessions", LimitKey: "max",
 	})

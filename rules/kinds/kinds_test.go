@@ -13,6 +13,7 @@ import (
 
 	"github.com/BurntSushi/toml"
 
+	"github.com/bakewatch/bakewatch/internal/picture/read"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/kinds"
 	"github.com/bakewatch/bakewatch/rules/promql"
@@ -128,6 +129,18 @@ func TestReadmesShowTheExampleAndItsQueries(t *testing.T) {
 			example, err := os.ReadFile(filepath.Join("..", folderOfKind(kind.Name), "example.toml"))
 			if err != nil || !strings.Contains(string(readme), string(example)) {
 				t.Errorf("README.md lacks example.toml (%v)", err)
+			}
+			evidence := built[0].NewEvidence(d)
+			_, isOfPicture := evidence.(*read.Evidence)
+			shown := graphOf(built[0], d)
+			if isOfPicture {
+				shown = evidence.AddQueryResultsAndEvaluate(d.OccurredAt.Add(time.Minute), nil).PromQL.String()
+			}
+			if !strings.Contains(string(readme), shown) {
+				t.Errorf("README.md lacks the query that explain shows\n%s", shown)
+			}
+			if isOfPicture || shown != "" {
+				return
 			}
 			for _, q := range built[0].Queries(d) {
 				values := maps.Clone(q.PlaceholderValues)

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/bakewatch/bakewatch/internal/picture/read"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/counting"
 	"github.com/bakewatch/bakewatch/rules/quantity"
@@ -68,6 +69,8 @@ type Config struct {
 	BuildQueries        func(d rules.Deployment) []rules.Query
 	// ReadResults gets results without errors. Its own error is a *rules.QueryError.
 	ReadResults func(got []rules.QueryResult) (Observation, error)
+	// Graph is shown to people instead of the first query; nil: there is none.
+	Graph *read.Graph
 	// AffectedInstanceLocator is optional.
 	AffectedInstanceLocator rules.AffectedInstanceLocatorFuncs
 }
@@ -85,6 +88,11 @@ func NewRule(c Config) (*Rule, error) {
 
 // Queries implements rules.Rule.
 func (r *Rule) Queries(d rules.Deployment) []rules.Query { return r.config.BuildQueries(d) }
+
+// ShowGraph returns the text of Config.Graph.
+func (r *Rule) ShowGraph(d rules.Deployment) rules.QueryText {
+	return r.config.Graph.Show(&r.config.RuleSettings, d)
+}
 
 // NewEvidence implements rules.Rule.
 func (r *Rule) NewEvidence(d rules.Deployment) rules.Evidence {

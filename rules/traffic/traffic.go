@@ -10,6 +10,7 @@ import (
 	"math"
 	"time"
 
+	"github.com/bakewatch/bakewatch/internal/picture/read"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/promql"
 	"github.com/bakewatch/bakewatch/rules/quantity"
@@ -103,6 +104,7 @@ func (o *Options) BuildRule(setting rules.RuleSettings) (rules.Rule, error) {
 		GracePeriodAfterDeployment: o.GracePeriod,
 		BuildQueries:               newQueryBuilder(scope, requests, setting),
 		ReadResults:                o.readRequestShare,
+		Graph:                      &read.Graph{Scope: scope, Part: requests, Whole: requests, IsShareOfService: true},
 	})
 }
 

@@ -26,7 +26,7 @@ func (r *Reader) Show(f picture.Focus) rules.QueryText {
 	if f.Measure == 0 {
 		return rules.QueryText{}
 	}
-	return rules.NewLazyQueryText(&focus{r.service, f, r.isNative()})
+	return rules.NewLazyQueryText(&drawing{focus{r.service, f, r.isNative()}, r.podsOfVersion()})
 }
 
 // isNative also looks at the present, because the survey finds no histogram of a new service.
@@ -65,29 +65,65 @@ func (f *focus) series(selector *promql.Selector, g groups) selection {
 	return series
 }
 
-func (f *focus) String() string {
-	return counting.BoundTextOrTemplate(rules.Query{PromQLTemplate: f.graph(), PlaceholderValues: f.values(version)})
+// podsOfVersion returns those of the last step, if the plan selects by pods.
+func (r *Reader) podsOfVersion() (names []string) {
+	if r.present == nil || r.service.Selection.PodLabel == "" {
+		return nil
+	}
+	for key, m := range r.present.members {
+		if m.groups.has(version) {
+			names = append(names, strings.TrimSuffix(key, "\x00"))
+		}
+	}
+	return names
+}
+
+// drawing becomes text only if someone looks at it.
+type drawing struct {
+	focus
+	pods []string
+}
+
+// replicaSetPod finds the part of a name that later pods of the version have too. Kubernetes' hashes have no vowels.
+var replicaSetPod = regexp.MustCompile(`^(.+-[b-df-hj-np-tv-z2-9]{8,10}-)[a-z0-9]{5}$`)
+
+func (d *drawing) String() string {
+	values := maps.Clone(d.values(version))
+	var patterns []string
+	for _, name := range d.pods {
+		patterns = append(patterns, replicaSetPod.ReplaceAllString(regexp.QuoteMeta(name), "${1}.*"))
+	}
+	if patterns != nil {
+		pods := strings.Join(union(patterns), "|")
+		values[promql.PodsOfRevision], values[promql.PodsOfWorkload] = pods, pods
+		values[promql.PodsNamespace] = cmp.Or(strings.Join(d.layout.usage.namespaces, "|"), ".*")
+	}
+	return counting.BoundTextOrTemplate(rules.Query{PromQLTemplate: d.graph(), PlaceholderValues: values})
 }
 
 // rate returns the sum over all selections that exist.
-func (f *focus) rate(all ...selection) string {
-	var rates []string
+func (f *focus) rate(all ...selection) string { return f.sumOver("rate", shownRange, all...) }
+
+func (f *focus) sumOver(function string, span time.Duration, all ...selection) string {
+	var parts []string
 	for _, series := range all {
-		rates = append(rates, series.over("rate", shownRange))
+		parts = append(parts, series.over(function, span))
 	}
-	expr := strings.Join(rates, " or ")
-	if len(all) > 1 && all[0].filter != "" {
+	expr, join := strings.Join(parts, " or "), f.Selection.VersionJoin
+	switch label := f.canaryLabel(f.deployment); {
+	case label != "":
+		return aggregate("sum", []string{label}, expr)
+	case join == nil, all[0].filter == "":
+		return "sum(" + expr + ")"
+	case len(all) > 1:
 		expr = "(" + expr + ")"
 	}
-	if join := f.Selection.VersionJoin; join != nil {
-		info := f.info(*join).with(&labels.Matcher{Name: join.VersionLabel, Value: "$version"})
-		return "sum(" + expr + " and on (" + labelList(join.SharedLabels) + ") " + info.String() + ")"
-	}
-	if label := f.canaryLabel(f.deployment); label != "" {
-		return aggregate("sum", []string{label}, expr)
-	}
-	return "sum(" + expr + ")"
+	info := f.info(*join).with(&labels.Matcher{Name: join.VersionLabel, Value: "$version"})
+	return "sum(" + expr + " and on (" + labelList(join.SharedLabels) + ") " + info.String() + ")"
 }
+
+// shareExpr draws 0 while the part has no series, as before a version's first error.
+func shareExpr(part, total string) string { return "(" + part + " or vector(0)) / " + total }
 
 func (f *focus) rateOf(selectors ...*promql.Selector) string {
 	var all []selection
@@ -102,11 +138,11 @@ func (f *focus) rateOf(selectors ...*promql.Selector) string {
 func (f *focus) graph() string {
 	switch f.Measure {
 	case picture.Errors:
-		return f.rateOf(f.Failures.Errors, f.Failures.GRPC, f.Failures.AtCallers) + " / " + f.rateOf(f.Requests, f.Failures.AtCallers)
+		return shareExpr(f.rateOf(f.Failures.Errors, f.Failures.GRPC, f.Failures.AtCallers), f.rateOf(f.Requests, f.Failures.AtCallers))
 	case picture.Rejections:
-		return f.rateOf(f.Rejected) + " / " + f.rateOf(f.Requests)
+		return shareExpr(f.rateOf(f.Rejected), f.rateOf(f.Requests))
 	case picture.Unavailable:
-		return f.rateOf(f.Unavailable) + " / " + f.rateOf(f.Requests)
+		return shareExpr(f.rateOf(f.Unavailable), f.rateOf(f.Requests))
 	case picture.InstancesUp:
 		return aggregate("max", []string{"instance"}, f.all(cmp.Or(f.Targets, f.Healthy, f.Requests)).String())
 	case picture.Requests:
