@@ -9,10 +9,13 @@ import (
 	"testing"
 	"time"
 
+	"github.com/bakewatch/bakewatch/internal/picture"
+	"github.com/bakewatch/bakewatch/internal/picture/read"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/compare"
 	"github.com/bakewatch/bakewatch/rules/eprocess"
 	"github.com/bakewatch/bakewatch/rules/errorrate"
+	"github.com/bakewatch/bakewatch/rules/internal/picturetest"
 )
 
 // randomService has requests and errors that come by chance.
@@ -37,29 +40,21 @@ func (s randomService) drawCounts(span time.Duration, share float64) eprocess.Co
 	return eprocess.Counts{Bad: bad, Total: bad + s.drawPoisson(requests*(1-share))}
 }
 
-func (s randomService) drawResults(span time.Duration, share float64) (results []rules.QueryResult) {
-	counts := s.drawCounts(span, share)
-	for _, value := range []float64{counts.Bad, counts.Total, 1} {
-		results = append(results, rules.QueryResult{Samples: []rules.Sample{{Value: value}}})
+func (s randomService) traffic(share float64) picturetest.Traffic {
+	return func(_, span time.Duration) (t picture.Traffic) {
+		counts := s.drawCounts(span, share)
+		t.Answers = picture.Answers{All: counts.Total, Failed: counts.Bad, HasSeries: true}
+		return t
 	}
-	return results
 }
 
 // watchDeployment drives the rule as the daemon does, with all the history that it asks for.
 func (s randomService) watchDeployment(rule rules.Rule, bake time.Duration, usual, share float64) (isBreached bool) {
-	d := rules.Deployment{Service: "shop", OccurredAt: time.Unix(1_700_000_040, 0)}
-	evidence := rule.NewEvidence(d).(rules.EvidenceNeedingBaseline)
-	for request, ok := evidence.NextBaselineRequest(); ok; request, ok = evidence.NextBaselineRequest() {
-		results := make([][]rules.QueryResult, len(request.Queries))
-		for range request.InstantCount() {
-			for i, result := range s.drawResults(request.Step, usual) {
-				results[i] = append(results[i], result)
-			}
-		}
-		evidence.LearnBaseline(results, nil)
-	}
+	scene := picturetest.Scene{Before: s.traffic(usual), Version: s.traffic(share), History: picture.Week}
+	judge := rule.NewEvidence(rules.Deployment{Service: "shop", OccurredAt: picturetest.DeployedAt}).(*read.Evidence).Judge
+	judge.Learn(scene.Past())
 	for age := 15 * time.Second; age <= bake; age += 15 * time.Second {
-		evaluations := []rules.Evaluation{evidence.AddQueryResultsAndEvaluate(d.OccurredAt.Add(age), s.drawResults(15*time.Second, share))}
+		evaluations := []rules.Evaluation{judge.Judge(scene.Step(age, 15*time.Second))}
 		if rules.CombineTestsAndMarkBreaches(evaluations, 0); evaluations[0].Verdict == rules.VerdictBreached {
 			return true
 		}
