@@ -74,7 +74,7 @@ func TestTheShownQueryIsShortAndDrawsTheRulesFigure(t *testing.T) {
 		"crash":       {kind: "crash", options: `"restarts": "uses_total", "max": 2`, want: 300},
 		"adoption":    {kind: "adoption", options: `"uses": "uses_total", "per": "sessions_total"`, want: 0.25},
 		"feedback":    {kind: "feedback", options: `"complaints": "uses_total", "per": "sessions_total"`, want: 0.25},
-		"traffic":     {kind: "traffic", options: `"requests": "sessions_total", "share": "50%"`, want: 0.5},
+		"traffic":     {kind: "traffic", options: `"requests": "sessions_total", "planned": "50%"`, want: 0.5},
 	}
 	s := newTwoVersions(t)
 	for by, selection := range map[string]rules.SeriesSelection{
