@@ -23,7 +23,12 @@ type loadBlock struct {
 
 type describedSeries struct {
 	labels labels.Labels
-	values []parser.SequenceValue
+	text   string // its values would take more memory than the stored samples
+}
+
+func (s describedSeries) values() []parser.SequenceValue {
+	_, values, _ := parser.NewParser(parser.Options{}).ParseSeriesDesc(s.text) // parseSeries has checked it
+	return values
 }
 
 const seriesExample = `http_requests_total{job="shop", code="200"} 0+150x120`
@@ -92,7 +97,7 @@ func (p *scriptParser) parseSeries(text string) error {
 		return fmt.Errorf("the series has the label %s twice; remove one", label)
 	}
 	block.names[name.WithoutEmpty().String()] = true
-	block.series = append(block.series, describedSeries{labels: name.WithoutEmpty(), values: values})
+	block.series = append(block.series, describedSeries{labels: name.WithoutEmpty(), text: text})
 	return nil
 }
 

@@ -23,7 +23,7 @@ func (s *sampleStore) replaceFrom(start time.Time, step time.Duration, described
 		s.series = slices.Insert(s.series, i, promql.Series{Metric: described.labels})
 	}
 	series := cutSeries(s.series[i], 0, start.UnixMilli()-1)
-	for n, value := range described.values {
+	for n, value := range described.values() {
 		switch at := start.UnixMilli() + int64(n)*step.Milliseconds(); {
 		case value.Omitted:
 		case value.Histogram != nil:
