@@ -97,6 +97,9 @@ func watchDeployments(t *testing.T, sampler rules.Sampler) (queriesByTemplate ma
 	return recorder.queriesByTemplate, verdicts
 }
 
+// fewPattern finds queries that choose among the series of the tests.
+var fewPattern = regexp.MustCompile(`topk\D*\d\b`)
+
 // describeDifference returns "" if the results are equal, apart from rounding and the label that Thanos adds.
 // Of series with the same value, topk may choose any. VictoriaMetrics leaves out NaN. An estimate only needs
 // all the wanted series.
@@ -106,7 +109,7 @@ func describeDifference(q rules.Query, got, want rules.QueryResult, isEstimate b
 		for _, s := range r.Samples {
 			labels := map[string]string{}
 			maps.Copy(labels, s.Labels)
-			if delete(labels, "tenant_id"); strings.Contains(q.PromQLTemplate, "topk") {
+			if delete(labels, "tenant_id"); fewPattern.MatchString(q.PromQLTemplate) {
 				delete(labels, "instance")
 				delete(labels, "role")
 			}
@@ -117,6 +120,9 @@ func describeDifference(q rules.Query, got, want rules.QueryResult, isEstimate b
 		return values
 	}
 	have, wanted := valuesByLabels(got), valuesByLabels(want)
+	if strings.Contains(q.PromQLTemplate, "timestamp(") { // VictoriaMetrics still has that of a series which has ended
+		maps.DeleteFunc(have, func(labels string, v float64) bool { return wanted[labels] == 0 && v >= float64(samplesStart.Unix()) })
+	}
 	isEqual := got.Err == nil && want.Err == nil && (isEstimate || len(have) == len(wanted))
 	for labels, w := range wanted {
 		h, exists := have[labels]

@@ -115,6 +115,10 @@ func appendSeries(t *testing.T, store storage.Appendable, all []prompb.TimeSerie
 			_, err := appender.Append(0, series.ToLabels(new(labels.NewScratchBuilder(0)), nil), s.Timestamp, s.Value)
 			must(t, err)
 		}
+		for _, h := range series.Histograms {
+			_, err := appender.AppendHistogram(0, series.ToLabels(new(labels.NewScratchBuilder(0)), nil), h.Timestamp, h.ToIntHistogram(), nil)
+			must(t, err)
+		}
 	}
 	must(t, appender.Commit())
 }

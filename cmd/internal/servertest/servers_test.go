@@ -85,6 +85,13 @@ func TestServersAnswerLikeTheEmbeddedEngine(t *testing.T) {
 				_, verdicts := watchDeployments(t, server)
 				compareVerdicts(t, verdicts, wantVerdicts)
 			})
+			for name, refused := range refusedForLargeServices {
+				t.Run("verdicts from "+name, func(t *testing.T) {
+					_, want := watchDeployments(t, refusing{reference, refused})
+					_, verdicts := watchDeployments(t, refusing{server, refused})
+					compareVerdicts(t, verdicts, want)
+				})
+			}
 			t.Run("shared outage", func(t *testing.T) { checkComparisonOfManyServices(t, server) })
 			t.Run("many long names", func(t *testing.T) { checkManyLongNames(t, cfg) })
 		})

@@ -78,7 +78,7 @@ func startProgram(t *testing.T, name string, args ...string) (kill func()) {
 
 func startPrometheus2(t *testing.T, all []prompb.TimeSeries) prometheus.Config {
 	address := findFreeAddress(t)
-	startProgram(t, "prometheus", "--config.file="+os.DevNull, "--storage.tsdb.path=data", "--web.listen-address="+address, "--web.enable-remote-write-receiver")
+	startProgram(t, "prometheus", "--config.file="+os.DevNull, "--storage.tsdb.path=data", "--web.listen-address="+address, "--web.enable-remote-write-receiver", "--enable-feature=native-histograms")
 	writeSeries(t, "http://"+address+"/api/v1/write", http.Header{}, all)
 	return prometheus.Config{URL: "http://" + address}
 }
