@@ -93,8 +93,11 @@ func (r *learning) haveAllResultsArrived() (whole bool, failed error) {
 const maxOptionalBaselineFailures = 3
 
 func (f *Progress) canSkipBaseline() bool {
-	r := f.learning
-	return !f.needsWholePast && r.Request.IsOptional() && r.failureCount >= maxOptionalBaselineFailures
+	r, patience := f.learning, maxOptionalBaselineFailures
+	if f.group != nil && f.successor != nil { // a picture takes many requests, and the successor repeats them all
+		patience = 1
+	}
+	return !f.needsWholePast && r.Request.IsOptional() && r.failureCount >= patience
 }
 
 // makeBlindAfterBaselineFailure makes the rule blind until its baseline can be read.

@@ -16,6 +16,8 @@ type pastGap struct {
 	isPending bool
 	// ofDay says why the rule doesn't know what is usual, and ofWeek why it knows only a day.
 	ofDay, ofWeek error
+	// knowsLastInstances is about the minutes before the deployment.
+	knowsLastInstances bool
 }
 
 // totalFailureShare of the requests is more than any start or time of day explains.
@@ -25,16 +27,19 @@ const readingReason = "Reading the baseline."
 
 // findPastGap finds none for a plain limit, which knows what to do without its past.
 func (r *Rule) findPastGap(past *picture.Past) pastGap {
-	g := r.group
-	if g.depth != read.WholePast {
-		return pastGap{isPending: g.isStandIn && g.depth == read.RecentPast}
-	}
-	gap := pastGap{ofDay: past.AnswersErr, ofWeek: g.reader.OlderPastErr()}
-	if r.readsDurations {
-		gap.ofDay = past.DurationsErr
-	}
-	if r.kind == rules.KindInstances {
-		gap.ofWeek = cmp.Or(gap.ofWeek, past.Fleet.DowntimesErr)
+	g, gaps := r.group, r.group.reader.Gaps()
+	gap := pastGap{knowsLastInstances: past.Before != nil && past.Before.Fleet.Err == nil}
+	switch {
+	case g.depth != read.WholePast:
+		gap.isPending = g.isStandIn && g.depth == read.RecentPast
+	case r.readsDurations:
+		gap.ofDay, gap.ofWeek = past.DurationsErr, gaps.Durations
+	case r.kind == rules.KindInstances:
+		gap.ofDay, gap.ofWeek = past.Fleet.Err, cmp.Or(past.Fleet.DowntimesErr, gaps.Instances, gaps.Answers)
+	case r.IsSideRule():
+		gap.ofDay, gap.ofWeek = past.Fleet.Err, cmp.Or(gaps.Instances, gaps.Answers)
+	default:
+		gap.ofDay, gap.ofWeek = past.AnswersErr, gaps.Answers
 	}
 	return gap
 }
@@ -42,14 +47,14 @@ func (r *Rule) findPastGap(past *picture.Past) pastGap {
 // allowForPastGap changes an evaluation after its test has been combined with the others.
 func (r *Rule) allowForPastGap(e *rules.Evaluation) {
 	gap := r.pastGap
-	if gap == (pastGap{}) || e.Verdict == rules.VerdictBlind {
+	err := cmp.Or(gap.ofDay, gap.ofWeek)
+	if err == nil && !gap.isPending || e.Verdict == rules.VerdictBlind {
 		return
 	}
-	err := cmp.Or(gap.ofDay, gap.ofWeek)
 	// Durations, CPU and memory vary too much in a day to be judged by half an hour.
 	isBreached := e.Verdict == rules.VerdictBreached && (!gap.isPending || !r.readsDurations && !r.IsSideRule())
 	switch {
-	case isBreached && r.kind == "error-rate" && e.MeasuredValue != nil && *e.MeasuredValue >= totalFailureShare:
+	case isBreached && r.seesTotalFailure(e):
 	case isBreached && gap.isPending:
 		e.LimitPower(rules.PowerAsk, "The baseline isn't read yet.")
 	case isBreached && !hasLiveControl(e) && (gap.ofDay != nil || !IsRefusal(err)):
@@ -57,12 +62,20 @@ func (r *Rule) allowForPastGap(e *rules.Evaluation) {
 	case isBreached:
 	case gap.isPending:
 		*e = rules.Evaluation{RuleName: e.RuleName, Verdict: rules.VerdictInconclusive, MaxPower: rules.PowerNone, EvaluatedInstant: e.EvaluatedInstant, Reason: readingReason}
-	case gap.ofDay != nil && !IsRefusal(err) && !r.IsSideRule():
+	case gap.ofDay != nil && !r.IsSideRule() && (!IsRefusal(err) || r.judgesRequests() && !hasLiveControl(e)):
 		*e = rules.Evaluation{RuleName: e.RuleName, Verdict: rules.VerdictBlind, MaxPower: rules.PowerAuto, EvaluatedInstant: e.EvaluatedInstant, Reason: describeFailedBaseline(err)}
 	}
 	if err != nil && !strings.Contains(e.Reason, rules.DescribeQueryError(err)) {
 		e.Reason += " A part of the past is unknown. " + rules.DescribeQueryError(err)
 	}
+}
+
+// seesTotalFailure takes a crash loop only if the last half hour is known, which would show an earlier one.
+func (r *Rule) seesTotalFailure(e *rules.Evaluation) bool {
+	if r.kind == rules.KindInstances {
+		return e.Sign == rules.SignCrashLoop && r.pastGap.knowsLastInstances
+	}
+	return r.kind == "error-rate" && e.MeasuredValue != nil && *e.MeasuredValue >= totalFailureShare
 }
 
 func hasLiveControl(e *rules.Evaluation) bool {

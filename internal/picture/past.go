@@ -87,6 +87,8 @@ func (p *Past) Divisions(m Measure) map[Division]error {
 type FleetPast struct {
 	// LabelsTellVersion says that labels show which processes are those of the deployment.
 	LabelsTellVersion bool
+	// Err says why the last day lacks its instances.
+	Err error
 
 	// Starts has some occasions on which instances started.
 	Starts [][]*Start

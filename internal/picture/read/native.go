@@ -37,7 +37,7 @@ func (h *history) readNativeEdges() {
 	queries, end := h.join(feeds), h.surelyBefore()
 	add := func(at time.Time, results []rules.QueryResult) {
 		for i := range queries {
-			h.err = cmp.Or(h.err, results[i].Err)
+			h.gaps.add(aboutNative, results[i].Err)
 			if h.periods.Mark(at, quantileStep).IsHealthy() {
 				queries[i].deliver(results[i].Samples)
 			}

@@ -107,19 +107,21 @@ func isTransient(err error) bool {
 	return isKnown && failed.Reason.IsTransient()
 }
 
-// worse prefers an error that may pass, because the answer may then still change a verdict.
-func worse(first, second error) error {
-	if first == nil || isTransient(second) && !isTransient(first) {
-		return second
-	}
-	return first
-}
+// copiesInIncrease is how often the server holds each series at once while it subtracts them.
+const copiesInIncrease = 3
 
 // load returns how many series the largest query of a stream of the past selects, and how many it returns.
 func (s *stream) load() (selected, returned int) {
+	const gaugesOfTarget = 3 // whether it is up, its start, and its usage
+	if s.readsInstances {
+		returned = gaugesOfTarget * s.layout.targetCount
+	}
 	for _, t := range s.tables {
 		size := s.layout.sizes[t.subject]
 		selected = max(selected, size.series)
+		if t.detail == summed && t.subject == aboutAnswers {
+			selected = max(selected, copiesInIncrease*size.series)
+		}
 		switch parts := s.layout.namingOf(t.subject).partCount; {
 		case t.isSplit:
 			returned = max(returned, parts*max(sumsOfAnswers, s.layout.bucketCount))

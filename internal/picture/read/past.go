@@ -34,8 +34,7 @@ type history struct {
 	isSearched  bool
 	starts      []time.Time // of instances
 	fleetBefore fleet
-	// err says why some part is missing.
-	err error
+	gaps        Gaps
 }
 
 func (s *service) newHistory() *history {
@@ -80,7 +79,7 @@ func (h *history) readSurvey() {
 	v := h.newSurvey()
 	h.passes = append(h.passes, newInstantPass(expand(v.queries), v.at(), func(results []rules.QueryResult) {
 		v.read(results)
-		h.err = v.err
+		h.gaps = v.gaps
 		p := h.past
 		p.IsNative, p.IsNoCounter = h.layout.isNative, v.checks.answersErr != nil || h.Requests == nil && v.checks.durationsErr != nil
 		p.AnswersBy, p.DurationsBy = maps.Clone(h.layout.answers.divisions), maps.Clone(h.layout.durations.divisions)
@@ -118,7 +117,9 @@ func (h *history) readSteps(r reading, from, to time.Time, add func(*picture.Ste
 	p.stream = s
 	p.limit(s.load())
 	if p.isCut {
-		h.err = worse(h.err, errTooManySeries)
+		for _, q := range s.queries {
+			h.gaps.add(q.subject, errTooManySeries)
+		}
 	}
 	h.passes = append(h.passes, p)
 	return p
@@ -148,19 +149,21 @@ func (f *failures) ifMany() error {
 // readNeededSteps is for the parts without which a rule doesn't know what is usual. If they begin with a gap, the service may be
 // new or the retention short. Then a few instants tell what else is worth reading.
 func (h *history) readNeededSteps(r reading, from, to time.Time, add func(*picture.Step)) *pass {
-	var ofAnswers, ofDurations failures
+	var ofAnswers, ofDurations, ofInstances failures
 	beginsWithGap := false
 	p := h.readSteps(r, from, to, func(step *picture.Step) {
 		if ofAnswers.steps == 0 {
 			beginsWithGap = !hasData(step)
 		}
-		ofAnswers.add(cmp.Or(step.Whole.Err(picture.Errors), step.Fleet.Err))
+		ofAnswers.add(step.Whole.Err(picture.Errors))
+		ofInstances.add(step.Fleet.Err)
 		ofDurations.add(cmp.Or(step.Whole.BucketsErr, step.Whole.MeanErr))
 		add(step)
 	})
 	p.done = func() {
 		h.past.AnswersErr = cmp.Or(h.past.AnswersErr, ofAnswers.ifMany())
 		h.past.DurationsErr = cmp.Or(h.past.DurationsErr, ofDurations.ifMany())
+		h.past.Fleet.Err = cmp.Or(h.past.Fleet.Err, ofInstances.ifMany())
 		if beginsWithGap && !h.isSearched && h.Depth == WholePast {
 			h.searchBegin(from)
 		}
@@ -307,15 +310,17 @@ func (h *history) readWeekOfMinutes() {
 // readOlderDays puts the six days before the last one in front of its rows.
 func (h *history) readOlderDays(r reading, day picture.Rows, see func(*picture.Step), keep func(picture.Rows)) {
 	var rows []picture.Row
-	var failed failures
+	var ofAnswers, ofDurations failures
 	end := h.surelyBefore().Add(-picture.Day)
 	p := h.readSteps(r, h.surelyBefore().Add(-picture.Week), end, func(step *picture.Step) {
 		rows = appendRow(rows, step)
-		failed.add(cmp.Or(step.Whole.AnswersErr, step.Whole.BucketsErr, step.Whole.MeanErr))
+		ofAnswers.add(step.Whole.AnswersErr)
+		ofDurations.add(cmp.Or(step.Whole.BucketsErr, step.Whole.MeanErr))
 		see(step)
 	})
 	p.done = func() {
-		h.err = worse(h.err, failed.ifMany())
+		h.gaps.add(aboutAnswers, ofAnswers.ifMany())
+		h.gaps.add(aboutBuckets, ofDurations.ifMany())
 		for i := len(day.List); len(rows) > 0 && i < int(picture.Day/r.step); i++ { // the last day began with a gap
 			rows = append(rows, picture.Row{At: rows[len(rows)-1].At.Add(r.step)})
 		}

@@ -97,7 +97,7 @@ func TestPastSaysWhatItCouldNotRead(t *testing.T) {
 			}
 		}).readPast(t, WholePast)
 		expect(t, name+": the day is unknown", w.past.AnswersErr != nil, c.ofDay)
-		expect(t, name+": another part is", w.reader.OlderPastErr() != nil, c.ofRest)
+		expect(t, name+": another part is", w.reader.Gaps().Answers != nil, c.ofRest)
 		expect(t, name+": the present", sumSteps(w.catchUp(t, time.Minute), whole).all, 60)
 	}
 }
@@ -115,7 +115,7 @@ func TestHugeServiceReadsLessOfItsPastAndSaysSo(t *testing.T) {
 			t.Errorf("%d instants of %s", r.InstantCount(), r.Queries[0].PromQLTemplate)
 		}
 	}
-	expect(t, "it says so", strings.Contains(fmt.Sprint(w.reader.OlderPastErr()), "too many series"), true)
+	expect(t, "it says so", strings.Contains(fmt.Sprint(w.reader.Gaps().Answers), "too many series"), true)
 	expect(t, "unread rows seem idle", slices.ContainsFunc(w.past.Week.List, func(r picture.Row) bool { return r.Mark == picture.Usual && r.Answers.All == 0 }), false)
 }
 

@@ -20,8 +20,8 @@ type Reader struct {
 	related  []*Reader
 	relation picture.Relation
 	// start is the instant from which requests count; zero: a rule is used alone, and its first evaluation tells.
-	start   time.Time
-	pastErr error
+	start time.Time
+	gaps  Gaps
 }
 
 // NewReader returns one whose first step begins at start.
@@ -150,7 +150,7 @@ func (r *Reader) Learn(results [][]rules.QueryResult, periods picture.Periods) {
 // TakePast returns what has been read, and frees it. A week takes megabytes.
 func (r *Reader) TakePast() *picture.Past {
 	past := r.history.past
-	r.pastErr = r.history.err
+	r.gaps = r.history.gaps
 	r.history = nil
 	past.Related = map[picture.Relation]*picture.Past{}
 	for _, one := range r.related {
@@ -159,8 +159,8 @@ func (r *Reader) TakePast() *picture.Past {
 	return past
 }
 
-// OlderPastErr says why a part is missing that rules can do without, such as the days before the last one. It is known after TakePast.
-func (r *Reader) OlderPastErr() error { return r.pastErr }
+// Gaps are known after TakePast.
+func (r *Reader) Gaps() Gaps { return r.gaps }
 
 // Queries returns those of the next Read. They change seldom, and then Revision does too.
 //

@@ -24,6 +24,7 @@ type layout struct {
 	bucketCount         int
 	hasRanges, isNative bool
 	nativeEdges         []float64
+	targetCount         int
 	hasPods             bool
 	proxy               *ProxyCounters
 	usage               usageLayout
@@ -68,8 +69,7 @@ type survey struct {
 	seriesByEdge map[float64]float64
 	busiestProxy float64
 	checks       checks
-	// err says why the layout may lack something.
-	err error
+	gaps         Gaps
 }
 
 // recentSpan reaches from before any instance of the version, because none may run at the moment of a deployment.
@@ -91,6 +91,9 @@ func (s *service) newSurvey() *survey {
 	if s.Targets != nil {
 		feeds = append(feeds, feed{topic: topic{subject: aboutTargets}, expr: countRecent(s.all(s.Targets), []string{"pod"}), add: func(one rules.Sample) {
 			s.layout.hasPods = s.layout.hasPods || one.Labels["pod"] != ""
+			if isAmount(one.Value) {
+				s.layout.targetCount += int(one.Value)
+			}
 		}})
 	}
 	v.queries = s.join(slices.Concat(feeds, v.paceFeeds(), v.usageFeeds(), v.proxyFeeds(), s.fallFeeds(func() *checks { return &v.checks })))
@@ -192,7 +195,7 @@ func (v *survey) read(results []rules.QueryResult) {
 		q.deliver(result.Samples)
 		// Many servers know no native histograms, and a division has an error of its own.
 		if isTransient(result.Err) || q.subject != aboutNative && !q.isSplit && !hasReason(result.Err, rules.QueryResultTooLarge) {
-			v.err = worse(v.err, result.Err)
+			v.gaps.add(q.subject, result.Err)
 		}
 	}
 	l := &v.layout
@@ -253,6 +256,9 @@ func (v *survey) chooseDetails() {
 		sizes[about].sums *= factor
 	}
 	for i := range sizes {
+		if sizes[i].sums > maxPlanned {
+			sizes[i].detailOfPast = summed
+		}
 		switch s := &sizes[i]; {
 		case s.series <= maxPlanned:
 		case s.sums <= maxPlanned:

@@ -35,3 +35,6 @@ func (r Runner) RunBehind(ctx context.Context, script *Script, proxy func(rules.
 	}
 	return journal, err
 }
+
+// DefaultStart is when the tests of RunBehind begin.
+var DefaultStart = defaultStart
