@@ -52,7 +52,7 @@ func (s SeriesScope) NewVersionedSeries(requests *Selector, isHistogram bool, d 
 
 // VersionListExprs returns three figures by service and version, for services of one shape: the Unix time when it
 // was first seen within the lookback, its instances, and its requests per second. Each has at most maxVersions
-// series of a service.
+// series of a service. Without a lookback, the last two are for range queries.
 func VersionListExprs(services []VersionedSeries, lookback, step rules.Duration, maxVersions int) (firstSeen, instances, requests string) {
 	v := services[0]
 	names := slices.Sorted(maps.Keys(v.ServiceLabels))
@@ -72,7 +72,7 @@ func VersionListExprs(services []VersionedSeries, lookback, step rules.Duration,
 		classic := selector.WithMetricName(selector.metricName + "_count")
 		present, rate = fmt.Sprintf("histogram_count(%s) or %s", present, classic.withProbes()), fmt.Sprintf("histogram_count(%s) or rate(%s[%s])", rate, classic, v.rateWindow)
 	}
-	present, rate = v.withJoinedVersionExpr(present, matchers), v.withJoinedVersionExpr(rate, matchers)
+	present, rate = v.withJoinedVersionExpr(present, matchers, lookback == 0), v.withJoinedVersionExpr(rate, matchers, lookback == 0)
 	byVersion := formatLabelList(append(slices.Clip(names), v.VersionLabel))
 	limit := fmt.Sprintf("topk by (%s) (%d, ", formatLabelList(names), maxVersions)
 	return limit + fmt.Sprintf("min_over_time(timestamp(group by (%s) (%s))[%s:%s]))", byVersion, present, lookback, step),
@@ -81,13 +81,17 @@ func VersionListExprs(services []VersionedSeries, lookback, step rules.Duration,
 }
 
 // withJoinedVersionExpr adds the version to each series. A target that has just restarted may have two: the newer counts.
-func (v VersionedSeries) withJoinedVersionExpr(expr string, matchers []*labels.Matcher) string {
+func (v VersionedSeries) withJoinedVersionExpr(expr string, matchers []*labels.Matcher, isForRange bool) string {
 	if v.join == nil {
 		return expr
 	}
 	shared := slices.DeleteFunc(slices.Clone(matchers), func(m *labels.Matcher) bool { return !slices.Contains(v.join.SharedLabels, m.Name) })
-	return fmt.Sprintf("(%s) * on (%s) group_left (%s) sgn(topk by (%[2]s) (1, timestamp(%[4]s)))",
-		expr, formatLabelList(v.join.SharedLabels), quoteLabelIfNeeded(v.VersionLabel), &Selector{metricName: v.join.MetricName, matchers: shared})
+	info := &Selector{metricName: v.join.MetricName, matchers: shared}
+	newness := fmt.Sprintf("timestamp(%s)", info)
+	if isForRange { // Prometheus 2 seeks each timestamp from the start of the range
+		newness = fmt.Sprintf("%[1]s ^ 0 + count_over_time(%[1]s[1m]) or %[1]s ^ 0", info)
+	}
+	return fmt.Sprintf("(%s) * on (%s) group_left (%s) sgn(topk by (%[2]s) (1, %[4]s))", expr, formatLabelList(v.join.SharedLabels), quoteLabelIfNeeded(v.VersionLabel), newness)
 }
 
 func formatLabelList(names []string) string {
