@@ -29,6 +29,14 @@ import (
 // changedName finds the name that a message of apidiff begins with, as in "(*Journal).Append: removed".
 var changedName = regexp.MustCompile(`\w+`)
 
+// findChangedName takes the embedding type for a promoted method: "(*Source).Queries, method set of *Fleet: removed".
+func findChangedName(message string) string {
+	if _, embedding, isPromoted := strings.Cut(message, ", method set of "); isPromoted {
+		message = embedding
+	}
+	return changedName.FindString(message)
+}
+
 func main() {
 	if err := run(); err != nil {
 		fmt.Fprintln(os.Stderr, err)
@@ -64,7 +72,7 @@ func checkRelease(recording string) error {
 	var breaks []string
 	for _, name := range slices.Sorted(maps.Keys(r.files)) {
 		for _, change := range r.compare(name) {
-			isPublic := !isInternal(name) || public[r.check(name).Scope().Lookup(changedName.FindString(change.Message))]
+			isPublic := !isInternal(name) || public[r.check(name).Scope().Lookup(findChangedName(change.Message))]
 			if isPublic && !change.Compatible {
 				breaks = append(breaks, name+": "+change.Message)
 			}
