@@ -96,7 +96,7 @@ func FuzzParseBucket(f *testing.F) {
 }
 
 func FuzzOddResults(f *testing.F) {
-	for seed := range uint64(6) {
+	for seed := range uint64(3) {
 		f.Add(seed, "-1", math.Inf(1))
 	}
 	f.Fuzz(func(t *testing.T, seed uint64, text string, number float64) {

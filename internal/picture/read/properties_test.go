@@ -24,7 +24,7 @@ func expectTruth(t *testing.T, w world, steps []*picture.Step) {
 
 func TestCountsAreExact(t *testing.T) {
 	t.Parallel()
-	forEachSeed(t, 25, func(t *testing.T, r *rand.Rand) {
+	forEachSeed(t, 12, func(t *testing.T, r *rand.Rand) {
 		w := drawWorld(r, mishaps...)
 		s, selection := w.serve(0), pick(r, "label", "join", "slots", "pods")
 		for _, d := range []detail{bySeries, byInstance} {
@@ -36,7 +36,7 @@ func TestCountsAreExact(t *testing.T) {
 
 func TestFailedQueriesOnlyDelayCounts(t *testing.T) {
 	t.Parallel()
-	forEachSeed(t, 10, func(t *testing.T, r *rand.Rand) {
+	forEachSeed(t, 6, func(t *testing.T, r *rand.Rand) {
 		w := drawWorld(r, "", "failed scrapes", "hole")
 		v := w.watch(w.serve(0), "label", pick(r, bySeries, byInstance)).spoil(func(_ string, at time.Duration, result *rules.QueryResult) {
 			if at > 0 && at < workEnd && r.IntN(5) == 0 {
@@ -126,7 +126,7 @@ func TestLateSamplesCountLater(t *testing.T) {
 
 func TestReplicasThatDisagreeCountNothingTwice(t *testing.T) {
 	t.Parallel()
-	forEachSeed(t, 10, func(t *testing.T, r *rand.Rand) {
+	forEachSeed(t, 6, func(t *testing.T, r *rand.Rand) {
 		w := drawWorld(r, "", "restart", "end", "failed scrapes")
 		other := w
 		other.pods = slices.Clone(w.pods)

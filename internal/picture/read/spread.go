@@ -69,10 +69,19 @@ func (f *focus) increaseOver(m metric, g groups, span time.Duration) string {
 	var series selection
 	for _, one := range splitUnions([]metric{m}) {
 		series = f.series(one.selector, g).part(m.suffix)
-		now := m.valueOf(series.over("last_over_time", maxGap))
-		increases = append(increases, now+" - "+m.valueOf(series.ago(span).over("last_over_time", seriesMemory))+" >= 0 or "+now)
+		now := m.lastValue(series, maxGap)
+		increases = append(increases, now+" - "+m.lastValue(series.ago(span), seriesMemory)+" >= 0 or "+now)
 	}
 	return series.filtered(strings.Join(increases, " or "))
+}
+
+// lastValue allows for Prometheus 2.42, whose last_over_time drops native histograms.
+func (m metric) lastValue(series selection, span time.Duration) string {
+	last := m.valueOf(series.over("last_over_time", span))
+	if m.value == nil {
+		return last
+	}
+	return "(" + last + " or " + m.valueOf(series.String()) + ")"
 }
 
 func (f *focus) readSpread(s *stream, results []rules.QueryResult) (all rules.InstanceEventCountsByVersion, err error) {

@@ -119,7 +119,8 @@ func (v *survey) sizeFeed(about subject, series selection) feed {
 
 func (v *survey) histogramFeeds(h selection) []feed {
 	edges := countRecent(h.part("_bucket").ago(rules.MaxDeployAnnouncementDelay), []string{model.BucketLabel, rangeLabel})
-	native := aggregate("count", nil, "histogram_count("+h.over("last_over_time", picture.Day)+")")
+	// The last_over_time of Prometheus 2.42 drops histograms.
+	native := fmt.Sprintf("count(histogram_count(%s) or histogram_count(%s) or histogram_count(%s))", h.over("last_over_time", picture.Day), h, h.ago(rules.MaxDeployAnnouncementDelay))
 	return append(v.listFeeds(aboutBuckets, oneOfEachHistogram(h)...),
 		v.sizeFeed(aboutBuckets, h.part("_bucket")),
 		feed{topic: topic{subject: aboutBuckets}, expr: edges, add: v.addEdge},
