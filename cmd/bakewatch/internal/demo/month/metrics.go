@@ -13,8 +13,8 @@ import (
 	"github.com/bakewatch/bakewatch/rules"
 )
 
-// retention is that of the simulated Prometheus. With a week, reading the past of each deployment would delay the demo's start.
-const retention = 3 * time.Hour
+// retention is that of the simulated Prometheus. With more, each deployment would read a whole day, and delay the demo's start.
+const retention = 30 * time.Minute
 
 // simulateQuery returns the results at from, from+step, … up to to. Time counts from the lane's latest deployment, so that
 // the figures are the same whenever the demo runs.
