@@ -246,7 +246,7 @@ func TestReplayNeverCallsADeploymentHealthyThatLostAnInstant(t *testing.T) {
 		var from, to float64
 		fmt.Sscan(request.Form.Get("time")+request.Form.Get("start"), &from)
 		fmt.Sscan(request.Form.Get("time")+request.Form.Get("end"), &to)
-		if from > lost || to < lost || !strings.Contains(request.Form.Get("query"), `version="1.1"`) {
+		if from > lost || to < lost || !strings.Contains(request.Form.Get("query"), "timestamp(http_requests_total") { // only evaluations ask that
 			return false
 		}
 		w.WriteHeader(http.StatusServiceUnavailable)
