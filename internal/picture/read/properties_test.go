@@ -38,6 +38,7 @@ func TestFailedQueriesOnlyDelayCounts(t *testing.T) {
 	t.Parallel()
 	forEachSeed(t, 6, func(t *testing.T, r *rand.Rand) {
 		w := drawWorld(r, "", "failed scrapes", "hole")
+		w.interval = tick // so failed queries and failed scrapes together stay below maxGap
 		v := w.watch(w.serve(0), "label", pick(r, bySeries, byInstance)).spoil(func(_ string, at time.Duration, result *rules.QueryResult) {
 			if at > 0 && at < workEnd && r.IntN(5) == 0 {
 				*result = rules.QueryResult{Err: pick(r, errRefused, errAway)}
