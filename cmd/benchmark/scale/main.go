@@ -39,6 +39,7 @@ type options struct {
 	duration, history, outage, bake       time.Duration
 	sharedFailure                         time.Duration
 	restarts, keepsFolder, isRealistic    bool
+	hasDefaultRules                       bool
 
 	measuresReleases                  bool
 	podCount, routeCount, bakeMinutes int
@@ -63,6 +64,7 @@ func main() {
 	flag.DurationVar(&o.sharedFailure, "shared-failure", 0, "how long all services fail at the end, with no old version beside them")
 	flag.BoolVar(&o.restarts, "restart", false, "restart the daemon at the end, to time its recovery")
 	flag.BoolVar(&o.keepsFolder, "keep", false, "keep the files and logs")
+	flag.BoolVar(&o.hasDefaultRules, "defaults", false, "plans that list no rule, instead of five")
 	flag.BoolVar(&o.isRealistic, "realistic", false, "services of 5 pods with 20 routes and a histogram, and the default rules; use -watches=100")
 	flag.StringVar(&o.besidePath, "beside", "", "another binary to measure afterwards, to compare Prometheus' CPU")
 	flag.BoolVar(&o.measuresReleases, "releases", false, "instead of many watches, release one service with a week of history three times: good, good, bad")
@@ -165,7 +167,7 @@ func (r *run) compare(ctx context.Context, lastHealthyAt time.Time) error {
 	switch {
 	case r.besidePath != "":
 		return r.measureScraping(ctx)
-	case r.isRealistic, r.comparedCount == 0:
+	case r.isRealistic, r.hasDefaultRules, r.comparedCount == 0:
 		return nil
 	}
 	return r.compareWithNaiveAndPrint(ctx, lastHealthyAt)

@@ -9,14 +9,14 @@ import (
 const realisticPods, realisticRoutes, maxRealisticServices = 5, 20, 500
 
 func (o options) plan() string {
-	if o.isRealistic {
+	if o.isRealistic || o.hasDefaultRules {
 		return realisticPlanFile
 	}
 	return planFile
 }
 
 func (o options) describeRules() string {
-	if o.isRealistic {
+	if o.isRealistic || o.hasDefaultRules {
 		return "default"
 	}
 	return strconv.Itoa(rulesPerPlan)
