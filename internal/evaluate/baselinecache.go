@@ -11,7 +11,12 @@ import (
 
 // Baselines holds query results from before deployments, shared by all rules that need the same
 // ones. It lives in memory only. The zero value is empty.
-type Baselines struct{ ofMinutes, ofDays pool }
+type Baselines struct {
+	ofMinutes, ofDays pool
+	advancedAt        time.Time
+	// finishedWithoutDaysAt is when the last group was done, if its service had no days to read.
+	finishedWithoutDaysAt time.Time
+}
 
 // maxLookBack tells the minutes that plain limits read from the days of other rules.
 const maxLookBack = 2 * time.Hour

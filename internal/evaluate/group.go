@@ -16,10 +16,10 @@ type group struct {
 	source   *read.Source // until the reader starts
 	reader   *read.Reader
 	revision int // of the leader's Queries
-	depth    read.Depth
-	// isStandIn says that it reads less of the past than its rules want.
-	isStandIn bool
-	arrivals  arrivals // of the last step
+	// A stand-in reads less of the past than its rules want.
+	depth, wantedDepth read.Depth
+	hasDays            bool     // the service is older than an hour
+	arrivals           arrivals // of the last step
 }
 
 // joinGroup takes a rule's judge out of its evidence.
@@ -53,9 +53,11 @@ func (c Config) startGroups(all []*Rule, start time.Time) {
 		groups = r.joinGroup(groups, d)
 	}
 	for _, g := range groups {
-		if c.SkipsDays && g.source.Depth > read.NoPast {
+		g.wantedDepth = g.source.Depth
+		if c.skipsPast {
+			g.source.Depth = read.NoPast
+		} else if c.SkipsDays && g.source.Depth > read.NoPast {
 			g.source.Depth--
-			g.isStandIn = true
 		}
 		g.reader, g.depth = read.NewReader(*g.source, d, start), g.source.Depth
 		g.source = nil
@@ -87,7 +89,8 @@ func (g *group) learn(results [][]rules.QueryResult, periods picture.Periods) (g
 		return nil
 	}
 	past := g.reader.TakePast()
-	if g.isStandIn && g.depth == read.NoPast {
+	g.hasDays = len(past.Week.List) > len(past.Week.Last(time.Hour))
+	if g.depth == read.NoPast && g.wantedDepth > read.NoPast {
 		past.AnswersErr, past.DurationsErr = errPastUnread, errPastUnread
 	}
 	for _, r := range g.members {

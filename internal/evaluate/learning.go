@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/bakewatch/bakewatch/internal/picture"
+	"github.com/bakewatch/bakewatch/internal/picture/read"
 	"github.com/bakewatch/bakewatch/rules"
 )
 
@@ -26,11 +27,13 @@ func (b *Baselines) Queue(w *Watch, last time.Time) {
 		if f.follows() {
 			continue
 		}
-		f.addStandInIfLate(last)
-		for _, one := range []*Progress{f, f.standIn, f.successor} {
-			if one == nil || one == f.successor && f.learning != nil {
-				continue
-			}
+		if b.couldStandInHelp(f, last) {
+			f.addStandInIfLate(last)
+		}
+		if s := f.standIn; s != nil && s.hasBegunToRead() {
+			s.addStandInIfLate(last)
+		}
+		for one := range f.readers {
 			if one.learning != nil && !one.learning.isQueued && (one.Err == nil || last.After(one.lastAttemptedInstant)) {
 				b.poolOf(one).addToQueue(one)
 			}
@@ -38,9 +41,27 @@ func (b *Baselines) Queue(w *Watch, last time.Time) {
 	}
 }
 
+// hasBegunToRead is false while a rule only waits for its turn.
+func (f *Progress) hasBegunToRead() bool {
+	return f.learning != nil && (f.learning.number > 1 || f.Err != nil)
+}
+
+// couldStandInHelp is false in a moving queue of services that have no days to read. Stand-ins would only double its work.
+func (b *Baselines) couldStandInHelp(f *Progress, last time.Time) bool {
+	return f.group == nil || f.Err != nil || last.Sub(b.finishedWithoutDaysAt) > f.Watch.Interval
+}
+
+func (b *Baselines) noteFinished(g *group) {
+	b.finishedWithoutDaysAt = b.advancedAt
+	if g.hasDays {
+		b.finishedWithoutDaysAt = time.Time{}
+	}
+}
+
 // Advance returns the work that the caller must do: lessons whose results have arrived, and what others still need to
 // have read. blind has a watch for each rule whose baseline has failed.
 func (b *Baselines) Advance(now time.Time) (lessons []*Lesson, readings []Reading, blind []*Watch) {
+	b.advancedAt = now
 	lessons, readings, blind = b.ofMinutes.advance(now)
 	for i := range readings {
 		readings[i].IsUrgent = true
@@ -174,6 +195,9 @@ func (b *Baselines) Finish(l *Lesson) (hasChanged bool) {
 	if f.learning != nil && !f.isNeedless() {
 		b.poolOf(f).addToQueue(f)
 		return hadFailed
+	}
+	if f.group != nil && f.group.depth == read.WholePast {
+		b.noteFinished(f.group)
 	}
 	f.takeOver()
 	return true

@@ -31,7 +31,7 @@ func (r *Rule) findPastGap(past *picture.Past) pastGap {
 	gap := pastGap{knowsLastInstances: past.Before != nil && past.Before.Fleet.Err == nil}
 	switch {
 	case g.depth != read.WholePast:
-		gap.isPending = g.isStandIn && g.depth == read.RecentPast
+		gap.isPending = g.wantedDepth == read.WholePast
 	case r.readsDurations:
 		gap.ofDay, gap.ofWeek = past.DurationsErr, gaps.Durations
 	case r.kind == rules.KindInstances:

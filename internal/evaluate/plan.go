@@ -20,6 +20,7 @@ type Config struct {
 	VerifiesRollback bool
 	// SkipsDays lets rules of the picture read less: tests only the last half hour, and plain limits no past.
 	SkipsDays bool
+	skipsPast bool // all of it
 	// CurveBeforeRollback returns the curve that a rule of a Watch goes on with; nil: all begin anew.
 	CurveBeforeRollback func(ruleName string) *rules.Curve
 }
@@ -32,17 +33,21 @@ type Plan struct {
 
 // Start starts the evidence of every rule. If the rules can't be built, for example because another version of
 // Bakewatch opened the watch, all of them are broken.
-func Start(c Config) *Plan {
+func Start(c Config) *Plan { return c.start(func(rules.RuleSpec) bool { return true }) }
+
+func (c Config) start(isWanted func(rules.RuleSpec) bool) *Plan {
 	built, err := c.Build(*c.Plan)
 	if err == nil && len(built) != len(c.Plan.Rules) {
 		err = errors.New("a rule is missing")
 	}
-	p := &Plan{Rules: make([]*Rule, len(c.Plan.Rules)), falseAlarms: c.Plan.FalseAlarmRate}
+	p := &Plan{Rules: make([]*Rule, 0, len(c.Plan.Rules)), falseAlarms: c.Plan.FalseAlarmRate}
 	for i, spec := range c.Plan.Rules {
-		if err != nil {
-			p.Rules[i] = newBrokenRule(spec, fmt.Errorf("building the plan's rules failed: %w", err))
-		} else {
-			p.Rules[i] = c.startRule(spec, built[i])
+		switch {
+		case !isWanted(spec):
+		case err != nil:
+			p.Rules = append(p.Rules, newBrokenRule(spec, fmt.Errorf("building the plan's rules failed: %w", err)))
+		default:
+			p.Rules = append(p.Rules, c.startRule(spec, built[i]))
 		}
 	}
 	grid := GridOf(c.Plan)

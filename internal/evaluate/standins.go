@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/bakewatch/bakewatch/internal/picture/read"
+	"github.com/bakewatch/bakewatch/rules"
 )
 
 // A rule that goes on without a part of its past is a stand-in. Its successor keeps reading, then takes its place and
@@ -18,13 +19,14 @@ const (
 )
 
 // startAnew returns the same rule, with its followers, without any evidence.
-func (f *Progress) startAnew(skipsDays bool) *Progress {
+func (f *Progress) startAnew(isStandIn bool) *Progress {
 	c := f.Watch.subject.Describe()
-	c.SkipsDays = skipsDays
-	plan := Start(c)
+	c.SkipsDays, c.skipsPast = isStandIn, isStandIn && f.group != nil && f.group.depth == read.RecentPast
+	plan := c.start(func(spec rules.RuleSpec) bool {
+		return slices.ContainsFunc(f.Members, func(member *Progress) bool { return member.Name == spec.Name })
+	})
 	plan.FollowRollout(f.Watch.rollout)
-	all := f.Watch.newProgresses(plan, c)
-	return all[slices.IndexFunc(all, func(other *Progress) bool { return other.Name == f.Name })]
+	return f.Watch.newProgresses(plan, c)[0]
 }
 
 // addSuccessor is for a rule that skips an optional baseline.
@@ -45,7 +47,7 @@ func (f *Progress) addStandInIfLate(last time.Time) {
 		f.waitsForPastSince = last
 	}
 	patience := maxIntervalsLimitWaits * f.Watch.Interval
-	if hasPast && f.group.depth == read.WholePast {
+	if hasPast && f.group.wantedDepth == read.WholePast {
 		patience = maxIntervalsGroupWaits * f.Watch.Interval
 	}
 	if last.Sub(f.waitsForPastSince) < patience {
@@ -71,7 +73,22 @@ func (f *Progress) takeOver() {
 }
 
 func (f *Progress) isNeedless() bool {
-	return f.successor != nil && f.successor.learning == nil && !f.successor.IsBroken
+	next := f.successor
+	return next != nil && (next.learning == nil && !next.IsBroken || next.isNeedless())
+}
+
+// readers yields those that may read the past for this rule: itself, its stand-ins and, once it works, its successors.
+func (f *Progress) readers(yield func(*Progress) bool) {
+	for one := f; one != nil; one = one.standIn {
+		if !yield(one) {
+			return
+		}
+	}
+	for one := f.successor; one != nil && f.learning == nil; one = one.successor {
+		if !yield(one) {
+			return
+		}
+	}
 }
 
 func (w *Watch) replaceRule(leader *Progress) {

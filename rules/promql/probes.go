@@ -39,11 +39,14 @@ func newProbeFilter(s rules.SeriesSelection) (probeFilter, error) {
 	return f, nil
 }
 
-// targetMetricPattern matches metrics that count no requests. On them, path="/metrics" is a label of the target.
-var targetMetricPattern = regexp.MustCompile(`^(up|(process|scrape|kube|container)_.*|.*_info)$`)
+// isTargetMetric is true for metrics that count no requests. On them, path="/metrics" is a label of the target.
+func isTargetMetric(name string) bool {
+	prefix, _, hasPrefix := strings.Cut(name, "_")
+	return name == "up" || strings.HasSuffix(name, "_info") || hasPrefix && slices.Contains([]string{"process", "scrape", "kube", "container"}, prefix)
+}
 
 func (f probeFilter) apply(s *Selector) *Selector {
-	if len(f.matchers) == 0 || targetMetricPattern.MatchString(s.metricName) || slices.ContainsFunc(s.matchers, f.asksForProbe) {
+	if len(f.matchers) == 0 || isTargetMetric(s.metricName) || slices.ContainsFunc(s.matchers, f.asksForProbe) {
 		return s
 	}
 	return &Selector{metricName: s.metricName, matchers: s.matchers, probeMatchers: f.matchers}

@@ -138,7 +138,10 @@ func (s *stream) requestFeeds() (feeds []feed) {
 func (s *stream) newIntake(t *table, m metric) *intake {
 	in := &intake{stream: s, table: t, quantity: m.quantity, edge: m.edge, naming: s.layout.namingOf(t.subject)}
 	if t.detail != summed {
-		in.sorter = s.newSorter(m.selector, s.wanted)
+		if s.sorters[m.selector] == nil {
+			s.sorters[m.selector] = s.newSorter(m.selector, s.wanted)
+		}
+		in.sorter = s.sorters[m.selector]
 		s.versionErr = cmp.Or(s.versionErr, in.sorter.err)
 	}
 	return in

@@ -149,6 +149,6 @@ func TestVersionThatWritesRawPathsIsStillCounted(t *testing.T) {
 		steps := newWatch(s, selections["label"]).limitSeries(limit).follow(t, 3*tick)
 		last := steps[len(steps)-1].Version
 		expect(t, "errors", last.Answers.Failed, picture.MaxParts+1)
-		expect(t, "routes are unknown", hasReason(last.Split(picture.Errors, picture.ByRoute).Err, rules.QueryResultTooLarge), true)
+		expect(t, "routes are unknown", isTooLarge(last.Split(picture.Errors, picture.ByRoute).Err), true)
 	}
 }

@@ -107,9 +107,9 @@ func resultAt(results []rules.QueryResult, i int) rules.QueryResult {
 	return results[i]
 }
 
-func hasReason(err error, reason rules.QueryErrorReason) bool {
+func isTooLarge(err error) bool {
 	failed, isKnown := errors.AsType[*rules.QueryError](err)
-	return isKnown && failed.Reason == reason
+	return isKnown && failed.Reason == rules.QueryResultTooLarge
 }
 
 // maxAmount is more than a float counts exactly.

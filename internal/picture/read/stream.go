@@ -7,6 +7,7 @@ import (
 
 	"github.com/bakewatch/bakewatch/internal/picture"
 	"github.com/bakewatch/bakewatch/rules"
+	"github.com/bakewatch/bakewatch/rules/promql"
 )
 
 // reading says what the steps of a stream have.
@@ -29,6 +30,7 @@ type stream struct {
 	revision int // of the queries
 	// recalls makes feeds ask for the last value that each series had in an hour.
 	recalls    bool
+	sorters    map[*promql.Selector]*sorter
 	versionErr error // why no series is the version's
 
 	tables         []*table
@@ -59,7 +61,7 @@ type sheet struct {
 }
 
 func (s *service) newStream(r reading) *stream {
-	st := &stream{service: s, reading: r, fleet: fleet{processes: map[string]*process{}}, members: map[string]member{}}
+	st := &stream{service: s, reading: r, fleet: fleet{processes: map[string]*process{}}, members: map[string]member{}, sorters: map[*promql.Selector]*sorter{}}
 	st.plan()
 	return st
 }
@@ -196,8 +198,8 @@ func (s *stream) endStep() {
 // adapt reports whether the queries must change: answers have become too large, or counters keep falling.
 func (s *stream) adapt() (hasChanged bool) {
 	for _, t := range s.tables {
-		isTooLarge := t.samples > maxRead || hasReason(t.err, rules.QueryResultTooLarge)
-		if isTooLarge && s.canCoarsen(t) {
+		hasOutgrown := t.samples > maxRead || isTooLarge(t.err)
+		if hasOutgrown && s.canCoarsen(t) {
 			s.coarsen(t)
 			hasChanged = true
 		}
@@ -228,7 +230,7 @@ func (s *stream) coarsen(t *table) {
 func (s *stream) adaptTo(queries []query, results []rules.QueryResult) (hasChanged bool) {
 	for i, q := range queries {
 		for _, t := range s.tables {
-			if t.topic == q.topic && hasReason(resultAt(results, i).Err, rules.QueryResultTooLarge) && s.canCoarsen(t) {
+			if t.topic == q.topic && isTooLarge(resultAt(results, i).Err) && s.canCoarsen(t) {
 				s.coarsen(t)
 				hasChanged = true
 			}

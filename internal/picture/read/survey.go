@@ -195,7 +195,7 @@ func (v *survey) read(results []rules.QueryResult) {
 		errs[q.topic] = cmp.Or(errs[q.topic], result.Err)
 		q.deliver(result.Samples)
 		// Many servers know no native histograms, and a division has an error of its own.
-		if isTransient(result.Err) || q.subject != aboutNative && !q.isSplit && !hasReason(result.Err, rules.QueryResultTooLarge) {
+		if isTransient(result.Err) || q.subject != aboutNative && !q.isSplit && !isTooLarge(result.Err) {
 			v.gaps.add(q.subject, result.Err)
 		}
 	}

@@ -90,6 +90,7 @@ var faults = map[string]func(query string, from, now time.Duration) bool{
 	"targets":    func(q string, _, _ time.Duration) bool { return strings.Contains(q, "up{") },
 	"survey":     func(q string, _, _ time.Duration) bool { return strings.Contains(q, "[10m]") },
 	"days":       func(_ string, from, _ time.Duration) bool { return from < -time.Hour },
+	"past":       func(_ string, from, _ time.Duration) bool { return from < -2*time.Minute },
 }
 
 const crashLoop = `load 15s from -3h
@@ -104,19 +105,20 @@ func TestWhatCannotBeReadCausesNeitherARollbackNorAPass(t *testing.T) {
 		fault, series string
 		within        time.Duration // of a rollback; 0: nothing is decided
 	}{
-		"a good version without any answer":   {throttles, "everything", healthy, 0},
-		"a good version with partial buckets": {rules.QueryResultPartial, "buckets", healthy, 0},
-		"a good version while days hang":      {hangs, "days", healthy, 0},
-		"a good version with refused days":    {refuses, "days", healthy, 0},
-		"a slow version without buckets":      {throttles, "buckets", replacedInPlace(0, 40), 0},
-		"more errors while days hang":         {hangs, "days", worse, 0},
-		"more errors need no buckets":         {hangs, "buckets", worse, 4 * time.Minute},
-		"more errors need no targets":         {refuses, "targets", worse, 3 * time.Minute},
-		"more errors need no survey":          {refuses, "survey", worse, 3 * time.Minute},
-		"a total failure while days hang":     {hangs, "days", broken, 90 * time.Second},
-		"a total failure with refused days":   {refuses, "days", broken, 90 * time.Second},
-		"a total failure while buckets hang":  {hangs, "buckets", broken, 2 * time.Minute},
-		"a crash loop while days hang":        {hangs, "days", healthy + crashLoop, 4 * time.Minute},
+		"a good version without any answer":          {throttles, "everything", healthy, 0},
+		"a good version with partial buckets":        {rules.QueryResultPartial, "buckets", healthy, 0},
+		"a good version while days hang":             {hangs, "days", healthy, 0},
+		"a good version while all of the past hangs": {hangs, "past", healthy, 0},
+		"a good version with refused days":           {refuses, "days", healthy, 0},
+		"a slow version without buckets":             {throttles, "buckets", replacedInPlace(0, 40), 0},
+		"more errors while days hang":                {hangs, "days", worse, 0},
+		"more errors need no buckets":                {hangs, "buckets", worse, 4 * time.Minute},
+		"more errors need no targets":                {refuses, "targets", worse, 3 * time.Minute},
+		"more errors need no survey":                 {refuses, "survey", worse, 3 * time.Minute},
+		"a total failure while days hang":            {hangs, "days", broken, 90 * time.Second},
+		"a total failure with refused days":          {refuses, "days", broken, 90 * time.Second},
+		"a total failure while buckets hang":         {hangs, "buckets", broken, 2 * time.Minute},
+		"a crash loop while days hang":               {hangs, "days", healthy + crashLoop, 4 * time.Minute},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -128,5 +130,14 @@ func TestWhatCannotBeReadCausesNeitherARollbackNorAPass(t *testing.T) {
 				t.Errorf("%q after %s, want %q", got, after, want)
 			}
 		})
+	}
+}
+
+// Without any past, it is unknown whether the service failed before too.
+func TestTotalFailureWithoutAnyPastAsks(t *testing.T) {
+	t.Parallel()
+	server := &badServer{reason: rules.QueryTimedOut, fails: faults["past"]}
+	if got, _ := server.decide(t, replacedInPlace(99, 0), "advance 105s\nexpect ruling ask"); got != "" {
+		t.Errorf("it was %s", got)
 	}
 }
