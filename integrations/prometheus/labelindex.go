@@ -47,17 +47,17 @@ func listFromIndex[Words ~[]Word, Word ~string](ctx context.Context, s *Sampler,
 	if !known {
 		return nil, rules.NewQueryError(rules.QueryInvalid, "[prometheus.%s] does not exist", prometheusName)
 	}
-	_, failed := source.queryWithinLimits(ctx, priorityPresent, func(ctx context.Context) (model.Value, v1.Warnings, v1.Infos, error) {
+	failed := source.queryWithinLimits(ctx, priorityPresent, func(ctx context.Context) (v1.Warnings, error) {
 		if source.dialect() == dialectMinimal {
 			found, warnings, err := search.query(ctx, source)
 			words = found
-			return nil, warnings, nil, err
+			return warnings, err
 		}
-		found, warnings, infos, err := list(ctx, source.prometheusAPI, v1.WithLimit(maxListedWords))
+		found, warnings, _, err := list(ctx, source.prometheusAPI, v1.WithLimit(maxListedWords))
 		for _, word := range found {
 			words = append(words, string(word))
 		}
-		return nil, slices.DeleteFunc(warnings, func(w string) bool { return w == "results truncated due to limit" }), infos, err
+		return slices.DeleteFunc(warnings, func(w string) bool { return w == "results truncated due to limit" }), err
 	})
 	if failed != nil {
 		return nil, failed

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	v1 "github.com/prometheus/client_golang/api/prometheus/v1"
-	"github.com/prometheus/common/model"
 
 	"github.com/bakewatch/bakewatch/rules"
 )
@@ -30,7 +29,7 @@ func (s *Source) withPatience(giveUp giveUpFunc, request apiCallFunc) apiCallFun
 	if giveUp == nil {
 		return request
 	}
-	return func(ctx context.Context) (model.Value, v1.Warnings, v1.Infos, error) {
+	return func(ctx context.Context) (v1.Warnings, error) {
 		ctx, cancel := context.WithCancelCause(ctx)
 		defer cancel(nil)
 		began := time.Now()
@@ -39,14 +38,14 @@ func (s *Source) withPatience(giveUp giveUpFunc, request apiCallFunc) apiCallFun
 				cancel(errGivenUp)
 			}
 		}).Stop()
-		value, warnings, infos, err := request(ctx)
+		warnings, err := request(ctx)
 		switch {
 		case err == nil:
 			s.recentLongestResponse.Store(max(int64(time.Since(began)), s.recentLongestResponse.Load()/20*19))
 		case wasGivenUp(context.Cause(ctx)):
 			err = rules.NewQueryError(rules.QueryTimedOut, "%w", errGivenUp)
 		}
-		return value, warnings, infos, err
+		return warnings, err
 	}
 }
 

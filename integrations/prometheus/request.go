@@ -10,7 +10,6 @@ import (
 	"time"
 
 	v1 "github.com/prometheus/client_golang/api/prometheus/v1"
-	"github.com/prometheus/common/model"
 
 	"github.com/bakewatch/bakewatch/integrations/prometheus/internal/timeshift"
 	"github.com/bakewatch/bakewatch/rules"
@@ -60,7 +59,7 @@ func (q boundQuery) request(ctx context.Context, grid timeGrid, isInstant bool, 
 		promQL, grid.start = q.delayedPromQL, grid.start.Round(time.Millisecond).Add(q.delay)
 	}
 	response := takeResponse(grid, isInstant)
-	_, failed := s.queryWithinLimits(ctx, q.priority, s.withPatience(giveUp, s.newQueryCall(promQL, response)))
+	failed := s.queryWithinLimits(ctx, q.priority, s.withPatience(giveUp, s.newQueryCall(promQL, response)))
 	switch {
 	case failed != nil:
 		return response, failed
@@ -89,7 +88,7 @@ func (q boundQuery) evaluateAt(ctx context.Context, at time.Time, giveUp giveUpF
 
 // newQueryCall returns a call that fills the response. It doesn't use v1.API, which is slow and leaves much garbage.
 func (s *Source) newQueryCall(promQL string, response *queryResponse) apiCallFunc {
-	return func(ctx context.Context) (model.Value, v1.Warnings, v1.Infos, error) {
+	return func(ctx context.Context) (v1.Warnings, error) {
 		grid, path := response.grid, "/api/v1/query"
 		form := url.Values{"timeout": {s.timeoutForServer().String()}}
 		if response.isInstant {
@@ -106,7 +105,7 @@ func (s *Source) newQueryCall(promQL string, response *queryResponse) apiCallFun
 		if err == nil {
 			err = response.decode()
 		}
-		return nil, response.warnings, nil, err
+		return response.warnings, err
 	}
 }
 

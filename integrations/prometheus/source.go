@@ -11,7 +11,6 @@ import (
 	"github.com/prometheus/client_golang/api"
 	v1 "github.com/prometheus/client_golang/api/prometheus/v1"
 	"github.com/prometheus/client_golang/prometheus"
-	"github.com/prometheus/common/model"
 	"golang.org/x/time/rate"
 
 	"github.com/bakewatch/bakewatch/integrations/prometheus/internal/cloudauth"
@@ -116,28 +115,28 @@ func (s *Source) Describe(ch chan<- *prometheus.Desc) { s.metrics.describe(ch) }
 // Collect implements prometheus.Collector.
 func (s *Source) Collect(ch chan<- prometheus.Metric) { s.metrics.collect(ch) }
 
-type apiCallFunc func(context.Context) (model.Value, v1.Warnings, v1.Infos, error)
+type apiCallFunc func(context.Context) (v1.Warnings, error)
 
 // queryWithinLimits sends a request within the limits.
-func (s *Source) queryWithinLimits(ctx context.Context, of priority, request apiCallFunc) (model.Value, *rules.QueryError) {
+func (s *Source) queryWithinLimits(ctx context.Context, of priority, request apiCallFunc) *rules.QueryError {
 	if of == priorityPast {
 		release, failed := s.waitForTurnOfPast(ctx)
 		defer release()
 		if failed != nil {
 			s.metrics.countQuery(failed)
-			return nil, failed
+			return failed
 		}
 	}
 	if failed := s.acquireQuerySlotAndWaitForLimits(ctx); failed != nil {
 		s.metrics.countQuery(failed)
-		return nil, failed
+		return failed
 	}
 	defer s.releaseQuerySlot()
 	sentAt := time.Now()
-	value, failed := s.sendRequestAndCountIt(ctx, request)
+	failed := s.sendRequestAndCountIt(ctx, request)
 	s.pacer.record(of, time.Since(sentAt), failed)
 	s.circuitBreaker.recordQueryResult(failed)
-	return value, failed
+	return failed
 }
 
 // acquireQuerySlotAndWaitForLimits waits until the limits and the circuit breaker allow a query. It needs a free
@@ -169,10 +168,10 @@ func (s *Source) MeasureClockSkew(ctx context.Context) (time.Duration, bool) {
 
 // probeServer sends a trivial query.
 func (s *Source) probeServer(ctx context.Context) *rules.QueryError {
-	_, failed := s.sendRequestAndCountIt(ctx, func(ctx context.Context) (model.Value, v1.Warnings, v1.Infos, error) {
-		return s.prometheusAPI.Query(ctx, "vector(1)", time.Now(), s.timeoutOption())
+	return s.sendRequestAndCountIt(ctx, func(ctx context.Context) (v1.Warnings, error) {
+		_, warnings, _, err := s.prometheusAPI.Query(ctx, "vector(1)", time.Now(), s.timeoutOption())
+		return warnings, err
 	})
-	return failed
 }
 
 func (s *Source) timeoutOption() v1.Option { return v1.WithTimeout(s.timeoutForServer()) }
@@ -187,13 +186,13 @@ func (s *Source) timeoutForServer() time.Duration {
 	return (s.cfg.QueryTimeout + unit - 1).Truncate(unit)
 }
 
-func (s *Source) sendRequestAndCountIt(ctx context.Context, request apiCallFunc) (model.Value, *rules.QueryError) {
+func (s *Source) sendRequestAndCountIt(ctx context.Context, request apiCallFunc) *rules.QueryError {
 	queryCtx, cancel := context.WithTimeout(ctx, s.cfg.QueryTimeout)
 	defer cancel()
 	startedAt := time.Now()
-	value, warnings, _, err := request(queryCtx)
+	warnings, err := request(queryCtx)
 	if s.learnMinimalDialect(queryCtx, err) {
-		value, warnings, _, err = request(queryCtx)
+		warnings, err = request(queryCtx)
 	}
 	var failed *rules.QueryError
 	switch {
@@ -206,5 +205,5 @@ func (s *Source) sendRequestAndCountIt(ctx context.Context, request apiCallFunc)
 	}
 	s.metrics.queryDuration.Observe(time.Since(startedAt).Seconds())
 	s.metrics.countQuery(failed)
-	return value, failed
+	return failed
 }
