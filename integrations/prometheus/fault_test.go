@@ -61,7 +61,7 @@ func truncatedBodyHandler(w http.ResponseWriter, _ *http.Request) {
 }
 
 func hugeBodyHandler(w http.ResponseWriter, r *http.Request) {
-	newSuccessHandler("vector", `[{"metric":{"a":"`+strings.Repeat("x", 9<<20)+`"},"value":[1,"7"]}]`, "")(w, r)
+	newSuccessHandler("vector", `[{"metric":{"a":"`+strings.Repeat("x", 33<<20)+`"},"value":[1,"7"]}]`, "")(w, r)
 }
 
 func endlessBodyHandler(w http.ResponseWriter, _ *http.Request) {
@@ -114,8 +114,8 @@ var serverFaultCases = map[string]struct {
 	"a matrix":                           {newSuccessHandler("matrix", `[{"metric":{},"values":[[1,"2"]]}]`, ""), rules.QueryResultWrongType, "matrix"},
 	"a string":                           {newSuccessHandler("string", `[1,"a"]`, ""), rules.QueryResultWrongType, "string"},
 	"a native histogram":                 {newSuccessHandler("vector", `[{"metric":{},"histogram":[1,{"count":"1","sum":"1","buckets":[]}]}]`, ""), rules.QueryResultWrongType, "histogram_count"},
-	"a body of 9 MiB":                    {hugeBodyHandler, rules.QueryResultTooLarge, "the limit is 8MiB"},
-	"an endless body":                    {endlessBodyHandler, rules.QueryResultTooLarge, "the limit is 8MiB"},
+	"a body of 33 MiB":                   {hugeBodyHandler, rules.QueryResultTooLarge, "the limit is 32MiB"},
+	"an endless body":                    {endlessBodyHandler, rules.QueryResultTooLarge, "the limit is 32MiB"},
 	"413 from the server":                {newFixedReplyHandler(413, ""), rules.QueryResultTooLarge, "413"},
 	"too many series":                    {newSuccessHandler("vector", newSeriesResultListJSON(11), ""), rules.QueryResultTooLarge, "has 11 series, but the limit is 10"},
 	"a clock two hours behind":           {newClockOffsetHandler(-2 * time.Hour), rules.QueryServerClockSkewed, "clock is 2h behind"},
