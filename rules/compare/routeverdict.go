@@ -32,7 +32,8 @@ func (e *judge) addRoutes(result *rules.Evaluation) {
 		withholdPass(result)
 		result.Sign = cmp.Or(result.Sign, rules.SignDoubt)
 	}
-	if result.Breakdown = routes.NewBreakdown(e.splits, findings, context); result.Breakdown != nil {
+	result.Breakdown = routes.NewBreakdown(e.splits, findings, context)
+	if result.Breakdown != nil {
 		result.Reason = e.describe(*result, routes.Describe(findings, result.SequentialTest.EValue >= e.atPlanCutoff.requiredEValue()))
 	}
 }

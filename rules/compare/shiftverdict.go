@@ -75,7 +75,8 @@ func (e *judge) evaluateShift(tail rules.Evaluation) rules.Evaluation {
 	case e.versionReader.isLowerBound:
 		result.Reason += " " + e.versionReader.note
 	}
-	if result.BakeEndVerdictIfInconclusive = rules.VerdictLowTraffic; e.shift.HasEnoughTraffic() {
+	result.BakeEndVerdictIfInconclusive = rules.VerdictLowTraffic
+	if e.shift.HasEnoughTraffic() {
 		result.BakeEndVerdictIfInconclusive = rules.VerdictHealthy
 	}
 	if e.shift.Leader().IsSettled() {

@@ -21,7 +21,8 @@ func (c *environmentCheck) recognizeFailover(h *lanes.State, findLane func(rules
 		}
 		other := findLane(rules.LaneID{Environment: c.environment, Service: n.Name})
 		isJustDeployed := other != nil && other.OpenWatch != nil && c.troubleSince.Sub(other.OpenWatch.Deployment.OccurredAt).Abs() <= rules.MaxDeployAnnouncementDelay
-		if busy[n.Name] = true; hasLost && !isJustDeployed {
+		busy[n.Name] = true
+		if hasLost && !isJustDeployed {
 			lost[n.Name] = true
 		}
 	}
