@@ -87,5 +87,8 @@ func (s DefaultablePlanSettings) clone() DefaultablePlanSettings {
 		join := *s.SeriesSelection.VersionJoin
 		s.SeriesSelection.VersionJoin = &join
 	}
+	if s.WaitIfUnsure != nil {
+		s.WaitIfUnsure = new(*s.WaitIfUnsure)
+	}
 	return s
 }

@@ -25,7 +25,7 @@ func (l *planLoader) resolveBy(t strict.Table, spec *rules.RuleSpec) {
 		spec.By = nil
 		return
 	}
-	spec.IsRaised = spec.IsRaised || t.HasKey("severity") && spec.Severity == rules.SeverityCritical
+
 	if len(spec.By) > maxByLabels {
 		t.AddError("by", fmt.Sprintf("by: at most %d labels are allowed, not %d", maxByLabels, len(spec.By)), "write another rule for the others")
 		return

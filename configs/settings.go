@@ -16,6 +16,9 @@ import (
 
 const validNameHint = "use up to 128 letters, digits and . _ / @ : + -, starting with a letter or digit, without two dots in a row"
 
+// maxWaitIfUnsure is for how long a breach can keep a watch open after its bake.
+const maxWaitIfUnsure = rules.Duration(30 * time.Minute)
+
 // checkPlanSettings checks the settings of [defaults] or of a plan.
 func checkPlanSettings(t strict.Table, s DefaultablePlanSettings) {
 	addErrorIfDurationNotPositive(t, map[string]rules.Duration{
@@ -35,6 +38,9 @@ func checkPlanSettings(t strict.Table, s DefaultablePlanSettings) {
 	}
 	if s.EvaluationInterval > 0 && s.EvaluationInterval < rules.Duration(time.Second) {
 		t.AddError("interval", "interval must be at least 1s", "")
+	}
+	if s.WaitIfUnsure != nil && *s.WaitIfUnsure > maxWaitIfUnsure {
+		t.AddError("wait_if_unsure", fmt.Sprintf("wait_if_unsure must be at most %s", maxWaitIfUnsure), `to leave such rollbacks to people, set decide = "ask"`)
 	}
 	checkSeriesSelection(t.Subtable("select"), s.SeriesSelection)
 }

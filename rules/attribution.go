@@ -27,9 +27,9 @@ func (c BreachCause) MaxPower() Power {
 	switch c {
 	case "", CauseThisDeployment:
 		return PowerAuto
-	case CauseUnknown:
+	case CauseUnknown, CauseDependency:
 		return PowerAsk
-	case CauseOtherDeployment, CauseDependency, CauseAffectsAllVersions:
+	case CauseOtherDeployment, CauseAffectsAllVersions:
 		return PowerNotify
 	}
 	return PowerNone

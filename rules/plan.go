@@ -29,6 +29,8 @@ type Plan struct {
 	MinBakeDuration    Duration `json:"bake_min"`
 	MaxRolloutDuration Duration `json:"roll_out"`
 	MaxBlindDuration   Duration `json:"blind_for"`
+	// WaitIfUnsure is how long a rollback waits for a start, or for late trouble to end; nil: the default.
+	WaitIfUnsure *Duration `json:"wait_if_unsure,omitempty"`
 	// FalseAlarmRate is the share of healthy deployments that may breach by chance, for all rules
 	// together.
 	FalseAlarmRate Probability `json:"false_alarms,omitempty"`

@@ -28,7 +28,7 @@ type Evaluation struct {
 	Verdict  Verdict `json:"verdict"`
 	// MaxPower is the most that the evidence allows. The rule's mode and severity may allow less.
 	MaxPower Power `json:"ceiling"`
-	// MaxPowerReason is a sentence if more of the same evidence wouldn't raise MaxPower.
+	// MaxPowerReason is a sentence if more of the same evidence wouldn't raise MaxPower, or not before AutoRollbackExpectedAt.
 	MaxPowerReason string `json:"ceiling_why,omitempty"`
 	// AutoRollbackExpectedAt is set while only time limits MaxPower: if the trouble goes on, the evidence allows
 	// PowerAuto from then on.
@@ -71,6 +71,10 @@ type Evaluation struct {
 	// Attribution is the likely cause of a breach. A rule sets only what its own metrics from before the deployment
 	// tell: this deployment if they were fine, ambient if not, and "cannot tell" if they can't be read.
 	Attribution BreachAttribution `json:"attribution,omitzero"`
+	// Reasoning is not set by rules. It is nil unless a rule has found the version worse.
+	Reasoning *Reasoning `json:"reasoning,omitempty"`
+	// GraveHarm is a sentence if a person must know at once, whoever is to blame. It is not set by rules.
+	GraveHarm string `json:"grave,omitempty"`
 	// Curve is not set by rules: see CurveRecorder. Older journals have another format under the key "curve".
 	Curve *Curve `json:"plot,omitempty"`
 }

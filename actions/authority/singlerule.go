@@ -32,7 +32,7 @@ func PowerWithFullEvidence(c RulingInput) rules.Power {
 func (c RulingInput) withFullEvidence() RulingInput {
 	c.ClockSkewReason, c.Evaluations = "", slices.Clone(c.Evaluations)
 	for i := range c.Evaluations {
-		if c.Evaluations[i].MaxPowerReason == "" {
+		if c.Evaluations[i].MaxPowerReason == "" || !c.Evaluations[i].AutoRollbackExpectedAt.IsZero() {
 			c.Evaluations[i].MaxPower = rules.PowerAuto
 		}
 	}

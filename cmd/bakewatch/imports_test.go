@@ -39,7 +39,7 @@ const picturePackage = "internal/picture"
 
 // sharedPackages lists the packages of internal that further top-level folders may import.
 var sharedPackages = map[string][]string{
-	"rules":        {"internal/printable", picturePackage + "/..."},
+	"rules":        {"internal/printable", "internal/guard", picturePackage + "/..."},
 	"actions":      {"internal/printable", "internal/proposal"},
 	"configs":      {"internal/printable", "internal/proposal", "internal/login", "internal/evaluate"},
 	"integrations": {"internal/printable", "internal/proposal", "internal/login", "internal/pastcache", "internal/versionstate"},
@@ -50,7 +50,7 @@ var sharedPackages = map[string][]string{
 var purePackages = []string{
 	"rules/...",
 	"actions/authority",
-	"internal/evaluate", "internal/login", "internal/printable", "internal/proposal", "internal/versionstate", "internal/pastcache", picturePackage + "/...",
+	"internal/evaluate", "internal/guard/...", "internal/login", "internal/printable", "internal/proposal", "internal/versionstate", "internal/pastcache", picturePackage + "/...",
 	"watcher", "watcher/messages", "watcher/plot", "watcher/audit", "watcher/ready", "watcher/record", "watcher/replay", "watcher/report", "watcher/internal/standing", "watcher/internal/undo",
 	"cmd/benchmark/bakewatch", "cmd/benchmark/oracle", "cmd/benchmark/peers", "cmd/benchmark/simulator",
 }
@@ -70,7 +70,7 @@ var (
 // clientNames ask Prometheus. The clientlessPackages only declare them: they return queries, and are given the results.
 var (
 	clientNames        = []string{"Sampler", "StreamingSampler", "QueryInstant", "QueryRange", "StreamResults"}
-	clientlessPackages = []string{"rules/...", picturePackage + "/..."}
+	clientlessPackages = []string{"rules/...", "internal/guard/...", picturePackage + "/..."}
 )
 
 var forbiddenClockFuncNames = []string{"Now", "Since", "Until", "After", "NewTimer", "NewTicker", "Tick", "AfterFunc", "Sleep"}

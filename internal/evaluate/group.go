@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/bakewatch/bakewatch/internal/guard/course"
 	"github.com/bakewatch/bakewatch/internal/picture"
 	"github.com/bakewatch/bakewatch/internal/picture/read"
 	"github.com/bakewatch/bakewatch/rules"
@@ -15,10 +16,12 @@ type group struct {
 	members  []*Rule
 	source   *read.Source // until the reader starts
 	reader   *read.Reader
+	book     *course.Book
 	revision int // of the leader's Queries
 	// A stand-in reads less of the past than its rules want.
 	depth, wantedDepth read.Depth
-	hasDays            bool     // the service is older than an hour
+	hasDays            bool // the service is older than an hour
+	followsBadVersion  bool
 	arrivals           arrivals // of the last step
 }
 
@@ -60,6 +63,8 @@ func (c Config) startGroups(all []*Rule, start time.Time) {
 			g.source.Depth--
 		}
 		g.reader, g.depth = read.NewReader(*g.source, d, start), g.source.Depth
+		isOfProxy := g.source.Healthy != nil || g.source.Unavailable != nil
+		g.book = course.NewBook(course.Config{Deployment: d, Interval: g.source.Interval, Minute: c.release().Minute, IsOfProxy: isOfProxy})
 		g.source = nil
 		for _, r := range g.members {
 			r.Locator = g.reader.Locator(r.judge.Focus)
@@ -94,7 +99,7 @@ func (g *group) learn(results [][]rules.QueryResult, periods picture.Periods) (g
 		past.AnswersErr, past.DurationsErr = errPastUnread, errPastUnread
 	}
 	for _, r := range g.members {
-		r.judge.Learn(past)
+		r.learnPast(past)
 		gaps = append(gaps, r.findPastGap(past))
 	}
 	return gaps
@@ -134,8 +139,16 @@ func (g *group) updateQueries() {
 
 // LearnPast is instead of Baseline, for a caller that has a picture already. Each rule needs its own call.
 func (r *Rule) LearnPast(past *picture.Past) {
-	r.judge.Learn(past)
+	r.learnPast(past)
 	r.Baseline = nil
+}
+
+func (r *Rule) learnPast(past *picture.Past) {
+	r.judge.Learn(past)
+	if g := r.group; !r.follows() {
+		g.book.Learn(past)
+		g.followsBadVersion = past.WasBadVersionLive
+	}
 }
 
 // AddStep is instead of Add, likewise.
@@ -148,6 +161,9 @@ func (r *Rule) AddStep(step *picture.Step) {
 	e := r.judge.Judge(step)
 	e.PromQL = r.group.reader.Show(r.judge.Focus())
 	r.setLast(step.At, e)
+	if g := r.group; r.judgesRequests() {
+		g.book.Add(step, slices.ContainsFunc(g.members, (*Rule).doubtsVersion))
+	}
 }
 
 // As returns a rule's judge or evidence, if it has the methods of T.

@@ -1,10 +1,12 @@
 package evaluate
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
 
+	"github.com/bakewatch/bakewatch/internal/guard"
 	"github.com/bakewatch/bakewatch/rules"
 )
 
@@ -27,8 +29,10 @@ type Config struct {
 
 // Plan is the evidence of a plan's rules about one deployment.
 type Plan struct {
-	Rules       []*Rule // in the order of the plan
-	falseAlarms rules.Probability
+	Rules            []*Rule // in the order of the plan
+	falseAlarms      rules.Probability
+	release          guard.Release
+	verifiesRollback bool
 }
 
 // Start starts the evidence of every rule. If the rules can't be built, for example because another version of
@@ -40,7 +44,7 @@ func (c Config) start(isWanted func(rules.RuleSpec) bool) *Plan {
 	if err == nil && len(built) != len(c.Plan.Rules) {
 		err = errors.New("a rule is missing")
 	}
-	p := &Plan{Rules: make([]*Rule, 0, len(c.Plan.Rules)), falseAlarms: c.Plan.FalseAlarmRate}
+	p := &Plan{Rules: make([]*Rule, 0, len(c.Plan.Rules)), falseAlarms: c.Plan.FalseAlarmRate, release: c.release(), verifiesRollback: c.VerifiesRollback}
 	for i, spec := range c.Plan.Rules {
 		switch {
 		case !isWanted(spec):
@@ -53,6 +57,10 @@ func (c Config) start(isWanted func(rules.RuleSpec) bool) *Plan {
 	grid := GridOf(c.Plan)
 	c.startGroups(p.Rules, grid.firstAfter(c.Deployment.OccurredAt).Add(-grid.Interval))
 	return p
+}
+
+func (c Config) release() guard.Release {
+	return guard.ReleaseOf(cmp.Or(c.Plan, &rules.Plan{}), c.Deployment)
 }
 
 // Combine returns the current evaluation of every rule, in a new slice. It is the only place where one rule affects
@@ -81,12 +89,14 @@ func (p *Plan) Combine(whyBehind func(rule int) string) []rules.Evaluation {
 		}
 		group.share()
 	}
+	p.weigh(evaluations)
 	return evaluations
 }
 
 // FollowRollout tells the rules how far the deployment has come, if that is further than its event says. It may run
 // beside Baseline.Learn.
 func (p *Plan) FollowRollout(rollout rules.Rollout) {
+	p.release.Rollout = rollout
 	for _, r := range p.Rules {
 		if follower, is := As[interface{ FollowRollout(rules.Rollout) }](r); is {
 			follower.FollowRollout(rollout)

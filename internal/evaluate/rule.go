@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/bakewatch/bakewatch/internal/guard"
 	"github.com/bakewatch/bakewatch/internal/picture"
 	"github.com/bakewatch/bakewatch/internal/picture/read"
 	"github.com/bakewatch/bakewatch/rules"
@@ -26,19 +27,23 @@ type Rule struct {
 	IsBroken bool // it stays blind, whatever it is given
 	// HasPlainLimit means that UseLimitAlone can do without Baseline.
 	HasPlainLimit bool
+	// Case is what the guards saw at the last Plan.Combine; nil: the rule made no claim. A caller that knows more adds it, and weighs it again.
+	Case *guard.Case
 
 	judge          picture.Judge // instead of Evidence
 	group          *group
 	readsDurations bool
 	pastGap        pastGap
 
-	graph         rules.QueryText // shown instead of one of Queries
-	kind          string
-	origin        rules.RuleOrigin
-	mayRollBack   bool    // by its mode, severity and origin
-	healthyReason string  // see rememberIfHealthy
-	hasTest       bool    // it takes a share of the plan's false alarms
-	lastEValue    float64 // at the last verdict
+	graph            rules.QueryText // shown instead of one of Queries
+	kind             string
+	origin           rules.RuleOrigin
+	mayRollBack      bool // by its mode, severity and origin
+	isRaised         bool // the plan sets its severity or its margin
+	wantsImprovement bool
+	healthyReason    string  // see rememberIfHealthy
+	hasTest          bool    // it takes a share of the plan's false alarms
+	lastEValue       float64 // at the last verdict
 }
 
 // StartRule starts a rule by itself. That is enough for a plain limit, but only Plan.Combine lets a test prove a breach.
@@ -100,7 +105,9 @@ func newRule(spec rules.RuleSpec) *Rule {
 	return &Rule{
 		Name: spec.Name, IsShadow: spec.EnforcementMode == rules.ModeShadow, Last: Pending(spec.Name), lastEValue: 1,
 		kind: spec.Kind, origin: spec.Origin,
-		mayRollBack: min(spec.EnforcementMode.MaxPower(), spec.Severity.MaxPower()) == rules.PowerAuto && spec.Origin != rules.OriginAdded,
+		wantsImprovement: !spec.RequiredImprovement.IsZero(),
+		isRaised:         spec.IsRaised || !spec.RegressionMargin.IsZero() || !spec.RequiredImprovement.IsZero(),
+		mayRollBack:      min(spec.EnforcementMode.MaxPower(), spec.Severity.MaxPower()) == rules.PowerAuto && spec.Origin != rules.OriginAdded,
 	}
 }
 

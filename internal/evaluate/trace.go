@@ -1,19 +1,20 @@
 package evaluate
 
 import (
+	"cmp"
 	"math"
-	"slices"
 	"time"
 
+	"github.com/bakewatch/bakewatch/internal/guard"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/suspect"
 )
 
 // Trace records since when a rule sees trouble, and in which instances.
 type Trace struct {
-	deployedAt        time.Time
-	TroubleSince      time.Time      // zero: no trouble
-	lastFineAt        time.Time      // the last instant whose measured value was fine; zero: there was none
+	deployedAt   time.Time
+	TroubleSince time.Time // zero: no trouble
+
 	lastInstanceQuery *instanceQuery // nil: not queried yet
 	part              string         // the route that it was about; empty: all
 	instancesRetry    SecondTry
@@ -28,9 +29,7 @@ func (t *Trace) updateTroubleStart(a rules.Evaluation, interval time.Duration) {
 	if a.SequentialTest != nil {
 		worse = a.SequentialTest.EValue > 1 || a.Verdict == rules.VerdictBreached
 	}
-	if !worse && (a.Verdict == rules.VerdictHealthy || a.MeasuredValue != nil) {
-		t.lastFineAt = a.EvaluatedInstant
-	}
+
 	switch {
 	case !worse:
 		t.TroubleSince, t.lastInstanceQuery, t.outage = time.Time{}, nil, nil
@@ -45,14 +44,12 @@ func (t *Trace) updateTroubleStart(a rules.Evaluation, interval time.Duration) {
 // IsInTrouble reports whether the rule sees trouble, breached or not.
 func (f *Progress) IsInTrouble() bool { return !f.TroubleSince.IsZero() }
 
-// Onset returns when the trouble began. The evidence may know it more precisely.
+// Onset returns when the trouble began. The picture or the evidence may know it more precisely.
 func (f *Progress) Onset() time.Time {
-	if dated, is := As[interface{ Onset() (time.Time, bool) }](f.Rule); is {
-		if at, known := dated.Onset(); known {
-			return at
-		}
+	if f.Case != nil && !f.Case.Since.IsZero() {
+		return f.Case.Since
 	}
-	return f.TroubleSince
+	return cmp.Or(f.onset(), f.TroubleSince)
 }
 
 // IsNearBreach reports whether a rule is breached or soon may be: its test has reached a tenth of
@@ -77,34 +74,29 @@ type dividedRule interface {
 }
 
 // leadingPart narrows an evaluation to the route that it rests on, if any. The sum's counts would hide who else has its trouble.
-func (f *Progress) leadingPart(a rules.Evaluation) (name string, narrowed rules.Evaluation) {
-	if parts, is := As[dividedRule](f.Rule); is {
+func (r *Rule) leadingPart(a rules.Evaluation) (name string, narrowed rules.Evaluation) {
+	if parts, is := As[dividedRule](r); is {
 		return parts.LeadingPart(a)
 	}
 	return "", a
 }
 
-// BreachFacts returns what the rule itself knows about the cause of its evaluation.
-func (f *Progress) BreachFacts(d rules.Deployment, a rules.Evaluation) suspect.BreachFacts {
-	_, a = f.leadingPart(a)
-	return suspect.BreachFacts{
-		Version: d.Version, PreviousVersion: d.PreviousVersion, EvaluatedAt: a.EvaluatedInstant, DeployedAt: d.OccurredAt,
-		HasPlainLimit: a.SequentialTest == nil, Comparisons: a.Comparisons, ReferenceObservations: a.ReferenceObservations,
-		InstanceEventCountsByVersion: f.Instances(), VersionBadEvents: a.BadEvents, VersionTotalEvents: a.TotalEvents,
-		OnsetAt: f.Onset(), LastFineAt: f.lastFineAtOrDeployment(a),
-		BeganBeforeDeployment: a.Attribution.Cause == rules.CauseAffectsAllVersions, IsPastUnreadable: a.Attribution.Cause == rules.CauseUnknown,
+// CompleteCase adds what only a Watch knows: the onset of a plain limit's trouble, and the instances that were asked for.
+func (f *Progress) CompleteCase() {
+	c, counted := f.Case, f.Instances()
+	c.Since = f.Onset()
+	if c.Instances != nil || counted.NewVersion == nil {
+		return
 	}
-}
-
-// lastFineAtOrDeployment returns when the metric was last seen to be fine, as suspect.BreachFacts.LastFineAt needs it.
-func (t *Trace) lastFineAtOrDeployment(a rules.Evaluation) time.Time {
-	wasFineBefore := a.Attribution.Cause == rules.CauseThisDeployment || slices.ContainsFunc(a.Comparisons, func(c rules.ComparisonResult) bool {
-		return c.ControlKind == rules.ControlBeforeDeployment && c.MissingReason == ""
-	})
-	if t.lastFineAt.IsZero() && wasFineBefore {
-		return t.deployedAt
+	c.Old.Level, c.Old.New = guard.Level{}, guard.Level{}
+	for _, i := range counted.NewVersion {
+		level := guard.Level{Sum: i.BadEvents, Count: i.TotalEvents}
+		c.Instances = append(c.Instances, guard.Instance{Name: i.Name, Level: level})
+		c.Old.New = c.Old.New.Plus(level)
 	}
-	return t.lastFineAt
+	for _, i := range counted.OtherVersions {
+		c.Old.Level = c.Old.Level.Plus(guard.Level{Sum: i.BadEvents, Count: i.TotalEvents})
+	}
 }
 
 // KeepOutage keeps a shared outage as the cause after the other services have recovered. A test can stay breached

@@ -13,7 +13,7 @@ type Fleet struct {
 
 // Share is the requests that one instance served for one version. In a proxy's metrics, one instance has many.
 type Share struct {
-	ID string
+	ID, Instance string
 	Counts
 	IsVersion bool
 	// IsNew says that it has just appeared, and HasRestarted that another process has taken its place.

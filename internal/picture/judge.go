@@ -49,6 +49,8 @@ type Focus struct {
 	Edge    float64 // in seconds, for SlowRequests
 	// Labels select one Part; nil: all requests.
 	Labels map[string]string
+	// Route is the name of that Part, if it is one of ByRoute.
+	Route string
 	// ComparesInstances says that single instances may stand out by this measure.
 	ComparesInstances bool
 }

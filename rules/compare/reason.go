@@ -160,9 +160,7 @@ func (e *evidence) listCaveats(result rules.Evaluation, f eprocess.Finding) (cav
 	if e.FewerIsWorse || e.windowCountsOfArm(versionArmIndex).BadShare() > e.judge.Config().History.UsualShare {
 		caveats = append(caveats, result.Attribution.Reasons...)
 	}
-	if e.mayBeGrowingEarlierTrouble(f) {
-		caveats = append(caveats, "The service was already in trouble before the deployment, but much less.")
-	}
+
 	if e.isLimitBrokenOnAverage() || e.hasStayedUnusual(f) {
 		caveats = append(caveats, e.describeAverage())
 	}

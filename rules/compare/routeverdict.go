@@ -22,9 +22,7 @@ func (e *judge) addRoutes(result *rules.Evaluation) {
 		findings = append(findings, s.Findings(context)...)
 	}
 	routes.SortWorstFirst(findings)
-	if reason := routes.EarlierTrouble(findings); reason != "" {
-		result.LimitPower(rules.PowerAsk, reason)
-	}
+
 	if slices.ContainsFunc(e.splits, (*routes.Split).IsActive) {
 		e.addGravest(result, findings)
 	}
@@ -98,8 +96,7 @@ func (e *judge) setPower(result *rules.Evaluation, f routes.Finding) {
 	switch {
 	case f.AskReason != "":
 		result.LimitPower(rules.PowerAsk, f.AskReason)
-	case main.earlierTrouble.IsOngoing && f.HasNoUsableControl:
-		result.LimitPower(rules.PowerAsk, "The service was already in trouble before the deployment.")
+
 	case f.OnlyAskReason != "":
 		result.LimitPower(rules.PowerAsk, f.OnlyAskReason)
 	case f.BadStepsUntilRollback > 0:

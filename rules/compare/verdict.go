@@ -43,7 +43,7 @@ func (e *evidence) evaluateFinding(f eprocess.Finding) rules.Evaluation {
 	switch isProven := f.EValue >= e.requiredEValue(); {
 	case !isProven && e.hasStayedUnusual(f):
 		result.Verdict, result.MaxPower = rules.VerdictBreached, rules.PowerAsk
-	case e.versionReader.isMissingCountTakenAsZero, e.mayBeGrowingEarlierTrouble(f), e.hasOnlyReportedLoadTest(f):
+	case e.versionReader.isMissingCountTakenAsZero, e.hasOnlyReportedLoadTest(f):
 		result.MaxPower = rules.PowerAsk
 	case isProven && f.OnlyAskReason != "":
 		result.LimitPower(rules.PowerAsk, f.OnlyAskReason)
@@ -155,11 +155,6 @@ func (e *evidence) didTroubleBeginBeforeDeployment(f eprocess.Finding) bool {
 		return e.earlierTrouble.WasBreached
 	}
 	return e.earlierTrouble.ExplainsShare(e.windowCountsOfArm(versionArmIndex).BadShare())
-}
-
-// mayBeGrowingEarlierTrouble reports whether only the history shows that the version is worse than a service already in trouble.
-func (e *evidence) mayBeGrowingEarlierTrouble(f eprocess.Finding) bool {
-	return e.earlierTrouble.IsOngoing && f.HasNoUsableControl && !e.didTroubleBeginBeforeDeployment(f)
 }
 
 // forecastRollback returns when the evidence allows a rollback without a question, if the trouble goes on.

@@ -85,15 +85,9 @@ func (s *stream) membershipOf(i *sighting) picture.Membership {
 	return picture.VersionUnknown
 }
 
-// share is a picture.Share while a step is read.
-type share struct {
-	picture.Share
-	instance string
-}
-
 func (s *stream) addShare(o *owner, in groups, counts *picture.Counts) {
 	if s.shares[o.id] == nil {
-		s.shares[o.id] = &share{picture.Share{ID: o.id, IsNew: true}, o.instance}
+		s.shares[o.id] = &picture.Share{ID: o.id, Instance: o.instance, IsNew: true}
 	}
 	own := s.shares[o.id]
 	own.Add(counts)
@@ -105,10 +99,10 @@ func (s *stream) addShares() {
 	f := &s.now.Fleet
 	f.Shares = make([]picture.Share, 0, len(s.shares))
 	for _, own := range s.shares {
-		if i := s.sightings[own.instance]; i != nil {
+		if i := s.sightings[own.Instance]; i != nil {
 			own.HasRestarted = i.Process.IsReplaced && !own.IsNew
 		}
-		f.Shares = append(f.Shares, own.Share)
+		f.Shares = append(f.Shares, *own)
 	}
 	slices.SortFunc(f.Shares, func(a, b picture.Share) int { return strings.Compare(a.ID, b.ID) })
 }

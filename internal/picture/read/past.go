@@ -205,7 +205,7 @@ func (h *history) searchBegin(before time.Time) {
 }
 
 func (h *history) readRecent() {
-	r := reading{step: h.Interval, quantities: allQuantities, wanted: h.groups, readsInstances: true, readsUsage: true}
+	r := reading{step: h.Interval, quantities: allQuantities, wanted: h.groups, readsInstances: true, readsShares: true, readsUsage: true}
 	end := floor(h.deployment.OccurredAt, r.step)
 	before := floor(h.surelyBefore(), r.step)
 	var p *pass

@@ -52,7 +52,7 @@ type sheet struct {
 	now               *picture.Step
 	errs              map[topic]error
 	sightings         map[string]*sighting
-	shares            map[string]*share
+	shares            map[string]*picture.Share
 	hasNative         map[string]bool // by owner
 	late              []lateRequests
 	checks            checks
@@ -127,7 +127,7 @@ func (s *stream) read(at time.Time, results []rules.QueryResult) *picture.Step {
 
 // count begins a step. A topic of which one query has failed keeps its counters, so its requests count at the next.
 func (s *stream) count(at time.Time, queries []query, results []rules.QueryResult) {
-	s.sheet = &sheet{at: at, now: &picture.Step{At: at}, errs: map[topic]error{}, sightings: map[string]*sighting{}, shares: map[string]*share{}}
+	s.sheet = &sheet{at: at, now: &picture.Step{At: at}, errs: map[topic]error{}, sightings: map[string]*sighting{}, shares: map[string]*picture.Share{}}
 	maps.DeleteFunc(s.members, func(_ string, m member) bool { return at.Sub(m.readAt) >= maxGap })
 	for i, q := range queries {
 		if err := resultAt(results, i).Err; err != nil {

@@ -91,7 +91,7 @@ func (f Finding) describePast() string {
 		return "In the control group: " + formatShare(p.counts(1)) + formatCounts(p.counts(1))
 	case p.usual == nil:
 		return "It is new, or was rarely called."
-	case p.usual.wasEverBad, p.usual.shareJustBefore > 0:
+	case p.usual.wasEverBad:
 		return "Usually: " + formatShare(p.usualCounts()) + "."
 	case f.split.isHistogram(), f.split.CountsAs != "":
 		return "It never did before."

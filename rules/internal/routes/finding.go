@@ -96,8 +96,7 @@ func (f Finding) findAskReason(c Context, isConfirmed bool) string {
 	case isConfirmed:
 	case p.usual == nil:
 		return f.Name() + " has no past to compare with."
-	case f.beganEarlier():
-		return f.describeEarlierTrouble()
+
 	case IsThinnedOut(p.counts(0), c.UsualRequests*p.usual.trafficShare, p.baseline.NullShare):
 		return ThinnedOutReason
 	case p.wasShared:
@@ -155,7 +154,11 @@ func (f Finding) Onset() (time.Time, bool) {
 
 // Focus is on the part alone. In the sum, a small route's errors vanish among the others'.
 func (f Finding) Focus() picture.Focus {
-	return picture.Focus{Measure: f.split.measure(), Edge: f.split.edges[f.part.edge], Labels: f.part.labels, ComparesInstances: true}
+	focus := picture.Focus{Measure: f.split.measure(), Edge: f.split.edges[f.part.edge], Labels: f.part.labels, ComparesInstances: true}
+	if f.split.Label == "" {
+		focus.Route = f.part.name
+	}
+	return focus
 }
 
 // Narrow returns the evaluation with the part's counts instead of the sum's.

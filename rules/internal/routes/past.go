@@ -103,3 +103,15 @@ func (s *Split) edgeAbove(seconds float64) int {
 	}
 	return best
 }
+
+// learnLastMinutes takes those that are in no baseline, so that no reason says of a failing part that it never did before.
+func (s *Split) learnLastMinutes(steps []*picture.Step) {
+	for _, step := range steps {
+		for _, traffic := range []*picture.Traffic{&step.Others, &step.Whole} { // only one is divided
+			row, _ := s.count(traffic)
+			for _, p := range s.parts {
+				p.usual.wasEverBad = p.usual.wasEverBad || column([]sample{row}, p.name, p.edge)[0].Bad > 0
+			}
+		}
+	}
+}

@@ -18,8 +18,6 @@ type usual struct {
 	wasEverBad   bool
 	// shareYesterday is that of trouble in the hour after this time; 0: there was none.
 	shareYesterday float64
-	// shareJustBefore is the same for the last minutes before the deployment.
-	shareJustBefore float64
 }
 
 // The least shares that count as worse. A spotless day says little about one route among hundreds.

@@ -3,12 +3,11 @@ package cause
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"slices"
 	"strings"
 	"time"
 
-	"github.com/bakewatch/bakewatch/internal/evaluate"
+	"github.com/bakewatch/bakewatch/internal/guard"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/suspect"
 	"github.com/bakewatch/bakewatch/watcher/loop/internal/lanes"
@@ -18,37 +17,12 @@ import (
 // Attribute adds the likely cause to every breach, from the instances that are known so far.
 func (f *Finder) Attribute(_ context.Context, r rounds.Round) []rounds.Wait {
 	for i, rule := range r.Lane.Evaluator.Rules {
-		if a := &r.Evaluations[i]; !r.VerifiesRollback && a.Verdict == rules.VerdictBreached && rule.NeedsCause(*a) {
-			a.Attribution = f.findBreachCause(r.Lane, rule, *a, r.Now)
+		if a := &r.Evaluations[i]; !r.VerifiesRollback && a.Verdict == rules.VerdictBreached && rule.Case != nil {
+			rule.CompleteCase()
+			guard.Weigh(rule.Case).ApplyTo(a)
 		}
 	}
 	return nil
-}
-
-func (f *Finder) findBreachCause(h *lanes.State, rule *evaluate.Progress, a rules.Evaluation, now time.Time) (blamed rules.BreachAttribution) {
-	defer func() {
-		if p := recover(); p != nil {
-			f.Loop.Log.Error("finding the cause of a breach panicked", "lane", h.ID.String(), "rule", rule.Name, "cause", fmt.Sprint(p))
-			blamed = rules.BreachAttribution{Cause: rules.CauseUnknown, Reasons: []string{"Finding the cause failed."}}
-		}
-	}()
-	if rule.JudgesPods() && a.Attribution.Cause != "" { // Kubernetes has named it
-		return a.Attribution
-	}
-	return suspect.FindLikelyBreachCause(f.gatherAttributionFacts(h, rule, a, now))
-}
-
-func (f *Finder) gatherAttributionFacts(h *lanes.State, rule *evaluate.Progress, a rules.Evaluation, now time.Time) suspect.BreachFacts {
-	facts := rule.BreachFacts(h.OpenWatch.Deployment, a)
-	for _, other := range f.surveyEnvironment(h.ID.Environment, now).listOtherDeployments(h, facts) {
-		facts.OtherDeployments = append(facts.OtherDeployments, f.describeOtherDeployment(h, facts, other))
-	}
-	for _, service := range h.OpenWatch.Plan.DependsOn {
-		if since, troubled := f.unexplainedTroubleSince(rules.LaneID{Environment: h.ID.Environment, Service: service}, now); troubled {
-			facts.TroubledDependencies = append(facts.TroubledDependencies, suspect.TroubledDependency{Name: service, InTroubleSince: since})
-		}
-	}
-	return facts
 }
 
 func (f *Finder) describeOtherDeployment(h *lanes.State, facts suspect.BreachFacts, other recentDeployment) suspect.OtherDeployment {

@@ -1,0 +1,112 @@
+package evaluate
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/bakewatch/bakewatch/internal/guard"
+	"github.com/bakewatch/bakewatch/internal/picture"
+	"github.com/bakewatch/bakewatch/rules"
+)
+
+// weigh lets each breach meet the guards. The target of a rollback only has to be healthy, whatever the cause.
+func (p *Plan) weigh(evaluations []rules.Evaluation) {
+	for i, r := range p.Rules {
+		r.Case = nil
+		if e := &evaluations[i]; e.Verdict == rules.VerdictBreached && !p.verifiesRollback {
+			r.weigh(p.release, e)
+		}
+	}
+}
+
+func (r *Rule) weigh(release guard.Release, e *rules.Evaluation) {
+	defer func() {
+		if p := recover(); p != nil {
+			r.Case = nil
+			e.Attribution = rules.BreachAttribution{Cause: rules.CauseUnknown, Reasons: []string{fmt.Sprintf("Finding the cause failed: %v.", p)}}
+		}
+	}()
+	r.Case = r.newCase(release, *e)
+	guard.Weigh(r.Case).ApplyTo(e)
+}
+
+// newCase begins with what any rule's evaluation tells. The picture, and the rule itself, may know more.
+func (r *Rule) newCase(release guard.Release, e rules.Evaluation) *guard.Case {
+	c := &guard.Case{Release: release}
+	c.IsWritten = r.isWritten(e)
+	c.Part, e = r.leadingPart(e)
+	c.At, c.Now = e.EvaluatedInstant, guard.Level{Sum: e.BadEvents, Count: e.TotalEvents}
+	c.Since = r.onset()
+	c.Before.WasAsBad = e.Attribution.Cause == rules.CauseAffectsAllVersions
+	c.Before.IsUnreadable = e.Attribution.Cause == rules.CauseUnknown
+	addComparisons(c, e.Comparisons)
+	if r.group != nil {
+		r.group.testify(c, r)
+	}
+	if witness, is := As[guard.Witness](r); is {
+		witness.Testify(c)
+	}
+	return c
+}
+
+// isWritten is true for all but the default rules, and for those if the plan has said how much is too much.
+func (r *Rule) isWritten(e rules.Evaluation) bool {
+	if !r.judgesRequests() {
+		return r.isRaised || !rules.RuleSpec{Kind: r.kind}.WatchesLife() && !r.IsSideRule()
+	}
+	isOverLimit := e.Limit != nil && (e.SequentialTest == nil || e.MeasuredValue == nil || *e.MeasuredValue > *e.Limit)
+	return r.isRaised || isOverLimit
+}
+
+func addComparisons(c *guard.Case, comparisons []rules.ComparisonResult) {
+	c.Old.Name = c.Release.Previous
+	for _, with := range comparisons {
+		if with.MissingReason != "" {
+			continue
+		}
+		switch with.ControlKind {
+		case rules.ControlPreviousVersion, rules.ControlToggleOff:
+			c.Old.Level, c.Old.New = guard.Level{Sum: with.ControlBadEvents, Count: with.ControlTotalEvents}, c.Now
+		case rules.ControlBeforeDeployment, rules.ControlLastWeek, rules.ControlLoadTest:
+			c.Usual = max(c.Usual, with.ControlLevelOrLimit)
+		}
+		if with.ControlKind == rules.ControlToggleOff {
+			c.Old.Name = "The group without the feature"
+		}
+	}
+}
+
+var measuresOfRequests = map[picture.Measure]guard.Measure{
+	picture.Errors: guard.Failures, picture.SlowRequests: guard.SlowRequests, picture.MeanDuration: guard.MeanDuration,
+}
+
+func (g *group) testify(c *guard.Case, r *Rule) {
+	c.Release.FollowsBadVersion = g.followsBadVersion
+	if !r.judgesRequests() || r.wantsImprovement {
+		return
+	}
+	focus := r.judge.Focus()
+	c.Measure, c.Edge = measuresOfRequests[focus.Measure], focus.Edge
+	if focus.Route != "" || c.Part == "" { // the book doesn't divide by other labels
+		g.book.Testify(c, focus.Route)
+	}
+}
+
+// doubtingEValue is seldom reached by chance, and early in any real trouble.
+const doubtingEValue = 10
+
+// doubtsVersion reports whether the last evaluation may grow into a claim.
+func (r *Rule) doubtsVersion() bool {
+	test := r.Last.SequentialTest
+	return r.Last.Verdict == rules.VerdictBreached || r.Last.Sign == rules.SignColdStart || test != nil && test.EValue >= doubtingEValue
+}
+
+// onset is zero if the rule doesn't know when its trouble began.
+func (r *Rule) onset() time.Time {
+	if dated, is := As[interface{ Onset() (time.Time, bool) }](r); is {
+		if at, isKnown := dated.Onset(); isKnown {
+			return at
+		}
+	}
+	return time.Time{}
+}

@@ -1,0 +1,149 @@
+package guard
+
+import (
+	"time"
+
+	"github.com/bakewatch/bakewatch/rules"
+)
+
+// Case is a claim, and its own measure taken elsewhere. Whatever is zero is unknown, and excuses nothing.
+type Case struct {
+	Claim
+	Release Release
+	Course  Course
+	Start   Start
+	Before  Before
+	Old     Old
+	// Instances are those of the version, over the same time as Claim.Now.
+	Instances []Instance
+	Load      Load
+}
+
+// Witness is the judge or evidence of a rule that takes its own measure in the places of a Case.
+type Witness interface {
+	// Testify is about the last evaluation, which is a breach. The Case has what that evaluation itself tells.
+	Testify(*Case)
+}
+
+// Claim says that a version is worse than is ordinary for its service.
+type Claim struct {
+	Measure Measure
+	Edge    float64 // in seconds, for SlowRequests
+	Part    string  // a route; empty: all requests
+	// At is the evaluated instant, and Since is when the trouble began.
+	At, Since time.Time
+	// Now is the version in the last minutes of the trouble. Usual is what its mean would be without that.
+	Now   Level
+	Usual float64
+	// Delay is how much longer the affected requests take; nil: it is unknown, or the claim isn't about durations.
+	Delay *time.Duration
+	// IsWritten says that the plan sets this limit or its severity. Then the team has said what harm is, and when to act.
+	IsWritten bool
+}
+
+// Release is the deployment that a claim is about.
+type Release struct {
+	Version, Previous string
+	DeployedAt        time.Time
+	Rollout           rules.Rollout
+	// FollowsBadVersion says that the one before failed its own watch. To be as bad as that is no excuse.
+	FollowsBadVersion bool
+	// Wait is the plan's wait_if_unsure.
+	Wait time.Duration
+	// Minute is shorter in a bake of less than five, and all the guards' times with it.
+	Minute time.Duration
+}
+
+// Course is how the trouble went over time.
+type Course struct {
+	// Clean is for how long the version had done well before it, with about the share of the work that it has now.
+	Clean time.Duration
+	// EndedAt is zero while it goes on.
+	EndedAt time.Time
+	// Returns counts how often it came back since FirstAt.
+	Returns int
+	FirstAt time.Time
+	// Latest is its last minute, and Earlier the few before that. They are by FadingBy, whose usual mean is FadesTo.
+	Latest, Earlier Level
+	FadingBy        Measure
+	FadesTo         float64
+}
+
+// Start is about a version that may only need more time.
+type Start struct {
+	// IsPending says that it isn't up yet, and nothing worse: nothing has crashed, and no image is missing.
+	IsPending bool
+	Served    Served
+	// UsualGap is how long earlier starts had this trouble. Deadline is how long the deployment tool itself waits.
+	UsualGap, Deadline time.Duration
+}
+
+// Served says who gets answers while a version starts.
+type Served uint8
+
+// Who is served.
+const (
+	SomeServed Served = iota
+	AllServed         // by older instances
+	NoneServed
+)
+
+// Before is the service in the last minutes before the deployment.
+type Before struct {
+	Level Level
+	// WasAsBad is the word of a rule that has looked by itself, and IsUnreadable says that it couldn't.
+	WasAsBad, IsUnreadable bool
+}
+
+// Old is the instances that don't have the version, or another control group.
+type Old struct {
+	Name string // such as "1.4.0"; empty: no label tells
+	// Level is of the last minutes of the trouble in which they served. New is the version in the same minutes.
+	Level, New Level
+	// IsAlone says that no instance has the version yet.
+	IsAlone bool
+}
+
+// Instance is one of the version.
+type Instance struct {
+	Name, Host string
+	Level      Level
+	// Since is when its own trouble began.
+	StartedAt, Since time.Time
+	IsHostGone       bool
+}
+
+// Load is the requests of all versions.
+type Load struct {
+	// Before is the minutes before the trouble, AtOnset its first minutes, and Now its last.
+	Before, AtOnset, Now Flow
+	// Usual is the most requests a second that the hour or this time of day leads to expect, and RoseAt is since when there are more.
+	Usual  float64
+	RoseAt time.Time
+	// IsOffKnownRoutes says that most failures are on routes that had no good answers before the deployment.
+	IsOffKnownRoutes bool
+}
+
+// Flow is the requests of a span.
+type Flow struct {
+	Requests, Failed float64
+	Span             time.Duration
+}
+
+// Rate is in requests a second.
+func (f Flow) Rate() float64 { return Level{f.Requests, f.Span.Seconds()}.Mean() }
+
+func (f Flow) failureRate() float64 { return Level{f.Failed, f.Span.Seconds()}.Mean() }
+
+// ReleaseOf returns what the plan and the event tell.
+func ReleaseOf(plan *rules.Plan, d rules.Deployment) Release {
+	r := Release{Version: d.Version, Previous: d.PreviousVersion, DeployedAt: d.OccurredAt, Rollout: rules.RolloutOf(d), Minute: time.Minute}
+	if plan.BakeDuration > 0 {
+		r.Minute = min(time.Minute, time.Duration(plan.BakeDuration)/shortBakeMinutes)
+	}
+	r.Wait = defaultWaitMinutes * r.Minute
+	if plan.WaitIfUnsure != nil {
+		r.Wait = time.Duration(*plan.WaitIfUnsure)
+	}
+	return r
+}

@@ -1,0 +1,77 @@
+package course
+
+import (
+	"time"
+
+	"github.com/bakewatch/bakewatch/internal/guard"
+)
+
+// byInstance returns the claim's measure for the tallies of instances, which have no routes; nil: they don't show the claim's.
+func (v *view) byInstance() measure {
+	if !v.isPart {
+		return v.measure
+	}
+	part, all := v.measure(v.now.sum(v.claimed)), v.measure(v.now.sum(ofVersion))
+	if 2*part.Sum < all.Sum || all.Count <= 0 {
+		return nil
+	}
+	return func(t tally) guard.Level {
+		l := v.measure(t)
+		share := l.Count / all.Count
+		return guard.Level{Sum: max(0, l.Sum-share*(all.Sum-part.Sum)), Count: share * part.Count}
+	}
+}
+
+func (v *view) listInstances() (list []guard.Instance) {
+	by := v.byInstance()
+	if by == nil {
+		return nil
+	}
+	var cells []cell[*instance]
+	for _, p := range v.now {
+		cells = joinCells(cells, p.instances)
+	}
+	onsets := v.findOnsets(by)
+	for _, c := range cells {
+		if i := c.key; v.fleet.isNew(i) {
+			list = append(list, guard.Instance{Name: i.name, Host: i.host, Level: by(c.tally), StartedAt: i.startedAt, Since: onsets[i]})
+		}
+	}
+	return list
+}
+
+// findOnsets returns when each instance began to suffer, if a single period shows that, and the one before it was fine.
+func (v *view) findOnsets(by measure) map[*instance]time.Time {
+	onsets, wasFine := map[*instance]time.Time{}, map[*instance]bool{}
+	for _, p := range v.periods[:v.end] {
+		for _, c := range p.instances {
+			l := by(c.tally)
+			if wasFine[c.key] && v.scale.Suffers(l) {
+				onsets[c.key] = p.from
+			}
+			wasFine[c.key] = v.scale.IsFine(l) || wasFine[c.key] && l.Count == 0
+		}
+	}
+	return onsets
+}
+
+// describeOld keeps what the rule has compared if the book knows no old instances.
+func (v *view) describeOld(c *guard.Case) {
+	old, fresh, by := v.old, v.claimed, v.measure
+	switch f := &v.fleet; {
+	case f.isSplit():
+		old, fresh, by = ofInstances(f.isOld), ofInstances(f.isNew), v.byInstance()
+	case f.startsTell && f.hasStartTimes && !c.Release.Rollout.HasEndedBy(c.At):
+		c.Old = guard.Old{Level: c.Now, IsAlone: true}
+		return
+	}
+	if by == nil || v.periods.sum(old).requests() == 0 {
+		return
+	}
+	beside := v.trouble
+	if !c.CameWithVersion() { // old instances may have ended just before the onset, within its period
+		beside = beside[1:]
+	}
+	beside = v.lastMinutes(beside.served(old), old)
+	c.Old.Level, c.Old.New = by(beside.sum(old)), by(beside.sum(fresh))
+}

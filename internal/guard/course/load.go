@@ -1,0 +1,54 @@
+package course
+
+import (
+	"slices"
+	"time"
+
+	"github.com/bakewatch/bakewatch/internal/guard"
+)
+
+// aroundOnsetMinutes on each side are compared.
+const aroundOnsetMinutes = 4
+
+func (v *view) describeLoad() guard.Load {
+	earlier := slices.Concat(v.past.before, v.periods[:v.begin])
+	l := guard.Load{
+		Before:  flowOf(earlier.last(aroundOnsetMinutes * v.minute)),
+		AtOnset: flowOf(v.trouble.first(aroundOnsetMinutes * v.minute)),
+		Now:     flowOf(v.now),
+		Usual:   v.past.peakRate,
+	}
+	l.RoseAt = findRise(append(earlier, v.trouble...), (l.Usual+l.Now.Rate())/2)
+	l.IsOffKnownRoutes = v.isOffKnownRoutes()
+	return l
+}
+
+func flowOf(ps periods) guard.Flow {
+	sum := ps.sum(ofWhole)
+	return guard.Flow{Requests: sum.requests(), Failed: float64(sum.failed), Span: ps.span()}
+}
+
+// findRise returns since when there are more requests than this a second, on balance.
+func findRise(ps periods, rate float64) (at time.Time) {
+	var surplus, most float64
+	for _, p := range slices.Backward(ps) {
+		surplus += p.whole.requests() - rate*p.to.Sub(p.from).Seconds()
+		if surplus > most {
+			at, most = p.from, surplus
+		}
+	}
+	return at
+}
+
+func (v *view) isOffKnownRoutes() bool {
+	isKnown := map[route]bool{}
+	for _, c := range v.past.usual.routes {
+		if c.key.name != "" && c.answers > c.failed {
+			isKnown[c.key] = true
+		}
+	}
+	elsewhere := v.now.sum(func(p *period) tally {
+		return sumCells(p.routes, func(r route) bool { return !r.isOld && !isKnown[r] })
+	})
+	return len(isKnown) > 0 && 2*elsewhere.failed > v.now.sum(ofVersion).failed
+}

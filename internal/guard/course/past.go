@@ -1,0 +1,141 @@
+package course
+
+import (
+	"slices"
+	"time"
+
+	"github.com/bakewatch/bakewatch/internal/guard"
+	"github.com/bakewatch/bakewatch/internal/picture"
+	"github.com/bakewatch/bakewatch/rules"
+)
+
+const (
+	// beforeLength reaches beyond the minutes in which the version may have been live unannounced.
+	beforeLength = rules.MaxDeployAnnouncementDelay + 3*time.Minute
+	// usualRows of five minutes say what is usual for a route.
+	usualRows = 6
+	// hoursAhead of yesterday cover a bake and its extensions.
+	hoursAhead = 2 * time.Hour
+	// gapShare of a row's requests fail only if no one was served for a part of it.
+	gapShare = 0.1
+	// minGaps make a habit, if the journal doesn't know them as starts.
+	minGaps = 2
+)
+
+// past is what a Book keeps of the time before the deployment.
+type past struct {
+	usual period
+	// before has the last minutes. Their version is whatever isn't known to be the deployed one.
+	before     periods
+	labelsTell bool
+	peakRate   float64
+	usualGap   time.Duration
+}
+
+// Learn takes what came before the first step.
+func (b *Book) Learn(from *picture.Past) {
+	b.fleet.learn(from)
+	b.past.labelsTell = from.Fleet.LabelsTellVersion
+	b.edges = from.Layout().Edges()
+	if b.edges == nil && from.Before != nil {
+		b.edges = from.Before.Whole.Durations.Buckets.Edges()
+	}
+	b.learnUsual(from)
+	b.learnLastMinutes(from)
+	b.past.peakRate = findPeakRate(from)
+	b.past.usualGap = findUsualGap(from.Minutes)
+}
+
+func (b *Book) learnUsual(from *picture.Past) {
+	usual := &b.past.usual
+	for _, step := range from.HealthySteps() {
+		usual.version.add(b.tallyTraffic(&step.Whole))
+	}
+	rows := slices.DeleteFunc(slices.Clone(from.Splits), func(s *picture.Step) bool { return !s.Mark.IsHealthy() })
+	for _, row := range rows[max(0, len(rows)-usualRows):] {
+		b.addRoutes(usual, &row.Whole, false)
+	}
+}
+
+func (b *Book) learnLastMinutes(from *picture.Past) {
+	earlier := func(step *picture.Step) *picture.Traffic {
+		if b.past.labelsTell {
+			return &step.Others
+		}
+		return &step.Whole
+	}
+	var minutes periods
+	for i := 1; i < len(from.Recent); i++ {
+		step := from.Recent[i]
+		if from.Recent[len(from.Recent)-1].At.Sub(step.At) >= beforeLength {
+			continue
+		}
+		p := &period{from: from.Recent[i-1].At, to: step.At, whole: b.tallyTraffic(&step.Whole), version: b.tallyTraffic(earlier(step))}
+		if len(minutes) == 0 || p.from.Equal(p.from.Truncate(time.Minute)) || minutes.last(0).span() >= time.Minute {
+			minutes = append(minutes, p)
+		} else {
+			minutes[len(minutes)-1].join(p)
+		}
+	}
+	for _, step := range from.LastMinutes {
+		if i := slices.IndexFunc(minutes, func(p *period) bool { return !p.to.Before(step.At) }); i >= 0 {
+			b.addRoutes(minutes[i], earlier(step), false)
+		}
+	}
+	b.past.before = minutes
+}
+
+// findPeakRate takes the last half hour, and yesterday from this time on. Each by its median, so that a spike isn't usual.
+func findPeakRate(from *picture.Past) float64 {
+	const halfHour = 30 * time.Minute
+	rows := from.Week
+	if rows.Duration == 0 {
+		return 0
+	}
+	day, size := rows.Last(picture.Day), max(1, int(halfHour/rows.Duration))
+	peak := medianRequests(rows.Last(halfHour))
+	if len(rows.List) >= int(picture.Day/rows.Duration) {
+		for some := range slices.Chunk(day[:hoursAhead/rows.Duration], size) {
+			peak = max(peak, medianRequests(some))
+		}
+	}
+	return peak / rows.Duration.Seconds()
+}
+
+func medianRequests(rows []picture.Row) float64 {
+	if len(rows) == 0 {
+		return 0
+	}
+	counts := make([]float64, len(rows))
+	for i := range rows {
+		counts[i] = rows[i].Requests()
+	}
+	slices.Sort(counts)
+	return counts[len(counts)/2]
+}
+
+// findUsualGap returns for how long all requests usually fail at a start. One that only the metrics know may have been an outage.
+func findUsualGap(rows picture.Rows) (usual time.Duration) {
+	var gaps []time.Duration
+	var gap time.Duration
+	mark := picture.Usual
+	for _, row := range rows.List {
+		if share := (guard.Level{Sum: row.Answers.Failed, Count: row.Answers.All}).Mean(); share >= gapShare {
+			gap += time.Duration(share * float64(rows.Duration))
+			mark = max(mark, row.Mark)
+			continue
+		}
+		if gap > 0 && gap <= picture.MaxDowntime && mark.IsHealthy() {
+			gaps = append(gaps, gap)
+			if mark == picture.Starting {
+				usual = gap
+			}
+		}
+		gap, mark = 0, picture.Usual
+	}
+	if len(gaps) < minGaps {
+		return usual
+	}
+	slices.Sort(gaps)
+	return max(usual, gaps[len(gaps)-minGaps])
+}

@@ -1,0 +1,192 @@
+package course
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/bakewatch/bakewatch/internal/guard"
+	"github.com/bakewatch/bakewatch/internal/picture"
+	"github.com/bakewatch/bakewatch/rules"
+)
+
+const (
+	// nowMinutes of an episode say how bad it is, or more if they have fewer than nowEvents.
+	nowMinutes, nowEvents = 2, 40
+	// fadeMinutes before the last one show whether trouble fades.
+	fadeMinutes = 3
+	// likeShare of its present part of the work must a version have had for a time to count as clean.
+	likeShare = 0.6
+	// nearlyAll requests fail if no one is served.
+	nearlyAll = 0.8
+)
+
+// view is a Book as one claim sees it.
+type view struct {
+	*Book
+	kind    guard.Measure
+	measure measure
+	usual   float64
+	// claimed are the requests that the claim is about, and old the same of the old version.
+	claimed, old place
+	isPart       bool
+
+	episode
+	// now are the last periods of the episode.
+	trouble, now periods
+}
+
+// Testify takes the measure of a claim about errors or durations everywhere. It keeps the claim's Usual, if that is known.
+// A route is named as in the picture; empty: the claim is about all requests.
+func (b *Book) Testify(c *guard.Case, routeName string) {
+	v := b.newView(c, routeName)
+	if v == nil {
+		return
+	}
+	ls := b.periods.levels(v.measure, v.claimed)
+	var isFound bool
+	v.episode, isFound = v.findEpisode(b.periods, ls)
+	if !isFound { // it is slight, so it took all the time to prove
+		v.episode = episode{0, len(ls), guard.Scale{Measure: v.kind, Usual: v.usual, Trouble: ls.sum().Mean()}}
+	}
+	v.trouble = b.periods[v.begin:v.end]
+	v.now = v.lastMinutes(v.trouble, v.claimed)
+
+	c.Usual, c.Now = v.usual, v.measure(v.now.sum(v.claimed))
+	c.Since = slices.MaxFunc([]time.Time{v.trouble[0].from, c.Release.DeployedAt}, time.Time.Compare)
+	c.Delay = v.findDelay(c.Edge)
+	c.Course = v.describeCourse(ls, c.Release.Rollout)
+	c.Start = v.describeStart(c)
+	c.Before.Level = v.findBefore(c.Scale())
+	c.Instances = v.listInstances()
+	v.describeOld(c)
+	c.Load = v.describeLoad()
+}
+
+// newView returns nil if the book lacks the claim's measure.
+func (b *Book) newView(c *guard.Case, routeName string) *view {
+	v := &view{Book: b, kind: c.Measure, claimed: ofVersion, old: ofOld, isPart: routeName != ""}
+	edge := slices.IndexFunc(b.edges, func(edge float64) bool { return edge > c.Edge || picture.IsSameEdge(edge, c.Edge) })
+	switch {
+	case c.Measure == guard.Failures:
+		v.measure = failures
+	case c.Measure == guard.MeanDuration:
+		v.measure = meanDuration
+	case c.Measure == guard.SlowRequests && edge >= 0:
+		v.measure = aboveEdge(edge)
+	default:
+		return nil
+	}
+	if v.isPart {
+		v.claimed, v.old = ofRoute(route{routeName, false}), ofRoute(route{routeName, true})
+	}
+	v.usual = cmp.Or(c.Usual, v.measure(v.claimed(&b.past.usual)).Mean())
+	if v.measure(b.periods.sum(v.claimed)).Sum <= 0 {
+		return nil
+	}
+	return v
+}
+
+// lastMinutes returns enough of the last periods to tell how bad the trouble is in a place.
+func (v *view) lastMinutes(ps periods, of place) periods {
+	for span := nowMinutes * v.minute; ; span *= 2 {
+		last := ps.last(span)
+		events := v.measure(last.sum(of)).Count
+		if v.kind != guard.MeanDuration {
+			events *= v.scale.Trouble
+		}
+		if events >= nowEvents || len(last) == len(ps) {
+			return last
+		}
+	}
+}
+
+func (v *view) describeCourse(ls levels, rollout rules.Rollout) (c guard.Course) {
+	if after := v.periods[v.end:]; v.scale.IsFine(ls[v.end:].sum()) && after.span() >= v.minute/4 {
+		c.EndedAt = v.trouble.end()
+	}
+	first := v.episode
+	for first.begin > 0 {
+		earlier, isFound := v.findEpisode(v.periods[:first.begin], ls[:first.begin])
+		if !isFound || earlier.scale.Trouble < v.scale.At(troubledPart) {
+			break
+		}
+		c.Clean = max(c.Clean, v.timeClean(v.periods[earlier.end:first.begin], rollout))
+		c.Returns++
+		first = earlier
+	}
+	c.FirstAt = v.periods[first.begin].from
+	c.Clean = max(c.Clean, v.timeClean(v.periods[:first.begin], rollout))
+	v.addFading(&c)
+	return c
+}
+
+// timeClean returns for how long the version did well in these periods, with about the part of the work that it had at the onset.
+func (v *view) timeClean(ps periods, rollout rules.Rollout) time.Duration {
+	worker := v.ofNew()
+	share := func(ps periods) float64 {
+		return guard.Level{Sum: ps.sum(worker).requests(), Count: ps.sum(ofWhole).requests()}.Mean()
+	}
+	least := likeShare * share(v.trouble.first(v.minute))
+	isKnownToServe := v.past.labelsTell || v.fleet.isSplit()
+	from := slices.IndexFunc(ps, func(p *period) bool {
+		return worker(p).requests() > 0 && share(periods{p}) >= least && (isKnownToServe || rollout.HasEndedBy(p.to))
+	})
+	if from < 0 || !v.scale.IsFine(v.measure(ps[from:].sum(v.claimed))) {
+		return 0
+	}
+	return ps[from:].span()
+}
+
+// ofNew returns the requests of the instances that have the version.
+func (v *view) ofNew() place {
+	if v.fleet.isSplit() {
+		return ofInstances(v.fleet.isNew)
+	}
+	return ofVersion
+}
+
+// addFading prefers the mean, because all requests stay above an edge until a slow start is nearly over.
+func (v *view) addFading(c *guard.Course) {
+	since := v.periods[v.begin:]
+	latest := since.last(v.minute)
+	earlier := since[:len(since)-len(latest)].last(fadeMinutes * v.minute)
+	by, of := v.measure, v.claimed
+	if !v.isPart {
+		of = v.ofNew()
+	}
+	c.FadingBy, c.FadesTo = v.kind, v.usual
+	if usual := meanDuration(v.claimed(&v.past.usual)); v.kind == guard.SlowRequests && usual.Count > 0 {
+		by = meanDuration
+		c.FadingBy, c.FadesTo = guard.MeanDuration, usual.Mean()
+	}
+	c.Latest, c.Earlier = by(latest.sum(of)), by(earlier.sum(of))
+}
+
+// describeStart takes it for a start if a proxy has reached no backend since the deployment.
+func (v *view) describeStart(c *guard.Case) guard.Start {
+	all := v.trouble.sum(ofWhole)
+	isEarly := c.Course.Clean < nowMinutes*v.minute && c.Course.Returns == 0
+	if v.kind != guard.Failures || !isEarly || all.unavailable < nearlyAll*all.failed || v.scale.Trouble < nearlyAll {
+		return guard.Start{}
+	}
+	return guard.Start{IsPending: true, Served: guard.NoneServed, UsualGap: v.past.usualGap}
+}
+
+// findBefore returns the last minutes that were surely without the version, as few as tell whether they had the trouble.
+func (v *view) findBefore(scale guard.Scale) (l guard.Level) {
+	end := v.fleet.rolloutFrom
+	if v.fleet.isSplit() {
+		end = v.fleet.firstStartAt
+	}
+	for _, p := range slices.Backward(v.past.before) {
+		if !v.past.labelsTell && p.to.After(end) {
+			continue
+		}
+		l = l.Plus(v.measure(v.claimed(p)))
+		if scale.Suffers(l) || scale.IsFine(l) {
+			break
+		}
+	}
+	return l
+}

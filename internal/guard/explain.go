@@ -1,0 +1,132 @@
+package guard
+
+import (
+	"cmp"
+	"fmt"
+	"math"
+	"strings"
+	"time"
+
+	"github.com/bakewatch/bakewatch/rules"
+	"github.com/bakewatch/bakewatch/rules/quantity"
+)
+
+func (r Result) explain(e *rules.Evaluation) *rules.Reasoning {
+	why := &rules.Reasoning{Worse: r.of.describeClaim(e.Reason)}
+	var ofUsers, ofVersion []string
+	for _, l := range r.Limits {
+		why.Guards = append(why.Guards, l.guard)
+		if l.asks == ofHarm {
+			ofUsers = append(ofUsers, l.Reason)
+		} else {
+			ofVersion = append(ofVersion, l.Reason)
+		}
+	}
+	why.Harm = cmp.Or(strings.Join(ofUsers, " "), r.of.describeHarm())
+
+	blame := e.Attribution
+	if ofVersion != nil {
+		blame.Reasons = ofVersion
+	}
+	if ofVersion != nil && blame.Cause == rules.CauseThisDeployment {
+		blame.Cause = rules.CauseUnknown
+	}
+	why.Blame = blame.String()
+	return why
+}
+
+// describeClaim takes the first sentence of a rule's reason, unless the claim is about requests. A rule's window dilutes those.
+func (c *Case) describeClaim(reason string) string {
+	if c.Now.Count <= 0 || c.Measure != Failures && !c.Measure.IsOfDurations() {
+		symptom, _, _ := strings.Cut(reason, ". ")
+		return strings.TrimSuffix(symptom, ".") + "."
+	}
+	text := fmt.Sprintf("%s, usually %s.", c.describe(c.Now), formatMean(c.Measure, c.Usual))
+	if c.Part != "" {
+		return c.Part + ": " + text
+	}
+	return capitalize(text)
+}
+
+func (c *Case) describeHarm() string {
+	switch {
+	case c.Start.Served == NoneServed:
+		return "All users: no instance serves."
+	case c.Start.Served == AllServed:
+		return "No one yet: the old instances serve all users."
+	case c.Measure == Failures && c.Load.Now.Failed > 0:
+		return fmt.Sprintf("Users: %s of the service's %s requests failed in %s.", formatCount(c.Load.Now.Failed), formatCount(c.Load.Now.Requests), formatDuration(c.Load.Now.Span))
+	case c.Delay != nil:
+		return fmt.Sprintf("Users: their slow requests take about %s longer.", formatMean(MeanDuration, c.Delay.Seconds()))
+	case c.IsWritten:
+		return "The plan says that this is harm."
+	case c.Measure == Crashes, c.Measure == InstancesDown:
+		return "Users, as soon as the other instances can't take the work."
+	}
+	return "It is unknown whether users suffer."
+}
+
+// listSignsOfBlame claims only what was measured.
+func (c *Case) listSignsOfBlame() (signs []string) {
+	if c.AreOldFine() {
+		signs = append(signs, fmt.Sprintf("%s is fine in the same minutes: %s.", cmp.Or(c.Old.Name, "The old version"), c.describe(c.Old.Level)))
+	}
+	switch after := c.Since.Sub(c.Release.DeployedAt); {
+	case c.Since.IsZero():
+	case after < c.Release.Minute:
+		signs = append(signs, "It began with the deployment.")
+	case c.Course.Clean == 0:
+		signs = append(signs, fmt.Sprintf("It began at most %s after the deployment.", formatDuration(after)))
+	default:
+		signs = append(signs, fmt.Sprintf("It began %s after the deployment.", formatDuration(after)))
+	}
+	if age, is := c.findSameAge(); is {
+		signs = append(signs, fmt.Sprintf("It meets each instance %s after its start.", formatDuration(age)))
+	}
+	if c.Course.Returns >= returnsOfPattern {
+		signs = append(signs, fmt.Sprintf("It has come back %d times.", c.Course.Returns))
+	}
+	return signs
+}
+
+// describe returns a clause, such as "30% of requests fail (90 of 300)".
+func (c *Claim) describe(l Level) string {
+	mean, counts := formatMean(c.Measure, l.Mean()), formatCount(l.Sum)+" of "+formatCount(l.Count)
+	switch c.Measure {
+	case Failures:
+		return fmt.Sprintf("%s of requests fail (%s)", mean, counts)
+	case SlowRequests:
+		return fmt.Sprintf("%s of requests take over %s (%s)", mean, formatMean(MeanDuration, c.Edge), counts)
+	case MeanDuration:
+		return "requests take " + mean + " on average"
+	case MissingRequests:
+		return mean + " of the expected requests are missing"
+	case InstancesDown:
+		return counts + " instances don't serve"
+	case Crashes:
+		return counts + " instances keep crashing"
+	case Alerts:
+		return counts + " alerts fire"
+	default:
+		return fmt.Sprintf("%s are bad (%s)", mean, counts)
+	}
+}
+
+func formatMean(m Measure, mean float64) string {
+	if m == MeanDuration {
+		return quantity.Format(mean, quantity.UnitSeconds)
+	}
+	return quantity.Format(mean, quantity.UnitRatio)
+}
+
+func formatCount(n float64) string { return quantity.FormatNumber(math.Round(n)) }
+
+// formatDuration rounds to minutes, from two on.
+func formatDuration(d time.Duration) string {
+	if d >= 2*time.Minute {
+		return rules.Duration(d.Round(time.Minute)).String()
+	}
+	return rules.Duration(max(time.Second, d.Round(time.Second))).String()
+}
+
+func capitalize(text string) string { return strings.ToUpper(text[:1]) + text[1:] }

@@ -1,0 +1,112 @@
+package guard
+
+import (
+	"cmp"
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/bakewatch/bakewatch/rules"
+)
+
+// guards is the one list. Its order doesn't matter.
+var guards = []guard{
+	{"unfelt", ofHarm, unfelt},
+	{"extra requests", ofHarm, extraRequests},
+
+	{"before", ofPlace, beganBefore},
+	{"old instances", ofPlace, oldInstances},
+	{"few instances", ofPlace, fewSuffer},
+	{"hosts", ofPlace, hostsGone},
+	{"load", ofPlace, loadRose},
+
+	{"start", ofTime, stillStarting},
+	{"fading", ofTime, fading},
+	{"late", ofTime, beganLate},
+	{"ended", ofTime, ended},
+}
+
+type guard struct {
+	name  string
+	asks  question
+	limit func(*Case) *Limit // nil: it has nothing to say
+}
+
+type question uint8
+
+const (
+	ofHarm  question = iota // do users suffer?
+	ofPlace                 // does something else suffer too, or only a part of the version?
+	ofTime                  // does its course point away from the version?
+)
+
+// Reach is the most that may follow from a claim.
+type Reach uint8
+
+// The reaches, in ascending order.
+const (
+	Remark Reach = iota // the version may pass, and its pass says what was seen
+	Watch               // it can't pass, and no one is needed yet
+	Notify
+	Ask
+)
+
+// Limit is what one guard allows.
+type Limit struct {
+	Reach Reach
+	// Reason is one or more sentences, with the guard's own numbers.
+	Reason string
+	// Until is when a wait ends; zero: the limit holds for as long as its reason does.
+	Until time.Time
+	// Cause is what a guard of place suspects instead. Its reasons are ignored.
+	Cause rules.BreachAttribution
+
+	guard string
+	asks  question
+}
+
+// Result is what the guards make of a Case.
+type Result struct {
+	Limits []Limit // the least first
+	of     *Case
+}
+
+// Weigh lets every guard look at the case.
+func Weigh(c *Case) Result { return weighBy(guards, c) }
+
+func weighBy(list []guard, c *Case) Result {
+	r := Result{of: c}
+	for _, g := range list {
+		if c.IsWritten && g.asks != ofPlace {
+			continue
+		}
+		if l := g.limit(c); l != nil && l.holdsAt(c.At) {
+			l.guard, l.asks = g.name, g.asks
+			r.Limits = append(r.Limits, *l)
+		}
+	}
+	slices.SortFunc(r.Limits, func(a, b Limit) int {
+		return cmp.Or(cmp.Compare(a.Reach, b.Reach), cmp.Compare(b.timeLeft(c.At), a.timeLeft(c.At)), cmp.Compare(a.asks, b.asks), strings.Compare(a.guard, b.guard))
+	})
+	return r
+}
+
+func (l *Limit) holdsAt(at time.Time) bool { return l.timeLeft(at) > 0 }
+
+func (l *Limit) timeLeft(at time.Time) time.Duration {
+	if l.Until.IsZero() {
+		return math.MaxInt64
+	}
+	return l.Until.Sub(at)
+}
+
+func limit(reach Reach, format string, args ...any) *Limit {
+	return &Limit{Reach: reach, Reason: fmt.Sprintf(format, args...)}
+}
+
+func (l *Limit) until(end time.Time) *Limit {
+	l.Until = end.Truncate(time.Second)
+	return l
+}

@@ -1,0 +1,40 @@
+package guard
+
+import (
+	"math"
+
+	"github.com/bakewatch/bakewatch/rules/quantity"
+)
+
+// unfelt finds a slowdown that no one can notice.
+func unfelt(c *Case) *Limit {
+	if !c.Measure.IsOfDurations() || c.Delay == nil || *c.Delay >= feltDelay {
+		return nil
+	}
+	return limit(Remark, "No user feels that: requests take about %s longer.", formatMean(MeanDuration, c.Delay.Seconds()))
+}
+
+// extraRequests finds failures that come on top of as many good answers as ever, such as a scanner's. It compares the minutes
+// around their onset, because the users' own requests drift afterwards.
+func extraRequests(c *Case) *Limit {
+	before, first := c.Load.Before, c.Load.AtOnset
+	mayBeRetries := c.CameWithVersion() && !c.Load.IsOffKnownRoutes
+	if c.Measure != Failures || mayBeRetries || c.AreOldFine() || !roseClearly(before, first) {
+		return nil
+	}
+	added := first.Rate() - before.Rate()
+	failing := max(first.failureRate(), c.Load.Now.failureRate()) - before.failureRate()
+	if added < extraShare*failing {
+		return nil
+	}
+	return limit(Ask, "The failures come on top of the good answers, so they may be someone's extra requests: %s good answers a second, and %s before.",
+		quantity.FormatNumber(first.Rate()-first.failureRate()), quantity.FormatNumber(before.Rate()-before.failureRate()))
+}
+
+func roseClearly(before, after Flow) bool {
+	if before.Requests <= 0 || after.Requests <= 0 {
+		return false
+	}
+	deviation := math.Sqrt(1/before.Requests + 1/after.Requests)
+	return after.Rate() >= before.Rate()*max(clearRise, 1+clearDeviations*deviation)
+}

@@ -1,0 +1,131 @@
+package guard
+
+import (
+	"cmp"
+	"math"
+	"slices"
+
+	"github.com/bakewatch/bakewatch/rules/quantity"
+)
+
+// CameWithVersion reports whether the version hadn't shown that it does well before the trouble began.
+func (c *Case) CameWithVersion() bool { return c.Course.Clean < c.Release.Minute/2 }
+
+// AreOldFine reports whether only the version suffers, beside a control in the same minutes. Then nothing that both share is the cause.
+func (c *Case) AreOldFine() bool {
+	scale := c.scaleOf(c.Old.New)
+	return scale.Suffers(c.Old.New) && scale.IsFine(c.Old.Level)
+}
+
+// beganBefore finds trouble that the version has only inherited.
+func beganBefore(c *Case) *Limit {
+	wasAsBad := c.Scale().Suffers(c.Before.Level) && !c.Release.FollowsBadVersion && c.Course.Clean < likeOnsetMinutes*c.Release.Minute
+	switch {
+	case c.AreOldFine():
+		return nil
+	case wasAsBad:
+		return limit(Notify, "It began before the deployment. Then: %s.", c.describe(c.Before.Level))
+	case c.Before.WasAsBad:
+		return limit(Notify, "It began before the deployment.")
+	case c.Before.IsUnreadable:
+		return limit(Ask, "It is unknown whether it began before the deployment.")
+	}
+	return nil
+}
+
+// oldInstances finds trouble that a rollback would keep, or make worse.
+func oldInstances(c *Case) *Limit {
+	old, name := c.Old, cmp.Or(c.Old.Name, "The old version")
+	ofOld := c.scaleOf(old.Level)
+	switch {
+	case !c.Scale().Suffers(old.Level):
+		return nil
+	case old.IsAlone, ofOld.IsFine(old.New) && !c.Scale().Suffers(cmp.Or(sumLevels(c.Instances), c.Now)):
+		return limit(Notify, "Only the old instances suffer: %s. A rollback would bring them back.", c.describe(old.Level))
+	case c.AreOldFine(), c.Release.FollowsBadVersion:
+		return nil
+	case c.Course.Clean >= likeOnsetMinutes*c.Release.Minute:
+		return limit(Notify, "%s is affected as well: %s.", name, c.describe(old.Level))
+	}
+	return limit(Ask, "%s is affected as well: %s. The new version may break something that both use.", name, c.describe(old.Level))
+}
+
+// splitInstances returns the worst ones, as many as differ most from the rest. It leaves out those without events.
+func (c *Case) splitInstances() (worst, rest []Instance) {
+	all := slices.DeleteFunc(slices.Clone(c.Instances), func(i Instance) bool { return i.Level.Count <= 0 })
+	slices.SortStableFunc(all, func(a, b Instance) int { return cmp.Compare(b.Level.Mean(), a.Level.Mean()) })
+	var sum Level
+	count, most := 0, 0.0
+	for n, i := range all {
+		sum = sum.Plus(i.Level)
+		if strength := (sum.Mean() - c.Usual) * math.Sqrt(sum.Count); strength > most {
+			count, most = n+1, strength
+		}
+	}
+	return all[:count], all[count:]
+}
+
+// fewSuffer finds trouble in one instance, on one host or in a small part of the fleet, while the others are fine.
+func fewSuffer(c *Case) *Limit {
+	worst, rest := c.splitInstances()
+	ofWorst, ofRest := sumLevels(worst), sumLevels(rest)
+	if !c.scaleOf(ofWorst).IsFine(ofRest) || !c.Scale().IsFine(ofRest) || !c.standOut(worst) {
+		return nil
+	}
+	isOnHost := func(i Instance) bool { return i.Host == worst[0].Host }
+	isOneHost := all(worst, isOnHost) && !slices.ContainsFunc(rest, isOnHost)
+	count := len(worst) + len(rest)
+	switch {
+	case len(worst) == 1:
+		return limit(Ask, "Only 1 of %d instances of %s is affected: %.80q. The others: %s.", count, c.Release.Version, worst[0].Name, c.describe(ofRest))
+	case isOneHost:
+		return limit(Ask, "Only the instances on host %.80q are affected. The others: %s.", worst[0].Host, c.describe(ofRest))
+	case float64(len(worst)) <= fewInstances*float64(count):
+		return limit(Ask, "Only %d of %d instances of %s are affected, so their hosts may be the cause. The others: %s.", len(worst), count, c.Release.Version, c.describe(ofRest))
+	}
+	return nil
+}
+
+// standOut is false for a few bad events among many instances, which have to fall on some of them.
+func (c *Case) standOut(worst []Instance) bool {
+	sum, count := sumLevels(worst), float64(len(worst))
+	return Scale{c.Measure, c.Usual, sum.Mean()}.Suffers(Level{sum.Sum / count, sum.Count / count})
+}
+
+// hostsGone finds instances that went down with their machines.
+func hostsGone(c *Case) *Limit {
+	worst, _ := c.splitInstances()
+	lost := slices.DeleteFunc(slices.Clone(worst), func(i Instance) bool { return !i.IsHostGone })
+	if len(lost) == 0 || 2*len(lost) <= len(worst) {
+		return nil
+	}
+	return limit(Ask, "%d of the %d affected instances have lost their hosts, such as %.80q.", len(lost), len(worst), lost[0].Host)
+}
+
+// loadRose finds more demand than the old version ever had to bear.
+func loadRose(c *Case) *Limit {
+	l, minute := c.Load, c.Release.Minute
+	if l.Usual <= 0 || l.Now.Rate() < surge*l.Usual || l.RoseAt.IsZero() || c.AreOldFine() {
+		return nil
+	}
+	lead := c.Since.Sub(l.RoseAt)
+	isDemand := l.Now.Rate()-l.Now.failureRate() >= moreGoodAnswers*l.Usual
+	roseFirst := lead >= minute/2 || lead >= -minute/2 && isDemand
+	// If the old version bore it, and this one didn't from its start, the load is not what has changed.
+	wasBorne := c.CameWithVersion() && lead >= minute
+	if !roseFirst || wasBorne {
+		return nil
+	}
+	return limit(Ask, "The load rose first: %s requests a second, usually up to %s.", quantity.FormatNumber(l.Now.Rate()), quantity.FormatNumber(l.Usual))
+}
+
+func sumLevels(instances []Instance) (sum Level) {
+	for _, i := range instances {
+		sum = sum.Plus(i.Level)
+	}
+	return sum
+}
+
+func all[T any](list []T, is func(T) bool) bool {
+	return !slices.ContainsFunc(list, func(one T) bool { return !is(one) })
+}

@@ -1,0 +1,52 @@
+package guard
+
+import "time"
+
+// Sizes.
+const (
+	// alike is the part of a claim's rise that counts as about as much. Half would miss a like trouble by chance.
+	alike = 0.4
+	// byChance is how often a level may look troubled or fine although it isn't.
+	byChance = 0.01
+	// eventsPerBurst come together, as from retries.
+	eventsPerBurst = 2
+	// minBadEvents and minTimedRequests are more than one client's bad luck.
+	minBadEvents, minTimedRequests = 3, 10
+	// fewInstances is the share that a few broken hosts can have.
+	fewInstances = 0.25
+)
+
+// Harm.
+const (
+	// feltDelay is the least that a person or a caller notices.
+	feltDelay = 20 * time.Millisecond
+	// graveShare of the requests must not wait long for a start.
+	graveShare = 0.25
+	// clearRise of the requests is more than they drift in a few minutes, and clearDeviations more than chance gives.
+	clearRise, clearDeviations = 1.04, 3
+	// extraShare of the failures must be additional requests. The rest allows for noise in the users' own.
+	extraShare = 0.6
+	// surge is how many times the usual load is far beyond it. Services are sized for less than twice.
+	surge = 1.7
+	// moreGoodAnswers tells new demand from the retries of failed requests.
+	moreGoodAnswers = 1.2
+)
+
+// Time, in Release.Minute.
+const (
+	shortBakeMinutes = 5
+	// defaultWaitMinutes outlast most failovers, and are Kubernetes' own deadline for a rollout.
+	defaultWaitMinutes = 10
+	// graveWaitMinutes is the longest wait for a start that users pay for.
+	graveWaitMinutes = 5
+	// cleanMinutes without trouble make a version an unlikely cause: most faults show with the first requests.
+	cleanMinutes = 5
+	// likeOnsetMinutes allow for scrapes, timeouts and caches between a cause and its effect.
+	likeOnsetMinutes = 2
+	// returnsOfPattern make three episodes. Two can be a failover and its way back.
+	returnsOfPattern = 2
+	// gapMargin leaves room for a start that is somewhat slower than any before.
+	gapMargin = 1.25
+	// Fading trouble keeps at most this part of itself over about two minutes, and grave trouble less.
+	fadingPart, graveFadingPart = 0.85, 0.6
+)
