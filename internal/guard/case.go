@@ -17,6 +17,8 @@ type Case struct {
 	// Instances are those of the version, over the same time as Claim.Now.
 	Instances []Instance
 	Load      Load
+	// Neighbors are those that a rule has seen itself. The daemon adds more, and the ties that the plans tell.
+	Neighbors []Neighbor
 }
 
 // Witness is the judge or evidence of a rule that takes its own measure in the places of a Case.
@@ -43,6 +45,7 @@ type Claim struct {
 
 // Release is the deployment that a claim is about.
 type Release struct {
+	Service           string
 	Version, Previous string
 	DeployedAt        time.Time
 	Rollout           rules.Rollout
@@ -137,7 +140,7 @@ func (f Flow) failureRate() float64 { return Level{f.Failed, f.Span.Seconds()}.M
 
 // ReleaseOf returns what the plan and the event tell.
 func ReleaseOf(plan *rules.Plan, d rules.Deployment) Release {
-	r := Release{Version: d.Version, Previous: d.PreviousVersion, DeployedAt: d.OccurredAt, Rollout: rules.RolloutOf(d), Minute: time.Minute}
+	r := Release{Service: d.Service, Version: d.Version, Previous: d.PreviousVersion, DeployedAt: d.OccurredAt, Rollout: rules.RolloutOf(d), Minute: time.Minute}
 	if plan.BakeDuration > 0 {
 		r.Minute = min(time.Minute, time.Duration(plan.BakeDuration)/shortBakeMinutes)
 	}

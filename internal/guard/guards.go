@@ -20,6 +20,8 @@ var guards = []guard{
 	{"old instances", ofPlace, oldInstances},
 	{"few instances", ofPlace, fewSuffer},
 	{"hosts", ofPlace, hostsGone},
+	{"dependency", ofPlace, dependencySuffers},
+	{"other services", ofPlace, othersSuffer},
 	{"load", ofPlace, loadRose},
 
 	{"start", ofTime, stillStarting},
