@@ -26,6 +26,7 @@ type classKey struct {
 
 type class struct {
 	classKey
+	route string
 	parts []partName
 }
 
@@ -58,9 +59,10 @@ type intake struct {
 	sorter    *sorter
 	naming    *naming
 	divisions []picture.Division
-	probes    matchers
-	isProbe   bool // the server has selected them
-	subsets   []subset
+	// namesProbe is nil if the server tells probes apart.
+	namesProbe func(series map[string]string) bool
+	isProbe    bool // the server has selected them
+	subsets    []subset
 }
 
 // slot is where a series goes.
@@ -161,7 +163,7 @@ func (in *intake) findOwner(series map[string]string) *owner {
 }
 
 func (in *intake) findClass(series map[string]string) *class {
-	key := classKey{kind: keyOf(series, in.naming.labelsOf(picture.ByKind)), status: statusOf(series), isProbe: in.isProbe || !in.probes.match(series)}
+	key := classKey{kind: keyOf(series, in.naming.labelsOf(picture.ByKind)), status: statusOf(series), isProbe: in.isProbe || in.namesProbe != nil && in.namesProbe(series)}
 	for _, sub := range in.subsets {
 		if sub.matchers.match(series) {
 			key.also |= sub.quantity
@@ -170,7 +172,7 @@ func (in *intake) findClass(series map[string]string) *class {
 	if known := in.table.classes[key]; known != nil {
 		return known
 	}
-	c := &class{classKey: key}
+	c := &class{classKey: key, route: in.naming.nameOf(picture.ByRoute, series)}
 	for _, d := range in.divisions {
 		part := partName{d, in.naming.nameOf(d, series), map[string]string{}}
 		for _, name := range in.naming.labelsOf(d) {

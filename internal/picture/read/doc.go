@@ -11,6 +11,7 @@
 //	counters.go  from values to increases
 //	stream.go    from results to a picture.Step
 //	process.go   what a restart is
+//	unready.go   probes by their shape; probenames.go has those under a prefix
 //	past.go      which parts of the past are read, and in which order
 //	neighbors.go other services, near a breach
 //	focus.go     queries for people

@@ -161,7 +161,7 @@ func (s *stream) seriesFeeds(about subject, metrics []metric) (feeds []feed) {
 	}
 	for _, m := range own {
 		in, series := s.newIntake(t, m), s.all(m.selector).part(m.suffix)
-		in.probes, _ = series.probes.bind(nil) // they have no placeholders
+		in.namesProbe = s.newProbeTest(in.naming, series)
 		if m.quantity == requests {
 			in.subsets = subsets
 		}

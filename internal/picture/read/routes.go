@@ -42,6 +42,8 @@ type naming struct {
 	// seenProbes has their routes, by label.
 	seenProbes map[string][]string
 	partCount  int // of the largest division
+	// hasUserRoutes says that some route doesn't even end in a probe.
+	hasUserRoutes bool
 }
 
 func (n *naming) readable() []picture.Division {

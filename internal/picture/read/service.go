@@ -105,7 +105,7 @@ func (s *service) of(selector *promql.Selector, g groups) selection {
 		series = s.Scope.SeriesOfArm(selector, s.arm(g))
 	}
 	scoped, filter := series.Parts()
-	return selection{metric: scoped.MetricName(), matchers: scoped.Matchers(), probes: s.Scope.ProbeMatchers(selector), filter: filter, offset: s.shift}
+	return selection{metric: scoped.MetricName(), matchers: scoped.Matchers(), probes: s.probesOf(selector), filter: filter, offset: s.shift}
 }
 
 // narrowing returns the matchers that a group has beyond those of all versions.

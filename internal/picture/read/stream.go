@@ -54,6 +54,7 @@ type sheet struct {
 	sightings         map[string]*sighting
 	shares            map[string]*picture.Share
 	hasNative         map[string]bool // by owner
+	unready           map[string]bool // likewise
 	late              []lateRequests
 	checks            checks
 	answeredAtCallers groups
@@ -149,6 +150,7 @@ func (s *stream) count(at time.Time, queries []query, results []rules.QueryResul
 			if s.hasLifetimeCounts(t) {
 				t.dropIncreases()
 			}
+			s.findUnready(t)
 			s.noteCanary(t)
 		case s.isPast:
 			t.readAt = time.Time{} // a row has only its own requests
@@ -181,7 +183,7 @@ func (s *stream) hasLifetimeCounts(t *table) bool {
 
 func (s *stream) noteCanary(t *table) {
 	serves := func(tr *track) bool {
-		return tr.owner.place.isCanary() && !tr.class.isProbe && slices.ContainsFunc(tr.counters, func(c counter) bool { return c.increase > 0 || c.isNew })
+		return tr.owner.place.isCanary() && !s.isProbe(t, tr) && slices.ContainsFunc(tr.counters, func(c counter) bool { return c.increase > 0 || c.isNew })
 	}
 	if t.err == nil && s.canaryLabel(s.deployment) != "" && slices.ContainsFunc(t.order, serves) {
 		s.canaryServedAt = s.at

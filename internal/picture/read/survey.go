@@ -31,6 +31,8 @@ type layout struct {
 	checksFalls         bool
 	// seesEachSample says that no series is scraped more often than it is read.
 	seesEachSample bool
+	// prefixedProbes leave out such routes as /api/ready.
+	prefixedProbes matchers
 }
 
 // size is that of a subject.
@@ -218,8 +220,9 @@ func (v *survey) read(results []rules.QueryResult) {
 func (v *survey) learnNaming(about subject, selector *promql.Selector, errs map[topic]error) {
 	n := v.layout.namingOf(about)
 	key := func(d picture.Division) topic { return topic{subject: about, isSplit: true, division: d} }
-	probes, _ := v.all(selector).probes.bind(nil) // they have no placeholders
 	listed, err := v.listings[key(picture.ByRoute)], errs[key(picture.ByRoute)]
+	v.learnPrefixed(n, selector, listed)
+	probes, _ := v.all(selector).probes.bind(nil) // they have no placeholders
 	routes := n.learnRoutes(listed, probes)
 	if !v.Divides {
 		return

@@ -40,9 +40,10 @@ type owner struct {
 	place        place
 	hasNoVersion bool
 	// stamp is when its newest sample was taken, in Unix seconds.
-	stamp  float64
-	falls  int
-	readAt time.Time
+	stamp     float64
+	falls     int
+	readAt    time.Time
+	readiness readiness
 	ownerStep
 }
 

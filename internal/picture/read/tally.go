@@ -48,13 +48,13 @@ func (s *stream) tallyTrack(t *table, tr *track, in groups) {
 	if !t.isLive(o) && counts.Requests() == 0 {
 		counts.Answers.HasSeries, counts.Durations.HasSeries = false, false
 	}
-	if t.subject == aboutCallers && s.lacksVersion(o) && !tr.class.isProbe {
+	if t.subject == aboutCallers && s.lacksVersion(o) && !s.isProbe(t, tr) {
 		s.now.Unattributed += counts.Answers.FailedAtCallers
 		in &= whole
 	}
 	for g := range in.each {
 		switch traffic := g.in(s.now); {
-		case tr.class.isProbe:
+		case s.isProbe(t, tr):
 			traffic.Probes.Add(counts.Answers)
 			continue
 		case !t.isSplit:
@@ -67,7 +67,7 @@ func (s *stream) tallyTrack(t *table, tr *track, in groups) {
 	if t.isSplit || t.subject == aboutCallers {
 		return
 	}
-	if s.readsShares && t.detail != summed && !tr.class.isProbe {
+	if s.readsShares && t.detail != summed && !s.isProbe(t, tr) {
 		s.addShare(o, in, counts)
 	}
 	if t.isLive(o) && (t.subject == aboutAnswers || s.Requests == nil) {
@@ -114,7 +114,7 @@ func (s *stream) noteLife(t *table, tr *track, in groups, served float64) {
 	// A sum by instance also shrinks when series expire.
 	i.hasSeriesFallen = i.hasSeriesFallen || o.movement == wasReset || o.movement == shrank && t.detail == bySeries
 	i.Served += served
-	if !tr.class.isProbe {
+	if !s.isProbe(t, tr) {
 		i.CountsUsers = true
 		i.ofUsers += served
 	}
