@@ -6,6 +6,7 @@ import (
 
 	"github.com/bakewatch/bakewatch/internal/picture"
 	"github.com/bakewatch/bakewatch/rules"
+	"github.com/bakewatch/bakewatch/rules/internal/routes"
 	"github.com/bakewatch/bakewatch/rules/internal/shift"
 )
 
@@ -37,6 +38,7 @@ func (d *Distribution) pin(h *historyLoader, s *shift.Survey) {
 type shiftTest struct {
 	shift.Test
 	layouts       shift.Layouts
+	untimed       *routes.Untimed        // nil: the counter tells no more about routes than the histogram
 	control       rules.ControlGroupKind // the one in the same minutes; empty: there is none
 	firstServedAt time.Time
 	isCounted     bool
@@ -50,7 +52,7 @@ func (e *judge) learnDistribution(past *picture.Past) {
 	if e.Distribution == nil || past.ComparisonErr != nil {
 		return
 	}
-	t := &shiftTest{}
+	t := &shiftTest{untimed: routes.NewUntimed(past)}
 	if i := slices.IndexFunc(e.controls, func(c queriedControl) bool { return c.kind != rules.ControlLastWeek }); i >= 0 {
 		t.control = e.controls[i].kind
 	}
@@ -68,6 +70,9 @@ func (e *judge) learnDistribution(past *picture.Past) {
 
 func (e *judge) addToShift(now *picture.Step, tail rules.Evaluation) {
 	t := e.shift
+	if t != nil && t.untimed != nil {
+		t.untimed.Add(now)
+	}
 	if t == nil || !t.HasPast() {
 		return
 	}
@@ -102,7 +107,19 @@ func (e *judge) withShift(tail rules.Evaluation) rules.Evaluation {
 	if e.shift.Mean.EValue == 0 && result.SequentialTest != nil {
 		e.allowForLayouts(&result)
 	}
+	e.allowForUntimedRoutes(&result)
 	return result
+}
+
+// allowForUntimedRoutes leaves a plan's own limit alone, which is about all requests.
+func (e *judge) allowForUntimedRoutes(result *rules.Evaluation) {
+	breaksLimit := e.atPlanCutoff.Limit != nil && e.atPlanCutoff.windowCountsOfArm(versionArmIndex).BadShare() > *e.atPlanCutoff.Limit
+	if e.shift.untimed == nil || breaksLimit || e.Settings.IsRaised {
+		return
+	}
+	if doubt := e.shift.untimed.Doubt(e.windowDuration()); doubt != "" {
+		result.LimitPower(rules.PowerAsk, doubt)
+	}
 }
 
 func (e *judge) addToLayouts(now *picture.Step) {

@@ -9,8 +9,8 @@ import (
 const (
 	// shiftWeight is the share of the rule's false alarms that the middle gets, and the mean too. Their evidence grows fast.
 	shiftWeight = 0.025
-	// slowBlocksToRollBack are minutes after the warm-up.
-	slowBlocksToRollBack = 5
+	// slowBlocksToRollBack are minutes after the warm-up. A clear slowdown may have had maxColdBlocks of them in it.
+	slowBlocksToRollBack, maxColdBlocks = 5, 3
 )
 
 // combine returns the evaluation of the tail or that of the middle and the mean, with the weighted mean of all e-values.
@@ -92,13 +92,16 @@ func (e *judge) limitPowerOfShift(result *rules.Evaluation) {
 	if e.Settings.IsRaised {
 		blocks = bet.WarmBlocks
 	}
+	if bet.WarmBlocks > 0 {
+		blocks = max(blocks, min(e.shift.ClearBlocks, bet.WarmBlocks+maxColdBlocks))
+	}
 	switch {
 	case e.Settings.DistributionMode < rules.ModeEnforce:
 		result.LimitPower(e.Settings.DistributionMode.MaxPower(), "The daemon's new_rules holds back the middle and the mean of durations.")
 	case e.shift.IsMixUnknown():
 		result.LimitPower(rules.PowerAsk, "The routes are new or too many to tell apart, so slow ones may only be called more.")
-	case !bet.HasControl && !e.Settings.IsRaised:
-		result.LimitPower(rules.PowerAsk, "No older version is running to compare with, so the requests may have changed instead.")
+	case !bet.HasControl && !e.Settings.IsRaised && e.shift.ClearBlocks == 0:
+		result.LimitPower(rules.PowerAsk, "Other requests than usual could make this difference, and no older version is running to compare with.")
 	case blocks < slowBlocksToRollBack:
 		if result.MaxPower = rules.PowerAsk; blocks > 0 {
 			result.AutoRollbackExpectedAt = e.shift.ForecastBlocks(slowBlocksToRollBack - blocks).Truncate(time.Second)

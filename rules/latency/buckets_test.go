@@ -31,7 +31,7 @@ func TestTheMeanDecidesWhereBucketsCannotBeCompared(t *testing.T) {
 		old, same, slow := picturetest.Taking(0.07, c.old...), picturetest.Taking(0.07, c.changed...), picturetest.Taking(0.6, c.changed...)
 		cases := map[string]picturetest.Case{
 			"as fast":                 {Scene: picturetest.Scene{Before: old, Version: same}, Want: picturetest.Passes},
-			"slower":                  {Scene: picturetest.Scene{Before: old, Version: slow}, Want: picturetest.Asks},
+			"slower":                  {Scene: picturetest.Scene{Before: old, Version: slow}, Want: picturetest.RollsBack},
 			"slower than the control": {Scene: picturetest.Scene{Before: old, Version: slow, Control: old}, Want: picturetest.RollsBack},
 			"no sum":                  {Scene: picturetest.Scene{Before: old, Version: slow.With(withoutSum), Control: old}, Want: picturetest.Waits, Says: "no mean"},
 			"no count":                {Scene: picturetest.Scene{Before: old, Version: slow.With(withOnlyBuckets)}, Want: picturetest.Waits, Says: "no mean"},
@@ -55,7 +55,7 @@ func TestTheMeanDecidesIfNoEdgeIsLeftForTheTail(t *testing.T) {
 	picturetest.Run(t, &latency.Options{HistogramSelector: "d", Quantile: 0.99}, map[string]picturetest.Case{
 		"as fast":          {Scene: picturetest.Scene{Before: old, Version: picturetest.Taking(0.07, 0.01)}, Want: picturetest.Passes},
 		"slower":           {Scene: picturetest.Scene{Before: old, Version: picturetest.Taking(0.6, 0.01), Control: old}, Want: picturetest.RollsBack},
-		"a slower summary": {Scene: picturetest.Scene{Before: old, Version: picturetest.Taking(0.6)}, Want: picturetest.Asks},
+		"a slower summary": {Scene: picturetest.Scene{Before: old, Version: picturetest.Taking(0.6)}, Want: picturetest.RollsBack},
 		"no sum":           {Scene: picturetest.Scene{Before: old, Version: picturetest.Taking(0.6, 0.01).With(withoutSum)}, Want: picturetest.Waits},
 	})
 }
@@ -93,9 +93,9 @@ func TestDurationsOfABadVersionAreNeverUsual(t *testing.T) {
 	picturetest.Run(t, &latency.Options{HistogramSelector: "d", Quantile: 0.99}, map[string]picturetest.Case{
 		"a good version":            {Scene: again(picture.Periods{}, usualEdges...), Want: picturetest.Passes},
 		"the tail":                  {Scene: again(bad, usualEdges...), Want: picturetest.RollsBack},
-		"the mean":                  {Scene: again(bad), Want: picturetest.Asks, Says: "usually 70ms"},
+		"the mean":                  {Scene: again(bad), Want: picturetest.RollsBack, Says: "usually 70ms"},
 		"the tail, left live":       {Scene: again(left, usualEdges...), Want: picturetest.Tells},
-		"the mean, left live":       {Scene: again(left), Want: picturetest.Asks, Says: "usually 70ms"},
+		"the mean, left live":       {Scene: again(left), Want: picturetest.RollsBack, Says: "usually 70ms"},
 		"as at this time yesterday": {Scene: atPeak, Want: picturetest.Passes},
 	})
 }
@@ -107,7 +107,7 @@ func TestSlowerMeanIsNoBreachIfAReferenceServiceIsSlowToo(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for seconds, want := range map[float64]picturetest.Outcome{0.07: picturetest.Asks, 0.4: picturetest.Passes} {
+	for seconds, want := range map[float64]picturetest.Outcome{0.07: picturetest.RollsBack, 0.4: picturetest.Passes} {
 		search := picturetest.Scene{Before: picturetest.Taking(0.07, usualEdges...), Version: picturetest.Taking(seconds, usualEdges...)}
 		scene := picturetest.Scene{Before: picturetest.Taking(0.07, 1), Version: picturetest.Taking(0.4, 1), Others: map[string]picturetest.Scene{"search": search}}
 		if got, last := scene.Bake(rule); got != want {

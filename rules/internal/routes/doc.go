@@ -10,6 +10,7 @@
 //	split.go     feeds the parts
 //	part.go      the test of one part
 //	mix.go       the sum at the usual mix
+//	untimed.go   the same doubt for a histogram without routes
 //	finding.go   what follows from them
 //	describe.go  sentences and the table
 //	verify.go    whether a rollback has repaired the parts

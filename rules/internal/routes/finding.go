@@ -77,13 +77,17 @@ func (f *Finding) weigh(c Context, isLocal bool) {
 		needed = s.judgeConfig.RequiredEValue
 	}
 	isConfirmed := !f.HasNoUsableControl && !slices.ContainsFunc(f.Controls, func(c eprocess.ControlFinding) bool { return c.IsUsable && c.EValue < needed })
+	if s.isHistogram() && !isConfirmed && s.isAddition(p) { // it has nothing to be slower than
+		f.EValue = 0
+		return
+	}
 	f.EValue *= s.partWeight()
 	f.IsInDoubt = p.isStillFarWorse() || max(f.EValue, s.partWeight()*f.BaselineEValue) >= 2 && p.badStepShare >= 0.2
 	f.isWorse = f.IsInDoubt || c.IsSuspicious || f.EValue >= 2
 	if !isConfirmed && (c.IsShared || p.wasShared && !f.IsInDoubt) {
 		f.EValue, f.IsOnHold = 0, true
 	}
-	if !isLocal {
+	if !isLocal && !f.isSlowBelowCutoff() {
 		f.EValue = 0
 	}
 	f.AskReason = f.findAskReason(c, isConfirmed)
@@ -103,10 +107,20 @@ func (f Finding) findAskReason(c Context, isConfirmed bool) string {
 		return "The control group or other services had trouble at the same time."
 	case f.isLikeYesterday():
 		return f.Name() + " did about as badly at this time yesterday."
-	case !isAtLeast(s.edges[p.edge], slices.Min(s.cutoffs)):
+	case f.isBelowCutoff() && !f.isSlowBelowCutoff():
 		return f.Name() + " may still be as fast as the service's other routes, and no control confirms the change."
 	}
 	return ""
+}
+
+// isBelowCutoff reports whether slower routes have set the sum's cutoff, so that the sum can't see this part's trouble.
+func (f Finding) isBelowCutoff() bool {
+	return !isAtLeast(f.split.edges[f.part.edge], slices.Min(f.split.cutoffs))
+}
+
+// isSlowBelowCutoff needs most of the part's requests to take as long as only its slowest did.
+func (f Finding) isSlowBelowCutoff() bool {
+	return f.isBelowCutoff() && f.part.counts(0).BadShare() > 0.5
 }
 
 func (f Finding) isLikeYesterday() bool {

@@ -222,6 +222,21 @@ func (s *Split) toleranceOf(p *part, step Step, requests float64) eprocess.Toler
 	return t
 }
 
+// isAddition reports whether a part is new, and not an old one of about its size under another name.
+func (s *Split) isAddition(p *part) bool {
+	if p.usual != nil {
+		return false
+	}
+	var requests float64
+	for _, other := range s.parts {
+		requests += other.arms[0].window.Total
+	}
+	return !slices.ContainsFunc(s.parts[:s.oldCount], func(old *part) bool {
+		expected, own := old.usual.trafficShare*requests, p.arms[0].window.Total
+		return old.arms[0].window.Total == 0 && expected > own/2 && expected < 2*own
+	})
+}
+
 // isRenamed reports whether the old parts have made way for new or unmatched ones. Then nothing is like before.
 func (s *Split) isRenamed() bool {
 	var old, other, expected, present float64

@@ -12,6 +12,7 @@ type past struct {
 	whole  route
 	routes map[string]*route
 	note   string
+	rate   float64 // of requests a second, in the last healthy row
 
 	// shareMargins has, for each edge, how far the share above it may rise, as an angle. It is nil if the middle isn't judged.
 	shareMargins []float64

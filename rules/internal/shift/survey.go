@@ -62,6 +62,11 @@ func SurveyOf(source *Source, past *picture.Past, isForTailOnly bool) *Survey {
 		return s
 	}
 	s.learnRoutes(past)
+	for _, r := range past.Week.Last(day) {
+		if r.Mark.IsHealthy() {
+			s.rate = r.Durations.Requests() / past.Week.Duration.Seconds()
+		}
+	}
 	if s.whole.mean > 0 {
 		s.learnMeans(past.Week.List)
 	}

@@ -15,6 +15,8 @@ type Test struct {
 	// NeedsControl is for plans that don't compare with the time before.
 	NeedsControl bool
 	Mean, Middle Bet
+	// ClearBlocks counts the last blocks in a row that were clearly slower, also in the warm-up.
+	ClearBlocks int
 
 	open, last block
 	lastNote   string
@@ -37,7 +39,8 @@ type Bet struct {
 	IsSlow, HasControl bool
 	// WarmBlocks counts the last slow blocks in a row after the warm-up. ConfirmedBlocks counts those that a control confirmed.
 	WarmBlocks, ConfirmedBlocks int
-	usualBlocks                 int // in a row
+	usualBlocks                 int  // in a row
+	isFarBeyond                 bool // the last block was beyond twice the margin
 }
 
 const (
@@ -71,6 +74,7 @@ func (b *Bet) add(factor float64, of *block, hasControl bool) {
 	if b.EValue <= 1 {
 		b.EValue, b.Onset = 1, of.from
 	}
+	b.isFarBeyond = factor == largeGain
 	if b.IsSlow, b.HasControl = factor > 0, hasControl; !b.IsSlow {
 		b.EValue, b.WarmBlocks, b.ConfirmedBlocks = max(1, min(b.EValue/gain, gain*suspiciousEValue)), 0, 0
 		b.usualBlocks++
@@ -133,6 +137,11 @@ func (t *Test) Add(s Step) {
 		factor, t.middleEdge = t.middleGain(&b.version, control, minShare)
 		return factor
 	})
+	if t.isClear(b) {
+		t.ClearBlocks++
+	} else {
+		t.ClearBlocks = 0
+	}
 	t.last, t.open, t.blocks = *b, block{}, t.blocks+1
 }
 

@@ -1,0 +1,46 @@
+package shift
+
+// A clear slowdown is too large for a drift of the requests, so it needs no control.
+const (
+	clearFactor  = 2
+	clearSeconds = 0.05
+	// maxThinning is how many times fewer requests a cache may leave. Beyond it, the version has only a part of the traffic.
+	maxThinning = 10
+)
+
+func isClearlySlower(seconds, usual float64) bool {
+	return seconds >= max(clearFactor*usual, usual+clearSeconds)
+}
+
+// isClear judges a block that the bets have just seen.
+func (t *Test) isClear(b *block) bool {
+	// If the easy requests have gone, the others look up to so many times worse.
+	thinning := t.rate * b.to.Sub(b.from).Seconds() / (b.version.requests() + b.control.requests())
+	thinning = min(max(1, thinning), maxThinning)
+	return t.Mean.isFarBeyond && t.isMeanClear(&b.version, thinning) || t.Middle.isFarBeyond && t.isMiddleClear(&b.version, thinning)
+}
+
+func (t *tally) requests() float64 { return max(t.count, t.total) }
+
+// isMeanClear is false if most requests are still fast, and no label shows whether slow routes are only called more.
+func (s *Survey) isMeanClear(v *tally, thinning float64) bool {
+	usual := v.usualSum / v.count
+	for i, above := range v.maybeAbove {
+		if !s.isDivided && above < v.total/2 && isClearlySlower(v.mean(), s.edges[i]) {
+			return false
+		}
+	}
+	return isClearlySlower(v.mean(), usual) && v.mean() > s.Factor*thinning*usual
+}
+
+// isMiddleClear reports whether at least half of the requests have moved from below one edge to above a clearly slower one.
+func (s *Survey) isMiddleClear(v *tally, thinning float64) bool {
+	for i, edge := range s.edges {
+		for j, faster := range s.edges[:i] {
+			if isClearlySlower(edge, faster) && v.above[i]-thinning*v.usualAbove[j] >= v.total/2 {
+				return true
+			}
+		}
+	}
+	return false
+}
