@@ -2,6 +2,7 @@ package evaluate
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/bakewatch/bakewatch/internal/guard"
@@ -13,8 +14,12 @@ import (
 func (p *Plan) weigh(evaluations []rules.Evaluation) {
 	for i, r := range p.Rules {
 		r.Case = nil
-		if e := &evaluations[i]; e.Verdict == rules.VerdictBreached && !p.verifiesRollback {
+		switch e := &evaluations[i]; {
+		case p.verifiesRollback:
+		case e.Verdict == rules.VerdictBreached:
 			r.weigh(p.release, e)
+		case r.isHeldByControl(e):
+			r.weighSharedTrouble(p.release, e)
 		}
 	}
 }
@@ -28,6 +33,31 @@ func (r *Rule) weigh(release guard.Release, e *rules.Evaluation) {
 	}()
 	r.Case = r.newCase(release, *e)
 	guard.Weigh(r.Case).ApplyTo(e)
+}
+
+func (r *Rule) isHeldByControl(e *rules.Evaluation) bool {
+	isAffected := slices.ContainsFunc(e.Comparisons, func(c rules.ComparisonResult) bool { return c.IsControlAffected })
+	held, canTell := r.judge.(interface{ IsHeldByControl() bool })
+	return e.Verdict == rules.VerdictInconclusive && isAffected && canTell && held.IsHeldByControl()
+}
+
+// sharedTroubleMinutes outlast a blip. A test's evidence can't tell, because the control has the same.
+const sharedTroubleMinutes = 2
+
+// weighSharedTrouble makes it a breach only if the guards ask about it. Otherwise the test keeps the version from passing.
+func (r *Rule) weighSharedTrouble(release guard.Release, e *rules.Evaluation) {
+	claim := *e
+	claim.Verdict = rules.VerdictBreached
+	claim.LimitPower(rules.PowerAsk, "The version isn't proven worse than its control.")
+	r.weigh(release, &claim)
+	c := r.Case
+	goesOn := c != nil && c.Course.EndedAt.IsZero() && c.At.Sub(c.Since) >= sharedTroubleMinutes*release.Minute
+	if !goesOn || claim.Attribution.Cause != rules.CauseUnknown {
+		r.Case = nil
+		return
+	}
+	claim.Reason = claim.Reasoning.Worse
+	*e = claim
 }
 
 // newCase begins with what any rule's evaluation tells. The picture, and the rule itself, may know more.
@@ -98,7 +128,8 @@ const doubtingEValue = 10
 // doubtsVersion reports whether the last evaluation may grow into a claim.
 func (r *Rule) doubtsVersion() bool {
 	test := r.Last.SequentialTest
-	return r.Last.Verdict == rules.VerdictBreached || r.Last.Sign == rules.SignColdStart || test != nil && test.EValue >= doubtingEValue
+	return r.Last.Verdict == rules.VerdictBreached || r.Last.Sign == rules.SignColdStart || r.isHeldByControl(&r.Last) ||
+		test != nil && test.EValue >= doubtingEValue
 }
 
 // onset is zero if the rule doesn't know when its trouble began.

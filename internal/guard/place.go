@@ -19,11 +19,10 @@ func (c *Case) AreOldFine() bool {
 
 // beganBefore finds trouble that the version has only inherited.
 func beganBefore(c *Case) *Limit {
-	wasAsBad := c.Scale().Suffers(c.Before.Level) && !c.Release.FollowsBadVersion && c.Course.Clean < likeOnsetMinutes*c.Release.Minute
 	switch {
 	case c.AreOldFine():
 		return nil
-	case wasAsBad:
+	case c.wasAsBadBefore():
 		return limit(Notify, "It began before the deployment. Then: %s.", c.describe(c.Before.Level))
 	case c.Before.WasAsBad:
 		return limit(Notify, "It began before the deployment.")
@@ -31,6 +30,11 @@ func beganBefore(c *Case) *Limit {
 		return limit(Ask, "It is unknown whether it began before the deployment.")
 	}
 	return nil
+}
+
+func (c *Case) wasAsBadBefore() bool {
+	hasGoneOn := c.Course.Clean < likeOnsetMinutes*c.Release.Minute
+	return c.Scale().Suffers(c.Before.Level) && hasGoneOn && !c.Release.FollowsBadVersion
 }
 
 // oldInstances finds trouble that a rollback would keep, or make worse.
@@ -44,7 +48,7 @@ func oldInstances(c *Case) *Limit {
 		return limit(Notify, "Only the old instances suffer: %s. A rollback would bring them back.", c.describe(old.Level))
 	case c.AreOldFine(), c.Release.FollowsBadVersion:
 		return nil
-	case c.Course.Clean >= likeOnsetMinutes*c.Release.Minute:
+	case c.Course.Clean >= cleanMinutes*c.Release.Minute, c.wasAsBadBefore():
 		return limit(Notify, "%s is affected as well: %s.", name, c.describe(old.Level))
 	}
 	return limit(Ask, "%s is affected as well: %s. The new version may break something that both use.", name, c.describe(old.Level))
@@ -102,7 +106,7 @@ func hostsGone(c *Case) *Limit {
 	return limit(Ask, "%d of the %d affected instances have lost their hosts, such as %.80q.", len(lost), len(worst), lost[0].Host)
 }
 
-// loadRose finds more demand than the old version ever had to bear.
+// loadRose finds far more demand than is usual at this time.
 func loadRose(c *Case) *Limit {
 	l, minute := c.Load, c.Release.Minute
 	if l.Usual <= 0 || l.Now.Rate() < surge*l.Usual || l.RoseAt.IsZero() || c.AreOldFine() {

@@ -86,10 +86,16 @@ func (c *Case) findSameAge() (age time.Duration, is bool) {
 	return slices.Min(ages), ofOnsets >= c.Release.Minute && 2*ofAges <= ofOnsets
 }
 
-// ended finds trouble that a rollback can't mend any more.
+// ended finds trouble that a rollback can't mend any more. A test stays breached for long by what it has seen.
 func ended(c *Case) *Limit {
-	if c.Course.EndedAt.IsZero() || c.Course.Returns >= returnsOfPattern {
+	pause := c.At.Sub(c.Course.EndedAt)
+	keepsComingBack := c.Course.Returns >= returnsOfPattern && pause < c.Release.Minute
+	if c.Course.EndedAt.IsZero() || keepsComingBack {
 		return nil
 	}
-	return limit(Ask, "It has ended by itself, after %s.", formatDuration(c.Course.EndedAt.Sub(c.Since)))
+	reach := Ask
+	if pause >= cleanMinutes*c.Release.Minute {
+		reach = Watch
+	}
+	return limit(reach, "It has ended by itself, after %s.", formatDuration(c.Course.EndedAt.Sub(c.Since)))
 }

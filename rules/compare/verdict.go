@@ -166,3 +166,12 @@ func (e *evidence) forecastRollback(f eprocess.Finding) time.Time {
 	}
 	return e.deployedAt().Add(e.versionAge() - e.warmUpAge() + age)
 }
+
+// IsHeldByControl reports whether the version is proven worse than usual, and only an affected control keeps that from being a breach.
+func (e *evidence) IsHeldByControl() bool {
+	if !e.lastStatus.IsCounted || !e.testsForHigherBadShare() {
+		return false
+	}
+	f := e.judge.Finding()
+	return f.IsOnHold && slices.ContainsFunc(f.Controls, func(c eprocess.ControlFinding) bool { return c.IsUsable && c.IsAffected })
+}

@@ -74,4 +74,8 @@ func (v *view) describeOld(c *guard.Case) {
 	}
 	beside = v.lastMinutes(beside.served(old), old)
 	c.Old.Level, c.Old.New = by(beside.sum(old)), by(beside.sum(fresh))
+	// Instances often fail their last requests. That says nothing about trouble that goes on without them.
+	if beside.span() < v.minute/2 && c.CameWithVersion() && c.Scale().Suffers(c.Old.Level) {
+		c.Old.Level = guard.Level{}
+	}
 }

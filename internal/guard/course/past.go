@@ -67,11 +67,16 @@ func (b *Book) learnLastMinutes(from *picture.Past) {
 	var minutes periods
 	for i := 1; i < len(from.Recent); i++ {
 		step := from.Recent[i]
-		if from.Recent[len(from.Recent)-1].At.Sub(step.At) >= beforeLength {
+		age := from.Recent[len(from.Recent)-1].At.Sub(step.At)
+		if age >= beforeLength {
 			continue
 		}
 		p := &period{from: from.Recent[i-1].At, to: step.At, whole: b.tallyTraffic(&step.Whole), version: b.tallyTraffic(earlier(step))}
-		if len(minutes) == 0 || p.from.Equal(p.from.Truncate(time.Minute)) || minutes.last(0).span() >= time.Minute {
+		length := time.Minute
+		if age < time.Minute { // trouble may have begun seconds before the deployment
+			length /= 4
+		}
+		if len(minutes) == 0 || p.from.Equal(p.from.Truncate(length)) || minutes.last(0).span() >= length {
 			minutes = append(minutes, p)
 		} else {
 			minutes[len(minutes)-1].join(p)

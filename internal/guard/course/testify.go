@@ -179,12 +179,16 @@ func (v *view) findBefore(scale guard.Scale) (l guard.Level) {
 	if v.fleet.isSplit() {
 		end = v.fleet.firstStartAt
 	}
+	served := 0.0
 	for _, p := range slices.Backward(v.past.before) {
 		if !v.past.labelsTell && p.to.After(end) {
 			continue
 		}
 		l = l.Plus(v.measure(v.claimed(p)))
-		if scale.Suffers(l) || scale.IsFine(l) {
+		served += p.version.requests()
+		// The last requests of instances that end may fail, and say little.
+		isEnough := served >= flowOf(v.past.before).Rate()*v.minute.Seconds()/4
+		if isEnough && (scale.Suffers(l) || scale.IsFine(l)) {
 			break
 		}
 	}
