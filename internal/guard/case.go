@@ -17,6 +17,8 @@ type Case struct {
 	// Instances are those of the version, over the same time as Claim.Now.
 	Instances []Instance
 	Load      Load
+	Loss      Loss
+	Restarts  Restarts
 	// Neighbors are those that a rule has seen itself. The daemon adds more, and the ties that the plans tell.
 	Neighbors []Neighbor
 }

@@ -16,7 +16,7 @@ func (r Result) explain(e *rules.Evaluation) *rules.Reasoning {
 	var ofUsers, ofVersion []string
 	for _, l := range r.Limits {
 		why.Guards = append(why.Guards, l.guard)
-		if l.asks == ofHarm {
+		if l.asks == ofHarm || l.asks == ofLoss {
 			ofUsers = append(ofUsers, l.Reason)
 		} else {
 			ofVersion = append(ofVersion, l.Reason)

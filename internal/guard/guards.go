@@ -15,6 +15,11 @@ import (
 var guards = []guard{
 	{"unfelt", ofHarm, unfelt},
 	{"extra requests", ofHarm, extraRequests},
+	{"occasional restart", ofHarm, occasionalRestart},
+
+	{"only scrapes", ofLoss, onlyScrapes},
+	{"sidecars", ofLoss, onlySidecars},
+	{"only missing", ofLoss, onlyMissing},
 
 	{"before", ofPlace, beganBefore},
 	{"old instances", ofPlace, oldInstances},
@@ -40,9 +45,13 @@ type question uint8
 
 const (
 	ofHarm  question = iota // do users suffer?
+	ofLoss                  // is the sign about their requests at all?
 	ofPlace                 // does something else suffer too, or only a part of the version?
 	ofTime                  // does its course point away from the version?
 )
+
+// isAnsweredByPlan is true for what a written limit settles: how much is too much, and when to act.
+func (q question) isAnsweredByPlan() bool { return q == ofHarm || q == ofTime }
 
 // Reach is the most that may follow from a claim.
 type Reach uint8
@@ -81,7 +90,7 @@ func Weigh(c *Case) Result { return weighBy(guards, c) }
 func weighBy(list []guard, c *Case) Result {
 	r := Result{of: c}
 	for _, g := range list {
-		if c.IsWritten && g.asks != ofPlace {
+		if c.IsWritten && g.asks.isAnsweredByPlan() {
 			continue
 		}
 		if l := g.limit(c); l != nil && l.holdsAt(c.At) {

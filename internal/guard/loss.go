@@ -1,0 +1,74 @@
+package guard
+
+import "time"
+
+const (
+	// loopUptime is "every few minutes". It includes the 5m that Kubernetes waits at most between restarts.
+	loopUptime = 7 * time.Minute
+	// frequentRestarts of one instance are more than people have reasons for during one bake.
+	frequentRestarts = 3
+)
+
+// Loss is what tells whether users lose anything by instances that fail, or by requests that are missing.
+type Loss struct {
+	// AreServing says that a proxy or Kubernetes sees the instances serve, although their scrapes fail.
+	AreServing bool
+	// AreSidecars says that all that fails runs beside what serves the users.
+	AreSidecars bool
+	// IsOnlyMissing says that requests are missing, and that no second witness shows harm.
+	IsOnlyMissing bool
+}
+
+// Restarts is about a claim of Crashes.
+type Restarts struct {
+	// Most is how often one instance has died.
+	Most int
+	// Uptime is the longer of an instance's last two runs, for the instance where that is shortest.
+	Uptime time.Duration
+	// AreAtSameAge says that all runs were equally long.
+	AreAtSameAge bool
+	// LoseNothing says that some instance always served, and that no more requests failed than usual.
+	LoseNothing bool
+}
+
+// AreLoop reports whether the restarts will go on by themselves.
+func (r Restarts) AreLoop() bool {
+	isRegular := r.Most > 1 && (r.Uptime <= loopUptime || r.AreAtSameAge)
+	return isRegular || r.Most >= frequentRestarts && !r.LoseNothing
+}
+
+// occasionalRestart finds restarts that are no crash loop.
+func occasionalRestart(c *Case) *Limit {
+	r := c.Restarts
+	switch {
+	case c.Measure != Crashes || r.Most == 0 || r.AreLoop():
+		return nil
+	case r.LoseNothing && r.Most < frequentRestarts:
+		return limit(Remark, "That is no crash loop, and nothing shows that users lost a request.")
+	}
+	return limit(Ask, "That is no crash loop: they ran for %s. Someone may have restarted them.", formatDuration(r.Uptime))
+}
+
+// onlyScrapes finds instances that are down only for Prometheus.
+func onlyScrapes(c *Case) *Limit {
+	if !c.Loss.AreServing {
+		return nil
+	}
+	return limit(Ask, "A proxy or Kubernetes sees them serve, so only the scrapes may fail.")
+}
+
+// onlySidecars finds trouble beside the processes that serve users.
+func onlySidecars(c *Case) *Limit {
+	if !c.Loss.AreSidecars {
+		return nil
+	}
+	return limit(Ask, "What fails isn't known to serve users or to be part of this release. They may be sidecars.")
+}
+
+// onlyMissing finds requests that may never have been sent.
+func onlyMissing(c *Case) *Limit {
+	if !c.Loss.IsOnlyMissing {
+		return nil
+	}
+	return limit(Ask, "Requests can stay away for other reasons, and nothing else shows harm.")
+}
