@@ -41,6 +41,8 @@ type Claim struct {
 	Usual float64
 	// Delay is how much longer the affected requests take; nil: it is unknown, or the claim isn't about durations.
 	Delay *time.Duration
+	// MeanDelay is the same for all requests together; nil: the mean is unknown.
+	MeanDelay *time.Duration
 	// IsWritten says that the plan sets this limit or its severity. Then the team has said what harm is, and when to act.
 	IsWritten bool
 }

@@ -6,12 +6,22 @@ import (
 	"github.com/bakewatch/bakewatch/rules/quantity"
 )
 
-// unfelt finds a slowdown that no one can notice.
+// unfelt finds a slowdown that no one can notice, or only a few.
 func unfelt(c *Case) *Limit {
-	if !c.Measure.IsOfDurations() || c.Delay == nil || *c.Delay >= feltDelay {
+	if !c.Measure.IsOfDurations() || c.Delay == nil {
 		return nil
 	}
-	return limit(Remark, "No user feels that: requests take about %s longer.", formatMean(MeanDuration, c.Delay.Seconds()))
+	size := "up to " + formatMean(MeanDuration, c.Delay.Seconds()) + " longer"
+	if c.MeanDelay != nil {
+		size = formatMean(MeanDuration, c.MeanDelay.Seconds()) + " longer on average"
+	}
+	switch {
+	case *c.Delay < feltDelay:
+		return limit(Remark, "No user feels that: requests take %s.", size)
+	case *c.Delay < plainDelay && c.MeanDelay != nil && *c.MeanDelay < feltMeanDelay:
+		return limit(Ask, "Few users can feel that: requests take %s.", size)
+	}
+	return nil
 }
 
 // extraRequests finds failures that come on top of as many good answers as ever, such as a scanner's. It compares the minutes

@@ -114,9 +114,9 @@ func loadRose(c *Case) *Limit {
 	}
 	lead := c.Since.Sub(l.RoseAt)
 	isDemand := l.Now.Rate()-l.Now.failureRate() >= moreGoodAnswers*l.Usual
-	roseFirst := lead >= minute/2 || lead >= -minute/2 && isDemand
+	roseFirst := isDemand && lead >= -minute || !c.CameWithVersion() && lead >= minute
 	// If the old version bore it, and this one didn't from its start, the load is not what has changed.
-	wasBorne := c.CameWithVersion() && lead >= minute
+	wasBorne := c.CameWithVersion() && lead > minute
 	if !roseFirst || wasBorne {
 		return nil
 	}

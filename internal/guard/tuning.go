@@ -20,6 +20,10 @@ const (
 const (
 	// feltDelay is the least that a person or a caller notices.
 	feltDelay = 20 * time.Millisecond
+	// feltMeanDelay means that many requests have that. A small shift of all requests moves some into a much higher bucket too.
+	feltMeanDelay = 10 * time.Millisecond
+	// plainDelay is harm however few requests have it.
+	plainDelay = 100 * time.Millisecond
 	// graveShare of the requests must not wait long for a start.
 	graveShare = 0.25
 	// clearRise of the requests is more than they drift in a few minutes, and clearDeviations more than chance gives.

@@ -10,6 +10,8 @@ import (
 )
 
 const (
+	// delayMinutes have enough requests for the rare slow ones. A route needs minRouteRequests for its mean.
+	delayMinutes, minRouteRequests = 5, 20
 	// manyRequests is the share that must have become slower than an edge above the claim's own.
 	manyRequests = 0.005
 	// bulk is a share that can cross an edge by a hair, so that only the mean tells by how much.
@@ -18,33 +20,60 @@ const (
 	partOfLowerEdge, partOfUpperEdge = 1.0 / 2, 1.0 / 3
 )
 
-// findDelay estimates how much longer the affected requests take: by the mean, and by the highest bucket that many have newly reached.
-func (v *view) findDelay(claimedEdge float64) *time.Duration {
-	now, usual := v.now.sum(v.claimed), v.claimed(&v.past.usual)
-	if control := v.now.sum(v.old); usual.requests() == 0 {
-		usual = control
+// addDelay takes the worst route too, because a harmless shift of all requests must not hide one that has become slow.
+func (v *view) addDelay(c *guard.Case) {
+	recent := v.trouble.last(delayMinutes * v.minute)
+	now, usual := recent.sum(v.claimed), v.claimed(&v.past.usual)
+	if usual.requests() == 0 {
+		usual = recent.sum(v.old)
 	}
-	if !v.kind.IsOfDurations() {
-		return nil
+	claimedEdge := c.Edge
+	if v.kind == guard.MeanDuration { // the rule allows for the mix of routes
+		usual.timed, usual.seconds = 1, float32(v.usual)
+		claimedEdge = 0
 	}
+	delay := v.estimateDelay(now, usual, claimedEdge)
+	if math.IsInf(delay, 1) {
+		return
+	}
+	c.Delay = toDuration(max(delay, v.findWorstRouteDelay(recent)))
+	if now.timed > 0 && usual.timed > 0 {
+		c.MeanDelay = toDuration(meanDuration(now).Mean() - meanDuration(usual).Mean())
+	}
+}
+
+// findWorstRouteDelay only counts routes that take twice as long, because one of many is always somewhat slower by chance.
+func (v *view) findWorstRouteDelay(recent periods) (worst float64) {
+	var cells []cell[route]
+	for _, p := range recent {
+		cells = joinCells(cells, p.routes)
+	}
+	for _, c := range cells {
+		now, usual := meanDuration(c.tally), meanDuration(ofRoute(c.key)(&v.past.usual))
+		if min(now.Count, usual.Count) >= minRouteRequests && now.Mean() >= 2*usual.Mean() {
+			worst = max(worst, now.Mean()-usual.Mean())
+		}
+	}
+	return worst
+}
+
+// estimateDelay goes by the mean, and by the highest bucket that many requests have newly reached. It is infinite if neither bounds it.
+func (v *view) estimateDelay(now, usual tally, claimedEdge float64) float64 {
 	hasMean := now.timed > 0 && usual.timed > 0
 	rise := meanDuration(now).Mean() - meanDuration(usual).Mean()
-	if v.kind == guard.MeanDuration {
-		hasMean, rise = true, meanDuration(now).Mean()-v.usual
-	}
 	bucket, share := v.findSlowestBucket(now, usual, claimedEdge)
 	least, most := partOfLowerEdge*bucket.Low, partOfUpperEdge*bucket.High
 	switch {
-	case share == 0 && v.kind == guard.MeanDuration:
-		return toDuration(rise)
-	case share == 0, !hasMean && math.IsInf(most, 1):
-		return nil
+	case share == 0 && claimedEdge == 0 && hasMean:
+		return rise
+	case share == 0:
+		return math.Inf(1)
 	case !hasMean:
-		return toDuration(max(least, most))
+		return max(least, most)
 	case share >= bulk && rise > 0:
 		least = 0
 	}
-	return toDuration(max(rise, least, min(most, rise/share)))
+	return max(rise, least, min(most, rise/share))
 }
 
 // findSlowestBucket also returns the share of the requests that are newly in it or above it; 0: there is no such bucket.
@@ -54,7 +83,7 @@ func (v *view) findSlowestBucket(now, usual tally, claimedEdge float64) (bucket 
 		slow := aboveEdge(i)(now)
 		scale := guard.Scale{Measure: guard.SlowRequests, Usual: aboveEdge(i)(usual).Mean(), Trouble: slow.Mean()}
 		share = scale.Trouble - scale.Usual
-		isClaimed := v.kind == guard.SlowRequests && (edge < claimedEdge || picture.IsSameEdge(edge, claimedEdge))
+		isClaimed := edge < claimedEdge || picture.IsSameEdge(edge, claimedEdge)
 		if isClaimed || share >= max(manyRequests, scale.Usual) && scale.Suffers(slow) {
 			return picture.Bound{Low: edge, High: high}, max(0, share)
 		}

@@ -3,6 +3,7 @@ package course
 import (
 	"math"
 	"slices"
+	"time"
 
 	"github.com/bakewatch/bakewatch/internal/guard"
 	"github.com/bakewatch/bakewatch/rules"
@@ -15,6 +16,10 @@ const (
 	clearDeviations = 4
 	// searchMinutes are where trouble is looked for first.
 	searchMinutes = 5
+	// lastingMinutes make trouble count although an earlier one was far worse.
+	lastingMinutes = 3
+	// maxEpisodes bound the search. Three make a pattern.
+	maxEpisodes = 12
 )
 
 // levels has one for each of some periods.
@@ -33,14 +38,33 @@ type episode struct {
 	scale      guard.Scale
 }
 
+// findEpisodes returns the latest first. It leaves out blips that are slight beside the worst, because services always have those.
+func (v *view) findEpisodes(ls levels) (all []episode) {
+	var worst guard.Scale
+	for len(all) < maxEpisodes {
+		e, isFound := v.findEpisode(ls)
+		if !isFound {
+			break
+		}
+		if e.scale.Trouble > worst.Trouble {
+			worst = e.scale
+		}
+		all = append(all, e)
+		ls = ls[:e.begin]
+	}
+	return slices.DeleteFunc(all, func(e episode) bool {
+		return e.scale.Trouble < worst.At(troubledPart) && v.periods[e.begin:e.end].span() < lastingMinutes*v.minute
+	})
+}
+
 // findEpisode returns the latest. It looks further back only while it finds nothing clear.
-func (v *view) findEpisode(ps periods, ls levels) (e episode, isFound bool) {
+func (v *view) findEpisode(ls levels) (e episode, isFound bool) {
+	ps := v.periods[:len(ls)]
 	for span := searchMinutes * v.minute; ; span *= 2 {
 		from := len(ps) - len(ps.last(span))
 		e = v.findStrongest(ls, from)
 		if v.isClear(ls[e.begin:e.end].sum()) {
-			e.extend(ls)
-			return v.skipToLatest(e, ls), true
+			return v.skipToLatest(v.extend(e, ls), ls), true
 		}
 		if from == 0 {
 			return episode{}, false
@@ -54,8 +78,7 @@ func (v *view) skipToLatest(e episode, ls levels) episode {
 	if !v.isClear(ls[later.begin:later.end].sum()) {
 		return e
 	}
-	later.extend(ls)
-	return v.skipToLatest(later, ls)
+	return v.skipToLatest(v.extend(later, ls), ls)
 }
 
 // findStrongest returns the stretch that is least likely by chance.
@@ -82,25 +105,28 @@ func (v *view) isClear(l guard.Level) bool {
 	return l.Sum > margin*l.Count+clearDeviations*math.Sqrt(margin*l.Count+1)
 }
 
-// extend takes in the periods on both sides for as long as they are troubled on balance. It stops at a stretch that is clearly fine.
-func (e *episode) extend(ls levels) {
-	before := slices.Clone(ls[:e.begin])
-	slices.Reverse(before)
-	e.begin -= e.reach(before)
-	e.end += e.reach(ls[e.end:])
+// extend takes in the periods on both sides for as long as they are troubled on balance.
+func (v *view) extend(e episode, ls levels) episode {
+	e.begin = v.reach(e.scale, ls, e.begin, -1)
+	e.end = v.reach(e.scale, ls, e.end-1, +1) + 1
+	return e
 }
 
-func (e *episode) reach(outward levels) (count int) {
-	least := e.scale
-	least.Trouble = e.scale.At(2 * troubledPart)
+// reach returns the last troubled period in one direction. A pause takes a minute, in which every instance is scraped.
+func (v *view) reach(scale guard.Scale, ls levels, last, direction int) int {
+	lesser := scale
+	lesser.Trouble = scale.At(2 * troubledPart)
 	var beyond guard.Level
-	for i, l := range outward {
-		beyond = beyond.Plus(l)
-		if beyond.Mean() >= e.scale.At(troubledPart) {
-			count, beyond = i+1, guard.Level{}
-		} else if i > count && least.IsFine(beyond) { // one good period is no pause
+	var pause time.Duration
+	for i := last + direction; i >= 0 && i < len(ls); i += direction {
+		beyond = beyond.Plus(ls[i])
+		pause += v.periods[i : i+1].span()
+		if beyond.Mean() >= scale.At(troubledPart) || pause <= v.minute && scale.Suffers(ls[i]) {
+			last = i
+			beyond, pause = guard.Level{}, 0
+		} else if pause >= v.minute && lesser.IsFine(beyond) {
 			break
 		}
 	}
-	return count
+	return last
 }

@@ -27,12 +27,9 @@ func (v *view) listInstances() (list []guard.Instance) {
 	if by == nil {
 		return nil
 	}
-	var cells []cell[*instance]
-	for _, p := range v.now {
-		cells = joinCells(cells, p.instances)
-	}
+
 	onsets := v.findOnsets(by)
-	for _, c := range cells {
+	for _, c := range v.now.sumByInstance() {
 		if i := c.key; v.fleet.isNew(i) {
 			list = append(list, guard.Instance{Name: i.name, Host: i.host, Level: by(c.tally), StartedAt: i.startedAt, Since: onsets[i]})
 		}
@@ -78,4 +75,11 @@ func (v *view) describeOld(c *guard.Case) {
 	if beside.span() < v.minute/2 && c.CameWithVersion() && c.Scale().Suffers(c.Old.Level) {
 		c.Old.Level = guard.Level{}
 	}
+}
+
+func (ps periods) sumByInstance() (cells []cell[*instance]) {
+	for _, p := range ps {
+		cells = joinCells(cells, p.instances)
+	}
+	return cells
 }

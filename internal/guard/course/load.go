@@ -13,8 +13,8 @@ const aroundOnsetMinutes = 4
 func (v *view) describeLoad() guard.Load {
 	earlier := slices.Concat(v.past.before, v.periods[:v.begin])
 	l := guard.Load{
-		Before:  flowOf(earlier.last(aroundOnsetMinutes * v.minute)),
-		AtOnset: flowOf(v.trouble.first(aroundOnsetMinutes * v.minute)),
+		Before:  v.steadyFlow(earlier.last(aroundOnsetMinutes * v.minute)),
+		AtOnset: v.steadyFlow(v.trouble.first(aroundOnsetMinutes * v.minute)),
 		Now:     flowOf(v.now),
 		Usual:   v.past.peakRate,
 	}
@@ -26,6 +26,28 @@ func (v *view) describeLoad() guard.Load {
 func flowOf(ps periods) guard.Flow {
 	sum := ps.sum(ofWhole)
 	return guard.Flow{Requests: sum.requests(), Failed: float64(sum.failed), Span: ps.span()}
+}
+
+// steadyFlow goes by the median of whole minutes. Parts of one have uneven numbers of scrapes, and a restart loses some counts.
+func (v *view) steadyFlow(ps periods) guard.Flow {
+	flow := flowOf(ps)
+	var rates []float64
+	for ps.span() >= v.minute {
+		minute := ps.last(v.minute)
+		if minute.span()%v.minute == 0 {
+			rates = append(rates, flowOf(minute).Rate())
+		}
+		ps = ps[:len(ps)-len(minute)]
+	}
+	if rates != nil {
+		flow.Requests = median(rates) * flow.Span.Seconds()
+	}
+	return flow
+}
+
+func median(values []float64) float64 {
+	slices.Sort(values)
+	return values[len(values)/2]
 }
 
 // findRise returns since when there are more requests than this a second, on balance.

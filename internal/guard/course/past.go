@@ -115,8 +115,7 @@ func medianRequests(rows []picture.Row) float64 {
 	for i := range rows {
 		counts[i] = rows[i].Requests()
 	}
-	slices.Sort(counts)
-	return counts[len(counts)/2]
+	return median(counts)
 }
 
 // findUsualGap returns for how long all requests usually fail at a start. One that only the metrics know may have been an outage.

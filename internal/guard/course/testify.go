@@ -44,18 +44,20 @@ func (b *Book) Testify(c *guard.Case, routeName string) {
 		return
 	}
 	ls := b.periods.levels(v.measure, v.claimed)
-	var isFound bool
-	v.episode, isFound = v.findEpisode(b.periods, ls)
-	if !isFound { // it is slight, so it took all the time to prove
-		v.episode = episode{0, len(ls), guard.Scale{Measure: v.kind, Usual: v.usual, Trouble: ls.sum().Mean()}}
+	episodes := v.findEpisodes(ls)
+	if len(episodes) == 0 { // it is slight, so it took all the time to prove
+		episodes = []episode{{0, len(ls), guard.Scale{Measure: v.kind, Usual: v.usual, Trouble: ls.sum().Mean()}}}
 	}
+	v.episode = episodes[0]
 	v.trouble = b.periods[v.begin:v.end]
 	v.now = v.lastMinutes(v.trouble, v.claimed)
 
 	c.Usual, c.Now = v.usual, v.measure(v.now.sum(v.claimed))
 	c.Since = slices.MaxFunc([]time.Time{v.trouble[0].from, c.Release.DeployedAt}, time.Time.Compare)
-	c.Delay = v.findDelay(c.Edge)
-	c.Course = v.describeCourse(ls, c.Release.Rollout)
+	if v.kind.IsOfDurations() {
+		v.addDelay(c)
+	}
+	c.Course = v.describeCourse(episodes[1:], c.Release.Rollout)
 	c.Start = v.describeStart(c)
 	c.Before.Level = v.findBefore(c.Scale())
 	c.Instances = v.listInstances()
@@ -101,14 +103,13 @@ func (v *view) lastMinutes(ps periods, of place) periods {
 	}
 }
 
-func (v *view) describeCourse(ls levels, rollout rules.Rollout) (c guard.Course) {
-	if after := v.periods[v.end:]; v.scale.IsFine(ls[v.end:].sum()) && after.span() >= v.minute/4 {
+func (v *view) describeCourse(before []episode, rollout rules.Rollout) (c guard.Course) {
+	if v.hasEnded() {
 		c.EndedAt = v.trouble.end()
 	}
 	first := v.episode
-	for first.begin > 0 {
-		earlier, isFound := v.findEpisode(v.periods[:first.begin], ls[:first.begin])
-		if !isFound || earlier.scale.Trouble < v.scale.At(troubledPart) {
+	for _, earlier := range before {
+		if earlier.scale.Trouble < v.scale.At(troubledPart) {
 			break
 		}
 		c.Clean = max(c.Clean, v.timeClean(v.periods[earlier.end:first.begin], rollout))
@@ -119,6 +120,13 @@ func (v *view) describeCourse(ls levels, rollout rules.Rollout) (c guard.Course)
 	c.Clean = max(c.Clean, v.timeClean(v.periods[:first.begin], rollout))
 	v.addFading(&c)
 	return c
+}
+
+// hasEnded waits a minute, or until all instances were scraped again.
+func (v *view) hasEnded() bool {
+	after := v.periods[v.end:]
+	areAllSeen := after.span() >= v.minute/4 && len(after.sumByInstance()) >= len(v.now.sumByInstance())
+	return (areAllSeen || after.span() >= v.minute) && v.scale.IsFine(v.measure(after.sum(v.claimed)))
 }
 
 // timeClean returns for how long the version did well in these periods, with about the part of the work that it had at the onset.
