@@ -33,8 +33,9 @@ func extraRequests(c *Case) *Limit {
 		return nil
 	}
 	added := first.Rate() - before.Rate()
-	failing := max(first.failureRate(), c.Load.Now.failureRate()) - before.failureRate()
-	if added < extraShare*failing {
+	failing := first.failureRate() - before.failureRate()
+	hasOutgrown := added < alike*extraShare*(c.Load.Now.failureRate()-before.failureRate())
+	if added < extraShare*failing || hasOutgrown {
 		return nil
 	}
 	return limit(Ask, "The failures come on top of the good answers, so they may be someone's extra requests: %s good answers a second, and %s before.",

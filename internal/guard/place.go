@@ -114,10 +114,11 @@ func loadRose(c *Case) *Limit {
 	}
 	lead := c.Since.Sub(l.RoseAt)
 	isDemand := l.Now.Rate()-l.Now.failureRate() >= moreGoodAnswers*l.Usual
-	roseFirst := isDemand && lead >= -minute || !c.CameWithVersion() && lead >= minute
-	// If the old version bore it, and this one didn't from its start, the load is not what has changed.
-	wasBorne := c.CameWithVersion() && lead > minute
-	if !roseFirst || wasBorne {
+	roseFirst := lead > minute || isDemand && lead >= -likeOnsetMinutes*minute
+	if c.CameWithVersion() { // if the old version bore the load, that is not what has changed
+		roseFirst = isDemand && lead.Abs() <= minute
+	}
+	if !roseFirst {
 		return nil
 	}
 	return limit(Ask, "The load rose first: %s requests a second, usually up to %s.", quantity.FormatNumber(l.Now.Rate()), quantity.FormatNumber(l.Usual))

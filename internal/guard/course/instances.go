@@ -1,10 +1,14 @@
 package course
 
 import (
+	"slices"
 	"time"
 
 	"github.com/bakewatch/bakewatch/internal/guard"
 )
+
+// sharpEvents in a step are so many that the steps before it can't have had none by chance.
+const sharpEvents = 6
 
 // byInstance returns the claim's measure for the tallies of instances, which have no routes; nil: they don't show the claim's.
 func (v *view) byInstance() measure {
@@ -37,16 +41,23 @@ func (v *view) listInstances() (list []guard.Instance) {
 	return list
 }
 
-// findOnsets returns when each instance began to suffer, if a single period shows that, and the one before it was fine.
+// findOnsets returns when each instance began to suffer, if a single step shows that, and it was fine until then.
 func (v *view) findOnsets(by measure) map[*instance]time.Time {
-	onsets, wasFine := map[*instance]time.Time{}, map[*instance]bool{}
-	for _, p := range v.periods[:v.end] {
+	onsets, before := map[*instance]time.Time{}, map[*instance]guard.Level{}
+	hasSuffered := map[*instance]bool{}
+	lead := v.periods[:v.begin].last(searchMinutes * v.minute)
+	for _, p := range slices.Concat(lead, v.trouble) {
 		for _, c := range p.instances {
 			l := by(c.tally)
-			if wasFine[c.key] && v.scale.Suffers(l) {
+			if !v.scale.Suffers(l) {
+				before[c.key] = before[c.key].Plus(l)
+				continue
+			}
+			isSharp := p.to.Sub(p.from) <= max(v.interval, v.minute/4) && (v.kind == guard.MeanDuration || l.Sum >= sharpEvents)
+			if isSharp && !hasSuffered[c.key] && v.scale.IsFine(before[c.key]) {
 				onsets[c.key] = p.from
 			}
-			wasFine[c.key] = v.scale.IsFine(l) || wasFine[c.key] && l.Count == 0
+			hasSuffered[c.key] = true
 		}
 	}
 	return onsets
