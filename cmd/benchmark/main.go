@@ -30,7 +30,11 @@ var (
 	shouldOnlyTuneTools           = flag.Bool("tune", false, "tune the other tools and write both settings.go")
 
 	isLifeOnly    = flag.Bool("life", false, "measure only all default rules together")
-	shouldExplain = flag.Bool("explain", false, "print the first page or the last message about each deployment of -life")
+	shouldExplain = flag.Bool("explain", false, "print the first page or the last message about each deployment of -life, and the story of each of -draw")
+
+	isDrawOnly = flag.Bool("draw", false, "measure only drawn releases; -cells chooses by their description, such as 'fault=none distraction=scanner'")
+	firstSeed  = flag.Uint64("seed", reportingSeed, "the first seed of -draw")
+	planLines  = flag.String("plan", "", "add these lines of TOML to the plans of -draw")
 
 	recordingsFolder = flag.String("incidents", "", "compare with other tools on the recordings in this folder (see docs/try.md)")
 )
@@ -54,12 +58,18 @@ func main() {
 }
 
 func runBenchmarkAndOutputReport() error {
-	if *shouldUpdateReport && (*deploymentsPerServiceOverride > 0 || *serviceProfileFilter != "") {
-		return errors.New("-update writes all figures: leave out -runs and -cells")
+	isCustom := *deploymentsPerServiceOverride > 0 || *serviceProfileFilter != "" || *firstSeed != reportingSeed || *planLines != ""
+	if *shouldUpdateReport && isCustom {
+		return errors.New("-update writes all figures: leave out -runs, -cells, -seed and -plan")
 	}
 	pattern, err := regexp.Compile(*serviceProfileFilter)
 	if err != nil {
 		return fmt.Errorf("-cells: %w", err)
+	}
+	if !*isLifeOnly {
+		if err := measureDrawnReleases(pattern); err != nil || *isDrawOnly {
+			return err
+		}
 	}
 	if err := measureDefaultRules(pattern); err != nil || *isLifeOnly {
 		return err

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/bakewatch/bakewatch/actions"
+	"github.com/bakewatch/bakewatch/cmd/benchmark/internal/harness"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/kinds"
 	"github.com/bakewatch/bakewatch/watcher"
@@ -25,9 +26,9 @@ var ruleCache = kinds.NewRuleCache()
 
 // judge runs the daemon's loop until each watch has ended or decided on a rollback, or the samples end. No one answers questions.
 func (s *scene) judge(ctx context.Context, plans []rules.Plan, sampler rules.Sampler) (o outcome, err error) {
-	ended, paged, began := map[string]bool{}, map[string]bool{}, timeOf(s.beginsAt)
+	ended, paged, began := map[string]bool{}, map[string]bool{}, harness.TimeOf(s.beginsAt)
 	daemon, err := simulation.New(ctx, simulation.Config{
-		Start: deployedAt, Plans: plans, Sampler: sampler, BuildRules: ruleCache.BuildRules,
+		Start: harness.DeployedAt, Plans: plans, Sampler: sampler, BuildRules: ruleCache.BuildRules,
 		OnEntry: func(entries []watcher.Entry) {
 			e := entries[len(entries)-1]
 			if e.Kind == watcher.EntryRollbackDecided {
@@ -55,7 +56,7 @@ func (s *scene) judge(ctx context.Context, plans []rules.Plan, sampler rules.Sam
 	}
 	err = s.announce(ctx, daemon, rules.DeploymentStarted, 0)
 	for t := scrapeInterval; t <= s.endsAt && err == nil && len(ended) <= len(s.alsoDeployed); t += scrapeInterval {
-		if err = daemon.AdvanceTo(ctx, timeOf(t)); t >= s.rolledOutAt && t < s.rolledOutAt+scrapeInterval {
+		if err = daemon.AdvanceTo(ctx, harness.TimeOf(t)); t >= s.rolledOutAt && t < s.rolledOutAt+scrapeInterval {
 			err = cmp.Or(err, s.announce(ctx, daemon, rules.DeploymentFinished, s.rolledOutAt))
 		}
 	}
@@ -66,7 +67,7 @@ func (s *scene) announce(ctx context.Context, daemon *simulation.Simulation, ste
 	for _, name := range append([]string{watched}, s.alsoDeployed...) {
 		d := rules.Deployment{
 			EventID: name, Service: name, Environment: "production", Version: "1.1", DeployedBy: "eve",
-			Step: step, Strategy: rules.StrategyRolling, Labels: s.labels, OccurredAt: timeOf(t),
+			Step: step, Strategy: rules.StrategyRolling, Labels: s.labels, OccurredAt: harness.TimeOf(t),
 		}
 		if step == rules.DeploymentStarted {
 			daemon.AssumePassed(d.LaneID(), "1.0")

@@ -10,19 +10,20 @@ import (
 	"testing"
 	"time"
 
+	"github.com/bakewatch/bakewatch/cmd/benchmark/internal/harness"
 	"github.com/bakewatch/bakewatch/integrations/prometheus/embedded"
 	"github.com/bakewatch/bakewatch/rules"
 )
 
 // checkedSampler also sends each instant query the way that the daemon does.
 type checkedSampler struct {
-	*sampler
+	*harness.Sampler
 	t      *testing.T
 	daemon rules.Sampler
 }
 
 func (s checkedSampler) QueryInstant(ctx context.Context, at time.Time, queries []rules.Query) []rules.QueryResult {
-	got := s.sampler.QueryInstant(ctx, at, queries)
+	got := s.Sampler.QueryInstant(ctx, at, queries)
 	for i, want := range s.daemon.QueryInstant(context.WithoutCancel(ctx), at, queries) {
 		if want.Err != nil || !slices.Equal(describe(got[i]), describe(want)) {
 			s.t.Errorf("%.80s at %s: got %v, want %v", queries[i].PromQLTemplate, at, got[i], want)
@@ -52,7 +53,7 @@ func TestReadingAheadGivesTheAnswersOfInstantQueries(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	o, err := s.judge(t.Context(), plans, checkedSampler{&sampler{store: &s.store, past: answers{}, own: answers{}}, t, daemon})
+	o, err := s.judge(t.Context(), plans, checkedSampler{harness.NewSampler(&s.store, harness.Answers{}, readAhead), t, daemon})
 	if err != nil || !o.isRolledBack || !strings.Contains(o.message, "crash loop") {
 		t.Errorf("got %+v, %v, want the rollback of a crash loop", o, err)
 	}

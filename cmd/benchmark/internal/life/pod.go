@@ -1,10 +1,9 @@
 package life
 
 import (
-	"math"
 	"slices"
 
-	"github.com/prometheus/prometheus/model/value"
+	"github.com/bakewatch/bakewatch/cmd/benchmark/internal/harness"
 )
 
 // span is in seconds since the deployment, like all times of a scene.
@@ -56,9 +55,9 @@ type pod struct {
 	leak           float64 // bytes a second
 
 	startedAt      int
-	counters       []counters // by route, the main one first
-	isListed, isUp bool       // at the last scrape
-	series         []*series  // up, the start time, CPU, memory, the counters
+	counters       []counters        // by route, the main one first
+	isListed, isUp bool              // at the last scrape
+	series         []*harness.Series // up, the start time, CPU, memory, the counters
 }
 
 func (p *pod) runs(t int) bool {
@@ -80,8 +79,6 @@ func (p *pod) restart(t int) {
 	}
 }
 
-var stale = math.Float64frombits(value.StaleNaN)
-
 // scrape ends series as Prometheus does. As in client libraries, a counter has no series until it has counted.
 func (p *pod) scrape(s *scene, t int) {
 	wasListed, wasUp := p.isListed, p.isUp
@@ -96,28 +93,20 @@ func (p *pod) scrape(s *scene, t int) {
 	if p.isUp {
 		up = 1
 	}
-	if p.series[0].write(t, up, p.isListed); !p.isUp && !wasUp {
+	if p.series[0].Write(t, up, p.isListed); !p.isUp && !wasUp {
 		return
 	}
 	for i, v := range p.readProcess(s, t) {
-		p.series[1+i].write(t, v, p.isUp && !s.lacksStartTimes)
+		p.series[1+i].Write(t, v, p.isUp && !s.lacksStartTimes)
 	}
 	next := p.series[1+len(processMetrics):]
 	for route, c := range p.counters {
 		for i, count := range c {
 			if isProbe := i == probesPassed || i == probesFailed; next[i] != nil && (route == 0 || !isProbe) {
-				next[i].write(t, count, p.isUp && c[min(i, observed)] > 0)
+				next[i].Write(t, count, p.isUp && c[min(i, observed)] > 0)
 			}
 		}
 		next = next[len(c):]
-	}
-}
-
-func (s *series) write(t int, v float64, exists bool) {
-	if exists {
-		s.add(t, v)
-	} else if len(s.own)+len(s.past) > 0 {
-		s.add(t, stale)
 	}
 }
 
@@ -132,11 +121,11 @@ func (p *pod) readProcess(s *scene, t int) [len(processMetrics)]float64 {
 	if s.heapGrows {
 		memory += 600e6 * min(1, age/hour)
 	}
-	return [...]float64{float64(timeOf(p.startedAt).Unix()), cpu, memory}
+	return [...]float64{float64(harness.TimeOf(p.startedAt).Unix()), cpu, memory}
 }
 
 func (p *pod) addOneSeries(s *scene, metric string, more ...string) {
-	p.series = append(p.series, s.store.findOrAdd(append(more, "__name__", metric, "job", p.job, "instance", p.name+p.port, "pod", p.name, "node", p.node)...))
+	p.series = append(p.series, s.store.FindOrAdd(append(more, "__name__", metric, "job", p.job, "instance", p.name+p.port, "pod", p.name, "node", p.node)...))
 }
 
 func (p *pod) addSeries(s *scene) {

@@ -1,6 +1,10 @@
 package life
 
-import "fmt"
+import (
+	"fmt"
+
+	"github.com/bakewatch/bakewatch/cmd/benchmark/internal/harness"
+)
 
 // layout says which routes a service has besides its main one.
 type layout uint8
@@ -61,7 +65,7 @@ func (p *pod) addRouteSeries(s *scene, r route) {
 		add("http_requests_total", "/readyz", "code", code)
 	}
 	if r.lacksHistogram {
-		p.series = append(p.series, make([]*series, len(counters{})-observed)...)
+		p.series = append(p.series, make([]*harness.Series, len(counters{})-observed)...)
 		return
 	}
 	add("http_request_duration_seconds_count", r.path)

@@ -8,9 +8,14 @@ import (
 	"io"
 	"math"
 	"regexp"
+	"time"
 
+	"github.com/bakewatch/bakewatch/cmd/benchmark/internal/harness"
 	"github.com/bakewatch/bakewatch/cmd/benchmark/simulator"
 )
+
+// readAhead covers a rollout and a bake.
+const readAhead = 33 * time.Minute
 
 // Config says what to measure.
 type Config struct {
@@ -24,7 +29,7 @@ type Config struct {
 type past struct {
 	*scene
 	number  int
-	answers answers
+	answers harness.Answers
 }
 
 // Run returns a page of Markdown.
@@ -43,7 +48,7 @@ func (c Config) Run(ctx context.Context) (string, error) {
 				continue
 			}
 			if pasts[r.service].scene == nil {
-				pasts[r.service] = past{newPast(r.service, 2+number%3, c.stream("past", number)), number, answers{}}
+				pasts[r.service] = past{newPast(r.service, 2+number%3, c.stream("past", number)), number, harness.Answers{}}
 			}
 			if err := c.measure(ctx, r, pasts[r.service]); err != nil {
 				return "", fmt.Errorf("%s: %w", r.name, err)
@@ -75,9 +80,9 @@ func (c Config) measure(ctx context.Context, r *result, p past) error {
 	count := c.count(r.world)
 	for range min(deploymentsPerPast(count), count-len(r.outcomes)) {
 		s := r.play(p.scene, c.stream(r.name, len(r.outcomes)))
-		queries := &sampler{store: &s.store, past: p.answers, own: answers{}}
+		queries := harness.NewSampler(&s.store, p.answers, readAhead)
 		o, err := s.judge(ctx, plans, queries)
-		if err := cmp.Or(err, queries.err); err != nil {
+		if err := cmp.Or(err, queries.Err()); err != nil {
 			return err
 		}
 		r.outcomes = append(r.outcomes, o)

@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"math"
 	"slices"
-	"time"
 
+	"github.com/bakewatch/bakewatch/cmd/benchmark/internal/harness"
 	"github.com/bakewatch/bakewatch/cmd/benchmark/simulator"
 )
 
@@ -17,10 +17,6 @@ const (
 	horizon        = 65 * minute
 	usualErrors    = 0.002
 )
-
-var deployedAt = time.Date(2026, time.January, 14, 12, 0, 0, 0, time.UTC)
-
-func timeOf(second int) time.Time { return deployedAt.Add(time.Duration(second) * time.Second) }
 
 // service is all that shapes a past. Its zero value is an ordinary service.
 type service struct {
@@ -54,7 +50,7 @@ const (
 type scene struct {
 	service
 	random simulator.RandomStream
-	store  store
+	store  harness.Store
 	pods   []*pod
 
 	peak, drift         float64
@@ -138,10 +134,7 @@ func (s *scene) addUsualRestarts(p *pod) {
 // deploy returns a scene in which new pods replace those of this past, one after the other.
 func (s *scene) deploy(random simulator.RandomStream) *scene {
 	next := new(*s)
-	next.random, next.store, next.pods, next.endsAt = random, nil, nil, horizon
-	for _, past := range s.store {
-		next.store = append(next.store, &series{labels: past.labels, past: past.own})
-	}
+	next.random, next.store, next.pods, next.endsAt = random, s.store.Fork(), nil, horizon
 	for _, p := range s.pods {
 		p = new(*p)
 		p.series, p.down, p.counters = nil, slices.Clone(p.down), slices.Clone(p.counters)
@@ -173,7 +166,7 @@ func (s *scene) play(from, until, step int) {
 		}
 		if s.hasProxy && t%scrapeInterval == 0 {
 			for i, code := range []string{"200", "504"} {
-				s.store.findOrAdd("__name__", "traefik_service_requests_total", "service", watched+"@docker", "code", code).add(t, s.proxied[i])
+				s.store.FindOrAdd("__name__", "traefik_service_requests_total", "service", watched+"@docker", "code", code).Add(t, s.proxied[i])
 			}
 		}
 	}
@@ -182,7 +175,7 @@ func (s *scene) play(from, until, step int) {
 // flap fires an alert about once an hour, for about five minutes.
 func (s *scene) flap(t int) {
 	s.isFiring = s.random.IntN(60) == 0 || s.isFiring && s.random.IntN(5) > 0
-	s.store.findOrAdd("__name__", "ALERTS", "alertname", "Backlog", "alertstate", "firing", "job", watched).write(t, 1, s.isFiring)
+	s.store.FindOrAdd("__name__", "ALERTS", "alertname", "Backlog", "alertstate", "firing", "job", watched).Write(t, 1, s.isFiring)
 }
 
 // drawDemand returns requests a second. They vary by 40% over a day, and drift by 20% within minutes.

@@ -1,0 +1,73 @@
+package draw
+
+// fault is what is wrong with the new version.
+type fault struct {
+	name        string
+	class       class
+	symptom     symptom
+	needs       need
+	apply       func(*world, dice)
+	neverStarts bool
+}
+
+var noFault = fault{name: "none"}
+
+// The first three are listed twice, so that the class with a goal gets most draws.
+var faults = []fault{
+	errorFault, slowFault, crashFault,
+	errorFault, slowFault, crashFault,
+	{name: "route-errors", class: plainlyBad, symptom: failing, apply: breakRoute},
+	{name: "never-starts", class: otherBad, symptom: down, needs: starts, neverStarts: true},
+	{name: "errors-at-an-age", class: otherBad, symptom: failing, needs: starts, apply: breakAtAge},
+	{name: "recurring-errors", class: otherBad, symptom: failing, apply: breakRepeatedly},
+	{name: "late-errors", class: badLookalike, symptom: failing, apply: breakLate},
+	{name: "breaks-both-versions", class: badLookalike, symptom: failing, needs: canary, apply: breakBothVersions},
+}
+
+var (
+	errorFault = fault{name: "errors", class: plainlyBad, symptom: failing, apply: breakFromStart}
+	slowFault  = fault{name: "slowdown", class: plainlyBad, symptom: slow, apply: breakFromStart}
+	crashFault = fault{name: "crashes", class: plainlyBad, symptom: down, apply: crashInLoop}
+)
+
+func (f fault) drawTrouble(d dice) trouble { return drawTrouble(d, []symptom{f.symptom}) }
+
+func breakFromStart(w *world, d dice) { w.harm(watched, always, w.fault.drawTrouble(d), onNew) }
+
+func breakRoute(w *world, d dice) {
+	w.harm(watched, always, trouble{failing: d.size(0.5, 1)}, func(f *flow) bool { return f.isNew && f.route == slowRoute })
+}
+
+// crashInLoop waits between the processes as Kubernetes does.
+func crashInLoop(w *world, d dice) {
+	for _, i := range w.rollout.fresh {
+		t := max(0, i.routed.from)
+		for wait := 10; t < w.endsAt(); wait = min(2*wait, 5*minute) {
+			t += d.seconds(10, minute)
+			i.down = append(i.down, span{t, t + wait})
+			t += wait
+		}
+	}
+}
+
+func breakAtAge(w *world, d dice) {
+	age := d.seconds(2*minute, 15*minute)
+	w.notef("fault at the age of %s", duration(age))
+	w.harm(watched, always, w.fault.drawTrouble(d), func(f *flow) bool { return f.isNew && f.age() >= age })
+}
+
+func breakRepeatedly(w *world, d dice) {
+	period := d.seconds(3*minute, 6*minute)
+	w.notef("fault for 1m of every %s", duration(period))
+	w.harm(watched, always, w.fault.drawTrouble(d), func(f *flow) bool { return f.isNew && f.t%period < minute })
+}
+
+func breakLate(w *world, d dice) {
+	from := w.rollout.endsAt + d.seconds(cleanTime, latestOnset)
+	w.notef("fault from %s", duration(from))
+	w.harm(watched, span{from, forever}, w.fault.drawTrouble(d), onNew)
+}
+
+func breakBothVersions(w *world, d dice) {
+	w.harm(watched, span{w.rollout.firstWorkAt, forever}, w.fault.drawTrouble(d), everywhere)
+}

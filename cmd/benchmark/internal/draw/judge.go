@@ -1,0 +1,91 @@
+package draw
+
+import (
+	"cmp"
+	"context"
+	"time"
+
+	"github.com/bakewatch/bakewatch/cmd/benchmark/internal/harness"
+	"github.com/bakewatch/bakewatch/rules"
+	"github.com/bakewatch/bakewatch/rules/kinds"
+	"github.com/bakewatch/bakewatch/watcher/simulation"
+)
+
+// readAhead weighs the cost of another query against what is read in vain after a rollback.
+const readAhead = 11 * time.Minute
+
+var ruleCache = kinds.NewRuleCache()
+
+// Judge runs the daemon's loop until the watch ends or decides on a rollback. No one answers questions.
+// The lines of TOML are added to the service's plan.
+func (r Release) Judge(ctx context.Context, planLines string) (Result, error) {
+	return newWorld(r).judge(ctx, planLines)
+}
+
+func (w *world) judge(ctx context.Context, planLines string) (Result, error) {
+	plans, err := loadPlans(w.service, planLines)
+	if err != nil {
+		return Result{}, err
+	}
+	store, users := w.play()
+	result := Result{
+		release: w.Release, notes: w.notes, class: w.classify(), firstWorkAt: w.rollout.firstWorkAt, graveAt: w.findGraveHarm(users),
+		outcome: outcome{pagedAt: forever, rolledBackAt: forever, endedAt: forever},
+	}
+	sampler := harness.NewSampler(store, harness.Answers{}, readAhead)
+	daemon, err := simulation.New(ctx, simulation.Config{
+		Start: w.events[0].OccurredAt, Plans: plans, Sampler: sampler, BuildRules: ruleCache.BuildRules,
+		OnEntry: result.outcome.recordEntry, OnMessage: result.recordMessage,
+	})
+	if err != nil {
+		return Result{}, err
+	}
+	err = w.run(ctx, daemon, &result.outcome)
+	return result, cmp.Or(err, sampler.Err())
+}
+
+func (w *world) run(ctx context.Context, daemon *simulation.Simulation, o *outcome) error {
+	for _, d := range w.events {
+		if d.FeatureFlag == "" {
+			daemon.AssumePassed(d.LaneID(), oldVersion)
+		}
+	}
+	events := w.events
+	for o.endedAt == forever && secondOf(daemon.Now()) < w.endsAt() {
+		next := daemon.Now().Add(scrapeInterval * time.Second).Truncate(scrapeInterval * time.Second)
+		for ; len(events) > 0 && events[0].OccurredAt.Before(next); events = events[1:] {
+			daemon.SkipTo(events[0].OccurredAt)
+			if err := daemon.Announce(ctx, events[0]); err != nil {
+				return err
+			}
+		}
+		if err := daemon.AdvanceTo(ctx, next); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func secondOf(t time.Time) int { return int(t.Sub(harness.DeployedAt) / time.Second) }
+
+func loadPlans(s service, more string) ([]rules.Plan, error) {
+	const byVersion = "select.version = 'version'\n"
+	own := "depends_on = ['" + dependency + "']\n"
+	if canary(s) {
+		own += "stage = [{ at = 'canary', bake = '" + duration(canaryStage).String() + "' }]\n"
+	}
+	switch {
+	case !s.hasVersions:
+	case starts(s):
+		own += byVersion
+	default:
+		own += "select.match = { job = '$service', cohort = '$cohort' }\n"
+	}
+	return harness.LoadPlans(map[string]string{
+		watched:       own + more,
+		caller:        byVersion + "depends_on = ['" + watched + "']",
+		dependency:    byVersion,
+		stranger:      byVersion,
+		otherStranger: byVersion,
+	})
+}

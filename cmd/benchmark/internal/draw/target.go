@@ -1,0 +1,201 @@
+package draw
+
+import (
+	"fmt"
+	"math"
+
+	"github.com/bakewatch/bakewatch/cmd/benchmark/internal/harness"
+)
+
+// edges are every second default bucket of Prometheus' clients, which halves the cost of a draw.
+var edges = [...]float64{0.005, 0.025, 0.1, 0.5, 2.5, math.Inf(1)}
+
+const (
+	// durationSpread is the standard deviation of the logarithm. It makes p99 four times the median.
+	durationSpread = 0.6
+	// maxTimedRequests bounds the durations that are drawn one by one. Beyond it, only their totals are drawn.
+	maxTimedRequests = 8
+)
+
+// target counts the requests of an instance, and is scraped.
+type target struct {
+	*instance
+	service service
+	store   *harness.Store
+	dice    dice
+	phase   int     // when it is scraped within an interval
+	speed   float64 // hosts differ a little
+
+	startedAt     int
+	wasListed     bool
+	up, startTime *harness.Series
+	handlers      []*handler
+	counters      map[*harness.Series]*counter
+}
+
+// counter has no series until it has counted, as in client libraries.
+type counter struct {
+	value              float64
+	exists, wasScraped bool
+}
+
+func (c *counter) add(v float64) {
+	c.value += v
+	c.exists = true
+}
+
+// handler has the counters of a route. Without labels, handlers share them.
+type handler struct {
+	route            *route
+	isNew            bool
+	answered, failed *counter
+	count, sum       *counter
+	buckets          []*counter
+}
+
+func newTarget(seed uint64, i *instance, s service, store *harness.Store) *target {
+	host := newDice(seed, i.name)
+	p := &target{
+		instance: i, service: s, store: store, dice: newDice(seed, i.name+i.version),
+		phase: host.seconds(0, scrapeInterval-tick), speed: host.size(0.9, 1.1),
+		startedAt: -forever, counters: map[*harness.Series]*counter{},
+	}
+	p.up, p.startTime = p.findSeries("up"), p.findSeries("process_start_time_seconds")
+	return p
+}
+
+func (p *target) findSeries(metric string, labels ...string) *harness.Series {
+	return p.store.FindOrAdd(append(labels, "__name__", metric, "job", p.job, "instance", p.name+":80", "pod", p.name, "node", "host-of-"+p.name)...)
+}
+
+func (p *target) findCounter(f flow, metric string, labels ...string) *counter {
+	if p.service.hasRoutes {
+		labels = append(labels, "path", f.route.path)
+	}
+	switch {
+	case !p.service.hasVersions:
+	case starts(p.service):
+		labels = append(labels, "version", p.version)
+	case f.isNew:
+		labels = append(labels, "cohort", "on")
+	default:
+		labels = append(labels, "cohort", "off")
+	}
+	series := p.findSeries(metric, labels...)
+	if p.counters[series] == nil {
+		p.counters[series] = &counter{}
+	}
+	return p.counters[series]
+}
+
+func (p *target) findHandler(f flow) *handler {
+	for _, h := range p.handlers {
+		if h.route == f.route && h.isNew == f.isNew {
+			return h
+		}
+	}
+	h := &handler{
+		route: f.route, isNew: f.isNew,
+		answered: p.findCounter(f, "http_requests_total", "code", f.route.status),
+		failed:   p.findCounter(f, "http_requests_total", "code", "500"),
+		count:    p.findCounter(f, "http_request_duration_seconds_count"),
+		sum:      p.findCounter(f, "http_request_duration_seconds_sum"),
+	}
+	for _, edge := range edges {
+		h.buckets = append(h.buckets, p.findCounter(f, "http_request_duration_seconds_bucket", "le", fmt.Sprint(edge)))
+	}
+	p.handlers = append(p.handlers, h)
+	return h
+}
+
+func (p *target) count(f flow) {
+	var requests int
+	switch {
+	case f.rate == 0:
+	case !f.route.isProbe:
+		requests = p.dice.Poisson(f.rate * tick)
+		f.suffer(trouble{failing: p.service.usualErrors})
+	case (f.t-p.phase)%int(1/f.rate) == 0:
+		requests = 1
+	}
+	if requests == 0 {
+		return
+	}
+	h, failed := p.findHandler(f), p.dice.Binomial(requests, f.failing)
+	if failed > 0 {
+		h.failed.add(float64(failed))
+	}
+	if failed < requests {
+		h.answered.add(float64(requests - failed))
+	}
+	if !f.route.isProbe || !p.service.hasRoutes {
+		h.observe(p.dice, requests, p.service.median*f.route.slowness/p.speed, f.delay)
+	}
+}
+
+// observe draws log-normal durations, and adds the delay to each.
+func (h *handler) observe(d dice, requests int, median, delay float64) {
+	n := float64(requests)
+	h.count.add(n)
+	if requests <= maxTimedRequests {
+		for range requests {
+			h.observeOne(delay + median*math.Exp(durationSpread*d.NormFloat64()))
+		}
+		return
+	}
+	const variance = durationSpread * durationSpread
+	shape := 1 / math.Expm1(variance) // of the gamma distribution with the same mean and variance
+	h.sum.add(n*delay + median*math.Exp(variance/2)*d.Gamma(n*shape)/shape)
+	slower, share := requests, 1.0
+	for i, edge := range edges {
+		if edge > delay && slower > 0 {
+			beyond := math.Erfc(math.Log((edge-delay)/median)/durationSpread/math.Sqrt2) / 2
+			slower = d.Binomial(slower, beyond/share)
+			share = beyond
+		}
+		h.buckets[i].add(float64(requests - slower))
+	}
+}
+
+func (h *handler) observeOne(seconds float64) {
+	h.sum.add(seconds)
+	for i, edge := range edges {
+		h.buckets[i].add(oneIf(seconds <= edge))
+	}
+}
+
+func oneIf(is bool) float64 {
+	if is {
+		return 1
+	}
+	return 0
+}
+
+// advance starts a process, and scrapes it, if it is time for that.
+func (p *target) advance(t int) {
+	for _, gap := range p.down {
+		if gap.until <= t && gap.until > p.startedAt {
+			p.startedAt = gap.until
+			for _, c := range p.counters {
+				c.value, c.exists = 0, false
+			}
+		}
+	}
+	if (t-p.phase)%scrapeInterval == 0 && (p.wasListed || p.listed.has(t)) {
+		p.scrape(t)
+	}
+}
+
+func (p *target) scrape(t int) {
+	isUp := p.runs(t)
+	p.wasListed = p.listed.has(t)
+	p.up.Write(t, oneIf(isUp), p.wasListed)
+	p.startTime.Write(t, float64(harness.TimeOf(p.startedAt).Unix()), isUp)
+	for series, c := range p.counters {
+		exists := isUp && c.exists
+		if exists || c.wasScraped {
+			series.Write(t, c.value, exists)
+		}
+		c.wasScraped = exists
+	}
+}
