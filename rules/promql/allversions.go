@@ -17,7 +17,7 @@ func (s SeriesScope) SeriesOfAllVersions(selector *Selector) (all Series, versio
 		if m.Value == "$version" {
 			versionLabel = m.Name
 		}
-		return m.Value == "$version" || m.Value == "$slot"
+		return m.Value == "$version" || m.Value == "$slot" || m.Value == "$cohort"
 	})
 	return Series{selector: selector, ignoresRenames: true}, versionLabel
 }

@@ -61,7 +61,10 @@ func (s SeriesScope) PreviousVersionOrSlotArm(d rules.Deployment, selectors ...*
 // changes.
 func (s SeriesScope) allSelectorsDependOnPlaceholder(selectors []*Selector, placeholder string) bool {
 	for _, selector := range selectors {
-		apart := selector.SelectsPlaceholderValue(placeholder) || placeholder == "version" && s.SelectsNewVersionOnly(selector)
+		apart := s.ofService(selector).SelectsPlaceholderValue(placeholder)
+		if placeholder == "version" {
+			apart = s.SelectsNewVersionOnly(selector)
+		}
 		if !apart {
 			return false
 		}

@@ -96,7 +96,7 @@ func (o *outcome) recordEntry(entries []watcher.Entry) {
 
 // recordMessage also counts the dependency's pages if the version is healthy, because they have the same cause then.
 func (r *Result) recordMessage(channel string, m actions.Message) {
-o := &r.outcome
+	o := &r.outcome
 	if channel != "pager" {
 		o.tell(m.At, channel+": "+m.PlainText())
 		return
