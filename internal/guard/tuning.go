@@ -27,7 +27,7 @@ const (
 	// graveShare of the requests must not wait long for a start.
 	graveShare = 0.25
 	// clearRise of the requests is more than they drift in a few minutes, and clearDeviations more than chance gives.
-	clearRise, clearDeviations = 1.04, 2.5
+	clearRise, clearDeviations = 1.04, 3
 	// extraShare of the failures must be additional requests. The rest allows for noise in the users' own.
 	extraShare = 0.6
 	// surge is how many times the usual load is far beyond it. Services are sized for less than twice.

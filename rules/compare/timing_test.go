@@ -104,7 +104,7 @@ func TestQuestionAndRollbackComeInTimeAndAsForecast(t *testing.T) {
 		"limit broken later":               {failures: periods{{600, bakeSeconds, 0.2}}, limit: new(0.03), question: 660, rollback: 675},
 		"20% fail hours after an outage":   {failures: periods{{-43_200, -36_000, 1}, {0, bakeSeconds, 0.2}}, question: 240, rollback: 330},
 		"trouble from before goes on":      {failures: periods{{-600, bakeSeconds, 0.2}}},
-		"trouble from before grows":        {failures: periods{{-600, 0, 0.1}, {0, bakeSeconds, 1}}, question: 45},
+		"trouble from before grows":        {failures: periods{{-600, 0, 0.1}, {0, bakeSeconds, 1}}, question: 45, rollback: 60},
 	} {
 		t.Run(name, func(t *testing.T) {
 			question, rollback, forecast, last := c.run(t)

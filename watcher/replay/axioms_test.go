@@ -178,14 +178,18 @@ func TestIdleMinutesOnlyDelayTheOutcome(t *testing.T) {
 		detected, rolledBack := timesToAct(d.judge(t))
 		d.bakeRows = slices.Insert(slices.Clone(d.bakeRows), idleFrom*propertyTestRowsPerMinute, make([]EventCounts, idleMinutes*propertyTestRowsPerMinute)...)[:propertyTestRowsPerBake]
 		detectedWithIdle, rolledBackWithIdle := timesToAct(d.judge(t))
-		for _, times := range [][2]time.Duration{{detected, detectedWithIdle}, {rolledBack, rolledBackWithIdle}} {
-			want := times[0]
-			if want > time.Duration(idleFrom)*time.Minute {
-				want += time.Duration(idleMinutes) * time.Minute
+		delay := func(after time.Duration) time.Duration {
+			if after > time.Duration(idleFrom)*time.Minute {
+				return after + time.Duration(idleMinutes)*time.Minute
 			}
-			if want <= propertyTestBakeDuration && times[1] != want {
-				t.Errorf("%s without and %s with %d idle minutes from minute %d", times[0], times[1], idleMinutes, idleFrom)
-			}
+			return after
+		}
+		if delay(detected) <= propertyTestBakeDuration && detectedWithIdle != delay(detected) {
+			t.Errorf("detected after %s without and %s with %d idle minutes from minute %d", detected, detectedWithIdle, idleMinutes, idleFrom)
+		}
+		// The wait after late trouble goes by the clock.
+		if delay(rolledBack) <= propertyTestBakeDuration && (rolledBackWithIdle < rolledBack || rolledBackWithIdle > delay(rolledBack)) {
+			t.Errorf("rolled back after %s without and %s with %d idle minutes from minute %d", rolledBack, rolledBackWithIdle, idleMinutes, idleFrom)
 		}
 	})
 }
