@@ -21,6 +21,8 @@ type Case struct {
 	Restarts  Restarts
 	// Neighbors are those that a rule has seen itself. The daemon adds more, and the ties that the plans tell.
 	Neighbors []Neighbor
+	// Underlying is the trouble that other rules see in the version's instances or pods.
+	Underlying []*Case
 }
 
 // Witness is the judge or evidence of a rule that takes its own measure in the places of a Case.
@@ -67,6 +69,8 @@ type Course struct {
 	Clean time.Duration
 	// EndedAt is zero while it goes on.
 	EndedAt time.Time
+	// MayBeEvicted says that only some instances went down, and that it is unknown whether their hosts are well.
+	MayBeEvicted bool
 	// Returns counts how often it came back since FirstAt.
 	Returns int
 	FirstAt time.Time
@@ -81,6 +85,8 @@ type Start struct {
 	// IsPending says that it isn't up yet, and nothing worse: nothing has crashed, and no image is missing.
 	IsPending bool
 	Served    Served
+	// ArePodsUndecided says that the rule pods sees trouble too, and needs more time to tell its kind.
+	ArePodsUndecided bool
 	// UsualGap is how long earlier starts had this trouble. Deadline is how long the deployment tool itself waits.
 	UsualGap, Deadline time.Duration
 }

@@ -33,6 +33,9 @@ var guards = []guard{
 	{"fading", ofTime, fading},
 	{"late", ofTime, beganLate},
 	{"ended", ofTime, ended},
+
+	{"eviction", ofDoubt, mayBeEvicted},
+	{"pods undecided", ofDoubt, podsUndecided},
 }
 
 type guard struct {
@@ -48,6 +51,7 @@ const (
 	ofLoss                  // is the sign about their requests at all?
 	ofPlace                 // does something else suffer too, or only a part of the version?
 	ofTime                  // does its course point away from the version?
+	ofDoubt                 // will the cluster soon tell more?
 )
 
 // isAnsweredByPlan is true for what a written limit settles: how much is too much, and when to act.
@@ -98,10 +102,21 @@ func weighBy(list []guard, c *Case) Result {
 			r.Limits = append(r.Limits, *l)
 		}
 	}
-	slices.SortFunc(r.Limits, func(a, b Limit) int {
+	r.Limits = append(r.Limits, c.inherit(list)...)
+	slices.SortStableFunc(r.Limits, func(a, b Limit) int {
 		return cmp.Or(cmp.Compare(a.Reach, b.Reach), cmp.Compare(b.timeLeft(c.At), a.timeLeft(c.At)), cmp.Compare(a.asks, b.asks), strings.Compare(a.guard, b.guard))
 	})
+	r.Limits = firstOfEachGuard(r.Limits)
 	return r
+}
+
+func firstOfEachGuard(limits []Limit) (first []Limit) {
+	for _, l := range limits {
+		if !slices.ContainsFunc(first, func(known Limit) bool { return known.guard == l.guard }) {
+			first = append(first, l)
+		}
+	}
+	return first
 }
 
 func (l *Limit) holdsAt(at time.Time) bool { return l.timeLeft(at) > 0 }

@@ -3,8 +3,8 @@ package guard
 import "time"
 
 const (
-	// loopUptime is "every few minutes". It includes the 5m that Kubernetes waits at most between restarts.
-	loopUptime = 7 * time.Minute
+	// loopUptime is "every few minutes". Two restarts make a loop only within shortUptime, because people may restart twice.
+	loopUptime, shortUptime = 7 * time.Minute, 5 * time.Minute
 	// frequentRestarts of one instance are more than people have reasons for during one bake.
 	frequentRestarts = 3
 )
@@ -33,8 +33,10 @@ type Restarts struct {
 
 // AreLoop reports whether the restarts will go on by themselves.
 func (r Restarts) AreLoop() bool {
-	isRegular := r.Most > 1 && (r.Uptime <= loopUptime || r.AreAtSameAge)
-	return isRegular || r.Most >= frequentRestarts && !r.LoseNothing
+	if r.Most >= frequentRestarts {
+		return r.Uptime <= loopUptime || r.AreAtSameAge || !r.LoseNothing
+	}
+	return r.Most > 1 && (r.Uptime <= shortUptime || r.AreAtSameAge)
 }
 
 // occasionalRestart finds restarts that are no crash loop.

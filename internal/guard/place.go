@@ -48,6 +48,8 @@ func oldInstances(c *Case) *Limit {
 		return limit(Notify, "Only the old instances suffer: %s. A rollback would bring them back.", c.describe(old.Level))
 	case c.AreOldFine(), c.Release.FollowsBadVersion:
 		return nil
+	case c.Loss.IsOnlyMissing && !c.CameWithVersion():
+		return limit(Notify, "%s lost its requests at the same time: %s.", name, c.describe(old.Level))
 	case c.Course.Clean >= cleanMinutes*c.Release.Minute, c.wasAsBadBefore():
 		return limit(Notify, "%s is affected as well: %s.", name, c.describe(old.Level))
 	}

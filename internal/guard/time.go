@@ -23,7 +23,7 @@ func stillStarting(c *Case) *Limit {
 		return limit(Watch, "Earlier starts had such a gap too, for %s.", formatDuration(s.UsualGap)).until(usualEnd)
 	case s.Served == AllServed:
 		return limit(Watch, "It isn't up yet, and the old instances serve all users. It has %s to start.", formatDuration(wait)).until(since.Add(wait))
-	case r.Rollout.HasEndedBy(c.At):
+	case r.Rollout.HasEndedBy(c.At.Add(-r.Minute)): // a tool knows that instances are up before their next scrape
 		return nil
 	case s.Served == NoneServed:
 		wait = min(wait, graveWaitMinutes*r.Minute)

@@ -124,7 +124,7 @@ func findUsualGap(rows picture.Rows) (usual time.Duration) {
 	var gap time.Duration
 	mark := picture.Usual
 	for _, row := range rows.List {
-		if share := (guard.Level{Sum: row.Answers.Failed, Count: row.Answers.All}).Mean(); share >= gapShare {
+		if share := (guard.Level{Sum: row.Answers.Failed + row.Answers.FailedAtCallers, Count: row.Answers.All + row.Answers.FailedAtCallers}).Mean(); share >= gapShare {
 			gap += time.Duration(share * float64(rows.Duration))
 			mark = max(mark, row.Mark)
 			continue

@@ -19,7 +19,7 @@ type tally struct {
 
 func (b *Book) tally(c *picture.Counts) tally {
 	a, d := &c.Answers, &c.Durations
-	t := tally{answers: float32(a.All + a.FailedAtCallers), failed: float32(a.Failed + a.FailedAtCallers), unavailable: float32(a.Unavailable + a.FailedAtCallers)}
+	t := tally{answers: float32(a.All + a.FailedAtCallers), failed: float32(max(a.Failed, a.Unavailable) + a.FailedAtCallers), unavailable: float32(a.Unavailable + a.FailedAtCallers)}
 	if d.Seconds > 0 {
 		t.timed, t.seconds = float32(d.Count), float32(d.Seconds)
 	}

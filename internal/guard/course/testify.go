@@ -174,8 +174,10 @@ func (v *view) addFading(c *guard.Course) {
 // describeStart takes it for a start if a proxy has reached no backend since the deployment.
 func (v *view) describeStart(c *guard.Case) guard.Start {
 	all := v.trouble.sum(ofWhole)
-	isEarly := c.Course.Clean < nowMinutes*v.minute && c.Course.Returns == 0
-	if v.kind != guard.Failures || !isEarly || all.unavailable < nearlyAll*all.failed || v.scale.Trouble < nearlyAll {
+	// Without a label, the good answers of the first minutes may be the old version's.
+	hasNotServed := c.CameWithVersion() || !v.past.labelsTell && c.Course.Clean < nowMinutes*v.minute
+	isGap := all.unavailable >= nearlyAll*all.failed && v.scale.Trouble >= nearlyAll && failures(all).Mean() >= nearlyAll*failures(v.trouble.sum(ofVersion)).Mean()
+	if v.kind != guard.Failures || v.isPart || !isGap || !hasNotServed || c.Course.Returns > 0 {
 		return guard.Start{}
 	}
 	return guard.Start{IsPending: true, Served: guard.NoneServed, UsualGap: v.past.usualGap}
