@@ -7,6 +7,8 @@ type Fleet struct {
 	Instances []Instance // by name
 	// Shares say who served the requests, in a fixed order.
 	Shares []Share
+	// OnLostHosts names the instances, or a proxy's backends, that went down with their machines. They may no longer be listed.
+	OnLostHosts []string
 	// With UsageErr, only CPU and memory are unknown.
 	Err, UsageErr error
 }
@@ -53,6 +55,7 @@ type PodState uint8
 const (
 	PodReady PodState = 1 + iota // so only its scrapes fail
 	PodInitializing
+	PodFailing // it has crashed, or lacks its image or configuration
 )
 
 // Process is what became of an instance's process during a step. It means the same now and in the past.

@@ -67,6 +67,7 @@ func (s *stream) targetFeeds() (feeds []feed) {
 		backends := aggregate("max", []string{"server", "upstream", "url"}, s.fresh(s.all(s.Healthy)))
 		feeds = append(feeds, feed{topic: topic{subject: aboutTargets}, expr: backends, add: func(one rules.Sample) {
 			s.now.Proxy.Backends = append(s.now.Proxy.Backends, one.Value)
+			s.addTenant(cmp.Or(one.Labels["url"], one.Labels["upstream"], one.Labels["server"]), one, true)
 		}})
 	}
 	return feeds
@@ -80,6 +81,7 @@ func (s *stream) addTarget(i *sighting, up rules.Sample, t *sorter) {
 	if port := strings.LastIndex(host, ":"); port > 0 {
 		host = host[:port]
 	}
+	s.addTenant(i.Name, up, false)
 	i.isTarget, i.IsDown = true, up.Value == 0
 	i.Host, i.Pod = cmp.Or(up.Labels["node"], host, "?"), up.Labels["pod"]
 	i.target, i.namedVersion = s.placeOf(t, up.Labels), up.Labels[s.Selection.VersionLabel]
@@ -90,15 +92,21 @@ func (s *stream) podFeeds() []feed {
 	if s.Targets == nil || !s.layout.hasPods {
 		return nil
 	}
-	down := aggregate("max", []string{"instance", "namespace", "pod"}, s.all(s.Targets).String()) + " == 0 and on (namespace, pod) "
 	mark := func(state picture.PodState) func(*sighting, rules.Sample) {
 		return func(i *sighting, _ rules.Sample) { i.PodState = max(i.PodState, state) }
 	}
 	return []feed{
-		s.instanceFeed(aboutPods, down+"kube_pod_deletion_timestamp", func(i *sighting, _ rules.Sample) { i.isEnding = true }),
-		s.instanceFeed(aboutPods, down+"kube_pod_init_container_status_running == 1", mark(picture.PodInitializing)),
-		s.instanceFeed(aboutPods, down+`kube_pod_status_ready{condition="true"} == 1`, mark(picture.PodReady)),
+		s.instanceFeed(aboutPods, s.downPodsAmong("kube_pod_deletion_timestamp"), func(i *sighting, _ rules.Sample) { i.isEnding = true }),
+		s.instanceFeed(aboutPods, s.downPodsAmong("kube_pod_init_container_status_running == 1"), mark(picture.PodInitializing)),
+		s.instanceFeed(aboutPods, s.downPodsAmong(`kube_pod_status_ready{condition="true"} == 1`), mark(picture.PodReady)),
+		s.instanceFeed(aboutPods, s.downPodsAmong(failingPods), mark(picture.PodFailing)),
 	}
+}
+
+const failingPods = `kube_pod_container_status_waiting_reason{reason=~"CrashLoopBackOff|.*Image.*|CreateContainerConfigError"} == 1`
+
+func (s *stream) downPodsAmong(pods string) string {
+	return aggregate("max", []string{"instance", "namespace", "pod"}, s.all(s.Targets).String()) + " == 0 and on (namespace, pod) " + pods
 }
 
 func (s *service) unscoped(selector *promql.Selector) selection {

@@ -23,6 +23,7 @@ const (
 	aboutPods
 	aboutUsage
 	aboutFalls
+	aboutHosts
 )
 
 // topic is what a query is about. Feeds of one topic share their queries.

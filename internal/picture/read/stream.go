@@ -35,6 +35,7 @@ type stream struct {
 
 	tables         []*table
 	fleet          fleet
+	hosts          hosts
 	members        map[string]member
 	canaryServedAt time.Time
 	servedAt       servedAt
@@ -53,6 +54,7 @@ type sheet struct {
 	errs              map[topic]error
 	sightings         map[string]*sighting
 	shares            map[string]*picture.Share
+	hostSigns         map[string]*hostSigns
 	hasNative         map[string]bool // by owner
 	unready           map[string]bool // likewise
 	late              []lateRequests
@@ -63,6 +65,7 @@ type sheet struct {
 
 func (s *service) newStream(r reading) *stream {
 	st := &stream{service: s, reading: r, fleet: fleet{processes: map[string]*process{}}, members: map[string]member{}, sorters: map[*promql.Selector]*sorter{}}
+	st.hosts.tenants = map[string]*tenant{}
 	st.plan()
 	return st
 }
@@ -80,7 +83,7 @@ func (s *stream) plan() {
 		feeds = append(feeds, s.usageFeeds()...)
 	}
 	if !s.isPast {
-		feeds = slices.Concat(feeds, s.podFeeds(), s.proxyFeeds(), s.callerFeeds(), s.checkFeeds())
+		feeds = slices.Concat(feeds, s.podFeeds(), s.proxyFeeds(), s.callerFeeds(), s.checkFeeds(), s.hostFeeds())
 	}
 	s.queries = s.join(feeds)
 	s.revision++
@@ -112,15 +115,17 @@ func (s *stream) read(at time.Time, results []rules.QueryResult) *picture.Step {
 	s.addCallers()
 	s.addChecks()
 	s.addLateness()
+	asked := s.hosts.asked
 	if s.readsInstances && step.Fleet.Err == nil {
 		s.addInstances()
+		s.followHosts()
 	}
 	if s.readsShares {
 		s.addShares()
 	}
 	hasChanged := !s.isPast && s.adapt()
 	s.endStep()
-	if hasChanged {
+	if hasChanged || s.hosts.asked != asked {
 		s.plan()
 	}
 	return step

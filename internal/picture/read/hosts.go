@@ -1,0 +1,236 @@
+package read
+
+import (
+	"fmt"
+	"maps"
+	"net"
+	"net/netip"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/bakewatch/bakewatch/rules"
+)
+
+const (
+	// hostWindow is how far apart an instance and its host can go down. Later, only hosts that are gone are asked about.
+	hostWindow = 5 * time.Minute
+	// ordinaryStart is for how long a new instance is down without a question about its host.
+	ordinaryStart = time.Minute
+	// maxHostBytes of names keep a query under 2 kB. They hold about 25 nodes of a cloud, or 70 addresses.
+	maxHostBytes = 1300
+	// maxHostTargets bounds an answer.
+	maxHostTargets = 2000
+)
+
+// hosts finds out whether instances went down with their machines: Kubernetes says so, or all other targets there went too.
+type hosts struct {
+	tenants map[string]*tenant // by the name of an instance or a backend
+	asked   hostQuestion
+	upCount int // of the tenants at the last step
+}
+
+// tenant is an instance, or a proxy's backend.
+type tenant struct {
+	hostNames []string // its node, and the host of its address
+	pod       string
+	isBackend bool
+
+	seenAt, upAt, downSince time.Time
+	// upCountBefore is how many were up when it last was. With as many again, it is replaced.
+	upCountBefore int
+	// hadNeighbor says that a target of something else was up on its host when it went down.
+	hadNeighbor, isHostGone bool
+}
+
+type hostQuestion struct {
+	names     string // a regular expression
+	isForPods bool
+}
+
+// hostSigns are what one step's samples show of a host, or of a pod's.
+type hostSigns struct{ hadNeighbor, hasTargetUp, isUnready bool }
+
+// hostOf also takes an address without a port, and a URL.
+func hostOf(address string) string {
+	if _, rest, isURL := strings.Cut(address, "://"); isURL {
+		address, _, _ = strings.Cut(rest, "/")
+	}
+	if host, _, err := net.SplitHostPort(address); err == nil {
+		return host
+	}
+	return address
+}
+
+var hostName = regexp.MustCompile(`^[\w.:-]{1,253}$`)
+
+// namesNoHost is true for loopback too, where Prometheus itself runs.
+func namesNoHost(name string) bool {
+	ip, _ := netip.ParseAddr(name)
+	return !hostName.MatchString(name) || strings.EqualFold(name, "localhost") || ip.IsLoopback() || ip.IsUnspecified()
+}
+
+// addTenant takes a sample of up, or of a proxy's health checks.
+func (s *stream) addTenant(name string, one rules.Sample, isBackend bool) {
+	if s.isPast || s.isFixed {
+		return
+	}
+	t := s.hosts.tenants[name]
+	if t == nil || t.pod != one.Labels["pod"] {
+		t = &tenant{pod: one.Labels["pod"], isBackend: isBackend}
+		s.hosts.tenants[name] = t
+	}
+	if t.seenAt.IsZero() || !t.downSince.IsZero() { // it may come back on another node
+		t.hostNames = []string{one.Labels["node"]}
+		if t.pod == "" { // a pod's address is its own
+			t.hostNames = append(t.hostNames, hostOf(name))
+		}
+		t.hostNames = slices.DeleteFunc(t.hostNames, namesNoHost)
+	}
+	t.seenAt = s.at
+	if one.Value > 0 {
+		t.upAt = s.at
+	}
+}
+
+func (s *stream) signsOf(name string) *hostSigns {
+	if s.hostSigns == nil {
+		s.hostSigns = map[string]*hostSigns{}
+	}
+	if s.hostSigns[name] == nil {
+		s.hostSigns[name] = &hostSigns{}
+	}
+	return s.hostSigns[name]
+}
+
+func (s *stream) hostFeeds() (feeds []feed) {
+	add := func(expr string, note func(map[string]string)) {
+		expr = fmt.Sprintf("topk(%d, %s)", maxHostTargets, expr)
+		feeds = append(feeds, feed{topic: topic{subject: aboutHosts}, expr: expr, add: func(one rules.Sample) { note(one.Labels) }})
+	}
+	ready := selection{metric: "kube_node_status_condition"}.with(pattern("condition", "Ready"), pattern("status", "true"))
+	if s.hosts.asked.isForPods {
+		onUnreadyNode := "(kube_pod_info and on (node) " + ready.String() + " == 0)"
+		add(s.downPodsAmong(onUnreadyNode), func(l map[string]string) { s.signsOf(l["instance"]).isUnready = true })
+	}
+	names := s.hosts.asked.names
+	if names == "" {
+		return feeds
+	}
+	add(aggregate("max", []string{"node"}, ready.with(pattern("node", names)).String())+" == 0", func(l map[string]string) { s.signsOf(l["node"]).isUnready = true })
+	for _, m := range (matchers{pattern("node", names), pattern("instance", `\[?(`+names+`)\]?(:\d+)?`)}) {
+		up, by := selection{metric: "up"}.with(m), []string{m.Name, "instance", "pod"}
+		add(aggregate("max", []string{m.Name}, up.String())+" == 1", func(l map[string]string) { s.signsOf(hostOf(l[m.Name])).hasTargetUp = true })
+		add(aggregate("max", by, up.over("max_over_time", hostWindow))+" == 1", func(l map[string]string) {
+			if !s.isOwnTarget(l["instance"], l["pod"]) {
+				s.signsOf(hostOf(l[m.Name])).hadNeighbor = true
+			}
+		})
+	}
+	return feeds
+}
+
+// isOwnTarget includes the service's earlier instances, and other ports of its pods.
+func (s *stream) isOwnTarget(instance, pod string) bool {
+	for name, p := range s.fleet.processes {
+		if name == instance || pod != "" && pod == p.pod {
+			return true
+		}
+	}
+	for name, t := range s.hosts.tenants {
+		if t.isBackend && strings.HasSuffix("/"+strings.TrimSuffix(name, "/"), "/"+instance) {
+			return true
+		}
+	}
+	return false
+}
+
+// followHosts adds the lost ones to the step, and chooses those to ask about next.
+func (s *stream) followHosts() {
+	h := &s.hosts
+	h.upCount = 0
+	for _, t := range h.tenants {
+		if t.upAt.Equal(s.at) {
+			h.upCount++
+		}
+	}
+	var suspects []*tenant
+	for name, t := range h.tenants {
+		s.updateTenant(name, t)
+		if s.isSuspect(t) {
+			suspects = append(suspects, t)
+		} else if !t.seenAt.Equal(s.at) {
+			delete(h.tenants, name)
+			continue
+		}
+		if t.isHostGone {
+			s.now.Fleet.OnLostHosts = append(s.now.Fleet.OnLostHosts, name)
+		}
+	}
+	slices.Sort(s.now.Fleet.OnLostHosts)
+	h.asked = newHostQuestion(suspects)
+	if err := s.errs[topic{subject: aboutHosts}]; isTransient(err) { // a server that always refuses is like one without node metrics
+		s.now.Proxy.Err = err
+	}
+}
+
+func (s *stream) updateTenant(name string, t *tenant) {
+	if t.upAt.Equal(s.at) {
+		t.downSince = time.Time{}
+		t.upCountBefore = s.hosts.upCount
+		t.hadNeighbor, t.isHostGone = false, false
+		return
+	}
+	if t.downSince.IsZero() {
+		t.downSince = s.at
+	}
+	isUntraceable := len(t.hostNames) == 0 && !t.seenAt.Equal(s.at) // an evicted pod no longer names its node
+	if isUntraceable || s.errs[topic{subject: aboutHosts}] != nil {
+		return
+	}
+	isUnready, hasTargetUp := s.signsOf(name).isUnready, false
+	for _, host := range t.hostNames {
+		signs := s.signsOf(host)
+		isUnready = isUnready || signs.isUnready
+		hasTargetUp = hasTargetUp || signs.hasTargetUp
+		t.hadNeighbor = t.hadNeighbor || signs.hadNeighbor
+	}
+	t.isHostGone = isUnready || t.hadNeighbor && !hasTargetUp && s.hosts.asked.covers(t)
+}
+
+// isSuspect takes one that has vanished only if all have, because every rollout ends instances.
+func (s *stream) isSuspect(t *tenant) bool {
+	isListed, down := t.seenAt.Equal(s.at), s.at.Sub(t.downSince)
+	switch {
+	case t.downSince.IsZero():
+		return false
+	case t.isHostGone:
+		return isListed || s.hosts.upCount < t.upCountBefore
+	case t.upAt.IsZero():
+		return isListed && down+s.step >= ordinaryStart && down <= hostWindow
+	}
+	return (isListed || s.hosts.upCount == 0) && down <= hostWindow
+}
+
+func newHostQuestion(suspects []*tenant) (q hostQuestion) {
+	names := map[string]bool{}
+	for _, t := range suspects {
+		q.isForPods = q.isForPods || t.pod != "" && len(t.hostNames) == 0
+		for _, name := range t.hostNames {
+			names[regexp.QuoteMeta(name)] = true
+		}
+	}
+	for _, name := range slices.Sorted(maps.Keys(names)) {
+		if len(q.names)+len(name) < maxHostBytes {
+			q.names += "|" + name
+		}
+	}
+	q.names = strings.TrimPrefix(q.names, "|")
+	return q
+}
+
+// covers reports whether an answer without any target on the tenant's host means that there is none.
+func (q hostQuestion) covers(t *tenant) bool {
+	return !slices.ContainsFunc(t.hostNames, func(name string) bool { return !strings.Contains("|"+q.names+"|", "|"+regexp.QuoteMeta(name)+"|") })
+}
