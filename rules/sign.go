@@ -79,6 +79,7 @@ type Rollout struct {
 	EndedAt        time.Time // zero: it goes on
 	Stage          string    // the last one; empty: there was none
 	StageStartedAt time.Time
+	HasFailed      bool // the deployment tool has given up
 }
 
 // RolloutOf returns what the event itself tells.

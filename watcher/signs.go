@@ -11,7 +11,7 @@ import (
 
 // Rollout returns how far the deployment has come. A rollout without stages is taken to end when its time is up.
 func (w *Watch) Rollout() rules.Rollout {
-	r := rules.Rollout{EndedAt: w.BakeStartedAt}
+	r := rules.Rollout{EndedAt: w.BakeStartedAt, HasFailed: w.HasRolloutFailed()}
 	switch {
 	case w.HasRolloutFailed(): // the service must do its work, but the version owes no share of it
 		r.Stage, r.StageStartedAt = "0%", w.rolloutFailedAt

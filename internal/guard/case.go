@@ -67,6 +67,8 @@ type Release struct {
 type Course struct {
 	// Clean is for how long the version had done well before it, with about the share of the work that it has now.
 	Clean time.Duration
+	// TurnedUnready says that instances that were ready began to fail their probes together, without crashing.
+	TurnedUnready bool
 	// EndedAt is zero while it goes on.
 	EndedAt time.Time
 	// MayBeEvicted says that only some instances went down, and that it is unknown whether their hosts are well.
@@ -89,6 +91,9 @@ type Start struct {
 	ArePodsUndecided bool
 	// UsualGap is how long earlier starts had this trouble. Deadline is how long the deployment tool itself waits.
 	UsualGap, Deadline time.Duration
+	Obstacle           Obstacle
+	// HasSucceeded says that the trouble is only in some of the version's starts.
+	HasSucceeded bool
 }
 
 // Served says who gets answers while a version starts.

@@ -25,6 +25,8 @@ var guards = []guard{
 	{"old instances", ofPlace, oldInstances},
 	{"few instances", ofPlace, fewSuffer},
 	{"hosts", ofPlace, hostsGone},
+	{"cluster", ofPlace, heldUp},
+	{"other starts", ofPlace, othersStarted},
 	{"dependency", ofPlace, dependencySuffers},
 	{"other services", ofPlace, othersSuffer},
 	{"load", ofPlace, loadRose},

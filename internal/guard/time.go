@@ -21,6 +21,8 @@ func stillStarting(c *Case) *Limit {
 		return nil
 	case s.UsualGap > 0 && c.At.Before(usualEnd):
 		return limit(Watch, "Earlier starts had such a gap too, for %s.", formatDuration(s.UsualGap)).until(usualEnd)
+	case r.Rollout.HasFailed:
+		return nil
 	case s.Served == AllServed:
 		return limit(Watch, "It isn't up yet, and the old instances serve all users. It has %s to start.", formatDuration(wait)).until(since.Add(wait))
 	case r.Rollout.HasEndedBy(c.At.Add(-r.Minute)): // a tool knows that instances are up before their next scrape
@@ -60,7 +62,8 @@ func fellClearly(m Measure, from, to Level) bool {
 // beganLate waits after trouble that met a proven version everywhere at once. Outages do that more often than faults, and most end soon.
 func beganLate(c *Case) *Limit {
 	_, isOfAge := c.findSameAge()
-	if c.Course.Clean < cleanMinutes*c.Release.Minute || c.AreOldFine() || isOfAge {
+	wasProven := c.Course.Clean >= cleanMinutes*c.Release.Minute || c.Course.TurnedUnready
+	if !wasProven || c.AreOldFine() || isOfAge {
 		return nil
 	}
 	end := cmp.Or(c.Course.FirstAt, c.Since).Add(c.Release.Wait)

@@ -1,0 +1,34 @@
+package guard
+
+// Obstacle is what keeps instances from running at all, if that isn't a known mistake of the release.
+type Obstacle uint8
+
+// The obstacles. A rule quotes the words that it has them from.
+const (
+	NoObstacle      Obstacle = iota
+	ClusterObstacle          // room, a node, a volume or a registry is missing
+	DeniedAccess             // to the image
+	UnknownObstacle
+)
+
+// heldUp finds a version that had no chance to fail by itself. Only a known obstacle clears it.
+func heldUp(c *Case) *Limit {
+	switch c.Start.Obstacle {
+	case ClusterObstacle:
+		return limit(Notify, "The pods wait for something outside the release.")
+	case DeniedAccess:
+		return limit(Ask, "The registry denies access, so the image's name may be wrong, or credentials may have expired.")
+	case UnknownObstacle:
+		return limit(Ask, "Bakewatch can't tell from Kubernetes' words whether the release or the cluster holds the pods up.")
+	default:
+		return nil
+	}
+}
+
+// othersStarted finds a version that can start. The rest may wait for a leader, or have met an outage.
+func othersStarted(c *Case) *Limit {
+	if !c.Start.HasSucceeded {
+		return nil
+	}
+	return limit(Ask, "Other instances of %s have started well.", c.Release.Version)
+}
