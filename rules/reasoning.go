@@ -1,5 +1,7 @@
 package rules
 
+import "time"
+
 // Reasoning answers three questions about a breach, each in one or more sentences.
 type Reasoning struct {
 	Worse string `json:"worse"` // what is worse
@@ -8,3 +10,14 @@ type Reasoning struct {
 	// Guards are those that limit what may follow, the strictest first.
 	Guards []string `json:"guards,omitempty"`
 }
+
+// GraveHarm says that no instance serves, or that a quarter of the users' requests newly fail, whoever is to blame.
+type GraveHarm struct {
+	Text  string    `json:"text"` // sentences
+	Since time.Time `json:"since"`
+	// IsDue is false while it may be a blip or a usual start. Nothing passes even then.
+	IsDue bool `json:"due,omitempty"`
+}
+
+// MustPage is false for nil.
+func (h *GraveHarm) MustPage() bool { return h != nil && h.IsDue }

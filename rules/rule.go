@@ -73,8 +73,8 @@ type Evaluation struct {
 	Attribution BreachAttribution `json:"attribution,omitzero"`
 	// Reasoning is not set by rules. It is nil unless a rule has found the version worse.
 	Reasoning *Reasoning `json:"reasoning,omitempty"`
-	// GraveHarm is a sentence if a person must know at once, whoever is to blame. It is not set by rules.
-	GraveHarm string `json:"grave,omitempty"`
+	// GraveHarm is not set by rules either, and doesn't depend on the verdict.
+	GraveHarm *GraveHarm `json:"grave,omitempty"`
 	// Curve is not set by rules: see CurveRecorder. Older journals have another format under the key "curve".
 	Curve *Curve `json:"plot,omitempty"`
 }

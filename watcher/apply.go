@@ -192,6 +192,8 @@ var noteAppliers = map[NoteTopic]func(*Watch, Entry){
 	NoteTopicTrafficOnOtherVersions:   applyTrafficNote,
 	NoteTopicTrafficStopped:           applyTrafficNote,
 	NoteTopicTrafficArrived:           applyTrafficNote,
+	NoteTopicGraveHarm:                applyGraveHarmNote,
+	NoteTopicGraveHarmOver:            applyGraveHarmNote,
 	NoteTopicColdStart:                func(w *Watch, _ Entry) { w.wasColdStartNoted = true },
 	NoteTopicCannotJudge:              applyCannotJudgeNote,
 	NoteTopicClockStepped:             applyClockStep,

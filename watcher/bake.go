@@ -138,7 +138,7 @@ func (l Lane) newWatchEndOrBakeExtensionEntry(in LaneInput) (Entry, bool) {
 	switch {
 	case !w.KeptByVoteAt.IsZero():
 		return l.newWatchClosedEntry(in.Now, OutcomeKeptByVotes, "Kept by vote."), true
-	case l.waitsForBreachToBeDecidedOrOver(in, breached != ""):
+	case l.waitsForBreachToBeDecidedOrOver(in, breached != ""), l.waitsForGuards(in, w.BakeEndsAt()):
 		return Entry{}, false
 	case w.WasQuestionUndelivered && breached != "":
 		return l.newWatchClosedEntry(in.Now, OutcomeUndecided, "No notification was confirmed as delivered. "+breached), true
@@ -227,7 +227,7 @@ func (w *Watch) provenHealthyReasons(evaluations []rules.Evaluation) (proofs str
 			continue
 		}
 		switch {
-		case e.Verdict != rules.VerdictHealthy, e.SequentialTest != nil && !e.IsProvenHealthy:
+		case e.Verdict != rules.VerdictHealthy, seesGraveHarm(e), e.SequentialTest != nil && !e.IsProvenHealthy:
 			return "", false
 		case e.SequentialTest != nil:
 			reasons = append(reasons, e.Reason)
@@ -270,7 +270,7 @@ func (w *Watch) OneBreachedAndOneUnjudgedReason(evaluations []rules.Evaluation) 
 			}
 		}
 	}
-	return breached, unjudged
+	return breached, cmp.Or(w.describeHold(evaluations), unjudged)
 }
 
 // newMissingDataOrSlowRolloutEntry notes missing data and slow rollouts. Every watch loses Prometheus at the same time, so

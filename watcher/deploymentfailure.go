@@ -115,6 +115,8 @@ func (l Lane) newFailedRolloutEndEntry(in LaneInput) (Entry, bool) {
 	switch breached, _ := w.OneBreachedAndOneUnjudgedReason(in.EvaluationRound.Evaluations); {
 	case !w.KeptByVoteAt.IsZero():
 		outcome, text = OutcomeKeptByVotes, "Kept by vote."
+	case l.waitsForGuards(in, endsAt):
+		return Entry{}, false
 	case breached == "" && w.awaitsPods(in.EvaluationRound.Evaluations) && in.Now.Before(endsAt.Add(maxBreachWaitAfterBake)):
 		return Entry{}, false
 	case breached == "":

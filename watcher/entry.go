@@ -177,8 +177,10 @@ const (
 	NoteTopicRolloutSlow              NoteTopic = "still-rolling"   // not finished after the plan's roll_out
 	NoteTopicTrafficOnOtherVersions   NoteTopic = "no-traffic"      // the version gets no requests after its rollout
 	NoteTopicTrafficStopped           NoteTopic = "traffic-stopped" // no version gets requests
-	NoteTopicColdStart                NoteTopic = "cold-start"      // far more bad requests than usual are tolerated for now
-	NoteTopicCannotJudge              NoteTopic = "cannot-judge"    // a rule has no data that it can count
+	NoteTopicGraveHarm                NoteTopic = "grave-harm"      // see rules.GraveHarm
+	NoteTopicGraveHarmOver            NoteTopic = "grave-harm-over"
+	NoteTopicColdStart                NoteTopic = "cold-start"   // far more bad requests than usual are tolerated for now
+	NoteTopicCannotJudge              NoteTopic = "cannot-judge" // a rule has no data that it can count
 	NoteTopicTrafficArrived           NoteTopic = "traffic-arrived"
 	NoteTopicClockStepped             NoteTopic = "clock-set"
 	NoteTopicBakeExtended             NoteTopic = "extended"

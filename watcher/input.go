@@ -41,9 +41,11 @@ type LaneInput struct {
 	ClockStep           *ClockStep // nil: the clock never stepped
 	OnCall              OnCallPeople
 	LastEvaluations     []rules.Evaluation // of the open watch; nil before the first round
+	HeldEvaluations     []rules.Evaluation // of a round that waits; only their grave harm counts
 	JoinableQuestions   []JoinableQuestion // may be joined instead of asking again; the oldest first
 	JoinedQuestionState JoinedQuestionState
 	IsPageDue           bool // the page that the ruling joined is over, so it is made again; unset it after that
+	IsGraveHarmPageDue  bool // likewise
 	IsJournalBusy       bool // entries that no decision depends on can wait
 	// SkipsRepeatedVerdicts leaves the room in the journal to verdicts that have changed.
 	SkipsRepeatedVerdicts bool

@@ -86,6 +86,7 @@ type Watch struct {
 	HasPagedAboutLostMetrics bool // false if none are lost, or if another watch has paged
 	IsRolloutSlow            bool
 
+	ruleOfGraveHarm       string // empty: none is noted
 	wasColdStartNoted     bool
 	rulesNotedWithoutData []string
 	isUnreadyNoteDue      bool

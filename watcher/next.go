@@ -62,6 +62,7 @@ var nextEntryFuncs = []func(Lane, LaneInput) (Entry, bool){
 	Lane.newQuestionOutcomeOrEscalationEntry, // answered or timed out
 	Lane.newVoterReminderEntryIfDue,
 	Lane.newBreachRulingEntry,
+	Lane.newGraveHarmNote,
 	Lane.newStagePassOrHoldEntry,
 	Lane.newWatchEndOrBakeExtensionEntry,
 	Lane.newMissingDataOrSlowRolloutEntry,
@@ -140,13 +141,18 @@ func (l Lane) newBreachRulingEntry(in LaneInput) (Entry, bool) {
 	case w.isFirstBreachSinceMissingData(ruling): // unless it is recorded, the version could pass right after it
 	case w.isRulingWeakerForMissingData(ruling):
 		return Entry{}, false
-	case ruling.IsEquivalentTo(*w.Ruling) && !in.IsPageDue && !w.mustAskAgain(in) && !l.hasSilenceGainedPower(in):
+	case ruling.IsEquivalentTo(*w.Ruling) && !l.mustRuleAgain(in, ruling):
 		return w.newAutoRollbackRescheduledNote(ruling)
 	case w.Question != nil && ruling.DecidingRuleName == "" && !w.Question.MatchedAuthority.WithdrawQuestionOnRecovery:
 		return w.newBreachOverDuringQuestionNote(ruling)
 	}
 	ruling.PowerOnRequest = authority.DecideRulingOnRequest(l.rulingInput(in, ruling.Evaluations)).Power
 	return Entry{Kind: EntryRulingChanged, Ruling: new(ruling), JoinedQuestion: findQuestionWithSameVotes(in.JoinableQuestions, ruling)}, true
+}
+
+// mustRuleAgain reports whether people must hear of a ruling although it is like the last.
+func (l Lane) mustRuleAgain(in LaneInput, ruling authority.Ruling) bool {
+	return in.IsPageDue || l.OpenWatch.mustAskAgain(in) || l.hasSilenceGainedPower(in) || l.OpenWatch.hasSilenceLostPower(ruling)
 }
 
 func (l Lane) rulingInput(in LaneInput, evaluations []rules.Evaluation) authority.RulingInput {

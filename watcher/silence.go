@@ -31,7 +31,7 @@ func (l Lane) judgeSilence(in LaneInput) (Entry, bool) {
 		for _, limit := range ruling.PowerLimits {
 			note.Text += " " + limit.Reason
 		}
-		return note, true
+		return note, !w.mustSilenceWait(ruling, in.Now)
 	}
 	return note, !in.Now.Before(deadline) && !w.waitsForCatchUp(in, deadline)
 }

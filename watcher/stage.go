@@ -100,10 +100,11 @@ func (l Lane) newStagePassOrHoldEntry(in LaneInput) (Entry, bool) {
 	breached, unjudged := w.OneBreachedAndOneUnjudgedReason(withVerdictsAtBakeEnd(in.EvaluationRound.Evaluations))
 	switch {
 	case !w.Stage.PassedAt.IsZero():
-		if breached == "" {
+		reason := cmp.Or(breached, w.describeHold(in.EvaluationRound.Evaluations))
+		if reason == "" {
 			return Entry{}, false
 		}
-		return w.newStageHeldNote("must not be promoted any more", breached, in.Now), true
+		return w.newStageHeldNote("must not be promoted any more", reason, in.Now), true
 	case in.Now.Before(w.Stage.nextPassAllowedAt()), breached == "" && w.waitsForArming(in.Now):
 		return Entry{}, false
 	case !over:

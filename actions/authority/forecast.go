@@ -69,7 +69,8 @@ func (c RulingInput) withoutTemporaryDoubts() RulingInput {
 	c = c.withFullEvidence()
 	c.Plan.Calendars = maps.Clone(c.Plan.Calendars)
 	for i, e := range c.Evaluations {
-		if e.Attribution.Cause == rules.CauseUnknown && e.Attribution.SharedOutage == nil {
+		isExcused := e.Attribution.SharedOutage != nil || e.Reasoning != nil && len(e.Reasoning.Guards) > 0
+		if e.Attribution.Cause == rules.CauseUnknown && !isExcused {
 			c.Evaluations[i].Attribution = rules.BreachAttribution{}
 		}
 	}

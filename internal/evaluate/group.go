@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/bakewatch/bakewatch/internal/guard/course"
+	"github.com/bakewatch/bakewatch/internal/guard/grave"
 	"github.com/bakewatch/bakewatch/internal/picture"
 	"github.com/bakewatch/bakewatch/internal/picture/read"
 	"github.com/bakewatch/bakewatch/rules"
@@ -17,6 +18,7 @@ type group struct {
 	source   *read.Source // until the reader starts
 	reader   *read.Reader
 	book     *course.Book
+	harm     *grave.Monitor
 	revision int // of the leader's Queries
 	// A stand-in reads less of the past than its rules want.
 	depth, wantedDepth read.Depth
@@ -65,6 +67,7 @@ func (c Config) startGroups(all []*Rule, start time.Time) {
 		g.reader, g.depth = read.NewReader(*g.source, d, start), g.source.Depth
 		isOfProxy := g.source.Healthy != nil || g.source.Unavailable != nil
 		g.book = course.NewBook(course.Config{Deployment: d, Interval: g.source.Interval, Minute: c.release().Minute, IsOfProxy: isOfProxy})
+		g.harm = grave.NewMonitor(g.source.Interval)
 		g.source = nil
 		for _, r := range g.members {
 			r.Locator = g.reader.Locator(r.judge.Focus)
@@ -147,6 +150,7 @@ func (r *Rule) learnPast(past *picture.Past) {
 	r.judge.Learn(past)
 	if g := r.group; !r.follows() {
 		g.book.Learn(past)
+		g.harm.Learn(past)
 		g.followsBadVersion = past.WasBadVersionLive
 	}
 }
@@ -158,6 +162,7 @@ func (r *Rule) AddStep(step *picture.Step) {
 			r.setLast(step.At, rules.Evaluation{Verdict: rules.VerdictBlind, MaxPower: rules.PowerAuto, Reason: fmt.Sprintf("The rule can't be evaluated: it panicked: %v.", p)})
 		}
 	}()
+	r.group.harm.Add(step)
 	e := r.judge.Judge(step)
 	e.PromQL = r.group.reader.Show(r.judge.Focus())
 	r.setLast(step.At, e)

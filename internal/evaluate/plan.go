@@ -32,6 +32,7 @@ type Plan struct {
 	Rules            []*Rule // in the order of the plan
 	falseAlarms      rules.Probability
 	release          guard.Release
+	grid             Grid
 	verifiesRollback bool
 }
 
@@ -54,8 +55,8 @@ func (c Config) start(isWanted func(rules.RuleSpec) bool) *Plan {
 			p.Rules = append(p.Rules, c.startRule(spec, built[i]))
 		}
 	}
-	grid := GridOf(c.Plan)
-	c.startGroups(p.Rules, grid.firstAfter(c.Deployment.OccurredAt).Add(-grid.Interval))
+	p.grid = GridOf(c.Plan)
+	c.startGroups(p.Rules, p.grid.firstAfter(c.Deployment.OccurredAt).Add(-p.grid.Interval))
 	return p
 }
 
@@ -90,6 +91,7 @@ func (p *Plan) Combine(whyBehind func(rule int) string) []rules.Evaluation {
 		group.share()
 	}
 	p.weigh(evaluations)
+	p.markGraveHarm(evaluations, func(i int) bool { return whyBehind != nil && whyBehind(i) != "" })
 	return evaluations
 }
 

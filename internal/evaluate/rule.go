@@ -38,8 +38,10 @@ type Rule struct {
 	graph            rules.QueryText // shown instead of one of Queries
 	kind             string
 	origin           rules.RuleOrigin
-	mayRollBack      bool // by its mode, severity and origin
-	isRaised         bool // the plan sets its severity or its margin
+	mayRollBack      bool          // by its mode, severity and origin
+	mayPage          bool          // for grave harm
+	warmUp           time.Duration // 0: earlier starts tell
+	isRaised         bool          // the plan sets its severity or its margin
 	wantsImprovement bool
 	healthyReason    string  // see rememberIfHealthy
 	hasTest          bool    // it takes a share of the plan's false alarms
@@ -102,12 +104,17 @@ func (c Config) newEvidence(rule rules.Rule) rules.Evidence {
 }
 
 func newRule(spec rules.RuleSpec) *Rule {
+	if spec.WarmUpSource == rules.WarmUpFromStarts {
+		spec.WarmUpDuration = 0
+	}
 	return &Rule{
 		Name: spec.Name, IsShadow: spec.EnforcementMode == rules.ModeShadow, Last: Pending(spec.Name), lastEValue: 1,
 		kind: spec.Kind, origin: spec.Origin,
 		wantsImprovement: !spec.RequiredImprovement.IsZero(),
 		isRaised:         spec.IsRaised || !spec.RegressionMargin.IsZero() || !spec.RequiredImprovement.IsZero(),
 		mayRollBack:      min(spec.EnforcementMode.MaxPower(), spec.Severity.MaxPower()) == rules.PowerAuto && spec.Origin != rules.OriginAdded,
+		mayPage:          spec.EnforcementMode != rules.ModeShadow && spec.Severity != rules.SeverityInfo,
+		warmUp:           time.Duration(spec.WarmUpDuration),
 	}
 }
 

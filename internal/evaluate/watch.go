@@ -67,8 +67,9 @@ func (w *Watch) Combine(now time.Time) (isCatchingUp bool) {
 			continue
 		}
 		if f.pastGap.isPending && !IsUpToDate(w.Evaluations[i]) && f.successor.Err != nil {
+			harm := w.Evaluations[i].GraveHarm
 			w.Evaluations[i] = f.successor.Last
-			w.Evaluations[i].RuleName = f.Name
+			w.Evaluations[i].RuleName, w.Evaluations[i].GraveHarm = f.Name, harm
 		}
 		verdict := w.Evaluations[i].Verdict
 		blind = blind || verdict == rules.VerdictBlind

@@ -101,7 +101,7 @@ func (o *Owner) appendEntriesForInput(ctx context.Context, h *laneState, in watc
 			o.recordFailedAppend(h, e, err)
 			return err
 		}
-		in.IsPageDue = false
+		in.IsPageDue, in.IsGraveHarmPageDue = false, false
 	}
 	return fmt.Errorf("lane %s: one input led to more than %d entries", h.ID, maxEntriesPerInput)
 }

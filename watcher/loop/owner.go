@@ -142,6 +142,7 @@ type laneState struct {
 	panicCount          int
 	awaitsFirstVerdict  bool          // of a watch that this replica opened
 	blockedEntry        *blockedEntry // nil: nothing important waits for the journal
+	graveHarmDueAt      time.Time     // when a round first had it; zero: none waits for its note
 	appendErrorLoggedAt time.Time
 	clockStep           *watcher.ClockStep
 }

@@ -17,6 +17,7 @@ import (
 func (o *Owner) stages() []rounds.Stage {
 	return []rounds.Stage{
 		{Name: "first verdict", Run: o.timeFirstVerdict},
+		{Name: "grave harm", Run: o.noteHeldGraveHarm},
 		{Name: "instances", Run: o.causes.CountInstances},
 		{Name: "cause", Run: o.causes.Attribute, Overlaps: true},
 		{Name: "other services", Run: o.causes.CheckOtherServices, Overlaps: true},

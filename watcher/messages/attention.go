@@ -28,6 +28,8 @@ func attentionStateAfterEntry(level actions.MessageLevel, e messageContext) acti
 		return actions.AttentionResolved
 	case e.Kind == watcher.EntryNoted && e.NoteTopic == watcher.NoteTopicMetricsBack && !hasOtherPageReason(e.watchAfter):
 		return actions.AttentionResolved
+	case e.NoteTopic == watcher.NoteTopicGraveHarmOver && !hasOtherPageReason(e.watchAfter):
+		return actions.AttentionResolved
 	case e.Kind == watcher.EntryNoted && hasTrafficStopped(e.watchBefore) && !hasOtherPageReason(e.watchAfter):
 		return actions.AttentionResolved
 	}
@@ -36,7 +38,7 @@ func attentionStateAfterEntry(level actions.MessageLevel, e messageContext) acti
 
 // hasOtherPageReason reports whether the watch has another reason for a page.
 func hasOtherPageReason(w *watcher.Watch) bool {
-	return w != nil && (w.Question != nil || w.RollbackDecision != nil || w.IsBreached() || w.AreMetricsLost || hasTrafficStopped(w))
+	return w != nil && (w.Question != nil || w.RollbackDecision != nil || w.IsBreached() || w.AreMetricsLost || hasTrafficStopped(w) || w.HasGraveHarm())
 }
 
 func hasTrafficStopped(w *watcher.Watch) bool {

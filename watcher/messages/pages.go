@@ -3,8 +3,10 @@ package messages
 import (
 	"cmp"
 	"slices"
+	"strings"
 
 	"github.com/bakewatch/bakewatch/actions"
+	"github.com/bakewatch/bakewatch/actions/authority"
 	"github.com/bakewatch/bakewatch/watcher"
 )
 
@@ -29,4 +31,23 @@ func describeJoinableWatches(e watcher.Entry) []string {
 		return nil
 	}
 	return []string{"This page also stands for any of your " + formatCountWithNoun(e.OtherWatchCount+1, "watched deployment") + " with the same problem. To see them: bakewatch list --open"}
+}
+
+// explainGraveHarm has what a page needs in its first two lines.
+func explainGraveHarm(e messageContext, figures []string) []string {
+	w, blame := e.watchAfter, "It isn't known yet whether this deployment is the cause."
+	for _, evaluation := range e.Evaluations {
+		if harm := evaluation.GraveHarm; harm != nil {
+			figures = append(figures, "Seen since "+authority.FormatTimeInUTC(harm.Since)+".")
+		}
+		if why := evaluation.Reasoning; why != nil {
+			blame = why.Blame
+		}
+	}
+	next := "Bakewatch isn't rolling back now, and keeps watching."
+	if w.Question != nil {
+		next = "The question whether to roll back is open."
+	}
+	next = cmp.Or(w.Ruling.ExpectedAutoRollback.Describe(authority.FormatTimeInUTC), next)
+	return []string{strings.Join(append(figures, blame), " "), next + " To see what you can do: bakewatch show " + w.ID()}
 }

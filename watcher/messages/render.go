@@ -222,6 +222,8 @@ var levelAndAudiencesByNoteTopic = map[watcher.NoteTopic]struct {
 	watcher.NoteTopicTrafficOnOtherVersions:   {actions.LevelWarning, chatAudienceOnly},
 	watcher.NoteTopicTrafficStopped:           {actions.LevelUrgent, pageAndChatAudiences},
 	watcher.NoteTopicTrafficArrived:           {actions.LevelGood, chatAudienceOnly},
+	watcher.NoteTopicGraveHarm:                {actions.LevelUrgent, pageAndChatAudiences},
+	watcher.NoteTopicGraveHarmOver:            {actions.LevelGood, chatAudienceOnly},
 	watcher.NoteTopicColdStart:                {actions.LevelWarning, chatAudienceOnly},
 	watcher.NoteTopicCannotJudge:              {actions.LevelWarning, chatAudienceOnly},
 	watcher.NoteTopicTargetFound:              {actions.LevelInfo, chatAudienceOnly},
@@ -270,6 +272,9 @@ func renderNote(m *actions.Message, e messageContext) []actions.Audience {
 	}
 	if e.NoteTopic == watcher.NoteTopicTrafficOnOtherVersions || e.NoteTopic == watcher.NoteTopicTrafficStopped {
 		m.Lines = append(m.Lines, "Bakewatch keeps watching, and can't judge a version without requests. Check the rollout, and that Prometheus scrapes it. Details: bakewatch show "+m.Watch)
+	}
+	if e.NoteTopic == watcher.NoteTopicGraveHarm && e.watchAfter != nil {
+		m.Lines = explainGraveHarm(e, rest)
 	}
 	if e.NoteTopic == watcher.NoteTopicCannotJudge {
 		m.Lines = append(m.Lines, "Bakewatch keeps watching. To check the plan against the metrics: bakewatch check --live")

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 
+	"github.com/bakewatch/bakewatch/internal/guard"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
 )
@@ -23,7 +24,9 @@ func (t *Table) JoinableQuestions(h *State, in watcher.LaneInput) (joinable []wa
 		}
 		fresh := len(w.Question.Votes) == 0 && w.Question.EscalationLevel == 0
 		sameRelease := w.Deployment.Release != "" && w.Deployment.Release == h.OpenWatch.Deployment.Release
-		sameOutage := inOutage && w.Ruling.BreachAttribution().SharedOutage != nil
+		sameOutage := slices.ContainsFunc(in.EvaluationRound.Evaluations, func(a rules.Evaluation) bool {
+			return guard.IsSameOutage(a.Attribution.SharedOutage, w.Ruling.BreachAttribution().SharedOutage)
+		})
 		if (sameRelease || sameOutage) && fresh {
 			joinable = append(joinable, watcher.JoinableQuestion{Lane: other.ID, WatchSeq: w.Seq, Question: w.Question})
 		}

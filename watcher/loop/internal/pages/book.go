@@ -32,9 +32,9 @@ type incident struct {
 }
 
 type page struct {
-	watch, seq uint64
-	state      state
-	endedAt    time.Time
+	watch, seq  uint64
+	state       state
+	at, endedAt time.Time
 }
 
 // member is an open watch.
@@ -46,6 +46,7 @@ type member struct {
 	trouble   event
 	own       *page // nil: it has never paged
 	joined    *page // by its last ruling
+	harm      *harm
 }
 
 // Book knows who was paged about what. Several lanes may use it at once.
@@ -55,12 +56,13 @@ type Book struct {
 	members     map[uint64]*member
 	memberCount map[recipient]int
 	incidents   map[recipient][]*incident
-	restored    []event // not applied yet, because lanes are loaded in any order
+	harms       map[recipient][]*harm // those whose own watch has paged
+	restored    []event               // not applied yet, because lanes are loaded in any order
 }
 
 // NewBook returns an empty book.
 func NewBook(log *slog.Logger) *Book {
-	return &Book{log: log, members: map[uint64]*member{}, memberCount: map[recipient]int{}, incidents: map[recipient][]*incident{}}
+	return &Book{log: log, members: map[uint64]*member{}, memberCount: map[recipient]int{}, incidents: map[recipient][]*incident{}, harms: map[recipient][]*harm{}}
 }
 
 // logPanic is deferred. The book renders messages, and a panic there must not stop a rollback.
@@ -83,7 +85,7 @@ func (b *Book) lock() {
 func (b *Book) Join(before *watcher.Lane, e *watcher.Entry) {
 	defer b.logPanic()
 	w := before.OpenWatch
-	if w == nil || len(w.Plan.NotificationChannels.ChatChannels) == 0 { // it would be told nowhere
+	if w == nil {
 		return
 	}
 	v := newEvent(before, *e)
@@ -96,6 +98,11 @@ func (b *Book) Join(before *watcher.Lane, e *watcher.Entry) {
 	p := b.findPage(m, v)
 	isQuestion := e.Reminder != nil || e.Kind == watcher.EntryRulingChanged && e.Ruling.Power >= rules.PowerAsk
 	switch {
+	case len(w.Plan.NotificationChannels.ChatChannels) == 0: // it would be told nowhere else
+		if v.role == roleGraveHarm && p != nil && p.watch == w.Seq {
+			e.PagedByWatchSeq = w.Seq
+		}
+		return
 	case e.JoinedQuestion != nil:
 		asker := b.members[e.JoinedQuestion.WatchSeq]
 		if p == nil && asker != nil && asker.recipient != m.recipient {
@@ -125,7 +132,11 @@ func (b *Book) Forget(e watcher.Entry) {
 // findPage returns the page that stands for the event, or nil. Whoever was paged about a watch hears how it goes on.
 func (b *Book) findPage(m *member, v event) *page {
 	switch {
-	case v.terms == termsOfRollback && m.own == nil && m.joined != nil && m.joined.state == stateOpen:
+	case v.role == roleGraveHarm:
+		return b.findPageOfHarm(m, v)
+	case m.harm.covers(v):
+		return m.harm.page
+	case v.terms == termsOfRollback && m.own == nil && m.isCoveredByJoinedPage(v):
 		return m.joined
 	case v.role == roleTrouble:
 		return b.findPageOfTrouble(m, v)
@@ -139,6 +150,16 @@ func (b *Book) findPage(m *member, v event) *page {
 		return p
 	}
 	return nil
+}
+
+// isCoveredByJoinedPage is false once the watch has turned out to have another cause than that page.
+func (m *member) isCoveredByJoinedPage(v event) bool {
+	return m.joined != nil && m.joined.state == stateOpen && m.joined.watch != v.watch && m.staysInIncident(v)
+}
+
+// staysInIncident is true if only more of the watch's rules are breached.
+func (m *member) staysInIncident(v event) bool {
+	return m.incident != nil && m.incident.cause.outside == v.cause.outside && (m.own != nil || m.trouble.cause.hasLikeOnset(v.cause))
 }
 
 func (b *Book) findPageOfTrouble(m *member, v event) *page {
@@ -156,10 +177,9 @@ func (b *Book) findPageOfTrouble(m *member, v event) *page {
 	}
 }
 
-// findIncident keeps a watch in its incident when more of its rules are breached.
 func (b *Book) findIncident(m *member, v event) *incident {
-	if in := m.incident; in != nil && in.cause.outside == v.cause.outside {
-		return in
+	if m.staysInIncident(v) {
+		return m.incident
 	}
 	for _, in := range b.incidents[m.recipient] {
 		if in.isRecent(v.at) && in.cause.mayBe(v.cause) {
@@ -189,13 +209,18 @@ func (b *Book) enterIncident(m *member, v event) *incident {
 // Complete tells a watch that the page which it joined is over. Silence then says nothing about its question, and a breach
 // that goes on needs a page of its own.
 func (b *Book) Complete(w *watcher.Watch, in *watcher.LaneInput) {
-	if w.Ruling.Power == rules.PowerNone || w.RollbackDecision != nil {
+	if w.Ruling.Power == rules.PowerNone && !w.HasGraveHarm() || w.RollbackDecision != nil {
 		return
 	}
 	b.lock()
 	defer b.mu.Unlock()
-	switch m := b.members[w.Seq]; {
-	case m == nil || m.joined == nil || m.joined.watch == w.Seq:
+	m := b.members[w.Seq]
+	if m == nil {
+		return
+	}
+	in.IsGraveHarmPageDue = m.harm.isPageDue(w.Seq, in.Now)
+	switch {
+	case w.Ruling.Power == rules.PowerNone || m.joined == nil || m.joined.watch == w.Seq:
 	case w.Question != nil:
 		if w.LinkedQuestion == nil && m.joined.state == stateOver && rollsBackOnSilence(w.Ruling) {
 			in.JoinedQuestionState = watcher.JoinedQuestionWithdrawn

@@ -4,8 +4,10 @@ import (
 	"cmp"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/bakewatch/bakewatch/actions/authority"
+	"github.com/bakewatch/bakewatch/internal/guard"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
 )
@@ -17,26 +19,48 @@ func recipientOf(w *watcher.Watch) recipient {
 	return recipient{w.Deployment.Environment, w.Plan.Owner, strings.Join(slices.Sorted(slices.Values(w.Plan.NotificationChannels.PagingChannels)), "\n")}
 }
 
+const (
+	// likeOnset allows for scrapes, timeouts and caches between a cause and its effects.
+	likeOnset = 2 * time.Minute
+	// together is how close the deployments of one pipeline are, as when it ships a library to many services.
+	together = 30 * time.Second
+)
+
 // cause is what is known about why a watch is in trouble.
 type cause struct {
 	outside string // a shared outage, a suspect or missing data; empty: the deployment may be the cause
 	release string
+	outage  *rules.SharedOutage
+	onset   time.Time
+	// deployedAt is zero unless the trouble came with the watch's own deployment.
+	deployedAt time.Time
 	// symptoms are the breached rules. With an outside cause, none means that any symptom fits.
 	symptoms         []string
 	route, errorKind string
 }
 
+func newCause(w *watcher.Watch, onset time.Time) cause {
+	c := cause{release: w.Deployment.Release, onset: onset}
+	if onset.Sub(w.Deployment.OccurredAt) <= likeOnset {
+		c.deployedAt = w.Deployment.OccurredAt
+	}
+	return c
+}
+
 func causeOf(w *watcher.Watch, r *authority.Ruling) cause {
-	a, c := r.BreachAttribution(), cause{release: w.Deployment.Release}
+	a := r.BreachAttribution()
+	c := newCause(w, a.BeganAt)
 	switch {
 	case a.SharedOutage != nil:
-		return cause{outside: "outage"}
+		return cause{outside: "outage", outage: a.SharedOutage, onset: a.SharedOutage.Since}
 	case a.SuspectName != "":
-		return cause{outside: "suspect " + a.SuspectName}
+		return cause{outside: "suspect " + a.SuspectName, onset: a.BeganAt}
 	case r.IsForMissingData:
-		c.outside = "no data"
+		c.outside, c.deployedAt = "no data", time.Time{}
 	case a.Cause == rules.CauseAffectsAllVersions:
-		c.outside = string(a.Cause)
+		c.outside, c.deployedAt = string(a.Cause), time.Time{}
+	case a.HasHealthyControl:
+		c.deployedAt = w.Deployment.OccurredAt
 	}
 	for _, e := range r.Evaluations {
 		if spec, _ := w.Plan.FindRule(e.RuleName); slices.Contains(r.BreachedRuleNames, e.RuleName) {
@@ -89,9 +113,15 @@ func (c cause) mayBe(other cause) bool {
 	switch {
 	case c.outside != other.outside, differ(c.release, other.release):
 		return false
+	case c.outage != nil:
+		return guard.IsSameOutage(c.outage, other.outage)
 	case c.release != "" && other.release != "", c.outside != "" && c.symptoms == nil:
 		return true
+	case !c.hasLikeOnset(other), c.deployedAt.Sub(other.deployedAt).Abs() > together:
+		return false
 	}
 	return !differ(c.route, other.route) && !differ(c.errorKind, other.errorKind) &&
 		slices.ContainsFunc(c.symptoms, func(s string) bool { return slices.Contains(other.symptoms, s) })
 }
+
+func (c cause) hasLikeOnset(other cause) bool { return c.onset.Sub(other.onset).Abs() <= likeOnset }

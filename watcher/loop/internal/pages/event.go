@@ -20,6 +20,7 @@ const (
 	roleTrouble              // a question, a rollback, or a breach that stays live
 	roleFollowUp             // the trouble goes on
 	roleAllClear
+	roleGraveHarm
 )
 
 // state says whether a page still has a person's attention.
@@ -49,6 +50,9 @@ type event struct {
 	// addsRule means that only the breached rules have changed since the last ruling.
 	addsRule  bool
 	isRuling  bool
+	power     rules.Power // of a ruling that decides nothing
+	isKept    bool        // by votes
+	endsHarm  bool
 	endsWatch bool
 	delivery  *watcher.NotificationDelivery
 }
@@ -65,7 +69,7 @@ func newEvent(before *watcher.Lane, e watcher.Entry) event {
 	case watcher.EntryVoted:
 		v.leaves = stateOver
 	case watcher.EntryNoted:
-		v.readNote(w, e.NoteTopic)
+		v.readNote(w, e)
 	case watcher.EntryWatchOpened, watcher.EntryWatchClosed:
 		v.readEnd(w, e.Outcome)
 	default:
@@ -87,6 +91,7 @@ func (v *event) readRuling(w *watcher.Watch, e watcher.Entry) {
 		}
 	default:
 		v.role, v.cause, v.terms = roleTrouble, causeOf(w, r), termsOf(r)
+		v.power = r.Power
 		v.rollsBackUnanswered = rollsBackOnSilence(r) || !r.ExpectedAutoRollback.ExpectedAt.IsZero()
 		v.addsRule = r.RollbackTarget.Version == w.Ruling.RollbackTarget.Version && (w.Ruling.ExpectedAutoRollback.IsPossible || !r.ExpectedAutoRollback.IsPossible) &&
 			(r.DecidingRuleName != w.Ruling.DecidingRuleName || !slices.Equal(r.BreachedRuleNames, w.Ruling.BreachedRuleNames))
@@ -108,17 +113,22 @@ func rollsBackOnSilence(r *authority.Ruling) bool {
 	return r.Power == rules.PowerVeto || r.Power == rules.PowerAsk && r.AnnouncedTimeoutAction() == rules.RollBackOnVoteTimeout
 }
 
-func (v *event) readNote(w *watcher.Watch, topic watcher.NoteTopic) {
-	switch topic {
+func (v *event) readNote(w *watcher.Watch, e watcher.Entry) {
+	switch topic := e.NoteTopic; topic {
+	case watcher.NoteTopicGraveHarm:
+		v.readGraveHarm(w, e)
+	case watcher.NoteTopicGraveHarmOver:
+		v.endsHarm = true
 	case watcher.NoteTopicQuestionUnanswered, watcher.NoteTopicAutoRollbackRescheduled:
 		v.role = roleFollowUp
 	case watcher.NoteTopicBreachOverDuringQuestion:
 		v.role, v.leaves = roleAllClear, stateOver
 	case watcher.NoteTopicVersionKeptByVotes, watcher.NoteTopicQuestionUndelivered:
-		v.leaves = stateOver
+		v.leaves, v.isKept = stateOver, topic == watcher.NoteTopicVersionKeptByVotes
 	case watcher.NoteTopicTrafficStopped:
 		if w.Ruling.Power == rules.PowerNone {
-			v.role, v.cause, v.terms = roleTrouble, cause{release: w.Deployment.Release, symptoms: []string{rules.KindWork}}, string(topic)
+			v.role, v.cause, v.terms = roleTrouble, newCause(w, e.At), string(topic)
+			v.cause.symptoms = []string{rules.KindWork}
 		}
 	case watcher.NoteTopicTrafficArrived:
 		if w.Ruling.Power == rules.PowerNone {
@@ -143,4 +153,8 @@ func (v *event) readEnd(w *watcher.Watch, outcome watcher.WatchOutcome) {
 
 func (v event) confirmsChat() bool {
 	return v.delivery != nil && v.delivery.IsConfirmed() && v.delivery.Audience == actions.AudienceChat
+}
+
+func (v event) failsToDeliver(p *page) bool {
+	return v.delivery != nil && v.delivery.FailureReason != "" && v.delivery.NotifiedEntrySeq == p.seq
 }

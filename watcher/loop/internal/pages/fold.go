@@ -69,10 +69,11 @@ func (b *Book) apply(v event) {
 	case v.isRuling:
 		m.incident, m.joined = nil, nil
 	}
-	if v.isPage && v.role != roleAllClear && m.incident != nil && (v.role == roleTrouble || m.own == nil) {
-		m.own = &page{watch: v.watch, seq: v.seq}
+	if v.isPage && m.incident != nil && (v.role == roleTrouble || v.role == roleFollowUp && m.own == nil) {
+		m.own = &page{watch: v.watch, seq: v.seq, at: v.at}
 		m.incident.pages[m.trouble.terms] = m.own
 	}
+	b.applyToHarm(m, v)
 	if v.endsWatch {
 		delete(b.members, v.watch)
 		if b.memberCount[m.recipient]--; b.memberCount[m.recipient] == 0 {
@@ -82,9 +83,9 @@ func (b *Book) apply(v event) {
 }
 
 func (m *member) endOwnPage(v event) {
-	switch p, d := m.own, v.delivery; {
+	switch p := m.own; {
 	case p == nil || p.state != stateOpen:
-	case d != nil && d.FailureReason != "" && d.NotifiedEntrySeq == p.seq:
+	case v.failsToDeliver(p):
 		p.state, p.endedAt = stateOver, v.at
 	case v.addsRule && v.pagedBy != 0 && v.terms == m.trouble.terms, m.trouble.terms == termsOfRollback:
 	default:
@@ -95,6 +96,9 @@ func (m *member) endOwnPage(v event) {
 func (m *member) findJoinedPage(v event) *page {
 	if v.pagedBy == 0 || v.isPage {
 		return nil
+	}
+	if m.harm.covers(v) {
+		return m.harm.page
 	}
 	if p := m.incident.pages[v.terms]; p != nil {
 		return p

@@ -1,0 +1,45 @@
+package evaluate
+
+import (
+	"slices"
+
+	"github.com/bakewatch/bakewatch/internal/guard/grave"
+	"github.com/bakewatch/bakewatch/rules"
+)
+
+// markGraveHarm gives it to the rule whose measure it is, whatever that rule's verdict. So the rule's mode and severity hold for it.
+func (p *Plan) markGraveHarm(evaluations []rules.Evaluation, isBehind func(rule int) bool) {
+	if p.verifiesRollback {
+		return
+	}
+	for i, r := range p.Rules {
+		if r.mayPage && r.Err == nil && !isBehind(i) {
+			evaluations[i].GraveHarm = p.findGraveHarm(r)
+		}
+	}
+}
+
+func (p *Plan) findGraveHarm(r *Rule) *rules.GraveHarm {
+	terms := grave.Terms{DeployedAt: p.release.DeployedAt, Rollout: p.release.Rollout, Interval: p.grid.Interval, Settle: p.grid.Delay, WarmUp: r.warmUp}
+	switch pods, knowsPods := As[grave.Pods](r); {
+	case knowsPods:
+		return grave.OfPods(pods, r.Last.EvaluatedInstant, terms)
+	case r.group == nil:
+	case r.kind == "error-rate" && !slices.ContainsFunc(p.Rules, (*Rule).seesSeveralProcesses):
+		if r.Last.Limit != nil {
+			terms.Limit = *r.Last.Limit
+		}
+		return r.group.harm.Failures(terms)
+	case r.kind == rules.KindInstances && !slices.ContainsFunc(p.Rules, (*Rule).countsReadyPods):
+		return r.group.harm.Downtime(terms)
+	}
+	return nil
+}
+
+// seesSeveralProcesses means that the counts of requests are wrong.
+func (r *Rule) seesSeveralProcesses() bool { return r.Last.Sign == rules.SignSeveralProcesses }
+
+// countsReadyPods means that instances serve, even if their scrapes fail.
+func (r *Rule) countsReadyPods() bool {
+	return r.JudgesPods() && r.Last.MeasuredValue != nil && *r.Last.MeasuredValue > 0
+}

@@ -1,0 +1,87 @@
+package grave
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/bakewatch/bakewatch/internal/picture"
+)
+
+// downtime follows the time, up to now, without any sign that an instance of any version serves.
+type downtime struct {
+	usualAtStart time.Duration
+	sleeps       bool // all instances are often down
+	// hasServed tells instances that went down from targets that never had metrics.
+	hasServed bool
+	demand    flow // of the last minute with instances
+	gap       gap
+}
+
+type gap struct {
+	seenAt  time.Time // zero: some instance serves
+	down    int       // 0: Prometheus lists none
+	atProxy flow
+}
+
+func (d *downtime) learn(past *picture.Past) {
+	d.hasServed = past.WasBadVersionLive || len(past.Recent) == 0
+	for _, down := range past.Fleet.Downtimes {
+		if down.Mark.IsHealthy() {
+			d.usualAtStart = max(d.usualAtStart, down.Duration)
+		}
+	}
+	var known, asleep time.Duration
+	for _, row := range past.Minutes.Last(picture.Day) {
+		if !row.HasInstances || !row.Mark.IsHealthy() {
+			continue
+		}
+		known += past.Minutes.Duration
+		if row.AreAllDown {
+			asleep += past.Minutes.Duration
+		}
+	}
+	d.sleeps = asleep.Seconds() >= sleepShare*max(known, minDay).Seconds()
+}
+
+func (d *downtime) add(step *picture.Step, interval time.Duration) {
+	serves := func(i picture.Instance) bool { return !i.IsDown || i.PodState == picture.PodReady }
+	switch instances := step.Fleet.Instances; {
+	case step.Fleet.Err != nil, step.Whole.AnswersErr != nil:
+		d.gap = gap{}
+	case slices.ContainsFunc(instances, serves), len(instances) == 0 && step.Whole.IsScraped:
+		d.gap, d.hasServed = gap{}, d.hasServed || len(instances) > 0
+		if step.Whole.Answers.HasSeries {
+			d.demand = d.demand.followedBy(flowOf(step.Whole.Answers, interval), longestScrape)
+		}
+	default:
+		atProxy := d.gap.atProxy.followedBy(flowOf(step.Proxy.Answers, interval), longestScrape)
+		d.gap = gap{seenAt: cmp.Or(d.gap.seenAt, step.At), down: len(instances), atProxy: atProxy}
+	}
+}
+
+func (d *downtime) find(t Terms) *finding {
+	if d.gap.seenAt.IsZero() || !d.hasServed || !d.areUsersWaiting(t) {
+		return nil
+	}
+	text := "No instance serves: Prometheus lists none."
+	if n := d.gap.down; n > 0 {
+		text = fmt.Sprintf("No instance serves: 0 of %d are up.", n)
+	}
+	return &finding{text: text, seenAt: d.gap.seenAt, usualAtStart: d.usualAtStart}
+}
+
+// areUsersWaiting tells an outage from failing scrapes, missing data and a service that rests.
+func (d *downtime) areUsersWaiting(t Terms) bool {
+	switch g := d.gap; {
+	case g.atProxy.all >= minRequests:
+		return g.atProxy.share() >= graveShare
+	case d.sleeps:
+		return false
+	case g.down == 0: // only a rollout explains that better than missing data does
+		return d.demand.rate() >= busyRate && t.Rollout.Stage == "" && !t.Rollout.HasEndedBy(g.seenAt)
+	}
+	isDemandKnown := d.demand.seconds > 0
+	return !isDemandKnown || d.demand.all >= minRequests
+}

@@ -1,0 +1,136 @@
+package grave
+
+import (
+	"cmp"
+	"fmt"
+	"math"
+	"slices"
+	"time"
+
+	"github.com/bakewatch/bakewatch/internal/picture"
+	"github.com/bakewatch/bakewatch/rules/quantity"
+)
+
+// failures follows the requests of all versions.
+type failures struct {
+	habit
+	// demand is the minutes before the run.
+	demand flow
+	run    run
+}
+
+// run is the time, up to now, in which far more requests have failed than usual.
+type run struct {
+	seenAt, at time.Time
+	steps      []flow // of the last window
+	// wasGrave keeps harm that hovers around a quarter from ending and paging again.
+	wasGrave bool
+}
+
+func (r *run) last(span time.Duration) (sum flow) {
+	for _, step := range slices.Backward(r.steps) {
+		if sum.seconds < span.Seconds() {
+			sum = sum.plus(step)
+		}
+	}
+	return sum
+}
+
+// flow is the requests of a span.
+type flow struct {
+	seconds, all, failed float64
+	strays               float64 // failures on routes that had no good answers
+}
+
+func flowOf(a picture.Answers, span time.Duration) flow {
+	return flow{seconds: span.Seconds(), all: max(a.All, a.Failed) + a.FailedAtCallers, failed: a.Failed + a.FailedAtCallers}
+}
+
+func (f flow) plus(more flow) flow {
+	return flow{f.seconds + more.seconds, f.all + more.all, f.failed + more.failed, f.strays + more.strays}
+}
+
+// followedBy lets what is older than the memory fade.
+func (f flow) followedBy(next flow, memory time.Duration) flow {
+	kept := max(0, 1-next.seconds/memory.Seconds())
+	return flow{kept * f.seconds, kept * f.all, kept * f.failed, kept * f.strays}.plus(next)
+}
+
+func (f flow) share() float64    { return f.failed / max(1, f.all) }
+func (f flow) rate() float64     { return f.all / max(1, f.seconds) }
+func (f flow) goodRate() float64 { return f.rate() * (1 - f.share()) }
+
+func (f *failures) add(step *picture.Step, interval time.Duration) {
+	now, r := flow{seconds: interval.Seconds()}, &f.run
+	if step.Whole.Err(picture.Errors) == nil {
+		now = flowOf(step.Whole.Answers, interval)
+		now.strays = f.countStrays(&step.Version)
+	}
+	r.seenAt, r.at = cmp.Or(r.seenAt, step.At), step.At
+	r.steps = append(r.steps[max(0, len(r.steps)-int(window/interval)):], now)
+	recent := r.last(longestScrape)
+	if recent.all < minRequests {
+		recent = r.last(window)
+	}
+	switch {
+	case !f.isTroubled(recent):
+		f.run = run{steps: r.steps[:0]}
+		if step.Whole.Answers.HasSeries {
+			f.demand = f.demand.followedBy(now, demandMemory)
+		}
+	case f.isGrave():
+		r.wasGrave = r.at.Sub(r.seenAt) >= window
+	case !r.wasGrave: // lesser trouble doesn't date the harm that it grows into
+		r.seenAt = latest(r.seenAt, r.at.Add(-window))
+	}
+}
+
+func (f *failures) isTroubled(of flow) bool { return of.share() >= f.usual+troubledShare }
+
+func (f *failures) isGrave() bool {
+	return f.hasGraveShare(f.run.last(window)) || f.hasGraveShare(f.run.last(longestScrape))
+}
+
+func (f *failures) hasGraveShare(of flow) bool {
+	deviation := func(share float64) float64 { return math.Sqrt(share * (1 - share) * of.all) }
+	least := max(minRequests, graveShare*of.all-benefitOfDoubt*deviation(graveShare), clearDeviations*deviation(f.usual))
+	return of.failed-f.usual*of.all >= least
+}
+
+func (f *failures) find(t Terms, scrape time.Duration) *finding {
+	r, now := &f.run, f.run.last(window)
+	newest := r.last(scrape)
+	hasJustEnded := newest.all >= minRequests && !f.isTroubled(newest) && r.at.Sub(r.seenAt) < deadline
+	if !r.wasGrave && !f.isGrave() || hasJustEnded || now.share() <= t.Limit || f.areExtra(t) {
+		return nil
+	}
+	found := &finding{seenAt: r.seenAt}
+	if f.wasBadVersionLive && r.seenAt.Before(t.DeployedAt) { // that isn't news while the fix rolls out
+		if !t.Rollout.HasEndedBy(r.at) {
+			return nil
+		}
+		found.seenAt = t.Rollout.EndedAt
+	}
+	found.usual, found.usualAtStart = f.findUsualSpike(now.share())
+	found.text = fmt.Sprintf("%s of all the service's requests fail (%s of %s). Usual: %s.", quantity.Format(now.share(), quantity.UnitRatio),
+		quantity.FormatNumber(math.Round(now.failed)), quantity.FormatNumber(math.Round(now.all)), quantity.Format(f.usual, quantity.UnitRatio))
+	return found
+}
+
+// areExtra reports whether the failures come on top of as many good answers as ever, as a scanner's do.
+func (f *failures) areExtra(t Terms) bool {
+	before, now := f.demand, f.run.last(window)
+	if before.all < minRequests {
+		return false
+	}
+	noise := riseDeviations * math.Sqrt(1/before.all+1/now.all)
+	hasRisen := now.rate() >= before.rate()*(1+max(noise, graveShare/2))
+	change, tolerance := now.goodRate()/before.goodRate()-1, max(noise, graveShare)
+	if 2*now.strays > now.failed {
+		return hasRisen && change > -tolerance
+	}
+	// Users who retry look alike, and more users get more good answers too.
+	age := f.run.seenAt.Sub(t.DeployedAt)
+	mayBeRetries := age >= 0 && age <= longestScrape
+	return hasRisen && !mayBeRetries && math.Abs(change) < tolerance
+}
