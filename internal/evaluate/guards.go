@@ -70,6 +70,11 @@ func (r *Rule) newCase(release guard.Release, e rules.Evaluation) *guard.Case {
 	c.Before.WasAsBad = e.Attribution.Cause == rules.CauseAffectsAllVersions
 	c.Before.IsUnreadable = e.Attribution.Cause == rules.CauseUnknown
 	addComparisons(c, e.Comparisons)
+	for _, o := range e.ReferenceObservations {
+		if o.ExplainsBreach {
+			c.Environment.Reference = o.Service
+		}
+	}
 	if r.group != nil {
 		r.group.testify(c, r)
 	}

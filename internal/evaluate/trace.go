@@ -7,7 +7,6 @@ import (
 
 	"github.com/bakewatch/bakewatch/internal/guard"
 	"github.com/bakewatch/bakewatch/rules"
-	"github.com/bakewatch/bakewatch/rules/suspect"
 )
 
 // Trace records since when a rule sees trouble, and in which instances.
@@ -18,8 +17,6 @@ type Trace struct {
 	lastInstanceQuery *instanceQuery // nil: not queried yet
 	part              string         // the route that it was about; empty: all
 	instancesRetry    SecondTry
-	// outage is the last attribution of this trouble to a shared outage; nil: there was none.
-	outage *rules.BreachAttribution
 }
 
 // updateTroubleStart updates when the trouble started. A rule with a test is in trouble as soon as its
@@ -32,7 +29,7 @@ func (t *Trace) updateTroubleStart(a rules.Evaluation, interval time.Duration) {
 
 	switch {
 	case !worse:
-		t.TroubleSince, t.lastInstanceQuery, t.outage = time.Time{}, nil, nil
+		t.TroubleSince, t.lastInstanceQuery = time.Time{}, nil
 	case t.TroubleSince.IsZero():
 		t.TroubleSince = a.EvaluatedInstant.Add(-interval)
 		if t.TroubleSince.Before(t.deployedAt) {
@@ -64,9 +61,10 @@ func (f *Progress) IsNearBreach(a rules.Evaluation) bool {
 	return f.IsInTrouble()
 }
 
-// NeedsCause reports whether the rule's evaluation comes from its evidence, and is near a breach.
-func (f *Progress) NeedsCause(a rules.Evaluation) bool {
-	return f.learning == nil && f.Err == nil && f.IsNearBreach(a)
+// NeedsInstances reports whether the rule's evidence is near a breach, and only a query can tell which instances it affects.
+func (f *Progress) NeedsInstances(a rules.Evaluation) bool {
+	areInPicture := f.group != nil && (f.Case == nil || f.Case.Instances != nil)
+	return !areInPicture && f.learning == nil && f.Err == nil && f.IsNearBreach(a)
 }
 
 type dividedRule interface {
@@ -94,20 +92,8 @@ func (f *Progress) CompleteCase() {
 		c.Instances = append(c.Instances, guard.Instance{Name: i.Name, Level: level})
 		c.Old.New = c.Old.New.Plus(level)
 	}
+	c.Now = cmp.Or(c.Now, c.Old.New)
 	for _, i := range counted.OtherVersions {
 		c.Old.Level = c.Old.Level.Plus(guard.Level{Sum: i.BadEvents, Count: i.TotalEvents})
-	}
-}
-
-// KeepOutage keeps a shared outage as the cause after the other services have recovered. A test can stay breached
-// for a long time by what it saw in the outage. After a restart, only the journal's ruling knows of it.
-func (t *Trace) KeepOutage(a *rules.Evaluation, ruled rules.BreachAttribution) {
-	for _, known := range []rules.BreachAttribution{ruled, a.Attribution} {
-		if known.SharedOutage != nil {
-			t.outage = new(known)
-		}
-	}
-	if t.outage != nil && a.SequentialTest != nil && !suspect.IsStillClearlyBad(*a) {
-		a.Attribution = *t.outage
 	}
 }

@@ -20,7 +20,8 @@ type Case struct {
 	Loss      Loss
 	Restarts  Restarts
 	// Neighbors are those that a rule has seen itself. The daemon adds more, and the ties that the plans tell.
-	Neighbors []Neighbor
+	Neighbors   []Neighbor
+	Environment Environment
 	// Underlying is the trouble that other rules see in the version's instances or pods.
 	Underlying []*Case
 }

@@ -28,6 +28,7 @@ var guards = []guard{
 	{"cluster", ofPlace, heldUp},
 	{"other starts", ofPlace, othersStarted},
 	{"dependency", ofPlace, dependencySuffers},
+	{"another deployment", ofPlace, deployedAtOnset},
 	{"other services", ofPlace, othersSuffer},
 	{"load", ofPlace, loadRose},
 

@@ -14,11 +14,13 @@ type Neighbor struct {
 	Tie  Tie
 
 	Measure Measure
-	// Level is the last minutes of its trouble. Usual is its mean before that.
+	Edge    float64 // in seconds, for SlowRequests
+	// Level is the last minutes of its trouble; unknown: a rule that counts nothing is breached. Usual is its mean before that.
 	Level Level
 	Usual float64
-	// Since is when its trouble began. EndedAt is zero while it goes on.
+	// Since is when its trouble showed, up to Blur after it began. EndedAt is zero while it goes on.
 	Since, EndedAt time.Time
+	Blur           time.Duration
 
 	// HasBadRelease says that its trouble came with a deployment of its own.
 	HasBadRelease bool
@@ -29,67 +31,118 @@ type Neighbor struct {
 // Tie is what a neighbor is to the service, directly or through others. The zero value is unrelated.
 type Tie struct{ IsDependency, IsCaller, IsOfSameRelease bool }
 
-const (
-	// dependencyLeadMinutes is how long caches and queues may hide a dependency's trouble from its callers.
-	dependencyLeadMinutes = 15
-	// recoveryMinutes is how long pools, breakers and backlogs may take after the cause has ended.
-	recoveryMinutes = 2
-)
+// Environment is what the daemon knows around a claim, beside its Neighbors.
+type Environment struct {
+	// Deployments are those of direct dependencies, and the service's own other lanes.
+	Deployments []Deployment
+	// Busy counts the services without a tie that had requests before the trouble.
+	Busy int
+	// Reference is one of the plan's reference_services that has the same rise.
+	Reference string
+	// Symptoms count as the claim's own: what an Unnamed one is about, and graver ones that began with it.
+	Symptoms []Measure
+	// Lag is how long a rule without a Course may take to see trouble begin or end.
+	Lag time.Duration
+	// RuledSince is the onset by which a standing ruling has excused it. The estimate may have moved since.
+	RuledSince time.Time
+}
+
+// Deployment is another one that can break the service.
+type Deployment struct {
+	Name string // such as "payments 3.1.0"
+	// UndoneAt is zero unless it was rolled back.
+	At, UndoneAt time.Time
+	IsBreached   bool
+	// IsRead says that it is another service's, whose trouble would be among the Neighbors.
+	IsRead bool
+}
 
 // dependencySuffers finds a service in depends_on that suffered first. If its own release broke it, ours is no more to blame.
 func dependencySuffers(c *Case) *Limit {
-	i := slices.IndexFunc(c.Neighbors, c.followsDependency)
-	if i < 0 || c.AreOldFine() {
+	fitting := c.selectNeighbors(c.followsDependency)
+	if len(fitting) == 0 {
 		return nil
 	}
-	n := c.Neighbors[i]
-	l := limit(Ask, "%s is in trouble itself: %s.", n.Name, c.describeNeighbor(n))
+	n := slices.MinFunc(fitting, func(a, b Neighbor) int { return a.Since.Compare(b.Since) })
+	l := limit(Ask, "%s is in trouble itself%s.", n.Name, n.describe())
 	l.Cause = rules.BreachAttribution{Cause: rules.CauseDependency, SuspectName: n.Name}
 	return l
 }
 
-func (c *Case) followsDependency(n Neighbor) bool {
-	lead, longest := c.Since.Sub(n.Since), dependencyLeadMinutes*c.Release.Minute
-	if c.CameWithVersion() {
-		longest = likeOnsetMinutes * c.Release.Minute
-	}
-	wasFirst := lead >= -c.Release.Minute/2 && lead <= longest
-	return n.Tie.IsDependency && !n.Tie.IsOfSameRelease && wasFirst && c.isAsLarge(n) && !c.outlasts(n)
-}
-
 // othersSuffer finds an outage that other services share.
 func othersSuffer(c *Case) *Limit {
-	sharing := slices.DeleteFunc(slices.Clone(c.Neighbors), func(n Neighbor) bool { return !c.isSharedBy(n) })
-	slices.SortStableFunc(sharing, func(a, b Neighbor) int { return cmp.Compare(a.Name, b.Name) })
-	sharing = slices.CompactFunc(sharing, func(a, b Neighbor) bool { return a.Name == b.Name })
-	if len(sharing) == 0 || c.AreOldFine() || len(sharing) == 1 && !sharing[0].IsWatched && !c.Measure.isExact() {
+	if name := c.Environment.Reference; name != "" && !c.AreOldFine() {
+		return limit(Notify, "%s is affected as well.", name)
+	}
+	if idle := c.selectNeighbors(c.lostRequestsWith); len(idle) >= minWitnesses && 2*len(idle) > c.Environment.Busy {
+		return limit(Notify, "%d other services lost their requests too, such as %s.", len(idle), idle[0].Name)
+	}
+	sharing := c.selectNeighbors(c.isSharedBy)
+	if !c.isOutage(sharing) {
 		return nil
 	}
 	outage := rules.SharedOutage{Since: c.Since, Services: []string{c.Release.Service}}
 	for _, n := range sharing[:min(len(sharing), rules.MaxOutageServices-1)] {
 		outage.Services = append(outage.Services, n.Name)
 	}
-	l := limit(Ask, "%s In %s, %s.", outage, sharing[0].Name, c.describeNeighbor(sharing[0]))
+	l := limit(Ask, "%s", outage)
+	if numbers := sharing[0].describe(); numbers != "" {
+		l.Reason += " In " + sharing[0].Name + numbers + "."
+	}
 	l.Cause.SharedOutage = &outage
 	return l
 }
 
-func (c *Case) isSharedBy(n Neighbor) bool {
-	isIndependent := !n.Tie.IsCaller && !n.Tie.IsOfSameRelease && !n.HasBadRelease
-	hasLikeOnset := c.Since.Sub(n.Since).Abs() <= likeOnsetMinutes*c.Release.Minute
-	return isIndependent && hasLikeOnset && n.Measure == c.Measure && c.isAsLarge(n) && !c.outlasts(n)
+// isOutage needs a witness that no release explains, or more services than have bad releases at once.
+func (c *Case) isOutage(sharing []Neighbor) bool {
+	hasWitness := slices.ContainsFunc(sharing, func(n Neighbor) bool { return !n.HasBadRelease && !n.Tie.IsOfSameRelease })
+	switch {
+	case !hasWitness:
+		return len(sharing) >= manyServices
+	case len(sharing) >= minWitnesses:
+		return true
+	}
+	// One alone may be a caller that no plan names. Those don't suffer first, and don't lose instances.
+	only := sharing[0]
+	return only.IsWatched || only.Measure.isExact() || c.Since.Sub(only.Since) > c.minutes(sameMomentMinutes) || c.Course.Clean >= c.minutes(cleanMinutes)
 }
 
-func (c *Case) isAsLarge(n Neighbor) bool {
-	return Scale{n.Measure, n.Usual, n.Usual + c.Now.Mean() - c.Usual}.Suffers(n.Level)
+// deployedAtOnset finds another change just before the trouble. It needn't suffer itself, as when it drops an API.
+func deployedAtOnset(c *Case) *Limit {
+	fitting := slices.DeleteFunc(slices.Clone(c.Environment.Deployments), func(d Deployment) bool { return !c.followsDeployment(d) })
+	if len(fitting) == 0 || c.AreOldFine() {
+		return nil
+	}
+	d := slices.MaxFunc(fitting, func(a, b Deployment) int { return cmp.Or(a.At.Compare(b.At), cmp.Compare(a.Name, b.Name)) })
+	when := "when it began"
+	if lead := c.Since.Sub(d.At); lead >= c.Release.Minute {
+		when = formatDuration(lead) + " before it began"
+	}
+	l := limit(Ask, "%s went live %s.", d.Name, when)
+	if later := d.At.Sub(c.Release.DeployedAt); later >= c.minutes(clearedMinutes) || d.IsBreached && later >= c.minutes(clearedByBreachMinutes) {
+		l.Reach, l.Cause = Notify, rules.BreachAttribution{Cause: rules.CauseOtherDeployment, SuspectName: d.Name}
+	}
+	return l
 }
 
-// outlasts reports whether the claim's trouble went on after the neighbor's. A short trouble leaves little to recover from.
-func (c *Case) outlasts(n Neighbor) bool {
-	recovery := min(recoveryMinutes*c.Release.Minute, n.EndedAt.Sub(n.Since))
-	return !n.EndedAt.IsZero() && cmp.Or(c.Course.EndedAt, c.At).Sub(n.EndedAt) > recovery
+// selectNeighbors returns each service once, by name. None fits beside a control that is fine.
+func (c *Case) selectNeighbors(fits func(Neighbor) bool) (some []Neighbor) {
+	if c.AreOldFine() {
+		return nil
+	}
+	for _, n := range c.Neighbors {
+		if fits(n) && !c.outlasts(n.Since, n.EndedAt) {
+			some = append(some, n)
+		}
+	}
+	slices.SortStableFunc(some, func(a, b Neighbor) int { return cmp.Compare(a.Name, b.Name) })
+	return slices.CompactFunc(some, func(a, b Neighbor) bool { return a.Name == b.Name })
 }
 
-func (c *Case) describeNeighbor(n Neighbor) string {
-	return (&Claim{Measure: n.Measure, Edge: c.Edge}).describe(n.Level)
+// describe returns a colon and a clause, or nothing if there are no numbers.
+func (n Neighbor) describe() string {
+	if n.Level.Count <= 0 {
+		return ""
+	}
+	return ": " + (&Claim{Measure: n.Measure, Edge: n.Edge}).describe(n.Level)
 }

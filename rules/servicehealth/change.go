@@ -13,14 +13,9 @@ type HealthChange struct {
 	change  picture.Change
 }
 
-// ReadNeighbors reads the results of Queries into the picture's type. It knows no ties.
-func (c Comparison) ReadNeighbors(results []rules.QueryResult) []picture.Neighbor {
-	return c.reader.Read(results)
-}
-
 // ReadChanges reads the results of Queries. Services of a server that didn't answer are unknown.
 func (c Comparison) ReadChanges(results []rules.QueryResult) (changes []HealthChange) {
-	for _, n := range c.ReadNeighbors(results) {
+	for _, n := range c.reader.Read(results) {
 		for _, change := range n.Changes {
 			changes = append(changes, HealthChange{n.Name, change})
 		}
@@ -36,9 +31,13 @@ func (c HealthChange) IsKnown() bool { return c.change.IsKnown() }
 func (c HealthChange) GotWorse(errorShare float64) bool { return c.change.GotWorse(errorShare) }
 
 // LostMostInstances reports whether half of the service's instances, or more, went down or keep restarting.
+//
+// Deprecated: The daemon no longer uses it.
 func (c HealthChange) LostMostInstances() bool { return c.change.LostMostInstances() }
 
 // LostTraffic reports whether the service was busy before the trouble, and whether it has lost most of those requests.
+//
+// Deprecated: The daemon no longer uses it.
 func (c HealthChange) LostTraffic() (wasBusy, hasLost bool) { return c.change.LostTraffic() }
 
 // ServicesThatGotWorse returns their names, sorted, without those to leave out.

@@ -41,7 +41,7 @@ const maxComparedServices = 50
 func NewComparison(plans []rules.Plan, environment string, p ComparedPeriods) Comparison {
 	reader := read.Neighbors{TroubleAge: p.TroubleAge, MinSpan: p.MinRecentDuration}
 	for _, plan := range selectEvenlySpacedPlans(plans) {
-		for _, source := range sourcesOf(plan, environment) {
+		for _, source := range SourcesOf(plan, environment) {
 			reader.Add(source)
 		}
 	}
@@ -55,8 +55,8 @@ func selectEvenlySpacedPlans(plans []rules.Plan) (some []rules.Plan) {
 	return some
 }
 
-// sourcesOf returns what the plan's first rule of each compared kind measures.
-func sourcesOf(plan rules.Plan, environment string) (all []*read.NeighborSource) {
+// SourcesOf returns what the plan's first rule of each compared kind measures.
+func SourcesOf(plan rules.Plan, environment string) (all []*read.NeighborSource) {
 	seen := map[string]bool{}
 	for _, spec := range plan.Rules {
 		if seen[spec.Kind] || !IsComparedRuleKind(spec.Kind) {

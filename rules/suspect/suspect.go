@@ -1,6 +1,8 @@
 // Package suspect decides whether a deployment caused a breach, or something else did.
 //
 // Start reading at FindLikelyBreachCause.
+//
+// Deprecated: The daemon no longer uses it. Its guards find the cause, and put it into rules.Evaluation.Attribution.
 package suspect
 
 import (

@@ -61,7 +61,7 @@ func (o *Owner) Run(ctx context.Context, grace time.Duration) error {
 
 // tick gives each job its turn.
 func (o *Owner) tick(ctx context.Context, now time.Time) {
-	o.causes.DropOldSurveys(now)
+	o.causes.DropOldFacts(now)
 	o.retryUnwrittenRollbackEnds(ctx)
 	o.rounds.Resume(ctx)
 	o.lanes.Environments.Tell(ctx, now, o.applyInputAndStartRollback)

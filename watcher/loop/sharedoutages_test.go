@@ -72,7 +72,7 @@ func (p *simulatedTroubleSampler) QueryRange(ctx context.Context, from, to time.
 	return queryEachInstant(ctx, p, from, to, step, queries)
 }
 
-var comparisonQueryPartPattern = regexp.MustCompile(`increase\((errors|requests)_total\{service="([^"]+)"\}\[(\w+)\](?: offset (\w+))?\)\), "bakewatch_part", "(\d+)"`)
+var comparisonQueryPartPattern = regexp.MustCompile(`(errors|requests)_total\{service="([^"]+)"\}\), "bakewatch_part", "(\w+)"`)
 
 func (p *simulatedTroubleSampler) compareServices(at time.Time, promQL string) (result rules.QueryResult) {
 	p.comparisonCount, p.comparedInstants = p.comparisonCount+1, append(p.comparedInstants, at)
@@ -84,15 +84,11 @@ func (p *simulatedTroubleSampler) compareServices(at time.Time, promQL string) (
 		panic("unexpected query: " + promQL)
 	}
 	for _, part := range parts {
-		var window, ago rules.Duration
-		_ = window.UnmarshalText([]byte(part[3]))
-		_ = ago.UnmarshalText([]byte(part[4]))
-		to := at.Add(-time.Duration(ago))
-		value := 10 * time.Duration(window).Seconds()
+		value := 10.0
 		if part[1] == "errors" {
-			value *= p.troubleByService[part[2]].failedShareBetween(to.Add(-time.Duration(window)), to)
+			value *= p.troubleByService[part[2]].failedShareBetween(at.Add(-15*time.Second), at)
 		}
-		result.Samples = append(result.Samples, rules.Sample{Labels: map[string]string{"bakewatch_part": part[5]}, Value: value})
+		result.Samples = append(result.Samples, rules.Sample{Labels: map[string]string{"bakewatch_part": part[3]}, Value: value})
 	}
 	return result
 }
@@ -273,7 +269,7 @@ func TestSharedOutageLeadsToOneQuestionForAllServices(t *testing.T) {
 		if strings.Contains(paged[0], "rolls back by itself") {
 			t.Errorf("the message announces an automatic rollback:\n%s", paged[0])
 		}
-		if p.comparisonCount > 2*3*60/15 { // two periods a tick, however many services breach
+		if p.comparisonCount > 4*(23+3) { // each step once, from up to 23 minutes before, however many services breach
 			t.Errorf("%d comparisons in 3 minutes", p.comparisonCount)
 		}
 	})

@@ -63,8 +63,7 @@ func (n *Neighbors) Add(s *NeighborSource) {
 // join returns the index of the query that has taken q.
 func (n *Neighbors) join(q rules.Query) int {
 	for i, other := range n.Queries {
-		areBound := q.PlaceholderValues == nil && other.PlaceholderValues == nil
-		if areBound && other.PrometheusName == q.PrometheusName && len(other.PromQLTemplate)+len(q.PromQLTemplate) < maxNeighborsBytes {
+		if canJoin(other, q) {
 			n.Queries[i].PromQLTemplate += " or " + q.PromQLTemplate
 			return i
 		}
@@ -73,9 +72,14 @@ func (n *Neighbors) join(q rules.Query) int {
 	return len(n.Queries) - 1
 }
 
+func canJoin(a, b rules.Query) bool {
+	areBound := a.PlaceholderValues == nil && b.PlaceholderValues == nil
+	return areBound && a.PrometheusName == b.PrometheusName && len(a.PromQLTemplate)+len(b.PromQLTemplate) < maxNeighborsBytes
+}
+
 var errNeighborWithoutSeries = rules.NewQueryError(rules.QueryResultEmpty, "the service has no such series")
 
-// Read takes the results of Queries. It leaves the ties to the caller, because watches share a reading.
+// Read takes the results of Queries.
 func (n *Neighbors) Read(results []rules.QueryResult) (all []picture.Neighbor) {
 	found := map[int][exprsPerChange]float64{}
 	for _, result := range results {

@@ -100,14 +100,18 @@ func (s *NeighborSource) totalsExprs(span, ago time.Duration) (sum, count string
 	}
 }
 
-// addIncreases allows for counters without series.
 func (s *NeighborSource) addIncreases(arm promql.ComparisonArm, window rules.Duration, first string, more ...string) string {
 	increase := func(text string) string {
 		return s.scope.SeriesOfArm(s.selectors[text], arm).EstimatedIncreaseExpr("", window, 0)
 	}
-	sum := increase(first)
+	return addUp(increase, first, more)
+}
+
+// addUp allows for counters without series.
+func addUp(sumOf func(selector string) string, first string, more []string) string {
+	sum := sumOf(first)
 	for _, text := range withoutEmpty(more...) {
-		sum = "sum(" + sum + " or " + withLabel(increase(text), "added", "yes") + ")"
+		sum = "sum(" + sum + " or " + withLabel(sumOf(text), "added", "yes") + ")"
 	}
 	return sum
 }

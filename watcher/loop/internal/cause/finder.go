@@ -1,8 +1,13 @@
-// Package cause finds what is behind a breach. It gathers the facts from Prometheus and other lanes, and package suspect
-// weighs them. Its stages are Finder.CountInstances, Finder.Attribute and Finder.CheckOtherServices.
+// Package cause gathers the facts around a breach from Prometheus and other lanes. It excuses nothing: the guards weigh them.
+//
+// Start reading at its stages, Finder.CountInstances and Finder.Attribute.
 package cause
 
 import (
+	"maps"
+	"slices"
+	"time"
+
 	"golang.org/x/time/rate"
 
 	"github.com/bakewatch/bakewatch/internal/evaluate"
@@ -27,12 +32,28 @@ type Finder struct {
 	Config
 	dueInstances map[evaluate.Batch]*query.Request // until the next tick
 	limiters     map[string]*rate.Limiter          // of those queries, by Prometheus
-	surveys      map[string]*environmentSurvey     // by environment
-	checks       []*environmentCheck
-	awaited      lanes.Slots[[]awaitedCheck] // by rule
+	surveys      map[string]*survey                // by environment
+	instants     []*instant
+	inquiries    lanes.Slots[[]inquiry] // by rule
+
+	samples, dependencies map[topic]*reading
 }
 
 // New returns a finder that has nothing under way.
 func New(c Config) *Finder {
-	return &Finder{Config: c, dueInstances: map[evaluate.Batch]*query.Request{}, limiters: map[string]*rate.Limiter{}, surveys: map[string]*environmentSurvey{}}
+	return &Finder{
+		Config: c, dueInstances: map[evaluate.Batch]*query.Request{}, limiters: map[string]*rate.Limiter{},
+		surveys: map[string]*survey{}, samples: map[topic]*reading{}, dependencies: map[topic]*reading{},
+	}
+}
+
+// DropOldFacts keeps a survey longer if there are many lanes, because each 1,000 take some milliseconds. Call it at every tick.
+func (f *Finder) DropOldFacts(now time.Time) {
+	lifetime := tasks.TickInterval * time.Duration(1+f.Lanes.Len()/1000)
+	maps.DeleteFunc(f.surveys, func(_ string, s *survey) bool { return now.Sub(s.takenAt).Abs() >= lifetime })
+	isOld := func(s schedule, at time.Time) bool { return now.Sub(at.Add(s.delay)).Abs() > keptIntervals*s.interval }
+	f.instants = slices.DeleteFunc(f.instants, func(in *instant) bool { return isOld(in.schedule, in.at) })
+	for _, readings := range []map[topic]*reading{f.samples, f.dependencies} {
+		maps.DeleteFunc(readings, func(t topic, r *reading) bool { return !r.isRunning && isOld(t.schedule, r.triedAt) })
+	}
 }

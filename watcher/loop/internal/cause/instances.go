@@ -14,12 +14,12 @@ import (
 	"github.com/bakewatch/bakewatch/watcher/loop/internal/rounds"
 )
 
-// CountInstances asks which instances are affected, for each rule that is near a breach. A breach waits for the answer
-// once, and at most one interval after the query is allowed.
+// CountInstances asks which instances are affected, near a breach for which the picture doesn't tell. A breach waits for
+// the answer once, and at most one interval after the query is allowed.
 func (f *Finder) CountInstances(_ context.Context, r rounds.Round) (waits []rounds.Wait) {
 	for i, rule := range r.Lane.Evaluator.Rules {
 		a := &r.Evaluations[i]
-		if r.VerifiesRollback || !rule.NeedsCause(*a) {
+		if r.VerifiesRollback || !rule.NeedsInstances(*a) {
 			continue
 		}
 		at, isBreached := a.EvaluatedInstant, a.Verdict == rules.VerdictBreached
@@ -71,14 +71,11 @@ func (f *Finder) SendQueries() {
 	clear(f.dueInstances)
 }
 
-// addInstances stores all counts first, so that watches see which hosts they share. Counts are new evidence, awaited or not.
+// addInstances starts new rounds, because counts are new evidence, awaited or not.
 func (f *Finder) addInstances(ctx context.Context, answers []query.Answer) {
 	var counted []*evaluate.Watch
 	for _, a := range answers {
 		if w := a.Rule.Watch; a.Rule.AddInstances(a.Batch.From, slices.Concat(a.Results...)) {
-			if survey := f.surveys[w.Lane.Environment]; survey != nil {
-				survey.addHosts(f.Lanes.Own(w.Lane))
-			}
 			counted = append(counted, w)
 		}
 	}

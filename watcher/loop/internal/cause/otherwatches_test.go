@@ -15,7 +15,7 @@ func TestBreachWaitsForTheOtherWatchesAndIsSharedOnlyIfTheyBreakToo(t *testing.T
 	for _, ofOthers := range []float64{0, 1} {
 		b := jobtest.New(t.Context())
 		f := New(Config{Loop: b.Loop, Lanes: b.Lanes, Queries: b.Queries, Rounds: b.Rounds, PlansInEnvironment: func(string) []rules.Plan { return nil }})
-		b.SetStages(rounds.Stage{Run: f.Attribute}, rounds.Stage{Run: f.CheckOtherServices})
+		b.SetStages(rounds.Stage{Run: f.Attribute})
 		cart, search, mail := b.Deploy("cart"), b.Deploy("search"), b.Deploy("mail")
 		if b.Measure(cart, 1); len(b.Inputs) > 0 {
 			t.Fatal("the breach was ruled on before the other watches were evaluated")

@@ -1,130 +1,131 @@
 package cause
 
 import (
+	"cmp"
 	"maps"
 	"slices"
-	"sort"
+	"strings"
 	"time"
 
+	"github.com/bakewatch/bakewatch/internal/guard"
 	"github.com/bakewatch/bakewatch/rules"
-	"github.com/bakewatch/bakewatch/rules/suspect"
+	"github.com/bakewatch/bakewatch/watcher"
 	"github.com/bakewatch/bakewatch/watcher/loop/internal/lanes"
-	"github.com/bakewatch/bakewatch/watcher/loop/internal/tasks"
 )
 
-// maxRecentDeploymentAge is how old a deployment may be to be a possible cause: a watch may last a
-// day, and the cause may be an hour older.
-const maxRecentDeploymentAge = 25 * time.Hour
+// maxDeploymentAge is how old a deployment may be to be a cause: a watch may last a day.
+const maxDeploymentAge = 25 * time.Hour
 
-// maxServicesPerHost is for services that report through one collector, so that all seem to share a host.
-const maxServicesPerHost = 50
-
-// environmentSurvey is what the attribution of any breach needs to know of all lanes of an environment. An outage may
-// breach thousands of watches, and each can't walk through all others.
-type environmentSurvey struct {
-	takenAt              time.Time
-	deploymentsByTime    []recentDeployment
-	deploymentsByService map[string][]recentDeployment
-	servicesByHost       map[string][]string // whose instances a breach has made known
-	outageSince          time.Time           // of the oldest ruling about a shared outage; zero: there is none
-	timeToForgetOutage   time.Duration       // the longest of the watches with such a ruling
+// survey is what any breach needs to know of all lanes of an environment. An outage may breach thousands of
+// watches, and each can't walk through all others.
+type survey struct {
+	takenAt           time.Time
+	deployments       map[string][]deployment // by service
+	troublesByService map[string][]trouble
+	troublesByMeasure map[guard.Measure][]trouble // in the order of their onsets
 }
 
-type recentDeployment struct {
-	lane                     rules.LaneID
-	version                  string
-	liveSince                time.Time
-	isLikelyCauseOfOwnBreach bool // and nothing else is known to be the cause
+type deployment struct {
+	guard.Deployment
+	lane      rules.LaneID
+	release   string
+	isWatched bool
 }
 
-// surveyEnvironment may return an earlier survey: see DropOldSurveys.
-func (f *Finder) surveyEnvironment(environment string, now time.Time) *environmentSurvey {
+// survey may return an earlier one: see DropOldFacts.
+func (f *Finder) survey(environment string) *survey {
 	if s := f.surveys[environment]; s != nil {
 		return s
 	}
-	s := &environmentSurvey{takenAt: now, deploymentsByService: map[string][]recentDeployment{}, servicesByHost: map[string][]string{}}
+	s := &survey{takenAt: f.Loop.Now(), deployments: map[string][]deployment{}, troublesByService: map[string][]trouble{}, troublesByMeasure: map[guard.Measure][]trouble{}}
 	for h := range f.Lanes.Everywhere(0) {
 		if h.ID.Environment == environment {
-			s.addLane(h, now)
+			s.addLane(h)
 		}
 	}
-	slices.SortFunc(s.deploymentsByTime, func(a, b recentDeployment) int { return a.liveSince.Compare(b.liveSince) })
+	for _, troubles := range s.troublesByMeasure {
+		slices.SortFunc(troubles, func(a, b trouble) int { return cmp.Or(a.Since.Compare(b.Since), cmp.Compare(a.Name, b.Name)) })
+	}
 	f.surveys[environment] = s
 	return s
 }
 
-// DropOldSurveys keeps a survey longer if there are many lanes, because each 1,000 take about 4ms to survey. Call it
-// at every tick.
-func (f *Finder) DropOldSurveys(now time.Time) {
-	lifetime := tasks.TickInterval * time.Duration(1+f.Lanes.Len()/1000)
-	maps.DeleteFunc(f.surveys, func(_ string, s *environmentSurvey) bool { return now.Sub(s.takenAt).Abs() >= lifetime })
-}
-
-func (s *environmentSurvey) addLane(h *lanes.State, now time.Time) {
-	service, deployments := h.ID.Service, recentDeployments(h, now)
-	s.deploymentsByTime, s.deploymentsByService[service] = append(s.deploymentsByTime, deployments...), append(s.deploymentsByService[service], deployments...)
-	s.addHosts(h)
-	if h.OpenWatch == nil {
+func (s *survey) addLane(h *lanes.State) {
+	service, oldest := h.ID.Service, s.takenAt.Add(-maxDeploymentAge)
+	add := func(version string, at time.Time, d deployment) {
+		if at.After(oldest) {
+			d.lane, d.Name, d.At = h.ID, strings.TrimSpace(service+" "+h.ID.FeatureFlag)+" "+version, at
+			s.deployments[service] = append(s.deployments[service], d)
+		}
+	}
+	for _, past := range h.Ledger.PastWatches {
+		var d deployment
+		d.IsBreached = past.OpenedAt.After(oldest) && h.Ledger.DidWatchEndBadly(past)
+		if past.Outcome == watcher.OutcomeRolledBack {
+			d.UndoneAt = past.ClosedAt
+		}
+		add(past.Version, past.OpenedAt, d)
+	}
+	w := h.OpenWatch
+	if w == nil {
+		if h.Ledger.IsLiveVersionUnwatched {
+			add(h.Ledger.LiveVersion, h.Ledger.LiveSince, deployment{})
+		}
 		return
 	}
-	if outage := h.OpenWatch.Ruling.BreachAttribution().SharedOutage; outage != nil {
-		s.timeToForgetOutage = max(s.timeToForgetOutage, timeUntilRulesForget(h.OpenWatch.Plan))
-		if s.outageSince.IsZero() || outage.Since.Before(s.outageSince) {
-			s.outageSince = outage.Since
-		}
+	add(w.Deployment.Version, w.Deployment.OccurredAt, deployment{Deployment: guard.Deployment{IsBreached: w.IsLikelyCauseOfBreach()}, release: w.Deployment.Release, isWatched: true})
+	for _, t := range listOwnTroubles(h) {
+		s.troublesByService[service] = append(s.troublesByService[service], t)
+		s.troublesByMeasure[t.Measure] = append(s.troublesByMeasure[t.Measure], t)
 	}
 }
 
-func (s *environmentSurvey) addHosts(h *lanes.State) {
-	for _, instance := range newVersionInstanceEventCounts(h) {
-		host := hostOfInstance(instance.Name)
-		if known := s.servicesByHost[host]; len(known) < maxServicesPerHost && !slices.Contains(known, h.ID.Service) {
-			s.servicesByHost[host] = append(known, h.ID.Service)
-		}
+// listTroubles returns those of dependencies and, of each measure, as many around the breach's onset as an outage can name.
+func (s *survey) listTroubles(b *breach, dependencies []string) (some []trouble) {
+	for _, name := range dependencies {
+		some = append(some, s.troublesByService[name]...)
 	}
+	if !b.needsOthers() {
+		return some
+	}
+	for _, m := range slices.Sorted(maps.Keys(s.troublesByMeasure)) {
+		all := s.troublesByMeasure[m]
+		i, _ := slices.BinarySearchFunc(all, b.Since, func(t trouble, at time.Time) int { return t.Since.Compare(at) })
+		some = append(some, all[max(0, i-rules.MaxOutageServices):min(len(all), i+rules.MaxOutageServices)]...)
+	}
+	return some
 }
 
-// listOtherDeployments returns what suspect.BreachFacts.OtherDeployments needs, in the order of their lanes.
-func (s *environmentSurvey) listOtherDeployments(h *lanes.State, facts suspect.BreachFacts) (others []recentDeployment) {
-	related := map[string]bool{h.ID.Service: true}
-	for _, service := range h.OpenWatch.Plan.DependsOn {
-		related[service] = true
-	}
-	for _, instance := range facts.InstanceEventCountsByVersion.NewVersion {
-		for _, service := range s.servicesByHost[hostOfInstance(instance.Name)] {
-			related[service] = true
+// listDeployments returns those of the service's other lanes and of its direct dependencies, but for its own release.
+func (s *survey) listDeployments(h *lanes.State, isRead func(service string) bool) (some []guard.Deployment) {
+	w := h.OpenWatch
+	for _, service := range append([]string{h.ID.Service}, w.Plan.DependsOn...) {
+		for _, d := range s.deployments[service] {
+			if d.lane != h.ID && !d.isOf(w.Deployment.Release) {
+				d.IsRead = service != h.ID.Service && isRead(service)
+				some = append(some, d.Deployment)
+			}
 		}
 	}
-	for service := range related {
-		others = append(others, s.deploymentsByService[service]...)
-	}
-	after, _ := facts.SuspectPeriod()
-	later := s.deploymentsByTime[sort.Search(len(s.deploymentsByTime), func(i int) bool { return s.deploymentsByTime[i].liveSince.After(after) }):]
-	if i := slices.IndexFunc(later, func(d recentDeployment) bool { return !related[d.lane.Service] }); i >= 0 {
-		others = append(others, later[i])
-	}
-	slices.SortStableFunc(others, func(a, b recentDeployment) int { return lanes.CompareIDs(a.lane, b.lane) })
-	return slices.DeleteFunc(others, func(d recentDeployment) bool { return d.lane == h.ID })
+	return some
 }
 
-// recentDeployments returns the live version and those that were replaced or rolled back recently.
-func recentDeployments(h *lanes.State, now time.Time) (all []recentDeployment) {
-	oldest := now.Add(-maxRecentDeploymentAge)
-	if w := h.OpenWatch; w != nil {
-		if w.Deployment.OccurredAt.After(oldest) {
-			all = append(all, recentDeployment{h.ID, w.Deployment.Version, w.Deployment.OccurredAt, w.IsLikelyCauseOfBreach()})
-		}
-	} else if h.Ledger.LiveSince.After(oldest) {
-		all = append(all, recentDeployment{h.ID, h.Ledger.LiveVersion, h.Ledger.LiveSince, h.Ledger.DidLastWatchOfVersionEndBadly(h.Ledger.LiveVersion)})
+// cameWithRelease goes by the time, and by the service's own watch, which knows when its version began to serve.
+func (s *survey) cameWithRelease(n guard.Neighbor, minute time.Duration) bool {
+	// An event may come a minute late. A fault shows within three scrapes.
+	isAtOnset := func(d deployment) bool {
+		return n.Since.Sub(d.At) >= -minute && n.Since.Sub(d.At) < minute*3/4+n.Blur.Truncate(minute/4)
 	}
-	for _, past := range slices.Backward(h.Ledger.PastWatches) {
-		if !past.OpenedAt.After(oldest) {
-			break
-		}
-		if h.OpenWatch == nil && past.Version == h.Ledger.LiveVersion {
-			continue
-		}
-		all = append(all, recentDeployment{h.ID, past.Version, past.OpenedAt, h.Ledger.DidWatchEndBadly(past)})
-	}
-	return all
+	isSame := func(t trouble) bool { return t.HasBadRelease && t.Since.Sub(n.Since).Abs() <= minute+n.Blur }
+	return slices.ContainsFunc(s.deployments[n.Name], isAtOnset) || slices.ContainsFunc(s.troublesByService[n.Name], isSame)
 }
+
+func (s *survey) isWatched(service string) bool {
+	return slices.ContainsFunc(s.deployments[service], func(d deployment) bool { return d.isWatched })
+}
+
+func (s *survey) isOfRelease(service, release string) bool {
+	return slices.ContainsFunc(s.deployments[service], func(d deployment) bool { return d.isOf(release) })
+}
+
+func (d deployment) isOf(release string) bool { return release != "" && d.release == release }

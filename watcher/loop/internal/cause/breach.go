@@ -1,0 +1,81 @@
+package cause
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/bakewatch/bakewatch/internal/evaluate"
+	"github.com/bakewatch/bakewatch/internal/guard"
+	"github.com/bakewatch/bakewatch/rules"
+	"github.com/bakewatch/bakewatch/watcher/loop/internal/lanes"
+)
+
+// evaluationsToRecover is how many good evaluations a statistical test needs to be calm again.
+const evaluationsToRecover = 20
+
+// measuresOfKinds is for claims that name no measure, and for those in the journal.
+var measuresOfKinds = map[string]guard.Measure{
+	"error-rate": guard.Failures, "latency": guard.MeanDuration, "traffic": guard.MissingRequests, rules.KindWork: guard.MissingRequests,
+	"crash": guard.Crashes, "up": guard.InstancesDown, rules.KindInstances: guard.InstancesDown, rules.KindPods: guard.InstancesDown,
+}
+
+// breach has a copy of its rule's Case, so that thousands of watches don't each keep their neighbors.
+type breach struct {
+	guard.Case
+	lane *lanes.State
+	rule *evaluate.Progress
+	spec rules.RuleSpec
+	// cause is what the guards have found without other services, and ruled what the standing ruling says of this rule.
+	cause rules.BreachCause
+	ruled rules.BreachAttribution
+}
+
+func newBreach(h *lanes.State, rule *evaluate.Progress, e *rules.Evaluation) *breach {
+	b := &breach{Case: *rule.Case, lane: h, rule: rule, cause: e.Attribution.Cause}
+	b.spec, _ = b.plan().FindRule(rule.Name)
+	b.Since, b.Neighbors = cmp.Or(b.Since, b.At), slices.Clone(b.Neighbors)
+	for _, ruled := range h.OpenWatch.Ruling.Evaluations {
+		if a := ruled.Attribution; ruled.RuleName == rule.Name && (a.SharedOutage != nil || a.SuspectName != "") {
+			b.ruled, b.Environment.RuledSince = a, a.BeganAt
+		}
+	}
+	b.Environment.Symptoms = b.listSymptoms()
+	if !b.HasCourse() && !b.spec.WatchesLife() && !b.spec.IsSideRule() {
+		b.Environment.Lag = time.Duration(b.spec.Window)
+		if e.SequentialTest != nil {
+			b.Environment.Lag += evaluationsToRecover * rule.Watch.Interval
+		}
+	}
+	return b
+}
+
+func (b *breach) plan() *rules.Plan { return b.lane.OpenWatch.Plan }
+
+// needsOthers is false if other services can't change what follows. A note about a leak must not join the page of an outage.
+func (b *breach) needsOthers() bool {
+	isSideNote := b.spec.IsSideRule() && b.spec.Severity == rules.SeverityInfo
+	return !b.rule.IsShadow && !isSideNote && !b.AreOldFine() && b.cause.MaxPower() >= rules.PowerAsk
+}
+
+// listSymptoms lets one outage excuse all that follows from it: lost instances fail requests, and failing requests are often slow.
+func (b *breach) listSymptoms() []guard.Measure {
+	own := cmp.Or(b.Measure, measuresOfKinds[b.spec.Kind])
+	if own == guard.Unnamed { // a query may be about anything
+		return []guard.Measure{guard.Failures, guard.MeanDuration, guard.InstancesDown}
+	}
+	all := []guard.Measure{own}
+	if own == guard.MissingRequests {
+		all = append(all, guard.InstancesDown)
+	}
+	for _, rule := range b.lane.Evaluator.Rules {
+		c := rule.Case
+		if c == nil || c.Since.Sub(b.Since).Abs() > b.Release.Minute || !c.Course.EndedAt.IsZero() && b.Course.EndedAt.IsZero() {
+			continue
+		}
+		if c.Measure.IsOfInstances() || c.Measure == guard.Failures && !own.IsOfInstances() {
+			all = append(all, c.Measure)
+		}
+	}
+	return all
+}

@@ -1,0 +1,91 @@
+package cause
+
+import (
+	"slices"
+	"time"
+
+	"github.com/bakewatch/bakewatch/internal/guard"
+	"github.com/bakewatch/bakewatch/rules"
+)
+
+// addNeighbors takes the best word on each service: its metrics, or else its watch, or else the standing ruling.
+func (f *Finder) addNeighbors(b *breach, q *inquiry) {
+	s, service := f.survey(b.lane.ID.Environment), b.lane.ID.Service
+	dependencies := q.instant.directory.listDependencies(service, b.plan().DependsOn)
+	for _, r := range q.readings {
+		b.Neighbors = append(b.Neighbors, r.troubles...)
+	}
+	for _, t := range s.listTroubles(b, dependencies) {
+		if t.isMeasured || !q.knows(t.Name, t.Measure) {
+			b.Neighbors = append(b.Neighbors, t.Neighbor)
+		}
+	}
+	b.Neighbors = slices.DeleteFunc(b.Neighbors, func(n guard.Neighbor) bool { return n.Name == service })
+	for i := range b.Neighbors {
+		n := &b.Neighbors[i]
+		n.HasBadRelease = n.HasBadRelease || s.cameWithRelease(*n, b.Release.Minute)
+		n.IsWatched = s.isWatched(n.Name)
+	}
+	b.Neighbors = append(b.Neighbors, f.recallRuled(b, q, s)...)
+
+	callers := q.instant.directory.findCallers(service)
+	tieOf := func(name string) guard.Tie {
+		return guard.Tie{IsDependency: slices.Contains(dependencies, name), IsCaller: callers[name], IsOfSameRelease: s.isOfRelease(name, b.lane.OpenWatch.Deployment.Release)}
+	}
+	for i, n := range b.Neighbors {
+		if n.Tie == (guard.Tie{}) {
+			b.Neighbors[i].Tie = tieOf(n.Name)
+		}
+	}
+	for _, p := range q.instant.directory.sample {
+		if p.Service != service && q.knows(p.Service, guard.MissingRequests) && tieOf(p.Service) == (guard.Tie{}) {
+			b.Environment.Busy++
+		}
+	}
+	b.Environment.Deployments = s.listDeployments(b.lane, q.hasRead)
+}
+
+func (q *inquiry) hasRead(service string) bool {
+	return q.knows(service, guard.Failures) || q.knows(service, guard.MeanDuration) || q.knows(service, guard.SlowRequests) || q.knows(service, guard.InstancesDown)
+}
+
+func (q *inquiry) knows(service string, m guard.Measure) bool {
+	return slices.ContainsFunc(q.readings, func(r *reading) bool { return r.known[symptom{service, m}] })
+}
+
+// recallRuled returns the services that the ruling names, until they are seen again. Missing metrics prove no recovery.
+func (f *Finder) recallRuled(b *breach, q *inquiry, s *survey) (all []guard.Neighbor) {
+	if b.rule.JudgesPods() || b.spec.Kind == rules.KindAlerts { // they see their neighbors themselves
+		return nil
+	}
+	var names []string
+	if b.ruled.Cause == rules.CauseDependency {
+		names = append(names, b.ruled.SuspectName)
+	}
+	if outage := b.ruled.SharedOutage; outage != nil {
+		names = append(names, outage.Services...)
+	}
+	for _, name := range names {
+		isMeasured := slices.ContainsFunc(s.troublesByService[name], func(t trouble) bool { return t.isMeasured })
+		if name == b.lane.ID.Service || q.hasRead(name) || isMeasured {
+			continue
+		}
+		n := guard.Neighbor{Name: name, Measure: b.Measure, Since: b.ruled.BeganAt, IsWatched: true}
+		n.EndedAt = q.noteRecovery(name, hasRecovered(f.Lanes.Find(rules.LaneID{Environment: b.lane.ID.Environment, Service: name}), n.Since))
+		all = append(all, n)
+	}
+	return all
+}
+
+// noteRecovery returns since when a service's watch is seen to be fine; zero: it isn't.
+func (q *inquiry) noteRecovery(service string, isFine bool) time.Time {
+	if q.recoveredAt == nil {
+		q.recoveredAt = map[string]time.Time{}
+	}
+	if !isFine {
+		delete(q.recoveredAt, service)
+	} else if q.recoveredAt[service].IsZero() {
+		q.recoveredAt[service] = q.instant.at
+	}
+	return q.recoveredAt[service]
+}

@@ -1,0 +1,93 @@
+package cause
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/bakewatch/bakewatch/internal/evaluate"
+	"github.com/bakewatch/bakewatch/internal/guard"
+	"github.com/bakewatch/bakewatch/rules"
+	"github.com/bakewatch/bakewatch/watcher"
+	"github.com/bakewatch/bakewatch/watcher/loop/internal/lanes"
+)
+
+// trouble is what a service's own watch sees.
+type trouble struct {
+	guard.Neighbor
+	// isMeasured says that its onset and end are known. Otherwise it lasts as long as its rule is breached.
+	isMeasured bool
+}
+
+// listOwnTroubles includes breaches that no round has reported yet: services that break together must see each other
+// before the first ruling. A version that is being rolled back counts until its watch ends.
+func listOwnTroubles(h *lanes.State) (all []trouble) {
+	w := h.OpenWatch
+	add := func(ruleName string, t trouble) {
+		spec, _ := w.Plan.FindRule(ruleName)
+		if t.Measure == guard.Unnamed {
+			t.Measure = measuresOfKinds[spec.Kind]
+			if t.Measure != guard.Failures { // the events of other kinds aren't their measure's
+				t.Level = guard.Level{}
+			}
+		}
+		t.Name = h.ID.Service
+		if !t.Since.IsZero() && spec.EnforcementMode != rules.ModeShadow && !spec.IsSideRule() && spec.Kind != "security-scan" {
+			all = append(all, t)
+		}
+	}
+	if w.RollbackDecision != nil || h.Current() == nil {
+		for _, e := range w.Ruling.Evaluations {
+			if e.Verdict == rules.VerdictBreached {
+				add(e.RuleName, troubleOf(e, e.Attribution.BeganAt))
+			}
+		}
+		return all
+	}
+	for _, rule := range h.Evaluator.Rules {
+		if c := rule.Case; c != nil {
+			n := c.AsNeighbor()
+			n.Since = cmp.Or(n.Since, rule.Onset())
+			add(rule.Name, trouble{n, c.HasCourse()})
+		} else if rule.Last.Verdict == rules.VerdictBreached || isBeyondPlainLimit(rule, w.Plan) {
+			add(rule.Name, troubleOf(rule.Last, rule.Onset()))
+		}
+	}
+	return all
+}
+
+func troubleOf(e rules.Evaluation, since time.Time) trouble {
+	return trouble{Neighbor: guard.Neighbor{Level: guard.Level{Sum: e.BadEvents, Count: e.TotalEvents}, Since: since, HasBadRelease: e.Attribution.HasHealthyControl}}
+}
+
+// isBeyondPlainLimit reports whether a limit is broken, even if not yet for long enough. It leaves out the kinds of
+// rules whose limits a healthy rollout breaks for a while, such as up.
+func isBeyondPlainLimit(rule *evaluate.Progress, plan *rules.Plan) bool {
+	if !rule.IsInTrouble() || rule.Last.SequentialTest != nil {
+		return false
+	}
+	spec, _ := plan.FindRule(rule.Name)
+	return spec.MinBreachDuration > 0 && slices.Contains([]string{"error-rate", "latency", "query"}, spec.Kind)
+}
+
+// hasRecovered reports whether a watch shows that a service is fine again, after trouble since some time.
+func hasRecovered(h *lanes.State, since time.Time) bool {
+	if h == nil {
+		return false
+	}
+	w := h.OpenWatch
+	var evaluations []rules.Evaluation
+	switch {
+	case w == nil:
+		return slices.ContainsFunc(h.Ledger.PastWatches, func(p watcher.PastWatch) bool {
+			return p.ClosedAt.After(since) && (p.Outcome == watcher.OutcomePassed || p.Outcome == watcher.OutcomeRolledBack)
+		})
+	case w.RollbackDecision != nil:
+	case h.IsForeign && !w.IsBreached() && !w.AreMetricsLost:
+		evaluations = w.LastJournaledEvaluations.Unpack()
+	case h.Current() != nil:
+		evaluations = h.Evaluator.Evaluations
+	}
+	breached, unjudged := w.OneBreachedAndOneUnjudgedReason(evaluations)
+	return len(evaluations) > 0 && breached == "" && unjudged == ""
+}
