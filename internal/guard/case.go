@@ -17,6 +17,7 @@ type Case struct {
 	// Instances are those of the version, over the same time as Claim.Now.
 	Instances []Instance
 	Load      Load
+	Demand    Demand
 	Loss      Loss
 	Restarts  Restarts
 	// Neighbors are those that a rule has seen itself. The daemon adds more, and the ties that the plans tell.

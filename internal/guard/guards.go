@@ -16,10 +16,13 @@ var guards = []guard{
 	{"unfelt", ofHarm, unfelt},
 	{"extra requests", ofHarm, extraRequests},
 	{"occasional restart", ofHarm, occasionalRestart},
+	{"one tenant", ofHarm, oneTenant},
+	{"probes", ofHarm, onlyProbes},
 
 	{"only scrapes", ofLoss, onlyScrapes},
 	{"sidecars", ofLoss, onlySidecars},
 	{"only missing", ofLoss, onlyMissing},
+	{"fewer requests", ofLoss, fewerRequests},
 
 	{"before", ofPlace, beganBefore},
 	{"old instances", ofPlace, oldInstances},
