@@ -78,10 +78,10 @@ type Course struct {
 	// Returns counts how often it came back since FirstAt.
 	Returns int
 	FirstAt time.Time
-	// Latest is its last minute, and Earlier the few before that. They are by FadingBy, whose usual mean is FadesTo.
-	Latest, Earlier Level
-	FadingBy        Measure
-	FadesTo         float64
+	// Latest is its last minute, Earlier the few before that, and First its first third. They are by FadingBy, whose usual mean is FadesTo.
+	Latest, Earlier, First Level
+	FadingBy               Measure
+	FadesTo                float64
 }
 
 // Start is about a version that may only need more time.

@@ -44,19 +44,18 @@ func fading(c *Case) *Limit {
 		part, wait = graveFadingPart, min(wait, graveWaitMinutes*c.Release.Minute)
 	}
 	scale := Scale{c.Course.FadingBy, c.Course.FadesTo, earlier.Mean()}
-	if latest.Mean() > scale.At(part) || !fellClearly(scale.Measure, earlier, latest) {
+	if latest.Mean() > scale.At(part) || !fellClearly(scale.Measure, c.Course.First, latest) {
 		return nil
 	}
 	return limit(Ask, "It is fading, like a cold start: from %s to %s.", formatMean(scale.Measure, earlier.Mean()), formatMean(scale.Measure, latest.Mean())).until(c.Since.Add(wait))
 }
 
-// fellClearly is easy to meet, because a mistake only costs one evaluation.
 func fellClearly(m Measure, from, to Level) bool {
-	events := from.Mean() * to.Count
-	if m == MeanDuration {
-		events = to.Count
+	spread := from.Plus(to).Mean() // durations vary by about their mean
+	if m != MeanDuration {
+		spread = math.Sqrt(spread * (1 - spread))
 	}
-	return m.isExact() || to.Mean() <= from.Mean()*(1-1/math.Sqrt(events))
+	return m.isExact() || from.Mean()-to.Mean() >= fadingDeviations*spread*math.Sqrt(1/from.Count+1/to.Count)
 }
 
 // beganLate waits after trouble that met a proven version everywhere at once. Outages do that more often than faults, and most end soon.

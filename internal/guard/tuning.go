@@ -53,4 +53,6 @@ const (
 	gapMargin = 1.25
 	// Fading trouble keeps at most this part of itself over about two minutes, and grave trouble less.
 	fadingPart, graveFadingPart = 0.85, 0.6
+	// fadingDeviations are few, because a mistake only delays a rollback by an evaluation or two.
+	fadingDeviations = 2
 )

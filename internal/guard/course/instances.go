@@ -11,23 +11,23 @@ import (
 const sharpEvents = 6
 
 // byInstance returns the claim's measure for the tallies of instances, which have no routes; nil: they don't show the claim's.
-func (v *view) byInstance() measure {
+func (v *view) byInstance(during periods) measure {
 	if !v.isPart {
 		return v.measure
 	}
-	part, all := v.measure(v.now.sum(v.claimed)), v.measure(v.now.sum(ofVersion))
+	part, all := v.measure(during.sum(v.claimed)), v.measure(during.sum(ofVersion))
 	if 2*part.Sum < all.Sum || all.Count <= 0 {
 		return nil
 	}
 	return func(t tally) guard.Level {
 		l := v.measure(t)
 		share := l.Count / all.Count
-		return guard.Level{Sum: max(0, l.Sum-share*(all.Sum-part.Sum)), Count: share * part.Count}
+		return guard.Level{Sum: min(max(0, l.Sum-share*(all.Sum-part.Sum)), share*part.Count), Count: share * part.Count}
 	}
 }
 
 func (v *view) listInstances() (list []guard.Instance) {
-	by := v.byInstance()
+	by := v.byInstance(v.now)
 	if by == nil {
 		return nil
 	}
@@ -65,15 +65,15 @@ func (v *view) findOnsets(by measure) map[*instance]time.Time {
 
 // describeOld keeps what the rule has compared if the book knows no old instances.
 func (v *view) describeOld(c *guard.Case) {
-	old, fresh, by := v.old, v.claimed, v.measure
+	old, fresh := v.old, v.claimed
 	switch f := &v.fleet; {
 	case f.isSplit():
-		old, fresh, by = ofInstances(f.isOld), ofInstances(f.isNew), v.byInstance()
+		old, fresh = ofInstances(f.isOld), ofInstances(f.isNew)
 	case f.startsTell && f.hasStartTimes && !c.Release.Rollout.HasEndedBy(c.At):
 		c.Old = guard.Old{Level: c.Now, IsAlone: true}
 		return
 	}
-	if by == nil || v.periods.sum(old).requests() == 0 {
+	if v.periods.sum(old).requests() == 0 {
 		return
 	}
 	beside := v.trouble
@@ -81,6 +81,13 @@ func (v *view) describeOld(c *guard.Case) {
 		beside = beside[1:]
 	}
 	beside = v.lastMinutes(beside.served(old), old)
+	by := v.measure
+	if v.fleet.isSplit() {
+		by = v.byInstance(beside)
+	}
+	if by == nil {
+		return
+	}
 	c.Old.Level, c.Old.New = by(beside.sum(old)), by(beside.sum(fresh))
 	// Instances often fail their last requests. That says nothing about trouble that goes on without them.
 	if beside.span() < v.minute/2 && c.CameWithVersion() && c.Scale().Suffers(c.Old.Level) {

@@ -47,7 +47,7 @@ func (v *view) steadyFlow(ps periods) guard.Flow {
 
 func median(values []float64) float64 {
 	slices.Sort(values)
-	return values[len(values)/2]
+	return (values[(len(values)-1)/2] + values[len(values)/2]) / 2
 }
 
 // findRise returns since when there are more requests than this a second, on balance.

@@ -169,6 +169,7 @@ func (v *view) addFading(c *guard.Course) {
 		c.FadingBy, c.FadesTo = guard.MeanDuration, usual.Mean()
 	}
 	c.Latest, c.Earlier = by(latest.sum(of)), by(earlier.sum(of))
+	c.First = by(since.first(since.span() / 3).sum(of))
 }
 
 // describeStart takes it for a start if a proxy has reached no backend since the deployment.
