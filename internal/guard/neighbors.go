@@ -104,6 +104,9 @@ func (c *Case) isOutage(sharing []Neighbor) bool {
 	}
 	// One alone may be a caller that no plan names. Those don't suffer first, and don't lose instances.
 	only := sharing[0]
+	if c.followsDependency(only) {
+		return false // that is a cause with a name
+	}
 	return only.IsWatched || only.Measure.isExact() || c.Since.Sub(only.Since) > c.minutes(sameMomentMinutes) || c.Course.Clean >= c.minutes(cleanMinutes)
 }
 

@@ -111,37 +111,37 @@ func TestBreachIsAttributedToItsCause(t *testing.T) {
 	}{
 		"only instances of the new version are affected": {
 			where: newInstanceCountsResultFunc([]float64{30, 40}, []float64{0, 0}), journal: "opened decided intended done verified rolled-back",
-			who: "This deployment is the likely cause. Only instances of 2.4.0 are affected. No other service announced a deployment in the hour before.",
+			who: "This deployment is the likely cause. 2.3.9 is fine in the same minutes: 0% are bad (0 of 2,000). It began with the deployment.",
 		},
 		"instances of both versions are affected": {
 			where: newInstanceCountsResultFunc([]float64{30, 40}, []float64{35, 33}), journal: "opened ruled left",
-			who: "This deployment is not the cause. Instances of 2.3.9 are affected as well.",
+			who: "The cause is unclear. 2.3.9 is affected as well: 3.4% are bad (68 of 2,000). The new version may break something that both use.",
 		},
 		"only one instance is affected": {
 			where: newInstanceCountsResultFunc([]float64{0, 60, 0}, []float64{0}), plan: watchertest.WithQuestionNeedingOneVote(rules.RollBackOnVoteTimeout), journal: "opened ruled unheard undecided",
-			who: "The cause is unclear. Only 1 of 3 instances of 2.4.0 is affected: newb:80. No other service announced a deployment in the hour before.",
+			who: "The cause is unclear. Only 1 of 3 instances of 2.4.0 is affected: \"newb:80\". The others: 0% are bad (0 of 2,000).",
 		},
 		"querying the instances fails": {
 			where: func(context.Context, string) rules.QueryResult {
 				return rules.QueryResult{Err: rules.NewQueryError(rules.QueryServerError, "503")}
 			},
 			journal: "opened decided intended done verified rolled-back",
-			who:     "This deployment is the likely cause. No other service announced a deployment in the hour before.",
+			who:     "This deployment is the likely cause. It began with the deployment.",
 		},
 		"reading the instances panics": {
 			where: newInstanceCountsResultFunc([]float64{1, 1, 1, 1}, nil), journal: "opened decided intended done verified rolled-back",
-			who: "This deployment is the likely cause. No other service announced a deployment in the hour before.",
+			who: "This deployment is the likely cause. It began with the deployment.",
 		},
 		"an unrelated service was deployed": {
 			where: newInstanceCountsResultFunc(nil, nil), before: func(s *ownerHarness) { s.deployAndAnnounce("7", service("ads", time.Minute)) },
 			journal: "opened decided intended done verified rolled-back",
-			who:     "This deployment is the likely cause. Other services were deployed, but none of those in depends_on.",
+			who:     "This deployment is the likely cause. It began with the deployment.",
 		},
 		"a dependency was deployed at the same time": {
 			where: newInstanceCountsResultFunc(nil, nil), plan: func(p *rules.Plan) { p.DependsOn = []string{"payments"} },
 			before:  func(s *ownerHarness) { s.deployAndAnnounce("3.1.0", service("payments", time.Minute)) },
 			journal: "opened ruled left",
-			who:     "The cause is unclear. payments 3.1.0 went live 1m before this deployment.",
+			who:     "The cause is unclear. payments 3.1.0 went live 1m25s before it began.",
 		},
 		"a dependency without a plan was deployed at the same time": {
 			where: newInstanceCountsResultFunc(nil, nil), plan: func(p *rules.Plan) { p.DependsOn = []string{"payments"} },
@@ -152,7 +152,7 @@ func TestBreachIsAttributedToItsCause(t *testing.T) {
 				s.plan = p
 			},
 			journal: "opened ruled left",
-			who:     "The cause is unclear. payments 3.1.0 went live 1m before this deployment.",
+			who:     "The cause is unclear. payments 3.1.0 went live 1m25s before it began.",
 		},
 		"a dependency was deployed in another environment": {
 			where: newInstanceCountsResultFunc(nil, nil), plan: func(p *rules.Plan) { p.DependsOn = []string{"payments"} },
@@ -160,7 +160,7 @@ func TestBreachIsAttributedToItsCause(t *testing.T) {
 				s.deployAndAnnounce("3.1.0", service("payments", time.Minute), func(d *rules.Deployment) { d.Environment = "staging" })
 			},
 			journal: "opened decided intended done verified rolled-back",
-			who:     "This deployment is the likely cause. No other service announced a deployment in the hour before.",
+			who:     "This deployment is the likely cause. It began with the deployment.",
 		},
 		"a dependency is in trouble, but was deployed long ago": {
 			where: newInstanceCountsResultFunc(nil, nil), plan: func(p *rules.Plan) { p.DependsOn = []string{"payments"} },
@@ -270,7 +270,7 @@ func TestDecisionWaitsForRunningInstanceQuery(t *testing.T) {
 		s.deployAndPass("2.3.9")
 		s.deployAndAnnounce("2.4.0", func(d *rules.Deployment) { d.PreviousVersion = "2.3.9" })
 		s.advanceFakeTime(31 * time.Minute)
-		if power, who, _ := s.firstRulingOnVersion("2.4.0"); power != rules.PowerNotify || who.Cause != rules.CauseAffectsAllVersions {
+		if power, who, _ := s.firstRulingOnVersion("2.4.0"); power != rules.PowerNotify || who.Cause != rules.CauseUnknown {
 			t.Errorf("%s, %s: decided before the instances were known", power, who)
 		}
 	})
@@ -338,11 +338,11 @@ func TestInstancesAreQueriedBeforeSequentialTestBreaches(t *testing.T) {
 		early bool
 		who   string
 	}{
-		"querying the instances times out": {waitAndReturnTimeout, reportUnknownOnset, false, "This deployment is the likely cause. It began with the deployment. No other service announced a deployment in the hour before."},
-		"the instances are known in time":  {newInstanceCountsResultFunc([]float64{30}, []float64{31}), reportUnknownOnset, false, "This deployment is not the cause. Instances of 2.3.9 are affected as well."},
+		"querying the instances times out": {waitAndReturnTimeout, reportUnknownOnset, false, "This deployment is the likely cause. It began with the deployment."},
+		"the instances are known in time":  {newInstanceCountsResultFunc([]float64{30}, []float64{31}), reportUnknownOnset, false, "The cause is unclear. 2.3.9 is affected as well: 3.1% are bad (31 of 1,000). The new version may break something that both use."},
 		"the evidence knows the onset": {
 			newInstanceCountsResultFunc(nil, nil),
-			func() (time.Time, bool) { return time.Now().Add(-15 * time.Second), true }, false, "This deployment is the likely cause. It began at most 1m after the deployment. No other service announced a deployment in the hour before.",
+			func() (time.Time, bool) { return time.Now().Add(-15 * time.Second), true }, false, "This deployment is the likely cause. It began at most 1m after the deployment.",
 		},
 		"the evidence knows that it began before the deployment": {newInstanceCountsResultFunc(nil, nil), reportUnknownOnset, true, "This deployment is not the cause. It began before the deployment."},
 	} {

@@ -22,9 +22,9 @@ func TestRollbackNeedsAPreviousVersionThatKeptTheLimit(t *testing.T) {
 		cause            string
 	}{
 		"the previous version was worse":             {0.3, 0.06, false, "opened ruled left", "The query returns 6%. Limit: 5%. 2.3.9 broke it as well, before the deployment: 30%.", "This deployment is not the cause. It began before the deployment."},
-		"the previous version was fine":              {0, 0.06, false, rolledBack, "The query returns 6%. Limit: 5%.", "This deployment is the likely cause. It began with the deployment. No other service announced a deployment in the hour before."},
-		"the previous version was bad, but far less": {0.06, 0.9, false, rolledBack, "The query returns 90%. Limit: 5%. 2.3.9 broke it as well, before the deployment: 6%.", "This deployment is the likely cause. No other service announced a deployment in the hour before."},
-		"the past can't be read":                     {0, 0.06, true, "opened ruled left", "The query returns 6%. Limit: 5%. It is unknown whether the limit was kept before the deployment.", "The cause is unclear. It is unknown whether it began before the deployment. No other service announced a deployment in the hour before."},
+		"the previous version was fine":              {0, 0.06, false, rolledBack, "The query returns 6%. Limit: 5%.", "This deployment is the likely cause. It began with the deployment."},
+		"the previous version was bad, but far less": {0.06, 0.9, false, rolledBack, "The query returns 90%. Limit: 5%. 2.3.9 broke it as well, before the deployment: 6%.", "This deployment is the likely cause. It began with the deployment."},
+		"the past can't be read":                     {0, 0.06, true, "opened ruled left", "The query returns 6%. Limit: 5%. It is unknown whether the limit was kept before the deployment.", "The cause is unclear. It is unknown whether it began before the deployment."},
 	} {
 		t.Run(name, func(t *testing.T) {
 			plan := watchertest.NewPlan(func(p *rules.Plan) {

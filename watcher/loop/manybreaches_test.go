@@ -117,7 +117,7 @@ func TestInstancesOfManyBreachesAreQueriedTogetherAndNoRulingGoesWithoutThem(t *
 		}
 		ruled := s.journal.entriesOfKind(watcher.EntryRulingChanged)
 		if len(ruled) != watches || slices.ContainsFunc(ruled, func(e watcher.Entry) bool {
-			return !strings.Contains(e.Ruling.BreachAttribution().String(), "Instances of")
+			return !strings.Contains(e.Ruling.BreachAttribution().String(), "is affected as well")
 		}) {
 			t.Errorf("%d rulings, want one for each watch, from its instances", len(ruled))
 		}

@@ -173,7 +173,7 @@ func TestBreachWithoutControlWaitsForTheOtherWatchesOfItsTick(t *testing.T) {
 				s.announceMany("first", 1, "bad")
 				s.announceMany("healthy", 120, "2") // more than a portion
 				s.announceMany("last", 1, c.versionOfLast)
-				s.advanceFakeTime(time.Minute - 500*time.Millisecond)
+				s.advanceFakeTime(75*time.Second - 500*time.Millisecond)
 				s.setBadVersions("bad")
 				s.advanceFakeTime(500*time.Millisecond + c.after)
 				if got := len(s.journal.entriesOfKind(watcher.EntryRollbackDecided)); got != c.rollbackCount {
@@ -214,6 +214,13 @@ func TestBreachWithoutControlWaitsForWatchesThatCatchUpInOtherCalls(t *testing.T
 	} {
 		t.Run(name, func(t *testing.T) {
 			w := &fakeServiceAndPrometheus{}
+			var brokenAt time.Time
+			evaluate := func(at time.Time, value float64) rules.Evaluation {
+				if at.Before(brokenAt) { // the sampler has no past
+					value = 0
+				}
+				return evaluateValueAboveOneAsBreach(at, value)
+			}
 			runHarnessTest(t, &ownerHarness{fakeServiceAndPrometheus: w, modifyConfigOfEveryReplica: func(config *loop.Config) {
 				if config.ReplicaName == "b" {
 					config.Sampler = lateSampler{spreadingSampler{w, 7 * time.Second}, c.delayOfAll}
@@ -225,7 +232,7 @@ func TestBreachWithoutControlWaitsForWatchesThatCatchUpInOtherCalls(t *testing.T
 						}
 					})
 				}
-				withRulesInsteadOfPlan(scriptedRule{name: "errors", evaluate: evaluateValueAboveOneAsBreach, callLog: &evidenceCallLog{}})(config)
+				withRulesInsteadOfPlan(scriptedRule{name: "errors", evaluate: evaluate, callLog: &evidenceCallLog{}})(config)
 			}}, func(s *ownerHarness) {
 				s.announceMany("last", 1, "1")
 				s.announceManyAndPass("first", 1)
@@ -236,6 +243,7 @@ func TestBreachWithoutControlWaitsForWatchesThatCatchUpInOtherCalls(t *testing.T
 				s.advanceFakeTime(time.Minute)
 				s.replicas[0].stopAndWait()
 				s.setBadVersions("bad")
+				brokenAt = time.Now()
 				s.advanceFakeTime(time.Minute + c.restartAfterTick)
 				s.startReplica("b")
 				s.advanceFakeTime(c.delayOfAll + 8*time.Second)

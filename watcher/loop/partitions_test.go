@@ -117,7 +117,7 @@ func TestPartitionsFindTheSameCausesAsOneDaemon(t *testing.T) {
 		"the same before a restart":        {dependsOnByService: needsPayment, restarts: true, want: "payment 2.0.0 went live"},
 		"a dependency fails":               {dependsOnByService: needsPayment, failingBefore: many[:1], want: "payment"},
 		"many services fail":               {failingBefore: many, want: "4 services got worse"},
-		"those that depend on it fail too": {failingBefore: many, dependsOnByService: map[string][]string{"payment": {"checkout"}, "cart": {"payment"}, "search": {"checkout"}}, want: "none of those in depends_on"},
+		"those that depend on it fail too": {failingBefore: many, dependsOnByService: map[string][]string{"payment": {"checkout"}, "cart": {"payment"}, "search": {"checkout"}}, want: "this deployment["},
 	} {
 		t.Run(name, func(t *testing.T) {
 			var causes []string

@@ -50,7 +50,7 @@ func (p *simulatedTroubleSampler) scheduleServiceTrouble(service string, after, 
 }
 
 func (p *simulatedTroubleSampler) QueryInstant(ctx context.Context, at time.Time, queries []rules.Query) []rules.QueryResult {
-	if p.comparisonHangs && strings.Contains(queries[0].PromQLTemplate, "bakewatch_part") {
+	if p.comparisonHangs && ctx.Err() == nil && strings.Contains(queries[0].PromQLTemplate, "bakewatch_part") {
 		<-ctx.Done()
 		<-time.After(time.Second / 2) // until the next tick has its results
 	}

@@ -49,7 +49,7 @@ func TestOneVoteCountsForAllLanesOfARelease(t *testing.T) {
 					return other.WatchSeq != e.WatchSeq && other.Seq != e.WatchSeq
 				})
 				m, audiences := messages.BuildMessageAboutLastEntry(own)
-				if len(audiences) != 1 || m.Question.QuestionSeq != leader.Seq || !strings.Contains(m.PlainText(), "about the same outage") {
+				if len(audiences) != 1 || m.Question.QuestionSeq != leader.Seq || !strings.Contains(m.PlainText(), "of the same release") {
 					t.Errorf("notification to %v: %s", audiences, m.PlainText())
 				}
 			}

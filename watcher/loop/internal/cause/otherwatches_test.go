@@ -8,6 +8,7 @@ import (
 
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher/loop/internal/jobtest"
+	"github.com/bakewatch/bakewatch/watcher/loop/internal/lanes"
 	"github.com/bakewatch/bakewatch/watcher/loop/internal/rounds"
 )
 
@@ -16,14 +17,15 @@ func TestBreachWaitsForTheOtherWatchesAndIsSharedOnlyIfTheyBreakToo(t *testing.T
 		b := jobtest.New(t.Context())
 		f := New(Config{Loop: b.Loop, Lanes: b.Lanes, Queries: b.Queries, Rounds: b.Rounds, PlansInEnvironment: func(string) []rules.Plan { return nil }})
 		b.SetStages(rounds.Stage{Run: f.Attribute})
-		cart, search, mail := b.Deploy("cart"), b.Deploy("search"), b.Deploy("mail")
+		cart, others := b.Deploy("cart"), []*lanes.State{b.Deploy("search"), b.Deploy("mail"), b.Deploy("stock"), b.Deploy("ads")}
 		if b.Measure(cart, 1); len(b.Inputs) > 0 {
 			t.Fatal("the breach was ruled on before the other watches were evaluated")
 		}
-		b.Measure(search, ofOthers)
-		b.Measure(mail, ofOthers)
+		for _, h := range others {
+			b.Measure(h, ofOthers)
+		}
 		b.Rounds.Resume(t.Context())
-		if got := cart.Evaluator.Evaluations[0].Attribution; len(b.Inputs) != 3 || (got.SharedOutage != nil) != (ofOthers > 0) {
+		if got := cart.Evaluator.Evaluations[0].Attribution; len(b.Inputs) != 5 || (got.SharedOutage != nil) != (ofOthers > 0) {
 			t.Errorf("the others measure %v: %d rulings, %s", ofOthers, len(b.Inputs), got)
 		}
 	}
