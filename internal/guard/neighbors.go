@@ -33,6 +33,8 @@ type Tie struct{ IsDependency, IsCaller, IsOfSameRelease bool }
 
 // Environment is what the daemon knows around a claim, beside its Neighbors.
 type Environment struct {
+	// HasTies says that the Neighbors' ties are known.
+	HasTies bool
 	// Deployments are those of direct dependencies, and the service's own other lanes.
 	Deployments []Deployment
 	// Busy counts the services without a tie that had requests before the trouble.
@@ -98,7 +100,8 @@ func (c *Case) isOutage(sharing []Neighbor) bool {
 	hasWitness := slices.ContainsFunc(sharing, func(n Neighbor) bool { return !n.HasBadRelease && !n.Tie.IsOfSameRelease })
 	switch {
 	case !hasWitness:
-		return len(sharing) >= manyServices
+		// One broken image crashes any number of workloads from their start.
+		return len(sharing) >= manyServices && (!c.Measure.IsOfInstances() || !c.beganWithRelease())
 	case len(sharing) >= minWitnesses:
 		return true
 	}

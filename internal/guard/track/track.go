@@ -150,17 +150,20 @@ func (t Track) isClear(usual, trouble guard.Level) bool {
 
 // follow describes the trouble that begins with these points. Only events that are fine end it, and missing ones don't.
 func (t Track) follow(scale guard.Scale, ps points) guard.Neighbor {
-	end := 1
+	end, hasEnded := 1, false
 	for i := 2; i <= len(ps); i++ {
 		beyond := ps[end:i]
 		if max(beyond.sum().Mean(), beyond.last(StepsPerMinute).sum().Mean()) >= scale.At(troubledPart) {
-			end = i
-		} else if len(beyond) > nowSteps && scale.IsFine(beyond.sum()) {
+			end, hasEnded = i, false
+			continue
+		}
+		hasEnded = scale.IsFine(beyond.sum())
+		if hasEnded && len(beyond) > nowSteps {
 			break
 		}
 	}
 	n := guard.Neighbor{Name: t.Service, Measure: t.Measure, Edge: t.Edge, Usual: scale.Usual, Since: ps[0].At.Add(-t.Step)}
-	if scale.IsFine(ps[end:].first(usualSteps).sum()) || scale.IsFine(ps[end:].first(nowSteps).sum()) || scale.IsFine(ps[end:].sum()) {
+	if hasEnded {
 		n.EndedAt = ps[end].At.Add(-t.Step)
 	}
 	n.Level, n.Blur = t.measure(ps[:end])

@@ -37,6 +37,7 @@ func (f *Finder) addNeighbors(b *breach, q *inquiry) {
 			b.Neighbors[i].Tie = tieOf(n.Name)
 		}
 	}
+	b.Environment.HasTies = true
 	for _, p := range q.instant.directory.sample {
 		if p.Service != service && q.knows(p.Service, guard.MissingRequests) && tieOf(p.Service) == (guard.Tie{}) {
 			b.Environment.Busy++

@@ -80,7 +80,7 @@ func hasRecovered(h *lanes.State, since time.Time) bool {
 	switch {
 	case w == nil:
 		return slices.ContainsFunc(h.Ledger.PastWatches, func(p watcher.PastWatch) bool {
-			return p.ClosedAt.After(since) && (p.Outcome == watcher.OutcomePassed || p.Outcome == watcher.OutcomeRolledBack)
+			return p.ClosedAt.After(since) && p.Outcome == watcher.OutcomePassed
 		})
 	case w.RollbackDecision != nil:
 	case h.IsForeign && !w.IsBreached() && !w.AreMetricsLost:
