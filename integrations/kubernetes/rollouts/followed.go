@@ -1,6 +1,8 @@
 package rollouts
 
 import (
+	"time"
+
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/bakewatch/bakewatch/integrations/kubernetes/workload"
@@ -15,6 +17,8 @@ type Followed struct {
 	Container string    // empty: the plan names none
 	Version   string    // of the workload's template, as it is announced
 	IsHealthy bool      // Version has had all its pods available, and hasn't lost most of them since
+	// ProgressDeadline is how long its controller waits for a pod to become ready; 0: it doesn't say.
+	ProgressDeadline time.Duration
 	// PodOwners are the workloads whose pods do the service's work.
 	PodOwners []workload.ID
 	// NameRevision returns the version as it was announced, or "" for a revision that is forgotten.
@@ -26,7 +30,7 @@ func (a *announcer) reportFollowed(r record, s *snapshot) {
 		return
 	}
 	f := Followed{
-		Lane: s.lane, Workload: s.id(), UID: s.UID, Container: s.container, Version: r.Version,
+		Lane: s.lane, Workload: s.id(), UID: s.UID, Container: s.container, Version: r.Version, ProgressDeadline: s.deadline,
 		PodOwners: []workload.ID{s.id()}, NameRevision: r.nameRevision, IsHealthy: r.Version != "" && r.Facts.HealthyVersion == r.Version,
 	}
 	if s.canary != nil {

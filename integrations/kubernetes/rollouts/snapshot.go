@@ -7,6 +7,7 @@ import (
 	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime"
 
 	"github.com/bakewatch/bakewatch/integrations/kubernetes/internal/flagger"
@@ -37,6 +38,7 @@ type snapshot struct {
 	repairs    rules.Repairs
 	changedAt  time.Time // of the template; a guess
 	failedAt   time.Time
+	deadline   time.Duration
 	argo       *argoState   // nil for other kinds
 	canary     *canaryState // only from readCanarySnapshot
 }
@@ -50,6 +52,8 @@ func newSnapshot(w workload.Workload, match laneMatch) *snapshot {
 		return s
 	}
 	s.argo = readArgoState(w)
+	seconds, _, _ := unstructured.NestedInt64(w.Object, "spec", "progressDeadlineSeconds")
+	s.deadline = time.Duration(seconds) * time.Second
 	s.version, s.versionErr = match.readVersion(w)
 	s.substance, s.isMostlyDown = w.Template().HashSubstance(), w.IsMostlyDown()
 	switch s.state, _ = w.Rollout(); {

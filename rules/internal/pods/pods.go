@@ -1,7 +1,7 @@
 // Package pods is the rule kind pods: a version's pods must start, and keep running. The daemon answers its queries from
 // what the API server tells, so it needs no Prometheus.
 //
-// Start reading at verdict.go. trouble.go judges one pod, and read.go follows them all.
+// Start reading at verdict.go. trouble.go judges one pod, read.go follows them all, and case.go tells the guards.
 package pods
 
 import (
@@ -57,7 +57,7 @@ func (r *rule) Queries(d rules.Deployment) (queries []rules.Query) {
 func (r *rule) NewEvidence(d rules.Deployment) rules.Evidence {
 	return &evidence{
 		rule: r, version: cmp.Or(d.Revision, d.Version), previous: cmp.Or(d.PreviousRevision, d.PreviousVersion),
-		deployedAt: d.OccurredAt, rollout: rules.RolloutOf(d), excuses: map[symptom]excuse{},
+		deployedAt: d.OccurredAt, rollout: rules.RolloutOf(d), earlierByName: map[string]earlierPod{},
 	}
 }
 
@@ -67,15 +67,20 @@ type evidence struct {
 	deployedAt        time.Time
 	rollout           rules.Rollout
 
-	at, onset    time.Time
+	at           time.Time
 	pods         map[podID]*pod
 	own, earlier []*pod // of the version and of the previous one, by name
 	evicted      []*pod // of the version
-	neighbors    map[string]float64
-	excuses      map[symptom]excuse
+	claim        claim
+
+	earlierByName map[string]earlierPod
+	neighbors     map[string]neighbor
+	exits         usualExits
 
 	firstStartAt time.Time     // of any pod of the version; zero: it never had one
 	longestStart time.Duration // of the previous version
+	downSince    time.Time     // zero: a pod of some version is ready, or none is wanted
+	servedAt     time.Time     // the last such instant
 	problem      string
 	problemSince time.Time
 }
@@ -84,4 +89,4 @@ type evidence struct {
 func (e *evidence) FollowRollout(r rules.Rollout) { e.rollout = r }
 
 // Onset implements rules.OnsetDetector.
-func (e *evidence) Onset() (time.Time, bool) { return e.onset, !e.onset.IsZero() }
+func (e *evidence) Onset() (time.Time, bool) { return e.claim.since, !e.claim.since.IsZero() }

@@ -9,9 +9,6 @@ import (
 	"github.com/bakewatch/bakewatch/rules"
 )
 
-// maxLearnedStart keeps a pod that failed one probe after days from looking like a slow start.
-const maxLearnedStart = 15 * time.Minute
-
 type podID struct{ name, version string }
 
 // pod is its series of one instant, and what earlier ones add. A time without a series is when the rule first saw it.
@@ -20,9 +17,12 @@ type pod struct {
 	labels, waiting map[string]string
 	isReady         bool
 	wasReady        bool
+	// hadSidecarLoop outlasts the loop for as long as the other containers take to recover from it.
+	hadSidecarLoop bool
 
 	startedAt, readyChangedAt, runsSince time.Time
-	timeToStart                          time.Duration
+	firstReadyAt                         time.Time // zero: the rule never saw it ready
+	timeToStart, deadline                time.Duration
 
 	crashes     *crashes // of the container that the series are about
 	byContainer map[string]*crashes
@@ -34,6 +34,7 @@ type pod struct {
 type crashes struct {
 	labels          map[string]string
 	total, forgiven int
+	clean           int           // exits with code 0 that aren't forgiven yet
 	firstAt, lastAt time.Time     // the first one isn't forgiven
 	lifetime        time.Duration // before the last one
 }
@@ -46,12 +47,15 @@ type podSeries struct {
 	seconds                 map[string]time.Duration
 }
 
+// isCount is false for NaN too.
+func isCount(value float64) bool { return value >= 0 && value < 1e9 }
+
 func groupByPod(got []rules.QueryResult) map[string]*podSeries {
 	byName := map[string]*podSeries{}
 	for result := range secondsResult + 1 {
 		for _, s := range got[result].Samples {
 			switch p := byName[s.Labels["pod"]]; {
-			case !(s.Value >= 0 && s.Value < 1e9):
+			case !isCount(s.Value):
 			case result == readyResult:
 				byName[s.Labels["pod"]] = &podSeries{ready: s, seconds: map[string]time.Duration{}}
 			case p == nil:
@@ -77,7 +81,7 @@ func (s *podSeries) timeOf(what string, now time.Time) time.Time {
 
 func (e *evidence) read(got []rules.QueryResult) {
 	before := e.pods
-	e.pods, e.own, e.earlier, e.evicted, e.neighbors = map[podID]*pod{}, nil, nil, nil, map[string]float64{}
+	e.pods, e.own, e.earlier, e.evicted = map[podID]*pod{}, nil, nil, nil
 	for name, s := range groupByPod(got) {
 		id := podID{name, s.ready.Labels["version"]}
 		p := before[id]
@@ -94,16 +98,20 @@ func (e *evidence) read(got []rules.QueryResult) {
 			p.timeToStart = max(p.timeToStart, e.longestStart*5/4)
 			e.forgiveCrashes(p)
 			p.trouble = e.findTrouble(p)
+			p.hadSidecarLoop = p.symptom != "" && (p.hadSidecarLoop || p.labels["sidecar"] != "" && p.hasCrashed() && p.isLasting)
 		}
 	}
-	for _, s := range got[neighborsResult].Samples {
-		e.neighbors[s.Labels["trouble"]] = s.Value
+	e.rememberEarlierPods()
+	e.readNeighbors(got)
+	e.downSince = e.findDowntime()
+	if e.downSince.IsZero() {
+		e.servedAt = e.at
 	}
 }
 
 func (e *evidence) addToGroup(p *pod) {
 	switch isOwn := isSameRevision(p.version, e.version); {
-	case p.waiting["reason"] == "Evicted":
+	case p.waiting["reason"] == evicted:
 		if isOwn && p.readyChangedAt.After(e.deployedAt) && e.at.Sub(p.readyChangedAt) < maxCrashGap {
 			e.evicted = append(e.evicted, p)
 		}
@@ -113,6 +121,7 @@ func (e *evidence) addToGroup(p *pod) {
 		}
 	case e.previous == "" || p.version == "" || isSameRevision(p.version, e.previous):
 		e.earlier = append(e.earlier, p)
+		e.learnExits(p)
 		if took := p.readyChangedAt.Sub(p.startedAt); p.isReady && took <= maxLearnedStart && p.crashes.lifetime < e.patience/2 {
 			e.longestStart = max(e.longestStart, took)
 		}
@@ -137,6 +146,10 @@ func (e *evidence) update(p *pod, s *podSeries) {
 	p.startedAt = cmp.Or(s.timeOf("age", e.at), p.startedAt, e.at)
 	p.readyChangedAt = cmp.Or(s.timeOf("readiness", e.at), p.readyChangedAt)
 	p.timeToStart = max(e.patience, e.warmUp, s.seconds["probe"])
+	p.deadline = s.seconds["deadline"]
+	if p.isReady && !p.wasReady {
+		p.firstReadyAt = p.readyChangedAt
+	}
 	container := p.labels["container"]
 	c := cmp.Or(p.byContainer[container], &crashes{})
 	if total := int(s.crashes.Value); total > c.total {
@@ -145,7 +158,11 @@ func (e *evidence) update(p *pod, s *podSeries) {
 		if !isKnown {
 			lifetime = lastAt.Sub(latest(p.runsSince, p.startedAt))
 		}
-		c.labels, c.total, c.lastAt, c.lifetime = s.crashes.Labels, total, lastAt, lifetime
+		c.labels = s.crashes.Labels
+		if c.endedCleanly() {
+			c.clean += total - c.total
+		}
+		c.total, c.lastAt, c.lifetime = total, lastAt, lifetime
 	}
 	p.crashes, p.byContainer[container] = c, c
 	p.runsSince = cmp.Or(s.timeOf("run", e.at), latest(p.runsSince, p.startedAt, c.lastAt))
@@ -156,9 +173,13 @@ func (e *evidence) update(p *pod, s *podSeries) {
 // history for that, which a restart of the daemon would lose.
 func (e *evidence) forgiveCrashes(p *pod) {
 	c := p.crashes
+	if e.exitedAsUsual(p) {
+		c.forgiven, c.clean = min(c.total, c.forgiven+c.clean), 0
+	}
 	lastRunAt := c.lastAt.Add(-c.lifetime)
 	switch isAtStart := c.lastAt.Sub(p.startedAt) < p.timeToStart; {
 	case c.count() == 0:
+		c.firstAt = time.Time{}
 	case p.isReady && !e.mayCrashAgain(p) && (isAtStart || c.lastAt.Before(e.deployedAt)):
 		c.forgiven, c.firstAt = c.total, time.Time{}
 	case c.lifetime > e.patience && (lastRunAt.Sub(p.startedAt) < min(p.timeToStart, c.lifetime/2) || lastRunAt.Before(e.deployedAt)):

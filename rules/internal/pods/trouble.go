@@ -7,6 +7,8 @@ import (
 	"strings"
 	"time"
 	"unicode"
+
+	"github.com/bakewatch/bakewatch/internal/guard"
 )
 
 // symptom completes "2 of 3 pods …".
@@ -17,6 +19,8 @@ const (
 	crashing    symptom = "crashed"
 	noImage     symptom = "can't pull the image"
 	noConfig    symptom = "can't get the configuration"
+	noStart     symptom = "can't start"
+	failed      symptom = "failed" // crashed, or aren't ready
 	unready     symptom = "stopped being ready"
 	neverReady  symptom = "didn't become ready"
 	heldUp      symptom = "can't run" // for a reason outside the release
@@ -26,53 +30,49 @@ const (
 // trouble is zero for a pod that is fine.
 type trouble struct {
 	symptom   symptom
+	obstacle  guard.Obstacle
 	since     time.Time
 	isLasting bool
 }
 
-// maxCrashGap is how long the next crash is awaited at most.
-const maxCrashGap = 15 * time.Minute
-
-// symptomByReason has the kubelet's reasons for waiting. Any other means heldUp.
-var symptomByReason = map[string]symptom{
-	"CrashLoopBackOff": crashing, "RunContainerError": crashing, "PostStartHookError": crashing, "Terminated": crashing,
-	"ErrImagePull": noImage, "ImagePullBackOff": noImage, "InvalidImageName": noImage, "ErrImageNeverPull": noImage, "SignatureValidationFailed": noImage,
-	"CreateContainerConfigError": noConfig, "CreateContainerError": noConfig, "FailedMount": noConfig,
-	"ContainerCreating": starting, "PodInitializing": starting, "ReadinessGatesNotReady": starting,
-}
-
-// Only the message tells a mistake in the release from trouble of a registry or a node.
-var (
-	quotedName   = regexp.MustCompile(`"[^"]*"|\S+:\S+`)
-	outage       = regexp.MustCompile(`(?i)timeout|timed out|deadline|cancel|dial tcp|connection|no such host|unreachable|unavailable|\b(5\d\d|429|EOF|TLS|QPS)\b|too ?many ?requests|rate limit|x509|no space|input/output`)
-	missingImage = regexp.MustCompile(`(?i)not ?found|(manifest|name) unknown|no match|invalid reference`)
-	deniedImage  = regexp.MustCompile(`(?i)unauthorized|forbidden|credentials|expired|\b40[13]\b`)
-	wrongConfig  = regexp.MustCompile(`(?i)(configmap|secret)s? +not found|non-existent|couldn't find key|runAsNonRoot|no command specified|executable file`)
-)
-
-func says(pattern *regexp.Regexp, message string) bool {
-	return pattern.MatchString(quotedName.ReplaceAllString(message, ""))
-}
-
-func (p *pod) symptomOfWaiting() symptom {
-	if p.waiting == nil {
-		return ""
-	}
-	s, message := cmp.Or(symptomByReason[p.waiting["reason"]], heldUp), p.waiting["message"]
-	if s == noImage && (p.waiting["reason"] != "ImagePullBackOff" || p.pullError == "" || strings.Contains(message, ": ")) {
-		p.pullError = message
-	}
-	if s == noImage && says(outage, p.pullError) || s == noConfig && !says(wrongConfig, message) || s == crashing && p.crashes.count() == 0 {
-		return heldUp
+// family joins the symptoms that a missing dependency can have: it fails the probes of pods that run, and crashes those that start.
+func (s symptom) family() symptom {
+	if s == crashing || s == unready || s == neverReady {
+		return failed
 	}
 	return s
 }
 
+// readWaiting returns no symptom for a container that runs.
+func (e *evidence) readWaiting(p *pod) (symptom, guard.Obstacle) {
+	if p.waiting == nil {
+		return "", ofRelease
+	}
+	reason, message := p.waiting["reason"], p.waiting["message"]
+	s := cmp.Or(knownReasons[reason].symptom, noStart)
+	if s == noImage {
+		p.pullError = cmp.Or(bareBackOff.ReplaceAllString(message, ""), p.pullError)
+		message = p.pullError
+	}
+	switch obstacle := recognize(reason, message); {
+	case obstacle == ofCluster:
+		return heldUp, obstacle
+	case s == crashing && p.crashes.count() == 0:
+		return noStart, obstacle
+	case s == noImage && message == "" && e.doesEarlierServe(): // only the reason speaks, and going back needs no registry
+		return s, ofRelease
+	default:
+		return s, obstacle
+	}
+}
+
 func (e *evidence) findTrouble(p *pod) trouble {
 	since, allowed := latest(p.readyChangedAt, p.startedAt), e.patience
-	s := p.symptomOfWaiting()
+	s, obstacle := e.readWaiting(p)
 	switch {
-	case s == crashing, s == "" && p.crashes.count() > 0 && e.mayCrashAgain(p) && (p.isReady || e.at.Sub(p.runsSince) < p.timeToStart):
+	case e.restsAsUsual(p):
+		return trouble{}
+	case s == crashing, s == "" && p.crashes.count() > 0 && !e.exitedAsUsual(p) && e.mayCrashAgain(p) && (p.isReady || e.at.Sub(p.runsSince) < p.timeToStart):
 		return e.judgeCrashes(p)
 	case p.isReady && p.symptom == unready && e.at.Sub(since) < e.patience/2: // it may come and go
 		return trouble{symptom: unready, since: e.at}
@@ -91,7 +91,7 @@ func (e *evidence) findTrouble(p *pod) trouble {
 	case p.symptom != "":
 		since = e.at
 	}
-	return trouble{s, since, e.at.Sub(latest(since, e.deployedAt)) >= allowed}
+	return trouble{s, obstacle, since, e.at.Sub(latest(since, e.deployedAt)) >= allowed}
 }
 
 // mayCrashAgain is true until the container has clearly outlived its last run.
@@ -125,8 +125,8 @@ func (p *pod) describe() string {
 	case p.hasCrashed():
 		reason = strings.TrimPrefix(strings.TrimPrefix(reason, "Terminated")+" after ", " after ") + cmp.Or(word(c.labels["reason"]), "Error")
 		reason, message = fmt.Sprintf("%s, exit code %s, crash %d", reason, cmp.Or(word(c.labels["exit_code"]), "unknown"), c.total), c.labels["message"]
-	case symptomByReason[reason] == noImage:
-		message = p.pullError
+	case knownReasons[reason].symptom == noImage:
+		message = cmp.Or(p.pullError, message)
 	case reason == "":
 		reason, message = "not ready", p.labels["message"]
 	}

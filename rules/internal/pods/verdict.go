@@ -13,20 +13,21 @@ import (
 
 // AddQueryResultsAndEvaluate implements rules.Evidence.
 func (e *evidence) AddQueryResultsAndEvaluate(at time.Time, got []rules.QueryResult) rules.Evaluation {
-	e.at, e.onset = at, time.Time{}
+	e.at, e.claim = at, claim{}
 	problem := e.findProblem(got[problemResult])
-	if problem != nil && problem["reason"] != "FailedCreate" {
+	if problem != nil && problem["reason"] != failedCreate {
+		e.downSince = time.Time{}
 		return e.judgeWithoutPods("Pod state is unknown. " + problem["message"])
 	}
 	e.read(got)
-	if e.collectExcuses(); !at.After(e.deployedAt) {
+	if !at.After(e.deployedAt) {
 		return e.doubt("Not evaluated yet.")
 	}
 	result := e.judgePods()
 	if problem != nil && result.Verdict != rules.VerdictBreached && (len(e.own) == 0 || !e.rollout.HasEndedBy(at)) {
-		refused := e.doubt("Kubernetes refuses to create pods" + quote(problem["message"]) + ".")
-		if result = refused; at.Sub(e.problemSince) >= e.patience {
-			result = e.blameCluster(refused.Reason)
+		result = e.doubt("Kubernetes refuses to create pods" + quote(problem["message"]) + ".")
+		if at.Sub(e.problemSince) >= e.patience {
+			result = e.breach(claim{since: latest(e.deployedAt, e.problemSince), obstacle: recognize(failedCreate, problem["message"])}, result.Reason)
 		}
 	}
 	if len(e.own) > 0 {
@@ -75,14 +76,14 @@ func (e *evidence) judgePods() rules.Evaluation {
 	troubled := where(e.own, func(p *pod) bool { return p.symptom != "" })
 	switch isRollingOut := !e.rollout.HasEndedBy(e.at); {
 	case e.areEnough(failing):
-		return e.blameVersion(failing)
+		return e.breachBy(failing)
 	case e.areMany(waiting), isRollingOut && len(waiting) > 0:
-		return e.blameCluster(e.describe(waiting))
+		return e.breachBy(waiting)
 	case len(e.evicted) >= 3 && e.areMany(e.evicted):
-		return e.blameCluster(fmt.Sprintf("%d pods were evicted. %s", len(e.evicted), e.evicted[0].describe()))
+		return e.breach(e.claimAbout(e.evicted), fmt.Sprintf("%d pods were evicted. %s", len(e.evicted), e.evicted[0].describe()))
 	case e.areMany(where(failing, isDown)):
-		result := e.blameVersion(failing)
-		result.LimitPower(rules.PowerNotify, "It is only one pod, so its node may be the cause.")
+		result := e.breachBy(failing)
+		result.LimitPower(rules.PowerNotify, "One pod that doesn't crash is too little to judge by.")
 		return result
 	case e.areMany(troubled), slices.ContainsFunc(troubled, func(p *pod) bool { return p.crashes.count() >= 2 }):
 		return e.doubt(e.describe(troubled))
@@ -113,30 +114,26 @@ func (e *evidence) describe(some []*pod) string {
 	return fmt.Sprintf("%d of %s %s. %s", len(alike), countPods(e.own), first.symptom, first.describe())
 }
 
-func (e *evidence) blameCluster(reason string) rules.Evaluation {
-	const why = "The pods wait for something outside the release."
-	result := rules.Evaluation{
-		Verdict: rules.VerdictBreached, MaxPower: rules.PowerNotify, MaxPowerReason: "No pod has failed by itself.", Reason: reason,
-		Attribution: rules.BreachAttribution{Cause: rules.CauseAffectsAllVersions, Reasons: []string{why}},
+// claimAbout has an obstacle only if no pod has failed by itself.
+func (e *evidence) claimAbout(some []*pod) claim {
+	c := claim{pods: some, since: latest(e.deployedAt, first(some).since)}
+	if all(some, func(p *pod) bool { return p.obstacle != ofRelease }) {
+		c.obstacle = first(some).obstacle
 	}
-	if slices.ContainsFunc(e.own, isReady) || e.doesEarlierServe() {
+	return c
+}
+
+func (e *evidence) breach(c claim, reason string) rules.Evaluation {
+	e.claim = c
+	result := rules.Evaluation{Verdict: rules.VerdictBreached, MaxPower: rules.PowerAuto, Reason: reason}
+	if c.obstacle == ofCluster && e.downSince.IsZero() {
 		result.Sign = rules.SignHeldUp
 	}
 	return result
 }
 
-func (e *evidence) blameVersion(failing []*pod) rules.Evaluation {
-	result := rules.Evaluation{Verdict: rules.VerdictBreached, MaxPower: rules.PowerAuto, Reason: e.describe(failing)}
-	e.onset = latest(e.deployedAt, slices.MinFunc(failing, func(a, b *pod) int { return a.since.Compare(b.since) }).since)
-	if reason := e.findReasonToAsk(failing); reason != "" {
-		result.LimitPower(rules.PowerAsk, reason)
-	}
-	for _, p := range failing {
-		if excuse, is := e.excuses[p.symptom.family()]; is {
-			result.LimitPower(excuse.most, excuse.reason)
-		}
-	}
-	return result
+func (e *evidence) breachBy(some []*pod) rules.Evaluation {
+	return e.breach(e.claimAbout(some), e.describe(some))
 }
 
 func (e *evidence) doesEarlierServe() bool { return slices.ContainsFunc(e.earlier, isReady) }
@@ -147,5 +144,7 @@ func isDown(p *pod) bool  { return !p.isReady && !p.hasCrashed() }
 func where(pods []*pod, is func(*pod) bool) []*pod {
 	return slices.DeleteFunc(slices.Clone(pods), func(p *pod) bool { return !is(p) })
 }
+
+func all(pods []*pod, is func(*pod) bool) bool { return len(where(pods, is)) == len(pods) }
 
 func countPods(pods []*pod) string { return quantity.FormatCountWithNoun(float64(len(pods)), "pods") }

@@ -117,3 +117,26 @@ func (inv *Inventory) find(id rules.LaneID) (lane, podstate.Problem) {
 		return l, podstate.Problem{Kind: podstate.Unfollowed, Text: "No workload that Bakewatch follows belongs to this service."}
 	}
 }
+
+// nameServices calls the workloads beside a lane what their plans call them, so that depends_on applies.
+func (inv *Inventory) nameServices(beside rules.LaneID, samples []rules.Sample) {
+	if !slices.ContainsFunc(samples, func(s rules.Sample) bool { return s.Labels["workload"] != "" }) {
+		return
+	}
+	inv.mu.Lock()
+	defer inv.mu.Unlock()
+	services := map[string]string{}
+	for id, l := range inv.lanes {
+		if id.Environment != beside.Environment || l.mirror != inv.lanes[beside].mirror {
+			continue
+		}
+		for _, owner := range l.PodOwners {
+			services[podstate.NameWorkload(owner.Namespace, owner.Name)] = id.Service
+		}
+	}
+	for _, s := range samples {
+		if service, hasPlan := services[s.Labels["workload"]]; hasPlan {
+			s.Labels["workload"] = service
+		}
+	}
+}

@@ -85,5 +85,8 @@ func (s Sampler) answer(q rules.Query, from, to time.Time, step time.Duration) (
 			results = append(results, rules.QueryResult{Samples: samples})
 		})
 	}
+	for _, r := range results {
+		s.Inventory.nameServices(lane, r.Samples)
+	}
 	return results
 }

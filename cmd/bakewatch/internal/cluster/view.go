@@ -42,6 +42,7 @@ func (m *mirror) fill(v *podstate.View, f rollouts.Followed) {
 		}
 	}
 	v.Workload, v.Container, v.Others = f.Workload.Name, f.Container, m.podsExcept(parents, at)
+	v.Deadline = f.ProgressDeadline
 	v.WarningsOf = func(pod string) []podstate.Warning {
 		return slices.Collect(m.warnings.at(workload.ID{Kind: kindPod, Namespace: namespace, Name: pod}, at))
 	}

@@ -36,10 +36,15 @@ func startsIn(seconds int) process { return crashes{readyIn: seconds}.run }
 type crashes struct {
 	from, until, after, readyIn int
 	reason, message             string
+	isClean                     bool
 }
 
 func (c crashes) run(born, now int) (obj, int) {
 	status, start, changed := obj{"ready": false}, born, born
+	code := int64(137)
+	if c.isClean {
+		code = 0
+	}
 	for count, pause := 0, 0; ; count, pause = count+1, min(max(10, 2*pause), 300) {
 		end := max(start+c.after, c.from)
 		if status["restartCount"] = int64(count); start >= c.until || c.after == 0 || end > now {
@@ -51,7 +56,7 @@ func (c crashes) run(born, now int) (obj, int) {
 		if start+c.readyIn < end {
 			changed = end
 		}
-		status["lastState"] = obj{"terminated": obj{"reason": cmp.Or(c.reason, "Error"), "message": c.message, "exitCode": int64(137), "startedAt": stamp(start), "finishedAt": stamp(end)}}
+		status["lastState"] = obj{"terminated": obj{"reason": cmp.Or(c.reason, "Error"), "message": c.message, "exitCode": code, "startedAt": stamp(start), "finishedAt": stamp(end)}}
 		if start = end + pause + 1; start > now {
 			status["state"] = obj{"waiting": obj{"reason": "CrashLoopBackOff"}}
 			return status, changed
@@ -131,10 +136,10 @@ func (p pod) read(name, version string, now int) podstate.Pod {
 
 // world has one healthy old pod, unless it says otherwise. Each of the others is a workload.
 type world struct {
-	fresh, old, others             []pod
-	finishedAt, seenSince, pullsAt int
-	node                           *podstate.Node
-	warning                        podstate.Warning
+	fresh, old, others                       []pod
+	finishedAt, seenSince, pullsAt, deadline int
+	node                                     *podstate.Node
+	warning                                  podstate.Warning
 }
 
 func (w world) view(now int) podstate.View {
@@ -157,7 +162,7 @@ func (w world) view(now int) podstate.View {
 		warnings = append(warnings, podstate.Warning{Reason: "Pulling", LastAt: instant(w.pullsAt)})
 	}
 	return podstate.View{
-		At: instant(now), Workload: "shop", Others: slices.Values(read(w.others, "other-", "7")),
+		At: instant(now), Workload: "shop", Deadline: time.Duration(w.deadline) * time.Second, Others: slices.Values(read(w.others, "other-", "7")),
 		Revisions:  []podstate.Revision{{Version: "1", Pods: read(w.old, "old-", "1")}, {Version: "2", Pods: read(w.fresh, "new-", "2"), Warnings: warnings}},
 		Node:       func(string) (podstate.Node, bool) { return *cmp.Or(w.node, &podstate.Node{}), w.node != nil },
 		WarningsOf: func(string) []podstate.Warning { return warnings },
@@ -183,13 +188,17 @@ func (w world) judge(t *testing.T) (result string, at int, e rules.Evaluation) {
 	plan.FollowRollout(rules.Rollout{EndedAt: instant(cmp.Or(w.finishedAt, forever))})
 	r := plan.Rules[0]
 	for now := -15; now <= 900 && result != "auto"; now += 15 {
-		switch r.Add(instant(now), w.answer(r, now)); {
-		case r.Err != nil:
+		r.Add(instant(now), w.answer(r, now))
+		if r.Err != nil {
 			t.Fatal(r.Err)
-		case r.Last.Verdict == rules.VerdictBreached && (e.Verdict != rules.VerdictBreached || r.Last.MaxPower > e.MaxPower):
-			result, at, e = r.Last.MaxPower.String(), now, r.Last
+		}
+		weighed := plan.Combine(nil)[0]
+		weighed.MaxPower = min(weighed.MaxPower, weighed.Attribution.Cause.MaxPower())
+		switch {
+		case weighed.Verdict == rules.VerdictBreached && (e.Verdict != rules.VerdictBreached || weighed.MaxPower > e.MaxPower):
+			result, at, e = weighed.MaxPower.String(), now, weighed
 		case e.Verdict != rules.VerdictBreached:
-			result, at, e = r.Last.Verdict.String(), now, r.Last
+			result, at, e = weighed.Verdict.String(), now, weighed
 		}
 	}
 	return result, at, e

@@ -38,13 +38,17 @@ type crash struct {
 	startedAt, at   time.Time
 }
 
+// NameWorkload returns the value of the label workload.
+func NameWorkload(namespace, name string) string { return name + "." + namespace }
+
 // Read keeps nothing that refers to the object.
 func Read(u *unstructured.Unstructured) Pod {
 	metadata, spec, state := object(u.Object).child("metadata"), object(u.Object).child("spec"), object(u.Object).child("status")
 	ready := state.find("conditions", "type", "Ready")
+	hash := cmp.Or(metadata.child("labels").text("pod-template-hash"), metadata.child("labels").text("rollouts-pod-template-hash"))
 	p := Pod{
 		Name: u.GetName(), node: spec.text("nodeName"), defaultContainer: metadata.child("annotations").text("kubectl.kubernetes.io/default-container"),
-		workload:  u.GetNamespace() + "/" + strings.TrimSuffix(u.GetGenerateName(), metadata.child("labels").text("pod-template-hash")+"-"),
+		workload:  NameWorkload(u.GetNamespace(), strings.TrimSuffix(strings.TrimSuffix(u.GetGenerateName(), "-"), "-"+hash)),
 		startedAt: later(metadata.time("creationTimestamp"), state.time("startTime")),
 		isReady:   ready.text("status") == "True", hasSandbox: state.find("conditions", "type", "PodReadyToStartContainers").text("status") == "True" || state.text("podIP") != "",
 		isEnding: u.GetDeletionTimestamp() != nil || state.text("phase") == "Failed" || state.text("phase") == "Succeeded" ||

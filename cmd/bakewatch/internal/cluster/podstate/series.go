@@ -104,6 +104,9 @@ func (w *writer) addPod(p Pod, version string, peers []Pod) {
 	addSeconds("readiness", p.readyChangedAt, w.At)
 	addSeconds("run", c.runsSince, w.At)
 	w.add("seconds", float64(c.probeSeconds), "pod", p.Name, "of", "probe")
+	if !p.isReady && w.Deadline > 0 {
+		w.add("seconds", w.Deadline.Seconds(), "pod", p.Name, "of", "deadline")
+	}
 	if last := c.crash; last != nil {
 		w.add("crashes", float64(last.count), "pod", p.Name, "reason", last.reason, "exit_code", strconv.FormatInt(last.exitCode, 10), "message", last.message)
 		addSeconds("crash", last.at, w.At)

@@ -17,8 +17,9 @@ type View struct {
 	Lane    rules.LaneID
 	Problem Problem // unless it is zero, the rest is empty
 
-	Workload  string // its name
-	Container string // empty: the plan names none
+	Workload  string        // its name
+	Container string        // empty: the plan names none
+	Deadline  time.Duration // its progressDeadlineSeconds; 0: it has none
 	Revisions []Revision
 	Warnings  []Warning // about the workload itself
 	// Others are the pods of all other workloads in sight. They can be very many.

@@ -1,0 +1,16 @@
+package pods
+
+import "time"
+
+const (
+	// maxLearnedStart keeps a pod that failed one probe after days from looking like a slow start.
+	maxLearnedStart = 15 * time.Minute
+	// maxCrashGap is how long the next crash is awaited at most.
+	maxCrashGap = 15 * time.Minute
+	// maxBackOff is the kubelet's longest pause between two tries.
+	maxBackOff = 5 * time.Minute
+	// likeOnset allows for the periods and thresholds of probes.
+	likeOnset = 2 * time.Minute
+	// maxDeadline bounds the wait for a workload whose progressDeadlineSeconds means never.
+	maxDeadline = time.Hour
+)
