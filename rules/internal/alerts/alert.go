@@ -8,8 +8,8 @@ import (
 const (
 	// maxPause is how long an alert may be gone, as while Prometheus restarts, without beginning anew.
 	maxPause = 2 * time.Minute
-	// Alerts of others have the same cause if they begin at most so much earlier, or later.
-	maxLead, maxLag = 15 * time.Minute, 5 * time.Minute
+	// memory is how long the alert of another service is known after its end.
+	memory = 15 * time.Minute
 	// maxOthers is how many other services are followed for each name.
 	maxOthers = 1000
 
@@ -33,8 +33,9 @@ func (e episode) extend(at time.Time, step time.Duration) episode {
 // alert is what is known about one name.
 type alert struct {
 	active, firing episode // for this service
-	others         map[string]episode
-	sharedFrom     time.Time // the beginning of the last active episode that others had too
+	ofOldVersion   episode
+	others         map[string]episode // by service
+	unclearLabels  string             // empty: its labels name this service
 	breachedAt     time.Time
 
 	firedBefore            bool
@@ -49,13 +50,16 @@ func (a *alert) addOther(key string, at time.Time, step time.Duration) {
 	}
 }
 
-// compareWithOthers leaves out what has long been firing for another service. That explains nothing new.
-func (a *alert) compareWithOthers(at time.Time) {
-	maps.DeleteFunc(a.others, func(_ string, e episode) bool { return at.Sub(e.to) > maxLead })
-	for _, e := range a.others {
-		if lag := e.from.Sub(a.active.from); lag >= -maxLead && lag <= maxLag && !e.to.Before(a.active.from) {
-			a.sharedFrom = a.active.from
-		}
+func (a *alert) forgetOthers(at time.Time) {
+	maps.DeleteFunc(a.others, func(_ string, e episode) bool { return at.Sub(e.to) > memory })
+}
+
+func (a *alert) isRecognized() bool { return a.unclearLabels == "" }
+
+func (a *alert) extend(at time.Time, step time.Duration, fires bool) {
+	a.active = a.active.extend(at, step)
+	if fires {
+		a.firing = a.firing.extend(at, step)
 	}
 }
 

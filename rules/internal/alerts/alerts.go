@@ -1,7 +1,7 @@
 // Package alerts is the rule kind alerts: none of the team's own alerts may begin after a deployment. It reads the
 // series ALERTS, and never asks Alertmanager.
 //
-// Start reading at evidence.go. owner.go says whose alert a series is.
+// Start reading at evidence.go. owner.go says whose alert a series is, and case.go tells the guards.
 package alerts
 
 import (
@@ -65,7 +65,8 @@ func (o *Options) BuildRule(settings rules.RuleSettings) (rules.Rule, error) {
 	if err != nil {
 		return nil, promql.ToConfigKeyError("alerts", err)
 	}
-	by := slices.Concat(serviceLabels, environmentLabels, []string{"alertname", "alertstate", settings.SeriesSelection.VersionLabel},
+	by := slices.Concat(workloadLabels, podLabels, serviceLabels, namespaceLabels, environmentLabels,
+		[]string{"alertname", "alertstate", settings.SeriesSelection.VersionLabel, settings.SeriesSelection.PodLabel},
 		slices.Collect(maps.Keys(o.Labels)), slices.Collect(maps.Keys(settings.SeriesSelection.LabelMatchers)))
 	slices.Sort(by)
 	r.by = slices.DeleteFunc(slices.Compact(by), func(label string) bool { return label == "" })
@@ -85,9 +86,23 @@ func (r *rule) query(expr string) []rules.Query {
 	return []rules.Query{{PrometheusName: r.settings.PrometheusName, PromQLTemplate: expr, PlaceholderValues: map[string]string{}}}
 }
 
-// Queries implements rules.Rule. Services that name the same alerts share the query.
-func (r *rule) Queries(rules.Deployment) []rules.Query {
-	return r.query(r.series.AggregatedExpr("count", r.by...))
+// Queries implements rules.Rule.
+func (r *rule) Queries(d rules.Deployment) []rules.Query {
+	return append(r.queryAlerts(), r.queryPods(d)...)
+}
+
+// queryAlerts is shared by the services that name the same alerts.
+func (r *rule) queryAlerts() []rules.Query { return r.query(r.series.AggregatedExpr("count", r.by...)) }
+
+// queryPods is answered by the daemon itself. It is nil unless the plan selects by pods.
+func (r *rule) queryPods(d rules.Deployment) []rules.Query {
+	if r.settings.SeriesSelection.PodLabel == "" {
+		return nil
+	}
+	return []rules.Query{{
+		PrometheusName: r.settings.PrometheusName, PlaceholderValues: d.PlaceholderValues(), IsOptional: true,
+		PromQLTemplate: `bakewatch_pod_ready{environment="$environment",service="$service"}`,
+	}}
 }
 
 // NewEvidence implements rules.Rule.

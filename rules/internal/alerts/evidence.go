@@ -3,6 +3,8 @@ package alerts
 import (
 	"cmp"
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
 	"time"
 
@@ -16,17 +18,21 @@ const hold = 5 * time.Minute
 type evidence struct {
 	*rule
 	lessons.Queue
-	identity         identity
+	identity         *identity
 	version          string
 	deployedAt, at   time.Time
 	verifiesRollback bool
 	byName           map[string]*alert
+	// unclearByName is kept apart, so that what may be another's can't make the service's own alert look ordinary.
+	unclearByName map[string]*alert
+	claimed       []*alert // by the last evaluation
 }
 
 func (r *rule) newEvidence(d rules.Deployment) *evidence {
-	e := &evidence{rule: r, identity: r.identify(d), version: d.Version, deployedAt: d.OccurredAt, byName: map[string]*alert{}}
+	e := &evidence{rule: r, identity: r.identify(d), version: d.Version, deployedAt: d.OccurredAt, byName: map[string]*alert{}, unclearByName: map[string]*alert{}}
 	for _, name := range r.names {
-		e.byName[name] = &alert{others: map[string]episode{}}
+		others := map[string]episode{}
+		e.byName[name], e.unclearByName[name] = &alert{others: others}, &alert{others: others}
 	}
 	e.readPast(d)
 	return e
@@ -37,19 +43,24 @@ func isFiring(s rules.Sample) bool { return s.Labels["alertstate"] == "firing" }
 func (e *evidence) add(at time.Time, result rules.QueryResult) {
 	step := at.Sub(cmp.Or(e.at, at))
 	for _, s := range result.Samples {
-		switch a, owner := e.byName[s.Labels["alertname"]], e.identity.findOwner(s.Labels); {
-		case a == nil, owner == otherEnvironment:
-		case owner == otherService, at.After(e.deployedAt) && e.namesOtherVersion(s):
-			a.addOther(e.keyOf(s), at, step)
+		a := e.byName[s.Labels["alertname"]]
+		switch owner, name := e.identity.findOwner(s.Labels); {
+		case a == nil, owner == elsewhere:
+		case owner == otherService:
+			a.addOther(name, at, step)
+		case at.After(e.deployedAt) && e.namesOtherVersion(s):
+			a.ofOldVersion = a.ofOldVersion.extend(at, step)
+		case owner == unclear:
+			a = e.unclearByName[s.Labels["alertname"]]
+			a.unclearLabels = quoteLabels(s.Labels)
+			a.extend(at, step, isFiring(s))
 		default:
-			if a.active = a.active.extend(at, step); isFiring(s) {
-				a.firing = a.firing.extend(at, step)
-			}
+			a.extend(at, step, isFiring(s))
 		}
 	}
 	e.at = at
 	for _, a := range e.byName {
-		a.compareWithOthers(at)
+		a.forgetOthers(at)
 	}
 }
 
@@ -58,14 +69,14 @@ func (e *evidence) namesOtherVersion(s rules.Sample) bool {
 	return named != "" && strings.TrimPrefix(named, "v") != strings.TrimPrefix(e.version, "v")
 }
 
-func (e *evidence) keyOf(s rules.Sample) string {
-	var key strings.Builder
-	for _, name := range e.by {
-		if name != "alertstate" {
-			key.WriteString(s.Labels[name] + "\x00")
+func quoteLabels(has labelSet) string {
+	var pairs []string
+	for _, name := range slices.Sorted(maps.Keys(has)) {
+		if name != "alertname" && name != "alertstate" {
+			pairs = append(pairs, fmt.Sprintf("%s=%.60q", name, has[name]))
 		}
 	}
-	return key.String()
+	return strings.Join(pairs, ", ")
 }
 
 // state is what an alert means for the deployment, in ascending order.
@@ -81,14 +92,20 @@ const (
 
 // AddQueryResultsAndEvaluate implements rules.Evidence.
 func (e *evidence) AddQueryResultsAndEvaluate(at time.Time, got []rules.QueryResult) rules.Evaluation {
+	for _, pods := range got[1:] {
+		e.identity.learnPods(pods)
+	}
 	e.add(at, got[0])
-	var texts [breached + 1][]string
+	texts, alerts := map[state][]string{}, map[state][]*alert{}
 	worst := quiet
 	for _, name := range e.names {
-		if s, text := e.judge(e.byName[name]); s != quiet {
-			worst, texts[s] = max(worst, s), append(texts[s], fmt.Sprintf("Alert %s %s.", name, text))
+		if a, s, text := e.judgeName(name); s != quiet {
+			worst = max(worst, s)
+			texts[s] = append(texts[s], fmt.Sprintf("Alert %s %s.", name, text))
+			alerts[s] = append(alerts[s], a)
 		}
 	}
+	e.claimed = alerts[worst]
 	result := rules.Evaluation{
 		Verdict: rules.VerdictHealthy, MaxPower: rules.PowerAuto, Reason: cmp.Or(strings.Join(texts[worst], " "), "None of the alerts fires."),
 		MeasuredValue: new(float64(len(texts[breached]))), Limit: new(0.0), ShownQueryNumber: 1,
@@ -102,11 +119,11 @@ func (e *evidence) AddQueryResultsAndEvaluate(at time.Time, got []rules.QueryRes
 }
 
 func (e *evidence) markBreach(result *rules.Evaluation, worst state) {
-	result.Verdict, result.Attribution.Cause = rules.VerdictBreached, rules.CauseThisDeployment
-	if e.Err != nil {
-		result.Attribution.Cause = rules.CauseUnknown
-	}
+	result.Verdict = rules.VerdictBreached
 	switch {
+	case !slices.ContainsFunc(e.claimed, (*alert).isRecognized):
+		result.Reason += " Its labels are " + e.claimed[0].unclearLabels + "."
+		result.LimitPower(rules.PowerAsk, "It is unclear whether the alert is about this service. Set labels in the rule to say so.")
 	case !e.settings.IsRaised:
 		result.LimitPower(rules.PowerAsk, "An alert alone rolls nothing back.")
 	case worst == justEnded:
@@ -114,15 +131,23 @@ func (e *evidence) markBreach(result *rules.Evaluation, worst state) {
 	}
 }
 
+func (e *evidence) judgeName(name string) (*alert, state, string) {
+	s, text := e.judge(e.byName[name])
+	if worse, text := e.judge(e.unclearByName[name]); worse > s {
+		return e.unclearByName[name], worse, text
+	}
+	return e.byName[name], s, text
+}
+
 // judge continues the sentence "Alert HighErrorRate …".
 func (e *evidence) judge(a *alert) (state, string) {
-	fires, excuse := a.firing.to.Equal(e.at), e.findExcuse(a)
+	fires, ordinary := a.firing.to.Equal(e.at), e.whyOrdinary(a)
 	// Alerts of other services may be evaluated a little later.
 	wait := time.Duration(cmp.Or(e.settings.MinBreachDuration, min(rules.Duration(time.Minute), 4*e.settings.EvaluationInterval)))
 	switch {
-	case excuse != "" && fires:
-		return ignored, "fires, but doesn't count: " + excuse
-	case excuse != "":
+	case ordinary != "" && fires:
+		return ignored, "fires, but doesn't count: " + ordinary
+	case ordinary != "":
 		return quiet, ""
 	case e.verifiesRollback && fires:
 		return breached, "still fires"
@@ -139,14 +164,13 @@ func (e *evidence) judge(a *alert) (state, string) {
 	return quiet, ""
 }
 
-func (e *evidence) findExcuse(a *alert) string {
+// whyOrdinary returns "" if the alert is news.
+func (e *evidence) whyOrdinary(a *alert) string {
 	switch {
 	case a.firedBefore, !e.verifiesRollback && !a.active.from.After(e.deployedAt):
 		return "it was active before the deployment"
 	case a.flaps():
 		return "it also fired without a deployment in the last week"
-	case a.sharedFrom.Equal(a.active.from):
-		return "it began for other services or versions too"
 	}
 	return ""
 }
