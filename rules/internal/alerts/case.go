@@ -15,7 +15,7 @@ func (e *evidence) Testify(c *guard.Case) {
 	last := slices.MaxFunc(e.claimed, func(a, b *alert) int { return a.active.from.Compare(b.active.from) })
 	c.Measure, c.IsWritten = guard.Alerts, true
 	c.Now, c.Since = guard.Level{Sum: count, Count: count}, last.active.from
-	c.Course = guard.Course{Clean: c.Since.Sub(e.deployedAt), EndedAt: last.active.endedBy(e.at)}
+	c.Course = guard.Course{FirstAt: c.Since, Clean: c.Since.Sub(e.deployedAt), EndedAt: last.active.endedBy(e.at)}
 	c.Before.IsUnreadable = e.Err != nil
 
 	for _, a := range e.claimed {

@@ -68,6 +68,7 @@ func (e *evidence) isClaimed(s symptom) bool {
 // runs well between its crashes is in no outage.
 func (e *evidence) findCourse() (course guard.Course) {
 	failing, oldest := e.claim.pods, first(e.claim.pods)
+	course.FirstAt = e.claim.since
 	if all(failing, e.hasOutlivedCrash) {
 		course.EndedAt = oldest.crashes.lastAt
 	}

@@ -124,8 +124,7 @@ func (e *evidence) hasFailedSince(at time.Time) bool {
 // neighbor is another workload. Its onset is zero if the series don't tell it.
 type neighbor struct {
 	episode
-	level       guard.Level
-	isRolledOut bool // its pods are as new as their trouble
+	level guard.Level
 }
 
 func (e *evidence) readNeighbors(got []rules.QueryResult) {
@@ -144,14 +143,14 @@ func (e *evidence) readNeighbors(got []rules.QueryResult) {
 		}
 	}
 	for _, s := range got[neighborsResult].Samples {
-		if !isCount(s.Value) || s.Value == 0 {
+		hasBadRelease := s.Labels["trouble"] == "start" || recognize("ErrImagePull", s.Labels["message"]) == ofRelease
+		if !isCount(s.Value) || s.Value == 0 || hasBadRelease {
 			continue
 		}
 		name := cmp.Or(s.Labels["workload"], "another workload")
 		n := before[name]
 		pods, _ := strconv.Atoi(s.Labels["pods"])
 		n.level = guard.Level{Sum: s.Value, Count: max(s.Value, float64(pods))}
-		n.isRolledOut = s.Labels["trouble"] == "start" || recognize("ErrImagePull", s.Labels["message"]) == ofRelease
 		n.follow(e.at, symptomOfNeighbor(s.Labels), onsets[name])
 		e.neighbors[name] = n
 	}
@@ -170,15 +169,18 @@ func symptomOfNeighbor(labels map[string]string) symptom {
 }
 
 // addNeighbors leaves out what the guards' measures can't tell from the claim: a pull from a probe, or a leak from a crash.
+// A version that has failed from its start needs the very same symptom.
 func (e *evidence) addNeighbors(c *guard.Case) {
 	isImageMissing := slices.ContainsFunc(e.claim.pods, func(p *pod) bool { return p.symptom == noImage && p.obstacle == ofRelease && p.pullError != "" })
 	measures := map[symptom]guard.Measure{crashing: guard.Crashes, unready: guard.InstancesDown}
 	for _, name := range slices.Sorted(maps.Keys(e.neighbors)) {
 		n := e.neighbors[name]
-		if isImageMissing || !e.isClaimed(n.symptom) {
+		measure := cmp.Or(measures[n.symptom], c.Measure)
+		isAlike := e.isClaimed(n.symptom) && (measure == c.Measure || !c.CameWithVersion())
+		if isImageMissing || !isAlike {
 			continue
 		}
-		seen := guard.Neighbor{Name: name, Measure: cmp.Or(measures[n.symptom], c.Measure), Level: n.level, Since: cmp.Or(n.since, c.Since), HasBadRelease: n.isRolledOut}
+		seen := guard.Neighbor{Name: name, Measure: measure, Level: n.level, Since: cmp.Or(n.since, c.Since)}
 		if e.hasFailedSince(n.endedAt) {
 			seen.EndedAt = n.endedAt
 		}
