@@ -33,6 +33,7 @@ var guards = []guard{
 	{"dependency", ofPlace, dependencySuffers},
 	{"another deployment", ofPlace, deployedAtOnset},
 	{"other services", ofPlace, othersSuffer},
+	{"shared alert", ofPlace, sharedAlert},
 	{"load", ofPlace, loadRose},
 
 	{"start", ofTime, stillStarting},

@@ -1,0 +1,17 @@
+package guard
+
+// sharedAlert finds alerts that another service has too. They have reached people by themselves, so no question is needed.
+// It clears a version, and therefore waits until callers are known.
+func sharedAlert(c *Case) *Limit {
+	if c.Measure != Alerts || !c.Environment.HasTies {
+		return nil
+	}
+	sharing := c.selectNeighbors(func(n Neighbor) bool {
+		hasAll := n.Measure == Alerts && n.Level.Sum >= c.Now.Sum
+		return hasAll && !n.HasBadRelease && !n.Tie.IsOfSameRelease && c.isSharedBy(n)
+	})
+	if len(sharing) == 0 {
+		return nil
+	}
+	return limit(Remark, "It doesn't count: it began for %.80q in the same minutes.", sharing[0].Name)
+}
