@@ -23,6 +23,7 @@ type group struct {
 	// A stand-in reads less of the past than its rules want.
 	depth, wantedDepth read.Depth
 	hasDays            bool // the service is older than an hour
+	isOfProxy          bool
 	followsBadVersion  bool
 	arrivals           arrivals // of the last step
 }
@@ -65,8 +66,8 @@ func (c Config) startGroups(all []*Rule, start time.Time) {
 			g.source.Depth--
 		}
 		g.reader, g.depth = read.NewReader(*g.source, d, start), g.source.Depth
-		isOfProxy := g.source.Healthy != nil || g.source.Unavailable != nil
-		g.book = course.NewBook(course.Config{Deployment: d, Interval: g.source.Interval, Minute: c.release().Minute, IsOfProxy: isOfProxy})
+		g.isOfProxy = g.source.Healthy != nil || g.source.Unavailable != nil
+		g.book = course.NewBook(course.Config{Deployment: d, Interval: g.source.Interval, Minute: c.release().Minute, IsOfProxy: g.isOfProxy})
 		g.harm = grave.NewMonitor(g.source.Interval)
 		g.source = nil
 		for _, r := range g.members {
@@ -166,7 +167,7 @@ func (r *Rule) AddStep(step *picture.Step) {
 	e := r.judge.Judge(step)
 	e.PromQL = r.group.reader.Show(r.judge.Focus())
 	r.setLast(step.At, e)
-	if g := r.group; r.judgesRequests() {
+	if g := r.group; r.judgesRequests() || g.isOfProxy {
 		g.book.Add(step, slices.ContainsFunc(g.members, (*Rule).doubtsVersion))
 	}
 }

@@ -10,29 +10,41 @@ import (
 	"github.com/bakewatch/bakewatch/rules"
 )
 
-// weigh lets each breach meet the guards. The target of a rollback only has to be healthy, whatever the cause.
-func (p *Plan) weigh(evaluations []rules.Evaluation) {
-	for i, r := range p.Rules {
-		r.Case = nil
-		switch e := &evaluations[i]; {
-		case p.verifiesRollback:
-		case e.Verdict == rules.VerdictBreached:
-			r.weigh(p.release, e)
-		case r.isHeldByControl(e):
-			r.weighSharedTrouble(p.release, e)
+// weigh lets each breach meet the guards.
+func (s signs) weigh(release guard.Release) {
+	for _, j := range s {
+		j.rule.Case = nil
+		if j.Verdict == rules.VerdictBreached {
+			j.openCase(release)
+		}
+	}
+	s.joinCases(release)
+	for _, j := range s {
+		if j.rule.isHeldByControl(j.Evaluation) {
+			j.rule.weighSharedTrouble(release, j.Evaluation)
+		} else {
+			j.applyGuards()
 		}
 	}
 }
 
-func (r *Rule) weigh(release guard.Release, e *rules.Evaluation) {
-	defer func() {
-		if p := recover(); p != nil {
-			r.Case = nil
-			e.Attribution = rules.BreachAttribution{Cause: rules.CauseUnknown, Reasons: []string{fmt.Sprintf("Finding the cause failed: %v.", p)}}
-		}
-	}()
-	r.Case = r.newCase(release, *e)
-	guard.Weigh(r.Case).ApplyTo(e)
+func (j judged) openCase(release guard.Release) {
+	defer j.askOnPanic()
+	j.rule.Case = j.rule.newCase(release, *j.Evaluation)
+}
+
+func (j judged) applyGuards() {
+	defer j.askOnPanic()
+	if j.rule.Case != nil {
+		guard.Weigh(j.rule.Case).ApplyTo(j.Evaluation)
+	}
+}
+
+func (j judged) askOnPanic() {
+	if p := recover(); p != nil {
+		j.rule.Case = nil
+		j.Attribution = rules.BreachAttribution{Cause: rules.CauseUnknown, Reasons: []string{fmt.Sprintf("Finding the cause failed: %v.", p)}}
+	}
 }
 
 func (r *Rule) isHeldByControl(e *rules.Evaluation) bool {
@@ -49,7 +61,8 @@ func (r *Rule) weighSharedTrouble(release guard.Release, e *rules.Evaluation) {
 	claim := *e
 	claim.Verdict = rules.VerdictBreached
 	claim.LimitPower(rules.PowerAsk, "The version isn't proven worse than its control.")
-	r.weigh(release, &claim)
+	judged{r, &claim}.openCase(release)
+	judged{r, &claim}.applyGuards()
 	c := r.Case
 	goesOn := c != nil && c.Course.EndedAt.IsZero() && c.At.Sub(c.Since) >= sharedTroubleMinutes*release.Minute
 	if !goesOn || claim.Attribution.Cause != rules.CauseUnknown {
@@ -113,11 +126,12 @@ func addComparisons(c *guard.Case, comparisons []rules.ComparisonResult) {
 
 var measuresOfRequests = map[picture.Measure]guard.Measure{
 	picture.Errors: guard.Failures, picture.SlowRequests: guard.SlowRequests, picture.MeanDuration: guard.MeanDuration,
+	picture.Unavailable: guard.Failures,
 }
 
 func (g *group) testify(c *guard.Case, r *Rule) {
 	c.Release.FollowsBadVersion = g.followsBadVersion
-	if !r.judgesRequests() || r.wantsImprovement {
+	if !r.judgesRequests() && r.judge.Focus().Measure != picture.Unavailable || r.wantsImprovement {
 		return
 	}
 	focus := r.judge.Focus()

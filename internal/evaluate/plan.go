@@ -89,8 +89,10 @@ func (p *Plan) Combine(whyBehind func(rule int) string) []rules.Evaluation {
 			}
 		}
 		group.share()
+		if !p.verifiesRollback { // its target only has to be healthy, whatever the cause
+			group.weigh(p.release)
+		}
 	}
-	p.weigh(evaluations)
 	p.markGraveHarm(evaluations, func(i int) bool { return whyBehind != nil && whyBehind(i) != "" })
 	return evaluations
 }

@@ -2,8 +2,8 @@ package evaluate
 
 import (
 	"slices"
-	"time"
 
+	"github.com/bakewatch/bakewatch/internal/guard"
 	"github.com/bakewatch/bakewatch/rules"
 )
 
@@ -13,30 +13,47 @@ const podState = "pod state"
 // JudgesPods reports whether the rule is of rules.KindPods.
 func (r *Rule) JudgesPods() bool { return r.kind == rules.KindPods }
 
-// deferToPods lets Kubernetes explain what instances and work only see from outside.
-func (s signs) deferToPods() {
-	i := slices.IndexFunc(s, func(j judged) bool {
-		return j.rule.JudgesPods() && (j.MeasuredValue != nil || j.Verdict == rules.VerdictBreached)
-	})
-	if i < 0 {
-		return
-	}
-	pods := s[i]
+// findPods returns the rule pods, if it knows the version's.
+func (s signs) findPods() (pods judged, isFound bool) {
 	for _, j := range s {
-		scrapes, readsScrapes := As[interface{ HasOnlyFailedScrapes() bool }](j.rule)
-		switch isBreached := j.Verdict == rules.VerdictBreached; {
-		case j.rule.kind != rules.KindInstances && !j.Sign.MeansNoWork(), !isBreached && j.Harm == "":
-		case pods.Verdict == rules.VerdictBreached && pods.MaxPower < rules.PowerAuto:
-			j.LimitPower(pods.MaxPower, pods.MaxPowerReason)
-		case pods.Sign == rules.SignDoubt && *pods.MeasuredValue == 0 && !readsScrapes: // users wait, so people must know
-			j.LimitPower(rules.PowerAsk, "Its pods may still be starting.")
-		case pods.Sign == rules.SignDoubt && readsScrapes:
-			j.Verdict, j.Sign, j.Harm, j.AutoRollbackExpectedAt = rules.VerdictInconclusive, rules.SignDoubt, "", time.Time{}
-		case pods.Verdict == rules.VerdictHealthy && readsScrapes && scrapes.HasOnlyFailedScrapes():
-			j.LimitPower(rules.PowerAsk, "Kubernetes sees the pods ready, so only the scrapes may fail.")
+		if j.rule.JudgesPods() && (j.MeasuredValue != nil || j.Verdict == rules.VerdictBreached) {
+			return j, true
 		}
 	}
+	return judged{}, false
 }
+
+func (s signs) casesOfPods() []*guard.Case {
+	if pods, isFound := s.findPods(); isFound && pods.rule.Case != nil {
+		return []*guard.Case{pods.rule.Case}
+	}
+	return nil
+}
+
+// noteDoubtsOfPods keeps a rule that sees the pods only from outside from being surer than Kubernetes.
+func (s signs) noteDoubtsOfPods(outside judged) {
+	pods, isFound := s.findPods()
+	_, readsScrapes := As[scrapeReader](outside.rule)
+	switch {
+	case !isFound:
+	case pods.Verdict == rules.VerdictBreached && pods.MaxPower < rules.PowerAuto:
+		outside.LimitPower(pods.MaxPower, pods.MaxPowerReason)
+	case pods.Sign == rules.SignDoubt:
+		outside.rule.Case.Start.ArePodsUndecided = readsScrapes || outside.Sign == rules.SignWorkStopped || *pods.MeasuredValue == 0
+	}
+}
+
+// noteReadyPods is for the case of a rule about instances.
+func (s signs) noteReadyPods(r *Rule, c *guard.Case) {
+	pods, isFound := s.findPods()
+	scrapes, readsScrapes := As[scrapeReader](r)
+	if isFound && pods.Verdict == rules.VerdictHealthy && readsScrapes && scrapes.HasOnlyFailedScrapes() {
+		c.Loss.AreServing = true
+		c.Start = guard.Start{}
+	}
+}
+
+type scrapeReader interface{ HasOnlyFailedScrapes() bool }
 
 // excuseUnknownPods lets a plan pass as it would without the rule, if that leaves one that a pass can rest on.
 func (s signs) excuseUnknownPods() {

@@ -18,8 +18,6 @@ type signs []judged
 // share lets each rule know what the others saw.
 func (s signs) share() {
 	s.doubtFallenCounters()
-	s.deferToPods()
-	s.addSecondWitness()
 	s.keepVerdictsWhileIdle()
 	own := s.withoutAddedErrorRule()
 	own.excuseRulesWithoutData()
@@ -54,16 +52,6 @@ func (s signs) doubtFallenCounters() {
 			j.Reason = "Requests can't be counted during the crash loop."
 		case s.has(rules.SignCountersFell) && j.Verdict == rules.VerdictBreached:
 			j.LimitPower(rules.PowerAsk, "A counter fell without a known restart, so the counts may be wrong.")
-		}
-	}
-}
-
-// addSecondWitness lets missing work roll back if a rule that may roll back sees harm in the same minutes.
-func (s signs) addSecondWitness() {
-	i := slices.IndexFunc(s, func(j judged) bool { return j.Harm != "" && j.rule.mayRollBack && j.MaxPower == rules.PowerAuto })
-	for _, j := range s {
-		if i >= 0 && j.Sign == rules.SignWorkStopped && j.EvaluatedInstant.Equal(s[i].EvaluatedInstant) {
-			j.MaxPower, j.MaxPowerReason, j.Reason = rules.PowerAuto, "", j.Reason+" "+s[i].Harm
 		}
 	}
 }

@@ -2,6 +2,7 @@
 // targets and proxies export, and needs neither a restart counter nor a version label.
 //
 // Start reading at verdict.go. instance.go follows one instance, and proxy.go what a proxy sees of them all.
+// testify.go has the facts for the guards, which say what may follow.
 package instances
 
 import (
@@ -111,5 +112,8 @@ type config struct {
 func newConfig(settings rules.RuleSettings) config {
 	return config{settings, time.Duration(settings.EvaluationInterval), settings.Patience()}
 }
+
+// hasWrittenTime reports whether the plan says for how long instances may be down.
+func (c *config) hasWrittenTime() bool { return c.settings.MinBreachDuration > 0 }
 
 func formatDuration(d time.Duration) string { return rules.Duration(d.Round(time.Second)).String() }

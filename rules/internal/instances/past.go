@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/bakewatch/bakewatch/internal/guard"
 	"github.com/bakewatch/bakewatch/internal/picture"
 )
 
@@ -77,9 +78,35 @@ func (p *past) timeToStart(c *config) time.Duration {
 	return max(c.patience, time.Duration(c.settings.WarmUpDuration), p.longestStart*5/4+c.interval)
 }
 
+// usualGap lets other rules wait for a start as long as this one does, and no longer.
+func (p *past) usualGap(c *config, lasted time.Duration) time.Duration {
+	if lasted >= p.timeToStart(c) {
+		return 0
+	}
+	return p.longestStart
+}
+
 // areUnusual reports whether the service has so many restarts in such a span less than once in 20,000 times.
 func (p *past) areUnusual(restarts int, span time.Duration) bool {
 	mean, n := p.restartsPerSecond*span.Seconds(), float64(restarts)
 	logFactorial, _ := math.Lgamma(n + 1)
 	return n > mean && math.Exp(n*math.Log(mean)-mean-logFactorial)/(1-mean/(n+1)) < 5e-5 // bounds the tail of Poisson's distribution
+}
+
+// findCrashing returns the instances that kept restarting just before the deployment. Another deployment restarts each once.
+func findCrashing(from *picture.Past) (crashing guard.Level) {
+	counts, total := map[string]int{}, 0
+	for _, step := range from.UpToBefore(10 * time.Minute) {
+		for _, i := range step.Fleet.Instances {
+			counts[i.Name] += len(i.Process.Restarts)
+			total += len(i.Process.Restarts)
+		}
+	}
+	crashing.Count = float64(len(counts))
+	for _, count := range counts {
+		if count > 1 && total >= len(counts)+restartsOfCrashLoop {
+			crashing.Sum++
+		}
+	}
+	return crashing
 }

@@ -1,9 +1,11 @@
 package instances
 
 import (
+	"cmp"
 	"fmt"
 	"time"
 
+	"github.com/bakewatch/bakewatch/internal/guard"
 	"github.com/bakewatch/bakewatch/internal/picture"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/counting"
@@ -21,10 +23,10 @@ type proxyEvidence struct {
 	rollout              rules.Rollout
 	countsAnswers        bool
 	hasData, wasBreached bool
-	wasUnavailable       bool
 
 	at       time.Time
 	backends backends
+	outage   outage
 	failing  time.Duration   // for so long, many requests have found no backend
 	recent   counting.Window // of all answers, and those without a backend
 }
@@ -45,13 +47,10 @@ func (e *proxyEvidence) Onset() (time.Time, bool) {
 func (e *proxyEvidence) Learn(from *picture.Past) {
 	e.learn(from)
 	var backends []float64
-	var answers picture.Answers
-	for _, step := range from.UpToBefore(5 * time.Minute) {
-		backends = step.Proxy.Backends
-		answers.Add(step.Version.Answers)
+	if from.Before != nil {
+		backends = from.Before.Proxy.Backends
 	}
 	e.backends.learn(backends, e.wasBadVersionLive)
-	e.wasUnavailable = !e.wasBadVersionLive && answers.Unavailable >= max(minRequests, unavailableShare/2*answers.All)
 }
 
 // Judge implements picture.Judge.
@@ -61,13 +60,14 @@ func (e *proxyEvidence) Judge(step *picture.Step) rules.Evaluation {
 	}
 	if step.At.After(e.at) {
 		e.add(step.At, step.Proxy.Backends, step.Version.Answers)
+		e.outage.add(step.At, e.describeOutage(step.Fleet.OnLostHosts), e.config)
 	}
 	return e.evaluate()
 }
 
 // Focus implements picture.Judge.
 func (e *proxyEvidence) Focus() picture.Focus {
-	if e.failing > 0 {
+	if e.failing > 0 && !e.isInCrashLoop() {
 		return picture.Focus{Measure: picture.Unavailable}
 	}
 	return picture.Focus{}
@@ -83,17 +83,18 @@ func (e *proxyEvidence) add(at time.Time, backends []float64, now picture.Answer
 	if e.failing > 0 {
 		least /= 2 // a crash loop has better minutes, above all if the proxy retries
 	}
-	if e.failing += step; unavailable == 0 || unavailable < least {
-		e.failing = 0
-	}
+	e.failing = prolong(e.failing, step, unavailable > 0 && unavailable >= least)
 }
 
 // sumRecent also reports whether the last answers were still bad. A start that has ended stays in the sums for a while.
 func (e *proxyEvidence) sumRecent() (answers, unavailable float64, goesOn bool) {
 	var row [2]float64
 	e.recent.ForEachRow(row[:], func() {
-		if answers, unavailable = answers+max(row[0], row[1]), unavailable+row[1]; row[0]+row[1] > 0 {
-			goesOn = row[1] >= unavailableShare*row[0]
+		all, failed := max(row[0], row[1]), row[1]
+		answers += all
+		unavailable += failed
+		if all > 0 {
+			goesOn = failed >= unavailableShare*all
 		}
 	})
 	return answers, unavailable, goesOn
@@ -105,7 +106,14 @@ func (e *proxyEvidence) evaluate() rules.Evaluation {
 		result.Verdict, result.Reason = rules.VerdictNoData, "There is no series of the proxy's backends."
 		return result
 	}
-	if e.judgeAnswers(&result); result.Verdict != rules.VerdictBreached {
+	if e.isInCrashLoop() {
+		outages := e.backends.outages
+		result.Verdict, result.Sign = rules.VerdictBreached, rules.SignCrashLoop
+		result.Reason = fmt.Sprintf("It is in a crash loop: the proxy lost all of its backends %d times in %s.", len(outages), formatDuration(e.at.Sub(outages[0])))
+		return result
+	}
+	e.judgeAnswers(&result)
+	if result.Verdict != rules.VerdictBreached {
 		e.judgeBackends(&result)
 	}
 	return result
@@ -122,20 +130,24 @@ func (e *proxyEvidence) judgeAnswers(result *rules.Evaluation) {
 	switch {
 	case e.failing < e.timeToStart(e.config) || !goesOn && !e.wasBreached:
 		result.Verdict, result.Sign = rules.VerdictInconclusive, rules.SignDoubt
-	case e.wasUnavailable:
-		result.Attribution = rules.BreachAttribution{Cause: rules.CauseAffectsAllVersions}
 	case !e.rollout.HasEndedBy(e.at.Add(-e.patience/2)) && unavailable < 0.9*answers:
 		result.LimitPower(rules.PowerAsk, "Instances that the rollout ends may be the cause.")
 	}
 	e.wasBreached = result.Verdict == rules.VerdictBreached
 }
 
+func (e *proxyEvidence) isInCrashLoop() bool {
+	outages := e.backends.outages
+	if len(outages) < restartsOfCrashLoop {
+		return false
+	}
+	outlastsStart := outages[len(outages)-1].Sub(e.deployedAt) >= e.timeToStart(e.config)
+	return outlastsStart && e.areUnusual(len(outages), e.at.Sub(outages[0]))
+}
+
 func (e *proxyEvidence) judgeBackends(result *rules.Evaluation) {
 	b, timeToStart := &e.backends, e.timeToStart(e.config)
-	switch n := len(b.outages); {
-	case n >= restartsOfCrashLoop && b.outages[n-1].Sub(e.deployedAt) >= timeToStart && e.areUnusual(n, e.at.Sub(b.outages[0])):
-		result.Verdict, result.Sign = rules.VerdictBreached, rules.SignCrashLoop
-		result.Reason = fmt.Sprintf("It is in a crash loop: the proxy lost all of its backends %d times in %s.", n, formatDuration(e.at.Sub(b.outages[0])))
+	switch {
 	case b.allDown >= timeToStart: // or it has scaled to zero: only the expected work tells
 		result.Verdict, result.Sign, result.Reason = rules.VerdictLowTraffic, "", fmt.Sprintf("The proxy has had no healthy backend for %s.", formatDuration(b.allDown))
 		result.Harm = result.Reason
@@ -146,4 +158,46 @@ func (e *proxyEvidence) judgeBackends(result *rules.Evaluation) {
 	case b.allDown > 0 && result.Verdict == rules.VerdictHealthy:
 		result.Verdict, result.Reason = rules.VerdictLowTraffic, "The proxy has no healthy backend."
 	}
+}
+
+// Testify implements guard.Witness. The guards measure a claim about answers like any other about errors.
+func (e *proxyEvidence) Testify(c *guard.Case) {
+	switch {
+	case c.Measure == guard.Failures:
+		c.IsWritten = c.IsWritten || e.hasWrittenTime()
+	case e.isInCrashLoop():
+		c.Measure, c.Now = guard.Crashes, guard.Level{Sum: 1, Count: 1}
+		if b := &e.backends; b.allDown == 0 && e.at.Sub(b.upSince) > e.patience {
+			c.Course.EndedAt = b.upSince
+		}
+	default:
+		e.outage.testify(c, e.config)
+	}
+}
+
+// describeOutage returns nil if no more backends are down than before.
+func (e *proxyEvidence) describeOutage(onLostHosts []string) *guard.Case {
+	b := &e.backends
+	if b.anyDown == 0 {
+		return nil
+	}
+	c := &guard.Case{}
+	c.Now = guard.Level{Sum: float64(b.unhealthy), Count: float64(b.unhealthy) + *b.healthy}
+	c.Since = e.at.Add(-cmp.Or(b.allDown, b.someDown, b.anyDown))
+	isOfRollout := !e.rollout.HasEndedBy(c.Since.Add(-e.patience))
+	if b.allDown > 0 {
+		c.Start = guard.Start{IsPending: isOfRollout && len(b.outages) <= 1, Served: guard.NoneServed, UsualGap: e.usualGap(e.config, b.allDown)}
+	}
+	if isOfRollout { // it may have ended the old backends' hosts itself
+		return c
+	}
+	c.Course.Clean = guard.TimeClean(e.rollout, later(b.upSince, e.rollout.EndedAt), c.Since)
+	down := guard.Level{Sum: 1, Count: 1}
+	for _, name := range onLostHosts {
+		c.Instances = append(c.Instances, guard.Instance{Name: name, Host: name, Level: down, IsHostGone: true})
+	}
+	for len(c.Instances) < b.unhealthy {
+		c.Instances = append(c.Instances, guard.Instance{Level: down})
+	}
+	return c
 }

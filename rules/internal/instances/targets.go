@@ -1,9 +1,13 @@
 package instances
 
 import (
+	"cmp"
 	"maps"
+	"slices"
+	"strings"
 	"time"
 
+	"github.com/bakewatch/bakewatch/internal/guard"
 	"github.com/bakewatch/bakewatch/internal/picture"
 	"github.com/bakewatch/bakewatch/rules"
 )
@@ -18,12 +22,26 @@ type targetEvidence struct {
 	labelsTell bool
 	witness    witness
 
-	shareDownBefore float64 // as with ports that have no metrics
-	restartsBefore  int
-	hadInstances    bool
+	losses losses
 
-	at, onset time.Time
-	byName    map[string]*instance
+	downBefore, crashingBefore guard.Level
+
+	at     time.Time
+	byName map[string]*instance
+	roster
+	// firstUpAt is when an instance of the version first was, and oldUpAt when another last was.
+	firstUpAt, oldUpAt time.Time
+
+	outage  outage
+	crashes *restarts // nil: the last evaluation claimed none
+}
+
+// roster is the instances of the last step.
+type roster struct {
+	version, others group
+	// evicted are no longer listed because their hosts are gone, and nothing has replaced them.
+	evicted       group
+	servingPlaces map[string]bool
 }
 
 func (c *config) newTargetEvidence(d rules.Deployment) *targetEvidence {
@@ -36,18 +54,12 @@ func (*targetEvidence) Focus() picture.Focus { return picture.Focus{Measure: pic
 // FollowRollout tells how far the deployment has come.
 func (e *targetEvidence) FollowRollout(r rules.Rollout) { e.rollout = r }
 
-// Onset implements rules.OnsetDetector.
-func (e *targetEvidence) Onset() (time.Time, bool) { return e.onset, !e.onset.IsZero() }
-
 // Learn implements picture.Judge.
 func (e *targetEvidence) Learn(from *picture.Past) {
 	e.learn(from)
 	e.labelsTell = from.Fleet.LabelsTellVersion
-	for _, step := range from.UpToBefore(10 * time.Minute) {
-		for _, i := range step.Fleet.Instances {
-			e.restartsBefore += len(i.Process.Restarts)
-		}
-	}
+	e.crashingBefore = findCrashing(from)
+	e.losses.learn(from)
 	if from.Before == nil {
 		return
 	}
@@ -55,9 +67,10 @@ func (e *targetEvidence) Learn(from *picture.Past) {
 		i := &instance{name: then.Name, host: then.Host, pod: then.Pod, since: e.deployedAt, wasUpBefore: !then.IsDown, wasDownBefore: then.IsDown && !e.wasBadVersionLive}
 		then.Process = picture.Process{}
 		i.add(from.Before.At, e.deployedAt, &then, e.labelsTell)
-		e.byName[i.name], e.hadInstances = i, true
+		e.byName[i.name] = i
+		e.downBefore.Count++
 		if i.wasDownBefore {
-			e.shareDownBefore += 1 / float64(len(from.Before.Fleet.Instances))
+			e.downBefore.Sum++
 		}
 	}
 }
@@ -78,34 +91,97 @@ func (e *targetEvidence) Judge(step *picture.Step) rules.Evaluation {
 }
 
 func (e *targetEvidence) add(step *picture.Step) {
-	at, selectsPods := step.At, e.settings.SeriesSelection.PodLabel != ""
-	previous, counted := at.Add(-min(e.interval, at.Sub(e.deployedAt))), 0.0
+	at := step.At
+	previous := at.Add(-min(e.interval, at.Sub(e.deployedAt)))
+	e.losses.add(step)
+	counted := 0.0
 	for k := range step.Fleet.Instances {
 		now := &step.Fleet.Instances[k]
-		i := e.byName[now.Name]
-		if i == nil || i.pod != now.Pod || selectsPods && i.role == roleOther && now.Version == picture.ThisVersion { // a new pod can get the address of an old one, or its name too
-			i = &instance{name: now.Name, host: now.Host, pod: now.Pod, since: previous, isNew: true}
-			if e.isLikelyVersion(at, now) {
-				i.role = roleVersion
-			}
-			e.byName[now.Name] = i
-		}
-		if !i.seenAt.Equal(e.at) { // what happened in between is unknown
-			i.downSince = time.Time{}
-		}
+		e.follow(at, previous, now)
 		counted += now.Served
-		i.add(at, previous, now, e.labelsTell)
-		i.forgiveStart(at, e.timeToStart(e.config), e.patience)
+	}
+	for _, name := range step.Fleet.OnLostHosts {
+		if i := e.byName[name]; i != nil {
+			i.hostGoneAt = at
+			i.downSince = cmp.Or(i.downSince, i.seenAt)
+		}
 	}
 	e.at = at
-	maps.DeleteFunc(e.byName, func(_ string, i *instance) bool { return at.Sub(i.seenAt) > memory })
+	maps.DeleteFunc(e.byName, func(_ string, i *instance) bool { return at.Sub(i.seenAt) > memory && !e.isHostGone(i) })
 	e.witness.add(at, e.patience/2, step.Proxy.Answers, counted)
+	e.roster = e.sortInstances()
+	e.outage.add(at, e.describeOutage(), e.config)
+}
+
+func (e *targetEvidence) follow(at, previous time.Time, now *picture.Instance) {
+	i := e.byName[now.Name]
+	if i == nil || e.isSuccessor(i, now) {
+		i = &instance{name: now.Name, host: now.Host, pod: now.Pod, since: previous, isNew: true}
+		if e.isLikelyVersion(at, now) {
+			i.role = roleVersion
+		}
+		e.byName[now.Name] = i
+	}
+	if !i.seenAt.Equal(e.at) { // what happened in between is unknown
+		i.downSince = time.Time{}
+	}
+	i.add(at, previous, now, e.labelsTell)
+	i.forgiveStart(at, e.timeToStart(e.config), e.patience)
+	i.noteLoss(e.losses.lastAt, e.interval)
+	if e.isHostGone(i) { // it starts again with its host
+		i.restarts = nil
+	}
+	if i.isUp() && i.hasVersion() {
+		e.firstUpAt = cmp.Or(e.firstUpAt, previous)
+	}
+	isWorking := i.countsRequests || !e.losses.own.HasSeries
+	if i.isUp() && !i.hasVersion() && isWorking {
+		e.oldUpAt = at
+	}
+}
+
+// isSuccessor is needed because a new pod can get the address of an old one, or its name too.
+func (e *targetEvidence) isSuccessor(known *instance, now *picture.Instance) bool {
+	selectsPods := e.settings.SeriesSelection.PodLabel != ""
+	return known.pod != now.Pod || selectsPods && known.role == roleOther && now.Version == picture.ThisVersion
+}
+
+// isHostGone gives an instance the time to start once its host is back.
+func (e *targetEvidence) isHostGone(i *instance) bool {
+	return !i.hostGoneAt.IsZero() && e.at.Sub(i.hostGoneAt) <= e.timeToStart(e.config)
+}
+
+// sortInstances leaves out those that service discovery has dropped: they were told to end. Until one is known to have
+// the version, any may be the one that should. So may one that is down, where processes are replaced in place.
+func (e *targetEvidence) sortInstances() roster {
+	known := group(slices.SortedFunc(maps.Values(e.byName), func(a, b *instance) int { return strings.Compare(a.name, b.name) }))
+	listed := known.where(func(i *instance) bool { return i.seenAt.Equal(e.at) && !i.wasDownBefore })
+	judged := roleUnknown
+	if listed.has((*instance).hasVersion) {
+		judged = roleVersion
+	}
+	isInPlace := listed.has(func(i *instance) bool { return i.wasUpBefore && i.hasVersion() })
+
+	r := roster{servingPlaces: map[string]bool{}}
+	r.evicted = known.where(func(i *instance) bool { return i.hasVersion() && i.seenAt.Before(e.at) && i.hostGoneAt.Equal(e.at) })
+	for _, i := range listed {
+		awaitsVersion := isInPlace && i.role == roleUnknown && !i.isUp()
+		if i.role != judged && !awaitsVersion {
+			r.others = append(r.others, i)
+			continue
+		}
+		r.version = append(r.version, i)
+		if i.countsRequests {
+			r.servingPlaces[i.place()] = true
+		}
+	}
+	return r
 }
 
 // isLikelyVersion is for an instance that has just appeared. If no other has the version by then, a late one is only
 // one more like the others.
 func (e *targetEvidence) isLikelyVersion(at time.Time, now *picture.Instance) bool {
-	if !e.hadInstances && e.at.IsZero() && !now.IsDown {
+	if e.downBefore.Count == 0 && e.at.IsZero() && !now.IsDown {
 		return false // without a past, it may be an old one
 	}
 	for _, i := range e.byName {
@@ -113,11 +189,5 @@ func (e *targetEvidence) isLikelyVersion(at time.Time, now *picture.Instance) bo
 			return true
 		}
 	}
-	return !e.rollout.HasEndedBy(at.Add(-e.patience))
-}
-
-// HasOnlyFailedScrapes reports whether no process keeps restarting, and no proxy sees harm.
-func (e *targetEvidence) HasOnlyFailedScrapes() bool {
-	version, _ := e.split()
-	return e.witness.describeHarm() == "" && len(version.where(func(i *instance) bool { return len(i.restarts) > 1 })) == 0
+	return !e.isAfterRollout(at)
 }

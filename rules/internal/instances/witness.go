@@ -2,6 +2,7 @@ package instances
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/bakewatch/bakewatch/internal/picture"
@@ -28,8 +29,10 @@ func (w *witness) add(at time.Time, span time.Duration, seen picture.Answers, co
 
 // seesUnscrapedWork reports whether more requests succeed than the instances that are up have counted.
 func (w *witness) seesUnscrapedWork() bool {
-	return w.failed <= w.requests/10 && w.requests-w.failed >= minRequests+1.05*w.counted
+	return !w.seesFailures() && w.requests-w.failed >= minRequests+1.05*w.counted
 }
+
+func (w *witness) seesFailures() bool { return w.failed > w.requests/10 }
 
 // describeHarm returns "" unless most requests fail.
 func (w *witness) describeHarm() string {
@@ -37,4 +40,33 @@ func (w *witness) describeHarm() string {
 		return ""
 	}
 	return fmt.Sprintf("At the proxy, %s of %s requests fail.", quantity.FormatNumber(w.failed), quantity.FormatNumber(w.requests))
+}
+
+// A step has lost requests if this many times the usual failures, and this many more, are counted in it.
+const lossFactor, minLostRequests = 3, 5
+
+// losses notices the steps in which users lost requests.
+type losses struct {
+	own, atProxy picture.Answers // so far
+	lastAt       time.Time
+}
+
+func (l *losses) learn(from *picture.Past) {
+	for _, step := range from.HealthySteps() {
+		l.own.Add(step.Whole.Answers)
+	}
+}
+
+func (l *losses) add(step *picture.Step) {
+	isAnyUp := slices.ContainsFunc(step.Fleet.Instances, func(i picture.Instance) bool { return !i.IsDown })
+	if !isAnyUp || failsMore(step.Whole.Answers, l.own) || failsMore(step.Proxy.Answers, l.atProxy) {
+		l.lastAt = step.At
+	}
+	l.own.Add(step.Whole.Answers)
+	l.atProxy.Add(step.Proxy.Answers)
+}
+
+func failsMore(now, usual picture.Answers) bool {
+	expected := now.All * usual.Failed / max(1, usual.All)
+	return now.Failed >= lossFactor*expected+minLostRequests
 }

@@ -27,6 +27,8 @@ type evidence struct {
 	recent               counting.Window // of the version's, the service's and the expected requests
 	busiest              float64         // the most requests a second in that window
 	ofService, ofVersion shortfall
+	firstServedAt        time.Time
+	beside               sideBySide
 	steady               steadyRun
 	isScraped, hadSeries bool
 
@@ -57,6 +59,7 @@ func (e *evidence) Judge(step *picture.Step) rules.Evaluation {
 		e.at, e.isScraped = step.At, step.Version.IsScraped
 		e.hadSeries = e.hadSeries || hasSeries || e.isScraped
 		e.add(version, max(version, service))
+		e.addOthers(service-version, step.Others.IsScraped || step.Previous.IsScraped)
 		e.addRejections(step, version, max(version, service))
 		e.addProbes(cmp.Or(step.Related[healthChecks], step).Version.Probes)
 	}
@@ -76,6 +79,9 @@ func (r *rule) count(c *picture.Counts) (requests float64, hasSeries bool) {
 func (e *evidence) add(version, service float64) {
 	if e.tellsVersionsApart || e.at.Sub(e.deployedAt) >= e.interval {
 		e.served += version
+	}
+	if e.served > 0 && (e.tellsVersionsApart || e.rollout.HasEndedBy(e.at)) {
+		e.firstServedAt = cmp.Or(e.firstServedAt, e.at.Add(-e.interval))
 	}
 	expected := e.expectedRate() * e.interval.Seconds()
 	e.recent.Add(e.at, rules.Duration(e.patience), version, service, expected)

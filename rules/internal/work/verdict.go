@@ -26,14 +26,8 @@ func (e *evidence) evaluate() rules.Evaluation {
 	if e.isScraped {
 		result.MeasuredValue, result.Window = new(recent.version/window.Seconds()), rules.Duration(window)
 	}
-	if result.Verdict != rules.VerdictBreached {
-		return result
-	}
-	switch {
-	case e.isScraped && e.losesItsShare(recent):
+	if result.Verdict == rules.VerdictBreached && e.isScraped && e.losesItsShare(recent) {
 		result.Reason += " Other versions serve only their own share, so its requests are lost."
-	case !e.isScraped || !e.settings.IsRaised:
-		result.LimitPower(rules.PowerAsk, "Requests can stay away for other reasons, and nothing else shows harm.")
 	}
 	return result
 }

@@ -1,0 +1,77 @@
+package instances
+
+import (
+	"fmt"
+	"math"
+	"time"
+
+	"github.com/bakewatch/bakewatch/internal/picture"
+	"github.com/bakewatch/bakewatch/rules"
+)
+
+// manyInstances fail at once less often than ordinary life takes one.
+const manyInstances = 2
+
+// findDown returns the instances that have been down for so long; nil: they are no more than is ordinary.
+func (e *targetEvidence) findDown(afterRunning, atStart time.Duration) group {
+	isServed := e.version.has((*instance).serves)
+	down := e.version.where(func(i *instance) bool {
+		// The version has shown that it starts, so one that the autoscaler adds more likely waits for its host.
+		if isServed && !i.hasBeenUp() && e.isAfterRollout(i.since) {
+			return i.timeDown(e.at) >= max(atStart, picture.MaxDowntime)
+		}
+		if i.isStarting() {
+			return i.timeDown(e.at) >= atStart
+		}
+		return i.timeDown(e.at) >= afterRunning
+	})
+	if len(down) < len(e.version) && e.countLosses(down) < e.countUsuallyDown()+manyInstances {
+		return nil
+	}
+	return down
+}
+
+// isAfterRollout reports whether something happened too long after the rollout to be a part of it.
+func (e *targetEvidence) isAfterRollout(at time.Time) bool {
+	return e.rollout.HasEndedBy(at.Add(-e.patience))
+}
+
+// countLosses counts all instances of one of several hosts as one, so that more ports or processes on a host change nothing.
+func (e *targetEvidence) countLosses(failing group) int {
+	if len(failing) == 0 || len(failing) == len(e.version) {
+		return len(failing)
+	}
+	isOnHost := func(i *instance) bool { return i.host == failing[0].host }
+	if failing.all(isOnHost) && len(e.version.where(isOnHost)) == len(failing) {
+		return 1
+	}
+	return len(failing)
+}
+
+// countUsuallyDown is for ports that have no metrics.
+func (e *targetEvidence) countUsuallyDown() int {
+	added := e.version.where(func(i *instance) bool { return i.isNew })
+	return int(math.Ceil(e.downBefore.Sum * float64(len(added)) / max(1, e.downBefore.Count)))
+}
+
+// witnessDown makes the rule a second witness for missing work, before it is breached itself.
+func (e *targetEvidence) witnessDown(result *rules.Evaluation) {
+	dead := e.findDown(max(e.patience/2, 2*e.interval), e.timeToStart(e.config))
+	if 2*len(dead.where(e.isMain)) >= len(e.version.where(e.isMain)) {
+		result.Harm = e.describeDown(dead)
+		e.doubtTheirVersion(result, dead)
+	}
+}
+
+func (e *targetEvidence) describeDown(down group) string {
+	age := e.at.Sub(e.deployedAt)
+	shortest := age
+	for _, i := range down {
+		shortest = min(shortest, i.timeDown(e.at))
+	}
+	state := "down for"
+	if down.all((*instance).isStarting) && age-shortest < e.patience {
+		state = "not started after"
+	}
+	return fmt.Sprintf("%d of %s %s %s.", len(down), countInstances(len(e.version)), state, formatDuration(shortest)) + down.nameFirst()
+}

@@ -1,0 +1,137 @@
+package instances
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/bakewatch/bakewatch/internal/guard"
+	"github.com/bakewatch/bakewatch/rules"
+	"github.com/bakewatch/bakewatch/rules/quantity"
+)
+
+const (
+	restartsOfCrashLoop = 3
+	// crashLoopEnd is how long a crash loop must have stopped. Kubernetes waits up to 5m between restarts.
+	crashLoopEnd = 6 * time.Minute
+)
+
+// death is the end of a process.
+type death struct {
+	at               time.Time // when the next one was seen, or now
+	uptime, downtime time.Duration
+	hasLostRequests  bool
+}
+
+// restarts are those of all of the version's instances.
+type restarts struct {
+	guard.Restarts
+	of          group
+	count       int
+	first, last time.Time
+	// areUnusual says that they are more than the service's ordinary life has, and areRepeated that the same instances died again.
+	areUnusual, areRepeated bool
+	areLoop, goOn           bool
+}
+
+// deathsOf includes one from which the instance hasn't come back. One failed scrape is no death.
+func (e *targetEvidence) deathsOf(i *instance) []death {
+	if i.timeDown(e.at) <= e.interval || e.isHostGone(i) {
+		return i.restarts
+	}
+	return append(slices.Clip(i.restarts), i.deathAt(e.at, i.timeDown(e.at)))
+}
+
+func (e *targetEvidence) findRestarts() (r restarts) {
+	// Where labels tell, an instance without the version still restarts an older one.
+	r.of = e.version.where(func(i *instance) bool { return len(i.restarts) > 0 && (i.hasVersion() || !i.countsRequests) })
+	if len(r.of) == 0 {
+		return r
+	}
+	var all []death
+	for _, i := range r.of {
+		deaths := e.deathsOf(i)
+		last := deaths[len(deaths)-1].at
+		all = append(all, deaths...)
+		r.count += len(i.restarts)
+		r.Most = max(r.Most, len(deaths))
+		r.last = later(r.last, last)
+		if last.Sub(i.since) >= e.timeToStart(e.config) && e.at.Sub(last) < crashLoopEnd {
+			r.goOn = true
+		}
+	}
+	r.first = r.of.earliest((*instance).firstRestart)
+	e.describeRuns(&r, all)
+
+	r.areRepeated = len(all)-len(r.of) >= restartsOfCrashLoop-1
+	areMany := e.countLosses(r.of) >= max(manyInstances, len(e.version)/4)
+	r.areUnusual = (r.areRepeated || areMany) && e.areUnusual(len(all), e.at.Sub(r.first)+e.interval)
+	r.areLoop = r.areUnusual && r.areRepeated && (r.AreLoop() || e.settings.IsRaised)
+	return r
+}
+
+func (e *targetEvidence) describeRuns(r *restarts, all []death) {
+	byUptime := func(a, b death) int { return cmp.Compare(a.uptime, b.uptime) }
+	shortest, longest := slices.MinFunc(all, byUptime).uptime, slices.MaxFunc(all, byUptime).uptime
+	r.Uptime = longest
+	for _, i := range r.of {
+		if deaths := e.deathsOf(i); len(deaths) > 1 {
+			r.Uptime = min(r.Uptime, slices.MaxFunc(deaths[len(deaths)-2:], byUptime).uptime)
+		}
+	}
+	wereDown := slices.ContainsFunc(all, func(d death) bool { return d.downtime > 0 })
+	precision := e.interval
+	if wereDown { // both ends of a run fall between scrapes
+		precision *= 2
+	}
+	r.AreAtSameAge = longest-shortest <= precision
+
+	// Without a proxy, no one counts the requests to an instance that is away again and again.
+	mayHideLoss := wereDown && r.Most > 1
+	r.LoseNothing = !mayHideLoss && !slices.ContainsFunc(all, func(d death) bool { return d.hasLostRequests })
+}
+
+func (e *targetEvidence) judgeRestarts(result *rules.Evaluation, r restarts) {
+	span := e.at.Sub(r.first) + e.interval
+	counted := fmt.Sprintf("%s of %s in %s.", quantity.FormatCountWithNoun(float64(r.count), "restarts"), countInstances(len(r.of)), formatDuration(span))
+	switch {
+	case !r.areUnusual:
+		result.Reason += " " + counted
+	case e.awaitsNextRestart(r):
+		doubt(result, counted+" "+result.Reason)
+	case !r.goOn:
+		result.Sign = cmp.Or(result.Sign, rules.SignRemark)
+		result.Reason = counted + " " + result.Reason
+	case r.areLoop:
+		result.Sign = rules.SignCrashLoop
+		e.claimCrashes(result, r, "It is in a crash loop: "+counted)
+	default:
+		e.claimCrashes(result, r, "Instances restart: "+counted)
+	}
+}
+
+// awaitsNextRestart keeps a version from passing between two crashes.
+func (e *targetEvidence) awaitsNextRestart(r restarts) bool {
+	if r.areRepeated {
+		return !r.goOn && (r.areLoop || !r.LoseNothing)
+	}
+	mayBeginLoop := r.AreAtSameAge && r.Uptime <= crashLoopEnd && e.at.Sub(r.last) <= r.Uptime+2*e.interval
+	return mayBeginLoop && r.LoseNothing && !e.settings.IsRaised
+}
+
+func (e *targetEvidence) claimCrashes(result *rules.Evaluation, r restarts, reason string) {
+	e.crashes = &r
+	result.Verdict, result.Reason = rules.VerdictBreached, reason+r.of.nameFirst()
+	if !r.areRepeated {
+		result.LimitPower(rules.PowerAsk, "Single restarts don't prove a crash.")
+	}
+	e.doubtTheirVersion(result, r.of)
+}
+
+func later(a, b time.Time) time.Time {
+	if b.After(a) {
+		return b
+	}
+	return a
+}

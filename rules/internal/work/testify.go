@@ -1,0 +1,80 @@
+package work
+
+import (
+	"time"
+
+	"github.com/bakewatch/bakewatch/internal/guard"
+	"github.com/bakewatch/bakewatch/rules"
+)
+
+// sideBySide is the service in the last window before its requests fell short.
+type sideBySide struct {
+	recent           requestSums
+	othersServedAt   time.Time
+	areOthersScraped bool // now
+}
+
+func (e *evidence) addOthers(served float64, areScraped bool) {
+	e.beside.areOthersScraped = areScraped
+	if served > 0 && e.ofService.duration == 0 {
+		e.beside.recent, e.beside.othersServedAt = e.sumRecent(), e.at
+	}
+}
+
+// Testify implements guard.Witness. A claim about 4xx or health checks has no measure that the guards know.
+func (e *evidence) Testify(c *guard.Case) {
+	c.Usual = 0
+	c.IsWritten = c.IsWritten || e.settings.MinBreachDuration > 0
+	recent := e.sumRecent()
+	_, sign, _ := e.judge(recent)
+	if !sign.MeansNoWork() {
+		return
+	}
+	missing := e.findMissing(sign)
+	c.Measure, c.Now = guard.MissingRequests, missing.level()
+	c.Since = e.at.Add(-min(missing.duration, e.at.Sub(e.deployedAt)))
+	c.Course.Clean = guard.TimeClean(e.rollout, e.firstServedAt, c.Since)
+	isLost := e.losesItsShare(recent)
+	c.Loss.IsOnlyMissing = !e.isScraped || !isLost && !e.settings.IsRaised
+
+	switch {
+	case isLost:
+		c.Old.Level, c.Old.New = guard.Level{Count: recent.service - recent.version}, c.Now
+	case sign == rules.SignNoUsers:
+		c.Start.Served = guard.AllServed
+	case e.servedBesideOthersUntil(c.Since):
+		c.Old.Level = e.missingOfOthers(recent)
+	case e.served == 0 && !e.isScraped:
+		c.Start = guard.Start{IsPending: true, Served: guard.NoneServed}
+	}
+}
+
+func (e *evidence) findMissing(sign rules.Sign) shortfall {
+	switch {
+	case sign == rules.SignNoUsers:
+		return e.ofVersion
+	case e.ofService.duration > 0:
+		return e.ofService
+	}
+	// Only health checks are left.
+	duration := time.Duration(e.steady.evaluations) * e.interval
+	return shortfall{duration: duration, expected: e.expectedRate() * duration.Seconds()}
+}
+
+func (s shortfall) level() guard.Level {
+	return guard.Level{Sum: max(0, s.expected-s.served), Count: s.expected}
+}
+
+// servedBesideOthersUntil is false if the rollout may have taken the others' requests away then.
+func (e *evidence) servedBesideOthersUntil(onset time.Time) bool {
+	b := e.beside
+	isNear := func(at time.Time) bool { return onset.Sub(at).Abs() <= e.patience/2 }
+	didBothServe := b.recent.version > 0 && b.recent.service-b.recent.version >= minExpectedToDoubt
+	hasRolloutMoved := isNear(e.rollout.EndedAt) || isNear(e.rollout.StageStartedAt)
+	return didBothServe && isNear(b.othersServedAt) && b.areOthersScraped && e.isScraped && !hasRolloutMoved
+}
+
+func (e *evidence) missingOfOthers(recent requestSums) guard.Level {
+	before := e.beside.recent
+	return shortfall{served: recent.service - recent.version, expected: before.service - before.version}.level()
+}
