@@ -14,21 +14,24 @@ import (
 // failures follows the requests of all versions.
 type failures struct {
 	habit
-	// demand is the minutes before the run.
-	demand flow
-	run    run
+	steps []flow // of the last window
+	// demand is the time before the run. It grows by whole minutes, which have whole scrapes.
+	demand, lastMinute flow
+	run                run
 }
 
 // run is the time, up to now, in which far more requests have failed than usual.
 type run struct {
 	seenAt, at time.Time
-	steps      []flow // of the last window
+	length     time.Duration
 	// wasGrave keeps harm that hovers around a quarter from ending and paging again.
 	wasGrave bool
 }
 
-func (r *run) last(span time.Duration) (sum flow) {
-	for _, step := range slices.Backward(r.steps) {
+func (f *failures) lastOfRun(span time.Duration) flow { return f.last(min(span, f.run.length)) }
+
+func (f *failures) last(span time.Duration) (sum flow) {
+	for _, step := range slices.Backward(f.steps) {
 		if sum.seconds < span.Seconds() {
 			sum = sum.plus(step)
 		}
@@ -67,16 +70,17 @@ func (f *failures) add(step *picture.Step, interval time.Duration) {
 		now.strays = f.countStrays(&step.Version)
 	}
 	r.seenAt, r.at = cmp.Or(r.seenAt, step.At), step.At
-	r.steps = append(r.steps[max(0, len(r.steps)-int(window/interval)):], now)
-	recent := r.last(longestScrape)
+	r.length += interval
+	f.steps = append(f.steps[max(0, len(f.steps)-int(window/interval)):], now)
+	recent := f.lastOfRun(longestScrape)
 	if recent.all < minRequests {
-		recent = r.last(window)
+		recent = f.lastOfRun(window)
 	}
 	switch {
 	case !f.isTroubled(recent):
-		f.run = run{steps: r.steps[:0]}
+		f.run = run{}
 		if step.Whole.Answers.HasSeries {
-			f.demand = f.demand.followedBy(now, demandMemory)
+			f.addDemand(now)
 		}
 	case f.isGrave():
 		r.wasGrave = r.at.Sub(r.seenAt) >= window
@@ -85,10 +89,20 @@ func (f *failures) add(step *picture.Step, interval time.Duration) {
 	}
 }
 
-func (f *failures) isTroubled(of flow) bool { return of.share() >= f.usual+troubledShare }
+func (f *failures) addDemand(step flow) {
+	f.lastMinute = f.lastMinute.plus(step)
+	if f.lastMinute.seconds >= longestScrape.Seconds() {
+		f.demand, f.lastMinute = f.demand.followedBy(f.lastMinute, demandMemory), flow{}
+	}
+}
+
+// isTroubled allows for one failure too few, which is much among a dozen requests.
+func (f *failures) isTroubled(of flow) bool {
+	return of.share() > f.usual && of.failed+1 >= (f.usual+troubledShare)*of.all
+}
 
 func (f *failures) isGrave() bool {
-	return f.hasGraveShare(f.run.last(window)) || f.hasGraveShare(f.run.last(longestScrape))
+	return f.hasGraveShare(f.lastOfRun(window)) || f.hasGraveShare(f.lastOfRun(longestScrape))
 }
 
 func (f *failures) hasGraveShare(of flow) bool {
@@ -98,13 +112,12 @@ func (f *failures) hasGraveShare(of flow) bool {
 }
 
 func (f *failures) find(t Terms, scrape time.Duration) *finding {
-	r, now := &f.run, f.run.last(window)
-	newest := r.last(scrape)
-	hasJustEnded := newest.all >= minRequests && !f.isTroubled(newest) && r.at.Sub(r.seenAt) < deadline
-	if !r.wasGrave && !f.isGrave() || hasJustEnded || now.share() <= t.Limit || f.areExtra(t) {
+	r, now := &f.run, f.lastOfRun(window)
+	if !r.wasGrave && !f.isGrave() || now.share() <= t.Limit || f.areExtra(t) {
 		return nil
 	}
-	found := &finding{seenAt: r.seenAt}
+	newest := f.last(scrape)
+	found := &finding{seenAt: r.seenAt, mayHaveEnded: newest.all >= minRequests && !f.isTroubled(newest)}
 	if f.wasBadVersionLive && r.seenAt.Before(t.DeployedAt) { // that isn't news while the fix rolls out
 		if !t.Rollout.HasEndedBy(r.at) {
 			return nil
@@ -119,7 +132,10 @@ func (f *failures) find(t Terms, scrape time.Duration) *finding {
 
 // areExtra reports whether the failures come on top of as many good answers as ever, as a scanner's do.
 func (f *failures) areExtra(t Terms) bool {
-	before, now := f.demand, f.run.last(window)
+	before, now := f.demand, f.last(longestScrape)
+	if f.run.length >= window {
+		now = f.last(window)
+	}
 	if before.all < minRequests {
 		return false
 	}
@@ -131,6 +147,6 @@ func (f *failures) areExtra(t Terms) bool {
 	}
 	// Users who retry look alike, and more users get more good answers too.
 	age := f.run.seenAt.Sub(t.DeployedAt)
-	mayBeRetries := age >= 0 && age <= longestScrape
+	mayBeRetries := age >= 0 && age <= longestScrape+t.Interval
 	return hasRisen && !mayBeRetries && math.Abs(change) < tolerance
 }

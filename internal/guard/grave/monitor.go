@@ -85,8 +85,9 @@ func OfPods(pods Pods, at time.Time, t Terms) *rules.GraveHarm {
 
 // finding is harm of a grave size, however short.
 type finding struct {
-	text   string
-	seenAt time.Time // the first step that had it
+	text         string
+	seenAt       time.Time // the first step that had it
+	mayHaveEnded bool      // by the last scrape
 	// The service is known to have it for so long, at any time or at a start.
 	usual, usualAtStart time.Duration
 }
@@ -104,7 +105,7 @@ func (t Terms) schedule(f *finding, at time.Time, scrape time.Duration) *rules.G
 		usual = max(usual, f.usualAtStart)
 	}
 	dueAt := latest(since.Add(patience), since.Add(usual+patience/2), t.DeployedAt.Add(t.WarmUp))
-	return &rules.GraveHarm{Text: f.text, Since: since, IsDue: !at.Before(dueAt)}
+	return &rules.GraveHarm{Text: f.text, Since: since, IsDue: !at.Before(dueAt) && !f.mayHaveEnded}
 }
 
 func (t Terms) isStarting(at time.Time) bool { return !t.Rollout.HasEndedBy(at.Add(-startLag)) }
