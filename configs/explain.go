@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/bakewatch/bakewatch/internal/evaluate"
+	"github.com/bakewatch/bakewatch/internal/guard"
 	"github.com/bakewatch/bakewatch/internal/printable"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/promql"
@@ -119,6 +120,7 @@ func (e *planExplainer) explainBakeAndQueries(p rules.Plan) {
 	if p.Objective > 0 {
 		e.writeLine("With an objective of %s, the error budget is %s in 30 days.", p.Objective, rules.Duration(p.Objective.ErrorBudget(rules.ErrorBudgetPeriod)))
 	}
+	e.explainWait(p)
 	e.explainStages(p)
 	if p.JudgesOnlyPods() {
 		e.writeLine("Bakewatch reads pod state every %s, and doesn't judge requests. It notifies you if a rollout takes longer than %s.", p.EvaluationInterval, p.MaxRolloutDuration)
@@ -134,6 +136,15 @@ func (e *planExplainer) explainBakeAndQueries(p rules.Plan) {
 		e.writeLine("%s depends on %s, which may be to blame instead.", p.Service, rules.JoinAnd(p.DependsOn))
 	}
 	e.explainReferenceServices(p)
+}
+
+func (e *planExplainer) explainWait(p rules.Plan) {
+	wait := rules.Duration(guard.ReleaseOf(&p, rules.Deployment{}).Wait)
+	if wait == 0 {
+		e.writeLine("A rollback doesn't wait for a slow start, or for late trouble to end (wait_if_unsure).")
+		return
+	}
+	e.writeLine("A rollback waits up to %s for a slow start, or for late trouble to end (wait_if_unsure). Limits that you set don't wait.", wait)
 }
 
 func (e *planExplainer) explainStages(p rules.Plan) {

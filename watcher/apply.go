@@ -65,17 +65,15 @@ var entryAppliers = map[EntryKind]func(*Lane, Entry){
 	EntryNoted:                     applyNoteToLane,
 	EntryNotificationDeliveryEnded: applyNotificationDelivery,
 	EntryStepReported:              applyDeploymentStep,
-	EntryVerdicts: newOpenWatchApplier(func(w *Watch, e Entry) {
-		w.LastJournaledEvaluations, w.LastEvaluationsJournaledAt = rules.PackEvaluations(e.Evaluations), e.At
-	}),
-	EntryRulingChanged:        newOpenWatchApplier(applyRulingAndReplaceQuestion),
-	EntryVoted:                newOpenWatchApplier(applyVote),
-	EntryRemindedOrEscalated:  newOpenWatchApplier(applyReminderOrEscalation),
-	EntryBudgetCharged:        func(l *Lane, e Entry) { l.BudgetLaneChargeEntries = append(slices.Clip(l.BudgetLaneChargeEntries), e) },
-	EntryRollbackDecided:      newOpenWatchApplier(applyRollbackDecision),
-	EntryRollbackIntended:     newOpenWatchApplier(applyRollbackIntent),
-	EntryRollbackEnded:        applyRollbackEnd,
-	EntryRollbackVerification: newOpenWatchApplier(func(w *Watch, e Entry) { w.VerificationEntry = &e }),
+	EntryVerdicts:                  newOpenWatchApplier(applyVerdicts),
+	EntryRulingChanged:             newOpenWatchApplier(applyRulingAndReplaceQuestion),
+	EntryVoted:                     newOpenWatchApplier(applyVote),
+	EntryRemindedOrEscalated:       newOpenWatchApplier(applyReminderOrEscalation),
+	EntryBudgetCharged:             func(l *Lane, e Entry) { l.BudgetLaneChargeEntries = append(slices.Clip(l.BudgetLaneChargeEntries), e) },
+	EntryRollbackDecided:           newOpenWatchApplier(applyRollbackDecision),
+	EntryRollbackIntended:          newOpenWatchApplier(applyRollbackIntent),
+	EntryRollbackEnded:             applyRollbackEnd,
+	EntryRollbackVerification:      newOpenWatchApplier(func(w *Watch, e Entry) { w.VerificationEntry = &e }),
 }
 
 // newOpenWatchApplier applies an entry to a copy of the open watch, if there is one.

@@ -141,6 +141,8 @@ type WatchView struct {
 	Deployment           *rules.Deployment       `json:"deployment,omitempty"`
 	Plan                 *rules.Plan             `json:"plan,omitempty"`
 
+	// Reasoning is that of the deciding rule or, without one, of a wait, grave harm or a remark; nil: nothing is worse.
+	Reasoning *rules.Reasoning `json:"reasoning,omitempty"`
 	// PreparedCandidate is set if this is the view of a candidate, and not of a watch.
 	PreparedCandidate *Candidate `json:"candidate,omitempty"`
 	// AutoRollbackExpectedAt is when Bakewatch rolls back without votes if the breach goes on; zero: it doesn't, or

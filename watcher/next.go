@@ -184,21 +184,11 @@ func (w *Watch) isRulingWeakerForMissingData(ruling authority.Ruling) bool {
 	}
 	for _, e := range ruling.Evaluations {
 		hasVerdict := e.Verdict == rules.VerdictHealthy || e.Verdict == rules.VerdictBreached
-		if !hasVerdict && slices.Contains(w.Ruling.BreachedRuleNames, e.RuleName) && e.Verdict != verdictOfRule(e.RuleName, w.Ruling.Evaluations) {
+		if !hasVerdict && slices.Contains(w.Ruling.BreachedRuleNames, e.RuleName) && e.Verdict != evaluationOfRule(e.RuleName, w.Ruling.Evaluations).Verdict {
 			return true
 		}
 	}
 	return false
-}
-
-// verdictOfRule returns the rule's verdict, or inconclusive if it has no evaluation.
-func verdictOfRule(rule string, evaluations []rules.Evaluation) rules.Verdict {
-	for _, e := range evaluations {
-		if e.RuleName == rule {
-			return e.Verdict
-		}
-	}
-	return rules.VerdictInconclusive
 }
 
 // inputHasUsableEvaluations reports whether the input holds evaluations of the watched version that may
@@ -247,7 +237,7 @@ func (l Lane) newVerdictsEntryIfDue(in LaneInput) (Entry, bool) {
 		return Entry{}, false
 	}
 	age := in.Now.Sub(l.OpenWatch.LastEvaluationsJournaledAt)
-	changed := !l.OpenWatch.LastJournaledEvaluations.HasSameVerdictsAs(in.EvaluationRound.Evaluations)
+	changed := !l.OpenWatch.LastJournaledEvaluations.HasSameVerdictsAs(in.EvaluationRound.Evaluations) || l.OpenWatch.haveGuardsChanged(in.EvaluationRound.Evaluations)
 	if age < time.Minute || !changed && (age < 5*time.Minute || in.SkipsRepeatedVerdicts) {
 		return Entry{}, false
 	}

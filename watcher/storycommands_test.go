@@ -120,6 +120,7 @@ func (s *storyStep) round() {
 		if limit := s.number("limit"); limit != 0 {
 			e.MeasuredValue, e.Limit = new(s.number("value")), &limit
 		}
+		s.addGuardAndHarm(&e)
 		round.Evaluations = append(round.Evaluations, e)
 	}
 	if s.has("watch", "other") {
@@ -138,6 +139,26 @@ func (s *storyStep) round() {
 		return
 	}
 	s.submitInput(in)
+}
+
+func (s *storyStep) addGuardAndHarm(e *rules.Evaluation) {
+	if lasted := s.duration(s.option("grave-for", "0")); lasted > 0 {
+		e.GraveHarm = &rules.GraveHarm{Text: "No instance serves.", Since: s.now.Add(-lasted), IsDue: lasted > 2*time.Minute}
+	}
+	name, wait := s.option("guard", ""), s.duration(s.option("wait", "0"))
+	if name == "" {
+		return
+	}
+	e.Reasoning = &rules.Reasoning{Blame: "Guard " + name + ".", Guards: []string{name}}
+	switch {
+	case e.Verdict != rules.VerdictBreached:
+		e.Sign = rules.SignDoubt
+	case wait > 0:
+		e.LimitPower(rules.PowerAsk, e.Reasoning.Blame)
+		e.AutoRollbackExpectedAt = s.now.Add(wait)
+	default:
+		e.Attribution = rules.BreachAttribution{Cause: rules.CauseUnknown, Reasons: []string{e.Reasoning.Blame}}
+	}
 }
 
 func (s *storyStep) executor() {
@@ -201,6 +222,16 @@ var storyViews = map[string]func(*storyStep) string{
 	"watch": func(s *storyStep) string {
 		w := s.OpenWatch
 		return fmt.Sprintf("%s %s target=%s is-rollback=%t rolled-back-before=%t", w.Deployment.Version, w.Phase(), w.RollbackTarget.Version, w.IsRollbackDeployment, w.WasRolledBackBefore)
+	},
+	"reasoning": func(s *storyStep) string { return s.OpenWatch.ToView(s.ID).Reasoning.Blame },
+	"forecast": func(s *storyStep) string {
+		f := s.OpenWatch.Ruling.ExpectedAutoRollback
+		return fmt.Sprintf("possible=%t at=%s", f.IsPossible, s.fromNow(f.ExpectedAt))
+	},
+	"attention": func(s *storyStep) string {
+		last := s.lastNoteOfTopic(watcher.NoteTopic(s.word()))
+		m, audiences := messages.BuildMessageAboutLastEntry(entriesOfLastWatch(s.entries[:slices.IndexFunc(s.entries, func(e watcher.Entry) bool { return e.Seq == last.Seq })+1]))
+		return fmt.Sprint(audiences, " ", m.IncidentState)
 	},
 	"bake-end": func(s *storyStep) string { return s.fromNow(s.OpenWatch.BakeEndsAt()) },
 	"deployment": func(s *storyStep) string {

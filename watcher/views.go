@@ -14,7 +14,7 @@ func (w *Watch) ToView(lane rules.LaneID) WatchView {
 		EventID: w.Deployment.EventID, WatchSeq: w.Seq, Lane: lane, Version: w.Deployment.Version, RollbackTarget: w.RollbackTarget.Version,
 		Phase: w.Phase(), OpenedAt: w.OpenedAt, BakeEndsAt: w.BakeEndsAt(), VerificationEndsAt: w.verificationEndsAt(), BreachedRuleName: w.Ruling.DecidingRuleName,
 		AutoRollbackExpectedAt: w.Ruling.ExpectedAutoRollback.ExpectedAt,
-		Reason:                 strings.Join(w.Ruling.Reasons, " "), Evaluations: w.JournaledEvaluationsToShow(), Ruling: new(*w.Ruling), RollbackDecision: w.RollbackDecision, RollbackResult: w.RollbackResult, VotesWhenVersionKept: w.VotesWhenVersionKept,
+		Reason:                 strings.Join(w.Ruling.Reasons, " "), Ruling: new(*w.Ruling), RollbackDecision: w.RollbackDecision, RollbackResult: w.RollbackResult, VotesWhenVersionKept: w.VotesWhenVersionKept,
 		Deployment: &w.Deployment, Plan: new(*w.Plan), NoTrafficText: w.describeMissingWork(), VersionText: w.DescribeVersion(),
 	}
 	view.LastAskedAt, view.RollbackStartedAt, view.FallbackExecutorName = w.LastAskedAt, w.RollbackIntendedAt, w.decidedFallback()
@@ -47,7 +47,7 @@ func (w *Watch) ToView(lane rules.LaneID) WatchView {
 			view.Question.VoteTimeoutAction = rules.RollBackOnVoteTimeout
 		}
 	}
-	return view
+	return view.WithEvaluations(w.JournaledEvaluationsToShow())
 }
 
 func (w *Watch) verificationEndsAt() time.Time {
@@ -91,6 +91,9 @@ func CompleteEndedWatchView(past WatchView, entries []Entry) WatchView {
 	view.RollbackTarget, view.BreachedRuleName, view.Reason, view.IsFalseAlarm = past.RollbackTarget, past.BreachedRuleName, past.Reason, past.IsFalseAlarm
 	if w.Ruling.DecidingRuleName == "" {
 		view.Ruling = nil
+	}
+	if view.Reasoning == nil && past.Outcome != OutcomePassed {
+		view.Reasoning = findLastReasoning(past.WatchSeq, entries)
 	}
 	return view
 }

@@ -18,6 +18,7 @@ const (
 	ruleModePowerLimitName     = "mode"
 	ruleSeverityPowerLimitName = "severity"
 	causePowerLimitName        = "attribution"
+	evidencePowerLimitName     = "evidence"
 	noVotersPowerLimitName     = "nobody to ask"
 )
 
@@ -31,7 +32,7 @@ func findPowerLimitsForRule(c RulingInput, evaluation rules.Evaluation, spec rul
 	if evaluation.Verdict == rules.VerdictNoData {
 		limits = append(limits, PowerLimit{Name: "no data", MaxPower: spec.OnNoData.MaxPower(), Reason: fmt.Sprintf("The rule has no data, and its on_no_data is %s.", spec.OnNoData)})
 	} else {
-		limits = append(limits, PowerLimit{Name: "evidence", MaxPower: evaluation.MaxPower, Reason: evidenceLimitReason(evaluation)})
+		limits = append(limits, PowerLimit{Name: evidencePowerLimitName, MaxPower: evaluation.MaxPower, Reason: evidenceLimitReason(evaluation)})
 	}
 	// The cause is a safety guard: people must hear of a breach even if something else caused it.
 	limits = append(limits, PowerLimit{Name: causePowerLimitName, MaxPower: evaluation.Attribution.Cause.MaxPower(), Reason: evaluation.Attribution.String(), IsSafetyGuard: true})

@@ -37,6 +37,7 @@ type rulingExplanation struct {
 	Version      string               `json:"version"`
 	WatchPhase   watcher.WatchPhase   `json:"phase"`
 	WatchOutcome watcher.WatchOutcome `json:"outcome,omitempty"`
+	Reasoning    *rules.Reasoning     `json:"reasoning,omitempty"`
 	// RuleExplanations are those of the ruling. Without a breach, they are the latest.
 	RuleExplanations  []ruleExplanation `json:"rules"`
 	RulingPower       rules.Power       `json:"power"`
@@ -66,7 +67,7 @@ type ruleExplanation struct {
 func newRulingExplanation(w watcher.WatchView) rulingExplanation {
 	e := rulingExplanation{
 		EventID: w.EventID, WatchSeq: w.WatchSeq, Lane: w.Lane, Version: w.Version, WatchPhase: w.Phase, WatchOutcome: w.Outcome,
-		RuleExplanations: []ruleExplanation{}, Question: w.Question, RollbackDecision: w.RollbackDecision,
+		RuleExplanations: []ruleExplanation{}, Question: w.Question, RollbackDecision: w.RollbackDecision, Reasoning: w.Reasoning,
 	}
 	evaluations := w.Evaluations
 	if r := w.Ruling; r != nil && r.DecidingRuleName != "" {
@@ -96,7 +97,8 @@ func (p *cliProgram) printRulingExplanation(w watcher.WatchView, reference strin
 	if w.VersionText != "" {
 		out.printSection("Version", []string{w.VersionText})
 	}
-	out.printSection("Decision", decisionExplanationLines(w, p.now()))
+	printReasoning(out, w.Reasoning)
+	out.printSection("Decision", decisionExplanationLines(messages.BesideReasoning(w), p.now()))
 	if len(explanation.RuleExplanations) == 0 {
 		out.printSection("Rules", []string{"What they saw isn't stored anymore."})
 	}
@@ -104,6 +106,9 @@ func (p *cliProgram) printRulingExplanation(w watcher.WatchView, reference strin
 		title := fmt.Sprintf("Rule %q: %s", rule.Evaluation.RuleName, rule.Evaluation.Verdict)
 		if at := rule.Evaluation.EvaluatedInstant; !at.IsZero() {
 			title += " at " + formatTime(at, p.now())
+		}
+		if w.Reasoning != nil && rule.Evaluation.RuleName == explanation.DecidingRuleName {
+			rule.Evaluation.Attribution = rules.BreachAttribution{} // the reasoning has it
 		}
 		out.printSection(title, rule.formatEvidenceAndSettings())
 		printRoutes(out, rule.Evaluation)
@@ -141,7 +146,7 @@ func decisionExplanationLines(w watcher.WatchView, now time.Time) (lines []strin
 	if w.RollbackDecision != nil {
 		lines = append(lines, messages.DescribeWhoDecidedRollback(*w.RollbackDecision)...)
 	}
-	return append(lines, w.VerificationText)
+	return append(slices.Compact(lines), w.VerificationText)
 }
 
 // formatEvidenceAndSettings returns the evidence of one rule.

@@ -7,6 +7,7 @@ import (
 
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
+	"github.com/bakewatch/bakewatch/watcher/messages"
 )
 
 func newShowWatchCommand(p *cliProgram) *cobra.Command {
@@ -51,10 +52,12 @@ func (p *cliProgram) printWatch(w watcher.WatchView, reference string) error {
 	if p.outputFormat == outputFormatJSON {
 		return p.printJSON(w)
 	}
-	if p.printWatchSummary(w, reference); w.PreparedCandidate != nil {
+	p.printWatchSummary(messages.BesideReasoning(w), reference)
+	if w.PreparedCandidate != nil {
 		return nil
 	}
 	out := p.newTerminalPrinter()
+	printReasoning(out, w.Reasoning)
 	printWorseRoutes(out, w.Evaluations)
 	if len(w.Evaluations) > 0 {
 		rows := make([]tableRow, len(w.Evaluations))
@@ -67,6 +70,16 @@ func (p *cliProgram) printWatch(w watcher.WatchView, reference string) error {
 	out.printLine(noStyle, "")
 	out.printLine(faintStyle, "Watch %d, event %s, since %s. Evidence: bakewatch explain %s", w.WatchSeq, w.EventID, formatTimeWithAge(w.OpenedAt, p.now()), reference)
 	return nil
+}
+
+func printReasoning(out terminalPrinter, why *rules.Reasoning) {
+	if why == nil {
+		return
+	}
+	out.printSection("Reasoning", nil)
+	for _, line := range messages.ListReasoning(why) {
+		out.printLine(noStyle, "  %-17s %s", line.Question+":", line.Answer)
+	}
 }
 
 // printWatchSummary prints what happened, what comes next, and the commands to type.

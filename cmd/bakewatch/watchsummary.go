@@ -73,6 +73,9 @@ func (s watchSummarizer) formatWatchSubject() string {
 // says that there is no problem.
 func (s watchSummarizer) newSummaryStartingWithFinding() watchSummary {
 	headline, more := messages.SplitFirstSentence(cmp.Or(s.Finding(), "No problem found so far."))
+	if s.Reasoning != nil && s.BreachedRuleName == "" { // the reasoning has the rest
+		more = nil
+	}
 	if s.IsBreachOutOfSight() {
 		more = append(more, joinNonEmpty(" ", "That was measured earlier.", s.DescribeBlindness()))
 	}

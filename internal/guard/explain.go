@@ -28,7 +28,9 @@ func (r Result) explain(e *rules.Evaluation) *rules.Reasoning {
 	if ofVersion != nil {
 		blame.Reasons = ofVersion
 	}
-	if ofVersion != nil && blame.Cause == rules.CauseThisDeployment {
+	isOnlyByTiming := !r.of.CameWithVersion() && !r.of.AreOldFine()
+	isInDoubt := ofVersion != nil || ofUsers != nil && isOnlyByTiming
+	if isInDoubt && blame.Cause == rules.CauseThisDeployment {
 		blame.Cause = rules.CauseUnknown
 	}
 	why.Blame = blame.String()
@@ -57,10 +59,16 @@ func (c *Case) describeHarm() string {
 	case c.Measure == Failures && c.Load.Now.Failed > 0:
 		return fmt.Sprintf("Users: %s of the service's %s requests failed in %s.", formatCount(c.Load.Now.Failed), formatCount(c.Load.Now.Requests), formatDuration(c.Load.Now.Span))
 	case c.Delay != nil:
-		return fmt.Sprintf("Users: their slow requests take about %s longer.", formatMean(MeanDuration, c.Delay.Seconds()))
+		return fmt.Sprintf("Users: they wait about %s longer.", formatMean(MeanDuration, c.Delay.Seconds()))
 	case c.IsWritten:
-		return "The plan says that this is harm."
-	case c.Measure == Crashes, c.Measure == InstancesDown:
+		return "Users, by the limit or the severity that the plan sets."
+	case c.Measure == MissingRequests:
+		return "Users, unless their requests went elsewhere."
+	case c.Measure == InstancesDown && c.Now.Mean() >= 1:
+		return "All users whom no older instance serves."
+	case c.Measure == Crashes:
+		return "Users, with each request that a crash cuts off."
+	case c.Measure == InstancesDown:
 		return "Users, as soon as the other instances can't take the work."
 	}
 	return "It is unknown whether users suffer."

@@ -137,7 +137,7 @@ func explainPowerLimits(r *authority.Ruling) (lines []string) {
 		limit.MaxPower = min(limit.MaxPower, max(r.Power, rules.PowerNotify)) // "asking first" only if someone is asked
 		lines = append(lines, DescribePowerLimit(limit))
 	}
-	return lines
+	return slices.Compact(lines)
 }
 
 // DescribePowerLimit says what the limit reduces the reaction to, and why.
@@ -267,10 +267,22 @@ func describeSilenceCondition(r authority.Ruling, isUnseen bool) string {
 	switch {
 	case isUnseen:
 		return "only if it sees the breach again"
+	case r.SilenceNeedsEvidence && !findEndOfWait(r).IsZero():
+		return "if this goes on until " + authority.FormatTimeInUTC(findEndOfWait(r))
 	case r.SilenceNeedsEvidence:
 		return "if the evidence is strong enough by then"
 	}
 	return ""
+}
+
+// findEndOfWait returns until when a guard holds the rollback back, or zero.
+func findEndOfWait(r authority.Ruling) time.Time {
+	for _, e := range r.Evaluations {
+		if e.RuleName == r.DecidingRuleName && e.Reasoning != nil && len(e.Reasoning.Guards) > 0 {
+			return e.AutoRollbackExpectedAt
+		}
+	}
+	return time.Time{}
 }
 
 // explainVoteTimeout says who may vote since the last escalation, and what happens if no one answers.

@@ -36,6 +36,9 @@ func (s WatchStatus) Finding() string {
 	if reasons := s.RulingOrEmpty().Reasons; len(reasons) > 0 {
 		return reasons[0]
 	}
+	if i := slices.IndexFunc(s.Evaluations, func(e rules.Evaluation) bool { return e.GraveHarm.MustPage() }); i >= 0 {
+		return s.Evaluations[i].GraveHarm.Text
+	}
 	if i := slices.IndexFunc(s.Evaluations, MayBecomeBreach); i >= 0 {
 		return s.Evaluations[i].Reason
 	}
@@ -69,7 +72,7 @@ func MayBecomeBreach(e rules.Evaluation) bool {
 	if e.Verdict != rules.VerdictInconclusive {
 		return false
 	}
-	if e.Sign == rules.SignColdStart || e.Sign == rules.SignDoubt {
+	if e.Sign == rules.SignColdStart || e.Sign == rules.SignDoubt || e.GraveHarm != nil {
 		return true
 	}
 	if e.SequentialTest != nil {
@@ -89,7 +92,7 @@ func (s WatchStatus) ExplainPowerLimits() (lines []string) {
 			lines = append(lines, DescribePowerLimit(limit))
 		}
 	}
-	return lines
+	return slices.Compact(lines)
 }
 
 // ExplainWhyVersionStaysLive says why a breach isn't rolled back now.

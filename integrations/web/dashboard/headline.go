@@ -59,8 +59,10 @@ func (w *shownWatch) Headline() headline {
 		return headline{ruling.PersonRollbackRequest.RequestedBy + " wants to roll back " + w.Name(), "“" + ruling.PersonRollbackRequest.Reason + "”"}
 	case w.Question != nil && stateOfRule(worst) == stateWell, w.State == stateWell && len(w.VotesWhenVersionKept) > 0 && w.IsBreachOutOfSight():
 		return headline{w.Name() + " is well again", "When people were asked: " + shortenReason(w.Reason)}
+	case worst.GraveHarm.MustPage() && worst.Verdict != rules.VerdictBreached:
+		return headline{w.Name() + ": " + strings.TrimSuffix(shortenReason(worst.GraveHarm.Text), "."), "No rule is breached yet."}
 	case stateOfRule(worst) == stateBreached, stateOfRule(worst) == stateWorse:
-		return headline{w.describeSymptom(worst.Reason), joinSentences(w.describeSupport(worst), describeDoubtAboutCause(ruling.BreachAttribution()))}
+		return headline{w.describeSymptom(worst.Reason), joinSentences(w.describeSupport(worst), describeDoubtAboutCause(w.currentCause()))}
 	case w.IsBreachOutOfSight():
 		return headline{w.describeSymptom(w.Finding()), "That was measured earlier. Now: " + worst.Reason}
 	case w.Finding() != "":
@@ -176,6 +178,14 @@ func (w *shownWatch) describeTrafficShare(e rules.Evaluation) string {
 	}
 	share := e.TotalEvents / (e.TotalEvents + e.Comparisons[i].ControlTotalEvents)
 	return fmt.Sprintf("%s gets %.0f%% of the traffic.", w.Version, max(1, 100*share))
+}
+
+// currentCause may differ from that of the ruling, because an excuse ends with its cause.
+func (w *shownWatch) currentCause() rules.BreachAttribution {
+	if worst := w.worstEvaluation(); worst.Reasoning != nil {
+		return worst.Attribution
+	}
+	return w.RulingOrEmpty().BreachAttribution()
 }
 
 // describeDoubtAboutCause returns "" if a rollback is likely to help.

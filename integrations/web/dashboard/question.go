@@ -94,7 +94,7 @@ func (w *shownWatch) describeEffectOfKeep() string {
 func (w *shownWatch) doesEvidenceSpeakForRollback() bool {
 	ruling := w.RulingOrEmpty()
 	return w.worstEvaluation().Verdict == rules.VerdictBreached && ruling.PersonRollbackRequest == nil &&
-		describeDoubtAboutCause(ruling.BreachAttribution()) == ""
+		describeDoubtAboutCause(w.currentCause()) == "" && (w.Reasoning == nil || len(w.Reasoning.Guards) == 0)
 }
 
 // describeRollbackDuration prefers what was measured to what the plan expects.

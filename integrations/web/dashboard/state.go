@@ -74,6 +74,8 @@ func stateOfRule(e rules.Evaluation) state {
 	switch {
 	case e.Sign == rules.SignNotJudged:
 		return stateNotJudged
+	case e.GraveHarm != nil && e.Verdict != rules.VerdictBreached:
+		return stateWorse
 	case e.Verdict != rules.VerdictInconclusive:
 		return statesByVerdict[e.Verdict]
 	case messages.MayBecomeBreach(e):

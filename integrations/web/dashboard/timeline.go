@@ -5,7 +5,6 @@ import (
 	"fmt"
 	"path/filepath"
 	"slices"
-	"strings"
 
 	"github.com/bakewatch/bakewatch/actions"
 	"github.com/bakewatch/bakewatch/actions/authority"
@@ -77,19 +76,8 @@ func (w *shownWatch) describeAuthority(e watcher.Entry) string {
 	return text + "."
 }
 
-type suspect struct{ Name, Likelihood, Reasons string }
-
-// listSuspects returns what may have caused the breach, the most likely first.
-func (w *shownWatch) listSuspects() []suspect {
-	a := w.RulingOrEmpty().BreachAttribution()
-	reasons := strings.Join(a.Reasons, " ")
-	switch a.Cause {
-	case rules.CauseThisDeployment:
-		return []suspect{{w.Name(), "likely", reasons}}
-	case rules.CauseUnknown:
-		return []suspect{{w.Name(), "can’t tell", reasons}}
-	case rules.CauseOtherDeployment, rules.CauseDependency, rules.CauseAffectsAllVersions:
-		return []suspect{{cmp.Or(a.SuspectName, "Something that affects all versions"), "likely", reasons}, {w.Name(), "unlikely", ""}}
-	}
-	return nil
+// listReasoning has only the cause for a watch of an older version of Bakewatch.
+func (w *shownWatch) listReasoning() []messages.ReasoningLine {
+	why := cmp.Or(w.Reasoning, &rules.Reasoning{Blame: w.RulingOrEmpty().BreachAttribution().String()})
+	return slices.DeleteFunc(messages.ListReasoning(why), func(l messages.ReasoningLine) bool { return l.Answer == "" })
 }

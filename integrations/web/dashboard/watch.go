@@ -16,11 +16,11 @@ import (
 const timelineTimeout = time.Second
 
 type watchPage struct {
-	Banner   watchBanner
-	Rules    []shownRule
-	Timeline []timelineItem // nil: the journal can't be read, or has dropped the entries
-	Suspects []suspect
-	Links    []actions.Link
+	Banner    watchBanner
+	Rules     []shownRule
+	Timeline  []timelineItem // nil: the journal can't be read, or has dropped the entries
+	Reasoning []messages.ReasoningLine
+	Links     []actions.Link
 }
 
 func (d *Dashboard) buildWatchPage(r pageRequest) (page, error) {
@@ -35,9 +35,9 @@ func (d *Dashboard) buildWatchPage(r pageRequest) (page, error) {
 	if err != nil {
 		return page{}, err
 	}
-	w := newShownWatch(view, r.now)
+	w := newShownWatch(messages.BesideReasoning(view), r.now)
 	w.hasSuccessor = view.Outcome != "" && !slices.ContainsFunc(lanes, func(l watcher.LaneView) bool { return isLastWatchOfIdleLane(l, view.WatchSeq) })
-	content := watchPage{Banner: newWatchBanner(w, r, lanes), Rules: w.Rules(), Timeline: w.buildTimeline(entries), Suspects: w.listSuspects()}
+	content := watchPage{Banner: newWatchBanner(w, r, lanes), Rules: w.Rules(), Timeline: w.buildTimeline(entries), Reasoning: w.listReasoning()}
 	if view.Plan != nil {
 		content.Links = actions.Message{Links: messages.LinksOfDeployment(*view.Deployment, *view.Plan)}.WebLinks()
 		for i, rule := range content.Rules {

@@ -32,8 +32,8 @@ func TestWatchPageTellsWhoDecidedEvenAfterTheLaneHasForgottenIt(t *testing.T) {
 		l.wait(time.Minute)
 		l.deploy(fmt.Sprint("3.0.", i))
 	}
-	l.expectTextsInOrder(t, path, "checkout 2.4.0 was rolled back to 2.3.9", "limit 1%", "Open in Prometheus", "eve deployed 2.4.0.",
-		"Authority 1 of checkout.toml: ask, 1 of oncall.", "paged through pager", "ana voted to roll back", "Identified by login.", "It began with the deployment.")
+	l.expectTextsInOrder(t, path, "checkout 2.4.0 was rolled back to 2.3.9", "It began with the deployment.", "limit 1%", "Open in Prometheus", "eve deployed 2.4.0.",
+		"Authority 1 of checkout.toml: ask, 1 of oncall.", "paged through pager", "ana voted to roll back", "Identified by login.")
 	for _, unknown := range []string{"0", "2", "999", "x"} {
 		l.expectTextsInOrder(t, WatchPathPrefix+unknown, "error: not found")
 	}
@@ -152,4 +152,20 @@ func TestRunningWatchDoesNotCountAgainstItsService(t *testing.T) {
 	l.expectTextsInOrder(t, "/services/checkout", "The previous deployment passed")
 	l.deploy("2.4.1")
 	l.expectTextsInOrder(t, "/services/checkout", "1 of the last 2 deployments passed")
+}
+
+func TestWatchPageGivesTheReasoningOnceAndAsText(t *testing.T) {
+	l := newFixture().addService("checkout", askOnCall)
+	path := l.watchPath()
+	l.breach(func(e *rules.Evaluation) {
+		e.Attribution = rules.BreachAttribution{Cause: rules.CauseUnknown, Reasons: []string{"Only <b>a</b> is affected."}}
+		e.Reasoning = &rules.Reasoning{Worse: "More fail.", Harm: "Users.", Blame: e.Attribution.String(), Guards: []string{"few instances"}}
+	})
+	lines := []string{"What is worse", "More fail.", "Who suffers", "Users.", "What is to blame", "Only <b>a</b> is affected."}
+	l.expectTextsInOrder(t, path, append(lines, "Asking first: The cause is unclear. What happened")...)
+	l.apply(l.newVote("ana", authority.ChoiceRollBack))
+	l.endRollback(actions.ResultDone)
+	l.wait(time.Minute)
+	l.deploy("3.0.0")
+	l.expectTextsInOrder(t, path, lines...)
 }

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/bakewatch/bakewatch/rules"
+	"github.com/bakewatch/bakewatch/watcher/messages"
 )
 
 // describeState explains a failure: when it happened, what each rule says and why, and what limits the ruling.
@@ -16,6 +17,12 @@ func (r *testRun) describeState(withMessageTexts bool) (lines []string) {
 	lines = append(lines, fmt.Sprintf("After %s (%s), the outcome is %s and the ruling is %s.", rules.Duration(now.Sub(r.start)), now.Format(time.RFC3339), w.outcome, w.ruling.Power))
 	for _, e := range r.latestEvaluations(r.currentLane) {
 		lines = append(lines, fmt.Sprintf("Rule %q is %s: %s", e.RuleName, e.Verdict, e.Reason))
+		for _, line := range messages.ListReasoning(e.Reasoning) {
+			lines = append(lines, "  "+line.String())
+		}
+		if e.GraveHarm != nil {
+			lines = append(lines, "  Grave harm: "+e.GraveHarm.Text)
+		}
 	}
 	for _, limit := range w.ruling.PowerLimits {
 		lines = append(lines, fmt.Sprintf("At most %s: %s", limit.MaxPower, limit.Reason))

@@ -83,7 +83,7 @@ func (l *Snapshot) WatchView(disarmedReason string) watcher.WatchView {
 	if view.LaneSuspendedReason != "" && view.Stage != nil {
 		view.Stage.PromotableSince = time.Time{}
 	}
-	view.Evaluations = l.evaluationsOfOpenWatch()
+	view = view.WithEvaluations(l.evaluationsOfOpenWatch())
 	view.GitText, view.AwaitedPullRequest = l.Ledger.DescribeProposal(view.WatchSeq)
 	return view
 }
