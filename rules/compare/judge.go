@@ -14,11 +14,12 @@ type judge struct {
 	atPlanCutoff    *evidence
 	atLearnedCutoff *evidence // nil: there is none
 
-	shift   *shiftTest // nil: the events have no durations
-	fleet   *fleet     // nil: starts aren't followed
-	splits  []*routes.Split
-	leader  *routes.Finding // nil: the last evaluation rests on the sum
-	callers unattributed
+	shift     *shiftTest // nil: the events have no durations
+	fleet     *fleet     // nil: starts aren't followed
+	splits    []*routes.Split
+	leader    *routes.Finding // nil: the last evaluation rests on the sum
+	loneProbe string          // see guard.Demand
+	callers   unattributed
 }
 
 func (r *Rule) newJudge(d rules.Deployment) *judge {

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/bakewatch/bakewatch/internal/guard"
 	"github.com/bakewatch/bakewatch/internal/picture"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/eprocess"
@@ -91,9 +92,23 @@ func (e *evidence) usualRequests() float64 {
 	return e.warmUpStart.serviceTraffic.eventsPerEvaluation * e.busyInWindow
 }
 
-// isThinnedOut is for a mix that changed where no label shows it.
-func (e *evidence) isThinnedOut(f eprocess.Finding) bool {
-	c := e.windowCountsOfArm(versionArmIndex)
-	return e.testsForHigherBadShare() && f.HasNoUsableControl && !f.HasFailedTotally && (e.Limit == nil || c.BadShare() <= *e.Limit) &&
-		routes.IsThinnedOut(c, e.usualRequests(), e.judge.Config().History.NullShare)
+// Testify implements guard.Witness.
+func (e *judge) Testify(c *guard.Case) {
+	c.Demand = e.demandOfSum()
+	if e.leader != nil {
+		c.Demand = e.leader.Demand
+	}
+	c.Demand.Probe = e.loneProbe
+}
+
+// demandOfSum is zero unless the last evaluation rests on a share that only the past speaks against.
+func (e *judge) demandOfSum() guard.Demand {
+	if !e.lastStatus.IsCounted || !e.testsForHigherBadShare() || e.isShiftShown() {
+		return guard.Demand{}
+	}
+	f, c := e.judge.Finding(), e.windowCountsOfArm(versionArmIndex)
+	if !f.HasNoUsableControl || f.HasFailedTotally || e.Limit != nil && c.BadShare() > *e.Limit {
+		return guard.Demand{}
+	}
+	return guard.Demand{Window: guard.Level{Sum: c.Bad, Count: c.Total}, UsualRequests: e.usualRequests(), OrdinaryShare: e.judge.Config().History.NullShare}
 }

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/internal/routes"
@@ -12,7 +11,7 @@ import (
 
 // addRoutes takes the weighted evidence of the gravest test. That is at most the weighted mean of all tests.
 func (e *judge) addRoutes(result *rules.Evaluation) {
-	e.leader = nil
+	e.leader, e.loneProbe = nil, ""
 	if len(e.splits) == 0 || !e.atPlanCutoff.lastStatus.IsCounted || result.SequentialTest == nil {
 		return
 	}
@@ -22,9 +21,9 @@ func (e *judge) addRoutes(result *rules.Evaluation) {
 		findings = append(findings, s.Findings(context)...)
 	}
 	routes.SortWorstFirst(findings)
-
+	e.loneProbe = routes.FindLoneProbe(findings)
 	if slices.ContainsFunc(e.splits, (*routes.Split).IsActive) {
-		e.addGravest(result, findings)
+		*result = e.chooseGravest(*result, findings)
 	}
 	if slices.ContainsFunc(findings, func(f routes.Finding) bool { return f.IsInDoubt }) {
 		withholdPass(result)
@@ -51,57 +50,62 @@ func (e *judge) newContext(sum rules.Evaluation) routes.Context {
 type claim struct {
 	eValue float64
 	power  rules.Power
+	// hasOddDemand says that the guards may excuse it, so it must not hide another claim.
+	hasOddDemand bool
 }
 
 // outweighs prefers more power only if its own evidence is enough, also in a plan with ten tests. Otherwise a test that may only
 // ask would prove the breach for one that may roll back.
 func (c claim) outweighs(other claim, required float64) bool {
-	if min(c.eValue, other.eValue) >= 10*required {
-		return c.power > other.power
+	switch {
+	case min(c.eValue, other.eValue) < 10*required:
+		return c.eValue > other.eValue
+	case c.power == other.power:
+		return other.hasOddDemand && !c.hasOddDemand
 	}
-	return c.eValue > other.eValue
+	return c.power > other.power
 }
 
-func (e *judge) addGravest(result *rules.Evaluation, findings []routes.Finding) {
-	required, test := e.atPlanCutoff.requiredEValue(), *result.SequentialTest
+// chooseGravest returns the evaluation of the sum, or that of one part.
+func (e *judge) chooseGravest(sum rules.Evaluation, findings []routes.Finding) rules.Evaluation {
+	required, test := e.atPlanCutoff.requiredEValue(), *sum.SequentialTest
+	sum.SequentialTest = &test
 	test.EValue *= 1 - routes.Weight
-	if e.atPlanCutoff.Limit == nil && 10*result.BadEvents < result.TotalEvents && routes.MayBeSpike(findings) {
-		test.EValue, result.BakeEndVerdictIfInconclusive = min(1, test.EValue), rules.VerdictInconclusive
+	if e.atPlanCutoff.Limit == nil && 10*sum.BadEvents < sum.TotalEvents && routes.MayBeSpike(findings) {
+		test.EValue, sum.BakeEndVerdictIfInconclusive = min(1, test.EValue), rules.VerdictInconclusive
 	}
-	best := claim{max(1, test.EValue), min(result.MaxPower, result.Attribution.Cause.MaxPower())}
-	if result.Verdict == rules.VerdictBreached {
+	gravest := sum
+	best := claim{max(1, test.EValue), min(sum.MaxPower, sum.Attribution.Cause.MaxPower()), test.EValue > required && e.demandOfSum().IsOdd()}
+	if sum.Verdict == rules.VerdictBreached {
 		best.eValue = max(best.eValue, 10*required)
 	}
 	for _, f := range findings {
 		if f.EValue <= 1 {
 			continue
 		}
-		var limited rules.Evaluation
-		e.setPower(&limited, f)
-		if c := (claim{f.EValue, limited.MaxPower}); c.outweighs(best, required) {
-			best, e.leader = c, new(f)
+		ofPart := e.evaluatePart(f, &sum)
+		if c := (claim{f.EValue, ofPart.MaxPower, f.Demand.IsOdd()}); c.outweighs(best, required) {
+			best, gravest, e.leader = c, ofPart, new(f)
 		}
 	}
-	if result.SequentialTest = &test; e.leader == nil {
-		return
-	}
-	test.EValue = max(test.EValue, e.leader.EValue)
-	result.Attribution, result.Sign = rules.BreachAttribution{}, ""
-	e.setPower(result, *e.leader)
+	return gravest
 }
 
-func (e *judge) setPower(result *rules.Evaluation, f routes.Finding) {
-	main := e.atPlanCutoff
-	result.MaxPower, result.MaxPowerReason, result.AutoRollbackExpectedAt = rules.PowerAuto, "", time.Time{}
-	switch {
-	case f.AskReason != "":
-		result.LimitPower(rules.PowerAsk, f.AskReason)
-
-	case f.OnlyAskReason != "":
-		result.LimitPower(rules.PowerAsk, f.OnlyAskReason)
-	case f.BadStepsUntilRollback > 0:
-		result.MaxPower, result.AutoRollbackExpectedAt = rules.PowerAsk, main.forecastRollback(f.Finding)
+// evaluatePart shows the figures of the sum, and is as sure as the part's own test.
+func (e *judge) evaluatePart(f routes.Finding, sum *rules.Evaluation) rules.Evaluation {
+	result := e.newEvaluation(sum.Verdict, sum.Reason)
+	result.BakeEndVerdictIfInconclusive, result.IsProvenHealthy = sum.BakeEndVerdictIfInconclusive, sum.IsProvenHealthy
+	result.MeasuredValue, result.Limit, result.Unit = sum.MeasuredValue, sum.Limit, sum.Unit
+	result.BadEvents, result.TotalEvents, result.Window = sum.BadEvents, sum.TotalEvents, sum.Window
+	result.Comparisons, result.ReferenceObservations = sum.Comparisons, sum.ReferenceObservations
+	result.Startup = sum.Startup
+	result.SequentialTest = &rules.SequentialTest{EValue: max(sum.SequentialTest.EValue, f.EValue)}
+	if doubt := cmp.Or(f.AskReason, f.OnlyAskReason); doubt != "" {
+		result.LimitPower(rules.PowerAsk, doubt)
+	} else if f.BadStepsUntilRollback > 0 {
+		result.MaxPower, result.AutoRollbackExpectedAt = rules.PowerAsk, e.atPlanCutoff.forecastRollback(f.Finding)
 	}
+	return result
 }
 
 // describe leads with the routes if some carry the excess.

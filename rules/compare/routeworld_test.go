@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/bakewatch/bakewatch/internal/guard"
 	"github.com/bakewatch/bakewatch/internal/picture"
 	"github.com/bakewatch/bakewatch/internal/picture/read"
 	"github.com/bakewatch/bakewatch/rules"
@@ -201,7 +202,11 @@ func (w *routeWorld) run(t *testing.T, length time.Duration, start func(*compare
 		if o.blamedAt == 0 {
 			o.blamedAt = age
 		}
-		if o.last.MaxPower == rules.PowerAuto {
+		c := guard.Case{Claim: guard.Claim{IsWritten: w.config.Settings.IsRaised}, Release: guard.Release{Minute: time.Minute}}
+		if witness, is := judge.(guard.Witness); is {
+			witness.Testify(&c)
+		}
+		if o.last.MaxPower == rules.PowerAuto && len(guard.Weigh(&c).Limits) == 0 {
 			o.rolledBackAt = age
 		}
 	}

@@ -8,7 +8,6 @@ import (
 
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/eprocess"
-	"github.com/bakewatch/bakewatch/rules/internal/routes"
 )
 
 func (e *evidence) newEvaluation(verdict rules.Verdict, reason string) rules.Evaluation {
@@ -47,8 +46,6 @@ func (e *evidence) evaluateFinding(f eprocess.Finding) rules.Evaluation {
 		result.MaxPower = rules.PowerAsk
 	case isProven && f.OnlyAskReason != "":
 		result.LimitPower(rules.PowerAsk, f.OnlyAskReason)
-	case isProven && e.isThinnedOut(f):
-		result.LimitPower(rules.PowerAsk, routes.ThinnedOutReason)
 	case f.BadStepsUntilRollback > 0:
 		if result.MaxPower = rules.PowerAsk; isProven {
 			result.AutoRollbackExpectedAt = e.forecastRollback(f)

@@ -19,10 +19,6 @@ func TestRouteIsBlamedOnlyForItsOwnTrouble(t *testing.T) {
 	}
 	good, broken, byRoute := shop(0), shop(1), map[picture.Division]error{picture.ByRoute: nil}
 	picturetest.Run(t, comparison, map[string]picturetest.Case{
-		"the control had it too, and is gone": {
-			Scene: picturetest.Scene{Before: good, Version: broken, Control: broken.Then(7*time.Minute, nil), Division: byRoute},
-			Want:  picturetest.Asks, Says: "had trouble at the same time",
-		},
 		"a bad version had it too": {
 			Scene: picturetest.Scene{
 				Before: good.Then(-2*time.Hour, broken).Then(-10*time.Minute, good), Version: broken, Division: byRoute,

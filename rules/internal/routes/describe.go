@@ -112,7 +112,7 @@ func Describe(all []Finding, isProven bool) string {
 	first := worse[0]
 	if len(worse) > maxNamed {
 		sentences = append(sentences, fmt.Sprintf("In all, %d %s are worse.", len(worse), first.split.noun()))
-	} else if areOthersFine(all, first.split) {
+	} else if areOthersFine(all, first.split) && !first.isBelowCutoff() { // slower routes may hide the same delay
 		sentences = append(sentences, "All other "+first.split.noun()+" are fine.")
 	}
 	switch {

@@ -7,6 +7,7 @@
 //	sample.go    the bad requests of each part
 //	past.go      which parts and bucket edges there are
 //	usual.go     what is usual for each part
+//	clockwork.go which parts are called like probes
 //	split.go     feeds the parts
 //	part.go      the test of one part
 //	mix.go       the sum at the usual mix

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/bakewatch/bakewatch/internal/guard"
 	"github.com/bakewatch/bakewatch/internal/picture"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/eprocess"
@@ -27,6 +28,7 @@ type Finding struct {
 	// AskReason is a sentence if no evidence about this part justifies more than a question.
 	AskReason string
 	IsInDoubt bool
+	Demand    guard.Demand
 
 	split   *Split
 	part    *part
@@ -90,21 +92,22 @@ func (f *Finding) weigh(c Context, isLocal bool) {
 	if !isLocal && !f.isSlowBelowCutoff() {
 		f.EValue = 0
 	}
-	f.AskReason = f.findAskReason(c, isConfirmed)
+	f.Demand.Label = s.Label
+	if isConfirmed {
+		return
+	}
+	f.AskReason = f.findAskReason()
+	if p.usual != nil {
+		f.Demand.Window = guard.Level{Sum: p.counts(0).Bad, Count: p.counts(0).Total}
+		f.Demand.UsualRequests, f.Demand.OrdinaryShare = c.UsualRequests*p.usual.trafficShare, p.baseline.NullShare
+	}
 }
 
-func (f Finding) findAskReason(c Context, isConfirmed bool) string {
-	switch s, p := f.split, f.part; {
-	case s.Label != "" && !s.Settings.IsRaised:
-		return "The trouble is limited to some values of " + s.Label + ", so their own requests may cause it."
-	case isConfirmed:
-	case p.usual == nil:
+// findAskReason says why the past alone doesn't show that the part is worse than is ordinary.
+func (f Finding) findAskReason() string {
+	switch {
+	case f.part.usual == nil:
 		return f.Name() + " has no past to compare with."
-
-	case IsThinnedOut(p.counts(0), c.UsualRequests*p.usual.trafficShare, p.baseline.NullShare):
-		return ThinnedOutReason
-	case p.wasShared:
-		return "The control group or other services had trouble at the same time."
 	case f.isLikeYesterday():
 		return f.Name() + " did about as badly at this time yesterday."
 	case f.isBelowCutoff() && !f.isSlowBelowCutoff():
@@ -118,9 +121,11 @@ func (f Finding) isBelowCutoff() bool {
 	return !isAtLeast(f.split.edges[f.part.edge], slices.Min(f.split.cutoffs))
 }
 
-// isSlowBelowCutoff needs most of the part's requests to take as long as only its slowest did.
+// clearlySlowShare is ten times what a part's own tail has. Less may be the drift of one route among many.
+const clearlySlowShare = 10 * (1 - tailQuantile)
+
 func (f Finding) isSlowBelowCutoff() bool {
-	return f.isBelowCutoff() && f.part.counts(0).BadShare() > 0.5
+	return f.isBelowCutoff() && f.part.counts(0).BadShare() > clearlySlowShare
 }
 
 func (f Finding) isLikeYesterday() bool {

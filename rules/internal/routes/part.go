@@ -15,12 +15,13 @@ import (
 
 // part is one route, or one value of a label.
 type part struct {
-	name     string
-	labels   map[string]string
-	edge     int
-	usual    *usual // nil: it is new
-	baseline eprocess.Baseline
-	judge    *eprocess.Judge // nil: it can't get much worse
+	name        string
+	labels      map[string]string
+	edge        int
+	usual       *usual // nil: it is new
+	baseline    eprocess.Baseline
+	judge       *eprocess.Judge // nil: it can't get much worse
+	isLikeProbe bool
 
 	arms        []armCounts
 	window      counting.Window

@@ -32,7 +32,7 @@ func (s *Split) learn(past *picture.Past, cutoffs []float64) error {
 	if len(s.edges) == 0 {
 		return nil
 	}
-	if err := s.learnDay(past.Splits); err != nil {
+	if err := s.learnDay(past); err != nil {
 		return err
 	}
 	s.isActive, s.quantiles = true, nil

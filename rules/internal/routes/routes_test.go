@@ -23,7 +23,7 @@ func TestEachRouteHasItsOwnTail(t *testing.T) {
 		"as before":               {Scene: picturetest.Scene{Before: usual, Version: usual, Division: byRoute}, Want: picturetest.Passes},
 		"slower":                  {Scene: picturetest.Scene{Before: usual, Version: slow, Division: byRoute}, Want: picturetest.RollsBack, Says: "/pay takes over 50ms"},
 		"slower than the control": {Scene: picturetest.Scene{Before: usual, Version: slow, Control: usual, Division: byRoute}, Want: picturetest.RollsBack, Says: "/pay takes"},
-		"like a bad version":      {Scene: picturetest.Scene{Before: usual.Then(-2*time.Hour, slow), Version: slow, Periods: left, Division: byRoute}, Want: picturetest.Asks, Says: "/pay takes over 50ms"},
+		"like a bad version":      {Scene: picturetest.Scene{Before: usual.Then(-2*time.Hour, slow), Version: slow, Periods: left, Division: byRoute}, Want: picturetest.RollsBack, Says: "/pay takes over 50ms"},
 		"renamed, and slower":     {Scene: picturetest.Scene{Before: fast, Version: renamed, Division: byRoute}, Want: picturetest.Asks, Says: "/v2/pay takes"},
 		"too many to read":        {Scene: picturetest.Scene{Before: usual, Version: usual, Division: map[picture.Division]error{picture.ByRoute: picture.ErrTooManyParts}}, Want: picturetest.Passes, Says: "more than 1,000"},
 	})

@@ -29,7 +29,8 @@ const (
 	maxTestableShare = 0.8
 )
 
-func (s *Split) learnDay(steps []*picture.Step) error {
+func (s *Split) learnDay(past *picture.Past) error {
+	steps := past.Splits
 	rows, totals := make([]sample, max(len(steps), int(picture.Day/rowDuration))), map[string]float64{}
 	s.oldKinds = map[picture.Status]bool{}
 	var failure error
@@ -53,6 +54,9 @@ func (s *Split) learnDay(steps []*picture.Step) error {
 		return failure // with a part of the day, old routes would seem new
 	}
 	s.learnParts(rows, totals)
+	if s.Label == "" && past.Before != nil && len(s.Settings.SeriesSelection.UsualProbes) > 0 {
+		s.markProbes(rows, len(past.Before.Fleet.Instances))
+	}
 	return nil
 }
 

@@ -120,3 +120,47 @@ announce 1.1 by=eve
 		})
 	}
 }
+
+func TestRouteThatFailedOnTheOldVersionTooStaysExcusedOnceThatIsGone(t *testing.T) {
+	forSeeds(t, 1, "shop", func(*rand.Rand) string {
+		return `load 15s from -30m
+  http_requests_total{job="shop", version="1.0", path="/list", code="200"} 0+1440x148 stale
+  http_requests_total{job="shop", version="1.0", path="/list", code="500"} 0+60x148 stale
+  http_requests_total{job="shop", version="1.0", path="/pay", code="200"} 0+10x120 1200x27 stale
+load 15s
+  http_requests_total{job="shop", version="1.0", path="/pay", code="500"} 0+10x28 stale
+  http_requests_total{job="shop", version="1.1", path="/list", code="200"} 0+1440x120
+  http_requests_total{job="shop", version="1.1", path="/list", code="500"} 0+60x120
+  http_requests_total{job="shop", version="1.1", path="/pay", code="500"} 0+10x120
+announce 1.1 by=eve
+advance 25m
+expect no rollback
+expect message "1.0 is affected as well"
+expect message to=pager`
+	})
+}
+
+func TestBrokenRouteOnlyAsksIfItAloneIsCalledLikeClockwork(t *testing.T) {
+	for name, c := range map[string]struct {
+		atRandom, likeClockwork float64
+		codeOfUsers             int
+		want                    string
+	}{
+		"a probe":        {0, 5, 200, "advance 9m\nexpect ruling ask\nexpect message \"like a health check\"\nexpect message to=pager"},
+		"users call it":  {5, 0, 200, goesBack},
+		"users fail too": {0, 5, 500, goesBack},
+	} {
+		t.Run(name, func(t *testing.T) {
+			forSeeds(t, 1, "shop", func(r *rand.Rand) string {
+				return fmt.Sprintf(`load 15s from -90m
+  http_requests_total{job="shop", version="1.0", path="/list", code="200"} %s stale
+  http_requests_total{job="shop", version="1.0", path="/api/status", code="200"} %s stale
+load 15s
+  http_requests_total{job="shop", version="1.1", path="/list", code="%d"} 0+100x60
+  http_requests_total{job="shop", version="1.1", path="/api/status", code="503"} 0+5x60
+announce 1.1 by=eve
+`, countUp(r, 100, 0, 361, 361), countUp(r, c.atRandom, c.likeClockwork, 361, 361), c.codeOfUsers) + c.want
+			})
+		})
+	}
+}
