@@ -86,14 +86,17 @@ func (f *Progress) CompleteCase() {
 	if c.Instances != nil || counted.NewVersion == nil {
 		return
 	}
-	c.Old.Level, c.Old.New = guard.Level{}, guard.Level{}
+	var own, others guard.Level
 	for _, i := range counted.NewVersion {
 		level := guard.Level{Sum: i.BadEvents, Count: i.TotalEvents}
 		c.Instances = append(c.Instances, guard.Instance{Name: i.Name, Level: level})
-		c.Old.New = c.Old.New.Plus(level)
+		own = own.Plus(level)
 	}
-	c.Now = cmp.Or(c.Now, c.Old.New)
+	c.Now = cmp.Or(c.Now, own)
 	for _, i := range counted.OtherVersions {
-		c.Old.Level = c.Old.Level.Plus(guard.Level{Sum: i.BadEvents, Count: i.TotalEvents})
+		others = others.Plus(guard.Level{Sum: i.BadEvents, Count: i.TotalEvents})
+	}
+	if others.Count > 0 || !c.HasCourse() { // the course remembers old instances that are gone
+		c.Old.Level, c.Old.New = others, own
 	}
 }
