@@ -115,6 +115,7 @@ func addComparisons(c *guard.Case, comparisons []rules.ComparisonResult) {
 		switch with.ControlKind {
 		case rules.ControlPreviousVersion, rules.ControlToggleOff:
 			c.Old.Level, c.Old.New = guard.Level{Sum: with.ControlBadEvents, Count: with.ControlTotalEvents}, c.Now
+			c.Old.IsAffected = with.IsControlAffected
 		case rules.ControlBeforeDeployment, rules.ControlLastWeek, rules.ControlLoadTest:
 			c.Usual = max(c.Usual, with.ControlLevelOrLimit)
 		}

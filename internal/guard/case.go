@@ -122,6 +122,8 @@ type Old struct {
 	Level, New Level
 	// IsAlone says that no instance has the version yet.
 	IsAlone bool
+	// IsAffected is the word of a rule that has looked by itself. It counts where no Level can tell.
+	IsAffected bool
 }
 
 // Instance is one of the version.

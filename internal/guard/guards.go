@@ -14,41 +14,44 @@ import (
 // guards is the one list. Its order doesn't matter.
 var guards = []guard{
 	{"unfelt", ofHarm, unfelt},
-	{"extra requests", ofHarm, extraRequests},
+	{"odd requests", ofHarm, anyOf(extraRequests, onlyProbes, oneTenant)},
 	{"occasional restart", ofHarm, occasionalRestart},
-	{"one tenant", ofHarm, oneTenant},
-	{"probes", ofHarm, onlyProbes},
-
-	{"only scrapes", ofLoss, onlyScrapes},
-	{"sidecars", ofLoss, onlySidecars},
-	{"only missing", ofLoss, onlyMissing},
-	{"fewer requests", ofLoss, fewerRequests},
+	{"no loss", ofLoss, anyOf(onlyScrapes, onlySidecars, onlyMissing, fewerRequests)},
 
 	{"before", ofPlace, beganBefore},
 	{"old instances", ofPlace, oldInstances},
-	{"few instances", ofPlace, fewSuffer},
-	{"hosts", ofPlace, hostsGone},
-	{"cluster", ofPlace, heldUp},
-	{"other starts", ofPlace, othersStarted},
-	{"dependency", ofPlace, dependencySuffers},
-	{"another deployment", ofPlace, deployedAtOnset},
-	{"other services", ofPlace, othersSuffer},
-	{"shared alert", ofPlace, sharedAlert},
+	{"few instances", ofPlace, anyOf(fewSuffer, othersStarted)},
+	{"hosts", ofPlace, anyOf(hostsGone, heldUp)},
+	{"dependency", ofPlace, anyOf(dependencySuffers, deployedAtOnset)},
+	{"other services", ofPlace, anyOf(othersSuffer, sharedAlert)},
 	{"load", ofPlace, loadRose},
 
 	{"start", ofTime, stillStarting},
 	{"fading", ofTime, fading},
 	{"late", ofTime, beganLate},
 	{"ended", ofTime, ended},
-
-	{"eviction", ofDoubt, mayBeEvicted},
-	{"pods undecided", ofDoubt, podsUndecided},
+	{"undecided", ofDoubt, anyOf(podsUndecided, mayBeEvicted)},
 }
 
 type guard struct {
 	name  string
 	asks  question
-	limit func(*Case) *Limit // nil: it has nothing to say
+	limit look
+}
+
+// look returns nil if it has nothing to say.
+type look func(*Case) *Limit
+
+// anyOf returns the least limit of several ways to find the same.
+func anyOf(looks ...look) look {
+	return func(c *Case) (least *Limit) {
+		for _, find := range looks {
+			if l := find(c); l != nil && l.holdsAt(c.At) && (least == nil || l.compare(least, c.At) < 0) {
+				least = l
+			}
+		}
+		return least
+	}
 }
 
 type question uint8
@@ -111,7 +114,7 @@ func weighBy(list []guard, c *Case) Result {
 	}
 	r.Limits = append(r.Limits, c.inherit(list)...)
 	slices.SortStableFunc(r.Limits, func(a, b Limit) int {
-		return cmp.Or(cmp.Compare(a.Reach, b.Reach), cmp.Compare(b.timeLeft(c.At), a.timeLeft(c.At)), cmp.Compare(a.asks, b.asks), strings.Compare(a.guard, b.guard))
+		return cmp.Or(a.compare(&b, c.At), cmp.Compare(a.asks, b.asks), strings.Compare(a.guard, b.guard))
 	})
 	r.Limits = firstOfEachGuard(r.Limits)
 	return r
@@ -124,6 +127,11 @@ func firstOfEachGuard(limits []Limit) (first []Limit) {
 		}
 	}
 	return first
+}
+
+// compare puts the lesser reach first, and then the longer wait.
+func (l *Limit) compare(other *Limit, at time.Time) int {
+	return cmp.Or(cmp.Compare(l.Reach, other.Reach), cmp.Compare(other.timeLeft(at), l.timeLeft(at)))
 }
 
 func (l *Limit) holdsAt(at time.Time) bool { return l.timeLeft(at) > 0 }

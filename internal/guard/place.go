@@ -42,6 +42,8 @@ func oldInstances(c *Case) *Limit {
 	old, name := c.Old, cmp.Or(c.Old.Name, "The old version")
 	ofOld := c.scaleOf(old.Level)
 	switch {
+	case old.IsAffected && c.Measure == Unnamed && !c.AreOldFine():
+		return limit(Notify, "%s is affected as well.", name)
 	case !c.Scale().Suffers(old.Level):
 		return nil
 	case old.IsAlone, ofOld.IsFine(old.New) && !c.Scale().Suffers(cmp.Or(sumLevels(c.Instances), c.Now)):

@@ -94,6 +94,7 @@ func (e *evidence) usualRequests() float64 {
 
 // Testify implements guard.Witness.
 func (e *judge) Testify(c *guard.Case) {
+	c.IsWritten = c.IsWritten || e.atPlanCutoff.breaksLimit()
 	c.Demand = e.demandOfSum()
 	if e.leader != nil {
 		c.Demand = e.leader.Demand
@@ -111,4 +112,9 @@ func (e *judge) demandOfSum() guard.Demand {
 		return guard.Demand{}
 	}
 	return guard.Demand{Window: guard.Level{Sum: c.Bad, Count: c.Total}, UsualRequests: e.usualRequests(), OrdinaryShare: e.judge.Config().History.NullShare}
+}
+
+// breaksLimit reports whether the plan's max is proven broken. Another test may lead, and the window may still be below it.
+func (e *evidence) breaksLimit() bool {
+	return e.Limit != nil && e.lastStatus.IsCounted && e.judge.Finding().LimitEValue >= e.requiredEValue()
 }

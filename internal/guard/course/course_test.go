@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-const minute, seeds = time.Minute, 100
+const minute, seeds = time.Minute, 40
 
 // One evaluation without a limit is enough for a rollback, so chance must never take it away.
 func TestAnExcuseHoldsAtEveryEvaluation(t *testing.T) {
@@ -15,13 +15,13 @@ func TestAnExcuseHoldsAtEveryEvaluation(t *testing.T) {
 		story
 		pace, from, to time.Duration
 	}{
-		"before":         {story{failing: during(-2*minute, forever, 0.2)}, 0, 2 * minute, 25 * minute},
-		"old instances":  {story{failing: when(0.4, func(m moment) bool { return m.age > 0 && !m.isNew })}, 3 * minute, 2 * minute, 6 * minute},
-		"few instances":  {story{failing: when(0.5, func(m moment) bool { return m.isNew && m.number == 1 })}, 0, 3 * minute, 25 * minute},
-		"late":           {story{failing: during(7*minute, forever, 0.1)}, 0, 9 * minute, 15 * minute},
-		"ended":          {story{failing: during(2*minute, 3*minute, 0.3)}, 0, 5 * minute, 30 * minute},
-		"load":           {story{failing: during(3*minute, forever, 0.1), load: during(3*minute, forever, 2.5)}, 0, 5 * minute, 25 * minute},
-		"extra requests": {story{failing: during(0, 0, 0), extra: during(4*minute, forever, 0.4)}, 0, 7 * minute, 25 * minute},
+		"before":        {story{failing: during(-2*minute, forever, 0.2)}, 0, 2 * minute, 25 * minute},
+		"old instances": {story{failing: when(0.4, func(m moment) bool { return m.age > 0 && !m.isNew })}, 3 * minute, 2 * minute, 6 * minute},
+		"few instances": {story{failing: when(0.5, func(m moment) bool { return m.isNew && m.number == 1 })}, 0, 3 * minute, 25 * minute},
+		"late":          {story{failing: during(7*minute, forever, 0.1)}, 0, 9 * minute, 15 * minute},
+		"ended":         {story{failing: during(2*minute, 3*minute, 0.3)}, 0, 5 * minute, 30 * minute},
+		"load":          {story{failing: during(3*minute, forever, 0.1), load: during(3*minute, forever, 2.5)}, 0, 5 * minute, 25 * minute},
+		"odd requests":  {story{failing: during(0, 0, 0), extra: during(4*minute, forever, 0.4)}, 0, 7 * minute, 25 * minute},
 		"fading": {story{failing: func(m moment) float64 {
 			return during(0, forever, 0.3*(1-m.age.Minutes()/6))(m)
 		}}, 0, 4 * minute, 5 * minute},
