@@ -15,6 +15,8 @@ import (
 	"time"
 
 	"github.com/bakewatch/bakewatch/integrations/prometheus"
+	"github.com/bakewatch/bakewatch/internal/picture"
+	"github.com/bakewatch/bakewatch/internal/picture/read"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/servicehealth"
 )
@@ -71,6 +73,27 @@ func checkComparisonOfManyServices(t *testing.T, server *prometheus.Sampler) {
 	worse := servicehealth.ServicesThatGotWorse(comparison.ReadChanges(results), 0.3, func(string) bool { return false })
 	if slices.Sort(worse); !slices.Equal(slices.Compact(worse), []string{"mail-eu", "shop-v1"}) {
 		t.Errorf("these got worse: %q", worse)
+	}
+}
+
+func checkRatesOfNeighbors(t *testing.T, server, reference *prometheus.Sampler) {
+	for _, plan := range loadPlans(t) {
+		for _, source := range servicehealth.SourcesOf(plan, "production") {
+			var rates read.Rates
+			rates.Add(source, 0)
+			if source.Measure == picture.MeanDuration {
+				rates.Add(source, 0.25)
+			}
+			ask := func(s *prometheus.Sampler) []read.Rate {
+				result := s.QueryInstant(t.Context(), samplesEnd, []rules.Query{rates.Query})[0]
+				must(t, result.Err)
+				return rates.Read(result.Samples)
+			}
+			got, want := fmt.Sprintf("%.3g", ask(server)), fmt.Sprintf("%.3g", ask(reference))
+			if got != want {
+				t.Errorf("%s, %s: got %s, want %s", plan.Service, source.Total, got, want)
+			}
+		}
 	}
 }
 

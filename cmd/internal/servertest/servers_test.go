@@ -93,6 +93,7 @@ func TestServersAnswerLikeTheEmbeddedEngine(t *testing.T) {
 				})
 			}
 			t.Run("shared outage", func(t *testing.T) { checkComparisonOfManyServices(t, server) })
+			t.Run("rates of neighbors", func(t *testing.T) { checkRatesOfNeighbors(t, server, reference) })
 			t.Run("many long names", func(t *testing.T) { checkManyLongNames(t, cfg) })
 		})
 	}

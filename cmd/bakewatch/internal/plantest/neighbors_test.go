@@ -6,10 +6,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/plantest"
-	"github.com/bakewatch/bakewatch/rules"
 )
 
 // ailment is what a service suffers between two minutes, counted from the deployment of shop.
@@ -48,8 +46,8 @@ func (a ailment) load() string {
 }
 
 type neighborStory struct {
-	ailments     []ailment
-	plan, script string
+	ailments             []ailment
+	plan, before, script string
 }
 
 func fails(service string, from, to, failed int) ailment {
@@ -61,7 +59,7 @@ func slows(service string, slow int) ailment {
 }
 
 func isAskedAbout(after, reason string) string {
-	return fmt.Sprintf("advance %s\nexpect no rollback\nexpect message %q to=pager", after, reason)
+	return fmt.Sprintf("advance %s\nexpect no rollback\nexpect message %q to=chat\nexpect message to=pager", after, reason)
 }
 
 // runNeighborStories lets no clock save shop. It depends on payments, and on db, which has no plan.
@@ -92,13 +90,12 @@ authority = [{ decide = "auto" }, { decide = "ask" }]
 			for _, a := range story.ailments {
 				text += a.load()
 			}
-			script, err := plantest.ParseScript(filepath.Join(folder, "shop.plantest"), text+"test t\n"+release+"\n"+story.script)
+			script, err := plantest.ParseScript(filepath.Join(folder, "shop.plantest"), text+"test t\n"+story.before+release+"\n"+story.script)
 			if err != nil {
 				t.Fatal(err)
 			}
-			direct := func(s rules.Sampler, _ func() time.Time) rules.Sampler { return s }
-			if _, err := newRunner("testdata/life/bakewatch.toml").RunBehind(t.Context(), script, direct); err != nil {
-				t.Error(err)
+			if r := newRunner("testdata/life/bakewatch.toml").RunScript(t.Context(), script)[0]; r.Status != "passed" {
+				t.Error(strings.Join(r.Details, "\n"))
 			}
 		})
 	}
@@ -115,7 +112,7 @@ func TestOnlyTroubleThatFitsExcuses(t *testing.T) {
 		},
 		"another release is bad too": {
 			ailments: []ailment{fails("shop", 0, 99, 300), fails("cart", 0, 99, 300)},
-			script:   "announce 7 service=cart\nadvance 2m\nexpect rollback 1.0",
+			before:   "announce 7 service=cart\n", script: "advance 2m\nexpect rollback 1.0",
 		},
 	})
 }
