@@ -81,7 +81,7 @@ func newPowerLimitCases() []powerLimitCase {
 		{"no data: ask", rules.PowerAsk, "The rule has no data, and its on_no_data is ask.", evaluates(rules.VerdictNoData, rules.PowerNone, rules.AskOnNoData)},
 		{"no data: notify", rules.PowerNotify, "The rule has no data, and its on_no_data is notify.", evaluates(rules.VerdictNoData, rules.PowerAuto, rules.NotifyOnNoData)},
 		causedBy(rules.CauseThisDeployment, rules.PowerAuto), causedBy(rules.CauseUnknown, rules.PowerAsk), causedBy(rules.CauseOtherDeployment, rules.PowerNotify),
-		causedBy(rules.CauseDependency, rules.PowerNotify), causedBy(rules.CauseAffectsAllVersions, rules.PowerNotify),
+		causedBy(rules.CauseDependency, rules.PowerAsk), causedBy(rules.CauseAffectsAllVersions, rules.PowerNotify),
 		{"doubtful target", rules.PowerAsk, "2.3.9 never passed here.", func(c *authority.RulingInput) { c.RollbackTarget.DoubtReason = "2.3.9 never passed here." }},
 		{"no target", rules.PowerNotify, "No version is known to roll back to.", func(c *authority.RulingInput) { c.RollbackTarget = authority.RollbackTarget{} }},
 		{"event: reversible", rules.PowerAuto, "", func(c *authority.RulingInput) { c.Deployment.IsReversible = &trueVariable }},

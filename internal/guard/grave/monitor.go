@@ -5,7 +5,6 @@
 package grave
 
 import (
-	"cmp"
 	"slices"
 	"time"
 
@@ -23,7 +22,9 @@ type Monitor struct {
 }
 
 // NewMonitor takes the time between steps.
-func NewMonitor(interval time.Duration) *Monitor { return &Monitor{interval: interval} }
+func NewMonitor(interval time.Duration) *Monitor {
+	return &Monitor{interval: interval, scrapes: scrapes{counts: map[time.Duration]int{}}}
+}
 
 // Learn takes what came before the first step. Without it, all harm is new.
 func (m *Monitor) Learn(past *picture.Past) {
@@ -112,9 +113,10 @@ func (t Terms) isStarting(at time.Time) bool { return !t.Rollout.HasEndedBy(at.A
 
 func latest(times ...time.Time) time.Time { return slices.MaxFunc(times, time.Time.Compare) }
 
-// scrapes finds their interval: the shortest time in which one instance's counter has moved twice.
+// scrapes finds their interval: the most common time between two moves of one instance's counter.
 type scrapes struct {
 	interval time.Duration // 0: unknown
+	counts   map[time.Duration]int
 	id       string
 	movedAt  time.Time
 }
@@ -127,7 +129,10 @@ func (s *scrapes) add(step *picture.Step) {
 		return
 	}
 	if !isLost {
-		s.interval = min(gap, cmp.Or(s.interval, gap))
+		s.counts[gap]++
+	}
+	if s.counts[gap] > s.counts[s.interval] {
+		s.interval = gap
 	}
 	s.id, s.movedAt = step.Fleet.Shares[i].ID, step.At
 }
