@@ -32,7 +32,7 @@ func (e *evidence) Testify(c *guard.Case) {
 	}
 	if len(failing) > 0 && e.claim.obstacle != ofCluster {
 		c.Loss.AreSidecars = all(failing, func(p *pod) bool { return p.labels["sidecar"] != "" || p.hadSidecarLoop })
-		c.Course = e.findCourse()
+		c.Course, c.Restarts = e.findCourse(), e.findRestarts()
 		e.addStart(&c.Start)
 		e.addEarlierPods(c)
 		e.addNeighbors(c)
@@ -82,6 +82,19 @@ func (e *evidence) findCourse() (course guard.Course) {
 		course.Clean = max(0, oldest.since.Sub(latest(oldest.startedAt, oldest.firstReadyAt, e.deployedAt, e.rollout.StageStartedAt)))
 	}
 	return course
+}
+
+// findRestarts is about the pod with the shortest run. Memory that runs out is never occasional.
+func (e *evidence) findRestarts() guard.Restarts {
+	if !all(e.claim.pods, func(p *pod) bool { return p.symptom == crashing && p.crashes.count() > 1 }) {
+		return guard.Restarts{}
+	}
+	c := slices.MinFunc(e.claim.pods, func(a, b *pod) int { return cmp.Compare(a.crashes.lifetime, b.crashes.lifetime) }).crashes
+	return guard.Restarts{
+		Most: c.count(), Uptime: max(c.lifetime, c.earlierLifetime),
+		AreAtSameAge: (c.lifetime - c.earlierLifetime).Abs().Seconds() <= sameAge*c.lifetime.Seconds(),
+		LoseNothing:  len(e.own) > 1 && e.downAt.Before(e.claim.since),
+	}
 }
 
 func (e *evidence) hasOutlivedCrash(p *pod) bool {

@@ -54,7 +54,16 @@ func (r *rule) Queries(d rules.Deployment) (queries []rules.Query) {
 	return queries
 }
 
-func (r *rule) NewEvidence(d rules.Deployment) rules.Evidence {
+func (r *rule) NewEvidence(d rules.Deployment) rules.Evidence { return r.newEvidence(d) }
+
+// NewVerificationEvidence implements rules.RuleWithOwnRollbackVerification. The target has run before, so its exits with 0 aren't new.
+func (r *rule) NewVerificationEvidence(d rules.Deployment) rules.Evidence {
+	e := r.newEvidence(d)
+	e.exits = usualExits{areSeen: true, shortestRun: r.patience}
+	return e
+}
+
+func (r *rule) newEvidence(d rules.Deployment) *evidence {
 	return &evidence{
 		rule: r, version: cmp.Or(d.Revision, d.Version), previous: cmp.Or(d.PreviousRevision, d.PreviousVersion),
 		deployedAt: d.OccurredAt, rollout: rules.RolloutOf(d), earlierByName: map[string]earlierPod{},
@@ -81,6 +90,7 @@ type evidence struct {
 	longestStart time.Duration // of the previous version
 	downSince    time.Time     // zero: a pod of some version is ready, or none is wanted
 	servedAt     time.Time     // the last such instant
+	downAt       time.Time     // the last other one
 	problem      string
 	problemSince time.Time
 }

@@ -37,6 +37,7 @@ type crashes struct {
 	clean           int           // exits with code 0 that aren't forgiven yet
 	firstAt, lastAt time.Time     // the first one isn't forgiven
 	lifetime        time.Duration // before the last one
+	earlierLifetime time.Duration // of the run before that; 0: unknown
 }
 
 func (c *crashes) count() int { return c.total - c.forgiven }
@@ -106,6 +107,8 @@ func (e *evidence) read(got []rules.QueryResult) {
 	e.downSince = e.findDowntime()
 	if e.downSince.IsZero() {
 		e.servedAt = e.at
+	} else {
+		e.downAt = e.at
 	}
 }
 
@@ -158,7 +161,7 @@ func (e *evidence) update(p *pod, s *podSeries) {
 		if !isKnown {
 			lifetime = lastAt.Sub(latest(p.runsSince, p.startedAt))
 		}
-		c.labels = s.crashes.Labels
+		c.labels, c.earlierLifetime = s.crashes.Labels, c.lifetime
 		if c.endedCleanly() {
 			c.clean += total - c.total
 		}

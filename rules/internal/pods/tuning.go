@@ -11,6 +11,8 @@ const (
 	maxBackOff = 5 * time.Minute
 	// likeOnset allows for the periods and thresholds of probes.
 	likeOnset = 2 * time.Minute
+	// sameAge is how much two runs may differ if the same fault ends them.
+	sameAge = 0.1
 	// maxDeadline bounds the wait for a workload whose progressDeadlineSeconds means never.
 	maxDeadline = time.Hour
 )

@@ -66,6 +66,22 @@ func (c crashes) run(born, now int) (obj, int) {
 
 var crashLoop = crashes{until: forever, after: 2, readyIn: 10, message: "no DATABASE_URL"}.run
 
+// restartsAt has no back-off.
+func restartsAt(times ...int) process {
+	return func(born, now int) (obj, int) {
+		status := obj{"ready": true}
+		for i, at := range times {
+			if now >= at {
+				status["restartCount"] = int64(i + 1)
+				status["lastState"] = obj{"terminated": obj{"reason": "Error", "exitCode": int64(1), "startedAt": stamp(born), "finishedAt": stamp(at)}}
+				born = at
+			}
+		}
+		status["state"] = obj{"running": obj{"startedAt": stamp(born)}}
+		return status, born
+	}
+}
+
 func waits(reason, message string) process {
 	return func(born, _ int) (obj, int) {
 		return obj{"ready": false, "state": obj{"waiting": obj{"reason": reason, "message": message}}}, born

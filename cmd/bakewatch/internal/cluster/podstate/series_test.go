@@ -55,7 +55,7 @@ func TestBadReleaseMayBeRolledBackInTime(t *testing.T) {
 		"a stranger is unready":      {world{fresh: one(crashLoop), others: since(dayAgo, failsProbe(10))}, 150, "crashed"},
 		"a stranger crashes briefly": {world{fresh: one(crashLoop), others: since(dayAgo, outage(10, 20))}, 150, "crashed"},
 		"a stranger began earlier":   {world{fresh: one(crashLoop), others: since(dayAgo, outage(-300, forever))}, 150, "crashed"},
-		"it outlasts an outage":      {world{fresh: one(crashLoop), others: since(dayAgo, outage(1, 150))}, 360, "crashed"},
+		"it outlasts an outage":      {world{fresh: one(crashLoop), others: since(dayAgo, outage(1, 150))}, 390, "crashed"},
 		"an old pod blinks":          {world{fresh: one(crashLoop), old: since(dayAgo, failsProbe(10, 50))}, 150, "crashed"},
 		"one of four old pods fails": {world{fresh: one(crashLoop), old: append(pod{born: dayAgo}.times(3), since(dayAgo, failsProbe(10))...)}, 150, "crashed"},
 		"three share an image":       {world{fresh: one(crashLoop), others: pod{main: crashLoop}.times(2)}, 150, "crashed"},
@@ -74,6 +74,7 @@ func TestBadReleaseMayBeRolledBackInTime(t *testing.T) {
 func TestWhatMayHaveAnotherCauseRollsNothingBack(t *testing.T) {
 	for want, worlds := range map[string]map[string]world{
 		"healthy": {
+			"two restarts lose nothing":         {fresh: []pod{{main: restartsAt(200, 800)}, {main: restartsAt(260, 860)}}},
 			"a worker exits with 0 as ever":     {fresh: pod{main: worker}.times(2), old: []pod{{born: -3000, endsAt: 5, main: worker}}},
 			"a migration takes eight minutes":   {fresh: one(startsIn(480))},
 			"crashes at the start have stopped": {fresh: pod{main: crashes{until: 60, after: 2, readyIn: 70}.run}.times(3)},
@@ -102,6 +103,7 @@ func TestWhatMayHaveAnotherCauseRollsNothingBack(t *testing.T) {
 			"one of two isn't ready":             {fresh: []pod{{}, {main: failsProbe(60)}}},
 		},
 		"ask": {
+			"the only pod restarts twice":        {fresh: one(restartsAt(200, 800))},
 			"others can't pull":                  {fresh: one(backsOff), others: one(backsOff)},
 			"others can't pull for an hour":      {fresh: one(backsOff), others: []pod{{born: -3600, main: backsOff}}},
 			"a slow pull after a late ConfigMap": {fresh: one(creating), warning: noConfigMap, pullsAt: 30},
