@@ -52,15 +52,17 @@ func (l Lane) AnnouncedNameOfLiveVersion(answer string) string {
 }
 
 // planForFlag returns the plan without its selection of versions, because no series has a flag's state as its version.
-// Rules of the kinds traffic, work, instances and resources go too, since a flag has no share and no instances of its own.
+// Rules of the kinds traffic, work, pods and resources go too, since a flag has no share and no pods of its own.
+// The default rule instances stays, because a flag can crash the instances that are there.
 func planForFlag(plan *rules.Plan) *rules.Plan {
 	forFlag, s := *plan, plan.SeriesSelection
 	forFlag.SeriesSelection.VersionLabel, forFlag.SeriesSelection.VersionJoin, forFlag.SeriesSelection.SlotMatchers = "", nil, nil
 	forFlag.SeriesSelection.PodLabel = ""
+	watchesInstances := func(r rules.RuleSpec) bool { return r.Kind == rules.KindInstances && r.Origin != "" }
 	forFlag.Rules = slices.DeleteFunc(slices.Clone(plan.Rules), func(r rules.RuleSpec) bool {
-		return r.Kind == "traffic" || r.WatchesLife() || r.Kind == rules.KindResources
+		return r.Kind == "traffic" || r.WatchesLife() && !watchesInstances(r) || r.Kind == rules.KindResources
 	})
-	hasOwnRule := slices.ContainsFunc(forFlag.Rules, func(r rules.RuleSpec) bool { return !r.IsAddedErrorRule() })
+	hasOwnRule := slices.ContainsFunc(forFlag.Rules, func(r rules.RuleSpec) bool { return !r.IsAddedErrorRule() && !watchesInstances(r) })
 	selectsVersions := s.VersionLabel != "" || s.VersionJoin != nil || len(s.SlotMatchers) > 0 || s.PodLabel != ""
 	if !selectsVersions && !slices.ContainsFunc(plan.Rules, func(r rules.RuleSpec) bool { return r.WatchesLife() || r.IsSideRule() }) || !hasOwnRule { // a watch without rules would pass
 		return plan

@@ -20,7 +20,9 @@ type targetEvidence struct {
 	deployedAt time.Time
 	rollout    rules.Rollout
 	labelsTell bool
-	witness    witness
+	// isFlag says that the instances which run get the version at once. Later ones belong to a deployment, or to the autoscaler.
+	isFlag  bool
+	witness witness
 
 	losses losses
 
@@ -45,7 +47,7 @@ type roster struct {
 }
 
 func (c *config) newTargetEvidence(d rules.Deployment) *targetEvidence {
-	return &targetEvidence{config: c, deployedAt: d.OccurredAt, rollout: rules.RolloutOf(d), byName: map[string]*instance{}}
+	return &targetEvidence{config: c, deployedAt: d.OccurredAt, rollout: rules.RolloutOf(d), isFlag: d.Strategy == rules.StrategyFeatureToggle, byName: map[string]*instance{}}
 }
 
 // Focus implements picture.Judge.
@@ -57,7 +59,7 @@ func (e *targetEvidence) FollowRollout(r rules.Rollout) { e.rollout = r }
 // Learn implements picture.Judge.
 func (e *targetEvidence) Learn(from *picture.Past) {
 	e.learn(from)
-	e.labelsTell = from.Fleet.LabelsTellVersion
+	e.labelsTell = from.Fleet.LabelsTellVersion && !e.isFlag
 	e.crashingBefore = findCrashing(from)
 	e.losses.learn(from)
 	if from.Before == nil {
@@ -125,6 +127,9 @@ func (e *targetEvidence) follow(at, previous time.Time, now *picture.Instance) {
 	if !i.seenAt.Equal(e.at) { // what happened in between is unknown
 		i.downSince = time.Time{}
 	}
+	if e.isFlag {
+		now = e.asSeenByFlag(i, *now)
+	}
 	i.add(at, previous, now, e.labelsTell)
 	i.forgiveStart(at, e.timeToStart(e.config), e.patience)
 	i.noteLoss(e.losses.lastAt, e.interval)
@@ -138,6 +143,15 @@ func (e *targetEvidence) follow(at, previous time.Time, now *picture.Instance) {
 	if i.isUp() && !i.hasVersion() && isWorking {
 		e.oldUpAt = at
 	}
+}
+
+// asSeenByFlag gives the flag to the instances that are up when it is switched.
+func (e *targetEvidence) asSeenByFlag(known *instance, now picture.Instance) *picture.Instance {
+	now.Version = picture.OtherVersion
+	if e.at.IsZero() && (!now.IsDown || known.wasUpBefore) || !known.seenAt.IsZero() && known.hasVersion() {
+		now.Version = picture.ThisVersion
+	}
+	return &now
 }
 
 // isSuccessor is needed because a new pod can get the address of an old one, or its name too.
