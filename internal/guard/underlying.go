@@ -81,7 +81,7 @@ func TimeClean(r rules.Rollout, from, onset time.Time) time.Duration {
 	clean := onset.Sub(from)
 	for _, step := range []time.Time{r.StageStartedAt, r.EndedAt} {
 		// A step may be announced a little after its effect.
-		if r.Stage != "" && step.Before(onset.Add(time.Minute)) {
+		if r.Stage != "" && !r.HasFailed && step.Before(onset.Add(time.Minute)) {
 			clean = min(clean, onset.Sub(step))
 		}
 	}

@@ -57,7 +57,7 @@ func (e *targetEvidence) countUsuallyDown() int {
 // witnessDown makes the rule a second witness for missing work, before it is breached itself.
 func (e *targetEvidence) witnessDown(result *rules.Evaluation) {
 	dead := e.findDown(max(e.patience/2, 2*e.interval), e.timeToStart(e.config))
-	if 2*len(dead.where(e.isMain)) >= len(e.version.where(e.isMain)) {
+	if dead != nil && 2*len(dead.where(e.isMain)) >= len(e.version.where(e.isMain)) {
 		result.Harm = e.describeDown(dead)
 		e.doubtTheirVersion(result, dead)
 	}

@@ -44,6 +44,6 @@ func TestInstancesMustStartAndKeepRunning(t *testing.T) {
 		"they crash":                {Scene: twoInstances(0, crashing, none), Want: picturetest.RollsBack, Says: "crash loop"},
 		"they always restarted":     {Scene: twoInstances(-picture.Day, crashing, none), Want: picturetest.Passes},
 		"like a bad version":        {Scene: twoInstances(-2*time.Hour, crashing, bad), Want: picturetest.RollsBack},
-		"like one that stayed live": {Scene: twoInstances(-2*time.Hour, crashing, left), Want: picturetest.Asks, Says: "before the deployment too"},
+		"like one that stayed live": {Scene: twoInstances(-2*time.Hour, crashing, left), Want: picturetest.Tells, Says: "before the deployment"},
 	})
 }

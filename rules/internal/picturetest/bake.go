@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/bakewatch/bakewatch/internal/guard"
 	"github.com/bakewatch/bakewatch/internal/picture/read"
 	"github.com/bakewatch/bakewatch/rules"
 )
@@ -47,7 +48,7 @@ func Run(t *testing.T, options rules.RuleOptions, cases map[string]Case) {
 		t.Fatal(err)
 	}
 	for name, c := range cases {
-		if got, last := c.Scene.Bake(rule); got != c.Want || !strings.Contains(last.Reason+" "+last.MaxPowerReason, c.Says) {
+		if got, last := c.Scene.Bake(rule); got != c.Want || !strings.Contains(last.Reason+" "+last.MaxPowerReason+" "+last.Attribution.String(), c.Says) {
 			t.Errorf("%s: it %s, want: it %s and says %q\n%s %s", name, got, c.Want, c.Says, last.Reason, last.MaxPowerReason)
 		}
 	}
@@ -57,12 +58,19 @@ func Run(t *testing.T, options rules.RuleOptions, cases map[string]Case) {
 func (s Scene) Bake(rule rules.Rule) (_ Outcome, last rules.Evaluation) {
 	d := rules.Deployment{Service: "shop", Version: "2", PreviousVersion: "1", Step: rules.DeploymentFinished, Strategy: rules.StrategyRolling, OccurredAt: DeployedAt}
 	e, _ := rule.NewEvidence(d).(*read.Evidence)
-	e.Judge.Learn(s.Past())
+	past, release := s.Past(), guard.ReleaseOf(&rules.Plan{}, d)
+	release.FollowsBadVersion = past.WasBadVersionLive
+	e.Judge.Learn(past)
 	power := rules.PowerNone
 	for age := Interval; age <= bake && power < rules.PowerAuto; age += Interval {
 		all := []rules.Evaluation{e.Judge.Judge(s.Step(age, Interval))}
 		rules.CombineTestsAndMarkBreaches(all, 0)
 		last = all[0]
+		if witness, is := e.Judge.(guard.Witness); is && last.Verdict == rules.VerdictBreached {
+			c := &guard.Case{Claim: guard.Claim{At: DeployedAt.Add(age)}, Release: release}
+			witness.Testify(c)
+			guard.Weigh(c).ApplyTo(&last)
+		}
 		power = max(power, powerOf(last))
 	}
 	return outcomeOf(power, last), last

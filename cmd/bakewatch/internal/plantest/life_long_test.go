@@ -12,6 +12,8 @@ func TestDefaultRulesTellDeadReleasesFromOrdinaryLife(t *testing.T) {
 	runLifeScripts(t, "work", "habits", "instances", "in-place", "joined", "proxy", "pods")
 }
 
+func TestSignsOfLifeMeetTheGuards(t *testing.T) { runLifeScripts(t, "waits", "gaps", "flag") }
+
 func TestProbesWithoutARouteLabelDontHideAHang(t *testing.T) {
 	forSeeds(t, 3, "shop", func(r *rand.Rand) string {
 		users, probes := 30+30*r.Float64(), float64(20+r.IntN(150))

@@ -11,8 +11,10 @@ import (
 )
 
 func TestPlanDecidesWhatSignsOfLifeMayDo(t *testing.T) {
-	runLifeScripts(t, "four-lines", "own-rules", "raised", "cold-start")
+	runLifeScripts(t, "four-lines", "own-rules", "raised", "cold-start", "written-time")
 }
+
+func TestLostHostsAreToldFromDeadProcesses(t *testing.T) { runLifeScripts(t, "hosts") }
 
 func runLifeScripts(t *testing.T, names ...string) {
 	t.Helper()

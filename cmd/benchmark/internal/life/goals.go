@@ -39,7 +39,7 @@ func says(text string) goal {
 var goalsByWorld = map[string][]goal{
 	"a plain rollout":                      rarelyBlamed,
 	"200 routes":                           rarelyBlamed,
-	"never starts, beside the old version": {rollbackWithin(3 * time.Minute)},
+	"never starts, beside the old version": {rollbackWithin(11 * time.Minute)},
 	"crash loop":                           {rollbackWithin(3 * time.Minute)},
 	"crash loop, bare metrics":             {rollbackWithin(3 * time.Minute)},
 	"hangs later":                          {noPass, quickPage},

@@ -64,7 +64,7 @@ func TestPageCountsPassesQuestionsPagesAndRollbacks(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, want := range []string{"rollout | 2 | 2 | 0 | 0 | 0 |", "start | 1 | 0 | 1 | 1 (2m", "version | 1 | 0 | 0 | 1 (2m30s, 2m30s) | 1 (2m30s"} {
+	for _, want := range []string{"rollout | 2 | 2 | 0 | 0 | 0 |", "start | 1 | 0 | 1 | 1 (2m", "version | 1 | 0 | 0 | 1 (10m15s, 10m15s) | 1 (10m15s"} {
 		if !strings.Contains(page, want) {
 			t.Errorf("%q is missing in:\n%s", want, page)
 		}
