@@ -53,6 +53,10 @@ func (s *Source) checkSkewAndWarnings(warnings v1.Warnings) *rules.QueryError {
 	}
 	// Until 2.53, Prometheus lists mere hints as warnings, such as that a counter's name doesn't end in _total.
 	warnings = slices.DeleteFunc(warnings, func(text string) bool { return strings.HasPrefix(text, "PromQL info:") })
+	// By default, Thanos answers without a store that has reached its limit.
+	if i := slices.IndexFunc(warnings, tooMuchDataPattern.MatchString); i >= 0 {
+		return rules.NewQueryError(rules.QueryResultTooLarge, "the query needs too much data: %s", s.redactAndShortenText(warnings[i]))
+	}
 	if len(warnings) > 0 {
 		return rules.NewQueryError(rules.QueryResultPartial, "partial data: the result may be incomplete: %s", s.redactAndShortenText(strings.Join(warnings, ", ")))
 	}

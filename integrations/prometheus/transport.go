@@ -104,7 +104,8 @@ func errorFromResponse(response *http.Response) *rules.QueryError {
 }
 
 // tooMuchDataPattern matches limits of Prometheus, VictoriaMetrics, Mimir and Thanos. Only their text tells them from a wrong query.
-var tooMuchDataPattern = regexp.MustCompile(`too many samples|-search\.max(?:Samples|Points|UniqueTimeseries)|err-mimir-max-(?:chunks|series)|exceeded (?:samples|series|chunks) limit`)
+var tooMuchDataPattern = regexp.MustCompile(`too many samples|-search\.max(?:Samples|Points|UniqueTimeseries)|` +
+	`err-mimir-max-[a-z-]+-per-query|err-mimir-max-(?:total-)?query-length|limit \d+ violated`)
 
 // overloadError is status 429 or 503.
 type overloadError struct {
