@@ -156,7 +156,7 @@ func (f *FactStore) ListFactsOfKind(ctx context.Context, kind string) ([]Fact, e
 		return nil, err
 	}
 	facts := map[string]Fact{}
-	err = wire.ScanSubject(ctx, f.stream, cfg.FilterSubjects[0], cfg, func(msg wire.Message) {
+	err = f.scanFacts(ctx, cfg, func(msg wire.Message) {
 		if fact, ok := f.decodeFact(kind, msg); ok {
 			facts[fact.Key] = fact
 		}
@@ -166,6 +166,50 @@ func (f *FactStore) ListFactsOfKind(ctx context.Context, kind string) ([]Fact, e
 	}
 	maps.DeleteFunc(facts, func(_ string, f Fact) bool { return f.IsDeleted })
 	return slices.SortedFunc(maps.Values(facts), func(a, b Fact) int { return cmp.Compare(a.Seq, b.Seq) }), nil
+}
+
+// scanFacts also finds facts that are overwritten meanwhile, such as a lease. They move behind the end of a plain scan.
+func (f *FactStore) scanFacts(ctx context.Context, cfg jetstream.OrderedConsumerConfig, each func(wire.Message)) error {
+	filter, isSeen := cfg.FilterSubjects[0], map[string]bool{}
+	var reached uint64
+	err := wire.ScanSubject(ctx, f.stream, filter, cfg, func(msg wire.Message) {
+		isSeen[msg.Subject], reached = true, msg.Seq
+		each(msg)
+	})
+	if err != nil || reached == 0 {
+		return err
+	}
+	end, err := wire.LastSeq(ctx, f.stream, filter)
+	if err != nil || end <= reached {
+		return err
+	}
+	// Another scan could be overtaken again.
+	return f.readUnseenSubjects(ctx, filter, isSeen, each)
+}
+
+func (f *FactStore) readUnseenSubjects(ctx context.Context, filter string, isSeen map[string]bool, each func(wire.Message)) error {
+	stream, err := f.js.Stream(ctx, wire.FactStream) // Info writes to its handle, and goroutines share f.stream
+	if err != nil {
+		return err
+	}
+	info, err := stream.Info(ctx, jetstream.WithSubjectFilter(filter))
+	if err != nil {
+		return err
+	}
+	for subject := range info.State.Subjects {
+		if isSeen[subject] {
+			continue
+		}
+		msg, err := stream.GetLastMsgForSubject(ctx, subject)
+		if errors.Is(err, jetstream.ErrMsgNotFound) { // it has expired
+			continue
+		}
+		if err != nil {
+			return err
+		}
+		each(wire.FromStored(msg))
+	}
+	return nil
 }
 
 // FollowFactsOfKind calls each for all facts of a kind, and then for every change. It reconnects after
