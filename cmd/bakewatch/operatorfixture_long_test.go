@@ -11,6 +11,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
@@ -59,9 +60,15 @@ func (s operatorFixture) letFirstVersionPass() {
 }
 
 func (s operatorFixture) runCommand(args ...string) (output string, exitCode int) {
+	s.Helper()
 	var out testProcessOutput
 	p := startBakewatchTestProcess(s.T, s.Dir, &out, nil, args...)
-	<-p.exitedCh
+	select {
+	case <-p.exitedCh:
+	case <-time.After(patience):
+		p.kill()
+		s.Errorf("%v didn't end within %s:\n%s", args, patience, out.String())
+	}
 	return out.String(), p.command.ProcessState.ExitCode()
 }
 
