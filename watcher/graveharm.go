@@ -17,7 +17,7 @@ func (l Lane) newGraveHarmNote(in LaneInput) (Entry, bool) {
 	}
 	i := slices.IndexFunc(evaluations, func(e rules.Evaluation) bool { return e.GraveHarm.MustPage() })
 	if i < 0 {
-		return Entry{Kind: EntryNoted, NoteTopic: NoteTopicGraveHarmOver, Text: "The service answers most of its users again."}, w.isGraveHarmOver(evaluations)
+		return Entry{Kind: EntryNoted, NoteTopic: NoteTopicGraveHarmOver, Text: "Bakewatch no longer sees grave harm."}, w.isGraveHarmOver(evaluations)
 	}
 	harm := evaluations[i].GraveHarm
 	isAccepted := w.KeptByVoteAt.After(harm.Since) && in.Now.Before(w.KeptByVoteAt.Add(w.SnoozeDurationAfterKeep))

@@ -124,3 +124,15 @@ func TestFailedFallbackIsCalledByItsName(t *testing.T) {
 		}
 	}
 }
+
+func TestPageNamesTheCauseThatAGuardSuspects(t *testing.T) {
+	l := newLaneHarness(t, watchertest.NewPlan(watchertest.WithQuestionNeedingOneVote(rules.KeepOnVoteTimeout))).deployAndPass("2.3.9")
+	l.submitDeploymentEvent("2.4.0", rules.DeploymentFinished)
+	l.submitRound(rules.Evaluation{
+		Verdict: rules.VerdictBreached, MaxPower: rules.PowerAsk, Reasoning: &rules.Reasoning{Guards: []string{"dependency"}},
+		Attribution: rules.BreachAttribution{Cause: rules.CauseDependency, SuspectName: "payments"},
+	})
+	if page := l.pagesSince(len(l.entries) - 1)[0]; strings.Count(page, "The likely cause is payments.") != 1 {
+		t.Error(page)
+	}
+}

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/bakewatch/bakewatch/actions"
@@ -43,6 +44,7 @@ func shortenMessageForPager(m actions.Message, about watcher.Entry) actions.Mess
 			}
 		}
 		kept = withReasonToStayLive(kept, m, about.Ruling)
+		kept = withReasonOfGuards(kept, m, about.Ruling)
 	}
 	lines := make([]string, 0, len(kept)+1)
 	for _, line := range kept {
@@ -66,6 +68,24 @@ func withReasonToStayLive(kept []string, m actions.Message, r *authority.Ruling)
 		kept[0] += " " + why[0]
 	default:
 		kept = append(kept, why[0])
+	}
+	return kept
+}
+
+// withReasonOfGuards adds the doubt that a person needs to decide, such as a dependency in trouble.
+func withReasonOfGuards(kept []string, m actions.Message, r *authority.Ruling) []string {
+	for _, e := range r.Evaluations {
+		if e.RuleName != r.DecidingRuleName || e.Reasoning == nil || len(e.Reasoning.Guards) == 0 {
+			continue
+		}
+		reason := e.MaxPowerReason
+		if r.IsLimitedByCause() {
+			reason = e.Attribution.String()
+		}
+		hasReason := func(line string) bool { return strings.Contains(line, reason) }
+		if i := slices.IndexFunc(m.Lines, hasReason); i >= 0 && !slices.ContainsFunc(kept, hasReason) {
+			kept = append(kept, m.Lines[i])
+		}
 	}
 	return kept
 }

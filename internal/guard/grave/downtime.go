@@ -20,9 +20,10 @@ type downtime struct {
 }
 
 type gap struct {
-	seenAt  time.Time // zero: some instance serves
-	down    int       // 0: Prometheus lists none
-	atProxy flow
+	seenAt   time.Time // zero: some instance serves
+	down     int       // 0: Prometheus lists none
+	atProxy  flow
+	isUnread bool // in the last step
 }
 
 func (d *downtime) learn(past *picture.Past) {
@@ -49,7 +50,7 @@ func (d *downtime) add(step *picture.Step, interval time.Duration) {
 	serves := func(i picture.Instance) bool { return !i.IsDown || i.PodState == picture.PodReady }
 	switch instances := step.Fleet.Instances; {
 	case step.Fleet.Err != nil, step.Whole.AnswersErr != nil:
-		d.gap = gap{}
+		d.gap.isUnread = true
 	case slices.ContainsFunc(instances, serves), len(instances) == 0 && step.Whole.IsScraped:
 		d.gap, d.hasServed = gap{}, d.hasServed || len(instances) > 0
 		if step.Whole.Answers.HasSeries {
@@ -69,7 +70,7 @@ func (d *downtime) find(t Terms) *finding {
 	if n := d.gap.down; n > 0 {
 		text = fmt.Sprintf("No instance serves: 0 of %d are up.", n)
 	}
-	return &finding{text: text, seenAt: d.gap.seenAt, usualAtStart: d.usualAtStart}
+	return &finding{text: text, seenAt: d.gap.seenAt, mayHaveEnded: d.gap.isUnread, usualAtStart: d.usualAtStart}
 }
 
 // areUsersWaiting tells an outage from failing scrapes, missing data and a service that rests.

@@ -117,7 +117,8 @@ func (f *failures) find(t Terms, scrape time.Duration) *finding {
 		return nil
 	}
 	newest := f.last(scrape)
-	found := &finding{seenAt: r.seenAt, mayHaveEnded: newest.all >= minRequests && !f.isTroubled(newest)}
+	isFineNow := newest.all >= minRequests && !f.isTroubled(newest)
+	found := &finding{seenAt: r.seenAt, mayHaveEnded: isFineNow || f.last(longestScrape).all == 0}
 	if f.wasBadVersionLive && r.seenAt.Before(t.DeployedAt) { // that isn't news while the fix rolls out
 		if !t.Rollout.HasEndedBy(r.at) {
 			return nil
@@ -125,8 +126,11 @@ func (f *failures) find(t Terms, scrape time.Duration) *finding {
 		found.seenAt = t.Rollout.EndedAt
 	}
 	found.usual, found.usualAtStart = f.findUsualSpike(now.share())
-	found.text = fmt.Sprintf("%s of all the service's requests fail (%s of %s). Usual: %s.", quantity.Format(now.share(), quantity.UnitRatio),
-		quantity.FormatNumber(math.Round(now.failed)), quantity.FormatNumber(math.Round(now.all)), quantity.Format(f.usual, quantity.UnitRatio))
+	found.text = fmt.Sprintf("%s of all the service's requests fail (%s of %s).", quantity.Format(now.share(), quantity.UnitRatio),
+		quantity.FormatNumber(math.Round(now.failed)), quantity.FormatNumber(math.Round(now.all)))
+	if f.demand.all > 0 {
+		found.text += " Usual: " + quantity.Format(f.usual, quantity.UnitRatio) + "."
+	}
 	return found
 }
 
