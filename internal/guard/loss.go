@@ -23,7 +23,7 @@ type Loss struct {
 type Restarts struct {
 	// Most is how often one instance has died.
 	Most int
-	// Uptime is the longer of an instance's last two runs, for the instance where that is shortest.
+	// Uptime is how long the last runs lasted, for the instance where that is shortest.
 	Uptime time.Duration
 	// AreAtSameAge says that all runs were equally long.
 	AreAtSameAge bool

@@ -15,6 +15,8 @@ const (
 	restartsOfCrashLoop = 3
 	// crashLoopEnd is how long a crash loop must have stopped. Kubernetes waits up to 5m between restarts.
 	crashLoopEnd = 6 * time.Minute
+	// briefRun is less than people leave between two restarts.
+	briefRun = time.Minute
 )
 
 // death is the end of a process.
@@ -77,7 +79,7 @@ func (e *targetEvidence) describeRuns(r *restarts, all []death) {
 	r.Uptime = longest
 	for _, i := range r.of {
 		if deaths := e.deathsOf(i); len(deaths) > 1 {
-			r.Uptime = min(r.Uptime, slices.MaxFunc(deaths[len(deaths)-2:], byUptime).uptime)
+			r.Uptime = min(r.Uptime, recentUptime(deaths))
 		}
 	}
 	wereDown := slices.ContainsFunc(all, func(d death) bool { return d.downtime > 0 })
@@ -90,6 +92,15 @@ func (e *targetEvidence) describeRuns(r *restarts, all []death) {
 	// Without a proxy, no one counts the requests to an instance that is away again and again.
 	mayHideLoss := wereDown && r.Most > 1
 	r.LoseNothing = !mayHideLoss && !slices.ContainsFunc(all, func(d death) bool { return d.hasLostRequests })
+}
+
+// recentUptime takes the longer of the last two runs, unless the last one alone shows a crash.
+func recentUptime(deaths []death) time.Duration {
+	last, before := deaths[len(deaths)-1].uptime, deaths[len(deaths)-2].uptime
+	if last <= briefRun {
+		return last
+	}
+	return max(last, before)
 }
 
 func (e *targetEvidence) judgeRestarts(result *rules.Evaluation, r restarts) {
