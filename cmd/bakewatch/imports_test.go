@@ -41,7 +41,7 @@ const picturePackage = "internal/picture"
 var sharedPackages = map[string][]string{
 	"rules":        {"internal/printable", "internal/guard", picturePackage + "/..."},
 	"actions":      {"internal/printable", "internal/proposal"},
-	"configs":      {"internal/printable", "internal/proposal", "internal/login", "internal/evaluate"},
+	"configs":      {"internal/guard", "internal/printable", "internal/proposal", "internal/login", "internal/evaluate"},
 	"integrations": {"internal/printable", "internal/proposal", "internal/login", "internal/pastcache", "internal/versionstate"},
 }
 
