@@ -22,6 +22,8 @@ const (
 	hangingDelay, hangingShare = time.Second, 0.8
 	// minWitnesses are more than a coincidence. manyServices are more than have bad releases within the same minutes.
 	minWitnesses, manyServices = 2, 4
+	// busyControl is the part of the version's work that shows users. An idle old version only answers probes, which need no database.
+	busyControl = 0.25
 	// eventsToSeeEnd must stay away before trouble is known to be over.
 	eventsToSeeEnd = 15
 )
@@ -34,13 +36,19 @@ const (
 	hiddenMinutes, copedMinutes = 15, 5
 	// Pools, breakers and backlogs take recoveryMinutes after their cause has ended. A kubelet waits up to backOffMinutes.
 	recoveryMinutes, backOffMinutes = 2, 5
-	// rolloutMinutes is how long another deployment may take to show.
-	rolloutMinutes = 5
 	// A deployment that came so much later than this one takes all the blame.
 	clearedMinutes, clearedByBreachMinutes = 15, 10
 )
 
+// Another deployment may take rolloutTime to show, and counts as simultaneous within releaseTime. A short bake hurries neither.
+const rolloutTime, releaseTime = 5 * time.Minute, 2 * time.Minute
+
 func (c *Case) minutes(n float64) time.Duration { return time.Duration(n * float64(c.Release.Minute)) }
+
+// IsOnlyOfVersion reports whether a control rules out every cause elsewhere.
+func (c *Case) IsOnlyOfVersion() bool {
+	return c.AreOldFine() && c.Old.Level.Count >= busyControl*c.Old.New.Count
+}
 
 func (c *Case) followsDependency(n Neighbor) bool {
 	if !n.Tie.IsDependency || n.Tie.IsOfSameRelease && n.HasBadRelease {
@@ -84,8 +92,8 @@ func (c *Case) followsDeployment(d Deployment) bool {
 	if d.IsRead && c.beganWithRelease() {
 		return false
 	}
-	hasOldCoped := c.Release.DeployedAt.Sub(d.At) > c.minutes(likeOnsetMinutes)
-	return !hasOldCoped && c.beganAfter(d.At, -c.minutes(sameMomentMinutes), c.minutes(rolloutMinutes)) && !c.outlasts(d.At, d.UndoneAt)
+	hasOldCoped := c.Release.DeployedAt.Sub(d.At) > releaseTime
+	return !hasOldCoped && c.beganAfter(d.At, -c.minutes(sameMomentMinutes), rolloutTime) && !c.outlasts(d.At, d.UndoneAt)
 }
 
 // LikeMeasures returns those by which another service would show the claim's symptom.
@@ -207,7 +215,7 @@ func (c *Case) AsNeighbor() Neighbor {
 	if all := c.Load.Now.Requests; c.Part != "" && all > c.Now.Count {
 		n.Level = Level{(c.Usual + c.riseOfService()) * all, all}
 	}
-	n.HasBadRelease = c.AreOldFine() || c.Start.IsPending || c.HasCourse() && c.beganWithRelease()
+	n.HasBadRelease = c.IsOnlyOfVersion() || c.Start.IsPending || c.HasCourse() && c.beganWithRelease()
 	return n
 }
 

@@ -47,6 +47,17 @@ func TestWhoCanExcuse(t *testing.T) {
 	}
 }
 
+func TestOnlyABusyControlOverrulesADependency(t *testing.T) {
+	t.Parallel()
+	for requests, want := range map[float64]rules.BreachCause{45: rules.CauseDependency, 900: rules.CauseThisDeployment} {
+		c := newCaseWithNeighbors(Neighbor{Tie: Tie{IsDependency: true}}, 1)
+		c.Old = Old{Level: Level{0, requests}, New: c.Now}
+		if got := Weigh(c).attribute(); got.Cause != want {
+			t.Errorf("%v requests: %s", requests, got)
+		}
+	}
+}
+
 func TestTroubleElsewhereThatDoesNotFitChangesNothing(t *testing.T) {
 	t.Parallel()
 	for seed := range uint64(500) {

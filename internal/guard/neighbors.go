@@ -73,7 +73,7 @@ func dependencySuffers(c *Case) *Limit {
 
 // othersSuffer finds an outage that other services share.
 func othersSuffer(c *Case) *Limit {
-	if name := c.Environment.Reference; name != "" && !c.AreOldFine() {
+	if name := c.Environment.Reference; name != "" && !c.IsOnlyOfVersion() {
 		return limit(Notify, "%s is affected as well.", name)
 	}
 	if idle := c.selectNeighbors(c.lostRequestsWith); len(idle) >= minWitnesses && 2*len(idle) > c.Environment.Busy {
@@ -116,7 +116,7 @@ func (c *Case) isOutage(sharing []Neighbor) bool {
 // deployedAtOnset finds another change just before the trouble. It needn't suffer itself, as when it drops an API.
 func deployedAtOnset(c *Case) *Limit {
 	fitting := slices.DeleteFunc(slices.Clone(c.Environment.Deployments), func(d Deployment) bool { return !c.followsDeployment(d) })
-	if len(fitting) == 0 || c.AreOldFine() {
+	if len(fitting) == 0 || c.IsOnlyOfVersion() {
 		return nil
 	}
 	d := slices.MaxFunc(fitting, func(a, b Deployment) int { return cmp.Or(a.At.Compare(b.At), cmp.Compare(a.Name, b.Name)) })
@@ -133,7 +133,7 @@ func deployedAtOnset(c *Case) *Limit {
 
 // selectNeighbors returns each service once, by name. None fits beside a control that is fine.
 func (c *Case) selectNeighbors(fits func(Neighbor) bool) (some []Neighbor) {
-	if c.AreOldFine() {
+	if c.IsOnlyOfVersion() {
 		return nil
 	}
 	for _, n := range c.Neighbors {

@@ -55,7 +55,7 @@ func (b *breach) plan() *rules.Plan { return b.lane.OpenWatch.Plan }
 // needsOthers is false if other services can't change what follows. A note about a leak must not join the page of an outage.
 func (b *breach) needsOthers() bool {
 	isSideNote := b.spec.IsSideRule() && b.spec.Severity == rules.SeverityInfo
-	return !b.rule.IsShadow && !isSideNote && !b.AreOldFine() && b.cause.MaxPower() >= rules.PowerAsk
+	return !b.rule.IsShadow && !isSideNote && !b.IsOnlyOfVersion() && b.cause.MaxPower() >= rules.PowerAsk
 }
 
 // listSymptoms lets one outage excuse all that follows from it: lost instances fail requests, and failing requests are often slow.
