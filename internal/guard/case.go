@@ -120,6 +120,8 @@ type Old struct {
 	Name string // such as "1.4.0"; empty: no label tells
 	// Level is of the last minutes of the trouble in which they served. New is the version in the same minutes.
 	Level, New Level
+	// Off and On are the cohorts of a feature toggle, since it was switched. They may send different requests.
+	Off, On Level
 	// IsAlone says that no instance has the version yet.
 	IsAlone bool
 	// IsAffected is the word of a rule that has looked by itself. It counts where no Level can tell.

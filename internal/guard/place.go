@@ -44,6 +44,8 @@ func oldInstances(c *Case) *Limit {
 	switch {
 	case old.IsAffected && c.Measure == Unnamed && !c.AreOldFine():
 		return limit(Notify, "%s is affected as well.", name)
+	case c.areRequestsOnlySorted():
+		return limit(Watch, "Both cohorts together are about as fast as usual: %s. They may only get different requests.", c.describe(old.Off.Plus(old.On)))
 	case !c.Scale().Suffers(old.Level):
 		return nil
 	case old.IsAlone, ofOld.IsFine(old.New) && !c.Scale().Suffers(cmp.Or(sumLevels(c.Instances), c.Now)):
@@ -56,6 +58,13 @@ func oldInstances(c *Case) *Limit {
 		return limit(Notify, "%s is affected as well: %s.", name, c.describe(old.Level))
 	}
 	return limit(Ask, "%s is affected as well: %s. The new version may break something that both use.", name, c.describe(old.Level))
+}
+
+// areRequestsOnlySorted reports whether the other cohort has gained what this one has lost. A much larger one does that by drift alone.
+func (c *Case) areRequestsOnlySorted() bool {
+	off, on := c.Old.Off, c.Old.On
+	gained, lost := c.Usual*off.Count-off.Sum, on.Sum-c.Usual*on.Count
+	return !c.IsWritten && c.Measure.IsOfDurations() && off.Count <= likeCohort*on.Count && lost > 0 && gained >= alike*lost
 }
 
 // splitInstances returns the worst ones, as many as differ most from the rest. It leaves out those without events.

@@ -47,6 +47,9 @@ func fading(c *Case) *Limit {
 	if latest.Mean() > scale.At(part) || !fellClearly(scale.Measure, c.Course.First, latest) {
 		return nil
 	}
+	if first := (Scale{scale.Measure, scale.Usual, c.Course.First.Mean()}); latest.Mean() <= first.At(fadedPart) {
+		wait *= 2
+	}
 	return limit(Ask, "It is fading, like a cold start: from %s to %s.", formatMean(scale.Measure, earlier.Mean()), formatMean(scale.Measure, latest.Mean())).until(c.Since.Add(wait))
 }
 

@@ -12,6 +12,8 @@ const (
 	eventsPerBurst = 2
 	// minBadEvents and minTimedRequests are more than one client's bad luck.
 	minBadEvents, minTimedRequests = 3, 10
+	// likeCohort is how many times larger a cohort may be, and still show which requests the other has taken from it.
+	likeCohort = 10
 	// fewInstances is the share that a few broken hosts can have.
 	fewInstances = 0.25
 )
@@ -51,6 +53,8 @@ const (
 	returnsOfPattern = 2
 	// gapMargin leaves room for a start that is somewhat slower than any before.
 	gapMargin = 1.25
+	// fadedPart of its first size is so little that the rest may take a second wait.
+	fadedPart = 0.1
 	// Fading trouble keeps at most this part of itself over about two minutes, and grave trouble less.
 	fadingPart, graveFadingPart = 0.85, 0.6
 	// fadingDeviations are few, because a mistake only delays a rollback by an evaluation or two.

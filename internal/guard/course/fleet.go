@@ -33,6 +33,8 @@ type fleet struct {
 	control rules.ControlGroupKind
 	// startsTell says that a deployment replaces these instances, and that no label tells their version.
 	startsTell bool
+	// keepsStandby says that the old instances run on without users after the rollout.
+	keepsStandby bool
 
 	// rolloutFrom is the earliest that an instance can have got the version, and firstStartAt when one first did.
 	rolloutFrom, firstStartAt time.Time
@@ -43,6 +45,7 @@ func newFleet(c Config) fleet {
 	d := c.Deployment
 	f := fleet{byID: map[string]*instance{}, control: rules.DefaultControls(d.Strategy)[0]}
 	f.startsTell = !c.IsOfProxy && d.Strategy != rules.StrategyFeatureToggle && !d.ShouldWatchAgain
+	f.keepsStandby = d.Strategy == rules.StrategyBlueGreen
 	f.rolloutFrom = d.OccurredAt.Add(-rules.MaxDeployAnnouncementDelay)
 	if d.Step == rules.DeploymentStarted {
 		f.rolloutFrom = d.OccurredAt.Add(-eventLag)

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/bakewatch/bakewatch/internal/guard"
+	"github.com/bakewatch/bakewatch/rules"
 )
 
 // sharpEvents in a step are so many that the steps before it can't have had none by chance.
@@ -77,7 +78,8 @@ func (v *view) describeOld(c *guard.Case) {
 		return
 	}
 	beside := v.trouble
-	if !c.CameWithVersion() { // old instances may have ended just before the onset, within its period
+	hasServedBefore := v.periods[:v.begin].served(fresh).span() >= v.minute/2
+	if hasServedBefore { // old instances may have ended just before the onset, within its period
 		beside = beside[1:]
 	}
 	beside = v.lastMinutes(beside.served(old), old)
@@ -89,6 +91,13 @@ func (v *view) describeOld(c *guard.Case) {
 		return
 	}
 	c.Old.Level, c.Old.New = by(beside.sum(old)), by(beside.sum(fresh))
+	if v.fleet.control == rules.ControlToggleOff {
+		c.Old.Off, c.Old.On = by(v.periods.sum(old)), by(v.periods.sum(fresh))
+	}
+	// A standby's good answers are those to probes, if no label tells.
+	if v.fleet.keepsStandby && c.AreOldFine() && c.Release.Rollout.HasEndedBy(beside.end()) {
+		c.Old.Level = guard.Level{}
+	}
 	// Instances often fail their last requests. That says nothing about trouble that goes on without them.
 	if beside.span() < v.minute/2 && c.CameWithVersion() && c.Scale().Suffers(c.Old.Level) {
 		c.Old.Level = guard.Level{}

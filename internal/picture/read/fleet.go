@@ -99,10 +99,15 @@ func (s *stream) addShares() {
 	f := &s.now.Fleet
 	f.Shares = make([]picture.Share, 0, len(s.shares))
 	for _, own := range s.shares {
-		if i := s.sightings[own.Instance]; i != nil {
-			own.HasRestarted = i.Process.IsReplaced && !own.IsNew
+		if p := s.fleet.processes[own.Instance]; p != nil {
+			own.HasRestarted = p.awaitsShare && !own.IsNew
 		}
 		f.Shares = append(f.Shares, *own)
+	}
+	for _, own := range s.shares {
+		if p := s.fleet.processes[own.Instance]; p != nil {
+			p.awaitsShare = false
+		}
 	}
 	slices.SortFunc(f.Shares, func(a, b picture.Share) int { return strings.Compare(a.ID, b.ID) })
 }

@@ -29,6 +29,8 @@ type process struct {
 	knownSince  time.Time
 	formerStart float64
 	load        load
+	// A process may be scraped before its first request. Its counters, and its share, then show the restart later.
+	awaitsFall, awaitsShare bool
 	lifeSigns
 }
 
@@ -75,8 +77,13 @@ func (p *process) addRunning(at time.Time, i *sighting, isBack, followsGap bool)
 	p.noteStart(at, i.startedAt)
 
 	hasFallen := fell != noFall || i.hasSeriesFallen && p.hasBeenUp && !followsGap
-	change.HasFallenDoubtfully = hasFallen && !isBack && (!isRestart || p.startedAt == 0)
+	change.HasFallenDoubtfully = hasFallen && !isBack && !p.awaitsFall && (!isRestart || p.startedAt == 0)
 	change.IsReplaced = isRestart || fell != noFall
+	p.awaitsFall = (p.awaitsFall || isRestart && p.startedAt > 0) && !i.hasSeriesFallen
+	if isRestart && !i.CountsRequests {
+		p.total.value = 0
+	}
+	p.awaitsShare = p.awaitsShare || change.IsReplaced
 	if isRestart {
 		change.Restarts = []time.Time{at}
 	} else if fell != noFall {

@@ -88,3 +88,21 @@ func TestSlowCohortIsSwitchedOff(t *testing.T) {
 		t.Errorf("%s\n%s", r, r.Story())
 	}
 }
+
+func TestMisleadingControlsAndStartsAreJudgedRight(t *testing.T) {
+	t.Parallel()
+	for name, seed := range map[string]uint64{
+		"an instance that is restarted in place is scraped before its first request": 222,
+		"the cohort without the feature has all probes":                              244,
+		"a cold start has nearly faded when the wait ends":                           370,
+		"the last old instance ends just before a dependency fails":                  516,
+		"a standby answers only probes while a dependency fails":                     573,
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			if r := judge(t, newWorld(New(seed))); r.Mistake() != "" {
+				t.Errorf("%s\n%s", r, r.Story())
+			}
+		})
+	}
+}

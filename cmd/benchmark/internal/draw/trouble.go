@@ -55,7 +55,8 @@ type flow struct {
 	failing, delay float64 // beyond the usual
 }
 
-func (f *flow) age() int { return f.t - f.routed.from }
+// age is at most that of the history, whose counters begin at 0 as after a start.
+func (f *flow) age() int { return f.t - max(f.routed.from, -history) }
 
 func (f *flow) suffer(t trouble) {
 	f.failing += (1 - f.failing) * t.failing
