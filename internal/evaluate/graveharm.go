@@ -1,6 +1,7 @@
 package evaluate
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/bakewatch/bakewatch/internal/guard/grave"
@@ -29,6 +30,9 @@ func (p *Plan) findGraveHarm(r *Rule) *rules.GraveHarm {
 		if r.Last.Limit != nil {
 			terms.Limit = *r.Last.Limit
 		}
+		if !slices.ContainsFunc(p.Rules, (*Rule).judgesInstances) { // as for a feature flag
+			return cmp.Or(r.group.harm.Failures(terms), r.group.harm.Downtime(terms))
+		}
 		return r.group.harm.Failures(terms)
 	case r.kind == rules.KindInstances && !slices.ContainsFunc(p.Rules, (*Rule).countsReadyPods):
 		return r.group.harm.Downtime(terms)
@@ -43,3 +47,5 @@ func (r *Rule) seesSeveralProcesses() bool { return r.Last.Sign == rules.SignSev
 func (r *Rule) countsReadyPods() bool {
 	return r.JudgesPods() && r.Last.MeasuredValue != nil && *r.Last.MeasuredValue > 0
 }
+
+func (r *Rule) judgesInstances() bool { return r.kind == rules.KindInstances || r.JudgesPods() }

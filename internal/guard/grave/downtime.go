@@ -24,6 +24,8 @@ type gap struct {
 	down     int       // 0: Prometheus lists none
 	atProxy  flow
 	isUnread bool // in the last step
+	// unreadyAt is when instances that are up last failed a health check; zero: none is up.
+	unreadyAt time.Time
 }
 
 func (d *downtime) learn(past *picture.Past) {
@@ -51,6 +53,9 @@ func (d *downtime) add(step *picture.Step, interval time.Duration) {
 	switch instances := step.Fleet.Instances; {
 	case step.Fleet.Err != nil, step.Whole.AnswersErr != nil:
 		d.gap.isUnread = true
+	case step.Whole.Requests() == 0 && step.Whole.Probes.Failed > 0:
+		d.gap = gap{seenAt: cmp.Or(d.gap.seenAt, step.At), unreadyAt: step.At}
+	case step.Whole.Requests() == 0 && step.At.Sub(d.gap.unreadyAt) < longestScrape: // the next check will tell
 	case slices.ContainsFunc(instances, serves), len(instances) == 0 && step.Whole.IsScraped:
 		d.gap, d.hasServed = gap{}, d.hasServed || len(instances) > 0
 		if step.Whole.Answers.HasSeries {
@@ -63,12 +68,15 @@ func (d *downtime) add(step *picture.Step, interval time.Duration) {
 }
 
 func (d *downtime) find(t Terms) *finding {
-	if d.gap.seenAt.IsZero() || !d.hasServed || !d.areUsersWaiting(t) {
+	if d.gap.seenAt.IsZero() || !d.hasServed && d.gap.unreadyAt.IsZero() || !d.areUsersWaiting(t) {
 		return nil
 	}
 	text := "No instance serves: Prometheus lists none."
 	if n := d.gap.down; n > 0 {
 		text = fmt.Sprintf("No instance serves: 0 of %d are up.", n)
+	}
+	if !d.gap.unreadyAt.IsZero() {
+		text = "No instance serves: health checks fail, and no user gets an answer."
 	}
 	return &finding{text: text, seenAt: d.gap.seenAt, mayHaveEnded: d.gap.isUnread, usualAtStart: d.usualAtStart}
 }
@@ -80,6 +88,8 @@ func (d *downtime) areUsersWaiting(t Terms) bool {
 		return g.atProxy.share() >= graveShare
 	case d.sleeps:
 		return false
+	case !g.unreadyAt.IsZero():
+		return d.demand.rate() >= busyRate
 	case g.down == 0: // only a rollout explains that better than missing data does
 		return d.demand.rate() >= busyRate && t.Rollout.Stage == "" && !t.Rollout.HasEndedBy(g.seenAt)
 	}

@@ -84,8 +84,9 @@ func (s state) newStep(at time.Duration, answers picture.Answers) *picture.Step 
 	return step
 }
 
-func down(s *picture.Step) { s.Fleet.Instances[0].IsDown = true }
-func gone(s *picture.Step) { s.Fleet.Instances = nil }
+func down(s *picture.Step)    { s.Fleet.Instances[0].IsDown = true }
+func unready(s *picture.Step) { s.Whole.Probes.Failed = 1 }
+func gone(s *picture.Step)    { s.Fleet.Instances = nil }
 
 func TestGraveHarmPagesWithinThreeMinutes(t *testing.T) {
 	t.Parallel()
@@ -133,6 +134,8 @@ func TestOnlyNewAndLastingHarmIsGrave(t *testing.T) {
 		"a rollout leaves none":     {scene{before: busy, after: state{change: gone}, isRollingOut: true}, deadline},
 		"the proxy is served":       {scene{before: busy, after: state{change: func(s *picture.Step) { down(s); s.Proxy.Answers.All = 150 }}}, never},
 		"the pods are ready":        {scene{before: busy, after: state{change: func(s *picture.Step) { down(s); s.Fleet.Instances[0].PodState = picture.PodReady }}}, never},
+		"all are unready":           {scene{before: busy, after: state{change: unready}, onset: late, scrape: time.Minute}, deadline},
+		"some are unready":          {scene{before: busy, after: state{good: 1, change: unready}, scrape: time.Minute}, never},
 		"a usual gap":               {scene{before: busy, after: dead, lasts: 270 * time.Second, past: slowStarts}, never},
 		"a usual gap at a proxy":    {scene{before: busy, after: failing, lasts: 270 * time.Second, past: failingStarts}, never},
 		"a gap that doesn't end":    {scene{before: busy, after: dead, past: slowStarts}, 4*time.Minute + deadline},
