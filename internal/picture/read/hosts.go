@@ -1,7 +1,6 @@
 package read
 
 import (
-	"net"
 	"net/netip"
 	"regexp"
 	"slices"
@@ -43,8 +42,9 @@ func hostOf(address string) string {
 	if _, rest, isURL := strings.Cut(address, "://"); isURL {
 		address, _, _ = strings.Cut(rest, "/")
 	}
-	if host, _, err := net.SplitHostPort(address); err == nil {
-		return host
+	host := address[:max(0, strings.LastIndex(address, ":"))]
+	if strings.Count(address, ":") == 1 || strings.HasSuffix(host, "]") {
+		return strings.Trim(host, "[]")
 	}
 	return address
 }
