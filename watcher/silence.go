@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/bakewatch/bakewatch/actions/authority"
+	"github.com/bakewatch/bakewatch/internal/guard"
 	"github.com/bakewatch/bakewatch/rules"
 )
 
@@ -62,6 +63,8 @@ func (l Lane) describeUnseenBreach(in LaneInput) string {
 	switch e := evaluations[i]; {
 	case e.Verdict == rules.VerdictBlind, e.Verdict == rules.VerdictNoData, w.AreMetricsLost && in.LastEvaluations == nil && in.EvaluationRound == nil:
 		return fmt.Sprintf("Prometheus returns no usable data for rule %q now.", e.RuleName)
+	case guard.HasEnded(e.Reasoning):
+		return "That was measured earlier, and has ended since."
 	case e.Verdict == rules.VerdictBreached:
 		return ""
 	default:

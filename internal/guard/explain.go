@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"math"
+	"slices"
 	"strings"
 	"time"
 
@@ -24,6 +25,10 @@ func (r Result) explain(e *rules.Evaluation) *rules.Reasoning {
 	}
 	why.Harm = cmp.Or(strings.Join(ofUsers, " "), r.of.describeHarm())
 
+	if HasEnded(why) {
+		why.Worse, why.Harm = "Earlier: "+why.Worse, "No one now."
+	}
+
 	blame := e.Attribution
 	if ofVersion != nil {
 		blame.Reasons = ofVersion
@@ -35,6 +40,13 @@ func (r Result) explain(e *rules.Evaluation) *rules.Reasoning {
 	}
 	why.Blame = blame.String()
 	return why
+}
+
+const nameOfEnded = "ended"
+
+// HasEnded reports whether the trouble is over, although its rule still counts it. The reasoning may be nil.
+func HasEnded(why *rules.Reasoning) bool {
+	return why != nil && slices.Contains(why.Guards, nameOfEnded)
 }
 
 // describeClaim takes the first sentence of a rule's reason, unless the claim is about requests. A rule's window dilutes those.

@@ -29,7 +29,7 @@ var guards = []guard{
 	{"start", ofTime, stillStarting},
 	{"fading", ofTime, fading},
 	{"late", ofTime, beganLate},
-	{"ended", ofTime, ended},
+	{nameOfEnded, ofTime, ended},
 	{"undecided", ofDoubt, anyOf(podsUndecided, mayBeEvicted)},
 }
 

@@ -2,6 +2,7 @@ package messages
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 	"strings"
 
@@ -23,6 +24,13 @@ func IsPage(before watcher.Lane, e watcher.Entry) bool {
 	}
 	w := cmp.Or(after.OpenWatch, before.OpenWatch)
 	return slices.Contains(render(&actions.Message{}, messageContext{before.OpenWatch, w, before.Ledger, e}), actions.AudiencePage)
+}
+
+func describeEarlierPage(e watcher.Entry) string {
+	if e.PagedByWatchSeq == e.WatchSeq {
+		return "This watch has paged already."
+	}
+	return fmt.Sprintf("Watch %d has paged about the same problem.", e.PagedByWatchSeq)
 }
 
 // describeJoinableWatches tells whoever is paged that other services won't page for the same problem.

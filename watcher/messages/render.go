@@ -40,7 +40,7 @@ func BuildMessageAboutLastEntry(entries []watcher.Entry) (actions.Message, []act
 	context := messageContext{before.OpenWatch, w, before.Ledger, last}
 	audiences := render(&m, context)
 	if last.PagedByWatchSeq != 0 && len(audiences) > 0 {
-		audiences, m.Lines = chatAudienceOnly, append(m.Lines, fmt.Sprintf("Watch %d has paged about the same problem.", last.PagedByWatchSeq))
+		audiences, m.Lines = chatAudienceOnly, append(m.Lines, describeEarlierPage(last))
 		if m.Level == actions.LevelUrgent {
 			m.Level = actions.LevelWarning
 		}
