@@ -22,7 +22,7 @@ const (
 	hangingDelay, hangingShare = time.Second, 0.8
 	// minWitnesses are more than a coincidence. manyServices are more than have bad releases within the same minutes.
 	minWitnesses, manyServices = 2, 4
-	// busyControl is the part of the version's work that shows users. An idle old version only answers probes, which need no database.
+	// busyControl is the part of the version's work that a control must have done. Less may be probes, or its last seconds.
 	busyControl = 0.25
 	// eventsToSeeEnd must stay away before trouble is known to be over.
 	eventsToSeeEnd = 15
@@ -47,7 +47,7 @@ func (c *Case) minutes(n float64) time.Duration { return time.Duration(n * float
 
 // IsOnlyOfVersion reports whether a control rules out every cause elsewhere.
 func (c *Case) IsOnlyOfVersion() bool {
-	return c.AreOldFine() && c.Old.Level.Count >= busyControl*c.Old.New.Count
+	return c.AreOldFine() && c.Old.Level.Count >= busyControl*max(c.Old.New.Count, c.Now.Count)
 }
 
 func (c *Case) followsDependency(n Neighbor) bool {
@@ -114,7 +114,7 @@ func (m Measure) IsOfInstances() bool { return m == InstancesDown || m == Crashe
 
 // Onsets returns the times that a cause elsewhere may fit: trouble that comes and goes has several.
 func (c *Case) Onsets() []time.Time {
-	return slices.DeleteFunc([]time.Time{c.Since, c.Course.FirstAt, c.Environment.RuledSince}, time.Time.IsZero)
+	return slices.DeleteFunc([]time.Time{c.Since, c.Course.FirstAt, c.Environment.RuledSince, c.Environment.FirstSince}, time.Time.IsZero)
 }
 
 func (c *Case) beganWithRelease() bool {

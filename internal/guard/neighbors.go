@@ -47,6 +47,8 @@ type Environment struct {
 	Lag time.Duration
 	// RuledSince is the onset by which a standing ruling has excused it. The estimate may have moved since.
 	RuledSince time.Time
+	// FirstSince is that of the rule's first breach. Instances that are replaced in an outage take their onsets with them.
+	FirstSince time.Time
 }
 
 // Deployment is another one that can break the service.

@@ -1,6 +1,7 @@
 package cause
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"time"
@@ -36,6 +37,7 @@ type inquiry struct {
 	isHeld   bool // for a second try at the next instant
 	// These outlast the round.
 	retry       evaluate.SecondTry
+	firstSince  time.Time
 	recoveredAt map[string]time.Time
 }
 
@@ -55,6 +57,8 @@ func (f *Finder) Attribute(_ context.Context, r rounds.Round) (waits []rounds.Wa
 		}
 		rule.CompleteCase()
 		b, q := newBreach(r.Lane, rule, e), &(*inquiries)[i]
+		q.firstSince = cmp.Or(q.firstSince, b.Since)
+		b.Environment.FirstSince = q.firstSince
 		if q.instant == nil {
 			q.instant = f.findInstant(b)
 		}
