@@ -44,10 +44,8 @@ func oldInstances(c *Case) *Limit {
 	switch {
 	case old.IsAffected && c.Measure == Unnamed && !c.AreOldFine():
 		return limit(Notify, "%s is affected as well.", name)
-	case c.areRequestsOnlySorted():
-		return limit(Watch, "Both cohorts together are about as fast as usual: %s. They may only get different requests.", c.describe(old.Off.Plus(old.On)))
 	case !c.Scale().Suffers(old.Level):
-		return nil
+		return cohortsDiffer(c)
 	case old.IsAlone, ofOld.IsFine(old.New) && !c.Scale().Suffers(cmp.Or(sumLevels(c.Instances), c.Now)):
 		return limit(Notify, "Only the old instances suffer: %s. A rollback would bring them back.", c.describe(old.Level))
 	case c.AreOldFine(), c.Release.FollowsBadVersion:
@@ -60,11 +58,21 @@ func oldInstances(c *Case) *Limit {
 	return limit(Ask, "%s is affected as well: %s. The new version may break something that both use.", name, c.describe(old.Level))
 }
 
-// areRequestsOnlySorted reports whether the other cohort has gained what this one has lost. A much larger one does that by drift alone.
-func (c *Case) areRequestsOnlySorted() bool {
+// cohortsDiffer finds a toggle that may only have sorted the requests, as when all probes count as users without the feature.
+func cohortsDiffer(c *Case) *Limit {
 	off, on := c.Old.Off, c.Old.On
+	both := off.Plus(on)
 	gained, lost := c.Usual*off.Count-off.Sum, on.Sum-c.Usual*on.Count
-	return !c.IsWritten && c.Measure.IsOfDurations() && off.Count <= likeCohort*on.Count && lost > 0 && gained >= alike*lost
+	isOfBulk := c.Part == "" && (c.Measure == MeanDuration || c.Usual >= bulkShare)
+	switch {
+	case c.IsWritten, !c.Measure.IsOfDurations(), lost <= 0:
+		return nil
+	case off.Count <= likeCohort*on.Count && gained >= alike*lost:
+		return limit(Watch, "Both cohorts together are about as fast as usual: %s. They may only get different requests.", c.describe(both))
+	case isOfBulk && lost <= c.Usual*both.Count:
+		return limit(Ask, "The service always has such requests, and this cohort may only get more of them. In both cohorts, %s.", c.describe(both))
+	}
+	return nil
 }
 
 // splitInstances returns the worst ones, as many as differ most from the rest. It leaves out those without events.
@@ -92,12 +100,16 @@ func fewSuffer(c *Case) *Limit {
 	isOnHost := func(i Instance) bool { return i.Host == worst[0].Host }
 	isOneHost := all(worst, isOnHost) && !slices.ContainsFunc(rest, isOnHost)
 	count := len(worst) + len(rest)
+	few := fewInstances
+	if c.Measure == InstancesDown && c.Course.MayBeEvicted && !c.CameWithVersion() {
+		few = zoneShare
+	}
 	switch {
 	case len(worst) == 1:
 		return limit(Ask, "Only 1 of %d instances of %s is affected: %.80q. The others: %s.", count, c.Release.Version, worst[0].Name, c.describe(ofRest))
 	case isOneHost:
 		return limit(Ask, "Only the instances on host %.80q are affected. The others: %s.", worst[0].Host, c.describe(ofRest))
-	case float64(len(worst)) <= fewInstances*float64(count):
+	case float64(len(worst)) <= few*float64(count):
 		return limit(Ask, "Only %d of %d instances of %s are affected, so their hosts may be the cause. The others: %s.", len(worst), count, c.Release.Version, c.describe(ofRest))
 	}
 	return nil

@@ -14,6 +14,10 @@ const (
 	minBadEvents, minTimedRequests = 3, 10
 	// likeCohort is how many times larger a cohort may be, and still show which requests the other has taken from it.
 	likeCohort = 10
+	// bulkShare of the requests are no tail, but a kind of request.
+	bulkShare = 0.1
+	// zoneShare of the running instances can go down with one of two zones.
+	zoneShare = 0.5
 	// fewInstances is the share that a few broken hosts can have.
 	fewInstances = 0.25
 )

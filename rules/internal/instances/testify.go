@@ -72,6 +72,9 @@ func (e *targetEvidence) describeOutage() *guard.Case {
 		down = down.where(e.isMain)
 	}
 	c.Since = findOnset(down)
+	if fallen := down.where(func(i *instance) bool { return !e.isPending(i) }); len(fallen) > 0 && c.Now.Mean() == 1 {
+		c.Since = findOnset(fallen) // a rollout that goes on during an outage doesn't date it anew
+	}
 	c.Start.Served = e.findServed(c.Loss)
 	c.Start.UsualGap = e.usualGap(e.config, e.at.Sub(c.Since))
 	if !down.has(func(i *instance) bool { return i.isFailing }) {

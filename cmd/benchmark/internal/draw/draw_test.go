@@ -96,6 +96,8 @@ func TestMisleadingControlsAndStartsAreJudgedRight(t *testing.T) {
 		"the cohort without the feature has all probes":                              244,
 		"a cold start has nearly faded when the wait ends":                           370,
 		"the last old instance ends just before a dependency fails":                  516,
+		"a third of the hosts are gone for good":                                     2026,
+		"a rollout goes on while all services are down":                              2174,
 		"a standby answers only probes while a dependency fails":                     573,
 	} {
 		t.Run(name, func(t *testing.T) {
