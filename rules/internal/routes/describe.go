@@ -112,7 +112,7 @@ func Describe(all []Finding, isProven bool) string {
 	first := worse[0]
 	if len(worse) > maxNamed {
 		sentences = append(sentences, fmt.Sprintf("In all, %d %s are worse.", len(worse), first.split.noun()))
-	} else if areOthersFine(all, first.split) && !first.isBelowCutoff() { // slower routes may hide the same delay
+	} else if areOthersFine(all, first.split) && areOthersTelling(all, first) {
 		sentences = append(sentences, "All other "+first.split.noun()+" are fine.")
 	}
 	switch {
@@ -149,6 +149,22 @@ func carriers(all []Finding) []Finding {
 		}
 	}
 	return nil
+}
+
+// areOthersTelling is false if they have hardly any requests, or are so slow that they may hide the same delay.
+func areOthersTelling(all []Finding, worst Finding) bool {
+	const minShare = 0.05
+	var others, requests float64
+	for _, f := range all {
+		if f.split != worst.split {
+			continue
+		}
+		requests += f.part.counts(0).Total
+		if !f.isWorse {
+			others += f.part.counts(0).Total
+		}
+	}
+	return others >= minShare*requests && !worst.isBelowCutoff()
 }
 
 func areOthersFine(all []Finding, s *Split) bool {

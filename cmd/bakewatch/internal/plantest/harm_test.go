@@ -114,6 +114,7 @@ load 15s
   http_requests_total{job="shop", version="1.1", path=%[1]q, code="200"} _x8 2+9x60
 announce 1.1 by=eve step=started
 advance 3m
+expect no message to=pager
 announce 1.1 by=eve
 `, path) + passesQuietly
 			})
