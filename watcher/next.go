@@ -183,7 +183,7 @@ func (w *Watch) isRulingWeakerForMissingData(ruling authority.Ruling) bool {
 		return false
 	}
 	for _, e := range ruling.Evaluations {
-		hasVerdict := e.Verdict == rules.VerdictHealthy || e.Verdict == rules.VerdictBreached
+		hasVerdict := e.Verdict == rules.VerdictHealthy || e.Verdict == rules.VerdictBreached || waitsQuietly(e)
 		if !hasVerdict && slices.Contains(w.Ruling.BreachedRuleNames, e.RuleName) && e.Verdict != evaluationOfRule(e.RuleName, w.Ruling.Evaluations).Verdict {
 			return true
 		}
