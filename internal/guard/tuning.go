@@ -6,6 +6,8 @@ import "time"
 const (
 	// alike is the part of a claim's rise that counts as about as much. Half would miss a like trouble by chance.
 	alike = 0.4
+	// untouched is the most of it that a fine control has. With more, it may have left soon after the onset.
+	untouched = 0.25
 	// byChance is how often a level may look troubled or fine although it isn't.
 	byChance = 0.01
 	// eventsPerBurst come together, as from retries.

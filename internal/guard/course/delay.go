@@ -14,6 +14,8 @@ const (
 	delayMinutes, minRouteRequests = 5, 20
 	// manyRequests is the share that must have become slower than an edge above the claim's own.
 	manyRequests = 0.005
+	// A thin tail doubles if all requests take a tenth longer. These leave room for chance in its few requests.
+	tailSteepness, maxTailGrowth = 14, 6
 	// bulk is a share that can cross an edge by a hair, so that only the mean tells by how much.
 	bulk = 0.25
 	// A request that has newly reached a bucket has gained at least half of its lower edge. Most gain less than a third of the upper one.
@@ -70,10 +72,19 @@ func (v *view) estimateDelay(now, usual tally, claimedEdge float64) float64 {
 		return math.Inf(1)
 	case !hasMean:
 		return max(least, most)
+	case share < manyRequests && rise > share*bucket.High && v.isTailOfShift(now, usual, bucket.Low): // the slow requests alone can't have added so much
+		return rise
 	case share >= bulk && rise > 0:
 		least = 0
 	}
 	return max(rise, least, min(most, rise/share))
+}
+
+// isTailOfShift reports whether the requests above an edge have grown no more than they do if all get a little slower, as on another host.
+func (v *view) isTailOfShift(now, usual tally, edge float64) bool {
+	tail := aboveEdge(slices.Index(v.edges, edge))
+	shift := meanDuration(now).Mean() / meanDuration(usual).Mean()
+	return tail(now).Mean() <= tail(usual).Mean()*min(maxTailGrowth, math.Pow(shift, tailSteepness))
 }
 
 // findSlowestBucket also returns the share of the requests that are newly in it or above it; 0: there is no such bucket.

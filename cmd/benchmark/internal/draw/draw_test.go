@@ -98,6 +98,8 @@ func TestMisleadingControlsAndStartsAreJudgedRight(t *testing.T) {
 		"the last old instance ends just before a dependency fails":                  516,
 		"a third of the hosts are gone for good":                                     2026,
 		"a rollout goes on while all services are down":                              2174,
+		"a host that is 1ms slower doubles the tail":                                 6288,
+		"old instances leave soon after an overload begins":                          6471,
 		"a standby answers only probes while a dependency fails":                     573,
 	} {
 		t.Run(name, func(t *testing.T) {
