@@ -144,8 +144,8 @@ type Load struct {
 	// Usual is the most requests a second that the hour or this time of day leads to expect, and RoseAt is since when there are more.
 	Usual  float64
 	RoseAt time.Time
-	// IsOffKnownRoutes says that most failures are on routes that had no good answers before the deployment.
-	IsOffKnownRoutes bool
+	// These say whether most failures are on routes that had good answers before the deployment. Without routes, neither is set.
+	IsOnKnownRoutes, IsOffKnownRoutes bool
 }
 
 // Flow is the requests of a span.

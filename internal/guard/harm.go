@@ -28,18 +28,25 @@ func unfelt(c *Case) *Limit {
 // around their onset, because the users' own requests drift afterwards.
 func extraRequests(c *Case) *Limit {
 	before, first := c.Load.Before, c.Load.AtOnset
-	mayBeRetries := c.CameWithVersion() && !c.Load.IsOffKnownRoutes
-	if c.Measure != Failures || mayBeRetries || c.AreOldFine() || !roseClearly(before, first) {
+	if c.Measure != Failures || c.AreOldFine() || !roseClearly(before, first) {
 		return nil
 	}
 	added := first.Rate() - before.Rate()
 	failing := first.failureRate() - before.failureRate()
 	hasOutgrown := added < alike*extraShare*(c.Load.Now.failureRate()-before.failureRate())
-	if added < extraShare*failing || hasOutgrown {
+	if added < extraShare*failing || hasOutgrown || c.mayBeRetries(added, failing) {
 		return nil
 	}
 	return limit(Ask, "The failures come on top of the good answers, so they may be someone's extra requests: %s good answers a second, and %s before.",
 		quantity.FormatNumber(first.Rate()-first.failureRate()), quantity.FormatNumber(before.Rate()-before.failureRate()))
+}
+
+// mayBeRetries is for users who repeat what a young version fails. That adds only failures, and on their own routes.
+func (c *Case) mayBeRetries(added, failing float64) bool {
+	if c.CameWithVersion() {
+		return !c.Load.IsOffKnownRoutes
+	}
+	return c.Course.Clean < cleanMinutes*c.Release.Minute && c.Load.IsOnKnownRoutes && failing >= extraShare*added
 }
 
 func roseClearly(before, after Flow) bool {

@@ -5,16 +5,13 @@ import (
 	"time"
 )
 
-// Neighbor is another service of the environment, now and before some trouble began. It is read only near a breach.
+// Neighbor is another service of the environment, now and before some trouble began. Package servicehealth offers it to other programs.
 type Neighbor struct {
 	Name string
-	Tie  Tie
+
 	// Changes has one for each measure that its plan names.
 	Changes []Change
 }
-
-// Tie is what a neighbor is to the service, directly or through others. In a cycle it is both. The zero value is unrelated.
-type Tie struct{ IsDependency, IsCaller bool }
 
 // Change compares two times by Errors, MeanDuration or InstancesUp.
 type Change struct {

@@ -19,7 +19,7 @@ func (v *view) describeLoad() guard.Load {
 		Usual:   v.past.peakRate,
 	}
 	l.RoseAt = findRise(append(earlier, v.trouble...), (l.Usual+l.Now.Rate())/2)
-	l.IsOffKnownRoutes = v.isOffKnownRoutes()
+	v.addKnownRoutes(&l)
 	return l
 }
 
@@ -62,7 +62,7 @@ func findRise(ps periods, rate float64) (at time.Time) {
 	return at
 }
 
-func (v *view) isOffKnownRoutes() bool {
+func (v *view) addKnownRoutes(l *guard.Load) {
 	isKnown := map[route]bool{}
 	for _, c := range v.past.usual.routes {
 		if c.key.name != "" && c.answers > c.failed {
@@ -72,5 +72,8 @@ func (v *view) isOffKnownRoutes() bool {
 	elsewhere := v.now.sum(func(p *period) tally {
 		return sumCells(p.routes, func(r route) bool { return !r.isOld && !isKnown[r] })
 	})
-	return len(isKnown) > 0 && 2*elsewhere.failed > v.now.sum(ofVersion).failed
+	if len(isKnown) > 0 {
+		l.IsOffKnownRoutes = 2*elsewhere.failed > v.now.sum(ofVersion).failed
+		l.IsOnKnownRoutes = !l.IsOffKnownRoutes
+	}
 }

@@ -93,6 +93,7 @@ func (e *evidence) add(version, service float64) {
 		return
 	}
 	e.ofService.add(e.interval, service, expected)
+	e.ofService.isProven = e.habit.isKnown && e.isProven(e.ofService, e.habit.pause)
 	e.steady.add(service)
 	e.ofVersion.add(e.interval, version, share*service)
 }

@@ -8,16 +8,26 @@ const (
 	minExpectedToBreach = 25
 )
 
+// recoveredShare ends a proven shortfall. It is more than began it, because a dip in what is expected is no recovery.
+const recoveredShare = 2 * collapsedShare
+
 // shortfall is the time, up to now, in which less than collapsedShare of the expected requests were served.
 type shortfall struct {
 	duration         time.Duration
 	served, expected float64
+	isProven         bool
 }
 
 func (s *shortfall) add(interval time.Duration, served, expected float64) {
-	*s = shortfall{s.duration + interval, s.served + served, s.expected + expected}
+	s.duration += interval
+	s.served += served
+	s.expected += expected
+	enough := collapsedShare
+	if s.isProven {
+		enough = recoveredShare
+	}
 	isBackToNormal := served >= max(5, (1-collapsedShare)*expected)
-	if isBackToNormal || s.served >= collapsedShare*s.expected {
+	if isBackToNormal || s.served >= enough*s.expected {
 		*s = shortfall{}
 	}
 }
