@@ -1,9 +1,6 @@
 package picture
 
-import (
-	"slices"
-	"time"
-)
+import "time"
 
 // Neighbor is another service of the environment, now and before some trouble began. Package servicehealth offers it to other programs.
 type Neighbor struct {
@@ -47,23 +44,6 @@ const (
 	// elsewhere doesn't explain a total failure.
 	minPartOfOwnRise = 0.1
 )
-
-// IsKnown reports whether any measure is.
-func (n Neighbor) IsKnown() bool { return slices.ContainsFunc(n.Changes, Change.IsKnown) }
-
-// GotWorse reports whether any measure did.
-func (n Neighbor) GotWorse(errorShare float64) bool {
-	return slices.ContainsFunc(n.Changes, func(c Change) bool { return c.GotWorse(errorShare) })
-}
-
-// LostTraffic reports what any measure shows.
-func (n Neighbor) LostTraffic() (wasBusy, hasLost bool) {
-	for _, c := range n.Changes {
-		busy, lost := c.LostTraffic()
-		wasBusy, hasLost = wasBusy || busy, hasLost || lost
-	}
-	return wasBusy, hasLost
-}
 
 // IsKnown reports whether the service had requests both now and before the trouble, or has lost instances.
 func (c Change) IsKnown() bool {
