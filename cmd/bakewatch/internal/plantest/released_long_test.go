@@ -21,12 +21,15 @@ const repositoryRoot = shippedConfigFolder + "/.."
 
 // correctedResults are the released tests that expect a wrong result, each with the changelog's words for it.
 var correctedResults = map[string]string{
-	"a breach stays when its metric ends": "More CPU a request is a remark",
+	"a breach stays when its metric ends":                                "More CPU a request is a remark",
+	"someone who restarts all instances is asked at most":                "an occasional restart that loses nothing",
+	"fresh instances of the old version that fail too clear the new one": "Trouble of both versions since the deployment asks",
 }
 
 func TestReleasedPlanTestsKeepTheirResults(t *testing.T) {
 	t.Parallel()
 	folder, scripts, changed := unpackReleasedPlanTests(t)
+	skipWaits(t, filepath.Join(folder, "cmd/bakewatch/internal/plantest/testdata/life/bakewatch.toml"))
 	for _, name := range scripts {
 		isAffectedBy := func(file string) bool {
 			return file == name || path.Ext(file) == ".toml" && strings.HasPrefix(file, path.Dir(name))
@@ -44,6 +47,13 @@ func TestReleasedPlanTestsKeepTheirResults(t *testing.T) {
 				requireSameResults(t, file)
 			}
 		})
+	}
+}
+
+// skipWaits adds the key that the changelog names for the released speed.
+func skipWaits(t *testing.T, daemonFile string) {
+	if err := os.WriteFile(daemonFile, []byte(`defaults.wait_if_unsure = "0s"`+"\n"+readText(t, daemonFile)), 0o600); err != nil {
+		t.Fatal(err)
 	}
 }
 
