@@ -67,7 +67,8 @@ func (c Config) startGroups(all []*Rule, start time.Time) {
 		}
 		g.reader, g.depth = read.NewReader(*g.source, d, start), g.source.Depth
 		g.isOfProxy = g.source.Healthy != nil || g.source.Unavailable != nil
-		g.book = course.NewBook(course.Config{Deployment: d, Interval: g.source.Interval, Minute: c.release().Minute, IsOfProxy: g.isOfProxy})
+		isCountedByProxy := g.isOfProxy || g.source.CanaryLabel != ""
+		g.book = course.NewBook(course.Config{Deployment: d, Interval: g.source.Interval, Minute: c.release().Minute, IsOfProxy: isCountedByProxy})
 		g.harm = grave.NewMonitor(g.source.Interval)
 		g.source = nil
 		for _, r := range g.members {
