@@ -78,6 +78,8 @@ type Course struct {
 	// Returns counts how often it came back since FirstAt.
 	Returns int
 	FirstAt time.Time
+	// FirstStart is how long it lasted the first time, if that began with the first work and has ended.
+	FirstStart time.Duration
 	// Latest is its last minute, Earlier the few before that, and First its first third. They are by FadingBy, whose usual mean is FadesTo.
 	Latest, Earlier, First Level
 	FadingBy               Measure

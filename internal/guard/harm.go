@@ -15,10 +15,12 @@ func unfelt(c *Case) *Limit {
 	if c.MeanDelay != nil {
 		size = formatMean(MeanDuration, c.MeanDelay.Seconds()) + " longer on average"
 	}
+	isThinTail := c.Measure == SlowRequests && c.Now.Mean() <= min(thinTail, hostTailGrowth*c.Usual)
 	switch {
 	case *c.Delay < feltDelay:
 		return limit(Remark, "No user feels that: requests take %s.", size)
-	case *c.Delay < plainDelay && c.MeanDelay != nil && *c.MeanDelay < feltMeanDelay:
+	case c.MeanDelay == nil:
+	case *c.Delay < plainDelay && *c.MeanDelay < feltMeanDelay, isThinTail && *c.MeanDelay < plainDelay:
 		return limit(Ask, "Few users can feel that: requests take %s.", size)
 	}
 	return nil

@@ -14,7 +14,7 @@ func (c *Case) CameWithVersion() bool { return c.Course.Clean < c.Release.Minute
 // AreOldFine reports whether only the version suffers, beside a control in the same minutes. Then nothing that both share is the cause.
 func (c *Case) AreOldFine() bool {
 	scale := c.scaleOf(c.Old.New)
-	return scale.Suffers(c.Old.New) && scale.IsFine(c.Old.Level) && c.Old.Level.Mean() < scale.At(untouched)
+	return scale.Suffers(c.Old.New) && scale.IsFine(c.Old.Level)
 }
 
 // beganBefore finds trouble that the version has only inherited.

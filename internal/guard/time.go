@@ -35,6 +35,9 @@ func stillStarting(c *Case) *Limit {
 
 // fading waits for a start that gets better by itself, such as one with cold caches.
 func fading(c *Case) *Limit {
+	if end := c.findEndOfRepeatedStart(); c.At.Before(end) {
+		return limit(Ask, "More instances have started. The first ones had this too, for %s.", formatDuration(c.Course.FirstStart)).until(end)
+	}
 	latest, earlier := c.Course.Latest, c.Course.Earlier
 	if !c.CameWithVersion() || latest.Count <= 0 || earlier.Mean() <= c.Course.FadesTo || !c.Course.EndedAt.IsZero() {
 		return nil
@@ -51,6 +54,16 @@ func fading(c *Case) *Limit {
 		wait *= 2
 	}
 	return limit(Ask, "It is fading, like a cold start: from %s to %s.", formatMean(scale.Measure, earlier.Mean()), formatMean(scale.Measure, latest.Mean())).until(c.Since.Add(wait))
+}
+
+// findEndOfRepeatedStart expects the next stage of a rollout to start as its canary did. It is zero for other trouble.
+func (c *Case) findEndOfRepeatedStart() time.Time {
+	r := c.Release
+	startedAtOnset := func(i Instance) bool { return i.StartedAt.Sub(c.Since).Abs() <= r.Minute }
+	if c.Course.FirstStart == 0 || r.Rollout.HasEndedBy(c.Since.Add(-r.Minute)) || !slices.ContainsFunc(c.Instances, startedAtOnset) {
+		return time.Time{}
+	}
+	return c.Since.Add(min(r.Wait, 2*c.Course.FirstStart))
 }
 
 func fellClearly(m Measure, from, to Level) bool {

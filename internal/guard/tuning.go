@@ -6,8 +6,6 @@ import "time"
 const (
 	// alike is the part of a claim's rise that counts as about as much. Half would miss a like trouble by chance.
 	alike = 0.4
-	// untouched is the most of it that a fine control has. With more, it may have left soon after the onset.
-	untouched = 0.25
 	// byChance is how often a level may look troubled or fine although it isn't.
 	byChance = 0.01
 	// eventsPerBurst come together, as from retries.
@@ -30,6 +28,8 @@ const (
 	feltDelay = 20 * time.Millisecond
 	// feltMeanDelay means that many requests have that. A small shift of all requests moves some into a much higher bucket too.
 	feltMeanDelay = 10 * time.Millisecond
+	// A tail below thinTail of the requests grows up to hostTailGrowth times on a host that is a little slower.
+	thinTail, hostTailGrowth = 0.003, 4
 	// plainDelay is harm however few requests have it.
 	plainDelay = 100 * time.Millisecond
 	// graveShare of the requests must not wait long for a start.

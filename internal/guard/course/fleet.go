@@ -47,7 +47,7 @@ func newFleet(c Config) fleet {
 	f.startsTell = !c.IsOfProxy && d.Strategy != rules.StrategyFeatureToggle && !d.ShouldWatchAgain
 	f.keepsStandby = d.Strategy == rules.StrategyBlueGreen
 	f.rolloutFrom = d.OccurredAt.Add(-rules.MaxDeployAnnouncementDelay)
-	if d.Step == rules.DeploymentStarted {
+	if d.Step == rules.DeploymentStarted || d.Strategy == rules.StrategyFeatureToggle { // a switch takes no time
 		f.rolloutFrom = d.OccurredAt.Add(-eventLag)
 	}
 	return f

@@ -11,6 +11,9 @@ import (
 // sharpEvents in a step are so many that the steps before it can't have had none by chance.
 const sharpEvents = 6
 
+// touchedPart of the trouble is what a few seconds of it leave in the last minute of old instances.
+const touchedPart = 0.05
+
 // byInstance returns the claim's measure for the tallies of instances, which have no routes; nil: they don't show the claim's.
 func (v *view) byInstance(during periods) measure {
 	if !v.isPart {
@@ -94,14 +97,20 @@ func (v *view) describeOld(c *guard.Case) {
 	if v.fleet.control == rules.ControlToggleOff {
 		c.Old.Off, c.Old.On = by(v.periods.sum(old)), by(v.periods.sum(fresh))
 	}
-	// A standby's good answers are those to probes, if no label tells.
-	if v.fleet.keepsStandby && c.AreOldFine() && c.Release.Rollout.HasEndedBy(beside.end()) {
+	if c.AreOldFine() && v.mayOnlySeemFine(c, v.trouble.served(old)) {
 		c.Old.Level = guard.Level{}
 	}
 	// Instances often fail their last requests. That says nothing about trouble that goes on without them.
 	if beside.span() < v.minute/2 && c.CameWithVersion() && c.Scale().Suffers(c.Old.Level) {
 		c.Old.Level = guard.Level{}
 	}
+}
+
+// mayOnlySeemFine is true for a standby, which answers only probes, and for old instances that the trouble touched as they left.
+func (v *view) mayOnlySeemFine(c *guard.Case, beside periods) bool {
+	isStandby := v.fleet.keepsStandby && c.Release.Rollout.HasEndedBy(beside.end())
+	haveLeftSoon := beside.span() <= lastingMinutes*v.minute && beside.end().Before(v.trouble.end())
+	return isStandby || haveLeftSoon && c.Old.Level.Mean() > c.Scale().At(touchedPart)
 }
 
 func (ps periods) sumByInstance() (cells []cell[*instance]) {

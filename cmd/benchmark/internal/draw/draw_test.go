@@ -100,6 +100,9 @@ func TestMisleadingControlsAndStartsAreJudgedRight(t *testing.T) {
 		"a rollout goes on while all services are down":                              2174,
 		"a host that is 1ms slower doubles the tail":                                 6288,
 		"old instances leave soon after an overload begins":                          6471,
+		"trouble begins four minutes before a flag":                                  8135,
+		"the next stage starts as cold as the canary":                                8454,
+		"a slower host doubles the last bucket":                                      8460,
 		"a standby answers only probes while a dependency fails":                     573,
 	} {
 		t.Run(name, func(t *testing.T) {
