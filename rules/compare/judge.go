@@ -19,6 +19,7 @@ type judge struct {
 	splits    []*routes.Split
 	leader    *routes.Finding // nil: the last evaluation rests on the sum
 	loneProbe string          // see guard.Demand
+	loneLabel string
 	callers   unattributed
 }
 

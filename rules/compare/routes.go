@@ -96,6 +96,7 @@ func (e *evidence) usualRequests() float64 {
 func (e *judge) Testify(c *guard.Case) {
 	c.IsWritten = c.IsWritten || e.atPlanCutoff.breaksLimit()
 	c.Demand = e.demandOfSum()
+	c.Demand.Label = e.loneLabel
 	if e.leader != nil {
 		c.Demand = e.leader.Demand
 	}

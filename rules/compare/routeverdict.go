@@ -11,7 +11,7 @@ import (
 
 // addRoutes takes the weighted evidence of the gravest test. That is at most the weighted mean of all tests.
 func (e *judge) addRoutes(result *rules.Evaluation) {
-	e.leader, e.loneProbe = nil, ""
+	e.leader, e.loneProbe, e.loneLabel = nil, "", ""
 	if len(e.splits) == 0 || !e.atPlanCutoff.lastStatus.IsCounted || result.SequentialTest == nil {
 		return
 	}
@@ -22,6 +22,7 @@ func (e *judge) addRoutes(result *rules.Evaluation) {
 	}
 	routes.SortWorstFirst(findings)
 	e.loneProbe = routes.FindLoneProbe(findings)
+	e.loneLabel = routes.FindLoneLabel(findings)
 	if slices.ContainsFunc(e.splits, (*routes.Split).IsActive) {
 		*result = e.chooseGravest(*result, findings)
 	}

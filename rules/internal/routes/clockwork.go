@@ -57,3 +57,18 @@ func FindLoneProbe(all []Finding) string {
 	}
 	return worse[0].Name()
 }
+
+// smallTenantShare of the requests are one customer among many. A larger one stands for the service.
+const smallTenantShare = 0.1
+
+// FindLoneLabel returns the label of the plan's by if one small value of it is worse, and all others are fine.
+func FindLoneLabel(all []Finding) string {
+	worse := carriers(all)
+	if len(worse) != 1 || !areOthersFine(all, worse[0].split) {
+		return ""
+	}
+	if usual := worse[0].part.usual; usual == nil || usual.trafficShare > smallTenantShare {
+		return ""
+	}
+	return worse[0].Demand.Label
+}
