@@ -108,6 +108,30 @@ type Start struct {
 // MaxDowntime is the longest that may have been a start. A longer one was an outage.
 const MaxDowntime = 15 * time.Minute
 
+// MaxUnmarkedDowntime is the longest that is more likely a start than an outage, if the journal knows of no deployment then.
+const MaxUnmarkedDowntime = 5 * time.Minute
+
+// IsLikelyStart reports whether a gap of this length, at a time with this mark, was a start and no outage.
+func (m Mark) IsLikelyStart(gap time.Duration) bool {
+	return m.IsHealthy() && gap <= MaxUnmarkedDowntime || m == Starting && gap <= MaxDowntime
+}
+
+// Sleeps reports whether all instances are down so often that it is no outage, but the way the service runs.
+func (p *Past) Sleeps() bool {
+	const share, leastPast = 0.2, 2 * time.Hour
+	var known, asleep time.Duration
+	for _, row := range p.Minutes.Last(Day) {
+		if !row.HasInstances || !row.Mark.IsHealthy() {
+			continue
+		}
+		known += p.Minutes.Duration
+		if row.AreAllDown {
+			asleep += p.Minutes.Duration
+		}
+	}
+	return asleep.Seconds() >= share*max(known, leastPast).Seconds()
+}
+
 // Downtime is the longest of a half hour.
 type Downtime struct {
 	Mark     Mark

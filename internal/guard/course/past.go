@@ -130,7 +130,7 @@ func findUsualGap(rows picture.Rows) (usual time.Duration) {
 			continue
 		}
 		if gap > 0 && gap <= picture.MaxDowntime && mark.IsHealthy() {
-			gaps = append(gaps, gap)
+			gaps = append(gaps, min(gap, picture.MaxUnmarkedDowntime))
 			if mark == picture.Starting {
 				usual = gap
 			}

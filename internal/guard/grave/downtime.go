@@ -31,21 +31,11 @@ type gap struct {
 func (d *downtime) learn(past *picture.Past) {
 	d.hasServed = past.WasBadVersionLive || len(past.Recent) == 0
 	for _, down := range past.Fleet.Downtimes {
-		if down.Mark.IsHealthy() {
+		if down.Mark.IsLikelyStart(down.Duration) {
 			d.usualAtStart = max(d.usualAtStart, down.Duration)
 		}
 	}
-	var known, asleep time.Duration
-	for _, row := range past.Minutes.Last(picture.Day) {
-		if !row.HasInstances || !row.Mark.IsHealthy() {
-			continue
-		}
-		known += past.Minutes.Duration
-		if row.AreAllDown {
-			asleep += past.Minutes.Duration
-		}
-	}
-	d.sleeps = asleep.Seconds() >= sleepShare*max(known, minDay).Seconds()
+	d.sleeps = past.Sleeps()
 }
 
 func (d *downtime) add(step *picture.Step, interval time.Duration) {

@@ -82,7 +82,7 @@ func (h *habit) learnSpikes(rows []picture.Row, each time.Duration) {
 			s = spike{max(s.mark, rows[i].Mark), max(s.peak, row.share()), s.lost + time.Duration(row.share()*float64(each))}
 			continue
 		}
-		if s.peak > 0 && s.mark.IsHealthy() && s.length() <= picture.MaxDowntime {
+		if s.peak > 0 && s.mark.IsLikelyStart(s.length()) {
 			h.spikes = append(h.spikes, s)
 		}
 		s = spike{}

@@ -105,7 +105,8 @@ func (t Terms) schedule(f *finding, at time.Time, scrape time.Duration) *rules.G
 	if t.isStarting(since) {
 		usual = max(usual, f.usualAtStart)
 	}
-	dueAt := latest(since.Add(patience), since.Add(usual+patience/2), t.DeployedAt.Add(t.WarmUp))
+	timeToSeeEnd := max(patience/2, t.Interval+scrape)
+	dueAt := latest(since.Add(patience), since.Add(usual+timeToSeeEnd), t.DeployedAt.Add(t.WarmUp))
 	return &rules.GraveHarm{Text: f.text, Since: since, IsDue: !at.Before(dueAt) && !f.mayHaveEnded}
 }
 

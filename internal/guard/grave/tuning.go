@@ -18,8 +18,6 @@ const (
 	riseDeviations = 2.5
 	// busyRate is in requests a second. No autoscaler takes the last instance from such a service.
 	busyRate = 0.5
-	// sleepShare of a day with all instances down is the way the service runs.
-	sleepShare = 0.2
 	// Spikes are a habit if there were so many in a day. At a start fewer do, because the journal may not know the earlier starts.
 	spikesOfHabit, spikesOfStarts = 3, 2
 )
@@ -36,6 +34,4 @@ const (
 	demandMemory = 4 * time.Minute
 	// startLag is how much later than a rollout's last event its instances may start.
 	startLag = 3 * time.Minute
-	// minDay is the least past that shows how a service runs.
-	minDay = 2 * time.Hour
 )

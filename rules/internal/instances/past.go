@@ -13,8 +13,6 @@ const (
 	// pastStep is the period in which restarts are counted. Fewer than minPastSteps of them show no habit.
 	pastStep     = 30 * time.Minute
 	minPastSteps = 4
-	// sleepShare of a day with all instances down is no outage, but the way the service runs.
-	sleepShare = 0.2
 )
 
 // past is what is usual for the service's instances.
@@ -40,21 +38,7 @@ func (p *past) learn(from *picture.Past) {
 		}
 	}
 	p.learnRestarts(restarts)
-	p.learnSleep(day)
-}
-
-func (p *past) learnSleep(day picture.Rows) {
-	var known, asleep time.Duration
-	for _, row := range day.List {
-		if !row.HasInstances || !row.Mark.IsHealthy() {
-			continue
-		}
-		known += day.Duration
-		if row.AreAllDown {
-			asleep += day.Duration
-		}
-	}
-	p.sleeps = asleep.Seconds() >= sleepShare*max(known, minPastSteps*pastStep).Seconds()
+	p.sleeps = from.Sleeps()
 }
 
 // learnRestarts caps the counts, so that deployments and an earlier crash loop don't become usual.
