@@ -42,6 +42,7 @@ func TestASlowdownIsHarmIfItCanBeFelt(t *testing.T) {
 		"the same beside a slow route":   {taking(4*ms, 5), taking(6*ms, 120), 0.01, 200 * ms, nil},
 		"all cross an edge by a hair":    {taking(248*ms, 0, 0, 990, 10), taking(252*ms, 0, 0, 100, 900), 0.25, 0, []guard.Reach{guard.Remark}},
 		"a small shift fills the tail":   {taking(30*ms, 400, 500, 5), taking(35*ms, 300, 600, 15), 0.1, 0, []guard.Reach{guard.Ask}},
+		"4ms become 8ms, with a tail":    {taking(4*ms, 5), taking(8*ms, 250, 3), 0.025, 0, []guard.Reach{guard.Remark}},
 		"4ms become 60ms":                {taking(4*ms, 5), taking(60*ms, 0, 1000), 0.01, 0, nil},
 		"one in a hundred takes 500ms":   {taking(4*ms, 5), taking(9*ms, 5, 0, 0, 10), 0.01, 0, nil},
 		"some are beyond all buckets":    {taking(0, 5), taking(0, 5, 0, 0, 0, 50), 0.01, 0, nil},
