@@ -2,9 +2,11 @@ package watcher
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/bakewatch/bakewatch/actions/authority"
+	"github.com/bakewatch/bakewatch/internal/guard"
 	"github.com/bakewatch/bakewatch/rules"
 )
 
@@ -20,7 +22,11 @@ func (w *Watch) newAutoRollbackRescheduledNote(ruling authority.Ruling) (Entry, 
 		return Entry{}, false
 	}
 	e := Entry{Kind: EntryNoted, NoteTopic: NoteTopicAutoRollbackRescheduled, AutoRollbackForecast: &now}
-	if wasTimeKnown && !isTimeKnown {
+	hasEnded := slices.ContainsFunc(ruling.Evaluations, func(e rules.Evaluation) bool {
+		return e.RuleName == ruling.DecidingRuleName && guard.HasEnded(e.Reasoning)
+	})
+	isNews := !hasEnded || !w.wasForecastRevoked // trouble that dies away seems to end several times
+	if wasTimeKnown && !isTimeKnown && isNews {
 		e.Text = fmt.Sprintf("Bakewatch won't roll back by itself at %s.", authority.FormatTimeInUTC(before.ExpectedAt))
 		for _, limit := range ruling.PowerLimits {
 			e.Text += " " + limit.Reason
@@ -30,6 +36,7 @@ func (w *Watch) newAutoRollbackRescheduledNote(ruling authority.Ruling) (Entry, 
 }
 
 func applyAutoRollbackForecast(w *Watch, e Entry) {
+	w.wasForecastRevoked = w.wasForecastRevoked || e.Text != ""
 	if e.AutoRollbackForecast != nil {
 		w.Ruling = new(*w.Ruling)
 		w.Ruling.ExpectedAutoRollback = *e.AutoRollbackForecast

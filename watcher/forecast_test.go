@@ -117,3 +117,22 @@ func TestUnansweredQuestionSaysThatARollbackMayFollow(t *testing.T) {
 		t.Errorf("%q, want %q", got, want)
 	}
 }
+
+func TestTroubleThatDiesAwayRevokesItsForecastOnce(t *testing.T) {
+	t.Parallel()
+	l := newLaneHarness(t, watchertest.NewPlan(withAutoRollbackElseVoting))
+	certainAt := l.deployAndBreachWeakly()
+	ended := rules.Evaluation{RuleName: "errors", Verdict: rules.VerdictBreached, MaxPower: rules.PowerAsk, Reasoning: &rules.Reasoning{Guards: []string{"ended"}}}
+	for range 3 {
+		round := &watcher.EvaluationRound{WatchSeq: l.OpenWatch.Seq, Evaluations: []rules.Evaluation{ended}}
+		l.advanceClock(15 * time.Second).submitInput(watcher.LaneInput{EvaluationRound: round})
+		l.advanceClock(15 * time.Second).submitWeakBreach(certainAt)
+	}
+	told := 0
+	for _, e := range l.entries {
+		told += strings.Count(e.Text, "won't roll back")
+	}
+	if told != 1 {
+		t.Errorf("people were told %d times, want once", told)
+	}
+}

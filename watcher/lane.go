@@ -72,6 +72,7 @@ type Watch struct {
 	OpenQuestionRefusedVotes   []RefusedVote // on the open question
 	OpenQuestionReminders      []Reminder    // of the open question
 	HasRecoveredDuringQuestion bool          // recovered while the question is open
+	wasForecastRevoked         bool          // people were told that an announced rollback won't happen
 	WasQuestionUnanswered      bool
 	WasQuestionUndelivered     bool // no notification of the question was delivered
 

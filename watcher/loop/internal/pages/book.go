@@ -39,14 +39,16 @@ type page struct {
 
 // member is an open watch.
 type member struct {
-	recipient recipient
-	lastSeq   uint64
-	hasChat   bool // a chat has confirmed a message
-	incident  *incident
-	trouble   event
-	own       *page // nil: it has never paged
-	joined    *page // by its last ruling
-	harm      *harm
+	recipient  recipient
+	release    string
+	deployedAt time.Time
+	lastSeq    uint64
+	hasChat    bool // a chat has confirmed a message
+	incident   *incident
+	trouble    event
+	own        *page // nil: it has never paged
+	joined     *page // by its last ruling
+	harm       *harm
 }
 
 // Book knows who was paged about what. Several lanes may use it at once.
@@ -110,12 +112,29 @@ func (b *Book) Join(before *watcher.Lane, e *watcher.Entry) {
 		}
 	case p != nil && (m.hasChat || !isQuestion): // a deadline starts with a confirmed delivery
 		e.PagedByWatchSeq = p.watch
-	case v.role != roleAllClear && e.Kind != watcher.EntryWatchClosed:
+	case v.role != roleAllClear && e.Kind != watcher.EntryWatchClosed && b.mayBeJoined(m, v):
 		e.OtherWatchCount = b.memberCount[m.recipient] - 1
 	}
 	if p == nil && v.terms == termsOfRollback { // one vote decides for many lanes, which write at the same time
 		b.enterIncident(m, v).pages[v.terms] = &page{watch: v.watch}
 	}
+}
+
+// mayBeJoined is false for the trouble of a deployment that came alone.
+func (b *Book) mayBeJoined(m *member, v event) bool {
+	if v.role == roleFollowUp {
+		v = m.trouble
+	}
+	if v.cause.deployedAt.IsZero() {
+		return true
+	}
+	for _, other := range b.members {
+		cameTogether := m.release != "" && other.release == m.release || other.deployedAt.Sub(m.deployedAt).Abs() <= together
+		if other != m && other.recipient == m.recipient && cameTogether {
+			return true
+		}
+	}
+	return false
 }
 
 // Forget takes back the page of an entry that wasn't written.

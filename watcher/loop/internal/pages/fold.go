@@ -48,7 +48,7 @@ func (b *Book) Restore(known *watcher.Watch, id rules.LaneID, entries []watcher.
 func (b *Book) memberOf(w *watcher.Watch) *member {
 	m := b.members[w.Seq]
 	if m == nil {
-		m = &member{recipient: recipientOf(w)}
+		m = &member{recipient: recipientOf(w), release: w.Deployment.Release, deployedAt: w.Deployment.OccurredAt}
 		b.members[w.Seq] = m
 		b.memberCount[m.recipient]++
 	}
