@@ -12,6 +12,7 @@ import (
 
 // weigh lets each breach meet the guards.
 func (s signs) weigh(release guard.Release) {
+	release.FollowsBadVersion = slices.ContainsFunc(s, func(j judged) bool { return j.rule.followsBadVersion() })
 	for _, j := range s {
 		j.rule.Case = nil
 		if j.Verdict == rules.VerdictBreached {
@@ -30,7 +31,7 @@ func (s signs) weigh(release guard.Release) {
 
 func (j judged) openCase(release guard.Release) {
 	defer j.askOnPanic()
-	j.rule.Case = j.rule.newCase(release, *j.Evaluation)
+	j.rule.Case = j.rule.preferUnexcusedRoute(j.rule.newCase(release, *j.Evaluation))
 }
 
 func (j judged) applyGuards() {
@@ -131,7 +132,6 @@ var measuresOfRequests = map[picture.Measure]guard.Measure{
 }
 
 func (g *group) testify(c *guard.Case, r *Rule) {
-	c.Release.FollowsBadVersion = g.followsBadVersion
 	if !r.judgesRequests() && r.judge.Focus().Measure != picture.Unavailable || r.wantsImprovement {
 		return
 	}
@@ -160,4 +160,9 @@ func (r *Rule) onset() time.Time {
 		}
 	}
 	return time.Time{}
+}
+
+// followsBadVersion is false while the rule's past is being learned, which may be in another goroutine.
+func (r *Rule) followsBadVersion() bool {
+	return r.group != nil && r.group.members[0].Baseline == nil && r.group.followsBadVersion
 }

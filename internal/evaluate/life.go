@@ -52,7 +52,6 @@ func (s signs) casesOfInstances(release guard.Release) (cases []*guard.Case) {
 func (r *Rule) describeInstances(release guard.Release) *guard.Case {
 	c := &guard.Case{Release: release}
 	if witness, is := r.judge.(guard.Witness); is {
-		c.Release.FollowsBadVersion = r.group.followsBadVersion
 		witness.Testify(c)
 	}
 	return c

@@ -121,6 +121,11 @@ func (c *Case) beganWithRelease() bool {
 	return c.CameWithVersion() && c.Since.Sub(c.Release.DeployedAt) <= c.minutes(likeOnsetMinutes)
 }
 
+// CameWithRollout reports whether the trouble began with the deployment's first work, neither earlier nor later.
+func (c *Case) CameWithRollout() bool {
+	return c.HasCourse() && c.beganWithRelease() && !c.Before.WasAsBad && !c.wasAsBadBefore()
+}
+
 func (c *Case) hasLikeOnset(n Neighbor) bool {
 	apart := c.minutes(likeOnsetMinutes + sameMomentMinutes)
 	return c.beganAfter(n.Since, -apart-n.Blur, apart)

@@ -161,6 +161,9 @@ func (f Finding) mayRecover() bool {
 	return f.MayBeBlip || f.HasNoUsableControl && beganLate && f.BadSteps <= f.part.baseline.MaxBlipSteps
 }
 
+// IsLikeProbe reports whether the part is called like a health check.
+func (f Finding) IsLikeProbe() bool { return f.part.isLikeProbe }
+
 // Onset returns when the part got worse.
 func (f Finding) Onset() (time.Time, bool) {
 	steps, ok := f.part.judge.OnsetStep()
