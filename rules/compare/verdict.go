@@ -34,6 +34,7 @@ func (e *evidence) evaluateFinding(f eprocess.Finding) rules.Evaluation {
 		}
 		return result
 	}
+	e.retrial.isDue = e.retrial.isDue || f.BaselineEValue >= e.requiredEValue()
 	result.SequentialTest = &rules.SequentialTest{EValue: f.EValue}
 	result.BakeEndVerdictIfInconclusive = e.verdictAtBakeEnd(f)
 	if f.IsProvenHealthy && result.BakeEndVerdictIfInconclusive != rules.VerdictInconclusive {
@@ -119,6 +120,13 @@ func (e *evidence) hasStayedUnusual(f eprocess.Finding) bool {
 type bakeExtensions struct {
 	counts                   versionAndControlCounts // of the current one
 	completed, unusualInARow int
+}
+
+func (x *bakeExtensions) withoutCounts() *bakeExtensions {
+	if x == nil {
+		return nil
+	}
+	return &bakeExtensions{completed: x.completed}
 }
 
 // addToExtension sums up each extension of the bake. It isn't unusual if a control did at least half as badly.

@@ -38,6 +38,7 @@ func (e *evidence) updateWarmUpStart(version eprocess.Counts) {
 	if s.versionTraffic.evaluations > 0 && !s.isSecond && s.endsTrickle(version) && !e.judge.Finding().IsSuspicious(e.requiredEValue()) {
 		s.age, s.isSecond = e.versionAge()-e.evaluationInterval(), true
 		e.judge, e.startupRecord = eprocess.NewJudge(*e.judge.Config()), nil // or trouble wouldn't seem to begin with the version
+		e.judgedFrom = s.age
 		e.unfinishedStep.clear()
 		clear(e.startupMinutes[:])
 	}
