@@ -35,12 +35,18 @@ func extraRequests(c *Case) *Limit {
 	}
 	added := first.Rate() - before.Rate()
 	failing := first.failureRate() - before.failureRate()
-	hasOutgrown := added < alike*extraShare*(c.Load.Now.failureRate()-before.failureRate())
-	if added < extraShare*failing || hasOutgrown || c.mayBeRetries(added, failing) {
+	if added < extraShare*failing || c.Load.haveFailuresOutgrown(added) || c.mayBeRetries(added, failing) {
 		return nil
 	}
 	return limit(Ask, "The failures come on top of the good answers, so they may be someone's extra requests: %s good answers a second, and %s before.",
 		quantity.FormatNumber(first.Rate()-first.failureRate()), quantity.FormatNumber(before.Rate()-before.failureRate()))
+}
+
+// haveFailuresOutgrown reports whether there are clearly more failures by now than extra requests, so that users have some too.
+func (l Load) haveFailuresOutgrown(addedAtOnset float64) bool {
+	least := l.Now
+	least.Failed -= clearDeviations * math.Sqrt(least.Failed)
+	return max(addedAtOnset, l.Now.Rate()-l.Before.Rate()) < extraShare*(least.failureRate()-l.Before.failureRate())
 }
 
 // mayBeRetries is for users who repeat what a young version fails. That adds only failures, and on their own routes.

@@ -58,6 +58,7 @@ func TestAFaultOfTheVersionIsSoonWithoutExcuse(t *testing.T) {
 		"late, and lasting":  {story{failing: during(7*minute, forever, 0.1)}, 0, 18 * minute},
 		"again and again":    {story{failing: when(0.5, func(m moment) bool { return m.isNew && m.age%(4*minute) < minute })}, 0, 8 * minute},
 		"after a lesser one": {story{failing: func(m moment) float64 { return during(-4*minute, forever, 0.03)(m) + when(0.5, isNew)(m) }}, 0, 2 * minute},
+		"beside a scanner":   {story{failing: during(9*minute, forever, 0.4), extra: during(3*minute, forever, 0.2)}, 0, 19 * minute},
 		"after a cold start": {story{failing: func(m moment) float64 { return during(0, minute, 0.5)(m) + when(0.06, isNew)(m) }}, 0, 6 * minute},
 	} {
 		t.Run(name, func(t *testing.T) {
