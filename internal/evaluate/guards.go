@@ -1,6 +1,7 @@
 package evaluate
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -25,6 +26,7 @@ func (s signs) weigh(release guard.Release) {
 			j.rule.weighSharedTrouble(release, j.Evaluation)
 		} else {
 			j.applyGuards()
+			j.followEndedTrouble(release)
 		}
 	}
 }
@@ -38,6 +40,29 @@ func (j judged) applyGuards() {
 	defer j.askOnPanic()
 	if j.rule.Case != nil {
 		guard.Weigh(j.rule.Case).ApplyTo(j.Evaluation)
+	}
+}
+
+// followedMinutes outlast the time in which the guards ask about trouble that has ended.
+const followedMinutes = 7
+
+// followEndedTrouble lets the guards withdraw a question whose evidence has faded first. An inconclusive rule withdraws none.
+func (j judged) followEndedTrouble(release guard.Release) {
+	r := j.rule
+	if r.Case != nil {
+		r.troubledAt = cmp.Or(r.Case.Course.EndedAt, r.Case.At)
+		return
+	}
+	if j.Verdict != rules.VerdictInconclusive || j.SequentialTest == nil || j.EvaluatedInstant.Sub(r.troubledAt) > followedMinutes*release.Minute {
+		return
+	}
+	claim := *j.Evaluation
+	claim.Verdict = rules.VerdictBreached
+	judged{r, &claim}.openCase(release)
+	judged{r, &claim}.applyGuards()
+	r.Case = nil
+	if claim.Verdict == rules.VerdictInconclusive && guard.HasEnded(claim.Reasoning) {
+		*j.Evaluation = claim
 	}
 }
 

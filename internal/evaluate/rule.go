@@ -29,6 +29,8 @@ type Rule struct {
 	HasPlainLimit bool
 	// Case is what the guards saw at the last Plan.Combine; nil: the rule made no claim. A caller that knows more adds it, and weighs it again.
 	Case *guard.Case
+	// troubledAt is when the trouble of a breach was last seen.
+	troubledAt time.Time
 
 	judge          picture.Judge // instead of Evidence
 	group          *group

@@ -15,8 +15,10 @@ func (e *judge) RouteClaims(last rules.Evaluation) iter.Seq2[string, guard.Case]
 		if last.SequentialTest == nil || !e.atPlanCutoff.lastStatus.IsCounted {
 			return
 		}
+		context := e.newContext(last)
+		context.IsExcused = true
 		for _, s := range e.splits {
-			for _, f := range s.Findings(e.newContext(last)) {
+			for _, f := range s.Findings(context) {
 				isProven := f.EValue >= e.atPlanCutoff.requiredEValue() && e.evaluatePart(f, &last).MaxPower == rules.PowerAuto
 				if isProven && s.Label == "" && !yield(f.Focus().Route, claimOfRoute(f)) {
 					return

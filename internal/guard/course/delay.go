@@ -79,6 +79,9 @@ func (v *view) estimateDelay(now, usual tally, claimedEdge float64) float64 {
 	case share >= bulk && rise > 0:
 		least = 0
 	}
+	if math.IsInf(most, 1) { // the rise isn't that of these requests alone, and a second is harm anyway
+		most = max(bucket.Low, time.Second.Seconds())
+	}
 	return max(rise, least, min(most, rise/share))
 }
 

@@ -16,6 +16,8 @@ type Context struct {
 	IsSuspicious bool
 	// IsShared says that a control or a reference service is in trouble too.
 	IsShared bool
+	// IsExcused says that the sum leads to no rollback, so a part counts even if it doesn't stand out.
+	IsExcused bool
 	// IsDaily says that the service is worse at this time on most days.
 	IsDaily bool
 	// UsualRequests is how many a window had before the deployment.
@@ -89,7 +91,7 @@ func (f *Finding) weigh(c Context, isLocal bool) {
 	if !isConfirmed && (c.IsShared || p.wasShared && !f.IsInDoubt) {
 		f.EValue, f.IsOnHold = 0, true
 	}
-	if !isLocal && !f.isSlowBelowCutoff() {
+	if !isLocal && !c.IsExcused && !f.isSlowBelowCutoff() {
 		f.EValue = 0
 	}
 	f.Demand.Label = s.Label
