@@ -31,6 +31,9 @@ var missingRow = EventCounts{Total: -1}
 
 // randomDeployment is a service with its history and what it counts after a deployment, in rows of five seconds.
 type randomDeployment struct {
+	// skipsWaits leaves only the rule's timing. One event can decide whether trouble fades, or began late.
+	skipsWaits bool
+
 	random                *rand.Rand
 	evaluationInterval    time.Duration
 	requestsPerRow        float64
@@ -107,6 +110,9 @@ func (d randomDeployment) newWatch(t *testing.T) *replayedWatch {
 		config: config, recording: recording, plan: config.buildPlan(recording),
 		deploymentResult: DeploymentResult{Deployment: DeploymentToReplay{Name: "2.4.0", DeployedAt: propertyTestDeploymentTime}},
 	}
+	if d.skipsWaits {
+		w.plan.WaitIfUnsure = new(rules.Duration(0))
+	}
 	if err := w.startRulesDetectorsAndWatch(); err != nil {
 		t.Fatal(err)
 	}
@@ -155,6 +161,7 @@ func TestVersionWithoutBadEventsIsNeverBreached(t *testing.T) {
 func TestMoreBadEventsNeverMakeTheOutcomeMilderOrLater(t *testing.T) {
 	checkRandomDeployments(t, func(t *testing.T, d randomDeployment) {
 		d.bakeRows = d.drawRows(propertyTestRowsPerBake, min(1, (2+5*d.random.Float64())*max(d.usualBadShare, 1e-3)))
+		d.skipsWaits = true
 		before := d.judge(t)
 		d.bakeRows = slices.Clone(d.bakeRows)
 		for range 1 + d.random.IntN(20) {
@@ -173,6 +180,7 @@ func TestMoreBadEventsNeverMakeTheOutcomeMilderOrLater(t *testing.T) {
 func TestIdleMinutesOnlyDelayTheOutcome(t *testing.T) {
 	checkRandomDeployments(t, func(t *testing.T, d randomDeployment) {
 		const warmUpMinutes = 5
+		d.skipsWaits = true
 		idleFrom, idleMinutes := warmUpMinutes+d.random.IntN(10), 1+d.random.IntN(10)
 		d.bakeRows = slices.Concat(d.bakeRows[:warmUpMinutes*propertyTestRowsPerMinute], d.drawRows(propertyTestRowsPerBake-warmUpMinutes*propertyTestRowsPerMinute, math.Pow(10, -2*d.random.Float64())))
 		detected, rolledBack := timesToAct(d.judge(t))
@@ -187,8 +195,7 @@ func TestIdleMinutesOnlyDelayTheOutcome(t *testing.T) {
 		if delay(detected) <= propertyTestBakeDuration && detectedWithIdle != delay(detected) {
 			t.Errorf("detected after %s without and %s with %d idle minutes from minute %d", detected, detectedWithIdle, idleMinutes, idleFrom)
 		}
-		// The wait after late trouble goes by the clock.
-		if delay(rolledBack) <= propertyTestBakeDuration && (rolledBackWithIdle < rolledBack || rolledBackWithIdle > delay(rolledBack)) {
+		if delay(rolledBack) <= propertyTestBakeDuration && rolledBackWithIdle != delay(rolledBack) {
 			t.Errorf("rolled back after %s without and %s with %d idle minutes from minute %d", rolledBack, rolledBackWithIdle, idleMinutes, idleFrom)
 		}
 	})
@@ -253,10 +260,19 @@ func TestLateAnnouncementIsJudgedLikeOneInTime(t *testing.T) {
 		inTime := d.judge(t)
 		unannounced := d.drawRows((1+d.random.IntN(5))*propertyTestRowsPerMinute, share)
 		copy(d.historyRows[len(d.historyRows)-len(unannounced):], unannounced)
-		if late := d.judge(t); !reflect.DeepEqual(late, inTime) {
+		if late := d.judge(t); !reflect.DeepEqual(withoutGraveHarm(late), withoutGraveHarm(inTime)) {
 			t.Errorf("announced %d rows late: %+v\nin time: %+v", len(unannounced), late, inTime)
 		}
 	})
+}
+
+// withoutGraveHarm leaves out what is about the whole service, and so counts from before the announcement.
+func withoutGraveHarm(r DeploymentResult) DeploymentResult {
+	r.EvaluationWithHighestEValue.GraveHarm = nil
+	for i := range r.LastEvaluations {
+		r.LastEvaluations[i].GraveHarm = nil
+	}
+	return r
 }
 
 func TestRestartChangesNothing(t *testing.T) {
