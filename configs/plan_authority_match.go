@@ -44,7 +44,8 @@ func maxPowerOfAnyBreachCause(blames []rules.BreachCause) rules.Power {
 	}
 	most := rules.PowerNone
 	for _, b := range blames {
-		most = max(most, b.MaxPower())
+		weighed := rules.Evaluation{Attribution: rules.BreachAttribution{Cause: b}, Reasoning: &rules.Reasoning{}}
+		most = max(most, weighed.MaxPowerByCause())
 	}
 	return most
 }

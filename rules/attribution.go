@@ -27,9 +27,9 @@ func (c BreachCause) MaxPower() Power {
 	switch c {
 	case "", CauseThisDeployment:
 		return PowerAuto
-	case CauseUnknown, CauseDependency:
+	case CauseUnknown:
 		return PowerAsk
-	case CauseOtherDeployment, CauseAffectsAllVersions:
+	case CauseOtherDeployment, CauseDependency, CauseAffectsAllVersions:
 		return PowerNotify
 	}
 	return PowerNone

@@ -21,3 +21,12 @@ type GraveHarm struct {
 
 // MustPage is false for nil.
 func (h *GraveHarm) MustPage() bool { return h != nil && h.IsDue }
+
+// MaxPowerByCause returns the most that the cause of a breach allows. A dependency that the guards name has only suffered first,
+// which doesn't clear the version, so people may be asked.
+func (e Evaluation) MaxPowerByCause() Power {
+	if e.Attribution.Cause == CauseDependency && e.Reasoning != nil {
+		return PowerAsk
+	}
+	return e.Attribution.Cause.MaxPower()
+}

@@ -35,7 +35,7 @@ func findPowerLimitsForRule(c RulingInput, evaluation rules.Evaluation, spec rul
 		limits = append(limits, PowerLimit{Name: evidencePowerLimitName, MaxPower: evaluation.MaxPower, Reason: evidenceLimitReason(evaluation)})
 	}
 	// The cause is a safety guard: people must hear of a breach even if something else caused it.
-	limits = append(limits, PowerLimit{Name: causePowerLimitName, MaxPower: evaluation.Attribution.Cause.MaxPower(), Reason: evaluation.Attribution.String(), IsSafetyGuard: true})
+	limits = append(limits, PowerLimit{Name: causePowerLimitName, MaxPower: evaluation.MaxPowerByCause(), Reason: evaluation.Attribution.String(), IsSafetyGuard: true})
 	return slices.Concat(limits, findSafetyPowerLimits(c), findCalendarPowerLimits(c), findPolicyPowerLimits(c))
 }
 

@@ -130,7 +130,7 @@ func powerOf(e rules.Evaluation) rules.Power {
 	if e.Verdict != rules.VerdictBreached {
 		return rules.PowerNone
 	}
-	return min(e.MaxPower, e.Attribution.Cause.MaxPower())
+	return min(e.MaxPower, e.MaxPowerByCause())
 }
 
 func TestEveryMeasureMeetsEveryGuard(t *testing.T) {

@@ -20,8 +20,8 @@ func TestASumOfDurationsShowsASlowerMean(t *testing.T) {
 		isSlowRow func(row int) bool // before the deployment
 		want      rules.Power
 	}{
-		"beside errors":            {"errors", func(int) bool { return false }, rules.PowerAsk},
-		"after yesterday's outage": {"slow", func(row int) bool { return row/18 == 22 }, rules.PowerAsk},
+		"beside errors":            {"errors", func(int) bool { return false }, rules.PowerAuto},
+		"after yesterday's outage": {"slow", func(row int) bool { return row/18 == 22 }, rules.PowerAuto},
 		"unless it comes daily":    {"slow", func(row int) bool { return row%288/12 == 2 }, rules.PowerNone},
 	} {
 		t.Run(name, func(t *testing.T) {

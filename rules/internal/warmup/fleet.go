@@ -26,6 +26,7 @@ type Fleet struct {
 	Duration time.Duration
 
 	instances             map[string]*instance
+	beganAt               time.Time // the first step
 	at, firstAt, oldestAt time.Time // the last instant, the version's first start, and that of the oldest that serves
 	young, old, recentOld counts
 
@@ -47,6 +48,7 @@ func (f *Fleet) Add(step *picture.Step) {
 	f.young, f.old = counts{}, counts{}
 	if f.instances == nil {
 		f.instances = map[string]*instance{}
+		f.beganAt = step.At
 	}
 	shares := step.Fleet.Shares
 	for i := range shares {
@@ -96,6 +98,9 @@ func (f *Fleet) update(now *picture.Share) {
 
 func (f *Fleet) noteServing(in *instance) {
 	from := f.at.Add(-f.Interval)
+	if from.Before(f.beganAt) { // the first step is mostly from before the deployment, so it makes no instance older than the new ones
+		from = f.beganAt
+	}
 	in.servedAt, in.startedAt, f.firstAt = f.at, cmp.Or(in.startedAt, from), cmp.Or(f.firstAt, from)
 	if in.isWarm || from.Sub(in.startedAt) < f.Duration {
 		return

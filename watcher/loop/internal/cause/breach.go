@@ -26,13 +26,13 @@ type breach struct {
 	lane *lanes.State
 	rule *evaluate.Progress
 	spec rules.RuleSpec
-	// cause is what the guards have found without other services, and ruled what the standing ruling says of this rule.
-	cause rules.BreachCause
-	ruled rules.BreachAttribution
+	// powerByCause is what the guards allow without other services, and ruled what the standing ruling says of this rule.
+	powerByCause rules.Power
+	ruled        rules.BreachAttribution
 }
 
 func newBreach(h *lanes.State, rule *evaluate.Progress, e *rules.Evaluation) *breach {
-	b := &breach{Case: *rule.Case, lane: h, rule: rule, cause: e.Attribution.Cause}
+	b := &breach{Case: *rule.Case, lane: h, rule: rule, powerByCause: e.MaxPowerByCause()}
 	b.spec, _ = b.plan().FindRule(rule.Name)
 	b.Since, b.Neighbors = cmp.Or(b.Since, b.At), slices.Clone(b.Neighbors)
 	for _, ruled := range h.OpenWatch.Ruling.Evaluations {
@@ -55,7 +55,7 @@ func (b *breach) plan() *rules.Plan { return b.lane.OpenWatch.Plan }
 // needsOthers is false if other services can't change what follows. A note about a leak must not join the page of an outage.
 func (b *breach) needsOthers() bool {
 	isSideNote := b.spec.IsSideRule() && b.spec.Severity == rules.SeverityInfo
-	return !b.rule.IsShadow && !isSideNote && !b.IsOnlyOfVersion() && b.cause.MaxPower() >= rules.PowerAsk
+	return !b.rule.IsShadow && !isSideNote && !b.IsOnlyOfVersion() && b.powerByCause >= rules.PowerAsk
 }
 
 // listSymptoms lets one outage excuse all that follows from it: lost instances fail requests, and failing requests are often slow.
