@@ -14,7 +14,10 @@ func (c *Case) CameWithVersion() bool { return c.Course.Clean < c.Release.Minute
 // AreOldFine reports whether only the version suffers, beside a control in the same minutes. Then nothing that both share is the cause.
 func (c *Case) AreOldFine() bool {
 	scale := c.scaleOf(c.Old.New)
-	return scale.Suffers(c.Old.New) && scale.IsFine(c.Old.Level)
+	// Trouble that comes later may hit a control less, as when its requests include the probes.
+	lesser := Scale{c.Measure, c.Usual, scale.At(alike)}
+	isTouched := !c.CameWithVersion() && lesser.Suffers(c.Old.Level)
+	return scale.Suffers(c.Old.New) && scale.IsFine(c.Old.Level) && !isTouched
 }
 
 // beganBefore finds trouble that the version has only inherited.
@@ -139,7 +142,8 @@ func loadRose(c *Case) *Limit {
 	}
 	lead := c.Since.Sub(l.RoseAt)
 	isDemand := l.Now.Rate()-l.Now.failureRate() >= moreGoodAnswers*l.Usual
-	roseFirst := lead > minute || isDemand && lead >= -likeOnsetMinutes*minute
+	isBeyondRetries := l.Now.Rate() >= mostTries*l.Usual
+	roseFirst := lead > minute || (isDemand || isBeyondRetries) && lead >= -likeOnsetMinutes*minute
 	if c.CameWithVersion() { // if the old version bore the load, that is not what has changed
 		roseFirst = isDemand && lead.Abs() <= minute
 	}

@@ -106,6 +106,8 @@ func (b *Book) mayJoin(first, second *period, age time.Duration) bool {
 	switch {
 	case age < stepMinutes*b.minute, isTroubled && age < troubledStepMinutes*b.minute:
 		return span <= b.minute/4
+	case isTroubled && isOnset(first.whole, second.whole): // or what came first would be lost
+		return false
 	case isTroubled, age < fineMinutes*b.minute:
 		return span <= b.minute
 	}

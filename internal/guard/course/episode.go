@@ -16,8 +16,8 @@ const (
 	clearDeviations = 4
 	// searchMinutes are where trouble is looked for first.
 	searchMinutes = 5
-	// lastingMinutes make trouble count although an earlier one was far worse.
-	lastingMinutes = 3
+	// lastingMinutes with lastingEvents make trouble count although an earlier one was far worse.
+	lastingMinutes, lastingEvents = 3, 20
 	// maxEpisodes bound the search. Three make a pattern.
 	maxEpisodes = 12
 )
@@ -53,7 +53,9 @@ func (v *view) findEpisodes(ls levels) (all []episode) {
 		ls = ls[:e.begin]
 	}
 	return slices.DeleteFunc(all, func(e episode) bool {
-		return e.scale.Trouble < worst.At(troubledPart) && v.periods[e.begin:e.end].span() < lastingMinutes*v.minute
+		its := v.periods[e.begin:e.end]
+		hasFewEvents := v.kind != guard.MeanDuration && v.measure(its.sum(v.claimed)).Sum < lastingEvents
+		return e.scale.Trouble < worst.At(troubledPart) && (its.span() < lastingMinutes*v.minute || hasFewEvents)
 	})
 }
 

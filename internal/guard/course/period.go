@@ -88,6 +88,20 @@ func aboveEdge(index int) measure {
 	}
 }
 
+// onsetFactor is more than neighboring steps differ by chance.
+const onsetFactor = 3
+
+// isOnset reports whether requests have suddenly become far more, or far worse.
+func isOnset(before, after tally) bool {
+	hasJumped := func(kind guard.Measure, by measure) bool {
+		was := by(before)
+		scale := guard.Scale{Measure: kind, Usual: onsetFactor * was.Mean(), Trouble: by(after).Mean()}
+		return was.Count > 0 && scale.Suffers(by(after))
+	}
+	hasSurged := before.requests() > 0 && after.requests() >= onsetFactor*before.requests()
+	return hasSurged || hasJumped(guard.Failures, failures) || hasJumped(guard.MeanDuration, meanDuration)
+}
+
 // period is one or more steps.
 type period struct {
 	from, to   time.Time

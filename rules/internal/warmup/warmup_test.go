@@ -47,3 +47,13 @@ func TestOnlyTheFirstRestartIsAColdStart(t *testing.T) {
 		}
 	}
 }
+
+func TestACanaryThatComesWithTheDeploymentIsNoLaterStart(t *testing.T) {
+	f := warmup.Fleet{Tallies: []warmup.Tally{warmup.Failures}, Interval: 15 * time.Second, Duration: 5 * time.Minute}
+	shares := []picture.Share{{ID: "old", IsVersion: true, Counts: failing(0)}, {ID: "canary", IsVersion: true, Counts: failing(0.5)}}
+	f.Add(&picture.Step{At: time.Unix(15, 0), Fleet: picture.Fleet{Shares: shares[:1]}})
+	f.Add(&picture.Step{At: time.Unix(45, 0), Fleet: picture.Fleet{Shares: shares}})
+	if cold := f.Cold(0, 0.01); cold != (warmup.Cold{}) {
+		t.Errorf("its errors are left out: %+v", cold)
+	}
+}

@@ -103,6 +103,9 @@ func TestMisleadingControlsAndStartsAreJudgedRight(t *testing.T) {
 		"trouble begins four minutes before a flag":                                  8135,
 		"the next stage starts as cold as the canary":                                8454,
 		"a slower host doubles the last bucket":                                      8460,
+		"a scanner hits one cohort less than the other":                              1000165,
+		"a few errors follow a faded start":                                          1000317,
+		"the load rises seconds after the old instance has left":                     1000835,
 		"a standby answers only probes while a dependency fails":                     573,
 	} {
 		t.Run(name, func(t *testing.T) {
