@@ -45,7 +45,7 @@ func extraRequests(c *Case) *Limit {
 // haveFailuresOutgrown reports whether there are clearly more failures by now than extra requests, so that users have some too.
 func (l Load) haveFailuresOutgrown(addedAtOnset float64) bool {
 	least := l.Now
-	least.Failed -= clearDeviations * math.Sqrt(least.Failed)
+	least.Failed -= outgrownDeviations * math.Sqrt(least.Failed)
 	return max(addedAtOnset, l.Now.Rate()-l.Before.Rate()) < extraShare*(least.failureRate()-l.Before.failureRate())
 }
 

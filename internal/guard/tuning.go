@@ -38,6 +38,8 @@ const (
 	clearRise, clearDeviations = 1.04, 3
 	// extraShare of the failures must be additional requests. The rest allows for noise in the users' own.
 	extraShare = 0.6
+	// outgrownDeviations can be few, because extraShare leaves room too.
+	outgrownDeviations = 1.5
 	// surge is how many times the usual load is far beyond it. Services are sized for less than twice.
 	surge = 1.7
 	// moreGoodAnswers tells new demand from the retries of failed requests.

@@ -34,9 +34,11 @@ func (v *view) steadyFlow(ps periods) guard.Flow {
 	var rates []float64
 	for ps.span() >= v.minute {
 		minute := ps.last(v.minute)
-		if minute.span()%v.minute == 0 {
-			rates = append(rates, flowOf(minute).Rate())
+		if minute.span()%v.minute != 0 {
+			ps = ps[:len(ps)-1]
+			continue
 		}
+		rates = append(rates, flowOf(minute).Rate())
 		ps = ps[:len(ps)-len(minute)]
 	}
 	if rates != nil {
