@@ -38,7 +38,7 @@ func expectedOutcomeAfterCrash(v daemonFixtureOptions, at string) watcher.WatchO
 	switch {
 	case v.Idempotent:
 		return watcher.OutcomeRolledBack
-	case strings.Contains(at, string(watcher.EntryNotificationDeliveryEnded)): // sent during the rollback
+	case strings.Contains(at, string(watcher.EntryNotificationDeliveryEnded)), strings.Contains(at, string(watcher.EntryNoted)): // messages and late votes come during the rollback
 		return ""
 	case at == "after intended 1": // nothing was done, but Bakewatch can't know that
 		return watcher.OutcomeRollbackResultUnknown

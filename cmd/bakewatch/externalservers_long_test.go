@@ -258,6 +258,11 @@ func (s *externalServersFixture) expectOutcome(service, version string, want wat
 	s.Helper()
 	if past := s.waitForEndedWatch(service, version); past.Outcome != want {
 		s.Errorf("%s %s: %s (%s), want %s", service, version, past.Outcome, past.Reason, want)
+		for _, e := range s.readJournal() {
+			if e.Ruling != nil {
+				s.Log(e.Lane.Service, e.Ruling.BreachAttribution())
+			}
+		}
 	}
 }
 

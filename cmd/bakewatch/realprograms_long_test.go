@@ -40,7 +40,7 @@ func wantedRealResults() map[string]map[string]realResult {
 	otel := maps.Clone(library)
 	otel["route"] = realResult{watcher.OutcomeRolledBack, `/pay fails 100% .*All other routes are fine.*status 500 \(new\)`}
 	golang := maps.Clone(otel)
-	golang["median"] = realResult{"", `Most requests take over 500ms`}
+	golang["median"] = realResult{watcher.OutcomeRolledBack, `Most requests take over 500ms`}
 	golang["leak"] = realResult{watcher.OutcomeBreachedButLeftLive, `(?i)memory`}
 	grpc := map[string]realResult{"good": library["good"], "errors": {watcher.OutcomeRolledBack, `INTERNAL \(new\)`}}
 	return map[string]map[string]realResult{"golang": golang, "otel": otel, "grpc": grpc, "express": library, "caddy": caddy, "haproxy": haproxy}

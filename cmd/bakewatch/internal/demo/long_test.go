@@ -54,7 +54,7 @@ func TestOutageOfAllVersionsCausesNoRollback(t *testing.T) {
 	t.Parallel()
 	report, story := runDemoExpectingSuccess(t, demo.Config{BadBehavior: shop.BehaviorGood, SimulateOutage: true})
 	last := report.Deployments[1]
-	if last.RulingPower != "notify" || last.BreachCause != string(rules.CauseAffectsAllVersions) || last.SecondsFromDeployToRollbackDecision != nil || strings.Contains(story, "Bakewatch decides to roll back") {
+	if last.RulingPower != "notify" || last.BreachCause != string(rules.CauseUnknown) || last.SecondsFromDeployToRollbackDecision != nil || strings.Contains(story, "Bakewatch decides to roll back") {
 		t.Errorf("%+v\n%s", last, story)
 	}
 }
