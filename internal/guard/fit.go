@@ -123,7 +123,7 @@ func (c *Case) beganWithRelease() bool {
 
 // CameWithRollout reports whether the trouble began with the deployment's first work, neither earlier nor later.
 func (c *Case) CameWithRollout() bool {
-	return c.HasCourse() && c.beganWithRelease() && !c.Before.WasAsBad && !c.wasAsBadBefore()
+	return c.HasCourse() && c.beganWithRelease() && beganBefore(c) == nil && !c.Before.WasAsBad && !c.wasAsBadBefore()
 }
 
 func (c *Case) hasLikeOnset(n Neighbor) bool {
@@ -220,7 +220,7 @@ func (c *Case) AsNeighbor() Neighbor {
 	if all := c.Load.Now.Requests; c.Part != "" && all > c.Now.Count {
 		n.Level = Level{(c.Usual + c.riseOfService()) * all, all}
 	}
-	n.HasBadRelease = c.IsOnlyOfVersion() || c.Start.IsPending || c.HasCourse() && c.beganWithRelease()
+	n.HasBadRelease = c.IsOnlyOfVersion() || c.Start.IsPending || c.HasCourse() && c.beganWithRelease() && beganBefore(c) == nil
 	return n
 }
 

@@ -16,6 +16,9 @@ import (
 // maxDeploymentAge is how old a deployment may be to be a cause: a watch may last a day.
 const maxDeploymentAge = 25 * time.Hour
 
+// lateEventMinutes are those of rules.MaxDeployAnnouncementDelay.
+const lateEventMinutes = 5
+
 // survey is what any breach needs to know of all lanes of an environment. An outage may breach thousands of
 // watches, and each can't walk through all others.
 type survey struct {
@@ -116,7 +119,11 @@ func (s *survey) cameWithRelease(n guard.Neighbor, minute time.Duration) bool {
 	isAtOnset := func(d deployment) bool {
 		return n.Since.Sub(d.At) >= -minute && n.Since.Sub(d.At) < minute*3/4+n.Blur.Truncate(minute/4)
 	}
-	isSame := func(t trouble) bool { return t.HasBadRelease && t.Since.Sub(n.Since).Abs() <= minute+n.Blur }
+	// A watch dates nothing before its event, which may have come at the end of the rollout.
+	isSame := func(t trouble) bool {
+		later := n.Since.Sub(t.Since)
+		return t.HasBadRelease && later >= -lateEventMinutes*minute && later <= minute+n.Blur
+	}
 	return slices.ContainsFunc(s.deployments[n.Name], isAtOnset) || slices.ContainsFunc(s.troublesByService[n.Name], isSame)
 }
 

@@ -39,7 +39,9 @@ func listOwnTroubles(h *lanes.State) (all []trouble) {
 	if w.RollbackDecision != nil || h.Current() == nil {
 		for _, e := range w.Ruling.Evaluations {
 			if e.Verdict == rules.VerdictBreached {
-				add(e.RuleName, troubleOf(e, e.Attribution.BeganAt))
+				t := troubleOf(e, e.Attribution.BeganAt)
+				t.HasBadRelease = t.HasBadRelease || wasBadFromItsStart(w, e.Attribution)
+				add(e.RuleName, t)
 			}
 		}
 		return all
@@ -54,6 +56,11 @@ func listOwnTroubles(h *lanes.State) (all []trouble) {
 		}
 	}
 	return all
+}
+
+func wasBadFromItsStart(w *watcher.Watch, ruled rules.BreachAttribution) bool {
+	release := guard.ReleaseOf(w.Plan, w.Deployment)
+	return ruled.Cause == rules.CauseThisDeployment && ruled.BeganAt.Sub(release.DeployedAt) <= release.Minute/2
 }
 
 func troubleOf(e rules.Evaluation, since time.Time) trouble {
