@@ -100,3 +100,11 @@ func (f *Progress) CompleteCase() {
 		c.Old.Level, c.Old.New = others, own
 	}
 }
+
+// CaseSoFar is Case, also for trouble of requests that no round has reported yet; nil: the picture doesn't show it.
+func (f *Progress) CaseSoFar() *guard.Case {
+	if f.Case != nil || f.group == nil || !f.judgesRequests() {
+		return f.Case
+	}
+	return f.newCase(f.Watch.plan.release, f.Last)
+}

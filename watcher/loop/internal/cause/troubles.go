@@ -47,11 +47,14 @@ func listOwnTroubles(h *lanes.State) (all []trouble) {
 		return all
 	}
 	for _, rule := range h.Evaluator.Rules {
-		if c := rule.Case; c != nil {
+		if rule.Case == nil && rule.Last.Verdict != rules.VerdictBreached && !isBeyondPlainLimit(rule, w.Plan) {
+			continue
+		}
+		if c := rule.CaseSoFar(); c != nil {
 			n := c.AsNeighbor()
 			n.Since = cmp.Or(n.Since, rule.Onset())
 			add(rule.Name, trouble{n, c.HasCourse()})
-		} else if rule.Last.Verdict == rules.VerdictBreached || isBeyondPlainLimit(rule, w.Plan) {
+		} else {
 			add(rule.Name, troubleOf(rule.Last, rule.Onset()))
 		}
 	}
