@@ -204,8 +204,7 @@ func (s *externalServersFixture) deployAndAnnounce(at *shop.Shop, service, versi
 	}
 }
 
-// deployAndPublishCDEvent announces the version with a CDEvent, in another environment than deployAndAnnounce: two
-// services of one environment that fail in the same minutes would look like a shared outage.
+// deployAndPublishCDEvent announces the version with a CDEvent, in another environment than deployAndAnnounce.
 func (s *externalServersFixture) deployAndPublishCDEvent(at *shop.Shop, service, version, previous string, behaviour shop.VersionBehavior) {
 	s.Helper()
 	if err := at.Deploy(version, behaviour); err != nil {

@@ -4,5 +4,5 @@ import "testing"
 
 func TestARollbackNeedsHarmAndBlame(t *testing.T) {
 	t.Parallel()
-	runLifeScripts(t, "guards-of-place", "guards-without-label", "guards-of-time", "guards-and-limits")
+	runLifeScripts(t, "guards-of-place", "guards-without-label", "guards-of-time", "guards-and-limits", "late-event")
 }
