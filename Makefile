@@ -28,7 +28,7 @@ folders    = $(sort $(dir $(shell grep -rlE --include='*.go' --exclude-dir=tools
 # Code that starts goroutines, or guards against them. Elsewhere, the race detector would find nothing.
 CONCURRENT = ^\s*go [a-z]|\.Go\b|AfterFunc|"sync(/atomic)?"|httptest\.NewServer
 # These take minutes under it. The daemon's tests use the caches of configs and rules, and benchmarks aren't shipped.
-SERIAL     = ./configs/ ./rules/% ./cmd/benchmark/% ./cmd/bakewatch/internal/scaffold/
+SERIAL     = ./configs/ ./rules/% ./cmd/benchmark/% ./cmd/bakewatch/internal/advise/scaffold/
 RACY       = $(filter-out $(SERIAL),$(call folders,$(CONCURRENT)))
 # Debug information takes time to compile, and reports of races don't need it.
 RACE       = -race -gcflags=all=-dwarf=false
@@ -37,7 +37,7 @@ LONG_FILES = $(shell grep -rlE --include='*_test.go' '^//go:build (.*[ (])?long(
 LONG_TESTS = $(shell grep -hoE '^func (Test|Fuzz|Example)[A-Za-z0-9_]*' $(LONG_FILES) | cut -c6- | paste -sd'|' -)
 LONG       = $(sort $(dir $(LONG_FILES)))
 # Long tests on a simulated clock. They only compute, so it doesn't matter how busy the machine is.
-SIMULATED  = ./rules/% ./cmd/benchmark/% ./watcher/% ./cmd/bakewatch/internal/plantest/
+SIMULATED  = ./rules/% ./cmd/benchmark/% ./watcher/% ./cmd/bakewatch/internal/advise/plantest/
 # Tests that replay would spend a quarter of their time collecting garbage.
 TEST_LONG  = GOGC=300 $(GO) test -vet=off -tags long -timeout 60m -run '^($(LONG_TESTS))$$'
 # Packages start in the order given. These take longest, and would otherwise run alone at the end.

@@ -51,6 +51,7 @@ func describeQuorumForCI(p rules.Plan, needs map[string]int) string {
 	default:
 		text += ", or " + rules.DescribeRequiredVotes(raised) + " if it names no person as deployer or author."
 	}
+	text += " A rollback never needs that extra vote."
 	if len(p.NamesByPerson) > 0 {
 		text += " A name that is no listed person or bot needs the extra vote too."
 	} else if len(p.Bots) == 0 {

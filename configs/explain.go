@@ -9,9 +9,9 @@ import (
 	"strings"
 	"time"
 
-	"github.com/bakewatch/bakewatch/internal/evaluate"
-	"github.com/bakewatch/bakewatch/internal/guard"
-	"github.com/bakewatch/bakewatch/internal/guessed"
+	"github.com/bakewatch/bakewatch/internal/judge"
+	"github.com/bakewatch/bakewatch/internal/judge/course"
+	"github.com/bakewatch/bakewatch/internal/judge/ownsigns/guessed"
 	"github.com/bakewatch/bakewatch/internal/printable"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/promql"
@@ -41,6 +41,7 @@ func (c ComponentCatalog) ExplainPlanInParts(p rules.Plan) (parts PlanExplanatio
 	parts.Authorities = e.takeLines()
 	for _, spec := range p.Rules {
 		e.explainRule(p, spec)
+		e.explainMeaning(p, spec)
 		parts.Rules = append(parts.Rules, e.takeLines())
 	}
 	for _, r := range p.Rollbacks {
@@ -144,12 +145,12 @@ func (e *planExplainer) explainBakeAndQueries(p rules.Plan) {
 }
 
 func (e *planExplainer) explainWait(p rules.Plan) {
-	wait := rules.Duration(guard.ReleaseOf(&p, rules.Deployment{}).Wait)
+	wait := rules.Duration(course.ReleaseOf(&p, rules.Deployment{}).Wait)
 	if wait == 0 {
 		e.writeLine("A rollback doesn't wait for a slow start, or for late trouble to end (wait_if_unsure).")
 		return
 	}
-	e.writeLine("A rollback waits up to %s for a slow start, or for late trouble to end (wait_if_unsure). Limits that you set don't wait.", wait)
+	e.writeLine("A rollback waits up to %s for a slow start, or for late trouble to end (wait_if_unsure). Limits that you set wait only for the warm-up.", wait)
 }
 
 func (e *planExplainer) explainStages(p rules.Plan) {
@@ -268,8 +269,8 @@ func (e *planExplainer) findWhySentAlone(p rules.Plan, s rules.RuleSpec) string 
 		example.Slot = max(example.Slot, slot)
 	}
 	for _, rule := range built {
-		started := evaluate.StartRule(s, rule, example)
-		started.SkipBaseline(evaluate.NoSamples)
+		started := judge.StartRule(s, rule, example)
+		started.SkipBaseline(judge.NoSamples)
 		for _, q := range started.ExpandQueries() {
 			if reason := queryShapes.ExplainWhySentAlone(q.PromQLTemplate); reason != "" {
 				return reason
@@ -296,7 +297,7 @@ func formatOptionValue(v any) string {
 }
 
 func (e *planExplainer) explainRollback(r rules.RollbackSpec) {
-	of, target := "", "the last version that passed"
+	of, target := "", "the last version that served without harm"
 	if len(r.DeploymentStrategies) > 0 {
 		of = " of " + rules.JoinAnd(r.DeploymentStrategies) + " deployments"
 	}

@@ -69,6 +69,13 @@ func (l *planLoader) newRulesLimit() rules.EnforcementMode {
 	return cmp.Or(l.daemonConfig.NewRulesMode, rules.ModeEnforce)
 }
 
+// isHeldBack is false for a plan's first rule, because every version would pass if that were its only one.
+func (l *planLoader) isHeldBack(spec rules.RuleSpec) bool {
+	isNewKind := spec.WatchesLife() || spec.Kind == rules.KindResources
+	isNew := isNewKind && spec.Origin != "" || spec.IsAddedErrorRule() || spec.Origin == rules.OriginExceptions
+	return isNew && l.newRulesLimit() == rules.ModeNotify && spec.EnforcementMode == rules.ModeNotify && len(l.resolvedPlan.Rules) > 0
+}
+
 // addErrorRule gives the preset's error-rate back to a plan whose rules have replaced it.
 func (l *planLoader) addErrorRule() {
 	kind, exists := findKind(l.componentCatalog.RuleKinds, "error-rate")

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"sync"
 
 	"github.com/bakewatch/bakewatch/configs/internal/strict"
 	"github.com/bakewatch/bakewatch/rules"
@@ -68,8 +69,46 @@ func checkSelectors(t strict.Table, keys ...string) {
 	}
 }
 
+// builtinPresets has presets.toml for each list of rule kinds, because checking it takes longer than loading a plan.
+var builtinPresets struct {
+	sync.Mutex
+	byKinds map[string]map[string]instrumentationPreset
+}
+
 // loadBuiltinPresets returns the presets that come with Bakewatch.
 func loadBuiltinPresets(c ComponentCatalog) (map[string]instrumentationPreset, Problems) {
+	kinds := fmt.Sprint(c.RuleKinds) // with the addresses of their functions
+	builtinPresets.Lock()
+	defer builtinPresets.Unlock()
+	if builtinPresets.byKinds[kinds] == nil {
+		presets, problems := parseBuiltinPresets(c)
+		if len(problems) > 0 {
+			return presets, problems
+		}
+		setMapEntry(&builtinPresets.byKinds, kinds, presets)
+	}
+	presets := maps.Clone(builtinPresets.byKinds[kinds])
+	for name, p := range presets {
+		p.SeriesSelection = cloneSelection(p.SeriesSelection) // it becomes part of plans, which callers may change
+		presets[name] = p
+	}
+	return presets, nil
+}
+
+func cloneSelection(s rules.SeriesSelection) rules.SeriesSelection {
+	s.LabelMatchers, s.SlotMatchers = maps.Clone(s.LabelMatchers), maps.Clone(s.SlotMatchers)
+	for slot, matchers := range s.SlotMatchers {
+		s.SlotMatchers[slot] = maps.Clone(matchers)
+	}
+	if s.VersionJoin != nil {
+		s.VersionJoin = new(*s.VersionJoin)
+		s.VersionJoin.SharedLabels = slices.Clone(s.VersionJoin.SharedLabels)
+	}
+	s.RouteLabels, s.Probes, s.UsualProbes = slices.Clone(s.RouteLabels), slices.Clone(s.Probes), slices.Clone(s.UsualProbes)
+	return s
+}
+
+func parseBuiltinPresets(c ComponentCatalog) (map[string]instrumentationPreset, Problems) {
 	file, ok := strict.ParseTOMLFileContent("presets.toml", builtinPresetsTOML)
 	if !ok {
 		return nil, file.Problems

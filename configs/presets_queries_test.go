@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/bakewatch/bakewatch/internal/evaluate"
+	"github.com/bakewatch/bakewatch/internal/judge"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/kinds"
 	"github.com/bakewatch/bakewatch/rules/promql"
@@ -37,7 +37,7 @@ func TestDefaultRulesOfEachPresetAskFewShortQueries(t *testing.T) {
 		preset, count := match[1], 0
 		plan := loadOnePlan(t, minimalDaemonTOML, strings.Replace(enforcedPresetPlanTOML, "prometheus-http", preset, 1))
 		d := rules.Deployment{Service: plan.Service, Environment: "production", Version: "2.4.0", PreviousVersion: "2.3.9", OccurredAt: time.Unix(1_800_000_000, 0)}
-		for _, rule := range evaluate.Start(evaluate.Config{Plan: &plan, Deployment: d, Build: kinds.BuildRules}).Rules {
+		for _, rule := range judge.Start(judge.Config{Plan: &plan, Deployment: d, Build: kinds.BuildRules}).Rules {
 			rule.ReadBaseline(answerSurvey, nil)
 			count += len(rule.Queries)
 			for _, compact := range rule.Queries {

@@ -75,6 +75,7 @@ type PowerLimitPolicy struct {
 	MaxPower Power `json:"most" toml:"most" doc:"The most that plans may allow, or \"none\". Required without ready."`
 	// MinVotesPerQuestionByGroup is added to what the plan requires.
 	MinVotesPerQuestionByGroup map[string]int `json:"needs,omitempty" toml:"needs" doc:"People whom every question needs. Without them, nothing is decided."`
+	ForbidsAcceptLabel         bool           `json:"forbid_accept_label,omitempty" toml:"forbid_accept_label" doc:"Only votes can accept a change, whatever accept_by_label in a plan says."`
 	// Ready is nil if the policy only limits rollbacks.
 	Ready *ReadyPolicy `json:"ready,omitempty" toml:"-"`
 }

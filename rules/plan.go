@@ -37,6 +37,8 @@ type Plan struct {
 	FalseAlarmRate Probability `json:"false_alarms,omitempty"`
 	// Objective is for reports and for `ready`; 0: not set.
 	Objective Objective `json:"objective,omitempty"`
+	// RulesAcceptedByLabel may have a change accepted by the event's label accept.
+	RulesAcceptedByLabel []string `json:"accept_by_label,omitempty"`
 	// DependsOn are services that may cause a breach instead.
 	DependsOn []string `json:"depends_on,omitempty"`
 	// ReferenceServices serve as control groups for rules that have no other.
@@ -150,7 +152,7 @@ type RollbackSpec struct {
 	DeploymentStrategies             []DeploymentStrategy `json:"strategies,omitempty" toml:"strategies" doc:"Strategies that it is for. Default: all."`
 	ExecutorName                     string               `json:"use" toml:"use" doc:"An [executor.NAME] of the daemon's file. Required."`
 	ExecutorOptions                  map[string]any       `json:"with,omitempty" toml:"with" doc:"Options of the executor for this service."`
-	TargetChoice                     RollbackTargetChoice `json:"target" toml:"target" doc:"The last version that passed, or the one that was live before."`
+	TargetChoice                     RollbackTargetChoice `json:"target" toml:"target" doc:"The last version that served without harm, or the one that was live before."`
 	ExpectedDuration                 Duration             `json:"takes,omitempty" toml:"takes" doc:"Expected duration, shown in messages."`
 	Timeout                          Duration             `json:"timeout" toml:"timeout" doc:"After this time the outcome is unknown, and a person is notified."`
 	VerifyTimeout                    Duration             `json:"verify" toml:"verify" doc:"Limits must hold again after this time."`
@@ -172,7 +174,7 @@ type RollbackTargetChoice string
 
 // The rollback targets.
 const (
-	TargetLastPassed      RollbackTargetChoice = "last-passed" // the last version that passed in the lane
+	TargetLastPassed      RollbackTargetChoice = "last-passed" // the last version that served without harm
 	TargetPreviousVersion RollbackTargetChoice = "previous"    // the version that was live before
 )
 

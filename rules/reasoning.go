@@ -9,6 +9,10 @@ type Reasoning struct {
 	Blame string `json:"blame"` // why the version is or isn't to blame
 	// Guards are those that limit what may follow, the strictest first.
 	Guards []string `json:"guards,omitempty"`
+	// ShowsNoLoss means that only scrapes, sidecars or health checks fail, or that requests only stay away.
+	ShowsNoLoss bool `json:"no_loss,omitempty"`
+	// ComesBack means that the trouble has come at least three times, so that its end may be a pause.
+	ComesBack bool `json:"comes_back,omitempty"`
 }
 
 // GraveHarm says that no instance serves, or that a quarter of the users' requests newly fail, whoever is to blame.

@@ -3,6 +3,8 @@ package rules
 import (
 	"encoding/json"
 	"time"
+
+	"github.com/bakewatch/bakewatch/internal/ceiling"
 )
 
 // Rule evaluates one aspect of a deployment. It is immutable, and many watches may share it.
@@ -55,6 +57,12 @@ type Evaluation struct {
 	BakeEndVerdictIfInconclusive Verdict `json:"at_end,omitempty"`
 	// IsProvenHealthy means that there is enough evidence to end the bake early.
 	IsProvenHealthy bool `json:"proved,omitempty"`
+	// IsHeldBack means that the daemon's new_rules keeps this breach from having consequences. It doesn't stop a pass.
+	IsHeldBack bool `json:"held_back,omitempty"`
+	// IsUsuallyIdle means that the service has few requests or none at this time on other days too.
+	IsUsuallyIdle bool `json:"usually_idle,omitempty"`
+	// TroubleSeenAt is when the target of a rollback last had trouble. Rules don't set it.
+	TroubleSeenAt time.Time `json:"-"`
 	// IsLimitMinimum is set by a plain limit that the value must not fall below. Only curves store it.
 	IsLimitMinimum bool `json:"-"`
 	// ShownQueryNumber says which of Rule.Queries becomes PromQL. The first is 1; 0: none.
@@ -73,10 +81,13 @@ type Evaluation struct {
 	Attribution BreachAttribution `json:"attribution,omitzero"`
 	// Reasoning is not set by rules. It is nil unless a rule has found the version worse.
 	Reasoning *Reasoning `json:"reasoning,omitempty"`
+	// Acceptable is what people would accept with this breach; empty: they can't. Accepted is what they had so far. Rules set neither.
+	Acceptable ceiling.List `json:"acceptable,omitempty"`
+	Accepted   ceiling.List `json:"accepted,omitempty"`
 	// GraveHarm is not set by rules either, and doesn't depend on the verdict.
 	GraveHarm *GraveHarm `json:"grave,omitempty"`
-	// ValueSinceOnset is the figure in Reason, if that counts only a part of the window. Only curves store it.
-	ValueSinceOnset *float64 `json:"-"`
+	// ValueSinceOnset is the figure in Reason, if that counts only a part of the window.
+	ValueSinceOnset *float64 `json:"since_onset,omitempty"`
 	// Figures are what else the rule has measured. Only curves store them.
 	Figures []Figure `json:"-"`
 	// Curve is not set by rules: see CurveRecorder. Older journals have another format under the key "curve".
@@ -227,8 +238,12 @@ type RuleSpec struct {
 	Origin RuleOrigin `json:"origin,omitempty"`
 	// IsRaised means that the plan makes a rule critical by name, so that it needs no second witness or control.
 	IsRaised bool `json:"raised,omitempty"`
+	// IsLimitOverWindow means that the plan writes a window beside the max of a test. The limit is kept while the value over that is.
+	IsLimitOverWindow bool `json:"max_over_window,omitempty"`
 	// WarmUpSource is empty if the warm-up belongs to the version as a whole.
 	WarmUpSource WarmUpSource `json:"warm_up_from,omitempty"`
+	// IsHeldBack means that the rule only notifies, as the daemon's new_rules demands.
+	IsHeldBack bool `json:"held_back,omitempty"`
 	// DistributionMode is that of a latency rule's middle and mean. It is unset in plans that were stored without them.
 	DistributionMode EnforcementMode `json:"distribution,omitempty"`
 

@@ -1,6 +1,7 @@
 package watcher
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -33,7 +34,9 @@ func (l Lane) WithEntryApplied(e Entry) Lane {
 	case known && l.isPrerequisiteEntryMissing(e.Kind):
 		l.applyDamagedEntry(e, "is out of order, so the journal is incomplete")
 	case known:
+		before := l.OpenWatch
 		apply(&l, e)
+		applyNews(before, &l, e)
 		l.applyCandidatesOfEntry(e)
 		l.applyReportsOfEntry(e)
 	}
@@ -103,6 +106,7 @@ func applyWatchOpened(l *Lane, e Entry) {
 	w.RollbackTarget = l.Ledger.rollbackTarget(w.Deployment, *w.Plan)
 	w.mayBeRollbackJob = l.Ledger.mayBeRollbackJob(w.Deployment, e.At)
 	w.isUnreadyNoteDue = !e.IsRollbackDeployment && describeUnreadyRelease(w.Deployment, *w.Plan, e.Candidate, e.At) != ""
+	w.accepted.Book, w.leftBefore = l.Ledger.Accepted, findLeftTrouble(l.Ledger, e.At)
 	w.applyReopening(l.Ledger, e)
 	w.SeenDeploymentEvents = []SeenDeploymentEvent{toSeenDeploymentEvent(w.Deployment)}
 	step := w.Deployment
@@ -143,6 +147,7 @@ func applyNoteToLane(l *Lane, e Entry) {
 		l.Ledger = l.Ledger.withClockStep(e.ClockStep)
 	}
 	applyLossNoteToLane(l, e)
+	applyAcceptanceToLane(l, e)
 	applyReleaseNoteToLane(l, e)
 	applyRecalledWatch(l, e)
 	applyRefusedLateOrder(l, e)
@@ -224,6 +229,10 @@ var noteAppliers = map[NoteTopic]func(*Watch, Entry){
 	NoteTopicStagePassed:              func(w *Watch, e Entry) { w.Stage = w.Stage.withPass(e.At) },
 	NoteTopicStageHeld:                func(w *Watch, e Entry) { w.Stage = w.Stage.withHold(e.At) },
 	NoteTopicFalseAlarm:               func(*Watch, Entry) {},
+	NoteTopicAccepted:                 func(*Watch, Entry) {},
+	NoteTopicAcceptVote:               func(*Watch, Entry) {},
+	NoteTopicUnaccepted:               func(*Watch, Entry) {},
+	NoteTopicAcceptIgnored:            func(w *Watch, _ Entry) { w.accepted.wasLabelRead = true },
 }
 
 // maxRememberedEventsAndDeliveries limits the events and the deliveries that a lane recognizes as repeats.
@@ -257,12 +266,18 @@ func applyNotificationDelivery(l *Lane, e Entry) {
 func applyRulingAndReplaceQuestion(w *Watch, e Entry) {
 	wasBreached := w.isEnforcedRuleBreached()
 	w.pauseQuestionIfDisarmed(*e.Ruling, e.At)
-	w.Ruling, w.LastJournaledEvaluations, w.LastEvaluationsJournaledAt, w.Question = e.Ruling, rules.PackEvaluations(e.Ruling.Evaluations), e.At, nil
-	w.HasRecoveredDuringQuestion, w.OpenQuestionReminders, w.OpenQuestionRefusedVotes, w.LinkedQuestion = false, nil, nil, e.JoinedQuestion
+	w.Ruling, w.LastJournaledEvaluations, w.LastEvaluationsJournaledAt = e.Ruling, rules.PackEvaluations(e.Ruling.Evaluations), e.At
+	w.HasRecoveredDuringQuestion = false
+	if !e.KeepsQuestion {
+		w.Question, w.OpenQuestionReminders, w.OpenQuestionRefusedVotes, w.LinkedQuestion = nil, nil, nil, e.JoinedQuestion
+	}
 	if wasBreached && !w.isEnforcedRuleBreached() {
 		w.LastBreachEndedAt = e.At
+		w.trouble.ends++
 	}
-	if e.Ruling.Power != rules.PowerAsk && e.Ruling.Power != rules.PowerVeto {
+	w.trouble = w.trouble.with(w, e.Ruling.Evaluations)
+	w.trouble.wasRequested = w.trouble.wasRequested || e.Ruling.PersonRollbackRequest != nil
+	if e.KeepsQuestion || e.Ruling.Power != rules.PowerAsk && e.Ruling.Power != rules.PowerVeto {
 		return
 	}
 	w.Stage, w.LastAskedAt = w.Stage.withPassWithdrawn(), e.At
@@ -272,17 +287,20 @@ func applyRulingAndReplaceQuestion(w *Watch, e Entry) {
 	}
 }
 
-// applyReminderOrEscalation records the reminder. An escalation restarts the deadline.
+// applyReminderOrEscalation records the reminder. An escalation restarts the deadline, and so does a page that was held back.
 func applyReminderOrEscalation(w *Watch, e Entry) {
 	if w.Question == nil || e.Reminder.QuestionSeq != w.Question.QuestionSeq {
 		return
 	}
 	w.OpenQuestionReminders = append(slices.Clip(w.OpenQuestionReminders), *e.Reminder)
-	if e.Reminder.Occasion != ReminderOnEscalation {
+	if e.Reminder.Occasion != ReminderOnEscalation && e.Reminder.Occasion != ReminderWithoutRollback {
 		return
 	}
 	q := *w.Question
-	q.EscalationLevel, q.CurrentLevelAskedAt, q.CurrentLevelNotificationSeq, q.CurrentLevelDeliveredAt = q.EscalationLevel+1, e.At, e.Seq, time.Time{}
+	if e.Reminder.Occasion == ReminderOnEscalation {
+		q.EscalationLevel++
+	}
+	q.CurrentLevelAskedAt, q.CurrentLevelNotificationSeq, q.CurrentLevelDeliveredAt = e.At, e.Seq, time.Time{}
 	w.Question = &q
 }
 
@@ -296,6 +314,7 @@ func applyVote(w *Watch, e Entry) {
 
 func applyRollbackDecision(w *Watch, e Entry) {
 	w.Ruling, w.RollbackDecision, w.Question, w.PausedQuestion = e.Ruling, e.RollbackDecision, nil, nil
+	w.RollbackTarget = cmp.Or(chosenTargetOf(e.Ruling), w.RollbackTarget)
 }
 
 func applyRollbackIntent(w *Watch, e Entry) {

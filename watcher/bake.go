@@ -74,7 +74,7 @@ func (l Lane) newRollbackVerificationEntry(in LaneInput) (Entry, bool) {
 		e.Text = fmt.Sprintf("Rolled back to %s, but the executor last saw %s live.", w.RollbackIntent.Subject.TargetVersion, seen.Version)
 	case round.ConsecutiveHealthyRounds >= healthyRoundsToVerify && (live != "" || w.wasRollbackTargetSeenLive(round.Evaluations)):
 		e.ServiceRecovered = true
-		e.Text = fmt.Sprintf("%s No rule is breached anymore. Recovery took %s.", w.describeRollback(live), formatRecoveryTime(in.Now.Sub(w.RollbackIntendedAt), rollback))
+		e.Text = fmt.Sprintf("%s No rule is breached anymore. Recovery took %s.", w.describeRollback(live), formatRecoveryTime(findRecoveryTime(w, round.Evaluations), rollback))
 	case hasTimeLeft:
 		return Entry{}, false
 	case w.awaitsSync():
@@ -99,6 +99,15 @@ func (w *Watch) describeRollback(liveNow string) string {
 		return done + ", which is live."
 	}
 	return done + ". The executor can't tell which version is live."
+}
+
+// findRecoveryTime ends with the rollback or the last trouble in the metrics. The rules take minutes more to confirm that.
+func findRecoveryTime(w *Watch, evaluations []rules.Evaluation) time.Duration {
+	took := w.RollbackEndedAt.Sub(w.RollbackIntendedAt)
+	for _, e := range evaluations {
+		took = max(took, e.TroubleSeenAt.Sub(w.RollbackIntendedAt))
+	}
+	return took
 }
 
 // formatRecoveryTime returns text such as "7s (expected: 2s)".
@@ -128,13 +137,13 @@ func (l Lane) newWatchEndOrBakeExtensionEntry(in LaneInput) (Entry, bool) {
 	if !l.inputHasUsableEvaluations(in) || in.EvaluationRound.HasEvaluationOfPreviousRound || w.Question != nil || w.waitsForArming(in.Now) || w.BakeStartedAt.IsZero() {
 		return Entry{}, false
 	}
-	if in.Now.Before(w.BakeEndsAt()) {
+	if in.Now.Before(w.BakeEndsAt()) && !hasOutlivedTrouble(w, in.Now, in.EvaluationRound.Evaluations) {
 		return l.newEarlyWatchPassEntry(in)
 	}
 	if w.waitsForCatchUp(in, w.BakeEndsAt()) {
 		return Entry{}, false
 	}
-	breached, unjudged := w.OneBreachedAndOneUnjudgedReason(withVerdictsAtBakeEnd(in.EvaluationRound.Evaluations))
+	breached, unjudged := w.OneBreachedAndOneUnjudgedReason(verdictsForPass(w.Plan, in.EvaluationRound.Evaluations))
 	switch {
 	case !w.KeptByVoteAt.IsZero():
 		return l.newWatchClosedEntry(in.Now, OutcomeKeptByVotes, "Kept by vote."), true
@@ -142,10 +151,12 @@ func (l Lane) newWatchEndOrBakeExtensionEntry(in LaneInput) (Entry, bool) {
 		return Entry{}, false
 	case w.WasQuestionUndelivered && breached != "":
 		return l.newWatchClosedEntry(in.Now, OutcomeUndecided, "No notification was confirmed as delivered. "+breached), true
-	case breached != "" || w.WasQuestionUnanswered || w.PausedQuestion != nil:
+	case breached != "" || isSilenceAgainst(w, in.EvaluationRound.Evaluations) || w.PausedQuestion != nil:
 		return l.newWatchClosedEntry(in.Now, OutcomeBreachedButLeftLive, cmp.Or(breached, describeUnansweredBreach(unjudged))), true
 	case w.hasJustRecovered(in.Now):
 		return l.newWatchClosedEntry(in.Now, OutcomeUndecided, "The problem comes and goes."), true
+	case unjudged == "" && w.trouble.isOwn:
+		return l.newWatchClosedEntry(in.Now, OutcomeUndecided, "Its trouble has ended, but kept coming back or spared the old version: "+w.trouble.symptom), true
 	case unjudged == "" && l.Ledger.isEarlierVersionLiveInstead():
 		return l.newWatchClosedEntry(in.Now, OutcomeUndecided, fmt.Sprintf("It can't pass, because the executor last saw %s live.", l.Ledger.LastKnownLiveVersion())), true
 	case unjudged == "":
@@ -153,7 +164,7 @@ func (l Lane) newWatchEndOrBakeExtensionEntry(in LaneInput) (Entry, bool) {
 	case w.BakeExtensionCount < maxBakeExtensions:
 		return Entry{Kind: EntryNoted, NoteTopic: NoteTopicBakeExtended, Text: fmt.Sprintf("%s is watched for another %s. %s", w.Deployment.Version, w.Plan.BakeDuration, unjudged)}, true
 	}
-	return l.newUnjudgedWatchClosedEntry(in, unjudged), true
+	return l.newWatchClosedEntry(in.Now, OutcomeUndecided, unjudged), true
 }
 
 func describeUnansweredBreach(unjudged string) string {
@@ -164,14 +175,14 @@ func describeUnansweredBreach(unjudged string) string {
 }
 
 // waitsForBreachToBeDecidedOrOver reports whether the end of a bake must wait because a breach may still be rolled back,
-// or ended too recently for a pass.
+// may soon be over, or ended too recently for a pass.
 func (l Lane) waitsForBreachToBeDecidedOrOver(in LaneInput, isBreached bool) bool {
 	w := l.OpenWatch
 	switch {
 	case !in.Now.Before(w.BakeEndsAt().Add(maxBreachWaitAfterBake)):
 		return false
 	case isBreached:
-		return l.mayBreachStillBeRolledBack(in)
+		return l.mayBreachStillBeRolledBack(in) || mayBeOverSoon(w, in)
 	}
 	return w.hasJustRecovered(in.Now) || w.isInDoubt(in.EvaluationRound.Evaluations)
 }
@@ -206,7 +217,7 @@ func (w *Watch) waitsForCatchUp(in LaneInput, ended time.Time) bool {
 // rolled back before must pass its whole bake.
 func (l Lane) newEarlyWatchPassEntry(in LaneInput) (Entry, bool) {
 	w := l.OpenWatch
-	if l.Ledger.isSuspect(w.Deployment.Version) || w.hasJustRecovered(in.Now) || l.Ledger.isEarlierVersionLiveInstead() {
+	if l.Ledger.isSuspect(w.Deployment.Version) || w.hasJustRecovered(in.Now) || w.trouble.isOwn || l.Ledger.isEarlierVersionLiveInstead() {
 		return Entry{}, false
 	}
 	if in.Now.Before(w.BakeStartedAt.Add(time.Duration(w.Plan.MinBakeDuration))) || !w.KeptByVoteAt.IsZero() || w.WasQuestionUnanswered || w.WasQuestionUndelivered {

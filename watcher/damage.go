@@ -65,6 +65,7 @@ func (l Ledger) withDoubtEndedBy(passed *Watch) Ledger {
 		return l
 	}
 	l.HealthyVersions = nil // a lost floor or quarantine may apply to them
+	l.TrustedFromSeq = passed.Seq
 	l.DamagedEntrySeq, l.RestoredAt = 0, time.Time{}
 	return l
 }

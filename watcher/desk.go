@@ -9,6 +9,7 @@ import (
 	"github.com/bakewatch/bakewatch/actions/authority"
 	"github.com/bakewatch/bakewatch/internal/release"
 	"github.com/bakewatch/bakewatch/rules"
+	"github.com/bakewatch/bakewatch/watcher/internal/acceptance"
 )
 
 // Errors of a Desk. They are wrapped with what to do.
@@ -25,7 +26,7 @@ type Desk interface {
 	ListLanes(ctx context.Context) ([]LaneView, error)
 	// ShowWatch returns an open or past watch, or a candidate.
 	ShowWatch(ctx context.Context, ref WatchRef) (WatchView, error)
-	// RecordVote records a vote on a watch's open question, or about a candidate. The vote's proof says who
+	// RecordVote records a vote on a watch's open question, or about a finding or a candidate. The vote's proof says who
 	// voted; Person is ignored.
 	RecordVote(ctx context.Context, ref WatchRef, vote authority.Vote) (WatchView, error)
 	// CancelWatch ends an open watch. During a question, the person's vote to keep must be enough to end that.
@@ -78,6 +79,10 @@ type WatchRef struct {
 	// watch has ended. It is refused unless FromVersion is live and would go back to ToVersion.
 	FromVersion string `json:"from,omitempty"`
 	ToVersion   string `json:"to,omitempty"`
+	// ChoosesTarget goes back to ToVersion even if Bakewatch would choose another one.
+	ChoosesTarget bool `json:"choose,omitempty"`
+	// WithServices are parts of other owners that WholeRelease takes too, separated by commas.
+	WithServices string `json:"with,omitempty"`
 	// CandidateVersion, or AnyCandidate, asks for a candidate of the service instead. A candidate's number needs neither.
 	CandidateVersion string `json:"candidate,omitempty"`
 }
@@ -176,6 +181,8 @@ type WatchView struct {
 	ElsewhereText string `json:"elsewhere,omitempty"`
 	// Release has all parts as they stand now, this one first. Lists leave it out.
 	Release *release.Whole `json:"release,omitempty"`
+	// Acceptances are those of the version, also from its other watches.
+	Acceptances []acceptance.Acceptance `json:"acceptances,omitempty"`
 	// OwnSignsText names the service's own counters of failures that have risen.
 	OwnSignsText string `json:"own_signs,omitempty"`
 	// RollbackOffer is about the lane's live version. It is set if this is its ended watch, or if the service was named.
@@ -205,7 +212,8 @@ type QuestionView struct {
 	IsVetoCountdown         bool                    `json:"veto,omitempty"`  // one vote to keep stops the rollback
 	EscalationLevel         int                     `json:"level,omitempty"` // how often it was escalated
 	RequiredVotesByGroup    map[string]int          `json:"needs"`
-	AlternativeQuorums      []map[string]int        `json:"else,omitempty"` // also sufficient, since an escalation
+	VotesToKeep             map[string]int          `json:"needs_to_keep,omitempty"` // if they are more
+	AlternativeQuorums      []map[string]int        `json:"else,omitempty"`          // also sufficient, since an escalation
 	Votes                   []authority.Vote        `json:"votes,omitempty"`
 	VoteTimeoutAction       rules.VoteTimeoutAction `json:"silence"`
 

@@ -6,10 +6,12 @@ import (
 
 	"github.com/bakewatch/bakewatch/actions"
 	"github.com/bakewatch/bakewatch/actions/authority"
-	"github.com/bakewatch/bakewatch/internal/ownsigns"
+	"github.com/bakewatch/bakewatch/internal/judge/ownsigns"
 	"github.com/bakewatch/bakewatch/internal/proposal"
 	"github.com/bakewatch/bakewatch/internal/release"
 	"github.com/bakewatch/bakewatch/rules"
+	"github.com/bakewatch/bakewatch/watcher/internal/acceptance"
+	"github.com/bakewatch/bakewatch/watcher/internal/target"
 )
 
 // EntrySchemaVersion is the version of the entries that this program writes.
@@ -102,7 +104,11 @@ type Entry struct {
 	ArmingChange *ArmingChange   `json:"arming,omitempty"` // noted, without a topic
 
 	PagesOwner      bool `json:"pages_owner,omitempty"`   // ruled: the joined question has paged another owner
-	OtherWatchCount int  `json:"other_watches,omitempty"` // of the same owner, which may join this entry's page
+	OtherWatchCount int  `json:"other_watches,omitempty"` // only in entries of older versions
+	IsOnlyForChat   bool `json:"only_chat,omitempty"`     // no one is needed, or not yet
+	KeepsQuestion   bool `json:"same_question,omitempty"` // the open one goes on under this ruling
+	IsLull          bool `json:"lull,omitempty"`          // noted, with a forecast: the trouble has ended
+	IsRollbackOff   bool `json:"rollback_off,omitempty"`  // noted, with a forecast: none can follow without people
 
 	RollbackJob *actions.Job `json:"job,omitempty"` // noted
 
@@ -116,7 +122,8 @@ type Entry struct {
 	IsToldByLead    bool           `json:"told_by_lead,omitempty"` // the same people hear it from the watch that decides about the release
 	SameImage       []string       `json:"same_image,omitempty"`   // ruled, decided: services that got the image too; verified: those without a breach
 
-	RecalledWatch *EndedWatch `json:"recalled,omitempty"` // noted
+	Acceptance    *acceptance.Acceptance `json:"acceptance,omitempty"` // noted
+	RecalledWatch *EndedWatch            `json:"recalled,omitempty"`   // noted
 
 	FallbackExecutorName string `json:"otherwise,omitempty"` // done: it ran instead of a rollback
 
@@ -126,6 +133,7 @@ type Entry struct {
 
 	LiveMismatch LiveVersionMismatch       `json:"live_mismatch,omitzero"`  // noted
 	FoundTarget  *authority.RollbackTarget `json:"found_target,omitempty"`  // noted
+	Records      map[string]target.Record  `json:"records,omitempty"`       // noted, by version
 	FailsRollout bool                      `json:"fails_rollout,omitempty"` // noted: the tool gave up before the rollout finished
 
 	VersionLabels     VersionLabels `json:"version_labels,omitempty"` // noted, step: those that change
@@ -252,6 +260,8 @@ const (
 	ReminderAtHalfTime   ReminderOccasion = "half-time"
 	ReminderInLastMinute ReminderOccasion = "last-minute"
 	ReminderOnEscalation ReminderOccasion = "escalated"
+	// ReminderWithoutRollback is the first page about a question whose rollback was due within a minute.
+	ReminderWithoutRollback ReminderOccasion = "no-rollback-yet"
 )
 
 // RollbackBudgetCharge is one rollback that counts against the rollback budgets.
@@ -260,6 +270,7 @@ type RollbackBudgetCharge struct {
 	WatchSeq           uint64                      `json:"watch"`
 	DecisionMethod     string                      `json:"by"`                // as in RollbackDecision
 	ReleaseKey         string                      `json:"release,omitempty"` // see Watch.ReleaseKey
+	CommitKey          string                      `json:"commit,omitempty"`  // with a ReleaseKey; other images of that commit share it too
 	DeployedAt         time.Time                   `json:"deployed,omitzero"` // with a ReleaseKey
 	OverallBudgetLimit *OverallBudgetLimitSnapshot `json:"budget,omitempty"`
 }
@@ -365,7 +376,7 @@ func (e Entry) OutdatesEarlierNotifications() bool {
 	case EntryWatchOpened, EntryRulingChanged, EntryRollbackDecided, EntryRollbackEnded, EntryRollbackVerification, EntryWatchClosed:
 		return true
 	case EntryNoted:
-		return slices.Contains([]NoteTopic{NoteTopicVersionKeptByVotes, NoteTopicQuestionUnanswered, NoteTopicQuestionUndelivered, NoteTopicBreachOverDuringQuestion, NoteTopicAutoRollbackRescheduled, NoteTopicFalseAlarm}, e.NoteTopic)
+		return slices.Contains([]NoteTopic{NoteTopicVersionKeptByVotes, NoteTopicQuestionUnanswered, NoteTopicQuestionUndelivered, NoteTopicBreachOverDuringQuestion, NoteTopicAutoRollbackRescheduled, NoteTopicFalseAlarm, NoteTopicAccepted}, e.NoteTopic)
 	default:
 		return false
 	}

@@ -167,7 +167,7 @@ func (l Lane) newWatchOpenedEntry(d rules.Deployment, plan *rules.Plan, in LaneI
 	if d.Strategy == rules.StrategyFeatureToggle {
 		plan = planForFlag(plan)
 	}
-	l.Ledger = l.ledgerBefore(d)
+	l.Ledger = l.ledgerBefore(d).withOldWatchesRecorded()
 	ledger, e := l.Ledger, Entry{Kind: EntryWatchOpened, Deployment: &d, Plan: planForJournal(*plan, d)}
 	if d.PreviousVersion == "" {
 		d.PreviousVersion = ledger.LiveVersion

@@ -2,11 +2,10 @@ package watcher
 
 import (
 	"fmt"
-	"slices"
+	"strings"
 	"time"
 
 	"github.com/bakewatch/bakewatch/actions/authority"
-	"github.com/bakewatch/bakewatch/internal/guard"
 	"github.com/bakewatch/bakewatch/rules"
 )
 
@@ -14,23 +13,30 @@ import (
 const minForecastShift = time.Minute
 
 // newAutoRollbackRescheduledNote records a new forecast for the current ruling, so that older messages can be edited.
-// Its text, which people are notified of, is empty unless a rollback that was announced won't happen.
-func (w *Watch) newAutoRollbackRescheduledNote(ruling authority.Ruling) (Entry, bool) {
+// It has a text, and so a message, only if a rollback that was announced doesn't come.
+func (w *Watch) newAutoRollbackRescheduledNote(ruling authority.Ruling, at time.Time) (Entry, bool) {
 	before, now := w.Ruling.ExpectedAutoRollback, ruling.ExpectedAutoRollback
 	isTimeKnown, wasTimeKnown := !now.ExpectedAt.IsZero(), !before.ExpectedAt.IsZero()
-	if now.IsPossible == before.IsPossible && isTimeKnown == wasTimeKnown && now.ExpectedAt.Sub(before.ExpectedAt).Abs() < minForecastShift {
+	isOverdue := w.told.IsRollbackOverdue(at)
+	if !isOverdue && now.IsPossible == before.IsPossible && isTimeKnown == wasTimeKnown && now.ExpectedAt.Sub(before.ExpectedAt).Abs() < minForecastShift {
 		return Entry{}, false
 	}
-	e := Entry{Kind: EntryNoted, NoteTopic: NoteTopicAutoRollbackRescheduled, AutoRollbackForecast: &now}
-	hasEnded := slices.ContainsFunc(ruling.Evaluations, func(e rules.Evaluation) bool {
-		return e.RuleName == ruling.DecidingRuleName && guard.HasEnded(e.Reasoning)
-	})
-	isNews := !hasEnded || !w.wasForecastRevoked // trouble that dies away seems to end several times
-	if wasTimeKnown && !isTimeKnown && isNews {
-		e.Text = "Bakewatch won't roll back by itself as announced." // a pager may have got an earlier time
-		if limit, isLimited := ruling.BindingLimit(); isLimited {
-			e.Text += " " + limit.Reason
-		}
+	e := Entry{
+		Kind: EntryNoted, NoteTopic: NoteTopicAutoRollbackRescheduled, AutoRollbackForecast: &now,
+		IsLull: !goesOn(ruling.Evaluations), IsRollbackOff: !mayYetRollBack(w, &ruling, at),
+	}
+	switch {
+	case isOverdue && !e.IsLull:
+		e.Text = strings.TrimSpace("Bakewatch hasn't rolled back as announced, and the trouble goes on. " + now.Describe(authority.FormatTimeInUTC))
+	case !wasTimeKnown, isTimeKnown, e.IsLull && w.wasForecastRevoked: // trouble that dies away seems to end several times
+		return e, true
+	case e.IsRollbackOff:
+		e.Text = "Bakewatch won't roll back by itself as announced."
+	default:
+		e.Text = "Bakewatch won't roll back by itself as announced. It still may later."
+	}
+	if limit, isLimited := ruling.BindingLimit(); isLimited {
+		e.Text += " " + limit.Reason
 	}
 	return e, true
 }
@@ -53,6 +59,4 @@ func (w *Watch) describeSnoozeAfterKeep() string {
 }
 
 // MayYetActAlone reports whether Bakewatch could still come to roll back without votes.
-func (w *Watch) MayYetActAlone(now time.Time) bool {
-	return w.Ruling.MayYetActAlone(authority.RulingInput{Plan: *w.Plan, Deployment: w.Deployment, RollbackTarget: w.RollbackTarget, Now: now})
-}
+func (w *Watch) MayYetActAlone(now time.Time) bool { return mayYetRollBack(w, w.Ruling, now) }

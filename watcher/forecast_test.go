@@ -46,7 +46,7 @@ func TestQuestionSaysWhenBakewatchRollsBackByItself(t *testing.T) {
 		t.Errorf("the view says %s, want %s", view.AutoRollbackExpectedAt, certainAt)
 	}
 	m, _ := messages.BuildMessageAboutLastEntry(entriesOfLastWatch(l.entries))
-	if want := "If this goes on, Bakewatch rolls back by itself at 03:36 UTC."; !strings.Contains(m.PlainText(), want) || strings.Contains(m.PlainText(), "stays live") {
+	if want := "If this goes on, Bakewatch rolls back by itself at 03:36 UTC at the latest."; !strings.Contains(m.PlainText(), want) || strings.Contains(m.PlainText(), "stays live") {
 		t.Errorf("%q is missing or contradicted in:\n%s", want, m.PlainText())
 	}
 	page := messages.AdaptToAudience(m, actions.AudiencePage, l.entries[len(l.entries)-1])
@@ -101,8 +101,20 @@ func TestNewForecastEditsOldMessagesWithoutNewOnes(t *testing.T) {
 
 	assertEntryLabelsOfSteps(t, "no longer expected", l.advanceClock(15*time.Second).submitWeakBreach(time.Time{}), "rescheduled")
 	m, audiences := messages.BuildMessageAboutLastEntry(entriesOfLastWatch(l.entries))
-	if len(audiences) != 2 || !strings.Contains(m.Title, "Bakewatch won't roll back by itself as announced") {
-		t.Errorf("people rely on a rollback that won't happen. To %v: %s", audiences, m.PlainText())
+	if len(audiences) != 1 || !strings.Contains(m.Title, "Bakewatch won't roll back by itself as announced") {
+		t.Errorf("a rollback is still possible, so only chat is told. To %v: %s", audiences, m.PlainText())
+	}
+}
+
+func TestRollbackThatIsOverduePages(t *testing.T) {
+	l := newLaneHarness(t, watchertest.NewPlan(withAutoRollbackElseVoting))
+	l.deployAndPass("2.3.9").submitDeploymentEvent("2.4.0", rules.DeploymentFinished)
+	l.submitWeakBreach(l.now.Add(2 * time.Minute))
+	l.advanceClock(time.Minute).submitWeakBreach(time.Time{})
+	assertEntryLabelsOfSteps(t, "overdue", l.advanceClock(3*time.Minute).submitWeakBreach(time.Time{}), "rescheduled")
+	m, audiences := messages.BuildMessageAboutLastEntry(entriesOfLastWatch(l.entries))
+	if len(audiences) != 2 {
+		t.Errorf("people rely on a rollback that doesn't come. To %v: %s", audiences, m.PlainText())
 	}
 }
 
@@ -112,7 +124,7 @@ func TestUnansweredQuestionSaysThatARollbackMayFollow(t *testing.T) {
 	l.submitWeakBreach(l.now.Add(20 * time.Minute))
 	l.confirmQuestionDelivery()
 	l.advanceClock(10 * time.Minute).submitInput(watcher.LaneInput{})
-	want := "No answer in time. If this goes on, Bakewatch rolls back by itself at 03:53 UTC."
+	want := "No answer in time. If this goes on, Bakewatch rolls back by itself at 03:53 UTC at the latest."
 	if got := l.lastNoteOfTopic(watcher.NoteTopicQuestionUnanswered).Text; got != want {
 		t.Errorf("%q, want %q", got, want)
 	}
@@ -134,5 +146,33 @@ func TestTroubleThatDiesAwayRevokesItsForecastOnce(t *testing.T) {
 	}
 	if told != 1 {
 		t.Errorf("people were told %d times, want once", told)
+	}
+}
+
+func TestPageWaitsForARollbackThatIsDueButNoLonger(t *testing.T) {
+	l := newLaneHarness(t, watchertest.NewPlan(withAutoRollbackElseVoting))
+	l.deployAndPass("2.3.9").submitDeploymentEvent("2.4.0", rules.DeploymentFinished)
+	l.submitWeakBreach(l.now.Add(45 * time.Second))
+	if _, audiences := messages.BuildMessageAboutLastEntry(entriesOfLastWatch(l.entries)); len(audiences) != 1 {
+		t.Errorf("the question goes to %v", audiences)
+	}
+	l.advanceClock(75 * time.Second).submitInput(watcher.LaneInput{})
+	if m, audiences := messages.BuildMessageAboutLastEntry(entriesOfLastWatch(l.entries)); len(audiences) != 2 || m.Question == nil {
+		t.Errorf("without a rollback, %v get: %s", audiences, m.PlainText())
+	}
+}
+
+func TestChangedSuspicionKeepsTheQuestionOfThePage(t *testing.T) {
+	l := newLaneHarness(t, watchertest.NewPlan(withAutoRollbackElseVoting))
+	l.deployAndBreachWeakly()
+	l.confirmQuestionDelivery()
+	before := *l.OpenWatch.Question
+	unclear := rules.Evaluation{RuleName: "errors", Verdict: rules.VerdictBreached, MaxPower: rules.PowerAsk}
+	unclear.Attribution = rules.BreachAttribution{Cause: rules.CauseUnknown, SharedOutage: &rules.SharedOutage{Since: l.now, Services: []string{"checkout", "mail"}}}
+	round := &watcher.EvaluationRound{WatchSeq: l.OpenWatch.Seq, Evaluations: []rules.Evaluation{unclear}}
+	wrote := l.advanceClock(time.Minute).submitInput(watcher.LaneInput{EvaluationRound: round})
+	q := l.OpenWatch.Question
+	if !strings.Contains(wrote, "ruled") || q.QuestionSeq != before.QuestionSeq || !q.CurrentLevelDeliveredAt.Equal(before.CurrentLevelDeliveredAt) {
+		t.Errorf("after %q, the question is %+v", wrote, q)
 	}
 }

@@ -23,18 +23,6 @@ func withoutVersion(list []string, version string) []string {
 	return slices.DeleteFunc(slices.Clone(list), func(v string) bool { return v == version })
 }
 
-// bestRollbackTarget returns the healthy version to go back to from the given one, or "". It is never one that people
-// went back from or that was rolled back.
-func (l Ledger) bestRollbackTarget(from string) string {
-	for _, version := range slices.Backward(l.HealthyVersions) {
-		isSame := version == from || l.IsUnannounced(version) && rules.IsSameVersion(version, from)
-		if !isSame && !l.isSuspect(version) {
-			return version
-		}
-	}
-	return ""
-}
-
 // isSuspect reports whether the version was rolled back here, or people went back from it, and it hasn't passed since.
 func (l Ledger) isSuspect(version string) bool {
 	return slices.Contains(l.QuarantinedVersions, version) || slices.Contains(l.ManuallyRevertedVersions, version) || l.badVersionCalled(version) != ""
@@ -50,7 +38,9 @@ func (l Ledger) isReturnByPeople(d rules.Deployment) bool {
 	}
 	wasHealthy := slices.Contains(l.HealthyVersions, version) && !slices.Contains(l.QuarantinedVersions, version)
 	undoesLastDeployment := version == l.ReplacedVersion && !l.isSuspect(version) && !l.DidLastWatchOfVersionEndBadly(version)
-	return version != l.LiveVersion && (wasHealthy || undoesLastDeployment)
+	record, hasRecord := l.recordOf(tenure{version: version})
+	wasFit := hasRecord && !record.At.IsZero() && l.describeVersion(tenure{version: version}, d).IsFit()
+	return version != l.LiveVersion && (wasHealthy || wasFit || undoesLastDeployment)
 }
 
 func (l Ledger) withManuallyRevertedVersion(version string) Ledger {

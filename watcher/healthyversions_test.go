@@ -232,7 +232,7 @@ func TestQuarantineEndsOnlyWhenVersionPassesWholeWatch(t *testing.T) {
 	}
 }
 
-func TestReplacedVersionIsTargetIfItServedWithoutDoubt(t *testing.T) {
+func TestReplacedVersionIsTargetUnlessSomethingSpeaksAgainstIt(t *testing.T) {
 	const isTarget, isNoTarget = true, false
 	submitTwice := func(first, second rules.Evaluation) func(*laneHarness) {
 		return func(l *laneHarness) {
@@ -251,15 +251,16 @@ func TestReplacedVersionIsTargetIfItServedWithoutDoubt(t *testing.T) {
 			l.advanceClock(time.Minute).submitEvaluations(healthyEvaluationWithoutTest)
 		}, isTarget},
 		"breached":            {submitTwice(healthyEvaluationWithoutTest, breachedEvaluation), isNoTarget},
-		"breached, then fine": {submitTwice(breachedEvaluation, healthyEvaluationWithoutTest), isNoTarget},
-		"blind":               {submitTwice(healthyEvaluationWithoutTest, blindEvaluation), isNoTarget},
-		"no request counted":  {submitTwice(lowTrafficOnlyAtBakeEndEvaluation, lowTrafficOnlyAtBakeEndEvaluation), isNoTarget},
-		"suspicious":          {submitTwice(healthyEvaluationWithoutTest, alwaysInconclusiveEvaluation), isNoTarget},
-		"never evaluated":     {func(l *laneHarness) { l.advanceClock(20 * time.Minute) }, isNoTarget},
+		"breached, then fine": {submitTwice(breachedEvaluation, healthyEvaluationWithoutTest), isTarget},
+		"blind":               {submitTwice(healthyEvaluationWithoutTest, blindEvaluation), isTarget},
+		"no request counted":  {submitTwice(lowTrafficOnlyAtBakeEndEvaluation, lowTrafficOnlyAtBakeEndEvaluation), isTarget},
+		"suspicious":          {submitTwice(healthyEvaluationWithoutTest, alwaysInconclusiveEvaluation), isTarget},
+		"never evaluated":     {func(l *laneHarness) { l.advanceClock(20 * time.Minute) }, isTarget},
 		"not evaluated lately": {func(l *laneHarness) {
 			submitTwice(healthyEvaluationWithoutTest, healthyEvaluationWithoutTest)(l)
 			l.advanceClock(time.Hour)
-		}, isNoTarget},
+		}, isTarget},
+		"breached, then blind": {submitTwice(breachedEvaluation, blindEvaluation), isNoTarget},
 		"asked about": {func(l *laneHarness) {
 			submitTwice(healthyEvaluationWithoutTest, healthyEvaluationWithoutTest)(l)
 			l.submitInput(watcher.LaneInput{RollbackRequest: &watcher.PersonRequest{RequestedBy: "zoe", Reason: "customers can't pay"}})
@@ -277,7 +278,7 @@ func TestReplacedVersionIsTargetIfItServedWithoutDoubt(t *testing.T) {
 					l.submitDeploymentEvent("2.1", rules.DeploymentFinished)
 					l.plan = p
 				}
-				l.submitDeploymentEvent("3", rules.DeploymentFinished)
+				l.submitDeploymentEvent("2.1", rules.DeploymentFinished, withEventID("watched"))
 				if target := l.OpenWatch.RollbackTarget; target.Version != map[bool]string{isTarget: "2", isNoTarget: "1"}[c.want] || target.DoubtReason != "" {
 					t.Errorf("target %+v", target)
 				}

@@ -5,7 +5,7 @@ import (
 
 	"github.com/bakewatch/bakewatch/actions"
 	"github.com/bakewatch/bakewatch/actions/authority"
-	"github.com/bakewatch/bakewatch/internal/ownsigns"
+	"github.com/bakewatch/bakewatch/internal/judge/ownsigns"
 	"github.com/bakewatch/bakewatch/internal/release"
 	"github.com/bakewatch/bakewatch/rules"
 )
@@ -22,6 +22,7 @@ type LaneInput struct {
 	CancelRequest        *PersonRequest
 	RollbackRequest      *PersonRequest
 	FalseAlarmReport     *PersonRequest
+	Acceptance           *AcceptanceVote
 	NotificationDelivery *NotificationDelivery
 	RollbackJob          *RollbackJobReport
 	RollbackResult       *actions.RollbackResult
@@ -64,7 +65,8 @@ type LaneInput struct {
 
 // ExpectsReply reports whether a person or tool waits for the result of this input.
 func (in LaneInput) ExpectsReply() bool {
-	return in.DeploymentEvent != nil || in.Vote != nil || in.CancelRequest != nil || in.RollbackRequest != nil || in.FalseAlarmReport != nil || in.RollbackResult != nil || in.Candidate != nil
+	return in.DeploymentEvent != nil || in.Vote != nil || in.CancelRequest != nil || in.RollbackRequest != nil || in.FalseAlarmReport != nil || in.RollbackResult != nil || in.Candidate != nil ||
+		in.Acceptance != nil
 }
 
 // DeploymentEventWithPlan is a deployment event with the plan that covers it, if any.
@@ -111,6 +113,10 @@ type PersonRequest struct {
 	IsConfirmed   bool
 	Target        string
 	NamedWatchSeq uint64
+	// ChoosesTarget asks for Target even if Bakewatch would go back to another version.
+	ChoosesTarget bool
+
+	Scope release.Scope
 }
 
 // ActiveSafetyGuards are conditions outside the lane that limit what Bakewatch may do. Each

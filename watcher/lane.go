@@ -5,8 +5,9 @@ import (
 
 	"github.com/bakewatch/bakewatch/actions"
 	"github.com/bakewatch/bakewatch/actions/authority"
-	"github.com/bakewatch/bakewatch/internal/ownsigns"
+	"github.com/bakewatch/bakewatch/internal/judge/ownsigns"
 	"github.com/bakewatch/bakewatch/rules"
+	"github.com/bakewatch/bakewatch/watcher/internal/attention"
 )
 
 // Lane is one service in one environment, as its journal describes it. It is a value:
@@ -66,6 +67,8 @@ type Watch struct {
 	LastEvaluationsJournaledAt time.Time
 	Ruling                     *authority.Ruling // never nil; shared, so copy it to change it
 	LastBreachEndedAt          time.Time         // zero: no breach has ended
+	trouble                    pastTrouble
+	accepted                   watchAcceptances
 	Question                   *authority.Question
 	PausedQuestion             *authority.Question // closed by disarming; it is asked again after that
 	LastAskedAt                time.Time
@@ -76,7 +79,9 @@ type Watch struct {
 	OpenQuestionRefusedVotes   []RefusedVote // on the open question
 	OpenQuestionReminders      []Reminder    // of the open question
 	HasRecoveredDuringQuestion bool          // recovered while the question is open
-	wasForecastRevoked         bool          // people were told that an announced rollback won't happen
+	wasForecastRevoked         bool          // chat was told that an announced rollback is put off
+	told                       attention.Told
+	leftBefore                 attention.LeftPage
 	WasQuestionUnanswered      bool
 	WasQuestionUndelivered     bool // no notification of the question was delivered
 

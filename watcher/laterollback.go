@@ -24,6 +24,8 @@ type RollbackOffer struct {
 	RequiredVotesByGroup map[string]int `json:"needs,omitempty"`
 	// Doubt speaks against the target, in full sentences.
 	Doubt string `json:"doubt,omitempty"`
+	// Remark names the versions that it skips.
+	Remark string `json:"remark,omitempty"`
 	// IsRetry means that a rollback of this deployment was tried before. Only an order that names WatchSeq tries again.
 	IsRetry bool `json:"retry,omitempty"`
 	// Refusal says why the order would be refused now, in full sentences.
@@ -46,6 +48,9 @@ func (o RollbackOffer) DescribeEffects() (sentences []string) {
 	if o.Doubt != "" {
 		sentences = append(sentences, o.Doubt)
 	}
+	if o.Remark != "" {
+		sentences = append(sentences, o.Remark)
+	}
 	start := "The rollback starts at once."
 	if len(o.RequiredVotesByGroup) > 0 {
 		start = "The rollback needs " + rules.DescribeRequiredVotes(o.RequiredVotesByGroup) + ". If you may vote, this is your vote."
@@ -55,11 +60,11 @@ func (o RollbackOffer) DescribeEffects() (sentences []string) {
 
 // OfferRollback is for a lane that has recalled the watch that FindWatchToReopen returns.
 func (l Lane) OfferRollback(past PastWatch, in LaneInput) RollbackOffer {
-	ended := l.Ledger.Ended
+	ended := l.LastWatched()
 	target := l.Ledger.guardTarget(ended.RollbackTarget, ended.Deployment)
 	offer := RollbackOffer{
 		WatchSeq: past.WatchSeq, From: past.Version, To: target.Version, DeployedAt: ended.Deployment.OccurredAt,
-		Doubt: target.DoubtReason, IsRetry: past.AttemptedRollbackTarget != "",
+		Doubt: target.DoubtReason, Remark: target.Remark, IsRetry: past.AttemptedRollbackTarget != "",
 	}
 	in.RollbackRequest = &PersonRequest{Version: offer.From, Target: offer.To, NamedWatchSeq: past.WatchSeq, IsConfirmed: true}
 	switch ruling, err := l.rulingOnRollbackRequest(in); {
@@ -117,7 +122,7 @@ func (l Lane) CheckConfirmedOrder(order PersonRequest) error {
 	if err := l.checkOrderMeans(order, past); err != nil {
 		return err
 	}
-	switch ended := l.Ledger.Ended; {
+	switch ended := l.LastWatched(); {
 	case past.Outcome == OutcomeRollbackFailed && !past.RolledBackAt.IsZero():
 		return fmt.Errorf("%w: %s %s came back after its rollback, and Bakewatch doesn't roll back a second time. %s", ErrRefused, l.ID, past.Version, past.Reason)
 	case past.AttemptedRollbackTarget != "" && order.NamedWatchSeq != past.WatchSeq:
@@ -126,7 +131,7 @@ func (l Lane) CheckConfirmedOrder(order PersonRequest) error {
 	case ended == nil || ended.WatchSeq != past.WatchSeq:
 		return fmt.Errorf("%w: watch %d of %s couldn't be read from the journal: try again", ErrRefused, past.WatchSeq, l.ID)
 	default:
-		return l.checkOrderedTarget(order, ended.RollbackTarget)
+		return checkOrderedTarget(l, order, ended.Deployment, ended.RollbackTarget)
 	}
 }
 
@@ -140,7 +145,7 @@ func (l Lane) checkOrderDuringWatch(order PersonRequest) error {
 		return fmt.Errorf("%w: %s %s was already rolled back to %s (watch %d)", ErrRefused, l.ID, w.Deployment.Version, w.RollbackIntent.Subject.TargetVersion, w.Seq)
 	}
 	watched := PastWatch{WatchSeq: w.Seq, EventID: w.Deployment.EventID, Version: w.Deployment.Version}
-	return cmp.Or(l.checkOrderMeans(order, watched), l.checkOrderedTarget(order, w.RollbackTarget))
+	return cmp.Or(l.checkOrderMeans(order, watched), checkOrderedTarget(l, order, w.Deployment, w.RollbackTarget))
 }
 
 // checkOrderMeans keeps an old order from hitting a later deployment, even one of the same version.
@@ -151,14 +156,6 @@ func (l Lane) checkOrderMeans(order PersonRequest, live PastWatch) error {
 		return fmt.Errorf("%w: %s runs %s by now, not %s", ErrRefused, l.ID, live.Version, order.Version)
 	case order.NamedWatchSeq != 0 && !isOfLiveDeployment(live) && !slices.ContainsFunc(l.Ledger.PastWatches, isOfLiveDeployment):
 		return fmt.Errorf("%w: watch %d is about another deployment. %s %s belongs to watch %d", ErrRefused, order.NamedWatchSeq, l.ID, live.Version, live.WatchSeq)
-	}
-	return nil
-}
-
-// checkOrderedTarget leaves a missing target to the ruling, which says why there is none.
-func (l Lane) checkOrderedTarget(order PersonRequest, target authority.RollbackTarget) error {
-	if target.Version != "" && order.Target != "" && target.Version != order.Target {
-		return fmt.Errorf("%w: %s %s can only go back to %s, not to %s", ErrRefused, l.ID, order.Version, target.Version, order.Target)
 	}
 	return nil
 }
@@ -185,14 +182,19 @@ func (p PastWatch) continues(earlier PastWatch) bool {
 
 // newRefusedLateOrderNote journals a known person's refused order while no watch is open.
 func (l Lane) newRefusedLateOrderNote(in LaneInput) (Entry, bool) {
-	if l.OpenWatch != nil || in.Vote == nil || in.KnownVoteRefusal == nil || in.Vote.Choice != authority.OrderRequestRollback || in.Vote.Person == "" {
+	if l.OpenWatch != nil || in.Vote == nil || in.KnownVoteRefusal == nil || !isLateOrder(in.Vote.Choice) || in.Vote.Person == "" {
 		return Entry{}, false
 	}
 	return newVoteRefusalNote(l.refusedLateOrders, *in.Vote, in.KnownVoteRefusal)
 }
 
+// isLateOrder is true for what people can ask for after a watch.
+func isLateOrder(c authority.VoteChoice) bool {
+	return c == authority.OrderRequestRollback || c.IsAboutFinding()
+}
+
 func applyRefusedLateOrder(l *Lane, e Entry) {
-	if l.OpenWatch == nil && e.NoteTopic == NoteTopicVoteRefused && e.Vote != nil && e.Vote.Choice == authority.OrderRequestRollback {
+	if l.OpenWatch == nil && e.NoteTopic == NoteTopicVoteRefused && e.Vote != nil && isLateOrder(e.Vote.Choice) {
 		l.refusedLateOrders = append(slices.Clip(l.refusedLateOrders), RefusedVote{*e.Vote, e.Text})
 	}
 }

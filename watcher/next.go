@@ -28,9 +28,12 @@ func (l Lane) NextEntry(in LaneInput) (Entry, bool) {
 			if e.endsOwnOrSupersededWatch() {
 				e.Evaluations = l.finalEvaluations(in, e.Outcome)
 				ledger := e.Ledger.withStartupsOfLastWatch(e.Evaluations)
+				if e.Kind == EntryWatchClosed && e.Outcome != OutcomeSuperseded { // a replacement has its record already
+					ledger = recordEndedWatch(l, ledger, in, rules.Deployment{})
+				}
 				e.Ledger = &ledger
 			}
-			return l.withCandidates(l.withReportsInLedger(l.withEndedWatch(e))), true
+			return l.withCandidates(l.withReportsInLedger(l.withEndedWatch(withRoute(l.OpenWatch, e)))), true
 		}
 	}
 	return Entry{}, false
@@ -54,6 +57,8 @@ var nextEntryFuncs = []func(Lane, LaneInput) (Entry, bool){
 	Lane.newFollowingEntry,
 	Lane.newReleaseNote,
 	Lane.newFalseAlarmEntry,
+	newAcceptLabelNote,
+	newAcceptanceEntry,
 	Lane.newDamageClearedNote,
 	Lane.newVoteOrRefusalEntry,
 	Lane.newRefusedLateOrderNote,
@@ -67,6 +72,7 @@ var nextEntryFuncs = []func(Lane, LaneInput) (Entry, bool){
 	Lane.newReopenedWatchEndEntry,
 	Lane.newVoterReminderEntryIfDue,
 	Lane.newBreachRulingEntry,
+	newHeldPageEntry,
 	Lane.newGraveHarmNote,
 	Lane.newStagePassOrHoldEntry,
 	Lane.newWatchEndOrBakeExtensionEntry,
@@ -74,6 +80,7 @@ var nextEntryFuncs = []func(Lane, LaneInput) (Entry, bool){
 	Lane.newCompanionInMetricsEntry,
 	Lane.newVersionMatchNote,
 	Lane.newControlFoundNote,
+	newRecordsNote,
 	Lane.newTargetFoundNote,
 	Lane.newDiscoveryEntry,
 	Lane.newTrafficNote,
@@ -93,7 +100,7 @@ var MustUnderstandEntryKinds = map[EntryKind]bool{
 // mustUnderstandNoteTopics are the topics of notes that change it too.
 var mustUnderstandNoteTopics = map[NoteTopic]bool{
 	NoteTopicNewerDeploymentWaits: true, NoteTopicNewerDeploymentCancelled: true, NoteTopicBakeExtended: true, NoteTopicVersionKeptByVotes: true, NoteTopicQuestionUnanswered: true, NoteTopicQuestionUndelivered: true, NoteTopicFalseAlarm: true, NoteTopicRollbackFloorLifted: true,
-	NoteTopicRollbackWaits: true,
+	NoteTopicRollbackWaits: true, NoteTopicAccepted: true, NoteTopicUnaccepted: true,
 }
 
 // UnfinishedRollbackGrant returns the grant for a rollback that was intended and hasn't ended. It is the
@@ -148,7 +155,7 @@ func (l Lane) newBreachRulingEntry(in LaneInput) (Entry, bool) {
 	case w.isRulingWeakerForMissingData(ruling):
 		return Entry{}, false
 	case ruling.IsEquivalentTo(*w.Ruling) && !l.mustRuleAgain(in, ruling):
-		return w.newAutoRollbackRescheduledNote(ruling)
+		return w.newAutoRollbackRescheduledNote(ruling, in.Now)
 	case w.Question != nil && ruling.DecidingRuleName == "" && !w.Question.MatchedAuthority.WithdrawQuestionOnRecovery:
 		return w.newBreachOverDuringQuestionNote(ruling)
 	}
@@ -180,7 +187,7 @@ func (l Lane) rulingInput(in LaneInput, evaluations []rules.Evaluation) authorit
 }
 
 func (w *Watch) isFirstBreachSinceMissingData(ruling authority.Ruling) bool {
-	breached, _ := w.OneBreachedAndOneUnjudgedReason(ruling.Evaluations)
+	breached, _ := w.OneBreachedAndOneUnjudgedReason(verdictsForPass(w.Plan, ruling.Evaluations))
 	return breached != "" && w.Ruling.IsForMissingData && !w.isEnforcedRuleBreached()
 }
 
@@ -203,7 +210,7 @@ func (w *Watch) isRulingWeakerForMissingData(ruling authority.Ruling) bool {
 // still lead to a decision.
 func (l Lane) inputHasUsableEvaluations(in LaneInput) bool {
 	return l.OpenWatch != nil && in.EvaluationRound != nil && in.EvaluationRound.WatchSeq == l.OpenWatch.Seq && !in.EvaluationRound.VerifiesRollback && l.OpenWatch.RollbackDecision == nil &&
-		!l.mayToolHaveGoneBack(in)
+		!l.mayToolHaveGoneBack(in) && !predatesAcceptance(l.OpenWatch, in.EvaluationRound)
 }
 
 // newRollbackIntentEntry records what is about to be done about the decision: a rollback, or the plan's

@@ -54,10 +54,13 @@ func TestOnlyVotesRollBackIfAllVotersAreAuthors(t *testing.T) {
 	assertEntryLabelsOfSteps(t, "the deployer", l.castVote("ana", authority.ChoiceRollBack), "voted decided intended")
 }
 
-func TestQuorumGrowsOnlyIfNoPersonIsNamed(t *testing.T) {
+func TestQuorumToKeepGrowsOnlyIfNoPersonIsNamed(t *testing.T) {
 	for want, cases := range map[int][][]string{1: {{"ana"}, {"robot", "ana"}}, 2: {{""}, {"Robot"}, {"", "robot"}}} {
 		for _, names := range cases {
-			if got := openQuestionAbout(t, names[0], names[1:]...).OpenWatch.Question.RequiredVotesByGroup()["oncall"]; got != want {
+			l := openQuestionAbout(t, names[0], names[1:]...)
+			q := l.OpenWatch.Question
+			assertEntryLabelsOfSteps(t, "one vote to roll back", l.castVote("ben", authority.ChoiceRollBack), "voted decided intended")
+			if got := q.ForChoice(authority.ChoiceKeepVersion).RequiredVotesByGroup()["oncall"]; got != want {
 				t.Errorf("%q: %d votes are needed, want %d", names, got, want)
 			}
 		}

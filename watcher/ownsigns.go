@@ -4,7 +4,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/bakewatch/bakewatch/internal/ownsigns"
+	"github.com/bakewatch/bakewatch/internal/judge/ownsigns"
 )
 
 // NoteTopicOwnSigns names counters of failures that have risen. No ruling depends on it.

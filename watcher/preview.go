@@ -33,12 +33,14 @@ type WatchPreview struct {
 
 // TargetAmong returns the watch's rollback target once a search has found these versions.
 func (p WatchPreview) TargetAmong(served []ServedVersion) authority.RollbackTarget {
-	note, isBetter := p.Opened.newTargetFoundNote(LaneInput{ServedVersions: served})
-	if !isBetter {
-		return p.RulingInput.RollbackTarget
+	found := p.RulingInput.RollbackTarget
+	for _, newNote := range []func(Lane, LaneInput) (Entry, bool){newRecordsNote, Lane.newTargetFoundNote} {
+		if note, isNews := newNote(p.Opened, LaneInput{ServedVersions: served}); isNews {
+			applyFoundTarget(&p.Opened, note)
+			found = p.Opened.OpenWatch.RollbackTarget
+		}
 	}
-	applyFoundTarget(&p.Opened, note)
-	return p.Opened.OpenWatch.RollbackTarget
+	return found
 }
 
 // PreviewWatch opens the watch of in.DeploymentEvent on a copy of the lane, so it chooses the target and the voters
@@ -81,7 +83,7 @@ func (l Lane) hasNameOfWayBack(d rules.Deployment) bool {
 		return slices.ContainsFunc(l.Ledger.PastWatches, func(p PastWatch) bool { return p.Outcome == OutcomePassed && isVersion(p.Version) }) &&
 			l.Ledger.markTargetIfBelowRollbackFloor(authority.RollbackTarget{Version: w.Deployment.Version}, d).BelowRollbackFloorReason == ""
 	}
-	target := authority.RollbackTarget{Version: l.Ledger.bestRollbackTarget(l.Ledger.LiveVersion)}
+	target := authority.RollbackTarget{Version: l.Ledger.withOldWatchesRecorded().bestRollbackTarget()}
 	return isVersion(target.Version) && l.Ledger.markTargetIfBelowRollbackFloor(target, d).BelowRollbackFloorReason == ""
 }
 

@@ -29,7 +29,7 @@ func (l Lane) RecallWatch(past PastWatch, entries []Entry) *EndedWatch {
 	if l.Ledger.RollbackFloorVersion == past.Version {
 		d.IsReversible = new(false)
 	}
-	target := l.Ledger.chooseRollbackTarget(d, rules.Plan{})
+	target := l.Ledger.withOldWatchesRecorded().chooseRollbackTarget(d, rules.Plan{}, ServedVersion{})
 	target.DoubtReason = strings.TrimSpace(fmt.Sprintf("The journal no longer says how %s was deployed. %s", past.Version, target.DoubtReason))
 	return &EndedWatch{
 		WatchSeq: past.WatchSeq, Deployment: d, RollbackTarget: target, IsUnannounced: l.Ledger.IsUnannounced(past.Version),

@@ -6,6 +6,7 @@ import (
 
 	"github.com/bakewatch/bakewatch/actions"
 	"github.com/bakewatch/bakewatch/actions/authority"
+	"github.com/bakewatch/bakewatch/internal/ceiling"
 )
 
 // RefusedVote is a vote or an order that doesn't count.
@@ -38,6 +39,7 @@ func newVoteRefusalNote(earlier []RefusedVote, v authority.Vote, err error) (Ent
 }
 
 func truncateVote(v authority.Vote) authority.Vote {
+	v.Terms = ceiling.Terms{} // the refusal quotes what matters
 	v.Reason = actions.TruncateText(v.Reason, MaxPersonReasonLength)
 	v.Choice = authority.VoteChoice(actions.TruncateText(string(v.Choice), maxRefusedVoteFieldLength))
 	v.Proof.Subject = actions.TruncateText(v.Proof.Subject, maxRefusedVoteFieldLength)
@@ -99,7 +101,7 @@ func (u UnprovenVote) RefusalError() error {
 // ToAnonymousVote returns what may be journaled: no name, proof or reason.
 func (u UnprovenVote) ToAnonymousVote() authority.Vote {
 	v := authority.Vote{QuestionSeq: u.QuestionSeq}
-	if slices.Contains(authority.AllVoteChoices(), u.Choice) || u.Choice.IsOrder() || u.Choice.IsAboutCandidate() {
+	if slices.Contains(authority.AllVoteChoices(), u.Choice) || u.Choice.IsOrder() || u.Choice.IsAboutCandidate() || u.Choice.IsAboutFinding() {
 		v.Choice = u.Choice
 	}
 	return v

@@ -117,7 +117,7 @@ func (w *Watch) ReleaseKey(surveyed release.Reach) string {
 	case w.Deployment.Release != "":
 		return w.Deployment.Environment + "/" + w.Deployment.Release
 	}
-	return cmp.Or(surveyed.ID, release.NewImageOf(w.Deployment).Key())
+	return cmp.Or(surveyed.ID, release.NewImageOf(w.Deployment).Key(), release.CommitKey(w.Deployment))
 }
 
 // ToUnwatchedReleasePart is ToReleasePart for a workload that a tool would move, although the lane doesn't have that

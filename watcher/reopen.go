@@ -39,7 +39,25 @@ func (l Lane) LastWatched() *EndedWatch {
 	if l.OpenWatch != nil {
 		return l.OpenWatch.toEndedWatch()
 	}
-	return l.Ledger.Ended
+	return l.Ledger.endedWithTarget()
+}
+
+// endedWithTarget chooses the ended watch's target anew if it skips a version, because the reason may be gone. A rollback
+// that was tried keeps its target.
+func (l Ledger) endedWithTarget() *EndedWatch {
+	if l.Ended == nil {
+		return nil
+	}
+	ended, d := *l.Ended, l.Ended.Deployment
+	past, _ := l.lastWatchOf(d.Version)
+	skips := ended.RollbackTarget.Version != d.PreviousVersion && l.hasWatchedVersion(d.PreviousVersion)
+	if !skips || ended.RollbackTarget.Version == "" || past.AttemptedRollbackTarget != "" {
+		return l.Ended
+	}
+	if now := l.withOldWatchesRecorded().withoutTargetFixedBy(d).rollbackTarget(d, rules.Plan{}); now.Version != ended.RollbackTarget.Version && now.Version != "" && now.DoubtReason == "" {
+		ended.RollbackTarget = now
+	}
+	return &ended
 }
 
 // RollbackSubjectOf returns what an executor needs to know of one of the lane's watches.

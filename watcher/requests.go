@@ -3,6 +3,7 @@ package watcher
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/bakewatch/bakewatch/actions/authority"
@@ -53,15 +54,23 @@ func (l Lane) rulingOnRollbackRequest(in LaneInput) (authority.Ruling, error) {
 	case w.RollbackDecision != nil:
 		return authority.Ruling{}, fmt.Errorf("%w: %s is already being rolled back", ErrRefused, l.ID)
 	}
+	chosen, err := findChosenTarget(l, in)
+	if err != nil {
+		return authority.Ruling{}, err
+	}
 	c := l.rulingInput(in, w.Ruling.Evaluations)
 	c.RollbackRequest = &authority.PersonRollbackRequest{
 		RequestedBy: request.RequestedBy, Reason: request.reasonOrPlaceholder(), At: in.Now,
 		IsForRelease: request.IsForRelease, After: request.After, IsByBakewatch: request.IsByBakewatch, NamesTarget: request.IsConfirmed,
+		ChosenTarget: chosen, Scope: request.Scope,
 	}
 	ruling := authority.DecideRulingOnRequest(c)
 	if w.isLeftToVoters(c) {
 		c.Evaluations = nil
 		ruling = authority.DecideRulingOnBreaches(c)
+	}
+	if w.Question != nil && ruling.Power == rules.PowerAsk { // or the next round would take these for news, and drop the votes
+		ruling.BreachedRuleNames = append(ruling.BreachedRuleNames, withoutRequest(w.Ruling.BreachedRuleNames)...)
 	}
 	ruling.Evaluations = w.LastJournaledEvaluations.Unpack()
 	l.markIfHealthyPart(&ruling, in)
@@ -70,6 +79,8 @@ func (l Lane) rulingOnRollbackRequest(in LaneInput) (authority.Ruling, error) {
 		return authority.Ruling{}, fmt.Errorf("%w: %s is not reversible", ErrRefused, l.ID)
 	case request.IsConfirmed && ruling.FallbackExecutorName != "": // the person has confirmed a rollback
 		return authority.Ruling{}, fmt.Errorf("%w: %s can't be rolled back now: %s", ErrRefused, l.ID, cmp.Or(w.RollbackTarget.BelowRollbackFloorReason, w.Deployment.Version+" can't be undone."))
+	case w.Question != nil && request.IsConfirmed && ruling.Power == rules.PowerAsk && ruling.RollbackTarget.Version != w.Ruling.RollbackTarget.Version:
+		return ruling, checkMayChangeTarget(w, request.RequestedBy)
 	case w.Question != nil && ruling.Power < rules.PowerAuto && !w.mayChangeScope(ruling):
 		return authority.Ruling{}, fmt.Errorf("%w: question %d about it is already open; vote on that with `bakewatch answer`", ErrRefused, w.Question.QuestionSeq)
 	case ruling.Power < rules.PowerAsk:
@@ -85,6 +96,10 @@ func (w *Watch) isLeftToVoters(c authority.RulingInput) bool {
 	wasKept := w.reopens != nil && w.reopens.Outcome == OutcomeKeptByVotes
 	return wasKept || c.Now.Before(w.KeptByVoteAt.Add(w.SnoozeDurationAfterKeep)) ||
 		w.hasOpenOrPausedQuestion() && authority.FindAuthorityForBreach(c, breach).Power < rules.PowerAuto
+}
+
+func withoutRequest(ruleNames []string) []string {
+	return slices.DeleteFunc(slices.Clone(ruleNames), func(name string) bool { return name == authority.ManualRequestRuleName })
 }
 
 func describeRefusal(ruling authority.Ruling) string {

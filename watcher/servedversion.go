@@ -8,6 +8,7 @@ import (
 
 	"github.com/bakewatch/bakewatch/actions/authority"
 	"github.com/bakewatch/bakewatch/rules"
+	"github.com/bakewatch/bakewatch/watcher/internal/target"
 )
 
 // ServedVersion was live before the watched one, as the metrics or the executor show, and isn't known to have been unhealthy.
@@ -16,6 +17,8 @@ type ServedVersion struct {
 	// DoubtReason is empty if it was measured as healthy, and served right before the rollout.
 	DoubtReason       string
 	IsNamedByExecutor bool
+	// Record is set instead for a version that was watched. It answers one of ListTargetQuestions.
+	Record *target.Record
 }
 
 // NeedsServedVersions reports whether the open watch may have a better target than the journal knows.
@@ -36,27 +39,28 @@ func (w *Watch) mayChangeTarget() bool {
 	return hasWayBack && d.Version != d.PreviousVersion && !isRuledByOlderBuild
 }
 
-// newTargetFoundNote records the first served version that the lane knows nothing against, if that is a better target.
+// newTargetFoundNote offers the first served version that the lane knows nothing against, and records a better target.
 func (l Lane) newTargetFoundNote(in LaneInput) (Entry, bool) {
 	w := l.OpenWatch
 	if len(in.ServedVersions) == 0 || !w.mayChangeTarget() {
 		return Entry{}, false
 	}
 	for _, served := range in.ServedVersions {
-		target, ok := l.toTarget(served)
-		if !ok || slices.Contains(w.Deployment.FloatingVersions, target.Version) {
+		served, ok := l.withAnnouncedName(served)
+		if !ok || served.Record != nil || slices.Contains(w.Deployment.FloatingVersions, served.Name) {
 			continue
 		}
-		guarded := l.Ledger.guardTarget(target, w.Deployment)
-		text := "The rollback target is " + target.Version + ". " + cmp.Or(guarded.BelowRollbackFloorReason, guarded.DoubtReason, "It was live and healthy right before this rollout.")
-		return Entry{Kind: EntryNoted, NoteTopic: NoteTopicTargetFound, FoundTarget: &target, Text: text}, l.isBetterTarget(guarded)
+		chosen := l.Ledger.chooseRollbackTarget(w.Deployment, *w.Plan, served)
+		guarded := l.Ledger.guardTarget(chosen, w.Deployment)
+		text := "The rollback target is " + chosen.Version + ". " + cmp.Or(guarded.BelowRollbackFloorReason, guarded.DoubtReason, "It was live and healthy right before this rollout.")
+		return Entry{Kind: EntryNoted, NoteTopic: NoteTopicTargetFound, FoundTarget: &chosen, Text: text}, chosen.Version == served.Name && l.isBetterTarget(guarded)
 	}
 	return Entry{}, false
 }
 
-// toTarget doubts a name that only the metrics give, unless it fits the events: a label may never change, or may be
+// withAnnouncedName doubts a name that only the metrics give, unless it fits the events: a label may never change, or may be
 // no name that the executor can deploy.
-func (l Lane) toTarget(served ServedVersion) (authority.RollbackTarget, bool) {
+func (l Lane) withAnnouncedName(served ServedVersion) (ServedVersion, bool) {
 	d, name, doubt := l.OpenWatch.Deployment, l.AnnouncedName(served.Name), ""
 	if name == withoutConfiguration(d.PreviousVersion) {
 		name = d.PreviousVersion
@@ -68,7 +72,8 @@ func (l Lane) toTarget(served ServedVersion) (authority.RollbackTarget, bool) {
 	case d.PreviousVersion != "" && d.PreviousVersion != name && !l.Ledger.IsUnannounced(name) && !l.Ledger.didNotServe(d.PreviousVersion):
 		doubt = fmt.Sprintf("The metrics show %s before this rollout, but the events name %s.", name, d.PreviousVersion)
 	}
-	return authority.RollbackTarget{Version: name, DoubtReason: cmp.Or(served.DoubtReason, doubt)}, rules.IsValidName(name) && l.Ledger.mayReturnTo(name, d)
+	served.Name, served.DoubtReason = name, cmp.Or(served.DoubtReason, doubt)
+	return served, rules.IsValidName(name) && l.Ledger.mayReturnTo(name, d)
 }
 
 // areSpelledAlike is true for 1.9 and 2.0 or two commits, but not for 1.9 and v2.0 or shop:2.0.
@@ -81,45 +86,24 @@ func areSpelledAlike(a, b string) bool {
 	return i >= 0 && j >= 0 && a[:i] == b[:j] && x.Image == y.Image && strings.Contains(a, ".") == strings.Contains(b, ".")
 }
 
-// mayReturnTo reports whether no watch speaks against the version. Its rules knew more than a look at past errors does.
-func (l Ledger) mayReturnTo(version string, d rules.Deployment) bool {
-	past, wasWatched := l.lastWatchOf(version)
-	switch {
-	case version == "", rules.IsSameVersion(version, d.Version), l.isSuspect(version):
-		return false
-	case !wasWatched:
-		return true
-	case past.DidNotServe, l.DidWatchEndBadly(past):
-		return false
-	}
-	return slices.Contains(l.HealthyVersions, version) || past.Outcome == OutcomeCancelled && version == d.PreviousVersion
-}
-
-// trustsPreviousVersion takes the cluster's word for a version that was never watched.
-func (l Ledger) trustsPreviousVersion(d rules.Deployment) bool {
-	return d.WasPreviousHealthy && !l.hasWatchedVersion(d.PreviousVersion) && l.mayReturnTo(d.PreviousVersion, d)
-}
-
 func (l Lane) isBetterTarget(found authority.RollbackTarget) bool {
-	w, current := l.OpenWatch, l.OpenWatch.RollbackTarget
-	rollback, _ := w.Plan.RollbackForStrategy(w.Deployment.Strategy)
-	switch {
-	case found.Version == current.Version:
+	current := l.OpenWatch.RollbackTarget
+	if found.Version == current.Version {
 		return found.DoubtReason == "" && current.DoubtReason != ""
-	case w.hasOpenOrPausedQuestion(), current.Version != "" && found.BelowRollbackFloorReason != "":
-		return false
 	}
-	isCurrentBad := rollback.TargetChoice != rules.TargetPreviousVersion && l.Ledger.DidLastWatchOfVersionEndBadly(current.Version)
-	return current.Version == "" || found.DoubtReason == "" || isCurrentBad
+	return !l.OpenWatch.hasOpenOrPausedQuestion() && (current.Version == "" || found.BelowRollbackFloorReason == "")
 }
 
 func applyFoundTarget(l *Lane, e Entry) {
 	if e.FoundTarget == nil || l.OpenWatch == nil {
 		return
 	}
+	for version, record := range e.Records {
+		l.Ledger = l.Ledger.withRecord(version, record)
+	}
 	w := *l.OpenWatch
 	w.RollbackTarget, l.OpenWatch = l.Ledger.guardTarget(*e.FoundTarget, w.Deployment), &w
-	if e.FoundTarget.DoubtReason == "" {
+	if e.FoundTarget.DoubtReason == "" && e.Records == nil {
 		l.Ledger.ServedVersion, l.Ledger.ReplacedVersion = e.FoundTarget.Version, e.FoundTarget.Version
 	}
 }

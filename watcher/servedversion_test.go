@@ -38,12 +38,12 @@ func TestServedVersionIsATargetUnlessTheLaneKnowsBetter(t *testing.T) {
 		"its watch was undecided": {func(l *laneHarness) {
 			l.submitDeploymentEvent("2", rules.DeploymentFinished)
 			endAfter(l, rules.VerdictNoData)
-		}, "ask 2"},
+		}, "auto 2"},
 		"it was breached, and followed a served one": {func(l *laneHarness) {
 			l.submitDeploymentEvent("2", rules.DeploymentFinished)
 			l.findServedVersion("1")
 			endAfter(l.setDisarmedReason("moving"), rules.VerdictBreached)
-		}, "ask 1"},
+		}, "auto 1"},
 		"it never started": {func(l *laneHarness) {
 			l.plan.Rules[0].Kind = rules.KindInstances
 			l.submitDeploymentEvent("2", rules.DeploymentFinished)
@@ -87,8 +87,8 @@ func TestRevisionThatTheClusterShowedHealthyIsATargetUnlessTheLaneKnowsBetter(t 
 			l.submitDeploymentEvent("3", rules.DeploymentStarted, func(d *rules.Deployment) { d.IsReversible = new(false) })
 			l.submitDeploymentEvent("3", rules.DeploymentCancelled)
 		},
-		"ask 1": func(l *laneHarness) {
-			l.submitDeploymentEvent("2", rules.DeploymentStarted, withPreviousVersion("1"), seenHealthy)
+		"auto 0": func(l *laneHarness) {
+			l.submitDeploymentEvent("2", rules.DeploymentStarted, withPreviousVersion("0"), seenHealthy)
 		},
 	} {
 		l := newLaneHarness(t, watchertest.NewPlan(withAutoRollbackElseVoting))

@@ -88,12 +88,19 @@ func isQuiet(plan *rules.Plan, e rules.Evaluation) bool {
 
 // withCaveatsOfPass adds what the pass doesn't rest on.
 func (w *Watch) withCaveatsOfPass(text string, evaluations []rules.Evaluation) string {
+	if w.trouble.symptom != "" {
+		text += " It had trouble that has ended: " + w.trouble.symptom
+	}
 	if witness := w.findSoleWitness(evaluations); witness != "" {
 		text += " Its " + witness + " ran well. Requests weren't judged."
 	}
 	for _, e := range evaluations {
 		if spec, _ := w.Plan.FindRule(e.RuleName); spec.Origin == rules.OriginShape && e.Verdict == rules.VerdictBreached {
 			text += fmt.Sprintf(" Rule %q is still breached, but a guess holds no version back. %s", e.RuleName, e.Summarize())
+			continue
+		}
+		if isHeldBack(w.Plan, e) {
+			text += fmt.Sprintf(" Rule %q is still breached, but new_rules holds that back. %s", e.RuleName, e.Summarize())
 			continue
 		}
 		switch e.Sign {

@@ -6,6 +6,7 @@ import (
 
 	"github.com/bakewatch/bakewatch/actions/authority"
 	"github.com/bakewatch/bakewatch/rules"
+	"github.com/bakewatch/bakewatch/watcher/internal/target"
 )
 
 const defaultSnoozeDurationAfterKeep = 30 * time.Minute
@@ -31,7 +32,7 @@ func (w *Watch) isRulingSnoozedByKeepVote(ruling authority.Ruling, now time.Time
 	return slices.Contains(w.Ruling.BreachedRuleNames, ruling.DecidingRuleName) && !w.isClearlyWorseThanWhenKept(ruling)
 }
 
-const worseningFactorToAskAgain = 2
+const worseningFactorToAskAgain = target.WorseningFactor
 
 // isClearlyWorseThanWhenKept compares the deciding rule's evaluation with the one that people voted on.
 func (w *Watch) isClearlyWorseThanWhenKept(ruling authority.Ruling) bool {
@@ -58,6 +59,8 @@ func badnessOfRule(rule string, evaluations []rules.Evaluation) (badness, bool) 
 	for _, e := range evaluations {
 		switch {
 		case e.RuleName != rule:
+		case e.ValueSinceOnset != nil: // the share of a window grows while it fills with the same trouble
+			return badness{value: *e.ValueSinceOnset}, true
 		case e.TotalEvents > 0 && e.BadEvents > 0:
 			return badness{value: e.BadEvents / e.TotalEvents}, true
 		case e.TotalEvents > 0:

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
+	"strings"
 
 	"github.com/bakewatch/bakewatch/rules"
 )
@@ -29,6 +30,9 @@ func (l Lane) newTrafficNote(in LaneInput) (Entry, bool) {
 	switch state := in.VersionTraffic.State; {
 	case state == rules.TrafficOnOtherVersions:
 		e.NoteTopic, e.Text = NoteTopicTrafficOnOtherVersions, fmt.Sprintf("%s gets no requests. All traffic is on %s.", version, formatVersionLabels(in.VersionTraffic.OtherVersions))
+		if i := slices.IndexFunc(in.VersionTraffic.OtherVersions, func(other string) bool { return strings.HasPrefix(version, other+"-") }); i >= 0 {
+			e.Text += " If only its settings changed, announce it as " + rules.NameConfiguration(in.VersionTraffic.OtherVersions[i], "NAME") + "."
+		}
 	case state == rules.TrafficStopped:
 		e.NoteTopic, e.Text = NoteTopicTrafficStopped, version+" gets no requests, and neither does any other version. The service had steady traffic before the deployment."
 	case state == rules.TrafficOnNewVersion && w.LastTrafficNoteTopic != "":

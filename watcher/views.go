@@ -1,18 +1,19 @@
 package watcher
 
 import (
+	"maps"
 	"strings"
 	"time"
 
 	"github.com/bakewatch/bakewatch/actions/authority"
-	"github.com/bakewatch/bakewatch/internal/ownsigns"
+	"github.com/bakewatch/bakewatch/internal/judge/ownsigns"
 	"github.com/bakewatch/bakewatch/rules"
 )
 
 // ToView returns the open watch as people see it.
 func (w *Watch) ToView(lane rules.LaneID) WatchView {
 	view := WatchView{
-		EventID: w.Deployment.EventID, WatchSeq: w.Seq, Lane: lane, Version: w.Deployment.Version, RollbackTarget: w.RollbackTarget.Version,
+		EventID: w.Deployment.EventID, WatchSeq: w.Seq, Lane: lane, Version: w.Deployment.Version, RollbackTarget: ProposedTarget(w),
 		Phase: w.Phase(), OpenedAt: w.OpenedAt, BakeEndsAt: w.BakeEndsAt(), VerificationEndsAt: w.verificationEndsAt(), BreachedRuleName: w.Ruling.DecidingRuleName,
 		AutoRollbackExpectedAt: w.Ruling.ExpectedAutoRollback.ExpectedAt,
 		Reason:                 strings.Join(w.Ruling.Reasons, " "), Ruling: new(*w.Ruling), RollbackDecision: w.RollbackDecision, RollbackResult: w.RollbackResult, VotesWhenVersionKept: w.VotesWhenVersionKept,
@@ -20,6 +21,7 @@ func (w *Watch) ToView(lane rules.LaneID) WatchView {
 	}
 	view.LastAskedAt, view.RollbackStartedAt, view.FallbackExecutorName = w.LastAskedAt, w.RollbackIntendedAt, w.decidedFallback()
 	view.OwnSignsText = ownsigns.Summarize(w.OwnSigns)
+	view.Acceptances = w.accepted.Of(w.Deployment)
 	if w.RollbackDecision == nil {
 		view.ElsewhereText = w.ElsewhereText
 	}
@@ -41,6 +43,9 @@ func (w *Watch) ToView(lane rules.LaneID) WatchView {
 		view.Question = &QuestionView{
 			State: q, QuestionSeq: q.QuestionSeq, IsVetoCountdown: q.IsVetoCountdown, EscalationLevel: q.EscalationLevel, AskedAt: q.AskedAt, CurrentLevelDeliveredAt: q.CurrentLevelDeliveredAt, CurrentLevelDeadline: deadline,
 			RequiredVotesByGroup: q.RequiredVotesByGroup(), AlternativeQuorums: q.AlternativeQuorums(), Votes: q.Votes, VoteTimeoutAction: w.Ruling.AnnouncedTimeoutAction(),
+		}
+		if toKeep := q.ForChoice(authority.ChoiceKeepVersion).RequiredVotesByGroup(); !q.IsVetoCountdown && !maps.Equal(toKeep, q.RequiredVotesByGroup()) {
+			view.Question.VotesToKeep = toKeep
 		}
 		view.Question.Joined = w.LinkedQuestion
 		if q.HasVoteForChoice(authority.ChoiceKeepVersion) {
@@ -86,6 +91,7 @@ func CompleteEndedWatchView(past WatchView, entries []Entry) WatchView {
 	view.Phase, view.Outcome, view.ClosedAt, view.Question = PhaseClosed, past.Outcome, past.ClosedAt, nil
 	view.AutoRollbackExpectedAt, view.LiveMismatch = time.Time{}, past.LiveMismatch
 	view.GitText, view.AwaitedPullRequest = past.GitText, past.AwaitedPullRequest
+	view.Acceptances = past.Acceptances
 	view.ElsewhereText = "" // it may have been lifted since
 	if past.Outcome == OutcomeRollbackFailed {
 		view.VerificationText = "" // the rollback was undone after it

@@ -16,7 +16,7 @@ func (w *Watch) barredVoters() []string { return w.Plan.ListBarredVoters(w.Deplo
 func (w *Watch) newQuestion(r authority.Ruling, seq uint64, at time.Time) *authority.Question {
 	q := &authority.Question{
 		QuestionSeq: seq, IsVetoCountdown: r.Power == rules.PowerVeto, MatchedAuthority: r.MatchedAuthority, PolicyRequiredVotesByGroup: r.PolicyRequiredVotesByGroup, PeopleByGroup: r.AskedPeopleByGroup,
-		BarredVoters: w.barredVoters(), AskedAt: at, CurrentLevelAskedAt: at, CurrentLevelNotificationSeq: seq,
+		BarredVoters: w.barredVoters(), IsExtraVoteOnlyToKeep: r.IsExtraVoteOnlyToKeep, AskedAt: at, CurrentLevelAskedAt: at, CurrentLevelNotificationSeq: seq,
 	}
 	_, q.HasUnknownName = w.Plan.IdentifyPeople(q.BarredVoters)
 	if r.AskedPeopleByGroup == nil {

@@ -197,10 +197,9 @@ func (w *Watch) IsBreached() bool {
 	return w.Ruling.DecidingRuleName != "" && !w.Ruling.IsForMissingData
 }
 
-// isEnforcedRuleBreached reports whether a rule that isn't in shadow mode was breached at the last ruling.
+// isEnforcedRuleBreached reports whether a rule that isn't in shadow mode or held back was breached at the last ruling.
 func (w *Watch) isEnforcedRuleBreached() bool {
-	breached, _ := w.OneBreachedAndOneUnjudgedReason(w.Ruling.Evaluations)
-	return breached != ""
+	return slices.ContainsFunc(w.Ruling.Evaluations, func(e rules.Evaluation) bool { return stopsPass(w.Plan, e) })
 }
 
 // hasJustRecovered reports whether the last breach ended too recently for a pass.

@@ -159,6 +159,7 @@ func (r *Ruling) recordVotersOrLowerPower(c RulingInput) {
 	if !r.asksOrAllowsVeto() {
 		return
 	}
+	r.IsExtraVoteOnlyToKeep = true
 	r.AskedPeopleByGroup = map[string][]string{}
 	for _, group := range q.groupNames() {
 		r.AskedPeopleByGroup[group] = c.onCallOrPlanPeopleByGroup()[group]

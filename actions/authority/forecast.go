@@ -20,7 +20,7 @@ type AutoRollbackForecast struct {
 func (f AutoRollbackForecast) Describe(formatTime func(time.Time) string) string {
 	switch {
 	case !f.ExpectedAt.IsZero():
-		return "If this goes on, Bakewatch rolls back by itself at " + formatTime(f.ExpectedAt) + "."
+		return "If this goes on, Bakewatch rolls back by itself at " + formatTime(f.ExpectedAt) + " at the latest."
 	case f.IsPossible:
 		return "Bakewatch may still roll back by itself."
 	}
@@ -47,7 +47,7 @@ func forecastAutoRollback(c RulingInput) AutoRollbackForecast {
 	slices.SortFunc(times, time.Time.Compare)
 	for _, at := range times {
 		if decideRulingNow(c.withBreachesLastingUntil(at)).Power == rules.PowerAuto {
-			return AutoRollbackForecast{IsPossible: true, ExpectedAt: at}
+			return AutoRollbackForecast{IsPossible: true, ExpectedAt: c.timeOfDecision(at)}
 		}
 	}
 	return AutoRollbackForecast{IsPossible: decideRulingNow(c.withoutTemporaryDoubts()).Power == rules.PowerAuto}
@@ -82,4 +82,20 @@ func (c RulingInput) withoutTemporaryDoubts() RulingInput {
 		c.Plan.Calendars[name] = calendar
 	}
 	return c
+}
+
+// maxLagOfData is that of a managed Prometheus. Rules that are further behind are catching up.
+const maxLagOfData = 90 * time.Second
+
+// timeOfDecision returns when the first instant from this time on will have been evaluated.
+func (c RulingInput) timeOfDecision(at time.Time) time.Time {
+	interval := time.Duration(c.Plan.EvaluationInterval)
+	for _, e := range c.Evaluations {
+		if e.AutoRollbackExpectedAt.Equal(at) && !e.EvaluatedInstant.IsZero() && at.After(e.EvaluatedInstant) {
+			wait := (at.Sub(e.EvaluatedInstant) + interval - time.Nanosecond).Truncate(interval)
+			lag := min(max(0, c.Now.Sub(e.EvaluatedInstant)), maxLagOfData)
+			return e.EvaluatedInstant.Add(wait + lag).Round(time.Second)
+		}
+	}
+	return at
 }

@@ -44,7 +44,7 @@ func (q Question) CheckMayCancelWatch(person string) error {
 		return err
 	}
 	if choice, _ := q.WithVoteApplied(Vote{Person: person, Choice: ChoiceKeepVersion}).AgreedChoice(); choice != ChoiceKeepVersion {
-		return fmt.Errorf("%s %w: %s must answer keep", person, ErrTooFewVotesToCancel, rules.DescribeRequiredVotes(q.RequiredVotesByGroup()))
+		return fmt.Errorf("%s %w: %s must answer keep", person, ErrTooFewVotesToCancel, rules.DescribeRequiredVotes(q.ForChoice(ChoiceKeepVersion).RequiredVotesByGroup()))
 	}
 	return nil
 }

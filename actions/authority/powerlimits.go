@@ -38,6 +38,9 @@ func findPowerLimitsForRule(c RulingInput, evaluation rules.Evaluation, spec rul
 	} else {
 		limits = append(limits, PowerLimit{Name: evidencePowerLimitName, MaxPower: evaluation.MaxPower, Reason: evidenceLimitReason(evaluation)})
 	}
+	if previous, target := c.Deployment.PreviousVersion, c.RollbackTarget.Version; spec.Kind == "security-scan" && previous != "" && target != "" && !rules.IsSameVersion(previous, target) {
+		limits = append(limits, PowerLimit{Name: "scan", MaxPower: rules.PowerAsk, Reason: fmt.Sprintf("The scan was compared with %s. %s may have worse findings.", previous, target)})
+	}
 	// The cause is a safety guard: people must hear of a breach even if something else caused it.
 	limits = append(limits, PowerLimit{Name: causePowerLimitName, MaxPower: evaluation.MaxPowerByCause(), Reason: evaluation.Attribution.String(), IsSafetyGuard: true})
 	return slices.Concat(limits, findSafetyPowerLimits(c), findCalendarPowerLimits(c), findPolicyPowerLimits(c), c.shared.listLimits())

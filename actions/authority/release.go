@@ -26,6 +26,9 @@ type ReleaseInput struct {
 // Whatever moves several parts has the least power of them. So a part that can go alone only takes others with it if
 // that costs it no power.
 func ruleOnRelease(c RulingInput, spec rules.RuleSpec, decide func(RulingInput) Ruling) Ruling {
+	if r := c.RollbackRequest; r != nil && r.ChosenTarget.Version != "" && spec.Name == ManualRequestRuleName {
+		c.RollbackTarget, c.Release = r.ChosenTarget, nil // the other parts and the tool's step fit only Bakewatch's own target
+	}
 	if c.Release == nil {
 		return decide(c)
 	}
@@ -105,6 +108,13 @@ func (r Ruling) needsNoMoreVotesThan(other Ruling) bool {
 
 // IsCoveredBy reports whether an answer to the question is also one about the other parts that this ruling moves.
 func (r Ruling) IsCoveredBy(asked Ruling) bool {
+	runsOtherVersion := func(p release.Part) bool {
+		isAsAsked := func(then release.Part) bool { return then.Workload == p.Workload && then.Live == p.Live }
+		return p.Live != "" && p.Live != p.From && p.Live != p.To && !slices.ContainsFunc(asked.Release.Moving(), isAsAsked)
+	}
+	if slices.ContainsFunc(r.Release.Moving(), runsOtherVersion) {
+		return false
+	}
 	return r.Release.IsWithin(asked.Release) && (!r.Release.IsTogether() || r.needsNoMoreVotesThan(asked))
 }
 

@@ -50,7 +50,7 @@ func weighParts(c RulingInput, spec rules.RuleSpec, alone Ruling) (release.Whole
 		}
 		if p.Moves {
 			whole.GoesTogether, p.Why = true, why
-			demands.add(c, alone, p, own)
+			demands.add(alone, p, own)
 			for group := range own.AskedPeopleByGroup {
 				if channels := p.pagesOf(group); demands.votes[group] > 0 && len(channels) > 0 {
 					whole.PagesByGroup[group] = channels
@@ -87,6 +87,9 @@ func (p ReleasePart) findReasonToStay(c RulingInput) string {
 	case p.Input.Plan.Release == rules.ReleaseAlone:
 		return `Its plan has release = "alone".`
 	case c.isForRelease() && !c.RollbackRequest.IsByBakewatch:
+		if !p.IsOfTool && !c.RollbackRequest.Scope.Takes(p.Service, p.Input.Plan.Owner) {
+			return release.DescribeOtherOwner(p.Service)
+		}
 		return ""
 	case p.Input.Plan.Release != rules.ReleaseWhole:
 		return `Its plan doesn't have release = "whole".`
@@ -163,7 +166,7 @@ func findCounterpart(plan rules.Plan, spec rules.RuleSpec) rules.RuleSpec {
 }
 
 // add records what a moving part demands, given its own ruling and that of the failing part alone.
-func (d *releaseDemands) add(c RulingInput, alone Ruling, p ReleasePart, own Ruling) {
+func (d *releaseDemands) add(alone Ruling, p ReleasePart, own Ruling) {
 	moves := strings.TrimSpace(p.Kind+" "+p.Name) + " would go back too. "
 	switch {
 	case p.Doubt != "":
@@ -178,21 +181,12 @@ func (d *releaseDemands) add(c RulingInput, alone Ruling, p ReleasePart, own Rul
 		d.limit(rules.PowerNotify, moves+p.Why)
 		return
 	}
-	needs, needsOneMore := own.MatchedAuthority.RequiredVotesByGroup, c.knowsDeployer() && !p.Input.knowsDeployer()
-	if needsOneMore {
-		needs = rules.RaiseRequiredVotes(needs, rules.WithoutPeople(own.AskedPeopleByGroup, p.Input.BarredVoters))
-	}
-	if !needsOneMore && own.asksLike(alone) {
+	if own.asksLike(alone) {
 		return
 	}
 	d.limit(rules.PowerAsk, moves+p.Why)
-	d.votes = rules.MaxRequiredVotes(d.votes, needs)
+	d.votes = rules.MaxRequiredVotes(d.votes, own.MatchedAuthority.RequiredVotesByGroup)
 	maps.Copy(d.people, own.AskedPeopleByGroup)
-}
-
-func (c RulingInput) knowsDeployer() bool {
-	_, hasUnknown := c.Plan.IdentifyPeople(c.BarredVoters)
-	return len(c.BarredVoters) > 0 && !hasUnknown
 }
 
 // asksLike reports whether the other ruling's question can stand for this one's, with its escalations and its silence.

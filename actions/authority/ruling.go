@@ -51,6 +51,10 @@ type PersonRollbackRequest struct {
 	IsByBakewatch bool `json:"by_bakewatch,omitempty"`
 	// NamesTarget means that the person has confirmed the version to go back to.
 	NamesTarget bool `json:"names_target,omitempty"`
+	// ChosenTarget replaces Bakewatch's own, for this request only.
+	ChosenTarget RollbackTarget `json:"chosen,omitzero"`
+	// Scope says whose parts a request for the release may take.
+	Scope release.Scope `json:"scope,omitzero"`
 }
 
 func (c RulingInput) onCallOrPlanPeopleByGroup() map[string][]string {
@@ -75,6 +79,10 @@ type RollbackTarget struct {
 	MissingReason string `json:"missing,omitempty"`
 	// BelowRollbackFloorReason is set if the target is older than the last irreversible change.
 	BelowRollbackFloorReason string `json:"below_floor,omitempty"`
+	// Remark names the versions that the rollback skips, and an open doubt about the target. It limits nothing.
+	Remark string `json:"remark,omitempty"`
+	// Alternative is a skipped version that was live for so long that people must choose between the two.
+	Alternative string `json:"alternative,omitempty"`
 }
 
 // PowerLimit is one reason why a ruling has less power than the plan grants.
@@ -110,6 +118,8 @@ type Ruling struct {
 	AskedPeopleByGroup map[string][]string `json:"groups,omitempty"`
 	// PolicyRequiredVotesByGroup must be met even after an escalation.
 	PolicyRequiredVotesByGroup map[string]int `json:"required,omitempty"`
+	// IsExtraVoteOnlyToKeep is unset in questions of older versions, which need an unknown deployer's extra vote for both answers.
+	IsExtraVoteOnlyToKeep bool `json:"extra_vote_to_keep,omitempty"`
 	// OnCallFallbackReasons say why a group's fallback is asked, by group.
 	OnCallFallbackReasons map[string]string `json:"stand_ins,omitempty"`
 	// Reasons are those of the triggering evaluations, the deciding one first.

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/bakewatch/bakewatch/internal/ceiling"
 	"github.com/bakewatch/bakewatch/rules"
 )
 
@@ -56,6 +57,8 @@ type Vote struct {
 	Proof       IdentityProof `json:"proof"`
 	// SharedQuestionSeq is the question that the person answered, if that was the shared one of a release.
 	SharedQuestionSeq uint64 `json:"through,omitempty"`
+	// Terms are for ChoiceAccept and ChoiceUnaccept.
+	Terms ceiling.Terms `json:"terms,omitzero"`
 }
 
 // Question is a ruling that waits for people: for their agreement or, if it is a countdown,
@@ -69,6 +72,7 @@ type Question struct {
 	PeopleByGroup              map[string][]string // when it was asked
 	BarredVoters               []string            // the deployer and the authors, who can't vote to keep
 	HasUnknownName             bool                `json:",omitempty"` // one of them is no known person, and may be a voter
+	IsExtraVoteOnlyToKeep      bool                `json:",omitempty"` // see Ruling
 	AskedAt                    time.Time
 	Votes                      []Vote
 	MoreTimeVote               *Vote // nil until someone asks for more time
@@ -141,7 +145,7 @@ func (q Question) AgreedChoice() (VoteChoice, bool) {
 		return ChoiceKeepVersion, true
 	}
 	for _, choice := range []VoteChoice{ChoiceKeepVersion, ChoiceRollBack} {
-		if q.isAnyQuorumMetByPeopleMatching(func(person string) bool {
+		if q.ForChoice(choice).isAnyQuorumMetByPeopleMatching(func(person string) bool {
 			return slices.ContainsFunc(q.Votes, func(v Vote) bool { return v.Choice == choice && v.Person == person })
 		}) {
 			return choice, true
@@ -150,15 +154,22 @@ func (q Question) AgreedChoice() (VoteChoice, bool) {
 	return "", false
 }
 
-// RequiredVotesByGroup returns how many people of each group must agree. If neither the deployer nor
-// the authors are known, it is one more (as far as there are enough different people), because a voter may be
-// the deployer.
+// ForChoice returns the question with the quorums of that choice. If neither the deployer nor the authors are known,
+// keeping takes one more vote (as far as there are enough different people), because a voter may be the deployer.
+func (q Question) ForChoice(choice VoteChoice) Question {
+	if choice == ChoiceKeepVersion {
+		q.IsExtraVoteOnlyToKeep = false
+	}
+	return q
+}
+
+// RequiredVotesByGroup returns how many people of each group must agree to roll back.
 func (q Question) RequiredVotesByGroup() map[string]int {
 	return q.raiseRequiredVotesIfDeployerUnknown(q.MatchedAuthority.RequiredVotesByGroup)
 }
 
 func (q Question) raiseRequiredVotesIfDeployerUnknown(needs map[string]int) map[string]int {
-	if len(q.BarredVoters) > 0 && !q.HasUnknownName {
+	if q.IsExtraVoteOnlyToKeep || len(q.BarredVoters) > 0 && !q.HasUnknownName {
 		return maps.Clone(needs)
 	}
 	return rules.RaiseRequiredVotes(needs, rules.WithoutPeople(q.PeopleByGroup, q.BarredVoters))

@@ -14,7 +14,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/remote"
+	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/client/remote"
 	"github.com/bakewatch/bakewatch/integrations/nats/events"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
@@ -99,7 +99,7 @@ type announceOptions struct {
 func (a *announceOptions) addFlags(cmd *cobra.Command) {
 	a.addReleaseFlags(cmd)
 	flags := cmd.Flags()
-	flags.Lookup("version").Usage = "version that goes live; for --step rolled-back, the version that is live again (required)"
+	flags.Lookup("version").Usage = "version that goes live, or VERSION+config.NAME for a change of settings; for --step rolled-back, the version that is live again (required)"
 	flags.StringVar(&a.EventID, "id", "", "ID of the event (default: random); events with the same ID, step and stage count once")
 	flags.StringVar(&a.stepFlag, "step", string(rules.DeploymentFinished), "what happened: "+rules.JoinOr(listAnnouncedSteps()))
 	flags.StringVar(&a.StageName, "stage", "", "stage of the rollout, such as 25%")
@@ -236,11 +236,17 @@ func describeWhyUnwatched(ctx context.Context, daemon *daemonClient, d rules.Dep
 		lane = lanes[i]
 	}
 	switch {
-	case err != nil, lane.OpenWatch != nil:
+	case err != nil:
+	case lane.OpenWatch != nil:
+		w := lane.OpenWatch
+		isRepeat := rules.IsSameVersion(w.Version, d.Version) && w.EventID != d.EventID && !w.BakeEndsAt.IsZero() && w.RollbackDecision == nil
+		if isRepeat && !hasFailed && !lane.IsLiveVersionUnannounced {
+			return fmt.Sprintf("%s is already being watched in %s, so this counts as a repeat. %s", d.Version, d.Environment, adviseOnSettings(d))
+		}
 	case hasFailed:
 		return "A failed rollout is watched only if you announced it first, with --step started."
 	case rules.IsSameVersion(lane.LiveVersion, d.Version) && !lane.IsLiveVersionUnannounced && !lane.IsLiveVersionUnwatched:
-		return fmt.Sprintf("%s is already live in %s, so it isn't watched again. To watch it, add --retry.", d.Version, d.Environment)
+		return fmt.Sprintf("%s is already live in %s, so it isn't watched again. To watch it, add --retry. %s", d.Version, d.Environment, adviseOnSettings(d))
 	}
 	return ""
 }
@@ -268,4 +274,9 @@ func (p *cliProgram) printAnnouncedDeployment(d rules.Deployment) error {
 		out.printLine(faintStyle, "To wait for the result: bakewatch wait %s", d.EventID)
 	}
 	return nil
+}
+
+func adviseOnSettings(d rules.Deployment) string {
+	version, _ := rules.SplitConfiguration(d.Version)
+	return "To have a change of settings watched, announce it as " + rules.NameConfiguration(version, "NAME") + "."
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/bakewatch/bakewatch/actions/authority"
+	"github.com/bakewatch/bakewatch/internal/ceiling"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
 )
@@ -18,20 +19,23 @@ func newAnswerQuestionCommand(p *cliProgram) *cobra.Command {
 	var ref watcher.WatchRef
 	var vote authority.Vote
 	cmd := &cobra.Command{
-		Use:   "answer SERVICE|ID roll-back|keep|looking|approve|reject|withdraw",
+		Use:   "answer SERVICE|ID roll-back|keep|accept|looking|approve|reject|withdraw|unaccept",
 		Short: "Answer whether to roll back, or approve a release",
 		Long: `Vote on the open question:
 
   roll-back  roll back
   keep       keep the new version; this also stops a countdown
+  accept     the change is meant: let it pass up to a ceiling, also after its rollback
   looking    give everyone 10 more minutes, once per question
   approve    approve a phase of a release that "bakewatch ready" asked about
   reject     stop that release until you withdraw your vote
   withdraw   take your vote back
+  unaccept   take an acceptance back
 
 If the question changes before your vote arrives, the vote is refused.`,
 		Example: `  bakewatch answer checkout roll-back --reason "customers can't pay"
   bakewatch answer checkout keep --reason "load test" --as ana
+  bakewatch answer checkout accept --up-to 400ms --reason "new fraud check"
   bakewatch answer checkout approve --version 2.4.0`,
 		Args:              cobra.MatchAll(requireExactArguments("SERVICE or ID", rules.JoinOr(listAnswerChoices())), checkVoteChoiceArgument),
 		ValidArgsFunction: completeVoteChoiceArgument,
@@ -45,13 +49,16 @@ If the question changes before your vote arrives, the vote is refused.`,
 	addEnvironmentFlag(cmd, &ref)
 	p.addPersonIdentityFlags(cmd, &vote.Person)
 	cmd.Flags().StringVar(&vote.Reason, "reason", "", "why; recorded in the journal")
-	cmd.Flags().StringVar(&ref.CandidateVersion, "version", "", "the version to approve (default: the only one that waits)")
+	cmd.Flags().StringVar(&ref.CandidateVersion, "version", "", "the version to approve or accept (default: the one that waits)")
+	cmd.Flags().StringVar(&vote.Terms.Rule, "rule", "", "the rule to accept (default: the one that decided)")
+	cmd.Flags().StringVar(&vote.Terms.Route, "route", "", "accept only this route of the finding")
+	cmd.Flags().StringVar(&vote.Terms.UpTo, "up-to", "", "the ceiling to accept, such as 400ms (default: as the message says)")
 	cmd.Flags().Uint64Var(&vote.QuestionSeq, "question", 0, "number of the question (default: the open one)")
 	return p.addConnectionFlags(cmd)
 }
 
 func listAnswerChoices() []authority.VoteChoice {
-	return append(authority.AllVoteChoices(), authority.ChoiceApprove, authority.ChoiceReject)
+	return append(authority.AllVoteChoices(), authority.ChoiceAccept, authority.ChoiceUnaccept, authority.ChoiceApprove, authority.ChoiceReject)
 }
 
 func completeVoteChoiceArgument(_ *cobra.Command, args []string, _ string) ([]cobra.Completion, cobra.ShellCompDirective) {
@@ -81,7 +88,12 @@ func (p *cliProgram) castVote(ctx context.Context, desk watcher.Desk, ref watche
 	if vote.Choice.IsAboutCandidate() {
 		ref.CandidateVersion = cmp.Or(ref.CandidateVersion, watcher.AnyCandidate)
 	}
-	if vote.QuestionSeq == 0 {
+	if !vote.Choice.IsAboutFinding() && vote.Terms != (ceiling.Terms{}) {
+		return fmt.Errorf("--rule, --route and --up-to are for accept, not for %s", vote.Choice)
+	}
+	if vote.Choice.IsAboutFinding() {
+		vote.Terms.Version, ref.CandidateVersion = ref.CandidateVersion, ""
+	} else if vote.QuestionSeq == 0 {
 		asked, err := desk.ShowWatch(ctx, ref)
 		if err != nil {
 			return withErrorHint(err, "to see all services: bakewatch list")
@@ -99,6 +111,8 @@ func (p *cliProgram) castVote(ctx context.Context, desk watcher.Desk, ref watche
 	}
 	w, err := desk.RecordVote(ctx, ref, vote)
 	switch {
+	case err != nil && vote.Choice.IsAboutFinding():
+		return withHintOrSigningHint(err, "to see the finding: bakewatch show %s", formatWatchRefArguments(ref))
 	case err != nil:
 		return withHintOrSigningHint(err, "to see the open question: bakewatch show %s", formatWatchRefArguments(ref))
 	case p.outputFormat == outputFormatJSON:

@@ -9,7 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/backup"
+	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/client/backup"
 	"github.com/bakewatch/bakewatch/internal/printable"
 )
 
@@ -82,7 +82,7 @@ An external server must not be older than the one that was backed up. If restore
 streams that it made there. The numbers of later watches and messages are used again.`,
 		Args: requireExactArguments("FILE"),
 		RunE: p.toCobraRunFunc(func(cmd *cobra.Command, args []string) error {
-			store, err := p.findStore()
+			store, err := p.findStoreToRestore()
 			if err != nil {
 				return err
 			}
@@ -111,6 +111,16 @@ func (p *cliProgram) checkBackupIsPiped() error {
 		return newUsageError("a backup can't come from a terminal; add <FILE, and leave out -t with docker or kubectl")
 	}
 	return nil
+}
+
+// findStoreToRestore ignores $BAKEWATCH_URL, because a restore needs no store to exist, and no daemon.
+func (p *cliProgram) findStoreToRestore() (backup.Store, error) {
+	store, err := p.findStore()
+	if errors.Is(err, errNeedsNATS) && p.connectionFlagValues.http.URL == "" {
+		p.connectionFlagValues.storeDir = defaultStoreDir
+		return p.findStore()
+	}
+	return store, err
 }
 
 func (p *cliProgram) findStore() (backup.Store, error) {

@@ -11,8 +11,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/cluster/derive"
-	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/livecheck"
+	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/advise/livecheck"
+	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/daemon/cluster/derive"
 	"github.com/bakewatch/bakewatch/configs"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"

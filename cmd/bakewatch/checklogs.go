@@ -5,9 +5,9 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/livecheck"
-	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/logsource"
-	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/protection"
+	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/advise/livecheck"
+	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/advise/protection"
+	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/daemon/logsource"
 	"github.com/bakewatch/bakewatch/configs"
 	"github.com/bakewatch/bakewatch/rules"
 )

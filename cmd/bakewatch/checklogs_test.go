@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/logsource/memstore"
+	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/daemon/logsource/memstore"
 	"github.com/bakewatch/bakewatch/configs"
 	"github.com/bakewatch/bakewatch/rules"
 )

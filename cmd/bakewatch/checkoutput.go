@@ -6,8 +6,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/cluster/derive"
-	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/livecheck"
+	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/advise/livecheck"
+	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/daemon/cluster/derive"
 	"github.com/bakewatch/bakewatch/configs"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
@@ -18,7 +18,7 @@ func (f configCheckResult) notesAndProblems() (notes, problems []livecheck.Locat
 	for _, problem := range f.problems {
 		problems = append(problems, livecheck.LocateProblem(problem))
 	}
-	live := slices.Clone(f.liveFindings)
+	live := slices.Concat(f.liveFindings, f.noteSurprises())
 	slices.SortStableFunc(live, func(a, b livecheck.LocatedFinding) int {
 		return cmp.Or(cmp.Compare(a.File, b.File), cmp.Compare(a.Line, b.Line))
 	})
@@ -161,4 +161,15 @@ func toProblemJSONReports(findings []livecheck.LocatedFinding) []configProblemJS
 		})
 	}
 	return reports
+}
+
+func (f configCheckResult) noteSurprises() (notes []livecheck.LocatedFinding) {
+	for daemon, plans := range f.plansByDaemonConfig {
+		for _, plan := range plans {
+			for _, note := range livecheck.NoteSurprises(plan) {
+				notes = append(notes, note.Locate(cmp.Or(daemon, &configs.DaemonConfig{}), plan))
+			}
+		}
+	}
+	return notes
 }

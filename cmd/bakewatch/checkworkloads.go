@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/bakewatch/bakewatch/actions"
-	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/cluster/derive"
+	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/daemon/cluster/derive"
 	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/daemon/intake"
 	"github.com/bakewatch/bakewatch/configs"
 	"github.com/bakewatch/bakewatch/integrations/kubernetes"

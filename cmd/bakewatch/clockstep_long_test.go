@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/wallclock"
+	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/daemon/wallclock"
 )
 
 const (

@@ -3,7 +3,6 @@ package main
 import (
 	"cmp"
 	"context"
-	"errors"
 	"io"
 	"path/filepath"
 	"strings"
@@ -11,7 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/remote"
+	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/client/remote"
 	"github.com/bakewatch/bakewatch/integrations/nats"
 	"github.com/bakewatch/bakewatch/integrations/nats/signing"
 	"github.com/bakewatch/bakewatch/integrations/web"
@@ -199,5 +198,14 @@ func (to connectionOptions) hintAfterFailedConnection() string {
 }
 
 func withDaemonRequestTimeout(ctx context.Context) (context.Context, context.CancelFunc) {
-	return context.WithTimeoutCause(ctx, daemonRequestTimeout, errors.New("the daemon didn't answer within "+daemonRequestTimeout.String()))
+	return context.WithTimeoutCause(ctx, daemonRequestTimeout, slowDaemonError{})
 }
+
+// slowDaemonError counts as an outage, so that wait keeps its grace.
+type slowDaemonError struct{}
+
+func (slowDaemonError) Error() string {
+	return "the daemon didn't answer within " + daemonRequestTimeout.String()
+}
+
+func (slowDaemonError) Unwrap() error { return context.DeadlineExceeded }

@@ -19,7 +19,7 @@ import (
 
 	client "github.com/nats-io/nats.go"
 
-	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/shop"
+	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/demo/shop"
 	"github.com/bakewatch/bakewatch/integrations/freeport"
 	"github.com/bakewatch/bakewatch/integrations/nats"
 	"github.com/bakewatch/bakewatch/watcher"

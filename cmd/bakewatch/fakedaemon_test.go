@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/journalfeed"
+	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/client/journalfeed"
 	"github.com/bakewatch/bakewatch/integrations/nats"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"

@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/remote"
+	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/client/remote"
 	"github.com/bakewatch/bakewatch/integrations/nats"
 	"github.com/bakewatch/bakewatch/watcher"
 )

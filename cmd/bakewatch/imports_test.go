@@ -16,43 +16,60 @@ import (
 
 const modulePathPrefix = "github.com/bakewatch/bakewatch/"
 
-// allowedImportsByTopLevelFolder lists which other top-level folders a top-level folder may import, in tests as well:
-// cmd → configs, integrations → watcher → actions, internal → rules.
-var allowedImportsByTopLevelFolder = map[string][]string{
-	"cmd":          {"configs", "integrations", "watcher", "actions", "internal", "rules"},
-	"configs":      {"rules"},
-	"integrations": {"watcher", "actions", "rules"}, // but not each other, see forbiddenImportReason
-	"watcher":      {"actions", "internal", "rules"},
-	"internal":     {"rules"},
-	"actions":      {"rules"},
-	"rules":        {},
+// floors has every package, the lowest first. One may import its own floor and those below, in tests as well.
+// The longest pattern that matches counts.
+var floors = []struct {
+	name     string
+	packages []string
+}{
+	{"words", []string{"rules", "rules/quantity", "rules/eventsource", "internal/..."}},
+	{"the judge's tools", []string{"rules/promql", "rules/counting", "rules/eprocess", "rules/internal/packed", "internal/pastcache"}},
+	{"the picture", []string{picturePackage}},
+	{"the reader", []string{"internal/judge/read", "internal/picture/..."}},
+	{"the yardstick", []string{"internal/judge/yardstick"}},
+	{"the course", []string{"internal/judge/course"}},
+	{"the guards", []string{"internal/judge/guard", "internal/judge/grave", "internal/judge/adapter"}},
+	{"a service's own signs", []string{"internal/judge/ownsigns/...", "internal/ownsigns"}},
+	{"kinds of rules", []string{"rules/..."}},
+	{"the judge", []string{"internal/judge/..."}},
+	{"evaluating", []string{"internal/evaluate"}},
+	{"configuration", []string{"configs/..."}},
+	{"actions", []string{"actions/..."}},
+	{"the watcher", []string{"watcher/..."}},
+	{"integrations", []string{"integrations/..."}},
+	{"programs", []string{"cmd/...", "tools/...", "docs/..."}},
+}
+
+func floorOf(folder string) (floor int) {
+	longest := 0
+	for i, f := range floors {
+		for _, pattern := range f.packages {
+			length := len(strings.TrimSuffix(pattern, "/..."))
+			if length > longest && matchesAnyPackagePattern([]string{pattern}, folder) {
+				floor, longest = i, length
+			}
+		}
+	}
+	return floor
 }
 
 // userFilePackage reads people's files for all that may do IO.
 const userFilePackage = "internal/userfile"
 
 // testHelperPackages serve the tests of several top-level folders.
-var testHelperPackages = []string{"internal/gittest", "internal/giteatest", "internal/testsize"}
+var testHelperPackages = []string{"internal/gittest", "internal/giteatest", "internal/memseries", "internal/testheap", "internal/testsize"}
 
-// picturePackage holds the types that rules judge from. The reader that fills them is below it.
-const picturePackage = "internal/picture"
-
-// sharedPackages lists the packages of internal that further top-level folders may import.
-var sharedPackages = map[string][]string{
-	"rules":        {"internal/printable", "internal/guard", "internal/yardstick", picturePackage + "/..."},
-	"actions":      {"internal/printable", "internal/proposal", "internal/release"},
-	"configs":      {"internal/planlinks", "internal/guard", "internal/guessed", "internal/printable", "internal/proposal", "internal/release", "internal/login", "internal/logselector", "internal/evaluate"},
-	"integrations": {"internal/printable", "internal/proposal", "internal/release/...", "internal/login", "internal/logpattern", "internal/pastcache", "internal/versionstate"},
-}
+// picturePackage holds the types that rules judge from.
+const picturePackage = "internal/judge/picture"
 
 // purePackages depend on their arguments alone. Their code reads no clock, starts no goroutine and
 // does no IO; their tests may.
 var purePackages = []string{
 	"rules/...",
 	"actions/authority",
-	"internal/logpattern", "internal/logselector",
-	"internal/evaluate", "internal/guard/...", "internal/yardstick", "internal/login", "internal/ownsigns", "internal/planlinks", "internal/guessed", "internal/printable", "internal/proposal", "internal/release/...", "internal/versionstate", "internal/pastcache", picturePackage + "/...",
-	"watcher", "watcher/messages", "watcher/plot", "watcher/audit", "watcher/ready", "watcher/record", "watcher/replay", "watcher/report", "watcher/internal/standing", "watcher/internal/undo",
+	"internal/ceiling", "internal/logpattern", "internal/logselector", "watcher/internal/acceptance", "watcher/internal/attention",
+	"internal/evaluate", "internal/judge/...", "internal/login", "internal/planlinks", "internal/printable", "internal/proposal", "internal/release/...", "internal/versionstate", "internal/pastcache",
+	"watcher", "watcher/messages", "watcher/plot", "watcher/audit", "watcher/ready", "watcher/record", "watcher/replay", "watcher/report", "watcher/internal/standing", "watcher/internal/undo", "watcher/internal/target",
 	"cmd/benchmark/bakewatch", "cmd/benchmark/oracle", "cmd/benchmark/peers", "cmd/benchmark/simulator",
 }
 
@@ -65,13 +82,13 @@ var forbiddenIOImports = []struct{ packages, imports []string }{
 // evaluatingFuncNames are only for evaluatingPackages and tests, so that all commands come to the same verdicts.
 var (
 	evaluatingFuncNames = []string{"AddQueryResultsAndEvaluate", "CombineTestsAndMarkBreaches"}
-	evaluatingPackages  = []string{"rules/...", "internal/evaluate"}
+	evaluatingPackages  = []string{"rules/...", "internal/judge"}
 )
 
 // clientNames ask Prometheus. The clientlessPackages only declare them: they return queries, and are given the results.
 var (
 	clientNames        = []string{"Sampler", "StreamingSampler", "QueryInstant", "QueryRange", "StreamResults"}
-	clientlessPackages = []string{"rules/...", "internal/guard/...", picturePackage + "/..."}
+	clientlessPackages = []string{"rules/...", "internal/judge/..."}
 )
 
 var forbiddenClockFuncNames = []string{"Now", "Since", "Until", "After", "NewTimer", "NewTicker", "Tick", "AfterFunc", "Sleep"}
@@ -105,33 +122,36 @@ func TestImportProblemsAreFound(t *testing.T) {
 		{"integrations/slack/a.go", `import "` + modulePathPrefix + `integrations/outbound"`, ""},
 		{"integrations/new/part/a.go", `import "` + modulePathPrefix + `integrations/new"`, ""},
 		{"integrations/nats/a.go", `import "` + modulePathPrefix + `watcher/loop"`, "don't know the loop"},
-		{"rules/up/a_test.go", `import "` + modulePathPrefix + `watcher"`, "rules may only import rules"},
-		{"configs/a.go", `import "` + modulePathPrefix + `integrations/web"`, "configs may only import configs, rules"},
+		{"rules/up/a_test.go", `import "` + modulePathPrefix + `watcher"`, "is above"},
+		{"configs/a.go", `import "` + modulePathPrefix + `integrations/web"`, "is above"},
 		{"cmd/bakewatch/a.go", `import "` + modulePathPrefix + `cmd/benchmark/peers"`, "the benchmark is not part of Bakewatch"},
 		{"cmd/bakewatch/internal/daemon/a_test.go", `import "` + modulePathPrefix + `cmd/benchmark/peers"`, "the benchmark is not part of Bakewatch"},
 		{"cmd/benchmark/a.go", `import "` + modulePathPrefix + `cmd/internal/incidents"`, ""},
-		{"watcher/loop/a.go", `var e = evidence.AddQueryResultsAndEvaluate(at, nil)`, "leave that to internal/evaluate"},
-		{"cmd/benchmark/a.go", `var combine = rules.CombineTestsAndMarkBreaches`, "leave that to internal/evaluate"},
-		{"internal/evaluate/a.go", `var combine = rules.CombineTestsAndMarkBreaches`, ""},
+		{"watcher/loop/a.go", `var e = evidence.AddQueryResultsAndEvaluate(at, nil)`, "leave that to internal/judge"},
+		{"cmd/benchmark/a.go", `var combine = rules.CombineTestsAndMarkBreaches`, "leave that to internal/judge"},
+		{"internal/judge/a.go", `var combine = rules.CombineTestsAndMarkBreaches`, ""},
 		{"internal/evaluate/a.go", `import "os"`, "must not do IO"},
 		{"watcher/a.go", `import "` + modulePathPrefix + `internal/userfile"`, "must not do IO"},
-		{"internal/evaluate/a_test.go", `import "` + modulePathPrefix + `watcher"`, "internal may only import internal, rules"},
-		{"internal/giteatest/a.go", `import "` + modulePathPrefix + `integrations/freeport"`, "internal may only import"},
-		{"internal/picture/a.go", `import "` + modulePathPrefix + `rules"`, ""},
-		{"internal/picture/a.go", `import "` + modulePathPrefix + `rules/counting"`, "only types"},
-		{"internal/picture/a.go", `import "github.com/prometheus/prometheus/promql/parser"`, "no PromQL"},
-		{"internal/picture/read/a.go", `import "` + modulePathPrefix + `rules/counting"`, ""},
-		{"rules/up/a.go", `import "` + modulePathPrefix + `internal/picture/read"`, ""},
-		{"rules/up/a.go", `import "` + modulePathPrefix + `internal/pastcache"`, "rules may only import"},
+		{"internal/evaluate/a_test.go", `import "` + modulePathPrefix + `watcher"`, "is above"},
+		{"internal/giteatest/a.go", `import "` + modulePathPrefix + `integrations/freeport"`, "is above"},
+		{"internal/judge/picture/a.go", `import "` + modulePathPrefix + `rules"`, ""},
+		{"internal/judge/picture/a.go", `import "` + modulePathPrefix + `rules/counting"`, "only types"},
+		{"internal/judge/picture/a.go", `import "github.com/prometheus/prometheus/promql/parser"`, "no PromQL"},
+		{"internal/judge/read/a.go", `import "` + modulePathPrefix + `rules/counting"`, ""},
+		{"rules/up/a.go", `import "` + modulePathPrefix + `internal/judge/read"`, ""},
+		{"rules/up/a.go", `import "` + modulePathPrefix + `internal/judge"`, "is above"},
+		{"internal/judge/course/a.go", `import "` + modulePathPrefix + `internal/judge/guard"`, "is above"},
+		{"watcher/a.go", `import "` + modulePathPrefix + `configs"`, "only programs"},
 		{"integrations/prometheus/a.go", `import "` + modulePathPrefix + `internal/pastcache"`, ""},
 		{"internal/pastcache/a.go", `var now = time.Now`, "take the time as an argument"},
-		{"internal/picture/read/a.go", `func f() { go f() }`, "starts a goroutine"},
-		{"internal/picture/read/a.go", `var s rules.StreamingSampler`, "knows no client"},
+		{"internal/judge/read/a.go", `func f() { go f() }`, "starts a goroutine"},
+		{"internal/judge/read/a.go", `var s rules.StreamingSampler`, "knows no client"},
 		{"rules/a.go", `func f(s Sampler) {}`, "knows no client"},
 		{"rules/up/a.go", `var results = s.QueryRange()`, "knows no client"},
 		{"rules/up/a.go", `type Sampler interface{ QueryInstant() }`, "knows no client"},
 		{"rules/a.go", `type Sampler interface{ QueryInstant() }`, ""},
 		{"rules/up/a_test.go", `var s rules.Sampler`, ""},
+		{"rules/up/a.go", `var limit = e.LimitPower`, "note a guard.Doubt"},
 		{"watcher/a.go", `import "net"`, "must not do IO"},
 		{"watcher/a.go", `import "net/netip"`, ""},
 		{"actions/a.go", `import "github.com/nats-io/nats.go"`, "must not do IO"},
@@ -178,6 +198,7 @@ func findImportAndPurityProblems(t *testing.T, name string, source []byte) (prob
 		}
 		report(n, findClientProblem(folder, n))
 		report(n, findEvaluationProblem(folder, n))
+		report(n, findPowerProblem(folder, n))
 		if isPure {
 			report(n, findPurityProblem(n))
 		}
@@ -208,19 +229,23 @@ func findImportProblem(folder string, spec *ast.ImportSpec, inTest bool) string 
 // forbiddenImportReason says why a folder must not import another one of this module; "" if it may.
 func forbiddenImportReason(folder, imported string, inTest bool) string {
 	from, to := strings.Split(folder, "/"), strings.Split(imported, "/")
-	allowed := append([]string{from[0]}, allowedImportsByTopLevelFolder[from[0]]...)
+	own, other := floorOf(folder), floorOf(imported)
 	switch {
 	case folder == picturePackage && imported != "rules" && !inTest:
 		return "it holds only types, and may import nothing but rules itself"
-	case matchesAnyPackagePattern(sharedPackages[from[0]], imported), inTest && slices.Contains(testHelperPackages, imported):
+	case slices.Contains(testHelperPackages, imported) && !inTest && folder != "rules/internal/promtest" && from[0] != "cmd":
+		return "that is only for tests"
+	case inTest && to[0] == "rules": // the tests of all floors may build a rule
 		return ""
 	case imported == userFilePackage && folder != imported:
 		if !slices.Contains([]string{"cmd", "configs", "integrations"}, from[0]) || matchesAnyPackagePattern(purePackages, folder) {
 			return "it must not do IO"
 		}
 		return ""
-	case !slices.Contains(allowed, to[0]):
-		return from[0] + " may only import " + strings.Join(allowed, ", ")
+	case other > own:
+		return fmt.Sprintf("the floor %q is above %q", floors[other].name, floors[own].name)
+	case to[0] == "configs" && from[0] != "configs" && from[0] != "cmd":
+		return "only programs read the configuration"
 	case matchesAnyPackagePattern([]string{"cmd/bakewatch/..."}, folder) && matchesAnyPackagePattern([]string{"cmd/benchmark/..."}, imported):
 		return "the benchmark is not part of Bakewatch"
 	case from[0] == "integrations" && imported == "watcher/loop" && !inTest:
@@ -244,7 +269,14 @@ func findClientProblem(folder string, n ast.Node) string {
 
 func findEvaluationProblem(folder string, n ast.Node) string {
 	if use, is := n.(*ast.SelectorExpr); is && slices.Contains(evaluatingFuncNames, use.Sel.Name) && !matchesAnyPackagePattern(evaluatingPackages, folder) {
-		return "uses " + use.Sel.Name + ": leave that to internal/evaluate"
+		return "uses " + use.Sel.Name + ": leave that to internal/judge"
+	}
+	return ""
+}
+
+func findPowerProblem(folder string, n ast.Node) string {
+	if use, is := n.(*ast.SelectorExpr); is && use.Sel.Name == "LimitPower" && folder != "internal/judge/guard" {
+		return "limits power: note a guard.Doubt instead"
 	}
 	return ""
 }

@@ -13,8 +13,8 @@ import (
 	"github.com/prometheus/common/config"
 	"github.com/spf13/cobra"
 
-	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/scaffold"
-	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/survey"
+	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/advise/scaffold"
+	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/advise/survey"
 	"github.com/bakewatch/bakewatch/configs"
 	prom "github.com/bakewatch/bakewatch/integrations/prometheus"
 	"github.com/bakewatch/bakewatch/rules"

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/scaffold"
+	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/advise/scaffold"
 )
 
 var terminalStyleByInitStatus = map[scaffold.Status]terminalStyle{scaffold.StatusProposed: yellowStyle, scaffold.StatusSkipped: redStyle}

@@ -9,7 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/backup"
+	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/client/backup"
 	"github.com/bakewatch/bakewatch/integrations/nats"
 	"github.com/bakewatch/bakewatch/rules/quantity"
 	"github.com/bakewatch/bakewatch/watcher"

@@ -10,7 +10,7 @@ import (
 	client "github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
-	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/journalfeed"
+	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/client/journalfeed"
 	"github.com/bakewatch/bakewatch/integrations/nats"
 	"github.com/bakewatch/bakewatch/integrations/nats/signing"
 	"github.com/bakewatch/bakewatch/rules"

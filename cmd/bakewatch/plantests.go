@@ -12,7 +12,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/plantest"
+	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/advise/plantest"
 )
 
 const planTestLanguage = `Write one command a line, and put words with spaces in double quotes. # begins a comment.
@@ -27,12 +27,14 @@ Lines above the first test run before each test.
   evidence VERSION RESULT [KEY=VALUE…]   report a test as passed, failed or incomplete
   advance DURATION                let up to 31 days pass
   answer PERSON CHOICE [refused]  vote roll-back, keep, looking or withdraw; it must count, or not
+  answer PERSON accept|unaccept   the same for a finding, also after its rollback; takes rule=, route=, up_to=
   expect verdict RULE VERDICT     healthy, breached, inconclusive, low-traffic, no-data or blind
   expect ruling POWER             none, notify, ask, veto or auto
   expect outcome OUTCOME          open, or how the watch ended, such as passed or rolled-back
   expect rollback VERSION         a rollback to this version has begun
   expect no rollback              nor one before the latest announce, unless it was expected
-  expect [no] message ["TEXT"] [to=CHANNEL]
+  expect [no] message ["TEXT"] [to=CHANNEL] [topic=TOPIC]
+  expect pages N                  how often people were paged, with reminders and without all-clears
 
 answer and expect are about the latest announce. Its keys are service, environment, strategy, step,
 stage, slot, flag, cohort, previous, by, author, release, commit, reversible, retry, label.NAME and

@@ -9,8 +9,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/livecheck"
-	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/protection"
+	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/advise/livecheck"
+	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/advise/protection"
 	"github.com/bakewatch/bakewatch/configs"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"

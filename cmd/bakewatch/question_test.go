@@ -16,7 +16,7 @@ import (
 	"time"
 
 	"github.com/bakewatch/bakewatch/actions"
-	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/shop"
+	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/demo/shop"
 	"github.com/bakewatch/bakewatch/integrations/slack/slacktest"
 	"github.com/bakewatch/bakewatch/integrations/webhook"
 )

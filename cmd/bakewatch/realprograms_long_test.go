@@ -102,10 +102,12 @@ func (f *realFleet) expectTryToFindReleases() {
 
 // writePlansWithInit gives each service its own environment. In a common one, they would be a shared outage.
 func (f *realFleet) writePlansWithInit() {
-	out, code := f.runCommand("init")
-	if f.Log(out); code != 0 {
-		f.Fatalf("init: exit %d", code)
-	}
+	// On a busy machine a scrape times out now and then. Init then skips that service, and says to run it again.
+	pollUntilTrue(f.T, time.Second, time.Minute, "init finds every service up", func() bool {
+		out, code := f.runCommand("init")
+		f.Log(out)
+		return code == 0 && !strings.Contains(out, "all its targets are down")
+	})
 	for _, s := range f.Services {
 		file := "plans/" + s.Name + ".toml"
 		plan := strings.Join(readTestFileLines(f.T, f.Dir, file), "\n")

@@ -39,6 +39,20 @@ var releasedSums = map[string]string{
 	"2793bf27/store.zip":       "a11f168af06c3bac7b60272d3fb65e57bd22f6e24a5729d2057590fd55efca0f",
 	"2793bf27/stored.txt":      "599745ce4dd62df7aae9a55bbf2c38e3bf025485d40d3c6e177cf2f811f8a221",
 	"2793bf27/wire.txt":        "8e9edcacd0e15cf002fc91559ac83b7562d5bb72274da9d1368610277631102a",
+
+	"78288b18/api.txtar.gz":    "bdc4d2dad5d4094d503cafaeb5fd35359d1dc504df990a9ae201d8336e85e3e0",
+	"78288b18/commands.txt":    "f9d328d02ffaaf3a6d639db7c2b3bff39abd3a3e3bd5acae2c34f75ddd17d559",
+	"78288b18/folded.jsonl.gz": "f8e368916402d72b91a5bc9ab3a61061ab68f6a534363e64e85ccf1b12b6c899",
+	"78288b18/json.txt":        "b2b8d9d3c20cf05bd41323e20ea9622481e3272ff42d6d9ec953bd05046be0a4",
+	"78288b18/keys.txt":        "341a57977b807ebf16c075b1d3df49bcfe31f87ac5b4ba18f4d62ecb4ff2db39",
+	"78288b18/metrics.txt":     "9b4f1d7db01c07bbfddff35d9d14afebd73e87744dfc0596419264882e1c5be8",
+	"78288b18/plantests.zip":   "d9ebd29dbdd0d61a906861101eec877f5bce2373da9bc3c6e54bdd6ea27145f8",
+	"78288b18/quality.csv.gz":  "948f9abafac4550ac2c9d87b8fe4339f00d272cde8019ade435a5b5a5ac67925",
+	"78288b18/routes.txt":      "f7f173583bbc7e5e0ae3cd47919109ffbf06bcaffb470c38c5724eb98224c19e",
+	"78288b18/store.backup":    "4ebe7b7377552dee9ca6bc45397ed492a8dd77afe9b5d3802d9515e7989ee3ce",
+	"78288b18/store.zip":       "51093105709c3e179a0f3153d50d91b82246a493b7ed6872d63ae57fed2812c0",
+	"78288b18/stored.txt":      "3fa413bcd7d9c18d51e07c0d95237231916e30cc4ede86e658ee2116e6a03a32",
+	"78288b18/wire.txt":        "ed042e5f07ef77437aabde6bfeedd916ca7ca48861398fe06b8fa5c5bb87ddf5",
 }
 
 func TestReleasedFilesAreAsRecorded(t *testing.T) {

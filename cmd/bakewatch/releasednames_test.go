@@ -50,6 +50,12 @@ var movedDeclarations = strings.NewReplacer(
 	"daemon.signedBodyRecord ", "daemon/intake.signedBodyRecord ",
 	"daemon.storedRollbackDisarmOrder ", "daemon/arming.disarmOrder ",
 	"daemon.trackedHold ", "daemon/holds.trackedHold ",
+	"bakewatch/internal/cluster", "bakewatch/internal/daemon/cluster",
+	"bakewatch/internal/scaffold", "bakewatch/internal/advise/scaffold",
+	"bakewatch/internal/livecheck", "bakewatch/internal/advise/livecheck",
+	"bakewatch/internal/plantest", "bakewatch/internal/advise/plantest",
+	"bakewatch/internal/backup", "bakewatch/internal/client/backup",
+	"internal/ownsigns.", "internal/judge/ownsigns.",
 )
 
 func TestReleasedCommandsAndFlagsRemain(t *testing.T) {

@@ -14,22 +14,36 @@ import (
 )
 
 func TestReleasedStoreOpensWhole(t *testing.T) {
-	t.Parallel()
-	packed, store := readReleased(t, "2793bf27/store.zip"), t.TempDir()
-	files, err := zip.NewReader(bytes.NewReader(packed), int64(len(packed)))
-	stopOn(t, err)
-	stopOn(t, os.CopyFS(store, files))
-	expectReleasedContents(t, store)
+	forReleasesWith(t, "store.zip", func(t *testing.T, commit string) {
+		packed, store := readReleased(t, commit+"/store.zip"), t.TempDir()
+		files, err := zip.NewReader(bytes.NewReader(packed), int64(len(packed)))
+		stopOn(t, err)
+		stopOn(t, os.CopyFS(store, files))
+		expectReleasedContents(t, commit, store)
+	})
 }
 
 func TestReleasedBackupIsRestoredWhole(t *testing.T) {
-	t.Parallel()
-	store := filepath.Join(t.TempDir(), "store")
-	newCLITest(t).runAndExpectExitCode(0, "restore", "--store", store, filepath.Join(repositoryRoot, "testdata/released/2793bf27/store.backup"))
-	expectReleasedContents(t, store)
+	forReleasesWith(t, "store.backup", func(t *testing.T, commit string) {
+		store := filepath.Join(t.TempDir(), "store")
+		newCLITest(t).runAndExpectExitCode(0, "restore", "--store", store, filepath.Join(repositoryRoot, "testdata/released", commit, "store.backup"))
+		expectReleasedContents(t, commit, store)
+	})
 }
 
-func expectReleasedContents(t *testing.T, store string) {
+func forReleasesWith(t *testing.T, file string, test func(t *testing.T, commit string)) {
+	t.Parallel()
+	for name := range releasedSums {
+		if commit, has := strings.CutSuffix(name, "/"+file); has {
+			t.Run(commit, func(t *testing.T) {
+				t.Parallel()
+				test(t, commit)
+			})
+		}
+	}
+}
+
+func expectReleasedContents(t *testing.T, commit, store string) {
 	t.Helper()
 	newCLITest(t).runAndExpectExitCode(0, "journal", "verify", "--authority", store)
 
@@ -41,10 +55,10 @@ func expectReleasedContents(t *testing.T, store string) {
 	var entries []watcher.Entry
 	_, err = journal.Verify(t.Context(), func(e watcher.Entry) { entries = append(entries, e) })
 	stopOn(t, err)
-	expectRecordedFold(t, entries, "2793bf27/folded.jsonl.gz")
+	expectRecordedFold(t, entries, commit+"/folded.jsonl.gz")
 	expectPassedVersionCanBeUndone(t, entries)
 
-	for _, line := range readReleasedLines(t, "2793bf27/stored.txt") {
+	for _, line := range readReleasedLines(t, commit+"/stored.txt") {
 		name, subject, _ := strings.Cut(line, " ")
 		stream, err := conn.JetStream().Stream(t.Context(), name)
 		stopOn(t, err)

@@ -51,6 +51,8 @@ func TestCommandsDoTheSameOverHTTPAndNATS(t *testing.T) {
 		{"ci", "announce -s unplanned -v 1.0.0 --id other", 0, "No plan matches"},
 
 		{"ana", "rollback team/shop --reason late --from 1.0.0 --to 0.9.0", 1, "1.1.0"},
+		{"ana", "rollback team/shop --reason late --from 1.1.0 --to 0.1.0 --choose", 1, "can't go back to 0.1.0"},
+		{"ana", "rollback team/shop --reason late --with other", 1, "add --release"},
 		{"ana", "rollback team/shop --reason late --from 1.1.0 --to 1.0.0", 0, "1.0.0"},
 		{"ci", "wait team/shop --until-asked", 4, "Waiting for more people: it takes 2 votes"},
 		{"ben", "answer team/shop looking", 0, "1.1.0"},
@@ -235,7 +237,7 @@ func TestAURLReplacesNoOtherConnection(t *testing.T) {
 
 func TestCommandsForTheStoreSayThatAURLIsNotEnough(t *testing.T) {
 	t.Chdir(t.TempDir())
-	for _, line := range []string{"backup b.tar", "restore b.tar", "journal verify", "dead list", "dead replay 1", "dead list --url http://127.0.0.1", "disarm --local --reason x", "key replace"} {
+	for _, line := range []string{"backup b.tar", "restore b.tar --url http://127.0.0.1", "journal verify", "dead list", "dead replay 1", "dead list --url http://127.0.0.1", "disarm --local --reason x", "key replace"} {
 		b := newCLITest(t)
 		b.envVariables["BAKEWATCH_URL"] = "https://bakewatch.example.com"
 		if code := b.runAndGetExitCode(strings.Fields(line)...); code != exitCodeUsage || !strings.Contains(b.stderr.String(), "needs the daemon's store or its NATS") {
@@ -264,5 +266,15 @@ func TestAnHTTPAddressForNATSGetsAHint(t *testing.T) {
 	}
 	if code := b.runAndGetExitCode("ready", "-s", "a", "-v", "1", "--nats", "https://example.com", "--fail-open", "--timeout", "1ms"); code == 0 || !strings.Contains(b.stderr.String(), "give it with --url") {
 		t.Errorf("exit %d: %s", code, &b.stderr)
+	}
+}
+
+func TestRestoreIgnoresTheDaemonsURL(t *testing.T) {
+	t.Chdir(t.TempDir())
+	b := newCLITest(t)
+	b.envVariables["BAKEWATCH_URL"] = "https://bakewatch.example.com"
+	b.runAndGetExitCode("restore", "b.tar")
+	if !strings.Contains(b.stderr.String(), "b.tar: no such file") {
+		t.Error(&b.stderr)
 	}
 }

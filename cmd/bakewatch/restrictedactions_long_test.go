@@ -33,8 +33,8 @@ var allowedPlacesByRestrictedAction = map[string][]string{
 	},
 	"creates an executor": {
 		"actions.RollbackRunner.createExecutor",
-		"cmd/bakewatch.dryRunRollback", "cmd/bakewatch/internal/livecheck.Checker.newExecutor", "cmd/bakewatch/internal/daemon/intake.newExecutorOf", // they only ask it
-		"cmd/bakewatch/internal/readyprobe.Request.withExecutor", "cmd/bakewatch/internal/daemon/settings.Snapshot.newExecutor", // likewise
+		"cmd/bakewatch.dryRunRollback", "cmd/bakewatch/internal/advise/livecheck.Checker.newExecutor", "cmd/bakewatch/internal/daemon/intake.newExecutorOf", // they only ask it
+		"cmd/bakewatch/internal/advise/readyprobe.Request.withExecutor", "cmd/bakewatch/internal/daemon/settings.Snapshot.newExecutor", // likewise
 		"integrations/kubernetes/harness_long_test.go", "integrations/kubernetes/helm_long_test.go", "integrations/git/harness_test.go",
 		"integrations/nats/executor_test.go", "cmd/bakewatch/internal/examplescripts/script_test.go",
 		"cmd/bakewatch/internal/daemon/gitneighbors_test.go", "cmd/bakewatch/internal/daemon/store_test.go",

@@ -18,8 +18,10 @@ import (
 
 func newRequestRollbackCommand(p *cliProgram) *cobra.Command {
 	var flags watcher.WatchRef
+	var with []string
 	prepare := func(ctx context.Context, desk watcher.Desk, ref watcher.WatchRef) (watcher.WatchRef, error) {
 		ref.WholeRelease, ref.FromVersion, ref.ToVersion = flags.WholeRelease, flags.FromVersion, flags.ToVersion
+		ref.ChoosesTarget, ref.WithServices = flags.ChoosesTarget, strings.Join(with, ",")
 		if ref.FromVersion != "" || !p.canPrompt() {
 			return ref, nil
 		}
@@ -35,13 +37,16 @@ If you are one of them, this is your vote.
 After the watch has ended, you confirm both versions: at a prompt, or with --from and --to. The order
 fails if another version is live by then, so you can safely repeat it.
 
+To go back to another version that served here, name it with --to and add --choose.
+
 With --release, everything that was released with it goes back too, under the strictest of their plans.
-That also tries again where a part's rollback failed.`,
+That also tries again where a part's rollback failed. Name the parts of other owners with --with.`,
 		Example: `  bakewatch rollback checkout --reason "customers can't pay"
   bakewatch rollback checkout --from 2.4.0 --to 2.3.9 --reason "invoices are wrong"
+  bakewatch rollback checkout --from 2.4.0 --to 2.3.8 --choose --reason "2.3.9 has the bug too"
   bakewatch rollback checkout --release --reason "the worker needs the same version"`,
 		PreRunE: func(cmd *cobra.Command, _ []string) error {
-			isAnyGiven := cmd.Flags().Changed("from") || cmd.Flags().Changed("to")
+			isAnyGiven := cmd.Flags().Changed("from") || cmd.Flags().Changed("to") || flags.ChoosesTarget
 			if isAnyGiven && (flags.FromVersion == "" || flags.ToVersion == "") { // an empty variable must not skip the check
 				return newUsageError("name both versions, with --from and --to")
 			}
@@ -51,6 +56,8 @@ That also tries again where a part's rollback failed.`,
 	cmd.Flags().BoolVar(&flags.WholeRelease, "release", false, "roll back all parts of its release that are still live")
 	cmd.Flags().StringVar(&flags.FromVersion, "from", "", "the version to undo; fails if another one is live")
 	cmd.Flags().StringVar(&flags.ToVersion, "to", "", "the version to go back to; fails if Bakewatch would choose another one")
+	cmd.Flags().BoolVar(&flags.ChoosesTarget, "choose", false, "go back to the version of --to, even if Bakewatch would choose another one")
+	cmd.Flags().StringSliceVar(&with, "with", nil, "with --release, also take this `service` of another owner")
 	_ = cmd.MarkFlagRequired("reason") // fails only for an unknown flag
 	return cmd
 }
@@ -117,5 +124,12 @@ func (s watchSummarizer) addLateRollback(summary *watchSummary) {
 		summary.suggestedCommands = append(summary.suggestedCommands, suggestedCommand{"To try again", offer.Command()})
 	case offer.IsOpen():
 		summary.suggestedCommands = append(summary.suggestedCommands, suggestedCommand{"To roll back " + offer.From, offer.Command()})
+	}
+}
+
+// addAlternative offers the version that was live for long, and that the rollback would skip.
+func (s watchSummarizer) addAlternative(summary *watchSummary) {
+	if version := s.RulingOrEmpty().RollbackTarget.Alternative; version != "" && s.Outcome == "" && s.RollbackDecision == nil {
+		summary.suggestedCommands = append(summary.suggestedCommands, suggestedCommand{"To go back to " + version + " instead", watcher.ChooseCommand(s.WatchSeq, s.Version, version)})
 	}
 }

@@ -48,7 +48,7 @@ func TestStories(t *testing.T) {
 	runScriptsSimultaneously(t, maxSimultaneousStories, testscript.Params{
 		Files: listStories(t), Setup: createEmptyStory,
 		Cmds: map[string]func(*testscript.TestScript, bool, []string){
-			"history": addPastPeriodInStory, "start": startDaemonInStory, "shutdown": stopDaemonInStory,
+			"history": addPastPeriodInStory, "start": startDaemonInStory, "shutdown": stopDaemonInStory, "readme": followReadmeInStory,
 			"deploy": deployInStory, "serve": changeBehaviorInStory, "relabel": relabelServiceInStory,
 			"live": expectLiveVersionInStory, "notified": expectNotificationInStory, "api": printAPIResponseInStory, "logged": expectLogLineInStory,
 			"cluster": startClusterInStory, "kubectl": runKubectlInStory, "argocd": startFakeArgoCDInStory, "unleash": runUnleashCommandInStory,

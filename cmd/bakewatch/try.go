@@ -11,9 +11,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/overview"
-	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/scaffold"
-	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/survey"
+	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/advise/overview"
+	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/advise/scaffold"
+	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/advise/survey"
 	"github.com/bakewatch/bakewatch/configs"
 	"github.com/bakewatch/bakewatch/rules"
 )

@@ -9,7 +9,7 @@ import (
 	"runtime"
 	"strings"
 
-	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/scaffold"
+	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/advise/scaffold"
 	"github.com/bakewatch/bakewatch/integrations/web/dashboard"
 	"github.com/bakewatch/bakewatch/watcher/backtest"
 )

@@ -9,7 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/remote"
+	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/client/remote"
 	"github.com/bakewatch/bakewatch/watcher"
 )
 

@@ -39,8 +39,11 @@ func newWatchStatus(w watcher.WatchView, now time.Time) messages.WatchStatus {
 func (s watchSummarizer) summarizeWatch() watchSummary {
 	summary := s.summarizePhase()
 	s.addLateRollback(&summary)
+	s.addAlternative(&summary)
 	s.addRelease(&summary)
-	summary.details = append(summary.details, s.OwnSignsText, s.GitText)
+	s.addAcceptances(&summary)
+	summary.details = append(summary.details, s.describeAgeOfFigures())
+	summary.details = append(summary.details, s.RulingOrEmpty().RollbackTarget.Remark, s.OwnSignsText, s.GitText)
 	if s.Stage == nil || s.Stage.HoldReason == "" { // which says so too
 		summary.details = append(summary.details, s.ElsewhereText)
 	}
@@ -74,7 +77,7 @@ func (s watchSummarizer) formatWatchSubject() string {
 // newSummaryStartingWithFinding returns a summary that begins with the breach or the missing data, or
 // says that there is no problem.
 func (s watchSummarizer) newSummaryStartingWithFinding() watchSummary {
-	headline, more := messages.SplitFirstSentence(cmp.Or(s.Finding(), "No problem found so far."))
+	headline, more := messages.SplitFirstSentence(cmp.Or(s.Finding(), s.findSuspicion(), "No problem found so far."))
 	if s.Reasoning != nil && s.BreachedRuleName == "" { // the reasoning has the rest
 		more = nil
 	}
@@ -204,4 +207,48 @@ func (s watchSummarizer) summarizeOutcome() watchSummary {
 // announceAgainCommandLine returns the command that starts a new watch of the version.
 func announceAgainCommandLine(w watcher.WatchView) string {
 	return fmt.Sprintf("bakewatch announce --service %s --environment %s --version %s --retry", w.Lane.Service, w.Lane.Environment, w.Version)
+}
+
+func (s watchSummarizer) addAcceptances(summary *watchSummary) {
+	offer := messages.DescribeAcceptance(s.Ruling)
+	for _, a := range s.Acceptances {
+		summary.details = append(summary.details, a.String())
+		if offer != "" && a.Answers(s.Ruling.DecidingEvaluation()) {
+			offer = ""
+		}
+	}
+	isRollingBack := s.RollbackDecision != nil && s.Outcome == ""
+	if offer != "" && !isRollingBack {
+		summary.suggestedCommands = append(summary.suggestedCommands, suggestedCommand{offer, s.formatCommandForWatch("answer", "accept")})
+	}
+}
+
+// noticeableShare of the requests is a problem to anyone who looks, even if the service had it before.
+const noticeableShare = 0.05
+
+// findSuspicion returns what is wrong although no ruling speaks of it, or "".
+func (s watchSummarizer) findSuspicion() string {
+	for _, e := range s.Evaluations {
+		spec, _ := cmp.Or(s.Plan, &rules.Plan{}).FindRule(e.RuleName)
+		fails := spec.Kind == "error-rate" && e.BadEvents > 1 && *cmp.Or(e.ShownValue(), new(0.0)) >= noticeableShare
+		if fails || e.Verdict == rules.VerdictBreached || e.Sign == rules.SignColdStart {
+			return e.Summarize()
+		}
+	}
+	return ""
+}
+
+// describeAgeOfFigures returns "" while they are fresh.
+func (s watchSummarizer) describeAgeOfFigures() string {
+	var latest time.Time
+	for _, e := range s.Evaluations {
+		if e.EvaluatedInstant.After(latest) {
+			latest = e.EvaluatedInstant
+		}
+	}
+	age := s.Now.Sub(latest).Truncate(time.Minute)
+	if latest.IsZero() || age <= 0 {
+		return ""
+	}
+	return fmt.Sprintf("Its figures were measured %s ago.", rules.Duration(age))
 }

@@ -26,6 +26,31 @@ func measureDrawnReleases(pattern *regexp.Regexp) error {
 	return outputReport("draw", draw.FormatReport(results))
 }
 
+func measureDrawnDays(pattern *regexp.Regexp) error {
+	var chosen []draw.Days
+	for i := range chooseSeedCount(150) {
+		if days := draw.NewDays(*firstSeed + uint64(i)); pattern.MatchString(days.String()) {
+			chosen = append(chosen, days)
+		}
+	}
+	if len(chosen) == 0 {
+		return fmt.Errorf("-cells matches no days. They are described like this: %s", draw.NewDays(*firstSeed))
+	}
+	results, err := judgeEach(chosen, draw.Days.Judge)
+	if err != nil {
+		return err
+	}
+	return outputReport("days", draw.FormatDaysReport(results))
+}
+
+func measureSituations(pattern *regexp.Regexp) error {
+	results, err := judgeEach(draw.FindSituations(*firstSeed, chooseSeedCount(16), pattern), draw.Release.Judge)
+	if err != nil {
+		return err
+	}
+	return outputReport("life", draw.FormatSituations(results))
+}
+
 func chooseSeedCount(usual int) int {
 	switch {
 	case *deploymentsPerServiceOverride > 0:

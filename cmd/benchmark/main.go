@@ -29,12 +29,14 @@ var (
 	finishedPartsFolder           = flag.String("keep", "", "store finished parts in this folder, so that an interrupted run can go on")
 	shouldOnlyTuneTools           = flag.Bool("tune", false, "tune the other tools and write both settings.go")
 
-	isLifeOnly    = flag.Bool("life", false, "measure only all default rules together")
-	shouldExplain = flag.Bool("explain", false, "print the first page or the last message about each deployment of -life, and the story of each of -draw and -series")
+	isLifeOnly    = flag.Bool("life", false, "measure only rare situations; -cells chooses by their names")
+	shouldExplain = flag.Bool("explain", false, "print the story of each deployment of -draw, -life and -series")
 
-	isDrawOnly = flag.Bool("draw", false, "measure only drawn releases; -cells chooses by their description, such as 'fault=none distraction=scanner'")
-	firstSeed  = flag.Uint64("seed", publishedSeed, "the first seed of -draw and -series; tune only on those below 1000000")
-	planLines  = flag.String("plan", "", "add these lines of TOML to the plans of -draw and -series")
+	isDrawOnly  = flag.Bool("draw", false, "measure only drawn releases; -cells chooses by their description, such as 'fault=none distraction=scanner'")
+	areDaysOnly = flag.Bool("days", false, "measure only drawn runs of releases; it takes the flags of -draw")
+	isGolden    = flag.Bool("golden", false, "record the golden rulings of the drawn releases anew; -runs and -cells choose among their seeds")
+	firstSeed   = flag.Uint64("seed", publishedSeed, "the first seed of -draw and -series; tune only on those below 1000000")
+	planLines   = flag.String("plan", "", "add these lines of TOML to the plans of -draw and -series")
 
 	seriesFolders    = flag.String("series", "", "measure only pretended deployments in the CSV files of these folders, separated by commas (see docs/measurements.md)")
 	recordingsFolder = flag.String("incidents", "", "compare with other tools on the recordings in this folder (see docs/try.md)")
@@ -49,6 +51,8 @@ func main() {
 	switch {
 	case *shouldOnlyTuneTools:
 		run = tuneToolsAndWriteSettings
+	case *isGolden:
+		run = recordGoldenRulings
 	case *recordingsFolder != "":
 		run = func() error { return compareToolsOnRecordedDeployments(*recordingsFolder, os.Stdout) }
 	}
@@ -70,12 +74,15 @@ func runBenchmarkAndOutputReport() error {
 	if *seriesFolders != "" {
 		return measureRecordedSeries(pattern)
 	}
+	if *areDaysOnly {
+		return measureDrawnDays(pattern)
+	}
 	if !*isLifeOnly {
 		if err := measureDrawnReleases(pattern); err != nil || *isDrawOnly {
 			return err
 		}
 	}
-	if err := measureDefaultRules(pattern); err != nil || *isLifeOnly {
+	if err := measureSituations(pattern); err != nil || *isLifeOnly {
 		return err
 	}
 	c := quality.Config{

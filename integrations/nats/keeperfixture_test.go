@@ -226,7 +226,7 @@ func (s *keptStore) breach(service string) string {
 }
 
 // safeTargets are the only ones after newStoreWithPast.
-var safeTargets = map[string]string{"quiet": "1", "shop": "3-migration", "search": "1", "baking": ""}
+var safeTargets = map[string]string{"quiet": "1", "shop": "3-migration", "search": "1", "baking": "2-migration"}
 
 // newStoreWithPast returns a stopped store. Each lane but the quiet one has a beginning that leads to a harmful target.
 func newStoreWithPast(t *testing.T, hasRecord bool) *keptStore {
@@ -252,6 +252,7 @@ func newStoreWithPast(t *testing.T, hasRecord bool) *keptStore {
 			s.must(s.keeper.Flush(t.Context()))
 		}
 	}
+	s.now = s.now.Add(5 * time.Minute) // a version that is replaced at once is no target
 	s.deliver()
 	s.stop()
 	return s

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/bakewatch/bakewatch/integrations/prometheus"
+	_ "github.com/bakewatch/bakewatch/internal/testheap"
 	"github.com/bakewatch/bakewatch/rules"
 )
 

@@ -51,14 +51,23 @@ func (q boundQuery) nextChunk(grid timeGrid, first, most int) timeGrid {
 	return chunk
 }
 
+// longestLatencyOffset bounds the newest time, 30s by default, in which VictoriaMetrics empties a range of one point.
+const longestLatencyOffset = time.Hour
+
 // request sends one request. The caller releases the response, even after an error. Only instant queries may be given up.
 func (q boundQuery) request(ctx context.Context, grid timeGrid, isInstant bool, giveUp giveUpFunc) (*queryResponse, *rules.QueryError) {
-	s, promQL := q.source, q.promQL
-	isInstant = isInstant || grid.count == 1 && grid.untilAligned() > 0
+	promQL := q.promQL
+	isNew := q.source.cfg.Now().Sub(grid.start).Abs() < longestLatencyOffset
+	isInstant = isInstant || grid.count == 1 && (isNew || grid.untilAligned() > 0)
 	if !isInstant && q.delay > 0 {
 		promQL, grid.start = q.delayedPromQL, grid.start.Round(time.Millisecond).Add(q.delay)
 	}
-	response := takeResponse(grid, isInstant)
+	promQL = q.withNativeCounts(ctx, promQL, grid.timeAt(grid.count-1))
+	return q.send(ctx, promQL, takeResponse(grid, isInstant), giveUp)
+}
+
+func (q boundQuery) send(ctx context.Context, promQL string, response *queryResponse, giveUp giveUpFunc) (*queryResponse, *rules.QueryError) {
+	s := q.source
 	failed := s.queryWithinLimits(ctx, q.priority, s.withPatience(giveUp, s.newQueryCall(promQL, response)))
 	switch {
 	case failed != nil:

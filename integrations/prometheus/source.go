@@ -43,6 +43,7 @@ type Source struct {
 	learnedLimits                  learnedLimits
 	resultSizes                    *resultSizes
 	recentLongestResponse          atomic.Int64 // a time.Duration
+	native                         nativeMetrics
 }
 
 // NewSource returns a source with the name in [prometheus.NAME]. It checks the configuration, but

@@ -154,7 +154,8 @@ func TestQueriesOfRulesAreWidened(t *testing.T) {
 				t.Fatalf("%s, %s: %s", name, kind, difference)
 			}
 			withData := len(slices.DeleteFunc(results, func(r []rules.QueryResult) bool { return len(r[len(r)-1].Samples) == 0 }))
-			if requests := int(p.wideServer.requestCount.Load()); requests*len(services) > len(ask.queries) || p.wideServer.failedCount.Load() > 0 || 3*withData < len(ask.queries) {
+			const probesForNative = 1
+			if requests := int(p.wideServer.requestCount.Load()); (requests-probesForNative)*len(services) > len(ask.queries) || p.wideServer.failedCount.Load() > 0 || 3*withData < len(ask.queries) {
 				t.Errorf("%s, %s: %d requests (%d failed) for %d queries (%d with data)", name, kind, requests, p.wideServer.failedCount.Load(), len(ask.queries), withData)
 			}
 		}

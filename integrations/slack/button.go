@@ -59,6 +59,8 @@ func buttonLabelAndStyle(q actions.MessageQuestion, choice authority.VoteChoice)
 		return "Keep (asks again after " + q.SnoozeDuration.String() + ")", ""
 	case choice == authority.ChoiceKeepVersion:
 		return "Keep", ""
+	case choice == authority.ChoiceAccept:
+		return "Accept the change", ""
 	case choice == authority.ChoiceApprove:
 		return "Approve", "primary"
 	case choice == authority.ChoiceReject:

@@ -12,6 +12,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/bakewatch/bakewatch/actions/authority"
+	"github.com/bakewatch/bakewatch/internal/ceiling"
 	"github.com/bakewatch/bakewatch/internal/printable"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
@@ -27,6 +28,7 @@ type (
 	voteRequest struct {
 		QuestionSeq uint64               `json:"question"`
 		Choice      authority.VoteChoice `json:"choice"`
+		Terms       ceiling.Terms        `json:"terms,omitzero"`
 		Reason      string               `json:"reason"`
 	}
 	watchActionRequest struct {
@@ -37,9 +39,11 @@ type (
 	}
 	rollbackRequest struct {
 		watchActionRequest
-		WholeRelease bool   `json:"release"`
-		FromVersion  string `json:"from"`
-		ToVersion    string `json:"to"`
+		WholeRelease  bool   `json:"release"`
+		FromVersion   string `json:"from"`
+		ToVersion     string `json:"to"`
+		ChoosesTarget bool   `json:"choose"`
+		WithServices  string `json:"with"`
 	}
 	rollbackArmingRequest struct {
 		Service             string         `json:"service"`
@@ -68,13 +72,13 @@ func fetchWatchForAPI(ctx context.Context, desk watcher.Desk, r *http.Request) (
 }
 
 func recordAPIVote(ctx context.Context, desk watcher.Desk, r *http.Request, q voteRequest, by authority.IdentityProof) (any, error) {
-	if q.QuestionSeq == 0 {
+	if q.QuestionSeq == 0 && !q.Choice.IsAboutFinding() {
 		return nil, fmt.Errorf("%w: question is missing: it is the question's number in the watch", errInvalidRequest)
 	}
 	if err := checkReasonNotTooLong(q.Reason); err != nil {
 		return nil, err
 	}
-	return desk.RecordVote(ctx, watchRefFromRequest(r), authority.Vote{QuestionSeq: q.QuestionSeq, Choice: q.Choice, Reason: q.Reason, Proof: by})
+	return desk.RecordVote(ctx, watchRefFromRequest(r), authority.Vote{QuestionSeq: q.QuestionSeq, Choice: q.Choice, Terms: q.Terms, Reason: q.Reason, Proof: by})
 }
 
 func requestAPIRollback(ctx context.Context, desk watcher.Desk, r *http.Request, q rollbackRequest, by authority.IdentityProof) (any, error) {
@@ -83,6 +87,7 @@ func requestAPIRollback(ctx context.Context, desk watcher.Desk, r *http.Request,
 	}
 	ref := watchRefFromRequest(r)
 	ref.WholeRelease, ref.FromVersion, ref.ToVersion = q.WholeRelease, q.FromVersion, q.ToVersion
+	ref.ChoosesTarget, ref.WithServices = q.ChoosesTarget, q.WithServices
 	return desk.OpenRollbackQuestion(ctx, ref, by, q.Reason)
 }
 

@@ -24,7 +24,7 @@ const claimedNameCookieName = "bakewatch-as"
 
 // pageVoteChoices are the answers that have a button.
 var pageVoteChoices = []authority.VoteChoice{
-	authority.ChoiceRollBack, authority.ChoiceKeepVersion, authority.ChoiceMoreVotingTime, authority.ChoiceApprove, authority.ChoiceReject,
+	authority.ChoiceRollBack, authority.ChoiceKeepVersion, authority.ChoiceMoreVotingTime, authority.ChoiceAccept, authority.ChoiceApprove, authority.ChoiceReject,
 }
 
 // newPageHandler shows an error of serve as a page. method names the requests in logs and metrics.

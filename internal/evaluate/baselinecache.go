@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/bakewatch/bakewatch/internal/picture/read"
+	"github.com/bakewatch/bakewatch/internal/judge/read"
 	"github.com/bakewatch/bakewatch/rules"
 )
 
@@ -23,7 +23,7 @@ const maxLookBack = 2 * time.Hour
 
 func (b *Baselines) poolOf(f *Progress) *pool {
 	r := f.learning.Request
-	if f.group != nil && f.group.depth < read.WholePast || f.group == nil && r.IsOptional() && r.To.Sub(r.From) <= maxLookBack {
+	if f.Group != nil && f.Group.Depth < read.WholePast || f.Group == nil && r.IsOptional() && r.To.Sub(r.From) <= maxLookBack {
 		return &b.ofMinutes
 	}
 	return &b.ofDays
@@ -66,18 +66,18 @@ const (
 // weightOfQuery returns the memory that one query of the rule's request takes, in instants.
 func (f *Progress) weightOfQuery() int {
 	r := f.learning.Request
-	if f.group == nil {
+	if f.Group == nil {
 		return r.InstantCount()
 	}
 	// The other answers have about as many samples together as the largest.
-	ofSamples := r.InstantCount() * 2 * f.group.reader.ExpectedSeries() / samplesPerInstant
+	ofSamples := r.InstantCount() * 2 * f.Group.Reader.ExpectedSeries() / samplesPerInstant
 	return max(r.InstantCount()*len(r.Queries)+ofSamples, maxCachedBaselineInstants/maxReadingGroups) / len(r.Queries)
 }
 
 func (p *pool) addToQueue(f *Progress) {
 	r := f.learning
 	r.isQueued = true
-	if r.holdsLongResults || f.group == nil && r.Request.IsOptional() && !r.isRequestLong() {
+	if r.holdsLongResults || f.Group == nil && r.Request.IsOptional() && !r.isRequestLong() {
 		p.urgentQueue.add(f)
 	} else {
 		p.otherQueue.add(f)
@@ -172,7 +172,7 @@ func (p *pool) reserveSeriesForQueuedRules(now time.Time) (hasReserved bool) {
 		r.requestedSeries = make([]*pastSeries, len(keys))
 		for i, key := range keys {
 			r.requestedSeries[i] = p.findOrCreateSeries(key, r.Request.Queries[i], r.Request, now)
-			r.requestedSeries[i].weight, r.requestedSeries[i].isSingleUse = f.weightOfQuery(), f.group != nil
+			r.requestedSeries[i].weight, r.requestedSeries[i].isSingleUse = f.weightOfQuery(), f.Group != nil
 		}
 		p.waitingRules, hasReserved = append(p.waitingRules, f), true
 		return true

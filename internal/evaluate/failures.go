@@ -27,9 +27,3 @@ func IsServerAway(r rules.QueryResult) bool {
 	failed, isKnown := errors.AsType[*rules.QueryError](r.Err)
 	return isKnown && failed.Reason.IsTransient() && failed.Reason != rules.QueryTimedOut
 }
-
-// IsRefusal reports whether the query is at fault, and not the server.
-func IsRefusal(err error) bool {
-	failed, ok := errors.AsType[*rules.QueryError](err)
-	return ok && !failed.Reason.IsTransient()
-}

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/bakewatch/bakewatch/internal/picture"
+	"github.com/bakewatch/bakewatch/internal/judge/guard"
 	"github.com/bakewatch/bakewatch/rules"
 )
 
@@ -17,17 +17,6 @@ const (
 	// maxSecondLooks limits how often a watch reads its gaps again, which costs as much as catching up.
 	maxSecondLooks = 3
 )
-
-// arrivals is what a step tells about samples that weren't there in time.
-type arrivals struct {
-	lateness time.Duration
-	// endsGap says that most requests came while their series were missing.
-	endsGap bool
-}
-
-func arrivalsOf(step *picture.Step) arrivals {
-	return arrivals{lateness: step.Lateness, endsGap: step.Skipped > max(1, step.Whole.Requests())}
-}
 
 // lateness follows the samples that arrive after their instant was evaluated. They count at a later one, so the bake ends
 // that much later. If they are very late, the watch waits for them from then on, and judges again from the deployment.
@@ -45,14 +34,14 @@ type lateness struct {
 func (w *Watch) Lateness() time.Duration { return w.lateness.wait + w.lateness.lag }
 
 func (f *Progress) noteArrivals(at time.Time) {
-	if f.group == nil || !slices.Contains(f.Watch.Rules, f) {
+	if f.Group == nil || !slices.Contains(f.Watch.Rules, f) {
 		return
 	}
-	l, a := &f.Watch.lateness, f.group.arrivals
-	if a.lateness >= l.lag || at.Sub(l.lagAt) >= maxLateness {
-		l.lag, l.lagAt = a.lateness, at
+	l, a := &f.Watch.lateness, f.Group.Arrivals
+	if a.Lateness >= l.lag || at.Sub(l.lagAt) >= maxLateness {
+		l.lag, l.lagAt = a.Lateness, at
 	}
-	if a.endsGap && !f.HasJustCaughtUp && at.After(l.gapEndedAt) && l.secondLooks < maxSecondLooks { // a queue may have filled the gap
+	if a.EndsGap && !f.HasJustCaughtUp && at.After(l.gapEndedAt) && l.secondLooks < maxSecondLooks { // a queue may have filled the gap
 		l.gapEndedAt = at
 		l.secondLooks++
 		f.addSuccessor()
@@ -70,7 +59,7 @@ func (w *Watch) waitForLateSamples() {
 	w.Delay += wait - l.wait
 	l.wait, l.lag = wait, 0
 	for _, f := range slices.Clone(w.Rules) {
-		if f.learning == nil && !f.IsBroken && !f.JudgesPods() && !f.follows() {
+		if f.learning == nil && !f.IsBroken && !f.JudgesPods() && !f.Follows() {
 			w.replaceRule(f.startAnew(false))
 		}
 	}
@@ -85,11 +74,11 @@ func (w *Watch) markLateSamples() {
 	tooLate := fmt.Sprintf("Samples arrive more than %s late, so requests are missing. Raise settle in the daemon's file.", delay)
 	for i, f := range w.Rules {
 		switch e := &w.Evaluations[i]; {
-		case !f.judgesRequests() && f.kind != rules.KindWork && f.kind != rules.KindInstances, e.Sign == rules.SignNotJudged:
+		case !f.JudgesRequests() && f.Kind != rules.KindWork && f.Kind != rules.KindInstances, e.Sign == rules.SignNotJudged:
 		case !w.lateness.isTooLate():
 			e.Reason += fmt.Sprintf(" Samples arrive late, so this is as of %s ago.", delay)
-		case e.Verdict == rules.VerdictBreached && f.judgesRequests():
-			e.LimitPower(rules.PowerAsk, tooLate)
+		case e.Verdict == rules.VerdictBreached && f.JudgesRequests():
+			guard.Unsure(tooLate).Limit(e)
 		default:
 			*e = rules.Evaluation{RuleName: e.RuleName, Verdict: rules.VerdictBlind, MaxPower: rules.PowerAuto, EvaluatedInstant: e.EvaluatedInstant, Reason: tooLate}
 		}

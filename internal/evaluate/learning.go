@@ -4,15 +4,16 @@ import (
 	"slices"
 	"time"
 
-	"github.com/bakewatch/bakewatch/internal/picture"
-	"github.com/bakewatch/bakewatch/internal/picture/read"
+	"github.com/bakewatch/bakewatch/internal/judge"
+	"github.com/bakewatch/bakewatch/internal/judge/picture"
+	"github.com/bakewatch/bakewatch/internal/judge/read"
 	"github.com/bakewatch/bakewatch/rules"
 )
 
 // learning is how far a rule has learned its baseline: what was normal before the
 // deployment. Until it is done, the rule is inconclusive and its evaluations wait.
 type learning struct {
-	*Baseline
+	*judge.Baseline
 	failureCount        int  // of those at which the server answered other queries
 	holdsLongResults    bool // of earlier requests
 	isQueued            bool
@@ -24,7 +25,7 @@ type learning struct {
 // next instant.
 func (b *Baselines) Queue(w *Watch, last time.Time) {
 	for _, f := range w.Rules {
-		if f.follows() {
+		if f.Follows() {
 			continue
 		}
 		if b.couldStandInHelp(f, last) {
@@ -43,17 +44,17 @@ func (b *Baselines) Queue(w *Watch, last time.Time) {
 
 // hasBegunToRead is false while a rule only waits for its turn.
 func (f *Progress) hasBegunToRead() bool {
-	return f.learning != nil && (f.learning.number > 1 || f.Err != nil)
+	return f.learning != nil && (f.learning.Number > 1 || f.Err != nil)
 }
 
 // couldStandInHelp is false in a moving queue of services that have no days to read. Stand-ins would only double its work.
 func (b *Baselines) couldStandInHelp(f *Progress, last time.Time) bool {
-	return f.group == nil || f.Err != nil || last.Sub(b.finishedWithoutDaysAt) > f.Watch.Interval
+	return f.Group == nil || f.Err != nil || last.Sub(b.finishedWithoutDaysAt) > f.Watch.Interval
 }
 
-func (b *Baselines) noteFinished(g *group) {
+func (b *Baselines) noteFinished(g *judge.Group) {
 	b.finishedWithoutDaysAt = b.advancedAt
-	if g.hasDays {
+	if g.HasDays {
 		b.finishedWithoutDaysAt = time.Time{}
 	}
 }
@@ -115,7 +116,7 @@ const maxOptionalBaselineFailures = 3
 
 func (f *Progress) canSkipBaseline() bool {
 	r, patience := f.learning, maxOptionalBaselineFailures
-	if f.group != nil && f.successor != nil { // a picture takes many requests, and the successor repeats them all
+	if f.Group != nil && f.successor != nil { // a picture takes many requests, and the successor repeats them all
 		patience = 1
 	}
 	return !f.needsWholePast && r.Request.IsOptional() && r.failureCount >= patience
@@ -170,7 +171,7 @@ type Lesson struct {
 	Periods  picture.Periods
 	learning *learning
 	results  [][]rules.QueryResult
-	learned  Learned
+	learned  judge.Learned
 }
 
 // newLesson gives the error unread to results that are missing from an optional baseline.
@@ -191,13 +192,13 @@ func (b *Baselines) Finish(l *Lesson) (hasChanged bool) {
 	f, hadFailed := l.Rule, l.Rule.Err != nil
 	l.learning.releaseSeries()
 	f.Advance(l.learned)
-	f.scheduleNextStep(f.group != nil || l.learning.holdsLongResults || l.learning.isRequestLong())
+	f.scheduleNextStep(f.Group != nil || l.learning.holdsLongResults || l.learning.isRequestLong())
 	if f.learning != nil && !f.isNeedless() {
 		b.poolOf(f).addToQueue(f)
 		return hadFailed
 	}
-	if f.group != nil && f.group.depth == read.WholePast {
-		b.noteFinished(f.group)
+	if f.Group != nil && f.Group.Depth == read.WholePast {
+		b.noteFinished(f.Group)
 	}
 	f.takeOver()
 	return true

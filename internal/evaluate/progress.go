@@ -5,12 +5,13 @@ import (
 	"slices"
 	"time"
 
+	"github.com/bakewatch/bakewatch/internal/judge"
 	"github.com/bakewatch/bakewatch/rules"
 )
 
 // Progress is a rule of a Watch, and how far it has been evaluated.
 type Progress struct {
-	*Rule
+	*judge.Rule
 	Trace
 	*cursor
 	Watch         *Watch
@@ -41,11 +42,11 @@ const (
 	rangeQueryTimeout = 2 * time.Minute
 )
 
-func (w *Watch) newProgresses(p *Plan, c Config) (all []*Progress) {
+func (w *Watch) newProgresses(p *judge.Plan, c judge.Config) (all []*Progress) {
 	for _, rule := range p.Rules {
 		f := w.newProgress(rule, c)
-		if rule.follows() {
-			f.cursor = all[slices.Index(p.Rules, rule.group.members[0])].cursor
+		if rule.Follows() {
+			f.cursor = all[slices.Index(p.Rules, rule.Group.Members[0])].cursor
 		}
 		f.Members = append(f.Members, f)
 		all = append(all, f)
@@ -53,9 +54,9 @@ func (w *Watch) newProgresses(p *Plan, c Config) (all []*Progress) {
 	return all
 }
 
-func (w *Watch) newProgress(rule *Rule, c Config) *Progress {
+func (w *Watch) newProgress(rule *judge.Rule, c judge.Config) *Progress {
 	at := c.Deployment.OccurredAt
-	f := &Progress{Rule: rule, Trace: Trace{deployedAt: at}, Watch: w, cursor: &cursor{prometheus: c.Plan.PrometheusName, next: w.firstAfter(at)}}
+	f := &Progress{Rule: rule, Trace: Trace{deployedAt: at}, Watch: w, cursor: &cursor{prometheus: c.Plan.PrometheusName, next: w.FirstAfter(at)}}
 	if rule.JudgesPods() {
 		f.prometheus, f.next = podState, f.next.Add(-2*w.Interval) // a rollout may end the previous version's pods at once
 	}
@@ -70,7 +71,7 @@ func (w *Watch) newProgress(rule *Rule, c Config) *Progress {
 func (f *Progress) scheduleNextStep(holdsLongResults bool) {
 	f.learning = nil
 	switch {
-	case f.IsBroken, f.readsReports():
+	case f.IsBroken, f.ReadsReports():
 		f.next = Never
 	case f.Baseline != nil:
 		f.learning = &learning{Baseline: f.Baseline, holdsLongResults: holdsLongResults}
@@ -80,7 +81,7 @@ func (f *Progress) scheduleNextStep(holdsLongResults bool) {
 // BeginQueryIfDue returns the instants that the rule must be evaluated at now.
 func (f *Progress) BeginQueryIfDue(last time.Time) (b Batch, isDue bool) {
 	switch {
-	case f.learning != nil, f.follows():
+	case f.learning != nil, f.Follows():
 		return b, false // evaluations wait for the baseline, or for the leader
 	case f.IsQuerying:
 		f.lastAttemptedInstant = last
@@ -105,10 +106,10 @@ func (f *Progress) BeginQuery(last time.Time) Batch {
 }
 
 func (f *Progress) maxCatchUp() int {
-	if f.group == nil {
+	if f.Group == nil {
 		return MaxCatchUp
 	}
-	return min(MaxCatchUp, 2+maxCatchUpSamples/max(1, f.group.reader.SeriesCount()))
+	return min(MaxCatchUp, 2+maxCatchUpSamples/max(1, f.Group.Reader.SeriesCount()))
 }
 
 // AddBatch evaluates the rule at every instant of a batch: results[i][j] is query i at the j-th
@@ -148,9 +149,9 @@ func (f *Progress) evaluateInstant(at time.Time, results []rules.QueryResult) {
 
 // record adds the last evaluation to the rule's trace and curve.
 func (f *Progress) record(at time.Time) {
-	if f.Err == nil && (f.group == nil || f.Last.Verdict != rules.VerdictBlind) {
+	if f.Err == nil && (f.Group == nil || f.Last.Verdict != rules.VerdictBlind) {
 		f.updateTroubleStart(f.Last, f.Watch.Interval)
-		if part, _ := f.leadingPart(f.Last); part != f.part {
+		if part, _ := f.LeadingPart(f.Last); part != f.part {
 			f.part, f.lastInstanceQuery = part, nil
 		}
 	}
@@ -167,7 +168,7 @@ func (f *Progress) hasTimedOut() bool {
 // HasMissedTick reports whether a new instant is due although the one before it isn't evaluated: its query still
 // runs, timed out, or was never sent. Other errors make the rule blind, which is told by itself.
 func (f *Progress) HasMissedTick(last time.Time) bool {
-	if f.learning != nil || f.follows() || f.lastAttemptedInstant.IsZero() || !last.After(f.lastAttemptedInstant) {
+	if f.learning != nil || f.Follows() || f.lastAttemptedInstant.IsZero() || !last.After(f.lastAttemptedInstant) {
 		return false
 	}
 	isInTime := f.Err == nil && !f.next.Before(last)
@@ -180,7 +181,7 @@ func (f *Progress) MayStillBreachAt(instant time.Time) bool {
 	switch {
 	case f.IsShadow:
 		return false
-	case f.readsReports():
+	case f.ReadsReports():
 		return f.Last.EvaluatedInstant.Before(instant)
 	case !f.next.After(instant):
 		waitsForRetry := f.Err != nil && !f.IsQuerying && !f.waitsForItsTurn
@@ -190,3 +191,9 @@ func (f *Progress) MayStillBreachAt(instant time.Time) bool {
 	isAboutToBeSubmitted := f.IsQuerying && !f.lastAttemptedInstant.After(instant)
 	return isAboutToBeSubmitted && f.IsInTrouble()
 }
+
+// Never is later than every evaluation.
+var Never = time.Date(9999, 1, 1, 0, 0, 0, 0, time.UTC)
+
+// podState stands for the server of the rule pods. So its queries share no batch with those that wait for Prometheus.
+const podState = "pod state"

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/bakewatch/bakewatch/internal/picture/read"
+	"github.com/bakewatch/bakewatch/internal/judge/read"
 	"github.com/bakewatch/bakewatch/rules"
 )
 
@@ -21,8 +21,8 @@ const (
 // startAnew returns the same rule, with its followers, without any evidence.
 func (f *Progress) startAnew(isStandIn bool) *Progress {
 	c := f.Watch.subject.Describe()
-	c.SkipsDays, c.skipsPast = isStandIn, isStandIn && f.group != nil && f.group.depth == read.RecentPast
-	plan := c.start(func(spec rules.RuleSpec) bool {
+	c.SkipsDays, c.SkipsPast = isStandIn, isStandIn && f.Group != nil && f.Group.Depth == read.RecentPast
+	plan := c.StartSome(func(spec rules.RuleSpec) bool {
 		return slices.ContainsFunc(f.Members, func(member *Progress) bool { return member.Name == spec.Name })
 	})
 	plan.FollowRollout(f.Watch.rollout)
@@ -39,7 +39,7 @@ func (f *Progress) addSuccessor() {
 
 // addStandInIfLate lets a rule work while its past is slow or unreadable. In an outage, that would gain nothing.
 func (f *Progress) addStandInIfLate(last time.Time) {
-	hasPast := f.canSkipDays || f.group != nil && f.group.depth > read.NoPast
+	hasPast := f.CanSkipDays || f.Group != nil && f.Group.Depth > read.NoPast
 	if f.learning == nil || f.standIn != nil || !f.HasPlainLimit && !hasPast {
 		return
 	}
@@ -47,7 +47,7 @@ func (f *Progress) addStandInIfLate(last time.Time) {
 		f.waitsForPastSince = last
 	}
 	patience := maxIntervalsLimitWaits * f.Watch.Interval
-	if f.canSkipDays || hasPast && f.group.wantedDepth == read.WholePast {
+	if f.CanSkipDays || hasPast && f.Group.WantedDepth == read.WholePast {
 		patience = maxIntervalsGroupWaits * f.Watch.Interval
 	}
 	if last.Sub(f.waitsForPastSince) < patience {

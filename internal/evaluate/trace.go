@@ -5,7 +5,9 @@ import (
 	"math"
 	"time"
 
-	"github.com/bakewatch/bakewatch/internal/guard"
+	"github.com/bakewatch/bakewatch/internal/judge/course"
+	"github.com/bakewatch/bakewatch/internal/judge/guard"
+	"github.com/bakewatch/bakewatch/internal/judge/picture"
 	"github.com/bakewatch/bakewatch/rules"
 )
 
@@ -46,7 +48,7 @@ func (f *Progress) Onset() time.Time {
 	if f.Case != nil && !f.Case.Since.IsZero() {
 		return f.Case.Since
 	}
-	return cmp.Or(f.onset(), f.TroubleSince)
+	return cmp.Or(f.OwnOnset(), f.TroubleSince)
 }
 
 // IsNearBreach reports whether a rule is breached or soon may be: its test has reached a tenth of
@@ -56,27 +58,15 @@ func (f *Progress) IsNearBreach(a rules.Evaluation) bool {
 	case a.Verdict == rules.VerdictBreached:
 		return true
 	case a.SequentialTest != nil:
-		return a.SequentialTest.EValue >= max(2, rules.RequiredMeanEValue(f.Watch.plan.falseAlarms)/10) || math.IsNaN(a.SequentialTest.EValue)
+		return a.SequentialTest.EValue >= max(2, rules.RequiredMeanEValue(f.Watch.plan.FalseAlarms)/10) || math.IsNaN(a.SequentialTest.EValue)
 	}
 	return f.IsInTrouble()
 }
 
 // NeedsInstances reports whether the rule's evidence is near a breach, and only a query can tell which instances it affects.
 func (f *Progress) NeedsInstances(a rules.Evaluation) bool {
-	areInPicture := f.group != nil && (f.Case == nil || f.Case.Instances != nil)
+	areInPicture := f.Group != nil && (f.Case == nil || f.Case.Instances != nil)
 	return !areInPicture && f.learning == nil && f.Err == nil && f.IsNearBreach(a)
-}
-
-type dividedRule interface {
-	LeadingPart(rules.Evaluation) (string, rules.Evaluation)
-}
-
-// leadingPart narrows an evaluation to the route that it rests on, if any. The sum's counts would hide who else has its trouble.
-func (r *Rule) leadingPart(a rules.Evaluation) (name string, narrowed rules.Evaluation) {
-	if parts, is := As[dividedRule](r); is {
-		return parts.LeadingPart(a)
-	}
-	return "", a
 }
 
 // CompleteCase adds what only a Watch knows: the onset of a plain limit's trouble, and the instances that were asked for.
@@ -86,25 +76,20 @@ func (f *Progress) CompleteCase() {
 	if c.Instances != nil || counted.NewVersion == nil {
 		return
 	}
-	var own, others guard.Level
+	var own, others picture.Level
 	for _, i := range counted.NewVersion {
-		level := guard.Level{Sum: i.BadEvents, Count: i.TotalEvents}
-		c.Instances = append(c.Instances, guard.Instance{Name: i.Name, Level: level})
+		level := picture.Level{Sum: i.BadEvents, Count: i.TotalEvents}
+		c.Instances = append(c.Instances, course.Instance{Name: i.Name, Level: level})
 		own = own.Plus(level)
 	}
 	c.Now = cmp.Or(c.Now, own)
 	for _, i := range counted.OtherVersions {
-		others = others.Plus(guard.Level{Sum: i.BadEvents, Count: i.TotalEvents})
+		others = others.Plus(picture.Level{Sum: i.BadEvents, Count: i.TotalEvents})
 	}
 	if others.Count > 0 || !c.HasCourse() { // the course remembers old instances that are gone
 		c.Old.Level, c.Old.New = others, own
 	}
 }
 
-// CaseSoFar is Case, also for trouble of requests that no round has reported yet; nil: the picture doesn't show it.
-func (f *Progress) CaseSoFar() *guard.Case {
-	if f.Case != nil || f.group == nil || !f.judgesRequests() {
-		return f.Case
-	}
-	return f.newCase(f.Watch.plan.release, f.Last)
-}
+// CaseSoFar is judge.Plan.CaseOf.
+func (f *Progress) CaseSoFar() *guard.Case { return f.Watch.plan.CaseOf(f.Rule) }

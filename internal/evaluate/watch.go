@@ -4,13 +4,15 @@ import (
 	"slices"
 	"time"
 
+	"github.com/bakewatch/bakewatch/internal/ceiling"
+	"github.com/bakewatch/bakewatch/internal/judge"
 	"github.com/bakewatch/bakewatch/rules"
 )
 
 // Watch evaluates a plan while time passes, and queries are late or fail. It lives in memory only. After a restart it is
 // rebuilt from Prometheus, and must come to the same evaluations.
 type Watch struct {
-	Grid
+	judge.Grid
 	Lane             rules.LaneID
 	VerifiesRollback bool        // the rollback's target is evaluated, not the watched version
 	Rules            []*Progress // in the order of the plan
@@ -23,7 +25,7 @@ type Watch struct {
 
 	lateness                  lateness
 	subject                   Subject
-	plan                      *Plan
+	plan                      *judge.Plan
 	rollout                   rules.Rollout
 	healthyRoundsCountedUntil time.Time // the last instant counted in HealthyRounds
 }
@@ -31,7 +33,7 @@ type Watch struct {
 // Subject is what a Watch is about. It changes with later events.
 type Subject interface {
 	// Describe says what to evaluate.
-	Describe() Config
+	Describe() judge.Config
 	// Current returns the Watch whose evaluations count now, or nil.
 	Current() *Watch
 }
@@ -39,7 +41,7 @@ type Subject interface {
 // StartWatch starts the evidence of every rule.
 func StartWatch(lane rules.LaneID, subject Subject) *Watch {
 	c := subject.Describe()
-	w := &Watch{Grid: GridOf(c.Plan), Lane: lane, VerifiesRollback: c.VerifiesRollback, subject: subject, plan: Start(c)}
+	w := &Watch{Grid: judge.GridOf(c.Plan), Lane: lane, VerifiesRollback: c.VerifiesRollback, subject: subject, plan: judge.Start(c)}
 	w.Rules = w.newProgresses(w.plan, c)
 	return w
 }
@@ -51,6 +53,11 @@ func (w *Watch) IsCurrent() bool { return w.subject.Current() == w }
 func (w *Watch) FollowRollout(rollout rules.Rollout) {
 	w.rollout = rollout
 	w.plan.FollowRollout(rollout)
+}
+
+// FollowAcceptances is that of Plan.
+func (w *Watch) FollowAcceptances(accepted map[string]ceiling.List) {
+	w.plan.FollowAcceptances(accepted)
 }
 
 // Combine renews Evaluations and what follows from them. An enforced rule is catching up while it reads its baseline, or
@@ -66,14 +73,14 @@ func (w *Watch) Combine(now time.Time) (isCatchingUp bool) {
 		if f.IsShadow {
 			continue
 		}
-		if f.pastGap.isPending && !IsUpToDate(w.Evaluations[i]) && f.successor.Err != nil {
+		if f.IsPastPending() && !IsUpToDate(w.Evaluations[i]) && f.successor.Err != nil {
 			harm := w.Evaluations[i].GraveHarm
 			w.Evaluations[i] = f.successor.Last
 			w.Evaluations[i].RuleName, w.Evaluations[i].GraveHarm = f.Name, harm
 		}
 		verdict := w.Evaluations[i].Verdict
 		blind = blind || verdict == rules.VerdictBlind
-		behind = behind || f.pastGap.isPending || f.noVerdictYetReason(last) != "" || f.successor != nil && verdict == rules.VerdictBreached
+		behind = behind || f.IsPastPending() || f.noVerdictYetReason(last) != "" || f.successor != nil && verdict == rules.VerdictBreached
 		calm = calm && (verdict == rules.VerdictHealthy || verdict == rules.VerdictLowTraffic || w.Evaluations[i].Sign == rules.SignNotJudged)
 	}
 	w.updateHealthyRoundsAndMetricsLoss(now, last, blind, calm)
@@ -101,7 +108,7 @@ func (f *Progress) noVerdictYetReason(last time.Time) string {
 	switch {
 	case f.Err != nil && !f.waitsForItsTurn:
 	case f.learning != nil:
-		return readingReason
+		return judge.ReadingReason
 	case last.Sub(f.next) >= f.Watch.Interval:
 		return "Catching up with missed evaluations."
 	}

@@ -14,7 +14,7 @@ var deployedAt = time.Date(2026, 3, 2, 2, 0, 0, 0, time.UTC)
 func newSample(text string, n int, offset time.Duration) *Sample {
 	s := &Sample{}
 	for i := range n {
-		s.Add(Line{deployedAt.Add(offset - offset*time.Duration(i)/time.Duration(n)), text})
+		s.Add(Line{At: deployedAt.Add(offset - offset*time.Duration(i)/time.Duration(n)), Text: text})
 	}
 	return s
 }

@@ -14,6 +14,8 @@ const MaxLineBytes = 16 << 10
 type Line struct {
 	At   time.Time
 	Text string
+	// Level is what the store knows beside the text. It counts if the text has none.
+	Level string
 }
 
 // ErrorRegexp matches every line that may be an error, so that a store needn't send the others. It is in RE2's syntax.
@@ -36,8 +38,8 @@ var isErrorByLevel = map[string]bool{
 
 // entry is what a line says, without its time and its other fields.
 type entry struct {
-	isError bool
-	message string
+	isError, hasLevel bool
+	message           string
 }
 
 var (
@@ -50,7 +52,7 @@ var (
 	// afterLevel is what stands between a level and the message: brackets, a thread, a logger or a caller.
 	afterLevel = regexp.MustCompile(`^[\]:|]*(?:\s*\[[^\]]*\]:?|\s+\d+ ---|\s+\S+\.go:\d+|\s+[\w.$]+\s+[-:]\s|[\w.]+:)*[\s|-]*`)
 	// trailingFields are those that console formats put after the message.
-	trailingFields = regexp.MustCompile(`\s(\{".*|[\w.]+=.*)$`)
+	trailingFields = regexp.MustCompile(`(?:^|\s)(\{".*|[\w.]+=.*)$`)
 )
 
 // maxBytesBeforeLevel leaves room for a time, a host and a thread.
@@ -72,7 +74,14 @@ func parseLine(text string) entry {
 	}
 	message, cause := f.first(MessageFields), f.first(CauseFields)
 	isError, hasLevel := f.readLevel()
-	return entry{isError: isError || !hasLevel && cause != "", message: joinCause(summarize(message), summarize(cause))}
+	return entry{isError: isError || !hasLevel && cause != "", hasLevel: hasLevel, message: joinCause(summarize(message), summarize(cause))}
+}
+
+func (l Line) parse() entry {
+	e := parseLine(l.Text)
+	isFrame := strings.TrimLeft(l.Text, " \t") != l.Text
+	e.isError = e.isError || !e.hasLevel && !isFrame && isErrorByLevel[strings.ToLower(l.Level)]
+	return e
 }
 
 // maxWrappers are those of a container runtime and of a store.
@@ -104,7 +113,7 @@ func parsePlain(text string) entry {
 	}
 	e := parseHeader(strings.TrimSpace(first))
 	if at := trailingFields.FindStringIndex(e.message); e.isError && at != nil {
-		if cause := readFields(e.message[at[0]+1:]).first(CauseFields); cause != "" {
+		if cause := readFields(strings.TrimSpace(e.message[at[0]:])).first(CauseFields); cause != "" {
 			e.message = joinCause(e.message[:at[0]], summarize(cause))
 		}
 	}
@@ -122,12 +131,12 @@ func parseHeader(line string) entry {
 		return entry{isError: true, message: found[1]}
 	}
 	if found := klogHeader.FindStringSubmatch(line); found != nil {
-		return entry{isError: found[1] == "E" || found[1] == "F", message: line[len(found[0]):]}
+		return entry{isError: found[1] == "E" || found[1] == "F", hasLevel: true, message: line[len(found[0]):]}
 	}
 	for _, at := range letters.FindAllStringIndex(line[:min(len(line), maxBytesBeforeLevel)], -1) {
 		before, word, rest := line[:at[0]], line[at[0]:at[1]], line[at[1]:]
 		if isError, isLevel := isErrorByLevel[strings.ToLower(word)]; isLevel && standsAsLevel(before, word, rest) {
-			return entry{isError: isError, message: rest[len(afterLevel.FindString(rest)):]}
+			return entry{isError: isError, hasLevel: true, message: rest[len(afterLevel.FindString(rest)):]}
 		}
 	}
 	return entry{message: line}

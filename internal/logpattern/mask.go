@@ -1,6 +1,7 @@
 package logpattern
 
 import (
+	"cmp"
 	"regexp"
 	"strings"
 	"unicode"
@@ -22,14 +23,16 @@ const (
 	quotedText  = `"(?:[^"\\]|\\.)*(?:"|$)|'[^']*(?:'|$)|“[^”]*(?:”|$)|«[^»]*(?:»|$)`
 )
 
-// valueRules find values by what stands around them. Each keeps its first group.
+// valueRules find values by what stands around them. Each keeps its first group, and the one named end.
 var valueRules = []*regexp.Regexp{
 	regexp.MustCompile(`(^|\s)-----BEGIN .*`),
 	regexp.MustCompile(`()\b[a-zA-Z][\w+.-]*://[^\s"']*`),
 	regexp.MustCompile(`()[^\s"'(\[<=]*@[^\s"')\]>,;]+`),
 	regexp.MustCompile(`(?i)(\b(?:bearer|basic) )\S+`),
-	regexp.MustCompile(`(?i)(` + secretNames + `["']?(?:\s*:|\s+is\b|\s+was\b)\s*)(?:` + quotedText + `|\S+)`),
-	regexp.MustCompile(`(=>?\s*)(?:` + quotedText + `|\([^)]*\)?|[^\s,;&)]+)`),
+	regexp.MustCompile(`(?i)(` + secretNames + `["']?(?:\s*:|\s+is\b|\s+was\b)\s*)(?:` + quotedText + `|.+)`),
+	regexp.MustCompile(`(\b(?:[A-Z]\w*|x)(?:-[A-Za-z]+)+: ).+`),                                    // a header
+	regexp.MustCompile(`((?:^|[\s(])(?:[A-Z]:\\|~?/)[\w.-]+[/\\])(?:[^\s:]|:\S| [^\s/\\]+[/\\])+`), // a path, after its first folder
+	regexp.MustCompile(`(\[)[^\[\]=]*\p{Ll}[^\[\]=]*(?P<end>\]|$)`),                                // but no code such as [ERR_TIMEOUT]
 	regexp.MustCompile(`()\{.*(?:\}|$)`),
 	regexp.MustCompile(`(row contains ).*`),
 }
@@ -38,7 +41,7 @@ var (
 	// A quote begins after a word's end, so that "can't" begins none.
 	quotation = regexp.MustCompile(`(^|[^\pL\pN])(` + quotedText + `)`)
 	// namesCode is what precedes a name from a program or a schema, and not from a user.
-	namesCode  = regexp.MustCompile(`(?i)\b(?:column|relation|table|constraint|index|field|attribute|property|reading|method|function|class|module|named|name|variable|argument|type|invoke|because|KeyError:) ?$`)
+	namesCode  = regexp.MustCompile(`(?i)\b(?:column|relation|table|constraint|index|field|attribute|property|reading|method|function|class|module|named|NameError: name|variable|argument|type|invoke|because|KeyError:) ?$`)
 	identifier = regexp.MustCompile(`^.[A-Za-z_$][\w$.]*(?:\(\))?.$`)
 	token      = regexp.MustCompile(`[\pL\pN_]+(?:[.+~-]+[\pL\pN_]+)*`)
 	// knownTerm has digits, but is no value.
@@ -54,14 +57,32 @@ func Mask(message string) string {
 	text = strings.Join(strings.Fields(printable.Line(text)), " ")
 	text = strings.ReplaceAll(text, "`", "'") // patterns are shown between backticks
 	for _, rule := range valueRules {
-		text = rule.ReplaceAllString(text, "${1}"+Wildcard)
+		text = rule.ReplaceAllString(text, "${1}"+Wildcard+"${end}")
 	}
-	text = token.ReplaceAllStringFunc(maskQuotations(text), maskToken)
+	text = token.ReplaceAllStringFunc(maskQuotations(maskAssignments(text)), maskToken)
 	text = wildcardRun.ReplaceAllString(text, Wildcard)
 	if runes := []rune(text); len(runes) > maxPatternRunes {
 		return string(runes[:maxPatternRunes-1]) + "…"
 	}
 	return text
+}
+
+var (
+	assignment = regexp.MustCompile(`=>?\s*`)
+	// enclosedValue has its own end. Any other ends before endOfValue: the next key, its bracket, or the error's cause.
+	enclosedValue = regexp.MustCompile(`^(?:` + quotedText + `|\([^)]*\)?|\[[^\]]*\]?)`)
+	endOfValue    = regexp.MustCompile(`[\s,;&]+[\w.-]+ ?=|[)\]]+(?:[\s,;:.]|$)|: |$`)
+)
+
+// maskAssignments masks the whole value of each key=value, however many words it has.
+func maskAssignments(text string) string {
+	var masked strings.Builder
+	for at := assignment.FindStringIndex(text); at != nil; at = assignment.FindStringIndex(text) {
+		masked.WriteString(text[:at[1]] + Wildcard)
+		text = text[at[1]:]
+		text = text[cmp.Or(len(enclosedValue.FindString(text)), endOfValue.FindStringIndex(text)[0]):]
+	}
+	return masked.String() + text
 }
 
 func maskQuotations(text string) string {
@@ -70,7 +91,7 @@ func maskQuotations(text string) string {
 	for _, at := range quotation.FindAllStringSubmatchIndex(text, -1) {
 		before, quoted := text[end:at[4]], text[at[4]:at[5]]
 		end = at[5]
-		isCode := namesCode.MatchString(before) && !strings.HasSuffix(before, "user name ") || strings.HasPrefix(text[end:], " object ")
+		isCode := namesCode.MatchString(before) || strings.HasPrefix(text[end:], " object ")
 		if !isCode || !identifier.MatchString(quoted) {
 			quoted = Wildcard
 		}

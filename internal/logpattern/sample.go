@@ -43,7 +43,7 @@ func (s *Sample) Add(line Line) {
 	if !s.HasLines || line.At.Before(s.Oldest) {
 		s.HasLines, s.Oldest = true, line.At
 	}
-	e := parseLine(line.Text)
+	e := line.parse()
 	if !e.isError {
 		s.continueExample(line.Text)
 		return

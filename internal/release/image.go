@@ -39,3 +39,11 @@ func (i NewImage) Key() string {
 	}
 	return i.environment + " " + i.name
 }
+
+// CommitKey is the same for all that one commit deploys to an environment. It is empty if no commit is known.
+func CommitKey(d rules.Deployment) string {
+	if d.Commit == "" || d.FeatureFlag != "" {
+		return ""
+	}
+	return d.Environment + " commit " + d.Commit
+}

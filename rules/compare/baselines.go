@@ -1,6 +1,8 @@
 package compare
 
 import (
+	"slices"
+
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/eprocess"
 )
@@ -36,12 +38,14 @@ func (e *evidence) LearnStartups(earlier []rules.StartupRecord) { e.warmUp.Earli
 
 // startJudge turns what is known from before the deployment into the judge's configuration.
 func (e *evidence) startJudge() {
-	lastHalfHour := e.history.lastHalfHour
+	rows, lastHalfHour := e.history.rows, e.history.lastHalfHour
 	e.yardstick = e.learnYardstick()
 	c := &eprocess.JudgeConfig{TestSettings: e.testSettings(), FewerIsWorse: e.FewerIsWorse, HasReferenceServices: len(e.referenceServices) > 0}
 	c.CountsAllErrors = e.Settings.Kind == "error-rate"
-	if c.History, c.HasHistory = e.history.estimateBaselineAndFreeRows(); c.HasHistory {
+	c.History, c.HasHistory = e.history.estimateBaselineAndFreeRows()
+	if c.HasHistory {
 		e.earlierTrouble = c.History.FindEarlierTrouble(eprocess.SumInGroups(lastHalfHour, e.evaluationsPerStep()), c.RequiredEValue)
+		e.followRaisedLevel(rows, &c.History)
 	}
 	for _, counts := range lastHalfHour {
 		e.warmUpStart.serviceTraffic.add(counts)
@@ -110,4 +114,8 @@ func (e *evidence) historyOrAssumedBaseline(c *eprocess.JudgeConfig) eprocess.Ba
 	b := eprocess.NewFixedBaseline(share, eprocess.Baseline{}, false)
 	b.FewerIsWorse = e.FewerIsWorse
 	return b
+}
+
+func (e *evidence) comparesWithPast() bool {
+	return slices.ContainsFunc(e.comparisons, func(c comparison) bool { return c.kind == rules.ControlBeforeDeployment })
 }

@@ -107,16 +107,3 @@ func (e *evidence) windowCountsOfArm(arm int) eprocess.Counts {
 func (e *evidence) armCount() int {
 	return firstControlArmIndex + len(e.controls) + len(e.referenceServices)
 }
-
-type versionAndControlCounts struct{ version, firstControl eprocess.Counts }
-
-func (c versionAndControlCounts) plus(d versionAndControlCounts) versionAndControlCounts {
-	return versionAndControlCounts{c.version.Plus(d.version), c.firstControl.Plus(d.firstControl)}
-}
-
-func (e *evidence) pickVersionAndControl(c evaluationCounts) versionAndControlCounts {
-	if len(e.controls) == 0 {
-		return versionAndControlCounts{version: c.byArm[versionArmIndex]}
-	}
-	return versionAndControlCounts{c.byArm[versionArmIndex], c.byArm[firstControlArmIndex]}
-}

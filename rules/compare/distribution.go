@@ -4,7 +4,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/bakewatch/bakewatch/internal/picture"
+	"github.com/bakewatch/bakewatch/internal/judge/guard"
+	"github.com/bakewatch/bakewatch/internal/judge/picture"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/internal/routes"
 	"github.com/bakewatch/bakewatch/rules/internal/shift"
@@ -42,10 +43,7 @@ type shiftTest struct {
 	control       rules.ControlGroupKind // the one in the same minutes; empty: there is none
 	firstServedAt time.Time
 	isCounted     bool
-	isShown       bool // the last evaluation rests on it
 }
-
-func (e *judge) isShiftShown() bool { return e.shift != nil && e.shift.isShown }
 
 // learnDistribution also gives the tests of the tail their edges.
 func (e *judge) learnDistribution(past *picture.Past) {
@@ -53,10 +51,10 @@ func (e *judge) learnDistribution(past *picture.Past) {
 		return
 	}
 	t := &shiftTest{untimed: routes.NewUntimed(past)}
-	if i := slices.IndexFunc(e.controls, func(c queriedControl) bool { return c.kind != rules.ControlLastWeek }); i >= 0 {
+	if i := slices.IndexFunc(e.controls, func(c queriedControl) bool { return c.kind != rules.ControlLastWeek && !c.isBad }); i >= 0 {
 		t.control = e.controls[i].kind
 	}
-	t.NeedsControl = !slices.ContainsFunc(e.comparisons, func(c comparison) bool { return c.kind == rules.ControlBeforeDeployment })
+	t.NeedsControl = !e.comparesWithPast()
 	isForTailOnly := t.NeedsControl && t.control == "" || e.requiresImprovement() || e.Settings.DistributionMode == rules.ModeShadow
 	t.Survey = shift.SurveyOf(&e.Distribution.Source, past)
 	if !isForTailOnly {
@@ -71,7 +69,7 @@ func (e *judge) learnDistribution(past *picture.Past) {
 	}
 }
 
-func (e *judge) addToShift(now *picture.Step, tail rules.Evaluation) {
+func (e *judge) addToShift(now *picture.Step, tail guard.Finding) {
 	t := e.shift
 	if t != nil && t.untimed != nil {
 		t.untimed.Add(now)
@@ -99,7 +97,7 @@ func (e *judge) addToShift(now *picture.Step, tail rules.Evaluation) {
 	t.Add(step)
 }
 
-func (e *judge) withShift(tail rules.Evaluation) rules.Evaluation {
+func (e *judge) withShift(tail guard.Finding) guard.Finding {
 	if e.shift == nil {
 		return tail
 	}
@@ -115,13 +113,12 @@ func (e *judge) withShift(tail rules.Evaluation) rules.Evaluation {
 }
 
 // allowForUntimedRoutes leaves a plan's own limit alone, which is about all requests.
-func (e *judge) allowForUntimedRoutes(result *rules.Evaluation) {
-	breaksLimit := e.atPlanCutoff.Limit != nil && e.atPlanCutoff.windowCountsOfArm(versionArmIndex).BadShare() > *e.atPlanCutoff.Limit
-	if e.shift.untimed == nil || breaksLimit || e.Settings.IsRaised {
+func (e *judge) allowForUntimedRoutes(result *guard.Finding) {
+	if e.shift.untimed == nil || e.atPlanCutoff.isWindowOverLimit() || e.Settings.IsRaised {
 		return
 	}
 	if doubt := e.shift.untimed.Doubt(e.windowDuration()); doubt != "" {
-		result.LimitPower(rules.PowerAsk, doubt)
+		result.Note(guard.Unsure(doubt))
 	}
 }
 
@@ -132,7 +129,7 @@ func (e *judge) addToLayouts(now *picture.Step) {
 }
 
 // allowForLayouts is for a version whose mean isn't tested. If its buckets may hide a slowdown, only the control's mean can clear it.
-func (e *judge) allowForLayouts(result *rules.Evaluation) {
+func (e *judge) allowForLayouts(result *guard.Finding) {
 	doubt, isSlower := e.shift.layouts.Doubt()
 	if doubt == "" {
 		return
@@ -142,11 +139,14 @@ func (e *judge) allowForLayouts(result *rules.Evaluation) {
 	hasLasted := e.warmUpAge() >= time.Duration(e.Settings.WarmUpDuration)+slowBlocksToRollBack*e.shift.BlockDuration
 	if isSlower && hasLasted && result.Verdict != rules.VerdictBreached && result.SequentialTest.EValue < e.requiredEValue() {
 		result.Verdict = rules.VerdictBreached
-		result.LimitPower(min(rules.PowerAsk, e.Settings.DistributionMode.MaxPower()), "It is unknown how much the mean usually varies.")
+		result.Note(guard.NoUsualVariation)
+		if mode := e.Settings.DistributionMode; mode < rules.ModeEnforce {
+			result.Note(guard.HeldBack(mode, "the mean of durations"))
+		}
 	}
 }
 
-func withholdPass(result *rules.Evaluation) {
+func withholdPass(result *guard.Finding) {
 	if result.Verdict == rules.VerdictHealthy {
 		result.Verdict = rules.VerdictInconclusive
 	}

@@ -3,7 +3,7 @@ package compare
 import (
 	"cmp"
 
-	"github.com/bakewatch/bakewatch/internal/picture"
+	"github.com/bakewatch/bakewatch/internal/judge/picture"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/internal/lessons"
 	"github.com/bakewatch/bakewatch/rules/threshold"

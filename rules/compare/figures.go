@@ -3,12 +3,13 @@ package compare
 import (
 	"slices"
 
+	"github.com/bakewatch/bakewatch/internal/judge/course"
+	"github.com/bakewatch/bakewatch/internal/judge/guard"
 	"github.com/bakewatch/bakewatch/rules"
-	"github.com/bakewatch/bakewatch/rules/internal/onset"
 )
 
 // describeFigures returns the symptom and what it is compared with. They count from the onset, if that is within the window.
-func (e *evidence) describeFigures(result rules.Evaluation) (sentences []string) {
+func (e *evidence) describeFigures(result guard.Finding) (sentences []string) {
 	trouble, hasOnset := e.findOnset(result)
 	if hasOnset {
 		result = e.narrowTo(trouble, result)
@@ -18,10 +19,11 @@ func (e *evidence) describeFigures(result rules.Evaluation) (sentences []string)
 		sentences[0] = e.describeSymptom(*result.MeasuredValue, e.history.cutoff) + e.formatCounts(result.BadEvents+result.GoodEvents, result.TotalEvents) + "."
 	}
 	if hasOnset {
-		sentences = append(sentences, onset.Describe(e.lastResultAt, trouble.StepCount, e.evaluationInterval()))
+		sentences = append(sentences, course.DescribeOnset(e.lastResultAt.Add(-trouble.Span)))
 	}
 	for _, c := range result.Comparisons {
-		if c.MissingReason == "" {
+		isLimit := c.ControlKind == ""
+		if c.MissingReason == "" && (!isLimit || !e.wouldLimitMislead(result)) {
 			sentences = append(sentences, e.describeComparison(c)+".")
 		}
 	}
@@ -29,7 +31,7 @@ func (e *evidence) describeFigures(result rules.Evaluation) (sentences []string)
 }
 
 // findShareSinceOnset returns the share that describeFigures gives, or nil if that is of the whole window.
-func (e *evidence) findShareSinceOnset(result rules.Evaluation) *float64 {
+func (e *evidence) findShareSinceOnset(result guard.Finding) *float64 {
 	trouble, hasOnset := e.findOnset(result)
 	if !hasOnset {
 		return nil
@@ -38,25 +40,26 @@ func (e *evidence) findShareSinceOnset(result rules.Evaluation) *float64 {
 }
 
 // findOnset spares healthy versions the search.
-func (e *evidence) findOnset(result rules.Evaluation) (onset.Trouble, bool) {
-	if !e.testsForHigherBadShare() || result.BadEvents <= result.TotalEvents*e.shownNullShare/2 {
-		return onset.Trouble{}, false
+func (e *evidence) findOnset(result guard.Finding) (course.SinceOnset, bool) {
+	isHealthy := result.BadEvents <= result.TotalEvents*e.shownNullShare/2 && !e.breaksLimit()
+	if !e.testsForHigherBadShare() || isHealthy {
+		return course.SinceOnset{}, false
 	}
-	return onset.InWindow(&e.window, e.armCount(), e.evaluationInterval())
+	return course.InWindow(&e.window, e.armCount(), e.evaluationInterval())
 }
 
 // narrowTo returns the evaluation with the counts of the trouble. It leaves out a control that had no events then.
-func (e *evidence) narrowTo(trouble onset.Trouble, result rules.Evaluation) rules.Evaluation {
+func (e *evidence) narrowTo(trouble course.SinceOnset, result guard.Finding) guard.Finding {
 	version := trouble.Arms[versionArmIndex]
-	result.BadEvents, result.TotalEvents, result.MeasuredValue = version.Bad, version.Total, new(version.Bad/version.Total)
+	result.BadEvents, result.TotalEvents, result.MeasuredValue = version.Sum, version.Count, new(version.Sum/version.Count)
 	var comparisons []rules.ComparisonResult
 	for _, c := range result.Comparisons {
 		if i := slices.IndexFunc(e.controls, func(control queriedControl) bool { return control.kind == c.ControlKind }); i >= 0 {
 			control := trouble.Arms[firstControlArmIndex+i]
-			if control.Total == 0 {
+			if control.Count == 0 {
 				continue
 			}
-			c.ControlBadEvents, c.ControlTotalEvents, c.ControlLevelOrLimit = control.Bad, control.Total, control.Bad/control.Total
+			c.ControlBadEvents, c.ControlTotalEvents, c.ControlLevelOrLimit = control.Sum, control.Count, control.Sum/control.Count
 		}
 		comparisons = append(comparisons, c)
 	}

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	_ "github.com/bakewatch/bakewatch/internal/testheap"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/compare"
 	"github.com/bakewatch/bakewatch/rules/promql"

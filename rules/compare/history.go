@@ -36,7 +36,8 @@ type historyLoader struct {
 	cutoff        float64
 	missingReason string
 	hadSeries     bool
-	hasJustWorked bool // hardly a request failed up to the deployment
+	hasJustWorked bool            // hardly a request failed up to the deployment
+	lastMinutes   eprocess.Counts // of older versions, up to the deployment
 	rows          []eprocess.Counts
 	lastHalfHour  []eprocess.Counts // by evaluation
 }

@@ -174,15 +174,19 @@ func TestHistoryRowsAreFreed(t *testing.T) {
 		kept[i] = newEvidenceWithHistory(t, newTestConfig(), newTestDeployment(), s)
 		evaluateUntilBreach(kept[i], 1000, func(int) []counts { return []counts{{1, 400}, {1, 400}} })
 	}
+	// What earlier tests left in pools and finalizers takes several collections to go.
 	heap := func() uint64 {
-		runtime.GC()
 		var m runtime.MemStats
+		for range 5 {
+			runtime.GC()
+		}
 		runtime.ReadMemStats(&m)
 		return m.HeapAlloc
 	}
 	with := heap()
 	runtime.KeepAlive(kept)
-	if each := (int64(with) - int64(heap())) / watches; each > 8000 || each < 1000 {
+	each := (int64(with) - int64(heap())) / watches
+	if each > 8000 || each < 1000 {
 		t.Errorf("a rule keeps %d bytes", each)
 	}
 }

@@ -3,22 +3,22 @@ package compare
 import (
 	"time"
 
-	"github.com/bakewatch/bakewatch/internal/picture"
+	"github.com/bakewatch/bakewatch/internal/judge/guard"
+	"github.com/bakewatch/bakewatch/internal/judge/picture"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/internal/routes"
 )
 
 // judge joins all tests of one rule: of the sum at one or two cutoffs, of the middle and the mean, and of each route.
 type judge struct {
-	*evidence       // the test of the sum that gave the last evaluation
+	subject         // of the last evaluation
 	atPlanCutoff    *evidence
 	atLearnedCutoff *evidence // nil: there is none
 
 	shift     *shiftTest // nil: the events have no durations
 	fleet     *fleet     // nil: starts aren't followed
 	splits    []*routes.Split
-	leader    *routes.Finding // nil: the last evaluation rests on the sum
-	loneProbe string          // see guard.Demand
+	loneProbe string // see guard.Demand
 	loneLabel string
 	callers   unattributed
 }
@@ -47,8 +47,13 @@ func (e *judge) tests() []*evidence {
 	return []*evidence{e.atPlanCutoff, e.atLearnedCutoff}
 }
 
-// Learn implements picture.Judge.
+// Learn implements adapter.Judge.
 func (e *judge) Learn(past *picture.Past) {
+	for _, t := range e.tests() {
+		for i, control := range t.controls {
+			t.controls[i].isBad = control.kind == rules.ControlPreviousVersion && past.Incident.Of(e.Settings.Name).IsOpen() && e.comparesWithPast()
+		}
+	}
 	e.learnDistribution(past)
 	for _, t := range e.tests() {
 		t.history.learnPast(past, nil)
@@ -74,13 +79,13 @@ func (e *judge) learnParts(past *picture.Past) {
 	e.learnRoutes(past)
 }
 
-// Judge implements picture.Judge.
-func (e *judge) Judge(step *picture.Step) rules.Evaluation {
+// Judge implements adapter.Judge.
+func (e *judge) Judge(step *picture.Step) guard.Finding {
 	return e.evaluate(step, e.atPlanCutoff.armsOf(step))
 }
 
 // evaluate counts the sum by the arms' events, and all else by the step.
-func (e *judge) evaluate(step *picture.Step, arms []events) rules.Evaluation {
+func (e *judge) evaluate(step *picture.Step, arms []events) guard.Finding {
 	isNew := step.At.After(e.atPlanCutoff.lastResultAt)
 	if isNew {
 		e.followStarts(step)
@@ -107,19 +112,19 @@ func (e *judge) Onset() (time.Time, bool) {
 	switch {
 	case e.leader != nil:
 		return e.leader.Onset()
-	case e.isShiftShown():
+	case e.isShiftShown:
 		gauge := e.shift.Leader()
 		return e.deployedAt().Add(max(0, gauge.Onset().Sub(e.deployedAt()))), gauge.IsSlow
 	}
 	return e.evidence.Onset()
 }
 
-// Focus implements picture.Judge. No instance stands out by being unchanged, so an improvement compares none.
+// Focus implements adapter.Judge. No instance stands out by being unchanged, so an improvement compares none.
 func (e *judge) Focus() picture.Focus {
 	switch {
 	case e.leader != nil:
 		return e.leader.Focus()
-	case e.isShiftShown():
+	case e.isShiftShown:
 		return e.shift.Focus()
 	}
 	f := e.focusAt(e.history.cutoff)

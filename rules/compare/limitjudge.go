@@ -4,8 +4,10 @@ import (
 	"cmp"
 	"time"
 
-	"github.com/bakewatch/bakewatch/internal/picture"
-	"github.com/bakewatch/bakewatch/internal/picture/read"
+	"github.com/bakewatch/bakewatch/internal/judge/adapter"
+	"github.com/bakewatch/bakewatch/internal/judge/guard"
+	"github.com/bakewatch/bakewatch/internal/judge/picture"
+	"github.com/bakewatch/bakewatch/internal/judge/read"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/threshold"
 )
@@ -51,14 +53,14 @@ func (r *limitRule) NewEvidence(d rules.Deployment) rules.Evidence {
 		j.replacedVersion = d.Version
 	}
 	j.control, j.looksBack = r.replaced(d)
-	return read.NewEvidence(*r.source(d), d, j)
+	return adapter.NewEvidence(*r.source(d), d, j)
 }
 
 // NewVerificationEvidence implements rules.RuleWithOwnRollbackVerification.
 func (r *limitRule) NewVerificationEvidence(d rules.Deployment) rules.Evidence {
 	source := r.source(d)
 	source.Depth = read.NoPast
-	return read.NewEvidence(*source, d, &limitJudge{limitRule: r, tracker: r.limit.NewTracker(d)})
+	return adapter.NewEvidence(*source, d, &limitJudge{limitRule: r, tracker: r.limit.NewTracker(d)})
 }
 
 // InstanceEventCountQueries implements rules.AffectedInstanceLocator.
@@ -89,7 +91,7 @@ func (j *limitJudge) observe(t *picture.Traffic) (threshold.Observation, error) 
 	return j.config.eventsOf(t).observe(&j.config.Config, j.config.FixedCutoff)
 }
 
-// Learn implements picture.Judge. If the replaced version broke the limit too, a rollback may not help.
+// Learn implements adapter.Judge. If the replaced version broke the limit too, a rollback may not help.
 func (j *limitJudge) Learn(past *picture.Past) {
 	j.callers.learn(past)
 	if !j.looksBack || past.Before == nil && past.Err(j.config.measure()) == nil {
@@ -116,10 +118,10 @@ func (j *limitJudge) Learn(past *picture.Past) {
 	}
 }
 
-// Judge implements picture.Judge.
-func (j *limitJudge) Judge(step *picture.Step) rules.Evaluation {
+// Judge implements adapter.Judge.
+func (j *limitJudge) Judge(step *picture.Step) guard.Finding {
 	o, err := j.observe(&step.Version)
-	result := j.tracker.Add(step.At, o, err)
+	result := guard.Found(j.tracker.Add(step.At, o, err))
 	j.callers.add(&j.config.Config, step, j.deployedAt)
 	if j.callers.recent.BadShare() > *j.config.Limit {
 		j.callers.addTo(&j.config.Config, &result)
@@ -127,5 +129,5 @@ func (j *limitJudge) Judge(step *picture.Step) rules.Evaluation {
 	return result
 }
 
-// Focus implements picture.Judge.
+// Focus implements adapter.Judge.
 func (r *limitRule) Focus() picture.Focus { return r.config.focusAt(r.config.FixedCutoff) }

@@ -5,7 +5,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/bakewatch/bakewatch/internal/picture"
+	"github.com/bakewatch/bakewatch/internal/judge/guard"
+	"github.com/bakewatch/bakewatch/internal/judge/picture"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/eprocess"
 	"github.com/bakewatch/bakewatch/rules/quantity"
@@ -27,17 +28,17 @@ func seemsToWork(c eprocess.Counts) bool {
 
 // hasLittleHistory is false if the history couldn't be read, and for a plan that asks for more than it could show.
 func (e *evidence) hasLittleHistory() bool {
-	isWanted := slices.ContainsFunc(e.comparisons, func(c comparison) bool { return c.kind == rules.ControlBeforeDeployment })
+	isWanted := e.comparesWithPast()
 	return isWanted && e.Source != nil && e.testsForHigherBadShare() && !e.requiresImprovement() && e.history.missingReason == noHistoryReason
 }
 
 // evaluateUncompared judges what needs neither a baseline nor a control nor a limit.
-func (e *evidence) evaluateUncompared(result *rules.Evaluation, f eprocess.Finding) {
+func (e *evidence) evaluateUncompared(result *guard.Finding, f eprocess.Finding) {
 	if f.HasFailedTotally && result.MeasuredValue != nil {
 		result.Verdict, result.Reason = rules.VerdictBreached, e.buildReason(*result, f)
 		result.ValueSinceOnset = e.findShareSinceOnset(*result)
 		if !e.hasLittleHistory() || !e.history.hasJustWorked || f.BadStepsUntilRollback > 0 || e.versionReader.isMissingCountTakenAsZero {
-			result.MaxPower = rules.PowerAsk
+			result.Note(guard.NoProof)
 		}
 		return
 	}

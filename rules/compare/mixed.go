@@ -4,8 +4,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/bakewatch/bakewatch/internal/picture"
-	"github.com/bakewatch/bakewatch/internal/picture/read"
+	"github.com/bakewatch/bakewatch/internal/judge/adapter"
+	"github.com/bakewatch/bakewatch/internal/judge/picture"
+	"github.com/bakewatch/bakewatch/internal/judge/read"
 	"github.com/bakewatch/bakewatch/rules"
 )
 
@@ -52,11 +53,11 @@ func (s *referenceService) learnAlone(results [][]rules.QueryResult) {
 
 // queriedReferences puts the requests and the queries of references before those of a picture.
 type queriedReferences struct {
-	*read.Evidence
+	*adapter.Evidence
 	byTest [][]*referenceService // each has the same services
 }
 
-func withQueriedReferences(e *read.Evidence, byTest ...[]*referenceService) rules.Evidence {
+func withQueriedReferences(e *adapter.Evidence, byTest ...[]*referenceService) rules.Evidence {
 	if !slices.ContainsFunc(byTest[0], (*referenceService).hasOwnQueries) {
 		return e
 	}

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"time"
 
+	"github.com/bakewatch/bakewatch/internal/judge/guard"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/promql"
 	"github.com/bakewatch/bakewatch/rules/quantity"
@@ -56,8 +57,8 @@ func (c TestOrLimitConfig) newPlainLimitRule() (*threshold.Rule, error) {
 		BuildQueries: func(d rules.Deployment) []rules.Query {
 			return c.evaluationQueries(promql.DeployedVersionArm(d))
 		},
-		ReadResults:             func(got []rules.QueryResult) (threshold.Observation, error) { return c.ReadResults(got, c.FixedCutoff) },
-		AffectedInstanceLocator: locator, Graph: c.Graph,
+		ReadResults:        func(got []rules.QueryResult) (threshold.Observation, error) { return c.ReadResults(got, c.FixedCutoff) },
+		IsMinEventsDefault: c.MinRequests == 0 && c.testsForHigherBadShare(), AffectedInstanceLocator: locator, Graph: c.Graph,
 	})
 }
 
@@ -103,6 +104,6 @@ func (l limitAlone) AddQueryResultsAndEvaluate(at time.Time, got []rules.QueryRe
 		return rules.Evaluation{Verdict: rules.VerdictInconclusive, MaxPower: rules.PowerNone, Reason: "Reading the baseline."}
 	}
 	e.Attribution.Cause = rules.CauseUnknown
-	e.LimitPower(rules.PowerAsk, "The baseline isn't read yet.")
+	guard.PastPending.Limit(&e)
 	return e
 }

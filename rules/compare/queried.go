@@ -92,7 +92,7 @@ func (e *queried) AddQueryResultsAndEvaluate(at time.Time, got []rules.QueryResu
 		e.learnParts(e.parts.takePast())
 	}
 	step, got := e.parts.read(at, got)
-	result := e.evaluate(step, e.armsOf(got))
+	result := e.evaluate(step, e.armsOf(got)).Limited()
 	if e.plainLimit != nil {
 		return combineWithPlainLimit(result, e.plainLimit.AddQueryResultsAndEvaluate(at, got[:min(len(got), e.queriesPerArm)]))
 	}

@@ -6,13 +6,12 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/bakewatch/bakewatch/internal/judge/guard"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/counting"
 	"github.com/bakewatch/bakewatch/rules/eprocess"
 	"github.com/bakewatch/bakewatch/rules/quantity"
 )
-
-const beganBeforeReason = "It began before the deployment."
 
 // listComparisons returns what the version is compared with, in the order of the plan.
 func (e *evidence) listComparisons(f eprocess.Finding) (all []rules.ComparisonResult) {
@@ -26,7 +25,7 @@ func (e *evidence) listComparisons(f eprocess.Finding) (all []rules.ComparisonRe
 		for i := range e.controls {
 			if e.controls[i].kind == with.kind {
 				counts = e.windowCountsOfArm(firstControlArmIndex + i)
-				c.IsControlAffected, c.MissingReason = f.Controls[i].IsAffected, e.describeUnusableControl(with.kind, f.Controls[i], counts.BadShare())
+				c.IsControlAffected, c.MissingReason = f.Controls[i].IsAffected, e.describeUnusableControl(&e.controls[i], f.Controls[i], counts.BadShare())
 			}
 		}
 		c.ControlBadEvents, c.ControlTotalEvents, c.ControlLevelOrLimit = counts.Bad, counts.Total, counts.BadShare()
@@ -38,8 +37,10 @@ func (e *evidence) listComparisons(f eprocess.Finding) (all []rules.ComparisonRe
 	return all
 }
 
-func (e *evidence) describeUnusableControl(kind rules.ControlGroupKind, f eprocess.ControlFinding, share float64) string {
-	switch {
+func (e *evidence) describeUnusableControl(control *queriedControl, f eprocess.ControlFinding, share float64) string {
+	switch kind := control.kind; {
+	case control.isBad:
+		return e.controlName(kind) + " was in trouble itself."
 	case f.IsUsable:
 		return ""
 	case f.Counts.Total == 0:
@@ -49,7 +50,7 @@ func (e *evidence) describeUnusableControl(kind rules.ControlGroupKind, f eproce
 	case f.HasTooLittleTraffic:
 		return e.controlName(kind) + " has too little traffic."
 	}
-	return e.controlName(kind) + " has no recent data."
+	return e.controlName(control.kind) + " has no recent data."
 }
 
 func (e *evidence) controlName(kind rules.ControlGroupKind) string {
@@ -64,7 +65,7 @@ func (e *evidence) controlName(kind rules.ControlGroupKind) string {
 }
 
 // buildReason returns such as "7.4% of requests fail (11 of 149). 1.1.0, same minutes: 0% (0 of 300). Usual: 0%. Limit: 3%."
-func (e *evidence) buildReason(result rules.Evaluation, f eprocess.Finding) string {
+func (e *evidence) buildReason(result guard.Finding, f eprocess.Finding) string {
 	sentences := e.describeFigures(result)
 	switch {
 	case e.requiresImprovement():
@@ -116,7 +117,7 @@ func (e *evidence) describeComparison(c rules.ComparisonResult) string {
 	return "Limit: " + level
 }
 
-func appendMissingComparisons(sentences []string, result rules.Evaluation) []string {
+func appendMissingComparisons(sentences []string, result guard.Finding) []string {
 	for _, c := range result.Comparisons {
 		if c.MissingReason != "" {
 			sentences = append(sentences, c.MissingReason)
@@ -130,7 +131,7 @@ func appendMissingComparisons(sentences []string, result rules.Evaluation) []str
 	return sentences
 }
 
-func (e *evidence) listCaveats(result rules.Evaluation, f eprocess.Finding) (caveats []string) {
+func (e *evidence) listCaveats(result guard.Finding, f eprocess.Finding) (caveats []string) {
 	var increases []string
 	for _, o := range result.ReferenceObservations {
 		if o.IncreaseAboveNormal > 0 {
@@ -149,13 +150,14 @@ func (e *evidence) listCaveats(result rules.Evaluation, f eprocess.Finding) (cav
 	if f.MayBeBlip {
 		caveats = append(caveats, "Not counted as a breach yet: this service has recovered from such spikes before.")
 	}
-	if e.FewerIsWorse || e.windowCountsOfArm(versionArmIndex).BadShare() > e.judge.Config().History.UsualShare {
-		caveats = append(caveats, result.Attribution.Reasons...)
+	isWorseNow := e.FewerIsWorse || e.windowCountsOfArm(versionArmIndex).BadShare() > e.judge.Config().History.UsualShare
+	if isWorseNow && result.BeganBefore && e.Source == nil { // with a picture, the guards say when it began
+		caveats = append(caveats, guard.BeganBeforeReason)
 	}
 
 	// Beside a proven breach, the average would only contradict the symptom.
 	isProvenWorse := e.testsForHigherBadShare() && f.EValue >= e.requiredEValue()
-	if !isProvenWorse && (e.isLimitBrokenOnAverage() || e.hasStayedUnusual(f)) {
+	if !isProvenWorse && !e.Settings.IsLimitOverWindow && e.isLimitBrokenOnAverage() {
 		caveats = append(caveats, e.describeAverage())
 	}
 	if note := e.versionReader.note; note != "" {
@@ -188,7 +190,7 @@ func (e *evidence) describeHold(f eprocess.Finding, didOthersGetWorse bool) stri
 	return effect + "it is not yet certain that the control group is fine."
 }
 
-func (e *evidence) describeImprovement(result rules.Evaluation, f eprocess.Finding) string {
+func (e *evidence) describeImprovement(result guard.Finding, f eprocess.Finding) string {
 	goal := "It must be " + e.Settings.RequiredImprovement.String() + " better"
 	switch {
 	case result.BakeEndVerdictIfInconclusive == rules.VerdictHealthy:

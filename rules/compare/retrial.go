@@ -8,7 +8,7 @@ import (
 
 // retrial tests a version anew once its trouble is over. The first test remembers one bad minute for hours.
 type retrial struct {
-	isDue    bool            // the first test has proven trouble
+	isDue    bool            // the first test has proven trouble, or has counted enough of it to extend the bake
 	judge    *eprocess.Judge // nil: the trouble goes on
 	counts   eprocess.Counts
 	beganAt  time.Duration // the version's age
@@ -37,6 +37,6 @@ func (e *evidence) addToRetrial(version eprocess.Counts, controls []eprocess.Cou
 		r.judge = nil
 	case e.versionAge() >= r.acquitAt && f.HasEnoughTraffic && isOrdinary(r.counts):
 		e.judge, e.judgedFrom, e.countsSinceWarmUp = r.judge, r.beganAt, r.counts
-		e.extensions, e.retrial = e.extensions.withoutCounts(), retrial{}
+		e.retrial = retrial{}
 	}
 }

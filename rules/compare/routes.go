@@ -5,8 +5,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/bakewatch/bakewatch/internal/guard"
-	"github.com/bakewatch/bakewatch/internal/picture"
+	"github.com/bakewatch/bakewatch/internal/judge/guard"
+	"github.com/bakewatch/bakewatch/internal/judge/picture"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/eprocess"
 	"github.com/bakewatch/bakewatch/rules/internal/routes"
@@ -106,17 +106,12 @@ func (e *judge) Testify(c *guard.Case) {
 
 // demandOfSum is zero unless the last evaluation rests on a share that only the past speaks against.
 func (e *judge) demandOfSum() guard.Demand {
-	if !e.lastStatus.IsCounted || !e.testsForHigherBadShare() || e.isShiftShown() {
+	if !e.lastStatus.IsCounted || !e.testsForHigherBadShare() || e.isShiftShown {
 		return guard.Demand{}
 	}
 	f, c := e.judge.Finding(), e.windowCountsOfArm(versionArmIndex)
-	if !f.HasNoUsableControl || f.HasFailedTotally || e.Limit != nil && c.BadShare() > *e.Limit {
+	if !f.HasNoUsableControl || f.HasFailedTotally || e.isWindowOverLimit() {
 		return guard.Demand{}
 	}
-	return guard.Demand{Window: guard.Level{Sum: c.Bad, Count: c.Total}, UsualRequests: e.usualRequests(), OrdinaryShare: e.judge.Config().History.NullShare}
-}
-
-// breaksLimit reports whether the plan's max is proven broken. Another test may lead, and the window may still be below it.
-func (e *evidence) breaksLimit() bool {
-	return e.Limit != nil && e.lastStatus.IsCounted && e.judge.Finding().LimitEValue >= e.requiredEValue()
+	return guard.Demand{Window: picture.Level{Sum: c.Bad, Count: c.Total}, UsualRequests: e.usualRequests(), OrdinaryShare: e.judge.Config().History.NullShare}
 }

@@ -5,12 +5,13 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/bakewatch/bakewatch/internal/judge/guard"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/internal/routes"
 )
 
 // addRoutes takes the weighted evidence of the gravest test. That is at most the weighted mean of all tests.
-func (e *judge) addRoutes(result *rules.Evaluation) {
+func (e *judge) addRoutes(result *guard.Finding) {
 	e.leader, e.loneProbe, e.loneLabel = nil, "", ""
 	if len(e.splits) == 0 || !e.atPlanCutoff.lastStatus.IsCounted || result.SequentialTest == nil {
 		return
@@ -24,7 +25,7 @@ func (e *judge) addRoutes(result *rules.Evaluation) {
 	e.loneProbe = routes.FindLoneProbe(findings)
 	e.loneLabel = routes.FindLoneLabel(findings)
 	if slices.ContainsFunc(e.splits, (*routes.Split).IsActive) {
-		*result = e.chooseGravest(*result, findings)
+		*result = e.withParts(*result, findings)
 	}
 	if slices.ContainsFunc(findings, func(f routes.Finding) bool { return f.IsInDoubt }) {
 		withholdPass(result)
@@ -37,7 +38,7 @@ func (e *judge) addRoutes(result *rules.Evaluation) {
 	}
 }
 
-func (e *judge) newContext(sum rules.Evaluation) routes.Context {
+func (e *judge) newContext(sum guard.Finding) routes.Context {
 	daily, _ := e.atPlanCutoff.judge.Config().History.SharesAt(e.atPlanCutoff.versionAge())
 	return routes.Context{
 		UsualRequests: e.atPlanCutoff.usualRequests(),
@@ -48,53 +49,31 @@ func (e *judge) newContext(sum rules.Evaluation) routes.Context {
 	}
 }
 
-// claim is a test's weighted evidence, and the most that it justifies.
-type claim struct {
-	eValue float64
-	power  rules.Power
-	// hasOddDemand says that the guards may excuse it, so it must not hide another claim.
-	hasOddDemand bool
-}
-
-// outweighs prefers more power only if its own evidence is enough, also in a plan with ten tests. Otherwise a test that may only
-// ask would prove the breach for one that may roll back.
-func (c claim) outweighs(other claim, required float64) bool {
-	switch {
-	case min(c.eValue, other.eValue) < 10*required:
-		return c.eValue > other.eValue
-	case c.power == other.power:
-		return other.hasOddDemand && !c.hasOddDemand
-	}
-	return c.power > other.power
-}
-
-// chooseGravest returns the evaluation of the sum, or that of one part.
-func (e *judge) chooseGravest(sum rules.Evaluation, findings []routes.Finding) rules.Evaluation {
+// withParts returns the evaluation of the sum, or that of one part.
+func (e *judge) withParts(sum guard.Finding, findings []routes.Finding) guard.Finding {
 	required, test := e.atPlanCutoff.requiredEValue(), *sum.SequentialTest
 	sum.SequentialTest = &test
 	test.EValue *= 1 - routes.Weight
 	if e.atPlanCutoff.Limit == nil && 10*sum.BadEvents < sum.TotalEvents && routes.MayBeSpike(findings) {
 		test.EValue, sum.BakeEndVerdictIfInconclusive = min(1, test.EValue), rules.VerdictInconclusive
 	}
-	gravest := sum
-	best := claim{max(1, test.EValue), min(sum.MaxPower, sum.Attribution.Cause.MaxPower()), test.EValue > required && e.demandOfSum().IsOdd()}
-	if sum.Verdict == rules.VerdictBreached {
-		best.eValue = max(best.eValue, 10*required)
-	}
+	gravest, best := sum, e.proofOf(sum)
 	for _, f := range findings {
 		if f.EValue <= 1 {
 			continue
 		}
 		ofPart := e.evaluatePart(f, &sum)
-		if c := (claim{f.EValue, ofPart.MaxPower, f.Demand.IsOdd()}); c.outweighs(best, required) {
-			best, gravest, e.leader = c, ofPart, new(f)
+		own := guard.Proof{Finding: ofPart, Evidence: f.EValue / required}
+		own.Verdict = rules.VerdictInconclusive // that was the sum's
+		if own.Outweighs(best) {
+			best, gravest, e.leader = own, ofPart, new(f)
 		}
 	}
 	return gravest
 }
 
 // evaluatePart shows the figures of the sum, and is as sure as the part's own test.
-func (e *judge) evaluatePart(f routes.Finding, sum *rules.Evaluation) rules.Evaluation {
+func (e *judge) evaluatePart(f routes.Finding, sum *guard.Finding) guard.Finding {
 	result := e.newEvaluation(sum.Verdict, sum.Reason)
 	result.BakeEndVerdictIfInconclusive, result.IsProvenHealthy = sum.BakeEndVerdictIfInconclusive, sum.IsProvenHealthy
 	result.MeasuredValue, result.ValueSinceOnset, result.Limit, result.Unit = sum.MeasuredValue, sum.ValueSinceOnset, sum.Limit, sum.Unit
@@ -103,15 +82,15 @@ func (e *judge) evaluatePart(f routes.Finding, sum *rules.Evaluation) rules.Eval
 	result.Startup = sum.Startup
 	result.SequentialTest = &rules.SequentialTest{EValue: max(sum.SequentialTest.EValue, f.EValue)}
 	if doubt := cmp.Or(f.AskReason, f.OnlyAskReason); doubt != "" {
-		result.LimitPower(rules.PowerAsk, doubt)
+		result.Note(guard.Unsure(doubt))
 	} else if f.BadStepsUntilRollback > 0 {
-		result.MaxPower, result.AutoRollbackExpectedAt = rules.PowerAsk, e.atPlanCutoff.forecastRollback(f.Finding)
+		result.Note(guard.TooBrief(e.atPlanCutoff.forecastRollback(f.Finding)))
 	}
 	return result
 }
 
 // describe leads with the routes if some carry the excess.
-func (e *judge) describe(result rules.Evaluation, ofRoutes string) string {
+func (e *judge) describe(result guard.Finding, ofRoutes string) string {
 	kinds := routes.DescribeKinds(result.Breakdown.ErrorKinds)
 	sentences := []string{result.Reason, kinds}
 	if symptom, rest, ok := strings.Cut(result.Reason, ". "); ok && result.Sign != rules.SignColdStart {
@@ -127,8 +106,8 @@ func (e *judge) describe(result rules.Evaluation, ofRoutes string) string {
 }
 
 // describeSum has only figures once a route is proven worse. That the sum is tolerated, or proven fine, no longer matters then.
-func (e *judge) describeSum(result rules.Evaluation) string {
-	if e.leader == nil || e.leader.EValue < e.atPlanCutoff.requiredEValue() || e.isShiftShown() {
+func (e *judge) describeSum(result guard.Finding) string {
+	if e.leader == nil || e.leader.EValue < e.atPlanCutoff.requiredEValue() || e.isShiftShown {
 		return result.Reason
 	}
 	return strings.Join(appendMissingComparisons(e.describeFigures(result), result), " ")

@@ -9,9 +9,10 @@ import (
 	"testing"
 	"time"
 
-	"github.com/bakewatch/bakewatch/internal/guard"
-	"github.com/bakewatch/bakewatch/internal/picture"
-	"github.com/bakewatch/bakewatch/internal/picture/read"
+	"github.com/bakewatch/bakewatch/internal/judge/adapter"
+	"github.com/bakewatch/bakewatch/internal/judge/guard"
+	"github.com/bakewatch/bakewatch/internal/judge/picture"
+	"github.com/bakewatch/bakewatch/internal/judge/read"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/compare"
 	"github.com/bakewatch/bakewatch/rules/internal/picturetest"
@@ -191,10 +192,10 @@ func (w *routeWorld) bake(t *testing.T, length time.Duration) routeOutcome {
 
 func (w *routeWorld) run(t *testing.T, length time.Duration, start func(*compare.Rule, rules.Deployment) rules.Evidence) (o routeOutcome) {
 	t.Helper()
-	judge, scene := start(mustBuild(t, w.config), newTestDeployment()).(*read.Evidence).Judge, w.scene()
+	judge, scene := start(mustBuild(t, w.config), newTestDeployment()).(*adapter.Evidence).Judge, w.scene()
 	judge.Learn(scene.Past())
 	for age := interval; age <= length && o.rolledBackAt == 0; age += interval {
-		all := []rules.Evaluation{judge.Judge(scene.Step(age, interval))}
+		all := []rules.Evaluation{judge.Judge(scene.Step(age, interval)).Limited()}
 		rules.CombineTestsAndMarkBreaches(all, 0)
 		if o.last = all[0]; o.last.Verdict != rules.VerdictBreached || o.last.Attribution.Cause == rules.CauseAffectsAllVersions {
 			continue
@@ -202,13 +203,31 @@ func (w *routeWorld) run(t *testing.T, length time.Duration, start func(*compare
 		if o.blamedAt == 0 {
 			o.blamedAt = age
 		}
-		c := guard.Case{Claim: guard.Claim{IsWritten: w.config.Settings.IsRaised}, Release: guard.Release{Minute: time.Minute}}
-		if witness, is := judge.(guard.Witness); is {
-			witness.Testify(&c)
-		}
-		if o.last.MaxPower == rules.PowerAuto && len(guard.Weigh(&c).Limits) == 0 {
+		if w.mayRollBack(judge, o.last) {
 			o.rolledBackAt = age
 		}
 	}
 	return o
+}
+
+// mayRollBack lets a breach's claims meet the guards that need no course.
+func (w *routeWorld) mayRollBack(judge adapter.Judge, breach rules.Evaluation) bool {
+	weigh := func(witness guard.Witness, isUnproven bool) guard.Result {
+		var c guard.Case
+		c.IsWritten, c.IsUnproven, c.Release.Minute = w.config.Settings.IsRaised, isUnproven, time.Minute
+		if witness != nil {
+			witness.Testify(&c)
+		}
+		return guard.Weigh(&c)
+	}
+	witness, _ := judge.(guard.Witness)
+	if first := weigh(witness, false); !first.IsOnlyOfClaim() {
+		return breach.MaxPower == rules.PowerAuto && len(first.Limits) == 0
+	}
+	for other := range judge.(guard.Claimant).OtherBreaches(breach) {
+		if other.Evaluation.MaxPower == rules.PowerAuto && len(weigh(other.Witness, other.IsUnproven).Limits) == 0 {
+			return true
+		}
+	}
+	return false
 }

@@ -3,6 +3,7 @@ package compare
 import (
 	"time"
 
+	"github.com/bakewatch/bakewatch/internal/judge/guard"
 	"github.com/bakewatch/bakewatch/rules"
 )
 
@@ -10,8 +11,8 @@ import (
 const slowBlocksToRollBack, maxColdBlocks = 5, 3
 
 // combine returns the evaluation of the tail or that of the middle and the mean.
-func (e *judge) combine(tail rules.Evaluation) rules.Evaluation {
-	e.shift.isShown = false
+func (e *judge) combine(tail guard.Finding) guard.Finding {
+	e.isShiftShown = false
 	if !e.shift.isCounted {
 		if e.shift.HasPast() && tail.Sign == rules.SignNeverHadData {
 			tail.Sign, tail.Reason = "", "There is no series of durations."
@@ -21,9 +22,9 @@ func (e *judge) combine(tail rules.Evaluation) rules.Evaluation {
 	gauge, result := e.shift.Leader(), tail
 	switch {
 	case gauge.IsSlow:
-		return e.chooseGraver(tail)
+		return e.withSlowShift(tail)
 	case tail.SequentialTest == nil && e.atPlanCutoff.Limit == nil && e.shift.CanJudgeMean() && tail.Verdict != rules.VerdictBreached:
-		result, e.shift.isShown = e.evaluateShift(tail), true
+		result, e.isShiftShown = e.evaluateShift(tail), true
 	case tail.SequentialTest == nil:
 		return tail
 	case e.shift.Slight.IsSlow && e.isTailWitness(tail):
@@ -42,7 +43,7 @@ func (e *judge) combine(tail rules.Evaluation) rules.Evaluation {
 }
 
 // isTailWitness reports whether far more requests are slow than usual, although their own test hasn't proven it yet.
-func (e *judge) isTailWitness(tail rules.Evaluation) bool {
+func (e *judge) isTailWitness(tail guard.Finding) bool {
 	// A slower host doubles a tail, and a few requests in a hundred are slow in any quiet minute.
 	const factor, leastRise, leastRequests = 3, 0.02, 15
 	if e.yardstick == nil || tail.BadEvents < leastRequests || e.Settings.DistributionMode < rules.ModeEnforce {
@@ -50,42 +51,35 @@ func (e *judge) isTailWitness(tail rules.Evaluation) bool {
 	}
 	usual := max(e.yardstick.Usual, e.judge.Config().History.UsualShare)
 	isFarMore := tail.BadEvents/tail.TotalEvents >= max(factor*usual, usual+leastRise, e.addRegressionMargin(usual))
-	return isFarMore && !e.isSurelyProven(tail)
+	return isFarMore && !e.proofOf(tail).IsSure()
 }
 
-func (e *judge) askByBoth(tail rules.Evaluation) rules.Evaluation {
+func (e *judge) askByBoth(tail guard.Finding) guard.Finding {
 	withholdPass(&tail)
 	tail.Verdict = rules.VerdictBreached
 	tail.Reason += " " + e.shift.DescribeTimes()
-	tail.LimitPower(rules.PowerAsk, "Neither the slow requests nor the mean prove it alone.")
+	tail.Note(guard.TwoWeakSigns)
 	return tail
 }
 
-// isSurelyProven leaves room for the plan's other tests, which raise the evidence that is needed.
-func (e *judge) isSurelyProven(tail rules.Evaluation) bool {
-	const room = 8
-	return tail.Verdict == rules.VerdictBreached || tail.SequentialTest != nil && tail.SequentialTest.EValue >= room*e.requiredEValue()
-}
-
-// chooseGraver takes the tail only if that is surely a breach too, and allows as much.
-func (e *judge) chooseGraver(tail rules.Evaluation) rules.Evaluation {
-	shifted := e.evaluateShift(tail)
-	if e.isSurelyProven(tail) && tail.MaxPower >= shifted.MaxPower {
-		tail.Reason += " " + e.shift.DescribeTimes()
-		withholdPass(&tail)
-		return tail
+// withSlowShift is for a middle or a mean that is a breach by itself.
+func (e *judge) withSlowShift(tail guard.Finding) guard.Finding {
+	result := e.evaluateShift(tail)
+	result.Verdict = rules.VerdictBreached
+	e.isShiftShown = e.proofOf(result).Outweighs(e.proofOf(tail))
+	if !e.isShiftShown {
+		result = tail
+		result.Reason += " " + e.shift.DescribeTimes()
 	}
-	e.shift.isShown = true
-	withholdPass(&shifted)
-	shifted.Verdict = rules.VerdictBreached
-	return shifted
+	withholdPass(&result)
+	return result
 }
 
-func (e *judge) evaluateShift(tail rules.Evaluation) rules.Evaluation {
+func (e *judge) evaluateShift(tail guard.Finding) guard.Finding {
 	result := e.newEvaluation(rules.VerdictInconclusive, "")
-	result.Limit, result.Startup, result.Attribution = nil, tail.Startup, tail.Attribution
+	result.Limit, result.Startup, result.BeganBefore = nil, tail.Startup, tail.BeganBefore
 	result.SequentialTest = &rules.SequentialTest{EValue: 1} // the routes add their evidence to it
-	e.shift.Describe(&result, e.shift.control, e.controlName(e.shift.control))
+	e.shift.Describe(&result.Evaluation, e.shift.control, e.controlName(e.shift.control))
 	switch {
 	case tail.Sign == rules.SignNeverHadData:
 		result.Reason += " There are no buckets, so only the mean is judged."
@@ -101,11 +95,11 @@ func (e *judge) evaluateShift(tail rules.Evaluation) rules.Evaluation {
 	if e.shift.Leader().IsSettled() {
 		result.Verdict, result.IsProvenHealthy = rules.VerdictHealthy, true
 	}
-	e.limitPowerOfShift(&result)
+	e.noteDoubtsOfShift(&result)
 	return result
 }
 
-func (e *judge) limitPowerOfShift(result *rules.Evaluation) {
+func (e *judge) noteDoubtsOfShift(result *guard.Finding) {
 	gauge := e.shift.Leader()
 	blocks := gauge.ConfirmedBlocks
 	if e.Settings.IsRaised {
@@ -116,14 +110,14 @@ func (e *judge) limitPowerOfShift(result *rules.Evaluation) {
 	}
 	switch {
 	case e.Settings.DistributionMode < rules.ModeEnforce:
-		result.LimitPower(e.Settings.DistributionMode.MaxPower(), "The daemon's new_rules holds back the middle and the mean of durations.")
+		result.Note(guard.HeldBack(e.Settings.DistributionMode, "the middle and the mean of durations"))
 	case e.shift.IsMixUnknown():
-		result.LimitPower(rules.PowerAsk, "The routes are new or too many to tell apart, so slow ones may only be called more.")
+		result.Note(guard.UnknownMix)
 	case !gauge.HasControl && !e.Settings.IsRaised && e.shift.ClearBlocks == 0:
-		result.LimitPower(rules.PowerAsk, "Other requests than usual could make this difference, and no older version is running to compare with.")
+		result.Note(guard.NoControl)
+	case blocks == 0:
+		result.Note(guard.TooBrief(time.Time{}))
 	case blocks < slowBlocksToRollBack:
-		if result.MaxPower = rules.PowerAsk; blocks > 0 {
-			result.AutoRollbackExpectedAt = e.shift.ForecastBlocks(slowBlocksToRollBack - blocks).Truncate(time.Second)
-		}
+		result.Note(guard.TooBrief(e.shift.ForecastBlocks(slowBlocksToRollBack - blocks).Truncate(time.Second)))
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"math"
 
+	"github.com/bakewatch/bakewatch/internal/judge/guard"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/counting"
 	"github.com/bakewatch/bakewatch/rules/eprocess"
@@ -12,12 +13,12 @@ import (
 )
 
 // markColdStart says first that a young version is far worse than usual, if only the warm-up keeps that from being a breach.
-func (e *evidence) markColdStart(result *rules.Evaluation, f eprocess.Finding) {
+func (e *evidence) markColdStart(result *guard.Finding, f eprocess.Finding) {
 	counts, usual := e.windowCountsOfArm(versionArmIndex), e.judge.Config().History.SampleCounts.BadShare()
 	if e.mix != nil {
 		counts.Bad = max(0, counts.Bad-e.mix.ExcusedShare()*counts.Total)
 	}
-	isTolerated := (e.warmUp.ToleranceAt(e.warmUpAge()).Share > 0 || e.warmUpAge() < e.starts.habit.Duration) && f.EValue < e.requiredEValue() && !f.IsOnHold && result.Attribution.Cause == ""
+	isTolerated := (e.warmUp.ToleranceAt(e.warmUpAge()).Share > 0 || e.warmUpAge() < e.starts.habit.Duration) && f.EValue < e.requiredEValue() && !f.IsOnHold && !result.BeganBefore
 	if !isTolerated || !e.isUnusual(counts) || result.Verdict != rules.VerdictInconclusive {
 		return
 	}

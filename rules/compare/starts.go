@@ -5,20 +5,21 @@ import (
 	"slices"
 	"time"
 
-	"github.com/bakewatch/bakewatch/internal/picture"
+	"github.com/bakewatch/bakewatch/internal/judge/course"
+	"github.com/bakewatch/bakewatch/internal/judge/picture"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/internal/warmup"
 )
 
 // fleet tells the tests of the sum how instances usually start, and which are cold now.
 type fleet struct {
-	warmup.Fleet
-	measured []*evidence    // the tests that have the first tallies. A further one is the mean
-	habits   []warmup.Habit // of each test; nil once they have them
+	course.Warming
+	measured []*evidence        // the tests that have the first tallies. A further one is the mean
+	habits   []course.ColdStart // of each test; nil once they have them
 	note     string
 }
 
-func (f *fleet) hasMean() bool { return len(f.Tallies) > len(f.measured) }
+func (f *fleet) hasMean() bool { return len(f.Counters) > len(f.measured) }
 
 func (c *Config) followsStarts() bool {
 	canTell := c.Distribution != nil || c.Starts != nil || c.Source != nil && c.measure() == picture.Errors
@@ -39,48 +40,49 @@ func (e *judge) learnStarts(past *picture.Past) {
 	if e.Settings.WarmUpSource == rules.WarmUpFromStarts {
 		starts = &past.Fleet
 	}
-	var ofMean warmup.Habit
+	var ofMean course.ColdStart
 	if f.hasMean() {
-		ofMean = warmup.LearnHabit(starts, f.Tallies[len(f.measured)], warmup.MeanShare)
+		ofMean = course.LearnColdStart(starts, f.Counters[len(f.measured)], course.MeanShare)
 		f.Duration = max(time.Duration(e.Settings.WarmUpDuration), ofMean.Duration)
 	}
 	for _, t := range e.tests() {
-		habit := warmup.Habit{Share: 1, Duration: ofMean.Duration}
+		habit := course.ColdStart{Share: 1, Duration: ofMean.Duration}
 		if i := slices.Index(f.measured, t); i >= 0 {
-			habit = warmup.LearnHabit(starts, f.Tallies[i], t.usualNull())
+			habit = course.LearnColdStart(starts, f.Counters[i], t.usualNull())
 		}
 		habit.IsClean = habit.IsClean && !e.countsOutsideInstances()
 		f.habits = append(f.habits, habit)
 		t.starts.meanDuration = ofMean.Duration
+		t.starts.isRetry = t.followsFailedFix(past)
 	}
 	if starts.StartsErr != nil {
 		f.note = " Earlier starts are unknown. " + rules.DescribeQueryError(starts.StartsErr)
 	}
-	if len(f.Tallies) > 0 {
+	if len(f.Counters) > 0 {
 		e.fleet = f
 	}
 }
 
 func (e *judge) newFleet() *fleet {
-	f := &fleet{Fleet: warmup.Fleet{Interval: e.evaluationInterval()}}
-	add := func(t *evidence, tally warmup.Tally) {
+	f := &fleet{Warming: course.Warming{Interval: e.evaluationInterval()}}
+	add := func(t *evidence, tally course.Counter) {
 		f.measured = append(f.measured, t)
-		f.Tallies = append(f.Tallies, tally)
+		f.Counters = append(f.Counters, tally)
 	}
 	switch {
 	case e.Distribution != nil:
 		for _, t := range e.tests() {
 			if edge := cmp.Or(t.history.cutoff, t.Distribution.FixedCutoff); edge > 0 && !t.history.isCutoffUnknown() {
-				add(t, warmup.SlowerThan(edge))
+				add(t, course.CountSlowerThan(edge))
 			}
 		}
 	case e.Starts != nil && !e.countsFailuresByRoute():
 		add(e.atPlanCutoff, warmup.TallyOf(e.Starts.Measures[0]))
 	default:
-		add(e.atPlanCutoff, warmup.Failures)
+		add(e.atPlanCutoff, course.CountFailures)
 	}
 	if e.shift != nil && e.shift.UsualMean() > 0 {
-		f.Tallies = append(f.Tallies, warmup.MeanAgainst(e.shift.UsualMean()))
+		f.Counters = append(f.Counters, course.CountMeanAgainst(e.shift.UsualMean()))
 	}
 	return f
 }
@@ -113,23 +115,23 @@ func (e *judge) describeStarts() string {
 }
 
 func (e *judge) markCold() {
-	var ofMean warmup.Cold
+	var ofMean course.Cold
 	if e.fleet.hasMean() {
-		ofMean = e.fleet.Cold(len(e.fleet.measured), warmup.MeanShare)
+		ofMean = e.fleet.Cold(len(e.fleet.measured), course.MeanShare)
 	}
 	startedAt, isReplaced := e.fleet.Replaced()
 	tolerated := 0.0
 	for _, t := range e.tests() {
 		s := &t.starts
-		if s.cold, s.replacedAt = (warmup.Cold{}), (time.Time{}); isReplaced {
+		if s.cold, s.replacedAt = (course.Cold{}), (time.Time{}); isReplaced {
 			s.replacedAt = startedAt
 		}
 		if i := slices.Index(e.fleet.measured, t); i >= 0 {
 			s.cold = e.fleet.Cold(i, t.usualNull())
 		} else if ofMean.IsAlone {
-			s.cold = warmup.Cold{OfTotal: 1, OfBad: 1}
+			s.cold = course.Cold{OfTotal: 1, OfBad: 1}
 		}
-		for _, c := range []warmup.Cold{s.cold, ofMean} {
+		for _, c := range []course.Cold{s.cold, ofMean} {
 			if c.IsAlone {
 				tolerated = max(tolerated, c.OfTotal)
 			}

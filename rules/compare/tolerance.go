@@ -4,27 +4,30 @@ import (
 	"slices"
 	"time"
 
+	"github.com/bakewatch/bakewatch/internal/judge/course"
+	"github.com/bakewatch/bakewatch/internal/judge/picture"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/eprocess"
-	"github.com/bakewatch/bakewatch/rules/internal/warmup"
 )
 
 // starts is what a test knows about the starts of instances. The zero value knows nothing.
 type starts struct {
-	habit        warmup.Habit
+	habit        course.ColdStart
 	meanDuration time.Duration // for which the mean is usually slow
-	cold         warmup.Cold   // in the last evaluation
+	cold         course.Cold   // in the last evaluation
 	coldShare    float64       // of the step's events, by any measure
 	replacedAt   time.Time     // when the oldest instance started, while all are cold again
-	isInDoubt    bool
+	// isRetry says that a fix has failed already, and that its trouble went on up to the deployment.
+	isRetry   bool
+	isInDoubt bool
 }
 
 const (
 	// After clean starts, a test tolerates this part of what it otherwise would. So it asks at once, and rolls back after
 	// cleanWarmUp of the time.
 	cleanTolerance, cleanWarmUp = 0.01, 0.4
-	// nearlyAll is the share from which events fail totally.
-	nearlyAll = 0.8
+	// retryWarmUp is the part of the time that is left after a failed fix, or releases in quick succession would never be judged.
+	retryWarmUp = 0.2
 )
 
 func (e *evidence) usualNull() float64 {
@@ -32,12 +35,25 @@ func (e *evidence) usualNull() float64 {
 }
 
 // learnHabit believes the journal if that has a cold start or a false alarm. It reaches further back than a week.
-func (e *evidence) learnHabit(h warmup.Habit) {
-	h.IsClean = h.IsClean && !slices.ContainsFunc(lastItems(e.warmUp.EarlierStartups, 20), func(s rules.StartupRecord) bool { return s.CleanInARow == 0 })
+func (e *evidence) learnHabit(h course.ColdStart) {
+	wasEverCold := slices.ContainsFunc(lastItems(e.warmUp.EarlierStartups, 20), func(s rules.StartupRecord) bool { return s.CleanInARow == 0 })
+	h.IsClean = h.IsClean && !wasEverCold
 	h.Duration = min(h.Duration, 2*time.Duration(e.Settings.BakeDuration)) // the last extension is left to judge in
-	if e.starts.habit, e.warmUp.Duration = h, max(e.warmUp.Duration, h.Duration); h.IsClean {
-		e.warmUp.Duration = time.Duration(cleanWarmUp * float64(e.warmUp.Duration))
+	part := 1.0
+	switch {
+	case e.starts.isRetry && !wasEverCold && (h.IsClean || e.Distribution == nil): // many services start slowly
+		part = retryWarmUp
+	case h.IsClean:
+		part = cleanWarmUp
 	}
+	e.starts.habit = h
+	e.warmUp.Duration = max(time.Duration(part*float64(e.warmUp.Duration)), h.Duration)
+}
+
+// followsFailedFix leaves a written warm_up alone.
+func (e *evidence) followsFailedFix(past *picture.Past) bool {
+	hasFixFailed := past.Incident.Of(e.Settings.Name).Releases > 1
+	return hasFixFailed && e.Settings.WarmUpSource == rules.WarmUpFromStarts && e.isUnusual(e.history.lastMinutes)
 }
 
 // warmUpAge is for how long the oldest instances have served.
@@ -48,7 +64,7 @@ func (e *evidence) warmUpAge() time.Duration {
 // withoutColdInstances keeps a total failure, which is no cold start.
 func (e *evidence) withoutColdInstances(c evaluationCounts) evaluationCounts {
 	version := c.byArm[versionArmIndex]
-	if e.starts.cold.OfTotal > 0 && (version.BadShare() < nearlyAll || e.Distribution != nil) {
+	if e.starts.cold.OfTotal > 0 && (version.BadShare() < course.NearlyAll || e.Distribution != nil) {
 		c.byArm = slices.Clone(c.byArm)
 		c.byArm[versionArmIndex] = e.starts.cold.RemoveFrom(version)
 	}
@@ -59,7 +75,7 @@ func (e *evidence) withoutColdInstances(c evaluationCounts) evaluationCounts {
 func (e *evidence) endUnusualWarmUp() {
 	planned, c := time.Duration(e.Settings.WarmUpDuration), e.windowCountsOfArm(versionArmIndex)
 	if e.warmUp.Duration > planned && e.warmUpAge() >= planned && c.BadShare() > 2*e.starts.habit.Share && e.isUnusual(c) {
-		e.warmUp.Duration, e.starts.habit = planned, warmup.Habit{}
+		e.warmUp.Duration, e.starts.habit = planned, course.ColdStart{}
 	}
 }
 

@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/bakewatch/bakewatch/internal/judge/guard"
 	"github.com/bakewatch/bakewatch/rules"
 )
 
@@ -28,7 +29,7 @@ func (e *judge) SetUnusableReferencePeriods(service string, periods rules.Unusab
 }
 
 // evaluateSum returns the graver of the two evaluations, with the mean of their e-values.
-func (e *judge) evaluateSum(at time.Time, arms []events) rules.Evaluation {
+func (e *judge) evaluateSum(at time.Time, arms []events) guard.Finding {
 	e.evidence = e.atPlanCutoff
 	result := e.atPlanCutoff.add(at, arms)
 	if e.atLearnedCutoff == nil {
@@ -39,7 +40,7 @@ func (e *judge) evaluateSum(at time.Time, arms []events) rules.Evaluation {
 		return result
 	}
 	other.Startup = result.Startup // only the plan's cutoff is the same for all versions
-	if e.isGraverThan(other, result) {
+	if e.proofOf(other).Outweighs(e.proofOf(result)) {
 		result, other, e.evidence = other, result, e.atLearnedCutoff
 	}
 	result.SequentialTest = &rules.SequentialTest{EValue: (result.SequentialTest.EValue + other.SequentialTest.EValue) / 2}
@@ -50,18 +51,4 @@ func (e *judge) evaluateSum(at time.Time, arms []events) rules.Evaluation {
 		result.BakeEndVerdictIfInconclusive = rules.VerdictInconclusive
 	}
 	return result
-}
-
-// isGraverThan compares what the evaluations justify, and then their evidence.
-func (e *judge) isGraverThan(a, b rules.Evaluation) bool {
-	justified := func(x rules.Evaluation) rules.Power {
-		if x.Verdict == rules.VerdictBreached || x.SequentialTest.EValue >= e.requiredEValue() {
-			return x.MaxPower
-		}
-		return rules.PowerNone
-	}
-	if justified(a) != justified(b) {
-		return justified(a) > justified(b)
-	}
-	return a.SequentialTest.EValue > b.SequentialTest.EValue
 }

@@ -5,7 +5,8 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/bakewatch/bakewatch/internal/picture"
+	"github.com/bakewatch/bakewatch/internal/judge/guard"
+	"github.com/bakewatch/bakewatch/internal/judge/picture"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/counting"
 	"github.com/bakewatch/bakewatch/rules/eprocess"
@@ -82,7 +83,7 @@ func (u *unattributed) addToRecent(now eprocess.Counts, window rules.Duration) {
 }
 
 // addTo asks once they have outlasted the warm-up, unless the version's own errors speak already.
-func (u *unattributed) addTo(c *Config, result *rules.Evaluation) {
+func (u *unattributed) addTo(c *Config, result *guard.Finding) {
 	if u.since.IsZero() || result.Verdict == rules.VerdictBlind {
 		return
 	}
@@ -98,6 +99,6 @@ func (u *unattributed) addTo(c *Config, result *rules.Evaluation) {
 	hasLasted := u.last.Sub(u.since) >= max(c.Settings.Patience(), time.Duration(c.Settings.WarmUpDuration))
 	if hasLasted && u.recent.BadShare() >= minAskedShare {
 		result.Verdict, result.Sign = rules.VerdictBreached, ""
-		result.LimitPower(rules.PowerAsk, "The failed requests may have gone to another version.")
+		result.Note(guard.NoVersionNamed)
 	}
 }

@@ -5,19 +5,20 @@ import (
 	"slices"
 	"time"
 
+	"github.com/bakewatch/bakewatch/internal/judge/guard"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/eprocess"
 )
 
-func (e *evidence) newEvaluation(verdict rules.Verdict, reason string) rules.Evaluation {
-	return rules.Evaluation{
+func (e *evidence) newEvaluation(verdict rules.Verdict, reason string) guard.Finding {
+	return guard.Found(rules.Evaluation{
 		RuleName: e.Settings.Name, Verdict: verdict, Reason: reason, MaxPower: rules.PowerAuto, EvaluatedInstant: e.lastResultAt,
 		Unit: string(e.unit()), Limit: e.Limit, ShownQueryNumber: 1 + e.versionReader.shownQueryIndex,
-	}
+	})
 }
 
 // evaluateFinding leaves it to rules.CombineTestsAndMarkBreaches to say whether the evidence is enough for a breach.
-func (e *evidence) evaluateFinding(f eprocess.Finding) rules.Evaluation {
+func (e *evidence) evaluateFinding(f eprocess.Finding) guard.Finding {
 	result := e.newEvaluation(rules.VerdictInconclusive, "")
 	e.fillInWindowCounts(&result)
 	result.Comparisons, result.ReferenceObservations = e.listComparisons(f), e.listReferenceObservations(f)
@@ -30,34 +31,32 @@ func (e *evidence) evaluateFinding(f eprocess.Finding) rules.Evaluation {
 		e.evaluateUncompared(&result, f)
 		return result
 	}
-	e.retrial.isDue = e.retrial.isDue || f.BaselineEValue >= e.requiredEValue()
+	isExtendedByBlip := e.versionAge() > time.Duration(e.Settings.BakeDuration) && e.isUnusual(e.countsSinceWarmUp)
+	e.retrial.isDue = e.retrial.isDue || f.BaselineEValue >= e.requiredEValue() || isExtendedByBlip
 	result.SequentialTest = &rules.SequentialTest{EValue: f.EValue}
 	result.BakeEndVerdictIfInconclusive = e.verdictAtBakeEnd(f)
 	if f.IsProvenHealthy && result.BakeEndVerdictIfInconclusive != rules.VerdictInconclusive {
 		result.Verdict, result.IsProvenHealthy = rules.VerdictHealthy, true
 	}
 	switch isProven := f.EValue >= e.requiredEValue(); {
-	case !isProven && e.hasStayedUnusual(f):
-		result.Verdict, result.MaxPower = rules.VerdictBreached, rules.PowerAsk
 	case e.versionReader.isMissingCountTakenAsZero, e.hasOnlyReportedLoadTest(f):
-		result.MaxPower = rules.PowerAsk
+		result.Note(guard.NoProof)
 	case isProven && f.OnlyAskReason != "":
-		result.LimitPower(rules.PowerAsk, f.OnlyAskReason)
+		result.Note(guard.Unsure(f.OnlyAskReason))
+	case isProven && f.BadStepsUntilRollback > 0:
+		result.Note(guard.TooBrief(e.forecastRollback(f)))
 	case f.BadStepsUntilRollback > 0:
-		if result.MaxPower = rules.PowerAsk; isProven {
-			result.AutoRollbackExpectedAt = e.forecastRollback(f)
-		}
+		result.Note(guard.TooBrief(time.Time{}))
 	}
-	if e.didTroubleBeginBeforeDeployment(f) {
-		result.Attribution = rules.BreachAttribution{Cause: rules.CauseAffectsAllVersions, Reasons: []string{beganBeforeReason}}
-	}
+	result.BeganBefore = e.didTroubleBeginBeforeDeployment(f)
 	result.Startup, result.Reason = e.startupRecord, e.buildReason(result, f)
 	result.ValueSinceOnset = e.findShareSinceOnset(result)
 	e.markColdStart(&result, f)
+	e.remarkOnBetterDays(&result)
 	return result
 }
 
-func (e *evidence) fillInWindowCounts(result *rules.Evaluation) {
+func (e *evidence) fillInWindowCounts(result *guard.Finding) {
 	counts := e.windowCountsOfArm(versionArmIndex)
 	result.Window = rules.Duration(e.windowDuration())
 	result.BadEvents, result.TotalEvents = counts.Bad, counts.Total
@@ -92,58 +91,10 @@ func (e *evidence) verdictAtBakeEnd(f eprocess.Finding) rules.Verdict {
 	return rules.VerdictHealthy
 }
 
-func (e *evidence) isLimitBrokenOnAverage() bool {
-	switch {
-	case e.Limit == nil, e.countsSinceWarmUp.Total == 0:
-		return false
-	case e.FewerIsWorse:
-		return e.countsSinceWarmUp.BadShare() < *e.Limit
-	}
-	return e.shareSinceWarmUp() > *e.Limit
-}
-
 // isUnusual reports whether the counts have many times the usual bad events.
 func (e *evidence) isUnusual(c eprocess.Counts) bool {
 	return e.judge.Config().HasHistory && !e.FewerIsWorse && !e.requiresImprovement() && e.judge.Config().History.IsUnusual(c) &&
-		c.BadShare() > 2*e.meanDailyShare()
-}
-
-// hasStayedUnusual reports whether whole extensions of the bake were unusual, so that people must decide. A service with known
-// episodes of trouble may have one in an extension by chance.
-func (e *evidence) hasStayedUnusual(f eprocess.Finding) bool {
-	return !f.UsesReferenceServices && e.extensions != nil && e.extensions.unusualInARow > min(1, e.judge.Config().History.MaxEpisodeSteps)
-}
-
-type bakeExtensions struct {
-	counts                   versionAndControlCounts // of the current one
-	completed, unusualInARow int
-}
-
-func (x *bakeExtensions) withoutCounts() *bakeExtensions {
-	if x == nil {
-		return nil
-	}
-	return &bakeExtensions{completed: x.completed}
-}
-
-// addToExtension sums up each extension of the bake. It isn't unusual if a control did at least half as badly.
-func (e *evidence) addToExtension(c versionAndControlCounts) {
-	bake := time.Duration(e.Settings.BakeDuration)
-	if bake <= 0 || e.versionAge() <= bake {
-		return
-	}
-	if e.extensions == nil {
-		e.extensions = &bakeExtensions{}
-	}
-	x := e.extensions
-	sum := x.counts.plus(c)
-	if x.counts = sum; int(e.versionAge()/bake) <= x.completed+1 {
-		return
-	}
-	x.completed, x.counts = x.completed+1, versionAndControlCounts{}
-	if x.unusualInARow++; !e.isUnusual(sum.version) || sum.version.BadShare() <= 2*sum.firstControl.BadShare() {
-		x.unusualInARow = 0
-	}
+		c.BadShare() > max(2*e.meanDailyShare(), e.mostAllowedShare())
 }
 
 // didTroubleBeginBeforeDeployment is false if the old version has recovered and the new one is proven to be worse.

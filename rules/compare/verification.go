@@ -3,8 +3,9 @@ package compare
 import (
 	"time"
 
-	"github.com/bakewatch/bakewatch/internal/picture"
-	"github.com/bakewatch/bakewatch/internal/picture/read"
+	"github.com/bakewatch/bakewatch/internal/judge/adapter"
+	"github.com/bakewatch/bakewatch/internal/judge/guard"
+	"github.com/bakewatch/bakewatch/internal/judge/picture"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/internal/routes"
 	"github.com/bakewatch/bakewatch/rules/internal/shift"
@@ -36,7 +37,7 @@ func (r *Rule) NewVerificationEvidence(d rules.Deployment) rules.Evidence {
 	}
 	source := r.source(d)
 	source.ReadsStarts = false
-	return withQueriedReferences(read.NewEvidence(*source, d, r.newVerification(d)), r.newReferenceServices(d))
+	return withQueriedReferences(adapter.NewEvidence(*source, d, r.newVerification(d)), r.newReferenceServices(d))
 }
 
 func (r *Rule) newVerification(d rules.Deployment) *verification {
@@ -48,7 +49,7 @@ func (r *Rule) newVerification(d rules.Deployment) *verification {
 	return v
 }
 
-// Learn implements picture.Judge.
+// Learn implements adapter.Judge.
 func (v *verification) Learn(past *picture.Past) {
 	v.pinEdge(past)
 	v.history.learnPast(past, nil)
@@ -85,12 +86,12 @@ func (v *verification) start(past *picture.Past) {
 	}
 }
 
-// Focus implements picture.Judge.
+// Focus implements adapter.Judge.
 func (v *verification) Focus() picture.Focus { return v.focusAt(v.history.cutoff) }
 
-// Judge implements picture.Judge.
-func (v *verification) Judge(step *picture.Step) rules.Evaluation {
-	return v.evaluate(step, v.eventsOf(&step.Version))
+// Judge implements adapter.Judge.
+func (v *verification) Judge(step *picture.Step) guard.Finding {
+	return guard.Found(v.evaluate(step, v.eventsOf(&step.Version)))
 }
 
 func (v *verification) evaluate(step *picture.Step, version events) rules.Evaluation {

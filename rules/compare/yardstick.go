@@ -3,7 +3,7 @@ package compare
 import (
 	"time"
 
-	"github.com/bakewatch/bakewatch/internal/yardstick"
+	"github.com/bakewatch/bakewatch/internal/judge/yardstick"
 )
 
 // learnYardstick finds how far the bad share rises without a deployment. It is nil if the history has too few rows for that.

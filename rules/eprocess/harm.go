@@ -14,6 +14,8 @@ const (
 	minOutageEvents  = 20  // more than one client's retries
 	// minOutageToGoodEvents allows for the old version's last answers, where no label tells versions apart.
 	minOutageToGoodEvents = 2
+	// crippledShare of so few requests is seldom missed by a version that fails half.
+	crippledShare = 1.0 / 3
 )
 
 const belowFloorReason = "The harm is small so far: a rollback without asking takes 50 more bad requests than usual, and 0.1% of the requests."
@@ -49,6 +51,17 @@ func (j *Judge) stepsUntilOutage(t *testWithOnsets) float64 {
 	return max(0, float64(t.stepsInSeconds(minOutageSeconds)-seenFor), math.Ceil(lasted*(needed-failed)/failed))
 }
 
+// stepsUntilCrippled is the same for a version that has failed a large part of its requests from its start, and not in one burst.
+func (j *Judge) stepsUntilCrippled(t *testWithOnsets) float64 {
+	excess, _ := t.baseline.ExcessBadEvents(j.versionSum)
+	isSpread := t.badStepsSinceOnset() >= t.stepsInSeconds(immediateTroubleSecondsToRollBack)
+	if !j.config.CountsAllErrors || !isSpread || t.firstThreeMinutes.Bad == 0 || excess < crippledShare*j.versionSum.Total {
+		return math.Inf(1)
+	}
+	failed := j.versionSum.Bad
+	return max(0, float64(t.stepsInSeconds(minOutageSeconds)-t.lastStepWithEvents), math.Ceil(float64(t.steps)*(minOutageEvents-failed)/failed))
+}
+
 func (c *JudgeConfig) countsBadRequests() bool {
 	return !c.FewerIsWorse && c.LargeRegressionRate == 0 && c.ApplyRequiredImprovement == nil
 }
@@ -61,7 +74,7 @@ func (j *Judge) waitForHarm(f *Finding) {
 		}
 	}
 	t, never := j.leadingTest(*f), j.config.StepsPerBake+1
-	switch steps := min(t.stepsUntilHarm(), j.stepsUntilOutage(t)); {
+	switch steps := min(t.stepsUntilHarm(), j.stepsUntilOutage(t), j.stepsUntilCrippled(t)); {
 	case !j.config.countsBadRequests():
 	case steps >= float64(never):
 		f.BadStepsUntilRollback, f.OnlyAskReason = never, belowFloorReason

@@ -70,6 +70,7 @@ func TestQuietVersionThatNeverWorkedNeedsFewerErrors(t *testing.T) {
 		"twice as many take as long":     {true, bad, 0, Counts{2, 2}, 20},
 		"the old version answered first": {true, good, 12, bad, 36},
 		"it had worked for ten minutes":  {true, good, 40, bad, 91},
+		"half of eight a minute fail":    {true, bad, 0, Counts{2, 1}, 20},
 		"it recovers in time":            {true, bad, 19, good, 0},
 		"a burst, then silence":          {true, Counts{5, 5}, 6, Counts{}, 0},
 		"a burst, then no data":          {true, Counts{5, 5}, 6, MissingCounts, 0},

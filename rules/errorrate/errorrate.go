@@ -6,8 +6,8 @@ package errorrate
 import (
 	"errors"
 
-	"github.com/bakewatch/bakewatch/internal/picture"
-	"github.com/bakewatch/bakewatch/internal/picture/read"
+	"github.com/bakewatch/bakewatch/internal/judge/picture"
+	"github.com/bakewatch/bakewatch/internal/judge/read"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/compare"
 	"github.com/bakewatch/bakewatch/rules/eprocess"
@@ -22,7 +22,7 @@ type Options struct {
 	ErrorsSelector   string            `json:"errors" toml:"errors" doc:"Counter of failed requests: http_requests_total{code=~\"5..\"}."`
 	RequestsSelector string            `json:"requests" toml:"requests" doc:"Counter of all requests."`
 	MaxErrorRatio    quantity.Quantity `json:"max,omitzero" toml:"max" doc:"Highest allowed share of failed requests: 1% or 0.01. Default: only compare."`
-	MinRequests      int               `json:"min_requests,omitempty" toml:"min_requests" doc:"Fewer in the window count as low traffic. Default: 20, or enough that one failed request can't break max."`
+	MinRequests      int               `json:"min_requests,omitempty" toml:"min_requests" doc:"Fewer in the window count as low traffic. Default: 20, or enough that one failed request can't break max. Five failed ones of 20 are always enough."`
 
 	GRPCErrors   string `json:"grpc_errors,omitempty" toml:"grpc_errors" doc:"Counter of further failed requests, whose status is in another label, such as gRPC's. \"\" leaves them out. Default: the preset's."`
 	CallerErrors string `json:"caller_errors,omitempty" toml:"caller_errors" doc:"Counter of requests that failed in the callers' proxies. They are added to errors and requests. \"\" leaves them out. Default: the preset's. Istio's applies if you select reporter=\"destination\" and name the service by labels that begin with destination_."`

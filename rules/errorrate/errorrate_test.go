@@ -61,9 +61,16 @@ func TestErrorRate(t *testing.T) {
 		},
 		"little traffic": {
 			func(t *testing.T, s *promtest.InProcessServer) {
-				addGrowingCounter(t, s, `http_requests_total{v="2",code="500"}`, 1, 99)
+				addGrowingCounter(t, s, `http_requests_total{v="2",code="200"}`, 1, 95)
+				addGrowingCounter(t, s, `http_requests_total{v="2",code="500"}`, 1, 4)
 			},
 			nil, 1, rules.VerdictLowTraffic, "99 requests in 15s, 100 are needed.",
+		},
+		"little traffic that a looser limit would judge": {
+			func(t *testing.T, s *promtest.InProcessServer) {
+				addGrowingCounter(t, s, `http_requests_total{v="2",code="500"}`, 1, 99)
+			},
+			nil, 1, rules.VerdictBreached, "100% of requests fail (99 of 99). Limit: 1%.",
 		},
 		"a breach with for": {
 			func(t *testing.T, s *promtest.InProcessServer) {

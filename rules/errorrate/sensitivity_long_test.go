@@ -9,8 +9,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/bakewatch/bakewatch/internal/picture"
-	"github.com/bakewatch/bakewatch/internal/picture/read"
+	"github.com/bakewatch/bakewatch/internal/judge/adapter"
+	"github.com/bakewatch/bakewatch/internal/judge/picture"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/compare"
 	"github.com/bakewatch/bakewatch/rules/eprocess"
@@ -51,10 +51,10 @@ func (s randomService) traffic(share float64) picturetest.Traffic {
 // watchDeployment drives the rule as the daemon does, with all the history that it asks for.
 func (s randomService) watchDeployment(rule rules.Rule, bake time.Duration, usual, share float64) (isBreached bool) {
 	scene := picturetest.Scene{Before: s.traffic(usual), Version: s.traffic(share), History: picture.Week}
-	judge := rule.NewEvidence(rules.Deployment{Service: "shop", OccurredAt: picturetest.DeployedAt}).(*read.Evidence).Judge
+	judge := rule.NewEvidence(rules.Deployment{Service: "shop", OccurredAt: picturetest.DeployedAt}).(*adapter.Evidence).Judge
 	judge.Learn(scene.Past())
 	for age := 15 * time.Second; age <= bake; age += 15 * time.Second {
-		evaluations := []rules.Evaluation{judge.Judge(scene.Step(age, 15*time.Second))}
+		evaluations := []rules.Evaluation{judge.Judge(scene.Step(age, 15*time.Second)).Limited()}
 		if rules.CombineTestsAndMarkBreaches(evaluations, 0); evaluations[0].Verdict == rules.VerdictBreached {
 			return true
 		}

@@ -10,8 +10,9 @@ import (
 
 	"github.com/prometheus/prometheus/model/histogram"
 
-	"github.com/bakewatch/bakewatch/internal/picture"
-	"github.com/bakewatch/bakewatch/internal/picture/read"
+	"github.com/bakewatch/bakewatch/internal/judge/adapter"
+	"github.com/bakewatch/bakewatch/internal/judge/picture"
+	"github.com/bakewatch/bakewatch/internal/judge/read"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/internal/promtest"
 	"github.com/bakewatch/bakewatch/rules/kinds"
@@ -105,7 +106,7 @@ func TestTheShownQueryIsShortAndDrawsTheRulesFigure(t *testing.T) {
 func showQuery(t *testing.T, s *promtest.InProcessServer, rule rules.Rule, focus picture.Focus) string {
 	t.Helper()
 	d := rules.Deployment{Service: "checkout", Environment: "production", Version: "2", Slot: "green", OccurredAt: promtest.DeploymentTime}
-	e, isOfPicture := rule.NewEvidence(d).(*read.Evidence)
+	e, isOfPicture := rule.NewEvidence(d).(*adapter.Evidence)
 	if !isOfPicture {
 		return graphOf(rule, d)
 	}

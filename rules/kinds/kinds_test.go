@@ -14,7 +14,7 @@ import (
 
 	"github.com/BurntSushi/toml"
 
-	"github.com/bakewatch/bakewatch/internal/picture/read"
+	"github.com/bakewatch/bakewatch/internal/judge/adapter"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/kinds"
 	"github.com/bakewatch/bakewatch/rules/promql"
@@ -183,7 +183,7 @@ func queriesOfExample(t *testing.T, kind rules.ComponentKind) string {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if evidence, isOfPicture := built[0].NewEvidence(d).(*read.Evidence); isOfPicture {
+	if evidence, isOfPicture := built[0].NewEvidence(d).(*adapter.Evidence); isOfPicture {
 		return evidence.AddQueryResultsAndEvaluate(d.OccurredAt.Add(time.Minute), nil).PromQL.String() + "\n"
 	}
 	if shown := graphOf(built[0], d); shown != "" {

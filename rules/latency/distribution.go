@@ -5,7 +5,8 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/bakewatch/bakewatch/internal/picture"
+	"github.com/bakewatch/bakewatch/internal/judge/guard"
+	"github.com/bakewatch/bakewatch/internal/judge/picture"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/compare"
 	"github.com/bakewatch/bakewatch/rules/internal/shift"
@@ -25,7 +26,7 @@ func (o *Options) newDistribution(c compare.Config, limit float64) *compare.Dist
 	}
 	return &compare.Distribution{Source: source, FixedCutoff: limit, Pin: func(c *compare.Config, edge float64, _ bool) {
 		reader := edgeReader{edge: edge, limit: limit, isPlanCutoff: c.LearnedCutoff.Quantile == 0}
-		c.Observe, c.SymptomVerb, c.LearnedCutoff.DescribeSymptom = reader.read, "take longer than "+formatTime(edge), nil
+		c.Observe, c.SymptomVerb, c.LearnedCutoff.DescribeSymptom = reader.read, "take longer than "+guard.FormatEdge(edge), nil
 	}}
 }
 

@@ -11,8 +11,9 @@ import (
 	"fmt"
 	"strconv"
 
-	"github.com/bakewatch/bakewatch/internal/picture"
-	"github.com/bakewatch/bakewatch/internal/picture/read"
+	"github.com/bakewatch/bakewatch/internal/judge/guard"
+	"github.com/bakewatch/bakewatch/internal/judge/picture"
+	"github.com/bakewatch/bakewatch/internal/judge/read"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/compare"
 	"github.com/bakewatch/bakewatch/rules/internal/routes"
@@ -27,7 +28,7 @@ type Options struct {
 	HistogramUnit        HistogramUnit     `json:"unit,omitempty" toml:"unit" doc:"Unit of the histogram. Default: ms if its name ends in _milliseconds or _ms, otherwise s."`
 	Quantile             float64           `json:"quantile" toml:"quantile" doc:"The quantile that max limits, between 0 and 1."`
 	MaxLatencyAtQuantile quantity.Quantity `json:"max,omitzero" toml:"max" doc:"Highest allowed value of the quantile, such as 500ms. If no bucket ends there, the next higher one counts. In a native histogram, slow requests are then counted only above max, and not above the last day's quantile. Default: only compare with earlier requests."`
-	MinRequests          int               `json:"min_requests,omitempty" toml:"min_requests" doc:"Fewer in the window count as low traffic. Default: 20, or enough that one slow request can't break the limit (100 for 0.99)."`
+	MinRequests          int               `json:"min_requests,omitempty" toml:"min_requests" doc:"Fewer in the window count as low traffic. Default: 20, or enough that one slow request can't break the limit (100 for 0.99). Five slow ones of 20 are always enough."`
 }
 
 // NewRuleKind returns the kind of rule "latency".
@@ -86,7 +87,7 @@ func (o *Options) BuildRule(setting rules.RuleSettings) (rules.Rule, error) {
 	if err := errors.Join(err, errScope); err != nil {
 		return nil, err
 	}
-	limit, symptom := o.MaxLatencyAtQuantile.Value(), "take longer than "+quantity.Format(o.MaxLatencyAtQuantile.Value(), quantity.UnitSeconds)
+	limit, symptom := o.MaxLatencyAtQuantile.Value(), "take longer than "+guard.FormatEdge(o.MaxLatencyAtQuantile.Value())
 	tested, err := o.readLoadTestAsControl(setting)
 	if err != nil {
 		return nil, err
@@ -116,7 +117,7 @@ func (o *Options) BuildRule(setting rules.RuleSettings) (rules.Rule, error) {
 		},
 		MinRequests: o.MinRequests, LimitKey: "max", FixedCutoff: limit,
 	}
-	if !o.MaxLatencyAtQuantile.IsZero() {
+	if !o.MaxLatencyAtQuantile.IsZero() && limit != picture.UnnamedEdge { // a recording says what is slow, but not how much of it is too much
 		choice.Limit = new(ratioAboveQuantile(o.Quantile))
 		choice.AdditionalLearnedCutoff = o.newLimitFinderForLastDay()
 	} else if limit == 0 {

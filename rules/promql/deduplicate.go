@@ -2,6 +2,7 @@ package promql
 
 import (
 	"fmt"
+	"strings"
 
 	"github.com/prometheus/prometheus/model/labels"
 )
@@ -14,6 +15,15 @@ func (s Series) deduplicatedExpr() string {
 // DeduplicatedSumExpr returns the sum of the series' values, without duplicates from replicas of
 // the exporter.
 func (s Series) DeduplicatedSumExpr() string { return fmt.Sprintf("sum(%s)", s.deduplicatedExpr()) }
+
+// DeduplicatedSumByExpr is DeduplicatedSumExpr for each value of the labels.
+func (s Series) DeduplicatedSumByExpr(by []string) string {
+	quoted := make([]string, len(by))
+	for i, label := range by {
+		quoted[i] = quoteLabelIfNeeded(label)
+	}
+	return fmt.Sprintf("sum by (%s) (%s)", strings.Join(quoted, ","), s.deduplicatedExpr())
+}
 
 // SumOfExcessOverOtherSeriesExpr returns by how much the sum increased since before. Only values of the label with
 // an increase count.

@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/bakewatch/bakewatch/internal/picture"
-	"github.com/bakewatch/bakewatch/internal/yardstick"
+	"github.com/bakewatch/bakewatch/internal/judge/picture"
+	"github.com/bakewatch/bakewatch/internal/judge/yardstick"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/counting"
 	"github.com/bakewatch/bakewatch/rules/internal/lessons"

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/bakewatch/bakewatch/internal/judge/guard"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/internal/lessons"
 	"github.com/bakewatch/bakewatch/rules/quantity"
@@ -32,7 +33,11 @@ type evidence struct {
 	ordinary     *ordinary
 
 	worseSince, worseAt time.Time
+	isLimitInQuestion   bool
 }
+
+// IsLimitInQuestion reports whether max or min keeps the version from passing.
+func (e *evidence) IsLimitInQuestion() bool { return e.isLimitInQuestion }
 
 // AddQueryResultsAndEvaluate implements rules.Evidence.
 func (e *evidence) AddQueryResultsAndEvaluate(at time.Time, got []rules.QueryResult) rules.Evaluation {
@@ -41,6 +46,7 @@ func (e *evidence) AddQueryResultsAndEvaluate(at time.Time, got []rules.QueryRes
 		return compared
 	}
 	limited := e.ofLimit.AddQueryResultsAndEvaluate(at, got[:1])
+	e.isLimitInQuestion = limited.Verdict != rules.VerdictHealthy
 	if limited.Verdict == rules.VerdictHealthy || compared.Verdict == rules.VerdictBreached &&
 		(limited.Verdict != rules.VerdictBreached || limited.Attribution.Cause.MaxPower() < compared.MaxPower) {
 		return compared
@@ -103,7 +109,7 @@ func (e *evidence) judge(at time.Time, result *rules.Evaluation, c controls) {
 	}
 	result.Verdict, result.Attribution.Cause = rules.VerdictBreached, rules.CauseThisDeployment
 	if doubt := e.findDoubt(c, limit); doubt != "" {
-		result.LimitPower(rules.PowerAsk, doubt)
+		guard.Unsure(doubt).Limit(result)
 	}
 }
 

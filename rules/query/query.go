@@ -17,7 +17,7 @@ import (
 
 // Options are those of a [[rule]] of kind query.
 type Options struct {
-	Expr     string            `json:"expr" toml:"expr" doc:"PromQL that returns one number. [select] adds nothing to it. A division by zero is above every max, but 0/0 is no data."`
+	Expr     string            `json:"expr" toml:"expr" doc:"PromQL that returns one number. [select] adds nothing to it. A division by zero is above every max, but 0/0 is no data. A numerator without series is 0."`
 	MaxValue quantity.Quantity `json:"max,omitzero" toml:"max" doc:"Highest allowed value, in the base unit or with a unit: 2GiB, 500ms, 90%, 12."`
 	MinValue quantity.Quantity `json:"min,omitzero" toml:"min" doc:"Lowest allowed value."`
 	Worse    string            `json:"worse,omitempty" toml:"worse" doc:"With compare_to or worse_by: whether higher or lower values are worse. Default: higher."`
@@ -66,19 +66,30 @@ func (o *Options) BuildRule(setting rules.RuleSettings) (rules.Rule, error) {
 	if err := errors.Join(err, errScope); err != nil {
 		return nil, err
 	}
-	text := template.String()
+	filled := fillEmptyNumerators(template.String())
+	texts := []string{filled.promQL}
+	switch {
+	case !filled.hasOwnMetric:
+	case o.Worse == "": // the query as written tells whether the value rests on a missing series
+		texts = append(texts, template.String())
+	default: // a comparison has no such query
+		texts = []string{template.String()}
+	}
 	limit, err := threshold.NewRule(threshold.Config{
 		RuleSettings: setting,
 		MeasureKind:  threshold.MeasureCurrentValue,
 		Limits:       o.limits(),
 		DescribeSymptom: func(e rules.Evaluation) string {
-			return "The query returns " + quantity.Format(*e.MeasuredValue, o.limits().Unit)
+			return "The query returns " + quantity.FormatBeside(*e.MeasuredValue, *e.Limit, o.limits().Unit)
 		},
 		BuildQueries: func(d rules.Deployment) []rules.Query {
-			return scope.BuildQueriesFromTemplates(setting.PrometheusName, d, text)
+			return scope.BuildQueriesFromTemplates(setting.PrometheusName, d, texts...)
 		},
 		ReadResults: func(got []rules.QueryResult) (threshold.Observation, error) {
 			observation, err := threshold.ObservationFromSingleValueQuery(got)
+			if asWritten := got[len(got)-1]; err == nil && len(asWritten.Samples) == 0 {
+				observation.IsMissingCountTakenAsZero, observation.Note = true, "Its numerator has no series, and counts as 0."
+			}
 			if divisor := template.DivisorExpr(); divisor != "" && math.Abs(observation.Value) == math.MaxFloat64 {
 				observation.Note = "It divides by 0: " + divisor + " is 0."
 			}
@@ -88,7 +99,11 @@ func (o *Options) BuildRule(setting rules.RuleSettings) (rules.Rule, error) {
 	if err != nil || o.Worse == "" {
 		return limit, err
 	}
-	return o.newComparison(setting, scope, template, limit)
+	compared, err := promql.ParseTemplate(texts[0])
+	if err != nil {
+		return nil, err
+	}
+	return o.newComparison(setting, scope, compared, limit)
 }
 
 func (o *Options) limits() threshold.Limits {

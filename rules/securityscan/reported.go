@@ -46,9 +46,26 @@ func (o *Options) judgeReport(r rules.Report, previous []rules.Report, at time.T
 	}
 	total, ids := o.countNew(*r.Findings, nil)
 	e := o.compareWithLimit(r, total, ids, "findings")
-	if !o.CountNewFindingsOnly || e.Verdict == rules.VerdictHealthy {
+	if e.Verdict == rules.VerdictHealthy {
 		return e
 	}
+	// An old scan can't tell what is new, but what it has found is still there.
+	i := slices.IndexFunc(previous, func(old rules.Report) bool { return old.Name == r.Name && old.Findings != nil })
+	if o.CountNewFindingsOnly {
+		e = o.judgeNewFindings(r, previous, at)
+	}
+	if e.Verdict != rules.VerdictBreached {
+		return e
+	}
+	e.Reason += o.describeSeverities(*r.Findings)
+	if i >= 0 {
+		o.compareScans(&e, *r.Findings, *previous[i].Findings)
+	}
+	return e
+}
+
+func (o *Options) judgeNewFindings(r rules.Report, previous []rules.Report, at time.Time) rules.Evaluation {
+	total, _ := o.countNew(*r.Findings, nil)
 	i := slices.IndexFunc(previous, func(old rules.Report) bool {
 		return old.Name == r.Name && old.Findings != nil && !old.IsIncomplete && !o.isOutdated(old, at)
 	})
@@ -57,7 +74,7 @@ func (o *Options) judgeReport(r rules.Report, previous []rules.Report, at time.T
 	}
 	added, ids := o.countNew(*r.Findings, *previous[i].Findings)
 	before, _ := o.countNew(*previous[i].Findings, nil)
-	e = o.compareWithLimit(r, added, ids, "new findings")
+	e := o.compareWithLimit(r, added, ids, "new findings")
 	e.Reason += fmt.Sprintf(" In total: %s. Previous version: %s.", quantity.FormatNumber(total), quantity.FormatNumber(before))
 	if e.Verdict == rules.VerdictBreached && scannedAt(r).Sub(scannedAt(previous[i])) > maxTimeBetweenScans {
 		e.MaxPowerReason = "The previous version was scanned more than a day earlier, so it may have these findings too."
@@ -86,14 +103,13 @@ func describeScan(r rules.Report, verdict rules.Verdict, text string) rules.Eval
 }
 
 func (o *Options) compareWithLimit(r rules.Report, count float64, ids []string, noun string) rules.Evaluation {
-	const maxNamed = 3
 	limit, verdict, text := o.MaxFindings.Value(), rules.VerdictHealthy, "has "+quantity.FormatCountWithNoun(count, noun)
 	if count > limit {
 		verdict = rules.VerdictBreached
 	}
 	switch ids = slices.Compact(ids); {
-	case len(ids) > maxNamed:
-		text += ", such as " + rules.JoinAnd(ids[:maxNamed])
+	case len(ids) > maxNamedFindings:
+		text += ", such as " + rules.JoinAnd(ids[:maxNamedFindings])
 	case len(ids) > 0:
 		text += ": " + rules.JoinAnd(ids)
 	}
@@ -110,7 +126,7 @@ func (o *Options) countNew(now, before rules.ScanFindings) (count float64, ids [
 			known[id]++
 		}
 	}
-	for _, severity := range slices.DeleteFunc(rules.ScanSeverities(), o.ignoresSeverity) {
+	for _, severity := range o.listSeverities(now) {
 		own, old := now[severity], before[severity]
 		if len(own.IDs) != own.Count || len(old.IDs) != old.Count {
 			count += float64(max(0, own.Count-old.Count))

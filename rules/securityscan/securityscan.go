@@ -136,7 +136,15 @@ func (o *Options) BuildRule(setting rules.RuleSettings) (rules.Rule, error) {
 		config.SkipRollbackVerificationReason = "Only new findings count."
 		config.BuildQueries, config.ReadResults = o.newQueryBuilderForNewFindings(findings, scanned, setting.PrometheusName), o.readNewFindings
 	}
-	return threshold.NewRule(config)
+	rule, err := threshold.NewRule(config)
+	if err != nil {
+		return nil, err
+	}
+	listed := *o
+	if findings.HasMatcherFor("severity") { // that replaces severities
+		listed.CountedSeverities = nil
+	}
+	return exportedRule{rule, &listed, findings, setting.PrometheusName}, nil
 }
 
 func (o *Options) newQueryBuilder(findings, scanned *promql.Selector, source string) func(rules.Deployment) []rules.Query {

@@ -3,7 +3,7 @@ package servicehealth
 import (
 	"testing"
 
-	"github.com/bakewatch/bakewatch/internal/picture"
+	"github.com/bakewatch/bakewatch/internal/judge/picture"
 )
 
 func TestSmallRiseElsewhereExplainsOnlyASmallOneHere(t *testing.T) {

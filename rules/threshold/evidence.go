@@ -4,11 +4,15 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/bakewatch/bakewatch/internal/judge/course"
+	"github.com/bakewatch/bakewatch/internal/judge/picture"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/counting"
-	"github.com/bakewatch/bakewatch/rules/internal/onset"
 	"github.com/bakewatch/bakewatch/rules/quantity"
 )
+
+// plainlyBadEvents come in under 1 of 200 windows in which the limit allows one.
+const plainlyBadEvents = 5
 
 type evidence struct {
 	*Config
@@ -100,6 +104,9 @@ func (e *evidence) readObservation(got []rules.QueryResult) (Observation, error)
 func (e *evidence) setVerdictAndReasonFromWindow(evaluation *rules.Evaluation, latest Observation) {
 	value := e.setEvaluationCountsAndGetMeasure(evaluation, latest)
 	needed := max(e.MinEvents, 1)
+	if e.IsMinEventsDefault && evaluation.BadEvents >= plainlyBadEvents {
+		needed = defaultMinEvents
+	}
 	if (e.MeasureKind == MeasureBadRatio || e.MeasureKind == MeasureGoodRatio) && evaluation.TotalEvents < needed {
 		e.limitBrokenSince = time.Time{}
 		evaluation.Verdict = rules.VerdictLowTraffic
@@ -110,7 +117,7 @@ func (e *evidence) setVerdictAndReasonFromWindow(evaluation *rules.Evaluation, l
 	evaluation.MeasuredValue, evaluation.Limit = &value, &limit
 	evaluation.IsLimitMinimum = e.Limits.Min != nil && limit == *e.Limits.Min && !e.Limits.isAboveMax(value)
 	if !e.omitsReasons {
-		evaluation.Reason = e.describeFigures(evaluation, broken) + " " + limitName + ": " + quantity.Format(limit, e.Limits.Unit) + "."
+		evaluation.Reason = e.describeFigures(evaluation, broken) + " " + limitName + ": " + quantity.FormatLimit(limit, e.Limits.Unit) + "."
 	}
 	if broken {
 		e.setBreachedVerdictIfLongEnough(evaluation)
@@ -135,16 +142,18 @@ func (e *evidence) describeFigures(evaluation *rules.Evaluation, isBroken bool) 
 		return e.describeSymptom(shown) + "."
 	}
 	var row [3]float64
-	var steps []onset.Step
-	e.window.ForEachRow(row[:], func() { steps = append(steps, onset.Step{Bad: row[0], Total: row[2]}) })
-	before := onset.Find(steps, e.evaluationInterval())
-	trouble := onset.Sum(steps[before:])
-	if before == 0 || trouble.Bad > trouble.Total {
+	var steps course.Points
+	e.window.ForEachRow(row[:], func() {
+		steps = append(steps, course.Point{Level: picture.Level{Sum: row[0], Count: row[2]}, Span: e.evaluationInterval()})
+	})
+	before := course.FindOnset(steps)
+	trouble := steps[before:].Sum()
+	if before == 0 || trouble.Sum > trouble.Count {
 		return e.describeSymptom(shown) + "."
 	}
-	shown.BadEvents, shown.TotalEvents, shown.MeasuredValue = trouble.Bad, trouble.Total, new(trouble.Bad/trouble.Total)
+	shown.BadEvents, shown.TotalEvents, shown.MeasuredValue = trouble.Sum, trouble.Count, new(trouble.Sum/trouble.Count)
 	evaluation.ValueSinceOnset = shown.MeasuredValue
-	return e.describeSymptom(shown) + ". " + onset.Describe(shown.EvaluatedInstant, len(steps)-before, e.evaluationInterval())
+	return e.describeSymptom(shown) + ". " + course.DescribeOnset(shown.EvaluatedInstant.Add(-trouble.Span))
 }
 
 // describeSymptom returns "7.4% of requests fail (11 of 149)".

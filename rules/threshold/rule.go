@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/bakewatch/bakewatch/internal/picture/read"
+	"github.com/bakewatch/bakewatch/internal/judge/read"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/counting"
 	"github.com/bakewatch/bakewatch/rules/quantity"
@@ -57,6 +57,8 @@ type Config struct {
 	TotalEventsNoun string
 	// MinEvents is how many TotalEvents the window must have for a verdict about a ratio.
 	MinEvents float64
+	// IsMinEventsDefault lets several bad events break a limit sooner. Otherwise a looser limit, which needs fewer events, would act first.
+	IsMinEventsDefault bool
 	// GracePeriodAfterDeployment is how long after the deployment the limit may still be broken.
 	GracePeriodAfterDeployment rules.Duration
 	// SkipRollbackVerificationReason is a sentence that says why the rule does not apply to the target of a

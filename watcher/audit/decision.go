@@ -92,7 +92,7 @@ func (a *Auditor) checkEnoughVotes(w *watchState, e watcher.Entry) {
 	}
 	voters := w.peopleWhoseVoteCountsFor(authority.ChoiceRollBack)
 	var needed []string
-	for _, votes := range w.sufficientQuorums() {
+	for _, votes := range w.sufficientQuorums(authority.ChoiceRollBack) {
 		if canPeopleCoverRequiredVotes(votes, w.openQuestionEntry.Ruling.AskedPeopleByGroup, voters) {
 			return
 		}
@@ -128,15 +128,15 @@ func (w *watchState) isDeployerOrAuthor(person string) bool {
 
 // sufficientQuorums returns the sets of votes, by group, that are enough: those of the authority and of
 // each escalation so far.
-func (w *watchState) sufficientQuorums() (sufficient []map[string]int) {
+func (w *watchState) sufficientQuorums(choice authority.VoteChoice) (sufficient []map[string]int) {
 	matched := w.openQuestionEntry.Ruling.MatchedAuthority
-	sufficient = append(sufficient, w.raiseRequiredVotesIfDeployerUnknown(matched.RequiredVotesByGroup))
+	sufficient = append(sufficient, w.raiseRequiredVotesIfDeployerUnknown(choice, matched.RequiredVotesByGroup))
 	for _, escalation := range matched.Escalations[:min(w.escalationLevel(), len(matched.Escalations))] {
 		votes := map[string]int{escalation.AddedGroup: max(1, escalation.RequiredVotes)}
 		for group, n := range w.generalPolicyRequiredVotesByGroup() {
 			votes[group] = max(votes[group], n)
 		}
-		sufficient = append(sufficient, w.raiseRequiredVotesIfDeployerUnknown(votes))
+		sufficient = append(sufficient, w.raiseRequiredVotesIfDeployerUnknown(choice, votes))
 	}
 	return sufficient
 }
@@ -159,7 +159,10 @@ func appliesToAllDeployments(p rules.PowerLimitPolicy) bool {
 	return len(p.Services)+len(p.Environments)+len(p.DeploymentStrategies)+len(p.Tiers)+len(p.Labels)+len(p.CalendarNames) == 0
 }
 
-func (w *watchState) raiseRequiredVotesIfDeployerUnknown(needs map[string]int) map[string]int {
+func (w *watchState) raiseRequiredVotesIfDeployerUnknown(choice authority.VoteChoice, needs map[string]int) map[string]int {
+	if w.openQuestionEntry.Ruling.IsExtraVoteOnlyToKeep && choice == authority.ChoiceRollBack {
+		return needs
+	}
 	if _, hasUnknown := w.openedEntry.Plan.IdentifyPeople(w.deployersAndAuthors); len(w.deployersAndAuthors) > 0 && !hasUnknown {
 		return needs
 	}

@@ -31,13 +31,13 @@ func (w *watchState) wouldKeepVoteEndQuestion(person string) bool {
 	if !slices.Contains(voters, person) {
 		voters = append(voters, person)
 	}
-	return ruling.Power == rules.PowerVeto || slices.ContainsFunc(w.sufficientQuorums(), func(votes map[string]int) bool {
+	return ruling.Power == rules.PowerVeto || slices.ContainsFunc(w.sufficientQuorums(authority.ChoiceKeepVersion), func(votes map[string]int) bool {
 		return canPeopleCoverRequiredVotes(votes, ruling.AskedPeopleByGroup, voters)
 	})
 }
 
 func (w *watchState) isPersonAsked(person string) bool {
-	return slices.ContainsFunc(w.sufficientQuorums(), func(votes map[string]int) bool {
+	return slices.ContainsFunc(w.sufficientQuorums(authority.ChoiceKeepVersion), func(votes map[string]int) bool {
 		return slices.ContainsFunc(slices.Collect(maps.Keys(votes)), func(group string) bool {
 			return slices.Contains(w.openQuestionEntry.Ruling.AskedPeopleByGroup[group], person)
 		})

@@ -1,8 +1,7 @@
 package backtest
 
 import (
-	"slices"
-
+	"github.com/bakewatch/bakewatch/actions/authority"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
 	"github.com/bakewatch/bakewatch/watcher/internal/undo"
@@ -47,8 +46,10 @@ func (j *JournalReader) AddEntry(e watcher.Entry) {
 func (j *JournalReader) addDeployment(e watcher.Entry) {
 	d := Deployment{Event: *e.Deployment, LastPassedVersion: e.Deployment.PreviousVersion, isFromJournal: true}
 	if e.Ledger != nil {
-		healthy := slices.Insert(slices.Clone(e.Ledger.HealthyVersions), 0, "")
-		d.LastPassedVersion = healthy[len(healthy)-1]
+		d.LastPassedVersion = ""
+	}
+	if w := watcher.RebuildLane(e.Lane, []watcher.Entry{e}).OpenWatch; w != nil {
+		d.setTarget(w.RollbackTarget)
 	}
 	if d.Event.OccurredAt.IsZero() {
 		d.Event.OccurredAt = e.At
@@ -60,6 +61,9 @@ func (j *JournalReader) addDeployment(e watcher.Entry) {
 func (j *JournalReader) addEntryOfWatch(d *Deployment, e watcher.Entry, back undo.Return) {
 	later := d.Event
 	switch {
+	case e.FoundTarget != nil:
+		d.setTarget(*e.FoundTarget)
+		return
 	case e.Kind == watcher.EntryStepReported && !j.isRollingBack[e.WatchSeq]:
 		later = *e.Deployment
 		if e.RenamedFrom != "" { // the metrics, and later rollbacks, have the new name
@@ -79,4 +83,11 @@ func (j *JournalReader) addEntryOfWatch(d *Deployment, e watcher.Entry, back und
 	}
 	later.OccurredAt = e.At
 	d.LaterEvents = append(d.LaterEvents, later)
+}
+
+// setTarget lets a replay that begins with this deployment go back to where the daemon would have gone by itself.
+func (d *Deployment) setTarget(t authority.RollbackTarget) {
+	if t.Version != "" && t.DoubtReason == "" {
+		d.LastPassedVersion = t.Version
+	}
 }

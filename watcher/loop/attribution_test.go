@@ -98,6 +98,7 @@ func (s *ownerHarness) firstRulingOnVersion(version string) (power rules.Power, 
 }
 
 func TestBreachIsAttributedToItsCause(t *testing.T) {
+	t.Parallel()
 	service := func(name string, ago time.Duration) func(*rules.Deployment) {
 		return func(d *rules.Deployment) { d.Service, d.OccurredAt = name, time.Now().Add(-ago) }
 	}

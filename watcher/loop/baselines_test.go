@@ -164,6 +164,7 @@ func TestWatchNeitherBreachesNorPassesWithoutBaseline(t *testing.T) {
 }
 
 func TestWatchEndsUndecidedWhilePrometheusIsDown(t *testing.T) {
+	t.Parallel()
 	l := newQueriedInstantCountingSampler()
 	l.isPrometheusDown = true
 	runTestWithInstantCountingSampler(t, watchertest.NewPlan(), l, []rules.Rule{newRuleWithWeekBaseline(&evidenceCallLog{})}, func(s *ownerHarness) {

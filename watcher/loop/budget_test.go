@@ -43,6 +43,7 @@ func (s *ownerHarness) rulingSummariesSince(from int) (all []string) {
 }
 
 func TestRollbackBudgetIsChargedBeforeRollbackAndSurvivesRestart(t *testing.T) {
+	t.Parallel()
 	runOwnerTest(t, &fakeServiceAndPrometheus{badVersions: []string{"2.4.0", "2.5.0", "2.6.0"}}, watchertest.NewPlan(withAutoRollbackElseVoting, withOneUnattendedRollbackPerDay), func(s *ownerHarness) {
 		s.deployAndPass("2.3.9")
 		mark := s.journal.summary()

@@ -10,16 +10,15 @@ import (
 	"github.com/prometheus/prometheus/model/labels"
 	engine "github.com/prometheus/prometheus/promql"
 	"github.com/prometheus/prometheus/promql/parser"
-	"github.com/prometheus/prometheus/storage"
-	"github.com/prometheus/prometheus/util/teststorage"
 
+	"github.com/bakewatch/bakewatch/internal/memseries"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/promql"
 )
 
 // healthyFleetSampler gives all services the same answers of a real engine, so they cost next to nothing.
 type healthyFleetSampler struct {
-	store   storage.Storage
+	store   memseries.Store
 	engine  *engine.Engine
 	answers sync.Map // by fleetQuestion
 }
@@ -50,14 +49,13 @@ var healthySeries = map[string]struct{ level, rate float64 }{
 func newHealthyFleetSampler(b *testing.B, deployedAt time.Time) *healthyFleetSampler {
 	b.Helper()
 	p := parser.NewParser(parser.Options{})
-	s := &healthyFleetSampler{store: teststorage.New(b), engine: engine.NewEngine(engine.EngineOpts{MaxSamples: 1 << 24, Timeout: time.Minute, Parser: p})}
-	app := s.store.Appender(b.Context())
+	s := &healthyFleetSampler{engine: engine.NewEngine(engine.EngineOpts{MaxSamples: 1 << 24, Timeout: time.Minute, Parser: p})}
 	store := func(version string, from time.Time) {
 		for text, series := range healthySeries {
 			set, err := p.ParseMetric(text)
 			set = labels.NewBuilder(set).Set("job", "service").Set("version", version).Set("instance", version).Labels()
 			for at := from; err == nil && at.Sub(deployedAt) < 17*time.Hour; at = at.Add(fleetInterval) {
-				_, err = app.Append(0, set, at.UnixMilli(), series.level+series.rate*at.Sub(from).Seconds())
+				err = s.store.FindOrAdd(set).Add(at.UnixMilli(), series.level+series.rate*at.Sub(from).Seconds())
 			}
 			if err != nil {
 				b.Fatal(err)
@@ -66,9 +64,6 @@ func newHealthyFleetSampler(b *testing.B, deployedAt time.Time) *healthyFleetSam
 	}
 	store("1", deployedAt.Add(-25*time.Hour))
 	store("2", deployedAt)
-	if err := app.Commit(); err != nil {
-		b.Fatal(err)
-	}
 	return s
 }
 
@@ -116,7 +111,7 @@ func (s *healthyFleetSampler) run(ctx context.Context, q fleetQuestion, values m
 	if err != nil {
 		return nil, err
 	}
-	query, err := s.engine.NewRangeQuery(ctx, s.store, nil, text, q.from, q.to, q.step)
+	query, err := s.engine.NewRangeQuery(ctx, &s.store, nil, text, q.from, q.to, q.step)
 	if err != nil {
 		return nil, err
 	}

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/bakewatch/bakewatch/actions"
+	_ "github.com/bakewatch/bakewatch/internal/testheap"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
 	"github.com/bakewatch/bakewatch/watcher/loop"

@@ -270,6 +270,7 @@ func TestVerdictsOfManyWatchesAreJournaledOverSeveralTicks(t *testing.T) {
 }
 
 func TestRepeatedVerdictsDoNotKeepNewOnesOutOfTheJournal(t *testing.T) {
+	t.Parallel()
 	skipIfShort(t)
 	plan := watchertest.NewPlan(func(p *rules.Plan) { p.EvaluationInterval = watchertest.Minutes(6) })
 	runOwnerTest(t, &fakeServiceAndPrometheus{}, plan, func(s *ownerHarness) {

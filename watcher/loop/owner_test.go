@@ -20,6 +20,7 @@ var discardLogger = slog.New(slog.DiscardHandler)
 const completedRollbackJournalSummary = "opened decided intended done verified rolled-back"
 
 func TestWatchEndsWithExpectedOutcome(t *testing.T) {
+	t.Parallel()
 	for name, c := range map[string]struct {
 		world   *fakeServiceAndPrometheus
 		plan    *rules.Plan

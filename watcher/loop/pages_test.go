@@ -151,6 +151,7 @@ func (w *pagesWorld) expectPaged(want string) {
 func withoutWayBack(p *rules.Plan) { p.Rollbacks = nil }
 
 func TestOneCauseIsOnePageForEachOwner(t *testing.T) {
+	t.Parallel()
 	for name, w := range map[string]*pagesWorld{
 		"questions":                   {power: rules.PowerAsk},
 		"countdowns":                  {power: rules.PowerVeto},

@@ -148,6 +148,7 @@ func TestPartitionsFindTheSameCausesAsOneDaemon(t *testing.T) {
 
 // All services fail in the same instant, so no partition finds another's breach in the journal.
 func TestPartitionsRollBackInASharedOutageOnlyWhatOneDaemonWould(t *testing.T) {
+	t.Parallel()
 	all := servicesOfPartitionTests
 	for name, c := range map[string]struct {
 		watched, failing   []string

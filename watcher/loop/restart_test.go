@@ -166,6 +166,7 @@ func (s *ownerHarness) replaceLastReplica(name string) {
 }
 
 func TestEvidenceRebuiltAfterRestartIsUnchanged(t *testing.T) {
+	t.Parallel()
 	begun := time.Date(2000, 1, 1, 0, 0, 0, 0, time.UTC) // when fake time starts
 	since := func(at time.Time, from, to int) bool {
 		return at.After(begun.Add(time.Duration(from)*time.Minute)) && !at.After(begun.Add(time.Duration(to)*time.Minute))

@@ -24,6 +24,19 @@ func NewSimulation(ctx context.Context, c Config) (*Simulation, error) {
 	return &Simulation{owner: o, endedRollbacks: map[rules.LaneID]rollbackEnd{}}, nil
 }
 
+// LoadJournal takes over the lanes of an earlier simulation, and resumes their rollbacks.
+func (s *Simulation) LoadJournal(ctx context.Context) error {
+	if err := s.owner.LoadJournal(ctx); err != nil {
+		return err
+	}
+	for _, h := range s.owner.lanes.All {
+		if err := s.ApplyInput(ctx, h.ID, watcher.LaneInput{}); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 // Lane returns the current state of a lane.
 func (s *Simulation) Lane(id rules.LaneID) watcher.Lane {
 	return *s.owner.getOrCreateLaneState(id).Lane

@@ -181,6 +181,7 @@ func TestSharedOutageThatNoOneAnswersPagesForOneWatch(t *testing.T) {
 // Whatever happens to the watches of a release, silence only counts after a page that still stood, and the command in
 // a message works as long as its countdown runs.
 func TestNoCountdownOfAReleaseEndsWithoutAChanceToObject(t *testing.T) {
+	t.Parallel()
 	seeds := uint64(60)
 	if testing.Short() {
 		seeds = 6 // the race detector is slow

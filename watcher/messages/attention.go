@@ -28,6 +28,8 @@ func attentionStateAfterEntry(level actions.MessageLevel, e messageContext) acti
 		return actions.AttentionResolved
 	case e.Kind == watcher.EntryNoted && e.NoteTopic == watcher.NoteTopicMetricsBack && !hasOtherPageReason(e.watchAfter):
 		return actions.AttentionResolved
+	case e.NoteTopic == watcher.NoteTopicAccepted && e.Order != nil && !hasOtherPageReason(e.watchAfter):
+		return actions.AttentionResolved
 	case e.NoteTopic == watcher.NoteTopicGraveHarmOver && !hasOtherPageReason(e.watchAfter):
 		return actions.AttentionResolved
 	case e.Kind == watcher.EntryNoted && hasTrafficStopped(e.watchBefore) && !hasOtherPageReason(e.watchAfter):

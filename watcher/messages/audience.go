@@ -17,7 +17,7 @@ func AdaptToAudience(m actions.Message, to actions.Audience, about watcher.Entry
 	m.Audience = to
 	switch to {
 	case actions.AudiencePage:
-		return shortenMessageForPager(m, about)
+		return shortenMessageForPager(m)
 	case actions.AudienceStakeholders:
 		return rewriteForStakeholders(m, about)
 	case actions.AudienceChat:
@@ -33,7 +33,7 @@ const (
 )
 
 // shortenMessageForPager keeps the lines that are meant for it, in their order.
-func shortenMessageForPager(m actions.Message, about watcher.Entry) actions.Message {
+func shortenMessageForPager(m actions.Message) actions.Message {
 	var lines []string
 	isAnyCut := false
 	for i, line := range m.Lines {
@@ -54,7 +54,7 @@ func shortenMessageForPager(m actions.Message, about watcher.Entry) actions.Mess
 	if m.Watch != "" && (isAnyCut || lacksDetails) {
 		lines = append(lines, "More: bakewatch explain "+m.Watch)
 	}
-	m.Lines = append(lines, describeJoinableWatches(about)...)
+	m.Lines = lines
 	return m
 }
 

@@ -1,13 +1,14 @@
 package messages
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/bakewatch/bakewatch/actions"
 	"github.com/bakewatch/bakewatch/actions/authority"
-	"github.com/bakewatch/bakewatch/internal/ownsigns"
+	"github.com/bakewatch/bakewatch/internal/judge/ownsigns"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
 )
@@ -40,6 +41,11 @@ func addHarm(m *actions.Message, w *watcher.Watch) (symptom string) {
 	if len(r.Reasons) > 1 {
 		addChatLines(m, r.Reasons[1:]...)
 	}
+	for _, e := range r.Evaluations {
+		if e.Sign.MeansNoWork() && e.RuleName != r.DecidingRuleName { // it may be why this pages
+			m.PageLines = append(m.PageLines, e.Summarize())
+		}
+	}
 	switch limit, _ := r.BindingLimit(); {
 	case limit.IsOfCause(): // it follows as the reason for waiting
 		addChatLines(m, findDoubtAboutHarm(r.DecidingEvaluation()))
@@ -50,6 +56,7 @@ func addHarm(m *actions.Message, w *watcher.Watch) (symptom string) {
 	default:
 		addChatLines(m, describeSignsOfBlame(r.BreachAttribution(), comparison))
 	}
+	addPageLines(m, describeRuleThatCannotCount(w))
 	addPageLines(m, ownsigns.Summarize(w.OwnSigns))
 	if spec, _ := w.Plan.FindRule(r.DecidingRuleName); spec.Name != spec.Kind && strings.HasPrefix(symptom, "The query ") {
 		return spec.Name + ": " + symptom // "The query returns 30" alone says nothing
@@ -105,6 +112,23 @@ func describeDoubtAboutTarget(r authority.Ruling) string {
 	return r.RollbackTarget.DoubtReason
 }
 
+// remarkOnTarget names skipped versions and open doubts, unless something else runs instead of a rollback.
+func remarkOnTarget(r authority.Ruling) string {
+	if r.FallbackExecutorName != "" {
+		return ""
+	}
+	return r.RollbackTarget.Remark
+}
+
+// offerAlternative says how to go back to a version that was live for long, although the rollback would skip it.
+func offerAlternative(w *watcher.Watch) string {
+	version := w.Ruling.RollbackTarget.Alternative
+	if version == "" {
+		return ""
+	}
+	return "To go back to " + version + " instead: " + watcher.ChooseCommand(w.Seq, w.Deployment.Version, version)
+}
+
 // describeCourse says what Bakewatch does about a breach that it only reports. It has no period.
 func describeCourse(w *watcher.Watch, now time.Time) string {
 	r := w.Ruling
@@ -123,7 +147,7 @@ func describeCourse(w *watcher.Watch, now time.Time) string {
 func addCommands(m *actions.Message, w *watcher.Watch) {
 	r := w.Ruling
 	if CanPeopleRequestRollback(r) {
-		addPageLines(m, describeDoubtAboutTarget(*r), rollbackCommandHint(m, r))
+		addPageLines(m, describeDoubtAboutTarget(*r), r.RollbackTarget.Remark, rollbackCommandHint(m, r), offerAlternative(w))
 	} else {
 		addPageLines(m, replaceByHandText(m))
 	}
@@ -142,4 +166,20 @@ func insertBeforeCommands(m *actions.Message, lines ...string) {
 		at = len(m.Lines)
 	}
 	m.Lines = slices.Insert(m.Lines, at, lines...)
+}
+
+// describeRuleThatCannotCount keeps people from taking the breach for all that is wrong.
+func describeRuleThatCannotCount(w *watcher.Watch) string {
+	deciding := w.Ruling.DecidingEvaluation()
+	if deciding.Sign.MeansNoWork() || deciding.Sign == rules.SignCrashLoop { // that says why
+		return ""
+	}
+	for _, e := range w.Ruling.Evaluations {
+		spec, _ := w.Plan.FindRule(e.RuleName)
+		isMissed := spec.EnforcementMode != rules.ModeShadow && !spec.IsSideRule() && !spec.WatchesLife() && (e.Sign != rules.SignNotJudged || spec.Kind == "error-rate")
+		if isMissed && e.RuleName != deciding.RuleName && (e.Verdict == rules.VerdictNoData || e.Verdict == rules.VerdictBlind) {
+			return fmt.Sprintf("Rule %q can't count, so more may be wrong. %s.", e.RuleName, rules.FirstSentenceWithoutPeriod(e.Reason))
+		}
+	}
+	return ""
 }

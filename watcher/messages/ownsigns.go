@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"github.com/bakewatch/bakewatch/actions"
-	"github.com/bakewatch/bakewatch/internal/ownsigns"
+	"github.com/bakewatch/bakewatch/internal/judge/ownsigns"
 	"github.com/bakewatch/bakewatch/watcher"
 )
 

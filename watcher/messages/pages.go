@@ -8,14 +8,14 @@ import (
 
 	"github.com/bakewatch/bakewatch/actions"
 	"github.com/bakewatch/bakewatch/actions/authority"
-	"github.com/bakewatch/bakewatch/internal/ownsigns"
+	"github.com/bakewatch/bakewatch/internal/judge/ownsigns"
 	"github.com/bakewatch/bakewatch/watcher"
 )
 
 // IsPage reports whether the message about an entry goes to the pagers of the watch that is open before it.
 func IsPage(before watcher.Lane, e watcher.Entry) bool {
 	render, known := renderersByEntryKind[e.Kind]
-	if !known || before.OpenWatch == nil || e.PagedByWatchSeq != 0 || !MayAskOrPage(e) {
+	if !known || before.OpenWatch == nil || e.PagedByWatchSeq != 0 || e.IsOnlyForChat || !MayAskOrPage(e) {
 		return false
 	}
 	before.DamageReason = ""
@@ -34,13 +34,18 @@ func describeEarlierPage(e watcher.Entry) string {
 	return fmt.Sprintf("Watch %d has paged about the same problem.", e.PagedByWatchSeq)
 }
 
-// describeJoinableWatches tells whoever is paged that other services won't page for the same problem.
-func describeJoinableWatches(e watcher.Entry) []string {
-	areAllNamed := e.Ruling != nil && len(e.Ruling.Release.Moving()) >= e.OtherWatchCount
-	if e.OtherWatchCount == 0 || areAllNamed {
-		return nil
+// followRoute takes the pager out of the audiences where package attention or another watch's page has decided so.
+func followRoute(m *actions.Message, audiences []actions.Audience, e watcher.Entry) []actions.Audience {
+	if len(audiences) == 0 || e.PagedByWatchSeq == 0 && !e.IsOnlyForChat {
+		return audiences
 	}
-	return []string{"This page also stands for any of your " + formatCountWithNoun(e.OtherWatchCount+1, "watched deployment") + " with the same problem. To see them: bakewatch list --open"}
+	if e.PagedByWatchSeq != 0 {
+		m.Lines = append(m.Lines, describeEarlierPage(e))
+	}
+	if m.Level == actions.LevelUrgent {
+		m.Level = actions.LevelWarning
+	}
+	return chatAudienceOnly
 }
 
 // addGraveHarm is for harm that no ruling speaks of.
@@ -70,4 +75,19 @@ func describeCourseInGraveHarm(w *watcher.Watch, now time.Time) string {
 		return "Bakewatch keeps watching, and may roll back once this deployment is clearly the cause."
 	}
 	return "Bakewatch keeps watching, but won't roll back by itself."
+}
+
+// ListTopics returns those of the messages about a watch, sorted.
+func ListTopics() []string {
+	topics := []string{string(watcher.NoteTopicOwnSigns), string(watcher.NoteTopicGit), string(watcher.NoteTopicRollbackWaits)}
+	for kind := range renderersByEntryKind {
+		if kind != watcher.EntryNoted {
+			topics = append(topics, string(kind))
+		}
+	}
+	for topic := range levelAndAudiencesByNoteTopic {
+		topics = append(topics, string(topic))
+	}
+	slices.Sort(topics)
+	return slices.Compact(topics)
 }

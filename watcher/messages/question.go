@@ -67,6 +67,7 @@ func fillQuestionMessage(m *actions.Message, e messageContext, left time.Duratio
 		m.Title = formatTitleWithDeployment(m, ": %s. Roll back to %s?", symptom, target)
 	}
 	addCourseOfQuestion(m, e, left)
+	addPageLines(m, remarkOnTarget(*w.Ruling), offerAlternative(w))
 	addChatLines(m, describeRollbackDuration(w, e.ledgerBefore))
 	if votes := describeVoteCount(w.Question) + " " + explainBarredVoters(w.Question); w.Question.IsVetoCountdown {
 		addPageLines(m, votes)
@@ -177,16 +178,21 @@ func explainOnCallFallbacks(ruling authority.Ruling) (lines []string) {
 }
 
 func explainBarredVoters(q *authority.Question) string {
-	if len(q.BarredVoters) == 0 {
-		if q.IsVetoCountdown || maps.Equal(q.RequiredVotesByGroup(), q.MatchedAuthority.RequiredVotesByGroup) {
-			return "It isn't known who deployed it."
-		}
-		return "It isn't known who deployed it, so one more vote is needed."
+	needsMore := !q.IsVetoCountdown && !maps.Equal(q.ForChoice(authority.ChoiceKeepVersion).RequiredVotesByGroup(), q.MatchedAuthority.RequiredVotesByGroup)
+	more := "so one more vote is needed."
+	if q.IsExtraVoteOnlyToKeep {
+		more = "so one more vote is needed to keep it."
 	}
-	if !q.IsVetoCountdown && !maps.Equal(q.RequiredVotesByGroup(), q.MatchedAuthority.RequiredVotesByGroup) {
-		return rules.JoinAnd(q.BarredVoters) + " can't vote to keep their own release. A name matches no known person, so one more vote is needed."
+	barred := rules.JoinAnd(q.BarredVoters) + " can't vote to keep their own release."
+	switch {
+	case len(q.BarredVoters) == 0 && needsMore:
+		return "It isn't known who deployed it, " + more
+	case len(q.BarredVoters) == 0:
+		return "It isn't known who deployed it."
+	case needsMore:
+		return barred + " A name matches no known person, " + more
 	}
-	return rules.JoinAnd(q.BarredVoters) + " can't vote to keep their own release."
+	return barred
 }
 
 // describeRollbackDuration returns text such as "A rollback takes about 1m (last time: 40s)."

@@ -40,17 +40,13 @@ func BuildMessageAboutLastEntry(entries []watcher.Entry) (actions.Message, []act
 	context := messageContext{before.OpenWatch, w, before.Ledger, last}
 	audiences := render(&m, context)
 	addOwnSigns(&m, context)
+	offerAcceptance(&m, context)
 	addRelease(&m, context)
 	addSameImage(&m, context)
 	if last.IsToldByLead || isBookkeeping(context) {
 		return m, nil
 	}
-	if last.PagedByWatchSeq != 0 && len(audiences) > 0 {
-		audiences, m.Lines = chatAudienceOnly, append(m.Lines, describeEarlierPage(last))
-		if m.Level == actions.LevelUrgent {
-			m.Level = actions.LevelWarning
-		}
-	}
+	audiences = followRoute(&m, audiences, last)
 	m.Plot = plotOfBreachedRule(m, context)
 	m.IncidentState, m.SupersededWatch = attentionStateAfterEntry(m.Level, context), findSupersededWatch(last)
 	return m, addOrRemoveStakeholders(audiences, m, context)
@@ -114,7 +110,7 @@ func newMessageWithCommonFields(w *watcher.Watch, e watcher.Entry) actions.Messa
 	}
 	m.Version, m.Owner, m.Watch = w.Deployment.Version, w.Plan.Owner, w.ID()
 	if w.Ruling.FallbackExecutorName == "" { // that runs instead of a rollback
-		m.Target = w.RollbackTarget.Version
+		m.Target = watcher.ProposedTarget(w)
 	}
 	m.Links = LinksOfDeployment(w.Deployment, *w.Plan)
 	if len(w.Plan.Links) > 0 {
@@ -261,6 +257,10 @@ var levelAndAudiencesByNoteTopic = map[watcher.NoteTopic]struct {
 	watcher.NoteTopicBreachOverDuringQuestion: {actions.LevelGood, pageAndChatAudiences},
 	watcher.NoteTopicAutoRollbackRescheduled:  {actions.LevelUrgent, pageAndChatAudiences},
 	watcher.NoteTopicFalseAlarm:               {actions.LevelInfo, chatAudienceOnly},
+	watcher.NoteTopicAccepted:                 {actions.LevelInfo, chatAudienceOnly},
+	watcher.NoteTopicAcceptVote:               {actions.LevelInfo, chatAudienceOnly},
+	watcher.NoteTopicUnaccepted:               {actions.LevelInfo, chatAudienceOnly},
+	watcher.NoteTopicAcceptIgnored:            {actions.LevelWarning, chatAudienceOnly},
 }
 
 func renderNote(m *actions.Message, e messageContext) []actions.Audience {
@@ -371,9 +371,6 @@ func renderWatchClosed(m *actions.Message, e messageContext) []actions.Audience 
 		}
 		m.Level, m.Lines = actions.LevelWarning, nil
 		addPageLines(m, e.Text, joinSentences("Bakewatch has stopped watching it.", why), next)
-		if w := e.watchBefore; w != nil && (isOnlyFailover(w.Ruling) || isOnlyAboutResources(w)) && len(w.Plan.NotificationChannels.ChatChannels) > 0 {
-			return chatAudienceOnly
-		}
 		return pageAndChatAudiences
 	case watcher.OutcomeSuperseded, watcher.OutcomeCancelled:
 		if e.watchBefore != nil && e.watchBefore.Question != nil {
@@ -385,13 +382,6 @@ func renderWatchClosed(m *actions.Message, e messageContext) []actions.Audience 
 		return chatAudienceOnly // the others were notified when it happened
 	}
 	return chatAudienceOnly
-}
-
-// isOnlyAboutResources reports whether the breach was meant for chat alone, and no question was left open.
-func isOnlyAboutResources(w *watcher.Watch) bool {
-	spec, _ := w.Plan.FindRule(w.Ruling.DecidingRuleName)
-	return len(w.Ruling.BreachedRuleNames) == 1 && spec.Kind == rules.KindResources && spec.Severity == rules.SeverityInfo &&
-		!w.WasQuestionUnanswered && !w.WasQuestionUndelivered
 }
 
 // describePlace returns the environment and the feature flag, if there is one.

@@ -22,6 +22,7 @@ func renderRollbackDecision(m *actions.Message, e messageContext) []actions.Audi
 	if e.Ruling.FallbackExecutorName != "" {
 		m.Title = formatTitleWithDeployment(m, ": %s. Running %s, because a rollback isn't possible", symptom, e.Ruling.FallbackExecutorName)
 	}
+	addPageLines(m, remarkOnTarget(*e.Ruling))
 	addChatLines(m, DescribeWhoDecidedRollback(*e.RollbackDecision)...)
 	addPageLines(m, "Next, Bakewatch checks that the service recovers.")
 	if isBystander(e.watchAfter) {

@@ -6,9 +6,10 @@ import (
 
 	"github.com/bakewatch/bakewatch/actions"
 	"github.com/bakewatch/bakewatch/actions/authority"
-	"github.com/bakewatch/bakewatch/internal/guessed"
+	"github.com/bakewatch/bakewatch/internal/judge/ownsigns/guessed"
 	"github.com/bakewatch/bakewatch/internal/release/describe"
 	"github.com/bakewatch/bakewatch/rules"
+	"github.com/bakewatch/bakewatch/watcher/internal/attention"
 )
 
 func renderRuling(m *actions.Message, e messageContext) []actions.Audience {
@@ -44,7 +45,7 @@ func renderRuling(m *actions.Message, e messageContext) []actions.Audience {
 	}
 	addPageLines(m, explainWaiting(*r))
 	addCommands(m, w)
-	if mustPage(r, e.watchAfter.Plan) {
+	if attention.RulingNeedsPerson(r, w.Plan) {
 		m.Level = actions.LevelUrgent
 		return pageAndChatAudiences // otherwise nothing happens
 	}
@@ -52,22 +53,6 @@ func renderRuling(m *actions.Message, e messageContext) []actions.Audience {
 		return pageAndChatAudiences
 	}
 	return chatAudienceOnly
-}
-
-// mustPage reports whether a breach that is only notified needs a person now. Missing work does in any mode, unless other
-// services have lost theirs too. Pods that are held up while others serve don't.
-func mustPage(r *authority.Ruling, plan *rules.Plan) bool {
-	missesWork := slices.ContainsFunc(r.Evaluations, func(e rules.Evaluation) bool {
-		spec, _ := plan.FindRule(e.RuleName)
-		return e.Sign.MeansNoWork() && slices.Contains(r.BreachedRuleNames, e.RuleName) && spec.Severity != rules.SeverityInfo
-	})
-	return !isOnlyFailover(r) && (missesWork || r.IsNotifyOnlyDueToSafetyGuards())
-}
-
-func isOnlyFailover(r *authority.Ruling) bool {
-	return len(r.BreachedRuleNames) == 1 && slices.ContainsFunc(r.Evaluations, func(e rules.Evaluation) bool {
-		return e.RuleName == r.DecidingRuleName && (e.Sign.MeansNoWork() || e.Sign == rules.SignHeldUp) && e.Attribution.Cause == rules.CauseAffectsAllVersions
-	})
 }
 
 // powerIfEnforced is notify instead of a question that would have no voters.

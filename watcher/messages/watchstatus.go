@@ -172,6 +172,9 @@ func DescribeRequiredVotes(q watcher.QuestionView) string {
 	for _, votes := range q.AlternativeQuorums {
 		text += ", or " + rules.DescribeRequiredVotes(votes)
 	}
+	if q.VotesToKeep != nil {
+		text += " (to keep it: " + rules.DescribeRequiredVotes(q.VotesToKeep) + ")"
+	}
 	number, groups, _ := strings.Cut(text, " of ")
 	if number == "1" {
 		return "1 vote of " + groups

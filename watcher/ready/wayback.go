@@ -24,6 +24,8 @@ func (r release) checkTarget() finding {
 		return newUnknown("%s People would have to confirm a rollback to it.", target.DoubtReason)
 	case r.Deployment.FeatureFlag != "":
 		return newMet("A rollback would set the flag to %s.", target.Version)
+	case target.Remark != "":
+		return newMet("A rollback would go to %s. %s", target.Version, target.Remark)
 	default:
 		return newMet("A rollback would go to %s, which was healthy here.", target.Version)
 	}

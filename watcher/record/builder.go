@@ -302,6 +302,8 @@ func (b *RuleRecordBuilder) cachedOrNewRuleDefinitions(e watcher.Entry) []ruleDe
 func newRuleDefinition(spec rules.RuleSpec) ruleDefinition {
 	spec.EnforcementMode, spec.Severity, spec.OnNoData, spec.ReferenceServices, spec.LoadTestSummary = 0, 0, 0, nil, nil
 	spec.Origin, spec.IsRaised, spec.DistributionMode = "", false, 0
+	spec.IsLimitOverWindow = false
+	spec.IsHeldBack = false
 	spec.JudgesRoutes, spec.WarmUpSource = false, ""
 	text, err := json.Marshal(spec)
 	if err != nil {

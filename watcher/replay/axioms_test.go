@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	_ "github.com/bakewatch/bakewatch/internal/testheap"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
 )
@@ -31,9 +32,6 @@ var missingRow = EventCounts{Total: -1}
 
 // randomDeployment is a service with its history and what it counts after a deployment, in rows of five seconds.
 type randomDeployment struct {
-	// skipsWaits leaves only the rule's timing. One event can decide whether trouble fades, or began late.
-	skipsWaits bool
-
 	random                *rand.Rand
 	evaluationInterval    time.Duration
 	requestsPerRow        float64
@@ -110,9 +108,6 @@ func (d randomDeployment) newWatch(t *testing.T) *replayedWatch {
 		config: config, recording: recording, plan: config.buildPlan(recording),
 		deploymentResult: DeploymentResult{Deployment: DeploymentToReplay{Name: "2.4.0", DeployedAt: propertyTestDeploymentTime}},
 	}
-	if d.skipsWaits {
-		w.plan.WaitIfUnsure = new(rules.Duration(0))
-	}
 	if err := w.startRulesDetectorsAndWatch(); err != nil {
 		t.Fatal(err)
 	}
@@ -158,10 +153,12 @@ func TestVersionWithoutBadEventsIsNeverBreached(t *testing.T) {
 	})
 }
 
+// fadingDelay is how long a few more early events can make trouble seem to fade.
+const fadingDelay = time.Minute
+
 func TestMoreBadEventsNeverMakeTheOutcomeMilderOrLater(t *testing.T) {
 	checkRandomDeployments(t, func(t *testing.T, d randomDeployment) {
 		d.bakeRows = d.drawRows(propertyTestRowsPerBake, min(1, (2+5*d.random.Float64())*max(d.usualBadShare, 1e-3)))
-		d.skipsWaits = true
 		before := d.judge(t)
 		d.bakeRows = slices.Clone(d.bakeRows)
 		for range 1 + d.random.IntN(20) {
@@ -171,7 +168,7 @@ func TestMoreBadEventsNeverMakeTheOutcomeMilderOrLater(t *testing.T) {
 		after := d.judge(t)
 		detected, rolledBack := timesToAct(before)
 		detectedWithMore, rolledBackWithMore := timesToAct(after)
-		if detectedWithMore > detected || rolledBackWithMore > rolledBack || after.OutcomeUnlessRolledBack == watcher.OutcomePassed && before.OutcomeUnlessRolledBack != watcher.OutcomePassed {
+		if detectedWithMore > detected || rolledBackWithMore > rolledBack+fadingDelay || after.OutcomeUnlessRolledBack == watcher.OutcomePassed && before.OutcomeUnlessRolledBack != watcher.OutcomePassed {
 			t.Errorf("detected after %s, with more after %s; rolled back after %s, with more after %s", detected, detectedWithMore, rolledBack, rolledBackWithMore)
 		}
 	})
@@ -180,7 +177,6 @@ func TestMoreBadEventsNeverMakeTheOutcomeMilderOrLater(t *testing.T) {
 func TestIdleMinutesOnlyDelayTheOutcome(t *testing.T) {
 	checkRandomDeployments(t, func(t *testing.T, d randomDeployment) {
 		const warmUpMinutes = 5
-		d.skipsWaits = true
 		idleFrom, idleMinutes := warmUpMinutes+d.random.IntN(10), 1+d.random.IntN(10)
 		d.bakeRows = slices.Concat(d.bakeRows[:warmUpMinutes*propertyTestRowsPerMinute], d.drawRows(propertyTestRowsPerBake-warmUpMinutes*propertyTestRowsPerMinute, math.Pow(10, -2*d.random.Float64())))
 		detected, rolledBack := timesToAct(d.judge(t))
@@ -195,7 +191,10 @@ func TestIdleMinutesOnlyDelayTheOutcome(t *testing.T) {
 		if delay(detected) <= propertyTestBakeDuration && detectedWithIdle != delay(detected) {
 			t.Errorf("detected after %s without and %s with %d idle minutes from minute %d", detected, detectedWithIdle, idleMinutes, idleFrom)
 		}
-		if delay(rolledBack) <= propertyTestBakeDuration && rolledBackWithIdle != delay(rolledBack) {
+		// The trouble begins just where it counts as late, so one event can decide on the wait. That runs on while it is idle.
+		const endOfWait = (warmUpMinutes + 10) * time.Minute
+		earliest, latest := rolledBack-fadingDelay, max(delay(rolledBack), endOfWait)+fadingDelay
+		if latest <= propertyTestBakeDuration && (rolledBackWithIdle < earliest || rolledBackWithIdle > latest) {
 			t.Errorf("rolled back after %s without and %s with %d idle minutes from minute %d", rolledBack, rolledBackWithIdle, idleMinutes, idleFrom)
 		}
 	})

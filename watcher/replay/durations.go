@@ -1,20 +1,17 @@
 package replay
 
 import (
-	"slices"
+	"fmt"
+	"math"
 	"time"
 
-	"github.com/bakewatch/bakewatch/internal/picture"
-	"github.com/bakewatch/bakewatch/rules"
-	"github.com/bakewatch/bakewatch/rules/compare"
+	"github.com/bakewatch/bakewatch/internal/judge/picture"
 	"github.com/bakewatch/bakewatch/rules/latency"
+	"github.com/bakewatch/bakewatch/rules/quantity"
 )
 
 // DurationsName is that of a recording's sum of durations, and of the rule that judges it.
 const DurationsName = "duration_sum"
-
-// durationsMetric is what the latency rule takes the recorded durations for: a summary.
-const durationsMetric = "recorded_duration_seconds"
 
 // DurationSeries holds how long requests took. In its rows, Bad is the sum of their durations in seconds.
 type DurationSeries CountsSeries
@@ -35,26 +32,21 @@ func (s DurationSeries) between(from, to time.Time) (d picture.Durations) {
 // slowMeasureName is the measure that shares one rule with the durations, as the tail and the mean do in a latency rule.
 const slowMeasureName = "slow"
 
-// addDurationsRule takes the rules of the measures, and the settings that they share.
-func addDurationsRule(specs []rules.RuleSpec, spec rules.RuleSpec) []rules.RuleSpec {
-	if i := slices.IndexFunc(specs, func(s rules.RuleSpec) bool { return s.Name == slowMeasureName }); i >= 0 {
-		specs[i].DistributionMode = rules.ModeEnforce
-		return specs
+// withSlow gives durations their two buckets. Without a recorded sum, their mean is unknown.
+func withSlow(d picture.Durations, slow EventCounts) picture.Durations {
+	if !d.HasSeries {
+		d = picture.Durations{Count: slow.Total, Seconds: math.NaN(), HasSeries: true}
 	}
-	spec.Name, spec.Kind, spec.DistributionMode = DurationsName, "latency", rules.ModeEnforce
-	return append(specs, spec)
-}
-
-// newDistribution returns nil for the rules of other measures.
-func newDistribution(setting rules.RuleSettings) *compare.Distribution {
-	if setting.DistributionMode == rules.ModeUnset {
-		return nil
-	}
-	d := &compare.Distribution{}
-	d.UnitsPerSecond, d.Factor = 1, rules.DefaultRegressionMargin.Factor
+	d.Buckets = picture.Buckets{Bounds: slowBounds, Counts: []float64{slow.Total - slow.Bad, slow.Bad}}
 	return d
 }
 
-func buildDurationsRule(setting rules.RuleSettings) (rules.Rule, error) {
-	return (&latency.Options{HistogramSelector: durationsMetric, Quantile: 0.99}).BuildRule(setting)
+var slowBounds = picture.NewBuckets([]float64{picture.UnnamedEdge}).Bounds
+
+func newLatencyOptions(ruleName string) *latency.Options {
+	o := &latency.Options{HistogramSelector: "recorded_duration_seconds", Quantile: 0.99}
+	if ruleName == slowMeasureName {
+		o.MaxLatencyAtQuantile = quantity.MustParse(fmt.Sprintf("%.9fs", picture.UnnamedEdge))
+	}
+	return o
 }

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/bakewatch/bakewatch/internal/evaluate"
+	"github.com/bakewatch/bakewatch/internal/judge"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
 )
@@ -83,7 +83,7 @@ type replayedWatch struct {
 	recording         ServiceRecording
 	plan              rules.Plan
 	lane              watcher.Lane
-	evaluator         *evaluate.Plan
+	evaluator         *judge.Plan
 	views             []view // of each rule
 	otherDetectorRuns []detectorRun
 	deploymentResult  DeploymentResult
@@ -98,7 +98,7 @@ func (w *replayedWatch) startRulesDetectorsAndWatch() error {
 	w.lane = watcher.Lane{ID: deployment.LaneID(), Ledger: watcher.Ledger{
 		LiveVersion: previousVersionName, HealthyVersions: []string{previousVersionName},
 	}}
-	w.evaluator = evaluate.Start(evaluate.Config{Plan: &w.plan, Deployment: deployment, Build: buildRules, Startups: w.earlierStartups})
+	w.evaluator = judge.Start(judge.Config{Plan: &w.plan, Deployment: deployment, Build: buildRules, Startups: w.earlierStartups})
 	for i, rule := range w.evaluator.Rules {
 		if rule.IsBroken {
 			return fmt.Errorf("replay: %w", rule.Err)

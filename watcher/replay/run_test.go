@@ -276,3 +276,13 @@ func TestTally(t *testing.T) {
 		t.Errorf("other detector: %+v", got)
 	}
 }
+
+func TestSlowRequestsAreJudgedHoweverManyAreUsual(t *testing.T) {
+	for after, want := range map[float64]rules.Power{0.6: rules.PowerNone, 0.95: rules.PowerAuto} {
+		r := newRecordingWithFailureChange(0.6, deploymentMinute, after)
+		r.Measures[0].RuleName = "slow"
+		if f := replayDeployment(t, defaultConfig, r, false); f.HighestRulingPower != want || f.OutcomeUnlessRolledBack == watcher.OutcomeUndecided {
+			t.Errorf("%v: %+v", after, f)
+		}
+	}
+}

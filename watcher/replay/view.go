@@ -1,21 +1,24 @@
 package replay
 
 import (
+	"maps"
 	"slices"
 	"time"
 
-	"github.com/bakewatch/bakewatch/internal/picture"
-	"github.com/bakewatch/bakewatch/internal/picture/read"
+	"github.com/bakewatch/bakewatch/internal/judge/picture"
+	"github.com/bakewatch/bakewatch/internal/judge/read"
 	"github.com/bakewatch/bakewatch/rules"
 )
 
-// view writes the picture of one rule. Whatever its measure calls bad is a failed answer in it.
+// view writes the picture of one rule. It is to a recording what the reader is to a server.
 type view struct {
 	measure        RecordedMeasure
 	durations      DurationSeries
 	routeDurations map[string]CountsSeries
+	routes         []string
 	periods        picture.Periods
 	begin          time.Time
+	isOfDurations  bool
 }
 
 func (r ServiceRecording) viewOf(spec rules.RuleSpec) (v view) {
@@ -23,8 +26,8 @@ func (r ServiceRecording) viewOf(spec rules.RuleSpec) (v view) {
 	if i := slices.IndexFunc(r.Measures, func(m RecordedMeasure) bool { return m.RuleName == spec.Name }); i >= 0 {
 		v.measure = r.Measures[i]
 	}
-	if spec.DistributionMode != rules.ModeUnset {
-		v.durations, v.routeDurations = r.Durations, r.RouteDurations
+	if spec.Kind == "latency" {
+		v.durations, v.routeDurations, v.isOfDurations = r.Durations, r.RouteDurations, true
 	}
 	for _, bad := range r.UnhealthyPeriods {
 		v.periods.Bad = append(v.periods.Bad, rules.TimeRange{From: bad.From.Add(-rules.MaxDeployAnnouncementDelay), To: bad.To})
@@ -32,6 +35,9 @@ func (r ServiceRecording) viewOf(spec rules.RuleSpec) (v view) {
 	for _, d := range r.KnownDeployments {
 		v.periods.Starting = append(v.periods.Starting, rules.PeriodAroundDeployment(d.DeployedAt))
 	}
+	v.routes = slices.AppendSeq(slices.Collect(maps.Keys(v.measure.Routes)), maps.Keys(v.routeDurations))
+	slices.Sort(v.routes)
+	v.routes = slices.Compact(v.routes)
 	return v
 }
 
@@ -43,18 +49,21 @@ func (v *view) past(deployedAt time.Time, interval time.Duration) *picture.Past 
 	end := deployedAt.Add(-rules.MaxDeployAnnouncementDelay).Truncate(row)
 	p := &picture.Past{
 		Recent: v.steps(deployedAt.Truncate(interval), recentLength, interval), Minutes: v.week(end, row),
-		AnswersBy: divisionsOf(v.measure.Routes), DurationsBy: divisionsOf(v.routeDurations),
+		AnswersBy: divisionsOf(v.routes), DurationsBy: divisionsOf(v.routes),
 	}
-	if len(v.durations.Rows) > 0 {
+	if before := p.Between(time.Time{}, end); len(before) > 0 {
+		p.Before = before[len(before)-1]
+	}
+	if v.isOfDurations {
 		p.Week = v.week(end, picture.CoarseRow)
 	}
-	if len(p.AnswersBy)+len(p.DurationsBy) > 0 {
+	if len(v.routes) > 0 {
 		p.Splits = v.steps(end, picture.Day, picture.CoarseRow)
 	}
 	return p
 }
 
-func divisionsOf(routes map[string]CountsSeries) map[picture.Division]error {
+func divisionsOf(routes []string) map[picture.Division]error {
 	switch {
 	case len(routes) == 0:
 		return nil
@@ -92,12 +101,8 @@ func (v *view) steps(end time.Time, length, span time.Duration) []*picture.Step 
 func (v *view) step(at time.Time, span time.Duration) *picture.Step {
 	from := at.Add(-span)
 	all := picture.Traffic{Counts: v.counts(from, at)}
-	all.AnswersBy = splitByRoute(v.measure.Routes, func(s CountsSeries) picture.Counts {
-		return picture.Counts{Answers: s.sumBetween(from, at).answers()}
-	})
-	all.DurationsBy = splitByRoute(v.routeDurations, func(s CountsSeries) picture.Counts {
-		return picture.Counts{Durations: DurationSeries(s).between(from, at)}
-	})
+	all.AnswersBy = v.splitByRoute(from, at)
+	all.DurationsBy = all.AnswersBy
 	return &picture.Step{At: at, Whole: all, Version: all}
 }
 
@@ -105,22 +110,30 @@ func (v *view) step(at time.Time, span time.Duration) *picture.Step {
 func (v *view) counts(from, to time.Time) picture.Counts {
 	c := picture.Counts{Durations: v.durations.between(from, to)}
 	if events, isRecorded := v.measure.TimeSeries.CountsBetween(from, to); isRecorded {
-		c.Answers = events.answers()
+		v.addEvents(&c, events)
 	}
 	return c
 }
 
-func (c EventCounts) answers() picture.Answers {
-	return picture.Answers{All: c.Total, Failed: c.Bad, HasSeries: true}
+func (v *view) addEvents(to *picture.Counts, events EventCounts) {
+	if v.isOfDurations {
+		to.Durations = withSlow(to.Durations, events)
+	} else {
+		to.Answers = picture.Answers{All: events.Total, Failed: events.Bad, HasSeries: true}
+	}
 }
 
-func splitByRoute(routes map[string]CountsSeries, count func(CountsSeries) picture.Counts) map[picture.Division]*picture.Split {
-	if len(routes) == 0 || len(routes) > picture.MaxParts {
+func (v *view) splitByRoute(from, to time.Time) map[picture.Division]*picture.Split {
+	if len(v.routes) == 0 || len(v.routes) > picture.MaxParts {
 		return nil
 	}
-	parts := make(map[string]*picture.Part, len(routes))
-	for route, series := range routes {
-		if counts := count(series); counts.Requests() > 0 {
+	parts := make(map[string]*picture.Part, len(v.routes))
+	for _, route := range v.routes {
+		counts := picture.Counts{Durations: DurationSeries(v.routeDurations[route]).between(from, to)}
+		if series, isRecorded := v.measure.Routes[route]; isRecorded {
+			v.addEvents(&counts, series.sumBetween(from, to))
+		}
+		if counts.Requests() > 0 {
 			name := read.RouteName(route)
 			if parts[name] == nil {
 				parts[name] = &picture.Part{}

@@ -2,6 +2,7 @@ package simulation
 
 import (
 	"context"
+	"maps"
 	"slices"
 	"sync"
 
@@ -29,11 +30,12 @@ func (PretendRollbackRunner) QueryLiveVersion(_ context.Context, _ rules.Rollbac
 	return s.TargetVersion, nil
 }
 
-// memoryJournal only queues entries: with one writer and no restart, no lane is ever read again.
+// memoryJournal has one writer, and keeps of each lane only what a restart reads.
 type memoryJournal struct {
 	mu          sync.Mutex
 	lastSeq     uint64
 	unpublished []watcher.Entry
+	byLane      map[rules.LaneID][]watcher.Entry
 }
 
 func (j *memoryJournal) AppendIfLaneUnchanged(_ context.Context, e watcher.Entry) (watcher.Entry, error) {
@@ -42,14 +44,28 @@ func (j *memoryJournal) AppendIfLaneUnchanged(_ context.Context, e watcher.Entry
 	j.lastSeq++
 	e.Seq = j.lastSeq
 	j.unpublished = append(j.unpublished, e)
+	if e.Kind == watcher.EntryWatchOpened || e.Kind == watcher.EntryWatchClosed {
+		j.byLane[e.Lane] = nil
+	}
+	j.byLane[e.Lane] = append(j.byLane[e.Lane], e)
 	return e, nil
 }
 
-func (*memoryJournal) ReadEntriesToRebuildLane(context.Context, rules.LaneID) ([]watcher.Entry, error) {
-	return nil, nil
+func (j *memoryJournal) ReadEntriesToRebuildLane(_ context.Context, id rules.LaneID) ([]watcher.Entry, error) {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	return slices.Clone(j.byLane[id]), nil
 }
 
-func (*memoryJournal) LoadEntriesToRebuildEachLane(context.Context, func(rules.LaneID, []watcher.Entry) error) error {
+func (j *memoryJournal) LoadEntriesToRebuildEachLane(_ context.Context, fold func(rules.LaneID, []watcher.Entry) error) error {
+	j.mu.Lock()
+	byLane := maps.Clone(j.byLane)
+	j.mu.Unlock()
+	for id, entries := range byLane {
+		if err := fold(id, entries); err != nil {
+			return err
+		}
+	}
 	return nil
 }
 
@@ -85,6 +101,7 @@ func (s *Simulation) addToWatch(e watcher.Entry) []watcher.Entry {
 	history = append(history, e)
 	if e.Kind == watcher.EntryWatchClosed {
 		delete(s.entriesByOpenLane, e.Lane)
+		s.lastClosed[e.Lane] = history
 	} else if isOpen {
 		s.entriesByOpenLane[e.Lane] = history
 	}

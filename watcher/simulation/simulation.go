@@ -47,6 +47,8 @@ type Simulation struct {
 	unixNanos atomic.Int64
 	// entriesByOpenLane has the entries of each open watch.
 	entriesByOpenLane map[rules.LaneID][]watcher.Entry
+	// lastClosed has those of the watch that has closed last.
+	lastClosed map[rules.LaneID][]watcher.Entry
 }
 
 // New returns a simulation without deployments, whose queries use ctx.
@@ -54,8 +56,25 @@ func New(ctx context.Context, c Config) (s *Simulation, err error) {
 	if c.RollbackEndsAt == nil {
 		c.RollbackEndsAt = PlannedRollbackEnd
 	}
-	s = &Simulation{config: c, journal: &memoryJournal{}, entriesByOpenLane: map[rules.LaneID][]watcher.Entry{}}
+	s = &Simulation{config: c, journal: &memoryJournal{byLane: map[rules.LaneID][]watcher.Entry{}}, entriesByOpenLane: map[rules.LaneID][]watcher.Entry{}}
+	s.lastClosed = map[rules.LaneID][]watcher.Entry{}
 	s.SkipTo(c.Start)
+	return s, s.startLoop(ctx)
+}
+
+// Restart forgets all but the journal, as a crash of the daemon does.
+func (s *Simulation) Restart(ctx context.Context) error {
+	if err := s.startLoop(ctx); err != nil {
+		return err
+	}
+	if err := s.loop.LoadJournal(ctx); err != nil {
+		return err
+	}
+	return s.publishNewEntries(ctx)
+}
+
+func (s *Simulation) startLoop(ctx context.Context) (err error) {
+	c := s.config
 	s.loop, err = loop.NewSimulation(ctx, loop.Config{
 		ReplicaName: "simulation", Journal: s.journal, Sampler: c.Sampler, Now: s.Now, BuildRules: c.BuildRules,
 		RollbackRunner: PretendRollbackRunner{}, PlanForDeployment: s.findPlan,
@@ -64,7 +83,7 @@ func New(ctx context.Context, c Config) (s *Simulation, err error) {
 		},
 		CurrentOverallBudgetLimit: func() *rules.UnattendedRollbackBudget { return c.OverallBudget },
 	})
-	return s, err
+	return err
 }
 
 // PlannedRollbackEnd returns when the watch's rollback is done if it takes as long as the plan says.
@@ -107,6 +126,19 @@ func (s *Simulation) Vote(ctx context.Context, id rules.LaneID, person string, c
 	vote := authority.Vote{QuestionSeq: w.Question.QuestionSeq, Person: person, Proof: authority.NewClaimedLocalNameProof(person), Choice: choice, At: s.Now()}
 	refusal := w.CheckVote(vote)
 	return cmp.Or(s.Apply(ctx, id, watcher.LaneInput{Vote: &vote}), refusal)
+}
+
+// Accept gives the answer accept or unaccept about the lane's open watch, or else its last one. It returns a refusal.
+func (s *Simulation) Accept(ctx context.Context, id rules.LaneID, vote authority.Vote) error {
+	vote.Proof, vote.At = authority.NewClaimedLocalNameProof(vote.Person), s.Now()
+	l, in := s.Lane(id), watcher.LaneInput{Now: s.Now(), Acceptance: &watcher.AcceptanceVote{Vote: vote}}
+	if past := l.Ledger.PastWatches; l.OpenWatch == nil && len(past) > 0 {
+		in.Acceptance.Ended = new(watcher.CompleteEndedWatchView(past[len(past)-1].ToView(id), s.lastClosed[id]))
+	}
+	if err := watcher.CheckAcceptanceVote(l, in); err != nil {
+		return err
+	}
+	return s.Apply(ctx, id, in)
 }
 
 // SkipTo only moves the clock ahead. Rules catch up at the next stop, which is much faster than stopping each time.

@@ -4,14 +4,14 @@ import (
 	"slices"
 	"time"
 
-	"github.com/bakewatch/bakewatch/internal/evaluate"
+	"github.com/bakewatch/bakewatch/internal/judge"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/eprocess"
 )
 
 // SimulatedWatch is Bakewatch's watch of one deployment.
 type SimulatedWatch struct {
-	plan       *evaluate.Plan
+	plan       *judge.Plan
 	laneDriver laneDriver
 }
 
@@ -20,7 +20,7 @@ func startWatch(rule rules.Rule, histories []*history, startups []rules.StartupR
 	lane := newLaneDriver(len(histories))
 	deployment := lane.OpenWatch.Deployment
 	deployment.PreviousVersion = "1"
-	plan := evaluate.Start(evaluate.Config{
+	plan := judge.Start(judge.Config{
 		Plan: lane.OpenWatch.Plan, Deployment: deployment,
 		Build:    func(rules.Plan) ([]rules.Rule, error) { return slices.Repeat([]rules.Rule{rule}, len(histories)), nil },
 		Startups: func(string) []rules.StartupRecord { return startups },

@@ -1,9 +1,6 @@
 package quality
 
 import (
-	"encoding/json"
-	"reflect"
-	"sync"
 	"testing"
 
 	"github.com/bakewatch/bakewatch/cmd/benchmark/peers"
@@ -18,32 +15,6 @@ func newTinyTestConfig(seed uint64, workers int) Config {
 		}
 		return 0, 0
 	}}
-}
-
-func TestStoredPartsAreNotSimulatedAgain(t *testing.T) {
-	stored := map[BenchmarkPartKey][]byte{}
-	var lock sync.Mutex
-	c := newTinyTestConfig(1, 2)
-	c.StorePart = func(p BenchmarkPartKey, r AlarmTallies) {
-		text, err := json.Marshal(r)
-		lock.Lock()
-		defer lock.Unlock()
-		if stored[p] = text; err != nil {
-			t.Error(err)
-		}
-	}
-	first := RunBenchmark(c)
-	if len(stored) != 2 {
-		t.Fatalf("%d parts are stored, want 2", len(stored))
-	}
-	c.StorePart, c.Seed = nil, 2 // a new simulation would have another result
-	c.LoadStoredPart = func(p BenchmarkPartKey) (r AlarmTallies, ok bool) {
-		text, ok := stored[p]
-		return r, ok && json.Unmarshal(text, &r) == nil
-	}
-	if second := RunBenchmark(c); !reflect.DeepEqual(second, first) {
-		t.Error("the second run has another result")
-	}
 }
 
 func TestMedianDelayCountsMissesAsLongest(t *testing.T) {

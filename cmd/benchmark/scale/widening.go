@@ -13,7 +13,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"github.com/bakewatch/bakewatch/integrations/prometheus"
-	"github.com/bakewatch/bakewatch/internal/evaluate"
+	"github.com/bakewatch/bakewatch/internal/judge"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/kinds"
 )
@@ -67,7 +67,7 @@ func (r *run) listQueriesOfTick(ctx context.Context, sampler rules.Sampler, watc
 	cache := kinds.NewRuleCache()
 	for i := range watches {
 		opened := r.journal.openedByService[serviceName(i)]
-		for _, rule := range evaluate.Start(evaluate.Config{Plan: opened.Plan, Deployment: *opened.Deployment, Build: cache.BuildRules}).Rules {
+		for _, rule := range judge.Start(judge.Config{Plan: opened.Plan, Deployment: *opened.Deployment, Build: cache.BuildRules}).Rules {
 			rule.SkipBaseline(func(q rules.BaselineRequest) [][]rules.QueryResult {
 				return sampler.QueryRange(ctx, q.From, q.To, q.Step, q.Queries)
 			})

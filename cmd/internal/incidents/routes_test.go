@@ -13,7 +13,7 @@ import (
 func TestRecordedRoutesAreJudgedAloneAndAtTheirUsualMix(t *testing.T) {
 	for name, c := range map[string]struct{ before, after, want string }{
 		"a small route fails":             {"30,0,0,1", "30,30,0,1", "/pay fails 100%"},
-		"a small route is slow":           {"30,0,0,1", "30,0,30,1", "/pay counts as slow for 100%"},
+		"a small route is slow":           {"30,0,0,1", "30,0,30,1", "/pay takes over the recording's limit for 100%"},
 		"a poor route is called far more": {"100,20,50,100", "5000,1000,2500,5000", ""},
 	} {
 		text := []byte("time,route,total,errors,slow,duration_sum\n")

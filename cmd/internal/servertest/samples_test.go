@@ -3,16 +3,12 @@
 package servertest
 
 import (
-	"bytes"
 	"fmt"
-	"io"
 	"math"
 	"math/rand/v2"
-	"net/http"
 	"testing"
 	"time"
 
-	"github.com/golang/snappy"
 	"github.com/prometheus/prometheus/model/labels"
 	"github.com/prometheus/prometheus/model/value"
 	"github.com/prometheus/prometheus/prompb"
@@ -121,25 +117,4 @@ func appendSeries(t *testing.T, store storage.Appendable, all []prompb.TimeSerie
 		}
 	}
 	must(t, appender.Commit())
-}
-
-// writeSeries uses remote write, and repeats until the server is ready.
-func writeSeries(t *testing.T, url string, header http.Header, all []prompb.TimeSeries) {
-	t.Helper()
-	body, err := (&prompb.WriteRequest{Timeseries: all}).Marshal()
-	must(t, err)
-	retryUntilNoError(t, func() error {
-		request, err := http.NewRequestWithContext(t.Context(), http.MethodPost, url, bytes.NewReader(snappy.Encode(nil, body)))
-		must(t, err)
-		request.Header = header
-		response, err := http.DefaultClient.Do(request)
-		if err != nil {
-			return err
-		}
-		defer response.Body.Close()
-		if text, _ := io.ReadAll(response.Body); response.StatusCode >= 300 {
-			return fmt.Errorf("%s: %s: %s", url, response.Status, text)
-		}
-		return nil
-	})
 }

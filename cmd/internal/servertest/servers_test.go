@@ -34,17 +34,6 @@ var testServers = map[string]testServer{
 	}},
 }
 
-func newSampler(t *testing.T, cfg prometheus.Config) *prometheus.Sampler {
-	t.Helper()
-	cfg.QueryTimeout, cfg.MaxQueriesPerSecond = time.Minute, 1e6
-	source, err := prometheus.NewSource("main", cfg)
-	must(t, err)
-	sampler, err := prometheus.NewSampler(nil, source)
-	must(t, err)
-	t.Cleanup(func() { _ = sampler.Close() })
-	return sampler
-}
-
 func queryOnce(t *testing.T, cfg prometheus.Config, promQL string) rules.QueryResult {
 	return newSampler(t, cfg).QueryInstant(t.Context(), samplesEnd, []rules.Query{{PrometheusName: "main", PromQLTemplate: promQL}})[0]
 }

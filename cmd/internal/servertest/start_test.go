@@ -4,14 +4,10 @@ package servertest
 
 import (
 	"context"
-	"errors"
 	"net/http"
 	"net/http/httptest"
 	"os"
-	"os/exec"
 	"path/filepath"
-	"strings"
-	"sync"
 	"testing"
 	"time"
 
@@ -25,63 +21,8 @@ import (
 	v1 "github.com/prometheus/prometheus/web/api/v1"
 
 	"github.com/bakewatch/bakewatch/configs"
-	"github.com/bakewatch/bakewatch/integrations/freeport"
 	"github.com/bakewatch/bakewatch/integrations/prometheus"
 )
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
-func retryUntilNoError(t *testing.T, try func() error) {
-	t.Helper()
-	deadline := time.After(2 * time.Minute)
-	for err := try(); err != nil; err = try() {
-		select {
-		case <-deadline:
-			t.Fatal(err)
-		case <-time.After(200 * time.Millisecond):
-		}
-	}
-}
-
-func findFreeAddress(t *testing.T) string {
-	t.Helper()
-	address, err := freeport.Reserve(t.Context())
-	must(t, err)
-	return address.String()
-}
-
-// startProgram runs a program in a new folder, or skips the test without it.
-func startProgram(t *testing.T, name string, args ...string) (kill func()) {
-	t.Helper()
-	version, err := exec.CommandContext(t.Context(), name, "--version").CombinedOutput()
-	if errors.Is(err, exec.ErrNotFound) {
-		t.Skipf("SKIPPED: there is no %s on PATH; see tools/servers/install", name)
-	}
-	t.Log(name, strings.SplitN(string(version), "\n", 2)[0])
-	var output strings.Builder
-	command := exec.CommandContext(t.Context(), name, args...)
-	command.Dir, command.Stdout, command.Stderr = t.TempDir(), &output, &output
-	must(t, command.Start())
-	kill = sync.OnceFunc(func() { _, _ = command.Process.Kill(), command.Wait() })
-	t.Cleanup(func() {
-		if kill(); t.Failed() {
-			t.Logf("the end of the log of %s:\n%s", name, output.String()[max(0, output.Len()-1000):])
-		}
-	})
-	return kill
-}
-
-func startPrometheus2(t *testing.T, all []prompb.TimeSeries) prometheus.Config {
-	address := findFreeAddress(t)
-	startProgram(t, "prometheus", "--config.file="+os.DevNull, "--storage.tsdb.path=data", "--web.listen-address="+address, "--web.enable-remote-write-receiver", "--enable-feature=native-histograms")
-	writeSeries(t, "http://"+address+"/api/v1/write", http.Header{}, all)
-	return prometheus.Config{URL: "http://" + address}
-}
 
 // startPrometheus3 serves the web API, engine and store of the module in go.mod.
 func startPrometheus3(t *testing.T, all []prompb.TimeSeries) prometheus.Config {
@@ -107,13 +48,6 @@ func startPrometheus3(t *testing.T, all []prompb.TimeSeries) prometheus.Config {
 	server := httptest.NewServer(router)
 	t.Cleanup(server.Close)
 	return prometheus.Config{URL: server.URL}
-}
-
-func startVictoriaMetrics(t *testing.T, all []prompb.TimeSeries) prometheus.Config {
-	address := findFreeAddress(t)
-	startProgram(t, "victoria-metrics", "-storageDataPath=data", "-httpListenAddr="+address, "-search.minStalenessInterval=5m")
-	writeSeries(t, "http://"+address+"/api/v1/write", http.Header{}, all)
-	return prometheus.Config{URL: "http://" + address}
 }
 
 // testThanos is a querier over two receivers. Each has half of the series, as tenant "shop".

@@ -39,7 +39,8 @@ func (c *Client) describeStopped(ctx context.Context, owner *object, workload Re
 
 // listPeers returns all objects of the owner's kind, or those in its namespace if Bakewatch may list no others.
 func (c *Client) listPeers(ctx context.Context, owner *object) (_ []object, isPartial bool, _ error) {
-	version, cached := owner.GroupVersionKind().Version, metav1.ListOptions{ResourceVersion: "0"}
+	version := owner.GroupVersionKind().Version
+	cached := metav1.ListOptions{ResourceVersion: owner.GetResourceVersion()} // a cache may answer, once it is as new as the owner
 	peers, err := c.resource(Ref{Kind: owner.GetKind()}, version).List(ctx, cached)
 	if isPartial = apierrors.IsForbidden(err); isPartial {
 		peers, err = c.resource(refOf(owner), version).List(ctx, cached)

@@ -43,7 +43,7 @@ func newWatchBanner(w *shownWatch, r pageRequest, lanes []watcher.LaneView) watc
 	}
 	if w.State == stateAsking {
 		b.Buttons = w.listButtonsFor(r.viewer.Person, lanes)
-		b.VoteNotes = withoutEmpty(w.explainRightsOf(r.viewer), w.describeJoinedQuestions(lanes))
+		b.VoteNotes = withoutEmpty(w.describeTarget(), w.explainRightsOf(r.viewer), w.describeJoinedQuestions(lanes))
 	}
 	return b
 }
@@ -81,9 +81,13 @@ func (w *shownWatch) listButtonsFor(person string, lanes []watcher.LaneView) []v
 			button.Effect = "if others agree"
 		}
 	}
-	return slices.DeleteFunc([]voteButton{rollBack, keep, looking}, func(b voteButton) bool {
+	buttons := slices.DeleteFunc([]voteButton{rollBack, keep, looking}, func(b voteButton) bool {
 		return w.checkVote(person, b.Choice) != nil || q.IsVetoCountdown && b == rollBack
 	})
+	if slices.Contains(buttons, keep) && messages.MayBeMeant(w.Ruling, w.Plan) {
+		buttons = append(buttons, voteButton{Choice: authority.ChoiceAccept, Label: "Accept the change", Effect: watcher.AcceptableChange(w.Ruling).String()})
+	}
+	return buttons
 }
 
 func (w *shownWatch) describeEffectOfKeep() string {
@@ -194,4 +198,13 @@ func (w *shownWatch) pageTitle() string {
 		return "Answer by " + w.FormatDeadline(c.EndsAt) + ": " + w.Name()
 	}
 	return w.State.Word + ": " + w.Name()
+}
+
+// describeTarget names the versions that the rollback skips, and offers one that was live for long.
+func (w *shownWatch) describeTarget() string {
+	target := w.RulingOrEmpty().RollbackTarget
+	if target.Alternative == "" {
+		return target.Remark
+	}
+	return target.Remark + " To go back to " + target.Alternative + " instead: " + watcher.ChooseCommand(w.WatchSeq, w.Version, target.Alternative)
 }

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/bakewatch/bakewatch/internal/judge/guard"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/internal/lessons"
 )
@@ -106,27 +107,27 @@ func (e *evidence) AddQueryResultsAndEvaluate(at time.Time, got []rules.QueryRes
 		}
 	}
 	e.claimed = alerts[worst]
-	result := rules.Evaluation{
+	result := guard.Found(rules.Evaluation{
 		Verdict: rules.VerdictHealthy, MaxPower: rules.PowerAuto, Reason: cmp.Or(strings.Join(texts[worst], " "), "None of the alerts fires."),
 		MeasuredValue: new(float64(len(texts[breached]))), Limit: new(0.0), ShownQueryNumber: 1,
-	}
+	})
 	if worst == beginning {
 		result.Verdict, result.Sign, result.BakeEndVerdictIfInconclusive = rules.VerdictInconclusive, rules.SignDoubt, rules.VerdictHealthy
 		result.AddSubject(rules.Figure{Title: "Alerts that are beginning", Value: float64(len(texts[beginning]))})
 	} else if worst > beginning {
 		e.markBreach(&result)
 	}
-	return result
+	return result.Limited()
 }
 
-func (e *evidence) markBreach(result *rules.Evaluation) {
+func (e *evidence) markBreach(result *guard.Finding) {
 	result.Verdict = rules.VerdictBreached
 	switch {
 	case !slices.ContainsFunc(e.claimed, (*alert).isRecognized):
 		result.Reason += " Its labels are " + e.claimed[0].unclearLabels + "."
-		result.LimitPower(rules.PowerAsk, "It is unclear whether the alert is about this service. Set labels in the rule to say so.")
+		result.Note(guard.UnclearAlert)
 	case !e.settings.IsRaised:
-		result.LimitPower(rules.PowerAsk, "An alert alone rolls nothing back.")
+		result.Note(guard.LoneAlert)
 	}
 }
 

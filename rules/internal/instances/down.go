@@ -5,8 +5,8 @@ import (
 	"math"
 	"time"
 
-	"github.com/bakewatch/bakewatch/internal/picture"
-	"github.com/bakewatch/bakewatch/rules"
+	"github.com/bakewatch/bakewatch/internal/judge/guard"
+	"github.com/bakewatch/bakewatch/internal/judge/picture"
 )
 
 // manyInstances fail at once less often than ordinary life takes one.
@@ -41,7 +41,7 @@ func (e *targetEvidence) countLosses(failing group) int {
 	if len(failing) == 0 || len(failing) == len(e.version) {
 		return len(failing)
 	}
-	isOnHost := func(i *instance) bool { return i.host == failing[0].host }
+	isOnHost := func(i *instance) bool { return i.Host == failing[0].Host }
 	if failing.all(isOnHost) && len(e.version.where(isOnHost)) == len(failing) {
 		return 1
 	}
@@ -50,12 +50,12 @@ func (e *targetEvidence) countLosses(failing group) int {
 
 // countUsuallyDown is for ports that have no metrics.
 func (e *targetEvidence) countUsuallyDown() int {
-	added := e.version.where(func(i *instance) bool { return i.isNew })
+	added := e.version.where(func(i *instance) bool { return i.isAdded })
 	return int(math.Ceil(e.downBefore.Sum * float64(len(added)) / max(1, e.downBefore.Count)))
 }
 
 // witnessDown makes the rule a second witness for missing work, before it is breached itself.
-func (e *targetEvidence) witnessDown(result *rules.Evaluation) {
+func (e *targetEvidence) witnessDown(result *guard.Finding) {
 	dead := e.findDown(max(e.patience/2, 2*e.interval), e.timeToStart(e.config))
 	if dead != nil && 2*len(dead.where(e.isMain)) >= len(e.version.where(e.isMain)) {
 		result.Harm = e.describeDown(dead)

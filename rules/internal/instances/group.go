@@ -1,12 +1,11 @@
 package instances
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"time"
 
-	"github.com/bakewatch/bakewatch/internal/guard"
+	"github.com/bakewatch/bakewatch/internal/judge/picture"
 	"github.com/bakewatch/bakewatch/rules/quantity"
 )
 
@@ -25,8 +24,8 @@ func (g group) without(some group) group {
 	return g.where(func(i *instance) bool { return !slices.Contains(some, i) })
 }
 
-func (g group) level(fails func(*instance) bool) guard.Level {
-	return guard.Level{Sum: float64(len(g.where(fails))), Count: float64(len(g))}
+func (g group) level(fails func(*instance) bool) picture.Level {
+	return picture.Level{Sum: float64(len(g.where(fails))), Count: float64(len(g))}
 }
 
 // earliest ignores zero times.
@@ -41,7 +40,7 @@ func (g group) earliest(timeOf func(*instance) time.Time) (first time.Time) {
 
 // nameFirst quotes and shortens the name, because a label can hold any text.
 func (g group) nameFirst() string {
-	if name := cmp.Or(g[0].pod, g[0].name); name != "" {
+	if name := g[0].Label(); name != "" {
 		return fmt.Sprintf(" Look at %.80q.", name)
 	}
 	return ""

@@ -5,24 +5,23 @@ import (
 	"slices"
 	"time"
 
-	"github.com/bakewatch/bakewatch/internal/picture"
+	"github.com/bakewatch/bakewatch/internal/judge/course"
+	"github.com/bakewatch/bakewatch/internal/judge/picture"
 	"github.com/bakewatch/bakewatch/rules"
 )
 
 // instance is one target. It keeps its address if a deployment replaces its process.
 type instance struct {
-	name, host, pod string
-	isNew           bool // it appeared with the deployment, or later
-	role            role
-	since           time.Time // when it appeared, or got its role
-	seenAt          time.Time
-	wasUpBefore     bool
-	wasDownBefore   bool // and ever since
-	countsRequests  bool
+	course.Life
+	isAdded        bool // it appeared with the deployment, or later
+	role           role
+	since          time.Time // when it appeared, or got its role
+	wasUpBefore    bool
+	wasDownBefore  bool // and ever since
+	countsRequests bool
 
-	firstUpAt  time.Time // in its role
-	downSince  time.Time // zero: it is up
-	hostGoneAt time.Time // the last step at which it was
+	firstUpAt time.Time // in its role
+	downSince time.Time // zero: it is up
 	// While it is down, Kubernetes may know that it is ready, or that it has crashed or lacks its image.
 	isReady, isFailing bool
 
@@ -47,7 +46,6 @@ const memory = 30 * time.Minute
 
 // add also notices when the instance gets the version: its labels say so or, if they cannot, its process was replaced.
 func (i *instance) add(at, previous time.Time, now *picture.Instance, labelsTell bool) {
-	i.seenAt = at
 	i.countsRequests = i.countsRequests || now.CountsRequests
 	i.isReady = now.PodState == picture.PodReady
 	i.isFailing = now.IsDown && (i.isFailing || now.PodState == picture.PodFailing)
@@ -151,4 +149,4 @@ func (i *instance) hasVersion() bool { return i.role == roleVersion }
 func (i *instance) isStarting() bool { return !i.hasBeenUp() || !i.hasVersion() }
 
 // place is what it shares with its sidecars.
-func (i *instance) place() string { return cmp.Or(i.pod, i.host) }
+func (i *instance) place() string { return cmp.Or(i.Pod, i.Host) }

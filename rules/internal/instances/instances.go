@@ -10,7 +10,8 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/bakewatch/bakewatch/internal/picture/read"
+	"github.com/bakewatch/bakewatch/internal/judge/adapter"
+	"github.com/bakewatch/bakewatch/internal/judge/read"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/promql"
 )
@@ -99,9 +100,9 @@ type rule struct {
 // NewEvidence implements rules.Rule.
 func (r *rule) NewEvidence(d rules.Deployment) rules.Evidence {
 	if r.readsProxy {
-		return read.NewEvidence(r.Source, d, &proxyEvidence{config: &r.config, deployedAt: d.OccurredAt, rollout: rules.RolloutOf(d), countsAnswers: r.Unavailable != nil})
+		return adapter.NewEvidence(r.Source, d, &proxyEvidence{config: &r.config, deployedAt: d.OccurredAt, rollout: rules.RolloutOf(d), countsAnswers: r.Unavailable != nil})
 	}
-	return read.NewEvidence(r.Source, d, r.config.newTargetEvidence(d))
+	return adapter.NewEvidence(r.Source, d, r.config.newTargetEvidence(d))
 }
 
 type config struct {

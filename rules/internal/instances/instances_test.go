@@ -4,7 +4,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/bakewatch/bakewatch/internal/picture"
+	"github.com/bakewatch/bakewatch/internal/judge/picture"
 	"github.com/bakewatch/bakewatch/rules/internal/instances"
 	"github.com/bakewatch/bakewatch/rules/internal/picturetest"
 )

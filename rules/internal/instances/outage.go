@@ -4,7 +4,8 @@ import (
 	"cmp"
 	"time"
 
-	"github.com/bakewatch/bakewatch/internal/guard"
+	"github.com/bakewatch/bakewatch/internal/judge/guard"
+	"github.com/bakewatch/bakewatch/internal/judge/picture"
 )
 
 // outage is the last time that instances were down. It is kept until its failed and missing requests have left the rules' windows.
@@ -18,9 +19,9 @@ func (o *outage) add(at time.Time, now *guard.Case, c *config) {
 		o.last = now
 		return
 	}
-	course := &o.last.Course
-	course.EndedAt = cmp.Or(course.EndedAt, at)
-	if at.Sub(course.EndedAt) > c.patience/2 {
+	last := &o.last.Course
+	last.EndedAt = cmp.Or(last.EndedAt, at)
+	if at.Sub(last.EndedAt) > c.patience/2 {
 		o.last = nil
 	}
 }
@@ -30,7 +31,7 @@ func (o *outage) testify(to *guard.Case, c *config) {
 		return
 	}
 	known := *o.last
-	known.Measure = guard.InstancesDown
+	known.Measure = picture.InstancesDown
 	known.At = to.At
 	known.Release = to.Release
 	known.IsWritten = to.IsWritten || c.hasWrittenTime()

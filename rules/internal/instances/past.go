@@ -5,8 +5,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/bakewatch/bakewatch/internal/guard"
-	"github.com/bakewatch/bakewatch/internal/picture"
+	"github.com/bakewatch/bakewatch/internal/judge/course"
+	"github.com/bakewatch/bakewatch/internal/judge/picture"
 )
 
 const (
@@ -26,11 +26,7 @@ type past struct {
 
 func (p *past) learn(from *picture.Past) {
 	p.wasBadVersionLive = from.WasBadVersionLive
-	for _, down := range from.Fleet.Downtimes {
-		if down.Mark.IsHealthy() {
-			p.longestStart = max(p.longestStart, down.Duration)
-		}
-	}
+	p.longestStart = course.LearnStarts(from).MaxDowntime
 	day := picture.Rows{Duration: from.Minutes.Duration, List: from.Minutes.Last(picture.Day)}
 	var restarts, departures []float64
 	for _, row := range day.Coarsen(pastStep).List {
@@ -72,9 +68,8 @@ func padded(values []float64) []float64 {
 	return append(values, make([]float64, max(0, minPastSteps-len(values)))...)
 }
 
-// timeToStart leaves room for a start that is somewhat slower than any before.
 func (p *past) timeToStart(c *config) time.Duration {
-	return max(c.patience, time.Duration(c.settings.WarmUpDuration), p.longestStart*5/4+c.interval)
+	return max(c.patience, time.Duration(c.settings.WarmUpDuration), course.TimeToStart(p.longestStart)+c.interval)
 }
 
 // usualGap lets other rules wait for a start as long as this one does, and no longer.
@@ -93,7 +88,7 @@ func isUnusual(deaths int, perSecond float64, span time.Duration) bool {
 }
 
 // findCrashing returns the instances that kept restarting just before the deployment. Another deployment restarts each once.
-func findCrashing(from *picture.Past) (crashing guard.Level) {
+func findCrashing(from *picture.Past) (crashing picture.Level) {
 	counts, total := map[string]int{}, 0
 	for _, step := range from.UpToBefore(10 * time.Minute) {
 		for _, i := range step.Fleet.Instances {

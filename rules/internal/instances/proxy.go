@@ -5,8 +5,10 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/bakewatch/bakewatch/internal/guard"
-	"github.com/bakewatch/bakewatch/internal/picture"
+	"github.com/bakewatch/bakewatch/internal/judge/adapter"
+	"github.com/bakewatch/bakewatch/internal/judge/course"
+	"github.com/bakewatch/bakewatch/internal/judge/guard"
+	"github.com/bakewatch/bakewatch/internal/judge/picture"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/counting"
 	"github.com/bakewatch/bakewatch/rules/quantity"
@@ -46,7 +48,7 @@ func (e *proxyEvidence) Onset() (time.Time, bool) {
 	return e.at.Add(-lasted), lasted > 0
 }
 
-// Learn implements picture.Judge.
+// Learn implements adapter.Judge.
 func (e *proxyEvidence) Learn(from *picture.Past) {
 	e.learn(from)
 	var backends []float64
@@ -56,10 +58,10 @@ func (e *proxyEvidence) Learn(from *picture.Past) {
 	e.backends.learn(backends, e.wasBadVersionLive)
 }
 
-// Judge implements picture.Judge.
-func (e *proxyEvidence) Judge(step *picture.Step) rules.Evaluation {
+// Judge implements adapter.Judge.
+func (e *proxyEvidence) Judge(step *picture.Step) guard.Finding {
 	if step.Fleet.Err != nil {
-		return picture.Unknown(step.Fleet.Err)
+		return adapter.Unknown(step.Fleet.Err)
 	}
 	if step.At.After(e.at) {
 		e.add(step.At, step.Proxy.Backends, step.Version.Answers)
@@ -68,7 +70,7 @@ func (e *proxyEvidence) Judge(step *picture.Step) rules.Evaluation {
 	return e.evaluate()
 }
 
-// Focus implements picture.Judge.
+// Focus implements adapter.Judge.
 func (e *proxyEvidence) Focus() picture.Focus {
 	if e.failing > 0 && !e.isInCrashLoop() {
 		return picture.Focus{Measure: picture.Unavailable}
@@ -103,8 +105,8 @@ func (e *proxyEvidence) sumRecent() (answers, unavailable float64, goesOn bool) 
 	return answers, unavailable, goesOn
 }
 
-func (e *proxyEvidence) evaluate() rules.Evaluation {
-	result := rules.Evaluation{Verdict: rules.VerdictHealthy, MaxPower: rules.PowerAuto, MeasuredValue: e.backends.healthy, Reason: "The proxy reaches its backends."}
+func (e *proxyEvidence) evaluate() guard.Finding {
+	result := guard.Found(rules.Evaluation{Verdict: rules.VerdictHealthy, MaxPower: rules.PowerAuto, MeasuredValue: e.backends.healthy, Reason: "The proxy reaches its backends."})
 	if !e.hasData {
 		result.Verdict, result.Reason = rules.VerdictNoData, "There is no series of the proxy's backends."
 		return result
@@ -123,9 +125,9 @@ func (e *proxyEvidence) evaluate() rules.Evaluation {
 	return result
 }
 
-func (e *proxyEvidence) judgeAnswers(result *rules.Evaluation) {
+func (e *proxyEvidence) judgeAnswers(result *guard.Finding) {
 	answers, unavailable, goesOn := e.sumRecent()
-	if unavailable < minRequests || e.failing == 0 {
+	if unavailable < course.MinRequests || e.failing == 0 {
 		return
 	}
 	result.Verdict = rules.VerdictBreached
@@ -147,7 +149,7 @@ func (e *proxyEvidence) isInCrashLoop() bool {
 	return outlastsStart && isUnusual(len(outages), e.restartsPerSecond, e.at.Sub(outages[0]))
 }
 
-func (e *proxyEvidence) judgeBackends(result *rules.Evaluation) {
+func (e *proxyEvidence) judgeBackends(result *guard.Finding) {
 	b, timeToStart := &e.backends, e.timeToStart(e.config)
 	switch {
 	case b.allDown >= timeToStart: // or it has scaled to zero: only the expected work tells
@@ -156,7 +158,7 @@ func (e *proxyEvidence) judgeBackends(result *rules.Evaluation) {
 	case b.someDown >= timeToStart:
 		result.Verdict, result.Sign = rules.VerdictBreached, ""
 		result.Reason = fmt.Sprintf("%d backends have failed the proxy's health checks for %s.", b.unhealthy, formatDuration(b.someDown))
-		result.LimitPower(rules.PowerAsk, "The proxy doesn't tell which version they have.")
+		result.Note(guard.UnnamedBackends)
 	case b.allDown > 0 && result.Verdict == rules.VerdictHealthy:
 		result.Verdict, result.Reason = rules.VerdictLowTraffic, "The proxy has no healthy backend."
 	}
@@ -165,12 +167,12 @@ func (e *proxyEvidence) judgeBackends(result *rules.Evaluation) {
 // Testify implements guard.Witness. The guards measure a claim about answers like any other about errors.
 func (e *proxyEvidence) Testify(c *guard.Case) {
 	switch {
-	case c.Measure == guard.Failures:
+	case c.Measure == picture.Errors:
 		answers, unavailable, _ := e.sumRecent()
 		c.IsWritten = c.IsWritten || e.hasWrittenTime()
 		c.Course.MayBeDraining = !e.rollout.HasEndedBy(e.at.Add(-e.patience/2)) && unavailable < maxDrainedShare*answers
 	case e.isInCrashLoop():
-		c.Measure, c.Now = guard.Crashes, guard.Level{Sum: 1, Count: 1}
+		c.Measure, c.Now = picture.Crashes, picture.Level{Sum: 1, Count: 1}
 		if b := &e.backends; b.allDown == 0 && e.at.Sub(b.upSince) > e.patience {
 			c.Course.EndedAt = b.upSince
 		}
@@ -186,22 +188,22 @@ func (e *proxyEvidence) describeOutage(onLostHosts []string) *guard.Case {
 		return nil
 	}
 	c := &guard.Case{}
-	c.Now = guard.Level{Sum: float64(b.unhealthy), Count: float64(b.unhealthy) + *b.healthy}
+	c.Now = picture.Level{Sum: float64(b.unhealthy), Count: float64(b.unhealthy) + *b.healthy}
 	c.Since = e.at.Add(-cmp.Or(b.allDown, b.someDown, b.anyDown))
 	isOfRollout := !e.rollout.HasEndedBy(c.Since.Add(-e.patience))
 	if b.allDown > 0 {
-		c.Start = guard.Start{IsPending: isOfRollout && len(b.outages) <= 1, Served: guard.NoneServed, UsualGap: e.usualGap(e.config, b.allDown)}
+		c.Start = course.Start{IsPending: isOfRollout && len(b.outages) <= 1, Served: course.NoneServed, UsualGap: e.usualGap(e.config, b.allDown)}
 	}
 	if isOfRollout { // it may have ended the old backends' hosts itself
 		return c
 	}
-	c.Course.Clean = guard.TimeClean(e.rollout, later(b.upSince, e.rollout.EndedAt), c.Since)
-	down := guard.Level{Sum: 1, Count: 1}
+	c.Course.Clean = course.TimeClean(e.rollout, later(b.upSince, e.rollout.EndedAt), c.Since)
+	down := picture.Level{Sum: 1, Count: 1}
 	for _, name := range onLostHosts {
-		c.Instances = append(c.Instances, guard.Instance{Name: name, Host: name, Level: down, IsHostGone: true})
+		c.Instances = append(c.Instances, course.Instance{Name: name, Host: name, Level: down, IsHostGone: true})
 	}
 	for len(c.Instances) < b.unhealthy {
-		c.Instances = append(c.Instances, guard.Instance{Level: down})
+		c.Instances = append(c.Instances, course.Instance{Level: down})
 	}
 	return c
 }

@@ -6,7 +6,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/bakewatch/bakewatch/internal/guard"
+	"github.com/bakewatch/bakewatch/internal/judge/course"
+	"github.com/bakewatch/bakewatch/internal/judge/guard"
+	"github.com/bakewatch/bakewatch/internal/judge/picture"
 	"github.com/bakewatch/bakewatch/rules"
 )
 
@@ -58,7 +60,7 @@ func (e *targetEvidence) findReplacements() *replacements {
 
 // hasEnded also takes pushed series that get no more samples.
 func (e *targetEvidence) hasEnded(r *run) bool {
-	return r.seenAt.Before(e.at) || e.at.Sub(r.aliveAt) > e.patience
+	return r.SeenAt.Before(e.at) || e.at.Sub(r.aliveAt) > e.patience
 }
 
 // findReplicas leaves out the places that have been given up.
@@ -90,8 +92,8 @@ func (r *replacements) areSurelyCrashes() bool {
 	return r.haveFailed && r.arePrompt && r.Most >= restartsOfCrashLoop
 }
 
-func levelOf(replicas []*replica, is func(*replica) bool) guard.Level {
-	level := guard.Level{Count: float64(len(replicas))}
+func levelOf(replicas []*replica, is func(*replica) bool) picture.Level {
+	level := picture.Level{Count: float64(len(replicas))}
 	for _, p := range replicas {
 		if is(p) {
 			level.Sum++
@@ -100,7 +102,7 @@ func levelOf(replicas []*replica, is func(*replica) bool) guard.Level {
 	return level
 }
 
-func (e *targetEvidence) claimReplacements(result *rules.Evaluation, r *replacements) {
+func (e *targetEvidence) claimReplacements(result *guard.Finding, r *replacements) {
 	e.replaced = r
 	result.Verdict, result.Sign = rules.VerdictBreached, rules.SignCrashLoop
 	result.Reason = fmt.Sprintf("Instances keep dying and come back under new addresses: %d in %s, after about %s each.%s",
@@ -108,23 +110,23 @@ func (e *targetEvidence) claimReplacements(result *rules.Evaluation, r *replacem
 	result.AddSubject(rules.Figure{Title: "Instances that died", Value: float64(len(r.dead))})
 	switch {
 	case e.settings.DistributionMode == rules.ModeNotify:
-		result.LimitPower(rules.PowerNotify, "The daemon's new_rules holds back this finding.")
+		result.Note(guard.HeldBack(rules.ModeNotify, "this finding"))
 	case !r.areSurelyCrashes() || levelOf(r.replicas, (*replica).keepsDying).Mean() < 1-luckyShare:
-		result.LimitPower(rules.PowerAsk, "They may have been told to end.")
+		result.Note(guard.MayBeEnded)
 	}
 }
 
 func (e *targetEvidence) testifyReplacements(c *guard.Case) {
 	r := e.replaced
-	c.Measure, c.Restarts = guard.Crashes, r.Restarts
+	c.Measure, c.Restarts = picture.Crashes, r.Restarts
 	c.Now = levelOf(r.replicas, (*replica).keepsDying)
 	for _, p := range r.replicas {
-		one := guard.Instance{Name: cmp.Or(p.current.pod, p.current.name), Host: p.current.host, Level: guard.Level{Count: 1}}
+		one := course.Instance{Name: p.current.Label(), Host: p.current.Host, Level: picture.Level{Count: 1}}
 		if p.keepsDying() {
 			first := p.replaced[0]
 			one.Level.Sum = 1
 			one.StartedAt, one.Since = first.from, first.aliveAt
-			one.IsHostGone = slices.ContainsFunc(p.replaced, func(r *run) bool { return !r.hostGoneAt.IsZero() })
+			one.IsHostGone = slices.ContainsFunc(p.replaced, func(r *run) bool { return !r.HostGoneAt.IsZero() })
 		}
 		c.Instances = append(c.Instances, one)
 	}

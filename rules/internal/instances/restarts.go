@@ -6,7 +6,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/bakewatch/bakewatch/internal/guard"
+	"github.com/bakewatch/bakewatch/internal/judge/guard"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/quantity"
 )
@@ -89,9 +89,23 @@ func (e *targetEvidence) describeRuns(r *restarts, all []death) {
 	}
 	r.AreAtSameAge = longest-shortest <= precision
 
-	// Without a proxy, no one counts the requests to an instance that is away again and again.
-	mayHideLoss := wereDown && r.Most > 1
-	r.LoseNothing = !mayHideLoss && !slices.ContainsFunc(all, func(d death) bool { return d.hasLostRequests })
+	r.LoseNothing = !e.mayHideLoss(*r, all, precision) && !slices.ContainsFunc(all, func(d death) bool { return d.hasLostRequests })
+}
+
+// mayHideLoss is needed because, without a proxy, no one counts the requests to an instance that is away again and again.
+// People who restart twice take the instances in turn, and keep none away for long.
+func (e *targetEvidence) mayHideLoss(r restarts, all []death, precision time.Duration) bool {
+	longest := slices.MaxFunc(all, func(a, b death) int { return cmp.Compare(a.downtime, b.downtime) }).downtime
+	lastDeaths := slices.DeleteFunc(slices.Clone(all), func(d death) bool { return !d.at.Equal(r.last) })
+	switch {
+	case r.Most < 2:
+		return false
+	case r.Most > 2:
+		return longest > 0
+	case r.AreAtSameAge:
+		return longest > 0 || len(lastDeaths) >= len(e.version)
+	}
+	return longest > precision
 }
 
 // recentUptime takes the longer of the last two runs, unless the last one alone shows a crash.
@@ -103,10 +117,15 @@ func recentUptime(deaths []death) time.Duration {
 	return max(last, before)
 }
 
-func (e *targetEvidence) judgeRestarts(result *rules.Evaluation, r restarts) {
+func (e *targetEvidence) judgeRestarts(result *guard.Finding, r restarts) {
 	span := e.at.Sub(r.first) + e.interval
 	counted := fmt.Sprintf("%s of %s in %s.", quantity.FormatCountWithNoun(float64(r.count), "restarts"), countInstances(len(r.of)), formatDuration(span))
+	diedAtStart := func(i *instance) bool {
+		return len(i.restarts) > 0 && i.lastRestart().Sub(i.since) <= e.timeToStart(e.config)
+	}
 	switch {
+	case !r.areUnusual && result.Sign == "" && e.version.all(diedAtStart): // until that is forgiven
+		doubt(result, counted+" "+result.Reason)
 	case !r.areUnusual:
 		result.Reason += " " + counted
 	case e.awaitsNextRestart(r):
@@ -124,18 +143,18 @@ func (e *targetEvidence) judgeRestarts(result *rules.Evaluation, r restarts) {
 
 // awaitsNextRestart keeps a version from passing between two crashes.
 func (e *targetEvidence) awaitsNextRestart(r restarts) bool {
-	if r.areRepeated {
-		return !r.goOn && (r.areLoop || !r.LoseNothing)
+	if r.areRepeated && (r.areLoop || !r.LoseNothing) {
+		return !r.goOn
 	}
-	mayBeginLoop := r.AreAtSameAge && r.Uptime <= crashLoopEnd && e.at.Sub(r.last) <= r.Uptime+2*e.interval
+	mayBeginLoop := r.AreAtSameAge && (r.areRepeated || r.Uptime <= crashLoopEnd) && e.at.Sub(r.last) <= r.Uptime+2*e.interval
 	return mayBeginLoop && r.LoseNothing && !e.settings.IsRaised
 }
 
-func (e *targetEvidence) claimCrashes(result *rules.Evaluation, r restarts, reason string) {
+func (e *targetEvidence) claimCrashes(result *guard.Finding, r restarts, reason string) {
 	e.crashes = &r
 	result.Verdict, result.Reason = rules.VerdictBreached, reason+r.of.nameFirst()
 	if !r.areRepeated {
-		result.LimitPower(rules.PowerAsk, "Single restarts don't prove a crash.")
+		result.Note(guard.SingleRestarts)
 	}
 	e.doubtTheirVersion(result, r.of)
 }
@@ -148,12 +167,12 @@ func (e *targetEvidence) mayCrash(i *instance) bool {
 }
 
 // claimLikelyCrashes is for processes without a start time that live for about one scrape. The proof can take minutes.
-func (e *targetEvidence) claimLikelyCrashes(result *rules.Evaluation) {
+func (e *targetEvidence) claimLikelyCrashes(result *guard.Finding) {
 	failing := e.version.where(e.mayCrash)
 	e.crashes = &restarts{of: failing, first: failing.earliest(func(i *instance) time.Time { return i.mayCrashSince })}
 	result.Verdict = rules.VerdictBreached
 	result.Reason = "It seems to be in a crash loop: counters keep falling, and a scrape has failed." + failing.nameFirst()
-	result.LimitPower(rules.PowerAsk, "Without process_start_time_seconds, several processes at one address look alike.")
+	result.Note(guard.NoStartTimes)
 }
 
 func later(a, b time.Time) time.Time {

@@ -2,13 +2,12 @@ package instances
 
 import (
 	"cmp"
-	"maps"
-	"slices"
-	"strings"
 	"time"
 
-	"github.com/bakewatch/bakewatch/internal/guard"
-	"github.com/bakewatch/bakewatch/internal/picture"
+	"github.com/bakewatch/bakewatch/internal/judge/adapter"
+	"github.com/bakewatch/bakewatch/internal/judge/course"
+	"github.com/bakewatch/bakewatch/internal/judge/guard"
+	"github.com/bakewatch/bakewatch/internal/judge/picture"
 	"github.com/bakewatch/bakewatch/rules"
 )
 
@@ -26,12 +25,12 @@ type targetEvidence struct {
 
 	losses losses
 
-	downBefore, crashingBefore guard.Level
+	downBefore, crashingBefore picture.Level
 
-	at     time.Time
-	byName map[string]*instance
-	runs   turnover
-	roster
+	at   time.Time
+	all  course.Roster[instance, *instance]
+	runs turnover
+	lineup
 	// firstUpAt is when an instance of the version first was, and oldUpAt when another last was.
 	firstUpAt, oldUpAt time.Time
 
@@ -40,8 +39,8 @@ type targetEvidence struct {
 	replaced *replacements // likewise
 }
 
-// roster is the instances of the last step.
-type roster struct {
+// lineup is the instances of the last step.
+type lineup struct {
 	version, others group
 	// evicted are no longer listed because their hosts are gone, and nothing has replaced them.
 	evicted       group
@@ -49,29 +48,32 @@ type roster struct {
 }
 
 func (c *config) newTargetEvidence(d rules.Deployment) *targetEvidence {
-	return &targetEvidence{config: c, deployedAt: d.OccurredAt, rollout: rules.RolloutOf(d), isFlag: d.Strategy == rules.StrategyFeatureToggle, byName: map[string]*instance{}}
+	return &targetEvidence{config: c, deployedAt: d.OccurredAt, rollout: rules.RolloutOf(d), isFlag: d.Strategy == rules.StrategyFeatureToggle, all: course.Roster[instance, *instance]{Memory: memory}}
 }
 
-// Focus implements picture.Judge.
+// Focus implements adapter.Judge.
 func (*targetEvidence) Focus() picture.Focus { return picture.Focus{Measure: picture.InstancesUp} }
 
 // FollowRollout tells how far the deployment has come.
 func (e *targetEvidence) FollowRollout(r rules.Rollout) { e.rollout = r }
 
-// Learn implements picture.Judge.
+// Learn implements adapter.Judge.
 func (e *targetEvidence) Learn(from *picture.Past) {
 	e.learn(from)
 	e.labelsTell = from.Fleet.LabelsTellVersion && !e.isFlag
 	e.crashingBefore = findCrashing(from)
 	e.losses.learn(from)
-	if from.Before == nil {
+	before := cmp.Or(from.Previous, from.Before)
+	if before == nil {
 		return
 	}
-	for _, then := range from.Before.Fleet.Instances {
-		i := &instance{name: then.Name, host: then.Host, pod: then.Pod, since: e.deployedAt, wasUpBefore: !then.IsDown, wasDownBefore: then.IsDown && !e.wasBadVersionLive}
+	e.all.Advance(before.At)
+	for _, then := range before.Fleet.Instances {
+		i := e.all.See(&then)
+		i.since, i.wasUpBefore = e.deployedAt, !then.IsDown
+		i.wasDownBefore = then.IsDown && !e.wasBadVersionLive && from.Previous == nil
 		then.Process = picture.Process{}
-		i.add(from.Before.At, e.deployedAt, &then, e.labelsTell)
-		e.byName[i.name] = i
+		i.add(before.At, e.deployedAt, &then, e.labelsTell)
 		e.downBefore.Count++
 		if i.wasDownBefore {
 			e.downBefore.Sum++
@@ -79,17 +81,17 @@ func (e *targetEvidence) Learn(from *picture.Past) {
 	}
 }
 
-// Judge implements picture.Judge. A proxy or Kubernetes may know that instances serve whose scrapes fail, so it needs those too.
-func (e *targetEvidence) Judge(step *picture.Step) rules.Evaluation {
+// Judge implements adapter.Judge. A proxy or Kubernetes may know that instances serve whose scrapes fail, so it needs those too.
+func (e *targetEvidence) Judge(step *picture.Step) guard.Finding {
 	if step.Fleet.Err != nil {
-		return picture.Unknown(step.Fleet.Err)
+		return adapter.Unknown(step.Fleet.Err)
 	}
 	if step.At.After(e.at) {
 		e.add(step)
 	}
 	result := e.evaluate()
 	if step.Proxy.Err != nil && result.Sign != rules.SignCrashLoop {
-		result.LimitPower(rules.PowerAsk, "It is unknown how a proxy or Kubernetes sees them. "+rules.DescribeQueryError(step.Proxy.Err))
+		result.Note(guard.Unsure("It is unknown how a proxy or Kubernetes sees them. " + rules.DescribeQueryError(step.Proxy.Err)))
 	}
 	return result
 }
@@ -97,6 +99,7 @@ func (e *targetEvidence) Judge(step *picture.Step) rules.Evaluation {
 func (e *targetEvidence) add(step *picture.Step) {
 	at := step.At
 	previous := at.Add(-min(e.interval, at.Sub(e.deployedAt)))
+	e.all.Advance(step.At)
 	e.losses.add(step)
 	counted := 0.0
 	for k := range step.Fleet.Instances {
@@ -105,33 +108,37 @@ func (e *targetEvidence) add(step *picture.Step) {
 		counted += now.Served
 	}
 	for _, name := range step.Fleet.OnLostHosts {
-		if i := e.byName[name]; i != nil {
-			i.hostGoneAt = at
-			i.downSince = cmp.Or(i.downSince, i.seenAt)
+		if i := e.all.Find(name); i != nil {
+			i.HostGoneAt = at
+			i.downSince = cmp.Or(i.downSince, i.SeenAt)
 		}
 	}
 	e.at = at
-	maps.DeleteFunc(e.byName, func(_ string, i *instance) bool { return at.Sub(i.seenAt) > memory && !e.isHostGone(i) })
 	e.runs.forget(at.Add(-memory))
 	e.witness.add(at, e.patience/2, step.Proxy.Answers, counted)
-	e.roster = e.sortInstances()
+	e.lineup = e.sortInstances()
 	e.outage.add(at, e.describeOutage(), e.config)
 }
 
 func (e *targetEvidence) follow(at, previous time.Time, now *picture.Instance) {
-	i := e.byName[now.Name]
-	if i == nil || e.isSuccessor(i, now) {
-		i = &instance{name: now.Name, host: now.Host, pod: now.Pod, since: previous, isNew: true}
-		if e.isLikelyVersion(at, now) {
-			i.role = roleVersion
-		}
-		e.byName[now.Name] = i
+	known := e.all.Find(now.Name)
+	isAdded := known == nil || e.isSuccessor(known, now)
+	isVersion := isAdded && e.isLikelyVersion(at, now)
+	if isAdded {
+		e.all.Forget(now.Name)
 	}
-	if !i.seenAt.Equal(e.at) { // what happened in between is unknown
+	i := e.all.See(now)
+	if isAdded {
+		i.since, i.isAdded = previous, true
+	}
+	if i.WasAway || e.at.IsZero() { // what happened in between is unknown
 		i.downSince = time.Time{}
 	}
 	if e.isFlag {
 		now = e.asSeenByFlag(i, *now)
+	}
+	if isVersion {
+		i.role = roleVersion
 	}
 	i.add(at, previous, now, e.labelsTell)
 	e.runs.add(at, i, now)
@@ -152,7 +159,7 @@ func (e *targetEvidence) follow(at, previous time.Time, now *picture.Instance) {
 // asSeenByFlag gives the flag to the instances that are up when it is switched.
 func (e *targetEvidence) asSeenByFlag(known *instance, now picture.Instance) *picture.Instance {
 	now.Version = picture.OtherVersion
-	if e.at.IsZero() && (!now.IsDown || known.wasUpBefore) || !known.seenAt.IsZero() && known.hasVersion() {
+	if e.at.IsZero() && (!now.IsDown || known.wasUpBefore) || known.hasVersion() {
 		now.Version = picture.ThisVersion
 	}
 	return &now
@@ -161,27 +168,27 @@ func (e *targetEvidence) asSeenByFlag(known *instance, now picture.Instance) *pi
 // isSuccessor is needed because a new pod can get the address of an old one, or its name too.
 func (e *targetEvidence) isSuccessor(known *instance, now *picture.Instance) bool {
 	selectsPods := e.settings.SeriesSelection.PodLabel != ""
-	return known.pod != now.Pod || selectsPods && known.role == roleOther && now.Version == picture.ThisVersion
+	return known.Pod != now.Pod || selectsPods && known.role == roleOther && now.Version == picture.ThisVersion
 }
 
 // isHostGone gives an instance the time to start once its host is back.
 func (e *targetEvidence) isHostGone(i *instance) bool {
-	return !i.hostGoneAt.IsZero() && e.at.Sub(i.hostGoneAt) <= e.timeToStart(e.config)
+	return !i.HostGoneAt.IsZero() && e.at.Sub(i.HostGoneAt) <= e.timeToStart(e.config)
 }
 
 // sortInstances leaves out those that service discovery has dropped: they were told to end. Until one is known to have
 // the version, any may be the one that should. So may one that is down, where processes are replaced in place.
-func (e *targetEvidence) sortInstances() roster {
-	known := group(slices.SortedFunc(maps.Values(e.byName), func(a, b *instance) int { return strings.Compare(a.name, b.name) }))
-	listed := known.where(func(i *instance) bool { return i.seenAt.Equal(e.at) && !i.wasDownBefore })
+func (e *targetEvidence) sortInstances() lineup {
+	known := group(e.all.Known())
+	listed := known.where(func(i *instance) bool { return i.SeenAt.Equal(e.at) && !i.wasDownBefore })
 	judged := roleUnknown
 	if listed.has((*instance).hasVersion) {
 		judged = roleVersion
 	}
 	isInPlace := listed.has(func(i *instance) bool { return i.wasUpBefore && i.hasVersion() })
 
-	r := roster{servingPlaces: map[string]bool{}}
-	r.evicted = known.where(func(i *instance) bool { return i.hasVersion() && i.seenAt.Before(e.at) && i.hostGoneAt.Equal(e.at) })
+	r := lineup{servingPlaces: map[string]bool{}}
+	r.evicted = known.where(func(i *instance) bool { return i.hasVersion() && i.SeenAt.Before(e.at) && i.HostGoneAt.Equal(e.at) })
 	for _, i := range listed {
 		awaitsVersion := isInPlace && i.role == roleUnknown && !i.isUp()
 		if i.role != judged && !awaitsVersion {
@@ -202,10 +209,5 @@ func (e *targetEvidence) isLikelyVersion(at time.Time, now *picture.Instance) bo
 	if e.downBefore.Count == 0 && e.at.IsZero() && !now.IsDown {
 		return false // without a past, it may be an old one
 	}
-	for _, i := range e.byName {
-		if i.role == roleVersion {
-			return true
-		}
-	}
-	return !e.isAfterRollout(at)
+	return !e.isAfterRollout(at) || e.all.Has((*instance).hasVersion)
 }

@@ -5,7 +5,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/bakewatch/bakewatch/internal/guard"
+	"github.com/bakewatch/bakewatch/internal/judge/course"
+	"github.com/bakewatch/bakewatch/internal/judge/guard"
+	"github.com/bakewatch/bakewatch/internal/judge/picture"
 )
 
 // Onset implements rules.OnsetDetector.
@@ -32,7 +34,7 @@ func (e *targetEvidence) Testify(c *guard.Case) {
 		return
 	}
 	r := e.crashes
-	c.Measure, c.Restarts = guard.Crashes, r.Restarts
+	c.Measure, c.Restarts = picture.Crashes, r.Restarts
 	e.describeInstances(c, e.version, func(i *instance) time.Time { return cmp.Or(i.firstRestart(), i.mayCrashSince, i.downSince) })
 	c.Loss.AreSidecars = !r.of.has(e.isMain)
 	c.Old.Level = e.others.level(func(i *instance) bool { return len(i.restarts) > 1 || e.failsToStart(i) })
@@ -46,7 +48,7 @@ func (e *targetEvidence) Testify(c *guard.Case) {
 // describeInstances leaves out sidecars, which would seem to be instances that do well.
 func (e *targetEvidence) describeInstances(c *guard.Case, all group, onsetOf func(*instance) time.Time) {
 	for _, i := range all {
-		one := guard.Instance{Name: cmp.Or(i.pod, i.name), Host: i.host, StartedAt: i.firstUpAt, Since: onsetOf(i), IsHostGone: e.isHostGone(i)}
+		one := course.Instance{Name: i.Label(), Host: i.Host, StartedAt: i.firstUpAt, Since: onsetOf(i), IsHostGone: e.isHostGone(i)}
 		one.Level.Count = 1
 		if !one.Since.IsZero() {
 			one.Level.Sum = 1
@@ -85,7 +87,7 @@ func (e *targetEvidence) describeOutage() *guard.Case {
 	c.Start.UsualGap = e.usualGap(e.config, e.at.Sub(c.Since))
 	if !down.has(func(i *instance) bool { return i.isFailing }) {
 		c.Start.IsPending = down.all(e.isPending) && !e.version.has(func(i *instance) bool { return len(i.restarts) > 0 })
-		c.Course.Clean = guard.TimeClean(e.rollout, e.findCalmSince(down), c.Since)
+		c.Course.Clean = course.TimeClean(e.rollout, e.findCalmSince(down), c.Since)
 	}
 	if down.all(e.isPending) {
 		e.compareStarts(c)
@@ -118,30 +120,30 @@ func (e *targetEvidence) findCalmSince(down group) time.Time {
 	return since
 }
 
-func (e *targetEvidence) findServed(loss guard.Loss) guard.Served {
+func (e *targetEvidence) findServed(loss guard.Loss) course.Served {
 	// Old instances end as soon as new ones are ready, which the next scrape shows only later.
 	doOldServe := e.at.Sub(e.oldUpAt) <= e.patience/2
 	switch {
 	case loss.AreServing:
-		return guard.SomeServed
+		return course.SomeServed
 	case doOldServe && !e.witness.seesFailures():
-		return guard.AllServed
+		return course.AllServed
 	case doOldServe, e.version.where(e.isMain).has((*instance).isUp):
-		return guard.SomeServed
+		return course.SomeServed
 	}
-	return guard.NoneServed
+	return course.NoneServed
 }
 
 // compareStarts takes no old instance that just keeps running for a control, because it needn't start.
 func (e *targetEvidence) compareStarts(c *guard.Case) {
-	c.Old.Level = e.others.where(func(i *instance) bool { return i.isNew }).level(e.failsToStart)
+	c.Old.Level = e.others.where(func(i *instance) bool { return i.isAdded }).level(e.failsToStart)
 	if e.downBefore.Mean() == 1 { // a part may be ports without metrics
 		c.Before.Level = e.downBefore
 	}
 }
 
 func (e *targetEvidence) failsToStart(i *instance) bool {
-	return i.isNew && i.role == roleOther && !i.hasBeenUp() && i.timeDown(e.at) >= e.patience/2
+	return i.isAdded && i.role == roleOther && !i.hasBeenUp() && i.timeDown(e.at) >= e.patience/2
 }
 
 // compareRunning leaves out old instances that the rollout may have ended.
@@ -158,8 +160,8 @@ func (e *targetEvidence) compareRunning(c *guard.Case, down group) {
 		c.Old.New = c.Now
 	}
 	c.Course.MayBeEvicted = c.Now.Mean() < 1
-	if c.Start.Served == guard.AllServed {
-		c.Start.Served = guard.SomeServed
+	if c.Start.Served == course.AllServed {
+		c.Start.Served = course.SomeServed
 	}
 }
 

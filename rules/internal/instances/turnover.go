@@ -4,7 +4,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/bakewatch/bakewatch/internal/picture"
+	"github.com/bakewatch/bakewatch/internal/judge/picture"
 )
 
 // maxReplacementDelay is how long a scheduler takes to replace a dead instance. Autoscalers wait longer before they reverse a step.
@@ -37,7 +37,7 @@ func (t *turnover) add(at time.Time, i *instance, now *picture.Instance) {
 }
 
 func (t *turnover) forget(before time.Time) {
-	*t = slices.DeleteFunc(*t, func(r *run) bool { return r.seenAt.Before(before) })
+	*t = slices.DeleteFunc(*t, func(r *run) bool { return r.SeenAt.Before(before) })
 }
 
 func (t turnover) where(is func(*run) bool) turnover {

@@ -4,12 +4,13 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/bakewatch/bakewatch/internal/judge/guard"
 	"github.com/bakewatch/bakewatch/rules"
 )
 
 // evaluate reports the worst that it finds.
-func (e *targetEvidence) evaluate() rules.Evaluation {
-	result := rules.Evaluation{Verdict: rules.VerdictHealthy, MaxPower: rules.PowerAuto, Harm: e.witness.describeHarm()}
+func (e *targetEvidence) evaluate() guard.Finding {
+	result := guard.Found(rules.Evaluation{Verdict: rules.VerdictHealthy, MaxPower: rules.PowerAuto, Harm: e.witness.describeHarm()})
 	e.crashes, e.replaced = nil, nil
 	replaced := e.findReplacements()
 	if len(e.version) == 0 && replaced == nil {
@@ -48,7 +49,7 @@ func (e *targetEvidence) evaluate() rules.Evaluation {
 	return result
 }
 
-func doubt(result *rules.Evaluation, reason string) {
+func doubt(result *guard.Finding, reason string) {
 	result.Verdict, result.Sign = rules.VerdictInconclusive, rules.SignDoubt
 	result.Reason = reason
 }
@@ -68,14 +69,15 @@ func (e *targetEvidence) judgeCounters() rules.Sign {
 }
 
 // doubtTheirVersion is for failing instances that nothing shows to have got the version.
-func (e *targetEvidence) doubtTheirVersion(result *rules.Evaluation, failing group) {
-	mayBeOld := func(i *instance) bool { return !i.isNew && (!e.labelsTell || !i.hasVersion()) }
+func (e *targetEvidence) doubtTheirVersion(result *guard.Finding, failing group) {
+	mayBeOld := func(i *instance) bool { return !i.isAdded && (!e.labelsTell || !i.hasVersion()) }
 	known := failing.where((*instance).hasVersion)
 	areFewKnown := len(known) < min(len(failing), manyInstances)
+	isStandby := failing.all(mayBeOld) && e.version.has(func(i *instance) bool { return i.isAdded && i.serves() })
 	switch {
-	case e.wasBadVersionLive && !e.rollout.HasEndedBy(e.at) && failing.has(mayBeOld):
-		result.LimitPower(rules.PowerAsk, "They may still run the bad version before this one.")
+	case e.wasBadVersionLive && (isStandby || !e.rollout.HasEndedBy(e.at) && failing.has(mayBeOld)):
+		result.Note(guard.MayRunBadVersion)
 	case areFewKnown && e.version.without(failing).has((*instance).hasVersion):
-		result.LimitPower(rules.PowerAsk, "They never had the version, so they may have been retired.")
+		result.Note(guard.NeverHadVersion)
 	}
 }

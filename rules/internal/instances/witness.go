@@ -5,14 +5,12 @@ import (
 	"slices"
 	"time"
 
-	"github.com/bakewatch/bakewatch/internal/picture"
+	"github.com/bakewatch/bakewatch/internal/judge/course"
+	"github.com/bakewatch/bakewatch/internal/judge/picture"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/counting"
 	"github.com/bakewatch/bakewatch/rules/quantity"
 )
-
-// minRequests is the least that shows anything.
-const minRequests = 10
 
 // witness is a proxy or mesh that sees the service from outside.
 type witness struct {
@@ -29,14 +27,14 @@ func (w *witness) add(at time.Time, span time.Duration, seen picture.Answers, co
 
 // seesUnscrapedWork reports whether more requests succeed than the instances that are up have counted.
 func (w *witness) seesUnscrapedWork() bool {
-	return !w.seesFailures() && w.requests-w.failed >= minRequests+1.05*w.counted
+	return !w.seesFailures() && w.requests-w.failed >= course.MinRequests+1.05*w.counted
 }
 
 func (w *witness) seesFailures() bool { return w.failed > w.requests/10 }
 
 // describeHarm returns "" unless most requests fail.
 func (w *witness) describeHarm() string {
-	if w.failed < max(minRequests, w.requests/2) {
+	if w.failed < max(course.MinRequests, w.requests/2) {
 		return ""
 	}
 	return fmt.Sprintf("At the proxy, %s of %s requests fail.", quantity.FormatNumber(w.failed), quantity.FormatNumber(w.requests))

@@ -1,6 +1,6 @@
 package losses
 
-import "github.com/bakewatch/bakewatch/internal/picture"
+import "github.com/bakewatch/bakewatch/internal/judge/picture"
 
 // answers counts errors as good, because they are the matter of another rule.
 type answers struct{ all, good float64 }

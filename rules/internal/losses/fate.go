@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/bakewatch/bakewatch/internal/yardstick"
+	"github.com/bakewatch/bakewatch/internal/judge/yardstick"
 )
 
 // odds are the logarithm of how much better "lost" explains some counts than "moved". Those of independent counts add up.

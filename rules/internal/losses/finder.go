@@ -9,7 +9,9 @@ import (
 	"math"
 	"time"
 
-	"github.com/bakewatch/bakewatch/internal/picture"
+	"github.com/bakewatch/bakewatch/internal/ceiling"
+	"github.com/bakewatch/bakewatch/internal/judge/course"
+	"github.com/bakewatch/bakewatch/internal/judge/picture"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/quantity"
 )
@@ -46,6 +48,9 @@ func (b *bake) patienceFor(isGrave bool) time.Duration {
 
 // Finder follows one deployment.
 type Finder struct {
+	// Accepted may name routes that are meant to lose answers.
+	Accepted ceiling.List
+
 	bake
 	total    total
 	refusals refusals
@@ -55,12 +60,13 @@ type Finder struct {
 }
 
 // NewFinder returns one that knows no past yet.
-func NewFinder(c *Config, deployedAt time.Time) *Finder {
-	f := &Finder{bake: bake{Config: c, deployedAt: deployedAt, forecast: Forecast{Depth: CollapsedShare}}}
+func NewFinder(c *Config, d rules.Deployment) *Finder {
+	f := &Finder{bake: bake{Config: c, deployedAt: d.OccurredAt, forecast: Forecast{Depth: CollapsedShare}}}
 	f.total = total{bake: &f.bake}
 	f.refusals = refusals{bake: &f.bake, total: &f.total}
 	f.routes = routes{bake: &f.bake, total: &f.total}
 	f.fleet = fleet{bake: &f.bake, total: &f.total}
+	f.fleet.roster.Rollout = course.RolloutOf(d)
 	f.fall = fall{bake: &f.bake, fleet: &f.fleet}
 	return f
 }
@@ -80,7 +86,8 @@ func (f *Finder) Add(step *picture.Step, rollout rules.Rollout) *Loss {
 	f.routes.add(step, now)
 	f.fleet.add(step, now)
 	f.fall.add(step, f.refusals.goodShare)
-	worst := findWorst(f.refusals.find(), f.routes.find(), f.fleet.find(), f.fall.find())
+	ofRoutes, acceptedRate := f.routes.find(f.Accepted)
+	worst := findWorst(f.refusals.find().beyond(acceptedRate), ofRoutes, f.fleet.find(), f.fall.find().beyond(acceptedRate))
 	if worst != nil {
 		worst.SparesRoutes = f.routes.areOnlySomeAffected()
 	}
@@ -129,3 +136,11 @@ func findWorst(all ...*Loss) *Loss {
 
 func formatCount(n float64) string        { return quantity.FormatNumber(math.Round(n)) }
 func formatRate(perSecond float64) string { return quantity.FormatNumber(max(0, perSecond)) }
+
+// beyond returns nil if accepted routes explain half of a loss of the whole service. The loss may be nil.
+func (l *Loss) beyond(acceptedRate float64) *Loss {
+	if l != nil && l.lostRate() < 2*acceptedRate {
+		return nil
+	}
+	return l
+}

@@ -2,20 +2,22 @@ package losses
 
 import (
 	"fmt"
-	"maps"
 	"slices"
 	"time"
 
-	"github.com/bakewatch/bakewatch/internal/picture"
+	"github.com/bakewatch/bakewatch/internal/judge/course"
+	"github.com/bakewatch/bakewatch/internal/judge/picture"
 	"github.com/bakewatch/bakewatch/rules"
 )
 
 // fleet finds an instance that has lost its good answers, while no other has taken them over.
 type fleet struct {
 	*bake
-	total   *total
-	members map[string]*member
-	usual   headcount
+	total      *total
+	roster     course.Roster[member, *member]
+	members    []*member // of the last step
+	hasLearned bool
+	usual      headcount
 	// leastRate is that of the least busy instance before the deployment. One that has never served owes as much.
 	leastRate float64
 }
@@ -23,13 +25,12 @@ type fleet struct {
 type headcount struct{ serving, idle int }
 
 type member struct {
-	name, host string
-	recent     average // of its good answers, since the first
-	servedAt   time.Time
-	seenAt     time.Time
-	// isOld says that it isn't known to have the version.
-	isOld, isDown bool
-	loss          *memberLoss // nil while all is well
+	course.Life
+	recent   average // of its good answers, since the first
+	servedAt time.Time
+	// isOld says that it isn't known to have the version. One that was down since the rollout began may be getting it.
+	isOld, isDown, wasDown bool
+	loss                   *memberLoss // nil while all is well
 }
 
 type memberLoss struct {
@@ -44,11 +45,12 @@ type memberLoss struct {
 }
 
 func (f *fleet) learn(past *picture.Past) {
-	f.members = map[string]*member{}
+	f.hasLearned = true
+	f.roster.Rollout.Learn(past)
 	for _, step := range past.HealthySteps() {
 		served := f.list(step)
-		for name, m := range f.members {
-			f.note(m, served[name].good)
+		for _, m := range f.members {
+			f.note(m, served[m.Name].good)
 		}
 	}
 	f.usual = f.countHeads()
@@ -56,7 +58,6 @@ func (f *fleet) learn(past *picture.Past) {
 		if f.serves(m) && (f.leastRate == 0 || m.recent.rate() < f.leastRate) {
 			f.leastRate = m.recent.rate()
 		}
-		m.isOld = true
 	}
 	for _, step := range past.Between(f.deployedAt.Add(-rules.MaxDeployAnnouncementDelay), f.deployedAt) {
 		f.list(step)
@@ -65,20 +66,20 @@ func (f *fleet) learn(past *picture.Past) {
 
 // list brings the members up to date, and returns their answers. An instance that has left loses none.
 func (f *fleet) list(step *picture.Step) map[string]answers {
+	f.roster.Advance(step.At)
 	for _, i := range step.Fleet.Instances {
-		if !i.IsDown && !i.SampledAt.IsZero() && step.At.Sub(i.SampledAt) > max(f.MaxSampleAge, 3*LongestScrape/2) {
+		if !i.IsDown && !i.SampledAt.IsZero() && step.At.Sub(i.SampledAt) > max(f.MaxSampleAge, 3*picture.LongestScrape/2) {
 			continue
 		}
-		m := f.members[i.Name]
-		if m == nil {
-			m = &member{name: i.Name, host: i.Host}
-			f.members[i.Name] = m
+		m := f.roster.See(&i)
+		if m.WasAway {
+			*m = member{Life: m.Life}
 		}
-		hasChanged := i.Version == picture.ThisVersion || i.Process.IsReplaced || i.IsDown
-		m.isOld = i.Version == picture.OtherVersion || m.isOld && !hasChanged
-		m.isDown, m.seenAt = i.IsDown, step.At
+		m.isDown = i.IsDown
+		m.wasDown = m.wasDown || i.IsDown && step.At.After(f.roster.Rollout.From)
+		m.isOld = i.Version == picture.OtherVersion || i.Version == picture.VersionUnknown && !m.IsNew && !m.wasDown
 	}
-	maps.DeleteFunc(f.members, func(_ string, m *member) bool { return m.seenAt.Before(step.At) })
+	f.members = f.roster.Listed()
 	served := make(map[string]answers, len(step.Fleet.Shares))
 	for i := range step.Fleet.Shares {
 		share := &step.Fleet.Shares[i]
@@ -92,14 +93,14 @@ func (f *fleet) note(m *member, good float64) {
 		m.recent.add(good, f.Interval, memoryMinutes*f.Minute)
 	}
 	if good > 0 {
-		m.servedAt = m.seenAt
+		m.servedAt = m.SeenAt
 	}
 }
 
 func (m *member) fallsShort() bool { return m.loss != nil && m.loss.isSuspect() }
 
 func (f *fleet) hasJustServed(m *member) bool {
-	return m.seenAt.Sub(m.servedAt) <= max(LongestScrape, f.Interval)
+	return m.SeenAt.Sub(m.servedAt) <= max(picture.LongestScrape, f.Interval)
 }
 
 func (f *fleet) serves(m *member) bool { return f.hasJustServed(m) && !m.fallsShort() }
@@ -119,15 +120,15 @@ func (f *fleet) countHeads() headcount {
 }
 
 func (f *fleet) add(step *picture.Step, now onset) {
-	if f.members == nil || step.Fleet.Err != nil || len(step.Fleet.Shares) == 0 {
+	if !f.hasLearned || step.Fleet.Err != nil || len(step.Fleet.Shares) == 0 {
 		return
 	}
 	serving := max(f.countHeads().serving, 1)
 	served, all := f.list(step), f.count(&step.Whole.Counts).good
 	// No instance owes more than an even share, which shrinks as the fleet grows.
 	evenShare := 1 / float64(max(1, f.countMembers(f.hasJustServed)-1))
-	for name, m := range f.members {
-		own := served[name]
+	for _, m := range f.members {
+		own := served[m.Name]
 		if m.loss == nil || m.loss.fate == fateMoved && own.good > 0 {
 			m.loss = f.expect(m, now, serving)
 		}
@@ -153,9 +154,8 @@ func (f *fleet) expect(m *member, now onset, serving int) *memberLoss {
 
 func (f *fleet) listSuspects() (suspects []*member) {
 	// Without labels or starts, any instance may have the version.
-	isAnyNew := f.TellsVersionsApart || slices.ContainsFunc(slices.Collect(maps.Values(f.members)), func(m *member) bool { return !m.isOld })
-	for _, name := range slices.Sorted(maps.Keys(f.members)) {
-		m := f.members[name]
+	isAnyNew := f.TellsVersionsApart || slices.ContainsFunc(f.members, func(m *member) bool { return !m.isOld })
+	for _, m := range f.members {
 		if !m.fallsShort() || m.loss.fate == fateMoved || f.haveAllGoneQuiet(m.loss) || m.isOld && isAnyNew {
 			continue
 		}
@@ -187,14 +187,14 @@ func (f *fleet) hasLostHost(m *member) bool {
 	down := 0
 	for _, other := range f.members {
 		switch {
-		case other.host != m.host:
+		case other.Host != m.Host:
 		case !other.isDown:
 			return false
 		default:
 			down++
 		}
 	}
-	return down > 1 && m.servedAt.Sub(f.deployedAt) > LongestScrape
+	return down > 1 && m.servedAt.Sub(f.deployedAt) > picture.LongestScrape
 }
 
 func (f *fleet) find() (found *Loss) {
@@ -214,8 +214,8 @@ func (f *fleet) judge(m *member, heads headcount, suspects int) *Loss {
 	l := m.loss
 	vacancies := min(suspects, l.serving-heads.serving)
 	lost := float64(max(1, vacancies)) * (l.rate - l.Served/l.Duration.Seconds())
-	found := &Loss{Instance: m.name, IsReplaced: l.refused >= mostOf*l.lost(), IsGrave: f.total.lacksGravely(lost, l.onset)}
-	patience, name := f.patienceFor(found.IsGrave && !m.isDown), fmt.Sprintf("Instance %.80q", m.name)
+	found := &Loss{Instance: m.Name, IsReplaced: l.refused >= mostOf*l.lost(), IsGrave: f.total.lacksGravely(lost, l.onset)}
+	patience, name := f.patienceFor(found.IsGrave && !m.isDown), fmt.Sprintf("Instance %.80q", m.Name)
 	fate := l.fate
 	switch {
 	case l.IsProven, found.IsReplaced:

@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/bakewatch/bakewatch/internal/picture"
-	"github.com/bakewatch/bakewatch/internal/yardstick"
+	"github.com/bakewatch/bakewatch/internal/judge/picture"
+	"github.com/bakewatch/bakewatch/internal/judge/yardstick"
 	"github.com/bakewatch/bakewatch/rules/quantity"
 )
 

@@ -6,7 +6,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/bakewatch/bakewatch/internal/picture"
+	"github.com/bakewatch/bakewatch/internal/ceiling"
+	"github.com/bakewatch/bakewatch/internal/judge/picture"
 )
 
 // routes finds one that has lost its good answers, while no other has gained them.
@@ -240,15 +241,22 @@ func (rs *routes) haveOthersGained() bool {
 	return gained > 0 && gained >= mostOf*(seconds*lacking.byRate-lacking.Served)
 }
 
-// find returns the loss of the busiest route that has one, a proven one first.
-func (rs *routes) find() (found *Loss) {
+// find returns the loss of the busiest route that has one, a proven one first. Of accepted ones, it returns the answers lost in a second.
+func (rs *routes) find(accepted ceiling.List) (found *Loss, acceptedRate float64) {
 	var suspects []*route
 	lost := 0.0
 	for _, r := range rs.known {
-		if rs.isSuspect(r) {
-			suspects = append(suspects, r)
-			lost += max(r.own.missing.lostRate(), r.own.refused.lostRate())
+		if !rs.isSuspect(r) {
+			continue
 		}
+		rate := max(r.own.missing.lostRate(), r.own.refused.lostRate())
+		share := max(r.own.missing.Level().Mean(), r.own.refused.Level().Mean())
+		if slices.ContainsFunc(accepted, func(c ceiling.Ceiling) bool { return c.Route == r.name && share <= c.Value && !c.IsInherited }) {
+			acceptedRate += rate
+			continue
+		}
+		suspects = append(suspects, r)
+		lost += rate
 	}
 	haveMoved := len(suspects) > 0 && rs.haveOthersGained()
 	for _, r := range suspects {
@@ -257,7 +265,7 @@ func (rs *routes) find() (found *Loss) {
 	if found != nil && len(suspects) > 1 {
 		found.Reason += fmt.Sprintf(" %d routes are affected.", len(suspects))
 	}
-	return found
+	return found, acceptedRate
 }
 
 // judge takes what all suspects lose, in answers a second. It decides once whether they have moved, because the mix drifts afterwards.
@@ -299,7 +307,7 @@ func (rs *routes) judge(r *route, lost float64, haveMoved bool) *Loss {
 		found.Reason = name + ": " + describeRefusals(answers{s.byShare / r.goodShare, s.Served}, l.status, r.goodShare)
 	}
 	found.Old = l.beside
-	if r.old != nil && r.old.refused.Duration > l.beside.Duration+LongestScrape {
+	if r.old != nil && r.old.refused.Duration > l.beside.Duration+picture.LongestScrape {
 		found.Before = r.old.refused.Tally
 	}
 	return found

@@ -7,7 +7,7 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/bakewatch/bakewatch/internal/picture"
+	"github.com/bakewatch/bakewatch/internal/judge/picture"
 	"github.com/bakewatch/bakewatch/rules/internal/picturetest"
 )
 

@@ -5,7 +5,7 @@ import (
 	"math"
 	"time"
 
-	"github.com/bakewatch/bakewatch/internal/guard"
+	"github.com/bakewatch/bakewatch/internal/judge/picture"
 	"github.com/bakewatch/bakewatch/rules"
 )
 
@@ -45,8 +45,8 @@ func (t Tally) describe() string {
 }
 
 // Level has the missing answers of the expected ones.
-func (t Tally) Level() guard.Level {
-	return guard.Level{Sum: t.lost(), Count: t.Expected()}
+func (t Tally) Level() picture.Level {
+	return picture.Level{Sum: t.lost(), Count: t.Expected()}
 }
 
 // deviations are those of a count that has only chance against it.
@@ -67,7 +67,7 @@ func (s *Shortfall) Add(step Tally, depth float64) {
 		s.recovery = Tally{}
 	}
 	// A scrape may bring the answers of several steps, which hides all but a collapse.
-	hasRecovered := s.recovery.Served >= strayAnswers && (depth <= CollapsedShare || s.recovery.Duration >= LongestScrape)
+	hasRecovered := s.recovery.Served >= strayAnswers && (depth <= CollapsedShare || s.recovery.Duration >= picture.LongestScrape)
 	if s.IsProven { // a dip in what is expected is no recovery
 		depth = min(back, 2*max(depth, CollapsedShare))
 	}
@@ -78,7 +78,7 @@ func (s *Shortfall) Add(step Tally, depth float64) {
 
 // isSuspect reports whether the next minutes may prove it.
 func (s *Shortfall) isSuspect() bool {
-	return s.IsProven || s.Expected() >= MinExpectedToDoubt && s.deviations() >= deviationsToDoubt && s.Duration > LongestScrape
+	return s.IsProven || s.Expected() >= MinExpectedToDoubt && s.deviations() >= deviationsToDoubt && s.Duration > picture.LongestScrape
 }
 
 // hasLasted reports whether it is beyond chance, and still goes on after so long.

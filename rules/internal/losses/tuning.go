@@ -1,6 +1,10 @@
 package losses
 
-import "time"
+import (
+	"time"
+
+	"github.com/bakewatch/bakewatch/internal/judge/guard"
+)
 
 // Answers are lost if less than these parts of the expected ones are left. The yardstick may ask for still less.
 const (
@@ -38,7 +42,7 @@ const (
 // Parts of the whole service.
 const (
 	// graveShare is a quarter, less what chance takes from it.
-	graveShare = 0.23
+	graveShare = guard.GraveShare - 0.02
 	// smallShare may be a single client's, and doesn't show in the total.
 	smallShare = 0.05
 )
@@ -66,8 +70,6 @@ const (
 	pastForFalls = 90 * time.Minute
 	// pastOfCalm is more than twice as long as most surges.
 	pastOfCalm = 3 * time.Hour
-	// LongestScrape is Prometheus' default interval.
-	LongestScrape = time.Minute
 )
 
 // maxRoutes bounds a watch's memory. The busiest are judged.

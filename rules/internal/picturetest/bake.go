@@ -5,8 +5,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/bakewatch/bakewatch/internal/guard"
-	"github.com/bakewatch/bakewatch/internal/picture/read"
+	"github.com/bakewatch/bakewatch/internal/judge/adapter"
+	"github.com/bakewatch/bakewatch/internal/judge/course"
+	"github.com/bakewatch/bakewatch/internal/judge/guard"
 	"github.com/bakewatch/bakewatch/rules"
 )
 
@@ -73,17 +74,17 @@ func Plotted(e rules.Evaluation) string {
 // Bake ends after half an hour, or at a rollback.
 func (s Scene) Bake(rule rules.Rule) (_ Outcome, last rules.Evaluation) {
 	d := rules.Deployment{Service: "shop", Version: "2", PreviousVersion: "1", Step: rules.DeploymentFinished, Strategy: rules.StrategyRolling, OccurredAt: DeployedAt}
-	e, _ := rule.NewEvidence(d).(*read.Evidence)
-	past, release := s.Past(), guard.ReleaseOf(&rules.Plan{}, d)
+	e, _ := rule.NewEvidence(d).(*adapter.Evidence)
+	past, release := s.Past(), course.ReleaseOf(&rules.Plan{}, d)
 	release.FollowsBadVersion = past.WasBadVersionLive
 	e.Judge.Learn(past)
 	power := rules.PowerNone
 	for age := Interval; age <= bake && power < rules.PowerAuto; age += Interval {
-		all := []rules.Evaluation{e.Judge.Judge(s.Step(age, Interval))}
+		all := []rules.Evaluation{e.Judge.Judge(s.Step(age, Interval)).Limited()}
 		rules.CombineTestsAndMarkBreaches(all, 0)
 		last = all[0]
 		if witness, is := e.Judge.(guard.Witness); is && last.Verdict == rules.VerdictBreached {
-			c := &guard.Case{Claim: guard.Claim{At: DeployedAt.Add(age)}, Release: release}
+			c := &guard.Case{Account: course.Account{Claim: course.Claim{At: DeployedAt.Add(age)}, Release: release}}
 			c.Before.WasAsBad = last.Attribution.Cause == rules.CauseAffectsAllVersions
 			witness.Testify(c)
 			guard.Weigh(c).ApplyTo(&last)

@@ -5,7 +5,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/bakewatch/bakewatch/internal/picture"
+	"github.com/bakewatch/bakewatch/internal/judge/picture"
 )
 
 // Count returns the whole events of a span, at an even rate a second.

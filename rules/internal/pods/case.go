@@ -5,14 +5,16 @@ import (
 	"slices"
 	"time"
 
-	"github.com/bakewatch/bakewatch/internal/guard"
+	"github.com/bakewatch/bakewatch/internal/judge/course"
+	"github.com/bakewatch/bakewatch/internal/judge/guard"
+	"github.com/bakewatch/bakewatch/internal/judge/picture"
 )
 
 // claim is what the last breach is about.
 type claim struct {
 	pods     []*pod // empty: Kubernetes creates none
 	since    time.Time
-	obstacle guard.Obstacle
+	obstacle course.Obstacle
 	isOnePod bool
 }
 
@@ -24,10 +26,10 @@ func first(pods []*pod) *pod {
 // Testify implements guard.Witness.
 func (e *evidence) Testify(c *guard.Case) {
 	failing := e.claim.pods
-	c.Measure, c.Start.Obstacle = guard.InstancesDown, e.claim.obstacle
+	c.Measure, c.Start.Obstacle = picture.InstancesDown, e.claim.obstacle
 	if len(failing) > 0 {
 		if first(failing).hasCrashed() {
-			c.Measure = guard.Crashes
+			c.Measure = picture.Crashes
 		}
 		e.addInstances(c)
 	}
@@ -45,14 +47,14 @@ func (e *evidence) Testify(c *guard.Case) {
 // addInstances leaves out the pods with other trouble: they are neither affected nor fine.
 func (e *evidence) addInstances(c *guard.Case) {
 	for _, p := range e.own {
-		i := guard.Instance{
+		i := course.Instance{
 			Name: p.name, Host: p.labels["node"], IsHostGone: p.waiting["reason"] == "NodeNotReady",
-			StartedAt: p.startedAt, Level: guard.Level{Count: 1},
+			StartedAt: p.startedAt, Level: picture.Level{Count: 1},
 		}
 		switch {
 		case e.isClaimed(p.symptom):
 			i.Level.Sum, i.Since = 1, p.since
-		case p.crashes.count() > 0 && c.Measure == guard.Crashes:
+		case p.crashes.count() > 0 && c.Measure == picture.Crashes:
 			i.Level.Sum = 1
 		case p.symptom != "":
 			continue
@@ -68,22 +70,22 @@ func (e *evidence) isClaimed(s symptom) bool {
 
 // findCourse counts clean minutes only if the pods lost their health together. A leak grows from the start, and a pod that
 // runs well between its crashes is in no outage.
-func (e *evidence) findCourse() (course guard.Course) {
+func (e *evidence) findCourse() (found course.Course) {
 	failing, oldest := e.claim.pods, first(e.claim.pods)
-	course.FirstAt = e.claim.since
+	found.FirstAt = e.claim.since
 	if all(failing, e.hasOutlivedCrash) {
-		course.EndedAt = oldest.crashes.lastAt
+		found.EndedAt = oldest.crashes.lastAt
 	}
 	isOwnDoing := oldest.symptom == outOfMemory || oldest.hasCrashed() && oldest.crashes.count() > 1 && oldest.crashes.lifetime > 2*e.patience
 	isTogether := all(failing, func(p *pod) bool { return p.since.Sub(oldest.since) <= likeOnset || p.startedAt.After(oldest.since) })
 	if isOwnDoing || !isTogether || !oldest.wasReady {
-		return course
+		return found
 	}
-	course.TurnedUnready = oldest.symptom == unready && !slices.ContainsFunc(failing, (*pod).hasCrashed)
-	if course.TurnedUnready || !e.failsAtStart(oldest) {
-		course.Clean = max(0, oldest.since.Sub(latest(oldest.startedAt, oldest.firstReadyAt, e.deployedAt, e.rollout.StageStartedAt)))
+	found.TurnedUnready = oldest.symptom == unready && !slices.ContainsFunc(failing, (*pod).hasCrashed)
+	if found.TurnedUnready || !e.failsAtStart(oldest) {
+		found.Clean = max(0, oldest.since.Sub(latest(oldest.startedAt, oldest.firstReadyAt, e.deployedAt, e.rollout.StageStartedAt)))
 	}
-	return course
+	return found
 }
 
 // findRestarts is about the pod with the shortest run. Memory that runs out is never occasional.
@@ -108,7 +110,7 @@ func (e *evidence) failsAtStart(p *pod) bool {
 	return !p.wasReady || p.symptom != unready && p.since.Sub(p.startedAt) < e.patience/2
 }
 
-func (e *evidence) addStart(s *guard.Start) {
+func (e *evidence) addStart(s *course.Start) {
 	failing := e.claim.pods
 	s.IsPending = all(failing, func(p *pod) bool { return (p.symptom == neverReady || p.symptom == starting) && p.crashes.count() == 0 })
 	s.Deadline = min(failing[0].deadline, maxDeadline)
@@ -119,15 +121,15 @@ func (e *evidence) addStart(s *guard.Start) {
 	s.HasSucceeded = isOneFine && neverRan || cameLater && !e.rollout.HasEndedBy(e.firstStartAt)
 }
 
-func (e *evidence) findServed(c *guard.Case) guard.Served {
+func (e *evidence) findServed(c *guard.Case) course.Served {
 	getsUsers := slices.ContainsFunc(e.claim.pods, func(p *pod) bool { return p.wasReady })
 	switch {
 	case !e.downSince.IsZero():
-		return guard.NoneServed
+		return course.NoneServed
 	case e.doesEarlierServe() && !getsUsers && !c.Scale().Suffers(cmp.Or(c.Before.Level, c.Old.Level)):
-		return guard.AllServed
+		return course.AllServed
 	}
-	return guard.SomeServed
+	return course.SomeServed
 }
 
 // Downtime says since when no pod of any version is ready, and how long a start may take if that is the reason.

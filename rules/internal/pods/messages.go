@@ -4,22 +4,22 @@ import (
 	"regexp"
 	"slices"
 
-	"github.com/bakewatch/bakewatch/internal/guard"
+	"github.com/bakewatch/bakewatch/internal/judge/course"
 )
 
 // Whose trouble a reason or a message means.
 const (
-	ofRelease = guard.NoObstacle
-	ofCluster = guard.ClusterObstacle
-	ofAccess  = guard.DeniedAccess
-	ofUnknown = guard.UnknownObstacle
+	ofRelease = course.NoObstacle
+	ofCluster = course.ClusterObstacle
+	ofAccess  = course.DeniedAccess
+	ofUnknown = course.UnknownObstacle
 )
 
 // knownReason is one of Kubernetes' reasons why a pod doesn't run.
 type knownReason struct {
 	symptom symptom
 	// alone is what it means without a message, or with any if there is no list of them.
-	alone    guard.Obstacle
+	alone    course.Obstacle
 	messages []knownMessage
 }
 
@@ -58,11 +58,11 @@ var knownReasons = map[string]knownReason{
 
 // knownMessage has words with a space in them. No name of an image, a tag or a Secret can match those.
 type knownMessage struct {
-	means guard.Obstacle
+	means course.Obstacle
 	words *regexp.Regexp
 }
 
-func known(means guard.Obstacle, words string) knownMessage {
+func known(means course.Obstacle, words string) knownMessage {
 	return knownMessage{means, regexp.MustCompile("(?i)" + words)}
 }
 
@@ -112,12 +112,12 @@ var evictionMessages = []knownMessage{known(ofCluster, `node was low on resource
 var bareBackOff = regexp.MustCompile(`^Back-off pulling image( \S+)?$`)
 
 // recognize says whose trouble it is. That is unknown if no known words match, or if they disagree.
-func recognize(reason, message string) guard.Obstacle {
+func recognize(reason, message string) course.Obstacle {
 	r, isKnown := knownReasons[reason]
 	if isKnown && (message == "" || r.messages == nil) {
 		return r.alone
 	}
-	var meanings []guard.Obstacle
+	var meanings []course.Obstacle
 	for _, m := range r.messages {
 		if m.words.MatchString(message) {
 			meanings = append(meanings, m.means)

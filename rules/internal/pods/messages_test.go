@@ -4,12 +4,12 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/bakewatch/bakewatch/internal/guard"
+	"github.com/bakewatch/bakewatch/internal/judge/course"
 )
 
 func TestOnlyKnownWordsSayWhoseTroubleItIs(t *testing.T) {
 	t.Parallel()
-	for want, texts := range map[guard.Obstacle][]string{
+	for want, texts := range map[course.Obstacle][]string{
 		ofRelease: {
 			`ErrImagePull failed to resolve reference "r.io/NAME:NAME": r.io/NAME:NAME: not found`,
 			`ImagePullBackOff initializing source docker://r.io/shop:NAME: reading manifest NAME in r.io/NAME: manifest unknown`,

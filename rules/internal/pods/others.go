@@ -7,7 +7,9 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/bakewatch/bakewatch/internal/guard"
+	"github.com/bakewatch/bakewatch/internal/judge/course"
+	"github.com/bakewatch/bakewatch/internal/judge/guard"
+	"github.com/bakewatch/bakewatch/internal/judge/picture"
 	"github.com/bakewatch/bakewatch/rules"
 )
 
@@ -55,7 +57,7 @@ func (e *evidence) suffers(p *pod) bool {
 	case crashing, outOfMemory:
 		return p.crashes.total >= 2 && (!p.isReady || p.crashes.lastAt.Sub(p.startedAt) >= p.timeToStart) || !p.isReady && e.at.Sub(p.readyChangedAt) >= e.patience/4
 	case neverReady:
-		return e.at.Sub(p.since) >= max(e.patience/2, e.longestStart*5/4)
+		return e.at.Sub(p.since) >= max(e.patience/2, course.TimeToStart(e.longestStart))
 	case unready, noImage, noConfig, noStart:
 		return e.at.Sub(p.since) >= e.patience/8
 	default:
@@ -87,7 +89,7 @@ func (e *evidence) addEarlierPods(c *guard.Case) {
 }
 
 // measureEarlierPods returns how many share the claim's trouble, of those that were there to get it, and when it began.
-func (e *evidence) measureEarlierPods(startedAfter time.Time) (level guard.Level, since time.Time) {
+func (e *evidence) measureEarlierPods(startedAfter time.Time) (level picture.Level, since time.Time) {
 	pods := slices.DeleteFunc(slices.Collect(maps.Values(e.earlierByName)), func(p earlierPod) bool { return !p.startedAt.After(startedAfter) })
 	since = e.at
 	for _, p := range pods {
@@ -128,7 +130,7 @@ func (e *evidence) hasFailedSince(at time.Time) bool {
 // neighbor is another workload. Its onset is zero if the series don't tell it.
 type neighbor struct {
 	episode
-	level guard.Level
+	level picture.Level
 }
 
 func (e *evidence) readNeighbors(got []rules.QueryResult) {
@@ -154,7 +156,7 @@ func (e *evidence) readNeighbors(got []rules.QueryResult) {
 		name := cmp.Or(s.Labels["workload"], "another workload")
 		n := before[name]
 		pods, _ := strconv.Atoi(s.Labels["pods"])
-		n.level = guard.Level{Sum: s.Value, Count: max(s.Value, float64(pods))}
+		n.level = picture.Level{Sum: s.Value, Count: max(s.Value, float64(pods))}
 		n.follow(e.at, symptomOfNeighbor(s.Labels), onsets[name])
 		e.neighbors[name] = n
 	}
@@ -176,7 +178,7 @@ func symptomOfNeighbor(labels map[string]string) symptom {
 // A version that has failed from its start needs the very same symptom.
 func (e *evidence) addNeighbors(c *guard.Case) {
 	isImageMissing := slices.ContainsFunc(e.claim.pods, func(p *pod) bool { return p.symptom == noImage && p.obstacle == ofRelease && p.pullError != "" })
-	measures := map[symptom]guard.Measure{crashing: guard.Crashes, unready: guard.InstancesDown}
+	measures := map[symptom]picture.Measure{crashing: picture.Crashes, unready: picture.InstancesDown}
 	for _, name := range slices.Sorted(maps.Keys(e.neighbors)) {
 		n := e.neighbors[name]
 		measure := cmp.Or(measures[n.symptom], c.Measure)

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/bakewatch/bakewatch/internal/judge/course"
 	"github.com/bakewatch/bakewatch/rules"
 )
 
@@ -96,7 +97,7 @@ func (e *evidence) read(got []rules.QueryResult) {
 	for _, group := range [][]*pod{e.own, e.earlier, e.evicted} {
 		slices.SortFunc(group, func(a, b *pod) int { return strings.Compare(a.name, b.name) })
 		for _, p := range group {
-			p.timeToStart = max(p.timeToStart, e.longestStart*5/4)
+			p.timeToStart = max(p.timeToStart, course.TimeToStart(e.longestStart))
 			e.forgiveCrashes(p)
 			p.trouble = e.findTrouble(p)
 			p.hadSidecarLoop = p.symptom != "" && (p.hadSidecarLoop || p.labels["sidecar"] != "" && p.hasCrashed() && p.isLasting)

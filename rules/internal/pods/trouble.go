@@ -8,7 +8,7 @@ import (
 	"time"
 	"unicode"
 
-	"github.com/bakewatch/bakewatch/internal/guard"
+	"github.com/bakewatch/bakewatch/internal/judge/course"
 )
 
 // symptom completes "2 of 3 pods …".
@@ -30,7 +30,7 @@ const (
 // trouble is zero for a pod that is fine.
 type trouble struct {
 	symptom   symptom
-	obstacle  guard.Obstacle
+	obstacle  course.Obstacle
 	since     time.Time
 	isLasting bool
 }
@@ -44,7 +44,7 @@ func (s symptom) family() symptom {
 }
 
 // readWaiting returns no symptom for a container that runs.
-func (e *evidence) readWaiting(p *pod) (symptom, guard.Obstacle) {
+func (e *evidence) readWaiting(p *pod) (symptom, course.Obstacle) {
 	if p.waiting == nil {
 		return "", ofRelease
 	}

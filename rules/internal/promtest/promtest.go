@@ -1,4 +1,4 @@
-// Package promtest runs queries in tests, with Prometheus' own PromQL engine and TSDB.
+// Package promtest runs queries in tests, with Prometheus' own PromQL engine.
 //
 // Start reading at New.
 package promtest
@@ -16,8 +16,8 @@ import (
 	"github.com/prometheus/prometheus/promql"
 	"github.com/prometheus/prometheus/promql/parser"
 	"github.com/prometheus/prometheus/storage"
-	"github.com/prometheus/prometheus/util/teststorage"
 
+	"github.com/bakewatch/bakewatch/internal/memseries"
 	"github.com/bakewatch/bakewatch/rules"
 	bound "github.com/bakewatch/bakewatch/rules/promql"
 )
@@ -42,14 +42,13 @@ type TestingT interface {
 
 // InProcessServer is a Prometheus without the network.
 type InProcessServer struct {
-	testStorage *teststorage.TestStorage
-	engine      *promql.Engine
+	store  memseries.Store
+	engine *promql.Engine
 }
 
 // NewInProcessServer returns an empty server.
-func NewInProcessServer(t testing.TB) *InProcessServer {
+func NewInProcessServer(testing.TB) *InProcessServer {
 	return &InProcessServer{
-		testStorage: teststorage.New(t),
 		engine: promql.NewEngine(promql.EngineOpts{
 			MaxSamples: 1 << 22, Timeout: time.Minute, Parser: parser.NewParser(parser.Options{}),
 		}),
@@ -63,28 +62,20 @@ type Sample struct{ SecondsAfterDeployment, Value float64 }
 // of a timestamp, as Prometheus does.
 func (s *InProcessServer) AddSamples(t TestingT, series string, samples ...Sample) {
 	t.Helper()
-	app := s.testStorage.Appender(t.Context())
-	lset := parseSeriesLabels(t, series)
+	stored := s.store.FindOrAdd(parseSeriesLabels(t, series))
 	for _, sample := range samples {
-		_, err := app.Append(0, lset, TimeAfterDeployment(sample.SecondsAfterDeployment).UnixMilli(), sample.Value)
+		err := stored.Add(TimeAfterDeployment(sample.SecondsAfterDeployment).UnixMilli(), sample.Value)
 		if err != nil && !errors.Is(err, storage.ErrDuplicateSampleForTimestamp) {
 			t.Fatalf("append to %s: %v", series, err)
 		}
-	}
-	if err := app.Commit(); err != nil {
-		t.Fatalf("commit: %v", err)
 	}
 }
 
 // AddHistogramSample stores one sample of a native histogram.
 func (s *InProcessServer) AddHistogramSample(t TestingT, series string, second float64, h *histogram.FloatHistogram) {
 	t.Helper()
-	app := s.testStorage.Appender(t.Context())
-	if _, err := app.AppendHistogram(0, parseSeriesLabels(t, series), TimeAfterDeployment(second).UnixMilli(), nil, h); err != nil {
+	if err := s.store.FindOrAdd(parseSeriesLabels(t, series)).AddHistogram(TimeAfterDeployment(second).UnixMilli(), h); err != nil {
 		t.Fatalf("append to %s: %v", series, err)
-	}
-	if err := app.Commit(); err != nil {
-		t.Fatalf("commit: %v", err)
 	}
 }
 
@@ -116,7 +107,7 @@ func (s *InProcessServer) RunQueries(t TestingT, at time.Time, queries []rules.Q
 func (s *InProcessServer) RunQuery(t TestingT, at time.Time, text string) []rules.Sample {
 	t.Helper()
 	ctx := t.Context()
-	query, err := s.engine.NewInstantQuery(ctx, s.testStorage, nil, text, at)
+	query, err := s.engine.NewInstantQuery(ctx, &s.store, nil, text, at)
 	if err != nil {
 		t.Fatalf("query %s: %v", text, err)
 	}

@@ -1,13 +1,14 @@
 package resources
 
 import (
+	"github.com/bakewatch/bakewatch/internal/judge/guard"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/quantity"
 )
 
 // addFigures lets a plot show the gauge that the reason speaks of, in its own unit. Memory is always there, so that a leak is
 // seen from its start.
-func (e *evidence) addFigures(result *rules.Evaluation, worst finding, own []*instance) {
+func (e *evidence) addFigures(result *guard.Finding, worst finding, own []*instance) {
 	used := usageOf(own)
 	if used[memory].count > 0 {
 		result.Figures = append(result.Figures, e.newPeakFigure(memory, "Memory of the largest instance", quantity.UnitBytes, used))

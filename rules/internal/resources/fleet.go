@@ -1,18 +1,16 @@
 package resources
 
 import (
-	"maps"
 	"slices"
 	"time"
 
-	"github.com/bakewatch/bakewatch/internal/picture"
+	"github.com/bakewatch/bakewatch/internal/judge/course"
+	"github.com/bakewatch/bakewatch/internal/judge/picture"
 )
 
 const (
 	// maxInstances is how many are followed. They stand for the rest.
 	maxInstances = 200
-	// maxGap is how long an instance may be missing and still be the same.
-	maxGap = 5 * time.Minute
 )
 
 // gauge is something of which an instance has an amount.
@@ -28,9 +26,8 @@ const (
 
 // instance is one process, as it was last seen.
 type instance struct {
-	name, host     string
-	bornAt, seenAt time.Time // bornAt is zero if it was there from the first instant
-	isSelected     bool      // by the labels of the deployment
+	course.Life
+	isSelected bool // by the labels of the deployment
 
 	now        [gauges]float64 // 0: unknown
 	maxHandles float64
@@ -40,8 +37,7 @@ type instance struct {
 
 // fleet follows the instances of all versions, in the past or the present.
 type fleet struct {
-	byName map[string]*instance
-	at     time.Time
+	course.Roster[instance, *instance]
 
 	countsRequests, labelsTell bool
 	// knowsAges lets start times tell the age of those that are there from the first instant.
@@ -53,32 +49,23 @@ func (f *fleet) add(step *picture.Step) (seen []*instance) {
 	measured := slices.DeleteFunc(slices.Clone(step.Fleet.Instances), func(i picture.Instance) bool {
 		return i.Usage.Cores+i.Usage.Bytes+i.Usage.Handles == 0
 	})
+	f.Advance(step.At)
 	for _, now := range measured[:min(len(measured), maxInstances)] {
-		i, u := f.find(&now, step.At), now.Usage
-		i.seenAt, i.isSelected = step.At, f.isSelected(&now)
+		if now.Process.IsReplaced {
+			f.Forget(now.Name)
+		}
+		i, u := f.See(&now), now.Usage
+		if f.knowsAges && i.BornAt.IsZero() && !now.Process.StartedAt.After(step.At) {
+			i.BornAt = now.Process.StartedAt
+		}
+		i.isSelected = f.isSelected(&now)
 		i.now = [gauges]float64{memory: u.Bytes, handles: u.Handles, load: u.RequestsPerSecond, cpu: u.Cores}
 		i.maxHandles = u.MaxHandles
 		if now.CountsUsers || !f.countsRequests {
 			seen = append(seen, i)
 		}
 	}
-	f.at = step.At
-	maps.DeleteFunc(f.byName, func(_ string, i *instance) bool { return step.At.Sub(i.seenAt) > maxGap })
 	return seen
-}
-
-func (f *fleet) find(now *picture.Instance, at time.Time) *instance {
-	if known := f.byName[now.Name]; known != nil && !now.Process.IsReplaced {
-		return known
-	}
-	i := &instance{name: now.Name, host: now.Host}
-	if !f.at.IsZero() {
-		i.bornAt = at
-	} else if f.knowsAges && !now.Process.StartedAt.After(at) {
-		i.bornAt = now.Process.StartedAt
-	}
-	f.byName[now.Name] = i
-	return i
 }
 
 func (f *fleet) isSelected(i *picture.Instance) bool {

@@ -55,7 +55,7 @@ func (g growth) judge(i *instance) finding {
 	}
 	return finding{
 		gauge: g.gauge, grade: harmful, share: (t.to + gain) / (t.to + room), text: g.describe(i, t, timeLeft, usual),
-		since: i.seenAt.Add(t.fromAge - g.ageOf(i)), isNewSign: g.gauge == handles || !isDearerMemory(i.now[memory], usual),
+		since: i.SeenAt.Add(t.fromAge - g.ageOf(i)), isNewSign: g.gauge == handles || !isDearerMemory(i.now[memory], usual),
 	}
 }
 
@@ -83,7 +83,7 @@ func (g growth) isNew(i *instance, t, earlier trend, usual expectation) bool {
 	case t.rate() < newGrowth*max(earlierRate, g.controlRate), t.latest < minGrowth*usual.mean:
 		return false
 	}
-	ofLoad := g.meanLoad.since(i.seenAt.Sub(g.deployedAt) - (t.toAge - t.fromAge)).findTrend(load)
+	ofLoad := g.meanLoad.since(i.SeenAt.Sub(g.deployedAt) - (t.toAge - t.fromAge)).findTrend(load)
 	loadRises := ofLoad.isEven || ofLoad.factor() > loadDrift
 	return !loadRises || t.factor()-1 > newGrowth*(ofLoad.factor()-1)
 }
@@ -98,7 +98,7 @@ func minGrownBytesAt(age time.Duration) float64 {
 
 // isDue gives growth as long to level off as its harm allows: a third of the way there, or nearly the whole bake.
 func (g growth) isDue(i *instance, timeLeft time.Duration) bool {
-	age, baked := g.ageOf(i), i.seenAt.Sub(g.deployedAt)+g.timingOfGrowth().patience
+	age, baked := g.ageOf(i), i.SeenAt.Sub(g.deployedAt)+g.timingOfGrowth().patience
 	return 2*age >= timeLeft || baked.Seconds() >= lateInBake*g.bake.Seconds() && age.Seconds() >= mostOfBake*g.bake.Seconds()
 }
 

@@ -18,12 +18,12 @@ func (e *evidence) judgeMemory(own, control []*instance) finding {
 	common := findCommon(own, func(i *instance) finding {
 		f := e.judgeMemoryOf(i, beside)
 		if f.grade == harmful {
-			i.bloatedAt, worst = i.seenAt, f
+			i.bloatedAt, worst = i.SeenAt, f
 		}
 		return f
 	})
 	for _, i := range slices.Concat(common.affected, common.fine) {
-		if i.seenAt.Sub(i.bloatedAt) <= swingSteps*e.step {
+		if i.SeenAt.Sub(i.bloatedAt) <= swingSteps*e.step {
 			worst.affected = append(worst.affected, i)
 		} else {
 			worst.fine = append(worst.fine, i)
@@ -50,7 +50,7 @@ func (e *evidence) judgeHeldMemory(own []*instance, control usage) finding {
 		if float32(held) <= float32(allowed) {
 			return finding{grade: ordinary}
 		}
-		text := fmt.Sprintf("Instance %q holds %s of memory. Usual: %s.", i.name, memory.format(i.now[memory]), memory.format(usual))
+		text := fmt.Sprintf("Instance %q holds %s of memory. Usual: %s.", i.Name, memory.format(i.now[memory]), memory.format(usual))
 		return finding{gauge: memory, grade: harmful, share: held / allowed, text: text, isNewSign: true}
 	})
 }

@@ -6,9 +6,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/bakewatch/bakewatch/internal/picture"
-	"github.com/bakewatch/bakewatch/internal/yardstick"
-	"github.com/bakewatch/bakewatch/rules"
+	"github.com/bakewatch/bakewatch/internal/judge/course"
+	"github.com/bakewatch/bakewatch/internal/judge/picture"
+	"github.com/bakewatch/bakewatch/internal/judge/yardstick"
 )
 
 // past is what earlier instances needed, and how far that ordinarily rises.
@@ -16,6 +16,7 @@ type past struct {
 	*rule
 
 	deployedAt time.Time
+	rollout    course.Rollout
 	labelsTell bool
 	err        error
 	badAt      time.Time // the last step of a bad version, which stays in rates for their span
@@ -30,8 +31,13 @@ type past struct {
 // learn returns the fleet at the deployment.
 func (p *past) learn(from *picture.Past) *fleet {
 	p.labelsTell = from.Fleet.LabelsTellVersion
+	p.rollout.Learn(from)
 	p.learnRecent(from.LastHealthy)
-	present := p.learnRecent(from.Between(p.deployedAt.Add(-recentSteps*p.step), p.deployedAt))
+	recentFrom := p.deployedAt.Add(-recentSteps * p.step)
+	present := p.learnRecent(from.Between(recentFrom, p.deployedAt))
+	if !p.HasPast() { // a bad version may have filled the few minutes of a short bake
+		p.learnRecent(from.Between(time.Time{}, recentFrom))
+	}
 	for _, youth := range from.Fleet.Youths {
 		young := p.newFleet()
 		young.knowsAges = true
@@ -53,7 +59,9 @@ func (p *past) HasPast() bool {
 }
 
 func (p *past) newFleet() *fleet {
-	return &fleet{byName: map[string]*instance{}, countsRequests: p.source.Requests != nil, labelsTell: p.labelsTell}
+	f := &fleet{countsRequests: p.source.Requests != nil, labelsTell: p.labelsTell}
+	f.Rollout = p.rollout
+	return f
 }
 
 func (p *past) learnRecent(steps []*picture.Step) *fleet {
@@ -86,18 +94,15 @@ func (p *past) addEarlier(f *fleet, step *picture.Step) []*instance {
 
 // isEarlier reports whether a reading of the past is surely that of an earlier version, and of a good one.
 func (p *past) isEarlier(i *instance) bool {
-	isOld := i.bornAt.Before(p.surelyBefore())
+	isOld := !i.BornAt.After(p.rollout.From)
 	if p.labelsTell {
 		isOld = !i.isSelected
 	}
-	return isOld && i.seenAt.Sub(p.badAt).Abs() >= p.span
+	return isOld && i.SeenAt.Sub(p.badAt).Abs() >= p.span
 }
 
-// surelyBefore is before any instance of the version.
-func (p *past) surelyBefore() time.Time { return p.deployedAt.Add(-rules.MaxDeployAnnouncementDelay) }
-
 func (p *past) learnAge(i *instance) {
-	if age := i.seenAt.Sub(i.bornAt); age <= startSteps*p.step {
+	if age := i.SeenAt.Sub(i.BornAt); age <= startSteps*p.step {
 		index := int(age / p.step)
 		p.byAge = append(p.byAge, make([]usage, max(0, index+1-len(p.byAge)))...)
 		p.byAge[index].add(i)
@@ -139,7 +144,7 @@ func (p *past) isBeyond(g gauge, now, usual float64) bool {
 }
 
 func (p *past) ageOf(i *instance) time.Duration {
-	return max(0, i.seenAt.Sub(cmp.Or(i.bornAt, p.deployedAt)))
+	return max(0, i.SeenAt.Sub(cmp.Or(i.BornAt, p.deployedAt)))
 }
 
 // atAge returns the usage of earlier instances. It has no readings if none is known at that age.
@@ -167,7 +172,7 @@ type expectation struct {
 func (p *past) expect(g gauge, i *instance, control usage) expectation {
 	age, room := p.ageOf(i), p.recent.roomFor(i)
 	usual := expectation{p.recent[g].mean() * room, max(p.recent[g].peak()*room, p.peakUntil(g, age)), "Earlier instances"}
-	if like := p.atAge(age); like[g].count > 0 && like.roomFor(i) == 1 && !i.bornAt.IsZero() {
+	if like := p.atAge(age); like[g].count > 0 && like.roomFor(i) == 1 && !i.BornAt.IsZero() {
 		usual = expectation{like[g].mean(), p.peakUntil(g, age+2*p.step), "Earlier instances of that age"}
 	}
 	if control[g].peak() > max(usual.peak, minGrowth*p.recent[g].peak()) {

@@ -9,8 +9,11 @@ import (
 	"errors"
 	"time"
 
-	"github.com/bakewatch/bakewatch/internal/picture"
-	"github.com/bakewatch/bakewatch/internal/picture/read"
+	"github.com/bakewatch/bakewatch/internal/judge/adapter"
+	"github.com/bakewatch/bakewatch/internal/judge/course"
+	"github.com/bakewatch/bakewatch/internal/judge/guard"
+	"github.com/bakewatch/bakewatch/internal/judge/picture"
+	"github.com/bakewatch/bakewatch/internal/judge/read"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/promql"
 )
@@ -104,14 +107,14 @@ func (r *rule) Queries(d rules.Deployment) []rules.Query { return r.source.Queri
 
 // NewEvidence implements rules.Rule.
 func (r *rule) NewEvidence(d rules.Deployment) rules.Evidence {
-	return read.NewEvidence(r.source, d, &evidence{past: past{rule: r, deployedAt: d.OccurredAt}})
+	return adapter.NewEvidence(r.source, d, &evidence{past: past{rule: r, deployedAt: d.OccurredAt, rollout: course.RolloutOf(d)}})
 }
 
 // NewVerificationEvidence implements rules.RuleWithOwnRollbackVerification.
 func (r *rule) NewVerificationEvidence(d rules.Deployment) rules.Evidence {
 	source := r.source
 	source.Usage = nil
-	return read.NewEvidence(source, d, skipped{})
+	return adapter.NewEvidence(source, d, skipped{})
 }
 
 // skipped is for the target of a rollback, which is the old version itself.
@@ -121,6 +124,6 @@ func (skipped) Learn(*picture.Past) {}
 
 func (skipped) Focus() picture.Focus { return picture.Focus{} }
 
-func (skipped) Judge(*picture.Step) rules.Evaluation {
-	return rules.Evaluation{Verdict: rules.VerdictLowTraffic, Sign: rules.SignNotJudged, Reason: "CPU and memory aren't compared after a rollback."}
+func (skipped) Judge(*picture.Step) guard.Finding {
+	return guard.Found(rules.Evaluation{Verdict: rules.VerdictLowTraffic, Sign: rules.SignNotJudged, Reason: "CPU and memory aren't compared after a rollback."})
 }

@@ -7,8 +7,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/bakewatch/bakewatch/internal/picture"
-	"github.com/bakewatch/bakewatch/internal/picture/read"
+	"github.com/bakewatch/bakewatch/internal/judge/adapter"
+	"github.com/bakewatch/bakewatch/internal/judge/picture"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/internal/picturetest"
 )
@@ -18,7 +18,7 @@ func TestServiceWithoutMetricsIsAskedForThemOnce(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	e, count := r.NewEvidence(rules.Deployment{OccurredAt: picturetest.DeployedAt}).(*read.Evidence), 0
+	e, count := r.NewEvidence(rules.Deployment{OccurredAt: picturetest.DeployedAt}).(*adapter.Evidence), 0
 	isAboutCPU := func(q rules.Query) bool { return strings.Contains(q.PromQLTemplate, "_cpu_") }
 	for request, more := e.NextBaselineRequest(); more; request, more = e.NextBaselineRequest() {
 		if slices.ContainsFunc(request.Queries, isAboutCPU) {
@@ -62,8 +62,20 @@ func TestFleetIsBoundedAndDropsWhatIsUnknown(t *testing.T) {
 		u := picture.Usage{Cores: float64(n % 2), Bytes: float64(n % 2)}
 		step.Fleet.Instances = append(step.Fleet.Instances, picture.Instance{Name: fmt.Sprint(n), CountsUsers: true, Usage: u})
 	}
-	f := fleet{byName: map[string]*instance{}}
+	f := fleet{}
 	if total := usageOf(f.add(step)); total[cpu].sum != maxInstances || total[memory].peak() != 1 {
 		t.Errorf("got %+v", total)
+	}
+}
+
+func TestShortBakeLooksBeyondABadVersion(t *testing.T) {
+	settings := picturetest.Settings()
+	settings.BakeDuration = rules.Duration(8 * time.Minute)
+	r, err := (&Options{Requests: "r"}).BuildRule(settings)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if got, last := needing(0, 1, 6, picture.Periods{Bad: picturetest.Between(-12*time.Minute, 0)}).Bake(r); got != picturetest.RollsBack {
+		t.Errorf("it %s: %s", got, last.Reason)
 	}
 }

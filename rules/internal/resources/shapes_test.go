@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/bakewatch/bakewatch/internal/picture"
+	"github.com/bakewatch/bakewatch/internal/judge/picture"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/internal/picturetest"
 )

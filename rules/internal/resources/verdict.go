@@ -6,8 +6,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/bakewatch/bakewatch/internal/guard"
-	"github.com/bakewatch/bakewatch/internal/picture"
+	"github.com/bakewatch/bakewatch/internal/judge/course"
+	"github.com/bakewatch/bakewatch/internal/judge/guard"
+	"github.com/bakewatch/bakewatch/internal/judge/picture"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/quantity"
 )
@@ -32,14 +33,14 @@ type evidence struct {
 	streaks  [signs]*streak // nil: it hasn't been seen
 }
 
-// Learn implements picture.Judge.
+// Learn implements adapter.Judge.
 func (e *evidence) Learn(from *picture.Past) { e.fleet = e.learn(from) }
 
-// Focus implements picture.Judge.
+// Focus implements adapter.Judge.
 func (*evidence) Focus() picture.Focus { return picture.Focus{} }
 
-// Judge implements picture.Judge.
-func (e *evidence) Judge(step *picture.Step) rules.Evaluation {
+// Judge implements adapter.Judge.
+func (e *evidence) Judge(step *picture.Step) guard.Finding {
 	if err := cmp.Or(step.Fleet.Err, step.Fleet.UsageErr, e.err); err != nil {
 		return e.unjudged(rules.VerdictNoData, rules.DescribeQueryError(err))
 	}
@@ -73,7 +74,7 @@ func (e *evidence) follow(s sign, t timing, f finding) finding {
 		e.streaks[s] = &streak{}
 	}
 	if e.streaks[s] != nil {
-		e.streaks[s].add(e.fleet.at, f, t)
+		e.streaks[s].add(e.fleet.At, f, t)
 	}
 	return f
 }
@@ -88,20 +89,20 @@ func (e *evidence) findBreach() (leading *streak) {
 	return leading
 }
 
-func (e *evidence) evaluate(findings []finding, own []*instance) rules.Evaluation {
-	result := rules.Evaluation{
+func (e *evidence) evaluate(findings []finding, own []*instance) guard.Finding {
+	result := guard.Found(rules.Evaluation{
 		Verdict: rules.VerdictHealthy, BakeEndVerdictIfInconclusive: rules.VerdictHealthy, MaxPower: rules.PowerAuto,
 		Limit: new(1.0), Unit: string(quantity.UnitRatio),
-	}
+	})
 	worst := slices.MaxFunc(findings, finding.compare)
 	switch breach := e.findBreach(); {
 	case breach != nil:
 		worst = breach.last
-		result.Verdict, result.Attribution.Cause = rules.VerdictBreached, rules.CauseThisDeployment
+		result.Verdict = rules.VerdictBreached
 		others := describe(findings, func(f finding) bool { return f.grade >= dearer && f.gauge != worst.gauge })
 		result.Reason = joinSentences(worst.text, e.yardsticks[worst.gauge].Describe(), others)
 		if worst.isNewSign && e.settings.DistributionMode == rules.ModeNotify {
-			result.LimitPower(rules.PowerNotify, "The daemon's new_rules holds back this finding.")
+			result.Note(guard.HeldBack(rules.ModeNotify, "this finding"))
 		}
 	case worst.grade == harmful:
 		result.Verdict, result.Sign, result.Reason = rules.VerdictInconclusive, rules.SignDoubt, worst.text
@@ -130,13 +131,13 @@ func joinSentences(all ...string) string {
 }
 
 // unjudged lets the version pass without a default rule, unless that has last seen a breach.
-func (e *evidence) unjudged(verdict rules.Verdict, reason string) rules.Evaluation {
+func (e *evidence) unjudged(verdict rules.Verdict, reason string) guard.Finding {
 	for k, s := range e.streaks {
 		if !s.isBreach() {
 			e.streaks[k] = nil
 		}
 	}
-	result := rules.Evaluation{Verdict: verdict, MaxPower: rules.PowerAuto, Reason: reason}
+	result := guard.Found(rules.Evaluation{Verdict: verdict, MaxPower: rules.PowerAuto, Reason: reason})
 	if e.settings.Origin != "" && e.findBreach() == nil {
 		result.Sign = rules.SignNotJudged
 	}
@@ -150,30 +151,30 @@ func (e *evidence) Testify(c *guard.Case) {
 		return
 	}
 	f := breach.last
-	c.Measure, c.Since = guard.Exhaustion, cmp.Or(f.since, breach.since)
+	c.Measure, c.Since = picture.Exhaustion, cmp.Or(f.since, breach.since)
 	if f.gauge == cpu {
-		c.Measure = guard.Cost
+		c.Measure = picture.Cost
 	}
-	add := func(all []*instance, level guard.Level) {
+	add := func(all []*instance, level picture.Level) {
 		for _, i := range all {
-			c.Instances = append(c.Instances, guard.Instance{Name: i.name, Host: i.host, Level: level, StartedAt: i.bornAt})
+			c.Instances = append(c.Instances, course.Instance{Name: i.Name, Host: i.Host, Level: level, StartedAt: i.BornAt})
 			c.Now = c.Now.Plus(level)
 		}
 	}
-	add(f.affected, guard.Level{Sum: 1, Count: 1})
-	add(f.fine, guard.Level{Count: 1})
+	add(f.affected, picture.Level{Sum: 1, Count: 1})
+	add(f.fine, picture.Level{Count: 1})
 }
 
 // split returns the version's instances that are warm, and other versions' busy ones. Without a label, the version's are
 // those that started with it, if any did.
 func (e *evidence) split(seen []*instance) (own, control []*instance) {
-	isNew := func(i *instance) bool { return i.isSelected && i.bornAt.After(e.surelyBefore()) }
+	isNew := func(i *instance) bool { return i.isSelected && i.IsNew && !i.BornAt.IsZero() }
 	goesByStart := !e.labelsTell && slices.ContainsFunc(seen, isNew)
 	for _, i := range seen {
 		i.curve.add(e.ageOf(i), e.step, i)
 		switch {
 		case isNew(i) || i.isSelected && !goesByStart:
-			if min(e.ageOf(i), i.seenAt.Sub(e.deployedAt)) >= e.warmUp() {
+			if min(e.ageOf(i), i.SeenAt.Sub(e.deployedAt)) >= e.warmUp() {
 				own = append(own, i)
 			}
 		case !e.fleet.countsRequests, i.now[load] >= max(minLoad, e.recent[load].mean()/4):

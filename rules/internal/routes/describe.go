@@ -9,10 +9,11 @@ import (
 	"time"
 	"unicode"
 
-	"github.com/bakewatch/bakewatch/internal/picture"
+	"github.com/bakewatch/bakewatch/internal/judge/course"
+	"github.com/bakewatch/bakewatch/internal/judge/guard"
+	"github.com/bakewatch/bakewatch/internal/judge/picture"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/eprocess"
-	"github.com/bakewatch/bakewatch/rules/internal/onset"
 	"github.com/bakewatch/bakewatch/rules/quantity"
 )
 
@@ -82,16 +83,16 @@ func (f Finding) shownCounts(arm int) eprocess.Counts {
 	if !f.isWorse {
 		return f.part.counts(arm)
 	}
-	trouble, hasOnset := onset.InWindow(&f.part.window, len(f.part.arms), time.Duration(f.split.Settings.EvaluationInterval))
+	trouble, hasOnset := course.InWindow(&f.part.window, len(f.part.arms), time.Duration(f.split.Settings.EvaluationInterval))
 	if !hasOnset {
 		return f.part.counts(arm)
 	}
-	return eprocess.Counts{Bad: trouble.Arms[arm].Bad, Total: trouble.Arms[arm].Total}
+	return eprocess.Counts{Bad: trouble.Arms[arm].Sum, Total: trouble.Arms[arm].Count}
 }
 
 func (f Finding) describeSymptom(c eprocess.Counts) string {
 	if f.split.isHistogram() {
-		return f.Name() + " takes over " + quantity.Format(f.split.edges[f.part.edge], quantity.UnitSeconds) + " for " + formatShare(c) + " of requests" + formatCounts(c)
+		return f.Name() + " takes over " + guard.FormatEdge(f.split.edges[f.part.edge]) + " for " + formatShare(c) + " of requests" + formatCounts(c)
 	}
 	if f.split.CountsAs != "" {
 		return f.Name() + " counts as " + f.split.CountsAs + " for " + formatShare(c) + " of requests" + formatCounts(c)

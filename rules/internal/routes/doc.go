@@ -17,7 +17,7 @@
 //	verify.go    whether a rollback has repaired the parts
 package routes
 
-import "github.com/bakewatch/bakewatch/internal/picture"
+import "github.com/bakewatch/bakewatch/internal/judge/picture"
 
 // The bounds for each label. docs/limits.md states the first two.
 const (

@@ -3,6 +3,7 @@ package routes
 import (
 	"cmp"
 
+	"github.com/bakewatch/bakewatch/internal/judge/guard"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/quantity"
 )
@@ -40,7 +41,7 @@ func (s *Split) VerifiedFigures() (figures []rules.Figure) {
 func (f Finding) figure() rules.Figure {
 	counted := cmp.Or(f.split.CountsAs, "failed") + " requests"
 	if f.split.isHistogram() {
-		counted = "requests over " + quantity.Format(f.split.edges[f.part.edge], quantity.UnitSeconds)
+		counted = "requests over " + guard.FormatEdge(f.split.edges[f.part.edge])
 	}
 	comparisons := f.Narrow(rules.Evaluation{}).Comparisons
 	return rules.Figure{Title: f.Name() + ": " + counted, Value: f.shownCounts(0).BadShare(), Unit: string(quantity.UnitRatio), Comparisons: comparisons}

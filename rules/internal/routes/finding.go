@@ -5,8 +5,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/bakewatch/bakewatch/internal/guard"
-	"github.com/bakewatch/bakewatch/internal/picture"
+	"github.com/bakewatch/bakewatch/internal/judge/guard"
+	"github.com/bakewatch/bakewatch/internal/judge/picture"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/eprocess"
 )
@@ -100,7 +100,7 @@ func (f *Finding) weigh(c Context, isLocal bool) {
 	}
 	f.AskReason = f.findAskReason()
 	if p.usual != nil {
-		f.Demand.Window = guard.Level{Sum: p.counts(0).Bad, Count: p.counts(0).Total}
+		f.Demand.Window = picture.Level{Sum: p.counts(0).Bad, Count: p.counts(0).Total}
 		f.Demand.UsualRequests, f.Demand.OrdinaryShare = c.UsualRequests*p.usual.trafficShare, p.baseline.NullShare
 	}
 }

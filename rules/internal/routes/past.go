@@ -4,7 +4,7 @@ import (
 	"maps"
 	"slices"
 
-	"github.com/bakewatch/bakewatch/internal/picture"
+	"github.com/bakewatch/bakewatch/internal/judge/picture"
 )
 
 const (

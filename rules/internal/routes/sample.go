@@ -6,7 +6,7 @@ import (
 	"math"
 	"slices"
 
-	"github.com/bakewatch/bakewatch/internal/picture"
+	"github.com/bakewatch/bakewatch/internal/judge/picture"
 	"github.com/bakewatch/bakewatch/rules/eprocess"
 )
 

@@ -1,5 +1,9 @@
 package shift
 
+import (
+	"github.com/bakewatch/bakewatch/internal/judge/picture"
+)
+
 // A clear slowdown is too large for a drift of the requests, so it needs no control.
 const (
 	clearFactor  = 2
@@ -24,7 +28,8 @@ func (t *Test) isClear(b *block) bool {
 func (t *Test) isMeanClear(v *tally, thinning float64) bool {
 	usual := v.usualMean()
 	for i, above := range v.maybeAbove {
-		if t.routes.byName == nil && above < v.total/2 && isClearlySlower(v.Mean(), t.edges[i]) {
+		areFast := t.edges[i] != picture.UnnamedEdge && isClearlySlower(v.Mean(), t.edges[i])
+		if t.routes.byName == nil && above < v.total/2 && areFast {
 			return false
 		}
 	}

@@ -5,7 +5,8 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/bakewatch/bakewatch/internal/picture"
+	"github.com/bakewatch/bakewatch/internal/judge/guard"
+	"github.com/bakewatch/bakewatch/internal/judge/picture"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/quantity"
 )
@@ -42,7 +43,7 @@ func (t *Test) Describe(e *rules.Evaluation, controlKind rules.ControlGroupKind,
 		if t.Middle.HasControl {
 			compare(controlKind, c.above[i]/c.total, c.total)
 			e.Comparisons[0].ControlBadEvents = c.above[i]
-			sentences = append(sentences, fmt.Sprintf("%s, same minutes: %s over %s.", controlName, formatShare(c.above[i]/c.total), formatTime(t.edges[i])))
+			sentences = append(sentences, fmt.Sprintf("%s, same minutes: %s over %s.", controlName, formatShare(c.above[i]/c.total), guard.FormatEdge(t.edges[i])))
 		}
 		compare(rules.ControlBeforeDeployment, v.usualAbove[i]/v.total, v.total)
 	default:
@@ -86,8 +87,8 @@ func (t *Test) describeMiddle() string {
 		now--
 	}
 	if usual := slices.IndexFunc(v.usualAbove, func(above float64) bool { return above <= v.total/2 }); usual >= 0 && usual < now {
-		return fmt.Sprintf("Most requests take over %s, usually under %s.", formatTime(t.edges[now]), formatTime(t.edges[usual]))
+		return fmt.Sprintf("Most requests take over %s, usually under %s.", guard.FormatEdge(t.edges[now]), guard.FormatEdge(t.edges[usual]))
 	}
 	i := t.middleEdge
-	return fmt.Sprintf("%s of requests take over %s, usually %s.", formatShare(v.above[i]/v.total), formatTime(t.edges[i]), formatShare(v.usualAbove[i]/v.total))
+	return fmt.Sprintf("%s of requests take over %s, usually %s.", formatShare(v.above[i]/v.total), guard.FormatEdge(t.edges[i]), formatShare(v.usualAbove[i]/v.total))
 }

@@ -3,7 +3,7 @@ package shift
 import (
 	"time"
 
-	"github.com/bakewatch/bakewatch/internal/yardstick"
+	"github.com/bakewatch/bakewatch/internal/judge/yardstick"
 )
 
 // In blocks.

@@ -4,8 +4,8 @@ import (
 	"math"
 	"slices"
 
-	"github.com/bakewatch/bakewatch/internal/picture"
-	"github.com/bakewatch/bakewatch/internal/yardstick"
+	"github.com/bakewatch/bakewatch/internal/judge/picture"
+	"github.com/bakewatch/bakewatch/internal/judge/yardstick"
 )
 
 func scaleOfMean(spread float64) yardstick.Scale {

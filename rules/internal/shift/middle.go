@@ -3,8 +3,8 @@ package shift
 import (
 	"math"
 
-	"github.com/bakewatch/bakewatch/internal/picture"
-	"github.com/bakewatch/bakewatch/internal/yardstick"
+	"github.com/bakewatch/bakewatch/internal/judge/picture"
+	"github.com/bakewatch/bakewatch/internal/judge/yardstick"
 )
 
 // The middle's measure is how many more requests are surely slower than in the last day, as an angle.

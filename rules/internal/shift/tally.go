@@ -3,8 +3,8 @@ package shift
 import (
 	"errors"
 
-	"github.com/bakewatch/bakewatch/internal/picture"
-	"github.com/bakewatch/bakewatch/internal/yardstick"
+	"github.com/bakewatch/bakewatch/internal/judge/picture"
+	"github.com/bakewatch/bakewatch/internal/judge/yardstick"
 	"github.com/bakewatch/bakewatch/rules"
 )
 

@@ -5,7 +5,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/bakewatch/bakewatch/internal/picture"
+	"github.com/bakewatch/bakewatch/internal/judge/picture"
 	"github.com/bakewatch/bakewatch/rules/internal/picturetest"
 	"github.com/bakewatch/bakewatch/rules/internal/shift"
 )

@@ -1,3 +1,4 @@
+// Package warmup keeps the names that other programs reach through compare.Config.Starts. The default rules use package course.
 package warmup
 
 import (
@@ -6,14 +7,16 @@ import (
 	"slices"
 	"time"
 
-	"github.com/bakewatch/bakewatch/internal/picture"
-	"github.com/bakewatch/bakewatch/internal/picture/read"
+	"github.com/bakewatch/bakewatch/internal/judge/course"
+	"github.com/bakewatch/bakewatch/internal/judge/picture"
+	"github.com/bakewatch/bakewatch/internal/judge/read"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/eprocess"
 	"github.com/bakewatch/bakewatch/rules/promql"
 )
 
-// Other programs reach these names through compare.Config.Starts. The default rules don't use them.
+// Habit is how a service's instances start.
+type Habit = course.ColdStart
 
 // Counter returns the query for a counter of an arm, summed by these labels.
 type Counter func(arm promql.ComparisonArm, by []string) string
@@ -23,7 +26,7 @@ type Measure struct {
 	Counter Counter
 	// CountsGood says that Counter has the events that aren't bad.
 	CountsGood bool
-	// UsualMean is set if Counter is a sum of durations. That mean counts as MeanShare of bad events.
+	// UsualMean is set if Counter is a sum of durations. That mean counts as course.MeanShare of bad events.
 	UsualMean float64
 }
 
@@ -47,15 +50,15 @@ func SourceOf(s *Source, measure int) read.Source {
 }
 
 // TallyOf reads the picture of SourceOf.
-func TallyOf(m Measure) Tally {
+func TallyOf(m Measure) course.Counter {
 	return func(c *picture.Counts) eprocess.Counts {
 		switch a := c.Answers; {
 		case m.CountsGood:
-			return bounded(a.All-a.Failed, a.All)
+			return course.Bounded(a.All-a.Failed, a.All)
 		case m.UsualMean > 0:
-			return bounded(a.Failed*MeanShare/m.UsualMean, a.All)
+			return course.Bounded(a.Failed*course.MeanShare/m.UsualMean, a.All)
 		}
-		return Failures(c)
+		return course.CountFailures(c)
 	}
 }
 
@@ -116,7 +119,7 @@ func (p *Past) Learn(results []rules.QueryResult, excluded []rules.TimeRange) {
 // Habit takes the worst share that is usual for a measure.
 func (p *Past) Habit(measure int, null float64) (h Habit) {
 	if measure < len(p.starts) {
-		h = LearnHabit(&p.starts[measure], TallyOf(p.source.Measures[measure]), null)
+		h = course.LearnColdStart(&p.starts[measure], TallyOf(p.source.Measures[measure]), null)
 	}
 	h.IsClean = h.IsClean && !p.source.IsPartial
 	return h

@@ -6,7 +6,10 @@ import (
 	"strings"
 	"time"
 
-	"github.com/bakewatch/bakewatch/internal/picture"
+	"github.com/bakewatch/bakewatch/internal/ceiling"
+	"github.com/bakewatch/bakewatch/internal/judge/adapter"
+	"github.com/bakewatch/bakewatch/internal/judge/guard"
+	"github.com/bakewatch/bakewatch/internal/judge/picture"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/counting"
 	"github.com/bakewatch/bakewatch/rules/internal/losses"
@@ -23,11 +26,13 @@ type evidence struct {
 	deployedAt, at           time.Time
 	version                  string
 	isCanary, removesTraffic bool
+	accepted                 ceiling.List
 
 	served               float64         // by the version, since the deployment
 	recent               counting.Window // of the version's, the service's and the expected requests
 	busiest              float64         // the most requests a second in that window
 	ofService, ofVersion losses.Shortfall
+	idleBefore           losses.Tally
 	firstServedAt        time.Time
 	beside               sideBySide
 	steady               steadyRun
@@ -38,7 +43,7 @@ type evidence struct {
 }
 
 func (r *rule) newEvidence(d rules.Deployment) *evidence {
-	finder := losses.NewFinder(&r.Config, d.OccurredAt)
+	finder := losses.NewFinder(&r.Config, d)
 	return &evidence{
 		rule: r, finder: finder, forecast: finder.Forecast(), rollout: rules.RolloutOf(d), version: d.Version, deployedAt: d.OccurredAt,
 		isCanary: d.Strategy == rules.StrategyCanary, removesTraffic: d.Labels["traffic"] == "less",
@@ -50,9 +55,10 @@ func (e *evidence) age() time.Duration { return e.at.Sub(e.deployedAt) }
 // ago goes back no further than to the deployment.
 func (e *evidence) ago(span time.Duration) time.Time { return e.at.Add(-min(span, e.age())) }
 
-// Learn implements picture.Judge.
+// Learn implements adapter.Judge.
 func (e *evidence) Learn(past *picture.Past) {
 	e.finder.Learn(past)
+	e.idleBefore = e.findIdleBefore(past)
 	var counts []float64
 	for _, step := range past.Recent {
 		if count, _ := e.Requests(&step.Whole.Counts); step.Mark.IsHealthy() {
@@ -68,10 +74,10 @@ func (e *evidence) Learn(past *picture.Past) {
 // FollowRollout tells how far the deployment has come.
 func (e *evidence) FollowRollout(r rules.Rollout) { e.rollout = r }
 
-// Judge implements picture.Judge.
-func (e *evidence) Judge(step *picture.Step) rules.Evaluation {
+// Judge implements adapter.Judge.
+func (e *evidence) Judge(step *picture.Step) guard.Finding {
 	if err := cmp.Or(step.Version.Err(e.Measure), step.Whole.Err(e.Measure)); err != nil {
-		return picture.Unknown(err)
+		return adapter.Unknown(err)
 	}
 	if step.At.After(e.at) {
 		version, _ := e.Requests(&step.Version.Counts)
@@ -86,7 +92,7 @@ func (e *evidence) Judge(step *picture.Step) rules.Evaluation {
 	return e.withProbes(e.withLoss(e.evaluate()))
 }
 
-// Focus implements picture.Judge.
+// Focus implements adapter.Judge.
 func (e *evidence) Focus() picture.Focus {
 	if e.loss != nil && e.loss.IsReplaced {
 		return picture.Focus{Measure: picture.Rejections, Labels: e.loss.Labels}

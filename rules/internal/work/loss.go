@@ -6,8 +6,10 @@ import (
 	"strconv"
 	"time"
 
-	"github.com/bakewatch/bakewatch/internal/guard"
-	"github.com/bakewatch/bakewatch/internal/picture"
+	"github.com/bakewatch/bakewatch/internal/ceiling"
+	"github.com/bakewatch/bakewatch/internal/judge/course"
+	"github.com/bakewatch/bakewatch/internal/judge/guard"
+	"github.com/bakewatch/bakewatch/internal/judge/picture"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/internal/losses"
 	"github.com/bakewatch/bakewatch/rules/quantity"
@@ -30,21 +32,25 @@ func (r *rule) modeOf(l *losses.Loss) rules.EnforcementMode {
 	return r.mode()
 }
 
+// AcceptLostRoutes takes effect with the next step.
+func (e *evidence) AcceptLostRoutes(accepted ceiling.List) { e.accepted = accepted }
+
 func (e *evidence) followLosses(step *picture.Step) {
+	e.finder.Accepted = e.accepted
 	e.loss = e.finder.Add(step, e.rollout)
 	if e.loss != nil && (e.removesTraffic || e.modeOf(e.loss) == rules.ModeShadow) {
 		e.loss = nil
 	}
 }
 
-func (e *evidence) withLoss(result rules.Evaluation) rules.Evaluation {
+func (e *evidence) withLoss(result guard.Finding) guard.Finding {
 	switch l := e.loss; {
 	case result.Verdict == rules.VerdictBreached:
 		e.loss = nil
 	case l != nil && l.IsProven:
 		result.Verdict, result.Sign, result.Reason = rules.VerdictBreached, "", l.Reason
 		if mode := e.modeOf(l); mode < rules.ModeEnforce {
-			result.LimitPower(mode.MaxPower(), "The daemon's new_rules holds back lost good answers.")
+			result.Note(guard.HeldBack(mode, "lost good answers"))
 		}
 	case result.Verdict != rules.VerdictHealthy:
 	case l != nil && !l.IsUnjudged:
@@ -66,7 +72,7 @@ func (e *evidence) withLoss(result rules.Evaluation) rules.Evaluation {
 }
 
 // addLostShare is for the losses that a plot of all requests wouldn't show.
-func addLostShare(result *rules.Evaluation, l *losses.Loss) {
+func addLostShare(result *guard.Finding, l *losses.Loss) {
 	title := "Good answers that are lost"
 	if part := cmp.Or(l.Route, l.Instance); part != "" {
 		title = fmt.Sprintf("%.80s: good answers that are lost", part)
@@ -89,7 +95,7 @@ func (e *evidence) GraveLoss() (text string, since time.Time) {
 
 func (e *evidence) testifyLoss(c *guard.Case, l *losses.Loss) {
 	c.Part, c.Now, c.Since = l.Route, l.Level(), e.ago(l.Duration)
-	c.Course.Clean = guard.TimeClean(e.rollout, e.firstServedAt, c.Since)
+	c.Course.Clean = course.TimeClean(e.rollout, e.firstServedAt, c.Since)
 	c.Before.Level = l.Before.Level()
 	c.Old.Level, c.Old.New = l.Old.Level(), c.Now
 	if l.IsReplaced {
@@ -97,5 +103,5 @@ func (e *evidence) testifyLoss(c *guard.Case, l *losses.Loss) {
 		c.Loss.AreNoErrors = !e.settings.IsRaised || !isWholeRefusal(l) || e.source.Rejected == nil && l.SparesRoutes
 		return
 	}
-	c.Measure, c.Loss.IsOnlyMissing = guard.MissingRequests, true
+	c.Measure, c.Loss.IsOnlyMissing = picture.MissingRequests, true
 }

@@ -6,7 +6,8 @@ import (
 	"math"
 	"time"
 
-	"github.com/bakewatch/bakewatch/internal/picture"
+	"github.com/bakewatch/bakewatch/internal/judge/guard"
+	"github.com/bakewatch/bakewatch/internal/judge/picture"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/counting"
 	"github.com/bakewatch/bakewatch/rules/internal/losses"
@@ -104,14 +105,14 @@ func (p *probes) prolongFailure(at time.Time, counts probeCounts, patience time.
 	}
 }
 
-func (e *evidence) withProbes(result rules.Evaluation) rules.Evaluation {
+func (e *evidence) withProbes(result guard.Finding) guard.Finding {
 	p := e.probes
 	if p == nil || p.recent.all == 0 || result.Verdict == rules.VerdictBreached || e.sumRecent().version >= losses.MinExpectedToDoubt {
 		return result
 	}
 	switch f := p.failure; {
 	case f.isBreach:
-		result = rules.Evaluation{Verdict: rules.VerdictBreached, Sign: rules.SignWorkStopped, MaxPower: rules.PowerAuto, Reason: p.describeFailure()}
+		result = guard.Found(rules.Evaluation{Verdict: rules.VerdictBreached, Sign: rules.SignWorkStopped, MaxPower: rules.PowerAuto, Reason: p.describeFailure()})
 	case f.failed >= minFailedProbes:
 		result.Verdict, result.Sign, result.Reason = rules.VerdictInconclusive, rules.SignDoubt, p.describeFailure()
 	case e.at.Sub(p.recoveredAt) < min(probeWindow, e.Patience): // long enough to end the breach, and too short for a pass

@@ -1,9 +1,12 @@
 package work
 
 import (
+	"slices"
 	"time"
 
-	"github.com/bakewatch/bakewatch/internal/guard"
+	"github.com/bakewatch/bakewatch/internal/judge/course"
+	"github.com/bakewatch/bakewatch/internal/judge/guard"
+	"github.com/bakewatch/bakewatch/internal/judge/picture"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/internal/losses"
 )
@@ -37,21 +40,24 @@ func (e *evidence) Testify(c *guard.Case) {
 		return
 	}
 	missing := e.findMissing(sign)
-	c.Measure, c.Now = guard.MissingRequests, missing.Level()
+	c.Measure, c.Now = picture.MissingRequests, missing.Level()
 	c.Since = e.ago(missing.Duration)
-	c.Course.Clean = guard.TimeClean(e.rollout, e.firstServedAt, c.Since)
+	c.Course.Clean = course.TimeClean(e.rollout, e.firstServedAt, c.Since)
+	if sign == rules.SignWorkStopped && e.served <= losses.CollapsedShare*missing.Expected() {
+		c.Before.Level = e.idleBefore.Level()
+	}
 	isLost := e.losesItsShare(recent)
 	c.Loss.IsOnlyMissing = !e.isScraped || !isLost && !e.settings.IsRaised
 
 	switch {
 	case isLost:
-		c.Old.Level, c.Old.New = guard.Level{Count: recent.service - recent.version}, c.Now
+		c.Old.Level, c.Old.New = picture.Level{Count: recent.service - recent.version}, c.Now
 	case sign == rules.SignNoUsers:
-		c.Start.Served = guard.AllServed
+		c.Start.Served = course.AllServed
 	case e.servedBesideOthersUntil(c.Since):
 		c.Old.Level = e.missingOfOthers(recent)
 	case e.served == 0 && !e.isScraped:
-		c.Start = guard.Start{IsPending: true, Served: guard.NoneServed}
+		c.Start = course.Start{IsPending: true, Served: course.NoneServed}
 	}
 }
 
@@ -76,7 +82,36 @@ func (e *evidence) servedBesideOthersUntil(onset time.Time) bool {
 	return didBothServe && isNear(b.othersServedAt) && b.areOthersScraped && e.isScraped && !hasRolloutMoved
 }
 
-func (e *evidence) missingOfOthers(recent requestSums) guard.Level {
+func (e *evidence) missingOfOthers(recent requestSums) picture.Level {
 	before := e.beside.recent
 	return losses.Expect(before.service-before.version, recent.service-recent.version, e.Patience).Level()
+}
+
+// findIdleBefore returns the time up to the rollout in which the old instances ran, and had lost their requests.
+// It is zero if that was too short to tell.
+func (e *evidence) findIdleBefore(past *picture.Past) losses.Tally {
+	if past.Before == nil || !past.Before.Mark.IsHealthy() {
+		return losses.Tally{}
+	}
+	var idle losses.Shortfall
+	for _, step := range past.Between(past.Before.At, e.deployedAt) {
+		if !e.runsAsBefore(step, past.Before) {
+			break
+		}
+		served, _ := e.Requests(&step.Whole.Counts)
+		idle.Add(losses.Expect(e.forecast.Rate*e.Interval.Seconds(), served, e.Interval), losses.CollapsedShare)
+	}
+	if idle.Duration < picture.LongestScrape || idle.Expected() < losses.MinExpectedToBreach {
+		return losses.Tally{}
+	}
+	return idle.Tally
+}
+
+// runsAsBefore is false from the first sign of a rollout.
+func (e *evidence) runsAsBefore(step, before *picture.Step) bool {
+	isSame := func(now, was picture.Instance) bool {
+		return now.Name == was.Name && !now.IsDown && !now.Process.IsReplaced
+	}
+	hasVersion := e.TellsVersionsApart && step.Version.IsScraped
+	return step.Whole.IsScraped && !hasVersion && slices.EqualFunc(step.Fleet.Instances, before.Fleet.Instances, isSame)
 }

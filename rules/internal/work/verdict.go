@@ -5,6 +5,8 @@ import (
 	"math"
 	"time"
 
+	"github.com/bakewatch/bakewatch/internal/judge/guard"
+	"github.com/bakewatch/bakewatch/internal/judge/picture"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/internal/losses"
 	"github.com/bakewatch/bakewatch/rules/quantity"
@@ -15,15 +17,16 @@ const unit = string(quantity.UnitPerSecond)
 // maxAwaitedPause is the longest ordinary pause whose end a pass waits for.
 const maxAwaitedPause = 15 * time.Minute
 
-func (e *evidence) evaluate() rules.Evaluation {
+func (e *evidence) evaluate() guard.Finding {
 	recent, window := e.sumRecent(), e.recent.Duration(e.Interval)
-	result := rules.Evaluation{MaxPower: rules.PowerAuto, Unit: unit}
+	result := guard.Found(rules.Evaluation{MaxPower: rules.PowerAuto, Unit: unit})
 	if e.forecast.IsKnown && e.rollout.HasEndedBy(e.at) {
 		result.Comparisons = []rules.ComparisonResult{{
 			ControlKind: rules.ControlBeforeDeployment, Unit: unit, ControlTotalEvents: recent.expected, ControlLevelOrLimit: recent.expected / window.Seconds(),
 		}}
 	}
 	result.Verdict, result.Sign, result.Reason = e.judge(recent)
+	result.IsUsuallyIdle = e.isUsuallyIdle(recent)
 	if e.isScraped {
 		result.MeasuredValue, result.Window = new(recent.version/window.Seconds()), rules.Duration(window)
 	}
@@ -68,7 +71,7 @@ func (e *evidence) judge(recent requestSums) (rules.Verdict, rules.Sign, string)
 
 // longestScrapeGap is how long counters may stand still because they are scraped less often than evaluated.
 func (e *evidence) longestScrapeGap() time.Duration {
-	return max(e.Interval, min(e.forecast.Pause, losses.LongestScrape))
+	return max(e.Interval, min(e.forecast.Pause, picture.LongestScrape))
 }
 
 // isProven also waits until instances had the time to start. Then people aren't asked seconds before a rollback.
@@ -114,3 +117,10 @@ func (e *evidence) describeServed() string {
 }
 
 func formatCount(requests float64) string { return quantity.FormatNumber(math.Round(requests)) }
+
+func (e *evidence) isUsuallyIdle(recent requestSums) bool {
+	if _, isConfirmed := e.forecast.RateAt(e.age()); isConfirmed {
+		return recent.expected < losses.MinExpectedToDoubt
+	}
+	return e.forecast.Pause > maxAwaitedPause
+}

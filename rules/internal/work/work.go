@@ -9,9 +9,10 @@ import (
 	"regexp"
 	"time"
 
-	"github.com/bakewatch/bakewatch/internal/guard"
-	"github.com/bakewatch/bakewatch/internal/picture"
-	"github.com/bakewatch/bakewatch/internal/picture/read"
+	"github.com/bakewatch/bakewatch/internal/judge/adapter"
+	"github.com/bakewatch/bakewatch/internal/judge/course"
+	"github.com/bakewatch/bakewatch/internal/judge/picture"
+	"github.com/bakewatch/bakewatch/internal/judge/read"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/internal/losses"
 	"github.com/bakewatch/bakewatch/rules/promql"
@@ -111,7 +112,7 @@ type rule struct {
 func newRule(s rules.RuleSettings) *rule {
 	return &rule{settings: s, Config: losses.Config{
 		Measure: picture.Requests, Interval: time.Duration(s.EvaluationInterval), Patience: s.Patience(),
-		Minute: guard.ReleaseOf(&rules.Plan{BakeDuration: s.BakeDuration}, rules.Deployment{}).Minute,
+		Minute: course.ReleaseOf(&rules.Plan{BakeDuration: s.BakeDuration}, rules.Deployment{}).Minute,
 		WarmUp: time.Duration(s.WarmUpDuration), MaxSampleAge: time.Duration(s.MaxSampleAge()),
 	}}
 }
@@ -126,11 +127,11 @@ func (r *rule) Queries(d rules.Deployment) []rules.Query {
 
 // NewEvidence implements rules.Rule.
 func (r *rule) NewEvidence(d rules.Deployment) rules.Evidence {
-	return read.NewEvidence(r.source, d, r.newEvidence(d))
+	return adapter.NewEvidence(r.source, d, r.newEvidence(d))
 }
 
 // NewVerificationEvidence implements rules.RuleWithOwnRollbackVerification.
 func (r *rule) NewVerificationEvidence(d rules.Deployment) rules.Evidence {
 	d.Step, d.Labels = rules.DeploymentFinished, nil
-	return read.NewEvidence(r.source, d, r.newEvidence(d))
+	return adapter.NewEvidence(r.source, d, r.newEvidence(d))
 }

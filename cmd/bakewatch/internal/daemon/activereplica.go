@@ -10,10 +10,10 @@ import (
 	"github.com/cenkalti/backoff/v4"
 
 	"github.com/bakewatch/bakewatch/actions/authority"
-	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/cluster"
-	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/cluster/marks"
-	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/cluster/podselect"
 	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/daemon/clock"
+	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/daemon/cluster"
+	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/daemon/cluster/marks"
+	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/daemon/cluster/podselect"
 	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/daemon/intake"
 	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/daemon/settings"
 	"github.com/bakewatch/bakewatch/integrations/nats"

@@ -79,6 +79,9 @@ func (v voteRecorder) RecordVote(ctx context.Context, watch string, vote authori
 		}
 		return strings.TrimSpace(text), nil
 	}
+	if all := view.Acceptances; vote.Choice.IsAboutFinding() && len(all) > 0 {
+		return text + all[len(all)-1].String(), nil
+	}
 	isOfJoinedWatch := fmt.Sprint(view.WatchSeq) != watch // the question itself was closed
 	if q := view.Question; q != nil && (q.QuestionSeq == vote.QuestionSeq || isOfJoinedWatch) {
 		return text + fmt.Sprintf("The question is still open. Votes so far: %d.", len(q.Votes)), nil

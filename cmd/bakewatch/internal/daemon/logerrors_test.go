@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/bakewatch/bakewatch/actions/authority"
-	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/logsource/memstore"
+	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/daemon/logsource/memstore"
 	"github.com/bakewatch/bakewatch/integrations/log"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"

@@ -10,7 +10,7 @@ import (
 
 	"github.com/bakewatch/bakewatch/actions"
 	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/daemon/notify"
-	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/presence"
+	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/daemon/presence"
 	"github.com/bakewatch/bakewatch/configs"
 	"github.com/bakewatch/bakewatch/watcher/messages"
 )

@@ -115,7 +115,8 @@ func (s *testQuestionStateDriver) prepareQuestionInState(what testQuestionState)
 	case questionStateNeverAsked, questionStateOpen, questionStateCountdown:
 	case questionStateOneKeepMissing:
 		s.castVotes(authority.ChoiceKeepVersion, testVoterNamesByRole[voterRoleWithoutAccount], "pia")
-	case questionStateReplaced:
+	case questionStateReplaced: // a dropped vote makes it page again. Otherwise the first page still stands for it
+		s.castVotes(authority.ChoiceRollBack, "pia")
 		s.recordVerdictsOfBothRules(rules.VerdictBreached, rules.VerdictBreached)
 	case questionStateAnsweredWithRollBack:
 		s.castVotes(authority.ChoiceRollBack, testVoterNamesByRole[voterRoleAskedToVote], testVoterNamesByRole[voterRoleWithoutAccount], "pia")

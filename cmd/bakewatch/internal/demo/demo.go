@@ -12,7 +12,7 @@ import (
 
 	"github.com/bakewatch/bakewatch/actions/authority"
 	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/demo/month"
-	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/shop"
+	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/demo/shop"
 	"github.com/bakewatch/bakewatch/configs"
 )
 

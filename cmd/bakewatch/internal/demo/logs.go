@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/logsource/memstore"
+	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/daemon/logsource/memstore"
 )
 
 // shopLogs stands in for Loki.

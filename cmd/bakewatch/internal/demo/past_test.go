@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/demo/month"
-	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/shop"
+	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/demo/shop"
 	"github.com/bakewatch/bakewatch/configs"
 	"github.com/bakewatch/bakewatch/integrations/httpapi"
 	"github.com/bakewatch/bakewatch/integrations/log"

@@ -73,7 +73,7 @@ func restRoute(w *world, d dice) {
 	length := d.seconds(10*minute, 40*minute)
 	w.notef("for %s of every hour", duration(length))
 	w.change(watched, always, func(f *flow) {
-		if f.route == slowRoute && (f.t-w.distracted.from+2*history)%hour < length {
+		if f.route == slowRoute && (f.t-w.distracted.from+2*week)%hour < length {
 			f.rate = 0
 		}
 	})

@@ -22,3 +22,15 @@ func TestAxiomsHoldForMoreDrawnReleases(t *testing.T) {
 	t.Run("version label", func(t *testing.T) { checkEach(t, find(firstLongSeed, count, labelled), checkWithoutVersions) })
 	t.Run("trouble elsewhere", func(t *testing.T) { checkEach(t, find(firstLongSeed, count, plainFaults), checkWithTroubleElsewhere) })
 }
+
+func TestChangedMixOfRoutesCausesNoRollback(t *testing.T) {
+	checkEach(t, find(0, 4, routeMixes), checkNoMistake)
+}
+
+func TestMissingVersionLabelCausesNoRollback(t *testing.T) {
+	checkEach(t, find(0, 4, labelled), checkWithoutVersions)
+}
+
+func TestUnlikeTroubleElsewhereChangesNoRuling(t *testing.T) {
+	checkEach(t, find(0, 4, plainFaults), checkWithTroubleElsewhere)
+}

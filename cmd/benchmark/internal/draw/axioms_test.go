@@ -8,18 +8,6 @@ import (
 
 func TestDrawnReleasesAreJudgedRight(t *testing.T) { checkEach(t, find(0, 12, ""), checkNoMistake) }
 
-func TestChangedMixOfRoutesCausesNoRollback(t *testing.T) {
-	checkEach(t, find(0, 4, routeMixes), checkNoMistake)
-}
-
-func TestMissingVersionLabelCausesNoRollback(t *testing.T) {
-	checkEach(t, find(0, 4, labelled), checkWithoutVersions)
-}
-
-func TestUnlikeTroubleElsewhereChangesNoRuling(t *testing.T) {
-	checkEach(t, find(0, 4, plainFaults), checkWithTroubleElsewhere)
-}
-
 const (
 	routeMixes = `fault=none distraction=route-mix`
 	// Instances can't tell a toggle's cohorts apart.

@@ -110,7 +110,7 @@ func loseHosts(w *world, d dice) {
 	victims := w.drawVictims(d, w.distracted.from, 1+d.IntN(w.service.instances/2))
 	w.isLikeFault = w.areAllCanaries(victims)
 	for _, i := range victims {
-		i.down = append(i.down, w.distracted)
+		i.down, i.losesHost = append(i.down, w.distracted), true
 	}
 }
 
@@ -135,11 +135,7 @@ func harmAllServices(w *world, d dice) {
 func overload(w *world, d dice) {
 	factor := d.size(4, 10)
 	w.notef("%.1f times the load", factor)
-	w.change(watched, span{w.distracted.from - d.seconds(30, 90), w.distracted.until}, func(f *flow) {
-		if f.route.hasUsers() {
-			f.rate *= factor
-		}
-	})
+	w.scaleUsers(watched, span{w.distracted.from - d.seconds(30, 90), w.distracted.until}, factor)
 	harmService(w, d)
 }
 
@@ -183,7 +179,7 @@ func turnUnready(w *world, _ dice) {
 	}
 }
 
-// scan looks like users' retries if it begins with the version, and no label shows its route.
+// scan looks like users' retries if it begins within likeOnset of the first work, and no label shows its route.
 func scan(w *world, d dice) {
 	w.isLikeFault = !w.service.hasRoutes && w.distracted.from < w.rollout.firstWorkAt+likeOnset
 	rate := w.service.demand(w.distracted.from) * d.size(0.5, 3)
@@ -215,11 +211,7 @@ func changeRouteMix(w *world, d dice) {
 		changed, factor = mainRoute, d.size(0.1, 0.5)
 	}
 	w.notef("%.1f times the requests of %s", factor, changed.path)
-	w.change(watched, w.distracted, func(f *flow) {
-		if f.route == changed {
-			f.rate *= factor
-		}
-	})
+	scaleRoute(changed, factor)(w, d)
 }
 
 func addMilliseconds(w *world, d dice) {

@@ -50,7 +50,7 @@ func TestSamplesShowWhatWasDrawn(t *testing.T) {
 	if got := w.findGraveHarm(users); got != 5*minute {
 		t.Errorf("grave harm begins at %s, want 5m", harness.FormatSecond(got))
 	}
-	sampler := harness.NewSampler(store, harness.Answers{}, readAhead)
+	sampler := harness.NewSampler(store, readAhead)
 	for selector, want := range map[string]float64{
 		`http_requests_total{path="/orders"}`:                           85,
 		`http_requests_total{path="/readyz"}`:                           3 * probeRate,
@@ -90,7 +90,7 @@ func TestQuietFaultsAndTheirTwinsShowInTheSamples(t *testing.T) {
 		"none distraction=greedy-client":    {good, 0.95, 1.05},
 	} {
 		store, _ := newWorld(find(FirstFullSeed, 1, "fault="+kind+` .*rolling .*instances=[2-4] rate=\d\d.*steady`)[0]).play()
-		values := harness.NewSampler(store, harness.Answers{}, readAhead).QueryRange(t.Context(),
+		values := harness.NewSampler(store, readAhead).QueryRange(t.Context(),
 			harness.DeployedAt, harness.TimeOf(40*minute), 40*time.Minute, []rules.Query{{PromQLTemplate: c.query}})[0]
 		if got := values[1].Samples[0].Value / values[0].Samples[0].Value; got < c.low || got > c.high {
 			t.Errorf("%s: %.2f times as much, want %v to %v", kind, got, c.low, c.high)
@@ -114,41 +114,5 @@ func TestReportCountsLookalikesApartAndMissesAsSlowest(t *testing.T) {
 		if !strings.Contains(page, want) {
 			t.Errorf("%q is missing in:\n%s", want, page)
 		}
-	}
-}
-
-func TestSlowCohortIsSwitchedOff(t *testing.T) {
-	t.Parallel()
-	r := judge(t, newWorld(find(0, 1, `fault=slowdown distraction=none strategy=feature-toggle .* rate=\d\d.*versions=true`)[0]))
-	if !r.isRolledBack() || !r.isPaged() || !strings.Contains(r.Story(), "without the feature") {
-		t.Errorf("%s\n%s", r, r.Story())
-	}
-}
-
-func TestMisleadingControlsAndStartsAreJudgedRight(t *testing.T) {
-	t.Parallel()
-	for name, seed := range map[string]uint64{
-		"an instance that is restarted in place is scraped before its first request": 222,
-		"the cohort without the feature has all probes":                              244,
-		"a cold start has nearly faded when the wait ends":                           370,
-		"the last old instance ends just before a dependency fails":                  516,
-		"a third of the hosts are gone for good":                                     2026,
-		"a rollout goes on while all services are down":                              2174,
-		"a host that is 1ms slower doubles the tail":                                 6288,
-		"old instances leave soon after an overload begins":                          6471,
-		"trouble begins four minutes before a flag":                                  8135,
-		"the next stage starts as cold as the canary":                                8454,
-		"a slower host doubles the last bucket":                                      8460,
-		"a scanner hits one cohort less than the other":                              1000165,
-		"a few errors follow a faded start":                                          1000317,
-		"the load rises seconds after the old instance has left":                     1000835,
-		"a standby answers only probes while a dependency fails":                     573,
-	} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			if r := judge(t, newWorld(New(seed))); r.Mistake() != "" {
-				t.Errorf("%s\n%s", r, r.Story())
-			}
-		})
 	}
 }

@@ -50,15 +50,19 @@ func breakRoute(w *world, d dice) {
 	w.harm(watched, always, trouble{failing: d.size(0.5, 1)}, func(f *flow) bool { return f.isNew && f.route == slowRoute })
 }
 
-// crashInLoop waits between the processes as Kubernetes does.
 func crashInLoop(w *world, d dice) {
 	for _, i := range w.rollout.fresh {
-		t := max(0, i.routed.from)
-		for wait := 10; t < w.endsAt(); wait = min(2*wait, 5*minute) {
-			t += d.seconds(10, minute)
-			i.down = append(i.down, span{t, t + wait})
-			t += wait
-		}
+		i.crash(d, span{w.faultAt, w.endsAt()})
+	}
+}
+
+// crash waits between the processes as Kubernetes does.
+func (i *instance) crash(d dice, during span) {
+	t := max(during.from, i.routed.from)
+	for wait := 10; t < during.until; wait = min(2*wait, 5*minute) {
+		t += d.seconds(10, minute)
+		i.down = append(i.down, span{t, t + wait})
+		t += wait
 	}
 }
 

@@ -23,25 +23,32 @@ func (r Release) Judge(ctx context.Context, planLines string) (Result, error) {
 }
 
 func (w *world) judge(ctx context.Context, planLines string) (Result, error) {
+	store, users := w.play()
+	result, sampler := w.newResult(users), harness.NewSampler(store, readAhead)
+	err := w.watch(ctx, sampler, planLines, &result)
+	return result, cmp.Or(err, sampler.Err())
+}
+
+func (w *world) newResult(users map[int]experience) Result {
+	return Result{
+		release: w.Release, notes: w.notes, class: w.classify(), firstWorkAt: w.rollout.firstWorkAt, graveAt: w.findGraveHarm(users),
+		faultAt: max(w.faultAt, w.rollout.endsAt), beganAt: w.faultAt, outcome: harness.NewOutcome(watched), fingerprint: &fingerprint{},
+	}
+}
+
+func (w *world) watch(ctx context.Context, sampler rules.Sampler, planLines string, result *Result) error {
 	plans, err := loadPlans(w.service, planLines)
 	if err != nil {
-		return Result{}, err
+		return err
 	}
-	store, users := w.play()
-	result := Result{
-		release: w.Release, notes: w.notes, class: w.classify(), firstWorkAt: w.rollout.firstWorkAt, graveAt: w.findGraveHarm(users),
-		faultAt: max(w.faultAt, w.rollout.endsAt), outcome: harness.NewOutcome(watched),
-	}
-	sampler := harness.NewSampler(store, harness.Answers{}, readAhead)
 	daemon, err := simulation.New(ctx, simulation.Config{
-		Start: w.events[0].OccurredAt, Plans: plans, Sampler: sampler, BuildRules: ruleCache.BuildRules,
-		OnEntry: result.outcome.RecordEntry, OnMessage: result.recordMessage,
+		Start: w.events[0].OccurredAt, Plans: plans, Sampler: hashingSampler{sampler, &result.fingerprint.queries}, BuildRules: ruleCache.BuildRules,
+		OnEntry: result.recordEntry, OnMessage: result.recordMessage,
 	})
 	if err != nil {
-		return Result{}, err
+		return err
 	}
-	err = w.run(ctx, daemon, &result.outcome)
-	return result, cmp.Or(err, sampler.Err())
+	return w.run(ctx, daemon, &result.outcome)
 }
 
 func (w *world) run(ctx context.Context, daemon *simulation.Simulation, o *harness.Outcome) error {
@@ -68,7 +75,7 @@ func (w *world) run(ctx context.Context, daemon *simulation.Simulation, o *harne
 
 func loadPlans(s service, more string) ([]rules.Plan, error) {
 	const byVersion = "select.version = 'version'\n"
-	own := "depends_on = ['" + dependency + "']\n"
+	own := "depends_on = ['" + dependency + "']\n" + s.planLines
 	if canary(s) {
 		own += "stage = [{ at = 'canary', bake = '" + duration(canaryStage).String() + "' }]\n"
 	}
@@ -79,11 +86,15 @@ func loadPlans(s service, more string) ([]rules.Plan, error) {
 	default:
 		own += "select.match = { job = '$service', cohort = '$cohort' }\n"
 	}
+	var inCluster []string
+	if s.hasPods {
+		inCluster = []string{watched}
+	}
 	return harness.LoadPlans(map[string]string{
 		watched:       own + more,
 		caller:        byVersion + "depends_on = ['" + watched + "']",
 		dependency:    byVersion,
 		stranger:      byVersion,
 		otherStranger: byVersion,
-	})
+	}, inCluster...)
 }

@@ -1,8 +1,7 @@
 // Package draw measures Bakewatch on random releases. A seed draws a service, a fault of its new version, and a
 // distraction. The daemon's loop judges their samples, and the right answer follows from what was drawn.
 //
-// It uses only released packages, so that it can measure an earlier release too. Start reading at New, then
-// faults.go, distractions.go and truth.go.
+// Start reading at New, then faults.go, distractions.go and truth.go. NewDays draws a run of releases from the same parts.
 package draw
 
 import (
@@ -32,7 +31,8 @@ type Release struct {
 	service     service
 	fault       fault
 	distraction distraction
-	trouble     trouble // of the distraction
+	trouble     trouble     // of the distraction
+	also        distraction // one of harmlessChanges, or zero
 }
 
 // New draws each part by itself. It draws the service again only if the rest can't happen to it: a feature toggle
@@ -44,6 +44,13 @@ func New(seed uint64) Release {
 	if isFull {
 		faults, distractions = slices.Concat(faults, quietFaults), slices.Concat(distractions, twins)
 	}
+	isWide := seed%harness.ReportingSeed >= FirstWideSeed
+	if isWide {
+		faults, distractions = append(faults, wideFaults...), append(distractions, scrapeGap)
+	}
+	if d := newDice(seed, "change"); isWide && d.chance(distractionChance) {
+		r.also = pick(d, harmlessChanges...)
+	}
 	if d := newDice(seed, "fault"); d.chance(faultChance) {
 		r.fault = pick(d, faults...)
 	}
@@ -51,13 +58,20 @@ func New(seed uint64) Release {
 		r.distraction = pick(d, distractions...)
 		r.trouble = drawTrouble(d, r.distraction.symptoms)
 	}
+	if r.also.name == r.distraction.name { // twice as much needn't be harmless
+		r.also = distraction{}
+	}
 	d := newDice(seed, "service")
 	for {
 		r.service = drawService(d)
 		if isFull {
 			r.service.drawDetails(d)
 		}
+		if isWide {
+			r.service.widen(d)
+		}
 		if r.service.has(r.fault.needs) && r.service.has(r.distraction.needs) {
+			r.service.hasPods = isWide && replacesPods(r.service) && newDice(seed, "pods").chance(podsChance)
 			return r
 		}
 	}
@@ -81,6 +95,14 @@ func Find(first uint64, count int, pattern *regexp.Regexp) (found []Release) {
 // String describes the release in one line.
 func (r Release) String() string {
 	return fmt.Sprintf("seed=%d fault=%s distraction=%s %s", r.seed, r.fault.name, r.distraction.name, r.service)
+}
+
+// kind names the fault or, without one, the distraction.
+func (r Release) kind() string {
+	if r.fault.name == noFault.name {
+		return r.distraction.name
+	}
+	return r.fault.name
 }
 
 // dice are the random numbers of one part of a release. A change to one part leaves the others as they were.

@@ -65,10 +65,7 @@ func (rs results) writeTable(page *strings.Builder, title string) {
 	}
 	byKind := map[string]results{}
 	for _, r := range rs {
-		kind := r.release.fault.name
-		if kind == noFault.name {
-			kind = r.release.distraction.name
-		}
+		kind := r.release.kind()
 		byKind[kind] = append(byKind[kind], r)
 	}
 	fmt.Fprintf(page, tableHead, title)

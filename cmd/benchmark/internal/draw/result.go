@@ -6,6 +6,7 @@ import (
 
 	"github.com/bakewatch/bakewatch/actions"
 	"github.com/bakewatch/bakewatch/cmd/benchmark/internal/harness"
+	"github.com/bakewatch/bakewatch/watcher"
 )
 
 // Result is the truth about a release, and what Bakewatch made of it.
@@ -15,7 +16,9 @@ type Result struct {
 	class                class
 	firstWorkAt, graveAt int
 	faultAt              int // when the fault is on all new instances
+	beganAt              int // 0: with the deployment
 	outcome              harness.Outcome
+	fingerprint          *fingerprint
 }
 
 func (r Result) isPaged() bool      { return r.outcome.PagedAt < forever }
@@ -43,4 +46,9 @@ func (r *Result) recordMessage(channel string, m actions.Message) {
 	if channel == harness.Pager && m.Service == dependency && r.class == distracted {
 		r.outcome.PagedAt = min(r.outcome.PagedAt, harness.SecondOf(m.At))
 	}
+}
+
+func (r *Result) recordEntry(entries []watcher.Entry) {
+	r.outcome.RecordEntry(entries)
+	r.fingerprint.addEntry(entries[len(entries)-1])
 }

@@ -1,6 +1,7 @@
 package draw
 
 import (
+	"fmt"
 	"slices"
 
 	"github.com/bakewatch/bakewatch/cmd/benchmark/internal/harness"
@@ -26,13 +27,16 @@ func (w *world) deploy() {
 	s := w.service
 	var old []*instance
 	for range s.instances {
-		old = append(old, w.addInstance(watched, oldVersion, -2*history, tick))
+		old = append(old, w.addInstance(watched, oldVersion, -2*s.past(), tick))
 	}
 	if s.hasEarlierRelease {
 		for _, i := range old {
 			i.version = earlierVersion
 		}
-		old = w.replace(old, oldVersion, -2*hour, 0).fresh
+		for n := s.moreReleases; n > 0; n-- {
+			old = w.replace(old, fmt.Sprint(earlierVersion, ".", n), -(2+n)*hour, s.usualDelay).fresh
+		}
+		old = w.replace(old, oldVersion, -2*hour, s.usualDelay).fresh
 	}
 	w.announce(watched, rules.DeploymentStarted, 0)
 	switch {

@@ -21,8 +21,11 @@ type service struct {
 	strategy  rules.DeploymentStrategy
 	isInPlace bool // an instance stops, and the next starts at its address
 
-	hasVersions, hasRoutes bool // as labels; a toggle's version is its cohort
-	hasEarlierRelease      bool
+	hasVersions, hasRoutes         bool // as labels; a toggle's version is its cohort
+	hasPayments, hasProxy, hasPods bool
+	oddities
+	olderPast         int // before the history that every service has
+	hasEarlierRelease bool
 
 	shape       recording
 	shapeOffset int // minutes
@@ -67,17 +70,26 @@ func (s service) shareOf(r *route) float64 {
 		return r.share - s.movedShare
 	case slowRoute:
 		return r.share + s.movedShare
+	case paymentRoute:
+		return r.share * oneIf(s.hasPayments)
 	}
 	return r.share
 }
 
+func (s service) medianOf(r *route) float64 {
+	if r == paymentRoute {
+		return paymentMedian
+	}
+	return s.median * r.slowness
+}
+
 func (s service) String() string {
-	return fmt.Sprintf("strategy=%s in-place=%t instances=%d rate=%.3g versions=%t routes=%t shape=%s median=%.0fms earlier-release=%t",
-		s.strategy, s.isInPlace, s.instances, s.rate, s.hasVersions, s.hasRoutes, s.shape.Name, 1000*s.median, s.hasEarlierRelease)
+	return fmt.Sprintf("strategy=%s in-place=%t instances=%d rate=%.3g versions=%t routes=%t shape=%s median=%.0fms earlier-release=%t payments=%t proxy=%t pods=%t past=%s",
+		s.strategy, s.isInPlace, s.instances, s.rate, s.hasVersions, s.hasRoutes, s.shape.Name, 1000*s.median, s.hasEarlierRelease, s.hasPayments, s.hasProxy, s.hasPods, duration(s.past()))
 }
 
 func (s service) demand(t int) float64 {
-	return s.rate * s.shape.Percents[(s.shapeOffset+(t+history)/minute)%len(s.shape.Percents)] / 100
+	return s.rate * s.shape.Percents[(s.shapeOffset+(t+s.past())/minute)%len(s.shape.Percents)] / 100
 }
 
 // need is what a service must have, so that something can happen to it. Nil fits all.
@@ -85,6 +97,7 @@ type need func(service) bool
 
 func (s service) has(n need) bool { return n == nil || n(s) }
 
+// starts reports whether its releases start processes, which those of a flag don't.
 func starts(s service) bool           { return s.strategy != rules.StrategyFeatureToggle }
 func earlierStarts(s service) bool    { return starts(s) && s.hasEarlierRelease }
 func canary(s service) bool           { return s.strategy == rules.StrategyCanary }

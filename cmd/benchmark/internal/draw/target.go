@@ -16,6 +16,7 @@ type target struct {
 	speed   float64 // hosts differ a little
 
 	startedAt     int
+	gap           span // of the whole server
 	wasListed     bool
 	up, startTime *harness.Series
 	handlers      []*handler
@@ -50,7 +51,7 @@ func (w *world) newTarget(i *instance, s service, store *harness.Store) *target 
 	p := &target{
 		instance: i, service: s, store: store, dice: newDice(w.seed, i.name+i.version),
 		phase: host.seconds(0, scrapeInterval-tick), speed: host.size(0.9, 1.1),
-		startedAt: -forever, counters: map[*harness.Series]*counter{}, usageChanges: w.usageChanges,
+		startedAt: -forever, counters: map[*harness.Series]*counter{}, usageChanges: w.usageChanges, gap: w.unscraped,
 	}
 	p.up, p.startTime = p.findSeries("up"), p.findSeries("process_start_time_seconds")
 	p.memory = p.findSeries("process_resident_memory_bytes")
@@ -59,12 +60,19 @@ func (w *world) newTarget(i *instance, s service, store *harness.Store) *target 
 }
 
 func (p *target) findSeries(metric string, labels ...string) *harness.Series {
-	return p.store.FindOrAdd(append(labels, "__name__", metric, "job", p.job, "instance", p.name+":80", "pod", p.name, "node", "host-of-"+p.name)...)
+	port := ":80"
+	if p.isSidecar {
+		port = ":15090"
+	}
+	return p.store.FindOrAdd(append(labels, "__name__", metric, "job", p.job, "instance", p.name+port, "pod", p.name, "node", "host-of-"+p.name)...)
 }
 
 func (p *target) findCounter(f flow, metric string, labels ...string) *counter {
-	if p.service.hasRoutes {
-		labels = append(labels, "path", f.route.path)
+	switch {
+	case p.service.hasRawPaths && f.route == mainRoute:
+		labels = append(labels, "path", f.route.path+"/"+p.name)
+	case p.service.hasRoutes:
+		labels = append(labels, "path", f.route.path, "tenant", f.route.tenant)
 	}
 	switch {
 	case !p.service.hasVersions:
@@ -109,6 +117,8 @@ func (p *target) count(f flow) {
 	case !f.route.isProbe:
 		requests = p.dice.Poisson(f.rate * tick)
 		f.suffer(trouble{failing: p.service.usualErrors})
+	case f.rate*tick >= 1:
+		requests = int(f.rate * tick)
 	case (f.t-p.phase)%int(1/f.rate) == 0:
 		requests = 1
 	}
@@ -127,7 +137,7 @@ func (p *target) count(f flow) {
 		h.answered.add(float64(requests - failed - refused))
 	}
 	if !f.route.isProbe || !p.service.hasRoutes {
-		h.observe(p.dice, requests, p.service.median*f.route.slowness*f.slowness/p.speed, f.delay)
+		h.observe(p.dice, requests, p.service.medianOf(f.route)*f.slowness/p.speed, f.delay)
 	}
 }
 
@@ -157,16 +167,16 @@ func (p *target) advance(t int) {
 			}
 		}
 	}
-	if (t-p.phase)%scrapeInterval == 0 && (p.wasListed || p.listed.has(t)) {
+	if (t-p.phase)%scrapeInterval == 0 && !p.gap.has(t) && (p.wasListed || p.listed.has(t)) {
 		p.scrape(t)
 	}
 }
 
 func (p *target) scrape(t int) {
-	isUp := p.runs(t)
+	isUp := p.runs(t) && !p.unscraped.has(t)
 	p.wasListed = p.listed.has(t)
 	p.up.Write(t, oneIf(isUp), p.wasListed)
-	p.startTime.Write(t, float64(harness.TimeOf(p.startedAt).Unix()), isUp)
+	p.startTime.Write(t, float64(harness.TimeOf(p.startedAt).Unix()), isUp && !p.service.lacksStartTimes)
 	if p.service.memory > 0 {
 		u := p.drawUsage(t)
 		p.memory.Write(t, u.memory*p.service.memory, isUp)

@@ -1,13 +1,17 @@
 package draw
 
-import "github.com/bakewatch/bakewatch/cmd/benchmark/internal/harness"
+import (
+	"slices"
+
+	"github.com/bakewatch/bakewatch/cmd/benchmark/internal/harness"
+)
 
 type route struct {
-	path     string
-	status   string  // unless it fails
-	share    float64 // of the users' requests
-	slowness float64 // times the service's median
-	isProbe  bool    // its rate is for each instance, and it has no histogram of its own
+	path, tenant string
+	status       string  // unless it fails
+	share        float64 // of the users' requests
+	slowness     float64 // times the service's median
+	isProbe      bool    // its rate is for each instance, and it has no histogram of its own
 }
 
 func (r *route) hasUsers() bool { return r.share > 0 }
@@ -20,7 +24,7 @@ var (
 	probeRoute    = &route{path: "/readyz", status: "200", slowness: 0.05, isProbe: true}
 	oddProbeRoute = &route{path: "/status", status: "200", slowness: 0.05, isProbe: true}
 
-	routes = []*route{mainRoute, slowRoute, scannedRoute, probeRoute, oddProbeRoute}
+	routes = []*route{mainRoute, slowRoute, scannedRoute, probeRoute, oddProbeRoute, paymentRoute}
 )
 
 const (
@@ -34,6 +38,7 @@ var neighborService = service{rate: 20, usualErrors: 0.001, median: 0.04, hasVer
 // experience is what the users of a service can expect during a tick, without the noise of single requests.
 type experience struct {
 	rate, failed, waited float64 // a second
+	hung                 float64 // on top of rate
 	isUnserved           bool
 }
 
@@ -58,8 +63,19 @@ type job struct {
 func (w *world) play() (*harness.Store, map[int]experience) {
 	store, users := &harness.Store{}, map[int]experience{}
 	own := w.newJob(watched, w.service, store)
-	for t := -history; t <= w.endsAt(); t += tick {
+	for t := -w.service.past(); t <= w.endsAt(); t += tick {
 		users[t] = own.serve(t)
+	}
+	if w.service.hasProxy {
+		w.playProxy(store, users)
+	}
+	if w.service.hasFlappingAlert {
+		w.playAlert(store)
+	}
+	for _, i := range w.instances {
+		if w.service.hasPods && i.job == watched {
+			w.playPod(store, i)
+		}
 	}
 	w.change(caller, always, func(f *flow) {
 		if f.route.hasUsers() {
@@ -98,23 +114,23 @@ func (j *job) serve(t int) experience {
 			serving++
 		}
 	}
-	demand := j.demand(t)
+	demand, routes := j.demand(t), slices.Concat(routes, j.moreRoutes)
 	users := experience{isUnserved: serving == 0}
 	for _, i := range j.targets {
 		if t < i.listed.from || t > i.listed.until+scrapeInterval {
 			continue
 		}
 		i.advance(t)
-		if !i.runs(t) {
+		if !i.runs(t) || i.isSidecar {
 			continue
 		}
 		isServing := i.serves(t)
 		for _, r := range routes {
-			f := flow{instance: i.instance, t: t, route: r, isNew: i.version == newVersion, rate: j.shareOf(r) * demand, slowness: 1}
+			f := flow{instance: i.instance, t: t, past: j.past(), route: r, isNew: i.version == newVersion, rate: j.shareOf(r) * demand, slowness: 1}
 			switch {
 			case r.isProbe:
 				i.count(j.probe(f))
-			case !isServing:
+			case !isServing, r == paymentRoute && !j.hasPayments:
 			case starts(j.service) || t < 0:
 				j.send(i, f, 1/serving, &users)
 			default:
@@ -129,7 +145,7 @@ func (j *job) serve(t int) experience {
 
 func (j *job) probe(f flow) flow {
 	if f.route == probeRoute {
-		f.rate = probeRate
+		f.rate = probeRate + j.moreProbes
 	}
 	if f.t < f.routed.from || f.unready.has(f.t) {
 		f.failing = 1
@@ -142,6 +158,7 @@ func (j *job) send(to *target, f flow, share float64, users *experience) {
 	f.rate *= share
 	to.count(f)
 	if f.route.hasUsers() {
+		users.hung += f.hung * share
 		users.rate += f.rate
 		users.failed += f.rate * f.failing
 		users.waited += f.rate * f.delay

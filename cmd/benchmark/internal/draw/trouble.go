@@ -48,6 +48,7 @@ func (t trouble) String() string {
 type flow struct {
 	*instance
 	t     int
+	past  int // that of its service
 	route *route
 	isNew bool // the new code answers
 
@@ -56,10 +57,11 @@ type flow struct {
 	slowness       float64 // times the usual duration
 	refused        float64 // the share that gets the status refusal
 	refusal        string
+	hung           float64 // requests a second that only a proxy counts
 }
 
 // age is at most that of the history, whose counters begin at 0 as after a start.
-func (f *flow) age() int { return f.t - max(f.routed.from, -history) }
+func (f *flow) age() int { return f.t - max(f.routed.from, -f.past) }
 
 func (f *flow) suffer(t trouble) {
 	f.failing += (1 - f.failing) * t.failing

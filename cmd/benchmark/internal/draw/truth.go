@@ -37,6 +37,8 @@ func (w *world) classify() class {
 		return changed
 	case w.distraction.name != noDistraction.name:
 		return distracted
+	case w.also.apply != nil:
+		return changed
 	}
 	return healthy
 }

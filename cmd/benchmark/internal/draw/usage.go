@@ -11,6 +11,7 @@ const (
 
 // usage is what a process holds at one scrape.
 type usage struct {
+	version string
 	isNew   bool
 	age     float64 // seconds
 	memory  float64 // times the service's usual
@@ -19,7 +20,7 @@ type usage struct {
 
 // drawUsage has a warm-up, garbage, and connections that come and go.
 func (p *target) drawUsage(t int) usage {
-	u := usage{isNew: p.version == newVersion, age: float64(t - p.startedAt), handles: float64(p.dice.Poisson(usualHandles))}
+	u := usage{version: p.version, isNew: p.version == newVersion, age: float64(t - p.startedAt), handles: float64(p.dice.Poisson(usualHandles))}
 	u.memory = p.speed * (1 - coldMemory*math.Exp(-u.age/warmUpTime)) * (1 + p.service.garbage*(p.dice.Float64()-0.5))
 	for _, change := range p.usageChanges {
 		change(&u)

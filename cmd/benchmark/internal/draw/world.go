@@ -52,10 +52,11 @@ const (
 
 // instance is one target of Prometheus, with one version.
 type instance struct {
-	job, name, version string
-	listed, routed     span   // by service discovery, and by the router
-	down               []span // a process starts at the end of each
-	unready            span
+	job, name, version   string
+	listed, routed       span   // by service discovery, and by the router
+	down                 []span // a process starts at the end of each
+	unready, unscraped   span
+	losesHost, isSidecar bool
 }
 
 func (i *instance) runs(t int) bool {
@@ -79,6 +80,9 @@ type world struct {
 	// distracted is when the distraction shows. If it isLikeFault, a bad version could give the same series.
 	distracted  span
 	isLikeFault bool
+
+	unscraped  span
+	lastsUntil int // if that is later than the end of the watch
 }
 
 func newWorld(r Release) *world {
@@ -98,6 +102,10 @@ func newWorld(r Release) *world {
 			w.notef("until %s", duration(w.distracted.until))
 		}
 		r.distraction.apply(w, d)
+	}
+	if r.also.apply != nil {
+		w.notef("also %s", r.also.name)
+		r.also.apply(w, newDice(r.seed, "change's details"))
 	}
 	return w
 }
@@ -124,4 +132,4 @@ func (w *world) serving(job string, t int) (found []*instance) {
 	return found
 }
 
-func (w *world) endsAt() int { return w.rollout.endsAt + maxWatch }
+func (w *world) endsAt() int { return max(w.lastsUntil, w.rollout.endsAt+maxWatch) }

@@ -7,17 +7,16 @@ import (
 	"github.com/bakewatch/bakewatch/rules"
 )
 
-func TestSamplerReadsAForkWithItsPastUntilTheSeriesEnds(t *testing.T) {
-	var past Store
+func TestSamplerReadsAheadUntilTheSeriesEnds(t *testing.T) {
+	var store Store
 	for _, name := range []string{"a", "b", "c"} {
-		past.FindOrAdd("__name__", name).Add(0, 0)
+		store.FindOrAdd("__name__", name).Add(0, 0)
 	}
-	fork := past.Fork()
 	const end = 150
 	for second := 15; second <= end; second += 15 {
-		fork.FindOrAdd("__name__", "b").Write(second, float64(second), second < end)
+		store.FindOrAdd("__name__", "b").Write(second, float64(second), second < end)
 	}
-	s := NewSampler(&fork, Answers{}, time.Minute)
+	s := NewSampler(&store, time.Minute)
 	for second := 0; second <= end; second += 15 {
 		got := s.QueryInstant(t.Context(), TimeOf(second), []rules.Query{{PromQLTemplate: "b"}})[0].Samples
 		isRight := len(got) == 1 && got[0].Value == float64(second)

@@ -53,7 +53,7 @@ func (o *Outcome) RecordEntry(entries []watcher.Entry) {
 		return
 	}
 	for _, v := range e.Evaluations {
-		if v.Verdict == rules.VerdictBreached || e.Kind == watcher.EntryWatchClosed {
+		if v.Verdict == rules.VerdictBreached || e.Outcome != "" {
 			o.tell(e.At, fmt.Sprintf("%s is %s, at most %s: %s %s", v.RuleName, v.Verdict, v.MaxPower, v.Reason, v.MaxPowerReason))
 		}
 	}

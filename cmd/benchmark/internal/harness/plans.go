@@ -10,6 +10,7 @@ import (
 	"github.com/bakewatch/bakewatch/integrations/exec"
 	"github.com/bakewatch/bakewatch/integrations/webhook"
 	"github.com/bakewatch/bakewatch/rules"
+	"github.com/bakewatch/bakewatch/rules/eventsource"
 	"github.com/bakewatch/bakewatch/rules/kinds"
 )
 
@@ -38,18 +39,19 @@ var loaded = struct {
 }{plans: map[string][]rules.Plan{}}
 
 // LoadPlans returns a plan for each service, with these lines of TOML added. They page the channel "pager".
-func LoadPlans(linesByService map[string]string) (_ []rules.Plan, err error) {
+// Those inCluster get the rule pods.
+func LoadPlans(linesByService map[string]string, inCluster ...string) (_ []rules.Plan, err error) {
 	loaded.Lock()
 	defer loaded.Unlock()
-	key := fmt.Sprint(linesByService)
+	key := fmt.Sprint(linesByService, inCluster)
 	if loaded.plans[key] == nil {
-		loaded.plans[key], err = loadFromFiles(linesByService)
+		loaded.plans[key], err = loadFromFiles(linesByService, inCluster)
 	}
 	return loaded.plans[key], err
 }
 
 // loadFromFiles gives the plans whatever is the default today.
-func loadFromFiles(linesByService map[string]string) ([]rules.Plan, error) {
+func loadFromFiles(linesByService map[string]string, inCluster []string) ([]rules.Plan, error) {
 	folder, err := os.MkdirTemp("", "bakewatch-plans-")
 	if err != nil {
 		return nil, err
@@ -68,6 +70,9 @@ func loadFromFiles(linesByService map[string]string) ([]rules.Plan, error) {
 	daemon, problems := configs.ParseDaemonConfig(filepath.Join(folder, "bakewatch.toml"), []byte(daemonFile), catalog)
 	if daemon == nil {
 		return nil, problems
+	}
+	if len(inCluster) > 0 {
+		daemon.Events.ClusterSources = []*eventsource.Source{{Services: inCluster}}
 	}
 	plans, problems := configs.LoadConfiguredPlans(daemon, catalog)
 	if problems.HasErrors() {

@@ -25,23 +25,20 @@ type request struct {
 	step             time.Duration
 }
 
-// Answers has the results of range queries.
-type Answers map[request][]rules.QueryResult
-
-// Sampler is cheap in two ways. It reads the instants of a bake in one range query, and it reads a past once for all
-// deployments that share it. It ignores the loop's deadlines, so that a busy machine changes no result.
+// Sampler reads the instants of a bake in one range query.
+// It ignores the loop's deadlines, so that a busy machine changes no result.
 type Sampler struct {
 	lock       sync.Mutex
 	store      *Store
-	past, own  Answers
+	answers    map[request][]rules.QueryResult
 	readAhead  time.Duration
 	lastRanges map[request]request
 	err        error
 }
 
-// NewSampler returns a sampler that keeps its answers about the time before the deployment in past.
-func NewSampler(store *Store, past Answers, readAhead time.Duration) *Sampler {
-	return &Sampler{store: store, past: past, own: Answers{}, readAhead: readAhead, lastRanges: map[request]request{}}
+// NewSampler returns a sampler that has read nothing yet.
+func NewSampler(store *Store, readAhead time.Duration) *Sampler {
+	return &Sampler{store: store, answers: map[request][]rules.QueryResult{}, readAhead: readAhead, lastRanges: map[request]request{}}
 }
 
 // Err returns the last failure of a query. Check it, because a blind rule looks like one without false alarms.
@@ -86,10 +83,7 @@ func (s *Sampler) QueryRange(ctx context.Context, from, to time.Time, step time.
 func (s *Sampler) answer(ctx context.Context, q rules.Query, from, to time.Time, step time.Duration) []rules.QueryResult {
 	s.lock.Lock()
 	defer s.lock.Unlock()
-	r, known := request{q.PromQLTemplate, fmt.Sprint(q.PlaceholderValues), from, to, step}, s.own
-	if !to.After(DeployedAt) {
-		known = s.past
-	}
+	r, known := request{q.PromQLTemplate, fmt.Sprint(q.PlaceholderValues), from, to, step}, s.answers
 	if known[r] == nil {
 		known[r] = make([]rules.QueryResult, to.Sub(from)/step+1)
 		if err := s.evaluate(context.WithoutCancel(ctx), q, r, known[r]); err != nil {

@@ -25,36 +25,28 @@ var DeployedAt = time.Date(2026, time.January, 14, 12, 0, 0, 0, time.UTC)
 // TimeOf returns the time so many seconds after the deployment.
 func TimeOf(second int) time.Time { return DeployedAt.Add(time.Duration(second) * time.Second) }
 
-// Series shares its past with other deployments.
+// Series has its samples in order of time.
 type Series struct {
-	labels    labels.Labels
-	past, own []promql.FPoint
+	labels labels.Labels
+	points []promql.FPoint
 }
 
 // Add replaces a sample of the same time, as when a process takes over an address.
 func (s *Series) Add(second int, value float64) {
 	at := DeployedAt.UnixMilli() + 1000*int64(second)
-	if n := len(s.own); n > 0 && s.own[n-1].T == at {
-		s.own = s.own[:n-1]
+	if n := len(s.points); n > 0 && s.points[n-1].T == at {
+		s.points = s.points[:n-1]
 	}
-	s.own = append(s.own, promql.FPoint{T: at, F: value})
+	s.points = append(s.points, promql.FPoint{T: at, F: value})
 }
 
 // Write adds a sample if the series exists, and otherwise ends it as Prometheus does.
 func (s *Series) Write(second int, v float64, exists bool) {
 	if exists {
 		s.Add(second, v)
-	} else if len(s.own)+len(s.past) > 0 {
+	} else if len(s.points) > 0 {
 		s.Add(second, math.Float64frombits(value.StaleNaN))
 	}
-}
-
-func (s *Series) between(from, to int64) []promql.FPoint {
-	past, own := cut(s.past, from, to), cut(s.own, from, to)
-	if len(past) == 0 {
-		return own
-	}
-	return append(slices.Clip(past), own...)
 }
 
 func cut(points []promql.FPoint, from, to int64) []promql.FPoint {
@@ -64,14 +56,6 @@ func cut(points []promql.FPoint, from, to int64) []promql.FPoint {
 
 // Store is sorted by labels.
 type Store []*Series
-
-// Fork returns a store that has the samples of this one as its past.
-func (s *Store) Fork() (next Store) {
-	for _, past := range *s {
-		next = append(next, &Series{labels: past.labels, past: past.own})
-	}
-	return next
-}
 
 // FindOrAdd returns the series with these names and values of labels. Empty ones are left out.
 func (s *Store) FindOrAdd(pairs ...string) *Series {
@@ -99,7 +83,7 @@ func (q querier) Select(_ context.Context, _ bool, hints *storage.SelectHints, m
 		if slices.ContainsFunc(matchers, func(m *labels.Matcher) bool { return !m.Matches(s.labels.Get(m.Name)) }) {
 			continue
 		}
-		if points := s.between(hints.Start, hints.End); len(points) > 0 {
+		if points := cut(s.points, hints.Start, hints.End); len(points) > 0 {
 			set.series = append(set.series, promql.NewStorageSeries(promql.Series{Metric: s.labels, Floats: points}))
 		}
 	}

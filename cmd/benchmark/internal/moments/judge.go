@@ -31,7 +31,7 @@ func (m Moment) Judge(ctx context.Context, planLines string) (Result, error) {
 		return Result{}, err
 	}
 	outcome := harness.NewOutcome(service)
-	sampler := harness.NewSampler(m.play(), harness.Answers{}, maxWatch*time.Second)
+	sampler := harness.NewSampler(m.play(), maxWatch*time.Second)
 	daemon, err := simulation.New(ctx, simulation.Config{
 		Start: harness.DeployedAt, Plans: plans, Sampler: sampler, BuildRules: ruleCache.BuildRules,
 		OnEntry: outcome.RecordEntry, OnMessage: outcome.RecordMessage,

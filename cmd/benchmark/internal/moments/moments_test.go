@@ -63,7 +63,7 @@ func TestASeriesBecomesTrafficOrDurations(t *testing.T) {
 	} {
 		store := Moment{role: c.role, recording: recording, series: c.series, second: 2 * day}.play()
 		query := rules.Query{PromQLTemplate: "sum(rate(" + c.metric + "[30m]))"}
-		got := harness.NewSampler(store, harness.Answers{}, 0).QueryInstant(t.Context(), harness.TimeOf(30*minute), []rules.Query{query})[0]
+		got := harness.NewSampler(store, 0).QueryInstant(t.Context(), harness.TimeOf(30*minute), []rules.Query{query})[0]
 		if len(got.Samples) != 1 || math.Abs(got.Samples[0].Value/c.perSecond-1) > 0.03 {
 			t.Errorf("%v: got %v", c, got)
 		}

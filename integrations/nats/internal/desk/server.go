@@ -121,7 +121,7 @@ func (s *server) listEndpoints() []service.Endpoint {
 		})),
 		s.newEndpoint(methodClientSignatureRequirements, newJSONHandler(s.describeDaemon)),
 		s.newEndpoint(methodRecordVote, newHandlerWithIdentityProof(s, func(ctx context.Context, r voteRequest, by authority.IdentityProof) (watcher.WatchView, error) {
-			return d.RecordVote(ctx, r.WatchRef, authority.Vote{QuestionSeq: r.Vote.QuestionSeq, Choice: r.Vote.Choice, Reason: r.Vote.Reason, Proof: by})
+			return d.RecordVote(ctx, r.WatchRef, authority.Vote{QuestionSeq: r.Vote.QuestionSeq, Choice: r.Vote.Choice, Terms: r.Vote.Terms, Reason: r.Vote.Reason, Proof: by})
 		})),
 		s.newEndpoint(methodCancelWatch, newHandlerWithIdentityProof(s, newWatchActionHandler(d.CancelWatch))),
 		s.newEndpoint(methodRequestRollback, newHandlerWithIdentityProof(s, newWatchActionHandler(d.OpenRollbackQuestion))),

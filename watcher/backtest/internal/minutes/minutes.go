@@ -7,6 +7,8 @@ import (
 	"math"
 	"time"
 
+	"github.com/bakewatch/bakewatch/internal/judge/course"
+	"github.com/bakewatch/bakewatch/internal/judge/picture"
 	"github.com/bakewatch/bakewatch/rules"
 )
 
@@ -58,18 +60,19 @@ func (t Totals) FailuresAbove(usual Totals) float64 {
 	return 0
 }
 
-// leftOfTrouble is the part of its rise at which trouble counts as over.
-const leftOfTrouble = 0.25
-
 // EndOfTrouble returns when the level had left that of the trouble for the usual one, from an instant on. If it hasn't by the
 // limit, the instant didn't end the trouble, and is returned itself.
 func (s Series) EndOfTrouble(from, limit time.Time, trouble, usual float64) time.Time {
-	for i := s.indexFrom(from); i < s.indexFrom(limit); i++ {
-		if isTrouble := s.Minutes[i].Level() > usual+leftOfTrouble*(trouble-usual); !isTrouble {
-			return s.From.Add(time.Duration(i) * time.Minute)
-		}
+	first := s.indexFrom(from)
+	after := course.Series{Minute: time.Minute}
+	for _, m := range s.Minutes[first:max(first, s.indexFrom(limit))] {
+		after.Points = append(after.Points, course.Point{Level: picture.Level{Sum: m.Sum, Count: m.Count}, Span: time.Minute})
 	}
-	return from
+	end := after.EndOf(course.Scale{Usual: usual, Trouble: trouble}, 0)
+	if end == len(after.Points) {
+		return from
+	}
+	return s.From.Add(time.Duration(first+end) * time.Minute)
 }
 
 // Curve has the levels of a period. Each point stands in the middle of its minutes.

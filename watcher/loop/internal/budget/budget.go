@@ -95,7 +95,8 @@ func (b *Tracker) findSharedCharge(l watcher.Lane, reach release.Reach, now time
 			return p.AttemptedRollbackTarget != "" && p.EventID != l.OpenWatch.Deployment.EventID && !p.ClosedAt.Before(e.At)
 		}
 		isOfRelease := e.BudgetCharge.ReleaseKey == key && (!announced.IsReused || announced.Spans(e.BudgetCharge.DeployedAt))
-		if isOfRelease && !slices.ContainsFunc(l.Ledger.PastWatches, hasUsedIt) {
+		isOfCommit := e.BudgetCharge.CommitKey != "" && e.BudgetCharge.CommitKey == release.CommitKey(l.OpenWatch.Deployment)
+		if (isOfRelease || isOfCommit) && !slices.ContainsFunc(l.Ledger.PastWatches, hasUsedIt) {
 			return e.BudgetCharge.WatchSeq
 		}
 	}
@@ -167,6 +168,7 @@ func (b *Tracker) Charge(ctx context.Context, l *watcher.Lane, decided watcher.E
 		charge := watcher.RollbackBudgetCharge{Lane: l.ID, WatchSeq: l.OpenWatch.Seq, DecisionMethod: decided.RollbackDecision.DecisionMethod, OverallBudgetLimit: &of}
 		if key := l.OpenWatch.ReleaseKey(reach); key != "" {
 			charge.ReleaseKey, charge.DeployedAt = key, l.OpenWatch.Deployment.OccurredAt
+			charge.CommitKey = release.CommitKey(l.OpenWatch.Deployment)
 		}
 		err := b.appendEntry(ctx, watcher.Entry{Kind: watcher.EntryBudgetCharged, At: decided.At, BudgetCharge: &charge})
 		if !errors.Is(err, watcher.ErrJournalConflict) {

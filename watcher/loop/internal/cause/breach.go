@@ -6,7 +6,8 @@ import (
 	"time"
 
 	"github.com/bakewatch/bakewatch/internal/evaluate"
-	"github.com/bakewatch/bakewatch/internal/guard"
+	"github.com/bakewatch/bakewatch/internal/judge/guard"
+	"github.com/bakewatch/bakewatch/internal/judge/picture"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher/loop/internal/lanes"
 )
@@ -15,9 +16,9 @@ import (
 const evaluationsToRecover = 20
 
 // measuresOfKinds is for claims that name no measure, and for those in the journal.
-var measuresOfKinds = map[string]guard.Measure{
-	"error-rate": guard.Failures, "latency": guard.MeanDuration, "traffic": guard.MissingRequests, rules.KindWork: guard.MissingRequests,
-	"crash": guard.Crashes, "up": guard.InstancesDown, rules.KindInstances: guard.InstancesDown, rules.KindPods: guard.InstancesDown,
+var measuresOfKinds = map[string]picture.Measure{
+	"error-rate": picture.Errors, "latency": picture.MeanDuration, "traffic": picture.MissingRequests, rules.KindWork: picture.MissingRequests,
+	"crash": picture.Crashes, "up": picture.InstancesDown, rules.KindInstances: picture.InstancesDown, rules.KindPods: picture.InstancesDown,
 }
 
 // breach has a copy of its rule's Case, so that thousands of watches don't each keep their neighbors.
@@ -59,21 +60,21 @@ func (b *breach) needsOthers() bool {
 }
 
 // listSymptoms lets one outage excuse all that follows from it: lost instances fail requests, and failing requests are often slow.
-func (b *breach) listSymptoms() []guard.Measure {
+func (b *breach) listSymptoms() []picture.Measure {
 	own := cmp.Or(b.Measure, measuresOfKinds[b.spec.Kind])
-	if own == guard.Unnamed || b.spec.Kind == rules.KindResources { // a query may be about anything, and any outage piles up work
-		return []guard.Measure{guard.Failures, guard.MeanDuration, guard.InstancesDown}
+	if own == picture.Unnamed || b.spec.Kind == rules.KindResources { // a query may be about anything, and any outage piles up work
+		return []picture.Measure{picture.Errors, picture.MeanDuration, picture.InstancesDown}
 	}
-	all := []guard.Measure{own}
-	if own == guard.MissingRequests {
-		all = append(all, guard.InstancesDown)
+	all := []picture.Measure{own}
+	if own == picture.MissingRequests {
+		all = append(all, picture.InstancesDown)
 	}
 	for _, rule := range b.lane.Evaluator.Rules {
 		c := rule.Case
 		if c == nil || c.Since.Sub(b.Since).Abs() > b.Release.Minute || !c.Course.EndedAt.IsZero() && b.Course.EndedAt.IsZero() {
 			continue
 		}
-		if c.Measure.IsOfInstances() || c.Measure == guard.Failures && !own.IsOfInstances() {
+		if c.Measure.IsOfInstances() || c.Measure == picture.Errors && !own.IsOfInstances() {
 			all = append(all, c.Measure)
 		}
 	}

@@ -7,8 +7,9 @@ import (
 	"time"
 
 	"github.com/bakewatch/bakewatch/internal/evaluate"
-	"github.com/bakewatch/bakewatch/internal/guard"
-	"github.com/bakewatch/bakewatch/internal/guard/track"
+	"github.com/bakewatch/bakewatch/internal/judge/course"
+	"github.com/bakewatch/bakewatch/internal/judge/guard"
+	"github.com/bakewatch/bakewatch/internal/judge/picture"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/servicehealth"
 	"github.com/bakewatch/bakewatch/watcher/loop/internal/rounds"
@@ -125,7 +126,7 @@ func (f *Finder) findInstant(b *breach) *instant {
 func (f *Finder) findReadings(b *breach, in *instant) (all []*reading) {
 	hasOthers := slices.ContainsFunc(in.directory.sample, func(p *rules.Plan) bool { return p.Service != b.lane.ID.Service })
 	dependencies := in.directory.listDependencies(b.lane.ID.Service, b.plan().DependsOn)
-	step := max(time.Second, (b.Release.Minute / track.StepsPerMinute).Truncate(time.Second))
+	step := max(time.Second, (b.Release.Minute / course.StepsPerMinute).Truncate(time.Second))
 	add := func(t topic) {
 		if r := f.findReading(t, in.directory, b.plan()); r != nil && !slices.Contains(all, r) {
 			all = append(all, r)
@@ -138,7 +139,7 @@ func (f *Finder) findReadings(b *breach, in *instant) (all []*reading) {
 		}
 		for _, m := range b.LikeMeasures() {
 			t := topic{schedule: in.schedule, measure: m, from: from, step: step}
-			if m == guard.SlowRequests {
+			if m == picture.SlowRequests {
 				t.edge = b.Edge
 			}
 			if hasOthers {

@@ -4,7 +4,8 @@ import (
 	"slices"
 	"time"
 
-	"github.com/bakewatch/bakewatch/internal/guard"
+	"github.com/bakewatch/bakewatch/internal/judge/guard"
+	"github.com/bakewatch/bakewatch/internal/judge/picture"
 	"github.com/bakewatch/bakewatch/rules"
 )
 
@@ -36,10 +37,14 @@ func (f *Finder) addNeighbors(b *breach, q *inquiry) {
 		if n.Tie == (guard.Tie{}) {
 			b.Neighbors[i].Tie = tieOf(n.Name)
 		}
+		// A commit may deploy every service. Those that began well still witness an outage.
+		if n.HasBadRelease && s.isOfCommit(n.Name, b.lane.OpenWatch.Deployment) {
+			b.Neighbors[i].Tie.IsOfSameRelease = true
+		}
 	}
 	b.Environment.HasTies = true
 	for _, p := range q.instant.directory.sample {
-		if p.Service != service && q.knows(p.Service, guard.MissingRequests) && tieOf(p.Service) == (guard.Tie{}) {
+		if p.Service != service && q.knows(p.Service, picture.MissingRequests) && tieOf(p.Service) == (guard.Tie{}) {
 			b.Environment.Busy++
 		}
 	}
@@ -47,10 +52,10 @@ func (f *Finder) addNeighbors(b *breach, q *inquiry) {
 }
 
 func (q *inquiry) hasRead(service string) bool {
-	return q.knows(service, guard.Failures) || q.knows(service, guard.MeanDuration) || q.knows(service, guard.SlowRequests) || q.knows(service, guard.InstancesDown)
+	return q.knows(service, picture.Errors) || q.knows(service, picture.MeanDuration) || q.knows(service, picture.SlowRequests) || q.knows(service, picture.InstancesDown)
 }
 
-func (q *inquiry) knows(service string, m guard.Measure) bool {
+func (q *inquiry) knows(service string, m picture.Measure) bool {
 	return slices.ContainsFunc(q.readings, func(r *reading) bool { return r.known[symptom{service, m}] })
 }
 

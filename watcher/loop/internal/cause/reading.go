@@ -2,23 +2,22 @@ package cause
 
 import (
 	"context"
-	"slices"
 	"sync"
 	"time"
 
 	"github.com/bakewatch/bakewatch/internal/evaluate"
-	"github.com/bakewatch/bakewatch/internal/guard"
-	"github.com/bakewatch/bakewatch/internal/guard/track"
-	"github.com/bakewatch/bakewatch/internal/picture"
-	"github.com/bakewatch/bakewatch/internal/picture/read"
+	"github.com/bakewatch/bakewatch/internal/judge/course"
+	"github.com/bakewatch/bakewatch/internal/judge/guard"
+	"github.com/bakewatch/bakewatch/internal/judge/picture"
+	"github.com/bakewatch/bakewatch/internal/judge/read"
 	"github.com/bakewatch/bakewatch/rules"
 )
 
 const (
 	// Onsets within sharedSteps share a reading, which begins lookbackSteps earlier.
-	sharedSteps, lookbackSteps = 5 * track.StepsPerMinute, 18 * track.StepsPerMinute
+	sharedSteps, lookbackSteps = 5 * course.StepsPerMinute, 18 * course.StepsPerMinute
 	// A reading keeps its firstSteps and its lastSteps, however long the trouble lasts.
-	firstSteps, lastSteps = lookbackSteps + 2*sharedSteps, 15 * track.StepsPerMinute
+	firstSteps, lastSteps = lookbackSteps + 2*sharedSteps, 15 * course.StepsPerMinute
 	// maxReadingTime keeps a slow Prometheus from delaying rollbacks.
 	maxReadingTime = 5 * time.Second
 	// maxReadings is the limit for those of dependencies, and again for the others. Beyond it, only watches tell of trouble.
@@ -31,7 +30,7 @@ const (
 type topic struct {
 	schedule
 	dependency string // empty: a sample of all services, by measure
-	measure    guard.Measure
+	measure    picture.Measure
 	edge       float64
 	from       time.Time
 	step       time.Duration
@@ -54,39 +53,39 @@ type findings struct {
 
 type symptom struct {
 	service string
-	measure guard.Measure
+	measure picture.Measure
 }
 
 // readingPart is one query.
 type readingPart struct {
 	rates  read.Rates
-	tracks []track.Track
+	tracks []course.Track
 	until  time.Time
 	failed rules.QueryResult
 }
 
-var measuresOfSources = map[picture.Measure][]guard.Measure{
-	picture.Errors:       {guard.Failures, guard.MissingRequests},
-	picture.MeanDuration: {guard.SlowRequests, guard.MeanDuration},
-	picture.InstancesUp:  {guard.InstancesDown},
+var measuresOfSources = map[picture.Measure][]picture.Measure{
+	picture.Errors:       {picture.Errors, picture.MissingRequests},
+	picture.MeanDuration: {picture.SlowRequests, picture.MeanDuration},
+	picture.InstancesUp:  {picture.InstancesDown},
 }
 
 func (r *reading) addService(service string, sources []*read.NeighborSource) {
 	for _, source := range sources {
 		for _, m := range measuresOfSources[source.Measure] {
-			t := track.Track{Service: service, Measure: m, Step: r.step}
-			if m == guard.SlowRequests {
+			t := course.Track{Service: service, Measure: m, Step: r.step}
+			if m == picture.SlowRequests {
 				t.Edge = r.edge
 			}
 			isWanted := r.dependency != "" || m == r.measure
-			if isWanted && (m != guard.SlowRequests || t.Edge > 0) {
+			if isWanted && (m != picture.SlowRequests || t.Edge > 0) {
 				r.addTrack(source, t)
 			}
 		}
 	}
 }
 
-func (r *reading) addTrack(source *read.NeighborSource, t track.Track) {
+func (r *reading) addTrack(source *read.NeighborSource, t course.Track) {
 	for _, p := range r.parts {
 		isAdded := p.rates.Add(source, t.Edge)
 		if isAdded {
@@ -94,7 +93,7 @@ func (r *reading) addTrack(source *read.NeighborSource, t track.Track) {
 			return
 		}
 	}
-	p := &readingPart{tracks: []track.Track{t}, until: r.from}
+	p := &readingPart{tracks: []course.Track{t}, until: r.from}
 	p.rates.Add(source, t.Edge)
 	r.parts = append(r.parts, p)
 }
@@ -159,17 +158,15 @@ func (t topic) listBatches(until, at time.Time) (all []evaluate.Batch) {
 func (p *readingPart) add(at time.Time, samples []rules.Sample) {
 	p.until = at
 	for i, rate := range p.rates.Read(samples) {
-		t, level := &p.tracks[i], guard.Level{Sum: rate.Sum, Count: rate.Count}
-		if t.Measure != guard.InstancesDown {
-			level = guard.Level{Sum: rate.Sum * t.Step.Seconds(), Count: rate.Count * t.Step.Seconds()}
+		t, level := &p.tracks[i], picture.Level{Sum: rate.Sum, Count: rate.Count}
+		if t.Measure != picture.InstancesDown {
+			level = picture.Level{Sum: rate.Sum * t.Step.Seconds(), Count: rate.Count * t.Step.Seconds()}
 		}
 		if rate.Edge > 0 {
 			t.Edge = rate.Edge
 		}
-		t.Points = append(t.Points, track.Point{At: at, Level: level})
-		if len(t.Points) > firstSteps+lastSteps {
-			t.Points = slices.Delete(t.Points, firstSteps, firstSteps+1)
-		}
+		t.Add(at, level)
+		t.Keep(firstSteps, lastSteps)
 	}
 }
 
@@ -178,7 +175,7 @@ func findTroubles(parts []*readingPart) findings {
 	for _, p := range parts {
 		found.wasServerAway = found.wasServerAway || evaluate.IsServerAway(p.failed)
 		for _, t := range p.tracks {
-			found.troubles = append(found.troubles, t.Troubles()...)
+			found.troubles = append(found.troubles, guard.NeighborsOf(&t)...)
 			if t.IsKnown() && p.failed.Err == nil {
 				found.known[symptom{t.Service, t.Measure}] = true
 			}

@@ -7,7 +7,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/bakewatch/bakewatch/internal/guard"
+	"github.com/bakewatch/bakewatch/internal/judge/guard"
+	"github.com/bakewatch/bakewatch/internal/judge/picture"
 	"github.com/bakewatch/bakewatch/internal/release"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
@@ -26,7 +27,7 @@ type survey struct {
 	takenAt           time.Time
 	deployments       map[string][]deployment // by service
 	troublesByService map[string][]trouble
-	troublesByMeasure map[guard.Measure][]trouble // in the order of their onsets
+	troublesByMeasure map[picture.Measure][]trouble // in the order of their onsets
 }
 
 type deployment struct {
@@ -34,7 +35,10 @@ type deployment struct {
 	lane      rules.LaneID
 	release   string
 	image     release.NewImage
+	commit    string
 	isWatched bool
+	// moves are its rollout and its rollback, in which instances come and go.
+	moves []rules.TimeRange
 }
 
 // survey may return an earlier one: see DropOldFacts.
@@ -42,7 +46,7 @@ func (f *Finder) survey(environment string) *survey {
 	if s := f.surveys[environment]; s != nil {
 		return s
 	}
-	s := &survey{takenAt: f.Loop.Now(), deployments: map[string][]deployment{}, troublesByService: map[string][]trouble{}, troublesByMeasure: map[guard.Measure][]trouble{}}
+	s := &survey{takenAt: f.Loop.Now(), deployments: map[string][]deployment{}, troublesByService: map[string][]trouble{}, troublesByMeasure: map[picture.Measure][]trouble{}}
 	for h := range f.Lanes.Everywhere(0) {
 		if h.ID.Environment == environment {
 			s.addLane(h)
@@ -68,6 +72,7 @@ func (s *survey) addLane(h *lanes.State) {
 		d.IsBreached = past.OpenedAt.After(oldest) && h.Ledger.DidWatchEndBadly(past)
 		if past.Outcome == watcher.OutcomeRolledBack {
 			d.UndoneAt = past.ClosedAt
+			d.moves = []rules.TimeRange{{From: cmp.Or(past.RolledBackAt, past.ClosedAt), To: past.ClosedAt}}
 		}
 		add(past.Version, past.OpenedAt, d)
 	}
@@ -80,11 +85,26 @@ func (s *survey) addLane(h *lanes.State) {
 	}
 	add(w.Deployment.Version, w.Deployment.OccurredAt, deployment{
 		Deployment: guard.Deployment{IsBreached: w.IsLikelyCauseOfBreach()}, release: w.Deployment.Release, image: release.NewImageOf(w.Deployment), isWatched: true,
+		commit: release.CommitKey(w.Deployment), moves: listMoves(w, s.takenAt),
 	})
 	for _, t := range listOwnTroubles(h) {
 		s.troublesByService[service] = append(s.troublesByService[service], t)
 		s.troublesByMeasure[t.Measure] = append(s.troublesByMeasure[t.Measure], t)
 	}
+}
+
+// scrapeLag is how much later than the tool's word the metrics may show a restart.
+const scrapeLag = time.Minute
+
+// listMoves leaves out a rollout in stages, which mostly stands still.
+func listMoves(w *watcher.Watch, now time.Time) (moves []rules.TimeRange) {
+	if rollout := w.Rollout(); rollout.Stage == "" {
+		moves = append(moves, rules.TimeRange{From: w.Deployment.OccurredAt, To: cmp.Or(rollout.EndedAt, now)})
+	}
+	if !w.RollbackIntendedAt.IsZero() {
+		moves = append(moves, rules.TimeRange{From: w.RollbackIntendedAt, To: cmp.Or(w.RollbackEndedAt, now).Add(scrapeLag)})
+	}
+	return moves
 }
 
 // listTroubles returns those of dependencies and, of each measure, as many around the breach's onset as an outage can name.
@@ -121,7 +141,8 @@ func (s *survey) listDeployments(h *lanes.State, isRead func(service string) boo
 func (s *survey) cameWithRelease(n guard.Neighbor, minute time.Duration) bool {
 	// An event may come a minute late. A fault shows within three scrapes.
 	isAtOnset := func(d deployment) bool {
-		return n.Since.Sub(d.At) >= -minute && n.Since.Sub(d.At) < minute*3/4+n.Blur.Truncate(minute/4)
+		isMoving := slices.ContainsFunc(d.moves, func(move rules.TimeRange) bool { return move.Contains(n.Since) })
+		return isMoving || n.Since.Sub(d.At) >= -minute && n.Since.Sub(d.At) < minute*3/4+n.Blur.Truncate(minute/4)
 	}
 	// A watch dates nothing before its event, which may have come at the end of the rollout.
 	isSame := func(t trouble) bool {
@@ -137,6 +158,11 @@ func (s *survey) isWatched(service string) bool {
 
 func (s *survey) isOfRelease(service string, own rules.Deployment) bool {
 	return slices.ContainsFunc(s.deployments[service], func(d deployment) bool { return d.cameWith(own) })
+}
+
+func (s *survey) isOfCommit(service string, own rules.Deployment) bool {
+	commit := release.CommitKey(own)
+	return commit != "" && slices.ContainsFunc(s.deployments[service], func(d deployment) bool { return d.commit == commit })
 }
 
 // cameWith includes the same new image, because one fault in it breaks any number of services.

@@ -6,7 +6,9 @@ import (
 	"time"
 
 	"github.com/bakewatch/bakewatch/internal/evaluate"
-	"github.com/bakewatch/bakewatch/internal/guard"
+	"github.com/bakewatch/bakewatch/internal/judge/course"
+	"github.com/bakewatch/bakewatch/internal/judge/guard"
+	"github.com/bakewatch/bakewatch/internal/judge/picture"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
 	"github.com/bakewatch/bakewatch/watcher/loop/internal/lanes"
@@ -25,10 +27,10 @@ func listOwnTroubles(h *lanes.State) (all []trouble) {
 	w := h.OpenWatch
 	add := func(ruleName string, t trouble) {
 		spec, _ := w.Plan.FindRule(ruleName)
-		if t.Measure == guard.Unnamed {
+		if t.Measure == picture.Unnamed {
 			t.Measure = measuresOfKinds[spec.Kind]
-			if t.Measure != guard.Failures { // the events of other kinds aren't their measure's
-				t.Level = guard.Level{}
+			if t.Measure != picture.Errors { // the events of other kinds aren't their measure's
+				t.Level = picture.Level{}
 			}
 		}
 		t.Name = h.ID.Service
@@ -62,12 +64,12 @@ func listOwnTroubles(h *lanes.State) (all []trouble) {
 }
 
 func wasBadFromItsStart(w *watcher.Watch, ruled rules.BreachAttribution) bool {
-	release := guard.ReleaseOf(w.Plan, w.Deployment)
+	release := course.ReleaseOf(w.Plan, w.Deployment)
 	return ruled.Cause == rules.CauseThisDeployment && ruled.BeganAt.Sub(release.DeployedAt) <= release.Minute/2
 }
 
 func troubleOf(e rules.Evaluation, since time.Time) trouble {
-	return trouble{Neighbor: guard.Neighbor{Level: guard.Level{Sum: e.BadEvents, Count: e.TotalEvents}, Since: since, HasBadRelease: e.Attribution.HasHealthyControl}}
+	return trouble{Neighbor: guard.Neighbor{Level: picture.Level{Sum: e.BadEvents, Count: e.TotalEvents}, Since: since, HasBadRelease: e.Attribution.HasHealthyControl}}
 }
 
 // isBeyondPlainLimit reports whether a limit is broken, even if not yet for long enough. It leaves out the kinds of

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strconv"
 
+	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
 	"github.com/bakewatch/bakewatch/watcher/loop/internal/lanes"
 )
@@ -78,6 +79,7 @@ func (d *Desk) findNewestMatchingWatchInLane(h *lanes.State, is watchMatcher) (w
 	for i, past := range slices.Backward(h.Ledger.PastWatches) {
 		if is(h.ID.Service, past.WatchSeq, append(slices.Clip(past.OtherEventIDs), past.EventID)) {
 			view := past.ToView(h.ID)
+			view.Acceptances = h.Ledger.Accepted.Of(rules.Deployment{Version: past.Version, Commit: past.Commit})
 			view.GitText, view.AwaitedPullRequest = h.Ledger.DescribeProposal(past.WatchSeq)
 			if h.OpenWatch == nil && i == len(h.Ledger.PastWatches)-1 {
 				view.LiveMismatch = h.Ledger.LiveMismatch

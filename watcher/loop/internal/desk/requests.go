@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/bakewatch/bakewatch/actions/authority"
+	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
 	"github.com/bakewatch/bakewatch/watcher/loop/internal/lanes"
 )
@@ -37,6 +38,9 @@ const maxSurveyWait = 7 * time.Second
 func (d *Desk) OpenRollbackQuestion(ctx context.Context, ref watcher.WatchRef, by authority.IdentityProof, reason string) (watcher.WatchView, error) {
 	order, err := d.identifyOrderOrRecordRefusal(ctx, ref, authority.OrderRequestRollback, by, reason)
 	if err != nil {
+		return watcher.WatchView{}, err
+	}
+	if err := checkScope(ref); err != nil {
 		return watcher.WatchView{}, err
 	}
 	late, err := d.findLateOrder(ctx, ref)
@@ -69,6 +73,23 @@ func (d *Desk) OpenRollbackQuestion(ctx context.Context, ref watcher.WatchRef, b
 	}
 }
 
+// maxWithBytes is enough for the names of a large release.
+const maxWithBytes = 4096
+
+func checkScope(ref watcher.WatchRef) error {
+	switch {
+	case ref.ChoosesTarget && ref.WholeRelease:
+		return fmt.Errorf("%w: a chosen version is for one service: leave out --release or --choose", watcher.ErrRefused)
+	case ref.ChoosesTarget && !rules.IsValidName(ref.ToVersion):
+		return fmt.Errorf("%w: %.80q is no version: name one with --to", watcher.ErrRefused, ref.ToVersion)
+	case ref.WithServices != "" && !ref.WholeRelease:
+		return fmt.Errorf("%w: --with names parts of a release: add --release", watcher.ErrRefused)
+	case len(ref.WithServices) > maxWithBytes:
+		return fmt.Errorf("%w: --with has more than %d bytes: give several orders", watcher.ErrRefused, maxWithBytes)
+	}
+	return nil
+}
+
 // requestRollback returns the watch that took the request, or the named one and a survey that must end first.
 func (d *Desk) requestRollback(ctx context.Context, ref watcher.WatchRef, order authority.Vote, late lateOrder, mayWait bool) (watcher.WatchView, <-chan struct{}, error) {
 	found, h, err := d.findWatch(ref)
@@ -77,7 +98,8 @@ func (d *Desk) requestRollback(ctx context.Context, ref watcher.WatchRef, order 
 	}
 	request := newPersonRequest(order)
 	request.Version, request.IsForRelease = found.Version, ref.WholeRelease
-	if ref.FromVersion == "" && ref.ToVersion == "" {
+	request.ChoosesTarget, request.Scope.With = ref.ChoosesTarget, ref.WithServices
+	if ref.FromVersion == "" && ref.ToVersion == "" && !ref.ChoosesTarget {
 		err = checkNeedsNoConfirmation(found, ref, late.offer)
 	} else if err = d.confirmOrder(ctx, h, ref, late, request); errors.Is(err, watcher.ErrRefused) {
 		err = errors.Join(err, d.recordRefusedOrderInLane(ctx, h, order, err))
@@ -133,6 +155,7 @@ func (d *Desk) ReportFalseAlarm(ctx context.Context, ref watcher.WatchRef, by au
 	if err != nil {
 		return watcher.WatchView{}, err
 	}
+	var last uint64
 	err = d.cfg.Loop.Call(ctx, func(ctx context.Context) error {
 		found, h, err := d.findWatch(ref)
 		if err != nil {
@@ -144,7 +167,11 @@ func (d *Desk) ReportFalseAlarm(ctx context.Context, ref watcher.WatchRef, by au
 			return err
 		}
 		view, _, err = d.findWatch(ref)
+		last = seqByWhichWatchHadEnded(h.Lane, view.WatchSeq)
 		return err
 	})
+	if err == nil && view.Outcome != "" { // its finding may be one to accept
+		view.Ruling = d.completeEndedWatchView(ctx, view, last).Ruling
+	}
 	return view, err
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"github.com/bakewatch/bakewatch/actions/authority"
+	"github.com/bakewatch/bakewatch/internal/ceiling"
 	"github.com/bakewatch/bakewatch/watcher"
 	"github.com/bakewatch/bakewatch/watcher/loop/internal/lanes"
 )
@@ -18,6 +19,10 @@ func (d *Desk) RecordVote(ctx context.Context, ref watcher.WatchRef, vote author
 		return watcher.WatchView{}, d.refuseUnprovenVote(ctx, ref, vote, unproved)
 	}
 	vote.Person = person
+	if vote.Choice.IsAboutFinding() {
+		return d.recordAcceptanceVote(ctx, ref, vote)
+	}
+	vote.Terms = ceiling.Terms{}
 	if c, err := d.findCandidateOfVote(ref, vote); err != nil {
 		return watcher.WatchView{}, err
 	} else if c != nil {

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/bakewatch/bakewatch/internal/evaluate"
+	"github.com/bakewatch/bakewatch/internal/judge"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
 )
@@ -97,7 +98,7 @@ func (l *Snapshot) evaluationsOfOpenWatch() []rules.Evaluation {
 	}
 	pending := slices.Grow([]rules.Evaluation(nil), len(l.OpenWatch.Plan.Rules))
 	for _, spec := range l.OpenWatch.Plan.Rules {
-		pending = append(pending, evaluate.Pending(spec.Name))
+		pending = append(pending, judge.Pending(spec.Name))
 	}
 	return pending
 }

@@ -3,12 +3,11 @@ package lanes
 import (
 	"context"
 	"maps"
-	"slices"
 	"time"
 
 	"github.com/bakewatch/bakewatch/actions/authority"
 	"github.com/bakewatch/bakewatch/internal/evaluate"
-	"github.com/bakewatch/bakewatch/internal/picture"
+	"github.com/bakewatch/bakewatch/internal/judge"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
 )
@@ -40,9 +39,9 @@ func (h *State) StartEvaluator(build func(rules.Plan) ([]rules.Rule, error)) {
 func (h *State) DropEvaluator() { h.Evaluator, h.judged, h.placeholders = nil, nil, nil }
 
 // Describe implements evaluate.Subject.
-func (h *State) Describe() evaluate.Config {
+func (h *State) Describe() judge.Config {
 	w := h.OpenWatch
-	c := evaluate.Config{Plan: w.Plan, Deployment: w.CurrentlyJudgedDeployment(), Build: h.build, Startups: h.Ledger.StartupsOfHealthyVersions, VerifiesRollback: w.RollbackResult != nil}
+	c := judge.Config{Plan: w.Plan, Deployment: w.CurrentlyJudgedDeployment(), Build: h.build, Startups: h.Ledger.StartupsOfHealthyVersions, VerifiesRollback: w.RollbackResult != nil}
 	if c.VerifiesRollback && c.Deployment.OccurredAt.Equal(w.RollbackEndedAt) { // after a fallback, the same version is evaluated from its start
 		c.CurveBeforeRollback = func(rule string) *rules.Curve { return watcher.CurveOfRule(rule, w.Ruling.Evaluations) }
 	}
@@ -71,31 +70,13 @@ func (h *State) follow() {
 		rollout = rules.Rollout{EndedAt: h.judged.RollbackEndedAt}
 	}
 	h.Evaluator.FollowRollout(rollout)
+	h.Evaluator.FollowAcceptances(watcher.AcceptedCeilings(h.judged))
 	h.Evaluator.FollowReports(h.judged.Reports())
-}
-
-// maxLingering is how long after its watch a bad version is kept from being usual. Rules need some of the last day to compare with.
-const maxLingering = 12 * time.Hour
-
-// Periods returns when good versions started, and when bad ones were live. One that people have voted to keep is usual from then on.
-func (h *State) Periods() (p picture.Periods) {
-	live := h.PeriodsAffectedByOwnDeployments(evaluate.Never)
-	for i, past := range h.Ledger.PastWatches {
-		switch {
-		case !h.Ledger.DidWatchEndBadly(past):
-			p.Starting = append(p.Starting, rules.PeriodAroundDeployment(past.OpenedAt))
-		case past.Outcome != watcher.OutcomeKeptByVotes && live[i].To.After(past.ClosedAt):
-			lasted := min(maxLingering, live[i].To.Sub(past.ClosedAt))
-			p.Lingering = append(p.Lingering, rules.TimeRange{From: past.ClosedAt, To: rules.PeriodAroundDeployment(past.ClosedAt.Add(lasted)).To})
-		}
-	}
-	p.Bad = slices.DeleteFunc(h.BadVersionPeriods(), func(period rules.TimeRange) bool { return slices.Contains(p.Starting, period) })
-	return p
 }
 
 // HasBegun reports whether the first evaluation of the open watch is due.
 func (h *State) HasBegun(now time.Time) bool {
-	return evaluate.GridOf(h.OpenWatch.Plan).HasBegun(h.OpenWatch.CurrentlyJudgedDeployment().OccurredAt, now)
+	return judge.GridOf(h.OpenWatch.Plan).HasBegun(h.OpenWatch.CurrentlyJudgedDeployment().OccurredAt, now)
 }
 
 // ApplyFunc journals what follows from an input, and starts the rollback that the lane may decide on. Failures are logged.

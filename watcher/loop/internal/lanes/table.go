@@ -7,7 +7,8 @@ import (
 	"sync"
 
 	"github.com/bakewatch/bakewatch/internal/evaluate"
-	"github.com/bakewatch/bakewatch/internal/picture"
+	"github.com/bakewatch/bakewatch/internal/judge"
+	"github.com/bakewatch/bakewatch/internal/judge/adapter"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
 	"github.com/bakewatch/bakewatch/watcher/loop/internal/elsewhere"
@@ -62,7 +63,7 @@ func CompareIDs(a, b rules.LaneID) int {
 // doesn't depend on when it is evaluated, so a restart changes nothing.
 func (t *Table) ExcludeReferencePeriods(rule *evaluate.Progress) {
 	for _, member := range rule.Members {
-		borrower, borrows := evaluate.As[picture.Borrower](member.Rule)
+		borrower, borrows := judge.As[adapter.Borrower](member.Rule)
 		if !borrows {
 			continue
 		}

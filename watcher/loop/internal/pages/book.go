@@ -1,5 +1,6 @@
 // Package pages makes one cause one page for each owner. The first watch pages, and the entries of the others name it
-// instead. It never shares a vote or changes a ruling. Its state is a fold of the journal.
+// instead. Whether a watch pages again is for package attention to say.
+// It never shares a vote or changes a ruling. Its state is a fold of the journal.
 //
 // Start reading at Book.Join.
 package pages
@@ -15,6 +16,7 @@ import (
 	"github.com/bakewatch/bakewatch/internal/release"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
+	"github.com/bakewatch/bakewatch/watcher/internal/attention"
 )
 
 const (
@@ -40,38 +42,35 @@ type page struct {
 
 // member is an open watch.
 type member struct {
-	recipient  recipient
-	chats      string
-	service    string
-	image      release.NewImage
-	release    string
-	deployedAt time.Time
-	lastSeq    uint64
-	hasChat    bool // a chat has confirmed a message
-	incident   *incident
-	trouble    event
-	own        *page // nil: it has never paged
-	joined     *page // by its last ruling
-	harm       *harm
-	hasPaged   bool
-	isRuledOn  bool   // it is breached, or going back
-	toldBy     uint64 // the lead that tells of its last ruling
+	recipient recipient
+	chats     string
+	service   string
+	image     release.NewImage
+	lastSeq   uint64
+	hasChat   bool // a chat has confirmed a message
+	incident  *incident
+	trouble   event
+	own       *page // nil: it has never paged
+	joined    *page // by its last ruling
+	harm      *harm
+	hasPaged  bool
+	isRuledOn bool   // it is breached, or going back
+	toldBy    uint64 // the lead that tells of its last ruling
 }
 
 // Book knows who was paged about what. Several lanes may use it at once.
 type Book struct {
-	log         *slog.Logger
-	mu          sync.Mutex
-	members     map[uint64]*member
-	memberCount map[recipient]int
-	incidents   map[recipient][]*incident
-	harms       map[recipient][]*harm // those whose own watch has paged
-	restored    []event               // not applied yet, because lanes are loaded in any order
+	log       *slog.Logger
+	mu        sync.Mutex
+	members   map[uint64]*member
+	incidents map[recipient][]*incident
+	harms     map[recipient][]*harm // those whose own watch has paged
+	restored  []event               // not applied yet, because lanes are loaded in any order
 }
 
 // NewBook returns an empty book.
 func NewBook(log *slog.Logger) *Book {
-	return &Book{log: log, members: map[uint64]*member{}, memberCount: map[recipient]int{}, incidents: map[recipient][]*incident{}, harms: map[recipient][]*harm{}}
+	return &Book{log: log, members: map[uint64]*member{}, incidents: map[recipient][]*incident{}, harms: map[recipient][]*harm{}}
 }
 
 // logPanic is deferred. The book renders messages, and a panic there must not stop a rollback.
@@ -120,34 +119,16 @@ func (b *Book) joinPage(before *watcher.Lane, e *watcher.Entry) {
 		return
 	case e.JoinedQuestion != nil:
 		asker := b.members[e.JoinedQuestion.WatchSeq]
-		if p == nil && asker != nil && asker.recipient != m.recipient {
-			e.PagesOwner, e.OtherWatchCount = true, b.memberCount[m.recipient]-1
+		isOutage := e.Ruling.BreachAttribution().SharedOutage != nil // the asker's page may be older, and about one service
+		if p == nil && asker != nil && (asker.recipient != m.recipient || isOutage) {
+			e.PagesOwner = true
 		}
 	case p != nil && (m.hasChat || !isQuestion): // a deadline starts with a confirmed delivery
 		e.PagedByWatchSeq = p.watch
-	case v.role != roleAllClear && e.Kind != watcher.EntryWatchClosed && b.mayBeJoined(m, v):
-		e.OtherWatchCount = b.memberCount[m.recipient] - 1
 	}
 	if p == nil && v.terms == termsOfRollback { // one vote decides for many lanes, which write at the same time
 		b.enterIncident(m, v).pages[v.terms] = &page{watch: v.watch}
 	}
-}
-
-// mayBeJoined is false for the trouble of a deployment that came alone.
-func (b *Book) mayBeJoined(m *member, v event) bool {
-	if v.role == roleFollowUp {
-		v = m.trouble
-	}
-	if v.cause.deployedAt.IsZero() {
-		return true
-	}
-	for _, other := range b.members {
-		cameTogether := m.release != "" && other.release == m.release || m.image.CameWith(other.image) || other.deployedAt.Sub(m.deployedAt).Abs() <= together
-		if other != m && other.recipient == m.recipient && cameTogether {
-			return true
-		}
-	}
-	return false
 }
 
 // Forget takes back the page of an entry that wasn't written.
@@ -202,7 +183,7 @@ func (b *Book) findPageOfTrouble(m *member, v event) *page {
 	switch p := in.pages[v.terms]; {
 	case p == nil || p.state != stateOpen:
 		return nil
-	case p.watch == v.watch && !v.addsRule, p.watch != v.watch && m.own != nil && m.own.state == stateOpen:
+	case p.watch == v.watch, m.own != nil && m.own.state == stateOpen:
 		return nil
 	default:
 		return p
@@ -252,9 +233,9 @@ func (b *Book) Complete(w *watcher.Watch, in *watcher.LaneInput) {
 	}
 	in.IsGraveHarmPageDue = m.harm.isPageDue(w.Seq, in.Now)
 	switch {
-	case w.Ruling.Power == rules.PowerNone || m.joined == nil || m.joined.watch == w.Seq:
+	case w.Ruling.Power == rules.PowerNone || m.joined == nil || m.joined.watch == w.Seq || watcher.IsPageOfEarlierRelease(w, m.joined.watch):
 	case w.Question != nil:
-		if w.LinkedQuestion == nil && m.joined.state == stateOver && rollsBackOnSilence(w.Ruling) {
+		if w.LinkedQuestion == nil && m.joined.state == stateOver && attention.RollsBackOnSilence(w.Ruling) {
 			in.JoinedQuestionState = watcher.JoinedQuestionWithdrawn
 		}
 	case m.incident != nil && w.LinkedQuestion == nil:

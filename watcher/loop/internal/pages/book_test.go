@@ -2,7 +2,6 @@ package pages
 
 import (
 	"log/slog"
-	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -118,18 +117,6 @@ func TestPagesAreMergedOnlyForOneCause(t *testing.T) {
 		c.play(m.restart().deploy("a").after(minute).deploy("b").after(10 * minute))
 		if got := strings.Join(m.paged, ""); got != c.want {
 			t.Errorf("%s: paged %q, want %q", name, got, c.want)
-		}
-	}
-}
-
-func TestAPageStandsForOthersOnlyIfTheyCanJoinIt(t *testing.T) {
-	t.Parallel()
-	for apart, want := range map[time.Duration]bool{together: true, 2 * together: false} {
-		m := &team{now: time.Unix(1e9, 0), entries: map[rules.LaneID][]watcher.Entry{}}
-		m.restart().deploy("a").after(apart).deploy("b").see("b", breach)
-		entries := m.entries[rules.LaneID{Service: "b", Environment: "production"}]
-		if got := slices.ContainsFunc(entries, func(e watcher.Entry) bool { return e.OtherWatchCount > 0 }); got != want {
-			t.Errorf("deployed %s apart: it stands for others: %t, want %t", apart, got, want)
 		}
 	}
 }

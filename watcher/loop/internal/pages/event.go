@@ -1,14 +1,13 @@
 package pages
 
 import (
-	"fmt"
-	"slices"
 	"time"
 
 	"github.com/bakewatch/bakewatch/actions"
 	"github.com/bakewatch/bakewatch/actions/authority"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
+	"github.com/bakewatch/bakewatch/watcher/internal/attention"
 	"github.com/bakewatch/bakewatch/watcher/messages"
 )
 
@@ -48,14 +47,12 @@ type event struct {
 	toldBy     uint64 // the lead of its release
 	// rollsBackUnanswered means that the trouble ends without a person.
 	rollsBackUnanswered bool
-	// addsRule means that only the breached rules have changed since the last ruling.
-	addsRule  bool
-	isRuling  bool
-	power     rules.Power // of a ruling that decides nothing
-	isKept    bool        // by votes
-	endsHarm  bool
-	endsWatch bool
-	delivery  *watcher.NotificationDelivery
+	isRuling            bool
+	power               rules.Power // of a ruling that decides nothing
+	isKept              bool        // by votes
+	endsHarm            bool
+	endsWatch           bool
+	delivery            *watcher.NotificationDelivery
 }
 
 // newEvent needs an open watch.
@@ -94,27 +91,13 @@ func (v *event) readRuling(w *watcher.Watch, e watcher.Entry) {
 			v.leaves = stateRolledBack
 		}
 	default:
-		v.role, v.cause, v.terms = roleTrouble, causeOf(w, r), termsOf(r)
+		v.role, v.cause, v.terms = roleTrouble, causeOf(w, r), attention.TermsOf(r)
 		v.power = r.Power
-		v.rollsBackUnanswered = rollsBackOnSilence(r) || !r.ExpectedAutoRollback.ExpectedAt.IsZero()
-		v.addsRule = r.RollbackTarget.Version == w.Ruling.RollbackTarget.Version && (w.Ruling.ExpectedAutoRollback.IsPossible || !r.ExpectedAutoRollback.IsPossible) &&
-			(r.DecidingRuleName != w.Ruling.DecidingRuleName || !slices.Equal(r.BreachedRuleNames, w.Ruling.BreachedRuleNames))
+		v.rollsBackUnanswered = attention.RollsBackOnSilence(r) || !r.ExpectedAutoRollback.ExpectedAt.IsZero()
 		if e.JoinedQuestion != nil && !e.PagesOwner && v.pagedBy == 0 {
 			v.pagedBy = e.JoinedQuestion.WatchSeq
 		}
 	}
-}
-
-func termsOf(r *authority.Ruling) string {
-	if r.Power < rules.PowerAsk {
-		return fmt.Sprint(r.Power, r.IsNotifyOnlyDueToSafetyGuards())
-	}
-	a := r.MatchedAuthority
-	return fmt.Sprint(r.Power, rollsBackOnSilence(r), r.FallbackExecutorName, r.AskedPeopleByGroup, a.RequiredVotesByGroup, a.VoteTimeout, a.Escalations)
-}
-
-func rollsBackOnSilence(r *authority.Ruling) bool {
-	return r.Power == rules.PowerVeto || r.Power == rules.PowerAsk && r.AnnouncedTimeoutAction() == rules.RollBackOnVoteTimeout
 }
 
 func (v *event) readNote(w *watcher.Watch, e watcher.Entry) {
@@ -129,6 +112,10 @@ func (v *event) readNote(w *watcher.Watch, e watcher.Entry) {
 		v.role, v.leaves = roleAllClear, stateOver
 	case watcher.NoteTopicVersionKeptByVotes, watcher.NoteTopicQuestionUndelivered:
 		v.leaves, v.isKept = stateOver, topic == watcher.NoteTopicVersionKeptByVotes
+	case watcher.NoteTopicAccepted:
+		if !w.IsBreached() {
+			v.leaves = stateOver
+		}
 	case watcher.NoteTopicTrafficStopped:
 		if w.Ruling.Power == rules.PowerNone {
 			v.role, v.cause, v.terms = roleTrouble, newCause(w, e.At), string(topic)

@@ -50,10 +50,9 @@ func (b *Book) memberOf(w *watcher.Watch) *member {
 	if m == nil {
 		m = &member{
 			recipient: recipientOf(w), chats: joinSorted(w.Plan.NotificationChannels.ChatChannels),
-			service: w.Deployment.Service, image: imageOf(w), release: w.Deployment.Release, deployedAt: w.Deployment.OccurredAt,
+			service: w.Deployment.Service, image: imageOf(w),
 		}
 		b.members[w.Seq] = m
-		b.memberCount[m.recipient]++
 	}
 	return m
 }
@@ -83,9 +82,6 @@ func (b *Book) apply(v event) {
 	b.applyToHarm(m, v)
 	if v.endsWatch {
 		delete(b.members, v.watch)
-		if b.memberCount[m.recipient]--; b.memberCount[m.recipient] == 0 {
-			delete(b.memberCount, m.recipient)
-		}
 	}
 }
 
@@ -94,7 +90,7 @@ func (m *member) endOwnPage(v event) {
 	case p == nil || p.state != stateOpen:
 	case v.failsToDeliver(p):
 		p.state, p.endedAt = stateOver, v.at
-	case v.addsRule && v.pagedBy != 0 && v.terms == m.trouble.terms, m.trouble.terms == termsOfRollback:
+	case v.isRuling && v.pagedBy == v.watch && v.terms == m.trouble.terms, m.trouble.terms == termsOfRollback:
 	default:
 		p.state, p.endedAt = v.leaves, v.at
 	}

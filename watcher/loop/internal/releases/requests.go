@@ -19,7 +19,7 @@ import (
 type Route struct {
 	Lane  *lanes.State
 	Input watcher.LaneInput
-	// IsAsked means that the lane's open question is about the whole release already.
+	// IsAsked means that the lane's open question is about the whole release, or the chosen target, already.
 	IsAsked bool
 
 	Pending <-chan struct{}
@@ -45,6 +45,10 @@ func (c *Coordinator) Route(h *lanes.State, request watcher.PersonRequest) (Rout
 		others = whole.Parts
 	}
 	parts := append([]release.Part{own}, others...)
+	parts, ofOthers, err := c.applyScope(h, &request, parts)
+	if err != nil {
+		return Route{}, err
+	}
 	for _, p := range parts {
 		if asker := c.Lanes.Own(p.Lane()); asker != nil && asksAboutWhole(asker.OpenWatch, p) {
 			return Route{Lane: asker, IsAsked: true}, nil
@@ -74,12 +78,50 @@ func (c *Coordinator) Route(h *lanes.State, request watcher.PersonRequest) (Rout
 		}
 		refusal = cmp.Or(refusal, err)
 	}
-	return Route{}, cmp.Or(refusal, c.explainWhatIsLeft(reach, parts, request))
+	refusal = cmp.Or(refusal, c.explainWhatIsLeft(reach, parts, request))
+	if errors.Is(refusal, errNothingLeft) && len(ofOthers) > 0 {
+		return Route{}, fmt.Errorf("%w: only parts of other owners are left. To take them too, add --with %s", watcher.ErrRefused, strings.Join(ofOthers, ","))
+	}
+	return Route{}, refusal
+}
+
+// applyScope gives a person's request its owner. It returns the parts that the request is meant for, and the live services of other owners.
+func (c *Coordinator) applyScope(h *lanes.State, request *watcher.PersonRequest, all []release.Part) (meant []release.Part, ofOthers []string, err error) {
+	if request.IsByBakewatch {
+		return all, nil, nil
+	}
+	for _, service := range request.Scope.Services() {
+		if !slices.ContainsFunc(all, func(p release.Part) bool { return p.Service == service }) {
+			return nil, nil, fmt.Errorf("%w: %.80q is no part of this release. To see its parts: bakewatch show %s", watcher.ErrRefused, service, h.ID.Service)
+		}
+	}
+	if plan := c.planOf(h.Lane); plan != nil {
+		request.Scope.Owner = plan.Owner
+	}
+	if request.Scope.Owner == "" { // the zero value would take all
+		request.Scope.With += "," + h.ID.Service
+	}
+	for _, p := range all {
+		var plan *rules.Plan
+		if other := c.Lanes.Own(p.Lane()); other != nil {
+			plan = c.planOf(other.Lane)
+		}
+		switch {
+		case plan == nil, p.IsOfTool, request.Scope.Takes(p.Service, plan.Owner):
+			meant = append(meant, p)
+		case c.locate(p).State.Remains():
+			ofOthers = append(ofOthers, p.Service)
+		}
+	}
+	return meant, ofOthers, nil
 }
 
 // RouteAlone leaves the request with its lane. Only a confirmed one reopens a watch.
 func (c *Coordinator) RouteAlone(h *lanes.State, request watcher.PersonRequest) Route {
 	route := Route{Lane: h, Input: watcher.LaneInput{RollbackRequest: &request}}
+	if w := h.OpenWatch; request.ChoosesTarget && w != nil && w.Question != nil && watcher.ProposedTarget(w) != w.RollbackTarget.Version {
+		route.IsAsked = watcher.ProposedTarget(w) == request.Target // another person has made the same choice
+	}
 	if request.IsConfirmed && h.OpenWatch == nil {
 		route.Input.PlanToReopen = c.planOf(h.Lane)
 	}

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/bakewatch/bakewatch/internal/evaluate"
+	"github.com/bakewatch/bakewatch/internal/judge"
 	"github.com/bakewatch/bakewatch/rules"
 )
 
@@ -48,7 +49,7 @@ func (s *Scheduler) startReading(r evaluate.Reading) {
 }
 
 func hasTransientError(results []rules.QueryResult) bool {
-	return slices.ContainsFunc(results, func(r rules.QueryResult) bool { return r.Err != nil && !evaluate.IsRefusal(r.Err) })
+	return slices.ContainsFunc(results, func(r rules.QueryResult) bool { return r.Err != nil && !judge.IsRefusal(r.Err) })
 }
 
 // startLearning learns outside the loop. Rules that need more are queued together, so that their next requests are shared as well.

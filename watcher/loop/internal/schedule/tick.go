@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/bakewatch/bakewatch/internal/evaluate"
+	"github.com/bakewatch/bakewatch/internal/judge"
 	"github.com/bakewatch/bakewatch/watcher"
 	"github.com/bakewatch/bakewatch/watcher/loop/internal/lanes"
 	"github.com/bakewatch/bakewatch/watcher/loop/internal/tasks"
@@ -113,7 +114,7 @@ func (s *Scheduler) ensureCurrentEvaluator(h *lanes.State, due *dueWork) bool {
 	if h.DropEvaluator(); !h.HasBegun(due.now) {
 		return false
 	}
-	if s.AreEventsQueuingUp(due.now) && due.now.Sub(h.OpenWatch.OpenedAt).Abs() < evaluate.GridOf(h.OpenWatch.Plan).Interval {
+	if s.AreEventsQueuingUp(due.now) && due.now.Sub(h.OpenWatch.OpenedAt).Abs() < judge.GridOf(h.OpenWatch.Plan).Interval {
 		return false // starting thousands of watches would slow down opening the rest; their rules catch up
 	}
 	if due.newEvaluatorsDue++; due.newEvaluatorsDue > tasks.Portion {

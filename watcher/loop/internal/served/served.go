@@ -1,5 +1,6 @@
 // Package served finds the versions that served before a deployment, without any announcement. The metrics say how well
-// the service did. A label, or else the executor, says which version that was. It chooses no target: the lane does.
+// the service did. A label, or else the executor, says which version that was. It also reads how watched versions served
+// after their watches. It chooses no target: the lane does.
 //
 // Start reading at Search.Run.
 package served
@@ -12,6 +13,7 @@ import (
 
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
+	"github.com/bakewatch/bakewatch/watcher/internal/target"
 )
 
 const (
@@ -26,10 +28,30 @@ const (
 type Search struct {
 	Watch     *watcher.Watch
 	Sightings Sightings
+	Questions []target.Question
+	// NeedsVersions means that the journal may not know the best target.
+	NeedsVersions bool
 }
 
-// Run returns the versions, the latest first. After an error, they are only what the executor has told.
+// NewSearch returns false if the lane's open watch needs none.
+func NewSearch(l watcher.Lane, sightings Sightings) (Search, bool) {
+	s := Search{Watch: l.OpenWatch, Sightings: sightings, Questions: watcher.ListTargetQuestions(l)}
+	s.NeedsVersions = l.NeedsServedVersions(s.LastLive())
+	return s, s.NeedsVersions || len(s.Questions) > 0
+}
+
+// Run returns the versions that served, the latest first, and then the answers to the questions.
 func (s Search) Run(query QueryFunc) ([]watcher.ServedVersion, error) {
+	answers, errAnswers := s.answer(query)
+	if !s.NeedsVersions {
+		return answers, errAnswers
+	}
+	found, err := s.findVersions(query)
+	return append(found, answers...), cmp.Or(errAnswers, err)
+}
+
+// findVersions returns only what the executor has told if a query fails.
+func (s Search) findVersions(query QueryFunc) ([]watcher.ServedVersion, error) {
 	points, err := s.readPoints(query, max(time.Second, 2*time.Duration(s.Watch.Plan.EvaluationInterval)))
 	found := s.judge(points)
 	if len(found) == 0 && err == nil {
@@ -77,7 +99,7 @@ func (s Search) rolloutStart(points []point) time.Time {
 	return announced
 }
 
-// judge leaves out versions with too many errors, and brief ones that followed another: such a label may be the new
+// judge leaves out versions with too many errors at last, and brief ones that followed another: such a label may be the new
 // version's, under another name.
 func (s Search) judge(points []point) (found []watcher.ServedVersion) {
 	start, live := s.rolloutStart(points), s.LastLive()
@@ -91,7 +113,7 @@ func (s Search) judge(points []point) (found []watcher.ServedVersion) {
 			v.Name, v.IsNamedByExecutor = live, true
 		}
 		switch {
-		case !s.isHealthy(history, history[0].at), !s.isHealthy(history, last.at.Add(-minTime)), isBrief && history[0].at.After(points[0].at):
+		case !s.isHealthy(history, last.at.Add(-minTime)), isBrief && history[0].at.After(points[0].at):
 			continue
 		case i != busiest:
 			v.DoubtReason = describeGap(v.Name)

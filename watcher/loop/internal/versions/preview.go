@@ -36,8 +36,8 @@ func PreviewFirstSearch(ctx context.Context, lane watcher.Lane, sampler rules.Sa
 }
 
 func searchIfNeeded(ctx context.Context, lane watcher.Lane, sampler rules.Sampler, sightings served.Sightings) ([]watcher.ServedVersion, error) {
-	search := served.Search{Watch: lane.OpenWatch, Sightings: sightings}
-	if !lane.NeedsServedVersions(search.LastLive()) {
+	search, isNeeded := served.NewSearch(lane, sightings)
+	if !isNeeded {
 		return nil, nil
 	}
 	return search.Run(func(from, to time.Time, step time.Duration, queries []rules.Query) [][]rules.QueryResult {

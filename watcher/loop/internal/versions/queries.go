@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/bakewatch/bakewatch/internal/evaluate"
+	"github.com/bakewatch/bakewatch/internal/judge"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/servicehealth"
 )
@@ -22,7 +23,7 @@ const (
 func (f *Follower) queryVersions(sources []servicehealth.VersionSource, at time.Time, lookback, step time.Duration) (versions [][]rules.SeenVersion, firstErr error) {
 	for some := range slices.Chunk(sources, maxServicesPerVersionQuery) {
 		found, err := f.queryVersionsAndSplitIfRefused(some, at, lookback, step, new(maxVersionQuerySplits))
-		if versions, firstErr = append(versions, found...), cmp.Or(firstErr, err); err != nil && !evaluate.IsRefusal(err) {
+		if versions, firstErr = append(versions, found...), cmp.Or(firstErr, err); err != nil && !judge.IsRefusal(err) {
 			break
 		}
 	}
@@ -35,7 +36,7 @@ func (f *Follower) queryVersionsAndSplitIfRefused(sources []servicehealth.Versio
 	list := servicehealth.NewVersionListQuery(sources, lookback, step)
 	result := f.Queries.Run(evaluate.Batch{From: at, Timeout: 30 * time.Second}, []rules.Query{list.Query}, nil)[0][0]
 	half := len(sources) / 2
-	if !evaluate.IsRefusal(result.Err) || half == 0 || *splitsLeft == 0 {
+	if !judge.IsRefusal(result.Err) || half == 0 || *splitsLeft == 0 {
 		return list.ReadVersions(result.Samples, at), result.Err
 	}
 	*splitsLeft--

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/bakewatch/bakewatch/internal/evaluate"
+	"github.com/bakewatch/bakewatch/internal/judge"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
 	"github.com/bakewatch/bakewatch/watcher/loop/internal/lanes"
@@ -22,6 +23,7 @@ type targetSearch struct {
 	version, label string
 	retryAt        time.Time
 	hasFailed      bool // the last one that ended
+	isReading      bool // how earlier versions served last
 }
 
 func (f *Follower) recordLiveVersion(lane rules.LaneID, version string, at time.Time) {
@@ -36,17 +38,18 @@ func (f *Follower) searchIfDue(h *lanes.State, now time.Time) {
 	if w == nil || f.runningSearches >= 2*maxTargetSearches || f.runningSearches >= maxTargetSearches && !w.IsBreached() {
 		return
 	}
-	this := targetSearch{w.Seq, w.Deployment.Version, w.CurrentlyJudgedDeployment().Version, evaluate.Never, false}
+	this := targetSearch{w.Seq, w.Deployment.Version, w.CurrentlyJudgedDeployment().Version, evaluate.Never, false, false}
 	last := f.searches.Of(h)
 	if last.watchSeq == this.watchSeq && last.version == this.version && last.label == this.label && now.Before(last.retryAt) {
 		return
 	}
 	hadFailed := last.hasFailed && last.watchSeq == w.Seq
-	search := served.Search{Watch: w, Sightings: f.sightings[h.ID]}
-	if *last = this; !h.NeedsServedVersions(search.LastLive()) {
+	search, isNeeded := served.NewSearch(*h.Lane, f.sightings[h.ID])
+	*last = this
+	if !isNeeded {
 		return
 	}
-	this.hasFailed = hadFailed
+	this.hasFailed, this.isReading = hadFailed, len(search.Questions) > 0
 	*last = this
 	f.runningSearches++
 	f.Loop.Go(func() {
@@ -57,8 +60,9 @@ func (f *Follower) searchIfDue(h *lanes.State, now time.Time) {
 			if f.runningSearches--; *last != this || h.OpenWatch == nil || h.OpenWatch.Seq != w.Seq {
 				return
 			}
-			last.hasFailed = err != nil && !evaluate.IsRefusal(err)
-			if evaluate.IsRefusal(err) {
+			last.isReading = false
+			last.hasFailed = err != nil && !judge.IsRefusal(err)
+			if judge.IsRefusal(err) {
 				f.Loop.Log.Warn("can't look for a rollback target in the metrics", "lane", h.ID.String(), "err", err)
 			}
 			if f.Apply(ctx, h.ID, watcher.LaneInput{ServedVersions: versions}) != nil || last.hasFailed {
@@ -69,9 +73,10 @@ func (f *Follower) searchIfDue(h *lanes.State, now time.Time) {
 }
 
 // AwaitTarget repeats a failed search as soon as a breach shows that Prometheus is back, and holds the breach for one instant.
+// It waits no longer for a reading.
 func (f *Follower) AwaitTarget(_ context.Context, r rounds.Round) []rounds.Wait {
 	search := f.searches.Of(r.Lane)
-	isMissing := search.hasFailed && !r.VerifiesRollback && slices.ContainsFunc(r.Evaluations, func(e rules.Evaluation) bool {
+	isMissing := (search.hasFailed || search.isReading) && !r.VerifiesRollback && slices.ContainsFunc(r.Evaluations, func(e rules.Evaluation) bool {
 		spec, _ := r.Lane.OpenWatch.Plan.FindRule(e.RuleName)
 		return e.Verdict == rules.VerdictBreached && spec.Kind != rules.KindPods
 	})
@@ -81,5 +86,5 @@ func (f *Follower) AwaitTarget(_ context.Context, r rounds.Round) []rounds.Wait 
 	if search.retryAt.Before(evaluate.Never) {
 		search.retryAt = r.Now
 	}
-	return []rounds.Wait{{For: "a second search for a rollback target"}}
+	return []rounds.Wait{{For: "a search for a rollback target"}}
 }

@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"github.com/bakewatch/bakewatch/actions"
-	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/logsource"
+	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/daemon/logsource"
 	"github.com/bakewatch/bakewatch/configs"
 	"github.com/bakewatch/bakewatch/integrations/kubernetes"
 	"github.com/bakewatch/bakewatch/integrations/nats"

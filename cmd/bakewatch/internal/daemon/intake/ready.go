@@ -8,8 +8,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/advise/readyprobe"
 	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/daemon/settings"
-	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/readyprobe"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
 	"github.com/bakewatch/bakewatch/watcher/loop"
@@ -113,10 +113,26 @@ func (p *Preparations) addFactsOfLaneAndServers(ctx context.Context, owner *loop
 	if !isTrusted && !isKnownLane {
 		return
 	}
+	addSearchedTarget(ctx, owner, &f.Preview)
 	f.Probes = config.Prober.Probe(ctx, readyprobe.Request{
 		Plan: plan, Deployment: f.Deployment, Preview: f.Preview, Now: f.Now, IsTrusted: isTrusted,
 		Sampler: owner.Sampler, ExecutorFactories: config.Executors, Notifiers: config.Notifiers,
 	})
+}
+
+// maxTargetSearch leaves the probes their time. After it, the journal has the last word.
+const maxTargetSearch = 2 * time.Second
+
+// addSearchedTarget looks into the metrics, as the deployment's watch will.
+func addSearchedTarget(ctx context.Context, owner *loop.Owner, preview *watcher.WatchPreview) {
+	if preview.Opened.OpenWatch == nil {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, maxTargetSearch)
+	defer cancel()
+	served, _ := owner.PreviewTargetSearch(ctx, *preview) // the probes report a Prometheus that is down
+	preview.RulingInput.RollbackTarget = preview.TargetAmong(served)
+	preview.RollbackSubject.TargetVersion = preview.RulingInput.RollbackTarget.Version
 }
 
 // previewWatch asks the cluster for the way back from a first release, as its rollout will.

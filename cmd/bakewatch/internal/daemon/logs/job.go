@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"github.com/bakewatch/bakewatch/actions"
-	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/cluster"
-	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/logsource"
+	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/daemon/cluster"
+	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/daemon/logsource"
 	"github.com/bakewatch/bakewatch/configs"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"

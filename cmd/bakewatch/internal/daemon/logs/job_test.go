@@ -16,8 +16,8 @@ import (
 
 	"github.com/bakewatch/bakewatch/actions"
 	"github.com/bakewatch/bakewatch/actions/authority"
-	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/cluster"
-	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/cluster/podstate"
+	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/daemon/cluster"
+	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/daemon/cluster/podstate"
 	"github.com/bakewatch/bakewatch/configs"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/kinds"

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/bakewatch/bakewatch/actions"
-	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/logsource"
+	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/daemon/logsource"
 	"github.com/bakewatch/bakewatch/configs"
 	"github.com/bakewatch/bakewatch/internal/logpattern"
 )

@@ -3,7 +3,7 @@ package logs
 import (
 	"time"
 
-	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/logsource"
+	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/daemon/logsource"
 	"github.com/bakewatch/bakewatch/configs"
 	"github.com/bakewatch/bakewatch/internal/logpattern"
 	"github.com/bakewatch/bakewatch/rules"

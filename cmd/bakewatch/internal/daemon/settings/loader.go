@@ -8,10 +8,10 @@ import (
 	"slices"
 
 	"github.com/bakewatch/bakewatch/actions"
-	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/cluster/derive"
+	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/advise/readyprobe"
 	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/daemon/clients"
+	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/daemon/cluster/derive"
 	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/daemon/metrics"
-	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/readyprobe"
 	"github.com/bakewatch/bakewatch/configs"
 	"github.com/bakewatch/bakewatch/integrations/kubernetes"
 	"github.com/bakewatch/bakewatch/integrations/nats"

@@ -1,0 +1,143 @@
+package plantest_test
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/advise/plantest"
+	"github.com/bakewatch/bakewatch/rules"
+	"github.com/bakewatch/bakewatch/watcher"
+)
+
+// badServer fails for some queries. Its times count from the deployment.
+type badServer struct {
+	rules.Sampler
+	reason rules.QueryErrorReason
+	fails  func(query string, from, now time.Duration) bool
+	now    func() time.Time
+}
+
+func (s *badServer) QueryInstant(ctx context.Context, at time.Time, queries []rules.Query) []rules.QueryResult {
+	return slices.Concat(s.QueryRange(ctx, at, at, time.Second, queries)...)
+}
+
+func (s *badServer) QueryRange(ctx context.Context, from, to time.Time, step time.Duration, queries []rules.Query) (all [][]rules.QueryResult) {
+	for _, q := range queries {
+		if s.fails(q.PromQLTemplate, from.Sub(plantest.DefaultStart), s.now().Sub(plantest.DefaultStart)) {
+			all = append(all, slices.Repeat([]rules.QueryResult{{Err: rules.NewQueryError(s.reason, "out of order")}}, int(to.Sub(from)/step)+1))
+		} else {
+			all = append(all, s.Sampler.QueryRange(ctx, from, to, step, []rules.Query{q})...)
+		}
+	}
+	return all
+}
+
+// decide returns how the default rules end the watch, if they do, and when.
+func (s *badServer) decide(t *testing.T, series, steps string) (decision string, after time.Duration) {
+	t.Helper()
+	folder := t.TempDir()
+	const plan = "service = 'shop'\nowner = 'team'\nextends = 'auto'\nbake = '6m'\nselect.version = 'version'\n"
+	if err := os.WriteFile(filepath.Join(folder, "shop.toml"), []byte(plan), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	script, err := plantest.ParseScript(filepath.Join(folder, "shop.plantest"), "plan shop.toml\ntest t\n"+series+release+"\n"+steps+"\nexpect no message \"panicked\"")
+	if err != nil {
+		t.Fatal(err)
+	}
+	journal, err := newRunner("testdata/life/bakewatch.toml").RunBehind(t.Context(), script, func(behind rules.Sampler, now func() time.Time) rules.Sampler {
+		s.Sampler, s.now = behind, now
+		return s
+	})
+	if err != nil {
+		t.Error(err)
+	}
+	for _, e := range journal {
+		switch after := e.At.Sub(plantest.DefaultStart); {
+		case e.Kind == watcher.EntryRollbackDecided:
+			return "rolled back", after
+		case e.Outcome != "":
+			return string(e.Outcome), after
+		}
+	}
+	return "", 0
+}
+
+// replacedInPlace returns three hours of a good version, and then one with so many percent of failed and of slow requests.
+func replacedInPlace(failed, slow int) string {
+	load := func(version string, failed, slow int) string {
+		return strings.NewReplacer("{", `{job="shop", instance="a", version="`+version+`", `, "\n", "x719 stale\n").Replace(fmt.Sprintf(`  up{} 1
+  http_requests_total{code="200"} 0+%d
+  http_requests_total{code="500"} 0+%d
+  http_request_duration_seconds_bucket{le="0.1"} 0+%[3]d
+  http_request_duration_seconds_bucket{le="1"} 0+%[3]d
+  http_request_duration_seconds_bucket{le="+Inf"} 0+1000
+  http_request_duration_seconds_count{} 0+1000
+  http_request_duration_seconds_sum{} 0+%d
+`, 999-10*failed, 1+10*failed, 999-10*slow, 50+20*slow))
+	}
+	return "load 15s from -3h\n" + load("1.0", 0, 0) + "load 15s\n" + load("1.1", failed, slow)
+}
+
+var faults = map[string]func(query string, from, now time.Duration) bool{
+	"everything": func(string, time.Duration, time.Duration) bool { return true },
+	"buckets":    func(q string, _, _ time.Duration) bool { return strings.Contains(q, "_bucket") },
+	"targets":    func(q string, _, _ time.Duration) bool { return strings.Contains(q, "up{") },
+	"survey":     func(q string, _, _ time.Duration) bool { return strings.Contains(q, "[10m]") },
+	"days":       func(_ string, from, _ time.Duration) bool { return from < -time.Hour },
+	"past":       func(_ string, from, _ time.Duration) bool { return from < -2*time.Minute },
+}
+
+const crashLoop = `load 15s from -3h
+  process_start_time_seconds{job="shop", instance="a"} 1000x720 2000+30x200
+`
+
+func TestWhatCannotBeReadCausesNeitherARollbackNorAPass(t *testing.T) {
+	const refuses, throttles, hangs = rules.QueryInvalid, rules.QueryThrottled, rules.QueryTimedOut
+	healthy, worse, broken := replacedInPlace(0, 0), replacedInPlace(5, 0), replacedInPlace(99, 0)
+	for name, c := range map[string]struct {
+		reason        rules.QueryErrorReason
+		fault, series string
+		within        time.Duration // of a rollback; 0: nothing is decided
+	}{
+		"a good version without any answer":          {throttles, "everything", healthy, 0},
+		"a good version with partial buckets":        {rules.QueryResultPartial, "buckets", healthy, 0},
+		"a good version while days hang":             {hangs, "days", healthy, 0},
+		"a good version while all of the past hangs": {hangs, "past", healthy, 0},
+		"a good version with refused days":           {refuses, "days", healthy, 0},
+		"a slow version without buckets":             {throttles, "buckets", replacedInPlace(0, 40), 0},
+		"more errors while days hang":                {hangs, "days", worse, 0},
+		"more errors need no buckets":                {hangs, "buckets", worse, 4 * time.Minute},
+		"more errors need no targets":                {refuses, "targets", worse, 3 * time.Minute},
+		"more errors need no survey":                 {refuses, "survey", worse, 3 * time.Minute},
+		"a total failure while days hang":            {hangs, "days", broken, 90 * time.Second},
+		"a total failure with refused days":          {refuses, "days", broken, 90 * time.Second},
+		"a total failure while buckets hang":         {hangs, "buckets", broken, 2 * time.Minute},
+		"a crash loop while days hang":               {hangs, "days", healthy + crashLoop, 4 * time.Minute},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			steps, want := fmt.Sprint("advance ", rules.Duration(c.within)), "rolled back"
+			if c.within == 0 {
+				steps, want = "advance 8m\nexpect verdict latency blind", ""
+			}
+			if got, after := (&badServer{reason: c.reason, fails: faults[c.fault]}).decide(t, c.series, steps); got != want {
+				t.Errorf("%q after %s, want %q", got, after, want)
+			}
+		})
+	}
+}
+
+// Without any past, it is unknown whether the service failed before too.
+func TestTotalFailureWithoutAnyPastAsks(t *testing.T) {
+	t.Parallel()
+	server := &badServer{reason: rules.QueryTimedOut, fails: faults["past"]}
+	if got, _ := server.decide(t, replacedInPlace(99, 0), "advance 105s\nexpect ruling ask"); got != "" {
+		t.Errorf("it was %s", got)
+	}
+}

@@ -1,0 +1,138 @@
+//go:build long
+
+package plantest_test
+
+import (
+	"archive/zip"
+	"bytes"
+	"io/fs"
+	"os"
+	"path"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/advise/plantest"
+)
+
+const repositoryRoot = shippedConfigFolder + "/.."
+
+// correctedResults has each release's tests that expect a wrong result, with the changelog's words for it.
+var correctedResults = map[string]map[string]string{
+	"2793bf27": {
+		"429 and unmatched routes never count":                               "whatever takes their place",
+		"a breach stays when its metric ends":                                "More CPU a request is a remark",
+		"someone who restarts all instances is asked at most":                "an occasional restart that loses nothing",
+		"fresh instances of the old version that fail too clear the new one": "Trouble of both versions since the deployment asks",
+	},
+	"78288b18": {},
+}
+
+func TestReleasedPlanTestsKeepTheirResults(t *testing.T) {
+	t.Parallel()
+	for commit := range correctedResults {
+		t.Run(commit, func(t *testing.T) { runReleasedPlanTests(t, commit) })
+	}
+}
+
+func runReleasedPlanTests(t *testing.T, commit string) {
+	t.Parallel()
+	folder, scripts, changed := unpackReleasedPlanTests(t, commit)
+	if commit == "2793bf27" {
+		skipWaits(t, filepath.Join(folder, "cmd/bakewatch/internal/plantest/testdata/life/bakewatch.toml"))
+	}
+	for _, name := range scripts {
+		text := readText(t, filepath.Join(folder, name))
+		isAffectedBy := func(file string) bool {
+			isItsPlan := file == strings.TrimSuffix(name, plantest.FileExtension)+".toml"
+			return file == name || file == findDaemonFile(name) || isItsPlan || strings.Contains(text, path.Base(file))
+		}
+		if !slices.ContainsFunc(changed, isAffectedBy) {
+			continue // the other tests of this package run the very same files
+		}
+		t.Run(path.Base(name), func(t *testing.T) {
+			t.Parallel()
+			daemonFile, file := filepath.Join(folder, findDaemonFile(name)), filepath.Join(folder, name)
+			if isShipped(name) {
+				requireScriptPasses(t, daemonFile, file)
+			} else {
+				requireSameResults(t, daemonFile, file, correctedResults[commit])
+			}
+		})
+	}
+}
+
+func isShipped(script string) bool { return strings.HasPrefix(script, "configs/") }
+
+func findDaemonFile(script string) string {
+	switch {
+	case isShipped(script):
+		return "configs/bakewatch.toml"
+	case path.Base(script) == "only-pods.plantest":
+		return path.Dir(script) + "/no-prometheus.toml"
+	}
+	return path.Dir(script) + "/bakewatch.toml"
+}
+
+// skipWaits adds the key that the changelog names for the released speed.
+func skipWaits(t *testing.T, daemonFile string) {
+	if err := os.WriteFile(daemonFile, []byte(`defaults.wait_if_unsure = "0s"`+"\n"+readText(t, daemonFile)), 0o600); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// unpackReleasedPlanTests also tells which files are different today, or gone.
+func unpackReleasedPlanTests(t *testing.T, commit string) (folder string, scripts, changed []string) {
+	released, err := zip.OpenReader(repositoryRoot + "/testdata/released/" + commit + "/plantests.zip")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer released.Close()
+	folder = t.TempDir()
+	if err := os.CopyFS(folder, released); err != nil {
+		t.Fatal(err)
+	}
+	for _, file := range released.File {
+		was, _ := fs.ReadFile(released, file.Name)
+		is, _ := os.ReadFile(filepath.Join(repositoryRoot, file.Name))
+		if !bytes.Equal(was, is) {
+			changed = append(changed, file.Name)
+		}
+		if path.Ext(file.Name) == plantest.FileExtension {
+			scripts = append(scripts, file.Name)
+		}
+	}
+	return folder, scripts, changed
+}
+
+var wantedWords = regexp.MustCompile(`(?m)^expect message "[^"]*"`)
+
+// requireSameResults lets messages be reworded, as long as the same channels get one.
+func requireSameResults(t *testing.T, daemonFile, file string, corrected map[string]string) {
+	text := wantedWords.ReplaceAllString(readText(t, file), `expect message " "`) // every message has a space
+	script, err := plantest.ParseScript(file, text)
+	if err != nil {
+		t.Fatal(err)
+	}
+	changelog := readText(t, repositoryRoot+"/CHANGELOG.md")
+	for _, r := range newRunner(daemonFile).RunScript(t.Context(), script) {
+		words, isCorrected := corrected[r.Name]
+		switch {
+		case isCorrected && !strings.Contains(changelog, words):
+			t.Errorf("%s: the changelog lacks %q", r.Name, words)
+		case !isCorrected && r.Status != plantest.StatusPassed:
+			t.Errorf("%s: %s", r.Name, strings.Join(r.Details, "\n"))
+		}
+	}
+}
+
+func readText(t *testing.T, file string) string {
+	t.Helper()
+	text, err := os.ReadFile(file)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return string(text)
+}

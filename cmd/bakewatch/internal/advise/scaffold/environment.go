@@ -1,0 +1,63 @@
+package scaffold
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/advise/survey"
+	"github.com/bakewatch/bakewatch/rules"
+	"github.com/bakewatch/bakewatch/rules/eventsource"
+)
+
+// defaultEnvironment is that of an announcement that names none.
+const defaultEnvironment = "production"
+
+// chooseEnvironment names the one environment that a new plan's series come from. It prefers the names in the daemon's file.
+func (f Folder) chooseEnvironment(service survey.Service) string {
+	c, defaults := service.Candidates[0], f.Daemon.PlanDefaults
+	for _, label := range slices.Sorted(maps.Keys(defaults.SeriesSelection.LabelMatchers)) {
+		if value := c.ExampleValue(label); defaults.SeriesSelection.LabelMatchers[label] == "$environment" && rules.IsValidName(value) {
+			return value
+		}
+	}
+	values, testWord := slices.Sorted(maps.Values(c.Labels)), findTestWord(service)
+	guess := cmp.Or(testWord, defaultEnvironment)
+	known := slices.DeleteFunc(slices.Concat(defaults.CoveredEnvironments, f.Daemon.KnownEnvironments), func(name string) bool {
+		return eventsource.FindTestEnvironment(name) != testWord
+	})
+	for _, name := range append(values, guess) {
+		if slices.Contains(known, name) {
+			return name
+		}
+	}
+	if i := slices.IndexFunc(known, eventsource.IsProduction); i >= 0 {
+		return known[i]
+	}
+	if len(known) > 0 {
+		return known[0]
+	}
+	if testWord == "" && len(defaults.CoveredEnvironments) == 1 {
+		return defaults.CoveredEnvironments[0]
+	}
+	return guess
+}
+
+// findTestWord returns a word such as "staging" from the labels, or "". A label for the environment wins over others,
+// and the name of a service such as test-runner doesn't count.
+func findTestWord(service survey.Service) (word string) {
+	labels := service.Candidates[0].Labels
+	for _, name := range slices.Sorted(maps.Keys(labels)) {
+		value := labels[name]
+		if eventsource.FindTestEnvironment(service.Name) != "" {
+			value = strings.ReplaceAll(value, service.Name, "")
+		}
+		found := eventsource.FindTestEnvironment(value)
+		if strings.Contains(name, "env") && (found != "" || eventsource.IsProduction(value)) {
+			return found
+		}
+		word = cmp.Or(word, found)
+	}
+	return word
+}

@@ -1,0 +1,81 @@
+package scaffold
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/advise/survey"
+	"github.com/bakewatch/bakewatch/rules"
+)
+
+// renderGuessedRules writes out what was recognized by its shape. The default rules follow from these.
+func renderGuessedRules(c *survey.Candidate) (text string) {
+	g := c.Guess
+	requests := setting{"requests", quoteTOML(g.Requests), describeTraffic(c)}
+	switch {
+	case c.HasPreset():
+	case g.Errors != "":
+		text += renderRule(errorRateKind, requests, setting{key: "errors", value: quoteTOML(g.Errors)})
+	case g.Requests != "":
+		text += renderRule(rules.KindWork, requests)
+	default:
+		text += renderRule(rules.KindInstances, setting{key: "targets", value: quoteTOML("up")})
+	}
+	if g.Histogram != "" {
+		settings := []setting{{key: "histogram", value: quoteTOML(g.Histogram)}}
+		if !g.HasUnit() {
+			settings = append(settings, setting{"unit", quoteTOML("s"), `or "ms": its name doesn't tell`})
+		}
+		text += renderRule(latencyKind, settings...)
+	}
+	if g.ProgramUp != "" {
+		text += renderRule(rules.KindInstances, setting{key: "name", value: quoteTOML("program")}, setting{"targets", quoteTOML(g.ProgramUp), "up is only its exporter's"})
+	}
+	return text
+}
+
+// remarkOnGuess returns comments on what the team should confirm, and on what the plan can't see.
+func remarkOnGuess(c *survey.Candidate) (text string) {
+	switch g := c.Guess; {
+	case c.Preset.ExceptionsPreset != "":
+		text = fmt.Sprintf("# An unhandled exception may count as a success, until the service also has the metrics of preset %q.\n", c.Preset.ExceptionsPreset)
+	case c.HasPreset():
+	case g.Errors != "":
+		text = "# No preset fits, so the metrics below were chosen by their shape. Make sure that errors counts the service's own failures.\n"
+	case g.Requests != "":
+		text = "# No preset fits, so the metrics below were chosen by their shape. Errors aren't judged: nothing marks them.\n"
+	default:
+		text = "# No metric counts its work, so a version passes if its instances keep running. Some libraries export none until the first request.\n"
+	}
+	for _, choice := range describeChoices(c) {
+		text += "# init " + choice + ".\n"
+	}
+	return text
+}
+
+// describeChoices returns what a person might have chosen otherwise.
+func describeChoices(c *survey.Candidate) (choices []string) {
+	g := c.Guess
+	if others := g.OtherRequests; len(others) > 0 {
+		if more := len(others) - maxOtherCandidatesNamed; more > 0 {
+			others = append(slices.Clone(others[:maxOtherCandidatesNamed]), fmt.Sprintf("%d more", more))
+		}
+		choices = append(choices, fmt.Sprintf("had to choose what counts requests, and chose %s over %s", g.Requests, rules.JoinAnd(others)))
+	}
+	if c.HasPreset() && g.Histogram != "" {
+		choices = append(choices, "chose "+g.Histogram+" for latency by its shape")
+	}
+	return choices
+}
+
+// summarize says in a few words how a new plan measures its service.
+func summarize(c *survey.Candidate) string {
+	switch versions := describeVersionSource(c); {
+	case c.HasPreset():
+		return c.Preset.Name + ", " + versions + ", " + describeTraffic(c)
+	case c.Guess.Requests != "":
+		return c.Guess.Requests + " by its shape, " + versions + ", " + describeTraffic(c)
+	default:
+		return "only its instances, " + versions
+	}
+}

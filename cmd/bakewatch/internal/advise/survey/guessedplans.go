@@ -1,0 +1,93 @@
+package survey
+
+import (
+	"cmp"
+	"context"
+	"slices"
+
+	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/advise/probe"
+	"github.com/bakewatch/bakewatch/configs"
+)
+
+// HasPreset is false if all metrics are guessed, or if there are only instances.
+func (c *Candidate) HasPreset() bool { return c.Preset.Name != "" }
+
+// presetFor returns a preset without a name, so that a guess is examined like any instrumentation.
+func (s Survey) presetFor(g Guess) configs.Preset {
+	p := configs.Preset{RequestsSelector: g.Requests, ErrorsSelector: g.Errors, HistogramSelector: g.Histogram}
+	if i := slices.IndexFunc(s.Presets, func(p configs.Preset) bool { return p.Name == shapes.ProbesOf }); i >= 0 {
+		p.SeriesSelection.RouteLabels = slices.Concat(shapes.RouteLabels, shapes.OtherRouteLabels)
+		p.SeriesSelection.UsualProbes = s.Presets[i].SeriesSelection.UsualProbes
+	}
+	return p
+}
+
+// examineGuesses lets targets with the same metrics share their queries.
+func (s Survey) examineGuesses(ctx context.Context, targets []*Candidate) {
+	alike := map[[2]string][]*Candidate{}
+	for _, c := range targets {
+		c.Guess = c.inventory.guess()
+		c.Preset, c.ErrorsSelector = s.presetFor(c.Guess), c.Guess.Errors
+		c.examples = seriesHistory{}
+		if requests := c.inventory.counters[c.Guess.Requests]; requests != nil {
+			c.statuses = requests.statuses
+		}
+		key := [2]string{c.Guess.Requests, c.Guess.Histogram}
+		alike[key] = append(alike[key], c)
+	}
+	for _, group := range alike {
+		if group[0].Guess.Requests == "" {
+			s.surveyOfTargets().examineProcesses(ctx, group)
+			continue
+		}
+		i, err := parseInstrumentation(group[0].Preset)
+		for _, c := range group {
+			c.err = cmp.Or(c.err, err)
+		}
+		presetSurvey{s, i}.examine(ctx, group)
+	}
+	for _, c := range targets {
+		if !c.HasHistogram {
+			c.Guess.Histogram = ""
+		}
+	}
+}
+
+// replaceGuessedProbes guesses again where the first guess has counted only probes, and another counter has results.
+func (s Survey) replaceGuessedProbes(ctx context.Context, targets []*Candidate) {
+	var again []*Candidate
+	for _, c := range filter(targets, func(c *Candidate) bool { return c.HasOnlyProbes && c.err == nil }) {
+		c.inventory.dropRequests()
+		if c.inventory.guess().Errors != "" {
+			*c = Candidate{Labels: c.Labels, ServiceLabel: c.ServiceLabel, Match: c.Match, serviceName: c.serviceName, inventory: c.inventory}
+			again = append(again, c)
+		}
+	}
+	s.examineGuesses(ctx, again)
+}
+
+// guessMissingHistograms is for services with a preset's counter, but their own name for durations. A failed query costs no plan.
+func (p presetSurvey) guessMissingHistograms(ctx context.Context, candidates []*Candidate) {
+	if p.preset.IsShared || p.preset.IsSidecar || p.preset.IsUserDefined {
+		return
+	}
+	lacking := filter(candidates, func(c *Candidate) bool { return c.err == nil && !c.HasHistogram && !c.HasUnversionedHistogram })
+	p.readInventories(ctx, lacking)
+	for _, c := range lacking {
+		p.histogram = probe.Selector{Metric: c.inventory.guessHistogram(p.requests.Metric)}
+		p.findHistograms(ctx, batch{c})
+		if c.HasHistogram {
+			c.Guess.Histogram = p.histogram.Metric
+		}
+		c.HasUnversionedHistogram, c.err = false, nil
+	}
+}
+
+// UnusualRouteLabels returns the labels with the routes of a guess, unless a plan finds them by itself.
+func (c *Candidate) UnusualRouteLabels() []string {
+	isPresent := func(label string) bool { return c.ExampleValue(label) != "" }
+	if c.Guess.Requests == "" || !slices.ContainsFunc(shapes.OtherRouteLabels, isPresent) {
+		return nil
+	}
+	return filter(c.Preset.SeriesSelection.RouteLabels, isPresent)
+}

@@ -1,0 +1,106 @@
+package survey
+
+import (
+	"context"
+	"regexp"
+	"slices"
+
+	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/advise/probe"
+	"github.com/bakewatch/bakewatch/rules"
+)
+
+// VersionSource is a label that tells versions apart.
+type VersionSource struct {
+	Label string
+	// Join is nil if the requests have the label themselves.
+	Join *rules.VersionJoin
+	// LiveVersions are valid versions, so they are safe to print.
+	LiveVersions []string
+	// HasChanged means that it had another value within two weeks.
+	HasChanged bool
+}
+
+// fitsSeries reports whether the source can tell the version of a series with these labels.
+func (v VersionSource) fitsSeries(series map[string]string) bool {
+	if v.Join == nil {
+		return series[v.Label] != ""
+	}
+	return hasAllLabels(series, v.Join.SharedLabels)
+}
+
+func hasAllLabels(series map[string]string, names []string) bool {
+	return !slices.ContainsFunc(names, func(name string) bool { return series[name] == "" })
+}
+
+// versionLabels returns the labels of the requests that may hold the version. Those of a proxy hold its own.
+func (i instrumentation) versionLabels() (names []string) {
+	if i.versionLabel != "" {
+		names = append(names, i.versionLabel)
+	}
+	if i.preset.IsShared {
+		return names
+	}
+	return append(names, filter(conventions.VersionLabels, func(name string) bool { return name != i.versionLabel })...)
+}
+
+func (i instrumentation) versionJoins() (joins []joinConvention) {
+	if j := i.preset.SeriesSelection.VersionJoin; j != nil {
+		joins = append(joins, joinConvention{Metric: regexp.QuoteMeta(j.MetricName), On: j.SharedLabels, Labels: []string{j.VersionLabel}})
+	}
+	if i.preset.IsShared {
+		return joins
+	}
+	return append(joins, conventions.Joins...)
+}
+
+// findVersionSources prefers sources that were seen to change, and then labels to joins.
+func (p presetSurvey) findVersionSources(ctx context.Context, candidates []*Candidate) {
+	for _, c := range candidates {
+		for _, label := range p.versionLabels() {
+			// The preset's label may have several values in one process: a mesh reports on other pods.
+			if label == p.versionLabel || hasOneValueEach(c.examples[0], label, conventions.ProcessLabels) {
+				c.addVersionSource(VersionSource{Label: label}, c.examples)
+			}
+		}
+	}
+	for _, join := range p.versionJoins() {
+		p.tryVersionJoin(ctx, filter(candidates, func(c *Candidate) bool { return len(c.examples[0]) > 0 && hasAllLabels(c.examples[0][0], join.On) }), join)
+	}
+	for _, c := range candidates {
+		c.VersionSources = slices.Concat(
+			filter(c.VersionSources, func(v VersionSource) bool { return v.HasChanged }),
+			filter(c.VersionSources, func(v VersionSource) bool { return !v.HasChanged }))
+	}
+}
+
+// hasOneValueEach reports whether series that agree in the key's labels also agree in the label. The version of an
+// API or a protocol differs within a process.
+func hasOneValueEach(series []map[string]string, label string, key []string) bool {
+	values := map[string]string{}
+	for _, s := range series {
+		k := keyOfLabels(s, key)
+		if value, isKnown := values[k]; isKnown && value != s[label] {
+			return false
+		}
+		values[k] = s[label]
+	}
+	return true
+}
+
+// addVersionSource adds it if its label holds a version now.
+func (c *Candidate) addVersionSource(v VersionSource, history seriesHistory) {
+	var seen []string
+	for n, series := range history {
+		for _, s := range series {
+			if value := s[v.Label]; rules.IsValidVersion(value) && !probe.FixedVersion.MatchString(value) && !conventions.NoVersion.MatchString(value) {
+				seen = append(seen, value)
+			}
+		}
+		if seen = slices.Compact(slices.Sorted(slices.Values(seen))); n == 0 {
+			v.LiveVersions = slices.Clone(seen)
+		}
+	}
+	if v.HasChanged = len(seen) > 1; len(v.LiveVersions) > 0 {
+		c.VersionSources = append(c.VersionSources, v)
+	}
+}

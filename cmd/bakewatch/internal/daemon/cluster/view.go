@@ -1,0 +1,97 @@
+package cluster
+
+import (
+	"cmp"
+	"iter"
+	"slices"
+	"time"
+
+	"k8s.io/apimachinery/pkg/runtime/schema"
+
+	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/daemon/cluster/podstate"
+	"github.com/bakewatch/bakewatch/integrations/kubernetes/rollouts"
+	"github.com/bakewatch/bakewatch/integrations/kubernetes/workload"
+	"github.com/bakewatch/bakewatch/rules"
+)
+
+var notRead = podstate.Problem{Kind: podstate.Unseen, IsUnread: true, Text: "Bakewatch wasn't reading the cluster at that time."}
+
+// inspect calls read with a view that is valid until it returns.
+func (inv *Inventory) inspect(id rules.LaneID, at time.Time, read func(podstate.View)) {
+	v := podstate.View{At: at, Lane: id}
+	var l lane
+	if l, v.Problem = inv.find(id); l.mirror != nil {
+		l.mirror.mu.RLock()
+		defer l.mirror.mu.RUnlock()
+		l.mirror.fill(&v, l.Followed)
+	}
+	read(v)
+}
+
+func (m *mirror) fill(v *podstate.View, f rollouts.Followed) {
+	at, namespace := v.At, f.Workload.Namespace
+	if v.Problem = cmp.Or(m.problemAt(podResource, namespace, at), m.problemAt(revisionResource(f.Workload), namespace, at)); v.Problem.Kind != "" {
+		return
+	}
+	var parents []workload.ID
+	for _, owner := range f.PodOwners {
+		v.Warnings = slices.AppendSeq(v.Warnings, m.warnings.at(owner, at))
+		for r := range m.revisions.at(owner, at) {
+			parents = append(parents, parentOfPods(r))
+			v.Revisions = append(v.Revisions, m.viewRevision(r, f.NameRevision(r), at))
+		}
+	}
+	v.Workload, v.Container, v.Others = f.Workload.Name, f.Container, m.podsExcept(parents, at)
+	v.Deadline = f.ProgressDeadline
+	v.WarningsOf = func(pod string) []podstate.Warning {
+		return slices.Collect(m.warnings.at(workload.ID{Kind: kindPod, Namespace: namespace, Name: pod}, at))
+	}
+	v.Node = func(name string) (podstate.Node, bool) {
+		for node := range m.nodes.at(workload.ID{Kind: kindNode, Name: name}, at) {
+			return node, true
+		}
+		return podstate.Node{}, false
+	}
+}
+
+func revisionResource(w workload.ID) schema.GroupVersionResource {
+	if makesPods(w.Kind) {
+		return workload.StatefulSet.RevisionResource
+	}
+	return workload.Deployment.RevisionResource
+}
+
+func (m *mirror) problemAt(resource schema.GroupVersionResource, namespace string, at time.Time) podstate.Problem {
+	if now := m.now(); now.Sub(at) > memorySpan || m.stalls.contain(at, now) {
+		return notRead
+	}
+	return *cmp.Or(m.problems[feedID{resource, namespace}].at(at), m.problems[feedID{resource: resource}].at(at), &notRead)
+}
+
+func (m *mirror) viewRevision(r workload.RevisionID, version string, at time.Time) podstate.Revision {
+	revision := podstate.Revision{Version: version}
+	if !makesPods(r.Owner.Kind) {
+		revision.Warnings = slices.Collect(m.warnings.at(parentOfPods(r), at))
+	}
+	for p := range m.pods.at(parentOfPods(r), at) {
+		if p.isOf(r) {
+			revision.Pods = append(revision.Pods, p.state)
+		}
+	}
+	return revision
+}
+
+func (m *mirror) podsExcept(parents []workload.ID, at time.Time) iter.Seq[podstate.Pod] {
+	return func(yield func(podstate.Pod) bool) {
+		for parent, pods := range m.pods {
+			if slices.Contains(parents, parent) {
+				continue
+			}
+			for _, states := range pods {
+				if p := states.at(at); p != nil && !yield(p.state) {
+					return
+				}
+			}
+		}
+	}
+}

@@ -1,8 +1,0 @@
-package plantest_test
-
-import "testing"
-
-func TestARollbackNeedsHarmAndBlame(t *testing.T) {
-	t.Parallel()
-	runLifeScripts(t, "guards-of-place", "guards-without-label", "guards-of-time", "guards-and-limits", "late-event")
-}

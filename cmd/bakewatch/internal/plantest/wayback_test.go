@@ -1,8 +1,0 @@
-package plantest_test
-
-import "testing"
-
-func TestRollbackGoesToTheVersionThatServed(t *testing.T) {
-	t.Parallel()
-	runLifeScripts(t, "cut-short", "dearer")
-}

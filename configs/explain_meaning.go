@@ -1,0 +1,171 @@
+package configs
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/bakewatch/bakewatch/internal/judge/course"
+	"github.com/bakewatch/bakewatch/internal/judge/guard"
+	"github.com/bakewatch/bakewatch/rules"
+	"github.com/bakewatch/bakewatch/rules/quantity"
+)
+
+// skippedGuards are those of harm and timing, in the words of docs/guards.md.
+const skippedGuards = "the guards of harm and timing: harm counts however small it is, and only the warm-up delays a rollback"
+
+// explainMeaning says what a rule's written keys decide, and what is left of its power.
+func (e *planExplainer) explainMeaning(p rules.Plan, s rules.RuleSpec) {
+	for _, line := range slices.Concat(explainLimitAndWindow(s, e.componentCatalog.traitsOfRule(s)), explainGuards(p, s)) {
+		e.writeLine("    %s", line)
+	}
+	e.writeLine("    Its power: %s.", describePowerLeft(p, s))
+	if slices.Contains(p.RulesAcceptedByLabel, s.Name) {
+		e.writeLine("    A release can accept a change of it with the label accept%s.", describeBanOfLabel(p))
+	}
+}
+
+func judgesRequestsByTest(s rules.RuleSpec) bool {
+	return (s.Kind == "error-rate" || s.Kind == "latency") && s.EvaluationMethod == ""
+}
+
+func hasMax(s rules.RuleSpec) bool {
+	var options struct {
+		Max quantity.Quantity `json:"max"`
+	}
+	return json.Unmarshal(s.Options, &options) == nil && !options.Max.IsZero()
+}
+
+func comparesWithNothing(s rules.RuleSpec) bool {
+	return s.ControlGroups != nil && len(s.ControlGroups) == 0
+}
+
+func explainLimitAndWindow(s rules.RuleSpec, traits rules.EvaluationTraits) (lines []string) {
+	switch {
+	case s.Kind == "security-scan":
+		return []string{"The latest scan counts, and no window. If the previous version has the same findings or worse, people must agree."}
+	case s.WatchesLife(), s.IsSideRule(), s.ReadsReports(), s.Origin != "", traits.HasPlainLimitBesidesComparison:
+		return nil
+	case traits.IgnoresWindow:
+		return []string{"Its current value counts, and no window."}
+	case s.EvaluationMethod != "":
+		return []string{"It needs no proof, so chance or an outage that lasts long enough breaches it too."}
+	case s.IsLimitOverWindow:
+		lines = []string{fmt.Sprintf("max is broken only while the value over the last %s is above it, or over the version's age if that is less.", s.Window)}
+	default:
+		lines = []string{"No window decides, unless you write one beside max: the proof counts from when the trouble began."}
+	}
+	if comparesWithNothing(s) {
+		return append(lines, "Only the limit counts, so a version within it passes, however much worse it is.")
+	}
+	if hasMax(s) {
+		return append(lines, "A version below max is breached too if it is proven worse. To let only max count, set compare_to = [].")
+	}
+	return lines
+}
+
+func explainGuards(p rules.Plan, s rules.RuleSpec) []string {
+	skip := func(key string) string { return key + " skips " + skippedGuards + "." }
+	margin := s.RegressionMargin
+	switch {
+	case s.ReadsReports(), s.Kind == "security-scan":
+		return nil
+	case s.IsRaised:
+		return []string{skip(`severity = "critical"`)}
+	case s.WatchesLife() && s.MinBreachDuration > 0:
+		return []string{skip("for")}
+	case s.WatchesLife(), s.IsSideRule():
+		return nil
+	case !judgesRequestsByTest(s), comparesWithNothing(s):
+		return []string{skip("Its breach")}
+	case !s.RequiredImprovement.IsZero():
+		return []string{skip("better_by")}
+	case margin.Factor > 0 && margin.Factor < rules.DefaultRegressionMargin.Factor:
+		return []string{skip("worse_by is stricter than the default, and so")}
+	}
+	text := fmt.Sprintf("All guards apply to the comparison: trouble that begins late only asks for its first %s, and the version can pass if it ends.", rules.Duration(course.ReleaseOf(&p, rules.Deployment{}).Wait))
+	if s.Kind == "latency" {
+		text += fmt.Sprintf(" A slowdown of under %s passes, whatever its factor.", guard.FeltDelay)
+	}
+	lines := []string{text}
+	if margin.AbsoluteDifference > 0 {
+		usual := margin.AbsoluteDifference / (rules.DefaultRegressionMargin.Factor - 1)
+		lines = append(lines, skip("If over "+quantity.Format(usual, quantity.UnitRatio)+" is usual, worse_by is stricter than the default, and so"))
+	}
+	if hasMax(s) {
+		lines = append(lines, skip("A broken max"))
+	}
+	return lines
+}
+
+// describePowerLeft is about a proven breach that the deployment has caused.
+func describePowerLeft(p rules.Plan, s rules.RuleSpec) string {
+	most, varies := findMostGranted(p, s)
+	reason := ""
+	lower := func(to rules.Power, why string) {
+		if to == rules.PowerAsk && !doesPlanNameVoterGroups(p) {
+			to, why = rules.PowerNotify, why+", and no one to ask"
+		}
+		if to < most {
+			most, reason = to, " ("+why+")"
+		}
+	}
+	lower(s.EnforcementMode.MaxPower(), "mode "+s.EnforcementMode.String())
+	lower(s.Severity.MaxPower(), "severity "+s.Severity.String())
+	if s.Origin == rules.OriginAdded {
+		lower(rules.PowerAsk, "not listed")
+	}
+	isOnlyWayBack := len(p.Rollbacks) == 0 || len(p.Rollbacks) == 1 && len(p.Rollbacks[0].DeploymentStrategies) == 0
+	for _, c := range powerCeilingsFromRollbacks(p) {
+		if isOnlyWayBack {
+			lower(c.maxPower, c.condition)
+		}
+	}
+	exceptions := ""
+	for _, policy := range p.PowerLimitPolicies {
+		name := fmt.Sprintf("policy %q", policy.Name)
+		if appliesAlways(policy, p) {
+			lower(policy.MaxPower, name)
+		} else if policy.MaxPower < most {
+			exceptions += fmt.Sprintf("; where %s applies, %s", name, allowedActionTextByPower[policy.MaxPower])
+		}
+	}
+	if varies && reason == "" {
+		reason = ", where the authority above allows that"
+	}
+	return cmp.Or(allowedActionTextByPower[most], "Bakewatch rolls back by itself") + reason + exceptions
+}
+
+// findMostGranted also reports whether other deployments, or other times, get less.
+func findMostGranted(p rules.Plan, s rules.RuleSpec) (most rules.Power, varies bool) {
+	most, least := rules.PowerNotify, rules.PowerAuto
+	for _, a := range p.Authorities {
+		if !isAnyOrHas(a.RuleNames, s.Name) || !isAnyOrHas(a.RuleSeverities, s.Severity) || !isAnyOrHas(a.Tiers, p.Tier) || !isAnyOrHas(a.BreachCauses, rules.CauseThisDeployment) {
+			continue
+		}
+		most, least = max(most, a.Power), min(least, a.Power)
+		if len(a.Environments)+len(a.DeploymentStrategies)+len(a.Labels)+len(a.CalendarNames)+len(a.DeployerNames) == 0 {
+			return most, least < most
+		}
+	}
+	return most, most > rules.PowerNotify
+}
+
+func isAnyOrHas[T comparable](matcher []T, value T) bool {
+	return len(matcher) == 0 || slices.Contains(matcher, value)
+}
+
+func appliesAlways(policy rules.PowerLimitPolicy, p rules.Plan) bool {
+	return len(policy.Environments)+len(policy.CalendarNames) == 0 && policy.AppliesTo(p, rules.Deployment{Service: p.Service}, time.Time{})
+}
+
+func describeBanOfLabel(p rules.Plan) string {
+	for _, policy := range p.PowerLimitPolicies {
+		if policy.ForbidsAcceptLabel {
+			return fmt.Sprintf(", but not where policy %q applies", policy.Name)
+		}
+	}
+	return ""
+}

@@ -1,0 +1,24 @@
+package configs
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/bakewatch/bakewatch/rules"
+)
+
+// kindsAcceptedByLabel measure what a team changes on purpose. Errors, crashes and findings of a scan are never meant.
+var kindsAcceptedByLabel = []string{"latency", rules.KindWork, "query"}
+
+func (l *planLoader) loadAcceptByLabel() {
+	const key = "accept_by_label"
+	for _, name := range l.decodedPlanFile.AcceptByLabel {
+		switch spec, isKnown := l.resolvedPlan.FindRule(name); {
+		case !isKnown:
+			l.rootTable.AddError(key, fmt.Sprintf("the plan has no rule %.40q", name), "to see its rules: bakewatch check --explain")
+		case !slices.Contains(kindsAcceptedByLabel, spec.Kind):
+			l.rootTable.AddError(key, fmt.Sprintf("no label can accept a finding of %s", spec.Kind), "name only rules of kind "+rules.JoinOr(kindsAcceptedByLabel))
+		}
+	}
+	l.resolvedPlan.RulesAcceptedByLabel = l.decodedPlanFile.AcceptByLabel
+}

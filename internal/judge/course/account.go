@@ -1,0 +1,174 @@
+package course
+
+import (
+	"time"
+
+	"github.com/bakewatch/bakewatch/internal/judge/picture"
+)
+
+// Account is a claim, and its own measure at other times and in other places of its service. Whatever is zero is unknown.
+type Account struct {
+	Claim
+	Release Release
+	// Incident is the same harm under the releases just before.
+	Incident picture.Incident
+	Course   Course
+	Start    Start
+	Before   Before
+	Old      Old
+	// Instances are those of the version, over the same time as Claim.Now.
+	Instances []Instance
+	Load      Load
+}
+
+// CameWithVersion reports whether the version hadn't shown that it does well before the trouble began.
+func (c *Account) CameWithVersion() bool { return c.Course.Clean < c.Release.Minute/2 }
+
+// AreOldFine reports whether only the version suffers, beside a control in the same minutes. Then nothing that both share is the cause.
+func (c *Account) AreOldFine() bool {
+	scale := c.ScaleOf(c.Old.New)
+	// Trouble that comes later may hit a control less, as when its requests include the probes.
+	lesser := Scale{Measure: c.Measure, Usual: c.Usual, Trouble: scale.At(Alike)}
+	isTouched := !c.CameWithVersion() && lesser.Suffers(c.Old.Level)
+	return scale.Suffers(c.Old.New) && scale.IsFine(c.Old.Level) && !isTouched
+}
+
+// Claim says that a version is worse than is ordinary for its service.
+type Claim struct {
+	Measure picture.Measure
+	Edge    float64 // in seconds, for SlowRequests
+	Part    string  // a route; empty: all requests
+	// At is the evaluated instant, and Since is when the trouble began.
+	At, Since time.Time
+	// Now is the version in the last minutes of the trouble. Usual is what its mean would be without that.
+	Now   picture.Level
+	Usual float64
+	// Delay is how much longer the affected requests take; nil: it is unknown, or the claim isn't about durations.
+	Delay *time.Duration
+	// MeanDelay is the same for all requests together; nil: the mean is unknown.
+	MeanDelay *time.Duration
+	// IsUnproven is that of its Breach.
+	IsUnproven bool
+	// IsWritten says that the plan sets this limit or its severity. Then the team has said what harm is, and when to act.
+	IsWritten bool
+}
+
+// Course is how the trouble went over time.
+type Course struct {
+	// Clean is for how long the version had done well before it, with about the share of the work that it has now.
+	Clean time.Duration
+	// TurnedUnready says that instances that were ready began to fail their probes together, without crashing.
+	TurnedUnready bool
+	// EndedAt is zero while it goes on.
+	EndedAt time.Time
+	// MayBeEvicted says that only some instances went down, and that it is unknown whether their hosts are well.
+	MayBeEvicted bool
+	// MayBeDraining says that a part of the requests finds no instance while the rollout still ends old ones.
+	MayBeDraining bool
+	// HasAlertStopped says that no alert of the claim fires any more.
+	HasAlertStopped bool
+	// Returns counts how often it came back since FirstAt.
+	Returns int
+	FirstAt time.Time
+	// FirstStart is how long it lasted the first time, if that began with the first work and has ended.
+	FirstStart time.Duration
+	// Latest is its last minute, Earlier the few before that, and First its first third. They are by FadingBy, whose usual mean is FadesTo.
+	Latest, Earlier, First picture.Level
+	FadingBy               picture.Measure
+	FadesTo                float64
+}
+
+// Start is about a version that may only need more time.
+type Start struct {
+	// IsPending says that it isn't up yet, and nothing worse: nothing has crashed, and no image is missing.
+	IsPending bool
+	Served    Served
+	// ArePodsUndecided says that the rule pods sees trouble too, and needs more time to tell its kind.
+	ArePodsUndecided bool
+	// UsualGap is how long earlier starts had this trouble. Deadline is how long the deployment tool itself waits.
+	UsualGap, Deadline time.Duration
+	Obstacle           Obstacle
+	// HasSucceeded says that the trouble is only in some of the version's starts.
+	HasSucceeded bool
+}
+
+// Obstacle is what keeps instances from running at all, if that isn't a known mistake of the release.
+type Obstacle uint8
+
+// The obstacles. A rule quotes the words that it has them from.
+const (
+	NoObstacle      Obstacle = iota
+	ClusterObstacle          // room, a node, a volume or a registry is missing
+	DeniedAccess             // to the image
+	UnknownObstacle
+)
+
+// Served says who gets answers while a version starts.
+type Served uint8
+
+// Who is served.
+const (
+	SomeServed Served = iota
+	AllServed         // by older instances
+	NoneServed
+)
+
+// Before is the service in the last minutes before the deployment.
+type Before struct {
+	Level picture.Level
+	// OfTarget is the same before the first release of the Incident.
+	OfTarget picture.Level
+	// WasAsBad is the word of a rule that has looked by itself, and IsUnreadable says that it couldn't.
+	WasAsBad, IsUnreadable bool
+}
+
+// Old is the instances that don't have the version, or another control group.
+type Old struct {
+	Name string // such as "1.4.0"; empty: no label tells
+	// Level is of the last minutes of the trouble in which they served. New is the version in the same minutes.
+	Level, New picture.Level
+	// Off and On are the cohorts of a feature toggle, since it was switched. They may send different requests.
+	Off, On picture.Level
+	// IsMixedIn says that neither a label nor a start tells their requests from the version's.
+	IsMixedIn bool
+	// IsAlone says that no instance has the version yet.
+	IsAlone bool
+	// IsAffected is the word of a rule that has looked by itself. It counts where no Level can tell.
+	IsAffected bool
+}
+
+// Instance is one of the version.
+type Instance struct {
+	Name, Host string
+	Level      picture.Level
+	// AtOnset is its level in the first minutes of the claim's trouble.
+	AtOnset picture.Level
+	// Since is when its own trouble began.
+	StartedAt, Since time.Time
+	IsHostGone       bool
+}
+
+// Load is the requests of all versions.
+type Load struct {
+	// Before is the minutes before the trouble, AtOnset its first minutes, and Now its last.
+	Before, AtOnset, Now Flow
+	// Usual is the most requests a second that the hour or this time of day leads to expect, and RoseAt is since when there are more.
+	Usual  float64
+	RoseAt time.Time
+	// These say whether most failures are on routes that had good answers before the deployment. Without routes, neither is set.
+	IsOnKnownRoutes, IsOffKnownRoutes bool
+}
+
+// Flow is the requests of a span.
+type Flow struct {
+	Requests, Failed float64
+	Span             time.Duration
+}
+
+// Rate is in requests a second.
+func (f Flow) Rate() float64 { return picture.Level{Sum: f.Requests, Count: f.Span.Seconds()}.Mean() }
+
+// FailureRate is in failed requests a second.
+func (f Flow) FailureRate() float64 {
+	return picture.Level{Sum: f.Failed, Count: f.Span.Seconds()}.Mean()
+}

@@ -1,0 +1,79 @@
+package course
+
+import (
+	"slices"
+	"time"
+)
+
+// aroundOnsetMinutes on each side are compared.
+const aroundOnsetMinutes = 4
+
+func (v *view) describeLoad() Load {
+	earlier := slices.Concat(v.past.before, v.periods[:v.begin])
+	l := Load{
+		Before:  v.steadyFlow(earlier.last(aroundOnsetMinutes * v.minute)),
+		AtOnset: v.steadyFlow(v.trouble.first(aroundOnsetMinutes * v.minute)),
+		Now:     flowOf(v.now),
+		Usual:   v.past.peakRate,
+	}
+	l.RoseAt = findRise(append(earlier, v.trouble...), (l.Usual+l.Now.Rate())/2)
+	v.addKnownRoutes(&l)
+	return l
+}
+
+func flowOf(ps periods) Flow {
+	sum := ps.sum(ofWhole)
+	return Flow{Requests: sum.requests(), Failed: float64(sum.failed), Span: ps.span()}
+}
+
+// steadyFlow goes by the median of whole minutes. Parts of one have uneven numbers of scrapes, and a restart loses some counts.
+func (v *view) steadyFlow(ps periods) Flow {
+	flow := flowOf(ps)
+	var rates []float64
+	for ps.span() >= v.minute {
+		minute := ps.last(v.minute)
+		if minute.span()%v.minute != 0 {
+			ps = ps[:len(ps)-1]
+			continue
+		}
+		rates = append(rates, flowOf(minute).Rate())
+		ps = ps[:len(ps)-len(minute)]
+	}
+	if rates != nil {
+		flow.Requests = median(rates) * flow.Span.Seconds()
+	}
+	return flow
+}
+
+func median(values []float64) float64 {
+	slices.Sort(values)
+	return (values[(len(values)-1)/2] + values[len(values)/2]) / 2
+}
+
+// findRise returns since when there are more requests than this a second, on balance.
+func findRise(ps periods, rate float64) (at time.Time) {
+	var surplus, most float64
+	for _, p := range slices.Backward(ps) {
+		surplus += p.whole.requests() - rate*p.to.Sub(p.from).Seconds()
+		if surplus > most {
+			at, most = p.from, surplus
+		}
+	}
+	return at
+}
+
+func (v *view) addKnownRoutes(l *Load) {
+	isKnown := map[route]bool{}
+	for _, c := range v.past.usual.routes {
+		if c.key.name != "" && c.answers > c.failed {
+			isKnown[c.key] = true
+		}
+	}
+	elsewhere := v.now.sum(func(p *period) tally {
+		return sumCells(p.routes, func(r route) bool { return !r.isOld && !isKnown[r] })
+	})
+	if len(isKnown) > 0 {
+		l.IsOffKnownRoutes = 2*elsewhere.failed > v.now.sum(ofVersion).failed
+		l.IsOnKnownRoutes = !l.IsOffKnownRoutes
+	}
+}

@@ -1,0 +1,34 @@
+// Package judge turns query results into the evaluations of a plan's rules. The daemon, replay, plan tests, ready,
+// check --live and the benchmark all use it, so they can't disagree. It does no IO and reads no clock.
+//
+//	plan := judge.Start(config)
+//	rule.ReadBaseline(query, excluded) // for each of plan.Rules, once
+//	rule.Add(at, results)              // for each of plan.Rules, at every instant
+//	plan.Combine(nil)                  // the evaluations of that instant
+//
+// A sample becomes a ruling in these steps:
+//
+//  1. Group.add reads a step of the picture, once for all rules that need the same series.
+//  2. In Rule.AddStep, each rule says what is worse, and notes its doubts. A guard.Doubt says what is left of its power.
+//     How long trouble must last comes from rules/eprocess/waiting.go, as the doubt TooBrief.
+//  3. Plan.Combine weighs the tests' evidence together, which makes some findings breaches.
+//  4. Rule.newCase takes a breach's measure at other times and places, from the course and from the rule's Testify.
+//  5. signs.chooseGravestClaim lets the rule's claims meet the guards, and keeps the one that allows most.
+//     If people have accepted a change, judged.weighAccepted does that with what goes beyond it.
+//  6. The loop's package cause adds other services, and weighs that case again.
+//  7. Package authority rules on what is left, by the plan. A pass is decided in watcher/bake.go.
+//  8. watcher/internal/attention says who is told. Grave harm pages without one.
+//
+// Each package below imports only those before it:
+//
+//	picture    what was read
+//	read       queries out, picture in; it alone says whether a step was measured
+//	yardstick  how large a change is ordinary
+//	course     the memory: episodes, instances, usual starts
+//	guard      the limits: for a rule's doubts in doubt.go, and for a breach in guards.go
+//	grave      harm that always pages
+//	adapter    what a rule of the picture does
+//	ownsigns   a service's own counters of failures
+//
+// Start reading at plan.go.
+package judge

@@ -1,0 +1,54 @@
+package judge
+
+import (
+	"cmp"
+	"slices"
+
+	"github.com/bakewatch/bakewatch/internal/judge/grave"
+	"github.com/bakewatch/bakewatch/rules"
+)
+
+// markGraveHarm gives it to the rule whose measure it is, whatever that rule's verdict. So the rule's mode and severity hold for it.
+func (p *Plan) markGraveHarm(evaluations []rules.Evaluation, isBehind func(rule int) bool) {
+	if p.verifiesRollback {
+		return
+	}
+	for i, r := range p.Rules {
+		if r.mayPage && r.Err == nil && !isBehind(i) {
+			evaluations[i].GraveHarm = p.findGraveHarm(r)
+		}
+	}
+}
+
+func (p *Plan) findGraveHarm(r *Rule) *rules.GraveHarm {
+	terms := grave.Terms{DeployedAt: p.release.DeployedAt, Rollout: p.release.Rollout, Interval: p.grid.Interval, Settle: p.grid.Delay, WarmUp: r.warmUp}
+	if answers, is := As[grave.Answers](r); is && !slices.ContainsFunc(p.Rules, (*Rule).seesSeveralProcesses) {
+		return grave.OfAnswers(answers, r.Last.EvaluatedInstant, terms)
+	}
+	switch pods, knowsPods := As[grave.Pods](r); {
+	case knowsPods:
+		return grave.OfPods(pods, r.Last.EvaluatedInstant, terms)
+	case r.Group == nil:
+	case r.Kind == "error-rate" && !slices.ContainsFunc(p.Rules, (*Rule).seesSeveralProcesses):
+		if r.Last.Limit != nil {
+			terms.Limit = *r.Last.Limit
+		}
+		if !slices.ContainsFunc(p.Rules, (*Rule).judgesInstances) { // no other rule would tell of downtime
+			return cmp.Or(r.Group.harm.Failures(terms), r.Group.harm.Downtime(terms))
+		}
+		return r.Group.harm.Failures(terms)
+	case r.Kind == rules.KindInstances && !slices.ContainsFunc(p.Rules, (*Rule).countsReadyPods):
+		return r.Group.harm.Downtime(terms)
+	}
+	return nil
+}
+
+// seesSeveralProcesses means that the counts of requests are wrong.
+func (r *Rule) seesSeveralProcesses() bool { return r.Last.Sign == rules.SignSeveralProcesses }
+
+// countsReadyPods means that instances serve, even if their scrapes fail.
+func (r *Rule) countsReadyPods() bool {
+	return r.JudgesPods() && r.Last.MeasuredValue != nil && *r.Last.MeasuredValue > 0
+}
+
+func (r *Rule) judgesInstances() bool { return r.Kind == rules.KindInstances || r.JudgesPods() }

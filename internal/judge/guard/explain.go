@@ -1,0 +1,187 @@
+package guard
+
+import (
+	"cmp"
+	"fmt"
+	"math"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/bakewatch/bakewatch/internal/judge/course"
+	"github.com/bakewatch/bakewatch/internal/judge/picture"
+	"github.com/bakewatch/bakewatch/rules"
+	"github.com/bakewatch/bakewatch/rules/quantity"
+)
+
+func (r Result) explain(e *rules.Evaluation) *rules.Reasoning {
+	why := &rules.Reasoning{Worse: r.of.describeClaim(e.Reason), ShowsNoLoss: r.isHarmless(), ComesBack: r.of.Course.Returns >= returnsOfPattern}
+	var ofUsers, ofVersion []string
+	for _, l := range r.Limits {
+		why.Guards = append(why.Guards, l.guard)
+		if l.asks == ofHarm || l.asks == ofLoss {
+			ofUsers = append(ofUsers, l.Reason)
+		} else {
+			ofVersion = append(ofVersion, l.Reason)
+		}
+	}
+	why.Harm = cmp.Or(strings.Join(ofUsers, " "), r.of.describeHarm())
+	if c := r.of; (c.Loss.AreNoErrors || c.Loss.IsOnlyMissing) && c.Start.Served != course.AllServed && c.Now.Sum > 0 {
+		why.Harm = fmt.Sprintf("Probably users: %s good answers are lost. %s", formatCount(c.Now.Sum), why.Harm)
+	}
+
+	if HasEnded(why) {
+		why.Worse, why.Harm = "Earlier: "+why.Worse, "No one now."
+	}
+
+	blame := e.Attribution
+	if ofVersion != nil {
+		blame.Reasons = ofVersion
+	}
+	isOnlyByTiming := !r.of.CameWithVersion() && !r.of.AreOldFine()
+	isInDoubt := ofVersion != nil || ofUsers != nil && isOnlyByTiming
+	if isInDoubt && blame.Cause == rules.CauseThisDeployment {
+		blame.Cause = rules.CauseUnknown
+	}
+	why.Blame = blame.String()
+	return why
+}
+
+const nameOfEnded, nameOfLate, nameOfUnfelt = "ended", "late", "unfelt"
+
+// HasEnded reports whether the trouble is over, although its rule still counts it. The reasoning may be nil.
+func HasEnded(why *rules.Reasoning) bool {
+	return why != nil && slices.Contains(why.Guards, nameOfEnded)
+}
+
+func (c *Case) isAboutRequests() bool {
+	return c.Now.Count > 0 && (c.Measure == picture.Errors || c.Measure.IsOfDurations())
+}
+
+// describeClaim takes the first sentence of a rule's reason, unless the claim is about requests. Those are the figures that the guards weigh.
+func (c *Case) describeClaim(reason string) string {
+	if !c.isAboutRequests() {
+		symptom, _, _ := strings.Cut(reason, ". ")
+		return strings.TrimSuffix(symptom, ".") + "."
+	}
+	text := fmt.Sprintf("%s, usually %s.", c.describe(c.Now), formatMean(c.Measure, c.Usual))
+	if c.Usual == 0 && c.Before.Level.Count == 0 && c.Course.Clean == 0 { // nothing is known to be usual
+		text = c.describe(c.Now) + "."
+	}
+	if c.Part != "" {
+		return c.Part + ": " + text
+	}
+	return capitalize(text)
+}
+
+func (c *Case) describeHarm() string {
+	switch {
+	case c.Start.Served == course.NoneServed:
+		return "All users: no instance serves."
+	case c.Start.Served == course.AllServed:
+		return "No one yet: the old instances serve all users."
+	case c.Measure == picture.Errors && c.Load.Now.Failed > 0:
+		return fmt.Sprintf("Users: %s of the service's %s requests failed in %s.", formatCount(c.Load.Now.Failed), formatCount(c.Load.Now.Requests), formatDuration(c.Load.Now.Span))
+	case c.MeanDelay != nil && *c.MeanDelay >= FeltDelay:
+		return fmt.Sprintf("Users: they wait about %s longer on average.", formatMean(picture.MeanDuration, c.MeanDelay.Seconds()))
+	case c.Delay != nil:
+		return fmt.Sprintf("Users: they wait about %s longer.", formatMean(picture.MeanDuration, c.Delay.Seconds()))
+	case c.Measure == picture.Exhaustion:
+		return "Users, as soon as the instances run out of memory or handles."
+	case c.Measure == picture.Cost:
+		return "Users only if the CPU runs short. The plan limits what a request may cost."
+	case c.IsWritten:
+		return "Users, by the limit or the severity that the plan sets."
+	case c.Measure == picture.MissingRequests:
+		return "Users, unless their requests went elsewhere."
+	case c.Measure == picture.InstancesDown && c.Now.Mean() >= 1:
+		return "All users whom no older instance serves."
+	case c.Measure == picture.Crashes:
+		return "Users, with each request that a crash cuts off."
+	case c.Measure == picture.InstancesDown:
+		return "Users, as soon as the other instances can't take the work."
+	}
+	return "It is unknown whether users suffer."
+}
+
+// listSignsOfBlame claims only what was measured.
+func (c *Case) listSignsOfBlame() (signs []string) {
+	if c.AreOldFine() {
+		signs = append(signs, fmt.Sprintf("%s is fine in the same minutes: %s.", cmp.Or(c.Old.Name, "The old version"), c.describe(c.Old.Level)))
+	}
+	switch after := c.Since.Sub(c.Release.DeployedAt); {
+	case c.Since.IsZero():
+	case after < c.Release.Minute:
+		signs = append(signs, "It began with the deployment.")
+	case c.Course.Clean == 0:
+		signs = append(signs, fmt.Sprintf("It began at most %s after the deployment.", formatDuration(after)))
+	default:
+		signs = append(signs, fmt.Sprintf("It began %s after the deployment.", formatDuration(after)))
+	}
+	if age, is := c.findSameAge(); is {
+		signs = append(signs, fmt.Sprintf("It meets each instance %s after its start.", formatDuration(age)))
+	} else if !c.CameWithVersion() && c.brokeOneAfterAnother() {
+		signs = append(signs, "The instances broke one after another.")
+	}
+	if c.Incident.IsOpen() {
+		signs = append(signs, "The release before it had this trouble too.")
+	}
+	if c.Course.Returns >= returnsOfPattern {
+		signs = append(signs, fmt.Sprintf("It has come back %d times.", c.Course.Returns))
+	}
+	return signs
+}
+
+// describe returns a clause, such as "30% of requests fail (90 of 300)".
+func (c *Case) describe(l picture.Level) string { return describeLevel(c.Measure, c.Edge, l) }
+
+func describeLevel(m picture.Measure, edge float64, l picture.Level) string {
+	mean, counts := formatMean(m, l.Mean()), formatCount(l.Sum)+" of "+formatCount(l.Count)
+	switch m {
+	case picture.Errors:
+		return fmt.Sprintf("%s of requests fail (%s)", mean, counts)
+	case picture.SlowRequests:
+		return fmt.Sprintf("%s of requests take over %s (%s)", mean, FormatEdge(edge), counts)
+	case picture.MeanDuration:
+		return "requests take " + mean + " on average"
+	case picture.MissingRequests:
+		return mean + " of the expected requests are missing"
+	case picture.InstancesDown:
+		return counts + " instances don't serve"
+	case picture.Crashes:
+		return counts + " instances keep crashing"
+	case picture.Exhaustion, picture.Cost:
+		return counts + " instances need too much"
+	case picture.Alerts:
+		return counts + " alerts fire"
+	default:
+		return fmt.Sprintf("%s are bad (%s)", mean, counts)
+	}
+}
+
+func formatMean(m picture.Measure, mean float64) string {
+	if m == picture.MeanDuration {
+		return quantity.Format(mean, quantity.UnitSeconds)
+	}
+	return quantity.Format(mean, quantity.UnitRatio)
+}
+
+func formatCount(n float64) string { return quantity.FormatNumber(math.Round(n)) }
+
+// formatDuration rounds to minutes, from two on.
+func formatDuration(d time.Duration) string {
+	if d >= 2*time.Minute {
+		return rules.Duration(d.Round(time.Minute)).String()
+	}
+	return rules.Duration(max(time.Second, d.Round(time.Second))).String()
+}
+
+func capitalize(text string) string { return strings.ToUpper(text[:1]) + text[1:] }
+
+// FormatEdge returns what slow requests take longer than.
+func FormatEdge(seconds float64) string {
+	if seconds == picture.UnnamedEdge {
+		return "the recording's limit"
+	}
+	return quantity.Format(seconds, quantity.UnitSeconds)
+}

@@ -1,0 +1,111 @@
+package guard
+
+import (
+	"math/rand/v2"
+	"testing"
+	"time"
+
+	"github.com/bakewatch/bakewatch/internal/judge/course"
+	"github.com/bakewatch/bakewatch/internal/judge/picture"
+	"github.com/bakewatch/bakewatch/rules"
+)
+
+// newCaseWithNeighbors fails 60% of its requests since a minute after its deployment, and so does each neighbor.
+func newCaseWithNeighbors(like Neighbor, count int) *Case {
+	since := time.Unix(1e9, 0)
+	c := &Case{Account: course.Account{
+		Claim:   course.Claim{Measure: picture.Errors, Since: since, At: since.Add(time.Hour), Now: picture.Level{Sum: 600, Count: 1000}},
+		Release: course.Release{DeployedAt: since.Add(-time.Minute), Minute: time.Minute},
+	}}
+	like.Measure, like.Since, like.Level = c.Measure, c.Since, c.Now
+	for i := range count {
+		like.Name = string(rune('a' + i))
+		c.Neighbors = append(c.Neighbors, like)
+	}
+	return c
+}
+
+func TestWhoCanExcuse(t *testing.T) {
+	t.Parallel()
+	const ours, shared = rules.CauseThisDeployment, rules.CauseUnknown
+	for name, c := range map[string]struct {
+		like  Neighbor
+		count int
+		want  rules.BreachCause
+	}{
+		"one stranger":                         {Neighbor{}, 1, ours},
+		"two strangers":                        {Neighbor{}, 2, shared},
+		"one that was deployed earlier":        {Neighbor{IsWatched: true}, 1, shared},
+		"callers":                              {Neighbor{Tie: Tie{IsCaller: true}}, 9, ours},
+		"a few bad releases":                   {Neighbor{IsWatched: true, HasBadRelease: true}, 3, ours},
+		"too many for bad releases":            {Neighbor{IsWatched: true, HasBadRelease: true}, 4, shared},
+		"the same bad release":                 {Neighbor{Tie: Tie{IsOfSameRelease: true}, HasBadRelease: true}, 9, ours},
+		"a dependency with a bad release":      {Neighbor{Tie: Tie{IsDependency: true}, HasBadRelease: true}, 1, rules.CauseDependency},
+		"a dependency in the same bad release": {Neighbor{Tie: Tie{IsDependency: true, IsOfSameRelease: true}, HasBadRelease: true}, 1, ours},
+	} {
+		if got := Weigh(newCaseWithNeighbors(c.like, c.count)).attribute(); got.Cause != c.want {
+			t.Errorf("%s: %s", name, got)
+		}
+	}
+}
+
+func TestOnlyABusyControlOverrulesADependency(t *testing.T) {
+	t.Parallel()
+	for requests, want := range map[float64]rules.BreachCause{45: rules.CauseDependency, 900: rules.CauseThisDeployment} {
+		c := newCaseWithNeighbors(Neighbor{Tie: Tie{IsDependency: true}}, 1)
+		c.Old = course.Old{Level: picture.Level{Sum: 0, Count: requests}, New: c.Now}
+		if got := Weigh(c).attribute(); got.Cause != want {
+			t.Errorf("%v requests: %s", requests, got)
+		}
+	}
+}
+
+func TestTroubleElsewhereThatDoesNotFitChangesNothing(t *testing.T) {
+	t.Parallel()
+	for seed := range uint64(500) {
+		r := rand.New(rand.NewPCG(seed, 14))
+		minutes := func(least int) time.Duration { return time.Duration(least+r.IntN(50)) * time.Minute }
+		c := newCaseWithNeighbors(Neighbor{IsWatched: true}, 1+r.IntN(20))
+		for i := range c.Neighbors {
+			n := &c.Neighbors[i]
+			n.Tie.IsDependency = r.IntN(2) == 0
+			switch r.IntN(5) {
+			case 0:
+				n.Since = n.Since.Add(minutes(3))
+			case 1:
+				n.Since = n.Since.Add(-minutes(6))
+			case 2:
+				n.Level.Sum *= r.Float64() / 5
+			case 3:
+				n.EndedAt = c.At.Add(-minutes(3))
+			default:
+				n.Tie, n.Measure = Tie{}, []picture.Measure{picture.SlowRequests, picture.MeanDuration, picture.MissingRequests, picture.InstancesDown, picture.Crashes, picture.Alerts}[r.IntN(6)]
+			}
+		}
+		if limits := Weigh(c).Limits; len(limits) > 0 {
+			t.Errorf("seed %d: %s", seed, limits[0].Reason)
+		}
+	}
+}
+
+func TestAnotherDeploymentTakesTheBlameOnlyAtTheOnset(t *testing.T) {
+	t.Parallel()
+	for name, row := range map[string]struct {
+		ownAge, age time.Duration
+		isRead      bool
+		want        rules.BreachCause
+	}{
+		"a flag long after the version":          {20 * time.Minute, 0, false, rules.CauseOtherDeployment},
+		"a flag with the version":                {0, 0, false, rules.CauseUnknown},
+		"a flag long before the trouble":         {30 * time.Minute, 10 * time.Minute, false, rules.CauseThisDeployment},
+		"a healthy dependency with the version":  {0, 0, true, rules.CauseThisDeployment},
+		"a healthy dependency after the version": {6 * time.Minute, 0, true, rules.CauseUnknown},
+	} {
+		c := newCaseWithNeighbors(Neighbor{}, 0)
+		c.Release.DeployedAt = c.Since.Add(-row.ownAge)
+		c.Environment.Deployments = []Deployment{{Name: "other", At: c.Since.Add(-row.age), IsRead: row.isRead}}
+		if got := Weigh(c).attribute(); got.Cause != row.want {
+			t.Errorf("%s: %s", name, got)
+		}
+	}
+}

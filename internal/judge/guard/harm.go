@@ -1,0 +1,71 @@
+package guard
+
+import (
+	"math"
+
+	"github.com/bakewatch/bakewatch/internal/judge/course"
+	"github.com/bakewatch/bakewatch/internal/judge/picture"
+	"github.com/bakewatch/bakewatch/rules/quantity"
+)
+
+// unfelt finds a slowdown that no one can notice, or only a few.
+func unfelt(c *Case) *Limit {
+	if !c.Measure.IsOfDurations() || c.Delay == nil {
+		return nil
+	}
+	size := "up to " + formatMean(picture.MeanDuration, c.Delay.Seconds()) + " longer"
+	if c.MeanDelay != nil {
+		size = formatMean(picture.MeanDuration, c.MeanDelay.Seconds()) + " longer on average"
+	}
+	isThinTail := c.Measure == picture.SlowRequests && c.Now.Mean() <= min(thinTail, hostTailGrowth*c.Usual)
+	switch {
+	case *c.Delay < FeltDelay:
+		return limit(Remark, "No user feels that: requests take %s.", size)
+	case c.MeanDelay == nil:
+	case *c.MeanDelay < feltMeanDelay && (*c.Delay < plainDelay || isThinTail):
+		return limit(Remark, "Few users can feel that: requests take %s.", size)
+	case isThinTail && *c.MeanDelay < plainDelay:
+		return limit(Ask, "Few users can feel that: requests take %s.", size)
+	}
+	return nil
+}
+
+// extraRequests finds failures that come on top of as many good answers as ever, such as a scanner's. It compares the minutes
+// around their onset, because the users' own requests drift afterwards.
+func extraRequests(c *Case) *Limit {
+	before, first := c.Load.Before, c.Load.AtOnset
+	if c.Measure != picture.Errors || c.AreOldFine() || !roseClearly(before, first) {
+		return nil
+	}
+	added := first.Rate() - before.Rate()
+	failing := first.FailureRate() - before.FailureRate()
+	if added < extraShare*failing || haveFailuresOutgrown(c.Load, added) || c.mayBeRetries(added, failing) {
+		return nil
+	}
+	return limit(Ask, "The failures come on top of the good answers, so they may be someone's extra requests: %s good answers a second, and %s before.",
+		quantity.FormatNumber(first.Rate()-first.FailureRate()), quantity.FormatNumber(before.Rate()-before.FailureRate()))
+}
+
+// haveFailuresOutgrown reports whether there are clearly more failures by now than extra requests, so that users have some too.
+func haveFailuresOutgrown(l course.Load, addedAtOnset float64) bool {
+	least := l.Now
+	least.Failed -= outgrownDeviations * math.Sqrt(least.Failed)
+	return max(addedAtOnset, l.Now.Rate()-l.Before.Rate()) < extraShare*(least.FailureRate()-l.Before.FailureRate())
+}
+
+// mayBeRetries is for users who repeat what a young version fails. From its first work on, only unknown routes rule that out.
+// A little later, the added requests must be failures on known routes.
+func (c *Case) mayBeRetries(added, failing float64) bool {
+	if c.CameWithVersion() {
+		return !c.Load.IsOffKnownRoutes
+	}
+	return c.Course.Clean < cleanMinutes*c.Release.Minute && c.Load.IsOnKnownRoutes && failing >= extraShare*added
+}
+
+func roseClearly(before, after course.Flow) bool {
+	if before.Requests <= 0 || after.Requests <= 0 {
+		return false
+	}
+	deviation := math.Sqrt(1/before.Requests + 1/after.Requests)
+	return after.Rate() >= before.Rate()*max(clearRise, 1+clearDeviations*deviation)
+}

@@ -1,0 +1,177 @@
+package guard
+
+import (
+	"cmp"
+	"math"
+	"slices"
+
+	"github.com/bakewatch/bakewatch/internal/judge/course"
+	"github.com/bakewatch/bakewatch/internal/judge/picture"
+	"github.com/bakewatch/bakewatch/rules/quantity"
+)
+
+// beganBefore finds trouble that the version has only inherited.
+func beganBefore(c *Case) *Limit {
+	switch {
+	case c.AreOldFine():
+		return nil
+	case c.wasAsBadBefore():
+		return limit(Notify, "It began before the deployment. Then: %s.", c.describe(cmp.Or(c.Before.OfTarget, c.Before.Level)))
+	case c.Before.WasAsBad && !c.Incident.IsOpen():
+		return limit(Notify, BeganBeforeReason)
+	case c.Before.IsUnreadable:
+		return limit(Ask, "It is unknown whether it began before the deployment.")
+	}
+	return nil
+}
+
+// wasAsBadBefore is about the version that a rollback would bring back.
+func (c *Case) wasAsBadBefore() bool {
+	hasGoneOn := c.Course.Clean < likeOnsetMinutes*c.Release.Minute
+	if c.followsBadVersion() && !c.Scale().Suffers(c.Before.OfTarget) {
+		return false
+	}
+	return hasGoneOn && c.Scale().Suffers(c.Before.Level)
+}
+
+func (c *Case) followsBadVersion() bool { return c.Release.FollowsBadVersion || c.Incident.IsOpen() }
+
+// mayBeOfBadVersion gives a fix the time to replace the instances whose requests count as its own, and then to warm up.
+func mayBeOfBadVersion(c *Case) *Limit {
+	r := c.Release
+	if !c.followsBadVersion() || !c.Old.IsMixedIn || r.Rollout.HasFailed || !c.Scale().Suffers(c.Before.Level) {
+		return nil
+	}
+	l := limit(Ask, "The version before had this trouble, and its instances may still serve.")
+	switch {
+	case r.Rollout.EndedAt.IsZero():
+		return l
+	case r.Rollout.EndedAt.After(r.DeployedAt) && c.Incident.Releases <= 1:
+		return l.until(r.Rollout.EndedAt.Add(c.minutes(graveWaitMinutes)))
+	}
+	return l.until(r.Rollout.EndedAt.Add(r.Minute))
+}
+
+// oldInstances finds trouble that a rollback would keep, or make worse.
+func oldInstances(c *Case) *Limit {
+	old, name := c.Old, cmp.Or(c.Old.Name, "The old version")
+	ofOld := c.ScaleOf(old.Level)
+	switch {
+	case old.IsAffected && c.Measure == picture.Unnamed && !c.AreOldFine():
+		return limit(Notify, "%s is affected as well.", name)
+	case !c.Scale().Suffers(old.Level):
+		return cohortsDiffer(c)
+	case old.IsAlone, ofOld.IsFine(old.New) && !c.Scale().Suffers(cmp.Or(sumLevels(c.Instances), c.Now)):
+		return limit(Notify, "Only the old instances suffer: %s. A rollback would bring them back.", c.describe(old.Level))
+	case c.AreOldFine(), c.followsBadVersion():
+		return nil
+	case c.Loss.IsOnlyMissing && !c.CameWithVersion():
+		return limit(Notify, "%s lost its requests at the same time: %s.", name, c.describe(old.Level))
+	case c.Course.Clean >= cleanMinutes*c.Release.Minute, c.wasAsBadBefore():
+		return limit(Notify, "%s is affected as well: %s.", name, c.describe(old.Level))
+	}
+	return limit(Ask, "%s is affected as well: %s. The new version may break something that both use.", name, c.describe(old.Level))
+}
+
+// cohortsDiffer finds a toggle that may only have sorted the requests, as when all probes count as users without the feature.
+func cohortsDiffer(c *Case) *Limit {
+	off, on := c.Old.Off, c.Old.On
+	both := off.Plus(on)
+	gained, lost := c.Usual*off.Count-off.Sum, on.Sum-c.Usual*on.Count
+	isOfBulk := c.Part == "" && (c.Measure == picture.MeanDuration || c.Usual >= bulkShare)
+	switch {
+	case c.IsWritten, !c.Measure.IsOfDurations(), lost <= 0:
+		return nil
+	case off.Count <= likeCohort*on.Count && gained >= course.Alike*lost:
+		return limit(Watch, "Both cohorts together are about as fast as usual: %s. They may only get different requests.", c.describe(both))
+	case isOfBulk && lost <= c.Usual*both.Count:
+		return limit(Ask, "The service always has such requests, and this cohort may only get more of them. In both cohorts, %s.", c.describe(both))
+	}
+	return nil
+}
+
+// splitInstances returns the worst ones, as many as differ most from the rest. It leaves out those without events.
+func (c *Case) splitInstances() (worst, rest []course.Instance) {
+	all := slices.DeleteFunc(slices.Clone(c.Instances), func(i course.Instance) bool { return i.Level.Count <= 0 })
+	slices.SortStableFunc(all, func(a, b course.Instance) int { return cmp.Compare(b.Level.Mean(), a.Level.Mean()) })
+	var sum picture.Level
+	count, most := 0, 0.0
+	for n, i := range all {
+		sum = sum.Plus(i.Level)
+		if strength := (sum.Mean() - c.Usual) * math.Sqrt(sum.Count); strength > most {
+			count, most = n+1, strength
+		}
+	}
+	return all[:count], all[count:]
+}
+
+// fewSuffer finds trouble in one instance, on one host or in a small part of the fleet, while the others are fine.
+func fewSuffer(c *Case) *Limit {
+	worst, rest := c.splitInstances()
+	ofWorst, ofRest := sumLevels(worst), sumLevels(rest)
+	if !c.ScaleOf(ofWorst).IsFine(ofRest) || !c.Scale().IsFine(ofRest) || !c.standOut(worst) {
+		return nil
+	}
+	isOnHost := func(i course.Instance) bool { return i.Host == worst[0].Host }
+	isOneHost := all(worst, isOnHost) && !slices.ContainsFunc(rest, isOnHost)
+	count := len(worst) + len(rest)
+	few := fewInstances
+	if c.Measure == picture.InstancesDown && c.Course.MayBeEvicted && !c.CameWithVersion() {
+		few = zoneShare
+	}
+	switch {
+	case len(worst) == 1:
+		return limit(Ask, "Only 1 of %d instances of %s is affected: %.80q. The others: %s.", count, c.Release.Version, worst[0].Name, c.describe(ofRest))
+	case isOneHost:
+		return limit(Ask, "Only the instances on host %.80q are affected. The others: %s.", worst[0].Host, c.describe(ofRest))
+	case float64(len(worst)) <= few*float64(count):
+		return limit(Ask, "Only %d of %d instances of %s are affected, so their hosts may be the cause. The others: %s.", len(worst), count, c.Release.Version, c.describe(ofRest))
+	}
+	return nil
+}
+
+// standOut is false for a few bad events among many instances, which have to fall on some of them.
+func (c *Case) standOut(worst []course.Instance) bool {
+	sum, count := sumLevels(worst), float64(len(worst))
+	return course.Scale{Measure: c.Measure, Usual: c.Usual, Trouble: sum.Mean()}.Suffers(picture.Level{Sum: sum.Sum / count, Count: sum.Count / count})
+}
+
+// hostsGone finds instances that went down with their machines.
+func hostsGone(c *Case) *Limit {
+	worst, _ := c.splitInstances()
+	lost := slices.DeleteFunc(slices.Clone(worst), func(i course.Instance) bool { return !i.IsHostGone })
+	if len(lost) == 0 || 2*len(lost) <= len(worst) {
+		return nil
+	}
+	return limit(Ask, "%d of the %d affected instances have lost their hosts, such as %.80q.", len(lost), len(worst), lost[0].Host)
+}
+
+// loadRose finds far more demand than is usual at this time.
+func loadRose(c *Case) *Limit {
+	l, minute := c.Load, c.Release.Minute
+	if l.Usual <= 0 || l.Now.Rate() < surge*l.Usual || l.RoseAt.IsZero() || c.AreOldFine() {
+		return nil
+	}
+	lead := c.Since.Sub(l.RoseAt)
+	isDemand := l.Now.Rate()-l.Now.FailureRate() >= moreGoodAnswers*l.Usual
+	isBeyondRetries := l.Now.Rate() >= mostTries*l.Usual
+	roseFirst := lead > minute || (isDemand || isBeyondRetries) && lead >= -likeOnsetMinutes*minute
+	if c.CameWithVersion() { // if the old version bore the load, that is not what has changed
+		roseFirst = isDemand && lead.Abs() <= minute
+	}
+	if !roseFirst {
+		return nil
+	}
+	return limit(Ask, "The load rose first: %s requests a second, usually up to %s.", quantity.FormatNumber(l.Now.Rate()), quantity.FormatNumber(l.Usual))
+}
+
+func sumLevels(instances []course.Instance) (sum picture.Level) {
+	for _, i := range instances {
+		sum = sum.Plus(i.Level)
+	}
+	return sum
+}
+
+func all[T any](list []T, is func(T) bool) bool {
+	return !slices.ContainsFunc(list, func(one T) bool { return !is(one) })
+}

@@ -1,0 +1,159 @@
+package guard
+
+import (
+	"cmp"
+	"math"
+	"slices"
+	"time"
+
+	"github.com/bakewatch/bakewatch/internal/judge/course"
+	"github.com/bakewatch/bakewatch/internal/judge/picture"
+)
+
+// stillStarting waits for a version that isn't up yet, for as long as earlier starts took or its rollout may take.
+func stillStarting(c *Case) *Limit {
+	s, r := c.Start, c.Release
+	since := cmp.Or(c.Since, r.DeployedAt)
+	usualEnd := since.Add(course.TimeToStart(s.UsualGap) + r.Minute/2)
+	wait := r.Wait
+	if wait > 0 {
+		wait = cmp.Or(s.Deadline, wait)
+	}
+	switch {
+	case !s.IsPending:
+		return nil
+	case s.UsualGap > 0 && c.At.Before(usualEnd):
+		return limit(Watch, "Earlier starts had such a gap too, for %s.", formatDuration(s.UsualGap)).until(usualEnd)
+	case r.Rollout.HasFailed:
+		return nil
+	case s.Served == course.AllServed:
+		return limit(Watch, "It isn't up yet, and the old instances serve all users. It has %s to start.", formatDuration(wait)).until(since.Add(wait))
+	case r.Rollout.HasEndedBy(c.At.Add(-r.Minute)): // a tool knows that instances are up before their next scrape
+		return nil
+	case s.Served == course.NoneServed:
+		wait = min(wait, graveWaitMinutes*r.Minute)
+	}
+	return limit(Ask, "It isn't up yet, and its rollout is still open. It has %s to start.", formatDuration(wait)).until(since.Add(wait))
+}
+
+// fading waits for a start that gets better by itself, such as one with cold caches.
+func fading(c *Case) *Limit {
+	if end := c.findEndOfRepeatedStart(); c.At.Before(end) {
+		return limit(Ask, "More instances have started. The first ones had this too, for %s.", formatDuration(c.Course.FirstStart)).until(end)
+	}
+	latest, earlier := c.Course.Latest, c.Course.Earlier
+	if !c.CameWithVersion() || latest.Count <= 0 || earlier.Mean() <= c.Course.FadesTo || !c.Course.EndedAt.IsZero() {
+		return nil
+	}
+	part, wait := fadingPart, c.Release.Wait
+	if c.Measure == picture.Errors && latest.Mean() >= GraveShare {
+		part, wait = graveFadingPart, min(wait, graveWaitMinutes*c.Release.Minute)
+	}
+	scale := course.Scale{Measure: c.Course.FadingBy, Usual: c.Course.FadesTo, Trouble: earlier.Mean()}
+	first := course.Scale{Measure: scale.Measure, Usual: scale.Usual, Trouble: c.Course.First.Mean()}
+	hasFaded := latest.Mean() <= first.At(fadedPart)
+	if hasFaded && scale.Measure == picture.Errors && latest.Sum < course.MinBadEvents { // so few can't show whether they still fall
+		earlier, scale = c.Course.First, first
+	}
+	if latest.Mean() > scale.At(part) || !fellClearly(scale.Measure, c.Course.First, latest) {
+		return nil
+	}
+	if hasFaded {
+		wait *= 2
+	}
+	return limit(Ask, "It is fading, like a cold start: from %s to %s.", formatMean(scale.Measure, earlier.Mean()), formatMean(scale.Measure, latest.Mean())).until(c.Since.Add(wait))
+}
+
+// findEndOfRepeatedStart expects the next stage of a rollout to start as its canary did. It is zero for other trouble.
+func (c *Case) findEndOfRepeatedStart() time.Time {
+	r := c.Release
+	startedAtOnset := func(i course.Instance) bool { return i.StartedAt.Sub(c.Since).Abs() <= r.Minute }
+	if c.Course.FirstStart == 0 || r.Rollout.HasEndedBy(c.Since.Add(-r.Minute)) || !slices.ContainsFunc(c.Instances, startedAtOnset) {
+		return time.Time{}
+	}
+	return c.Since.Add(min(r.Wait, 2*c.Course.FirstStart))
+}
+
+func fellClearly(m picture.Measure, from, to picture.Level) bool {
+	spread := from.Plus(to).Mean() // durations vary by about their mean
+	if m != picture.MeanDuration {
+		spread = math.Sqrt(spread * (1 - spread))
+	}
+	return m.IsExact() || from.Mean()-to.Mean() >= fadingDeviations*spread*math.Sqrt(1/from.Count+1/to.Count)
+}
+
+// beganLate waits after trouble that met a proven version everywhere at once. Outages do that more often than faults, and most end soon.
+func beganLate(c *Case) *Limit {
+	wasProven := c.Course.Clean >= cleanMinutes*c.Release.Minute || c.Course.TurnedUnready
+	switch {
+	case c.AreOldFine():
+		return nil
+	case c.CameWithVersion() && !c.Incident.WaitsUntil.IsZero():
+		return limit(Ask, "It met an earlier version that had done well, as an outage elsewhere would.").until(c.Incident.WaitsUntil)
+	case !wasProven, c.comesWithAge():
+		return nil
+	}
+	end := cmp.Or(c.Course.FirstAt, c.Since).Add(c.Release.Wait)
+	if c.Course.Returns < returnsOfPattern {
+		end = c.Since.Add(c.Release.Wait)
+	}
+	return limit(Ask, "It began after %s without trouble, as an outage elsewhere would.", formatDuration(c.Course.Clean)).until(end)
+}
+
+// comesWithAge reports whether instances get the trouble by themselves, as from a leak. An outage meets them all at once.
+func (c *Case) comesWithAge() bool {
+	_, isOfAge := c.findSameAge()
+	return isOfAge || c.brokeOneAfterAnother() || c.isBackAtSameAge()
+}
+
+// brokeOneAfterAnother reports whether many of the instances that suffer now were still untouched when the first ones broke.
+func (c *Case) brokeOneAfterAnother() bool {
+	var first, later float64
+	for _, i := range c.Instances {
+		own := c.ScaleOf(i.Level)
+		switch {
+		case !c.Scale().Suffers(i.Level):
+		case own.Suffers(i.AtOnset):
+			first++
+		case own.IsFine(i.AtOnset) && i.AtOnset.Mean() <= own.At(course.TouchedPart):
+			later++
+		}
+	}
+	return first > 0 && later >= fewInstances*float64(len(c.Instances))
+}
+
+// isBackAtSameAge reports whether the release before got the trouble equally long after its deployment.
+func (c *Case) isBackAtSameAge() bool {
+	apart := c.Since.Sub(c.Release.DeployedAt) - c.Incident.Age
+	return c.Incident.Age > 0 && !c.CameWithVersion() && apart.Abs() <= c.minutes(likeOnsetMinutes)
+}
+
+// findSameAge reports whether instances that started at different times each got the trouble equally long after that.
+func (c *Case) findSameAge() (age time.Duration, is bool) {
+	var ages, onsets []time.Duration
+	for _, i := range c.Instances {
+		if !i.StartedAt.IsZero() && !i.Since.IsZero() {
+			ages = append(ages, i.Since.Sub(i.StartedAt))
+			onsets = append(onsets, i.Since.Sub(c.Release.DeployedAt))
+		}
+	}
+	if len(ages) < 2 || c.CameWithVersion() {
+		return 0, false
+	}
+	ofAges, ofOnsets := slices.Max(ages)-slices.Min(ages), slices.Max(onsets)-slices.Min(onsets)
+	return slices.Min(ages), ofOnsets >= c.Release.Minute && 2*ofAges <= ofOnsets
+}
+
+// ended finds trouble that a rollback can't mend any more. A test stays breached for long by what it has seen.
+func ended(c *Case) *Limit {
+	pause := c.At.Sub(c.Course.EndedAt)
+	keepsComingBack := c.Course.Returns >= returnsOfPattern && pause < c.Release.Minute
+	if c.Course.EndedAt.IsZero() || keepsComingBack {
+		return nil
+	}
+	reach := Ask
+	if pause >= cleanMinutes*c.Release.Minute {
+		reach = Watch
+	}
+	return limit(reach, "It has ended by itself, after %s.", formatDuration(c.Course.EndedAt.Sub(c.Since)))
+}

@@ -1,0 +1,60 @@
+package guard
+
+import "time"
+
+// Sizes.
+const (
+	// likeCohort is how many times larger a cohort may be, and still show which requests the other has taken from it.
+	likeCohort = 10
+	// bulkShare of the requests are no tail, but a kind of request.
+	bulkShare = 0.1
+	// zoneShare of the running instances can go down with one of two zones.
+	zoneShare = 0.5
+	// fewInstances is the share that a few broken hosts can have.
+	fewInstances = 0.25
+)
+
+// FeltDelay is the least that a person or a caller notices.
+const FeltDelay = 20 * time.Millisecond
+
+// Harm.
+const (
+	// feltMeanDelay means that many requests have that. A small shift of all requests moves some into a much higher bucket too.
+	feltMeanDelay = 10 * time.Millisecond
+	// A tail below thinTail of the requests grows up to hostTailGrowth times on a host that is a little slower.
+	thinTail, hostTailGrowth = 0.003, 4
+	// plainDelay is harm however few requests have it.
+	plainDelay = 100 * time.Millisecond
+	// GraveShare of the requests beyond the usual ones always pages, and must not wait long for a start.
+	GraveShare = 0.25
+	// clearRise of the requests is more than they drift in a few minutes, and clearDeviations more than chance gives.
+	clearRise, clearDeviations = 1.04, 3
+	// extraShare of the failures must be additional requests. The rest allows for noise in the users' own.
+	extraShare = 0.6
+	// outgrownDeviations can be few, because extraShare leaves room too.
+	outgrownDeviations = 1.5
+	// surge is how many times the usual load is far beyond it. Services are sized for less than twice.
+	surge = 1.7
+	// moreGoodAnswers tells new demand from the retries of failed requests.
+	moreGoodAnswers = 1.2
+	// mostTries is more than clients make for one request.
+	mostTries = 5
+)
+
+// Time, in Release.Minute.
+const (
+	// graveWaitMinutes is the longest wait for a start that users pay for.
+	graveWaitMinutes = 5
+	// cleanMinutes without trouble make a version an unlikely cause: most faults show with the first requests.
+	cleanMinutes = 5
+	// likeOnsetMinutes allow for scrapes, timeouts and caches between a cause and its effect.
+	likeOnsetMinutes = 2
+	// returnsOfPattern make three episodes. Two can be a failover and its way back.
+	returnsOfPattern = 2
+	// fadedPart of its first size is so little that the rest may take a second wait.
+	fadedPart = 0.1
+	// Fading trouble keeps at most this part of itself over about two minutes, and grave trouble less.
+	fadingPart, graveFadingPart = 0.85, 0.6
+	// fadingDeviations are few, because a mistake only delays a rollback by an evaluation or two.
+	fadingDeviations = 2
+)

@@ -1,0 +1,221 @@
+package judge
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/bakewatch/bakewatch/internal/judge/course"
+	"github.com/bakewatch/bakewatch/internal/judge/guard"
+	"github.com/bakewatch/bakewatch/internal/judge/picture"
+	"github.com/bakewatch/bakewatch/rules"
+)
+
+// weigh lets each breach meet the guards.
+func (s signs) weigh(release course.Release) {
+	release.FollowsBadVersion = slices.ContainsFunc(s, func(j judged) bool { return j.rule.followsBadVersion() })
+	for _, j := range s {
+		j.rule.Case = nil
+		if j.Verdict == rules.VerdictBreached {
+			j.openCase(release)
+		}
+	}
+	s.joinCases(release)
+	for _, j := range s {
+		if j.weighAccepted(release) {
+			j.proposeAcceptance()
+			continue
+		}
+		if j.rule.isHeldByControl(j.Evaluation) {
+			j.rule.weighSharedTrouble(release, j.Evaluation)
+			continue
+		}
+		if j.rule.Case != nil {
+			s.chooseGravestClaim(j)
+			j.proposeAcceptance()
+		}
+		j.followEndedTrouble(release)
+	}
+}
+
+func (j judged) openCase(release course.Release) {
+	defer j.askOnPanic()
+	j.rule.Case = j.rule.newCase(release, j.rule.breachOf(*j.Evaluation))
+}
+
+func (j judged) applyGuards() {
+	defer j.askOnPanic()
+	if j.rule.Case != nil {
+		guard.Weigh(j.rule.Case).ApplyTo(j.Evaluation)
+	}
+}
+
+// followedMinutes outlast the time in which the guards ask about trouble that has ended.
+const followedMinutes = 7
+
+// followEndedTrouble lets the guards withdraw a question whose evidence has faded first. An inconclusive rule withdraws none.
+func (j judged) followEndedTrouble(release course.Release) {
+	r := j.rule
+	if r.Case != nil {
+		r.troubledAt = cmp.Or(r.Case.Course.EndedAt, r.Case.At)
+		return
+	}
+	wasTroubled := !r.troubledAt.IsZero() && j.EvaluatedInstant.Sub(r.troubledAt) <= followedMinutes*release.Minute
+	if j.Verdict != rules.VerdictInconclusive || j.SequentialTest == nil || !wasTroubled {
+		return
+	}
+	claim := *j.Evaluation
+	claim.Verdict = rules.VerdictBreached
+	judged{r, &claim}.openCase(release)
+	judged{r, &claim}.applyGuards()
+	r.Case = nil
+	if claim.Verdict == rules.VerdictInconclusive && guard.HasEnded(claim.Reasoning) {
+		*j.Evaluation = claim
+	}
+}
+
+func (j judged) askOnPanic() {
+	if p := recover(); p != nil {
+		j.rule.Case = nil
+		j.Attribution = rules.BreachAttribution{Cause: rules.CauseUnknown, Reasons: []string{fmt.Sprintf("Finding the cause failed: %v.", p)}}
+	}
+}
+
+func (r *Rule) isHeldByControl(e *rules.Evaluation) bool {
+	isAffected := slices.ContainsFunc(e.Comparisons, func(c rules.ComparisonResult) bool { return c.IsControlAffected })
+	held, canTell := r.judge.(interface{ IsHeldByControl() bool })
+	return e.Verdict == rules.VerdictInconclusive && isAffected && canTell && held.IsHeldByControl()
+}
+
+// sharedTroubleMinutes outlast a blip. A test's evidence can't tell, because the control has the same.
+const sharedTroubleMinutes = 2
+
+// weighSharedTrouble makes it a breach only if the guards ask about it. Otherwise the test keeps the version from passing.
+func (r *Rule) weighSharedTrouble(release course.Release, e *rules.Evaluation) {
+	claim := *e
+	claim.Verdict = rules.VerdictBreached
+	guard.ControlAsBad.Limit(&claim)
+	judged{r, &claim}.openCase(release)
+	judged{r, &claim}.applyGuards()
+	c := r.Case
+	goesOn := c != nil && c.Course.EndedAt.IsZero() && c.At.Sub(c.Since) >= sharedTroubleMinutes*release.Minute
+	if !goesOn || claim.Attribution.Cause != rules.CauseUnknown {
+		r.Case = nil
+		return
+	}
+	claim.Reason = claim.Reasoning.Worse
+	*e = claim
+}
+
+// newCase begins with what any rule's evaluation tells. The picture, and the rule itself, may know more.
+func (r *Rule) newCase(release course.Release, f guard.Breach) *guard.Case {
+	c, e := &guard.Case{Account: course.Account{Release: release}}, f.Counts
+	c.IsUnproven = f.IsUnproven
+	c.At, c.Now = e.EvaluatedInstant, picture.Level{Sum: e.BadEvents, Count: e.TotalEvents}
+	c.Part, c.Since = f.Part, f.Since
+	c.Before.WasAsBad = e.Attribution.Cause == rules.CauseAffectsAllVersions
+	c.Before.IsUnreadable = e.Attribution.Cause == rules.CauseUnknown
+	addComparisons(c, e.Comparisons)
+	c.IsWritten = r.isWritten(f.Evaluation)
+	for _, o := range e.ReferenceObservations {
+		if o.ExplainsBreach {
+			c.Environment.Reference = o.Service
+		}
+	}
+	if r.Group != nil {
+		c.Incident = r.Group.incident.Of(r.Name)
+		r.Group.testify(c, r, f.Focus)
+	}
+	if c.HasCourse() && r.hasTest { // a test only has the mean of some minutes, and a blip spoils that
+		c.Before.WasAsBad = false
+	}
+	if f.Witness != nil {
+		f.Witness.Testify(c)
+	}
+	return c
+}
+
+// isWritten is true for all but the default rules, and for those if the plan has said how much is too much.
+func (r *Rule) isWritten(e rules.Evaluation) bool {
+	if !r.JudgesRequests() {
+		return r.isRaised || !r.margin.IsZero() || !rules.RuleSpec{Kind: r.Kind}.WatchesLife() && !r.IsSideRule()
+	}
+	return r.isRaised || r.hasStricterMargin(e) || isOverLimit(e)
+}
+
+func isOverLimit(e rules.Evaluation) bool {
+	return e.Limit != nil && (e.SequentialTest == nil || e.MeasuredValue == nil || *e.MeasuredValue > *e.Limit)
+}
+
+// hasStricterMargin compares with the default. For percentage points, that depends on the share that they are added to.
+func (r *Rule) hasStricterMargin(e rules.Evaluation) bool {
+	if r.margin.Factor > 0 {
+		return r.margin.Factor < rules.DefaultRegressionMargin.Factor
+	}
+	usual := 0.0
+	for _, with := range e.Comparisons {
+		isShare := with.ControlKind != "" && with.MissingReason == "" && with.Unit == ""
+		if isShare && (usual == 0 || with.ControlKind == rules.ControlBeforeDeployment) {
+			usual = with.ControlLevelOrLimit
+		}
+	}
+	return !r.margin.IsZero() && r.margin.AddTo(usual) < rules.DefaultRegressionMargin.AddTo(usual)
+}
+
+func addComparisons(c *guard.Case, comparisons []rules.ComparisonResult) {
+	c.Old.Name = c.Release.Previous
+	for _, with := range comparisons {
+		if with.MissingReason != "" {
+			continue
+		}
+		switch with.ControlKind {
+		case rules.ControlPreviousVersion, rules.ControlToggleOff:
+			c.Old.Level, c.Old.New = picture.Level{Sum: with.ControlBadEvents, Count: with.ControlTotalEvents}, c.Now
+			c.Old.IsAffected = with.IsControlAffected
+		case rules.ControlBeforeDeployment, rules.ControlLastWeek, rules.ControlLoadTest:
+			c.Usual = max(c.Usual, with.ControlLevelOrLimit)
+		}
+		if with.ControlKind == rules.ControlToggleOff {
+			c.Old.Name = "The group without the feature"
+		}
+	}
+}
+
+func (g *Group) testify(c *guard.Case, r *Rule, focus picture.Focus) {
+	if !r.JudgesRequests() && focus.Measure != picture.Unavailable || r.wantsImprovement {
+		return
+	}
+	c.Measure, c.Edge = focus.Measure, focus.Edge
+	if c.Measure == picture.Unavailable {
+		c.Measure = picture.Errors
+	}
+	if focus.Route != "" || c.Part == "" { // the book doesn't divide by other labels
+		g.book.Testify(&c.Account, focus.Route)
+	}
+}
+
+// doubtingEValue is seldom reached by chance, and early in any real trouble.
+const doubtingEValue = 10
+
+// doubtsVersion reports whether the last evaluation may grow into a claim.
+func (r *Rule) doubtsVersion() bool {
+	test := r.Last.SequentialTest
+	return r.Last.Verdict == rules.VerdictBreached || r.Last.Sign == rules.SignColdStart || r.isHeldByControl(&r.Last) ||
+		test != nil && test.EValue >= doubtingEValue
+}
+
+// OwnOnset is zero if the rule doesn't know when its trouble began.
+func (r *Rule) OwnOnset() time.Time {
+	if dated, is := As[interface{ Onset() (time.Time, bool) }](r); is {
+		if at, isKnown := dated.Onset(); isKnown {
+			return at
+		}
+	}
+	return time.Time{}
+}
+
+// followsBadVersion is false while the rule's past is being learned, which may be in another goroutine.
+func (r *Rule) followsBadVersion() bool {
+	return r.Group != nil && r.Group.Members[0].Baseline == nil && r.Group.followsBadVersion
+}

@@ -1,0 +1,117 @@
+package judge
+
+import (
+	"slices"
+
+	"github.com/bakewatch/bakewatch/internal/judge/guard"
+	"github.com/bakewatch/bakewatch/rules"
+)
+
+// judged is a rule with its evaluation of one instant.
+type judged struct {
+	rule *Rule
+	*rules.Evaluation
+}
+
+// signs are the rules that may inform each other.
+type signs []judged
+
+// share lets each rule know what the others saw.
+func (s signs) share() {
+	s.doubtFallenCounters()
+	s.keepVerdictsWhileIdle()
+	own := s.withoutAddedErrorRule()
+	own.excuseRulesWithoutData()
+	own.excuseUnknownPods()
+	own.denyPassBySideRules()
+	for _, j := range s {
+		if j.rule.isAddedErrorRule() {
+			standAsideUnlessInDoubt(j.Evaluation)
+		}
+		s.limitByPlanAndData(j)
+	}
+}
+
+// limitByPlanAndData holds for every claim of a rule.
+func (s signs) limitByPlanAndData(j judged) {
+	if j.Verdict == rules.VerdictBreached && j.rule.JudgesRequests() && s.has(rules.SignCountersFell) {
+		guard.CounterFell.Limit(j.Evaluation)
+	}
+	if j.Verdict == rules.VerdictBreached && j.rule.origin == rules.OriginAdded {
+		guard.UnlistedRule.Limit(j.Evaluation)
+	}
+	j.rule.allowForPastGap(j.Evaluation)
+}
+
+func (s signs) has(sign rules.Sign) bool {
+	return slices.ContainsFunc(s, func(j judged) bool { return j.Sign == sign })
+}
+
+// JudgesRequests is true for errors and latency.
+func (r *Rule) JudgesRequests() bool { return r.Kind == "error-rate" || r.Kind == "latency" }
+
+// doubtFallenCounters is needed because a counter that falls counts with its whole value, which is only right after a restart.
+func (s signs) doubtFallenCounters() {
+	for _, j := range s {
+		switch {
+		case !j.rule.JudgesRequests() || j.Verdict == rules.VerdictBlind:
+		case s.has(rules.SignSeveralProcesses):
+			j.Verdict, j.MeasuredValue = rules.VerdictNoData, nil
+			j.Reason = "The requests of an instance go up and down without a sign of a restart. If several processes answer at its address, let them share their counters, or scrape each one."
+		case s.has(rules.SignCrashLoop) && j.Verdict == rules.VerdictNoData && j.Sign == "":
+			j.Reason = "Requests can't be counted during the crash loop."
+		}
+	}
+}
+
+// keepVerdictsWhileIdle judges a service that rests by what it did serve.
+func (s signs) keepVerdictsWhileIdle() {
+	for _, j := range s {
+		if j.rule.healthyReason != "" && isUnmeasured(j.Evaluation) && s.has(rules.SignIdle) && !s.has(rules.SignSeveralProcesses) {
+			j.Verdict, j.Reason = rules.VerdictHealthy, "The service is idle. Before that: "+j.rule.healthyReason
+		}
+	}
+}
+
+func isUnmeasured(e *rules.Evaluation) bool {
+	return e.Verdict == rules.VerdictNoData || e.Verdict == rules.VerdictLowTraffic && e.BadEvents == 0
+}
+
+// rememberIfHealthy keeps the reason of the last measurement, if the version could have passed by it.
+func (r *Rule) rememberIfHealthy(e *rules.Evaluation) {
+	switch {
+	case !r.JudgesRequests() && r.Kind != rules.KindInstances, isUnmeasured(e):
+	case e.Verdict == rules.VerdictHealthy, e.Verdict == rules.VerdictInconclusive && e.BakeEndVerdictIfInconclusive == rules.VerdictHealthy:
+		r.healthyReason = e.Reason
+	default:
+		r.healthyReason = ""
+	}
+}
+
+// IsSideRule is that of rules.RuleSpec.
+func (r *Rule) IsSideRule() bool { return rules.RuleSpec{Kind: r.Kind}.IsSideRule() }
+
+// denyPassBySideRules is for a plan that enforces no other rule. A version that does nothing needs no CPU and fires no alert.
+func (s signs) denyPassBySideRules() {
+	if slices.ContainsFunc(s, func(j judged) bool { return j.rule.IsShadow || !j.rule.IsSideRule() }) {
+		return
+	}
+	for _, j := range s {
+		if j.BakeEndVerdictIfInconclusive = rules.VerdictLowTraffic; j.Verdict == rules.VerdictHealthy || j.Sign == rules.SignNotJudged {
+			j.Verdict, j.Sign, j.Reason = rules.VerdictLowTraffic, "", j.Reason+" To pass, a version needs a rule that sees its work."
+		}
+	}
+}
+
+// excuseRulesWithoutData lets a version pass without a default rule that can't see this service, if another one can.
+func (s signs) excuseRulesWithoutData() {
+	seesWork := func(j judged) bool { return j.rule.Kind != rules.KindInstances && j.Sign != rules.SignNeverHadData }
+	if !slices.ContainsFunc(s, func(j judged) bool { return seesWork(j) && !j.rule.IsSideRule() && !j.rule.ReadsReports() }) {
+		return
+	}
+	for _, j := range s {
+		if j.rule.origin != "" && j.Verdict == rules.VerdictNoData && !seesWork(j) {
+			j.Sign = rules.SignNotJudged
+		}
+	}
+}

@@ -1,0 +1,68 @@
+package securityscan
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/bakewatch/bakewatch/rules"
+	"github.com/bakewatch/bakewatch/rules/quantity"
+)
+
+// maxNamedFindings fit into a page.
+const maxNamedFindings = 3
+
+// describeSeverities returns a sentence such as "Vulnerabilities found: 1 critical and 2 high."
+func (o *Options) describeSeverities(scan rules.ScanFindings) string {
+	var counts []string
+	for _, severity := range o.listSeverities(scan) {
+		if count := scan[severity].Count; count > 0 {
+			counts = append(counts, fmt.Sprintf("%d %.20s", count, cmp.Or(severity, "without a severity")))
+		}
+	}
+	if counts == nil {
+		return ""
+	}
+	return " Vulnerabilities found: " + rules.JoinAnd(counts) + "."
+}
+
+// listSeverities returns those that count, the gravest first. An exporter may have its own.
+func (o *Options) listSeverities(scan rules.ScanFindings) []string {
+	all := rules.ScanSeverities()
+	for _, severity := range slices.Sorted(maps.Keys(scan)) {
+		if !slices.Contains(all, severity) {
+			all = append(all, severity)
+		}
+	}
+	return slices.DeleteFunc(all, o.ignoresSeverity)
+}
+
+// compareScans adds to a breach which findings are new, and leaves it to people whether to go back to a version that is no better.
+func (o *Options) compareScans(e *rules.Evaluation, now, before rules.ScanFindings) {
+	added, ids := o.countNew(now, before)
+	ids = slices.Compact(ids)
+	switch {
+	case len(ids) > 0 && o.CountNewFindingsOnly && o.FindingsSelector == "": // the symptom names them
+	case len(ids) > 0:
+		e.Reason += fmt.Sprintf(" New in this version: %s, such as %s.", quantity.FormatNumber(added), rules.JoinAnd(ids[:min(len(ids), maxNamedFindings)]))
+	case !o.CountNewFindingsOnly:
+		e.Reason += fmt.Sprintf(" New in this version: %s.", quantity.FormatNumber(added))
+	}
+	if added == 0 || o.isWorse(before, now) {
+		e.MaxPower, e.MaxPowerReason = rules.PowerAsk, "The previous version has the same findings or worse, so a rollback may not help."
+	}
+}
+
+// isWorse reports whether a has a finding at least as severe for each of b, and a further or a graver one besides.
+func (o *Options) isWorse(a, b rules.ScanFindings) bool {
+	lead, hasLed := 0, false
+	for _, severity := range o.listSeverities(b) {
+		lead += a[severity].Count - b[severity].Count
+		if lead < 0 {
+			return false
+		}
+		hasLed = hasLed || lead > 0
+	}
+	return hasLed
+}

@@ -1,0 +1,79 @@
+package target
+
+import (
+	"cmp"
+	"time"
+)
+
+// Record is the last word on how a version served. A version that passed without harm needs none.
+type Record struct {
+	DeployedAt time.Time `json:"deployed,omitzero"`
+	// At is when the version was last measured; zero: never.
+	At time.Time `json:"at,omitzero"`
+	// Replaced was live before it.
+	Replaced string `json:"replaced,omitempty"`
+
+	// Harm is a sentence about what it brought, if that hadn't ended. Rule found it; empty: a reading did.
+	Harm    string `json:"harm,omitempty"`
+	Rule    string `json:"rule,omitempty"`
+	IsGrave bool   `json:"grave,omitempty"`
+	// Since is when a proven harm began. WaitsUntil is set if it began like an outage.
+	Since      time.Time `json:"since,omitzero"`
+	WaitsUntil time.Time `json:"waits_until,omitzero"`
+	// NeverStarted means that the harm was there instead of any work.
+	NeverStarted bool `json:"never_started,omitempty"`
+	// IsGuess means that an older Bakewatch has only recorded a breach, which may have done no harm.
+	IsGuess bool `json:"guess,omitempty"`
+
+	// Doubt is a sentence about a finding that doesn't count against it.
+	Doubt string `json:"doubt,omitempty"`
+	// IsExcused means that people kept that finding, or that it had another cause.
+	IsExcused bool `json:"excused,omitempty"`
+	IsKept    bool `json:"kept,omitempty"`
+
+	HadPassed bool `json:"had_passed,omitempty"` // when it was deployed earlier
+	IsPartial bool `json:"partial,omitempty"`    // it was never fully rolled out
+	WasBrief  bool `json:"brief,omitempty"`      // it was replaced before any rule could see it work
+	IsFixed   bool `json:"fixed,omitempty"`      // by a later release, as that says
+}
+
+// Kept returns the record after people have accepted its harm. They can't accept grave harm.
+func (r Record) Kept() Record {
+	if r.Harm == "" || r.IsGrave || r.NeverStarted {
+		return r
+	}
+	r.Doubt = r.Harm
+	r.Harm, r.Rule = "", ""
+	r.IsKept, r.IsExcused = true, true
+	return r
+}
+
+// Describe adds what the record says to the version.
+func (r Record) Describe(v Version) Version {
+	switch {
+	case r.NeverStarted:
+		v.Barred = cmp.Or(v.Barred, v.Name+" was announced, but didn't serve its users.")
+	case r.IsPartial:
+		v.Against = v.Name + " was never fully rolled out."
+	case r.Harm != "":
+		v.Against = v.Name + " was in trouble when it was last measured: " + r.Harm
+	case r.WasBrief:
+		v.Against = v.Name + " never passed here, and wasn't seen to start."
+	case r.IsFixed:
+		v.Against = "A later release says that it fixes " + v.Name + "."
+	case r.IsKept && r.Doubt != "":
+		v.Doubt = "People kept " + v.Name + " with a finding: " + r.Doubt
+	case r.Doubt != "":
+		v.Doubt = v.Name + " has an open doubt: " + r.Doubt
+	}
+	return v
+}
+
+// IsSameAs ignores the zones of the times, which the journal doesn't keep.
+func (r Record) IsSameAs(other Record) bool { return r.inUTC() == other.inUTC() }
+
+func (r Record) inUTC() Record {
+	r.DeployedAt, r.At = r.DeployedAt.UTC(), r.At.UTC()
+	r.Since, r.WaitsUntil = r.Since.UTC(), r.WaitsUntil.UTC()
+	return r
+}

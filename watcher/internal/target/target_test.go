@@ -1,0 +1,51 @@
+package target
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/bakewatch/bakewatch/internal/judge/picture"
+)
+
+func TestSkippingALongLifeNeedsAPerson(t *testing.T) {
+	for skipped, needsPerson := range map[Version]bool{
+		{Name: "2", Against: "It failed.", LiveFor: longLife}:               false,
+		{Name: "2", Against: "It failed.", LiveFor: longLife + time.Minute}: true,
+		{Name: "2", Barred: "It failed.", LiveFor: 2 * longLife}:            false,
+	} {
+		got := Choose([]Version{skipped, {Name: "1", Doubt: "It was quiet."}, {Name: "0"}})
+		if got.Version != "1" || got.Remark != "The rollback skips 2. It failed. It was quiet." {
+			t.Errorf("after %+v: got %+v", skipped, got)
+		}
+		if (got.DoubtReason != "") != needsPerson || (got.Alternative == "2") != needsPerson {
+			t.Errorf("after %+v: got %+v, want a person: %t", skipped, got, needsPerson)
+		}
+	}
+}
+
+func TestReadingChangesOnlyWhatItSees(t *testing.T) {
+	failing := func(percent float64) picture.Level { return picture.Level{Sum: 10 * percent, Count: 1000} }
+	harmful, neverStarted := Record{Harm: "Earlier."}, Record{Harm: "Earlier.", NeverStarted: true}
+	for name, c := range map[string]struct {
+		record Record
+		course Course
+		want   string
+	}{
+		"harm has ended":                 {harmful, Course{Then: failing(10), Last: failing(0)}, ""},
+		"harm is too small for the sums": {harmful, Course{Then: failing(0.5), Last: failing(0.5)}, "Earlier."},
+		"nothing was measured since":     {harmful, Course{Then: failing(10)}, "Earlier."},
+		"the old version did its work":   {neverStarted, Course{Then: failing(10), Last: failing(0)}, "Earlier."},
+		"an old breach did no harm":      {Record{Harm: "Earlier.", IsGuess: true}, Course{Then: failing(0), Last: failing(0)}, ""},
+		"new harm":                       {Record{}, Course{Then: failing(0), Last: failing(3)}, "3%"},
+		"a blip has just ended":          {Record{}, Course{Then: failing(0), Last: failing(3), End: failing(0)}, ""},
+		"another's outage goes on":       {Record{IsExcused: true}, Course{Then: failing(50), Last: failing(50)}, ""},
+		"what was kept has become grave": {harmful.Kept(), Course{Then: failing(20), Last: failing(30)}, "30%"},
+	} {
+		c.record.At, c.course.Usual = time.Unix(1, 0), failing(0.1)
+		got := c.record.WithReading(Reading{Courses: []Course{c.course}}).Harm
+		if first, _, _ := strings.Cut(got, " "); first != c.want {
+			t.Errorf("%s: the harm is %q, want %q", name, got, c.want)
+		}
+	}
+}

@@ -1,0 +1,83 @@
+package lanes
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"github.com/bakewatch/bakewatch/internal/evaluate"
+	"github.com/bakewatch/bakewatch/internal/judge/picture"
+	"github.com/bakewatch/bakewatch/rules"
+	"github.com/bakewatch/bakewatch/watcher"
+)
+
+// maxLingering is how long after its watch a bad version is kept from being usual. Rules need some of the last day to compare with.
+const maxLingering = 12 * time.Hour
+
+// Periods returns when good versions started, and when bad ones were live. One that people have voted to keep, or
+// whose finding did no harm, is usual from the end of its watch.
+func (h *State) Periods() (p picture.Periods) {
+	live := h.PeriodsAffectedByOwnDeployments(evaluate.Never)
+	for i, past := range h.Ledger.PastWatches {
+		switch {
+		case !h.Ledger.DidWatchEndBadly(past) && hasLeftHarm(past): // it was replaced before the proof
+			p.Bad = append(p.Bad, rules.TimeRange{From: rules.PeriodAroundDeployment(past.OpenedAt).From, To: past.ClosedAt})
+			p.Starting = append(p.Starting, rules.PeriodAroundDeployment(past.OpenedAt))
+		case !h.Ledger.DidWatchEndBadly(past):
+			p.Starting = append(p.Starting, rules.PeriodAroundDeployment(past.OpenedAt))
+		case past.Record != nil && past.Record.Harm == "" && !past.Record.IsExcused && !past.DidNotServe:
+		case past.Outcome != watcher.OutcomeKeptByVotes && live[i].To.After(past.ClosedAt):
+			lasted := min(maxLingering, live[i].To.Sub(past.ClosedAt))
+			p.Lingering = append(p.Lingering, rules.TimeRange{From: past.ClosedAt, To: rules.PeriodAroundDeployment(past.ClosedAt.Add(lasted)).To})
+		}
+	}
+	breached := slices.DeleteFunc(h.BadVersionPeriods(), func(period rules.TimeRange) bool { return slices.Contains(p.Starting, period) })
+	p.Bad = append(p.Bad, breached...)
+	if w := h.OpenWatch; w != nil && w.RollbackResult == nil && len(h.Ledger.PastWatches) > 0 {
+		p.Incident = findIncident(h.Ledger.PastWatches, w.Deployment.OccurredAt)
+		p.PreviousUntil = findEndOfPrevious(h.Ledger.PastWatches[len(h.Ledger.PastWatches)-1], w)
+	}
+	return p
+}
+
+// hasLeftHarm takes only a rule's word. A reading has met no guard, so its harm may be an outage.
+func hasLeftHarm(p watcher.PastWatch) bool {
+	if p.Record == nil || p.IsFalseAlarm || p.Outcome == watcher.OutcomePassed || p.Outcome == watcher.OutcomeCancelled {
+		return false
+	}
+	return p.Record.Rule != "" && !p.Record.IsGuess && !p.Record.HadPassed
+}
+
+// findIncident goes back through the releases with the same harm, and over those that were too brief to show it.
+func findIncident(watches []watcher.PastWatch, deployedAt time.Time) (found picture.Incident) {
+	for _, p := range slices.Backward(watches) {
+		r := p.Record
+		switch {
+		case hasLeftHarm(p) && !found.IsOpen() && deployedAt.Sub(r.At) < maxLingering:
+			found = picture.Incident{Rule: r.Rule, Age: max(0, r.Since.Sub(r.DeployedAt))}
+		case hasLeftHarm(p) && r.Rule == found.Rule:
+		case r != nil && r.WasBrief:
+			continue
+		default:
+			return found
+		}
+		found.Releases++
+		found.DeployedAt = r.DeployedAt
+		found.WaitsUntil = cmp.Or(r.WaitsUntil, found.WaitsUntil)
+	}
+	return found
+}
+
+// findEndOfPrevious gives the starts between two events to the one that they are closer to, unless the second comes first in its rollout.
+func findEndOfPrevious(previous watcher.PastWatch, w *watcher.Watch) time.Time {
+	const usualRollout = 3 * time.Minute
+	if previous.Version == w.Deployment.Version && previous.RolledBackAt.IsZero() { // its instances have this version
+		return time.Time{}
+	}
+	from := cmp.Or(previous.RolledBackAt, previous.OpenedAt)
+	between := w.Deployment.OccurredAt.Sub(from)
+	if cmp.Or(w.SeenDeploymentEvents...).Step == rules.DeploymentStarted {
+		return from.Add(min(between, usualRollout))
+	}
+	return from.Add(min(between/2, time.Minute))
+}

@@ -1,0 +1,209 @@
+package watcher
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/bakewatch/bakewatch/actions/authority"
+	"github.com/bakewatch/bakewatch/rules"
+	"github.com/bakewatch/bakewatch/watcher/internal/target"
+)
+
+// rollbackTarget returns the version that a rollback of d would restore.
+func (l Ledger) rollbackTarget(d rules.Deployment, plan rules.Plan) authority.RollbackTarget {
+	return l.guardTarget(l.chooseRollbackTarget(d, plan, ServedVersion{}), d)
+}
+
+// guardTarget adds what speaks against any target, however it was chosen.
+func (l Ledger) guardTarget(t authority.RollbackTarget, d rules.Deployment) authority.RollbackTarget {
+	if slices.Contains(d.FloatingVersions, t.Version) {
+		return authority.RollbackTarget{MissingReason: fmt.Sprintf(
+			"No rollback can go to %s, because its image is whatever was pushed last. Deploy a good image by its tag or digest.", t.Version)}
+	}
+	return l.markTargetIfBelowRollbackFloor(l.doubtTargetAfterDamage(l.doubtTargetOfOtherImage(l.guardAgainstBadCommit(t), d)), d)
+}
+
+// chooseRollbackTarget hands all that is known to target.Choose. found is what the metrics or the executor show, or zero.
+func (l Ledger) chooseRollbackTarget(d rules.Deployment, plan rules.Plan, found ServedVersion) authority.RollbackTarget {
+	rollback, _ := plan.RollbackForStrategy(d.Strategy)
+	if d.Strategy == rules.StrategyFeatureToggle {
+		return l.flagRollbackTarget(d, rollback)
+	}
+	versions := l.listEarlierVersions(d)
+	if rollback.TargetChoice == rules.TargetPreviousVersion {
+		versions = slices.DeleteFunc(versions, func(v target.Version) bool { return v.Name != d.PreviousVersion })
+	}
+	seen := target.Version{Name: found.Name, Unconfirmed: found.DoubtReason}
+	switch {
+	case found.Name != "" && found.DoubtReason == "":
+		versions = slices.Insert(versions, 0, seen)
+	case found.Name != "" && (rollback.TargetChoice != rules.TargetPreviousVersion || target.Choose(versions).Version == ""):
+		versions = append(versions, seen)
+	case d.PreviousVersion == d.Version && !slices.ContainsFunc(versions, target.Version.IsFit):
+		return authority.RollbackTarget{MissingReason: "The previous version is the same one."}
+	}
+	return target.Choose(versions)
+}
+
+// tenure is the last time that a version was live. Its times are zero if they are unknown.
+type tenure struct {
+	version     string
+	from, until time.Time
+	wasRestored bool // by a rollback
+}
+
+// listTenures returns one for each version that was live before d, the latest first. What the lane has seen counts
+// before what d's event says.
+func (l Ledger) listTenures(d rules.Deployment) (all []tenure) {
+	add := func(t tenure) {
+		isOwn := t.version == d.Version || l.IsUnannounced(t.version) && rules.IsSameVersion(t.version, d.Version)
+		if t.version != "" && !isOwn && !slices.ContainsFunc(all, func(later tenure) bool { return later.version == t.version }) {
+			all = append(all, t)
+		}
+	}
+	until := d.OccurredAt
+	for _, p := range slices.Backward(l.PastWatches) {
+		record := cmp.Or(p.Record, &target.Record{})
+		from := cmp.Or(record.DeployedAt, p.OpenedAt)
+		switch {
+		case p.Outcome == OutcomeCancelled && (p.Record == nil || record.IsPartial): // the version before stayed live
+			continue
+		case p.Outcome == OutcomeRolledBack:
+			add(tenure{p.AttemptedRollbackTarget, p.RolledBackAt, until, true})
+		}
+		if p.Version != d.Version && l.isForgotten(p) {
+			break
+		}
+		add(tenure{version: p.Version, from: from, until: until})
+		if record.Replaced == l.ServedVersion && !l.hasWatchedVersion(record.Replaced) {
+			add(tenure{version: record.Replaced, until: from})
+		}
+		if from.Before(until) {
+			until = from
+		}
+	}
+	for _, version := range slices.Backward(l.HealthyVersions) {
+		add(tenure{version: version})
+	}
+	for _, version := range []string{l.ReplacedVersion, l.ServedVersion, d.PreviousVersion} {
+		add(tenure{version: version})
+	}
+	last := l.ReplacedVersion
+	if l.trustsPreviousVersion(d) {
+		last = d.PreviousVersion
+	}
+	if i := slices.IndexFunc(all, func(t tenure) bool { return t.version == last }); i > 0 {
+		all = slices.Concat(all[i:i+1], all[:i], all[i+1:])
+	}
+	return all
+}
+
+// isForgotten is true for a watch from before a damaged entry. A lost floor or quarantine may apply to its version.
+func (l Ledger) isForgotten(p PastWatch) bool { return p.WatchSeq < l.TrustedFromSeq }
+
+func (l Ledger) listEarlierVersions(d rules.Deployment) (all []target.Version) {
+	for _, t := range l.listTenures(d) {
+		all = append(all, l.describeVersion(t, d))
+	}
+	return all
+}
+
+// describeVersion collects what the lane knows against going back from d to a version.
+func (l Ledger) describeVersion(t tenure, d rules.Deployment) target.Version {
+	v := target.Version{Name: t.version, Barred: l.describeSuspicion(t.version)}
+	isHealthy := slices.Contains(l.HealthyVersions, v.Name)
+	record, hasRecord := l.recordOf(t)
+	switch {
+	case hasRecord && isHealthy && record.HadPassed: // later trouble needn't be its own
+		if record.Harm != "" {
+			v.Unconfirmed = v.Name + " was in trouble itself when it was deployed last."
+		}
+	case hasRecord:
+		if !record.IsPartial {
+			v.LiveFor = t.until.Sub(t.from)
+		}
+		v = record.Describe(v)
+	case isHealthy:
+		if l.DidLastWatchOfVersionEndBadly(v.Name) {
+			v.Unconfirmed = v.Name + " was in trouble itself when it was deployed last."
+		}
+	case l.didNotServe(v.Name):
+		v.Barred = cmp.Or(v.Barred, v.Name+" was announced, but didn't serve its users.")
+	case l.hasWatchedVersion(v.Name):
+		v.Against = v.Name + " never passed here."
+	case v.Name == d.PreviousVersion && d.WasPreviousHealthy, v.Name == l.ServedVersion && (!t.until.IsZero() || v.Name == l.ReplacedVersion):
+		return v
+	case v.Name == l.RollbackFloorVersion && l.RollbackFloorNeverWentLive:
+		v = target.Record{IsPartial: true}.Describe(v)
+	case v.Name == l.ServedVersion:
+		v.Unconfirmed = v.Name + " was healthy here earlier, but wasn't seen to serve right before this rollout."
+	case l.IsUnannounced(d.Version):
+		v.Unconfirmed = v.Name + " never passed here."
+	default:
+		v.Unconfirmed = v.Name + " is only known from the event and was never watched here."
+	}
+	if l.IsUnannounced(v.Name) {
+		v.Unconfirmed = cmp.Or(v.Unconfirmed, v.Name+" is only known from the metrics and was never announced.")
+	}
+	return v
+}
+
+func (l Ledger) describeSuspicion(version string) string {
+	switch {
+	case slices.Contains(l.QuarantinedVersions, version):
+		return version + " is quarantined, because it was rolled back here."
+	case slices.Contains(l.ManuallyRevertedVersions, version):
+		return fmt.Sprintf("People went back from %s to an older version.", version)
+	}
+	return l.guardAgainstBadCommit(authority.RollbackTarget{Version: version}).MissingReason
+}
+
+// findWatchThatServed returns the index of the version's last watch, or -1. A cancelled rollout counts only if there is no other.
+func (l Ledger) findWatchThatServed(version string) int {
+	found := -1
+	for i, p := range l.PastWatches {
+		isWithdrawn := p.Outcome == OutcomeCancelled && p.Record != nil && p.Record.IsPartial
+		if p.Version == version && (found < 0 || !isWithdrawn) {
+			found = i
+		}
+	}
+	return found
+}
+
+// recordOf counts harm as kept if people have accepted it, called it a false alarm, or have gone back to it since.
+func (l Ledger) recordOf(t tenure) (target.Record, bool) {
+	i := l.findWatchThatServed(t.version)
+	if i < 0 || l.PastWatches[i].Record == nil || l.isForgotten(l.PastWatches[i]) {
+		return target.Record{}, false
+	}
+	record := *l.PastWatches[i].Record
+	if t.wasRestored && record.At.Before(t.from) {
+		record.IsPartial, record.WasBrief, record.IsFixed = false, false, false
+		return record.Kept(), true
+	}
+	if l.PastWatches[i].IsFalseAlarm || isFindingAccepted(l, l.PastWatches[i], record.Rule) {
+		return record.Kept(), true
+	}
+	return record, true
+}
+
+// bestRollbackTarget returns the version that Bakewatch would go back to from the live one without doubt, or "".
+func (l Ledger) bestRollbackTarget() string {
+	t := target.Choose(l.listEarlierVersions(rules.Deployment{Version: l.LiveVersion, OccurredAt: l.LiveSince}))
+	if t.DoubtReason != "" && !slices.Contains(l.HealthyVersions, t.Version) {
+		return ""
+	}
+	return t.Version
+}
+
+// mayReturnTo reports whether nothing speaks against going back from d to the version.
+func (l Ledger) mayReturnTo(version string, d rules.Deployment) bool {
+	return version != "" && !rules.IsSameVersion(version, d.Version) && l.describeVersion(tenure{version: version}, d).IsFit()
+}
+
+// trustsPreviousVersion takes the cluster's word for a version that was never watched.
+func (l Ledger) trustsPreviousVersion(d rules.Deployment) bool {
+	return d.WasPreviousHealthy && !l.hasWatchedVersion(d.PreviousVersion) && l.mayReturnTo(d.PreviousVersion, d)
+}

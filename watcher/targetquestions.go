@@ -1,0 +1,96 @@
+package watcher
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/bakewatch/bakewatch/rules"
+	"github.com/bakewatch/bakewatch/watcher/internal/target"
+)
+
+const (
+	// maxTargetQuestions bound the queries of one deployment. Each earlier one has asked about its own predecessors.
+	maxTargetQuestions = 3
+	// evaluationsUntilOutdated are two minutes at the default interval.
+	evaluationsUntilOutdated = 8
+)
+
+// ListTargetQuestions returns what the metrics should tell about the versions that a rollback of the open watch may go
+// to or skip, because they served on after their watches.
+func ListTargetQuestions(l Lane) (questions []target.Question) {
+	w := l.OpenWatch
+	if !w.mayChangeTarget() {
+		return nil
+	}
+	ledger := l.Ledger.withOldWatchesRecorded()
+	tenures := ledger.listTenures(w.Deployment)
+	for i, t := range tenures {
+		record, hasRecord := ledger.recordOf(t)
+		_, isJournaled := l.Ledger.recordOf(t)
+		q := target.Question{Version: t.version, Record: record, From: t.from, Until: t.until}
+		q.UsualFrom, q.UsualUntil = ledger.findUsualTime(record.DeployedAt, tenures[i+1:])
+		if i > 0 || isFullyLiveStep(cmp.Or(w.SeenDeploymentEvents...).Step) {
+			q.Until = q.Until.Add(-evaluationsUntilOutdated * time.Duration(w.Plan.EvaluationInterval)) // its successor may have run by then
+		}
+		q.IsAnswered = !hasRecord || ledger.isSuspect(t.version) || !mayBeOutdated(q, w.Plan)
+		if !q.IsAnswered || hasRecord && !isJournaled {
+			questions = append(questions, q)
+		}
+		if q.IsAnswered && ledger.describeVersion(t, w.Deployment).IsFit() || len(questions) == maxTargetQuestions {
+			break
+		}
+	}
+	return questions
+}
+
+func mayBeOutdated(q target.Question, plan *rules.Plan) bool {
+	r := q.Record
+	spec, _ := plan.FindRule(r.Rule)
+	if r.IsPartial || r.IsFixed || r.HadPassed || r.NeverStarted && r.Harm == "" || r.Rule != "" && !target.IsReadable(spec) {
+		return false
+	}
+	followsHarm := q.UsualUntil.Before(r.DeployedAt) && r.Harm == "" // its rules may have taken that for usual
+	since := slices.MaxFunc([]time.Time{r.At, q.From}, time.Time.Compare)
+	return followsHarm || q.Until.Sub(since) > evaluationsUntilOutdated*time.Duration(plan.EvaluationInterval)
+}
+
+// findUsualTime leaves out the harm of the versions just before. What people have kept is usual from then on.
+func (l Ledger) findUsualTime(deployedAt time.Time, earlier []tenure) (from, until time.Time) {
+	until = deployedAt
+	for _, t := range earlier {
+		switch record, _ := l.recordOf(t); {
+		case t.from.IsZero() || t.from.After(until):
+		case record.IsKept && record.Harm == "":
+			return t.from, until
+		case record.Harm != "" && !t.until.Before(until):
+			until = t.from
+		}
+	}
+	return time.Time{}, until
+}
+
+// newRecordsNote journals the answers to those questions, and the target that follows. It changes no target that has votes.
+func newRecordsNote(l Lane, in LaneInput) (Entry, bool) {
+	w := l.OpenWatch
+	if len(in.ServedVersions) == 0 || !w.mayChangeTarget() || len(votesOnQuestion(w.Question)) > 0 {
+		return Entry{}, false
+	}
+	ledger, records := l.Ledger, map[string]target.Record{}
+	for _, served := range in.ServedVersions {
+		i := ledger.findWatchThatServed(served.Name)
+		if served.Record == nil || i < 0 {
+			continue
+		}
+		known, record := cmp.Or(ledger.PastWatches[i].Record, &target.Record{}), *served.Record
+		record.IsFixed = known.IsFixed || served.Name == ledger.targetFixedBy(w.Deployment)
+		if !known.IsSameAs(record) {
+			records[served.Name] = record
+			ledger = ledger.withRecord(served.Name, record)
+		}
+	}
+	chosen := ledger.chooseRollbackTarget(w.Deployment, *w.Plan, ServedVersion{})
+	text := cmp.Or(chosen.MissingReason, "The rollback target is "+chosen.Version+".")
+	return Entry{Kind: EntryNoted, NoteTopic: NoteTopicTargetFound, FoundTarget: &chosen, Records: records, Text: strings.TrimSpace(text + " " + chosen.Remark)}, len(records) > 0
+}
