@@ -48,9 +48,13 @@ func startStoppableTestNATSServer(t *testing.T, options server.Options) *server.
 
 // malformedEventsByName returns invalid events by name.
 func malformedEventsByName() map[string][]byte {
+	huge := 10 << 20
+	if testing.Short() {
+		huge = 1 << 20 // under the race detector, 10 MB stall the NATS server until the daemon loses its lease
+	}
 	return map[string][]byte{
-		"10 MB in one field":       fmt.Appendf(nil, `{"id":"big","service":"rubbish","environment":"production","version":"1","notes":%q}`, strings.Repeat("x", 10<<20)),
-		"10 MB of zeros":           make([]byte, 10<<20),
+		"a huge field":             fmt.Appendf(nil, `{"id":"big","service":"rubbish","environment":"production","version":"1","notes":%q}`, strings.Repeat("x", huge)),
+		"only zeros":               make([]byte, huge),
 		"deeply nested objects":    []byte(strings.Repeat(`{"a":`, 200_000)),
 		"deeply nested lists":      []byte(`{"id":"x","labels":` + strings.Repeat("[", 500_000) + strings.Repeat("]", 500_000) + "}"),
 		"invalid UTF-8":            []byte("{\"id\":\"\xff\xfe\",\"service\":\"rubbish\",\"version\":\"1\"}"),
@@ -79,10 +83,12 @@ func TestMalformedEventsBecomeDeadLetters(t *testing.T) {
 		return err == nil
 	})
 	defer conn.RawConn().Close()
+	publishing, cancel := context.WithTimeout(t.Context(), patience) // the default is 5s
+	defer cancel()
 	sent := 0
 	for what, data := range malformedEventsByName() {
 		for _, subject := range []string{"deployments.production.rubbish", "dev.cdevents.service.deployed.0.2.0"} {
-			if _, err := conn.JetStream().Publish(t.Context(), subject, data); err != nil {
+			if _, err := conn.JetStream().Publish(publishing, subject, data); err != nil {
 				t.Fatalf("%s: %v", what, err)
 			}
 			sent++
