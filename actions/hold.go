@@ -32,9 +32,12 @@ type gitHolder interface {
 
 // HoldStatus is the result of a review. It is zero if there is no trace of the hold.
 type HoldStatus struct {
-	IsHeld bool   `json:"held,omitempty"`
-	Text   string `json:"text,omitempty"`  // how to end the hold, or why it has ended
-	Doubt  string `json:"doubt,omitempty"` // why a person should decide whether the hold is still needed
+	IsHeld  bool   `json:"held,omitempty"`
+	Text    string `json:"text,omitempty"`    // how to end the hold, or why it has ended
+	Doubt   string `json:"doubt,omitempty"`   // why a person should decide whether the hold is still needed
+	Command string `json:"command,omitempty"` // ends the hold
+	// Services are all that the held object deploys, each as NAME.NAMESPACE, separated by spaces.
+	Services string `json:"services,omitempty"`
 }
 
 // ReviewHold asks the executor that made a hold to review it.

@@ -48,3 +48,18 @@ type awaitingExecutor struct{ Executor }
 
 func (awaitingExecutor) Rollback(context.Context, string) error { return nil }
 func (awaitingExecutor) IsIdempotent() bool                     { return true }
+
+// findLeftovers also looks after the rollback's timeout, because they may be why it never ended.
+func findLeftovers(ctx context.Context, x Executor) release.Leftovers {
+	finder, ok := unwrapExecutor(x).(release.LeftoverFinder)
+	if !ok {
+		return release.Leftovers{}
+	}
+	timeout := surveyTimeout
+	if deadline, _ := ctx.Deadline(); ctx.Err() != nil || time.Until(deadline) < timeout {
+		timeout = notesTimeout
+	}
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), timeout)
+	defer cancel()
+	return finder.FindLeftovers(ctx)
+}

@@ -1,6 +1,9 @@
 package actions
 
-import "github.com/bakewatch/bakewatch/internal/proposal"
+import (
+	"github.com/bakewatch/bakewatch/internal/proposal"
+	"github.com/bakewatch/bakewatch/internal/release"
+)
 
 // RollbackResult is how a rollback ended.
 type RollbackResult struct {
@@ -18,6 +21,8 @@ type RollbackResult struct {
 	Proposal proposal.Status `json:"git,omitzero"`
 	// HasMissedStep is set if the step that was to take the whole release back has failed.
 	HasMissedStep bool `json:"missed_step,omitempty"`
+	// Leftovers are among the notes too.
+	Leftovers release.Leftovers `json:"leftovers,omitzero"`
 }
 
 // RollbackResultStatus says whether a rollback worked.

@@ -127,10 +127,11 @@ func (r RollbackRunner) createExecutorAndRun(ctx context.Context, g Grant, resul
 	}
 	result = carryOut(ctx, x)
 	if g.mustGoAlone(result) && ctx.Err() == nil {
-		g.intent.Subject.Release = release.Order{}
+		g.intent.Subject.Release = release.Order{IsHealthy: g.intent.Subject.Release.IsHealthy}
 		return r.createExecutorAndRun(ctx, g, resultWithoutExecutor, carryOut)
 	}
-	result.Notes, result.HeldObject = collectNotes(ctx, x), heldObject
+	result.Leftovers, result.HeldObject = findLeftovers(ctx, x), heldObject
+	result.Notes = strings.TrimSpace(result.Leftovers.Text + "\n" + collectNotes(ctx, x))
 	if reporter, ok := unwrapExecutor(x).(release.StepReporter); ok && g.takesReleaseStep() {
 		result.HasMissedStep = reporter.HasMissedStep()
 	}
@@ -172,6 +173,9 @@ func (r RollbackRunner) rollBackWithRetriesAndConfirm(ctx context.Context, x Exe
 			}
 		case class == ErrorClassPermanent:
 			return backoff.Permanent(lastErr)
+		}
+		if errors.Is(lastErr, release.ErrHookRuns) {
+			g.supervision.reportDelay(ctx, DelayHookRuns)
 		}
 		if r.Logger != nil {
 			r.Logger.Warn("retrying the rollback", "watch", g.intent.Subject.WatchID, "service", g.intent.Subject.Service, "err", lastErr)

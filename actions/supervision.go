@@ -31,6 +31,7 @@ const (
 	DelayInterrupted    RollbackDelay = iota + 1 // the daemon that started the rollback is gone
 	DelayTargetNotLive                           // the executor reported success, but the bad version is live
 	DelayBadVersionBack                          // the executor still runs; the target was live, and the bad version is back
+	DelayHookRuns                                // a hook of the bad release must end first
 )
 
 // WithSupervision returns the grant with the supervision that the runner reports to.

@@ -331,5 +331,8 @@ func applyRollbackEnd(l *Lane, e Entry) {
 		if w.goesBackHealthy() && !w.WasRolledBackBefore { // the next release may bring it again, as a new version
 			l.Ledger = l.Ledger.withoutSuspicion(w.Deployment.Version).withoutTarget(w.Deployment.Version)
 		}
+		if w.RollbackUndoneText != "" {
+			l.Ledger = l.Ledger.withRollbackUndone(l.newestWatch(e.At), w.RollbackUndoneText)
+		}
 	}
 }

@@ -25,6 +25,7 @@ func applyDeploymentStep(l *Lane, e Entry) {
 		w.SeenDeploymentEvents = append(slices.Clip(w.SeenDeploymentEvents), toSeenDeploymentEvent(d))
 		switch {
 		case w.isIntendedRollbackTarget(d.Version):
+			w.hasTargetArrived = true
 			if isFullyLiveStep(d.Step) {
 				w.TargetLiveEventID = d.EventID
 			}

@@ -2,6 +2,8 @@ package watcher
 
 import (
 	"fmt"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/bakewatch/bakewatch/actions"
@@ -85,4 +87,11 @@ func (l Lane) newUnsyncedWatchClosedEntry(now time.Time) Entry {
 // isRolloutBeforeSync reports whether the event is a step of the bad rollout, which goes on until the tool reads Git again.
 func (w *Watch) isRolloutBeforeSync(d rules.Deployment) bool {
 	return w.awaitsSync() && d.EventID == w.Deployment.EventID
+}
+
+// awaitsRolloutOfCommit is for a workload whose cluster reports each rollout. Healthy rules prove nothing there: the old pods
+// may have served all along.
+func (w *Watch) awaitsRolloutOfCommit() bool {
+	judgesPods := slices.ContainsFunc(w.Plan.Rules, func(s rules.RuleSpec) bool { return s.Kind == rules.KindPods })
+	return w.awaitsSync() && (judgesPods || strings.HasPrefix(w.Deployment.DeployedBy, rules.FieldManagerPrefix))
 }

@@ -100,6 +100,7 @@ type LaneView struct {
 	DisarmedReason           string            `json:"disarmed,omitempty"`
 	SuspendedReason          string            `json:"set_aside,omitempty"`
 	DamageReason             string            `json:"damaged,omitempty"`
+	Hold                     release.Hold      `json:"hold,omitzero"`
 	// LiveMismatch is set while the executor names another version than LiveVersion.
 	LiveMismatch LiveVersionMismatch `json:"live_mismatch,omitzero"`
 	LiveSince    time.Time           `json:"-"`
@@ -181,6 +182,8 @@ type WatchView struct {
 	ElsewhereText string `json:"elsewhere,omitempty"`
 	// Release has all parts as they stand now, this one first. Lists leave it out.
 	Release *release.Whole `json:"release,omitempty"`
+	// Hold is that of the lane now. Lists have it in the lane.
+	Hold release.Hold `json:"hold,omitzero"`
 	// Acceptances are those of the version, also from its other watches.
 	Acceptances []acceptance.Acceptance `json:"acceptances,omitempty"`
 	// OwnSignsText names the service's own counters of failures that have risen.

@@ -39,6 +39,8 @@ func (l Lane) newEntryInResponseToDeploymentEvent(in LaneInput) (Entry, bool) {
 		return e, true
 	}
 	switch {
+	case w.isUndoneWhileRunning(d):
+		return l.newUndoneByGitOpsNote(in), true
 	case l.isDuplicateEvent(d), l.isKnownCompanion(d):
 		return Entry{}, false
 	case w != nil && w.isEventOfEarlierDeployment(d):

@@ -125,6 +125,7 @@ type Watch struct {
 	RollbackResult            *actions.RollbackResult
 	RollbackEndedAt           time.Time
 	TargetLiveEventID         string // the event that reported the target live
+	hasTargetArrived          bool   // an event has reported at least its start
 	hasOpenedPullRequest      bool   // as the rollback itself
 	RollbackDelayTopics       []NoteTopic
 	RollbackUndoneText        string // empty: the bad version isn't back

@@ -5,6 +5,7 @@ import (
 
 	"github.com/bakewatch/bakewatch/actions"
 	"github.com/bakewatch/bakewatch/actions/authority"
+	"github.com/bakewatch/bakewatch/internal/release"
 	"github.com/bakewatch/bakewatch/rules"
 )
 
@@ -19,6 +20,7 @@ type WatchPreview struct {
 	// TroubleText says, in a sentence, that the live version has a breach, a question or a rollback.
 	TroubleText     string
 	SuspendedReason string
+	Hold            release.Hold
 	// RulingInput is that of a breach, without evaluations. It is zero without a plan.
 	RulingInput authority.RulingInput
 	// RollbackSubject is for asking the executor. It leaves out the new version, which the executor can't know yet.

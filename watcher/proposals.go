@@ -52,6 +52,7 @@ func (l Lane) NextProposalStep(p Proposal, guards ActiveSafetyGuards) (actions.G
 	case l.Ledger.wasWatchFalseAlarm(p.WatchSeq):
 		r.Withdraw = "the rollback was reported as a false alarm"
 	case newest == target, p.Status.State == proposal.Agreed && newest == p.Intent.Subject.FromVersion:
+	case newest == p.Intent.Subject.FromVersion && l.isStillOnlyCure(p):
 	case last.WatchSeq != p.WatchSeq, newest != p.Intent.Subject.FromVersion:
 		r.Withdraw = newest + " was deployed in the meantime"
 	}
@@ -181,4 +182,11 @@ func (l Ledger) dropWaitingOwnCommit(w *Watch, _ Entry) {
 			w.TargetLiveEventID = e.Deployment.EventID
 		}
 	}
+}
+
+// isStillOnlyCure reports whether a controller has deployed the bad version again, which it does as long as Git names it.
+func (l Lane) isStillOnlyCure(p Proposal) bool {
+	last := l.LastWatched()
+	hasSuccessor := slices.ContainsFunc(l.Ledger.Proposals, func(other Proposal) bool { return other.WatchSeq > p.WatchSeq })
+	return last != nil && isByGitOps(last.Deployment) && !hasSuccessor
 }

@@ -3,6 +3,7 @@ package watcher
 import (
 	"errors"
 
+	"github.com/bakewatch/bakewatch/internal/release"
 	"github.com/bakewatch/bakewatch/rules"
 )
 
@@ -23,6 +24,8 @@ type ReadyAnswer struct {
 	OverrideVotesByGroup map[string]int `json:"override,omitempty"`
 	// FailClosedPolicyName names a policy that forbids deploying without an answer.
 	FailClosedPolicyName string `json:"fail_closed_policy,omitempty"`
+	// Hold never blocks, because it is a fix that ends it.
+	Hold release.Hold `json:"hold,omitzero"`
 	// HasFailedOpen is set by a client that goes ahead without an answer.
 	HasFailedOpen bool `json:"failed_open,omitempty"`
 	// NotRecordedReason says why the request changed nothing: no one was asked or told, and its evidence was ignored.

@@ -86,7 +86,7 @@ func (w *Watch) mayChangeScope(requested authority.Ruling) bool {
 func (w *Watch) releaseOrder() release.Order {
 	step, decision := w.Ruling.Release.ToolStep(), w.RollbackDecision
 	if step == "" {
-		return release.Order{}
+		return release.Order{IsHealthy: w.goesBackHealthy()}
 	}
 	follows := decision.DecisionMethod == DecidedWithRelease
 	needsStep := w.goesBackHealthy() && len(w.Ruling.Release.Risks) > 0 // people may count on a hook that migrates its data
@@ -105,7 +105,7 @@ func applyDecisionToLane(l *Lane, e Entry) {
 	}
 	l.Ledger.Release = &release.Decision{Whole: *whole, WatchSeq: w.Seq, Own: l.LastPart()}
 	l.Ledger.Release.Own.Moves = true
-	l.Ledger.Release.IsOpen = len(whole.Moving()) > 0 || whole.AsksAboutRest
+	l.Ledger.Release.IsOpen = len(whole.Moving()) > 0 || whole.LooksForRest()
 }
 
 // LastPart returns the lane's last watched version as a part of its release. Its WatchSeq is 0 if there is none.

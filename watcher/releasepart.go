@@ -22,6 +22,8 @@ func (l Lane) LocatePart(p release.Part) release.Part {
 		p.State = release.Replaced
 	case w != nil && w.isRollbackDecidedAndUnfinished():
 		p.State = release.RollingBack
+	case w != nil && w.awaitsSync():
+		p.State, p.Live = release.RollingBack, p.From
 	case hasFailed && (p.Live == p.From || l.Ledger.LiveMismatch.LiveVersion == ""):
 		p.State, p.Why, p.Live = release.Failed, last.Reason, cmp.Or(l.Ledger.LiveMismatch.LiveVersion, last.LiveAfterFailure)
 	case last.Outcome == OutcomeRolledBack && w != nil && !w.onlyAsks():

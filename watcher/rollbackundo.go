@@ -1,6 +1,7 @@
 package watcher
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -31,11 +32,25 @@ func (l Lane) looksForUndo(newest PastWatch, now time.Time) bool {
 // gitOpsFieldManagers are those of Argo CD and Flux.
 var gitOpsFieldManagers = []string{"argocd-controller", "argocd-application-controller", "kustomize-controller", "helm-controller"}
 
+func isByGitOps(d rules.Deployment) bool {
+	manager, isManager := strings.CutPrefix(d.DeployedBy, rules.FieldManagerPrefix)
+	return isManager && slices.Contains(gitOpsFieldManagers, manager)
+}
+
+// isUndoneWhileRunning reports whether a controller has replaced the target before the executor has returned. Such an event
+// looks like a repeat of the one that opened the watch.
+func (w *Watch) isUndoneWhileRunning(d rules.Deployment) bool {
+	if w == nil || !w.mayExecutorBeRunning() || w.awaitsMerge() || w.RollbackUndoneText != "" || slices.Contains(w.SeenDeploymentEvents, toSeenDeploymentEvent(d)) {
+		return false
+	}
+	isNewRollout := d.Step == rules.DeploymentStarted && d.StageName == "" && d.OccurredAt.After(w.Deployment.OccurredAt)
+	return isNewRollout && isByGitOps(d) && d.Version == w.Deployment.Version && w.hasTargetArrived
+}
+
 // isUndoByGitOps reports whether the cluster shows a controller bringing the bad version back. Unlike an announcement,
 // such an event doesn't mean that a person wants it.
 func (l Lane) isUndoByGitOps(d rules.Deployment, now time.Time) bool {
-	manager, isManager := strings.CutPrefix(d.DeployedBy, rules.FieldManagerPrefix)
-	if !isManager || !slices.Contains(gitOpsFieldManagers, manager) {
+	if !isByGitOps(d) {
 		return false
 	}
 	last := l.newestWatch(now)
@@ -44,6 +59,7 @@ func (l Lane) isUndoByGitOps(d rules.Deployment, now time.Time) bool {
 
 func (l Lane) newUndoneByGitOpsNote(in LaneInput) Entry {
 	last := l.newestWatch(in.Now)
+	last.RolledBackAt = cmp.Or(last.RolledBackAt, in.Now)
 	e := Entry{Kind: EntryNoted, NoteTopic: NoteTopicRollbackUndone, Text: describeUndo(last, in.Now)}
 	if l.OpenWatch == nil {
 		e.Plan, e.NotedEndedWatchSeq = in.DeploymentEvent.Plan, last.WatchSeq

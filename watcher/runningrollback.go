@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/bakewatch/bakewatch/actions"
@@ -49,6 +50,11 @@ func (l Lane) newRollbackDelayNote(in LaneInput) (Entry, bool) {
 		e.NoteTopic, e.Text = NoteTopicRollbackInterrupted, fmt.Sprintf("The rollback to %s is still running, as far as Bakewatch can tell. The daemon that started it was interrupted.", target)
 	case actions.DelayBadVersionBack:
 		e.Text = fmt.Sprintf("Something deployed %s again during the rollback.", bad) + advice
+	case actions.DelayHookRuns:
+		e.Text = fmt.Sprintf("%s is still live, because a hook of its release is running. That may be a migration, so Bakewatch lets it finish, and nothing more is deployed. To go back sooner, stop the hook.", bad)
+		if whole := w.Ruling.Release; whole != nil && len(whole.Hooks) > 0 {
+			e.Text += " Hooks so far: " + strings.Join(whole.Hooks, ", ") + "."
+		}
 	case actions.DelayTargetNotLive:
 		if age < time.Duration(rollback.ExpectedDuration) {
 			return Entry{}, false

@@ -170,6 +170,9 @@ func formatLaneDetails(lane watcher.LaneView) (details []string) {
 	if len(lane.QuarantinedVersions) > 0 {
 		details = append(details, "Quarantined: "+strings.Join(lane.QuarantinedVersions, ", ")+".")
 	}
+	if hold := lane.Hold.String(); hold != "" {
+		details = append(details, hold)
+	}
 	return details
 }
 

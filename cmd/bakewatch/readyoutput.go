@@ -27,6 +27,9 @@ func (p *cliProgram) printReadyAnswer(a watcher.ReadyAnswer) error {
 			blocking = append(blocking, c.Condition)
 		}
 	}
+	if hold := a.Hold.String(); hold != "" {
+		out.printLine(yellowStyle, "%s", hold)
+	}
 	release := fmt.Sprintf("%s %s", a.Lane.Service, a.Version)
 	if a.IsGoingBack {
 		out.printLine(boldStyle, "Yes: %s is a rollback in %s, so nothing blocks it.", release, a.Lane.Environment)

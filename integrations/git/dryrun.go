@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/bakewatch/bakewatch/integrations/git/internal/change"
 	"github.com/bakewatch/bakewatch/integrations/git/internal/forge"
 	"github.com/bakewatch/bakewatch/internal/proposal"
 )
@@ -119,4 +120,14 @@ func (c writeCheck) qualify(mode writeMode, action string) string {
 		action += ". That may be refused: " + strings.Join(slices.Compact(doubts), ", and ")
 	}
 	return action
+}
+
+// FindStuckGate implements proposal.GateChecker.
+func (x *executor) FindStuckGate(ctx context.Context, sources proposal.SourceFinder) (string, error) {
+	at, err := x.locate(ctx, sources, x.borrow)
+	if err != nil {
+		return "", classify(ctx, err)
+	}
+	defer x.clones.keep(at.checkout)
+	return change.FindStuckGate(ctx, at.clone, at.search)
 }

@@ -16,6 +16,7 @@ import (
 	"k8s.io/client-go/util/workqueue"
 
 	"github.com/bakewatch/bakewatch/actions"
+	"github.com/bakewatch/bakewatch/integrations/kubernetes/internal/argocd"
 	"github.com/bakewatch/bakewatch/integrations/kubernetes/internal/undo"
 	"github.com/bakewatch/bakewatch/integrations/kubernetes/workload"
 )
@@ -179,7 +180,9 @@ func (k *ConfigMapKeeper) storeCopies(ctx context.Context, client dynamic.Interf
 		return err
 	}
 	stored, storedAt, err := k.store.Get(ctx, string(w.GetUID()))
-	if err != nil || stored == nil && present == nil && len(undo.VersionMetadata(w.GetLabels())) == 0 {
+	manager, _ := w.LastTemplateChange()
+	isNeeded := stored != nil || present != nil || len(undo.VersionMetadata(w.GetLabels())) > 0 || argocd.IsFieldManager(manager)
+	if err != nil || !isNeeded {
 		return err
 	}
 	var history undo.History

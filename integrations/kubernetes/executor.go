@@ -26,6 +26,7 @@ type executor struct {
 	subject         actions.RollbackSubject
 	kind            workload.Kind
 	namespace, name string
+	createdAt       time.Time
 	recordHold      func(ctx context.Context, heldObject string) error // may be nil
 
 	// What Rollback remembers between its calls.
@@ -38,7 +39,7 @@ type executor struct {
 	restoredRevision                string
 	hasTriedConfigMaps              bool
 	isWriteComplete                 bool
-	helmOutcome                     helmOutcome
+	stepOutcome                     stepOutcome
 	refusals                        map[string]string // why a ConfigMap couldn't be restored
 
 	targetLabels, targetAnnotations map[string]string // written with the template, if Argo CD is held

@@ -4,9 +4,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"time"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
 	"github.com/bakewatch/bakewatch/actions"
 	"github.com/bakewatch/bakewatch/integrations/kubernetes/gitops"
@@ -23,18 +26,58 @@ func (x *executor) SetHoldRecorder(record func(context.Context, string) error) {
 // holdGitOps runs when the target's revision is found, right before the template is written, and again after a conflict.
 // It doesn't run before an abort, or if the target is there already.
 func (x *executor) holdGitOps(ctx context.Context, w workload.Workload, target workload.Revision, writes []configMapWrite, key string) error {
+	owner, err := x.findOwnerToHold(ctx, w)
+	if err != nil || owner.Name == "" {
+		return err
+	}
+	if err := x.claimHold(ctx, owner, w, target, writes, key); err != nil {
+		return err
+	}
+	return x.endSync(ctx, owner)
+}
+
+// holdForStep also runs for a workload that is back already. Each failing part needs its own fix before the hold ends.
+func (x *executor) holdForStep(ctx context.Context, w workload.Workload, key string) error {
+	if x.subject.Release.Follows && x.subject.Release.IsHealthy {
+		return nil
+	}
+	owner, err := x.findOwnerToHold(ctx, w)
+	if err != nil || owner.Name == "" {
+		return err
+	}
+	target, err := x.findTargetRevision(ctx, w)
+	if err != nil {
+		return err
+	}
+	if x.hasVersion(w, w.Template(), x.subject.FromVersion) {
+		return x.holdGitOps(ctx, w, target, nil, key)
+	}
+	revisions, err := x.listRevisionsOfVersion(ctx, w, x.subject.FromVersion)
+	if err != nil || len(revisions) == 0 {
+		return err
+	}
+	bad := workload.Workload{Kind: w.Kind, Unstructured: w.DeepCopy()}
+	if err := unstructured.SetNestedMap(bad.Object, revisions[0].Template, "spec", "template"); err != nil {
+		return err
+	}
+	return x.claimHold(ctx, owner, bad, target, nil, key)
+}
+
+func (x *executor) findOwnerToHold(ctx context.Context, w workload.Workload) (gitops.Ref, error) {
 	owner, err := x.gitOps.FindOwnerToHold(ctx, w.Unstructured, x.with.Hold)
 	if refusal, ok := errors.AsType[*rules.ConfigKeyError](err); ok {
-		return actions.MarkErrorPermanent(refusal.Err)
+		return owner, actions.MarkErrorPermanent(refusal.Err)
 	}
-	if err != nil || owner.Name == "" {
-		return classifyGitOpsError(err)
-	}
+	return owner, classifyGitOpsError(err)
+}
+
+// claimHold gets the workload with its bad template. It records the hold each time, because a review may have ended it.
+func (x *executor) claimHold(ctx context.Context, owner gitops.Ref, w workload.Workload, target workload.Revision, writes []configMapWrite, key string) error {
 	bad, err := x.versionOf(w, w.Template())
 	if err != nil {
 		return err
 	}
-	if x.recordHold != nil && x.heldOwner != owner {
+	if x.recordHold != nil {
 		if err := x.recordHold(ctx, owner.String()); err != nil {
 			return actions.MarkErrorSafeToRetry(fmt.Errorf("recording the hold on %s: %w", owner, err))
 		}
@@ -46,9 +89,14 @@ func (x *executor) holdGitOps(ctx context.Context, w workload.Workload, target w
 	if x.with.Hold == gitops.ArgoCD {
 		x.targetLabels, x.targetAnnotations = history.Relabel(w, target, x.with.Container)
 	}
-	r := gitops.Rollback{Workload: w, Bad: bad, TargetTemplate: target.Template}
+	r := gitops.Rollback{Workload: w, Bad: bad, TargetTemplate: target.Template, IsHealthy: x.subject.Release.IsHealthy}
 	r.Target, _ = x.versionOf(w, target.Template)
 	x.addConfigurations(reading, &r, history)
+	for name, data := range r.TargetConfigMaps {
+		if x.subject.Release.Step != "" && !maps.Equal(data, r.BadConfigMaps[name]) {
+			r.RestoredConfigMaps = append(r.RestoredConfigMaps, name)
+		}
+	}
 	for _, write := range writes {
 		if write.live != nil {
 			r.RestoredConfigMaps = append(r.RestoredConfigMaps, write.live.Name)
@@ -96,14 +144,14 @@ func classifyGitOpsError(err error) error {
 		return actions.MarkErrorPermanent(err)
 	}
 	if apierrors.IsForbidden(err) {
-		err = fmt.Errorf("%w: apply configs/kubernetes/role-gitops.yaml in that namespace", err)
+		err = fmt.Errorf("%w: add that namespace to the chart's rbac.gitopsNamespaces, or apply configs/kubernetes/role-gitops.yaml there", err)
 	}
 	return classifyReadError(err)
 }
 
 // releaseUnusedHold makes "nothing was changed" true for a rollback that gave up between the hold and the write.
 func (x *executor) releaseUnusedHold(ctx context.Context, key string, rollbackErr error) {
-	if x.heldOwner.Name == "" || x.hasRestoredTemplate || actions.ClassifyError(rollbackErr) != actions.ErrorClassPermanent {
+	if x.heldOwner.Name == "" || x.hasRestoredTemplate || x.stepOutcome.isTried || actions.ClassifyError(rollbackErr) != actions.ErrorClassPermanent {
 		return
 	}
 	w, err := x.getWorkload(ctx)

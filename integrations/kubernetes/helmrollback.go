@@ -4,12 +4,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"strings"
 	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-	"github.com/bakewatch/bakewatch/actions"
 	"github.com/bakewatch/bakewatch/integrations/kubernetes/internal/helm"
 	"github.com/bakewatch/bakewatch/integrations/kubernetes/workload"
 )
@@ -17,8 +15,7 @@ import (
 const (
 	// helmStepAnnotation tells Bakewatch's interrupted rollback from someone else's. Helm's record names no author.
 	helmStepAnnotation = "bakewatch.dev/helm-rollback"
-	// helmShare of a rollback's time is Helm's. The rest is for the pods, and for restoring the workload if Helm can't.
-	helmShare = 0.5
+
 	// maxHelmPending is how long another process of Helm may take to apply a release.
 	maxHelmPending = 20 * time.Second
 )
@@ -31,77 +28,13 @@ type helmRollback struct {
 	key     string
 }
 
-// helmOutcome keeps the retries of a rollback from running Helm again.
-type helmOutcome struct {
-	isTried, isDone bool
-	notes           []string
-	err             error
-}
-
-// HasMissedStep implements release.StepReporter.
-func (x *executor) HasMissedStep() bool { return x.helmOutcome.isTried && !x.helmOutcome.isDone }
-
-// rollBackRelease comes before the workload's own steps. Those then await the target, or restore it if Helm couldn't.
-func (x *executor) rollBackRelease(ctx context.Context, key string) error {
-	step, isOrdered := helm.ParseStep(x.subject.Release.Step)
-	if !isOrdered || x.helmOutcome.isTried {
-		return x.helmOutcome.err
-	}
+func (x *executor) newHelmStep(step helm.Step, key string) toolStep {
 	h := helmRollback{x, helm.Release{Program: x.helm, Namespace: step.Namespace, Name: step.Name}, step, key}
-	reading, cancel := context.WithTimeout(ctx, requestTimeout)
-	defer cancel()
-	switch w, err := x.getWorkload(reading); {
-	case err != nil:
-		return err
-	case x.subject.Release.Follows:
-		return h.follow(w)
-	default:
-		return h.lead(ctx, w)
+	return toolStep{
+		tool: "Helm", release: step.Name, take: h.takeStep,
+		success: fmt.Sprintf("Helm has rolled the release %s back to revision %d.", step.Name, step.To),
+		advice:  fmt.Sprintf("Check `helm history`, then finish with `%s`.", h.release.Command(step.To)),
 	}
-}
-
-// follow runs after the leading part's rollback. The runner decides whether a part that Helm left goes alone.
-func (h helmRollback) follow(w workload.Workload) error {
-	if h.hasVersion(w, w.Template(), h.subject.FromVersion) {
-		return actions.MarkErrorPermanent(fmt.Errorf("%s still has %s, because Helm hasn't taken it back. %s", w, h.subject.FromVersion, h.advise()))
-	}
-	h.helmOutcome.isDone = true
-	return nil
-}
-
-func (h helmRollback) lead(ctx context.Context, w workload.Workload) error {
-	wasBack := h.hasVersion(w, w.Template(), h.subject.TargetVersion)
-	if !wasBack && !h.hasVersion(w, w.Template(), h.subject.FromVersion) {
-		return nil // the workload's own steps refuse that
-	}
-	ctx, cancel := withShareOfTime(ctx, helmShare)
-	defer cancel()
-	h.helmOutcome.isTried = true
-	err := h.takeStep(ctx, w)
-	if err == nil {
-		h.helmOutcome.isDone = true
-		h.note("Helm has rolled the release %s back to revision %d.", h.step.Name, h.step.To)
-		return nil
-	}
-	h.log.Warn("rolling back with Helm failed", "watch", h.subject.WatchID, "err", printableError{err})
-	h.note("%s %s", describeHelmObstacle(h.release, err), h.advise())
-	if !wasBack && !h.subject.Release.IsHealthy {
-		return nil // a failing workload goes back alone
-	}
-	failure := fmt.Errorf("the release %s isn't back as a whole", h.step.Name)
-	h.helmOutcome.err = actions.MarkErrorPermanent(failure)
-	if errors.Is(err, helm.ErrFailed) {
-		return actions.MarkErrorOutcomeUnknown(failure)
-	}
-	return h.helmOutcome.err
-}
-
-func (h helmRollback) note(format string, args ...any) {
-	h.helmOutcome.notes = append(h.helmOutcome.notes, fmt.Sprintf(format, args...))
-}
-
-func (h helmRollback) advise() string {
-	return fmt.Sprintf("Check `helm history`, then finish with `%s`.", h.release.Command(h.step.To))
 }
 
 func (h helmRollback) takeStep(ctx context.Context, w workload.Workload) error {
@@ -136,7 +69,6 @@ func (h helmRollback) begin(ctx context.Context, w workload.Workload) error {
 	checking, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
 	plan, findings, err := h.planWithHelm(checking, h.release, w)
-	areRisksAccepted := h.subject.Release.IsByPeople && h.release.NewStep(plan, findings.Risks) == h.step
 	switch {
 	case plan.Current.Number > h.step.From:
 		return helm.ErrOvertaken
@@ -144,8 +76,9 @@ func (h helmRollback) begin(ctx context.Context, w workload.Workload) error {
 		return err
 	case plan.Target.Number != h.step.To:
 		return fmt.Errorf("revision %d is no longer the one with %s", h.step.To, h.subject.TargetVersion)
-	case len(findings.Risks) > 0 && !areRisksAccepted:
-		return fmt.Errorf("it needs a person's decision now. %s", strings.Join(shortenRisks(findings.Risks), " "))
+	}
+	if err := h.checkRisksAreAccepted(findings.Risks, h.release.NewStep(plan, findings.Risks) == h.step); err != nil {
+		return err
 	}
 	mark := metav1.ObjectMeta{Annotations: map[string]string{helmStepAnnotation: h.step.String()}}
 	if err := patchMetadata(checking, h.Client.Resource(h.kind.Resource).Namespace(h.namespace), h.name, mark); err != nil {
@@ -177,6 +110,6 @@ func (h helmRollback) repeat(ctx context.Context, pending helm.Record) error {
 	// Helm compares with the pending record, so it no longer sees what the bad revision has added. The workload's own
 	// step replaces the whole template, and is tried again later if it fails.
 	_ = h.takeNextStep(ctx, h.key)
-	h.note("Helm was interrupted, so Bakewatch ran it again. Check whether anything that revision %d added is left.", h.step.From)
+	h.stepOutcome.note("Helm was interrupted, so Bakewatch ran it again. Check whether anything that revision %d added is left.", h.step.From)
 	return h.release.RollBack(ctx, plan, pending.Number)
 }

@@ -7,9 +7,9 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 	"time"
 
+	"github.com/bakewatch/bakewatch/integrations/kubernetes/gitops"
 	"github.com/bakewatch/bakewatch/integrations/kubernetes/internal/helm"
 	"github.com/bakewatch/bakewatch/integrations/kubernetes/internal/helmupgrade"
 	"github.com/bakewatch/bakewatch/integrations/kubernetes/workload"
@@ -22,10 +22,10 @@ const surveyShare = 0.9
 // helmCaveatsLifetime lets a check read a release once, not once for each of its workloads.
 const helmCaveatsLifetime = 30 * time.Second
 
-// findHelmRelease reports false without the option helm, and for what Flux, Argo CD, Flagger or an operator rolls out.
+// findHelmRelease reports false without the option helm, and for what Argo CD, Flagger or an operator rolls out.
 func (x *executor) findHelmRelease(ctx context.Context, w workload.Workload) (helm.Release, bool) {
 	write := helmupgrade.LastWrite(w)
-	if x.helm == nil || write.IsZero() || x.with.Hold != "" {
+	if x.helm == nil || write.IsZero() || x.with.Hold == gitops.ArgoCD {
 		return helm.Release{}, false
 	}
 	canary, err := x.readCanary(ctx)
@@ -57,7 +57,7 @@ func (x *executor) surveyWithHelm(ctx context.Context, w workload.Workload, reac
 		reach.Command = fmt.Sprintf("helm upgrade %s CHART -n %s", r.Name, r.Namespace)
 	}
 	if err != nil {
-		reach.Obstacle = describeHelmObstacle(r, err)
+		reach.Obstacle = describeObstacle("Helm", r.Name, err)
 		return reach
 	}
 	// Helm has ended, so there is nothing to leave to it.
@@ -120,10 +120,6 @@ func shortenRisks(risks []string) []string {
 	return risks
 }
 
-func describeHelmObstacle(r helm.Release, err error) string {
-	return fmt.Sprintf("Helm can't take the release %s back: %s.", r.Name, strings.TrimSuffix(printableError{err}.Error(), "."))
-}
-
 func (x *executor) listHelmCaveats(ctx context.Context, w workload.Workload) []string {
 	r, ok := x.findHelmRelease(ctx, w)
 	if !ok {
@@ -146,7 +142,7 @@ func (x *executor) tryHelmRollback(ctx context.Context, r helm.Release) (caveats
 	}
 	switch {
 	case err != nil:
-		return []string{describeHelmObstacle(r, err), "A failing workload would go back alone."}
+		return []string{describeObstacle("Helm", r.Name, err), "A failing workload would go back alone."}
 	case len(findings.Risks) > 0:
 		return append([]string{fmt.Sprintf("Only a person could take the whole release %s back.", r.Name)}, shortenRisks(findings.Risks)...)
 	}

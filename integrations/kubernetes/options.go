@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"strings"
+	"time"
 
 	"k8s.io/apimachinery/pkg/util/cache"
 	"k8s.io/apimachinery/pkg/util/validation"
@@ -57,7 +58,8 @@ type RollbackOptions struct {
 	Container   string `toml:"container" json:"container,omitempty" doc:"Container whose image has the version. Default: the only one, kubectl's default, or the one named like the workload."`
 	Hold        string `toml:"hold" json:"hold,omitempty" doc:"\"argocd\" or \"flux\": pauses the tool that manages the workload, until Git names another version."`
 
-	RestoreConfigMaps bool `toml:"restore_configmaps" json:"restore_configmaps,omitempty" doc:"Also undoes the release's edits of ConfigMaps. It leaves a ConfigMap alone if another workload uses it, or if it was edited again."`
+	Through           string `toml:"through" json:"through,omitempty" doc:"\"argocd\": takes the whole sync back through Argo CD's history. Implies the hold. Without a person, it prunes nothing, and changes only workloads, CronJobs and ConfigMaps."`
+	RestoreConfigMaps bool   `toml:"restore_configmaps" json:"restore_configmaps,omitempty" doc:"Also undoes the release's edits of ConfigMaps. It leaves a ConfigMap alone if another workload uses it, or if it was edited again."`
 
 	LeaveToHelm *rules.Duration `toml:"leave_to_helm" json:"leave_to_helm,omitempty" doc:"How long after a Helm upgrade a failing rollout is left to Helm, while the old pods serve everyone. Set it above Helm's --timeout, or to 0s if Helm never waits. Default: 6m. At most 30m."`
 }
@@ -68,6 +70,9 @@ func (o *RollbackOptions) Check() error {
 		checkName("namespace", o.Namespace), checkName("container", o.Container), checkName("deployment", o.Deployment),
 		checkName("statefulset", o.StatefulSet), checkName("daemonset", o.DaemonSet), checkName("rollout", o.ArgoRollout),
 		gitops.CheckHoldOption(o.Hold),
+	}
+	if o.Through != "" && (o.Through != gitops.ArgoCD || o.Hold == gitops.Flux) {
+		errs = append(errs, &rules.ConfigKeyError{Key: "through", Err: errors.New(`must be "argocd", without hold = "flux". For Helm and Flux, set helm = true in the executor`)})
 	}
 	if o.LeaveToHelm != nil && (*o.LeaveToHelm < 0 || *o.LeaveToHelm > rules.Duration(maxLeaveToHelm)) {
 		errs = append(errs, &rules.ConfigKeyError{Key: "leave_to_helm", Err: fmt.Errorf("must be between 0s and %s", rules.Duration(maxLeaveToHelm))})
@@ -127,10 +132,11 @@ type executorFactory struct {
 
 // NewExecutor makes the executor for one subject.
 func (f *executorFactory) NewExecutor(with map[string]any, subject actions.RollbackSubject) (actions.Executor, error) {
-	x := &executor{executorFactory: f, subject: subject, refusals: map[string]string{}}
+	x := &executor{executorFactory: f, subject: subject, createdAt: time.Now(), refusals: map[string]string{}}
 	if err := outbound.DecodeAndCheckRollbackOptions(with, &x.with); err != nil {
 		return nil, err
 	}
+	x.with.Hold = cmp.Or(x.with.Hold, x.with.Through)
 	x.namespace = cmp.Or(x.with.Namespace, f.DefaultNamespace)
 	x.kind, x.name = x.with.Workload(subject.Service)
 	return x, checkName("deployment", x.name)

@@ -2,6 +2,7 @@ package kubernetes
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
@@ -32,14 +33,20 @@ var (
 
 var _ release.Surveyor = (*executor)(nil)
 
-// SurveyRelease implements release.Surveyor for a workload whose template came from Helm.
+// SurveyRelease implements release.Surveyor for a workload whose template came from Helm or Argo CD.
 func (x *executor) SurveyRelease(ctx context.Context) (release.Reach, error) {
 	w, err := x.getWorkload(ctx)
-	if err != nil || helmupgrade.LastWrite(w).IsZero() {
+	if err != nil {
 		return release.Reach{}, err
 	}
+	reach, err := x.surveySync(ctx, w)
+	if !errors.Is(err, errNotSynced) {
+		return reach, err
+	}
+	if helmupgrade.LastWrite(w).IsZero() {
+		return release.Reach{}, nil
+	}
 	subject, err := x.readPart(ctx, w)
-	var reach release.Reach
 	if err == nil && subject.CameFromHelm() {
 		reach, err = x.surveyWithoutSecrets(ctx, subject)
 	}

@@ -61,3 +61,9 @@ type Proposer interface {
 	// CheckProposal changes nothing. It says where the version stands, and what a rollback would do. sources may be nil.
 	CheckProposal(ctx context.Context, sources SourceFinder) (found string, err error)
 }
+
+// GateChecker is a Proposer that sees the release gates beside the version.
+type GateChecker interface {
+	// FindStuckGate says which gate could stop a rollback, and what to do. It returns "" if none could.
+	FindStuckGate(ctx context.Context, sources SourceFinder) (string, error)
+}

@@ -69,3 +69,8 @@ func (w *Whole) Surveyed() Reach {
 	}
 	return reach
 }
+
+// LooksForRest reports whether people may have to be asked once the parts that move are back.
+func (w *Whole) LooksForRest() bool {
+	return w.AsksAboutRest || w.ToolStep() != "" && w.MayLeaveRest && !w.HasMissedStep
+}

@@ -12,5 +12,5 @@ func HelmID(name string, upgradedAt time.Time) string {
 	return helmIDPrefix + name + "@" + upgradedAt.UTC().Format(time.RFC3339)
 }
 
-// IsHelmID reports whether the release is an upgrade by Helm itself, and not by a controller.
+// IsHelmID reports whether the release is an upgrade by Helm, or of a HelmRelease.
 func IsHelmID(id string) bool { return strings.HasPrefix(id, helmIDPrefix) }

@@ -3,6 +3,7 @@ package release
 
 import (
 	"context"
+	"errors"
 	"time"
 )
 
@@ -16,6 +17,22 @@ type Surveyor interface {
 type StepReporter interface {
 	// HasMissedStep is asked after the rollback.
 	HasMissedStep() bool
+}
+
+// ErrHookRuns means that a rollback waits. The hook may be a migration, which must not be cut off.
+var ErrHookRuns = errors.New("a hook of the release is still running")
+
+// LeftoverFinder is for an executor whose rollback can leave behind what the release has changed.
+type LeftoverFinder interface {
+	// FindLeftovers is asked after the rollback.
+	FindLeftovers(ctx context.Context) Leftovers
+}
+
+// Leftovers are changes of the release to what the target needs.
+type Leftovers struct {
+	Text string `json:"text"` // full sentences
+	// MayStopNewInstances means that no instance has started with them. The service doesn't count as recovered.
+	MayStopNewInstances bool `json:"may_stop_instances,omitempty"`
 }
 
 // Reach is what a tool released together with a rollback's subject, and how that can go back. It names objects, never
@@ -40,6 +57,8 @@ type Reach struct {
 	// Step identifies exactly what would be done, so that a decision can't be used for anything else.
 	Step string `json:"step,omitempty"`
 
+	// MayLeaveRest means that the step takes only what needs no person. A survey after it has the rest as its risks.
+	MayLeaveRest bool `json:"may_leave_rest,omitempty"`
 	// LeftToToolUntil is set while the tool's rollout is unfinished and the old instances serve everyone.
 	LeftToToolUntil time.Time `json:"left_to_tool_until,omitzero"`
 }
@@ -79,6 +98,6 @@ type Order struct {
 	MayGoAlone bool `json:"may_go_alone,omitempty"`
 	// IsByPeople means that the risks were accepted.
 	IsByPeople bool `json:"by_people,omitempty"`
-	// IsHealthy means that the subject only goes back for the sake of another part, so never without the step.
+	// IsHealthy means that the subject only goes back for the sake of another part. It needs no fix, and never leads without the step.
 	IsHealthy bool `json:"healthy,omitempty"`
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/bakewatch/bakewatch/actions/authority"
+	"github.com/bakewatch/bakewatch/internal/release"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
 )
@@ -55,6 +56,8 @@ type Config struct {
 	CurrentArmingPermissions func() authority.ArmingPermissions
 	// CurrentPeopleDirectory identifies people; nil: names from local connections are trusted.
 	CurrentPeopleDirectory func() authority.PeopleDirectory
+	// HoldOf returns what a rollback has paused for a lane. It may be nil.
+	HoldOf func(rules.LaneID) release.Hold
 	// OnEntry gets each entry of a service that was appended, and the lane after it. It may be nil.
 	OnEntry func(*watcher.Lane, watcher.Entry)
 	// OnRound gets a watch's evaluations before they are ruled on. It must neither block nor keep them. It may be nil.

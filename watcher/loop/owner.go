@@ -108,7 +108,7 @@ func NewOwner(c Config) (*Owner, error) {
 	})
 	o.frontDesk = desk.New(desk.Config{
 		Loop: o.tasks, Lanes: o.lanes, Budget: o.budget, Apply: apply, ApplyAll: o.applyInputsAndStartRollbacks,
-		Complete: complete, Releases: o.releases,
+		Complete: complete, Releases: o.releases, HoldOf: c.HoldOf,
 		Journal: c.Journal, Partition: c.Partition, PartitionOfLane: c.PartitionOfLane, PlanForDeployment: c.PlanForDeployment,
 		ActiveSafetyGuardsForService: c.ActiveSafetyGuardsForService, RollbackSwitch: c.RollbackSwitch, OnCallPeopleForPlan: c.OnCallPeopleForPlan,
 		CurrentArmingPermissions: c.CurrentArmingPermissions, CurrentPeopleDirectory: c.CurrentPeopleDirectory,

@@ -51,6 +51,9 @@ func renderRollbackEnd(m *actions.Message, e messageContext) []actions.Audience 
 		next = "Switch the flag " + m.Flag + " off yourself."
 	}
 	switch {
+	case w.RollbackUndoneText != "": // that has paged
+		m.Level, m.Title = actions.LevelWarning, formatTitleWithDeployment(m, " could NOT be rolled back")
+		return chatAudienceOnly
 	case e.RollbackResult.Proposal.State == proposal.Agreed:
 		m.Title = fmt.Sprintf("%s (%s) goes back to %s through Git. Checking that it recovers", m.Service, m.Environment, m.Target)
 		return chatAudienceOnly

@@ -143,7 +143,7 @@ func Decide(f Facts) watcher.ReadyAnswer {
 			answer.Conditions = append(answer.Conditions, result)
 		}
 	}
-	answer.IsGoingBack = f.Preview.IsGoingBack
+	answer.IsGoingBack, answer.Hold = f.Preview.IsGoingBack, f.Preview.Hold
 	answer.IsReady, answer.OverrideVotesByGroup = len(blocking) == 0, r.required.RequiredOverrideVotes(blocking)
 	if f.DoesGateFailOpen && answer.FailClosedPolicyName != "" && !answer.IsGoingBack {
 		// An absent daemon can't tell a gate to stop, so the gate must be changed while the daemon answers.

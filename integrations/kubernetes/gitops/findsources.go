@@ -42,7 +42,7 @@ func (c *Client) findSourcesOf(ctx context.Context, o *object, image string, vis
 	tags := findTags(owner.Object["spec"], repository)
 	setsImage := slices.Contains(tags, tag)
 	var overriding []proposal.Source
-	if setsImage || len(visited) == 0 && (len(tags) > 0 || ref.Kind == kindHelmRelease) {
+	if setsImage || len(visited) == 0 && (len(tags) > 0 || ref.Kind == kindHelmRelease || namesChart(owner)) {
 		overriding, err = c.findSourcesOf(ctx, owner, image, append(visited, ref))
 		if err != nil && (setsImage || !errors.Is(err, errNoSource)) {
 			return nil, err
@@ -103,4 +103,10 @@ func (c *Client) mayRead(ctx context.Context, peer *object, p place) bool {
 		other, err := c.resolvePlace(ctx, other)
 		return err != nil && !apierrors.IsNotFound(err) || p.mayShareBranch(other)
 	})
+}
+
+// namesChart reports whether an Application sets the version of a chart, and with it maybe the image.
+func namesChart(app *object) bool {
+	sources := append([]any{field[any](app.Object, "spec", "source")}, field[[]any](app.Object, "spec", "sources")...)
+	return slices.ContainsFunc(sources, func(source any) bool { return field[string](source, "chart") != "" })
 }

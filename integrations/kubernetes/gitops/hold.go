@@ -36,8 +36,10 @@ type claim struct {
 	LastFingerprint  string `json:"last,omitempty"`
 	IsUnclear        bool   `json:"unclear,omitempty"` // whether Git named BadVersion at LastFingerprint
 
-	Config  *configChanges `json:"config,omitempty"` // nil if the release changed the image's tag
-	Stopped *string        `json:"stops,omitempty"`  // see describeStopped; nil before the first review
+	Config    *configChanges `json:"config,omitempty"`  // nil if the release changed the image's tag
+	Stopped   *string        `json:"stops,omitempty"`   // see describeStopped; nil before the first review
+	IsHealthy bool           `json:"healthy,omitempty"` // see Rollback
+	DryRun    dryRun         `json:"dry_run,omitzero"`
 }
 
 func pauseField(owner *object) []string {
@@ -80,6 +82,9 @@ func (h hold) toPatch(owner *object) mergePatch {
 	patch, value := newAnnotationPatch(toJSON(h)), pausedValue(owner)
 	if len(h.Claims) == 0 {
 		patch, value = newAnnotationPatch(nil), h.ValueToRestore
+		if hasMisleadingLastSync(owner) {
+			patch["status"] = mergePatch{"operationState": nil}
+		}
 	}
 	_ = unstructured.SetNestedField(patch, value, pauseField(owner)...) // the path is new
 	return patch
@@ -128,6 +133,8 @@ type Rollback struct {
 	// The data of each template's ConfigMaps by their names, as far as it is known.
 	BadConfigMaps, TargetConfigMaps map[string]map[string]string
 	RestoredConfigMaps              []string // whose edit the rollback undoes
+	// IsHealthy means that the workload only goes back with its release. Its version may stay in Git.
+	IsHealthy bool
 }
 
 // findConfigChanges returns nil if the image's tag tells the two versions apart.
@@ -144,24 +151,37 @@ func (r Rollback) findConfigChanges() *configChanges {
 	}
 }
 
+// covers reports whether the rollback needs no further claim.
+func (h hold) covers(key string, r Rollback) bool {
+	for claimedKey, cl := range h.Claims {
+		if claimedKey == key || r.IsHealthy || !cl.IsHealthy && cl.Workload == r.Workload.String() && cl.BadVersion == r.Bad {
+			return true
+		}
+	}
+	return false
+}
+
 // HoldForRollback is like Hold, and also sees Git take back a change of the configuration.
 func (c *Client) HoldForRollback(ctx context.Context, ref Ref, key string, r Rollback) error {
 	reading, cancel := context.WithTimeout(ctx, firstReadTimeout)
 	defer cancel()
 	return c.update(ctx, ref, func(owner *object) mergePatch {
 		h, isIntact := readHold(owner)
-		if _, isClaimed := h.Claims[key]; isIntact && isClaimed || !isIntact && isPaused(owner) {
+		if isIntact && h.covers(key, r) || !isIntact && isPaused(owner) {
 			return nil
 		}
 		if !isIntact {
 			h = hold{ValueToRestore: field[any](owner.Object, pauseField(owner)...), Claims: map[string]claim{}}
 		}
 		added := claim{
-			Workload: r.Workload.String(), BadVersion: r.Bad, Config: r.findConfigChanges(),
+			Workload: r.Workload.String(), BadVersion: r.Bad, IsHealthy: r.IsHealthy, Config: r.findConfigChanges(),
 			FirstRevision: comparedRevision(owner), Since: time.Now().UTC().Truncate(time.Second),
 		}
 		if namesOther, _ := c.lookForOtherVersion(reading, owner, &added); namesOther {
 			added.LastFingerprint = "" // the first review finds it again
+		}
+		if !r.IsHealthy { // a healthy part only holds until the failing one does
+			maps.DeleteFunc(h.Claims, func(_ string, cl claim) bool { return cl.IsHealthy })
 		}
 		h.Claims[key] = added
 		return h.toPatch(owner)

@@ -29,20 +29,51 @@ func (c *Client) Notes(ctx context.Context, workload *object, badVersion string,
 	case wasRolledBack && !isIntact && isPaused(owner):
 		notes = append(notes, fmt.Sprintf("%s was paused already, so Bakewatch won't resume it. Fix the version in Git before its next sync.", ref))
 	}
-	if len(notes) > 0 && field[string](owner.Object, "status", "operationState", "phase") == "Running" {
-		notes = append(notes, fmt.Sprintf("A sync is still running, and may undo the rollback. To stop it: argocd app terminate-op %s/%s", ref.Namespace, ref.Name))
-	}
+
 	return notes
 }
 
 func (h hold) describe(owner *object, badVersion, stopped string) string {
-	ref := refOf(owner)
-	state := fmt.Sprintf("%s is suspended", ref)
-	command := fmt.Sprintf("flux resume %s %s -n %s", strings.ToLower(ref.Kind), ref.Name, ref.Namespace)
-	if ref.Kind == kindApplication {
-		patch := strings.ReplaceAll(toJSON(hold{ValueToRestore: h.ValueToRestore}.toPatch(owner)), "'", `\u0027`)
-		state = fmt.Sprintf("Auto-sync of %s is off", ref)
-		command = fmt.Sprintf("kubectl -n %s patch applications.argoproj.io %s --type merge -p '%s'", ref.Namespace, ref.Name, patch)
+	state := fmt.Sprintf("%s is suspended", refOf(owner))
+	if owner.GetKind() == kindApplication {
+		state = fmt.Sprintf("Auto-sync of %s is off", refOf(owner))
 	}
-	return fmt.Sprintf("%s, so it deploys nothing.%s Bakewatch resumes it when it sees that Git no longer names %s. To resume it yourself: %s", state, stopped, badVersion, command)
+	return fmt.Sprintf("%s, so it deploys nothing.%s Bakewatch resumes it when it sees that Git no longer names %s. To resume it yourself: %s", state, stopped, badVersion, h.resumeCommand(owner))
+}
+
+func (h hold) resumeCommand(owner *object) string {
+	ref := refOf(owner)
+	command := fmt.Sprintf("flux resume %s %s -n %s", strings.ToLower(ref.Kind), ref.Name, ref.Namespace)
+	switch ref.Kind {
+	case kindApplication:
+		patch := hold{ValueToRestore: h.ValueToRestore}.toPatch(owner)
+		delete(patch, "status") // a sync may run by then
+		return fmt.Sprintf("kubectl -n %s patch applications.argoproj.io %s --type merge -p '%s'", ref.Namespace, ref.Name, strings.ReplaceAll(toJSON(patch), "'", `\u0027`))
+	case kindHelmRelease:
+		return command + "; " + forceUpgradeCommand(ref)
+	}
+	return command
+}
+
+// forceUpgradeCommand is needed because Helm's history doesn't know of a restored workload, so Flux finds nothing to do.
+func forceUpgradeCommand(release Ref) string {
+	return fmt.Sprintf("flux reconcile helmrelease %s -n %s --force", release.Name, release.Namespace)
+}
+
+func describeResumed(owner Ref, badVersion string) string {
+	if owner.Kind == kindHelmRelease {
+		return fmt.Sprintf("A person or another tool has resumed it. If Git still names %s, Flux may find nothing to do. To deploy that again: %s", badVersion, forceUpgradeCommand(owner))
+	}
+	return fmt.Sprintf("A person or another tool has resumed it. If Git still names %s, that is deployed again.", badVersion)
+}
+
+// nameServices is for actions.HoldStatus.
+func nameServices(owner *object) string {
+	var names []string
+	for _, r := range listResources(owner) {
+		if slices.Contains(deployedKinds, r.Kind) {
+			names = append(names, r.Name+"."+r.Namespace)
+		}
+	}
+	return strings.Join(names, " ")
 }

@@ -22,10 +22,13 @@ func (c *Client) Review(ctx context.Context, ref Ref, key string, current worklo
 
 // ReviewAfterCommit also knows the commit with which Bakewatch has taken Git back.
 func (c *Client) ReviewAfterCommit(ctx context.Context, ref Ref, key string, current workload.Version, commit string) (status actions.HoldStatus, _ error) {
-	err := c.update(ctx, ref, func(owner *object) (patch mergePatch) {
-		status, patch = c.reviewClaim(ctx, owner, key, current, commit)
-		return patch
-	})
+	err := c.renewDryRun(ctx, ref, key, current)
+	if err == nil {
+		err = c.update(ctx, ref, func(owner *object) (patch mergePatch) {
+			status, patch = c.reviewClaim(ctx, owner, key, current, commit)
+			return patch
+		})
+	}
 	if apierrors.IsNotFound(err) {
 		return actions.HoldStatus{}, nil
 	}
@@ -41,10 +44,16 @@ func (c *Client) reviewClaim(ctx context.Context, owner *object, key string, cur
 	case !isIntact && isPaused(owner):
 		return actions.HoldStatus{Text: "It was paused again by hand, so Bakewatch won't resume it."}, newAnnotationPatch(nil)
 	case !isIntact:
-		return actions.HoldStatus{Text: fmt.Sprintf("A person or another tool has resumed it. If Git still names %s, that is deployed again.", reviewed.BadVersion.Name)}, newAnnotationPatch(nil)
+		return actions.HoldStatus{Text: describeResumed(refOf(owner), reviewed.BadVersion.Name)}, newAnnotationPatch(nil)
 	}
 	before := toJSON(reviewed)
 	namesOther, err := c.lookForOtherVersion(ctx, owner, &reviewed)
+	hasBadImage, hasOtherImage := reviewed.readDryRun(owner)
+	if reviewed.Config == nil {
+		namesOther = hasOtherImage || namesOther && !hasBadImage // Argo CD's answer is exact
+	} else if hasOtherImage && len(reviewed.Config.Restored) > 0 {
+		namesOther = namesOther || !reviewed.hasUnsyncedConfigMap(owner)
+	}
 	isBlind := reviewed.IsUnclear || err != nil && reviewed.Config != nil
 	if namesOther || isSyncedWithOtherVersion(owner, reviewed, current) || isBlind && c.wouldDeployCommit(ctx, owner, commit) {
 		delete(h.Claims, key)
@@ -53,15 +62,18 @@ func (c *Client) reviewClaim(ctx context.Context, owner *object, key string, cur
 	if reviewed.Stopped == nil || toJSON(reviewed) != before {
 		reviewed.Stopped = new(c.describeStopped(ctx, owner, ParseRef(reviewed.Workload)))
 	}
-	status := actions.HoldStatus{IsHeld: true, Text: h.describe(owner, reviewed.BadVersion.Name, *reviewed.Stopped)}
+	status := actions.HoldStatus{IsHeld: true, Command: h.resumeCommand(owner), Services: nameServices(owner), Text: h.describe(owner, reviewed.BadVersion.Name, *reviewed.Stopped)}
 	if err != nil {
 		status.Doubt = fmt.Sprintf("Bakewatch can't read which version Git names: %v. If Git is fixed, resume it yourself.", err)
-	} else if reviewed.IsUnclear && reviewed.LastFingerprint != reviewed.FirstFingerprint {
+	} else if isAnswered := c.argoURL != "" || !reviewed.needsDryRun(owner, current); isAnswered && reviewed.IsUnclear && reviewed.LastFingerprint != reviewed.FirstFingerprint {
 		status.Doubt = "Git has changed, but Bakewatch can't see which version it names. If Git is fixed, resume it yourself."
+		if hasBadImage {
+			status.Doubt = fmt.Sprintf("Git has changed, but still names %s. If you have fixed its configuration, sync or resume it yourself.", reviewed.BadVersion.Name)
+		}
 		if reviewed.Config != nil {
 			status.Doubt = "Git has changed, but may still have the configuration that was rolled back. If Git is fixed, resume it yourself."
 		}
-		if owner.GetKind() == kindApplication && c.argoURL == "" {
+		if owner.GetKind() == kindApplication && c.argoURL == "" && (!hasBadImage || reviewed.Config != nil) {
 			status.Doubt += " With argocd_url in the executor, Bakewatch can ask Argo CD."
 		}
 	}
@@ -82,9 +94,7 @@ func isSyncedWithOtherVersion(app *object, cl claim, current workload.Version) b
 	comparedAt, _ := time.Parse(time.RFC3339, field[string](app.Object, "status", "reconciledAt"))
 	isFresh := comparedRevision(app) != cl.FirstRevision || comparedAt.Sub(cl.Since) > maxStatusLag
 	ref := ParseRef(cl.Workload)
-	if cl.Config != nil && slices.ContainsFunc(cl.Config.Restored, func(name string) bool {
-		return field[string](resourceStatus(app, Ref{"ConfigMap", ref.Namespace, name}), "status") == "OutOfSync"
-	}) {
+	if cl.hasUnsyncedConfigMap(app) {
 		return false
 	}
 	return isFresh && current.Name != "" && current.Configuration != cl.BadVersion.Configuration &&
@@ -102,4 +112,11 @@ func (h hold) describeOtherClaims(owner *object) string {
 	}
 	slices.Sort(others)
 	return fmt.Sprintf("%s stays held for the rollback of %s.", refOf(owner), strings.Join(others, " and "))
+}
+
+// hasUnsyncedConfigMap reports whether Git differs from a ConfigMap that the rollback has restored.
+func (cl claim) hasUnsyncedConfigMap(app *object) bool {
+	return cl.Config != nil && slices.ContainsFunc(cl.Config.Restored, func(name string) bool {
+		return field[string](resourceStatus(app, Ref{"ConfigMap", ParseRef(cl.Workload).Namespace, name}), "status") == "OutOfSync"
+	})
 }

@@ -25,6 +25,9 @@ func (d *Dashboard) listLaneProblems(lanes []watcher.LaneView, now time.Time) []
 		if problem, found := d.findProblemLeftByLastWatch(lane, now); found {
 			failed = append(failed, problem)
 		}
+		if lane.Hold.Service == lane.Lane.Service { // once, however many services it holds
+			others = append(others, laneProblem{headline{lane.Lane.Service + ", " + formatLanePlace(lane.Lane) + ":", lane.Hold.String()}, lanePath(lane.Lane), false})
+		}
 		if text := joinSentences(lane.SuspendedReason, lane.DamageReason, lane.LiveMismatch.Text); text != "" {
 			others = append(others, laneProblem{headline{lane.Lane.Service + ", " + formatLanePlace(lane.Lane) + ":", text}, lanePath(lane.Lane), false})
 		}

@@ -91,7 +91,7 @@ func (p *servicePage) addPresent(lanes []watcher.LaneView, r pageRequest) {
 		if l.Lane != p.LaneID {
 			continue
 		}
-		if p.Doubts = append(p.Doubts, withoutEmpty(l.SuspendedReason, l.DamageReason)...); l.DisarmedReason != "" {
+		if p.Doubts = append(p.Doubts, withoutEmpty(l.SuspendedReason, l.DamageReason, l.Hold.String())...); l.DisarmedReason != "" {
 			p.Doubts = append(p.Doubts, "Rollbacks are disarmed: "+l.DisarmedReason)
 		}
 	}

@@ -31,8 +31,11 @@ func Scope(w *release.Whole) (lines []string) {
 	}
 	if moving := w.Moving(); len(moving) > 0 {
 		lines = append(lines, fmt.Sprintf("A rollback includes these parts of %s: %s.", Title(w), Names(each(moving, nameWithTarget))))
-	} else if w.GoesTogether && w.Coupling == release.Joint {
+	} else if w.GoesTogether && w.Coupling == release.Joint && !w.MayLeaveRest {
 		lines = append(lines, "A rollback includes all of "+Title(w)+".")
+	}
+	if w.GoesTogether && w.MayLeaveRest {
+		lines = append(lines, "The ConfigMaps and CronJobs of "+Title(w)+" go back too. If more has changed, Bakewatch asks afterwards.")
 	}
 	staying := Staying(w)
 	if len(staying) > 0 {

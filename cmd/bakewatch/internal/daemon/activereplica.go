@@ -172,6 +172,7 @@ func (d *Daemon) newOwnerOfAllLanes(epoch uint64, journal watcher.Journal, onEnt
 		ReplicaName: d.cfg.ReplicaName, LeaseEpoch: epoch, Journal: journal, OnEntry: onEntry, OnRound: d.sender.Logs.ObserveRound, Sampler: sampler, Now: d.clock.Now,
 		Partition: d.partition.Name, PartitionOfLane: d.partition.Claims.OwnerOf,
 		RollbackRunner:               runner,
+		HoldOf:                       d.holds.HoldOf,
 		BuildRules:                   d.cfg.ComponentCatalog.BuildRules,
 		PlanForDeployment:            d.partition.FindPlan,
 		SuggestPlan:                  func(of rules.Deployment) string { return d.settings.Load().SuggestPlanFor(of) },

@@ -47,8 +47,16 @@ func (s *state) readSettings() {
 			s.version = v.Whole()
 		}
 	}
+	inGates := map[*edit.Value]edit.Span{}
+	for _, g := range s.listGates() {
+		if s.isVersion(g.Version.Text) {
+			s.gates, inGates[g.Version.Value] = append(s.gates, g.Version), g.Version
+		}
+	}
 	for _, v := range values {
 		switch {
+		case inGates[v].Value != nil:
+			s.settings[v.Kind+" "+v.Name+" "+v.Slot] += inGates[v].Around() + "\n"
 		case labelKey.MatchString(v.Slot) && parseVersion(v.Text).bare() == parseVersion(s.version.Text).bare() && v != s.own[0].Tag.Value &&
 			!slices.ContainsFunc(selected, func(label string) bool { return strings.HasSuffix(v.Slot, label) }):
 			s.labels = append(s.labels, v.Whole())

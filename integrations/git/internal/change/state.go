@@ -17,6 +17,7 @@ type state struct {
 	all, own []edit.Image
 	version  edit.Span
 	labels   []edit.Span       // that repeat the version
+	gates    []edit.Span       // that ask about it
 	settings map[string]string // all else, by object and key
 }
 

@@ -123,8 +123,8 @@ func (p *planner) setVersion(ctx context.Context, past *state, needsPeople strin
 		set(i.Tag, to.tag)
 		set(i.Digest, i.Digest.Text[:strings.Index(i.Digest.Text, ":")+1]+to.digest)
 	}
-	for _, label := range head.labels {
-		if name := label.Value.File.Path; edits[name] == nil && readers.explain(name) != "" && label != head.version {
+	for _, label := range slices.Concat(head.labels, head.gates) {
+		if name := label.Value.File.Path; edits[name] == nil && readers.explain(name) != "" && label != head.version && !slices.Contains(head.gates, label) {
 			continue
 		}
 		if label.Text == head.version.Text {

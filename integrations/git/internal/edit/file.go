@@ -118,11 +118,11 @@ func (f *File) Set(texts map[Span]string) ([]byte, error) {
 	text := f.text
 	for _, offset := range slices.Backward(slices.Sorted(maps.Keys(byOffset))) {
 		v := byOffset[offset]
-		rest, ok := strings.CutPrefix(text[offset:], v.Text)
+		rest, ok := v.rewrite(text[offset:], wanted[v])
 		if !ok {
 			return nil, fmt.Errorf("%s: write the value on one line, without escapes", v)
 		}
-		text = text[:offset] + v.quote(wanted[v]) + rest
+		text = text[:offset] + rest
 	}
 	after, err := Parse(f.Path, []byte(text))
 	if err != nil || len(after.Values) != len(f.Values) {
@@ -138,6 +138,25 @@ func (f *File) Set(texts map[Span]string) ([]byte, error) {
 		}
 	}
 	return []byte(text), nil
+}
+
+// rewrite replaces the value at the start of source. The lines of a block keep their indentation.
+func (v *Value) rewrite(source, text string) (string, bool) {
+	if rest, ok := strings.CutPrefix(source, v.Text); ok {
+		return v.quote(text) + rest, true
+	}
+	var done strings.Builder
+	newLines := strings.Split(text, "\n")
+	oldLines := strings.Split(v.Text, "\n")
+	for i, line := range oldLines {
+		indentation, rest, ok := strings.Cut(source, line)
+		if !ok || strings.TrimSpace(indentation) != "" || len(newLines) != len(oldLines) {
+			return "", false
+		}
+		done.WriteString(indentation + newLines[i])
+		source = rest
+	}
+	return done.String() + source, true
 }
 
 // quote adds quotes where the text would be read as something else. A build number stays a number.

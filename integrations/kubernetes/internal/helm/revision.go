@@ -14,6 +14,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/util/yaml"
 
+	"github.com/bakewatch/bakewatch/integrations/kubernetes/internal/undo"
 	"github.com/bakewatch/bakewatch/integrations/kubernetes/workload"
 )
 
@@ -120,17 +121,15 @@ func (o object) isCronJob() bool { return o.groupKind() == "CronJob.batch" }
 
 // mayChange reports whether a rollback may change an object of this kind without a person.
 func (o object) mayChange() bool {
-	_, isWorkload := o.asWorkload()
-	return isWorkload || o.isCronJob() || o.groupKind() == "ConfigMap"
+	return undo.Change{Kind: o.GroupVersionKind().GroupKind()}.Harm() == ""
 }
 
 func (o object) asWorkload() (workload.Workload, bool) {
-	for _, kind := range []workload.Kind{workload.Deployment, workload.StatefulSet, workload.DaemonSet, workload.ArgoRollout} {
-		if o.exists() && o.groupKind() == kind.Name+"."+kind.Resource.Group {
-			return workload.Workload{Kind: kind, Unstructured: o.Unstructured}, true
-		}
+	if !o.exists() {
+		return workload.Workload{}, false
 	}
-	return workload.Workload{}, false
+	kind, ok := undo.FindWorkloadKind(o.GroupVersionKind().GroupKind())
+	return workload.Workload{Kind: kind, Unstructured: o.Unstructured}, ok
 }
 
 func (o object) replicas() (count int64, isSet bool) {

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/bakewatch/bakewatch/integrations/kubernetes/internal/undo"
 	"github.com/bakewatch/bakewatch/integrations/kubernetes/workload"
 )
 
@@ -44,18 +45,14 @@ func (o observation) findHarm() string {
 	switch {
 	case !o.target.exists() && (!o.live.exists() || o.live.GetAnnotations()["helm.sh/resource-policy"] == "keep"):
 		return ""
-	case o.live.exists() && o.differs() && !isPart && isIrreversible(o.live):
-		return "change the %s, which is declared irreversible"
-	case o.either().mayChange() && !isWorkload:
-		return ""
-	case !o.target.exists():
-		return "delete the %s"
-	case !o.live.exists():
-		return "create the %s again"
-	case isWorkload && o.current.exists():
+	case o.live.exists() && o.differs() && !isPart && undo.IsIrreversible(o.live):
+		return undo.ChangesIrreversible
+	case isWorkload && o.target.exists() && o.live.exists() && o.current.exists():
 		return o.findHarmToWorkload()
-	case o.differs():
+	case isWorkload && o.live.exists() && !o.current.exists(): // someone else has created it since
 		return "change the %s"
+	case o.differs(), !o.live.exists(), o.either().mayChange():
+		return undo.Change{Kind: o.either().GroupVersionKind().GroupKind(), IsCreation: !o.live.exists(), IsDeletion: !o.target.exists()}.Harm()
 	case !o.applied.exists():
 		return "apply the %s, which the cluster refuses in a dry run"
 	case !o.applied.equals(o.live):
@@ -90,9 +87,4 @@ func (o observation) wasDeployedByOthers() bool {
 	}
 	live := nameVersion(o.live)
 	return live != nameVersion(o.current) && live != nameVersion(o.target)
-}
-
-func isIrreversible(o object) bool {
-	value := o.GetAnnotations()[workload.ReversibleAnnotation]
-	return value != "" && value != "true"
 }

@@ -74,7 +74,7 @@ func currentSince(r workload.Revision) time.Time {
 	if r.GetKind() == "ReplicaSet" && !isReused {
 		return createdAt
 	}
-	return cmp.Or(lastWriteBy(r, func(manager string) bool { return manager != workload.FieldManager }), createdAt)
+	return cmp.Or(LastWriteBy(r, func(manager string) bool { return manager != workload.FieldManager }), createdAt)
 }
 
 // IsServedByOldPods reports whether no new pod gets requests, and more than half of the replicas are ready old pods.

@@ -44,7 +44,7 @@ func TestOnlyWhatHelmItselfManagesHasARelease(t *testing.T) {
 		named + ", meta.helm.sh/release-namespace: ops}": "ops/store",
 		named + "; reboot}":                                   "/",
 		named + ", argocd.argoproj.io/tracking-id: x}":        "/",
-		named + "}, labels: {helm.toolkit.fluxcd.io/name: x}": "/",
+		named + "}, labels: {helm.toolkit.fluxcd.io/name: x}": "shop/store",
 		named + "}, ownerReferences: [{controller: true}]":    "/",
 	} {
 		if got := ReleaseOf(parse("metadata: {namespace: shop, %s}", metadata)).String(); got != want {

@@ -37,18 +37,18 @@ func ReleaseOf(o metav1.Object) Release {
 	return r
 }
 
-// hasController reports whether an operator, Flux or Argo CD owns the object.
+// hasController reports whether an operator, a Kustomization or Argo CD owns the object.
 func hasController(o metav1.Object) bool {
 	labels := o.GetLabels()
 	return metav1.GetControllerOf(o) != nil || cmp.Or(
-		labels["helm.toolkit.fluxcd.io/name"], labels["kustomize.toolkit.fluxcd.io/name"],
+		labels["kustomize.toolkit.fluxcd.io/name"],
 		labels["argocd.argoproj.io/instance"], o.GetAnnotations()["argocd.argoproj.io/tracking-id"],
 	) != ""
 }
 
-// isHelm leaves out the controllers that are built on Helm. They would undo a rollback.
+// isHelm leaves out the operators that are built on Helm. Unlike Flux, they can't be held, and would undo a rollback.
 func isHelm(fieldManager string) bool {
-	return fieldManager == "helm" || strings.HasPrefix(fieldManager, "terraform-provider-helm")
+	return fieldManager == "helm" || fieldManager == "helm-controller" || strings.HasPrefix(fieldManager, "terraform-provider-helm")
 }
 
 // Write is a change of an object by Helm.
@@ -64,7 +64,7 @@ func (w Write) IsZero() bool { return w.At.IsZero() }
 func LastWrite(o metav1.Object) Write {
 	w := Write{Release: ReleaseOf(o)}
 	if w.Release != (Release{}) {
-		w.At = lastWriteBy(o, isHelm)
+		w.At = LastWriteBy(o, isHelm)
 	}
 	return w
 }
@@ -81,7 +81,8 @@ func TemplateWrite(w workload.Workload) Write {
 	return Write{}
 }
 
-func lastWriteBy(o metav1.Object, counts func(fieldManager string) bool) (at time.Time) {
+// LastWriteBy returns when such a manager last changed the object, or zero.
+func LastWriteBy(o metav1.Object, counts func(fieldManager string) bool) (at time.Time) {
 	for _, entry := range o.GetManagedFields() {
 		if counts(entry.Manager) && entry.Subresource == "" && entry.Time != nil && entry.Time.After(at) {
 			at = entry.Time.UTC()

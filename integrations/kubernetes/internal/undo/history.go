@@ -26,7 +26,8 @@ type History struct {
 type release struct {
 	Configuration string         `json:"configuration"` // the template's hash
 	Deployed      write          `json:"deployed"`
-	Uses          map[string]use `json:"uses"` // by name
+	Since         time.Time      `json:"since,omitzero"` // at the latest
+	Uses          map[string]use `json:"uses"`           // by name
 
 	Labels map[string]string `json:"labels,omitempty"` // see VersionMetadata
 }
@@ -67,6 +68,7 @@ func (h *History) Observe(w workload.Workload, configMaps []*ConfigMap, now time
 	current := last
 	if configuration := w.Template().Hash(); last.Configuration != configuration || last.Uses == nil {
 		current = release{Configuration: configuration, Uses: map[string]use{}}
+		_, current.Since = w.LastTemplateChange()
 		if len(h.Releases) > 0 { // the first has no way back, so it claims no edit
 			current.Deployed.By, current.Deployed.At = w.LastTemplateChange()
 		}

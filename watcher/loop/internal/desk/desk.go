@@ -39,6 +39,7 @@ type Config struct {
 	OnCallPeopleForPlan          func(rules.Plan) watcher.OnCallPeople
 	CurrentArmingPermissions     func() authority.ArmingPermissions
 	CurrentPeopleDirectory       func() authority.PeopleDirectory
+	HoldOf                       func(rules.LaneID) release.Hold
 }
 
 // Desk is for any goroutine but the loop's. Its methods are also those of loop.Owner, so they are public.
@@ -48,7 +49,12 @@ type Desk struct {
 }
 
 // New returns a desk.
-func New(c Config) *Desk { return &Desk{cfg: c} }
+func New(c Config) *Desk {
+	if c.HoldOf == nil {
+		c.HoldOf = func(rules.LaneID) release.Hold { return release.Hold{} }
+	}
+	return &Desk{cfg: c}
+}
 
 var _ watcher.Desk = (*Desk)(nil)
 
@@ -87,7 +93,7 @@ func (d *Desk) ShowWatch(ctx context.Context, ref watcher.WatchRef) (view watche
 	if view.Outcome != "" {
 		view = d.addLaterEvents(ctx, ref, d.completeEndedWatchView(ctx, view, last))
 	}
-	view.Release = d.ReleaseOf(view)
+	view.Release, view.Hold = d.ReleaseOf(view), d.cfg.HoldOf(view.Lane)
 	return view, nil
 }
 

@@ -31,7 +31,9 @@ func (d *Desk) ListLanesInDetail() ([]watcher.LaneView, error) {
 		func() {
 			defer d.cfg.Lanes.LogPanicOfView(l.ID)
 			// Disarming changes no lane, so the loop can't publish it.
-			views = append(views, l.View(d.cfg.ActiveSafetyGuardsForService(l.ID.Service).DisarmedReason))
+			view := l.View(d.cfg.ActiveSafetyGuardsForService(l.ID.Service).DisarmedReason)
+			view.Hold = d.cfg.HoldOf(l.ID)
+			views = append(views, view)
 		}()
 	}
 	views = append(views, d.viewsOfDisarmedServicesWithoutLane(views)...)
@@ -60,6 +62,7 @@ func (d *Desk) PreviewWatch(deployment rules.Deployment, plan *rules.Plan) watch
 	l, _ := d.cfg.Lanes.Snapshot(deployment.LaneID())
 	in.LastEvaluations = l.Evaluations
 	preview := l.PreviewWatch(in)
+	preview.Hold = d.cfg.HoldOf(deployment.LaneID())
 	preview.Lanes = d.ListEnvironments(l.ID)
 	preview.Namesakes = d.cfg.Lanes.Environments.Namesakes(l.ID, deployment.Image)
 	return preview

@@ -106,9 +106,10 @@ func (c *Coordinator) Tick(ctx context.Context, now time.Time) {
 			}
 		}
 		end, isOver := release.End{WatchSeq: decision.WatchSeq, Plan: c.planOf(h.Lane)}, true
-		if decision.AsksAboutRest {
+		if decision.LooksForRest() {
 			end.Text, isOver = c.askAboutRest(ctx, h)
-		} else {
+		}
+		if !decision.AsksAboutRest && end.Text == "" {
 			end.Result = whole
 		}
 		if isOver {

@@ -130,7 +130,7 @@ func (c *Coordinator) RouteAlone(h *lanes.State, request watcher.PersonRequest) 
 
 // explainWhatIsLeft is for a request that no lane can take. A person may still have to bring the tool back.
 func (c *Coordinator) explainWhatIsLeft(reach release.Reach, parts []release.Part, request watcher.PersonRequest) error {
-	switch isTaken, missed := c.findStep(parts); {
+	switch isTaken, missed := c.findStep(reach, parts); {
 	case isTaken, request.IsByBakewatch:
 	case reach.Obstacle != "" && reach.Command != "":
 		return fmt.Errorf("%w: %s Finish by hand: %s", watcher.ErrRefused, reach.Obstacle, reach.Command)
@@ -156,7 +156,7 @@ func (c *Coordinator) listHosts(h *lanes.State, reach release.Reach, parts []rel
 			hosts = append(hosts, other)
 		}
 	}
-	isTaken, _ := c.findStep(parts)
+	isTaken, _ := c.findStep(reach, parts)
 	isStepLeft := reach.Coupling == release.Joint && reach.Obstacle == "" && !isTaken
 	if state == release.RollingBack || !state.Remains() && isStepLeft {
 		hosts = append(hosts, h)
@@ -165,13 +165,14 @@ func (c *Coordinator) listHosts(h *lanes.State, reach release.Reach, parts []rel
 }
 
 // findStep reports whether a part has taken the tool's step. If not, it returns a decision that tried in vain, or nil.
-func (c *Coordinator) findStep(parts []release.Part) (isTaken bool, missed *release.Decision) {
+func (c *Coordinator) findStep(reach release.Reach, parts []release.Part) (isTaken bool, missed *release.Decision) {
 	for _, p := range parts {
 		l, _ := c.Lanes.FindPublished(p.Lane())
 		switch d := l.Ledger.Release; {
 		case d == nil || d.Own.From != p.From || d.ToolStep() == "":
 		case d.HasMissedStep:
 			missed = d
+		case d.MayLeaveRest && !reach.MayLeaveRest && len(reach.Risks) > 0:
 		case !c.locate(d.Own).State.Remains():
 			return true, nil
 		}
@@ -215,6 +216,9 @@ func (c *Coordinator) askAboutRest(ctx context.Context, h *lanes.State) (problem
 	request := watcher.PersonRequest{
 		RequestedBy: "Bakewatch", Version: decision.Own.From, IsForRelease: true, IsByBakewatch: true,
 		Reason: fmt.Sprintf("%s was rolled back alone, and the rest of %s is still live", h.ID.Service, decision.Name),
+	}
+	if !decision.AsksAboutRest {
+		request.Reason = fmt.Sprintf("%s is back, but the rest of %s needs a person's decision", h.ID.Service, decision.Name)
 	}
 	route, err := c.Route(h, request)
 	switch {

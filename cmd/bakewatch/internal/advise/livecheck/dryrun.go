@@ -81,7 +81,7 @@ func (c *Checker) dryRunExecutor(ctx context.Context, name string, with map[stri
 		return "", err
 	}
 	if proposer, ok := executor.(proposal.Proposer); ok {
-		return proposer.CheckProposal(ctx, sources)
+		return dryRunProposer(ctx, proposer, sources)
 	}
 	if err = probe.TryRollback(ctx, executor); !errors.Is(err, actions.ErrNoDryRun) {
 		return "its dry run passed", err
@@ -157,4 +157,17 @@ func describeDryRun(kind, key, name, confirmed string, err error) Finding {
 		return newFinding(LevelError, kind, key, "%s %s would fail: %v", kind, name, err)
 	}
 	return newFinding(LevelWarning, kind, key, "couldn't confirm that %s %s would work: %v", kind, name, err)
+}
+
+func dryRunProposer(ctx context.Context, proposer proposal.Proposer, sources proposal.SourceFinder) (confirmed string, _ error) {
+	confirmed, err := proposer.CheckProposal(ctx, sources)
+	checker, seesGates := proposer.(proposal.GateChecker)
+	if err != nil || !seesGates {
+		return confirmed, err
+	}
+	gate, err := checker.FindStuckGate(ctx, sources)
+	if gate != "" {
+		return confirmed, fmt.Errorf("%w: %s", probe.ErrIncomplete, gate)
+	}
+	return confirmed, err
 }

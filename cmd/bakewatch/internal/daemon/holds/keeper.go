@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"log/slog"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -15,6 +16,7 @@ import (
 	"github.com/bakewatch/bakewatch/actions"
 	"github.com/bakewatch/bakewatch/integrations/nats"
 	"github.com/bakewatch/bakewatch/internal/proposal"
+	"github.com/bakewatch/bakewatch/internal/release"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
 )
@@ -33,6 +35,8 @@ type Keeper struct {
 	FindExecutor func(name string) (actions.ExecutorFactory, bool)
 	Send         func(ctx context.Context, key string, m actions.Message, skipped []string) (done []string, shouldRetry bool)
 	Log          *slog.Logger
+
+	heldLanes atomic.Pointer[map[rules.LaneID]release.Hold]
 }
 
 // Runner returns a runner that records its holds here.
@@ -53,7 +57,7 @@ func (k *Keeper) storeHold(ctx context.Context, h trackedHold) error {
 	return k.Facts.Put(ctx, nats.FactKindHold, h.Intent.IdempotencyKey, value)
 }
 
-// Run keeps nothing in memory, so the next active replica simply goes on.
+// Run decides nothing from memory, so the next active replica simply goes on.
 func (k *Keeper) Run(ctx context.Context) error {
 	var restoreErr error
 	for isFirst := true; ; isFirst = false {
@@ -68,6 +72,12 @@ func (k *Keeper) Run(ctx context.Context) error {
 		}
 		if err = errors.Join(restoreErr, err, reviews.Wait()); err != nil && ctx.Err() == nil {
 			k.Log.Warn("reading or storing holds failed; retrying", "err", err)
+		}
+		if len(facts) > 0 {
+			facts, err = k.Facts.ListFactsOfKind(ctx, nats.FactKindHold)
+		}
+		if err == nil {
+			k.heldLanes.Store(new(findHeldLanes(facts)))
 		}
 		select {
 		case <-ctx.Done():

@@ -1,0 +1,129 @@
+package kubernetes
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+
+	"github.com/bakewatch/bakewatch/integrations/kubernetes/internal/helmupgrade"
+	"github.com/bakewatch/bakewatch/integrations/kubernetes/internal/undo"
+	"github.com/bakewatch/bakewatch/integrations/kubernetes/workload"
+	"github.com/bakewatch/bakewatch/internal/release"
+)
+
+var _ release.LeftoverFinder = (*executor)(nil)
+
+// FindLeftovers implements release.LeftoverFinder. Old pods that were never stopped serve on, whatever became of what they read at their start.
+func (x *executor) FindLeftovers(ctx context.Context) release.Leftovers {
+	w, err := x.getWorkload(ctx)
+	if err != nil || !x.hasVersion(w, w.Template(), x.subject.TargetVersion) {
+		return release.Leftovers{}
+	}
+	names, isExact := x.askArgoCDForLeftovers(ctx, w)
+	if !isExact && (!x.stepOutcome.isDone || x.with.Through != "") { // Helm leaves none
+		names = x.guessLeftovers(ctx, w)
+	}
+	if len(names) == 0 {
+		return release.Leftovers{}
+	}
+	slices.Sort(names)
+	text := fmt.Sprintf("The release changed what the pods of %s need, and that isn't back: %s.", x.subject.TargetVersion, joinNames(names))
+	if x.hasStartedPod(ctx, w) {
+		return release.Leftovers{Text: text + " New pods have started with it. Only you can revert it."}
+	}
+	return release.Leftovers{Text: text + " A new pod may not start, so revert it before one is replaced.", MayStopNewInstances: true}
+}
+
+func (x *executor) askArgoCDForLeftovers(ctx context.Context, w workload.Workload) (names []string, isExact bool) {
+	needs := undo.ListNeeds(w.Template())
+	if len(needs) == 0 {
+		return nil, true
+	}
+	ctx, cancel := withShareOfTime(ctx, toolShare)
+	defer cancel()
+	s, err := x.readBadSync(ctx, w)
+	if err != nil || !s.hasGood {
+		return nil, false
+	}
+	differences, err := s.client.Compare(ctx, s.good.Source)
+	for _, r := range differences {
+		switch {
+		case r.Namespace != x.namespace || !needs[undo.Need{Kind: strings.TrimPrefix(strings.TrimPrefix(r.Kind, "Sealed"), "External"), Name: r.Name}]:
+		case r.IsCreation():
+			names = append(names, r.String()+" (deleted)")
+		case r.GroupKind() == undo.ConfigMapKind && x.hasTargetData(ctx, w, r.Name): // only its labels differ
+		case r.GroupKind() == undo.ConfigMapKind, strings.HasSuffix(r.Kind, "Secret"):
+			names = append(names, r.String())
+		}
+	}
+	return names, err == nil
+}
+
+// findBadTemplate returns nil if its revision is gone.
+func (x *executor) findBadTemplate(ctx context.Context, w workload.Workload) workload.Template {
+	revisions, _ := x.listRevisionsOfVersion(ctx, w, x.subject.FromVersion)
+	if len(revisions) == 0 {
+		return nil
+	}
+	return revisions[0].Template
+}
+
+// hasTargetData reports whether a ConfigMap has not been edited since the target was deployed, or is restored.
+func (x *executor) hasTargetData(ctx context.Context, w workload.Workload, name string) bool {
+	history, _ := x.loadHistory(ctx, w, w.Template()) // without a copy, nothing is known
+	past := history.Find(name, w.Template(), x.findBadTemplate(ctx, w))
+	live, err := getConfigMap(ctx, x.configMaps(), name)
+	return err == nil && (x.hasWritten(live) || past.First != nil && past.First.Hash() == live.Hash())
+}
+
+// guessLeftovers goes by the copies of ConfigMaps. Of other objects, which Bakewatch may not read, only the templates tell.
+func (x *executor) guessLeftovers(ctx context.Context, w workload.Workload) (names []string) {
+	target, bad := w.Template(), x.findBadTemplate(ctx, w)
+	history, _ := x.loadHistory(ctx, w, target) // without a copy, the notes tell of an edit
+	for name, isRequired := range target.ConfigMaps() {
+		live, err := getConfigMap(ctx, x.configMaps(), name)
+		switch {
+		case apierrors.IsNotFound(err) && isRequired:
+			names = append(names, "ConfigMap "+name+" (deleted)")
+		case err == nil && live.Hash() == history.Find(name, target, bad).Brought:
+			names = append(names, "ConfigMap "+name)
+		}
+	}
+	if bad == nil {
+		return names
+	}
+	mayPrune := x.with.Hold != "" || !helmupgrade.LastWrite(w).IsZero()
+	hasOtherSecrets := !maps.Equal(listSecretChecksums(target), listSecretChecksums(bad))
+	stillNeeded := undo.ListNeeds(bad)
+	for need := range undo.ListNeeds(target) {
+		switch {
+		case need.Kind != "ConfigMap" && mayPrune && !stillNeeded[need]:
+			names = append(names, need.Kind+" "+need.Name+" (may be deleted)")
+		case need.Kind == "Secret" && hasOtherSecrets:
+			names = append(names, "Secret "+need.Name+" (may be edited)")
+		}
+	}
+	return names
+}
+
+func listSecretChecksums(t workload.Template) map[string]string {
+	annotations, _, _ := unstructured.NestedStringMap(t, "metadata", "annotations")
+	maps.DeleteFunc(annotations, func(name, _ string) bool {
+		return !strings.Contains(name, "checksum") || !strings.Contains(name, "secret")
+	})
+	return annotations
+}
+
+// hasStartedPod reports whether a pod has become ready that was created for the restored template.
+func (x *executor) hasStartedPod(ctx context.Context, w workload.Workload) bool {
+	_, restoredAt := w.LastTemplateChange()
+	pods, _ := x.listVisible(ctx, podResource, w.LabelSelector()) // unseen pods prove nothing
+	return slices.ContainsFunc(pods, func(pod unstructured.Unstructured) bool {
+		return pod.GetDeletionTimestamp() == nil && workload.IsPodReady(&pod) && !pod.GetCreationTimestamp().UTC().Before(restoredAt)
+	})
+}
