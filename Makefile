@@ -100,7 +100,7 @@ test-servers: ## Compare the answers of real Prometheus and VictoriaMetrics serv
 	tools/servers/install '$(SERVERS)'
 	PATH="$(SERVERS)/bin:$$PATH" $(GO) test -vet=off -tags servers -count 1 -timeout 25m -v ./cmd/internal/servertest
 
-test-tools: $(AXE) $(UNLEASH) $(EXPRESS) ## Get what the longer tests need: Kubernetes, Gitea, Unleash, Express, axe-core
+test-tools: $(AXE) $(UNLEASH) $(EXPRESS) ## Get what the longer tests need: Kubernetes, Argo CD, Gitea, Unleash, Express, axe-core
 	tools/kubernetes/install '$(KUBERNETES)'
 	tools/gitea/install '$(GITEA)'
 

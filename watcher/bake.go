@@ -73,7 +73,7 @@ func (l Lane) newRollbackVerificationEntry(in LaneInput) (Entry, bool) {
 	case isOtherVersionLive:
 		e.Text = fmt.Sprintf("Rolled back to %s, but the executor last saw %s live.", w.RollbackIntent.Subject.TargetVersion, seen.Version)
 	case round.ConsecutiveHealthyRounds >= healthyRoundsToVerify && w.RollbackResult.Leftovers.MayStopNewInstances:
-		e.Text = fmt.Sprintf("%s No rule is breached now, but it needs you. %s", w.describeRollback(live), w.RollbackResult.Leftovers.Text)
+		e.Text = fmt.Sprintf("%s No rule is breached now. %s", w.describeRollback(live), w.RollbackResult.Leftovers.Text)
 	case round.ConsecutiveHealthyRounds >= healthyRoundsToVerify && !w.awaitsRolloutOfCommit() && (live != "" || w.wasRollbackTargetSeenLive(round.Evaluations)):
 		e.ServiceRecovered = true
 		e.Text = fmt.Sprintf("%s No rule is breached anymore. Recovery took %s.", w.describeRollback(live), formatRecoveryTime(findRecoveryTime(w, round.Evaluations), rollback))

@@ -1,9 +1,13 @@
 package watcher_test
 
 import (
+	"fmt"
+	"strings"
 	"testing"
 
 	"github.com/bakewatch/bakewatch/actions"
+	"github.com/bakewatch/bakewatch/internal/proposal"
+	"github.com/bakewatch/bakewatch/internal/release"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
 	"github.com/bakewatch/bakewatch/watcher/watchertest"
@@ -21,5 +25,34 @@ func TestRolloutOfTheBadVersionIsAnUndoOnlyIfGitOpsStartsIt(t *testing.T) {
 		if l.redeploy(bad, rules.DeploymentFinished, by); l.OpenWatch == nil || !l.OpenWatch.WasRolledBackBefore {
 			t.Errorf("%s: the version isn't watched in quarantine", deployer)
 		}
+	}
+}
+
+func TestInAClusterACommitIsNoRecoveryUntilItRollsOut(t *testing.T) {
+	l := newLaneHarness(t, watchertest.NewPlan())
+	l.modifyEveryEvent = func(d *rules.Deployment) { d.DeployedBy = "kubernetes/helm-controller" }
+	l.deployBreachAndStartRollback()
+	result := l.newRollbackResult(actions.ResultDone).WithProposal(proposal.Status{State: proposal.Agreed})
+	result.LiveVersion = ""
+	l.submitInput(watcher.LaneInput{RollbackResult: &result})
+	if got := l.submitVerdicts(rules.VerdictHealthy); got != "" || l.LocatePart(l.LastPart()).State != release.RollingBack {
+		t.Fatalf("before the sync: %q, %+v", got, l.LocatePart(l.LastPart()))
+	}
+	l.redeploy("2.3.9", rules.DeploymentFinished)
+	l.submitVerdicts(rules.VerdictHealthy)
+	if !l.lastEntryOfKind(watcher.EntryRollbackVerification).ServiceRecovered {
+		t.Error("no recovery after the sync")
+	}
+}
+
+func TestAServiceWhosePodsMayNotStartHasNotRecovered(t *testing.T) {
+	l := newLaneHarness(t, watchertest.NewPlan()).deployBreachAndStartRollback()
+	result, first := l.newRollbackResult(actions.ResultDone), len(l.entries)
+	result.LiveVersion, result.Leftovers = "", release.Leftovers{Text: "The Secret db is gone.", MayStopNewInstances: true}
+	l.submitInput(watcher.LaneInput{RollbackResult: result})
+	l.submitVerdicts(rules.VerdictHealthy)
+	e, pages := l.lastEntryOfKind(watcher.EntryRollbackVerification), l.pagesSince(first)
+	if e.ServiceRecovered || !strings.Contains(e.Text, "Secret db") || !strings.Contains(fmt.Sprint(pages), "needs you") {
+		t.Errorf("got %q, and the pages %q", e.Text, pages)
 	}
 }

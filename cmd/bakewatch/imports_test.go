@@ -57,7 +57,7 @@ func floorOf(folder string) (floor int) {
 const userFilePackage = "internal/userfile"
 
 // testHelperPackages serve the tests of several top-level folders.
-var testHelperPackages = []string{"internal/gittest", "internal/giteatest", "internal/memseries", "internal/testheap", "internal/testsize"}
+var testHelperPackages = []string{"internal/argotest", "internal/gittest", "internal/giteatest", "internal/memseries", "internal/testheap", "internal/testsize"}
 
 // picturePackage holds the types that rules judge from.
 const picturePackage = "internal/judge/picture"

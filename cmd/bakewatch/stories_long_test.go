@@ -51,7 +51,7 @@ func TestStories(t *testing.T) {
 			"history": addPastPeriodInStory, "start": startDaemonInStory, "shutdown": stopDaemonInStory, "readme": followReadmeInStory,
 			"deploy": deployInStory, "serve": changeBehaviorInStory, "relabel": relabelServiceInStory,
 			"live": expectLiveVersionInStory, "notified": expectNotificationInStory, "api": printAPIResponseInStory, "logged": expectLogLineInStory,
-			"cluster": startClusterInStory, "kubectl": runKubectlInStory, "argocd": startFakeArgoCDInStory, "unleash": runUnleashCommandInStory,
+			"cluster": startClusterInStory, "kubectl": runKubectlInStory, "unleash": runUnleashCommandInStory,
 			"gates": expectAnswerOfGatesInStory, "hang": hangDaemonInStory, "prints": expectOutputInStory, "flux": runFluxCommandInStory,
 			"replayed": expectSameRulingsInReplayInStory, "eventually": retryUntilSuccessInTestScript, "exits": runAndExpectExitCodeInTestScript,
 		},

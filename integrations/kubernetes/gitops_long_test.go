@@ -34,7 +34,7 @@ func TestFluxStaysSuspendedOnlyIfTheWorkloadIsRolledBack(t *testing.T) {
 	if err := w.newExecutor().CheckRollback(t.Context()); !strings.Contains(fmt.Sprint(err), `patch resource "helmreleases"`) {
 		t.Errorf("the dry run says %v", err)
 	}
-	w.expectRollback(actions.ResultFailed, "role-gitops.yaml", "2.0")
+	w.expectRollback(actions.ResultFailed, "rbac.gitopsNamespaces", "2.0")
 
 	w.useRole(append(slices.DeleteFunc(rights, func(r right) bool { return r.verb == "patch" }), right{verb: "patch", resource: releases}))
 	w.expectRollback(actions.ResultFailed, `patch resource "deployments"`, "2.0")

@@ -78,7 +78,7 @@ func (r helmRelease) executorOf(name string, order release.Order) *executor {
 	r.must(err)
 	subject := r.subject
 	subject.Service, subject.Release = name, order
-	x, err := factory.NewExecutor(map[string]any{"namespace": r.admin.namespace}, subject)
+	x, err := factory.NewExecutor(map[string]any{"namespace": r.admin.namespace, "hold": r.hold}, subject)
 	r.must(err)
 	return x.(*executor)
 }

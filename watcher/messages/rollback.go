@@ -100,8 +100,19 @@ func renderRollbackVerification(m *actions.Message, e messageContext) []actions.
 		return chatAndStakeholderAudiences
 	}
 	m.Level, m.Title = actions.LevelUrgent, state+" hasn't recovered"
-	m.Lines = append(m.Lines, "Bakewatch does nothing more. Evidence: bakewatch explain "+m.Watch)
-	if breached, _ := e.watchAfter.OneBreachedAndOneUnjudgedReason(e.Evaluations); breached == "" {
+	next := "Bakewatch does nothing more."
+	breached, _ := e.watchAfter.OneBreachedAndOneUnjudgedReason(e.Evaluations)
+	result, whole := e.watchAfter.RollbackResult, e.watchAfter.Ruling.Release
+	mayNotStart := result != nil && result.Leftovers.MayStopNewInstances
+	if mayNotStart && whole != nil && whole.LooksForRest() && !result.HasMissedStep {
+		next = "Next, Bakewatch asks about the rest of the release."
+	}
+	m.Lines = append(m.Lines, next+" Evidence: bakewatch explain "+m.Watch)
+	switch {
+	case breached != "":
+	case mayNotStart:
+		m.Title = state + " needs you: A new pod of " + m.Target + " may not start"
+	default:
 		m.Title = state + ": It is unclear whether it has recovered"
 		if isBystander(e.watchAfter) {
 			m.Level, m.Title = actions.LevelWarning, state+": It is unclear whether it is healthy on "+m.Target

@@ -66,6 +66,9 @@ func TestSourcesAreFoundFromTheObjectsOfArgoCDAndFlux(t *testing.T) {
 		"chart in Git": {want: ofRoot + "; checkout in https://git/o/r main@ [c/values.yaml prod.yaml] map[]", objects: []*object{
 			release("shop", inRoot, "spec: {chart: {spec: {chart: c, valuesFiles: [./c/values.yaml, prod.yaml], reconcileStrategy: Revision, "+fromMain+"}}}"),
 		}},
+		"chart whose version a parent sets": {want: ofRoot, objects: []*object{
+			app("shop", inRoot, "spec: {sources: [{repoURL: 'https://charts', chart: c, targetRevision: 2.0.0}]}"),
+		}},
 		"chart that ignores commits": {wantError: "reconcileStrategy", objects: []*object{release("shop", "", "spec: {chart: {spec: {chart: c, "+fromMain+"}}}")}},
 
 		"Application": {want: "checkout in ssh://git/o/r.git @b [c c/prod.yaml eu.yaml] map[c:Application argocd/staging]", objects: []*object{

@@ -13,12 +13,16 @@ import (
 
 // A gate in Git repeats the version. If that stayed, the gate would ask about the quarantined one, and stop the rollback.
 
-// listGates leaves out those of workloads that have a version of their own.
-func (s *state) listGates() (gates []edit.Gate) {
-	for _, name := range s.order {
-		gates = append(gates, s.files[name].Gates()...)
+func (l *loader) listAllGates() (gates []edit.Gate) {
+	for _, name := range l.order {
+		gates = append(gates, l.files[name].Gates()...)
 	}
-	return filter(gates, func(g edit.Gate) bool {
+	return gates
+}
+
+// listGates leaves out those of workloads that have a version of their own.
+func (s *state) listGates() []edit.Gate {
+	return filter(s.listAllGates(), func(g edit.Gate) bool {
 		workload, _, _ := strings.Cut(g.Service, ".")
 		named := filter(s.all, func(i edit.Image) bool { return i.Name == workload })
 		return !g.IsComputed() && (len(named) == 0 || slices.ContainsFunc(named, func(i edit.Image) bool { return versionOf(i) == versionOf(s.own[0]) }))

@@ -106,7 +106,11 @@ func listChangedValues(before, after []*edit.Value) []*edit.Value {
 // listWorkloads returns the manifests and Compose services that get another image or other settings.
 func (c comparison) listWorkloads() (moved []release.Workload) {
 	denials := filter(c.values, deniesReversal)
+	gates := c.before.listAllGates()
 	for _, image := range c.before.all {
+		if image.Kind == "Job" && slices.ContainsFunc(gates, func(g edit.Gate) bool { return g.At.Object == image.Object }) {
+			continue // it only asks
+		}
 		if image.Name == "" || !isContainer(image) && !strings.HasPrefix(image.Key, "services.") {
 			continue
 		}

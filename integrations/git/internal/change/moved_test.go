@@ -37,6 +37,7 @@ func TestThePreviewNamesEveryWorkloadThatMoves(t *testing.T) {
 		"an entry":          {at("prod"), files{"base/a.yaml": all, base: resources, prod: onBase + entry}, "ledger! nightly shop"},
 		"an entry by key":   {Place{Paths: []string{prod}, Key: "images.0.newTag"}, files{"prod/a.yaml": all, prod: resources + entry}, "ledger! nightly shop"},
 		"a patched warning": {at("prod"), files{"prod/a.yaml": shop("v0") + ledger, "prod/p.yaml": irreversible("kind: Deployment\nmetadata: {name: ledger}"), prod: resources + entry + "patches: [{path: p.yaml}]"}, "ledger! shop"},
+		"a gate":            {at("."), files{"a.yaml": shop("§"), "gate.yaml": gateJob("shop", "§")}, "shop"},
 		"a tag of its own":  {at("."), files{"a.yaml": shop("§") + deployment("ledger", "r/shop:v2", "1")}, "shop"},
 		"Flux's images":     {at("f.yaml"), files{"app/a.yaml": all, "f.yaml": flux("a", "./app, "+strings.TrimSpace(entry))}, "ledger! nightly shop"},
 		"Argo CD's images":  {at("f.yaml"), files{"app/a.yaml": all, "f.yaml": "kind: Application\nmetadata: {name: a}\nspec: {source: {path: app, kustomize: {images: ['r/shop:§']}}}"}, "ledger! nightly shop"},

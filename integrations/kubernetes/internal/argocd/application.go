@@ -67,7 +67,7 @@ type Result struct {
 	Resource
 	Status, Message     string
 	HookType, HookPhase string
-	Images              []string // only since Argo CD 3.1
+	Images              []string // older versions of Argo CD don't tell them
 }
 
 type operation struct {

@@ -61,7 +61,7 @@ func isSummedUp(w *watcher.Watch, e watcher.Entry) bool {
 func (b *Book) nameSameImage(w *watcher.Watch, e *watcher.Entry) {
 	ruling := cmp.Or(e.Ruling, w.Ruling)
 	isFirstNews := e.Ruling != nil && len(ruling.BreachedRuleNames) > 0 && e.PagedByWatchSeq == 0
-	isNamed := ruling.Release != nil && (len(ruling.Release.Parts) > 0 || ruling.Release.Lead.WatchSeq != 0)
+	isNamed := ruling.Release != nil && (len(ruling.Release.Parts) > 0 || ruling.Release.Lead.WatchSeq != 0 || ruling.Release.ToolStep() != "")
 	if isNamed || !isFirstNews && !e.ServiceRecovered {
 		return
 	}
