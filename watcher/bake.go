@@ -72,7 +72,7 @@ func (l Lane) newRollbackVerificationEntry(in LaneInput) (Entry, bool) {
 		return Entry{}, false
 	case isOtherVersionLive:
 		e.Text = fmt.Sprintf("Rolled back to %s, but the executor last saw %s live.", w.RollbackIntent.Subject.TargetVersion, seen.Version)
-	case round.ConsecutiveHealthyRounds >= healthyRoundsToVerify && w.RollbackResult.Leftovers.MayStopNewInstances:
+	case round.ConsecutiveHealthyRounds >= healthyRoundsToVerify && w.RollbackResult.Leftovers.NeedPeople:
 		e.Text = fmt.Sprintf("%s No rule is breached now. %s", w.describeRollback(live), w.RollbackResult.Leftovers.Text)
 	case round.ConsecutiveHealthyRounds >= healthyRoundsToVerify && !w.awaitsRolloutOfCommit() && (live != "" || w.wasRollbackTargetSeenLive(round.Evaluations)):
 		e.ServiceRecovered = true

@@ -48,7 +48,7 @@ func TestInAClusterACommitIsNoRecoveryUntilItRollsOut(t *testing.T) {
 func TestAServiceWhosePodsMayNotStartHasNotRecovered(t *testing.T) {
 	l := newLaneHarness(t, watchertest.NewPlan()).deployBreachAndStartRollback()
 	result, first := l.newRollbackResult(actions.ResultDone), len(l.entries)
-	result.LiveVersion, result.Leftovers = "", release.Leftovers{Text: "The Secret db is gone.", MayStopNewInstances: true}
+	result.LiveVersion, result.Leftovers = "", release.Leftovers{Text: "The Secret db is gone.", NeedPeople: true}
 	l.submitInput(watcher.LaneInput{RollbackResult: result})
 	l.submitVerdicts(rules.VerdictHealthy)
 	e, pages := l.lastEntryOfKind(watcher.EntryRollbackVerification), l.pagesSince(first)

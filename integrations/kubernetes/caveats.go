@@ -41,7 +41,7 @@ func (x *executor) listConfigMapCaveats(ctx context.Context, w workload.Workload
 	if names := undo.ListTooLarge(present); names != nil {
 		caveats = append(caveats, fmt.Sprintf("Bakewatch copies %d KiB of a revision's ConfigMaps, so it can't bring back %s.", undo.MaxRevisionBytes>>10, joinNames(names)))
 	}
-	if !x.with.RestoreConfigMaps && !hasConfigChecksum(w.Template()) {
+	if x.with.Through != "" || !x.with.RestoreConfigMaps && !hasConfigChecksum(w.Template()) {
 		return caveats
 	}
 	for _, live := range present {

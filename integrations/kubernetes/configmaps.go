@@ -113,6 +113,8 @@ func (x *executor) findObstacle(ctx context.Context, w workload.Workload, live *
 	switch {
 	case live.Immutable:
 		return "it is immutable"
+	case !x.with.RestoreConfigMaps && x.with.Through != "":
+		return "the sync didn't go back as a whole"
 	case !x.with.RestoreConfigMaps:
 		return "the rollback's `with` lacks restore_configmaps = true"
 	}

@@ -99,7 +99,7 @@ func TestUnderFluxARestoreAloneSaysWhatItLeaves(t *testing.T) {
 	r.waitForCopies()
 	result := r.expectRollback(actions.ResultDone, "Helm's result will mislead", "1.0")
 	r.must(upgrade.Wait())
-	if !result.Leftovers.MayStopNewInstances || !strings.Contains(result.Leftovers.Text, "ConfigMap settings") || !strings.Contains(result.Notes, "--force") {
+	if !result.Leftovers.NeedPeople || !strings.Contains(result.Leftovers.Text, "ConfigMap settings") || !strings.Contains(result.Notes, "--force") {
 		t.Errorf("got %+v", result)
 	}
 }

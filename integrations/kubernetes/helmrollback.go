@@ -31,9 +31,16 @@ type helmRollback struct {
 func (x *executor) newHelmStep(step helm.Step, key string) toolStep {
 	h := helmRollback{x, helm.Release{Program: x.helm, Namespace: step.Namespace, Name: step.Name}, step, key}
 	return toolStep{
-		tool: "Helm", release: step.Name, take: h.takeStep,
-		success: fmt.Sprintf("Helm has rolled the release %s back to revision %d.", step.Name, step.To),
-		advice:  fmt.Sprintf("Check `helm history`, then finish with `%s`.", h.release.Command(step.To)),
+		tool: "Helm", release: step.Name,
+		take: func(ctx context.Context, w workload.Workload) error {
+			err := h.takeStep(ctx, w)
+			if err == nil {
+				x.stepOutcome.note("Helm has rolled the release %s back to revision %d.", step.Name, step.To)
+			}
+			return err
+		},
+
+		advice: fmt.Sprintf("Check `helm history`, then finish with `%s`.", h.release.Command(step.To)),
 	}
 }
 

@@ -10,6 +10,7 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
+	"github.com/bakewatch/bakewatch/integrations/kubernetes/internal/argocd"
 	"github.com/bakewatch/bakewatch/integrations/kubernetes/internal/helmupgrade"
 	"github.com/bakewatch/bakewatch/integrations/kubernetes/internal/undo"
 	"github.com/bakewatch/bakewatch/integrations/kubernetes/workload"
@@ -24,26 +25,28 @@ func (x *executor) FindLeftovers(ctx context.Context) release.Leftovers {
 	if err != nil || !x.hasVersion(w, w.Template(), x.subject.TargetVersion) {
 		return release.Leftovers{}
 	}
-	names, isExact := x.askArgoCDForLeftovers(ctx, w)
+	differences, isExact := x.compareWithGoodSync(ctx, w)
+	names := x.listNeededAmong(ctx, w, differences)
 	if !isExact && (!x.stepOutcome.isDone || x.with.Through != "") { // Helm leaves none
 		names = x.guessLeftovers(ctx, w)
 	}
+	lostWays := x.listLostWaysIn(differences)
+	names = append(names, lostWays...)
 	if len(names) == 0 {
 		return release.Leftovers{}
 	}
 	slices.Sort(names)
 	text := fmt.Sprintf("The release changed what the pods of %s need, and that isn't back: %s.", x.subject.TargetVersion, joinNames(names))
+	if len(lostWays) > 0 {
+		return release.Leftovers{Text: text + " Requests may not reach them until you revert that.", NeedPeople: true}
+	}
 	if x.hasStartedPod(ctx, w) {
 		return release.Leftovers{Text: text + " New pods have started with it. Only you can revert it."}
 	}
-	return release.Leftovers{Text: text + " A new pod may not start, so revert it before one is replaced.", MayStopNewInstances: true}
+	return release.Leftovers{Text: text + " A new pod may not start, so revert it before one is replaced.", NeedPeople: true}
 }
 
-func (x *executor) askArgoCDForLeftovers(ctx context.Context, w workload.Workload) (names []string, isExact bool) {
-	needs := undo.ListNeeds(w.Template())
-	if len(needs) == 0 {
-		return nil, true
-	}
+func (x *executor) compareWithGoodSync(ctx context.Context, w workload.Workload) (_ []argocd.Result, ok bool) {
 	ctx, cancel := withShareOfTime(ctx, toolShare)
 	defer cancel()
 	s, err := x.readBadSync(ctx, w)
@@ -51,17 +54,37 @@ func (x *executor) askArgoCDForLeftovers(ctx context.Context, w workload.Workloa
 		return nil, false
 	}
 	differences, err := s.client.Compare(ctx, s.good.Source)
+	return slices.DeleteFunc(differences, func(r argocd.Result) bool { return r.Namespace != x.namespace }), err == nil
+}
+
+// listLostWaysIn can't tell whose they were, so the failing part speaks for the release.
+func (x *executor) listLostWaysIn(differences []argocd.Result) (names []string) {
 	for _, r := range differences {
-		switch {
-		case r.Namespace != x.namespace || !needs[undo.Need{Kind: strings.TrimPrefix(strings.TrimPrefix(r.Kind, "Sealed"), "External"), Name: r.Name}]:
-		case r.IsCreation():
+		if r.IsCreation() && slices.Contains([]string{"Service", "Ingress", "HTTPRoute"}, r.Kind) && !x.subject.Release.IsHealthy {
 			names = append(names, r.String()+" (deleted)")
-		case r.GroupKind() == undo.ConfigMapKind && x.hasTargetData(ctx, w, r.Name): // only its labels differ
-		case r.GroupKind() == undo.ConfigMapKind, strings.HasSuffix(r.Kind, "Secret"):
-			names = append(names, r.String())
 		}
 	}
-	return names, err == nil
+	return names
+}
+
+func (x *executor) listNeededAmong(ctx context.Context, w workload.Workload, differences []argocd.Result) (names []string) {
+	needs, checksums := undo.ListNeeds(w.Template()), listSecretChecksums(w.Template())
+	for _, r := range differences {
+		need := undo.Need{Kind: r.Kind, Name: r.Name}
+		if strings.HasSuffix(r.Kind, "Secret") { // a SealedSecret or an ExternalSecret makes the Secret of its name
+			need.Kind = "Secret"
+		}
+		switch {
+		case !needs[need]:
+		case r.IsCreation():
+			names = append(names, r.String()+" (deleted)")
+		case need.Kind == "ConfigMap" && !x.hasTargetData(ctx, w, r.Name):
+			names = append(names, r.String())
+		case need.Kind == "Secret" && (len(checksums) == 0 || !maps.Equal(checksums, listSecretChecksums(x.findBadTemplate(ctx, w)))):
+			names = append(names, r.String()+" (perhaps only a label)")
+		}
+	}
+	return names
 }
 
 // findBadTemplate returns nil if its revision is gone.

@@ -55,6 +55,7 @@ func TestArgoCD(t *testing.T) {
 		"Git is down":                                        testGitIsDown,
 		"a person syncs meanwhile":                           testSyncByHand,
 		"several sources, and a fix that fails too":          testSecondBadSync,
+		"people restart and edit, and a Service is gone":     testEditsByPeople,
 		"a later sync needs a person":                        testLaterSync,
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -160,9 +161,9 @@ func testRestOfSync(s *syncTest) {
 	s.release("1.0", syncSecret)
 	s.hangs = true
 	s.release("2.0", syncSecret, helmVolume)
-	s.goBack(release.Order{Step: s.surveySync().Step, IsByPeople: true}, "<nil>", "isn't back: Secret db.")
+	s.goBack(release.Order{Step: s.surveySync().Step, IsByPeople: true}, "<nil>", "isn't back: Secret db")
 	s.expect(syncIsBack)
-	rest := s.surveySync("Argo CD would change the Secret db.", "Argo CD would delete the PersistentVolumeClaim data.")
+	rest := s.surveySync("Argo CD would delete the PersistentVolumeClaim data.", "Argo CD would change the Secret db.")
 	s.goBack(release.Order{Step: rest.Step}, "needs a person")
 	s.kubectl("patch", "pvc/data", `--patch={"metadata": {"finalizers": null}}`) // it is still there, and its controller doesn't run
 	s.goBack(release.Order{Step: rest.Step, IsByPeople: true}, "<nil> { false}")
@@ -190,7 +191,7 @@ func testDeathAfterEachPatch(s *syncTest) {
 		_ = s.executorWith(order).Rollback(s.Context(), "key")
 	}
 	s.kubeconfig = s.cluster.Kubeconfig
-	s.goBack(order, "<nil>", "has synced")
+	s.goBack(order, "<nil>")
 	s.awaitRest()
 	s.expect(syncIsBack)
 }
@@ -260,4 +261,16 @@ func testLaterSync(s *syncTest) {
 	s.surveySync("Argo CD would undo several syncs, back to ID 0 of its history.")
 	s.goBack(release.Order{Step: before.Step}, "<nil>", "needs a person")
 	s.expect("checkout:1.0 worker:2.0 2.0")
+}
+
+func testEditsByPeople(s *syncTest) {
+	const flags = "apiVersion: v1\nkind: ConfigMap\nmetadata: {name: flags}\ndata: {pay: 'on'}"
+	s.app.Kubectl("patch", "--type=merge", `--patch={"spec": {"syncPolicy": {"automated": {"selfHeal": false}}}}`)
+	s.release("1.0", flags, helmService)
+	s.release("2.0", flags)
+	s.kubectl("rollout", "restart", "deployment/checkout")
+	s.kubectl("patch", "configmap/flags", `--patch={"data": {"pay": "off"}}`)
+	s.goBack(release.Order{Step: s.surveySync().Step}, "<nil>", "Service web (deleted)", " true}")
+	s.expect(syncIsBack)
+	s.surveySync("Argo CD would create the Service web again.", "Argo CD would overwrite the ConfigMap flags, which was edited outside Argo CD.")
 }

@@ -1,6 +1,7 @@
 package kubernetes
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -14,6 +15,7 @@ import (
 
 	"github.com/bakewatch/bakewatch/integrations/kubernetes/gitops"
 	"github.com/bakewatch/bakewatch/integrations/kubernetes/internal/argocd"
+	"github.com/bakewatch/bakewatch/integrations/kubernetes/internal/helmupgrade"
 	"github.com/bakewatch/bakewatch/integrations/kubernetes/internal/undo"
 	"github.com/bakewatch/bakewatch/integrations/kubernetes/workload"
 )
@@ -29,9 +31,9 @@ func (x *executor) endSync(ctx context.Context, owner gitops.Ref) error {
 func (x *executor) newSyncStep(step argocd.Step) toolStep {
 	return toolStep{
 		tool: "Argo CD", release: step.Name,
-		success: fmt.Sprintf("Argo CD has synced %s back to ID %d of its history.", step.Name, step.EntryID),
-		advice:  fmt.Sprintf("Check `argocd app diff`, then finish with `%s`.", step.Command()),
-		take:    func(ctx context.Context, w workload.Workload) error { return x.takeSyncStep(ctx, w, step) },
+
+		advice: fmt.Sprintf("Check `argocd app diff`, then finish with `%s`.", step.Command()),
+		take:   func(ctx context.Context, w workload.Workload) error { return x.takeSyncStep(ctx, w, step) },
 	}
 }
 
@@ -64,6 +66,11 @@ func (x *executor) takeSyncStep(ctx context.Context, w workload.Workload, step a
 	if err := s.client.Sync(ctx, s.good.Source, changes); err != nil {
 		return partialError{err}
 	}
+	names := make([]string, len(changes))
+	for i, change := range changes {
+		names[i] = change.String()
+	}
+	x.stepOutcome.note("Argo CD has synced these back to ID %d of its history: %s.", step.EntryID, joinNames(names))
 	return nil
 }
 
@@ -92,33 +99,53 @@ func (x *executor) planSync(ctx context.Context, s badSync, step argocd.Step) (p
 
 const changesUnreadable = "change the %s, which Bakewatch may not read"
 
-// findHarmOfSync returns what only the live object shows: a format for its name, or "".
+// findHarmOfSync returns what only the live objects show: a format for the name, or "".
 func (x *executor) findHarmOfSync(ctx context.Context, s badSync, step argocd.Step, r argocd.Result) (string, error) {
 	other := x.executorFor(r.Resource)
-	var isIrreversible bool
 	switch r.GroupKind() {
 	case undo.ConfigMapKind:
 		live, err := getConfigMap(ctx, other.configMaps(), r.Name)
-		if apierrors.IsForbidden(err) {
+		switch {
+		case apierrors.IsForbidden(err):
 			return changesUnreadable, nil
-		}
-		if err != nil && !apierrors.IsNotFound(err) {
+		case apierrors.IsNotFound(err):
+			return "", nil
+		case err != nil:
 			return "", err
 		}
-		isIrreversible = err == nil && undo.IsIrreversible(live)
+		return cmp.Or(findHarmToSettings(live), s.findUserThatStays(step, r)), nil
 	case undo.CronJobKind:
 		all, err := other.listVisible(ctx, cronJobResource, "")
-		if err != nil {
-			return "", err
+		if i := slices.IndexFunc(all, func(o unstructured.Unstructured) bool { return o.GetName() == r.Name }); i >= 0 {
+			return findHarmToSettings(&all[i]), nil
 		}
-		isIrreversible = slices.ContainsFunc(all, func(o unstructured.Unstructured) bool { return o.GetName() == r.Name && undo.IsIrreversible(&o) })
-	default:
-		return s.findHarmToWorkload(step, r), nil
+		return "", err
 	}
-	if isIrreversible {
-		return undo.ChangesIrreversible, nil
+	return s.findHarmToWorkload(step, r), nil
+}
+
+// findHarmToSettings protects what people do during an incident, such as suspending a CronJob.
+func findHarmToSettings(live metav1.Object) string {
+	editedAt := helmupgrade.LastWriteBy(live, func(manager string) bool { return !argocd.IsFieldManager(manager) && manager != workload.FieldManager })
+	switch {
+	case undo.IsIrreversible(live):
+		return undo.ChangesIrreversible
+	case editedAt.After(helmupgrade.LastWriteBy(live, argocd.IsFieldManager)):
+		return "overwrite the %s, which was edited outside Argo CD"
 	}
-	return "", nil
+	return ""
+}
+
+// findUserThatStays is for a ConfigMap. A workload that keeps the bad release's template may need its new content.
+func (s badSync) findUserThatStays(step argocd.Step, configMap argocd.Result) string {
+	for _, p := range s.others {
+		_, isUser := p.Template().ConfigMaps()[configMap.Name]
+		goesBack := p.canGoBackTo(s.good) && p.timeline.Last().At.Unix() <= step.PartsUntil
+		if isUser && p.GetNamespace() == configMap.Namespace && !p.isUnchangedSince(s.good) && !goesBack {
+			return "change the %s, which the new " + p.resource().String() + " uses"
+		}
+	}
+	return ""
 }
 
 // findHarmToWorkload is careful with replicas, which a dry run doesn't show. A part that the sync leaves out for their sake
@@ -135,7 +162,7 @@ func (s badSync) findHarmToWorkload(step argocd.Step, r argocd.Result) string {
 	switch before := p.timeline.At(s.good.SettledAt()); {
 	case !isUnchanged && !p.cameFromArgoCD():
 		return "overwrite the %s, which was deployed outside Argo CD"
-	case isUnchanged && p.Describe().IsIrreversible:
+	case (isUnchanged || before == nil) && p.Describe().IsIrreversible:
 		return undo.ChangesIrreversible
 	case before == nil, !hasImages(before, r.Images), !isUnchanged && !isDecided:
 		return "give the %s another version"

@@ -40,14 +40,19 @@ func (p syncedPart) resource() argocd.Resource {
 	return argocd.Resource{Group: p.Kind.Resource.Group, Kind: p.Kind.Name, Namespace: p.GetNamespace(), Name: p.GetName()}
 }
 
+// cameFromArgoCD also holds after a restart, which writes to the template and leaves its hash alone.
 func (p syncedPart) cameFromArgoCD() bool {
-	manager, _ := p.LastTemplateChange()
-	return argocd.IsFieldManager(manager)
+	synced := argocd.Entry{DeployedAt: helmupgrade.LastWriteBy(p, argocd.IsFieldManager)}
+	return !p.timeline.Last().At.After(synced.SettledAt())
 }
 
 // isUnchangedSince is also true for a part that has gone back.
 func (p syncedPart) isUnchangedSince(e argocd.Entry) bool {
 	return p.timeline.At(e.SettledAt()).Hash() == p.timeline.Last().Template.Hash()
+}
+
+func (p syncedPart) canGoBackTo(e argocd.Entry) bool {
+	return p.cameFromArgoCD() && p.timeline.At(e.SettledAt()) != nil
 }
 
 var errNotSynced = errors.New("it didn't deploy the bad version")
@@ -57,8 +62,7 @@ func (x *executor) newArgoClient(app gitops.Ref) argocd.Client {
 }
 
 func (x *executor) readBadSync(ctx context.Context, w workload.Workload) (s badSync, _ error) {
-	manager, _ := w.LastTemplateChange()
-	if x.with.Hold != gitops.ArgoCD || !argocd.IsFieldManager(manager) && manager != workload.FieldManager {
+	if x.with.Hold != gitops.ArgoCD {
 		return s, errNotSynced
 	}
 	owner, err := x.gitOps.FindOwnerToHold(ctx, w.Unstructured, x.with.Hold)
@@ -72,6 +76,9 @@ func (x *executor) readBadSync(ctx context.Context, w workload.Workload) (s badS
 	reads.Go(func() (err error) { s.target, err = x.findTargetRevision(ctx, w); return err })
 	if err := reads.Wait(); err != nil {
 		return s, err
+	}
+	if x.hasVersion(w, w.Template(), x.subject.FromVersion) && !s.subject.cameFromArgoCD() {
+		return s, errNotSynced
 	}
 	s.at = s.subject.timeline.LeftAt(s.target.Template.Hash())
 	s.good, s.hasGood = s.app.FindEntry(s.subject.timeline, s.target.Template.Hash())
@@ -158,7 +165,7 @@ func (s badSync) reach() release.Reach {
 // listMoves returns the other workloads that had another template after the good sync.
 func (s badSync) listMoves() []syncedPart {
 	return slices.DeleteFunc(slices.Clone(s.others), func(p syncedPart) bool {
-		return !p.cameFromArgoCD() || p.timeline.At(s.good.SettledAt()) == nil || p.isUnchangedSince(s.good)
+		return !p.canGoBackTo(s.good) || p.isUnchangedSince(s.good)
 	})
 }
 

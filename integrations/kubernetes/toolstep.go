@@ -17,9 +17,9 @@ const toolShare = 0.5
 
 // toolStep takes a whole release back through the tool that deployed it.
 type toolStep struct {
-	tool, release   string
-	success, advice string // sentences
-	take            func(context.Context, workload.Workload) error
+	tool, release string
+	advice        string // a sentence on finishing by hand
+	take          func(context.Context, workload.Workload) error
 }
 
 // partialError means that the tool may have applied a part of the target.
@@ -84,7 +84,7 @@ func (x *executor) lead(ctx context.Context, w workload.Workload, step toolStep)
 	err := step.take(ctx, w)
 	if err == nil {
 		outcome.isDone = true
-		outcome.note("%s", step.success)
+
 		return nil
 	}
 	x.log.Warn("rolling back with "+step.tool+" failed", "watch", x.subject.WatchID, "err", printableError{err})

@@ -31,8 +31,8 @@ type LeftoverFinder interface {
 // Leftovers are changes of the release to what the target needs.
 type Leftovers struct {
 	Text string `json:"text"` // full sentences
-	// MayStopNewInstances means that no instance has started with them. The service doesn't count as recovered.
-	MayStopNewInstances bool `json:"may_stop_instances,omitempty"`
+	// NeedPeople means that nothing shows that the target works with them. The service doesn't count as recovered.
+	NeedPeople bool `json:"needs_people,omitempty"`
 }
 
 // Reach is what a tool released together with a rollback's subject, and how that can go back. It names objects, never

@@ -103,15 +103,15 @@ func renderRollbackVerification(m *actions.Message, e messageContext) []actions.
 	next := "Bakewatch does nothing more."
 	breached, _ := e.watchAfter.OneBreachedAndOneUnjudgedReason(e.Evaluations)
 	result, whole := e.watchAfter.RollbackResult, e.watchAfter.Ruling.Release
-	mayNotStart := result != nil && result.Leftovers.MayStopNewInstances
-	if mayNotStart && whole != nil && whole.LooksForRest() && !result.HasMissedStep {
+	needsPeople := result != nil && result.Leftovers.NeedPeople
+	if needsPeople && whole != nil && whole.LooksForRest() && !result.HasMissedStep {
 		next = "Next, Bakewatch asks about the rest of the release."
 	}
 	m.Lines = append(m.Lines, next+" Evidence: bakewatch explain "+m.Watch)
 	switch {
 	case breached != "":
-	case mayNotStart:
-		m.Title = state + " needs you: A new pod of " + m.Target + " may not start"
+	case needsPeople:
+		m.Title = state + " needs you: Not all that " + m.Target + " depends on is back"
 	default:
 		m.Title = state + ": It is unclear whether it has recovered"
 		if isBystander(e.watchAfter) {

@@ -12,6 +12,10 @@ import (
 // dryRunRetry is long, because each failure can make Argo CD notify people. A new commit is tried at once.
 const dryRunRetry = 5 * time.Minute
 
+// A fix must not be deployed into the running rollback, which would then count as failed. Argo CD's health doesn't show the
+// bad pods that are still stopping, and a rollback's default timeout is the longest that it takes.
+const minRollback, maxRollback = time.Minute, 5 * time.Minute
+
 // dryRun is what Argo CD has said that it would deploy to a claim's workload.
 type dryRun struct {
 	Fingerprint string    `json:"of"`
@@ -55,9 +59,10 @@ func (c *Client) renewDryRun(ctx context.Context, ref Ref, key string, current w
 func (cl claim) needsDryRun(app *object, current workload.Version) bool {
 	now := fingerprint(app, comparedRevision(app))
 	isSyncing := app.Object["operation"] != nil
-	hasController := field[string](app.Object, "status", "reconciledAt") != ""
-	mayStillGoBack := current.Configuration == cl.BadVersion.Configuration && time.Since(cl.Since) < dryRunRetry
-	if isSyncing || !hasController || mayStillGoBack {
+
+	isGoingBack := current.Configuration == cl.BadVersion.Configuration || field[string](app.Object, "status", "health", "status") == "Progressing"
+	mayStillGoBack := isGoingBack && time.Since(cl.Since) < maxRollback || now == cl.FirstFingerprint && time.Since(cl.Since) < minRollback
+	if isSyncing || !hasController(app) || mayStillGoBack {
 		return false
 	}
 	return cl.DryRun.Fingerprint != now || !cl.DryRun.FailedAt.IsZero() && time.Since(cl.DryRun.FailedAt) > dryRunRetry
@@ -65,6 +70,9 @@ func (cl claim) needsDryRun(app *object, current workload.Version) bool {
 
 // readDryRun reports what is known of the image that Git names now.
 func (cl claim) readDryRun(app *object) (isBad, isOther bool) {
+	if field[bool](resourceStatus(app, ParseRef(cl.Workload)), "requiresPruning") && comparedRevision(app) != cl.FirstRevision {
+		return false, true // the workload is renamed or removed
+	}
 	if cl.BadVersion.Image == "" || len(cl.DryRun.Images) == 0 || cl.DryRun.Fingerprint != fingerprint(app, comparedRevision(app)) {
 		return false, false
 	}
@@ -80,4 +88,13 @@ func (cl claim) readDryRun(app *object) (isBad, isOther bool) {
 func hasMisleadingLastSync(owner *object) bool {
 	last := field[any](owner.Object, "status", "operationState", "operation", "sync")
 	return owner.Object["operation"] == nil && (field[bool](last, "dryRun") || field[any](last, "resources") != nil)
+}
+
+func hasController(app *object) bool {
+	return field[string](app.Object, "status", "reconciledAt") != ""
+}
+
+// awaitsDryRun reports whether Argo CD has yet to be asked about the newest commit.
+func (c *Client) awaitsDryRun(owner *object, cl claim) bool {
+	return c.argoURL == "" && hasController(owner) && cl.DryRun.Fingerprint != fingerprint(owner, comparedRevision(owner))
 }

@@ -65,7 +65,7 @@ func (c *Client) reviewClaim(ctx context.Context, owner *object, key string, cur
 	status := actions.HoldStatus{IsHeld: true, Command: h.resumeCommand(owner), Services: nameServices(owner), Text: h.describe(owner, reviewed.BadVersion.Name, *reviewed.Stopped)}
 	if err != nil {
 		status.Doubt = fmt.Sprintf("Bakewatch can't read which version Git names: %v. If Git is fixed, resume it yourself.", err)
-	} else if isAnswered := c.argoURL != "" || !reviewed.needsDryRun(owner, current); isAnswered && reviewed.IsUnclear && reviewed.LastFingerprint != reviewed.FirstFingerprint {
+	} else if !c.awaitsDryRun(owner, reviewed) && reviewed.IsUnclear && reviewed.LastFingerprint != reviewed.FirstFingerprint {
 		status.Doubt = "Git has changed, but Bakewatch can't see which version it names. If Git is fixed, resume it yourself."
 		if hasBadImage {
 			status.Doubt = fmt.Sprintf("Git has changed, but still names %s. If you have fixed its configuration, sync or resume it yourself.", reviewed.BadVersion.Name)

@@ -22,10 +22,12 @@ func (l *loader) listAllGates() (gates []edit.Gate) {
 
 // listGates leaves out those of workloads that have a version of their own.
 func (s *state) listGates() []edit.Gate {
-	return filter(s.listAllGates(), func(g edit.Gate) bool {
+	all := s.listAllGates()
+	return filter(all, func(g edit.Gate) bool {
 		workload, _, _ := strings.Cut(g.Service, ".")
 		named := filter(s.all, func(i edit.Image) bool { return i.Name == workload })
-		return !g.IsComputed() && (len(named) == 0 || slices.ContainsFunc(named, func(i edit.Image) bool { return versionOf(i) == versionOf(s.own[0]) }))
+		mayBeOwn := hasWords(s.Workload, workload) || !slices.ContainsFunc(all, func(other edit.Gate) bool { return other.Service != g.Service })
+		return !g.IsComputed() && (len(named) == 0 && mayBeOwn || slices.ContainsFunc(named, func(i edit.Image) bool { return versionOf(i) == versionOf(s.own[0]) }))
 	})
 }
 

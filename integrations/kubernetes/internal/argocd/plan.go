@@ -1,6 +1,7 @@
 package argocd
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"fmt"
 	"slices"
@@ -26,6 +27,8 @@ func (p *Plan) Add(r Result, knownHarm string) {
 	switch {
 	case r.isDeletion() && r.GroupKind() == undo.ConfigMapKind: // nothing uses it, so it is not worth a question
 		return
+	case r.isDeletion() && knownHarm == undo.ChangesIrreversible:
+		harm = undo.Deletes + ", which is declared irreversible"
 	case r.isDeletion():
 		harm = undo.Deletes
 	case harm == "":
@@ -37,7 +40,15 @@ func (p *Plan) Add(r Result, knownHarm string) {
 	}
 	p.Risky = append(p.Risky, r)
 	p.Risks = append(p.Risks, "Argo CD would "+fmt.Sprintf(harm, r)+".")
-	slices.Sort(p.Risks)
+	slices.SortFunc(p.Risks, func(a, b string) int { return cmp.Or(rankRisk(a)-rankRisk(b), cmp.Compare(a, b)) })
+}
+
+// rankRisk puts deletions first, because a message shows only a few risks.
+func rankRisk(risk string) int {
+	if strings.HasPrefix(risk, "Argo CD would delete") {
+		return 0
+	}
+	return 1
 }
 
 // stepFormat is stored in journals.
