@@ -19,7 +19,7 @@ const argoStoryValues = `image: registry.example.com/bakewatch:1.0
 namespaces: [%s]
 mode: enforce
 %s
-  defaults = { bake = "10m", interval = "5s" }
+  defaults = { bake = "2m", interval = "5s" }
   notify = { chat = ["chat"], page = ["chat"] }
   channel.chat = { use = "webhook", url = %q }`
 
@@ -78,9 +78,11 @@ func TestArgoCDFromABadReleaseToItsFix(t *testing.T) {
 	app.Push(map[string]string{"app/values.yaml": "{web: 2.0.0-crash, worker: 2.0.0}"})
 	await(told, "has recovered")
 	s.awaitStore(t, "web:1.0.0 worker:1.0.0 1.0.0")
-	for path, text := range map[string]string{"/": "Deployments are held since", "/api/v1/ready?version=3&service=worker." + s.namespace: `"hold"`} {
-		await(func() string { _, body := s.daemon.request(t, "password", path, ""); return body }, text)
+	get := func(credential, path string) func() string {
+		return func() string { _, body := s.daemon.request(t, credential, path, ""); return body }
 	}
+	await(get("password", "/"), "Deployments are held since")
+	await(get("read-token", "/api/v1/ready?version=3&service=worker."+s.namespace), `"hold"`)
 
 	s.daemon.kill()
 	app.Push(map[string]string{"README.md": "unrelated"})

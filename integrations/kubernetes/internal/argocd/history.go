@@ -17,7 +17,10 @@ func (e Entry) SettledAt() time.Time { return e.DeployedAt.Add(clockLag) }
 func (a Application) FindEntry(t undo.Timeline, hash string) (Entry, bool) {
 	left := t.LeftAt(hash)
 	for _, e := range slices.Backward(a.Status.History) {
-		if e.SettledAt().Before(left) && t.At(e.SettledAt()).Hash() == hash {
+		broughtOther := slices.ContainsFunc(t, func(a undo.Arrival) bool {
+			return Period{e.DeployStartedAt, e.DeployedAt}.Contains(a.At) && a.Template.Hash() != hash
+		})
+		if e.SettledAt().Before(left) && !broughtOther && t.At(e.SettledAt()).Hash() == hash {
 			return e, true
 		}
 	}
