@@ -17,6 +17,8 @@ type Curve struct {
 	From  time.Time `json:"from"`
 	// Points are evaluations, oldest first. Of a long watch, only those that give the curve its shape are left.
 	Points PackedCurvePoints `json:"points"`
+	// Before has the same measure before the deployment, if it is known. Its seconds are negative.
+	Before PackedCurvePoints `json:"before,omitzero"`
 	// LastValue is the last value that was measured, not rounded.
 	LastValue float64 `json:"last"`
 	// TargetFrom is when the points begin to be about the target of a rollback; zero: they don't.

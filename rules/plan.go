@@ -48,6 +48,8 @@ type Plan struct {
 	Release   ReleaseChoice `json:"release,omitempty"`
 	// OwnSigns is a selector with the labels of the service's own counters of failures; empty: they aren't read.
 	OwnSigns string `json:"own_signs,omitempty"`
+	// LaterLooks are when a live version is looked at again; nil: the default.
+	LaterLooks *[]string `json:"later_looks,omitempty"`
 	// MergesRules means that a further [[rule]] would take no other away.
 	MergesRules bool `json:"merge_rules,omitempty"`
 

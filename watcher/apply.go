@@ -150,6 +150,7 @@ func applyNoteToLane(l *Lane, e Entry) {
 	applyAcceptanceToLane(l, e)
 	applyReleaseNoteToLane(l, e)
 	applyRecalledWatch(l, e)
+	applyLook(l, e)
 	applyRefusedLateOrder(l, e)
 	newOpenWatchApplier(applyNoteToJob)(l, e)
 	applyRollbackFloorNoteToLane(l, e)

@@ -7,6 +7,7 @@ import (
 
 	"github.com/bakewatch/bakewatch/actions"
 	"github.com/bakewatch/bakewatch/actions/authority"
+	"github.com/bakewatch/bakewatch/internal/judge/effect"
 	"github.com/bakewatch/bakewatch/internal/release"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher/internal/acceptance"
@@ -186,6 +187,9 @@ type WatchView struct {
 	Hold release.Hold `json:"hold,omitzero"`
 	// Acceptances are those of the version, also from its other watches.
 	Acceptances []acceptance.Acceptance `json:"acceptances,omitempty"`
+	// Changes is what the release has changed, and ChangesText the same in full sentences.
+	Changes     *effect.Report `json:"changes,omitempty"`
+	ChangesText string         `json:"changes_text,omitempty"`
 	// OwnSignsText names the service's own counters of failures that have risen.
 	OwnSignsText string `json:"own_signs,omitempty"`
 	// RollbackOffer is about the lane's live version. It is set if this is its ended watch, or if the service was named.

@@ -116,6 +116,7 @@ type Entry struct {
 
 	Elsewhere *ElsewhereNews  `json:"elsewhere,omitempty"` // noted
 	OwnSigns  []ownsigns.Sign `json:"own_signs,omitempty"` // noted
+	Look      *LookReport     `json:"look,omitempty"`      // noted
 
 	Release         *release.Whole `json:"release,omitempty"`      // noted: see NoteTopicReleaseEnded; opened: a part that has failed already
 	ReopensWatchSeq uint64         `json:"reopens,omitempty"`      // opened, closed: nothing was deployed, this watch only takes that ended one's version back

@@ -5,6 +5,7 @@ import (
 
 	"github.com/bakewatch/bakewatch/actions"
 	"github.com/bakewatch/bakewatch/actions/authority"
+	"github.com/bakewatch/bakewatch/internal/judge/effect"
 	"github.com/bakewatch/bakewatch/internal/judge/ownsigns"
 	"github.com/bakewatch/bakewatch/internal/release"
 	"github.com/bakewatch/bakewatch/rules"
@@ -33,6 +34,7 @@ type LaneInput struct {
 	Discovery            *Discovery
 	Elsewhere            *ElsewhereNews
 	OwnSigns             *ownsigns.Report
+	Look                 *LookReport
 	Candidate            *CandidateInput
 	DamageClearance      *authority.Vote // a person has checked the lane after damage
 
@@ -88,6 +90,8 @@ type EvaluationRound struct {
 	ConsecutiveHealthyRounds     int           // consecutive rounds without a breach
 	MetricsLostSince             time.Time     // zero: Prometheus returns usable data
 	MetricsLossPagedByWatchSeq   uint64        // a watch that has paged the same people about it; 0: none has
+	// ReportEffects is asked when the watch ends. It may be nil, and may return nil.
+	ReportEffects func() *effect.Report
 }
 
 // JoinableQuestion is an open question about another deployment of the same release, or in the same outage.

@@ -31,6 +31,7 @@ func (l Lane) NextEntry(in LaneInput) (Entry, bool) {
 				if e.Kind == EntryWatchClosed && e.Outcome != OutcomeSuperseded { // a replacement has its record already
 					ledger = recordEndedWatch(l, ledger, in, rules.Deployment{})
 				}
+				ledger = withEffects(ledger, l, in, e)
 				e.Ledger = &ledger
 			}
 			return l.withCandidates(l.withReportsInLedger(l.withEndedWatch(withRoute(l.OpenWatch, e)))), true
@@ -86,6 +87,7 @@ var nextEntryFuncs = []func(Lane, LaneInput) (Entry, bool){
 	Lane.newTrafficNote,
 	Lane.newSignNote,
 	Lane.newOwnSignsNote,
+	newLookNote,
 	Lane.newUnreadyReleaseNote,
 	Lane.newElsewhereNote,
 	Lane.newCandidateEntry,

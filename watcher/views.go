@@ -70,7 +70,7 @@ func (p PastWatch) ToView(lane rules.LaneID) WatchView {
 	return WatchView{
 		EventID: p.EventID, WatchSeq: p.WatchSeq, Lane: lane, Version: p.Version, RollbackTarget: p.AttemptedRollbackTarget, Phase: PhaseClosed,
 		Outcome: p.Outcome, OpenedAt: p.OpenedAt, ClosedAt: p.ClosedAt, BreachedRuleName: p.BreachedRuleName, Reason: p.Reason, IsFalseAlarm: p.IsFalseAlarm,
-		FallbackExecutorName: p.FallbackExecutorName,
+		FallbackExecutorName: p.FallbackExecutorName, Changes: p.Changes, ChangesText: describeChanges(p),
 	}
 }
 
@@ -91,7 +91,7 @@ func CompleteEndedWatchView(past WatchView, entries []Entry) WatchView {
 	view.Phase, view.Outcome, view.ClosedAt, view.Question = PhaseClosed, past.Outcome, past.ClosedAt, nil
 	view.AutoRollbackExpectedAt, view.LiveMismatch = time.Time{}, past.LiveMismatch
 	view.GitText, view.AwaitedPullRequest = past.GitText, past.AwaitedPullRequest
-	view.Acceptances = past.Acceptances
+	view.Acceptances, view.Changes, view.ChangesText = past.Acceptances, past.Changes, past.ChangesText
 	view.ElsewhereText = "" // it may have been lifted since
 	if past.Outcome == OutcomeRollbackFailed {
 		view.VerificationText = "" // the rollback was undone after it

@@ -98,15 +98,21 @@ func TestCITemplatesAnnounceWaitAndFailOnARollback(t *testing.T) {
 					return err
 				}
 				desk.watches = []watcher.WatchView{newEndedTestWatch(test.outcome)}
+				desk.watches[0].ChangesText = "New routes: <b>."
 				return json.Unmarshal(event.Data, &struct{ ID *string }{&desk.watches[0].EventID})
 			}
 			for _, file := range []string{"action.yml", "gitlab-ci.yml"} {
 				cmd := newCITemplateCommand(t, file, map[string]string{
 					"command": "announce", "service": "checkout", "environment": "production", "timeout": "1m", "version": test.version, "wait": test.wait,
 				})
+				summaryPath := filepath.Join(t.TempDir(), "summary")
+				cmd.Env = append(cmd.Env, "GITHUB_STEP_SUMMARY="+summaryPath)
 				cmd.Env = append(cmd.Env, "BAKEWATCH_STORE="+d.storeDir)
 				if out, err := cmd.CombinedOutput(); (err == nil) != test.succeeds || !strings.Contains(string(out), test.says) {
 					t.Errorf("%s: %v: %s", file, err, out)
+				}
+				if summary, _ := os.ReadFile(summaryPath); file == "action.yml" && test.wait == "true" && test.succeeds && !strings.Contains(string(summary), "\n    New routes: <b>.") {
+					t.Errorf("the job's summary is: %s", summary)
 				}
 			}
 		})

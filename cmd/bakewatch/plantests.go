@@ -26,6 +26,7 @@ Lines above the first test run before each test.
   announce VERSION [KEY=VALUE…]   announce a deployment (default: rolling and finished)
   evidence VERSION RESULT [KEY=VALUE…]   report a test as passed, failed or incomplete
   advance DURATION                let up to 31 days pass
+  later-looks                     look at live versions again in this test, as the daemon does
   answer PERSON CHOICE [refused]  vote roll-back, keep, looking or withdraw; it must count, or not
   answer PERSON accept|unaccept   the same for a finding, also after its rollback; takes rule=, route=, up_to=
   expect verdict RULE VERDICT     healthy, breached, inconclusive, low-traffic, no-data or blind

@@ -200,7 +200,7 @@ func (s watchSummarizer) summarizeOutcome() watchSummary {
 	if s.IsFalseAlarm {
 		summary.details = append(summary.details, "It was reported as a false alarm.")
 	}
-	summary.details = append(summary.details, next)
+	summary.details = append(summary.details, s.ChangesText, next)
 	return summary
 }
 

@@ -38,6 +38,7 @@ var (
 	firstSeed   = flag.Uint64("seed", publishedSeed, "the first seed of -draw and -series; tune only on those below 1000000")
 	planLines   = flag.String("plan", "", "add these lines of TOML to the plans of -draw and -series")
 
+	followsFirstDays = flag.Bool("later", false, "with -series, measure what passes and later looks say")
 	seriesFolders    = flag.String("series", "", "measure only pretended deployments in the CSV files of these folders, separated by commas (see docs/measurements.md)")
 	recordingsFolder = flag.String("incidents", "", "compare with other tools on the recordings in this folder (see docs/try.md)")
 )

@@ -102,5 +102,11 @@ runs:
         id=$(bakewatch announce "$@")
         echo "id=$id" >>"$GITHUB_OUTPUT"
         if [ "$WAIT" = true ]; then
-          bakewatch wait "$id" --environment "$ENVIRONMENT" --timeout "$TIMEOUT" ${URL:+"--url=$URL"} ${CREDS:+"--creds=$private/creds"} || [ $? = 7 ] # kept by vote
+          code=0
+          bakewatch wait "$id" --environment "$ENVIRONMENT" --timeout "$TIMEOUT" ${URL:+"--url=$URL"} ${CREDS:+"--creds=$private/creds"} >"$private/result" || code=$?
+          cat "$private/result"
+          [ -s "$private/result" ] || echo "There is no result. The step's log says why." >"$private/result"
+          # Indented, so that the name of a route stays text.
+          { printf '### Bakewatch\n\n'; sed 's/^/    /' "$private/result"; echo; } >>"${GITHUB_STEP_SUMMARY:-/dev/null}"
+          [ "$code" = 7 ] || exit "$code" # 7: kept by vote
         fi

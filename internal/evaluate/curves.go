@@ -18,7 +18,7 @@ type ruleCurve struct {
 func (w *Watch) Curves() Curves {
 	curves := make(Curves, len(w.Rules))
 	for i, f := range w.Rules {
-		curves[i] = ruleCurve{f.Name, f.curveRecorder.Curve()}
+		curves[i] = ruleCurve{f.Name, f.ExtendCurve(f.curveRecorder.Curve())}
 	}
 	return curves
 }

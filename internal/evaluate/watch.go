@@ -6,6 +6,7 @@ import (
 
 	"github.com/bakewatch/bakewatch/internal/ceiling"
 	"github.com/bakewatch/bakewatch/internal/judge"
+	"github.com/bakewatch/bakewatch/internal/judge/effect"
 	"github.com/bakewatch/bakewatch/rules"
 )
 
@@ -137,3 +138,6 @@ func (w *Watch) noRuleDueUntil(now time.Time) time.Time {
 func (w *Watch) IsQuerying() bool {
 	return slices.ContainsFunc(w.Rules, func(f *Progress) bool { return f.IsQuerying })
 }
+
+// ReportEffects is that of Plan.
+func (w *Watch) ReportEffects() *effect.Report { return w.plan.ReportEffects() }

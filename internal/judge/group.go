@@ -7,6 +7,7 @@ import (
 
 	"github.com/bakewatch/bakewatch/internal/judge/adapter"
 	"github.com/bakewatch/bakewatch/internal/judge/course"
+	"github.com/bakewatch/bakewatch/internal/judge/effect"
 	"github.com/bakewatch/bakewatch/internal/judge/grave"
 	"github.com/bakewatch/bakewatch/internal/judge/picture"
 	"github.com/bakewatch/bakewatch/internal/judge/read"
@@ -20,7 +21,8 @@ type Group struct {
 	Reader   *read.Reader
 	book     *course.Book
 	harm     *grave.Monitor
-	revision int // of the leader's Queries
+	effects  *effect.Tracker // nil after a rollback
+	revision int             // of the leader's Queries
 	// A stand-in reads less of the past than its rules want.
 	Depth, WantedDepth read.Depth
 	HasDays            bool // the service is older than an hour
@@ -72,6 +74,9 @@ func (c Config) startGroups(all []*Rule, start time.Time) {
 		isCountedByProxy := g.isOfProxy || g.source.CanaryLabel != ""
 		g.book = course.NewBook(course.Config{Deployment: d, Interval: g.source.Interval, Minute: c.release().Minute, IsOfProxy: isCountedByProxy})
 		g.harm = grave.NewMonitor(g.source.Interval)
+		if !c.VerifiesRollback && c.Plan != nil {
+			g.effects = effect.NewTracker(d.OccurredAt, time.Duration(c.Plan.BakeDuration))
+		}
 		g.source = nil
 		for _, r := range g.Members {
 			r.Locator = g.Reader.Locator(r.judge.Focus)
@@ -155,6 +160,9 @@ func (r *Rule) learnPast(past *picture.Past) {
 	if g := r.Group; !r.Follows() {
 		g.book.Learn(past)
 		g.harm.Learn(past)
+		if g.effects != nil {
+			g.effects.Learn(past)
+		}
 		g.followsBadVersion, g.incident = past.WasBadVersionLive, past.Incident
 	}
 }
@@ -167,6 +175,9 @@ func (r *Rule) AddStep(step *picture.Step) {
 		}
 	}()
 	r.Group.harm.Add(step)
+	if r.Group.effects != nil && !r.Follows() {
+		r.Group.effects.Add(step)
+	}
 	e := r.judge.Judge(step).Limited()
 	e.PromQL = r.Group.Reader.Show(r.judge.Focus())
 	r.setLast(step.At, e)

@@ -56,6 +56,8 @@ type Config struct {
 	CurrentArmingPermissions func() authority.ArmingPermissions
 	// CurrentPeopleDirectory identifies people; nil: names from local connections are trusted.
 	CurrentPeopleDirectory func() authority.PeopleDirectory
+	// LooksLater lets it look at live versions again, as their plans say.
+	LooksLater bool
 	// HoldOf returns what a rollback has paused for a lane. It may be nil.
 	HoldOf func(rules.LaneID) release.Hold
 	// OnEntry gets each entry of a service that was appended, and the lane after it. It may be nil.

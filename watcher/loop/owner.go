@@ -14,6 +14,7 @@ import (
 	"github.com/bakewatch/bakewatch/watcher/loop/internal/cause"
 	"github.com/bakewatch/bakewatch/watcher/loop/internal/desk"
 	"github.com/bakewatch/bakewatch/watcher/loop/internal/lanes"
+	"github.com/bakewatch/bakewatch/watcher/loop/internal/looks"
 	"github.com/bakewatch/bakewatch/watcher/loop/internal/pages"
 	"github.com/bakewatch/bakewatch/watcher/loop/internal/proposals"
 	"github.com/bakewatch/bakewatch/watcher/loop/internal/query"
@@ -37,6 +38,7 @@ type Owner struct {
 	rounds    *rounds.Pipeline
 	causes    *cause.Finder
 	signs     *signs.Finder
+	looks     *looks.Looker
 	versions  *versions.Follower
 	pages     *pages.Book
 	proposals *proposals.Follower
@@ -81,6 +83,7 @@ func NewOwner(c Config) (*Owner, error) {
 	o.rounds = rounds.NewPipeline(o.tasks, o.lanes)
 	o.causes = cause.New(cause.Config{Loop: o.tasks, Lanes: o.lanes, Queries: queries, Rounds: o.rounds, PlansInEnvironment: c.PlansInEnvironment})
 	o.signs = &signs.Finder{Loop: o.tasks, Queries: queries, Rounds: o.rounds, Apply: apply}
+	o.looks = &looks.Looker{Loop: o.tasks, Queries: queries, Apply: apply, BuildRules: c.BuildRules, PlanForDeployment: c.PlanForDeployment}
 	o.versions = versions.New(versions.Config{
 		Loop: o.tasks, Lanes: o.lanes, Queries: queries, Apply: apply, QueryLiveVersion: c.RollbackRunner.QueryLiveVersion,
 		PlanForDeployment: c.PlanForDeployment, PlansAndEnvironments: c.PlansAndEnvironments, DiscoveryInterval: c.DiscoveryInterval,

@@ -79,7 +79,7 @@ func describeCourseInGraveHarm(w *watcher.Watch, now time.Time) string {
 
 // ListTopics returns those of the messages about a watch, sorted.
 func ListTopics() []string {
-	topics := []string{string(watcher.NoteTopicOwnSigns), string(watcher.NoteTopicGit), string(watcher.NoteTopicRollbackWaits)}
+	topics := []string{string(watcher.NoteTopicOwnSigns), string(watcher.NoteTopicGit), string(watcher.NoteTopicRollbackWaits), string(watcher.NoteTopicLaterLook)}
 	for kind := range renderersByEntryKind {
 		if kind != watcher.EntryNoted {
 			topics = append(topics, string(kind))

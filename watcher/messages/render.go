@@ -25,6 +25,9 @@ func BuildMessageAboutLastEntry(entries []watcher.Entry) (actions.Message, []act
 	if last.NoteTopic == watcher.NoteTopicStoreDamaged || last.NoteTopic == watcher.NoteTopicStoreRestored {
 		return newStoreDamageMessage(last)
 	}
+	if last.Look != nil {
+		return newLookMessage(last)
+	}
 	if last.Kind == watcher.EntryCandidatePrepared {
 		return newCandidateMessage(last)
 	}
@@ -356,6 +359,7 @@ func renderWatchClosed(m *actions.Message, e messageContext) []actions.Audience 
 	switch e.Outcome {
 	case watcher.OutcomePassed:
 		m.Level = actions.LevelGood
+		addChatLines(m, endedWatch(e.Entry).Changes.Describe())
 		return chatAndStakeholderAudiences
 	case watcher.OutcomeUndecided, watcher.OutcomeBreachedButLeftLive:
 		next, why := replaceByHandText(m), ""

@@ -69,22 +69,44 @@ func (p Plot) valueLine() line {
 	return p.lineOf(func(at rules.CurvePoint) float32 { return at.Value })
 }
 
-// comparedLine returns the control group, with the usual level before and after it, and the name of what it ends with.
+// comparedLine returns the time before the deployment, the control group and the usual level, and the name of what it ends with.
 func (p Plot) comparedLine() (l line, name string) {
-	l = p.lineOf(func(at rules.CurvePoint) float32 { return at.ControlLevel })
-	values := p.valueLine()
-	if p.curve.UsualLevel == nil || len(values) == 0 {
-		return l, p.controlName
+	control := p.lineOf(func(at rules.CurvePoint) float32 { return at.ControlLevel })
+	values, before := p.valueLine(), p.lineBefore()
+	if len(values) == 0 || p.curve.UsualLevel == nil && len(control) > 0 {
+		return append(before, control...), p.controlName
 	}
-	usual, end := *p.curve.UsualLevel, values.last().x
-	if len(l) == 0 {
+	if p.curve.UsualLevel == nil {
+		return before, "before"
+	}
+	usual, start, end := *p.curve.UsualLevel, p.axis.x(p.axis.deployedAt), values.last().x
+	switch {
+	case len(control) == 0 && len(before) == 0:
 		return line{{{0, usual}, {end, usual}}}, "usual"
+	case len(before) == 0:
+		before = line{{{0, usual}, {start, usual}}}
 	}
-	l = slices.Insert(l, 0, []point{{0, usual}, {p.axis.x(p.axis.deployedAt), usual}})
+	l = slices.Concat(before, control)
 	if l.last().x < end {
 		return append(l, []point{{l.last().x, usual}, {end, usual}}), "usual"
 	}
 	return l, p.controlName
+}
+
+// lineBefore has the values from before the deployment. Of those beyond the left edge, it keeps the last.
+func (p Plot) lineBefore() line {
+	var run []point
+	for _, at := range p.curve.Before.Unpack() {
+		x := p.axis.x(p.curve.TimeOf(at))
+		if x == 0 {
+			run = nil
+		}
+		run = append(run, point{x, widen(at.Value)})
+	}
+	if len(run) < 2 {
+		return nil
+	}
+	return line{run}
 }
 
 // rollbackLine leads from the version's last value to the target's first. Nothing was measured in between.

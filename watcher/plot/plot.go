@@ -67,6 +67,15 @@ func OfWatch(w watcher.WatchView, now time.Time) []Plot {
 	return plots
 }
 
+// OfLook returns the plot of a later look's first finding, in UTC.
+func OfLook(look watcher.LookReport) Plot {
+	curve := *cmp.Or(look.Curve, &rules.Curve{})
+	p := Plot{Title: curve.Title, curve: curve, version: shortenVersion(look.Offer.From), controlName: string(curve.ControlKind)}
+	p.axis = timeAxis{start: look.Offer.DeployedAt.UTC(), deployedAt: look.Offer.DeployedAt, end: look.Until}
+	p.ValueText = p.format(curve.LastValue)
+	return p
+}
+
 // TitleOf says what an evaluation's curve shows. If that is the sum although the reason is about a part, as in older journals, it says so.
 func TitleOf(e rules.Evaluation) string {
 	curve, title := cmp.Or(e.Curve, &rules.Curve{Unit: e.Unit}), cmp.Or(titlesByKind[e.RuleName], e.RuleName)

@@ -27,6 +27,8 @@ type Config struct {
 	BuildRules func(rules.Plan) ([]rules.Rule, error)
 
 	OverallBudget *rules.UnattendedRollbackBudget // nil: unlimited
+	// LooksLater makes it look at live versions again, as the daemon does.
+	LooksLater bool
 	// LogChannels never confirm a delivery, so they start no deadline. All other channels confirm at once.
 	LogChannels []string
 	// RollbackEndsAt says when a watch's rollback is done. Default: after the plan's `takes`.
@@ -77,7 +79,7 @@ func (s *Simulation) startLoop(ctx context.Context) (err error) {
 	c := s.config
 	s.loop, err = loop.NewSimulation(ctx, loop.Config{
 		ReplicaName: "simulation", Journal: s.journal, Sampler: c.Sampler, Now: s.Now, BuildRules: c.BuildRules,
-		RollbackRunner: PretendRollbackRunner{}, PlanForDeployment: s.findPlan,
+		RollbackRunner: PretendRollbackRunner{}, PlanForDeployment: s.findPlan, LooksLater: c.LooksLater,
 		PlansInEnvironment: func(environment string) []rules.Plan {
 			return slices.DeleteFunc(slices.Clone(c.Plans), func(p rules.Plan) bool { return !p.CoversEnvironment(environment) })
 		},
@@ -169,6 +171,9 @@ func (s *Simulation) AdvanceTo(ctx context.Context, end time.Time) error {
 // nextStop returns the first time after now at which something can happen, or end.
 func (s *Simulation) nextStop(end time.Time) time.Time {
 	now := s.Now()
+	if next := now.Add(time.Minute); s.config.LooksLater && len(s.entriesByOpenLane) == 0 && next.Before(end) {
+		return next
+	}
 	for id := range s.entriesByOpenLane {
 		w := s.Lane(id).OpenWatch
 		interval := int64(w.Plan.EvaluationInterval)

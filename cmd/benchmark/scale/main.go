@@ -41,7 +41,7 @@ type options struct {
 	restarts, keepsFolder, isRealistic    bool
 	hasDefaultRules                       bool
 
-	measuresReleases                  bool
+	measuresReleases, measuresLooks   bool
 	podCount, routeCount, bakeMinutes int
 }
 
@@ -68,6 +68,7 @@ func main() {
 	flag.BoolVar(&o.isRealistic, "realistic", false, "services of 5 pods with 20 routes and a histogram, and the default rules; use -watches=100")
 	flag.StringVar(&o.besidePath, "beside", "", "another binary to measure afterwards, to compare Prometheus' CPU")
 	flag.BoolVar(&o.measuresReleases, "releases", false, "instead of many watches, release one service with a week of history three times: good, good, bad")
+	flag.BoolVar(&o.measuresLooks, "looks", false, "with -releases: follow three first days on a simulated clock, to measure later looks")
 	flag.IntVar(&o.podCount, "pods", 5, "with -releases: pods of the service")
 	flag.IntVar(&o.routeCount, "routes", 20, "with -releases: routes of the service")
 	flag.IntVar(&o.bakeMinutes, "minutes", 30, "with -releases: minutes of each bake; fewer than 30 are extrapolated")

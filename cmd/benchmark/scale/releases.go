@@ -20,6 +20,9 @@ const maxTimeBesideBakes = 30 * time.Minute
 // measureReleasesOfAll gives each binary a Prometheus of its own, one after the other.
 func measureReleasesOfAll(ctx context.Context, o options) error {
 	c := releasecost.Case{Pods: o.podCount, Routes: o.routeCount, Bake: time.Duration(o.bakeMinutes) * time.Minute}
+	if o.measuresLooks {
+		return o.runInTemporaryFolder(func(folder string) error { return measureLooks(ctx, c, folder) })
+	}
 	binaries := []string{o.bakewatchPath}
 	if o.besidePath != "" {
 		binaries = append(binaries, o.besidePath)
@@ -46,15 +49,13 @@ func measureReleases(ctx context.Context, c releasecost.Case, binary, folder str
 	if err != nil {
 		return fmt.Errorf("write the samples: %w", err)
 	}
-	serverAddress, errServer := freeport.Reserve(ctx)
+
 	daemonAddress, errDaemon := freeport.Reserve(ctx)
 	binary, errPath := filepath.Abs(binary)
-	if err := errors.Join(errServer, errDaemon, errPath); err != nil {
+	if err := errors.Join(errDaemon, errPath); err != nil {
 		return err
 	}
-	// With longer blocks allowed, Prometheus would spend CPU on merging ours.
-	prometheus, err := startProcess(ctx, folder, serverAddress, map[string]string{"prometheus.yml": ""}, nil, "prometheus_ready ",
-		"prometheus", "--config.file=prometheus.yml", "--storage.tsdb.path=tsdb", "--storage.tsdb.max-block-duration=2h", "--web.listen-address="+serverAddress.String())
+	prometheus, err := serveWrittenSamples(ctx, folder)
 	if err != nil {
 		return err
 	}
@@ -71,4 +72,14 @@ func measureReleases(ctx context.Context, c releasecost.Case, binary, folder str
 		Case: c, Binary: binary, Folder: folder, Meter: meter, Out: os.Stdout,
 		Prometheus: prometheus.handle, Daemon: daemon.handle, StopDaemon: daemon.stop,
 	}.Measure(ctx, releases)
+}
+
+func serveWrittenSamples(ctx context.Context, folder string) (*process, error) {
+	address, err := freeport.Reserve(ctx)
+	if err != nil {
+		return nil, err
+	}
+	// With longer blocks allowed, Prometheus would spend CPU on merging ours.
+	return startProcess(ctx, folder, address, map[string]string{"prometheus.yml": ""}, nil, "prometheus_ready ",
+		"prometheus", "--config.file=prometheus.yml", "--storage.tsdb.path=tsdb", "--storage.tsdb.max-block-duration=2h", "--web.listen-address="+address.String())
 }

@@ -50,7 +50,11 @@ func (d *Dashboard) buildNowPage(r pageRequest) (page, error) {
 	}
 	filter, lanes := d.filterLanes(allLanes, r.URL.Query())
 	questions, running := listOpenWatchesMostUrgentFirst(lanes, r)
+	slices.SortStableFunc(running, func(a, b *shownWatch) int { return compareTrueFirst(!a.isUntroubled(), !b.isUntroubled()) })
 	plotted := min(len(running), maxWatchesWithPlots)
+	if i := slices.IndexFunc(running[:plotted], (*shownWatch).isUntroubled); i >= 0 {
+		plotted = i
+	}
 	content := nowPage{
 		Filter:                 filter,
 		QuestionsOutsideFilter: countQuestions(allLanes) - countQuestions(lanes),
@@ -96,6 +100,11 @@ func listOpenWatchesMostUrgentFirst(lanes []watcher.LaneView, r pageRequest) (qu
 	return questions, running
 }
 
+// isUntroubled reports whether one line says all about an open watch. A stage may wait to be promoted.
+func (w *shownWatch) isUntroubled() bool {
+	return compareWorstFirst(w.State, stateRollingOut) >= 0 && w.ElsewhereText == "" && w.OwnSignsText == "" && w.RolloutFailureText == "" && w.Stage == nil
+}
+
 func countQuestions(lanes []watcher.LaneView) (count int) {
 	for _, lane := range lanes {
 		if lane.OpenWatch != nil && lane.OpenWatch.Question != nil {
@@ -126,7 +135,7 @@ func (e endedWatch) Why() string {
 	case release.HadTrouble():
 		return joinSentences(shortenReason(release.DescribeProblem()), release.DescribeResponse(), release.KeptBy)
 	case e.Outcome == watcher.OutcomePassed:
-		return release.UncountedBreach
+		return joinSentences(release.UncountedBreach, e.Changes.DescribeChanges(), e.Changes.DescribeLater())
 	}
 	return e.Shown().Headline().Support
 }

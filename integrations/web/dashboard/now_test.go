@@ -72,7 +72,7 @@ func newBusyFixture(watches int) *fixture {
 func TestNowStaysSmallWithAThousandWatches(t *testing.T) {
 	f := newBusyFixture(1000)
 	f.lanes[998].measure(rules.VerdictBlind, 0)
-	f.expectTextsInOrder(t, "/", "service-00999 2.4.0 fails", "In progress 999", "service-00998", "service-00000", "And 884 more")
+	f.expectTextsInOrder(t, "/", "service-00999 2.4.0 fails", "In progress 999", "service-00998", "service-00000", "And 898 more")
 	if size := len(f.fetchHTML("/", "ben")); size > 300_000 {
 		t.Errorf("the page has %d bytes", size)
 	}

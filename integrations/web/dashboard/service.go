@@ -26,6 +26,7 @@ type servicePage struct {
 	Live             []liveVersion
 	Doubts           []string // about what is live
 	Strip            releaseStrip
+	Drift            driftTable
 	Versions         []versionRow
 	Troubled         []releaseRow
 	QuarantinedCount int
@@ -100,6 +101,7 @@ func (p *servicePage) addPresent(lanes []watcher.LaneView, r pageRequest) {
 func (p *servicePage) showLane(l *report.LaneHistory, now time.Time) {
 	shown := lastOf(l.Releases, releasesPerStrip)
 	p.LaneID, p.Live, p.Doubts, p.Strip = l.ID, listLiveVersions(l, now), listLiveDoubts(l), newReleaseStrip(shown, now)
+	p.Drift = newDriftTable(l.Ledger.PastWatches, now)
 	unexplained := slices.Clone(l.Ledger.QuarantinedVersions)
 	p.QuarantinedCount = len(unexplained)
 	for _, r := range slices.Backward(l.Releases) {

@@ -57,7 +57,7 @@ func (h *history) readStarts() {
 		}
 	}
 	if h.Usage != nil && h.hasUsage() {
-		h.readUsageRows()
+		h.past.Fleet.Usage = h.readUsageRows(rules.TimeRange{From: h.begin, To: h.surelyBefore()})
 		h.readYouths(occasions)
 	}
 }

@@ -10,17 +10,16 @@ import (
 // containerPast still shows last night's job. A query for containers reads their whole namespace, so a week would cost too much.
 const containerPast = picture.Day + 2*time.Hour
 
-// readUsageRows lets the server join the instances, so each answer is a single series.
-func (h *history) readUsageRows() {
+// readUsageRows returns rows that later passes fill. It lets the server join the instances, so each answer is a single series.
+func (h *history) readUsageRows(period rules.TimeRange) []picture.UsageRow {
 	const step = picture.CoarseRow
-	end := floor(h.surelyBefore(), step)
-	rows := make([]picture.UsageRow, end.Sub(floor(h.begin, step))/step+1)
+	end := floor(period.To, step)
+	rows := make([]picture.UsageRow, end.Sub(floor(period.From, step))/step+1)
 	begin := end.Add(-time.Duration(len(rows)-1) * step)
 	for i := range rows {
 		rows[i].At = begin.Add(time.Duration(i) * step)
 		rows[i].Mark = h.periods.Mark(rows[i].At, step)
 	}
-	h.past.Fleet.Usage = rows
 
 	read := func(operator, expr string, isOfPods bool, set func(*picture.UsageRow, float64)) {
 		if expr == "" {
@@ -28,7 +27,7 @@ func (h *history) readUsageRows() {
 		}
 		from, selected := begin, len(h.fleetBefore.processes)*max(1, int(step/h.Interval))
 		if isOfPods {
-			from = end.Add(-min(containerPast, end.Sub(begin)))
+			from = begin.Add(max(0, floor(h.surelyBefore(), step).Sub(begin)-containerPast))
 			selected += h.layout.sizes[aboutAnswers].series
 		}
 		queries := expand(h.join([]feed{{expr: aggregate(operator, nil, expr)}}))
@@ -45,4 +44,5 @@ func (h *history) readUsageRows() {
 	read("sum", h.cpuExpr(step), found.cpu == nil, func(r *picture.UsageRow, cores float64) { r.Cores = cores })
 	read("avg", h.memoryExpr(lowest), found.memory == nil, func(r *picture.UsageRow, bytes float64) { r.Bytes = bytes })
 	read("avg", h.ofProcesses(found.handles, lowest), false, func(r *picture.UsageRow, handles float64) { r.Handles = handles })
+	return rows
 }

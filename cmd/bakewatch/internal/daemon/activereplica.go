@@ -173,6 +173,7 @@ func (d *Daemon) newOwnerOfAllLanes(epoch uint64, journal watcher.Journal, onEnt
 		Partition: d.partition.Name, PartitionOfLane: d.partition.Claims.OwnerOf,
 		RollbackRunner:               runner,
 		HoldOf:                       d.holds.HoldOf,
+		LooksLater:                   d.cfg.WrapSampler == nil, // the demo's simulated services are in no Prometheus
 		BuildRules:                   d.cfg.ComponentCatalog.BuildRules,
 		PlanForDeployment:            d.partition.FindPlan,
 		SuggestPlan:                  func(of rules.Deployment) string { return d.settings.Load().SuggestPlanFor(of) },

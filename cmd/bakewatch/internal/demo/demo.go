@@ -115,7 +115,7 @@ func openShopWithTraffic(ctx context.Context, cfg Config, logs *shopLogs, tell *
 	if err != nil {
 		return nil, err
 	}
-	if err := s.Deploy("1.0.0", shop.BehaviorGood); err != nil {
+	if err := s.Deploy("1.0.0", shop.BehaviorUncached); err != nil {
 		return nil, err
 	}
 	customers, err := s.NewTrafficGenerator(requestsPerSecond)

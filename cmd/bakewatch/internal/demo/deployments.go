@@ -57,7 +57,7 @@ func deployGoodThenBadVersion(ctx context.Context, cfg Config, d *daemon.Daemon,
 	}
 	report := Report{WentAsExpected: true}
 	for _, a := range []demoDeployment{
-		{"1.1.0", "1.0.0", shop.BehaviorGood, false, cfg.VotingOptions, "Version 1.1.0 is deployed to one instance, as a canary. It has no problems."},
+		{"1.1.0", "1.0.0", shop.BehaviorGood, false, cfg.VotingOptions, "Version 1.1.0 is deployed to one instance, as a canary. It has a new cache, and no problems."},
 		{"1.2.0", "1.1.0", cfg.BadBehavior, cfg.SimulateOutage, cfg.VotingOptions, "Version 1.2.0 is deployed to one instance. " + behaviorDescriptions[cfg.BadBehavior]},
 	} {
 		tell.printLine("%s", a.introduction)

@@ -108,6 +108,9 @@ func (s *storyPrinter) printEntry(version string, e watcher.Entry) {
 		s.printLine(outcomeSentences[e.Outcome], version)
 		if e.Outcome == watcher.OutcomePassed {
 			s.printDetails(rules.FirstSentenceWithoutPeriod(e.Text) + ".")
+			if past := e.Ledger.PastWatches; past[len(past)-1].Changes.Describe() != "" {
+				s.printDetails(past[len(past)-1].Changes.Describe())
+			}
 			s.printEvaluations(e.Evaluations)
 		}
 	case watcher.EntryVoted:

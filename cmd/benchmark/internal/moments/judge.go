@@ -26,29 +26,36 @@ type Result struct {
 // Judge runs the daemon's loop until the watch ends or decides on a rollback. No one answers questions.
 // The lines of TOML are added to the service's plan.
 func (m Moment) Judge(ctx context.Context, planLines string) (Result, error) {
-	plans, err := harness.LoadPlans(map[string]string{service: planLines})
+	outcome := harness.NewOutcome(service)
+	daemon, sampler, err := m.deploy(ctx, planLines, &outcome)
 	if err != nil {
 		return Result{}, err
 	}
-	outcome := harness.NewOutcome(service)
+	for t := scrapeInterval; t <= maxWatch && err == nil && outcome.EndedAt == harness.Never; t += scrapeInterval {
+		err = daemon.AdvanceTo(ctx, harness.TimeOf(t))
+	}
+	return Result{m, outcome}, cmp.Or(err, sampler.Err())
+}
+
+func (m Moment) deploy(ctx context.Context, planLines string, outcome *harness.Outcome) (*simulation.Simulation, *harness.Sampler, error) {
+	plans, err := harness.LoadPlans(map[string]string{service: planLines})
+	if err != nil {
+		return nil, nil, err
+	}
 	sampler := harness.NewSampler(m.play(), maxWatch*time.Second)
 	daemon, err := simulation.New(ctx, simulation.Config{
 		Start: harness.DeployedAt, Plans: plans, Sampler: sampler, BuildRules: ruleCache.BuildRules,
-		OnEntry: outcome.RecordEntry, OnMessage: outcome.RecordMessage,
+		OnEntry: outcome.RecordEntry, OnMessage: outcome.RecordMessage, LooksLater: m.fault != "",
 	})
 	if err != nil {
-		return Result{}, err
+		return nil, nil, err
 	}
 	d := rules.Deployment{
 		EventID: service, Service: service, Environment: "production", Version: "1.1",
 		Step: rules.DeploymentFinished, Strategy: rules.StrategyRolling,
 	}
 	daemon.AssumePassed(d.LaneID(), "1.0")
-	err = daemon.Announce(ctx, d)
-	for t := scrapeInterval; t <= maxWatch && err == nil && outcome.EndedAt == harness.Never; t += scrapeInterval {
-		err = daemon.AdvanceTo(ctx, harness.TimeOf(t))
-	}
-	return Result{m, outcome}, cmp.Or(err, sampler.Err())
+	return daemon, sampler, daemon.Announce(ctx, d)
 }
 
 func (r Result) isHealthy() bool     { return r.moment.role != tripled }

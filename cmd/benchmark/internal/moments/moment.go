@@ -7,6 +7,7 @@ package moments
 import (
 	"fmt"
 	"regexp"
+	"strings"
 
 	"github.com/bakewatch/bakewatch/cmd/benchmark/internal/harness"
 	"github.com/bakewatch/bakewatch/cmd/benchmark/simulator"
@@ -32,6 +33,7 @@ const (
 	traffic role = "traffic"
 	mean    role = "mean"
 	tripled role = "tripled" // the mean, times three from the deployment on
+	memory  role = "memory"  // only in first days
 )
 
 // draws has mostly healthy moments, because their goals are counted in thousandths.
@@ -44,6 +46,8 @@ type Moment struct {
 	recording *Recording
 	series    string
 	second    int // of the recording
+	fault     fault
+	busyFrom  int // after the deployment
 }
 
 // maxSkippedSeeds ends the search for a description that no moment has.
@@ -67,6 +71,7 @@ func Find(recordings []*Recording, first uint64, count int, pattern *regexp.Rege
 const (
 	choiceStream = iota
 	requestStream
+	busyStream
 )
 
 func draw(recordings []*Recording, seed uint64) Moment {
@@ -85,5 +90,5 @@ func draw(recordings []*Recording, seed uint64) Moment {
 // String describes the moment in one line.
 func (m Moment) String() string {
 	r := m.recording
-	return fmt.Sprintf("seed=%d as=%s series=%s/%s/%s line=%d", m.seed, m.role, r.folder, r.name, m.series, m.second/r.rowLength+2)
+	return strings.TrimSpace(fmt.Sprintf("seed=%d as=%s series=%s/%s/%s line=%d %s", m.seed, m.role, r.folder, r.name, m.series, m.second/r.rowLength+2, m.fault))
 }

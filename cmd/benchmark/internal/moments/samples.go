@@ -45,7 +45,15 @@ func (m Moment) play() *harness.Store {
 	}
 
 	random, median := simulator.NewRandomStream(m.seed, requestStream), m.recording.median(m.series)
-	for t := -min(m.second, maxHistory); t < maxWatch; t += scrapeInterval {
+	end := maxWatch
+	if m.fault != "" {
+		end = firstDay
+	}
+	var bytes *harness.Series
+	if m.role == memory {
+		bytes = newCounter("process_resident_memory_bytes").series
+	}
+	for t := -min(m.second, maxHistory); t < end; t += scrapeInterval {
 		level := m.recording.at(m.series, m.second+t) / median
 		if math.IsNaN(level) {
 			continue
@@ -54,6 +62,9 @@ func (m Moment) play() *harness.Store {
 		durations := harness.DrawDurations(random, good+bad, m.meanAt(t, level)/harness.MeanPerMedian, 0)
 		scrapedAt := t + scrapeInterval
 		up.Add(scrapedAt, 1)
+		if bytes != nil {
+			bytes.Add(scrapedAt, m.bytesAt(t, level))
+		}
 		answered.add(scrapedAt, float64(good))
 		failed.add(scrapedAt, float64(bad))
 		count.add(scrapedAt, float64(good+bad))
@@ -67,9 +78,12 @@ func (m Moment) play() *harness.Store {
 
 // drawAnswers returns those of the scrape interval from t on. Real requests keep their number and their errors.
 func (m Moment) drawAnswers(random simulator.RandomStream, t int, level float64) (good, bad int) {
-	if m.role != traffic {
+	switch {
+	case m.role != traffic && m.isBusy(t):
+		level = 2
+	case m.role != traffic:
 		level = 1
-	} else if m.series == totalColumn {
+	case m.series == totalColumn:
 		return m.recording.answers(m.second + t)
 	}
 	requests := random.Poisson(level * usualRate * scrapeInterval)
@@ -90,9 +104,12 @@ func (r *Recording) answers(second int) (good, bad int) {
 
 func (m Moment) meanAt(t int, level float64) float64 {
 	recorded := max(minMean, level*usualMean)
+	if m.role == traffic || m.role == memory {
+		recorded = usualMean
+	}
 	switch {
-	case m.role == traffic:
-		return usualMean
+	case m.fault == slowPeak && t >= 0 && m.isBusy(t):
+		return 2 * recorded
 	case m.role == tripled && t >= 0:
 		return slowdown * recorded
 	}

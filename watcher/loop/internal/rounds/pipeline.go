@@ -75,6 +75,7 @@ func (p *Pipeline) newRound(w *evaluate.Watch, now time.Time) Round {
 	return Round{Lane: h, Now: now, EvaluationRound: &watcher.EvaluationRound{
 		WatchSeq: h.OpenWatch.Seq, VerifiesRollback: w.VerifiesRollback, Evaluations: w.Evaluations, CatchingUp: isCatchingUp, Lateness: w.Lateness(),
 		HasEvaluationOfPreviousRound: w.IsQuerying(), ConsecutiveHealthyRounds: w.HealthyRounds, MetricsLostSince: w.MetricsLostSince,
+		ReportEffects: w.ReportEffects,
 	}}
 }
 

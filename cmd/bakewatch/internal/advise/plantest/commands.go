@@ -20,16 +20,17 @@ var commandsByName = map[string]struct {
 	// parse returns nil for a command that only describes the script.
 	parse func(p *scriptParser, args []string) (stepFunc, error)
 }{
-	"plan":     {"plan checkout.toml", parsePlanCommand},
-	"test":     {"test a good version passes", parseTestCommand},
-	"start":    {"start 2026-01-05T23:00:00+01:00", parseStartCommand},
-	"load":     {"load 15s, or load 15s from -1d", parseLoadCommand},
-	"passed":   {"passed 1.0.0", parsePassedCommand},
-	"announce": {"announce 1.1.0 by=ana", parseAnnounceCommand},
-	"evidence": {"evidence 1.1.0 failed name=smoke", parseEvidenceCommand},
-	"advance":  {"advance 10m", parseAdvanceCommand},
-	"answer":   {"answer ana roll-back, or answer ana keep refused", parseAnswerCommand},
-	"expect":   {expectationExamples, parseExpectCommand},
+	"plan":        {"plan checkout.toml", parsePlanCommand},
+	"test":        {"test a good version passes", parseTestCommand},
+	"start":       {"start 2026-01-05T23:00:00+01:00", parseStartCommand},
+	"load":        {"load 15s, or load 15s from -1d", parseLoadCommand},
+	"passed":      {"passed 1.0.0", parsePassedCommand},
+	"announce":    {"announce 1.1.0 by=ana", parseAnnounceCommand},
+	"evidence":    {"evidence 1.1.0 failed name=smoke", parseEvidenceCommand},
+	"later-looks": {"later-looks", parseLaterLooksCommand},
+	"advance":     {"advance 10m", parseAdvanceCommand},
+	"answer":      {"answer ana roll-back, or answer ana keep refused", parseAnswerCommand},
+	"expect":      {expectationExamples, parseExpectCommand},
 }
 
 func parsePlanCommand(p *scriptParser, args []string) (stepFunc, error) {
@@ -69,6 +70,14 @@ func parseStartCommand(p *scriptParser, args []string) (stepFunc, error) {
 		return nil, errors.New("move it to the top of the test or the file; to go on in time, use advance")
 	}
 	p.currentTest.start = start
+	return nil, nil
+}
+
+func parseLaterLooksCommand(p *scriptParser, args []string) (stepFunc, error) {
+	if len(args) > 0 {
+		return nil, errWrongArguments
+	}
+	p.currentTest.looksLater = true
 	return nil, nil
 }
 

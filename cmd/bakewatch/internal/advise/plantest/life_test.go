@@ -16,6 +16,8 @@ func TestPlanDecidesWhatSignsOfLifeMayDo(t *testing.T) {
 
 func TestLostHostsAreToldFromDeadProcesses(t *testing.T) { runLifeScripts(t, "hosts") }
 
+func TestPassesAndLaterLooksSayWhatChanged(t *testing.T) { runLifeScripts(t, "later-looks") }
+
 func runLifeScripts(t *testing.T, names ...string) {
 	t.Helper()
 	for _, name := range names {

@@ -36,6 +36,7 @@ type Test struct {
 	start          time.Time // zero: that of the setup, or the default
 	steps          []step
 	hasExpectation bool
+	looksLater     bool
 }
 
 // step is a command that is ready to run.

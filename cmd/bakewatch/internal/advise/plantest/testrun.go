@@ -66,7 +66,7 @@ func runTest(ctx context.Context, config testedConfig, script *Script, test *Tes
 	r := &testRun{testedConfig: config, ctx: ctx, start: cmp.Or(test.start, script.setup.start, defaultStart), watchesByLane: map[rules.LaneID]*recordedWatch{}}
 	archive := embedded.NewArchive(&r.samples)
 	defer archive.Close() //nolint:errcheck // it has no files
-	if err := r.startSimulation(archive, test); err != nil {
+	if err := r.startSimulation(archive, test, test.looksLater || script.setup.looksLater); err != nil {
 		return StatusError, []string{fmt.Sprintf("%s:%d: %v", script.Path, test.Line, err)}
 	}
 	for _, s := range slices.Concat(script.setup.steps, test.steps) {
@@ -81,14 +81,14 @@ func runTest(ctx context.Context, config testedConfig, script *Script, test *Tes
 	return StatusPassed, nil
 }
 
-func (r *testRun) startSimulation(archive *embedded.Archive, test *Test) error {
+func (r *testRun) startSimulation(archive *embedded.Archive, test *Test, looksLater bool) error {
 	sampler, err := newArchiveSampler(r.ctx, archive, r.plans)
 	if err != nil {
 		return err
 	}
 	r.past = sampler.past
 	r.simulation, err = simulation.New(r.ctx, simulation.Config{
-		Start: r.start, Plans: r.plans, Sampler: sampler, BuildRules: r.buildRules, OverallBudget: r.overallBudget, LogChannels: r.logChannels,
+		Start: r.start, Plans: r.plans, Sampler: sampler, BuildRules: r.buildRules, OverallBudget: r.overallBudget, LogChannels: r.logChannels, LooksLater: looksLater,
 		OnEntry: func(entries []watcher.Entry) { r.recordEntry(entries[len(entries)-1]) },
 		OnMessage: func(channel string, m actions.Message) {
 			if r.onMessage != nil {

@@ -21,6 +21,8 @@ const (
 	BehaviorHang       VersionBehavior = "hang"    // only scrapes are answered
 	BehaviorDead       VersionBehavior = "dead"    // an instance never starts
 	BehaviorRoute      VersionBehavior = "route"   // every payment fails
+	// BehaviorUncached is a good version that takes 20ms longer. It is no choice for the bad one.
+	BehaviorUncached VersionBehavior = "uncached"
 )
 
 // AllBehaviors lists all behaviors, starting with the good one.
@@ -60,6 +62,9 @@ func (b VersionBehavior) crashesAtRequest(n uint64) bool {
 func (b VersionBehavior) responseTimeOfRequest(n uint64, slow time.Duration) time.Duration {
 	if b == BehaviorSlow && n%10 < 3 {
 		return slow
+	}
+	if b == BehaviorUncached {
+		return time.Duration(21+n%5) * time.Millisecond
 	}
 	return time.Duration(1+n%5) * time.Millisecond
 }

@@ -126,7 +126,7 @@ func (s *Shop) DeployCanary(name string, behavior VersionBehavior, places int) e
 	if name == "" {
 		return errors.New("shop: a version needs a name")
 	}
-	if _, err := ParseBehavior(string(behavior)); err != nil {
+	if _, err := ParseBehavior(string(behavior)); err != nil && behavior != BehaviorUncached {
 		return fmt.Errorf("shop: %w", err)
 	}
 	if places < 1 || places > s.config.InstanceCount {

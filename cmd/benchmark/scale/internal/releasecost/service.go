@@ -44,9 +44,10 @@ var buckets = [...]struct{ edge, share float64 }{
 
 // Release is the life of one version. All its pods start and end together.
 type Release struct {
-	number   int
-	from, to time.Time
-	isBad    bool
+	number    int
+	from, to  time.Time
+	isBad     bool
+	lateFault lateFault
 }
 
 func versionName(number int) string { return fmt.Sprintf("1.%d.0", number) }
@@ -153,6 +154,13 @@ func (p *pod) serve(at time.Time) {
 	load := 1 + dailySwing*math.Sin(2*math.Pi*float64(at.Unix())/day.Seconds())
 	p.cpu.value += load * (1 + p.random.NormFloat64()/20)
 	p.memory.value = math.Round(200e6 + 1e6*p.random.NormFloat64())
+	if p.release.lateFault == leak {
+		p.memory.value *= 1 + at.Sub(p.release.from).Hours()/12
+	}
+	slowdown := 1.0
+	if p.release.lateFault == slowPeak && load > peakLoad {
+		slowdown = 2
+	}
 	errorShare := usualErrorShare
 	if p.release.isBad {
 		errorShare = badErrorShare
@@ -163,7 +171,7 @@ func (p *pod) serve(at time.Time) {
 			if b.share > 0 {
 				n := p.random.Poisson(requestsPerScrape * load * r.share * b.share)
 				requests += n
-				r.seconds.value += float64(n) * (lowerEdge + b.edge) / 2
+				r.seconds.value += slowdown * float64(n) * (lowerEdge + b.edge) / 2
 			}
 			r.buckets[i].value += float64(requests)
 			lowerEdge = b.edge

@@ -1,0 +1,66 @@
+package judge
+
+import (
+	"cmp"
+
+	"github.com/bakewatch/bakewatch/internal/judge/effect"
+	"github.com/bakewatch/bakewatch/internal/judge/picture"
+	"github.com/bakewatch/bakewatch/rules"
+)
+
+// tracker is nil while the past is being learned, which may happen in another goroutine.
+func (r *Rule) tracker() *effect.Tracker {
+	if r.Group == nil || r.Group.Members[0].Baseline != nil {
+		return nil
+	}
+	return r.Group.effects
+}
+
+// measures are those that the group's rules judge. Its picture may lack the others without saying so.
+func (g *Group) measures() (all []effect.Measure) {
+	for _, r := range g.Members {
+		all = append(all, effect.OfRule(r.Kind)...)
+	}
+	return all
+}
+
+// ReportEffects says what the release has changed so far. It is nil if no rule reads the service's picture.
+func (p *Plan) ReportEffects() (report *effect.Report) {
+	for _, r := range p.Rules {
+		if t := r.tracker(); t != nil && len(effect.OfRule(r.Kind)) > 0 {
+			report = cmp.Or(report, &effect.Report{})
+			t.AddTo(report, effect.OfRule(r.Kind))
+		}
+	}
+	return report
+}
+
+// ExtendCurve adds the minutes before the deployment to the rule's curve, which may be nil.
+func (r *Rule) ExtendCurve(c *rules.Curve) *rules.Curve {
+	if t := r.tracker(); t != nil && c != nil {
+		return t.Extend(c, r.judge.Focus())
+	}
+	return c
+}
+
+// LookLater reads and judges at once, and keeps nothing. After an error, try again later.
+func (c Config) LookLater(look effect.Look, marks picture.Periods, query Querier) (effect.Result, error) {
+	result := effect.Result{Until: look.Until}
+	if !look.HasHours() {
+		return result, nil
+	}
+	plan := c.StartSome(func(spec rules.RuleSpec) bool {
+		return len(effect.OfRule(spec.Kind)) > 0 && spec.EnforcementMode != rules.ModeShadow
+	})
+	for _, r := range plan.Rules {
+		if r.Group == nil || r.Follows() {
+			continue
+		}
+		hours, err := r.Group.Reader.ReadHours(look.Periods(), marks, query)
+		if err != nil {
+			return result, err
+		}
+		look.AddTo(&result, hours.Rows, hours.Usage, r.Group.measures())
+	}
+	return result, nil
+}
