@@ -41,20 +41,6 @@ func newCLIProgram(stdin io.Reader, stdout, stderr io.Writer) *cliProgram {
 	}
 }
 
-// rootHelp stands above cobra's list of all commands, which is alphabetical.
-const rootHelp = `Bakewatch watches your deployments and rolls bad ones back.
-
-Your first day, in this order:
-  demo        Watch a good deployment, a bad one and a rollback, with no setup
-  try         See what Bakewatch would have caught in your own Prometheus
-  check       Check your plans and the daemon's file
-  run         Run the daemon
-  announce    Tell the daemon that you have deployed a version
-  show        See how that version is doing, and what comes next
-
-The manual begins with README.md. You find it beside this program in the archive,
-or in /usr/share/doc/bakewatch if you installed the deb or rpm package.`
-
 func newRootCommand(p *cliProgram) *cobra.Command {
 	root := &cobra.Command{
 		Use:           "bakewatch",
@@ -69,24 +55,15 @@ func newRootCommand(p *cliProgram) *cobra.Command {
 	root.SetOut(p.stdout)
 	root.SetErr(p.stderr)
 	root.PersistentFlags().VarP(&p.outputFormat, "output", "o", "output format: text or json")
-	root.AddGroup(
-		&cobra.Group{ID: helpGroupDaemon, Title: "Daemon and plans:"},
-		&cobra.Group{ID: helpGroupPipeline, Title: "For pipelines:"},
-		&cobra.Group{ID: helpGroupPeople, Title: "For people:"},
-	)
-	add := func(group string, commands ...*cobra.Command) {
-		for _, c := range commands {
-			c.GroupID = group
-			root.AddCommand(c)
-		}
-	}
-	add(helpGroupDaemon, newTryCommand(p), newRunDaemonCommand(p), newDemoCommand(p), newInitPlansCommand(p), newCheckConfigCommand(p), newReplayCommand(p), newJournalCommandWithSubcommands(p), newHealthCommand(p),
+
+	root.AddCommand(newTryCommand(p), newRunDaemonCommand(p), newDemoCommand(p), newInitPlansCommand(p), newCheckConfigCommand(p), newReplayCommand(p), newJournalCommandWithSubcommands(p), newHealthCommand(p),
 		newNotifyCommandWithSubcommands(p), newDeadCommandWithSubcommands(p), newBackupCommand(p), newRestoreCommand(p))
-	add(helpGroupPipeline, newTestPlansCommand(p), newReportEvidenceCommand(p), newAskReadyCommand(p), newAnnounceDeploymentCommand(p), newWaitForWatchCommand(p))
-	add(helpGroupPeople, newListLanesCommand(p), newShowWatchCommand(p), newExplainRulingCommand(p), newTailJournalCommand(p), newAnswerQuestionCommand(p), newOverrideCommand(p),
+	root.AddCommand(newTestPlansCommand(p), newReportEvidenceCommand(p), newAskReadyCommand(p), newAnnounceDeploymentCommand(p), newWaitForWatchCommand(p))
+	root.AddCommand(newListLanesCommand(p), newShowWatchCommand(p), newExplainRulingCommand(p), newTailJournalCommand(p), newAnswerQuestionCommand(p), newOverrideCommand(p),
 		newCancelWatchCommand(p), newRequestRollbackCommand(p), newReportFalseAlarmCommand(p), newRuleRecordsCommand(p), newReleaseReportCommand(p), newDisarmRollbacksCommand(p), newArmRollbacksCommand(p), newKeyCommandWithSubcommands(p))
 	root.AddCommand(newVersionCommand(p), newManCommand(p))
 	root.InitDefaultCompletionCmd()
+	setUpHelp(root)
 	for _, c := range root.Commands() {
 		if c.HasSubCommands() && !c.Runnable() {
 			makeUnknownSubcommandsFail(c)
@@ -106,12 +83,6 @@ func makeUnknownSubcommandsFail(c *cobra.Command) {
 	c.Args = cobra.NoArgs
 	c.RunE = func(cmd *cobra.Command, _ []string) error { return cmd.Help() }
 }
-
-const (
-	helpGroupDaemon   = "daemon"
-	helpGroupPipeline = "pipeline"
-	helpGroupPeople   = "people"
-)
 
 type commandFunc func(cmd *cobra.Command, args []string) error
 
