@@ -144,7 +144,7 @@ func (r RollbackRunner) createExecutorAndRun(ctx context.Context, g Grant, resul
 func (r RollbackRunner) createExecutor(name string, with map[string]any, subject RollbackSubject) (Executor, error) {
 	factory, ok := r.FindExecutorFactoryByName(name)
 	if !ok {
-		return nil, fmt.Errorf("the daemon's file has no [executor.%s]", name)
+		return nil, fmt.Errorf("the config file has no [executor.%s]", name)
 	}
 	return factory.NewExecutor(with, subject)
 }

@@ -261,7 +261,7 @@ func TestAGrantNeedsAJournaledIntentWithAKeyAndATarget(t *testing.T) {
 
 func TestAMissingOrMisconfiguredExecutorFails(t *testing.T) {
 	missing := actions.RollbackRunner{FindExecutorFactoryByName: func(string) (actions.ExecutorFactory, bool) { return nil, false }}
-	if got := missing.Run(t.Context(), newGrant(t)); got.Status != actions.ResultFailed || got.FailureOrDoubtReason != "Nothing was changed: the daemon's file has no [executor.tool]." {
+	if got := missing.Run(t.Context(), newGrant(t)); got.Status != actions.ResultFailed || got.FailureOrDoubtReason != "Nothing was changed: the config file has no [executor.tool]." {
 		t.Errorf("got %+v", got)
 	}
 	misconfigured := actions.RollbackRunner{FindExecutorFactoryByName: func(string) (actions.ExecutorFactory, bool) { return refusingExecutorFactory{}, true }}

@@ -13,7 +13,7 @@ import (
 	"github.com/bakewatch/bakewatch/rules/quantity"
 )
 
-// skippedGuards are those of harm and timing, in the words of docs/guards.md.
+// skippedGuards are those of harm and timing, in the words of docs/reference/judging.md.
 const skippedGuards = "the guards of harm and timing: harm counts however small it is, and only the warm-up delays a rollback"
 
 // explainMeaning says what a rule's written keys decide, and what is left of its power.

@@ -239,7 +239,7 @@ func (d *DaemonConfig) checkChannelsExist(t strict.Table, n rules.NotificationCh
 	for key, channels := range map[string][]string{"page": n.PagingChannels, "chat": n.ChatChannels, "stakeholders": n.StakeholderChannels} {
 		for i, channel := range channels {
 			if !slices.Contains(names, channel) {
-				t.AddError(fmt.Sprintf("%s.%d", key, i), fmt.Sprintf("%s: there is no [channel.%s] in the daemon's file", key, strict.ShortenText(channel)), strict.DidYouMeanHint(channel, names))
+				t.AddError(fmt.Sprintf("%s.%d", key, i), fmt.Sprintf("%s: there is no [channel.%s] in the config file", key, strict.ShortenText(channel)), strict.DidYouMeanHint(channel, names))
 			}
 		}
 	}

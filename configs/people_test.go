@@ -134,7 +134,7 @@ func TestAutomaticRollbacksOnExternalNATSNeedTrust(t *testing.T) {
 		plan := map[string]string{"a.toml": planHeaderTOML + thresholdRuleTOML + "[[authority]]\ndecide = '" + decide + notifySectionTOML}
 		for trust, good := range map[string]bool{"": open, signingOptionalTOML: true, signingRequiredTOML: true} {
 			_, problems := loadPlans(t, externalNATSTOML+oncall+trust, plan)
-			if problems.HasErrors() == good || !good && !strings.Contains(problems.String(), "set [trust] required = true in the daemon's file, or required = false") {
+			if problems.HasErrors() == good || !good && !strings.Contains(problems.String(), "set [trust] required = true in the config file, or required = false") {
 				t.Errorf("%s with %q: %v", decide, trust, problems)
 			}
 		}

@@ -76,7 +76,7 @@ func (l *planLoader) requireSigningForAutomaticRollback(t strict.Table, decide r
 		return
 	}
 	t.AddError("decide", fmt.Sprintf("decide = %q needs signed messages on an external NATS", decide),
-		"set [trust] required = true in the daemon's file, or required = false if you trust everyone who can publish there")
+		"set [trust] required = true in the config file, or required = false if you trust everyone who can publish there")
 }
 
 func (l *planLoader) applyDefaultsAndCheckVoteSettings(t strict.Table, a *rules.AuthorityClause) {
@@ -179,7 +179,7 @@ func (l *planLoader) checkPlanCanActAndReachPeople() {
 	hasNoChannel := hasNoNotificationChannels(l.resolvedPlan.NotificationChannels) && len(l.resolvedPlan.PagingChannelsByGroup) == 0
 	switch {
 	case hasNoChannel && !asksPeople(l.resolvedPlan):
-		l.rootTable.AddError("notify", "the plan notifies no one", `add [notify] chat = ["log"], or another channel of the daemon's file`)
+		l.rootTable.AddError("notify", "the plan notifies no one", `add [notify] chat = ["log"], or another channel of the config file`)
 	case hasNoChannel:
 		l.rootTable.AddWarning("", "people are asked, but no channel notifies them, so only the command line shows the question", "add page = […] to [notify]")
 	case l.needsButLacksConfirmingChannel():

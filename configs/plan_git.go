@@ -40,7 +40,7 @@ func (l *planLoader) checkThen(t strict.Table, r rules.RollbackSpec) {
 		return
 	}
 	if _, isGit := l.findFileLocator(r.Then.ExecutorName); !isGit {
-		then.AddError("use", `then needs an executor of kind "git"`, `add an [executor.NAME] with use = "git" to the daemon's file`)
+		then.AddError("use", `then needs an executor of kind "git"`, `add an [executor.NAME] with use = "git" to the config file`)
 	} else if _, isGit := l.findFileLocator(r.ExecutorName); isGit {
 		t.AddError("then", "this rollback changes Git already", "remove then")
 	}

@@ -44,9 +44,9 @@ func (l *planLoader) checkRulesHaveSources() {
 		switch key := fmt.Sprintf("rule.%d.kind", i); {
 		case l.daemonConfig == nil:
 		case spec.Kind == rules.KindPods && !l.mayHavePods():
-			l.rootTable.AddError(key, "the rule needs a source that follows this service's cluster", `add [events.cluster] with use = "kubernetes" to the daemon's file`)
+			l.rootTable.AddError(key, "the rule needs a source that follows this service's cluster", `add [events.cluster] with use = "kubernetes" to the config file`)
 		case spec.Kind != rules.KindPods && !spec.ReadsReports() && len(l.daemonConfig.PrometheusServers) == 0:
-			l.rootTable.AddError(key, fmt.Sprintf("rule %q needs a Prometheus server", spec.Name), "add [prometheus.main] to the daemon's file, or remove preset and rules to judge only pods")
+			l.rootTable.AddError(key, fmt.Sprintf("rule %q needs a Prometheus server", spec.Name), "add [prometheus.main] to the config file, or remove preset and rules to judge only pods")
 			return
 		}
 	}

@@ -50,7 +50,7 @@ func (l *planLoader) loadRollbacks() {
 // checkExecutor checks the executor and its options in the plan.
 func (l *planLoader) checkExecutor(t strict.Table, use string) {
 	if use == "" {
-		t.AddError("use", "use is required", "set it to an [executor.NAME] of the daemon's file")
+		t.AddError("use", "use is required", "set it to an [executor.NAME] of the config file")
 		return
 	}
 	if l.daemonConfig == nil {
@@ -58,7 +58,7 @@ func (l *planLoader) checkExecutor(t strict.Table, use string) {
 	}
 	tool, known := l.daemonConfig.Executors[use]
 	if !known {
-		t.AddError("use", fmt.Sprintf("use: there is no [executor.%s] in the daemon's file", strict.ShortenText(use)),
+		t.AddError("use", fmt.Sprintf("use: there is no [executor.%s] in the config file", strict.ShortenText(use)),
 			strict.DidYouMeanHint(use, slices.Sorted(maps.Keys(l.daemonConfig.Executors))))
 		return
 	}
@@ -91,7 +91,7 @@ func (l *planLoader) checkFallbackExecutor(t strict.Table, r rules.RollbackSpec)
 	tool, known := l.daemonConfig.Executors[r.ExecutorNameIfRollbackImpossible]
 	switch {
 	case !known:
-		t.AddError("otherwise", fmt.Sprintf("otherwise: there is no [executor.%s] in the daemon's file", strict.ShortenText(r.ExecutorNameIfRollbackImpossible)),
+		t.AddError("otherwise", fmt.Sprintf("otherwise: there is no [executor.%s] in the config file", strict.ShortenText(r.ExecutorNameIfRollbackImpossible)),
 			strict.DidYouMeanHint(r.ExecutorNameIfRollbackImpossible, slices.Sorted(maps.Keys(l.daemonConfig.Executors))))
 	case r.ExecutorNameIfRollbackImpossible == r.ExecutorName:
 		t.AddError("otherwise", "otherwise must not be the same executor as use", "name one for deployments that can't be rolled back")

@@ -19,7 +19,7 @@ import (
 // authors, so a link out of these folders would show them any file that the daemon can read.
 type planFolders []string
 
-var errOutsidePlanFolders = errors.New("it links to a place outside the folders of the plans; copy it here, or add its folder to plans in the daemon's file")
+var errOutsidePlanFolders = errors.New("it links to a place outside the folders of the plans; copy it here, or add its folder to plans in the config file")
 
 // planFolders returns the part of each glob before its first wildcard. d may be nil.
 func (d *DaemonConfig) planFolders() (folders planFolders) {

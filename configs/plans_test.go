@@ -234,7 +234,7 @@ func TestFallbackExecutorProblems(t *testing.T) {
 		"stop":  "",
 		"needy": `:13:13: rollback 1: otherwise: executors of kind "needy" need options, which can only be set for use: workload: is required`,
 		"e":     "otherwise must not be the same executor as use",
-		"stopp": `there is no [executor.stopp] in the daemon's file; did you mean "stop"?`,
+		"stopp": `there is no [executor.stopp] in the config file; did you mean "stop"?`,
 	} {
 		plans, problems := loadPlans(t, daemonTOML, map[string]string{"a.toml": planHeaderTOML + thresholdRuleTOML + "[[rollback]]\nuse = 'e'\n\notherwise = '" + otherwise + "'\n" + notifySectionTOML})
 		if problems.HasErrors() == (problem == "") || !strings.Contains(problems.String(), problem) {

@@ -69,7 +69,7 @@ func (d *DaemonConfig) checkCalendarsExist(t strict.Table, key string, names []s
 	}
 	for i, name := range names {
 		if _, known := d.Calendars[name]; !known {
-			t.AddError(fmt.Sprintf("%s.%d", key, i), fmt.Sprintf("%s: there is no [calendar.%s] in the daemon's file", key, strict.ShortenText(name)),
+			t.AddError(fmt.Sprintf("%s.%d", key, i), fmt.Sprintf("%s: there is no [calendar.%s] in the config file", key, strict.ShortenText(name)),
 				strict.DidYouMeanHint(name, slices.Sorted(maps.Keys(d.Calendars))))
 		}
 	}

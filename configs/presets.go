@@ -131,7 +131,7 @@ func (l *planLoader) findPreset(name string) instrumentationPreset {
 	}
 	hint := strict.DidYouMeanHint(name, slices.Sorted(maps.Keys(l.instrumentationPresets)))
 	if l.daemonConfig == nil {
-		hint += " (presets of the daemon's file are unknown here)"
+		hint += " (presets of the config file are unknown here)"
 	}
 	l.rootTable.AddError("preset", fmt.Sprintf("unknown preset %q", strict.ShortenText(name)), hint)
 	return instrumentationPreset{}

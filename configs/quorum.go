@@ -56,7 +56,7 @@ func (d *DaemonConfig) checkGroupExistsAndSize(t strict.Table, key, label, name 
 	has := len(d.groupMembersOrScheduleFallback(name))
 	switch {
 	case !known:
-		t.AddError(key, fmt.Sprintf("%s: there is no [group.%s] in the daemon's file", label, strict.ShortenText(name)),
+		t.AddError(key, fmt.Sprintf("%s: there is no [group.%s] in the config file", label, strict.ShortenText(name)),
 			strict.DidYouMeanHint(name, slices.Sorted(maps.Keys(d.VoterGroups))))
 	case n > has && group.OnCallSchedule != "":
 		t.AddError(key, fmt.Sprintf("%s: %d people of %s are needed, but its fallback [group.%s] has %d", label, n, name, group.GroupIfNoneOnCall, has), "lower the number, or add people to the fallback")

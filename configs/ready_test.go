@@ -81,7 +81,7 @@ func TestReadySectionProblems(t *testing.T) {
 		"[ready]\nblock = ['eyes']\nwarn = ['eyes']":      `:5:9: ready: warn: "eyes" is also in block`,
 		"[ready]\nevidence = ['securty']":                 `did you mean "security"?`,
 		"[ready]\napprovals = { qa = 2 }":                 `:4:20: ready: approvals: 2 people are needed, but [group.qa] has 1`,
-		"[ready]\noverride = { tean = 1 }":                `override: there is no [group.tean] in the daemon's file; did you mean "team"?`,
+		"[ready]\noverride = { tean = 1 }":                `override: there is no [group.tean] in the config file; did you mean "team"?`,
 		"[ready]\noverride = { team = 0 }":                `override.team must be 1 or more`,
 		"[ready]\nworking_hours = ['ofice']":              `:4:18: ready: working_hours: there is no [calendar.ofice]`,
 		"[ready]\nevidence = ['security']\n" + phase:      `evidence is not allowed beside [[ready.phase]]; move it into a phase`,

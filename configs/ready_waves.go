@@ -25,7 +25,7 @@ func (d *DaemonConfig) checkWaves(t strict.Table, s ReadyKeys) {
 			case slices.Contains(names[:i], name):
 				t.AddError(key, subject+" is listed twice", "name each environment once")
 			case d != nil && len(d.KnownEnvironments) > 0 && !slices.Contains(d.KnownEnvironments, name):
-				t.AddError(key, subject+" is not among the environments of the daemon's file", strict.DidYouMeanHint(name, d.KnownEnvironments))
+				t.AddError(key, subject+" is not among the environments of the config file", strict.DidYouMeanHint(name, d.KnownEnvironments))
 			}
 		}
 	}
@@ -60,7 +60,7 @@ func (d *DaemonConfig) findWaveMistake(p rules.Plan, ofService []*rules.Plan) (m
 	for _, spec := range p.ListReadySpecs() {
 		for _, name := range append(slices.Concat(spec.Waves...), spec.Elsewhere...) {
 			if len(d.KnownEnvironments) == 0 && !slices.ContainsFunc(ofService, func(o *rules.Plan) bool { return slices.Contains(o.CoveredEnvironments, name) }) {
-				return fmt.Sprintf("releases depend on the environment %q, which no plan of %s names", name, p.Service), "correct it, or list all environments at the top of the daemon's file"
+				return fmt.Sprintf("releases depend on the environment %q, which no plan of %s names", name, p.Service), "correct it, or list all environments at the top of the config file"
 			}
 			if stuck := findWaveCycle(name, ofService, isFree); stuck != "" {
 				return fmt.Sprintf("the waves of %s form a cycle, so %s waits for itself", p.Service, stuck), "use the same order in all its plans and policies"

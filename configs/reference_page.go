@@ -10,17 +10,17 @@ import (
 	"github.com/bakewatch/bakewatch/rules/eventsource"
 )
 
-// GenerateConfigReferencePage returns docs/plan-reference.md, which documents every key of a plan and of
+// GenerateConfigReferencePage returns docs/reference/keys.md, which documents every key of a plan and of
 // the daemon's file. It is made from the structs that the files are decoded into.
 func GenerateConfigReferencePage(c ComponentCatalog) string {
 	planKeys := fmt.Sprint(strict.StructKeyDocs(new(planSettingsDefaults())))
 	r := &referencePageWriter{anchorsByTable: map[string]string{planKeys: "a-plan"}}
-	r.writeParagraph("# Reference of the plan and of the daemon's file")
+	r.writeParagraph("# Keys of the plan and of the config file")
 	r.writeParagraph("Generated from the code. Other keys are errors. A linked *table* has the keys that are listed there.")
 	r.writeSection("## A plan", "", &planFileContent{DefaultablePlanSettings: planSettingsDefaults()})
 	r.writeSection("### `[[rule]]`", "Every rule has these keys and those of its kind. Write counters and histograms as selectors, without functions such as `rate()`. "+
 		"PromQL can contain placeholders in label matchers, and `$window` and `$interval` as durations. "+
-		"Tests must prove that `max` or `min` is broken. `min_requests` and `min_sessions` are only for plain limits.", &ruleTOMLSection{})
+		"Tests must prove that `max` or `min` is broken. `min_requests` and `min_sessions` are only for static thresholds.", &ruleTOMLSection{})
 	for _, kind := range c.RuleKinds {
 		r.writeSection(fmt.Sprintf("#### `kind = %q`", kind.Name), "", kind.NewDefaultOptions())
 	}
@@ -32,7 +32,7 @@ func GenerateConfigReferencePage(c ComponentCatalog) string {
 }
 
 func (r *referencePageWriter) writeDaemonConfigPart(c ComponentCatalog) {
-	r.writeSection("## The daemon's file", "Paths are relative to this file. `…_file` and `…_env` name the file or environment variable that holds the value, because secrets can't be in this file. Proxies are only used if they are set here.", daemonConfigDefaults(""))
+	r.writeSection("## The config file", "Paths are relative to this file. `…_file` and `…_env` name the file or environment variable that holds the value, because secrets can't be in this file. Proxies are only used if they are set here.", daemonConfigDefaults(""))
 	r.writeSection("### `[prometheus.NAME]`", "", new(prometheusServerConfigDefaults()))
 	if c.NewOIDCOptions != nil {
 		r.writeSection("### `[http.oidc]`", "People log in as the person whose `oidc` matches. Needs `external_url` in `[http]`.", c.NewOIDCOptions())
@@ -41,7 +41,7 @@ func (r *referencePageWriter) writeDaemonConfigPart(c ComponentCatalog) {
 		r.writeSection(fmt.Sprintf("### `[schedule.%s]`", kind.Name), fmt.Sprintf("For groups with `schedule = \"%s:ID\"`.", kind.Name), kind.NewDefaultOptions())
 	}
 	r.writeSection("### `[events.NAME]`", "A source of [events](events.md).", &eventsource.Source{})
-	r.writeSection("### `[workloads.NAME]`", "Plans for [many workloads](kubernetes.md#plans-for-many-workloads).", new(workloadBlockDefaults()))
+	r.writeSection("### `[workloads.NAME]`", "Plans for [many workloads](../kubernetes.md#plans-for-many-workloads).", new(workloadBlockDefaults()))
 	r.writeSection("### `[calendar.NAME]`", "A calendar is on if every key that is set has a matching value.", new(calendarSectionDefaults()))
 	r.writeSection("### `[[policy]]`", "All policies that match apply. Matchers that aren't set match everything.", &policyTOMLSection{})
 	r.writeSection("### `[[assign]]`", "Later ones win. Matchers that aren't set match everything.", &tierAndLabelAssignment{})
@@ -49,7 +49,7 @@ func (r *referencePageWriter) writeDaemonConfigPart(c ComponentCatalog) {
 	r.writeSection("### `[[reserve]]`", "What several of them name is open to the plans of each. What none names is open to all.", &reservation{})
 	r.writeSection("### `[preset.NAME]`", "", &instrumentationPreset{})
 	r.writeParagraph("### `[template.NAME]`")
-	r.writeParagraph("A [template](plans.md#plan-templates) has the keys of [a plan](#a-plan), except for `" + strings.Join(keysOnlyForPlans, "`, `") + "`.")
+	r.writeParagraph("A [template](../rules.md#share-settings-between-services) has the keys of [a plan](#a-plan), except for `" + strings.Join(keysOnlyForPlans, "`, `") + "`.")
 	for _, kind := range c.ExecutorKinds {
 		r.writeSection(fmt.Sprintf("### `[executor.NAME]` with `use = %q`", kind.Name), "", kind.NewDefaultOptions())
 		if kind.NewRollbackOptions != nil {

@@ -59,7 +59,7 @@ func DaemonConfigJSONSchema(c ComponentCatalog) ([]byte, error) {
 	properties["reserve"] = tableArraySchema(properties["reserve"], strict.GenerateSchema(&reservation{}))
 	properties["assign"] = tableArraySchema(properties["assign"], strict.GenerateSchema(&tierAndLabelAssignment{}))
 	daemon["if"], daemon["else"] = schemaWithRequiredKeys(strict.JSONSchemaMap{}, "workloads"), schemaWithRequiredKeys(strict.JSONSchemaMap{}, "plans")
-	return encodeSchema(daemon, "The daemon's file of Bakewatch")
+	return encodeSchema(daemon, "The config file of Bakewatch")
 }
 
 // oneOfKindsSchema returns the schema of a table whose other keys depend on the value of key.

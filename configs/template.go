@@ -93,7 +93,7 @@ func (l *planLoader) applyTemplate() (ok bool) {
 	}
 	template, known := l.daemonConfig.templates[name]
 	if !known {
-		l.rootTable.AddError("extends", fmt.Sprintf("extends: there is no [template.%s] in the daemon's file", strict.ShortenText(name)),
+		l.rootTable.AddError("extends", fmt.Sprintf("extends: there is no [template.%s] in the config file", strict.ShortenText(name)),
 			strict.DidYouMeanHint(name, slices.Sorted(maps.Keys(l.daemonConfig.templates))))
 		return false
 	}

@@ -147,7 +147,7 @@ func (w *ConfigWatcher) loadConfigOrKeepPrevious(ctx context.Context, before Loa
 	d, problems := LoadDaemonConfig(w.DaemonConfigFilePath, w.ComponentCatalog)
 	if d == nil {
 		d = before.DaemonConfig
-		problems = append(problems, Problem{File: w.DaemonConfigFilePath, IsWarning: true, Message: "the previous version of the daemon's file stays active until this is fixed"})
+		problems = append(problems, Problem{File: w.DaemonConfigFilePath, IsWarning: true, Message: "the previous version of the config file stays active until this is fixed"})
 	}
 	config := LoadPlansOrLastGoodAndStoreNew(ctx, d, w.ComponentCatalog, before, w.LastGoodPlanStore)
 	config.Problems = append(config.Problems, problems...).SortedWithoutDuplicates()

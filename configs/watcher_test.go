@@ -139,7 +139,7 @@ func TestBrokenDaemonFileKeepsPreviousVersion(t *testing.T) {
 		t.Fatal(err)
 	}
 	h.loadedConfig = config
-	if config.DaemonConfig == nil || h.bakeDurationOf("checkout") != "20m" || !strings.Contains(config.Problems.String(), "the previous version of the daemon's file stays active") {
+	if config.DaemonConfig == nil || h.bakeDurationOf("checkout") != "20m" || !strings.Contains(config.Problems.String(), "the previous version of the config file stays active") {
 		t.Errorf("%v", config.Problems)
 	}
 }

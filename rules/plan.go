@@ -152,7 +152,7 @@ type VersionJoin struct {
 // RollbackSpec is one [[rollback]] of a plan: how to roll back.
 type RollbackSpec struct {
 	DeploymentStrategies             []DeploymentStrategy `json:"strategies,omitempty" toml:"strategies" doc:"Strategies that it is for. Default: all."`
-	ExecutorName                     string               `json:"use" toml:"use" doc:"An [executor.NAME] of the daemon's file. Required."`
+	ExecutorName                     string               `json:"use" toml:"use" doc:"An [executor.NAME] of the config file. Required."`
 	ExecutorOptions                  map[string]any       `json:"with,omitempty" toml:"with" doc:"Options of the executor for this service."`
 	TargetChoice                     RollbackTargetChoice `json:"target" toml:"target" doc:"The last version that served without harm, or the one that was live before."`
 	ExpectedDuration                 Duration             `json:"takes,omitempty" toml:"takes" doc:"Expected duration, shown in messages."`

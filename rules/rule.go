@@ -212,7 +212,7 @@ type RuleSpec struct {
 	Kind              string          `json:"kind" toml:"kind" doc:"What to measure. Required."`
 	Severity          Severity        `json:"severity" toml:"severity" doc:"critical may roll back, warning may ask, info may notify. Default: critical, but warning for alerts and info for resources."`
 	EnforcementMode   EnforcementMode `json:"mode" toml:"mode" doc:"Default: the plan's."`
-	EvaluationMethod  string          `json:"judge" toml:"judge" doc:"threshold compares the window with a plain limit, which healthy deployments can break by chance. Default: a test for rules that count events, otherwise threshold."`
+	EvaluationMethod  string          `json:"judge" toml:"judge" doc:"threshold compares the window with a static threshold, which healthy deployments can break by chance. Default: a test for rules that count events, otherwise threshold."`
 	Window            Duration        `json:"window" toml:"window" doc:"Sliding window. Default: the plan's."`
 	WarmUpDuration    Duration        `json:"warm_up" toml:"warm_up" doc:"Like warm_up in the plan, for this rule. Default: the plan's. For a query with $window, the default is at least the window."`
 	MinBreachDuration Duration        `json:"for" toml:"for" doc:"How long the limit must be broken without a pause. Default: once is enough, but 2m15s for work, instances, pods and queries that compare, 1m for alerts and 5m for resources."`

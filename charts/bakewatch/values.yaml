@@ -14,7 +14,7 @@ prometheus: ""
 # Where links in messages and Events lead. The default fits kubectl port-forward. Behind an Ingress, set it, or its host is refused.
 externalURL: http://localhost:9595
 
-# Any TOML of the daemon's file. Its keys win over the chart's. Set merge_rules = true in a template that lists rules.
+# Any TOML of the config file. Its keys win over the chart's. Set merge_rules = true in a template that lists rules.
 config: ""
 # Plans as TOML, by name. They win over derived plans.
 plans: {}
@@ -58,7 +58,7 @@ rbac:
   create: true
   # Read nodes, to tell a lost node from a bad release. This needs a ClusterRole.
   nodes: true
-  # Read the logs of pods, to name new errors. Also add [logs.NAME] to config: see docs/logs.md.
+  # Read the logs of pods, to name new errors. Also add [logs.NAME] to config: see docs/reference/logs.md.
   podLogs: false
   # For holds: where Argo CD's Applications, or Flux's Kustomizations, HelmReleases and sources are.
   gitopsNamespaces: []

@@ -60,7 +60,7 @@ func (p *cliProgram) announceDeployment(ctx context.Context, daemon *daemonClien
 	defer cancel()
 	if p.signingKey == nil && doesDaemonRequireSignedEvents(looking, daemon) {
 		return withErrorHint(errors.New("the event wasn't sent, because the daemon only accepts signed events"),
-			"sign it with --key FILE; the key must be in [trust.announcer.NAME] of the daemon's file")
+			"sign it with --key FILE; the key must be in [trust.announcer.NAME] of the config file")
 	}
 	warning := describeWhyUnwatched(looking, daemon, d)
 	daemonWarning, err := publishEvent(ctx, daemon, subject, event)

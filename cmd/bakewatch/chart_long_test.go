@@ -150,7 +150,7 @@ func TestChartNeedsNoPipelineTokenInAnExistingSecret(t *testing.T) {
 	t.Parallel()
 	for values, want := range map[string]bool{"": true, "existingSecret: own": false, "existingSecret: own\nexistingPipelineToken: true": true} {
 		if file := renderChart(t, leastValues+values, "ConfigMap")[0].Data["bakewatch.toml"]; strings.Contains(file, "access/pipeline-token") != want {
-			t.Errorf("with %q, the daemon's file is\n%s", values, file)
+			t.Errorf("with %q, the config file is\n%s", values, file)
 		}
 	}
 }

@@ -33,7 +33,7 @@ func newCheckConfigCommand(p *cliProgram) *cobra.Command {
 	var c configCheckOptions
 	cmd := &cobra.Command{
 		Use:   "check [PLAN or FOLDER…]",
-		Short: "Check plans and the daemon's file, and show all errors with their lines",
+		Short: "Check plans and the config file, and show all errors with their lines",
 		Long: `Check plans, or all plans in a folder. Without arguments, check bakewatch.toml and the plans that it
 names. Exits 1 if there are errors.
 
@@ -58,7 +58,7 @@ act. This changes nothing and sends no message. Exits 3 if an answer is missing.
 				c.format = string(p.outputFormat)
 			}
 			if c.event.file != "" && len(args) > 0 {
-				return newUsageError("--event takes no plans: name the daemon's file with --config")
+				return newUsageError("--event takes no plans: name the config file with --config")
 			}
 			if c.event.file != "" {
 				return p.checkEvent(cmd, c)
@@ -84,7 +84,7 @@ act. This changes nothing and sends no message. Exits 3 if an answer is missing.
 			return p.printConfigCheckResultAndReturnFailure(found, c)
 		}),
 	}
-	cmd.Flags().StringVarP(&c.daemonConfigFile, "config", "c", "", "the daemon's file (default: the nearest bakewatch.toml)")
+	cmd.Flags().StringVarP(&c.daemonConfigFile, "config", "c", "", "the config file (default: the nearest bakewatch.toml)")
 	cmd.Flags().BoolVar(&c.explainPlans, "explain", false, "explain each plan in sentences, starting with who decides")
 	cmd.Flags().BoolVar(&c.failOnWarnings, "strict", false, "treat warnings as errors")
 	cmd.Flags().BoolVar(&c.isOffline, "offline", false, "don't ask executors and channels whether they would work")
@@ -128,7 +128,7 @@ func (c configCheckOptions) checkDaemonConfigFileAndPlans() (configCheckResult, 
 	if file == "" {
 		file = defaultDaemonConfigFile
 		if !fileExists(file) {
-			return configCheckResult{}, newUsageError("there is no %s here: name plans, or the daemon's file with --config", file)
+			return configCheckResult{}, newUsageError("there is no %s here: name plans, or the config file with --config", file)
 		}
 	}
 	daemon, problems := configs.LoadDaemonConfig(file, newComponentCatalog())

@@ -25,7 +25,7 @@ const maxConcurrentLiveChecks = 4
 func (p *cliProgram) addLiveFindings(ctx context.Context, found *configCheckResult, isOffline bool) error {
 	for d, plans := range found.plansByDaemonConfig {
 		if d == nil && !found.problems.HasErrors() {
-			return newUsageError("--live needs the daemon's file, which says where Prometheus is: name it with --config")
+			return newUsageError("--live needs the config file, which says where Prometheus is: name it with --config")
 		}
 		if d == nil || len(plans) == 0 {
 			continue

@@ -91,9 +91,9 @@ func (p *cliProgram) addConnectionFlags(cmd *cobra.Command) *cobra.Command {
 	flags.StringVar(&p.connectionFlagValues.natsNKeyFile, "nkey", "", "nkey seed file for --nats")
 	flags.StringVar(&p.connectionFlagValues.natsTLS.CAFile, "tls-ca", "", "CA certificates for --url (default $BAKEWATCH_TLS_CA) or --nats")
 	flags.StringVar(&p.connectionFlagValues.storeDir, "store", "", "store folder of a daemon with embedded NATS (default $BAKEWATCH_STORE, or "+defaultStoreDir+")")
-	flags.StringVarP(&p.connectionFlagValues.daemonConfigFile, "config", "c", "", "the daemon's file, which says how to reach it (default "+defaultDaemonConfigFile+", if it exists here)")
+	flags.StringVarP(&p.connectionFlagValues.daemonConfigFile, "config", "c", "", "the config file, which says how to reach it (default "+defaultDaemonConfigFile+", if it exists here)")
 	cmd.MarkFlagsMutuallyExclusive("url", "nats", "store", "config")
-	flags.StringVar(&p.connectionFlagValues.partition, "cluster", "", "talk only to this partition (default: that of the daemon's file, or all)")
+	flags.StringVar(&p.connectionFlagValues.partition, "cluster", "", "talk only to this partition (default: that of the config file, or all)")
 	cmd.MarkFlagsMutuallyExclusive("creds", "nkey")
 	return cmd
 }

@@ -31,11 +31,11 @@ func newDisarmRollbacksCommand(p *cliProgram) *cobra.Command {
 		Use:   "disarm",
 		Short: "Forbid rollbacks, for all services or one; Bakewatch only notifies you",
 		Long: `Forbid rollbacks, for all services or one. Bakewatch continues to watch, but only notifies you.
-Every affected team is notified. The order expires after 4 hours. Only people in the daemon's
+Every affected team is notified. This expires after 4 hours. Only people in the config file's
 arm_groups may disarm for longer.
 
 If NATS is down, use --local on the daemon's machine. It creates the file "disarm" in the daemon's
-store or, with an external NATS, next to the daemon's file. Nothing is rolled back while that file
+store or, with an external NATS, next to the config file. Nothing is rolled back while that file
 exists, and it doesn't expire.`,
 		Example: `  bakewatch disarm --reason "moving the database"
   bakewatch disarm --service checkout --for 30m --reason "load test"
@@ -150,7 +150,7 @@ func (p *cliProgram) rollbackDisarmFilePath(a rollbackArmingOptions) (string, er
 	case err != nil:
 		return "", err
 	case to.rollbackDisarmFile == "":
-		return "", withErrorHint(errors.New("can't tell which file the daemon checks"), "name the daemon's file with --config, or the file to create with --file")
+		return "", withErrorHint(errors.New("can't tell which file the daemon checks"), "name the config file with --config, or the file to create with --file")
 	}
 	return filepath.Abs(to.rollbackDisarmFile)
 }
@@ -162,7 +162,7 @@ func (p *cliProgram) writeDisarmFileAndPrintReport(a rollbackArmingOptions) erro
 	}
 	// Readable by all, because the daemon may run as another user.
 	if err := os.WriteFile(file, []byte(a.disarmedReason+"\n"), 0o644); err != nil {
-		return withErrorHint(err, "name the daemon's file with --config, its store with --store, or the file to create with --file")
+		return withErrorHint(err, "name the config file with --config, its store with --store, or the file to create with --file")
 	}
 	return p.printRollbackArmingReport(rollbackArmingReport{IsArmed: false, DisarmedReason: a.disarmedReason, DisarmFile: file})
 }

@@ -21,12 +21,12 @@ func TestDocsShowTheOutputOfCheckAndTest(t *testing.T) {
 			first, shown, _ := strings.Cut(block.blockText, "\n")
 			switch _, args, _ := strings.Cut(first, "bakewatch "); {
 			case block.infoString == "plantest":
-				writeTestFile(t, filepath.Join(folder, "plans", "shop.plantest"), block.blockText)
+				writeTestFile(t, filepath.Join(folder, "plans", "checkout.plantest"), block.blockText)
 				runCommandInFolder(t, folder, []string{"test"})
 			case block.infoString == "toml daemon":
 				writeTestFile(t, filepath.Join(folder, defaultDaemonConfigFile), block.blockText)
 			case block.infoString == "toml plan":
-				path := filepath.Join(folder, "plans", "shop.toml")
+				path := filepath.Join(folder, "plans", "checkout.toml")
 				if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
 					t.Fatal(err)
 				}

@@ -78,12 +78,17 @@ func parseMarkdownPage(path, text string) testedMarkdownPage {
 	return p
 }
 
-// readGuidePages returns the pages whose examples must be complete files.
+// readGuidePages returns the manual, with its examples as complete files.
 func readGuidePages(t *testing.T) []testedMarkdownPage {
 	t.Helper()
-	return slices.DeleteFunc(readMarkdownPages(t), func(p testedMarkdownPage) bool {
-		return p.filePath != repositoryRoot+"/README.md" && filepath.Dir(p.filePath) != repositoryRoot+"/docs"
+	pages := slices.DeleteFunc(readMarkdownPages(t), func(p testedMarkdownPage) bool {
+		return p.filePath != repositoryRoot+"/README.md" && !strings.HasPrefix(p.filePath, repositoryRoot+"/docs/")
 	})
+	quickStart := pages[slices.IndexFunc(pages, func(p testedMarkdownPage) bool { return filepath.Base(p.filePath) == "getting-started.md" })]
+	for i, page := range pages {
+		pages[i].codeBlocks = completeExamples(t, page, quickStart)
+	}
+	return pages
 }
 
 func TestDocsHaveValidConfigs(t *testing.T) {
@@ -93,9 +98,7 @@ func TestDocsHaveValidConfigs(t *testing.T) {
 		for i, block := range p.codeBlocks {
 			file := filepath.Join(t.TempDir(), defaultDaemonConfigFile)
 			switch block.infoString {
-			case "toml events":
-				block.blockText = "plans = ['plans/*.toml']\nprometheus.main.url = 'http://127.0.0.1:9090'\n" + block.blockText
-				fallthrough
+
 			case "toml daemon":
 				writeTestFile(t, file, block.blockText)
 				daemon = file
@@ -244,7 +247,7 @@ func checkCommandAndFlagsExist(args []string) error {
 }
 
 func TestCommandsPageIsComplete(t *testing.T) {
-	text, err := os.ReadFile(repositoryRoot + "/docs/daily.md")
+	text, err := os.ReadFile(repositoryRoot + "/docs/reference/commands.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -255,7 +258,7 @@ func TestCommandsPageIsComplete(t *testing.T) {
 		for _, c := range command.Commands() {
 			name := strings.TrimPrefix(c.CommandPath(), "bakewatch ")
 			if c.IsAvailableCommand() && !c.HasSubCommands() && !strings.HasPrefix(name, "completion ") && !strings.Contains(string(text), "`"+name) {
-				t.Errorf("docs/daily.md lacks %s", name)
+				t.Errorf("docs/reference/commands.md lacks %s", name)
 			}
 			missing(c)
 		}

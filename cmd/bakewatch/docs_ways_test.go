@@ -34,7 +34,7 @@ func TestDocsShowTheWaysThroughTheCodeWithNamesThatExist(t *testing.T) {
 func readMaintainerPages(t *testing.T) []testedMarkdownPage {
 	t.Helper()
 	return slices.DeleteFunc(readMarkdownPages(t), func(p testedMarkdownPage) bool {
-		return p.filePath != repositoryRoot+"/CONTRIBUTING.md" && p.filePath != repositoryRoot+"/docs/design.md"
+		return p.filePath != repositoryRoot+"/CONTRIBUTING.md" && p.filePath != repositoryRoot+"/DESIGN.md"
 	})
 }
 

@@ -135,7 +135,7 @@ func (p *cliProgram) reportEvidence(ctx context.Context, daemon *daemonClient, d
 	receipt, err := daemon.reportEvidence(ctx, d)
 	switch {
 	case errors.Is(err, watcher.ErrSenderNotTrusted):
-		return withErrorHint(err, "sign it with --key FILE; the key must be in [trust.announcer.NAME] of the daemon's file")
+		return withErrorHint(err, "sign it with --key FILE; the key must be in [trust.announcer.NAME] of the config file")
 	case err != nil:
 		return err
 	case p.outputFormat == outputFormatJSON:

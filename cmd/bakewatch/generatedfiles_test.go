@@ -22,7 +22,7 @@ func TestSchemasAndReferenceAreUpToDate(t *testing.T) {
 	for path, want := range map[string]string{
 		"../../configs/plan.schema.json":      string(plan),
 		"../../configs/bakewatch.schema.json": string(daemonFile),
-		"../../docs/plan-reference.md":        configs.GenerateConfigReferencePage(newComponentCatalog()),
+		"../../docs/reference/keys.md":        configs.GenerateConfigReferencePage(newComponentCatalog()),
 	} {
 		if *shouldUpdateGeneratedFiles {
 			if err := os.WriteFile(path, []byte(want), 0o644); err != nil {

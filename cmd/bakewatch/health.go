@@ -35,7 +35,7 @@ A standby is ready while the active replica answers.`,
 		}),
 	}
 	cmd.Flags().StringVar(&question.baseURL, "url", question.baseURL, "URL of the daemon")
-	cmd.Flags().StringVarP(&file, "config", "c", "", "read the URL from the daemon's file")
+	cmd.Flags().StringVarP(&file, "config", "c", "", "read the URL from the config file")
 	cmd.Flags().BoolVar(&question.requiresReadiness, "ready", false, "also check that it is ready")
 	cmd.MarkFlagsMutuallyExclusive("url", "config")
 	return cmd

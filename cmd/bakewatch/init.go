@@ -40,14 +40,14 @@ service was skipped, or none was found.`,
   bakewatch init checkout payments`,
 		RunE: p.toCobraRunFunc(func(cmd *cobra.Command, services []string) error { return p.initPlans(cmd.Context(), o, services) }),
 	}
-	cmd.Flags().StringVar(&o.prometheusURL, "prometheus", "", "the address of Prometheus, if there is no daemon's file yet")
+	cmd.Flags().StringVar(&o.prometheusURL, "prometheus", "", "the address of Prometheus, if there is no config file yet")
 	o.addFileFlags(cmd)
 	return cmd
 }
 
 func (o *initOptions) addFileFlags(cmd *cobra.Command) {
-	cmd.Flags().StringVarP(&o.daemonConfigFile, "config", "c", defaultDaemonConfigFile, "the daemon's file")
-	cmd.Flags().StringVar(&o.prometheusName, "source", "", "the [prometheus.NAME] to ask, if the daemon's file has several")
+	cmd.Flags().StringVarP(&o.daemonConfigFile, "config", "c", defaultDaemonConfigFile, "the config file")
+	cmd.Flags().StringVar(&o.prometheusName, "source", "", "the [prometheus.NAME] to ask, if the config file has several")
 }
 
 func (p *cliProgram) initPlans(ctx context.Context, o initOptions, names []string) error {

@@ -23,7 +23,7 @@ func newGenerateKeyCommand(p *cliProgram) *cobra.Command {
 		Use:   "new",
 		Short: "Create a key to sign votes, commands and events",
 		Long: `Create a key to sign votes, commands and events. The secret key is written to a file that only you can
-read. Add the public key, which is printed, to the daemon's file.`,
+read. Add the public key, which is printed, to the config file.`,
 		Example: `  bakewatch key new --out ana.nk
   bakewatch answer checkout keep --key ana.nk`,
 		Args: requireExactArguments(),
@@ -70,7 +70,7 @@ func (p *cliProgram) printNewPublicKey(key signing.PrivateKey, file string) erro
 	for _, line := range []string{
 		key.PublicKey(),
 		"",
-		"# The secret key is in " + file + ". For a person, add to the daemon's file:",
+		"# The secret key is in " + file + ". For a person, add to the config file:",
 		"[person.NAME]",
 		`nkeys = ["` + key.PublicKey() + `"]`,
 		"",

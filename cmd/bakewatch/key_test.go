@@ -229,7 +229,7 @@ func TestSignedCommandsReachTheDaemon(t *testing.T) {
 }
 
 func TestSecurityPageHasTheTestedSigningExample(t *testing.T) {
-	page, err := os.ReadFile(repositoryRoot + "/docs/security.md")
+	page, err := os.ReadFile(repositoryRoot + "/docs/reference/security.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -239,7 +239,7 @@ func TestSecurityPageHasTheTestedSigningExample(t *testing.T) {
 			t.Fatal(err)
 		}
 		if !strings.Contains(string(page), strings.TrimSpace(string(part))) {
-			t.Errorf("docs/security.md lacks %s of the example:\n%s", name, part)
+			t.Errorf("docs/reference/security.md lacks %s of the example:\n%s", name, part)
 		}
 	}
 }

@@ -35,7 +35,7 @@ to log in again. It connects with the daemon's credentials. With partitions, run
 			return nil
 		}),
 	}
-	cmd.Flags().StringVarP(&file, "config", "c", defaultDaemonConfigFile, "the daemon's file")
+	cmd.Flags().StringVarP(&file, "config", "c", defaultDaemonConfigFile, "the config file")
 	return cmd
 }
 

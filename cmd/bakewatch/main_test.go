@@ -187,7 +187,7 @@ func TestProgram(t *testing.T) {
 			})
 		}
 	})
-	t.Run("connection by the daemon's file", func(t *testing.T) {
+	t.Run("connection by the config file", func(t *testing.T) {
 		for name, test := range map[string]struct {
 			nats string
 			want connectionOptions
@@ -209,7 +209,7 @@ func TestProgram(t *testing.T) {
 			})
 		}
 	})
-	t.Run("connection by an invalid daemon's file", func(t *testing.T) {
+	t.Run("connection by an invalid config file", func(t *testing.T) {
 		t.Chdir(t.TempDir())
 		b := newCLITest(t)
 		for text, want := range map[string]connectionOptions{

@@ -25,7 +25,7 @@ func newSendTestMessageCommand(p *cliProgram) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "test CHANNEL",
 		Short: "Send a test message over a channel",
-		Long: `Send a test message over a [channel.NAME] of the daemon's file. The daemon doesn't need to run. An
+		Long: `Send a test message over a [channel.NAME] of the config file. The daemon doesn't need to run. An
 incident that this opens is closed at once.
 
 Exits 1 if the message couldn't be delivered.`,
@@ -43,7 +43,7 @@ Exits 1 if the message couldn't be delivered.`,
 			return p.printTestMessageDelivery(told)
 		}),
 	}
-	cmd.Flags().StringVarP(&file, "config", "c", defaultDaemonConfigFile, "the daemon's file")
+	cmd.Flags().StringVarP(&file, "config", "c", defaultDaemonConfigFile, "the config file")
 	return cmd
 }
 
@@ -63,11 +63,11 @@ type testMessageDelivery struct {
 
 func (p *cliProgram) loadNotificationChannel(file, name string) (configuredChannel, error) {
 	if !fileExists(file) {
-		return configuredChannel{}, withErrorHint(fmt.Errorf("%s doesn't exist", file), "name the daemon's file with --config")
+		return configuredChannel{}, withErrorHint(fmt.Errorf("%s doesn't exist", file), "name the config file with --config")
 	}
 	cfg, problems := configs.LoadDaemonConfig(file, newComponentCatalog())
 	if cfg == nil {
-		return configuredChannel{}, withErrorHint(problems, "correct the daemon's file")
+		return configuredChannel{}, withErrorHint(problems, "correct the config file")
 	}
 	tool, known := cfg.Channels[name]
 	if !known {

@@ -26,7 +26,7 @@ import (
 	"github.com/bakewatch/bakewatch/watcher"
 )
 
-// startTestNATSCluster starts three servers, on which everyone has the daemon's permissions of docs/nats.md.
+// startTestNATSCluster starts three servers, on which everyone has the daemon's permissions of docs/reference/nats.md.
 func startTestNATSCluster(t *testing.T) (urls string, nodes []*server.Server) {
 	t.Helper()
 	var routes []*url.URL

@@ -30,7 +30,7 @@ Lines above the first test run before each test.
   answer PERSON CHOICE [refused]  vote roll-back, keep, looking or withdraw; it must count, or not
   answer PERSON accept|unaccept   the same for a finding, also after its rollback; takes rule=, route=, up_to=
   expect verdict RULE VERDICT     healthy, breached, inconclusive, low-traffic, no-data or blind
-  expect ruling POWER             none, notify, ask, veto or auto
+  expect ruling ACTION            the allowed action: none, notify, ask, veto or auto
   expect outcome OUTCOME          open, or how the watch ended, such as passed or rolled-back
   expect rollback VERSION         a rollback to this version has begun
   expect no rollback              nor one before the latest announce, unless it was expected
@@ -82,7 +82,7 @@ has a mistake, and 2 if there is no test to run.
 			return p.reportPlanTestsAndReturnFailure(results, o)
 		}),
 	}
-	cmd.Flags().StringVarP(&o.daemonConfigFile, "config", "c", "", "the daemon's file (default: the bakewatch.toml nearest to each plan)")
+	cmd.Flags().StringVarP(&o.daemonConfigFile, "config", "c", "", "the config file (default: the bakewatch.toml nearest to each plan)")
 	cmd.Flags().StringVar(&o.namePattern, "run", "", "only run tests whose name matches this regular expression")
 	cmd.Flags().StringVar(&o.junitFile, "junit", "", "also write the results to this file, as JUnit XML")
 	return cmd

@@ -41,7 +41,7 @@ func newReplayCommand(p *cliProgram) *cobra.Command {
 		Short: "Show what Bakewatch would have done about your past deployments",
 		Long: `Run your plans over the past in Prometheus, and show which deployments Bakewatch would have stopped,
 how soon and why. A deployment that you rolled back counts as bad, and so does a blamed one whose
-trouble ended with a later release. It changes nothing and notifies no one.
+regression ended with a later release. It changes nothing and notifies no one.
 
 --from says where to find the deployments:
 
@@ -52,7 +52,7 @@ trouble ended with a later release. It changes nothing and notifies no one.
   journal      in what the running daemon was told
   FILE.csv     in a file with the columns time,service,version
 
-See docs/try.md.`,
+See docs/reference/replay.md.`,
 		Example: `  bakewatch replay --since 90d --enforce
   bakewatch replay checkout --set error-rate.max=2%
   bakewatch replay --from deployments.csv --data snapshot/ --format html`,
@@ -87,7 +87,7 @@ See docs/try.md.`,
 	flags.StringVar(&o.cacheFolder, "cache", "", "keep Prometheus' answers in this folder for later replays")
 	flags.StringArrayVar(&o.settings, "set", nil, "also replay with another value, such as error-rate.max=2% or bake=1h")
 	flags.BoolVar(&o.enforcesRules, "enforce", false, "as if every rule were enforced; plans without an authority roll back by themselves")
-	flags.IntVar(&o.pretendCount, "pretend", 0, "also pretend this many deployments of each service at quiet moments, and print its false-alarm rate")
+	flags.IntVar(&o.pretendCount, "pretend", 0, "A/A test: also pretend this many deployments of each service at quiet moments, and print its false-alarm rate")
 	flags.BoolVar(&o.listsAll, "all", false, "also list the healthy deployments")
 	flags.StringVar(&o.format, "format", "text", "text, md, html or json")
 	flags.AddFlagSet(recordingFlags)

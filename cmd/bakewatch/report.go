@@ -26,7 +26,7 @@ report on that release: what changed, who decided what, and what it cost.
 The HTML is a single file that you can print or mail.
 
 A deployment is a watch of a new version. Going back, retries and rollouts that were cancelled without
-trouble don't count, and feature flags aren't in the DORA figures. A service is restored when its rollback
+a problem don't count, and feature flags aren't in the DORA figures. A service is restored when its rollback
 is verified, or else when the next healthy version is live. A degraded minute counts fully against the
 error budget. Reports reach back 400 days, and about 70,000 releases.`,
 		Example: `  bakewatch report

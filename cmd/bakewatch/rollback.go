@@ -34,7 +34,7 @@ func newRequestRollbackCommand(p *cliProgram) *cobra.Command {
 back by itself, this starts at once. Otherwise the people whom the plan or a policy names must agree.
 If you are one of them, this is your vote.
 
-After the watch has ended, you confirm both versions: at a prompt, or with --from and --to. The order
+After the watch has ended, you confirm both versions: at a prompt, or with --from and --to. The command
 fails if another version is live by then, so you can safely repeat it.
 
 To go back to another version that served here, name it with --to and add --choose.

@@ -34,7 +34,7 @@ NATS is a standby, and takes over if the first one stops.`,
 			return p.runDaemon(cmd.Context(), file, replica, pod, log)
 		}),
 	}
-	cmd.Flags().StringVarP(&file, "config", "c", "bakewatch.toml", "the daemon's file")
+	cmd.Flags().StringVarP(&file, "config", "c", "bakewatch.toml", "the config file")
 	cmd.Flags().StringVar(&level, "log-level", "info", "log level: debug, info, warn or error")
 	cmd.Flags().StringVar(&replica, "replica", "", "name of this process in the journal (default: host name and process ID)")
 	cmd.Flags().StringVar(&pod, "pod", "", "name of this Kubernetes pod, which gets a label while this replica is active")
@@ -44,10 +44,10 @@ NATS is a standby, and takes over if the first one stops.`,
 func (p *cliProgram) runDaemon(ctx context.Context, file, replica, pod string, log *slog.Logger) error {
 	cfg, problems := configs.LoadDaemonConfig(file, newComponentCatalog())
 	if cfg == nil && !fileExists(file) {
-		return withErrorHint(fmt.Errorf("%s doesn't exist", file), "name the daemon's file with --config; for an example, see configs/bakewatch.toml in the repository")
+		return withErrorHint(fmt.Errorf("%s doesn't exist", file), "name the config file with --config; for an example, see configs/bakewatch.toml in the repository")
 	}
 	if cfg == nil {
-		return withErrorHint(problems, "correct the daemon's file")
+		return withErrorHint(problems, "correct the config file")
 	}
 	limitHeapGrowthUnlessConfigured()
 	hangups := make(chan os.Signal, 1)

@@ -58,7 +58,7 @@ func (p *cliProgram) resolveIdentityProof(as string) (authority.IdentityProof, e
 // withHintOrSigningHint replaces the hint if the daemon needs a signature.
 func withHintOrSigningHint(err error, hint string, args ...any) error {
 	if errors.Is(err, authority.ErrIdentityNotProven) {
-		return withErrorHint(err, "sign with --key FILE; the key must be in [person.NAME] nkeys of the daemon's file")
+		return withErrorHint(err, "sign with --key FILE; the key must be in [person.NAME] nkeys of the config file")
 	}
 	return withErrorHint(err, hint, args...)
 }

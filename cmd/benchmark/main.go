@@ -39,8 +39,8 @@ var (
 	planLines   = flag.String("plan", "", "add these lines of TOML to the plans of -draw and -series")
 
 	followsFirstDays = flag.Bool("later", false, "with -series, measure what passes and later looks say")
-	seriesFolders    = flag.String("series", "", "measure only pretended deployments in the CSV files of these folders, separated by commas (see docs/measurements.md)")
-	recordingsFolder = flag.String("incidents", "", "compare with other tools on the recordings in this folder (see docs/try.md)")
+	seriesFolders    = flag.String("series", "", "measure only pretended deployments in the CSV files of these folders, separated by commas (see docs/reference/measurements.md)")
+	recordingsFolder = flag.String("incidents", "", "compare with other tools on the recordings in this folder (see docs/reference/replay.md)")
 )
 
 const reportFormat = "\n# One error-rate rule\n\n## Missed targets\n\n%s## Targets of the comparison\n\n%s## Other cases\n\n%s%s"

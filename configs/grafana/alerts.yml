@@ -1,4 +1,4 @@
-# Prometheus alert rules for Bakewatch itself. See docs/operations.md, "Grafana and alerts".
+# Prometheus alert rules for Bakewatch itself. See docs/production.md, "Monitor it".
 # They expect one job for each installation, with a name that begins with "bakewatch", scraped at least once a minute.
 groups:
   - name: bakewatch
@@ -77,7 +77,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: Bakewatch can't read an entry of its journal.
-          description: Run `bakewatch journal verify`, then see "A damaged store" in docs/backup.md.
+          description: Run `bakewatch journal verify`, then see "A damaged store" in docs/reference/daemon.md.
 
       - alert: BakewatchEvaluationsLate
         expr: sum by (job) (increase(bakewatch_ticks_missed_total[5m])) > 0

@@ -1,4 +1,4 @@
-# Add this to spec.analysis of a Canary. Replace the service, the environment and READ_TOKEN. See docs/gitops.md.
+# Add this to spec.analysis of a Canary. Replace the service, the environment and READ_TOKEN. See docs/reference/clusters.md.
 # With a plan from [workloads], the service has its namespace: checkout.shop.
 # While Bakewatch is away, the canary waits. Don't use the types rollout or pre-rollout: they count waiting as a failure.
 # With the chart, add Flagger's namespace to its value networkPolicy.namespaces.

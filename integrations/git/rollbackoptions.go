@@ -112,7 +112,7 @@ func (o *options) CheckRollbackSpec(spec rules.RollbackSpec) error {
 		return nil //nolint:nilerr // it is reported with its key
 	}
 	if _, err := o.findRepository(with.Repository); err != nil && with.Repository != "" {
-		return newKeyError("with", "add it there, in the daemon's file", "%w", err)
+		return newKeyError("with", "add it there, in the config file", "%w", err)
 	}
 	if with.Write != writePush && o.forgeOf(o.Repositories[0]) == "" {
 		return newKeyError("use", `set them there, or write = "push" here`, "%w", errNoForge)

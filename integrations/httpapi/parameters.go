@@ -61,7 +61,7 @@ func (r Recipe) checkPlanParameters(plan, fixed map[string]any) error {
 	errs := []error{r.checkParametersAreUsed(keyPrefix, plan)}
 	for name := range plan {
 		if fixed[name] != nil {
-			errs = append(errs, &rules.ConfigKeyError{Key: keyPrefix + name, Err: errors.New("the daemon's file sets it, so plans can't"), Hint: "remove it"})
+			errs = append(errs, &rules.ConfigKeyError{Key: keyPrefix + name, Err: errors.New("the config file sets it, so plans can't"), Hint: "remove it"})
 		}
 	}
 	used, _ := r.usedParameters()

@@ -16,7 +16,7 @@ import (
 	"github.com/bakewatch/bakewatch/integrations/nats"
 )
 
-// guardedServer has the users of docs/nats.md, and "admin" without limits.
+// guardedServer has the users of docs/reference/nats.md, and "admin" without limits.
 type guardedServer struct {
 	*server.Server
 	t      *testing.T
@@ -150,7 +150,7 @@ func TestDiscoveryCountsRequestsAndErrors(t *testing.T) {
 
 // The server's own acknowledgement goes to any reply subject, but only within the sender's account.
 func TestAPipelineInItsOwnAccountCannotWriteFacts(t *testing.T) {
-	docs, _ := os.ReadFile("../../docs/nats.md")
+	docs, _ := os.ReadFile("../../docs/reference/nats.md")
 	accounts := regexp.MustCompile(`(?s)accounts \{.*?\n\}`).FindString(string(docs))
 	var options server.Options
 	if err := options.ProcessConfigString(strings.NewReplacer("nkey: UDAEMON…", "user: daemon, password: daemon", "nkey: UPIPELINE…", "user: pipeline, password: pipeline").Replace(accounts)); err != nil {

@@ -11,7 +11,7 @@ import (
 	"os"
 )
 
-// Limit is the size of a kind of file, in bytes. docs/operations.md lists them.
+// Limit is the size of a kind of file, in bytes. docs/reference/daemon.md lists them.
 type Limit int64
 
 // The limits that several packages share.

@@ -21,7 +21,7 @@ import (
 // Options are those of a [[rule]] of kind crash.
 type Options struct {
 	RestartsSelector string            `json:"restarts" toml:"restarts" doc:"Counter of restarts, with a series per pod: kube_pod_container_status_restarts_total{container=\"checkout\"}."`
-	MaxRestarts      quantity.Quantity `json:"max,omitzero" toml:"max" doc:"Plain limit for restarts in the window. With it, the rule only compares if compare_to is set. If kube-state-metrics itself moves, its new series count in full, which can break this limit. Default: only compare."`
+	MaxRestarts      quantity.Quantity `json:"max,omitzero" toml:"max" doc:"Static threshold for restarts in the window. With it, the rule only compares if compare_to is set. If kube-state-metrics itself moves, its new series count in full, which can break this limit. Default: only compare."`
 }
 
 // NewRuleKind returns the kind of rule "crash".

@@ -138,7 +138,7 @@ func TestReadmesHaveTheExampleAndAllSections(t *testing.T) {
 			for heading, want := range map[string]string{
 				"Example":           readFile(t, filepath.Join(folder, "example.toml")),
 				"What you will see": "```text\n",
-				"What to change":    "plan-reference.md#kind--" + kind.Name + ")",
+				"What to change":    "keys.md#kind--" + kind.Name + ")",
 			} {
 				if !strings.Contains(textByHeading[heading], want) {
 					t.Errorf("the section %q lacks\n%s", heading, want)
@@ -216,7 +216,7 @@ func TestARuleCanIgnoreSelect(t *testing.T) {
 }
 
 func TestReferenceHasAllOptions(t *testing.T) {
-	reference, err := os.ReadFile("../../docs/plan-reference.md")
+	reference, err := os.ReadFile("../../docs/reference/keys.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -232,7 +232,7 @@ func TestReferenceHasAllOptions(t *testing.T) {
 					t.Errorf("%s: tags json %q, toml %q, doc %q", field.Name, name, field.Tag.Get("toml"), field.Tag.Get("doc"))
 				}
 				if !strings.Contains(section, "`"+name+"`") {
-					t.Errorf("docs/plan-reference.md lacks the option `%s`", name)
+					t.Errorf("docs/reference/keys.md lacks the option `%s`", name)
 				}
 			}
 		})

@@ -39,7 +39,7 @@ func (r release) checkCalendars(sets [][]string, delay time.Duration, metFormat,
 		case isOn(r.Now):
 			findings = append(findings, newMet(metFormat, rules.JoinOr(names)))
 		case missing >= 0:
-			findings = append(findings, newUnknown("The daemon's file has no [calendar.%s].", names[missing]))
+			findings = append(findings, newUnknown("The config file has no [calendar.%s].", names[missing]))
 		default:
 			findings = append(findings, newNotMet(notMetFormat, rules.JoinOr(names), r.suggestTime(isOn)))
 		}

@@ -36,7 +36,7 @@ app.kubernetes.io/name: bakewatch, app.kubernetes.io/instance: {{ quote .Release
 {{- with .into.Error }}{{ fail (print $.name ": " .) }}{{ end }}
 {{- end }}
 
-{{- /* The daemon's file is built as data and encoded once, so that no value can become TOML. */}}
+{{- /* The config file is built as data and encoded once, so that no value can become TOML. */}}
 {{- define "bakewatch.config" }}
 {{- $v := .Values }}
 {{- if eq (empty $v.namespaces) (not $v.clusterWide) }}

@@ -18,7 +18,7 @@ import (
 	"github.com/bakewatch/bakewatch/rules/promql"
 )
 
-// testServer is a row of the table in docs/prometheus.md.
+// testServer is a row of the table in docs/reference/prometheus.md.
 type testServer struct {
 	start func(*testing.T, []prompb.TimeSeries) prometheus.Config
 	// estimatesDifferently is about queries with rate or increase. The verdicts must still be equal.

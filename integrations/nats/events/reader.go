@@ -62,7 +62,7 @@ func (r Reader) readWithoutTimeCheck(in Message) (Event, error) {
 	e := Event{Source: r.Catalog.SourceBySubject(in.Subject), OriginsByField: map[string]string{}}
 	if in.SourceName != "" {
 		if e.Source = r.Catalog.SourceByName(in.SourceName); e.Source == nil {
-			return e, newInvalidEventError("", "add it to the daemon's file", "there is no [events.%s]", in.SourceName)
+			return e, newInvalidEventError("", "add it to the config file", "there is no [events.%s]", in.SourceName)
 		}
 	}
 	t, err := newTranslation(r.Catalog, cmp.Or(e.Source, noSource), in, e.OriginsByField)

@@ -220,7 +220,7 @@ func TestParseKeyAcceptsSeedAndCredentials(t *testing.T) {
 	}
 }
 
-// readExampleFile reads a file of the example in docs/security.md.
+// readExampleFile reads a file of the example in docs/reference/security.md.
 func readExampleFile(t testing.TB, name string) []byte {
 	t.Helper()
 	text, err := os.ReadFile(filepath.Join("testdata", "example", name))

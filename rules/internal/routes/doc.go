@@ -19,7 +19,7 @@ package routes
 
 import "github.com/bakewatch/bakewatch/internal/judge/picture"
 
-// The bounds for each label. docs/limits.md states the first two.
+// The bounds for each label. docs/reference/judging.md states the first two.
 const (
 	maxRead   = picture.MaxParts // with more values, only the sum is judged
 	maxJudged = 300              // the busiest

@@ -81,7 +81,7 @@ func (h *health) findJournalProblems() (problems map[notify.ProblemKey]notify.Pr
 	if err := h.loadErr.Load(); err != nil && len(problems) == 0 {
 		m := actions.Message{
 			Topic: "journal-unreadable", Level: actions.LevelUrgent, Service: "bakewatch", Title: "Bakewatch can't read its journal, so it watches nothing",
-			Lines: []string{fmt.Sprintf("Cause: %v.", *err), "It keeps trying. Check the log of NATS, and see \"A damaged store\" in docs/backup.md."},
+			Lines: []string{fmt.Sprintf("Cause: %v.", *err), "It keeps trying. Check the log of NATS, and see \"A damaged store\" in docs/reference/daemon.md."},
 		}
 		channels := messages.ChannelsForStoreDamage(nil, config.DaemonConfig.ChannelsForMessagesWithoutPlan, config.PlansInForce)
 		problems[notify.ProblemKey{Topic: m.Topic}] = notify.Problem{Message: m, Channels: channels, Delay: journalProblemPageDelay}

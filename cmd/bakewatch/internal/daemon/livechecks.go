@@ -101,7 +101,7 @@ func (l *liveChecks) newLiveCheckMonitor(now func() time.Time) *livecheck.Monito
 func findByName[T any](all map[string]T, name string) (T, error) {
 	found, exists := all[name]
 	if !exists {
-		return found, fmt.Errorf("the daemon's file has no %s", name)
+		return found, fmt.Errorf("the config file has no %s", name)
 	}
 	return found, nil
 }

@@ -97,7 +97,7 @@ func (w *world) follow(p watcher.Protection) {
 		w.disarmed = ""
 	case strings.HasPrefix(p.Line, "bakewatch announce"), strings.HasPrefix(p.Line, "live ="):
 		w.target = "1"
-	case says("top of the daemon's file"):
+	case says("top of the config file"):
 		w.daemon.set(p.Line)
 	case says("[group.oncall]"):
 		w.daemon.set("group.oncall." + p.Line)

@@ -15,7 +15,7 @@ import (
 // step is a line to write or run. The text says where, and the key names it in a list.
 type step struct{ key, text, line string }
 
-const daemonFile = "the daemon's file"
+const daemonFile = "the config file"
 
 // listSteps returns what the most promising rule lacks for its next level: reporting, asking, or rolling back.
 func (f facts) listSteps() []step {

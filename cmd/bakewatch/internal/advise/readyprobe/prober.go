@@ -88,7 +88,7 @@ func waitForProbe(ctx context.Context, call *sharedCall) ready.ProbeResult {
 	return ready.ProbeResult{Confirmed: confirmed, Err: err}
 }
 
-var errRemoved = actions.MarkErrorPermanent(errors.New("it isn't in the daemon's file anymore"))
+var errRemoved = actions.MarkErrorPermanent(errors.New("it isn't in the config file anymore"))
 
 func (r Request) withExecutor(rollback rules.RollbackSpec, ask func(context.Context, actions.Executor) (string, error)) func(context.Context) (any, error) {
 	return func(ctx context.Context) (any, error) {

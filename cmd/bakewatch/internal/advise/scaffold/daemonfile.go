@@ -22,7 +22,7 @@ func ParsePrometheusAddress(text string) (PrometheusAddress, error) {
 	a := PrometheusAddress{Username: parsed.User.Username()}
 	a.Password, _ = parsed.User.Password()
 	if parsed.RawQuery != "" || parsed.Fragment != "" || (a.Username == "") != (a.Password == "") {
-		return PrometheusAddress{}, errors.New("write the address without parameters, and with both user and password or neither; tokens belong in [prometheus.NAME] of the daemon's file")
+		return PrometheusAddress{}, errors.New("write the address without parameters, and with both user and password or neither; tokens belong in [prometheus.NAME] of the config file")
 	}
 	parsed.User = nil
 	a.URL = strings.TrimSuffix(parsed.String(), "/")

@@ -64,7 +64,7 @@ func (f Folder) renderRollback() string {
 		return ""
 	}
 	return `
-# To roll back, uncomment these lines, and [executor.deployer] in the daemon's file.
+# To roll back, uncomment these lines, and [executor.deployer] in the config file.
 # mode      = "enforce"
 # rollback  = [{ use = "deployer", reversible = true }]  # only if going back is always safe
 # authority = [{ decide = "auto" }]

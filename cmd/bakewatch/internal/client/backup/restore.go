@@ -62,7 +62,7 @@ func (m *manifest) withDisarmFile(name string, restore func() error) error {
 	case m.DisarmFile == nil || !isMissing(name):
 		return restore()
 	case name == "":
-		return errors.New("the backup needs a disarm file, which belongs beside the daemon's file; name that with --config")
+		return errors.New("the backup needs a disarm file, which belongs beside the config file; name that with --config")
 	}
 	err := cmp.Or(os.WriteFile(name, []byte(*m.DisarmFile), 0o600), syncFile(name))
 	if err == nil {

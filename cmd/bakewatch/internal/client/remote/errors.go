@@ -155,7 +155,7 @@ func (c *Client) explainRefusedEvent(p web.Problem) *Error {
 	if p.Status >= http.StatusInternalServerError {
 		return &Error{Kind: Unavailable, text: c.cleanDetail(p.Detail), mayBeTaken: true}
 	}
-	return &Error{Kind: Misconfigured, text: "the event was refused: " + c.cleanDetail(p.Detail), Hint: "check the token, and its [events.NAME] in the daemon's file"}
+	return &Error{Kind: Misconfigured, text: "the event was refused: " + c.cleanDetail(p.Detail), Hint: "check the token, and its [events.NAME] in the config file"}
 }
 
 // explainStatus is for answers of a proxy, of another program, or of the daemon's checks of hosts and passwords.
@@ -192,7 +192,7 @@ func (c *Client) newLoginError(wasAnonymous bool) *Error {
 	switch {
 	case c.Caller.Source != "" && wasAnonymous && !c.Caller.MayRead:
 		failure.text = fmt.Sprintf("the token of [events.%s] may not read", c.Caller.Source)
-		failure.Hint = `add "read" to its may in the daemon's file, and reload`
+		failure.Hint = `add "read" to its may in the config file, and reload`
 	case c.Caller.Source != "" && wasAnonymous:
 		return c.newPersonRequiredError()
 	case c.cfg.User != "":

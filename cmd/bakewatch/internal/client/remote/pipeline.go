@@ -16,7 +16,7 @@ import (
 // send the event twice, because events with the same ID count once.
 func (c *Client) Announce(ctx context.Context, event []byte) (warning string, err error) {
 	if c.Caller.EventsPath == "" {
-		return "", &Error{Kind: Misconfigured, text: fmt.Sprintf("[events.%s] has no path, so it takes no events over HTTP", c.Caller.Source), Hint: "give it a path in the daemon's file"}
+		return "", &Error{Kind: Misconfigured, text: fmt.Sprintf("[events.%s] has no path, so it takes no events over HTTP", c.Caller.Source), Hint: "give it a path in the config file"}
 	}
 	var answer web.EventResponse
 	if err := c.call(ctx, request{method: http.MethodPost, path: c.Caller.EventsPath, body: event}, &answer); err != nil {

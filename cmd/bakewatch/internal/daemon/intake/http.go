@@ -106,7 +106,7 @@ func authenticateEventRequest(f *settings.Snapshot, in web.EventRequest, source 
 
 func checkPathWithoutSecret(f *settings.Snapshot, path string, accessErr error) error {
 	if path != web.EventsPath && f.EventCatalog().SourceByPath(path) == nil {
-		return unverifiedRequestError{http.StatusNotFound, errors.New("no source has this path; add [events.NAME] to the daemon's file")}
+		return unverifiedRequestError{http.StatusNotFound, errors.New("no source has this path; add [events.NAME] to the config file")}
 	}
 	if f.DaemonConfig.SignatureRequirements.RequiresSignatures() {
 		accessErr = errors.New("[trust] requires signatures")

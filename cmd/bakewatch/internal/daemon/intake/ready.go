@@ -91,7 +91,7 @@ func newReadyFactsWithPlan(f *settings.Snapshot, d rules.Deployment, now time.Ti
 	plan, advice := loaded.DaemonConfig.PlanForUnplannedService(d.Service), loaded.SuggestPlanFor(d)
 	if gated := loaded.ListGatedEnvironmentsIfUnknown(d); len(gated) > 0 {
 		plan.Ready = &rules.ReadySpec{BlockingConditions: []rules.ReadyCondition{rules.ConditionValidPlan}}
-		advice = fmt.Sprintf("No file names that environment, and releases to %s have gates. Correct the name, or add it to environments in the daemon's file.", rules.JoinAnd(gated))
+		advice = fmt.Sprintf("No file names that environment, and releases to %s have gates. Correct the name, or add it to environments in the config file.", rules.JoinAnd(gated))
 	}
 	return ready.Facts{Now: now, Plan: plan, MissingPlanReason: fmt.Sprintf("No valid plan matches %s in %s, so it wouldn't be watched. %s", d.Service, d.Environment, advice)}
 }

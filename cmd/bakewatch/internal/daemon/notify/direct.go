@@ -60,7 +60,7 @@ func (s *Sender) SendDigest(ctx context.Context, key string, m actions.Message, 
 	}
 	wasSent, firstErr := false, error(nil)
 	for _, chat := range slices.Compact(slices.Sorted(slices.Values(chats))) {
-		err := fmt.Errorf("the daemon's file has no %s", chat)
+		err := fmt.Errorf("the config file has no %s", chat)
 		if notifier, exists := config.Notifiers[chat]; exists {
 			err = s.sendNow(ctx, notifier, chat, key, m)
 		}
