@@ -142,6 +142,7 @@ func (e *planExplainer) explainBakeAndQueries(p rules.Plan) {
 		e.writeLine("%s depends on %s, which may be to blame instead.", p.Service, rules.JoinAnd(p.DependsOn))
 	}
 	e.explainReferenceServices(p)
+	e.explainLaterLooks(p)
 }
 
 func (e *planExplainer) explainWait(p rules.Plan) {

@@ -83,7 +83,7 @@ func labelMatchersCover(wide, narrow map[string]string) bool {
 // clone returns a copy that a plan can change without changing the defaults.
 func (s DefaultablePlanSettings) clone() DefaultablePlanSettings {
 	s.Labels, s.SeriesSelection.LabelMatchers, s.SeriesSelection.SlotMatchers = maps.Clone(s.Labels), maps.Clone(s.SeriesSelection.LabelMatchers), maps.Clone(s.SeriesSelection.SlotMatchers)
-	s.CoveredEnvironments = slices.Clone(s.CoveredEnvironments)
+	s.CoveredEnvironments, s.LaterLooks = slices.Clone(s.CoveredEnvironments), slices.Clone(s.LaterLooks)
 	if s.SeriesSelection.VersionJoin != nil {
 		join := *s.SeriesSelection.VersionJoin
 		s.SeriesSelection.VersionJoin = &join

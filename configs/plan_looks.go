@@ -3,27 +3,43 @@ package configs
 import (
 	"fmt"
 
+	"github.com/bakewatch/bakewatch/configs/internal/strict"
 	"github.com/bakewatch/bakewatch/internal/judge/effect"
 	"github.com/bakewatch/bakewatch/rules"
 )
 
-func (l *planLoader) resolveLaterLooks() {
-	times := l.decodedPlanFile.LaterLooks
-	if times == nil && l.newRulesLimit() == rules.ModeShadow {
-		times = []string{}
-	}
-	if times == nil {
+func checkLaterLooks(t strict.Table, times []string) {
+	if !t.HasKey("later_looks") {
 		return
 	}
 	const hint = `write it like ["4h", "24h", "busy"], or [] for none`
 	if len(times) > effect.MaxLooks {
-		l.rootTable.AddError("later_looks", fmt.Sprintf("later_looks has %d times, but at most %d are allowed", len(times), effect.MaxLooks), hint)
+		t.AddError("later_looks", fmt.Sprintf("later_looks has %d times, but at most %d are allowed", len(times), effect.MaxLooks), hint)
 		return
 	}
 	for _, text := range times {
 		if err := effect.CheckTime(text); err != nil {
-			l.rootTable.AddError("later_looks", "later_looks: "+err.Error(), hint)
+			t.AddError("later_looks", "later_looks: "+err.Error(), hint)
 		}
 	}
-	l.resolvedPlan.LaterLooks = &times
+}
+
+func (l *planLoader) resolveLaterLooks() {
+	switch times := l.decodedPlanFile.LaterLooks; {
+	case times != nil:
+		l.resolvedPlan.LaterLooks = &times
+	case l.newRulesLimit() == rules.ModeShadow:
+		l.resolvedPlan.LaterLooks = &[]string{}
+	}
+}
+
+// explainLaterLooks leaves out the default, which can only tell chat.
+func (e *planExplainer) explainLaterLooks(p rules.Plan) {
+	switch {
+	case p.LaterLooks == nil:
+	case len(*p.LaterLooks) == 0:
+		e.writeLine("It doesn't look at a version again after its bake.")
+	default:
+		e.writeLine("It looks at a live version again (%s), and tells chat of a lasting regression.", rules.JoinAnd(*p.LaterLooks))
+	}
 }

@@ -28,6 +28,7 @@ func checkPlanSettings(t strict.Table, s DefaultablePlanSettings) {
 		t.AddError("tier", fmt.Sprintf("tier must be 1 (most critical) to 4, not %d", s.Tier), "")
 	}
 	checkLinks(t, s.Links)
+	checkLaterLooks(t, s.LaterLooks)
 	addErrorIfListEmpty(t, "environments")
 	for i, environment := range s.CoveredEnvironments {
 		key := fmt.Sprintf("environments.%d", i)

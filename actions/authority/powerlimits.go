@@ -82,7 +82,11 @@ func findSafetyPowerLimits(c RulingInput) (limits []PowerLimit) {
 	}
 	if findFallbackExecutorName(c) == "" { // a fallback needs no target
 		if c.RollbackTarget.Version == "" {
-			limit(noTargetPowerLimitName, rules.PowerNotify, cmp.Or(c.RollbackTarget.MissingReason, "No version is known to roll back to."))
+			reason := cmp.Or(c.RollbackTarget.MissingReason, "No version is known to roll back to.")
+			if len(c.Plan.Rollbacks) == 0 {
+				reason += " Bakewatch looks for one only if the plan has a [[rollback]]."
+			}
+			limit(noTargetPowerLimitName, rules.PowerNotify, reason)
 		}
 		limit("unseen target", rules.PowerAsk, c.RollbackTarget.DoubtReason)
 	}

@@ -206,6 +206,9 @@ func (p *cliProgram) printRollbackArmingReport(state rollbackArmingReport) error
 	}
 	out := p.newTerminalPrinter()
 	if state.IsArmed {
+		if state.Service == "" {
+			of += `, except those that were disarmed in another way, such as by name. "bakewatch list" shows them`
+		}
 		out.printLine(greenStyle, "Rollbacks are allowed again for %s.", of)
 		return nil
 	}

@@ -77,7 +77,7 @@ func TestCommandsReachTheDaemon(t *testing.T) {
 		"answer":                    {[]string{"answer", "checkout", "roll-back", "--as", "bea"}, 0, "Waiting for 1 vote of", ""},
 		"cancel":                    {[]string{"cancel", "checkout", "--as", "bea"}, 0, "checkout 2.4.0", ""},
 		"disarm":                    {[]string{"disarm", "--reason", "moving", "--as", "bea"}, 0, "disarmed for all services", ""},
-		"arm":                       {[]string{"arm", "--as", "bea"}, 0, "allowed again for all services", ""},
+		"arm":                       {[]string{"arm", "--as", "bea"}, 0, "allowed again for all services, except", ""},
 		"wait while people asked":   {[]string{"wait", "checkout", "--until-asked"}, exitCodeWaitingForPeople, "Waiting for 1 vote of", ""},
 		"empty journal":             {[]string{"journal", "verify"}, 0, "entries: 0, lanes: 0, violations: 0", ""},
 		"rules without deployments": {[]string{"rules", "--output", "json"}, 0, "[]", ""},

@@ -154,7 +154,7 @@ func addCommands(m *actions.Message, w *watcher.Watch) {
 	if r.ExpectedAutoRollback.IsPossible {
 		addPageLines(m, "To keep it live: bakewatch cancel "+m.Watch)
 	}
-	if r.RollbackTarget.Version == "" && w.Deployment.PreviousVersion == "" && m.Flag == "" {
+	if r.RollbackTarget.Version == "" && w.Deployment.PreviousVersion == "" && m.Flag == "" && len(w.Plan.Rollbacks) > 0 {
 		addChatLines(m, "To have a version to go back to next time, announce with --previous, or set the executor's live.")
 	}
 }

@@ -15,6 +15,8 @@ const (
 	blocksOfBake = 6
 	// Hosts differ by leastFactor. Without a past, a change needs the rules' default margin.
 	leastFactor, factorWithoutPast = 1.05, 1.25
+	// Rates of CPU reach back for minutes, so they are too low for a process that is younger.
+	usageSettles = 5 * time.Minute
 	// An instance is like those of a bake between these ages.
 	youngFrom, youngUntil = 10 * time.Minute, 30 * time.Minute
 )
@@ -100,8 +102,8 @@ func (t *Tracker) Add(step *picture.Step) {
 		t.blockEndsAt = step.At.Add(t.bake / blocksOfBake)
 		t.version, t.others = withNewBlock(t.version), withNewBlock(t.others)
 	}
-	last := len(t.version) - 1
-	t.version[last].addStep(step, &step.Version, func(i *picture.Instance) bool { return i.IsSelected && i.Version != picture.OtherVersion })
+	last, isSettled := len(t.version)-1, step.At.Sub(t.deployedAt) >= usageSettles
+	t.version[last].addStep(step, &step.Version, func(i *picture.Instance) bool { return isSettled && i.IsSelected && i.Version != picture.OtherVersion })
 	t.others[last].addStep(step, &step.Others, func(*picture.Instance) bool { return false })
 	t.routes.add(step, step.At.Sub(t.deployedAt) > t.bake/blocksOfBake)
 }

@@ -40,3 +40,20 @@ func TestAPassNamesOnlyWhatIsBeyondTheNormalVariation(t *testing.T) {
 		}
 	}
 }
+
+func TestAShortBakeSaysNothingOfCPU(t *testing.T) {
+	t.Parallel()
+	for bake, want := range map[time.Duration]bool{2 * time.Minute: false, 15 * time.Minute: true} {
+		tracker := NewTracker(deployedAt, bake)
+		for age := time.Duration(0); age <= bake; age += 15 * time.Second {
+			step := &picture.Step{At: deployedAt.Add(age)}
+			step.Fleet.Instances = []picture.Instance{{IsSelected: true, Usage: picture.Usage{Cores: 1, RequestsPerSecond: 10}}}
+			tracker.Add(step)
+		}
+		var report Report
+		tracker.AddTo(&report, OfPass())
+		if _, isKnown := report.Find(CPU); isKnown != want {
+			t.Errorf("%s: got %+v", bake, report)
+		}
+	}
+}
