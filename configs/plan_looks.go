@@ -27,9 +27,9 @@ func checkLaterLooks(t strict.Table, times []string) {
 func (l *planLoader) resolveLaterLooks() {
 	switch times := l.decodedPlanFile.LaterLooks; {
 	case times != nil:
-		l.resolvedPlan.LaterLooks = &times
+		l.resolvedPlan.LaterLooks = times
 	case l.newRulesLimit() == rules.ModeShadow:
-		l.resolvedPlan.LaterLooks = &[]string{}
+		l.resolvedPlan.LaterLooks = []string{}
 	}
 }
 
@@ -37,9 +37,9 @@ func (l *planLoader) resolveLaterLooks() {
 func (e *planExplainer) explainLaterLooks(p rules.Plan) {
 	switch {
 	case p.LaterLooks == nil:
-	case len(*p.LaterLooks) == 0:
+	case len(p.LaterLooks) == 0:
 		e.writeLine("It doesn't look at a version again after its bake.")
 	default:
-		e.writeLine("It looks at a live version again (%s), and tells chat of a lasting regression.", rules.JoinAnd(*p.LaterLooks))
+		e.writeLine("It looks at a live version again (%s), and tells chat of a lasting regression.", rules.JoinAnd(p.LaterLooks))
 	}
 }

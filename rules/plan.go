@@ -49,7 +49,7 @@ type Plan struct {
 	// OwnSigns is a selector with the labels of the service's own counters of failures; empty: they aren't read.
 	OwnSigns string `json:"own_signs,omitempty"`
 	// LaterLooks are when a live version is looked at again; nil: the default.
-	LaterLooks *[]string `json:"later_looks,omitempty"`
+	LaterLooks []string `json:"later_looks,omitzero"`
 	// MergesRules means that a further [[rule]] would take no other away.
 	MergesRules bool `json:"merge_rules,omitempty"`
 

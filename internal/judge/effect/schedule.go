@@ -26,7 +26,7 @@ const (
 // TimesOf returns those of a plan. The default covers the first day, because each look reads the hours since the one before.
 func TimesOf(plan *rules.Plan) []string {
 	if plan.LaterLooks != nil {
-		return *plan.LaterLooks
+		return plan.LaterLooks
 	}
 	return []string{"4h", "12h", "24h", busyTime}
 }
