@@ -27,7 +27,7 @@ var allowedPlacesByRestrictedAction = map[string][]string{
 		"actions.RollbackRunner.rollBackWithRetriesAndConfirm",
 		"integrations/nats/executor_test.go", "cmd/bakewatch/internal/examplescripts/script_test.go",
 		"cmd/bakewatch/internal/daemon/gitneighbors_test.go", "cmd/bakewatch/internal/daemon/store_test.go",
-		"actions/timeout_test.go", "integrations/contract/executor.go", "integrations/kubernetes/helm_long_test.go",
+		"actions/timeout_test.go", "integrations/contract/executor.go", "integrations/kubernetes/helm_long_test.go", "integrations/kubernetes/sync_long_test.go",
 		"integrations/exec/exec_test.go", "integrations/exec/reaper_linux_test.go", "integrations/exec/stop_test.go",
 		"integrations/httpapi/recipes_test.go", "integrations/httpapi/webhook_test.go",
 	},
@@ -35,7 +35,7 @@ var allowedPlacesByRestrictedAction = map[string][]string{
 		"actions.RollbackRunner.createExecutor",
 		"cmd/bakewatch.dryRunRollback", "cmd/bakewatch/internal/advise/livecheck.Checker.newExecutor", "cmd/bakewatch/internal/daemon/intake.newExecutorOf", // they only ask it
 		"cmd/bakewatch/internal/advise/readyprobe.Request.withExecutor", "cmd/bakewatch/internal/daemon/settings.Snapshot.newExecutor", // likewise
-		"integrations/kubernetes/harness_long_test.go", "integrations/kubernetes/helm_long_test.go", "integrations/git/harness_test.go",
+		"integrations/kubernetes/harness_long_test.go", "integrations/kubernetes/helm_long_test.go", "integrations/kubernetes/sync_long_test.go", "integrations/git/harness_test.go",
 		"integrations/nats/executor_test.go", "cmd/bakewatch/internal/examplescripts/script_test.go",
 		"cmd/bakewatch/internal/daemon/gitneighbors_test.go", "cmd/bakewatch/internal/daemon/store_test.go",
 		"integrations/contract/executor.go",
