@@ -154,9 +154,14 @@ func (a *Auditor) checkRulingAndReplaceQuestion(w *watchState, e watcher.Entry) 
 	if w.decisionEntry != nil {
 		a.addFinding(e, "It comes after the decision in entry %d.", w.decisionEntry.Seq)
 	}
-	w.openQuestionEntry, w.entriesAboutOpenQuestion = nil, nil
+	question := e
+	if open := w.openQuestionEntry; e.KeepsQuestion && open != nil && open.Ruling.Power == e.Ruling.Power {
+		question.Seq, question.At = open.Seq, open.At // its votes and its deadline go on
+	} else {
+		w.openQuestionEntry, w.entriesAboutOpenQuestion = nil, nil
+	}
 	if e.Ruling.Power == rules.PowerAsk || e.Ruling.Power == rules.PowerVeto {
-		w.openQuestionEntry = &e
+		w.openQuestionEntry = &question
 		if !isQuestionOfPlan(e, w.openedEntry.Plan) {
 			a.addFinding(e, "Its question makes a rollback easier than the plan does.")
 		}

@@ -205,6 +205,19 @@ func TestHonestJournalsHaveNoFindings(t *testing.T) {
 	}
 }
 
+func TestVotesAndDeadlinesOutlastOnlyARulingThatKeepsTheQuestion(t *testing.T) {
+	for _, by := range []string{votes, silence, countdown} {
+		for _, keeps := range []bool{true, false} {
+			s := newStory(by)
+			s.middle = s.asked
+			s.middle.At, s.middle.KeepsQuestion = startTime.Add(time.Minute), keeps
+			if found := s.audit(); keeps != (len(found) == 0) {
+				t.Errorf("%s, keeps=%t: %q", by, keeps, found)
+			}
+		}
+	}
+}
+
 func TestEveryFindingHasAJournalThatCausesIt(t *testing.T) {
 	var caused []string
 	for i, f := range forgeries {
