@@ -62,7 +62,7 @@ func (c *invariantChecker) checkDecidingRuleIsBreached(e watcher.Entry) {
 
 func (w *auditedWatch) lastQuestionEntry() (watcher.Entry, bool) {
 	for _, e := range slices.Backward(w.entriesByKind[watcher.EntryRulingChanged]) {
-		if e.Ruling.Power == rules.PowerAsk {
+		if e.Ruling.Power == rules.PowerAsk && !e.KeepsQuestion {
 			return e, true
 		}
 	}

@@ -26,7 +26,7 @@ func (f *initFixture) addTarget(job, scrape string, scrapes int) {
 	}
 }
 
-// The scrapes are trimmed ones of the programs in docs/reference/measurements.md.
+// The scrapes are trimmed ones of real programs.
 func TestRealProgramsWithoutAPresetGetPlansThatPassAStrictCheck(t *testing.T) {
 	t.Parallel()
 	f := newInitFixture(t)
