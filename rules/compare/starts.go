@@ -123,7 +123,8 @@ func (e *judge) markCold() {
 	tolerated := 0.0
 	for _, t := range e.tests() {
 		s := &t.starts
-		if s.cold, s.replacedAt = (course.Cold{}), (time.Time{}); isReplaced {
+		s.cold, s.replacedAt = course.Cold{}, time.Time{}
+		if isReplaced {
 			s.replacedAt = startedAt
 		}
 		if i := slices.Index(e.fleet.measured, t); i >= 0 {

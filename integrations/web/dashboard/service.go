@@ -92,7 +92,8 @@ func (p *servicePage) addPresent(lanes []watcher.LaneView, r pageRequest) {
 		if l.Lane != p.LaneID {
 			continue
 		}
-		if p.Doubts = append(p.Doubts, withoutEmpty(l.SuspendedReason, l.DamageReason, l.Hold.String())...); l.DisarmedReason != "" {
+		p.Doubts = append(p.Doubts, withoutEmpty(l.SuspendedReason, l.DamageReason, l.Hold.String())...)
+		if l.DisarmedReason != "" {
 			p.Doubts = append(p.Doubts, "Rollbacks are disarmed: "+l.DisarmedReason)
 		}
 	}

@@ -23,7 +23,8 @@ const (
 func (f *Follower) queryVersions(sources []servicehealth.VersionSource, at time.Time, lookback, step time.Duration) (versions [][]rules.SeenVersion, firstErr error) {
 	for some := range slices.Chunk(sources, maxServicesPerVersionQuery) {
 		found, err := f.queryVersionsAndSplitIfRefused(some, at, lookback, step, new(maxVersionQuerySplits))
-		if versions, firstErr = append(versions, found...), cmp.Or(firstErr, err); err != nil && !judge.IsRefusal(err) {
+		versions, firstErr = append(versions, found...), cmp.Or(firstErr, err)
+		if err != nil && !judge.IsRefusal(err) {
 			break
 		}
 	}
