@@ -5,6 +5,8 @@ import (
 	"slices"
 	"time"
 
+	"gonum.org/v1/gonum/mathext"
+
 	"github.com/bakewatch/bakewatch/internal/judge/picture"
 )
 
@@ -66,6 +68,7 @@ func (v *view) estimateDelay(now, usual tally, claimedEdge float64) float64 {
 	rise := meanDuration(now).Mean() - meanDuration(usual).Mean()
 	bucket, share := v.findSlowestBucket(now, usual, claimedEdge)
 	least, most := partOfLowerEdge*bucket.Low, partOfUpperEdge*bucket.High
+	unexplained := max(0, share-v.shareCarriedByShift(now, usual, bucket.Low))
 	switch {
 	case share == 0 && claimedEdge == 0 && hasMean:
 		return rise
@@ -73,7 +76,7 @@ func (v *view) estimateDelay(now, usual tally, claimedEdge float64) float64 {
 		return math.Inf(1)
 	case !hasMean:
 		return max(least, most)
-	case share < manyRequests && rise > share*bucket.High && v.isTailOfShift(now, usual, bucket.Low): // the slow requests alone can't have added so much
+	case unexplained < manyRequests && rise/bucket.High > unexplained && v.isTailOfShift(now, usual, bucket.Low): // the slow requests alone can't have added so much
 		return rise
 	case share >= bulk && rise > 0:
 		least = 0
@@ -82,6 +85,26 @@ func (v *view) estimateDelay(now, usual tally, claimedEdge float64) float64 {
 		most = max(bucket.Low, time.Second.Seconds())
 	}
 	return max(rise, least, min(most, rise/share))
+}
+
+// shareCarriedByShift returns how many more requests pass an edge if they have moved like those at the edge below. Durations are
+// about log-normal, so a slower host moves them equally many deviations at every edge.
+func (v *view) shareCarriedByShift(now, usual tally, edge float64) float64 {
+	i := slices.Index(v.edges, edge)
+	if i < 1 {
+		return 0
+	}
+	tail, wider := aboveEdge(i), aboveEdge(i-1)
+	usualTail, usualWider := tail(usual).Mean(), wider(usual).Mean()
+	// The newly slow requests have passed the lower edge too, and must not explain themselves.
+	nowWider := wider(now).Mean() - (tail(now).Mean() - usualTail)
+	isMeasurable := 0 < usualTail && usualTail < usualWider && usualWider < nowWider && nowWider < 1-bulk
+	if !isMeasurable {
+		return 0
+	}
+	moved := mathext.NormalQuantile(nowWider) - mathext.NormalQuantile(usualWider)
+	deviations := mathext.NormalQuantile(usualTail) + moved
+	return math.Erfc(-deviations/math.Sqrt2)/2 - usualTail
 }
 
 // isTailOfShift reports whether the requests above an edge have grown no more than they do if all get a little slower, as on another host.
