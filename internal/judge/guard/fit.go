@@ -69,7 +69,7 @@ func (c *Case) canComeFrom(n Neighbor) bool {
 	switch {
 	case n.Measure == picture.MissingRequests: // a broken caller sends no requests either
 		stillCalls := !c.beganWithRelease() && (c.Measure == picture.Errors || c.Measure.IsOfDurations())
-		return n.rise() >= hangingShare && (stillCalls || c.Since.Sub(n.Since) > c.minutes(sameMomentMinutes))
+		return n.rise() >= hangingShare && (stillCalls || c.beganLaterThan(n))
 	case c.hasSymptom(n.Measure), n.Level.Count <= 0:
 		return c.isAsLarge(n)
 	case n.Measure == picture.MeanDuration:
@@ -83,7 +83,17 @@ func (c *Case) canComeFrom(n Neighbor) bool {
 // isSharedBy leaves missing requests out: a broken service takes those from all that it calls.
 func (c *Case) isSharedBy(n Neighbor) bool {
 	isOurs := n.Tie.IsCaller || n.Tie.IsOfSameRelease && n.HasBadRelease
-	return !isOurs && n.Measure != picture.MissingRequests && c.hasSymptom(n.Measure) && c.hasLikeOnset(n) && c.isAsLarge(n)
+	return !isOurs && n.Measure != picture.MissingRequests && c.hasSymptom(n.Measure) && c.hasLikeOnset(n) && (c.isAsLarge(n) || c.hasSpreadFrom(n))
+}
+
+// hasSpreadFrom reports whether a run of failures met another service first, and then a version that had done well.
+// An outage hits services unequally, so the sizes needn't be alike.
+func (c *Case) hasSpreadFrom(n Neighbor) bool {
+	return n.Measure == picture.Errors && n.rise() >= course.TroubledShare && c.beganLaterThan(n) && !c.beganWithRelease()
+}
+
+func (c *Case) beganLaterThan(n Neighbor) bool {
+	return c.Since.Sub(n.Since) > c.minutes(sameMomentMinutes)
 }
 
 func (c *Case) lostRequestsWith(n Neighbor) bool {

@@ -49,6 +49,30 @@ func TestWhoCanExcuse(t *testing.T) {
 	}
 }
 
+func TestOutageThatMetAnotherServiceFirstMayHitThisOneFarHarder(t *testing.T) {
+	t.Parallel()
+	const ours, shared = rules.CauseThisDeployment, rules.CauseUnknown
+	for name, row := range map[string]struct {
+		ownAge, lead time.Duration
+		failing      float64
+		want         rules.BreachCause
+	}{
+		"it spreads":                 {10 * time.Minute, time.Minute, 0.12, shared},
+		"the other may be a caller":  {10 * time.Minute, 0, 0.12, ours},
+		"the other has a few errors": {10 * time.Minute, time.Minute, 0.03, ours},
+		"the version never did well": {0, time.Minute, 0.12, ours},
+	} {
+		c := newCaseWithNeighbors(Neighbor{IsWatched: true}, 1)
+		c.Release.DeployedAt = c.Since.Add(-row.ownAge)
+		other := &c.Neighbors[0]
+		other.Since = c.Since.Add(-row.lead)
+		other.Level.Sum = row.failing * other.Level.Count
+		if got := Weigh(c).attribute(); got.Cause != row.want {
+			t.Errorf("%s: %s", name, got)
+		}
+	}
+}
+
 func TestOnlyABusyControlOverrulesADependency(t *testing.T) {
 	t.Parallel()
 	for requests, want := range map[float64]rules.BreachCause{45: rules.CauseDependency, 900: rules.CauseThisDeployment} {
