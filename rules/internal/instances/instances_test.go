@@ -25,6 +25,25 @@ func twoInstances(from time.Duration, trouble func(*picture.Instance, time.Durat
 	}}
 }
 
+// besideBadVersion keeps two instances of a bad version, and adds some that serve. No label tells them apart.
+func besideBadVersion(trouble func(*picture.Instance, time.Duration), added ...string) picturetest.Scene {
+	return picturetest.Scene{Periods: picture.Periods{Bad: picturetest.Between(-time.Hour, 0)}, Amend: func(step *picture.Step, age time.Duration) {
+		for _, name := range []string{"a", "b"} {
+			i := picture.Instance{Name: name, CountsRequests: true}
+			if age > -time.Hour {
+				trouble(&i, age)
+			}
+			step.Fleet.Instances = append(step.Fleet.Instances, i)
+		}
+		if age <= 0 {
+			return
+		}
+		for _, name := range added {
+			step.Fleet.Instances = append(step.Fleet.Instances, picture.Instance{Name: name, CountsRequests: true})
+		}
+	}}
+}
+
 func TestInstancesMustStartAndKeepRunning(t *testing.T) {
 	t.Parallel()
 	down := func(i *picture.Instance, _ time.Duration) { i.IsDown = true }
@@ -44,6 +63,9 @@ func TestInstancesMustStartAndKeepRunning(t *testing.T) {
 		"they crash":                {Scene: twoInstances(0, crashing, none), Want: picturetest.RollsBack, Says: "crash loop", Plots: "Restarts"},
 		"they always restarted":     {Scene: twoInstances(-picture.Day, crashing, none), Want: picturetest.Passes},
 		"like a bad version":        {Scene: twoInstances(-2*time.Hour, crashing, bad), Want: picturetest.RollsBack},
+		"a bad version stands by":   {Scene: besideBadVersion(crashing, "c", "d"), Want: picturetest.Waits, Says: "have taken their place"},
+		"it stands by, and is down": {Scene: besideBadVersion(down, "c", "d"), Want: picturetest.Passes},
+		"too few take its place":    {Scene: besideBadVersion(crashing, "c"), Want: picturetest.Asks},
 		"like one that stayed live": {Scene: twoInstances(-2*time.Hour, crashing, left), Want: picturetest.Tells, Says: "before the deployment"},
 	})
 }

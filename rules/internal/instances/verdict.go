@@ -73,8 +73,13 @@ func (e *targetEvidence) doubtTheirVersion(result *guard.Finding, failing group)
 	mayBeOld := func(i *instance) bool { return !i.isAdded && (!e.labelsTell || !i.hasVersion()) }
 	known := failing.where((*instance).hasVersion)
 	areFewKnown := len(known) < min(len(failing), manyInstances)
-	isStandby := failing.all(mayBeOld) && e.version.has(func(i *instance) bool { return i.isAdded && i.serves() })
+	successors := e.version.where(func(i *instance) bool { return i.isAdded && i.serves() })
+	isStandby := failing.all(mayBeOld) && len(successors) > 0
+	areReplaced := isStandby && len(successors) >= len(e.version.where(mayBeOld))
 	switch {
+	case e.wasBadVersionLive && areReplaced:
+		result.Harm = e.witness.describeHarm() // they are no second witness either
+		doubt(result, result.Reason+" They ran the bad version before this one, and new instances have taken their place.")
 	case e.wasBadVersionLive && (isStandby || !e.rollout.HasEndedBy(e.at) && failing.has(mayBeOld)):
 		result.Note(guard.MayRunBadVersion)
 	case areFewKnown && e.version.without(failing).has((*instance).hasVersion):
