@@ -246,6 +246,14 @@ func TestPassNamesASilentPartWhoseFateIsUnknown(t *testing.T) {
 	}
 }
 
+func TestPassNamesARouteThatTheVersionBeforeHadLost(t *testing.T) {
+	t.Parallel()
+	s := shop{always: after(-3*time.Minute, on("/login", hang))}
+	if got, reason := s.bake(t); got != picturetest.Passes || !strings.Contains(reason, "/login gives fewer") {
+		t.Errorf("it %s: %s", got, reason)
+	}
+}
+
 func TestChangedMixOfRoutesLosesNothing(t *testing.T) {
 	forShops(t, func(o picturetest.Outcome) bool { return o == picturetest.Passes }, func(r *rand.Rand) func(*flow) {
 		renamed := map[string]string{}

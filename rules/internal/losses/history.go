@@ -79,6 +79,9 @@ func (b *bake) findEndOfOld(past *picture.Past) time.Time {
 		return b.deployedAt
 	}
 	earliest := b.deployedAt.Add(-rules.MaxDeployAnnouncementDelay)
+	if past.Previous != nil {
+		earliest = past.Previous.At
+	}
 	mayBeNew := func(i picture.Instance) bool {
 		return i.Process.StartedAt.IsZero() || i.Process.StartedAt.After(earliest)
 	}

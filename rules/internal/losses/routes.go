@@ -155,10 +155,28 @@ func (rs *routes) isSuspect(r *route) bool {
 	case l.refused.isSuspect():
 		return true
 	}
-	mayRest := r.rests.Bit(slotOf(rs.age())) == 1 && !l.missing.IsProven
-	haveOldLost := r.old != nil && r.old.missing.deviations() >= deviationsToDoubt
 	haveOldGained := l.beside.Served-l.beside.byShare >= max(mostOf*l.missing.lost(), deviationsOfGain*math.Sqrt(l.beside.Served))
-	return l.missing.isSuspect() && !mayRest && !haveOldLost && !haveOldGained
+	return l.missing.isSuspect() && !rs.mayRest(r) && !r.haveOldLost() && !haveOldGained
+}
+
+func (rs *routes) mayRest(r *route) bool {
+	return r.rests.Bit(slotOf(rs.age())) == 1 && !r.own.missing.IsProven
+}
+
+func (r *route) haveOldLost() bool {
+	return r.old != nil && r.old.missing.deviations() >= deviationsToDoubt
+}
+
+// remarkOnInherited names a route that the version before had lost too. That one's watch may have been too short to tell anyone.
+func (rs *routes) remarkOnInherited(accepted ceiling.List) *Loss {
+	for _, r := range rs.known {
+		isLost := r.own != nil && r.own.missing.hasLasted(max(r.missing.spell, rs.patienceFor(false))) && !rs.mayRest(r)
+		isAccepted := slices.ContainsFunc(accepted, func(c ceiling.Ceiling) bool { return c.Route == r.name })
+		if isLost && r.haveOldLost() && !isAccepted && !rs.haveOthersGained() {
+			return remarkOn(fmt.Sprintf("%.80s", r.name), r.own.missing, "The version before had lost them too.")
+		}
+	}
+	return nil
 }
 
 func (rs *routes) areOnlySomeAffected() bool {
@@ -298,7 +316,7 @@ func (rs *routes) judge(r *route, lost float64, haveMoved bool) *Loss {
 	case fate == fateMoved, s.Duration < spell:
 		return nil
 	case fate == fateUnknown:
-		return remarkOn(name, *s)
+		return remarkOn(name, *s, unknownFate)
 	}
 	s.IsProven = fate == fateLost && s.hasLasted(patience)
 	found.Shortfall = *s
