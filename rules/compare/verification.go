@@ -74,6 +74,8 @@ func (v *verification) start(past *picture.Past) {
 	case c.Limit != nil:
 	case c.Rate != nil: // without a minimum of its own, it would wait until one event is within the limit
 		c.Limit, c.MinRequests = new(max(recoveredFactor*baseline.NullShare, c.Rate.LargeRegressionRate)), 1
+	case hasHistory && c.testsForHigherBadShare(): // two stray errors would break a lower limit
+		c.Limit = new(max(recoveredFactor*baseline.NullShare, guard.NegligibleShare))
 	case hasHistory:
 		c.Limit = new(recoveredFactor * baseline.NullShare)
 	}

@@ -27,6 +27,8 @@ const (
 	plainDelay = 100 * time.Millisecond
 	// GraveShare of the requests beyond the usual ones always pages, and must not wait long for a start.
 	GraveShare = 0.25
+	// NegligibleShare of the requests rolls nothing back by itself, unless a control confirms it.
+	NegligibleShare = 0.001
 	// clearRise of the requests is more than they drift in a few minutes, and clearDeviations more than chance gives.
 	clearRise, clearDeviations = 1.04, 3
 	// extraShare of the failures must be additional requests. The rest allows for noise in the users' own.

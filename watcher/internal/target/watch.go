@@ -100,9 +100,6 @@ func (w Watch) weigh(spec rules.RuleSpec, e rules.Evaluation) finding {
 	return harm
 }
 
-// negligibleShare of the requests would roll nothing back even if it were proven.
-const negligibleShare = 0.001
-
 // weighUnproven counts a suspicion as harm only where no proof could be expected: during the start, or with few requests.
 func (w Watch) weighUnproven(spec rules.RuleSpec, e rules.Evaluation) finding {
 	isStarting := e.EvaluatedInstant.Sub(w.LiveAt) < StartTime
@@ -116,7 +113,7 @@ func (w Watch) weighUnproven(spec rules.RuleSpec, e rules.Evaluation) finding {
 		return nothing
 	case spec.Kind == rules.KindWork && w.HasServed: // requests have only stayed away so far
 		return doubt
-	case e.Sign == "" && e.BadEvents > 0 && e.BadEvents < negligibleShare*e.TotalEvents:
+	case e.Sign == "" && e.BadEvents > 0 && e.BadEvents < guard.NegligibleShare*e.TotalEvents:
 		return doubt
 	case isStarting, e.Sign == rules.SignDoubt && !judgesRequests(spec):
 		return harm
