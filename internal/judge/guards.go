@@ -55,14 +55,19 @@ func (j judged) applyGuards() {
 const followedMinutes = 7
 
 // followEndedTrouble lets the guards withdraw a question whose evidence has faded first. An inconclusive rule withdraws none.
+// It also notes that a tolerated start is over, so that it doesn't count against a version that is replaced now.
 func (j judged) followEndedTrouble(release course.Release) {
 	r := j.rule
 	if r.Case != nil {
 		r.troubledAt = cmp.Or(r.Case.Course.EndedAt, r.Case.At)
 		return
 	}
-	wasTroubled := !r.troubledAt.IsZero() && j.EvaluatedInstant.Sub(r.troubledAt) <= followedMinutes*release.Minute
-	if j.Verdict != rules.VerdictInconclusive || j.SequentialTest == nil || !wasTroubled {
+	if j.Sign == rules.SignColdStart {
+		r.toleratedAt = j.EvaluatedInstant
+	}
+	followedFrom := j.EvaluatedInstant.Add(-followedMinutes * release.Minute)
+	wasTroubled, wasTolerated := !r.troubledAt.Before(followedFrom), !r.toleratedAt.Before(followedFrom)
+	if j.Verdict != rules.VerdictInconclusive || j.SequentialTest == nil || !wasTroubled && !wasTolerated {
 		return
 	}
 	claim := *j.Evaluation
@@ -70,8 +75,12 @@ func (j judged) followEndedTrouble(release course.Release) {
 	judged{r, &claim}.openCase(release)
 	judged{r, &claim}.applyGuards()
 	r.Case = nil
-	if claim.Verdict == rules.VerdictInconclusive && guard.HasEnded(claim.Reasoning) {
+	switch {
+	case !guard.HasEnded(claim.Reasoning):
+	case wasTroubled && claim.Verdict == rules.VerdictInconclusive:
 		*j.Evaluation = claim
+	case wasTolerated:
+		j.Reasoning = claim.Reasoning
 	}
 }
 

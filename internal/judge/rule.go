@@ -29,8 +29,8 @@ type Rule struct {
 	HasPlainLimit bool
 	// Case is what the guards saw at the last Plan.Combine; nil: the rule made no claim. A caller that knows more adds it, and weighs it again.
 	Case *guard.Case
-	// troubledAt is when the trouble of a breach was last seen.
-	troubledAt time.Time
+	// troubledAt is when the trouble of a breach was last seen, and toleratedAt that of a cold start.
+	troubledAt, toleratedAt time.Time
 
 	judge          adapter.Judge // instead of Evidence
 	Group          *Group        // nil: it has queries of its own
