@@ -17,9 +17,9 @@ func checkLaterLooks(t strict.Table, times []string) {
 		t.AddError("later_looks", fmt.Sprintf("later_looks has %d times, but at most %d are allowed", len(times), effect.MaxLooks), hint)
 		return
 	}
-	for _, text := range times {
+	for i, text := range times {
 		if err := effect.CheckTime(text); err != nil {
-			t.AddError("later_looks", "later_looks: "+err.Error(), hint)
+			t.AddError(fmt.Sprint("later_looks.", i), "later_looks: "+err.Error(), hint)
 		}
 	}
 }

@@ -26,3 +26,12 @@ func TestLaterLooksAreInheritedAndChecked(t *testing.T) {
 		}
 	}
 }
+
+func TestEachWrongLaterLookGetsOneError(t *testing.T) {
+	t.Parallel()
+	text := "later_looks = [4, '1h', '6h', '48h']\n" + planHeaderTOML + versionSelectSectionTOML + "\n[[rule]]\nkind = 'query'\nexpr = 'x'\nmax = 1\n" + notifySectionTOML
+	_, problems := loadPlans(t, minimalDaemonTOML, map[string]string{"a.toml": text})
+	if got := strings.Count(problems.String(), "a.toml:1:"); got != 3 {
+		t.Errorf("%d errors, want 3:\n%s", got, problems)
+	}
+}

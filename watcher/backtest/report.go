@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/bakewatch/bakewatch/rules"
+	"github.com/bakewatch/bakewatch/rules/quantity"
 )
 
 // Report sums up a replay.
@@ -133,7 +134,7 @@ func (t RuleTally) proposeMode(serviceCount int) (isReady bool, proposal string)
 	case float64(t.FalseAlarms) > maxFalseAlarmShareToEnforce*float64(judged), t.FalseAlarms > 0 && len(t.Exceptions) == serviceCount:
 		return false, fmt.Sprintf("Not ready: it blamed %d of %d deployments that no one rolled back.", t.FalseAlarms, judged)
 	case judged < minDeploymentsToEnforce:
-		return false, fmt.Sprintf("Not ready: it judged %d healthy deployments, and needs %d.", judged, minDeploymentsToEnforce)
+		return false, fmt.Sprintf("Not ready: it judged %s, and needs %d.", quantity.FormatCountWithNoun(float64(judged), "healthy deployments"), minDeploymentsToEnforce)
 	}
 	proposal = `Ready for mode = "enforce"`
 	if len(t.Exceptions) > 0 {
