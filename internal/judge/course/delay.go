@@ -87,25 +87,30 @@ func (v *view) estimateDelay(now, usual tally, claimedEdge float64) float64 {
 	return max(rise, least, min(most, rise/share))
 }
 
-// shareCarriedByShift returns how many more requests pass an edge if they have moved like those at the edge below. Durations are
-// about log-normal, so a slower host moves them equally many deviations at every edge.
+// shareCarriedByShift returns how many more requests pass an edge if they have moved like the faster ones. Durations are about
+// log-normal, so a slower host moves them equally many deviations at every edge. A slowdown of some requests hardly moves the bulk.
 func (v *view) shareCarriedByShift(now, usual tally, edge float64) float64 {
-	i := slices.Index(v.edges, edge)
-	if i < 1 {
+	tail := slices.Index(v.edges, edge)
+	if tail < 0 {
 		return 0
 	}
-	tail, wider := aboveEdge(i), aboveEdge(i-1)
-	usualTail, usualWider := tail(usual).Mean(), wider(usual).Mean()
-	// The newly slow requests have passed the lower edge too, and must not explain themselves.
-	nowWider := wider(now).Mean() - (tail(now).Mean() - usualTail)
-	isMeasurable := 0 < usualTail && usualTail < usualWider && usualWider < nowWider && nowWider < 1-bulk
-	if !isMeasurable {
-		return 0
+	moved := math.Inf(1)
+	for i := tail; i >= 0; i-- {
+		was, is := aboveEdge(i)(usual).Mean(), aboveEdge(i)(now).Mean()
+		if was <= 0 || is <= was || is >= 1 {
+			return 0
+		}
+		moved = min(moved, mathext.NormalQuantile(is)-mathext.NormalQuantile(was))
+		if i < tail && was >= bulk {
+			usualTail := aboveEdge(tail)(usual).Mean()
+			return normalShare(mathext.NormalQuantile(usualTail)+moved) - usualTail
+		}
 	}
-	moved := mathext.NormalQuantile(nowWider) - mathext.NormalQuantile(usualWider)
-	deviations := mathext.NormalQuantile(usualTail) + moved
-	return math.Erfc(-deviations/math.Sqrt2)/2 - usualTail
+	return 0
 }
+
+// normalShare is the inverse of mathext.NormalQuantile.
+func normalShare(deviations float64) float64 { return math.Erfc(-deviations/math.Sqrt2) / 2 }
 
 // isTailOfShift reports whether the requests above an edge have grown no more than they do if all get a little slower, as on another host.
 func (v *view) isTailOfShift(now, usual tally, edge float64) bool {

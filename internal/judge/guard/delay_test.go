@@ -47,6 +47,7 @@ func TestASlowdownIsHarmIfItCanBeFelt(t *testing.T) {
 		"a slower host doubles the tail": {taking(63*ms, 240, 624, 131, 5), taking(74*ms, 164, 656, 169, 11), 0.25, 0, []guard.Reach{guard.Remark}},
 		"that tail without the shift":    {taking(63*ms, 240, 624, 131, 5), taking(68*ms, 239, 620, 130, 11), 0.25, 0, nil},
 		"more tail than the shift gives": {taking(63*ms, 240, 624, 131, 5), taking(80*ms, 164, 649, 167, 20), 0.25, 0, nil},
+		"6% take 200ms longer":           {taking(40*ms, 400, 570, 22, 8), taking(52*ms, 376, 536, 68, 20), 0.25, 0, nil},
 		"4ms become 60ms":                {taking(4*ms, 5), taking(60*ms, 0, 1000), 0.01, 0, nil},
 		"one in a hundred takes 500ms":   {taking(4*ms, 5), taking(9*ms, 5, 0, 0, 10), 0.01, 0, nil},
 		"some are beyond all buckets":    {taking(0, 5), taking(0, 5, 0, 0, 0, 50), 0.01, 0, nil},
