@@ -89,7 +89,11 @@ func (c *Case) isSharedBy(n Neighbor) bool {
 // hasSpreadFrom reports whether a run of failures met another service first, and then a version that had done well.
 // An outage hits services unequally, so the sizes needn't be alike.
 func (c *Case) hasSpreadFrom(n Neighbor) bool {
-	return n.Measure == picture.Errors && n.rise() >= course.TroubledShare && c.beganLaterThan(n) && !c.beganWithRelease()
+	clean := c.Course.Clean
+	if !c.HasCourse() {
+		clean = c.Since.Sub(c.Release.DeployedAt)
+	}
+	return n.Measure == picture.Errors && n.rise() >= course.TroubledShare && c.beganLaterThan(n) && clean >= c.minutes(cleanMinutes)
 }
 
 func (c *Case) beganLaterThan(n Neighbor) bool {

@@ -60,7 +60,7 @@ func TestOutageThatMetAnotherServiceFirstMayHitThisOneFarHarder(t *testing.T) {
 		"it spreads":                 {10 * time.Minute, time.Minute, 0.12, shared},
 		"the other may be a caller":  {10 * time.Minute, 0, 0.12, ours},
 		"the other has a few errors": {10 * time.Minute, time.Minute, 0.03, ours},
-		"the version never did well": {0, time.Minute, 0.12, ours},
+		"the version is young":       {3 * time.Minute, time.Minute, 0.12, ours},
 	} {
 		c := newCaseWithNeighbors(Neighbor{IsWatched: true}, 1)
 		c.Release.DeployedAt = c.Since.Add(-row.ownAge)
