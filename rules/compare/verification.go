@@ -15,6 +15,9 @@ import (
 // recoveredFactor times the baseline's null counts as recovered, because the last evaluations still show some of the trouble.
 const recoveredFactor = 2
 
+// strayEvents in a window come by chance where only a few are usual.
+const strayEvents = 15
+
 // verification holds the target of a rollback to a plain limit: the plan's, or one from the service's history. It also waits for
 // the routes that were broken before.
 type verification struct {
@@ -74,8 +77,8 @@ func (v *verification) start(past *picture.Past) {
 	case c.Limit != nil:
 	case c.Rate != nil: // without a minimum of its own, it would wait until one event is within the limit
 		c.Limit, c.MinRequests = new(max(recoveredFactor*baseline.NullShare, c.Rate.LargeRegressionRate)), 1
-	case hasHistory && c.testsForHigherBadShare(): // two stray errors would break a lower limit
-		c.Limit = new(max(recoveredFactor*baseline.NullShare, guard.NegligibleShare))
+	case hasHistory && c.testsForHigherBadShare():
+		c.Limit = new(max(recoveredFactor*baseline.NullShare, v.findStrayShare(past)))
 	case hasHistory:
 		c.Limit = new(recoveredFactor * baseline.NullShare)
 	}
@@ -86,6 +89,18 @@ func (v *verification) start(past *picture.Past) {
 	if rule, err := c.newPlainLimitRule(); err == nil && c.testsForHigherBadShare() {
 		v.sinceStart = rule.NewTracker(v.deployment)
 	}
+}
+
+// findStrayShare returns the least limit that chance doesn't break. The past may be nil.
+func (v *verification) findStrayShare(past *picture.Past) float64 {
+	if past == nil || past.Before == nil {
+		return 0
+	}
+	requests := 0.0
+	for _, step := range past.Between(past.Before.At.Add(-time.Duration(v.Settings.Window)), past.Before.At) {
+		requests += step.Whole.Requests()
+	}
+	return min(guard.NegligibleShare, strayEvents/max(1, requests))
 }
 
 // Focus implements adapter.Judge.
