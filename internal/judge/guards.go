@@ -74,12 +74,13 @@ func (j judged) followEndedTrouble(release course.Release) {
 	claim.Verdict = rules.VerdictBreached
 	judged{r, &claim}.openCase(release)
 	judged{r, &claim}.applyGuards()
+	hasReturned := r.Case != nil && r.Case.Course.Returns > 0
 	r.Case = nil
 	switch {
 	case !guard.HasEnded(claim.Reasoning):
 	case wasTroubled && claim.Verdict == rules.VerdictInconclusive:
 		*j.Evaluation = claim
-	case wasTolerated:
+	case wasTolerated && !hasReturned:
 		j.Reasoning = claim.Reasoning
 	}
 }
