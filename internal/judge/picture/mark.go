@@ -28,6 +28,8 @@ type Periods struct {
 	// PreviousUntil is up to when instances that start belong to the deployment or rollback before.
 	PreviousUntil time.Time
 	Incident      Incident
+	// HasUntoldDoubt says that this deployment has cut a watch short, whose suspicion no one has heard of.
+	HasUntoldDoubt bool
 }
 
 // PeriodsOf sorts those that rules.EvidenceNeedingBaseline gets.

@@ -36,7 +36,9 @@ type Past struct {
 	IsNoCounter bool
 	// WasBadVersionLive is about the last minutes before the deployment.
 	WasBadVersionLive bool
-	Incident          Incident
+	// These are as in Periods.
+	Incident       Incident
+	HasUntoldDoubt bool
 
 	// These say why rows are missing. ComparisonErr is set if the selectors take only the deployment's own series.
 	AnswersErr, DurationsErr, ComparisonErr error

@@ -151,6 +151,7 @@ func (r *Reader) Learn(results [][]rules.QueryResult, periods picture.Periods) {
 func (r *Reader) TakePast() *picture.Past {
 	past := r.history.past
 	past.Incident = r.history.periods.Incident
+	past.HasUntoldDoubt = r.history.periods.HasUntoldDoubt
 	r.gaps = r.history.gaps
 	r.history = nil
 	past.Related = map[picture.Relation]*picture.Past{}

@@ -27,7 +27,8 @@ func twoInstances(from time.Duration, trouble func(*picture.Instance, time.Durat
 
 // besideBadVersion keeps two instances of a bad version, and adds some that serve. No label tells them apart.
 func besideBadVersion(trouble func(*picture.Instance, time.Duration), added ...string) picturetest.Scene {
-	return picturetest.Scene{Periods: picture.Periods{Bad: picturetest.Between(-time.Hour, 0)}, Amend: func(step *picture.Step, age time.Duration) {
+	periods := picture.Periods{Bad: picturetest.Between(-time.Hour, 0), Incident: picture.Incident{Releases: 1}}
+	return picturetest.Scene{Periods: periods, Amend: func(step *picture.Step, age time.Duration) {
 		for _, name := range []string{"a", "b"} {
 			i := picture.Instance{Name: name, CountsRequests: true}
 			if age > -time.Hour {
@@ -55,6 +56,8 @@ func TestInstancesMustStartAndKeepRunning(t *testing.T) {
 	}
 	none, bad := picture.Periods{}, picture.Periods{Bad: picturetest.Between(-2*time.Hour, 0)}
 	left := picture.Periods{Bad: picturetest.Between(-2*time.Hour, -100*time.Minute), Lingering: picturetest.Between(-100*time.Minute, 0)}
+	afterErrors := besideBadVersion(crashing, "c", "d")
+	afterErrors.Periods.Incident.Rule = "error-rate"
 	picturetest.Run(t, &instances.Options{Targets: "up"}, map[string]picturetest.Case{
 		"they run":                  {Scene: twoInstances(time.Hour, down, none), Want: picturetest.Passes, Says: "2 of 2"},
 		"none is known":             {Want: picturetest.Waits},
@@ -65,6 +68,7 @@ func TestInstancesMustStartAndKeepRunning(t *testing.T) {
 		"like a bad version":        {Scene: twoInstances(-2*time.Hour, crashing, bad), Want: picturetest.RollsBack},
 		"a bad version stands by":   {Scene: besideBadVersion(crashing, "c", "d"), Want: picturetest.Waits, Says: "have taken their place"},
 		"it stands by, and is down": {Scene: besideBadVersion(down, "c", "d"), Want: picturetest.Passes},
+		"it had another fault":      {Scene: afterErrors, Want: picturetest.Asks},
 		"too few take its place":    {Scene: besideBadVersion(crashing, "c"), Want: picturetest.Asks},
 		"like one that stayed live": {Scene: twoInstances(-2*time.Hour, crashing, left), Want: picturetest.Tells, Says: "before the deployment"},
 	})

@@ -22,10 +22,12 @@ type past struct {
 	departuresPerSecond float64
 	sleeps              bool // all are often down, although they stay listed
 	wasBadVersionLive   bool // right before the deployment
+	incident            picture.Incident
 }
 
 func (p *past) learn(from *picture.Past) {
 	p.wasBadVersionLive = from.WasBadVersionLive
+	p.incident = from.Incident
 	p.longestStart = course.LearnStarts(from).MaxDowntime
 	day := picture.Rows{Duration: from.Minutes.Duration, List: from.Minutes.Last(picture.Day)}
 	var restarts, departures []float64

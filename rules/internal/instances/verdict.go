@@ -77,9 +77,9 @@ func (e *targetEvidence) doubtTheirVersion(result *guard.Finding, failing group)
 	isStandby := failing.all(mayBeOld) && len(successors) > 0
 	areReplaced := isStandby && len(successors) >= len(e.version.where(mayBeOld))
 	switch {
-	case e.wasBadVersionLive && areReplaced:
+	case e.wasBadVersionLive && areReplaced && e.incident.Of(e.settings.Name).IsOpen():
 		result.Harm = e.witness.describeHarm() // they are no second witness either
-		doubt(result, result.Reason+" They ran the bad version before this one, and new instances have taken their place.")
+		doubt(result, result.Reason+" The version before had this trouble, and new instances have taken their place.")
 	case e.wasBadVersionLive && (isStandby || !e.rollout.HasEndedBy(e.at) && failing.has(mayBeOld)):
 		result.Note(guard.MayRunBadVersion)
 	case areFewKnown && e.version.without(failing).has((*instance).hasVersion):

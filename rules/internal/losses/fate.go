@@ -54,11 +54,10 @@ func (s *Shortfall) fateBy(o odds, patience time.Duration) fate {
 	return fateUnknown
 }
 
-const unknownFate = "Whether they are lost or have moved wasn't judged: the traffic varies too much."
-
-// remarkOn is for a part whose missing answers don't count against the version.
-func remarkOn(part string, s Shortfall, why string) *Loss {
-	return &Loss{Shortfall: s, IsUnjudged: true, Reason: part + " gives fewer good answers: " + s.describe() + " " + why}
+// remarkOn is for a part whose fate is unknown.
+func remarkOn(part string, s Shortfall) *Loss {
+	return &Loss{Shortfall: s, IsUnjudged: true, Reason: part + " gives fewer good answers: " + s.describe() +
+		" Whether they are lost or have moved wasn't judged: the traffic varies too much."}
 }
 
 // noise is how a mean varies by itself, in relative variances of one second. Jitter averages out with time, and wander adds up.

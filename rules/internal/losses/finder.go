@@ -87,7 +87,7 @@ func (f *Finder) Add(step *picture.Step, rollout rules.Rollout) *Loss {
 	f.fleet.add(step, now)
 	f.fall.add(step, f.refusals.goodShare)
 	ofRoutes, acceptedRate := f.routes.find(f.Accepted)
-	worst := findWorst(f.refusals.find().beyond(acceptedRate), ofRoutes, f.fleet.find(), f.fall.find().beyond(acceptedRate), f.routes.remarkOnInherited(f.Accepted))
+	worst := findWorst(f.refusals.find().beyond(acceptedRate), ofRoutes, f.fleet.find(), f.fall.find().beyond(acceptedRate))
 	if worst != nil {
 		worst.SparesRoutes = f.routes.areOnlySomeAffected()
 	}
@@ -113,7 +113,7 @@ type Loss struct {
 	Status string
 	// SparesRoutes says that some are lost, and others are fine.
 	SparesRoutes bool
-	// IsUnjudged says that it can't be told from lower demand or from answers that have moved, or that it is older than the version.
+	// IsUnjudged says that it can't be told from lower demand, or from answers that have moved.
 	IsUnjudged bool
 	// Before and Old are the same measure before the deployment, and on the other versions.
 	Before, Old Tally

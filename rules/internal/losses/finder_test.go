@@ -246,11 +246,13 @@ func TestPassNamesASilentPartWhoseFateIsUnknown(t *testing.T) {
 	}
 }
 
-func TestPassNamesARouteThatTheVersionBeforeHadLost(t *testing.T) {
+func TestRouteThatTheReleaseBeforeLostIsToldWithoutBlame(t *testing.T) {
 	t.Parallel()
-	s := shop{always: after(-3*time.Minute, on("/login", hang))}
-	if got, reason := s.bake(t); got != picturetest.Passes || !strings.Contains(reason, "/login gives fewer") {
-		t.Errorf("it %s: %s", got, reason)
+	scene := shop{always: after(-3*time.Minute, on("/login", hang))}.scene()
+	scene.Periods.HasUntoldDoubt = true
+	got, last := scene.Bake(build(t, work.Options{}, picturetest.Settings()))
+	if got != picturetest.Tells || !strings.Contains(last.Attribution.String(), "before the deployment") {
+		t.Errorf("it %s: %s %s", got, last.Reason, last.Attribution)
 	}
 }
 

@@ -232,7 +232,7 @@ func (f *fleet) judge(m *member, heads headcount, suspects int) *Loss {
 	case fate == fateMoved, m.isDown && fate != fateLost:
 		return nil
 	case fate == fateUnknown:
-		return remarkOn(name, l.Shortfall, unknownFate)
+		return remarkOn(name, l.Shortfall)
 	}
 	found.Shortfall = l.Shortfall
 	found.IsGrave = found.IsGrave && !m.isDown // perhaps only its scrapes fail

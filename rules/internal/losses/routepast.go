@@ -85,6 +85,9 @@ func (rs *routes) learn(past *picture.Past) {
 			rs.addOld(rs.oldOf(step).Split(rs.Measure, picture.ByRoute), time.Minute, 1)
 		}
 	}
+	for _, r := range rs.known {
+		r.isInherited = past.HasUntoldDoubt && r.haveOldLost()
+	}
 }
 
 func (rs *routes) learnRoute(r *route, rows []routeRow, end time.Time) {

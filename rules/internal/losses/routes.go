@@ -30,6 +30,12 @@ type route struct {
 	recent average // of the version's good answers
 	// These are of the version, and of the others. They are nil while all is well, which saves memory.
 	own, old *routeLoss
+	// isInherited says that the release before had lost it, and was replaced before anyone was told.
+	isInherited bool
+}
+
+func (r *route) haveOldLost() bool {
+	return r.old != nil && r.old.missing.deviations() >= deviationsToDoubt
 }
 
 type routeLoss struct {
@@ -155,28 +161,10 @@ func (rs *routes) isSuspect(r *route) bool {
 	case l.refused.isSuspect():
 		return true
 	}
+	mayRest := r.rests.Bit(slotOf(rs.age())) == 1 && !l.missing.IsProven
+	haveOldLost := r.haveOldLost() && !r.isInherited
 	haveOldGained := l.beside.Served-l.beside.byShare >= max(mostOf*l.missing.lost(), deviationsOfGain*math.Sqrt(l.beside.Served))
-	return l.missing.isSuspect() && !rs.mayRest(r) && !r.haveOldLost() && !haveOldGained
-}
-
-func (rs *routes) mayRest(r *route) bool {
-	return r.rests.Bit(slotOf(rs.age())) == 1 && !r.own.missing.IsProven
-}
-
-func (r *route) haveOldLost() bool {
-	return r.old != nil && r.old.missing.deviations() >= deviationsToDoubt
-}
-
-// remarkOnInherited names a route that the version before had lost too. That one's watch may have been too short to tell anyone.
-func (rs *routes) remarkOnInherited(accepted ceiling.List) *Loss {
-	for _, r := range rs.known {
-		isLost := r.own != nil && r.own.missing.hasLasted(max(r.missing.spell, rs.patienceFor(false))) && !rs.mayRest(r)
-		isAccepted := slices.ContainsFunc(accepted, func(c ceiling.Ceiling) bool { return c.Route == r.name })
-		if isLost && r.haveOldLost() && !isAccepted && !rs.haveOthersGained() {
-			return remarkOn(fmt.Sprintf("%.80s", r.name), r.own.missing, "The version before had lost them too.")
-		}
-	}
-	return nil
+	return l.missing.isSuspect() && !mayRest && !haveOldLost && !haveOldGained
 }
 
 func (rs *routes) areOnlySomeAffected() bool {
@@ -316,7 +304,7 @@ func (rs *routes) judge(r *route, lost float64, haveMoved bool) *Loss {
 	case fate == fateMoved, s.Duration < spell:
 		return nil
 	case fate == fateUnknown:
-		return remarkOn(name, *s, unknownFate)
+		return remarkOn(name, *s)
 	}
 	s.IsProven = fate == fateLost && s.hasLasted(patience)
 	found.Shortfall = *s
@@ -325,6 +313,9 @@ func (rs *routes) judge(r *route, lost float64, haveMoved bool) *Loss {
 		found.Reason = name + ": " + describeRefusals(answers{s.byShare / r.goodShare, s.Served}, l.status, r.goodShare)
 	}
 	found.Old = l.beside
+	if r.isInherited && r.haveOldLost() {
+		found.Before = r.old.missing.Tally
+	}
 	if r.old != nil && r.old.refused.Duration > l.beside.Duration+picture.LongestScrape {
 		found.Before = r.old.refused.Tally
 	}

@@ -92,6 +92,7 @@ func (s Scene) Past() *picture.Past {
 		Recent: s.steps(before-halfHour, 0, Interval), Before: s.Step(before, Interval), LastMinutes: s.steps(before, 0, time.Minute),
 		Minutes: picture.Rows{Duration: time.Minute}, Splits: s.steps(before-picture.Day, before, picture.CoarseRow),
 		AnswersBy: s.Division, DurationsBy: s.Division, Fleet: s.Fleet, WasBadVersionLive: s.Periods.Mark(DeployedAt, -before) == picture.Bad,
+		Incident: s.Periods.Incident, HasUntoldDoubt: s.Periods.HasUntoldDoubt,
 	}
 	if !p.Before.Mark.IsHealthy() && !p.Recent[0].Mark.IsHealthy() {
 		end := s.Periods.Bad[0].From.Sub(DeployedAt)

@@ -1,6 +1,7 @@
 package draw
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"regexp"
@@ -74,9 +75,10 @@ const (
 	staysLive = "bad releases that stay live, with at most 1 page"
 	inOutage  = "healthy releases in an outage, with at most 1 page"
 	untouched = "other healthy releases, without a page"
+	afterLoss = "healthy releases after a lost route that hasn't paged, with at most 1 page"
 )
 
-var pageLimits = map[string]int{goesBack: 2, staysLive: 1, inOutage: 1, untouched: 0}
+var pageLimits = map[string]int{goesBack: 2, staysLive: 1, inOutage: 1, untouched: 0, afterLoss: 1}
 
 // findPageLimit returns a key of pageLimits, or nothing.
 func (r DaysResult) findPageLimit(v *deployed) string {
@@ -89,8 +91,21 @@ func (r DaysResult) findPageLimit(v *deployed) string {
 		return staysLive
 	case v.distraction.name != noDistraction.name:
 		return inOutage
+	case r.followsUntoldLoss(v):
+		return afterLoss
 	}
 	return untouched
+}
+
+// followsUntoldLoss reports whether the release before dropped a route, and was replaced before its page. The metrics of a route
+// that hangs are the same, so that page is still due.
+func (r DaysResult) followsUntoldLoss(v *deployed) bool {
+	i := slices.Index(r.releases, v)
+	if i < 1 {
+		return false
+	}
+	before := r.releases[i-1]
+	return before.distraction.name == droppedRoute.name && cmp.Or(before.outcome, watcher.OutcomeSuperseded) == watcher.OutcomeSuperseded && len(before.pages) == 0
 }
 
 func (r DaysResult) findAutomaticRollback(v *deployed) int {
@@ -153,7 +168,7 @@ func (r DaysResult) listNoisyReleases() (noisy []string) {
 }
 
 func formatPageRows(all []DaysResult) string {
-	withinLimit := map[string]*tally{goesBack: {}, staysLive: {}, inOutage: {}, untouched: {}}
+	withinLimit := map[string]*tally{goesBack: {}, staysLive: {}, inOutage: {}, untouched: {}, afterLoss: {}}
 	var untrue, grave tally
 	for _, r := range all {
 		for _, v := range r.releases {
@@ -169,7 +184,7 @@ func formatPageRows(all []DaysResult) string {
 		}
 	}
 	var rows strings.Builder
-	for _, kind := range []string{goesBack, staysLive, inOutage, untouched} {
+	for _, kind := range []string{goesBack, staysLive, inOutage, afterLoss, untouched} {
 		fmt.Fprintf(&rows, "| %s | %s |\n", kind, withinLimit[kind])
 	}
 	fmt.Fprintf(&rows, "| pages that a later rollback proves false | %s |\n| grave harm that lasts 3m, and has paged by then | %s |\n", untrue, grave)

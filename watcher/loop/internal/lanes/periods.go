@@ -35,7 +35,9 @@ func (h *State) Periods() (p picture.Periods) {
 	p.Bad = append(p.Bad, breached...)
 	if w := h.OpenWatch; w != nil && w.RollbackResult == nil && len(h.Ledger.PastWatches) > 0 {
 		p.Incident = findIncident(h.Ledger.PastWatches, w.Deployment.OccurredAt)
-		p.PreviousUntil = findEndOfPrevious(h.Ledger.PastWatches[len(h.Ledger.PastWatches)-1], w)
+		previous := h.Ledger.PastWatches[len(h.Ledger.PastWatches)-1]
+		p.PreviousUntil = findEndOfPrevious(previous, w)
+		p.HasUntoldDoubt = hasLeftUntoldDoubt(previous)
 	}
 	return p
 }
@@ -46,6 +48,10 @@ func hasLeftHarm(p watcher.PastWatch) bool {
 		return false
 	}
 	return p.Record.Rule != "" && !p.Record.IsGuess && !p.Record.HadPassed
+}
+
+func hasLeftUntoldDoubt(p watcher.PastWatch) bool {
+	return p.Outcome == watcher.OutcomeSuperseded && p.BreachedRuleName == "" && p.Record != nil && p.Record.Doubt != ""
 }
 
 // findIncident goes back through the releases with the same harm, and over those that were too brief to show it.
