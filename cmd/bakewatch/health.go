@@ -75,10 +75,13 @@ func (p *cliProgram) checkHealth(ctx context.Context, q healthCheckRequest) erro
 	if err := p.printHealthResponse(q.isHealthyStatus(status), status, said); err != nil {
 		return err
 	}
-	if !q.isHealthyStatus(status) {
-		return fmt.Errorf("%s returned status %d", q.endpointURL(), status)
+	switch {
+	case q.isHealthyStatus(status):
+		return nil
+	case status == http.StatusUnauthorized:
+		return withErrorHint(errors.New("the daemon runs, but returned status 401: --ready can't log in"), `leave out --ready, or ask /-/ready with a login, as with "curl -u NAME"`)
 	}
-	return nil
+	return fmt.Errorf("%s returned status %d", q.endpointURL(), status)
 }
 
 func (p *cliProgram) printHealthResponse(well bool, status int, said string) error {

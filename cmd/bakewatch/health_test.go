@@ -93,6 +93,9 @@ func TestHealthWithDaemonFile(t *testing.T) {
 			file, b := startFakeHTTPDaemonAndWriteConfig(t, c.start, c.status, c.secured), newCLITest(t)
 			b.runAndExpectExitCode(c.healthy, "health", "--config", file)
 			b.runAndExpectExitCode(c.ready, "health", "--ready", "--config", file)
+			if c.status == http.StatusUnauthorized {
+				b.expectStderrContains("leave out --ready")
+			}
 		})
 	}
 	t.Run("--url verifies the certificate", func(t *testing.T) {
