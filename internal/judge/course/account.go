@@ -43,6 +43,8 @@ type Claim struct {
 	// Now is the version in the last minutes of the trouble. Usual is what its mean would be without that.
 	Now   picture.Level
 	Usual float64
+	// LacksUsual says that no past tells it, so that its 0 is no measurement.
+	LacksUsual bool
 	// Delay is how much longer the affected requests take; nil: it is unknown, or the claim isn't about durations.
 	Delay *time.Duration
 	// MeanDelay is the same for all requests together; nil: the mean is unknown.

@@ -50,6 +50,7 @@ func (b *Book) Testify(c *Account, routeName string) {
 	v.now = v.lastMinutes(v.trouble, v.claimed)
 
 	c.Usual, c.Now = v.usual, v.measure(v.now.sum(v.claimed))
+	c.LacksUsual = v.usual == 0 && v.measure(v.claimed(&b.past.usual)).Count == 0
 	c.Since = slices.MaxFunc([]time.Time{v.trouble[0].from, c.Release.DeployedAt}, time.Time.Compare)
 	isSlowByWord := v.kind == picture.SlowRequests && c.Edge == picture.UnnamedEdge
 	if v.kind.IsOfDurations() && !isSlowByWord {

@@ -4,6 +4,11 @@ import (
 	"slices"
 	"testing"
 	"time"
+
+	"github.com/bakewatch/bakewatch/internal/judge/course"
+	"github.com/bakewatch/bakewatch/internal/judge/guard"
+	"github.com/bakewatch/bakewatch/internal/judge/picture"
+	"github.com/bakewatch/bakewatch/rules"
 )
 
 const minute, seeds = time.Minute, 40
@@ -78,5 +83,23 @@ func TestAFaultOfTheVersionIsSoonWithoutExcuse(t *testing.T) {
 				}
 			}
 		})
+	}
+}
+
+func TestNoUsualShareIsNamedWithoutAPast(t *testing.T) {
+	t.Parallel()
+	b := course.NewBook(course.Config{Deployment: deployment, Interval: minute, Minute: minute})
+	b.Learn(&picture.Past{})
+	for i, failed := range []float64{2, 2, 200, 200} {
+		now := picture.Traffic{Counts: picture.Counts{Answers: picture.Answers{All: 1000, Failed: failed, HasSeries: true}}}
+		b.Add(&picture.Step{At: deployedAt.Add(time.Duration(i+1) * minute), Whole: now, Version: now}, true)
+	}
+	claim := newCase(4*minute, picture.Errors, 0)
+	b.Testify(&claim.Account, "")
+	claim.Course.Clean = 2 * minute
+	e := rules.Evaluation{Verdict: rules.VerdictBreached}
+	guard.Weigh(claim).ApplyTo(&e)
+	if got, want := e.Reasoning.Worse, "20% of requests fail (400 of 2,000)."; got != want {
+		t.Errorf("got %q, want %q", got, want)
 	}
 }

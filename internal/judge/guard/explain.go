@@ -65,7 +65,7 @@ func (c *Case) describeClaim(reason string) string {
 		return strings.TrimSuffix(symptom, ".") + "."
 	}
 	text := fmt.Sprintf("%s, usually %s.", c.describe(c.Now), formatMean(c.Measure, c.Usual))
-	if c.Usual == 0 && c.Before.Level.Count == 0 && c.Course.Clean == 0 { // nothing is known to be usual
+	if c.LacksUsual || c.Usual == 0 && c.Before.Level.Count == 0 && c.Course.Clean == 0 { // nothing is known to be usual
 		text = c.describe(c.Now) + "."
 	}
 	if c.Part != "" {
