@@ -13,6 +13,7 @@ import (
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
 	"github.com/bakewatch/bakewatch/watcher/loop/internal/lanes"
+	"github.com/bakewatch/bakewatch/watcher/loop/internal/tasks"
 )
 
 // maxDeploymentAge is how old a deployment may be to be a cause: a watch may last a day.
@@ -68,7 +69,8 @@ func (s *survey) addLane(h *lanes.State) {
 		}
 	}
 	for _, past := range h.Ledger.PastWatches {
-		var d deployment
+		// Within a tick, lanes take their turns in any order.
+		d := deployment{isWatched: s.takenAt.Sub(past.ClosedAt).Abs() < tasks.TickInterval}
 		d.IsBreached = past.OpenedAt.After(oldest) && h.Ledger.DidWatchEndBadly(past)
 		if past.Outcome == watcher.OutcomeRolledBack {
 			d.UndoneAt = past.ClosedAt
