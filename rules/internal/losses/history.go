@@ -79,7 +79,7 @@ func (b *bake) findEndOfOld(past *picture.Past) time.Time {
 		return b.deployedAt
 	}
 	earliest := b.deployedAt.Add(-rules.MaxDeployAnnouncementDelay)
-	if past.Previous != nil {
+	if past.Previous != nil && past.HasUntoldDoubt { // otherwise what that release lost would be excused, and never told
 		earliest = past.Previous.At
 	}
 	mayBeNew := func(i picture.Instance) bool {
