@@ -43,7 +43,7 @@ type Claim struct {
 	// Now is the version in the last minutes of the trouble. Usual is what its mean would be without that.
 	Now   picture.Level
 	Usual float64
-	// LacksUsual says that no past tells it, so that its 0 is no measurement.
+	// LacksUsual says that Usual is 0 only because there is no past.
 	LacksUsual bool
 	// Delay is how much longer the affected requests take; nil: it is unknown, or the claim isn't about durations.
 	Delay *time.Duration
