@@ -53,6 +53,17 @@ var releasedSums = map[string]string{
 	"78288b18/store.zip":       "51093105709c3e179a0f3153d50d91b82246a493b7ed6872d63ae57fed2812c0",
 	"78288b18/stored.txt":      "3fa413bcd7d9c18d51e07c0d95237231916e30cc4ede86e658ee2116e6a03a32",
 	"78288b18/wire.txt":        "ed042e5f07ef77437aabde6bfeedd916ca7ca48861398fe06b8fa5c5bb87ddf5",
+
+	"78c15f63/api.txtar.gz":    "6066c33e9d2150a58a6baf96d33d71e8c4d7095fecf89f514ccfebda2e968502",
+	"78c15f63/commands.txt":    "51f49728bd81c731d08d4a7e851400b4937e35d6a3f47325b1ee1b569efa320a",
+	"78c15f63/folded.jsonl.gz": "5b74dff114c19e3036022aafa2b5a3c5c1d4bc1119b273f5a8341442cb17d2ec",
+	"78c15f63/json.txt":        "6dc735de5970bba6a4c611fb2a50bea6e56a3283fcfa099c0de68fdad9a14885",
+	"78c15f63/keys.txt":        "44ed006470256ec84c100cc1b6b1035ac9cf7c490c4b2af7e5c9b7d668ca75ed",
+	"78c15f63/plantests.zip":   "783ded993cd9990aa43bcef2cb3a484118b35c9adc39d5c1b013be939926f405",
+	"78c15f63/quality.csv.gz":  "d6675854d440439ffd36b14f8f6859353c23411a0954c06149e3498b70836453",
+	"78c15f63/store.backup":    "9c0050ea23184b71ff129bc9a680387336951d0bbfd264d7cc9ba350f26b46b2",
+	"78c15f63/store.zip":       "d3ed0c98c9ea52e9f937c48671c88609a4c09853317b4b60f03e8a3735813a30",
+	"78c15f63/stored.txt":      "1f7bb3312e7ec85233594c952cbedd8a808a39c8e54710fa9cb640ee0e2e2375",
 }
 
 func TestReleasedFilesAreAsRecorded(t *testing.T) {

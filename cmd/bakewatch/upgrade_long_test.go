@@ -14,7 +14,7 @@ import (
 )
 
 // previousBuildRevision is the build that people upgrade from. Move it with each release.
-const previousBuildRevision = "78288b18"
+const previousBuildRevision = "78c15f63"
 
 // One build asks, the other takes the vote and starts the rollback, and the first one finishes it.
 func TestUpgradeAndDowngradeLoseAndRepeatNothing(t *testing.T) {

@@ -4,13 +4,10 @@ package plantest_test
 
 import (
 	"archive/zip"
-	"bytes"
-	"io/fs"
 	"os"
 	"path"
 	"path/filepath"
 	"regexp"
-	"slices"
 	"strings"
 	"testing"
 
@@ -28,6 +25,7 @@ var correctedResults = map[string]map[string]string{
 		"fresh instances of the old version that fail too clear the new one": "Trouble of both versions since the deployment asks",
 	},
 	"78288b18": {},
+	"78c15f63": {},
 }
 
 func TestReleasedPlanTestsKeepTheirResults(t *testing.T) {
@@ -39,19 +37,11 @@ func TestReleasedPlanTestsKeepTheirResults(t *testing.T) {
 
 func runReleasedPlanTests(t *testing.T, commit string) {
 	t.Parallel()
-	folder, scripts, changed := unpackReleasedPlanTests(t, commit)
+	folder, scripts := unpackReleasedPlanTests(t, commit)
 	if commit == "2793bf27" {
 		skipWaits(t, filepath.Join(folder, "cmd/bakewatch/internal/plantest/testdata/life/bakewatch.toml"))
 	}
 	for _, name := range scripts {
-		text := readText(t, filepath.Join(folder, name))
-		isAffectedBy := func(file string) bool {
-			isItsPlan := file == strings.TrimSuffix(name, plantest.FileExtension)+".toml"
-			return file == name || file == findDaemonFile(name) || isItsPlan || strings.Contains(text, path.Base(file))
-		}
-		if !slices.ContainsFunc(changed, isAffectedBy) {
-			continue // the other tests of this package run the very same files
-		}
 		t.Run(path.Base(name), func(t *testing.T) {
 			t.Parallel()
 			daemonFile, file := filepath.Join(folder, findDaemonFile(name)), filepath.Join(folder, name)
@@ -83,8 +73,7 @@ func skipWaits(t *testing.T, daemonFile string) {
 	}
 }
 
-// unpackReleasedPlanTests also tells which files are different today, or gone.
-func unpackReleasedPlanTests(t *testing.T, commit string) (folder string, scripts, changed []string) {
+func unpackReleasedPlanTests(t *testing.T, commit string) (folder string, scripts []string) {
 	released, err := zip.OpenReader(repositoryRoot + "/testdata/released/" + commit + "/plantests.zip")
 	if err != nil {
 		t.Fatal(err)
@@ -95,16 +84,11 @@ func unpackReleasedPlanTests(t *testing.T, commit string) (folder string, script
 		t.Fatal(err)
 	}
 	for _, file := range released.File {
-		was, _ := fs.ReadFile(released, file.Name)
-		is, _ := os.ReadFile(filepath.Join(repositoryRoot, file.Name))
-		if !bytes.Equal(was, is) {
-			changed = append(changed, file.Name)
-		}
 		if path.Ext(file.Name) == plantest.FileExtension {
 			scripts = append(scripts, file.Name)
 		}
 	}
-	return folder, scripts, changed
+	return folder, scripts
 }
 
 var wantedWords = regexp.MustCompile(`(?m)^expect message "[^"]*"`)
