@@ -30,8 +30,12 @@ CONCURRENT = ^\s*go [a-z]|\.Go\b|AfterFunc|"sync(/atomic)?"|httptest\.NewServer
 # These take minutes under it. The daemon's tests use the caches of configs and rules, and benchmarks aren't shipped.
 SERIAL     = ./configs/ ./rules/% ./cmd/benchmark/% ./cmd/bakewatch/internal/advise/scaffold/
 RACY       = $(filter-out $(SERIAL),$(call folders,$(CONCURRENT)))
-# Debug information takes time to compile, and reports of races don't need it.
-RACE       = -race -gcflags=all=-dwarf=false
+# Where the goroutines of watches, events, queries and rollbacks meet.
+RACY_CORE  = ./integrations/nats/... ./cmd/bakewatch/internal/daemon/... ./watcher/loop/... ./actions ./integrations/prometheus ./internal/pastcache
+# With -short, random tests repeat less often. It skips no code that has goroutines.
+# By default, every process would sleep for 1s when it exits. Vet is left to lint. Reports of races need no debug information.
+# The detector crashes if two threads fire timers of one synctest bubble (go.dev/issue/78156). It finds races on one thread too.
+TEST_RACE  = GOGC=300 CGO_ENABLED=1 GORACE=atexit_sleep_ms=50 $(GO) test -vet=off -race -gcflags=all=-dwarf=false -cpu 1 -short -timeout 20m
 # Long tests are those in files with the build tag `long`. The everyday tests beside them aren't run again.
 LONG_FILES = $(shell grep -rlE --include='*_test.go' '^//go:build (.*[ (])?long([ )]|$$)' .)
 LONG_TESTS = $(shell grep -hoE '^func (Test|Fuzz|Example)[A-Za-z0-9_]*' $(LONG_FILES) | cut -c6- | paste -sd'|' -)
@@ -39,7 +43,13 @@ LONG       = $(sort $(dir $(LONG_FILES)))
 # Long tests on a simulated clock. They only compute, so it doesn't matter how busy the machine is.
 SIMULATED  = ./rules/% ./cmd/benchmark/% ./watcher/% ./cmd/bakewatch/internal/advise/plantest/
 # Tests that replay would spend a quarter of their time collecting garbage.
-TEST_LONG  = GOGC=300 $(GO) test -vet=off -tags long -timeout 60m -run '^($(LONG_TESTS))$$'
+GO_LONG    = env GOGC=300 $(GO) test -vet=off -tags long -timeout 120m
+TEST_LONG  = $(GO_LONG) -run '^($(LONG_TESTS))$$'
+# One each on Prometheus, VictoriaMetrics and Kubernetes, and in a browser. They judge shares of errors, which a slow machine doesn't change.
+STORIES    = TestExternalServers/only_bad_versions_are_rolled_back \
+             TestReleaseThatBeginsNowIsJudgedOnEachServer/VictoriaMetrics \
+             TestStories/kubernetes_rollout \
+             TestBrowserAnswersByMouseBelowAProxysPath
 # Packages start in the order given. These take longest, and would otherwise run alone at the end.
 SLOWEST    = ./cmd/bakewatch ./integrations/nats
 # Every fuzz target as folder:name.
@@ -54,7 +64,7 @@ GITEA      ?= $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/bakewatch/gitea
 SERVERS    ?= $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/bakewatch/servers
 
 .DEFAULT_GOAL := help
-.PHONY: help build dist dist-check test test-race build-race test-long test-real test-simulated test-full test-servers test-tools screenshots bench intake scale scale-full quality quality-full quality-tune fuzz lint api vuln fmt
+.PHONY: help build dist dist-check test test-race test-race-core test-released test-scorecard test-stories test-archive test-long test-real test-simulated test-full test-servers test-tools screenshots bench intake scale scale-full quality quality-full quality-tune fuzz lint api vuln fmt
 
 help: ## Show this list
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-14s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -74,15 +84,27 @@ dist-check: ## Try the release in dist/ on this Linux machine, without installin
 test: ## Run the everyday tests
 	$(GO) test ./...
 
-# With -short, random tests repeat less often. It skips no code that has goroutines.
-# By default, every process would sleep for 1s when it exits. Vet is left to lint.
-# The detector crashes if two threads fire timers of one synctest bubble (go.dev/issue/78156). It finds races on one thread too.
 test-race: ## Run the tests of all packages that have goroutines under the race detector
-	GOGC=300 CGO_ENABLED=1 GORACE=atexit_sleep_ms=50 $(GO) test -vet=off $(RACE) -cpu 1 -short -timeout 20m $(SLOWEST) ./watcher/loop $(RACY)
+	$(TEST_RACE) $(SLOWEST) $(RACY_CORE) $(RACY)
 
-# Lets CI compile for test-race while other tests wait.
-build-race:
-	CGO_ENABLED=1 $(GO) list $(RACE) -export -deps -test $(RACY) >/dev/null
+test-race-core: ## The same for the daemon, its loop, NATS and queries
+	$(TEST_RACE) $(RACY_CORE)
+
+test-released: api ## Check the released Go API and plan tests; make test checks the stores and names
+	tools/require-tests TestReleasedPlanTestsKeepTheirResults $(GO_LONG) ./cmd/bakewatch/internal/advise/plantest
+
+test-scorecard: ## Compare 100 seeds of the scorecard with their record
+	tools/require-tests TestScorecardIsAsRecorded $(GO_LONG) ./cmd/benchmark/internal/draw
+
+test-stories: ## Run one story each on real Prometheus, VictoriaMetrics and Kubernetes, and in a browser
+	tools/kubernetes/install '$(KUBERNETES)'
+	PATH="$(KUBERNETES)/bin:$$PATH" tools/require-tests '$(STORIES)' $(GO_LONG) -count 1 ./cmd/bakewatch ./cmd/internal/servertest
+
+# Without DIST_ENV, it links what the tests have compiled. A static binary would compile everything again.
+# Likewise, the image gets the tests' Helm, if there is one.
+test-archive: ## Build a trial release for this Linux machine in dist/, and run the demo from its archive
+	$(MAKE) dist PLATFORMS="linux/$$($(GO) env GOARCH)" DIST_ENV= 'HELM=$$(wildcard $(KUBERNETES)/bin/helm)'
+	$(MAKE) dist-check
 
 test-long: test-simulated test-real ## Run the longer tests, which are the next two
 
@@ -93,15 +115,15 @@ test-simulated: ## Run the long tests on a simulated clock
 test-real: test-tools ## Run the long tests in real time: faults, kills, clusters, a browser
 	@PATH="$(KUBERNETES)/bin:$$PATH:$(GITEA)/bin" $(TEST_LONG) -parallel 5 $(SLOWEST) $(filter-out $(SIMULATED),$(LONG))
 
-test-full: ## Run the longer tests with all their seeds and services, before a release
-	BAKEWATCH_TEST_FULL=1 $(MAKE) test-long
+test-full: ## Run what CI runs, all long tests with all their seeds and services, test-race and vuln
+	BAKEWATCH_TEST_FULL=1 $(MAKE) --keep-going test lint api vuln test-long test-race test-archive
 
 test-servers: ## Compare the answers of real Prometheus and VictoriaMetrics servers, and of a Thanos on PATH
 	tools/servers/install '$(SERVERS)'
 	PATH="$(SERVERS)/bin:$$PATH" $(GO) test -vet=off -tags servers -count 1 -timeout 25m -v ./cmd/internal/servertest
 
 test-tools: $(AXE) $(UNLEASH) $(EXPRESS) ## Get what the longer tests need: Kubernetes, Argo CD, Gitea, Unleash, Express, axe-core
-	tools/kubernetes/install '$(KUBERNETES)'
+	tools/kubernetes/install '$(KUBERNETES)' full
 	tools/gitea/install '$(GITEA)'
 
 $(AXE): tools/package-lock.json
