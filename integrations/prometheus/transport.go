@@ -103,9 +103,12 @@ func errorFromResponse(response *http.Response) *rules.QueryError {
 	return &rules.QueryError{Reason: reason, Err: cause}
 }
 
-// tooMuchDataPattern matches limits of Prometheus, VictoriaMetrics, Mimir and Thanos. Only their text tells them from a wrong query.
-var tooMuchDataPattern = regexp.MustCompile(`too many samples|-search\.max(?:Samples|Points|UniqueTimeseries)|` +
-	`err-mimir-max-[a-z-]+-per-query|err-mimir-max-(?:total-)?query-length|limit \d+ violated`)
+// tooMuchDataPattern matches the limits of servers. Only their text tells them from a wrong query.
+var tooMuchDataPattern = regexp.MustCompile(`too many samples|` + // Prometheus
+	`-search\.max(?:Samples|Points|UniqueTimeseries|ResponseSeries)|not enough memory for processing|` + // VictoriaMetrics
+	`err-mimir-max-[a-z-]+-per-query|err-mimir-max-(?:total-)?query-length|` + // Mimir
+	`query hit the [a-z ]+ limit|query time range exceeds the limit|` + // Cortex and Amazon
+	`limit \d+ violated`) // Thanos
 
 // overloadError is status 429 or 503.
 type overloadError struct {
