@@ -386,15 +386,25 @@ func (s *daemonFixture) awaitLanes() (lanes []watcher.LaneView) {
 	return lanes
 }
 
-// readJournal reads the whole journal through the running daemon.
+// readJournal reads the whole journal through the running daemon. It returns nil if that doesn't answer.
 func (s *daemonFixture) readJournal() (entries []watcher.Entry) {
-	s.tryOnceWithNATS(func(ctx context.Context, conn *nats.Conn) error {
+	isWhole := s.tryOnceWithNATS(func(ctx context.Context, conn *nats.Conn) error {
 		journal, err := conn.Journal(ctx)
 		if err == nil {
 			entries, err = readAllTestJournalEntries(ctx, conn, journal)
 		}
 		return err
 	})
+	if !isWhole {
+		return nil
+	}
+	return entries
+}
+
+// awaitJournal repeats readJournal until it has entries.
+func (s *daemonFixture) awaitJournal() (entries []watcher.Entry) {
+	s.Helper()
+	pollUntilTrue(s.T, journalPollInterval, patience, "the journal is read", func() bool { entries = s.readJournal(); return entries != nil })
 	return entries
 }
 

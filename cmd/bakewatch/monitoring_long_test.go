@@ -54,7 +54,7 @@ func scrapeDaemonsDuringRollback(t *testing.T) (s daemonScrapes) {
 	s.standby = scrapeOnceSeriesIsOne(t, p.initialStandbyLog, "up")
 	p.voteIfAskedAndWaitForWatchEnd(d)
 	s.rolledBack = scrapeOnceSeriesIsOne(t, p.initialActiveLog, `bakewatch_watches_closed_total{outcome="rolled-back"}`)
-	for _, e := range p.readJournal() {
+	for _, e := range p.awaitJournal() {
 		if e.Kind == watcher.EntryRollbackIntended {
 			s.deployedAt, s.rollbackStartedAt = d.OccurredAt, e.At
 		}

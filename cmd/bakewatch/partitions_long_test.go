@@ -126,7 +126,7 @@ func (p *testPartition) tryCommand(args ...string) bool {
 }
 
 func (p *testPartition) findEntries(service string, matches func(watcher.Entry) bool) []watcher.Entry {
-	return slices.DeleteFunc(p.readJournal(), func(e watcher.Entry) bool { return e.Lane.Service != service || !matches(e) })
+	return slices.DeleteFunc(p.awaitJournal(), func(e watcher.Entry) bool { return e.Lane.Service != service || !matches(e) })
 }
 
 func (p *testPartition) waitForOwnEntry(service, what string, matches func(watcher.Entry) bool) (found watcher.Entry) {

@@ -166,9 +166,7 @@ func (f *realFleet) expectMessages(t *testing.T, s *realService) {
 
 func (f *realFleet) expectOutcomes() {
 	outcomes := map[string]watcher.WatchOutcome{}
-	var journal []watcher.Entry
-	pollUntilTrue(f.T, journalPollInterval, patience, "the journal is read", func() bool { journal = f.readJournal(); return journal != nil })
-	for _, e := range journal {
+	for _, e := range f.awaitJournal() {
 		if e.Kind == watcher.EntryWatchClosed {
 			outcomes[e.Lane.Service] = e.Outcome
 		}

@@ -63,6 +63,7 @@ func (s *realService) liveVersion() string {
 }
 
 // sendRequests sends ten a second from users who never give up, and a health check.
+// It catches up after a delay. A rate that followed the machine's load would make failures look like extra requests.
 func (s *realService) sendRequests(ctx context.Context) {
 	const maxWaitingUsers = 150
 	client := &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: 10}}
@@ -70,7 +71,9 @@ func (s *realService) sendRequests(ctx context.Context) {
 	var running sync.WaitGroup
 	defer running.Wait()
 	var waiting atomic.Int64
-	for n := 0; waitUnlessDone(ctx, 100*time.Millisecond); n++ {
+	due := time.Now()
+	for n := 0; waitUnlessDone(ctx, time.Until(due)); n++ {
+		due = due.Add(100 * time.Millisecond)
 		if n%10 == 0 {
 			running.Go(func() { isServed(ctx, client, s.Port, "/healthz") })
 		}

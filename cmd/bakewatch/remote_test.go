@@ -125,7 +125,7 @@ func (f *remoteFixture) expectSameReading(line string) {
 
 func (f *remoteFixture) expectSameTail(line string) {
 	f.Helper()
-	count := len(f.readJournal())
+	count := len(f.awaitJournal())
 	tail := func(shell testShell) string {
 		ctx, interrupt := context.WithCancel(f.Context())
 		var stdout testProcessOutput
@@ -190,7 +190,7 @@ func TestCommandsOverHTTPInTrouble(t *testing.T) {
 		t.Errorf("wait: %s", result)
 	}
 	opened := 0
-	for _, e := range f.readJournal() {
+	for _, e := range f.awaitJournal() {
 		if e.Kind == watcher.EntryWatchOpened && e.Deployment.EventID == "new" {
 			opened++
 		}

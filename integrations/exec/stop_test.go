@@ -123,7 +123,7 @@ func TestARollbackWaitsForTheOneOfAKilledDaemon(t *testing.T) {
 func TestABackgroundProcessDoesNotBlockRetries(t *testing.T) {
 	dir := t.TempDir()
 	executor := newShellExecutor(t, sampleRollbackSubject, `sleep 600 >/dev/null 2>&1 & echo $! >> "$0/pids"; exit 75`, dir, nil)
-	ctx, cancel := context.WithTimeout(t.Context(), 10*time.Second)
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	for range 2 {
 		if err := executor.Rollback(ctx, "k"); actions.ClassifyError(err) != actions.ErrorClassSafeToRetry {

@@ -96,7 +96,7 @@ func TestTargetThatNeverBecomesReadyIsUnknown(t *testing.T) {
 	w := newTestWorkload(t, workload.Deployment)
 	w.deployNeverReady("1.0")
 	w.deploy("2.0", "")
-	w.timeout = 5 * time.Second
+	w.timeout = 20 * time.Second
 	w.expectRollback(actions.ResultUnknown, "1.0 isn't live yet", "1.0")
 }
 

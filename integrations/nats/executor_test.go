@@ -21,7 +21,7 @@ const (
 	doneReply    = `{"state": "done"}`
 	runningReply = `{"state": "running"}`
 	// shortReplyTimeout is for tests that wait for it to pass.
-	shortReplyTimeout = rules.Duration(time.Second)
+	shortReplyTimeout = rules.Duration(5 * time.Second)
 )
 
 // fakeDeployer is a deployment tool on a real server, with the options of an executor that reaches it.

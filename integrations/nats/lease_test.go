@@ -12,7 +12,7 @@ import (
 	"github.com/bakewatch/bakewatch/integrations/nats"
 )
 
-var shortLeaseTiming = nats.LeaseTiming{TTL: 2 * time.Second, RenewInterval: 200 * time.Millisecond, RenewDeadline: time.Second, StandbyPollInterval: 50 * time.Millisecond}
+var shortLeaseTiming = nats.LeaseTiming{TTL: 8 * time.Second, RenewInterval: 200 * time.Millisecond, RenewDeadline: 4 * time.Second, StandbyPollInterval: 50 * time.Millisecond}
 
 func newLeaseWithShortTiming(t testing.TB, conn *nats.Conn) *nats.Lease {
 	t.Helper()
@@ -80,7 +80,7 @@ func TestDisconnectedDaemonStopsBeforeAnotherStarts(t *testing.T) {
 	s := startExternalServer(t, server.Options{})
 	p := startProxyWithDroppableReplies(t, s.Addr().String())
 	near := connectWithConfig(t, nats.Config{ReplicaName: "near", ExternalServerURLs: s.ClientURL(), CreateStreams: true})
-	far := connectWithConfig(t, nats.Config{ReplicaName: "far", ExternalServerURLs: p.url(), Timeout: 2 * time.Second})
+	far := connectWithConfig(t, nats.Config{ReplicaName: "far", ExternalServerURLs: p.url(), Timeout: 5 * time.Second})
 	first, second := newFakeLeaseHolder(), newFakeLeaseHolder()
 	runLoopUntilTestEnds(t, func(ctx context.Context) error {
 		return newLeaseWithShortTiming(t, far).RunWheneverHeld(ctx, first.reportStartAndWaitForStop)

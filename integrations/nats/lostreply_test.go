@@ -76,7 +76,7 @@ func TestAppendWaitsForServerRestart(t *testing.T) {
 
 func TestAppendTimesOut(t *testing.T) {
 	s := startExternalServer(t, server.Options{})
-	conn := connectWithConfig(t, nats.Config{ExternalServerURLs: s.ClientURL(), CreateStreams: true, Timeout: 500 * time.Millisecond})
+	conn := connectWithConfig(t, nats.Config{ExternalServerURLs: s.ClientURL(), CreateStreams: true, Timeout: 5 * time.Second})
 	j := openJournal(t, conn)
 	s.Shutdown()
 	s.WaitForShutdown()

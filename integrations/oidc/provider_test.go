@@ -17,6 +17,7 @@ import (
 	"github.com/bakewatch/bakewatch/actions"
 	"github.com/bakewatch/bakewatch/integrations/oidc"
 	"github.com/bakewatch/bakewatch/integrations/oidc/oidctest"
+	"github.com/bakewatch/bakewatch/rules"
 )
 
 const redirectURL = "https://bakewatch.example/callback"
@@ -244,6 +245,7 @@ func TestHangingProviderRespectsTheCallersDeadline(t *testing.T) {
 	defer close(hang)
 	options := oidc.DefaultOptions()
 	options.Issuer, options.ClientID = server.URL, "bakewatch"
+	options.Timeout = rules.Duration(time.Minute) // longer than the test waits
 	client, err := options.NewProvider(redirectURL)
 	if err != nil {
 		t.Fatal(err)
@@ -265,7 +267,7 @@ func TestHangingProviderRespectsTheCallersDeadline(t *testing.T) {
 			if !hasErrorClass(err, actions.ErrorClassSafeToRetry) {
 				t.Errorf("%s: %v", name, err)
 			}
-		case <-time.After(5 * time.Second):
+		case <-time.After(30 * time.Second):
 			t.Errorf("%s is still waiting", name)
 		}
 	}

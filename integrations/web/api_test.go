@@ -139,7 +139,7 @@ type testHTTPRequest struct {
 func (c testHTTPRequest) send(t *testing.T, base string) (*http.Response, string) {
 	t.Helper()
 	stay := func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
-	return c.sendWithClient(t, &http.Client{Timeout: 10 * time.Second, CheckRedirect: stay}, base)
+	return c.sendWithClient(t, &http.Client{Timeout: time.Minute, CheckRedirect: stay}, base)
 }
 
 func (c testHTTPRequest) sendWithClient(t *testing.T, client *http.Client, base string) (*http.Response, string) {

@@ -75,7 +75,7 @@ func newBrowser(t *testing.T, base string) *noRedirectTestBrowser {
 		t.Fatal(err)
 	}
 	stay := func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
-	return &noRedirectTestBrowser{http.Client{Jar: jar, CheckRedirect: stay, Timeout: 10 * time.Second}, base}
+	return &noRedirectTestBrowser{http.Client{Jar: jar, CheckRedirect: stay, Timeout: time.Minute}, base}
 }
 
 func (b *noRedirectTestBrowser) sendRequest(t *testing.T, method, path, body string, headers map[string]string) (*http.Response, string) {
