@@ -14,6 +14,9 @@ import (
 // publishedSeed is the first seed of the figures in the docs.
 const publishedSeed = harness.ReportingSeed + draw.FirstFullSeed
 
+// drawGCPercent is lower than for the other runs, because a large service has a million samples.
+const drawGCPercent = 600
+
 func measureDrawnReleases(pattern *regexp.Regexp) error {
 	releases := draw.Find(*firstSeed, chooseSeedCount(1500), pattern)
 	if len(releases) == 0 && *isDrawOnly {
@@ -70,7 +73,7 @@ type judged interface {
 
 // judgeEach prints each wrong result as it comes, because a run takes minutes.
 func judgeEach[D fmt.Stringer, R judged](drawn []D, judge func(D, context.Context, string) (R, error)) ([]R, error) {
-	defer debug.SetGCPercent(debug.SetGCPercent(600)) // a large service has a million samples
+	defer debug.SetGCPercent(debug.SetGCPercent(drawGCPercent))
 	var results []R
 	for _, one := range drawn {
 		result, err := judge(one, context.Background(), *planLines)

@@ -34,9 +34,11 @@ var (
 
 	isDrawOnly  = flag.Bool("draw", false, "measure only drawn releases; -cells chooses by their description, such as 'fault=none distraction=scanner'")
 	areDaysOnly = flag.Bool("days", false, "measure only drawn runs of releases; it takes the flags of -draw")
-	isGolden    = flag.Bool("golden", false, "record the golden rulings of the drawn releases anew; -runs and -cells choose among their seeds")
 	firstSeed   = flag.Uint64("seed", publishedSeed, "the first seed of -draw and -series; tune only on those below 1000000")
 	planLines   = flag.String("plan", "", "add these lines of TOML to the plans of -draw and -series")
+
+	isScorecard  = flag.Bool("scorecard", false, "record the scorecard anew, and print its totals before and after; -runs and -cells choose among its seeds")
+	mayTurnWrong = flag.Bool("allow-wrong", false, "with -scorecard, also record lines that turn wrong")
 
 	followsFirstDays = flag.Bool("later", false, "with -series, measure what passes and later looks say")
 	seriesFolders    = flag.String("series", "", "measure only pretended deployments in the CSV files of these folders, separated by commas (see docs/reference/measurements.md)")
@@ -46,14 +48,15 @@ var (
 const reportFormat = "\n# One error-rate rule\n\n## Missed targets\n\n%s## Targets of the comparison\n\n%s## Other cases\n\n%s%s"
 
 func main() {
+	flag.BoolVar(isScorecard, "golden", false, "the same as -scorecard")
 	flag.Parse()
 	debug.SetGCPercent(2000) // simulations make much garbage and keep little
 	run := runBenchmarkAndOutputReport
 	switch {
 	case *shouldOnlyTuneTools:
 		run = tuneToolsAndWriteSettings
-	case *isGolden:
-		run = recordGoldenRulings
+	case *isScorecard:
+		run = recordScorecard
 	case *recordingsFolder != "":
 		run = func() error { return compareToolsOnRecordedDeployments(*recordingsFolder, os.Stdout) }
 	}

@@ -58,6 +58,9 @@ func (r *daysRun) acceptAndDeployAgain(ctx context.Context) error {
 
 func (r *daysRun) recordMessage(channel string, m actions.Message) {
 	r.log.RecordMessage(channel, m)
+	if isFalseAllClear(m, r.served[len(r.served)-1]) {
+		r.releases[len(r.releases)-1].hadFalseAllClear = true
+	}
 	if channel == harness.Pager {
 		r.recordPage(m)
 	}

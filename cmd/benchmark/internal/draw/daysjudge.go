@@ -37,7 +37,7 @@ func (d Days) Judge(ctx context.Context, planLines string) (DaysResult, error) {
 	if err != nil {
 		return DaysResult{}, err
 	}
-	r := &daysRun{DaysResult: DaysResult{days: d, log: harness.NewOutcome(watched)}, world: newLiveWorld(d)}
+	r := &daysRun{DaysResult: DaysResult{days: d, log: harness.NewOutcome(watched), fingerprint: &fingerprint{}}, world: newLiveWorld(d)}
 	r.served = []*deployed{{version: version{name: oldVersion, intent: feature}}}
 	r.world.playUntil(0)
 	sampler := harness.NewSampler(r.world.store, 0) // later samples don't exist yet
@@ -46,7 +46,8 @@ func (d Days) Judge(ctx context.Context, planLines string) (DaysResult, error) {
 		unconfirmed = []string{harness.Pager}
 	}
 	r.daemon, err = simulation.New(ctx, simulation.Config{
-		Start: harness.DeployedAt, Plans: plans, Sampler: sampler, BuildRules: ruleCache.BuildRules, OnEntry: r.recordEntry, OnMessage: r.recordMessage,
+		Start: harness.DeployedAt, Plans: plans, Sampler: hashingSampler{sampler, &r.fingerprint.queries}, BuildRules: ruleCache.BuildRules,
+		OnEntry: r.recordEntry, OnMessage: r.recordMessage,
 		RollbackEndsAt: func(*watcher.Watch) time.Time { return harness.TimeOf(r.world.rollout.endsAt) }, LogChannels: unconfirmed,
 	})
 	if err != nil {
@@ -61,6 +62,7 @@ func (d Days) Judge(ctx context.Context, planLines string) (DaysResult, error) {
 		}
 	}
 	r.notes = r.world.notes
+	r.failedRequests = r.world.failedRequests
 	return r.DaysResult, sampler.Err()
 }
 
@@ -128,6 +130,8 @@ func (r *daysRun) recordEntry(entries []watcher.Entry) {
 	r.log.RecordEntry(entries)
 	e, current := entries[len(entries)-1], r.releases[len(r.releases)-1]
 	r.lastSeq = e.Seq
+	r.fingerprint.addEntry(e)
+	current.wasBlamed = current.wasBlamed || blamesDeployment(e)
 	if e.Kind == watcher.EntryWatchClosed {
 		current.outcome = e.Outcome
 	}

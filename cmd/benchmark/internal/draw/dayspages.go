@@ -117,9 +117,12 @@ func (r DaysResult) findAutomaticRollback(v *deployed) int {
 	return forever
 }
 
-// isProvenFalse looks for a rollback that the page has ruled out, or that comes after its minute although the daemon ran.
 func (r DaysResult) isProvenFalse(v *deployed, m actions.Message) bool {
-	back := r.findAutomaticRollback(v)
+	return breaksPromise(m, r.findAutomaticRollback(v), v.daemonDown.shift(v.liveAt))
+}
+
+// breaksPromise looks for a rollback that the page has ruled out, or that comes after its minute although the daemon wasn't down.
+func breaksPromise(m actions.Message, back int, down span) bool {
 	if back == forever || back < harness.SecondOf(m.At) {
 		return false
 	}
@@ -134,7 +137,6 @@ func (r DaysResult) isProvenFalse(v *deployed, m actions.Message) bool {
 	for at.UTC().Format("15:04") != match[1] {
 		at = at.Add(time.Minute)
 	}
-	down := v.daemonDown.shift(v.liveAt)
 	wasDown := down.from < down.until && down.from < back && down.until > harness.SecondOf(m.At)
 	return back >= harness.SecondOf(at)+minute && !wasDown
 }
@@ -152,10 +154,14 @@ func (r DaysResult) listWrongPages() (wrong []string) {
 	return wrong
 }
 
+func (r DaysResult) isNoisy(v *deployed) bool {
+	limit, hasLimit := pageLimits[r.findPageLimit(v)]
+	return hasLimit && v.countPages() > limit
+}
+
 func (r DaysResult) listNoisyReleases() (noisy []string) {
 	for _, v := range r.releases {
-		limit, hasLimit := pageLimits[r.findPageLimit(v)]
-		if !hasLimit || v.countPages() <= limit {
+		if !r.isNoisy(v) {
 			continue
 		}
 		var topics []string

@@ -20,6 +20,9 @@ type DaysResult struct {
 	isAccepted bool
 	// pagesAfterAcceptance are about versions that have no fault.
 	pagesAfterAcceptance []string
+
+	fingerprint    *fingerprint
+	failedRequests float64
 }
 
 type rollback struct {

@@ -29,6 +29,8 @@ type deployed struct {
 
 	pages                    []actions.Message // without all-clears
 	wasGrave, wasPagedInTime bool
+
+	wasBlamed, hadFalseAllClear bool
 }
 
 // isGood reports whether a rollback must not skip it. Some versions are neither good nor showed harm.
@@ -42,6 +44,10 @@ func (v *deployed) isGood() bool {
 		return v.distracted.until <= v.life-timeToShowEnd
 	}
 	return true
+}
+
+func (v *deployed) isPlainlyBad() bool {
+	return slices.ContainsFunc(plainFaultsOfDays, func(f fault) bool { return f.name == v.fault.name })
 }
 
 func (v *deployed) hasShownHarm() bool {
@@ -88,7 +94,7 @@ const timeToGoBack = 15 * minute
 func (r DaysResult) countPlainIncidents(wentBack *tally) {
 	lived := 0
 	for i, v := range r.releases {
-		if !slices.ContainsFunc(plainFaultsOfDays, func(f fault) bool { return f.name == v.fault.name }) {
+		if !v.isPlainlyBad() {
 			continue
 		}
 		if min(v.service.demand(v.liveAt), v.service.demand(v.liveAt+timeToGoBack)) >= rateToPass {

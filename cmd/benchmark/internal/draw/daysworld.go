@@ -17,6 +17,10 @@ type liveWorld struct {
 	notGraveAt int // the last tick without grave harm
 	// So many instances and effects of the script have reached their jobs.
 	knownInstances, knownEffects int
+
+	// failedRequests are counted under a bad version: until its rollback, and for no longer than a watch.
+	failedRequests float64
+	badVersionRuns span
 }
 
 func newLiveWorld(d Days) *liveWorld {
@@ -47,6 +51,9 @@ func (w *liveWorld) playUntil(t int) {
 		w.playedAt += tick
 		for name, j := range w.jobs {
 			users := j.serve(w.playedAt)
+			if name == watched && w.badVersionRuns.has(w.playedAt) {
+				w.failedRequests += users.countFailed(j.demand(w.playedAt))
+			}
 			if name == watched && (users.trouble().failing < graveShare || j.demand(w.playedAt) < minGraveRate) {
 				w.notGraveAt = w.playedAt
 			}
@@ -58,6 +65,10 @@ func (w *liveWorld) playUntil(t int) {
 func (w *liveWorld) release(v version, t int) {
 	w.rollout = w.replace(w.rollout.fresh, v.name, t+tick, 0)
 	w.lastsUntil = w.rollout.endsAt + v.life + maxWatch
+	w.badVersionRuns = span{}
+	if v.isBad() {
+		w.badVersionRuns = span{t, w.rollout.endsAt + maxWatch}
+	}
 	w.announce(watched, rules.DeploymentStarted, t)
 	w.announce(watched, rules.DeploymentFinished, w.rollout.endsAt)
 	for i := range w.events {
@@ -104,6 +115,7 @@ func bindToVersion(v version, effects []effect, usageChanges []func(*usage)) {
 // rollBack ends the rollout, and replaces all instances at once.
 func (w *liveWorld) rollBack(to version, t int) {
 	w.events = nil
+	w.badVersionRuns = span{}
 	w.rollout = rollout{firstWorkAt: t + tick + w.service.startTime, endsAt: t + tick + w.service.startTime}
 	for _, i := range w.instances {
 		if i.job == watched {

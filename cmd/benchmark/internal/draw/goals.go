@@ -28,19 +28,22 @@ var goals = []goal{
 func (r Result) isLossPagedInTime() bool     { return r.outcome.PagedAt <= r.faultAt+lossDeadline }
 func (r Result) isSlowdownFoundInTime() bool { return r.outcome.FoundAt <= r.faultAt+slowdownDeadline }
 
+func (r Result) isFoundLate() bool {
+	return r.class == losing && !r.isLossPagedInTime() || r.class == slower && !r.isSlowdownFoundInTime()
+}
+
 // Mistake says what counts against a goal, if anything.
 func (r Result) Mistake() string {
-	isCalm := r.class == healthy || r.class == changed
 	switch {
-	case r.isRolledBack() && (isCalm || r.class == distracted):
+	case r.isRolledBack() && (r.isCalm() || r.class == distracted):
 		return "wrong rollback"
 	case r.isPagedLate():
 		return "late page"
-	case r.isPaged() && isCalm:
+	case r.isPaged() && r.isCalm():
 		return "wrong page"
 	case !r.isRolledBack() && r.class == plainlyBad:
 		return "no rollback"
-	case r.class == losing && !r.isLossPagedInTime(), r.class == slower && !r.isSlowdownFoundInTime(), r.class == doomed && r.hasPassed():
+	case r.isFoundLate(), r.class == doomed && r.hasPassed():
 		return "not found in time"
 	}
 	return ""

@@ -26,6 +26,9 @@ func (w *world) judge(ctx context.Context, planLines string) (Result, error) {
 	store, users := w.play()
 	result, sampler := w.newResult(users), harness.NewSampler(store, readAhead)
 	err := w.watch(ctx, sampler, planLines, &result)
+	for t := 0; t < min(result.outcome.RolledBackAt, w.endsAt()); t += tick {
+		result.failedRequests += users[t].countFailed(w.service.demand(t))
+	}
 	return result, cmp.Or(err, sampler.Err())
 }
 

@@ -19,8 +19,14 @@ type Result struct {
 	beganAt              int // 0: with the deployment
 	outcome              harness.Outcome
 	fingerprint          *fingerprint
+
+	pages          []actions.Message
+	target         string // of the rollback
+	wasBlamed      bool
+	failedRequests float64 // until the rollback
 }
 
+func (r Result) isCalm() bool       { return r.class == healthy || r.class == changed }
 func (r Result) isPaged() bool      { return r.outcome.PagedAt < forever }
 func (r Result) isRolledBack() bool { return r.outcome.RolledBackAt < forever }
 func (r Result) hasPassed() bool    { return r.outcome.HasPassed }
@@ -43,6 +49,9 @@ func (r Result) Story() string { return r.outcome.Story }
 // recordMessage also counts the dependency's pages if the version is healthy, because they have the same cause then.
 func (r *Result) recordMessage(channel string, m actions.Message) {
 	r.outcome.RecordMessage(channel, m)
+	if channel == harness.Pager && m.Service == watched {
+		r.pages = append(r.pages, m)
+	}
 	if channel == harness.Pager && m.Service == dependency && r.class == distracted {
 		r.outcome.PagedAt = min(r.outcome.PagedAt, harness.SecondOf(m.At))
 	}
@@ -50,5 +59,10 @@ func (r *Result) recordMessage(channel string, m actions.Message) {
 
 func (r *Result) recordEntry(entries []watcher.Entry) {
 	r.outcome.RecordEntry(entries)
-	r.fingerprint.addEntry(entries[len(entries)-1])
+	e := entries[len(entries)-1]
+	r.fingerprint.addEntry(e)
+	r.wasBlamed = r.wasBlamed || blamesDeployment(e)
+	if e.Lane.Service == watched && e.Kind == watcher.EntryRollbackDecided {
+		r.target = e.Ruling.RollbackTarget.Version
+	}
 }

@@ -52,6 +52,14 @@ func (e experience) trouble() trouble {
 	return trouble{failing: e.failed / e.rate, delay: e.waited / e.rate}
 }
 
+// countFailed returns the requests of the tick that get an error, time out or find no instance.
+func (e experience) countFailed(demand float64) float64 {
+	if e.isUnserved {
+		return demand * tick
+	}
+	return (e.failed + e.hung) * tick
+}
+
 // job plays one service of a world.
 type job struct {
 	service

@@ -8,39 +8,12 @@ import (
 	"hash/crc32"
 	"regexp"
 	"slices"
-	"strings"
 	"sync/atomic"
 	"time"
 
-	"github.com/bakewatch/bakewatch/cmd/benchmark/internal/harness"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
 )
-
-// GoldenSeeds have their rulings on record, from FirstFullSeed on.
-const GoldenSeeds = 1500
-
-// hashesFrom divides a golden line. Rounding differs between kinds of processors, and so may what follows.
-const hashesFrom = " | "
-
-// Golden returns the release's line in testdata/golden.txt.
-func (r Result) Golden() string {
-	f := r.fingerprint
-	outcome := cmp.Or(string(f.outcome), "open")
-	if r.isRolledBack() {
-		outcome = string(watcher.OutcomeRolledBack)
-	}
-	return fmt.Sprintf("%d %s/%s %s page=%s rollback=%s rule=%s guards=%s%sjournal=%08x sentences=%08x queries=%08x",
-		r.release.seed, r.release.fault.name, r.release.distraction.name, outcome,
-		harness.FormatSecond(r.outcome.PagedAt), harness.FormatSecond(r.outcome.RolledBackAt), f.rule, strings.Join(f.guards, ","),
-		hashesFrom, f.journal, f.sentences, f.queries.Load())
-}
-
-// RulingOf returns a golden line without its hashes.
-func RulingOf(line string) string {
-	ruling, _, _ := strings.Cut(line, hashesFrom)
-	return ruling
-}
 
 // fingerprint sums up a watch, so that two builds can be compared.
 type fingerprint struct {
@@ -49,6 +22,10 @@ type fingerprint struct {
 	guards             []string // all that limited one
 	journal, sentences uint32
 	queries            atomic.Uint32
+}
+
+func (f *fingerprint) String() string {
+	return fmt.Sprintf("journal=%08x sentences=%08x queries=%08x", f.journal, f.sentences, f.queries.Load())
 }
 
 var (
