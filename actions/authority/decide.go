@@ -36,7 +36,8 @@ func decideRulingNow(c RulingInput) Ruling {
 	deciding := 0
 	for i, t := range findRulingTriggers(c) {
 		rulings = append(rulings, decideRulingForRule(c, t.evaluation, t.ruleSpec))
-		if rulings[i].Power > rulings[deciding].Power {
+		isTie := rulings[i].Power == rulings[deciding].Power
+		if rulings[i].Power > rulings[deciding].Power || isTie && t.takesPageOf(rulings[deciding]) {
 			deciding = i
 		}
 	}
@@ -59,6 +60,13 @@ func decideRulingNow(c RulingInput) Ruling {
 type rulingTrigger struct {
 	evaluation rules.Evaluation
 	ruleSpec   rules.RuleSpec
+}
+
+// takesPageOf keeps an outage that excuses another breach from hiding a scan's new findings. A major outage is still more urgent.
+func (t rulingTrigger) takesPageOf(other Ruling) bool {
+	hasNewFindings := t.ruleSpec.Kind == "security-scan" && t.evaluation.Verdict == rules.VerdictBreached && t.evaluation.MaxPower == rules.PowerAuto
+	isExcused := other.BreachAttribution().Cause != rules.CauseThisDeployment
+	return hasNewFindings && isExcused && other.DecidingEvaluation().GraveHarm == nil
 }
 
 func findRulingTriggers(c RulingInput) (triggers []rulingTrigger) {

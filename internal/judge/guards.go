@@ -122,6 +122,7 @@ func (r *Rule) weighSharedTrouble(release course.Release, e *rules.Evaluation) {
 func (r *Rule) newCase(release course.Release, f guard.Breach) *guard.Case {
 	c, e := &guard.Case{Account: course.Account{Release: release}}, f.Counts
 	c.IsUnproven = f.IsUnproven
+	c.IsOfImage = r.Kind == "security-scan"
 	c.At, c.Now = e.EvaluatedInstant, picture.Level{Sum: e.BadEvents, Count: e.TotalEvents}
 	c.Part, c.Since = f.Part, f.Since
 	c.Before.WasAsBad = e.Attribution.Cause == rules.CauseAffectsAllVersions

@@ -15,16 +15,21 @@ const maxNamedFindings = 3
 
 // describeSeverities returns a sentence such as "Vulnerabilities found: 1 critical and 2 high."
 func (o *Options) describeSeverities(scan rules.ScanFindings) string {
+	return o.countBySeverity("Vulnerabilities found", scan, nil)
+}
+
+// countBySeverity returns a sentence about the findings that before lacks.
+func (o *Options) countBySeverity(title string, scan, before rules.ScanFindings) string {
 	var counts []string
 	for _, severity := range o.listSeverities(scan) {
-		if count := scan[severity].Count; count > 0 {
-			counts = append(counts, fmt.Sprintf("%d %.20s", count, cmp.Or(severity, "without a severity")))
+		if count, _ := o.countNew(rules.ScanFindings{severity: scan[severity]}, before); count > 0 {
+			counts = append(counts, fmt.Sprintf("%.0f %.20s", count, cmp.Or(severity, "without a severity")))
 		}
 	}
 	if counts == nil {
 		return ""
 	}
-	return " Vulnerabilities found: " + rules.JoinAnd(counts) + "."
+	return " " + title + ": " + rules.JoinAnd(counts) + "."
 }
 
 // listSeverities returns those that count, the gravest first. An exporter may have its own.
@@ -49,6 +54,7 @@ func (o *Options) compareScans(e *rules.Evaluation, now, before rules.ScanFindin
 	case !o.CountNewFindingsOnly:
 		e.Reason += fmt.Sprintf(" New in this version: %s.", quantity.FormatNumber(added))
 	}
+	e.Reason += o.countBySeverity("New by severity", now, before)
 	if added == 0 || o.isWorse(before, now) {
 		e.MaxPower, e.MaxPowerReason = rules.PowerAsk, "The previous version has the same findings or worse, so a rollback may not help."
 	}
@@ -65,4 +71,24 @@ func (o *Options) isWorse(a, b rules.ScanFindings) bool {
 		hasLed = hasLed || lead > 0
 	}
 	return hasLed
+}
+
+// nameFindings returns a sentence with the IDs that before lacks, the gravest first.
+func (o *Options) nameFindings(title string, now, before rules.ScanFindings) string {
+	_, ids := o.countNew(now, before)
+	if len(ids) == 0 {
+		return ""
+	}
+	return " " + title + ": " + joinFew(ids) + "."
+}
+
+func joinFew(all []string) string {
+	var names []string
+	for _, name := range all[:min(len(all), maxNamedFindings)] {
+		names = append(names, fmt.Sprintf("%.80s", name))
+	}
+	if more := len(all) - len(names); more > 0 {
+		names = append(names, fmt.Sprint(more, " more"))
+	}
+	return rules.JoinAnd(names)
 }

@@ -3,101 +3,165 @@ package securityscan
 import (
 	"cmp"
 	"fmt"
-	"math"
-	"slices"
-	"strings"
 	"time"
 
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/promql"
+	"github.com/bakewatch/bakewatch/rules/quantity"
 	"github.com/bakewatch/bakewatch/rules/threshold"
 )
 
-// usualIDLabels are those of Trivy's operator and of other exporters.
-var usualIDLabels = []string{"vuln_id", "vulnerability_id", "cve"}
+const thisVersion, previousVersion = "this version", "the previous version"
 
-// exportedRule is the limit on a scanner's metrics. It also lists the findings of both versions, to describe and compare a breach.
+// exportedRule is the limit on a scanner's metrics.
 type exportedRule struct {
-	*threshold.Rule
+	limit    *threshold.Rule
 	options  *Options
 	findings *promql.Selector
+	scanned  *promql.Selector // nil: a scan may have any age
+	name     string
 	source   string
-}
-
-func (o *Options) idLabels() []string {
-	if o.FindingIDLabel != "" {
-		return []string{o.FindingIDLabel}
-	}
-	return usualIDLabels
-}
-
-// Queries implements rules.Rule. The two lists come last.
-func (r exportedRule) Queries(d rules.Deployment) []rules.Query {
-	var scope promql.SeriesScope
-	by := append([]string{"severity"}, r.options.idLabels()...)
-	now := scope.SeriesOfDeployment(r.findings, d)
-	before := scope.SeriesOfDeployment(r.findings.WithPlaceholderRenamed("version", "previous"), d).WithSeriesEndedInLastDay()
-	lists := scope.BuildQueriesFromTemplates(r.source, d, now.DeduplicatedSumByExpr(by), before.DeduplicatedSumByExpr(by))
-	for i := range lists {
-		lists[i].IsOptional = true
-	}
-	return append(r.Rule.Queries(d), lists...)
 }
 
 // NewEvidence implements rules.Rule.
 func (r exportedRule) NewEvidence(d rules.Deployment) rules.Evidence {
-	return exportedEvidence{r.Rule.NewEvidence(d), r.options, len(r.Rule.Queries(d))}
+	return exportedEvidence{rule: r, deployment: d, tracker: r.limit.NewTracker(d)}
 }
 
 // NewVerificationEvidence implements rules.RuleWithOwnRollbackVerification.
 func (r exportedRule) NewVerificationEvidence(d rules.Deployment) rules.Evidence {
-	return exportedEvidence{r.Rule.NewVerificationEvidence(d), nil, len(r.Rule.Queries(d))}
+	if r.options.CountNewFindingsOnly {
+		return threshold.NewInapplicableEvidence(r.name, "Only new findings count.")
+	}
+	return exportedEvidence{rule: r, deployment: d, tracker: r.limit.NewTracker(d), verifiesRollback: true}
 }
 
 type exportedEvidence struct {
-	limit          rules.Evidence
-	options        *Options // nil: it only verifies a rollback
-	queriesOfLimit int
+	rule             exportedRule
+	deployment       rules.Deployment
+	tracker          *threshold.Tracker
+	verifiesRollback bool
+}
+
+// answers are the results about one version.
+type answers map[subject]rules.QueryResult
+
+// scans are those of the deployment's image at one instant.
+type scans struct {
+	image       image
+	now, before scan
+}
+
+type scan struct {
+	counts tally
+	ids    tally // empty if counts has them, or if they are unknown
+	err    error
 }
 
 func (x exportedEvidence) AddQueryResultsAndEvaluate(at time.Time, got []rules.QueryResult) rules.Evaluation {
-	ofLimit := got[:min(len(got), x.queriesOfLimit)]
-	e := x.limit.AddQueryResultsAndEvaluate(at, ofLimit)
-	if e.Verdict != rules.VerdictBreached || x.options == nil {
-		return e
+	o := x.rule.options
+	s, err := x.read(got)
+	e := x.tracker.Add(at, o.observe(s), err)
+	if e.Verdict == rules.VerdictBreached && !x.verifiesRollback {
+		o.describeBreach(&e, s)
 	}
-	var lists [2]rules.QueryResult
-	copy(lists[:], got[len(ofLimit):])
-	now, before := x.options.readList(lists[0]), x.options.readList(lists[1])
-	e.Reason += x.options.describeSeverities(now)
-	switch err := cmp.Or(lists[0].Err, lists[1].Err); {
-	case err != nil && rules.VerdictForError(err) == rules.VerdictBlind:
-		e.MaxPower, e.MaxPowerReason = rules.PowerAsk, "The findings of the two versions can't be compared."
-	case len(before) > 0 && x.options.describeSeverities(now) != "":
-		x.options.compareScans(&e, now, before)
-	}
+	s.image.addTo(&e)
 	return e
 }
 
-func (o *Options) readList(result rules.QueryResult) rules.ScanFindings {
-	scan := rules.ScanFindings{}
-	for _, s := range result.Samples {
-		if !(s.Value >= 0 && s.Value <= math.MaxInt32) {
-			continue
-		}
-		severity, id, count := strings.ToLower(s.Labels["severity"]), "", int(s.Value)
-		for _, label := range o.idLabels() {
-			id = cmp.Or(id, s.Labels[label])
-		}
-		findings := scan[severity]
-		if id != "" && count > 0 { // several packages may have it
-			findings.IDs, count = append(findings.IDs, fmt.Sprintf("%.40s", id)), 1
-		}
-		findings.Count += count
-		scan[severity] = findings
+func (x exportedEvidence) read(got []rules.QueryResult) (s scans, err error) {
+	now, before, err := x.rule.sortAnswers(x.deployment, got)
+	if err == nil && !namesImages(x.rule.findings, x.deployment.Service) {
+		s.image, err = chooseImage(x.deployment, now, before)
 	}
-	for _, findings := range scan {
-		slices.Sort(findings.IDs)
+	if err != nil {
+		return scans{}, err
 	}
-	return scan
+	o, digest := x.rule.options, digestOf(x.deployment)
+	if len(now[ofFindings].Samples) == 0 && digest != "" && x.rule.findings.HasMatcherFor("image_tag") {
+		return scans{}, rules.NewQueryError(rules.QueryResultEmpty, "there is no scan of this version. It runs by its digest, so its reports may have another image_tag, or none")
+	}
+	s.now = o.readScan(now, s.image, digest, thisVersion)
+	s.before = o.readScan(before, s.image, "", previousVersion)
+	if o.CountNewFindingsOnly {
+		return s, cmp.Or(s.now.err, s.before.err)
+	}
+	return s, s.now.err
+}
+
+func (r exportedRule) sortAnswers(d rules.Deployment, got []rules.QueryResult) (now, before answers, err error) {
+	questions := r.listQuestions(d)
+	if len(got) != len(questions) {
+		return nil, nil, rules.NewQueryError(rules.QueryResultWrongType, "%d results for %d queries", len(got), len(questions))
+	}
+	now, before = answers{}, answers{}
+	for i, q := range questions {
+		switch {
+		case got[i].Err != nil && r.needs(q):
+			return nil, nil, got[i].Err
+		case q.isOfPrevious:
+			before[q.asks] = got[i]
+		default:
+			now[q.asks] = got[i]
+		}
+	}
+	return now, before, nil
+}
+
+func (o *Options) readScan(got answers, of image, digest, whose string) scan {
+	counts, err := o.readTally(keepBuild(of.filter(got[ofFindings].Samples), digest), whose)
+	err = cmp.Or(got[ofFindings].Err, err, o.checkTally(counts, whose))
+	if age, wasAsked := got[ofAge]; wasAsked && err == nil {
+		err = o.rejectOutdatedScan(of.filter(age.Samples), whose)
+	}
+	ids, _ := o.readTally(keepBuild(of.filter(got[ofIDs].Samples), digest), whose) // no verdict needs them
+	return scan{counts, ids, err}
+}
+
+func (o *Options) rejectOutdatedScan(ages []rules.Sample, whose string) error {
+	if len(ages) == 0 {
+		return rules.NewQueryError(rules.QueryResultEmpty, "the time of the scan of %s is unknown", whose)
+	}
+	for _, age := range ages {
+		seconds, _, err := threshold.ReadSingleValueIfAny(rules.QueryResult{Samples: []rules.Sample{age}}, "age of the scan of "+whose)
+		if err != nil {
+			return err
+		}
+		if seconds > time.Duration(o.MaxScanAge).Seconds() {
+			return rules.NewQueryError(rules.QueryResultEmpty, "the scan of %s is %s old, more than %s", whose, quantity.Format(seconds, quantity.UnitSeconds), o.MaxScanAge)
+		}
+	}
+	return nil
+}
+
+func (o *Options) observe(s scans) threshold.Observation {
+	total := o.countBeyond(s.now.counts, nil)
+	if !o.CountNewFindingsOnly {
+		return threshold.Observation{Value: total, BadEvents: total}
+	}
+	added, before := o.countBeyond(s.now.counts, s.before.counts), o.countBeyond(s.before.counts, nil)
+	return threshold.Observation{
+		Value: added, BadEvents: added, TotalEvents: total,
+		Note: fmt.Sprintf("In total: %s. Previous version: %s.", quantity.FormatNumber(total), quantity.FormatNumber(before)),
+	}
+}
+
+func (o *Options) describeBreach(e *rules.Evaluation, s scans) {
+	now := s.now.counts.list()
+	e.Reason += o.describeSeverities(now)
+	switch {
+	case s.before.err == nil:
+		o.compareScans(e, now, s.before.counts.list())
+		areOldIDsKnown := len(s.before.ids) > 0 || o.countBeyond(s.before.counts, nil) == 0
+		if areOldIDsKnown {
+			e.Reason += o.nameFindings("New IDs", s.now.ids.list(), s.before.ids.list())
+		}
+	case rules.VerdictForError(s.before.err) == rules.VerdictBlind:
+		e.MaxPower, e.MaxPowerReason = rules.PowerAsk, "The findings of the two versions can't be compared."
+	default:
+		e.Reason += cmp.Or(o.nameFindings("IDs", now, nil), o.nameFindings("IDs", s.now.ids.list(), nil))
+	}
+	if s.image.isGuess {
+		e.MaxPower, e.MaxPowerReason = rules.PowerAsk, "The scan may be of another image. Name its repository in findings."
+	}
 }

@@ -1,7 +1,7 @@
 // Package securityscan is the rule kind security-scan: how many findings a scanner has for the version,
 // by its metrics or by its report.
 //
-// Start reading at Options, then newonly.go and reported.go.
+// Start reading at Options, then exported.go and reported.go.
 package securityscan
 
 import (
@@ -10,7 +10,6 @@ import (
 	"math"
 	"regexp"
 	"strings"
-	"time"
 
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/promql"
@@ -20,7 +19,7 @@ import (
 
 // Options are those of a [[rule]] of kind security-scan.
 type Options struct {
-	FindingsSelector     string            `json:"findings" toml:"findings" doc:"Number of findings, with $version: trivy_image_vulnerabilities{image_tag=\"$version\"}. A version without findings needs a series with the value 0, or it looks unscanned. If you reuse tags, select by digest. Default: the scans that bakewatch evidence reports."`
+	FindingsSelector     string            `json:"findings" toml:"findings" doc:"Number of findings, with $version: trivy_image_vulnerabilities{image_repository=\"acme/shop\", image_tag=\"$version\"}. A version without findings needs a series with the value 0, or it looks unscanned. If you reuse tags, select by digest. Default: the scans that bakewatch evidence reports."`
 	CountedSeverities    []string          `json:"severities" toml:"severities" doc:"Values of the label severity that count, in any case."`
 	MaxFindings          quantity.Quantity `json:"max" toml:"max" doc:"Allowed number of findings."`
 	CountNewFindingsOnly bool              `json:"new_only,omitempty" toml:"new_only" doc:"Count only findings that the previous version didn't have."`
@@ -120,70 +119,26 @@ func (o *Options) BuildRule(setting rules.RuleSettings) (rules.Rule, error) {
 	if err := errors.Join(errFindings, errScanned); err != nil {
 		return nil, err
 	}
-	limit := o.MaxFindings.Value()
-	config := threshold.Config{
-		RuleSettings:    setting,
-		MeasureKind:     threshold.MeasureCurrentValue,
-		Limits:          threshold.Limits{Max: &limit},
-		DescribeSymptom: func(e rules.Evaluation) string { return quantity.FormatCountWithNoun(*e.MeasuredValue, "findings") },
-		BuildQueries:    o.newQueryBuilder(findings, scanned, setting.PrometheusName),
-		ReadResults:     o.readFindingsOfThisVersion,
-
-		IgnoresEarlierVersions: true,
+	counted, noun := *o, "findings"
+	if findings.HasMatcherFor("severity") { // that replaces severities
+		counted.CountedSeverities = nil
 	}
 	if o.CountNewFindingsOnly {
-		config.DescribeSymptom = func(e rules.Evaluation) string { return quantity.FormatCountWithNoun(*e.MeasuredValue, "new findings") }
-		config.SkipRollbackVerificationReason = "Only new findings count."
-		config.BuildQueries, config.ReadResults = o.newQueryBuilderForNewFindings(findings, scanned, setting.PrometheusName), o.readNewFindings
+		noun = "new findings"
 	}
-	rule, err := threshold.NewRule(config)
+	rule := exportedRule{options: &counted, findings: findings, scanned: scanned, name: setting.Name, source: setting.PrometheusName}
+	limit, err := threshold.NewRule(threshold.Config{
+		RuleSettings:    setting,
+		MeasureKind:     threshold.MeasureCurrentValue,
+		Limits:          threshold.Limits{Max: new(o.MaxFindings.Value())},
+		DescribeSymptom: func(e rules.Evaluation) string { return quantity.FormatCountWithNoun(*e.MeasuredValue, noun) },
+		BuildQueries:    rule.Queries,
+	})
 	if err != nil {
 		return nil, err
 	}
-	listed := *o
-	if findings.HasMatcherFor("severity") { // that replaces severities
-		listed.CountedSeverities = nil
-	}
-	return exportedRule{rule, &listed, findings, setting.PrometheusName}, nil
-}
-
-func (o *Options) newQueryBuilder(findings, scanned *promql.Selector, source string) func(rules.Deployment) []rules.Query {
-	var scope promql.SeriesScope
-	return func(d rules.Deployment) []rules.Query {
-		return scope.BuildQueriesFromTemplates(source, d, o.scanQueryExprs(findings, scanned, func(s *promql.Selector) promql.Series { return scope.SeriesOfDeployment(s, d) })...)
-	}
-}
-
-// The results about one scan. The last one exists only with scanned_within.
-const (
-	findingCountResultIndex            = iota
-	seriesCountResultIndex             // the number of series
-	seriesWithSeverityCountResultIndex // the number of series with the label severity
-	scanAgeResultIndex
-)
-
-// scanQueryExprs returns the queries about one scan.
-func (o *Options) scanQueryExprs(findings, scanned *promql.Selector, series func(*promql.Selector) promql.Series) []string {
-	templates := []string{series(o.filterByCountedSeverities(findings)).DeduplicatedSumExpr(), series(findings).SeriesCountExpr(), series(o.filterBySeverityLabelPresent(findings)).SeriesCountExpr()}
-	if scanned != nil {
-		templates = append(templates, series(scanned).OldestTimestampAgeExpr())
-	}
-	return templates
-}
-
-func (o *Options) queryCountPerVersion() int {
-	if o.ScanTimeSelector == "" {
-		return scanAgeResultIndex
-	}
-	return scanAgeResultIndex + 1
-}
-
-// filterBySeverityLabelPresent selects the findings that have a severity, if the severity matters.
-func (o *Options) filterBySeverityLabelPresent(findings *promql.Selector) *promql.Selector {
-	if len(o.CountedSeverities) == 0 || findings.HasMatcherFor("severity") {
-		return findings
-	}
-	return findings.WithLabelPresent("severity")
+	rule.limit = limit
+	return rule, nil
 }
 
 func (o *Options) filterByCountedSeverities(findings *promql.Selector) *promql.Selector {
@@ -195,42 +150,4 @@ func (o *Options) filterByCountedSeverities(findings *promql.Selector) *promql.S
 		quoted[i] = promql.EscapeDollars(regexp.QuoteMeta(severity))
 	}
 	return findings.WithDefaultRegexMatcher("severity", "(?i:"+strings.Join(quoted, "|")+")")
-}
-
-func (o *Options) readFindingsOfThisVersion(got []rules.QueryResult) (threshold.Observation, error) {
-	findings, err := o.readFindingCountOfScan(got, "this version")
-	return threshold.Observation{Value: findings, BadEvents: findings}, err
-}
-
-// readFindingCountOfScan returns the number of findings in the scan of "this version" or "the previous version".
-func (o *Options) readFindingCountOfScan(got []rules.QueryResult, whose string) (float64, error) {
-	findings, _, errFindings := threshold.ReadCount(got[findingCountResultIndex], "findings of "+whose)
-	_, found, errPresent := threshold.ReadCount(got[seriesCountResultIndex], "series of findings of "+whose)
-	_, labelled, errLabelled := threshold.ReadCount(got[seriesWithSeverityCountResultIndex], "series of findings of "+whose+" with a severity")
-	err := errors.Join(errFindings, errPresent, errLabelled)
-	switch {
-	case err != nil:
-		return 0, err
-	case !found:
-		return 0, rules.NewQueryError(rules.QueryResultEmpty, "there is no scan of %s", whose)
-	case !labelled:
-		return 0, rules.NewQueryError(rules.QueryResultWrongType, "the findings of %s have no label severity; set severities = [] to count all", whose)
-	case len(got) > scanAgeResultIndex:
-		err = o.rejectOutdatedScan(got[scanAgeResultIndex], whose)
-	}
-	return findings, err
-}
-
-func (o *Options) rejectOutdatedScan(result rules.QueryResult, whose string) error {
-	within := time.Duration(o.MaxScanAge)
-	seconds, known, err := threshold.ReadSingleValueIfAny(result, "age of the scan of "+whose)
-	switch {
-	case err != nil:
-		return err
-	case !known:
-		return rules.NewQueryError(rules.QueryResultEmpty, "the time of the scan of %s is unknown", whose)
-	case seconds > within.Seconds():
-		return rules.NewQueryError(rules.QueryResultEmpty, "the scan of %s is %s old, more than %s", whose, quantity.Format(seconds, quantity.UnitSeconds), rules.Duration(within))
-	}
-	return nil
 }

@@ -18,6 +18,8 @@ type Case struct {
 	Environment Environment
 	// Underlying is the trouble that other rules see in the version's instances or pods.
 	Underlying []*Case
+	// IsOfImage is true for a scan. It is about what was built, so nothing that happens around the version explains it.
+	IsOfImage bool
 }
 
 // Witness is the judge or evidence of a rule that takes its own measure in the places of a Case.

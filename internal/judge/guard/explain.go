@@ -76,6 +76,8 @@ func (c *Case) describeClaim(reason string) string {
 
 func (c *Case) describeHarm() string {
 	switch {
+	case c.IsOfImage:
+		return "Not measured. The scan has more findings than the plan allows."
 	case c.Start.Served == course.NoneServed:
 		return "All users: no instance serves."
 	case c.Start.Served == course.AllServed:

@@ -104,6 +104,9 @@ func Weigh(c *Case) Result { return weighBy(guards, c) }
 
 func weighBy(list []guard, c *Case) Result {
 	r := Result{of: c}
+	if c.IsOfImage {
+		return r
+	}
 	for _, g := range list {
 		if c.IsWritten && g.asks.isAnsweredByPlan() {
 			continue

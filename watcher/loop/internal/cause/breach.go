@@ -55,6 +55,9 @@ func (b *breach) plan() *rules.Plan { return b.lane.OpenWatch.Plan }
 
 // needsOthers is false if other services can't change what follows. A note about a leak must not join the page of an outage.
 func (b *breach) needsOthers() bool {
+	if b.IsOfImage {
+		return false
+	}
 	isSideNote := b.spec.IsSideRule() && b.spec.Severity == rules.SeverityInfo
 	return !b.rule.IsShadow && !isSideNote && !b.IsOnlyOfVersion() && b.powerByCause >= rules.PowerAsk
 }

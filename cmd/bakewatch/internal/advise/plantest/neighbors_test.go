@@ -116,3 +116,18 @@ func TestOnlyTroubleThatFitsExcuses(t *testing.T) {
 		},
 	})
 }
+
+func TestNoOutageExcusesAScan(t *testing.T) {
+	t.Parallel()
+	const (
+		rule = "merge_rules = true\n[[rule]]\nkind = 'security-scan'\nfindings = 'findings{tag=\"$version\"}'\n"
+		scan = "load 1m\n  findings{tag=\"1.1\", severity=\"critical\"} _x5 2x30\n"
+	)
+	outage := []ailment{fails("shop", 3, 99, 45), fails("cart", 3, 99, 45), fails("mail", 3, 99, 45)}
+	runNeighborStories(t, map[string]neighborStory{
+		"it goes back": {ailments: outage, plan: rule, before: scan, script: "advance 7m\nexpect rollback 1.0"},
+		"its question is about the scan": {
+			ailments: outage, plan: rule + "severity = 'warning'", before: scan, script: isAskedAbout("9m", "2 findings. Roll back to 1.0?"),
+		},
+	})
+}
