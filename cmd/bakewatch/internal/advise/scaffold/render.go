@@ -55,7 +55,7 @@ func (f Folder) renderPlan(service survey.Service) string {
 	if labels := c.UnusualRouteLabels(); len(labels) > 0 {
 		settings = append(settings, setting{key: "select.route_labels", value: formatList(labels)})
 	}
-	return "# From bakewatch init. It only notifies. For what it does: bakewatch check --explain\n" + formatSettings(settings) + renderRemarks(service) + f.renderRollback() + renderRules(c)
+	return "# From bakewatch init. It only notifies. For what it does: bakewatch check --explain\n" + formatSettings(settings) + renderRemarks(service) + f.renderRollback() + renderRules(c) + offerScan(service.Scans)
 }
 
 // renderRollback returns the lines from notifying to rolling back, as comments. They fit the daemon's file from init.

@@ -37,6 +37,7 @@ func (f Folder) reviewPlan(p existingPlan, service survey.Service) Result {
 	if i := slices.IndexFunc(measured, p.selects); i >= 0 && result.Status != StatusNotCompared {
 		result.Details = append(result.Details, adviseProbes(p.SeriesSelection, measured[i])...)
 	}
+	result.Details = append(result.Details, adviseScan(p.Plan, service.Scans)...)
 	return result
 }
 

@@ -103,6 +103,9 @@ func (f Folder) createPlan(service survey.Service) Result {
 		summary += "; put the service's name in the plan"
 	}
 	details := slices.Concat([]string{summary}, describeChoices(best), adviseProbes(f.Daemon.PlanDefaults.SeriesSelection, best))
+	if len(service.Scans.Repositories) > 0 {
+		details = append(details, "trivy-operator scans its image: to judge that, uncomment the rule security-scan in the plan")
+	}
 	if len(best.VersionSources) == 0 {
 		details = append(details, "for a first rollback, "+wayBackAdvice)
 	}

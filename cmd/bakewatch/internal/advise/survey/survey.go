@@ -38,6 +38,7 @@ type Service struct {
 	Err error
 	// NoPlanReason is set for a scraped job that is only listed, such as one of the monitoring. That is no error.
 	NoPlanReason string
+	Scans        Scans
 
 	hasNoStatus bool
 }
@@ -115,6 +116,7 @@ func (s Survey) FindServices(ctx context.Context) ([]Service, error) {
 	services := slices.SortedFunc(maps.Values(byName), func(a, b Service) int {
 		return cmp.Or(cmp.Compare(a.NoPlanReason, b.NoPlanReason), cmp.Compare(a.Name, b.Name))
 	})
+	s.findScans(ctx, services)
 	return append(services, unreadable...), ctx.Err()
 }
 
