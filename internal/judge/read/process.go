@@ -115,6 +115,7 @@ func (p *process) noteStart(at time.Time, startedAt float64) {
 
 // beginVersion forgets the process that the deployment has replaced.
 func (p *process) beginVersion(i *sighting) {
+	p.awaitsFall = p.awaitsFall || p.total.isKnown && !i.CountsRequests
 	p.isOld, p.hasBeenUp = false, !i.IsDown
 	p.lifeSigns = lifeSigns{total: total{isKnown: i.CountsRequests, value: i.total}}
 }

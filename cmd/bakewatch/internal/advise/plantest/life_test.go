@@ -85,3 +85,24 @@ expect outcome open
 expect no rollback`, r.IntN(5000), 15*stopsAt+180, 600-15*stopsAt)
 	})
 }
+
+func TestReleaseExplainsAFallThatShowsOnlyWithTheFirstRequest(t *testing.T) {
+	runInParallel(t, false)
+	plan := strings.NewReplacer("prometheus-http", "otel-node", "select.version = \"version\"\n", "", `"30s"`, `"15s"`, `"6m"`, `"30m"`).Replace(presetPlanTOML) + autoOrAsk
+	for _, idle := range []string{"stale", "stale _"} {
+		got := runOneTest(t, plan, `test t
+load 15s from -1h
+  up{job="shop", instance="a"} 1x300
+  target_info{job="shop", instance="a", service_version="1.0"} 1x240 stale
+  target_info{job="shop", instance="a", service_version="1.1"} _x241 1x60
+  http_server_request_duration_count{job="shop", instance="a", http_response_status_code="200"} 0+200x240 stale
+  http_server_request_duration_count{job="shop", instance="a", http_response_status_code="500"} 900+1x240 `+idle+` 200+200x50
+passed 1.0
+announce 1.1
+advance 3m
+expect rollback 1.0`)
+		if !strings.HasPrefix(got, "passed") {
+			t.Errorf("%s: %s", idle, got)
+		}
+	}
+}
