@@ -4,6 +4,7 @@ import (
 	"cmp"
 
 	"github.com/bakewatch/bakewatch/internal/judge/effect"
+	"github.com/bakewatch/bakewatch/internal/judge/ownsigns"
 	"github.com/bakewatch/bakewatch/internal/judge/picture"
 	"github.com/bakewatch/bakewatch/rules"
 )
@@ -61,6 +62,9 @@ func (c Config) LookLater(look effect.Look, marks picture.Periods, query Querier
 			return result, err
 		}
 		look.AddTo(&result, hours.Rows, hours.Usage, r.Group.measures())
+	}
+	for _, job := range ownsigns.FindFailingJobs(ownsigns.Config{Plan: c.Plan, Deployment: c.Deployment, Periods: marks}, look.Until, ownsigns.QueryFunc(query)) {
+		look.AddJob(&result, job.Counter, job.Text)
 	}
 	return result, nil
 }

@@ -71,8 +71,7 @@ func (l Look) Periods() (all []rules.TimeRange) {
 func (l Look) AddTo(r *Result, rows picture.Rows, usage []picture.UsageRow, wanted []Measure) {
 	hours := toHalfHours(rows, usage)
 	for _, m := range append(OfPass(), Handles) {
-		isTold := slices.ContainsFunc(slices.Concat(l.Report.Later, r.Findings), func(f Finding) bool { return f.Measure == m })
-		if isTold || slices.Contains(l.Accepted, m) || !slices.Contains(wanted, m) {
+		if l.isTold(r, m) || slices.Contains(l.Accepted, m) || !slices.Contains(wanted, m) {
 			continue
 		}
 		all := l.compareAll(m, hours)
@@ -80,6 +79,22 @@ func (l Look) AddTo(r *Result, rows picture.Rows, usage []picture.UsageRow, want
 			r.Findings = append(r.Findings, Finding{m, l.describe(m, run)})
 			r.Curve = cmp.Or(r.Curve, newCurve(m, all))
 		}
+	}
+}
+
+func (l Look) isTold(r *Result, m Measure) bool {
+	return slices.ContainsFunc(slices.Concat(l.Report.Later, r.Findings), func(f Finding) bool { return f.Measure == m })
+}
+
+// maxFindingsWithJobs keeps a message short if all jobs fail.
+const maxFindingsWithJobs = 8
+
+// AddJob adds a periodic job that fails. Each is told once.
+func (l Look) AddJob(r *Result, name, text string) {
+	m := Measure("job " + name)
+	hasRoom := len(l.Report.Later)+len(r.Findings) < maxFindingsWithJobs
+	if hasRoom && !l.isTold(r, m) && !slices.Contains(l.Accepted, Errors) {
+		r.Findings = append(r.Findings, Finding{m, text})
 	}
 }
 

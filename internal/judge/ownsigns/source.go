@@ -46,8 +46,8 @@ const (
 	nameLabel = "bakewatch_counter"
 )
 
-// scan leaves out a series' first value and the row of its reset, so that new labels can't look like a burst.
-func (s server) scan(rows grid, metrics ...string) (table, error) {
+// selectCounters returns the last values of these metrics; none: of all counters.
+func (s server) selectCounters(offset string, metrics ...string) string {
 	names := make([]string, len(metrics))
 	for i, metric := range metrics {
 		names[i] = regexp.QuoteMeta(metric)
@@ -55,11 +55,17 @@ func (s server) scan(rows grid, metrics ...string) (table, error) {
 	all := &parser.VectorSelector{LabelMatchers: append(s.service.Matchers(),
 		labels.MustNewMatcher(labels.MatchRegexp, model.MetricNameLabel, cmp.Or(promql.EscapeDollars(strings.Join(names, "|")), scannedNames)),
 		labels.MustNewMatcher(labels.MatchNotRegexp, model.MetricNameLabel, skippedNames))}
-	values := func(offset string) string {
-		return fmt.Sprintf(`label_replace(last_over_time(%s[5m]%s), %q, "$1", "__name__", "(.+)")`, all, offset, nameLabel)
-	}
-	results, err := s.read(rows, fmt.Sprintf("sum by (%s, %s) (%s - %s >= 0)",
-		nameLabel, strings.Join(tellingLabels, ", "), values(""), values(" offset "+rules.Duration(rows.step).String())))
+	return fmt.Sprintf(`label_replace(last_over_time(%s[5m]%s), %q, "$1", "__name__", "(.+)")`, all, offset, nameLabel)
+}
+
+func sumByCounter(expr string) string {
+	return fmt.Sprintf("sum by (%s, %s) (%s)", nameLabel, strings.Join(tellingLabels, ", "), expr)
+}
+
+// scan leaves out a series' first value and the row of its reset, so that new labels can't look like a burst.
+func (s server) scan(rows grid, metrics ...string) (table, error) {
+	now, earlier := s.selectCounters("", metrics...), s.selectCounters(" offset "+rules.Duration(rows.step).String(), metrics...)
+	results, err := s.read(rows, sumByCounter(now+" - "+earlier+" >= 0"))
 	if err != nil {
 		return table{}, err
 	}
