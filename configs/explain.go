@@ -234,6 +234,7 @@ func (e *planExplainer) explainRule(p rules.Plan, s rules.RuleSpec) {
 		e.writeLine("    It %s.", warmUp)
 	}
 	e.explainBy(s)
+	e.explainTasks(s)
 	if s.OnNoData != rules.WaitOnNoData {
 		e.writeLine("    Without data: %s.", allowedActionTextByPower[s.OnNoData.MaxPower()])
 	}

@@ -1,6 +1,7 @@
 package configs
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"regexp"
@@ -17,16 +18,20 @@ var foreignPlaceholder = regexp.MustCompile(`\$?\{\{[^{}]*\}\}|\$\{[A-Za-z_][^{}
 // literalText may look like one: a route's own pattern, a replacement of label_replace, an escaped dollar sign, a comment.
 var literalText = regexp.MustCompile(`/(?:\{\{\w+\}\}|\$\{\w+\}|\[\[\w+\]\])|,\s*(?:"[^"]*"|'[^']*'|\x60[^\x60]*\x60)|\$\$|(?m:(?:^|\s)#.*$)`)
 
-// rejectForeignPlaceholders reports whether a text of the table has one. PromQL would take it for a label's value, and match nothing.
-func rejectForeignPlaceholders(t strict.Table) (isFound bool) {
+// lenientMatcher still selects series with one, because it excludes that value, or has others.
+var lenientMatcher = regexp.MustCompile(`![=~]\s*(?:"[^"]*"|'[^']*'|\x60[^\x60]*\x60)|=~\s*"[^"]*\|[^"]*"`)
+
+// warnOfForeignPlaceholders returns one that makes a selector of the table match nothing, or "". PromQL takes it for a label's value.
+func warnOfForeignPlaceholders(t strict.Table) (unmatched string) {
 	for _, key := range slices.Sorted(maps.Keys(t.Values())) {
-		found := foreignPlaceholder.FindString(literalText.ReplaceAllString(t.StringOrEmpty(key), ""))
+		text := literalText.ReplaceAllString(t.StringOrEmpty(key), "")
+		found := foreignPlaceholder.FindString(text)
 		if found == "" || key == "name" {
 			continue
 		}
-		t.AddError(key, fmt.Sprintf("%.60s is another tool's placeholder", found),
+		t.AddWarning(key, fmt.Sprintf("%.60s is another tool's placeholder", found),
 			"write its value, or one of $"+strings.Join(promql.MatcherPlaceholderNames(), ", $")+"; as a range, $window")
-		isFound = true
+		unmatched = cmp.Or(unmatched, foreignPlaceholder.FindString(lenientMatcher.ReplaceAllString(text, "")))
 	}
-	return isFound
+	return fmt.Sprintf("%.60s", unmatched)
 }

@@ -155,3 +155,11 @@ func TestExplainComparison(t *testing.T) {
 		})
 	}
 }
+
+func TestAnotherToolsPlaceholderIsAWarning(t *testing.T) {
+	const rule = "[[rule]]\nkind = 'query'\nmax = 1\nexpr = 'sum(depth{job=\"{{args.name}}\"})'\n"
+	_, problems := loadPlans(t, minimalDaemonTOML, map[string]string{"a.toml": planHeaderTOML + rule + notifySectionTOML})
+	if problems.HasErrors() || !strings.Contains(problems.String(), "{{args.name}} is another tool's placeholder") {
+		t.Error(problems)
+	}
+}

@@ -28,6 +28,7 @@ type instrumentationPreset struct {
 	} `toml:"backends" doc:"What a proxy knows about the service's instances."`
 	Errors      presetErrors `toml:"errors" doc:"What error-rate rules count besides the preset's errors."`
 	CanaryLabel string       `toml:"canary_label" doc:"Label that a proxy sets on the requests that it sends to a canary."`
+	TaskLabel   string       `toml:"task_label" doc:"Label with a worker's type of task. What only one type shows goes to chat, unless the plan sets select.route_labels."`
 
 	isBuiltin                  bool
 	proxyRequests, proxyErrors string // with select.match
@@ -43,6 +44,9 @@ func loadPresetSections(root strict.Table, c ComponentCatalog) map[string]instru
 		checkSelectors(t.Subtable("errors"), "grpc", "callers")
 		if p.CanaryLabel != "" {
 			checkLabelName(t, "canary_label", p.CanaryLabel)
+		}
+		if p.TaskLabel != "" {
+			checkLabelName(t, "task_label", p.TaskLabel)
 		}
 		selectors := t.Subtable("rule")
 		for _, kindName := range selectors.Keys() {

@@ -26,7 +26,7 @@ func (l *workloadLoader) addGuessedRules() {
 		return
 	}
 	if m.Errors != "" {
-		l.addGuessedRule("error-rate", m.Requests, map[string]any{"requests": m.Requests, "errors": m.Errors})
+		l.addGuessedRule("error-rate", m.Requests, map[string]any{"requests": m.Requests, "errors": m.Errors, "requests_exclude_errors": m.RequestsExcludeErrors})
 	}
 	if m.Histogram != "" {
 		l.addGuessedRule("latency", m.Histogram, map[string]any{"histogram": m.Histogram})

@@ -34,6 +34,8 @@ type WorkloadMetrics struct {
 	// Without a preset, these and Errors are guessed by their shape.
 	Requests  string `json:"requests,omitempty"`
 	Histogram string `json:"histogram,omitempty"`
+	// RequestsExcludeErrors is the option of the rule error-rate.
+	RequestsExcludeErrors bool `json:"requests_exclude_errors,omitempty"`
 }
 
 // DerivePlan loads the plan of a workload. Errors say why it has none. Warnings are about its annotations.

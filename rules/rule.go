@@ -41,6 +41,8 @@ type Evaluation struct {
 	Sign   Sign   `json:"sign,omitempty"`
 	// Harm is a sentence if the rule can be the second witness for work that has stopped.
 	Harm string `json:"-"`
+	// TaskFinding has sentences about the types of task that are worse or have stopped. The verdict doesn't depend on it.
+	TaskFinding string `json:"task_finding,omitempty"`
 
 	EvaluatedInstant time.Time `json:"at,omitzero"`     // the instant of the queries
 	MeasuredValue    *float64  `json:"value,omitempty"` // in the unit of Limit
@@ -226,6 +228,10 @@ type RuleSpec struct {
 	By []string `json:"by,omitempty" toml:"by" doc:"For error-rate and latency: up to 3 labels whose values are judged one by one, besides the routes. A finding there leads to a question. To let it roll back, set severity to critical. [] judges only the sum."`
 	// JudgesRoutes is set when a plan is loaded, unless by is [].
 	JudgesRoutes bool `json:"by_route,omitempty"`
+	// TaskLabel names a worker's types of task. The sum allows for their mix, and their own tests only set Evaluation.TaskFinding.
+	TaskLabel string `json:"task_label,omitempty"`
+	// ForeignPlaceholder is another tool's, in a selector that matches nothing because of it.
+	ForeignPlaceholder string `json:"foreign_placeholder,omitempty"`
 
 	// LoadTestSummary holds the results from the file that the option load_test names. Without it, see Plan.WithReportedLoadTest.
 	LoadTestSummary *LoadTestSummary `json:"load_test,omitempty"`

@@ -206,6 +206,7 @@ var noteAppliers = map[NoteTopic]func(*Watch, Entry){
 	NoteTopicGraveHarm:                applyGraveHarmNote,
 	NoteTopicGraveHarmOver:            applyGraveHarmNote,
 	NoteTopicColdStart:                func(w *Watch, _ Entry) { w.wasColdStartNoted = true },
+	NoteTopicTask:                     applyTaskNote,
 	NoteTopicOwnSigns:                 applyOwnSignsNote,
 	NoteTopicCannotJudge:              applyCannotJudgeNote,
 	NoteTopicClockStepped:             applyClockStep,

@@ -97,6 +97,7 @@ type Watch struct {
 	IsRolloutSlow            bool
 
 	ruleOfGraveHarm       string // empty: none is noted
+	rulesNotedForTasks    []string
 	wasColdStartNoted     bool
 	rulesNotedWithoutData []string
 	isUnreadyNoteDue      bool

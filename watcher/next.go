@@ -86,6 +86,7 @@ var nextEntryFuncs = []func(Lane, LaneInput) (Entry, bool){
 	Lane.newDiscoveryEntry,
 	Lane.newTrafficNote,
 	Lane.newSignNote,
+	Lane.newTaskNote,
 	Lane.newOwnSignsNote,
 	newLookNote,
 	Lane.newUnreadyReleaseNote,

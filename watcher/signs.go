@@ -103,6 +103,9 @@ func (w *Watch) withCaveatsOfPass(text string, evaluations []rules.Evaluation) s
 			text += fmt.Sprintf(" Rule %q is still breached, but new_rules holds that back. %s", e.RuleName, e.Summarize())
 			continue
 		}
+		if hasTaskFinding(w.Plan, e) {
+			text += " " + e.TaskFinding
+		}
 		switch e.Sign {
 		case rules.SignNotJudged:
 			if !isQuiet(w.Plan, e) {

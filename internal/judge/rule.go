@@ -50,6 +50,7 @@ type Rule struct {
 	acceptedAt       time.Time // when its figures were last within that
 	wantsImprovement bool
 	healthyReason    string  // see rememberIfHealthy
+	placeholder      string  // see rules.RuleSpec.ForeignPlaceholder
 	hasTest          bool    // it takes a share of the plan's false alarms
 	lastEValue       float64 // at the last verdict
 }
@@ -120,7 +121,7 @@ func newRule(spec rules.RuleSpec) *Rule {
 	}
 	return &Rule{
 		Name: spec.Name, IsShadow: spec.EnforcementMode == rules.ModeShadow, Last: Pending(spec.Name), lastEValue: 1,
-		Kind: spec.Kind, origin: spec.Origin,
+		Kind: spec.Kind, origin: spec.Origin, placeholder: spec.ForeignPlaceholder,
 		wantsImprovement: !spec.RequiredImprovement.IsZero(),
 		isRaised:         spec.IsRaised || !spec.RequiredImprovement.IsZero(),
 		margin:           spec.RegressionMargin,
@@ -167,8 +168,19 @@ func (r *Rule) Add(at time.Time, results []rules.QueryResult) {
 
 func (r *Rule) setLast(at time.Time, e rules.Evaluation) {
 	e.RuleName, e.EvaluatedInstant = r.Name, at
+	r.distrustEmptyAnswer(&e)
 	r.Last, r.Err, r.hasTest = e, nil, r.hasTest || e.SequentialTest != nil
 	r.rememberIfHealthy(&r.Last)
+}
+
+// distrustEmptyAnswer keeps a selector that can't match from passing for one that finds nothing wrong.
+func (r *Rule) distrustEmptyAnswer(e *rules.Evaluation) {
+	isZero := e.MeasuredValue != nil && *e.MeasuredValue == 0
+	hasFoundMore := e.Verdict == rules.VerdictBreached && !isZero // by its other selectors
+	if r.placeholder != "" && !hasFoundMore {
+		e.Verdict, e.MeasuredValue, e.IsProvenHealthy = rules.VerdictNoData, nil, false
+		e.Reason = "A selector has another tool's placeholder, and so matches no series: " + r.placeholder + "."
+	}
 }
 
 // MustRetry reports whether the last instant must be queried again. One that can never have a result, for example

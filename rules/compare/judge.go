@@ -18,7 +18,8 @@ type judge struct {
 	shift     *shiftTest // nil: the events have no durations
 	fleet     *fleet     // nil: starts aren't followed
 	splits    []*routes.Split
-	loneProbe string // see guard.Demand
+	tasks     *routes.Split // nil: the rule has no task label, or its series lack it
+	loneProbe string        // see guard.Demand
 	loneLabel string
 	callers   unattributed
 }
@@ -89,7 +90,7 @@ func (e *judge) evaluate(step *picture.Step, arms []events) guard.Finding {
 	isNew := step.At.After(e.atPlanCutoff.lastResultAt)
 	if isNew {
 		e.followStarts(step)
-		for _, s := range e.splits {
+		for _, s := range e.allSplits() {
 			s.Read(step)
 		}
 	}
@@ -103,6 +104,7 @@ func (e *judge) evaluate(step *picture.Step, arms []events) guard.Finding {
 	result = e.withShift(result)
 	result.Reason += e.describeStarts()
 	e.addRoutes(&result)
+	e.addTasks(&result)
 	e.callers.addTo(e.Config, &result)
 	return result
 }

@@ -24,6 +24,8 @@ type Options struct {
 	MaxErrorRatio    quantity.Quantity `json:"max,omitzero" toml:"max" doc:"Highest allowed share of failed requests: 1% or 0.01. Default: only compare."`
 	MinRequests      int               `json:"min_requests,omitempty" toml:"min_requests" doc:"Fewer in the window count as low traffic. Default: 20, or enough that one failed request can't break max. Five failed ones of 20 are always enough."`
 
+	RequestsExcludeErrors bool `json:"requests_exclude_errors,omitempty" toml:"requests_exclude_errors" doc:"Set it if requests counts only successes, such as completed jobs. The errors are then added to them."`
+
 	GRPCErrors   string `json:"grpc_errors,omitempty" toml:"grpc_errors" doc:"Counter of further failed requests, whose status is in another label, such as gRPC's. \"\" leaves them out. Default: the preset's."`
 	CallerErrors string `json:"caller_errors,omitempty" toml:"caller_errors" doc:"Counter of requests that failed in the callers' proxies. They are added to errors and requests. \"\" leaves them out. Default: the preset's. Istio's applies if you select reporter=\"destination\" and name the service by labels that begin with destination_."`
 }
@@ -87,7 +89,7 @@ func (o *Options) parseFailures() (*read.Failures, error) {
 	bad, errBad := promql.ParseRequiredSelectorOption("errors", o.ErrorsSelector)
 	grpc, errGRPC := parseOptional("grpc_errors", o.GRPCErrors)
 	callers, errCallers := parseOptional("caller_errors", o.CallerErrors)
-	return &read.Failures{Errors: bad, GRPC: grpc, AtCallers: callers}, errors.Join(errBad, errGRPC, errCallers)
+	return &read.Failures{Errors: bad, GRPC: grpc, AtCallers: callers, AreApart: o.RequestsExcludeErrors}, errors.Join(errBad, errGRPC, errCallers)
 }
 
 func parseOptional(key, text string) (selector *promql.Selector, err error) {

@@ -90,5 +90,5 @@ func measureOf(spec rules.RuleSpec) (read.NeighborMeasure, error) {
 	}
 	var o errorrate.Options
 	err := json.Unmarshal(spec.Options, &o)
-	return read.NeighborMeasure{Measure: picture.Errors, Total: o.RequestsSelector, Errors: o.ErrorsSelector, GRPC: o.GRPCErrors, AtCallers: o.CallerErrors}, err
+	return read.NeighborMeasure{Measure: picture.Errors, Total: o.RequestsSelector, Errors: o.ErrorsSelector, GRPC: o.GRPCErrors, AtCallers: o.CallerErrors, AreErrorsApart: o.RequestsExcludeErrors}, err
 }

@@ -237,6 +237,7 @@ var levelAndAudiencesByNoteTopic = map[watcher.NoteTopic]struct {
 	watcher.NoteTopicGraveHarm:                {actions.LevelUrgent, pageAndChatAudiences},
 	watcher.NoteTopicGraveHarmOver:            {actions.LevelGood, chatAudienceOnly},
 	watcher.NoteTopicColdStart:                {actions.LevelWarning, chatAudienceOnly},
+	watcher.NoteTopicTask:                     {actions.LevelWarning, chatAudienceOnly},
 	watcher.NoteTopicCannotJudge:              {actions.LevelWarning, chatAudienceOnly},
 	watcher.NoteTopicTargetFound:              {actions.LevelInfo, chatAudienceOnly},
 	watcher.NoteTopicVersionMatched:           {actions.LevelInfo, chatAudienceOnly},

@@ -304,6 +304,7 @@ func newRuleDefinition(spec rules.RuleSpec) ruleDefinition {
 	spec.Origin, spec.IsRaised, spec.DistributionMode = "", false, 0
 	spec.IsLimitOverWindow = false
 	spec.IsHeldBack = false
+	spec.TaskLabel, spec.ForeignPlaceholder = "", ""
 	spec.JudgesRoutes, spec.WarmUpSource = false, ""
 	text, err := json.Marshal(spec)
 	if err != nil {

@@ -221,7 +221,11 @@ func (s *stream) stampFeeds(t *table, total metric) []feed {
 		series = series.with(lastBucket)
 	}
 	t.hasStamps = true
-	return []feed{{topic: t.topic, expr: aggregate("max", s.ownerLabels, "timestamp("+series.String()+")"), add: s.newIntake(t, total).addStamp}}
+	stamps := "timestamp(" + series.String() + ")"
+	if total.quantity == requests && s.Failures.areApart() { // a version that fails every job may have no other series
+		stamps += " or timestamp(" + s.all(s.Failures.Errors).String() + ")"
+	}
+	return []feed{{topic: t.topic, expr: aggregate("max", s.ownerLabels, stamps), add: s.newIntake(t, total).addStamp}}
 }
 
 func (s *stream) instanceFeeds(about subject, metrics []metric) (feeds []feed) {

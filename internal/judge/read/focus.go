@@ -138,7 +138,11 @@ func (f *focus) rateOf(selectors ...*promql.Selector) string {
 func (f *focus) graph() string {
 	switch f.Measure {
 	case picture.Errors:
-		return shareExpr(f.rateOf(f.Failures.Errors, f.Failures.GRPC, f.Failures.AtCallers), f.rateOf(f.Requests, f.Failures.AtCallers))
+		all := f.rateOf(f.Requests, f.Failures.AtCallers)
+		if f.Failures.AreApart {
+			all = plus(all, f.rateOf(f.Failures.Errors))
+		}
+		return shareExpr(f.rateOf(f.Failures.Errors, f.Failures.GRPC, f.Failures.AtCallers), all)
 	case picture.Rejections:
 		m := f.rejectedMetric()
 		return shareExpr(f.rateOf(m.selector, m.or), f.rateOf(f.Requests))

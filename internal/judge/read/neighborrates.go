@@ -98,7 +98,7 @@ func (s *NeighborSource) rateExprs(edge float64) (sum, count string) {
 		return fmt.Sprintf("count(%s == 0 or changes(%s[%s]) >= 2)", total, total.WithMetricName(startTimeMetric), s.rateWindow()), fmt.Sprintf("count(%s)", total)
 	}
 	if s.Measure == picture.Errors {
-		return s.addRates(s.Errors, s.GRPC, s.AtCallers), s.addRates(s.Total, s.AtCallers)
+		return s.addRates(s.Errors, s.GRPC, s.AtCallers), s.addRates(s.Total, s.besideTotal()...)
 	}
 	classic := func(suffix string) string { return s.lastRate(total.WithMetricName(total.MetricName() + suffix)) }
 	native := fmt.Sprintf("sum(rate(%s[%s]))", total, rules.Duration(evaluationsOfNow*s.interval)) // irate drops these in older servers

@@ -18,7 +18,16 @@ type NeighborMeasure struct {
 	Total   string // its requests, histogram or targets
 	// GRPC and AtCallers may be empty.
 	Errors, GRPC, AtCallers string
+	AreErrorsApart          bool // see Failures
 	UnitsPerSecond          float64
+}
+
+// besideTotal returns the counters of the requests that Total lacks.
+func (m NeighborMeasure) besideTotal() []string {
+	if m.AreErrorsApart {
+		return []string{m.AtCallers, m.Errors}
+	}
+	return []string{m.AtCallers}
 }
 
 // NeighborSource selects all versions of a service. Its counts are the server's estimates, which need no earlier reading.
@@ -100,7 +109,7 @@ func (s *NeighborSource) CountQueries(step time.Duration) (failed, all rules.Que
 	increase := func(text string) string {
 		return s.scope.SeriesOfArm(s.selectors[text], promql.WholeServiceArm(s.service)).SummedIncreaseExpr(rules.Duration(step))
 	}
-	return s.newQuery(addUp(increase, s.Errors, []string{s.GRPC, s.AtCallers})), s.newQuery(addUp(increase, s.Total, []string{s.AtCallers}))
+	return s.newQuery(addUp(increase, s.Errors, []string{s.GRPC, s.AtCallers})), s.newQuery(addUp(increase, s.Total, s.besideTotal()))
 }
 
 func (s *NeighborSource) newQuery(template string) rules.Query {
@@ -129,7 +138,7 @@ func (s *NeighborSource) totalsExprs(span, ago time.Duration) (sum, count string
 		}
 		return sum, total.EstimatedIncreaseExpr("_count", window, 0)
 	default:
-		return s.addIncreases(arm, window, s.Errors, s.GRPC, s.AtCallers), s.addIncreases(arm, window, s.Total, s.AtCallers)
+		return s.addIncreases(arm, window, s.Errors, s.GRPC, s.AtCallers), s.addIncreases(arm, window, s.Total, s.besideTotal()...)
 	}
 }
 
@@ -144,7 +153,10 @@ func (s *NeighborSource) addIncreases(arm promql.ComparisonArm, window rules.Dur
 func addUp(sumOf func(selector string) string, first string, more []string) string {
 	sum := sumOf(first)
 	for _, text := range withoutEmpty(more...) {
-		sum = "sum(" + sum + " or " + withLabel(sumOf(text), "added", "yes") + ")"
+		sum = plus(sum, sumOf(text))
 	}
 	return sum
 }
+
+// plus adds two sums, of which either may be empty.
+func plus(a, b string) string { return "sum(" + a + " or " + withLabel(b, "added", "yes") + ")" }

@@ -95,3 +95,20 @@ func (t *track) hasDoubled(all counter) bool {
 	hasLess := func(c counter) bool { return c.isPresent && c.value < 2*c.last-0.5 }
 	return all.value-2*all.last <= restartRoom*all.last/minOverlapSteps && !slices.ContainsFunc(t.counters, hasLess)
 }
+
+// discountShared drops the first values of a new series that stands about as high as the others of its kind. A queue such as BullMQ
+// keeps its counters in a store, so each new process begins with all that was ever counted. Call it before readAt is set.
+func (t *table) discountShared() {
+	highest := map[classKey]float64{}
+	for _, tr := range t.order {
+		if !tr.readAt.IsZero() {
+			highest[tr.class.classKey] = max(highest[tr.class.classKey], tr.total())
+		}
+	}
+	for _, tr := range t.order {
+		known := highest[tr.class.classKey]
+		if tr.readAt.IsZero() && known > 0 && tr.total() > known/2 {
+			tr.dropIncreases()
+		}
+	}
+}

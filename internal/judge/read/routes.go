@@ -33,7 +33,7 @@ func RouteName(value string) string {
 
 // naming is how the requests of one metric are divided.
 type naming struct {
-	methods, routes, actions, by []string
+	methods, routes, actions, by, tasks []string
 	// divisions are those that exist, each with the reason why it can't be read, if any.
 	divisions map[picture.Division]error
 	// seenRouteLabels are those that some series has, or all if no series is known.

@@ -29,6 +29,8 @@ type Source struct {
 	// Divides asks for splits by route, and by each label of By.
 	Divides bool
 	By      []string
+	// Tasks are like By, but no part of picture.ByKind: new ones there would cast doubt on the mean of the sum.
+	Tasks []string
 
 	// FollowsInstances asks for their restarts and downtimes.
 	FollowsInstances bool
@@ -60,6 +62,8 @@ const (
 // Failures selects the requests that failed. Only Errors is required.
 type Failures struct {
 	Errors, GRPC, AtCallers *promql.Selector
+	// AreApart says that the counter of requests leaves Errors out, as that of completed jobs does.
+	AreApart bool
 	// Patience is how long a version may have no request and still count as serving.
 	Patience time.Duration
 	// IsForProbes says that any GRPC and AtCallers will do.
@@ -94,7 +98,10 @@ type Related struct {
 
 // NewSource returns one that asks for nothing yet.
 func NewSource(s *rules.RuleSettings, scope promql.SeriesScope) Source {
-	return Source{Prometheus: s.PrometheusName, Interval: max(time.Second/10, time.Duration(s.EvaluationInterval)), Selection: s.SeriesSelection, Scope: scope, Depth: WholePast}
+	return Source{
+		Prometheus: s.PrometheusName, Interval: max(time.Second/10, time.Duration(s.EvaluationInterval)), Selection: s.SeriesSelection, Scope: scope,
+		Tasks: withoutEmpty(s.TaskLabel), Depth: WholePast,
+	}
 }
 
 // CanMerge reports whether one picture of a deployment can serve both.
@@ -123,6 +130,7 @@ func (s *Source) Merge(o *Source) {
 	}
 	s.Histogram = s.Histogram.merge(o.Histogram)
 	s.Divides, s.By = s.Divides || o.Divides, union(s.By, o.By)
+	s.Tasks = union(s.Tasks, o.Tasks)
 	if o.FollowsInstances {
 		s.FollowsInstances = true
 		s.Healthy, s.Proxies = o.Healthy, o.Proxies
@@ -166,7 +174,7 @@ func (s *Source) canaryLabel(d rules.Deployment) string {
 func (s *Source) ofControl() Source {
 	c := Source{
 		Prometheus: s.Prometheus, Interval: s.Interval, Selection: s.Selection, Scope: s.Scope, CanaryLabel: s.CanaryLabel,
-		Requests: s.Requests, Failures: s.Failures, Histogram: s.Histogram, Divides: s.Divides, By: s.By, Lookback: s.Lookback,
+		Requests: s.Requests, Failures: s.Failures, Histogram: s.Histogram, Divides: s.Divides, By: s.By, Tasks: s.Tasks, Lookback: s.Lookback,
 	}
 	if s.Lookback > 0 {
 		c.Depth = s.Depth
@@ -174,11 +182,13 @@ func (s *Source) ofControl() Source {
 	return c
 }
 
+func (f *Failures) areApart() bool { return f != nil && f.AreApart }
+
 func (f *Failures) fits(o *Failures) bool {
 	if f == nil || o == nil {
 		return true
 	}
-	hasSameExtras := textOf(f.GRPC) == textOf(o.GRPC) && textOf(f.AtCallers) == textOf(o.AtCallers)
+	hasSameExtras := textOf(f.GRPC) == textOf(o.GRPC) && textOf(f.AtCallers) == textOf(o.AtCallers) && f.AreApart == o.AreApart
 	return fitsText(f.Errors, o.Errors) && (hasSameExtras || f.IsForProbes || o.IsForProbes)
 }
 

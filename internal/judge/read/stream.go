@@ -94,14 +94,20 @@ func (s *stream) plan() {
 	})
 }
 
+func (s *stream) newTable(about topic, d detail) *table {
+	t := newTable(about, d)
+	t.mayBeShared = about.subject == aboutAnswers && s.Failures.areApart()
+	return t
+}
+
 func (s *stream) findTable(about topic, d detail) *table {
 	i := slices.IndexFunc(s.tables, func(t *table) bool { return t.topic == about })
 	if i < 0 {
-		s.tables = append(s.tables, newTable(about, d))
+		s.tables = append(s.tables, s.newTable(about, d))
 		return s.tables[len(s.tables)-1]
 	}
 	if s.tables[i].detail != d {
-		s.tables[i] = newTable(about, d)
+		s.tables[i] = s.newTable(about, d)
 	}
 	return s.tables[i]
 }

@@ -21,6 +21,8 @@ type table struct {
 	detail detail
 	// hasStamps says that the time of each owner's newest sample is read too.
 	hasStamps bool
+	// mayBeShared says that its counters may outlive their processes.
+	mayBeShared bool
 
 	tracks  map[uint64]*track // by the hash of their labels
 	order   []*track          // as they appeared, so that sums come out alike each time
@@ -104,6 +106,9 @@ func (t *table) count(at time.Time) {
 		t.err = errFirstValues
 	} else if hasNewTracks {
 		t.discountRenamed()
+		if t.mayBeShared {
+			t.discountShared()
+		}
 	}
 	for _, tr := range t.order {
 		if tr.isPresent {
@@ -119,9 +124,13 @@ func (t *table) count(at time.Time) {
 // dropIncreases is for values that only show where the counters stand.
 func (t *table) dropIncreases() {
 	for _, tr := range t.order {
-		for i := range tr.counters {
-			tr.counters[i].increase = 0
-		}
+		tr.dropIncreases()
+	}
+}
+
+func (t *track) dropIncreases() {
+	for i := range t.counters {
+		t.counters[i].increase = 0
 	}
 }
 

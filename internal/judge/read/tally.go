@@ -42,6 +42,10 @@ var errNewResolution = rules.NewQueryError(rules.QueryResultNotANumber, "the his
 func (s *stream) tallyTrack(t *table, tr *track, in groups) {
 	o, counts := tr.owner, &s.scratch
 	o.err = cmp.Or(o.err, tr.fill(counts, s.unitsPerSecond()))
+	if t.subject == aboutAnswers && s.Failures.areApart() {
+		counts.Answers.All += counts.Answers.Failed
+		counts.Answers.HasSeries = true
+	}
 	if t.subject == aboutNative {
 		s.noteNative(o, counts.Durations.Buckets)
 	}

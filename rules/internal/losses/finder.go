@@ -27,6 +27,8 @@ type Config struct {
 	CountsRefusals, TellsVersionsApart bool
 	// IsWorker says that the service answers no one, so that less work is its only sign.
 	IsWorker bool
+	// TaskLabel is that of rules.RuleSpec.
+	TaskLabel string
 }
 
 // bake is what all parts of a Finder share.
@@ -55,8 +57,10 @@ type Finder struct {
 	total    total
 	refusals refusals
 	routes   routes
+	tasks    *routes // nil without a TaskLabel
 	fleet    fleet
 	fall     fall
+	ofTasks  *Loss
 }
 
 // NewFinder returns one that knows no past yet.
@@ -64,7 +68,10 @@ func NewFinder(c *Config, d rules.Deployment) *Finder {
 	f := &Finder{bake: bake{Config: c, deployedAt: d.OccurredAt, forecast: Forecast{Depth: CollapsedShare}}}
 	f.total = total{bake: &f.bake}
 	f.refusals = refusals{bake: &f.bake, total: &f.total}
-	f.routes = routes{bake: &f.bake, total: &f.total}
+	f.routes = routes{bake: &f.bake, total: &f.total, division: picture.ByRoute}
+	if c.TaskLabel != "" {
+		f.tasks = &routes{bake: &f.bake, total: &f.total, division: picture.Division(c.TaskLabel)}
+	}
 	f.fleet = fleet{bake: &f.bake, total: &f.total}
 	f.fleet.roster.Rollout = course.RolloutOf(d)
 	f.fall = fall{bake: &f.bake, fleet: &f.fleet}
@@ -84,6 +91,10 @@ func (f *Finder) Add(step *picture.Step, rollout rules.Rollout) *Loss {
 	}
 	f.refusals.add(step, now)
 	f.routes.add(step, now)
+	if f.tasks != nil {
+		f.tasks.add(step, now)
+		f.ofTasks, _ = f.tasks.find(f.Accepted)
+	}
 	f.fleet.add(step, now)
 	f.fall.add(step, f.refusals.goodShare)
 	ofRoutes, acceptedRate := f.routes.find(f.Accepted)
@@ -92,6 +103,14 @@ func (f *Finder) Add(step *picture.Step, rollout rules.Rollout) *Loss {
 		worst.SparesRoutes = f.routes.areOnlySomeAffected()
 	}
 	return worst
+}
+
+// DescribeStoppedTasks returns sentences, or "". Add never returns that loss.
+func (f *Finder) DescribeStoppedTasks() string {
+	if f.ofTasks == nil || !f.ofTasks.IsProven {
+		return ""
+	}
+	return f.ofTasks.Reason
 }
 
 // LacksPastOfFalls reports whether a part of all requests could stay away unnoticed.

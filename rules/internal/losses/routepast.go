@@ -52,7 +52,7 @@ func (rs *routes) learn(past *picture.Past) {
 	var rows []routeRow
 	requests := map[string]float64{}
 	for _, step := range past.Splits {
-		row := routeRow{Split: step.Whole.Split(rs.Measure, picture.ByRoute), mark: step.Mark}
+		row := routeRow{Split: step.Whole.Split(rs.Measure, rs.division), mark: step.Mark}
 		row.good = rs.sumGood(row.Split)
 		for name, part := range row.Parts {
 			requests[name] += rs.count(&part.Counts).all
@@ -82,7 +82,7 @@ func (rs *routes) learn(past *picture.Past) {
 	end := rs.findEndOfOld(past)
 	for _, step := range past.LastMinutes {
 		if !step.At.After(end) {
-			rs.addOld(rs.oldOf(step).Split(rs.Measure, picture.ByRoute), time.Minute, 1)
+			rs.addOld(rs.oldOf(step).Split(rs.Measure, rs.division), time.Minute, 1)
 		}
 	}
 	for _, r := range rs.known {

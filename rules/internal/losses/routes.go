@@ -8,12 +8,14 @@ import (
 
 	"github.com/bakewatch/bakewatch/internal/ceiling"
 	"github.com/bakewatch/bakewatch/internal/judge/picture"
+	"github.com/bakewatch/bakewatch/rules"
 )
 
 // routes finds one that has lost its good answers, while no other has gained them.
 type routes struct {
 	*bake
-	total *total
+	total    *total
+	division picture.Division
 	// lacksPast says that a small route isn't known to be steady.
 	lacksPast bool
 	known     []*route // the busiest first
@@ -124,7 +126,7 @@ func (rs *routes) addOld(split picture.Split, span time.Duration, share float64)
 }
 
 func (rs *routes) add(step *picture.Step, now onset) {
-	split := step.Version.Split(rs.Measure, picture.ByRoute)
+	split := step.Version.Split(rs.Measure, rs.division)
 	version, whole := rs.count(&step.Version.Counts), rs.count(&step.Whole.Counts)
 	if split.Err != nil || len(split.Parts) == 0 && version.all > 0 {
 		return
@@ -147,8 +149,11 @@ func (rs *routes) add(step *picture.Step, now onset) {
 			r.own.labels, r.own.status = part.Labels, findMajority(part.Rejections, part.Answers.Rejected)
 		}
 	}
-	rs.addOld(step.Previous.Split(rs.Measure, picture.ByRoute), rs.Interval, 1-share)
+	rs.addOld(step.Previous.Split(rs.Measure, rs.division), rs.Interval, 1-share)
 }
+
+// canHaveHeirs is false for tasks. Users may move to other routes, but no known task does the work of one that stops.
+func (rs *routes) canHaveHeirs() bool { return rs.division == picture.ByRoute }
 
 func (rs *routes) share() float64 { return ratio(rs.ofVersion.count, rs.ofAll.count) }
 
@@ -228,7 +233,7 @@ func (rs *routes) haveOthersGained() bool {
 	gained, unchanged := 0.0, rest
 	for _, r := range rs.known {
 		peers := rest.Served - r.recent.count
-		if r.isLacking() || peers < MinExpectedToBreach {
+		if r.isLacking() || peers < MinExpectedToBreach || !rs.canHaveHeirs() {
 			continue
 		}
 		expected := r.rate * peers / (rest.byRate - r.rate)
@@ -269,9 +274,22 @@ func (rs *routes) find(accepted ceiling.List) (found *Loss, acceptedRate float64
 		found = findWorst(found, rs.judge(r, lost, haveMoved))
 	}
 	if found != nil && len(suspects) > 1 {
-		found.Reason += fmt.Sprintf(" %d routes are affected.", len(suspects))
+		found.Reason += fmt.Sprintf(" %d routes are affected. They include %s.", len(suspects), nameOthers(suspects, found.Route))
 	}
 	return found, acceptedRate
+}
+
+// maxNamedOthers fit into a page.
+const maxNamedOthers = 4
+
+func nameOthers(suspects []*route, named string) string {
+	var names []string
+	for _, r := range suspects {
+		if r.name != named && len(names) < maxNamedOthers {
+			names = append(names, fmt.Sprintf("%.80s", r.name))
+		}
+	}
+	return rules.JoinAnd(names)
 }
 
 // judge takes what all suspects lose, in answers a second. It decides once whether they have moved, because the mix drifts afterwards.
@@ -290,7 +308,7 @@ func (rs *routes) judge(r *route, lost float64, haveMoved bool) *Loss {
 		return nil
 	}
 	fate, name := fateLost, fmt.Sprintf("%.80s", r.name)
-	if isInTotal := r.customary.Name == ""; isInTotal && !s.IsProven && !found.IsReplaced {
+	if isInTotal := r.customary.Name == ""; isInTotal && rs.canHaveHeirs() && !s.IsProven && !found.IsReplaced {
 		now := rs.weigh(lost, l.onset)
 		if now > 0 {
 			now = max(0, now+l.lowestOdds)

@@ -89,7 +89,11 @@ func (e *evidence) Judge(step *picture.Step) guard.Finding {
 		e.followLosses(step)
 		e.addProbes(cmp.Or(step.Related[healthChecks], step).Version.Probes)
 	}
-	return e.withProbes(e.withLoss(e.evaluate()))
+	result := e.withProbes(e.withLoss(e.evaluate()))
+	if !e.removesTraffic {
+		result.TaskFinding = e.finder.DescribeStoppedTasks()
+	}
+	return result
 }
 
 // Focus implements adapter.Judge.

@@ -12,14 +12,17 @@ import (
 )
 
 // Metrics are the selectors of a plan's guessed rules. Only Requests is always set.
-type Metrics struct{ Requests, Errors, Histogram string }
+type Metrics struct {
+	Requests, Errors, Histogram string
+	RequestsExcludeErrors       bool `json:"requests_exclude_errors"`
+}
 
 // Find returns the plan's guess, if it has one.
 func Find(plan rules.Plan) (m Metrics, isFound bool) {
 	for _, spec := range plan.Rules {
 		var own Metrics
 		if spec.Origin == rules.OriginShape && json.Unmarshal(spec.Options, &own) == nil {
-			m = Metrics{cmp.Or(m.Requests, own.Requests), cmp.Or(m.Errors, own.Errors), cmp.Or(m.Histogram, own.Histogram)}
+			m = Metrics{cmp.Or(m.Requests, own.Requests), cmp.Or(m.Errors, own.Errors), cmp.Or(m.Histogram, own.Histogram), m.RequestsExcludeErrors || own.RequestsExcludeErrors}
 		}
 	}
 	return m, m.Requests != ""
@@ -50,6 +53,9 @@ func (m Metrics) Preset() []string {
 		"[preset.own-" + notInNames.ReplaceAllString(m.Requests, "-") + "]",
 		"rule.error-rate.requests = " + ownsigns.QuoteTOML(m.Requests),
 		"rule.error-rate.errors = " + ownsigns.QuoteTOML(m.Errors),
+	}
+	if m.RequestsExcludeErrors {
+		lines = append(lines, "rule.error-rate.requests_exclude_errors = true")
 	}
 	if m.Histogram != "" {
 		lines = append(lines, "rule.latency.histogram = "+ownsigns.QuoteTOML(m.Histogram))

@@ -3,6 +3,8 @@ package served
 import (
 	"cmp"
 	"encoding/json"
+	"maps"
+	"slices"
 	"time"
 
 	"github.com/bakewatch/bakewatch/rules"
@@ -74,9 +76,16 @@ func (s Search) readPoints(query QueryFunc, step time.Duration) (points []point,
 		for _, sample := range results[1][i].Samples {
 			failed[sample.Labels[label]] += sample.Value
 		}
+		totals := map[string]float64{}
+		if rule.RequestsExcludeErrors {
+			maps.Copy(totals, failed)
+		}
 		for _, sample := range all.Samples {
-			if version := cmp.Or(sample.Labels[label], s.Sightings.versionAt(at)); version != "" && sample.Value > 0 {
-				points = append(points, point{at, version, sample.Value, failed[sample.Labels[label]]})
+			totals[sample.Labels[label]] += sample.Value
+		}
+		for _, name := range slices.Sorted(maps.Keys(totals)) {
+			if version := cmp.Or(name, s.Sightings.versionAt(at)); version != "" && totals[name] > 0 {
+				points = append(points, point{at, version, totals[name], failed[name]})
 			}
 		}
 	}

@@ -106,3 +106,18 @@ func TestScanAsksBeforeItGoesPastTheVersionThatItWasComparedWith(t *testing.T) {
 	requirePass(t, withRule(`kind = 'security-scan', findings = 'findings{tag="$version"}'`), loadRequests("1.0", 60, 60, 300, 0)+loadRequests("1.1", 0, 20, 300, 0)+
 		"  findings{tag=\"1.1\", severity=\"high\"} 1x40\nannounce 1.0.1 step=started\nadvance 1s\n"+onlyAsks)
 }
+
+func TestAnotherToolsPlaceholderPassesNothing(t *testing.T) {
+	runInParallel(t, false)
+	const all, none = `sum(rate(http_requests_total[2m]))`, `sum(rate(http_requests_total{job="{{args.name}}"}[2m]))`
+	const waits = "announce 1.1\nadvance 7m\nexpect no rollback\nexpect verdict r no-data\nexpect message \"another tool's placeholder\"\nexpect no message \"passed\""
+	for keys, want := range map[string]string{
+		"'query', min = 0.9, expr = '1 - " + none + " / " + all + "'":                                 waits,
+		"'query', max = 2, expr = '" + none + " or vector(1)'":                                        waits,
+		"'query', min = 1, expr = '" + none + " or vector(0)'":                                        waits,
+		`'error-rate', requests = 'http_requests_total', errors = 'failures_total{app="${service}"}'`: waits,
+		`'query', max = 1, expr = 'sum(http_requests_total{code="500", pod!="{{ target }}"})'`:        passesCalmly,
+	} {
+		requirePass(t, withRule("name = 'r', kind = "+keys), loadRequests("1.0", 60, 60, 300, 0)+loadRequests("1.1", 0, 20, 300, 0)+want)
+	}
+}

@@ -14,6 +14,8 @@ func renderGuessedRules(c *survey.Candidate) (text string) {
 	requests := setting{"requests", quoteTOML(g.Requests), describeTraffic(c)}
 	switch {
 	case c.HasPreset():
+	case g.RequestsExcludeErrors():
+		text += renderRule(errorRateKind, requests, setting{key: "errors", value: quoteTOML(g.Errors)}, setting{"requests_exclude_errors", "true", "the two are added up"})
 	case g.Errors != "":
 		text += renderRule(errorRateKind, requests, setting{key: "errors", value: quoteTOML(g.Errors)})
 	case g.Requests != "":

@@ -76,6 +76,20 @@ func TestMetricsAreRecognizedByTheirShape(t *testing.T) {
 			log_messages_total{level="info"} 99`,
 			[]string{`requests = "jobs_processed_total"`, `histogram = "job_duration_seconds"`},
 		},
+		"bullmq": {
+			`
+			bullmq_job_count{queue="mail",state="completed"} 9
+			bullmq_job_completed_total{queue="mail"} 9
+			bullmq_job_failed_total{queue="mail"} 1`,
+			[]string{`requests = "bullmq_job_completed_total"`, `errors = "bullmq_job_failed_total"`, "requests_exclude_errors = true"},
+		},
+		"worker-with-a-total": {
+			`
+			jobs_completed_total 9
+			jobs_failed_total 1
+			jobs_total 10`,
+			[]string{`requests = "jobs_total"`, `errors = "jobs_failed_total"`, "!requests_exclude_errors"},
+		},
 		"worker-with-health-port": {
 			`
 			http_requests_total{code="200",path="/healthz"} 9

@@ -52,7 +52,7 @@ type shapeConventions struct {
 }
 
 type wordConventions struct {
-	Requests, Work, Failures, Fillers, Outgoing, Serving, Internals anchoredPattern
+	Requests, Work, Failures, Successes, Fillers, Outgoing, Serving, Internals anchoredPattern
 
 	NoWork        anchoredPattern `toml:"no_work"`
 	OtherVersions anchoredPattern `toml:"other_versions"`

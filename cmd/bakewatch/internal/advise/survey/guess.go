@@ -24,6 +24,12 @@ type Guess struct {
 // HasUnit reports whether the name of the histogram tells its unit.
 func (g Guess) HasUnit() bool { return shapes.HasUnit.MatchString(g.Histogram) }
 
+// RequestsExcludeErrors is true for a counter of completed jobs beside one of failed jobs.
+func (g Guess) RequestsExcludeErrors() bool {
+	isOtherMetric := g.Errors != "" && !strings.HasPrefix(g.Errors, g.Requests+"{")
+	return isOtherMetric && splitWords(g.Requests).has(shapes.Words.Successes)
+}
+
 // option is a metric that a guess may choose.
 type option struct {
 	name, errors string
@@ -85,7 +91,8 @@ func (v *inventory) rateCounter(name string, failuresBySubject map[string]string
 	}
 	isSure := status.Protocol || hasErrors && w.namesWork()
 	isPossible := hasErrors || hasDurations || w.namesWork()
-	merits := toMerits(c.growth() > 0, status.Protocol, v.isBusy(c), hasErrors, w.has(shapes.Words.Requests), w.namesWork(), !hasDurations)
+	countsAll := !Guess{Requests: name, Errors: errors}.RequestsExcludeErrors()
+	merits := toMerits(c.growth() > 0, status.Protocol, v.isBusy(c), hasErrors, w.has(shapes.Words.Requests), w.namesWork(), !hasDurations, countsAll)
 	size := math.Round(math.Log2(1 + c.growth())) // coarse, so that chance doesn't choose between two that count the same
 	return option{name, errors, append(merits, size)}, isSure || isPossible && v.isBusy(c)
 }

@@ -29,7 +29,8 @@ func (w words) has(pattern anchoredPattern) bool { return slices.ContainsFunc(w,
 func (w words) subject() string {
 	var kept []string
 	for _, word := range w {
-		if !shapes.Words.Fillers.MatchString(word) && !shapes.Words.Failures.MatchString(word) {
+		isOutcome := shapes.Words.Failures.MatchString(word) || shapes.Words.Successes.MatchString(word)
+		if !shapes.Words.Fillers.MatchString(word) && !isOutcome {
 			kept = append(kept, strings.Replace(strings.TrimSuffix(word, "s"), "response", "request", 1))
 		}
 	}

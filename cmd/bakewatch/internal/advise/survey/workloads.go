@@ -63,6 +63,7 @@ func (s Survey) GuessWorkloads(ctx context.Context, workloads []Workload) (map[W
 		if g := c.inventory.guess(); g.Requests != "" && c.err == nil {
 			m := c.toMetrics()
 			m.Requests, m.Errors, m.Histogram = g.Requests, g.Errors, g.Histogram
+			m.RequestsExcludeErrors = g.RequestsExcludeErrors()
 			found[w] = m
 		}
 	}
