@@ -46,6 +46,31 @@ func measureDrawnDays(pattern *regexp.Regexp) error {
 	return outputReport("days", draw.FormatDaysReport(results))
 }
 
+func measureDrawnWorkers() error {
+	table := draw.FalseAlarmsHead
+	for _, row := range []struct {
+		name   string
+		change func(draw.Release) draw.Release
+	}{
+		{"web services", func(r draw.Release) draw.Release { return r }},
+		{"workers", func(r draw.Release) draw.Release { return r.AsWorker("") }},
+		{"workers with select.route_labels", func(r draw.Release) draw.Release { return r.AsWorker("select.route_labels = ['worker']") }},
+	} {
+		var releases []draw.Release
+		for _, r := range draw.FindUndisturbed(*firstSeed, chooseSeedCount(150)) {
+			releases = append(releases, row.change(r))
+		}
+		fmt.Fprintln(os.Stderr, row.name+":")
+		results, err := judgeEach(releases, draw.Release.Judge)
+		if err != nil {
+			return err
+		}
+		table += draw.FormatFalseAlarms(row.name, results)
+	}
+	_, err := fmt.Print(table)
+	return err
+}
+
 func measureSituations(pattern *regexp.Regexp) error {
 	results, err := judgeEach(draw.FindSituations(*firstSeed, chooseSeedCount(16), pattern), draw.Release.Judge)
 	if err != nil {

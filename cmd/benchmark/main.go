@@ -34,6 +34,7 @@ var (
 
 	isDrawOnly  = flag.Bool("draw", false, "measure only drawn releases; -cells chooses by their description, such as 'fault=none distraction=scanner'")
 	areDaysOnly = flag.Bool("days", false, "measure only drawn runs of releases; it takes the flags of -draw")
+	areWorkers  = flag.Bool("workers", false, "measure only the false alarms of drawn queue workers, beside those of web services")
 	firstSeed   = flag.Uint64("seed", publishedSeed, "the first seed of -draw and -series; tune only on those below 1000000")
 	planLines   = flag.String("plan", "", "add these lines of TOML to the plans of -draw and -series")
 
@@ -77,6 +78,9 @@ func runBenchmarkAndOutputReport() error {
 	}
 	if *seriesFolders != "" {
 		return measureRecordedSeries(pattern)
+	}
+	if *areWorkers {
+		return measureDrawnWorkers()
 	}
 	if *areDaysOnly {
 		return measureDrawnDays(pattern)

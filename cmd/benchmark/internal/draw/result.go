@@ -22,6 +22,7 @@ type Result struct {
 
 	pages          []actions.Message
 	target         string // of the rollback
+	wasTaskNamed   bool
 	wasBlamed      bool
 	failedRequests float64 // until the rollback
 }
@@ -61,6 +62,7 @@ func (r *Result) recordEntry(entries []watcher.Entry) {
 	r.outcome.RecordEntry(entries)
 	e := entries[len(entries)-1]
 	r.fingerprint.addEntry(e)
+	r.wasTaskNamed = r.wasTaskNamed || e.NoteTopic == watcher.NoteTopicTask
 	r.wasBlamed = r.wasBlamed || blamesDeployment(e)
 	if e.Lane.Service == watched && e.Kind == watcher.EntryRollbackDecided {
 		r.target = e.Ruling.RollbackTarget.Version

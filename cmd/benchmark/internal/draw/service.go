@@ -23,6 +23,7 @@ type service struct {
 
 	hasVersions, hasRoutes         bool // as labels; a toggle's version is its cohort
 	hasPayments, hasProxy, hasPods bool
+	isWorker                       bool
 	oddities
 	olderPast         int // before the history that every service has
 	hasEarlierRelease bool

@@ -69,6 +69,9 @@ func (p *target) findSeries(metric string, labels ...string) *harness.Series {
 
 func (p *target) findCounter(f flow, metric string, labels ...string) *counter {
 	switch {
+	case p.service.isWorker:
+		metric, labels = asSidekiq(metric, labels)
+		labels = append(labels, "worker", f.route.path)
 	case p.service.hasRawPaths && f.route == mainRoute:
 		labels = append(labels, "path", f.route.path+"/"+p.name)
 	case p.service.hasRoutes:
@@ -113,7 +116,7 @@ func (p *target) findHandler(f flow) *handler {
 func (p *target) count(f flow) {
 	var requests int
 	switch {
-	case f.rate == 0:
+	case f.rate == 0, f.route.isProbe && p.service.isWorker:
 	case !f.route.isProbe:
 		requests = p.dice.Poisson(f.rate * tick)
 		f.suffer(trouble{failing: p.service.usualErrors})
@@ -128,6 +131,9 @@ func (p *target) count(f flow) {
 	h, failed := p.findHandler(f), p.dice.Binomial(requests, f.failing)
 	if failed > 0 {
 		h.failed.add(float64(failed))
+		if p.service.isWorker {
+			h.answered.add(float64(failed))
+		}
 	}
 	refused := p.dice.Binomial(requests-failed, f.refused)
 	if refused > 0 {

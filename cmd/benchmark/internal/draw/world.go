@@ -91,6 +91,9 @@ func newWorld(r Release) *world {
 		w.addInstance(job, oldVersion, -2*history, tick)
 	}
 	w.deploy()
+	if r.service.isWorker {
+		w.addTasks(newDice(r.seed, "tasks"))
+	}
 	if r.fault.apply != nil {
 		r.fault.apply(w, newDice(r.seed, "fault's details"))
 	}

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"strings"
 	"sync"
 
 	"github.com/bakewatch/bakewatch/configs"
@@ -26,7 +27,6 @@ notify              = { page = ["pager"], chat = ["chat"] }
 
 const planFile = `service = %q
 owner     = "team"
-preset    = "prometheus-http"
 mode      = "enforce"
 rollback  = [{ use = "deployer", reversible = true, strategies = ["feature-toggle"] }, { use = "deployer", reversible = true }]
 authority = [{ decide = "auto" }, { decide = "ask" }]
@@ -58,6 +58,9 @@ func loadFromFiles(linesByService map[string]string, inCluster []string) ([]rule
 	}
 	defer os.RemoveAll(folder) //nolint:errcheck // it is temporary
 	for name, lines := range linesByService {
+		if !strings.Contains(lines, "preset = ") {
+			lines = "preset = 'prometheus-http'\n" + lines
+		}
 		text := append(fmt.Appendf(nil, planFile, name), lines...)
 		if err := os.WriteFile(filepath.Join(folder, name+".toml"), text, 0o600); err != nil {
 			return nil, err
