@@ -63,6 +63,12 @@ func (c *Conn) JetStream() jetstream.JetStream { return c.link.JS }
 // CheckReady returns an error if the connection is down or the embedded server can't write.
 func (c *Conn) CheckReady() error { return c.link.CheckReady() }
 
+// MonitorFlow measures whether this connection's events and messages get through, until ctx ends.
+func (c *Conn) MonitorFlow(ctx context.Context) { c.link.MonitorFlow(ctx) }
+
+// CheckFlow returns why they don't, such as a limit or a permission, or nil. It needs MonitorFlow.
+func (c *Conn) CheckFlow() error { return c.link.CheckFlow() }
+
 // Close drains the connection and stops the embedded server, which writes its data to disk.
 func (c *Conn) Close(ctx context.Context) error { return c.link.Close(ctx) }
 
@@ -110,7 +116,7 @@ func (c *Conn) NewEventConsumer(cfg EventConsumerConfig) *EventConsumer {
 	return intake.NewConsumer(c.link, cfg)
 }
 
-// PublishEvent returns nil once the events' stream has stored the message.
+// PublishEvent returns nil once the events' stream, or a stream that it sources, has stored the message.
 func (c *Conn) PublishEvent(ctx context.Context, subject string, headers map[string][]string, data []byte) error {
 	return intake.Publish(ctx, c.link, subject, headers, data)
 }

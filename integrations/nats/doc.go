@@ -15,7 +15,7 @@
 //   - link connects, and checks the streams
 //   - embedded runs the server in this process
 //   - store notices lost entries, and storefiles damaged files
-//   - service, workers and wire are shared tools
+//   - service, workers, flow and wire are shared tools
 //
 // The executor "nats" (executor.go) asks a deployment tool to roll back.
 package nats

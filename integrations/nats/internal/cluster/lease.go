@@ -29,7 +29,7 @@ const leaseFactKey = "daemon"
 // the journal still prevents double decisions.
 type Lease struct {
 	factStore         *FactStore
-	nc                *nats.Conn
+	conn              *link.Conn
 	log               *slog.Logger
 	ownRecordTemplate LeaseRecord
 	key, subject      string
@@ -77,7 +77,7 @@ func NewLease(ctx context.Context, c *link.Conn, timing LeaseTiming) (*Lease, er
 	if c.Server != nil {
 		record.EmbeddedServerID = c.InstanceID
 	}
-	return &Lease{factStore: facts, nc: c.NATS, log: c.Log, ownRecordTemplate: record, key: key, subject: subject, timing: timing}, nil
+	return &Lease{factStore: facts, conn: c, log: c.Log, ownRecordTemplate: record, key: key, subject: subject, timing: timing}, nil
 }
 
 // LeaseRecord says who holds the lease.
@@ -126,7 +126,7 @@ func (l *Lease) RunWheneverHeld(ctx context.Context, act func(ctx context.Contex
 // lease's subject.
 func (l *Lease) waitUntilAcquired(ctx context.Context) (LeaseRecord, error) {
 	changes := make(chan *nats.Msg, 1)
-	if sub, err := l.nc.ChanSubscribe(l.subject, changes); err == nil {
+	if sub, err := l.conn.NATS.ChanSubscribe(l.subject, changes); err == nil {
 		defer func() { _ = sub.Unsubscribe() }()
 	}
 	ticker := time.NewTicker(l.timing.StandbyPollInterval)
@@ -134,6 +134,7 @@ func (l *Lease) waitUntilAcquired(ctx context.Context) (LeaseRecord, error) {
 	var lastReason string
 	for {
 		record, other, err := l.tryAcquire(ctx)
+		l.recordAttempt(err)
 		if err == nil {
 			l.log.Info("acquired the lease", slog.Uint64("epoch", record.Epoch))
 			return record, nil
@@ -148,6 +149,20 @@ func (l *Lease) waitUntilAcquired(ctx context.Context) (LeaseRecord, error) {
 		case <-ticker.C:
 		case <-changes:
 		}
+	}
+}
+
+// recordAttempt tells a standby from a daemon that NATS keeps from becoming active.
+func (l *Lease) recordAttempt(err error) {
+	var blockage error
+	if errors.Is(err, errLeaseTaken) {
+		l.conn.Flow.ForgetDurables()
+	} else if err != nil {
+		blockage = fmt.Errorf("this daemon can't take the lease in stream %s, so it watches nothing: %w", wire.FactStream, err)
+	}
+	l.conn.Flow.Add("lease", func(context.Context) error { return blockage })
+	if l.conn.FindRefusal(err) != nil {
+		_ = l.conn.NATS.ForceReconnect() // a refused subscription, such as that for all replies, only comes back this way
 	}
 }
 

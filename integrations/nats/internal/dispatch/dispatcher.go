@@ -13,6 +13,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/bakewatch/bakewatch/actions"
+	"github.com/bakewatch/bakewatch/integrations/nats/internal/flow"
 	"github.com/bakewatch/bakewatch/integrations/nats/internal/journal"
 	"github.com/bakewatch/bakewatch/integrations/nats/internal/link"
 	"github.com/bakewatch/bakewatch/integrations/nats/internal/wire"
@@ -71,10 +72,18 @@ func (c *Config) applyDefaults() {
 type Dispatcher struct {
 	journal   *journal.Journal
 	cfg       Config
-	channels  []Subscriber
+	channels  []subscription
+	flow      *flow.Monitor
 	partition string // the entries of others are skipped
 	js        jetstream.JetStream
 	log       *slog.Logger
+}
+
+// subscription is a channel with its consumers. Summaries have their own, so that no number of waiting notes keeps the
+// server from delivering a question.
+type subscription struct {
+	Subscriber
+	entries, summaries *flow.Durable
 }
 
 const (
@@ -89,20 +98,28 @@ const (
 )
 
 // New creates the consumers of the channels. A new channel receives entries from
-// now on, an existing one continues where it stopped.
+// now on, an existing one continues where it stopped. If NATS refuses a consumer, New returns both the error and a
+// dispatcher, which keeps trying.
 func New(ctx context.Context, c *link.Conn, cfg Config, channels ...Subscriber) (*Dispatcher, error) {
 	cfg.applyDefaults()
 	j, err := journal.Open(ctx, c)
 	if err != nil {
 		return nil, err
 	}
-	d := &Dispatcher{js: c.JS, journal: j, cfg: cfg, channels: channels, partition: c.Partition, log: c.Log}
+	d := &Dispatcher{js: c.JS, journal: j, cfg: cfg, flow: &c.Flow, partition: c.Partition, log: c.Log}
 	var errs []error
-	for _, channel := range channels {
-		_, err := d.createOrUpdateConsumer(ctx, channel)
+	for _, subscriber := range channels {
+		token, err := wire.EncodeToken(wire.AppendPartition(subscriber.Name, " ", d.partition))
+		if err != nil {
+			errs = append(errs, fmt.Errorf("channel %s: %w", subscriber.Name, err))
+			continue
+		}
+		channel := subscription{subscriber, c.Flow.Durable(c.JS, wire.JournalStream, "channel-"+token), c.Flow.Durable(c.JS, wire.JournalStream, "summary-"+token)}
+		d.channels = append(d.channels, channel)
+		_, err = channel.openEntries(ctx)
 		errs = append(errs, err)
 		if cfg.BelongsInSummary != nil {
-			_, err := d.createOrUpdateSummaryConsumer(ctx, channel)
+			_, err := channel.openSummaries(ctx)
 			errs = append(errs, err)
 		}
 	}
@@ -123,22 +140,17 @@ func (d *Dispatcher) Run(ctx context.Context) error {
 	return nil
 }
 
-func (d *Dispatcher) createOrUpdateConsumer(ctx context.Context, channel Subscriber) (jetstream.Consumer, error) {
-	return d.createOrUpdateConsumerOfKinds(ctx, "channel-", channel, channel.EntryKinds, workers.AckWait)
+func (s subscription) openEntries(ctx context.Context) (jetstream.Consumer, error) {
+	return s.openConsumer(ctx, s.entries, s.EntryKinds, workers.AckWait)
 }
 
-func (d *Dispatcher) createOrUpdateConsumerOfKinds(ctx context.Context, namePrefix string, channel Subscriber, kinds []watcher.EntryKind, wait time.Duration) (jetstream.Consumer, error) {
-	token, err := wire.EncodeToken(wire.AppendPartition(channel.Name, " ", d.partition))
-	if err != nil {
-		return nil, fmt.Errorf("channel %s: %w", channel.Name, err)
-	}
+func (s subscription) openConsumer(ctx context.Context, durable *flow.Durable, kinds []watcher.EntryKind, wait time.Duration) (jetstream.Consumer, error) {
 	subjects := make([]string, len(kinds))
 	for i, kind := range kinds {
 		subjects[i] = journal.EntrySubject("*", kind)
 	}
-	consumer, err := d.js.CreateOrUpdateConsumer(ctx, wire.JournalStream, jetstream.ConsumerConfig{
-		Durable:           namePrefix + token,
-		Description:       "Bakewatch notifies channel " + channel.Name,
+	consumer, err := durable.Open(ctx, jetstream.ConsumerConfig{
+		Description:       "Bakewatch notifies channel " + s.Name,
 		FilterSubjects:    subjects,
 		DeliverPolicy:     jetstream.DeliverNewPolicy,
 		AckPolicy:         jetstream.AckExplicitPolicy,
@@ -147,22 +159,22 @@ func (d *Dispatcher) createOrUpdateConsumerOfKinds(ctx context.Context, namePref
 		InactiveThreshold: unusedConsumerTTL,
 	})
 	if err != nil {
-		return nil, fmt.Errorf("channel %s: %w", channel.Name, err)
+		return nil, fmt.Errorf("channel %s: %w", s.Name, err)
 	}
 	return consumer, nil
 }
 
-func (d *Dispatcher) deliverEntriesToChannel(ctx context.Context, channel Subscriber) {
+func (d *Dispatcher) deliverEntriesToChannel(ctx context.Context, channel subscription) {
 	log := d.log.With(slog.String("channel", channel.Name))
 	f := &workers.Pool{
 		JS: d.js, Log: log, MaxUnfinished: maxUnackedEntries, MaxWorkers: maxConcurrentDeliveriesPerChannel,
-		OpenConsumer: func(ctx context.Context) (jetstream.Consumer, error) { return d.createOrUpdateConsumer(ctx, channel) },
+		Durable: channel.entries, OpenConsumer: channel.openEntries,
 		// The entries of one lane are delivered in order.
 		KeyOf:      func(msg jetstream.Msg) string { token, _, _ := journal.ParseSubject(msg.Subject()); return token },
 		PriorityOf: d.priorityOfEntry,
 	}
 	f.Process = func(ctx context.Context, msg jetstream.Msg) time.Duration {
-		f.PauseRoutine(d.deliverOrScheduleRetry(ctx, log, channel, msg))
+		f.PauseRoutine(d.deliverOrScheduleRetry(ctx, log, channel.Subscriber, msg))
 		return 0
 	}
 	f.Run(ctx)
@@ -198,12 +210,15 @@ func (d *Dispatcher) deliverOrScheduleRetry(ctx context.Context, log *slog.Logge
 	}
 	log = log.With(slog.Uint64("entry", entry.Seq), slog.String("kind", string(entry.Kind)), slog.Int("attempt", in.DeliveryCount))
 	err = d.tryDelivery(ctx, channel, entry, in.DeliveryCount)
+	if err != nil { // the channel may be at fault, or NATS
+		d.flow.AddUntilPassed("journal", func(ctx context.Context) error { return journal.CheckReadable(ctx, d.journal) })
+	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), workers.AckTimeout)
 	defer cancel()
 	delay, isFinal := d.planRetry(err, in.DeliveryCount)
 	switch {
 	case err == nil:
-		d.logAckError(log, msg.DoubleAck(ctx))
+		d.logAckError(log, d.flow.Ack(ctx, d.js.Conn(), msg))
 	case isFinal:
 		log.Error("can't deliver entry, giving up", slog.Any("error", err))
 		callOnUndelivered(ctx, log, channel, entry, err)
@@ -260,5 +275,6 @@ func (d *Dispatcher) planRetry(err error, attempt int) (delay time.Duration, isF
 	if errors.As(err, &classed) {
 		delay = max(delay, min(classed.RetryAfter, time.Hour))
 	}
-	return delay, actions.ClassifyError(err) == actions.ErrorClassPermanent || attempt >= d.cfg.MaxAttempts
+	isLastAttempt := attempt >= d.cfg.MaxAttempts && d.flow.Blockage() == nil // a message outlasts a fault of NATS
+	return delay, actions.ClassifyError(err) == actions.ErrorClassPermanent || isLastAttempt
 }

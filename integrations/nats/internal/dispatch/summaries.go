@@ -30,24 +30,24 @@ type collectedNotes struct {
 	attempt int // of the note that was tried least often
 }
 
-// createOrUpdateSummaryConsumer gives summaries a consumer of their own, so that no number of waiting
-// notes keeps the server from delivering a question.
-func (d *Dispatcher) createOrUpdateSummaryConsumer(ctx context.Context, channel Subscriber) (jetstream.Consumer, error) {
-	return d.createOrUpdateConsumerOfKinds(ctx, "summary-", channel, []watcher.EntryKind{watcher.EntryNoted}, summaryAckWait)
+func (s subscription) openSummaries(ctx context.Context) (jetstream.Consumer, error) {
+	return s.openConsumer(ctx, s.summaries, []watcher.EntryKind{watcher.EntryNoted}, summaryAckWait)
 }
 
 // deliverSummariesToChannel runs until ctx ends, and reconnects after errors.
-func (d *Dispatcher) deliverSummariesToChannel(ctx context.Context, channel Subscriber) {
+func (d *Dispatcher) deliverSummariesToChannel(ctx context.Context, channel subscription) {
 	log := d.log.With(slog.String("channel", channel.Name))
+	defer channel.summaries.StartChecking()()
 	var notBefore time.Time
 	_ = wire.Retry(ctx, log, "can't receive notes for a summary", func(func()) error {
 		for {
 			notes, err := d.collectNotes(ctx, channel, notBefore)
+			channel.summaries.RecordPull(err)
 			if err != nil {
 				notes.replyToEach(jetstream.Msg.Nak)
 				return err
 			}
-			if d.deliverSummaryOrScheduleRetry(ctx, log, channel, notes) {
+			if d.deliverSummaryOrScheduleRetry(ctx, log, channel.Subscriber, notes) {
 				notBefore = time.Now().Add(summaryInterval)
 			}
 		}
@@ -55,12 +55,12 @@ func (d *Dispatcher) deliverSummariesToChannel(ctx context.Context, channel Subs
 }
 
 // collectNotes waits for a note, and collects more until the summary is due or fills its memory.
-func (d *Dispatcher) collectNotes(ctx context.Context, channel Subscriber, notBefore time.Time) (notes collectedNotes, err error) {
-	consumer, err := d.createOrUpdateSummaryConsumer(ctx, channel)
+func (d *Dispatcher) collectNotes(ctx context.Context, channel subscription, notBefore time.Time) (notes collectedNotes, err error) {
+	consumer, err := channel.openSummaries(ctx)
 	if err != nil {
 		return notes, err
 	}
-	pull, err := wire.Pull(consumer, jetstream.PullMaxMessages(workers.MaxMessages))
+	pull, err := wire.Pull(consumer, jetstream.PullMaxMessages(wire.LimitBatch(consumer, workers.MaxMessages)))
 	if err != nil {
 		return notes, err
 	}

@@ -10,10 +10,10 @@ import (
 	"sync"
 	"time"
 
-	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/bakewatch/bakewatch/actions"
+	"github.com/bakewatch/bakewatch/integrations/nats/internal/flow"
 	"github.com/bakewatch/bakewatch/integrations/nats/internal/link"
 	"github.com/bakewatch/bakewatch/integrations/nats/internal/wire"
 	"github.com/bakewatch/bakewatch/integrations/nats/internal/workers"
@@ -41,6 +41,7 @@ const (
 
 // Consumer receives deployment events, each at least once.
 type Consumer struct {
+	conn                    *link.Conn
 	js                      jetstream.JetStream
 	cfg                     ConsumerConfig
 	jetStreamConsumerConfig jetstream.ConsumerConfig
@@ -65,9 +66,8 @@ func NewConsumer(c *link.Conn, cfg ConsumerConfig) *Consumer {
 	cfg.MaxBackoff = cmp.Or(cfg.MaxBackoff, 30*time.Second)
 	cfg.InitialLookback = cmp.Or(cfg.InitialLookback, time.Hour)
 	return &Consumer{
-		js: c.JS, cfg: cfg, streamName: c.EventStream(), isOfPartition: c.Partition != "", log: c.Log, failuresBySeq: map[uint64]failureCounts{},
+		conn: c, js: c.JS, cfg: cfg, streamName: c.EventStream(), isOfPartition: c.Partition != "", log: c.Log, failuresBySeq: map[uint64]failureCounts{},
 		jetStreamConsumerConfig: jetstream.ConsumerConfig{
-			Durable:        cfg.ConsumerName,
 			Description:    "Bakewatch receives deployment events",
 			FilterSubjects: c.EventSubjects,
 			AckPolicy:      jetstream.AckExplicitPolicy,
@@ -85,8 +85,11 @@ func NewConsumer(c *link.Conn, cfg ConsumerConfig) *Consumer {
 // errors, it is delivered again later, before the next events with the same key. Because
 // events can still be repeated or arrive out of order, handle must tolerate that.
 func (c *Consumer) Run(ctx context.Context, handle func(context.Context, wire.Message) error) error {
+	defer c.conn.Flow.Add("event stream", c.conn.CheckEventStream)()
+	defer c.conn.Flow.Add("waiting events", c.newProgressCheck())()
 	f := &workers.Pool{
 		JS: c.js, Log: c.log, MaxUnfinished: workers.MaxMessages, MaxWorkers: workers.MaxMessages,
+		Durable:      c.findDurable(),
 		OpenConsumer: c.createOrUpdateConsumer,
 		KeyOf:        c.orderingKey,
 		Process: func(ctx context.Context, msg jetstream.Msg) time.Duration {
@@ -100,23 +103,18 @@ func (c *Consumer) Run(ctx context.Context, handle func(context.Context, wire.Me
 	return nil
 }
 
-// createOrUpdateConsumer creates or updates the durable consumer. The start position of an existing one
-// can't be changed.
+func (c *Consumer) findDurable() *flow.Durable {
+	return c.conn.Flow.Durable(c.js, c.streamName, c.cfg.ConsumerName)
+}
+
 func (c *Consumer) createOrUpdateConsumer(ctx context.Context) (jetstream.Consumer, error) {
 	cfg := c.jetStreamConsumerConfig
 	startTime := time.Now().Add(-c.cfg.InitialLookback)
 	cfg.DeliverPolicy, cfg.OptStartTime = jetstream.DeliverByStartTimePolicy, &startTime
-	consumer, err := c.js.Consumer(ctx, c.streamName, cfg.Durable)
-	switch {
-	case err == nil:
-		old := consumer.CachedInfo().Config
-		cfg.DeliverPolicy, cfg.OptStartTime, cfg.OptStartSeq = old.DeliverPolicy, old.OptStartTime, old.OptStartSeq
-	case errors.Is(err, jetstream.ErrConsumerNotFound):
-		err = c.skipEventsHandledBeforePartitioning(ctx, &cfg)
+	if err := c.skipEventsHandledBeforePartitioning(ctx, &cfg); err != nil {
+		return nil, err
 	}
-	if err == nil {
-		consumer, err = c.js.CreateOrUpdateConsumer(ctx, c.streamName, cfg)
-	}
+	consumer, err := c.findDurable().Open(ctx, cfg)
 	if err != nil {
 		return nil, fmt.Errorf("receive events from stream %s: %w", c.streamName, err)
 	}
@@ -160,7 +158,7 @@ func (c *Consumer) processAndAckEvent(ctx context.Context, msg jetstream.Msg, ha
 	switch {
 	case err == nil:
 		c.forgetFailures(in.Seq)
-		if err := msg.DoubleAck(ctx); err != nil {
+		if err := c.conn.Flow.Ack(ctx, c.conn.NATS, msg); err != nil {
 			c.log.Warn("can't acknowledge event, it will be delivered again", slog.Uint64("seq", in.Seq), slog.Any("error", err))
 		}
 		return 0
@@ -235,18 +233,4 @@ func (c *Consumer) requeueWithDelay(msg jetstream.Msg, delay time.Duration) {
 	if err := wire.RedeliverAfter(c.js, msg, delay); err != nil && !errors.Is(err, jetstream.ErrMsgAlreadyAckd) {
 		c.log.Debug("can't requeue event, it will be delivered again after the ack timeout", slog.Any("error", err))
 	}
-}
-
-// Publish returns nil once the events' stream has stored the message.
-func Publish(ctx context.Context, c *link.Conn, subject string, headers map[string][]string, data []byte) error {
-	_, err := c.JS.PublishMsg(ctx, &nats.Msg{Subject: subject, Header: headers, Data: data}, jetstream.WithExpectStream(c.EventStream()))
-	switch {
-	case errors.Is(err, context.DeadlineExceeded):
-		return fmt.Errorf("NATS doesn't answer, or the daemon's user may not publish on %s: %w", subject, err)
-	case errors.Is(err, nats.ErrReconnectBufExceeded):
-		return errors.New("the daemon isn't connected to NATS")
-	case err != nil:
-		return fmt.Errorf("publish on %s: %w", subject, err)
-	}
-	return nil
 }

@@ -8,6 +8,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 	"golang.org/x/sync/errgroup"
 
+	"github.com/bakewatch/bakewatch/integrations/nats/internal/flow"
 	"github.com/bakewatch/bakewatch/integrations/nats/internal/link"
 	"github.com/bakewatch/bakewatch/integrations/nats/internal/wire"
 )
@@ -27,6 +28,24 @@ func (c *Consumer) HasBacklog(ctx context.Context) (bool, error) {
 		return true, err
 	}
 	return consumer.CachedInfo().NumPending > 0 || consumer.CachedInfo().NumAckPending > 0, nil
+}
+
+// newProgressCheck fails while events that wait for a retry use up a low max_ack_pending, and so hold back all others.
+func (c *Consumer) newProgressCheck() flow.Check {
+	var delivered uint64
+	return func(ctx context.Context) error {
+		consumer, err := c.js.Consumer(ctx, c.streamName, c.cfg.ConsumerName)
+		if err != nil {
+			return fmt.Errorf("look for waiting events: %w", err)
+		}
+		info := consumer.CachedInfo()
+		isStuck := info.NumPending > 0 && info.Delivered.Stream == delivered
+		delivered = info.Delivered.Stream
+		if limit := info.Config.MaxAckPending; isStuck && limit > 0 && info.NumAckPending >= limit {
+			return fmt.Errorf("stream %s holds back events, because unfinished ones have used up its max_ack_pending of %d", c.streamName, limit)
+		}
+		return nil
+	}
 }
 
 // HasPartitionHandled reports whether the partition is done with the event and all before it.

@@ -106,6 +106,18 @@ func trimBeforeLastOpenedOrClosed(entries []watcher.Entry) []watcher.Entry {
 	return entries
 }
 
+// CheckReadable reads the last entry in both ways that a message needs: by a request, and with a consumer.
+func CheckReadable(ctx context.Context, j *Journal) error {
+	last, err := wire.LastSeq(ctx, j.stream, wire.JournalPrefix+">")
+	if err == nil && last > 0 {
+		err = j.scanMessages(ctx, last, last, []string{wire.JournalPrefix + ">"}, func(wire.Message) error { return nil })
+	}
+	if err != nil {
+		return fmt.Errorf("stream %s can't be read: %w", wire.JournalStream, err)
+	}
+	return nil
+}
+
 // scanMessages calls each for all messages on the subjects between two sequences. See wire.Scan.
 func (j *Journal) scanMessages(ctx context.Context, from, to uint64, subjects []string, each func(wire.Message) error) error {
 	return wire.Scan(ctx, j.stream, jetstream.OrderedConsumerConfig{

@@ -10,23 +10,28 @@ import (
 	"net/url"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/bakewatch/bakewatch/integrations/nats/internal/embedded"
+	"github.com/bakewatch/bakewatch/integrations/nats/internal/flow"
 )
 
 // Conn is a connection to NATS, including the embedded server if there is one.
 type Conn struct {
 	Config
-	Server       *embedded.Server // nil: external
-	NATS         *nats.Conn
-	JS           jetstream.JetStream
-	InstanceID   string // random, so that it differs after a restart
-	closedCh     chan struct{}
-	shutdownOnce sync.Once
+	Server         *embedded.Server // nil: external
+	NATS           *nats.Conn
+	JS             jetstream.JetStream
+	InstanceID     string // random, so that it differs after a restart
+	Flow           flow.Monitor
+	lackedSubjects []string // of EventSubjects: those that the stream lacked at the start
+	lastRefusal    atomic.Pointer[timedRefusal]
+	closedCh       chan struct{}
+	shutdownOnce   sync.Once
 }
 
 // Open starts the embedded server or connects to the external one. It doesn't look at the streams.
@@ -46,6 +51,7 @@ func (c *Conn) startServerIfEmbeddedAndConnect(ctx context.Context) (err error) 
 	options := c.commonClientOptions()
 	if c.HasPrivateInbox { // the client's own tokens are a sequence, so they can be guessed
 		options = append(options, nats.CustomInboxPrefix(privateInboxPrefix+rand.Text()))
+		options = append(options, nats.IgnoreAuthErrorAbort()) // a daemon waits until its user is let in again
 	}
 	if c.IsEmbedded() {
 		if c.Server, err = embedded.Start(ctx, embedded.Config{StoreDir: c.StoreDir, ListenAddress: c.ListenAddress, IsScratch: c.IsScratch, Log: c.Log}); err != nil {
@@ -95,9 +101,7 @@ func (c *Conn) commonClientOptions() []nats.Option {
 		nats.ReconnectHandler(func(nc *nats.Conn) {
 			c.Log.Info("NATS connection restored", slog.String("url", nc.ConnectedUrlRedacted()))
 		}),
-		nats.ErrorHandler(func(_ *nats.Conn, _ *nats.Subscription, err error) {
-			c.Log.Warn("NATS client error", slog.Any("error", err))
-		}),
+		nats.ErrorHandler(c.recordClientError),
 		nats.ClosedHandler(func(*nats.Conn) { close(c.closedCh) }),
 	}
 }

@@ -3,6 +3,7 @@ package link
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/nats-io/nats-server/v2/server"
 	"github.com/nats-io/nats.go/jetstream"
@@ -11,8 +12,9 @@ import (
 )
 
 type streamProblems struct {
-	fatalErrs []error  // prevent the start
-	warnings  []string // are logged
+	fatalErrs      []error  // prevent the start
+	warnings       []string // are logged
+	lackedSubjects []string
 }
 
 func (f *streamProblems) addError(format string, args ...any) {
@@ -23,12 +25,12 @@ func (f *streamProblems) addWarning(format string, args ...any) {
 	f.warnings = append(f.warnings, fmt.Sprintf(format, args...))
 }
 
-func checkStream(want requiredStream, have *jetstream.StreamInfo, external bool) streamProblems {
+func checkStream(want requiredStream, have *jetstream.StreamInfo, inputs []input, external bool) streamProblems {
 	var f streamProblems
-	for _, subject := range want.Subjects {
-		if !CoversSubject(have.Config.Subjects, subject) {
-			f.addError("stream %s lacks subject %s; add it to the stream", want.Name, subject)
-		}
+	if want.isOperatorOwned {
+		f.checkInputs(want, inputs)
+	} else {
+		f.checkSubjects(want, have.Config)
 	}
 	switch want.Name {
 	case wire.JournalStream:
@@ -42,6 +44,32 @@ func checkStream(want requiredStream, have *jetstream.StreamInfo, external bool)
 		f.checkDurability(want, have)
 	}
 	return f
+}
+
+func (f *streamProblems) checkSubjects(want requiredStream, have jetstream.StreamConfig) {
+	for _, subject := range want.Subjects {
+		if !CoversSubject(have.Subjects, subject) {
+			f.addError("stream %s lacks subject %s; add it to the stream", want.Name, subject)
+		}
+	}
+}
+
+// checkInputs is content with some of the subjects, because the others may belong to another stream.
+func (f *streamProblems) checkInputs(want requiredStream, inputs []input) {
+	if len(selectSubjects(inputs, want.Subjects...)) == 0 {
+		f.addError("stream %s neither has nor sources a subject of events (%s); add one, or name its own as subject in [events.NAME]",
+			want.Name, strings.Join(want.Subjects, ", "))
+		return
+	}
+	for _, subject := range want.Subjects {
+		switch have := selectSubjects(inputs, subject); {
+		case len(have) == 0:
+			f.lackedSubjects = append(f.lackedSubjects, subject)
+			f.addWarning("events on %s aren't read, because the stream neither has nor sources that subject", subject)
+		case !CoversSubject(have, subject):
+			f.addWarning("of the events on %s, the stream has only %s", subject, strings.Join(have, ", "))
+		}
+	}
 }
 
 func (f *streamProblems) checkJournalStream(want requiredStream, have jetstream.StreamConfig) {
@@ -92,6 +120,9 @@ func (f *streamProblems) checkEventStream(want requiredStream, have jetstream.St
 	}
 	if have.MaxAge > 0 && have.MaxAge < want.MaxAge && want.Name != wire.DeadLetterStream {
 		f.addWarning("events are kept for only %s; a daemon that is down for longer misses some", have.MaxAge)
+	}
+	if idle := have.ConsumerLimits.InactiveThreshold; idle > 0 && want.Name != wire.DeadLetterStream {
+		f.addWarning("idle consumers are deleted after %s; a daemon that is down for longer reads only the events of the last hour", idle)
 	}
 }
 

@@ -91,7 +91,7 @@ func (c *Conn) EnsureStreams(ctx context.Context) error {
 		if err := c.ensureStreamDuringClusterStart(ctx, want); errors.Is(err, store.ErrNewerFormat) {
 			return err
 		} else if err != nil {
-			errs = append(errs, err)
+			errs = append(errs, c.explainSilence(err))
 		}
 	}
 	return errors.Join(errs...)
@@ -121,7 +121,10 @@ func (c *Conn) ensureStreamOrOnlyCheck(ctx context.Context, want requiredStream)
 			return err
 		}
 	}
-	found := checkStream(want, have, !c.IsEmbedded())
+	found := checkStream(want, have, c.listInputs(ctx, have.Config, maxSourceDepth), !c.IsEmbedded())
+	if want.isOperatorOwned {
+		c.lackedSubjects = found.lackedSubjects
+	}
 	for _, warning := range found.warnings {
 		c.Log.Warn(warning, slog.String("stream", want.Name))
 	}
@@ -140,7 +143,7 @@ func (c *Conn) createStream(ctx context.Context, want requiredStream) error {
 	if owner := c.findStreamWithAnySubject(ctx, want.Subjects); owner != "" {
 		return newSubjectOverlapError(want, owner)
 	}
-	return fmt.Errorf("create stream %s: %w", want.Name, err)
+	return fmt.Errorf("create stream %s: %w; see \"Limits\" in docs/reference/nats.md", want.Name, err)
 }
 
 const jetStreamCodeNeedsMaxBytes jetstream.ErrorCode = 10113
@@ -215,7 +218,7 @@ func (c *Conn) findStreamWithAnySubject(ctx context.Context, subjects []string) 
 func newSubjectOverlapError(want requiredStream, owner string) error {
 	solution := "remove them from that stream"
 	if !isReservedStream(want.Name) {
-		solution = fmt.Sprintf("to use that stream for events, set stream = %q in [nats]", owner)
+		solution = fmt.Sprintf("to use that stream for events, set stream = %q in [nats], or name a stream there that sources from it", owner)
 	}
 	return fmt.Errorf("can't create stream %s, because stream %s already has its subjects (%s); %s",
 		want.Name, owner, strings.Join(want.Subjects, ", "), solution)

@@ -13,6 +13,8 @@ import (
 
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
+
+	"github.com/bakewatch/bakewatch/integrations/nats/internal/wire"
 )
 
 // Store is where a daemon's data is.
@@ -79,13 +81,13 @@ func writeFact[T any](ctx context.Context, s Store, subject string, value T, opt
 // or at a damaged message.
 func scan(ctx context.Context, stream jetstream.Stream, cfg jetstream.ConsumerConfig, each func(msg jetstream.Msg, seq uint64)) error {
 	cfg.AckPolicy, cfg.MemoryStorage, cfg.Replicas, cfg.InactiveThreshold = jetstream.AckNonePolicy, true, 1, time.Minute
-	consumer, err := stream.CreateConsumer(ctx, cfg)
+	consumer, err := wire.CreateWithinLimits(cfg, func(cfg jetstream.ConsumerConfig) (jetstream.Consumer, error) { return stream.CreateConsumer(ctx, cfg) })
 	if err != nil {
 		return err
 	}
 	defer func() { _ = stream.DeleteConsumer(ctx, consumer.CachedInfo().Name) }() // or the server does
 	for left, before := consumer.CachedInfo().NumPending, uint64(0); left > 0 && left != before && ctx.Err() == nil; {
-		batch, err := consumer.Fetch(int(min(left, 1000)), jetstream.FetchMaxWait(time.Second))
+		batch, err := consumer.Fetch(wire.LimitBatch(consumer, int(min(left, 1000))), jetstream.FetchMaxWait(time.Second))
 		if err != nil {
 			return err
 		}

@@ -80,9 +80,11 @@ func Scan(ctx context.Context, stream jetstream.Stream, cfg jetstream.OrderedCon
 }
 
 func scanOnce(ctx context.Context, stream jetstream.Stream, cfg jetstream.OrderedConsumerConfig, to uint64, startTimeout time.Duration, each func(Message) error) error {
-	cfg.InactiveThreshold = time.Minute
 	cfg.MaxResetAttempts = 3 // by default, the client retries forever, even after the context has ended
-	consumer, err := stream.OrderedConsumer(ctx, cfg)
+	consumer, err := CreateWithinLimits(jetstream.ConsumerConfig{InactiveThreshold: time.Minute}, func(allowed jetstream.ConsumerConfig) (jetstream.Consumer, error) {
+		cfg.InactiveThreshold = allowed.InactiveThreshold
+		return stream.OrderedConsumer(ctx, cfg)
+	})
 	if err != nil {
 		return err
 	}
@@ -91,7 +93,7 @@ func scanOnce(ctx context.Context, stream jetstream.Stream, cfg jetstream.Ordere
 		defer cancel()
 		_ = stream.DeleteConsumer(ctx, consumer.CachedInfo().Name) // or the server does, a minute later
 	}()
-	ahead := uint64(scanBatchSize)
+	ahead := uint64(LimitBatch(consumer, scanBatchSize))
 	if to != NoEnd {
 		ahead = min(max(consumer.CachedInfo().NumPending, 1), ahead)
 	}

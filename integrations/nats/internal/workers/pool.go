@@ -12,6 +12,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 	"golang.org/x/sync/semaphore"
 
+	"github.com/bakewatch/bakewatch/integrations/nats/internal/flow"
 	"github.com/bakewatch/bakewatch/integrations/nats/internal/wire"
 )
 
@@ -35,6 +36,7 @@ const (
 // same key in order, urgent ones first. It limits the messages in memory, and tells the server regularly that they
 // are still being processed.
 type Pool struct {
+	Durable      *flow.Durable
 	OpenConsumer func(context.Context) (jetstream.Consumer, error)
 	KeyOf        func(jetstream.Msg) string
 	// PriorityOf is optional. Without it, all messages are urgent.
@@ -75,7 +77,12 @@ func (p *Pool) Run(ctx context.Context) {
 	defer context.AfterFunc(ctx, func() { time.AfterFunc(workerShutdownTimeout, stopWork) })()
 	defer p.waitForWorkersAndRequeueRest()
 
-	_ = wire.Retry(ctx, p.Log, "can't receive messages", func(progressed func()) error { return p.pullMessages(ctx, workCtx, progressed) }) // only ctx ends it
+	defer p.Durable.StartChecking()()
+	_ = wire.Retry(ctx, p.Log, "can't receive messages", func(progressed func()) error { // only ctx ends it
+		err := p.pullMessages(ctx, workCtx, progressed)
+		p.Durable.RecordPull(err)
+		return err
+	})
 }
 
 // waitForWorkersAndRequeueRest waits for the workers and returns all other messages to the server.
@@ -94,8 +101,7 @@ func (p *Pool) pullMessages(ctx, workCtx context.Context, onMessage func()) erro
 	if err != nil {
 		return err
 	}
-	limit := max(maxPrefetchedBytes, 2*int(p.JS.Conn().MaxPayload())) // a larger message would block the rest
-	messages, err := wire.Pull(consumer, jetstream.PullMaxMessagesWithBytesLimit(maxPrefetchedMessages, limit))
+	messages, err := wire.Pull(consumer, p.choosePullSize(consumer))
 	if err != nil {
 		return err
 	}
@@ -106,10 +112,21 @@ func (p *Pool) pullMessages(ctx, workCtx context.Context, onMessage func()) erro
 			return err // such as a missed heartbeat, if the consumer was deleted: run opens it again
 		}
 		onMessage()
+		p.Durable.RecordPull(nil)
 		if err := p.waitForRoomAndEnqueueMessage(ctx, workCtx, msg); err != nil {
 			return err
 		}
 	}
+}
+
+func (p *Pool) choosePullSize(consumer jetstream.Consumer) jetstream.PullMessagesOpt {
+	largest := max(1, int(p.JS.Conn().MaxPayload()))
+	bytes := max(maxPrefetchedBytes, 2*largest) // a larger message would block the rest
+	if batch := wire.LimitBatch(consumer, maxPrefetchedMessages); batch < maxPrefetchedMessages {
+		// A limit in bytes adds a status message to each batch, for which the client's channel has no room.
+		return jetstream.PullMaxMessages(min(batch, bytes/largest))
+	}
+	return jetstream.PullMaxMessagesWithBytesLimit(maxPrefetchedMessages, bytes)
 }
 
 // StopPulling stops receiving and returns the prefetched messages to the server, so that they

@@ -1,0 +1,57 @@
+//go:build long
+
+package nats_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+	"testing"
+
+	"github.com/nats-io/nats-server/v2/server"
+
+	"github.com/bakewatch/bakewatch/integrations/nats"
+	"github.com/bakewatch/bakewatch/watcher"
+)
+
+func connectUnderLimits(t *testing.T, limits server.JSLimitOpts) *nats.Conn {
+	conn := connectWithConfig(t, nats.Config{ExternalServerURLs: startExternalServer(t, server.Options{JetStreamLimits: limits}).ClientURL(), CreateStreams: true})
+	runLoopUntilTestEnds(t, func(ctx context.Context) error { conn.MonitorFlow(ctx); return nil })
+	return conn
+}
+
+func waitForBlockage(t *testing.T, conn *nats.Conn, cause string) {
+	t.Helper()
+	waitUntil(t, cause, func() bool { return strings.Contains(fmt.Sprint(conn.CheckFlow()), cause) })
+}
+
+func TestRetriesThatHoldBackOtherEventsAreABlockage(t *testing.T) {
+	t.Parallel()
+	conn := connectUnderLimits(t, server.JSLimitOpts{MaxAckPending: 1})
+	publishEvent(t, conn, "deployments.production.shop", []byte("{}"), nil)
+	publishEvent(t, conn, "deployments.production.cart", []byte("{}"), nil)
+	runLoopUntilTestEnds(t, func(ctx context.Context) error {
+		return conn.NewEventConsumer(nats.EventConsumerConfig{}).Run(ctx, func(context.Context, nats.ReceivedMessage) error { return errors.New("later") })
+	})
+	waitForBlockage(t, conn, "max_ack_pending of 1")
+}
+
+func TestMessageThatCannotReadItsThreadIsABlockage(t *testing.T) {
+	t.Parallel()
+	conn := connectUnderLimits(t, server.JSLimitOpts{DefaultMaxConsumers: 1})
+	j := openJournal(t, conn)
+	d, err := conn.NewEntryDispatcherWithConsumers(t.Context(), nats.EntryDispatcherConfig{}, nats.EntrySubscriber{
+		Name: "chat", EntryKinds: []watcher.EntryKind{watcher.EntryWatchOpened},
+		DeliverEntry: func(ctx context.Context, e watcher.Entry, _ []watcher.Entry, _ int) error {
+			_, err := j.ReadLaneFromSeq(ctx, e.Lane, e.Seq)
+			return err
+		},
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	appendJournalEntries(t, j, checkoutLaneID, 0, watcher.EntryWatchOpened, watcher.EntryWatchClosed)
+	runLoopUntilTestEnds(t, d.Run)
+	waitForBlockage(t, conn, "can't be read")
+}
