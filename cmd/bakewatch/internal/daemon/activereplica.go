@@ -46,7 +46,9 @@ func (d *Daemon) runAsActiveReplica(ctx context.Context, epoch uint64) error {
 	if err != nil {
 		return err
 	}
+	defer d.health.loadErr.Store(nil)
 	firstUnloadedSeq, err := backoff.RetryNotifyWithData(func() (uint64, error) { return d.preparePartitionToLoadLanes(ctx) }, retryUntilDone(ctx), func(err error, pause time.Duration) {
+		d.health.loadErr.Store(&err)
 		d.cfg.Log.Error("reading which daemons share this NATS failed; no rules are evaluated until it succeeds", "err", err, "retry_in", pause)
 	})
 	if err != nil {
@@ -59,8 +61,8 @@ func (d *Daemon) runAsActiveReplica(ctx context.Context, epoch uint64) error {
 	defer d.settings.Lanes.Store(nil)
 	d.onCallTracker.AwaitFirstPoll(ctx)
 	channels, err := d.sender.NewDispatcher(ctx, owner)
-	if err != nil {
-		return err
+	if err != nil { // a daemon that exits would page no one
+		log.Error("not all notifications are running; retrying", "err", err)
 	}
 	log.Info("this replica is active", "replica", d.cfg.ReplicaName)
 	d.role.isActive.Store(true)

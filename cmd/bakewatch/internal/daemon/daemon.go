@@ -248,6 +248,7 @@ func (d *Daemon) Run(ctx context.Context) error {
 	beside := newTaskGroup(serving)
 	beside.startTask("HTTP", d.webServer.Run)
 	beside.startTask("NATS", d.health.watchStore)
+	beside.startTask("flow", func(ctx context.Context) error { d.natsConn.MonitorFlow(ctx); return nil })
 	beside.startTask("problems", func(ctx context.Context) error { return d.sender.ReportProblems(ctx, d.health.findJournalProblems) })
 	beside.startTask("plans", d.loader.Watcher.Run)
 	beside.startTask("reloads", func(ctx context.Context) error {

@@ -64,10 +64,13 @@ func (h *health) findJournalProblems() (problems map[notify.ProblemKey]notify.Pr
 		problems[notify.ProblemKey{Topic: p.Message.Topic}] = p
 	}
 	if err := h.natsConn.CheckReady(); err != nil {
-		p := notify.Problem{Channels: config.DaemonConfig.ChannelsForMessagesWithoutPlan, Delay: externalNATSPageDelay}
+		p := notify.Problem{Channels: h.chooseOutageChannels(), Delay: externalNATSPageDelay}
 		next := "It continues by itself when NATS is back."
 		if h.settings.AtStart.NATS.IsEmbedded() {
 			p.Delay, next = journalProblemPageDelay, "Free space on that disk, and it continues by itself. Then announce refused deployments again."
+		}
+		if h.natsConn.RawConn().IsClosed() {
+			next = fmt.Sprintf("NATS has ended the connection (%v), so restart the daemon.", h.natsConn.RawConn().LastError())
 		}
 		if h.store.Check() != nil {
 			next = "Its store is gone, so restore a backup."
@@ -83,8 +86,11 @@ func (h *health) findJournalProblems() (problems map[notify.ProblemKey]notify.Pr
 			Topic: "journal-unreadable", Level: actions.LevelUrgent, Service: "bakewatch", Title: "Bakewatch can't read its journal, so it watches nothing",
 			Lines: []string{fmt.Sprintf("Cause: %v.", *err), "It keeps trying. Check the log of NATS, and see \"A damaged store\" in docs/reference/daemon.md."},
 		}
-		channels := messages.ChannelsForStoreDamage(nil, config.DaemonConfig.ChannelsForMessagesWithoutPlan, config.PlansInForce)
-		problems[notify.ProblemKey{Topic: m.Topic}] = notify.Problem{Message: m, Channels: channels, Delay: journalProblemPageDelay}
+		problems[notify.ProblemKey{Topic: m.Topic}] = notify.Problem{Message: m, Channels: h.chooseOutageChannels(), Delay: journalProblemPageDelay}
+	}
+	if err := h.natsConn.CheckFlow(); err != nil && h.store.Check() == nil {
+		p := h.newBlockageProblem(err)
+		problems[notify.ProblemKey{Topic: p.Message.Topic}] = p
 	}
 	owner := h.role.owner.Load()
 	if owner == nil {
@@ -109,9 +115,30 @@ func (h *health) findJournalProblems() (problems map[notify.ProblemKey]notify.Pr
 		if plan, ok := config.PlanForServiceAndEnvironment(p.Lane.Service, p.Lane.Environment); ok {
 			channels = plan.NotificationChannels
 		}
+		if isRefusedEntry(p) && len(channels.PagingChannels) == 0 {
+			channels.PagingChannels = config.DaemonConfig.ChannelsForMessagesWithoutPlan.PagingChannels
+		}
 		problems[notify.ProblemKey{Topic: p.Message.Topic, Lane: p.Lane}] = notify.Problem{Message: p.Message, Channels: channels, Delay: journalProblemPageDelay}
 	}
 	return problems, true
+}
+
+// chooseOutageChannels adds those of all plans if the daemon's file pages no one.
+func (h *health) chooseOutageChannels() rules.NotificationChannels {
+	now := h.settings.Load()
+	return messages.ChannelsForStoreDamage(nil, now.DaemonConfig.ChannelsForMessagesWithoutPlan, now.PlansInForce)
+}
+
+func (h *health) newBlockageProblem(cause error) notify.Problem {
+	m := actions.Message{
+		Topic: "nats-blocked", Level: actions.LevelUrgent, Service: "bakewatch",
+		Title: fmt.Sprintf("NATS keeps Bakewatch (%s) from receiving events or sending messages", h.role.replicaName),
+		Lines: []string{
+			fmt.Sprintf("Cause: %v.", cause), "It keeps trying, and catches up on what NATS has stored. Until then, watch your deployments yourself.",
+			`Check the log of NATS, and see "Limits" in docs/reference/nats.md. Afterwards, announce refused deployments again.`,
+		},
+	}
+	return notify.Problem{Message: m, Channels: h.chooseOutageChannels(), Delay: externalNATSPageDelay}
 }
 
 // addFailingClusters is for derived plans, where nothing else would show that a workload is missing.
@@ -180,11 +207,25 @@ func (h *health) checkReady() error {
 	if h.isStopping.Load() {
 		return errors.New("stopping")
 	}
-	if err := errors.Join(append(h.listLaneDamages(), h.store.Check(), h.natsConn.CheckReady())...); err != nil {
+	if err := errors.Join(append(h.listLaneDamages(), h.store.Check(), h.natsConn.CheckReady(), h.natsConn.CheckFlow(), h.checkEntriesAreWritten())...); err != nil {
 		return err
 	}
 	return h.role.checkAPIAnswers(h.partition.Name)
 }
+
+// checkEntriesAreWritten fails while the journal refuses an entry that a watch or a rollback waits for.
+func (h *health) checkEntriesAreWritten() error {
+	if owner := h.role.owner.Load(); owner != nil {
+		for _, p := range owner.JournalProblems() {
+			if isRefusedEntry(p) {
+				return fmt.Errorf("%s: the journal refuses an entry", p.Lane)
+			}
+		}
+	}
+	return nil
+}
+
+func isRefusedEntry(p loop.JournalProblem) bool { return p.DamageReason == "" }
 
 // registerStateGauges adds the gauges that are read from the daemon at every scrape.
 func (h *health) registerStateGauges(r prometheus.Registerer) {

@@ -12,7 +12,6 @@ import (
 	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/daemon/notify"
 	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/daemon/presence"
 	"github.com/bakewatch/bakewatch/configs"
-	"github.com/bakewatch/bakewatch/watcher/messages"
 )
 
 func (d *Daemon) newStoreMonitor() *presence.Monitor {
@@ -27,8 +26,7 @@ func (h *health) watchStore(ctx context.Context) error {
 }
 
 func (h *health) newLostStoreProblem(cause error) notify.Problem {
-	now := h.settings.Load()
-	p := notify.Problem{Channels: messages.ChannelsForStoreDamage(nil, now.DaemonConfig.ChannelsForMessagesWithoutPlan, now.PlansInForce)}
+	p := notify.Problem{Channels: h.chooseOutageChannels()}
 	next := "Don't restart it yet, because it may still have the files open. Try now: bakewatch backup rescue.backup. " +
 		"Then stop it, move the store away, and restore that file or your last backup."
 	if !h.settings.AtStart.NATS.IsEmbedded() {

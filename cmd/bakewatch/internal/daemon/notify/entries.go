@@ -61,7 +61,8 @@ func (s *Sender) Run(ctx context.Context, owner *loop.Owner, t Dispatcher) error
 	return backoff.RetryNotify(func() (err error) {
 		for ctx.Err() == nil {
 			if t.EntryDispatcher == nil {
-				if t, err = s.NewDispatcher(ctx, owner); err != nil {
+				t, err = s.NewDispatcher(ctx, owner)
+				if t.EntryDispatcher == nil {
 					return err
 				}
 				pace.Reset()
@@ -89,7 +90,7 @@ func (t Dispatcher) RunUntilReload(ctx context.Context) error {
 }
 
 // NewDispatcher also marks where new channels start in the journal, so that they miss
-// nothing from now on.
+// nothing from now on. If NATS refuses a consumer, the error comes with a dispatcher that keeps trying.
 func (s *Sender) NewDispatcher(ctx context.Context, owner *loop.Owner) (Dispatcher, error) {
 	now := s.Settings.Load()
 	var channels []nats.EntrySubscriber
@@ -111,9 +112,9 @@ func (s *Sender) NewDispatcher(ctx context.Context, owner *loop.Owner) (Dispatch
 		DeliveryTimeout: notificationTimeout, IsUrgent: messages.MayAskOrPage, BelongsInSummary: messages.BelongsInSummary,
 	}, channels...)
 	if err != nil {
-		return Dispatcher{}, fmt.Errorf("set up the channels: %w", err)
+		err = fmt.Errorf("set up the channels: %w", err)
 	}
-	return Dispatcher{deliveries, now}, nil
+	return Dispatcher{deliveries, now}, err
 }
 
 // Deliver sends an entry's notification if the channel is subscribed to it, and records the
