@@ -41,6 +41,9 @@ func (c *Client) FindOwnerToHold(ctx context.Context, workload *object, hold str
 		advice := map[string]string{ArgoCD: "set argocd_namespace in the executor, or "}[tool]
 		return Ref{}, refuse("%s manages %s, but isn't in this cluster: %sremove its labels and annotations if it is gone", ref, refOf(workload), advice)
 	}
+	if err == nil {
+		err = c.checkNoRollingSync(ctx, owner)
+	}
 	if err != nil || isPaused(owner) {
 		return ref, err
 	}

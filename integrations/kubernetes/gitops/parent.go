@@ -45,10 +45,8 @@ func (c *Client) checkParentAllowsHold(ctx context.Context, owner *object) error
 }
 
 func (c *Client) findParent(ctx context.Context, app *object) (Ref, error) {
-	for _, parent := range app.GetOwnerReferences() {
-		if parent.Kind == kindApplicationSet {
-			return Ref{kindApplicationSet, app.GetNamespace(), parent.Name}, nil
-		}
+	if set := findApplicationSet(app); set.Name != "" {
+		return set, nil
 	}
 	tool, ref, err := c.findOwner(ctx, app)
 	if tool == Flux && toolManagingField(app, pauseField(app)...) != Flux {
@@ -80,7 +78,7 @@ func missingInApplicationSet(set, app *object) (missing []string) {
 
 // missingInParentApplication doesn't ask for selfHeal: without it, the parent still syncs with its next commit.
 func missingInParentApplication(parent, app *object) (missing []string) {
-	if _, isHeld := readHold(parent); isPaused(parent) && !isHeld {
+	if _, isHeld := readHold(parent); isPaused(parent) && !isHeld && !hadRollingSync(parent) {
 		return nil
 	}
 	spec := parent.Object["spec"]
