@@ -21,6 +21,8 @@ type RollbackResult struct {
 	Proposal proposal.Status `json:"git,omitzero"`
 	// HasMissedStep is set if the step that was to take the whole release back has failed.
 	HasMissedStep bool `json:"missed_step,omitempty"`
+	// IsRollingOut is set if the change was made, and the tool was still rolling it out at the timeout.
+	IsRollingOut bool `json:"rolling_out,omitempty"`
 	// Leftovers are among the notes too.
 	Leftovers release.Leftovers `json:"leftovers,omitzero"`
 }

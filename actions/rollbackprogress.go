@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"time"
+
+	"github.com/bakewatch/bakewatch/internal/release"
 )
 
 const (
@@ -14,6 +16,8 @@ const (
 	undoneAfter   = 4 * time.Second
 	delayedAfter  = 12 * time.Second
 	minBadAnswers = 3
+	// stallPollInterval is longer, because that answer takes several requests.
+	stallPollInterval = 5 * time.Second
 )
 
 // rollbackProgress is what the executor has said about the live version since a rollback was called.
@@ -25,6 +29,8 @@ type rollbackProgress struct {
 	consecutiveBadAnswers int
 	firstBadAnswerAt      time.Time
 	lastAnswerAt          time.Time
+	stall                 release.Stall
+	stallReadAt           time.Time
 }
 
 func (p *rollbackProgress) isBadVersionLiveFor(d time.Duration) bool {
@@ -59,6 +65,33 @@ func (p *rollbackProgress) pollDuringCall(ctx context.Context) {
 	if p.wasTargetLive && p.isBadVersionLiveFor(delayedAfter) {
 		p.grant.supervision.reportDelay(ctx, DelayBadVersionBack)
 	}
+	p.pollStall(ctx)
+}
+
+// pollStall tells people of a rollback that is stuck. It goes on, because they may remove the cause.
+func (p *rollbackProgress) pollStall(ctx context.Context) {
+	finder, ok := unwrapExecutor(p.executor).(release.StallFinder)
+	if !ok || time.Since(p.stallReadAt) < stallPollInterval {
+		return
+	}
+	stall, err := findStall(ctx, finder)
+	if err != nil {
+		return
+	}
+	p.stall, p.stallReadAt = stall, time.Now()
+	if report := p.grant.supervision.OnStuck; stall.IsStuck && report != nil {
+		report(ctx, stall.Text)
+	}
+}
+
+// findStall returns an error if the call has ended meanwhile, which may have cut the answer short.
+func findStall(ctx context.Context, finder release.StallFinder) (_ release.Stall, err error) {
+	defer turnPanicIntoError(&err)
+	reading, cancel := context.WithTimeout(ctx, liveVersionQueryTimeout)
+	defer cancel()
+	stall := finder.FindStall(reading)
+	stall.Text = TruncateText(ToPrintableSingleLine(stall.Text), maxNoteLength)
+	return stall, ctx.Err()
 }
 
 // waitUntilTargetIsLive waits until the target is live, after the executor reported success. If the executor

@@ -199,6 +199,9 @@ func (r RollbackRunner) rollBackWithRetriesAndConfirm(ctx context.Context, x Exe
 		}
 		return RollbackResult{Status: ResultDone, LiveVersion: live}
 	}
+	if ctx.Err() != nil && progress.stall.Text != "" {
+		return RollbackResult{Status: ResultUnknown, FailureOrDoubtReason: progress.stall.Text, IsRollingOut: true}
+	}
 	return newUnknownResult(lastErr)
 }
 

@@ -21,6 +21,8 @@ type Supervision struct {
 	OnCall func()
 	// OnDelay tells people why the rollback hasn't ended yet. It may get the same delay again.
 	OnDelay func(context.Context, RollbackDelay)
+	// OnStuck is OnDelay for DelayStuck, with the executor's sentences about it.
+	OnStuck func(ctx context.Context, why string)
 }
 
 // RollbackDelay says why a rollback hasn't ended yet.
@@ -32,6 +34,7 @@ const (
 	DelayTargetNotLive                           // the executor reported success, but the bad version is live
 	DelayBadVersionBack                          // the executor still runs; the target was live, and the bad version is back
 	DelayHookRuns                                // a hook of the bad release must end first
+	DelayStuck                                   // the target's instances can't start
 )
 
 // WithSupervision returns the grant with the supervision that the runner reports to.

@@ -11,6 +11,7 @@ import (
 	"github.com/bakewatch/bakewatch/actions"
 	"github.com/bakewatch/bakewatch/integrations/kubernetes/gitops"
 	"github.com/bakewatch/bakewatch/integrations/kubernetes/internal/argo"
+	"github.com/bakewatch/bakewatch/integrations/kubernetes/internal/stall"
 	"github.com/bakewatch/bakewatch/integrations/kubernetes/internal/undo"
 	"github.com/bakewatch/bakewatch/integrations/kubernetes/workload"
 )
@@ -43,6 +44,8 @@ type executor struct {
 	refusals                        map[string]string // why a ConfigMap couldn't be restored
 
 	targetLabels, targetAnnotations map[string]string // written with the template, if Argo CD is held
+
+	stalls stall.Tracker // only for FindStall, which runs beside Rollback
 }
 
 // IsIdempotent is true: a rollback names its target, and changes nothing if that is there.
