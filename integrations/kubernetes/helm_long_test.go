@@ -202,3 +202,16 @@ func TestHelmNamesMissingRightsBeforehand(t *testing.T) {
 		rights = append(rights, right{verb: "get", resource: secrets}, right{verb: "list", resource: secrets})
 	}
 }
+
+func TestHelmNamesTheWorkloadThatAnUpgradeAdded(t *testing.T) {
+	r := newHelmRelease(t)
+	r.upgrade("3.0", addedDeployment())
+	r.subject.FromVersion, r.subject.TargetVersion = "3.0", "2.0"
+	if added := r.survey("Helm would delete the Deployment extra.").Added; len(added) != 1 || added[0].Name != "extra" {
+		t.Errorf("got %+v", added)
+	}
+}
+
+func addedDeployment() string {
+	return "apiVersion: apps/v1\nkind: Deployment\nmetadata: {name: extra}\nspec: {" + strings.ReplaceAll(checkoutSpec("VERSION", "", ""), "checkout", "extra") + "}"
+}

@@ -47,14 +47,20 @@ func (x *executor) FindLeftovers(ctx context.Context) release.Leftovers {
 }
 
 func (x *executor) compareWithGoodSync(ctx context.Context, w workload.Workload) (_ []argocd.Result, ok bool) {
-	ctx, cancel := withShareOfTime(ctx, toolShare)
+	comparing, cancel := withShareOfTime(ctx, toolShare)
 	defer cancel()
-	s, err := x.readBadSync(ctx, w)
+	s, err := x.readBadSync(comparing, w)
 	if err != nil || !s.hasGood {
 		return nil, false
 	}
-	differences, err := s.client.Compare(ctx, s.good.Source)
-	return slices.DeleteFunc(differences, func(r argocd.Result) bool { return r.Namespace != x.namespace }), err == nil
+	differences, err := s.client.Compare(comparing, s.good.Source)
+	differences = slices.DeleteFunc(differences, func(r argocd.Result) bool { return r.Namespace != x.namespace })
+	if len(x.listNeededAmong(ctx, w, differences)) > 0 {
+		ctx, cancel := withShareOfTime(ctx, toolShare)
+		defer cancel()
+		differences = s.client.DropRelabeled(ctx, s.good.Source, differences)
+	}
+	return differences, err == nil
 }
 
 // listLostWaysIn can't tell whose they were, so the failing part speaks for the release.

@@ -57,6 +57,9 @@ func TestArgoCD(t *testing.T) {
 		"several sources, and a fix that fails too":          testSecondBadSync,
 		"people restart and edit, and a Service is gone":     testEditsByPeople,
 		"a later sync needs a person":                        testLaterSync,
+		"labels need no person":                              testOnlyLabels,
+		"a change beside labels needs a person":              testMoreThanLabels,
+		"an added workload is named, or the survey fails":    testAddedWorkload,
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := &syncTest{helmRelease: helmRelease{newTestWorkload(t, workload.Deployment)}, option: "through"}
@@ -273,4 +276,39 @@ func testEditsByPeople(s *syncTest) {
 	s.goBack(release.Order{Step: s.surveySync().Step}, "<nil>", "Service web (deleted)", " true}")
 	s.expect(syncIsBack)
 	s.surveySync("Argo CD would create the Service web again.", "Argo CD would overwrite the ConfigMap flags, which was edited outside Argo CD.")
+}
+
+func testOnlyLabels(s *syncTest) {
+	const ignored = `[{"jsonPointers":["/spec/suspend"],"kind":"CronJob"}]`
+	s.app.Kubectl("patch", "--type=merge", `--patch={"spec": {"ignoreDifferences": `+ignored+`}}`)
+	s.release("1.0", helmPassword)
+	s.hangs = true
+	s.release("2.0", helmPassword)
+	s.goBack(release.Order{Step: s.surveySync().Step}, "<nil> { false}")
+	s.surveySync()
+	if got := s.app.Kubectl("get", "--output=jsonpath={.spec.ignoreDifferences}"); got != ignored {
+		s.Errorf("the Application now ignores %s", got)
+	}
+}
+
+func testMoreThanLabels(s *syncTest) {
+	s.release("1.0", helmPassword)
+	s.release("2.0", helmPassword+"\ndata: {user: YQ==}")
+	s.goBack(release.Order{Step: s.surveySync().Step}, "<nil>", "isn't back: Secret db")
+	s.surveySync("Argo CD would change the Secret db.")
+}
+
+func testAddedWorkload(s *syncTest) {
+	s.release("2.0", addedDeployment())
+	reach := s.surveySync()
+	if len(reach.Added) != 1 || reach.Added[0].Name != "extra" || reach.Added[0].From != "2.0" {
+		s.Fatalf("got %+v", reach)
+	}
+	s.goBack(release.Order{Step: reach.Step}, "<nil>")
+	s.app.Kubectl("annotate", "argocd.argoproj.io/skip-reconcile=true")
+	if reach, err := s.executorWith(release.Order{}).SurveyRelease(s.Context()); err == nil {
+		s.Fatalf("without Argo CD: %+v", reach)
+	}
+	s.app.Kubectl("annotate", "argocd.argoproj.io/skip-reconcile-")
+	s.surveySync("Argo CD would delete the Deployment extra.")
 }

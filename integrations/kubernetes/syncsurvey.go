@@ -137,13 +137,15 @@ func (x *executor) surveySync(ctx context.Context, w workload.Workload) (release
 		}
 	}
 	canary, err := x.readCanary(ctx)
-	if x.with.Through == "" || canary.Service != nil {
+	if err != nil || x.with.Through == "" || canary.Service != nil {
 		return reach, err
 	}
 	reach.Coupling = release.Joint
-	if obstacle := x.addSyncStep(ctx, s, &reach); obstacle != nil {
+	if obstacle := x.checkSyncCanGoBack(s); obstacle != nil {
 		reach.Obstacle = describeObstacle("Argo CD", s.app.Name, obstacle)
+		return reach, nil
 	}
+	err = x.addSyncStep(ctx, s, &reach)
 	return reach, err
 }
 
@@ -154,6 +156,9 @@ func (s badSync) reach() release.Reach {
 	for _, p := range s.others {
 		if p.cameFromArgoCD() && sync.Contains(p.timeline.Last().At) {
 			reach.Others = append(reach.Others, p.Describe())
+		}
+		if !sync.Start.IsZero() && sync.Contains(p.GetCreationTimestamp().Time) {
+			reach.Added = append(reach.Added, p.Describe())
 		}
 	}
 	if s.hasGood {
@@ -195,17 +200,18 @@ func (x *executor) checkSyncCanGoBack(s badSync) error {
 
 // addSyncStep can only name all risks once the subject is back. That takes a dry run, which would disturb auto-sync.
 func (x *executor) addSyncStep(ctx context.Context, s badSync, reach *release.Reach) error {
-	if err := x.checkSyncCanGoBack(s); err != nil {
-		return err
-	}
 	step, risks := s.newStep(), s.listRisks()
 	step.TakesRest = s.subject.isUnchangedSince(s.good) && s.app.IsAtRest()
+	reach.MayLeaveRest = !step.TakesRest
 	if step.TakesRest {
 		ctx, cancel := withShareOfTime(ctx, surveyShare)
 		defer cancel()
 		plan, err := x.planSync(ctx, s, step)
 		if err != nil {
-			return err
+			return fmt.Errorf("asking Argo CD what differs: %w", printableError{err})
+		}
+		if s.client.AreOnlyLabels(ctx, s.good.Source, plan.Risky) { // they stay until the next sync
+			plan, step.TakesRest = argocd.Plan{Safe: plan.Safe}, false
 		}
 		if len(plan.Safe)+len(plan.Risky) == 0 {
 			risks = nil
@@ -219,6 +225,6 @@ func (x *executor) addSyncStep(ctx context.Context, s badSync, reach *release.Re
 		part.To = before.Name
 		reach.Others = append(reach.Others, part)
 	}
-	reach.Step, reach.Risks, reach.MayLeaveRest = step.WithRisks(risks).String(), shortenRisks(risks), !step.TakesRest
+	reach.Step, reach.Risks = step.WithRisks(risks).String(), shortenRisks(risks)
 	return nil
 }

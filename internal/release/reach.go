@@ -45,6 +45,7 @@ type Reach struct {
 	Coupling Coupling `json:"coupling,omitempty"`
 
 	Others   []Workload `json:"others,omitempty"`   // that changed with the subject
+	Added    []Workload `json:"added,omitempty"`    // that didn't exist before; they may be among the Others too
 	CronJobs []string   `json:"cronjobs,omitempty"` // that changed
 	Hooks    []string   `json:"hooks,omitempty"`    // that ran
 

@@ -5,6 +5,8 @@ import (
 	"context"
 	"maps"
 	"slices"
+
+	"github.com/bakewatch/bakewatch/integrations/kubernetes/internal/argocd"
 )
 
 // versionOrigin is the place that was seen to name the bad version. Only that place can show that Git has changed its
@@ -68,6 +70,13 @@ func fingerprint(owner *object, revision string) string {
 func specWithoutPause(owner *object) map[string]any {
 	spec := maps.Clone(field[map[string]any](owner.Object, "spec"))
 	delete(spec, pauseField(owner)[1])
+	ignored := field[[]any](spec, "ignoreDifferences")
+	if last := len(ignored) - 1; last >= 0 && argocd.IsLabelRule([]byte(toJSON(ignored[last]))) { // a dry run is no change in Git
+		spec["ignoreDifferences"] = ignored[:last]
+		if last == 0 {
+			delete(spec, "ignoreDifferences")
+		}
+	}
 	return spec
 }
 

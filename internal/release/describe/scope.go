@@ -69,6 +69,13 @@ func nameWithTarget(p release.Part) string {
 
 // Effects names what the release did besides changing its parts.
 func Effects(w *release.Whole) (lines []string) {
+	var added []string
+	for _, workload := range w.Added {
+		added = append(added, nameWithVersion(release.Part{Workload: workload}))
+	}
+	if len(added) > 0 {
+		lines = append(lines, "Added by the release, and still running its version: "+Names(added)+".")
+	}
 	if len(w.CronJobs) > 0 {
 		fate := " Rolling back a part doesn't change them."
 		if w.Coupling == release.Inseparable || w.Coupling == release.Joint && w.GoesTogether {

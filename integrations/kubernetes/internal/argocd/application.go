@@ -26,6 +26,7 @@ type Application struct {
 			Automated   *struct{ Enabled *bool }
 			SyncOptions []string
 		}
+		IgnoreDifferences []json.RawMessage
 	}
 	Status struct {
 		History        []Entry // oldest first
@@ -87,6 +88,8 @@ type syncOperation struct {
 	Resources    []Resource      `json:"resources,omitempty"`
 	SyncOptions  []string        `json:"syncOptions,omitempty"`
 	SyncStrategy json.RawMessage `json:"syncStrategy,omitempty"`
+
+	ignoresLabels bool
 }
 
 // ownUser is how Argo CD shows Bakewatch's operations.

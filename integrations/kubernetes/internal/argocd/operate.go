@@ -91,7 +91,11 @@ func (c Client) request(ctx context.Context, sync syncOperation) error {
 		if err != nil {
 			return false, err
 		}
-		return true, c.patch(ctx, app, fmt.Sprintf(`"operation": %s, %s`, text, withoutState))
+		members := fmt.Sprintf(`"operation": %s, %s`, text, withoutState)
+		if sync.ignoresLabels != app.hasLabelRule() {
+			members += ", " + app.withLabelRule(sync.ignoresLabels)
+		}
+		return true, c.patch(ctx, app, members)
 	})
 }
 
@@ -144,6 +148,8 @@ func (c Client) tidy(ctx context.Context) {
 	defer cancel()
 	_ = c.reconcile(ctx, func(app Application) (bool, error) { // the next operation tries again, and so does the end of the hold
 		switch {
+		case app.hasLabelRule():
+			return false, c.patch(ctx, app, app.withLabelRule(false))
 		case app.isSyncedByOthers():
 		case app.Operation != nil:
 			return false, c.stop(ctx, app)

@@ -53,7 +53,11 @@ func (u Upgrade) Reach(cronJobs, jobs []unstructured.Unstructured) release.Reach
 		Command: fmt.Sprintf("helm rollback %s REVISION -n %s  # take REVISION from helm history", r.Name, r.Namespace),
 	}
 	for _, p := range u.Others {
-		reach.Others = append(reach.Others, p.Describe())
+		part := p.Describe()
+		reach.Others = append(reach.Others, part)
+		if part.To == "" && !p.GetCreationTimestamp().UTC().Before(u.burst.first) {
+			reach.Added = append(reach.Added, part)
+		}
 	}
 	for _, cronJob := range cronJobs {
 		if u.hasChanged(&cronJob) {

@@ -119,3 +119,15 @@ func TestAWorkloadThatTheUpgradeOnlyLabeledIsNoPart(t *testing.T) {
 		t.Errorf("got %+v", got)
 	}
 }
+
+func TestOnlyAWorkloadThatTheUpgradeCreatedIsAdded(t *testing.T) {
+	t.Parallel()
+	created, withoutHistory := newPart(0, 4), newPart(0, 4)
+	created.History, withoutHistory.History = created.History[:1], withoutHistory.History[:1]
+	created.SetName("created")
+	created.SetCreationTimestamp(metav1.NewTime(start))
+	got := Find(newPart(4, 0), []Part{newPart(0, 4), created, withoutHistory}).Reach(nil, nil).Added
+	if len(got) != 1 || got[0].Name != "created" || got[0].From != "2" {
+		t.Errorf("got %+v", got)
+	}
+}
