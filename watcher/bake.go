@@ -157,6 +157,8 @@ func (l Lane) newWatchEndOrBakeExtensionEntry(in LaneInput) (Entry, bool) {
 		return l.newWatchClosedEntry(in.Now, OutcomeBreachedButLeftLive, cmp.Or(breached, describeUnansweredBreach(unjudged))), true
 	case w.hasJustRecovered(in.Now):
 		return l.newWatchClosedEntry(in.Now, OutcomeUndecided, "The problem comes and goes."), true
+	case in.EvaluationRound.WhyNoPass != "":
+		return l.newWatchClosedEntry(in.Now, OutcomeUndecided, in.EvaluationRound.WhyNoPass), true
 	case unjudged == "" && w.trouble.isOwn:
 		return l.newWatchClosedEntry(in.Now, OutcomeUndecided, "Its trouble has ended, but kept coming back or spared the old version: "+w.trouble.symptom), true
 	case unjudged == "" && l.Ledger.isEarlierVersionLiveInstead():
@@ -226,7 +228,7 @@ func (l Lane) newEarlyWatchPassEntry(in LaneInput) (Entry, bool) {
 		return Entry{}, false
 	}
 	proofs, all := w.provenHealthyReasons(in.EvaluationRound.Evaluations)
-	if !all {
+	if !all || in.EvaluationRound.WhyNoPass != "" {
 		return Entry{}, false
 	}
 	early := rules.Duration(w.BakeEndsAt().Sub(in.Now).Round(time.Second))

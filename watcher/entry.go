@@ -235,6 +235,7 @@ const (
 const (
 	NoteTopicReleaseEnded NoteTopic = "release-ended" // each part that went together has a result
 	NoteTopicReleaseRest  NoteTopic = "release-rest"  // people were asked about the rest, or Text says why not
+	NoteTopicRestUnknown  NoteTopic = "rest-unknown"  // the release's tool hasn't said what is left
 )
 
 // JoinedQuestionRef is the question of another deployment of the same release, or in the same outage. A vote

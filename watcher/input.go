@@ -39,6 +39,7 @@ type LaneInput struct {
 	DamageClearance      *authority.Vote // a person has checked the lane after damage
 
 	RollbackDelay actions.RollbackDelay   // of the running rollback; 0: none
+	RollbackStall string                  // with actions.DelayStuck: why, in sentences
 	LiveVersion   *LiveVersionObservation // alone, or with a round that verifies a rollback or judges a failed rollout
 	// CurrentVersions are in the metrics now. They come with LiveVersion if that differs from a failed rollout's.
 	CurrentVersions []rules.SeenVersion
@@ -90,6 +91,7 @@ type EvaluationRound struct {
 	ConsecutiveHealthyRounds     int           // consecutive rounds without a breach
 	MetricsLostSince             time.Time     // zero: Prometheus returns usable data
 	MetricsLossPagedByWatchSeq   uint64        // a watch that has paged the same people about it; 0: none has
+	WhyNoPass                    string        // a sentence, if the version must not pass whatever its rules say
 	// ReportEffects is asked when the watch ends. It may be nil, and may return nil.
 	ReportEffects func() *effect.Report
 }

@@ -124,6 +124,9 @@ func (l Lane) newReleaseNote(in LaneInput) (Entry, bool) {
 		return Entry{}, false
 	}
 	e := Entry{Kind: EntryNoted, NoteTopic: NoteTopicReleaseRest, Text: end.Text}
+	if end.IsRestUnknown {
+		e.NoteTopic = NoteTopicRestUnknown
+	}
 	if end.Result != nil {
 		e.NoteTopic, e.Release = NoteTopicReleaseEnded, end.Result
 	}
@@ -137,7 +140,8 @@ func (l Lane) newReleaseNote(in LaneInput) (Entry, bool) {
 }
 
 func applyReleaseNoteToLane(l *Lane, e Entry) {
-	if l.Ledger.Release != nil && (e.NoteTopic == NoteTopicReleaseEnded || e.NoteTopic == NoteTopicReleaseRest) {
+	endsDecision := e.NoteTopic == NoteTopicReleaseEnded || e.NoteTopic == NoteTopicReleaseRest || e.NoteTopic == NoteTopicRestUnknown
+	if l.Ledger.Release != nil && endsDecision {
 		l.Ledger.Release = new(*l.Ledger.Release)
 		l.Ledger.Release.IsOpen = false
 	}

@@ -55,6 +55,8 @@ func (l Lane) newRollbackDelayNote(in LaneInput) (Entry, bool) {
 		if whole := w.Ruling.Release; whole != nil && len(whole.Hooks) > 0 {
 			e.Text += " Hooks so far: " + strings.Join(whole.Hooks, ", ") + "."
 		}
+	case actions.DelayStuck:
+		e.Text = fmt.Sprintf("The rollback to %s is stuck. %s Remove that cause, or deploy a fix.", target, in.RollbackStall)
 	case actions.DelayTargetNotLive:
 		if age < time.Duration(rollback.ExpectedDuration) {
 			return Entry{}, false

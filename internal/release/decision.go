@@ -25,6 +25,8 @@ type End struct {
 	Plan     *rules.Plan // whose channels are told
 	Result   *Whole      // nil: the part went alone
 	Text     string      // why no one was asked about the rest
+	// IsRestUnknown means that the tool hasn't said what is left, so Text is a page.
+	IsRestUnknown bool
 }
 
 // Follow tells a part to go back because another has decided that.

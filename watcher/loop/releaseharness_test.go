@@ -35,6 +35,10 @@ type store struct {
 
 	deleted     string
 	pullRequest proposal.State // empty: the tool needs none
+
+	rest       []string  // the risks that a survey shows after a step that may leave some
+	stuckUntil time.Time // no rollback ends before
+	awayUntil  time.Time // once web is back, no survey succeeds before
 }
 
 type planChanges = map[string]func(*rules.Plan)
@@ -234,6 +238,12 @@ func (x storeExecutor) SurveyRelease(context.Context) (release.Reach, error) {
 	if x.broken == "survey" {
 		return reach, errors.New("forbidden")
 	}
+	if reach.MayLeaveRest && x.live["web"] == "web-1" {
+		if time.Now().Before(x.awayUntil) {
+			return reach, errors.New("the tool is away")
+		}
+		reach.MayLeaveRest, reach.Risks = false, x.rest
+	}
 	for _, service := range x.services {
 		if reach.ID != "" && service != x.Service {
 			other := release.Workload{Name: service, Service: service, From: service + "-2", To: service + "-1"}
@@ -246,9 +256,22 @@ func (x storeExecutor) SurveyRelease(context.Context) (release.Reach, error) {
 	return reach, nil
 }
 
+func (x storeExecutor) stuckFor() time.Duration {
+	x.Lock()
+	defer x.Unlock()
+	return time.Until(x.stuckUntil)
+}
+
+func (x storeExecutor) FindStall(context.Context) release.Stall {
+	if x.stuckFor() <= 0 {
+		return release.Stall{}
+	}
+	return release.Stall{Text: strings.Repeat("The kubelet says much. ", 12) + "Its image is gone.", IsStuck: true}
+}
+
 func (x storeExecutor) Rollback(ctx context.Context, _ string) error {
 	select {
-	case <-time.After(2 * time.Second):
+	case <-time.After(max(2*time.Second, x.stuckFor())):
 	case <-ctx.Done():
 		return ctx.Err()
 	}

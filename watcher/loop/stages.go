@@ -23,6 +23,7 @@ func (o *Owner) stages() []rounds.Stage {
 		{Name: "cause", Run: o.causes.Attribute, Overlaps: true},
 		{Name: "own signs", Run: o.signs.Look, Overlaps: true},
 		{Name: "rollback target", Run: o.versions.AwaitTarget},
+		{Name: "added part", Run: o.releases.BarAddedPart},
 		{Name: "release", Run: o.releases.AwaitSurvey},
 		// A new stage goes above this line: each of the last two hands the round to the lane.
 		{Name: "live version", Run: o.versions.AwaitLiveVersion},

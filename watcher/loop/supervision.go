@@ -39,6 +39,11 @@ func (o *Owner) superviseRollback(lane watcher.Lane, grant actions.Grant, c *gra
 				return o.applyInputAndStartRollback(ctx, id, watcher.LaneInput{RollbackDelay: delay})
 			})
 		},
+		OnStuck: func(ctx context.Context, why string) {
+			_ = o.tasks.Call(ctx, func(ctx context.Context) error {
+				return o.applyInputAndStartRollback(ctx, id, watcher.LaneInput{RollbackDelay: actions.DelayStuck, RollbackStall: why})
+			})
+		},
 	}))
 	asking, cancel := context.WithTimeout(context.WithoutCancel(ctx), confirmationTimeout)
 	defer cancel()

@@ -251,6 +251,7 @@ var levelAndAudiencesByNoteTopic = map[watcher.NoteTopic]struct {
 	watcher.NoteTopicRollbackLate:             {actions.LevelUrgent, pageAndChatAudiences},
 	watcher.NoteTopicReleaseEnded:             {actions.LevelUrgent, pageAndChatAudiences},
 	watcher.NoteTopicReleaseRest:              {actions.LevelWarning, chatAudienceOnly},
+	watcher.NoteTopicRestUnknown:              {actions.LevelUrgent, pageAndChatAudiences},
 	watcher.NoteTopicBakeExtended:             {actions.LevelWarning, chatAudienceOnly},
 	watcher.NoteTopicStagePassed:              {actions.LevelGood, chatAudienceOnly},
 	watcher.NoteTopicStageHeld:                {actions.LevelWarning, chatAudienceOnly},
@@ -302,6 +303,9 @@ func renderNote(m *actions.Message, e messageContext) []actions.Audience {
 	if e.NoteTopic == watcher.NoteTopicGraveHarm && e.watchAfter != nil {
 		m.Lines = nil
 		addGraveHarm(m, e, rest)
+	}
+	if e.NoteTopic == watcher.NoteTopicRollbackStalled || e.NoteTopic == watcher.NoteTopicRestUnknown { // a tool's words can be long
+		addEssentialLines(m, rest...)
 	}
 	if e.NoteTopic == watcher.NoteTopicCannotJudge {
 		m.Lines = append(m.Lines, "Bakewatch keeps watching. To check the plan against the metrics: bakewatch check --live")

@@ -78,6 +78,10 @@ func renderRollbackEnd(m *actions.Message, e messageContext) []actions.Audience 
 	default:
 		m.Title = formatTitleWithDeployment(m, " could NOT be rolled back")
 	}
+	if e.RollbackResult.IsRollingOut {
+		next = "Bakewatch has stopped waiting, but the rollout goes on. Check that it finishes, or deploy a fix."
+		m.EssentialLines = append(m.EssentialLines, e.RollbackResult.FailureOrDoubtReason) // it ends with the cause
+	}
 	if live := e.RollbackResult.LiveVersion; live != "" && live != m.Version {
 		next = fmt.Sprintf("Check that %s works. To have it watched, announce it.", live)
 	}

@@ -11,6 +11,7 @@ import (
 	"github.com/bakewatch/bakewatch/actions"
 	"github.com/bakewatch/bakewatch/internal/proposal"
 	"github.com/bakewatch/bakewatch/internal/release"
+	"github.com/bakewatch/bakewatch/internal/release/describe"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
 	"github.com/bakewatch/bakewatch/watcher/loop/internal/lanes"
@@ -91,6 +92,7 @@ func (c *Coordinator) Tick(ctx context.Context, now time.Time) {
 	}
 	c.lastTickAt = now
 	maps.DeleteFunc(c.surveys, func(id rules.LaneID, s *survey) bool { return !s.isAbout(c.Lanes.Own(id).Lane) })
+	c.added = c.findAddedParts()
 	for _, h := range c.Lanes.All {
 		decision := h.Ledger.Release
 		if decision == nil || !decision.IsOpen || !c.Lead(ctx, h) {
@@ -106,7 +108,10 @@ func (c *Coordinator) Tick(ctx context.Context, now time.Time) {
 			}
 		}
 		end, isOver := release.End{WatchSeq: decision.WatchSeq, Plan: c.planOf(h.Lane)}, true
-		if decision.LooksForRest() {
+		switch mayHaveLeftRest := decision.ToolStep() != "" && decision.MayLeaveRest; {
+		case mayHaveLeftRest && len(describe.Failed(whole)) == 0: // the page about a failed part must not wait
+			isOver = c.lookForRest(ctx, h, &end)
+		case decision.LooksForRest():
 			end.Text, isOver = c.askAboutRest(ctx, h)
 		}
 		if !decision.AsksAboutRest && end.Text == "" {

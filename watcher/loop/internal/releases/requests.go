@@ -79,6 +79,9 @@ func (c *Coordinator) Route(h *lanes.State, request watcher.PersonRequest) (Rout
 		refusal = cmp.Or(refusal, err)
 	}
 	refusal = cmp.Or(refusal, c.explainWhatIsLeft(reach, parts, request))
+	if errors.Is(refusal, errNothingLeft) && c.isRestUnknown(h.Lane) {
+		return Route{}, fmt.Errorf("%w: what is left of this release is unknown: %w", watcher.ErrRefused, c.surveys[h.ID].err)
+	}
 	if errors.Is(refusal, errNothingLeft) && len(ofOthers) > 0 {
 		return Route{}, fmt.Errorf("%w: only parts of other owners are left. To take them too, add --with %s", watcher.ErrRefused, strings.Join(ofOthers, ","))
 	}
@@ -206,7 +209,7 @@ func (c *Coordinator) goesByItself(p release.Part) bool {
 func (c *Coordinator) askAboutRest(ctx context.Context, h *lanes.State) (problem string, isOver bool) {
 	decision := h.Ledger.Release
 	state := c.locate(decision.Own).State
-	if h.LastPart().WatchSeq != decision.WatchSeq || state.Remains() { // people have been paged, or have moved on
+	if c.isRestLeftToPeople(h) {
 		return "", true
 	}
 	_, parts := c.findParts(h.Lane)

@@ -1,6 +1,7 @@
 package releases
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -29,6 +30,9 @@ type survey struct {
 	reach   release.Reach // after a failure, the one that was known before
 	endedAt time.Time     // zero: it runs
 	done    chan struct{}
+
+	err          error
+	failingSince time.Time // the end of the first in a row of failed surveys
 }
 
 func (s *survey) isAbout(l *watcher.Lane) bool {
@@ -79,6 +83,10 @@ func (c *Coordinator) surveyIfOlder(l *watcher.Lane, maxAge time.Duration) *surv
 		return nil
 	}
 	s := &survey{eventID: l.LastWatched().Deployment.EventID, part: l.LastPart().Workload, live: l.Ledger.LiveVersion, reach: c.reachOf(l), done: make(chan struct{})}
+	var failingSince time.Time
+	if last := c.surveys[l.ID]; last.isAbout(l) {
+		failingSince = last.failingSince
+	}
 	c.surveys[l.ID] = s
 	c.Loop.Go(func() {
 		reach, err := c.ask(surveyor, timeout)
@@ -87,6 +95,7 @@ func (c *Coordinator) surveyIfOlder(l *watcher.Lane, maxAge time.Duration) *surv
 				c.Loop.Log.Warn("can't tell what was released together", "lane", l.ID.String(), "err", err)
 				reach = s.reach
 				reach.LeftToToolUntil = time.Time{} // users may suffer by now
+				s.err, s.failingSince = err, cmp.Or(failingSince, c.Loop.Now())
 			}
 			s.reach, s.endedAt = reach, c.Loop.Now()
 			close(s.done)

@@ -1,0 +1,117 @@
+package loop_test
+
+import (
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/bakewatch/bakewatch/actions"
+	"github.com/bakewatch/bakewatch/internal/release"
+	"github.com/bakewatch/bakewatch/watcher"
+)
+
+var bySync = release.Reach{ID: "r2", Name: "Application store", Coupling: release.Joint, Step: "2 to 1", MayLeaveRest: true}
+
+func (s *store) setFromNow(field *time.Time, d time.Duration) {
+	s.Lock()
+	defer s.Unlock()
+	*field = time.Now().Add(d)
+}
+
+// expectPages takes a part of each page of a finished run.
+func (s *store) expectPages(t *testing.T, want ...string) {
+	t.Helper()
+	if got := s.told(actions.AudiencePage); !slices.EqualFunc(got, want, strings.Contains) {
+		t.Errorf("got the pages %q, want %q", got, want)
+	}
+}
+
+func TestTheQuestionAboutTheRestSurvivesTheToolsAbsence(t *testing.T) {
+	t.Parallel()
+	const first, risk, unknown = "is being rolled back", "It deletes a volume.", "The rest of Application store may still be live"
+	for name, c := range map[string]struct {
+		away        time.Duration
+		broken      string
+		rest, pages []string
+	}{
+		"it returns":                        {2 * time.Minute, "", []string{risk}, []string{first, risk}},
+		"it returns, and nothing is left":   {2 * time.Minute, "", nil, []string{first}},
+		"it stays away":                     {time.Hour, "", nil, []string{first, unknown}},
+		"it misses the step too":            {2 * time.Minute, "step", []string{risk}, []string{first, risk}},
+		"it misses a step that leaves none": {2 * time.Minute, "step", nil, []string{first}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := &store{services: []string{"web"}, reach: bySync, rest: c.rest, broken: c.broken}
+			s.run(t, func() {
+				s.setFromNow(&s.awayUntil, c.away)
+				s.releaseBad("web-2")
+				s.advanceFakeTime(150 * time.Second)
+			})
+			s.expectPages(t, c.pages...)
+		})
+	}
+}
+
+func TestAPersonCanTakeTheRestBackOnceTheToolAnswers(t *testing.T) {
+	t.Parallel()
+	s := &store{services: []string{"web"}, reach: bySync, rest: []string{"It deletes a volume."}}
+	s.run(t, func() {
+		s.setFromNow(&s.awayUntil, 10*time.Minute)
+		s.releaseBad("web-2")
+		s.advanceFakeTime(5 * time.Minute)
+		if err := s.requestRelease("ana"); err == nil || !strings.Contains(err.Error(), "unknown: the tool is away") {
+			t.Errorf("while the tool is away: %v", err)
+		}
+		s.advanceFakeTime(5 * time.Minute)
+		if err := s.requestRelease("ana"); err != nil {
+			t.Errorf("after its return: %v", err)
+		}
+	})
+}
+
+func TestAWorkloadThatAFailedReleaseAddedDoesNotPass(t *testing.T) {
+	t.Parallel()
+	s := &store{reach: release.Reach{ID: "r2", Name: "Helm release store", Added: []release.Workload{{Name: "worker", Service: "worker", From: "worker-2"}}}}
+	expectOutcome := func(service string, want watcher.WatchOutcome) {
+		past := s.laneOf(service).Ledger.PastWatches
+		if got := past[len(past)-1]; got.Outcome != want {
+			t.Errorf("%s ended as %s, want %s", got.Version, got.Outcome, want)
+		}
+	}
+	s.run(t, func() {
+		s.releaseBad("web-2")
+		s.restart()
+		s.advanceFakeTime(4 * time.Minute)
+		expectOutcome("worker", watcher.OutcomeUndecided)
+		expectOutcome("cron", watcher.OutcomePassed)
+		s.release("3", "worker")
+		s.advanceFakeTime(4 * time.Minute)
+		expectOutcome("worker", watcher.OutcomePassed)
+	})
+	s.expectPages(t, "still running its version: worker worker-2", "It can't pass, because Helm release store added it")
+}
+
+func TestAStuckRollbackPagesOnceAndGoesOn(t *testing.T) {
+	t.Parallel()
+	const first, stuck = "is being rolled back", "Its image is gone. Remove that cause"
+	for name, c := range map[string]struct {
+		lasts time.Duration
+		live  string
+		pages []string
+	}{
+		"the cause is removed": {90 * time.Second, "1", []string{first, stuck}},
+		"the cause stays":      {time.Hour, "2", []string{first, stuck, "Its image is gone.\nBakewatch has stopped waiting"}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := &store{services: []string{"web"}}
+			s.run(t, func() {
+				s.setFromNow(&s.stuckUntil, c.lasts)
+				s.releaseBad("web-2")
+				s.advanceFakeTime(6 * time.Minute)
+				s.expectLive(c.live)
+			})
+			s.expectPages(t, c.pages...)
+		})
+	}
+}
