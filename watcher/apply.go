@@ -199,6 +199,7 @@ var noteAppliers = map[NoteTopic]func(*Watch, Entry){
 	NoteTopicRollbackUndone:           func(w *Watch, e Entry) { w.RollbackUndoneText = e.Text },
 	NoteTopicRollbackInterrupted:      applyRollbackDelayNote,
 	NoteTopicRollbackWaits:            func(w *Watch, _ Entry) { w.hasOpenedPullRequest = true },
+	NoteTopicRollbackStuck:            applyRollbackDelayNote,
 	NoteTopicRollbackStalled:          applyRollbackDelayNote,
 	NoteTopicTrafficOnOtherVersions:   applyTrafficNote,
 	NoteTopicTrafficStopped:           applyTrafficNote,

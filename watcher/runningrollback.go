@@ -56,6 +56,7 @@ func (l Lane) newRollbackDelayNote(in LaneInput) (Entry, bool) {
 			e.Text += " Hooks so far: " + strings.Join(whole.Hooks, ", ") + "."
 		}
 	case actions.DelayStuck:
+		e.NoteTopic = NoteTopicRollbackStuck
 		e.Text = fmt.Sprintf("The rollback to %s is stuck. %s Remove that cause, or deploy a fix.", target, in.RollbackStall)
 	case actions.DelayTargetNotLive:
 		if age < time.Duration(rollback.ExpectedDuration) {

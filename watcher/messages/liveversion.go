@@ -16,7 +16,7 @@ func addLiveVersionCommand(m *actions.Message, e watcher.Entry) {
 		m.Lines = append(m.Lines, "To watch it: "+watcher.AnnounceCommand(e.Lane, e.DiscoveredVersion))
 	case watcher.NoteTopicRollbackUndone:
 		m.Lines = append(m.Lines, "Bakewatch doesn't roll back a second time. To see how to do it yourself: bakewatch show "+m.Watch)
-	case watcher.NoteTopicRollbackInterrupted, watcher.NoteTopicRollbackStalled, watcher.NoteTopicRollbackLate:
+	case watcher.NoteTopicRollbackInterrupted, watcher.NoteTopicRollbackStalled, watcher.NoteTopicRollbackStuck, watcher.NoteTopicRollbackLate:
 		m.Lines = append(m.Lines, "Details: bakewatch show "+m.Watch)
 	default:
 	}

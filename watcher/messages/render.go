@@ -248,6 +248,7 @@ var levelAndAudiencesByNoteTopic = map[watcher.NoteTopic]struct {
 	watcher.NoteTopicRollbackUndone:           {actions.LevelUrgent, pageAndChatAudiences},
 	watcher.NoteTopicRollbackInterrupted:      {actions.LevelWarning, chatAudienceOnly},
 	watcher.NoteTopicRollbackStalled:          {actions.LevelUrgent, pageAndChatAudiences},
+	watcher.NoteTopicRollbackStuck:            {actions.LevelUrgent, pageAndChatAudiences},
 	watcher.NoteTopicRollbackLate:             {actions.LevelUrgent, pageAndChatAudiences},
 	watcher.NoteTopicReleaseEnded:             {actions.LevelUrgent, pageAndChatAudiences},
 	watcher.NoteTopicReleaseRest:              {actions.LevelWarning, chatAudienceOnly},
@@ -304,7 +305,7 @@ func renderNote(m *actions.Message, e messageContext) []actions.Audience {
 		m.Lines = nil
 		addGraveHarm(m, e, rest)
 	}
-	if e.NoteTopic == watcher.NoteTopicRollbackStalled || e.NoteTopic == watcher.NoteTopicRestUnknown { // a tool's words can be long
+	if e.NoteTopic == watcher.NoteTopicRollbackStuck || e.NoteTopic == watcher.NoteTopicRestUnknown { // a tool's words can be long
 		addEssentialLines(m, rest...)
 	}
 	if e.NoteTopic == watcher.NoteTopicCannotJudge {

@@ -66,7 +66,8 @@ func missingInApplicationSet(set, app *object) (missing []string) {
 		return slices.ContainsFunc(field[[]any](spec, "ignoreApplicationDifferences"), func(rule any) bool { return ignoresField(rule, app, pointer) })
 	}
 	if !ignores(autoSyncPointer) {
-		missing = append(missing, "{jsonPointers: [/spec/syncPolicy]} to its spec.ignoreApplicationDifferences")
+		// A hold needs only the first. The second lets a dry run leave labels out.
+		missing = append(missing, "{jsonPointers: [/spec/syncPolicy, /spec/ignoreDifferences]} to its spec.ignoreApplicationDifferences")
 	}
 	// An ApplicationSet removes annotations that aren't in its template.
 	isPreserved := slices.Contains(field[[]any](spec, "preservedFields", "annotations"), any(HoldAnnotation))

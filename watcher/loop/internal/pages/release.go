@@ -51,7 +51,7 @@ func isSummedUp(w *watcher.Watch, e watcher.Entry) bool {
 		return true
 	case e.Kind == watcher.EntryWatchClosed:
 		return w.RollbackUndoneText == ""
-	case e.NoteTopic == watcher.NoteTopicRollbackStalled:
+	case e.NoteTopic == watcher.NoteTopicRollbackStalled, e.NoteTopic == watcher.NoteTopicRollbackStuck:
 		return whole.IsHealthy
 	}
 	return e.Proposal != nil && whole.Coupling == release.Inseparable // one pull request moves them all
