@@ -75,6 +75,9 @@ func narrowsToService(m probe.Matcher) bool {
 // checkSelectsOneService warns of series of other services or environments, which would hide a regression or cause
 // a false one. Any matcher for the label shows that this is intended.
 func (c *ruleCheck) checkSelectsOneService(key string, s probe.Selector) {
+	if key == "findings" && strings.HasPrefix(s.Metric, "trivy_") { // an image counts once, wherever it runs
+		return
+	}
 	namesService := func(value string) bool { return strings.Contains(value, c.plan.Service) }
 	isNarrowed := slices.ContainsFunc(s.Matchers, narrowsToService)
 	isNarrowedByName := slices.ContainsFunc(s.Matchers, func(m probe.Matcher) bool { return narrowsToService(m) && namesService(m.Value) })
