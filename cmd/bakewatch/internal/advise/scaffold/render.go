@@ -55,6 +55,9 @@ func (f Folder) renderPlan(service survey.Service) string {
 	if labels := c.UnusualRouteLabels(); len(labels) > 0 {
 		settings = append(settings, setting{key: "select.route_labels", value: formatList(labels)})
 	}
+	if task := c.Preset.TaskLabel; c.ExampleValue(task) != "" && defaults.SeriesSelection.RouteLabels == nil {
+		settings = append(settings, setting{"select.route_labels", formatList([]string{task}), "without it, a single type of task only tells chat"})
+	}
 	return "# From bakewatch init. It only notifies. For what it does: bakewatch check --explain\n" + formatSettings(settings) + renderRemarks(service) + f.renderRollback() + renderRules(c) + offerScan(service.Scans)
 }
 

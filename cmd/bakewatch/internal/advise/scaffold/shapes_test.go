@@ -81,7 +81,15 @@ func TestMetricsAreRecognizedByTheirShape(t *testing.T) {
 			bullmq_job_count{queue="mail",state="completed"} 9
 			bullmq_job_completed_total{queue="mail"} 9
 			bullmq_job_failed_total{queue="mail"} 1`,
-			[]string{`requests = "bullmq_job_completed_total"`, `errors = "bullmq_job_failed_total"`, "requests_exclude_errors = true"},
+			[]string{`requests = "bullmq_job_completed_total"`, `errors = "bullmq_job_failed_total"`, "requests_exclude_errors = true", `select.route_labels = ["queue"]`},
+		},
+		"sidekiq": {
+			`sidekiq_jobs_executed_total{queue="default",worker="Mail"} 9`,
+			[]string{`preset = "sidekiq"`, `select.route_labels = ["worker"]`},
+		},
+		"sidekiq-without-tasks": {
+			`sidekiq_jobs_executed_total 9`,
+			[]string{`preset = "sidekiq"`, "!route_labels"},
 		},
 		"worker-with-a-total": {
 			`
