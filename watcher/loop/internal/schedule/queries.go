@@ -1,6 +1,10 @@
 package schedule
 
 import (
+	"cmp"
+	"maps"
+	"slices"
+
 	"github.com/bakewatch/bakewatch/internal/evaluate"
 	"github.com/bakewatch/bakewatch/watcher/loop/internal/query"
 )
@@ -30,10 +34,18 @@ func (s *Scheduler) startDueRuleQueries(due *dueWork) {
 		}
 		delete(s.waitingCatchUps, name)
 	}
-	for b, parts := range evaluate.Merge(batches, evaluate.MaxCatchUp) {
+	merged := evaluate.Merge(batches, evaluate.MaxCatchUp)
+	var requests []func()
+	for _, b := range slices.SortedFunc(maps.Keys(merged), compareBatches) {
+		parts := merged[b]
 		pace := s.getOrCreateRangeQuerySlots(rangeQuerySlotsKey{prometheusName: b.Prometheus})
-		s.Loop.Go(func() { s.Queries.Stream(b, query.NewRequest(parts), pace, s.evaluateAnswers) })
+		requests = append(requests, func() { s.Queries.Stream(b, query.NewRequest(parts), pace, s.evaluateAnswers) })
 	}
+	s.Loop.GoAll(requests)
+}
+
+func compareBatches(a, b evaluate.Batch) int {
+	return cmp.Or(cmp.Compare(a.Prometheus, b.Prometheus), a.From.Compare(b.From), a.To.Compare(b.To))
 }
 
 // rangeQuerySlotsKey is what the limits of range queries apply to. Baselines have a limit of their own: a

@@ -26,6 +26,7 @@ type Loop struct {
 	Results        chan func(context.Context)
 	Requests       chan func(context.Context) // of people: they don't queue behind results
 	Closed         chan struct{}              // closed when the loop accepts no more input
+	isSimulated    bool
 }
 
 // NewLoop returns a loop whose caller sets Ctx, and runs what arrives in Results and Requests.
@@ -44,6 +45,21 @@ func (l *Loop) Send(do func(context.Context)) {
 // Later runs a function in the loop, after the input that waits.
 func (l *Loop) Later(do func(context.Context)) {
 	l.Go(func() { l.Send(do) })
+}
+
+// GoAll starts tasks side by side. A simulated loop runs them in their order, so that each run has the same results.
+func (l *Loop) GoAll(all []func()) {
+	if !l.isSimulated {
+		for _, task := range all {
+			l.Go(task)
+		}
+		return
+	}
+	l.Go(func() {
+		for _, task := range all {
+			task()
+		}
+	})
 }
 
 // Call runs a function in the loop's goroutine and waits for it. Once the function has
@@ -111,6 +127,7 @@ const maxSimulatedBackgroundTasks = 4096
 func (l *Loop) Simulate(ctx context.Context) {
 	l.Ctx, l.Results = ctx, make(chan func(context.Context), maxSimulatedBackgroundTasks)
 	l.Requests = l.Results
+	l.isSimulated = true
 }
 
 // Settle handles the results of a simulated loop until no task is left.
