@@ -24,6 +24,7 @@ type store struct {
 	*ownerHarness
 
 	services []string                     // default: web, worker and cron
+	added    []string                     // have a plan, but no version 1
 	changes  map[string]func(*rules.Plan) // by service, after that of "*"
 	reach    release.Reach                // without an ID, the release is only announced
 
@@ -61,7 +62,7 @@ func asksZoe(p *rules.Plan) {
 }
 
 func (s *store) planOf(d rules.Deployment) *rules.Plan {
-	if !slices.Contains(s.services, d.Service) {
+	if !slices.Contains(s.services, d.Service) && !slices.Contains(s.added, d.Service) {
 		return nil
 	}
 	p := watchertest.NewPlan(withAutoRollbackElseVoting)

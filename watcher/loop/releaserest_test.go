@@ -1,13 +1,16 @@
 package loop_test
 
 import (
+	"maps"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/bakewatch/bakewatch/actions"
+	"github.com/bakewatch/bakewatch/internal/proposal"
 	"github.com/bakewatch/bakewatch/internal/release"
+	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
 )
 
@@ -24,6 +27,14 @@ func (s *store) expectPages(t *testing.T, want ...string) {
 	t.Helper()
 	if got := s.told(actions.AudiencePage); !slices.EqualFunc(got, want, strings.Contains) {
 		t.Errorf("got the pages %q, want %q", got, want)
+	}
+}
+
+func (s *store) expectOutcome(service string, want watcher.WatchOutcome) {
+	s.t.Helper()
+	past := s.laneOf(service).Ledger.PastWatches
+	if got := past[len(past)-1]; got.Outcome != want {
+		s.t.Errorf("%s ended as %s, want %s", got.Version, got.Outcome, want)
 	}
 }
 
@@ -73,23 +84,60 @@ func TestAPersonCanTakeTheRestBackOnceTheToolAnswers(t *testing.T) {
 func TestAWorkloadThatAFailedReleaseAddedDoesNotPass(t *testing.T) {
 	t.Parallel()
 	s := &store{reach: release.Reach{ID: "r2", Name: "Helm release store", Added: []release.Workload{{Name: "worker", Service: "worker", From: "worker-2"}}}}
-	expectOutcome := func(service string, want watcher.WatchOutcome) {
-		past := s.laneOf(service).Ledger.PastWatches
-		if got := past[len(past)-1]; got.Outcome != want {
-			t.Errorf("%s ended as %s, want %s", got.Version, got.Outcome, want)
-		}
-	}
 	s.run(t, func() {
 		s.releaseBad("web-2")
 		s.restart()
 		s.advanceFakeTime(4 * time.Minute)
-		expectOutcome("worker", watcher.OutcomeUndecided)
-		expectOutcome("cron", watcher.OutcomePassed)
+		s.expectOutcome("worker", watcher.OutcomeUndecided)
+		s.expectOutcome("cron", watcher.OutcomePassed)
 		s.release("3", "worker")
 		s.advanceFakeTime(4 * time.Minute)
-		expectOutcome("worker", watcher.OutcomePassed)
+		s.expectOutcome("worker", watcher.OutcomePassed)
 	})
 	s.expectPages(t, "still running its version: worker worker-2", "It can't pass, because Helm release store added it")
+}
+
+func TestAnAddedWorkloadIsKnownWithoutTheToolsList(t *testing.T) {
+	t.Parallel()
+	others := map[string]struct {
+		image, previous, release string
+		want                     watcher.WatchOutcome
+	}{
+		"same-image":   {image: "shop:2", want: watcher.OutcomeUndecided},
+		"same-upgrade": {image: "jobs:2", release: "r2", want: watcher.OutcomeUndecided},
+		"stranger":     {image: "mail:2", want: watcher.OutcomePassed},
+		"not-new":      {image: "shop:2", previous: "1", want: watcher.OutcomePassed},
+		"no-workload":  {release: "r2", want: watcher.OutcomePassed},
+	}
+	for _, pullRequest := range []proposal.State{"", proposal.Open} {
+		t.Run("pull request "+string(pullRequest), func(t *testing.T) {
+			s := &store{services: []string{"web"}, added: append(slices.Collect(maps.Keys(others)), "later"), pullRequest: pullRequest}
+			deploy := func(service, image, previous, release string) {
+				s.Lock()
+				s.live[service] = service + "-2"
+				s.Unlock()
+				s.deployAndAnnounce(service+"-2", func(d *rules.Deployment) {
+					d.Service, d.Image, d.PreviousVersion, d.Release = service, image, previous, release
+				})
+			}
+			s.run(t, func() {
+				s.setBadVersions("web-2")
+				deploy("web", "shop:2", "web-1", "r2")
+				s.advanceFakeTime(90 * time.Second) // as a later wave of a sync
+				for service, c := range others {
+					deploy(service, c.image, c.previous, c.release)
+				}
+				s.restart()
+				s.advanceFakeTime(10 * time.Minute)
+				for service, c := range others {
+					s.expectOutcome(service, c.want)
+				}
+				deploy("later", "shop:2", "", "")
+				s.advanceFakeTime(4 * time.Minute)
+				s.expectOutcome("later", watcher.OutcomePassed)
+			})
+		})
+	}
 }
 
 func TestAStuckRollbackPagesOnceAndGoesOn(t *testing.T) {

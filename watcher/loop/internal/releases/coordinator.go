@@ -41,7 +41,7 @@ type Coordinator struct {
 
 	surveys     map[rules.LaneID]*survey
 	surveySlots chan struct{}
-	added       map[rules.LaneID]addedPart // as of the last tick
+	failed      []failedRelease // as of the last tick
 	lastTickAt  time.Time
 }
 

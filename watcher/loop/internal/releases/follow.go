@@ -92,7 +92,7 @@ func (c *Coordinator) Tick(ctx context.Context, now time.Time) {
 	}
 	c.lastTickAt = now
 	maps.DeleteFunc(c.surveys, func(id rules.LaneID, s *survey) bool { return !s.isAbout(c.Lanes.Own(id).Lane) })
-	c.added = c.findAddedParts()
+	c.failed = c.listFailedReleases()
 	for _, h := range c.Lanes.All {
 		decision := h.Ledger.Release
 		if decision == nil || !decision.IsOpen || !c.Lead(ctx, h) {
