@@ -31,6 +31,7 @@ func newsOf(w *Watch, e Entry) attention.News {
 		n.Kind = attention.Settled
 	case e.Kind == EntryRulingChanged:
 		n.Kind, n.NeedsPerson, n.Question = attention.Ruling, attention.RulingNeedsPerson(r, w.Plan), describeTerms(r)
+		n.HasFindings = isAboutFindings(r, w.Plan)
 		n.ChangesTask = n.NeedsPerson && needsNewVotes(w, r) || callsQuestionOff(w, r)
 		n.MayRollBack, n.HarmGoesOn = mayYetRollBack(w, r, e.At), goesOn(r.Evaluations)
 	case e.Kind == EntryRemindedOrEscalated:
@@ -47,6 +48,11 @@ func newsOf(w *Watch, e Entry) attention.News {
 		n.Kind, n.HarmGoesOn = attention.End, false
 	}
 	return n
+}
+
+func isAboutFindings(r *authority.Ruling, plan *rules.Plan) bool {
+	spec, _ := plan.FindRule(r.DecidingRuleName)
+	return spec.Kind == "security-scan" && !r.IsForMissingData
 }
 
 func settlesIncident(w *Watch, e Entry) bool {
@@ -153,7 +159,7 @@ func toldAbout(w *Watch, e Entry) attention.Told {
 	}
 	level, isKnown := badnessOfRule(left.Rule, slices.Concat(e.Evaluations, r.Evaluations))
 	if isKnown && level.value <= worseningFactorToAskAgain*left.Level {
-		told.PageSeq = left.Watch
+		told.PageSeq, told.HasFindings = left.Watch, isAboutFindings(r, w.Plan)
 	}
 	return told
 }

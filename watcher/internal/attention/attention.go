@@ -46,6 +46,8 @@ type News struct {
 	ChangesTask bool
 	// MissesWork says that requests have stopped, which no page about errors or latency tells.
 	MissesWork bool
+	// HasFindings says that it is about a scan. Those stay when the trouble of an earlier page is over.
+	HasFindings bool
 	// RollbackAt is when Bakewatch rolls back by itself; zero: that isn't known. MayRollBack says that it still could.
 	RollbackAt  time.Time
 	MayRollBack bool
@@ -60,6 +62,7 @@ type Told struct {
 	// DeliveredAt is when a pager last confirmed one.
 	DeliveredAt time.Time
 	MissesWork  bool
+	HasFindings bool
 
 	Question            string
 	QuestionPageSeq     uint64
@@ -108,6 +111,9 @@ func Decide(n News, told Told) Route {
 }
 
 func (t Told) standsFor(n News) bool {
+	if n.HasFindings && !t.HasFindings {
+		return false
+	}
 	if n.Question != "" {
 		return n.Question == t.Question
 	}
@@ -156,6 +162,7 @@ func (t Told) After(n News, route Route) Told {
 
 func (t Told) afterPage(n News) Told {
 	t.PageSeq, t.MissesWork = n.Seq, t.MissesWork || n.MissesWork
+	t.HasFindings = t.HasFindings || n.HasFindings
 	t.ExpectsRollback, t.PromisedAt = !n.RollbackAt.IsZero(), n.RollbackAt
 	if n.Kind != GraveHarm { // that shows no question, so a held one is still owed
 		t.HeldUntil = time.Time{}
@@ -178,7 +185,7 @@ func (t Told) AfterDelivery(seq uint64, at time.Time) Told {
 // AfterFailure forgets a page that a pager has given up on, so that the next news pages again. Another pager may have its promise.
 func (t Told) AfterFailure(seq uint64) Told {
 	if seq == t.PageSeq {
-		t.PageSeq, t.MissesWork = 0, false
+		t.PageSeq, t.MissesWork, t.HasFindings = 0, false, false
 	}
 	if seq == t.QuestionPageSeq {
 		t.Question, t.IsQuestionDelivered = "", false
