@@ -43,8 +43,8 @@ func (o *Options) listSeverities(scan rules.ScanFindings) []string {
 	return slices.DeleteFunc(all, o.ignoresSeverity)
 }
 
-// compareScans adds to a breach which findings are new, and leaves it to people whether to go back to a version that is no better.
-func (o *Options) compareScans(e *rules.Evaluation, now, before rules.ScanFindings) {
+// describeNew adds to a breach which findings are new.
+func (o *Options) describeNew(e *rules.Evaluation, now, before rules.ScanFindings) {
 	added, ids := o.countNew(now, before)
 	ids = slices.Compact(ids)
 	switch {
@@ -55,6 +55,11 @@ func (o *Options) compareScans(e *rules.Evaluation, now, before rules.ScanFindin
 		e.Reason += fmt.Sprintf(" New in this version: %s.", quantity.FormatNumber(added))
 	}
 	e.Reason += o.countBySeverity("New by severity", now, before)
+}
+
+// askIfNoBetter leaves it to people whether to go back to such a version.
+func (o *Options) askIfNoBetter(e *rules.Evaluation, now, before rules.ScanFindings) {
+	added, _ := o.countNew(now, before)
 	if added == 0 || o.isWorse(before, now) {
 		e.MaxPower, e.MaxPowerReason = rules.PowerAsk, "The previous version has the same findings or worse, so a rollback may not help."
 	}

@@ -139,7 +139,8 @@ func (o *Options) observe(s scans) threshold.Observation {
 	if !o.CountNewFindingsOnly {
 		return threshold.Observation{Value: total, BadEvents: total}
 	}
-	added, before := o.countBeyond(s.now.counts, s.before.counts), o.countBeyond(s.before.counts, nil)
+	_, added := o.findWorsened(change{s.now.counts, s.before.counts})
+	before := o.countBeyond(s.before.counts, nil)
 	return threshold.Observation{
 		Value: added, BadEvents: added, TotalEvents: total,
 		Note: fmt.Sprintf("In total: %s. Previous version: %s.", quantity.FormatNumber(total), quantity.FormatNumber(before)),
@@ -151,7 +152,12 @@ func (o *Options) describeBreach(e *rules.Evaluation, s scans) {
 	e.Reason += o.describeSeverities(now)
 	switch {
 	case s.before.err == nil:
-		o.compareScans(e, now, s.before.counts.list())
+		compared := change{s.now.counts, s.before.counts}
+		if worsened, added := o.findWorsened(compared); added > 0 {
+			compared = worsened
+		}
+		o.describeNew(e, compared.now.list(), compared.before.list())
+		o.askIfNoBetter(e, now, s.before.counts.list())
 		areOldIDsKnown := len(s.before.ids) > 0 || o.countBeyond(s.before.counts, nil) == 0
 		if areOldIDsKnown {
 			e.Reason += o.nameFindings("New IDs", s.now.ids.list(), s.before.ids.list())

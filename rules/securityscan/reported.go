@@ -59,7 +59,8 @@ func (o *Options) judgeReport(r rules.Report, previous []rules.Report, at time.T
 	}
 	e.Reason += o.describeSeverities(*r.Findings)
 	if i >= 0 {
-		o.compareScans(&e, *r.Findings, *previous[i].Findings)
+		o.describeNew(&e, *r.Findings, *previous[i].Findings)
+		o.askIfNoBetter(&e, *r.Findings, *previous[i].Findings)
 	}
 	return e
 }

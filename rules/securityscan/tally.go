@@ -14,27 +14,23 @@ import (
 type tally map[finding]float64
 
 // finding has no id if the metrics only count.
-type finding struct{ severity, id string }
+type finding struct{ repository, severity, id string }
 
-// readTally adds up the packages of a build, takes the worst build of a repository, and adds up the repositories.
+// readTally adds up the packages of a build, and takes the worst build of each repository.
 func (o *Options) readTally(samples []rules.Sample, whose string) (tally, error) {
-	type inRepository struct {
-		finding
-		repository string
-	}
 	type inBuild struct {
-		inRepository
+		finding
 		build string
 	}
 	ofBuilds := map[inBuild]float64{}
 	for _, s := range samples {
-		f := finding{strings.ToLower(s.Labels["severity"]), firstValue(s, o.idLabels())}
+		container := s.Labels[containerLabel] // it stands for its image if no label names that
+		f := finding{cmp.Or(repositoryOf(s), container), strings.ToLower(s.Labels["severity"]), firstValue(s, o.idLabels())}
 		isCount := s.Value >= 0 && s.Value <= math.MaxInt32
 		if !isCount && !o.ignoresSeverity(f.severity) {
 			return nil, rules.NewQueryError(rules.QueryResultNotANumber, "got %v for findings of %s", s.Value, whose)
 		}
-		container := s.Labels[containerLabel] // it stands for its image if no label names that
-		key := inBuild{inRepository: inRepository{f, cmp.Or(repositoryOf(s), container)}, build: container}
+		key := inBuild{f, container}
 		for _, label := range slices.Concat(repositoryLabels, buildLabels) {
 			key.build += s.Labels[label] + " "
 		}
@@ -42,13 +38,9 @@ func (o *Options) readTally(samples []rules.Sample, whose string) (tally, error)
 			ofBuilds[key] += s.Value
 		}
 	}
-	ofRepositories := map[inRepository]float64{}
-	for key, count := range ofBuilds {
-		ofRepositories[key.inRepository] = max(ofRepositories[key.inRepository], count)
-	}
 	all := tally{}
-	for key, count := range ofRepositories {
-		all[key.finding] += count
+	for key, count := range ofBuilds {
+		all[key.finding] = max(all[key.finding], count)
 	}
 	return all, nil
 }
@@ -97,8 +89,12 @@ func (o *Options) countBeyond(now, before tally) (added float64) {
 
 // list counts each ID once.
 func (t tally) list() rules.ScanFindings {
-	scan := rules.ScanFindings{}
+	merged := tally{}
 	for f, count := range t {
+		merged[finding{severity: f.severity, id: f.id}] += count
+	}
+	scan := rules.ScanFindings{}
+	for f, count := range merged {
 		findings := scan[f.severity]
 		if f.id != "" && count > 0 {
 			findings.IDs = append(findings.IDs, fmt.Sprintf("%.40s", f.id))

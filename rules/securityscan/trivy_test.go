@@ -113,6 +113,34 @@ func TestOnlyTheDeployedImageIsJudged(t *testing.T) {
 	}
 }
 
+func TestEachOfSeveralImagesIsComparedWithItself(t *testing.T) {
+	scan := func(repository, tag, findings string) report {
+		return report{repository: repository, tag: tag, findings: findings}
+	}
+	const old, fresh = "Critical:CVE-1:a", "Critical:CVE-2:a"
+	for name, c := range map[string]struct {
+		reports []report
+		want    []string
+	}{
+		"one is fixed, and the other gets worse": {
+			[]report{scan("a", "1", old), scan("a", "2", ""), scan("b", "1", ""), scan("b", "2", fresh)},
+			[]string{"breached ask 1 new finding.", "New by severity: 1 critical. New IDs: CVE-2."},
+		},
+		"one gets worse": {
+			[]report{scan("a", "1", old), scan("a", "2", old), scan("b", "1", ""), scan("b", "2", fresh)},
+			[]string{"breached auto 1 new finding."},
+		},
+		"one is renamed": {[]report{scan("a", "1", old), scan("b", "2", old)}, []string{"healthy"}},
+	} {
+		e := judgeReports(t, `trivy_image_vulnerabilities{image_tag="$version",image_repository=~"a|b"}`, true, rules.Deployment{}, c.reports)
+		for _, want := range c.want {
+			if got := fmt.Sprintf("%s %s %s", e.Verdict, e.MaxPower, e.Reason); !strings.Contains(got, want) {
+				t.Errorf("%s: got %q, want %q", name, got, want)
+			}
+		}
+	}
+}
+
 func TestAnotherExportersPackagesAddUpAndItsWorkloadsDoNot(t *testing.T) {
 	server := promtest.NewInProcessServer(t)
 	for _, namespace := range []string{"staging", "production"} {
