@@ -91,6 +91,10 @@ func TestMetricsAreRecognizedByTheirShape(t *testing.T) {
 			`sidekiq_jobs_executed_total 9`,
 			[]string{`preset = "sidekiq"`, "!route_labels"},
 		},
+		"numbered-threads": {
+			`spring_kafka_listener_seconds_count{name="org.springframework.kafka.KafkaListenerEndpointContainer#0-0",result="success",exception="none"} 9`,
+			[]string{`preset = "spring-kafka"`, "!route_labels"},
+		},
 		"worker-with-a-total": {
 			`
 			jobs_completed_total 9
