@@ -52,6 +52,8 @@ STORIES    = TestExternalServers/only_bad_versions_are_rolled_back \
              TestBrowserAnswersByMouseBelowAProxysPath
 # Packages start in the order given. These take longest, and would otherwise run alone at the end.
 SLOWEST    = ./cmd/bakewatch ./integrations/nats
+# The demo judges how fast its shop answers, and other tests would slow that down.
+ALONE      = ./cmd/bakewatch/internal/demo/
 # Every fuzz target as folder:name.
 FUZZ       = $(shell grep -ro --include='*_test.go' '^func Fuzz[A-Za-z0-9_]*' . | sed -E 's|/[^/]*:func |:|' | sort -u)
 # Checks the accessibility of the dashboard. Without npm, its test is skipped.
@@ -113,7 +115,8 @@ test-simulated: ## Run the long tests on a simulated clock
 
 # They mostly wait, so more of them run at once than there are cores.
 test-real: test-tools ## Run the long tests in real time: faults, kills, clusters, a browser
-	@PATH="$(KUBERNETES)/bin:$$PATH:$(GITEA)/bin" $(TEST_LONG) -parallel 5 $(SLOWEST) $(filter-out $(SIMULATED),$(LONG))
+	@PATH="$(KUBERNETES)/bin:$$PATH:$(GITEA)/bin" $(TEST_LONG) -parallel 5 $(SLOWEST) $(filter-out $(SIMULATED) $(ALONE),$(LONG))
+	@$(TEST_LONG) $(ALONE)
 
 test-full: ## Run what CI runs, all long tests with all their seeds and services, test-race and vuln
 	BAKEWATCH_TEST_FULL=1 $(MAKE) --keep-going test lint api vuln test-long test-race test-archive

@@ -45,7 +45,7 @@ func TestUndoneRollbackPagesAndFailsTheWatch(t *testing.T) {
 		if len(rollbacks) != 1 {
 			t.Fatalf("%s: %d rollbacks, want 1", s.Service, len(rollbacks))
 		}
-		for _, e := range s.readJournal() {
+		for _, e := range s.awaitJournal() {
 			if e.NoteTopic != watcher.NoteTopicRollbackUndone {
 				continue
 			}

@@ -130,7 +130,7 @@ func (s *daemonFixture) describeState() string {
 		}
 	}
 	text, _ := json.Marshal(lanes)
-	s.tryOnceWithNATS(func(ctx context.Context, conn *nats.Conn) error {
+	s.repeatWithNATS("the facts are read", func(ctx context.Context, conn *nats.Conn) error {
 		facts, err := conn.FactStore(ctx)
 		if err == nil {
 			hold, _ := facts.Get(ctx, nats.FactKindHold, "k")

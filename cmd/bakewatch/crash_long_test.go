@@ -146,7 +146,7 @@ func TestKillAtRandomTimes(t *testing.T) {
 					k.runningProcess().sendSignal(syscall.SIGKILL)
 				}
 				s.voteIfAskedAndWaitForWatchEnd(d)
-				lanes := s.listLanes()
+				lanes := s.awaitLanes()
 				k.stopSupervisorAndDaemon()
 				s.checkCrashOutcomeAndInvariants(crashScenario{daemonFixtureOptions: v}, d, lanes)
 			})

@@ -45,7 +45,7 @@ func (c crashScenario) runScenario(t *testing.T, o *testPrometheusWithTarget, se
 	})
 	s.setLiveVersion("2.0.0")
 	s.voteIfAskedAndWaitForWatchEnd(d)
-	lanes := s.listLanes()
+	lanes := s.awaitLanes()
 	if died := k.deathCount() > 0; died != (c.journalKillPoint != "" || c.fileMakingExecutorKillDaemon != "") {
 		t.Errorf("the daemon died %d times, want a death at %q%s", k.deathCount(), c.journalKillPoint, c.fileMakingExecutorKillDaemon)
 	}

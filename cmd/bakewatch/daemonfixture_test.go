@@ -350,12 +350,16 @@ func (s *daemonFixture) publishDeploymentEvent(d rules.Deployment) {
 	if err != nil {
 		s.Fatal(err)
 	}
-	expectTrueWithin(s.T, patience, "the event "+d.EventID+" is stored", func() bool {
-		return s.tryOnceWithNATS(func(ctx context.Context, conn *nats.Conn) error {
-			_, err := conn.JetStream().Publish(ctx, subject, event)
-			return err
-		})
+	s.repeatWithNATS("the event "+d.EventID+" is stored", func(ctx context.Context, conn *nats.Conn) error {
+		_, err := conn.JetStream().Publish(ctx, subject, event)
+		return err
 	})
+}
+
+// repeatWithNATS returns once the call has succeeded. On a busy machine, a single try may time out.
+func (s *daemonFixture) repeatWithNATS(what string, do func(context.Context, *nats.Conn) error) {
+	s.Helper()
+	expectTrueWithin(s.T, patience, what, func() bool { return s.tryOnceWithNATS(do) })
 }
 
 // tryOnceWithNATS reports whether connecting and the call succeeded.

@@ -319,7 +319,7 @@ func (s *externalServersFixture) waitForEntry(kind watcher.EntryKind, topic watc
 
 func (s *externalServersFixture) stopDaemonAndCheckInvariants() {
 	s.Helper()
-	lanes := s.listLanes()
+	lanes := s.awaitLanes()
 	s.daemonProcess.stopGracefully()
 	conn, err := nats.StartOrConnectWithoutStreamCheck(s.Context(), nats.Config{ExternalServerURLs: s.NATSURL})
 	if err != nil {

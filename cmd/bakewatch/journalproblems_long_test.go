@@ -105,11 +105,14 @@ func testLaneWithoutReadableEntryIsPaged(s operatorFixture) {
 }
 
 func (s operatorFixture) limitEntrySize(bytes int32) {
-	s.tryOnceWithNATS(func(ctx context.Context, conn *nats.Conn) error {
-		stream, _ := conn.JetStream().Stream(ctx, nats.JournalStreamName)
+	s.repeatWithNATS("the limit is set", func(ctx context.Context, conn *nats.Conn) error {
+		stream, err := conn.JetStream().Stream(ctx, nats.JournalStreamName)
+		if err != nil {
+			return err
+		}
 		config := stream.CachedInfo().Config
 		config.MaxMsgSize = bytes
-		_, err := conn.JetStream().UpdateStream(ctx, config)
+		_, err = conn.JetStream().UpdateStream(ctx, config)
 		return err
 	})
 }

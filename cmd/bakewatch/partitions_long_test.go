@@ -164,15 +164,13 @@ func (p *testPartition) countNotifications(service string) (n int) {
 
 func (p *testPartition) askForPromotion(service string) (advice watcher.PromotionAdvice) {
 	p.Helper()
-	if !p.tryOnceWithNATS(func(ctx context.Context, conn *nats.Conn) error {
+	p.repeatWithNATS("there is advice about "+service, func(ctx context.Context, conn *nats.Conn) error {
 		reply, err := conn.RawConn().RequestWithContext(ctx, "bakewatch.verdict.production."+service, nil)
 		if err != nil {
 			return err
 		}
 		return json.Unmarshal(reply.Data, &advice)
-	}) {
-		p.Fatal("no advice about", service)
-	}
+	})
 	return advice
 }
 
@@ -201,7 +199,7 @@ func TestThreePartitionsOnACluster(t *testing.T) {
 	single.copyPlanFrom(search)
 	single.start()
 	for _, p := range all {
-		p.tryOnceWithNATS(func(ctx context.Context, conn *nats.Conn) error {
+		p.repeatWithNATS("the history is written", func(ctx context.Context, conn *nats.Conn) error {
 			journal, err := conn.Journal(ctx)
 			if err == nil {
 				p.writePassedDeploymentToJournal(journal)
@@ -237,8 +235,8 @@ func TestThreePartitionsOnACluster(t *testing.T) {
 	for _, version := range []string{"1", "2"} {
 		search.publishSignedEvent("unplanned", version)
 	}
-	search.tryOnceWithNATS(func(ctx context.Context, conn *nats.Conn) error {
-		return conn.PublishEvent(ctx, "deployments.production.rubbish", nil, []byte("{"))
+	search.repeatWithNATS("the invalid event is stored", func(ctx context.Context, conn *nats.Conn) error {
+		return conn.PublishEvent(ctx, "deployments.production.rubbish", map[string][]string{"Nats-Msg-Id": {"only once"}}, []byte("{"))
 	})
 	shop.command(false, "partition search: no active", "list")
 	shop.command(false, "only in payments and shop", "disarm", "--key", keyFile, "--reason", "test")

@@ -76,7 +76,7 @@ func (p *testDaemonPair) announceBrokenVersionAndAwaitWatch() rules.Deployment {
 // expectFinalOutcomeAndInvariants checks the outcome and all invariants.
 func (p *testDaemonPair) expectFinalOutcomeAndInvariants(d rules.Deployment, want watcher.WatchOutcome) (entries []watcher.Entry) {
 	p.Helper()
-	lanes := p.listLanes()
+	lanes := p.awaitLanes()
 	ctx, cancel := context.WithTimeout(p.Context(), time.Minute)
 	defer cancel()
 	conn := p.openNATSConnOrNil(ctx)

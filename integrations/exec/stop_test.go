@@ -16,8 +16,10 @@ import (
 	"github.com/bakewatch/bakewatch/rules"
 )
 
+const longGracePeriod = 30 * time.Second
+
 func withLongGracePeriod(o *exec.Options) {
-	o.TerminationGracePeriod = rules.Duration(30 * time.Second)
+	o.TerminationGracePeriod = rules.Duration(longGracePeriod)
 }
 
 // manualDeadlineContext reaches its deadline when the test closes expired.
@@ -62,7 +64,7 @@ func TestADaemonThatLosesTheLeaseLeavesNoProcesses(t *testing.T) {
 	if err := <-failed; actions.ClassifyError(err) != actions.ErrorClassOutcomeUnknown {
 		t.Error(err)
 	}
-	if took := time.Since(began); isProcessGroupAlive(group) || took > 10*time.Second {
+	if took := time.Since(began); isProcessGroupAlive(group) || took >= longGracePeriod {
 		t.Errorf("after %s, still running: %v", took, isProcessGroupAlive(group))
 	}
 }

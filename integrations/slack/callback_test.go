@@ -31,6 +31,7 @@ const (
 type fakeVoteRecorder struct {
 	mu              sync.Mutex
 	votes           []authority.Vote
+	interruption    error         // of a blocked vote
 	voteUnblockedCh chan struct{} // if set, every vote waits for it
 }
 
@@ -39,6 +40,9 @@ func (d *fakeVoteRecorder) RecordVote(ctx context.Context, watch string, vote au
 		select {
 		case <-d.voteUnblockedCh:
 		case <-ctx.Done():
+			d.mu.Lock()
+			defer d.mu.Unlock()
+			d.interruption = ctx.Err()
 			return "", ctx.Err()
 		}
 	}

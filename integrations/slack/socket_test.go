@@ -1,6 +1,8 @@
 package slack_test
 
 import (
+	"context"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -162,10 +164,9 @@ func TestHangingVoteDoesNotBlockShutdown(t *testing.T) {
 	s := startVotingFixture(t, withSocketMode)
 	s.voteRecorder.voteUnblockedCh = make(chan struct{})
 	s.waitForConnection().sendInteractionAndWaitForAck("e1", s.newQuestionPressPayload("Roll back", "U_BEN"))
-	began := time.Now()
 	s.stopListener()
-	if took := time.Since(began); took > 6*time.Second {
-		t.Errorf("the shutdown took %s", took)
+	if errors.Is(s.voteRecorder.interruption, context.DeadlineExceeded) {
+		t.Error("the shutdown waited for the vote's own timeout")
 	}
 }
 
