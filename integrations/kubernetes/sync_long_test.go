@@ -46,6 +46,7 @@ func TestArgoCD(t *testing.T) {
 	}
 	cluster := kubetest.Start(t)
 	argotest.Start(t, cluster, cluster.Kubeconfig)
+	argotest.StartSetController(t, cluster, cluster.Kubeconfig)
 	for name, test := range map[string]func(*syncTest){
 		"a hold alone ends the sync, and moves nothing else": testHoldAlone,
 		"a hook finishes, and no wave follows it":            testRunningHook,
@@ -58,6 +59,7 @@ func TestArgoCD(t *testing.T) {
 		"people restart and edit, and a Service is gone":     testEditsByPeople,
 		"a later sync needs a person":                        testLaterSync,
 		"labels need no person":                              testOnlyLabels,
+		"nor do they under an ApplicationSet":                testOnlyLabelsInSet,
 		"a change beside labels needs a person":              testMoreThanLabels,
 		"an added workload is named, or the survey fails":    testAddedWorkload,
 	} {
@@ -289,6 +291,14 @@ func testOnlyLabels(s *syncTest) {
 	if got := s.app.Kubectl("get", "--output=jsonpath={.spec.ignoreDifferences}"); got != ignored {
 		s.Errorf("the Application now ignores %s", got)
 	}
+}
+
+func testOnlyLabelsInSet(s *syncTest) {
+	s.app.JoinSet()
+	s.release("1.0", helmPassword)
+	s.release("2.0", helmPassword)
+	s.goBack(release.Order{Step: s.surveySync().Step}, "<nil> { false}")
+	s.surveySync()
 }
 
 func testMoreThanLabels(s *syncTest) {

@@ -2,8 +2,10 @@
 package argotest
 
 import (
+	"flag"
 	"os"
 	"os/exec"
+	"strings"
 	"testing"
 )
 
@@ -24,7 +26,8 @@ func Isolate(t *testing.T) (isInside bool) {
 	if output, err := isolated(t, "true").CombinedOutput(); err != nil {
 		t.Skipf("unshare and ip can't make a network here: %v: %s", err, output)
 	}
-	output, err := isolated(t, os.Args[0], "-test.v", "-test.parallel=8", "-test.timeout=30m", "-test.run=^"+t.Name()+"$").CombinedOutput()
+	_, subtests, _ := strings.Cut(flag.Lookup("test.run").Value.String(), "/")
+	output, err := isolated(t, os.Args[0], "-test.v", "-test.parallel=8", "-test.timeout=30m", "-test.run=^"+t.Name()+"$/"+subtests).CombinedOutput()
 	t.Logf("%s", output)
 	if err != nil {
 		t.Error(err)

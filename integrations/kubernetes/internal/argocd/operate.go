@@ -91,11 +91,14 @@ func (c Client) request(ctx context.Context, sync syncOperation) error {
 		if err != nil {
 			return false, err
 		}
-		members := fmt.Sprintf(`"operation": %s, %s`, text, withoutState)
-		if sync.ignoresLabels != app.hasLabelRule() {
-			members += ", " + app.withLabelRule(sync.ignoresLabels)
+		others := withoutState
+		switch {
+		case sync.ignoresLabels:
+			others = app.withLabelRuleAndNoState()
+		case app.hasLabelRule():
+			others += ", " + app.withoutLabelRule()
 		}
-		return true, c.patch(ctx, app, members)
+		return true, c.patch(ctx, app, fmt.Sprintf(`"operation": %s, %s`, text, others))
 	})
 }
 
@@ -149,7 +152,7 @@ func (c Client) tidy(ctx context.Context) {
 	_ = c.reconcile(ctx, func(app Application) (bool, error) { // the next operation tries again, and so does the end of the hold
 		switch {
 		case app.hasLabelRule():
-			return false, c.patch(ctx, app, app.withLabelRule(false))
+			return false, c.patch(ctx, app, app.withoutLabelRule())
 		case app.isSyncedByOthers():
 		case app.Operation != nil:
 			return false, c.stop(ctx, app)
