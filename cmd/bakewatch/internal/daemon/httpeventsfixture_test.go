@@ -7,6 +7,7 @@ import (
 	"crypto/sha256"
 	"encoding/json"
 	"fmt"
+	"io"
 	"log/slog"
 	"net/http"
 	"strings"
@@ -72,16 +73,30 @@ func (h *httpEventTest) post(status int, path, body string, headers ...string) (
 		request.Header.Set(headers[i], headers[i+1])
 	}
 	request.Host, request.Close = cmp.Or(request.Header.Get("Host"), request.Host), true
-	response, err := http.DefaultClient.Do(request)
-	if err != nil {
-		h.t.Fatal(err)
-	}
-	defer response.Body.Close()
-	json.NewDecoder(response.Body).Decode(&answer)
-	if response.StatusCode != status {
-		h.t.Fatalf("%s %.80s %q: got %d %+v, want %d", path, body, headers, response.StatusCode, answer, status)
+	gotStatus, got := h.send(request, status)
+	json.Unmarshal(got, &answer)
+	if gotStatus != status {
+		h.t.Fatalf("%s %.80s %q: got %d %+v, want %d", path, body, headers, gotStatus, answer, status)
 	}
 	return answer
+}
+
+// send repeats the request if the daemon asks for that and the test wants another answer. On a busy machine, NATS may confirm too late.
+func (h *httpEventTest) send(request *http.Request, wantStatus int) (status int, answer []byte) {
+	h.t.Helper()
+	expectTrueEventually(h.t, "NATS confirms the event", func() bool {
+		attempt := request.Clone(request.Context())
+		attempt.Body = must(request.GetBody())(h.t)
+		response, err := http.DefaultClient.Do(attempt)
+		if err != nil {
+			h.t.Fatal(err)
+		}
+		defer response.Body.Close()
+		status = response.StatusCode
+		answer, _ = io.ReadAll(response.Body)
+		return status == wantStatus || !strings.Contains(string(answer), "send it again: NATS doesn't answer")
+	})
+	return status, answer
 }
 
 func (h *httpEventTest) postSigned(status int, body string) web.EventResponse {

@@ -6,7 +6,6 @@ import (
 	"crypto/sha256"
 	"errors"
 	"fmt"
-	"io"
 	"net/http"
 	"strings"
 	"testing"
@@ -41,10 +40,9 @@ func (h *httpEventTest) expectAPIResponse(status int, text, method, path, body s
 		request.Header.Set(headers[i], headers[i+1])
 	}
 	request.Close = true
-	response := must(http.DefaultClient.Do(request))(h.t)
-	defer response.Body.Close()
-	if got, _ := io.ReadAll(response.Body); response.StatusCode != status || !strings.Contains(string(got), text) {
-		h.t.Errorf("%s %s %s: got %d %s, want %d with %q", method, path, body, response.StatusCode, got, status, text)
+	gotStatus, got := h.send(request, status)
+	if gotStatus != status || !strings.Contains(string(got), text) {
+		h.t.Errorf("%s %s %s: got %d %s, want %d with %q", method, path, body, gotStatus, got, status, text)
 	}
 }
 

@@ -6,7 +6,6 @@ import (
 	"crypto/sha256"
 	"encoding/base64"
 	"fmt"
-	"io"
 	"net/http"
 	"strings"
 	"testing"
@@ -55,11 +54,9 @@ func (h *httpEventTest) expectAs(who, path, body string, status int, text string
 	} else if who != "" {
 		request.Header.Set("Authorization", "Bearer "+who+"-of-the-rights-test")
 	}
-	response := must(http.DefaultClient.Do(request))(h.t)
-	defer response.Body.Close()
-	got, _ := io.ReadAll(response.Body)
-	if response.StatusCode != status || !strings.Contains(string(got), text) {
-		h.t.Errorf("%s as %q: got %d %.900s, want %d with %q", path, who, response.StatusCode, got, status, text)
+	gotStatus, got := h.send(request, status)
+	if gotStatus != status || !strings.Contains(string(got), text) {
+		h.t.Errorf("%s as %q: got %d %.900s, want %d with %q", path, who, gotStatus, got, status, text)
 	}
 	return string(got)
 }
