@@ -32,6 +32,8 @@ SERIAL     = ./configs/ ./rules/% ./cmd/benchmark/% ./cmd/bakewatch/internal/adv
 RACY       = $(filter-out $(SERIAL),$(call folders,$(CONCURRENT)))
 # Where the goroutines of watches, events, queries and rollbacks meet.
 RACY_CORE  = ./integrations/nats/... ./cmd/bakewatch/internal/daemon/... ./watcher/loop/... ./actions ./integrations/prometheus ./internal/pastcache
+# Large tables and long simulated times. They take minutes under the detector, so only test-race has them.
+RACY_BULK  = ForAllTransports|Thousand|BaselineCache|IdleCache|UnusedBaseline|BaselineExcludes|WithoutBaseline$$|CannotLearnItsBaseline|EvidenceRebuilt|KilledProcess|AttributedToItsCause|LeastPower|GrowsLinearly
 # With -short, random tests repeat less often. It skips no code that has goroutines.
 # By default, every process would sleep for 1s when it exits. Vet is left to lint. Reports of races need no debug information.
 # The detector crashes if two threads fire timers of one synctest bubble (go.dev/issue/78156). It finds races on one thread too.
@@ -90,7 +92,7 @@ test-race: ## Run the tests of all packages that have goroutines under the race 
 	$(TEST_RACE) $(SLOWEST) $(RACY_CORE) $(RACY)
 
 test-race-core: ## The same for the daemon, its loop, NATS and queries
-	$(TEST_RACE) $(RACY_CORE)
+	$(TEST_RACE) -skip '$(RACY_BULK)' $(RACY_CORE)
 
 test-released: api ## Check the released Go API and plan tests; make test checks the stores and names
 	tools/require-tests TestReleasedPlanTestsKeepTheirResults $(GO_LONG) ./cmd/bakewatch/internal/advise/plantest
