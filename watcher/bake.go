@@ -188,7 +188,7 @@ func (l Lane) waitsForBreachToBeDecidedOrOver(in LaneInput, isBreached bool) boo
 	case isBreached:
 		return l.mayBreachStillBeRolledBack(in) || mayBeOverSoon(w, in)
 	}
-	return w.hasJustRecovered(in.Now) || w.isInDoubt(in.EvaluationRound.Evaluations)
+	return w.hasJustRecovered(in.Now) || w.isInDoubt(in.EvaluationRound.Evaluations) || in.EvaluationRound.IsReleaseInQuestion
 }
 
 // mayBreachStillBeRolledBack reports whether the plan allows a rollback without votes as soon as there is more evidence,
@@ -228,7 +228,7 @@ func (l Lane) newEarlyWatchPassEntry(in LaneInput) (Entry, bool) {
 		return Entry{}, false
 	}
 	proofs, all := w.provenHealthyReasons(in.EvaluationRound.Evaluations)
-	if !all || in.EvaluationRound.WhyNoPass != "" {
+	if !all || in.EvaluationRound.WhyNoPass != "" || in.EvaluationRound.IsReleaseInQuestion {
 		return Entry{}, false
 	}
 	early := rules.Duration(w.BakeEndsAt().Sub(in.Now).Round(time.Second))

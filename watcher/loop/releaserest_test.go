@@ -8,13 +8,17 @@ import (
 	"time"
 
 	"github.com/bakewatch/bakewatch/actions"
+	"github.com/bakewatch/bakewatch/actions/authority"
 	"github.com/bakewatch/bakewatch/internal/proposal"
 	"github.com/bakewatch/bakewatch/internal/release"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
 )
 
-var bySync = release.Reach{ID: "r2", Name: "Application store", Coupling: release.Joint, Step: "2 to 1", MayLeaveRest: true}
+var (
+	bySync     = release.Reach{ID: "r2", Name: "Application store", Coupling: release.Joint, Step: "2 to 1", MayLeaveRest: true}
+	addsWorker = release.Reach{ID: "r2", Name: "Helm release store", Added: []release.Workload{{Name: "worker", Service: "worker", From: "worker-2"}}}
+)
 
 func (s *store) setFromNow(field *time.Time, d time.Duration) {
 	s.Lock()
@@ -83,7 +87,7 @@ func TestAPersonCanTakeTheRestBackOnceTheToolAnswers(t *testing.T) {
 
 func TestAWorkloadThatAFailedReleaseAddedDoesNotPass(t *testing.T) {
 	t.Parallel()
-	s := &store{reach: release.Reach{ID: "r2", Name: "Helm release store", Added: []release.Workload{{Name: "worker", Service: "worker", From: "worker-2"}}}}
+	s := &store{reach: addsWorker}
 	s.run(t, func() {
 		s.releaseBad("web-2")
 		s.restart()
@@ -95,6 +99,28 @@ func TestAWorkloadThatAFailedReleaseAddedDoesNotPass(t *testing.T) {
 		s.expectOutcome("worker", watcher.OutcomePassed)
 	})
 	s.expectPages(t, "still running its version: worker worker-2", "It can't pass, because Helm release store added it")
+}
+
+func TestAnAddedWorkloadWaitsForTheAnswerAboutItsRelease(t *testing.T) {
+	t.Parallel()
+	for choice, want := range map[authority.VoteChoice]watcher.WatchOutcome{authority.ChoiceRollBack: watcher.OutcomeUndecided, authority.ChoiceKeepVersion: watcher.OutcomePassed} {
+		t.Run(string(choice), func(t *testing.T) {
+			s := &store{reach: addsWorker, changes: planChanges{"web": asksOnCall}}
+			s.run(t, func() {
+				s.releaseBad("web-2")
+				s.advanceFakeTime(2 * time.Minute)
+				if s.laneOf("worker").OpenWatch == nil || s.laneOf("cron").OpenWatch != nil {
+					t.Error("only the added workload must outlast its bake")
+				}
+				s.answer("ben", choice)
+				s.advanceFakeTime(time.Minute)
+				s.expectOutcome("worker", want)
+				if s.laneOf("worker").OpenWatch != nil {
+					t.Error("it still waits")
+				}
+			})
+		})
+	}
 }
 
 func TestAnAddedWorkloadIsKnownWithoutTheToolsList(t *testing.T) {
