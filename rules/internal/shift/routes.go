@@ -26,27 +26,40 @@ type routes struct {
 	division picture.Division
 	// areTooMany says that a finer division exists, but can't be used.
 	areTooMany bool
+	// areTasks says that the sum is judged all the same when its mix is unknown.
+	areTasks bool
 }
 
-// learn takes the finest division that has at most maxRoutes.
-func (rs *routes) learn(past *picture.Past, edges []float64) {
+// learn takes the finest division that has at most maxRoutes. taskLabel may be empty.
+func (rs *routes) learn(past *picture.Past, edges []float64, taskLabel string) {
 	for _, d := range []picture.Division{picture.ByKind, picture.ByRoute} {
-		err, exists := past.DurationsBy[d]
-		if !exists {
+		if _, exists := past.DurationsBy[d]; !exists {
 			continue
 		}
-		names := listRoutes(past.Splits, d)
-		if err != nil || len(names) == 0 {
-			rs.areTooMany = true
-			continue
+		rs.division, rs.byName = d, learnDivision(past, d, edges)
+		if rs.byName != nil {
+			return
 		}
-		rs.division, rs.byName = d, map[string]route{}
-		kept := findKept(past)
-		for name := range names {
-			rs.byName[name] = learnRoute(past.Splits, d, name, edges, kept)
-		}
-		return
+		rs.areTooMany = true
 	}
+	if taskLabel != "" {
+		rs.division, rs.areTasks = picture.Division(taskLabel), true
+		rs.byName = learnDivision(past, rs.division, edges)
+	}
+}
+
+// learnDivision returns nil if it can't be used.
+func learnDivision(past *picture.Past, d picture.Division, edges []float64) map[string]route {
+	err, exists := past.DurationsBy[d]
+	names := listRoutes(past.Splits, d)
+	if !exists || err != nil || len(names) == 0 {
+		return nil
+	}
+	byName, kept := map[string]route{}, findKept(past)
+	for name := range names {
+		byName[name] = learnRoute(past.Splits, d, name, edges, kept)
+	}
+	return byName
 }
 
 // listRoutes returns nil if they are too many, or unreadable.
@@ -106,8 +119,12 @@ func (rs *routes) findMix(traffic *picture.Traffic) (mix []timed, areNew bool, e
 			known += durations.Requests()
 		}
 	}
-	if known < leastKnown*all {
-		mix, areNew = whole, true
+	areNew = known < leastKnown*all
+	if rs.areTasks && (areNew || split.Err != nil) {
+		return whole, false, traffic.MeanErr
+	}
+	if areNew {
+		mix = whole
 	}
 	return mix, areNew, cmp.Or(traffic.MeanErr, split.Err)
 }

@@ -2,6 +2,7 @@ package plantest_test
 
 import (
 	"fmt"
+	"math"
 	"strings"
 	"testing"
 )
@@ -97,4 +98,30 @@ func TestFlakyTaskThatRunsMoreOftenIsNoRegression(t *testing.T) {
 	usual := loadTask("Sync", 3000, 3000, 0) + wasFlaky
 	requireWorkerPass(t, "", usual+loadTask("Hook", 100, 500, 50)+passesWorker)
 	requireWorkerPass(t, "", usual+loadTask("Hook", 100, 500, 400)+bakesWorker+"expect rollback 1.0")
+}
+
+func TestANewTypeOfTaskMayTakeLongerThanTheOthers(t *testing.T) {
+	runInParallel(t, false)
+	task := func(name, version string, runs, seconds float64) (text string) {
+		add := func(metric, label string, step float64) {
+			text += fmt.Sprintf("  sidekiq_%s{job=\"shop\", instance=%[2]q, version=%[2]q, worker=%q%s} 0+%gx240 stale\n", metric, version, name, label, step)
+		}
+		add("jobs_executed_total", "", runs)
+		add("job_runtime_seconds_count", "", runs)
+		add("job_runtime_seconds_sum", "", runs*seconds)
+		for _, edge := range []float64{0.1, 0.25, 1, 10, math.Inf(1)} {
+			within := runs
+			if seconds > edge {
+				within = 0
+			}
+			add("job_runtime_seconds_bucket", fmt.Sprintf(`, le="%g"`, edge), within)
+		}
+		return text
+	}
+	past := "load 30s from -7201s\n" + task("Sync", "1.0", 600, 0.2) + task("Mail", "1.0", 300, 0.05) + "load 30s\n"
+	export := task("Export", "1.1", 150, 5)
+	const goesBack = bakesWorker + "expect rollback 1.0"
+	requireWorkerPass(t, "", past+task("Sync", "1.1", 600, 0.2)+task("Mail", "1.1", 300, 0.05)+export+passesWorker)
+	requireWorkerPass(t, "", past+task("Sync", "1.1", 600, 2)+task("Mail", "1.1", 300, 0.05)+export+goesBack)
+	requireWorkerPass(t, "", past+task("SyncJob", "1.1", 600, 2)+task("MailJob", "1.1", 300, 2)+goesBack)
 }
