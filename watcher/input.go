@@ -92,7 +92,7 @@ type EvaluationRound struct {
 	MetricsLostSince             time.Time     // zero: Prometheus returns usable data
 	MetricsLossPagedByWatchSeq   uint64        // a watch that has paged the same people about it; 0: none has
 	WhyNoPass                    string        // a sentence, if the version must not pass whatever its rules say
-	IsReleaseInQuestion          bool          // people are asked about the release that has added the workload, so its pass waits
+	IsReleaseInQuestion          bool          // the release that has added the workload may yet go back, so its pass waits
 	// ReportEffects is asked when the watch ends. It may be nil, and may return nil.
 	ReportEffects func() *effect.Report
 }

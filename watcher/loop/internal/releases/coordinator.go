@@ -41,7 +41,7 @@ type Coordinator struct {
 
 	surveys     map[rules.LaneID]*survey
 	surveySlots chan struct{}
-	failed      []failedRelease // as of the last tick
+	failed      failedReleases
 	lastTickAt  time.Time
 }
 
