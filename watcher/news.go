@@ -50,9 +50,10 @@ func newsOf(w *Watch, e Entry) attention.News {
 	return n
 }
 
+// isAboutFindings is false if the previous version is no better.
 func isAboutFindings(r *authority.Ruling, plan *rules.Plan) bool {
 	spec, _ := plan.FindRule(r.DecidingRuleName)
-	return spec.Kind == "security-scan" && !r.IsForMissingData
+	return spec.Kind == "security-scan" && !r.IsForMissingData && r.DecidingEvaluation().MaxPower == rules.PowerAuto
 }
 
 func settlesIncident(w *Watch, e Entry) bool {
@@ -159,7 +160,7 @@ func toldAbout(w *Watch, e Entry) attention.Told {
 	}
 	level, isKnown := badnessOfRule(left.Rule, slices.Concat(e.Evaluations, r.Evaluations))
 	if isKnown && level.value <= worseningFactorToAskAgain*left.Level {
-		told.PageSeq, told.HasFindings = left.Watch, isAboutFindings(r, w.Plan)
+		told.PageSeq = left.Watch
 	}
 	return told
 }

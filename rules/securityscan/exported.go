@@ -56,12 +56,18 @@ type scan struct {
 	counts tally
 	ids    tally // empty if counts has them, or if they are unknown
 	err    error
+	// unscanned are listed images that only the other version has a scan of.
+	unscanned []string
 }
 
 func (x exportedEvidence) AddQueryResultsAndEvaluate(at time.Time, got []rules.QueryResult) rules.Evaluation {
 	o := x.rule.options
 	s, err := x.read(got)
-	e := x.tracker.Add(at, o.observe(s), err)
+	observed := o.observe(s)
+	if err == nil && !x.verifiesRollback && observed.Value <= o.MaxFindings.Value() && len(s.now.unscanned) > 0 {
+		err = rules.NewQueryError(rules.QueryResultEmpty, "there is no scan of %s in this version. If that image is gone, remove it from findings", joinFew(s.now.unscanned))
+	}
+	e := x.tracker.Add(at, observed, err)
 	if e.Verdict == rules.VerdictBreached && !x.verifiesRollback {
 		o.describeBreach(&e, s)
 	}
@@ -83,6 +89,9 @@ func (x exportedEvidence) read(got []rules.QueryResult) (s scans, err error) {
 	}
 	s.now = o.readScan(now, s.image, digest, thisVersion)
 	s.before = o.readScan(before, s.image, "", previousVersion)
+	listed := listNamedImages(x.rule.findings)
+	s.now.unscanned = s.now.counts.listUnscanned(s.before.counts, listed)
+	s.before.unscanned = s.before.counts.listUnscanned(s.now.counts, listed)
 	if o.CountNewFindingsOnly {
 		return s, cmp.Or(s.now.err, s.before.err)
 	}
@@ -115,7 +124,7 @@ func (o *Options) readScan(got answers, of image, digest, whose string) scan {
 		err = o.rejectOutdatedScan(of.filter(age.Samples), whose)
 	}
 	ids, _ := o.readTally(keepBuild(of.filter(got[ofIDs].Samples), digest), whose) // no verdict needs them
-	return scan{counts, ids, err}
+	return scan{counts: counts, ids: ids, err: err}
 }
 
 func (o *Options) rejectOutdatedScan(ages []rules.Sample, whose string) error {
@@ -166,6 +175,9 @@ func (o *Options) describeBreach(e *rules.Evaluation, s scans) {
 		e.MaxPower, e.MaxPowerReason = rules.PowerAsk, "The findings of the two versions can't be compared."
 	default:
 		e.Reason += cmp.Or(o.nameFindings("IDs", now, nil), o.nameFindings("IDs", s.now.ids.list(), nil))
+	}
+	if o.CountNewFindingsOnly && len(s.before.unscanned) > 0 {
+		e.MaxPower, e.MaxPowerReason = rules.PowerAsk, "The previous version has no scan of "+joinFew(s.before.unscanned)+", so its findings may be old."
 	}
 	if s.image.isGuess {
 		e.MaxPower, e.MaxPowerReason = rules.PowerAsk, "The scan may be of another image. Name its repository in findings."

@@ -52,6 +52,16 @@ func namesImages(findings *promql.Selector, service string) bool {
 	})
 }
 
+// listNamedImages returns the repositories of a list such as "a|b". Only trivy-operator's counts are known to have series for a clean one.
+func listNamedImages(findings *promql.Selector) (names []string) {
+	for _, m := range findings.Matchers() {
+		if findings.MetricName() == trivyCounts && m.Type == labels.MatchRegexp && slices.Contains(repositoryLabels, m.Name) {
+			names = append(names, m.SetMatches()...)
+		}
+	}
+	return names
+}
+
 // chooseImage also looks at the scans of the previous version, because the deployment's own may take minutes to appear.
 func chooseImage(d rules.Deployment, now, before answers) (image, error) {
 	scanned, scannedBefore := listRepositories(now[ofFindings].Samples), listRepositories(before[ofFindings].Samples)

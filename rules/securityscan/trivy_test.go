@@ -130,7 +130,11 @@ func TestEachOfSeveralImagesIsComparedWithItself(t *testing.T) {
 			[]report{scan("a", "1", old), scan("a", "2", old), scan("b", "1", ""), scan("b", "2", fresh)},
 			[]string{"breached auto 1 new finding."},
 		},
-		"one is renamed": {[]report{scan("a", "1", old), scan("b", "2", old)}, []string{"healthy"}},
+		"one is split off":           {[]report{scan("a", "1", old), scan("a", "2", ""), scan("b", "2", old)}, []string{"healthy"}},
+		"one isn't scanned yet":      {[]report{scan("a", "1", ""), scan("b", "1", ""), scan("a", "2", "")}, []string{"no-data", "no scan of b"}},
+		"the other is bad meanwhile": {[]report{scan("a", "1", ""), scan("b", "1", ""), scan("a", "2", fresh)}, []string{"breached auto"}},
+		"one has no earlier scan":    {[]report{scan("a", "1", ""), scan("a", "2", ""), scan("b", "2", old)}, []string{"breached ask"}},
+		"one is renamed":             {[]report{scan("a", "1", old), scan("b", "2", old)}, []string{"healthy"}},
 	} {
 		e := judgeReports(t, `trivy_image_vulnerabilities{image_tag="$version",image_repository=~"a|b"}`, true, rules.Deployment{}, c.reports)
 		for _, want := range c.want {
