@@ -58,7 +58,6 @@ func (e *judge) learnDistribution(past *picture.Past) {
 	isForTailOnly := t.NeedsControl && t.control == "" || e.requiresImprovement() || e.Settings.DistributionMode == rules.ModeShadow
 	t.Survey = shift.SurveyOf(&e.Distribution.Source, past)
 	if !isForTailOnly {
-		t.TaskLabel = e.Settings.TaskLabel
 		t.LearnPast(past, e.deployedAt(), time.Duration(e.Settings.BakeDuration))
 	}
 	t.BlockDuration = time.Duration(e.shortBakeTimeScale() * float64(time.Minute))

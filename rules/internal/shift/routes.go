@@ -26,40 +26,27 @@ type routes struct {
 	division picture.Division
 	// areTooMany says that a finer division exists, but can't be used.
 	areTooMany bool
-	// areTasks says that the sum is judged all the same when its mix is unknown.
-	areTasks bool
 }
 
-// learn takes the finest division that has at most maxRoutes. taskLabel may be empty.
-func (rs *routes) learn(past *picture.Past, edges []float64, taskLabel string) {
+// learn takes the finest division that has at most maxRoutes.
+func (rs *routes) learn(past *picture.Past, edges []float64) {
 	for _, d := range []picture.Division{picture.ByKind, picture.ByRoute} {
-		if _, exists := past.DurationsBy[d]; !exists {
+		err, exists := past.DurationsBy[d]
+		if !exists {
 			continue
 		}
-		rs.division, rs.byName = d, learnDivision(past, d, edges)
-		if rs.byName != nil {
-			return
+		names := listRoutes(past.Splits, d)
+		if err != nil || len(names) == 0 {
+			rs.areTooMany = true
+			continue
 		}
-		rs.areTooMany = true
+		rs.division, rs.byName = d, map[string]route{}
+		kept := findKept(past)
+		for name := range names {
+			rs.byName[name] = learnRoute(past.Splits, d, name, edges, kept)
+		}
+		return
 	}
-	if taskLabel != "" {
-		rs.division, rs.areTasks = picture.Division(taskLabel), true
-		rs.byName = learnDivision(past, rs.division, edges)
-	}
-}
-
-// learnDivision returns nil if it can't be used.
-func learnDivision(past *picture.Past, d picture.Division, edges []float64) map[string]route {
-	err, exists := past.DurationsBy[d]
-	names := listRoutes(past.Splits, d)
-	if !exists || err != nil || len(names) == 0 {
-		return nil
-	}
-	byName, kept := map[string]route{}, findKept(past)
-	for name := range names {
-		byName[name] = learnRoute(past.Splits, d, name, edges, kept)
-	}
-	return byName
 }
 
 // listRoutes returns nil if they are too many, or unreadable.
@@ -119,12 +106,8 @@ func (rs *routes) findMix(traffic *picture.Traffic) (mix []timed, areNew bool, e
 			known += durations.Requests()
 		}
 	}
-	areNew = known < leastKnown*all
-	if rs.areTasks && (areNew || split.Err != nil) {
-		return whole, false, traffic.MeanErr
-	}
-	if areNew {
-		mix = whole
+	if known < leastKnown*all {
+		mix, areNew = whole, true
 	}
 	return mix, areNew, cmp.Or(traffic.MeanErr, split.Err)
 }

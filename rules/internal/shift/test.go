@@ -20,8 +20,6 @@ type Test struct {
 	BlockDuration time.Duration
 	// NeedsControl is for plans that don't compare with the time before.
 	NeedsControl bool
-	// TaskLabel is that of rules.RuleSpec.
-	TaskLabel string
 
 	Mean, Middle Gauge
 	// Slight is the mean with no regard for chance or worse_by, so it needs a second witness.
@@ -52,7 +50,7 @@ func (t *Test) LearnPast(past *picture.Past, deployedAt time.Time, bake time.Dur
 	if t.Middle.meter.HasUsual {
 		t.routes.whole.above = t.above
 	}
-	t.routes.learn(past, t.edges, t.TaskLabel)
+	t.routes.learn(past, t.edges)
 	for _, r := range past.Week.Last(day) {
 		if r.Mark.IsHealthy() {
 			t.rate = r.Durations.Requests() / past.Week.Duration.Seconds()

@@ -100,7 +100,7 @@ func TestFlakyTaskThatRunsMoreOftenIsNoRegression(t *testing.T) {
 	requireWorkerPass(t, "", usual+loadTask("Hook", 100, 500, 400)+bakesWorker+"expect rollback 1.0")
 }
 
-func TestANewTypeOfTaskMayTakeLongerThanTheOthers(t *testing.T) {
+func TestASlowNewTaskCountsInTheSumUnlessThePlanNamesTheLabel(t *testing.T) {
 	runInParallel(t, false)
 	task := func(name, version string, runs, seconds float64) (text string) {
 		add := func(metric, label string, step float64) {
@@ -121,7 +121,8 @@ func TestANewTypeOfTaskMayTakeLongerThanTheOthers(t *testing.T) {
 	past := "load 30s from -7201s\n" + task("Sync", "1.0", 600, 0.2) + task("Mail", "1.0", 300, 0.05) + "load 30s\n"
 	export := task("Export", "1.1", 150, 5)
 	const goesBack = bakesWorker + "expect rollback 1.0"
-	requireWorkerPass(t, "", past+task("Sync", "1.1", 600, 0.2)+task("Mail", "1.1", 300, 0.05)+export+passesWorker)
+	requireWorkerPass(t, "", past+task("SyncJob", "1.1", 600, 2)+task("Mail", "1.1", 300, 0.05)+goesBack)
+	requireWorkerPass(t, byTask, past+task("Sync", "1.1", 600, 0.2)+task("Mail", "1.1", 300, 0.05)+export+passesWorker)
 	requireWorkerPass(t, "", past+task("Sync", "1.1", 600, 2)+task("Mail", "1.1", 300, 0.05)+export+goesBack)
 	requireWorkerPass(t, "", past+task("SyncJob", "1.1", 600, 2)+task("MailJob", "1.1", 300, 2)+goesBack)
 }
