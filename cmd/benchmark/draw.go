@@ -46,6 +46,23 @@ func measureDrawnDays(pattern *regexp.Regexp) error {
 	return outputReport("days", draw.FormatDaysReport(results))
 }
 
+func measureAftermaths(pattern *regexp.Regexp) error {
+	var chosen []draw.Aftermath
+	for i := range chooseSeedCount(420) {
+		if days := draw.NewAftermath(*firstSeed + uint64(i)); pattern.MatchString(days.String()) {
+			chosen = append(chosen, days)
+		}
+	}
+	if len(chosen) == 0 {
+		return fmt.Errorf("-cells matches no days. They are described like this: %s", draw.NewAftermath(*firstSeed))
+	}
+	results, err := judgeEach(chosen, draw.Aftermath.Judge)
+	if err != nil {
+		return err
+	}
+	return outputReport("aftermath", draw.FormatAftermathReport(results))
+}
+
 func measureDrawnWorkers() error {
 	table := draw.FalseAlarmsHead
 	for _, row := range []struct {

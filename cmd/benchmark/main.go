@@ -32,11 +32,12 @@ var (
 	isLifeOnly    = flag.Bool("life", false, "measure only rare situations; -cells chooses by their names")
 	shouldExplain = flag.Bool("explain", false, "print the story of each deployment of -draw, -life and -series")
 
-	isDrawOnly  = flag.Bool("draw", false, "measure only drawn releases; -cells chooses by their description, such as 'fault=none distraction=scanner'")
-	areDaysOnly = flag.Bool("days", false, "measure only drawn runs of releases; it takes the flags of -draw")
-	areWorkers  = flag.Bool("workers", false, "measure only the false alarms of drawn queue workers, beside those of web services")
-	firstSeed   = flag.Uint64("seed", publishedSeed, "the first seed of -draw and -series; tune only on those below 1000000")
-	planLines   = flag.String("plan", "", "add these lines of TOML to the plans of -draw and -series")
+	isDrawOnly      = flag.Bool("draw", false, "measure only drawn releases; -cells chooses by their description, such as 'fault=none distraction=scanner'")
+	isAftermathOnly = flag.Bool("aftermath", false, "measure only drawn days in which the truth changes after a decision; it takes the flags of -draw")
+	areDaysOnly     = flag.Bool("days", false, "measure only drawn runs of releases; it takes the flags of -draw")
+	areWorkers      = flag.Bool("workers", false, "measure only the false alarms of drawn queue workers, beside those of web services")
+	firstSeed       = flag.Uint64("seed", publishedSeed, "the first seed of -draw and -series; tune only on those below 1000000")
+	planLines       = flag.String("plan", "", "add these lines of TOML to the plans of -draw and -series")
 
 	isScorecard  = flag.Bool("scorecard", false, "record the scorecard anew, and print its totals before and after; -runs and -cells choose among its seeds")
 	mayTurnWrong = flag.Bool("allow-wrong", false, "with -scorecard, also record lines that turn wrong")
@@ -81,6 +82,9 @@ func runBenchmarkAndOutputReport() error {
 	}
 	if *areWorkers {
 		return measureDrawnWorkers()
+	}
+	if *isAftermathOnly {
+		return measureAftermaths(pattern)
 	}
 	if *areDaysOnly {
 		return measureDrawnDays(pattern)

@@ -48,7 +48,7 @@ func (r *daysRun) acceptAndDeployAgain(ctx context.Context) error {
 	if last.changeOf != last.name || r.isAccepted {
 		return nil
 	}
-	if err := r.accept(ctx); err != nil || !last.wasRolledBack {
+	if err := r.accept(ctx); err != nil || !last.wasRolledBack || r.days.skipsRedeployment {
 		return err
 	}
 	again := last.version
@@ -58,6 +58,8 @@ func (r *daysRun) acceptAndDeployAgain(ctx context.Context) error {
 
 func (r *daysRun) recordMessage(channel string, m actions.Message) {
 	r.log.RecordMessage(channel, m)
+	m.Plot = nil
+	r.messages = append(r.messages, m)
 	if isFalseAllClear(m, r.served[len(r.served)-1]) {
 		r.releases[len(r.releases)-1].hadFalseAllClear = true
 	}

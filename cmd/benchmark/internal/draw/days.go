@@ -24,6 +24,8 @@ type Days struct {
 	isFirstKnown  bool // the version before the first release has passed
 	hasFlakyPager bool
 	versions      []version
+	// skipsRedeployment lets the next build follow an acceptance at once.
+	skipsRedeployment bool
 }
 
 // intent says why a version is released.
@@ -51,6 +53,7 @@ type version struct {
 	life           int    // until the next release
 	daemonDown     span
 	arePeopleAwake bool
+	twist
 }
 
 func (v version) isBad() bool { return v.intent == mistake || v.intent == failingFix }

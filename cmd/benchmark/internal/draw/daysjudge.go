@@ -23,6 +23,7 @@ type daysRun struct {
 	DaysResult
 	world  *liveWorld
 	daemon *simulation.Simulation
+	plan   *rules.Plan // of the last watch
 	// served has the versions in the order in which they went live, by a release or a rollback.
 	served []*deployed
 
@@ -61,7 +62,7 @@ func (d Days) Judge(ctx context.Context, planLines string) (DaysResult, error) {
 			return DaysResult{}, err
 		}
 	}
-	r.notes = r.world.notes
+	r.notes, r.suffered = r.world.notes, r.world.suffered
 	r.failedRequests = r.world.failedRequests
 	return r.DaysResult, sampler.Err()
 }
@@ -76,7 +77,7 @@ func (r *daysRun) live(ctx context.Context, v version) error {
 	r.served = append(r.served, this)
 	daemonDown := v.daemonDown.shift(this.liveAt)
 	for r.now() < max(this.liveAt+v.life, r.world.rollout.endsAt+tick) {
-		if err := cmp.Or(r.announceWhatIsDue(ctx), r.confirmPages(ctx), r.answer(ctx, this)); err != nil {
+		if err := cmp.Or(r.announceWhatIsDue(ctx, v.eventDelay), r.confirmPages(ctx), r.answer(ctx, this)); err != nil {
 			return err
 		}
 		r.followGraveHarm(this)
@@ -89,7 +90,7 @@ func (r *daysRun) live(ctx context.Context, v version) error {
 			}
 		}
 		next := r.now() + tick
-		if r.daemon.Lane(watchedLane).OpenWatch == nil && r.now() >= daemonDown.until {
+		if r.daemon.Lane(watchedLane).OpenWatch == nil && r.now() >= daemonDown.until && !v.isUnannounced && r.now() >= this.liveAt+v.eventDelay {
 			next = max(next, this.liveAt+v.life)
 		}
 		r.world.playUntil(next)
@@ -97,12 +98,24 @@ func (r *daysRun) live(ctx context.Context, v version) error {
 			return err
 		}
 	}
+	this.couldBeRolledBack = r.canPersonRollBack()
 	return nil
 }
 
-func (r *daysRun) announceWhatIsDue(ctx context.Context) error {
+func (r *daysRun) canPersonRollBack() bool {
+	l, in := r.daemon.Lane(watchedLane), watcher.LaneInput{Now: r.daemon.Now()}
+	if w := l.OpenWatch; w != nil {
+		in.RollbackRequest = &watcher.PersonRequest{RequestedBy: "ana"}
+		return w.Question != nil || l.CheckRollbackRequest(in) == nil
+	}
+	past, err := l.FindWatchToReopen()
+	in.PlanToReopen = r.plan
+	return err == nil && l.LastWatched() != nil && l.OfferRollback(past, in).Refusal == ""
+}
+
+func (r *daysRun) announceWhatIsDue(ctx context.Context, delay int) error {
 	w := r.world
-	if len(w.events) == 0 || w.events[0].OccurredAt.After(r.daemon.Now()) {
+	if len(w.events) == 0 || harness.SecondOf(w.events[0].OccurredAt)+delay > r.now() {
 		return nil
 	}
 	event := w.events[0]
@@ -116,7 +129,8 @@ func (r *daysRun) answer(ctx context.Context, v *deployed) error {
 	if !v.arePeopleAwake || w == nil || w.Question == nil || r.daemon.Now().Sub(w.Question.AskedAt) < answerTime {
 		return nil
 	}
-	if v.isBad() {
+	v.arePeopleAwake = !v.isKeptOnce
+	if v.isBad() && !v.isKeptOnce {
 		return r.daemon.Vote(ctx, watchedLane, "ana", authority.ChoiceRollBack)
 	}
 	if v.changeOf != "" {
@@ -129,11 +143,13 @@ func (r *daysRun) answer(ctx context.Context, v *deployed) error {
 func (r *daysRun) recordEntry(entries []watcher.Entry) {
 	r.log.RecordEntry(entries)
 	e, current := entries[len(entries)-1], r.releases[len(r.releases)-1]
-	r.lastSeq = e.Seq
+	r.lastSeq, r.plan = e.Seq, cmp.Or(e.Plan, r.plan)
 	r.fingerprint.addEntry(e)
 	current.wasBlamed = current.wasBlamed || blamesDeployment(e)
 	if e.Kind == watcher.EntryWatchClosed {
 		current.outcome = e.Outcome
+		ended := e.Ledger.PastWatches[len(e.Ledger.PastWatches)-1].ToView(e.Lane)
+		current.isStillBlamed = isBlame(watcher.CompleteEndedWatchView(ended, entries).Reasoning)
 	}
 	if e.Kind != watcher.EntryRollbackDecided {
 		return
@@ -144,5 +160,5 @@ func (r *daysRun) recordEntry(entries []watcher.Entry) {
 		at: r.now(), from: current, to: target, isAutomatic: !e.RollbackDecision.IsByPeople(), skipped: findSkipped(r.served, target),
 	})
 	r.served = append(r.served, target)
-	r.world.rollBack(target.version, r.now())
+	r.world.rollBack(target.version, r.now(), current.twist)
 }

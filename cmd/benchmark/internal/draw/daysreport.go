@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/bakewatch/bakewatch/actions"
 	"github.com/bakewatch/bakewatch/cmd/benchmark/internal/harness"
 	"github.com/bakewatch/bakewatch/watcher"
 )
@@ -18,6 +19,8 @@ type DaysResult struct {
 	rollbacks  []rollback
 	log        harness.Outcome
 	isAccepted bool
+	messages   []actions.Message
+	suffered   map[int]trouble
 	// pagesAfterAcceptance are about versions that have no fault.
 	pagesAfterAcceptance []string
 

@@ -31,6 +31,8 @@ type deployed struct {
 	wasGrave, wasPagedInTime bool
 
 	wasBlamed, hadFalseAllClear bool
+	// These are as of the end of its watch, and of its life.
+	isStillBlamed, couldBeRolledBack bool
 }
 
 // isGood reports whether a rollback must not skip it. Some versions are neither good nor showed harm.

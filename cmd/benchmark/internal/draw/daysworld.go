@@ -3,6 +3,7 @@ package draw
 import (
 	"cmp"
 	"fmt"
+	"slices"
 
 	"github.com/bakewatch/bakewatch/cmd/benchmark/internal/harness"
 	"github.com/bakewatch/bakewatch/rules"
@@ -21,12 +22,14 @@ type liveWorld struct {
 	// failedRequests are counted under a bad version: until its rollback, and for no longer than a watch.
 	failedRequests float64
 	badVersionRuns span
+	// suffered has the ticks in which users had any trouble.
+	suffered map[int]trouble
 }
 
 func newLiveWorld(d Days) *liveWorld {
 	w := &liveWorld{
 		world: &world{Release: Release{seed: d.seed, service: d.service}}, store: &harness.Store{},
-		jobs: map[string]*job{watched: {service: d.service}}, playedAt: -d.past,
+		jobs: map[string]*job{watched: {service: d.service}}, playedAt: -d.past, suffered: map[int]trouble{},
 	}
 	for _, name := range neighbors {
 		w.jobs[name] = &job{service: neighborService}
@@ -51,6 +54,9 @@ func (w *liveWorld) playUntil(t int) {
 		w.playedAt += tick
 		for name, j := range w.jobs {
 			users := j.serve(w.playedAt)
+			if name == watched && users.trouble() != (trouble{}) {
+				w.suffered[w.playedAt] = users.trouble()
+			}
 			if name == watched && w.badVersionRuns.has(w.playedAt) {
 				w.failedRequests += users.countFailed(j.demand(w.playedAt))
 			}
@@ -71,6 +77,9 @@ func (w *liveWorld) release(v version, t int) {
 	}
 	w.announce(watched, rules.DeploymentStarted, t)
 	w.announce(watched, rules.DeploymentFinished, w.rollout.endsAt)
+	if v.isUnannounced {
+		w.events = nil
+	}
 	for i := range w.events {
 		w.events[i].EventID, w.events[i].Version = fmt.Sprint(v.name, "-", t), v.name
 		if v.fixes != "" {
@@ -112,20 +121,38 @@ func bindToVersion(v version, effects []effect, usageChanges []func(*usage)) {
 	}
 }
 
-// rollBack ends the rollout, and replaces all instances at once.
-func (w *liveWorld) rollBack(to version, t int) {
+// rollBack ends the rollout, and replaces all instances at once, unless the twist says otherwise.
+func (w *liveWorld) rollBack(to version, t int, how twist) {
 	w.events = nil
 	w.badVersionRuns = span{}
+	delays := w.listDelays(how)
 	w.rollout = rollout{firstWorkAt: t + tick + w.service.startTime, endsAt: t + tick + w.service.startTime}
+	bad := w.instances[len(w.instances)-len(delays):]
 	for _, i := range w.instances {
-		if i.job == watched {
+		switch n := slices.Index(bad, i); {
+		case i.job != watched:
+		case n >= 0:
+			i.listed.until = min(i.listed.until, w.rollout.endsAt+delays[n])
+		default:
 			i.listed.until = min(i.listed.until, w.rollout.endsAt)
 		}
 	}
-	for range w.service.instances {
-		w.rollout.fresh = append(w.rollout.fresh, w.addInstance(watched, to.name, t+tick, w.service.startTime))
+	for _, delay := range delays {
+		w.rollout.fresh = append(w.rollout.fresh, w.addInstance(watched, to.name, t+tick+delay, w.service.startTime))
 	}
 	if to.fault.symptom == down { // the other faults follow the version by themselves
 		w.applyFault(to)
 	}
+}
+
+// listDelays says how much later than reported a rollback replaces each instance.
+func (w *liveWorld) listDelays(how twist) []int {
+	delays := make([]int, w.service.instances)
+	for n := 1; n < len(delays); n++ {
+		delays[n] = how.rollbackTakes * n / (len(delays) - 1) / tick * tick
+	}
+	if how.rollbackMisses {
+		delays[0] = forever
+	}
+	return delays
 }

@@ -149,7 +149,11 @@ func blamesDeployment(e watcher.Entry) bool {
 	if e.Lane.Service != watched || e.Ruling == nil {
 		return false
 	}
-	why, blame := e.Ruling.DecidingEvaluation().Reasoning, rules.BreachAttribution{Cause: rules.CauseThisDeployment}
+	return isBlame(e.Ruling.DecidingEvaluation().Reasoning)
+}
+
+func isBlame(why *rules.Reasoning) bool {
+	blame := rules.BreachAttribution{Cause: rules.CauseThisDeployment}
 	return why != nil && strings.HasPrefix(why.Blame, strings.TrimSpace(blame.String()))
 }
 
