@@ -41,6 +41,7 @@ func TestSamplersHaveTheRightMeanAndVariance(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			const draws = 400_000
+			r = NewRandomStream(1, 1) // the order of a map varies
 			mean, variance := measureSampleMeanAndVariance(draws, c.draw)
 			if math.Abs(mean-c.mean) > 0.01*c.mean+3*math.Sqrt(variance/draws) {
 				t.Errorf("mean %.4g, want %.4g", mean, c.mean)
