@@ -26,6 +26,7 @@ type failures struct {
 type run struct {
 	seenAt, at time.Time
 	length     time.Duration
+	first      flow // its first window
 	// wasGrave keeps harm that hovers around a quarter from ending and paging again.
 	wasGrave bool
 }
@@ -73,6 +74,9 @@ func (f *failures) add(step *picture.Step, interval time.Duration) {
 	}
 	r.seenAt, r.at = cmp.Or(r.seenAt, step.At), step.At
 	r.length += interval
+	if r.length <= window {
+		r.first = r.first.plus(now)
+	}
 	f.steps = append(f.steps[max(0, len(f.steps)-int(window/interval)):], now)
 	recent := f.lastOfRun(picture.LongestScrape)
 	if recent.all < course.MinRequests {
@@ -121,11 +125,14 @@ func (f *failures) find(t Terms, scrape time.Duration) *finding {
 	newest := f.last(scrape)
 	isFineNow := newest.all >= course.MinRequests && !f.isTroubled(newest)
 	found := &finding{seenAt: r.seenAt, mayHaveEnded: isFineNow || f.last(picture.LongestScrape).all == 0}
+	if now.share() <= likeHarm*r.first.share() { // chance has made it grave, and it is what people know already
+		found.beganAt = r.at.Add(-r.length)
+	}
 	if f.wasBadVersionLive && r.seenAt.Before(t.DeployedAt) { // that isn't news while the fix rolls out
 		if !t.Rollout.HasEndedBy(r.at) {
 			return nil
 		}
-		found.seenAt = t.Rollout.EndedAt
+		found.seenAt, found.beganAt = t.Rollout.EndedAt, time.Time{}
 	}
 	found.usual, found.usualAtStart = f.Spike(now.share())
 	found.text = fmt.Sprintf("%s of all the service's requests fail (%s of %s).", quantity.Format(now.share(), quantity.UnitRatio),

@@ -5,6 +5,7 @@
 package grave
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -103,6 +104,7 @@ func OfAnswers(answers Answers, at time.Time, t Terms) *rules.GraveHarm {
 type finding struct {
 	text         string
 	seenAt       time.Time // the first step that had it
+	beganAt      time.Time // about as much, if that is known
 	mayHaveEnded bool      // by the last scrape
 	// The service is known to have it for so long, at any time or at a start.
 	usual, usualAtStart time.Duration
@@ -122,7 +124,7 @@ func (t Terms) schedule(f *finding, at time.Time, scrape time.Duration) *rules.G
 	}
 	timeToSeeEnd := max(patience/2, t.Interval+scrape)
 	dueAt := latest(since.Add(patience), since.Add(usual+timeToSeeEnd), t.DeployedAt.Add(t.WarmUp))
-	return &rules.GraveHarm{Text: f.text, Since: since, IsDue: !at.Before(dueAt) && !f.mayHaveEnded}
+	return &rules.GraveHarm{Text: f.text, Since: latest(cmp.Or(f.beganAt, since), t.DeployedAt), IsDue: !at.Before(dueAt) && !f.mayHaveEnded}
 }
 
 func (t Terms) isStarting(at time.Time) bool { return !t.Rollout.HasEndedBy(at.Add(-startLag)) }
