@@ -13,13 +13,15 @@ import (
 
 // sideBySide is the service in the last window before its requests fell short.
 type sideBySide struct {
-	recent           requestSums
-	othersServedAt   time.Time
-	areOthersScraped bool // now
+	recent          requestSums
+	othersServedAt  time.Time
+	othersScrapedAt time.Time
 }
 
 func (e *evidence) addOthers(served float64, areScraped bool) {
-	e.beside.areOthersScraped = areScraped
+	if areScraped {
+		e.beside.othersScrapedAt = e.at
+	}
 	if served > 0 && e.ofService.Duration == 0 {
 		e.beside.recent, e.beside.othersServedAt = e.sumRecent(), e.at
 	}
@@ -79,7 +81,8 @@ func (e *evidence) servedBesideOthersUntil(onset time.Time) bool {
 	isNear := func(at time.Time) bool { return onset.Sub(at).Abs() <= e.Patience/2 }
 	didBothServe := b.recent.version > 0 && b.recent.service-b.recent.version >= losses.MinExpectedToDoubt
 	hasRolloutMoved := isNear(e.rollout.EndedAt) || isNear(e.rollout.StageStartedAt)
-	return didBothServe && isNear(b.othersServedAt) && b.areOthersScraped && e.isScraped && !hasRolloutMoved
+	wereOthersIdle := b.othersScrapedAt.Equal(e.at) || b.othersScrapedAt.Sub(onset) >= e.Patience // that stays known when they go
+	return didBothServe && isNear(b.othersServedAt) && wereOthersIdle && e.isScraped && !hasRolloutMoved
 }
 
 func (e *evidence) missingOfOthers(recent requestSums) picture.Level {
