@@ -90,6 +90,13 @@ func (t *Track) Troubles() (all []Trouble) {
 	return all
 }
 
+// FallAt returns by how much the mean was higher in the minutes before an instant than in those after it.
+func (t *Track) FallAt(at time.Time) float64 {
+	const steps = nowMinutes * StepsPerMinute
+	i, _ := slices.BinarySearchFunc(t.ends, at.Add(t.Step), time.Time.Compare)
+	return t.points[max(0, i-steps):i].Sum().Mean() - t.points[i:min(len(t.points), i+steps)].Sum().Mean()
+}
+
 // measureEnd takes the worse of a short and a long time, so that neither a lull nor a slow beginning hides the trouble.
 func (s Series) measureEnd(e episode) (l picture.Level, blur time.Duration) {
 	trouble := s.Points[e.begin:e.end]

@@ -22,6 +22,7 @@ func (f *Finder) addNeighbors(b *breach, q *inquiry) {
 		}
 	}
 	b.Neighbors = slices.DeleteFunc(b.Neighbors, func(n guard.Neighbor) bool { return n.Name == service })
+	b.Neighbors = slices.DeleteFunc(b.Neighbors, func(n guard.Neighbor) bool { return s.isAccepted(n, b.Release.Minute) })
 	for i := range b.Neighbors {
 		n := &b.Neighbors[i]
 		n.HasBadRelease = n.HasBadRelease || s.cameWithRelease(*n, b.Release.Minute)

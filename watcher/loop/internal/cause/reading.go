@@ -2,6 +2,7 @@ package cause
 
 import (
 	"context"
+	"slices"
 	"sync"
 	"time"
 
@@ -77,7 +78,7 @@ func (r *reading) addService(service string, sources []*read.NeighborSource) {
 			if m == picture.SlowRequests {
 				t.Edge = r.edge
 			}
-			isWanted := r.dependency != "" || m == r.measure
+			isWanted := r.dependency != "" || m == r.measure || m == picture.Errors && r.measure.IsOfDurations() // see isRecovery
 			if isWanted && (m != picture.SlowRequests || t.Edge > 0) {
 				r.addTrack(source, t)
 			}
@@ -114,7 +115,7 @@ func (f *Finder) advance(r *reading, at time.Time) {
 			querying.Go(func() { f.readPart(r.topic, p, at) })
 		}
 		querying.Wait()
-		found := findTroubles(r.parts)
+		found := r.findTroubles()
 		f.Loop.Send(func(ctx context.Context) {
 			r.isRunning, r.triedAt, r.findings = false, at, found
 			f.Rounds.Resume(ctx)
@@ -170,16 +171,28 @@ func (p *readingPart) add(at time.Time, samples []rules.Sample) {
 	}
 }
 
-func findTroubles(parts []*readingPart) findings {
-	found := findings{known: map[symptom]bool{}}
-	for _, p := range parts {
+func (r *reading) findTroubles() findings {
+	found, failures := findings{known: map[symptom]bool{}}, map[string]*course.Track{}
+	for _, p := range r.parts {
 		found.wasServerAway = found.wasServerAway || evaluate.IsServerAway(p.failed)
 		for _, t := range p.tracks {
+			if t.Measure == picture.Errors {
+				failures[t.Service] = &t
+			}
+			if r.dependency == "" && t.Measure != r.measure {
+				continue
+			}
 			found.troubles = append(found.troubles, guard.NeighborsOf(&t)...)
 			if t.IsKnown() && p.failed.Err == nil {
 				found.known[symptom{t.Service, t.Measure}] = true
 			}
 		}
 	}
+	found.troubles = slices.DeleteFunc(found.troubles, func(n guard.Neighbor) bool { return isRecovery(n, failures[n.Name]) })
 	return found
+}
+
+// isRecovery is true for requests that take their time again, because they no longer fail at once. The track may be nil.
+func isRecovery(n guard.Neighbor, failures *course.Track) bool {
+	return n.Measure.IsOfDurations() && failures != nil && failures.FallAt(n.Since) >= course.TroubledShare
 }

@@ -38,6 +38,8 @@ type deployment struct {
 	image     release.NewImage
 	commit    string
 	isWatched bool
+	// accepted has the measures that its watch finds within what people have accepted.
+	accepted []picture.Measure
 	// moves are its rollout and its rollback, in which instances come and go.
 	moves []rules.TimeRange
 }
@@ -87,7 +89,7 @@ func (s *survey) addLane(h *lanes.State) {
 	}
 	add(w.Deployment.Version, w.Deployment.OccurredAt, deployment{
 		Deployment: guard.Deployment{IsBreached: w.IsLikelyCauseOfBreach()}, release: w.Deployment.Release, image: release.NewImageOf(w.Deployment), isWatched: true,
-		commit: release.CommitKey(w.Deployment), moves: listMoves(w, s.takenAt),
+		commit: release.CommitKey(w.Deployment), moves: listMoves(w, s.takenAt), accepted: listAccepted(h),
 	})
 	for _, t := range listOwnTroubles(h) {
 		s.troublesByService[service] = append(s.troublesByService[service], t)
@@ -152,6 +154,12 @@ func (s *survey) cameWithRelease(n guard.Neighbor, minute time.Duration) bool {
 		return t.HasBadRelease && later >= -lateEventMinutes*minute && later <= minute+n.Blur
 	}
 	return slices.ContainsFunc(s.deployments[n.Name], isAtOnset) || slices.ContainsFunc(s.troublesByService[n.Name], isSame)
+}
+
+// isAccepted is true for a change that came with a release, and is meant.
+func (s *survey) isAccepted(n guard.Neighbor, minute time.Duration) bool {
+	isMeant := slices.ContainsFunc(s.deployments[n.Name], func(d deployment) bool { return slices.Contains(d.accepted, n.Measure) })
+	return isMeant && (n.HasBadRelease || s.cameWithRelease(n, minute))
 }
 
 func (s *survey) isWatched(service string) bool {

@@ -63,6 +63,23 @@ func listOwnTroubles(h *lanes.State) (all []trouble) {
 	return all
 }
 
+// listAccepted leaves out a rule that has found more than its ceilings.
+func listAccepted(h *lanes.State) (measures []picture.Measure) {
+	w := h.OpenWatch
+	for name := range watcher.AcceptedCeilings(w) {
+		isBreach := func(e rules.Evaluation) bool { return e.RuleName == name && e.Verdict == rules.VerdictBreached }
+		if slices.ContainsFunc(w.Ruling.Evaluations, isBreach) || h.Current() != nil && slices.ContainsFunc(h.Evaluator.Evaluations, isBreach) {
+			continue
+		}
+		spec, _ := w.Plan.FindRule(name)
+		measures = append(measures, measuresOfKinds[spec.Kind])
+		if spec.Kind == "latency" {
+			measures = append(measures, picture.SlowRequests)
+		}
+	}
+	return measures
+}
+
 func wasBadFromItsStart(w *watcher.Watch, ruled rules.BreachAttribution) bool {
 	release := course.ReleaseOf(w.Plan, w.Deployment)
 	return ruled.Cause == rules.CauseThisDeployment && ruled.BeganAt.Sub(release.DeployedAt) <= release.Minute/2
