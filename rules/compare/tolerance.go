@@ -28,6 +28,8 @@ const (
 	cleanTolerance, cleanWarmUp = 0.01, 0.4
 	// retryWarmUp is the part of the time that is left after a failed fix, or releases in quick succession would never be judged.
 	retryWarmUp = 0.2
+	// likeRetry of the earlier attempts' trouble is about as much.
+	likeRetry = 0.6
 )
 
 func (e *evidence) usualNull() float64 {
@@ -40,12 +42,10 @@ func (e *evidence) learnHabit(h course.ColdStart) {
 	h.IsClean = h.IsClean && !wasEverCold
 	h.Duration = min(h.Duration, 2*time.Duration(e.Settings.BakeDuration)) // the last extension is left to judge in
 	part := 1.0
-	switch {
-	case e.starts.isRetry && !wasEverCold && (h.IsClean || e.Distribution == nil): // many services start slowly
-		part = retryWarmUp
-	case h.IsClean:
+	if h.IsClean {
 		part = cleanWarmUp
 	}
+	e.starts.isRetry = e.starts.isRetry && !wasEverCold && (h.IsClean || e.Distribution == nil) // many services start slowly
 	e.starts.habit = h
 	e.warmUp.Duration = max(time.Duration(part*float64(e.warmUp.Duration)), h.Duration)
 }
@@ -54,6 +54,16 @@ func (e *evidence) learnHabit(h course.ColdStart) {
 func (e *evidence) followsFailedFix(past *picture.Past) bool {
 	hasFixFailed := past.Incident.Of(e.Settings.Name).Releases > 1
 	return hasFixFailed && e.Settings.WarmUpSource == rules.WarmUpFromStarts && e.isUnusual(e.history.lastMinutes)
+}
+
+// endWarmUpOfRetry is for a version that fails about as much as the attempts before it. Lesser trouble may be a cold start.
+func (e *evidence) endWarmUpOfRetry(last eprocess.Counts) {
+	short := max(time.Duration(retryWarmUp*float64(e.Settings.WarmUpDuration)), e.starts.habit.Duration)
+	least := likeRetry * e.history.lastMinutes.BadShare()
+	isAsBad := min(last.BadShare(), e.windowCountsOfArm(versionArmIndex).BadShare()) >= least
+	if e.starts.isRetry && e.warmUpAge() >= short && isAsBad {
+		e.warmUp.Duration = min(e.warmUp.Duration, short)
+	}
 }
 
 // warmUpAge is for how long the oldest instances have served.
