@@ -3,12 +3,15 @@ package watcher
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
 	"github.com/bakewatch/bakewatch/actions/authority"
 	"github.com/bakewatch/bakewatch/internal/ceiling"
+	"github.com/bakewatch/bakewatch/internal/judge/serving"
 	"github.com/bakewatch/bakewatch/rules"
+	"github.com/bakewatch/bakewatch/rules/quantity"
 	"github.com/bakewatch/bakewatch/watcher/internal/acceptance"
 )
 
@@ -42,6 +45,31 @@ type watchAcceptances struct {
 
 // AcceptedCeilings returns what the watch's rules must allow for, by rule.
 func AcceptedCeilings(w *Watch) map[string]ceiling.List { return w.accepted.Ceilings(w.Deployment) }
+
+// CeilingsOfVersion adds what people voted to keep with a version whose watch has ended. That holds for no other one.
+func CeilingsOfVersion(l Ledger, d rules.Deployment) map[string]ceiling.List {
+	past, _ := l.lastWatchOf(d.Version)
+	byRule := map[string]ceiling.List{}
+	maps.Copy(byRule, past.Kept)
+	for rule, accepted := range l.Accepted.Ceilings(d) {
+		byRule[rule] = byRule[rule].With(accepted)
+	}
+	return byRule
+}
+
+// CeilingsByKind returns those by the kind of their rules.
+func CeilingsByKind(l Ledger, d rules.Deployment, plan *rules.Plan) map[string]ceiling.List {
+	byRule, byKind := CeilingsOfVersion(l, d), map[string]ceiling.List{}
+	for _, spec := range plan.Rules {
+		byKind[spec.Kind] = append(byKind[spec.Kind], byRule[spec.Name]...)
+	}
+	return byKind
+}
+
+func (l Ledger) acceptedLevels(d rules.Deployment, plan *rules.Plan) serving.Levels {
+	byKind := CeilingsByKind(l, d, plan)
+	return serving.Levels{Errors: byKind["error-rate"].OfWhole(quantity.UnitRatio, 0), Slowness: byKind["latency"].OfWhole(quantity.UnitSeconds, 0)}
+}
 
 // CheckAcceptanceVote returns why in.Acceptance doesn't count, or nil.
 func CheckAcceptanceVote(l Lane, in LaneInput) error {

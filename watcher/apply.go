@@ -8,6 +8,7 @@ import (
 
 	"github.com/bakewatch/bakewatch/actions/authority"
 	"github.com/bakewatch/bakewatch/rules"
+	"github.com/bakewatch/bakewatch/watcher/internal/lapse"
 )
 
 // RebuildLane returns the lane that the entries describe, in their order.
@@ -151,6 +152,7 @@ func applyNoteToLane(l *Lane, e Entry) {
 	applyReleaseNoteToLane(l, e)
 	applyRecalledWatch(l, e)
 	applyLook(l, e)
+	applyFollowUp(l, e)
 	applyRefusedLateOrder(l, e)
 	newOpenWatchApplier(applyNoteToJob)(l, e)
 	applyRollbackFloorNoteToLane(l, e)
@@ -211,11 +213,17 @@ var noteAppliers = map[NoteTopic]func(*Watch, Entry){
 	NoteTopicOwnSigns:                 applyOwnSignsNote,
 	NoteTopicCannotJudge:              applyCannotJudgeNote,
 	NoteTopicClockStepped:             applyClockStep,
-	NoteTopicBakeExtended:             func(w *Watch, e Entry) { w.BakeExtensionCount, w.BakeExtendedAt = w.BakeExtensionCount+1, e.At },
-	NoteTopicQuestionUnanswered: func(w *Watch, _ Entry) {
+	NoteTopicBakeExtended:             applyBakeExtension,
+	NoteTopicVersionDiscovered:        applyNewerVersion,
+	NoteTopicQuestionUnanswered: func(w *Watch, e Entry) {
+		w.applyCurrentFigures(e)
+		w.lapsed = lapse.Of(w.Question, w.Ruling)
 		w.WasQuestionUnanswered, w.Question = w.WasQuestionUnanswered || !w.isAskedAboutRest(), nil
 	},
-	NoteTopicQuestionUndelivered: func(w *Watch, _ Entry) { w.WasQuestionUndelivered, w.Question = true, nil },
+	NoteTopicQuestionUndelivered: func(w *Watch, e Entry) {
+		w.applyCurrentFigures(e)
+		w.WasQuestionUndelivered, w.Question = true, nil
+	},
 	NoteTopicVersionKeptByVotes: func(w *Watch, e Entry) {
 		w.SnoozeDurationAfterKeep, w.EvaluationsWhenVersionKept, w.VotesWhenVersionKept = SnoozeDurationAfterKeep(w.Question), w.LastJournaledEvaluations.Unpack(), votesOnQuestion(w.Question)
 		w.KeptByVoteAt, w.Question, w.Ruling = e.At, nil, new(*w.Ruling)
@@ -225,6 +233,7 @@ var noteAppliers = map[NoteTopic]func(*Watch, Entry){
 	NoteTopicVoteRefused: func(w *Watch, e Entry) {
 		if e.Vote != nil {
 			w.OpenQuestionRefusedVotes = append(slices.Clip(w.OpenQuestionRefusedVotes), RefusedVote{*e.Vote, e.Text})
+			w.lapsed = w.lapsed.After(*e.Vote)
 		}
 	},
 	NoteTopicBreachOverDuringQuestion: func(w *Watch, _ Entry) { w.HasRecoveredDuringQuestion = true },
@@ -275,7 +284,7 @@ func applyRulingAndReplaceQuestion(w *Watch, e Entry) {
 		w.Question, w.OpenQuestionReminders, w.OpenQuestionRefusedVotes, w.LinkedQuestion = nil, nil, nil, e.JoinedQuestion
 	}
 	if wasBreached && !w.isEnforcedRuleBreached() {
-		w.LastBreachEndedAt = e.At
+		w.LastBreachEndedAt, w.lapsed = e.At, lapse.Question{}
 		w.trouble.ends++
 	}
 	w.trouble = w.trouble.with(w, e.Ruling.Evaluations)
@@ -284,7 +293,7 @@ func applyRulingAndReplaceQuestion(w *Watch, e Entry) {
 		return
 	}
 	w.Stage, w.LastAskedAt = w.Stage.withPassWithdrawn(), e.At
-	w.Question = w.newQuestion(*e.Ruling, e.Seq, e.At)
+	w.Question, w.lapsed = w.newQuestion(*e.Ruling, e.Seq, e.At), lapse.Question{}
 	if e.PagedByWatchSeq != w.Seq {
 		w.pagedQuestionSeq = e.Seq
 	}
@@ -295,6 +304,7 @@ func applyReminderOrEscalation(w *Watch, e Entry) {
 	if w.Question == nil || e.Reminder.QuestionSeq != w.Question.QuestionSeq {
 		return
 	}
+	w.applyCurrentFigures(e)
 	w.OpenQuestionReminders = append(slices.Clip(w.OpenQuestionReminders), *e.Reminder)
 	if e.Reminder.Occasion != ReminderOnEscalation && e.Reminder.Occasion != ReminderWithoutRollback {
 		return

@@ -8,11 +8,11 @@ import (
 	"time"
 
 	"github.com/bakewatch/bakewatch/actions/authority"
+	"github.com/bakewatch/bakewatch/internal/judge/guard"
+	"github.com/bakewatch/bakewatch/internal/judge/serving"
 	"github.com/bakewatch/bakewatch/rules"
+	"github.com/bakewatch/bakewatch/rules/quantity"
 )
-
-// healthyRoundsToVerify is how many consecutive rounds must be healthy to verify a rollback.
-const healthyRoundsToVerify = 4
 
 func (l Lane) newWatchClosedEntry(at time.Time, outcome WatchOutcome, reason string) Entry {
 	ledger := l.Ledger.withPastWatch(l.OpenWatch.toPastWatch(at, outcome, reason))
@@ -20,115 +20,6 @@ func (l Lane) newWatchClosedEntry(at time.Time, outcome WatchOutcome, reason str
 		ledger = ledger.withDoubtEndedBy(l.OpenWatch).withPassedVersion(l.OpenWatch.Deployment.Version)
 	}
 	return Entry{Kind: EntryWatchClosed, Outcome: outcome, Text: reason, Ledger: &ledger}
-}
-
-// newWatchClosedAfterRollbackEntry returns the entry that closes the watch once its rollback
-// has failed or is verified.
-func (l Lane) newWatchClosedAfterRollbackEntry(in LaneInput) (Entry, bool) {
-	w := l.OpenWatch
-	switch {
-	case w == nil || w.RollbackResult == nil:
-		return Entry{}, false
-	case w.RollbackUndoneText != "":
-		return l.newWatchClosedEntry(in.Now, OutcomeRollbackFailed, w.RollbackUndoneText), true
-	case !w.HasRollbackOrFallbackSucceeded():
-		e := l.newWatchClosedEntry(in.Now, w.outcomeIfSupersededNow(), w.RollbackResult.FailureOrDoubtReason)
-		ledger := e.Ledger.withUnclearLiveVersion()
-		e.Ledger = &ledger
-		return e, true
-	case w.wasNeverSeenToSync():
-		return l.newUnsyncedWatchClosedEntry(in.Now), true
-	case w.VerificationEntry != nil:
-		reason := firstOrEmpty(w.Ruling.Reasons)
-		if w.RollbackIntent.RunsFallbackInsteadOfRollback {
-			reason = w.describeRollback("") + " " + reason
-		}
-		return l.newWatchClosedEntry(in.Now, w.outcomeIfSupersededNow(), reason), true
-	}
-	return Entry{}, false
-}
-
-// newRollbackVerificationEntry records whether the service recovered. The target must be live and every limit
-// kept before the plan's `verify` is over.
-func (l Lane) newRollbackVerificationEntry(in LaneInput) (Entry, bool) {
-	w, round := l.OpenWatch, in.EvaluationRound
-	if w == nil || w.RollbackResult == nil || round == nil || !round.VerifiesRollback || round.WatchSeq != w.Seq {
-		return Entry{}, false
-	}
-	rollback, _ := w.Plan.RollbackForStrategy(w.Deployment.Strategy)
-	e := Entry{Kind: EntryRollbackVerification, Evaluations: round.Evaluations}
-	breached, unjudged := w.OneBreachedAndOneUnjudgedReason(round.Evaluations)
-	seen, live := cmp.Or(in.LiveVersion, &LiveVersionObservation{}), ""
-	if seen.IsFresh {
-		live = seen.Version
-	}
-	hasTimeLeft := in.Now.Before(w.RollbackEndedAt.Add(time.Duration(rollback.VerifyTimeout)))
-	isOtherVersionLive := seen.Version != "" && !w.isIntendedRollbackTarget(seen.Version)
-	hasStoppedAnswering := live == "" && cmp.Or(seen.Version, w.RollbackResult.LiveVersion) != ""
-	switch {
-	case live == w.Deployment.Version: // the next answers show whether the rollback was undone
-		return Entry{}, false
-	case hasTimeLeft && (isOtherVersionLive || hasStoppedAnswering):
-		return Entry{}, false
-	case isOtherVersionLive:
-		e.Text = fmt.Sprintf("Rolled back to %s, but the executor last saw %s live.", w.RollbackIntent.Subject.TargetVersion, seen.Version)
-	case round.ConsecutiveHealthyRounds >= healthyRoundsToVerify && w.RollbackResult.Leftovers.NeedPeople:
-		e.Text = fmt.Sprintf("%s No rule is breached now. %s", w.describeRollback(live), w.RollbackResult.Leftovers.Text)
-	case round.ConsecutiveHealthyRounds >= healthyRoundsToVerify && !w.awaitsRolloutOfCommit() && (live != "" || w.wasRollbackTargetSeenLive(round.Evaluations)):
-		e.ServiceRecovered = true
-		e.Text = fmt.Sprintf("%s No rule is breached anymore. Recovery took %s.", w.describeRollback(live), formatRecoveryTime(findRecoveryTime(w, round.Evaluations), rollback))
-	case hasTimeLeft:
-		return Entry{}, false
-	case w.awaitsSync():
-		e.Text = strings.TrimSpace(w.describeMissingSync() + " " + cmp.Or(breached, unjudged))
-	case breached != "":
-		e.Text = fmt.Sprintf("%s The problem is still there. %s", w.describeRollback(live), breached)
-	default:
-		e.Text = fmt.Sprintf("%s It is unclear whether that helped. %s", w.describeRollback(live), cmp.Or(unjudged, "No rule is breached now, but the plan's verify time was too short to confirm that."))
-	}
-	return e, true
-}
-
-// describeRollback says in a sentence what was done, and who confirms that the target is live.
-func (w *Watch) describeRollback(liveNow string) string {
-	done := "Rolled back to " + w.RollbackIntent.Subject.TargetVersion
-	switch {
-	case w.RollbackIntent.RunsFallbackInsteadOfRollback:
-		return fmt.Sprintf("%s ran instead of a rollback.", w.RollbackIntent.ExecutorName)
-	case w.TargetLiveEventID != "":
-		return fmt.Sprintf("%s, which is live according to event %s.", done, w.TargetLiveEventID)
-	case liveNow != "":
-		return done + ", which is live."
-	}
-	return done + ". The executor can't tell which version is live."
-}
-
-// findRecoveryTime ends with the rollback or the last trouble in the metrics. The rules take minutes more to confirm that.
-func findRecoveryTime(w *Watch, evaluations []rules.Evaluation) time.Duration {
-	took := w.RollbackEndedAt.Sub(w.RollbackIntendedAt)
-	for _, e := range evaluations {
-		took = max(took, e.TroubleSeenAt.Sub(w.RollbackIntendedAt))
-	}
-	return took
-}
-
-// formatRecoveryTime returns text such as "7s (expected: 2s)".
-func formatRecoveryTime(took time.Duration, rollback rules.RollbackSpec) string {
-	text := rules.Duration(max(0, took).Round(time.Second)).String()
-	if rollback.ExpectedDuration > 0 {
-		text += fmt.Sprintf(" (expected: %s)", rollback.ExpectedDuration)
-	}
-	return text
-}
-
-// wasRollbackTargetSeenLive reports whether an event or a rule with enough traffic has seen
-// the target live. Without any traffic, healthy limits prove nothing.
-func (w *Watch) wasRollbackTargetSeenLive(evaluations []rules.Evaluation) bool {
-	return w.RollbackIntent.RunsFallbackInsteadOfRollback || w.TargetLiveEventID != "" ||
-		slices.ContainsFunc(evaluations, func(e rules.Evaluation) bool {
-			spec, _ := w.Plan.FindRule(e.RuleName)
-			return e.Verdict == rules.VerdictHealthy && spec.Kind != rules.KindInstances && !spec.IsSideRule() // they may be up with any version
-		})
 }
 
 // newWatchEndOrBakeExtensionEntry returns the entry that closes the watch when its bake is over. The
@@ -147,7 +38,7 @@ func (l Lane) newWatchEndOrBakeExtensionEntry(in LaneInput) (Entry, bool) {
 	}
 	breached, unjudged := w.OneBreachedAndOneUnjudgedReason(verdictsForPass(w.Plan, in.EvaluationRound.Evaluations))
 	switch {
-	case !w.KeptByVoteAt.IsZero():
+	case w.isCoveredByVote(in.EvaluationRound.Evaluations):
 		return l.newWatchClosedEntry(in.Now, OutcomeKeptByVotes, "Kept by vote."), true
 	case l.waitsForBreachToBeDecidedOrOver(in, breached != ""), l.waitsForGuards(in, w.BakeEndsAt()):
 		return Entry{}, false
@@ -157,18 +48,53 @@ func (l Lane) newWatchEndOrBakeExtensionEntry(in LaneInput) (Entry, bool) {
 		return l.newWatchClosedEntry(in.Now, OutcomeBreachedButLeftLive, cmp.Or(breached, describeUnansweredBreach(unjudged))), true
 	case w.hasJustRecovered(in.Now):
 		return l.newWatchClosedEntry(in.Now, OutcomeUndecided, "The problem comes and goes."), true
-	case in.EvaluationRound.WhyNoPass != "":
-		return l.newWatchClosedEntry(in.Now, OutcomeUndecided, in.EvaluationRound.WhyNoPass), true
+	case l.describeWhyNoPass(in) != "":
+		return l.newWatchClosedEntry(in.Now, OutcomeUndecided, l.describeWhyNoPass(in)), true
 	case unjudged == "" && w.trouble.isOwn:
 		return l.newWatchClosedEntry(in.Now, OutcomeUndecided, "Its trouble has ended, but kept coming back or spared the old version: "+w.trouble.symptom), true
 	case unjudged == "" && l.Ledger.isEarlierVersionLiveInstead():
 		return l.newWatchClosedEntry(in.Now, OutcomeUndecided, fmt.Sprintf("It can't pass, because the executor last saw %s live.", l.Ledger.LastKnownLiveVersion())), true
 	case unjudged == "":
-		return l.newWatchClosedEntry(in.Now, OutcomePassed, w.withCaveatsOfPass(l.describeQuarantineEnd(), in.EvaluationRound.Evaluations)), true
+		return l.newPassEntry(in, w.withCaveatsOfPass(l.describeQuarantineEnd(), in.EvaluationRound.Evaluations)), true
 	case w.BakeExtensionCount < maxBakeExtensions:
 		return Entry{Kind: EntryNoted, NoteTopic: NoteTopicBakeExtended, Text: fmt.Sprintf("%s is watched for another %s. %s", w.Deployment.Version, w.Plan.BakeDuration, unjudged)}, true
 	}
 	return l.newWatchClosedEntry(in.Now, OutcomeUndecided, unjudged), true
+}
+
+func (l Lane) newPassEntry(in LaneInput, text string) Entry {
+	if share := in.Serving.OlderShare; share >= serving.RealShare && l.ID.FeatureFlag == "" {
+		text += fmt.Sprintf(" Older versions still serve %s of the requests.", quantity.Format(share, quantity.UnitRatio))
+	}
+	e := l.newWatchClosedEntry(in.Now, OutcomePassed, strings.TrimSpace(text))
+	e.Ledger = new(e.Ledger.withLastWatch(func(p *PastWatch) { p.WasQuiet = in.Serving.IsQuiet }))
+	return e
+}
+
+// describeWhyNoPass is for a version that no rule objects to. Their past may be all harm, if that has lasted for a day.
+func (l Lane) describeWhyNoPass(in LaneInput) string {
+	before, _ := l.Ledger.recordOf(tenure{version: l.Ledger.ReplacedVersion})
+	if before.IsUnhealthy() && before.Last.GoesOnIn(in.Serving.Version) && len(AcceptedCeilings(l.OpenWatch)) == 0 {
+		return fmt.Sprintf("It still has the trouble of %s: %s", l.Ledger.ReplacedVersion, before.Last)
+	}
+	return in.EvaluationRound.WhyNoPass
+}
+
+// withLateTroubleLimited is for a bake that ended while Bakewatch didn't watch. In time, the watch would have been over before such trouble.
+func (w *Watch) withLateTroubleLimited(evaluations []rules.Evaluation) []rules.Evaluation {
+	liveAt := cmp.Or(w.BakeStartedAt, w.Deployment.OccurredAt) // the event of the rollout's end may be next
+	end := liveAt.Add(time.Duration(w.Plan.BakeDuration))
+	wasMissed := w.OpenedAt.After(end) || w.firstExtendedAt.After(end.Add(2*maxBreachWaitAfterBake))
+	if !wasMissed || w.isInAnyRolloutStage() {
+		return evaluations
+	}
+	evaluations = slices.Clone(evaluations)
+	for i, e := range evaluations {
+		if e.Verdict == rules.VerdictBreached && e.Attribution.BeganAt.After(end) {
+			guard.AfterBake.Limit(&evaluations[i])
+		}
+	}
+	return evaluations
 }
 
 func describeUnansweredBreach(unjudged string) string {
@@ -228,11 +154,11 @@ func (l Lane) newEarlyWatchPassEntry(in LaneInput) (Entry, bool) {
 		return Entry{}, false
 	}
 	proofs, all := w.provenHealthyReasons(in.EvaluationRound.Evaluations)
-	if !all || in.EvaluationRound.WhyNoPass != "" || in.EvaluationRound.IsReleaseInQuestion {
+	if !all || l.describeWhyNoPass(in) != "" || in.EvaluationRound.IsReleaseInQuestion {
 		return Entry{}, false
 	}
 	early := rules.Duration(w.BakeEndsAt().Sub(in.Now).Round(time.Second))
-	return l.newWatchClosedEntry(in.Now, OutcomePassed, fmt.Sprintf("Proved healthy %s early. %s", early, proofs)), true
+	return l.newPassEntry(in, fmt.Sprintf("Proved healthy %s early. %s", early, proofs)), true
 }
 
 // provenHealthyReasons returns the reasons of all statistical tests if there are any, all of them have
@@ -325,4 +251,9 @@ func (w *Watch) describeWhatIsJudgedBlindly() string {
 		return "the version can't pass, and only the state of its pods is judged"
 	}
 	return "nothing is judged or rolled back"
+}
+
+func applyBakeExtension(w *Watch, e Entry) {
+	w.BakeExtensionCount++
+	w.BakeExtendedAt, w.firstExtendedAt = e.At, cmp.Or(w.firstExtendedAt, e.At)
 }

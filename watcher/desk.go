@@ -8,6 +8,7 @@ import (
 	"github.com/bakewatch/bakewatch/actions"
 	"github.com/bakewatch/bakewatch/actions/authority"
 	"github.com/bakewatch/bakewatch/internal/judge/effect"
+	"github.com/bakewatch/bakewatch/internal/judge/serving"
 	"github.com/bakewatch/bakewatch/internal/release"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher/internal/acceptance"
@@ -150,6 +151,7 @@ type WatchView struct {
 	RollbackDecision     *RollbackDecision       `json:"decision,omitempty"`
 	RollbackResult       *actions.RollbackResult `json:"done,omitempty"`
 	VerificationText     string                  `json:"verified,omitempty"` // full sentences
+	Recovery             serving.Result          `json:"recovery,omitempty"` // why the service hadn't recovered
 	Question             *QuestionView           `json:"question,omitempty"`
 	VotesWhenVersionKept []authority.Vote        `json:"kept_by,omitempty"` // of the last question that ended with keep
 	Deployment           *rules.Deployment       `json:"deployment,omitempty"`

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/bakewatch/bakewatch/internal/judge/serving"
 	"github.com/bakewatch/bakewatch/rules"
 )
 
@@ -52,6 +53,7 @@ func (l Lane) newDiscoveryEntry(in LaneInput) (Entry, bool) {
 	}
 	e := Entry{Kind: EntryNoted, NoteTopic: NoteTopicVersionDiscovered, DiscoveredVersion: found.Label}
 	e.Text = fmt.Sprintf("%s appeared in Prometheus, but was never announced. It isn't watched%s.", found.Label, why)
+	e.IsNewerVersion = found.TrafficShare >= serving.RealShare && found.FirstSeenAt.After(l.Ledger.LiveSince) && l.nameNewerVersion(found.Label) != ""
 	if w == nil {
 		e.Plan = found.Plan
 	}

@@ -29,9 +29,7 @@ func withEffects(ledger Ledger, l Lane, in LaneInput, e Entry) Ledger {
 }
 
 func withChanges(l Ledger, ofLastWatch *effect.Report) Ledger {
-	l.PastWatches = slices.Clone(l.PastWatches)
-	l.PastWatches[len(l.PastWatches)-1].Changes = ofLastWatch
-	return l
+	return l.withLastWatch(func(p *PastWatch) { p.Changes = ofLastWatch })
 }
 
 // describeChanges says that nothing has changed only after a pass. Other watches may have seen too little.

@@ -7,6 +7,7 @@ import (
 	"github.com/bakewatch/bakewatch/actions"
 	"github.com/bakewatch/bakewatch/actions/authority"
 	"github.com/bakewatch/bakewatch/internal/judge/ownsigns"
+	"github.com/bakewatch/bakewatch/internal/judge/serving"
 	"github.com/bakewatch/bakewatch/internal/proposal"
 	"github.com/bakewatch/bakewatch/internal/release"
 	"github.com/bakewatch/bakewatch/rules"
@@ -110,11 +111,16 @@ type Entry struct {
 	IsLull          bool `json:"lull,omitempty"`          // noted, with a forecast: the trouble has ended
 	IsRollbackOff   bool `json:"rollback_off,omitempty"`  // noted, with a forecast: none can follow without people
 
+	Recovery       serving.Result `json:"recovery,omitempty"`     // verified: why it hasn't recovered; noted: why it hadn't
+	HarmGoesOn     bool           `json:"harm_goes_on,omitempty"` // closed: under the version that has replaced it
+	IsNewerVersion bool           `json:"newer,omitempty"`        // noted: DiscoveredVersion came after the watched one
+
 	RollbackJob *actions.Job `json:"job,omitempty"` // noted
 
 	DamagedServices []string `json:"damaged_services,omitempty"` // noted: see NoteTopicStoreDamaged
 
 	Elsewhere *ElsewhereNews  `json:"elsewhere,omitempty"` // noted
+	Offer     *RollbackOffer  `json:"offer,omitempty"`     // noted, by a follow-up: it names the version
 	OwnSigns  []ownsigns.Sign `json:"own_signs,omitempty"` // noted
 	Look      *LookReport     `json:"look,omitempty"`      // noted
 

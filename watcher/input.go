@@ -7,8 +7,10 @@ import (
 	"github.com/bakewatch/bakewatch/actions/authority"
 	"github.com/bakewatch/bakewatch/internal/judge/effect"
 	"github.com/bakewatch/bakewatch/internal/judge/ownsigns"
+	"github.com/bakewatch/bakewatch/internal/judge/serving"
 	"github.com/bakewatch/bakewatch/internal/release"
 	"github.com/bakewatch/bakewatch/rules"
+	"github.com/bakewatch/bakewatch/watcher/internal/followup"
 )
 
 // LaneInput is what NextEntry decides on. At most one of DeploymentEvent, EvaluationRound, Vote, the
@@ -35,6 +37,7 @@ type LaneInput struct {
 	Elsewhere            *ElsewhereNews
 	OwnSigns             *ownsigns.Report
 	Look                 *LookReport
+	FollowUp             *followup.Report
 	Candidate            *CandidateInput
 	DamageClearance      *authority.Vote // a person has checked the lane after damage
 
@@ -48,6 +51,7 @@ type LaneInput struct {
 	ClockStep           *ClockStep // nil: the clock never stepped
 	OnCall              OnCallPeople
 	LastEvaluations     []rules.Evaluation // of the open watch; nil before the first round
+	Serving             serving.Now        // as of those
 	HeldEvaluations     []rules.Evaluation // of a round that waits; only their grave harm counts
 	JoinableQuestions   []JoinableQuestion // may be joined instead of asking again; the oldest first
 	JoinedQuestionState JoinedQuestionState

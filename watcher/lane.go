@@ -8,6 +8,7 @@ import (
 	"github.com/bakewatch/bakewatch/internal/judge/ownsigns"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher/internal/attention"
+	"github.com/bakewatch/bakewatch/watcher/internal/lapse"
 )
 
 // Lane is one service in one environment, as its journal describes it. It is a value:
@@ -53,6 +54,7 @@ type Watch struct {
 	VersionLabels   VersionLabels // those of the ledger
 	controlLabel    string        // of the old version, if only the metrics name it
 	LabelInferredAt time.Time     // zero: the version's label follows from a name
+	newerVersion    string        // it was discovered beside the watched one
 	reopens         *PastWatch    // nil: a deployment opened it
 
 	CompanionEvents []rules.Deployment // about other parts of the rollout, such as sidecars
@@ -61,7 +63,8 @@ type Watch struct {
 	Stage                *RolloutStage // nil: the deployment tool reports no stages
 	BakeStartedAt        time.Time     // zero: still rolling out
 	BakeExtensionCount   int           // of the bake
-	BakeExtendedAt       time.Time     // the last extension
+	firstExtendedAt      time.Time
+	BakeExtendedAt       time.Time // the last extension
 
 	LastJournaledEvaluations   rules.PackedEvaluations
 	LastEvaluationsJournaledAt time.Time
@@ -82,6 +85,7 @@ type Watch struct {
 	wasForecastRevoked         bool          // chat was told that an announced rollback is put off
 	told                       attention.Told
 	leftBefore                 attention.LeftPage
+	lapsed                     lapse.Question
 	WasQuestionUnanswered      bool
 	WasQuestionUndelivered     bool // no notification of the question was delivered
 

@@ -61,7 +61,7 @@ func (o RollbackOffer) DescribeEffects() (sentences []string) {
 // OfferRollback is for a lane that has recalled the watch that FindWatchToReopen returns.
 func (l Lane) OfferRollback(past PastWatch, in LaneInput) RollbackOffer {
 	ended := l.LastWatched()
-	target := l.Ledger.guardTarget(ended.RollbackTarget, ended.Deployment)
+	target := l.Ledger.weighLateTrouble(l.Ledger.guardTarget(ended.RollbackTarget, ended.Deployment), past.Version, in.Serving)
 	offer := RollbackOffer{
 		WatchSeq: past.WatchSeq, From: past.Version, To: target.Version, DeployedAt: ended.Deployment.OccurredAt,
 		Doubt: target.DoubtReason, Remark: target.Remark, IsRetry: past.AttemptedRollbackTarget != "",
@@ -88,6 +88,9 @@ func (l Lane) FindWatchToReopen() (PastWatch, error) {
 	if live != l.Ledger.LiveVersion {
 		return PastWatch{}, fmt.Errorf("%w: %s %s was announced, but the executor last saw %s live. If that is right: %s",
 			ErrRefused, l.ID, l.Ledger.LiveVersion, live, AnnounceCommand(l.ID, live))
+	}
+	if last := l.newestWatch(time.Time{}); last.IsStillServing() && last.AttemptedRollbackTarget == live {
+		return last, nil
 	}
 	for _, past := range slices.Backward(l.Ledger.PastWatches) {
 		if past.AttemptedRollbackTarget == live {
@@ -123,8 +126,6 @@ func (l Lane) CheckConfirmedOrder(order PersonRequest) error {
 		return err
 	}
 	switch ended := l.LastWatched(); {
-	case past.Outcome == OutcomeRollbackFailed && !past.RolledBackAt.IsZero():
-		return fmt.Errorf("%w: %s %s came back after its rollback, and Bakewatch doesn't roll back a second time. %s", ErrRefused, l.ID, past.Version, past.Reason)
 	case past.AttemptedRollbackTarget != "" && order.NamedWatchSeq != past.WatchSeq:
 		again := RollbackOffer{WatchSeq: past.WatchSeq, From: past.Version, To: past.AttemptedRollbackTarget}
 		return fmt.Errorf("%w: the rollback of %s %s was already tried in watch %d. %s To try again: %s", ErrRefused, l.ID, past.Version, past.WatchSeq, past.Reason, again.Command())
@@ -182,10 +183,25 @@ func (p PastWatch) continues(earlier PastWatch) bool {
 
 // newRefusedLateOrderNote journals a known person's refused order while no watch is open.
 func (l Lane) newRefusedLateOrderNote(in LaneInput) (Entry, bool) {
-	if l.OpenWatch != nil || in.Vote == nil || in.KnownVoteRefusal == nil || !isLateOrder(in.Vote.Choice) || in.Vote.Person == "" {
+	if l.OpenWatch != nil || in.Vote == nil || in.KnownVoteRefusal == nil || in.Vote.Person == "" {
+		return Entry{}, false
+	}
+	_, isLateAnswer := FindLateAnswer(&l, *in.Vote)
+	isObjection := isLateAnswer && in.Vote.Choice == authority.ChoiceKeepVersion
+	if !isLateOrder(in.Vote.Choice) && !isObjection {
 		return Entry{}, false
 	}
 	return newVoteRefusalNote(l.refusedLateOrders, *in.Vote, in.KnownVoteRefusal)
+}
+
+// FindLateAnswer returns the rollback that a vote is about, if it answers the last watch's question after its time. As an order, that
+// is checked like any other.
+func FindLateAnswer(l *Lane, v authority.Vote) (RollbackOffer, bool) {
+	last := l.newestWatch(v.At)
+	if w := l.OpenWatch; w != nil && w.RollbackDecision == nil {
+		last.Lapsed = w.lapsed
+	}
+	return RollbackOffer{WatchSeq: last.WatchSeq, From: last.Version, To: last.Lapsed.Target}, last.Lapsed.IsAnsweredBy(v)
 }
 
 // isLateOrder is true for what people can ask for after a watch.
@@ -194,7 +210,8 @@ func isLateOrder(c authority.VoteChoice) bool {
 }
 
 func applyRefusedLateOrder(l *Lane, e Entry) {
-	if l.OpenWatch == nil && e.NoteTopic == NoteTopicVoteRefused && e.Vote != nil && isLateOrder(e.Vote.Choice) {
+	if l.OpenWatch == nil && e.NoteTopic == NoteTopicVoteRefused && e.Vote != nil {
+		l.Ledger = l.Ledger.withLastWatch(func(p *PastWatch) { p.Lapsed = p.Lapsed.After(*e.Vote) })
 		l.refusedLateOrders = append(slices.Clip(l.refusedLateOrders), RefusedVote{*e.Vote, e.Text})
 	}
 }

@@ -31,6 +31,7 @@ type LiveVersionObservation struct {
 	Plan            *rules.Plan   // names the executor, and the channels to tell
 	Version         string        // of the last answer; empty: there was none
 	IsFresh         bool          // false: the last query failed, so Version is older
+	WasExpectedLive bool          // by an earlier answer, so another name is another version
 	SameAnswerCount int           // in a row; failed queries don't count and don't interrupt
 	SameAnswerFor   time.Duration // since the first of those
 }

@@ -31,11 +31,13 @@ func newsOf(w *Watch, e Entry) attention.News {
 		n.Kind = attention.Settled
 	case e.Kind == EntryRulingChanged:
 		n.Kind, n.NeedsPerson, n.Question = attention.Ruling, attention.RulingNeedsPerson(r, w.Plan), describeTerms(r)
-		n.HasFindings = isAboutFindings(r, w.Plan)
+		n.HasFindings, n.IsOver = isAboutFindings(r, w.Plan), isOver(r, r.Evaluations)
 		n.ChangesTask = n.NeedsPerson && needsNewVotes(w, r) || callsQuestionOff(w, r)
 		n.MayRollBack, n.HarmGoesOn = mayYetRollBack(w, r, e.At), goesOn(r.Evaluations)
 	case e.Kind == EntryRemindedOrEscalated:
-		n.Kind, n.Question = attention.Reminder, describeTerms(r)
+		n.Kind, n.Question, n.IsOver = attention.Reminder, describeTerms(r), isOver(r, e.Evaluations)
+	case e.NoteTopic == NoteTopicQuestionUnanswered:
+		n.IsOver = isOver(r, e.Evaluations)
 	case e.NoteTopic == NoteTopicAutoRollbackRescheduled && e.AutoRollbackForecast != nil:
 		n.Kind, n.RollbackAt = attention.Forecast, e.AutoRollbackForecast.ExpectedAt
 		n.MayRollBack, n.HarmGoesOn = !e.IsRollbackOff, !e.IsLull
@@ -44,6 +46,9 @@ func newsOf(w *Watch, e Entry) attention.News {
 	case e.Kind == EntryWatchClosed && (e.Outcome == OutcomeUndecided || e.Outcome == OutcomeBreachedButLeftLive) && w.RollbackDecision == nil:
 		n.Kind, n.RollbackAt, n.MayRollBack, n.HarmGoesOn = attention.End, time.Time{}, false, goesOn(e.Evaluations)
 		n.NeedsPerson = attention.EndNeedsPerson(r, w.Plan, e.Evaluations) || w.WasQuestionUnanswered || w.WasQuestionUndelivered
+	case e.HarmGoesOn:
+		n.Kind, n.NeedsPerson, n.ChangesTask = attention.End, true, w.Question != nil
+		n.RollbackAt, n.MayRollBack = time.Time{}, false
 	case e.endsOwnOrSupersededWatch() && w.Question != nil: // whoever has replaced or cancelled it is at work
 		n.Kind, n.HarmGoesOn = attention.End, false
 	}
@@ -110,6 +115,16 @@ func goesOn(evaluations []rules.Evaluation) bool {
 	return slices.ContainsFunc(evaluations, func(e rules.Evaluation) bool {
 		return e.Verdict == rules.VerdictBreached && !guard.HasEnded(e.Reasoning)
 	})
+}
+
+// isOver reports whether each trouble of a ruling was measured to have ended. That is no pause of trouble that keeps coming back.
+func isOver(r *authority.Ruling, evaluations []rules.Evaluation) bool {
+	mayGoOn := func(rule string) bool {
+		e := evaluationOfRule(rule, evaluations)
+		hasEnded := guard.HasEnded(e.Reasoning) && !e.Reasoning.ComesBack
+		return !hasEnded && e.Verdict != rules.VerdictHealthy
+	}
+	return len(r.BreachedRuleNames) > 0 && !slices.ContainsFunc(r.BreachedRuleNames, mayGoOn)
 }
 
 // withRoute writes down who is told. The watch may be nil.
@@ -193,14 +208,18 @@ func applyNews(before *Watch, l *Lane, e Entry) {
 	l.OpenWatch = &w
 }
 
-// newHeldPageEntry sends the page that has waited in vain for a rollback. It needs no new evaluation.
+// newHeldPageEntry sends the page that has waited in vain for a rollback, or whose trouble is back.
 func newHeldPageEntry(l Lane, in LaneInput) (Entry, bool) {
 	w := l.OpenWatch
 	switch {
 	case w == nil || !w.told.IsHeldPageDue(in.Now):
 		return Entry{}, false
+	case w.told.IsHeldForTrouble && (!goesOn(l.currentEvaluations(in)) || isOver(w.Ruling, l.currentEvaluations(in))):
+		return Entry{}, false
 	case w.Question != nil:
 		return l.newReminderOrEscalationEntry(in, ReminderWithoutRollback, ""), true
+	case w.told.IsHeldForTrouble: // see mustRuleAgain
+		return Entry{}, false
 	case w.Ruling.Power >= rules.PowerAsk: // its time was over first, which has paged
 		return Entry{}, false
 	}

@@ -34,7 +34,7 @@ func (l Lane) NextEntry(in LaneInput) (Entry, bool) {
 				ledger = withEffects(ledger, l, in, e)
 				e.Ledger = &ledger
 			}
-			return l.withCandidates(l.withReportsInLedger(l.withEndedWatch(withRoute(l.OpenWatch, e)))), true
+			return l.withCandidates(l.withReportsInLedger(l.withEndedWatch(withRoute(l.OpenWatch, l.withCurrentFigures(e, in))))), true
 		}
 	}
 	return Entry{}, false
@@ -52,6 +52,7 @@ var nextEntryFuncs = []func(Lane, LaneInput) (Entry, bool){
 	Lane.newAwaitedMergeEndEntry,
 	Lane.newEntryInResponseToDeploymentEvent,
 	Lane.newWaitingDeploymentWatchEntry, // deployed during the rollback
+	newReplacedWatchEndEntry,
 	Lane.newWatchCancellationEntry,
 	Lane.newWatchRecalledNote,
 	Lane.newRollbackRequestRulingEntry,
@@ -89,6 +90,8 @@ var nextEntryFuncs = []func(Lane, LaneInput) (Entry, bool){
 	Lane.newTaskNote,
 	Lane.newOwnSignsNote,
 	newLookNote,
+	newFollowUpNote,
+	newReturnEntry,
 	Lane.newUnreadyReleaseNote,
 	Lane.newElsewhereNote,
 	Lane.newCandidateEntry,
@@ -169,7 +172,8 @@ func (l Lane) newBreachRulingEntry(in LaneInput) (Entry, bool) {
 // mustRuleAgain reports whether people must hear of a ruling although it is like the last.
 func (l Lane) mustRuleAgain(in LaneInput, ruling authority.Ruling) bool {
 	hasReleaseChanged := l.OpenWatch.Question != nil && !ruling.IsCoveredBy(*l.OpenWatch.Ruling)
-	return in.IsPageDue || hasReleaseChanged || l.OpenWatch.mustAskAgain(in) || l.hasSilenceGainedPower(in) || l.OpenWatch.hasSilenceLostPower(ruling)
+	isTroubleBack := l.OpenWatch.told.IsHeldForTrouble && l.OpenWatch.Question == nil && goesOn(ruling.Evaluations) && !isOver(&ruling, ruling.Evaluations)
+	return in.IsPageDue || isTroubleBack || hasReleaseChanged || l.OpenWatch.mustAskAgain(in) || l.hasSilenceGainedPower(in) || l.OpenWatch.hasSilenceLostPower(ruling)
 }
 
 func (l Lane) rulingInput(in LaneInput, evaluations []rules.Evaluation) authority.RulingInput {
@@ -177,7 +181,7 @@ func (l Lane) rulingInput(in LaneInput, evaluations []rules.Evaluation) authorit
 	barred := w.barredVoters()
 	groups, fallbackReasons := in.OnCall.onCallOrPlanPeopleByGroup(*w.Plan, barred)
 	c := authority.RulingInput{
-		Deployment: w.Deployment, Plan: *w.Plan, Evaluations: evaluations, RollbackTarget: w.RollbackTarget, BarredVoters: barred, Now: in.Now, Release: in.Release,
+		Deployment: w.Deployment, Plan: *w.Plan, Evaluations: w.withLateTroubleLimited(evaluations), RollbackTarget: l.weighTarget(in.Serving), BarredVoters: barred, Now: in.Now, Release: in.Release,
 		OnCallPeopleByGroup: groups, OnCallFallbackReasons: fallbackReasons,
 		WasRolledBackBefore: w.WasRolledBackBefore && !l.Ledger.MayGoBackOnceMore(w.Deployment), WasQuarantineLifted: l.Ledger.isReturnAfterFalseAlarm(w.Deployment),
 		IsRollbackDeployment: w.IsRollbackDeployment, RollbacksDisarmedReason: in.ActiveSafetyGuards.DisarmedReason, ClockSkewReason: in.ActiveSafetyGuards.ClockSkewReason, BudgetSpentReason: w.budgetSpentReasonNowOrWhenAsked(in.ActiveSafetyGuards.BudgetSpentReason),
@@ -213,7 +217,7 @@ func (w *Watch) isRulingWeakerForMissingData(ruling authority.Ruling) bool {
 // still lead to a decision.
 func (l Lane) inputHasUsableEvaluations(in LaneInput) bool {
 	return l.OpenWatch != nil && in.EvaluationRound != nil && in.EvaluationRound.WatchSeq == l.OpenWatch.Seq && !in.EvaluationRound.VerifiesRollback && l.OpenWatch.RollbackDecision == nil &&
-		!l.mayToolHaveGoneBack(in) && !predatesAcceptance(l.OpenWatch, in.EvaluationRound)
+		!l.mayToolHaveGoneBack(in) && !l.isBeingReplaced(in) && !predatesAcceptance(l.OpenWatch, in.EvaluationRound)
 }
 
 // newRollbackIntentEntry records what is about to be done about the decision: a rollback, or the plan's

@@ -14,7 +14,9 @@ type WatchPreview struct {
 	// LiveLabel is what the metrics call the live version. It is empty if the lane knows none.
 	LiveLabel     string
 	IsQuarantined bool
-	IsGoingBack   bool // the version is where a rollback goes
+	// DoubtOfBlame has sentences if its rollback didn't help.
+	DoubtOfBlame string
+	IsGoingBack  bool // the version is where a rollback goes
 	// HealthyBuild is set if the version is a rebuild under a rollback target's name. It is the build that was healthy.
 	HealthyBuild Build
 	// TroubleText says, in a sentence, that the live version has a breach, a question or a rollback.
@@ -51,6 +53,7 @@ func (l Lane) PreviewWatch(in LaneInput) WatchPreview {
 	d := l.withAnnouncedNames(in.DeploymentEvent.Deployment)
 	p := WatchPreview{
 		LiveLabel: l.Ledger.VersionLabels.labelOf(l.Ledger.LiveVersion), TroubleText: l.describeTrouble(), SuspendedReason: l.SuspendedReason,
+		DoubtOfBlame:  l.Ledger.describeDoubtOfBlame(d.Version),
 		IsQuarantined: slices.ContainsFunc(l.Ledger.QuarantinedVersions, func(bad string) bool { return l.Ledger.isVersionOf(d, bad) }),
 	}
 	if l.hasNameOfWayBack(d) {

@@ -54,7 +54,7 @@ func (w *Watch) IsLastRecordedVote(v authority.Vote) bool {
 // people have agreed or its time is over.
 func (l Lane) newQuestionOutcomeOrEscalationEntry(in LaneInput) (Entry, bool) {
 	w := l.OpenWatch
-	if w == nil || w.Question == nil || w.IsRollbackDeployment { // a rollback gets a new ruling in the next round
+	if w == nil || w.Question == nil || w.IsRollbackDeployment || l.isBeingReplaced(in) { // a rollback gets a new ruling in the next round
 		return Entry{}, false
 	}
 	choice, agreed := w.Question.AgreedChoice()

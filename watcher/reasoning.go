@@ -19,6 +19,15 @@ func (v WatchView) WithEvaluations(latest []rules.Evaluation) WatchView {
 	if v.Reasoning == nil {
 		v.Reasoning = findReasoningWithoutRuling(latest)
 	}
+	return v.withDoubtOfBlame()
+}
+
+// withDoubtOfBlame lets the result of a rollback overrule what was thought before it.
+func (v WatchView) withDoubtOfBlame() WatchView {
+	if doubt := DescribeDoubtOfBlame(v.Recovery, v.Version); doubt != "" && v.Reasoning != nil {
+		v.Reasoning = new(*v.Reasoning)
+		v.Reasoning.Blame = doubt
+	}
 	return v
 }
 

@@ -3,6 +3,8 @@ package watcher
 import (
 	"slices"
 	"time"
+
+	"github.com/bakewatch/bakewatch/rules"
 )
 
 // newVoterReminderEntryIfDue returns the entry that reminds voters, at half of their time and in the
@@ -36,4 +38,25 @@ func (w *Watch) wasReminderSentAtCurrentLevel(of ReminderOccasion) bool {
 	return slices.ContainsFunc(w.OpenQuestionReminders, func(r Reminder) bool {
 		return r.Occasion == of && r.EscalationLevelBefore == w.Question.EscalationLevel
 	})
+}
+
+// withCurrentFigures completes an entry whose message repeats the breach. Messages are built without the periodic verdicts.
+func (l Lane) withCurrentFigures(e Entry, in LaneInput) Entry {
+	if e.Kind == EntryRemindedOrEscalated || e.NoteTopic == NoteTopicQuestionUnanswered || e.NoteTopic == NoteTopicQuestionUndelivered {
+		e.Evaluations = EvaluationsWithoutQueries(l.currentEvaluations(in))
+	}
+	return e
+}
+
+func (l Lane) currentEvaluations(in LaneInput) []rules.Evaluation {
+	if l.inputHasUsableEvaluations(in) {
+		return in.EvaluationRound.Evaluations
+	}
+	return l.OpenWatch.lastEvaluations(in)
+}
+
+func (w *Watch) applyCurrentFigures(e Entry) {
+	if len(e.Evaluations) > 0 {
+		applyVerdicts(w, Entry{At: w.LastEvaluationsJournaledAt, Evaluations: e.Evaluations}) // the periodic verdicts keep their rhythm
+	}
 }

@@ -93,11 +93,12 @@ func (l Lane) newReopeningEntry(in LaneInput) (Entry, bool) {
 	ledger.Ended = ended
 	live := ledger.LastKnownLiveVersion()
 	needsStep := in.Release != nil && in.Release.Reach.Step != "" && live == ended.RollbackTarget.Version
-	return e, live == ended.Deployment.Version || needsStep
+	isMissed := l.newestWatch(in.Now).IsStillServing() && in.RollbackRequest != nil && in.RollbackRequest.IsConfirmed
+	return e, live == ended.Deployment.Version || needsStep || isMissed
 }
 
 func (l Lane) isOnlyStepLeft() bool {
-	return l.OpenWatch.reopens != nil && l.Ledger.LiveVersion == l.OpenWatch.RollbackTarget.Version
+	return l.OpenWatch.reopens != nil && !l.OpenWatch.reopens.IsStillServing() && l.Ledger.LiveVersion == l.OpenWatch.RollbackTarget.Version
 }
 
 // asReopened returns the lane as it would be after that entry, or as it is.

@@ -51,6 +51,8 @@ func (l Lane) rulingOnRollbackRequest(in LaneInput) (authority.Ruling, error) {
 		return authority.Ruling{}, fmt.Errorf("%w: no deployment of %s is being watched", ErrRefused, l.ID)
 	case request.Version != "" && request.Version != w.Deployment.Version:
 		return authority.Ruling{}, fmt.Errorf("%w: %s runs %s by now, not %s", ErrRefused, l.ID, w.Deployment.Version, request.Version)
+	case l.isBeingReplaced(in):
+		return authority.Ruling{}, fmt.Errorf("%w: %s runs %s by now, not %s", ErrRefused, l.ID, in.Serving.Newer, w.Deployment.Version)
 	case w.RollbackDecision != nil:
 		return authority.Ruling{}, fmt.Errorf("%w: %s is already being rolled back", ErrRefused, l.ID)
 	}

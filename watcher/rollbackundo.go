@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/bakewatch/bakewatch/rules"
+	"github.com/bakewatch/bakewatch/watcher/internal/acceptance"
 )
 
 // minUndoCheckDuration covers a rollback late in its bake: GitOps tools commonly sync every three to ten minutes.
@@ -22,10 +23,12 @@ func (w *Watch) undoCheckEndsAt() time.Time {
 	return w.RollbackEndedAt.Add(max(restOfBake, minUndoCheckDuration))
 }
 
-// looksForUndo reports whether the newest watch ended with a rollback that must still hold. After a false alarm,
+// looksForUndo reports whether the newest watch ended with a rollback that must still hold. After a false alarm or an acceptance,
 // people are expected to deploy the version again.
 func (l Lane) looksForUndo(newest PastWatch, now time.Time) bool {
-	return newest.Outcome == OutcomeRolledBack && !newest.IsFalseAlarm && newest.AttemptedRollbackTarget == l.Ledger.LiveVersion &&
+	a, _ := l.Ledger.Accepted.Find(rules.Deployment{Version: newest.Version, Commit: newest.Commit}, newest.BreachedRuleName, acceptance.Agreed)
+	isCleared := newest.IsFalseAlarm || a.At.After(newest.RolledBackAt)
+	return newest.Outcome == OutcomeRolledBack && !isCleared && newest.AttemptedRollbackTarget == l.Ledger.LiveVersion &&
 		(l.OpenWatch != nil || now.Before(newest.UndoCheckEndsAt))
 }
 

@@ -52,10 +52,7 @@ func (l Lane) hasSilenceGainedPower(in LaneInput) bool {
 // describeUnseenBreach says why the deciding rule doesn't confirm its breach now, or returns "".
 func (l Lane) describeUnseenBreach(in LaneInput) string {
 	w := l.OpenWatch
-	evaluations := w.lastEvaluations(in)
-	if l.inputHasUsableEvaluations(in) {
-		evaluations = in.EvaluationRound.Evaluations
-	}
+	evaluations := l.currentEvaluations(in)
 	i := slices.IndexFunc(evaluations, func(e rules.Evaluation) bool { return e.RuleName == w.Ruling.DecidingRuleName })
 	if i < 0 || w.Ruling.IsForMissingData {
 		return ""

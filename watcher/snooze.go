@@ -5,8 +5,10 @@ import (
 	"time"
 
 	"github.com/bakewatch/bakewatch/actions/authority"
+	"github.com/bakewatch/bakewatch/internal/ceiling"
+	"github.com/bakewatch/bakewatch/internal/judge/guard"
+	"github.com/bakewatch/bakewatch/internal/judge/serving"
 	"github.com/bakewatch/bakewatch/rules"
-	"github.com/bakewatch/bakewatch/watcher/internal/target"
 )
 
 const defaultSnoozeDurationAfterKeep = 30 * time.Minute
@@ -32,25 +34,47 @@ func (w *Watch) isRulingSnoozedByKeepVote(ruling authority.Ruling, now time.Time
 	return slices.Contains(w.Ruling.BreachedRuleNames, ruling.DecidingRuleName) && !w.isClearlyWorseThanWhenKept(ruling)
 }
 
-const worseningFactorToAskAgain = target.WorseningFactor
+const worseningFactorToAskAgain = serving.WorseningFactor
 
 // isClearlyWorseThanWhenKept compares the deciding rule's evaluation with the one that people voted on.
 func (w *Watch) isClearlyWorseThanWhenKept(ruling authority.Ruling) bool {
 	before, known := badnessOfRule(ruling.DecidingRuleName, w.EvaluationsWhenVersionKept)
 	now, seen := badnessOfRule(ruling.DecidingRuleName, ruling.Evaluations)
-	if !known || !seen {
-		return false
+	return known && seen && now.isClearlyWorseThan(before)
+}
+
+// isCoveredByVote reports whether people have voted to keep the version, and have seen about as much as any rule finds now.
+func (w *Watch) isCoveredByVote(evaluations []rules.Evaluation) bool {
+	return !w.KeptByVoteAt.IsZero() && !slices.ContainsFunc(evaluations, func(e rules.Evaluation) bool {
+		return stopsPass(w.Plan, e) && !guard.HasEnded(e.Reasoning) && w.isClearlyWorseThanWhenKept(authority.Ruling{DecidingRuleName: e.RuleName, Evaluations: evaluations})
+	})
+}
+
+// listKept returns the ceilings of what people saw when they kept the version, by rule.
+func (w *Watch) listKept() map[string]ceiling.List {
+	kept := map[string]ceiling.List{}
+	for _, e := range w.EvaluationsWhenVersionKept {
+		if len(e.Acceptable) > 0 {
+			kept[e.RuleName] = e.Acceptable
+		}
 	}
-	if now.lowerIsWorse {
-		return now.value*worseningFactorToAskAgain < before.value
+	if len(kept) == 0 {
+		return nil
 	}
-	return before.value > 0 && now.value > worseningFactorToAskAgain*before.value
+	return kept
 }
 
 // badness is what a rule measured, for comparison with an earlier evaluation.
 type badness struct {
 	value        float64 // a ratio of events, or a metric's value
 	lowerIsWorse bool
+}
+
+func (b badness) isClearlyWorseThan(other badness) bool {
+	if b.lowerIsWorse {
+		return b.value*worseningFactorToAskAgain < other.value
+	}
+	return other.value > 0 && b.value > worseningFactorToAskAgain*other.value
 }
 
 // badnessOfRule returns what the rule measured. Without bad events the rule counts wanted ones, and

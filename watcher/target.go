@@ -4,9 +4,11 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/bakewatch/bakewatch/actions/authority"
+	"github.com/bakewatch/bakewatch/internal/judge/serving"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher/internal/target"
 )
@@ -45,6 +47,27 @@ func (l Ledger) chooseRollbackTarget(d rules.Deployment, plan rules.Plan, found 
 		return authority.RollbackTarget{MissingReason: "The previous version is the same one."}
 	}
 	return target.Choose(versions)
+}
+
+// weighTarget adds what speaks against the open watch's target by what serves now.
+func (l Lane) weighTarget(now serving.Now) authority.RollbackTarget {
+	w := l.OpenWatch
+	t := w.RollbackTarget
+	if t.Version == "" {
+		return t
+	}
+	t = l.Ledger.weighLateTrouble(t, w.Deployment.Version, now)
+	if newer := cmp.Or(l.nameNewerVersion(now.Newer), w.newerVersion); newer != "" {
+		t.DoubtReason = strings.TrimSpace(fmt.Sprintf("%s came after %s without an event, and a rollback may replace it too. %s", newer, w.Deployment.Version, t.DoubtReason))
+	}
+	return t
+}
+
+func (l Ledger) weighLateTrouble(t authority.RollbackTarget, present string, now serving.Now) authority.RollbackTarget {
+	if record, _ := l.recordOf(tenure{version: t.Version}); record.HadPassed {
+		return record.Last.Compare(t, present, now)
+	}
+	return t
 }
 
 // tenure is the last time that a version was live. Its times are zero if they are unknown.
@@ -119,6 +142,8 @@ func (l Ledger) describeVersion(t tenure, d rules.Deployment) target.Version {
 	case hasRecord && isHealthy && record.HadPassed: // later trouble needn't be its own
 		if record.Harm != "" {
 			v.Unconfirmed = v.Name + " was in trouble itself when it was deployed last."
+		} else if record.Last.HasLostExcuse {
+			v.Unconfirmed = record.Last.DescribeLostExcuse(v.Name)
 		}
 	case hasRecord:
 		if !record.IsPartial {

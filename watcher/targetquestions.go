@@ -29,16 +29,21 @@ func ListTargetQuestions(l Lane) (questions []target.Question) {
 	for i, t := range tenures {
 		record, hasRecord := ledger.recordOf(t)
 		_, isJournaled := l.Ledger.recordOf(t)
-		q := target.Question{Version: t.version, Record: record, From: t.from, Until: t.until}
-		q.UsualFrom, q.UsualUntil = ledger.findUsualTime(record.DeployedAt, tenures[i+1:])
+		q := target.Question{Version: t.version, Record: record, From: t.from, Until: t.until, Accepted: ledger.acceptedLevels(w.Deployment, w.Plan)}
+		past, _ := ledger.lastWatchOf(t.version)
+		if !hasRecord && past.Outcome == OutcomePassed && !t.from.IsZero() {
+			q.Record = target.Record{DeployedAt: past.OpenedAt, At: past.ClosedAt, HadPassed: true}
+		}
+		q.NeedsOnlyGlance = q.Record.HadPassed && past.Changes.DescribeLater() == "" && !ledger.isNamedAsFixed(t.version, w.Deployment)
+		q.UsualFrom, q.UsualUntil = ledger.findUsualTime(q.Record.DeployedAt, tenures[i+1:])
 		if i > 0 || isFullyLiveStep(cmp.Or(w.SeenDeploymentEvents...).Step) {
 			q.Until = q.Until.Add(-evaluationsUntilOutdated * time.Duration(w.Plan.EvaluationInterval)) // its successor may have run by then
 		}
-		q.IsAnswered = !hasRecord || ledger.isSuspect(t.version) || !mayBeOutdated(q, w.Plan)
+		q.IsAnswered = q.Record == (target.Record{}) || ledger.isSuspect(t.version) || !mayBeOutdated(q, w.Plan)
 		if !q.IsAnswered || hasRecord && !isJournaled {
 			questions = append(questions, q)
 		}
-		if q.IsAnswered && ledger.describeVersion(t, w.Deployment).IsFit() || len(questions) == maxTargetQuestions {
+		if (q.IsAnswered || q.Record.HadPassed) && ledger.describeVersion(t, w.Deployment).IsFit() || len(questions) == maxTargetQuestions {
 			break
 		}
 	}
@@ -48,10 +53,10 @@ func ListTargetQuestions(l Lane) (questions []target.Question) {
 func mayBeOutdated(q target.Question, plan *rules.Plan) bool {
 	r := q.Record
 	spec, _ := plan.FindRule(r.Rule)
-	if r.IsPartial || r.IsFixed || r.HadPassed || r.NeverStarted && r.Harm == "" || r.Rule != "" && !target.IsReadable(spec) {
+	if r.IsPartial || r.HadPassed && r.Harm != "" || r.NeverStarted && r.Harm == "" || r.Rule != "" && !target.IsReadable(spec) {
 		return false
 	}
-	followsHarm := q.UsualUntil.Before(r.DeployedAt) && r.Harm == "" // its rules may have taken that for usual
+	followsHarm := q.UsualUntil.Before(r.DeployedAt) && r.Harm == "" && !r.HadPassed // its rules may have taken that for usual
 	since := slices.MaxFunc([]time.Time{r.At, q.From}, time.Time.Compare)
 	return followsHarm || q.Until.Sub(since) > evaluationsUntilOutdated*time.Duration(plan.EvaluationInterval)
 }
@@ -66,6 +71,8 @@ func (l Ledger) findUsualTime(deployedAt time.Time, earlier []tenure) (from, unt
 			return t.from, until
 		case record.Harm != "" && !t.until.Before(until):
 			until = t.from
+		case record.IsUnhealthy() && !t.until.Before(until):
+			until = record.Last.From
 		}
 	}
 	return time.Time{}, until
@@ -84,7 +91,7 @@ func newRecordsNote(l Lane, in LaneInput) (Entry, bool) {
 			continue
 		}
 		known, record := cmp.Or(ledger.PastWatches[i].Record, &target.Record{}), *served.Record
-		record.IsFixed = known.IsFixed || served.Name == ledger.targetFixedBy(w.Deployment)
+		record.IsFixed = known.IsFixed || ledger.isNamedAsFixed(served.Name, w.Deployment)
 		if !known.IsSameAs(record) {
 			records[served.Name] = record
 			ledger = ledger.withRecord(served.Name, record)
@@ -92,5 +99,8 @@ func newRecordsNote(l Lane, in LaneInput) (Entry, bool) {
 	}
 	chosen := ledger.chooseRollbackTarget(w.Deployment, *w.Plan, ServedVersion{})
 	text := cmp.Or(chosen.MissingReason, "The rollback target is "+chosen.Version+".")
+	if record := records[chosen.Version]; record.Last.IsOpen() {
+		text += " It was in trouble itself when it served last: " + record.Last.String()
+	}
 	return Entry{Kind: EntryNoted, NoteTopic: NoteTopicTargetFound, FoundTarget: &chosen, Records: records, Text: strings.TrimSpace(text + " " + chosen.Remark)}, len(records) > 0
 }

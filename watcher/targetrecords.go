@@ -42,7 +42,7 @@ func recordEndedWatch(l Lane, ledger Ledger, in LaneInput, newer rules.Deploymen
 	}
 	wasHealthy := slices.Contains(l.Ledger.HealthyVersions, past.Version)
 	record.HadPassed = wasHealthy && (l.Ledger.hasPassed(past.Version) || !l.Ledger.hasWatchedVersion(past.Version))
-	past.Record = &record
+	past.Record, past.Kept = &record, w.listKept()
 	if past.Outcome == OutcomeBreachedButLeftLive {
 		past.Page = findPageToLeave(w)
 	}
@@ -63,7 +63,7 @@ func describeWatch(l Lane, in LaneInput, newer rules.Deployment) target.Watch {
 	before, _ := l.Ledger.lastWatchOf(l.Ledger.ReplacedVersion)
 	seen := target.Watch{
 		Plan: w.Plan, Evaluations: lastMeasurements(l, in), LiveAt: w.BakeStartedAt, EndedAt: cmp.Or(newer.OccurredAt, in.Now),
-		FollowsHarm: before.Record != nil && before.Record.Harm != "",
+		FollowsHarm: before.Record.IsUnhealthy(),
 		Kept: func(e rules.Evaluation) bool {
 			now := authority.Ruling{DecidingRuleName: e.RuleName, Evaluations: []rules.Evaluation{e}}
 			return evaluationOfRule(e.RuleName, w.EvaluationsWhenVersionKept).Verdict == rules.VerdictBreached && !w.isClearlyWorseThanWhenKept(now)
@@ -90,10 +90,7 @@ func describeWatch(l Lane, in LaneInput, newer rules.Deployment) target.Watch {
 // lastMeasurements falls back on the journal for a rule that can't measure now, because missing data isn't a recovery.
 func lastMeasurements(l Lane, in LaneInput) []rules.Evaluation {
 	w := l.OpenWatch
-	last := slices.Clone(w.lastEvaluations(in))
-	if l.inputHasUsableEvaluations(in) {
-		last = slices.Clone(in.EvaluationRound.Evaluations)
-	}
+	last := slices.Clone(l.currentEvaluations(in))
 	for i, e := range last {
 		hasVerdict := e.Verdict == rules.VerdictHealthy || e.Verdict == rules.VerdictBreached || e.Reasoning != nil
 		ruled, journaled := evaluationOfRule(e.RuleName, w.Ruling.Evaluations), evaluationOfRule(e.RuleName, w.LastJournaledEvaluations.Unpack())
@@ -176,14 +173,17 @@ func (l Ledger) hasPassed(version string) bool {
 // targetFixedBy returns the version that the deployment says it fixes, or "". A version that has passed stays a target:
 // nearly every version is fixed some day.
 func (l Ledger) targetFixedBy(d rules.Deployment) string {
-	named := d.Labels[fixesLabel]
 	for _, p := range slices.Backward(l.PastWatches) {
-		isNamed := named != "" && p.Version != d.Version && (named == p.Version || l.VersionLabels.isNameOf(named, withoutConfiguration(p.Version)))
-		if isNamed && !l.hasPassed(p.Version) {
+		if l.isNamedAsFixed(p.Version, d) && !l.hasPassed(p.Version) {
 			return p.Version
 		}
 	}
 	return ""
+}
+
+func (l Ledger) isNamedAsFixed(version string, d rules.Deployment) bool {
+	named := d.Labels[fixesLabel]
+	return named != "" && version != d.Version && (named == version || l.VersionLabels.isNameOf(named, withoutConfiguration(version)))
 }
 
 func (l Ledger) withoutTargetFixedBy(d rules.Deployment) Ledger {

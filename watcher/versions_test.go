@@ -109,10 +109,19 @@ func TestDiscoveredVersionIsAskedAboutUntilItsEventJoins(t *testing.T) {
 		"discovery", l.discoverLastLabel("1.4.0"), "opened",
 		"sidecar", l.announceFinished("envoy:1.29"), "step",
 		"breach", l.submitVerdicts(rules.VerdictBreached), "ruled",
+		"event", l.announceFinished("v1.4.0"), "step",
+		"still breached", l.submitVerdicts(rules.VerdictBreached), "decided intended")
+}
+
+func TestPeopleDecideOnceANewerVersionWasDiscovered(t *testing.T) {
+	l := newLaneWithDiscovery(t)
+	assertEntryLabelsOfSteps(t,
+		"discovery", l.discoverLastLabel("1.4.0"), "opened",
+		"breach", l.submitVerdicts(rules.VerdictBreached), "ruled",
 		"next version", l.discoverLastLabel("1.4.0", "1.5.0"), "discovered",
 		"again", l.discoverLastLabel("1.4.0", "1.5.0"), "",
 		"event", l.announceFinished("v1.4.0"), "step",
-		"still breached", l.submitVerdicts(rules.VerdictBreached), "decided intended")
+		"still breached", l.submitVerdicts(rules.VerdictBreached), "")
 }
 
 func TestKnownSidecarNeverReplacesAWatch(t *testing.T) {

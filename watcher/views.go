@@ -36,7 +36,7 @@ func (w *Watch) ToView(lane rules.LaneID) WatchView {
 		view.Stage = &RolloutStageView{Name: w.Stage.Name, StartedAt: w.Stage.StartedAt, BakeEndsAt: ends, PromotableSince: w.promotableSince()}
 	}
 	if w.VerificationEntry != nil {
-		view.VerificationText = w.VerificationEntry.Text
+		view.VerificationText, view.Recovery = w.VerificationEntry.Text, w.VerificationEntry.Recovery
 	}
 	if q := w.Question; q != nil {
 		deadline, _ := q.CurrentLevelDeadline()
@@ -70,7 +70,7 @@ func (p PastWatch) ToView(lane rules.LaneID) WatchView {
 	return WatchView{
 		EventID: p.EventID, WatchSeq: p.WatchSeq, Lane: lane, Version: p.Version, RollbackTarget: p.AttemptedRollbackTarget, Phase: PhaseClosed,
 		Outcome: p.Outcome, OpenedAt: p.OpenedAt, ClosedAt: p.ClosedAt, BreachedRuleName: p.BreachedRuleName, Reason: p.Reason, IsFalseAlarm: p.IsFalseAlarm,
-		FallbackExecutorName: p.FallbackExecutorName, Changes: p.Changes, ChangesText: describeChanges(p),
+		FallbackExecutorName: p.FallbackExecutorName, Changes: p.Changes, ChangesText: describeChanges(p), Recovery: p.Recovery,
 	}
 }
 
@@ -103,7 +103,7 @@ func CompleteEndedWatchView(past WatchView, entries []Entry) WatchView {
 	if view.Reasoning == nil && past.Outcome != OutcomePassed {
 		view.Reasoning = findLastReasoning(past.WatchSeq, entries)
 	}
-	return view
+	return view.withDoubtOfBlame()
 }
 
 // RebuildWatchBeforeEnd returns a past watch as it was just before it closed, or nil if the journal has

@@ -9,6 +9,7 @@ import (
 
 	"github.com/bakewatch/bakewatch/actions"
 	"github.com/bakewatch/bakewatch/rules"
+	"github.com/bakewatch/bakewatch/watcher/internal/lapse"
 )
 
 // maxBakeExtensions limits how often a bake is extended because rules have no verdict.
@@ -128,7 +129,7 @@ func (w *Watch) hasRecordedEvent(d rules.Deployment) bool {
 func (w *Watch) toPastWatch(at time.Time, outcome WatchOutcome, reason string) PastWatch {
 	if w.onlyAsks() {
 		unchanged := *w.reopens
-		unchanged.WatchSeq, unchanged.Startups = w.Seq, nil
+		unchanged.WatchSeq, unchanged.Startups, unchanged.Lapsed = w.Seq, nil, lapse.Question{}
 		return unchanged
 	}
 	line := PastWatch{
@@ -146,6 +147,12 @@ func (w *Watch) toPastWatch(at time.Time, outcome WatchOutcome, reason string) P
 	}
 	if outcome == OutcomeRolledBack {
 		line.RolledBackAt, line.UndoCheckEndsAt = w.RollbackEndedAt, w.undoCheckEndsAt()
+	}
+	if w.VerificationEntry != nil {
+		line.Recovery = w.VerificationEntry.Recovery
+	}
+	if outcome == OutcomeBreachedButLeftLive && w.RollbackDecision == nil {
+		line.Lapsed = w.lapsed
 	}
 	if w.RollbackIntent != nil {
 		line.AttemptedRollbackTarget = w.RollbackIntent.Subject.TargetVersion

@@ -92,7 +92,7 @@ func newPowerLimitCases() []powerLimitCase {
 			c.Plan.Rollbacks[0].DeploymentStrategies = []rules.DeploymentStrategy{rules.StrategyCanary}
 		}},
 		{"a rollback", rules.PowerNotify, "This deployment is itself a rollback.", func(c *authority.RulingInput) { c.IsRollbackDeployment = true }},
-		{"rolled back before", rules.PowerNotify, "2.4.0 was rolled back here before.", func(c *authority.RulingInput) { c.WasRolledBackBefore = true }},
+		{"rolled back before", rules.PowerAsk, "2.4.0 was rolled back here before.", func(c *authority.RulingInput) { c.WasRolledBackBefore = true }},
 		{"disarmed", rules.PowerNotify, "Rollbacks are disarmed: database migration (ana).", func(c *authority.RulingInput) { c.RollbacksDisarmedReason = "database migration (ana)" }},
 		{"clock skew", rules.PowerAsk, "The clock jumped.", func(c *authority.RulingInput) { c.ClockSkewReason = "The clock jumped." }},
 		{"budget", rules.PowerAsk, "The budget is spent.", func(c *authority.RulingInput) { c.BudgetSpentReason = "The budget is spent." }},

@@ -109,7 +109,7 @@ func findSafetyPowerLimits(c RulingInput) (limits []PowerLimit) {
 		limit("only an adjustment", rules.PowerAsk, "Only resources or the name of a Secret changed, which may be a response to an incident.")
 	}
 	if c.WasRolledBackBefore {
-		limit("same again", rules.PowerNotify, c.Deployment.Version+" was rolled back here before.")
+		limit("same again", rules.PowerAsk, c.Deployment.Version+" was rolled back here before.")
 	}
 	if c.WasQuarantineLifted {
 		limit("quarantine lifted", rules.PowerAsk, "An earlier rollback of "+c.Deployment.Version+" was reported as a false alarm.")

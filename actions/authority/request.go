@@ -26,7 +26,7 @@ func decideRequestForPart(c RulingInput) Ruling {
 		return ruling
 	}
 	if voters < 0 { // these guards want a person to confirm, and the plan names no other
-		c.BudgetSpentReason, c.ClockSkewReason = "", ""
+		c.BudgetSpentReason, c.ClockSkewReason, c.WasRolledBackBefore = "", "", false
 		if c.RollbackRequest.IsForRelease {
 			c.shared.doubts = nil
 		}

@@ -30,7 +30,7 @@ type Ceiling struct {
 	IsFloor bool `json:"floor,omitempty"`
 	// Measured is the value of the finding; 0: there was none yet.
 	Measured float64 `json:"measured,omitempty"`
-	// IsInherited says that it was accepted for an earlier version. It covers only what the service had just before this one.
+	// IsInherited says that it was accepted for an earlier version. It holds all the same.
 	IsInherited bool `json:"inherited,omitempty"`
 }
 
@@ -89,4 +89,18 @@ func (l List) IsInherited() bool {
 // Includes reports whether it has each of the others.
 func (l List) Includes(others List) bool {
 	return !slices.ContainsFunc(others, func(c Ceiling) bool { return !slices.Contains(l, c) })
+}
+
+// OfWhole returns the ceiling of a figure of all requests, or 0. If only routes have one, it leaves room above a value that was measured with them.
+func (l List) OfWhole(unit quantity.Unit, measured float64) (most float64) {
+	for _, c := range l {
+		switch {
+		case c.Unit != unit || c.Edge > 0 || c.IsFloor:
+		case c.Route == "":
+			most = max(most, c.Value)
+		default:
+			most = max(most, headroom*measured)
+		}
+	}
+	return most
 }

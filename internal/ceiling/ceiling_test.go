@@ -54,12 +54,19 @@ func TestAcceptedMeanCoversNoNewTail(t *testing.T) {
 	}
 }
 
-func TestInheritedCeilingCoversOnlyWhatWasThereBefore(t *testing.T) {
-	for before, want := range map[float64]string{0.1: "", 0.2: "up to 250ms", 0.9: "up to 450ms"} {
+func TestCeilingHoldsForLaterBuildsUnlessOnlyAnUnusedLabelSetIt(t *testing.T) {
+	for name, c := range map[string]struct {
+		measured, before float64
+		want             string
+	}{
+		"accepted after its rollback": {0.3, 0.1, "up to 450ms"},
+		"a label whose change came":   {0, 0.2, "up to 450ms"},
+		"a label without a change":    {0, 0.1, ""},
+	} {
 		f := mean("", 0.1, 0.3)
-		f.Before = before
-		if got := (List{{Value: 0.45, Unit: quantity.UnitSeconds, IsInherited: true}}).InUse(Figures{f}); got.String() != want {
-			t.Errorf("after %v: got %q, want %q", before, got, want)
+		f.Before = c.before
+		if got := (List{{Value: 0.45, Measured: c.measured, Unit: quantity.UnitSeconds, IsInherited: true}}).InUse(Figures{f}); got.String() != c.want {
+			t.Errorf("%s: got %q, want %q", name, got, c.want)
 		}
 	}
 }

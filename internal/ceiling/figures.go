@@ -99,32 +99,19 @@ func (fs Figures) proposeRoutes() (changed List) {
 func (l List) InUse(fs Figures) (used List) {
 	for _, c := range l {
 		f := fs.find(c.Subject)
-		before := l.levelBefore(f, fs)
-		if c.IsInherited {
-			c.Value = min(c.Value, changeFactor*before)
-		}
 		c.IsFloor = f.IsFloor // a label doesn't say
 		hasLikeUnit := f.Unit == c.Unit || f.Unit == quantity.UnitNone
-		if f.hasChanged() && hasLikeUnit && (!c.IsInherited || before > changeFactor*f.Usual) {
+		if f.hasChanged() && hasLikeUnit && !c.isUnusedLabel(fs) {
 			used = append(used, c)
 		}
 	}
 	return used
 }
 
-// levelBefore blames a route whose own last minutes are unknown for all that the whole has risen since, apart from other accepted routes.
-func (l List) levelBefore(f Figure, fs Figures) float64 {
-	whole := fs.find(Subject{})
-	if f.Before > 0 || f.Share == 0 || f.Unit != quantity.UnitSeconds || whole.Before == 0 {
-		return f.Before
-	}
-	rise := whole.Sure - whole.Before
-	for _, c := range l {
-		if other := fs.find(c.Subject); !c.IsInherited && c.Subject != f.Subject {
-			rise -= other.Share * max(0, other.Now-other.Usual)
-		}
-	}
-	return f.Now - max(0, rise)/f.Share
+// isUnusedLabel is true for a change that an earlier release has announced, but didn't bring. No person has seen or accepted that.
+func (c Ceiling) isUnusedLabel(fs Figures) bool {
+	f := fs.find(c.Subject)
+	return c.IsInherited && c.Measured == 0 && f.Before > 0 && f.Before <= changeFactor*f.Usual
 }
 
 // Excess is a figure that the ceilings don't cover.

@@ -7,6 +7,7 @@ import (
 	"github.com/bakewatch/bakewatch/internal/ceiling"
 	"github.com/bakewatch/bakewatch/internal/judge"
 	"github.com/bakewatch/bakewatch/internal/judge/effect"
+	"github.com/bakewatch/bakewatch/internal/judge/serving"
 	"github.com/bakewatch/bakewatch/rules"
 )
 
@@ -20,6 +21,7 @@ type Watch struct {
 
 	// These are as of the last Combine.
 	Evaluations      []rules.Evaluation
+	Serving          serving.Now
 	HealthyRounds    int // consecutive rounds without a breach
 	MetricsLostSince time.Time
 	NoRuleDueUntil   time.Time // see noRuleDueUntil
@@ -70,6 +72,7 @@ func (w *Watch) Combine(now time.Time) (isCatchingUp bool) {
 	w.evaluateReports(last)
 	w.Evaluations = w.plan.Combine(func(i int) string { return w.Rules[i].noVerdictYetReason(last) })
 	w.markLateSamples()
+	w.Serving = w.plan.ReadServing(w.Evaluations)
 	for i, f := range w.Rules {
 		if f.IsShadow {
 			continue

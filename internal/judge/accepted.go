@@ -86,7 +86,7 @@ func (j judged) weighAccepted(release course.Release) bool {
 		guard.WithdrawAccepted(j.Evaluation, ceilings)
 		r.Case, r.troubledAt = nil, time.Time{}
 		return true
-	case r.Case == nil, ceilings.IsInherited():
+	case r.Case == nil:
 		return false
 	case !r.JudgesRequests():
 		j.Reason += fmt.Sprintf(" It was accepted only %s.", ceilings)

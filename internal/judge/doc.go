@@ -27,6 +27,7 @@
 //	course     the memory: episodes, instances, usual starts
 //	guard      the limits: for a rule's doubts in doubt.go, and for a breach in guards.go
 //	grave      harm that always pages
+//	serving    who serves and how well, and the result of a rollback
 //	effect     what a release has changed, at its pass and in later looks
 //	adapter    what a rule of the picture does
 //	ownsigns   a service's own counters of failures

@@ -1,6 +1,7 @@
 package judge
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -11,18 +12,21 @@ import (
 	"github.com/bakewatch/bakewatch/internal/judge/grave"
 	"github.com/bakewatch/bakewatch/internal/judge/picture"
 	"github.com/bakewatch/bakewatch/internal/judge/read"
+	"github.com/bakewatch/bakewatch/internal/judge/serving"
 	"github.com/bakewatch/bakewatch/rules"
 )
 
 // Group is the rules that judge from one picture. The first leads: it has the Queries and the Baseline of them all.
 type Group struct {
-	Members  []*Rule
-	source   *read.Source // until the reader starts
-	Reader   *read.Reader
-	book     *course.Book
-	harm     *grave.Monitor
-	effects  *effect.Tracker // nil after a rollback
-	revision int             // of the leader's Queries
+	Members    []*Rule
+	source     *read.Source // until the reader starts
+	Reader     *read.Reader
+	book       *course.Book
+	harm       *grave.Monitor
+	effects    *effect.Tracker // nil after a rollback
+	log        serving.Log
+	experiment *serving.Experiment // nil before one
+	revision   int                 // of the leader's Queries
 	// A stand-in reads less of the past than its rules want.
 	Depth, WantedDepth read.Depth
 	HasDays            bool // the service is older than an hour
@@ -49,6 +53,9 @@ func (r *Rule) joinGroup(groups []*Group, d rules.Deployment) []*Group {
 	r.Group.Members = append(r.Group.Members, r)
 	r.judge, r.Evidence = own.Judge, nil
 	r.readsDurations = own.Source.Requests == nil && own.Source.Histogram != nil
+	if r.readsDurations {
+		r.quantile = cmp.Or(own.Source.Histogram.Quantiles...)
+	}
 	return groups
 }
 
@@ -76,6 +83,9 @@ func (c Config) startGroups(all []*Rule, start time.Time) {
 		g.harm = grave.NewMonitor(g.source.Interval)
 		if !c.VerifiesRollback && c.Plan != nil {
 			g.effects = effect.NewTracker(d.OccurredAt, time.Duration(c.Plan.BakeDuration))
+		}
+		if c.VerifiesRollback {
+			g.startExperiment(c, d)
 		}
 		g.source = nil
 		for _, r := range g.Members {
@@ -163,8 +173,13 @@ func (r *Rule) learnPast(past *picture.Past) {
 		if g.effects != nil {
 			g.effects.Learn(past)
 		}
-		g.followsBadVersion, g.incident = past.WasBadVersionLive, past.Incident
+		g.log.Learn(past)
+		if g.experiment != nil {
+			g.experiment.Learn(past)
+		}
+		g.followsBadVersion, g.incident = past.WasBadVersionLive && past.RestoredAt.IsZero(), past.Incident
 	}
+	r.startTrial(past)
 }
 
 // AddStep is instead of Add, likewise.
@@ -175,14 +190,27 @@ func (r *Rule) AddStep(step *picture.Step) {
 		}
 	}()
 	r.Group.harm.Add(step)
-	if r.Group.effects != nil && !r.Follows() {
-		r.Group.effects.Add(step)
+	if !r.Follows() {
+		r.Group.follow(step)
 	}
 	e := r.judge.Judge(step).Limited()
+	if r.trial != nil {
+		e = r.trial.Judge(e, step.At)
+	}
 	e.PromQL = r.Group.Reader.Show(r.judge.Focus())
 	r.setLast(step.At, e)
 	if g := r.Group; r.JudgesRequests() || g.isOfProxy {
 		g.book.Add(step, slices.ContainsFunc(g.Members, (*Rule).doubtsVersion))
+	}
+}
+
+func (g *Group) follow(step *picture.Step) {
+	g.log.Add(step)
+	if g.effects != nil {
+		g.effects.Add(step)
+	}
+	if g.experiment != nil {
+		g.experiment.Add(step)
 	}
 }
 

@@ -29,9 +29,7 @@ func (s signs) weigh(release course.Release) {
 		}
 		if j.rule.isHeldByControl(j.Evaluation) {
 			j.rule.weighSharedTrouble(release, j.Evaluation)
-			continue
-		}
-		if j.rule.Case != nil {
+		} else if j.rule.Case != nil {
 			s.chooseGravestClaim(j)
 			j.proposeAcceptance()
 		}
@@ -80,7 +78,7 @@ func (j judged) followEndedTrouble(release course.Release) {
 	case !guard.HasEnded(claim.Reasoning):
 	case wasTroubled && claim.Verdict == rules.VerdictInconclusive:
 		*j.Evaluation = claim
-	case wasTolerated && !hasReturned:
+	case wasTroubled, wasTolerated && !hasReturned:
 		j.Reasoning = claim.Reasoning
 	}
 }
@@ -129,6 +127,9 @@ func (r *Rule) newCase(release course.Release, f guard.Breach) *guard.Case {
 	c.Before.IsUnreadable = e.Attribution.Cause == rules.CauseUnknown
 	addComparisons(c, e.Comparisons)
 	c.IsWritten = r.isWritten(f.Evaluation)
+	if r.readsDurations && r.margin.Factor > rules.DefaultRegressionMargin.Factor && !isOverLimit(f.Evaluation) {
+		c.LeastSlowdown, c.Quantile = r.margin.Factor, r.quantile
+	}
 	for _, o := range e.ReferenceObservations {
 		if o.ExplainsBreach {
 			c.Environment.Reference = o.Service

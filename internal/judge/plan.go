@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"github.com/bakewatch/bakewatch/internal/ceiling"
 	"github.com/bakewatch/bakewatch/internal/judge/course"
@@ -21,6 +22,8 @@ type Config struct {
 	Startups func(ruleName string) []rules.StartupRecord
 	// VerifiesRollback means that Deployment is the target of a rollback.
 	VerifiesRollback bool
+	// RollbackBeganAt is zero if a fallback ran instead.
+	RollbackBeganAt time.Time
 	// SkipsDays lets rules of the picture read less: tests only the last half hour, and plain limits no past.
 	SkipsDays bool
 	SkipsPast bool // all of it
@@ -96,7 +99,7 @@ func (p *Plan) Combine(whyBehind func(rule int) string) []rules.Evaluation {
 		if !p.verifiesRollback { // no guard excuses a rollback's target: it has to be healthy, whatever the cause
 			group.weigh(p.release)
 		} else {
-			group.dateRecovery()
+			group.weighRecovery()
 		}
 	}
 	p.markGraveHarm(evaluations, func(i int) bool { return whyBehind != nil && whyBehind(i) != "" })

@@ -2,21 +2,109 @@ package judge
 
 import (
 	"cmp"
+	"slices"
+	"time"
 
+	"github.com/bakewatch/bakewatch/internal/ceiling"
+	"github.com/bakewatch/bakewatch/internal/judge/guard"
+	"github.com/bakewatch/bakewatch/internal/judge/picture"
+	"github.com/bakewatch/bakewatch/internal/judge/serving"
 	"github.com/bakewatch/bakewatch/rules"
 )
 
-// dateRecovery goes by the requests themselves where it can, because a rule's window remembers trouble for minutes.
-func (s signs) dateRecovery() {
+func termsOf(spec rules.RuleSpec) serving.Terms {
+	comparesWithNothing := spec.ControlGroups != nil && len(spec.ControlGroups) == 0
+	return serving.Terms{
+		Margin: spec.RegressionMargin, HasOnlyLimit: spec.EvaluationMethod == "threshold" || comparesWithNothing,
+		WarmUp: time.Duration(spec.WarmUpDuration), IsWarmUpWritten: spec.WarmUpSource != rules.WarmUpFromStarts,
+	}
+}
+
+// startExperiment takes the rollback's target.
+func (g *Group) startExperiment(c Config, d rules.Deployment) {
+	g.experiment = serving.NewExperiment(serving.Rollback{
+		From: cmp.Or(d.PreviousRevision, d.PreviousVersion), Strategy: d.Strategy, BeganAt: c.RollbackBeganAt, EndedAt: d.OccurredAt,
+		Interval: g.source.Interval, Minute: c.release().Minute,
+	})
+	for _, r := range g.Members {
+		if own, is := As[interface{ JoinExperiment() }](r); is && r.JudgesRequests() {
+			own.JoinExperiment()
+		}
+	}
+}
+
+func (r *Rule) startTrial(past *picture.Past) {
+	if x := r.Group.experiment; x != nil && r.JudgesRequests() {
+		r.terms.Focus = r.judge.Focus()
+		r.trial = x.NewTrial(r.terms, past)
+	}
+}
+
+// weighRecovery is instead of the guards: the service has to be healthy, whatever the cause. Only people raise that level.
+func (s signs) weighRecovery() {
 	for _, j := range s {
 		r := j.rule
 		switch {
 		case r.IsShadow, r.IsSideRule(), r.Last.EvaluatedInstant.IsZero():
-		case r.JudgesRequests() && r.Group != nil:
-			r.troubledAt = cmp.Or(r.Group.book.FindLatestTrouble(!r.readsDurations), r.troubledAt)
+		case j.isWithinAccepted():
+			guard.WithdrawAccepted(j.Evaluation, r.accepted)
+			r.troubledAt = time.Time{}
+		case r.trial != nil: // a rule's window remembers trouble for minutes
+			r.troubledAt = r.trial.TroubleSeenAt
 		case j.Verdict == rules.VerdictBreached, j.Sign == rules.SignDoubt:
 			r.troubledAt = j.EvaluatedInstant
 		}
 		j.TroubleSeenAt = r.troubledAt
 	}
+}
+
+// isWithinAccepted takes the figures as they are. A figure that isn't sure yet shows no recovery.
+func (j judged) isWithinAccepted() bool {
+	if len(j.rule.accepted) == 0 || j.Verdict != rules.VerdictBreached && j.Verdict != rules.VerdictInconclusive {
+		return false
+	}
+	figures := j.listFigures()
+	for i, f := range figures {
+		if f.Subject == (ceiling.Subject{}) {
+			figures[i].Sure = f.Now
+		}
+	}
+	return len(figures) > 0 && len(j.rule.accepted.FindExcesses(figures)) == 0
+}
+
+// ReadServing says who serves and how well. It takes what Combine has just returned, and uses only rules that are up to date.
+func (p *Plan) ReadServing(evaluations []rules.Evaluation) (now serving.Now) {
+	var lead *Group
+	var trials []*serving.Trial
+	var worst serving.Finding
+	for i, r := range p.Rules {
+		e := evaluations[i]
+		isBehind := e.MaxPower == rules.PowerNone && e.Verdict == rules.VerdictInconclusive
+		if r.Group == nil || r.IsShadow || !r.JudgesRequests() || r.Err != nil || isBehind || r.Group.Members[0].Baseline != nil {
+			continue
+		}
+		lead = cmp.Or(lead, r.Group)
+		if r.trial == nil || e.Sign == rules.SignNotJudged {
+			continue
+		}
+		trials = append(trials, r.trial)
+		if e.Verdict == rules.VerdictBreached && !worst.IsClear && (worst.Rule == "" || r.trial.Finding.IsClear) {
+			worst = r.trial.Finding
+		}
+	}
+	if lead == nil {
+		return serving.Now{}
+	}
+	now = lead.log.Now()
+	now.HasBetterRoute = func(s serving.Symptom) bool { return hasBetterRoute(lead.book.ListFigures(s != serving.Slowness)) }
+	if lead.experiment != nil {
+		now.Rollback = cmp.Or(lead.experiment.FindRemains(trials), worst)
+	}
+	return now
+}
+
+func hasBetterRoute(figures ceiling.Figures) bool {
+	return slices.ContainsFunc(figures, func(f ceiling.Figure) bool {
+		return f.Route != "" && f.Before > serving.WorseningFactor*(f.Now+f.Slack)
+	})
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/bakewatch/bakewatch/internal/ceiling"
 	"github.com/bakewatch/bakewatch/internal/judge/adapter"
 	"github.com/bakewatch/bakewatch/internal/judge/guard"
+	"github.com/bakewatch/bakewatch/internal/judge/serving"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/counting"
 )
@@ -32,10 +33,13 @@ type Rule struct {
 	// troubledAt is when the trouble of a breach was last seen, and toleratedAt that of a cold start.
 	troubledAt, toleratedAt time.Time
 
-	judge          adapter.Judge // instead of Evidence
-	Group          *Group        // nil: it has queries of its own
+	judge          adapter.Judge  // instead of Evidence
+	Group          *Group         // nil: it has queries of its own
+	trial          *serving.Trial // nil: it verifies no rollback by the picture
+	terms          serving.Terms
 	readsDurations bool
-	CanSkipDays    bool // its own evidence can, as that of a picture does
+	quantile       float64 // of those
+	CanSkipDays    bool    // its own evidence can, as that of a picture does
 	pastGap        pastGap
 
 	graph            rules.QueryText // shown instead of one of Queries
@@ -116,12 +120,13 @@ func (c Config) newEvidence(rule rules.Rule) rules.Evidence {
 }
 
 func newRule(spec rules.RuleSpec) *Rule {
+	terms := termsOf(spec)
 	if spec.WarmUpSource == rules.WarmUpFromStarts {
 		spec.WarmUpDuration = 0
 	}
 	return &Rule{
 		Name: spec.Name, IsShadow: spec.EnforcementMode == rules.ModeShadow, Last: Pending(spec.Name), lastEValue: 1,
-		Kind: spec.Kind, origin: spec.Origin, placeholder: spec.ForeignPlaceholder,
+		Kind: spec.Kind, origin: spec.Origin, placeholder: spec.ForeignPlaceholder, terms: terms,
 		wantsImprovement: !spec.RequiredImprovement.IsZero(),
 		isRaised:         spec.IsRaised || !spec.RequiredImprovement.IsZero(),
 		margin:           spec.RegressionMargin,

@@ -1,6 +1,7 @@
 package compare
 
 import (
+	"strings"
 	"time"
 
 	"github.com/bakewatch/bakewatch/internal/judge/adapter"
@@ -18,8 +19,8 @@ const recoveredFactor = 2
 // strayEvents in a window come by chance where only a few are usual.
 const strayEvents = 15
 
-// verification holds the target of a rollback to a plain limit: the plan's, or one from the service's history. It also waits for
-// the routes that were broken before.
+// verification holds the target of a rollback to the plan's limit, and waits for the routes that were broken before. The judge compares
+// the picture with the healthy level. A rule without one, or outside the judge, gets a limit from its history instead.
 type verification struct {
 	*Config
 	history    historyLoader
@@ -28,6 +29,7 @@ type verification struct {
 	sinceStart, sinceWarmUp *threshold.Tracker // nil: there is no limit
 	splits                  []*routes.Split
 	at                      time.Time
+	isInExperiment          bool
 }
 
 // NewVerificationEvidence implements rules.RuleWithOwnRollbackVerification.
@@ -39,7 +41,6 @@ func (r *Rule) NewVerificationEvidence(d rules.Deployment) rules.Evidence {
 		return r.newQueriedVerification(d)
 	}
 	source := r.source(d)
-	source.ReadsStarts = false
 	return withQueriedReferences(adapter.NewEvidence(*source, d, r.newVerification(d)), r.newReferenceServices(d))
 }
 
@@ -51,6 +52,9 @@ func (r *Rule) newVerification(d rules.Deployment) *verification {
 	}
 	return v
 }
+
+// JoinExperiment says, before Learn, that the caller compares the service with its healthy level.
+func (v *verification) JoinExperiment() { v.isInExperiment = true }
 
 // Learn implements adapter.Judge.
 func (v *verification) Learn(past *picture.Past) {
@@ -74,7 +78,7 @@ func (v *verification) start(past *picture.Past) {
 	c := TestOrLimitConfig{Config: *v.Config, FixedCutoff: v.history.cutoff}
 	c.Settings.MinBreachDuration, c.Settings.EvaluationMethod = 0, "threshold"
 	switch baseline, hasHistory := v.history.estimateBaselineAndFreeRows(); {
-	case c.Limit != nil:
+	case c.Limit != nil, v.isInExperiment:
 	case c.Rate != nil: // without a minimum of its own, it would wait until one event is within the limit
 		c.Limit, c.MinRequests = new(max(recoveredFactor*baseline.NullShare, c.Rate.LargeRegressionRate)), 1
 	case hasHistory && c.testsForHigherBadShare():
@@ -123,7 +127,7 @@ func (v *verification) evaluate(step *picture.Step, version events) rules.Evalua
 		verdict, reason := s.Verify(step.At)
 		result.Figures = append(result.Figures, s.VerifiedFigures()...)
 		if verdict == rules.VerdictBreached || verdict != rules.VerdictHealthy && result.Verdict == rules.VerdictHealthy {
-			result.Verdict, result.Reason = verdict, reason+" In all: "+result.Reason
+			result.Verdict, result.Reason = verdict, reason
 		}
 	}
 	return result
@@ -150,7 +154,7 @@ func (v *verification) evaluateWithoutLimit(at time.Time, version events) rules.
 	h := &v.history
 	result := rules.Evaluation{
 		RuleName: v.Settings.Name, EvaluatedInstant: at, MaxPower: rules.PowerAuto,
-		Verdict: rules.VerdictLowTraffic, Reason: "There is no limit to check. " + h.missingReason,
+		Verdict: rules.VerdictLowTraffic, Reason: strings.TrimSpace("The target has had no requests that this rule can judge. " + h.missingReason),
 	}
 	if h.isCutoffUnknown() {
 		return result
@@ -160,6 +164,7 @@ func (v *verification) evaluateWithoutLimit(at time.Time, version events) rules.
 		result.Verdict, result.Reason = rules.VerdictForError(err), rules.DescribeQueryError(err)
 	case counts.Total > 0:
 		result.Verdict, result.BadEvents, result.TotalEvents = rules.VerdictHealthy, counts.Bad, counts.Total
+		result.Reason = strings.TrimSpace("There is no limit to check. " + h.missingReason)
 	}
 	return result
 }

@@ -124,6 +124,10 @@ func (o *Options) BuildRule(setting rules.RuleSettings) (rules.Rule, error) {
 		choice.LearnedCutoff = o.newLimitFinderForLastDay()
 	}
 	choice.Distribution = o.newDistribution(choice.Config, limit)
+	if setting.RegressionMargin.Factor > rules.DefaultRegressionMargin.Factor && setting.EvaluationMethod == "" {
+		// The factor is about durations, and not about the share of slow requests. A guard holds each finding to it.
+		choice.Settings.RegressionMargin = rules.DefaultRegressionMargin
+	}
 	return compare.NewTestOrLimitRule(choice)
 }
 

@@ -58,6 +58,8 @@ type Config struct {
 	CurrentPeopleDirectory func() authority.PeopleDirectory
 	// LooksLater lets it look at live versions again, as their plans say.
 	LooksLater bool
+	// FollowsUp lets it go on reading after a rollback, and after a watch with too little traffic.
+	FollowsUp bool
 	// HoldOf returns what a rollback has paused for a lane. It may be nil.
 	HoldOf func(rules.LaneID) release.Hold
 	// OnEntry gets each entry of a service that was appended, and the lane after it. It may be nil.

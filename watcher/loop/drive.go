@@ -126,7 +126,7 @@ func (o *Owner) completeLaneInput(h *laneState, in watcher.LaneInput) watcher.La
 	}
 	if h.OpenWatch != nil {
 		if h.Current() != nil {
-			in.LastEvaluations = h.Evaluator.Evaluations
+			in.LastEvaluations, in.Serving = h.Evaluator.Evaluations, h.Evaluator.Serving
 		}
 		in.JoinedQuestionState = o.lanes.JoinedQuestionState(h.OpenWatch)
 		o.pages.Complete(h.OpenWatch, &in)
@@ -189,6 +189,9 @@ func (o *Owner) appendAndApplyEntryOrReloadLane(ctx context.Context, h *laneStat
 	}
 	if written.ClockStep != 0 {
 		h.DropEvaluator() // its instants are those of the old clock
+	}
+	if written.Records != nil && !h.HasSamePeriodsAs(before) {
+		h.DropEvaluator() // it has learned harm as usual
 	}
 	o.versions.OnEntry(h.State, written)
 	o.signs.OnEntry(h.State)

@@ -230,7 +230,7 @@ func TestLateOrderIsRefusedIfTheLastWatchSaysTooLittle(t *testing.T) {
 			s.deployAndAnnounce("2", func(d *rules.Deployment) { d.EventID = "again" })
 			s.plan = plan
 		},
-		"came back after its rollback": func(s lateOrders) {
+		"To try again: bakewatch rollback": func(s lateOrders) {
 			s.expectTaken("ben", "checkout")
 			s.expectRolledBack()
 			s.Lock()

@@ -69,7 +69,7 @@ func TestWatchDoesNotPassWhileCatchingUp(t *testing.T) {
 		s.advanceFakeTime(6 * time.Hour)
 		s.startReplica("a2")
 		s.advanceFakeTime(10 * time.Minute)
-		if got := s.journalSummarySinceEarlierOne(mark); !strings.HasSuffix(got, "decided intended done verified rolled-back") {
+		if got := s.journalSummarySinceEarlierOne(mark); got != "opened extended ruled" { // people decide, because it began hours after the bake
 			t.Errorf("journal: %s", got)
 		}
 	})

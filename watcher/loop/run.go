@@ -71,6 +71,9 @@ func (o *Owner) tick(ctx context.Context, now time.Time) {
 		before := len(problems)
 		problems = o.stateOf(h).appendJournalProblems(problems)
 		o.proposals.Visit(h, now)
+		if o.FollowsUp {
+			o.versions.FollowUp(h, now)
+		}
 		if o.LooksLater {
 			o.looks.Visit(h, now)
 		}

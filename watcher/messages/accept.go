@@ -5,6 +5,7 @@ import (
 
 	"github.com/bakewatch/bakewatch/actions"
 	"github.com/bakewatch/bakewatch/actions/authority"
+	"github.com/bakewatch/bakewatch/internal/judge/serving"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
 )
@@ -32,7 +33,7 @@ func offerAcceptance(m *actions.Message, e messageContext) {
 	w := e.watchAfter
 	isAboutFinding := e.Kind == watcher.EntryRulingChanged || e.Kind == watcher.EntryRollbackDecided || m.Question != nil ||
 		e.NoteTopic == watcher.NoteTopicVersionKeptByVotes || e.Outcome == watcher.OutcomeRolledBack && e.Kind == watcher.EntryWatchClosed
-	if w == nil || !isAboutFinding || DescribeAcceptance(w.Ruling) == "" {
+	if w == nil || !isAboutFinding || w.VerificationEntry != nil && w.VerificationEntry.Recovery == serving.Unchanged || DescribeAcceptance(w.Ruling) == "" {
 		return
 	}
 	offer, command := DescribeAcceptance(w.Ruling), "bakewatch answer "+w.ID()+" accept"

@@ -51,7 +51,7 @@ func hasTrafficStopped(w *watcher.Watch) bool {
 func outcomeNeedsNoAttention(e messageContext) bool {
 	switch e.Outcome {
 	case watcher.OutcomePassed, watcher.OutcomeKeptByVotes, watcher.OutcomeSuperseded, watcher.OutcomeCancelled:
-		return true
+		return !e.HarmGoesOn
 	case watcher.OutcomeRolledBack:
 		return e.watchBefore != nil && e.watchBefore.VerificationEntry != nil && e.watchBefore.VerificationEntry.ServiceRecovered
 	case watcher.OutcomeRollbackFailed, watcher.OutcomeRollbackResultUnknown, watcher.OutcomeBreachedButLeftLive, watcher.OutcomeUndecided:

@@ -122,7 +122,7 @@ func textForStakeholders(m actions.Message, e watcher.Entry) (stakeholderTitleAn
 		return text([]string{"We are checking that the problem is gone."}, "%s is back on version %s", m.Environment, m.Target)
 	case e.Kind == watcher.EntryRollbackVerification && e.ServiceRecovered:
 		return text([]string{live}, "the problem is solved")
-	case e.Kind == watcher.EntryRollbackVerification && hasBreach(e.Evaluations):
+	case e.Kind == watcher.EntryRollbackVerification && (e.Recovery != "" || hasBreach(e.Evaluations)):
 		return text([]string{live, informed[0]}, "the problem is still there")
 	case e.Kind == watcher.EntryRollbackVerification:
 		return text([]string{live, informed[0]}, "it isn't clear yet whether the problem is solved")

@@ -15,7 +15,7 @@ func addLiveVersionCommand(m *actions.Message, e watcher.Entry) {
 	case watcher.NoteTopicVersionDiscovered:
 		m.Lines = append(m.Lines, "To watch it: "+watcher.AnnounceCommand(e.Lane, e.DiscoveredVersion))
 	case watcher.NoteTopicRollbackUndone:
-		m.Lines = append(m.Lines, "Bakewatch doesn't roll back a second time. To see how to do it yourself: bakewatch show "+m.Watch)
+		m.Lines = append(m.Lines, "Bakewatch doesn't roll back a second time by itself. To see how you can: bakewatch show "+m.Watch)
 	case watcher.NoteTopicRollbackInterrupted, watcher.NoteTopicRollbackStalled, watcher.NoteTopicRollbackStuck, watcher.NoteTopicRollbackLate:
 		m.Lines = append(m.Lines, "Details: bakewatch show "+m.Watch)
 	default:

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/bakewatch/bakewatch/actions"
+	"github.com/bakewatch/bakewatch/internal/judge/serving"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
 	"github.com/bakewatch/bakewatch/watcher/plot"
@@ -24,13 +25,34 @@ func newLookMessage(e watcher.Entry) (actions.Message, []actions.Audience) {
 	}
 	age := rules.Duration(e.At.Sub(look.Offer.DeployedAt).Round(time.Hour))
 	m.Lines = append(m.Lines, fmt.Sprintf("It was deployed %s ago. Something else may be the cause, and Bakewatch doesn't act on this.", age))
-	if look.Offer.Refusal == "" {
-		m.Lines = append(m.Lines, "To roll it back: "+look.Offer.Command())
-	} else {
-		m.Lines = append(m.Lines, "Bakewatch can't roll it back. "+look.Offer.Refusal)
-	}
+	m.Lines = append(m.Lines, describeOffer(look.Offer))
 	if p := plot.OfLook(*look); p.HasCurve() {
 		m.Plot = actions.NewImage(p.Description(), p.PNG)
 	}
 	return m, chatAudienceOnly
+}
+
+func describeOffer(offer watcher.RollbackOffer) string {
+	if offer.Refusal != "" {
+		return "Bakewatch can't roll it back. " + offer.Refusal
+	}
+	return "To roll it back: " + offer.Command()
+}
+
+// newFollowUpMessage is about what was open when a watch ended.
+func newFollowUpMessage(e watcher.Entry) (actions.Message, []actions.Audience) {
+	m, to := newMessageWithCommonFields(nil, e), levelAndAudiencesByNoteTopic[e.NoteTopic]
+	headline, figures := SplitFirstSentence(e.Text)
+	m.Version, m.Level = e.Offer.From, to.level
+	addPageLines(&m, figures...)
+	if e.NoteTopic == watcher.NoteTopicTrafficHarm {
+		m.Title, m.IncidentState = formatTitleWithDeployment(&m, ": %s", headline), actions.AttentionNeeded
+		addPageLines(&m, "Its watch saw too little to find this. Something else may be the cause, and Bakewatch won't roll back by itself.", e.Offer.Doubt, describeOffer(*e.Offer))
+		return m, to.audiences
+	}
+	m.Title, m.IncidentState = fmt.Sprintf("%s (%s): %s", m.Service, m.Environment, headline), actions.AttentionResolved
+	if e.Recovery == serving.Unchanged {
+		addPageLines(&m, m.Version+" is still quarantined, although its rollback didn't help. Check that it has damaged no data.", describeHowToClear(&m))
+	}
+	return m, to.audiences
 }

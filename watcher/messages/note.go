@@ -33,6 +33,8 @@ var levelAndAudiencesByNoteTopic = map[watcher.NoteTopic]struct {
 	watcher.NoteTopicTrafficArrived:           {actions.LevelGood, chatAudienceOnly},
 	watcher.NoteTopicGraveHarm:                {actions.LevelUrgent, pageAndChatAudiences},
 	watcher.NoteTopicGraveHarmOver:            {actions.LevelGood, chatAudienceOnly},
+	watcher.NoteTopicTrafficHarm:              {actions.LevelUrgent, pageAndChatAudiences},
+	watcher.NoteTopicTroubleOver:              {actions.LevelGood, chatAudienceOnly},
 	watcher.NoteTopicColdStart:                {actions.LevelWarning, chatAudienceOnly},
 	watcher.NoteTopicTask:                     {actions.LevelWarning, chatAudienceOnly},
 	watcher.NoteTopicCannotJudge:              {actions.LevelWarning, chatAudienceOnly},

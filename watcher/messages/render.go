@@ -31,7 +31,12 @@ func BuildMessageAboutLastEntry(entries []watcher.Entry) (actions.Message, []act
 	if last.Kind == watcher.EntryCandidatePrepared {
 		return newCandidateMessage(last)
 	}
-	before := watcher.RebuildLane(last.Lane, entries[:len(entries)-1])
+	if last.Offer != nil {
+		return newFollowUpMessage(last)
+	}
+	// The daemon doesn't read the periodic verdicts back, so no other caller's message may depend on them.
+	earlier := slices.DeleteFunc(slices.Clone(entries[:len(entries)-1]), func(e watcher.Entry) bool { return e.Kind == watcher.EntryVerdicts })
+	before := watcher.RebuildLane(last.Lane, earlier)
 	before.DamageReason = "" // only damage of the last entry prevents its message
 	after := before.WithEntryApplied(last)
 	render, known := renderersByEntryKind[last.Kind]
@@ -192,6 +197,8 @@ func renderWatchOpened(m *actions.Message, e messageContext) []actions.Audience 
 	}
 	m.Lines = []string{d.Repairs.AppendTo(before + " " + by)}
 	switch {
+	case e.watchAfter.IsUnannounced && e.watchAfter.WasRolledBackBefore:
+		m.Level, m.Lines = actions.LevelWarning, []string{d.Version + " was rolled back here before, and serves again without an event. If it fails again, people decide."}
 	case e.watchAfter.IsUnannounced:
 		m.Level, m.Lines = actions.LevelWarning, []string{e.watchAfter.DescribeVersion(), before, "To announce it: " + watcher.AnnounceCommand(e.Lane, d.Version)}
 	case e.Ledger != nil && e.Ledger.MayGoBackOnceMore(*d):
@@ -199,7 +206,7 @@ func renderWatchOpened(m *actions.Message, e messageContext) []actions.Audience 
 		m.Lines = append(m.Lines, d.Version+" was rolled back here before, and Helm brought it back. If it fails again, it can go back once more. Fix the version in your values.")
 	case e.watchAfter.WasRolledBackBefore:
 		m.Level = actions.LevelWarning
-		m.Lines = append(m.Lines, d.Version+" was rolled back here before. This time, Bakewatch only notifies you.")
+		m.Lines = append(m.Lines, d.Version+" was rolled back here before. If it fails again, people decide.")
 	case e.watchAfter.IsRollbackDeployment:
 		m.Lines = append(m.Lines, "This is a rollback, so Bakewatch won't undo it. If a rule is breached, you are notified.")
 	}
@@ -277,6 +284,13 @@ func renderWatchClosed(m *actions.Message, e messageContext) []actions.Audience 
 		addPageLines(m, e.Text, joinSentences("Bakewatch has stopped watching it.", why), next)
 		return pageAndChatAudiences
 	case watcher.OutcomeSuperseded, watcher.OutcomeCancelled:
+		if e.Outcome == watcher.OutcomeSuperseded && e.Ledger != nil {
+			addChatLines(m, prefixNonEmpty("To watch it: ", e.Ledger.LiveMismatch.AnnounceCommand))
+		}
+		if e.HarmGoesOn {
+			m.Level = actions.LevelUrgent
+			return pageAndChatAudiences
+		}
 		if e.watchBefore != nil && e.watchBefore.Question != nil {
 			m.Lines = append(m.Lines, "The question whether to roll back is closed.")
 			return pageAndChatAudiences

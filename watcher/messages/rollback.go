@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/bakewatch/bakewatch/actions"
+	"github.com/bakewatch/bakewatch/internal/judge/serving"
 	"github.com/bakewatch/bakewatch/internal/proposal"
 	"github.com/bakewatch/bakewatch/internal/release/describe"
 	"github.com/bakewatch/bakewatch/watcher"
@@ -105,15 +106,22 @@ func renderRollbackVerification(m *actions.Message, e messageContext) []actions.
 	}
 	m.Level, m.Title = actions.LevelUrgent, state+" hasn't recovered"
 	next := "Bakewatch does nothing more."
+	if e.Recovery != "" && m.Flag == "" {
+		next += " It tells chat if it sees the trouble end."
+	}
 	breached, _ := e.watchAfter.OneBreachedAndOneUnjudgedReason(e.Evaluations)
 	result, whole := e.watchAfter.RollbackResult, e.watchAfter.Ruling.Release
 	needsPeople := result != nil && result.Leftovers.NeedPeople
 	if needsPeople && whole != nil && whole.LooksForRest() && !result.HasMissedStep {
 		next = "Next, Bakewatch asks about the rest of the release."
 	}
-	m.Lines = append(m.Lines, next+" Evidence: bakewatch explain "+m.Watch)
+	m.Lines = nil
+	addPageLines(m, e.Text)
+	m.EssentialLines = append(m.EssentialLines, e.Text) // its figures come last
+	addPageLines(m, explainResult(m, e.Recovery)...)
+	addPageLines(m, next+" Evidence: bakewatch explain "+m.Watch)
 	switch {
-	case breached != "":
+	case breached != "", e.Recovery != "":
 	case needsPeople:
 		m.Title = state + " needs you: Not all that " + m.Target + " depends on is back"
 	default:
@@ -124,4 +132,22 @@ func renderRollbackVerification(m *actions.Message, e messageContext) []actions.
 		}
 	}
 	return pageAndChatAudiences
+}
+
+// explainResult says what follows from a rollback after which the service hasn't recovered.
+func explainResult(m *actions.Message, result serving.Result) []string {
+	switch result {
+	case serving.Partial:
+		return []string{fmt.Sprintf("Replace what is left, or try again: bakewatch rollback %s --from %s --to %s --reason …", m.Watch, m.Version, m.Target)}
+	case serving.Better:
+		return []string{"It is better than before the rollback, but not healthy."}
+	case serving.Unchanged:
+		return []string{watcher.DescribeDoubtOfBlame(result, m.Version), describeHowToClear(m)}
+	default:
+		return nil
+	}
+}
+
+func describeHowToClear(m *actions.Message) string {
+	return fmt.Sprintf("If %s wasn't the cause, lift its quarantine: bakewatch wrong %s --reason …", m.Version, m.Watch)
 }

@@ -75,6 +75,8 @@ func (r release) checkQuarantine() finding {
 	switch version := r.Deployment.Version; {
 	case version == "":
 		return newUnknown("The request names no version.")
+	case r.Preview.IsQuarantined && r.Preview.DoubtOfBlame != "":
+		return newNotMet("%s was rolled back here. %s If it has damaged no data, clear it with bakewatch wrong.", version, r.Preview.DoubtOfBlame)
 	case r.Preview.IsQuarantined:
 		return newNotMet("%s was rolled back here. Release a fix as a new version, or report a false alarm with bakewatch wrong.", version)
 	case r.Preview.SuspendedReason != "":

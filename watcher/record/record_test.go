@@ -190,7 +190,7 @@ func TestRecordCountsPossiblePowerWithSafetyGuards(t *testing.T) {
 		}, record.BreachCountsByPower{Notify: 1}},
 		"the version was rolled back before": {func(l *laneWithRecordBuilder) {
 			l.deployVersion("2").announceWithLanePlan("1", rules.DeploymentRolledBackToVersion).endBakeWithVerdict(rules.VerdictHealthy).deployVersion("2").submitVerdicts(rules.VerdictBreached)
-		}, record.BreachCountsByPower{Notify: 1}},
+		}, record.BreachCountsByPower{Ask: 1}},
 		"the only voter deployed it": {func(l *laneWithRecordBuilder) {
 			l.plan.PeopleByGroup, l.plan.Hash = map[string][]string{"oncall": {"ana"}}, "one person"
 			l.deployVersion("2").submitVerdicts(rules.VerdictBreached)

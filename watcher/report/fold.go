@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/bakewatch/bakewatch/actions/authority"
+	"github.com/bakewatch/bakewatch/internal/judge/serving"
 	"github.com/bakewatch/bakewatch/internal/release/describe"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
@@ -65,6 +66,8 @@ func (l *LaneHistory) addEntry(e watcher.Entry) {
 	case e.NoteTopic == watcher.NoteTopicRollbackUndone && last != nil:
 		last.Outcome, last.RecoveredAt, last.MayBeDegradedLonger = watcher.OutcomeRollbackFailed, time.Time{}, true
 		last.addDecision(e.At, e.Text)
+	case e.NoteTopic == watcher.NoteTopicTroubleOver:
+		l.recordRecovery(e.At)
 	case e.NoteTopic == watcher.NoteTopicFalseAlarm:
 		if r := cmp.Or(findByWatchSeq(l.Releases, e.NotedEndedWatchSeq), l.findReopenedAs(e.NotedEndedWatchSeq)); r != nil {
 			r.WasMissed = false
@@ -135,6 +138,8 @@ func (r *Release) applyEntry(e watcher.Entry, w *watcher.Watch) {
 		r.KeptBy, r.DecidedAt = describeKeepVote(w.LastVote), cmp.Or(r.DecidedAt, e.At)
 	case e.ServiceRecovered:
 		r.endBreach()
+	case e.Recovery == serving.Unchanged:
+		r.IsBlameInDoubt = true
 	case w.Seq != r.WatchSeq && w.RollbackDecision == nil: // it was reopened in vain, so its outcome stands
 	case e.Kind == watcher.EntryWatchClosed, e.Kind == watcher.EntryWatchOpened:
 		r.Phase, r.Outcome = watcher.PhaseClosed, cmp.Or(e.Outcome, watcher.OutcomeSuperseded)

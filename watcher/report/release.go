@@ -27,6 +27,8 @@ type Release struct {
 	IsRollback   bool                 `json:"rollback,omitempty"` // people went back to this version
 	IsRepeat     bool                 `json:"repeat,omitempty"`   // the version was live already
 	IsFalseAlarm bool                 `json:"wrong,omitempty"`
+	// IsBlameInDoubt means that its rollback didn't help.
+	IsBlameInDoubt bool `json:"blame_in_doubt,omitempty"`
 	// WasMissed means that no rule found a problem, and people rolled it back after its watch had ended.
 	WasMissed bool `json:"missed,omitempty"`
 	// ReopenedAsWatchSeq is the last watch that was opened to roll it back after its own had ended.

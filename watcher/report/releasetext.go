@@ -37,6 +37,8 @@ func (r *Release) State() State {
 	switch {
 	case r.IsFalseAlarm:
 		return State{"False alarm", "was blamed by mistake"}
+	case r.IsBlameInDoubt:
+		return State{"Cause in doubt", "was rolled back, but that didn't help, so it may not be the cause"}
 	case r.Remedy == RemedyRevert:
 		return State{"Rolled back", "was rolled back outside Bakewatch"}
 	case r.Remedy == RemedyFix:

@@ -16,6 +16,7 @@ import (
 	"github.com/bakewatch/bakewatch/actions/authority"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
+	"github.com/bakewatch/bakewatch/watcher/internal/followup"
 	"github.com/bakewatch/bakewatch/watcher/loop"
 )
 
@@ -29,6 +30,8 @@ type Config struct {
 	OverallBudget *rules.UnattendedRollbackBudget // nil: unlimited
 	// LooksLater makes it look at live versions again, as the daemon does.
 	LooksLater bool
+	// FollowsUp lets it go on reading after a rollback, and after a watch with too little traffic.
+	FollowsUp bool
 	// LogChannels never confirm a delivery, so they start no deadline. All other channels confirm at once.
 	LogChannels []string
 	// RollbackEndsAt says when a watch's rollback is done. Default: after the plan's `takes`.
@@ -79,7 +82,7 @@ func (s *Simulation) startLoop(ctx context.Context) (err error) {
 	c := s.config
 	s.loop, err = loop.NewSimulation(ctx, loop.Config{
 		ReplicaName: "simulation", Journal: s.journal, Sampler: c.Sampler, Now: s.Now, BuildRules: c.BuildRules,
-		RollbackRunner: PretendRollbackRunner{}, PlanForDeployment: s.findPlan, LooksLater: c.LooksLater,
+		RollbackRunner: PretendRollbackRunner{}, PlanForDeployment: s.findPlan, LooksLater: c.LooksLater, FollowsUp: c.FollowsUp,
 		PlansInEnvironment: func(environment string) []rules.Plan {
 			return slices.DeleteFunc(slices.Clone(c.Plans), func(p rules.Plan) bool { return !p.CoversEnvironment(environment) })
 		},
@@ -122,12 +125,31 @@ func (s *Simulation) Announce(ctx context.Context, d rules.Deployment) error {
 // Vote answers the lane's open question. The error says why the vote doesn't count.
 func (s *Simulation) Vote(ctx context.Context, id rules.LaneID, person string, choice authority.VoteChoice) error {
 	w := s.Lane(id).OpenWatch
+	vote := authority.Vote{Person: person, Proof: authority.NewClaimedLocalNameProof(person), Choice: choice, At: s.Now()}
 	if w == nil || w.Question == nil {
-		return watcher.ErrNoOpenQuestion
+		return s.answerLate(ctx, id, vote)
 	}
-	vote := authority.Vote{QuestionSeq: w.Question.QuestionSeq, Person: person, Proof: authority.NewClaimedLocalNameProof(person), Choice: choice, At: s.Now()}
+	vote.QuestionSeq = w.Question.QuestionSeq
 	refusal := w.CheckVote(vote)
 	return cmp.Or(s.Apply(ctx, id, watcher.LaneInput{Vote: &vote}), refusal)
+}
+
+// answerLate gives the order that the vote stands for, and votes on its question if it needs one.
+func (s *Simulation) answerLate(ctx context.Context, id rules.LaneID, vote authority.Vote) error {
+	l := s.Lane(id)
+	order, isLate := watcher.FindLateAnswer(&l, vote)
+	if !isLate || vote.Choice != authority.ChoiceRollBack {
+		return watcher.ErrNoOpenQuestion
+	}
+	in := watcher.LaneInput{
+		Now: s.Now(), PlanToReopen: s.findPlan(rules.Deployment{Service: id.Service, Environment: id.Environment}),
+		RollbackRequest: &watcher.PersonRequest{RequestedBy: vote.Person, Proof: vote.Proof, Version: order.From, Target: order.To, IsConfirmed: true},
+	}
+	err := cmp.Or(l.CheckRollbackRequest(in), s.Apply(ctx, id, in))
+	if w := s.Lane(id).OpenWatch; err == nil && w != nil && w.Question != nil {
+		return s.Vote(ctx, id, vote.Person, vote.Choice)
+	}
+	return err
 }
 
 // Accept gives the answer accept or unaccept about the lane's open watch, or else its last one. It returns a refusal.
@@ -171,7 +193,7 @@ func (s *Simulation) AdvanceTo(ctx context.Context, end time.Time) error {
 // nextStop returns the first time after now at which something can happen, or end.
 func (s *Simulation) nextStop(end time.Time) time.Time {
 	now := s.Now()
-	if next := now.Add(time.Minute); s.config.LooksLater && len(s.entriesByOpenLane) == 0 && next.Before(end) {
+	if next := now.Add(time.Minute); len(s.entriesByOpenLane) == 0 && next.Before(end) && s.readsWithoutWatch() {
 		return next
 	}
 	for id := range s.entriesByOpenLane {
@@ -186,6 +208,15 @@ func (s *Simulation) nextStop(end time.Time) time.Time {
 		}
 	}
 	return end
+}
+
+func (s *Simulation) readsWithoutWatch() bool {
+	for id := range s.lastClosed {
+		if s.config.FollowsUp && watcher.FindMatterToFollowUp(new(s.Lane(id)), s.Now()) != followup.None {
+			return true
+		}
+	}
+	return s.config.LooksLater
 }
 
 // Apply gives a lane any input, now.

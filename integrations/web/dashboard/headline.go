@@ -186,6 +186,9 @@ func (w *shownWatch) describeTrafficShare(e rules.Evaluation) string {
 
 // currentCause may differ from that of the ruling, because an excuse ends with its cause.
 func (w *shownWatch) currentCause() rules.BreachAttribution {
+	if doubt := watcher.DescribeDoubtOfBlame(w.Recovery, w.Version); doubt != "" {
+		return rules.BreachAttribution{Cause: rules.CauseUnknown, Reasons: []string{doubt}}
+	}
 	if worst := w.worstEvaluation(); worst.Reasoning != nil {
 		return worst.Attribution
 	}

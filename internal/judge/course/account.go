@@ -49,6 +49,8 @@ type Claim struct {
 	Delay *time.Duration
 	// MeanDelay is the same for all requests together; nil: the mean is unknown.
 	MeanDelay *time.Duration
+	// Slowdown is the most that the median, the mean or the Quantile has grown, as a factor; 0: unknown.
+	Slowdown, Quantile float64
 	// IsUnproven is that of its Breach.
 	IsUnproven bool
 	// IsWritten says that the plan sets this limit or its severity. Then the team has said what harm is, and when to act.
@@ -131,6 +133,8 @@ type Old struct {
 	Level, New picture.Level
 	// Off and On are the cohorts of a feature toggle, since it was switched. They may send different requests.
 	Off, On picture.Level
+	// FailsRequests is for a claim about durations. It keeps a quick version from being called fine.
+	FailsRequests bool
 	// IsMixedIn says that neither a label nor a start tells their requests from the version's.
 	IsMixedIn bool
 	// IsAlone says that no instance has the version yet.

@@ -27,11 +27,12 @@ const (
 
 // addDelay takes the worst route too, because a harmless shift of all requests must not hide one that has become slow.
 func (v *view) addDelay(c *Account) {
-	recent := v.trouble.last(delayMinutes * v.minute)
+	recent := v.afterLoneBlip(v.trouble).last(delayMinutes * v.minute)
 	now, usual := recent.sum(v.claimed), v.claimed(&v.past.usual)
 	if usual.requests() == 0 {
 		usual = recent.sum(v.old)
 	}
+	c.Slowdown = v.findSlowdown(now, usual, c.Quantile)
 	claimedEdge := c.Edge
 	if v.kind == picture.MeanDuration { // the rule allows for the mix of routes
 		usual.timed, usual.seconds = 1, float32(v.usual)
@@ -45,6 +46,24 @@ func (v *view) addDelay(c *Account) {
 	if now.timed > 0 && usual.timed > 0 {
 		c.MeanDelay = toDuration(meanDuration(now).Mean() - meanDuration(usual).Mean())
 	}
+}
+
+// afterLoneBlip leaves out one short rise that has ended. A harmless shift keeps the trouble going, but users no longer feel that rise.
+func (v *view) afterLoneBlip(ps periods) periods {
+	now := meanDuration(ps.last(v.minute).sum(v.claimed))
+	s := Series{picture.MeanDuration, now.Mean(), v.minute, ps.points(meanDuration, v.claimed)}
+	if now.Count < minRouteRequests {
+		return ps
+	}
+	rises := s.findEpisodes()
+	if len(rises) != 1 {
+		return ps
+	}
+	length, after := s.during(rises[0]).Span, ps[rises[0].end:]
+	if length > nowMinutes*v.minute || after.span() < max(length, v.minute) {
+		return ps
+	}
+	return after
 }
 
 // findWorstRouteDelay only counts routes that take twice as long, because one of many is always somewhat slower by chance.

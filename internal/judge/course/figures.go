@@ -4,10 +4,8 @@ import (
 	"cmp"
 	"math"
 	"slices"
-	"time"
 
 	"github.com/bakewatch/bakewatch/internal/ceiling"
-	"github.com/bakewatch/bakewatch/internal/judge/picture"
 	"github.com/bakewatch/bakewatch/rules/quantity"
 )
 
@@ -83,22 +81,4 @@ func (s figureSpans) newFigure(subject ceiling.Subject, unit quantity.Unit, m me
 	}
 	isNewRoute := subject.Route != "" && usual.Count == 0 && unit == quantity.UnitSeconds // it may take any time
 	return f, recent.Count >= MinRequests && !isNewRoute
-}
-
-// FindLatestTrouble returns the end of the last step if the whole service had clearly twice the usual errors then, or else
-// twice the usual mean. Otherwise it returns zero.
-func (b *Book) FindLatestTrouble(areErrors bool) time.Time {
-	kind, m, slack := picture.MeanDuration, measure(meanDuration), slackSeconds
-	if areErrors {
-		kind, m, slack = picture.Errors, failures, slackShare
-	}
-	usual := m(b.past.usual.version)
-	if len(b.periods) == 0 || usual.Count == 0 && !areErrors {
-		return time.Time{}
-	}
-	last := b.periods[len(b.periods)-1]
-	if (Series{Measure: kind, Usual: 2*usual.Mean() + slack}).isClear(m(last.whole)) {
-		return last.to
-	}
-	return time.Time{}
 }

@@ -66,7 +66,7 @@ func (b *Book) learnLastMinutes(from *picture.Past) {
 	for i := 1; i < len(from.Recent); i++ {
 		step := from.Recent[i]
 		age := from.Recent[len(from.Recent)-1].At.Sub(step.At)
-		if age >= beforeLength {
+		if age >= beforeLength || step.At.Before(from.RestoredAt) {
 			continue
 		}
 		p := &period{from: from.Recent[i-1].At, to: step.At, whole: b.tallyTraffic(&step.Whole), version: b.tallyTraffic(earlier(step))}
@@ -81,7 +81,7 @@ func (b *Book) learnLastMinutes(from *picture.Past) {
 		}
 	}
 	for _, step := range from.LastMinutes {
-		if i := slices.IndexFunc(minutes, func(p *period) bool { return !p.to.Before(step.At) }); i >= 0 {
+		if i := slices.IndexFunc(minutes, func(p *period) bool { return !p.to.Before(step.At) }); i >= 0 && step.At.Sub(from.RestoredAt) >= time.Minute {
 			b.addRoutes(minutes[i], earlier(step), false)
 		}
 	}

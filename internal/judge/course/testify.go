@@ -64,6 +64,7 @@ func (b *Book) Testify(c *Account, routeName string) {
 	}
 	c.Instances = v.listInstances()
 	v.describeOld(c)
+	c.Old.FailsRequests = v.kind.IsOfDurations() && failures(v.trouble.sum(ofOld)).Mean() >= TroubledShare/2
 	c.Load = v.describeLoad()
 }
 

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/bakewatch/bakewatch/internal/ceiling"
 	"github.com/bakewatch/bakewatch/internal/judge/picture"
 	"github.com/bakewatch/bakewatch/rules"
 )
@@ -30,8 +31,10 @@ type Look struct {
 	DeployedAt, Until time.Time
 	// Report is what people know so far.
 	Report *Report
-	// Accepted measures are skipped.
-	Accepted []Measure
+	// Accepted has what people have accepted or kept, by the kind of rule.
+	Accepted map[string]ceiling.List
+	// IsLate says that Until is too long ago to be called the present.
+	IsLate bool
 }
 
 // Result is what a look has found. It is journaled.
@@ -71,7 +74,7 @@ func (l Look) Periods() (all []rules.TimeRange) {
 func (l Look) AddTo(r *Result, rows picture.Rows, usage []picture.UsageRow, wanted []Measure) {
 	hours := toHalfHours(rows, usage)
 	for _, m := range append(OfPass(), Handles) {
-		if l.isTold(r, m) || slices.Contains(l.Accepted, m) || !slices.Contains(wanted, m) {
+		if l.isTold(r, m) || !slices.Contains(wanted, m) {
 			continue
 		}
 		all := l.compareAll(m, hours)
@@ -93,7 +96,7 @@ const maxFindingsWithJobs = 8
 func (l Look) AddJob(r *Result, name, text string) {
 	m := Measure("job " + name)
 	hasRoom := len(l.Report.Later)+len(r.Findings) < maxFindingsWithJobs
-	if hasRoom && !l.isTold(r, m) && !slices.Contains(l.Accepted, Errors) {
+	if hasRoom && !l.isTold(r, m) {
 		r.Findings = append(r.Findings, Finding{m, text})
 	}
 }
@@ -106,7 +109,7 @@ type comparison struct {
 }
 
 func (l Look) compareAll(m Measure, hours halfHours) (all []comparison) {
-	known := l.findKnownFactor(m, hours)
+	known, accepted := l.findKnownFactor(m, hours), l.findAccepted(m)
 	for end := l.from().Add(halfHour); !end.After(l.Until); end = end.Add(halfHour) {
 		now := hours.at(end)
 		var days []*block
@@ -116,10 +119,16 @@ func (l Look) compareAll(m Measure, hours halfHours) (all []comparison) {
 			}
 		}
 		c := compare(m, now, days, known)
-		c.end = end
+		c.end, c.isWorse = end, c.isWorse && c.now.Mean() > accepted
 		all = append(all, c)
 	}
 	return all
+}
+
+// findAccepted returns the measure's ceiling, or 0. If only routes have one, it follows from what they came to in the bake.
+func (l Look) findAccepted(m Measure) float64 {
+	inBake, _ := l.Report.Find(m)
+	return l.Accepted[measures[m].ruleKind].OfWhole(measures[m].unit, inBake.After)
 }
 
 // findKnownFactor is the part of a rise that is no news: it was there just before the release, or the pass has named it.
@@ -187,7 +196,7 @@ func (l Look) describe(m Measure, run []comparison) string {
 		now, usual = now.Plus(c.now), usual.Plus(c.usual)
 	}
 	when := fmt.Sprintf("from %s to %s", since, last.end.UTC().Format("15:04 MST"))
-	if last.end.Equal(l.Until) {
+	if last.end.Equal(l.Until) && !l.IsLate {
 		when = "since " + since + " UTC"
 	}
 	return fmt.Sprintf("%s averaged %s %s."+usualFormat, m.Title(), m.Format(round(now.Mean())), when, m.Format(round(usual.Mean())))

@@ -31,6 +31,9 @@ func TimesOf(plan *rules.Plan) []string {
 	return []string{"4h", "12h", "24h", busyTime}
 }
 
+// IsLate is for Look.IsLate.
+func IsLate(until, now time.Time) bool { return now.Sub(until) > halfHour }
+
 // CheckTime checks one of a plan's times.
 func CheckTime(text string) error {
 	after, err := model.ParseDuration(text)

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/bakewatch/bakewatch/internal/judge/picture"
+	"github.com/bakewatch/bakewatch/internal/judge/serving"
 	"github.com/bakewatch/bakewatch/internal/judge/yardstick"
 )
 
@@ -29,8 +30,8 @@ type Tracker struct {
 	busyEnd     time.Time
 	routes      routes
 	lastMinutes []minute
-	// before is the last half hour, and young the instances of earlier starts.
-	before, young block
+	// before is the last half hour, replaced the last minutes of the version before, and young the instances of earlier starts.
+	before, replaced, young block
 	// version and others are the newest blocks of the bake.
 	version, others []block
 	blockEndsAt     time.Time
@@ -52,6 +53,7 @@ func (t *Tracker) Learn(past *picture.Past) {
 		before[i*len(before)/len(steps)].addStep(step, &step.Whole, func(*picture.Instance) bool { return true })
 	}
 	t.before = typical(before)
+	t.replaced.addCounts(new(serving.ServedLast(past, t.deployedAt)))
 	for _, step := range slices.Concat(past.Fleet.Youths...) {
 		t.young.addStep(step, &picture.Traffic{}, func(i *picture.Instance) bool {
 			age := step.At.Sub(i.Process.StartedAt)
@@ -121,7 +123,7 @@ func (t *Tracker) AddTo(r *Report, wanted []Measure) {
 			continue
 		}
 		f := Figure{Measure: m, After: round(level(&now).Mean())}
-		if before := cmp.Or(level(&beside), level(&t.before)); before.IsKnown() {
+		if before := cmp.Or(level(&beside), t.findBefore(m, level(&now))); before.IsKnown() {
 			f.Before, f.IsChange = new(round(before.Mean())), t.hasChanged(m, &now, before)
 		}
 		r.Figures = append(r.Figures, f)
@@ -130,6 +132,16 @@ func (t *Tracker) AddTo(r *Report, wanted []Measure) {
 		r.NewRoutes, r.LostRoutes = t.routes.compare()
 	}
 	r.BusyEnd = cmp.Or(r.BusyEnd, t.busyEnd)
+}
+
+// findBefore leaves out a change that the service had made already: by an earlier release, or with the end of an outage.
+func (t *Tracker) findBefore(m Measure, now picture.Level) picture.Level {
+	before, replaced := measures[m].level(&t.before), measures[m].level(&t.replaced)
+	hadMoved := m.exceeds(before, replaced, t.limits[m]) || m.exceeds(replaced, before, t.limits[m])
+	if hadMoved && math.Abs(now.Mean()-replaced.Mean()) < math.Abs(now.Mean()-before.Mean()) {
+		return replaced
+	}
+	return before
 }
 
 // hasChanged wants every known comparison to agree.

@@ -12,11 +12,10 @@ const nameOfAccepted = "accepted"
 // WithdrawAccepted turns a finding into a remark.
 func WithdrawAccepted(e *rules.Evaluation, ceilings ceiling.List) {
 	l := limit(Remark, "That is accepted %s.", ceilings)
-	blame := "The change is meant."
 	if ceilings.IsInherited() {
-		l, blame = limit(Remark, "It is as before the deployment, and was accepted for an earlier version."), "An earlier version brought it."
+		l = limit(Remark, "That was accepted for an earlier version, %s.", ceilings)
 	}
-	e.Reasoning = &rules.Reasoning{Worse: rules.FirstSentenceWithoutPeriod(e.Reason) + ".", Harm: l.Reason, Blame: blame, Guards: []string{nameOfAccepted}}
+	e.Reasoning = &rules.Reasoning{Worse: rules.FirstSentenceWithoutPeriod(e.Reason) + ".", Harm: l.Reason, Blame: "The change is meant.", Guards: []string{nameOfAccepted}}
 	l.withdraw(e)
 }
 

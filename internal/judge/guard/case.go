@@ -18,6 +18,8 @@ type Case struct {
 	Environment Environment
 	// Underlying is the trouble that other rules see in the version's instances or pods.
 	Underlying []*Case
+	// LeastSlowdown is the plan's factor for durations; 0: it allows no more than the default.
+	LeastSlowdown float64
 	// IsOfImage is true for a scan. It is about what was built, so nothing that happens around the version explains it.
 	IsOfImage bool
 }

@@ -22,6 +22,9 @@ var (
 	UnlistedRule   = Unsure("The plan doesn't list this rule.")
 )
 
+// AfterBake is about a watch that began late, or was interrupted for long.
+var AfterBake = Unsure("It began after the bake would have ended.")
+
 // About requests.
 var (
 	ControlAsBad     = Unsure("The version isn't proven worse than its control.")

@@ -108,7 +108,7 @@ func (c *Case) describeHarm() string {
 
 // listSignsOfBlame claims only what was measured.
 func (c *Case) listSignsOfBlame() (signs []string) {
-	if c.AreOldFine() {
+	if c.AreOldFine() && !c.Old.FailsRequests {
 		signs = append(signs, fmt.Sprintf("%s is fine in the same minutes: %s.", cmp.Or(c.Old.Name, "The old version"), c.describe(c.Old.Level)))
 	}
 	switch after := c.Since.Sub(c.Release.DeployedAt); {

@@ -18,6 +18,7 @@ var guards = []guard{
 	{"occasional restart", ofHarm, occasionalRestart},
 	{"no loss", ofLoss, anyOf(onlyScrapes, onlySidecars, onlyChecks, onePod, onlyMissing, noErrors, fewerRequests, alertStopped)},
 
+	{"within the margin", ofLoss, withinMargin},
 	{"before", ofPlace, beganBefore},
 	{"old instances", ofPlace, oldInstances},
 	{"few instances", ofPlace, anyOf(fewSuffer, othersStarted)},

@@ -72,6 +72,9 @@ var situations = map[string]situation{
 	"two milliseconds": {"unfelt", Remark, []picture.Measure{picture.SlowRequests, picture.MeanDuration}, func(c *Case, fits bool) {
 		c.Delay = new(pick(fits, 2*time.Millisecond, 200*time.Millisecond))
 	}},
+	"less than worse_by": {"within the margin", Remark, everyMeasure, func(c *Case, fits bool) {
+		c.LeastSlowdown, c.Slowdown = 2, pick(fits, 1.5, 2.5)
+	}},
 	"a scanner": {"odd requests", Ask, []picture.Measure{picture.Errors}, func(c *Case, fits bool) {
 		c.Load.IsOffKnownRoutes = true
 		c.Load.Before, c.Load.AtOnset = course.Flow{Requests: 8000, Failed: 0, Span: time.Minute}, course.Flow{Requests: pick(fits, 10000.0, 8000), Failed: 2000, Span: time.Minute}

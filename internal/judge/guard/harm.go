@@ -30,6 +30,14 @@ func unfelt(c *Case) *Limit {
 	return nil
 }
 
+// withinMargin finds a slowdown that the plan allows. Many more requests pass an edge if all take a little longer.
+func withinMargin(c *Case) *Limit {
+	if c.Slowdown == 0 || c.Slowdown >= c.LeastSlowdown {
+		return nil
+	}
+	return limit(Remark, "Requests take about %.2g times as long, and worse_by allows %gx.", c.Slowdown, c.LeastSlowdown)
+}
+
 // extraRequests finds failures that come on top of as many good answers as ever, such as a scanner's. It compares the minutes
 // around their onset, because the users' own requests drift afterwards.
 func extraRequests(c *Case) *Limit {

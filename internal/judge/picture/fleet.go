@@ -19,7 +19,9 @@ type Fleet struct {
 type Share struct {
 	ID, Instance string
 	Counts
-	IsVersion bool
+	// Label is its version as the metrics name it; empty: they don't.
+	Label                 string
+	IsVersion, IsPrevious bool
 	// IsNew says that it has just appeared, and HasRestarted that another process has taken its place.
 	IsNew, HasRestarted bool
 }

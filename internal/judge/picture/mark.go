@@ -27,7 +27,9 @@ type Periods struct {
 	Starting, Lingering, Bad []rules.TimeRange
 	// PreviousUntil is up to when instances that start belong to the deployment or rollback before.
 	PreviousUntil time.Time
-	Incident      Incident
+	// RestoredAt is set if the version before this deployment is the target of a rollback. Only that has served since.
+	RestoredAt time.Time
+	Incident   Incident
 	// HasUntoldDoubt says that this deployment has cut a watch short, whose suspicion no one has heard of.
 	HasUntoldDoubt bool
 }

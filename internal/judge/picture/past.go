@@ -37,6 +37,7 @@ type Past struct {
 	// WasBadVersionLive is about the last minutes before the deployment.
 	WasBadVersionLive bool
 	// These are as in Periods.
+	RestoredAt     time.Time
 	Incident       Incident
 	HasUntoldDoubt bool
 

@@ -155,6 +155,9 @@ func (in *intake) findOwner(series map[string]string) *owner {
 	}
 	named := series[s.Selection.VersionLabel]
 	o := &owner{id: id, instance: series["instance"], hasNoVersion: named == "" || named == "unknown"}
+	if !o.hasNoVersion {
+		o.label = named
+	}
 	if in.sorter != nil {
 		o.place = s.placeOf(in.sorter, series)
 	}

@@ -100,6 +100,8 @@ func (s *stream) addShare(o *owner, in groups, counts *picture.Counts) {
 	own := s.shares[o.id]
 	own.Add(counts)
 	own.IsVersion = own.IsVersion || in.has(version)
+	own.IsPrevious = own.IsPrevious || in.has(previous)
+	own.Label = cmp.Or(o.label, s.members[o.place.member].label)
 	own.IsNew = own.IsNew && o.isNew
 }
 

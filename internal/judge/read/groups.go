@@ -133,6 +133,7 @@ func (s *stream) groupsOf(p place) groups {
 // member is a target of a joined metric, or a pod.
 type member struct {
 	groups    groups
+	label     string // of the joined metric
 	readAt    time.Time
 	sampledAt float64 // in Unix seconds
 }
@@ -184,7 +185,7 @@ func (s *stream) addPod(one rules.Sample, g groups) {
 func (s *stream) joinFeed(join rules.VersionJoin) feed {
 	values := s.values(version)
 	add := func(one rules.Sample) {
-		key, now := keyOf(one.Labels, join.SharedLabels), member{readAt: s.at, sampledAt: one.Value}
+		key, now := keyOf(one.Labels, join.SharedLabels), member{label: one.Labels[join.VersionLabel], readAt: s.at, sampledAt: one.Value}
 		switch one.Labels[join.VersionLabel] {
 		case "":
 		case values["version"]:

@@ -150,6 +150,7 @@ func (r *Reader) Learn(results [][]rules.QueryResult, periods picture.Periods) {
 // TakePast returns what has been read, and frees it. A week takes megabytes.
 func (r *Reader) TakePast() *picture.Past {
 	past := r.history.past
+	past.RestoredAt = r.history.periods.RestoredAt
 	past.Incident = r.history.periods.Incident
 	past.HasUntoldDoubt = r.history.periods.HasUntoldDoubt
 	r.gaps = r.history.gaps

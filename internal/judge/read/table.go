@@ -40,6 +40,7 @@ type table struct {
 type owner struct {
 	id, instance string
 	place        place
+	label        string // of its version
 	hasNoVersion bool
 	// stamp is when its newest sample was taken, in Unix seconds.
 	stamp     float64

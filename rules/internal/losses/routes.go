@@ -262,7 +262,7 @@ func (rs *routes) find(accepted ceiling.List) (found *Loss, acceptedRate float64
 		}
 		rate := max(r.own.missing.lostRate(), r.own.refused.lostRate())
 		share := max(r.own.missing.Level().Mean(), r.own.refused.Level().Mean())
-		if slices.ContainsFunc(accepted, func(c ceiling.Ceiling) bool { return c.Route == r.name && share <= c.Value && !c.IsInherited }) {
+		if slices.ContainsFunc(accepted, func(c ceiling.Ceiling) bool { return c.Route == r.name && share <= c.Value }) {
 			acceptedRate += rate
 			continue
 		}

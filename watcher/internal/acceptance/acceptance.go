@@ -119,14 +119,28 @@ func (b Book) Find(d rules.Deployment, rule string, state State) (Acceptance, bo
 	return Acceptance{}, false
 }
 
-// Ceilings returns what holds for a deployment, by rule. Beside its own, it inherits those of earlier versions.
+func (a Acceptance) holdsForLater(d rules.Deployment) bool {
+	return a.State == Agreed && d.OccurredAt.Sub(a.At) <= inheritedFor
+}
+
+// findEarlier is Find for what was agreed with another version, and holds for this one.
+func (b Book) findEarlier(d rules.Deployment, rule string) (Acceptance, bool) {
+	for _, a := range slices.Backward(b.List) {
+		if a.holdsForLater(d) && (rule == "" || a.Rule == rule) {
+			return a, true
+		}
+	}
+	return Acceptance{}, false
+}
+
+// Ceilings returns what holds for a deployment, by rule. A ceiling is the service's, whichever version it was accepted with.
 func (b Book) Ceilings(d rules.Deployment) map[string]ceiling.List {
 	if len(b.List) == 0 {
 		return nil
 	}
 	byRule := map[string]ceiling.List{}
 	for _, a := range b.List {
-		if a.State != Agreed || d.OccurredAt.Sub(a.At) > inheritedFor {
+		if !a.holdsForLater(d) {
 			continue
 		}
 		inherited := slices.Clone(a.Ceilings)

@@ -151,6 +151,9 @@ func (b Book) takeBack(v authority.Vote, on Ballot) (Acceptance, error) {
 	if !isFound {
 		a, isFound = b.Find(on.Deployment, v.Terms.Rule, Pending)
 	}
+	if !isFound {
+		a, isFound = b.findEarlier(on.Deployment, v.Terms.Rule)
+	}
 	switch {
 	case !isFound:
 		return Acceptance{}, fmt.Errorf("%s has no such acceptance to take back", on.Deployment.Version)

@@ -52,6 +52,7 @@ type News struct {
 	RollbackAt  time.Time
 	MayRollBack bool
 	HarmGoesOn  bool
+	IsOver      bool // by current figures
 	HasChat     bool
 }
 
@@ -73,6 +74,8 @@ type Told struct {
 	PromisedAt      time.Time
 	// HeldUntil is when news that was held back goes out.
 	HeldUntil time.Time
+	// IsHeldForTrouble makes it wait until its trouble is back, too.
+	IsHeldForTrouble bool
 }
 
 // LeftPage is a page about trouble that outlasts its watch.
@@ -96,6 +99,8 @@ const (
 // Decide says who is told.
 func Decide(n News, told Told) Route {
 	switch {
+	case n.IsOver && n.HasChat && !n.ChangesTask:
+		return Chat
 	case n.Kind == Other, n.Kind == Settled, n.Kind == Reminder, n.Kind == GraveHarm, !n.HasChat:
 		return Page
 	case told.isPromiseBroken(n), n.ChangesTask:
@@ -139,14 +144,22 @@ func (t Told) IsHeldPageDue(now time.Time) bool {
 
 // After returns what people know once the news has taken its route.
 func (t Told) After(n News, route Route) Told {
+	if n.Kind == Ruling || n.Kind == Reminder {
+		t.IsHeldForTrouble = false
+	}
 	switch {
+	case n.IsOver && route == Chat && (n.Kind != Ruling || n.NeedsPerson && !t.standsFor(n)):
+		t.HeldUntil, t.IsHeldForTrouble = n.At, true
+		if n.Kind == Other { // people haven't heard that their question has ended
+			t.Question = ""
+		}
 	case n.Kind == Other:
 		return t
 	case n.Kind == Settled:
 		return Told{}
 	case route == Page:
 		t = t.afterPage(n)
-	case route == Chat && n.Kind == Ruling && n.NeedsPerson:
+	case route == Chat && n.Kind == Ruling && n.NeedsPerson && !n.IsOver:
 		t.HeldUntil = cmp.Or(t.HeldUntil, n.RollbackAt.Add(decisionDelay))
 	case n.Kind == Ruling, n.Kind == Reminder:
 		t.HeldUntil = time.Time{}

@@ -22,6 +22,8 @@ type Record struct {
 	WaitsUntil time.Time `json:"waits_until,omitzero"`
 	// NeverStarted means that the harm was there instead of any work.
 	NeverStarted bool `json:"never_started,omitempty"`
+	// Last is the harm that a reading has found at its end, whoever is to blame.
+	Last Trouble `json:"last,omitzero"`
 	// IsGuess means that an older Bakewatch has only recorded a breach, which may have done no harm.
 	IsGuess bool `json:"guess,omitempty"`
 
@@ -37,6 +39,11 @@ type Record struct {
 	IsFixed   bool `json:"fixed,omitempty"`      // by a later release, as that says
 }
 
+// IsUnhealthy reports whether its harm is a release's, so that it never becomes usual. A fix says that of any harm. It takes nil.
+func (r *Record) IsUnhealthy() bool {
+	return r != nil && (r.Harm != "" || r.IsFixed && r.Last.IsOpen())
+}
+
 // Kept returns the record after people have accepted its harm. They can't accept grave harm.
 func (r Record) Kept() Record {
 	if r.Harm == "" || r.IsGrave || r.NeverStarted {
@@ -44,7 +51,7 @@ func (r Record) Kept() Record {
 	}
 	r.Doubt = r.Harm
 	r.Harm, r.Rule = "", ""
-	r.IsKept, r.IsExcused = true, true
+	r.IsKept, r.IsExcused, r.Last = true, true, Trouble{}
 	return r
 }
 
@@ -61,6 +68,8 @@ func (r Record) Describe(v Version) Version {
 		v.Against = v.Name + " never passed here, and wasn't seen to start."
 	case r.IsFixed:
 		v.Against = "A later release says that it fixes " + v.Name + "."
+	case r.Last.HasLostExcuse:
+		v.Unconfirmed = r.Last.DescribeLostExcuse(v.Name)
 	case r.IsKept && r.Doubt != "":
 		v.Doubt = "People kept " + v.Name + " with a finding: " + r.Doubt
 	case r.Doubt != "":
@@ -74,6 +83,7 @@ func (r Record) IsSameAs(other Record) bool { return r.inUTC() == other.inUTC() 
 
 func (r Record) inUTC() Record {
 	r.DeployedAt, r.At = r.DeployedAt.UTC(), r.At.UTC()
+	r.Last.From, r.Last.Until = r.Last.From.UTC(), r.Last.Until.UTC()
 	r.Since, r.WaitsUntil = r.Since.UTC(), r.WaitsUntil.UTC()
 	return r
 }

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/bakewatch/bakewatch/internal/judge/picture"
+	"github.com/bakewatch/bakewatch/internal/judge/serving"
 )
 
 func TestSkippingALongLifeNeedsAPerson(t *testing.T) {
@@ -29,21 +30,21 @@ func TestReadingChangesOnlyWhatItSees(t *testing.T) {
 	harmful, neverStarted := Record{Harm: "Earlier."}, Record{Harm: "Earlier.", NeverStarted: true}
 	for name, c := range map[string]struct {
 		record Record
-		course Course
+		course serving.Course
 		want   string
 	}{
-		"harm has ended":                 {harmful, Course{Then: failing(10), Last: failing(0)}, ""},
-		"harm is too small for the sums": {harmful, Course{Then: failing(0.5), Last: failing(0.5)}, "Earlier."},
-		"nothing was measured since":     {harmful, Course{Then: failing(10)}, "Earlier."},
-		"the old version did its work":   {neverStarted, Course{Then: failing(10), Last: failing(0)}, "Earlier."},
-		"an old breach did no harm":      {Record{Harm: "Earlier.", IsGuess: true}, Course{Then: failing(0), Last: failing(0)}, ""},
-		"new harm":                       {Record{}, Course{Then: failing(0), Last: failing(3)}, "3%"},
-		"a blip has just ended":          {Record{}, Course{Then: failing(0), Last: failing(3), End: failing(0)}, ""},
-		"another's outage goes on":       {Record{IsExcused: true}, Course{Then: failing(50), Last: failing(50)}, ""},
-		"what was kept has become grave": {harmful.Kept(), Course{Then: failing(20), Last: failing(30)}, "30%"},
+		"harm has ended":                 {harmful, serving.Course{Then: failing(10), Last: failing(0)}, ""},
+		"harm is too small for the sums": {harmful, serving.Course{Then: failing(0.5), Last: failing(0.5)}, "Earlier."},
+		"nothing was measured since":     {harmful, serving.Course{Then: failing(10)}, "Earlier."},
+		"the old version did its work":   {neverStarted, serving.Course{Then: failing(10), Last: failing(0)}, "Earlier."},
+		"an old breach did no harm":      {Record{Harm: "Earlier.", IsGuess: true}, serving.Course{Then: failing(0), Last: failing(0)}, ""},
+		"new harm":                       {Record{}, serving.Course{Then: failing(0), Last: failing(3)}, "3%"},
+		"a blip has just ended":          {Record{}, serving.Course{Then: failing(0), Last: failing(3), End: failing(0)}, ""},
+		"another's outage goes on":       {Record{IsExcused: true}, serving.Course{Then: failing(50), Last: failing(50)}, ""},
+		"what was kept has become grave": {harmful.Kept(), serving.Course{Then: failing(20), Last: failing(30)}, "30%"},
 	} {
 		c.record.At, c.course.Usual = time.Unix(1, 0), failing(0.1)
-		got := c.record.WithReading(Reading{Courses: []Course{c.course}}).Harm
+		got := c.record.WithReading(Reading{Courses: []serving.Course{c.course}}).Harm
 		if first, _, _ := strings.Cut(got, " "); first != c.want {
 			t.Errorf("%s: the harm is %q, want %q", name, got, c.want)
 		}

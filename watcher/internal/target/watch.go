@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/bakewatch/bakewatch/internal/judge/guard"
+	"github.com/bakewatch/bakewatch/internal/judge/serving"
 	"github.com/bakewatch/bakewatch/rules"
 )
 
@@ -66,9 +67,10 @@ func (r Record) WithWatch(w Watch) Record {
 }
 
 // IsReadable reports whether a Reading can see the harm that such a rule finds.
-func IsReadable(spec rules.RuleSpec) bool { return judgesRequests(spec) || spec.WatchesLife() }
+func IsReadable(spec rules.RuleSpec) bool { return JudgesRequests(spec) || spec.WatchesLife() }
 
-func judgesRequests(spec rules.RuleSpec) bool {
+// JudgesRequests is true for errors and latency.
+func JudgesRequests(spec rules.RuleSpec) bool {
 	return spec.Kind == "error-rate" || spec.Kind == "latency"
 }
 
@@ -115,7 +117,7 @@ func (w Watch) weighUnproven(spec rules.RuleSpec, e rules.Evaluation) finding {
 		return doubt
 	case e.Sign == "" && e.BadEvents > 0 && e.BadEvents < guard.NegligibleShare*e.TotalEvents:
 		return doubt
-	case isStarting, e.Sign == rules.SignDoubt && !judgesRequests(spec):
+	case isStarting, e.Sign == rules.SignDoubt && !JudgesRequests(spec):
 		return harm
 	}
 	return doubt
@@ -123,10 +125,10 @@ func (w Watch) weighUnproven(spec rules.RuleSpec, e rules.Evaluation) finding {
 
 // hasManyBadEvents doesn't go by one, or by two among many, which every service has at times.
 func hasManyBadEvents(e rules.Evaluation) bool {
-	allowed := limits[Errors].rise
+	allowed := serving.Errors.LeastHarm()
 	for _, c := range e.Comparisons {
 		if c.ControlKind == rules.ControlBeforeDeployment {
-			allowed = max(allowed, WorseningFactor*c.ControlLevelOrLimit)
+			allowed = max(allowed, serving.WorseningFactor*c.ControlLevelOrLimit)
 		}
 	}
 	stray := min(2, max(1, guard.GraveShare*e.TotalEvents))
@@ -136,7 +138,7 @@ func hasManyBadEvents(e rules.Evaluation) bool {
 // mayBeOfSuccessor is true for trouble that met a proven version just before the next was announced, unless a label ties it to this one.
 func (w Watch) mayBeOfSuccessor(spec rules.RuleSpec, e rules.Evaluation) bool {
 	selected, beganAt := w.Plan.SeriesSelection, e.Attribution.BeganAt
-	isLabelled := judgesRequests(spec) && (selected.VersionLabel != "" || selected.VersionJoin != nil || selected.PodLabel != "")
+	isLabelled := JudgesRequests(spec) && (selected.VersionLabel != "" || selected.VersionJoin != nil || selected.PodLabel != "")
 	return !w.SuccessorFrom.IsZero() && !isLabelled && beganAt.After(w.SuccessorFrom) && beganAt.Sub(w.LiveAt) > TimeToShow
 }
 

@@ -175,6 +175,7 @@ func (d *Daemon) newOwnerOfAllLanes(epoch uint64, journal watcher.Journal, onEnt
 		Partition: d.partition.Name, PartitionOfLane: d.partition.Claims.OwnerOf,
 		RollbackRunner:               runner,
 		HoldOf:                       d.holds.HoldOf,
+		FollowsUp:                    d.cfg.WrapSampler == nil,
 		LooksLater:                   d.cfg.WrapSampler == nil, // the demo's simulated services are in no Prometheus
 		BuildRules:                   d.cfg.ComponentCatalog.BuildRules,
 		PlanForDeployment:            d.partition.FindPlan,

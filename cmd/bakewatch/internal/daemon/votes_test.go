@@ -125,6 +125,10 @@ func (c voteTestCase) expectedResult() (counted bool, written journaledTestVote,
 	if c.votesWithoutNamingQuestion && question == questionStateReplaced {
 		question = questionStateOpen
 	}
+	isLateCommand := question == questionStateExpired && c.voteChoiceToSend == authority.ChoiceRollBack && c.authMethod != authority.AuthSlack && c.authMethod != authority.AuthSignedLink
+	if isLateCommand && c.identityStatusByRole[c.testVoterRole] == identityStatusProven && expectedErrorForIdentifiedVoter(c.testVoterRole, questionStateOpen, c.voteChoiceToSend) == nil {
+		question = questionStateOpen // it is an order, and the first vote on that
+	}
 	switch c.identityStatusByRole[c.testVoterRole] {
 	case identityStatusProven:
 		switch err := expectedErrorForIdentifiedVoter(c.testVoterRole, question, c.voteChoiceToSend); {

@@ -3,8 +3,6 @@ package draw
 import (
 	"context"
 	"fmt"
-
-	"github.com/bakewatch/bakewatch/rules"
 )
 
 // Aftermath is Days in which what is true changes after Bakewatch has decided.
@@ -187,7 +185,6 @@ func releaseAtNight(days *Days, d dice) {
 
 func announceLate(days *Days, d dice) {
 	delay := d.seconds(hour, 3*hour)
-	days.service.strategy = rules.StrategyRolling
 	v := days.add(feature, noFault, delay+20*minute)
 	v.eventDelay = delay
 	v.meetOutage(span{delay - 15*minute, v.life}, failing)

@@ -48,7 +48,7 @@ func (d Days) Judge(ctx context.Context, planLines string) (DaysResult, error) {
 	}
 	r.daemon, err = simulation.New(ctx, simulation.Config{
 		Start: harness.DeployedAt, Plans: plans, Sampler: hashingSampler{sampler, &r.fingerprint.queries}, BuildRules: ruleCache.BuildRules,
-		OnEntry: r.recordEntry, OnMessage: r.recordMessage,
+		OnEntry: r.recordEntry, OnMessage: r.recordMessage, FollowsUp: true,
 		RollbackEndsAt: func(*watcher.Watch) time.Time { return harness.TimeOf(r.world.rollout.endsAt) }, LogChannels: unconfirmed,
 	})
 	if err != nil {

@@ -1,9 +1,11 @@
 package desk
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"strconv"
 
 	"github.com/bakewatch/bakewatch/actions/authority"
 	"github.com/bakewatch/bakewatch/internal/ceiling"
@@ -29,6 +31,7 @@ func (d *Desk) RecordVote(ctx context.Context, ref watcher.WatchRef, vote author
 		return d.recordCandidateVote(ctx, *c, vote, nil)
 	}
 	var view watcher.WatchView
+	var late watcher.RollbackOffer
 	err := d.cfg.Loop.Call(ctx, func(ctx context.Context) error {
 		found, h, err := d.findWatch(ref)
 		if err != nil {
@@ -40,12 +43,27 @@ func (d *Desk) RecordVote(ctx context.Context, ref watcher.WatchRef, vote author
 			if err == nil && found.Question != nil && h.OpenWatch.ToVoteOnOpenQuestion(vote).QuestionSeq == found.Question.QuestionSeq {
 				_ = d.recordAndForwardVote(ctx, h, vote) // its page stands for the new question too; the journal has any refusal
 			}
+		} else if offer, isLate := watcher.FindLateAnswer(h.Lane, vote); isLate && offer.WatchSeq == found.WatchSeq {
+			late, err = offer, d.refuseLateObjection(ctx, h, vote)
 		} else {
 			view, err = d.runIfWatchIsOpen(found, h, func() error { return d.recordAndForwardVote(ctx, h, vote) })
 		}
 		return err
 	})
+	if err == nil && late.WatchSeq != 0 {
+		order := watcher.WatchRef{NumberEventIDOrService: strconv.FormatUint(late.WatchSeq, 10), FromVersion: late.From, ToVersion: late.To}
+		return d.OpenRollbackQuestion(ctx, order, vote.Proof, cmp.Or(vote.Reason, "a late answer"))
+	}
 	return view, err
+}
+
+// refuseLateObjection journals a late vote to keep, so that no late answer of another person overrules it.
+func (d *Desk) refuseLateObjection(ctx context.Context, h *lanes.State, vote authority.Vote) error {
+	if vote.Choice != authority.ChoiceKeepVersion {
+		return nil
+	}
+	err := d.cfg.Apply(ctx, h.ID, watcher.LaneInput{Vote: &vote, KnownVoteRefusal: watcher.ErrNoOpenQuestion})
+	return cmp.Or(err, fmt.Errorf("%w: %w", watcher.ErrRefused, watcher.ErrNoOpenQuestion))
 }
 
 func (d *Desk) recordAndForwardVote(ctx context.Context, h *lanes.State, vote authority.Vote) error {

@@ -20,7 +20,7 @@ func (h *State) Periods() (p picture.Periods) {
 	live := h.PeriodsAffectedByOwnDeployments(evaluate.Never)
 	for i, past := range h.Ledger.PastWatches {
 		switch {
-		case !h.Ledger.DidWatchEndBadly(past) && hasLeftHarm(past): // it was replaced before the proof
+		case !h.Ledger.DidWatchEndBadly(past) && isIncident(past): // it was replaced before the proof
 			p.Bad = append(p.Bad, rules.TimeRange{From: rules.PeriodAroundDeployment(past.OpenedAt).From, To: past.ClosedAt})
 			p.Starting = append(p.Starting, rules.PeriodAroundDeployment(past.OpenedAt))
 		case !h.Ledger.DidWatchEndBadly(past):
@@ -31,19 +31,52 @@ func (h *State) Periods() (p picture.Periods) {
 			p.Lingering = append(p.Lingering, rules.TimeRange{From: past.ClosedAt, To: rules.PeriodAroundDeployment(past.ClosedAt.Add(lasted)).To})
 		}
 	}
+	p.Lingering = append(p.Lingering, h.listReadHarm()...)
 	breached := slices.DeleteFunc(h.BadVersionPeriods(), func(period rules.TimeRange) bool { return slices.Contains(p.Starting, period) })
 	p.Bad = append(p.Bad, breached...)
 	if w := h.OpenWatch; w != nil && w.RollbackResult == nil && len(h.Ledger.PastWatches) > 0 {
 		p.Incident = findIncident(h.Ledger.PastWatches, w.Deployment.OccurredAt)
 		previous := h.Ledger.PastWatches[len(h.Ledger.PastWatches)-1]
 		p.PreviousUntil = findEndOfPrevious(previous, w)
+		p.RestoredAt = findRestoration(previous)
 		p.HasUntoldDoubt = hasLeftUntoldDoubt(previous)
 	}
 	return p
 }
 
-// hasLeftHarm takes only a rule's word. A reading has met no guard, so its harm may be an outage.
-func hasLeftHarm(p watcher.PastWatch) bool {
+// HasSamePeriodsAs reports whether the same times are usual as for an earlier state of the lane.
+func (h *State) HasSamePeriodsAs(earlier *watcher.Lane) bool {
+	return slices.Equal(h.listReadHarm(), (&State{Lane: earlier}).listReadHarm())
+}
+
+// listReadHarm has the harm that readings have found. The next version may inherit what no release brought, but a recovery is measured
+// against the time before any of it.
+func (h *State) listReadHarm() (all []rules.TimeRange) {
+	isVerifying := h.OpenWatch != nil && h.OpenWatch.RollbackResult != nil
+	for _, past := range h.Ledger.PastWatches {
+		if past.Record == nil || !past.Record.Last.IsOpen() || !isVerifying && !past.Record.IsUnhealthy() {
+			continue
+		}
+		last := past.Record.Last
+		all = append(all, rules.TimeRange{From: last.Until.Add(-min(maxReadHarm, last.Until.Sub(last.From))), To: rules.PeriodAroundDeployment(last.Until).To})
+	}
+	return all
+}
+
+// maxReadHarm leaves rules some hours of the day to compare with.
+const maxReadHarm = 22 * time.Hour
+
+// findRestoration is zero unless the watch ended with a rollback that hasn't left its version serving.
+func findRestoration(p watcher.PastWatch) time.Time {
+	if p.Outcome != watcher.OutcomeRolledBack || p.IsStillServing() {
+		return time.Time{}
+	}
+	// The last minute of its watch has shown the target alone, unless a deployment cut that short.
+	return slices.MaxFunc([]time.Time{p.RolledBackAt.Add(picture.LongestScrape), p.ClosedAt.Add(-picture.LongestScrape)}, time.Time.Compare)
+}
+
+// isIncident is true for harm that a rule has tied to its release. Only that takes the next release's excuse that it began earlier.
+func isIncident(p watcher.PastWatch) bool {
 	if p.Record == nil || p.IsFalseAlarm || p.Outcome == watcher.OutcomePassed || p.Outcome == watcher.OutcomeCancelled {
 		return false
 	}
@@ -59,9 +92,9 @@ func findIncident(watches []watcher.PastWatch, deployedAt time.Time) (found pict
 	for _, p := range slices.Backward(watches) {
 		r := p.Record
 		switch {
-		case hasLeftHarm(p) && !found.IsOpen() && deployedAt.Sub(r.At) < maxLingering:
+		case isIncident(p) && !found.IsOpen() && deployedAt.Sub(r.At) < maxLingering:
 			found = picture.Incident{Rule: r.Rule, Age: max(0, r.Since.Sub(r.DeployedAt))}
-		case hasLeftHarm(p) && r.Rule == found.Rule:
+		case isIncident(p) && r.Rule == found.Rule:
 		case r != nil && r.WasBrief:
 			continue
 		default:

@@ -43,6 +43,7 @@ func (h *State) Describe() judge.Config {
 	w := h.OpenWatch
 	c := judge.Config{Plan: w.Plan, Deployment: w.CurrentlyJudgedDeployment(), Build: h.build, Startups: h.Ledger.StartupsOfHealthyVersions, VerifiesRollback: w.RollbackResult != nil}
 	if c.VerifiesRollback && c.Deployment.OccurredAt.Equal(w.RollbackEndedAt) { // after a fallback, the same version is evaluated from its start
+		c.RollbackBeganAt = w.RollbackIntendedAt
 		c.CurveBeforeRollback = func(rule string) *rules.Curve { return watcher.CurveOfRule(rule, w.Ruling.Evaluations) }
 	}
 	return c
@@ -65,12 +66,13 @@ func (h *State) Current() *evaluate.Watch {
 
 func (h *State) follow() {
 	h.judged = h.OpenWatch
-	rollout := h.judged.Rollout()
+	rollout, accepted := h.judged.Rollout(), watcher.AcceptedCeilings(h.judged)
 	if h.Evaluator.VerifiesRollback {
 		rollout = rules.Rollout{EndedAt: h.judged.RollbackEndedAt}
+		accepted = watcher.CeilingsOfVersion(h.Ledger, rules.Deployment{Version: h.Ledger.LiveVersion, OccurredAt: rollout.EndedAt})
 	}
 	h.Evaluator.FollowRollout(rollout)
-	h.Evaluator.FollowAcceptances(watcher.AcceptedCeilings(h.judged))
+	h.Evaluator.FollowAcceptances(accepted)
 	h.Evaluator.FollowReports(h.judged.Reports())
 }
 

@@ -14,7 +14,6 @@ import (
 	"github.com/bakewatch/bakewatch/internal/judge/picture"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
-	"github.com/bakewatch/bakewatch/watcher/internal/acceptance"
 	"github.com/bakewatch/bakewatch/watcher/loop/internal/lanes"
 	"github.com/bakewatch/bakewatch/watcher/loop/internal/query"
 	"github.com/bakewatch/bakewatch/watcher/loop/internal/tasks"
@@ -63,30 +62,13 @@ func (k *Looker) Visit(h *lanes.State, now time.Time) {
 		*dueAt = next
 	}
 	if !until.IsZero() {
-		look := effect.Look{DeployedAt: d.OccurredAt, Until: until, Report: past.Changes, Accepted: listAccepted(h.Ledger, past, plan)}
+		look := effect.Look{DeployedAt: d.OccurredAt, Until: until, Report: past.Changes, Accepted: watcher.CeilingsByKind(h.Ledger, d, plan), IsLate: effect.IsLate(until, now)}
 		k.start(h, past.WatchSeq, judge.Config{Plan: plan, Deployment: d, Build: k.BuildRules}, look)
 	}
 }
 
 // isAhead is false for a time that a step of the clock has left far away.
 func isAhead(at, now time.Time) bool { return at.After(now) && at.Sub(now) <= pause }
-
-// listAccepted has what people accepted or kept with this version, and what they accepted too recently for yesterday to show it.
-func listAccepted(l watcher.Ledger, past *watcher.PastWatch, plan *rules.Plan) (measures []effect.Measure) {
-	add := func(rule string) {
-		spec, _ := plan.FindRule(rule)
-		measures = append(measures, effect.OfRule(spec.Kind)...)
-	}
-	for _, a := range l.Accepted.List {
-		if a.State == acceptance.Agreed && (a.Version == past.Version || past.OpenedAt.Sub(a.At) < picture.Day) {
-			add(a.Rule)
-		}
-	}
-	if past.Outcome == watcher.OutcomeKeptByVotes {
-		add(past.BreachedRuleName)
-	}
-	return measures
-}
 
 func (k *Looker) start(h *lanes.State, watchSeq uint64, c judge.Config, look effect.Look) {
 	lane, marks, startedAt := h.ID, marksBefore(h.Periods(), look.DeployedAt), k.Loop.Now()

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/bakewatch/bakewatch/internal/judge/picture"
+	"github.com/bakewatch/bakewatch/internal/judge/serving"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/servicehealth"
 	"github.com/bakewatch/bakewatch/watcher"
@@ -21,8 +22,6 @@ const (
 	lastRows, lastRequests = 5, 100
 	// minRequests are the fewest that say anything.
 	minRequests = 20
-	// busyShare of the mean rate tells users from the health checks of a night.
-	busyShare = 0.5
 	// usualQuantile of the busy rows allows for the day's peak, and leaves out its outages.
 	usualQuantile = 0.75
 	// likeRate is how many times busier the version may be, and still be compared with the time before it.
@@ -34,8 +33,8 @@ func (s Search) answer(query QueryFunc) (found []watcher.ServedVersion, err erro
 	for _, q := range s.Questions {
 		record := q.Record
 		if !q.IsAnswered && err == nil {
-			r := reader{query: query, minStep: evaluationsOfRow * time.Duration(s.Watch.Plan.EvaluationInterval)}
-			reading := r.read(s.listMeasures(), q)
+			r := newReader(query, s.Watch.Plan)
+			reading := r.read(listMeasures(*s.Watch.Plan, s.Watch.Deployment.Environment), q)
 			err = r.err
 			if err == nil {
 				record = record.WithReading(reading)
@@ -50,21 +49,20 @@ func (s Search) answer(query QueryFunc) (found []watcher.ServedVersion, err erro
 
 // measure needs no version label, because the journal says which version was live when.
 type measure struct {
-	symptom target.Symptom
+	symptom serving.Symptom
 	queries func(span time.Duration) (sum, count rules.Query)
 }
 
-func (s Search) listMeasures() (all []measure) {
-	plan := *s.Watch.Plan
+func listMeasures(plan rules.Plan, environment string) (all []measure) {
 	plan.Rules = slices.DeleteFunc(slices.Clone(plan.Rules), func(r rules.RuleSpec) bool { return r.EnforcementMode == rules.ModeShadow })
-	for _, source := range servicehealth.SourcesOf(plan, s.Watch.Deployment.Environment) {
+	for _, source := range servicehealth.SourcesOf(plan, environment) {
 		switch source.Measure {
 		case picture.Errors:
-			all = append(all, measure{target.Errors, source.TotalsQueries}, measure{target.Refusals, source.UnsuccessfulQueries})
+			all = append(all, measure{serving.Errors, source.TotalsQueries}, measure{serving.Refusals, source.UnsuccessfulQueries})
 		case picture.MeanDuration:
-			all = append(all, measure{target.Slowness, source.TotalsQueries})
+			all = append(all, measure{serving.Slowness, source.TotalsQueries})
 		default:
-			all = append(all, measure{target.Downtime, source.TotalsQueries})
+			all = append(all, measure{serving.Downtime, source.TotalsQueries})
 		}
 	}
 	return all
@@ -77,28 +75,68 @@ type reader struct {
 	err     error
 }
 
+func newReader(query QueryFunc, plan *rules.Plan) *reader {
+	return &reader{query: query, minStep: Interval(plan)}
+}
+
 func (r *reader) read(measures []measure, q target.Question) target.Reading {
-	reading, lastSpan := target.Reading{At: q.Until}, lastRows*r.minStep
+	reading := target.Reading{At: q.Until}
 	wasScraped, isIdle := false, false
 	for _, m := range measures {
-		life, before := r.readRows(m, q.From, q.Until), r.readRows(m, q.UsualFrom, q.UsualUntil)
-		thenFrom := slices.MaxFunc([]time.Time{q.Record.DeployedAt, q.Record.At.Add(-lastSpan)}, time.Time.Compare)
-		then, end := r.readRows(m, thenFrom, q.Record.At), r.readRows(m, q.Until.Add(-r.minStep), q.Until)
-
-		c := target.Course{Symptom: m.symptom, Then: then.sumAsAtEnd()}
-		if usual := before.findUsual(); m.symptom == target.Downtime || likeRate*before.rateOf(usual) >= life.rate() {
-			c.Usual = usual
+		if c, isFine := r.glance(m, q); isFine {
+			reading.Courses = append(reading.Courses, c)
+			continue
 		}
-		c.Last = life.sumLast(c, lastSpan)
-		if m.symptom != target.Downtime && end.rate() >= busyShare*life.rate() { // a crash loop is up at times
-			c.End = end.sum()
-		}
-		reading.Courses = append(reading.Courses, c)
+		life := r.readRows(m, q.From, q.Until)
+		reading.Courses = append(reading.Courses, r.readCourse(m, q, life))
 		wasScraped = wasScraped || len(life.levels) > 0 && life.gaps <= 1
-		isIdle = isIdle || m.symptom == target.Errors && r.wasAlwaysBusier(m, q, life)
+		isIdle = isIdle || m.symptom == serving.Errors && !q.Record.HadPassed && r.wasAlwaysBusier(m, q, life)
 	}
 	reading.LacksWork = wasScraped && isIdle
 	return reading
+}
+
+// glance reads some minutes instead of two days, which is enough for most releases.
+func (r *reader) glance(m measure, q target.Question) (c serving.Course, isFine bool) {
+	if !q.NeedsOnlyGlance {
+		return c, false
+	}
+	c = serving.Course{Symptom: m.symptom, Accepted: q.Accepted.Of(m.symptom), Last: r.readUpTo(m, q.From, q.Until).sumAsAtEnd()}
+	if c.Last.Mean() <= m.symptom.LeastHarm() {
+		return c, true
+	}
+	if m.symptom != serving.Slowness {
+		return c, false
+	}
+	c.Usual = r.readUpTo(m, q.Record.DeployedAt, q.Record.At).sum()
+	return c, !c.IsHarm(c.Last)
+}
+
+// readUpTo reads the last rows of a time.
+func (r *reader) readUpTo(m measure, from, until time.Time) rows {
+	return r.readRows(m, slices.MaxFunc([]time.Time{from, until.Add(-lastRows * r.minStep)}, time.Time.Compare), until)
+}
+
+func (r *reader) readCourse(m measure, q target.Question, life rows) serving.Course {
+	before := r.readRows(m, q.UsualFrom, q.UsualUntil)
+	c := serving.Course{Symptom: m.symptom, Accepted: q.Accepted.Of(m.symptom), Then: r.readUpTo(m, q.Record.DeployedAt, q.Record.At).sumAsAtEnd()}
+	if usual := before.findUsual(); m.symptom == serving.Downtime || likeRate*before.rateOf(usual) >= life.rate() {
+		c.Usual = usual
+	}
+	if m.symptom == serving.Slowness && q.Record.HadPassed { // the day's peak is no trouble
+		sameHour := q.Until.Add(-q.Until.Sub(q.UsualUntil).Truncate(day) - day)
+		c.Usual = slices.MaxFunc([]picture.Level{c.Usual, r.readUpTo(m, time.Time{}, sameHour).sum()}, compareMeans)
+	}
+	c.Last = life.sumLast(c, lastRows*r.minStep)
+	c.HarmFrom = life.findOnset(c, q.Until)
+	end := r.readRows(m, q.Until.Add(-r.minStep), q.Until)
+	if m.symptom != serving.Downtime && end.rate() >= serving.BusyShare*life.rate() { // a crash loop is up at times
+		c.End = end.sum()
+	}
+	if c.GoesOn() && (q.Record.IsExcused || q.Record.HadPassed) {
+		c.Before = r.readRows(m, q.Record.DeployedAt.Add(-r.minStep), q.Record.DeployedAt).sum()
+	}
+	return c
 }
 
 // wasAlwaysBusier compares with the same hours of the last day before the version, and of a week ago if the server has that.
@@ -142,65 +180,4 @@ func valueOf(result rules.QueryResult) (sum float64) {
 		}
 	}
 	return sum
-}
-
-// rows are a measure over some time, oldest first.
-type rows struct {
-	levels []picture.Level
-	step   time.Duration
-	gaps   int // rows without a series
-}
-
-func (rs rows) sum() (sum picture.Level) {
-	for _, l := range rs.levels {
-		sum = sum.Plus(l)
-	}
-	return sum
-}
-
-// sumAsAtEnd doesn't let the minutes before it dilute trouble that has just begun.
-func (rs rows) sumAsAtEnd() picture.Level {
-	sum := rs.sum()
-	if n := len(rs.levels); n > 0 {
-		sum.Sum = max(sum.Sum, rs.levels[n-1].Mean()*sum.Count)
-	}
-	return sum
-}
-
-func (rs rows) rateOf(row picture.Level) float64 { return row.Count / rs.step.Seconds() }
-
-func (rs rows) rate() float64 { return rs.rateOf(rs.sum()) / float64(max(1, len(rs.levels)-rs.gaps)) }
-
-func (rs rows) isQuiet(row picture.Level) bool {
-	return row.Count == 0 || rs.rateOf(row) < busyShare*rs.rate()
-}
-
-func (rs rows) findUsual() picture.Level {
-	busy := slices.DeleteFunc(slices.Clone(rs.levels), rs.isQuiet)
-	if len(busy) == 0 {
-		return picture.Level{}
-	}
-	slices.SortFunc(busy, func(a, b picture.Level) int { return cmp.Compare(a.Mean(), b.Mean()) })
-	return busy[int(usualQuantile*float64(len(busy)-1))]
-}
-
-// sumLast passes over quiet rows that look well, because a night shows no recovery.
-func (rs rows) sumLast(c target.Course, span time.Duration) (last picture.Level) {
-	countsRequests := c.Symptom != target.Downtime
-	counted := 0
-	for _, row := range slices.Backward(rs.levels) {
-		if rs.isQuiet(row) && !c.IsHarm(row) {
-			continue
-		}
-		last = last.Plus(row)
-		span -= rs.step
-		counted++
-		if countsRequests && span <= 0 && last.Count >= lastRequests || !countsRequests && counted == lastRows {
-			break
-		}
-	}
-	if countsRequests && last.Count < minRequests {
-		return picture.Level{}
-	}
-	return last
 }

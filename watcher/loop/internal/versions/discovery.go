@@ -8,6 +8,7 @@ import (
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/servicehealth"
 	"github.com/bakewatch/bakewatch/watcher"
+	"github.com/bakewatch/bakewatch/watcher/loop/internal/lanes"
 	"github.com/bakewatch/bakewatch/watcher/loop/internal/tasks"
 )
 
@@ -82,6 +83,9 @@ func (f *Follower) submitDiscoveries(ctx context.Context, t *discoveryTarget) {
 	}
 	known := f.Lanes.Own(t.lanes[0])
 	t.history.record(t.seenVersions, known != nil && (known.Ledger.LiveVersion != "" || len(known.Candidates) == 0))
+	if known != nil && len(t.lanes) == 1 {
+		f.submitReturns(ctx, known, t.history.listReturns(), t.history.versions)
+	}
 	for i, v := range t.history.versions {
 		if !v.IsNew || !v.IsRelease() || !rules.IsValidName(v.Label) {
 			continue
@@ -95,6 +99,18 @@ func (f *Follower) submitDiscoveries(ctx context.Context, t *discoveryTarget) {
 		found.Plan = f.PlanForDeployment(rules.Deployment{Service: t.lanes[0].Service, Environment: t.lanes[0].Environment})
 		if found.Plan != nil && found.Plan.DiscoversVersions() {
 			_ = f.Apply(ctx, t.lanes[0], watcher.LaneInput{Discovery: &found}) // the next round tries again
+		}
+	}
+}
+
+// submitReturns passes on quarantined versions that serve again.
+func (f *Follower) submitReturns(ctx context.Context, h *lanes.State, appeared, all []rules.SeenVersion) {
+	for _, v := range appeared {
+		if !watcher.IsReturnFromQuarantine(h.Lane, v, f.Loop.Now()) {
+			continue
+		}
+		if plan := f.planOfOpenWatchOrService(h); plan != nil {
+			_ = f.Apply(ctx, h.ID, watcher.LaneInput{Discovery: &watcher.Discovery{SeenVersion: v, AllVersions: all, Plan: plan}}) // the next round tries again
 		}
 	}
 }

@@ -1,6 +1,7 @@
 package versions
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -64,12 +65,15 @@ const maxVersionsInHistory = 100
 type versionHistory struct {
 	startedAt time.Time
 	versions  []rules.SeenVersion // oldest first
+	// appearedAt has those that run now and that were seen to appear, for the first time or again.
+	appearedAt map[string]time.Time
 }
 
 // record adds an answer. In the first one, a version is new only if Prometheus saw it follow another, and Bakewatch
 // could have heard of it.
 func (h *versionHistory) record(seen []rules.SeenVersion, wasServiceKnown bool) {
 	isFirstAnswer := len(h.versions) == 0
+	h.noteAppearances(seen)
 	for i := range h.versions {
 		h.versions[i].Instances, h.versions[i].TrafficShare = 0, 0
 	}
@@ -86,4 +90,25 @@ func (h *versionHistory) record(seen []rules.SeenVersion, wasServiceKnown bool) 
 		excess--
 		return excess >= 0 && v.Instances == 0
 	})
+}
+
+func (h *versionHistory) noteAppearances(seen []rules.SeenVersion) {
+	known := h.appearedAt
+	h.appearedAt = map[string]time.Time{}
+	for _, v := range seen {
+		if at, isKnown := known[v.Label]; v.Instances > 0 && (isKnown || v.IsNew) {
+			h.appearedAt[v.Label] = cmp.Or(at, v.FirstSeenAt)
+		}
+	}
+}
+
+// listReturns dates each of those by its last appearance.
+func (h *versionHistory) listReturns() (all []rules.SeenVersion) {
+	for _, v := range h.versions {
+		v.FirstSeenAt, v.IsNew = h.appearedAt[v.Label]
+		if v.IsNew {
+			all = append(all, v)
+		}
+	}
+	return all
 }

@@ -1,5 +1,6 @@
 // Package versions tells lanes which versions really run: what the executor calls live (live.go), which label is the watched
-// version (match.go), what was never announced (discovery.go), and what served before (targets.go). It decides nothing.
+// version (match.go), what was never announced (discovery.go), what served before (targets.go), and what serves after a
+// watch (followup.go). It decides nothing.
 package versions
 
 import (
@@ -44,6 +45,9 @@ type Follower struct {
 	searches        lanes.Slots[targetSearch]
 	searchRetries   lanes.Slots[evaluate.SecondTry]
 	runningSearches int
+
+	followUps     lanes.Slots[followUp]
+	isFollowingUp bool
 }
 
 // New returns a follower that has seen nothing.

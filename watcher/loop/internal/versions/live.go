@@ -149,6 +149,7 @@ func (t *liveVersionTracker) recordAnswer(version string, err error) {
 	if seen.IsFresh, t.hasLastQueryFailed = err == nil, err != nil; err != nil {
 		return
 	}
+	seen.WasExpectedLive = seen.WasExpectedLive || version == t.check.ExpectedVersion
 	if version != seen.Version {
 		seen.Version, seen.SameAnswerCount, t.sameAnswerSince = version, 0, time.Now()
 	}

@@ -53,9 +53,7 @@ func (f *Follower) searchIfDue(h *lanes.State, now time.Time) {
 	*last = this
 	f.runningSearches++
 	f.Loop.Go(func() {
-		versions, err := search.Run(func(from, to time.Time, step time.Duration, queries []rules.Query) [][]rules.QueryResult {
-			return f.Queries.Run(evaluate.Batch{From: from, To: to, Step: step, Timeout: 30 * time.Second}, queries, make(chan struct{}, 1))
-		})
+		versions, err := search.Run(f.queryRange)
 		f.Loop.Send(func(ctx context.Context) {
 			if f.runningSearches--; *last != this || h.OpenWatch == nil || h.OpenWatch.Seq != w.Seq {
 				return

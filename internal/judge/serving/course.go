@@ -1,0 +1,80 @@
+package serving
+
+import (
+	"math"
+	"time"
+
+	"github.com/bakewatch/bakewatch/internal/judge/course"
+	"github.com/bakewatch/bakewatch/internal/judge/guard"
+	"github.com/bakewatch/bakewatch/internal/judge/picture"
+)
+
+// Course is one symptom at several times. A level without a count is unknown.
+type Course struct {
+	Symptom Symptom
+	Usual   picture.Level
+	// Accepted is the worst mean that people have accepted; 0: none.
+	Accepted float64
+	// Before is just before the version's deployment, and Then when Bakewatch last judged it.
+	Before, Then picture.Level
+	// Last is its last busy minutes, and End its very last ones, if they were busy.
+	Last, End picture.Level
+	// HarmFrom is when the harm of Last began.
+	HarmFrom time.Time
+}
+
+// IsHarm reports whether the level is plainly worse than usual.
+func (c Course) IsHarm(l picture.Level) bool {
+	return l.Sum >= limits[c.Symptom].events && c.IsHigh(l)
+}
+
+// IsHigh is IsHarm for a level that may have few events.
+func (c Course) IsHigh(l picture.Level) bool {
+	limit, usual := limits[c.Symptom], c.Usual.Mean()
+	if c.Usual.Count == 0 {
+		return limit.withoutUsual > 0 && l.Mean() > max(limit.withoutUsual, c.Accepted)
+	}
+	return l.Mean() > max(usual+limit.rise, WorseningFactor*usual, c.Accepted)
+}
+
+// endedPart of its rise is what trouble may keep, and still be over.
+const endedPart = 0.25
+
+// IsOver reports whether a later level is measured, and is without the trouble.
+func (c Course) IsOver(trouble, later picture.Level) bool {
+	scale := course.Scale{Usual: c.Usual.Mean(), Trouble: trouble.Mean()}
+	return later.Count*trouble.Mean() >= limits[c.Symptom].events && later.Count > 0 && !c.IsHigh(later) && later.Mean() < scale.At(endedPart)
+}
+
+// GoesOn reports whether there was harm up to the end.
+func (c Course) GoesOn() bool { return c.IsHarm(c.Last) && !c.IsOver(c.Last, c.End) }
+
+// LastMean doesn't let the minutes before it dilute harm that has only just begun.
+func (c Course) LastMean() float64 {
+	if isClearlyLess(c.Last, c.End, c.Symptom == Slowness) {
+		return c.End.Mean()
+	}
+	return c.Last.Mean()
+}
+
+// IsGrave is about the last minutes.
+func (c Course) IsGrave() bool {
+	return c.Symptom == Errors && c.Last.Mean()-c.Usual.Mean() >= guard.GraveShare
+}
+
+// The trouble of one cause drifts by likeFactor. Beyond that, chance may give likeDeviations.
+const likeFactor, likeDeviations = 1.15, 2
+
+// IsUnchangedFrom reports whether the last minutes had about as much as an earlier level.
+func (c Course) IsUnchangedFrom(earlier picture.Level) bool {
+	isMean := c.Symptom == Slowness
+	return !isClearlyLess(c.Last, earlier, isMean) && !isClearlyLess(earlier, c.Last, isMean)
+}
+
+func isClearlyLess(l, than picture.Level, isMean bool) bool {
+	spread := l.Plus(than).Mean() // durations vary by about their mean
+	if !isMean {
+		spread = math.Sqrt(spread * max(0, 1-spread))
+	}
+	return than.Mean()-likeFactor*l.Mean() > likeDeviations*spread*math.Sqrt(1/l.Count+1/than.Count)
+}

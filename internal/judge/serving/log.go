@@ -1,0 +1,152 @@
+package serving
+
+import (
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/bakewatch/bakewatch/internal/judge/course"
+	"github.com/bakewatch/bakewatch/internal/judge/picture"
+)
+
+const (
+	// RealShare of the requests are more than a debugging pod gets.
+	RealShare = 0.05
+	// quietShare of the usual requests may be no more than health checks.
+	quietShare = 0.25
+	// maxLabels of one service mean that its label doesn't hold versions.
+	maxLabels = 30
+)
+
+// Now is the last minute of a watch. The zero value knows nothing.
+type Now struct {
+	// Version has the levels of the watched version.
+	Version Levels
+	// Harm has those of the whole service that are plainly worse than before the deployment.
+	Harm Levels
+	// Newer is the label of a version that came after the watched one, and serves. IsReplaced says that the watched one doesn't.
+	Newer      string
+	IsReplaced bool
+	// IsLeaving says that its series have ended, and that the minute which will confirm that hasn't.
+	IsLeaving bool
+	// OlderShare of the requests go to versions that were there before it.
+	OlderShare float64
+	// IsQuiet says that the service has far less traffic than on the average of the last day.
+	IsQuiet bool
+	// HasBetterRoute reports whether some route had far more of a symptom just before the deployment. It may be nil.
+	HasBetterRoute func(Symptom) bool
+	// Rollback is zero until one has ended.
+	Rollback Finding
+}
+
+// Log follows the steps of a watch. It keeps a minute of sums.
+type Log struct {
+	healthy picture.Counts
+	// usualRequests are those of an average minute.
+	usualRequests float64
+	// isNewer has each other label that was seen.
+	isNewer       map[string]bool
+	wasOwnScraped bool
+	isOwnScraped  bool
+	steps         []loggedStep
+}
+
+type loggedStep struct {
+	at             time.Time
+	whole, version picture.Counts
+	others         float64
+	newer          map[string]float64 // requests by label
+}
+
+// Learn comes before Add.
+func (l *Log) Learn(past *picture.Past) {
+	for _, step := range past.HealthySteps() {
+		l.healthy.Add(new(withoutBuckets(&step.Whole)))
+	}
+	if day := past.Minutes.Last(picture.Day); len(day) > 0 {
+		for i := range day {
+			l.usualRequests += day[i].Requests()
+		}
+		l.usualRequests /= float64(len(day)) * past.Minutes.Duration.Minutes()
+	}
+	for _, step := range past.Recent {
+		l.noteLabels(step)
+	}
+}
+
+func withoutBuckets(t *picture.Traffic) picture.Counts {
+	counts := *known(t)
+	counts.Durations.Buckets = picture.Buckets{}
+	return counts
+}
+
+func (l *Log) noteLabels(step *picture.Step) {
+	if l.isNewer == nil {
+		l.isNewer = map[string]bool{}
+	}
+	for i := range step.Fleet.Shares {
+		label := step.Fleet.Shares[i].Label
+		_, isKnown := l.isNewer[label]
+		if !isKnown && label != "" && len(l.isNewer) < maxLabels {
+			l.isNewer[label] = l.wasOwnScraped && !step.Fleet.Shares[i].IsVersion
+		}
+	}
+}
+
+// Add takes each step once.
+func (l *Log) Add(step *picture.Step) {
+	if step.Version.AnswersErr != nil {
+		l.steps = nil
+		return
+	}
+	l.noteLabels(step)
+	l.isOwnScraped = step.Version.IsScraped
+	l.wasOwnScraped = l.wasOwnScraped || l.isOwnScraped
+	s := loggedStep{at: step.At, whole: withoutBuckets(&step.Whole), version: withoutBuckets(&step.Version), others: step.Others.Requests()}
+	for i := range step.Fleet.Shares {
+		share := &step.Fleet.Shares[i]
+		if !l.isNewer[share.Label] {
+			continue
+		}
+		if s.newer == nil {
+			s.newer = map[string]float64{}
+		}
+		s.newer[share.Label] += share.Requests()
+	}
+	l.steps = slices.DeleteFunc(l.steps, func(old loggedStep) bool { return step.At.Sub(old.at) >= picture.LongestScrape })
+	l.steps = append(l.steps, s)
+}
+
+// Now has no shares or levels if there were too few requests to tell.
+func (l *Log) Now() (now Now) {
+	var whole, version picture.Counts
+	older, newer := 0.0, map[string]float64{}
+	for i := range l.steps {
+		s := &l.steps[i]
+		whole.Add(&s.whole)
+		version.Add(&s.version)
+		older += s.others
+		for label, requests := range s.newer {
+			newer[label] += requests
+			older -= requests
+		}
+	}
+	now.IsQuiet = whole.Requests() < quietShare*l.usualRequests
+	if whole.Requests() < course.MinRequests {
+		return now
+	}
+	now.Version, now.OlderShare = levelsOf(&version), older/whole.Requests()
+	for _, s := range symptoms {
+		if (Course{Symptom: s, Usual: s.of(&l.healthy)}).IsHarm(s.of(&whole)) {
+			now.Harm = now.Harm.With(s, s.of(&whole).Mean())
+		}
+	}
+	for _, label := range slices.Sorted(maps.Keys(newer)) {
+		if newer[label] >= max(RealShare*whole.Requests(), newer[now.Newer]) {
+			now.Newer = label
+		}
+	}
+	now.IsReplaced = now.Newer != "" && version.Requests() == 0
+	now.IsLeaving = now.Newer != "" && !l.isOwnScraped
+	return now
+}

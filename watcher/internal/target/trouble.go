@@ -1,0 +1,55 @@
+package target
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/bakewatch/bakewatch/actions/authority"
+	"github.com/bakewatch/bakewatch/internal/judge/serving"
+)
+
+// Trouble is harm that went on until a version was replaced. The zero value is none.
+type Trouble struct {
+	serving.Levels
+	From  time.Time `json:"from,omitzero"`
+	Until time.Time `json:"until,omitzero"`
+	// HasLostExcuse means that it had another cause at first, and has changed since.
+	HasLostExcuse bool `json:"unexcused,omitempty"`
+}
+
+// IsOpen is false for the zero value.
+func (t Trouble) IsOpen() bool { return t.Levels != serving.Levels{} }
+
+// DescribeLostExcuse returns sentences.
+func (t Trouble) DescribeLostExcuse(version string) string {
+	return fmt.Sprintf("%s was still in trouble when it served last, and its earlier excuse may not hold: %s", version, t.Levels)
+}
+
+// Compare lets Bakewatch go back to trouble only if that was no worse than the present version, in every measure and on every route.
+func (t Trouble) Compare(to authority.RollbackTarget, present string, now serving.Now) authority.RollbackTarget {
+	if !t.IsOpen() || to.DoubtReason != "" {
+		return to
+	}
+	text := fmt.Sprintf("%s was in trouble itself when it served last: %s", to.Version, t.Levels)
+	for _, s := range t.List() {
+		switch {
+		case now.Version == (serving.Levels{}), s == serving.Downtime:
+			to.DoubtReason = text
+		case t.Of(s) > now.Version.Of(s):
+			to.DoubtReason = fmt.Sprintf("%s With %s now: %s.", text, present, s.Format(now.Version.Of(s)))
+		case now.HasBetterRoute != nil && now.HasBetterRoute(s):
+			to.DoubtReason = fmt.Sprintf("%s With %s now: %s, but some route is better.", text, present, s.Format(now.Version.Of(s)))
+		}
+	}
+	if to.DoubtReason == "" {
+		to.Remark = join(to.Remark, text)
+	}
+	return to
+}
+
+// GoesOnIn reports whether a later version has about as much of it.
+func (t Trouble) GoesOnIn(later serving.Levels) bool {
+	const likePart = 0.75
+	return slices.ContainsFunc(t.List(), func(s serving.Symptom) bool { return later.Of(s) >= likePart*t.Of(s) })
+}

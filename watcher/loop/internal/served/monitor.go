@@ -1,0 +1,80 @@
+package served
+
+import (
+	"cmp"
+	"time"
+
+	"github.com/bakewatch/bakewatch/internal/judge/picture"
+	"github.com/bakewatch/bakewatch/internal/judge/serving"
+	"github.com/bakewatch/bakewatch/rules"
+	"github.com/bakewatch/bakewatch/watcher/internal/followup"
+	"github.com/bakewatch/bakewatch/watcher/internal/target"
+)
+
+// Monitor reads the last minutes of a service again and again, and what they are compared with only once.
+type Monitor struct {
+	plan     *rules.Plan
+	question target.Question
+	measures []measure
+	// known has a course for each measure, without its last minutes; nil: they weren't read yet.
+	known     []serving.Course
+	usualRate float64
+	busySince time.Time
+}
+
+// NewMonitor sends no query.
+func NewMonitor(plan *rules.Plan, environment string, q target.Question) *Monitor {
+	return &Monitor{plan: plan, question: q, measures: listMeasures(*plan, environment)}
+}
+
+// Interval is how often a read has a new row.
+func Interval(plan *rules.Plan) time.Duration {
+	return evaluationsOfRow * time.Duration(plan.EvaluationInterval)
+}
+
+// Read completes a report. It has no courses while the service has next to no requests.
+func (m *Monitor) Read(query QueryFunc, report *followup.Report) error {
+	const latestRows = 2
+	r := newReader(query, m.plan)
+	for i, measure := range m.measures {
+		last := r.readUpTo(measure, m.question.From, report.At)
+		if len(last.levels) < latestRows || measure.symptom == serving.Errors && last.sum().Count < minRequests {
+			report.Courses, m.busySince = nil, time.Time{}
+			return r.err
+		}
+		m.learn(r)
+		if r.err != nil {
+			return r.err
+		}
+		c := m.known[i]
+		if c.Symptom == serving.Slowness && last.rate() > likeRate*m.usualRate && m.usualRate > 0 { // as on a Monday
+			c.Usual = picture.Level{}
+		}
+		c.Last, c.End = last.sumLast(c, latestRows*last.step), last.levels[len(last.levels)-1]
+		c.HarmFrom = last.findOnset(c, report.At)
+		report.Courses = append(report.Courses, c)
+		if measure.symptom == serving.Errors && last.sum().Count >= lastRequests && last.rate() >= serving.BusyShare*m.usualRate {
+			m.busySince = cmp.Or(m.busySince, report.At)
+			report.BusyFor = report.At.Sub(m.busySince)
+		}
+	}
+	return nil
+}
+
+func (m *Monitor) learn(r *reader) {
+	if m.known != nil {
+		return
+	}
+	q := m.question
+	var known []serving.Course
+	for _, measure := range m.measures {
+		before, then := r.readRows(measure, q.UsualFrom, q.UsualUntil), r.readUpTo(measure, q.Record.DeployedAt, q.Record.At)
+		known = append(known, serving.Course{Symptom: measure.symptom, Usual: before.findUsual(), Accepted: q.Accepted.Of(measure.symptom), Then: then.sumAsAtEnd()})
+		if measure.symptom == serving.Errors {
+			m.usualRate = before.rateOf(before.findUsual())
+		}
+	}
+	if r.err == nil {
+		m.known = known
+	}
+}

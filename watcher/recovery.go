@@ -1,0 +1,187 @@
+package watcher
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/bakewatch/bakewatch/internal/judge/serving"
+	"github.com/bakewatch/bakewatch/rules"
+	"github.com/bakewatch/bakewatch/watcher/internal/target"
+)
+
+// A rollback is an experiment. This file records its result, which package serving measures.
+
+// healthyRoundsToVerify is how many consecutive rounds must be healthy to verify a rollback.
+const healthyRoundsToVerify = 4
+
+// newWatchClosedAfterRollbackEntry returns the entry that closes the watch once its rollback
+// has failed or is verified.
+func (l Lane) newWatchClosedAfterRollbackEntry(in LaneInput) (Entry, bool) {
+	w := l.OpenWatch
+	switch {
+	case w == nil || w.RollbackResult == nil:
+		return Entry{}, false
+	case w.RollbackUndoneText != "":
+		return l.newWatchClosedEntry(in.Now, OutcomeRollbackFailed, w.RollbackUndoneText), true
+	case !w.HasRollbackOrFallbackSucceeded():
+		e := l.newWatchClosedEntry(in.Now, w.outcomeIfSupersededNow(), w.RollbackResult.FailureOrDoubtReason)
+		ledger := e.Ledger.withUnclearLiveVersion()
+		e.Ledger = &ledger
+		return e, true
+	case w.wasNeverSeenToSync():
+		return l.newUnsyncedWatchClosedEntry(in.Now), true
+	case w.VerificationEntry != nil:
+		reason := firstOrEmpty(w.Ruling.Reasons)
+		if w.RollbackIntent.RunsFallbackInsteadOfRollback {
+			reason = w.describeRollback("") + " " + reason
+		}
+		return l.newWatchClosedEntry(in.Now, w.outcomeIfSupersededNow(), reason), true
+	}
+	return Entry{}, false
+}
+
+// newRollbackVerificationEntry records whether the service recovered. It does so as soon as that is clear, and when
+// the plan's `verify` is over at the latest.
+func (l Lane) newRollbackVerificationEntry(in LaneInput) (Entry, bool) {
+	w, round := l.OpenWatch, in.EvaluationRound
+	if w == nil || w.RollbackResult == nil || round == nil || !round.VerifiesRollback || round.WatchSeq != w.Seq {
+		return Entry{}, false
+	}
+	rollback, _ := w.Plan.RollbackForStrategy(w.Deployment.Strategy)
+	e := Entry{Kind: EntryRollbackVerification, Evaluations: round.Evaluations}
+	breached, unjudged := w.OneBreachedAndOneUnjudgedReason(round.Evaluations)
+	seen, live := cmp.Or(in.LiveVersion, &LiveVersionObservation{}), ""
+	if seen.IsFresh {
+		live = seen.Version
+	}
+	hasTimeLeft := in.Now.Before(w.RollbackEndedAt.Add(time.Duration(rollback.VerifyTimeout)))
+	isOtherVersionLive := seen.Version != "" && !w.isIntendedRollbackTarget(seen.Version)
+	hasStoppedAnswering := live == "" && cmp.Or(seen.Version, w.RollbackResult.LiveVersion) != ""
+	found := in.Serving.Rollback
+	isHealthy := round.ConsecutiveHealthyRounds >= healthyRoundsToVerify && found.Remains == "" && !w.lacksRequestsToVerify(round.Evaluations)
+	isClear := found.IsClear && !w.awaitsSync()
+	switch {
+	case live == w.Deployment.Version: // the next answers show whether the rollback was undone
+		return Entry{}, false
+	case hasTimeLeft && (isOtherVersionLive || hasStoppedAnswering):
+		return Entry{}, false
+	case isOtherVersionLive:
+		e.Text = fmt.Sprintf("Rolled back to %s, but the executor last saw %s live.", w.RollbackIntent.Subject.TargetVersion, seen.Version)
+	case isHealthy && w.RollbackResult.Leftovers.NeedPeople:
+		e.Text = fmt.Sprintf("%s No rule is breached now. %s", w.describeRollback(live), w.RollbackResult.Leftovers.Text)
+	case isHealthy && !w.awaitsRolloutOfCommit() && (live != "" || w.wasRollbackTargetSeenLive(round.Evaluations)):
+		e.ServiceRecovered = true
+		e.Text = fmt.Sprintf("%s No rule is breached anymore. Recovery took %s.", w.describeRollback(live), formatRecoveryTime(findRecoveryTime(w, round.Evaluations), rollback))
+	case hasTimeLeft && !isClear:
+		return Entry{}, false
+	case w.awaitsSync():
+		e.Text = strings.TrimSpace(w.describeMissingSync() + " " + cmp.Or(breached, unjudged))
+	case found.Remains != "":
+		e.Recovery = serving.Partial
+		e.Text = strings.TrimSpace(fmt.Sprintf("The rollback to %s is incomplete. %s %s", w.RollbackIntent.Subject.TargetVersion, found.Remains, describeProblem(cmp.Or(found.Harm, breached))))
+	case breached != "":
+		e.Recovery = w.compareWithBreach(found, round.Evaluations)
+		e.Text = w.describeRollback(live) + " " + describeProblem(cmp.Or(evaluationOfRule(found.Rule, round.Evaluations).Reason, breached))
+	default:
+		e.Text = fmt.Sprintf("%s It is unclear whether that helped. %s", w.describeRollback(live), cmp.Or(unjudged, "No rule is breached now, but the plan's verify time was too short to confirm that."))
+	}
+	return e, true
+}
+
+func describeProblem(reason string) string {
+	if reason == "" {
+		return ""
+	}
+	return "The problem is still there. " + reason
+}
+
+// lacksRequestsToVerify is true if the rule that found the trouble can't tell whether it is gone.
+func (w *Watch) lacksRequestsToVerify(evaluations []rules.Evaluation) bool {
+	spec, _ := w.Plan.FindRule(w.Ruling.DecidingRuleName)
+	return target.JudgesRequests(spec) && evaluationOfRule(spec.Name, evaluations).Verdict == rules.VerdictLowTraffic
+}
+
+// compareWithBreach is for a service that is still in trouble. The blame is in doubt only if the whole release has gone back, and its
+// own rule finds about as much as before.
+func (w *Watch) compareWithBreach(found serving.Finding, evaluations []rules.Evaluation) serving.Result {
+	rule := w.Ruling.DecidingRuleName
+	isPartOfMore := w.RollbackResult.Leftovers.NeedPeople || w.goesBackHealthy()
+	isOfSameTrouble := found.Rule == rule || slices.Contains(w.Ruling.BreachedRuleNames, found.Rule) || w.Ruling.PersonRollbackRequest != nil
+	switch {
+	case w.RollbackIntent.RunsFallbackInsteadOfRollback:
+		return ""
+	case isPartOfMore, found.IsTargetUnseen:
+		return serving.Unhealthy
+	case found.Result != "" && isOfSameTrouble:
+		return found.Result
+	case evaluationOfRule(rule, evaluations).Verdict != rules.VerdictBreached:
+		return serving.Unhealthy
+	}
+	before, _ := badnessOfRule(rule, w.Ruling.Evaluations)
+	now, _ := badnessOfRule(rule, evaluations)
+	if before.isClearlyWorseThan(now) {
+		return serving.Better
+	}
+	return serving.Unchanged
+}
+
+// DescribeDoubtOfBlame returns sentences about a version whose rollback didn't help, and otherwise "".
+func DescribeDoubtOfBlame(result serving.Result, version string) string {
+	if result != serving.Unchanged {
+		return ""
+	}
+	return fmt.Sprintf("The rollback didn't help, so %s may not be the cause. The cause is elsewhere, or %[1]s changed something that both versions use.", version)
+}
+
+func (l Ledger) describeDoubtOfBlame(version string) string {
+	past, _ := l.lastWatchOf(version)
+	return DescribeDoubtOfBlame(past.Recovery, version)
+}
+
+// IsStillServing reports whether the watch's rollback has missed a part of its version, which wasn't seen to go since.
+func (p PastWatch) IsStillServing() bool { return p.Recovery == serving.Partial && !p.IsFollowedUp }
+
+// describeRollback says in a sentence what was done, and who confirms that the target is live.
+func (w *Watch) describeRollback(liveNow string) string {
+	done := "Rolled back to " + w.RollbackIntent.Subject.TargetVersion
+	switch {
+	case w.RollbackIntent.RunsFallbackInsteadOfRollback:
+		return fmt.Sprintf("%s ran instead of a rollback.", w.RollbackIntent.ExecutorName)
+	case w.TargetLiveEventID != "":
+		return fmt.Sprintf("%s, which is live according to event %s.", done, w.TargetLiveEventID)
+	case liveNow != "":
+		return done + ", which is live."
+	}
+	return done + ". The executor can't tell which version is live."
+}
+
+// findRecoveryTime ends with the rollback or the last trouble in the metrics. The rules take minutes more to confirm that.
+func findRecoveryTime(w *Watch, evaluations []rules.Evaluation) time.Duration {
+	took := w.RollbackEndedAt.Sub(w.RollbackIntendedAt)
+	for _, e := range evaluations {
+		took = max(took, e.TroubleSeenAt.Sub(w.RollbackIntendedAt))
+	}
+	return took
+}
+
+// formatRecoveryTime returns text such as "7s (expected: 2s)".
+func formatRecoveryTime(took time.Duration, rollback rules.RollbackSpec) string {
+	text := rules.Duration(max(0, took).Round(time.Second)).String()
+	if rollback.ExpectedDuration > 0 {
+		text += fmt.Sprintf(" (expected: %s)", rollback.ExpectedDuration)
+	}
+	return text
+}
+
+// wasRollbackTargetSeenLive reports whether an event or a rule with enough traffic has seen
+// the target live. Without any traffic, healthy limits prove nothing.
+func (w *Watch) wasRollbackTargetSeenLive(evaluations []rules.Evaluation) bool {
+	return w.RollbackIntent.RunsFallbackInsteadOfRollback || w.TargetLiveEventID != "" ||
+		slices.ContainsFunc(evaluations, func(e rules.Evaluation) bool {
+			spec, _ := w.Plan.FindRule(e.RuleName)
+			return e.Verdict == rules.VerdictHealthy && spec.Kind != rules.KindInstances && !spec.IsSideRule() // they may be up with any version
+		})
+}

@@ -1,0 +1,102 @@
+package watcher
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/bakewatch/bakewatch/internal/judge/serving"
+	"github.com/bakewatch/bakewatch/rules"
+)
+
+// This file follows versions that come without an event: over the watched one, or back from quarantine.
+
+// nameNewerVersion returns "" for a label that a rollback can't harm, or that is no version of the service.
+func (l Lane) nameNewerVersion(label string) string {
+	w := l.OpenWatch
+	if w == nil || w.RollbackDecision != nil || w.reopens != nil || l.ID.FeatureFlag != "" || !rules.IsValidName(label) {
+		return ""
+	}
+	name := l.AnnouncedName(label)
+	known := append([]string{w.Deployment.Version, w.Deployment.PreviousVersion, w.RollbackTarget.Version}, l.Ledger.CompanionNames...)
+	if slices.ContainsFunc(known, func(version string) bool { return rules.IsSameVersion(name, withoutConfiguration(version)) }) {
+		return ""
+	}
+	return name
+}
+
+// isBeingReplaced holds rulings and votes for the minute that it takes to be sure.
+func (l Lane) isBeingReplaced(in LaneInput) bool {
+	return in.Serving.IsLeaving && l.nameNewerVersion(in.Serving.Newer) != ""
+}
+
+// findReplacement returns the label that serves instead of the watched version, or "".
+func (l Lane) findReplacement(in LaneInput) string {
+	w, found, live := l.OpenWatch, in.Discovery, in.LiveVersion
+	switch {
+	case in.Serving.IsReplaced:
+		return in.Serving.Newer
+	case in.Serving.Newer != "": // both serve
+	case found != nil && !w.IsUnannounced && !l.ExplainsDiscovery(*found) && found.hasReplaced(w.CurrentlyJudgedDeployment().Version):
+		return found.Label
+	case live != nil && live.WasExpectedLive && live.isSteadyFor(lateAnnouncementGracePeriod):
+		return live.Version
+	}
+	return ""
+}
+
+func (found Discovery) hasReplaced(label string) bool {
+	return found.TrafficShare > 0 && slices.ContainsFunc(found.AllVersions, func(v rules.SeenVersion) bool {
+		return v.Label == label && v.FirstSeenAt.Before(found.FirstSeenAt) && v.Instances == 0
+	})
+}
+
+// newReplacedWatchEndEntry leaves the newer version to its event, or to discovery.
+func newReplacedWatchEndEntry(l Lane, in LaneInput) (Entry, bool) {
+	if l.OpenWatch == nil || in.ExpectsReply() {
+		return Entry{}, false
+	}
+	w, newer := l.OpenWatch, l.nameNewerVersion(l.findReplacement(in))
+	if newer == "" {
+		return Entry{}, false
+	}
+	e := Entry{Kind: EntryWatchClosed, Outcome: OutcomeSuperseded, Text: fmt.Sprintf("%s appeared in its place, but wasn't announced. Nothing is rolled back over it.", newer)}
+	if harm := in.Serving.Harm.String(); harm != "" && (w.IsBreached() || w.HasGraveHarm()) {
+		e.Text, e.HarmGoesOn = e.Text+" The trouble goes on: "+harm, true
+	}
+	ledger := l.ledgerAfterReplacement(in, rules.Deployment{Version: newer, Step: rules.DeploymentFinished}, e.Text).withUnclearLiveVersion()
+	ledger.LiveMismatch = LiveVersionMismatch{LiveVersion: newer, Text: ledger.describeUnannouncedVersion(newer), AnnounceCommand: AnnounceCommand(l.ID, newer)}
+	if !ledger.hasWatchedVersion(newer) {
+		ledger.UnannouncedVersions = withVersionLast(ledger.UnannouncedVersions, newer)
+	}
+	e.Ledger = &ledger
+	return e, true
+}
+
+func applyNewerVersion(w *Watch, e Entry) {
+	if e.IsNewerVersion {
+		w.newerVersion = e.DiscoveredVersion
+	}
+}
+
+// IsReturnFromQuarantine reports whether a version serves again that was gone after its rollback, and has had the time for its event.
+func IsReturnFromQuarantine(l *Lane, v rules.SeenVersion, now time.Time) bool {
+	if l.OpenWatch != nil || len(l.Ledger.QuarantinedVersions) == 0 || !v.IsNew || v.TrafficShare < serving.RealShare || l.DamageReason != "" {
+		return false
+	}
+	name := l.AnnouncedName(v.Label)
+	past, _ := l.Ledger.lastWatchOf(name)
+	isKnownToServe := name == withoutConfiguration(l.Ledger.LiveVersion) || past.IsStillServing()
+	isNews := v.FirstSeenAt.After(past.ClosedAt) && v.FirstSeenAt.After(l.Ledger.LiveSince) && now.Sub(v.FirstSeenAt) >= lateAnnouncementGracePeriod
+	return slices.Contains(l.Ledger.QuarantinedVersions, name) && !isKnownToServe && isNews
+}
+
+// newReturnEntry watches such a version like any that is discovered, so people are asked if it fails again.
+func newReturnEntry(l Lane, in LaneInput) (Entry, bool) {
+	if in.Discovery == nil || in.Discovery.IsEnvironmentUnclear || !IsReturnFromQuarantine(&l, in.Discovery.SeenVersion, in.Now) {
+		return Entry{}, false
+	}
+	found := *in.Discovery
+	found.Label = l.AnnouncedName(found.Label)
+	return l.newDiscoveredWatchEntry(found, in), true
+}
