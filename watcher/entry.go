@@ -113,6 +113,7 @@ type Entry struct {
 
 	Recovery       serving.Result `json:"recovery,omitempty"`     // verified: why it hasn't recovered; noted: why it hadn't
 	HarmGoesOn     bool           `json:"harm_goes_on,omitempty"` // closed: under the version that has replaced it
+	WasSeenGone    bool           `json:"seen_gone,omitempty"`    // verification: the bad version has no series left
 	IsNewerVersion bool           `json:"newer,omitempty"`        // noted: DiscoveredVersion came after the watched one
 
 	RollbackJob *actions.Job `json:"job,omitempty"` // noted

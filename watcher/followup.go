@@ -62,7 +62,7 @@ func newFollowUpNote(l Lane, in LaneInput) (Entry, bool) {
 		return Entry{}, false
 	}
 	last, matter := l.newestWatch(in.Now), FindMatterToFollowUp(&l, in.Now)
-	end, harm := r.DescribeEnd(last.Recovery, l.Ledger.VersionLabels.labelOf(last.Version)), r.DescribeHarm()
+	end, harm := r.DescribeEnd(last.Recovery, last.BreachedRuleName, l.Ledger.VersionLabels.labelOf(last.Version)), r.DescribeHarm()
 	e := Entry{Kind: EntryNoted, NotedEndedWatchSeq: last.WatchSeq, Offer: &RollbackOffer{WatchSeq: last.WatchSeq, From: last.Version}}
 	switch {
 	case matter == followup.Trouble && end != "":

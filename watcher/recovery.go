@@ -51,7 +51,7 @@ func (l Lane) newRollbackVerificationEntry(in LaneInput) (Entry, bool) {
 		return Entry{}, false
 	}
 	rollback, _ := w.Plan.RollbackForStrategy(w.Deployment.Strategy)
-	e := Entry{Kind: EntryRollbackVerification, Evaluations: round.Evaluations}
+	e := Entry{Kind: EntryRollbackVerification, Evaluations: round.Evaluations, WasSeenGone: in.Serving.IsRolledAway}
 	breached, unjudged := w.OneBreachedAndOneUnjudgedReason(round.Evaluations)
 	seen, live := cmp.Or(in.LiveVersion, &LiveVersionObservation{}), ""
 	if seen.IsFresh {
@@ -85,6 +85,9 @@ func (l Lane) newRollbackVerificationEntry(in LaneInput) (Entry, bool) {
 	case breached != "":
 		e.Recovery = w.compareWithBreach(found, round.Evaluations)
 		e.Text = w.describeRollback(live) + " " + describeProblem(cmp.Or(evaluationOfRule(found.Rule, round.Evaluations).Reason, breached))
+		if rule := w.Ruling.DecidingRuleName; evaluationOfRule(rule, round.Evaluations).Verdict == rules.VerdictHealthy {
+			e.Text += fmt.Sprintf(" What rule %q had found is gone.", rule)
+		}
 	default:
 		e.Text = fmt.Sprintf("%s It is unclear whether that helped. %s", w.describeRollback(live), cmp.Or(unjudged, "No rule is breached now, but the plan's verify time was too short to confirm that."))
 	}

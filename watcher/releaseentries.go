@@ -58,10 +58,10 @@ func (w *Watch) isAskedAboutRest() bool {
 	return w.Ruling.PersonRollbackRequest != nil && w.Ruling.PersonRollbackRequest.IsByBakewatch
 }
 
-// newEntryOnAgreement decides by the votes, unless the other parts have changed since people were asked.
+// newEntryOnAgreement decides by the votes, unless the other parts or what serves have changed since people were asked.
 func (l Lane) newEntryOnAgreement(in LaneInput) Entry {
 	w, decided := l.OpenWatch, l.newRollbackDecidedByVotesEntry()
-	if w.Ruling.Release.IsTogether() {
+	if w.Ruling.Release.IsTogether() || l.weighTarget(in.Serving).NewerVersion != "" {
 		now := authority.DecideRulingOnBreaches(l.rulingInput(in, w.Ruling.Evaluations))
 		switch {
 		case now.Power >= rules.PowerAsk && now.IsCoveredBy(*w.Ruling):

@@ -81,13 +81,14 @@ func applyNewerVersion(w *Watch, e Entry) {
 
 // IsReturnFromQuarantine reports whether a version serves again that was gone after its rollback, and has had the time for its event.
 func IsReturnFromQuarantine(l *Lane, v rules.SeenVersion, now time.Time) bool {
-	if l.OpenWatch != nil || len(l.Ledger.QuarantinedVersions) == 0 || !v.IsNew || v.TrafficShare < serving.RealShare || l.DamageReason != "" {
+	if l.OpenWatch != nil || len(l.Ledger.QuarantinedVersions) == 0 || v.TrafficShare < serving.RealShare || l.DamageReason != "" {
 		return false
 	}
 	name := l.AnnouncedName(v.Label)
 	past, _ := l.Ledger.lastWatchOf(name)
 	isKnownToServe := name == withoutConfiguration(l.Ledger.LiveVersion) || past.IsStillServing()
-	isNews := v.FirstSeenAt.After(past.ClosedAt) && v.FirstSeenAt.After(l.Ledger.LiveSince) && now.Sub(v.FirstSeenAt) >= lateAnnouncementGracePeriod
+	hasAppeared := v.IsNew && v.FirstSeenAt.After(past.ClosedAt) || past.WasSeenGone && v.Instances > 0
+	isNews := hasAppeared && v.FirstSeenAt.After(l.Ledger.LiveSince) && now.Sub(v.FirstSeenAt) >= lateAnnouncementGracePeriod
 	return slices.Contains(l.Ledger.QuarantinedVersions, name) && !isKnownToServe && isNews
 }
 

@@ -37,6 +37,9 @@ func (l Ledger) chooseRollbackTarget(d rules.Deployment, plan rules.Plan, found 
 	if rollback.TargetChoice == rules.TargetPreviousVersion {
 		versions = slices.DeleteFunc(versions, func(v target.Version) bool { return v.Name != d.PreviousVersion })
 	}
+	if record, _ := l.recordOf(tenure{version: found.Name}); record.Last.HasLostExcuse {
+		found.DoubtReason = record.Last.DescribeLostExcuse(found.Name)
+	}
 	seen := target.Version{Name: found.Name, Unconfirmed: found.DoubtReason}
 	switch {
 	case found.Name != "" && found.DoubtReason == "":
@@ -57,8 +60,12 @@ func (l Lane) weighTarget(now serving.Now) authority.RollbackTarget {
 		return t
 	}
 	t = l.Ledger.weighLateTrouble(t, w.Deployment.Version, now)
-	if newer := cmp.Or(l.nameNewerVersion(now.Newer), w.newerVersion); newer != "" {
-		t.DoubtReason = strings.TrimSpace(fmt.Sprintf("%s came after %s without an event, and a rollback may replace it too. %s", newer, w.Deployment.Version, t.DoubtReason))
+	if t.Version == l.Ledger.ReplacedVersion && l.Ledger.hasPassed(t.Version) {
+		t = target.CompareRoutes(t, w.Deployment.Version, now)
+	}
+	t.NewerVersion = cmp.Or(l.nameNewerVersion(now.Newer), w.newerVersion)
+	if t.NewerVersion != "" {
+		t.DoubtReason = strings.TrimSpace(fmt.Sprintf("%s came after %s without an event, and a rollback may replace it too. %s", t.NewerVersion, w.Deployment.Version, t.DoubtReason))
 	}
 	return t
 }

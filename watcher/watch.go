@@ -149,7 +149,7 @@ func (w *Watch) toPastWatch(at time.Time, outcome WatchOutcome, reason string) P
 		line.RolledBackAt, line.UndoCheckEndsAt = w.RollbackEndedAt, w.undoCheckEndsAt()
 	}
 	if w.VerificationEntry != nil {
-		line.Recovery = w.VerificationEntry.Recovery
+		line.Recovery, line.WasSeenGone = w.VerificationEntry.Recovery, w.VerificationEntry.WasSeenGone
 	}
 	if outcome == OutcomeBreachedButLeftLive && w.RollbackDecision == nil {
 		line.Lapsed = w.lapsed

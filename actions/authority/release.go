@@ -106,16 +106,20 @@ func (r Ruling) needsNoMoreVotesThan(other Ruling) bool {
 		(len(other.MatchedAuthority.Escalations) == 0 || isMet(r.PolicyRequiredVotesByGroup, other.PolicyRequiredVotesByGroup))
 }
 
-// IsCoveredBy reports whether an answer to the question is also one about the other parts that this ruling moves.
+// IsCoveredBy reports whether an answer to the question is also one about the other parts and versions that this ruling moves.
 func (r Ruling) IsCoveredBy(asked Ruling) bool {
 	runsOtherVersion := func(p release.Part) bool {
 		isAsAsked := func(then release.Part) bool { return then.Workload == p.Workload && then.Live == p.Live }
 		return p.Live != "" && p.Live != p.From && p.Live != p.To && !slices.ContainsFunc(asked.Release.Moving(), isAsAsked)
 	}
-	if slices.ContainsFunc(r.Release.Moving(), runsOtherVersion) {
+	if slices.ContainsFunc(r.Release.Moving(), runsOtherVersion) || r.RollbackTarget.hasOtherNewerVersionThan(asked.RollbackTarget) {
 		return false
 	}
 	return r.Release.IsWithin(asked.Release) && (!r.Release.IsTogether() || r.needsNoMoreVotesThan(asked))
+}
+
+func (t RollbackTarget) hasOtherNewerVersionThan(asked RollbackTarget) bool {
+	return t.NewerVersion != "" && t.NewerVersion != asked.NewerVersion
 }
 
 // kindsAboutInstances can be breached while all users are served well.

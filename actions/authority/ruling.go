@@ -83,6 +83,8 @@ type RollbackTarget struct {
 	Remark string `json:"remark,omitempty"`
 	// Alternative is a skipped version that was live for so long that people must choose between the two.
 	Alternative string `json:"alternative,omitempty"`
+	// NewerVersion serves beside the watched one. A rollback may replace it too.
+	NewerVersion string `json:"newer,omitempty"`
 }
 
 // PowerLimit is one reason why a ruling has less power than the plan grants.

@@ -78,7 +78,7 @@ func (j judged) followEndedTrouble(release course.Release) {
 	case !guard.HasEnded(claim.Reasoning):
 	case wasTroubled && claim.Verdict == rules.VerdictInconclusive:
 		*j.Evaluation = claim
-	case wasTroubled, wasTolerated && !hasReturned:
+	case !hasReturned:
 		j.Reasoning = claim.Reasoning
 	}
 }

@@ -22,9 +22,13 @@ func termsOf(spec rules.RuleSpec) serving.Terms {
 
 // startExperiment takes the rollback's target.
 func (g *Group) startExperiment(c Config, d rules.Deployment) {
+	var rollback rules.RollbackSpec
+	if c.Plan != nil {
+		rollback, _ = c.Plan.RollbackForStrategy(d.Strategy)
+	}
 	g.experiment = serving.NewExperiment(serving.Rollback{
 		From: cmp.Or(d.PreviousRevision, d.PreviousVersion), Strategy: d.Strategy, BeganAt: c.RollbackBeganAt, EndedAt: d.OccurredAt,
-		Interval: g.source.Interval, Minute: c.release().Minute,
+		Interval: g.source.Interval, Minute: c.release().Minute, Verify: time.Duration(rollback.VerifyTimeout),
 	})
 	for _, r := range g.Members {
 		if own, is := As[interface{ JoinExperiment() }](r); is && r.JudgesRequests() {
@@ -97,8 +101,10 @@ func (p *Plan) ReadServing(evaluations []rules.Evaluation) (now serving.Now) {
 	}
 	now = lead.log.Now()
 	now.HasBetterRoute = func(s serving.Symptom) bool { return hasBetterRoute(lead.book.ListFigures(s != serving.Slowness)) }
+	now.MendedRoute = lead.book.FindMendedRoute
 	if lead.experiment != nil {
 		now.Rollback = cmp.Or(lead.experiment.FindRemains(trials), worst)
+		now.IsRolledAway = lead.experiment.IsBadVersionGone()
 	}
 	return now
 }

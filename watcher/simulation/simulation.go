@@ -143,7 +143,7 @@ func (s *Simulation) answerLate(ctx context.Context, id rules.LaneID, vote autho
 	}
 	in := watcher.LaneInput{
 		Now: s.Now(), PlanToReopen: s.findPlan(rules.Deployment{Service: id.Service, Environment: id.Environment}),
-		RollbackRequest: &watcher.PersonRequest{RequestedBy: vote.Person, Proof: vote.Proof, Version: order.From, Target: order.To, IsConfirmed: true},
+		RollbackRequest: &watcher.PersonRequest{RequestedBy: vote.Person, Reason: "a late answer", Proof: vote.Proof, Version: order.From, Target: order.To, IsConfirmed: true},
 	}
 	err := cmp.Or(l.CheckRollbackRequest(in), s.Apply(ctx, id, in))
 	if w := s.Lane(id).OpenWatch; err == nil && w != nil && w.Question != nil {

@@ -82,3 +82,23 @@ func (s figureSpans) newFigure(subject ceiling.Subject, unit quantity.Unit, m me
 	isNewRoute := subject.Route != "" && usual.Count == 0 && unit == quantity.UnitSeconds // it may take any time
 	return f, recent.Count >= MinRequests && !isNewRoute
 }
+
+// FindMendedRoute returns a route that failed gravely for some minutes up to the deployment, and doesn't now. It is for
+// one that is too small to show in the sums.
+func (b *Book) FindMendedRoute() (name string, before float64) {
+	const lastingMinutes, graveShare, hiddenShare = 5, 0.25, 0.03
+	earlier, recent := b.past.before.last(lastingMinutes*b.minute), b.periods.last(delayMinutes*b.minute).joined()
+	if failures(earlier.last(b.minute).sum(ofVersion)).Mean() >= hiddenShare {
+		return "", 0
+	}
+	for _, c := range recent.routes {
+		of := ofRoute(c.key)
+		all, last := failures(earlier.sum(of)), failures(earlier.last(b.minute).sum(of))
+		hasFailed := all.Sum >= MinRequests && min(all.Mean(), last.Mean()) >= graveShare
+		isMended := Scale{Trouble: all.Mean()}.IsFine(failures(of(recent)))
+		if !c.key.isOld && c.key.name != "" && hasFailed && isMended && all.Mean() > before {
+			name, before = c.key.name, all.Mean()
+		}
+	}
+	return name, before
+}

@@ -37,6 +37,11 @@ func (c Course) IsHigh(l picture.Level) bool {
 	return l.Mean() > max(usual+limit.rise, WorseningFactor*usual, c.Accepted)
 }
 
+// IsRaised sees less than harm. It is for trouble that a rule has proven.
+func (c Course) IsRaised(l picture.Level) bool {
+	return l.Sum >= limits[c.Symptom].events && c.Usual.Count > 0 && isClearlyLess(c.Usual, l, c.Symptom == Slowness)
+}
+
 // endedPart of its rise is what trouble may keep, and still be over.
 const endedPart = 0.25
 
@@ -68,7 +73,11 @@ const likeFactor, likeDeviations = 1.15, 2
 // IsUnchangedFrom reports whether the last minutes had about as much as an earlier level.
 func (c Course) IsUnchangedFrom(earlier picture.Level) bool {
 	isMean := c.Symptom == Slowness
-	return !isClearlyLess(c.Last, earlier, isMean) && !isClearlyLess(earlier, c.Last, isMean)
+	isAlike := func(l picture.Level) bool {
+		return !isClearlyLess(l, earlier, isMean) && !isClearlyLess(earlier, l, isMean)
+	}
+	hasJustBegun := isClearlyLess(c.Last, c.End, isMean)
+	return isAlike(c.Last) || hasJustBegun && isAlike(c.End)
 }
 
 func isClearlyLess(l, than picture.Level, isMean bool) bool {

@@ -53,6 +53,8 @@ type Rollback struct {
 	// BeganAt is zero for a fallback, which replaces nothing.
 	BeganAt, EndedAt time.Time
 	Interval, Minute time.Duration
+	// Verify is how long the result may take.
+	Verify time.Duration
 }
 
 // Experiment follows the whole service after a rollback, with no filter for a version.
@@ -184,6 +186,9 @@ func (x *Experiment) splitSteady() (latest, earlier step) {
 	all, last := x.steps.last(steadyMinutes*x.Minute), x.steps.last(x.Minute)
 	return last.sum(), all[:len(all)-len(last)].sum()
 }
+
+// IsBadVersionGone is false if no label tells that.
+func (x *Experiment) IsBadVersionGone() bool { return x.latest.isBadGone }
 
 // standbyShare of the requests may be the health checks of a slot that has no users.
 const standbyShare = 0.5

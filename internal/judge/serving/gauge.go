@@ -24,7 +24,8 @@ type gauge struct {
 	picture.Focus
 	healthy, before picture.Level
 	// most is the worst mean that counts as recovered.
-	most float64
+	most   float64
+	pauses pauses
 }
 
 func (g *gauge) isMean() bool { return g.Measure == picture.MeanDuration }

@@ -18,7 +18,7 @@ const (
 )
 
 // findHealthy returns the last half hour before the trouble began. It leaves out what the journal marks, and what is plainly
-// worse than most of the day, so that time alone makes no harm healthy.
+// worse than most of the day, so that time alone makes no harm healthy. It allows for the same hour of yesterday.
 func findHealthy(past *picture.Past, s Symptom) (healthy picture.Counts) {
 	day := past.Minutes.Coarsen(picture.CoarseRow).Last(picture.Day)
 	rows := withoutUnhealthy(day, s)
@@ -28,18 +28,27 @@ func findHealthy(past *picture.Past, s Symptom) (healthy picture.Counts) {
 		}
 		return healthy
 	}
-	c := Course{Symptom: s, Usual: findMiddle(rows, s)}
-	rows = slices.DeleteFunc(rows, func(r picture.Row) bool { return c.IsHarm(s.of(&r.Counts)) })
-	healthy = sumRows(rows[max(0, len(rows)-healthyRows):])
-	hasYesterday := day[len(day)-1].At.Sub(day[0].At) > picture.Day-time.Hour
-	if s != Slowness || !hasYesterday {
+	c, latest := Course{Symptom: s, Usual: findMiddle(rows, s)}, sumLastRows(rows)
+	healthy = sumLastRows(slices.DeleteFunc(rows, func(r picture.Row) bool { return c.IsHarm(s.of(&r.Counts)) }))
+	if day[len(day)-1].At.Sub(day[0].At) <= picture.Day-time.Hour {
 		return healthy
 	}
-	yesterday := sumRows(withoutUnhealthy(day[:min(len(day), healthyRows)], s)) // durations follow the time of day
-	if s.of(&yesterday).Mean() > s.of(&healthy).Mean() {
-		return yesterday
+	yesterday := sumRows(withoutUnhealthy(day[:min(len(day), healthyRows)], s))
+	if s == Errors || c.IsHarm(s.of(&yesterday)) { // one such day may be an incident, and two are the time of day
+		yesterday = slices.MinFunc([]picture.Counts{yesterday, latest}, s.compare)
 	}
-	return healthy
+	if isHarmAnywhere := (Course{Symptom: s}).IsHigh(s.of(&yesterday)); isHarmAnywhere {
+		return healthy
+	}
+	return slices.MaxFunc([]picture.Counts{healthy, yesterday}, s.compare)
+}
+
+func (s Symptom) compare(a, b picture.Counts) int {
+	return cmp.Compare(s.of(&a).Mean(), s.of(&b).Mean())
+}
+
+func sumLastRows(rows []picture.Row) picture.Counts {
+	return sumRows(rows[max(0, len(rows)-healthyRows):])
 }
 
 func withoutUnhealthy(rows []picture.Row, s Symptom) []picture.Row {

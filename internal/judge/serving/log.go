@@ -35,8 +35,12 @@ type Now struct {
 	IsQuiet bool
 	// HasBetterRoute reports whether some route had far more of a symptom just before the deployment. It may be nil.
 	HasBetterRoute func(Symptom) bool
+	// MendedRoute names a route that kept failing up to the deployment and no longer does, with its share of errors then. It may be nil.
+	MendedRoute func() (name string, before float64)
 	// Rollback is zero until one has ended.
 	Rollback Finding
+	// IsRolledAway says that the series of the version that was rolled back have ended.
+	IsRolledAway bool
 }
 
 // Log follows the steps of a watch. It keeps a minute of sums.
@@ -55,6 +59,7 @@ type loggedStep struct {
 	at             time.Time
 	whole, version picture.Counts
 	others         float64
+	down           float64            // as a share of the instances
 	newer          map[string]float64 // requests by label
 }
 
@@ -102,7 +107,7 @@ func (l *Log) Add(step *picture.Step) {
 	l.noteLabels(step)
 	l.isOwnScraped = step.Version.IsScraped
 	l.wasOwnScraped = l.wasOwnScraped || l.isOwnScraped
-	s := loggedStep{at: step.At, whole: withoutBuckets(&step.Whole), version: withoutBuckets(&step.Version), others: step.Others.Requests()}
+	s := loggedStep{at: step.At, whole: withoutBuckets(&step.Whole), version: withoutBuckets(&step.Version), others: step.Others.Requests(), down: findShareDown(step)}
 	for i := range step.Fleet.Shares {
 		share := &step.Fleet.Shares[i]
 		if !l.isNewer[share.Label] {
@@ -117,7 +122,20 @@ func (l *Log) Add(step *picture.Step) {
 	l.steps = append(l.steps, s)
 }
 
-// Now has no shares or levels if there were too few requests to tell.
+// findShareDown counts those that have just restarted too.
+func findShareDown(step *picture.Step) float64 {
+	var down picture.Level
+	for i := range step.Fleet.Instances {
+		instance := &step.Fleet.Instances[i]
+		down.Count++
+		if instance.IsDown || len(instance.Process.Restarts) > 0 {
+			down.Sum++
+		}
+	}
+	return down.Mean()
+}
+
+// Now has no shares or levels of requests if there were too few requests to tell.
 func (l *Log) Now() (now Now) {
 	var whole, version picture.Counts
 	older, newer := 0.0, map[string]float64{}
@@ -126,6 +144,7 @@ func (l *Log) Now() (now Now) {
 		whole.Add(&s.whole)
 		version.Add(&s.version)
 		older += s.others
+		now.Version.Downtime = max(now.Version.Downtime, s.down)
 		for label, requests := range s.newer {
 			newer[label] += requests
 			older -= requests
@@ -135,7 +154,7 @@ func (l *Log) Now() (now Now) {
 	if whole.Requests() < course.MinRequests {
 		return now
 	}
-	now.Version, now.OlderShare = levelsOf(&version), older/whole.Requests()
+	now.Version, now.OlderShare = levelsOf(&version).With(Downtime, now.Version.Downtime), older/whole.Requests()
 	for _, s := range symptoms {
 		if (Course{Symptom: s, Usual: s.of(&l.healthy)}).IsHarm(s.of(&whole)) {
 			now.Harm = now.Harm.With(s, s.of(&whole).Mean())

@@ -7,6 +7,8 @@
 //	log.go         the last minutes of a watch
 //	experiment.go  who serves after a rollback
 //	trial.go       how well, and whether the rollback has helped
+//	gauge.go       one measure of that
+//	pauses.go      trouble that comes and goes
 package serving
 
 import (

@@ -57,6 +57,9 @@ func (x *Experiment) NewTrial(terms Terms, past *picture.Past) *Trial {
 		g := gauge{Focus: focus}
 		g.healthy, g.before = g.of(&healthy), g.of(&x.before)
 		g.setMost(terms.Margin)
+		for _, s := range past.Between(time.Time{}, x.EndedAt) {
+			g.notePause(s.At, g.of(known(&s.Whole)), x.Minute)
+		}
 		if g.healthy.Count >= enoughRequests && !terms.HasOnlyLimit {
 			t.gauges = append(t.gauges, g)
 		}
@@ -152,6 +155,7 @@ func (t *Trial) weighAll() (worst weighing) {
 	last := &t.x.latest
 	for i := range t.gauges {
 		g := &t.gauges[i]
+		g.notePause(last.at, t.withoutRemains(g, *last), t.x.Minute)
 		if t.isUnfelt(g) {
 			continue
 		}
@@ -161,7 +165,12 @@ func (t *Trial) weighAll() (worst weighing) {
 		if len(t.x.steps) == 0 {
 			continue
 		}
-		if w := t.weigh(g); worst.gauge == nil || compareVerdicts(w.verdict, worst.verdict) > 0 {
+		w := t.weigh(g)
+		hasTimeToWait := last.at.Sub(t.x.EndedAt) < t.x.Verify-steadyMinutes*t.x.Minute
+		if w.verdict == rules.VerdictHealthy && hasTimeToWait && g.pauses.mayComeBack(last.at) {
+			w.verdict = rules.VerdictInconclusive
+		}
+		if worst.gauge == nil || compareVerdicts(w.verdict, worst.verdict) > 0 {
 			worst = w
 		}
 	}
@@ -243,11 +252,11 @@ func (t *Trial) isPlainAndSteady(g *gauge) bool {
 	return isPlain && !isClearlyLess(now, g.of(&earlier.whole), g.isMean())
 }
 
-// hasOutlastedStart gives an unknown start no time if the trouble is just as it was.
+// hasOutlastedStart gives an unknown start no time if the errors are just as they were. Slow starts are too common for that.
 func (t *Trial) hasOutlastedStart() bool {
 	start := t.usualStart.Duration
 	isUnknown := start == 0 && !t.usualStart.IsClean
-	if t.IsWarmUpWritten || isUnknown && t.Finding.Result != Unchanged {
+	if t.IsWarmUpWritten || isUnknown && (t.Finding.Result != Unchanged || t.Focus.Measure.IsOfDurations()) {
 		start = t.WarmUp
 	}
 	return t.x.isSteadyFor(max(steadyMinutes*t.x.Minute, start+t.x.Minute))

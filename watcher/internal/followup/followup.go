@@ -44,12 +44,16 @@ type Report struct {
 	Versions []rules.SeenVersion
 }
 
+var symptomOfKind = map[string]serving.Symptom{"error-rate": serving.Errors, "latency": serving.Slowness}
+
 // DescribeEnd returns the figures of trouble that is over, or "". It has to see the trouble itself at the end of the watch, or else the
 // departure of a version that the rollback had missed.
-func (r *Report) DescribeEnd(result serving.Result, badLabel string) string {
+func (r *Report) DescribeEnd(result serving.Result, rule, badLabel string) string {
 	var sentences []string
+	spec, _ := r.Plan.FindRule(rule)
+	found, isKnown := symptomOfKind[spec.Kind]
 	for _, c := range r.Courses {
-		wasHarm := c.IsHarm(c.Then)
+		wasHarm := c.IsHarm(c.Then) || isKnown && c.Symptom == found && c.IsRaised(c.Then)
 		if c.IsHarm(c.Last) || wasHarm && !c.IsOver(c.Then, c.Last) {
 			return ""
 		}

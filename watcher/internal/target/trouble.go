@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/bakewatch/bakewatch/actions/authority"
+	"github.com/bakewatch/bakewatch/internal/judge/guard"
 	"github.com/bakewatch/bakewatch/internal/judge/serving"
 )
 
@@ -26,6 +27,26 @@ func (t Trouble) DescribeLostExcuse(version string) string {
 	return fmt.Sprintf("%s was still in trouble when it served last, and its earlier excuse may not hold: %s", version, t.Levels)
 }
 
+// byChance is the factor by which the same trouble differs from one minute to another.
+const byChance = 1.1
+
+// isGrave leaves out crashes that spare most instances, which may take their requests.
+func isGrave(l serving.Levels) bool {
+	const mostInstances = 0.5
+	return l.Errors >= guard.GraveShare || l.Downtime > mostInstances
+}
+
+// CompareRoutes is for a target whose sums were fine up to the present version.
+func CompareRoutes(to authority.RollbackTarget, present string, now serving.Now) authority.RollbackTarget {
+	if now.MendedRoute == nil || to.DoubtReason != "" || isGrave(now.Version) {
+		return to
+	}
+	if route, share := now.MendedRoute(); route != "" {
+		to.DoubtReason = fmt.Sprintf("%s was in trouble itself when it served last: %s of the requests to %.80q failed. With %s, they don't.", to.Version, serving.Errors.Format(share), route, present)
+	}
+	return to
+}
+
 // Compare lets Bakewatch go back to trouble only if that was no worse than the present version, in every measure and on every route.
 func (t Trouble) Compare(to authority.RollbackTarget, present string, now serving.Now) authority.RollbackTarget {
 	if !t.IsOpen() || to.DoubtReason != "" {
@@ -34,9 +55,10 @@ func (t Trouble) Compare(to authority.RollbackTarget, present string, now servin
 	text := fmt.Sprintf("%s was in trouble itself when it served last: %s", to.Version, t.Levels)
 	for _, s := range t.List() {
 		switch {
-		case now.Version == (serving.Levels{}), s == serving.Downtime:
+		case s == serving.Slowness && isGrave(now.Version): // a request without an answer is slower than any
+		case now.Version.With(serving.Downtime, 0) == (serving.Levels{}), s == serving.Downtime:
 			to.DoubtReason = text
-		case t.Of(s) > now.Version.Of(s):
+		case t.Of(s) > byChance*now.Version.Of(s):
 			to.DoubtReason = fmt.Sprintf("%s With %s now: %s.", text, present, s.Format(now.Version.Of(s)))
 		case now.HasBetterRoute != nil && now.HasBetterRoute(s):
 			to.DoubtReason = fmt.Sprintf("%s With %s now: %s, but some route is better.", text, present, s.Format(now.Version.Of(s)))

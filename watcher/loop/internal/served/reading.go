@@ -133,7 +133,8 @@ func (r *reader) readCourse(m measure, q target.Question, life rows) serving.Cou
 	if m.symptom != serving.Downtime && end.rate() >= serving.BusyShare*life.rate() { // a crash loop is up at times
 		c.End = end.sum()
 	}
-	if c.GoesOn() && (q.Record.IsExcused || q.Record.HadPassed) {
+	isFromStart := c.HarmFrom.Sub(q.From) <= 2*life.step // a part of a row is unread, and the first one is mixed
+	if c.GoesOn() && isFromStart && (q.Record.IsExcused || q.Record.HadPassed) {
 		c.Before = r.readRows(m, q.Record.DeployedAt.Add(-r.minStep), q.Record.DeployedAt).sum()
 	}
 	return c

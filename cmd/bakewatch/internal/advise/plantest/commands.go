@@ -118,10 +118,11 @@ func parseAnswerCommand(p *scriptParser, args []string) (stepFunc, error) {
 			return nil
 		}
 		// A missing question is no refusal: the test would pass without showing who may vote.
-		if w := r.simulation.Lane(r.currentLane).OpenWatch; w == nil || w.Question == nil {
+		err := r.simulation.Vote(r.ctx, r.currentLane, person, authority.VoteChoice(args[1]))
+		if errors.Is(err, watcher.ErrNoOpenQuestion) {
 			return unmetExpectationError("no question is open")
 		}
-		return checkRefusal(r.simulation.Vote(r.ctx, r.currentLane, person, authority.VoteChoice(args[1])), expectsRefusal)
+		return checkRefusal(err, expectsRefusal)
 	}, checkWordIsOneOf(args[1], authority.AllVoteChoices())
 }
 
