@@ -31,6 +31,8 @@ func TestPagesFollowWhatPeopleMustDo(t *testing.T) {
 		"overdue":              {News{Kind: Forecast, At: minute(7), HarmGoesOn: true, MayRollBack: true}, promised, Page},
 		"the promise is off":   {News{Kind: End, HarmGoesOn: true}, promised, Page},
 		"the harm is over too": {News{Kind: End, NeedsPerson: true}, promised, Repeat},
+		"a reminder":           {News{Kind: Reminder, Question: "ask"}, asked, Page},
+		"one after the end":    {News{Kind: Reminder, Question: "ask", IsOver: true}, asked, Chat},
 		"a quiet end":          {News{Kind: End}, Told{}, Chat},
 	} {
 		if got := Decide(c.news, c.told); got != Page {

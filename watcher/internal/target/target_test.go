@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/bakewatch/bakewatch/actions/authority"
 	"github.com/bakewatch/bakewatch/internal/judge/picture"
 	"github.com/bakewatch/bakewatch/internal/judge/serving"
 )
@@ -47,6 +48,37 @@ func TestReadingChangesOnlyWhatItSees(t *testing.T) {
 		got := c.record.WithReading(Reading{Courses: []serving.Course{c.course}}).Harm
 		if first, _, _ := strings.Cut(got, " "); first != c.want {
 			t.Errorf("%s: the harm is %q, want %q", name, got, c.want)
+		}
+	}
+}
+
+func TestExcuseLastsOnlyAsLongAsItsCause(t *testing.T) {
+	failing := func(percent float64) picture.Level { return picture.Level{Sum: 100 * percent, Count: 10000} }
+	for last, isLost := range map[float64]bool{40: false, 15: true} {
+		course := serving.Course{Usual: failing(0.1), Before: failing(40), Then: failing(40), Last: failing(last)}
+		read := Record{IsExcused: true, At: time.Unix(1, 0)}.WithReading(Reading{Courses: []serving.Course{course}})
+		if doubt := read.Describe(Version{Name: "1.1"}).Unconfirmed; (doubt != "") != isLost {
+			t.Errorf("%v%% after an outage of 40%%: %q", last, doubt)
+		}
+	}
+}
+
+func TestLateTroubleNeedsAPersonUnlessItWasNoWorse(t *testing.T) {
+	for name, c := range map[string]struct {
+		then, now   serving.Levels
+		needsPerson bool
+	}{
+		"more errors now":      {serving.Levels{Errors: 0.1}, serving.Levels{Errors: 0.5}, false},
+		"only slower now":      {serving.Levels{Errors: 0.1}, serving.Levels{Slowness: 2}, true},
+		"nothing measured":     {serving.Levels{Errors: 0.1}, serving.Levels{}, true},
+		"as slow, with errors": {serving.Levels{Slowness: 1}, serving.Levels{Slowness: 0.98, Errors: 0.05}, false},
+		"fast, with errors":    {serving.Levels{Slowness: 1}, serving.Levels{Slowness: 0.1, Errors: 0.05}, true},
+		"fast, as all fail":    {serving.Levels{Slowness: 1}, serving.Levels{Slowness: 0.1, Errors: 1}, false},
+		"all crash":            {serving.Levels{Slowness: 1}, serving.Levels{Downtime: 1}, false},
+	} {
+		got := Trouble{Levels: c.then}.Compare(authority.RollbackTarget{Version: "1.1"}, "1.2", serving.Now{Version: c.now})
+		if (got.DoubtReason != "") != c.needsPerson {
+			t.Errorf("%s: %+v", name, got)
 		}
 	}
 }

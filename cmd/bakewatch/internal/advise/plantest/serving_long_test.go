@@ -1,0 +1,51 @@
+//go:build long
+
+package plantest_test
+
+import "testing"
+
+func TestVersionThatPassedIsReadAsItServedLast(t *testing.T) {
+	const (
+		next    = "advance 40m\nexpect outcome passed\nannounce 1.2 by=eve"
+		isAsked = next + "\nadvance 8m\nexpect no rollback\nexpect message \"1.1 was in trouble itself\" to=pager"
+		isBack  = next + "\nadvance 8m\nexpect rollback 1.1"
+	)
+	then := func(late, present mishap) []process {
+		return []process{original, runs("1.1", 0, 40, late.during(20, never)), runs("1.2", 40, never, present)}
+	}
+	runTimelines(t, map[string]timeline{
+		"its hotfix is slower":          {processes: then(failingBy(0.4), slowerBy(3)), script: isAsked},
+		"so is that of one small route": {processes: then(mishap{route: "/pay", failing: 0.8}, slowerBy(3)), script: isAsked},
+		"the next one fails far more":   {processes: then(failingBy(0.05), failingBy(0.6)), script: isBack},
+		"the next one fails, and fast":  {processes: then(slowerBy(3), failingBy(1)), script: isBack},
+		"its fix changes nothing":       {processes: then(failingBy(0.1), failingBy(0.1)), script: next + " label.fixes=1.1\nadvance 9m\nexpect message \"Usual: 0.2%\" to=pager"},
+		"no credit for an outage's end": {
+			processes: []process{runs("1.0", longAgo, 0, failingBy(0.1).during(-29, -6)), runs("1.1", 0, never)},
+			script:    "advance 11m\nexpect message \"Nothing changed\"",
+		},
+	})
+}
+
+func TestOnlyHarmThatGoesOnCounts(t *testing.T) {
+	search := runs("1.0", longAgo, never, slowerBy(4), mishap{from: -8, until: -1.5, failing: 1, slower: 0.05})
+	search.service = "search"
+	idle := mishap{from: 3, until: never, isIdle: true}
+	runTimelines(t, map[string]timeline{
+		"a third attempt has a cold start": {
+			processes: []process{original, runs("1.1", 0, 2, failingBy(0.3)), runs("1.2", 2, 4, failingBy(0.3)), runs("1.3", 4, never, failingBy(0.06).during(4, 6.5))},
+			script:    "advance 2m\nannounce 1.2 by=eve\nadvance 2m\nannounce 1.3 by=eve\nadvance 8m\nexpect no rollback",
+		},
+		"a neighbor recovers": {
+			processes: []process{original, runs("1.1", 0, never, slowerBy(8)), search},
+			script:    "advance 7m\nexpect no message \"services got worse\"\nexpect rollback 1.0",
+		},
+		"idle old pods go": {
+			processes: []process{runs("1.0", longAgo, 9, idle), runs("1.1", 0, never, idle), runs("1.1", 9, never, idle)}, plan: "bake = '30m'",
+			script: "advance 16m\nexpect no message \"Roll back to 1.0\"",
+		},
+		"what people kept grows": {
+			processes: []process{original, runs("1.1", 0, never, failingBy(0.04), failingBy(0.2).during(10, never))}, plan: asksForFiveMinutes + "bake = '30m'",
+			script: "advance 8m\nanswer ana keep\nadvance 25m\nexpect message \"fails 20%\" to=pager\nexpect outcome open",
+		},
+	})
+}

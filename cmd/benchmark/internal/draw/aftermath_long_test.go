@@ -1,0 +1,24 @@
+//go:build long
+
+package draw
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/bakewatch/bakewatch/internal/testsize"
+)
+
+// Each claim of the report is a guarantee: about targets, acceptances, passes, pages, recoveries, and a person's rollback.
+func TestGuaranteesHoldWhenTheTruthChangesAfterADecision(t *testing.T) {
+	t.Parallel()
+	for seed := range uint64(testsize.Choose(1, 2) * len(stories)) {
+		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
+			t.Parallel()
+			result, err := NewAftermath(seed).Judge(t.Context(), "")
+			if err != nil || result.Mistake() != "" {
+				t.Errorf("%v %s\n%s", err, result, result.Story())
+			}
+		})
+	}
+}
