@@ -152,6 +152,9 @@ func (l Lane) newBreachRulingEntry(in LaneInput) (Entry, bool) {
 		return Entry{}, false
 	}
 	ruling := authority.DecideRulingOnBreaches(l.rulingInput(in, in.EvaluationRound.Evaluations))
+	if w.told.IsHeldForTrouble { // the first seconds of trouble that is back are too little to promise a time
+		ruling.ExpectedAutoRollback.ExpectedAt = time.Time{}
+	}
 	switch {
 	case w.isRulingSnoozedByKeepVote(ruling, in.Now):
 		return Entry{}, false

@@ -97,8 +97,9 @@ func (l Lane) newReopeningEntry(in LaneInput) (Entry, bool) {
 	return e, live == ended.Deployment.Version || needsStep || isMissed
 }
 
-func (l Lane) isOnlyStepLeft() bool {
-	return l.OpenWatch.reopens != nil && !l.OpenWatch.reopens.IsStillServing() && l.Ledger.LiveVersion == l.OpenWatch.RollbackTarget.Version
+// isOnlyRestLeft is true if the target is live, but a tool's step or some instances have yet to follow.
+func (l Lane) isOnlyRestLeft() bool {
+	return l.OpenWatch.reopens != nil && l.Ledger.LiveVersion == l.OpenWatch.RollbackTarget.Version
 }
 
 // asReopened returns the lane as it would be after that entry, or as it is.

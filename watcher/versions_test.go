@@ -121,6 +121,7 @@ func TestPeopleDecideOnceANewerVersionWasDiscovered(t *testing.T) {
 		"next version", l.discoverLastLabel("1.4.0", "1.5.0"), "discovered",
 		"again", l.discoverLastLabel("1.4.0", "1.5.0"), "",
 		"event", l.announceFinished("v1.4.0"), "step",
+		"asked anew", l.submitVerdicts(rules.VerdictBreached), "ruled",
 		"still breached", l.submitVerdicts(rules.VerdictBreached), "")
 }
 

@@ -218,7 +218,8 @@ func (s watchSummarizer) addAcceptances(summary *watchSummary) {
 		}
 	}
 	isRollingBack := s.RollbackDecision != nil && s.Outcome == ""
-	if offer != "" && !isRollingBack {
+	isBlameInDoubt := watcher.DescribeDoubtOfBlame(s.Recovery, s.Version) != ""
+	if offer != "" && !isRollingBack && !isBlameInDoubt {
 		summary.suggestedCommands = append(summary.suggestedCommands, suggestedCommand{offer, s.formatCommandForWatch("answer", "accept")})
 	}
 }

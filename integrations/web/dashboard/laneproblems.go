@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/bakewatch/bakewatch/rules"
@@ -52,8 +53,8 @@ func (d *Dashboard) findProblemLeftByLastWatch(lane watcher.LaneView, now time.T
 		p.Support, p.NeedsPerson = w.NextStep(), true
 	case last.Outcome == watcher.OutcomeBreachedButLeftLive:
 		p.Support = w.NextStep()
-	case release.Outcome == watcher.OutcomeRolledBack && release.Remedy == report.RemedyRollback && release.RecoveredAt.IsZero():
-		p.Support, p.NeedsPerson = "Bakewatch didn’t see it recover. Check the service.", true
+	case release.Outcome == watcher.OutcomeRolledBack && release.Remedy == report.RemedyRollback && release.RecoveredAt.IsZero() && !last.IsFollowedUp:
+		p.Support, p.NeedsPerson = strings.TrimSpace("Bakewatch didn’t see it recover. Check the service. "+watcher.DescribeDoubtOfBlame(last.Recovery, last.Version)), true
 	default:
 		return p, false
 	}
