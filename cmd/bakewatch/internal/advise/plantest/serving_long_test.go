@@ -39,6 +39,10 @@ func TestOnlyHarmThatGoesOnCounts(t *testing.T) {
 			processes: []process{original, runs("1.1", 0, never, slowerBy(8)), search},
 			script:    "advance 7m\nexpect no message \"services got worse\"\nexpect rollback 1.0",
 		},
+		"a harmless change has one slow minute": {
+			processes: []process{runs("1.0", longAgo, never, slowerBy(0.04)), runs("1.1", 0, never, slowerBy(0.08), slowerBy(0.75).during(3, 4))}, plan: "warm_up = '5m'",
+			script: "advance 10m\nexpect no rollback",
+		},
 		"idle old pods go": {
 			processes: []process{runs("1.0", longAgo, 9, idle), runs("1.1", 0, never, idle), runs("1.1", 9, never, idle)}, plan: "bake = '30m'",
 			script: "advance 16m\nexpect no message \"Roll back to 1.0\"",

@@ -61,7 +61,7 @@ func (p process) scrape(minute float64) map[string]float64 {
 		gains[fmt.Sprintf(`http_requests_total{path=%q, code="500",`, route)] = failed
 		gains[histogram+"_count{"] += requests
 		gains[histogram+"_sum{"] += requests * median * 1.2
-		for _, edge := range []float64{0.05, 0.1, 0.25, 0.5, 1, math.Inf(1)} {
+		for _, edge := range []float64{0.005, 0.01, 0.05, 0.1, 0.25, 0.5, 1, math.Inf(1)} {
 			gains[fmt.Sprintf(`%s_bucket{le="%g",`, histogram, edge)] += math.Round(requests * math.Erfc(math.Log(median/edge)/0.85) / 2)
 		}
 	}
