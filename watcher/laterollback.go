@@ -89,7 +89,7 @@ func (l Lane) FindWatchToReopen() (PastWatch, error) {
 		return PastWatch{}, fmt.Errorf("%w: %s %s was announced, but the executor last saw %s live. If that is right: %s",
 			ErrRefused, l.ID, l.Ledger.LiveVersion, live, AnnounceCommand(l.ID, live))
 	}
-	if last := l.newestWatch(time.Time{}); last.IsStillServing() && last.AttemptedRollbackTarget == live {
+	if last := l.newestWatch(time.Time{}); last.mayStillServe() && last.AttemptedRollbackTarget == live {
 		return last, nil
 	}
 	for _, past := range slices.Backward(l.Ledger.PastWatches) {

@@ -147,6 +147,9 @@ func (l Ledger) describeDoubtOfBlame(version string) string {
 // IsStillServing reports whether the watch's rollback has missed a part of its version, which wasn't seen to go since.
 func (p PastWatch) IsStillServing() bool { return p.Recovery == serving.Partial && !p.IsFollowedUp }
 
+// mayStillServe is also true if the trouble goes on, and the metrics can't tell whose it is.
+func (p PastWatch) mayStillServe() bool { return p.Recovery != "" && !p.WasSeenGone && !p.IsFollowedUp }
+
 // describeRollback says in a sentence what was done, and who confirms that the target is live.
 func (w *Watch) describeRollback(liveNow string) string {
 	done := "Rolled back to " + w.RollbackIntent.Subject.TargetVersion

@@ -93,7 +93,7 @@ func (l Lane) newReopeningEntry(in LaneInput) (Entry, bool) {
 	ledger.Ended = ended
 	live := ledger.LastKnownLiveVersion()
 	needsStep := in.Release != nil && in.Release.Reach.Step != "" && live == ended.RollbackTarget.Version
-	isMissed := l.newestWatch(in.Now).IsStillServing() && in.RollbackRequest != nil && in.RollbackRequest.IsConfirmed
+	isMissed := l.newestWatch(in.Now).mayStillServe() && in.RollbackRequest != nil && in.RollbackRequest.IsConfirmed
 	return e, live == ended.Deployment.Version || needsStep || isMissed
 }
 

@@ -128,7 +128,7 @@ func (e *judge) markCold() {
 			s.replacedAt = startedAt
 		}
 		if i := slices.Index(e.fleet.measured, t); i >= 0 {
-			s.cold = e.fleet.Cold(i, t.usualNull())
+			s.cold, s.young = e.fleet.Cold(i, t.usualNull()), e.fleet.Young(i)
 		} else if ofMean.IsAlone {
 			s.cold = course.Cold{OfTotal: 1, OfBad: 1}
 		}

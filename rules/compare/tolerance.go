@@ -13,10 +13,11 @@ import (
 // starts is what a test knows about the starts of instances. The zero value knows nothing.
 type starts struct {
 	habit        course.ColdStart
-	meanDuration time.Duration // for which the mean is usually slow
-	cold         course.Cold   // in the last evaluation
-	coldShare    float64       // of the step's events, by any measure
-	replacedAt   time.Time     // when the oldest instance started, while all are cold again
+	meanDuration time.Duration   // for which the mean is usually slow
+	cold         course.Cold     // in the last evaluation
+	young        eprocess.Counts // likewise
+	coldShare    float64         // of the step's events, by any measure
+	replacedAt   time.Time       // when the oldest instance started, while all are cold again
 	// isRetry says that a fix has failed already, and that its trouble went on up to the deployment.
 	isRetry   bool
 	isInDoubt bool
@@ -61,6 +62,9 @@ func (e *evidence) endWarmUpOfRetry(last eprocess.Counts) {
 	short := max(time.Duration(retryWarmUp*float64(e.Settings.WarmUpDuration)), e.starts.habit.Duration)
 	least := likeRetry * e.history.lastMinutes.BadShare()
 	isAsBad := min(last.BadShare(), e.windowCountsOfArm(versionArmIndex).BadShare()) >= least
+	if e.starts.young.Total > 0 { // without a label, the older instances may still be those of the last attempt
+		isAsBad = isAsBad && e.starts.young.BadShare() >= least
+	}
 	if e.starts.isRetry && e.warmUpAge() >= short && isAsBad {
 		e.warmUp.Duration = min(e.warmUp.Duration, short)
 	}

@@ -126,6 +126,9 @@ func (f *Warming) Replaced() (at time.Time, ok bool) {
 	return f.oldestAt, f.isLater(f.oldestAt, f.firstAt) && f.at.Sub(f.oldestAt) <= f.Duration && f.excuse()
 }
 
+// Young returns the last instant's events of the young instances.
+func (f *Warming) Young(measure int) eprocess.Counts { return f.young[measure] }
+
 // Cold is what young instances had of the last instant's events. It is zero unless they did worse than the others.
 type Cold struct {
 	OfTotal, OfBad float64

@@ -118,11 +118,18 @@ func (x *Experiment) Learn(past *picture.Past) {
 
 func (x *Experiment) noteStarts(s *picture.Step) (hasAny bool) {
 	for i := range s.Fleet.Shares {
-		if share := &s.Fleet.Shares[i]; share.IsNew || share.HasRestarted {
+		if share := &s.Fleet.Shares[i]; (share.IsNew || share.HasRestarted) && !x.isOlder(s, share.Instance) {
 			x.hasStarted[share.ID], hasAny = true, true
 		}
 	}
 	return hasAny
+}
+
+// isOlder goes by the start time, because the first step also reports earlier restarts.
+func (x *Experiment) isOlder(s *picture.Step, instance string) bool {
+	return slices.ContainsFunc(s.Fleet.Instances, func(i picture.Instance) bool {
+		return i.Name == instance && !i.Process.StartedAt.IsZero() && i.Process.StartedAt.Before(x.BeganAt.Add(-x.Interval))
+	})
 }
 
 // Add takes each step once.

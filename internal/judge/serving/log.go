@@ -14,6 +14,10 @@ const (
 	RealShare = 0.05
 	// quietShare of the usual requests may be no more than health checks.
 	quietShare = 0.25
+	// idleShare of another version's requests are the health checks of a slot without users.
+	idleShare = 0.01
+	// arrival is how long a rollout may take to get a real share.
+	arrival = 2 * picture.LongestScrape
 	// maxLabels of one service mean that its label doesn't hold versions.
 	maxLabels = 30
 )
@@ -48,8 +52,8 @@ type Log struct {
 	healthy picture.Counts
 	// usualRequests are those of an average minute.
 	usualRequests float64
-	// isNewer has each other label that was seen.
-	isNewer       map[string]bool
+	// newerSince has each label that was seen; zero: it didn't come after the watched one.
+	newerSince    map[string]time.Time
 	wasOwnScraped bool
 	isOwnScraped  bool
 	steps         []loggedStep
@@ -86,14 +90,18 @@ func withoutBuckets(t *picture.Traffic) picture.Counts {
 }
 
 func (l *Log) noteLabels(step *picture.Step) {
-	if l.isNewer == nil {
-		l.isNewer = map[string]bool{}
+	if l.newerSince == nil {
+		l.newerSince = map[string]time.Time{}
 	}
 	for i := range step.Fleet.Shares {
 		label := step.Fleet.Shares[i].Label
-		_, isKnown := l.isNewer[label]
-		if !isKnown && label != "" && len(l.isNewer) < maxLabels {
-			l.isNewer[label] = l.wasOwnScraped && !step.Fleet.Shares[i].IsVersion
+		_, isKnown := l.newerSince[label]
+		switch {
+		case isKnown, label == "", len(l.newerSince) >= maxLabels:
+		case l.wasOwnScraped && !step.Fleet.Shares[i].IsVersion:
+			l.newerSince[label] = step.At
+		default:
+			l.newerSince[label] = time.Time{}
 		}
 	}
 }
@@ -110,7 +118,7 @@ func (l *Log) Add(step *picture.Step) {
 	s := loggedStep{at: step.At, whole: withoutBuckets(&step.Whole), version: withoutBuckets(&step.Version), others: step.Others.Requests(), down: findShareDown(step)}
 	for i := range step.Fleet.Shares {
 		share := &step.Fleet.Shares[i]
-		if !l.isNewer[share.Label] {
+		if l.newerSince[share.Label].IsZero() {
 			continue
 		}
 		if s.newer == nil {
@@ -161,11 +169,13 @@ func (l *Log) Now() (now Now) {
 		}
 	}
 	for _, label := range slices.Sorted(maps.Keys(newer)) {
-		if newer[label] >= max(RealShare*whole.Requests(), newer[now.Newer]) {
+		hasJustCome := l.steps[len(l.steps)-1].at.Sub(l.newerSince[label]) < arrival
+		if newer[label] > newer[now.Newer] && (hasJustCome || newer[label] >= RealShare*whole.Requests()) {
 			now.Newer = label
 		}
 	}
-	now.IsReplaced = now.Newer != "" && version.Requests() == 0
-	now.IsLeaving = now.Newer != "" && !l.isOwnScraped
+	hasRealShare := newer[now.Newer] >= RealShare*whole.Requests()
+	now.IsReplaced = hasRealShare && version.Requests() <= idleShare*newer[now.Newer]
+	now.IsLeaving = hasRealShare && !l.isOwnScraped
 	return now
 }
