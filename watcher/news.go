@@ -121,6 +121,9 @@ func goesOn(evaluations []rules.Evaluation) bool {
 func isOver(r *authority.Ruling, evaluations []rules.Evaluation) bool {
 	mayGoOn := func(rule string) bool {
 		e := evaluationOfRule(rule, evaluations)
+		if e.Verdict == rules.VerdictInconclusive { // its evidence fades for longer than the guards follow the trouble
+			e.Reasoning = cmp.Or(e.Reasoning, evaluationOfRule(rule, r.Evaluations).Reasoning)
+		}
 		hasEnded := guard.HasEnded(e.Reasoning) && !e.Reasoning.ComesBack
 		return !hasEnded && e.Verdict != rules.VerdictHealthy
 	}

@@ -12,7 +12,12 @@ import (
 // Each claim of the report is a guarantee: about targets, acceptances, passes, pages, recoveries, and a person's rollback.
 func TestGuaranteesHoldWhenTheTruthChangesAfterADecision(t *testing.T) {
 	t.Parallel()
+	const newerAsControl, idleSlot, mixedAttempts, fadingEvidence = 1100015, 1100099, 1100062, 1200233
+	seeds := []uint64{newerAsControl, idleSlot, mixedAttempts, fadingEvidence}
 	for seed := range uint64(testsize.Choose(1, 2) * len(stories)) {
+		seeds = append(seeds, seed)
+	}
+	for _, seed := range seeds {
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
 			t.Parallel()
 			result, err := NewAftermath(seed).Judge(t.Context(), "")
