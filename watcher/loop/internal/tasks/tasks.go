@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/bakewatch/bakewatch/watcher"
@@ -27,6 +28,7 @@ type Loop struct {
 	Requests       chan func(context.Context) // of people: they don't queue behind results
 	Closed         chan struct{}              // closed when the loop accepts no more input
 	isSimulated    bool
+	lastDone       atomic.Pointer[chan struct{}] // of the newest simulated task
 }
 
 // NewLoop returns a loop whose caller sets Ctx, and runs what arrives in Results and Requests.
@@ -47,19 +49,28 @@ func (l *Loop) Later(do func(context.Context)) {
 	l.Go(func() { l.Send(do) })
 }
 
-// GoAll starts tasks side by side. A simulated loop runs them in their order, so that each run has the same results.
-func (l *Loop) GoAll(all []func()) {
+// Go starts a task. A simulated loop runs its tasks in their order, so that each run has the same results.
+func (l *Loop) Go(task func()) {
 	if !l.isSimulated {
-		for _, task := range all {
-			l.Go(task)
-		}
+		l.WaitGroup.Go(task)
 		return
 	}
-	l.Go(func() {
-		for _, task := range all {
-			task()
+	done := make(chan struct{})
+	earlier := l.lastDone.Swap(&done)
+	l.WaitGroup.Go(func() {
+		defer close(done)
+		if earlier != nil {
+			<-*earlier
 		}
+		task()
 	})
+}
+
+// GoAll starts several.
+func (l *Loop) GoAll(all []func()) {
+	for _, task := range all {
+		l.Go(task)
+	}
 }
 
 // Call runs a function in the loop's goroutine and waits for it. Once the function has
