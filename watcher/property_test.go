@@ -268,8 +268,10 @@ func (h *laneInvariantChecker) checkDecision(t *rapid.T, before watcher.Lane, e 
 		t.Fatalf("decided to roll back a rollback")
 	case e.RollbackDecision.DecisionMethod == "silence" && slices.ContainsFunc(w.Question.Votes, func(v authority.Vote) bool { return v.Choice == authority.ChoiceKeepVersion }):
 		t.Fatalf("rolled back on timeout against votes %+v", w.Question.Votes)
-	case w.IsRollbackDeployment || w.WasRolledBackBefore:
-		t.Fatalf("rolled back a rollback (%v) or a version that was rolled back before (%v)", w.IsRollbackDeployment, w.WasRolledBackBefore)
+	case w.IsRollbackDeployment:
+		t.Fatalf("rolled back a rollback")
+	case w.WasRolledBackBefore && !e.RollbackDecision.IsByPeople():
+		t.Fatalf("rolled back a second time without people, by %s", e.RollbackDecision.DecisionMethod)
 	case e.RollbackDecision.DecisionMethod == "votes" && (len(e.RollbackDecision.Votes) == 0 || w.Question == nil):
 		t.Fatalf("decided by votes without votes")
 	case e.RollbackDecision.DecisionMethod == "votes":
