@@ -30,16 +30,7 @@ func measureDrawnReleases(pattern *regexp.Regexp) error {
 }
 
 func measureDrawnDays(pattern *regexp.Regexp) error {
-	var chosen []draw.Days
-	for i := range chooseSeedCount(150) {
-		if days := draw.NewDays(*firstSeed + uint64(i)); pattern.MatchString(days.String()) {
-			chosen = append(chosen, days)
-		}
-	}
-	if len(chosen) == 0 {
-		return fmt.Errorf("-cells matches no days. They are described like this: %s", draw.NewDays(*firstSeed))
-	}
-	results, err := judgeEach(chosen, draw.Days.Judge)
+	results, err := judgeMatchingDays(pattern, chooseSeedCount(150), draw.NewDays, draw.Days.Judge)
 	if err != nil {
 		return err
 	}
@@ -47,20 +38,24 @@ func measureDrawnDays(pattern *regexp.Regexp) error {
 }
 
 func measureAftermaths(pattern *regexp.Regexp) error {
-	var chosen []draw.Aftermath
-	for i := range chooseSeedCount(420) {
-		if days := draw.NewAftermath(*firstSeed + uint64(i)); pattern.MatchString(days.String()) {
-			chosen = append(chosen, days)
-		}
-	}
-	if len(chosen) == 0 {
-		return fmt.Errorf("-cells matches no days. They are described like this: %s", draw.NewAftermath(*firstSeed))
-	}
-	results, err := judgeEach(chosen, draw.Aftermath.Judge)
+	results, err := judgeMatchingDays(pattern, chooseSeedCount(420), draw.NewAftermath, draw.Aftermath.Judge)
 	if err != nil {
 		return err
 	}
 	return outputReport("aftermath", draw.FormatAftermathReport(results))
+}
+
+func judgeMatchingDays[D fmt.Stringer, R judged](pattern *regexp.Regexp, count int, drawDays func(seed uint64) D, judge func(D, context.Context, string) (R, error)) ([]R, error) {
+	var chosen []D
+	for i := range count {
+		if days := drawDays(*firstSeed + uint64(i)); pattern.MatchString(days.String()) {
+			chosen = append(chosen, days)
+		}
+	}
+	if len(chosen) == 0 {
+		return nil, fmt.Errorf("-cells matches no days. They are described like this: %s", drawDays(*firstSeed))
+	}
+	return judgeEach(chosen, judge)
 }
 
 func measureDrawnWorkers() error {
