@@ -328,6 +328,18 @@ func TestRollbackTargetIsComparedWithBaseline(t *testing.T) {
 	if result := verify(30); result.Verdict != rules.VerdictBreached {
 		t.Errorf("not recovered: %+v", result)
 	}
+	s.historyAt = func(at time.Time) counts {
+		if deployedAt.Sub(at) < 2*time.Hour {
+			return s.drawCounts(30)
+		}
+		return s.drawCounts(1)
+	}
+	if result := verify(30); result.Verdict != rules.VerdictBreached {
+		t.Errorf("the target was as bad in its last hours: %+v", result)
+	}
+	if result := verify(1); result.Verdict != rules.VerdictHealthy {
+		t.Errorf("it no longer is: %+v", result)
+	}
 }
 
 func TestInvalidSettingsAreRejected(t *testing.T) {

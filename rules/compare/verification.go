@@ -7,7 +7,9 @@ import (
 	"github.com/bakewatch/bakewatch/internal/judge/adapter"
 	"github.com/bakewatch/bakewatch/internal/judge/guard"
 	"github.com/bakewatch/bakewatch/internal/judge/picture"
+	"github.com/bakewatch/bakewatch/internal/judge/serving"
 	"github.com/bakewatch/bakewatch/rules"
+	"github.com/bakewatch/bakewatch/rules/eprocess"
 	"github.com/bakewatch/bakewatch/rules/internal/routes"
 	"github.com/bakewatch/bakewatch/rules/internal/shift"
 	"github.com/bakewatch/bakewatch/rules/threshold"
@@ -20,7 +22,7 @@ const recoveredFactor = 2
 const strayEvents = 15
 
 // verification holds the target of a rollback to the plan's limit, and waits for the routes that were broken before. The judge compares
-// the picture with the healthy level. A rule without one, or outside the judge, gets a limit from its history instead.
+// the picture with the healthy level. A rule without one, or outside the judge, gets a limit from its healthy history instead.
 type verification struct {
 	*Config
 	history    historyLoader
@@ -77,6 +79,9 @@ func (v *verification) start(past *picture.Past) {
 	}
 	c := TestOrLimitConfig{Config: *v.Config, FixedCutoff: v.history.cutoff}
 	c.Settings.MinBreachDuration, c.Settings.EvaluationMethod = 0, "threshold"
+	if !c.FewerIsWorse {
+		v.history.rows = withoutHarmAtEnd(v.history.rows, v.history.rowDuration())
+	}
 	switch baseline, hasHistory := v.history.estimateBaselineAndFreeRows(); {
 	case c.Limit != nil, v.isInExperiment:
 	case c.Rate != nil: // without a minimum of its own, it would wait until one event is within the limit
@@ -93,6 +98,17 @@ func (v *verification) start(past *picture.Past) {
 	if rule, err := c.newPlainLimitRule(); err == nil && c.testsForHigherBadShare() {
 		v.sinceStart = rule.NewTracker(v.deployment)
 	}
+}
+
+// withoutHarmAtEnd leaves the time before the trouble began. A baseline would take its last half hour for usual.
+func withoutHarmAtEnd(rows []eprocess.Counts, rowDuration time.Duration) []eprocess.Counts {
+	const step = 15 * time.Minute // such rules count few events
+	size := max(1, int(step/rowDuration))
+	h := serving.History{Symptom: serving.Errors, Step: time.Duration(size) * rowDuration}
+	for _, sum := range eprocess.SumInGroups(rows[len(rows)%size:], size) {
+		h.Day = append(h.Day, serving.Row{Level: picture.Level{Sum: sum.Bad, Count: sum.Total}})
+	}
+	return rows[:len(rows)-int(h.HarmAtEnd()/rowDuration)]
 }
 
 // findStrayShare returns the least limit that chance doesn't break. The past may be nil.

@@ -8,6 +8,7 @@ import (
 
 	"github.com/bakewatch/bakewatch/internal/ceiling"
 	"github.com/bakewatch/bakewatch/internal/judge/picture"
+	"github.com/bakewatch/bakewatch/internal/judge/serving"
 	"github.com/bakewatch/bakewatch/rules"
 )
 
@@ -111,18 +112,30 @@ type comparison struct {
 func (l Look) compareAll(m Measure, hours halfHours) (all []comparison) {
 	known, accepted := l.findKnownFactor(m, hours), l.findAccepted(m)
 	for end := l.from().Add(halfHour); !end.After(l.Until); end = end.Add(halfHour) {
-		now := hours.at(end)
-		var days []*block
-		for ago := picture.Day; ago <= picture.Week; ago += picture.Day {
-			if then := hours.at(end.Add(-ago)); !end.Add(-ago).After(l.lastBefore()) && measures[m].level(then).IsKnown() {
-				days = append(days, then)
-			}
-		}
-		c := compare(m, now, days, known)
+		c := compare(m, measures[m].level(hours.at(end)), l.findHistory(m, hours, end), known)
 		c.end, c.isWorse = end, c.isWorse && c.now.Mean() > accepted
 		all = append(all, c)
 	}
 	return all
+}
+
+// findHistory has a half hour on the days before the release that had a like load.
+func (l Look) findHistory(m Measure, hours halfHours, end time.Time) serving.History {
+	h, now := serving.History{Symptom: measures[m].symptom}, hours.at(end)
+	for ago := picture.Day; ago <= picture.Week; ago += picture.Day {
+		then := hours.at(end.Add(-ago))
+		level := measures[m].level(then)
+		isBefore := !end.Add(-ago).After(l.lastBefore())
+		if isBefore && level.IsKnown() && hasLikeLoad(m, now, then) {
+			h.SameHours = append(h.SameHours, serving.Row{Level: level})
+		}
+	}
+	return h
+}
+
+func hasLikeLoad(m Measure, now, then *block) bool {
+	isQuieter := m == CPU && then.requests() > likeLoad*now.requests() // that of an idle process is spread over fewer requests
+	return !isQuieter && now.requests() <= likeLoad*then.requests()+enoughRequests
 }
 
 // findAccepted returns the measure's ceiling, or 0. If only routes have one, it follows from what they came to in the bake.
@@ -150,21 +163,11 @@ func (l Look) findKnownFactor(m Measure, hours halfHours) float64 {
 	return factor
 }
 
-func compare(m Measure, now *block, days []*block, knownFactor float64) comparison {
-	level := measures[m].level
-	c := comparison{now: level(now)}
-	days = slices.DeleteFunc(days, func(then *block) bool {
-		isQuieter := m == CPU && then.requests() > likeLoad*now.requests() // that of an idle process is spread over fewer requests
-		return isQuieter || now.requests() > likeLoad*then.requests()+enoughRequests
-	})
-	if len(days) == 0 {
-		return c
-	}
-	slices.SortFunc(days, func(a, b *block) int { return cmp.Compare(level(a).Mean(), level(b).Mean()) })
-	c.usual = level(days[len(days)/2])
-	highest := level(days[len(days)-1])
+func compare(m Measure, now picture.Level, history serving.History, knownFactor float64) comparison {
+	usual, highest := history.AtSameHours()
+	c := comparison{now: now, usual: usual.Level}
 	limit := knownFactor * max(overMedian*max(c.usual.Mean(), measures[m].slack), overHighest*highest.Mean())
-	if len(days) < fewDays {
+	if len(history.SameHours) < fewDays {
 		limit *= roomOfFewDays
 	}
 	c.isWorse = c.now.Mean() > max(limit, highest.Mean()+laterSlack[m]) && m.exceeds(c.now, c.usual, 0)

@@ -12,6 +12,7 @@ import (
 	"slices"
 
 	"github.com/bakewatch/bakewatch/internal/judge/picture"
+	"github.com/bakewatch/bakewatch/internal/judge/serving"
 	"github.com/bakewatch/bakewatch/internal/judge/yardstick"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/quantity"
@@ -33,17 +34,18 @@ type traits struct {
 	name     string
 	unit     quantity.Unit
 	ruleKind string // that judges it
+	symptom  serving.Symptom
 	// slack is a difference that matters to no one.
 	slack float64
 	level func(*block) picture.Level
 }
 
 var measures = map[Measure]traits{
-	Errors:  {"error rate", quantity.UnitRatio, "error-rate", 0.001, func(b *block) picture.Level { return b.errors }},
-	Latency: {"mean latency", quantity.UnitSeconds, "latency", 0.001, func(b *block) picture.Level { return b.latency }},
-	CPU:     {"CPU per request", quantity.UnitSeconds, rules.KindResources, 0, func(b *block) picture.Level { return b.cpu }},
-	Memory:  {"memory", quantity.UnitBytes, rules.KindResources, 8 << 20, func(b *block) picture.Level { return b.memory }},
-	Handles: {"open handles", quantity.UnitNone, rules.KindResources, 50, func(b *block) picture.Level { return b.handles }},
+	Errors:  {"error rate", quantity.UnitRatio, "error-rate", serving.Errors, 0.001, func(b *block) picture.Level { return b.errors }},
+	Latency: {"mean latency", quantity.UnitSeconds, "latency", serving.Slowness, 0.001, func(b *block) picture.Level { return b.latency }},
+	CPU:     {"CPU per request", quantity.UnitSeconds, rules.KindResources, serving.Usage, 0, func(b *block) picture.Level { return b.cpu }},
+	Memory:  {"memory", quantity.UnitBytes, rules.KindResources, serving.Usage, 8 << 20, func(b *block) picture.Level { return b.memory }},
+	Handles: {"open handles", quantity.UnitNone, rules.KindResources, serving.Usage, 50, func(b *block) picture.Level { return b.handles }},
 }
 
 // OfPass are the measures that a pass reports, in their order.
@@ -102,8 +104,8 @@ type block struct {
 }
 
 func (b *block) addCounts(c *picture.Counts) {
-	b.errors = b.errors.Plus(picture.Level{Sum: c.Answers.Failed + c.Answers.FailedAtCallers, Count: c.Answers.All + c.Answers.FailedAtCallers})
-	if took := (picture.Level{Sum: c.Durations.Seconds, Count: c.Durations.Count}); took.IsKnown() && took.Sum > 0 {
+	b.errors = b.errors.Plus(serving.Errors.Of(c))
+	if took := serving.Slowness.Of(c); took.IsKnown() {
 		b.latency = b.latency.Plus(took)
 	}
 }

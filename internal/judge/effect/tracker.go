@@ -83,14 +83,7 @@ func learnLimits(week halfHours, bake time.Duration) map[Measure]float64 {
 }
 
 func (b *block) addStep(step *picture.Step, traffic *picture.Traffic, counts func(*picture.Instance) bool) {
-	known := traffic.Counts
-	if traffic.Err(picture.Errors) != nil {
-		known.Answers = picture.Answers{}
-	}
-	if traffic.Err(picture.MeanDuration) != nil {
-		known.Durations = picture.Durations{}
-	}
-	b.addCounts(&known)
+	b.addCounts(serving.Known(traffic))
 	for i := range step.Fleet.Instances {
 		if instance := &step.Fleet.Instances[i]; !instance.IsDown && counts(instance) {
 			b.addUsage(instance.Usage)

@@ -106,7 +106,7 @@ func NewExperiment(r Rollback) *Experiment {
 func (x *Experiment) Learn(past *picture.Past) {
 	x.labelsTell = past.Fleet.LabelsTellVersion
 	for _, s := range past.Between(x.BeganAt.Add(-x.Minute), x.BeganAt) {
-		x.before.Add(known(&s.Whole))
+		x.before.Add(Known(&s.Whole))
 	}
 	for _, s := range past.Between(x.BeganAt, x.EndedAt) {
 		x.noteStarts(s)
@@ -148,13 +148,13 @@ func (x *Experiment) Add(s *picture.Step) {
 // divide goes by the labels or, without them, by which processes have started.
 func (x *Experiment) divide(s *picture.Step) step {
 	next, bad := step{at: s.At}, map[string]bool{}
-	next.whole.Add(known(&s.Whole))
+	next.whole.Add(Known(&s.Whole))
 	if x.BeganAt.IsZero() || x.Strategy == rules.StrategyFeatureToggle {
 		return next
 	}
 	if x.labelsTell {
-		next.bad.Add(known(&s.Previous))
-		next.target.Add(known(&s.Version))
+		next.bad.Add(Known(&s.Previous))
+		next.target.Add(Known(&s.Version))
 		next.isBadGone = !s.Previous.IsScraped && s.Previous.Requests() == 0
 	}
 	for i := range s.Fleet.Shares {

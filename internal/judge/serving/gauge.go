@@ -33,11 +33,11 @@ func (g *gauge) isMean() bool { return g.Measure == picture.MeanDuration }
 func (g *gauge) of(c *picture.Counts) picture.Level {
 	switch g.Measure {
 	case picture.SlowRequests:
-		return picture.Level{Sum: c.Durations.Buckets.SurelyAbove(g.Edge), Count: c.Durations.Buckets.Total()}
+		return slowerThan(c, g.Edge)
 	case picture.MeanDuration:
-		return Slowness.of(c)
+		return Slowness.Of(c)
 	default:
-		return Errors.of(c)
+		return Errors.Of(c)
 	}
 }
 

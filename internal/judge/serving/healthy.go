@@ -9,106 +9,120 @@ import (
 )
 
 const (
-	// healthyRows are half an hour.
-	healthyRows = 6
 	// BusyShare of the mean rate tells users from the health checks of a night.
 	BusyShare = 0.5
-	// lastMinutes have two scrapes of any instance.
-	lastMinutes = 2 * picture.LongestScrape
+	// mostOfDay is a quantile of the busy rows. It allows for the day's load, and leaves out its outages.
+	mostOfDay = 0.75
+	median    = 0.5
 )
 
-// findHealthy returns the last half hour before the trouble began. It leaves out what the journal marks, and what is plainly
-// worse than most of the day, so that time alone makes no harm healthy. It allows for the same hour of yesterday.
-func findHealthy(past *picture.Past, s Symptom) (healthy picture.Counts) {
-	day := past.Minutes.Coarsen(picture.CoarseRow).Last(picture.Day)
-	rows := withoutUnhealthy(day, s)
-	if len(rows) == 0 {
-		for _, step := range past.HealthySteps() {
-			healthy.Add(&step.Whole.Counts)
+// History is what a service did before a release, without the times that the journal marks. The healthy level comes from here
+// for a rollback's target, its recovery, and all that is read after a watch. Any part may be missing.
+type History struct {
+	Symptom Symptom
+	// Day has a row for each Step, oldest first.
+	Day  Rows
+	Step time.Duration
+	// SameHours has the time of day in question on earlier days. Today is just before that time, and may have the trouble already.
+	SameHours Rows
+	Today     Row
+}
+
+// Row is the symptom in some minutes.
+type Row struct {
+	picture.Level
+	// slow is for a trial. Whether a time was healthy goes by the mean, because a thin tail moves too much.
+	slow picture.Level
+}
+
+// Rows are of equal length.
+type Rows []Row
+
+// Healthy returns the last half hour without harm, or what the service has at the time of day if that is more.
+func (h History) Healthy() Row {
+	ordinary := h.findOrdinary()
+	lately := h.sumLast(h.Day.without(func(r Row) bool { return ordinary.IsHarm(r.Level) }))
+	atHour, _ := h.AtSameHours()
+	if h.Symptom != Slowness || ordinary.IsHarm(atHour.Level) { // one such day may be an incident, so all must have it
+		days := slices.Concat(h.SameHours, Rows{h.Today}).without(Row.isEmpty)
+		atHour = slices.MinFunc(append(days, atHour), compareRows)
+	}
+	return slices.MaxFunc(Rows{lately, atHour}, compareRows)
+}
+
+// HealthyAllDay is Healthy for a stretch that has other hours too.
+func (h History) HealthyAllDay() picture.Level {
+	most, healthy := h.MostOfDay(), h.Healthy().Level
+	if most.Count > 0 && isClearlyLess(most, healthy, h.Symptom == Slowness) {
+		return healthy
+	}
+	return most
+}
+
+// MostOfDay returns a busy row that few others exceed.
+func (h History) MostOfDay() picture.Level { return h.Day.busy().quantile(mostOfDay).Level }
+
+// AtSameHours returns the middle and the worst of the earlier days, without those that had an outage then.
+func (h History) AtSameHours() (middle, worst Row) {
+	ordinary, anywhere := h.findOrdinary(), Course{Symptom: h.Symptom}
+	days := h.SameHours.without(func(r Row) bool { return r.isEmpty() || ordinary.IsHigh(r.Level) && anywhere.IsHigh(r.Level) })
+	if len(days) == 0 {
+		return Row{}, Row{}
+	}
+	slices.SortFunc(days, compareRows)
+	return days[len(days)/2], days[len(days)-1]
+}
+
+// HarmAtEnd returns for how long the day's last rows had harm. Empty rows don't end it.
+func (h History) HarmAtEnd() (length time.Duration) {
+	ordinary := h.findOrdinary()
+	for i, r := range slices.Backward(h.Day) {
+		if ordinary.IsHarm(r.Level) {
+			length = time.Duration(len(h.Day)-i) * h.Step
+		} else if !r.isEmpty() && !ordinary.IsHigh(r.Level) {
+			break
 		}
-		return healthy
 	}
-	c, latest := Course{Symptom: s, Usual: findMiddle(rows, s)}, sumLastRows(rows)
-	healthy = sumLastRows(slices.DeleteFunc(rows, func(r picture.Row) bool { return c.IsHarm(s.of(&r.Counts)) }))
-	if day[len(day)-1].At.Sub(day[0].At) <= picture.Day-time.Hour {
-		return healthy
-	}
-	yesterday := sumRows(withoutUnhealthy(day[:min(len(day), healthyRows)], s))
-	if s == Errors || c.IsHarm(s.of(&yesterday)) { // one such day may be an incident, and two are the time of day
-		yesterday = slices.MinFunc([]picture.Counts{yesterday, latest}, s.compare)
-	}
-	if isHarmAnywhere := (Course{Symptom: s}).IsHigh(s.of(&yesterday)); isHarmAnywhere {
-		return healthy
-	}
-	return slices.MaxFunc([]picture.Counts{healthy, yesterday}, s.compare)
+	return length
 }
 
-func (s Symptom) compare(a, b picture.Counts) int {
-	return cmp.Compare(s.of(&a).Mean(), s.of(&b).Mean())
+// findOrdinary measures harm against what half of the time had, so that some hours of it make nothing healthy.
+func (h History) findOrdinary() Course {
+	return Course{Symptom: h.Symptom, Usual: cmp.Or(h.Day.busy().quantile(median), h.SameHours.quantile(median)).Level}
 }
 
-func sumLastRows(rows []picture.Row) picture.Counts {
-	return sumRows(rows[max(0, len(rows)-healthyRows):])
+func (h History) rowsOfHalfHour() int { return max(1, int(30*time.Minute/h.Step)) }
+
+func (h History) sumLast(rs Rows) Row { return rs[max(0, len(rs)-h.rowsOfHalfHour()):].sum() }
+
+func (r Row) isEmpty() bool { return !r.IsKnown() }
+
+func (r Row) plus(more Row) Row { return Row{r.Plus(more.Level), r.slow.Plus(more.slow)} }
+
+func compareRows(a, b Row) int { return cmp.Compare(a.Mean(), b.Mean()) }
+
+func (rs Rows) without(isLeftOut func(Row) bool) Rows {
+	return slices.DeleteFunc(slices.Clone(rs), isLeftOut)
 }
 
-func withoutUnhealthy(rows []picture.Row, s Symptom) []picture.Row {
-	return slices.DeleteFunc(slices.Clone(rows), func(r picture.Row) bool {
-		isEmpty := s.of(&r.Counts).Count == 0 && r.Durations.Requests() == 0
-		return !r.Mark.IsHealthy() || isEmpty
-	})
-}
-
-func sumRows(rows []picture.Row) (sum picture.Counts) {
-	for i := range rows {
-		sum.Add(&rows[i].Counts)
+func (rs Rows) sum() (sum Row) {
+	for _, r := range rs {
+		sum = sum.plus(r)
 	}
 	return sum
 }
 
-// findMiddle returns the median of the busy rows.
-func findMiddle(rows []picture.Row, s Symptom) picture.Level {
-	all := sumRows(rows)
-	least := BusyShare * s.of(&all).Count / float64(len(rows))
-	var busy []picture.Level
-	for i := range rows {
-		if l := s.of(&rows[i].Counts); l.Count >= least {
-			busy = append(busy, l)
-		}
-	}
-	if len(busy) == 0 {
-		return picture.Level{}
-	}
-	slices.SortFunc(busy, func(a, b picture.Level) int { return cmp.Compare(a.Mean(), b.Mean()) })
-	return busy[(len(busy)-1)/2]
+func (rs Rows) busy() Rows {
+	known := rs.without(Row.isEmpty)
+	least := BusyShare * known.sum().Count / float64(max(1, len(known)))
+	return known.without(func(r Row) bool { return r.Count < least })
 }
 
-// ServedLast returns the last minutes that are surely of the version which a deployment has replaced.
-func ServedLast(past *picture.Past, deployedAt time.Time) (sum picture.Counts) {
-	if past.Fleet.LabelsTellVersion {
-		for _, step := range past.Between(deployedAt.Add(-lastMinutes), deployedAt) {
-			sum.Add(known(&step.Others))
-		}
+func (rs Rows) quantile(q float64) Row {
+	known := rs.without(Row.isEmpty)
+	if len(known) == 0 {
+		return Row{}
 	}
-	if sum.Requests() > 0 {
-		return sum
-	}
-	for _, step := range past.UpToBefore(lastMinutes) {
-		sum.Add(known(&step.Whole))
-	}
-	return sum
-}
-
-// known leaves out what couldn't be read, which would look like a recovery.
-func known(t *picture.Traffic) *picture.Counts {
-	counts := t.Counts
-	if t.Err(picture.Errors) != nil {
-		counts.Answers = picture.Answers{}
-	}
-	if t.BucketsErr != nil {
-		counts.Durations.Buckets = picture.Buckets{}
-	}
-	if t.MeanErr != nil {
-		counts.Durations.Count, counts.Durations.Seconds = 0, 0
-	}
-	return &counts
+	slices.SortFunc(known, compareRows)
+	return known[int(q*float64(len(known)-1))]
 }

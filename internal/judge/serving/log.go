@@ -84,7 +84,7 @@ func (l *Log) Learn(past *picture.Past) {
 }
 
 func withoutBuckets(t *picture.Traffic) picture.Counts {
-	counts := *known(t)
+	counts := *Known(t)
 	counts.Durations.Buckets = picture.Buckets{}
 	return counts
 }
@@ -164,8 +164,8 @@ func (l *Log) Now() (now Now) {
 	}
 	now.Version, now.OlderShare = levelsOf(&version).With(Downtime, now.Version.Downtime), older/whole.Requests()
 	for _, s := range symptoms {
-		if (Course{Symptom: s, Usual: s.of(&l.healthy)}).IsHarm(s.of(&whole)) {
-			now.Harm = now.Harm.With(s, s.of(&whole).Mean())
+		if (Course{Symptom: s, Usual: s.Of(&l.healthy)}).IsHarm(s.Of(&whole)) {
+			now.Harm = now.Harm.With(s, s.Of(&whole).Mean())
 		}
 	}
 	for _, label := range slices.Sorted(maps.Keys(newer)) {

@@ -127,8 +127,8 @@ func TestHealthyLevelFollowsTheDayButNoIncident(t *testing.T) {
 			}
 			counts.Durations.Count, counts.Durations.Seconds = 1000, 1000*mean
 			return counts
-		}), Slowness)
-		if got := Slowness.of(&healthy).Mean(); got != c.want {
+		}), Slowness, 0)
+		if got := healthy.Mean(); got != c.want {
 			t.Errorf("%s: %vs, want %v", name, got, c.want)
 		}
 	}

@@ -4,6 +4,7 @@
 //	symptom.go     what counts as harm
 //	course.go      a symptom at several times, for a stretch without a watch
 //	healthy.go     the level before the trouble began
+//	past.go        that level, from the picture of a watch
 //	log.go         the last minutes of a watch
 //	experiment.go  who serves after a rollback
 //	trial.go       how well, and whether the rollback has helped
@@ -29,6 +30,8 @@ const (
 	Refusals
 	Slowness
 	Downtime
+	// Usage is of CPU, memory or handles. It has a History, but is no harm by itself.
+	Usage
 )
 
 var symptoms = []Symptom{Errors, Refusals, Slowness, Downtime}
@@ -60,8 +63,8 @@ func (s Symptom) Describe(mean float64) string { return fmt.Sprintf(limits[s].fo
 // LeastHarm is the smallest rise that counts.
 func (s Symptom) LeastHarm() float64 { return limits[s].rise }
 
-// of returns zero for what requests don't show.
-func (s Symptom) of(c *picture.Counts) picture.Level {
+// Of returns zero for what requests don't show.
+func (s Symptom) Of(c *picture.Counts) picture.Level {
 	a := c.Answers
 	failed := picture.Level{Sum: a.Failed + a.FailedAtCallers, Count: max(a.All, a.Failed) + a.FailedAtCallers}
 	switch {
@@ -85,7 +88,7 @@ type Levels struct {
 
 func levelsOf(c *picture.Counts) (l Levels) {
 	for _, s := range symptoms {
-		l = l.With(s, s.of(c).Mean())
+		l = l.With(s, s.Of(c).Mean())
 	}
 	return l
 }

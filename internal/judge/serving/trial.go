@@ -45,26 +45,26 @@ type Trial struct {
 
 // NewTrial is called after Learn, with the same past.
 func (x *Experiment) NewTrial(terms Terms, past *picture.Past) *Trial {
-	t, symptom, focuses := &Trial{Terms: terms, x: x}, Errors, []picture.Focus{{Measure: picture.Errors}}
+	t, symptom, measure := &Trial{Terms: terms, x: x}, Errors, picture.Errors
 	if terms.Focus.Measure.IsOfDurations() {
-		symptom, focuses = Slowness, []picture.Focus{{Measure: picture.MeanDuration}}
+		symptom, measure = Slowness, picture.MeanDuration
 	}
+	healthy := findHealthy(past, symptom, terms.Focus.Edge)
+	gauges := []gauge{{Focus: picture.Focus{Measure: measure}, healthy: healthy.Level}}
 	if terms.Focus.Edge > 0 {
-		focuses = append(focuses, picture.Focus{Measure: picture.SlowRequests, Edge: terms.Focus.Edge})
+		gauges = append(gauges, gauge{Focus: picture.Focus{Measure: picture.SlowRequests, Edge: terms.Focus.Edge}, healthy: healthy.slow})
 	}
-	healthy := findHealthy(past, symptom)
-	for _, focus := range focuses {
-		g := gauge{Focus: focus}
-		g.healthy, g.before = g.of(&healthy), g.of(&x.before)
+	for _, g := range gauges {
+		g.before = g.of(&x.before)
 		g.setMost(terms.Margin)
 		for _, s := range past.Between(time.Time{}, x.EndedAt) {
-			g.notePause(s.At, g.of(known(&s.Whole)), x.Minute)
+			g.notePause(s.At, g.of(Known(&s.Whole)), x.Minute)
 		}
 		if g.healthy.Count >= enoughRequests && !terms.HasOnlyLimit {
 			t.gauges = append(t.gauges, g)
 		}
 	}
-	usual := symptom.of(&healthy).Mean()
+	usual := healthy.Mean()
 	if symptom == Errors {
 		t.usualStart = course.LearnColdStart(&past.Fleet, course.CountFailures, WorseningFactor*usual+guard.NegligibleShare)
 	} else if usual > 0 {

@@ -13,13 +13,18 @@ import (
 
 // Monitor reads the last minutes of a service again and again, and what they are compared with only once.
 type Monitor struct {
-	plan     *rules.Plan
-	question target.Question
-	measures []measure
-	// known has a course for each measure, without its last minutes; nil: they weren't read yet.
-	known     []serving.Course
+	plan      *rules.Plan
+	question  target.Question
+	measures  []measure
+	known     []reference // for each measure; nil: they weren't read yet
 	usualRate float64
 	busySince time.Time
+}
+
+// reference is what the last minutes are compared with.
+type reference struct {
+	before serving.History
+	then   picture.Level
 }
 
 // NewMonitor sends no query.
@@ -46,11 +51,15 @@ func (m *Monitor) Read(query QueryFunc, report *followup.Report) error {
 		if r.err != nil {
 			return r.err
 		}
-		c := m.known[i]
+		before := m.known[i].before
+		c := serving.Course{Symptom: measure.symptom, Usual: before.HealthyAllDay(), Accepted: m.question.Accepted.Of(measure.symptom), Then: m.known[i].then}
 		if c.Symptom == serving.Slowness && last.rate() > likeRate*m.usualRate && m.usualRate > 0 { // as on a Monday
 			c.Usual = picture.Level{}
 		}
 		c.Last, c.End = last.sumLast(c, latestRows*last.step), last.levels[len(last.levels)-1]
+		if mayBeDailyPeak(c) {
+			c.Usual = r.withSameHours(before, measure, m.question.UsualUntil, report.At).HealthyAllDay()
+		}
 		c.HarmFrom = last.findOnset(c, report.At)
 		report.Courses = append(report.Courses, c)
 		if measure.symptom == serving.Errors && last.sum().Count >= lastRequests && last.rate() >= serving.BusyShare*m.usualRate {
@@ -58,7 +67,7 @@ func (m *Monitor) Read(query QueryFunc, report *followup.Report) error {
 			report.BusyFor = report.At.Sub(m.busySince)
 		}
 	}
-	return nil
+	return r.err
 }
 
 func (m *Monitor) learn(r *reader) {
@@ -66,12 +75,12 @@ func (m *Monitor) learn(r *reader) {
 		return
 	}
 	q := m.question
-	var known []serving.Course
+	var known []reference
 	for _, measure := range m.measures {
-		before, then := r.readRows(measure, q.UsualFrom, q.UsualUntil), r.readUpTo(measure, q.Record.DeployedAt, q.Record.At)
-		known = append(known, serving.Course{Symptom: measure.symptom, Usual: before.findUsual(), Accepted: q.Accepted.Of(measure.symptom), Then: then.sumAsAtEnd()})
+		before := r.readRows(measure, q.UsualFrom, q.UsualUntil).toHistory(measure.symptom)
+		known = append(known, reference{before, r.readUpTo(measure, q.Record.DeployedAt, q.Record.At).sumAsAtEnd()})
 		if measure.symptom == serving.Errors {
-			m.usualRate = before.rateOf(before.findUsual())
+			m.usualRate = usualRate(before)
 		}
 	}
 	if r.err == nil {

@@ -22,8 +22,6 @@ const (
 	lastRows, lastRequests = 5, 100
 	// minRequests are the fewest that say anything.
 	minRequests = 20
-	// usualQuantile of the busy rows allows for the day's peak, and leaves out its outages.
-	usualQuantile = 0.75
 	// likeRate is how many times busier the version may be, and still be compared with the time before it.
 	likeRate = 5
 )
@@ -118,16 +116,15 @@ func (r *reader) readUpTo(m measure, from, until time.Time) rows {
 }
 
 func (r *reader) readCourse(m measure, q target.Question, life rows) serving.Course {
-	before := r.readRows(m, q.UsualFrom, q.UsualUntil)
+	before := r.readRows(m, q.UsualFrom, q.UsualUntil).toHistory(m.symptom)
 	c := serving.Course{Symptom: m.symptom, Accepted: q.Accepted.Of(m.symptom), Then: r.readUpTo(m, q.Record.DeployedAt, q.Record.At).sumAsAtEnd()}
-	if usual := before.findUsual(); m.symptom == serving.Downtime || likeRate*before.rateOf(usual) >= life.rate() {
-		c.Usual = usual
-	}
-	if m.symptom == serving.Slowness && q.Record.HadPassed { // the day's peak is no trouble
-		sameHour := q.Until.Add(-q.Until.Sub(q.UsualUntil).Truncate(day) - day)
-		c.Usual = slices.MaxFunc([]picture.Level{c.Usual, r.readUpTo(m, time.Time{}, sameHour).sum()}, compareMeans)
+	if m.symptom == serving.Downtime || likeRate*usualRate(before) >= life.rate() {
+		c.Usual = before.HealthyAllDay()
 	}
 	c.Last = life.sumLast(c, lastRows*r.minStep)
+	if mayBeDailyPeak(c) {
+		c.Usual = r.withSameHours(before, m, q.UsualUntil, q.Until).HealthyAllDay()
+	}
 	c.HarmFrom = life.findOnset(c, q.Until)
 	end := r.readRows(m, q.Until.Add(-r.minStep), q.Until)
 	if m.symptom != serving.Downtime && end.rate() >= serving.BusyShare*life.rate() { // a crash loop is up at times
@@ -138,6 +135,17 @@ func (r *reader) readCourse(m measure, q target.Question, life rows) serving.Cou
 		c.Before = r.readRows(m, q.Record.DeployedAt.Add(-r.minStep), q.Record.DeployedAt).sum()
 	}
 	return c
+}
+
+func mayBeDailyPeak(c serving.Course) bool { return c.Symptom == serving.Slowness && c.IsHarm(c.Last) }
+
+// withSameHours adds the minutes up to a time of day, from the last two days that count as usual.
+func (r *reader) withSameHours(h serving.History, m measure, usualUntil, at time.Time) serving.History {
+	last := at.Add(-at.Sub(usualUntil).Truncate(day) - day)
+	for _, until := range []time.Time{last, last.Add(-day)} {
+		h.SameHours = append(h.SameHours, serving.Row{Level: r.readUpTo(m, time.Time{}, until).sumAsAtEnd()})
+	}
+	return h
 }
 
 // wasAlwaysBusier compares with the same hours of the last day before the version, and of a week ago if the server has that.

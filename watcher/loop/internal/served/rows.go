@@ -1,7 +1,6 @@
 package served
 
 import (
-	"cmp"
 	"slices"
 	"time"
 
@@ -40,16 +39,16 @@ func (rs rows) isQuiet(row picture.Level) bool {
 	return row.Count == 0 || rs.rateOf(row) < serving.BusyShare*rs.rate()
 }
 
-func compareMeans(a, b picture.Level) int { return cmp.Compare(a.Mean(), b.Mean()) }
-
-func (rs rows) findUsual() picture.Level {
-	busy := slices.DeleteFunc(slices.Clone(rs.levels), rs.isQuiet)
-	if len(busy) == 0 {
-		return picture.Level{}
+func (rs rows) toHistory(s serving.Symptom) serving.History {
+	h := serving.History{Symptom: s, Step: rs.step}
+	for _, l := range rs.levels {
+		h.Day = append(h.Day, serving.Row{Level: l})
 	}
-	slices.SortFunc(busy, compareMeans)
-	return busy[int(usualQuantile*float64(len(busy)-1))]
+	return h
 }
+
+// usualRate is that of the busy hours.
+func usualRate(h serving.History) float64 { return h.MostOfDay().Count / h.Step.Seconds() }
 
 // sumLast passes over quiet rows that look well, because a night shows no recovery.
 func (rs rows) sumLast(c serving.Course, span time.Duration) (last picture.Level) {

@@ -1,0 +1,76 @@
+package serving
+
+import (
+	"time"
+
+	"github.com/bakewatch/bakewatch/internal/judge/picture"
+)
+
+// lastMinutes have two scrapes of any instance.
+const lastMinutes = 2 * picture.LongestScrape
+
+// findHealthy returns the level for the half hour that follows a watch's past. Slow requests are those above the edge.
+func findHealthy(past *picture.Past, s Symptom, edge float64) (healthy Row) {
+	day := past.Minutes.Coarsen(picture.CoarseRow).Last(picture.Day)
+	h := History{Symptom: s, Day: s.listUnmarked(day, edge), Step: picture.CoarseRow}
+	if len(h.Day) == 0 {
+		for _, step := range past.HealthySteps() {
+			healthy = healthy.plus(s.newRow(&step.Whole.Counts, edge))
+		}
+		return healthy
+	}
+	if day[len(day)-1].At.Sub(day[0].At) > picture.Day-time.Hour {
+		yesterday := day[:min(len(day), h.rowsOfHalfHour())]
+		h.SameHours, h.Today = Rows{s.listUnmarked(yesterday, edge).sum()}, h.sumLast(h.Day)
+	}
+	return h.Healthy()
+}
+
+func (s Symptom) listUnmarked(rows []picture.Row, edge float64) (unmarked Rows) {
+	for i := range rows {
+		row := s.newRow(&rows[i].Counts, edge)
+		if rows[i].Mark.IsHealthy() && row != (Row{}) {
+			unmarked = append(unmarked, row)
+		}
+	}
+	return unmarked
+}
+
+func (s Symptom) newRow(c *picture.Counts, edge float64) Row {
+	return Row{Level: s.Of(c), slow: slowerThan(c, edge)}
+}
+
+func slowerThan(c *picture.Counts, edge float64) picture.Level {
+	return picture.Level{Sum: c.Durations.Buckets.SurelyAbove(edge), Count: c.Durations.Buckets.Total()}
+}
+
+// ServedLast returns the last minutes that are surely of the version which a deployment has replaced.
+func ServedLast(past *picture.Past, deployedAt time.Time) (sum picture.Counts) {
+	if past.Fleet.LabelsTellVersion {
+		for _, step := range past.Between(deployedAt.Add(-lastMinutes), deployedAt) {
+			sum.Add(Known(&step.Others))
+		}
+	}
+	if sum.Requests() > 0 {
+		return sum
+	}
+	for _, step := range past.UpToBefore(lastMinutes) {
+		sum.Add(Known(&step.Whole))
+	}
+	return sum
+}
+
+// Known leaves out what couldn't be read, which would look like a recovery.
+func Known(t *picture.Traffic) *picture.Counts {
+	counts := t.Counts
+	if t.Err(picture.Errors) != nil {
+		counts.Answers = picture.Answers{}
+	}
+	if t.BucketsErr != nil {
+		counts.Durations.Buckets = picture.Buckets{}
+	}
+	if t.MeanErr != nil {
+		counts.Durations.Count, counts.Durations.Seconds = 0, 0
+	}
+	return &counts
+}
