@@ -305,6 +305,7 @@ func applyReminderOrEscalation(w *Watch, e Entry) {
 		return
 	}
 	w.applyCurrentFigures(e)
+	w.proposeCurrentCeilings(e.Evaluations)
 	w.OpenQuestionReminders = append(slices.Clip(w.OpenQuestionReminders), *e.Reminder)
 	if e.Reminder.Occasion != ReminderOnEscalation && e.Reminder.Occasion != ReminderWithoutRollback {
 		return

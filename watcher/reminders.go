@@ -4,7 +4,9 @@ import (
 	"slices"
 	"time"
 
+	"github.com/bakewatch/bakewatch/internal/judge/guard"
 	"github.com/bakewatch/bakewatch/rules"
+	"github.com/bakewatch/bakewatch/watcher/internal/acceptance"
 )
 
 // newVoterReminderEntryIfDue returns the entry that reminds voters, at half of their time and in the
@@ -42,6 +44,10 @@ func (w *Watch) wasReminderSentAtCurrentLevel(of ReminderOccasion) bool {
 
 // withCurrentFigures completes an entry whose message repeats the breach. Messages are built without the periodic verdicts.
 func (l Lane) withCurrentFigures(e Entry, in LaneInput) Entry {
+	isByVotes := e.Kind == EntryRollbackDecided && e.RollbackDecision.DecisionMethod == DecidedByVotes
+	if isByVotes { // its ruling is the one that people voted on
+		e.Evaluations = shrinkEvaluations(EvaluationsWithoutQueries(l.currentEvaluations(in)))
+	}
 	if e.Kind == EntryRemindedOrEscalated || e.NoteTopic == NoteTopicQuestionUnanswered || e.NoteTopic == NoteTopicQuestionUndelivered {
 		e.Evaluations = EvaluationsWithoutQueries(l.currentEvaluations(in))
 	}
@@ -59,4 +65,22 @@ func (w *Watch) applyCurrentFigures(e Entry) {
 	if len(e.Evaluations) > 0 {
 		applyVerdicts(w, Entry{At: w.LastEvaluationsJournaledAt, Evaluations: e.Evaluations}) // the periodic verdicts keep their rhythm
 	}
+}
+
+// proposeCurrentCeilings lets the answer accept mean what the last reminder has shown. Votes that are cast keep their ceilings.
+func (w *Watch) proposeCurrentCeilings(latest []rules.Evaluation) {
+	rule := w.Ruling.DecidingRuleName
+	now := evaluationOfRule(rule, latest)
+	_, isPending := w.accepted.Find(w.Deployment, rule, acceptance.Pending)
+	if isPending || now.Verdict != rules.VerdictBreached || guard.HasEnded(now.Reasoning) {
+		return
+	}
+	ruling := *w.Ruling
+	ruling.Evaluations = slices.Clone(ruling.Evaluations)
+	for i := range ruling.Evaluations {
+		if ruled := &ruling.Evaluations[i]; ruled.RuleName == rule {
+			ruled.Acceptable, ruled.Accepted = now.Acceptable, now.Accepted
+		}
+	}
+	w.Ruling = &ruling
 }

@@ -34,9 +34,9 @@ func withoutEmpty(lines []string) []string {
 func joinSentences(sentences ...string) string { return strings.Join(withoutEmpty(sentences), " ") }
 
 // addHarm returns the symptom, for the title. It adds what that is compared with, other breached rules, and the cause.
-func addHarm(m *actions.Message, w *watcher.Watch) (symptom string) {
+func addHarm(m *actions.Message, w *watcher.Watch, latest []rules.Evaluation) (symptom string) {
 	r := w.Ruling
-	symptom, comparison := SplitFirstSentence(findLatestReason(*r, w.JournaledEvaluationsToShow()))
+	symptom, comparison := SplitFirstSentence(findLatestReason(*r, latest))
 	addPageLines(m, comparison...)
 	if len(r.Reasons) > 1 {
 		addChatLines(m, r.Reasons[1:]...)

@@ -47,7 +47,7 @@ func renderReminderOrEscalation(m *actions.Message, e messageContext) []actions.
 // fillQuestionMessage writes what is wrong, what is asked, what happens without an answer, and the details.
 func fillQuestionMessage(m *actions.Message, e messageContext, left time.Duration) {
 	w := e.watchAfter
-	symptom, isUnseen := addHarm(m, w), e.Reminder != nil && e.Text != ""
+	symptom, isUnseen := addHarm(m, w, w.JournaledEvaluationsToShow()), e.Reminder != nil && e.Text != ""
 	if isUnseen {
 		symptom = "Earlier: " + strings.TrimPrefix(symptom, "Earlier: ")
 	}

@@ -18,7 +18,7 @@ var sentenceByDecider = map[string]string{
 }
 
 func renderRollbackDecision(m *actions.Message, e messageContext) []actions.Audience {
-	symptom := addHarm(m, e.watchAfter)
+	symptom := addHarm(m, e.watchAfter, e.Evaluations)
 	m.Level, m.Title = actions.LevelUrgent, formatTitleWithDeployment(m, ": %s. It is being rolled back to %s", symptom, m.Target+describe.Company(e.Ruling.Release))
 	if e.Ruling.FallbackExecutorName != "" {
 		m.Title = formatTitleWithDeployment(m, ": %s. Running %s, because a rollback isn't possible", symptom, e.Ruling.FallbackExecutorName)

@@ -28,7 +28,7 @@ func renderRuling(m *actions.Message, e messageContext) []actions.Audience {
 		return renderQuestion(m, e)
 	}
 	w := e.watchAfter
-	symptom := addHarm(m, w)
+	symptom := addHarm(m, w, w.JournaledEvaluationsToShow())
 	if r.Power == rules.PowerNone {
 		m.Title = formatTitleWithDeployment(m, ": %s", symptom)
 		if spec, _ := w.Plan.FindRule(r.DecidingRuleName); spec.Origin == rules.OriginShape {

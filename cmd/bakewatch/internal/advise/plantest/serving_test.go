@@ -64,7 +64,12 @@ func TestQuestionsFollowTheirTrouble(t *testing.T) {
 	runTimelines(t, map[string]timeline{
 		"a reminder has current figures": {
 			failsBy(failingBy(0.1), failingBy(0.2).during(6, never)), "authority = [{ decide = 'ask', within = '16m' }]",
-			"advance 14m\nexpect message \"20% of requests fail\" topic=reminded to=pager",
+			"advance 14m\nexpect message \"20% of requests fail\" topic=reminded to=pager\n" +
+				"answer ana roll-back\nexpect message \"20% of requests fail\" topic=decided to=pager",
+		},
+		"it proposes a ceiling that covers them": {
+			failsBy(slowerBy(3), slowerBy(8).during(7, never)), "bake = '30m'\nauthority = [{ decide = 'ask', within = '16m' }]",
+			"advance 15m\nanswer ana accept\nadvance 5m\nexpect ruling none",
 		},
 		"none pages after the end": {
 			failsBy(failingBy(0.2).during(6, 9)), "bake = '30m'\nauthority = [{ decide = 'ask', within = '10m' }]",
