@@ -80,7 +80,9 @@ func printReasoning(out terminalPrinter, why *rules.Reasoning) {
 	}
 	out.printSection("Reasoning", nil)
 	for _, line := range messages.ListReasoning(why) {
-		out.printLine(noStyle, "  %-17s %s", line.Question+":", line.Answer)
+		if line.Answer != "" {
+			out.printLine(noStyle, "  %-17s %s", line.Question+":", line.Answer)
+		}
 	}
 }
 

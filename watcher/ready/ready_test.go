@@ -11,6 +11,7 @@ import (
 
 	"github.com/bakewatch/bakewatch/actions"
 	"github.com/bakewatch/bakewatch/actions/authority"
+	"github.com/bakewatch/bakewatch/internal/judge/serving"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
 	"github.com/bakewatch/bakewatch/watcher/ready"
@@ -138,7 +139,11 @@ var casesByCondition = map[rules.ReadyCondition]struct{ no, unknown changesByTex
 	"quarantine": {
 		changesByText{
 			"2 was rolled back": func(w *world) { w.lane.Ledger.QuarantinedVersions = []string{"2"} },
-			"v2.0.0 was":        func(w *world) { w.lane.Ledger.QuarantinedVersions, w.Deployment.Version = []string{"2.0.0"}, "v2.0.0" },
+			"2 may not be the cause": func(w *world) {
+				w.lane.Ledger.QuarantinedVersions = []string{"2"}
+				w.lane.Ledger.PastWatches = append(w.lane.Ledger.PastWatches, watcher.PastWatch{Version: "2", Outcome: watcher.OutcomeRolledBack, Recovery: serving.Unchanged})
+			},
+			"v2.0.0 was": func(w *world) { w.lane.Ledger.QuarantinedVersions, w.Deployment.Version = []string{"2.0.0"}, "v2.0.0" },
 		},
 		changesByText{"no version": forgetVersion},
 	},

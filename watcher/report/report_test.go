@@ -150,3 +150,15 @@ func TestValuesFromEventsNeverBecomeMarkdown(t *testing.T) {
 		}
 	}
 }
+
+func TestBlameIsInDoubtUntilPeopleClearTheVersion(t *testing.T) {
+	s := newStory().deploy("1").pass().deploy("2").breach(2).endRollback(actions.ResultDone).breach(11)
+	hasNote := func() bool { return strings.Contains(strings.Join(s.report().Notes, " "), "may not be the cause") }
+	if !hasNote() {
+		t.Errorf("no doubt in %q", s.report().Notes)
+	}
+	s.reportFalseAlarm()
+	if hasNote() {
+		t.Errorf("a false alarm is still in doubt: %q", s.report().Notes)
+	}
+}

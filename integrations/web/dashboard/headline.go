@@ -90,7 +90,7 @@ func (w *shownWatch) describeEnd() headline {
 	case w.Outcome == watcher.OutcomePassed: // perhaps despite a breach
 		why = joinSentences(why, joinSentences(w.ExplainPowerLimits()...))
 	}
-	return headline{w.Name() + strings.TrimSuffix(ending, "."), why}
+	return headline{w.Name() + strings.TrimSuffix(ending, "."), joinSentences(why, watcher.DescribeDoubtOfBlame(w.Recovery, w.Version))}
 }
 
 // worstEvaluation returns the rule that the headline is about.
@@ -186,9 +186,6 @@ func (w *shownWatch) describeTrafficShare(e rules.Evaluation) string {
 
 // currentCause may differ from that of the ruling, because an excuse ends with its cause.
 func (w *shownWatch) currentCause() rules.BreachAttribution {
-	if doubt := watcher.DescribeDoubtOfBlame(w.Recovery, w.Version); doubt != "" {
-		return rules.BreachAttribution{Cause: rules.CauseUnknown, Reasons: []string{doubt}}
-	}
 	if worst := w.worstEvaluation(); worst.Reasoning != nil {
 		return worst.Attribution
 	}

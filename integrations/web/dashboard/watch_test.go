@@ -169,3 +169,17 @@ func TestWatchPageGivesTheReasoningOnceAndAsText(t *testing.T) {
 	l.deploy("3.0.0")
 	l.expectTextsInOrder(t, path, lines...)
 }
+
+func TestRollbackThatDidNotHelpPutsTheBlameInDoubt(t *testing.T) {
+	const doubt = "2.4.0 may not be the cause"
+	f := newFixture()
+	l := f.addService("checkout")
+	path := l.watchPath()
+	l.breach(func(e *rules.Evaluation) { e.Attribution.Cause = rules.CauseThisDeployment })
+	l.endRollback(actions.ResultDone)
+	l.wait(11 * time.Minute)
+	l.breach()
+	f.expectTextsInOrder(t, "/", "checkout 2.4.0 was rolled back", doubt)
+	f.expectTextsInOrder(t, path, "checkout 2.4.0 was rolled back", doubt, "What is to blame", doubt)
+	f.expectTextsInOrder(t, "/services/checkout", "2.4.0", "Cause in doubt")
+}

@@ -133,3 +133,43 @@ func TestHealthyLevelFollowsTheDayButNoIncident(t *testing.T) {
 		}
 	}
 }
+
+func TestOutageOfAnEarlierDayIsNoReference(t *testing.T) {
+	for name, c := range map[string]struct {
+		percents      []float64
+		middle, worst float64
+	}{
+		"one outage":    {[]float64{1, 30, 2, 1}, 1, 2},
+		"a nightly job": {[]float64{8, 9, 1, 10}, 9, 10},
+		"a small rise":  {[]float64{1, 4, 1}, 1, 4},
+		"no day":        {},
+	} {
+		h := History{Symptom: Errors}
+		for _, percent := range c.percents {
+			h.SameHours = append(h.SameHours, Row{Level: picture.Level{Sum: percent, Count: 100}})
+		}
+		if middle, worst := h.AtSameHours(); middle.Sum != c.middle || worst.Sum != c.worst {
+			t.Errorf("%s: %v%% and %v%%, want %v%% and %v%%", name, middle.Sum, worst.Sum, c.middle, c.worst)
+		}
+	}
+}
+
+func TestHoursOfHarmNeverBecomeHealthy(t *testing.T) {
+	const rows = 288
+	for seed := range uint64(100) {
+		random := rand.New(rand.NewPCG(seed, 2))
+		harmful, share := 1+random.IntN(rows/2-1), 0.02+0.9*random.Float64()
+		h := History{Symptom: Errors, Step: picture.CoarseRow}
+		for i := range rows {
+			failing := usualShare * (0.5 + random.Float64())
+			if i >= rows-harmful {
+				failing = share
+			}
+			h.Day = append(h.Day, Row{Level: picture.Level{Sum: 5000 * failing, Count: 5000}})
+		}
+		h.SameHours, h.Today = h.Day[:1], h.Day[rows-1]
+		if healthy := h.Healthy().Mean(); healthy == 0 || healthy > 1.5*usualShare || h.HarmAtEnd() != time.Duration(harmful)*h.Step {
+			t.Fatalf("seed %d, %d rows fail %.2f: healthy is %.4f, and harm lasted %s", seed, harmful, share, healthy, h.HarmAtEnd())
+		}
+	}
+}

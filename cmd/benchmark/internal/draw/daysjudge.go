@@ -102,15 +102,27 @@ func (r *daysRun) live(ctx context.Context, v version) error {
 	return nil
 }
 
+// canPersonRollBack gives the order to a copy of the lane. It must lead to a question, or to a call of the executor.
 func (r *daysRun) canPersonRollBack() bool {
-	l, in := r.daemon.Lane(watchedLane), watcher.LaneInput{Now: r.daemon.Now()}
-	if w := l.OpenWatch; w != nil {
-		in.RollbackRequest = &watcher.PersonRequest{RequestedBy: "ana"}
-		return w.Question != nil || l.CheckRollbackRequest(in) == nil
+	l, order := r.daemon.Lane(watchedLane), &watcher.PersonRequest{RequestedBy: "ana"}
+	in := watcher.LaneInput{Now: r.daemon.Now(), RollbackRequest: order, PlanToReopen: r.plan}
+	if l.OpenWatch == nil {
+		past, err := l.FindWatchToReopen()
+		if err != nil || l.LastWatched() == nil {
+			return false
+		}
+		offer := l.OfferRollback(past, in)
+		order.Version, order.Target = offer.From, offer.To
+		order.NamedWatchSeq, order.IsConfirmed = offer.WatchSeq, true
 	}
-	past, err := l.FindWatchToReopen()
-	in.PlanToReopen = r.plan
-	return err == nil && l.LastWatched() != nil && l.OfferRollback(past, in).Refusal == ""
+	for e, hasMore := l.NextEntry(in); hasMore; e, hasMore = l.NextEntry(in) {
+		e.Seq = l.LastEntrySeq + 1
+		l = l.WithEntryApplied(e)
+	}
+	if grant, isDue := l.UnfinishedRollbackGrant(); isDue {
+		return l.CheckRollbackMayBeCalled(grant.IdempotencyKey()) == nil
+	}
+	return l.OpenWatch != nil && l.OpenWatch.Question != nil
 }
 
 func (r *daysRun) announceWhatIsDue(ctx context.Context, delay int) error {

@@ -1,0 +1,44 @@
+package served
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	"github.com/bakewatch/bakewatch/rules"
+	"github.com/bakewatch/bakewatch/watcher/internal/followup"
+	"github.com/bakewatch/bakewatch/watcher/internal/target"
+)
+
+func TestDailyPeakIsNoHarm(t *testing.T) {
+	plan := &rules.Plan{Service: "shop", EvaluationInterval: rules.Duration(15 * time.Second), Rules: []rules.RuleSpec{
+		{Kind: "latency", Options: []byte(`{"histogram": "duration_seconds"}`)},
+	}}
+	night := time.Date(2026, time.March, 4, 2, 0, 0, 0, time.UTC)
+	for name, c := range map[string]struct {
+		slowMornings []int // days of the month
+		isHarm       bool
+	}{
+		"every day":             {[]int{2, 3, 4}, false},
+		"only today":            {[]int{4}, true},
+		"an incident yesterday": {[]int{3, 4}, true},
+	} {
+		query := func(from, to time.Time, step time.Duration, _ []rules.Query) [][]rules.QueryResult {
+			var seconds, requests []rules.QueryResult
+			for at := from; !at.After(to); at = at.Add(step) {
+				mean := 0.06
+				if at.Hour() == 9 && slices.Contains(c.slowMornings, at.Day()) {
+					mean = 0.2
+				}
+				seconds = append(seconds, rules.QueryResult{Samples: []rules.Sample{{Value: mean * step.Seconds()}}})
+				requests = append(requests, rules.QueryResult{Samples: []rules.Sample{{Value: step.Seconds()}}})
+			}
+			return [][]rules.QueryResult{seconds, requests}
+		}
+		report := &followup.Report{At: night.Add(7*time.Hour + 30*time.Minute)}
+		err := NewMonitor(plan, "production", target.Question{From: night, UsualUntil: night}).Read(query, report)
+		if err != nil || (report.DescribeHarm() != "") != c.isHarm {
+			t.Errorf("%s: %q, %v", name, report.DescribeHarm(), err)
+		}
+	}
+}
