@@ -19,8 +19,9 @@ type starts struct {
 	coldShare    float64         // of the step's events, by any measure
 	replacedAt   time.Time       // when the oldest instance started, while all are cold again
 	// isRetry says that a fix has failed already, and that its trouble went on up to the deployment.
-	isRetry   bool
-	isInDoubt bool
+	isRetry    bool
+	isInDoubt  bool
+	fullWarmUp time.Duration // see endWarmUpOfRetry
 }
 
 const (
@@ -49,6 +50,7 @@ func (e *evidence) learnHabit(h course.ColdStart) {
 	e.starts.isRetry = e.starts.isRetry && !wasEverCold && (h.IsClean || e.Distribution == nil) // many services start slowly
 	e.starts.habit = h
 	e.warmUp.Duration = max(time.Duration(part*float64(e.warmUp.Duration)), h.Duration)
+	e.starts.fullWarmUp = e.warmUp.Duration
 }
 
 // followsFailedFix leaves a written warm_up alone.
@@ -62,10 +64,12 @@ func (e *evidence) endWarmUpOfRetry(last eprocess.Counts) {
 	short := max(time.Duration(retryWarmUp*float64(e.Settings.WarmUpDuration)), e.starts.habit.Duration)
 	least := likeRetry * e.history.lastMinutes.BadShare()
 	isAsBad := min(last.BadShare(), e.windowCountsOfArm(versionArmIndex).BadShare()) >= least
-	if e.starts.young.Total > 0 { // without a label, the older instances may still be those of the last attempt
-		isAsBad = isAsBad && e.starts.young.BadShare() >= least
-	}
-	if e.starts.isRetry && e.warmUpAge() >= short && isAsBad {
+	young := e.starts.young
+	switch {
+	case !e.starts.isRetry:
+	case young.Total > 0 && young.BadShare() < least: // without a label, the trouble so far may be that of the last attempt's instances
+		e.warmUp.Duration = e.starts.fullWarmUp
+	case isAsBad && e.warmUpAge() >= short:
 		e.warmUp.Duration = min(e.warmUp.Duration, short)
 	}
 }
@@ -90,6 +94,7 @@ func (e *evidence) endUnusualWarmUp() {
 	planned, c := time.Duration(e.Settings.WarmUpDuration), e.windowCountsOfArm(versionArmIndex)
 	if e.warmUp.Duration > planned && e.warmUpAge() >= planned && c.BadShare() > 2*e.starts.habit.Share && e.isUnusual(c) {
 		e.warmUp.Duration, e.starts.habit = planned, course.ColdStart{}
+		e.starts.fullWarmUp = planned
 	}
 }
 

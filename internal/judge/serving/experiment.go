@@ -118,18 +118,25 @@ func (x *Experiment) Learn(past *picture.Past) {
 
 func (x *Experiment) noteStarts(s *picture.Step) (hasAny bool) {
 	for i := range s.Fleet.Shares {
-		if share := &s.Fleet.Shares[i]; (share.IsNew || share.HasRestarted) && !x.isOlder(s, share.Instance) {
+		if share := &s.Fleet.Shares[i]; x.hasJustStarted(s, share) {
 			x.hasStarted[share.ID], hasAny = true, true
 		}
 	}
 	return hasAny
 }
 
-// isOlder goes by the start time, because the first step also reports earlier restarts.
-func (x *Experiment) isOlder(s *picture.Step, instance string) bool {
-	return slices.ContainsFunc(s.Fleet.Instances, func(i picture.Instance) bool {
-		return i.Name == instance && !i.Process.StartedAt.IsZero() && i.Process.StartedAt.Before(x.BeganAt.Add(-x.Interval))
-	})
+// hasJustStarted prefers the start time. The first step also reports earlier restarts, and misses one between the past and itself.
+func (x *Experiment) hasJustStarted(s *picture.Step, share *picture.Share) bool {
+	isReported := share.IsNew || share.HasRestarted
+	i := slices.IndexFunc(s.Fleet.Instances, func(i picture.Instance) bool { return i.Name == share.Instance && !i.Process.StartedAt.IsZero() })
+	if i < 0 {
+		return isReported
+	}
+	startedAt := s.Fleet.Instances[i].Process.StartedAt
+	if isReported {
+		return !startedAt.Before(x.BeganAt.Add(-x.Interval))
+	}
+	return startedAt.After(x.BeganAt) && !x.hasStarted[share.ID]
 }
 
 // Add takes each step once.
