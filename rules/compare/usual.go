@@ -58,7 +58,8 @@ func (e *evidence) followRaisedLevel(rows []eprocess.Counts, b *eprocess.Baselin
 	if b.IsUnusual(level) {
 		e.betterDays = fmt.Sprintf(" The service has seen better days, with %s.", e.formatLevel(b.SampleCounts.BadShare()))
 	}
-	drifted := share * min(maxLevelDrift, math.Exp(levelDeviations*b.LogDriftStdDev))
+	b.LogDriftStdDev = min(b.LogDriftStdDev, math.Log(maxLevelDrift)/levelDeviations)
+	drifted := share * math.Exp(levelDeviations*b.LogDriftStdDev)
 	drifted = min(drifted, share+maxDriftedShare)
 	b.NullShare = max(b.NullShare, min(course.NearlyAll, max(e.addRegressionMargin(share), drifted)))
 	b.UsualShare, b.ShareConfidenceBound, b.SampleCounts = share, share, level
