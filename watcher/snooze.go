@@ -38,6 +38,10 @@ const worseningFactorToAskAgain = serving.WorseningFactor
 
 // isClearlyWorseThanWhenKept compares the deciding rule's evaluation with the one that people voted on.
 func (w *Watch) isClearlyWorseThanWhenKept(ruling authority.Ruling) bool {
+	kept, found := evaluationOfRule(ruling.DecidingRuleName, w.EvaluationsWhenVersionKept), ruling.DecidingEvaluation()
+	if found.TotalEvents == 0 && found.Acceptable.HasGrownFrom(kept.Acceptable, worseningFactorToAskAgain) { // its value may be another figure
+		return true
+	}
 	before, known := badnessOfRule(ruling.DecidingRuleName, w.EvaluationsWhenVersionKept)
 	now, seen := badnessOfRule(ruling.DecidingRuleName, ruling.Evaluations)
 	return known && seen && now.isClearlyWorseThan(before)

@@ -104,3 +104,11 @@ func (l List) OfWhole(unit quantity.Unit, measured float64) (most float64) {
 	}
 	return most
 }
+
+// HasGrownFrom reports whether a subject of both proposals was measured higher than before, by more than the factor.
+func (l List) HasGrownFrom(earlier List, factor float64) bool {
+	return slices.ContainsFunc(l, func(now Ceiling) bool {
+		then, _ := earlier.find(now.Subject)
+		return !now.IsFloor && now.Unit == then.Unit && then.Measured > 0 && now.Measured > factor*then.Measured
+	})
+}

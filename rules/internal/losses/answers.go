@@ -1,6 +1,10 @@
 package losses
 
-import "github.com/bakewatch/bakewatch/internal/judge/picture"
+import (
+	"time"
+
+	"github.com/bakewatch/bakewatch/internal/judge/picture"
+)
 
 // answers counts errors as good, because they are the matter of another rule.
 type answers struct{ all, good float64 }
@@ -27,3 +31,18 @@ func (c *Config) count(of *picture.Counts) answers {
 	}
 	return answers{all, max(0, all-of.Answers.Rejected)}
 }
+
+// lately has the answers of one to two spans, so that a long loss is told by its current figures.
+type lately struct {
+	earlier, latest answers
+	since           time.Time
+}
+
+func (l *lately) add(a answers, at time.Time, span time.Duration) {
+	if at.Sub(l.since) >= span {
+		*l = lately{earlier: l.latest, since: at}
+	}
+	l.latest = l.latest.plus(a)
+}
+
+func (l *lately) sum() answers { return l.earlier.plus(l.latest) }

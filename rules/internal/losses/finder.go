@@ -136,7 +136,11 @@ type Loss struct {
 	IsUnjudged bool
 	// Before and Old are the same measure before the deployment, and on the other versions.
 	Before, Old Tally
+	lately      Tally // zero: only its whole time is known
 }
+
+// Now returns the level of its last minutes.
+func (l *Loss) Now() picture.Level { return cmp.Or(l.lately, l.Tally).Level() }
 
 // findWorst returns the first that is proven, or else the first that may yet be, or else the first. Any may be nil.
 func findWorst(all ...*Loss) *Loss {

@@ -24,6 +24,7 @@ type refusals struct {
 	Shortfall
 	onset        onset
 	own, old     answers // during the shortfall
+	lately       lately  // of own
 	before       answers // of the last minutes without the version
 	ofBake       answers
 	mostFrequent picture.Status
@@ -62,9 +63,11 @@ func (r *refusals) tallyOf(a answers) Tally {
 func (r *refusals) add(step *picture.Step, now onset) {
 	if r.Duration == 0 {
 		r.onset, r.own, r.old = now, answers{}, answers{}
+		r.lately = lately{}
 	}
 	own, whole := r.count(&step.Version.Counts), r.count(&step.Whole.Counts)
 	r.own, r.old = r.own.plus(own), r.old.plus(whole.minus(own))
+	r.lately.add(own, r.at, partMinutes*r.Minute/2)
 	r.ofBake = r.ofBake.plus(own)
 	t := r.tallyOf(own)
 	t.byRate -= r.usualRate * r.Interval.Seconds() * ratio(own.all, whole.all) // when users leave, the same refusals are a larger share
@@ -146,8 +149,8 @@ func (r *refusals) findCurrent() *Loss {
 	}
 	return &Loss{
 		Shortfall: r.Shortfall, IsReplaced: true, Status: r.mostFrequent.Name, IsGrave: r.lostOfAll() >= graveShare*r.onset.rate,
-		Before: r.tallyOf(r.before), Old: r.tallyOf(r.old),
-		Reason: describeRefusals(r.own, r.mostFrequent, r.goodShare),
+		Before: r.tallyOf(r.before), Old: r.tallyOf(r.old), lately: r.tallyOf(r.lately.sum()),
+		Reason: describeRefusals(r.lately.sum(), r.mostFrequent, r.goodShare),
 	}
 }
 

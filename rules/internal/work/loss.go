@@ -80,7 +80,7 @@ func addLostShare(result *guard.Finding, l *losses.Loss) {
 		return
 	}
 	if l.Expected() > 0 {
-		result.AddSubject(rules.Figure{Title: title, Value: l.Level().Mean(), Unit: string(quantity.UnitRatio)})
+		result.AddSubject(rules.Figure{Title: title, Value: l.Now().Mean(), Unit: string(quantity.UnitRatio)})
 	}
 }
 
@@ -94,7 +94,7 @@ func (e *evidence) GraveLoss() (text string, since time.Time) {
 }
 
 func (e *evidence) testifyLoss(c *guard.Case, l *losses.Loss) {
-	c.Part, c.Now, c.Since = l.Route, l.Level(), e.ago(l.Duration)
+	c.Part, c.Now, c.Since = l.Route, l.Now(), e.ago(l.Duration)
 	c.Course.Clean = course.TimeClean(e.rollout, e.firstServedAt, c.Since)
 	c.Before.Level = l.Before.Level()
 	c.Old.Level, c.Old.New = l.Old.Level(), c.Now
