@@ -118,6 +118,8 @@ func (w *Watch) compareWithBreach(found serving.Finding, evaluations []rules.Eva
 		return ""
 	case isPartOfMore, found.IsTargetUnseen:
 		return serving.Unhealthy
+	case found.Result != "" && isOfSameTrouble && evaluationOfRule(rule, evaluations).Verdict == rules.VerdictHealthy:
+		return serving.Better
 	case found.Result != "" && isOfSameTrouble:
 		return found.Result
 	case evaluationOfRule(rule, evaluations).Verdict != rules.VerdictBreached:

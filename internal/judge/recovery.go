@@ -38,10 +38,19 @@ func (g *Group) startExperiment(c Config, d rules.Deployment) {
 }
 
 func (r *Rule) startTrial(past *picture.Past) {
-	if x := r.Group.experiment; x != nil && r.JudgesRequests() {
+	switch x := r.Group.experiment; {
+	case x == nil:
+	case r.JudgesRequests():
 		r.terms.Focus = r.judge.Focus()
 		r.trial = x.NewTrial(r.terms, past)
+	case r.Kind == rules.KindWork:
+		r.trial = x.NewTrialOfRefusals(r.terms, past)
 	}
+}
+
+// hasTrial leaves accepted losses to their rule, which knows their routes.
+func (r *Rule) hasTrial() bool {
+	return r.trial != nil && (r.JudgesRequests() || len(r.accepted) == 0)
 }
 
 // weighRecovery is instead of the guards: the service has to be healthy, whatever the cause. Only people raise that level.
@@ -53,7 +62,7 @@ func (s signs) weighRecovery() {
 		case j.isWithinAccepted():
 			guard.WithdrawAccepted(j.Evaluation, r.accepted)
 			r.troubledAt = time.Time{}
-		case r.trial != nil: // a rule's window remembers trouble for minutes
+		case r.hasTrial(): // a rule's window remembers trouble for minutes
 			r.troubledAt = r.trial.TroubleSeenAt
 		case j.Verdict == rules.VerdictBreached, j.Sign == rules.SignDoubt:
 			r.troubledAt = j.EvaluatedInstant
@@ -84,11 +93,13 @@ func (p *Plan) ReadServing(evaluations []rules.Evaluation) (now serving.Now) {
 	for i, r := range p.Rules {
 		e := evaluations[i]
 		isBehind := e.MaxPower == rules.PowerNone && e.Verdict == rules.VerdictInconclusive
-		if r.Group == nil || r.IsShadow || !r.JudgesRequests() || r.Err != nil || isBehind || r.Group.Members[0].Baseline != nil {
+		if r.Group == nil || r.IsShadow || r.Err != nil || isBehind || r.Group.Members[0].Baseline != nil {
 			continue
 		}
-		lead = cmp.Or(lead, r.Group)
-		if r.trial == nil || e.Sign == rules.SignNotJudged {
+		if r.JudgesRequests() {
+			lead = cmp.Or(lead, r.Group)
+		}
+		if !r.hasTrial() || e.Sign == rules.SignNotJudged {
 			continue
 		}
 		trials = append(trials, r.trial)

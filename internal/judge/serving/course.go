@@ -51,6 +51,21 @@ func (c Course) IsOver(trouble, later picture.Level) bool {
 	return later.Count*trouble.Mean() >= limits[c.Symptom].events && later.Count > 0 && !c.IsHigh(later) && later.Mean() < scale.At(endedPart)
 }
 
+// eventsToSeeEnd hardly ever stay away by chance, even if a service is read for days.
+const eventsToSeeEnd = 12
+
+// CanShowEnd reports whether the last minutes had enough requests to have shown the trouble of Then.
+func (c Course) CanShowEnd() bool {
+	return c.Symptom == Slowness || c.Symptom == Downtime || c.Last.Count*c.Then.Mean() >= eventsToSeeEnd
+}
+
+// HasRecovered holds the last minutes to the limits of a rollback's result.
+func (c Course) HasRecovered() bool {
+	measure, hasLimit := measures[c.Symptom]
+	isWithin := !hasLimit || c.Usual.Count == 0 || c.Last.Mean() <= max(c.Accepted, addDrift(measure, c.Usual.Mean()))
+	return isWithin && c.CanShowEnd() && c.IsOver(c.Then, c.Last)
+}
+
 // GoesOn reports whether there was harm up to the end.
 func (c Course) GoesOn() bool { return c.IsHarm(c.Last) && !c.IsOver(c.Last, c.End) }
 

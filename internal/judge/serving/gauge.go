@@ -16,7 +16,13 @@ import (
 var drifts = map[picture.Measure]struct{ factor, leastRise, mostRise float64 }{
 	picture.Errors:       {2, 0.005, 0.05},
 	picture.MeanDuration: {1.5, guard.FeltDelay.Seconds(), math.Inf(1)},
+	picture.Rejections:   {2, guard.GraveShare / 2, guard.GraveShare},
 	picture.SlowRequests: {4, 0.02, 0.25},
+}
+
+func addDrift(m picture.Measure, healthy float64) float64 {
+	drift := drifts[m]
+	return healthy + min(drift.mostRise, max(drift.leastRise, (drift.factor-1)*healthy))
 }
 
 // gauge is one measure of a trial.
@@ -36,6 +42,8 @@ func (g *gauge) of(c *picture.Counts) picture.Level {
 		return slowerThan(c, g.Edge)
 	case picture.MeanDuration:
 		return Slowness.Of(c)
+	case picture.Rejections:
+		return picture.Level{Sum: c.Answers.Rejected, Count: c.Answers.All}
 	default:
 		return Errors.Of(c)
 	}
@@ -43,8 +51,8 @@ func (g *gauge) of(c *picture.Counts) picture.Level {
 
 // setMost allows for drift, unless the trouble that was rolled back is itself that small.
 func (g *gauge) setMost(margin rules.Margin) {
-	drift, healthy := drifts[g.Measure], g.healthy.Mean()
-	g.most = healthy + min(drift.mostRise, max(drift.leastRise, (drift.factor-1)*healthy))
+	healthy := g.healthy.Mean()
+	g.most = addDrift(g.Measure, healthy)
 	wasTrouble := g.isAbove(g.before, max(rules.DefaultRegressionMargin.AddTo(healthy), healthy+g.leastTrouble()))
 	if wasTrouble {
 		g.most = min(g.most, g.scale(g.before).At(halfPart))
@@ -100,6 +108,9 @@ func (g *gauge) describe(l picture.Level) string {
 	text := Slowness.Describe(l.Mean())
 	if g.Measure == picture.Errors {
 		text = fmt.Sprintf("%s of requests fail (%s).", g.format(l), counts)
+	}
+	if g.Measure == picture.Rejections {
+		text = fmt.Sprintf("%s of requests are refused or redirected (%s).", g.format(l), counts)
 	}
 	if g.Measure == picture.SlowRequests {
 		text = fmt.Sprintf("%s of requests take longer than %s (%s).", g.format(l), guard.FormatEdge(g.Edge), counts)

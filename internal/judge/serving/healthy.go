@@ -23,7 +23,7 @@ type History struct {
 	// Day has a row for each Step, oldest first.
 	Day  Rows
 	Step time.Duration
-	// SameHours has the time of day in question on earlier days. Today is just before that time, and may have the trouble already.
+	// SameHours has the time of day in question on earlier days, newest first. Today is just before that time, and may have the trouble already.
 	SameHours Rows
 	Today     Row
 }
@@ -42,12 +42,28 @@ type Rows []Row
 func (h History) Healthy() Row {
 	ordinary := h.findOrdinary()
 	lately := h.sumLast(h.Day.without(func(r Row) bool { return ordinary.IsHarm(r.Level) }))
-	atHour, _ := h.AtSameHours()
-	if h.Symptom != Slowness || ordinary.IsHarm(atHour.Level) { // one such day may be an incident, so all must have it
-		days := slices.Concat(h.SameHours, Rows{h.Today}).without(Row.isEmpty)
-		atHour = slices.MinFunc(append(days, atHour), compareRows)
+	return slices.MaxFunc(Rows{lately, h.findDaily(ordinary)}, compareRows)
+}
+
+// findDaily returns the newest of the same hours. Durations follow the load. Anything else may be an incident, unless other days had it too.
+func (h History) findDaily(ordinary Course) Row {
+	days := h.SameHours.without(Row.isEmpty)
+	if len(days) == 0 {
+		return Row{}
 	}
-	return slices.MaxFunc(Rows{lately, atHour}, compareRows)
+	newest, others := days[0], days[1:]
+	if h.Symptom == Slowness && !ordinary.IsHarm(newest.Level) {
+		return newest
+	}
+	if len(others) == 0 && !isOutage(h.Today, ordinary) {
+		others = Rows{h.Today}
+	}
+	return slices.MinFunc(Rows{newest, others.quantile(median)}, compareRows)
+}
+
+// isOutage is true for what is harm in this service, and would be in any.
+func isOutage(r Row, ordinary Course) bool {
+	return ordinary.IsHigh(r.Level) && Course{Symptom: ordinary.Symptom}.IsHigh(r.Level)
 }
 
 // HealthyAllDay is Healthy for a stretch that has other hours too.
@@ -64,8 +80,8 @@ func (h History) MostOfDay() picture.Level { return h.Day.busy().quantile(mostOf
 
 // AtSameHours returns the middle and the worst of the earlier days, without those that had an outage then.
 func (h History) AtSameHours() (middle, worst Row) {
-	ordinary, anywhere := h.findOrdinary(), Course{Symptom: h.Symptom}
-	days := h.SameHours.without(func(r Row) bool { return r.isEmpty() || ordinary.IsHigh(r.Level) && anywhere.IsHigh(r.Level) })
+	ordinary := h.findOrdinary()
+	days := h.SameHours.without(func(r Row) bool { return r.isEmpty() || isOutage(r, ordinary) })
 	if len(days) == 0 {
 		return Row{}, Row{}
 	}

@@ -11,7 +11,8 @@ const lastMinutes = 2 * picture.LongestScrape
 
 // findHealthy returns the level for the half hour that follows a watch's past. Slow requests are those above the edge.
 func findHealthy(past *picture.Past, s Symptom, edge float64) (healthy Row) {
-	day := past.Minutes.Coarsen(picture.CoarseRow).Last(picture.Day)
+	minutes := past.Minutes.Coarsen(picture.CoarseRow)
+	day := minutes.Last(picture.Day)
 	h := History{Symptom: s, Day: s.listUnmarked(day, edge), Step: picture.CoarseRow}
 	if len(h.Day) == 0 {
 		for _, step := range past.HealthySteps() {
@@ -22,6 +23,14 @@ func findHealthy(past *picture.Past, s Symptom, edge float64) (healthy Row) {
 	if day[len(day)-1].At.Sub(day[0].At) > picture.Day-time.Hour {
 		yesterday := day[:min(len(day), h.rowsOfHalfHour())]
 		h.SameHours, h.Today = Rows{s.listUnmarked(yesterday, edge).sum()}, h.sumLast(h.Day)
+	}
+	week := past.Week.Coarsen(picture.CoarseRow)
+	if s != Slowness { // those rows have no answers. The minutes cover a week if yesterday had trouble at this time
+		week = minutes
+	}
+	for ago := 2 * picture.Day; ago <= time.Duration(len(week.List))*week.Duration; ago += picture.Day {
+		since := week.Last(ago)
+		h.SameHours = append(h.SameHours, s.listUnmarked(since[:min(len(since), h.rowsOfHalfHour())], edge).sum())
 	}
 	return h.Healthy()
 }

@@ -173,3 +173,28 @@ func TestHoursOfHarmNeverBecomeHealthy(t *testing.T) {
 		}
 	}
 }
+
+func TestErrorsAreOfTheTimeOfDayIfTwoDaysHadThem(t *testing.T) {
+	for days, want := range map[int]float64{1: usualShare, 3: 0.08} {
+		past := &picture.Past{Minutes: picture.Rows{Duration: picture.CoarseRow}}
+		for ago := 3*picture.Day - picture.CoarseRow; ago >= 0; ago -= picture.CoarseRow {
+			share := usualShare
+			if ago%picture.Day > 23*time.Hour && int(ago/picture.Day) < days {
+				share = 0.08
+			}
+			past.Minutes.List = append(past.Minutes.List, picture.Row{At: noon.Add(-ago), Counts: answering(10000, share).Counts})
+		}
+		if got := findHealthy(past, Errors, 0).Mean(); got != want {
+			t.Errorf("on %d days: %v, want %v", days, got, want)
+		}
+	}
+}
+
+func TestEndOfTroubleNeedsTheHealthyLevelAndEnoughRequests(t *testing.T) {
+	for last, want := range map[picture.Level]bool{{Sum: 3, Count: 1000}: true, {Sum: 10, Count: 1000}: false, {Count: 100}: false} {
+		c := Course{Symptom: Errors, Usual: picture.Level{Sum: 2, Count: 1000}, Then: picture.Level{Sum: 80, Count: 1000}, Last: last}
+		if c.HasRecovered() != want {
+			t.Errorf("%+v: want %v", last, want)
+		}
+	}
+}

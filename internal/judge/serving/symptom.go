@@ -8,6 +8,7 @@
 //	log.go         the last minutes of a watch
 //	experiment.go  who serves after a rollback
 //	trial.go       how well, and whether the rollback has helped
+//	refusals.go    the same for answers that are neither good nor errors
 //	gauge.go       one measure of that
 //	pauses.go      trouble that comes and goes
 package serving
@@ -35,6 +36,9 @@ const (
 )
 
 var symptoms = []Symptom{Errors, Refusals, Slowness, Downtime}
+
+// measures are those by which a rollback's result is judged.
+var measures = map[Symptom]picture.Measure{Errors: picture.Errors, Refusals: picture.Rejections, Slowness: picture.MeanDuration}
 
 // WorseningFactor makes trouble clearly worse than it was, and so than what people have kept.
 const WorseningFactor = 2

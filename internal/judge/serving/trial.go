@@ -30,7 +30,7 @@ type Terms struct {
 	IsWarmUpWritten bool
 }
 
-// Trial is one rule's part in an experiment: errors, or durations.
+// Trial is one rule's part in an experiment: errors, durations, or refusals.
 type Trial struct {
 	Terms
 	// Finding and TroubleSeenAt are as of the last step.
@@ -41,16 +41,17 @@ type Trial struct {
 	gauges         []gauge
 	usualStart     course.ColdStart
 	unhealthySince time.Time
+	usualGood      float64 // answers in a step, for refusals
 }
 
 // NewTrial is called after Learn, with the same past.
 func (x *Experiment) NewTrial(terms Terms, past *picture.Past) *Trial {
-	t, symptom, measure := &Trial{Terms: terms, x: x}, Errors, picture.Errors
+	t, symptom := &Trial{Terms: terms, x: x}, Errors
 	if terms.Focus.Measure.IsOfDurations() {
-		symptom, measure = Slowness, picture.MeanDuration
+		symptom = Slowness
 	}
 	healthy := findHealthy(past, symptom, terms.Focus.Edge)
-	gauges := []gauge{{Focus: picture.Focus{Measure: measure}, healthy: healthy.Level}}
+	gauges := []gauge{{Focus: picture.Focus{Measure: measures[symptom]}, healthy: healthy.Level}}
 	if terms.Focus.Edge > 0 {
 		gauges = append(gauges, gauge{Focus: picture.Focus{Measure: picture.SlowRequests, Edge: terms.Focus.Edge}, healthy: healthy.slow})
 	}
@@ -91,6 +92,9 @@ func compareVerdicts(a, b rules.Verdict) int {
 
 // Judge is called after Experiment.Add. It takes what the rule itself has found: by the plan's limit, and on routes that were broken.
 func (t *Trial) Judge(e rules.Evaluation, at time.Time) rules.Evaluation {
+	if t.Focus.Measure == picture.Rejections {
+		return t.judgeRefusals(e, at)
+	}
 	isByRoute := e.Verdict == rules.VerdictBreached && !isOverLimit(e)
 	if len(t.gauges) == 0 {
 		t.addGaugeWithoutPast(e.Limit)
@@ -104,12 +108,17 @@ func (t *Trial) Judge(e rules.Evaluation, at time.Time) rules.Evaluation {
 		e.Reason = "The service has had too few requests since the rollback."
 	}
 	t.addValue(&e)
+	t.noteFinding(e, worst, isByRoute, at)
+	return e
+}
+
+func (t *Trial) noteFinding(e rules.Evaluation, worst weighing, isByRoute bool, at time.Time) {
 	t.Finding, t.unhealthySince = Finding{}, cmp.Or(t.unhealthySince, at)
 	if e.Verdict == rules.VerdictHealthy {
 		t.unhealthySince = time.Time{}
 	}
 	if e.Verdict != rules.VerdictBreached {
-		return e
+		return
 	}
 	t.Finding.Rule, t.Finding.IsTargetUnseen = e.RuleName, t.x.movedAt.IsZero()
 	hasLasted := at.Sub(t.unhealthySince) >= nowMinutes*t.x.Minute
@@ -121,7 +130,6 @@ func (t *Trial) Judge(e rules.Evaluation, at time.Time) rules.Evaluation {
 		t.Finding.Result = Unchanged
 		t.Finding.IsClear = hasLasted && t.hasOutlastedStart()
 	}
-	return e
 }
 
 func isOverLimit(e rules.Evaluation) bool {
@@ -211,7 +219,7 @@ func (t *Trial) weigh(g *gauge) weighing {
 	switch {
 	case lately.Count < course.MinRequests:
 		return weighing{g, rules.VerdictLowTraffic, lately}
-	case isGone(now):
+	case isGone(now) && (now.Count >= enoughRequests || now.Mean() <= g.most): // among few requests, one event is no stray
 		return weighing{g, rules.VerdictHealthy, now}
 	case g.suffers(lastMinute):
 		return weighing{g, rules.VerdictBreached, lastMinute}

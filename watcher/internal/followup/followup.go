@@ -54,7 +54,7 @@ func (r *Report) DescribeEnd(result serving.Result, rule, badLabel string) strin
 	found, isKnown := symptomOfKind[spec.Kind]
 	for _, c := range r.Courses {
 		wasHarm := c.IsHarm(c.Then) || isKnown && c.Symptom == found && c.IsRaised(c.Then)
-		if c.IsHarm(c.Last) || wasHarm && !c.IsOver(c.Then, c.Last) {
+		if c.IsHarm(c.Last) || wasHarm && !c.HasRecovered() {
 			return ""
 		}
 		if wasHarm && len(sentences) == 0 {

@@ -57,7 +57,10 @@ func (m *Monitor) Read(query QueryFunc, report *followup.Report) error {
 			c.Usual = picture.Level{}
 		}
 		c.Last, c.End = last.sumLast(c, latestRows*last.step), last.levels[len(last.levels)-1]
-		if mayBeDailyPeak(c) {
+		if c.IsRaised(c.Then) && !c.CanShowEnd() {
+			c.Last = last.sum()
+		}
+		if c.IsHarm(c.Last) && c.Usual.Count > 0 {
 			c.Usual = r.withSameHours(before, measure, m.question.UsualUntil, report.At).HealthyAllDay()
 		}
 		c.HarmFrom = last.findOnset(c, report.At)

@@ -122,7 +122,7 @@ func (r *reader) readCourse(m measure, q target.Question, life rows) serving.Cou
 		c.Usual = before.HealthyAllDay()
 	}
 	c.Last = life.sumLast(c, lastRows*r.minStep)
-	if mayBeDailyPeak(c) {
+	if c.IsHarm(c.Last) && c.Usual.Count > 0 {
 		c.Usual = r.withSameHours(before, m, q.UsualUntil, q.Until).HealthyAllDay()
 	}
 	c.HarmFrom = life.findOnset(c, q.Until)
@@ -136,8 +136,6 @@ func (r *reader) readCourse(m measure, q target.Question, life rows) serving.Cou
 	}
 	return c
 }
-
-func mayBeDailyPeak(c serving.Course) bool { return c.Symptom == serving.Slowness && c.IsHarm(c.Last) }
 
 // withSameHours adds the minutes up to a time of day, from the last two days that count as usual.
 func (r *reader) withSameHours(h serving.History, m measure, usualUntil, at time.Time) serving.History {
