@@ -32,7 +32,7 @@ func ListTargetQuestions(l Lane) (questions []target.Question) {
 		q := target.Question{Version: t.version, Record: record, From: t.from, Until: t.until, Accepted: ledger.acceptedLevels(w.Deployment, w.Plan)}
 		past, _ := ledger.lastWatchOf(t.version)
 		if !hasRecord && past.Outcome == OutcomePassed && !t.from.IsZero() {
-			q.Record = target.Record{DeployedAt: past.OpenedAt, At: past.ClosedAt, HadPassed: true}
+			q.Record = target.Record{DeployedAt: past.OpenedAt, At: past.ClosedAt, HadPassed: true, IsFixed: ledger.isNamedAsFixed(t.version, w.Deployment)}
 		}
 		q.NeedsOnlyGlance = q.Record.HadPassed && past.Changes.DescribeLater() == "" && !ledger.isNamedAsFixed(t.version, w.Deployment)
 		q.UsualFrom, q.UsualUntil = ledger.findUsualTime(q.Record.DeployedAt, tenures[i+1:])

@@ -13,9 +13,6 @@ import (
 
 // This file writes down how each version served. target.go chooses by that.
 
-// fixesLabel is the event's label that names the version which this one repairs.
-const fixesLabel = "fixes"
-
 // usualAnnouncementDelay is how long before a pipeline's only event its version may have run.
 const usualAnnouncementDelay = 2 * time.Minute
 
@@ -63,7 +60,7 @@ func describeWatch(l Lane, in LaneInput, newer rules.Deployment) target.Watch {
 	before, _ := l.Ledger.lastWatchOf(l.Ledger.ReplacedVersion)
 	seen := target.Watch{
 		Plan: w.Plan, Evaluations: lastMeasurements(l, in), LiveAt: w.BakeStartedAt, EndedAt: cmp.Or(newer.OccurredAt, in.Now),
-		FollowsHarm: before.Record.IsUnhealthy(),
+		FollowsHarm: before.Record != nil && before.Record.Harm != "",
 		Kept: func(e rules.Evaluation) bool {
 			now := authority.Ruling{DecidingRuleName: e.RuleName, Evaluations: []rules.Evaluation{e}}
 			return evaluationOfRule(e.RuleName, w.EvaluationsWhenVersionKept).Verdict == rules.VerdictBreached && !w.isClearlyWorseThanWhenKept(now)
@@ -182,7 +179,7 @@ func (l Ledger) targetFixedBy(d rules.Deployment) string {
 }
 
 func (l Ledger) isNamedAsFixed(version string, d rules.Deployment) bool {
-	named := d.Labels[fixesLabel]
+	named := d.Labels[target.FixesLabel]
 	return named != "" && version != d.Version && (named == version || l.VersionLabels.isNameOf(named, withoutConfiguration(version)))
 }
 

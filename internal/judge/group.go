@@ -177,7 +177,8 @@ func (r *Rule) learnPast(past *picture.Past) {
 		if g.experiment != nil {
 			g.experiment.Learn(past)
 		}
-		g.followsBadVersion, g.incident = past.WasBadVersionLive && past.RestoredAt.IsZero(), past.Incident
+		g.followsBadVersion = past.WasBadVersionLive && past.RestoredAt.IsZero() && !past.WasPreviousExcused
+		g.incident = past.Incident
 	}
 	r.startTrial(past)
 }
@@ -194,7 +195,7 @@ func (r *Rule) AddStep(step *picture.Step) {
 		r.Group.follow(step)
 	}
 	e := r.judge.Judge(step).Limited()
-	if r.trial != nil {
+	if r.hasTrial() {
 		e = r.trial.Judge(e, step.At)
 	}
 	e.PromQL = r.Group.Reader.Show(r.judge.Focus())

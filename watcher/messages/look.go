@@ -25,7 +25,7 @@ func newLookMessage(e watcher.Entry) (actions.Message, []actions.Audience) {
 	}
 	age := rules.Duration(e.At.Sub(look.Offer.DeployedAt).Round(time.Hour))
 	m.Lines = append(m.Lines, fmt.Sprintf("It was deployed %s ago. Something else may be the cause, and Bakewatch doesn't act on this.", age))
-	m.Lines = append(m.Lines, describeOffer(look.Offer))
+	addChatLines(&m, look.Offer.Doubt, describeOffer(look.Offer))
 	if p := plot.OfLook(*look); p.HasCurve() {
 		m.Plot = actions.NewImage(p.Description(), p.PNG)
 	}

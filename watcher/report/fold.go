@@ -10,12 +10,10 @@ import (
 	"github.com/bakewatch/bakewatch/internal/release/describe"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
+	"github.com/bakewatch/bakewatch/watcher/internal/target"
 	"github.com/bakewatch/bakewatch/watcher/internal/undo"
 	"github.com/bakewatch/bakewatch/watcher/messages"
 )
-
-// fixesLabel is the event's label that names the version which this one repairs.
-const fixesLabel = "fixes"
 
 func (l *LaneHistory) addEntry(e watcher.Entry) {
 	before, applied := *l.Lane, e
@@ -182,7 +180,7 @@ func (l *LaneHistory) recordReplacement(replaced *Release, d rules.Deployment) {
 			r.addReplacement(d.OccurredAt, d.DeployedBy, text)
 		}
 	}
-	if version := d.Labels[fixesLabel]; version != "" {
+	if version := d.Labels[target.FixesLabel]; version != "" {
 		fix(findNewest(l.Releases, func(r *Release) bool { return r.Version == version }), " deployed "+d.Version+" to fix it.")
 	}
 	if replaced != nil && replaced.breachedRule != "" && replaced.KeptBy == "" && !replaced.IsFalseAlarm && replaced.Outcome != watcher.OutcomeCancelled {

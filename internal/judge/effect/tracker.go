@@ -48,6 +48,9 @@ func (t *Tracker) Learn(past *picture.Past) {
 	t.limits, t.busyEnd = learnLimits(week, t.bake), week.findBusyEnd(t.deployedAt)
 	t.routes, t.lastMinutes = learnRoutes(past.Splits), keepLastMinutes(past, t.deployedAt, t.bake)
 	steps := past.HealthySteps()
+	if past.Before != nil && past.Before.Mark == picture.Lingering { // to end such harm is a change
+		steps = past.UpToBefore(halfHour)
+	}
 	before := make([]block, min(blocksOfBake, len(steps)))
 	for i, step := range steps {
 		before[i*len(before)/len(steps)].addStep(step, &step.Whole, func(*picture.Instance) bool { return true })

@@ -32,6 +32,8 @@ type Periods struct {
 	Incident   Incident
 	// HasUntoldDoubt says that this deployment has cut a watch short, whose suspicion no one has heard of.
 	HasUntoldDoubt bool
+	// WasPreviousExcused says that the breach of the version before had another cause.
+	WasPreviousExcused bool
 }
 
 // PeriodsOf sorts those that rules.EvidenceNeedingBaseline gets.

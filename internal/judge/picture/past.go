@@ -37,9 +37,10 @@ type Past struct {
 	// WasBadVersionLive is about the last minutes before the deployment.
 	WasBadVersionLive bool
 	// These are as in Periods.
-	RestoredAt     time.Time
-	Incident       Incident
-	HasUntoldDoubt bool
+	RestoredAt         time.Time
+	Incident           Incident
+	HasUntoldDoubt     bool
+	WasPreviousExcused bool
 
 	// These say why rows are missing. ComparisonErr is set if the selectors take only the deployment's own series.
 	AnswersErr, DurationsErr, ComparisonErr error

@@ -153,6 +153,7 @@ func (r *Reader) TakePast() *picture.Past {
 	past.RestoredAt = r.history.periods.RestoredAt
 	past.Incident = r.history.periods.Incident
 	past.HasUntoldDoubt = r.history.periods.HasUntoldDoubt
+	past.WasPreviousExcused = r.history.periods.WasPreviousExcused
 	r.gaps = r.history.gaps
 	r.history = nil
 	past.Related = map[picture.Relation]*picture.Past{}

@@ -39,6 +39,13 @@ const (
 )
 
 func (r Record) weigh(c serving.Course) standing {
+	if r.IsFixed { // that says that its level isn't healthy
+		return max(late, r.weighAsJudged(c))
+	}
+	return r.weighAsJudged(c)
+}
+
+func (r Record) weighAsJudged(c serving.Course) standing {
 	isAsJudged := c.Last.Mean() <= serving.WorseningFactor*c.Then.Mean()
 	wasInherited := c.IsHarm(c.Before) && c.IsHarm(c.Then)
 	switch {

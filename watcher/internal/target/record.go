@@ -39,9 +39,17 @@ type Record struct {
 	IsFixed   bool `json:"fixed,omitempty"`      // by a later release, as that says
 }
 
+// FixesLabel is the event's label that names the version which this one repairs.
+const FixesLabel = "fixes"
+
 // IsUnhealthy reports whether its harm is a release's, so that it never becomes usual. A fix says that of any harm. It takes nil.
 func (r *Record) IsUnhealthy() bool {
 	return r != nil && (r.Harm != "" || r.IsFixed && r.Last.IsOpen())
+}
+
+// HasOtherCause reports whether it had trouble, and none of its own. It takes nil.
+func (r *Record) HasOtherCause() bool {
+	return r != nil && r.IsExcused && !r.IsKept && r.Harm == "" && !r.Last.HasLostExcuse
 }
 
 // Kept returns the record after people have accepted its harm. They can't accept grave harm.

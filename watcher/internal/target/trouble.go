@@ -59,9 +59,9 @@ func (t Trouble) Compare(to authority.RollbackTarget, present string, now servin
 		case now.Version.With(serving.Downtime, 0) == (serving.Levels{}), s == serving.Downtime:
 			to.DoubtReason = text
 		case t.Of(s) > byChance*now.Version.Of(s):
-			to.DoubtReason = fmt.Sprintf("%s With %s now: %s.", text, present, s.Format(now.Version.Of(s)))
+			to.DoubtReason = fmt.Sprintf("%s With %s: %s.", text, present, s.Format(now.Version.Of(s)))
 		case now.HasBetterRoute != nil && now.HasBetterRoute(s):
-			to.DoubtReason = fmt.Sprintf("%s With %s now: %s, but some route is better.", text, present, s.Format(now.Version.Of(s)))
+			to.DoubtReason = fmt.Sprintf("%s With %s: %s, but some route is better.", text, present, s.Format(now.Version.Of(s)))
 		}
 	}
 	if to.DoubtReason == "" {

@@ -9,6 +9,7 @@ import (
 	"github.com/bakewatch/bakewatch/internal/judge/picture"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
+	"github.com/bakewatch/bakewatch/watcher/internal/target"
 )
 
 // maxLingering is how long after its watch a bad version is kept from being usual. Rules need some of the last day to compare with.
@@ -39,7 +40,11 @@ func (h *State) Periods() (p picture.Periods) {
 		previous := h.Ledger.PastWatches[len(h.Ledger.PastWatches)-1]
 		p.PreviousUntil = findEndOfPrevious(previous, w)
 		p.RestoredAt = findRestoration(previous)
+		if previous.Recovery != "" && !previous.IsFollowedUp && w.Deployment.Labels[target.FixesLabel] != "" { // what its rollback has left isn't healthy
+			p.Lingering = append(p.Lingering, limitHarm(rules.TimeRange{From: previous.ClosedAt, To: w.Deployment.OccurredAt}))
+		}
 		p.HasUntoldDoubt = hasLeftUntoldDoubt(previous)
+		p.WasPreviousExcused = previous.Record.HasOtherCause()
 	}
 	return p
 }
@@ -53,18 +58,31 @@ func (h *State) HasSamePeriodsAs(earlier *watcher.Lane) bool {
 // against the time before any of it.
 func (h *State) listReadHarm() (all []rules.TimeRange) {
 	isVerifying := h.OpenWatch != nil && h.OpenWatch.RollbackResult != nil
-	for _, past := range h.Ledger.PastWatches {
-		if past.Record == nil || !past.Record.Last.IsOpen() || !isVerifying && !past.Record.IsUnhealthy() {
+	var later rules.TimeRange
+	for _, past := range slices.Backward(h.Ledger.PastWatches) {
+		if past.Record == nil || !past.Record.Last.IsOpen() {
 			continue
 		}
 		last := past.Record.Last
-		all = append(all, rules.TimeRange{From: last.Until.Add(-min(maxReadHarm, last.Until.Sub(last.From))), To: rules.PeriodAroundDeployment(last.Until).To})
+		harm := rules.TimeRange{From: last.From, To: rules.PeriodAroundDeployment(last.Until).To}
+		if harm.OverlapsAny([]rules.TimeRange{later}) { // the next version has inherited it
+			harm.To = later.To
+		} else if !isVerifying && !past.Record.IsUnhealthy() {
+			continue
+		}
+		later = limitHarm(harm)
+		all = append(all, later)
 	}
 	return all
 }
 
 // maxReadHarm leaves rules some hours of the day to compare with.
 const maxReadHarm = 22 * time.Hour
+
+func limitHarm(harm rules.TimeRange) rules.TimeRange {
+	harm.From = harm.To.Add(-min(maxReadHarm, harm.To.Sub(harm.From)))
+	return harm
+}
 
 // findRestoration is zero unless the watch ended with a rollback that hasn't left its version serving.
 func findRestoration(p watcher.PastWatch) time.Time {

@@ -53,3 +53,34 @@ func TestOnlyHarmThatGoesOnCounts(t *testing.T) {
 		},
 	})
 }
+
+func TestHarmThatOutlastsADecision(t *testing.T) {
+	outage := failingBy(0.1).during(20, never)
+	runTimelines(t, map[string]timeline{
+		"two fixes change nothing": {
+			processes: []process{original, runs("1.1", 0, 40, outage), runs("1.2", 40, 50, outage), runs("1.3", 50, never, outage)},
+			script: "advance 40m\nannounce 1.2 by=eve label.fixes=1.1\nadvance 10m\nannounce 1.3 by=eve label.fixes=1.2\nadvance 9m\n" +
+				"expect no rollback\nexpect message \"It began before the deployment\"",
+		},
+		"a fix ends it": {
+			processes: []process{original, runs("1.1", 0, 60, outage), runs("1.2", 60, never)},
+			script:    "advance 60m\nannounce 1.2 by=eve label.fixes=1.1\nadvance 11m\nexpect message \"error rate down\"",
+		},
+		"the fix of what people kept changes nothing": {
+			processes: []process{original, runs("1.1", 0, 60, failingBy(0.04)), runs("1.2", 60, never, failingBy(0.04))}, plan: asksForFiveMinutes,
+			script: "advance 8m\nanswer ana keep\nadvance 52m\nannounce 1.2 by=eve label.fixes=1.1\nadvance 9m\nexpect message \"Usual: 0.2%\" to=pager",
+		},
+		"nor does the fix after a rollback": {
+			processes: rollsBackTo(runs("1.0", 6, 60, failingBy(0.2)), runs("1.2", 60, never, failingBy(0.2))),
+			script:    isBackAtSeven + "advance 53m\nannounce 1.2 by=eve label.fixes=1.1\nadvance 9m\nexpect no rollback\nexpect message \"Usual: 0.2%\" to=pager",
+		},
+		"kept refusals grow": {
+			processes: []process{original, runs("1.1", 0, never, refusingBy(0.3), refusingBy(0.9).during(15, never))}, plan: asksForFiveMinutes + "bake = '30m'",
+			script: "advance 6m\nanswer ana keep\nadvance 14m\nexpect ruling ask",
+		},
+		"only one of two troubles was the version's": {
+			processes: []process{original, runs("1.1", 0, 6, mishap{until: never, failing: 0.2, slower: 5}), runs("1.0", 6, never, slowerBy(5))},
+			script:    isBackAtSeven + "advance 8m\nexpect no message \"may not be the cause\"\nexpect message \"It is better than before\" to=pager",
+		},
+	})
+}

@@ -35,6 +35,14 @@ func TestRollbackIsAnExperiment(t *testing.T) {
 			script: isBackAtSeven + "advance 3m30s\nexpect message \"1.1 may not be the cause\" to=pager" + hasNotRecovered +
 				"advance 3m\nexpect no message topic=trouble-over\nadvance 8m\nexpect message \"bakewatch wrong\" topic=trouble-over to=chat",
 		},
+		"the target refuses its users": {
+			processes: rollsBackTo(runs("1.0", 6, never, refusingBy(0.5))),
+			script:    isBackAtSeven + "advance 4m\nexpect message \"refused or redirected\" topic=verified to=pager" + hasNotRecovered,
+		},
+		"it refuses only a scanner": {
+			processes: rollsBackTo(runs("1.0", 6, never, mishap{until: never, onTop: 1})),
+			script:    isBackAtSeven + "advance 1m\nexpect message \"has recovered\" to=chat",
+		},
 		"the target gets no requests": {
 			processes: rollsBackTo(runs("1.0", 6, never, mishap{until: never, isIdle: true})),
 			script:    isBackAtSeven + "advance 10m\nexpect no message \"may not be the cause\"\nexpect message topic=verified to=pager" + hasNotRecovered,

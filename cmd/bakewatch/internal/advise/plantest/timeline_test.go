@@ -24,6 +24,7 @@ type mishap struct {
 	from, until     float64
 	route           string
 	failing, slower float64 // a share, and a factor
+	refused, onTop  float64 // shares of 429: instead of good answers, and besides them
 	isIdle          bool
 }
 
@@ -34,6 +35,8 @@ func runs(version string, from, until float64, mishaps ...mishap) process {
 }
 
 func failingBy(share float64) mishap { return mishap{from: longAgo, until: never, failing: share} }
+
+func refusingBy(share float64) mishap { return mishap{from: longAgo, until: never, refused: share} }
 
 func slowerBy(factor float64) mishap { return mishap{from: longAgo, until: never, slower: factor} }
 
@@ -57,7 +60,8 @@ func (p process) scrape(minute float64) map[string]float64 {
 			requests = 0
 		}
 		failed, median := math.Round(requests*cmp.Or(now.failing, 0.002)), 0.06*cmp.Or(now.slower, 1)
-		gains[fmt.Sprintf(`http_requests_total{path=%q, code="200",`, route)] = requests - failed
+		gains[fmt.Sprintf(`http_requests_total{path=%q, code="200",`, route)] = requests - failed - math.Round(requests*now.refused)
+		gains[fmt.Sprintf(`http_requests_total{path=%q, code="429",`, route)] = math.Round(requests * (now.refused + now.onTop))
 		gains[fmt.Sprintf(`http_requests_total{path=%q, code="500",`, route)] = failed
 		gains[histogram+"_count{"] += requests
 		gains[histogram+"_sum{"] += requests * median * 1.2
