@@ -33,6 +33,7 @@ type Group struct {
 	isOfProxy          bool
 	incident           picture.Incident
 	followsBadVersion  bool
+	followsLastingHarm bool
 	Arrivals           Arrivals // of the last step
 }
 
@@ -178,6 +179,7 @@ func (r *Rule) learnPast(past *picture.Past) {
 			g.experiment.Learn(past)
 		}
 		g.followsBadVersion = past.WasBadVersionLive && past.RestoredAt.IsZero() && !past.WasPreviousExcused
+		g.followsLastingHarm = past.WasPreviousExcused || past.Before != nil && past.Before.Mark == picture.Lingering
 		g.incident = past.Incident
 	}
 	r.startTrial(past)

@@ -205,6 +205,7 @@ func (g *Group) testify(c *guard.Case, r *Rule, focus picture.Focus) {
 	if focus.Route != "" || c.Part == "" { // the book doesn't divide by other labels
 		g.book.Testify(&c.Account, focus.Route)
 	}
+	c.Release.FollowsLastingHarm = g.followsLastingHarm
 	if g.log.Now().Newer != "" { // the book takes all others for the old one
 		c.Old.Name = "Another version"
 	}

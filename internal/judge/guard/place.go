@@ -15,6 +15,8 @@ func beganBefore(c *Case) *Limit {
 	switch {
 	case c.AreOldFine():
 		return nil
+	case c.hasWorsenedLastingHarm(): // a fix may start cold into a backlog
+		return limit(Ask, "The version before had a part of this trouble, and the rest may be a start.").until(c.Release.DeployedAt.Add(c.minutes(graveWaitMinutes)))
 	case c.wasAsBadBefore():
 		return limit(Notify, "It began before the deployment. Then: %s.", c.describe(cmp.Or(c.Before.OfTarget, c.Before.Level)))
 	case c.Before.WasAsBad && !c.Incident.IsOpen():
@@ -23,6 +25,17 @@ func beganBefore(c *Case) *Limit {
 		return limit(Ask, "It is unknown whether it began before the deployment.")
 	}
 	return nil
+}
+
+// hasWorsenedLastingHarm is true for a step up that only the version's own instances have made.
+func (c *Case) hasWorsenedLastingHarm() bool {
+	const step, deviations = 1.5, 2 // more than steady trouble drifts, and than chance adds
+	before := c.Before.Level
+	if !c.Release.FollowsLastingHarm || !c.ScaleOf(before).Suffers(before) {
+		return false
+	}
+	most := step * before.Mean() * (1 + deviations/math.Sqrt(before.Sum))
+	return c.Now.Mean() > most && c.Old.Level.Mean() <= most
 }
 
 // wasAsBadBefore is about the version that a rollback would bring back.
@@ -63,7 +76,7 @@ func oldInstances(c *Case) *Limit {
 		return cohortsDiffer(c)
 	case old.IsAlone, ofOld.IsFine(old.New) && !c.Scale().Suffers(cmp.Or(sumLevels(c.Instances), c.Now)):
 		return limit(Notify, "Only the old instances suffer: %s. A rollback would bring them back.", c.describe(old.Level))
-	case c.AreOldFine(), c.followsBadVersion():
+	case c.AreOldFine(), c.followsBadVersion(), c.hasWorsenedLastingHarm():
 		return nil
 	case c.Loss.IsOnlyMissing && !c.CameWithVersion():
 		return limit(Notify, "%s lost its requests at the same time: %s.", name, c.describe(old.Level))
