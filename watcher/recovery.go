@@ -61,7 +61,7 @@ func (l Lane) newRollbackVerificationEntry(in LaneInput) (Entry, bool) {
 	isOtherVersionLive := seen.Version != "" && !w.isIntendedRollbackTarget(seen.Version)
 	hasStoppedAnswering := live == "" && cmp.Or(seen.Version, w.RollbackResult.LiveVersion) != ""
 	found := in.Serving.Rollback
-	isHealthy := round.ConsecutiveHealthyRounds >= healthyRoundsToVerify && found.Remains == "" && !w.lacksRequestsToVerify(round.Evaluations)
+	isHealthy := round.ConsecutiveHealthyRounds >= healthyRoundsToVerify && found.Remains == "" && !in.Serving.HasJustCrashed && !w.lacksRequestsToVerify(round.Evaluations)
 	isClear := found.IsClear && !w.awaitsSync()
 	switch {
 	case live == w.Deployment.Version: // the next answers show whether the rollback was undone
@@ -88,6 +88,8 @@ func (l Lane) newRollbackVerificationEntry(in LaneInput) (Entry, bool) {
 		if rule := w.Ruling.DecidingRuleName; evaluationOfRule(rule, round.Evaluations).Verdict == rules.VerdictHealthy {
 			e.Text += fmt.Sprintf(" What rule %q had found is gone.", rule)
 		}
+	case in.Serving.HasJustCrashed:
+		e.Text = w.describeRollback(live) + " It is unclear whether that helped. An instance has just gone down again."
 	default:
 		e.Text = fmt.Sprintf("%s It is unclear whether that helped. %s", w.describeRollback(live), cmp.Or(unjudged, "No rule is breached now, but the plan's verify time was too short to confirm that."))
 	}

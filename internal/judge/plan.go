@@ -24,6 +24,8 @@ type Config struct {
 	VerifiesRollback bool
 	// RollbackBeganAt is zero if a fallback ran instead.
 	RollbackBeganAt time.Time
+	// BreachedRules have led to the rollback; none: a person has.
+	BreachedRules []string
 	// SkipsDays lets rules of the picture read less: tests only the last half hour, and plain limits no past.
 	SkipsDays bool
 	SkipsPast bool // all of it

@@ -31,6 +31,7 @@ func (g *Group) startExperiment(c Config, d rules.Deployment) {
 		Interval: g.source.Interval, Minute: c.release().Minute, Verify: time.Duration(rollback.VerifyTimeout),
 	})
 	for _, r := range g.Members {
+		r.terms.WasBystander = len(c.BreachedRules) > 0 && !slices.Contains(c.BreachedRules, r.Name)
 		if own, is := As[interface{ JoinExperiment() }](r); is && r.JudgesRequests() {
 			own.JoinExperiment()
 		}
@@ -116,8 +117,19 @@ func (p *Plan) ReadServing(evaluations []rules.Evaluation) (now serving.Now) {
 	if lead.experiment != nil {
 		now.Rollback = cmp.Or(lead.experiment.FindRemains(trials), worst)
 		now.IsRolledAway = lead.experiment.IsBadVersionGone()
+		now.HasJustCrashed = lead.experiment.HasJustCrashed()
+		now.Rollback.IsClear = now.Rollback.IsClear || now.HasJustCrashed && p.hasCrashLoop(evaluations)
 	}
 	return now
+}
+
+func (p *Plan) hasCrashLoop(evaluations []rules.Evaluation) bool {
+	for i, e := range evaluations {
+		if !p.Rules[i].IsShadow && e.Verdict == rules.VerdictBreached && e.Sign == rules.SignCrashLoop {
+			return true
+		}
+	}
+	return false
 }
 
 func hasBetterRoute(figures ceiling.Figures) bool {

@@ -7,6 +7,7 @@ import (
 	"github.com/bakewatch/bakewatch/internal/judge/course"
 	"github.com/bakewatch/bakewatch/internal/judge/guard"
 	"github.com/bakewatch/bakewatch/internal/judge/picture"
+	"github.com/bakewatch/bakewatch/rules"
 )
 
 // Course is one symptom at several times. A level without a count is unknown.
@@ -15,6 +16,8 @@ type Course struct {
 	Usual   picture.Level
 	// Accepted is the worst mean that people have accepted; 0: none.
 	Accepted float64
+	// Margin is the plan's; zero: it sets none.
+	Margin rules.Margin
 	// Before is just before the version's deployment, and Then when Bakewatch last judged it.
 	Before, Then picture.Level
 	// Last is its last busy minutes, and End its very last ones, if they were busy.
@@ -34,7 +37,7 @@ func (c Course) IsHigh(l picture.Level) bool {
 	if c.Usual.Count == 0 {
 		return limit.withoutUsual > 0 && l.Mean() > max(limit.withoutUsual, c.Accepted)
 	}
-	return l.Mean() > max(usual+limit.rise, WorseningFactor*usual, c.Accepted)
+	return l.Mean() > max(usual+limit.rise, WorseningFactor*usual, c.Margin.AddTo(usual), c.Accepted)
 }
 
 // IsRaised sees less than harm. It is for trouble that a rule has proven.
@@ -62,7 +65,7 @@ func (c Course) CanShowEnd() bool {
 // HasRecovered holds the last minutes to the limits of a rollback's result.
 func (c Course) HasRecovered() bool {
 	measure, hasLimit := measures[c.Symptom]
-	isWithin := !hasLimit || c.Usual.Count == 0 || c.Last.Mean() <= max(c.Accepted, addDrift(measure, c.Usual.Mean()))
+	isWithin := !hasLimit || c.Usual.Count == 0 || c.Last.Mean() <= max(c.Accepted, c.Margin.AddTo(c.Usual.Mean()), addDrift(measure, c.Usual.Mean()))
 	return isWithin && c.CanShowEnd() && c.IsOver(c.Then, c.Last)
 }
 

@@ -69,6 +69,7 @@ type Experiment struct {
 	hasStarted map[string]bool
 	// movedAt is when the target was first seen to serve, or when an instance last came or went after that; zero: it wasn't seen.
 	movedAt time.Time
+	crashes crashes
 }
 
 type step struct {
@@ -144,6 +145,7 @@ func (x *Experiment) Add(s *picture.Step) {
 	hasMoved := x.noteStarts(s) || s.Fleet.Departures > 0
 	next := x.divide(s)
 	x.latest = next
+	x.crashes.add(s, x.BeganAt)
 	if x.movedAt.IsZero() && x.isTargetServing(&next) || !x.movedAt.IsZero() && hasMoved {
 		x.movedAt = s.At
 	}

@@ -24,8 +24,9 @@ const (
 
 // Now is the last minute of a watch. The zero value knows nothing.
 type Now struct {
-	// Version has the levels of the watched version.
-	Version Levels
+	// Version has the levels of the watched version, from so many Requests.
+	Version  Levels
+	Requests float64
 	// Harm has those of the whole service that are plainly worse than before the deployment.
 	Harm Levels
 	// Newer is the label of a version that came after the watched one, and serves. IsReplaced says that the watched one doesn't.
@@ -43,6 +44,8 @@ type Now struct {
 	MendedRoute func() (name string, before float64)
 	// Rollback is zero until one has ended.
 	Rollback Finding
+	// HasJustCrashed says that a process which started since has gone down again.
+	HasJustCrashed bool
 	// IsRolledAway says that the series of the version that was rolled back have ended.
 	IsRolledAway bool
 }
@@ -163,6 +166,7 @@ func (l *Log) Now() (now Now) {
 		return now
 	}
 	now.Version, now.OlderShare = levelsOf(&version).With(Downtime, now.Version.Downtime), older/whole.Requests()
+	now.Requests = version.Requests()
 	for _, s := range symptoms {
 		if (Course{Symptom: s, Usual: s.Of(&l.healthy)}).IsHarm(s.Of(&whole)) {
 			now.Harm = now.Harm.With(s, s.Of(&whole).Mean())

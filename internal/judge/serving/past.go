@@ -1,6 +1,7 @@
 package serving
 
 import (
+	"slices"
 	"time"
 
 	"github.com/bakewatch/bakewatch/internal/judge/picture"
@@ -9,8 +10,9 @@ import (
 // lastMinutes have two scrapes of any instance.
 const lastMinutes = 2 * picture.LongestScrape
 
-// findHealthy returns the level for the half hour that follows a watch's past. Slow requests are those above the edge.
-func findHealthy(past *picture.Past, s Symptom, edge float64) (healthy Row) {
+// findHealthy returns the level for the half hour that follows a watch's past.
+func findHealthy(past *picture.Past, s Symptom, terms Terms) (healthy Row) {
+	edge := terms.Focus.Edge
 	minutes := past.Minutes.Coarsen(picture.CoarseRow)
 	day := minutes.Last(picture.Day)
 	h := History{Symptom: s, Day: s.listUnmarked(day, edge), Step: picture.CoarseRow}
@@ -31,6 +33,9 @@ func findHealthy(past *picture.Past, s Symptom, edge float64) (healthy Row) {
 	for ago := 2 * picture.Day; ago <= time.Duration(len(week.List))*week.Duration; ago += picture.Day {
 		since := week.Last(ago)
 		h.SameHours = append(h.SameHours, s.listUnmarked(since[:min(len(since), h.rowsOfHalfHour())], edge).sum())
+	}
+	if inherited := h.sumLast(h.Day); terms.WasBystander && !isOutage(inherited, h.findOrdinary()) {
+		return slices.MaxFunc(Rows{h.Healthy(), inherited}, compareRows)
 	}
 	return h.Healthy()
 }

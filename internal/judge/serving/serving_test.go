@@ -127,7 +127,7 @@ func TestHealthyLevelFollowsTheDayButNoIncident(t *testing.T) {
 			}
 			counts.Durations.Count, counts.Durations.Seconds = 1000, 1000*mean
 			return counts
-		}), Slowness, 0)
+		}), Slowness, Terms{})
 		if got := healthy.Mean(); got != c.want {
 			t.Errorf("%s: %vs, want %v", name, got, c.want)
 		}
@@ -184,7 +184,7 @@ func TestErrorsAreOfTheTimeOfDayIfTwoDaysHadThem(t *testing.T) {
 			}
 			past.Minutes.List = append(past.Minutes.List, picture.Row{At: noon.Add(-ago), Counts: answering(10000, share).Counts})
 		}
-		if got := findHealthy(past, Errors, 0).Mean(); got != want {
+		if got := findHealthy(past, Errors, Terms{}).Mean(); got != want {
 			t.Errorf("on %d days: %v, want %v", days, got, want)
 		}
 	}
@@ -195,6 +195,34 @@ func TestEndOfTroubleNeedsTheHealthyLevelAndEnoughRequests(t *testing.T) {
 		c := Course{Symptom: Errors, Usual: picture.Level{Sum: 2, Count: 1000}, Then: picture.Level{Sum: 80, Count: 1000}, Last: last}
 		if c.HasRecovered() != want {
 			t.Errorf("%+v: want %v", last, want)
+		}
+	}
+}
+
+func TestOnlyAProcessThatTheRollbackStartedCanCrash(t *testing.T) {
+	old, fresh := picture.Instance{Process: picture.Process{StartedAt: noon.Add(-time.Hour)}}, picture.Instance{Process: picture.Process{StartedAt: noon.Add(interval)}}
+	down := picture.Instance{IsDown: true}
+	for want, life := range map[bool][]picture.Instance{false: {old, down, fresh, fresh}, true: {old, fresh, down, fresh}} {
+		x := NewExperiment(Rollback{BeganAt: noon, EndedAt: noon, Interval: interval, Minute: time.Minute})
+		for i, instance := range life {
+			x.Add(&picture.Step{At: noon.Add(time.Duration(i) * interval), Fleet: picture.Fleet{Instances: []picture.Instance{instance}}})
+		}
+		if x.HasJustCrashed() != want {
+			t.Errorf("want %v", want)
+		}
+	}
+}
+
+func TestBystanderKeepsALevelThatNoReleaseBroughtUnlessItIsAnOutage(t *testing.T) {
+	for inherited, want := range map[float64]float64{0.03: 0.03, 0.3: usualShare} {
+		past := pastWith(func(ago time.Duration) picture.Counts {
+			if ago < 5*time.Hour {
+				return answering(10000, inherited).Counts
+			}
+			return answering(10000, usualShare).Counts
+		})
+		if got := findHealthy(past, Errors, Terms{WasBystander: true}).Mean(); got != want {
+			t.Errorf("after hours of %v: %v, want %v", inherited, got, want)
 		}
 	}
 }

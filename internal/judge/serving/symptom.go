@@ -7,6 +7,7 @@
 //	past.go        that level, from the picture of a watch
 //	log.go         the last minutes of a watch
 //	experiment.go  who serves after a rollback
+//	crashes.go     whether its processes stay up
 //	trial.go       how well, and whether the rollback has helped
 //	refusals.go    the same for answers that are neither good nor errors
 //	gauge.go       one measure of that

@@ -25,6 +25,8 @@ type Terms struct {
 	Margin rules.Margin // zero: the plan sets none
 	// HasOnlyLimit says that the plan's limit alone tells what is healthy.
 	HasOnlyLimit bool
+	// WasBystander says that the rollback was for other rules. Then a level that no release has brought stays usual, short of an outage.
+	WasBystander bool
 	// WarmUp is what a start gets if earlier ones are unknown. IsWarmUpWritten makes it count anyway.
 	WarmUp          time.Duration
 	IsWarmUpWritten bool
@@ -50,7 +52,7 @@ func (x *Experiment) NewTrial(terms Terms, past *picture.Past) *Trial {
 	if terms.Focus.Measure.IsOfDurations() {
 		symptom = Slowness
 	}
-	healthy := findHealthy(past, symptom, terms.Focus.Edge)
+	healthy := findHealthy(past, symptom, terms)
 	gauges := []gauge{{Focus: picture.Focus{Measure: measures[symptom]}, healthy: healthy.Level}}
 	if terms.Focus.Edge > 0 {
 		gauges = append(gauges, gauge{Focus: picture.Focus{Measure: picture.SlowRequests, Edge: terms.Focus.Edge}, healthy: healthy.slow})
@@ -128,6 +130,9 @@ func (t *Trial) noteFinding(e rules.Evaluation, worst weighing, isByRoute bool, 
 		t.Finding.IsClear = hasLasted && t.isPlainAndSteady(worst.gauge) && t.hasOutlastedStart()
 	} else if isByRoute { // it was broken before, and is too small to show in the sum
 		t.Finding.Result = Unchanged
+		if worst.gauge != nil && worst.verdict == rules.VerdictHealthy && worst.compare(worst.level) == Better {
+			t.Finding.Result = Better
+		}
 		t.Finding.IsClear = hasLasted && t.hasOutlastedStart()
 	}
 }

@@ -33,7 +33,11 @@ func (s *Split) learnBroken(lastMinutes []*picture.Step) {
 	s.parts = slices.DeleteFunc(s.parts, func(p *part) bool {
 		p.arms = make([]armCounts, 1)
 		c, inSum := eprocess.Sum(column(rows, p.name, p.edge)), eprocess.Sum(column(rows, p.name, 0))
-		return !isClearlyAbove(c, s.recoveredShare(p)) || !standsOut(c.Bad, c.Total, all.Bad-inSum.Bad, all.Total-inSum.Total)
+		others := eprocess.Counts{Total: all.Total - inSum.Total, Bad: all.Bad - inSum.Bad}
+		// No share is many times a large one, so it may also stand out by how few of its requests are good.
+		lacksGood := others.Total > others.Bad && !s.isHistogram() && c.Bad >= minVerifiedRequests && standsOut(others.Total-others.Bad, others.Total, c.Total-c.Bad, c.Total)
+		isOwnTrouble := lacksGood || standsOut(c.Bad, c.Total, others.Bad, others.Total)
+		return !isClearlyAbove(c, s.recoveredShare(p)) || !isOwnTrouble
 	})
 }
 

@@ -44,6 +44,9 @@ func (h *State) Describe() judge.Config {
 	c := judge.Config{Plan: w.Plan, Deployment: w.CurrentlyJudgedDeployment(), Build: h.build, Startups: h.Ledger.StartupsOfHealthyVersions, VerifiesRollback: w.RollbackResult != nil}
 	if c.VerifiesRollback && c.Deployment.OccurredAt.Equal(w.RollbackEndedAt) { // after a fallback, the same version is evaluated from its start
 		c.RollbackBeganAt = w.RollbackIntendedAt
+		if w.Ruling.PersonRollbackRequest == nil {
+			c.BreachedRules = w.Ruling.BreachedRuleNames
+		}
 		c.CurveBeforeRollback = func(rule string) *rules.Curve { return watcher.CurveOfRule(rule, w.Ruling.Evaluations) }
 	}
 	return c
