@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/bakewatch/bakewatch/internal/judge/guard"
 	"github.com/bakewatch/bakewatch/internal/judge/serving"
 	"github.com/bakewatch/bakewatch/rules"
 )
@@ -63,6 +64,8 @@ func newReplacedWatchEndEntry(l Lane, in LaneInput) (Entry, bool) {
 	e := Entry{Kind: EntryWatchClosed, Outcome: OutcomeSuperseded, Text: fmt.Sprintf("%s appeared in its place, but wasn't announced. Nothing is rolled back over it.", newer)}
 	if harm := in.Serving.Harm.String(); harm != "" && (w.IsBreached() || w.HasGraveHarm()) {
 		e.Text, e.HarmGoesOn = e.Text+" The trouble goes on: "+harm, true
+	} else if in.Serving.Harm.Errors >= guard.GraveShare {
+		e.Text, e.HarmGoesOn = e.Text+" "+harm, true
 	}
 	ledger := l.ledgerAfterReplacement(in, rules.Deployment{Version: newer, Step: rules.DeploymentFinished}, e.Text).withUnclearLiveVersion()
 	ledger.LiveMismatch = LiveVersionMismatch{LiveVersion: newer, Text: ledger.describeUnannouncedVersion(newer), AnnounceCommand: AnnounceCommand(l.ID, newer)}

@@ -29,7 +29,7 @@ func ListTargetQuestions(l Lane) (questions []target.Question) {
 	for i, t := range tenures {
 		record, hasRecord := ledger.recordOf(t)
 		_, isJournaled := l.Ledger.recordOf(t)
-		q := target.Question{Version: t.version, Record: record, From: t.from, Until: t.until, Accepted: ledger.acceptedLevels(w.Deployment, w.Plan)}
+		q := target.Question{Version: t.version, Record: record, From: t.from, Until: t.until, ReplacedAt: t.until, Accepted: ledger.acceptedLevels(w.Deployment, w.Plan)}
 		past, _ := ledger.lastWatchOf(t.version)
 		if !hasRecord && past.Outcome == OutcomePassed && !t.from.IsZero() {
 			q.Record = target.Record{DeployedAt: past.OpenedAt, At: past.ClosedAt, HadPassed: true, IsFixed: ledger.isNamedAsFixed(t.version, w.Deployment)}

@@ -1,6 +1,7 @@
 package target
 
 import (
+	"slices"
 	"time"
 
 	"github.com/bakewatch/bakewatch/internal/judge/serving"
@@ -12,6 +13,8 @@ type Question struct {
 	Record  Record
 	// From and Until are when it was live last. UsualFrom and UsualUntil are a time before it without unaccepted harm.
 	From, Until, UsualFrom, UsualUntil time.Time
+	// ReplacedAt is the event of its successor, which may have run since Until.
+	ReplacedAt time.Time
 	// IsAnswered means that the metrics can add nothing. Only the journal lacks the record.
 	IsAnswered bool
 	// NeedsOnlyGlance means that nothing is known against it, so that its last minutes are enough if they are fine.
@@ -39,13 +42,6 @@ const (
 )
 
 func (r Record) weigh(c serving.Course) standing {
-	if r.IsFixed { // that says that its level isn't healthy
-		return max(late, r.weighAsJudged(c))
-	}
-	return r.weighAsJudged(c)
-}
-
-func (r Record) weighAsJudged(c serving.Course) standing {
 	isAsJudged := c.Last.Mean() <= serving.WorseningFactor*c.Then.Mean()
 	wasInherited := c.IsHarm(c.Before) && c.IsHarm(c.Then)
 	switch {
@@ -86,7 +82,12 @@ func (r Record) WithReading(reading Reading) Record {
 	read := r
 	switch gravest {
 	case tolerated:
-		return r.withoutHarm(reading)
+		i := slices.IndexFunc(reading.Courses, r.isMeantByFix)
+		if i < 0 {
+			return r.withoutHarm(reading)
+		}
+		worst = reading.Courses[i]
+		last = last.With(worst.Symptom, worst.LastMean())
 	case own:
 		read = r.withHarm(reading.At, worst.Symptom.Describe(worst.Last.Mean()), worst.IsGrave())
 		if worst.IsHarm(worst.Then) { // it is still what the rule found
@@ -96,6 +97,12 @@ func (r Record) WithReading(reading Reading) Record {
 	}
 	read.Last = Trouble{Levels: last, From: worst.HarmFrom, Until: reading.At, HasLostExcuse: gravest == unexcused}
 	return read
+}
+
+// isMeantByFix is for a version without other harm. A fix says that its level isn't healthy, but may be about anything if it has passed with that.
+func (r Record) isMeantByFix(c serving.Course) bool {
+	isHarmAnywhere := serving.Course{Symptom: c.Symptom}.IsHigh(c.Last)
+	return r.IsFixed && c.GoesOn() && (!r.HadPassed || isHarmAnywhere)
 }
 
 // withoutHarm ends only trouble that the reading sees itself at the time of the record, because it sees less than the rules did.

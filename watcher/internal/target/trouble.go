@@ -2,6 +2,7 @@ package target
 
 import (
 	"fmt"
+	"math"
 	"slices"
 	"time"
 
@@ -27,12 +28,20 @@ func (t Trouble) DescribeLostExcuse(version string) string {
 	return fmt.Sprintf("%s was still in trouble when it served last, and its earlier excuse may not hold: %s", version, t.Levels)
 }
 
-// byChance is the factor by which the same trouble differs from one minute to another.
-const byChance = 1.1
+// allowForChance returns the most that the present version's level may be in another minute. Few failures vary more.
+func allowForChance(s serving.Symptom, now serving.Now) float64 {
+	const leastFactor, mostFactor, deviations = 1.1, 1.7, 3
+	mean := now.Version.Of(s)
+	if s == serving.Slowness || now.Requests == 0 {
+		return leastFactor * mean
+	}
+	return mean * min(mostFactor, leastFactor+deviations*math.Sqrt(max(0, 1-mean)/max(1, mean*now.Requests)))
+}
 
-// isGrave leaves out crashes that spare most instances, which may take their requests.
+// mostInstances must crash for that to be grave. Otherwise the others may take their requests.
+const mostInstances = 0.5
+
 func isGrave(l serving.Levels) bool {
-	const mostInstances = 0.5
 	return l.Errors >= guard.GraveShare || l.Downtime > mostInstances
 }
 
@@ -56,9 +65,10 @@ func (t Trouble) Compare(to authority.RollbackTarget, present string, now servin
 	for _, s := range t.List() {
 		switch {
 		case s == serving.Slowness && isGrave(now.Version): // a request without an answer is slower than any
+		case s == serving.Errors && !isGrave(t.Levels) && now.Version.Downtime > mostInstances: // they count none of their failures
 		case now.Version.With(serving.Downtime, 0) == (serving.Levels{}), s == serving.Downtime:
 			to.DoubtReason = text
-		case t.Of(s) > byChance*now.Version.Of(s):
+		case t.Of(s) > allowForChance(s, now):
 			to.DoubtReason = fmt.Sprintf("%s With %s: %s.", text, present, s.Format(now.Version.Of(s)))
 		case now.HasBetterRoute != nil && now.HasBetterRoute(s):
 			to.DoubtReason = fmt.Sprintf("%s With %s: %s, but some route is better.", text, present, s.Format(now.Version.Of(s)))
@@ -70,8 +80,8 @@ func (t Trouble) Compare(to authority.RollbackTarget, present string, now servin
 	return to
 }
 
-// GoesOnIn reports whether a later version has about as much of it.
+// GoesOnIn reports whether a later version has about as much of each symptom.
 func (t Trouble) GoesOnIn(later serving.Levels) bool {
 	const likePart = 0.75
-	return slices.ContainsFunc(t.List(), func(s serving.Symptom) bool { return later.Of(s) >= likePart*t.Of(s) })
+	return t.IsOpen() && !slices.ContainsFunc(t.List(), func(s serving.Symptom) bool { return later.Of(s) < likePart*t.Of(s) })
 }

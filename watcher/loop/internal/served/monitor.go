@@ -37,9 +37,11 @@ func Interval(plan *rules.Plan) time.Duration {
 	return evaluationsOfRow * time.Duration(plan.EvaluationInterval)
 }
 
+// latestRows say how the service does now.
+const latestRows = 2
+
 // Read completes a report. It has no courses while the service has next to no requests.
 func (m *Monitor) Read(query QueryFunc, report *followup.Report) error {
-	const latestRows = 2
 	r := newReader(query, m.plan)
 	for i, measure := range m.measures {
 		last := r.readUpTo(measure, m.question.From, report.At)
@@ -51,26 +53,35 @@ func (m *Monitor) Read(query QueryFunc, report *followup.Report) error {
 		if r.err != nil {
 			return r.err
 		}
-		before := m.known[i].before
-		c := serving.Course{Symptom: measure.symptom, Usual: before.HealthyAllDay(), Accepted: m.question.Accepted.Of(measure.symptom), Then: m.known[i].then}
-		if c.Symptom == serving.Slowness && last.rate() > likeRate*m.usualRate && m.usualRate > 0 { // as on a Monday
-			c.Usual = picture.Level{}
-		}
-		c.Last, c.End = last.sumLast(c, latestRows*last.step), last.levels[len(last.levels)-1]
-		if c.IsRaised(c.Then) && !c.CanShowEnd() {
-			c.Last = last.sum()
-		}
-		if c.IsHarm(c.Last) && c.Usual.Count > 0 {
-			c.Usual = r.withSameHours(before, measure, m.question.UsualUntil, report.At).HealthyAllDay()
-		}
-		c.HarmFrom = last.findOnset(c, report.At)
-		report.Courses = append(report.Courses, c)
+		report.Courses = append(report.Courses, m.readCourse(r, measure, m.known[i], last, report.At))
 		if measure.symptom == serving.Errors && last.sum().Count >= lastRequests && last.rate() >= serving.BusyShare*m.usualRate {
 			m.busySince = cmp.Or(m.busySince, report.At)
 			report.BusyFor = report.At.Sub(m.busySince)
 		}
 	}
 	return r.err
+}
+
+func (m *Monitor) readCourse(r *reader, measure measure, known reference, last rows, at time.Time) serving.Course {
+	before := known.before
+	c := measure.newCourse(m.question)
+	c.Usual, c.Then = before.HealthyAllDay(), known.then
+	if c.Symptom == serving.Slowness && last.rate() > likeRate*m.usualRate && m.usualRate > 0 { // as on a Monday
+		c.Usual = picture.Level{}
+	}
+	c.Last, c.End = last.sumLast(c, latestRows*last.step), last.levels[len(last.levels)-1]
+	if c.IsRaised(c.Then) && !c.CanShowEnd() {
+		c.Last = last.sum()
+	}
+	if c.IsHarm(c.Last) && c.Usual.Count > 0 {
+		before = r.withSameHours(before, measure, m.question.UsualUntil, at)
+		c.Usual = before.HealthyAllDay()
+	}
+	if !c.IsHarm(c.Then) && isOnTop(c, c.End, before) {
+		c.Usual = c.Last
+	}
+	c.HarmFrom = last.findOnset(c, at)
+	return c
 }
 
 func (m *Monitor) learn(r *reader) {

@@ -5,6 +5,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/bakewatch/bakewatch/internal/judge/picture"
+	"github.com/bakewatch/bakewatch/internal/judge/serving"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher/internal/followup"
 	"github.com/bakewatch/bakewatch/watcher/internal/target"
@@ -39,6 +41,16 @@ func TestDailyPeakIsNoHarm(t *testing.T) {
 		err := NewMonitor(plan, "production", target.Question{From: night, UsualUntil: night}).Read(query, report)
 		if err != nil || (report.DescribeHarm() != "") != c.isHarm {
 			t.Errorf("%s: %q, %v", name, report.DescribeHarm(), err)
+		}
+	}
+}
+
+func TestRefusalsOnTopOfTheUsualAnswersHarmNoOne(t *testing.T) {
+	c := serving.Course{Symptom: serving.Refusals, Usual: picture.Level{Count: 100}}
+	yesterday := serving.History{SameHours: serving.Rows{{Level: picture.Level{Count: lastRows * 100}}}}
+	for row, want := range map[picture.Level]bool{{Sum: 900, Count: 1000}: true, {Sum: 90, Count: 100}: false} {
+		if isOnTop(c, row, yesterday) != want || isOnTop(c, row, serving.History{}) {
+			t.Errorf("%+v: want %v, and false without an earlier day", row, want)
 		}
 	}
 }

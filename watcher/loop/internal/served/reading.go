@@ -6,10 +6,10 @@ import (
 	"slices"
 	"time"
 
+	"github.com/bakewatch/bakewatch/internal/judge/course"
 	"github.com/bakewatch/bakewatch/internal/judge/picture"
 	"github.com/bakewatch/bakewatch/internal/judge/serving"
 	"github.com/bakewatch/bakewatch/rules"
-	"github.com/bakewatch/bakewatch/rules/servicehealth"
 	"github.com/bakewatch/bakewatch/watcher"
 	"github.com/bakewatch/bakewatch/watcher/internal/target"
 )
@@ -45,27 +45,6 @@ func (s Search) answer(query QueryFunc) (found []watcher.ServedVersion, err erro
 	return found, err
 }
 
-// measure needs no version label, because the journal says which version was live when.
-type measure struct {
-	symptom serving.Symptom
-	queries func(span time.Duration) (sum, count rules.Query)
-}
-
-func listMeasures(plan rules.Plan, environment string) (all []measure) {
-	plan.Rules = slices.DeleteFunc(slices.Clone(plan.Rules), func(r rules.RuleSpec) bool { return r.EnforcementMode == rules.ModeShadow })
-	for _, source := range servicehealth.SourcesOf(plan, environment) {
-		switch source.Measure {
-		case picture.Errors:
-			all = append(all, measure{serving.Errors, source.TotalsQueries}, measure{serving.Refusals, source.UnsuccessfulQueries})
-		case picture.MeanDuration:
-			all = append(all, measure{serving.Slowness, source.TotalsQueries})
-		default:
-			all = append(all, measure{serving.Downtime, source.TotalsQueries})
-		}
-	}
-	return all
-}
-
 // reader sends no more queries after one has failed.
 type reader struct {
 	query   QueryFunc
@@ -99,15 +78,28 @@ func (r *reader) glance(m measure, q target.Question) (c serving.Course, isFine 
 	if !q.NeedsOnlyGlance {
 		return c, false
 	}
-	c = serving.Course{Symptom: m.symptom, Accepted: q.Accepted.Of(m.symptom), Last: r.readUpTo(m, q.From, q.Until).sumAsAtEnd()}
-	if c.Last.Mean() <= m.symptom.LeastHarm() {
+	c = m.newCourse(q)
+	isHarmless := func(l picture.Level) bool {
+		return l.Mean() <= m.symptom.LeastHarm() || c.Usual.Count > 0 && !c.IsHarm(l)
+	}
+	last := r.readUpTo(m, q.From, q.Until)
+	c.Last = last.sumAsAtEnd()
+	if m.symptom == serving.Slowness && !isHarmless(c.Last) {
+		c.Usual = r.readUpTo(m, q.Record.DeployedAt, q.Record.At).sum()
+	}
+	if isHarmless(c.Last) {
 		return c, true
 	}
-	if m.symptom != serving.Slowness {
-		return c, false
-	}
-	c.Usual = r.readUpTo(m, q.Record.DeployedAt, q.Record.At).sum()
-	return c, !c.IsHarm(c.Last)
+	middle, worst := last.findMiddleAndWorst()
+	c.Last = middle
+	return c, isHarmless(middle) && r.hasBlipEnded(m, course.Scale{Usual: middle.Mean(), Trouble: worst.Mean()}, q.ReplacedAt)
+}
+
+// hasBlipEnded reads half a row. That may be the successor's already, so it says nothing about longer trouble.
+func (r *reader) hasBlipEnded(m measure, blip course.Scale, at time.Time) bool {
+	finer := reader{query: r.query, minStep: r.minStep / 2, err: r.err}
+	end := finer.readRows(m, at.Add(-finer.minStep), at).sum()
+	return finer.err == nil && end.Count >= minRequests && end.Mean() < blip.At(course.Alike)
 }
 
 // readUpTo reads the last rows of a time.
@@ -117,16 +109,21 @@ func (r *reader) readUpTo(m measure, from, until time.Time) rows {
 
 func (r *reader) readCourse(m measure, q target.Question, life rows) serving.Course {
 	before := r.readRows(m, q.UsualFrom, q.UsualUntil).toHistory(m.symptom)
-	c := serving.Course{Symptom: m.symptom, Accepted: q.Accepted.Of(m.symptom), Then: r.readUpTo(m, q.Record.DeployedAt, q.Record.At).sumAsAtEnd()}
+	c := m.newCourse(q)
+	c.Then = r.readUpTo(m, q.Record.DeployedAt, q.Record.At).sumAsAtEnd()
 	if m.symptom == serving.Downtime || likeRate*usualRate(before) >= life.rate() {
 		c.Usual = before.HealthyAllDay()
 	}
 	c.Last = life.sumLast(c, lastRows*r.minStep)
+	end := r.readRows(m, q.Until.Add(-r.minStep), q.Until)
 	if c.IsHarm(c.Last) && c.Usual.Count > 0 {
-		c.Usual = r.withSameHours(before, m, q.UsualUntil, q.Until).HealthyAllDay()
+		before = r.withSameHours(before, m, q.UsualUntil, q.Until)
+		c.Usual = before.HealthyAllDay()
+	}
+	if q.Record.HadPassed && isOnTop(c, end.sum(), before) {
+		c.Usual = c.Last
 	}
 	c.HarmFrom = life.findOnset(c, q.Until)
-	end := r.readRows(m, q.Until.Add(-r.minStep), q.Until)
 	if m.symptom != serving.Downtime && end.rate() >= serving.BusyShare*life.rate() { // a crash loop is up at times
 		c.End = end.sum()
 	}
@@ -144,6 +141,15 @@ func (r *reader) withSameHours(h serving.History, m measure, usualUntil, at time
 		h.SameHours = append(h.SameHours, serving.Row{Level: r.readUpTo(m, time.Time{}, until).sumAsAtEnd()})
 	}
 	return h
+}
+
+// isOnTop is true for refusals beside as many good answers as the same hours had.
+func isOnTop(c serving.Course, row picture.Level, h serving.History) bool {
+	usualGood := 0.0
+	for _, day := range h.SameHours {
+		usualGood = max(usualGood, (day.Count-day.Sum)/lastRows)
+	}
+	return c.Symptom == serving.Refusals && c.IsHigh(row) && usualGood > 0 && !serving.ReplaceGoodAnswers(row.Mean()-c.Usual.Mean(), row.Count-row.Sum, usualGood)
 }
 
 // wasAlwaysBusier compares with the same hours of the last day before the version, and of a week ago if the server has that.

@@ -1,6 +1,7 @@
 package served
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -37,6 +38,12 @@ func (rs rows) rate() float64 { return rs.rateOf(rs.sum()) / float64(max(1, len(
 
 func (rs rows) isQuiet(row picture.Level) bool {
 	return row.Count == 0 || rs.rateOf(row) < serving.BusyShare*rs.rate()
+}
+
+// findMiddleAndWorst needs a row.
+func (rs rows) findMiddleAndWorst() (middle, worst picture.Level) {
+	sorted := slices.SortedFunc(slices.Values(rs.levels), func(a, b picture.Level) int { return cmp.Compare(a.Mean(), b.Mean()) })
+	return sorted[len(sorted)/2], sorted[len(sorted)-1]
 }
 
 func (rs rows) toHistory(s serving.Symptom) serving.History {

@@ -84,3 +84,32 @@ func TestHarmThatOutlastsADecision(t *testing.T) {
 		},
 	})
 }
+
+func TestOnlyARealTroubleOfThePredecessorCounts(t *testing.T) {
+	const next, fix = "advance 60m\nannounce 1.2 by=eve\n", "advance 60m\nannounce 1.2 by=eve label.fixes=1.1\n"
+	then := func(late, present mishap) []process {
+		return []process{original, runs("1.1", 0, 60, late), runs("1.2", 60, never, present)}
+	}
+	runTimelines(t, map[string]timeline{
+		"a blip has ended":   {processes: then(failingBy(0.15).during(56.5, 58.5), slowerBy(5)), script: next + "advance 8m\nexpect rollback 1.1"},
+		"its fix doubles it": {processes: then(failingBy(0.2).during(20, never), failingBy(0.4)), script: fix + "advance 8m\nexpect rollback 1.1"},
+		"the plan allows it": {
+			processes: then(failingBy(0.02).during(20, never), slowerBy(5)), plan: "merge_rules = true\nrule = [{ kind = 'error-rate', worse_by = '+3pp' }]",
+			script: next + "advance 8m\nexpect rollback 1.1",
+		},
+	})
+}
+
+func TestNoHarmHidesBehindTheEndOfAWatch(t *testing.T) {
+	lostRoute := mishap{until: never, route: "/pay", failing: 1}
+	runTimelines(t, map[string]timeline{
+		"a small route still fails": {
+			processes: []process{original, runs("1.1", 0, 6, failingBy(0.3), lostRoute), runs("1.0", 6, never, lostRoute)},
+			script:    isBackAtSeven + "advance 10m\nexpect message \"/pay fails\" topic=verified to=pager\nexpect no message \"may not be the cause\"",
+		},
+		"an unannounced version fails": {
+			processes: []process{original, runs("1.1", 0, 4), runs("1.2", 4, never, failingBy(0.4))},
+			script:    "advance 7m\nexpect outcome superseded\nexpect message \"of requests fail\" to=pager",
+		},
+	})
+}
