@@ -403,20 +403,3 @@ func TestLoadTestWithoutCountsIsReportedAndIgnored(t *testing.T) {
 		t.Errorf("with nothing else, after %d evaluations: %+v", breachedAfter, result)
 	}
 }
-
-func TestVersionThatIsNoWorseThanARaisedLevelIsNeverBreached(t *testing.T) {
-	for _, lasted := range []time.Duration{50 * time.Minute, 4 * time.Hour} {
-		s := newSimulatedService(0.002, 600)
-		s.historyAt = func(at time.Time) counts {
-			if deployedAt.Sub(at) < lasted {
-				return s.drawCounts(75)
-			}
-			return s.drawCounts(1)
-		}
-		e := newEvidenceWithHistory(t, newTestConfig(), newTestDeployment(), s)
-		result, _ := evaluateUntilBreach(e, 360, func(int) []counts { return []counts{s.drawCounts(75), missingCounts} })
-		if result.Verdict == rules.VerdictBreached {
-			t.Errorf("after %s of it: %s", lasted, result.Reason)
-		}
-	}
-}

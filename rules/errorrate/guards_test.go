@@ -76,3 +76,14 @@ func TestInstanceMayWarmUpAfterOneRestartOnly(t *testing.T) {
 		"twice": {Scene: restartingAt(8*time.Minute, 16*time.Minute), Want: picturetest.RollsBack},
 	})
 }
+
+func TestVersionPassesAtALevelThatRoseHoursBeforeIt(t *testing.T) {
+	t.Parallel()
+	good, raised := picturetest.Failing(40, 0.002), picturetest.Failing(40, 0.15)
+	cases := map[string]picturetest.Case{}
+	for _, ago := range []time.Duration{50 * time.Minute, time.Hour, 4 * time.Hour} {
+		scene := picturetest.Scene{Before: good.Then(-ago, raised), Version: raised, History: picture.Day}
+		cases[ago.String()] = picturetest.Case{Scene: scene, Want: picturetest.Passes, Says: "better days"}
+	}
+	picturetest.Run(t, comparison, cases)
+}

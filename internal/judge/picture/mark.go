@@ -32,7 +32,7 @@ type Periods struct {
 	Incident   Incident
 	// HasUntoldDoubt says that this deployment has cut a watch short, whose suspicion no one has heard of.
 	HasUntoldDoubt bool
-	// WasPreviousExcused says that the breach of the version before had another cause.
+	// WasPreviousExcused says that the version before had only inherited harm that a reading has found.
 	WasPreviousExcused bool
 }
 

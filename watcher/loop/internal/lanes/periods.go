@@ -44,7 +44,7 @@ func (h *State) Periods() (p picture.Periods) {
 			p.Lingering = append(p.Lingering, limitHarm(rules.TimeRange{From: previous.ClosedAt, To: w.Deployment.OccurredAt}))
 		}
 		p.HasUntoldDoubt = hasLeftUntoldDoubt(previous)
-		p.WasPreviousExcused = previous.Record.HasOtherCause()
+		p.WasPreviousExcused = previous.Record.HasOtherCause() && rules.PeriodAroundDeployment(previous.OpenedAt).OverlapsAny(h.listReadHarm())
 	}
 	return p
 }

@@ -75,8 +75,8 @@ func TestHarmThatOutlastsADecision(t *testing.T) {
 			script:    isBackAtSeven + "advance 53m\nannounce 1.2 by=eve label.fixes=1.1\nadvance 9m\nexpect no rollback\nexpect message \"Usual: 0.2%\" to=pager",
 		},
 		"kept refusals grow": {
-			processes: []process{original, runs("1.1", 0, never, refusingBy(0.3), refusingBy(0.9).during(15, never))}, plan: asksForFiveMinutes + "bake = '30m'",
-			script: "advance 6m\nanswer ana keep\nadvance 14m\nexpect ruling ask",
+			processes: []process{original, runs("1.1", 0, never, refusingBy(0.3), refusingBy(0.9).during(15, never))}, plan: "authority = [{ decide = 'ask' }]\nbake = '30m'",
+			script: "advance 6m\nanswer ana keep\nadvance 26m\nexpect outcome open\nexpect message \"90.1% of requests are refused\" to=pager",
 		},
 		"only one of two troubles was the version's": {
 			processes: []process{original, runs("1.1", 0, 6, mishap{until: never, failing: 0.2, slower: 5}), runs("1.0", 6, never, slowerBy(5))},
