@@ -85,6 +85,7 @@ func (c Config) startGroups(all []*Rule, start time.Time) {
 		if !c.VerifiesRollback && c.Plan != nil {
 			g.effects = effect.NewTracker(d.OccurredAt, time.Duration(c.Plan.BakeDuration))
 		}
+		g.log.Strategy = d.Strategy
 		if c.VerifiesRollback {
 			g.startExperiment(c, d)
 		}

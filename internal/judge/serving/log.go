@@ -7,6 +7,7 @@ import (
 
 	"github.com/bakewatch/bakewatch/internal/judge/course"
 	"github.com/bakewatch/bakewatch/internal/judge/picture"
+	"github.com/bakewatch/bakewatch/rules"
 )
 
 const (
@@ -14,8 +15,10 @@ const (
 	RealShare = 0.05
 	// quietShare of the usual requests may be no more than health checks.
 	quietShare = 0.25
-	// idleShare of another version's requests are the health checks of a slot without users.
+	// idleShare of another version's requests are the health checks of instances without users.
 	idleShare = 0.01
+	// idleSlotShare is the same where only one of two slots has users. In a quiet service, the checks come to that much.
+	idleSlotShare = 1.0 / 3
 	// arrival is how long a rollout may take to get a real share.
 	arrival = 2 * picture.LongestScrape
 	// maxLabels of one service mean that its label doesn't hold versions.
@@ -52,6 +55,8 @@ type Now struct {
 
 // Log follows the steps of a watch. It keeps a minute of sums.
 type Log struct {
+	Strategy rules.DeploymentStrategy
+
 	healthy picture.Counts
 	// usualRequests are those of an average minute.
 	usualRequests float64
@@ -179,7 +184,11 @@ func (l *Log) Now() (now Now) {
 		}
 	}
 	hasRealShare := newer[now.Newer] >= RealShare*whole.Requests()
-	now.IsReplaced = hasRealShare && version.Requests() <= idleShare*newer[now.Newer]
+	idle := idleShare
+	if l.Strategy == rules.StrategyBlueGreen {
+		idle = idleSlotShare
+	}
+	now.IsReplaced = hasRealShare && version.Requests() <= idle*newer[now.Newer]
 	now.IsLeaving = hasRealShare && !l.isOwnScraped
 	return now
 }

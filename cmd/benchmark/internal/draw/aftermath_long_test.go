@@ -13,8 +13,8 @@ import (
 func TestGuaranteesHoldWhenTheTruthChangesAfterADecision(t *testing.T) {
 	t.Parallel()
 	const newerAsControl, idleSlot, mixedAttempts, fadingEvidence = 1100015, 1100099, 1100062, 1200233
-	const lateFirstInstance, restartInPlace = 1200274, 1200419
-	seeds := []uint64{newerAsControl, idleSlot, mixedAttempts, fadingEvidence, lateFirstInstance, restartInPlace}
+	const lateFirstInstance, restartInPlace, probedSlot = 1200274, 1200419, 1300005
+	seeds := []uint64{newerAsControl, idleSlot, mixedAttempts, fadingEvidence, lateFirstInstance, restartInPlace, probedSlot}
 	for seed := range uint64(testsize.Choose(1, 2) * len(stories)) {
 		seeds = append(seeds, seed)
 	}
