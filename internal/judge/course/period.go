@@ -33,20 +33,7 @@ func (b *Book) tally(c *picture.Counts) tally {
 	return t
 }
 
-// tallyTraffic leaves out what couldn't be read, which would look like a recovery.
-func (b *Book) tallyTraffic(t *picture.Traffic) tally {
-	counts := t.Counts
-	if t.Err(picture.Errors) != nil {
-		counts.Answers = picture.Answers{}
-	}
-	if t.BucketsErr != nil {
-		counts.Durations.Buckets = picture.Buckets{}
-	}
-	if t.MeanErr != nil {
-		counts.Durations.Seconds = 0
-	}
-	return b.tally(&counts)
-}
+func (b *Book) tallyTraffic(t *picture.Traffic) tally { return b.tally(new(t.ReadableCounts())) }
 
 // add never makes t share its counts with more.
 func (t *tally) add(more tally) {

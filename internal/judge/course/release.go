@@ -22,7 +22,7 @@ type Release struct {
 	Rollout           rules.Rollout
 	// FollowsBadVersion says that the one before failed its own watch. To be as bad as that is no excuse.
 	FollowsBadVersion bool
-	// FollowsLastingHarm says that the trouble before it was known, and no outage that has just begun and still grows.
+	// FollowsLastingHarm says that the trouble before it had settled, unlike a new outage that may still grow.
 	FollowsLastingHarm bool
 	// Wait is the plan's wait_if_unsure.
 	Wait time.Duration

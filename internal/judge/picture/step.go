@@ -80,6 +80,21 @@ func (t *Traffic) Err(m Measure) error {
 	}
 }
 
+// ReadableCounts leaves out what couldn't be read, which would look like a recovery.
+func (t *Traffic) ReadableCounts() Counts {
+	counts := t.Counts
+	if t.Err(Errors) != nil {
+		counts.Answers = Answers{}
+	}
+	if t.BucketsErr != nil {
+		counts.Durations.Buckets = Buckets{}
+	}
+	if t.MeanErr != nil {
+		counts.Durations.Seconds = 0
+	}
+	return counts
+}
+
 // Split returns the parts by which a measure is divided. It has none if no request has such labels.
 func (t *Traffic) Split(m Measure, by Division) Split {
 	split := t.AnswersBy[by]

@@ -27,7 +27,7 @@ func (c *crashes) add(s *picture.Step, since time.Time) {
 	c.startedAt = up
 }
 
-// HasJustCrashed is for Now.
+// HasJustCrashed reports whether one of those has gone down in the last minutes.
 func (x *Experiment) HasJustCrashed() bool {
 	return !x.crashes.seenAt.IsZero() && x.latest.at.Sub(x.crashes.seenAt) < nowMinutes*x.Minute
 }

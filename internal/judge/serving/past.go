@@ -74,17 +74,11 @@ func ServedLast(past *picture.Past, deployedAt time.Time) (sum picture.Counts) {
 	return sum
 }
 
-// Known leaves out what couldn't be read, which would look like a recovery.
+// Known returns counts that can be added up. Requests without their seconds would lower the mean of a sum.
 func Known(t *picture.Traffic) *picture.Counts {
-	counts := t.Counts
-	if t.Err(picture.Errors) != nil {
-		counts.Answers = picture.Answers{}
-	}
-	if t.BucketsErr != nil {
-		counts.Durations.Buckets = picture.Buckets{}
-	}
+	counts := t.ReadableCounts()
 	if t.MeanErr != nil {
-		counts.Durations.Count, counts.Durations.Seconds = 0, 0
+		counts.Durations.Count = 0
 	}
 	return &counts
 }
