@@ -39,7 +39,7 @@ var (
 	firstSeed       = flag.Uint64("seed", publishedSeed, "the first seed of -draw and -series; tune only on those below 1000000")
 	planLines       = flag.String("plan", "", "add these lines of TOML to the plans of -draw and -series")
 
-	isScorecard  = flag.Bool("scorecard", false, "record the scorecard anew, and print its totals before and after; -runs and -cells choose among its seeds")
+	isScorecard  = flag.Bool("scorecard", false, "record the scorecard anew, and print its totals before and after; -runs and -cells choose among its seeds; with -seed, print those of another million instead")
 	mayTurnWrong = flag.Bool("allow-wrong", false, "with -scorecard, also record lines that turn wrong")
 
 	followsFirstDays = flag.Bool("later", false, "with -series, measure what passes and later looks say")

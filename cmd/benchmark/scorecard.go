@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/bakewatch/bakewatch/cmd/benchmark/internal/draw"
+	"github.com/bakewatch/bakewatch/cmd/benchmark/internal/harness"
 	"github.com/bakewatch/bakewatch/cmd/benchmark/internal/scorecard"
 )
 
@@ -21,17 +22,51 @@ func recordScorecard() error {
 	if err != nil {
 		return fmt.Errorf("-cells: %w", err)
 	}
-	if *planLines != "" || *firstSeed != publishedSeed {
-		return errors.New("-scorecard has its own seeds and plans: leave out -seed and -plan")
+	if *planLines != "" {
+		return errors.New("-scorecard has its own plans: leave out -plan")
+	}
+	var million uint64
+	if *firstSeed != publishedSeed {
+		million = *firstSeed
+	}
+	if million%harness.ReportingSeed != 0 {
+		return errors.New("with -scorecard, -seed must be a whole million, such as 2000000")
 	}
 	var chosen []draw.Scored
-	for _, seed := range draw.ListScored(chooseSeedCount(draw.ScoredSeeds)) {
+	for _, seed := range draw.ListScoredFrom(million, chooseSeedCount(draw.ScoredSeeds)) {
 		if pattern.MatchString(seed.String()) {
 			chosen = append(chosen, seed)
 		}
 	}
 	debug.SetGCPercent(drawGCPercent)
+	if million > 0 {
+		return printSeeds(chosen, os.Stdout)
+	}
 	return recordSeeds(scorecardPath, chosen, *mayTurnWrong, os.Stdout)
+}
+
+func scoreSeeds(seeds []draw.Scored) (lines []scorecard.Line, _ error) {
+	for _, seed := range seeds {
+		line, _, err := seed.Score(context.Background())
+		if err != nil {
+			return nil, fmt.Errorf("%s: %w", seed, err)
+		}
+		lines = append(lines, line)
+	}
+	return lines, nil
+}
+
+// printSeeds is for seeds that have no record. Compare its output with that of another build.
+func printSeeds(seeds []draw.Scored, out io.Writer) error {
+	lines, err := scoreSeeds(seeds)
+	if err != nil {
+		return err
+	}
+	for _, line := range lines {
+		fmt.Fprintln(out, line)
+	}
+	_, err = fmt.Fprint(out, scorecard.FormatTotals(lines))
+	return err
 }
 
 // recordSeeds writes their lines anew, and prints what has changed.
@@ -44,13 +79,9 @@ func recordSeeds(path string, seeds []draw.Scored, mayTurnWrong bool, out io.Wri
 	if err != nil {
 		return fmt.Errorf("%s: %w", path, err)
 	}
-	var lines []scorecard.Line
-	for _, seed := range seeds {
-		line, _, err := seed.Score(context.Background())
-		if err != nil {
-			return fmt.Errorf("%s: %w", seed, err)
-		}
-		lines = append(lines, line)
+	lines, err := scoreSeeds(seeds)
+	if err != nil {
+		return err
 	}
 	report, turnedWrong := card.Compare(lines)
 	fmt.Fprint(out, report)

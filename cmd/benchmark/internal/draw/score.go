@@ -31,16 +31,19 @@ type Scored interface {
 }
 
 // ListScored returns about so many seeds: the same share of each kind, and at least one.
-func ListScored(count int) (seeds []Scored) {
+func ListScored(count int) []Scored { return ListScoredFrom(0, count) }
+
+// ListScoredFrom takes the same seeds of another million.
+func ListScoredFrom(million uint64, count int) (seeds []Scored) {
 	shareOf := func(all int) uint64 { return uint64(max(1, all*min(count, ScoredSeeds)/ScoredSeeds)) }
 	for i := range shareOf(scoredReleases) {
-		seeds = append(seeds, New(FirstFullSeed+i))
+		seeds = append(seeds, New(million+FirstFullSeed+i))
 	}
 	for i := range shareOf(scoredWideReleases) {
-		seeds = append(seeds, New(FirstWideSeed+i))
+		seeds = append(seeds, New(million+FirstWideSeed+i))
 	}
 	for i := range shareOf(scoredDays) {
-		seeds = append(seeds, NewDays(i))
+		seeds = append(seeds, NewDays(million+i))
 	}
 	return seeds
 }

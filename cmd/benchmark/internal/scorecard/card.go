@@ -54,16 +54,26 @@ func (c Card) Compare(after []Line) (report string, turnedWrong []string) {
 			turnedWrong = append(turnedWrong, is.Name)
 		}
 	}
-	writeTotal := func(name string, count func(Line) int) {
-		fmt.Fprintf(&text, "%-34s %10d %10d\n", name, sum(before, count), sum(after, count))
-	}
 	fmt.Fprintf(&text, "%-34s %10s %10s\n", "", "before", "after")
+	return text.String() + FormatTotals(before, after), turnedWrong
+}
+
+// FormatTotals has a column for each run.
+func FormatTotals(runs ...[]Line) string {
+	var text strings.Builder
+	writeTotal := func(name string, count func(Line) int) {
+		fmt.Fprintf(&text, "%-34s", name)
+		for _, lines := range runs {
+			fmt.Fprintf(&text, " %10d", sum(lines, count))
+		}
+		text.WriteString("\n")
+	}
 	writeTotal("seeds", func(Line) int { return 1 })
 	for _, m := range allMistakes {
 		writeTotal(string(m), func(l Line) int { return l.count(m) })
 	}
 	writeTotal("failed requests until the rollback", func(l Line) int { return l.FailedRequests })
-	return text.String(), turnedWrong
+	return text.String()
 }
 
 func sum(lines []Line, count func(Line) int) (total int) {
