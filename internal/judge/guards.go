@@ -103,7 +103,6 @@ const sharedTroubleMinutes = 2
 func (r *Rule) weighSharedTrouble(release course.Release, e *rules.Evaluation) {
 	claim := *e
 	claim.Verdict = rules.VerdictBreached
-	guard.ControlAsBad.Limit(&claim)
 	judged{r, &claim}.openCase(release)
 	judged{r, &claim}.applyGuards()
 	c := r.Case
@@ -184,7 +183,6 @@ func addComparisons(c *guard.Case, comparisons []rules.ComparisonResult) {
 		switch with.ControlKind {
 		case rules.ControlPreviousVersion, rules.ControlToggleOff:
 			c.Old.Level, c.Old.New = picture.Level{Sum: with.ControlBadEvents, Count: with.ControlTotalEvents}, c.Now
-			c.Old.IsAffected = with.IsControlAffected
 		case rules.ControlBeforeDeployment, rules.ControlLastWeek, rules.ControlLoadTest:
 			c.Usual = max(c.Usual, with.ControlLevelOrLimit)
 		}

@@ -139,7 +139,7 @@ func (e *judge) markCold() {
 		}
 	}
 	for _, t := range e.tests() {
-		if t.starts.isInDoubt = e.fleet.IsInDoubt(); t.unfinishedStep.evaluations == 0 {
+		if t.unfinishedStep.evaluations == 0 {
 			t.starts.coldShare = 0
 		}
 		t.starts.coldShare = max(t.starts.coldShare, tolerated)

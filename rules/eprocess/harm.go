@@ -12,8 +12,6 @@ const (
 const (
 	minOutageSeconds = 300 // the longest cold start that an unknown service is allowed
 	minOutageEvents  = 20  // more than one client's retries
-	// minOutageToGoodEvents allows for the old version's last answers, where no label tells versions apart.
-	minOutageToGoodEvents = 2
 	// crippledShare of so few requests is seldom missed by a version that fails half.
 	crippledShare = 1.0 / 3
 )
@@ -39,23 +37,12 @@ func (t *testWithOnsets) stepsUntilHarm() float64 {
 	return steps
 }
 
-// stepsUntilOutage returns how many more steps make a total failure an outage: 0 if it is one, and +Inf if there is none.
-func (j *Judge) stepsUntilOutage(t *testWithOnsets) float64 {
-	if !j.config.CountsAllErrors || t.totalFailure.steps == 0 {
-		return math.Inf(1)
-	}
-	lasted, failed := float64(t.steps-t.stepsBeforeTotalFailure), t.totalFailure.counts.Bad
-	needed := max(minOutageEvents, minOutageToGoodEvents*(j.versionSum.Total-j.versionSum.Bad))
-	// The silence after a burst doesn't show that it goes on.
-	seenFor := t.lastStepWithEvents - t.stepsBeforeTotalFailure
-	return max(0, float64(t.stepsInSeconds(minOutageSeconds)-seenFor), math.Ceil(lasted*(needed-failed)/failed))
-}
-
 // stepsUntilCrippled is the same for a version that has failed a large part of its requests from its start, and not in one burst.
 func (j *Judge) stepsUntilCrippled(t *testWithOnsets) float64 {
 	excess, _ := t.baseline.ExcessBadEvents(j.versionSum)
 	isSpread := t.badStepsSinceOnset() >= t.stepsInSeconds(immediateTroubleSecondsToRollBack)
-	if !j.config.CountsAllErrors || !isSpread || t.firstThreeMinutes.Bad == 0 || excess < crippledShare*j.versionSum.Total {
+	isFromStart := t.firstThreeMinutes.Bad > 0 || j.versionSum.BadShare() >= 2*crippledShare
+	if !j.config.CountsAllErrors || !isSpread || !isFromStart || excess < crippledShare*j.versionSum.Total {
 		return math.Inf(1)
 	}
 	failed := j.versionSum.Bad
@@ -74,7 +61,7 @@ func (j *Judge) waitForHarm(f *Finding) {
 		}
 	}
 	t, never := j.leadingTest(*f), j.config.StepsPerBake+1
-	switch steps := min(t.stepsUntilHarm(), j.stepsUntilOutage(t), j.stepsUntilCrippled(t)); {
+	switch steps := min(t.stepsUntilHarm(), j.stepsUntilCrippled(t)); {
 	case !j.config.countsBadRequests():
 	case steps >= float64(never):
 		f.BadStepsUntilRollback, f.OnlyAskReason = never, belowFloorReason

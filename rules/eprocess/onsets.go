@@ -8,12 +8,11 @@ import (
 // testWithOnsets also follows when the trouble began and how long it has lasted, which takes twice the memory of the test.
 type testWithOnsets struct {
 	baselineTest
-	steps                   int
-	stepsWithEvents         int
-	lastStepWithEvents      int
-	stepsBeforeTotalFailure int // idle ones too
-	firstThreeMinutes       Counts
-	onsets                  [regressionSizeCount]onsetEstimate
+	steps              int
+	stepsWithEvents    int
+	lastStepWithEvents int
+	firstThreeMinutes  Counts
+	onsets             [regressionSizeCount]onsetEstimate
 	// The evidence from when the trouble has lasted longer than a blip, and long enough for a rollback.
 	afterBlip, afterWaiting freshEvidence
 }
@@ -38,9 +37,6 @@ func (t *testWithOnsets) addStep(c Counts, sharedIncrease float64, tolerance Tol
 	}
 	t.updateOnsets(c, t.baselineTest.addStep(c, sharedIncrease, tolerance), t.nullRaisedBy(sharedIncrease), tolerance.Share > 0)
 	t.lastStepWithEvents = t.steps
-	if t.totalFailure.steps == 1 {
-		t.stepsBeforeTotalFailure = t.steps - 1
-	}
 }
 
 func (t *testWithOnsets) updateOnsets(c Counts, logGains valuesBySize, null float64, isWarmingUp bool) {

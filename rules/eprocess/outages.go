@@ -66,21 +66,3 @@ func medianShare(periods []Counts) float64 {
 	slices.Sort(shares)
 	return shares[len(shares)/2]
 }
-
-// withoutTotalFailures makes the rows missing in which most events were bad, however often, if the service is mostly far better.
-func withoutTotalFailures(rows []Counts) []Counts {
-	isOutage := func(c Counts) bool { return c.Bad >= 30 && 2*c.Bad >= c.Total }
-	if !slices.ContainsFunc(rows, isOutage) {
-		return rows
-	}
-	others := slices.Clone(rows)
-	for i, c := range others {
-		if isOutage(c) {
-			others[i] = MissingCounts
-		}
-	}
-	if sum := Sum(others); sum.BadShare() < 0.05 && 2*sum.Total > Sum(rows).Total {
-		return others
-	}
-	return rows
-}

@@ -27,7 +27,6 @@ var AfterBake = Unsure("It began after the bake would have ended.")
 
 // About requests.
 var (
-	ControlAsBad     = Unsure("The version isn't proven worse than its control.")
 	NoVersionNamed   = Unsure("The failed requests may have gone to another version.")
 	NoUsualVariation = Unsure("It is unknown how much the mean usually varies.")
 	TwoWeakSigns     = Unsure("Neither the slow requests nor the mean prove it alone.")

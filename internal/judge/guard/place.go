@@ -70,8 +70,6 @@ func oldInstances(c *Case) *Limit {
 	old, name := c.Old, cmp.Or(c.Old.Name, "The old version")
 	ofOld := c.ScaleOf(old.Level)
 	switch {
-	case old.IsAffected && c.Measure == picture.Unnamed && !c.AreOldFine():
-		return limit(Notify, "%s is affected as well.", name)
 	case !c.Scale().Suffers(old.Level):
 		return cohortsDiffer(c)
 	case old.IsAlone, ofOld.IsFine(old.New) && !c.Scale().Suffers(cmp.Or(sumLevels(c.Instances), c.Now)):
@@ -167,8 +165,7 @@ func loadRose(c *Case) *Limit {
 	}
 	lead := c.Since.Sub(l.RoseAt)
 	isDemand := l.Now.Rate()-l.Now.FailureRate() >= moreGoodAnswers*l.Usual
-	isBeyondRetries := l.Now.Rate() >= mostTries*l.Usual
-	roseFirst := lead > minute || (isDemand || isBeyondRetries) && lead >= -likeOnsetMinutes*minute
+	roseFirst := lead > minute || isDemand && lead >= -likeOnsetMinutes*minute
 	if c.CameWithVersion() { // if the old version bore the load, that is not what has changed
 		roseFirst = isDemand && lead.Abs() <= minute
 	}

@@ -38,9 +38,6 @@ func stillStarting(c *Case) *Limit {
 
 // fading waits for a start that gets better by itself, such as one with cold caches.
 func fading(c *Case) *Limit {
-	if end := c.findEndOfRepeatedStart(); c.At.Before(end) {
-		return limit(Ask, "More instances have started. The first ones had this too, for %s.", formatDuration(c.Course.FirstStart)).until(end)
-	}
 	latest, earlier := c.Course.Latest, c.Course.Earlier
 	if !c.CameWithVersion() || latest.Count <= 0 || earlier.Mean() <= c.Course.FadesTo || !c.Course.EndedAt.IsZero() {
 		return nil
@@ -52,9 +49,6 @@ func fading(c *Case) *Limit {
 	scale := course.Scale{Measure: c.Course.FadingBy, Usual: c.Course.FadesTo, Trouble: earlier.Mean()}
 	first := course.Scale{Measure: scale.Measure, Usual: scale.Usual, Trouble: c.Course.First.Mean()}
 	hasFaded := latest.Mean() <= first.At(fadedPart)
-	if hasFaded && scale.Measure == picture.Errors && latest.Sum < course.MinBadEvents { // so few can't show whether they still fall
-		earlier, scale = c.Course.First, first
-	}
 	if latest.Mean() > scale.At(part) || !fellClearly(scale.Measure, c.Course.First, latest) {
 		return nil
 	}
@@ -62,16 +56,6 @@ func fading(c *Case) *Limit {
 		wait *= 2
 	}
 	return limit(Ask, "It is fading, like a cold start: from %s to %s.", formatMean(scale.Measure, earlier.Mean()), formatMean(scale.Measure, latest.Mean())).until(c.Since.Add(wait))
-}
-
-// findEndOfRepeatedStart expects the next stage of a rollout to start as its canary did. It is zero for other trouble.
-func (c *Case) findEndOfRepeatedStart() time.Time {
-	r := c.Release
-	startedAtOnset := func(i course.Instance) bool { return i.StartedAt.Sub(c.Since).Abs() <= r.Minute }
-	if c.Course.FirstStart == 0 || r.Rollout.HasEndedBy(c.Since.Add(-r.Minute)) || !slices.ContainsFunc(c.Instances, startedAtOnset) {
-		return time.Time{}
-	}
-	return c.Since.Add(min(r.Wait, 2*c.Course.FirstStart))
 }
 
 func fellClearly(m picture.Measure, from, to picture.Level) bool {

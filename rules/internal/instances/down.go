@@ -5,7 +5,6 @@ import (
 	"math"
 	"time"
 
-	"github.com/bakewatch/bakewatch/internal/judge/guard"
 	"github.com/bakewatch/bakewatch/internal/judge/picture"
 )
 
@@ -52,15 +51,6 @@ func (e *targetEvidence) countLosses(failing group) int {
 func (e *targetEvidence) countUsuallyDown() int {
 	added := e.version.where(func(i *instance) bool { return i.isAdded })
 	return int(math.Ceil(e.downBefore.Sum * float64(len(added)) / max(1, e.downBefore.Count)))
-}
-
-// witnessDown makes the rule a second witness for missing work, before it is breached itself.
-func (e *targetEvidence) witnessDown(result *guard.Finding) {
-	dead := e.findDown(max(e.patience/2, 2*e.interval), e.timeToStart(e.config))
-	if dead != nil && 2*len(dead.where(e.isMain)) >= len(e.version.where(e.isMain)) {
-		result.Harm = e.describeDown(dead)
-		e.doubtTheirVersion(result, dead)
-	}
 }
 
 func (e *targetEvidence) describeDown(down group) string {

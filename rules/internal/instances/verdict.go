@@ -39,7 +39,6 @@ func (e *targetEvidence) evaluate() guard.Finding {
 		e.claimLikelyCrashes(&result)
 	case brieflyDown != nil:
 		doubt(&result, e.describeDown(brieflyDown))
-		e.witnessDown(&result)
 	case restarts.count > 0:
 		e.judgeRestarts(&result, restarts)
 	}
@@ -78,7 +77,6 @@ func (e *targetEvidence) doubtTheirVersion(result *guard.Finding, failing group)
 	areReplaced := isStandby && len(successors) >= len(e.version.where(mayBeOld))
 	switch {
 	case e.wasBadVersionLive && areReplaced && e.incident.Of(e.settings.Name).IsOpen():
-		result.Harm = e.witness.describeHarm() // they are no second witness either
 		doubt(result, result.Reason+" The version before had this trouble, and new instances have taken their place.")
 	case e.wasBadVersionLive && (isStandby || !e.rollout.HasEndedBy(e.at) && failing.has(mayBeOld)):
 		result.Note(guard.MayRunBadVersion)

@@ -49,7 +49,7 @@ func (s *Split) Findings(c Context) (all []Finding) {
 			continue
 		}
 		f := Finding{split: s, part: p}
-		if p.wasShared = p.wasShared && p.isAboveNull(); p.isAboveNull() {
+		if p.isAboveNull() {
 			f.Finding = p.judge.Finding()
 			c.IsShared = c.IsShared || slices.ContainsFunc(f.Controls, func(c eprocess.ControlFinding) bool { return c.IsUsable && c.IsAffected })
 		}
@@ -77,7 +77,7 @@ func (f *Finding) weigh(c Context, isLocal bool) {
 	}
 	// In a shared outage, the control of one part among many is spared by chance.
 	needed := 20.0
-	if p.wasShared = p.wasShared || c.IsShared; p.wasShared {
+	if c.IsShared {
 		needed = s.judgeConfig.RequiredEValue
 	}
 	isConfirmed := !f.HasNoUsableControl && !slices.ContainsFunc(f.Controls, func(c eprocess.ControlFinding) bool { return c.IsUsable && c.EValue < needed })
@@ -88,7 +88,7 @@ func (f *Finding) weigh(c Context, isLocal bool) {
 	f.EValue *= s.partWeight()
 	f.IsInDoubt = p.isStillFarWorse() || max(f.EValue, s.partWeight()*f.BaselineEValue) >= 2 && p.badStepShare >= 0.2
 	f.isWorse = f.IsInDoubt || c.IsSuspicious || f.EValue >= 2
-	if !isConfirmed && (c.IsShared || p.wasShared && !f.IsInDoubt) {
+	if !isConfirmed && c.IsShared {
 		f.EValue, f.IsOnHold = 0, true
 	}
 	if !isLocal && !c.IsExcused && !f.isSlowBelowCutoff() {
@@ -112,8 +112,6 @@ func (f Finding) findAskReason() string {
 		return f.Name() + " has no past to compare with."
 	case f.isLikeYesterday():
 		return f.Name() + " did about as badly at this time yesterday."
-	case f.isBelowCutoff() && !f.isSlowBelowCutoff():
-		return f.Name() + " may still be as fast as the service's other routes, and no control confirms the change."
 	}
 	return ""
 }

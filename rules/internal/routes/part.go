@@ -29,7 +29,6 @@ type part struct {
 	firstStepAt time.Time
 	// badStepShare is the share of its last few steps with requests that were bad.
 	badStepShare float64
-	wasShared    bool // its present trouble was that of others too
 }
 
 type armCounts struct{ last, step, window, all eprocess.Counts }
