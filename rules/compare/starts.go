@@ -36,27 +36,27 @@ func (e *judge) learnStarts(past *picture.Past) {
 	if !e.followsStarts() {
 		return
 	}
-	f, starts := e.newFleet(), &picture.FleetPast{}
+	f, starts := e.newFleet(), &picture.Past{}
 	if e.Settings.WarmUpSource == rules.WarmUpFromStarts {
-		starts = &past.Fleet
+		starts.Fleet = past.Fleet
 	}
 	var ofMean course.ColdStart
 	if f.hasMean() {
-		ofMean = course.LearnColdStart(starts, f.Counters[len(f.measured)], course.MeanShare)
+		ofMean = course.LearnStart(course.EarlierStarts{Past: starts, Counter: f.Counters[len(f.measured)], WarmShare: course.MeanShare}).Cold
 		f.Duration = max(time.Duration(e.Settings.WarmUpDuration), ofMean.Duration)
 	}
 	for _, t := range e.tests() {
 		habit := course.ColdStart{Share: 1, Duration: ofMean.Duration}
 		if i := slices.Index(f.measured, t); i >= 0 {
-			habit = course.LearnColdStart(starts, f.Counters[i], t.usualNull())
+			habit = course.LearnStart(course.EarlierStarts{Past: starts, Counter: f.Counters[i], WarmShare: t.usualNull()}).Cold
 		}
 		habit.IsClean = habit.IsClean && !e.countsOutsideInstances()
 		f.habits = append(f.habits, habit)
 		t.starts.meanDuration = ofMean.Duration
 		t.starts.isRetry = t.followsFailedFix(past)
 	}
-	if starts.StartsErr != nil {
-		f.note = " Earlier starts are unknown. " + rules.DescribeQueryError(starts.StartsErr)
+	if err := starts.Fleet.StartsErr; err != nil {
+		f.note = " Earlier starts are unknown. " + rules.DescribeQueryError(err)
 	}
 	if len(f.Counters) > 0 {
 		e.fleet = f

@@ -13,11 +13,11 @@ import (
 // starts is what a test knows about the starts of instances. The zero value knows nothing.
 type starts struct {
 	habit        course.ColdStart
-	meanDuration time.Duration   // for which the mean is usually slow
-	cold         course.Cold     // in the last evaluation
-	young        eprocess.Counts // likewise
-	coldShare    float64         // of the step's events, by any measure
-	replacedAt   time.Time       // when the oldest instance started, while all are cold again
+	meanDuration time.Duration // for which the mean is usually slow
+	cold         course.Cold   // in the last evaluation
+	young        picture.Level // likewise
+	coldShare    float64       // of the step's events, by any measure
+	replacedAt   time.Time     // when the oldest instance started, while all are cold again
 	// isRetry says that a fix has failed already, and that its trouble went on up to the deployment.
 	isRetry    bool
 	fullWarmUp time.Duration // see endWarmUpOfRetry
@@ -39,7 +39,8 @@ func (e *evidence) usualNull() float64 {
 
 // learnHabit believes the journal if that has a cold start or a false alarm. It reaches further back than a week.
 func (e *evidence) learnHabit(h course.ColdStart) {
-	wasEverCold := slices.ContainsFunc(lastItems(e.warmUp.EarlierStartups, 20), func(s rules.StartupRecord) bool { return s.CleanInARow == 0 })
+	releases := course.LearnStart(course.EarlierStarts{Journal: e.warmUp.EarlierStartups}).Releases
+	wasEverCold := slices.ContainsFunc(releases, func(s rules.StartupRecord) bool { return s.CleanInARow == 0 })
 	h.IsClean = h.IsClean && !wasEverCold
 	h.Duration = min(h.Duration, 2*time.Duration(e.Settings.BakeDuration)) // the last extension is left to judge in
 	part := 1.0
@@ -66,7 +67,7 @@ func (e *evidence) endWarmUpOfRetry(last eprocess.Counts) {
 	young := e.starts.young
 	switch {
 	case !e.starts.isRetry:
-	case young.Total > 0 && young.BadShare() < least: // without a label, the trouble so far may be that of the last attempt's instances
+	case young.Count > 0 && young.Mean() < least: // without a label, the trouble so far may be that of the last attempt's instances
 		e.warmUp.Duration = e.starts.fullWarmUp
 	case isAsBad && e.warmUpAge() >= short:
 		e.warmUp.Duration = min(e.warmUp.Duration, short)
@@ -78,13 +79,16 @@ func (e *evidence) warmUpAge() time.Duration {
 	return min(e.timeServing(), e.lastResultAt.Sub(e.starts.replacedAt))
 }
 
-// withoutColdInstances keeps a total failure, which is no cold start.
+// withoutColdInstances takes their part out of the version's counts. It keeps a total failure, which is no cold start.
 func (e *evidence) withoutColdInstances(c evaluationCounts) evaluationCounts {
-	version := c.byArm[versionArmIndex]
-	if e.starts.cold.OfTotal > 0 && (version.BadShare() < course.NearlyAll || e.Distribution != nil) {
-		c.byArm = slices.Clone(c.byArm)
-		c.byArm[versionArmIndex] = e.starts.cold.RemoveFrom(version)
+	version, cold := c.byArm[versionArmIndex], e.starts.cold
+	isTotalFailure := version.BadShare() >= course.NearlyAll && e.Distribution == nil
+	if cold.OfTotal == 0 || !version.IsKnown() || isTotalFailure {
+		return c
 	}
+	warm := version.Total * (1 - cold.OfTotal)
+	c.byArm = slices.Clone(c.byArm)
+	c.byArm[versionArmIndex] = eprocess.Counts{Total: warm, Bad: min(warm, version.Bad*(1-cold.OfBad))}
 	return c
 }
 

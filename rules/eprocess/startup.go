@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/bakewatch/bakewatch/internal/judge/course"
 	"github.com/bakewatch/bakewatch/rules"
 )
 
@@ -30,39 +31,26 @@ type WarmUp struct {
 	EarlierStartups []rules.StartupRecord // of healthy versions, oldest first
 }
 
-const (
-	// cleanStartupsForNoTolerance is how many clean starts in a row show that the next one will be clean. If one start in
-	// ten is cold, 35 clean ones and then a cold one have a probability of 0.9³⁵ · 0.1, or 2.5 in 1,000.
-	cleanStartupsForNoTolerance = 35
-	// rememberedStartups is for how many deployments a cold start is expected again.
-	rememberedStartups = 20
-)
-
-func (w WarmUp) recentStartups() []rules.StartupRecord {
-	return w.EarlierStartups[max(0, len(w.EarlierStartups)-rememberedStartups):]
-}
-
-func (w WarmUp) cleanStartupsInARow() int {
-	if len(w.EarlierStartups) == 0 {
-		return 0
-	}
-	return w.EarlierStartups[len(w.EarlierStartups)-1].CleanInARow
-}
+// cleanStartupsForNoTolerance is how many clean starts in a row show that the next one will be clean. If one start in
+// ten is cold, 35 clean ones and then a cold one have a probability of 0.9³⁵ · 0.1, or 2.5 in 1,000.
+const cleanStartupsForNoTolerance = 35
 
 // ToleranceAt returns the tolerance at this age of the version. For an unknown service, the share is (1 − age/Duration)². Each
 // clean start lowers it. It is at least twice what an earlier version needed at about this age.
 func (w WarmUp) ToleranceAt(age time.Duration) Tolerance {
-	if age = max(0, age); age >= w.Duration {
+	age = max(0, age)
+	if age >= w.Duration {
 		return Tolerance{}
 	}
+	earlier := course.LearnStart(course.EarlierStarts{Journal: w.EarlierStartups})
 	minute, needed := int(age/time.Minute), 0.0
-	for _, startup := range w.recentStartups() {
+	for _, startup := range earlier.Releases {
 		for i := max(0, minute-1); i <= minute+1 && i < len(startup.ColdSharesByMinute); i++ {
 			needed = max(needed, startup.ColdSharesByMinute[i])
 		}
 	}
 	timeLeft := 1 - age.Seconds()/w.Duration.Seconds()
-	doubt := 1 - float64(w.cleanStartupsInARow())/cleanStartupsForNoTolerance
+	doubt := 1 - float64(earlier.CleanInARow)/cleanStartupsForNoTolerance
 	return Tolerance{Share: min(1, max(doubt*timeLeft*timeLeft, 2*needed)), IgnoresTotalFailure: needed >= totalFailureShare*minSecondsToBreach/60}
 }
 
@@ -90,13 +78,14 @@ func (w WarmUp) RecordStartup(minutes []Counts, usual Baseline) *rules.StartupRe
 			shares[i], isCold = math.Ceil(1e4*c.BadShare())/1e4, true
 		}
 	}
+	earlier := course.LearnStart(course.EarlierStarts{Journal: w.EarlierStartups})
 	switch {
 	case isCold:
 		return &rules.StartupRecord{ColdSharesByMinute: shares}
 	case slices.ContainsFunc(minutes, func(c Counts) bool { return !c.hasEvents() }):
 		return nil
-	case slices.ContainsFunc(w.recentStartups(), func(s rules.StartupRecord) bool { return s.ColdSharesByMinute != nil }):
+	case slices.ContainsFunc(earlier.Releases, func(s rules.StartupRecord) bool { return s.ColdSharesByMinute != nil }):
 		return &rules.StartupRecord{}
 	}
-	return &rules.StartupRecord{CleanInARow: w.cleanStartupsInARow() + 1}
+	return &rules.StartupRecord{CleanInARow: earlier.CleanInARow + 1}
 }

@@ -2,14 +2,12 @@ package course
 
 import (
 	"math"
-	"slices"
 	"time"
 
 	"github.com/bakewatch/bakewatch/internal/judge/picture"
-	"github.com/bakewatch/bakewatch/rules/eprocess"
 )
 
-// ColdStart is how a service's instances start. The zero value is unknown.
+// ColdStart is how bad a measure is while a service's instances warm up. The zero value is unknown.
 type ColdStart struct {
 	// Share of the events may be bad for Duration. Both have room for a start that is worse than any before.
 	Share    float64
@@ -18,7 +16,6 @@ type ColdStart struct {
 }
 
 const (
-	maxDuration = 25 * time.Minute
 	// A start is followed for so many minutes.
 	minMinutes, maxMinutes = 8, 25
 	// settledMinutes at the end of a start show how the instance does when it is warm, and firstMinutes whether it was cold.
@@ -29,76 +26,83 @@ const (
 	minCleanStarts, minCleanEvents = 3, 500
 )
 
-// LearnColdStart takes the worst share that is usual for a measure. One occasion among several lengthens no warm-up: it may have been an outage.
-func LearnColdStart(p *picture.FleetPast, counter Counter, null float64) (h ColdStart) {
-	var lengths []int
-	var first eprocess.Counts
-	count := 0
-	for _, starts := range p.Starts {
-		o := sumStarts(starts, counter, null)
-		if o.starts == 0 {
-			continue
-		}
-		length, share := o.coldMinutes()
-		lengths, h.Share = append(lengths, length), max(h.Share, min(1, 2*share))
-		first, count = first.Plus(eprocess.Sum(o.minutes[:firstMinutes])), count+o.starts
-	}
-	if h.Share == 0 {
-		return ColdStart{IsClean: p.StartsErr == nil && len(lengths) >= 2 && count >= minCleanStarts && first.Total >= minCleanEvents && !isAbove(first, null)}
-	}
-	slices.Sort(lengths)
-	h.Duration = min(maxDuration, time.Duration(lengths[max(0, len(lengths)-2)])*time.Minute*3/2+time.Minute)
-	return h
-}
-
-// occasion is the sum of starts, by their age.
+// occasion is the sum of instances that started together, by their age.
 type occasion struct {
 	starts  int
-	minutes [maxMinutes]eprocess.Counts
-	settled eprocess.Counts
+	minutes [maxMinutes]picture.Level
+	settled picture.Level
 }
 
-// sumStarts leaves out instances that stayed bad. They were of a bad version, whether or not Bakewatch knows it.
-func sumStarts(starts []*picture.Start, counter Counter, null float64) (o occasion) {
+// sumStarts leaves out instances that stayed far above the usual share. They were of a bad version, whether or not Bakewatch knows it.
+func sumStarts(starts []*picture.Start, counter Counter, usualShare float64) (o occasion) {
 	for _, s := range starts {
 		minutes := trim(s.Minutes, counter)
 		if len(minutes) < minMinutes || !s.Mark.IsHealthy() {
 			continue
 		}
-		settled := eprocess.SumLast(minutes, settledMinutes)
-		if settled.Total == 0 || isAbove(settled, 2*null) {
+		settled := sumOf(minutes[len(minutes)-settledMinutes:])
+		if settled.Count == 0 || isAbove(settled, 2*usualShare) {
 			continue
 		}
-		o.starts, o.settled = o.starts+1, o.settled.Plus(settled)
-		for i, c := range minutes {
-			o.minutes[i] = o.minutes[i].Plus(c)
+		o.starts++
+		o.settled = o.settled.Plus(settled)
+		for i, l := range minutes {
+			o.minutes[i] = o.minutes[i].Plus(l)
 		}
 	}
 	return o
 }
 
-// coldMinutes returns the most likely end of the cold start, and its worst share. Both are 0 for a clean one.
-func (o *occasion) coldMinutes() (length int, worst float64) {
-	warm := coldFactor * (o.settled.Bad + 2*math.Sqrt(o.settled.Bad) + 1) / o.settled.Total
-	first := eprocess.Sum(o.minutes[:firstMinutes])
-	if !isAbove(first, warm) && !isAbove(o.minutes[0], warm) {
-		return 0, 0
+// findColdStart takes the worst share of any occasion, but only the second longest time: the longest may have been an outage.
+func findColdStart(occasions []occasion, usualShare float64) ColdStart {
+	var lengths []time.Duration
+	var first picture.Level
+	starts, worst := 0, 0.0
+	for i := range occasions {
+		o := &occasions[i]
+		cold := o.coldMinutes()
+		lengths = append(lengths, time.Duration(len(cold))*time.Minute)
+		for _, l := range cold {
+			worst = max(worst, l.Mean())
+		}
+		first = first.Plus(sumOf(o.minutes[:firstMinutes]))
+		starts += o.starts
 	}
-	warm = max(warm, first.BadShare()/50) // or stray errors would draw it out
+	if worst == 0 {
+		areEnough := len(occasions) > 1 && starts >= minCleanStarts && first.Count >= minCleanEvents
+		return ColdStart{IsClean: areEnough && !isAbove(first, usualShare)}
+	}
+	length := reachedBy(min(2, len(lengths)), lengths)
+	return ColdStart{Share: min(1, 2*worst), Duration: min(maxMinutes*time.Minute, length*3/2+time.Minute)}
+}
+
+// coldMinutes returns the first minutes, for as long as they were worse on balance than a warm instance. A clean start has none.
+func (o *occasion) coldMinutes() (cold []picture.Level) {
+	warm := coldFactor * (o.settled.Sum + 2*math.Sqrt(o.settled.Sum) + 1) / o.settled.Count
+	first := sumOf(o.minutes[:firstMinutes])
+	if !isAbove(first, warm) && !isAbove(o.minutes[0], warm) {
+		return nil
+	}
+	warm = max(warm, first.Mean()/50) // or stray errors would draw it out
 	var excess, most float64
-	for i, c := range o.minutes {
-		if excess += c.Bad - warm*c.Total; excess > most {
-			length, most = i+1, excess
+	for i, l := range o.minutes {
+		excess += l.Sum - warm*l.Count
+		if excess > most {
+			cold, most = o.minutes[:i+1], excess
 		}
 	}
-	for _, c := range o.minutes[:length] {
-		worst = max(worst, c.BadShare())
+	return cold
+}
+
+func sumOf(levels []picture.Level) (sum picture.Level) {
+	for _, l := range levels {
+		sum = sum.Plus(l)
 	}
-	return length, worst
+	return sum
 }
 
 // trim drops a trickle before the real traffic. It drops all of an old counter that Prometheus only began to see.
-func trim(all []picture.Counts, counter Counter) (minutes []eprocess.Counts) {
+func trim(all []picture.Counts, counter Counter) (minutes []picture.Level) {
 	const factor = 10
 	if len(all) < minMinutes {
 		return nil

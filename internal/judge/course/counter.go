@@ -4,11 +4,10 @@ import (
 	"math"
 
 	"github.com/bakewatch/bakewatch/internal/judge/picture"
-	"github.com/bakewatch/bakewatch/rules/eprocess"
 )
 
 // Counter counts requests, and those that are bad in one way. It counts none if it can't tell.
-type Counter func(*picture.Counts) eprocess.Counts
+type Counter func(*picture.Counts) picture.Level
 
 // maxCounters allows for two cutoffs and the mean.
 const maxCounters = 3
@@ -17,39 +16,40 @@ const maxCounters = 3
 const MeanShare = 0.1
 
 // CountFailures is the Counter of errors.
-func CountFailures(c *picture.Counts) eprocess.Counts {
+func CountFailures(c *picture.Counts) picture.Level {
 	return Bounded(c.Answers.Failed, c.Answers.All)
 }
 
 // CountSlowerThan returns the Counter of a tail.
 func CountSlowerThan(edge float64) Counter {
-	return func(c *picture.Counts) eprocess.Counts {
+	return func(c *picture.Counts) picture.Level {
 		if b := c.Durations.Buckets; b.HasEdge(edge) {
 			return Bounded(b.SurelyAbove(edge), b.Total())
 		}
-		return eprocess.Counts{}
+		return picture.Level{}
 	}
 }
 
 // CountMeanAgainst returns the Counter in which the usual mean counts as MeanShare of bad requests.
 func CountMeanAgainst(usual float64) Counter {
-	return func(c *picture.Counts) eprocess.Counts {
-		if math.IsNaN(c.Durations.Seconds) {
-			return eprocess.Counts{}
-		}
+	return func(c *picture.Counts) picture.Level {
 		return Bounded(c.Durations.Seconds*MeanShare/usual, c.Durations.Count)
 	}
 }
 
-// Bounded keeps the bad events between none and all.
-func Bounded(bad, total float64) eprocess.Counts {
-	return eprocess.Counts{Total: total, Bad: min(total, max(0, bad))}
+// Bounded keeps the bad events between none and all. It counts none if either is no number.
+func Bounded(bad, total float64) picture.Level {
+	l := picture.Level{Sum: min(total, max(0, bad)), Count: total}
+	if !l.IsKnown() {
+		return picture.Level{}
+	}
+	return l
 }
 
 // counts has those of each counter.
-type counts [maxCounters]eprocess.Counts
+type counts [maxCounters]picture.Level
 
 // isAbove allows for two standard deviations.
-func isAbove(c eprocess.Counts, share float64) bool {
-	return c.Bad > share*c.Total+2*math.Sqrt(share*c.Total)+2
+func isAbove(c picture.Level, share float64) bool {
+	return c.Sum > share*c.Count+2*math.Sqrt(share*c.Count)+2
 }

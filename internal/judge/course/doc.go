@@ -2,7 +2,7 @@
 //
 //	When did trouble begin and end?   Series, and around it Track and FindOnset
 //	Which instances are new or cold?  Roster, Rollout and Warming
-//	What is a usual start?            LearnStarts for its gap, LearnColdStart for its length and size
+//	What is a usual start?            LearnStart
 //	Where else is a claim's trouble?  Book, which fills in an Account
 //
 // Start reading at Account, then Book.Testify.

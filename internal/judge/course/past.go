@@ -41,7 +41,7 @@ func (b *Book) Learn(from *picture.Past) {
 	b.learnLastMinutes(from)
 	b.learnBeforeIncident(from)
 	b.past.peakRate = findPeakRate(from)
-	b.past.usualGap = LearnStarts(from).Gap
+	b.past.usualGap = LearnStart(EarlierStarts{Past: from}).Gap
 }
 
 func (b *Book) learnUsual(from *picture.Past) {

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/bakewatch/bakewatch/internal/judge/picture"
+	"github.com/bakewatch/bakewatch/rules"
 )
 
 const (
@@ -12,10 +13,22 @@ const (
 	startMargin = 1.25
 	// Spikes are a habit if there were so many in a day. At a start fewer do, because the journal may not know the earlier starts.
 	spikesOfHabit, spikesOfStarts = 3, 2
+	// rememberedReleases is for how many deployments a cold start is expected again.
+	rememberedReleases = 20
 )
 
-// Starts is the gap that a service's good versions have when they start. LearnColdStart says what follows it.
-type Starts struct {
+// EarlierStarts is what is known of the starts of a service's good versions. Each part may be missing.
+type EarlierStarts struct {
+	Past *picture.Past
+	// Counter counts the bad requests of an instance, of which a warm one has up to WarmShare; nil: its failures.
+	Counter   Counter
+	WarmShare float64
+	// Journal has the first minutes of earlier releases, oldest first. It reaches further back than Past.
+	Journal []rules.StartupRecord
+}
+
+// UsualStart is what to expect of the next start: first a gap in which nothing serves, and then some cold minutes.
+type UsualStart struct {
 	// Downtime is the longest that was likely a start, and MaxDowntime the longest that may have been one.
 	// A page waits only for the first, and a rollback for the second.
 	Downtime, MaxDowntime time.Duration
@@ -23,6 +36,10 @@ type Starts struct {
 	Gap time.Duration
 	// UsualShare of the requests fail at other times.
 	UsualShare float64
+	Cold       ColdStart
+	// Releases are the last ones of the journal, and CleanInARow counts those at its end that started clean.
+	Releases    []rules.StartupRecord
+	CleanInARow int
 
 	spikes []spike
 }
@@ -42,9 +59,16 @@ func TimeToStart(usual time.Duration) time.Duration {
 	return time.Duration(startMargin * float64(usual))
 }
 
-// LearnStarts goes by the instances, the requests, and the journal's marks.
-func LearnStarts(past *picture.Past) Starts {
-	s := Starts{UsualShare: findUsualShare(past.HealthySteps())}
+// LearnStart says how a service usually starts.
+func LearnStart(earlier EarlierStarts) (s UsualStart) {
+	if n := len(earlier.Journal); n > 0 {
+		s.Releases = earlier.Journal[max(0, n-rememberedReleases):]
+		s.CleanInARow = earlier.Journal[n-1].CleanInARow
+	}
+	past := earlier.Past
+	if past == nil {
+		return s
+	}
 	for _, down := range past.Fleet.Downtimes {
 		if down.Mark.IsLikelyStart(down.Duration) {
 			s.Downtime = max(s.Downtime, down.Duration)
@@ -53,12 +77,24 @@ func LearnStarts(past *picture.Past) Starts {
 			s.MaxDowntime = max(s.MaxDowntime, down.Duration)
 		}
 	}
+	s.UsualShare = findUsualShare(past.HealthySteps())
 	s.Gap = findUsualGap(s.findSpikes(past.Minutes.List, past.Minutes.Duration))
 	s.spikes = s.findSpikes(past.Minutes.Last(picture.Day), past.Minutes.Duration)
+	if earlier.Counter == nil {
+		earlier.Counter, earlier.WarmShare = CountFailures, s.UsualShare+TroubledShare
+	}
+	var occasions []occasion
 	for _, starts := range past.Fleet.Starts {
-		s.spikes = append(s.spikes, s.findSpikes(sumByAge(starts), time.Minute)...)
+		if o := sumStarts(starts, earlier.Counter, earlier.WarmShare); o.starts > 0 {
+			occasions = append(occasions, o)
+			s.spikes = append(s.spikes, s.findSpikes(o.asRows(), time.Minute)...)
+		}
 	}
 	s.spikes = slices.DeleteFunc(s.spikes, func(one spike) bool { return one.failed < MinRequests || !one.mark.IsLikelyStart(one.length()) })
+	s.Cold = findColdStart(occasions, earlier.WarmShare)
+	if past.Fleet.StartsErr != nil {
+		s.Cold.IsClean = false
+	}
 	return s
 }
 
@@ -86,22 +122,16 @@ func failuresOf(a picture.Answers) picture.Level {
 	return picture.Level{Sum: a.Failed + a.FailedAtCallers, Count: max(a.All, a.Failed) + a.FailedAtCallers}
 }
 
-// sumByAge returns the first minutes of instances that started together.
-func sumByAge(starts []*picture.Start) (rows []picture.Row) {
-	for _, start := range starts {
-		for i := range start.Minutes {
-			if i == len(rows) {
-				rows = append(rows, picture.Row{})
-			}
-			rows[i].Mark = max(rows[i].Mark, start.Mark, picture.Starting)
-			rows[i].Answers.Add(start.Minutes[i].Answers)
-		}
+func (o *occasion) asRows() []picture.Row {
+	rows := make([]picture.Row, len(o.minutes))
+	for i, l := range o.minutes {
+		rows[i].Mark, rows[i].Answers = picture.Starting, picture.Answers{All: l.Count, Failed: l.Sum}
 	}
 	return rows
 }
 
 // findSpikes takes only those that have ended.
-func (s *Starts) findSpikes(rows []picture.Row, each time.Duration) (all []spike) {
+func (s *UsualStart) findSpikes(rows []picture.Row, each time.Duration) (all []spike) {
 	var open spike
 	for i := range rows {
 		row := failuresOf(rows[i].Answers)
@@ -118,7 +148,7 @@ func (s *Starts) findSpikes(rows []picture.Row, each time.Duration) (all []spike
 }
 
 // Spike returns how long those last that have at least half of this share of failures.
-func (s *Starts) Spike(share float64) (anyTime, atStart time.Duration) {
+func (s *UsualStart) Spike(share float64) (anyTime, atStart time.Duration) {
 	var lengths []time.Duration
 	for _, one := range s.spikes {
 		switch {

@@ -20,7 +20,7 @@ func TestUsualGapIsTheLastStartOrWhatHasRecurred(t *testing.T) {
 		minute:     slices.Concat(gap(12, picture.Starting), gap(1, picture.Starting)),
 		5 * minute: slices.Concat(gap(6, picture.Usual), gap(6, picture.Usual)),
 	} {
-		if got := LearnStarts(&picture.Past{Minutes: picture.Rows{Duration: minute, List: rows}}).Gap; got != want {
+		if got := LearnStart(EarlierStarts{Past: &picture.Past{Minutes: picture.Rows{Duration: minute, List: rows}}}).Gap; got != want {
 			t.Errorf("got %s, want %s", got, want)
 		}
 	}

@@ -5,7 +5,6 @@ import (
 	"time"
 
 	"github.com/bakewatch/bakewatch/internal/judge/picture"
-	"github.com/bakewatch/bakewatch/rules/eprocess"
 )
 
 const (
@@ -103,8 +102,8 @@ func (f *Warming) rememberOld() {
 		keep = 0
 	}
 	for i, c := range f.recentOld {
-		if f.old[i].Total > 0 {
-			f.recentOld[i] = f.old[i].Plus(eprocess.Counts{Total: keep * c.Total, Bad: keep * c.Bad})
+		if f.old[i].Count > 0 {
+			f.recentOld[i] = f.old[i].Plus(picture.Level{Count: keep * c.Count, Sum: keep * c.Sum})
 		}
 	}
 }
@@ -123,7 +122,7 @@ func (f *Warming) Replaced() (at time.Time, ok bool) {
 }
 
 // Young returns the last instant's events of the young instances.
-func (f *Warming) Young(measure int) eprocess.Counts { return f.young[measure] }
+func (f *Warming) Young(measure int) picture.Level { return f.young[measure] }
 
 // Cold is what young instances had of the last instant's events. It is zero unless they did worse than the others.
 type Cold struct {
@@ -135,18 +134,9 @@ type Cold struct {
 // Cold takes the worst share that is usual for a measure.
 func (f *Warming) Cold(measure int, null float64) Cold {
 	young, old := f.young[measure], f.recentOld[measure]
-	if young.BadShare() <= coldFactor*max(null, old.BadShare()) || !f.excuse() {
+	if young.Mean() <= coldFactor*max(null, old.Mean()) || !f.excuse() {
 		return Cold{}
 	}
 	all := young.Plus(f.old[measure])
-	return Cold{OfTotal: young.Total / all.Total, OfBad: young.Bad / all.Bad, IsAlone: !isAbove(old, 2*null) || f.at.Sub(f.oldestAt) <= f.Duration}
-}
-
-// RemoveFrom returns the counts without those of the cold instances.
-func (c Cold) RemoveFrom(all eprocess.Counts) eprocess.Counts {
-	if c.OfTotal == 0 || !all.IsKnown() {
-		return all
-	}
-	total := all.Total * (1 - c.OfTotal)
-	return eprocess.Counts{Total: total, Bad: min(total, all.Bad*(1-c.OfBad))}
+	return Cold{OfTotal: young.Count / all.Count, OfBad: young.Sum / all.Sum, IsAlone: !isAbove(old, 2*null) || f.at.Sub(f.oldestAt) <= f.Duration}
 }

@@ -27,7 +27,8 @@ func TestHabitIsThatOfGoodVersionsWhichGotWarm(t *testing.T) {
 		for i := range c.coldMinutes {
 			start.Minutes[i] = failing(0.1)
 		}
-		if got := LearnColdStart(&picture.FleetPast{Starts: [][]*picture.Start{{start, start}, {start}}}, CountFailures, 0.01); got != c.want {
+		past := &picture.Past{Fleet: picture.FleetPast{Starts: [][]*picture.Start{{start, start}, {start}}}}
+		if got := LearnStart(EarlierStarts{Past: past, Counter: CountFailures, WarmShare: 0.01}).Cold; got != c.want {
 			t.Errorf("%s: %+v", name, got)
 		}
 	}

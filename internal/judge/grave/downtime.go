@@ -30,7 +30,7 @@ type gap struct {
 	unreadyAt time.Time
 }
 
-func (d *downtime) learn(past *picture.Past, starts course.Starts) {
+func (d *downtime) learn(past *picture.Past, starts course.UsualStart) {
 	d.hasServed = past.WasBadVersionLive || len(past.Recent) == 0
 	d.usualAtStart = starts.Downtime
 	d.sleeps = past.Sleeps()

@@ -7,13 +7,13 @@ import (
 
 // habit is the failures that a service has with good versions.
 type habit struct {
-	course.Starts
+	course.UsualStart
 	knownRoutes       map[string]bool // have had good answers
 	wasBadVersionLive bool
 }
 
 func (h *habit) learn(past *picture.Past) {
-	h.Starts, h.wasBadVersionLive = course.LearnStarts(past), past.WasBadVersionLive
+	h.UsualStart, h.wasBadVersionLive = course.LearnStart(course.EarlierStarts{Past: past}), past.WasBadVersionLive
 	h.knownRoutes = map[string]bool{}
 	for _, step := range past.Splits {
 		for name, part := range step.Whole.Split(picture.Errors, picture.ByRoute).Parts {

@@ -30,7 +30,7 @@ func NewMonitor(interval time.Duration) *Monitor {
 // Learn takes what came before the first step. Without it, all harm is new.
 func (m *Monitor) Learn(past *picture.Past) {
 	m.failures.learn(past)
-	m.downtime.learn(past, m.failures.Starts)
+	m.downtime.learn(past, m.failures.UsualStart)
 	for _, step := range past.Recent {
 		m.Add(step)
 	}

@@ -69,9 +69,9 @@ func (x *Experiment) NewTrial(terms Terms, past *picture.Past) *Trial {
 	}
 	usual := healthy.Mean()
 	if symptom == Errors {
-		t.usualStart = course.LearnColdStart(&past.Fleet, course.CountFailures, WorseningFactor*usual+guard.NegligibleShare)
+		t.usualStart = course.LearnStart(course.EarlierStarts{Past: past, Counter: course.CountFailures, WarmShare: WorseningFactor*usual + guard.NegligibleShare}).Cold
 	} else if usual > 0 {
-		t.usualStart = course.LearnColdStart(&past.Fleet, course.CountMeanAgainst(usual), rules.DefaultRegressionMargin.AddTo(course.MeanShare))
+		t.usualStart = course.LearnStart(course.EarlierStarts{Past: past, Counter: course.CountMeanAgainst(usual), WarmShare: rules.DefaultRegressionMargin.AddTo(course.MeanShare)}).Cold
 	}
 	return t
 }

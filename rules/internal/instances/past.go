@@ -28,7 +28,7 @@ type past struct {
 func (p *past) learn(from *picture.Past) {
 	p.wasBadVersionLive = from.WasBadVersionLive
 	p.incident = from.Incident
-	p.longestStart = course.LearnStarts(from).MaxDowntime
+	p.longestStart = course.LearnStart(course.EarlierStarts{Past: from}).MaxDowntime
 	day := picture.Rows{Duration: from.Minutes.Duration, List: from.Minutes.Last(picture.Day)}
 	var restarts, departures []float64
 	for _, row := range day.Coarsen(pastStep).List {

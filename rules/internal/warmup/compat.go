@@ -11,7 +11,6 @@ import (
 	"github.com/bakewatch/bakewatch/internal/judge/picture"
 	"github.com/bakewatch/bakewatch/internal/judge/read"
 	"github.com/bakewatch/bakewatch/rules"
-	"github.com/bakewatch/bakewatch/rules/eprocess"
 	"github.com/bakewatch/bakewatch/rules/promql"
 )
 
@@ -51,7 +50,7 @@ func SourceOf(s *Source, measure int) read.Source {
 
 // TallyOf reads the picture of SourceOf.
 func TallyOf(m Measure) course.Counter {
-	return func(c *picture.Counts) eprocess.Counts {
+	return func(c *picture.Counts) picture.Level {
 		switch a := c.Answers; {
 		case m.CountsGood:
 			return course.Bounded(a.All-a.Failed, a.All)
@@ -119,7 +118,7 @@ func (p *Past) Learn(results []rules.QueryResult, excluded []rules.TimeRange) {
 // Habit takes the worst share that is usual for a measure.
 func (p *Past) Habit(measure int, null float64) (h Habit) {
 	if measure < len(p.starts) {
-		h = course.LearnColdStart(&p.starts[measure], TallyOf(p.source.Measures[measure]), null)
+		h = course.LearnStart(course.EarlierStarts{Past: &picture.Past{Fleet: p.starts[measure]}, Counter: TallyOf(p.source.Measures[measure]), WarmShare: null}).Cold
 	}
 	h.IsClean = h.IsClean && !p.source.IsPartial
 	return h
