@@ -91,7 +91,7 @@ func (w *Watch) withLateTroubleLimited(evaluations []rules.Evaluation) []rules.E
 	evaluations = slices.Clone(evaluations)
 	for i, e := range evaluations {
 		if e.Verdict == rules.VerdictBreached && e.Attribution.BeganAt.After(end) {
-			guard.AfterBake.Limit(&evaluations[i])
+			guard.Doubt{Name: guard.AfterBake, Reason: "It began after the bake would have ended."}.Limit(&evaluations[i])
 		}
 	}
 	return evaluations

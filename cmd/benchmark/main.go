@@ -39,8 +39,9 @@ var (
 	firstSeed       = flag.Uint64("seed", publishedSeed, "the first seed of -draw and -series; tune only on those below 1000000")
 	planLines       = flag.String("plan", "", "add these lines of TOML to the plans of -draw and -series")
 
-	isScorecard  = flag.Bool("scorecard", false, "record the scorecard anew, and print its totals before and after; -runs and -cells choose among its seeds; with -seed, print those of another million instead")
-	mayTurnWrong = flag.Bool("allow-wrong", false, "with -scorecard, also record lines that turn wrong")
+	isScorecard   = flag.Bool("scorecard", false, "record the scorecard anew, and print its totals before and after; -runs and -cells choose among its seeds; with -seed, print those of another million instead")
+	areGuardsOnly = flag.Bool("guards", false, "print what each guard saves and costs, as CSV; -series adds recordings, and -runs and -cells choose among the releases")
+	mayTurnWrong  = flag.Bool("allow-wrong", false, "with -scorecard, also record lines that turn wrong")
 
 	followsFirstDays = flag.Bool("later", false, "with -series, measure what passes and later looks say")
 	seriesFolders    = flag.String("series", "", "measure only pretended deployments in the CSV files of these folders, separated by commas (see docs/reference/measurements.md)")
@@ -76,6 +77,9 @@ func runBenchmarkAndOutputReport() error {
 	pattern, err := regexp.Compile(*serviceProfileFilter)
 	if err != nil {
 		return fmt.Errorf("-cells: %w", err)
+	}
+	if *areGuardsOnly {
+		return measureGuards(pattern)
 	}
 	if *seriesFolders != "" {
 		return measureRecordedSeries(pattern)

@@ -78,7 +78,7 @@ func (w *Watch) markLateSamples() {
 		case !w.lateness.isTooLate():
 			e.Reason += fmt.Sprintf(" Samples arrive late, so this is as of %s ago.", delay)
 		case e.Verdict == rules.VerdictBreached && f.JudgesRequests():
-			guard.Unsure(tooLate).Limit(e)
+			guard.Doubt{Name: guard.UnsoundData, Reason: tooLate}.Limit(e)
 		default:
 			*e = rules.Evaluation{RuleName: e.RuleName, Verdict: rules.VerdictBlind, MaxPower: rules.PowerAuto, EvaluatedInstant: e.EvaluatedInstant, Reason: tooLate}
 		}

@@ -56,9 +56,9 @@ func (r *Rule) allowForPastGap(e *rules.Evaluation) {
 	switch {
 	case isBreached && r.seesTotalFailure(e):
 	case isBreached && gap.isPending:
-		guard.PastPending.Limit(e)
+		guard.Doubt{Name: guard.NoPast, Reason: "The baseline isn't read yet."}.Limit(e)
 	case isBreached && !hasLiveControl(e) && (gap.ofDay != nil || !IsRefusal(err)):
-		guard.PastUnreadable.Limit(e)
+		guard.Doubt{Name: guard.NoPast, Reason: "A part of the service's past can't be read."}.Limit(e)
 	case isBreached:
 	case gap.isPending:
 		*e = rules.Evaluation{RuleName: e.RuleName, Verdict: rules.VerdictInconclusive, MaxPower: rules.PowerNone, EvaluatedInstant: e.EvaluatedInstant, Reason: ReadingReason}

@@ -35,7 +35,7 @@ func (s signs) noteDoubtsOfPods(outside judged) {
 	switch {
 	case !isFound:
 	case pods.Verdict == rules.VerdictBreached && pods.rule.origin == rules.OriginAdded:
-		guard.UnlistedRule.Limit(outside.Evaluation)
+		unlistedRule.Limit(outside.Evaluation)
 	case pods.Sign == rules.SignDoubt:
 		outside.rule.Case.Start.ArePodsUndecided = readsScrapes || outside.Sign == rules.SignWorkStopped || *pods.MeasuredValue == 0
 	}
@@ -59,7 +59,7 @@ func (s signs) excuseUnknownPods() {
 		return !j.rule.JudgesPods() && !j.rule.IsSideRule() && j.Sign != rules.SignNotJudged
 	})
 	for _, j := range s {
-		if hasOther && j.rule.JudgesPods() && j.rule.origin != "" && j.Sign == rules.SignNeverHadData {
+		if hasOther && j.rule.JudgesPods() && j.rule.origin != "" && guard.RuleWithoutData.Applies(j.Sign == rules.SignNeverHadData) {
 			j.Sign = rules.SignNotJudged
 		}
 	}

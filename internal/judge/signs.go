@@ -32,13 +32,15 @@ func (s signs) share() {
 	}
 }
 
+var unlistedRule = guard.Doubt{Name: guard.UnlistedRule, Reason: "The plan doesn't list this rule."}
+
 // limitByPlanAndData holds for every claim of a rule.
 func (s signs) limitByPlanAndData(j judged) {
 	if j.Verdict == rules.VerdictBreached && j.rule.JudgesRequests() && s.has(rules.SignCountersFell) {
-		guard.CounterFell.Limit(j.Evaluation)
+		guard.Doubt{Name: guard.UnsoundData, Reason: "A counter fell without a known restart, so the counts may be wrong."}.Limit(j.Evaluation)
 	}
 	if j.Verdict == rules.VerdictBreached && j.rule.origin == rules.OriginAdded {
-		guard.UnlistedRule.Limit(j.Evaluation)
+		unlistedRule.Limit(j.Evaluation)
 	}
 	j.rule.allowForPastGap(j.Evaluation)
 }
@@ -66,8 +68,12 @@ func (s signs) doubtFallenCounters() {
 
 // keepVerdictsWhileIdle judges a service that rests by what it did serve.
 func (s signs) keepVerdictsWhileIdle() {
+	if !s.has(rules.SignIdle) || s.has(rules.SignSeveralProcesses) {
+		return
+	}
 	for _, j := range s {
-		if j.rule.healthyReason != "" && isUnmeasured(j.Evaluation) && s.has(rules.SignIdle) && !s.has(rules.SignSeveralProcesses) {
+		wasHealthy := j.rule.healthyReason != ""
+		if guard.IdleService.Applies(wasHealthy && isUnmeasured(j.Evaluation)) {
 			j.Verdict, j.Reason = rules.VerdictHealthy, "The service is idle. Before that: "+j.rule.healthyReason
 		}
 	}
@@ -97,7 +103,8 @@ func (s signs) denyPassBySideRules() {
 		return
 	}
 	for _, j := range s {
-		if j.BakeEndVerdictIfInconclusive = rules.VerdictLowTraffic; j.Verdict == rules.VerdictHealthy || j.Sign == rules.SignNotJudged {
+		j.BakeEndVerdictIfInconclusive = rules.VerdictLowTraffic
+		if j.Verdict == rules.VerdictHealthy || j.Sign == rules.SignNotJudged {
 			j.Verdict, j.Sign, j.Reason = rules.VerdictLowTraffic, "", j.Reason+" To pass, a version needs a rule that sees its work."
 		}
 	}
@@ -110,7 +117,8 @@ func (s signs) excuseRulesWithoutData() {
 		return
 	}
 	for _, j := range s {
-		if j.rule.origin != "" && j.Verdict == rules.VerdictNoData && !seesWork(j) {
+		isDefault := j.rule.origin != ""
+		if guard.RuleWithoutData.Applies(isDefault && j.Verdict == rules.VerdictNoData && !seesWork(j)) {
 			j.Sign = rules.SignNotJudged
 		}
 	}

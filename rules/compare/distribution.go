@@ -118,7 +118,7 @@ func (e *judge) allowForUntimedRoutes(result *guard.Finding) {
 		return
 	}
 	if doubt := e.shift.untimed.Doubt(e.windowDuration()); doubt != "" {
-		result.Note(guard.Unsure(doubt))
+		result.Note(guard.UnknownMix, doubt)
 	}
 }
 
@@ -136,12 +136,12 @@ func (e *judge) allowForLayouts(result *guard.Finding) {
 	}
 	result.Reason += " " + doubt
 	withholdPass(result)
-	hasLasted := e.warmUpAge() >= time.Duration(e.Settings.WarmUpDuration)+slowBlocksToRollBack*e.shift.BlockDuration
+	hasLasted := e.warmUpAge() >= time.Duration(e.Settings.WarmUpDuration)+guard.SlowBlocks*e.shift.BlockDuration
 	if isSlower && hasLasted && result.Verdict != rules.VerdictBreached && result.SequentialTest.EValue < e.requiredEValue() {
 		result.Verdict = rules.VerdictBreached
-		result.Note(guard.NoUsualVariation)
+		result.Note(guard.NoPast, "It is unknown how much the mean usually varies.")
 		if mode := e.Settings.DistributionMode; mode < rules.ModeEnforce {
-			result.Note(guard.HeldBack(mode, "the mean of durations"))
+			result.NoteHeldBack(mode, "the mean of durations")
 		}
 	}
 }

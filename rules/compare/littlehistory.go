@@ -37,8 +37,9 @@ func (e *evidence) evaluateUncompared(result *guard.Finding, f eprocess.Finding)
 	if f.HasFailedTotally && result.MeasuredValue != nil {
 		result.Verdict, result.Reason = rules.VerdictBreached, e.buildReason(*result, f)
 		result.ValueSinceOnset = e.findShareSinceOnset(*result)
-		if !e.hasLittleHistory() || !e.history.hasJustWorked || f.BadStepsUntilRollback > 0 || e.versionReader.isMissingCountTakenAsZero {
-			result.Note(guard.NoProof)
+		result.Wait.Steps = f.BadStepsUntilRollback
+		if hadWorked := e.hasLittleHistory() && e.history.hasJustWorked; !hadWorked || e.versionReader.isMissingCountTakenAsZero {
+			result.Note(guard.NoPast, "")
 		}
 		return
 	}

@@ -104,6 +104,6 @@ func (l limitAlone) AddQueryResultsAndEvaluate(at time.Time, got []rules.QueryRe
 		return rules.Evaluation{Verdict: rules.VerdictInconclusive, MaxPower: rules.PowerNone, Reason: "Reading the baseline."}
 	}
 	e.Attribution.Cause = rules.CauseUnknown
-	guard.PastPending.Limit(&e)
+	guard.Doubt{Name: guard.NoPast, Reason: "The baseline isn't read yet."}.Limit(&e)
 	return e
 }

@@ -3,6 +3,7 @@ package compare
 import (
 	"time"
 
+	"github.com/bakewatch/bakewatch/internal/judge/guard"
 	"github.com/bakewatch/bakewatch/rules/eprocess"
 )
 
@@ -18,7 +19,7 @@ type retrial struct {
 // addToRetrial follows the first test's step. A written limit counts over the whole bake, so it gets no retrial.
 func (e *evidence) addToRetrial(version eprocess.Counts, controls []eprocess.Counts, sharedIncrease float64) {
 	r, config := &e.retrial, e.judge.Config()
-	if !r.isDue || e.Limit != nil || !config.HasHistory || !e.testsForHigherBadShare() || e.requiresImprovement() {
+	if !r.isDue || e.Limit != nil || !config.HasHistory || !e.testsForHigherBadShare() {
 		return
 	}
 	isOrdinary := func(c eprocess.Counts) bool { return c.Total > 0 && c.BadShare() <= config.History.NullShare }
@@ -35,7 +36,8 @@ func (e *evidence) addToRetrial(version eprocess.Counts, controls []eprocess.Cou
 	switch f := r.judge.Finding(); {
 	case f.IsSuspicious(e.requiredEValue()), e.isUnusual(r.counts):
 		r.judge = nil
-	case e.versionAge() >= r.acquitAt && f.HasEnoughTraffic && isOrdinary(r.counts):
+	case e.versionAge() < r.acquitAt, !f.HasEnoughTraffic:
+	case guard.Retrial.Applies(isOrdinary(r.counts)):
 		e.judge, e.judgedFrom, e.countsSinceWarmUp = r.judge, r.beganAt, r.counts
 		e.retrial = retrial{}
 	}

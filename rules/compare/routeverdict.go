@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/bakewatch/bakewatch/internal/judge/course"
 	"github.com/bakewatch/bakewatch/internal/judge/guard"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/internal/routes"
@@ -54,7 +55,8 @@ func (e *judge) withParts(sum guard.Finding, findings []routes.Finding) guard.Fi
 	required, test := e.atPlanCutoff.requiredEValue(), *sum.SequentialTest
 	sum.SequentialTest = &test
 	test.EValue *= 1 - routes.Weight
-	if e.atPlanCutoff.Limit == nil && 10*sum.BadEvents < sum.TotalEvents && routes.MayBeSpike(findings) {
+	isMild := e.atPlanCutoff.Limit == nil && sum.BadEvents < course.TroubledShare*sum.TotalEvents
+	if isMild && guard.WaitFor(guard.Run{IsAsShortAsBlips: routes.MayBeSpike(findings)}).IsOnHold {
 		test.EValue, sum.BakeEndVerdictIfInconclusive = min(1, test.EValue), rules.VerdictInconclusive
 	}
 	gravest, best := sum, e.proofOf(sum)
@@ -81,11 +83,8 @@ func (e *judge) evaluatePart(f routes.Finding, sum *guard.Finding) guard.Finding
 	result.Comparisons, result.ReferenceObservations = sum.Comparisons, sum.ReferenceObservations
 	result.Startup = sum.Startup
 	result.SequentialTest = &rules.SequentialTest{EValue: max(sum.SequentialTest.EValue, f.EValue)}
-	if doubt := cmp.Or(f.AskReason, f.OnlyAskReason); doubt != "" {
-		result.Note(guard.Unsure(doubt))
-	} else if f.BadStepsUntilRollback > 0 {
-		result.Note(guard.TooBrief(e.atPlanCutoff.forecastRollback(f.Finding)))
-	}
+	e.atPlanCutoff.announceWait(&result, f.Finding)
+	result.Doubts = f.Doubts
 	return result
 }
 

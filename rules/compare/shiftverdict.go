@@ -7,9 +7,6 @@ import (
 	"github.com/bakewatch/bakewatch/rules"
 )
 
-// slowBlocksToRollBack are minutes after the warm-up. A clear slowdown may have had maxColdBlocks of them in it.
-const slowBlocksToRollBack, maxColdBlocks = 5, 3
-
 // combine returns the evaluation of the tail or that of the middle and the mean.
 func (e *judge) combine(tail guard.Finding) guard.Finding {
 	e.isShiftShown = false
@@ -58,7 +55,7 @@ func (e *judge) askByBoth(tail guard.Finding) guard.Finding {
 	withholdPass(&tail)
 	tail.Verdict = rules.VerdictBreached
 	tail.Reason += " " + e.shift.DescribeTimes()
-	tail.Note(guard.TwoWeakSigns)
+	tail.Note(guard.WeakSign, "Neither the slow requests nor the mean prove it alone.")
 	return tail
 }
 
@@ -101,23 +98,20 @@ func (e *judge) evaluateShift(tail guard.Finding) guard.Finding {
 
 func (e *judge) noteDoubtsOfShift(result *guard.Finding) {
 	gauge := e.shift.Leader()
-	blocks := gauge.ConfirmedBlocks
+	slow := guard.Slowdown{Warm: gauge.WarmBlocks, Confirmed: gauge.ConfirmedBlocks, Clear: e.shift.ClearBlocks}
 	if e.Settings.IsRaised {
-		blocks = gauge.WarmBlocks
+		slow.Confirmed = slow.Warm
 	}
-	if gauge.WarmBlocks > 0 {
-		blocks = max(blocks, min(e.shift.ClearBlocks, gauge.WarmBlocks+maxColdBlocks))
+	result.Wait = guard.WaitFor(guard.Run{Slowdown: &slow})
+	if hasBegun := result.Wait.Steps < guard.SlowBlocks; hasBegun {
+		result.WaitEndsAt = e.shift.ForecastBlocks(result.Wait.Steps).Truncate(time.Second)
 	}
 	switch {
 	case e.Settings.DistributionMode < rules.ModeEnforce:
-		result.Note(guard.HeldBack(e.Settings.DistributionMode, "the middle and the mean of durations"))
+		result.NoteHeldBack(e.Settings.DistributionMode, "the middle and the mean of durations")
 	case e.shift.IsMixUnknown():
-		result.Note(guard.UnknownMix)
+		result.Note(guard.UnknownMix, "The routes are new or too many to tell apart, so slow ones may only be called more.")
 	case !gauge.HasControl && !e.Settings.IsRaised && e.shift.ClearBlocks == 0:
-		result.Note(guard.NoControl)
-	case blocks == 0:
-		result.Note(guard.TooBrief(time.Time{}))
-	case blocks < slowBlocksToRollBack:
-		result.Note(guard.TooBrief(e.shift.ForecastBlocks(slowBlocksToRollBack - blocks).Truncate(time.Second)))
+		result.Note(guard.NoControl, "Other requests than usual could make this difference, and no older version is running to compare with.")
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/bakewatch/bakewatch/internal/judge/course"
+	"github.com/bakewatch/bakewatch/internal/judge/guard"
 	"github.com/bakewatch/bakewatch/internal/judge/picture"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/eprocess"
@@ -83,7 +84,7 @@ func (e *evidence) warmUpAge() time.Duration {
 func (e *evidence) withoutColdInstances(c evaluationCounts) evaluationCounts {
 	version, cold := c.byArm[versionArmIndex], e.starts.cold
 	isTotalFailure := version.BadShare() >= course.NearlyAll && e.Distribution == nil
-	if cold.OfTotal == 0 || !version.IsKnown() || isTotalFailure {
+	if !version.IsKnown() || isTotalFailure || !guard.ColdInstances.Applies(cold.OfTotal > 0) {
 		return c
 	}
 	warm := version.Total * (1 - cold.OfTotal)

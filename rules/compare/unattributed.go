@@ -99,6 +99,6 @@ func (u *unattributed) addTo(c *Config, result *guard.Finding) {
 	hasLasted := u.last.Sub(u.since) >= max(c.Settings.Patience(), time.Duration(c.Settings.WarmUpDuration))
 	if hasLasted && u.recent.BadShare() >= minAskedShare {
 		result.Verdict, result.Sign = rules.VerdictBreached, ""
-		result.Note(guard.NoVersionNamed)
+		result.Note(guard.UnknownVersion, "The failed requests may have gone to another version.")
 	}
 }

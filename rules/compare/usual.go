@@ -51,7 +51,7 @@ func (e *evidence) findRaisedLevel(rows []eprocess.Counts, day eprocess.Baseline
 // followRaisedLevel gives such a level the margin and the drift of the day's.
 func (e *evidence) followRaisedLevel(rows []eprocess.Counts, b *eprocess.Baseline) {
 	level := e.findRaisedLevel(rows, *b)
-	if level.Total == 0 {
+	if !guard.RaisedLevel.Applies(level.Total > 0) {
 		return
 	}
 	share := level.BadShare()

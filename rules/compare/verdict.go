@@ -38,15 +38,15 @@ func (e *evidence) evaluateFinding(f eprocess.Finding) guard.Finding {
 	if f.IsProvenHealthy && result.BakeEndVerdictIfInconclusive != rules.VerdictInconclusive {
 		result.Verdict, result.IsProvenHealthy = rules.VerdictHealthy, true
 	}
-	switch isProven := f.EValue >= e.requiredEValue(); {
-	case e.versionReader.isMissingCountTakenAsZero, e.hasOnlyReportedLoadTest(f):
-		result.Note(guard.NoProof)
-	case isProven && f.OnlyAskReason != "":
-		result.Note(guard.Unsure(f.OnlyAskReason))
-	case isProven && f.BadStepsUntilRollback > 0:
-		result.Note(guard.TooBrief(e.forecastRollback(f)))
-	case f.BadStepsUntilRollback > 0:
-		result.Note(guard.TooBrief(time.Time{}))
+	result.Wait.Steps = f.BadStepsUntilRollback
+	if f.EValue >= e.requiredEValue() {
+		e.announceWait(&result, f)
+	}
+	if e.versionReader.isMissingCountTakenAsZero {
+		result.Note(guard.UnsoundData, "")
+	}
+	if e.hasOnlyReportedLoadTest(f) {
+		result.Note(guard.NoPast, "")
 	}
 	result.BeganBefore = e.didTroubleBeginBeforeDeployment(f)
 	result.Startup, result.Reason = e.startupRecord, e.buildReason(result, f)
@@ -108,6 +108,14 @@ func (e *evidence) didTroubleBeginBeforeDeployment(f eprocess.Finding) bool {
 		return e.earlierTrouble.WasBreached
 	}
 	return e.earlierTrouble.ExplainsShare(e.windowCountsOfArm(versionArmIndex).BadShare())
+}
+
+// announceWait says when the guards' wait for a test will end, or why it won't.
+func (e *evidence) announceWait(result *guard.Finding, f eprocess.Finding) {
+	result.Wait = guard.Wait{Steps: f.BadStepsUntilRollback, OnlyAskReason: f.OnlyAskReason}
+	if f.OnlyAskReason == "" {
+		result.WaitEndsAt = e.forecastRollback(f)
+	}
 }
 
 // forecastRollback returns when the evidence allows a rollback without a question, if the trouble goes on.

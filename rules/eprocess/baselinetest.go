@@ -1,6 +1,10 @@
 package eprocess
 
-import "math"
+import (
+	"math"
+
+	"github.com/bakewatch/bakewatch/internal/judge/guard"
+)
 
 // baselineTest tests whether the share of bad events is worse than a baseline's null.
 type baselineTest struct {
@@ -64,7 +68,7 @@ func (t *baselineTest) addStep(c Counts, sharedIncrease float64, tolerance Toler
 // eValue returns the evidence. Neither the warm-up nor a late onset weakens that of a total failure.
 func (t *baselineTest) eValue() float64 {
 	eValue := t.mixtureProcess.eValue()
-	if t.hasFailedTotallyForSeconds(totalFailureSecondsToRollBack) ||
+	if t.hasFailedTotallyForSeconds(guard.TotalFailureSeconds) ||
 		t.hasFailedTotallyForSeconds(minSecondsToBreach) && t.totalFailure.counts.BadShare() >= earlyQuestionShare {
 		eValue = max(eValue, min(maxEValueToRequired*t.RequiredEValue, math.Exp(t.totalFailure.logEvidence)))
 	}

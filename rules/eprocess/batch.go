@@ -1,5 +1,7 @@
 package eprocess
 
+import "github.com/bakewatch/bakewatch/internal/judge/guard"
+
 // comeInBatches reports whether the events come in short, large runs with idle time between them, as those of a job do.
 func comeInBatches(rows []Counts) bool {
 	var runs, busyRows float64
@@ -11,7 +13,7 @@ func comeInBatches(rows []Counts) bool {
 			runs++
 		}
 	}
-	return runs >= 2 && busyRows <= 2*runs && Sum(rows).Total >= minHarmEvents*runs
+	return runs >= 2 && busyRows <= 2*runs && Sum(rows).Total >= guard.MinHarmEvents*runs
 }
 
 // batch is what is left to count of a job's harmful run. The tests wait for trouble to last, but a run is over in one step, and the
@@ -28,10 +30,10 @@ func (j *Judge) spreadBatch(c Counts) Counts {
 		return c
 	}
 	if b.steps == 0 {
-		if !history.IsUnusual(c) || history.stepsUntilHarm(c, 1) > 0 {
+		if !history.IsUnusual(c) || history.stretchOf(c, 1).StepsUntilHarm() > 0 {
 			return c
 		}
-		if b.steps = j.config.stepsInSeconds(totalFailureSecondsToRollBack); history.WorstEpisodeShare >= c.BadShare()/2 {
+		if b.steps = j.config.stepsInSeconds(guard.TotalFailureSeconds); history.WorstEpisodeShare >= c.BadShare()/2 {
 			b.steps-- // single runs have failed before, so it takes a second one
 		}
 	}

@@ -91,3 +91,11 @@ func (c *JudgeConfig) newComparisonTest(b *Baseline) baselineTest {
 	}
 	return t
 }
+
+func (c *JudgeConfig) countsBadRequests() bool {
+	return !c.FewerIsWorse && c.LargeRegressionRate == 0 && c.ApplyRequiredImprovement == nil
+}
+
+func (c *JudgeConfig) isFromThePast(control int) bool {
+	return c.IsControlFromThePast != nil && c.IsControlFromThePast[control]
+}

@@ -15,8 +15,7 @@
 //	process.go       how evidence adds up
 //	baselinetest.go  is the version worse than normal, or above its limit?
 //	onsets.go        since when?
-//	waiting.go       how long must that last?
-//	harm.go          and how much harm must it do?
+//	run.go           the facts by which package guard says how long that must last
 //	controltest.go   is it worse than the old version in the same minutes?
 //	judge.go         feeds all tests
 //	finding.go       what follows from them

@@ -1,6 +1,10 @@
 package eprocess
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/bakewatch/bakewatch/internal/judge/guard"
+)
 
 const (
 	// An incident has incidentFactor times the calm share. Below the floor of harm it is a burst, and part of the noise.
@@ -57,5 +61,5 @@ func findIncidents(rows []Counts, calmShare float64) (ended []incident) {
 }
 
 func isIncident(c Counts, calmShare float64) bool {
-	return c.Bad >= minHarmEvents && c.BadShare() >= incidentFactor*calmShare
+	return c.Bad >= guard.MinHarmEvents && c.BadShare() >= incidentFactor*calmShare
 }

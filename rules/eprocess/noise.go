@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"math"
 	"slices"
+
+	"github.com/bakewatch/bakewatch/internal/judge/guard"
 )
 
 // EnoughBadEvents is how many a history needs, so that more days would add little.
@@ -156,4 +158,18 @@ func (b Baseline) logEvidenceOfTrouble(c Counts) (logEvidence float64) {
 		return 0
 	}
 	return logEvidence
+}
+
+// learnBursts finds how many bad events the service's recurring bursts may have. One client can cause a few dozen, whatever the
+// traffic and the dispersion. Larger trouble is told from a blip by its length.
+func (b *Baseline) learnBursts(rows []Counts, o BaselineOptions) {
+	var bursts, largest float64
+	for _, c := range SumInGroups(rows, o.rowsInMinutes(10)) {
+		if excess, _ := b.ExcessBadEvents(c); c.BadShare() > 3*b.UsualShare && isClearlyAbove(c, b.UsualShare, assumedDispersion) {
+			bursts, largest = bursts+1, max(largest, excess)
+		}
+	}
+	if bursts >= 2 {
+		b.maxBurstEvents = min(3*largest, 2*guard.MinHarmEvents)
+	}
 }

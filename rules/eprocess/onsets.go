@@ -59,9 +59,11 @@ func (t *testWithOnsets) updateOnsets(c Counts, logGains valuesBySize, null floa
 		}
 	}
 	episodeSteps, isLikeEpisode := t.stepsIfLikeKnownEpisode()
-	t.afterBlip.addOrReset(logGains, t.badStepsSinceOnset() > t.baseline.MaxBlipSteps && (!isLikeEpisode || episodeSteps > t.baseline.MaxEpisodeSteps))
+	mayBeEpisode := isLikeEpisode && episodeSteps <= t.baseline.MaxEpisodeSteps
+	run := t.describeRun()
+	t.afterBlip.addOrReset(logGains, run.BadSteps > t.baseline.MaxBlipSteps && !mayBeEpisode)
 	// Fresh evidence takes two steps, so it counts from two steps before the time is up.
-	t.afterWaiting.addOrReset(logGains, t.badStepsSinceOnset()+2 > t.stepsToWaitForRollback())
+	t.afterWaiting.addOrReset(logGains, run.BadSteps+2 > run.StepsToLast())
 }
 
 // mostLikelySize returns the index of the size of regression with the most evidence since its onset.

@@ -1,6 +1,10 @@
 package eprocess
 
-import "slices"
+import (
+	"slices"
+
+	"github.com/bakewatch/bakewatch/internal/judge/guard"
+)
 
 const (
 	// outageFactor is how many times worse than the median half hour an outage is.
@@ -23,7 +27,7 @@ func withoutOutages(rows []Counts, o BaselineOptions) (others []Counts, outages 
 	for from := 0; from < len(periods); from++ {
 		to, busy := endOfTrouble(periods, from, limit)
 		sum := Sum(periods[from:to])
-		if busy >= 2 && busy*size > o.rowsInMinutes(minOutageMinutes) && sum.Bad >= minHarmEvents && to < len(periods)-1 {
+		if busy >= 2 && busy*size > o.rowsInMinutes(minOutageMinutes) && sum.Bad >= guard.MinHarmEvents && to < len(periods)-1 {
 			for i := max(0, from-1) * size; i < min(len(rows), (to+1)*size); i++ { // with its edges
 				others[i] = MissingCounts
 			}

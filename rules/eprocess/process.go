@@ -1,6 +1,10 @@
 package eprocess
 
-import "math"
+import (
+	"math"
+
+	"github.com/bakewatch/bakewatch/internal/judge/guard"
+)
 
 // TestSettings are the same for all tests of a Judge.
 type TestSettings struct {
@@ -12,14 +16,11 @@ type TestSettings struct {
 // minSecondsToBreach is how long a version must be bad for a breach, however bad it is.
 const minSecondsToBreach = 45
 
-// stepsInSeconds returns how many steps cover the time, but at least two: one odd scrape must never decide anything.
-func (s TestSettings) stepsInSeconds(seconds float64) int {
-	step := s.SecondsPerStep
-	if step == 0 {
-		step = 15
-	}
-	return max(2, int(math.Ceil(seconds/step)))
+func (s TestSettings) pace() guard.Pace {
+	return guard.Pace{SecondsPerStep: s.SecondsPerStep, StepsPerBake: s.StepsPerBake}
 }
+
+func (s TestSettings) stepsInSeconds(seconds float64) int { return s.pace().StepsIn(seconds) }
 
 // maxLogGainPerStep caps a step's evidence just so that a breach takes minSecondsToBreach.
 func (s TestSettings) maxLogGainPerStep() float64 {

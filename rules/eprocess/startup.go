@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/bakewatch/bakewatch/internal/judge/course"
+	"github.com/bakewatch/bakewatch/internal/judge/guard"
 	"github.com/bakewatch/bakewatch/rules"
 )
 
@@ -39,7 +40,7 @@ const cleanStartupsForNoTolerance = 35
 // clean start lowers it. It is at least twice what an earlier version needed at about this age.
 func (w WarmUp) ToleranceAt(age time.Duration) Tolerance {
 	age = max(0, age)
-	if age >= w.Duration {
+	if !guard.ColdStart.Applies(age < w.Duration) {
 		return Tolerance{}
 	}
 	earlier := course.LearnStart(course.EarlierStarts{Journal: w.EarlierStartups})

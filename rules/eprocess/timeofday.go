@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/bakewatch/bakewatch/internal/judge/guard"
 	"github.com/bakewatch/bakewatch/rules"
 )
 
@@ -82,7 +83,10 @@ func (b Baseline) dailyIncrease(t Tolerance) float64 {
 	if t.IsDaily {
 		usual = max(usual, once)
 	}
-	return max(0, dailyFactor*usual-b.NullShare)
+	if increase := dailyFactor*usual - b.NullShare; guard.TimeOfDay.Applies(increase > 0) {
+		return increase
+	}
+	return 0
 }
 
 // IsOneDayEnough reports whether more days would add little to these rows, for a watch of this length. They add much if the
@@ -103,9 +107,7 @@ func IsOneDayEnough(rows []Counts, o BaselineOptions, watch time.Duration) bool 
 	return true
 }
 
-const likeYesterdayReason = "It was about as bad at this time yesterday, so it may happen every day."
-
-// isLikeYesterday reports whether the trouble may come every day, although the history is too short to show that.
+// isLikeYesterday reports whether the only known day had half to twice this share, at this time.
 func (t *testWithOnsets) isLikeYesterday(elapsed time.Duration) bool {
 	_, once := t.baseline.SharesAt(elapsed)
 	size, _ := t.mostLikelySize()

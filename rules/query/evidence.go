@@ -108,9 +108,7 @@ func (e *evidence) judge(at time.Time, result *rules.Evaluation, c controls) {
 		return
 	}
 	result.Verdict, result.Attribution.Cause = rules.VerdictBreached, rules.CauseThisDeployment
-	if doubt := e.findDoubt(c, limit); doubt != "" {
-		guard.Unsure(doubt).Limit(result)
-	}
+	e.findDoubt(c, limit).Limit(result)
 }
 
 // hoursMatter is false if the plan says how much worse than a control of the same time is too much.
@@ -124,19 +122,19 @@ func (c *comparison) margin() rules.Margin {
 }
 
 // findDoubt says why a breach may have an innocent cause, such as more traffic.
-func (e *evidence) findDoubt(c controls, limit float64) string {
+func (e *evidence) findDoubt(c controls, limit float64) guard.Doubt {
 	wasNegative := e.sign*limit < 0 || slices.ContainsFunc(e.before, func(value float64) bool { return e.sign*value < 0 })
 	switch {
 	case e.lacksControl, !c.before.isKnown && !c.lastWeek.isKnown:
-		return "It is unknown what the value was before the deployment."
+		return guard.Doubt{Name: guard.NoPast, Reason: "It is unknown what the value was before the deployment."}
 	case limit == 0:
-		return "The value is usually 0, so any change is beyond worse_by."
+		return guard.Doubt{Name: guard.WeakSign, Reason: "The value is usually 0, so any change is beyond worse_by."}
 	case wasNegative && e.settings.RegressionMargin.AbsoluteDifference == 0:
-		return "The value can be negative, so a factor says little about it."
+		return guard.Doubt{Name: guard.WeakSign, Reason: "The value can be negative, so a factor says little about it."}
 	case !e.settings.IsRaised && !c.isAtWork():
-		return "No older version is at work to compare with."
+		return guard.Doubt{Name: guard.NoControl, Reason: "No older version is at work to compare with."}
 	}
-	return ""
+	return guard.Doubt{}
 }
 
 // addMargin returns the value that is higher by the margin, also below zero. It stays finite, as JSON needs it.

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/bakewatch/bakewatch/internal/judge/course"
+	"github.com/bakewatch/bakewatch/internal/judge/guard"
 	"github.com/bakewatch/bakewatch/internal/judge/picture"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/counting"
@@ -128,7 +129,7 @@ func (e *evidence) setVerdictAndReasonFromWindow(evaluation *rules.Evaluation, l
 		evaluation.Verdict = rules.VerdictHealthy
 	}
 	if latest.IsMissingCountTakenAsZero {
-		evaluation.MaxPower = rules.PowerAsk
+		guard.Doubt{Name: guard.UnsoundData}.Limit(evaluation)
 	}
 	if latest.Note != "" {
 		evaluation.Reason += " " + latest.Note

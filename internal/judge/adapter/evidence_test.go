@@ -18,8 +18,8 @@ func (*doubter) Focus() picture.Focus  { return picture.Focus{} }
 
 func (*doubter) Judge(*picture.Step) guard.Finding {
 	f := guard.Found(rules.Evaluation{Verdict: rules.VerdictBreached, MaxPower: rules.PowerAuto})
-	f.Note(guard.HeldBack(rules.ModeNotify, "this"))
-	f.Note(guard.SingleRestarts)
+	f.NoteHeldBack(rules.ModeNotify, "this")
+	f.Note(guard.WeakSign, "Single restarts don't prove a crash.")
 	return f
 }
 

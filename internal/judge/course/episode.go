@@ -159,7 +159,12 @@ func (s Series) isClear(l picture.Level) bool {
 
 // extend takes in the points on both sides for as long as they are troubled on balance.
 func (s Series) extend(e episode) episode {
+	hasFewEvents := s.hasFewEvents(e)
 	e.begin = s.reach(e.scale, e.begin, -1)
+	whole := s.scaleOf(s.during(e).Level)
+	if hasFewEvents && e.scale.Trouble < whole.Trouble { // by its faint last seconds, it would never seem to end
+		e.scale = whole
+	}
 	e.end = s.EndOf(e.scale, e.end)
 	return e
 }

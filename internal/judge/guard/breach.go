@@ -34,7 +34,8 @@ const untouchedPart = 0.1
 // IsOnlyOfClaim reports whether it is limited for its size, or for whose requests it counts. That says nothing about any other.
 func (r Result) IsOnlyOfClaim() bool {
 	isOwn := func(l Limit) bool {
-		return l.guard == nameOfUnfelt || r.of.Demand.isOdd() && (l.asks == ofHarm || l.asks == ofLoss)
+		isForOddRequests := r.of.Demand.isOdd() && l.asks.isAboutUsers()
+		return l.topic == aboutUnfelt || isForOddRequests
 	}
 	return len(r.Limits) > 0 && (r.Limits[0].Reach == Remark || all(r.Limits, isOwn))
 }

@@ -1,7 +1,11 @@
-// Package guard says what may follow from a rule's claim that a version is worse: do users suffer, and did it come with this version?
+// Package guard says what may follow from a rule's claim that a version is worse. Rules state facts, and the list in
+// guards.go turns them into limits:
 //
-// Every claim meets the same list of guards. Each looks at the claim's own measure in one other place or time, and may set a
-// limit. The least limit wins, nothing raises it, and no guard knows another's result. All of it is pure.
+//	Run    what a test has seen so far        WaitFor      has it lasted, and is it large enough?
+//	Doubt  a weakness of the evidence         Doubt.Limit  may it roll back at all?
+//	Case   the same measure in other places   Weigh        do users suffer, and did it come with this version?
 //
-// Start reading at the list in guards.go, then case.go.
+// The least limit wins, nothing raises it, and no guard knows another's result.
+//
+// Start reading at guards.go, then case.go.
 package guard

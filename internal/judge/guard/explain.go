@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"math"
-	"slices"
 	"strings"
 	"time"
 
@@ -18,8 +17,8 @@ func (r Result) explain(e *rules.Evaluation) *rules.Reasoning {
 	why := &rules.Reasoning{Worse: r.of.describeClaim(e.Reason), ShowsNoLoss: r.isHarmless(), ComesBack: r.of.Course.Returns >= returnsOfPattern}
 	var ofUsers, ofVersion []string
 	for _, l := range r.Limits {
-		why.Guards = append(why.Guards, l.guard)
-		if l.asks == ofHarm || l.asks == ofLoss {
+		why.Guards = append(why.Guards, l.name)
+		if l.asks.isAboutUsers() {
 			ofUsers = append(ofUsers, l.Reason)
 		} else {
 			ofVersion = append(ofVersion, l.Reason)
@@ -45,13 +44,6 @@ func (r Result) explain(e *rules.Evaluation) *rules.Reasoning {
 	}
 	why.Blame = blame.String()
 	return why
-}
-
-const nameOfEnded, nameOfLate, nameOfUnfelt = "ended", "late", "unfelt"
-
-// HasEnded reports whether the trouble is over, although its rule still counts it. The reasoning may be nil.
-func HasEnded(why *rules.Reasoning) bool {
-	return why != nil && slices.Contains(why.Guards, nameOfEnded)
 }
 
 func (c *Case) isAboutRequests() bool {

@@ -2,6 +2,7 @@ package guard
 
 import (
 	"slices"
+	"time"
 
 	"github.com/bakewatch/bakewatch/rules"
 )
@@ -9,7 +10,10 @@ import (
 // Finding is what a default rule says at one instant. The rule leaves the power and the cause of its Evaluation alone.
 type Finding struct {
 	rules.Evaluation
-	Doubts []Doubt
+	// Wait is what WaitFor has said of the rule's test, and WaitEndsAt when that is over; zero: it isn't known.
+	Wait       Wait
+	WaitEndsAt time.Time
+	Doubts     []Doubt
 	// BeganBefore is the word of a test that has run on the last half hour too.
 	BeganBefore bool
 }
@@ -18,13 +22,24 @@ type Finding struct {
 func Found(e rules.Evaluation) Finding { return Finding{Evaluation: e} }
 
 // Note adds a doubt. Copies of the finding don't get it.
-func (f *Finding) Note(d Doubt) { f.Doubts = append(slices.Clip(f.Doubts), d) }
+func (f *Finding) Note(doubt Name, reason string) {
+	f.Doubts = append(slices.Clip(f.Doubts), Doubt{Name: doubt, Reason: reason})
+}
+
+// NoteHeldBack is for a sign to which the daemon's new_rules gives a lesser mode.
+func (f *Finding) NoteHeldBack(mode rules.EnforcementMode, sign string) {
+	f.Doubts = append(slices.Clip(f.Doubts), Doubt{HeldBack, "The daemon's new_rules holds back " + sign + ".", mode})
+}
 
 // BeganBeforeReason is the sentence for Finding.BeganBefore.
 const BeganBeforeReason = "It began before the deployment."
 
-// Limited returns the evaluation with what its doubts allow. The other guards need a Case.
+// Limited returns the evaluation with what its wait and its doubts allow. The other guards need a Case.
 func (f Finding) Limited() rules.Evaluation {
+	if f.Wait.Steps > 0 {
+		f.LimitPower(rules.PowerAsk, f.Wait.OnlyAskReason)
+		f.AutoRollbackExpectedAt = f.WaitEndsAt
+	}
 	for _, d := range f.Doubts {
 		d.Limit(&f.Evaluation)
 	}

@@ -1,158 +1,98 @@
 package guard
 
 import (
-	"cmp"
-	"fmt"
-	"math"
 	"slices"
-	"strings"
-	"time"
 
 	"github.com/bakewatch/bakewatch/rules"
 )
 
-// guards is the one list. Its order doesn't matter.
-var guards = []guard{
-	{nameOfUnfelt, ofHarm, unfelt},
-	{"odd requests", ofHarm, anyOf(extraRequests, onlyProbes, oneTenant)},
-	{"occasional restart", ofHarm, occasionalRestart},
-	{"no loss", ofLoss, anyOf(onlyScrapes, onlySidecars, onlyChecks, onePod, onlyMissing, noErrors, fewerRequests, alertStopped)},
+// guards is the one list of all that excuses, delays or limits. Its order doesn't matter.
+var guards = []Guard{
+	// Allowances: what doesn't count against a version. Rules ask for them while they count, before there is a claim.
+	{Name: ColdStart, Proof: "life/slow-fix: the bad version's errors go on while its fix rolls out"},
+	{Name: ColdInstances, Proof: "proofs/errors: a later instance starts cold"},
+	{Name: TimeOfDay, Proof: "proofs/errors: a job runs at this time every day"},
+	{Name: RaisedLevel, Proof: "life/across-releases: as bad as the last hour"},
+	{Name: MixOfRoutes, Proof: "life/route-latency: the slow route is called more"},
+	{Name: ControlInTrouble, Proof: "release 101038"},
+	{Name: Retrial, Proof: "life/ended-trouble: an outage across the end of the bake"},
+	{Name: IdleService, Proof: "life/habits: a service that scales to zero passes on what it served"},
+	{Name: RuleWithoutData, Proof: "life/across-releases: as bad as the last hour"},
 
-	{"within the margin", ofLoss, withinMargin},
-	{"before", ofPlace, beganBefore},
-	{"old instances", ofPlace, oldInstances},
-	{"few instances", ofPlace, anyOf(fewSuffer, othersStarted)},
-	{"hosts", ofPlace, anyOf(hostsGone, heldUp)},
-	{"dependency", ofPlace, anyOf(dependencySuffers, deployedAtOnset)},
-	{"other services", ofPlace, anyOf(othersSuffer, sharedAlert)},
-	{"load", ofPlace, loadRose},
+	// Waits: has a test seen enough? See wait.go.
+	{Name: "usual blip", wait: usualBlip, Proof: "life/gaps: the usual gap pages no one"},
+	{Name: "in the warm-up", wait: inWarmUp, Proof: "life/guards-of-time: a first cold start fades"},
+	{Name: "too brief", wait: tooBrief, Proof: "proofs/short-warm-up: errors end after two minutes"},
+	{Name: "brief slowdown", wait: briefSlowdown, Proof: "proofs/durations: a canary is slow for four minutes"},
+	{Name: "small harm", wait: smallHarm, Proof: "life/quiet: a bad start of four minutes stays"},
+	{Name: "like yesterday", wait: likeYesterday, Proof: "proofs/errors: yesterday's job runs again"},
 
-	{"ordinary", ofTime, anyOf(ordinary, drifted)},
-	{"start", ofTime, stillStarting},
-	{"fading", ofTime, fading},
-	{nameOfLate, ofTime, beganLate},
-	{nameOfEnded, ofTime, ended},
-	{"undecided", ofDoubt, anyOf(podsUndecided, mayBeEvicted, mayBeDraining, mayBeOfBadVersion, unproven)},
+	// Doubts: is the evidence sound? See doubt.go.
+	{Name: NoPast, doubt: onlyAsk, Proof: "release 100599"},
+	{Name: NoControl, doubt: onlyAsk, Proof: "life/gauges: it asks once the old version is gone"},
+	{Name: UnsoundData, doubt: onlyAsk, Proof: "proofs/errors: a counter falls without a restart"},
+	{Name: UnknownVersion, doubt: onlyAsk, Proof: "life/proxy: two unhealthy backends are asked about"},
+	{Name: UnknownMix, doubt: onlyAsk, Proof: "proofs/durations: a slow route is called more, and the histogram has no routes"},
+	{Name: WeakSign, doubt: onlyAsk, Proof: "life/alerts: a new alert asks, and silence keeps"},
+	{Name: UnlistedRule, doubt: onlyAsk, Proof: "life/own-rules: rules that it doesn't list ask, and silence keeps the version"},
+	{Name: AfterBake, doubt: onlyAsk, Proof: "aftermath 10"},
+	{Name: HeldBack, doubt: keepToMode, Proof: "held-back/mean: the mean triples"},
+
+	// Limits: do users suffer?
+	{Name: "unfelt", limit: unfelt, topic: aboutUnfelt, Proof: "release 100315"},
+	{Name: "within the margin", limit: withinMargin, topic: aboutMargin, Proof: "proofs/margin: requests take half as long again"},
+	{Name: "extra requests", limit: extraRequests, topic: aboutOddRequests, Proof: "life/guards-of-place: a scanner adds failures for an hour"},
+	{Name: "only probes", limit: onlyProbes, topic: aboutOddRequests, Proof: "release 100021"},
+	{Name: "one tenant", limit: oneTenant, topic: aboutOddRequests, Proof: "proofs/tenants: a small tenant fails all its requests"},
+	{Name: "occasional restart", limit: occasionalRestart, topic: aboutRestart, Proof: "life/waits: two rolling restarts pass with a remark"},
+	{Name: "only scrapes", limit: onlyScrapes, topic: aboutNoLoss, Proof: "situation the metrics port moved, behind a proxy"},
+	{Name: "only sidecars", limit: onlySidecars, topic: aboutNoLoss, Proof: "situation a sidecar crashes"},
+	{Name: "only checks", limit: onlyChecks, topic: aboutNoLoss, Proof: "life/health-checks: failing them pages, and their recovery is told"},
+	{Name: "one pod", limit: onePod, topic: aboutNoLoss, Proof: "cluster/only-pods: one of two pods turns unready"},
+	{Name: "only missing", limit: onlyMissing, topic: aboutNoLoss, Proof: "release 100295"},
+	{Name: "no errors", limit: noErrors, topic: aboutNoLoss, Proof: "release 100077"},
+	{Name: "fewer requests", limit: fewerRequests, topic: aboutNoLoss, Proof: "proofs/errors: a cache takes the easy requests"},
+	{Name: "alert stopped", limit: alertStopped, topic: aboutNoLoss, Proof: "life/stopped-alert: an alert that stops during the countdown rolls nothing back"},
+
+	// Limits: is something else to blame?
+	{Name: "began before", limit: beganBefore, topic: aboutBefore, Proof: "release 100851"},
+	{Name: "old instances", limit: oldInstances, topic: aboutOldInstances, Proof: "release 100169"},
+	{Name: "cohorts differ", limit: cohortsDiffer, topic: aboutOldInstances, Proof: "release 101377"},
+	{Name: "few suffer", limit: fewSuffer, topic: aboutFewInstances, Proof: "release 100262"},
+	{Name: "others started", limit: othersStarted, topic: aboutFewInstances, Proof: "cluster/only-pods: standbys never get ready beside their leader"},
+	{Name: "hosts gone", limit: hostsGone, topic: aboutHosts, Proof: "life/gaps: backends that go down with their hosts are asked about"},
+	{Name: "pods held up", limit: heldUp, topic: aboutHosts, Proof: "cluster/only-pods: a lack of room is told in chat, and holds the stage"},
+	{Name: "dependency suffers", limit: dependencySuffers, topic: aboutDependency, Proof: "release 100000"},
+	{Name: "deployed at onset", limit: deployedAtOnset, topic: aboutDependency, Proof: "proofs/caller: a dependency without metrics goes live at the same time"},
+	{Name: "others suffer", limit: othersSuffer, topic: aboutOtherServices, Proof: "release 100003"},
+	{Name: "shared alert", limit: sharedAlert, topic: aboutOtherServices, Proof: "life/alerts: it begins for another service too"},
+	{Name: "load rose", limit: loadRose, topic: aboutLoad, Proof: "life/guards-of-place: a crawler slows everything down for an hour"},
+
+	// Limits: what does the time tell?
+	{Name: "ordinary", limit: ordinary, topic: aboutOrdinary, Proof: "proofs/errors: one of the usual long bursts begins with the release"},
+	{Name: "tail drifted", limit: drifted, topic: aboutOrdinary, Proof: "proofs/durations: a slow afternoon gets a little slower"},
+	{Name: "still starting", limit: stillStarting, topic: aboutStart, Proof: "release 100001"},
+	{Name: "fading", limit: fading, topic: aboutFading, Proof: "life/guards-of-time: a first cold start fades"},
+	{Name: "began late", limit: beganLate, topic: aboutLate, Proof: "life/waits: and stay if they come back"},
+	{Name: "ended", limit: ended, topic: aboutEnded, Proof: "release 100033"},
+	{Name: "pods undecided", limit: podsUndecided, topic: aboutUndecided, Proof: "cluster/preset: instances that are down with their node only notify"},
+	{Name: "may be evicted", limit: mayBeEvicted, topic: aboutUndecided, Proof: "life/instances: two instances that die are asked about, and rolled back if they stay listed"},
+	{Name: "may be draining", limit: mayBeDraining, topic: aboutUndecided, Proof: "life/proxy: each backend that a slow rollout ends loses some requests"},
+	{Name: "may be of bad version", limit: mayBeOfBadVersion, topic: aboutUndecided, Proof: "life/slow-fix: the bad version's errors go on while its fix rolls out"},
+	{Name: "unproven", limit: unproven, topic: aboutUndecided, Proof: "proofs/durations: beside a harmless shift, a small route is slow for a minute"},
 }
 
-type guard struct {
-	name  string
-	asks  question
-	limit look
+// Guard is one exception to "a worse version goes back". It has one of the three functions, or none if it is an allowance.
+type Guard struct {
+	Name Name
+	// Proof is a watch that goes wrong without it: a drawn one, or a test in the testdata of package plantest.
+	Proof string
+
+	wait  func(Run) Wait
+	doubt func(Doubt) rules.Power
+	limit func(*Case) *Limit // returns nil if it has nothing to say
+	topic topic              // of its limit
 }
 
-// look returns nil if it has nothing to say.
-type look func(*Case) *Limit
-
-// anyOf returns the least limit of several ways to find the same.
-func anyOf(looks ...look) look {
-	return func(c *Case) (least *Limit) {
-		for _, find := range looks {
-			if l := find(c); l != nil && l.holdsAt(c.At) && (least == nil || l.compare(least, c.At) < 0) {
-				least = l
-			}
-		}
-		return least
-	}
-}
-
-type question uint8
-
-const (
-	ofHarm  question = iota // do users suffer?
-	ofLoss                  // is the sign about their requests at all?
-	ofPlace                 // does something else suffer too, or only a part of the version?
-	ofTime                  // does its course point away from the version?
-	ofDoubt                 // will the cluster soon tell more?
-)
-
-// isAnsweredByPlan is true for what a written limit settles: how much is too much, and when to act.
-func (q question) isAnsweredByPlan() bool { return q == ofHarm || q == ofTime }
-
-// Reach is the most that may follow from a claim.
-type Reach uint8
-
-// The reaches, in ascending order.
-const (
-	Remark Reach = iota // the version may pass, and its pass says what was seen
-	Watch               // it can't pass, and no one is needed yet
-	Notify              // no question, but watcher/messages may still page
-	Ask
-)
-
-// Limit is what one guard allows.
-type Limit struct {
-	Reach Reach
-	// Reason is one or more sentences, with the guard's own numbers.
-	Reason string
-	// Until is when a wait ends; zero: the limit holds for as long as its reason does.
-	Until time.Time
-	// Cause is what a guard of place suspects instead. Its reasons are ignored.
-	Cause rules.BreachAttribution
-
-	guard string
-	asks  question
-}
-
-// Result is what the guards make of a Case.
-type Result struct {
-	Limits []Limit // the least first
-	of     *Case
-}
-
-// Weigh lets every guard look at the case.
-func Weigh(c *Case) Result { return weighBy(guards, c) }
-
-func weighBy(list []guard, c *Case) Result {
-	r := Result{of: c}
-	if c.IsOfImage {
-		return r
-	}
-	for _, g := range list {
-		if c.IsWritten && g.asks.isAnsweredByPlan() {
-			continue
-		}
-		if l := g.limit(c); l != nil && l.holdsAt(c.At) {
-			l.guard, l.asks = g.name, g.asks
-			r.Limits = append(r.Limits, *l)
-		}
-	}
-	r.Limits = append(r.Limits, c.inherit(list)...)
-	slices.SortStableFunc(r.Limits, func(a, b Limit) int {
-		return cmp.Or(a.compare(&b, c.At), cmp.Compare(a.asks, b.asks), strings.Compare(a.guard, b.guard))
-	})
-	r.Limits = firstOfEachGuard(r.Limits)
-	return r
-}
-
-func firstOfEachGuard(limits []Limit) (first []Limit) {
-	for _, l := range limits {
-		if !slices.ContainsFunc(first, func(known Limit) bool { return known.guard == l.guard }) {
-			first = append(first, l)
-		}
-	}
-	return first
-}
-
-// compare puts the lesser reach first, and then the longer wait.
-func (l *Limit) compare(other *Limit, at time.Time) int {
-	return cmp.Or(cmp.Compare(l.Reach, other.Reach), cmp.Compare(other.timeLeft(at), l.timeLeft(at)))
-}
-
-func (l *Limit) holdsAt(at time.Time) bool { return l.timeLeft(at) > 0 }
-
-func (l *Limit) timeLeft(at time.Time) time.Duration {
-	if l.Until.IsZero() {
-		return math.MaxInt64
-	}
-	return l.Until.Sub(at)
-}
-
-func limit(reach Reach, format string, args ...any) *Limit {
-	return &Limit{Reach: reach, Reason: fmt.Sprintf(format, args...)}
-}
-
-func (l *Limit) until(end time.Time) *Limit {
-	l.Until = end.Truncate(time.Second)
-	return l
-}
+// List returns all guards.
+func List() []Guard { return slices.Clone(guards) }

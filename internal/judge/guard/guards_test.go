@@ -151,7 +151,7 @@ var situations = map[string]situation{
 	"an eviction": {"undecided", Ask, everyMeasure, func(c *Case, fits bool) { c.Course.MayBeEvicted = fits }},
 }
 
-func judge(list []guard, c *Case) rules.Evaluation {
+func judge(list []Guard, c *Case) rules.Evaluation {
 	e := rules.Evaluation{Verdict: rules.VerdictBreached, MaxPower: rules.PowerAuto, Reason: "It is worse."}
 	weighBy(list, c).ApplyTo(&e)
 	return e
@@ -168,7 +168,7 @@ func TestEveryMeasureMeetsEveryGuard(t *testing.T) {
 	t.Parallel()
 	untried := slices.Clone(guards)
 	for name, s := range situations {
-		untried = slices.DeleteFunc(untried, func(g guard) bool { return g.name == s.guard })
+		untried = slices.DeleteFunc(untried, func(g Guard) bool { return g.limit == nil || g.topic.name == s.guard })
 		for _, m := range everyMeasure {
 			t.Run(fmt.Sprintf("%s/measure %d", name, m), func(t *testing.T) {
 				t.Parallel()
@@ -178,7 +178,7 @@ func TestEveryMeasureMeetsEveryGuard(t *testing.T) {
 		}
 	}
 	for _, g := range untried {
-		t.Errorf("no situation is for the guard %q", g.name)
+		t.Errorf("no situation is for the guard %q", g.Name)
 	}
 }
 
@@ -244,7 +244,7 @@ func TestTheLeastLimitWinsAndNothingRaisesIt(t *testing.T) {
 	for seed := range uint64(2000) {
 		c, least := drawCase(rand.New(rand.NewPCG(seed, 1))), rules.PowerAuto
 		for _, g := range guards {
-			least = min(least, powerOf(judge([]guard{g}, c)))
+			least = min(least, powerOf(judge([]Guard{g}, c)))
 		}
 		for _, own := range []rules.Power{rules.PowerNotify, rules.PowerAsk, rules.PowerAuto} {
 			e := rules.Evaluation{Verdict: rules.VerdictBreached, MaxPower: own}

@@ -9,10 +9,12 @@ import (
 
 // HasOtherCause reports whether a guard has found the trouble's cause outside the service's versions. The reasoning may be nil.
 func HasOtherCause(why *rules.Reasoning) bool {
-	return why != nil && slices.ContainsFunc(why.Guards, func(name string) bool {
-		return slices.Contains([]string{"odd requests", "few instances", "hosts", "dependency", "other services", "load"}, name)
-	})
+	causes := []topic{aboutOddRequests, aboutFewInstances, aboutHosts, aboutDependency, aboutOtherServices, aboutLoad}
+	return slices.ContainsFunc(causes, func(t topic) bool { return t.isIn(why) })
 }
+
+// HasEnded reports whether the trouble is over, although its rule still counts it. The reasoning may be nil.
+func HasEnded(why *rules.Reasoning) bool { return aboutEnded.isIn(why) }
 
 // isHarmless reports whether nothing shows that a user suffers. Refused users do, although they get no error.
 func (r Result) isHarmless() bool {
@@ -21,7 +23,7 @@ func (r Result) isHarmless() bool {
 
 // EndOfLateWait is zero unless a breach waits because it began like an outage.
 func EndOfLateWait(e rules.Evaluation) time.Time {
-	if e.Reasoning == nil || !slices.Contains(e.Reasoning.Guards, nameOfLate) {
+	if !aboutLate.isIn(e.Reasoning) {
 		return time.Time{}
 	}
 	return e.AutoRollbackExpectedAt

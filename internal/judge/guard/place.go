@@ -71,7 +71,7 @@ func oldInstances(c *Case) *Limit {
 	ofOld := c.ScaleOf(old.Level)
 	switch {
 	case !c.Scale().Suffers(old.Level):
-		return cohortsDiffer(c)
+		return nil
 	case old.IsAlone, ofOld.IsFine(old.New) && !c.Scale().Suffers(cmp.Or(sumLevels(c.Instances), c.Now)):
 		return limit(Notify, "Only the old instances suffer: %s. A rollback would bring them back.", c.describe(old.Level))
 	case c.AreOldFine(), c.followsBadVersion(), c.hasWorsenedLastingHarm():
@@ -91,7 +91,7 @@ func cohortsDiffer(c *Case) *Limit {
 	gained, lost := c.Usual*off.Count-off.Sum, on.Sum-c.Usual*on.Count
 	isOfBulk := c.Part == "" && (c.Measure == picture.MeanDuration || c.Usual >= bulkShare)
 	switch {
-	case c.IsWritten, !c.Measure.IsOfDurations(), lost <= 0:
+	case c.IsWritten, !c.Measure.IsOfDurations(), lost <= 0, c.Scale().Suffers(c.Old.Level):
 		return nil
 	case off.Count <= likeCohort*on.Count && gained >= course.Alike*lost:
 		return limit(Watch, "Both cohorts together are about as fast as usual: %s. They may only get different requests.", c.describe(both))

@@ -58,3 +58,15 @@ const (
 	// fadingDeviations are few, because a mistake only delays a rollback by an evaluation or two.
 	fadingDeviations = 2
 )
+
+// The waits of a test.
+const (
+	// lastingSeconds outlast most blips, and TotalFailureSeconds a restart.
+	lastingSeconds, TotalFailureSeconds = 180, 60
+	// SlowBlocks outlast a slow job. A clear slowdown may have had maxColdBlocks of them in its warm-up.
+	SlowBlocks, maxColdBlocks = 5, 3
+	// MinHarmEvents beyond the usual bad requests are more than one client's burst.
+	MinHarmEvents = 50
+	// A version that fails half of few requests seldom stays below crippledShare. minCrippledEvents are more than one client's retries.
+	crippledShare, minCrippledEvents = 1.0 / 3, 20
+)

@@ -12,7 +12,7 @@ import (
 const timeToEvict = 7 * time.Minute
 
 // inherit returns the limits of the underlying cases. Otherwise one rule would roll back what the guards excuse in another.
-func (c *Case) inherit(list []guard) (limits []Limit) {
+func (c *Case) inherit(list []Guard) (limits []Limit) {
 	for _, underlying := range c.Underlying {
 		u := *underlying
 		u.At, u.Underlying = c.At, nil

@@ -125,9 +125,9 @@ func (e *evidence) markBreach(result *guard.Finding) {
 	switch {
 	case !slices.ContainsFunc(e.claimed, (*alert).isRecognized):
 		result.Reason += " Its labels are " + e.claimed[0].unclearLabels + "."
-		result.Note(guard.UnclearAlert)
+		result.Note(guard.UnknownVersion, "It is unclear whether the alert is about this service. Set labels in the rule to say so.")
 	case !e.settings.IsRaised:
-		result.Note(guard.LoneAlert)
+		result.Note(guard.WeakSign, "An alert alone rolls nothing back.")
 	}
 }
 

@@ -158,7 +158,7 @@ func (e *proxyEvidence) judgeBackends(result *guard.Finding) {
 	case b.someDown >= timeToStart:
 		result.Verdict, result.Sign = rules.VerdictBreached, ""
 		result.Reason = fmt.Sprintf("%d backends have failed the proxy's health checks for %s.", b.unhealthy, formatDuration(b.someDown))
-		result.Note(guard.UnnamedBackends)
+		result.Note(guard.UnknownVersion, "The proxy doesn't tell which version they have.")
 	case b.allDown > 0 && result.Verdict == rules.VerdictHealthy:
 		result.Verdict, result.Reason = rules.VerdictLowTraffic, "The proxy has no healthy backend."
 	}

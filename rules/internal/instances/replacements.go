@@ -110,9 +110,9 @@ func (e *targetEvidence) claimReplacements(result *guard.Finding, r *replacement
 	result.AddSubject(rules.Figure{Title: "Instances that died", Value: float64(len(r.dead))})
 	switch {
 	case e.settings.DistributionMode == rules.ModeNotify:
-		result.Note(guard.HeldBack(rules.ModeNotify, "this finding"))
+		result.NoteHeldBack(rules.ModeNotify, "this finding")
 	case !r.areSurelyCrashes() || levelOf(r.replicas, (*replica).keepsDying).Mean() < 1-luckyShare:
-		result.Note(guard.MayBeEnded)
+		result.Note(guard.WeakSign, "They may have been told to end.")
 	}
 }
 

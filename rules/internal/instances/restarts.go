@@ -154,7 +154,7 @@ func (e *targetEvidence) claimCrashes(result *guard.Finding, r restarts, reason 
 	e.crashes = &r
 	result.Verdict, result.Reason = rules.VerdictBreached, reason+r.of.nameFirst()
 	if !r.areRepeated {
-		result.Note(guard.SingleRestarts)
+		result.Note(guard.WeakSign, "Single restarts don't prove a crash.")
 	}
 	e.doubtTheirVersion(result, r.of)
 }
@@ -172,7 +172,7 @@ func (e *targetEvidence) claimLikelyCrashes(result *guard.Finding) {
 	e.crashes = &restarts{of: failing, first: failing.earliest(func(i *instance) time.Time { return i.mayCrashSince })}
 	result.Verdict = rules.VerdictBreached
 	result.Reason = "It seems to be in a crash loop: counters keep falling, and a scrape has failed." + failing.nameFirst()
-	result.Note(guard.NoStartTimes)
+	result.Note(guard.WeakSign, "Without process_start_time_seconds, several processes at one address look alike.")
 }
 
 func later(a, b time.Time) time.Time {

@@ -91,7 +91,7 @@ func (e *targetEvidence) Judge(step *picture.Step) guard.Finding {
 	}
 	result := e.evaluate()
 	if step.Proxy.Err != nil && result.Sign != rules.SignCrashLoop {
-		result.Note(guard.Unsure("It is unknown how a proxy or Kubernetes sees them. " + rules.DescribeQueryError(step.Proxy.Err)))
+		result.Note(guard.UnsoundData, "It is unknown how a proxy or Kubernetes sees them. "+rules.DescribeQueryError(step.Proxy.Err))
 	}
 	return result
 }

@@ -79,8 +79,8 @@ func (e *targetEvidence) doubtTheirVersion(result *guard.Finding, failing group)
 	case e.wasBadVersionLive && areReplaced && e.incident.Of(e.settings.Name).IsOpen():
 		doubt(result, result.Reason+" The version before had this trouble, and new instances have taken their place.")
 	case e.wasBadVersionLive && (isStandby || !e.rollout.HasEndedBy(e.at) && failing.has(mayBeOld)):
-		result.Note(guard.MayRunBadVersion)
+		result.Note(guard.UnknownVersion, "They may still run the bad version before this one.")
 	case areFewKnown && e.version.without(failing).has((*instance).hasVersion):
-		result.Note(guard.NeverHadVersion)
+		result.Note(guard.UnknownVersion, "They never had the version, so they may have been retired.")
 	}
 }

@@ -102,7 +102,7 @@ func (e *evidence) evaluate(findings []finding, own []*instance) guard.Finding {
 		others := describe(findings, func(f finding) bool { return f.grade >= dearer && f.gauge != worst.gauge })
 		result.Reason = joinSentences(worst.text, e.yardsticks[worst.gauge].Describe(), others)
 		if worst.isNewSign && e.settings.DistributionMode == rules.ModeNotify {
-			result.Note(guard.HeldBack(rules.ModeNotify, "this finding"))
+			result.NoteHeldBack(rules.ModeNotify, "this finding")
 		}
 	case worst.grade == harmful:
 		result.Verdict, result.Sign, result.Reason = rules.VerdictInconclusive, rules.SignDoubt, worst.text

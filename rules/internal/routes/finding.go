@@ -27,8 +27,7 @@ type Context struct {
 // Finding is what the test of one part shows. Its EValue is weighted.
 type Finding struct {
 	eprocess.Finding
-	// AskReason is a sentence if no evidence about this part justifies more than a question.
-	AskReason string
+	Doubts    []guard.Doubt
 	IsInDoubt bool
 	Demand    guard.Demand
 
@@ -98,22 +97,15 @@ func (f *Finding) weigh(c Context, isLocal bool) {
 	if isConfirmed {
 		return
 	}
-	f.AskReason = f.findAskReason()
-	if p.usual != nil {
-		f.Demand.Window = picture.Level{Sum: p.counts(0).Bad, Count: p.counts(0).Total}
-		f.Demand.UsualRequests, f.Demand.OrdinaryShare = c.UsualRequests*p.usual.trafficShare, p.baseline.NullShare
+	if p.usual == nil {
+		f.Doubts = []guard.Doubt{{Name: guard.NoPast, Reason: f.Name() + " has no past to compare with."}}
+		return
 	}
-}
-
-// findAskReason says why the past alone doesn't show that the part is worse than is ordinary.
-func (f Finding) findAskReason() string {
-	switch {
-	case f.part.usual == nil:
-		return f.Name() + " has no past to compare with."
-	case f.isLikeYesterday():
-		return f.Name() + " did about as badly at this time yesterday."
+	if f.isLikeYesterday() {
+		f.Doubts = []guard.Doubt{{Name: guard.WeakSign, Reason: f.Name() + " did about as badly at this time yesterday."}}
 	}
-	return ""
+	f.Demand.Window = picture.Level{Sum: p.counts(0).Bad, Count: p.counts(0).Total}
+	f.Demand.UsualRequests, f.Demand.OrdinaryShare = c.UsualRequests*p.usual.trafficShare, p.baseline.NullShare
 }
 
 // isBelowCutoff reports whether slower routes have set the sum's cutoff, so that the sum can't see this part's trouble.

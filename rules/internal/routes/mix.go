@@ -4,6 +4,7 @@ import (
 	"math"
 	"slices"
 
+	"github.com/bakewatch/bakewatch/internal/judge/guard"
 	"github.com/bakewatch/bakewatch/rules/eprocess"
 )
 
@@ -89,7 +90,7 @@ func (m *Mix) Adjust(cutoff float64, byArm []eprocess.Counts) {
 		if arm > 0 && a.requests >= 100 && 20*a.requests >= m.arms[0].requests {
 			target = min(target, a.expected/a.requests)
 		}
-		if excused > 0 {
+		if guard.MixOfRoutes.Applies(excused > 0) {
 			sum.Bad, a.fraction = math.Modf(max(0, sum.Bad-excused) + a.fraction)
 			sum.Bad = min(sum.Bad, sum.Total)
 		}

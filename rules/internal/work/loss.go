@@ -50,7 +50,7 @@ func (e *evidence) withLoss(result guard.Finding) guard.Finding {
 	case l != nil && l.IsProven:
 		result.Verdict, result.Sign, result.Reason = rules.VerdictBreached, "", l.Reason
 		if mode := e.modeOf(l); mode < rules.ModeEnforce {
-			result.Note(guard.HeldBack(mode, "lost good answers"))
+			result.NoteHeldBack(mode, "lost good answers")
 		}
 	case result.Verdict != rules.VerdictHealthy:
 	case l != nil && !l.IsUnjudged:

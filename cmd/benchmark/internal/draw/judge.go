@@ -5,6 +5,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/bakewatch/bakewatch/cmd/benchmark/internal/ablation"
 	"github.com/bakewatch/bakewatch/cmd/benchmark/internal/harness"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/kinds"
@@ -24,7 +25,11 @@ func (r Release) Judge(ctx context.Context, planLines string) (Result, error) {
 
 func (w *world) judge(ctx context.Context, planLines string) (Result, error) {
 	store, users := w.play()
-	result, sampler := w.newResult(users), harness.NewSampler(store, readAhead)
+	return w.judgeSamples(ctx, harness.NewSampler(store, readAhead), users, planLines)
+}
+
+func (w *world) judgeSamples(ctx context.Context, sampler *harness.Sampler, users map[int]experience, planLines string) (Result, error) {
+	result := w.newResult(users)
 	err := w.watch(ctx, sampler, planLines, &result)
 	for t := 0; t < min(result.outcome.RolledBackAt, w.endsAt()); t += tick {
 		result.failedRequests += users[t].countFailed(w.service.demand(t))
@@ -100,4 +105,15 @@ func loadPlans(s service, more string) ([]rules.Plan, error) {
 		stranger:      byVersion,
 		otherStranger: byVersion,
 	}, inCluster...)
+}
+
+// Prepare plays the release once, and returns a function that judges it anew on the same query results.
+func (r Release) Prepare(ctx context.Context) func() (ablation.Result, error) {
+	w := newWorld(r)
+	store, users := w.play()
+	sampler := harness.NewSampler(store, readAhead)
+	return func() (ablation.Result, error) {
+		result, err := w.judgeSamples(ctx, sampler, users, "")
+		return ablation.Result{Outcome: result.outcome, IsBad: r.fault.name != noFault.name, FailedRequests: int(result.failedRequests)}, err
+	}
 }

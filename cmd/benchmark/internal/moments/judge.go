@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/bakewatch/bakewatch/cmd/benchmark/internal/ablation"
 	"github.com/bakewatch/bakewatch/cmd/benchmark/internal/harness"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/kinds"
@@ -35,6 +36,14 @@ func (m Moment) Judge(ctx context.Context, planLines string) (Result, error) {
 		err = daemon.AdvanceTo(ctx, harness.TimeOf(t))
 	}
 	return Result{m, outcome}, cmp.Or(err, sampler.Err())
+}
+
+// Prepare returns a function that judges the moment anew.
+func (m Moment) Prepare(ctx context.Context) func() (ablation.Result, error) {
+	return func() (ablation.Result, error) {
+		result, err := m.Judge(ctx, "")
+		return ablation.Result{Outcome: result.outcome, IsBad: !result.isHealthy()}, err
+	}
 }
 
 func (m Moment) deploy(ctx context.Context, planLines string, outcome *harness.Outcome) (*simulation.Simulation, *harness.Sampler, error) {

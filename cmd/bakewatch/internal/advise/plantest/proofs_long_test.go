@@ -1,0 +1,49 @@
+//go:build long
+
+package plantest_test
+
+import (
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/advise/plantest"
+	"github.com/bakewatch/bakewatch/internal/judge/guard"
+)
+
+// The drawn proofs have a test of this name in package draw. Neither may run beside other tests.
+func TestEveryGuardIsNeeded(t *testing.T) {
+	for _, g := range guard.List() {
+		file, name, isPlanTest := strings.Cut(g.Proof, ": ")
+		if !isPlanTest {
+			continue
+		}
+		t.Run(string(g.Name), func(t *testing.T) {
+			if with := runProof(t, file, name); with.Status != plantest.StatusPassed {
+				t.Fatalf("its proof fails with it: %s", strings.Join(with.Details, "\n"))
+			}
+			guard.Intercept(func(n guard.Name) bool { return n != g.Name }, func() {
+				without := runProof(t, file, name)
+				if without.Status != plantest.StatusFailed {
+					t.Fatalf("%q is right without it. Delete the guard, or give it a proof that needs it", g.Proof)
+				}
+				t.Log(without.Details[0])
+			})
+		})
+	}
+}
+
+// runProof expects no words of a message, because a guard mustn't be needed only for its own sentence.
+func runProof(t *testing.T, file, name string) plantest.Result {
+	t.Helper()
+	path := "testdata/" + file + plantest.FileExtension
+	script, err := plantest.ParseScript(path, wantedWords.ReplaceAllString(readText(t, path), `expect message " "`))
+	if err != nil {
+		t.Fatal(err)
+	}
+	script.Tests = slices.DeleteFunc(script.Tests, func(test *plantest.Test) bool { return test.Name != name })
+	if len(script.Tests) != 1 {
+		t.Fatalf("%s has %d tests named %q", path, len(script.Tests), name)
+	}
+	return newRunner(findDaemonFile(path)).RunScript(t.Context(), script)[0]
+}

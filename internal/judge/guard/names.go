@@ -1,0 +1,49 @@
+package guard
+
+import "sync/atomic"
+
+// Name is that of a Guard.
+type Name string
+
+// The allowances. Each stands beside the code that counts, in a call of Applies.
+const (
+	ColdStart        Name = "cold start"         // a young version may have more bad requests
+	ColdInstances    Name = "cold instances"     // those that started later count once they are warm
+	TimeOfDay        Name = "time of day"        // trouble that most days have at this time
+	RaisedLevel      Name = "raised level"       // trouble that filled the half hour before the deployment
+	MixOfRoutes      Name = "mix of routes"      // a route that was always bad is called more
+	ControlInTrouble Name = "control in trouble" // the old version beside it isn't clearly better
+	Retrial          Name = "retrial"            // trouble that is long over is forgotten
+	IdleService      Name = "idle service"       // it is judged by what it served before it rested
+	RuleWithoutData  Name = "rule without data"  // a default rule that can't see this service holds no pass back
+)
+
+// The doubts. A rule states them with Finding.Note.
+const (
+	NoPast         Name = "no past"         // what is usual is unknown
+	NoControl      Name = "no control"      // the measure needs an old version beside it
+	UnsoundData    Name = "unsound data"    // counts are late, missing or wrong
+	UnknownVersion Name = "unknown version" // what fails may belong to another version or service
+	UnknownMix     Name = "unknown mix"     // slow routes may only be called more
+	WeakSign       Name = "weak sign"       // it has harmless causes too
+	UnlistedRule   Name = "unlisted rule"   // Bakewatch has added it to the plan's own
+	AfterBake      Name = "after the bake"  // a watch that ran in time would have been over
+	HeldBack       Name = "held back"       // by the daemon's new_rules
+)
+
+var interceptor atomic.Pointer[func(Name) bool]
+
+// Applies returns whether the guard's condition is met, unless a proof or a measurement has switched the guard off.
+func (n Name) Applies(isMet bool) bool {
+	if mayApply := interceptor.Load(); isMet && mayApply != nil {
+		return (*mayApply)(n)
+	}
+	return isMet
+}
+
+// Intercept asks mayApply before each guard of the whole process applies, until run returns. Only tests and the benchmark call it.
+func Intercept(mayApply func(Name) bool, run func()) {
+	interceptor.Store(&mayApply)
+	defer interceptor.Store(nil)
+	run()
+}

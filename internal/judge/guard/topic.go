@@ -1,0 +1,54 @@
+package guard
+
+import (
+	"slices"
+
+	"github.com/bakewatch/bakewatch/rules"
+)
+
+// topic joins guards that find the same in different ways. Its name is in the journal, as one of rules.Reasoning.Guards.
+type topic struct {
+	name string
+	asks question
+}
+
+var (
+	aboutUnfelt        = topic{"unfelt", ofHarm}
+	aboutOddRequests   = topic{"odd requests", ofHarm}
+	aboutRestart       = topic{"occasional restart", ofHarm}
+	aboutNoLoss        = topic{"no loss", ofLoss}
+	aboutMargin        = topic{"within the margin", ofLoss}
+	aboutBefore        = topic{"before", ofPlace}
+	aboutOldInstances  = topic{"old instances", ofPlace}
+	aboutFewInstances  = topic{"few instances", ofPlace}
+	aboutHosts         = topic{"hosts", ofPlace}
+	aboutDependency    = topic{"dependency", ofPlace}
+	aboutOtherServices = topic{"other services", ofPlace}
+	aboutLoad          = topic{"load", ofPlace}
+	aboutOrdinary      = topic{"ordinary", ofTime}
+	aboutStart         = topic{"start", ofTime}
+	aboutFading        = topic{"fading", ofTime}
+	aboutLate          = topic{"late", ofTime}
+	aboutEnded         = topic{"ended", ofTime}
+	aboutUndecided     = topic{"undecided", ofDoubt}
+)
+
+// isIn takes nil for an evaluation that no guard has seen.
+func (t topic) isIn(why *rules.Reasoning) bool {
+	return why != nil && slices.Contains(why.Guards, t.name)
+}
+
+type question uint8
+
+const (
+	ofHarm  question = iota // do users suffer?
+	ofLoss                  // is the sign about their requests at all?
+	ofPlace                 // does something else suffer too, or only a part of the version?
+	ofTime                  // does its course point away from the version?
+	ofDoubt                 // will the cluster soon tell more?
+)
+
+// isAnsweredByPlan is true for what a written limit settles: how much is too much, and when to act.
+func (q question) isAnsweredByPlan() bool { return q == ofHarm || q == ofTime }
+
+func (q question) isAboutUsers() bool { return q == ofHarm || q == ofLoss }
