@@ -33,7 +33,8 @@ func (s signs) chooseGravestClaim(j judged) {
 		}
 		c := j.rule.newCase(first.Release, f)
 		c.Underlying = first.Underlying
-		if !ofFirst.IsOnlyOfClaim() && (!c.IsOtherTroubleThan(first) || j.rule.Group.mayBeOfFewInstances(c)) {
+		hasOwnCause := c.IsOtherTroubleThan(first) && !j.rule.Group.mayBeOfFewInstances(c)
+		if !hasOwnCause && !ofFirst.IsOnlyOfClaim() { // the first one's excuse covers it
 			continue
 		}
 		s.limitByPlanAndData(judged{j.rule, &f.Evaluation})

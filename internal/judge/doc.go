@@ -9,8 +9,8 @@
 // A sample becomes a ruling in these steps:
 //
 //  1. Group.add reads a step of the picture, once for all rules that need the same series.
-//  2. In Rule.AddStep, each rule says what is worse, and notes its doubts. A guard.Doubt says what is left of its power.
-//     How long trouble must last comes from rules/eprocess/waiting.go, as the doubt TooBrief.
+//  2. In Rule.AddStep, each rule says what is worse, for how long, and with which doubts. guard.WaitFor and
+//     guard.Doubt.Limit say what is left of its power.
 //  3. Plan.Combine weighs the tests' evidence together, which makes some findings breaches.
 //  4. Rule.newCase takes a breach's measure at other times and places, from the course and from the rule's Testify.
 //  5. signs.chooseGravestClaim lets the rule's claims meet the guards, and keeps the one that allows most.
@@ -25,7 +25,7 @@
 //	read       queries out, picture in; it alone says whether a step was measured
 //	yardstick  how large a change is ordinary
 //	course     the memory: episodes, instances, usual starts
-//	guard      the limits: for a rule's doubts in doubt.go, and for a breach in guards.go
+//	guard      the one list of all that excuses, delays or limits
 //	grave      harm that always pages
 //	serving    who serves and how well, and the result of a rollback
 //	effect     what a release has changed, at its pass and in later looks

@@ -28,7 +28,7 @@ func (s signs) weigh(release course.Release) {
 			continue
 		}
 		if j.rule.isHeldByControl(j.Evaluation) {
-			j.rule.weighSharedTrouble(release, j.Evaluation)
+			j.weighSharedTrouble(release)
 		} else if j.rule.Case != nil {
 			s.chooseGravestClaim(j)
 			j.proposeAcceptance()
@@ -42,11 +42,14 @@ func (j judged) openCase(release course.Release) {
 	j.rule.Case = j.rule.newCase(release, j.rule.breachOf(*j.Evaluation))
 }
 
-func (j judged) applyGuards() {
-	defer j.askOnPanic()
-	if j.rule.Case != nil {
-		guard.Weigh(j.rule.Case).ApplyTo(j.Evaluation)
-	}
+// weighAsBreach returns what the guards would make of an inconclusive evaluation if it were a breach. It sets the rule's Case.
+func (j judged) weighAsBreach(release course.Release) (claim rules.Evaluation) {
+	claim = *j.Evaluation
+	claim.Verdict = rules.VerdictBreached
+	defer judged{j.rule, &claim}.askOnPanic()
+	j.rule.Case = j.rule.newCase(release, j.rule.breachOf(claim))
+	guard.Weigh(j.rule.Case).ApplyTo(&claim)
+	return claim
 }
 
 // followedMinutes outlast the time in which the guards ask about trouble that has ended.
@@ -63,15 +66,17 @@ func (j judged) followEndedTrouble(release course.Release) {
 	if j.Sign == rules.SignColdStart {
 		r.toleratedAt = j.EvaluatedInstant
 	}
-	followedFrom := j.EvaluatedInstant.Add(-followedMinutes * release.Minute)
-	wasTroubled, wasTolerated := !r.troubledAt.Before(followedFrom), !r.toleratedAt.Before(followedFrom)
-	if j.Verdict != rules.VerdictInconclusive || j.SequentialTest == nil || !wasTroubled && !wasTolerated {
+	if j.Verdict != rules.VerdictInconclusive || j.SequentialTest == nil {
 		return
 	}
-	claim := *j.Evaluation
-	claim.Verdict = rules.VerdictBreached
-	judged{r, &claim}.openCase(release)
-	judged{r, &claim}.applyGuards()
+	isRecent := func(at time.Time) bool {
+		return !at.IsZero() && j.EvaluatedInstant.Sub(at) <= followedMinutes*release.Minute
+	}
+	wasTroubled := isRecent(r.troubledAt)
+	if !wasTroubled && !isRecent(r.toleratedAt) {
+		return
+	}
+	claim := j.weighAsBreach(release)
 	hasReturned := r.Case != nil && r.Case.Course.Returns > 0
 	r.Case = nil
 	switch {
@@ -99,20 +104,18 @@ func (r *Rule) isHeldByControl(e *rules.Evaluation) bool {
 // sharedTroubleMinutes outlast a blip. A test's evidence can't tell, because the control has the same.
 const sharedTroubleMinutes = 2
 
-// weighSharedTrouble makes it a breach only if the guards ask about it. Otherwise the test keeps the version from passing.
-func (r *Rule) weighSharedTrouble(release course.Release, e *rules.Evaluation) {
-	claim := *e
-	claim.Verdict = rules.VerdictBreached
-	judged{r, &claim}.openCase(release)
-	judged{r, &claim}.applyGuards()
-	c := r.Case
+// weighSharedTrouble is for trouble that the control has too. That is a breach only if the guards ask about it.
+// Otherwise the test just keeps the version from passing.
+func (j judged) weighSharedTrouble(release course.Release) {
+	claim := j.weighAsBreach(release)
+	c := j.rule.Case
 	goesOn := c != nil && c.Course.EndedAt.IsZero() && c.At.Sub(c.Since) >= sharedTroubleMinutes*release.Minute
 	if !goesOn || claim.Attribution.Cause != rules.CauseUnknown {
-		r.Case = nil
+		j.rule.Case = nil
 		return
 	}
 	claim.Reason = claim.Reasoning.Worse
-	*e = claim
+	*j.Evaluation = claim
 }
 
 // newCase begins with what any rule's evaluation tells. The picture, and the rule itself, may know more.

@@ -44,30 +44,42 @@ func (r *Rule) findPastGap(past *picture.Past) pastGap {
 	return gap
 }
 
-// allowForPastGap changes an evaluation after its test has been combined with the others.
+// allowForPastGap keeps a rule that lacks its past from passing a version, and doubts its breach.
 func (r *Rule) allowForPastGap(e *rules.Evaluation) {
 	gap := r.pastGap
 	err := cmp.Or(gap.ofDay, gap.ofWeek)
 	if err == nil && !gap.isPending || e.Verdict == rules.VerdictBlind {
 		return
 	}
-	// Durations, CPU and memory vary too much in a day to be judged by half an hour.
-	isBreached := e.Verdict == rules.VerdictBreached && (!gap.isPending || !r.readsDurations && !r.IsSideRule())
+	isBreached := e.Verdict == rules.VerdictBreached
+	needsDays := r.readsDurations || r.IsSideRule() // durations, CPU and memory vary too much to be judged by half an hour
+	mayStillBeRead := !IsRefusal(err)
+	hasNoComparison := r.JudgesRequests() && !hasLiveControl(e)
 	switch {
-	case isBreached && r.seesTotalFailure(e):
-	case isBreached && gap.isPending:
-		guard.Doubt{Name: guard.NoPast, Reason: "The baseline isn't read yet."}.Limit(e)
-	case isBreached && !hasLiveControl(e) && (gap.ofDay != nil || !IsRefusal(err)):
-		guard.Doubt{Name: guard.NoPast, Reason: "A part of the service's past can't be read."}.Limit(e)
-	case isBreached:
-	case gap.isPending:
+	case gap.isPending && (needsDays || !isBreached):
 		*e = rules.Evaluation{RuleName: e.RuleName, Verdict: rules.VerdictInconclusive, MaxPower: rules.PowerNone, EvaluatedInstant: e.EvaluatedInstant, Reason: ReadingReason}
-	case gap.ofDay != nil && !r.IsSideRule() && (!IsRefusal(err) || r.JudgesRequests() && !hasLiveControl(e)):
+	case isBreached:
+		r.findDoubtOfPast(e, mayStillBeRead).Limit(e)
+	case gap.ofDay == nil, r.IsSideRule():
+	case mayStillBeRead, hasNoComparison:
 		*e = rules.Evaluation{RuleName: e.RuleName, Verdict: rules.VerdictBlind, MaxPower: rules.PowerAuto, EvaluatedInstant: e.EvaluatedInstant, Reason: describeFailedBaseline(err)}
 	}
 	if err != nil && !strings.Contains(e.Reason, rules.DescribeQueryError(err)) {
 		e.Reason += " A part of the past is unknown. " + rules.DescribeQueryError(err)
 	}
+}
+
+// findDoubtOfPast is for a breach. A day is enough if the server refuses the week for good.
+func (r *Rule) findDoubtOfPast(e *rules.Evaluation, mayStillBeRead bool) guard.Doubt {
+	switch {
+	case r.seesTotalFailure(e):
+	case r.pastGap.isPending:
+		return guard.Doubt{Name: guard.NoPast, Reason: "The baseline isn't read yet."}
+	case hasLiveControl(e):
+	case r.pastGap.ofDay != nil, mayStillBeRead:
+		return guard.Doubt{Name: guard.NoPast, Reason: "A part of the service's past can't be read."}
+	}
+	return guard.Doubt{}
 }
 
 // seesTotalFailure takes a crash loop only if the last half hour is known, which would show an earlier one.

@@ -29,7 +29,7 @@ func seemsToWork(c eprocess.Counts) bool {
 // hasLittleHistory is false if the history couldn't be read, and for a plan that asks for more than it could show.
 func (e *evidence) hasLittleHistory() bool {
 	isWanted := e.comparesWithPast()
-	return isWanted && e.Source != nil && e.testsForHigherBadShare() && !e.requiresImprovement() && e.history.missingReason == noHistoryReason
+	return isWanted && e.Source != nil && e.testsForHigherBadShare() && e.history.missingReason == noHistoryReason
 }
 
 // evaluateUncompared judges what needs neither a baseline nor a control nor a limit.

@@ -74,7 +74,8 @@ func (e *judge) LeadingPart(last rules.Evaluation) (name string, narrowed rules.
 
 // atUsualMix returns the counts that the sum is compared by. A limit and the reason keep the real ones.
 func (e *evidence) atUsualMix(c evaluationCounts) evaluationCounts {
-	if e.lastCounts = c.byArm; e.mix == nil {
+	e.lastCounts = c.byArm
+	if e.mix == nil {
 		return c
 	}
 	adjusted := evaluationCounts{c.at, slices.Clone(c.byArm)}

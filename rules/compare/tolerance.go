@@ -126,7 +126,9 @@ func (e *evidence) ownTolerance() eprocess.Tolerance {
 func (e *evidence) toleranceOfLastStep() eprocess.Tolerance {
 	t := e.ownTolerance()
 	usual, _ := e.judge.Config().History.SharesAt(t.Elapsed)
-	if t.Share, t.IsDaily = min(1, t.Share+e.starts.coldShare), usual > 0; e.starts.meanDuration > 0 && e.warmUpAge() <= e.starts.meanDuration {
+	t.IsDaily = usual > 0
+	t.Share = min(1, t.Share+e.starts.coldShare)
+	if e.starts.meanDuration > 0 && e.warmUpAge() <= e.starts.meanDuration {
 		t.Share = 1
 	}
 	return t

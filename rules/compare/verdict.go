@@ -79,9 +79,11 @@ func (e *evidence) hasBaselineOrControl(f eprocess.Finding) bool {
 
 // verdictAtBakeEnd is healthy only if there is no doubt. That nothing was proven isn't enough.
 func (e *evidence) verdictAtBakeEnd(f eprocess.Finding) rules.Verdict {
+	wasFarWorse := !f.UsesReferenceServices && e.isUnusual(e.countsSinceWarmUp)
+	isStillCold := e.isWarmingUpLate() && e.isUnusual(e.windowCountsOfArm(versionArmIndex))
+	hasNothingToBeat := e.requiresImprovement() && !e.hasBaselineOrControl(f)
 	switch {
-	case f.IsSuspicious(e.requiredEValue()), e.isLimitBrokenOnAverage(), !f.UsesReferenceServices && e.isUnusual(e.countsSinceWarmUp),
-		e.requiresImprovement() && !e.hasBaselineOrControl(f), e.isWarmingUpLate() && e.isUnusual(e.windowCountsOfArm(versionArmIndex)):
+	case f.IsSuspicious(e.requiredEValue()), e.isLimitBrokenOnAverage(), wasFarWorse, isStillCold, hasNothingToBeat:
 		return rules.VerdictInconclusive
 	case !f.HasEnoughTraffic:
 		return rules.VerdictLowTraffic
@@ -93,8 +95,9 @@ func (e *evidence) verdictAtBakeEnd(f eprocess.Finding) rules.Verdict {
 
 // isUnusual reports whether the counts have many times the usual bad events.
 func (e *evidence) isUnusual(c eprocess.Counts) bool {
-	return e.judge.Config().HasHistory && !e.FewerIsWorse && !e.requiresImprovement() && e.judge.Config().History.IsUnusual(c) &&
-		c.BadShare() > max(2*e.meanDailyShare(), e.mostAllowedShare())
+	config := e.judge.Config()
+	canTell := config.HasHistory && !e.FewerIsWorse && !e.requiresImprovement()
+	return canTell && config.History.IsUnusual(c) && c.BadShare() > max(2*e.meanDailyShare(), e.mostAllowedShare())
 }
 
 // didTroubleBeginBeforeDeployment is false if the old version has recovered and the new one is proven to be worse.

@@ -8,7 +8,7 @@ import (
 
 // learnYardstick finds how far the bad share rises without a deployment. It is nil if the history has too few rows for that.
 func (e *evidence) learnYardstick() *yardstick.Yardstick {
-	if !e.testsForHigherBadShare() || e.Rate != nil {
+	if !e.testsForHigherBadShare() {
 		return nil
 	}
 	h := &e.history

@@ -52,7 +52,7 @@ func (c *Case) IsOnlyOfVersion() bool {
 }
 
 func (c *Case) followsDependency(n Neighbor) bool {
-	if !n.Tie.IsDependency || n.Tie.IsOfSameRelease && n.HasBadRelease {
+	if !n.Tie.IsDependency || n.isBrokenByOurRelease() {
 		return false
 	}
 	longest := c.minutes(hiddenMinutes)
@@ -78,10 +78,16 @@ func (c *Case) canComeFrom(n Neighbor) bool {
 	return c.isNearlyAsLarge(n)
 }
 
-// isSharedBy leaves missing requests out: a broken service takes those from all that it calls.
+func (n Neighbor) isBrokenByOurRelease() bool { return n.Tie.IsOfSameRelease && n.HasBadRelease }
+
+// isSharedBy reports whether another service has the same symptom, since the same time, and about as much.
+// Its missing requests don't count: a broken service takes those from all that it calls.
 func (c *Case) isSharedBy(n Neighbor) bool {
-	isOurs := n.Tie.IsCaller || n.Tie.IsOfSameRelease && n.HasBadRelease
-	return !isOurs && n.Measure != picture.MissingRequests && c.hasSymptom(n.Measure) && c.hasLikeOnset(n) && (c.isAsLarge(n) || c.hasSpreadFrom(n))
+	if n.Tie.IsCaller || n.isBrokenByOurRelease() || n.Measure == picture.MissingRequests {
+		return false
+	}
+	hasLikeSize := c.isAsLarge(n) || c.hasSpreadFrom(n)
+	return c.hasSymptom(n.Measure) && c.hasLikeOnset(n) && hasLikeSize
 }
 
 // hasSpreadFrom reports whether a run of failures met another service first, and then a version that had done well.
@@ -131,7 +137,11 @@ func (c *Case) beganWithRelease() bool {
 
 // CameWithRollout reports whether the trouble began with the deployment's first work, neither earlier nor later.
 func (c *Case) CameWithRollout() bool {
-	return c.HasCourse() && c.beganWithRelease() && beganBefore(c) == nil && !c.Before.WasAsBad && !c.wasAsBadBefore()
+	return c.isNewWithRelease() && !c.Before.WasAsBad && !c.wasAsBadBefore()
+}
+
+func (c *Case) isNewWithRelease() bool {
+	return c.HasCourse() && c.beganWithRelease() && beganBefore(c) == nil
 }
 
 func (c *Case) hasLikeOnset(n Neighbor) bool {
@@ -218,7 +228,7 @@ func (c *Case) AsNeighbor() Neighbor {
 	if all := c.Load.Now.Requests; c.Part != "" && all > c.Now.Count {
 		n.Level = picture.Level{Sum: (c.Usual + c.riseOfService()) * all, Count: all}
 	}
-	n.HasBadRelease = c.IsOnlyOfVersion() || c.Start.IsPending || c.HasCourse() && c.beganWithRelease() && beganBefore(c) == nil
+	n.HasBadRelease = c.IsOnlyOfVersion() || c.Start.IsPending || c.isNewWithRelease()
 	return n
 }
 

@@ -17,12 +17,14 @@ func unfelt(c *Case) *Limit {
 	if c.MeanDelay != nil {
 		size = formatMean(picture.MeanDuration, c.MeanDelay.Seconds()) + " longer on average"
 	}
-	isThinTail := c.Measure == picture.SlowRequests && c.Now.Mean() <= min(thinTail, hostTailGrowth*c.Usual)
-	switch {
-	case *c.Delay < FeltDelay:
+	if *c.Delay < FeltDelay {
 		return limit(Remark, "No user feels that: requests take %s.", size)
+	}
+	isThinTail := c.Measure == picture.SlowRequests && c.Now.Mean() <= min(thinTail, hostTailGrowth*c.Usual)
+	isSlight := isThinTail || *c.Delay < plainDelay
+	switch {
 	case c.MeanDelay == nil:
-	case *c.MeanDelay < feltMeanDelay && (*c.Delay < plainDelay || isThinTail):
+	case isSlight && *c.MeanDelay < feltMeanDelay:
 		return limit(Remark, "Few users can feel that: requests take %s.", size)
 	case isThinTail && *c.MeanDelay < plainDelay:
 		return limit(Ask, "Few users can feel that: requests take %s.", size)
@@ -67,7 +69,7 @@ func (c *Case) mayBeRetries(added, failing float64) bool {
 	if c.CameWithVersion() {
 		return !c.Load.IsOffKnownRoutes
 	}
-	return c.Course.Clean < cleanMinutes*c.Release.Minute && c.Load.IsOnKnownRoutes && failing >= extraShare*added
+	return !c.hadDoneWell() && c.Load.IsOnKnownRoutes && failing >= extraShare*added
 }
 
 func roseClearly(before, after course.Flow) bool {

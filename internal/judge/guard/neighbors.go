@@ -128,7 +128,7 @@ func (c *Case) isOutage(sharing []Neighbor) bool {
 	if c.followsDependency(only) {
 		return false // that is a cause with a name
 	}
-	return only.IsWatched || only.Measure.IsExact() || c.beganLaterThan(only) || c.Course.Clean >= c.minutes(cleanMinutes)
+	return only.IsWatched || only.Measure.IsExact() || c.beganLaterThan(only) || c.hadDoneWell()
 }
 
 // deployedAtOnset finds another change just before the trouble. It needn't suffer itself, as when it drops an API.

@@ -68,17 +68,19 @@ func mayBeOfBadVersion(c *Case) *Limit {
 // oldInstances finds trouble that a rollback would keep, or make worse.
 func oldInstances(c *Case) *Limit {
 	old, name := c.Old, cmp.Or(c.Old.Name, "The old version")
-	ofOld := c.ScaleOf(old.Level)
-	switch {
-	case !c.Scale().Suffers(old.Level):
+	if !c.Scale().Suffers(old.Level) {
 		return nil
-	case old.IsAlone, ofOld.IsFine(old.New) && !c.Scale().Suffers(cmp.Or(sumLevels(c.Instances), c.Now)):
+	}
+	wereNewFine := c.ScaleOf(old.Level).IsFine(old.New)
+	doNewSufferNow := c.Scale().Suffers(cmp.Or(sumLevels(c.Instances), c.Now))
+	switch {
+	case old.IsAlone, wereNewFine && !doNewSufferNow:
 		return limit(Notify, "Only the old instances suffer: %s. A rollback would bring them back.", c.describe(old.Level))
-	case c.AreOldFine(), c.followsBadVersion(), c.hasWorsenedLastingHarm():
+	case c.AreOldFine(), c.followsBadVersion(), c.hasWorsenedLastingHarm(): // their trouble is far less, or their own
 		return nil
 	case c.Loss.IsOnlyMissing && !c.CameWithVersion():
 		return limit(Notify, "%s lost its requests at the same time: %s.", name, c.describe(old.Level))
-	case c.Course.Clean >= cleanMinutes*c.Release.Minute, c.wasAsBadBefore():
+	case c.hadDoneWell(), c.wasAsBadBefore():
 		return limit(Notify, "%s is affected as well: %s.", name, c.describe(old.Level))
 	}
 	return limit(Ask, "%s is affected as well: %s. The new version may break something that both use.", name, c.describe(old.Level))
@@ -88,7 +90,8 @@ func oldInstances(c *Case) *Limit {
 func cohortsDiffer(c *Case) *Limit {
 	off, on := c.Old.Off, c.Old.On
 	both := off.Plus(on)
-	gained, lost := c.Usual*off.Count-off.Sum, on.Sum-c.Usual*on.Count
+	gained := c.Usual*off.Count - off.Sum // by those without the feature, against the usual
+	lost := on.Sum - c.Usual*on.Count     // by those with it
 	isOfBulk := c.Part == "" && (c.Measure == picture.MeanDuration || c.Usual >= bulkShare)
 	switch {
 	case c.IsWritten, !c.Measure.IsOfDurations(), lost <= 0, c.Scale().Suffers(c.Old.Level):
@@ -160,14 +163,18 @@ func hostsGone(c *Case) *Limit {
 // loadRose finds far more demand than is usual at this time.
 func loadRose(c *Case) *Limit {
 	l, minute := c.Load, c.Release.Minute
-	if l.Usual <= 0 || l.Now.Rate() < surge*l.Usual || l.RoseAt.IsZero() || c.AreOldFine() {
+	hasSurged := l.Usual > 0 && l.Now.Rate() >= surge*l.Usual
+	if !hasSurged || l.RoseAt.IsZero() || c.AreOldFine() {
 		return nil
 	}
 	lead := c.Since.Sub(l.RoseAt)
-	isDemand := l.Now.Rate()-l.Now.FailureRate() >= moreGoodAnswers*l.Usual
-	roseFirst := lead > minute || isDemand && lead >= -likeOnsetMinutes*minute
-	if c.CameWithVersion() { // if the old version bore the load, that is not what has changed
-		roseFirst = isDemand && lead.Abs() <= minute
+	isNewDemand := l.Now.Rate()-l.Now.FailureRate() >= moreGoodAnswers*l.Usual // and not only retries
+	roseFirst := lead > minute
+	switch {
+	case c.CameWithVersion(): // if the old version bore the load, that is not what has changed
+		roseFirst = isNewDemand && lead.Abs() <= minute
+	case isNewDemand:
+		roseFirst = lead >= -likeOnsetMinutes*minute
 	}
 	if !roseFirst {
 		return nil

@@ -38,24 +38,24 @@ func stillStarting(c *Case) *Limit {
 
 // fading waits for a start that gets better by itself, such as one with cold caches.
 func fading(c *Case) *Limit {
-	latest, earlier := c.Course.Latest, c.Course.Earlier
-	if !c.CameWithVersion() || latest.Count <= 0 || earlier.Mean() <= c.Course.FadesTo || !c.Course.EndedAt.IsZero() {
+	first, earlier, latest := c.Course.First, c.Course.Earlier, c.Course.Latest
+	by, usual := c.Course.FadingBy, c.Course.FadesTo
+	goesOn := c.Course.EndedAt.IsZero() && latest.Count > 0
+	if !goesOn || !c.CameWithVersion() || earlier.Mean() <= usual {
 		return nil
 	}
-	part, wait := fadingPart, c.Release.Wait
+	mostLeft, wait := fadingPart, c.Release.Wait
 	if c.Measure == picture.Errors && latest.Mean() >= GraveShare {
-		part, wait = graveFadingPart, min(wait, graveWaitMinutes*c.Release.Minute)
+		mostLeft, wait = graveFadingPart, min(wait, c.minutes(graveWaitMinutes))
 	}
-	scale := course.Scale{Measure: c.Course.FadingBy, Usual: c.Course.FadesTo, Trouble: earlier.Mean()}
-	first := course.Scale{Measure: scale.Measure, Usual: scale.Usual, Trouble: c.Course.First.Mean()}
-	hasFaded := latest.Mean() <= first.At(fadedPart)
-	if latest.Mean() > scale.At(part) || !fellClearly(scale.Measure, c.Course.First, latest) {
+	left := latest.Mean() - usual
+	if left > mostLeft*(earlier.Mean()-usual) || !fellClearly(by, first, latest) {
 		return nil
 	}
-	if hasFaded {
+	if left <= fadedPart*(first.Mean()-usual) {
 		wait *= 2
 	}
-	return limit(Ask, "It is fading, like a cold start: from %s to %s.", formatMean(scale.Measure, earlier.Mean()), formatMean(scale.Measure, latest.Mean())).until(c.Since.Add(wait))
+	return limit(Ask, "It is fading, like a cold start: from %s to %s.", formatMean(by, earlier.Mean()), formatMean(by, latest.Mean())).until(c.Since.Add(wait))
 }
 
 func fellClearly(m picture.Measure, from, to picture.Level) bool {
@@ -68,7 +68,7 @@ func fellClearly(m picture.Measure, from, to picture.Level) bool {
 
 // beganLate waits after trouble that met a proven version everywhere at once. Outages do that more often than faults, and most end soon.
 func beganLate(c *Case) *Limit {
-	wasProven := c.Course.Clean >= cleanMinutes*c.Release.Minute || c.Course.TurnedUnready
+	wasProven := c.hadDoneWell() || c.Course.TurnedUnready
 	switch {
 	case c.AreOldFine():
 		return nil
@@ -77,12 +77,15 @@ func beganLate(c *Case) *Limit {
 	case !wasProven, c.comesWithAge():
 		return nil
 	}
-	end := cmp.Or(c.Course.FirstAt, c.Since).Add(c.Release.Wait)
-	if c.Course.Returns < returnsOfPattern {
-		end = c.Since.Add(c.Release.Wait)
+	since := c.Since
+	if c.Course.Returns >= returnsOfPattern { // or each return would get a new wait
+		since = cmp.Or(c.Course.FirstAt, since)
 	}
-	return limit(Ask, "It began after %s without trouble, as an outage elsewhere would.", formatDuration(c.Course.Clean)).until(end)
+	return limit(Ask, "It began after %s without trouble, as an outage elsewhere would.", formatDuration(c.Course.Clean)).until(since.Add(c.Release.Wait))
 }
+
+// hadDoneWell reports whether the version had served for cleanMinutes before the trouble.
+func (c *Case) hadDoneWell() bool { return c.Course.Clean >= c.minutes(cleanMinutes) }
 
 // comesWithAge reports whether instances get the trouble by themselves, as from a leak. An outage meets them all at once.
 func (c *Case) comesWithAge() bool {

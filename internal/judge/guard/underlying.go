@@ -11,7 +11,8 @@ import (
 // timeToEvict is how long the instances of a lost host stay listed. Kubernetes takes almost 6m.
 const timeToEvict = 7 * time.Minute
 
-// inherit returns the limits of the underlying cases. Otherwise one rule would roll back what the guards excuse in another.
+// inherit returns the limits for the instances or pods whose trouble explains the claim's. Otherwise
+// one rule would roll back what the guards excuse in another.
 func (c *Case) inherit(list []Guard) (limits []Limit) {
 	for _, underlying := range c.Underlying {
 		u := *underlying
