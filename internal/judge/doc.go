@@ -17,7 +17,7 @@
 //     If people have accepted a change, judged.weighAccepted does that with what goes beyond it.
 //  6. The loop's package cause adds other services, and weighs that case again.
 //  7. Package authority rules on what is left, by the plan. A pass is decided in watcher/bake.go.
-//  8. watcher/internal/attention says who is told. Grave harm pages without one.
+//  8. watcher/internal/attention says who is told. Grave harm, which Plan.markGraveHarm adds, pages even if no rule is breached.
 //
 // Each package below imports only those before it:
 //

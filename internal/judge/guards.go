@@ -104,7 +104,8 @@ func (r *Rule) isHeldByControl(e *rules.Evaluation) bool {
 // sharedTroubleMinutes outlast a blip. A test's evidence can't tell, because the control has the same.
 const sharedTroubleMinutes = 2
 
-// weighSharedTrouble is for trouble that the control has too. That is a breach only if the guards ask about it.
+// weighSharedTrouble is for trouble that a labelled control has too, so that the test proves nothing.
+// That is a breach only if the guards ask about it.
 // Otherwise the test just keeps the version from passing.
 func (j judged) weighSharedTrouble(release course.Release) {
 	claim := j.weighAsBreach(release)
@@ -186,6 +187,7 @@ func addComparisons(c *guard.Case, comparisons []rules.ComparisonResult) {
 		switch with.ControlKind {
 		case rules.ControlPreviousVersion, rules.ControlToggleOff:
 			c.Old.Level, c.Old.New = picture.Level{Sum: with.ControlBadEvents, Count: with.ControlTotalEvents}, c.Now
+			c.Old.IsAffected = with.IsControlAffected
 		case rules.ControlBeforeDeployment, rules.ControlLastWeek, rules.ControlLoadTest:
 			c.Usual = max(c.Usual, with.ControlLevelOrLimit)
 		}

@@ -139,6 +139,7 @@ func (e *judge) markCold() {
 		}
 	}
 	for _, t := range e.tests() {
+		t.starts.isInDoubt = e.fleet.IsInDoubt()
 		if t.unfinishedStep.evaluations == 0 {
 			t.starts.coldShare = 0
 		}

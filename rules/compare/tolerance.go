@@ -21,6 +21,7 @@ type starts struct {
 	replacedAt   time.Time     // when the oldest instance started, while all are cold again
 	// isRetry says that a fix has failed already, and that its trouble went on up to the deployment.
 	isRetry    bool
+	isInDoubt  bool
 	fullWarmUp time.Duration // see endWarmUpOfRetry
 }
 
@@ -137,5 +138,5 @@ func (e *evidence) toleranceOfLastStep() eprocess.Tolerance {
 // isWarmingUpLate includes the minute that it takes to find trouble afterwards.
 func (e *evidence) isWarmingUpLate() bool {
 	isLate := e.warmUpStart.isSecond || !e.starts.replacedAt.IsZero() || e.warmUp.Duration > time.Duration(e.Settings.WarmUpDuration)
-	return isLate && e.warmUpAge() < e.warmUp.Duration+time.Minute
+	return e.starts.isInDoubt || isLate && e.warmUpAge() < e.warmUp.Duration+time.Minute
 }

@@ -33,6 +33,8 @@ func (s *warmUpStart) endsTrickle(c eprocess.Counts) bool {
 	return c.Total >= realTraffic && (s.serviceTraffic.evaluations == 0 || s.serviceTraffic.eventsPerEvaluation >= realTraffic)
 }
 
+// updateWarmUpStart moves the warm-up on until the first request. When real traffic follows a trickle, the warm-up and the test
+// begin anew, unless that would discard a suspicion.
 func (e *evidence) updateWarmUpStart(version eprocess.Counts) {
 	s := &e.warmUpStart
 	if s.versionTraffic.evaluations > 0 && !s.isSecond && s.endsTrickle(version) && !e.judge.Finding().IsSuspicious(e.requiredEValue()) {
@@ -42,7 +44,8 @@ func (e *evidence) updateWarmUpStart(version eprocess.Counts) {
 		e.unfinishedStep.clear()
 		clear(e.startupMinutes[:])
 	}
-	if s.versionTraffic.add(version); s.versionTraffic.evaluations == 0 {
+	s.versionTraffic.add(version)
+	if s.versionTraffic.evaluations == 0 {
 		s.age = e.versionAge()
 	}
 }

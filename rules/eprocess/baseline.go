@@ -72,7 +72,7 @@ func EstimateBaseline(rows []Counts, o BaselineOptions) (b Baseline, ok bool) {
 	allDays, outages := withoutOutages(rows, o)
 	lastDays := lastDaysWithEnoughBadEvents(allDays, o)
 	calmDays := withoutIncidents(lastDays, o)
-	usualRows := withoutOutliers(calmDays)
+	usualRows := withoutOutliers(withoutTotalFailures(calmDays))
 	sample := Sum(usualRows)
 	if !sample.hasEvents() {
 		return Baseline{}, false
@@ -88,6 +88,10 @@ func EstimateBaseline(rows []Counts, o BaselineOptions) (b Baseline, ok bool) {
 	b.setNull(driftFactor, SumLast(calmDays, o.rowsInMinutes(30)), o)
 	if !b.FewerIsWorse {
 		b.NullShare = clampShare(max(b.NullShare, b.shareIfAllWereClusters(usualRows)))
+		if lastHours := SumLast(usualRows, o.rowsInMinutes(120)); eventsPerPeriod < 1 && lastHours.hasEvents() {
+			// There are too few bad events to measure drift, but this may be the worse part of the day.
+			b.NullShare = clampShare(max(b.NullShare, o.AddRegressionMargin(min(2*b.UsualShare, lowerShareBound(lastHours, b.Dispersion, z90)))))
+		}
 		b.timeOfDay = b.learnTimeOfDay(rows, o)
 		b.learnBursts(allDays, o)
 	}

@@ -33,8 +33,9 @@ func (j *Judge) spreadBatch(c Counts) Counts {
 		if !history.IsUnusual(c) || history.stretchOf(c, 1).StepsUntilHarm() > 0 {
 			return c
 		}
-		if b.steps = j.config.stepsInSeconds(guard.TotalFailureSeconds); history.WorstEpisodeShare >= c.BadShare()/2 {
-			b.steps-- // single runs have failed before, so it takes a second one
+		b.steps = j.config.stepsInSeconds(guard.TotalFailureSeconds) // at least 2, and just enough for a rollback
+		if wasAboutAsBadBefore := history.WorstEpisodeShare >= c.BadShare()/2; wasAboutAsBadBefore {
+			b.steps-- // the missing step must come from a second bad run
 		}
 	}
 	all := b.rest.Plus(c)

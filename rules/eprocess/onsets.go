@@ -32,7 +32,8 @@ func (t *testWithOnsets) addStep(c Counts, sharedIncrease float64, tolerance Tol
 	if !c.hasEvents() {
 		return
 	}
-	if t.stepsWithEvents++; t.stepsWithEvents <= t.stepsInSeconds(180) {
+	t.stepsWithEvents++
+	if t.stepsWithEvents <= t.stepsInSeconds(180) {
 		t.firstThreeMinutes = t.firstThreeMinutes.Plus(c)
 	}
 	t.updateOnsets(c, t.baselineTest.addStep(c, sharedIncrease, tolerance), t.nullRaisedBy(sharedIncrease), tolerance.Share > 0)

@@ -45,7 +45,8 @@ func (o BaselineOptions) maxOutages(rows []Counts) float64 {
 	return maxOutagesPerDay * max(1, float64(len(rows))*o.rowMinutes()/minutesPerDay)
 }
 
-// endOfTrouble returns the next period that keeps to the limit, and how many before it had events.
+// endOfTrouble returns the next period that keeps to the limit, and how many before it were above.
+// Idle periods don't end trouble, but none begins with one.
 func endOfTrouble(periods []Counts, from int, limit float64) (to, busy int) {
 	for to = from; to < len(periods); to++ {
 		if periods[to].BadShare() > limit {
@@ -69,4 +70,22 @@ func medianShare(periods []Counts) float64 {
 	}
 	slices.Sort(shares)
 	return shares[len(shares)/2]
+}
+
+// withoutTotalFailures makes the rows missing in which most events were bad, however often, if the service is mostly far better.
+func withoutTotalFailures(rows []Counts) []Counts {
+	isOutage := func(c Counts) bool { return c.Bad >= 30 && 2*c.Bad >= c.Total }
+	if !slices.ContainsFunc(rows, isOutage) {
+		return rows
+	}
+	others := slices.Clone(rows)
+	for i, c := range others {
+		if isOutage(c) {
+			others[i] = MissingCounts
+		}
+	}
+	if sum := Sum(others); sum.BadShare() < 0.05 && 2*sum.Total > Sum(rows).Total {
+		return others
+	}
+	return rows
 }

@@ -87,11 +87,11 @@ func (c *comparison) step() time.Duration {
 	return max(time.Duration(c.settings.EvaluationInterval), min(time.Minute, time.Duration(c.settings.BakeDuration)/usedSteps).Truncate(time.Second))
 }
 
-// readPast reads the last hours, and then the week for the yardstick. The rule can do without that.
-func (e *evidence) readPast(queries []rules.Query, end time.Time, isControl bool) {
+// readPast reads the last hours, and then the week. A failure up to those hours is a doubt, but the week only improves the yardstick.
+func (e *evidence) readPast(queries []rules.Query, end time.Time, comparesWithBefore bool) {
 	e.readSeries(queries, end, e.step(), readSteps, func(minutes yardstick.Series) {
 		e.lacksControl = e.past.Err != nil
-		if isControl {
+		if comparesWithBefore {
 			e.before = listLastValues(minutes)
 		}
 		e.ordinary = e.learnOrdinary(yardstick.Past{Minutes: minutes})

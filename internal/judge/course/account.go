@@ -27,7 +27,10 @@ func (c *Account) CameWithVersion() bool { return c.Course.Clean < c.Release.Min
 // AreOldFine reports whether only the version suffers, beside a control in the same minutes. Then nothing that both share is the cause.
 func (c *Account) AreOldFine() bool {
 	scale := c.ScaleOf(c.Old.New)
-	return scale.Suffers(c.Old.New) && scale.IsFine(c.Old.Level)
+	// Trouble that comes later may hit a control less, as when its requests include the probes.
+	lesser := Scale{Measure: c.Measure, Usual: c.Usual, Trouble: scale.At(Alike)}
+	isTouched := !c.CameWithVersion() && lesser.Suffers(c.Old.Level)
+	return scale.Suffers(c.Old.New) && scale.IsFine(c.Old.Level) && !isTouched
 }
 
 // Claim says that a version is worse than is ordinary for its service.
@@ -58,7 +61,7 @@ type Claim struct {
 type Course struct {
 	// Clean is for how long the version had done well before it, with about the share of the work that it has now.
 	Clean time.Duration
-	// TurnedUnready says that instances that were ready began to fail their probes together, without crashing.
+	// TurnedUnready says that the rule pods saw ready ones begin to fail their probes together, without crashing.
 	TurnedUnready bool
 	// EndedAt is zero while it goes on.
 	EndedAt time.Time
@@ -71,6 +74,8 @@ type Course struct {
 	// Returns counts how often it came back since FirstAt.
 	Returns int
 	FirstAt time.Time
+	// FirstStart is how long it lasted the first time, if that began with the first work and has ended.
+	FirstStart time.Duration
 	// Latest is its last minute, Earlier the few before that, and First its first third. They are by FadingBy, whose usual mean is FadesTo.
 	Latest, Earlier, First picture.Level
 	FadingBy               picture.Measure
@@ -134,6 +139,8 @@ type Old struct {
 	IsMixedIn bool
 	// IsAlone says that no instance has the version yet.
 	IsAlone bool
+	// IsAffected is the word of a rule that has looked by itself. It counts where no Level can tell.
+	IsAffected bool
 }
 
 // Instance is one of the version.

@@ -54,12 +54,15 @@ func sumStarts(starts []*picture.Start, counter Counter, usualShare float64) (o 
 }
 
 // findColdStart takes the worst share of any occasion, but only the second longest time: the longest may have been an outage.
-func findColdStart(occasions []occasion, usualShare float64) ColdStart {
+func findColdStart(fleet *picture.FleetPast, counter Counter, usualShare float64) ColdStart {
 	var lengths []time.Duration
 	var first picture.Level
 	starts, worst := 0, 0.0
-	for i := range occasions {
-		o := &occasions[i]
+	for _, together := range fleet.Starts {
+		o := sumStarts(together, counter, usualShare)
+		if o.starts == 0 {
+			continue
+		}
 		cold := o.coldMinutes()
 		lengths = append(lengths, time.Duration(len(cold))*time.Minute)
 		for _, l := range cold {
@@ -69,8 +72,8 @@ func findColdStart(occasions []occasion, usualShare float64) ColdStart {
 		starts += o.starts
 	}
 	if worst == 0 {
-		areEnough := len(occasions) > 1 && starts >= minCleanStarts && first.Count >= minCleanEvents
-		return ColdStart{IsClean: areEnough && !isAbove(first, usualShare)}
+		areEnough := len(lengths) > 1 && starts >= minCleanStarts && first.Count >= minCleanEvents
+		return ColdStart{IsClean: fleet.StartsErr == nil && areEnough && !isAbove(first, usualShare)}
 	}
 	length := reachedBy(min(2, len(lengths)), lengths)
 	return ColdStart{Share: min(1, 2*worst), Duration: min(maxMinutes*time.Minute, length*3/2+time.Minute)}

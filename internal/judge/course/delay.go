@@ -17,6 +17,8 @@ const (
 	manyRequests = 0.005
 	// A thin tail doubles if all requests take a tenth longer. These leave room for chance in its few requests.
 	tailSteepness, maxTailGrowth = 14, 6
+	// A mean that has made a clearShift carries its tail to tailReach times itself, where no request may have been before.
+	clearShift, tailReach = 1.25, 5
 	// bulk is a share that can cross an edge by a hair, so that only the mean tells by how much.
 	bulk = 0.25
 	// A request that has newly reached a bucket has gained at least half of its lower edge. Most gain less than a third of the upper one.
@@ -133,6 +135,9 @@ func normalShare(deviations float64) float64 { return math.Erfc(-deviations/math
 func (v *view) isTailOfShift(now, usual tally, edge float64) bool {
 	tail := aboveEdge(slices.Index(v.edges, edge))
 	shift := meanDuration(now).Mean() / meanDuration(usual).Mean()
+	if shift >= clearShift && edge <= tailReach*meanDuration(now).Mean() {
+		return true
+	}
 	return tail(now).Mean() <= tail(usual).Mean()*min(maxTailGrowth, math.Pow(shift, tailSteepness))
 }
 

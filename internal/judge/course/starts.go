@@ -20,7 +20,7 @@ const (
 // EarlierStarts is what is known of the starts of a service's good versions. Each part may be missing.
 type EarlierStarts struct {
 	Past *picture.Past
-	// Counter counts the bad requests of an instance, of which a warm one has up to WarmShare; nil: its failures.
+	// Counter counts the bad requests of an instance, of which a warm one has up to WarmShare; nil: Cold stays unknown.
 	Counter   Counter
 	WarmShare float64
 	// Journal has the first minutes of earlier releases, oldest first. It reaches further back than Past.
@@ -80,20 +80,12 @@ func LearnStart(earlier EarlierStarts) (s UsualStart) {
 	s.UsualShare = findUsualShare(past.HealthySteps())
 	s.Gap = findUsualGap(s.findSpikes(past.Minutes.List, past.Minutes.Duration))
 	s.spikes = s.findSpikes(past.Minutes.Last(picture.Day), past.Minutes.Duration)
-	if earlier.Counter == nil {
-		earlier.Counter, earlier.WarmShare = CountFailures, s.UsualShare+TroubledShare
-	}
-	var occasions []occasion
 	for _, starts := range past.Fleet.Starts {
-		if o := sumStarts(starts, earlier.Counter, earlier.WarmShare); o.starts > 0 {
-			occasions = append(occasions, o)
-			s.spikes = append(s.spikes, s.findSpikes(o.asRows(), time.Minute)...)
-		}
+		s.spikes = append(s.spikes, s.findSpikes(sumByAge(starts), time.Minute)...)
 	}
 	s.spikes = slices.DeleteFunc(s.spikes, func(one spike) bool { return one.failed < MinRequests || !one.mark.IsLikelyStart(one.length()) })
-	s.Cold = findColdStart(occasions, earlier.WarmShare)
-	if past.Fleet.StartsErr != nil {
-		s.Cold.IsClean = false
+	if earlier.Counter != nil {
+		s.Cold = findColdStart(&past.Fleet, earlier.Counter, earlier.WarmShare)
 	}
 	return s
 }
@@ -122,10 +114,16 @@ func failuresOf(a picture.Answers) picture.Level {
 	return picture.Level{Sum: a.Failed + a.FailedAtCallers, Count: max(a.All, a.Failed) + a.FailedAtCallers}
 }
 
-func (o *occasion) asRows() []picture.Row {
-	rows := make([]picture.Row, len(o.minutes))
-	for i, l := range o.minutes {
-		rows[i].Mark, rows[i].Answers = picture.Starting, picture.Answers{All: l.Count, Failed: l.Sum}
+// sumByAge returns the first minutes of instances that started together.
+func sumByAge(starts []*picture.Start) (rows []picture.Row) {
+	for _, start := range starts {
+		for i := range start.Minutes {
+			if i == len(rows) {
+				rows = append(rows, picture.Row{})
+			}
+			rows[i].Mark = max(rows[i].Mark, start.Mark, picture.Starting)
+			rows[i].Answers.Add(start.Minutes[i].Answers)
+		}
 	}
 	return rows
 }

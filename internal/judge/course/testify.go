@@ -120,6 +120,11 @@ func (v *view) describeCourse(before []episode, rollout rules.Rollout) (c Course
 		first = earlier
 	}
 	c.FirstAt = v.periods[first.begin].from
+	for _, earlier := range before {
+		if v.periods[:earlier.begin].served(v.ofNew()).span() <= v.minute {
+			c.FirstStart = v.periods[earlier.begin:earlier.end].span()
+		}
+	}
 	c.Clean = max(c.Clean, v.timeClean(v.periods[:first.begin], rollout))
 	v.addFading(&c)
 	return c

@@ -29,6 +29,7 @@ type Warming struct {
 	// excused is for how long cold instances were excused since a late one last got warm. Its limit ends a crash loop's excuse.
 	excused   time.Duration
 	excusedAt time.Time
+	hasProof  bool // one has got warm
 }
 
 type warmer struct {
@@ -91,7 +92,7 @@ func (f *Warming) noteServing(in *warmer) {
 	}
 	in.isWarm = true
 	if f.isLater(in.startedAt, f.firstAt) {
-		f.excused = 0
+		f.excused, f.hasProof = 0, true
 	}
 }
 
@@ -115,6 +116,9 @@ func (f *Warming) excuse() bool {
 	}
 	return f.excusedAt.Equal(f.at)
 }
+
+// IsInDoubt reports whether cold instances are being excused, although none like them has got warm yet.
+func (f *Warming) IsInDoubt() bool { return !f.hasProof && f.at.Sub(f.excusedAt) <= maxPause }
 
 // Replaced returns when the oldest instance started, if it is still cold and all that were before it are gone.
 func (f *Warming) Replaced() (at time.Time, ok bool) {

@@ -19,7 +19,7 @@ func (r Result) ApplyTo(e *rules.Evaluation) {
 	if HasEnded(e.Reasoning) && r.of.isAboutRequests() { // the rule's window mixes the trouble with the recovery
 		e.Reason = e.Reasoning.Worse
 	}
-	// The limit of a place works through its cause, which an authority can match.
+	// A limit of place leaves MaxPower alone. It works through its cause, which a plan can match: see rules.Evaluation.MaxPowerByCause.
 	if i := slices.IndexFunc(r.Limits, func(l Limit) bool { return l.asks != ofPlace }); i >= 0 {
 		r.Limits[i].lowerPower(e)
 	}

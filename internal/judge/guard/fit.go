@@ -27,6 +27,8 @@ const (
 	minWitnesses, manyServices = 2, 4
 	// busyControl is the part of the version's work that a control must have done. Less may be probes, or its last seconds.
 	busyControl = 0.25
+	// eventsToSeeEnd must stay away before trouble is known to be over.
+	eventsToSeeEnd = 15
 )
 
 // Times of trouble elsewhere, in Release.Minute.
@@ -106,7 +108,8 @@ func (c *Case) beganLaterThan(n Neighbor) bool {
 
 func (c *Case) lostRequestsWith(n Neighbor) bool {
 	isUnrelated := n.Tie == Tie{} && !n.HasBadRelease
-	return isUnrelated && n.Measure == picture.MissingRequests && c.hasSymptom(picture.MissingRequests) && c.hasLikeOnset(n) && n.rise() >= mostOfService
+	hasLostMost := n.Measure == picture.MissingRequests && n.rise() >= mostOfService
+	return isUnrelated && hasLostMost && c.hasSymptom(n.Measure) && c.hasLikeOnset(n)
 }
 
 func (c *Case) followsDeployment(d Deployment) bool {
@@ -149,12 +152,22 @@ func (c *Case) hasLikeOnset(n Neighbor) bool {
 	return c.beganAfter(n.Since, -apart-n.Blur, apart)
 }
 
-// beganAfter reports whether the claim's trouble began between least and most after a time.
+// beganAfter reports whether the claim's trouble began between least and most after a time, as far as its events tell.
 func (c *Case) beganAfter(at time.Time, least, most time.Duration) bool {
+	blur := min(c.timeFor(course.MinBadEvents), c.minutes(likeOnsetMinutes))
 	lag := min(c.Environment.Lag, max(0, c.Since.Sub(c.Release.DeployedAt)))
 	return slices.ContainsFunc(c.Onsets(), func(onset time.Time) bool {
-		return onset.Sub(at) >= least && onset.Sub(at) <= most+lag
+		return onset.Sub(at) >= least-blur && onset.Sub(at) <= most+blur+lag
 	})
+}
+
+// timeFor returns how long the trouble takes for so many bad requests; 0: it is unknown.
+func (c *Case) timeFor(events float64) time.Duration {
+	seen := c.Now.Sum
+	if c.Measure == picture.MeanDuration {
+		seen = c.Now.Count
+	}
+	return time.Duration(events / max(1, seen) * float64(c.Load.Now.Span))
 }
 
 // outlasts reports whether the claim's trouble went on after a cause had ended. A short cause leaves little to recover from.
@@ -163,7 +176,7 @@ func (c *Case) outlasts(from, to time.Time) bool {
 	if c.Measure.IsExact() {
 		longest = c.minutes(backOffMinutes)
 	}
-	recovery := min(longest, to.Sub(from)) + c.minutes(sameMomentMinutes) + c.Environment.Lag
+	recovery := min(longest, to.Sub(from)) + c.minutes(sameMomentMinutes) + c.timeFor(eventsToSeeEnd) + c.Environment.Lag
 	return !to.IsZero() && cmp.Or(c.Course.EndedAt, c.At).Sub(to) > recovery
 }
 

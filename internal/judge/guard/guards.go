@@ -73,6 +73,7 @@ var guards = []Guard{
 	{Name: "tail drifted", limit: drifted, topic: aboutOrdinary, Proof: "proofs/durations: a slow afternoon gets a little slower"},
 	{Name: "still starting", limit: stillStarting, topic: aboutStart, Proof: "release 100001"},
 	{Name: "fading", limit: fading, topic: aboutFading, Proof: "life/guards-of-time: a first cold start fades"},
+	{Name: "repeated start", limit: repeatedStart, topic: aboutFading, Proof: "proofs/errors: the next stage starts cold for longer than the canary did"},
 	{Name: "began late", limit: beganLate, topic: aboutLate, Proof: "life/waits: and stay if they come back"},
 	{Name: "ended", limit: ended, topic: aboutEnded, Proof: "release 100033"},
 	{Name: "pods undecided", limit: podsUndecided, topic: aboutUndecided, Proof: "cluster/preset: instances that are down with their node only notify"},
@@ -85,7 +86,8 @@ var guards = []Guard{
 // Guard is one exception to "a worse version goes back". It has one of the three functions, or none if it is an allowance.
 type Guard struct {
 	Name Name
-	// Proof is a watch that goes wrong without it: a drawn one, or a test in the testdata of package plantest.
+	// Proof is a watch that goes wrong without it: a test in the testdata of package plantest, or a drawn one.
+	// To see "release 100169": go run ./cmd/benchmark -draw -seed 100169 -runs 1 -explain
 	Proof string
 
 	wait  func(Run) Wait

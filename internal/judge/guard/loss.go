@@ -9,7 +9,7 @@ import (
 const (
 	// loopUptime is "every few minutes". Two restarts make a loop only within shortUptime, because people may restart twice.
 	loopUptime, shortUptime = 7 * time.Minute, 5 * time.Minute
-	// Restarts are minutes apart from calmUptime on, which leaves room for scrapes below two minutes.
+	// Two restarts can be harmless from calmUptime on. That is two minutes, less the time between scrapes.
 	calmUptime = 90 * time.Second
 	// frequentRestarts of one instance are more than people have reasons for during one bake.
 	frequentRestarts = 3
@@ -43,7 +43,8 @@ type Restarts struct {
 	LoseNothing bool
 }
 
-// AreLoop reports whether the restarts will go on by themselves.
+// AreLoop reports whether the restarts count as a crash loop. Short or equally long runs show that no person caused them.
+// Frequent ones count anyway if they lose requests. Only two are forgiven if they lose none.
 func (r Restarts) AreLoop() bool {
 	if r.Most >= frequentRestarts {
 		return r.Uptime <= loopUptime || r.AreAtSameAge || !r.LoseNothing
@@ -96,7 +97,7 @@ func noErrors(c *Case) *Limit {
 	return limit(Ask, "These answers are no errors of the server, so the clients may cause them.")
 }
 
-// onlyChecks finds trouble that no user's request has shown.
+// onlyChecks finds failing health checks of a service that never has other requests, such as a worker.
 func onlyChecks(c *Case) *Limit {
 	if !c.Loss.AreOnlyChecks {
 		return nil

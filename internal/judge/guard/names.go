@@ -12,7 +12,7 @@ const (
 	TimeOfDay        Name = "time of day"        // trouble that most days have at this time
 	RaisedLevel      Name = "raised level"       // trouble that filled the half hour before the deployment
 	MixOfRoutes      Name = "mix of routes"      // a route that was always bad is called more
-	ControlInTrouble Name = "control in trouble" // the old version beside it isn't clearly better
+	ControlInTrouble Name = "control in trouble" // the old version, known by its label, isn't clearly better
 	Retrial          Name = "retrial"            // trouble that is long over is forgotten
 	IdleService      Name = "idle service"       // it is judged by what it served before it rested
 	RuleWithoutData  Name = "rule without data"  // a default rule that can't see this service holds no pass back

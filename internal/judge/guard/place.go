@@ -68,6 +68,9 @@ func mayBeOfBadVersion(c *Case) *Limit {
 // oldInstances finds trouble that a rollback would keep, or make worse.
 func oldInstances(c *Case) *Limit {
 	old, name := c.Old, cmp.Or(c.Old.Name, "The old version")
+	if old.IsAffected && c.Measure == picture.Unnamed && !c.AreOldFine() {
+		return limit(Notify, "%s is affected as well.", name)
+	}
 	if !c.Scale().Suffers(old.Level) {
 		return nil
 	}
@@ -173,7 +176,7 @@ func loadRose(c *Case) *Limit {
 	switch {
 	case c.CameWithVersion(): // if the old version bore the load, that is not what has changed
 		roseFirst = isNewDemand && lead.Abs() <= minute
-	case isNewDemand:
+	case isNewDemand, l.Now.Rate() >= mostTries*l.Usual:
 		roseFirst = lead >= -likeOnsetMinutes*minute
 	}
 	if !roseFirst {

@@ -49,13 +49,27 @@ func fading(c *Case) *Limit {
 		mostLeft, wait = graveFadingPart, min(wait, c.minutes(graveWaitMinutes))
 	}
 	left := latest.Mean() - usual
+	hasFaded := left <= fadedPart*(first.Mean()-usual)
+	if hasFaded && by == picture.Errors && latest.Sum < course.MinBadEvents { // so few can't show whether they still fall
+		earlier = first
+	}
 	if left > mostLeft*(earlier.Mean()-usual) || !fellClearly(by, first, latest) {
 		return nil
 	}
-	if left <= fadedPart*(first.Mean()-usual) {
+	if hasFaded {
 		wait *= 2
 	}
 	return limit(Ask, "It is fading, like a cold start: from %s to %s.", formatMean(by, earlier.Mean()), formatMean(by, latest.Mean())).until(c.Since.Add(wait))
+}
+
+// repeatedStart expects the next stage of a rollout to start as cold as its canary did.
+func repeatedStart(c *Case) *Limit {
+	r, first := c.Release, c.Course.FirstStart
+	startedAtOnset := func(i course.Instance) bool { return i.StartedAt.Sub(c.Since).Abs() <= r.Minute }
+	if first == 0 || r.Rollout.HasEndedBy(c.Since.Add(-r.Minute)) || !slices.ContainsFunc(c.Instances, startedAtOnset) {
+		return nil
+	}
+	return limit(Ask, "More instances have started. The first ones had this too, for %s.", formatDuration(first)).until(c.Since.Add(min(r.Wait, 2*first)))
 }
 
 func fellClearly(m picture.Measure, from, to picture.Level) bool {
@@ -74,7 +88,9 @@ func beganLate(c *Case) *Limit {
 		return nil
 	case c.CameWithVersion() && !c.Incident.WaitsUntil.IsZero():
 		return limit(Ask, "It met an earlier version that had done well, as an outage elsewhere would.").until(c.Incident.WaitsUntil)
-	case !wasProven, c.comesWithAge():
+	case !wasProven:
+		return nil
+	case c.comesWithAge(): // that is a fault of the version, however late
 		return nil
 	}
 	since := c.Since

@@ -39,6 +39,8 @@ const (
 	surge = 1.7
 	// moreGoodAnswers tells new demand from the retries of failed requests.
 	moreGoodAnswers = 1.2
+	// mostTries is more than clients make for one request.
+	mostTries = 5
 )
 
 // Time, in Release.Minute.

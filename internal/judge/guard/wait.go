@@ -118,7 +118,8 @@ func (r Run) stepsUntilCrippled() float64 {
 	failsMost := all.Bad >= 2*crippledShare*all.Requests // without a label, the first answers may be the old version's
 	isFromStart := r.Harm.FailedEarly || failsMost
 	isOneBurst := r.BadSteps < r.StepsIn(lastingSeconds/2)
-	if !isFromStart || isOneBurst || all.Excess <= crippledShare*all.Requests {
+	failsMany := all.Bad > 0 && all.Excess >= crippledShare*all.Requests
+	if !failsMany || !isFromStart || isOneBurst {
 		return math.Inf(1)
 	}
 	seenSteps := all.Steps - r.Harm.IdleSteps // silence doesn't show that it goes on

@@ -117,9 +117,10 @@ func (s *service) probesOf(selector *promql.Selector) matchers {
 	if len(listed) == 0 {
 		return nil
 	}
-	for _, probes := range s.layout.prefixedProbes {
-		if !slices.ContainsFunc(selector.Matchers(), func(own *labels.Matcher) bool { return !probes.Matches(own.Value) }) {
-			listed = append(listed, probes)
+	for _, withoutProbes := range s.layout.prefixedProbes {
+		namesProbe := func(own *labels.Matcher) bool { return !withoutProbes.Matches(own.Value) }
+		if !slices.ContainsFunc(selector.Matchers(), namesProbe) { // a plan that names one, in any way, has decided by itself
+			listed = append(listed, withoutProbes)
 		}
 	}
 	return listed

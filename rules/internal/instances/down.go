@@ -11,18 +11,20 @@ import (
 // manyInstances fail at once less often than ordinary life takes one.
 const manyInstances = 2
 
+type downtime struct{ afterRunning, atStart time.Duration }
+
 // findDown returns the instances that have been down for so long; nil: they are no more than is ordinary.
-func (e *targetEvidence) findDown(afterRunning, atStart time.Duration) group {
+func (e *targetEvidence) findDown(least downtime) group {
 	isServed := e.version.has((*instance).serves)
 	down := e.version.where(func(i *instance) bool {
 		// The version has shown that it starts, so one that the autoscaler adds more likely waits for its host.
 		if isServed && !i.hasBeenUp() && e.isAfterRollout(i.since) {
-			return i.timeDown(e.at) >= max(atStart, picture.MaxDowntime)
+			return i.timeDown(e.at) >= max(least.atStart, picture.MaxDowntime)
 		}
 		if i.isStarting() {
-			return i.timeDown(e.at) >= atStart
+			return i.timeDown(e.at) >= least.atStart
 		}
-		return i.timeDown(e.at) >= afterRunning
+		return i.timeDown(e.at) >= least.afterRunning
 	})
 	if len(down) < len(e.version) && e.countLosses(down) < e.countUsuallyDown()+manyInstances {
 		return nil

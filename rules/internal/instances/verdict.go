@@ -8,7 +8,8 @@ import (
 	"github.com/bakewatch/bakewatch/rules"
 )
 
-// evaluate reports the worst that it finds.
+// evaluate reports the clearest sign: a proven loop, then instances that stay down, and then what may become either.
+// A claim about a loop is kept in crashes or replaced, for Testify.
 func (e *targetEvidence) evaluate() guard.Finding {
 	result := guard.Found(rules.Evaluation{Verdict: rules.VerdictHealthy, MaxPower: rules.PowerAuto, Harm: e.witness.describeHarm()})
 	e.crashes, e.replaced = nil, nil
@@ -23,12 +24,12 @@ func (e *targetEvidence) evaluate() guard.Finding {
 	result.Sign = e.judgeCounters()
 
 	restarts := e.findRestarts()
-	down := e.findDown(e.patience, e.timeToStart(e.config))
-	brieflyDown := e.findDown(2*e.interval, e.patience/2)
+	down := e.findDown(downtime{afterRunning: e.patience, atStart: e.timeToStart(e.config)})
+	brieflyDown := e.findDown(downtime{afterRunning: 2 * e.interval, atStart: e.patience / 2})
 	switch {
 	case restarts.areLoop && restarts.goOn:
 		e.judgeRestarts(&result, restarts)
-	case replaced != nil && len(down) == 0:
+	case replaced != nil && len(down) == 0: // it may allow only a question, so it mustn't hide those
 		e.claimReplacements(&result, replaced)
 	case e.sleeps && up == 0: // only the expected work tells
 		result.Verdict, result.Reason = rules.VerdictLowTraffic, "No instance is up, as often in the last day."

@@ -47,6 +47,8 @@ type routeLoss struct {
 	status           picture.Status
 	beside           Tally // the other versions, while answers are missing
 	hasMoved         bool
+	// lowestOdds must be made up for, or else one of many looks would find a loss by chance.
+	lowestOdds odds
 }
 
 func (l *routeLoss) isOver() bool { return l.missing.Duration+l.refused.Duration == 0 }
@@ -166,7 +168,8 @@ func (rs *routes) isSuspect(r *route) bool {
 	}
 	mayRest := r.rests.Bit(slotOf(rs.age())) == 1 && !l.missing.IsProven
 	haveOldLost := r.haveOldLost() && !r.isInherited
-	return l.missing.isSuspect() && !mayRest && !haveOldLost
+	haveOldGained := l.beside.Served-l.beside.byShare >= max(mostOf*l.missing.lost(), deviationsOfGain*math.Sqrt(l.beside.Served))
+	return l.missing.isSuspect() && !mayRest && !haveOldLost && !haveOldGained
 }
 
 func (rs *routes) areOnlySomeAffected() bool {
@@ -306,7 +309,14 @@ func (rs *routes) judge(r *route, lost float64, haveMoved bool) *Loss {
 	}
 	fate, name := fateLost, fmt.Sprintf("%.80s", r.name)
 	if isInTotal := r.customary.Name == ""; isInTotal && rs.canHaveHeirs() && !s.IsProven && !found.IsReplaced {
-		fate = s.fateBy(rs.weigh(lost, l.onset), patience)
+		now := rs.weigh(lost, l.onset)
+		if now > 0 {
+			now = max(0, now+l.lowestOdds)
+		}
+		fate = s.fateBy(now, patience)
+		if s.hasLasted(patience) {
+			l.lowestOdds = min(l.lowestOdds, now)
+		}
 	}
 	switch {
 	case fate == fateMoved, s.Duration < spell:

@@ -103,6 +103,8 @@ func (f *Finding) weigh(c Context, isLocal bool) {
 	}
 	if f.isLikeYesterday() {
 		f.Doubts = []guard.Doubt{{Name: guard.WeakSign, Reason: f.Name() + " did about as badly at this time yesterday."}}
+	} else if f.isBelowCutoff() && !f.isSlowBelowCutoff() {
+		f.Doubts = []guard.Doubt{{Name: guard.NoControl, Reason: f.Name() + " may still be as fast as the service's other routes, and no control confirms the change."}}
 	}
 	f.Demand.Window = picture.Level{Sum: p.counts(0).Bad, Count: p.counts(0).Total}
 	f.Demand.UsualRequests, f.Demand.OrdinaryShare = c.UsualRequests*p.usual.trafficShare, p.baseline.NullShare

@@ -67,6 +67,7 @@ func (s *Split) learnParts(rows []sample, totals map[string]float64) {
 	for _, name := range names {
 		all += totals[name]
 	}
+	calm := withoutSharedTrouble(rows)
 	s.usuals = map[string]*usual{}
 	for _, name := range names[:min(len(names), maxRead)] {
 		if totals[name] < minPastRequests {
@@ -78,13 +79,13 @@ func (s *Split) learnParts(rows []sample, totals map[string]float64) {
 		}
 		own := column(rows, name, p.edge)
 		for i := range s.edges {
-			b, _ := eprocess.EstimateBaseline(column(rows, name, i), s.baselineOptions())
+			b, _ := eprocess.EstimateBaseline(column(calm, name, i), s.baselineOptions())
 			if u.counts[i] = b.SampleCounts; i == p.edge {
 				p.baseline = s.addMargins(b, own)
 			}
 		}
 		u.wasEverBad, p.usual, s.usuals[name] = eprocess.Sum(own).Bad > 0, u, u
-		s.spikes += countSpikes(own, worsen(max(p.baseline.UsualShare, s.leastShare()), 2))
+		s.spikes += countSpikes(column(calm, name, p.edge), worsen(max(p.baseline.UsualShare, s.leastShare()), 2))
 		u.shareYesterday = worstShare(own[:time.Hour/rowDuration], p.baseline.NullShare)
 		known += u.trafficShare
 		if name != "" && u.counts[p.edge].Total > 0 && len(s.parts) < maxJudged {
@@ -92,7 +93,7 @@ func (s *Split) learnParts(rows []sample, totals map[string]float64) {
 		}
 	}
 	s.oldCount, s.expectsNewNames = len(s.parts), all > 0 && known < 0.8
-	s.learnUsualMix(rows)
+	s.learnUsualMix(calm)
 }
 
 // minSlowSeconds keeps a route that takes 20ms instead of 5ms from being blamed.
@@ -104,6 +105,31 @@ func column(rows []sample, name string, edge int) []eprocess.Counts {
 		counts[i] = row.counts(name, edge)
 	}
 	return counts
+}
+
+// withoutSharedTrouble drops the rows in which most parts were far worse than the service usually is. A small route has too few
+// requests to tell an outage by itself.
+func withoutSharedTrouble(rows []sample) []sample {
+	var shares []float64
+	for _, row := range rows {
+		if sum := row.sum(0); sum.Total > 0 {
+			shares = append(shares, sum.BadShare())
+		}
+	}
+	limit := max(0.01, 10*median(shares))
+	rows = slices.Clone(rows)
+	for i, row := range rows {
+		worse := 0
+		for _, name := range row.names {
+			if row.counts(name, 0).BadShare() > limit {
+				worse++
+			}
+		}
+		if sum := row.sum(0); 2*worse > len(row.names) && worse > 1 && sum.Bad >= 30 && sum.BadShare() > limit {
+			rows[i] = sample{}
+		}
+	}
+	return rows
 }
 
 func median(values []float64) float64 {
