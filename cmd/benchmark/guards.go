@@ -15,7 +15,7 @@ import (
 
 const (
 	// triesOfGuard keep those affordable that speak in every watch.
-	triesOfGuard                      = 150
+	triesOfGuard                      = 60
 	seedsOfSituation, recordedMoments = 3, 400
 )
 

@@ -61,9 +61,6 @@ func (j judged) listFigures() ceiling.Figures {
 	return ceiling.Figures{f}
 }
 
-// excessMinutes above a ceiling make a new finding of a gauge. The figures of requests allow for blips by themselves.
-const excessMinutes = 2
-
 // weighAccepted is instead of chooseGravestClaim for a rule whose finding people have accepted. It reports whether there is one.
 func (j judged) weighAccepted(release course.Release) bool {
 	r := j.rule
@@ -80,7 +77,7 @@ func (j judged) weighAccepted(release course.Release) bool {
 	if len(excesses) == 0 {
 		r.acceptedAt = j.EvaluatedInstant
 	}
-	mayBeBlip := !r.JudgesRequests() && j.EvaluatedInstant.Sub(r.acceptedAt) < excessMinutes*release.Minute
+	mayBeBlip := !r.JudgesRequests() && j.EvaluatedInstant.Sub(r.acceptedAt) < blipMinutes*release.Minute
 	switch {
 	case len(excesses) == 0, mayBeBlip:
 		guard.WithdrawAccepted(j.Evaluation, ceilings)

@@ -101,8 +101,8 @@ func (r *Rule) isHeldByControl(e *rules.Evaluation) bool {
 	return e.Verdict == rules.VerdictInconclusive && isAffected && canTell && held.IsHeldByControl()
 }
 
-// sharedTroubleMinutes outlast a blip. A test's evidence can't tell, because the control has the same.
-const sharedTroubleMinutes = 2
+// blipMinutes outlast a blip where no test can tell: in trouble that the control has too, or of a gauge above its ceiling.
+const blipMinutes = 2
 
 // weighSharedTrouble is for trouble that a labelled control has too, so that the test proves nothing.
 // That is a breach only if the guards ask about it.
@@ -110,7 +110,7 @@ const sharedTroubleMinutes = 2
 func (j judged) weighSharedTrouble(release course.Release) {
 	claim := j.weighAsBreach(release)
 	c := j.rule.Case
-	goesOn := c != nil && c.Course.EndedAt.IsZero() && c.At.Sub(c.Since) >= sharedTroubleMinutes*release.Minute
+	goesOn := c != nil && c.Course.EndedAt.IsZero() && c.At.Sub(c.Since) >= blipMinutes*release.Minute
 	if !goesOn || claim.Attribution.Cause != rules.CauseUnknown {
 		j.rule.Case = nil
 		return

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/bakewatch/bakewatch/internal/judge/course"
 	"github.com/bakewatch/bakewatch/internal/judge/guard"
 	"github.com/bakewatch/bakewatch/internal/judge/picture"
 	"github.com/bakewatch/bakewatch/rules"
@@ -15,15 +16,13 @@ import (
 const (
 	// plausibleErrorShare is the most that passes without a comparison. More may be usual too, but then people must say so.
 	plausibleErrorShare = 0.02
-	// minWorkingRequests show that a version doesn't fail most of them.
-	minWorkingRequests = 20
 	// coldFactor is how many times the median share of its history a cold start has.
 	coldFactor = 5
 )
 
 // seemsToWork allows for one stray failure, which is much among few requests.
 func seemsToWork(c eprocess.Counts) bool {
-	return c.Total >= minWorkingRequests && c.Bad <= plausibleErrorShare*c.Total+1
+	return c.Total >= course.EnoughRequests && c.Bad <= plausibleErrorShare*c.Total+1
 }
 
 // hasLittleHistory is false if the history couldn't be read, and for a plan that asks for more than it could show.
@@ -50,7 +49,7 @@ func (e *evidence) evaluateUncompared(result *guard.Finding, f eprocess.Finding)
 	}
 	result.Reason = "There is too little history, and no older version to compare with."
 	all, recent := e.countsSinceWarmUp, e.windowCountsOfArm(versionArmIndex)
-	if all.Total < minWorkingRequests {
+	if all.Total < course.EnoughRequests {
 		all = recent
 	}
 	if e.measure() == picture.Errors {

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/bakewatch/bakewatch/internal/judge/course"
 	"github.com/bakewatch/bakewatch/internal/judge/guard"
 	"github.com/bakewatch/bakewatch/internal/judge/picture"
 	"github.com/bakewatch/bakewatch/rules"
@@ -13,8 +14,6 @@ import (
 )
 
 const (
-	// minUnattributed are more than a few connections that end with their pods.
-	minUnattributed = 10
 	// unattributedFactor is how many times the usual share they must be, and minAskedShare how many of all requests for a question.
 	unattributedFactor, minAskedShare = 2, 0.01
 	// maxTrickle is how many of one evaluation count beyond the window, so that a blip is forgotten.
@@ -59,7 +58,7 @@ func (u *unattributed) add(c *Config, step *picture.Step, deployedAt time.Time) 
 		return
 	}
 	u.addToRecent(now, c.Settings.Window)
-	if u.excess(u.recent) >= minUnattributed {
+	if u.excess(u.recent) >= course.MinRequests {
 		u.since = cmp.Or(u.since, u.at)
 	} else {
 		u.since = time.Time{}
@@ -77,7 +76,7 @@ func (u *unattributed) addToRecent(now eprocess.Counts, window rules.Duration) {
 	u.recent = eprocess.Counts{}
 	u.window.ForEachRow(row, func() { u.recent = u.recent.Plus(eprocess.Counts{Bad: row[0], Total: row[1]}) })
 	goesOn := u.at.Sub(u.last) < 2*time.Duration(window)
-	if u.excess(u.recent) < minUnattributed && goesOn && u.trickle.BadShare() >= minAskedShare {
+	if u.excess(u.recent) < course.MinRequests && goesOn && u.trickle.BadShare() >= minAskedShare {
 		u.recent = u.trickle
 	}
 }

@@ -3,6 +3,7 @@ package eprocess
 import (
 	"math"
 
+	"github.com/bakewatch/bakewatch/internal/judge/course"
 	"github.com/bakewatch/bakewatch/internal/judge/guard"
 )
 
@@ -23,9 +24,6 @@ type totalFailureRun struct {
 }
 
 const (
-	// totalFailureShare is above what retry storms reach.
-	totalFailureShare     = 0.8
-	minTotalFailureEvents = 10
 	// earlyQuestionShare makes a total failure a breach before it has lasted long enough for a rollback.
 	earlyQuestionShare = 0.95
 )
@@ -55,12 +53,12 @@ func (t *baselineTest) addStep(c Counts, sharedIncrease float64, tolerance Toler
 			logRatios[i] = with.logRatioOf(share) - without.logRatioOf(share)
 		}
 	}
-	if t.baseline.FewerIsWorse || !tolerance.isTotalFailure(c) || null >= totalFailureShare/2 {
+	if t.baseline.FewerIsWorse || !tolerance.isTotalFailure(c) || null >= course.NearlyAll/2 {
 		t.totalFailure = totalFailureRun{}
 	} else {
 		t.totalFailure.steps++
 		t.totalFailure.counts = t.totalFailure.counts.Plus(c)
-		t.totalFailure.logEvidence += min(t.maxLogGain, logLikelihoodRatio(c, totalFailureShare, null, precision))
+		t.totalFailure.logEvidence += min(t.maxLogGain, logLikelihoodRatio(c, course.NearlyAll, null, precision))
 	}
 	return t.addLogRatios(logRatios, usualMinGain, tolerance.Share > 0)
 }
@@ -76,5 +74,5 @@ func (t *baselineTest) eValue() float64 {
 }
 
 func (t *baselineTest) hasFailedTotallyForSeconds(seconds float64) bool {
-	return t.totalFailure.counts.Bad >= minTotalFailureEvents && t.totalFailure.steps >= t.stepsInSeconds(seconds)
+	return t.totalFailure.counts.Bad >= course.MinRequests && t.totalFailure.steps >= t.stepsInSeconds(seconds)
 }

@@ -4,6 +4,7 @@ import (
 	"math"
 	"slices"
 
+	"github.com/bakewatch/bakewatch/internal/judge/course"
 	"github.com/bakewatch/bakewatch/internal/judge/guard"
 )
 
@@ -13,7 +14,7 @@ func (t *testWithOnsets) describeRun() guard.Run {
 		Pace: t.pace(), BadSteps: t.badStepsSinceOnset(), IsFromStart: t.isBadSinceFirstStep(),
 		MayBeWarmUp: !t.hasOutlastedWarmUp(), GoesOn: t.afterWaiting.isEnough(t.TestSettings),
 	}
-	if t.totalFailure.counts.Bad >= minTotalFailureEvents {
+	if t.totalFailure.counts.Bad >= course.MinRequests {
 		r.TotalFailureSteps = t.totalFailure.steps
 	}
 	return r

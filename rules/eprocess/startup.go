@@ -23,7 +23,7 @@ type Tolerance struct {
 }
 
 func (t Tolerance) isTotalFailure(c Counts) bool {
-	return !t.IgnoresTotalFailure && c.BadShare() >= totalFailureShare
+	return !t.IgnoresTotalFailure && c.BadShare() >= course.NearlyAll
 }
 
 // WarmUp tolerates much at first and nothing after Duration. How much depends on how earlier versions started.
@@ -52,7 +52,7 @@ func (w WarmUp) ToleranceAt(age time.Duration) Tolerance {
 	}
 	timeLeft := 1 - age.Seconds()/w.Duration.Seconds()
 	doubt := 1 - float64(earlier.CleanInARow)/cleanStartupsForNoTolerance
-	return Tolerance{Share: min(1, max(doubt*timeLeft*timeLeft, 2*needed)), IgnoresTotalFailure: needed >= totalFailureShare*minSecondsToBreach/60}
+	return Tolerance{Share: min(1, max(doubt*timeLeft*timeLeft, 2*needed)), IgnoresTotalFailure: needed >= course.NearlyAll*minSecondsToBreach/60}
 }
 
 // MeanToleranceBetween returns the tolerance of a step. A short one gets that of its start, and a long one the mean.

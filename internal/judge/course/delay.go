@@ -11,8 +11,8 @@ import (
 )
 
 const (
-	// delayMinutes have enough requests for the rare slow ones. A route needs minRouteRequests for its mean.
-	delayMinutes, minRouteRequests = 5, 20
+	// delayMinutes have enough requests for the rare slow ones.
+	delayMinutes = 5
 	// manyRequests is the share that must have become slower than an edge above the claim's own.
 	manyRequests = 0.005
 	// A thin tail doubles if all requests take a tenth longer. These leave room for chance in its few requests.
@@ -52,7 +52,7 @@ func (v *view) addDelay(c *Account) {
 func (v *view) afterLoneBlip(ps periods) periods {
 	now := meanDuration(ps.last(v.minute).sum(v.claimed))
 	s := Series{picture.MeanDuration, now.Mean(), v.minute, ps.points(meanDuration, v.claimed)}
-	if now.Count < minRouteRequests {
+	if now.Count < EnoughRequests {
 		return ps
 	}
 	rises := s.findEpisodes()
@@ -74,7 +74,7 @@ func (v *view) findWorstRouteDelay(recent periods) (worst float64) {
 	}
 	for _, c := range cells {
 		now, usual := meanDuration(c.tally), meanDuration(ofRoute(c.key)(&v.past.usual))
-		if min(now.Count, usual.Count) >= minRouteRequests && now.Mean() >= 2*usual.Mean() {
+		if min(now.Count, usual.Count) >= EnoughRequests && now.Mean() >= 2*usual.Mean() {
 			worst = max(worst, now.Mean()-usual.Mean())
 		}
 	}

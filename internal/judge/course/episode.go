@@ -12,8 +12,8 @@ import (
 const (
 	// troubledPart of an episode's rise still belongs to it.
 	troubledPart = 0.25
-	// clearDeviations above the usual are more than the strongest stretch of a few minutes has by chance.
-	clearDeviations = 4
+	// ClearDeviations above the usual are more than the strongest stretch of a few minutes has by chance.
+	ClearDeviations = 4
 	// searchMinutes are where trouble is looked for first.
 	searchMinutes = 5
 	// lastingMinutes with lastingEvents make trouble count although an earlier one was far worse.
@@ -22,8 +22,6 @@ const (
 	maxEpisodes = 12
 	// minLostInstances and minLostRequests are larger shares than a service loses in ordinary life.
 	minLostInstances, minLostRequests = 0.1, 0.5
-	// busyRequests are enough to be missed.
-	busyRequests = 20
 )
 
 // Series is one measure over time. It finds when trouble began and ended: for a claim, another service, a page's figures and a report.
@@ -149,11 +147,11 @@ func (s Series) isClear(l picture.Level) bool {
 	case picture.InstancesDown:
 		return l.Mean()-s.Usual >= minLostInstances
 	case picture.MissingRequests:
-		return l.Mean()-s.Usual >= minLostRequests && l.Count >= busyRequests
+		return l.Mean()-s.Usual >= minLostRequests && l.Count >= EnoughRequests
 	case picture.MeanDuration:
-		return l.Count > 0 && l.Mean() > margin+clearDeviations*s.Usual/math.Sqrt(l.Count)
+		return l.Count > 0 && l.Mean() > margin+ClearDeviations*s.Usual/math.Sqrt(l.Count)
 	default:
-		return l.Sum > margin*l.Count+clearDeviations*math.Sqrt(margin*l.Count+1)
+		return l.Sum > margin*l.Count+ClearDeviations*math.Sqrt(margin*l.Count+1)
 	}
 }
 

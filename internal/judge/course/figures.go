@@ -65,7 +65,7 @@ func (ps periods) joined() *period {
 // newFigure takes the better of the last minute and the last few as sure, so that neither a start nor a blip counts.
 func (s figureSpans) newFigure(subject ceiling.Subject, unit quantity.Unit, m measure, of place) (f ceiling.Figure, isKnown bool) {
 	latest, recent, usual := m(of(s.latest)), m(of(s.recent)), m(of(s.usual))
-	if latest.Count < minRouteRequests {
+	if latest.Count < EnoughRequests {
 		latest = recent
 	}
 	f = ceiling.Figure{Subject: subject, Unit: unit, Now: latest.Mean(), Usual: usual.Mean(), Before: m(of(s.before)).Mean(), Slack: slackShare}
@@ -77,7 +77,7 @@ func (s figureSpans) newFigure(subject ceiling.Subject, unit quantity.Unit, m me
 		events, f.Slack = recent.Count, slackSeconds
 	}
 	if events >= MinBadEvents {
-		f.Sure = min(latest.Mean(), recent.Mean()) / (1 + clearDeviations/math.Sqrt(events))
+		f.Sure = min(latest.Mean(), recent.Mean()) / (1 + ClearDeviations/math.Sqrt(events))
 	}
 	isNewRoute := subject.Route != "" && usual.Count == 0 && unit == quantity.UnitSeconds // it may take any time
 	return f, recent.Count >= MinRequests && !isNewRoute

@@ -71,7 +71,7 @@ func (s Series) risesFrom(before picture.Level, e episode) bool {
 		return false
 	}
 	now := s.during(e).Level
-	was, is, chance := before.Mean(), now.Mean(), clearDeviations*math.Sqrt(1/before.Count+1/now.Count)
+	was, is, chance := before.Mean(), now.Mean(), ClearDeviations*math.Sqrt(1/before.Count+1/now.Count)
 	s.Usual = was
 	switch s.Measure {
 	case picture.InstancesDown, picture.MissingRequests:

@@ -13,18 +13,21 @@ const (
 	Alike = 0.4
 	// TouchedPart of the trouble is what a few seconds of it leave in a minute.
 	TouchedPart = 0.05
-	// NearlyAll requests are bad in a total failure. No start or time of day explains that.
+	// NearlyAll requests are bad in a total failure. No start, retry storm or time of day explains that.
 	NearlyAll = 0.8
 	// TroubledShare of the requests begins and ends a run of failures. A grave share hardly ever falls below it by chance.
 	TroubledShare = 0.1
+	// FewDeviations are enough where a mistake only moves a ruling by an evaluation or two.
+	FewDeviations = 2
 	// byChance is how often a level may look troubled or fine although it isn't.
 	byChance = 0.01
 	// eventsPerBurst come together, as from retries.
 	eventsPerBurst = 2
 	// MinBadEvents are more than one client's bad luck.
 	MinBadEvents = 3
-	// MinRequests are the fewest that show anything.
-	MinRequests = 10
+	// MinRequests are the fewest that show anything, and EnoughRequests give a rough share or mean.
+	MinRequests    = 10
+	EnoughRequests = 20
 )
 
 // Scale tells trouble of some size from a usual mean. A level with too few events is neither.

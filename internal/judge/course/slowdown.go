@@ -10,19 +10,16 @@ import (
 func (v *view) findSlowdown(now, usual tally, quantile float64) (most float64) {
 	const median = 0.5
 	if was := meanDuration(usual); was.Sum > 0 && now.timed > 0 {
-		most = meanDuration(now).Mean() / was.Mean() / (1 + slowdownDeviations/math.Sqrt(float64(now.timed)))
+		most = meanDuration(now).Mean() / was.Mean() / (1 + FewDeviations/math.Sqrt(float64(now.timed)))
 	}
 	for _, q := range []float64{median, quantile} {
-		is, was := v.estimateQuantile(now, q, -slowdownDeviations), v.estimateQuantile(usual, q, 0)
+		is, was := v.estimateQuantile(now, q, -FewDeviations), v.estimateQuantile(usual, q, 0)
 		if was > 0 && !math.IsInf(was, 1) {
 			most = max(most, is/was)
 		}
 	}
 	return most
 }
-
-// slowdownDeviations keep chance from reaching a factor in one of a bake's many evaluations.
-const slowdownDeviations = 2
 
 // estimateQuantile takes durations for log-normal within a bucket. A straight line would put them far too high in a wide one.
 // It is moved by some standard deviations, and is 0 without buckets.

@@ -48,7 +48,7 @@ func (t *Track) Keep(first, last int) {
 // IsKnown reports whether the track would show trouble.
 func (t *Track) IsKnown() bool {
 	if t.Measure == picture.MissingRequests {
-		return t.usualRequests()*nowMinutes*StepsPerMinute >= busyRequests
+		return t.usualRequests()*nowMinutes*StepsPerMinute >= EnoughRequests
 	}
 	return len(t.points) > 0
 }

@@ -113,7 +113,7 @@ func (f *failures) isGrave() bool {
 
 func (f *failures) hasGraveShare(of flow) bool {
 	deviation := func(share float64) float64 { return math.Sqrt(share * (1 - share) * of.all) }
-	least := max(course.MinRequests, guard.GraveShare*of.all-benefitOfDoubt*deviation(guard.GraveShare), clearDeviations*deviation(f.UsualShare))
+	least := max(course.MinRequests, guard.GraveShare*of.all-benefitOfDoubt*deviation(guard.GraveShare), course.ClearDeviations*deviation(f.UsualShare))
 	return of.failed-f.UsualShare*of.all >= least
 }
 
@@ -125,7 +125,7 @@ func (f *failures) find(t Terms, scrape time.Duration) *finding {
 	newest := f.last(scrape)
 	isFineNow := newest.all >= course.MinRequests && !f.isTroubled(newest)
 	found := &finding{seenAt: r.seenAt, mayHaveEnded: isFineNow || f.last(picture.LongestScrape).all == 0}
-	if now.share() <= likeHarm*r.first.share() { // chance has made it grave, and it is what people know already
+	if now.share() <= guard.LikeHarm*r.first.share() { // chance has made it grave, and it is what people know already
 		found.beganAt = r.at.Add(-r.length)
 	}
 	if f.wasBadVersionLive && r.seenAt.Before(t.DeployedAt) { // that isn't news while the fix rolls out

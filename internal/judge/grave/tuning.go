@@ -6,10 +6,6 @@ import "time"
 const (
 	// benefitOfDoubt is in deviations. Without it, chance would hide a quarter of few requests half of the time.
 	benefitOfDoubt = 1.5
-	// clearDeviations are more than a service that always fails a lot shows in a bake.
-	clearDeviations = 4
-	// likeHarm times a share of failures is still the same harm.
-	likeHarm = 1.5
 	// riseDeviations of the requests are a clear rise.
 	riseDeviations = 2.5
 	// busyRate is in requests a second. No autoscaler takes the last instance from such a service.

@@ -28,9 +28,6 @@ type Claimant interface {
 	OtherBreaches(breach rules.Evaluation) iter.Seq[Breach]
 }
 
-// untouchedPart of its trouble is the most that a claim had before. With more, it may be the excused one, which had just begun.
-const untouchedPart = 0.1
-
 // IsOnlyOfClaim reports whether it is limited for its size, or for whose requests it counts. That says nothing about any other.
 func (r Result) IsOnlyOfClaim() bool {
 	isOwn := func(l Limit) bool {
@@ -43,7 +40,7 @@ func (r Result) IsOnlyOfClaim() bool {
 // IsOtherTroubleThan reports whether the version has brought this trouble, and not the excused one. Otherwise two measures
 // may show one cause, and chance would take the excuse from one of them.
 func (c *Case) IsOtherTroubleThan(excused *Case) bool {
-	wasFine := c.Scale().IsFine(c.Before.Level) && c.Before.Level.Mean() < c.Scale().At(untouchedPart)
+	wasFine := c.Scale().IsFine(c.Before.Level) && c.Before.Level.Mean() < c.Scale().At(slightPart) // more may be the excused trouble, just begun
 	return wasFine && c.CameWithRollout() && !excused.CameWithRollout()
 }
 

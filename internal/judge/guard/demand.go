@@ -3,15 +3,16 @@ package guard
 import (
 	"math"
 
+	"github.com/bakewatch/bakewatch/internal/judge/course"
 	"github.com/bakewatch/bakewatch/internal/judge/picture"
 	"github.com/bakewatch/bakewatch/rules/quantity"
 )
 
 const (
-	// A cache leaves between these parts of the requests. With fewer, the version has only a part of the traffic, or other trouble.
-	leastLeft, mostLeft = 0.1, 0.9
-	// maxHardShare of the requests that a cache leaves are bad.
-	maxHardShare = 0.8
+	// MaxThinning is how many times fewer requests a cache may leave. Beyond it, the version has only a part of the traffic, or other trouble.
+	MaxThinning = 10
+	// mostLeft of the requests are clearly fewer.
+	mostLeft = 0.9
 )
 
 // Demand is about whose requests a claim counts, and how many.
@@ -31,8 +32,8 @@ func (d Demand) isOdd() bool { return d.Label != "" || d.isThinnedOut() }
 
 func (d Demand) isThinnedOut() bool {
 	w := d.Window
-	expected := d.OrdinaryShare * min(d.UsualRequests, w.Count/leastLeft)
-	return w.Count < mostLeft*d.UsualRequests && w.Mean() < maxHardShare && w.Sum <= expected+clearDeviations*math.Sqrt(expected)
+	expected := d.OrdinaryShare * min(d.UsualRequests, w.Count*MaxThinning)
+	return w.Count < mostLeft*d.UsualRequests && w.Mean() < course.NearlyAll && w.Sum <= expected+clearDeviations*math.Sqrt(expected)
 }
 
 // fewerRequests finds a share that is high only because good requests have gone.

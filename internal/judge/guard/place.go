@@ -29,12 +29,11 @@ func beganBefore(c *Case) *Limit {
 
 // hasWorsenedLastingHarm is true for a step up that only the version's own instances have made.
 func (c *Case) hasWorsenedLastingHarm() bool {
-	const step, deviations = 1.5, 2 // more than steady trouble drifts, and than chance adds
 	before := c.Before.Level
 	if !c.Release.FollowsLastingHarm || !c.ScaleOf(before).Suffers(before) {
 		return false
 	}
-	most := step * before.Mean() * (1 + deviations/math.Sqrt(before.Sum))
+	most := LikeHarm * before.Mean() * (1 + course.FewDeviations/math.Sqrt(before.Sum))
 	return c.Now.Mean() > most && c.Old.Level.Mean() <= most
 }
 

@@ -49,7 +49,7 @@ func fading(c *Case) *Limit {
 		mostLeft, wait = graveFadingPart, min(wait, c.minutes(graveWaitMinutes))
 	}
 	left := latest.Mean() - usual
-	hasFaded := left <= fadedPart*(first.Mean()-usual)
+	hasFaded := left <= slightPart*(first.Mean()-usual)
 	if hasFaded && by == picture.Errors && latest.Sum < course.MinBadEvents { // so few can't show whether they still fall
 		earlier = first
 	}
@@ -77,7 +77,7 @@ func fellClearly(m picture.Measure, from, to picture.Level) bool {
 	if m != picture.MeanDuration {
 		spread = math.Sqrt(spread * (1 - spread))
 	}
-	return m.IsExact() || from.Mean()-to.Mean() >= fadingDeviations*spread*math.Sqrt(1/from.Count+1/to.Count)
+	return m.IsExact() || from.Mean()-to.Mean() >= course.FewDeviations*spread*math.Sqrt(1/from.Count+1/to.Count)
 }
 
 // beganLate waits after trouble that met a proven version everywhere at once. Outages do that more often than faults, and most end soon.

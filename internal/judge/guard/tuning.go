@@ -27,6 +27,8 @@ const (
 	plainDelay = 100 * time.Millisecond
 	// GraveShare of the requests beyond the usual ones always pages, and must not wait long for a start.
 	GraveShare = 0.25
+	// LikeHarm times its size is as far as steady trouble drifts.
+	LikeHarm = 1.5
 	// NegligibleShare of the requests rolls nothing back by itself, unless a control confirms it.
 	NegligibleShare = 0.001
 	// clearRise of the requests is more than they drift in a few minutes, and clearDeviations more than chance gives.
@@ -53,12 +55,10 @@ const (
 	likeOnsetMinutes = 2
 	// returnsOfPattern make three episodes. Two can be a failover and its way back.
 	returnsOfPattern = 2
-	// fadedPart of its first size is so little that the rest may take a second wait.
-	fadedPart = 0.1
+	// slightPart of some trouble is next to none of it.
+	slightPart = 0.1
 	// Fading trouble keeps at most this part of itself over about two minutes, and grave trouble less.
 	fadingPart, graveFadingPart = 0.85, 0.6
-	// fadingDeviations are few, because a mistake only delays a rollback by an evaluation or two.
-	fadingDeviations = 2
 )
 
 // The waits of a test.

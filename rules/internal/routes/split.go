@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/bakewatch/bakewatch/internal/judge/course"
 	"github.com/bakewatch/bakewatch/internal/judge/picture"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/eprocess"
@@ -210,7 +211,7 @@ func (s *Split) startPart(p *part) {
 			b.NullShare = max(b.NullShare, other.NullShare)
 		}
 	}
-	if b.NullShare >= maxTestableShare {
+	if b.NullShare >= course.NearlyAll {
 		return
 	}
 	c.History, c.HasHistory, c.ControlBaselines = *b, true, slices.Repeat([]eprocess.Baseline{*b}, len(s.Controls))

@@ -25,8 +25,6 @@ const (
 	minErrorShare                = 0.002
 	minSlowShare                 = 0.025
 	minShareOfNew, maxShareOfNew = 0.01, 0.1
-	// maxTestableShare leaves out parts that are nearly always bad.
-	maxTestableShare = 0.8
 )
 
 func (s *Split) learnDay(past *picture.Past) error {

@@ -1,6 +1,7 @@
 package shift
 
 import (
+	"github.com/bakewatch/bakewatch/internal/judge/guard"
 	"github.com/bakewatch/bakewatch/internal/judge/picture"
 )
 
@@ -8,8 +9,6 @@ import (
 const (
 	clearFactor  = 2
 	clearSeconds = 0.05
-	// maxThinning is how many times fewer requests a cache may leave. Beyond it, the version has only a part of the traffic.
-	maxThinning = 10
 )
 
 func isClearlySlower(seconds, usual float64) bool {
@@ -20,7 +19,7 @@ func isClearlySlower(seconds, usual float64) bool {
 func (t *Test) isClear(b *block) bool {
 	// If the easy requests have gone, the others look up to so many times worse.
 	thinning := t.rate * b.to.Sub(b.from).Seconds() / (b.version.requests() + b.control.requests())
-	thinning = min(max(1, thinning), maxThinning)
+	thinning = min(max(1, thinning), guard.MaxThinning)
 	return t.Mean.IsRising() && t.isMeanClear(&b.version, thinning) || t.Middle.IsRising() && t.isMiddleClear(&b.version, thinning)
 }
 

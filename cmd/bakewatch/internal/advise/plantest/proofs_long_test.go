@@ -3,6 +3,9 @@
 package plantest_test
 
 import (
+	"fmt"
+	"math/rand/v2"
+	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
@@ -46,4 +49,29 @@ func runProof(t *testing.T, file, name string) plantest.Result {
 		t.Fatalf("%s has %d tests named %q", path, len(script.Tests), name)
 	}
 	return newRunner(findDaemonFile(path)).RunScript(t.Context(), script)[0]
+}
+
+// Each of these needs one condition of a guard, or of the facts that it reads.
+func TestSituationsThatTheDrawLacks(t *testing.T) {
+	t.Parallel()
+	scripts, err := filepath.Glob("testdata/proofs/*.plantest")
+	if err != nil || len(scripts) == 0 {
+		t.Fatalf("no scripts: %v", err)
+	}
+	for _, script := range scripts {
+		requireScriptPasses(t, "testdata/proofs/bakewatch.toml", script)
+	}
+}
+
+func TestErrorsThatFallThinlyOnManyInstancesAreNotThoseOfAFew(t *testing.T) {
+	forSeeds(t, 1, "long-bake", func(*rand.Rand) string {
+		const series = "  http_requests_total{job='shop', version=%q, instance='%d', code='%d'} %s\n"
+		var loads strings.Builder
+		fmt.Fprintf(&loads, "load 15s from -40m\n"+series+"load 15s\n", "1.0", -1, 200, "0+800x160 stale")
+		for i := range 200 {
+			fmt.Fprintf(&loads, series, "1.1", i, 200, "0+4x80")
+			fmt.Fprintf(&loads, series, "1.1", i, 500, fmt.Sprintf("0x%d 1x33 2x33 3x33", i/6))
+		}
+		return loads.String() + "announce 1.1 by=eve\nadvance 15m\nexpect rollback 1.0"
+	})
 }
