@@ -10,7 +10,8 @@
 //
 //  1. Group.add reads a step of the picture, once for all rules that need the same series.
 //  2. In Rule.AddStep, each rule says what is worse, for how long, and with which doubts. guard.WaitFor and
-//     guard.Doubt.Limit say what is left of its power.
+//     guard.Doubt.Limit say what is left of its power. Errors and latency are in rules/compare, which tests with
+//     rules/eprocess. The other default rules are in rules/internal: instances, work, pods and resources.
 //  3. Plan.Combine weighs the tests' evidence together, which makes some findings breaches.
 //  4. Rule.newCase takes a breach's measure at other times and places, from the course and from the rule's Testify.
 //  5. signs.chooseGravestClaim lets the rule's claims meet the guards, and keeps the one that allows most.
@@ -25,7 +26,7 @@
 //	read       queries out, picture in; it alone says whether a step was measured
 //	yardstick  how large a change is ordinary
 //	course     the memory: episodes, instances, usual starts
-//	guard      the one list of all that excuses, delays or limits
+//	guard      the one list of all that excuses, delays or limits a claim
 //	grave      harm that always pages
 //	serving    who serves and how well, and the result of a rollback
 //	effect     what a release has changed, at its pass and in later looks

@@ -47,8 +47,10 @@ func (e *evidence) AddQueryResultsAndEvaluate(at time.Time, got []rules.QueryRes
 	}
 	limited := e.ofLimit.AddQueryResultsAndEvaluate(at, got[:1])
 	e.isLimitInQuestion = limited.Verdict != rules.VerdictHealthy
-	if limited.Verdict == rules.VerdictHealthy || compared.Verdict == rules.VerdictBreached &&
-		(limited.Verdict != rules.VerdictBreached || limited.Attribution.Cause.MaxPower() < compared.MaxPower) {
+	// The graver one leads. A limit that was broken before the deployment too allows less, through its cause.
+	allowsMore := limited.Verdict != rules.VerdictBreached || limited.Attribution.Cause.MaxPower() < compared.MaxPower
+	isComparisonGraver := compared.Verdict == rules.VerdictBreached && allowsMore
+	if limited.Verdict == rules.VerdictHealthy || isComparisonGraver {
 		return compared
 	}
 	return limited

@@ -49,15 +49,14 @@ func NewTrafficCheck(plan rules.Plan, d rules.Deployment, rolloutFinishedAt, at 
 	if requests == nil {
 		return newQueryRuleCheck(plan, scope, d, at)
 	}
-	// The first scrapes after the rollout still count requests from before it. A window spans at least two scrapes.
+	// The first scrapes after the rollout still count requests from before it, so a third of the delay is left out.
+	// A window spans at least two scrapes.
 	delay := FirstTrafficCheckDelay(plan)
 	window := max(roundToSeconds(delay*2/3), 2*plan.EvaluationInterval)
 	all, versionLabel := scope.SeriesOfAllVersions(requests)
 	version := scope.SeriesOfDeployment(requests, d)
-	key := trafficQuestion{
-		version.SumExpr(), all.SumExpr(), versionLabel, isHistogram,
-		window, max(roundToSeconds(at.Sub(rolloutFinishedAt)-delay/3), window), roundToSeconds(at.Sub(d.OccurredAt)),
-	}
+	sinceRollout := max(roundToSeconds(at.Sub(rolloutFinishedAt)-delay/3), window)
+	key := trafficQuestion{version.SumExpr(), all.SumExpr(), versionLabel, isHistogram, window, sinceRollout, roundToSeconds(at.Sub(d.OccurredAt))}
 	exprs, isKnown := recentTrafficExprs.Get(key)
 	if !isKnown {
 		exprs = key.buildExprs(version, all)

@@ -8,6 +8,8 @@ import (
 // aroundOnsetMinutes on each side are compared.
 const aroundOnsetMinutes = 4
 
+// describeLoad compares the requests on both sides of the onset, which needs steady rates. Now has the exact counts, for pages.
+// Usual is a peak, so that an ordinary busy hour is no surge.
 func (v *view) describeLoad() Load {
 	earlier := slices.Concat(v.past.before, v.periods[:v.begin])
 	l := Load{

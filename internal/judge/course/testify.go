@@ -29,7 +29,7 @@ type view struct {
 	isPart       bool
 
 	episode
-	// now are the last periods of the episode.
+	// trouble has the periods of the episode, and now its last ones.
 	trouble, now periods
 }
 

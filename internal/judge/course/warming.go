@@ -120,7 +120,7 @@ func (f *Warming) excuse() bool {
 // IsInDoubt reports whether cold instances are being excused, although none like them has got warm yet.
 func (f *Warming) IsInDoubt() bool { return !f.hasProof && f.at.Sub(f.excusedAt) <= maxPause }
 
-// Replaced returns when the oldest instance started, if it is still cold and all that were before it are gone.
+// Replaced returns when the oldest instance started, if it is still cold and all that were before it are gone. Like Cold, it uses up time.
 func (f *Warming) Replaced() (at time.Time, ok bool) {
 	return f.oldestAt, f.isLater(f.oldestAt, f.firstAt) && f.at.Sub(f.oldestAt) <= f.Duration && f.excuse()
 }
@@ -135,12 +135,15 @@ type Cold struct {
 	IsAlone bool
 }
 
-// Cold takes the worst share that is usual for a measure.
+// Cold excuses young instances that do worse than the others, and than null, the worst usual share.
+// That uses up some of the time for which instances are excused.
 func (f *Warming) Cold(measure int, null float64) Cold {
 	young, old := f.young[measure], f.recentOld[measure]
 	if young.Mean() <= coldFactor*max(null, old.Mean()) || !f.excuse() {
 		return Cold{}
 	}
 	all := young.Plus(f.old[measure])
-	return Cold{OfTotal: young.Count / all.Count, OfBad: young.Sum / all.Sum, IsAlone: !isAbove(old, 2*null) || f.at.Sub(f.oldestAt) <= f.Duration}
+	areOthersFarWorse := isAbove(old, 2*null)
+	mayOthersBeCold := f.at.Sub(f.oldestAt) <= f.Duration
+	return Cold{OfTotal: young.Count / all.Count, OfBad: young.Sum / all.Sum, IsAlone: !areOthersFarWorse || mayOthersBeCold}
 }

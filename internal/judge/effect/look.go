@@ -154,10 +154,10 @@ func (l Look) findKnownFactor(m Measure, hours halfHours) float64 {
 		return then.Mean() / max(yesterday.Mean(), measures[m].slack)
 	}
 	factor := min(overYesterday(l.lastBefore()), overYesterday(l.lastBefore().Add(-halfHour)))
-	if factor < factorWithoutPast {
+	if factor < factorWithoutPast { // two days differ by that much anyway
 		factor = 1
 	}
-	if f, _ := l.Report.Find(m); f.Change() != "" {
+	if f, _ := l.Report.Find(m); f.Change() != "" { // a change always has a Before
 		factor *= max(1, f.After/max(*f.Before, measures[m].slack))
 	}
 	return factor

@@ -5,7 +5,7 @@
 //	Doubt  a weakness of the evidence         Doubt.Limit  may it roll back at all?
 //	Case   the same measure in other places   Weigh        do users suffer, and did it come with this version?
 //
-// The least limit wins, nothing raises it, and no guard knows another's result.
+// The least limit wins, nothing raises it, and the order of the guards doesn't matter.
 //
 // Start reading at guards.go, then case.go.
 package guard

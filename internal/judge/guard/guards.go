@@ -6,7 +6,8 @@ import (
 	"github.com/bakewatch/bakewatch/rules"
 )
 
-// guards is the one list of all that excuses, delays or limits. Its order doesn't matter.
+// guards is the one list of all that excuses, delays or limits a claim. Its order doesn't matter.
+// What makes a claim is up to its rule, such as how long instances must be down: see rules.RuleSettings.Patience.
 var guards = []Guard{
 	// Allowances: what doesn't count against a version. Rules ask for them while they count, before there is a claim.
 	{Name: ColdStart, Proof: "life/slow-fix: the bad version's errors go on while its fix rolls out"},
@@ -16,6 +17,8 @@ var guards = []Guard{
 	{Name: MixOfRoutes, Proof: "life/route-latency: the slow route is called more"},
 	{Name: ControlInTrouble, Proof: "release 101038"},
 	{Name: Retrial, Proof: "life/ended-trouble: an outage across the end of the bake"},
+	{Name: EarlyCrashes, Proof: "life/instances: crashes at the start that have stopped pass"},
+	{Name: AddedInstance, Proof: "life/instances: instances that the autoscaler adds may start slowly"},
 	{Name: IdleService, Proof: "life/habits: a service that scales to zero passes on what it served"},
 	{Name: RuleWithoutData, Proof: "life/across-releases: as bad as the last hour"},
 

@@ -89,7 +89,7 @@ func onlyMissing(c *Case) *Limit {
 	return limit(Ask, "Requests can stay away for other reasons, and nothing else shows harm.")
 }
 
-// noErrors finds answers that may be right for what the clients have sent.
+// noErrors finds refusals and redirects, such as 429, which may be right for what the clients have sent.
 func noErrors(c *Case) *Limit {
 	if !c.Loss.AreNoErrors {
 		return nil

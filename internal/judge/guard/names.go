@@ -14,6 +14,8 @@ const (
 	MixOfRoutes      Name = "mix of routes"      // a route that was always bad is called more
 	ControlInTrouble Name = "control in trouble" // the old version, known by its label, isn't clearly better
 	Retrial          Name = "retrial"            // trouble that is long over is forgotten
+	EarlyCrashes     Name = "early crashes"      // they stopped within the time of a start
+	AddedInstance    Name = "added instance"     // one that the autoscaler adds may wait for its host
 	IdleService      Name = "idle service"       // it is judged by what it served before it rested
 	RuleWithoutData  Name = "rule without data"  // a default rule that can't see this service holds no pass back
 )

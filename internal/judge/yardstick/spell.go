@@ -9,8 +9,9 @@ const spellMargin = 1.5
 
 // LearnSpell returns for how long a mean may stay below low. That judges a measure which often falls as far as it can, as the
 // requests of a service with pauses do. Spells are different ones only if the mean was back in between.
+// It pretends bakes all over the series, and takes a length that their longest spell seldom has.
 func LearnSpell(s Series, low, back float64) time.Duration {
-	spells := s.findSpells(low, back).withoutWorst(0)
+	spells := s.findSpells(low, back).withoutWorst(0) // the longest may have been an outage. Their rise is in seconds
 	if len(spells) == 0 {
 		return 0
 	}

@@ -5,6 +5,7 @@ import (
 	"math"
 	"time"
 
+	"github.com/bakewatch/bakewatch/internal/judge/guard"
 	"github.com/bakewatch/bakewatch/internal/judge/picture"
 )
 
@@ -18,7 +19,7 @@ func (e *targetEvidence) findDown(least downtime) group {
 	isServed := e.version.has((*instance).serves)
 	down := e.version.where(func(i *instance) bool {
 		// The version has shown that it starts, so one that the autoscaler adds more likely waits for its host.
-		if isServed && !i.hasBeenUp() && e.isAfterRollout(i.since) {
+		if guard.AddedInstance.Applies(isServed && !i.hasBeenUp() && e.isAfterRollout(i.since)) {
 			return i.timeDown(e.at) >= max(least.atStart, picture.MaxDowntime)
 		}
 		if i.isStarting() {

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/bakewatch/bakewatch/internal/judge/course"
+	"github.com/bakewatch/bakewatch/internal/judge/guard"
 	"github.com/bakewatch/bakewatch/internal/judge/picture"
 	"github.com/bakewatch/bakewatch/rules"
 )
@@ -107,7 +108,10 @@ func (i *instance) beginVersion(since time.Time) {
 
 // forgiveStart forgets crashes at the start once they have stopped, as when a dependency wasn't up yet.
 func (i *instance) forgiveStart(at time.Time, timeToStart, calm time.Duration) {
-	if last := i.lastRestart(); i.isUp() && last.Sub(i.since) <= timeToStart && at.Sub(last) >= calm {
+	last := i.lastRestart()
+	wereAtStart := !last.IsZero() && last.Sub(i.since) <= timeToStart
+	haveStopped := i.isUp() && at.Sub(last) >= calm
+	if guard.EarlyCrashes.Applies(wereAtStart && haveStopped) {
 		i.restarts = nil
 	}
 }

@@ -202,11 +202,12 @@ func (s *Split) start(c eprocess.JudgeConfig) {
 	}
 }
 
+// startPart gives a part a test like the sum's, with its own baseline. One that is nearly always bad gets none.
 func (s *Split) startPart(p *part) {
 	p.arms, s.byName[p.name] = make([]armCounts, s.armCount()), p
 	c, b := *s.judgeConfig, &p.baseline
 	b.MaxBlipSteps = max(b.MaxBlipSteps, c.History.MaxBlipSteps)
-	if slices.Contains(s.Settings.ControlGroups, rules.ControlLoadTest) {
+	if slices.Contains(s.Settings.ControlGroups, rules.ControlLoadTest) { // that has no routes, so each may be as bad as its sum
 		for _, other := range c.Baselines {
 			b.NullShare = max(b.NullShare, other.NullShare)
 		}
@@ -215,7 +216,7 @@ func (s *Split) startPart(p *part) {
 		return
 	}
 	c.History, c.HasHistory, c.ControlBaselines = *b, true, slices.Repeat([]eprocess.Baseline{*b}, len(s.Controls))
-	if len(c.Baselines) > 0 && s.oldCount > 0 {
+	if len(c.Baselines) > 0 && s.oldCount > 0 { // without a past of any part, only controls can tell
 		c.Baselines = []eprocess.Baseline{*b}
 	} else {
 		c.Baselines = nil
