@@ -43,9 +43,12 @@ func (j judged) openCase(release course.Release) {
 }
 
 // weighAsBreach returns what the guards would make of an inconclusive evaluation if it were a breach. It sets the rule's Case.
-func (j judged) weighAsBreach(release course.Release) (claim rules.Evaluation) {
+func (j judged) weighAsBreach(release course.Release, doubts ...guard.Doubt) (claim rules.Evaluation) {
 	claim = *j.Evaluation
 	claim.Verdict = rules.VerdictBreached
+	for _, doubt := range doubts {
+		doubt.Limit(&claim)
+	}
 	defer judged{j.rule, &claim}.askOnPanic()
 	j.rule.Case = j.rule.newCase(release, j.rule.breachOf(claim))
 	guard.Weigh(j.rule.Case).ApplyTo(&claim)
@@ -108,7 +111,7 @@ const blipMinutes = 2
 // That is a breach only if the guards ask about it.
 // Otherwise the test just keeps the version from passing.
 func (j judged) weighSharedTrouble(release course.Release) {
-	claim := j.weighAsBreach(release)
+	claim := j.weighAsBreach(release, guard.Doubt{Name: guard.WeakSign, Reason: "The version isn't proven worse than its control."})
 	c := j.rule.Case
 	goesOn := c != nil && c.Course.EndedAt.IsZero() && c.At.Sub(c.Since) >= blipMinutes*release.Minute
 	if !goesOn || claim.Attribution.Cause != rules.CauseUnknown {

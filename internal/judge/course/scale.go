@@ -25,8 +25,9 @@ const (
 	eventsPerBurst = 2
 	// MinBadEvents are more than one client's bad luck.
 	MinBadEvents = 3
-	// MinRequests are the fewest that show anything, and EnoughRequests give a rough share or mean.
-	MinRequests    = 10
+	// MinRequests are the fewest that show anything.
+	MinRequests = 10
+	// EnoughRequests give a rough share or mean.
 	EnoughRequests = 20
 )
 

@@ -63,8 +63,10 @@ const (
 
 // The waits of a test.
 const (
-	// lastingSeconds outlast most blips, and TotalFailureSeconds a restart.
-	lastingSeconds, TotalFailureSeconds = 180, 60
+	// lastingSeconds outlast most blips.
+	lastingSeconds = 180
+	// TotalFailureSeconds outlast a restart.
+	TotalFailureSeconds = 60
 	// SlowBlocks outlast a slow job. A clear slowdown may have had maxColdBlocks of them in its warm-up.
 	SlowBlocks, maxColdBlocks = 5, 3
 	// MinHarmEvents beyond the usual bad requests are more than one client's burst.

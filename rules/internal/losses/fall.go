@@ -14,6 +14,7 @@ import (
 // only the yardstick can tell.
 type fall struct {
 	*bake
+	fleet *fleet
 	meter *yardstick.Meter // nil: there is too little past
 	// lacksPast says that there is enough to see a fall, but to blame only a deep one.
 	lacksPast bool
@@ -42,7 +43,7 @@ func (f *fall) add(step *picture.Step, goodShare float64) {
 	usual = min(usual, f.calm, f.trend.rate())
 	// The instances then tell more than their sum.
 	areOthersServing := f.count(&step.Version.Counts).all < fallenShare*whole.all
-	if areOthersServing {
+	if areOthersServing || f.fleet.hasAnyGoneDown() {
 		usual = 0
 	}
 	minutes := f.meter.Finding().Minutes

@@ -74,7 +74,7 @@ func NewFinder(c *Config, d rules.Deployment) *Finder {
 	}
 	f.fleet = fleet{bake: &f.bake, total: &f.total}
 	f.fleet.roster.Rollout = course.RolloutOf(d)
-	f.fall = fall{bake: &f.bake}
+	f.fall = fall{bake: &f.bake, fleet: &f.fleet}
 	return f
 }
 

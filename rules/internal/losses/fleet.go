@@ -173,6 +173,15 @@ func (f *fleet) haveAllGoneQuiet(l *memberLoss) bool {
 	return !l.IsProven && left < CollapsedShare*l.onset.rate && (left < partShare*l.rate || f.countMembers(f.hasJustServed) == 0)
 }
 
+func (f *fleet) hasAnyGoneDown() bool {
+	for _, m := range f.members {
+		if m.isDown && !m.servedAt.IsZero() {
+			return true
+		}
+	}
+	return false
+}
+
 // hasLostHost reports whether an instance that served has gone down with all its neighbors. That is the matter of the rule instances.
 func (f *fleet) hasLostHost(m *member) bool {
 	down := 0
