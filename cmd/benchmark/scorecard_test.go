@@ -30,3 +30,18 @@ func TestLineThatTurnsWrongIsRecordedOnlyWithTheFlag(t *testing.T) {
 		}
 	}
 }
+
+func TestSeedsOfAnotherMillionArePrintedWithTheirTotals(t *testing.T) {
+	var seeds []draw.Scored
+	for _, seed := range draw.ListScoredFrom(2_000_000, 1) {
+		seeds = append(seeds, misjudged{seed})
+	}
+	var out strings.Builder
+	err := printSeeds(seeds, &out)
+	got := strings.Join(strings.Fields(out.String()), " ")
+	for _, want := range []string{" 2100000 |", "days 2000000 |", "bad passed 3"} {
+		if err != nil || !strings.Contains(got, want) {
+			t.Errorf("no %q in %q: %v", want, got, err)
+		}
+	}
+}
