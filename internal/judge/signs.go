@@ -57,7 +57,7 @@ func (s signs) doubtFallenCounters() {
 	for _, j := range s {
 		switch {
 		case !j.rule.JudgesRequests() || j.Verdict == rules.VerdictBlind:
-		case s.has(rules.SignSeveralProcesses):
+		case guard.SeveralProcesses.Applies(s.has(rules.SignSeveralProcesses)):
 			j.Verdict, j.MeasuredValue = rules.VerdictNoData, nil
 			j.Reason = "The requests of an instance go up and down without a sign of a restart. If several processes answer at its address, let them share their counters, or scrape each one."
 		case s.has(rules.SignCrashLoop) && j.Verdict == rules.VerdictNoData && j.Sign == "":

@@ -136,8 +136,12 @@ func (e *judge) allowForLayouts(result *guard.Finding) {
 	}
 	result.Reason += " " + doubt
 	withholdPass(result)
-	hasLasted := e.warmUpAge() >= time.Duration(e.Settings.WarmUpDuration)+guard.SlowBlocks*e.shift.BlockDuration
-	if isSlower && hasLasted && result.Verdict != rules.VerdictBreached && result.SequentialTest.EValue < e.requiredEValue() {
+	isProvenByTail := result.Verdict == rules.VerdictBreached || result.SequentialTest.EValue >= e.requiredEValue()
+	if !isSlower || isProvenByTail {
+		return
+	}
+	sinceWarmUp := e.warmUpAge() - time.Duration(e.Settings.WarmUpDuration)
+	if !guard.IsOnHold(guard.Symptom{Lasted: sinceWarmUp, Patience: guard.SlowBlocks * e.shift.BlockDuration}) {
 		result.Verdict = rules.VerdictBreached
 		result.Note(guard.NoPast, "It is unknown how much the mean usually varies.")
 		if mode := e.Settings.DistributionMode; mode < rules.ModeEnforce {

@@ -95,8 +95,9 @@ func (u *unattributed) addTo(c *Config, result *guard.Finding) {
 	}
 	result.Verdict, result.Sign = rules.VerdictInconclusive, rules.SignDoubt
 	result.Reason = symptom + " Of this version: " + result.Reason
-	hasLasted := u.last.Sub(u.since) >= max(c.Settings.Patience(), time.Duration(c.Settings.WarmUpDuration))
-	if hasLasted && u.recent.BadShare() >= minAskedShare {
+	lasted := u.last.Sub(u.since) // they may be of instances that started just then
+	facts := guard.Symptom{Lasted: lasted, Patience: c.Settings.Patience(), Age: lasted, TimeToStart: time.Duration(c.Settings.WarmUpDuration)}
+	if u.recent.BadShare() >= minAskedShare && !guard.IsOnHold(facts) {
 		result.Verdict, result.Sign = rules.VerdictBreached, ""
 		result.Note(guard.UnknownVersion, "The failed requests may have gone to another version.")
 	}

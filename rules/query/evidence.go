@@ -104,7 +104,8 @@ func (e *evidence) judge(at time.Time, result *rules.Evaluation, c controls) {
 	if at.Sub(e.worseAt) > time.Duration(e.settings.EvaluationInterval) {
 		e.worseSince = at
 	}
-	if e.worseAt = at; at.Sub(e.worseSince) < e.settings.Patience() {
+	e.worseAt = at
+	if guard.IsOnHold(guard.Symptom{Lasted: at.Sub(e.worseSince), Patience: e.settings.Patience()}) {
 		result.Sign = rules.SignDoubt
 		result.Reason += fmt.Sprintf(" This has lasted %s, a breach needs %s.", rules.Duration(at.Sub(e.worseSince)), rules.Duration(e.settings.Patience()))
 		return

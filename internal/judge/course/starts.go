@@ -25,6 +25,8 @@ type EarlierStarts struct {
 	WarmShare float64
 	// Journal has the first minutes of earlier releases, oldest first. It reaches further back than Past.
 	Journal []rules.StartupRecord
+	// UntilReady has the age at which each pod last became ready.
+	UntilReady []time.Duration
 }
 
 // UsualStart is what to expect of the next start: first a gap in which nothing serves, and then some cold minutes.
@@ -64,6 +66,11 @@ func LearnStart(earlier EarlierStarts) (s UsualStart) {
 	if n := len(earlier.Journal); n > 0 {
 		s.Releases = earlier.Journal[max(0, n-rememberedReleases):]
 		s.CleanInARow = earlier.Journal[n-1].CleanInARow
+	}
+	for _, took := range earlier.UntilReady {
+		if took <= picture.MaxDowntime { // a pod that failed one probe after days had no slow start
+			s.MaxDowntime = max(s.MaxDowntime, took)
+		}
 	}
 	past := earlier.Past
 	if past == nil {

@@ -7,7 +7,6 @@ import (
 )
 
 // guards is the one list of all that excuses, delays or limits a claim. Its order doesn't matter.
-// What makes a claim is up to its rule, such as how long instances must be down: see rules.RuleSettings.Patience.
 var guards = []Guard{
 	// Allowances: what doesn't count against a version. Rules ask for them while they count, before there is a claim.
 	{Name: ColdStart, Proof: "life/slow-fix: the bad version's errors go on while its fix rolls out"},
@@ -15,12 +14,26 @@ var guards = []Guard{
 	{Name: TimeOfDay, Proof: "proofs/errors: a job runs at this time every day"},
 	{Name: RaisedLevel, Proof: "life/across-releases: as bad as the last hour"},
 	{Name: MixOfRoutes, Proof: "life/route-latency: the slow route is called more"},
+	{Name: UnevenRequests, Proof: "release 911223"},
 	{Name: ControlInTrouble, Proof: "release 101038"},
 	{Name: Retrial, Proof: "life/ended-trouble: an outage across the end of the bake"},
 	{Name: EarlyCrashes, Proof: "life/instances: crashes at the start that have stopped pass"},
-	{Name: AddedInstance, Proof: "life/instances: instances that the autoscaler adds may start slowly"},
+	{Name: SeveralProcesses, Proof: "proofs/limit: three processes answer at one address, and had errors only at their start"},
+	{Name: LostInstance, Proof: "days 2000064"},
 	{Name: IdleService, Proof: "life/habits: a service that scales to zero passes on what it served"},
 	{Name: RuleWithoutData, Proof: "life/across-releases: as bad as the last hour"},
+
+	// Holds: has a symptom lasted? See hold.go.
+	{Name: "brief symptom", hold: briefSymptom, Proof: "proofs/symptoms: no one calls for a minute"},
+	{Name: "time to start", hold: timeToStart, Proof: "life/instances: a start of 90s passes"},
+	{Name: "usual length", hold: usualLength, Proof: "proofs/symptoms: requests come in batches, as they always have"},
+	{Name: "added instance", hold: addedInstance, Proof: "life/instances: instances that the autoscaler adds may start slowly"},
+	{Name: "pod being created", hold: podBeingCreated, Proof: "cluster/no-old-pod: one node needs six minutes for the image"},
+	{Name: "old pods serve", hold: oldPodsServe, Proof: "cluster/only-pods: a pod crashes once, and then needs four minutes beside the old one"},
+	{Name: "partial loss", hold: partialLoss, Proof: "proofs/symptoms: the caller of a route is away for four minutes"},
+	{Name: "small route", hold: smallRoute, Proof: "proofs/symptoms: the caller of a small route is away for eight minutes"},
+	{Name: "dip in demand", hold: dipInDemand, Proof: "proofs/symptoms: demand halves for seven minutes"},
+	{Name: "next restart", hold: nextRestart, Proof: "life/waits: a version does not pass between its first two crashes"},
 
 	// Waits: has a test seen enough? See wait.go.
 	{Name: "usual blip", wait: usualBlip, Proof: "life/gaps: the usual gap pages no one"},
@@ -86,13 +99,14 @@ var guards = []Guard{
 	{Name: "unproven", limit: unproven, topic: aboutUndecided, Proof: "proofs/durations: beside a harmless shift, a small route is slow for a minute"},
 }
 
-// Guard is one exception to "a worse version goes back". It has one of the three functions, or none if it is an allowance.
+// Guard is one exception to "a worse version goes back". It has one of the four functions, or none if it is an allowance.
 type Guard struct {
 	Name Name
 	// Proof is a watch that goes wrong without it: a test in the testdata of package plantest, or a drawn one.
 	// To see "release 100169": go run ./cmd/benchmark -draw -seed 100169 -runs 1 -explain
 	Proof string
 
+	hold  func(Symptom) bool
 	wait  func(Run) Wait
 	doubt func(Doubt) rules.Power
 	limit func(*Case) *Limit // returns nil if it has nothing to say

@@ -12,10 +12,12 @@ const (
 	TimeOfDay        Name = "time of day"        // trouble that most days have at this time
 	RaisedLevel      Name = "raised level"       // trouble that filled the half hour before the deployment
 	MixOfRoutes      Name = "mix of routes"      // a route that was always bad is called more
+	UnevenRequests   Name = "uneven requests"    // some take far longer than others, so their mean varies more by chance
 	ControlInTrouble Name = "control in trouble" // the old version, known by its label, isn't clearly better
 	Retrial          Name = "retrial"            // trouble that is long over is forgotten
 	EarlyCrashes     Name = "early crashes"      // they stopped within the time of a start
-	AddedInstance    Name = "added instance"     // one that the autoscaler adds may wait for its host
+	SeveralProcesses Name = "several processes"  // they answer at one address, so their counters only seem to grow
+	LostInstance     Name = "lost instance"      // its requests are judged as its own, and not again as a fall of the whole service
 	IdleService      Name = "idle service"       // it is judged by what it served before it rested
 	RuleWithoutData  Name = "rule without data"  // a default rule that can't see this service holds no pass back
 )

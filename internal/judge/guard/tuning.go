@@ -74,3 +74,15 @@ const (
 	// A version that fails half of few requests seldom stays below crippledShare. minCrippledEvents are more than one client's retries.
 	crippledShare, minCrippledEvents = 1.0 / 3, 20
 )
+
+// The holds of a symptom.
+const (
+	// patiencesToCreate make nine minutes by default, which is just within Kubernetes' own deadline for a rollout.
+	patiencesToCreate = 4
+	// DrainMinutes outlast a restart, and the draining of an instance.
+	DrainMinutes = 5
+	// dipMinutes outlast most dips of real demand.
+	dipMinutes = 8
+	// CrashLoopEnd is how long a crash loop must have stopped. Kubernetes waits up to 5m between restarts.
+	CrashLoopEnd = 6 * time.Minute
+)

@@ -142,8 +142,6 @@ func (e *evidence) judgeName(name string) (*alert, state, string) {
 // judge continues the sentence "Alert HighErrorRate …".
 func (e *evidence) judge(a *alert) (state, string) {
 	fires, ordinary := a.firing.to.Equal(e.at), e.whyOrdinary(a)
-	// Alerts of other services may be evaluated a little later.
-	wait := time.Duration(cmp.Or(e.settings.MinBreachDuration, min(rules.Duration(time.Minute), 4*e.settings.EvaluationInterval)))
 	switch {
 	case ordinary != "" && fires:
 		return ignored, "fires, but doesn't count: " + ordinary
@@ -151,7 +149,7 @@ func (e *evidence) judge(a *alert) (state, string) {
 		return quiet, ""
 	case e.verifiesRollback && fires:
 		return breached, "still fires"
-	case fires && e.at.Sub(a.firing.from) >= wait && e.at.Sub(e.deployedAt) >= time.Duration(e.settings.WarmUpDuration):
+	case fires && !guard.IsOnHold(e.symptomOf(a)):
 		a.breachedAt = e.at
 		return breached, "has begun to fire"
 	case e.at.Sub(a.breachedAt) < hold:
@@ -162,6 +160,15 @@ func (e *evidence) judge(a *alert) (state, string) {
 		return beginning, "is pending"
 	}
 	return quiet, ""
+}
+
+// symptomOf returns the guards' facts about an alert that fires.
+func (e *evidence) symptomOf(a *alert) guard.Symptom {
+	untilOthersFire := min(rules.Duration(time.Minute), 4*e.settings.EvaluationInterval) // their services' may be evaluated later
+	return guard.Symptom{
+		Lasted: e.at.Sub(a.firing.from), Patience: time.Duration(cmp.Or(e.settings.MinBreachDuration, untilOthersFire)),
+		Age: e.at.Sub(e.deployedAt), TimeToStart: time.Duration(e.settings.WarmUpDuration),
+	}
 }
 
 // whyOrdinary returns "" if the alert is news.

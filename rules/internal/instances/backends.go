@@ -3,6 +3,8 @@ package instances
 import (
 	"slices"
 	"time"
+
+	"github.com/bakewatch/bakewatch/internal/judge/guard"
 )
 
 // backends is what a proxy's health checks have shown.
@@ -55,7 +57,7 @@ func (b *backends) add(at time.Time, step time.Duration, now []float64) {
 	if wasUp && b.allDown > 0 {
 		b.outages = append(b.outages, at)
 	}
-	b.outages = slices.DeleteFunc(b.outages, func(t time.Time) bool { return at.Sub(t) > 2*crashLoopEnd })
+	b.outages = slices.DeleteFunc(b.outages, func(t time.Time) bool { return at.Sub(t) > 2*guard.CrashLoopEnd })
 }
 
 // prolong returns for how long something has been so without a break.

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/bakewatch/bakewatch/internal/judge/guard"
-	"github.com/bakewatch/bakewatch/internal/judge/picture"
 )
 
 // manyInstances fail at once less often than ordinary life takes one.
@@ -18,14 +17,15 @@ type downtime struct{ afterRunning, atStart time.Duration }
 func (e *targetEvidence) findDown(least downtime) group {
 	isServed := e.version.has((*instance).serves)
 	down := e.version.where(func(i *instance) bool {
-		// The version has shown that it starts, so one that the autoscaler adds more likely waits for its host.
-		if guard.AddedInstance.Applies(isServed && !i.hasBeenUp() && e.isAfterRollout(i.since)) {
-			return i.timeDown(e.at) >= max(least.atStart, picture.MaxDowntime)
+		if i.isUp() {
+			return false
 		}
+		s := guard.Symptom{Lasted: i.timeDown(e.at), Patience: least.afterRunning}
 		if i.isStarting() {
-			return i.timeDown(e.at) >= least.atStart
+			s = guard.Symptom{Age: i.timeDown(e.at), TimeToStart: least.atStart}
+			s.IsOfAddedInstance = isServed && !i.hasBeenUp() && e.isAfterRollout(i.since)
 		}
-		return i.timeDown(e.at) >= least.afterRunning
+		return !guard.IsOnHold(s)
 	})
 	if len(down) < len(e.version) && e.countLosses(down) < e.countUsuallyDown()+manyInstances {
 		return nil

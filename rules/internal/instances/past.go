@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/bakewatch/bakewatch/internal/judge/course"
+	"github.com/bakewatch/bakewatch/internal/judge/guard"
 	"github.com/bakewatch/bakewatch/internal/judge/picture"
 )
 
@@ -74,9 +75,14 @@ func (p *past) timeToStart(c *config) time.Duration {
 	return max(c.patience, time.Duration(c.settings.WarmUpDuration), course.TimeToStart(p.longestStart)+c.interval)
 }
 
+// mayBeStart asks the guards about trouble that was last seen so long after a start.
+func (p *past) mayBeStart(c *config, age time.Duration) bool {
+	return guard.IsOnHold(guard.Symptom{Age: age, TimeToStart: p.timeToStart(c)})
+}
+
 // usualGap lets other rules wait for a start as long as this one does, and no longer.
 func (p *past) usualGap(c *config, lasted time.Duration) time.Duration {
-	if lasted >= p.timeToStart(c) {
+	if !p.mayBeStart(c, lasted) {
 		return 0
 	}
 	return p.longestStart

@@ -134,7 +134,8 @@ func (e *proxyEvidence) judgeAnswers(result *guard.Finding) {
 	result.Reason = fmt.Sprintf("The proxy reaches no backend for %s of requests (%s of %s). This has lasted %s.",
 		quantity.Format(unavailable/answers, quantity.UnitRatio), quantity.FormatNumber(unavailable), quantity.FormatNumber(answers), formatDuration(e.failing))
 	result.AddSubject(rules.Figure{Title: "Requests that reach no backend", Value: unavailable / answers, Unit: string(quantity.UnitRatio)})
-	if e.failing < e.timeToStart(e.config) || !goesOn && !e.wasBreached {
+	endedBeforeBreach := !goesOn && !e.wasBreached
+	if endedBeforeBreach || e.mayBeStart(e.config, e.failing) {
 		result.Verdict, result.Sign = rules.VerdictInconclusive, rules.SignDoubt
 	}
 	e.wasBreached = result.Verdict == rules.VerdictBreached
@@ -145,17 +146,18 @@ func (e *proxyEvidence) isInCrashLoop() bool {
 	if len(outages) < restartsOfCrashLoop {
 		return false
 	}
-	outlastsStart := outages[len(outages)-1].Sub(e.deployedAt) >= e.timeToStart(e.config)
+	outlastsStart := !e.mayBeStart(e.config, outages[len(outages)-1].Sub(e.deployedAt))
 	return outlastsStart && isUnusual(len(outages), e.restartsPerSecond, e.at.Sub(outages[0]))
 }
 
 func (e *proxyEvidence) judgeBackends(result *guard.Finding) {
-	b, timeToStart := &e.backends, e.timeToStart(e.config)
+	b := &e.backends
+	outlastsStart := func(down time.Duration) bool { return down > 0 && !e.mayBeStart(e.config, down) }
 	switch {
-	case b.allDown >= timeToStart: // or it has scaled to zero: only the expected work tells
+	case outlastsStart(b.allDown): // or it has scaled to zero: only the expected work tells
 		result.Verdict, result.Sign, result.Reason = rules.VerdictLowTraffic, "", fmt.Sprintf("The proxy has had no healthy backend for %s.", formatDuration(b.allDown))
 		result.Harm = result.Reason
-	case b.someDown >= timeToStart:
+	case outlastsStart(b.someDown):
 		result.Verdict, result.Sign = rules.VerdictBreached, ""
 		result.Reason = fmt.Sprintf("%d backends have failed the proxy's health checks for %s.", b.unhealthy, formatDuration(b.someDown))
 		result.Note(guard.UnknownVersion, "The proxy doesn't tell which version they have.")

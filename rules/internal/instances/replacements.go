@@ -49,10 +49,15 @@ func (e *targetEvidence) findReplacements() *replacements {
 	}
 	r.describeDeaths(e.interval)
 
-	// People may roll the instances twice, and a dependency may not be up at the start.
-	isLoop := r.AreLoop() && (r.haveFailed || r.Most >= restartsOfCrashLoop)
-	goesOn := r.last.Sub(r.dead[0].from) >= e.timeToStart(e.config) && e.at.Sub(r.last) < r.Uptime+crashLoopEnd
-	if !isLoop || !goesOn || r.mayBeScaling() || !isUnusual(len(r.dead), e.departuresPerSecond, e.at.Sub(r.first)) {
+	mayBeRolledTwice := !r.haveFailed && r.Most < restartsOfCrashLoop
+	haveStopped := e.at.Sub(r.last) >= r.Uptime+guard.CrashLoopEnd
+	areUsual := !isUnusual(len(r.dead), e.departuresPerSecond, e.at.Sub(r.first))
+	switch {
+	case !r.AreLoop(), haveStopped:
+		return nil
+	case mayBeRolledTwice, areUsual, r.mayBeScaling():
+		return nil
+	case e.mayBeStart(e.config, r.last.Sub(r.dead[0].from)):
 		return nil
 	}
 	return r

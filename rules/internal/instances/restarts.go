@@ -13,8 +13,6 @@ import (
 
 const (
 	restartsOfCrashLoop = 3
-	// crashLoopEnd is how long a crash loop must have stopped. Kubernetes waits up to 5m between restarts.
-	crashLoopEnd = 6 * time.Minute
 	// briefRun is less than people leave between two restarts.
 	briefRun = time.Minute
 )
@@ -59,7 +57,7 @@ func (e *targetEvidence) findRestarts() (r restarts) {
 		r.count += len(i.restarts)
 		r.Most = max(r.Most, len(deaths))
 		r.last = later(r.last, last)
-		if last.Sub(i.since) >= e.timeToStart(e.config) && e.at.Sub(last) < crashLoopEnd {
+		if e.at.Sub(last) < guard.CrashLoopEnd && !e.mayBeStart(e.config, last.Sub(i.since)) {
 			r.goOn = true
 		}
 	}
@@ -141,13 +139,18 @@ func (e *targetEvidence) judgeRestarts(result *guard.Finding, r restarts) {
 	}
 }
 
-// awaitsNextRestart keeps a version from passing between two crashes.
+// awaitsNextRestart reports whether unusual restarts allow neither a breach nor a pass yet.
 func (e *targetEvidence) awaitsNextRestart(r restarts) bool {
-	if r.areRepeated && (r.areLoop || !r.LoseNothing) {
+	keepLosingRequests := r.areRepeated && !r.LoseNothing
+	switch {
+	case r.areLoop, keepLosingRequests: // a breach while they go on, and no pass while they pause
 		return !r.goOn
+	case e.settings.IsRaised: // the plan says that any are too many
+		return false
 	}
-	mayBeginLoop := r.AreAtSameAge && (r.areRepeated || r.Uptime <= crashLoopEnd) && e.at.Sub(r.last) <= r.Uptime+2*e.interval
-	return mayBeginLoop && r.LoseNothing && !e.settings.IsRaised
+	timeToSee := 2 * e.interval
+	recent := guard.RecentRestarts{Restarts: r.Restarts, AreRepeated: r.areRepeated, SinceLast: e.at.Sub(r.last) - timeToSee}
+	return guard.IsOnHold(guard.Symptom{Restarts: recent})
 }
 
 func (e *targetEvidence) claimCrashes(result *guard.Finding, r restarts, reason string) {
@@ -159,11 +162,14 @@ func (e *targetEvidence) claimCrashes(result *guard.Finding, r restarts, reason 
 	e.doubtTheirVersion(result, r.of)
 }
 
-// mayCrash leaves a start the same time to stop crashing as proven restarts do.
+// mayCrash reports whether the instance's counters still fall like those of a crash loop, after its time to start.
 func (e *targetEvidence) mayCrash(i *instance) bool {
+	if !i.hasVersion() || i.mayCrashSince.IsZero() {
+		return false
+	}
 	lastSign := later(later(i.doubtfulFallAt, i.downSince), i.lastRestart())
-	goesOn := e.at.Sub(i.since) >= e.timeToStart(e.config) && e.at.Sub(lastSign) < 2*briefRun
-	return goesOn && i.hasVersion() && !i.mayCrashSince.IsZero()
+	goesOn := e.at.Sub(lastSign) < 2*briefRun
+	return goesOn && !e.mayBeStart(e.config, e.at.Sub(i.since))
 }
 
 // claimLikelyCrashes is for processes without a start time that live for about one scrape. The proof can take minutes.

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/bakewatch/bakewatch/internal/judge/guard"
 	"github.com/bakewatch/bakewatch/internal/judge/picture"
 	"github.com/bakewatch/bakewatch/internal/judge/yardstick"
 	"github.com/bakewatch/bakewatch/rules/quantity"
@@ -43,7 +44,7 @@ func (f *fall) add(step *picture.Step, goodShare float64) {
 	usual = min(usual, f.calm, f.trend.rate())
 	// The instances then tell more than their sum.
 	areOthersServing := f.count(&step.Version.Counts).all < fallenShare*whole.all
-	if areOthersServing || f.fleet.hasAnyGoneDown() {
+	if areOthersServing || guard.LostInstance.Applies(f.fleet.hasAnyGoneDown()) {
 		usual = 0
 	}
 	minutes := f.meter.Finding().Minutes
@@ -64,7 +65,9 @@ func (f *fall) find() *Loss {
 		lasted = max(lasted, f.at.Sub(found.Since))
 	}
 	s := Shortfall{Tally: Expect(found.Usual*lasted.Seconds(), found.Now.Mean()*lasted.Seconds(), lasted)}
-	s.IsProven = found.IsBeyond() && s.hasLasted(max(f.Patience, fallMinutes*f.Minute))
+	symptom := f.symptomOf(&s)
+	symptom.Missing.MayBeDemand = true
+	s.IsProven = found.IsBeyond() && s.hasLasted(symptom)
 	if !s.isSuspect() {
 		return nil
 	}

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/bakewatch/bakewatch/internal/judge/guard"
 	"github.com/bakewatch/bakewatch/internal/judge/yardstick"
 )
 
@@ -41,14 +42,15 @@ const (
 	fateUnknown
 )
 
-// fateBy puts the burden of proof on the loss. One that is only likely gets twice the patience to become clear.
-func (s *Shortfall) fateBy(o odds, patience time.Duration) fate {
+// fateBy puts the burden of proof on the loss. One that is only likely gets twice the guards' time to become clear.
+func fateBy(o odds, s guard.Symptom) fate {
+	s.Lasted /= 2
 	switch {
 	case o >= clearOdds:
 		return fateLost
 	case o <= -clearOdds:
 		return fateMoved
-	case o > 0 && s.Duration < 2*patience:
+	case o > 0 && guard.IsOnHold(s):
 		return fateOpen
 	}
 	return fateUnknown
@@ -85,7 +87,7 @@ func learnNoise(s yardstick.Series) noise {
 	means, row := meansOf(s), max(s.Step, time.Second).Seconds()
 	ofRows, isKnown := varianceOfChanges(means, 1)
 	if !isKnown {
-		ofRows, row = unknownDrift*unknownDrift/4, (partMinutes * time.Minute).Seconds()
+		ofRows, row = unknownDrift*unknownDrift/4, (guard.DrainMinutes * time.Minute).Seconds()
 	}
 	ofBlocks, isKnown := varianceOfChanges(means, block)
 	if !isKnown {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/bakewatch/bakewatch/internal/ceiling"
 	"github.com/bakewatch/bakewatch/internal/judge/course"
+	"github.com/bakewatch/bakewatch/internal/judge/guard"
 	"github.com/bakewatch/bakewatch/internal/judge/picture"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/quantity"
@@ -41,11 +42,9 @@ type bake struct {
 
 func (b *bake) age() time.Duration { return b.at.Sub(b.deployedAt) }
 
-func (b *bake) patienceFor(isGrave bool) time.Duration {
-	if isGrave {
-		return b.Patience
-	}
-	return max(b.Patience, partMinutes*b.Minute)
+// symptomOf returns the guards' facts about a shortfall.
+func (b *bake) symptomOf(s *Shortfall) guard.Symptom {
+	return guard.Symptom{Lasted: s.Duration, Patience: b.Patience, Missing: guard.MissingAnswers{Minute: b.Minute}}
 }
 
 // Finder follows one deployment.

@@ -215,7 +215,10 @@ func (f *fleet) judge(m *member, heads headcount, suspects int) *Loss {
 	vacancies := min(suspects, l.serving-heads.serving)
 	lost := float64(max(1, vacancies)) * (l.rate - l.Served/l.Duration.Seconds())
 	found := &Loss{Instance: m.Name, IsReplaced: l.refused >= mostOf*l.lost(), IsGrave: f.total.lacksGravely(lost, l.onset)}
-	patience, name := f.patienceFor(found.IsGrave && !m.isDown), fmt.Sprintf("Instance %.80q", m.Name)
+	found.IsGrave = found.IsGrave && !m.isDown // perhaps only its scrapes fail
+	symptom := f.symptomOf(&l.Shortfall)
+	symptom.Missing.AreOfPart = !found.IsGrave
+	name := fmt.Sprintf("Instance %.80q", m.Name)
 	fate := l.fate
 	switch {
 	case l.IsProven, found.IsReplaced:
@@ -223,9 +226,9 @@ func (f *fleet) judge(m *member, heads headcount, suspects int) *Loss {
 	case vacancies <= 0:
 		fate = fateMoved
 	case fate == fateOpen:
-		fate = l.fateBy(f.total.weigh(lost, l.onset), patience)
+		fate = fateBy(f.total.weigh(lost, l.onset), symptom)
 	}
-	if l.hasLasted(patience) {
+	if l.hasLasted(symptom) {
 		l.fate, l.IsProven = fate, fate == fateLost
 	}
 	switch {
@@ -235,7 +238,6 @@ func (f *fleet) judge(m *member, heads headcount, suspects int) *Loss {
 		return remarkOn(name, l.Shortfall)
 	}
 	found.Shortfall = l.Shortfall
-	found.IsGrave = found.IsGrave && !m.isDown // perhaps only its scrapes fail
 	found.Reason = fmt.Sprintf("%s has lost its good answers: %s All instances together give %s a second, and gave %s before.",
 		name, l.describe(), formatRate(l.onset.rate-f.total.fallSince(l.onset)), formatRate(l.onset.rate))
 	return found

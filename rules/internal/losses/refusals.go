@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/bakewatch/bakewatch/internal/judge/guard"
 	"github.com/bakewatch/bakewatch/internal/judge/picture"
 	"github.com/bakewatch/bakewatch/internal/judge/yardstick"
 	"github.com/bakewatch/bakewatch/rules/quantity"
@@ -67,7 +68,7 @@ func (r *refusals) add(step *picture.Step, now onset) {
 	}
 	own, whole := r.count(&step.Version.Counts), r.count(&step.Whole.Counts)
 	r.own, r.old = r.own.plus(own), r.old.plus(whole.minus(own))
-	r.lately.add(own, r.at, partMinutes*r.Minute/2)
+	r.lately.add(own, r.at, guard.DrainMinutes*r.Minute/2)
 	r.ofBake = r.ofBake.plus(own)
 	t := r.tallyOf(own)
 	t.byRate -= r.usualRate * r.Interval.Seconds() * ratio(own.all, whole.all) // when users leave, the same refusals are a larger share
@@ -76,14 +77,14 @@ func (r *refusals) add(step *picture.Step, now onset) {
 		r.mostFrequent = findMostFrequent(step.Version.Split(r.Measure, picture.ByRoute).Parts)
 	}
 
-	patience := r.Patience
+	symptom := r.symptomOf(&r.Shortfall)
 	if r.Served > CollapsedShare*r.Expected() {
-		patience = max(patience, r.spell)
+		symptom.UsualLength = r.spell
 	}
 	switch {
 	case r.replaceGoodAnswers():
-		r.IsProven = r.hasLasted(patience)
-	case r.Duration > patience: // the total of that time says less and less
+		r.IsProven = r.hasLasted(symptom)
+	case r.Duration > max(r.Patience, symptom.UsualLength): // the total of that time says less and less
 		r.Shortfall = Shortfall{}
 	}
 }
@@ -109,7 +110,7 @@ func (r *refusals) find() *Loss {
 	if r.spell > 0 { // the service has always had bursts
 		return now
 	}
-	return findWorst(now, r.bursts.add(now, r.at, partMinutes*r.Minute))
+	return findWorst(now, r.bursts.add(now, r.at, guard.DrainMinutes*r.Minute))
 }
 
 // bursts are losses that end before they are proven.
@@ -124,7 +125,7 @@ func (b *bursts) add(now *Loss, at time.Time, pause time.Duration) *Loss {
 	if at.Sub(b.seenAt) > pause {
 		b.count = 0
 	}
-	if now != nil && now.hasLasted(0) {
+	if now != nil && (now.IsProven || now.isClear()) {
 		if at.Sub(b.seenAt) > now.Duration {
 			b.count++
 		}

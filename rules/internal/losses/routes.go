@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/bakewatch/bakewatch/internal/ceiling"
+	"github.com/bakewatch/bakewatch/internal/judge/guard"
 	"github.com/bakewatch/bakewatch/internal/judge/picture"
 	"github.com/bakewatch/bakewatch/rules"
 )
@@ -296,15 +297,15 @@ func nameOthers(suspects []*route, named string) string {
 func (rs *routes) judge(r *route, lost float64, haveMoved bool) *Loss {
 	l := r.own
 	found := &Loss{Route: r.name, Labels: l.labels, IsReplaced: l.refused.isSuspect(), IsGrave: rs.total.lacksGravely(lost, l.onset)}
-	s, spell, patience := &l.refused, r.refused.spell, rs.patienceFor(found.IsGrave)
-	if !found.IsReplaced {
-		s, spell = &l.missing, r.missing.spell
-		if r.ofOthers < smallShare {
-			patience *= 2
-		}
+	s, spell := &l.missing, r.missing.spell
+	if found.IsReplaced {
+		s, spell = &l.refused, r.refused.spell
 	}
+	symptom := rs.symptomOf(s)
+	symptom.Missing.AreOfPart = !found.IsGrave
+	symptom.Missing.AreOfSmallRoute = !found.IsReplaced && r.ofOthers < smallShare
 	if haveMoved && !s.IsProven {
-		l.hasMoved = s.hasLasted(patience)
+		l.hasMoved = s.hasLasted(symptom)
 		return nil
 	}
 	fate, name := fateLost, fmt.Sprintf("%.80s", r.name)
@@ -313,18 +314,18 @@ func (rs *routes) judge(r *route, lost float64, haveMoved bool) *Loss {
 		if now > 0 {
 			now = max(0, now+l.lowestOdds)
 		}
-		fate = s.fateBy(now, patience)
-		if s.hasLasted(patience) {
+		fate = fateBy(now, symptom)
+		if s.hasLasted(symptom) {
 			l.lowestOdds = min(l.lowestOdds, now)
 		}
 	}
 	switch {
-	case fate == fateMoved, s.Duration < spell:
+	case fate == fateMoved, guard.IsOnHold(guard.Symptom{Lasted: s.Duration, UsualLength: spell}):
 		return nil
 	case fate == fateUnknown:
 		return remarkOn(name, *s)
 	}
-	s.IsProven = fate == fateLost && s.hasLasted(patience)
+	s.IsProven = fate == fateLost && s.hasLasted(symptom)
 	found.Shortfall = *s
 	found.Reason = name + " has lost its good answers: " + s.describe()
 	if found.IsReplaced {

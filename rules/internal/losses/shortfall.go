@@ -5,6 +5,7 @@ import (
 	"math"
 	"time"
 
+	"github.com/bakewatch/bakewatch/internal/judge/guard"
 	"github.com/bakewatch/bakewatch/internal/judge/picture"
 	"github.com/bakewatch/bakewatch/rules"
 )
@@ -81,10 +82,18 @@ func (s *Shortfall) isSuspect() bool {
 	return s.IsProven || s.Expected() >= MinExpectedToDoubt && s.deviations() >= deviationsToDoubt && s.Duration > picture.LongestScrape
 }
 
-// hasLasted reports whether it is beyond chance, and still goes on after so long.
-func (s *Shortfall) hasLasted(patience time.Duration) bool {
-	isClear := s.Expected() >= MinExpectedToBreach && s.deviations() >= deviationsToBreach
-	return s.IsProven || isClear && s.Duration >= patience && s.recovery.Served == 0
+// isClear reports whether it is beyond chance, and still goes on.
+func (s *Shortfall) isClear() bool {
+	isBeyondChance := s.Expected() >= MinExpectedToBreach && s.deviations() >= deviationsToBreach
+	return isBeyondChance && s.recovery.Served == 0
+}
+
+// hasLasted reports whether it is clear, and no guard wants to see more of it.
+func (s *Shortfall) hasLasted(symptom guard.Symptom) bool {
+	if s.IsProven {
+		return true
+	}
+	return s.isClear() && !guard.IsOnHold(symptom)
 }
 
 // average is a rate whose past fades.

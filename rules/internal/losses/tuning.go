@@ -52,10 +52,6 @@ const mostOf = 0.5
 
 // Times in minutes, which are shorter in a very short bake.
 const (
-	// partMinutes outlast a restart, and the draining of an instance.
-	partMinutes = 5
-	// fallMinutes outlast most dips of real demand.
-	fallMinutes = 8
 	// memoryMinutes have enough answers for a rate, and little drift.
 	memoryMinutes = 4
 	// trendMinutes follow the time of day, but no sudden fall.

@@ -112,7 +112,7 @@ func (e *evidence) failsAtStart(p *pod) bool {
 
 func (e *evidence) addStart(s *course.Start) {
 	failing := e.claim.pods
-	s.IsPending = all(failing, func(p *pod) bool { return (p.symptom == neverReady || p.symptom == starting) && p.crashes.count() == 0 })
+	s.IsPending = all(failing, func(p *pod) bool { return p.symptom.isOfStart() && p.crashes.count() == 0 })
 	s.Deadline = min(failing[0].deadline, maxDeadline)
 
 	isOneFine := slices.ContainsFunc(e.own, func(p *pod) bool { return p.symptom == "" })
@@ -134,7 +134,7 @@ func (e *evidence) findServed(c *guard.Case) course.Served {
 
 // Downtime says since when no pod of any version is ready, and how long a start may take if that is the reason.
 func (e *evidence) Downtime() (since time.Time, usual time.Duration) {
-	if all(e.own, func(p *pod) bool { return p.symptom == starting || p.symptom == neverReady }) {
+	if all(e.own, func(p *pod) bool { return p.symptom.isOfStart() }) {
 		usual = e.longestStart
 	}
 	return e.downSince, usual

@@ -69,7 +69,7 @@ func (e *evidence) suffers(p *pod) bool {
 func (e *evidence) addEarlierPods(c *guard.Case) {
 	isAtStart := e.failsAtStart(first(e.claim.pods))
 	level, since := e.measureEarlierPods(time.Time{})
-	if young, youngSince := e.measureEarlierPods(e.deployedAt.Add(-maxLearnedStart)); isAtStart && young.Mean() > level.Mean() {
+	if young, youngSince := e.measureEarlierPods(e.deployedAt.Add(-picture.MaxDowntime)); isAtStart && young.Mean() > level.Mean() {
 		level, since = young, youngSince
 	}
 	switch suffer := c.Scale().Suffers(level); {

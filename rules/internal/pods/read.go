@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/bakewatch/bakewatch/internal/judge/course"
+	"github.com/bakewatch/bakewatch/internal/judge/guard"
 	"github.com/bakewatch/bakewatch/rules"
 )
 
@@ -94,6 +95,7 @@ func (e *evidence) read(got []rules.QueryResult) {
 		e.update(p, s)
 		e.addToGroup(p)
 	}
+	e.learnStart()
 	for _, group := range [][]*pod{e.own, e.earlier, e.evicted} {
 		slices.SortFunc(group, func(a, b *pod) int { return strings.Compare(a.name, b.name) })
 		for _, p := range group {
@@ -120,16 +122,26 @@ func (e *evidence) addToGroup(p *pod) {
 			e.evicted = append(e.evicted, p)
 		}
 	case isOwn:
-		if e.own = append(e.own, p); e.firstStartAt.IsZero() || p.startedAt.Before(e.firstStartAt) {
+		e.own = append(e.own, p)
+		if e.firstStartAt.IsZero() || p.startedAt.Before(e.firstStartAt) {
 			e.firstStartAt = p.startedAt
 		}
 	case e.previous == "" || p.version == "" || isSameRevision(p.version, e.previous):
 		e.earlier = append(e.earlier, p)
 		e.learnExits(p)
-		if took := p.readyChangedAt.Sub(p.startedAt); p.isReady && took <= maxLearnedStart && p.crashes.lifetime < e.patience/2 {
-			e.longestStart = max(e.longestStart, took)
+	}
+}
+
+// learnStart goes by the previous version's pods, and by what those have shown that the rollout has deleted.
+func (e *evidence) learnStart() {
+	earlier := course.EarlierStarts{UntilReady: []time.Duration{e.longestStart}}
+	for _, p := range e.earlier {
+		ranBeforeCrash := p.crashes.lifetime >= e.patience/2 // that run would count as a part of its start
+		if p.isReady && !ranBeforeCrash {
+			earlier.UntilReady = append(earlier.UntilReady, p.readyChangedAt.Sub(p.startedAt))
 		}
 	}
+	e.longestStart = course.LearnStart(earlier).MaxDowntime
 }
 
 // isSameRevision allows for a pipeline that spells the version in another way than the image does.
@@ -181,12 +193,15 @@ func (e *evidence) forgiveCrashes(p *pod) {
 		c.forgiven, c.clean = min(c.total, c.forgiven+c.clean), 0
 	}
 	lastRunAt := c.lastAt.Add(-c.lifetime)
-	switch isAtStart := c.lastAt.Sub(p.startedAt) < p.timeToStart; {
+	haveStopped := p.isReady && !e.mayCrashAgain(p)
+	wereAllEarly := c.lastAt.Sub(p.startedAt) < p.timeToStart || c.lastAt.Before(e.deployedAt)
+	wereOthersEarly := lastRunAt.Sub(p.startedAt) < min(p.timeToStart, c.lifetime/2) || lastRunAt.Before(e.deployedAt)
+	switch {
 	case c.count() == 0:
 		c.firstAt = time.Time{}
-	case p.isReady && !e.mayCrashAgain(p) && (isAtStart || c.lastAt.Before(e.deployedAt)):
+	case guard.EarlyCrashes.Applies(wereAllEarly && haveStopped):
 		c.forgiven, c.firstAt = c.total, time.Time{}
-	case c.lifetime > e.patience && (lastRunAt.Sub(p.startedAt) < min(p.timeToStart, c.lifetime/2) || lastRunAt.Before(e.deployedAt)):
+	case guard.EarlyCrashes.Applies(wereOthersEarly && c.lifetime > e.patience): // only the last one counts
 		c.forgiven, c.firstAt = c.total-1, c.lastAt
 	case c.firstAt.IsZero() && c.count() == 1:
 		c.firstAt = c.lastAt

@@ -9,6 +9,7 @@ import (
 	"unicode"
 
 	"github.com/bakewatch/bakewatch/internal/judge/course"
+	"github.com/bakewatch/bakewatch/internal/judge/guard"
 )
 
 // symptom completes "2 of 3 pods …".
@@ -43,6 +44,8 @@ func (s symptom) family() symptom {
 	return s
 }
 
+func (s symptom) isOfStart() bool { return s == starting || s == neverReady }
+
 // readWaiting returns no symptom for a container that runs.
 func (e *evidence) readWaiting(p *pod) (symptom, course.Obstacle) {
 	if p.waiting == nil {
@@ -67,31 +70,50 @@ func (e *evidence) readWaiting(p *pod) (symptom, course.Obstacle) {
 }
 
 func (e *evidence) findTrouble(p *pod) trouble {
-	since, allowed := latest(p.readyChangedAt, p.startedAt), e.patience
-	s, obstacle := e.readWaiting(p)
+	t := trouble{since: latest(p.readyChangedAt, p.startedAt)}
+	t.symptom, t.obstacle = e.readWaiting(p)
+	isRunning := t.symptom == ""
+	wasJustUnready := p.symptom == unready && e.at.Sub(t.since) < e.patience/2
+	wasThisRunReady := p.wasReady && !p.runsSince.After(t.since)
 	switch {
 	case e.restsAsUsual(p):
 		return trouble{}
-	case s == crashing, s == "" && p.crashes.count() > 0 && !e.exitedAsUsual(p) && e.mayCrashAgain(p) && (p.isReady || e.at.Sub(p.runsSince) < p.timeToStart):
+	case t.symptom == crashing, isRunning && e.isBetweenCrashes(p):
 		return e.judgeCrashes(p)
-	case p.isReady && p.symptom == unready && e.at.Sub(since) < e.patience/2: // it may come and go
+	case p.isReady && wasJustUnready: // it may come and go
 		return trouble{symptom: unready, since: e.at}
 	case p.isReady:
 		return trouble{}
-	case s == "" && p.wasReady && !p.runsSince.After(since):
-		s = unready
-	case s == "": // waiting costs nothing while the previous version serves
-		if s, since, allowed = neverReady, p.runsSince, p.timeToStart; e.doesEarlierServe() {
-			allowed = max(allowed, 2*e.patience)
-		}
-	case s == starting:
-		allowed = max(p.timeToStart, 4*e.patience)
-	case s == p.symptom:
-		since = p.since
-	case p.symptom != "":
-		since = e.at
+	case isRunning && wasThisRunReady:
+		t.symptom = unready
+	case isRunning:
+		t.symptom, t.since = neverReady, p.runsSince
+	case t.symptom == starting:
+	case t.symptom == p.symptom: // it goes on
+		t.since = p.since
+	case p.symptom != "": // it follows other trouble
+		t.since = e.at
 	}
-	return trouble{s, obstacle, since, e.at.Sub(latest(since, e.deployedAt)) >= allowed}
+	t.isLasting = !guard.IsOnHold(e.timeTrouble(p, t))
+	return t
+}
+
+// timeTrouble returns the guards' facts about a pod that isn't ready, and hasn't crashed.
+func (e *evidence) timeTrouble(p *pod, t trouble) guard.Symptom {
+	s := guard.Symptom{Lasted: e.at.Sub(latest(t.since, e.deployedAt)), Patience: e.patience}
+	if t.symptom.isOfStart() {
+		s.Age, s.TimeToStart = s.Lasted, p.timeToStart
+	}
+	s.IsBeingCreated = t.symptom == starting
+	s.IsBesideOldPods = t.symptom == neverReady && e.doesEarlierServe()
+	return s
+}
+
+// isBetweenCrashes is for a container that runs. If it stays unready for longer than a start takes, that is its trouble instead.
+func (e *evidence) isBetweenCrashes(p *pod) bool {
+	hasCrashed := p.crashes.count() > 0 && !e.exitedAsUsual(p)
+	staysUnready := !p.isReady && e.at.Sub(p.runsSince) >= p.timeToStart
+	return hasCrashed && !staysUnready && e.mayCrashAgain(p)
 }
 
 // mayCrashAgain is true until the container has clearly outlived its last run.
@@ -106,9 +128,17 @@ func (e *evidence) judgeCrashes(p *pod) trouble {
 	if p.waiting != nil {
 		until = e.at
 	}
-	t.isLasting = until.Sub(latest(c.firstAt, e.deployedAt)) >= e.patience && until.Sub(p.startedAt) >= p.timeToStart
-	if c.labels["reason"] == "OOMKilled" { // after a good start, that is no wait for a dependency
-		t.symptom, t.isLasting = outOfMemory, t.isLasting || p.wasReady && c.lifetime >= e.patience/2 && c.lastAt.After(e.deployedAt)
+	t.isLasting = !guard.IsOnHold(guard.Symptom{
+		Lasted: until.Sub(latest(c.firstAt, e.deployedAt)), Patience: e.patience,
+		Age: until.Sub(p.startedAt), TimeToStart: p.timeToStart,
+	})
+	if c.labels["reason"] != "OOMKilled" {
+		return t
+	}
+	t.symptom = outOfMemory
+	startedWell := p.wasReady && c.lifetime >= e.patience/2
+	if startedWell && c.lastAt.After(e.deployedAt) { // so it doesn't just wait for a dependency
+		t.isLasting = true
 	}
 	return t
 }

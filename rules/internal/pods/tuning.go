@@ -3,8 +3,6 @@ package pods
 import "time"
 
 const (
-	// maxLearnedStart keeps a pod that failed one probe after days from looking like a slow start.
-	maxLearnedStart = 15 * time.Minute
 	// maxCrashGap is how long the next crash is awaited at most.
 	maxCrashGap = 15 * time.Minute
 	// maxBackOff is the kubelet's longest pause between two tries.

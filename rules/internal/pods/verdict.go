@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/bakewatch/bakewatch/internal/judge/guard"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/quantity"
 )
@@ -26,7 +27,7 @@ func (e *evidence) AddQueryResultsAndEvaluate(at time.Time, got []rules.QueryRes
 	result := e.judgePods()
 	if problem != nil && result.Verdict != rules.VerdictBreached && (len(e.own) == 0 || !e.rollout.HasEndedBy(at)) {
 		result = e.doubt("Kubernetes refuses to create pods" + quote(problem["message"]) + ".")
-		if at.Sub(e.problemSince) >= e.patience {
+		if !guard.IsOnHold(guard.Symptom{Lasted: at.Sub(e.problemSince), Patience: e.patience}) {
 			result = e.breach(claim{since: latest(e.deployedAt, e.problemSince), obstacle: recognize(failedCreate, problem["message"])}, result.Reason)
 		}
 	}

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/bakewatch/bakewatch/internal/judge/guard"
 	"github.com/bakewatch/bakewatch/rules/quantity"
 )
 
@@ -100,7 +101,8 @@ func (s *streak) add(at time.Time, f finding, t timing) {
 			s.longestPause = max(s.longestPause, min(pause, t.maxPause))
 		}
 		s.last, s.since, s.lastAt = f, cmp.Or(s.since, at), at
-		s.isLong, s.goesOn = at.Sub(s.since) >= t.patience, true
+		s.isLong = !guard.IsOnHold(guard.Symptom{Lasted: at.Sub(s.since), Patience: t.patience})
+		s.goesOn = true
 	case s.isLong && (f.grade == unmeasured || pause <= s.longestPause+t.afterglow):
 	case pause <= t.maxPause:
 		s.goesOn = false

@@ -4,6 +4,7 @@ import (
 	"math"
 	"slices"
 
+	"github.com/bakewatch/bakewatch/internal/judge/guard"
 	"github.com/bakewatch/bakewatch/internal/judge/picture"
 	"github.com/bakewatch/bakewatch/internal/judge/yardstick"
 )
@@ -88,7 +89,11 @@ func findSpread(means yardstick.Series) float64 {
 		return 1
 	}
 	slices.Sort(steps)
-	return min(most, max(1, steps[int(share*float64(len(steps)))]/deviations))
+	spread := steps[int(share*float64(len(steps)))] / deviations
+	if guard.UnevenRequests.Applies(spread > 1) {
+		return min(most, spread)
+	}
+	return 1
 }
 
 // expectMean returns the usual mean for the version's routes, or more if the control is slower than usual too.

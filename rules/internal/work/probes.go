@@ -100,7 +100,7 @@ func (p *probes) prolongFailure(at time.Time, counts probeCounts, patience time.
 	}
 	expected := p.usual.share() * f.all
 	byChance := expected + 4*math.Sqrt(expected)
-	if p.lasted() >= patience && f.failed >= byChance+minFailedProbes {
+	if f.failed >= byChance+minFailedProbes && !guard.IsOnHold(guard.Symptom{Lasted: p.lasted(), Patience: patience}) {
 		f.isBreach = true
 	}
 }

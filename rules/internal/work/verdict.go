@@ -74,9 +74,16 @@ func (e *evidence) longestScrapeGap() time.Duration {
 	return max(e.Interval, min(e.forecast.Pause, picture.LongestScrape))
 }
 
-// isProven also waits until instances had the time to start. Then people aren't asked seconds before a rollback.
-func (e *evidence) isProven(s losses.Shortfall, spell time.Duration) bool {
-	return s.Expected() >= losses.MinExpectedToBreach && s.Duration >= max(e.Patience, spell) && e.age() > e.Patience
+// isProven reports whether enough requests have been missing for long enough. It leaves a start as much time as the rule
+// instances does at least, so that people aren't asked seconds before its rollback.
+func (e *evidence) isProven(s losses.Shortfall, usualPause time.Duration) bool {
+	if s.Expected() < losses.MinExpectedToBreach {
+		return false
+	}
+	return !guard.IsOnHold(guard.Symptom{
+		Lasted: s.Duration, Patience: e.Patience, UsualLength: usualPause,
+		Age: e.age(), TimeToStart: e.Patience + time.Nanosecond, // just after that rule has spoken
+	})
 }
 
 // losesItsShare reports whether the service lacks just the requests that the stage sends to the version. A small

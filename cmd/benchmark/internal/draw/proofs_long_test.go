@@ -33,7 +33,7 @@ func TestEveryGuardIsNeeded(t *testing.T) {
 	}
 }
 
-// judgeProof takes "release SEED", "aftermath SEED" or "situation NAME", and returns "" for a right result.
+// judgeProof takes "release SEED", "days SEED", "aftermath SEED" or "situation NAME", and returns "" for a right result.
 func judgeProof(t *testing.T, proof string) (mistake string) {
 	t.Helper()
 	kind, name, _ := strings.Cut(proof, " ")
@@ -44,6 +44,12 @@ func judgeProof(t *testing.T, proof string) (mistake string) {
 		releases = append(releases, New(seed))
 	case "situation":
 		releases = FindSituations(0, 1, regexp.MustCompile("^"+regexp.QuoteMeta(name)+"$"))
+	case "days":
+		line, _, err := NewDays(seed).Score(t.Context())
+		if err != nil {
+			t.Fatal(err)
+		}
+		return string(cmp.Or(line.Mistakes...))
 	case "aftermath":
 		result, err := NewAftermath(seed).Judge(t.Context(), "")
 		if err != nil {

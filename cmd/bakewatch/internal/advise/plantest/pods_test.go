@@ -13,7 +13,7 @@ import (
 )
 
 func TestPlanDecidesWhatPodStateMayDo(t *testing.T) {
-	for plan, daemon := range map[string]string{"only-pods": "no-prometheus", "preset": "bakewatch", "listed": "bakewatch"} {
+	for plan, daemon := range map[string]string{"only-pods": "no-prometheus", "preset": "bakewatch", "listed": "bakewatch", "no-old-pod": "bakewatch", "only-instances": "bakewatch"} {
 		t.Run(plan, func(t *testing.T) {
 			runInParallel(t, false)
 			requireScriptPasses(t, "testdata/cluster/"+daemon+".toml", "testdata/cluster/"+plan+".plantest")
