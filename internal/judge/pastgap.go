@@ -69,14 +69,17 @@ func (r *Rule) allowForPastGap(e *rules.Evaluation) {
 	}
 }
 
-// findDoubtOfPast is for a breach. A day is enough if the server refuses the week for good.
+// findDoubtOfPast is for a breach. A control in the same minutes stands in for the week, or for a day that the server refuses
+// for good. Without a control, the day is enough only if the server refuses the week.
 func (r *Rule) findDoubtOfPast(e *rules.Evaluation, mayStillBeRead bool) guard.Doubt {
+	lacksDay := r.pastGap.ofDay != nil
+	isDayAwaited := lacksDay && mayStillBeRead
 	switch {
 	case r.seesTotalFailure(e):
 	case r.pastGap.isPending:
 		return guard.Doubt{Name: guard.NoPast, Reason: "The baseline isn't read yet."}
-	case hasLiveControl(e):
-	case r.pastGap.ofDay != nil, mayStillBeRead:
+	case hasLiveControl(e) && !isDayAwaited:
+	case lacksDay, mayStillBeRead:
 		return guard.Doubt{Name: guard.NoPast, Reason: "A part of the service's past can't be read."}
 	}
 	return guard.Doubt{}

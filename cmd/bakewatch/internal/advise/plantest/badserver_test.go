@@ -39,11 +39,11 @@ func (s *badServer) QueryRange(ctx context.Context, from, to time.Time, step tim
 }
 
 // decide returns how the default rules end the watch, if they do, and when.
-func (s *badServer) decide(t *testing.T, series, steps string) (decision string, after time.Duration) {
+func (s *badServer) decide(t *testing.T, series, steps string, planLines ...string) (decision string, after time.Duration) {
 	t.Helper()
 	folder := t.TempDir()
 	const plan = "service = 'shop'\nowner = 'team'\nextends = 'auto'\nbake = '6m'\nselect.version = 'version'\n"
-	if err := os.WriteFile(filepath.Join(folder, "shop.toml"), []byte(plan), 0o600); err != nil {
+	if err := os.WriteFile(filepath.Join(folder, "shop.toml"), []byte(plan+strings.Join(planLines, "\n")), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	script, err := plantest.ParseScript(filepath.Join(folder, "shop.plantest"), "plan shop.toml\ntest t\n"+series+release+"\n"+steps+"\nexpect no message \"panicked\"")
