@@ -21,24 +21,32 @@ type learning struct {
 	isProcessingResults bool          // Learn is running in the background
 }
 
-// Queue queues the rules that have no baseline yet. After a failure they retry at the
-// next instant.
+// Queue queues the rules that have no baseline yet, and their stand-ins. After a failure they retry at the next instant.
+// last is the newest instant that the watch could evaluate.
 func (b *Baselines) Queue(w *Watch, last time.Time) {
 	for _, f := range w.Rules {
 		if f.Follows() {
 			continue
 		}
-		if b.couldStandInHelp(f, last) {
-			f.addStandInIfLate(last)
-		}
-		if s := f.standIn; s != nil && s.hasBegunToRead() {
-			s.addStandInIfLate(last)
-		}
+		b.addStandIns(f, last)
 		for one := range f.readers {
-			if one.learning != nil && !one.learning.isQueued && (one.Err == nil || last.After(one.lastAttemptedInstant)) {
+			isWaiting := one.learning != nil && !one.learning.isQueued
+			hasJustFailed := one.Err != nil && !last.After(one.lastAttemptedInstant)
+			if isWaiting && !hasJustFailed {
 				b.poolOf(one).addToQueue(one)
 			}
 		}
+	}
+}
+
+// addStandIns gives a rule whose days are late a stand-in that reads only the last half hour.
+// If that is late too, and not just for its turn, it gets one that reads nothing.
+func (b *Baselines) addStandIns(f *Progress, last time.Time) {
+	if b.couldStandInHelp(f, last) {
+		f.addStandInIfLate(last)
+	}
+	if s := f.standIn; s != nil && s.hasBegunToRead() {
+		s.addStandInIfLate(last)
 	}
 }
 

@@ -109,7 +109,7 @@ func (h *historyLoader) NextBaselineRequest() (rules.BaselineRequest, bool) {
 	return request, true
 }
 
-// LearnBaseline implements rules.EvidenceNeedingBaseline.
+// LearnBaseline implements rules.EvidenceNeedingBaseline. It takes one part of the past at a time, the newest first.
 func (h *historyLoader) LearnBaseline(results [][]rules.QueryResult, excluded []rules.TimeRange) {
 	request, _ := h.NextBaselineRequest()
 	switch {
@@ -117,9 +117,7 @@ func (h *historyLoader) LearnBaseline(results [][]rules.QueryResult, excluded []
 	case h.nextPart == historyCutoff:
 		h.learnCutoff(results)
 	case h.isProbing:
-		if h.isProbing = false; !slices.ContainsFunc(results, func(r []rules.QueryResult) bool { return !areAllEmpty(r) }) {
-			h.goToNextPart(true)
-		}
+		h.learnProbe(results)
 	case h.nextPart == historyLastHalfHour:
 		h.lastHalfHour = h.readRows(request, results, excluded)
 		h.goToNextPart(beginsWithGap(results))
@@ -130,6 +128,17 @@ func (h *historyLoader) LearnBaseline(results [][]rules.QueryResult, excluded []
 		h.rows = append(h.readRows(request, results, excluded), h.rows...)
 		h.goToNextPart(beginsWithGap(results))
 	}
+}
+
+// learnProbe takes a few instants of a part. If any has data, the next request reads that part in full. Otherwise it is skipped.
+func (h *historyLoader) learnProbe(results [][]rules.QueryResult) {
+	for _, ofQuery := range results {
+		if !areAllEmpty(ofQuery) {
+			h.isProbing = false
+			return
+		}
+	}
+	h.goToNextPart(true)
 }
 
 func (h *historyLoader) goToNextPart(isAfterGap bool) {

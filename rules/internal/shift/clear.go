@@ -11,8 +11,8 @@ const (
 	clearSeconds = 0.05
 )
 
-func isClearlySlower(seconds, usual float64) bool {
-	return seconds >= max(clearFactor*usual, usual+clearSeconds)
+func isClearlySlower(seconds, than float64) bool {
+	return seconds >= max(clearFactor*than, than+clearSeconds)
 }
 
 // isClear judges a block that the gauges have just seen.
@@ -23,16 +23,25 @@ func (t *Test) isClear(b *block) bool {
 	return t.Mean.IsRising() && t.isMeanClear(&b.version, thinning) || t.Middle.IsRising() && t.isMiddleClear(&b.version, thinning)
 }
 
-// isMeanClear is false if most requests are still fast, and no label shows whether slow routes are only called more.
+// isMeanClear reports whether the mean is far above the usual one, and not just because other requests come.
 func (t *Test) isMeanClear(v *tally, thinning float64) bool {
+	if t.routes.byName == nil && t.areMostFarBelowMean(v) { // no label shows whether slow routes are only called more
+		return false
+	}
 	usual := v.usualMean()
+	return isClearlySlower(v.Mean(), usual) && v.Mean() > t.Factor*thinning*usual
+}
+
+// areMostFarBelowMean reports whether a few slow requests make the mean.
+func (t *Test) areMostFarBelowMean(v *tally) bool {
 	for i, above := range v.maybeAbove {
-		areFast := t.edges[i] != picture.UnnamedEdge && isClearlySlower(v.Mean(), t.edges[i])
-		if t.routes.byName == nil && above < v.total/2 && areFast {
-			return false
+		edge := t.edges[i]
+		areMostBelowEdge := edge != picture.UnnamedEdge && above < v.total/2
+		if areMostBelowEdge && isClearlySlower(v.Mean(), edge) {
+			return true
 		}
 	}
-	return isClearlySlower(v.Mean(), usual) && v.Mean() > t.Factor*thinning*usual
+	return false
 }
 
 // isMiddleClear reports whether at least half of the requests have moved from below one edge to above a clearly slower one.
