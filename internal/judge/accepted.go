@@ -77,15 +77,15 @@ func (j judged) weighAccepted(release course.Release) bool {
 	if len(excesses) == 0 {
 		r.acceptedAt = j.EvaluatedInstant
 	}
-	mayBeBlip := !r.JudgesRequests() && j.EvaluatedInstant.Sub(r.acceptedAt) < blipMinutes*release.Minute
+	isGauge := !r.JudgesRequests()
 	switch {
-	case len(excesses) == 0, mayBeBlip:
+	case len(excesses) == 0, isGauge && mayBeBlip(j.EvaluatedInstant.Sub(r.acceptedAt), release):
 		guard.WithdrawAccepted(j.Evaluation, ceilings)
 		r.Case, r.troubledAt = nil, time.Time{}
 		return true
 	case r.Case == nil:
 		return false
-	case !r.JudgesRequests():
+	case isGauge:
 		j.Reason += fmt.Sprintf(" It was accepted only %s.", ceilings)
 		return false
 	}

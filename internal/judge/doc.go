@@ -9,7 +9,7 @@
 // A sample becomes a ruling in these steps:
 //
 //  1. Group.add reads a step of the picture, once for all rules that need the same series.
-//  2. In Rule.AddStep, each rule says what is worse, for how long, and with which doubts. guard.WaitFor and
+//  2. In Rule.AddStep, each rule says what is worse, for how long, and with which doubts. guard.IsOnHold, guard.WaitFor and
 //     guard.Doubt.Limit say what is left of its power. Errors and latency are in rules/compare, which tests with
 //     rules/eprocess. The other default rules are in rules/internal: instances, work, pods and resources.
 //  3. Plan.Combine weighs the tests' evidence together, which makes some findings breaches.

@@ -107,14 +107,18 @@ func (r *Rule) isHeldByControl(e *rules.Evaluation) bool {
 // blipMinutes outlast a blip where no test can tell: in trouble that the control has too, or of a gauge above its ceiling.
 const blipMinutes = 2
 
+func mayBeBlip(lasted time.Duration, release course.Release) bool {
+	return guard.IsOnHold(guard.Symptom{Lasted: lasted, Patience: blipMinutes * release.Minute})
+}
+
 // weighSharedTrouble is for trouble that a labelled control has too, so that the test proves nothing.
 // That is a breach only if the guards ask about it.
 // Otherwise the test just keeps the version from passing.
 func (j judged) weighSharedTrouble(release course.Release) {
 	claim := j.weighAsBreach(release, guard.Doubt{Name: guard.WeakSign, Reason: "The version isn't proven worse than its control."})
 	c := j.rule.Case
-	goesOn := c != nil && c.Course.EndedAt.IsZero() && c.At.Sub(c.Since) >= blipMinutes*release.Minute
-	if !goesOn || claim.Attribution.Cause != rules.CauseUnknown {
+	goesOn := c != nil && c.Course.EndedAt.IsZero()
+	if !goesOn || claim.Attribution.Cause != rules.CauseUnknown || mayBeBlip(c.At.Sub(c.Since), release) {
 		j.rule.Case = nil
 		return
 	}

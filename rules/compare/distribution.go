@@ -93,7 +93,7 @@ func (e *judge) addToShift(now *picture.Step, tail guard.Finding) {
 	}
 	// Starts that were clean in the tail may still be slow in the middle, so they don't shorten this warm-up.
 	age := min(step.From.Sub(t.firstServedAt), e.warmUpAge())
-	step.IsCold = age < time.Duration(e.Settings.WarmUpDuration) || e.toleranceOfLastStep().Share > 0
+	step.IsCold = guard.ColdStart.Applies(age < time.Duration(e.Settings.WarmUpDuration)) || e.toleranceOfLastStep().Share > 0
 	t.Add(step)
 }
 
@@ -140,8 +140,8 @@ func (e *judge) allowForLayouts(result *guard.Finding) {
 	if !isSlower || isProvenByTail {
 		return
 	}
-	sinceWarmUp := e.warmUpAge() - time.Duration(e.Settings.WarmUpDuration)
-	if !guard.IsOnHold(guard.Symptom{Lasted: sinceWarmUp, Patience: guard.SlowBlocks * e.shift.BlockDuration}) {
+	timeToStart := time.Duration(e.Settings.WarmUpDuration) + guard.SlowBlocks*e.shift.BlockDuration
+	if !guard.IsOnHold(guard.Symptom{Age: e.warmUpAge(), TimeToStart: timeToStart}) {
 		result.Verdict = rules.VerdictBreached
 		result.Note(guard.NoPast, "It is unknown how much the mean usually varies.")
 		if mode := e.Settings.DistributionMode; mode < rules.ModeEnforce {

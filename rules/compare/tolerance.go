@@ -41,8 +41,7 @@ func (e *evidence) usualNull() float64 {
 
 // learnHabit believes the journal if that has a cold start or a false alarm. It reaches further back than a week.
 func (e *evidence) learnHabit(h course.ColdStart) {
-	releases := course.LearnStart(course.EarlierStarts{Journal: e.warmUp.EarlierStartups}).Releases
-	wasEverCold := slices.ContainsFunc(releases, func(s rules.StartupRecord) bool { return s.CleanInARow == 0 })
+	wasEverCold := !course.LearnStart(course.EarlierStarts{Journal: e.warmUp.EarlierStartups}).Journal.IsAllClean()
 	h.IsClean = h.IsClean && !wasEverCold
 	h.Duration = min(h.Duration, 2*time.Duration(e.Settings.BakeDuration)) // the last extension is left to judge in
 	part := 1.0
@@ -110,7 +109,7 @@ func (e *evidence) ownTolerance() eprocess.Tolerance {
 	t := e.warmUp.MeanToleranceBetween(from, e.warmUpAge())
 	if h := e.starts.habit; h.IsClean {
 		t.Share *= cleanTolerance
-	} else if max(0, from) < h.Duration {
+	} else if guard.ColdStart.Applies(max(0, from) < h.Duration) {
 		t.Share, t.IgnoresTotalFailure = max(t.Share, h.Share), t.IgnoresTotalFailure || h.Share == 1
 	}
 	t.Elapsed = e.versionAge()
@@ -129,7 +128,7 @@ func (e *evidence) toleranceOfLastStep() eprocess.Tolerance {
 	usual, _ := e.judge.Config().History.SharesAt(t.Elapsed)
 	t.IsDaily = usual > 0
 	t.Share = min(1, t.Share+e.starts.coldShare)
-	if e.starts.meanDuration > 0 && e.warmUpAge() <= e.starts.meanDuration {
+	if e.starts.meanDuration > 0 && guard.ColdStart.Applies(e.warmUpAge() <= e.starts.meanDuration) {
 		t.Share = 1
 	}
 	return t

@@ -43,15 +43,10 @@ func (w WarmUp) ToleranceAt(age time.Duration) Tolerance {
 	if !guard.ColdStart.Applies(age < w.Duration) {
 		return Tolerance{}
 	}
-	earlier := course.LearnStart(course.EarlierStarts{Journal: w.EarlierStartups})
-	minute, needed := int(age/time.Minute), 0.0
-	for _, startup := range earlier.Releases {
-		for i := max(0, minute-1); i <= minute+1 && i < len(startup.ColdSharesByMinute); i++ {
-			needed = max(needed, startup.ColdSharesByMinute[i])
-		}
-	}
+	earlier := course.LearnStart(course.EarlierStarts{Journal: w.EarlierStartups}).Journal
+	needed := earlier.ColdShareAt(age)
 	timeLeft := 1 - age.Seconds()/w.Duration.Seconds()
-	doubt := 1 - float64(earlier.CleanInARow)/cleanStartupsForNoTolerance
+	doubt := 1 - float64(earlier.CleanInARow())/cleanStartupsForNoTolerance
 	return Tolerance{Share: min(1, max(doubt*timeLeft*timeLeft, 2*needed)), IgnoresTotalFailure: needed >= course.NearlyAll*minSecondsToBreach/60}
 }
 
@@ -79,14 +74,14 @@ func (w WarmUp) RecordStartup(minutes []Counts, usual Baseline) *rules.StartupRe
 			shares[i], isCold = math.Ceil(1e4*c.BadShare())/1e4, true
 		}
 	}
-	earlier := course.LearnStart(course.EarlierStarts{Journal: w.EarlierStartups})
+	earlier := course.LearnStart(course.EarlierStarts{Journal: w.EarlierStartups}).Journal
 	switch {
 	case isCold:
 		return &rules.StartupRecord{ColdSharesByMinute: shares}
 	case slices.ContainsFunc(minutes, func(c Counts) bool { return !c.hasEvents() }):
 		return nil
-	case slices.ContainsFunc(earlier.Releases, func(s rules.StartupRecord) bool { return s.ColdSharesByMinute != nil }):
+	case earlier.HasColdStart():
 		return &rules.StartupRecord{}
 	}
-	return &rules.StartupRecord{CleanInARow: earlier.CleanInARow + 1}
+	return &rules.StartupRecord{CleanInARow: earlier.CleanInARow() + 1}
 }

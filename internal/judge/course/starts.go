@@ -39,9 +39,7 @@ type UsualStart struct {
 	// UsualShare of the requests fail at other times.
 	UsualShare float64
 	Cold       ColdStart
-	// Releases are the last ones of the journal, and CleanInARow counts those at its end that started clean.
-	Releases    []rules.StartupRecord
-	CleanInARow int
+	Journal    RecordedStarts
 
 	spikes []spike
 }
@@ -63,10 +61,7 @@ func TimeToStart(usual time.Duration) time.Duration {
 
 // LearnStart says how a service usually starts.
 func LearnStart(earlier EarlierStarts) (s UsualStart) {
-	if n := len(earlier.Journal); n > 0 {
-		s.Releases = earlier.Journal[max(0, n-rememberedReleases):]
-		s.CleanInARow = earlier.Journal[n-1].CleanInARow
-	}
+	s.Journal = earlier.Journal[max(0, len(earlier.Journal)-rememberedReleases):]
 	for _, took := range earlier.UntilReady {
 		if took <= picture.MaxDowntime { // a pod that failed one probe after days had no slow start
 			s.MaxDowntime = max(s.MaxDowntime, took)

@@ -20,6 +20,10 @@ var guards = []Guard{
 	{Name: EarlyCrashes, Proof: "life/instances: crashes at the start that have stopped pass"},
 	{Name: SeveralProcesses, Proof: "proofs/limit: three processes answer at one address, and had errors only at their start"},
 	{Name: LostInstance, Proof: "days 2000064"},
+	{Name: UsualExit, Proof: "cluster/only-pods: a worker exits after some jobs, as it always has"},
+	{Name: UsualAlert, Proof: "life/alerts: it flaps all week"},
+	{Name: BadStandby, Proof: "proofs/unlabelled: the bad version's instances keep crashing beside those of its fix"},
+	{Name: UnknownDemand, Proof: "proofs/symptoms: demand halves for a service with an hour of history"},
 	{Name: IdleService, Proof: "life/habits: a service that scales to zero passes on what it served"},
 	{Name: RuleWithoutData, Proof: "life/across-releases: as bad as the last hour"},
 
@@ -34,12 +38,14 @@ var guards = []Guard{
 	{Name: "small route", hold: smallRoute, Proof: "proofs/symptoms: the caller of a small route is away for eight minutes"},
 	{Name: "dip in demand", hold: dipInDemand, Proof: "proofs/symptoms: demand halves for seven minutes"},
 	{Name: "next restart", hold: nextRestart, Proof: "life/waits: a version does not pass between its first two crashes"},
+	{Name: "may level off", hold: mayLevelOff, Proof: "life/harm-to-come: a cache that gets full passes"},
 
 	// Waits: has a test seen enough? See wait.go.
 	{Name: "usual blip", wait: usualBlip, Proof: "life/gaps: the usual gap pages no one"},
 	{Name: "in the warm-up", wait: inWarmUp, Proof: "life/guards-of-time: a first cold start fades"},
 	{Name: "too brief", wait: tooBrief, Proof: "proofs/short-warm-up: errors end after two minutes"},
 	{Name: "brief slowdown", wait: briefSlowdown, Proof: "proofs/durations: a canary is slow for four minutes"},
+	{Name: "barely warm", wait: barelyWarm, Proof: "proofs/durations: a slow start ends a minute after the warm-up"},
 	{Name: "small harm", wait: smallHarm, Proof: "life/quiet: a bad start of four minutes stays"},
 	{Name: "like yesterday", wait: likeYesterday, Proof: "proofs/errors: yesterday's job runs again"},
 

@@ -9,7 +9,7 @@ import (
 // Symptom is trouble that is timed instead of tested, such as an instance that is down, or an alert that fires.
 // A part that is zero holds nothing back.
 type Symptom struct {
-	// Lasted is for how long it has gone on. Patience is the plan's `for`, or the rule's default for that.
+	// Lasted is for how long it has gone on. Patience is how long its kind may, mostly by the plan's `for`.
 	Lasted, Patience time.Duration
 	// Age is how long after a start it was last seen, and TimeToStart how long that start may take.
 	Age, TimeToStart time.Duration
@@ -20,17 +20,18 @@ type Symptom struct {
 	IsOfAddedInstance bool
 	// IsBeingCreated says that the pod's containers don't run yet.
 	IsBeingCreated bool
-	// IsBesideOldPods says that the pod hasn't been ready yet, and that the previous version serves meanwhile.
+	// IsBesideOldPods says that the pod hasn't been ready in this run, and that the previous version serves meanwhile.
 	IsBesideOldPods bool
 
 	Missing  MissingAnswers
 	Restarts RecentRestarts
+	Growth   Growth
 }
 
 // MissingAnswers says which good answers a Symptom lacks.
 type MissingAnswers struct {
 	Minute time.Duration // that of Release
-	// AreOfPart says that a route or an instance lacks them, and that they are no grave part of the service's.
+	// AreOfPart says that a route or an instance lacks them, and that they aren't known to be a grave part of the service's.
 	AreOfPart       bool
 	AreOfSmallRoute bool
 	// MayBeDemand says that the whole service gets fewer requests, and answers those well.
@@ -44,6 +45,14 @@ type RecentRestarts struct {
 	AreRepeated bool
 	// SinceLast is the time since the last one, less the time that it takes to see the next.
 	SinceLast time.Duration
+}
+
+// Growth is that of an instance's memory or file handles.
+type Growth struct {
+	// Age is the instance's. TimeLeft is how long it has at this rate, until the harm.
+	Age, TimeLeft time.Duration
+	// Baked is how much of the Bake will be over once the growth has lasted.
+	Baked, Bake time.Duration
 }
 
 // IsOnHold reports whether any guard wants to see more of the symptom. Until then it is no breach, and no one is asked.
@@ -103,4 +112,15 @@ func nextRestart(s Symptom) bool {
 	}
 	mayBeginLoop := r.AreRepeated || r.Uptime <= CrashLoopEnd
 	return mayBeginLoop && r.SinceLast <= r.Uptime
+}
+
+// mayLevelOff gives a cache as long to get full as the harm of a leak allows: a third of the way there, or nearly the whole bake.
+func mayLevelOff(s Symptom) bool {
+	g := s.Growth
+	if 2*g.Age >= g.TimeLeft {
+		return false
+	}
+	hasBakeTimeLeft := g.Baked.Seconds() < lateInBake*g.Bake.Seconds()
+	startedLate := g.Age.Seconds() < mostOfBake*g.Bake.Seconds()
+	return hasBakeTimeLeft || startedLate
 }

@@ -7,7 +7,7 @@ type Name string
 
 // The allowances. Each stands beside the code that counts, in a call of Applies.
 const (
-	ColdStart        Name = "cold start"         // a young version may have more bad requests
+	ColdStart        Name = "cold start"         // a young version may do worse; see eprocess.WarmUp.ToleranceAt first
 	ColdInstances    Name = "cold instances"     // those that started later count once they are warm
 	TimeOfDay        Name = "time of day"        // trouble that most days have at this time
 	RaisedLevel      Name = "raised level"       // trouble that filled the half hour before the deployment
@@ -18,6 +18,10 @@ const (
 	EarlyCrashes     Name = "early crashes"      // they stopped within the time of a start
 	SeveralProcesses Name = "several processes"  // they answer at one address, so their counters only seem to grow
 	LostInstance     Name = "lost instance"      // its requests are judged as its own, and not again as a fall of the whole service
+	UsualExit        Name = "usual exit"         // the previous version's pods ended with code 0 too
+	UsualAlert       Name = "usual alert"        // it fires without a deployment too
+	BadStandby       Name = "bad standby"        // the bad version's instances still fail, beside those of its fix
+	UnknownDemand    Name = "unknown demand"     // the past is too short to tell a mild fall from an ordinary one
 	IdleService      Name = "idle service"       // it is judged by what it served before it rested
 	RuleWithoutData  Name = "rule without data"  // a default rule that can't see this service holds no pass back
 )

@@ -142,10 +142,11 @@ func (e *evidence) judgeName(name string) (*alert, state, string) {
 // judge continues the sentence "Alert HighErrorRate …".
 func (e *evidence) judge(a *alert) (state, string) {
 	fires, ordinary := a.firing.to.Equal(e.at), e.whyOrdinary(a)
+	isOrdinary := guard.UsualAlert.Applies(ordinary != "")
 	switch {
-	case ordinary != "" && fires:
+	case isOrdinary && fires:
 		return ignored, "fires, but doesn't count: " + ordinary
-	case ordinary != "":
+	case isOrdinary:
 		return quiet, ""
 	case e.verifiesRollback && fires:
 		return breached, "still fires"
@@ -164,7 +165,7 @@ func (e *evidence) judge(a *alert) (state, string) {
 
 // symptomOf returns the guards' facts about an alert that fires.
 func (e *evidence) symptomOf(a *alert) guard.Symptom {
-	untilOthersFire := min(rules.Duration(time.Minute), 4*e.settings.EvaluationInterval) // their services' may be evaluated later
+	untilOthersFire := min(rules.Duration(time.Minute), 4*e.settings.EvaluationInterval) // other services' alerts may be evaluated later
 	return guard.Symptom{
 		Lasted: e.at.Sub(a.firing.from), Patience: time.Duration(cmp.Or(e.settings.MinBreachDuration, untilOthersFire)),
 		Age: e.at.Sub(e.deployedAt), TimeToStart: time.Duration(e.settings.WarmUpDuration),

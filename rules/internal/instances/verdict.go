@@ -31,7 +31,7 @@ func (e *targetEvidence) evaluate() guard.Finding {
 		e.judgeRestarts(&result, restarts)
 	case replaced != nil && len(down) == 0: // it may allow only a question, so it mustn't hide those
 		e.claimReplacements(&result, replaced)
-	case e.sleeps && up == 0: // only the expected work tells
+	case guard.IdleService.Applies(e.sleeps && up == 0): // only the expected work tells
 		result.Verdict, result.Reason = rules.VerdictLowTraffic, "No instance is up, as often in the last day."
 	case down != nil:
 		result.Verdict, result.Reason = rules.VerdictBreached, e.describeDown(down)
@@ -76,8 +76,9 @@ func (e *targetEvidence) doubtTheirVersion(result *guard.Finding, failing group)
 	successors := e.version.where(func(i *instance) bool { return i.isAdded && i.serves() })
 	isStandby := failing.all(mayBeOld) && len(successors) > 0
 	areReplaced := isStandby && len(successors) >= len(e.version.where(mayBeOld))
+	hadOldThisTrouble := e.wasBadVersionLive && e.incident.Of(e.settings.Name).IsOpen()
 	switch {
-	case e.wasBadVersionLive && areReplaced && e.incident.Of(e.settings.Name).IsOpen():
+	case guard.BadStandby.Applies(hadOldThisTrouble && areReplaced):
 		doubt(result, result.Reason+" The version before had this trouble, and new instances have taken their place.")
 	case e.wasBadVersionLive && (isStandby || !e.rollout.HasEndedBy(e.at) && failing.has(mayBeOld)):
 		result.Note(guard.UnknownVersion, "They may still run the bad version before this one.")

@@ -71,7 +71,7 @@ func (f *fall) find() *Loss {
 	if !s.isSuspect() {
 		return nil
 	}
-	isUnjudged := f.lacksPast && s.Served > deepShare*s.Expected()
+	isUnjudged := guard.UnknownDemand.Applies(f.lacksPast && s.Served > deepShare*s.Expected())
 	s.IsProven = s.IsProven && !isUnjudged
 	reason := strings.TrimSpace(fmt.Sprintf("The service handles %s requests a second, down from %s. %s",
 		quantity.FormatNumber(found.Now.Mean()), quantity.FormatNumber(found.Usual), f.meter.Describe()))

@@ -85,7 +85,7 @@ func (f *Finder) Add(step *picture.Step, rollout rules.Rollout) *Loss {
 	f.at, f.rollout = step.At, rollout
 	now := f.total.mark()
 	f.total.add(step)
-	if f.age() < f.WarmUp {
+	if guard.ColdStart.Applies(f.age() < f.WarmUp) {
 		return nil
 	}
 	f.refusals.add(step, now)

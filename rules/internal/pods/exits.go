@@ -3,6 +3,8 @@ package pods
 import (
 	"cmp"
 	"time"
+
+	"github.com/bakewatch/bakewatch/internal/judge/guard"
 )
 
 // usualExits is what the previous version has shown of ending with code 0 by design, as a worker does after some jobs.
@@ -30,7 +32,9 @@ func (e *evidence) learnExits(p *pod) {
 
 // exitedAsUsual needs a pod that was ready: one that a failing probe has stopped may exit with 0 too.
 func (e *evidence) exitedAsUsual(p *pod) bool {
-	return e.exits.areSeen && p.wasReady && p.crashes.endedCleanly() && shorterRuns*p.crashes.lifetime >= e.exits.shortestRun
+	endedByItself := p.wasReady && p.crashes.endedCleanly()
+	ranAsLongAsUsual := e.exits.areSeen && shorterRuns*p.crashes.lifetime >= e.exits.shortestRun
+	return guard.UsualExit.Applies(endedByItself && ranAsLongAsUsual)
 }
 
 // restsAsUsual is for the kubelet's back-off, which follows any exit.

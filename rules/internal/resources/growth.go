@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/bakewatch/bakewatch/internal/judge/guard"
 	"github.com/bakewatch/bakewatch/rules"
 )
 
@@ -50,7 +51,7 @@ func (g growth) judge(i *instance) finding {
 		return finding{grade: ordinary}
 	}
 	timeLeft := time.Duration(left / t.rate() * float64(time.Second))
-	if !g.isProven && !g.isDue(i, timeLeft) {
+	if !g.isProven && guard.IsOnHold(g.symptomOf(i, timeLeft)) {
 		return finding{grade: ordinary}
 	}
 	return finding{
@@ -96,10 +97,10 @@ func minGrownBytesAt(age time.Duration) float64 {
 	return minGrownBytes
 }
 
-// isDue gives growth as long to level off as its harm allows: a third of the way there, or nearly the whole bake.
-func (g growth) isDue(i *instance, timeLeft time.Duration) bool {
-	age, baked := g.ageOf(i), i.SeenAt.Sub(g.deployedAt)+g.timingOfGrowth().patience
-	return 2*age >= timeLeft || baked.Seconds() >= lateInBake*g.bake.Seconds() && age.Seconds() >= mostOfBake*g.bake.Seconds()
+// symptomOf returns the guards' facts about an instance's growth.
+func (g growth) symptomOf(i *instance, timeLeft time.Duration) guard.Symptom {
+	baked := i.SeenAt.Sub(g.deployedAt) + g.timingOfGrowth().patience
+	return guard.Symptom{Growth: guard.Growth{Age: g.ageOf(i), TimeLeft: timeLeft, Baked: baked, Bake: g.bake}}
 }
 
 func (g growth) describe(i *instance, t trend, timeLeft time.Duration, usual expectation) string {

@@ -34,8 +34,6 @@ const (
 	loadDrift = 1.15
 	// Steady growth has evenPace of its mean in each part of its time, and keeps keptPace to the end. A cache slows down more.
 	evenPace, keptPace = 0.4, 0.8
-	// Slow growth is reported after lateInBake, once instances have run for mostOfBake. Until then, a cache may still get full.
-	lateInBake, mostOfBake = 0.9, 0.75
 )
 
 // Time, in steps of a minute or less.

@@ -174,7 +174,8 @@ func (e *evidence) split(seen []*instance) (own, control []*instance) {
 		i.curve.add(e.ageOf(i), e.step, i)
 		switch {
 		case isNew(i) || i.isSelected && !goesByStart:
-			if min(e.ageOf(i), i.SeenAt.Sub(e.deployedAt)) >= e.warmUp() {
+			age := min(e.ageOf(i), i.SeenAt.Sub(e.deployedAt))
+			if !guard.ColdStart.Applies(age < e.warmUp()) {
 				own = append(own, i)
 			}
 		case !e.fleet.countsRequests, i.now[load] >= max(minLoad, e.recent[load].mean()/4):

@@ -70,7 +70,8 @@ func standsOut(excess, requests, otherExcess, otherRequests float64) bool {
 
 func (f *Finding) weigh(c Context, isLocal bool) {
 	s, p := f.split, f.part
-	if f.HasNoUsableControl && len(p.judge.Config().Baselines) == 0 || c.IsDaily && f.isLikeYesterday() {
+	hasNoComparison := f.HasNoUsableControl && len(p.judge.Config().Baselines) == 0
+	if hasNoComparison || guard.TimeOfDay.Applies(c.IsDaily && f.isLikeYesterday()) {
 		f.EValue = 0
 		return
 	}
@@ -87,7 +88,7 @@ func (f *Finding) weigh(c Context, isLocal bool) {
 	f.EValue *= s.partWeight()
 	f.IsInDoubt = p.isStillFarWorse() || max(f.EValue, s.partWeight()*f.BaselineEValue) >= 2 && p.badStepShare >= 0.2
 	f.isWorse = f.IsInDoubt || c.IsSuspicious || f.EValue >= 2
-	if !isConfirmed && c.IsShared {
+	if guard.ControlInTrouble.Applies(!isConfirmed && c.IsShared) {
 		f.EValue, f.IsOnHold = 0, true
 	}
 	if !isLocal && !c.IsExcused && !f.isSlowBelowCutoff() {

@@ -3,15 +3,12 @@ package shift
 import (
 	"time"
 
+	"github.com/bakewatch/bakewatch/internal/judge/guard"
 	"github.com/bakewatch/bakewatch/internal/judge/yardstick"
 )
 
 // In blocks.
-const (
-	// slowBlocksToClaim must follow the warm-up, because a start may end a little later than it should.
-	slowBlocksToClaim   = 2
-	usualBlocksToSettle = 5
-)
+const usualBlocksToSettle = 5
 
 // Gauge follows the mean or the middle.
 type Gauge struct {
@@ -60,7 +57,12 @@ func (g *Gauge) add(b *block, now yardstick.Level, usual float64, hasControl boo
 	if !hasControl {
 		g.ConfirmedBlocks = 0
 	}
-	g.IsSlow = found.IsBeyond() && (g.IsSlow || g.WarmBlocks >= slowBlocksToClaim)
+	switch {
+	case !found.IsBeyond():
+		g.IsSlow = false
+	case !g.IsSlow && g.WarmBlocks > 0:
+		g.IsSlow = !guard.WaitFor(guard.Run{Slowdown: &guard.Slowdown{Warm: g.WarmBlocks}}).IsOnHold
+	}
 }
 
 // skip is for a block that can't be judged.

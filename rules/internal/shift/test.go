@@ -3,6 +3,7 @@ package shift
 import (
 	"time"
 
+	"github.com/bakewatch/bakewatch/internal/judge/guard"
 	"github.com/bakewatch/bakewatch/internal/judge/picture"
 	"github.com/bakewatch/bakewatch/internal/judge/yardstick"
 )
@@ -145,7 +146,7 @@ func (t *Test) HasServed() bool { return t.blocks > 0 || t.open.version.requests
 
 // HasEnoughTraffic reports whether a large slowdown would have been noticed.
 func (t *Test) HasEnoughTraffic() bool {
-	return t.blocks >= slowBlocksToClaim && t.Mean.IsJudged || t.Mean.usualBlocks > 0
+	return t.blocks >= guard.SlowBlocksToClaim && t.Mean.IsJudged || t.Mean.usualBlocks > 0
 }
 
 // ForecastBlocks returns when so many more blocks will be full.

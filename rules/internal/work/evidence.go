@@ -145,7 +145,7 @@ const (
 func (e *evidence) dueShare() (share float64, isDue bool) {
 	r := e.rollout
 	switch {
-	case e.age() < time.Duration(e.settings.WarmUpDuration):
+	case guard.ColdStart.Applies(e.age() < time.Duration(e.settings.WarmUpDuration)):
 		return 0, false
 	case r.HasEndedBy(e.at) && e.isCanary && r.Stage == "":
 		return shareOfCanary, true

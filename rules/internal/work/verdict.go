@@ -74,8 +74,8 @@ func (e *evidence) longestScrapeGap() time.Duration {
 	return max(e.Interval, min(e.forecast.Pause, picture.LongestScrape))
 }
 
-// isProven reports whether enough requests have been missing for long enough. It leaves a start as much time as the rule
-// instances does at least, so that people aren't asked seconds before its rollback.
+// isProven reports whether enough requests have been missing for long enough. The rule instances speaks after Patience
+// if a version doesn't start, and people mustn't be asked seconds before that rollback.
 func (e *evidence) isProven(s losses.Shortfall, usualPause time.Duration) bool {
 	if s.Expected() < losses.MinExpectedToBreach {
 		return false
