@@ -1,5 +1,7 @@
 package eprocess
 
+import "github.com/bakewatch/bakewatch/internal/judge/course"
+
 // EarlierTrouble is how a service did in the half hour before a deployment. The zero value had no trouble.
 type EarlierTrouble struct {
 	// WasBreached says that it was proven worse than its baseline and did not clearly recover. IsOngoing says that
@@ -10,7 +12,6 @@ type EarlierTrouble struct {
 
 // FindEarlierTrouble takes the steps of the half hour before a deployment.
 func (b Baseline) FindEarlierTrouble(steps []Counts, requiredEValue float64) (t EarlierTrouble) {
-	const minBadEvents = 10
 	test := newBaselineTest(&b, &TestSettings{RequiredEValue: requiredEValue, StepsPerBake: len(steps)})
 	for _, c := range steps {
 		test.addStep(c, 0, Tolerance{})
@@ -24,7 +25,7 @@ func (b Baseline) FindEarlierTrouble(steps []Counts, requiredEValue float64) (t 
 		}
 		share := max(lastTenMinutes.BadShare(), SumLast(steps, len(steps)/15).BadShare())
 		t.maxExplainedShare = b.worsenShare(share, 3)
-	case lastTenMinutes.Bad >= minBadEvents && lastTenMinutes.BadShare() >= 2*b.UsualShare:
+	case lastTenMinutes.Bad >= course.MinRequests && lastTenMinutes.BadShare() >= 2*b.UsualShare:
 		// The test may not prove this, because the same trouble is part of its baseline.
 		t.maxExplainedShare = b.worsenShare(lastTenMinutes.BadShare(), 2)
 	}

@@ -9,6 +9,7 @@ import (
 
 	lru "github.com/hashicorp/golang-lru/v2"
 
+	"github.com/bakewatch/bakewatch/internal/judge/course"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/promql"
 	"github.com/bakewatch/bakewatch/rules/query"
@@ -28,9 +29,8 @@ const (
 	// maxTimeToFirstRequest is how long a version may get no requests. Short bakes allow less.
 	maxTimeToFirstRequest = 90 * time.Second
 	// A service without requests has stopped serving if three in four of the windows before the deployment had
-	// minUsualRequests. Otherwise it may be idle.
+	// course.MinRequests. Otherwise it may be idle.
 	usualTrafficWindows = 20
-	minUsualRequests    = 10
 )
 
 // FirstTrafficCheckDelay returns how long after the end of a rollout the first check is due.
@@ -93,7 +93,7 @@ func (q trafficQuestion) buildExprs(version, all promql.Series) []promql.Expr {
 	recent := count(all, func(s promql.Series) string { return s.IncreaseByLabelExpr(q.versionLabel, q.window) + " > 0" })
 	total := count(all, func(s promql.Series) string { return s.SummedIncreaseExpr(q.window) + " > 0" })
 	usual := fmt.Sprintf("quantile_over_time(0.25, (%s or vector(0))[%s:%s] offset %s) >= %d",
-		total, usualTrafficWindows*q.window, q.window, q.sinceDeployment, minUsualRequests)
+		total, usualTrafficWindows*q.window, q.window, q.sinceDeployment, course.MinRequests)
 	return []promql.Expr{own, {Template: recent}, {Template: usual}}
 }
 

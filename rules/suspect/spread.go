@@ -7,6 +7,7 @@ import (
 
 	"gonum.org/v1/gonum/mathext"
 
+	"github.com/bakewatch/bakewatch/internal/judge/course"
 	"github.com/bakewatch/bakewatch/rules"
 )
 
@@ -17,12 +18,8 @@ type breachSpread struct {
 }
 
 const (
-	// assumedBadEventsPerBurst is how many bad events usually come together, for example from retries.
-	assumedBadEventsPerBurst = 2.0
 	// unaffectedInstanceSignificance is the significance level of isBadRatioSignificantlyBelow.
 	unaffectedInstanceSignificance = 0.01
-	// minBadEventsOfOtherVersions is how many bad events the other versions need to count as affected.
-	minBadEventsOfOtherVersions = 3
 )
 
 // findBreachSpreadAcrossVersions compares instances with half of the new version's increase above normal: clearly
@@ -36,7 +33,7 @@ func findBreachSpreadAcrossVersions(f BreachFacts) breachSpread {
 	half := (normal + badRatio(fresh)) / 2
 	s := breachSpread{
 		affectsOnlyNewVersion: isBadRatioSignificantlyBelow(rest, half),
-		affectsOtherVersions:  rest.TotalEvents > 0 && rest.BadEvents >= minBadEventsOfOtherVersions && badRatio(rest) >= half,
+		affectsOtherVersions:  rest.TotalEvents > 0 && rest.BadEvents >= course.MinBadEvents && badRatio(rest) >= half,
 	}
 	if !s.affectsOtherVersions {
 		s.singleInstanceReason = f.singleInstanceReason(normal)
@@ -90,7 +87,7 @@ func isBadRatioSignificantlyBelow(i rules.InstanceEventCounts, ratio float64) bo
 		return false
 	}
 	// The same as gonum's distuv.Poisson.CDF, whose package would add linear algebra to the binary.
-	return mathext.GammaIncRegComp(math.Floor(i.BadEvents/assumedBadEventsPerBurst+1), i.TotalEvents*ratio/assumedBadEventsPerBurst) <= unaffectedInstanceSignificance
+	return mathext.GammaIncRegComp(math.Floor(i.BadEvents/course.EventsPerBurst+1), i.TotalEvents*ratio/course.EventsPerBurst) <= unaffectedInstanceSignificance
 }
 
 func (s breachSpread) onlyNewVersionReason(f BreachFacts) string {

@@ -10,8 +10,8 @@ import (
 )
 
 const (
-	// troubledPart of an episode's rise still belongs to it.
-	troubledPart = 0.25
+	// TroubledPart of an episode's rise still belongs to it.
+	TroubledPart = 0.25
 	// ClearDeviations above the usual are more than the strongest stretch of a few minutes has by chance.
 	ClearDeviations = 4
 	// searchMinutes are where trouble is looked for first.
@@ -92,7 +92,7 @@ func (s Series) withoutBlips(all []episode) []episode {
 		worst.Trouble = max(worst.Trouble, e.scale.Trouble)
 	}
 	return slices.DeleteFunc(all, func(e episode) bool {
-		return e.scale.Trouble < worst.At(troubledPart) && (s.during(e).Span < lastingMinutes*s.Minute || s.hasFewEvents(e))
+		return e.scale.Trouble < worst.At(TroubledPart) && (s.during(e).Span < lastingMinutes*s.Minute || s.hasFewEvents(e))
 	})
 }
 
@@ -173,11 +173,11 @@ func (s Series) EndOf(trouble Scale, from int) int { return s.reach(trouble, fro
 // reach returns the last troubled point in one direction. A pause takes a minute, in which every instance is scraped.
 func (s Series) reach(scale Scale, last, direction int) int {
 	lesser := scale
-	lesser.Trouble = scale.At(2 * troubledPart)
+	lesser.Trouble = scale.At(2 * TroubledPart)
 	var pause Point
 	for i := last + direction; i >= 0 && i < len(s.Points); i += direction {
 		pause = Points{pause, s.Points[i]}.Sum()
-		if pause.Mean() >= scale.At(troubledPart) || pause.Span <= s.Minute && scale.Suffers(s.Points[i].Level) {
+		if pause.Mean() >= scale.At(TroubledPart) || pause.Span <= s.Minute && scale.Suffers(s.Points[i].Level) {
 			last, pause = i, Point{}
 		} else if pause.Span >= s.Minute && lesser.IsFine(pause.Level) {
 			break

@@ -21,8 +21,8 @@ const (
 	FewDeviations = 2
 	// byChance is how often a level may look troubled or fine although it isn't.
 	byChance = 0.01
-	// eventsPerBurst come together, as from retries.
-	eventsPerBurst = 2
+	// EventsPerBurst come together, as from retries.
+	EventsPerBurst = 2
 	// MinBadEvents are more than one client's bad luck.
 	MinBadEvents = 3
 	// MinRequests are the fewest that show anything.
@@ -74,5 +74,5 @@ func (s Scale) IsFine(l picture.Level) bool {
 		return l.Count >= MinRequests
 	}
 	// This is Poisson's distribution function. That of gonum's distuv would add linear algebra to the binary.
-	return mathext.GammaIncRegComp(math.Floor(max(0, l.Sum)/eventsPerBurst)+1, s.Trouble*l.Count/eventsPerBurst) <= byChance
+	return mathext.GammaIncRegComp(math.Floor(max(0, l.Sum)/EventsPerBurst)+1, s.Trouble*l.Count/EventsPerBurst) <= byChance
 }

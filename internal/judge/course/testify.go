@@ -112,7 +112,7 @@ func (v *view) describeCourse(before []episode, rollout rules.Rollout) (c Course
 	}
 	first := v.episode
 	for _, earlier := range before {
-		if earlier.scale.Trouble < v.scale.At(troubledPart) {
+		if earlier.scale.Trouble < v.scale.At(TroubledPart) {
 			break
 		}
 		c.Clean = max(c.Clean, v.timeClean(v.periods[earlier.end:first.begin], rollout))

@@ -9,6 +9,7 @@ import (
 	"github.com/bakewatch/bakewatch/internal/ceiling"
 	"github.com/bakewatch/bakewatch/internal/judge/picture"
 	"github.com/bakewatch/bakewatch/internal/judge/serving"
+	"github.com/bakewatch/bakewatch/internal/judge/yardstick"
 	"github.com/bakewatch/bakewatch/rules"
 )
 
@@ -135,7 +136,7 @@ func (l Look) findHistory(m Measure, hours halfHours, end time.Time) serving.His
 
 func hasLikeLoad(m Measure, now, then *block) bool {
 	isQuieter := m == CPU && then.requests() > likeLoad*now.requests() // that of an idle process is spread over fewer requests
-	return !isQuieter && now.requests() <= likeLoad*then.requests()+enoughRequests
+	return !isQuieter && now.requests() <= likeLoad*then.requests()+yardstick.ManyRequests
 }
 
 // findAccepted returns the measure's ceiling, or 0. If only routes have one, it follows from what they came to in the bake.

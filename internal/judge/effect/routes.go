@@ -8,12 +8,11 @@ import (
 	"time"
 
 	"github.com/bakewatch/bakewatch/internal/judge/picture"
+	"github.com/bakewatch/bakewatch/internal/judge/yardstick"
 	"github.com/bakewatch/bakewatch/internal/printable"
 )
 
 const (
-	// enoughRequests are too many for a route to come or to stay away by chance.
-	enoughRequests = 30
 	// steadyRows are the half hour before the deployment, and the one that followed this time yesterday.
 	steadyRows = 6
 	// minRouteRows are six hours. In less, many routes aren't seen at all.
@@ -92,9 +91,9 @@ func (r *routes) compare() (came, went []string) {
 	for _, name := range slices.Sorted(maps.Keys(r.byName)) {
 		switch one := r.byName[name]; {
 		case name == "":
-		case !one.isKnown && one.requests >= enoughRequests:
+		case !one.isKnown && one.requests >= yardstick.ManyRequests:
 			came = append(came, name)
-		case one.requests == 0 && float64(one.share)*r.requests >= enoughRequests:
+		case one.requests == 0 && float64(one.share)*r.requests >= yardstick.ManyRequests:
 			went = append(went, name)
 		}
 	}

@@ -10,6 +10,9 @@ import (
 // LongestScrape is Prometheus' default interval. Any such span has news of every instance.
 const LongestScrape = time.Minute
 
+// LeastSlowdown is in seconds. Users don't notice less, whatever factor it is.
+const LeastSlowdown = 0.005
+
 // Step is what a service did since the step before.
 type Step struct {
 	At   time.Time

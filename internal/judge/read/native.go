@@ -14,8 +14,6 @@ import (
 const (
 	// quantileStep is short enough to leave out a bad version, and long enough for the tail of a quiet service.
 	quantileStep = 10 * time.Minute
-	// minSlowdown is in seconds. Users don't notice less, whatever factor it is.
-	minSlowdown = 0.005
 )
 
 // readNativeEdges chooses where to cut a native histogram: at its usual tail, at its middle, and a bit above that.
@@ -52,7 +50,7 @@ func (h *history) readNativeEdges() {
 		}
 		perSecond := h.unitsPerSecond()
 		usual := roundUp(rank(seen[median], 0.5), 2)
-		edges := []float64{usual / perSecond, roundUp(max(usual*h.Histogram.Slowdown, usual+minSlowdown*perSecond), 2) / perSecond}
+		edges := []float64{usual / perSecond, roundUp(max(usual*h.Histogram.Slowdown, usual+picture.LeastSlowdown*perSecond), 2) / perSecond}
 		for _, q := range h.Histogram.Quantiles {
 			edges = append(edges, roundUp(cmp.Or(rank(seen[q], 0.75), usual), 1)/perSecond)
 		}

@@ -13,9 +13,9 @@ import (
 const (
 	// Starts within an occasion count as one.
 	occasionLength = 30 * time.Minute
-	// The latest occasions are read, and those with the most starts, which are deployments.
-	latestOccasions, largestOccasions = 4, 4
-	maxStartsPerOccasion              = 50
+	// So many of the latest occasions are read, and as many of those with the most starts, which are deployments.
+	readOccasions        = 4
+	maxStartsPerOccasion = 50
 	// startLength is for how long requests are followed after a start. A bad version must not be live in the first third.
 	startLength = 25 * time.Minute
 	// youthSteps is for how long CPU and memory are.
@@ -45,8 +45,8 @@ func chooseOccasions(starts []time.Time) (all []occasion) {
 		}
 	}
 	slices.Reverse(all)
-	slices.SortStableFunc(all[min(len(all), latestOccasions):], func(a, b occasion) int { return len(b) - len(a) })
-	return all[:min(len(all), latestOccasions+largestOccasions)]
+	slices.SortStableFunc(all[min(len(all), readOccasions):], func(a, b occasion) int { return len(b) - len(a) })
+	return all[:min(len(all), 2*readOccasions)]
 }
 
 func (h *history) readStarts() {

@@ -45,13 +45,10 @@ func (c Course) IsRaised(l picture.Level) bool {
 	return l.Sum >= limits[c.Symptom].events && c.Usual.Count > 0 && isClearlyLess(c.Usual, l, c.Symptom == Slowness)
 }
 
-// endedPart of its rise is what trouble may keep, and still be over.
-const endedPart = 0.25
-
 // IsOver reports whether a later level is measured, and is without the trouble.
 func (c Course) IsOver(trouble, later picture.Level) bool {
 	scale := course.Scale{Usual: c.Usual.Mean(), Trouble: trouble.Mean()}
-	return later.Count*trouble.Mean() >= limits[c.Symptom].events && later.Count > 0 && !c.IsHigh(later) && later.Mean() < scale.At(endedPart)
+	return later.Count*trouble.Mean() >= limits[c.Symptom].events && later.Count > 0 && !c.IsHigh(later) && later.Mean() < scale.At(course.TroubledPart)
 }
 
 // eventsToSeeEnd hardly ever stay away by chance, even if a service is read for days.
@@ -85,8 +82,8 @@ func (c Course) IsGrave() bool {
 	return c.Symptom == Errors && c.Last.Mean()-c.Usual.Mean() >= guard.GraveShare
 }
 
-// The trouble of one cause drifts by likeFactor. Beyond that, chance may give likeDeviations.
-const likeFactor, likeDeviations = 1.15, 2
+// The trouble of one cause drifts by likeFactor.
+const likeFactor = 1.15
 
 // IsUnchangedFrom reports whether the last minutes had about as much as an earlier level.
 func (c Course) IsUnchangedFrom(earlier picture.Level) bool {
@@ -103,5 +100,5 @@ func isClearlyLess(l, than picture.Level, isMean bool) bool {
 	if !isMean {
 		spread = math.Sqrt(spread * max(0, 1-spread))
 	}
-	return than.Mean()-likeFactor*l.Mean() > likeDeviations*spread*math.Sqrt(1/l.Count+1/than.Count)
+	return than.Mean()-likeFactor*l.Mean() > course.FewDeviations*spread*math.Sqrt(1/l.Count+1/than.Count)
 }

@@ -80,7 +80,7 @@ func (g *gauge) scale(trouble picture.Level) course.Scale {
 // isAbove allows for chance.
 func (g *gauge) isAbove(l picture.Level, mean float64) bool {
 	if g.isMean() {
-		mean *= 1 + likeDeviations/math.Sqrt(l.Count)
+		mean *= 1 + course.FewDeviations/math.Sqrt(l.Count)
 	}
 	return course.Scale{Measure: g.Measure, Usual: mean, Trouble: l.Mean()}.Suffers(l)
 }

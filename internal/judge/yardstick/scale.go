@@ -26,8 +26,8 @@ type Scale struct {
 const (
 	// leastFactor is how much real gauges and means drift within any bake.
 	leastFactor = 1.1
-	// enoughRequests make a mean of durations about normal.
-	enoughRequests = 30
+	// ManyRequests make a mean of durations about normal. So many neither come nor stay away by chance.
+	ManyRequests = 30
 	// meanDeviations can be few, because several blocks in a row must have them. A share's come in bursts.
 	meanDeviations, shareDeviations = 2.5, 4
 	// tiny stands in for 0 in a ratio, as a part of the other side.
@@ -47,9 +47,9 @@ func Gauge() Scale {
 
 // Mean is like Gauge for the mean of events, such as durations. spread is the standard deviation of one event, in means.
 func Mean(spread float64) Scale {
-	weight := func(block Level) float64 { return math.Sqrt(min(1, block.Count/enoughRequests)) }
+	weight := func(block Level) float64 { return math.Sqrt(min(1, block.Count/ManyRequests)) }
 	s := Gauge()
-	s.Enough = enoughRequests
+	s.Enough = ManyRequests
 	s.Rise = func(block Level, usual float64) float64 { return weight(block) * logRatio(block.Mean(), usual) }
 	s.Chance = func(block Level, _ float64) float64 {
 		return weight(block) * math.Log1p(meanDeviations*spread/math.Sqrt(block.Count))

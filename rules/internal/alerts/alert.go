@@ -8,8 +8,6 @@ import (
 const (
 	// maxPause is how long an alert may be gone, as while Prometheus restarts, without beginning anew.
 	maxPause = 2 * time.Minute
-	// memory is how long the alert of another service is known after its end.
-	memory = 15 * time.Minute
 	// maxOthers is how many other services are followed for each name.
 	maxOthers = 1000
 
@@ -51,7 +49,7 @@ func (a *alert) addOther(key string, at time.Time, step time.Duration) {
 }
 
 func (a *alert) forgetOthers(at time.Time) {
-	maps.DeleteFunc(a.others, func(_ string, e episode) bool { return at.Sub(e.to) > memory })
+	maps.DeleteFunc(a.others, func(_ string, e episode) bool { return at.Sub(e.to) > afterglow })
 }
 
 func (a *alert) isRecognized() bool { return a.unclearLabels == "" }

@@ -68,7 +68,7 @@ func findCalmShare(s yardstick.Series, mean float64) float64 {
 	if len(means) == 0 {
 		return 1
 	}
-	means = means[max(0, len(means)-1-int(pastOfCalm/s.Step)):]
+	means = means[max(0, len(means)-1-int(recentHours/s.Step)):]
 	slices.Sort(means)
 	if calm := means[len(means)/2]; calm > 0 && calm < recoveredShare*mean {
 		return calm / mean

@@ -28,8 +28,8 @@ const (
 	driftsOfMedian = 3
 	// clearDrifts are hardly ever exceeded during a bake.
 	clearDrifts = 2
-	// driftPast has enough changes, and about the same demand.
-	driftPast = 3 * time.Hour
+	// recentHours have enough changes and about the same demand, and are more than twice as long as most surges.
+	recentHours = 3 * time.Hour
 	// unknownDrift is that of a usual service.
 	unknownDrift = 0.1
 )
@@ -49,7 +49,7 @@ func (t *total) learn(past *picture.Past) {
 }
 
 func (t *total) lastRates(rows picture.Rows) yardstick.Series {
-	return t.ratesOf(picture.Rows{Duration: rows.Duration, List: rows.Last(driftPast)})
+	return t.ratesOf(picture.Rows{Duration: rows.Duration, List: rows.Last(recentHours)})
 }
 
 func (t *total) remember(good float64) {

@@ -64,8 +64,6 @@ const (
 	pastOfSteady = 20 * time.Minute
 	// pastForFalls shows how the demand of users moves by itself.
 	pastForFalls = 90 * time.Minute
-	// pastOfCalm is more than twice as long as most surges.
-	pastOfCalm = 3 * time.Hour
 )
 
 // maxRoutes bounds a watch's memory. The busiest are judged.

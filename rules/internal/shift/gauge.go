@@ -7,9 +7,6 @@ import (
 	"github.com/bakewatch/bakewatch/internal/judge/yardstick"
 )
 
-// In blocks.
-const usualBlocksToSettle = 5
-
 // Gauge follows the mean or the middle.
 type Gauge struct {
 	// IsSlow says that it is beyond the yardstick, and not only in the warm-up.
@@ -34,7 +31,7 @@ func (g *Gauge) IsSuspicious() bool {
 func (g *Gauge) IsRising() bool { return g.IsJudged && g.usualBlocks == 0 }
 
 // IsSettled reports whether the bake may end early.
-func (g *Gauge) IsSettled() bool { return g.usualBlocks >= usualBlocksToSettle }
+func (g *Gauge) IsSettled() bool { return g.usualBlocks >= guard.SlowBlocks }
 
 // Onset is zero unless it is beyond the yardstick.
 func (g *Gauge) Onset() time.Time { return g.meter.Finding().Since }

@@ -44,7 +44,7 @@ func findKept(past *picture.Past) float64 {
 	for _, step := range past.Between(end.Add(-picture.CoarseRow/2), end) {
 		after = after.Plus(timingOf(&step.Whole.Durations))
 	}
-	if after.Count < minRequests || !after.IsKnown() {
+	if after.Count < yardstick.ManyRequests || !after.IsKnown() {
 		return 1
 	}
 	return min(1, after.Mean()/before.Mean())
@@ -77,7 +77,7 @@ func findSpread(means yardstick.Series) float64 {
 		if p.IsKnown() && p.Mark.IsHealthy() {
 			open = open.Plus(p.Level)
 		}
-		if open.Count < minRequests {
+		if open.Count < yardstick.ManyRequests {
 			continue
 		}
 		if last.IsKnown() {

@@ -76,7 +76,7 @@ func learnRoute(rows []*picture.Step, d picture.Division, name string, edges []f
 			all.Add(&part.Durations)
 		}
 	}
-	if all.Requests() < minRequests {
+	if all.Requests() < yardstick.ManyRequests {
 		return route{}
 	}
 	return route{mean: findUsual(means, kept).Mean(), above: sharesAbove(all.Buckets, edges)}

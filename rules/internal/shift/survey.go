@@ -96,9 +96,6 @@ func limitEdges(all []float64) (edges []float64) {
 	return edges
 }
 
-// minSlowdown in seconds is too little for users to notice, whatever factor it is.
-const minSlowdown = 0.005
-
 func (s *Source) slowerThan(seconds float64) float64 {
-	return max(seconds*s.Factor, seconds+minSlowdown)
+	return max(seconds*s.Factor, seconds+picture.LeastSlowdown)
 }

@@ -3,6 +3,7 @@ package shift
 import (
 	"time"
 
+	"github.com/bakewatch/bakewatch/internal/judge/course"
 	"github.com/bakewatch/bakewatch/internal/judge/guard"
 	"github.com/bakewatch/bakewatch/internal/judge/picture"
 	"github.com/bakewatch/bakewatch/internal/judge/yardstick"
@@ -10,11 +11,9 @@ import (
 
 const (
 	minPastRequests = 100
-	// minRequests make a mean or a share worth comparing. A control only has to show that it isn't as slow.
-	minRequests, minControlCount = 30, 10
 )
 
-// Test measures blocks of at least a minute and minRequests. It judges nothing unless LearnPast was called.
+// Test measures blocks of at least a minute and yardstick.ManyRequests. It judges nothing unless LearnPast was called.
 type Test struct {
 	*Survey
 	// BlockDuration is a minute, unless the bake is very short.
@@ -85,7 +84,7 @@ func (t *Test) Add(s Step) {
 	b.to, b.isCold = s.To, b.isCold || s.IsCold
 	t.note = b.version.add(&t.routes, t.edges, s.Version)
 	b.control.add(&t.routes, t.edges, s.Control)
-	if b.to.Sub(b.from) < t.BlockDuration || b.version.requests() < minRequests {
+	if b.to.Sub(b.from) < t.BlockDuration || b.version.requests() < yardstick.ManyRequests {
 		return
 	}
 
@@ -112,10 +111,10 @@ func (t *Test) Add(s Step) {
 
 func (t *Test) judge(g *Gauge, s Step, count, controlCount float64, measure func(control *tally) (now yardstick.Level, usual float64)) {
 	var control *tally
-	if controlCount >= minControlCount {
+	if controlCount >= course.MinRequests { // it only has to show that it isn't as slow
 		control = &t.open.control
 	}
-	if !g.meter.HasUsual || count < minRequests/2 || t.NeedsControl && control == nil {
+	if !g.meter.HasUsual || count < yardstick.ManyRequests/2 || t.NeedsControl && control == nil {
 		g.skip()
 		return
 	}

@@ -97,16 +97,13 @@ func (s *survey) addLane(h *lanes.State) {
 	}
 }
 
-// scrapeLag is how much later than the tool's word the metrics may show a restart.
-const scrapeLag = time.Minute
-
 // listMoves leaves out a rollout in stages, which mostly stands still.
 func listMoves(w *watcher.Watch, now time.Time) (moves []rules.TimeRange) {
 	if rollout := w.Rollout(); rollout.Stage == "" {
 		moves = append(moves, rules.TimeRange{From: w.Deployment.OccurredAt, To: cmp.Or(rollout.EndedAt, now)})
 	}
 	if !w.RollbackIntendedAt.IsZero() {
-		moves = append(moves, rules.TimeRange{From: w.RollbackIntendedAt, To: cmp.Or(w.RollbackEndedAt, now).Add(scrapeLag)})
+		moves = append(moves, rules.TimeRange{From: w.RollbackIntendedAt, To: cmp.Or(w.RollbackEndedAt, now).Add(picture.LongestScrape)})
 	}
 	return moves
 }
