@@ -39,15 +39,18 @@ func (f *Progress) addSuccessor() {
 
 // addStandInIfLate lets a rule work while its past is slow or unreadable. In an outage, that would gain nothing.
 func (f *Progress) addStandInIfLate(last time.Time) {
-	hasPast := f.CanSkipDays || f.Group != nil && f.Group.Depth > read.NoPast
-	if f.learning == nil || f.standIn != nil || !f.HasPlainLimit && !hasPast {
+	canReadLess := f.CanSkipDays || f.Group != nil && f.Group.Depth > read.NoPast
+	canHaveStandIn := canReadLess || f.HasPlainLimit
+	if f.learning == nil || f.standIn != nil || !canHaveStandIn {
 		return
 	}
-	if f.waitsForPastSince.IsZero() || f.Err != nil && f.learning.failureCount == 0 {
+	isPrometheusDown := f.Err != nil && f.learning.failureCount == 0 // an outage doesn't count as a failure of the request
+	if f.waitsForPastSince.IsZero() || isPrometheusDown {
 		f.waitsForPastSince = last
 	}
 	patience := maxIntervalsLimitWaits * f.Watch.Interval
-	if f.CanSkipDays || hasPast && f.Group.WantedDepth == read.WholePast {
+	wantsDays := f.CanSkipDays || canReadLess && f.Group.WantedDepth == read.WholePast // a test does, and a plain limit doesn't
+	if wantsDays {
 		patience = maxIntervalsGroupWaits * f.Watch.Interval
 	}
 	if last.Sub(f.waitsForPastSince) < patience {
@@ -55,7 +58,7 @@ func (f *Progress) addStandInIfLate(last time.Time) {
 	}
 	standIn := f.startAnew(true)
 	standIn.successor = f
-	if hasPast {
+	if canReadLess {
 		f.standIn = standIn // it has a little to read too
 		return
 	}

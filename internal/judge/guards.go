@@ -133,7 +133,7 @@ func (r *Rule) newCase(release course.Release, f guard.Breach) *guard.Case {
 	c.IsOfImage = r.Kind == "security-scan"
 	c.At, c.Now = e.EvaluatedInstant, picture.Level{Sum: e.BadEvents, Count: e.TotalEvents}
 	c.Part, c.Since = f.Part, f.Since
-	c.Before.WasAsBad = e.Attribution.Cause == rules.CauseAffectsAllVersions
+	c.Before.IsBadByRule = e.Attribution.Cause == rules.CauseAffectsAllVersions
 	c.Before.IsUnreadable = e.Attribution.Cause == rules.CauseUnknown
 	addComparisons(c, e.Comparisons)
 	c.IsWritten = r.isWritten(f.Evaluation)
@@ -150,7 +150,7 @@ func (r *Rule) newCase(release course.Release, f guard.Breach) *guard.Case {
 		r.Group.testify(c, r, f.Focus)
 	}
 	if c.HasCourse() && r.hasTest { // a test only has the mean of some minutes, and a blip spoils that
-		c.Before.WasAsBad = false
+		c.Before.IsBadByRule = false
 	}
 	if f.Witness != nil {
 		f.Witness.Testify(c)

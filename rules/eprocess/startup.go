@@ -28,7 +28,7 @@ func (t Tolerance) isTotalFailure(c Counts) bool {
 
 // WarmUp tolerates much at first and nothing after Duration. How much depends on how earlier versions started.
 type WarmUp struct {
-	Duration        time.Duration
+	Duration        time.Duration         // by default 5m, or a quarter of a short bake. Earlier starts may shorten or lengthen it.
 	EarlierStartups []rules.StartupRecord // of healthy versions, oldest first
 }
 

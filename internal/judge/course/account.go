@@ -122,8 +122,8 @@ type Before struct {
 	Level picture.Level
 	// OfTarget is the same before the first release of the Incident.
 	OfTarget picture.Level
-	// WasAsBad is the word of a rule that has looked by itself, and IsUnreadable says that it couldn't.
-	WasAsBad, IsUnreadable bool
+	// IsBadByRule is the word of a rule that has looked by itself, and IsUnreadable says that it couldn't.
+	IsBadByRule, IsUnreadable bool
 }
 
 // Old is the instances that don't have the version, or another control group.

@@ -13,7 +13,7 @@ import (
 )
 
 const (
-	// steadyRows are the half hour before the deployment, and the one that followed this time yesterday.
+	// steadyRows are the half hour before the deployment, and the oldest one. In a whole day, that followed this time yesterday.
 	steadyRows = 6
 	// minRouteRows are six hours. In less, many routes aren't seen at all.
 	minRouteRows = int(6 * time.Hour / picture.CoarseRow)
@@ -44,6 +44,7 @@ func countByRoute(t *picture.Traffic) (counts map[string]*picture.Part, all floa
 	return split.Parts, all
 }
 
+// learnRoutes returns the routes of the last day. It returns none if that is too short, or if new names keep coming, as with IDs in paths.
 func learnRoutes(day []*picture.Step) routes {
 	day = slices.DeleteFunc(slices.Clone(day), func(s *picture.Step) bool { _, all := countByRoute(&s.Whole); return all == 0 })
 	if len(day) < minRouteRows {
@@ -52,11 +53,12 @@ func learnRoutes(day []*picture.Step) routes {
 	r, lateNames := routes{byName: map[string]route{}}, 0
 	for i, step := range day {
 		parts, _ := countByRoute(&step.Whole)
+		isInLastHours := len(day)-i < minRouteRows/2
 		for name := range parts {
-			if !r.byName[name].isKnown && len(day)-i < minRouteRows/2 {
+			if !r.byName[name].isKnown && isInLastHours {
 				lateNames++
 			}
-			r.byName[name] = route{isKnown: true, share: 1}
+			r.byName[name] = route{isKnown: true, share: 1} // the steady rows lower it
 		}
 	}
 	if lateNames > maxOrdinaryNewRoutes || len(r.byName) > picture.MaxParts {

@@ -140,7 +140,7 @@ func (c *Case) beganWithRelease() bool {
 
 // CameWithRollout reports whether the trouble began with the deployment's first work, neither earlier nor later.
 func (c *Case) CameWithRollout() bool {
-	return c.isNewWithRelease() && !c.Before.WasAsBad && !c.wasAsBadBefore()
+	return c.isNewWithRelease() && !c.Before.IsBadByRule && !c.wasAsBadBefore()
 }
 
 func (c *Case) isNewWithRelease() bool {

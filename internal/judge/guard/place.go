@@ -17,9 +17,9 @@ func beganBefore(c *Case) *Limit {
 		return nil
 	case c.hasWorsenedLastingHarm(): // a fix may start cold into a backlog
 		return limit(Ask, "The version before had a part of this trouble, and the rest may be a start.").until(c.Release.DeployedAt.Add(c.minutes(graveWaitMinutes)))
-	case c.wasAsBadBefore():
+	case c.wasAsBadBefore(): // by the course
 		return limit(Notify, "It began before the deployment. Then: %s.", c.describe(cmp.Or(c.Before.OfTarget, c.Before.Level)))
-	case c.Before.WasAsBad && !c.Incident.IsOpen():
+	case c.Before.IsBadByRule && !c.Incident.IsOpen(): // after bad releases, the rule has seen those, and not the rollback's target
 		return limit(Notify, BeganBeforeReason)
 	case c.Before.IsUnreadable:
 		return limit(Ask, "It is unknown whether it began before the deployment.")

@@ -63,7 +63,7 @@ const (
 
 // The waits of a test.
 const (
-	// lastingSeconds outlast most blips.
+	// lastingSeconds outlast most blips. The bad steps of several bursts add up.
 	lastingSeconds = 180
 	// TotalFailureSeconds outlast a restart.
 	TotalFailureSeconds = 60

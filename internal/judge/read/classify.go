@@ -36,6 +36,7 @@ type partName struct {
 	labels   map[string]string
 }
 
+// widen returns all that a counter of this class counts: requests with status 500 are failures too.
 func (c *class) widen(q quantity) quantity {
 	if q == requests {
 		return q | c.also

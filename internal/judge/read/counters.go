@@ -217,9 +217,10 @@ func (t *track) fill(counts *picture.Counts, unitsPerSecond float64) error {
 			d.Count, d.HasSeries = c.increase, true
 		case c.quantity == seconds:
 			sum = c.increase / unitsPerSecond
-		default:
-			addAnswers(&counts.Answers, t.class.widen(c.quantity)&^answered, c.increase)
-			answered |= t.class.widen(c.quantity)
+		default: // two counters may tell of the same failures, such as requests with status 500 and errors. They count once.
+			told := t.class.widen(c.quantity)
+			setAnswers(&counts.Answers, told&^answered, c.increase)
+			answered |= told
 		}
 	}
 	if isAmount(sum) {
@@ -230,7 +231,7 @@ func (t *track) fill(counts *picture.Counts, unitsPerSecond float64) error {
 	return t.fillBuckets(d)
 }
 
-func addAnswers(a *picture.Answers, q quantity, n float64) {
+func setAnswers(a *picture.Answers, q quantity, n float64) {
 	if q&requests != 0 {
 		a.All, a.HasSeries = n, true
 	}

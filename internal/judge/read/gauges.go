@@ -123,7 +123,7 @@ func (s *stream) proxyFeeds() []feed {
 		expr := aggregate("sum", nil, s.increase(metric{}, s.unscoped(selector), topic{subject: aboutAnswers}))
 		return feed{topic: topic{subject: aboutProxy}, expr: expr, add: func(one rules.Sample) {
 			if isAmount(one.Value) {
-				addAnswers(&s.now.Proxy.Answers, q, one.Value)
+				setAnswers(&s.now.Proxy.Answers, q, one.Value)
 			}
 		}}
 	}

@@ -85,7 +85,7 @@ func (s Scene) Bake(rule rules.Rule) (_ Outcome, last rules.Evaluation) {
 		last = all[0]
 		if witness, is := e.Judge.(guard.Witness); is && last.Verdict == rules.VerdictBreached {
 			c := &guard.Case{Account: course.Account{Claim: course.Claim{At: DeployedAt.Add(age)}, Release: release}}
-			c.Before.WasAsBad = last.Attribution.Cause == rules.CauseAffectsAllVersions
+			c.Before.IsBadByRule = last.Attribution.Cause == rules.CauseAffectsAllVersions
 			witness.Testify(c)
 			guard.Weigh(c).ApplyTo(&last)
 		}
