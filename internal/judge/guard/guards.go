@@ -39,13 +39,13 @@ var guards = []Guard{
 	{Name: "dip in demand", hold: dipInDemand, Proof: "proofs/symptoms: demand halves for seven minutes"},
 	{Name: "next restart", hold: nextRestart, Proof: "life/waits: a version does not pass between its first two crashes"},
 	{Name: "may level off", hold: mayLevelOff, Proof: "life/harm-to-come: a cache that gets full passes"},
+	{Name: "barely warm", hold: barelyWarm, Proof: "proofs/durations: a slow start ends a minute after the warm-up"},
 
 	// Waits: has a test seen enough? See wait.go.
 	{Name: "usual blip", wait: usualBlip, Proof: "life/gaps: the usual gap pages no one"},
 	{Name: "in the warm-up", wait: inWarmUp, Proof: "life/guards-of-time: a first cold start fades"},
 	{Name: "too brief", wait: tooBrief, Proof: "proofs/short-warm-up: errors end after two minutes"},
 	{Name: "brief slowdown", wait: briefSlowdown, Proof: "proofs/durations: a canary is slow for four minutes"},
-	{Name: "barely warm", wait: barelyWarm, Proof: "proofs/durations: a slow start ends a minute after the warm-up"},
 	{Name: "small harm", wait: smallHarm, Proof: "life/quiet: a bad start of four minutes stays"},
 	{Name: "like yesterday", wait: likeYesterday, Proof: "proofs/errors: yesterday's job runs again"},
 

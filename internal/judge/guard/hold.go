@@ -22,6 +22,8 @@ type Symptom struct {
 	IsBeingCreated bool
 	// IsBesideOldPods says that the pod hasn't been ready in this run, and that the previous version serves meanwhile.
 	IsBesideOldPods bool
+	// WarmSlowBlocks is Slowdown.Warm, for a mean or a median that is beyond its yardstick.
+	WarmSlowBlocks int
 
 	Missing  MissingAnswers
 	Restarts RecentRestarts
@@ -124,3 +126,6 @@ func mayLevelOff(s Symptom) bool {
 	startedLate := g.Age.Seconds() < mostOfBake*g.Bake.Seconds()
 	return hasBakeTimeLeft || startedLate
 }
+
+// barelyWarm holds a slowdown back just after the warm-up, because a start may end a little later than it should.
+func barelyWarm(s Symptom) bool { return s.WarmSlowBlocks > 0 && s.WarmSlowBlocks < SlowBlocksToClaim }

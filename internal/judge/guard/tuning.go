@@ -69,8 +69,6 @@ const (
 	TotalFailureSeconds = 60
 	// SlowBlocks outlast a slow job. A clear slowdown may have had maxColdBlocks of them in its warm-up.
 	SlowBlocks, maxColdBlocks = 5, 3
-	// SlowBlocksToClaim must follow the warm-up.
-	SlowBlocksToClaim = 2
 	// MinHarmEvents beyond the usual bad requests are more than one client's burst.
 	MinHarmEvents = 50
 	// A version that fails half of few requests seldom stays below crippledShare. minCrippledEvents are more than one client's retries.
@@ -87,6 +85,8 @@ const (
 	dipMinutes = 8
 	// Slow growth counts from lateInBake, which leaves time to ask before a pass, if its instance has run for mostOfBake.
 	lateInBake, mostOfBake = 0.9, 0.75
+	// SlowBlocksToClaim must follow the warm-up.
+	SlowBlocksToClaim = 2
 	// CrashLoopEnd is how long a crash loop must have stopped. Kubernetes waits up to 5m between restarts.
 	CrashLoopEnd = 6 * time.Minute
 )

@@ -89,11 +89,6 @@ func briefSlowdown(r Run) Wait {
 	return Wait{Steps: max(0, SlowBlocks-lasted)}
 }
 
-// barelyWarm holds a slowdown back just after the warm-up, because a start may end a little later than it should.
-func barelyWarm(r Run) Wait {
-	return Wait{IsOnHold: r.Slowdown != nil && r.Slowdown.Warm < SlowBlocksToClaim}
-}
-
 // smallHarm waits for enough bad requests. Real services have small bursts that no history predicts.
 func smallHarm(r Run) Wait {
 	if r.Harm == nil {

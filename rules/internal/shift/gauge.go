@@ -58,7 +58,7 @@ func (g *Gauge) add(b *block, now yardstick.Level, usual float64, hasControl boo
 	case !found.IsBeyond():
 		g.IsSlow = false
 	case !g.IsSlow && g.WarmBlocks > 0:
-		g.IsSlow = !guard.WaitFor(guard.Run{Slowdown: &guard.Slowdown{Warm: g.WarmBlocks}}).IsOnHold
+		g.IsSlow = !guard.IsOnHold(guard.Symptom{WarmSlowBlocks: g.WarmBlocks})
 	}
 }
 
