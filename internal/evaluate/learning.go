@@ -40,7 +40,7 @@ func (b *Baselines) Queue(w *Watch, last time.Time) {
 }
 
 // addStandIns gives a rule whose days are late a stand-in that reads only the last half hour.
-// If that is late too, and not just for its turn, it gets one that reads nothing.
+// If that stand-in has begun to read and is late too, it gets one that reads nothing.
 func (b *Baselines) addStandIns(f *Progress, last time.Time) {
 	if b.couldStandInHelp(f, last) {
 		f.addStandInIfLate(last)

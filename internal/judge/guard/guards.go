@@ -7,6 +7,7 @@ import (
 )
 
 // guards is the one list of all that excuses, delays or limits a claim. Its order doesn't matter.
+// How fast a test gains evidence is no guard: see minSecondsToBreach in package eprocess.
 var guards = []Guard{
 	// Allowances: what doesn't count against a version. Rules ask for them while they count, before there is a claim.
 	{Name: ColdStart, Proof: "life/slow-fix: the bad version's errors go on while its fix rolls out"},

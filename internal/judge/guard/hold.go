@@ -9,7 +9,7 @@ import (
 // Symptom is trouble that is timed instead of tested, such as an instance that is down, or an alert that fires.
 // A part that is zero holds nothing back.
 type Symptom struct {
-	// Lasted is for how long it has gone on. Patience is how long its kind may, mostly by the plan's `for`.
+	// Lasted is for how long it has gone on. Patience is how long it must last at least: mostly the rule's `for`.
 	Lasted, Patience time.Duration
 	// Age is how long after a start it was last seen, and TimeToStart how long that start may take.
 	Age, TimeToStart time.Duration

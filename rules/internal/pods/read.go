@@ -132,7 +132,7 @@ func (e *evidence) addToGroup(p *pod) {
 	}
 }
 
-// learnStart goes by the previous version's pods, and by what those have shown that the rollout has deleted.
+// learnStart goes by the previous version's pods. It keeps the longest start so far, because the rollout deletes them.
 func (e *evidence) learnStart() {
 	earlier := course.EarlierStarts{UntilReady: []time.Duration{e.longestStart}}
 	for _, p := range e.earlier {

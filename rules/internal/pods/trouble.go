@@ -94,12 +94,12 @@ func (e *evidence) findTrouble(p *pod) trouble {
 	case p.symptom != "": // it follows other trouble
 		t.since = e.at
 	}
-	t.isLasting = !guard.IsOnHold(e.timeTrouble(p, t))
+	t.isLasting = !guard.IsOnHold(e.symptomOf(p, t))
 	return t
 }
 
-// timeTrouble returns the guards' facts about a pod that isn't ready, and hasn't crashed.
-func (e *evidence) timeTrouble(p *pod, t trouble) guard.Symptom {
+// symptomOf returns the guards' facts about a pod that isn't ready, and hasn't crashed.
+func (e *evidence) symptomOf(p *pod, t trouble) guard.Symptom {
 	s := guard.Symptom{Lasted: e.at.Sub(latest(t.since, e.deployedAt)), Patience: e.patience}
 	if t.symptom.isOfStart() {
 		s.Age, s.TimeToStart = s.Lasted, p.timeToStart

@@ -54,7 +54,7 @@ func (g *Gauge) add(b *block, now yardstick.Level, usual float64, hasControl boo
 	if !hasControl {
 		g.ConfirmedBlocks = 0
 	}
-	switch {
+	switch { // once slow, it stays so for as long as it is beyond the yardstick
 	case !found.IsBeyond():
 		g.IsSlow = false
 	case !g.IsSlow && g.WarmBlocks > 0:
