@@ -162,6 +162,8 @@ type RollbackSpec struct {
 	ExecutorNameIfRollbackImpossible string               `json:"otherwise,omitempty" toml:"otherwise" doc:"The [executor.NAME] to offer if there is no way back."`
 	RunbookURL                       string               `json:"runbook,omitempty" toml:"runbook" doc:"Link for people."`
 
+	StartsControl bool `json:"control,omitempty" toml:"control" doc:"At the first sign of errors or slowness, start one instance of the target beside the version, compare the two, and stop it. For the executors exec and kubernetes."`
+
 	Then *GitStep `json:"then,omitempty" toml:"then" doc:"Takes Git back too, after the rollback."`
 }
 
