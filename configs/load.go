@@ -142,8 +142,9 @@ func loadIntegrationSections(root strict.Table, key string, kinds []rules.Compon
 		}
 		t.AddJoinedErrors(options.Check())
 		t.AddJoinedErrors(common.Check())
-		t.RecordRequiredProgram("command")
-		t.RecordRequiredProgram("live")
+		for _, command := range []string{"command", "live", "start_control", "stop_control"} {
+			t.RecordRequiredProgram(command)
+		}
 		tools[name] = ChannelOrExecutorConfig{Kind: kind, Options: options, CommonChannelOptions: common}
 	}
 	return tools

@@ -7,5 +7,5 @@
 //
 // After a failure the result is unknown, unless the command chose one of two exit codes.
 //
-// Start with executor.Rollback (executor.go), then runCommand (process.go).
+// Start with executor.Rollback (executor.go), then runCommand (process.go). control.go starts and stops a control.
 package exec

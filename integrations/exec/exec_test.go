@@ -255,6 +255,8 @@ func TestInvalidOptions(t *testing.T) {
 		"no command":              {func(o *exec.Options) { o.RollbackCommand = nil }, "command: missing"},
 		"a relative program":      {func(o *exec.Options) { o.RollbackCommand = []string{"rollback.sh"} }, "not an absolute path"},
 		"a relative live":         {func(o *exec.Options) { o.LiveVersionCommand = []string{"live"} }, "live: "},
+		"only start_control":      {func(o *exec.Options) { o.StartControlCommand = []string{"/bin/x"} }, "needs stop_control"},
+		"only stop_control":       {func(o *exec.Options) { o.StopControlCommand = []string{"/bin/x"} }, "needs start_control"},
 		"a placeholder":           {func(o *exec.Options) { o.RollbackCommand = []string{"/bin/x", "$version"} }, "$version is not replaced"},
 		"a secret":                {func(o *exec.Options) { o.Env = map[string]string{"DEPLOY_TOKEN": "abc"} }, "secrets must not be in this file"},
 		"a variable of Bakewatch": {func(o *exec.Options) { o.Env = map[string]string{"BAKEWATCH_TO": "1"} }, "Bakewatch sets the variables"},

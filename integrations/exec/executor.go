@@ -75,7 +75,13 @@ func (e *executor) Rollback(ctx context.Context, key string) error {
 
 // CheckRollback only looks for the program, because any run could be taken for a rollback.
 func (e *executor) CheckRollback(context.Context) error {
-	program := e.options.RollbackCommand[0]
+	if err := e.findProgram(e.options.RollbackCommand[0]); err != nil {
+		return fmt.Errorf("this machine can't start its program: %w", err)
+	}
+	return fmt.Errorf("its program exists, but %w", actions.ErrNoDryRun)
+}
+
+func (e *executor) findProgram(program string) error {
 	_, err := exec.LookPath(program)
 	if cause, repeatsPath := errors.AsType[*fs.PathError](err); repeatsPath {
 		err = &exec.Error{Name: program, Err: cause.Err}
@@ -83,10 +89,7 @@ func (e *executor) CheckRollback(context.Context) error {
 	if _, errDir := os.Stat(cmp.Or(e.options.WorkingDir, "/")); errDir != nil {
 		err = &exec.Error{Name: program, Err: fmt.Errorf("its dir: %w", errDir)}
 	}
-	if err != nil {
-		return fmt.Errorf("this machine can't start its program: %w", err)
-	}
-	return fmt.Errorf("its program exists, but %w", actions.ErrNoDryRun)
+	return err
 }
 
 // newExitError says how the command ended, with its last lines of output.

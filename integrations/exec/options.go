@@ -31,6 +31,8 @@ func NewExecutorKind() rules.ComponentKind {
 type Options struct {
 	RollbackCommand        []string          `toml:"command" json:"command" doc:"Program and arguments. The program needs a path, such as ./rollback.sh, and there is no shell."`
 	LiveVersionCommand     []string          `toml:"live" json:"live,omitempty" doc:"Command that prints the live version, and nothing else. Without it, the executor can't tell what is live."`
+	StartControlCommand    []string          `toml:"start_control" json:"start_control,omitempty" doc:"Command that starts a control: one instance of the target, which serves users and is scraped."`
+	StopControlCommand     []string          `toml:"stop_control" json:"stop_control,omitempty" doc:"Command that stops the control. It must do no harm if there is none."`
 	WorkingDir             string            `toml:"dir" json:"dir,omitempty" doc:"The folder in which the commands run. Default: /."`
 	Env                    map[string]string `toml:"env" json:"env,omitempty" doc:"Environment variables with fixed values. No secrets."`
 	InheritedEnv           []string          `toml:"pass" json:"pass,omitempty" doc:"Environment variables to pass on from the daemon."`
@@ -40,7 +42,7 @@ type Options struct {
 
 // RollbackOptions are a plan's `with`.
 type RollbackOptions struct {
-	ExtraArgsForBothCommands []string `toml:"args" json:"args,omitempty" doc:"Arguments to add to both commands."`
+	ExtraArgsForBothCommands []string `toml:"args" json:"args,omitempty" doc:"Arguments to add to each command."`
 }
 
 var (
@@ -52,7 +54,7 @@ const noPlaceholdersHint = "use the BAKEWATCH_… environment variables or stand
 
 // ResolvePaths comes before Check. A bare name such as kubectl stays an error, because its author counts on PATH.
 func (o *Options) ResolvePaths(toAbsolute func(string) string) {
-	for _, argv := range [][]string{o.RollbackCommand, o.LiveVersionCommand} {
+	for _, argv := range [][]string{o.RollbackCommand, o.LiveVersionCommand, o.StartControlCommand, o.StopControlCommand} {
 		if len(argv) > 0 && strings.Contains(argv[0], "/") && !filepath.IsAbs(argv[0]) {
 			argv[0] = toAbsolute(argv[0])
 		}
@@ -70,7 +72,7 @@ func (o *Options) Check() error {
 			Key: "command", Err: errors.New("missing"), Hint: `such as ["/usr/local/bin/rollback"]`,
 		})
 	}
-	errs = append(errs, checkCommandIfSet("live", o.LiveVersionCommand))
+	errs = append(errs, checkCommandIfSet("live", o.LiveVersionCommand), o.checkControlCommands())
 	if o.WorkingDir != "" && !filepath.IsAbs(o.WorkingDir) {
 		errs = append(errs, &rules.ConfigKeyError{Key: "dir", Err: fmt.Errorf("%q is not an absolute path", o.WorkingDir)})
 	}
@@ -81,6 +83,25 @@ func (o *Options) Check() error {
 		errs = append(errs, checkEnvName("pass", name))
 	}
 	return errors.Join(append(errs, checkGracePeriod(o.TerminationGracePeriod))...)
+}
+
+func (o *Options) checkControlCommands() error {
+	canStart, canStop := len(o.StartControlCommand) > 0, len(o.StopControlCommand) > 0
+	switch {
+	case canStart && !canStop:
+		return &rules.ConfigKeyError{Key: "start_control", Err: errors.New("needs stop_control too")}
+	case canStop && !canStart:
+		return &rules.ConfigKeyError{Key: "stop_control", Err: errors.New("needs start_control too")}
+	}
+	return errors.Join(checkCommandIfSet("start_control", o.StartControlCommand), checkCommandIfSet("stop_control", o.StopControlCommand))
+}
+
+// CheckControlOptions says what the table lacks for a plan with control = true.
+func (o *Options) CheckControlOptions() error {
+	if len(o.StartControlCommand) == 0 || len(o.StopControlCommand) == 0 {
+		return errors.New("the executor needs start_control and stop_control")
+	}
+	return nil
 }
 
 func checkGracePeriod(d rules.Duration) error {

@@ -25,6 +25,7 @@ const (
 type commandSpec struct {
 	argv                   []string
 	idempotencyKey         string
+	extraEnv               []string  // NAME=value
 	stdout                 io.Writer // nil adds it to the result's output, in order with stderr
 	terminationGracePeriod time.Duration
 	inheritedLocks         []*os.File
@@ -90,7 +91,7 @@ func (e *executor) newCommand(ctx context.Context, c commandSpec, output io.Writ
 		return nil, err
 	}
 	cmd := exec.CommandContext(ctx, c.argv[0], slices.Concat(c.argv[1:], e.extraArgsForBothCommands)...) //nolint:gosec // the operator's own argv, never an event's
-	cmd.Env, cmd.Dir = env, e.options.WorkingDir
+	cmd.Env, cmd.Dir = slices.Concat(env, c.extraEnv), e.options.WorkingDir
 	if cmd.Dir == "" {
 		cmd.Dir = "/"
 	}
