@@ -47,10 +47,11 @@ SIMULATED  = ./rules/% ./cmd/benchmark/% ./watcher/% ./cmd/bakewatch/internal/ad
 # Tests that replay would spend a quarter of their time collecting garbage.
 GO_LONG    = env GOGC=300 $(GO) test -vet=off -tags long -timeout 120m
 TEST_LONG  = $(GO_LONG) -run '^($(LONG_TESTS))$$'
-# One each on Prometheus, VictoriaMetrics and Kubernetes, and in a browser. They judge shares of errors, which a slow machine doesn't change.
+# One each on Prometheus, VictoriaMetrics, Kubernetes and HAProxy, and in a browser. They judge shares of errors, which a slow machine doesn't change.
 STORIES    = TestExternalServers/only_bad_versions_are_rolled_back \
              TestReleaseThatBeginsNowIsJudgedOnEachServer/VictoriaMetrics \
              TestStories/kubernetes_rollout \
+             TestHAProxyControl \
              TestBrowserAnswersByMouseBelowAProxysPath
 # Packages start in the order given. These take longest, and would otherwise run alone at the end.
 SLOWEST    = ./cmd/bakewatch ./integrations/nats
@@ -101,9 +102,9 @@ test-scorecard: ## Compare 100 seeds of the scorecard with their record, and try
 	tools/require-tests TestScorecardIsAsRecorded $(GO_LONG) ./cmd/benchmark/internal/draw
 	tools/require-tests 'TestEveryGuardIsNeeded TestSituationsThatTheDrawLacks' $(GO_LONG) ./cmd/benchmark/internal/draw ./cmd/bakewatch/internal/advise/plantest
 
-test-stories: ## Run one story each on real Prometheus, VictoriaMetrics and Kubernetes, and in a browser
+test-stories: ## Run one story each on real Prometheus, VictoriaMetrics, Kubernetes and HAProxy, and in a browser
 	tools/kubernetes/install '$(KUBERNETES)'
-	PATH="$(KUBERNETES)/bin:$$PATH" tools/require-tests '$(STORIES)' $(GO_LONG) -count 1 ./cmd/bakewatch ./cmd/internal/servertest
+	PATH="$(KUBERNETES)/bin:$$PATH" tools/require-tests '$(STORIES)' $(GO_LONG) -count 1 ./cmd/bakewatch ./cmd/internal/servertest ./cmd/bakewatch/internal/examplescripts
 
 # Without DIST_ENV, it links what the tests have compiled. A static binary would compile everything again.
 # Likewise, the image gets the tests' Helm, if there is one.

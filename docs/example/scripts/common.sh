@@ -1,5 +1,5 @@
 # shellcheck shell=bash
-# The part that all scripts in this folder share. A script defines two functions and calls main:
+# The part that all scripts in this folder share. A rollback script defines two functions and calls main:
 #
 #   list_versions   prints each version that runs, and "?" for an instance that doesn't tell or isn't ready
 #   roll_back       checks all it can, calls begin_change, and switches to $BAKEWATCH_TO
@@ -11,8 +11,9 @@ shopt -s inherit_errexit
 failure_code=75
 trap '[ $? = 0 ] || exit $failure_code' EXIT
 begin_change() { failure_code=1; }
-refuse() { failure_code=78 && echo "$*" >&2 && exit 1; }
-try_later() { failure_code=75 && echo "$*" >&2 && exit 1; }
+fail() { echo "$*" >&2 && exit 1; }
+refuse() { failure_code=78 && fail "$@"; }
+try_later() { failure_code=75 && fail "$@"; }
 
 require_programs() {
 	for program; do command -v "$program" >/dev/null || refuse "$program is not on PATH"; done
@@ -71,11 +72,15 @@ is_target_live() {
 	version=$(print_live_version) && [ "$version" = "$BAKEWATCH_TO" ]
 }
 
-main() {
-	is_plain_name "$BAKEWATCH_SERVICE" || refuse "this script can't handle the name $BAKEWATCH_SERVICE"
-	# A plan may cover all environments, and a breach in staging must not roll back production.
+# A plan may cover all environments, and a breach in staging must not roll back production.
+refuse_if_other_environment() {
 	[ "${BAKEWATCH_ENVIRONMENT:-}" = "${ENVIRONMENT:=production}" ] ||
 		refuse "this executor is for $ENVIRONMENT; add one with ENVIRONMENT=${BAKEWATCH_ENVIRONMENT:-}"
+}
+
+main() {
+	is_plain_name "$BAKEWATCH_SERVICE" || refuse "this script can't handle the name $BAKEWATCH_SERVICE"
+	refuse_if_other_environment
 	case $* in
 	live)
 		failure_code=1

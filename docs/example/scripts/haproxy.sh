@@ -33,6 +33,7 @@ print_live_backend() { ask_haproxy "show map $MAP" | awk '$2 == "live" { print $
 # says that the server was disabled at first.
 list_backend_versions() {
 	ask_haproxy "show servers state $1" | awk -v backend="$1" -v path="$VERSION_PATH" '
+		$4 ~ /^bakewatch-control-/ { next } # from haproxy-control.sh
 		$2 == backend && $6 ~ /^[12]$/ && $7 ~ /^[04]$/ && $8 > 0 { print "http://" ($5 ~ /:/ ? "[" $5 "]" : $5) ":" $19 path }' |
 		fetch_versions | sort -u
 }

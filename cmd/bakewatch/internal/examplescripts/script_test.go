@@ -42,6 +42,7 @@ func (s script) newExecutor() actions.Executor {
 	path := absolutePath(filepath.Join(exampleFolder, "scripts", s.name))
 	options := exec.NewExecutorKind().NewDefaultOptions().(*exec.Options)
 	options.RollbackCommand, options.LiveVersionCommand = []string{path, "rollback"}, []string{path, "live"}
+	options.StartControlCommand, options.StopControlCommand = []string{path, "start", absolutePath("testdata/run-control")}, []string{path, "stop"}
 	options.Env, options.Idempotent = s.env, true
 	options.InheritedEnv = append(options.InheritedEnv, "LD_LIBRARY_PATH") // for programs that are only unpacked
 	factory, err := options.BuildExecutorFactory("deployer", slog.New(slog.DiscardHandler))
