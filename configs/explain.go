@@ -9,9 +9,12 @@ import (
 	"strings"
 	"time"
 
+	"github.com/bakewatch/bakewatch/internal/control"
 	"github.com/bakewatch/bakewatch/internal/judge"
 	"github.com/bakewatch/bakewatch/internal/judge/course"
+	"github.com/bakewatch/bakewatch/internal/judge/guard"
 	"github.com/bakewatch/bakewatch/internal/judge/ownsigns/guessed"
+	"github.com/bakewatch/bakewatch/internal/pace"
 	"github.com/bakewatch/bakewatch/internal/printable"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/promql"
@@ -127,6 +130,7 @@ func (e *planExplainer) explainBakeAndQueries(p rules.Plan) {
 		e.writeLine("With an objective of %s, the error budget is %s in 30 days.", p.Objective, rules.Duration(p.Objective.ErrorBudget(rules.ErrorBudgetPeriod)))
 	}
 	e.explainWait(p)
+	e.explainPace(p)
 	e.explainStages(p)
 	if p.JudgesOnlyPods() {
 		e.writeLine("Bakewatch reads pod state every %s, and doesn't judge requests. It notifies you if a rollout takes longer than %s.", p.EvaluationInterval, p.MaxRolloutDuration)
@@ -152,6 +156,23 @@ func (e *planExplainer) explainWait(p rules.Plan) {
 		return
 	}
 	e.writeLine("A rollback waits up to %s for a slow start, or for late trouble to end (wait_if_unsure). Limits that you set wait only for the warm-up.", wait)
+}
+
+func (e *planExplainer) explainPace(p rules.Plan) {
+	if p.Pace != pace.Quick {
+		return
+	}
+	e.writeLine("The pace is quick:")
+	endsEarly := func(s rules.RuleSpec) bool {
+		return s.EndsWarmUpEarly && time.Duration(s.WarmUpDuration) > course.SteadyTime
+	}
+	if slices.ContainsFunc(p.Rules, endsEarly) {
+		e.writeLine("    Errors that don't fall for %s end the warm-up, unless earlier starts were like that.", rules.Duration(course.SteadyTime))
+	} else {
+		e.writeLine("    The warm-up stays as it is, because the plan sets it, or because it is short already.")
+	}
+	wait := rules.Duration(guard.WaitInMajorOutage(course.ReleaseOf(&p, rules.Deployment{})))
+	e.writeLine("    Late trouble that fails a quarter of the requests gets only %s to end. A longer outage can roll back a healthy version.", wait)
 }
 
 func (e *planExplainer) explainStages(p rules.Plan) {
@@ -315,6 +336,10 @@ func (e *planExplainer) explainRollback(r rules.RollbackSpec) {
 		if len(r.Then.ExecutorOptions) > 0 {
 			e.writeLine("    then.with = %s", formatOptionValue(r.Then.ExecutorOptions))
 		}
+	}
+	if r.StartsControl {
+		e.writeLine("    At the first sign of errors or slowness, one instance of that version serves as a control, for at most %s.", rules.Duration(control.Lifetime))
+		e.writeLine("    If it is fine, the rollback doesn't wait for an outage to end. If it has the trouble too, people decide.")
 	}
 	if r.ExpectedDuration > 0 {
 		e.writeLine("    A rollback should take %s.", r.ExpectedDuration)

@@ -32,6 +32,8 @@ func (l *planLoader) loadRollbacks() {
 		l.checkFallbackExecutor(t, file)
 		l.limitPlanToEnvironmentOfWorkload(t, file)
 		l.checkThen(t, file)
+		l.checkControl(t, file)
+		l.warnOfIdleControl(t, file)
 		l.checkGitFiles(t, file)
 		if file.ExecutorOptions["restore_configmaps"] == true && l.daemonConfig != nil && !l.mayHavePods() {
 			t.AddWarning("with", "restore_configmaps has no effect, because Bakewatch only copies the ConfigMaps of workloads that it follows", `add an [events.NAME] with use = "kubernetes"`)

@@ -4,6 +4,8 @@ import (
 	"slices"
 
 	"github.com/prometheus/common/model"
+
+	"github.com/bakewatch/bakewatch/internal/pace"
 )
 
 // Duration is written as "30m", "1d" or "90s".
@@ -32,6 +34,7 @@ type Plan struct {
 	MaxBlindDuration   Duration `json:"blind_for"`
 	// WaitIfUnsure is how long a rollback waits for a start, or for late trouble to end; nil: the default.
 	WaitIfUnsure *Duration `json:"wait_if_unsure,omitempty"`
+	Pace         pace.Pace `json:"pace,omitempty"`
 	// FalseAlarmRate is the share of healthy deployments that may breach by chance, for all rules
 	// together.
 	FalseAlarmRate Probability `json:"false_alarms,omitempty"`

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/bakewatch/bakewatch/internal/ceiling"
+	"github.com/bakewatch/bakewatch/internal/control"
 )
 
 // Rule evaluates one aspect of a deployment. It is immutable, and many watches may share it.
@@ -88,6 +89,8 @@ type Evaluation struct {
 	Accepted   ceiling.List `json:"accepted,omitempty"`
 	// GraveHarm is not set by rules either, and doesn't depend on the verdict.
 	GraveHarm *GraveHarm `json:"grave,omitempty"`
+	// Control is about one that Bakewatch starts. The journal has notes of its own for that.
+	Control control.Reading `json:"-"`
 	// ValueSinceOnset is the figure in Reason, if that counts only a part of the window.
 	ValueSinceOnset *float64 `json:"since_onset,omitempty"`
 	// Figures are what else the rule has measured. Only curves store them.
@@ -248,6 +251,8 @@ type RuleSpec struct {
 	IsLimitOverWindow bool `json:"max_over_window,omitempty"`
 	// WarmUpSource is empty if the warm-up belongs to the version as a whole.
 	WarmUpSource WarmUpSource `json:"warm_up_from,omitempty"`
+	// EndsWarmUpEarly is set at the quick pace, unless the plan writes a warm_up.
+	EndsWarmUpEarly bool `json:"quick,omitempty"`
 	// IsHeldBack means that the rule only notifies, as the daemon's new_rules demands.
 	IsHeldBack bool `json:"held_back,omitempty"`
 	// DistributionMode is that of a latency rule's middle and mean. It is unset in plans that were stored without them.

@@ -152,6 +152,7 @@ func applyNoteToLane(l *Lane, e Entry) {
 	applyReleaseNoteToLane(l, e)
 	applyRecalledWatch(l, e)
 	applyLook(l, e)
+	applyControlNote(l, e)
 	applyFollowUp(l, e)
 	applyRefusedLateOrder(l, e)
 	newOpenWatchApplier(applyNoteToJob)(l, e)
@@ -279,7 +280,7 @@ func applyRulingAndReplaceQuestion(w *Watch, e Entry) {
 	wasBreached := w.isEnforcedRuleBreached()
 	w.pauseQuestionIfDisarmed(*e.Ruling, e.At)
 	w.Ruling, w.LastJournaledEvaluations, w.LastEvaluationsJournaledAt = e.Ruling, rules.PackEvaluations(e.Ruling.Evaluations), e.At
-	w.HasRecoveredDuringQuestion = false
+	w.HasRecoveredDuringQuestion, w.owesControlRuling = false, false
 	if !e.KeepsQuestion {
 		w.Question, w.OpenQuestionReminders, w.OpenQuestionRefusedVotes, w.LinkedQuestion = nil, nil, nil, e.JoinedQuestion
 	}

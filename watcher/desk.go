@@ -7,6 +7,7 @@ import (
 
 	"github.com/bakewatch/bakewatch/actions"
 	"github.com/bakewatch/bakewatch/actions/authority"
+	"github.com/bakewatch/bakewatch/internal/control"
 	"github.com/bakewatch/bakewatch/internal/judge/effect"
 	"github.com/bakewatch/bakewatch/internal/judge/serving"
 	"github.com/bakewatch/bakewatch/internal/release"
@@ -192,6 +193,8 @@ type WatchView struct {
 	// Changes is what the release has changed, and ChangesText the same in full sentences.
 	Changes     *effect.Report `json:"changes,omitempty"`
 	ChangesText string         `json:"changes_text,omitempty"`
+	// Controls are the old instances that Bakewatch has started, oldest first.
+	Controls control.Runs `json:"controls,omitempty"`
 	// OwnSignsText names the service's own counters of failures that have risen.
 	OwnSignsText string `json:"own_signs,omitempty"`
 	// RollbackOffer is about the lane's live version. It is set if this is its ended watch, or if the service was named.

@@ -12,6 +12,7 @@ import (
 	"github.com/bakewatch/bakewatch/internal/release"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher/internal/acceptance"
+	"github.com/bakewatch/bakewatch/watcher/internal/controlduty"
 	"github.com/bakewatch/bakewatch/watcher/internal/target"
 )
 
@@ -137,7 +138,8 @@ type Entry struct {
 
 	AutoRollbackForecast *authority.AutoRollbackForecast `json:"auto_rollback,omitempty"` // noted: the ruling's new forecast
 
-	Proposal *proposal.Status `json:"git,omitempty"` // noted
+	Control  *controlduty.Duty `json:"control,omitempty"` // noted: after this entry
+	Proposal *proposal.Status  `json:"git,omitempty"`     // noted
 
 	LiveMismatch LiveVersionMismatch       `json:"live_mismatch,omitzero"`  // noted
 	FoundTarget  *authority.RollbackTarget `json:"found_target,omitempty"`  // noted

@@ -10,6 +10,7 @@ import (
 	"github.com/bakewatch/bakewatch/internal/judge/serving"
 	"github.com/bakewatch/bakewatch/internal/release"
 	"github.com/bakewatch/bakewatch/rules"
+	"github.com/bakewatch/bakewatch/watcher/internal/controlduty"
 	"github.com/bakewatch/bakewatch/watcher/internal/followup"
 )
 
@@ -33,6 +34,7 @@ type LaneInput struct {
 	SeenVersions         []rules.SeenVersion  // of the open watch's service, oldest first
 	ServedVersions       []ServedVersion      // before the open watch's, the latest first
 	Proposal             *ProposalReport
+	Control              controlduty.Report
 	Discovery            *Discovery
 	Elsewhere            *ElsewhereNews
 	OwnSigns             *ownsigns.Report
@@ -97,6 +99,8 @@ type EvaluationRound struct {
 	MetricsLossPagedByWatchSeq   uint64        // a watch that has paged the same people about it; 0: none has
 	WhyNoPass                    string        // a sentence, if the version must not pass whatever its rules say
 	IsReleaseInQuestion          bool          // the release that has added the workload may yet go back, so its pass waits
+	// RulesWantingControl is nil unless there is room for one.
+	RulesWantingControl []string
 	// ReportEffects is asked when the watch ends. It may be nil, and may return nil.
 	ReportEffects func() *effect.Report
 }

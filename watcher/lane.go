@@ -5,6 +5,7 @@ import (
 
 	"github.com/bakewatch/bakewatch/actions"
 	"github.com/bakewatch/bakewatch/actions/authority"
+	"github.com/bakewatch/bakewatch/internal/control"
 	"github.com/bakewatch/bakewatch/internal/judge/ownsigns"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher/internal/attention"
@@ -121,6 +122,9 @@ type Watch struct {
 	wasElsewhereNoted bool
 
 	OwnSigns []ownsigns.Sign // those that were noted
+
+	Controls          control.Runs // that Bakewatch has started
+	owesControlRuling bool         // the last has shown that people must decide, and the ruling doesn't say so yet
 
 	RollbackDecision          *RollbackDecision
 	RollbackIntent            *actions.RollbackIntent

@@ -64,6 +64,7 @@ var nextEntryFuncs = []func(Lane, LaneInput) (Entry, bool){
 	Lane.newDamageClearedNote,
 	Lane.newVoteOrRefusalEntry,
 	Lane.newRefusedLateOrderNote,
+	newControlStepNote,                    // before a rollback begins, and before the ruling on what it has shown
 	Lane.newWatchClosedAfterRollbackEntry, // failed, unknown or verified
 	Lane.newRollbackIntentEntry,
 	Lane.newRollbackDelayNote,
@@ -78,6 +79,7 @@ var nextEntryFuncs = []func(Lane, LaneInput) (Entry, bool){
 	Lane.newGraveHarmNote,
 	Lane.newStagePassOrHoldEntry,
 	Lane.newWatchEndOrBakeExtensionEntry,
+	newControlStartNote,
 	Lane.newMissingDataOrSlowRolloutEntry,
 	Lane.newCompanionInMetricsEntry,
 	Lane.newVersionMatchNote,
@@ -176,7 +178,7 @@ func (l Lane) newBreachRulingEntry(in LaneInput) (Entry, bool) {
 func (l Lane) mustRuleAgain(in LaneInput, ruling authority.Ruling) bool {
 	hasReleaseChanged := l.OpenWatch.Question != nil && !ruling.IsCoveredBy(*l.OpenWatch.Ruling)
 	isTroubleBack := l.OpenWatch.told.IsHeldForTrouble && l.OpenWatch.Question == nil && goesOn(ruling.Evaluations) && !isOver(&ruling, ruling.Evaluations)
-	return in.IsPageDue || isTroubleBack || hasReleaseChanged || l.OpenWatch.mustAskAgain(in) || l.hasSilenceGainedPower(in) || l.OpenWatch.hasSilenceLostPower(ruling)
+	return in.IsPageDue || l.OpenWatch.owesControlRuling || isTroubleBack || hasReleaseChanged || l.OpenWatch.mustAskAgain(in) || l.hasSilenceGainedPower(in) || l.OpenWatch.hasSilenceLostPower(ruling)
 }
 
 func (l Lane) rulingInput(in LaneInput, evaluations []rules.Evaluation) authority.RulingInput {

@@ -67,7 +67,7 @@ func (l Lane) weighTarget(now serving.Now) authority.RollbackTarget {
 	if t.NewerVersion != "" {
 		t.DoubtReason = strings.TrimSpace(fmt.Sprintf("%s came after %s without an event, and a rollback may replace it too. %s", t.NewerVersion, w.Deployment.Version, t.DoubtReason))
 	}
-	return t
+	return withDoubtOfControls(t, w.Controls)
 }
 
 func (l Ledger) weighLateTrouble(t authority.RollbackTarget, present string, now serving.Now) authority.RollbackTarget {

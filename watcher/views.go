@@ -21,6 +21,7 @@ func (w *Watch) ToView(lane rules.LaneID) WatchView {
 	}
 	view.LastAskedAt, view.RollbackStartedAt, view.FallbackExecutorName = w.LastAskedAt, w.RollbackIntendedAt, w.decidedFallback()
 	view.OwnSignsText = ownsigns.Summarize(w.OwnSigns)
+	view.Controls = w.Controls
 	view.Acceptances = w.accepted.Of(w.Deployment)
 	if w.RollbackDecision == nil {
 		view.ElsewhereText = w.ElsewhereText
@@ -92,6 +93,7 @@ func CompleteEndedWatchView(past WatchView, entries []Entry) WatchView {
 	view.AutoRollbackExpectedAt, view.LiveMismatch = time.Time{}, past.LiveMismatch
 	view.GitText, view.AwaitedPullRequest = past.GitText, past.AwaitedPullRequest
 	view.Acceptances, view.Changes, view.ChangesText = past.Acceptances, past.Changes, past.ChangesText
+	view.Controls = withEndOfWatch(view.Controls, past)
 	view.ElsewhereText = "" // it may have been lifted since
 	if past.Outcome == OutcomeRollbackFailed {
 		view.VerificationText = "" // the rollback was undone after it

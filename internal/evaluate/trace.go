@@ -83,6 +83,9 @@ func (f *Progress) CompleteCase() {
 		own = own.Plus(level)
 	}
 	c.Now = cmp.Or(c.Now, own)
+	if len(c.Release.Controls) > 0 { // the course knows which of their minutes count
+		return
+	}
 	for _, i := range counted.OtherVersions {
 		others = others.Plus(picture.Level{Sum: i.BadEvents, Count: i.TotalEvents})
 	}

@@ -33,6 +33,7 @@ func (s signs) chooseGravestClaim(j judged) {
 		}
 		c := j.rule.newCase(first.Release, f)
 		c.Underlying = first.Underlying
+		shareControl(c, first.Control)
 		hasOwnCause := c.IsOtherTroubleThan(first) && !j.rule.Group.mayBeOfFewInstances(c)
 		if !hasOwnCause && !ofFirst.IsOnlyOfClaim() { // the first one's excuse covers it
 			continue
@@ -40,6 +41,7 @@ func (s signs) chooseGravestClaim(j judged) {
 		s.limitByPlanAndData(judged{j.rule, &f.Evaluation})
 		guard.Weigh(c).ApplyTo(&f.Evaluation)
 		if isGraver(&f.Evaluation, j.Evaluation) {
+			f.Evaluation.Control = j.Control
 			j.rule.Case, *j.Evaluation = c, f.Evaluation
 		}
 	}

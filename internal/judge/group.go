@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/bakewatch/bakewatch/internal/control"
 	"github.com/bakewatch/bakewatch/internal/judge/adapter"
 	"github.com/bakewatch/bakewatch/internal/judge/course"
 	"github.com/bakewatch/bakewatch/internal/judge/effect"
@@ -23,7 +24,8 @@ type Group struct {
 	Reader     *read.Reader
 	book       *course.Book
 	harm       *grave.Monitor
-	effects    *effect.Tracker // nil after a rollback
+	effects    *effect.Tracker     // nil after a rollback
+	controls   func() control.Runs // may be nil
 	log        serving.Log
 	experiment *serving.Experiment // nil before one
 	revision   int                 // of the leader's Queries
@@ -77,6 +79,7 @@ func (c Config) startGroups(all []*Rule, start time.Time) {
 		} else if c.SkipsDays && g.source.Depth > read.NoPast {
 			g.source.Depth--
 		}
+		g.controls, g.source.DividesOthers = c.Controls, c.Controls != nil
 		g.Reader, g.Depth = read.NewReader(*g.source, d, start), g.source.Depth
 		g.isOfProxy = g.source.Healthy != nil || g.source.Unavailable != nil
 		isCountedByProxy := g.isOfProxy || g.source.CanaryLabel != ""
@@ -197,6 +200,9 @@ func (r *Rule) AddStep(step *picture.Step) {
 	if !r.Follows() {
 		r.Group.follow(step)
 	}
+	if r.Kind != rules.KindWork { // that one must know where the requests have gone
+		step = r.Group.withoutControl(step)
+	}
 	e := r.judge.Judge(step).Limited()
 	if r.hasTrial() {
 		e = r.trial.Judge(e, step.At)
@@ -204,14 +210,15 @@ func (r *Rule) AddStep(step *picture.Step) {
 	e.PromQL = r.Group.Reader.Show(r.judge.Focus())
 	r.setLast(step.At, e)
 	if g := r.Group; r.JudgesRequests() || g.isOfProxy {
-		g.book.Add(step, slices.ContainsFunc(g.Members, (*Rule).doubtsVersion))
+		g.book.Add(g.withoutControl(step), slices.ContainsFunc(g.Members, (*Rule).doubtsVersion))
 	}
 }
 
 func (g *Group) follow(step *picture.Step) {
 	g.log.Add(step)
+	g.addToControl(step)
 	if g.effects != nil {
-		g.effects.Add(step)
+		g.effects.Add(g.withoutControl(step))
 	}
 	if g.experiment != nil {
 		g.experiment.Add(step)

@@ -22,6 +22,7 @@ func (s signs) weigh(release course.Release) {
 		}
 	}
 	s.joinCases(release)
+	s.readControls(release)
 	for _, j := range s {
 		if j.weighAccepted(release) {
 			j.proposeAcceptance()
@@ -212,11 +213,14 @@ func (g *Group) testify(c *guard.Case, r *Rule, focus picture.Focus) {
 	if c.Measure == picture.Unavailable {
 		c.Measure = picture.Errors
 	}
+	if follower, is := r.judge.(controlFollower); is {
+		c.WarmUp = follower.WarmUp()
+	}
 	if focus.Route != "" || c.Part == "" { // the book doesn't divide by other labels
 		g.book.Testify(&c.Account, focus.Route)
 	}
 	c.Release.FollowsLastingHarm = g.followsLastingHarm
-	if g.log.Now().Newer != "" { // the book takes all others for the old one
+	if g.log.Now().Newer != "" && c.Control.Result == "" { // the book takes all others for the old one
 		c.Old.Name = "Another version"
 	}
 }

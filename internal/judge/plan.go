@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/bakewatch/bakewatch/internal/ceiling"
+	"github.com/bakewatch/bakewatch/internal/control"
 	"github.com/bakewatch/bakewatch/internal/judge/course"
 	"github.com/bakewatch/bakewatch/rules"
 )
@@ -20,6 +21,8 @@ type Config struct {
 	Build func(rules.Plan) ([]rules.Rule, error)
 	// Startups returns how earlier healthy versions started, oldest first; nil: none is known.
 	Startups func(ruleName string) []rules.StartupRecord
+	// Controls returns those that Bakewatch has started so far; nil: it starts none.
+	Controls func() control.Runs
 	// VerifiesRollback means that Deployment is the target of a rollback.
 	VerifiesRollback bool
 	// RollbackBeganAt is zero if a fallback ran instead.
@@ -41,6 +44,7 @@ type Plan struct {
 	grid             Grid
 	accepted         map[string]ceiling.List // by rule
 	verifiesRollback bool
+	controls         func() control.Runs // may be nil
 }
 
 // Start starts the evidence of every rule. If the rules can't be built, for example because another version of
@@ -63,7 +67,7 @@ func (c Config) StartSome(isWanted func(rules.RuleSpec) bool) *Plan {
 			p.Rules = append(p.Rules, c.startRule(spec, built[i]))
 		}
 	}
-	p.grid = GridOf(c.Plan)
+	p.grid, p.controls = GridOf(c.Plan), c.Controls
 	c.startGroups(p.Rules, p.grid.FirstAfter(c.Deployment.OccurredAt).Add(-p.grid.Interval))
 	return p
 }
@@ -78,6 +82,9 @@ func (c Config) release() course.Release {
 // whyBehind says, in a sentence, why the rule with this index isn't up to date, which makes it inconclusive; nil or
 // empty: it is.
 func (p *Plan) Combine(whyBehind func(rule int) string) []rules.Evaluation {
+	if p.controls != nil {
+		p.release.Controls = p.controls()
+	}
 	evaluations := make([]rules.Evaluation, len(p.Rules))
 	for i, r := range p.Rules {
 		behind := ""

@@ -22,6 +22,7 @@ type judge struct {
 	loneProbe string        // see guard.Demand
 	loneLabel string
 	callers   unattributed
+	rollout   rules.Rollout
 }
 
 func (r *Rule) newJudge(d rules.Deployment) *judge {
@@ -32,7 +33,7 @@ func (r *Rule) newJudge(d rules.Deployment) *judge {
 			learned = new(*learned)
 		}
 	}
-	e := &judge{atPlanCutoff: r.newSingleCutoffEvidence(main, d)}
+	e := &judge{atPlanCutoff: r.newSingleCutoffEvidence(main, d), rollout: rules.RolloutOf(d)}
 	e.evidence = e.atPlanCutoff
 	if learned != nil {
 		e.atLearnedCutoff = r.newSingleCutoffEvidence(learned, d)
@@ -90,6 +91,7 @@ func (e *judge) evaluate(step *picture.Step, arms []events) guard.Finding {
 	isNew := step.At.After(e.atPlanCutoff.lastResultAt)
 	if isNew {
 		e.followStarts(step)
+		e.followPace(step)
 		for _, s := range e.allSplits() {
 			s.Read(step)
 		}
@@ -107,6 +109,13 @@ func (e *judge) evaluate(step *picture.Step, arms []events) guard.Finding {
 	e.addTasks(&result)
 	e.callers.addTo(e.Config, &result)
 	return result
+}
+
+// FollowControl says whether an old instance that Bakewatch has started confirms the present trouble.
+func (e *judge) FollowControl(isFine bool) {
+	for _, t := range e.tests() {
+		t.hasFineControl = isFine
+	}
 }
 
 // Onset returns when the trouble of the last evaluation began.

@@ -146,3 +146,8 @@ func (e *judge) markCold() {
 		t.starts.coldShare = max(t.starts.coldShare, tolerated)
 	}
 }
+
+// WarmUp says how long a fresh instance of the service may be in trouble.
+func (e *judge) WarmUp() course.WarmUp {
+	return course.WarmUp{Usual: max(e.starts.habit.Duration, e.starts.meanDuration), Allowed: max(e.starts.fullWarmUp, e.warmUp.Duration)}
+}

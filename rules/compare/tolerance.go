@@ -112,7 +112,7 @@ func (e *evidence) ownTolerance() eprocess.Tolerance {
 	} else if guard.ColdStart.Applies(max(0, from) < h.Duration) {
 		t.Share, t.IgnoresTotalFailure = max(t.Share, h.Share), t.IgnoresTotalFailure || h.Share == 1
 	}
-	t.Elapsed = e.versionAge()
+	t.Elapsed, t.HasFineControl = e.versionAge(), e.hasFineControl
 	if e.learnsCutoff() {
 		t.IgnoresTotalFailure = true
 		if t.Share > 0 && e.AdditionalLearnedCutoff.isSet() {

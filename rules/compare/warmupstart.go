@@ -43,6 +43,9 @@ func (e *evidence) updateWarmUpStart(version eprocess.Counts) {
 		e.judgedFrom = s.age
 		e.unfinishedStep.clear()
 		clear(e.startupMinutes[:])
+		if e.Settings.EndsWarmUpEarly {
+			e.quick = &quickPace{hasSeenStart: true}
+		}
 	}
 	s.versionTraffic.add(version)
 	if s.versionTraffic.evaluations == 0 {

@@ -24,8 +24,8 @@ func (t *testWithOnsets) describeRun() guard.Run {
 func (j *Judge) describeComparison(f Finding) guard.Run {
 	t := j.leadingTest(f)
 	r := t.describeRun()
-	r.IsUnconfirmed = f.HasNoUsableControl
-	hasLiveControl, mayBeWarmUpBesideControl := false, false
+	r.IsUnconfirmed = f.HasNoUsableControl && !j.tolerance.HasFineControl
+	hasLiveControl, mayBeWarmUpBesideControl := j.tolerance.HasFineControl, false
 	for i, c := range f.Controls {
 		if c.IsUsable {
 			hasLiveControl = hasLiveControl || !j.config.isFromThePast(i)

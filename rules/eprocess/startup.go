@@ -20,6 +20,8 @@ type Tolerance struct {
 	Elapsed time.Duration
 	// IsDaily says that a longer history has trouble at this time every day. Then yesterday's was no outage.
 	IsDaily bool
+	// HasFineControl says that an old instance which was started for this trouble is without it.
+	HasFineControl bool
 }
 
 func (t Tolerance) isTotalFailure(c Counts) bool {

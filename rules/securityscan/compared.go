@@ -97,3 +97,10 @@ func joinFew(all []string) string {
 	}
 	return rules.JoinAnd(names)
 }
+
+// objectToControl keeps Bakewatch from starting a version whose findings this one has fixed.
+func (o *Options) objectToControl(e *rules.Evaluation, now, before rules.ScanFindings) {
+	if fixed, _ := o.countNew(before, now); fixed > 0 {
+		e.Control.Objection = "The previous version has scan findings that this one lacks."
+	}
+}

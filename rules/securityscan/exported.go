@@ -71,6 +71,8 @@ func (x exportedEvidence) AddQueryResultsAndEvaluate(at time.Time, got []rules.Q
 	if e.Verdict == rules.VerdictBreached && !x.verifiesRollback {
 		o.describeBreach(&e, s)
 	}
+	o.objectToControl(&e, s.now.counts.list(), s.before.counts.list())
+	o.objectToControl(&e, s.now.ids.list(), s.before.ids.list())
 	s.image.addTo(&e)
 	return e
 }

@@ -1,6 +1,7 @@
 package securityscan
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -36,6 +37,16 @@ func (o *Options) newReportedRule(settings rules.RuleSettings) rules.Rule {
 }
 
 func (o *Options) judgeReport(r rules.Report, previous []rules.Report, at time.Time) rules.Evaluation {
+	e := o.judgeFindings(r, previous, at)
+	for _, old := range previous {
+		if old.Name == r.Name && old.Findings != nil {
+			o.objectToControl(&e, *cmp.Or(r.Findings, &rules.ScanFindings{}), *old.Findings)
+		}
+	}
+	return e
+}
+
+func (o *Options) judgeFindings(r rules.Report, previous []rules.Report, at time.Time) rules.Evaluation {
 	switch {
 	case o.isOutdated(r, at):
 		return describeScan(r, rules.VerdictNoData, "is older than "+o.MaxScanAge.String())

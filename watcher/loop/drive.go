@@ -37,6 +37,7 @@ func (o *Owner) applyInputAndStartRollback(ctx context.Context, id rules.LaneID,
 		if err := o.appendEntriesForInput(ctx, h, in); err != nil {
 			return err
 		}
+		o.controls.Follow(h.State)
 		err := o.startPendingRollback(ctx, h)
 		o.releases.Lead(ctx, h.State) // before any event of that rollback reaches the other parts; ticks try again
 		return err

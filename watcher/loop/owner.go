@@ -12,6 +12,7 @@ import (
 	"github.com/bakewatch/bakewatch/watcher"
 	"github.com/bakewatch/bakewatch/watcher/loop/internal/budget"
 	"github.com/bakewatch/bakewatch/watcher/loop/internal/cause"
+	"github.com/bakewatch/bakewatch/watcher/loop/internal/controls"
 	"github.com/bakewatch/bakewatch/watcher/loop/internal/desk"
 	"github.com/bakewatch/bakewatch/watcher/loop/internal/lanes"
 	"github.com/bakewatch/bakewatch/watcher/loop/internal/looks"
@@ -42,6 +43,7 @@ type Owner struct {
 	versions  *versions.Follower
 	pages     *pages.Book
 	proposals *proposals.Follower
+	controls  *controls.Keeper
 	releases  *releases.Coordinator
 
 	hasStarted       atomic.Bool   // Run was called
@@ -93,6 +95,8 @@ func NewOwner(c Config) (*Owner, error) {
 		Loop: o.tasks, Apply: apply, Runner: advancer, ConfirmLease: c.ConfirmLease,
 		Guards: c.ActiveSafetyGuardsForService, PlanForDeployment: c.PlanForDeployment,
 	}
+	starters, _ := c.RollbackRunner.(controls.Finder)
+	o.controls = &controls.Keeper{Loop: o.tasks, Lanes: o.lanes, Apply: apply, Runner: starters, ConfirmLease: c.ConfirmLease}
 	costs, _ := c.MetricsRecorder.(schedule.CostRecorder) // the released interface can't grow
 	o.scheduler = schedule.New(schedule.Config{
 		Loop: o.tasks, Lanes: o.lanes, Queries: queries, Rounds: o.rounds, BuildRules: c.BuildRules, Apply: apply,

@@ -49,7 +49,9 @@ func (o *Owner) startPendingRollback(ctx context.Context, h *laneState) error {
 	}
 	c.started = true
 	o.runningRollbackCount++
+	awaitRoom := o.controls.MakeRoom(h.State)
 	go func(lane watcher.Lane, grant actions.Grant) { // copies, because the loop goes on changing the lane
+		awaitRoom()
 		end := o.superviseRollback(lane, grant, c)
 		select {
 		case o.endedRollbacksCh <- end:

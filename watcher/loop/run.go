@@ -41,7 +41,9 @@ func (o *Owner) Run(ctx context.Context, grace time.Duration) error {
 			if errors.Is(context.Cause(ctx), ErrAnotherReplicaMayBeActive) {
 				grace, cause = 0, ErrAnotherReplicaMayBeActive
 			}
+			awaitControls := o.controls.StopAll()
 			o.closeInputAndWaitForRollbacks(func() { stop(cause) }, grace)
+			awaitControls()
 			return nil
 		case do := <-o.tasks.Results:
 			do(ctx)
@@ -71,6 +73,7 @@ func (o *Owner) tick(ctx context.Context, now time.Time) {
 		before := len(problems)
 		problems = o.stateOf(h).appendJournalProblems(problems)
 		o.proposals.Visit(h, now)
+		o.controls.Visit(ctx, h)
 		if o.FollowsUp {
 			o.versions.FollowUp(h, now)
 		}

@@ -88,7 +88,7 @@ func addCourseOfQuestion(m *actions.Message, e messageContext, left time.Duratio
 	if isUnseen := e.Reminder != nil && e.Text != ""; isUnseen {
 		course = e.Text + " " + explainSilenceWhileUnseen(w, left, e.At)
 	}
-	addPageLines(m, course, explainWaiting(*w.Ruling), describeDoubtAboutTarget(*w.Ruling))
+	addPageLines(m, course, explainWaiting(*w.Ruling), mentionControl(w), describeDoubtAboutTarget(*w.Ruling))
 	addPageLines(m, explainOnCallFallbacks(*w.Ruling)...)
 }
 

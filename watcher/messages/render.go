@@ -25,6 +25,9 @@ func BuildMessageAboutLastEntry(entries []watcher.Entry) (actions.Message, []act
 	if last.NoteTopic == watcher.NoteTopicStoreDamaged || last.NoteTopic == watcher.NoteTopicStoreRestored {
 		return newStoreDamageMessage(last)
 	}
+	if last.Control != nil {
+		return newControlMessage(entries, last)
+	}
 	if last.Look != nil {
 		return newLookMessage(last)
 	}

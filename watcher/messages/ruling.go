@@ -43,7 +43,7 @@ func renderRuling(m *actions.Message, e messageContext) []actions.Audience {
 	if isLeftToTool(r) {
 		addPageLines(m, w.Ruling.ExpectedAutoRollback.Describe(authority.FormatTimeInUTC))
 	}
-	addPageLines(m, explainWaiting(*r))
+	addPageLines(m, explainWaiting(*r), mentionControl(w))
 	addCommands(m, w)
 	if attention.RulingNeedsPerson(r, w.Plan) {
 		m.Level = actions.LevelUrgent

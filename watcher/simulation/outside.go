@@ -7,6 +7,7 @@ import (
 	"sync"
 
 	"github.com/bakewatch/bakewatch/actions"
+	"github.com/bakewatch/bakewatch/internal/control"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
 	"github.com/bakewatch/bakewatch/watcher/messages"
@@ -29,6 +30,17 @@ func (r PretendRollbackRunner) Resume(ctx context.Context, g actions.Grant) acti
 func (PretendRollbackRunner) QueryLiveVersion(_ context.Context, _ rules.RollbackSpec, s actions.RollbackSubject) (string, error) {
 	return s.TargetVersion, nil
 }
+
+// pretendStarter also starts and stops controls, at once.
+type pretendStarter struct{ PretendRollbackRunner }
+
+func (s pretendStarter) FindControlStarter(rules.RollbackSpec, actions.RollbackSubject) (control.Starter, error) {
+	return s, nil
+}
+
+func (pretendStarter) CheckControl(context.Context) error                { return nil }
+func (pretendStarter) StartControl(context.Context, control.Order) error { return nil }
+func (pretendStarter) StopControl(context.Context, control.Order) error  { return nil }
 
 // memoryJournal has one writer, and keeps of each lane only what a restart reads.
 type memoryJournal struct {

@@ -32,6 +32,8 @@ type Config struct {
 	LooksLater bool
 	// FollowsUp lets it go on reading after a rollback, and after a watch with too little traffic.
 	FollowsUp bool
+	// StartsControls pretends to, where plans ask for that. The Sampler has to show their requests.
+	StartsControls bool
 	// LogChannels never confirm a delivery, so they start no deadline. All other channels confirm at once.
 	LogChannels []string
 	// RollbackEndsAt says when a watch's rollback is done. Default: after the plan's `takes`.
@@ -80,9 +82,13 @@ func (s *Simulation) Restart(ctx context.Context) error {
 
 func (s *Simulation) startLoop(ctx context.Context) (err error) {
 	c := s.config
+	var runner loop.RollbackRunner = PretendRollbackRunner{}
+	if c.StartsControls {
+		runner = pretendStarter{}
+	}
 	s.loop, err = loop.NewSimulation(ctx, loop.Config{
 		ReplicaName: "simulation", Journal: s.journal, Sampler: c.Sampler, Now: s.Now, BuildRules: c.BuildRules,
-		RollbackRunner: PretendRollbackRunner{}, PlanForDeployment: s.findPlan, LooksLater: c.LooksLater, FollowsUp: c.FollowsUp,
+		RollbackRunner: runner, PlanForDeployment: s.findPlan, LooksLater: c.LooksLater, FollowsUp: c.FollowsUp,
 		PlansInEnvironment: func(environment string) []rules.Plan {
 			return slices.DeleteFunc(slices.Clone(c.Plans), func(p rules.Plan) bool { return !p.CoversEnvironment(environment) })
 		},

@@ -16,6 +16,8 @@ type Account struct {
 	Start    Start
 	Before   Before
 	Old      Old
+	Control  Control
+	WarmUp   WarmUp
 	// Instances are those of the version, over the same time as Claim.Now.
 	Instances []Instance
 	Load      Load
@@ -61,6 +63,8 @@ type Claim struct {
 type Course struct {
 	// Clean is for how long the version had done well before it, with about the share of the work that it has now.
 	Clean time.Duration
+	// IsClear says that some minutes show it by themselves.
+	IsClear bool
 	// TurnedUnready says that the rule pods saw ready ones begin to fail their probes together, without crashing.
 	TurnedUnready bool
 	// EndedAt is zero while it goes on.
@@ -95,6 +99,9 @@ type Start struct {
 	// HasSucceeded says that the trouble is only in some of the version's starts.
 	HasSucceeded bool
 }
+
+// WarmUp is for how long earlier starts had the claim's trouble, and how long its rule tolerates that.
+type WarmUp struct{ Usual, Allowed time.Duration }
 
 // Obstacle is what keeps instances from running at all, if that isn't a known mistake of the release.
 type Obstacle uint8

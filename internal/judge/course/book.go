@@ -24,7 +24,9 @@ type Book struct {
 	fleet            fleet
 	past             past
 	// periods follow each other from the deployment on.
-	periods periods
+	periods   periods
+	controls  map[string]*controlLog // by key
+	isOfProxy bool
 }
 
 // Config says what a Book is about.
@@ -38,7 +40,7 @@ type Config struct {
 
 // NewBook returns an empty one.
 func NewBook(c Config) *Book {
-	return &Book{interval: c.Interval, minute: c.Minute, fleet: newFleet(c)}
+	return &Book{interval: c.Interval, minute: c.Minute, fleet: newFleet(c), isOfProxy: c.IsOfProxy}
 }
 
 // Add takes each step once, however often it is called. isTroubled says that some rule doubts the version, so that its details will be needed.
@@ -46,26 +48,29 @@ func (b *Book) Add(step *picture.Step, isTroubled bool) {
 	if len(b.periods) > 0 && !step.At.After(b.periods.end()) {
 		return
 	}
-	if b.edges == nil {
-		b.edges = step.Whole.Durations.Buckets.Edges()
-	}
-	p := &period{from: step.At.Add(-b.interval), to: step.At}
-	p.whole, p.version = b.tallyTraffic(&step.Whole), b.tallyTraffic(&step.Version)
-	b.addRoutes(p, &step.Version, false)
 	old := step.Control(b.fleet.control)
 	if old.Requests() == 0 {
 		old = &step.Others
 	}
-	p.old = b.tallyTraffic(old)
+	b.fleet.follow(step, step.At.Add(-b.interval))
+	b.periods = append(b.periods, b.newPeriod(step, old))
+	b.condense(isTroubled)
+}
+
+func (b *Book) newPeriod(step *picture.Step, old *picture.Traffic) *period {
+	if b.edges == nil {
+		b.edges = step.Whole.Durations.Buckets.Edges()
+	}
+	p := &period{from: step.At.Add(-b.interval), to: step.At}
+	p.whole, p.version, p.old = b.tallyTraffic(&step.Whole), b.tallyTraffic(&step.Version), b.tallyTraffic(old)
+	b.addRoutes(p, &step.Version, false)
 	b.addRoutes(p, old, true)
-	b.fleet.follow(step, p.from)
 	for i := range step.Fleet.Shares {
 		if share := &step.Fleet.Shares[i]; share.IsVersion && share.Requests() > 0 {
 			p.instances = append(p.instances, cell[*instance]{b.fleet.Find(share.ID), b.tally(&share.Counts)})
 		}
 	}
-	b.periods = append(b.periods, p)
-	b.condense(isTroubled)
+	return p
 }
 
 func (b *Book) addRoutes(p *period, t *picture.Traffic, isOld bool) {

@@ -3,6 +3,8 @@ package course
 import (
 	"time"
 
+	"github.com/bakewatch/bakewatch/internal/control"
+	"github.com/bakewatch/bakewatch/internal/pace"
 	"github.com/bakewatch/bakewatch/rules"
 )
 
@@ -24,8 +26,11 @@ type Release struct {
 	FollowsBadVersion bool
 	// FollowsLastingHarm says that the trouble before it had settled, unlike a new outage that may still grow.
 	FollowsLastingHarm bool
+	// Controls are those that Bakewatch has started.
+	Controls control.Runs
 	// Wait is the plan's wait_if_unsure.
 	Wait time.Duration
+	Pace pace.Pace
 	// Minute is shorter in a bake of less than five, and all the guards' times with it.
 	Minute time.Duration
 }
@@ -36,7 +41,7 @@ func ReleaseOf(plan *rules.Plan, d rules.Deployment) Release {
 	if plan.BakeDuration > 0 {
 		r.Minute = min(time.Minute, time.Duration(plan.BakeDuration)/shortBakeMinutes)
 	}
-	r.Wait = defaultWaitMinutes * r.Minute
+	r.Wait, r.Pace = defaultWaitMinutes*r.Minute, plan.Pace
 	if plan.WaitIfUnsure != nil {
 		r.Wait = time.Duration(*plan.WaitIfUnsure)
 	}

@@ -42,7 +42,8 @@ func (b *Book) Testify(c *Account, routeName string) {
 	}
 	s := Series{v.kind, v.usual, b.minute, b.periods.points(v.measure, v.claimed)}
 	episodes := s.withoutBlips(s.findEpisodes())
-	if len(episodes) == 0 { // it is slight, so it took all the time to prove
+	isClear := len(episodes) > 0
+	if !isClear { // it is slight, so it took all the time to prove
 		episodes = []episode{{0, len(s.Points), s.scaleOf(s.Points.Sum().Level)}}
 	}
 	v.episode = episodes[0]
@@ -57,6 +58,7 @@ func (b *Book) Testify(c *Account, routeName string) {
 		v.addDelay(c)
 	}
 	c.Course = v.describeCourse(episodes[1:], c.Release.Rollout)
+	c.Course.IsClear = isClear
 	c.Start = v.describeStart(c)
 	c.Before.Level = v.findBefore(c.Scale())
 	if c.Incident.IsOpen() {
@@ -65,6 +67,7 @@ func (b *Book) Testify(c *Account, routeName string) {
 	c.Instances = v.listInstances()
 	v.describeOld(c)
 	c.Old.FailsRequests = v.kind.IsOfDurations() && failures(v.trouble.sum(ofOld)).Mean() >= TroubledShare/2
+	v.describeControl(c, episodes[1:])
 	c.Load = v.describeLoad()
 }
 

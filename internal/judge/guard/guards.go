@@ -80,6 +80,7 @@ var guards = []Guard{
 	// Limits: is something else to blame?
 	{Name: "began before", limit: beganBefore, topic: aboutBefore, Proof: "release 100851"},
 	{Name: "old instances", limit: oldInstances, topic: aboutOldInstances, Proof: "release 100169"},
+	{Name: "control suffers", limit: controlSuffers, topic: aboutControl, Proof: "control/stories: an outage stays"},
 	{Name: "cohorts differ", limit: cohortsDiffer, topic: aboutOldInstances, Proof: "release 101377"},
 	{Name: "few suffer", limit: fewSuffer, topic: aboutFewInstances, Proof: "release 100262"},
 	{Name: "others started", limit: othersStarted, topic: aboutFewInstances, Proof: "cluster/only-pods: standbys never get ready beside their leader"},
@@ -103,6 +104,7 @@ var guards = []Guard{
 	{Name: "may be evicted", limit: mayBeEvicted, topic: aboutUndecided, Proof: "life/instances: two instances that die are asked about, and rolled back if they stay listed"},
 	{Name: "may be draining", limit: mayBeDraining, topic: aboutUndecided, Proof: "life/proxy: each backend that a slow rollout ends loses some requests"},
 	{Name: "may be of bad version", limit: mayBeOfBadVersion, topic: aboutUndecided, Proof: "life/slow-fix: the bad version's errors go on while its fix rolls out"},
+	{Name: "control may be cold", limit: controlMayBeCold, topic: aboutUndecided, Proof: "control/stories: an outage from the start stays"},
 	{Name: "unproven", limit: unproven, topic: aboutUndecided, Proof: "proofs/durations: beside a harmless shift, a small route is slow for a minute"},
 }
 

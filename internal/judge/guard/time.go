@@ -8,6 +8,7 @@ import (
 
 	"github.com/bakewatch/bakewatch/internal/judge/course"
 	"github.com/bakewatch/bakewatch/internal/judge/picture"
+	"github.com/bakewatch/bakewatch/internal/pace"
 )
 
 // stillStarting waits for a version that isn't up yet, for as long as earlier starts took or its rollout may take.
@@ -97,7 +98,32 @@ func beganLate(c *Case) *Limit {
 	if c.Course.Returns >= returnsOfPattern { // or each return would get a new wait
 		since = cmp.Or(c.Course.FirstAt, since)
 	}
-	return limit(Ask, "It began after %s without trouble, as an outage elsewhere would.", formatDuration(c.Course.Clean)).until(since.Add(c.Release.Wait))
+	wait := c.Release.Wait
+	if c.isMajorOutage() {
+		wait = WaitInMajorOutage(c.Release)
+	}
+	return limit(Ask, "It began after %s without trouble, as an outage elsewhere would.", formatDuration(c.Course.Clean)).until(since.Add(wait))
+}
+
+// WaitInMajorOutage is how long one that began late may take to end.
+func WaitInMajorOutage(r course.Release) time.Duration {
+	if r.Pace == pace.Quick {
+		return min(r.Wait, graveWaitMinutes*r.Minute)
+	}
+	return r.Wait
+}
+
+// isMajorOutage reports whether a quarter of the service's requests newly fail, give or take chance, or no instance serves.
+func (c *Case) isMajorOutage() bool {
+	switch all := c.Load.Now; c.Measure {
+	case picture.Errors:
+		usual := picture.Level{Sum: c.Load.Before.Failed, Count: c.Load.Before.Requests}.Mean()
+		return all.Failed > 0 && all.Failed+math.Sqrt(all.Failed) >= (usual+GraveShare)*all.Requests
+	case picture.InstancesDown, picture.Crashes, picture.MissingRequests:
+		return c.Start.Served != course.AllServed && c.Now.Mean() >= course.NearlyAll
+	default:
+		return false
+	}
 }
 
 // hadDoneWell reports whether the version had served for cleanMinutes before the trouble.

@@ -20,6 +20,7 @@ var (
 	aboutMargin        = topic{"within the margin", ofLoss}
 	aboutBefore        = topic{"before", ofPlace}
 	aboutOldInstances  = topic{"old instances", ofPlace}
+	aboutControl       = topic{"control", ofPlace}
 	aboutFewInstances  = topic{"few instances", ofPlace}
 	aboutHosts         = topic{"hosts", ofPlace}
 	aboutDependency    = topic{"dependency", ofPlace}

@@ -53,6 +53,8 @@ const (
 	cleanMinutes = 5
 	// likeOnsetMinutes allow for scrapes, timeouts and caches between a cause and its effect.
 	likeOnsetMinutes = 2
+	// firstSignMinutes are more than one bad scrape.
+	firstSignMinutes = 0.5
 	// returnsOfPattern make three episodes. Two can be a failover and its way back.
 	returnsOfPattern = 2
 	// slightPart of some trouble is next to none of it.

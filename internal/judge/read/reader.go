@@ -80,6 +80,9 @@ func (r *Reader) addControl(kind rules.ControlGroupKind, arm promql.ComparisonAr
 func (r *Reader) startPresent() {
 	s := r.service
 	divided := s.groups & (version | previous)
+	if s.DividesOthers {
+		divided |= s.groups & others
+	}
 	r.present = s.newStream(reading{
 		step: s.Interval, quantities: allQuantities, wanted: s.groups, divided: cmp.Or(divided, whole),
 		readsInstances: true, readsShares: true, readsUsage: true,

@@ -29,6 +29,8 @@ type Source struct {
 	// Divides asks for splits by route, and by each label of By.
 	Divides bool
 	By      []string
+	// DividesOthers is for a control, which needn't be of the previous version.
+	DividesOthers bool
 	// Tasks are like By, but no part of picture.ByKind: new ones there would cast doubt on the mean of the sum.
 	Tasks []string
 

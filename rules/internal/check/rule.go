@@ -64,9 +64,13 @@ func (e *evidence) AddQueryResultsAndEvaluate(at time.Time, _ []rules.QueryResul
 		return e.evaluateMissing(at)
 	}
 	order := []rules.Verdict{rules.VerdictHealthy, rules.VerdictNoData, rules.VerdictInconclusive, rules.VerdictBreached}
-	return slices.MaxFunc(all, func(a, b rules.Evaluation) int {
+	worst := slices.MaxFunc(all, func(a, b rules.Evaluation) int {
 		return cmp.Or(slices.Index(order, a.Verdict)-slices.Index(order, b.Verdict), cmp.Compare(a.MaxPower, b.MaxPower))
 	})
+	for _, one := range all {
+		worst.Control = cmp.Or(worst.Control, one.Control)
+	}
+	return worst
 }
 
 func (e *evidence) evaluateReport(r rules.Report, at time.Time) rules.Evaluation {

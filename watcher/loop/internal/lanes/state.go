@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/bakewatch/bakewatch/actions/authority"
+	"github.com/bakewatch/bakewatch/internal/control"
+	"github.com/bakewatch/bakewatch/internal/control/permit"
 	"github.com/bakewatch/bakewatch/internal/evaluate"
 	"github.com/bakewatch/bakewatch/internal/judge"
 	"github.com/bakewatch/bakewatch/rules"
@@ -49,7 +51,17 @@ func (h *State) Describe() judge.Config {
 		}
 		c.CurveBeforeRollback = func(rule string) *rules.Curve { return watcher.CurveOfRule(rule, w.Ruling.Evaluations) }
 	}
+	if !c.VerifiesRollback && permit.IsAskedFor(w.Plan, w.Deployment.Strategy) {
+		c.Controls = h.listControls
+	}
 	return c
+}
+
+func (h *State) listControls() control.Runs {
+	if h.OpenWatch == nil {
+		return nil
+	}
+	return h.OpenWatch.Controls
 }
 
 // Current returns the evaluator if it is about the deployment that the watch judges now, or nil. A later event may have

@@ -60,7 +60,7 @@ func needsRuling(w *watcher.Watch, round *watcher.EvaluationRound) bool {
 	if w == nil || round == nil || w.RollbackDecision != nil {
 		return false
 	}
-	return w.Ruling.PersonRollbackRequest != nil || slices.ContainsFunc(round.Evaluations, func(e rules.Evaluation) bool {
+	return w.Ruling.PersonRollbackRequest != nil || round.RulesWantingControl != nil || slices.ContainsFunc(round.Evaluations, func(e rules.Evaluation) bool {
 		if e.Verdict != rules.VerdictNoData {
 			return e.Verdict == rules.VerdictBreached
 		}

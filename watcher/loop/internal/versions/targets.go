@@ -74,6 +74,9 @@ func (f *Follower) searchIfDue(h *lanes.State, now time.Time) {
 // It waits no longer for a reading.
 func (f *Follower) AwaitTarget(_ context.Context, r rounds.Round) []rounds.Wait {
 	search := f.searches.Of(r.Lane)
+	if search.hasFailed || search.isReading { // the target may yet be doubted
+		r.RulesWantingControl = nil
+	}
 	isMissing := (search.hasFailed || search.isReading) && !r.VerifiesRollback && slices.ContainsFunc(r.Evaluations, func(e rules.Evaluation) bool {
 		spec, _ := r.Lane.OpenWatch.Plan.FindRule(e.RuleName)
 		return e.Verdict == rules.VerdictBreached && spec.Kind != rules.KindPods

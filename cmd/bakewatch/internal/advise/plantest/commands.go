@@ -23,7 +23,7 @@ var commandsByName = map[string]struct {
 	"plan":        {"plan checkout.toml", parsePlanCommand},
 	"test":        {"test a good version passes", parseTestCommand},
 	"start":       {"start 2026-01-05T23:00:00+01:00", parseStartCommand},
-	"load":        {"load 15s, or load 15s from -1d", parseLoadCommand},
+	"load":        {"load 15s, load 15s from -1d, or load 15s as control", parseLoadCommand},
 	"passed":      {"passed 1.0.0", parsePassedCommand},
 	"announce":    {"announce 1.1.0 by=ana", parseAnnounceCommand},
 	"evidence":    {"evidence 1.1.0 failed name=smoke", parseEvidenceCommand},

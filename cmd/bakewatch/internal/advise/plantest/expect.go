@@ -6,11 +6,12 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/bakewatch/bakewatch/internal/control"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
 )
 
-const expectationExamples = `expect verdict RULE breached, expect ruling ask, expect outcome passed, expect rollback VERSION, expect message "TEXT", or one of the last two after expect no`
+const expectationExamples = `expect verdict RULE breached, expect ruling ask, expect outcome passed, expect control fine, expect rollback VERSION, expect message "TEXT", or one of the last three after expect no`
 
 // unmetExpectationError says what was there instead. Every other error of a step is a mistake in the script.
 type unmetExpectationError string
@@ -48,6 +49,10 @@ func parseExpectation(args []string) (stepFunc, error) {
 	case hasForm(2, "rollback"):
 		version, err := unquoteWord(args[1])
 		return func(r *testRun) error { return r.checkRollbackTarget(version) }, err
+	case hasForm(2, "control"):
+		return func(r *testRun) error { return r.checkControl(control.Result(args[1])) }, checkWordIsOneOf(args[1], controlStates)
+	case hasForm(2, "no", "control"):
+		return func(r *testRun) error { return r.checkControl("") }, nil
 	case hasForm(2, "pages"):
 		return parsePagesExpectation(args[1])
 	case hasForm(2, "no", "rollback"):

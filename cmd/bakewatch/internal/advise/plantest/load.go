@@ -41,6 +41,12 @@ func parseLoadCommand(p *scriptParser, args []string) (run stepFunc, err error) 
 		if block.lookback, err = parseDuration(args[2][1:]); err != nil {
 			return nil, err
 		}
+	case len(args) == 3 && args[1] == "as" && args[2] == "control":
+		block.step, err = parseDuration(args[0])
+		return func(r *testRun) error {
+			r.controlLoad = *block
+			return nil
+		}, err
 	case len(args) != 1:
 		return nil, errWrongArguments
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/bakewatch/bakewatch/actions"
 	"github.com/bakewatch/bakewatch/actions/authority"
 	"github.com/bakewatch/bakewatch/integrations/prometheus/embedded"
+	"github.com/bakewatch/bakewatch/internal/control"
 	"github.com/bakewatch/bakewatch/internal/pastcache"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
@@ -24,11 +25,12 @@ var defaultStart = time.Date(2026, time.January, 12, 12, 0, 0, 0, time.UTC)
 // testRun is the state of a running test.
 type testRun struct {
 	testedConfig
-	ctx        context.Context //nolint:containedctx // a run is one call
-	start      time.Time
-	simulation *simulation.Simulation
-	past       *pastcache.Cache
-	samples    sampleStore
+	ctx         context.Context //nolint:containedctx // a run is one call
+	start       time.Time
+	simulation  *simulation.Simulation
+	past        *pastcache.Cache
+	samples     sampleStore
+	controlLoad loadBlock
 
 	announcementCount int
 	currentLane       rules.LaneID  // of the latest announce
@@ -45,6 +47,7 @@ type recordedWatch struct {
 	evaluations    []rules.Evaluation
 	ruling         authority.Ruling
 	rollbackTarget string
+	control        control.Run // the last
 	outcome        watcher.WatchOutcome
 }
 
@@ -89,7 +92,7 @@ func (r *testRun) startSimulation(archive *embedded.Archive, test *Test, looksLa
 	r.past = sampler.past
 	r.simulation, err = simulation.New(r.ctx, simulation.Config{
 		Start: r.start, Plans: r.plans, Sampler: sampler, BuildRules: r.buildRules, OverallBudget: r.overallBudget, LogChannels: r.logChannels,
-		LooksLater: looksLater, FollowsUp: true,
+		LooksLater: looksLater, FollowsUp: true, StartsControls: true,
 		OnEntry: func(entries []watcher.Entry) { r.recordEntry(entries[len(entries)-1]) },
 		OnMessage: func(channel string, m actions.Message) {
 			if r.onMessage != nil {
@@ -114,6 +117,9 @@ func (r *testRun) recordEntry(e watcher.Entry) {
 	}
 	if len(e.Evaluations) > 0 && w.rollbackTarget == "" {
 		w.evaluations = e.Evaluations
+	}
+	if e.Control != nil {
+		r.followControl(e)
 	}
 	if e.Ruling != nil {
 		w.ruling = *e.Ruling

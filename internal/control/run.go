@@ -1,0 +1,93 @@
+package control
+
+import "time"
+
+const (
+	// MaxPerWatch leaves one for trouble that changes, or comes again.
+	MaxPerWatch = 2
+	// TimeToAnswer leaves the time to stop it within its Lifetime.
+	TimeToAnswer = Lifetime - 2*time.Minute
+	// lastSamplesTime outlasts a scrape of each minute, and late samples.
+	lastSamplesTime = 2 * time.Minute
+)
+
+// Run is one control, as far as the journal knows it. The times of steps that haven't come yet are zero.
+type Run struct {
+	Key     string `json:"key"`
+	Version string `json:"version"`
+
+	StartedAt time.Time `json:"started"`
+	ServesAt  time.Time `json:"serves,omitzero"`
+	// EndedAt is the last instant that counts. It is stopped after that.
+	EndedAt   time.Time `json:"ended,omitzero"`
+	StoppedAt time.Time `json:"stopped,omitzero"`
+	// IsStuck says that people were paged, because it couldn't be stopped.
+	IsStuck bool `json:"stuck,omitempty"`
+
+	Result Result `json:"result,omitempty"`
+	// Text says why it has ended, in sentences.
+	Text string `json:"text,omitempty"`
+}
+
+// Result is what a control has shown; empty: nothing.
+type Result string
+
+// The results.
+const (
+	Fine   Result = "fine"
+	AsBad  Result = "as-bad"
+	Worse  Result = "worse"
+	Broken Result = "broken" // it has crashed, or can't start anywhere
+	Failed Result = "failed" // it got no room or no requests, so another one would show nothing either
+)
+
+// DoubtsTarget reports whether a rollback may make things worse.
+func (r Result) DoubtsTarget() bool { return r == Worse || r == Broken }
+
+// NeedsPeople reports whether Bakewatch must not roll back by itself.
+func (r Result) NeedsPeople() bool { return r == AsBad || r.DoubtsTarget() }
+
+// HasEnded reports whether it is stopped, or about to be.
+func (r Run) HasEnded() bool { return !r.EndedAt.IsZero() }
+
+// Counts reports whether the requests of an instant are compared.
+func (r Run) Counts(at time.Time) bool {
+	return at.After(r.StartedAt) && (!r.HasEnded() || !at.After(r.EndedAt))
+}
+
+// MayShow reports whether the samples of an instant may have its requests.
+func (r Run) MayShow(at time.Time) bool {
+	return at.After(r.StartedAt) && (r.StoppedAt.IsZero() || at.Before(r.StoppedAt.Add(lastSamplesTime)))
+}
+
+// String says where it stands, in sentences.
+func (r Run) String() string {
+	switch {
+	case r.IsStuck && r.StoppedAt.IsZero():
+		return r.Text + " It couldn't be stopped, and may still serve users."
+	case r.HasEnded():
+		return r.Text
+	case r.ServesAt.IsZero():
+		return "One instance of " + r.Version + " is starting as a control."
+	}
+	return "One instance of " + r.Version + " serves as a control."
+}
+
+// Runs are those of one watch, oldest first.
+type Runs []Run
+
+// Last is zero if there is none.
+func (all Runs) Last() Run {
+	if len(all) == 0 {
+		return Run{}
+	}
+	return all[len(all)-1]
+}
+
+// IsRunning reports whether the last one may still answer.
+func (all Runs) IsRunning() bool { return len(all) > 0 && !all.Last().HasEnded() }
+
+// AllowAnother reports whether one more may start now.
+func (all Runs) AllowAnother() bool {
+	return len(all) < MaxPerWatch && !all.IsRunning() && all.Last().Result != Failed
+}

@@ -1,0 +1,106 @@
+package judge
+
+import (
+	"slices"
+
+	"github.com/bakewatch/bakewatch/internal/control"
+	"github.com/bakewatch/bakewatch/internal/judge/course"
+	"github.com/bakewatch/bakewatch/internal/judge/guard"
+	"github.com/bakewatch/bakewatch/internal/judge/picture"
+	"github.com/bakewatch/bakewatch/rules"
+)
+
+// controlFollower is a judge whose tests wait for less beside a control that is fine.
+type controlFollower interface {
+	FollowControl(isFine bool)
+	WarmUp() course.WarmUp
+}
+
+func (g *Group) listControls() control.Runs {
+	if g.controls == nil {
+		return nil
+	}
+	return g.controls()
+}
+
+// withoutControl hides one that Bakewatch has started from the tests. They expect an old version that was there first, and
+// would hold a breach back for its cold start, or for its few requests.
+func (g *Group) withoutControl(step *picture.Step) *picture.Step {
+	if !slices.ContainsFunc(g.listControls(), func(run control.Run) bool { return run.MayShow(step.At) }) {
+		return step
+	}
+	alone := *step
+	alone.Previous, alone.Others = picture.Traffic{}, picture.Traffic{}
+	return &alone
+}
+
+func (g *Group) addToControl(step *picture.Step) {
+	for _, run := range g.listControls() {
+		if run.Counts(step.At) {
+			g.book.AddControl(step, run)
+		}
+	}
+}
+
+// readControls says for each rule about requests whether it wants a control, and what the one that runs shows. If that
+// suffers, it speaks for every claim that it hasn't answered by itself: an outage breaches many rules.
+func (s signs) readControls(release course.Release) {
+	var suffering course.Control
+	for _, j := range s {
+		if shown := j.readControl(release); shown.Result.NeedsPeople() && (suffering.Result == "" || suffering.MayBeCold) {
+			suffering = shown
+		}
+	}
+	for _, j := range s {
+		shareControl(j.rule.Case, suffering)
+	}
+}
+
+// shareControl takes nil for a rule without a breach.
+func shareControl(c *guard.Case, shown course.Control) {
+	if c != nil && c.Control.Result == "" && shown.Result.NeedsPeople() {
+		c.Control = shown
+	}
+}
+
+// readControl returns what is known about trouble that goes on.
+func (j judged) readControl(release course.Release) (shown course.Control) {
+	r := j.rule
+	if r.Group == nil || r.Group.controls == nil || !r.JudgesRequests() || r.IsShadow || !j.isMeasured() {
+		return shown
+	}
+	defer j.askOnPanic()
+	if r.doubtsVersion() || len(release.Controls) > 0 {
+		c := r.newCase(release, r.breachOf(*j.Evaluation))
+		weighed := guard.Weigh(c)
+		if weighed.IsWorthControl() {
+			shown = c.Control
+			j.Control.IsAwaited = true
+		}
+		j.Control.IsWanted = r.doubtsVersion() && weighed.CouldControlSettle() && r.Group.book.CanTellControl()
+	}
+	if follower, is := r.judge.(controlFollower); is {
+		follower.FollowControl(shown.Result == control.Fine)
+	}
+	if release.Controls.IsRunning() {
+		j.addAnswer(release.Controls.Last(), shown)
+	}
+	return shown
+}
+
+// isMeasured is false while the rule reads its past, catches up, or has no data.
+func (j judged) isMeasured() bool {
+	return j.Verdict == rules.VerdictBreached || j.SequentialTest != nil || j.MeasuredValue != nil
+}
+
+func (j judged) addAnswer(run control.Run, shown course.Control) {
+	book, reading := j.rule.Group.book, &j.Control
+	reading.HasUsers = book.HasUsers(run)
+	switch {
+	case book.HasCrashed(run):
+		reading.Result, reading.Text = control.Broken, "The control, one instance of "+run.Version+", has crashed."
+	case shown.Run.Key == run.Key && !shown.MayBeCold:
+		reading.Result, reading.Text = shown.Result, guard.DescribeControl(shown)
+	}
+	reading.IsAwaited = reading.IsAwaited && reading.Result == ""
+}

@@ -1,0 +1,92 @@
+package course
+
+import (
+	"slices"
+	"time"
+
+	"github.com/bakewatch/bakewatch/internal/control"
+	"github.com/bakewatch/bakewatch/internal/judge/picture"
+)
+
+// userShare of what an instance of the version serves is more than health checks under unknown names.
+const userShare = 0.25
+
+// controlLog has the steps of one control that Bakewatch has started, with its requests as the old ones. They are never
+// joined, so that what it has shown stays the same.
+type controlLog struct {
+	periods periods
+	// instance has served its requests.
+	instance  string
+	downSince time.Time
+	crashedAt time.Time
+}
+
+// AddControl takes a step in which the requests of other versions are those of a control. Add must get that step without them.
+func (b *Book) AddControl(step *picture.Step, run control.Run) {
+	if b.controls == nil {
+		b.controls = map[string]*controlLog{}
+	}
+	if b.controls[run.Key] == nil {
+		b.controls[run.Key] = &controlLog{}
+	}
+	log := b.controls[run.Key]
+	log.periods = append(log.periods, b.newPeriod(step, &step.Others))
+	if !b.isOfProxy {
+		log.followProcess(step)
+	}
+}
+
+func (l *controlLog) followProcess(step *picture.Step) {
+	hasRestarted := false
+	for i := range step.Fleet.Shares {
+		share := &step.Fleet.Shares[i]
+		if share.IsVersion {
+			continue
+		}
+		hasRestarted = hasRestarted || share.HasRestarted && share.Instance == l.instance
+		if share.Requests() > 0 {
+			l.instance = share.Instance
+		}
+	}
+	isDown := slices.ContainsFunc(step.Fleet.Instances, func(i picture.Instance) bool { return i.Name == l.instance && i.IsDown })
+	if !isDown || l.downSince.IsZero() {
+		l.downSince = step.At
+	}
+	staysDown := step.At.Sub(l.downSince) > picture.LongestScrape
+	if l.crashedAt.IsZero() && (hasRestarted || staysDown) {
+		l.crashedAt = step.At
+	}
+}
+
+// served returns the steps of the run from its first request to its last.
+func (l *controlLog) served(run control.Run) periods {
+	if l == nil {
+		return nil
+	}
+	counted := slices.DeleteFunc(slices.Clone(l.periods), func(p *period) bool { return !run.Counts(p.to) })
+	return counted.served(ofOld)
+}
+
+// HasCrashed reports whether a control has restarted, or stays down, after its first request.
+func (b *Book) HasCrashed(run control.Run) bool {
+	log := b.controls[run.Key]
+	return log != nil && run.Counts(log.crashedAt)
+}
+
+// HasUsers reports whether a control has had a real share of the requests in its last minutes.
+func (b *Book) HasUsers(run control.Run) bool {
+	return b.hasUsers(b.controls[run.Key].served(run).last(nowMinutes * b.minute))
+}
+
+func (b *Book) hasUsers(ps periods) bool {
+	requests, instances := ps.sum(ofOld).requests(), len(ps.sumByInstance())
+	if b.isOfProxy || instances == 0 {
+		return requests > 0
+	}
+	return requests >= userShare*ps.sum(ofVersion).requests()/float64(instances)
+}
+
+// CanTellControl reports whether a control's requests would be told from all others: no older instance serves any more.
+func (b *Book) CanTellControl() bool {
+	return b.past.labelsTell && b.periods.last(b.minute/2).sum(ofOld).requests() == 0
+}

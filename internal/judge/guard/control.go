@@ -1,0 +1,54 @@
+package guard
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/bakewatch/bakewatch/internal/control"
+	"github.com/bakewatch/bakewatch/internal/judge/course"
+)
+
+// controlSuffers finds trouble that a rollback would keep, by an old instance that Bakewatch has started.
+func controlSuffers(c *Case) *Limit {
+	if !c.Control.Result.NeedsPeople() || c.Control.MayBeCold {
+		return nil
+	}
+	return limit(Ask, "%s A rollback may not help, unless the release has broken something that both use.", DescribeControl(c.Control))
+}
+
+// controlMayBeCold waits until that instance has had its usual start.
+func controlMayBeCold(c *Case) *Limit {
+	if !c.Control.MayBeCold {
+		return nil
+	}
+	end := c.Release.Controls.Last().StartedAt.Add(control.TimeToAnswer)
+	return limit(Ask, "%s It may still be warming up.", DescribeControl(c.Control)).until(end)
+}
+
+// DescribeControl returns sentences with both figures.
+func DescribeControl(c course.Control) string {
+	verdict := map[control.Result]string{control.Fine: "is fine", control.AsBad: "has the trouble too", control.Worse: "does worse"}[c.Result]
+	return fmt.Sprintf("The control, one instance of %s, %s: %s. The new version in the same minutes: %s.",
+		c.Run.Version, verdict, describeLevel(c.Measure, c.Edge, c.Level), formatMean(c.Measure, c.New.Mean()))
+}
+
+// openToControl are the doubts that a control can end. After any other, it would change nothing.
+var openToControl = []topic{aboutLate, aboutDependency, aboutOtherServices, aboutLoad, aboutUndecided, aboutControl}
+
+// CouldControlSettle reports whether it is worth starting one.
+func (r Result) CouldControlSettle() bool {
+	c := r.of
+	lasted := c.At.Sub(c.Since)
+	isUsualStart := c.CameWithVersion() && lasted < c.WarmUp.Usual
+	isAnswered := c.AreOldFine() || c.Control.Result != "" && !c.Control.IsOutdated
+	isOpen := all(r.Limits, func(l Limit) bool { return slices.Contains(openToControl, l.topic) })
+	return r.IsWorthControl() && isOpen && lasted >= c.minutes(firstSignMinutes) && !isUsualStart && !isAnswered
+}
+
+// IsWorthControl reports whether users have trouble, or had it a moment ago.
+func (r Result) IsWorthControl() bool {
+	c := r.of
+	isOver := !c.Course.EndedAt.IsZero() && c.At.Sub(c.Course.EndedAt) >= c.minutes(likeOnsetMinutes)
+	isHarmless := slices.ContainsFunc(r.Limits, func(l Limit) bool { return l.Reach == Remark })
+	return c.Course.IsClear && !isOver && !isHarmless
+}

@@ -1,0 +1,56 @@
+package messages
+
+import (
+	"slices"
+
+	"github.com/bakewatch/bakewatch/actions"
+	"github.com/bakewatch/bakewatch/internal/control/permit"
+	"github.com/bakewatch/bakewatch/internal/judge/guard"
+	"github.com/bakewatch/bakewatch/rules"
+	"github.com/bakewatch/bakewatch/watcher"
+	"github.com/bakewatch/bakewatch/watcher/internal/controlduty"
+)
+
+// newControlMessage pages only if one can't be stopped. That is an incident of its own, or the watch's recovery would resolve it.
+// What a control means for the release is in the next ruling.
+func newControlMessage(entries []watcher.Entry, e watcher.Entry) (actions.Message, []actions.Audience) {
+	m := newMessageWithCommonFields(nil, e)
+	m.Version, m.Watch = e.Control.Subject.FromVersion, e.Control.Subject.WatchID
+	if plan := PlanFromEntries(entries); plan != nil {
+		m.Owner = plan.Owner
+	}
+	headline, rest := SplitFirstSentence(e.Text)
+	m.Title = formatTitleWithDeployment(&m, ": %s", headline)
+	addEssentialLines(&m, rest...)
+	switch {
+	case e.NoteTopic == controlduty.Serves, e.NoteTopic == controlduty.Ends:
+		return m, chatAudienceOnly
+	case !e.Control.IsStuck:
+		return m, nil
+	}
+	m.Watch, m.ProblemID = "", "control-"+e.Control.Key
+	m.Level, m.IncidentState = actions.LevelUrgent, actions.AttentionNeeded
+	if e.NoteTopic == controlduty.Stopped {
+		m.Level, m.IncidentState = actions.LevelGood, actions.AttentionResolved
+	}
+	return m, pageAndChatAudiences
+}
+
+// mentionControl is for a page about a breach: one runs, or one would shorten the wait.
+func mentionControl(w *watcher.Watch) string {
+	switch {
+	case w.Controls.IsRunning():
+		return w.Controls.Last().String() + " If it is fine, a rollback can come sooner. If it has the trouble too, none comes by itself."
+	case waitsForLackOfControl(w):
+		return "With control = true in the plan's rollback, Bakewatch would start one old instance and compare, instead of waiting."
+	}
+	return ""
+}
+
+func waitsForLackOfControl(w *watcher.Watch) bool {
+	isOpen := len(w.Plan.Rollbacks) > 0 && w.Deployment.FeatureFlag == "" && !permit.IsAskedFor(w.Plan, w.Deployment.Strategy)
+	return isOpen && slices.ContainsFunc(w.Ruling.Evaluations, func(e rules.Evaluation) bool {
+		spec, _ := w.Plan.FindRule(e.RuleName)
+		return permit.IsCompared(spec) && w.Ruling.ExpectedAutoRollback.IsPossible && !guard.EndOfLateWait(e).IsZero()
+	})
+}
