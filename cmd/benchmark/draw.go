@@ -83,6 +83,26 @@ func measureDrawnWorkers() error {
 	return err
 }
 
+func measureControls(pattern *regexp.Regexp) error {
+	fmt.Print(draw.StoriesHead)
+	for _, story := range draw.Stories {
+		for _, setting := range draw.Settings {
+			if !pattern.MatchString(story.Name + " " + setting.Name) {
+				continue
+			}
+			judge := func(r draw.Release, ctx context.Context, lines string) (draw.Result, error) {
+				return r.Judge(ctx, setting.Lines+lines)
+			}
+			results, err := judgeEach(story.Find(*firstSeed, chooseSeedCount(100)), judge)
+			if err != nil {
+				return err
+			}
+			fmt.Print(draw.FormatStory(story, setting, results))
+		}
+	}
+	return nil
+}
+
 func measureSituations(pattern *regexp.Regexp) error {
 	results, err := judgeEach(draw.FindSituations(*firstSeed, chooseSeedCount(16), pattern), draw.Release.Judge)
 	if err != nil {

@@ -72,6 +72,9 @@ func (w *world) strike(job string, during span, t trouble) {
 		return
 	}
 	w.notef("%s: down", job)
+	if job == watched {
+		w.allDown = during
+	}
 	for _, i := range w.instances {
 		if i.job == job {
 			i.down = append(i.down, during)
@@ -153,9 +156,14 @@ func startColdAsUsual(w *world, d dice) {
 func startColdOnce(w *world, d dice) {
 	halfLife := d.seconds(15, 90)
 	w.notef("%s, halved every %s", w.coldTrouble(), duration(halfLife))
+	w.fadeStart(func(age int) float64 { return math.Exp2(-float64(age) / float64(halfLife)) })
+}
+
+// fadeStart gives each new instance the part of the trouble that is left at its age.
+func (w *world) fadeStart(left func(age int) float64) {
 	w.change(watched, w.distracted, func(f *flow) {
 		if f.isNew && f.route.hasUsers() {
-			f.suffer(w.coldTrouble().times(math.Exp2(-float64(max(0, f.age())) / float64(halfLife))))
+			f.suffer(w.coldTrouble().times(left(max(0, f.age()))))
 		}
 	})
 }
@@ -171,7 +179,7 @@ func harmWithoutWitness(w *world, d dice) {
 }
 
 func turnUnready(w *world, _ dice) {
-	w.isLikeFault = w.isEarlyOrLasting()
+	w.isLikeFault, w.allUnready = w.isEarlyOrLasting(), w.distracted
 	for _, i := range w.instances {
 		if i.job == watched {
 			i.unready = w.distracted

@@ -20,7 +20,7 @@ var faults = []fault{
 	{name: "never-starts", class: otherBad, symptom: down, needs: starts, neverStarts: true},
 	{name: "errors-at-an-age", class: otherBad, symptom: failing, needs: starts, apply: breakAtAge},
 	{name: "recurring-errors", class: otherBad, symptom: failing, apply: breakRepeatedly},
-	{name: "late-errors", class: badLookalike, symptom: failing, apply: breakLate},
+	{name: "late-errors", class: badLookalike, symptom: failing, apply: breakLateOn(onNew)},
 	{name: "breaks-both-versions", class: badLookalike, symptom: failing, needs: canary, apply: breakBothVersions},
 }
 
@@ -100,10 +100,12 @@ func breakRepeatedly(w *world, d dice) {
 	w.harm(watched, always, w.fault.drawTrouble(d), func(f *flow) bool { return f.isNew && f.t%period < minute })
 }
 
-func breakLate(w *world, d dice) {
-	from := w.rollout.endsAt + d.seconds(cleanTime, latestOnset)
-	w.notef("fault from %s", duration(from))
-	w.harm(watched, span{from, forever}, w.fault.drawTrouble(d), onNew)
+func breakLateOn(isChosen func(*flow) bool) func(*world, dice) {
+	return func(w *world, d dice) {
+		w.lateFaultAt = w.rollout.endsAt + d.seconds(cleanTime, latestOnset)
+		w.notef("fault from %s", duration(w.lateFaultAt))
+		w.harm(watched, span{w.lateFaultAt, forever}, w.fault.drawTrouble(d), isChosen)
+	}
 }
 
 func breakBothVersions(w *world, d dice) {

@@ -9,6 +9,7 @@ import (
 	"github.com/bakewatch/bakewatch/cmd/benchmark/internal/harness"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/kinds"
+	"github.com/bakewatch/bakewatch/watcher"
 	"github.com/bakewatch/bakewatch/watcher/simulation"
 )
 
@@ -30,28 +31,35 @@ func (w *world) judge(ctx context.Context, planLines string) (Result, error) {
 
 func (w *world) judgeSamples(ctx context.Context, sampler *harness.Sampler, users map[int]experience, planLines string) (Result, error) {
 	result := w.newResult(users)
-	err := w.watch(ctx, sampler, planLines, &result)
+	s := &stage{Sampler: sampler, release: w.Release, users: users}
+	err := w.watch(ctx, s, planLines, &result)
+	result.controls = s.controls
 	for t := 0; t < min(result.outcome.RolledBackAt, w.endsAt()); t += tick {
-		result.failedRequests += users[t].countFailed(w.service.demand(t))
+		result.failedRequests += s.users[t].countFailed(w.service.demand(t))
 	}
-	return result, cmp.Or(err, sampler.Err())
+	return result, cmp.Or(err, s.Err())
 }
 
 func (w *world) newResult(users map[int]experience) Result {
 	return Result{
 		release: w.Release, notes: w.notes, class: w.classify(), firstWorkAt: w.rollout.firstWorkAt, graveAt: w.findGraveHarm(users),
+		onsetAt: max(w.rollout.firstWorkAt, w.distracted.from, w.lateFaultAt), lastAt: w.endsAt(),
 		faultAt: max(w.faultAt, w.rollout.endsAt), beganAt: w.faultAt, outcome: harness.NewOutcome(watched), fingerprint: &fingerprint{},
 	}
 }
 
-func (w *world) watch(ctx context.Context, sampler rules.Sampler, planLines string, result *Result) error {
+func (w *world) watch(ctx context.Context, s *stage, planLines string, result *Result) error {
 	plans, err := loadPlans(w.service, planLines)
 	if err != nil {
 		return err
 	}
 	daemon, err := simulation.New(ctx, simulation.Config{
-		Start: w.events[0].OccurredAt, Plans: plans, Sampler: hashingSampler{sampler, &result.fingerprint.queries}, BuildRules: ruleCache.BuildRules,
-		OnEntry: result.recordEntry, OnMessage: result.recordMessage,
+		Start: w.events[0].OccurredAt, Plans: plans, Sampler: hashingSampler{s, &result.fingerprint.queries}, BuildRules: ruleCache.BuildRules,
+		StartsControls: true, OnMessage: result.recordMessage,
+		OnEntry: func(entries []watcher.Entry) {
+			result.recordEntry(entries)
+			s.followControl(entries[len(entries)-1])
+		},
 	})
 	if err != nil {
 		return err

@@ -6,6 +6,7 @@ import (
 
 	"github.com/bakewatch/bakewatch/actions"
 	"github.com/bakewatch/bakewatch/cmd/benchmark/internal/harness"
+	"github.com/bakewatch/bakewatch/internal/control"
 	"github.com/bakewatch/bakewatch/watcher"
 )
 
@@ -17,6 +18,8 @@ type Result struct {
 	firstWorkAt, graveAt int
 	faultAt              int // when the fault is on all new instances
 	beganAt              int // 0: with the deployment
+	onsetAt, lastAt      int // of its trouble, and of its world
+	controls             control.Runs
 	outcome              harness.Outcome
 	fingerprint          *fingerprint
 

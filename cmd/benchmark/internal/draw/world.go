@@ -76,13 +76,15 @@ type world struct {
 
 	usageChanges []func(*usage)
 	faultAt      int // 0: it comes with the version
+	lateFaultAt  int // for one that meets all instances at once
 
 	// distracted is when the distraction shows. If it isLikeFault, a bad version could give the same series.
 	distracted  span
 	isLikeFault bool
 
-	unscraped  span
-	lastsUntil int // if that is later than the end of the watch
+	allDown, allUnready span // also for instances that start meanwhile
+	unscraped           span
+	lastsUntil          int // if that is later than the end of the watch
 }
 
 func newWorld(r Release) *world {

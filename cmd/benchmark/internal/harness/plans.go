@@ -18,7 +18,7 @@ import (
 // The simulation calls none of these addresses and commands.
 const daemonFile = `plans = ["*.toml"]
 prometheus.main.url = "http://127.0.0.1:9"
-executor.deployer   = { use = "exec", command = ["/usr/local/bin/rollback"] }
+executor.deployer   = { use = "exec", command = ["/usr/local/bin/rollback"], start_control = ["/usr/local/bin/start"], stop_control = ["/usr/local/bin/stop"] }
 channel.pager       = { use = "webhook", url = "http://127.0.0.1:9/pager" }
 channel.chat        = { use = "webhook", url = "http://127.0.0.1:9/chat" }
 group.oncall.people = ["ana", "ben"]
@@ -28,8 +28,10 @@ notify              = { page = ["pager"], chat = ["chat"] }
 const planFile = `service = %q
 owner     = "team"
 mode      = "enforce"
-rollback  = [{ use = "deployer", reversible = true, strategies = ["feature-toggle"] }, { use = "deployer", reversible = true }]
 authority = [{ decide = "auto" }, { decide = "ask" }]
+`
+
+const rollbackLine = `rollback = [{ use = "deployer", reversible = true, strategies = ["feature-toggle"] }, { use = "deployer", reversible = true }]
 `
 
 // loaded saves time: thousands of deployments have a handful of plans.
@@ -60,6 +62,9 @@ func loadFromFiles(linesByService map[string]string, inCluster []string) ([]rule
 	for name, lines := range linesByService {
 		if !strings.Contains(lines, "preset = ") {
 			lines = "preset = 'prometheus-http'\n" + lines
+		}
+		if !strings.Contains(lines, "rollback = ") {
+			lines = rollbackLine + lines
 		}
 		text := append(fmt.Appendf(nil, planFile, name), lines...)
 		if err := os.WriteFile(filepath.Join(folder, name+".toml"), text, 0o600); err != nil {
