@@ -44,17 +44,19 @@ func newControlStartNote(l Lane, in LaneInput) (Entry, bool) {
 // findControlObstacle says why the open watch must have none now, or returns "".
 func findControlObstacle(l Lane, in LaneInput) string {
 	w := l.OpenWatch
-	target := w.RollbackTarget.Version
-	hasSameSeries := w.Plan.SeriesSelection.PodLabel == "" && w.VersionLabels.labelOf(withoutConfiguration(target)) == w.CurrentlyJudgedDeployment().Version
+	old := w.RollbackTarget.Version
+	hasSameSeries := w.Plan.SeriesSelection.PodLabel == "" && w.VersionLabels.labelOf(withoutConfiguration(old)) == w.CurrentlyJudgedDeployment().Version
 	switch {
 	case w.RollbackDecision != nil:
 		return "The rollback begins."
 	case !w.KeptByVoteAt.IsZero(), w.Question != nil && w.Question.HasVoteForChoice(authority.ChoiceKeepVersion):
 		return "Someone has voted to keep the version."
-	case w.Controls.IsRunning() && w.Controls.Last().Version != target:
+	case w.Controls.IsRunning() && w.Controls.Last().Version != old:
 		return "A rollback would no longer go to " + w.Controls.Last().Version + "."
+	case l.Ledger.isNamedAsFixed(old, w.Deployment):
+		return "The release says that it fixes " + old + "."
 	case hasSameSeries:
-		return "The metrics don't tell " + target + " from this version."
+		return "The metrics don't tell " + old + " from this version."
 	}
 	return permit.FindObstacle(l.rulingInput(in, w.lastEvaluations(in)))
 }

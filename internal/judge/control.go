@@ -34,6 +34,15 @@ func (g *Group) withoutControl(step *picture.Step) *picture.Step {
 	return &alone
 }
 
+// undiluted keeps a control's good answers from putting off the page for grave harm.
+func (g *Group) undiluted(step *picture.Step) *picture.Step {
+	alone := g.withoutControl(step)
+	if alone != step {
+		alone.Whole = alone.Version
+	}
+	return alone
+}
+
 func (g *Group) addToControl(step *picture.Step) {
 	for _, run := range g.listControls() {
 		if run.Counts(step.At) {
@@ -53,6 +62,7 @@ func (s signs) readControls(release course.Release) {
 	}
 	for _, j := range s {
 		shareControl(j.rule.Case, suffering)
+		j.Control.IsWanted = j.Control.IsWanted && (suffering.Result == "" || suffering.IsOutdated)
 	}
 }
 
@@ -77,15 +87,37 @@ func (j judged) readControl(release course.Release) (shown course.Control) {
 			shown = c.Control
 			j.Control.IsAwaited = true
 		}
-		j.Control.IsWanted = r.doubtsVersion() && weighed.CouldControlSettle() && r.Group.book.CanTellControl()
+		j.Control.IsWanted = r.doubtsVersion() && weighed.CouldControlSettle() && r.Group.book.CanTellControl(release.Rollout)
 	}
-	if follower, is := r.judge.(controlFollower); is {
+	if shown.Result == "" && len(release.Controls) > 0 {
+		shown = j.findSharedTrouble(release)
+		j.Control.IsAwaited = j.Control.IsAwaited || shown.Result != ""
+	}
+	if follower, is := r.judge.(controlFollower); is && len(release.Controls) > 0 {
 		follower.FollowControl(shown.Result == control.Fine)
 	}
 	if release.Controls.IsRunning() {
 		j.addAnswer(release.Controls.Last(), shown)
 	}
 	return shown
+}
+
+// findSharedTrouble looks beyond the claim that leads now, which may be a thin tail of what the control has had too.
+func (j judged) findSharedTrouble(release course.Release) course.Control {
+	ofSum := guard.Breach{Counts: rules.Evaluation{EvaluatedInstant: j.EvaluatedInstant}, Focus: picture.Focus{Measure: picture.Errors}}
+	if j.rule.readsDurations {
+		ofSum.Focus.Measure = picture.MeanDuration
+	}
+	claims := []guard.Breach{ofSum}
+	if claimant, hasMore := j.rule.judge.(guard.Claimant); hasMore {
+		claims = slices.AppendSeq(claims, claimant.OtherBreaches(*j.Evaluation))
+	}
+	for _, claim := range claims[:min(len(claims), maxClaims)] {
+		if c := j.rule.newCase(release, claim); c.Control.Result.NeedsPeople() && guard.Weigh(c).IsWorthControl() {
+			return c.Control
+		}
+	}
+	return course.Control{}
 }
 
 // isMeasured is false while the rule reads its past, catches up, or has no data.

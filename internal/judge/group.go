@@ -196,7 +196,7 @@ func (r *Rule) AddStep(step *picture.Step) {
 			r.setLast(step.At, rules.Evaluation{Verdict: rules.VerdictBlind, MaxPower: rules.PowerAuto, Reason: fmt.Sprintf("The rule can't be evaluated: it panicked: %v.", p)})
 		}
 	}()
-	r.Group.harm.Add(step)
+	r.Group.harm.Add(r.Group.undiluted(step))
 	if !r.Follows() {
 		r.Group.follow(step)
 	}

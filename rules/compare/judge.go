@@ -111,10 +111,10 @@ func (e *judge) evaluate(step *picture.Step, arms []events) guard.Finding {
 	return result
 }
 
-// FollowControl says whether an old instance that Bakewatch has started confirms the present trouble.
+// FollowControl says that Bakewatch has started an old instance, and whether that is without the present trouble.
 func (e *judge) FollowControl(isFine bool) {
 	for _, t := range e.tests() {
-		t.hasFineControl = isFine
+		t.hadControlStarted, t.hasFineControl = true, isFine
 	}
 }
 

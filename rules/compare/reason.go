@@ -43,6 +43,8 @@ func (e *evidence) describeUnusableControl(control *queriedControl, f eprocess.C
 		return e.controlName(kind) + " was in trouble itself."
 	case f.IsUsable:
 		return ""
+	case e.hadControlStarted && kind == rules.ControlPreviousVersion:
+		return "The control is compared separately."
 	case f.Counts.Total == 0:
 		return e.controlName(kind) + " has no data."
 	case f.IsImpossibleToImproveOn:

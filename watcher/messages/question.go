@@ -15,7 +15,12 @@ import (
 )
 
 func renderQuestion(m *actions.Message, e messageContext) []actions.Audience {
-	fillQuestionMessage(m, e, e.watchAfter.Question.CurrentLevelVoteTimeout())
+	q := e.watchAfter.Question
+	left := q.CurrentLevelVoteTimeout()
+	if deadline, runs := q.CurrentLevelDeadline(); runs && e.KeepsQuestion {
+		left = deadline.Sub(e.At).Round(time.Second)
+	}
+	fillQuestionMessage(m, e, left)
 	if e.JoinedQuestion == nil {
 		return pageAndChatAudiences
 	}

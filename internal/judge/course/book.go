@@ -27,6 +27,7 @@ type Book struct {
 	periods   periods
 	controls  map[string]*controlLog // by key
 	isOfProxy bool
+	standby   []string // the IDs of the idle slot's shares, as last seen without a control
 }
 
 // Config says what a Book is about.
@@ -52,6 +53,7 @@ func (b *Book) Add(step *picture.Step, isTroubled bool) {
 	if old.Requests() == 0 {
 		old = &step.Others
 	}
+	b.noteStandby(step)
 	b.fleet.follow(step, step.At.Add(-b.interval))
 	b.periods = append(b.periods, b.newPeriod(step, old))
 	b.condense(isTroubled)

@@ -6,6 +6,7 @@ import (
 
 	"github.com/bakewatch/bakewatch/internal/control"
 	"github.com/bakewatch/bakewatch/internal/judge/picture"
+	"github.com/bakewatch/bakewatch/rules"
 )
 
 // userShare of what an instance of the version serves is more than health checks under unknown names.
@@ -30,19 +31,37 @@ func (b *Book) AddControl(step *picture.Step, run control.Run) {
 		b.controls[run.Key] = &controlLog{}
 	}
 	log := b.controls[run.Key]
-	log.periods = append(log.periods, b.newPeriod(step, &step.Others))
+	isStandby := func(s picture.Share) bool { return slices.Contains(b.standby, s.ID) }
+	own := slices.DeleteFunc(slices.Clone(step.Fleet.Shares), func(s picture.Share) bool { return s.IsVersion || isStandby(s) })
+	served := &step.Others
+	if slices.ContainsFunc(step.Fleet.Shares, isStandby) { // its health checks would make the control look better
+		served = &picture.Traffic{}
+		for i := range own {
+			served.Add(&own[i].Counts)
+		}
+	}
+	log.periods = append(log.periods, b.newPeriod(step, served))
 	if !b.isOfProxy {
-		log.followProcess(step)
+		log.followProcess(step, own)
 	}
 }
 
-func (l *controlLog) followProcess(step *picture.Step) {
-	hasRestarted := false
+func (b *Book) noteStandby(step *picture.Step) {
+	if !b.fleet.keepsStandby || b.isOfProxy || step.Others.Requests() == 0 {
+		return
+	}
+	b.standby = b.standby[:0]
 	for i := range step.Fleet.Shares {
-		share := &step.Fleet.Shares[i]
-		if share.IsVersion {
-			continue
+		if share := &step.Fleet.Shares[i]; !share.IsVersion {
+			b.standby = append(b.standby, share.ID)
 		}
+	}
+}
+
+func (l *controlLog) followProcess(step *picture.Step, own []picture.Share) {
+	hasRestarted := false
+	for i := range own {
+		share := &own[i]
 		hasRestarted = hasRestarted || share.HasRestarted && share.Instance == l.instance
 		if share.Requests() > 0 {
 			l.instance = share.Instance
@@ -86,7 +105,9 @@ func (b *Book) hasUsers(ps periods) bool {
 	return requests >= userShare*ps.sum(ofVersion).requests()/float64(instances)
 }
 
-// CanTellControl reports whether a control's requests would be told from all others: no older instance serves any more.
-func (b *Book) CanTellControl() bool {
-	return b.past.labelsTell && b.periods.last(b.minute/2).sum(ofOld).requests() == 0
+// CanTellControl reports whether a control's requests would be told from all others: no older instance serves users any more.
+func (b *Book) CanTellControl(rollout rules.Rollout) bool {
+	last := b.periods.last(b.minute / 2)
+	isOnlyStandby := len(b.standby) > 0 && rollout.HasEndedBy(last[0].from)
+	return b.past.labelsTell && (isOnlyStandby || last.sum(ofOld).requests() == 0)
 }

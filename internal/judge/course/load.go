@@ -3,6 +3,8 @@ package course
 import (
 	"slices"
 	"time"
+
+	"github.com/bakewatch/bakewatch/internal/control"
 )
 
 // aroundOnsetMinutes on each side are compared.
@@ -10,17 +12,26 @@ const aroundOnsetMinutes = 4
 
 // describeLoad compares the requests on both sides of the onset, which needs steady rates. Now has the exact counts, for pages.
 // Usual is a peak, so that an ordinary busy hour is no surge.
-func (v *view) describeLoad() Load {
-	earlier := slices.Concat(v.past.before, v.periods[:v.begin])
+func (v *view) describeLoad(controls control.Runs) Load {
+	earlier := slices.Concat(v.past.before, v.periods[:v.begin].without(controls))
+	trouble := v.trouble.without(controls)
 	l := Load{
 		Before:  v.steadyFlow(earlier.last(aroundOnsetMinutes * v.minute)),
-		AtOnset: v.steadyFlow(v.trouble.first(aroundOnsetMinutes * v.minute)),
+		AtOnset: v.steadyFlow(trouble.first(aroundOnsetMinutes * v.minute)),
 		Now:     flowOf(v.now),
 		Usual:   v.past.peakRate,
 	}
-	l.RoseAt = findRise(append(earlier, v.trouble...), (l.Usual+l.Now.Rate())/2)
+	l.RoseAt = findRise(append(earlier, trouble...), (l.Usual+l.Now.Rate())/2)
 	v.addKnownRoutes(&l)
 	return l
+}
+
+// without leaves out the periods in which a control has served. Requests that only come with its room must excuse nothing.
+func (ps periods) without(controls control.Runs) periods {
+	for _, run := range controls {
+		ps = slices.DeleteFunc(slices.Clone(ps), func(p *period) bool { return run.MayShow(p.to) && p.whole.requests() > p.version.requests() })
+	}
+	return ps
 }
 
 func flowOf(ps periods) Flow {

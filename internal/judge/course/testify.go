@@ -68,7 +68,7 @@ func (b *Book) Testify(c *Account, routeName string) {
 	v.describeOld(c)
 	c.Old.FailsRequests = v.kind.IsOfDurations() && failures(v.trouble.sum(ofOld)).Mean() >= TroubledShare/2
 	v.describeControl(c, episodes[1:])
-	c.Load = v.describeLoad()
+	c.Load = v.describeLoad(c.Release.Controls)
 }
 
 // newView returns nil if the book lacks the claim's measure.

@@ -13,7 +13,7 @@ func controlSuffers(c *Case) *Limit {
 	if !c.Control.Result.NeedsPeople() || c.Control.MayBeCold {
 		return nil
 	}
-	return limit(Ask, "%s A rollback may not help, unless the release has broken something that both use.", DescribeControl(c.Control))
+	return limit(Ask, "%s The release may have broken something shared.", DescribeControl(c.Control))
 }
 
 // controlMayBeCold waits until that instance has had its usual start.
@@ -35,13 +35,18 @@ func DescribeControl(c course.Control) string {
 // openToControl are the doubts that a control can end. After any other, it would change nothing.
 var openToControl = []topic{aboutLate, aboutDependency, aboutOtherServices, aboutLoad, aboutUndecided, aboutControl}
 
+// mayBeScanner is open to it too, unlike the rest of its topic: users who retry look the same.
+const mayBeScanner Name = "extra requests"
+
 // CouldControlSettle reports whether it is worth starting one.
 func (r Result) CouldControlSettle() bool {
 	c := r.of
 	lasted := c.At.Sub(c.Since)
 	isUsualStart := c.CameWithVersion() && lasted < c.WarmUp.Usual
 	isAnswered := c.AreOldFine() || c.Control.Result != "" && !c.Control.IsOutdated
-	isOpen := all(r.Limits, func(l Limit) bool { return slices.Contains(openToControl, l.topic) })
+	isOpen := all(r.Limits, func(l Limit) bool {
+		return slices.Contains(openToControl, l.topic) || l.guard == mayBeScanner
+	})
 	return r.IsWorthControl() && isOpen && lasted >= c.minutes(firstSignMinutes) && !isUsualStart && !isAnswered
 }
 

@@ -64,7 +64,7 @@ var guards = []Guard{
 	// Limits: do users suffer?
 	{Name: "unfelt", limit: unfelt, topic: aboutUnfelt, Proof: "release 100315"},
 	{Name: "within the margin", limit: withinMargin, topic: aboutMargin, Proof: "proofs/margin: requests take half as long again"},
-	{Name: "extra requests", limit: extraRequests, topic: aboutOddRequests, Proof: "life/guards-of-place: a scanner adds failures for an hour"},
+	{Name: mayBeScanner, limit: extraRequests, topic: aboutOddRequests, Proof: "life/guards-of-place: a scanner adds failures for an hour"},
 	{Name: "only probes", limit: onlyProbes, topic: aboutOddRequests, Proof: "release 100021"},
 	{Name: "one tenant", limit: oneTenant, topic: aboutOddRequests, Proof: "proofs/tenants: a small tenant fails all its requests"},
 	{Name: "occasional restart", limit: occasionalRestart, topic: aboutRestart, Proof: "life/waits: two rolling restarts pass with a remark"},

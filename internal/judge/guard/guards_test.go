@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/bakewatch/bakewatch/internal/control"
 	"github.com/bakewatch/bakewatch/internal/judge/course"
 	"github.com/bakewatch/bakewatch/internal/judge/picture"
 	"github.com/bakewatch/bakewatch/internal/judge/yardstick"
@@ -71,6 +72,9 @@ type situation struct {
 var situations = map[string]situation{
 	"two milliseconds": {"unfelt", Remark, []picture.Measure{picture.SlowRequests, picture.MeanDuration}, func(c *Case, fits bool) {
 		c.Delay = new(pick(fits, 2*time.Millisecond, 200*time.Millisecond))
+	}},
+	"a control that was started suffers too": {"control", Ask, everyMeasure, func(c *Case, fits bool) {
+		c.Control = course.Control{Result: pick(fits, control.AsBad, ""), Level: c.Now, New: c.Now}
 	}},
 	"less than worse_by": {"within the margin", Remark, everyMeasure, func(c *Case, fits bool) {
 		c.LeastSlowdown, c.Slowdown = 2, pick(fits, 1.5, 2.5)

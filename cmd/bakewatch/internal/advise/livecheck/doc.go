@@ -22,6 +22,7 @@
 //	sensitivity       the smallest regression that a rule can see, at the last day's mean traffic
 //	guess             metrics that a derived plan has chosen by their shape
 //	executor, channel whether they could act
+//	control           whether control = true would start one, and why not
 //	logs              a store of logs that doesn't answer, or a selector without lines
 //	prometheus        a missing answer
 //	file              a mistake in the file itself

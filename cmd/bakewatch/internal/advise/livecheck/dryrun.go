@@ -30,6 +30,9 @@ func (c *Checker) checkExecutors(ctx context.Context, plan rules.Plan) (findings
 			subject.DeploymentStrategy = string(rollback.DeploymentStrategies[0])
 		}
 		findings = append(findings, c.checkExecutor(ctx, fmt.Sprintf("rollback.%d.use", i), rollback.ExecutorName, rollback.ExecutorOptions, subject, nil))
+		if rollback.StartsControl {
+			findings = append(findings, c.checkControl(ctx, fmt.Sprintf("rollback.%d.control", i), plan, rollback, subject))
+		}
 		if then := rollback.Then; then != nil {
 			first, _ := c.newExecutor(rollback.ExecutorName, rollback.ExecutorOptions, subject) // its error was reported above
 			sources, _ := first.(proposal.SourceFinder)
@@ -43,10 +46,7 @@ func (c *Checker) checkExecutors(ctx context.Context, plan rules.Plan) (findings
 }
 
 func (c *Checker) checkExecutor(ctx context.Context, key, name string, with map[string]any, subject actions.RollbackSubject, sources proposal.SourceFinder) Finding {
-	c.mu.Lock()
-	isAway := c.Now().Sub(c.timeoutsByExecutor[name]) < sharedAnswerLifetime
-	c.mu.Unlock()
-	if !isAway {
+	if !c.isExecutorAway(name) {
 		ctx, cancel := context.WithTimeout(ctx, dryRunTimeout)
 		defer cancel()
 		if confirmed, err := c.dryRunExecutor(ctx, name, with, subject, sources); ctx.Err() == nil {
@@ -60,6 +60,12 @@ func (c *Checker) checkExecutor(ctx context.Context, key, name string, with map[
 		c.timeoutsByExecutor[name] = c.Now()
 	}
 	return describeDryRun("executor", key, name, "", fmt.Errorf("it didn't answer within %s", dryRunTimeout))
+}
+
+func (c *Checker) isExecutorAway(name string) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.Now().Sub(c.timeoutsByExecutor[name]) < sharedAnswerLifetime
 }
 
 func (c *Checker) newExecutor(name string, with map[string]any, subject actions.RollbackSubject) (actions.Executor, error) {

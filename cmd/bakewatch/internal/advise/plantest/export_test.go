@@ -1,9 +1,11 @@
 package plantest
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/bakewatch/bakewatch/actions"
@@ -45,3 +47,12 @@ func (r Runner) RunBehind(ctx context.Context, script *Script, proxy func(rules.
 
 // DefaultStart is when the tests of RunBehind begin.
 var DefaultStart = defaultStart
+
+// RestartAfter makes the daemon crash after each step of the test that begins with these words.
+func (t *Test) RestartAfter(words string) {
+	for i, s := range t.steps {
+		if strings.HasPrefix(s.text, words) {
+			t.steps[i].run = func(r *testRun) error { return cmp.Or(s.run(r), r.simulation.Restart(r.ctx)) }
+		}
+	}
+}
