@@ -22,6 +22,7 @@ Lines above the first test run before each test.
   plan FILE                       add a plan, above the first test (default: the .toml of the same name)
   start TIME                      set the clock first (default: 2026-01-12T12:00:00Z, a Monday)
   load STEP [from -DURATION]      add the indented series below; use the plan's interval as STEP
+  load STEP as control            the same for series that begin with each control, and end with it
   passed VERSION [KEY=VALUE…]     make the version live and passed; keys: service, environment
   announce VERSION [KEY=VALUE…]   announce a deployment (default: rolling and finished)
   evidence VERSION RESULT [KEY=VALUE…]   report a test as passed, failed or incomplete
@@ -32,6 +33,8 @@ Lines above the first test run before each test.
   expect verdict RULE VERDICT     healthy, breached, inconclusive, low-traffic, no-data or blind
   expect ruling ACTION            the allowed action: none, notify, ask, veto or auto
   expect outcome OUTCOME          open, or how the watch ended, such as passed or rolled-back
+  expect control STATE            running, fine, as-bad, worse, broken, failed or unanswered
+  expect no control               the watch has started none
   expect rollback VERSION         a rollback to this version has begun
   expect no rollback              nor one before the latest announce, unless it was expected
   expect [no] message ["TEXT"] [to=CHANNEL] [topic=TOPIC]

@@ -80,6 +80,7 @@ func (j judged) readControl(release course.Release) (shown course.Control) {
 		return shown
 	}
 	defer j.askOnPanic()
+	isConfirmed := false
 	if r.doubtsVersion() || len(release.Controls) > 0 {
 		c := r.newCase(release, r.breachOf(*j.Evaluation))
 		weighed := guard.Weigh(c)
@@ -87,6 +88,7 @@ func (j judged) readControl(release course.Release) (shown course.Control) {
 			shown = c.Control
 			j.Control.IsAwaited = true
 		}
+		isConfirmed = shown.Result == control.Fine && !c.CameWithVersion() // no control tells a fault from a cold start
 		j.Control.IsWanted = r.doubtsVersion() && weighed.CouldControlSettle() && r.Group.book.CanTellControl(release.Rollout)
 	}
 	if shown.Result == "" && len(release.Controls) > 0 {
@@ -94,7 +96,7 @@ func (j judged) readControl(release course.Release) (shown course.Control) {
 		j.Control.IsAwaited = j.Control.IsAwaited || shown.Result != ""
 	}
 	if follower, is := r.judge.(controlFollower); is && len(release.Controls) > 0 {
-		follower.FollowControl(shown.Result == control.Fine)
+		follower.FollowControl(isConfirmed)
 	}
 	if release.Controls.IsRunning() {
 		j.addAnswer(release.Controls.Last(), shown)

@@ -14,6 +14,7 @@
 //     rules/eprocess. The other default rules are in rules/internal: instances, work, pods and resources.
 //  3. Plan.Combine weighs the tests' evidence together, which makes some findings breaches.
 //  4. Rule.newCase takes a breach's measure at other times and places, from the course and from the rule's Testify.
+//     signs.readControls says whether an old instance should be started, and what it shows.
 //  5. signs.chooseGravestClaim lets the rule's claims meet the guards, and keeps the one that allows most.
 //     If people have accepted a change, judged.weighAccepted does that with what goes beyond it.
 //  6. The loop's package cause adds other services, and weighs that case again.

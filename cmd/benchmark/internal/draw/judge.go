@@ -48,17 +48,19 @@ func (w *world) newResult(users map[int]experience) Result {
 	}
 }
 
-func (w *world) watch(ctx context.Context, s *stage, planLines string, result *Result) error {
+func (w *world) watch(ctx context.Context, sampler rules.Sampler, planLines string, result *Result) error {
 	plans, err := loadPlans(w.service, planLines)
 	if err != nil {
 		return err
 	}
 	daemon, err := simulation.New(ctx, simulation.Config{
-		Start: w.events[0].OccurredAt, Plans: plans, Sampler: hashingSampler{s, &result.fingerprint.queries}, BuildRules: ruleCache.BuildRules,
+		Start: w.events[0].OccurredAt, Plans: plans, Sampler: hashingSampler{sampler, &result.fingerprint.queries}, BuildRules: ruleCache.BuildRules,
 		StartsControls: true, OnMessage: result.recordMessage,
 		OnEntry: func(entries []watcher.Entry) {
 			result.recordEntry(entries)
-			s.followControl(entries[len(entries)-1])
+			if s, isStage := sampler.(*stage); isStage {
+				s.followControl(entries[len(entries)-1])
+			}
 		},
 	})
 	if err != nil {
