@@ -81,7 +81,7 @@ func (j judged) readControl(release course.Release) (shown course.Control) {
 	}
 	defer j.askOnPanic()
 	isConfirmed := false
-	if r.doubtsVersion() || len(release.Controls) > 0 {
+	if j.hasFirstSign() || len(release.Controls) > 0 {
 		c := r.newCase(release, r.breachOf(*j.Evaluation))
 		weighed := guard.Weigh(c)
 		if weighed.IsWorthControl() {
@@ -89,7 +89,7 @@ func (j judged) readControl(release course.Release) (shown course.Control) {
 			j.Control.IsAwaited = true
 		}
 		isConfirmed = shown.Result == control.Fine && !c.CameWithVersion() // no control tells a fault from a cold start
-		j.Control.IsWanted = r.doubtsVersion() && weighed.CouldControlSettle() && r.Group.book.CanTellControl(release.Rollout)
+		j.Control.IsWanted = j.hasFirstSign() && weighed.CouldControlSettle() && r.Group.book.CanTellControl(release.Rollout)
 	}
 	if shown.Result == "" && len(release.Controls) > 0 {
 		shown = j.findSharedTrouble(release)
@@ -120,6 +120,11 @@ func (j judged) findSharedTrouble(release course.Release) course.Control {
 		}
 	}
 	return course.Control{}
+}
+
+// hasFirstSign includes a plain limit that waits for its `for`.
+func (j judged) hasFirstSign() bool {
+	return j.rule.doubtsVersion() || j.Limit != nil && j.MeasuredValue != nil && *j.MeasuredValue > *j.Limit
 }
 
 // isMeasured is false while the rule reads its past, catches up, or has no data.
