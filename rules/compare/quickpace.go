@@ -14,23 +14,25 @@ import (
 type quickPace struct {
 	judge   *eprocess.Judge
 	trouble course.Points // from its first bad step on
-	// hasSeenStart says that the counts are of the oldest instances, and not of all that a rollout adds.
+	// hasSeenStart is false for a proxy, whose counts can't leave out the instances that a rollout adds.
 	hasSeenStart bool
 }
 
 // FollowRollout tells the tests how far the deployment has come.
 func (e *judge) FollowRollout(r rules.Rollout) { e.rollout = r }
 
-// followPace keeps cold starts that follow each other behind a proxy from looking like steady errors.
+// followPace keeps cold starts that follow each other from looking like steady errors.
 func (e *judge) followPace(step *picture.Step) {
 	q := e.atPlanCutoff.quick
 	if q == nil {
 		return
 	}
-	hasStarted := func(s picture.Share) bool { return s.IsVersion && (s.IsNew || s.HasRestarted) }
-	q.hasSeenStart = q.hasSeenStart || slices.ContainsFunc(step.Fleet.Shares, hasStarted)
+	hasStart := slices.ContainsFunc(step.Fleet.Shares, func(s picture.Share) bool { return s.IsVersion && (s.IsNew || s.HasRestarted) })
+	q.hasSeenStart = q.hasSeenStart || hasStart
 	isAtStage := e.rollout.Stage != "" && step.At.After(e.rollout.StageStartedAt)
-	if !q.hasSeenStart && !isAtStage && !e.rollout.HasEndedBy(step.At) {
+	mayStartUnseen := !q.hasSeenStart && !isAtStage && !e.rollout.HasEndedBy(step.At)
+	replacesOldOnes := hasStart && !e.startFilter.CountsNewVersionOnly // so the share of errors rises, although each start fades
+	if mayStartUnseen || replacesOldOnes {
 		q.trouble = nil
 	}
 }

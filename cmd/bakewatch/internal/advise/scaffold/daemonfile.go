@@ -38,6 +38,7 @@ func RenderDaemonFile(a PrometheusAddress) string {
 	return "#:schema ./" + daemonSchemaFile + "\n" +
 		"# From bakewatch init. Messages go to the daemon's log until you add a [channel.NAME] and [notify].\n" +
 		"plans = [\"plans/**/*.toml\"]\n\n" +
+		"[defaults]\npace = \"quick\"   # rolls back sooner; \"patient\" gives starts and outages more time\n\n" +
 		"[http]\nguard_ready = true   # once /events has a token, ready needs it too\n\n" +
 		"[prometheus.main]\n" + formatSettings(settings) + `
 # To roll back, uncomment this. The command must deploy version $BAKEWATCH_TO of $BAKEWATCH_SERVICE in $BAKEWATCH_ENVIRONMENT.
