@@ -12,4 +12,5 @@ type Reading struct {
 	HasUsers  bool
 	Result    Result
 	Text      string // of the Result, with both figures
+	Errors    Errors
 }

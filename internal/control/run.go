@@ -26,7 +26,15 @@ type Run struct {
 
 	Result Result `json:"result,omitempty"`
 	// Text says why it has ended, in sentences.
-	Text string `json:"text,omitempty"`
+	Text   string `json:"text,omitempty"`
+	Errors Errors `json:"errors,omitzero"`
+}
+
+// Errors is the share of a control's requests that failed, for the plot of the rule that has counted them. It is zero if the
+// answer was about a route, or about slowness.
+type Errors struct {
+	Rule  string  `json:"rule"`
+	Share float64 `json:"share"`
 }
 
 // Result is what a control has shown; empty: nothing.

@@ -140,6 +140,9 @@ func (j judged) addAnswer(run control.Run, shown course.Control) {
 		reading.Result, reading.Text = control.Broken, "The control, one instance of "+run.Version+", has crashed."
 	case shown.Run.Key == run.Key && !shown.MayBeCold:
 		reading.Result, reading.Text = shown.Result, guard.DescribeControl(shown)
+		if shown.IsErrorRate {
+			reading.Errors = control.Errors{Rule: j.RuleName, Share: shown.Level.Mean()}
+		}
 	}
 	reading.IsAwaited = reading.IsAwaited && reading.Result == ""
 }

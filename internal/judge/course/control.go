@@ -25,6 +25,8 @@ type Control struct {
 	Level, New picture.Level
 	Measure    picture.Measure
 	Edge       float64
+	// IsErrorRate says that the claim, and so Level, is about the errors of all requests.
+	IsErrorRate bool
 	// MayBeCold says that it suffers, but hasn't had the time of a usual start yet.
 	MayBeCold bool
 	// IsOutdated says that the trouble has changed since. That leaves a doubt until the next control answers.
@@ -52,6 +54,7 @@ func (v *view) recall(c *Account, run control.Run, earlier []episode) Control {
 	}
 	shown := v.compareWithControl(c, served[1:]) // the version's first step began before the control did
 	shown.Run = run
+	shown.IsErrorRate = c.Measure == picture.Errors && !v.isPart
 	shown.MayBeCold = shown.Result.NeedsPeople() && served.span() < v.usualStart(c)+v.minute
 	hasWorsened := shown.New.Mean() < c.Scale().At(Alike)
 	hasEased := c.Now.Mean() < c.ScaleOf(shown.New).At(Alike)

@@ -22,6 +22,7 @@ type end struct {
 	at     time.Time
 	result control.Result
 	text   string
+	errors control.Errors
 }
 
 func findEnd(run control.Run, f Facts) end {
@@ -31,9 +32,9 @@ func findEnd(run control.Run, f Facts) end {
 	without := func(why string) end { return end{at: f.Now, text: "The control ends without an answer. " + why} }
 	switch err := f.Report.StartErr; {
 	case errors.Is(err, control.ErrTargetBroken):
-		return end{f.Now, control.Broken, "The control, one instance of " + run.Version + ", doesn't start. A rollback would probably fail too: " + describeError(err)}
+		return end{at: f.Now, result: control.Broken, text: "The control, one instance of " + run.Version + ", doesn't start. A rollback would probably fail too: " + describeError(err)}
 	case err != nil:
-		return end{f.Now, control.Failed, "The watch goes on without a control. None runs: " + describeError(err)}
+		return end{at: f.Now, result: control.Failed, text: "The watch goes on without a control. None runs: " + describeError(err)}
 	case answer.result != "":
 		return answer
 	case f.Obstacle != "":
@@ -50,7 +51,7 @@ func findEnd(run control.Run, f Facts) end {
 	case !hasUsers && !run.ServesAt.IsZero() && f.Now.Sub(run.ServesAt) >= timeToGetUsers:
 		text := fmt.Sprintf("The watch goes on without a control. After %s, Prometheus shows too few requests of %s. Check that it gets its share, is scraped, and has its version's label.",
 			rules.Duration(timeToGetUsers), run.Version)
-		return end{f.Now, control.Failed, text}
+		return end{at: f.Now, result: control.Failed, text: text}
 	}
 	return end{}
 }
@@ -58,7 +59,7 @@ func findEnd(run control.Run, f Facts) end {
 func findAnswer(evaluations []rules.Evaluation) (answer end) {
 	for _, e := range evaluations {
 		if slices.Index(byWeight, e.Control.Result) > slices.Index(byWeight, answer.result) {
-			answer = end{e.EvaluatedInstant, e.Control.Result, e.Control.Text}
+			answer = end{e.EvaluatedInstant, e.Control.Result, e.Control.Text, e.Control.Errors}
 		}
 	}
 	return answer
