@@ -152,7 +152,7 @@ func (p Plot) areasBeyondLimit() (areas line) {
 // valueRange covers all lines and zero. Zero is left out if it would flatten them, as with 99.5% against a minimum of 99.9%.
 func (p Plot) valueRange() (low, high float64) {
 	compared, _ := p.comparedLine()
-	points := slices.Concat(append(compared, p.valueLine()...)...)
+	points := slices.Concat(slices.Concat(compared, p.valueLine(), p.controlLevels())...)
 	if p.curve.Limit != nil {
 		points = append(points, point{y: *p.curve.Limit})
 	}

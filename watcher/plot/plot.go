@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/bakewatch/bakewatch/internal/control"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/quantity"
 	"github.com/bakewatch/bakewatch/watcher"
@@ -26,6 +27,8 @@ type Plot struct {
 	axis                         timeAxis
 	curve                        rules.Curve
 	version, target, controlName string
+	ruleName                     string
+	controls                     control.Runs
 	requiredEValue               float64
 	isPersonAsked                bool
 }
@@ -43,6 +46,7 @@ func OfWatch(w watcher.WatchView, now time.Time) []Plot {
 		p := Plot{
 			Title: TitleOf(e), axis: axis, curve: rules.Curve{Unit: e.Unit, Limit: e.Limit, IsLimitMinimum: e.IsLimitMinimum},
 			version: shortenVersion(w.Version), target: shortenVersion(w.RollbackTarget), requiredEValue: findRequiredEValue(w, e), isPersonAsked: w.Question != nil,
+			ruleName: e.RuleName, controls: w.Controls,
 		}
 		if e.Curve != nil {
 			p.curve = *e.Curve
@@ -102,6 +106,9 @@ func (p Plot) Description() string {
 	}
 	if p.LimitText != "" {
 		parts = append(parts, p.LimitText)
+	}
+	for _, s := range p.controlSpans() {
+		parts = append(parts, p.nameSpan(s))
 	}
 	return strings.Join(parts, ", ")
 }

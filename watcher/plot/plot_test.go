@@ -13,6 +13,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	"github.com/bakewatch/bakewatch/internal/control"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
 )
@@ -79,7 +80,8 @@ func drawAnyPlot(t *rapid.T) Plot {
 	})
 	w.Version = rapid.SampledFrom([]string{"2.4.0", "<script>", strings.Repeat("a1", 20), "2026.12.25-MAIN.4711"}).Draw(t, "version")
 	w.Question, w.Deployment = &watcher.QuestionView{}, nil
-	for _, at := range []*time.Time{&w.BakeEndsAt, &w.ClosedAt, &w.RollbackStartedAt, &w.Question.AskedAt, &w.Question.CurrentLevelDeadline} {
+	w.Controls = control.Runs{fineControl}
+	for _, at := range []*time.Time{&w.Controls[0].StartedAt, &w.Controls[0].EndedAt, &w.BakeEndsAt, &w.ClosedAt, &w.RollbackStartedAt, &w.Question.AskedAt, &w.Question.CurrentLevelDeadline} {
 		*at = rapid.SampledFrom([]time.Time{{}, minute(-1), minute(1), minute(6), minute(20), minute(3000)}).Draw(t, "time")
 	}
 	return OfWatch(w, minute(6))[0]

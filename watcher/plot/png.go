@@ -11,6 +11,7 @@ import (
 const (
 	pngWidth, pngHeight                 = 1040, 480
 	pngLeft, pngRight, pngTop, pngFloor = 24, 780, 130, 424
+	pngRowHeight                        = 30
 )
 
 // maxPNGTitleLength is how many letters of ordinary width fit.
@@ -20,6 +21,7 @@ const maxPNGTitleLength = 56
 var (
 	ink, paleInk = charts.ColorFromHex("15191c"), charts.ColorFromHex("4a545b")
 	hairline     = charts.ColorFromHex("d3d9db")
+	wash         = ink.WithAlpha(20)
 	yellow       = charts.ColorFromHex("ffe05a")
 )
 
@@ -33,14 +35,16 @@ func (p Plot) PNG() ([]byte, error) {
 	c.FilledRect(0, 0, pngWidth, pngHeight, charts.ColorWhite, charts.ColorWhite, 0)
 	c.write(shortenInTheMiddle(p.Title, maxPNGTitleLength), pngLeft, 48, anchorStart, 24, ink)
 	low, high := p.valueRange()
-	toY, fill := newScale(low, high, pngFloor, pngTop), hairline
+	toY, fill := newScale(low, high, pngFloor, float64(pngTop+len(p.controls)*pngRowHeight)), hairline
 	if p.isPersonAsked {
 		fill = yellow
 	}
 	for _, area := range p.areasBeyondLimit().scaled(toY) {
 		c.FillArea(toPixels(append(area, area[0])...), fill)
 	}
+	p.paintControls(c)
 	p.paintTimeAxis(c)
+	c.stroke(p.controlLevels().scaled(toY), paleInk, 6)
 	if p.curve.Limit != nil {
 		y := toY(*p.curve.Limit)
 		c.DashedLineStroke(toPixels(point{0, y}, point{1, y}), paleInk, 2, []float64{4, 8})

@@ -30,7 +30,11 @@ func (p Plot) SVG(size Size) template.HTML {
 	}
 	c, floor := newCanvas("plot", float64(size), p.Description()), float64(size-rowHeight)
 	low, high := p.valueRange()
-	toY := newScale(low, high, floor, rowHeight+headroom)
+	top := rowHeight + headroom
+	if size == Large { // it can spare a row for each label
+		top += len(p.controls) * rowHeight
+	}
+	toY := newScale(low, high, floor, float64(top))
 	p.drawCurves(c, toY, markLineTop, floor)
 	p.drawTimeLabels(c, floor)
 	if p.curve.Limit != nil {
@@ -41,6 +45,7 @@ func (p Plot) SVG(size Size) template.HTML {
 		return c.finish()
 	}
 	p.drawCurveLabels(c, toY, floor)
+	p.drawControlLabels(c, floor)
 	p.drawReadings(c, floor)
 	return c.finish()
 }
@@ -70,8 +75,9 @@ func (p Plot) smallSVG() template.HTML {
 
 func (p Plot) drawCurves(c *canvas, toY func(float64) float64, top, floor float64) {
 	compared, _ := p.comparedLine()
+	p.drawControlSpans(c, top, floor)
 	c.drawHorizontal("axis", floor)
-	c.drawPaths(toY, path{"over", p.areasBeyondLimit()}, path{"old", compared}, path{"unmeasured", p.rollbackLine()}, path{"new", p.valueLine()})
+	c.drawPaths(toY, path{"over", p.areasBeyondLimit()}, path{"old", compared}, path{"span-level", p.controlLevels()}, path{"unmeasured", p.rollbackLine()}, path{"new", p.valueLine()})
 	p.axis.drawMarkLines(c, top, floor)
 	if p.curve.Limit != nil {
 		c.drawHorizontal("limit", toY(*p.curve.Limit))

@@ -13,7 +13,7 @@ const day = 24 * time.Hour
 
 // timeAxis is shared by all plots of a watch. The time of what didn't happen is zero.
 type timeAxis struct {
-	start, end                      time.Time
+	start, present, end             time.Time
 	deployedAt, askedAt, rollbackAt time.Time
 	endText                         string // empty: nothing happens at the right edge
 	endsAtDeadline                  bool
@@ -31,6 +31,7 @@ func newTimeAxis(w watcher.WatchView, now time.Time) timeAxis {
 	for _, e := range w.Evaluations {
 		present = later(present, e.Curve.EndsAt())
 	}
+	a.present = present
 	a.end, a.endText, a.endsAtDeadline = findRightEdge(w)
 	if a.end.Before(present) {
 		a.end, a.endText, a.endsAtDeadline = present, "", false
