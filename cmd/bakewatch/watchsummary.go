@@ -10,6 +10,7 @@ import (
 
 	"github.com/bakewatch/bakewatch/actions/authority"
 	"github.com/bakewatch/bakewatch/configs"
+	"github.com/bakewatch/bakewatch/internal/control"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
 	"github.com/bakewatch/bakewatch/watcher/messages"
@@ -38,6 +39,7 @@ func newWatchStatus(w watcher.WatchView, now time.Time) messages.WatchStatus {
 
 func (s watchSummarizer) summarizeWatch() watchSummary {
 	summary := s.summarizePhase()
+	s.addControls(&summary)
 	s.addLateRollback(&summary)
 	s.addAlternative(&summary)
 	s.addRelease(&summary)
@@ -207,6 +209,17 @@ func (s watchSummarizer) summarizeOutcome() watchSummary {
 // announceAgainCommandLine returns the command that starts a new watch of the version.
 func announceAgainCommandLine(w watcher.WatchView) string {
 	return fmt.Sprintf("bakewatch announce --service %s --environment %s --version %s --retry", w.Lane.Service, w.Lane.Environment, w.Version)
+}
+
+// addControls leaves out an answer that the summary or the reasoning quotes. Of one that is fine, the reasoning has the figures.
+func (s watchSummarizer) addControls(summary *watchSummary) {
+	for _, run := range s.Controls {
+		said := strings.Join(summary.details, " ") + cmp.Or(s.Reasoning, &rules.Reasoning{}).Blame
+		summary.details = append(summary.details, run.Summarize(s.Now.Location()))
+		if run.Result != control.Fine && !strings.Contains(said, run.Text) {
+			summary.details = append(summary.details, run.Text)
+		}
+	}
 }
 
 func (s watchSummarizer) addAcceptances(summary *watchSummary) {

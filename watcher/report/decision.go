@@ -8,9 +8,11 @@ import (
 
 	"github.com/bakewatch/bakewatch/actions"
 	"github.com/bakewatch/bakewatch/actions/authority"
+	"github.com/bakewatch/bakewatch/internal/control"
 	"github.com/bakewatch/bakewatch/internal/release/describe"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
+	"github.com/bakewatch/bakewatch/watcher/internal/controlduty"
 )
 
 // Decision says in sentences who decided what, or what came of it.
@@ -79,8 +81,22 @@ func describeDecision(e watcher.Entry, w *watcher.Watch) string {
 	case e.Kind == watcher.EntryRollbackVerification, e.Outcome == watcher.OutcomeCancelled, e.NoteTopic == watcher.NoteTopicVersionKeptByVotes,
 		e.NoteTopic == watcher.NoteTopicQuestionUnanswered, e.NoteTopic == watcher.NoteTopicQuestionUndelivered, e.NoteTopic == watcher.NoteTopicDeployedUnready:
 		return e.Text
+	case e.NoteTopic == controlduty.Starts:
+		return "Bakewatch decided to start one instance of " + e.Control.Version + " as a control."
+	case e.NoteTopic == controlduty.Ends:
+		return describeEndOfControl(e.Control.Run)
+	case e.NoteTopic == controlduty.Stuck:
+		return "The control couldn't be stopped."
 	}
 	return ""
+}
+
+// describeEndOfControl leaves out the executor's output, which follows the first sentence.
+func describeEndOfControl(run control.Run) string {
+	if run.Result == control.Failed || run.Result == control.Broken {
+		return rules.FirstSentenceWithoutPeriod(run.Text) + "."
+	}
+	return run.Text
 }
 
 func describeRuling(r authority.Ruling) string {

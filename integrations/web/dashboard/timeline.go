@@ -46,8 +46,10 @@ func (w *shownWatch) describeEntry(e watcher.Entry) string {
 		return "A notification to " + delivery.Channel + " failed."
 	case delivery != nil && delivery.Audience == actions.AudiencePage:
 		return "People were paged through " + delivery.Channel + "."
-	case delivery != nil:
+	case delivery != nil, e.NoteTopic == watcher.NoteTopicAutoRollbackRescheduled && e.Text == "":
 		return ""
+	case e.Control != nil && e.Text == e.Control.Text:
+		return w.describeEndOfControl(e.Control.Run)
 	case e.RollbackResult != nil && w.RulingOrEmpty().FallbackExecutorName != "":
 		e.FallbackExecutorName = w.Ruling.FallbackExecutorName // entries of older versions lack it
 	case e.RollbackDecision != nil && e.RollbackDecision.DecisionMethod == watcher.DecidedByVotes:
