@@ -20,6 +20,7 @@ import (
 func newDemoCommand(p *cliProgram) *cobra.Command {
 	bad, outage, once, verbose := string(shop.BehaviorErrors), false, false, false
 	ask, answer, noEvents := false, "", false
+	showsControls := false
 	cmd := &cobra.Command{
 		Use:   "demo",
 		Short: "Try Bakewatch on your machine: a good deployment, a bad one, and a rollback",
@@ -35,14 +36,21 @@ for more time, then Enter. Without an answer within 5m (1m with --once), the ver
 With --no-events, Bakewatch finds both versions in Prometheus, and asks before it rolls back. The demo
 answers for you, unless you add --ask.
 
+With --control, trouble begins once the old version is gone, and Bakewatch starts one old instance to
+compare. One version has a late bug and goes back. The next one meets an outage and stays. This
+takes two to three minutes.
+
 With --once or --output json, it exits 1 if something didn't go as expected.`,
-		Example: "  bakewatch demo --bad latency\n  bakewatch demo --ask\n  bakewatch demo --bad none --outage\n" +
+		Example: "  bakewatch demo --bad latency\n  bakewatch demo --ask\n  bakewatch demo --control\n  bakewatch demo --bad none --outage\n" +
 			"  bakewatch demo --once --output json\n  bakewatch demo --once --ask --answer keep",
 		Args: requireExactArguments(),
 		RunE: p.toCobraRunFunc(func(cmd *cobra.Command, _ []string) error {
 			behaviour, err := shop.ParseBehavior(bad)
 			if err != nil {
 				return &exitError{exitCode: exitCodeUsage, err: err}
+			}
+			if showsControls && slices.ContainsFunc([]string{"bad", "outage", "ask", "answer", "no-events"}, cmd.Flags().Changed) {
+				return &exitError{exitCode: exitCodeUsage, err: errors.New("--control has its own deployments"), hint: "leave out --bad, --outage, --ask, --answer and --no-events"}
 			}
 			if outage && behaviour != shop.BehaviorGood {
 				return &exitError{exitCode: exitCodeUsage, err: errors.New("--outage needs a good version: it shows that Bakewatch doesn't blame it"), hint: "add --bad none"}
@@ -57,7 +65,7 @@ With --once or --output json, it exits 1 if something didn't go as expected.`,
 			if err != nil {
 				return err
 			}
-			cfg := demo.Config{BadBehavior: behaviour, SimulateOutage: outage, SendsNoEvents: noEvents, VotingOptions: asks, ExitAfterBothDeployments: once || p.outputFormat == outputFormatJSON, StoryOutput: printable.Unwrap(p.stdout), ComponentCatalog: newComponentCatalog(), BakewatchVersion: readBuildInfo().Version, Log: slog.New(slog.DiscardHandler)}
+			cfg := demo.Config{BadBehavior: behaviour, SimulateOutage: outage, ShowsControls: showsControls, SendsNoEvents: noEvents, VotingOptions: asks, ExitAfterBothDeployments: once || p.outputFormat == outputFormatJSON, StoryOutput: printable.Unwrap(p.stdout), ComponentCatalog: newComponentCatalog(), BakewatchVersion: readBuildInfo().Version, Log: slog.New(slog.DiscardHandler)}
 			if p.outputFormat == outputFormatJSON {
 				cfg.StoryOutput = p.demoStoryWriterForJSONOutput(asks)
 			}
@@ -76,6 +84,7 @@ With --once or --output json, it exits 1 if something didn't go as expected.`,
 	}
 	cmd.Flags().StringVar(&bad, "bad", bad, "what is wrong with the second version: "+rules.JoinOr(shop.AllBehaviors()))
 	cmd.Flags().BoolVar(&outage, "outage", false, "make all versions fail during the second deployment, with --bad none")
+	cmd.Flags().BoolVar(&showsControls, "control", false, "show how one old instance tells a late bug from an outage")
 	cmd.Flags().BoolVar(&ask, "ask", false, "decide yourself whether to roll back")
 	cmd.Flags().StringVar(&answer, "answer", "", "with --ask, answer automatically: "+rules.JoinOr(demo.AutomaticVoteChoices()))
 	cmd.Flags().BoolVar(&noEvents, "no-events", false, "announce nothing, so that Bakewatch discovers the versions in Prometheus")

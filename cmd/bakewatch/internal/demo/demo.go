@@ -14,12 +14,14 @@ import (
 	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/demo/month"
 	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/demo/shop"
 	"github.com/bakewatch/bakewatch/configs"
+	"github.com/bakewatch/bakewatch/internal/control"
 )
 
 // Config says what the demo shows.
 type Config struct {
 	BadBehavior              shop.VersionBehavior // of the second version
 	SimulateOutage           bool                 // both versions fail during the second deployment
+	ShowsControls            bool                 // instead of the bad version, one has a late bug, and one meets an outage
 	SendsNoEvents            bool                 // Bakewatch discovers the versions
 	VotingOptions            *VotingOptions       // a person decides about the second version; nil: Bakewatch does
 	ExitAfterBothDeployments bool                 // after both deployments; otherwise add a month of history, and run until the context ends
@@ -42,13 +44,15 @@ type DeploymentReport struct {
 	EventID          string `json:"id"`
 	Service          string `json:"service"`
 	Version          string `json:"version"`
-	Outcome          string `json:"outcome"`
-	BreachedRuleName string `json:"rule"`   // empty: no rule was breached
-	RulingPower      string `json:"ruling"` // "auto", … or "none"
-	OutcomeReason    string `json:"reason"` // with the figures
-	BreachCause      string `json:"blame"`  // empty: no rule was breached
+	Outcome          string `json:"outcome"` // empty: the watch goes on
+	BreachedRuleName string `json:"rule"`    // empty: no rule was breached
+	RulingPower      string `json:"ruling"`  // "auto", … or "none"
+	OutcomeReason    string `json:"reason"`  // with the figures
+	BreachCause      string `json:"blame"`   // empty: no rule was breached
 	// PersonVote is the person's vote, "roll-back" or "keep"; empty without a vote.
 	PersonVote authority.VoteChoice `json:"answer,omitempty"`
+	// ControlResult is what the last control has shown, such as "fine" or "as-bad"; empty: nothing.
+	ControlResult control.Result `json:"control,omitempty"`
 	// Seconds from the deployment to the decision and to the verified recovery; null without a
 	// rollback.
 	SecondsFromDeployToRollbackDecision *float64 `json:"detected_seconds"`
@@ -89,7 +93,7 @@ func Run(ctx context.Context, cfg Config) (report Report, err error) {
 	defer stop()
 	screen := newTerminalQuestionNotifier(tell)
 	cfg.ComponentCatalog.ChannelKinds = append(slices.Clip(cfg.ComponentCatalog.ChannelKinds), screen.channelKind())
-	cfg.ComponentCatalog.ExecutorKinds = append(slices.Clip(cfg.ComponentCatalog.ExecutorKinds), month.NewExecutorKind())
+	cfg.ComponentCatalog.ExecutorKinds = append(slices.Clip(cfg.ComponentCatalog.ExecutorKinds), month.NewExecutorKind(), newShopExecutorKind(s))
 	d, err := writeConfigAndStartDaemon(ctx, cfg, s, logs.url, folder)
 	if err != nil {
 		return report, err
@@ -106,6 +110,9 @@ func Run(ctx context.Context, cfg Config) (report Report, err error) {
 		return report, err
 	}
 	tell.printWhatToTry(d.HTTPAddress(), filepath.Join(folder, "nats"))
+	if !cfg.ShowsControls {
+		tell.printLine("To see it tell a late bug from an outage: bakewatch demo --control")
+	}
 	<-ctx.Done()
 	return report, nil
 }

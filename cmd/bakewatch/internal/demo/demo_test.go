@@ -55,7 +55,7 @@ func expectInOrder(t *testing.T, text string, parts ...string) (from int) {
 func runDemoExpectingSuccess(t *testing.T, cfg demo.Config) (report demo.Report, told string) {
 	t.Helper()
 	var story, logged bytes.Buffer
-	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
+	ctx, cancel := context.WithTimeout(t.Context(), 4*time.Minute)
 	defer cancel()
 	cfg.ExitAfterBothDeployments, cfg.StoryOutput, cfg.BakewatchVersion, cfg.Log = true, &story, "test", slog.New(slog.NewTextHandler(&logged, nil))
 	cfg.ComponentCatalog = configs.ComponentCatalog{

@@ -1,6 +1,7 @@
 package demo
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -20,8 +21,20 @@ type demoDeployment struct {
 	version, previousVersion string
 	shopBehavior             shop.VersionBehavior
 	simulatesOutage          bool
+	hasLateTrouble           bool // it is no canary, so no old instance is left by then
 	votingOptions            *VotingOptions
 	introduction             string
+}
+
+func listDeployments(cfg Config) []demoDeployment {
+	good := demoDeployment{"1.1.0", "1.0.0", shop.BehaviorGood, false, false, cfg.VotingOptions, "Version 1.1.0 is deployed to one instance, as a canary. It has a new cache, and no problems."}
+	if cfg.ShowsControls { // only a version that has passed can be a control
+		return []demoDeployment{good, deploymentWithLateBug, deploymentBeforeOutage}
+	}
+	return []demoDeployment{
+		good,
+		{"1.2.0", "1.1.0", cfg.BadBehavior, cfg.SimulateOutage, false, cfg.VotingOptions, "Version 1.2.0 is deployed to one instance. " + behaviorDescriptions[cfg.BadBehavior]},
+	}
 }
 
 // deployGoodThenBadVersion deploys a good version, then the bad one, and follows both watches.
@@ -56,16 +69,13 @@ func deployGoodThenBadVersion(ctx context.Context, cfg Config, d *daemon.Daemon,
 		}
 	}
 	report := Report{WentAsExpected: true}
-	for _, a := range []demoDeployment{
-		{"1.1.0", "1.0.0", shop.BehaviorGood, false, cfg.VotingOptions, "Version 1.1.0 is deployed to one instance, as a canary. It has a new cache, and no problems."},
-		{"1.2.0", "1.1.0", cfg.BadBehavior, cfg.SimulateOutage, cfg.VotingOptions, "Version 1.2.0 is deployed to one instance. " + behaviorDescriptions[cfg.BadBehavior]},
-	} {
+	for _, a := range listDeployments(cfg) {
 		tell.printLine("%s", a.introduction)
 		result, err := a.deployAndFollow(ctx, cfg, d, s, entries, screen)
 		if err != nil {
 			return report, err
 		}
-		if result.Outcome == string(watcher.OutcomePassed) { // continue like a deployment tool
+		if result.Outcome == string(watcher.OutcomePassed) && !a.hasLateTrouble { // continue like a deployment tool
 			if err := s.SwitchAllToKnownVersion(a.version); err != nil {
 				return report, err
 			}
@@ -97,31 +107,43 @@ func (a demoDeployment) expectedOutcome(was DeploymentReport) watcher.WatchOutco
 		return a.votingOptions.expectedOutcome(was.PersonVote)
 	case a.shopBehavior != shop.BehaviorGood:
 		return watcher.OutcomeRolledBack
+	case a == deploymentBeforeOutage:
+		return ""
 	case a.simulatesOutage:
 		return watcher.OutcomeBreachedButLeftLive
 	}
 	return watcher.OutcomePassed
 }
 
-// wentAsExpected also checks the live version, and that a person who should decide was asked.
+// wentAsExpected also checks the live version, that a person who should decide was asked, and that a control has answered.
 func (a demoDeployment) wentAsExpected(was DeploymentReport, live string) bool {
 	expected, stays := a.expectedOutcome(was), a.version
 	if expected == watcher.OutcomeRolledBack {
 		stays = a.previousVersion
 	}
 	asked := a.votingOptions == nil || a.shopBehavior == shop.BehaviorGood || was.RulingPower == rules.PowerAsk.String()
-	return asked && was.Outcome == string(expected) && live == stays
+	compared := !a.hasLateTrouble || was.ControlResult != ""
+	return asked && compared && was.Outcome == string(expected) && live == stays
 }
 
-// deployAndFollow deploys a canary, announces it like any deployment tool, and follows its watch.
+// deployAndFollow deploys the version, announces it like any deployment tool, and follows its watch.
 func (a demoDeployment) deployAndFollow(ctx context.Context, cfg Config, d *daemon.Daemon, s *shop.Shop, entries <-chan watcher.Entry, screen *terminalQuestionNotifier) (DeploymentReport, error) {
 	tell := screen.storyPrinter
-	if err := s.DeployCanary(a.version, a.shopBehavior, canaryInstanceCount); err != nil {
+	places := canaryInstanceCount
+	if a.hasLateTrouble {
+		places = shopInstanceCount
+	}
+	if err := s.DeployCanary(a.version, a.shopBehavior, places); err != nil {
 		return DeploymentReport{}, err
 	}
 	deployment := rules.Deployment{
 		EventID: "shop-" + a.version, Service: "shop", Environment: storyEnvironment, Version: a.version, PreviousVersion: a.previousVersion,
 		Step: rules.DeploymentFinished, Strategy: rules.StrategyCanary, OccurredAt: time.Now().UTC(), DeployedBy: "ana",
+	}
+	var scenes []scene
+	if a.hasLateTrouble {
+		deployment.Step, deployment.Strategy = rules.DeploymentStarted, rules.StrategyRolling
+		scenes = a.listLateScenes(ctx, d, s, deployment)
 	}
 	if !cfg.SendsNoEvents {
 		if err := announce(ctx, d, deployment); err != nil {
@@ -131,18 +153,31 @@ func (a demoDeployment) deployAndFollow(ctx context.Context, cfg Config, d *daem
 	if a.simulatesOutage {
 		tell.printLine("An outage begins: 8%% of the responses of every version are errors.")
 		s.SetOutage(true)
-		defer s.SetOutage(false)
 	}
+	defer s.SetOutage(false)
 	result := DeploymentReport{EventID: deployment.EventID, Service: deployment.Service, Version: a.version, RulingPower: rules.PowerNone.String()}
 	patient := watchTimeout + a.votingOptions.extraWatchTimeout()
 	late := time.NewTimer(patient)
 	defer late.Stop()
+	nextScene := awaitFirst(scenes)
 	for {
 		select {
+		case <-nextScene:
+			tell.printLine("%s", scenes[0].text)
+			if err := scenes[0].play(); err != nil {
+				return result, err
+			}
+			scenes = scenes[1:]
+			nextScene = awaitFirst(scenes)
+			late.Reset(patient)
 		case e := <-entries:
 			tell.printEntry(a.version, e)
 			screen.passDeliveredQuestionToVoter(e)
 			if result.recordEntry(deployment.OccurredAt, e); e.Kind == watcher.EntryWatchClosed {
+				return result, nil
+			}
+			if len(scenes) == 0 && a.hasOutlastedOutage(e) {
+				tell.printLine("%s stays live, and its watch goes on. Without the control, it would have been rolled back.", a.version)
 				return result, nil
 			}
 		case <-late.C:
@@ -170,6 +205,8 @@ func (r *DeploymentReport) recordEntry(deployed time.Time, e watcher.Entry) {
 		if e.Kind == watcher.EntryRollbackDecided {
 			r.SecondsFromDeployToRollbackDecision = &after
 		}
+	case e.Control != nil:
+		r.ControlResult = cmp.Or(e.Control.Result, r.ControlResult)
 	case e.Kind == watcher.EntryWatchOpened:
 		r.EventID = e.Deployment.EventID
 	case e.Kind == watcher.EntryVoted && e.Vote.Choice != authority.ChoiceMoreVotingTime:

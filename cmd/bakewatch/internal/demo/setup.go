@@ -23,15 +23,16 @@ var configTemplates embed.FS
 // writeConfigAndStartDaemon writes the configuration and the plan, and starts a daemon with them.
 func writeConfigAndStartDaemon(ctx context.Context, cfg Config, s *shop.Shop, logsURL, folder string) (_ *daemon.Daemon, err error) {
 	values := struct {
-		Targets   []string
-		Control   string
-		Logs      string
-		Voter     string
-		Within    string // the time to answer; empty: no question
-		HasPast   bool
-		Discovers bool
-		Address   *net.TCPAddr // of the dashboard; nil: any
-	}{Targets: s.InstanceAddresses(), Control: strings.TrimSuffix(s.RollbackAPIURL(), "/"), Logs: logsURL, Voter: demoVoterName, Discovers: cfg.SendsNoEvents, HasPast: !cfg.ExitAfterBothDeployments}
+		Targets     []string
+		ShopAPI     string
+		Logs        string
+		Voter       string
+		Within      string // the time to answer; empty: no question
+		HasPast     bool
+		Discovers   bool
+		HasControls bool
+		Address     *net.TCPAddr // of the dashboard; nil: any
+	}{Targets: s.InstanceAddresses(), ShopAPI: strings.TrimSuffix(s.RollbackAPIURL(), "/"), Logs: logsURL, Voter: demoVoterName, Discovers: cfg.SendsNoEvents, HasControls: cfg.ShowsControls, HasPast: !cfg.ExitAfterBothDeployments}
 	openDaemon := daemon.OpenDaemon
 	if values.HasPast {
 		openDaemon = openDaemonWithPast
@@ -46,7 +47,7 @@ func writeConfigAndStartDaemon(ctx context.Context, cfg Config, s *shop.Shop, lo
 	if cfg.VotingOptions != nil {
 		values.Within = cfg.voteTimeout().String()
 	}
-	for _, name := range []string{"bakewatch.toml", "shop.toml"} {
+	for _, name := range []string{"bakewatch.toml", "shop.toml", "scrape.yml", "loadtest.json"} {
 		if err := writeFileFromTemplate(filepath.Join(folder, name), name, values); err != nil {
 			return nil, err
 		}

@@ -20,10 +20,11 @@ type storyPrinter struct {
 	output        io.Writer
 	startedAt     time.Time
 	lastRulingSeq uint64
+	hasVoter      bool
 }
 
 func newStoryPrinter(cfg Config) *storyPrinter {
-	return &storyPrinter{output: cfg.StoryOutput, startedAt: time.Now()}
+	return &storyPrinter{output: cfg.StoryOutput, startedAt: time.Now(), hasVoter: cfg.VotingOptions != nil}
 }
 
 func (s *storyPrinter) printLine(format string, args ...any) {
@@ -76,6 +77,10 @@ func (s *storyPrinter) printEntry(version string, e watcher.Entry) {
 		if e.DiscoveredVersion != "" {
 			s.printLine("No event announces it. Bakewatch discovers %s in Prometheus.", e.DiscoveredVersion)
 		}
+		if e.Deployment.Step == rules.DeploymentStarted {
+			s.printLine("Bakewatch watches %s during its rollout, and for %s after it. Trouble that begins late may be an outage, so it gets %s to end.", version, e.Plan.BakeDuration, e.Plan.WaitIfUnsure)
+			return
+		}
 		s.printLine("Bakewatch watches %s for %s and compares it with %s.", version, e.Plan.BakeDuration, e.Deployment.PreviousVersion)
 	case watcher.EntryRulingChanged:
 		s.lastRulingSeq = e.Seq
@@ -101,7 +106,7 @@ func (s *storyPrinter) printEntry(version string, e watcher.Entry) {
 		s.printLine("%s", e.Text)
 		s.printEvaluations(e.Evaluations)
 	case watcher.EntryNoted:
-		if e.NoteTopic != watcher.NoteTopicVoteRefused { // demoVoter prints the error
+		if e.NoteTopic != watcher.NoteTopicVoteRefused && e.Text != "" { // demoVoter prints the error
 			s.printLine("%s", e.Text)
 		}
 	case watcher.EntryWatchClosed:
@@ -117,7 +122,7 @@ func (s *storyPrinter) printEntry(version string, e watcher.Entry) {
 		s.printLine("You vote: %s.", e.Vote.Choice)
 	case watcher.EntryNotificationDeliveryEnded:
 		// A reminder doesn't count.
-		if e.NotificationDelivery.Receipt != "" && e.NotificationDelivery.NotifiedEntrySeq == s.lastRulingSeq {
+		if s.hasVoter && e.NotificationDelivery.Receipt != "" && e.NotificationDelivery.NotifiedEntrySeq == s.lastRulingSeq {
 			s.printLine("The question was delivered. The time to answer starts now.")
 		}
 	case watcher.EntryVerdicts, watcher.EntryStepReported, watcher.EntryRemindedOrEscalated, watcher.EntryBudgetCharged, watcher.EntryCandidatePrepared:
@@ -140,6 +145,10 @@ func (s *storyPrinter) printEvaluations(evaluations []rules.Evaluation) {
 // printQuestion prints a question as every other channel would.
 func (s *storyPrinter) printQuestion(m actions.Message) {
 	s.printLine("Question: %s", m.Title)
+	if !s.hasVoter {
+		s.printDetails("In this story, no one answers.")
+		return
+	}
 	s.printDetails(m.Lines...)
 	if link := m.Links[actions.AnswerLinkLabel]; link != "" {
 		s.printDetails("Answer in the browser: " + link + "?as=" + demoVoterName)

@@ -30,10 +30,12 @@ func (p *shopHandler) logError(n uint64, message, cause string) {
 }
 
 // findCauseOfFailure returns "" if the n-th request succeeds.
-func (p *shopHandler) findCauseOfFailure(n uint64) string {
+func (p *shopHandler) findCauseOfFailure(n uint64, hasCoupon bool) string {
 	switch {
 	case p.behavior.failsRequest(n):
 		return `column "tax_id" does not exist`
+	case hasCoupon && p.behavior == BehaviorCoupons:
+		return `column "discount" does not exist`
 	case p.shopHasOutage.Load() && BehaviorErrors.failsRequest(n):
 		return "dial tcp 10.0.0.7:5432: connection refused"
 	}

@@ -23,6 +23,8 @@ const (
 	BehaviorRoute      VersionBehavior = "route"   // every payment fails
 	// BehaviorUncached is a good version that takes 20ms longer. It is no choice for the bad one.
 	BehaviorUncached VersionBehavior = "uncached"
+	// BehaviorCoupons fails each request with a coupon. It is no choice either, because only a sale shows it.
+	BehaviorCoupons VersionBehavior = "coupons"
 )
 
 // AllBehaviors lists all behaviors, starting with the good one.

@@ -105,7 +105,7 @@ func (p *shopHandler) serveShopPage(w http.ResponseWriter, r *http.Request) {
 		http.Error(w, "the till is closed", http.StatusServiceUnavailable)
 		return
 	}
-	if cause := p.findCauseOfFailure(n); cause != "" {
+	if cause := p.findCauseOfFailure(n, r.URL.Query().Has("coupon")); cause != "" {
 		p.logError(n, "query failed", cause)
 		http.Error(w, "out of stock photos", http.StatusInternalServerError)
 		return

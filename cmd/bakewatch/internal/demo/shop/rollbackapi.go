@@ -25,10 +25,11 @@ type completedRollbacks struct {
 	idempotencyKeys map[string]struct{}
 }
 
-// newRollbackAPIHandler serves POST /rollback and GET /live, as the webhook executor expects.
+// newRollbackAPIHandler serves POST /rollback and GET /live, as the webhook executor expects, and GET /targets.
 func (s *Shop) newRollbackAPIHandler() http.Handler {
 	mux := http.NewServeMux()
 	mux.HandleFunc("POST /rollback", s.handleRollback)
+	mux.HandleFunc("GET /targets", s.handleTargets)
 	mux.HandleFunc("GET /live", func(w http.ResponseWriter, _ *http.Request) {
 		writeJSON(w, http.StatusOK, map[string]string{"version": s.LiveVersion()})
 	})

@@ -53,6 +53,8 @@ type Shop struct {
 	completedRollbacks  completedRollbacks
 	goroutinesWaitGroup sync.WaitGroup
 	hasOutage           atomic.Bool // all versions fail
+	hasSale             atomic.Bool
+	control             atomic.Pointer[instance] // nil: none runs
 
 	deployMu sync.Mutex // one deployment at a time
 
@@ -74,13 +76,17 @@ func OpenShopWithoutVersion(ctx context.Context, config Config) (*Shop, error) {
 	}
 	s.rollbackAPIListener = listeners[0]
 	for _, listener := range listeners[1:] {
-		i := &instance{listener: &instanceListener{Listener: listener}, shopConfig: config, shopHasOutage: &s.hasOutage, log: config.Logger}
-		s.instances = append(s.instances, i)
-		s.goroutinesWaitGroup.Go(i.listener.acceptAndHandOverConns)
+		s.instances = append(s.instances, s.openInstance(listener))
 	}
 	s.goroutinesWaitGroup.Go(s.serveRollbackAPI)
 	s.goroutinesWaitGroup.Go(s.waitForContextEndAndClose)
 	return s, nil
+}
+
+func (s *Shop) openInstance(listener net.Listener) *instance {
+	i := &instance{listener: &instanceListener{Listener: listener}, shopConfig: s.config, shopHasOutage: &s.hasOutage, log: s.config.Logger}
+	s.goroutinesWaitGroup.Go(i.listener.acceptAndHandOverConns)
+	return i
 }
 
 // openLocalListeners opens n listeners, or none.
@@ -104,6 +110,7 @@ func (s *Shop) waitForContextEndAndClose() {
 	<-s.ctx.Done()
 	s.deployMu.Lock() // no more deployments
 	defer s.deployMu.Unlock()
+	s.StopControl()
 	for _, i := range s.instances {
 		_ = i.listener.Close()
 		if i.versionStoppedCh != nil {
@@ -126,7 +133,7 @@ func (s *Shop) DeployCanary(name string, behavior VersionBehavior, places int) e
 	if name == "" {
 		return errors.New("shop: a version needs a name")
 	}
-	if _, err := ParseBehavior(string(behavior)); err != nil && behavior != BehaviorUncached {
+	if _, err := ParseBehavior(string(behavior)); err != nil && behavior != BehaviorUncached && behavior != BehaviorCoupons {
 		return fmt.Errorf("shop: %w", err)
 	}
 	if places < 1 || places > s.config.InstanceCount {
@@ -147,14 +154,9 @@ func (s *Shop) SwitchAllToKnownVersion(name string) error {
 func (s *Shop) replaceVersionOnInstances(name string, places []*instance, anew bool) error {
 	s.deployMu.Lock()
 	defer s.deployMu.Unlock()
-	if err := s.ctx.Err(); err != nil {
-		return fmt.Errorf("shop: closed: %w", err)
-	}
-	s.mu.Lock()
-	v, known := s.versionsByName[name]
-	s.mu.Unlock()
-	if !known {
-		return fmt.Errorf("shop: unknown version %q", name)
+	v, err := s.findVersionToStart(name)
+	if err != nil {
+		return err
 	}
 	var before []<-chan struct{}
 	for _, i := range places {
@@ -175,6 +177,22 @@ func (s *Shop) replaceVersionOnInstances(name string, places []*instance, anew b
 	return nil
 }
 
+func (s *Shop) findVersionToStart(name string) (shopVersion, error) {
+	if err := s.ctx.Err(); err != nil {
+		return shopVersion{}, fmt.Errorf("shop: closed: %w", err)
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	v, known := s.versionsByName[name]
+	if !known {
+		return shopVersion{}, fmt.Errorf("shop: unknown version %q", name)
+	}
+	return v, nil
+}
+
+// SetSale gives 8% of the generated requests a coupon, or ends that.
+func (s *Shop) SetSale(sale bool) { s.hasSale.Store(sale) }
+
 // SetOutage makes every version fail like BehaviorErrors, or ends that.
 func (s *Shop) SetOutage(outage bool) { s.hasOutage.Store(outage) }
 
@@ -185,12 +203,15 @@ func (s *Shop) LiveVersion() string {
 	return s.liveVersion
 }
 
-// InstanceAddresses returns the host:port of every instance. They don't change. Metrics are at
+// InstanceAddresses returns the host:port of every instance. Only a control's comes and goes. Metrics are at
 // /metrics.
 func (s *Shop) InstanceAddresses() []string {
-	targets := make([]string, len(s.instances))
-	for i, instance := range s.instances {
-		targets[i] = instance.listener.Addr().String()
+	targets := make([]string, 0, len(s.instances)+1)
+	for _, instance := range s.instances {
+		targets = append(targets, instance.listener.Addr().String())
+	}
+	if control := s.control.Load(); control != nil {
+		targets = append(targets, control.listener.Addr().String())
 	}
 	return targets
 }

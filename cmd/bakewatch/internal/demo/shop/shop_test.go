@@ -256,6 +256,25 @@ func TestDeploymentReplacesInstances(t *testing.T) {
 	})
 }
 
+func TestControlServesTheOldVersionUntilItIsStopped(t *testing.T) {
+	s := openShop(t, shop.Config{InstanceCount: 1})
+	deployVersion(t, s, "1", shop.BehaviorGood)
+	deployVersion(t, s, "2", shop.BehaviorCoupons)
+	if err := s.StartControl("1"); err != nil {
+		t.Fatal(err)
+	}
+	addresses := s.InstanceAddresses()
+	for i, want := range []int{http.StatusInternalServerError, http.StatusOK} {
+		if status, _, err := sendGET(t, "http://"+addresses[i]+"/?coupon"); status != want {
+			t.Errorf("instance %d: status %d, %v", i, status, err)
+		}
+	}
+	s.StopControl()
+	if _, _, err := sendGET(t, "http://"+addresses[1]); err == nil || len(s.InstanceAddresses()) != 1 {
+		t.Error("it still serves")
+	}
+}
+
 func TestNoRequestFailsDuringDeployment(t *testing.T) {
 	s := openShop(t, shop.Config{})
 	deployVersion(t, s, "1", shop.BehaviorGood)

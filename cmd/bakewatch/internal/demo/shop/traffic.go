@@ -20,7 +20,7 @@ const (
 type TrafficGenerator struct {
 	UsesRoutes bool // instead of the front page; set it before Run
 
-	instanceAddresses []string
+	shop              *Shop
 	requestsPerSecond int
 	httpClient        *http.Client
 	requestSlots      chan struct{}
@@ -35,7 +35,7 @@ func (s *Shop) NewTrafficGenerator(rate int) (*TrafficGenerator, error) {
 	}
 	transport := &http.Transport{MaxIdleConnsPerHost: maxConcurrentTrafficRequests, IdleConnTimeout: time.Minute}
 	return &TrafficGenerator{
-		instanceAddresses: s.InstanceAddresses(), requestsPerSecond: rate, requestSlots: make(chan struct{}, maxConcurrentTrafficRequests),
+		shop: s, requestsPerSecond: rate, requestSlots: make(chan struct{}, maxConcurrentTrafficRequests),
 		httpClient: &http.Client{Transport: transport, Timeout: 5 * time.Second},
 	}, nil
 }
@@ -55,10 +55,10 @@ func (t *TrafficGenerator) Run(ctx context.Context) {
 		}
 		select {
 		case t.requestSlots <- struct{}{}:
-			target := t.instanceAddresses[n%len(t.instanceAddresses)]
+			addresses := t.shop.InstanceAddresses()
 			flight.Go(func() {
 				defer func() { <-t.requestSlots }()
-				t.sendRequest(ctx, target, t.chooseRoute(n/len(t.instanceAddresses)))
+				t.sendRequest(ctx, addresses[n%len(addresses)], t.chooseRoute(n/len(addresses)))
 			})
 		default:
 			t.skippedCount.Add(1)
@@ -69,6 +69,8 @@ func (t *TrafficGenerator) Run(ctx context.Context) {
 // chooseRoute returns the route of an instance's n-th request.
 func (t *TrafficGenerator) chooseRoute(n int) route {
 	switch {
+	case t.shop.hasSale.Load() && BehaviorErrors.failsRequest(uint64(n)): // as many as fail in an outage
+		return route{http.MethodGet, "/?coupon"}
 	case !t.UsesRoutes:
 		return route{http.MethodGet, "/"}
 	case n%10 == 0:
