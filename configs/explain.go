@@ -340,6 +340,7 @@ func (e *planExplainer) explainRollback(r rules.RollbackSpec) {
 	if r.StartsControl {
 		e.writeLine("    At the first sign of errors or slowness, one instance of that version serves as a control, for at most %s.", rules.Duration(control.Lifetime))
 		e.writeLine("    If it is fine, the rollback doesn't wait for an outage to end. If it has the trouble too, people decide.")
+		e.writeLine("    A rollback that is due, as for a broken max, doesn't wait for it.")
 	}
 	if r.ExpectedDuration > 0 {
 		e.writeLine("    A rollback should take %s.", r.ExpectedDuration)

@@ -5,7 +5,6 @@ import (
 
 	"github.com/bakewatch/bakewatch/configs/internal/strict"
 	"github.com/bakewatch/bakewatch/internal/control"
-	"github.com/bakewatch/bakewatch/internal/control/permit"
 	"github.com/bakewatch/bakewatch/rules"
 )
 
@@ -34,7 +33,7 @@ func (l *planLoader) warnOfIdleControl(t strict.Table, r rules.RollbackSpec) {
 	case !r.StartsControl:
 	case r.IsDeploymentReversible == nil || !*r.IsDeploymentReversible:
 		t.AddWarning("control", "no control will start, because it runs the old version on today's data", "set reversible = true if that is safe")
-	case !permit.TellsVersionsApart(l.resolvedPlan.SeriesSelection):
+	case !l.resolvedPlan.SeriesSelection.TellsVersionsApart():
 		t.AddWarning("control", "no control will start, because its requests would count as the new version's", "set select.version, select.join or select.pods")
 	}
 }

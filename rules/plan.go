@@ -145,6 +145,11 @@ type SeriesSelection struct {
 	UsualProbes []string `json:"usual_probes,omitempty" toml:"usual_probes" doc:"Replaces the preset's routes of health checks and scrapes. With [], they count like users."`
 }
 
+// TellsVersionsApart reports whether each instance's version is known, even within one slot.
+func (s SeriesSelection) TellsVersionsApart() bool {
+	return s.VersionLabel != "" || s.VersionJoin != nil || s.PodLabel != ""
+}
+
 // VersionJoin finds a target's version in the labels of another metric.
 type VersionJoin struct {
 	MetricName   string   `json:"metric" toml:"metric" doc:"Such as target_info."`

@@ -8,6 +8,7 @@ import (
 
 	"github.com/bakewatch/bakewatch/actions/authority"
 	"github.com/bakewatch/bakewatch/rules"
+	"github.com/bakewatch/bakewatch/watcher/internal/controlduty"
 	"github.com/bakewatch/bakewatch/watcher/internal/lapse"
 )
 
@@ -210,6 +211,7 @@ var noteAppliers = map[NoteTopic]func(*Watch, Entry){
 	NoteTopicGraveHarm:                applyGraveHarmNote,
 	NoteTopicGraveHarmOver:            applyGraveHarmNote,
 	NoteTopicColdStart:                func(w *Watch, _ Entry) { w.wasColdStartNoted = true },
+	controlduty.Barred:                func(w *Watch, e Entry) { w.ControlObstacle = e.Text },
 	NoteTopicTask:                     applyTaskNote,
 	NoteTopicOwnSigns:                 applyOwnSignsNote,
 	NoteTopicCannotJudge:              applyCannotJudgeNote,

@@ -99,8 +99,9 @@ type EvaluationRound struct {
 	MetricsLossPagedByWatchSeq   uint64        // a watch that has paged the same people about it; 0: none has
 	WhyNoPass                    string        // a sentence, if the version must not pass whatever its rules say
 	IsReleaseInQuestion          bool          // the release that has added the workload may yet go back, so its pass waits
-	// RulesWantingControl is nil unless there is room for one.
+	// RulesWantingControl is nil unless the loop could start one. ControlObstacle says why it has no room for that.
 	RulesWantingControl []string
+	ControlObstacle     string
 	// ReportEffects is asked when the watch ends. It may be nil, and may return nil.
 	ReportEffects func() *effect.Report
 }

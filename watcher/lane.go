@@ -124,6 +124,7 @@ type Watch struct {
 	OwnSigns []ownsigns.Sign // those that were noted
 
 	Controls          control.Runs // that Bakewatch has started
+	ControlObstacle   string       // why the next hasn't, in sentences
 	owesControlRuling bool         // the last has shown that people must decide, and the ruling doesn't say so yet
 
 	RollbackDecision          *RollbackDecision

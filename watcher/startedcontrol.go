@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/bakewatch/bakewatch/actions"
 	"github.com/bakewatch/bakewatch/actions/authority"
@@ -16,29 +17,33 @@ import (
 
 // This file journals the controls that Bakewatch starts. Package controlduty has their steps.
 
-// newControlStartNote is the intent. The loop starts nothing before the journal has it.
+// newControlStartNote is the intent: the loop starts nothing before the journal has it. If none may start, it says once why.
 func newControlStartNote(l Lane, in LaneInput) (Entry, bool) {
+	w, round := l.OpenWatch, in.EvaluationRound
+	if !l.inputHasUsableEvaluations(in) || round.RulesWantingControl == nil || l.Ledger.Control.IsOpen() || !w.Controls.AllowAnother() {
+		return Entry{}, false
+	}
+	ruling, obstacle := l.rulingInput(in, round.Evaluations), ""
+	for _, rule := range round.RulesWantingControl {
+		obstacle = cmp.Or(findControlObstacle(l, in), permit.FindObstacleFor(ruling, rule), round.ControlObstacle)
+		if obstacle == "" {
+			return newControlIntent(l, rule, in.Now), true
+		}
+	}
+	return Entry{Kind: EntryNoted, NoteTopic: controlduty.Barred, Text: "No control starts. " + obstacle}, w.ControlObstacle == ""
+}
+
+func newControlIntent(l Lane, rule string, now time.Time) Entry {
 	w := l.OpenWatch
-	if !l.inputHasUsableEvaluations(in) || in.EvaluationRound.RulesWantingControl == nil {
-		return Entry{}, false
-	}
-	if l.Ledger.Control.IsOpen() || !w.Controls.AllowAnother() || findControlObstacle(l, in) != "" {
-		return Entry{}, false
-	}
-	ruling := l.rulingInput(in, in.EvaluationRound.Evaluations)
-	i := slices.IndexFunc(in.EvaluationRound.RulesWantingControl, func(rule string) bool { return permit.FindObstacleFor(ruling, rule) == "" })
-	if i < 0 {
-		return Entry{}, false
-	}
 	rollback, _ := w.Plan.RollbackForStrategy(w.Deployment.Strategy)
-	run := control.Run{Key: idempotencyKey(l.ID, w, fmt.Sprint("control ", len(w.Controls))), Version: ruling.RollbackTarget.Version, StartedAt: in.Now}
-	reason := fmt.Sprintf("Rule %q sees trouble.", in.EvaluationRound.RulesWantingControl[i])
+	run := control.Run{Key: idempotencyKey(l.ID, w, fmt.Sprint("control ", len(w.Controls))), Version: w.RollbackTarget.Version, StartedAt: now}
+	reason := fmt.Sprintf("Rule %q sees trouble.", rule)
 	duty := controlduty.Duty{Run: run, WatchSeq: w.Seq, Rollback: rollback, Notify: w.Plan.NotificationChannels}
 	duty.Subject = actions.RollbackSubject{
 		Service: l.ID.Service, Environment: l.ID.Environment, DeploymentStrategy: string(w.Deployment.Strategy), Slot: w.Deployment.Slot,
 		FromVersion: w.Deployment.Version, TargetVersion: run.Version, WatchID: w.ID(), Reason: reason, KnownConfigurations: l.knownConfigurations(),
 	}
-	return Entry{Kind: EntryNoted, NoteTopic: controlduty.Starts, Control: &duty, Text: run.String() + " " + reason}, true
+	return Entry{Kind: EntryNoted, NoteTopic: controlduty.Starts, Control: &duty, Text: run.String() + " " + reason}
 }
 
 // findControlObstacle says why the open watch must have none now, or returns "".
@@ -91,15 +96,19 @@ func applyControlNote(l *Lane, e Entry) {
 	if e.Control == nil {
 		return
 	}
+	run := e.Control.Run
 	l.Ledger.Control = e.Control
+	if i := slices.IndexFunc(l.Ledger.PastWatches, func(p PastWatch) bool { return p.WatchSeq == e.Control.WatchSeq }); i >= 0 {
+		l.Ledger.PastWatches = slices.Clone(l.Ledger.PastWatches)
+		l.Ledger.PastWatches[i].LateControl = &run
+	}
 	if l.OpenWatch == nil || l.OpenWatch.Seq != e.Control.WatchSeq {
 		return
 	}
-	w, run := *l.OpenWatch, e.Control.Run
-	earlier := slices.DeleteFunc(slices.Clone(w.Controls), func(known control.Run) bool { return known.Key == run.Key })
-	isNews := e.NoteTopic == controlduty.Ends && run.Result.NeedsPeople() && run.Result != earlier.Last().Result
-	w.Controls = slices.Concat(earlier, control.Runs{run})
-	w.owesControlRuling = w.owesControlRuling || isNews && w.IsBreached()
+	w := *l.OpenWatch
+	isNews := !slices.ContainsFunc(w.Controls, func(known control.Run) bool { return known.Result == run.Result })
+	w.owesControlRuling = w.owesControlRuling || isNews && run.Result.NeedsPeople() && w.IsBreached()
+	w.Controls, w.ControlObstacle = w.Controls.With(run), ""
 	l.OpenWatch = &w
 }
 
@@ -109,14 +118,4 @@ func withDoubtOfControls(t authority.RollbackTarget, runs control.Runs) authorit
 		t.DoubtReason = strings.TrimSpace(last.Text + " " + t.DoubtReason)
 	}
 	return t
-}
-
-// withEndOfWatch completes the runs of a watch that has ended before its control.
-func withEndOfWatch(runs control.Runs, ended WatchView) control.Runs {
-	runs = slices.Clone(runs)
-	for i, run := range runs {
-		runs[i].EndedAt = cmp.Or(run.EndedAt, ended.ClosedAt)
-		runs[i].Text = cmp.Or(run.Text, "The control has ended with its watch.")
-	}
-	return runs
 }

@@ -68,11 +68,15 @@ func (w *Watch) verificationEndsAt() time.Time {
 
 // ToView returns the past watch as people see it, with what the ledger keeps.
 func (p PastWatch) ToView(lane rules.LaneID) WatchView {
-	return WatchView{
+	view := WatchView{
 		EventID: p.EventID, WatchSeq: p.WatchSeq, Lane: lane, Version: p.Version, RollbackTarget: p.AttemptedRollbackTarget, Phase: PhaseClosed,
 		Outcome: p.Outcome, OpenedAt: p.OpenedAt, ClosedAt: p.ClosedAt, BreachedRuleName: p.BreachedRuleName, Reason: p.Reason, IsFalseAlarm: p.IsFalseAlarm,
 		FallbackExecutorName: p.FallbackExecutorName, Changes: p.Changes, ChangesText: describeChanges(p), Recovery: p.Recovery,
 	}
+	if p.LateControl != nil {
+		view.Controls = view.Controls.With(*p.LateControl)
+	}
+	return view
 }
 
 // CompleteEndedWatchView adds what the journal still has about a watch that the ledger knows.
@@ -93,7 +97,9 @@ func CompleteEndedWatchView(past WatchView, entries []Entry) WatchView {
 	view.AutoRollbackExpectedAt, view.LiveMismatch = time.Time{}, past.LiveMismatch
 	view.GitText, view.AwaitedPullRequest = past.GitText, past.AwaitedPullRequest
 	view.Acceptances, view.Changes, view.ChangesText = past.Acceptances, past.Changes, past.ChangesText
-	view.Controls = withEndOfWatch(view.Controls, past)
+	for _, late := range past.Controls {
+		view.Controls = view.Controls.With(late)
+	}
 	view.ElsewhereText = "" // it may have been lifted since
 	if past.Outcome == OutcomeRollbackFailed {
 		view.VerificationText = "" // the rollback was undone after it

@@ -35,7 +35,7 @@ var floors = []struct {
 	{"evaluating", []string{"internal/evaluate"}},
 	{"configuration", []string{"configs/..."}},
 	{"actions", []string{"actions/..."}},
-	{"the watcher", []string{"watcher/..."}},
+	{"the watcher", []string{"watcher/...", "internal/control/permit"}},
 	{"integrations", []string{"integrations/..."}},
 	{"programs", []string{"cmd/...", "tools/...", "docs/..."}},
 }
@@ -66,7 +66,7 @@ const picturePackage = "internal/judge/picture"
 // does no IO; their tests may.
 var purePackages = []string{
 	"rules/...",
-	"actions/authority",
+	"actions/authority", "internal/control/...", "internal/pace", "watcher/internal/controlduty",
 	"internal/ceiling", "internal/logpattern", "internal/logselector", "watcher/internal/acceptance", "watcher/internal/attention",
 	"internal/evaluate", "internal/judge/...", "internal/login", "internal/planlinks", "internal/printable", "internal/proposal", "internal/release/...", "internal/versionstate", "internal/pastcache",
 	"watcher", "watcher/messages", "watcher/plot", "watcher/audit", "watcher/ready", "watcher/record", "watcher/replay", "watcher/report", "watcher/internal/standing", "watcher/internal/undo", "watcher/internal/target",

@@ -1,6 +1,9 @@
 package control
 
-import "time"
+import (
+	"slices"
+	"time"
+)
 
 const (
 	// MaxPerWatch leaves one for trouble that changes, or comes again.
@@ -71,8 +74,6 @@ func (r Run) MayShow(at time.Time) bool {
 // String says where it stands, in sentences.
 func (r Run) String() string {
 	switch {
-	case r.IsStuck && r.StoppedAt.IsZero():
-		return r.Text + " It couldn't be stopped, and may still serve users."
 	case r.HasEnded():
 		return r.Text
 	case r.ServesAt.IsZero():
@@ -90,6 +91,14 @@ func (all Runs) Last() Run {
 		return Run{}
 	}
 	return all[len(all)-1]
+}
+
+// With returns them with the latest state of the last one, or with a new one.
+func (all Runs) With(run Run) Runs {
+	if all.Last().Key == run.Key && len(all) > 0 {
+		all = all[:len(all)-1]
+	}
+	return append(slices.Clip(all), run)
 }
 
 // IsRunning reports whether the last one may still answer.

@@ -236,6 +236,9 @@ func TestAStopThatHangsDelaysARollbackBySecondsAndPagesAfterTheWatch(t *testing.
 		if waited := w.state().rolledBackAt.Sub(w.findNote(controlduty.Ends).At); waited <= 0 || waited > 10*time.Second {
 			t.Errorf("the rollback waited %s", waited)
 		}
+		if view := w.watchViewOfCheckout(); view.Phase != watcher.PhaseClosed || !view.Controls.Last().IsStuck {
+			t.Errorf("the ended watch shows %+v", view.Controls)
+		}
 		w.change(func(s *controlState) { s.stopTime = 0 })
 		w.advanceFakeTime(3 * time.Minute)
 		for topic, want := range map[watcher.NoteTopic]actions.AttentionState{controlduty.Stuck: actions.AttentionNeeded, controlduty.Stopped: actions.AttentionResolved} {

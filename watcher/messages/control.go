@@ -36,11 +36,13 @@ func newControlMessage(entries []watcher.Entry, e watcher.Entry) (actions.Messag
 	return m, pageAndChatAudiences
 }
 
-// mentionControl is for a page about a breach: one runs, or one would shorten the wait.
+// mentionControl is for a page about a breach: one runs, none may, or one would shorten the wait.
 func mentionControl(w *watcher.Watch) string {
 	switch {
 	case w.Controls.IsRunning():
 		return w.Controls.Last().String() + " If it is fine, a rollback can come sooner. If it has the trouble too, none comes by itself."
+	case w.Ruling.ExpectedAutoRollback.IsPossible && w.ControlObstacle != "": // or the page gives the same reason for the rollback
+		return w.ControlObstacle
 	case waitsForLackOfControl(w):
 		return "With control = true in the plan's rollback, Bakewatch would start one old instance and compare, instead of waiting."
 	}

@@ -19,11 +19,6 @@ func IsAskedFor(plan *rules.Plan, strategy rules.DeploymentStrategy) bool {
 // IsCompared reports whether a control can answer for the rule.
 func IsCompared(rule rules.RuleSpec) bool { return rule.Kind == "error-rate" || rule.Kind == "latency" }
 
-// TellsVersionsApart is false for slots, because a control joins the version's.
-func TellsVersionsApart(s rules.SeriesSelection) bool {
-	return s.VersionLabel != "" || s.VersionJoin != nil || s.PodLabel != ""
-}
-
 // FindObstacle says why none may run for any rule, in sentences, or returns "".
 func FindObstacle(in authority.RulingInput) (obstacle string) {
 	for _, spec := range in.Plan.Rules {
@@ -44,7 +39,7 @@ func FindObstacleFor(in authority.RulingInput, rule string) string {
 	switch {
 	case in.Deployment.Strategy == rules.StrategyFeatureToggle:
 		return "A feature toggle has no instances of its own."
-	case !TellsVersionsApart(in.Plan.SeriesSelection):
+	case !in.Plan.SeriesSelection.TellsVersionsApart():
 		return "Its requests would count as the new version's. Set select.version, select.join or select.pods."
 	}
 	return cmp.Or(findObjection(in.Evaluations), findLimitOfRollback(in, rule), findUncomparedScan(in))

@@ -13,6 +13,9 @@ func controlSuffers(c *Case) *Limit {
 	if !c.Control.Result.NeedsPeople() || c.Control.MayBeCold {
 		return nil
 	}
+	if c.Control.IsOutdated || !c.Course.EndedAt.IsZero() {
+		return limit(Ask, "Earlier: %s", DescribeControl(c.Control))
+	}
 	return limit(Ask, "%s The release may have broken something shared.", DescribeControl(c.Control))
 }
 

@@ -24,6 +24,7 @@ const (
 	Ends    = "control-ends"
 	Stopped = "control-stopped"
 	Stuck   = "control-stuck"
+	Barred  = "control-barred" // instead of Starts
 )
 
 const (

@@ -2,6 +2,7 @@ package controls
 
 import (
 	"context"
+	"fmt"
 	"time"
 
 	"github.com/bakewatch/bakewatch/rules"
@@ -17,9 +18,12 @@ func (k *Keeper) Offer(_ context.Context, r rounds.Round) []rounds.Wait {
 	if k.Runner == nil || r.CatchingUp || r.Lane.Ledger.Control.IsOpen() || !r.Lane.OpenWatch.Controls.AllowAnother() {
 		return nil
 	}
-	wanting := listRulesThatWantOne(r.Evaluations)
-	if wanting != nil && !k.isCrowded(r.Lane, r.Now) {
-		r.RulesWantingControl = wanting
+	r.RulesWantingControl = listRulesThatWantOne(r.Evaluations)
+	switch {
+	case r.RulesWantingControl == nil:
+	case k.isCrowded(r.Lane, r.Now):
+		r.ControlObstacle = fmt.Sprintf("%d other services have started one within %s.", maxLanes, rules.Duration(crowdTime))
+	default:
 		k.turns.Of(r.Lane).wasOffered = true
 	}
 	return nil

@@ -14,7 +14,7 @@ func TestMistakesSayWhereAndWhatToWrite(t *testing.T) {
 	for lines, want := range map[string]string{
 		"lod 15s":                          `a:3: unknown command "lod"; use advance, announce`,
 		"load 15\n  a 1":                   `a:3: load: "15" is not a duration`,
-		"load 15s from 1d\n  a 1":          "a:3: load: write it like: load 15s, or load 15s from -1d",
+		"load 15s from 1d\n  a 1":          "a:3: load: write it like: load 15s, load 15s from -1d, or load 15s as control",
 		"load 15s":                         "a:3: load: there are no series",
 		"load 15s\n  a{b=1} 1":             "write a series like: http_requests_total",
 		"load 15s\n  a":                    "a:4: a series needs a name and values",
