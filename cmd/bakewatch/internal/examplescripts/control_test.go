@@ -86,7 +86,9 @@ func isStoppedBesideItsStart(s controlSite) {
 func keepsItsTargetAfterACrash(s controlSite) {
 	s.startServing()
 	runShell(s.t, s.folder, "kill -9 $(cat pid)")
-	s.waitForParts("target server")
+	for range 20 { // a clean-up would pass through this state too
+		s.waitForParts("target server")
+	}
 }
 
 func losesAllItsProcesses(s controlSite) {
