@@ -109,6 +109,7 @@ type Entry struct {
 	OtherWatchCount int  `json:"other_watches,omitempty"` // only in entries of older versions
 	IsOnlyForChat   bool `json:"only_chat,omitempty"`     // no one is needed, or not yet
 	KeepsQuestion   bool `json:"same_question,omitempty"` // the open one goes on under this ruling
+	TellsOfControl  bool `json:"after_control,omitempty"` // ruled: the first since a control has left the rollback to people
 	IsLull          bool `json:"lull,omitempty"`          // noted, with a forecast: the trouble has ended
 	IsRollbackOff   bool `json:"rollback_off,omitempty"`  // noted, with a forecast: none can follow without people
 

@@ -32,7 +32,7 @@ func newsOf(w *Watch, e Entry) attention.News {
 	case e.Kind == EntryRulingChanged:
 		n.Kind, n.NeedsPerson, n.Question = attention.Ruling, attention.RulingNeedsPerson(r, w.Plan), describeTerms(r)
 		n.HasFindings, n.IsOver = isAboutFindings(r, w.Plan), isOver(r, r.Evaluations)
-		n.ChangesTask = n.NeedsPerson && (needsNewVotes(w, r) || w.owesControlRuling) || callsQuestionOff(w, r)
+		n.ChangesTask = n.NeedsPerson && (needsNewVotes(w, r) || e.TellsOfControl) || callsQuestionOff(w, r)
 		n.MayRollBack, n.HarmGoesOn = mayYetRollBack(w, r, e.At), goesOn(r.Evaluations)
 	case e.Kind == EntryRemindedOrEscalated:
 		n.Kind, n.Question, n.IsOver = attention.Reminder, describeTerms(r), isOver(r, e.Evaluations)
@@ -146,7 +146,7 @@ func withRoute(w *Watch, e Entry) Entry {
 			e.PagedByWatchSeq = w.leftBefore.Watch
 		}
 	case attention.Page:
-		e.KeepsQuestion = w.owesControlRuling && keepsQuestion(w, e) // so that its votes and its deadline hold
+		e.KeepsQuestion = e.TellsOfControl && keepsQuestion(w, e) // so that its votes and its deadline hold
 	}
 	return e
 }

@@ -171,14 +171,15 @@ func (l Lane) newBreachRulingEntry(in LaneInput) (Entry, bool) {
 		return w.newBreachOverDuringQuestionNote(ruling)
 	}
 	ruling.PowerOnRequest = authority.DecideRulingOnRequest(l.rulingInput(in, ruling.Evaluations)).Power
-	return Entry{Kind: EntryRulingChanged, Ruling: new(ruling), JoinedQuestion: findQuestionWithSameVotes(in.JoinableQuestions, ruling)}, true
+	joined := findQuestionWithSameVotes(in.JoinableQuestions, ruling)
+	return Entry{Kind: EntryRulingChanged, Ruling: new(ruling), JoinedQuestion: joined, TellsOfControl: w.mustTellOfControl(ruling)}, true
 }
 
 // mustRuleAgain reports whether people must hear of a ruling although it is like the last.
 func (l Lane) mustRuleAgain(in LaneInput, ruling authority.Ruling) bool {
 	hasReleaseChanged := l.OpenWatch.Question != nil && !ruling.IsCoveredBy(*l.OpenWatch.Ruling)
 	isTroubleBack := l.OpenWatch.told.IsHeldForTrouble && l.OpenWatch.Question == nil && goesOn(ruling.Evaluations) && !isOver(&ruling, ruling.Evaluations)
-	return in.IsPageDue || l.OpenWatch.owesControlRuling || isTroubleBack || hasReleaseChanged || l.OpenWatch.mustAskAgain(in) || l.hasSilenceGainedPower(in) || l.OpenWatch.hasSilenceLostPower(ruling)
+	return in.IsPageDue || l.OpenWatch.mustTellOfControl(ruling) || isTroubleBack || hasReleaseChanged || l.OpenWatch.mustAskAgain(in) || l.hasSilenceGainedPower(in) || l.OpenWatch.hasSilenceLostPower(ruling)
 }
 
 func (l Lane) rulingInput(in LaneInput, evaluations []rules.Evaluation) authority.RulingInput {

@@ -107,9 +107,13 @@ func applyControlNote(l *Lane, e Entry) {
 	}
 	w := *l.OpenWatch
 	isNews := !slices.ContainsFunc(w.Controls, func(known control.Run) bool { return known.Result == run.Result })
-	w.owesControlRuling = w.owesControlRuling || isNews && run.Result.NeedsPeople() && w.IsBreached()
+	w.owesControlRuling = w.owesControlRuling || isNews && run.Result.NeedsPeople()
 	w.Controls, w.ControlObstacle = w.Controls.With(run), ""
 	l.OpenWatch = &w
+}
+
+func (w *Watch) mustTellOfControl(r authority.Ruling) bool {
+	return w.owesControlRuling && r.DecidingRuleName != ""
 }
 
 // withDoubtOfControls leaves the rollback to people if its target has crashed, or has done worse.

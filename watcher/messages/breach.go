@@ -8,6 +8,7 @@ import (
 
 	"github.com/bakewatch/bakewatch/actions"
 	"github.com/bakewatch/bakewatch/actions/authority"
+	"github.com/bakewatch/bakewatch/internal/control"
 	"github.com/bakewatch/bakewatch/internal/judge/ownsigns"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
@@ -51,7 +52,7 @@ func addHarm(m *actions.Message, w *watcher.Watch, latest []rules.Evaluation) (s
 		addChatLines(m, findDoubtAboutHarm(r.DecidingEvaluation()))
 	case r.IsLimitedByCause():
 		addPageLines(m, r.BreachAttribution().String())
-	case len(comparison) == 0:
+	case len(comparison) == 0, w.Controls.Last().Result == control.Fine:
 		addPageLines(m, describeSignsOfBlame(r.BreachAttribution(), comparison))
 	default:
 		addChatLines(m, describeSignsOfBlame(r.BreachAttribution(), comparison))

@@ -40,7 +40,7 @@ func newControlMessage(entries []watcher.Entry, e watcher.Entry) (actions.Messag
 func mentionControl(w *watcher.Watch) string {
 	switch {
 	case w.Controls.IsRunning():
-		return w.Controls.Last().String() + " If it is fine, a rollback can come sooner. If it has the trouble too, none comes by itself."
+		return w.Controls.Last().String() + " It hasn't answered yet. If it is fine, a rollback can come sooner. If it has the trouble too, none comes by itself."
 	case w.Ruling.ExpectedAutoRollback.IsPossible && w.ControlObstacle != "": // or the page gives the same reason for the rollback
 		return w.ControlObstacle
 	case waitsForLackOfControl(w):

@@ -24,8 +24,11 @@ func controlMayBeCold(c *Case) *Limit {
 	if !c.Control.MayBeCold {
 		return nil
 	}
-	end := c.Release.Controls.Last().StartedAt.Add(control.TimeToAnswer)
-	return limit(Ask, "%s It may still be warming up.", DescribeControl(c.Control)).until(end)
+	l := limit(Ask, "%s The control may still be warming up.", DescribeControl(c.Control))
+	if c.Release.Controls.IsRunning() { // no time can be promised: if this goes on, no rollback comes
+		return l
+	}
+	return l.until(c.Control.Run.StartedAt.Add(control.TimeToAnswer)) // it was interrupted, and the next one may never start
 }
 
 // DescribeControl returns sentences with both figures.

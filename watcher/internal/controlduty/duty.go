@@ -106,8 +106,8 @@ func stop(run control.Run, f Facts) (Step, bool) {
 	case f.Report.StopErr == nil:
 	case !run.IsStuck:
 		run.IsStuck = true
-		text := fmt.Sprintf("The control, one instance of %s, can't be stopped and may still serve users. Stop it yourself. Bakewatch keeps trying for %s. The error: %s",
-			run.Version, rules.Duration(timeToStop), describeError(f.Report.StopErr))
+		text := fmt.Sprintf("The control, one instance of %s, can't be stopped and may still serve users. Stop it yourself. Its key is %s. Bakewatch keeps trying for %s. The error: %s",
+			run.Version, run.Key, rules.Duration(timeToStop), describeError(f.Report.StopErr))
 		return Step{Stuck, text, run}, true
 	case f.Now.Sub(run.EndedAt) >= timeToStop:
 		run.StoppedAt = f.Now

@@ -32,9 +32,9 @@ func findEnd(run control.Run, f Facts) end {
 	without := func(why string) end { return end{at: f.Now, text: "The control ends without an answer. " + why} }
 	switch err := f.Report.StartErr; {
 	case errors.Is(err, control.ErrTargetBroken):
-		return end{at: f.Now, result: control.Broken, text: "The control, one instance of " + run.Version + ", doesn't start. A rollback would probably fail too: " + describeError(err)}
+		return end{at: f.Now, result: control.Broken, text: "The control, one instance of " + run.Version + ", doesn't start, so a rollback may fail too. The executor says that " + describeError(err)}
 	case err != nil:
-		return end{at: f.Now, result: control.Failed, text: "The watch goes on without a control. None runs: " + describeError(err)}
+		return end{at: f.Now, result: control.Failed, text: "The watch goes on without a control. Its start has failed: " + describeError(err)}
 	case answer.result != "":
 		return answer
 	case f.Obstacle != "":
@@ -49,7 +49,7 @@ func findEnd(run control.Run, f Facts) end {
 	case !isAwaited:
 		return without("The trouble is no longer seen.")
 	case !hasUsers && !run.ServesAt.IsZero() && f.Now.Sub(run.ServesAt) >= timeToGetUsers:
-		text := fmt.Sprintf("The watch goes on without a control. After %s, Prometheus shows too few requests of %s. Check that it gets its share, is scraped, and has its version's label.",
+		text := fmt.Sprintf("The watch goes on without a control. After %s, Prometheus shows too few requests of %s. Check that it keeps running, gets its share, is scraped, and has its version's label.",
 			rules.Duration(timeToGetUsers), run.Version)
 		return end{at: f.Now, result: control.Failed, text: text}
 	}

@@ -123,6 +123,7 @@ func (b *Book) joinPage(before *watcher.Lane, e *watcher.Entry) {
 		if p == nil && asker != nil && (asker.recipient != m.recipient || isOutage) {
 			e.PagesOwner = true
 		}
+	case p != nil && p.watch == w.Seq && e.TellsOfControl: // its page about grave harm may have promised a rollback
 	case p != nil && (m.hasChat || !isQuestion): // a deadline starts with a confirmed delivery
 		e.PagedByWatchSeq = p.watch
 	}
