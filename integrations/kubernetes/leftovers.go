@@ -151,7 +151,7 @@ func listSecretChecksums(t workload.Template) map[string]string {
 // hasStartedPod reports whether a pod has become ready that was created for the restored template.
 func (x *executor) hasStartedPod(ctx context.Context, w workload.Workload) bool {
 	_, restoredAt := w.LastTemplateChange()
-	pods, _ := x.listVisible(ctx, podResource, w.LabelSelector()) // unseen pods prove nothing
+	pods, _ := x.listVisible(ctx, podResource, selectOwnPods(w)) // unseen pods prove nothing
 	return slices.ContainsFunc(pods, func(pod unstructured.Unstructured) bool {
 		return pod.GetDeletionTimestamp() == nil && workload.IsPodReady(&pod) && !pod.GetCreationTimestamp().UTC().Before(restoredAt)
 	})

@@ -4,12 +4,14 @@ import (
 	"cmp"
 	"context"
 	"slices"
+	"strings"
 	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
 	"github.com/bakewatch/bakewatch/integrations/kubernetes/workload"
+	"github.com/bakewatch/bakewatch/internal/controlmark"
 )
 
 // maxPodStopWait keeps a lost node, or a worker that drains for an hour, from turning a rollback into a page.
@@ -21,7 +23,7 @@ func (x *executor) hasStoppingPodOfOtherRevision(ctx context.Context, w workload
 	if w.LabelSelector() == "" {
 		return false
 	}
-	pods, err := x.Client.Resource(podResource).Namespace(x.namespace).List(ctx, metav1.ListOptions{LabelSelector: w.LabelSelector()})
+	pods, err := x.Client.Resource(podResource).Namespace(x.namespace).List(ctx, metav1.ListOptions{LabelSelector: selectOwnPods(w)})
 	if err != nil {
 		return false
 	}
@@ -35,6 +37,11 @@ func (x *executor) hasStoppingPodOfOtherRevision(ctx context.Context, w workload
 		graceSeconds, _, _ := unstructured.NestedInt64(pod.Object, "metadata", "deletionGracePeriodSeconds") // the timestamp is at their end
 		return !isRunning[revisionHashOf(pod)] && time.Since(pod.GetDeletionTimestamp().Time)+time.Duration(graceSeconds)*time.Second < maxPodStopWait
 	})
+}
+
+// selectOwnPods leaves out a control, which has the workload's labels too.
+func selectOwnPods(w workload.Workload) string {
+	return strings.TrimPrefix(w.LabelSelector()+",!"+controlmark.Label, ",")
 }
 
 func revisionHashOf(pod unstructured.Unstructured) string {

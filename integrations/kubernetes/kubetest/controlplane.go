@@ -70,7 +70,7 @@ func (p *controlPlane) start(ctx context.Context) error {
 		}
 	}
 	p.startProcess(ctx, "kube-controller-manager", "--kubeconfig=kubeconfig", "--secure-port=0", "--leader-elect=false", "--kube-api-qps=200",
-		"--controllers=deployment,replicaset,statefulset,daemonset,disruption,garbagecollector,namespace")
+		"--controllers=deployment,replicaset,statefulset,daemonset,job,ttl-after-finished,disruption,garbagecollector,namespace")
 	p.running.Go(func() { markPodsReady(ctx, client) })
 	return nil
 }

@@ -25,10 +25,21 @@ const minRestarts = 2
 
 // Cause is why a pod doesn't run. It is zero if nothing shows that.
 type Cause struct {
-	Text string // a sentence
+	Text  string // a sentence
+	Blame Blame
 
 	id       string // stays the same while the cause lasts, unlike Kubernetes' words
 	patience time.Duration
+}
+
+// Clause is the Text of a cause that isn't zero, for the middle of a sentence.
+func (c Cause) Clause() string {
+	return strings.ToLower(c.Text[:1]) + strings.TrimSuffix(c.Text[1:], ".")
+}
+
+func (c Cause) withBlame(b Blame) Cause {
+	c.Blame = b
+	return c
 }
 
 type condition struct{ Type, Status, Reason, Message string }
@@ -82,9 +93,9 @@ func OfPod(pod *unstructured.Unstructured) Cause {
 		case hasCrashed && c.RestartCount >= minRestarts:
 			end := cmp.Or(c.State.Terminated, c.LastState.Terminated)
 			why := condition{Reason: end.Reason, Message: fmt.Sprintf("container %s exited with code %d", c.Name, end.ExitCode)}
-			return newCause("crash "+name, "Pod "+name+" keeps crashing", why, crashPatience)
+			return newCause("crash "+name, "Pod "+name+" keeps crashing", why, crashPatience).withBlame(OnVersion)
 		case !hasCrashed && !slices.Contains([]string{"", "ContainerCreating", "PodInitializing"}, waiting.Reason):
-			return newCause("start "+name, "Pod "+name+" can't start", waiting, startPatience)
+			return newCause("start "+name, "Pod "+name+" can't start", waiting, startPatience).withBlame(blameWaiting(waiting))
 		}
 	}
 	return Cause{}
