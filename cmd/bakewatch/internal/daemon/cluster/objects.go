@@ -9,6 +9,7 @@ import (
 
 	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/daemon/cluster/podstate"
 	"github.com/bakewatch/bakewatch/integrations/kubernetes/workload"
+	"github.com/bakewatch/bakewatch/internal/controlmark"
 )
 
 const (
@@ -24,6 +25,7 @@ type pod struct {
 	name         string
 	revisionHash string // empty under a ReplicaSet
 	createdAt    time.Time
+	isControl    bool
 }
 
 // readPod leaves out the pods of Jobs, and those without an owner.
@@ -32,7 +34,8 @@ func readPod(object *unstructured.Unstructured) (workload.ID, *pod) {
 	if !makesPods(owner.Kind) {
 		return workload.ID{}, nil
 	}
-	return owner, &pod{podstate.Read(object), object.GetName(), object.GetLabels()["controller-revision-hash"], object.GetCreationTimestamp().Time}
+	labels := object.GetLabels()
+	return owner, &pod{podstate.Read(object), object.GetName(), labels["controller-revision-hash"], object.GetCreationTimestamp().Time, labels[controlmark.Label] != ""}
 }
 
 func makesPods(kind string) bool {
@@ -54,7 +57,18 @@ func (p pod) isOf(r workload.RevisionID) bool {
 
 func readRevision(object *unstructured.Unstructured) (workload.ID, *workload.RevisionID) {
 	r := workload.IdentifyRevision(object)
+	if marks := object.GetAnnotations(); marks[controlmark.DeploymentAnnotation] != "" {
+		r.Owner = workload.ID{Kind: workload.Deployment.Name, Namespace: object.GetNamespace(), Name: marks[controlmark.DeploymentAnnotation]}
+		r.Configuration = marks[controlmark.TemplateAnnotation]
+		return parentOfControls(r.Owner), &r
+	}
 	return r.Owner, &r
+}
+
+// parentOfControls keeps their ReplicaSets apart from the workload's revisions.
+func parentOfControls(w workload.ID) workload.ID {
+	w.Kind = "control of " + w.Kind
+	return w
 }
 
 func readNode(object *unstructured.Unstructured) (workload.ID, *podstate.Node) {

@@ -39,7 +39,11 @@ func (inv *Inventory) PodsOf(id rules.LaneID, version string) Pods {
 	m.mu.RLock()
 	defer m.mu.RUnlock()
 	found := Pods{Workload: l.Workload, Owners: l.PodOwners, Problem: m.problemAt(revisionResource(l.Workload), l.Workload.Namespace, m.now())}
-	for _, owner := range l.PodOwners {
+	parents := slices.Clone(l.PodOwners)
+	if version != l.Version { // once the version is back, its control's end would look like a lost instance
+		parents = append(parents, parentOfControls(l.Workload))
+	}
+	for _, owner := range parents {
 		for _, states := range m.revisions[owner] {
 			switch r := states.latest(); {
 			case r == nil || l.NameRevision(*r) != version:

@@ -88,7 +88,7 @@ func (m *mirror) podsExcept(parents []workload.ID, at time.Time) iter.Seq[podsta
 				continue
 			}
 			for _, states := range pods {
-				if p := states.at(at); p != nil && !yield(p.state) {
+				if p := states.at(at); p != nil && !p.isControl && !yield(p.state) {
 					return
 				}
 			}
