@@ -60,6 +60,8 @@ rbac:
   nodes: true
   # Read the logs of pods, to name new errors. Also add [logs.NAME] to config: see docs/reference/logs.md.
   podLogs: false
+  # Create and delete Jobs and ReplicaSets, to start one old pod when in doubt. Also set control = true in the rollback: see docs/kubernetes.md.
+  control: false
   # For holds: where Argo CD's Applications, or Flux's Kustomizations, HelmReleases and sources are.
   gitopsNamespaces: []
 

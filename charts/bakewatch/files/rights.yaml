@@ -11,6 +11,10 @@ workloads:
   - {apiGroups: [batch], resources: [cronjobs, jobs], verbs: [list]}
 logs:
   - {apiGroups: [""], resources: [pods/log], verbs: [get]}
+control:
+  - {apiGroups: [batch], resources: [jobs], verbs: [create, delete]}
+  - {apiGroups: [apps], resources: [replicasets], verbs: [create, delete]}
+  - {apiGroups: [""], resources: [services, persistentvolumeclaims], verbs: [list]}
 gitops:
   - {apiGroups: [argoproj.io], resources: [applications], verbs: [get, list, patch]}
   - {apiGroups: [argoproj.io], resources: [applicationsets], verbs: [get]}
