@@ -9,7 +9,7 @@ import (
 
 func TestChartGrantsAControlsRightsWithItsSwitch(t *testing.T) {
 	t.Parallel()
-	added := []string{"create jobs.batch", "delete jobs.batch", "create replicasets.apps", "delete replicasets.apps", "list services.", "list persistentvolumeclaims."}
+	added := listRights(parseObjects(t, readTestFile(t, repositoryRoot+"/configs/kubernetes/role-control.yaml"), "Role"))
 	for kind, values := range map[string]string{"Role": leastValues, "ClusterRole": "image: a\nclusterWide: true\n"} {
 		want := append(listRights(renderChart(t, values, kind)), added...)
 		slices.Sort(want)

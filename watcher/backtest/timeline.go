@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/bakewatch/bakewatch/internal/controlmark"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/servicehealth"
 )
@@ -66,6 +67,7 @@ type gap struct {
 }
 
 func (t *timeline) addInstant(at time.Time, present rules.QueryResult, requests []rules.Sample) {
+	present.Samples = slices.DeleteFunc(slices.Clone(present.Samples), t.isControl)
 	if reason := t.whyUnusable(present); reason != "" {
 		t.addGap(at, searchStep, reason)
 		return
@@ -84,6 +86,11 @@ func (t *timeline) addInstant(at time.Time, present rules.QueryResult, requests 
 		}
 	}
 	t.lastSeenAt = at
+}
+
+// isControl is only for ReplicaSets, where a control has a new name. With versions, it is a stray instance.
+func (t *timeline) isControl(s rules.Sample) bool {
+	return t.isOfReplicaSets && controlmark.IsReplicaSet(s.Labels[t.label])
 }
 
 func (t *timeline) addGap(at time.Time, step time.Duration, reason string) {

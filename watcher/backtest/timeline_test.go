@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/bakewatch/bakewatch/internal/controlmark"
 	"github.com/bakewatch/bakewatch/rules"
 )
 
@@ -81,6 +82,7 @@ func TestDeploymentsAreFoundInVersionChanges(t *testing.T) {
 		"a canary replaces a canary":           {"a 0-200 9, b 60-90 1, c 90-200 1", "b@59 c@89", ""},
 		"an old instance flaps":                {"a 0-60 9, b 60-200 9, a 62-63 1, a 80-82 1, a 100-101 9, a 198-200 1", "b@59", ""},
 		"an old instance flaps in a rollout":   {"a 0-60 9, b 60-100 9, a 98-103 1, c 100-200 9", "b@59 c@99", ""},
+		"a control beside one instance":        {"a 0-60 9, b 60-80 9, b 80-90 4.5, a 80-90 4.5, b 90-200 9", "b@59", ""},
 		"scrapes fail in turn":                 {"a 0-60 8, a 60-80 4, a 82-200 4, b 60-82 4, b 84-200 4", "b@59", ""},
 		"only an old instance is scraped":      {"a 0-60 9, a 60-200 1, b 60-80 8, b 100-200 8", "b@59", ""},
 		"scrapes fail before the next version": {"a 0-60 9, a 60-83 1, b 60-80 8, c 83-200 8", "b@59 c@82", ""},
@@ -91,6 +93,20 @@ func TestDeploymentsAreFoundInVersionChanges(t *testing.T) {
 		if got != c.want || !strings.Contains(notes, c.wantNote) || c.wantNote == "" && notes != "" {
 			t.Errorf("%s: got %q and %q, want %q and %q", name, got, notes, c.want, c.wantNote)
 		}
+	}
+}
+
+func TestAControlsReplicaSetIsNoDeployment(t *testing.T) {
+	timeline := timeline{label: "replicaset", isOfReplicaSets: true}
+	for minute := range 100 {
+		present := []rules.Sample{{Labels: map[string]string{"replicaset": "shop-5d9c7b8f64"}}}
+		if minute >= 50 && minute < 60 {
+			present = append(present, rules.Sample{Labels: map[string]string{"replicaset": "shop-" + controlmark.Hash("shop", "key")}})
+		}
+		timeline.addInstant(atMinute(minute), rules.QueryResult{Samples: present}, nil)
+	}
+	if got := describeDeployments(timeline.listDeployments()); got != "" {
+		t.Errorf("got %q, want none", got)
 	}
 }
 

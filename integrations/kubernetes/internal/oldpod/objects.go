@@ -6,7 +6,6 @@
 package oldpod
 
 import (
-	"crypto/sha256"
 	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -23,12 +22,6 @@ import (
 // maxGraceSeconds frees the pod's room within the 10s that a rollback waits. The kubelet adds 2s after a hook that overruns.
 const maxGraceSeconds = 5
 
-// Kubernetes writes a template's hash as a number of up to ten digits, with these letters for them.
-const (
-	hashDigits = "456789bcdf"
-	hashLength = 10
-)
-
 // The resources that a control consists of, or depends on.
 var (
 	Jobs        = schema.GroupVersionResource{Group: "batch", Version: "v1", Resource: "jobs"}
@@ -44,15 +37,7 @@ type Control struct {
 	Namespace, Deployment, Key string
 }
 
-// hash looks like a revision's, so queries for the Deployment's pods find this one. No real one begins with a zero.
-func (c Control) hash() string {
-	sum := sha256.Sum256([]byte(c.Deployment + "/" + c.Key))
-	hash := []byte{hashDigits[0]}
-	for _, b := range sum[:hashLength-1] {
-		hash = append(hash, hashDigits[int(b)%len(hashDigits)])
-	}
-	return string(hash)
-}
+func (c Control) hash() string { return controlmark.Hash(c.Deployment, c.Key) }
 
 // newObject copies no label or annotation: the Deployment would adopt the object, and Argo CD would prune it.
 func (c Control) newObject(kind schema.GroupVersionKind, name string, owner *unstructured.Unstructured, spec map[string]any) *unstructured.Unstructured {
@@ -85,7 +70,7 @@ func (c Control) newReplicaSet(target workload.Revision, timer *unstructured.Uns
 	}
 	shortenShutdown(template)
 
-	prefix := c.Deployment[:min(len(c.Deployment), validation.DNS1123SubdomainMaxLength-hashLength-1)]
+	prefix := c.Deployment[:min(len(c.Deployment), validation.DNS1123SubdomainMaxLength-len(c.hash())-1)]
 	set := c.newObject(ReplicaSets.GroupVersion().WithKind("ReplicaSet"), prefix+"-"+c.hash(), timer, map[string]any{
 		"replicas": int64(1),
 		"selector": map[string]any{"matchLabels": own},
