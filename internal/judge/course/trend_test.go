@@ -35,6 +35,20 @@ func TestErrorsThatFadeWithinTheWarmUpAreNotSteady(t *testing.T) {
 	}
 }
 
+func TestErrorsThatSwingOrHaveBegunToFallAreNotSteady(t *testing.T) {
+	for name, percents := range map[string][]float64{
+		"a hump":                   {7, 12, 17, 22, 27, 27, 22, 17, 12, 7, 2},
+		"a late hump":              {10, 14, 18, 22, 26, 30, 30, 30, 20, 10},
+		"two bursts":               {30, 30, 30, 0, 0, 0, 30, 30, 30, 30},
+		"two minutes off the grid": {10, 20, 20, 20, 20, 20, 20, 20, 10},
+	} {
+		percents = append(percents, make([]float64, 20)...)
+		if at := findSteady(rand.New(rand.NewPCG(1, 3)), 1500, func(minute float64) float64 { return percents[int(4*minute)] / 100 }); at != 0 {
+			t.Errorf("%s: steady after %s", name, at)
+		}
+	}
+}
+
 func TestSteadyErrorsAreFoundSoon(t *testing.T) {
 	for seed := range uint64(50) {
 		at := findSteady(rand.New(rand.NewPCG(seed, 2)), 1500, func(float64) float64 { return 0.2 })
