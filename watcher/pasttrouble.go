@@ -5,6 +5,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/bakewatch/bakewatch/internal/control"
 	"github.com/bakewatch/bakewatch/internal/judge/course"
 	"github.com/bakewatch/bakewatch/internal/judge/guard"
 	"github.com/bakewatch/bakewatch/rules"
@@ -50,9 +51,10 @@ func sparedOldVersion(w *Watch, e rules.Evaluation) bool {
 		startedAt = w.Stage.StartedAt
 	}
 	isAfterStart := !startedAt.IsZero() && e.Attribution.BeganAt.After(startedAt.Add(maxTimeWithoutData))
-	return isAfterStart && e.Attribution.HasHealthyControl && slices.ContainsFunc(e.Comparisons, func(c rules.ComparisonResult) bool {
+	hadUsers := w.Controls.Last().Result == control.Fine || slices.ContainsFunc(e.Comparisons, func(c rules.ComparisonResult) bool {
 		return c.ControlKind == rules.ControlPreviousVersion && c.ControlTotalEvents >= busyControlShare*e.TotalEvents
 	})
+	return isAfterStart && e.Attribution.HasHealthyControl && hadUsers
 }
 
 // mayBeOutage reports whether the version can pass once the trouble is over, even if no one answered its question.

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 
+	"github.com/bakewatch/bakewatch/internal/control"
 	"github.com/bakewatch/bakewatch/internal/judge/course"
 	"github.com/bakewatch/bakewatch/internal/judge/guard"
 	"github.com/bakewatch/bakewatch/internal/judge/picture"
@@ -34,7 +35,8 @@ func (s signs) chooseGravestClaim(j judged) {
 		c := j.rule.newCase(first.Release, f)
 		c.Underlying = first.Underlying
 		shareControl(c, first.Control)
-		hasOwnCause := c.IsOtherTroubleThan(first) && !j.rule.Group.mayBeOfFewInstances(c)
+		sparesControl := c.Control.Result == control.Fine && first.Control.Result == control.AsBad && !first.Control.MayBeCold
+		hasOwnCause := (sparesControl || c.IsOtherTroubleThan(first)) && !j.rule.Group.mayBeOfFewInstances(c)
 		if !hasOwnCause && !ofFirst.IsOnlyOfClaim() { // the first one's excuse covers it
 			continue
 		}

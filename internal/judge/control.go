@@ -2,6 +2,7 @@ package judge
 
 import (
 	"slices"
+	"time"
 
 	"github.com/bakewatch/bakewatch/internal/control"
 	"github.com/bakewatch/bakewatch/internal/judge/course"
@@ -55,29 +56,33 @@ func (g *Group) addToControl(step *picture.Step) {
 // suffers, it speaks for every claim that it hasn't answered by itself: an outage breaches many rules.
 func (s signs) readControls(release course.Release) {
 	var suffering course.Control
-	for _, j := range s {
-		if shown := j.readControl(release); shown.Result.NeedsPeople() && (suffering.Result == "" || suffering.MayBeCold) {
+	onsets := make([]time.Time, len(s))
+	for i, j := range s {
+		var shown course.Control
+		shown, onsets[i] = j.readControl(release)
+		if shown.Result.NeedsPeople() && (suffering.Result == "" || suffering.MayBeCold) {
 			suffering = shown
 		}
 	}
-	for _, j := range s {
+	for i, j := range s {
 		shareControl(j.rule.Case, suffering)
-		j.Control.IsWanted = j.Control.IsWanted && (suffering.Result == "" || suffering.IsOutdated)
+		isAnswered := suffering.Result != "" && !suffering.ForTroubleSince(onsets[i]).IsOutdated
+		j.Control.IsWanted = j.Control.IsWanted && !isAnswered
 	}
 }
 
 // shareControl takes nil for a rule without a breach.
 func shareControl(c *guard.Case, shown course.Control) {
 	if c != nil && c.Control.Result == "" && shown.Result.NeedsPeople() {
-		c.Control = shown
+		c.Control = shown.ForTroubleSince(c.Since)
 	}
 }
 
-// readControl returns what is known about trouble that goes on.
-func (j judged) readControl(release course.Release) (shown course.Control) {
+// readControl returns what is known about trouble that goes on, and when that began.
+func (j judged) readControl(release course.Release) (shown course.Control, onset time.Time) {
 	r := j.rule
 	if r.Group == nil || r.Group.controls == nil || !r.JudgesRequests() || r.IsShadow || !j.isMeasured() {
-		return shown
+		return shown, onset
 	}
 	defer j.askOnPanic()
 	isConfirmed := false
@@ -85,7 +90,7 @@ func (j judged) readControl(release course.Release) (shown course.Control) {
 		c := r.newCase(release, r.breachOf(*j.Evaluation))
 		weighed := guard.Weigh(c)
 		if weighed.IsWorthControl() {
-			shown = c.Control
+			shown, onset = c.Control, c.Since
 			j.Control.IsAwaited = true
 		}
 		isConfirmed = shown.Result == control.Fine && !c.CameWithVersion() // no control tells a fault from a cold start
@@ -101,7 +106,7 @@ func (j judged) readControl(release course.Release) (shown course.Control) {
 	if release.Controls.IsRunning() {
 		j.addAnswer(release.Controls.Last(), shown)
 	}
-	return shown
+	return shown, onset
 }
 
 // findSharedTrouble looks beyond the claim that leads now, which may be a thin tail of what the control has had too.

@@ -11,8 +11,8 @@ import (
 const (
 	// controlStartMinutes are what any process may need for its connections and caches.
 	controlStartMinutes = 2
-	// sameTroubleMinutes without it end some trouble. What comes then needs a control of its own.
-	sameTroubleMinutes = 5
+	// SameTroubleMinutes without it end some trouble. What comes then needs a control of its own.
+	SameTroubleMinutes = 5
 	// meanRequests have a few slow ones even if a mean is raised by only one request in twenty.
 	meanRequests = 100
 )
@@ -33,6 +33,12 @@ type Control struct {
 	IsOutdated bool
 }
 
+// ForTroubleSince returns what it says about another claim. It hasn't seen what began after its end.
+func (c Control) ForTroubleSince(onset time.Time) Control {
+	c.IsOutdated = c.IsOutdated || c.Run.HasEnded() && onset.After(c.Run.EndedAt)
+	return c
+}
+
 // describeControl takes the latest one that shows anything. One that is fine counts like any old instance.
 func (v *view) describeControl(c *Account, earlier []episode) {
 	for _, run := range slices.Backward(c.Release.Controls) {
@@ -48,14 +54,19 @@ func (v *view) describeControl(c *Account, earlier []episode) {
 
 // recall returns what a control has shown, if that still says something about the present trouble.
 func (v *view) recall(c *Account, run control.Run, earlier []episode) Control {
-	served := v.controls[run.Key].served(run)
-	if len(served) == 0 || !served.end().After(v.firstOnset(earlier)) {
+	served := v.controls[run.Key].counted(run).served(ofOld)
+	if len(served) == 0 || !served.end().After(v.firstOnset(c.Course, earlier)) {
 		return Control{}
 	}
-	shown := v.compareWithControl(c, served[1:]) // the version's first step began before the control did
+	met := v.withoutPauses(served[1:], earlier) // the version's first step began before the control did
+	shown := v.compareWithControl(c, met)
 	shown.Run = run
 	shown.IsErrorRate = c.Measure == picture.Errors && !v.isPart
-	shown.MayBeCold = shown.Result.NeedsPeople() && served.span() < v.usualStart(c)+v.minute
+	age := served.span()
+	if shown.Result == control.Worse { // any start does worse than trouble that is ending
+		age = met.end().Sub(served[0].from)
+	}
+	shown.MayBeCold = shown.Result.NeedsPeople() && age < v.usualStart(c)+v.minute
 	hasWorsened := shown.New.Mean() < c.Scale().At(Alike)
 	hasEased := c.Now.Mean() < c.ScaleOf(shown.New).At(Alike)
 	hasReturnedOnce := !served.end().After(c.Since) && c.Course.Returns == 1 // more often makes it one trouble that comes and goes
@@ -68,11 +79,30 @@ func (v *view) recall(c *Account, run control.Run, earlier []episode) Control {
 	return shown
 }
 
-// firstOnset returns when the trouble began, across short pauses.
-func (v *view) firstOnset(earlier []episode) time.Time {
-	begin := v.begin
+// withoutPauses leaves out the steps in which the trouble was over, because they would thin both figures out.
+func (v *view) withoutPauses(ps periods, earlier []episode) periods {
+	var pauses []periods
+	if v.hasEnded() {
+		pauses = append(pauses, v.periods[v.end:])
+	}
+	next := v.episode
 	for _, e := range earlier {
-		if v.periods[e.end:begin].span() >= sameTroubleMinutes*v.minute {
+		pauses = append(pauses, v.periods[e.end:next.begin])
+		next = e
+	}
+	return slices.DeleteFunc(slices.Clone(ps), func(p *period) bool {
+		return slices.ContainsFunc(pauses, func(pause periods) bool {
+			return len(pause) > 0 && p.to.After(pause[0].from) && !p.to.After(pause.end())
+		})
+	})
+}
+
+// firstOnset returns when the trouble began, across short pauses, and across any if it keeps coming back.
+func (v *view) firstOnset(c Course, earlier []episode) time.Time {
+	begin := v.begin
+	for i, e := range earlier {
+		isPattern := c.Returns > 1 && i < c.Returns
+		if !isPattern && v.periods[e.end:begin].span() >= SameTroubleMinutes*v.minute {
 			break
 		}
 		begin = e.begin

@@ -77,13 +77,12 @@ func (l *controlLog) followProcess(step *picture.Step, own []picture.Share) {
 	}
 }
 
-// served returns the steps of the run from its first request to its last.
-func (l *controlLog) served(run control.Run) periods {
+// counted returns the steps of the run.
+func (l *controlLog) counted(run control.Run) periods {
 	if l == nil {
 		return nil
 	}
-	counted := slices.DeleteFunc(slices.Clone(l.periods), func(p *period) bool { return !run.Counts(p.to) })
-	return counted.served(ofOld)
+	return slices.DeleteFunc(slices.Clone(l.periods), func(p *period) bool { return !run.Counts(p.to) })
 }
 
 // HasCrashed reports whether a control has restarted, or stays down, after its first request.
@@ -94,7 +93,7 @@ func (b *Book) HasCrashed(run control.Run) bool {
 
 // HasUsers reports whether a control has had a real share of the requests in its last minutes.
 func (b *Book) HasUsers(run control.Run) bool {
-	return b.hasUsers(b.controls[run.Key].served(run).last(nowMinutes * b.minute))
+	return b.hasUsers(b.controls[run.Key].counted(run).last(nowMinutes * b.minute))
 }
 
 func (b *Book) hasUsers(ps periods) bool {

@@ -59,7 +59,11 @@ func (r Result) CouldControlSettle() bool {
 // IsWorthControl reports whether users have trouble, or had it a moment ago.
 func (r Result) IsWorthControl() bool {
 	c := r.of
-	isOver := !c.Course.EndedAt.IsZero() && c.At.Sub(c.Course.EndedAt) >= c.minutes(likeOnsetMinutes)
+	pause := c.minutes(likeOnsetMinutes)
+	if c.Course.Returns > 0 { // it may come again, and be over before another control has started
+		pause = c.minutes(course.SameTroubleMinutes)
+	}
+	isOver := !c.Course.EndedAt.IsZero() && c.At.Sub(c.Course.EndedAt) >= pause
 	isHarmless := slices.ContainsFunc(r.Limits, func(l Limit) bool { return l.Reach == Remark })
 	return c.Course.IsClear && !isOver && !isHarmless
 }

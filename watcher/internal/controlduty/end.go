@@ -11,8 +11,8 @@ import (
 	"github.com/bakewatch/bakewatch/rules"
 )
 
-// timeToGetUsers has room for Prometheus to find a target, and to scrape it twice.
-const timeToGetUsers = 3 * picture.LongestScrape
+// timeToGetUsers has room for Prometheus to find a target, to scrape it twice, and for the round that reads it.
+const timeToGetUsers = 4 * picture.LongestScrape
 
 // byWeight lists the answers from the one that yields to all others.
 var byWeight = []control.Result{"", control.Fine, control.AsBad, control.Worse, control.Broken}
