@@ -50,7 +50,11 @@ func shortenMessageForPager(m actions.Message) actions.Message {
 		}
 		lines = append(lines, line)
 	}
-	lacksDetails := len(lines) < len(m.Lines) && len(lines) < fullPageLines
+	facts := len(lines)
+	if slices.Contains(lines, controlHint) { // it is for tomorrow, so it must not push a command out
+		facts--
+	}
+	lacksDetails := len(lines) < len(m.Lines) && facts < fullPageLines
 	if m.Watch != "" && (isAnyCut || lacksDetails) {
 		lines = append(lines, "More: bakewatch explain "+m.Watch)
 	}

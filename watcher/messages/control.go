@@ -36,6 +36,8 @@ func newControlMessage(entries []watcher.Entry, e watcher.Entry) (actions.Messag
 	return m, pageAndChatAudiences
 }
 
+const controlHint = "With control = true in the plan's rollback, Bakewatch would start one old instance and compare, instead of waiting."
+
 // mentionControl is for a page about a breach: one runs, none may, or one would shorten the wait.
 func mentionControl(w *watcher.Watch) string {
 	switch {
@@ -44,7 +46,7 @@ func mentionControl(w *watcher.Watch) string {
 	case w.Ruling.ExpectedAutoRollback.IsPossible && w.ControlObstacle != "": // or the page gives the same reason for the rollback
 		return w.ControlObstacle
 	case waitsForLackOfControl(w):
-		return "With control = true in the plan's rollback, Bakewatch would start one old instance and compare, instead of waiting."
+		return controlHint
 	}
 	return ""
 }
