@@ -25,13 +25,16 @@ func (g *Group) listControls() control.Runs {
 }
 
 // withoutControl hides one that Bakewatch has started from the tests. They expect an old version that was there first, and
-// would hold a breach back for its cold start, or for its few requests.
+// would hold a breach back for its cold start, or for its few requests. An idle slot stays, as without a control.
 func (g *Group) withoutControl(step *picture.Step) *picture.Step {
 	if !slices.ContainsFunc(g.listControls(), func(run control.Run) bool { return run.MayShow(step.At) }) {
 		return step
 	}
 	alone := *step
 	alone.Previous, alone.Others = picture.Traffic{}, picture.Traffic{}
+	if step.Previous.Requests() > 0 {
+		alone.Previous = g.book.SumStandby(step)
+	}
 	return &alone
 }
 

@@ -46,6 +46,16 @@ func (b *Book) AddControl(step *picture.Step, run control.Run) {
 	}
 }
 
+// SumStandby returns the requests of the idle slot alone, while a control of the same version runs.
+func (b *Book) SumStandby(step *picture.Step) (sum picture.Traffic) {
+	for i := range step.Fleet.Shares {
+		if share := &step.Fleet.Shares[i]; slices.Contains(b.standby, share.ID) {
+			sum.Add(&share.Counts)
+		}
+	}
+	return sum
+}
+
 func (b *Book) noteStandby(step *picture.Step) {
 	if !b.fleet.keepsStandby || b.isOfProxy || step.Others.Requests() == 0 {
 		return

@@ -18,3 +18,15 @@ func TestADrawnControlTellsALateBugFromAnOutage(t *testing.T) {
 		}
 	}
 }
+
+func TestAControlBesideAnIdleSlotPagesNoOneForAFadingStart(t *testing.T) {
+	const seed = 100075 // blue-green, and 1% of errors that halve every 45s
+	story := Story{change: withDistraction("fading-start", failing)}
+	r, err := story.Find(seed, 1)[0].Judge(t.Context(), controlLine)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if len(r.controls) == 0 || r.isPaged() {
+		t.Errorf("%s\n%s", r, r.Story())
+	}
+}
