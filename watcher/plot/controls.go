@@ -13,7 +13,10 @@ type span struct {
 }
 
 func (p Plot) controlSpans() (spans []span) {
-	for _, run := range p.controls {
+	if p.controls == nil {
+		return nil
+	}
+	for _, run := range *p.controls {
 		s := span{from: min(p.axis.x(run.StartedAt), 1-minSpanWidth), version: shortenVersion(run.Version), result: run.Label()}
 		s.to = max(p.axis.x(cmp.Or(run.EndedAt, p.axis.present)), s.from+minSpanWidth)
 		if run.Errors.Rule == p.ruleName && p.curve.Title == "" { // a title names a part, such as a route

@@ -28,7 +28,7 @@ type Plot struct {
 	curve                        rules.Curve
 	version, target, controlName string
 	ruleName                     string
-	controls                     control.Runs
+	controls                     *control.Runs // a slice would keep callers from comparing Plots
 	requiredEValue               float64
 	isPersonAsked                bool
 }
@@ -46,7 +46,10 @@ func OfWatch(w watcher.WatchView, now time.Time) []Plot {
 		p := Plot{
 			Title: TitleOf(e), axis: axis, curve: rules.Curve{Unit: e.Unit, Limit: e.Limit, IsLimitMinimum: e.IsLimitMinimum},
 			version: shortenVersion(w.Version), target: shortenVersion(w.RollbackTarget), requiredEValue: findRequiredEValue(w, e), isPersonAsked: w.Question != nil,
-			ruleName: e.RuleName, controls: w.Controls,
+			ruleName: e.RuleName,
+		}
+		if len(w.Controls) > 0 {
+			p.controls = new(w.Controls)
 		}
 		if e.Curve != nil {
 			p.curve = *e.Curve

@@ -35,7 +35,7 @@ func (p Plot) PNG() ([]byte, error) {
 	c.FilledRect(0, 0, pngWidth, pngHeight, charts.ColorWhite, charts.ColorWhite, 0)
 	c.write(shortenInTheMiddle(p.Title, maxPNGTitleLength), pngLeft, 48, anchorStart, 24, ink)
 	low, high := p.valueRange()
-	toY, fill := newScale(low, high, pngFloor, float64(pngTop+len(p.controls)*pngRowHeight)), hairline
+	toY, fill := newScale(low, high, pngFloor, float64(pngTop+len(p.controlSpans())*pngRowHeight)), hairline
 	if p.isPersonAsked {
 		fill = yellow
 	}

@@ -32,7 +32,7 @@ func (p Plot) SVG(size Size) template.HTML {
 	low, high := p.valueRange()
 	top := rowHeight + headroom
 	if size == Large { // it can spare a row for each label
-		top += len(p.controls) * rowHeight
+		top += len(p.controlSpans()) * rowHeight
 	}
 	toY := newScale(low, high, floor, float64(top))
 	p.drawCurves(c, toY, markLineTop, floor)
