@@ -68,7 +68,7 @@ func (v *view) recall(c *Account, run control.Run, earlier []episode) Control {
 	}
 	shown.MayBeCold = shown.Result.NeedsPeople() && age < v.usualStart(c)+v.minute
 	hasWorsened := shown.New.Mean() < c.Scale().At(Alike)
-	hasEased := c.Now.Mean() < c.ScaleOf(shown.New).At(Alike)
+	hasEased := shown.hasEasedTo(c.Now, c.Usual)
 	hasReturnedOnce := !served.end().After(c.Since) && c.Course.Returns == 1 // more often makes it one trouble that comes and goes
 	shown.IsOutdated = run.HasEnded() && (hasWorsened || hasEased || hasReturnedOnce || shown.MayBeCold)
 	mayBeRenewed := c.Release.Controls.IsRunning() || c.Release.Controls.AllowAnother()
@@ -77,6 +77,17 @@ func (v *view) recall(c *Account, run control.Run, earlier []episode) Control {
 		return Control{}
 	}
 	return shown
+}
+
+// hasEasedTo reports whether most of the trouble that it has answered for may be gone. If it had only a part, the rest may be
+// the version's own, and stay.
+func (c Control) hasEasedTo(now picture.Level, usual float64) bool {
+	answered := c.New.Mean()
+	if c.Result == control.AsBad {
+		answered = min(answered, c.Level.Mean())
+	}
+	rest := c.New.Mean() - answered
+	return now.Mean()-rest < Scale{Usual: usual, Trouble: answered}.At(Alike)
 }
 
 // withoutPauses leaves out the steps in which the trouble was over, because they would thin both figures out.
