@@ -106,7 +106,7 @@ func Run(ctx context.Context, cfg Config) (report Report, err error) {
 		err = errors.Join(err, <-running)
 	}()
 	tell.printDashboardAddress(d.HTTPAddress())
-	if report, err = deployGoodThenBadVersion(ctx, cfg, d, s, screen); err != nil || cfg.ExitAfterBothDeployments {
+	if report, err = deployInTurn(ctx, cfg, d, s, screen); err != nil || cfg.ExitAfterBothDeployments {
 		return report, err
 	}
 	tell.printWhatToTry(d.HTTPAddress(), filepath.Join(folder, "nats"))

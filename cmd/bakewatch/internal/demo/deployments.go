@@ -27,18 +27,22 @@ type demoDeployment struct {
 }
 
 func listDeployments(cfg Config) []demoDeployment {
-	good := demoDeployment{"1.1.0", "1.0.0", shop.BehaviorGood, false, false, cfg.VotingOptions, "Version 1.1.0 is deployed to one instance, as a canary. It has a new cache, and no problems."}
+	good := demoDeployment{
+		version: "1.1.0", previousVersion: "1.0.0", shopBehavior: shop.BehaviorGood, votingOptions: cfg.VotingOptions,
+		introduction: "Version 1.1.0 is deployed to one instance, as a canary. It has a new cache, and no problems.",
+	}
 	if cfg.ShowsControls { // only a version that has passed can be a control
 		return []demoDeployment{good, deploymentWithLateBug, deploymentBeforeOutage}
 	}
-	return []demoDeployment{
-		good,
-		{"1.2.0", "1.1.0", cfg.BadBehavior, cfg.SimulateOutage, false, cfg.VotingOptions, "Version 1.2.0 is deployed to one instance. " + behaviorDescriptions[cfg.BadBehavior]},
+	bad := demoDeployment{
+		version: "1.2.0", previousVersion: "1.1.0", shopBehavior: cfg.BadBehavior, simulatesOutage: cfg.SimulateOutage, votingOptions: cfg.VotingOptions,
+		introduction: "Version 1.2.0 is deployed to one instance. " + behaviorDescriptions[cfg.BadBehavior],
 	}
+	return []demoDeployment{good, bad}
 }
 
-// deployGoodThenBadVersion deploys a good version, then the bad one, and follows both watches.
-func deployGoodThenBadVersion(ctx context.Context, cfg Config, d *daemon.Daemon, s *shop.Shop, screen *terminalQuestionNotifier) (Report, error) {
+// deployInTurn follows the watch of each deployment before it begins the next.
+func deployInTurn(ctx context.Context, cfg Config, d *daemon.Daemon, s *shop.Shop, screen *terminalQuestionNotifier) (Report, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	tell := screen.storyPrinter
