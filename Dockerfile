@@ -1,5 +1,9 @@
 # Images are pinned by digest. To see a newer one: docker buildx imagetools inspect IMAGE:TAG
 
+# The build can't see Git. Pass --build-arg VERSION="$(make -s version)" --build-arg REVISION="$(git rev-parse HEAD)".
+ARG VERSION=0.4.0-dev
+ARG REVISION=unknown
+
 # The binaries are static, so the last stage needs no C library, shell or package manager.
 FROM golang:1.26.8@sha256:eb36c1664dd974cde625f736e02c204383deebe03977365caaec5bf49f794348 AS go
 WORKDIR /src
@@ -15,13 +19,14 @@ FROM go AS build
 COPY go.mod go.sum ./
 RUN --mount=type=cache,target=/go/pkg/mod go mod download
 COPY . .
-ARG VERSION=unknown
+ARG VERSION
+ARG REVISION
 RUN --mount=type=cache,target=/go/pkg/mod --mount=type=cache,target=/root/.cache/go-build \
-    make build VERSION="$VERSION" && mkdir -p /empty
+    make build VERSION="$VERSION" REVISION="$REVISION" && mkdir -p /empty
 
 FROM gcr.io/distroless/static-debian12:nonroot@sha256:afa5c872c891853ca7fcf1f12c3edb23f7eeef36189728842dd51042ff57f7ab
-ARG VERSION=unknown
-ARG REVISION=unknown
+ARG VERSION
+ARG REVISION
 LABEL org.opencontainers.image.title="Bakewatch" \
       org.opencontainers.image.description="Watches each deployment while it bakes, and rolls it back when its rollback plan says so" \
       org.opencontainers.image.source="https://github.com/bakewatch/bakewatch" \

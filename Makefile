@@ -4,10 +4,13 @@ SHELL     := bash
 .SHELLFLAGS := -euo pipefail -c
 GO        ?= go
 TOOL      := $(GO) tool -modfile=tools/go.mod
-VERSION   ?= $(shell git describe --tags --always --dirty 2>/dev/null || echo unknown)
-LDFLAGS   := -s -w -X main.version=$(VERSION)
+# internal/version names each commit. The program that says so must run on this machine.
+VERSION   ?= $(shell GOOS= GOARCH= $(GO) run ./internal/version/describe)
+REVISION  ?= $(shell git rev-parse HEAD 2>/dev/null)
+LINKED     = github.com/bakewatch/bakewatch/internal/version.linked
+LDFLAGS    = -s -w -X $(LINKED)Version=$(VERSION) -X $(LINKED)Revision=$(REVISION)
 # For make dist: its version, the platforms (default: all four), and the image that the packaged chart uses by default.
-RELEASE    = $(shell sed -n 's/^version: //p' charts/bakewatch/Chart.yaml)
+RELEASE    = $(VERSION)
 PLATFORMS  =
 IMAGE      =
 # The path of a static helm for the image. It saves compiling the one that tools/helm pins.
@@ -69,10 +72,13 @@ GITEA      ?= $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/bakewatch/gitea
 SERVERS    ?= $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/bakewatch/servers
 
 .DEFAULT_GOAL := help
-.PHONY: help build dist dist-check test test-race test-race-core test-released test-scorecard test-stories test-archive test-long test-real test-simulated test-full test-servers test-tools screenshots bench intake scale scale-full quality quality-full quality-tune fuzz lint api vuln fmt
+.PHONY: help version build dist dist-check test test-race test-race-core test-released test-scorecard test-stories test-archive test-long test-real test-simulated test-full test-servers test-tools screenshots bench intake scale scale-full quality quality-full quality-tune fuzz lint api vuln fmt
 
 help: ## Show this list
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-14s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
+
+version: ## Print the version of this checkout
+	@echo '$(VERSION)'
 
 build: ## Build the static binary bin/bakewatch
 	CGO_ENABLED=0 $(GO) build -trimpath -ldflags '$(LDFLAGS)' -o bin/bakewatch ./cmd/bakewatch

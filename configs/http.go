@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"net"
 	"net/url"
+	"strconv"
 	"strings"
 
 	"github.com/bakewatch/bakewatch/configs/internal/strict"
@@ -12,6 +13,7 @@ import (
 func (d *DaemonConfig) checkHTTPSectionAndLoadOIDC(t strict.Table, c ComponentCatalog) {
 	checkListenAddress(t, d.HTTP.ListenAddress)
 	d.HTTP.checkHostsAndProxies(t)
+	d.checkProfilingAddress(t)
 	d.requirePasswordForEmbeddedPrometheus(t, c)
 	if t.HasKey("external_url") {
 		parsed, err := url.Parse(d.HTTP.ExternalURL)
@@ -24,6 +26,25 @@ func (d *DaemonConfig) checkHTTPSectionAndLoadOIDC(t strict.Table, c ComponentCa
 	}
 	if t.HasKey("oidc") {
 		d.loadOIDCSection(t, c)
+	}
+}
+
+func (d *DaemonConfig) checkProfilingAddress(t strict.Table) {
+	const key, hint = "pprof_listen", `write it like "127.0.0.1:6060", and reach it with ssh -L or kubectl port-forward`
+	address := d.HTTP.ProfilingAddress
+	if address == "" {
+		return
+	}
+	_, port, _ := net.SplitHostPort(address)
+	_, mainPort, _ := net.SplitHostPort(d.HTTP.ListenAddress)
+	number, err := strconv.ParseUint(port, 10, 16)
+	switch {
+	case err != nil:
+		t.AddError(key, fmt.Sprintf("%s must be an address with a port, not %q", key, strict.ShortenText(address)), hint)
+	case isReachableFromOtherMachines(address):
+		t.AddError(key, fmt.Sprintf("%s must be a loopback address, not %q, because profiles need no login", key, strict.ShortenText(address)), hint)
+	case number != 0 && port == mainPort:
+		t.AddError(key, key+" needs a port of its own, not that of listen", hint)
 	}
 }
 

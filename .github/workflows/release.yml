@@ -1,5 +1,4 @@
-# Publishes what make dist builds. First set the version in charts/bakewatch/Chart.yaml and in the templates of docs/ci,
-# then push its tag, such as v0.1.0.
+# Publishes what make dist builds. First set the version as CONTRIBUTING.md says, then push its tag, such as v1.2.3.
 name: Release
 on:
   push:
@@ -22,7 +21,7 @@ jobs:
       - name: Build and check
         run: |
           version=${GITHUB_REF_NAME#v}
-          grep -qxF "version: $version" charts/bakewatch/Chart.yaml || { echo "::error::Chart.yaml must have the tag's version, $version."; exit 1; }
+          [[ $(make -s version) == "$version" ]] || { echo "::error::internal/version must have the tag's version, $version."; exit 1; }
           make test dist dist-check IMAGE="ghcr.io/${GITHUB_REPOSITORY,,}:$version"
 
       # The release comes last, so that it never names an image that is missing.

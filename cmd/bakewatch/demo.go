@@ -65,7 +65,7 @@ With --once or --output json, it exits 1 if something didn't go as expected.`,
 			if err != nil {
 				return err
 			}
-			cfg := demo.Config{BadBehavior: behaviour, SimulateOutage: outage, ShowsControls: showsControls, SendsNoEvents: noEvents, VotingOptions: asks, ExitAfterBothDeployments: once || p.outputFormat == outputFormatJSON, StoryOutput: printable.Unwrap(p.stdout), ComponentCatalog: newComponentCatalog(), BakewatchVersion: readBuildInfo().Version, Log: slog.New(slog.DiscardHandler)}
+			cfg := demo.Config{BadBehavior: behaviour, SimulateOutage: outage, ShowsControls: showsControls, SendsNoEvents: noEvents, VotingOptions: asks, ExitAfterBothDeployments: once || p.outputFormat == outputFormatJSON, StoryOutput: printable.Unwrap(p.stdout), ComponentCatalog: newComponentCatalog(), Log: slog.New(slog.DiscardHandler)}
 			if p.outputFormat == outputFormatJSON {
 				cfg.StoryOutput = p.demoStoryWriterForJSONOutput(asks)
 			}

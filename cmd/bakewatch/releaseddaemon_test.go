@@ -45,7 +45,7 @@ prometheus.other = { url = %[1]q }
 	}
 	d, err := daemon.OpenDaemon(t.Context(), daemon.Config{
 		DaemonConfigFilePath: file, DaemonConfigAtStart: config, ComponentCatalog: newComponentCatalog(),
-		ReplicaName: "test", BakewatchVersion: "test", Log: slog.New(slog.DiscardHandler),
+		ReplicaName: "test", Log: slog.New(slog.DiscardHandler),
 	})
 	stopOn(t, err)
 	runUntilTestEnds(t, d.Run)

@@ -13,6 +13,7 @@ import (
 
 	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/daemon"
 	"github.com/bakewatch/bakewatch/configs"
+	"github.com/bakewatch/bakewatch/internal/version"
 )
 
 func newRunDaemonCommand(p *cliProgram) *cobra.Command {
@@ -54,7 +55,7 @@ func (p *cliProgram) runDaemon(ctx context.Context, file, replica, pod string, l
 	signal.Notify(hangups, syscall.SIGHUP) // already now, because by default it would end the process
 	defer signal.Stop(hangups)
 	d, err := daemon.OpenDaemon(ctx, daemon.Config{
-		DaemonConfigFilePath: file, DaemonConfigAtStart: cfg, ComponentCatalog: newComponentCatalog(), ReplicaName: replicaNameOrDefault(replica), BakewatchVersion: readBuildInfo().Version, Log: log,
+		DaemonConfigFilePath: file, DaemonConfigAtStart: cfg, ComponentCatalog: newComponentCatalog(), ReplicaName: replicaNameOrDefault(replica), Log: log,
 		PodName: pod, WrapJournal: p.wrapJournal,
 	})
 	switch {
@@ -65,7 +66,7 @@ func (p *cliProgram) runDaemon(ctx context.Context, file, replica, pod string, l
 		return err
 	}
 	defer logWhenStopping(ctx, log)()
-	log.Info("bakewatch is running", "http", d.HTTPAddress(), "cluster", cfg.ClusterName)
+	log.Info("bakewatch is running", "http", d.HTTPAddress(), "cluster", cfg.ClusterName, "version", version.Current().Version, "revision", version.Current().Revision)
 	stop := startReloadingOnHangup(ctx, hangups, d, log)
 	defer stop()
 	err = d.Run(ctx)

@@ -1,16 +1,12 @@
 package main
 
 import (
-	"fmt"
 	"runtime"
-	"runtime/debug"
-	"strings"
 
 	"github.com/spf13/cobra"
-)
 
-// The linker sets these (make build, make dist). After go install, Go's own record stands in.
-var version, revision string
+	"github.com/bakewatch/bakewatch/internal/version"
+)
 
 type buildInfo struct {
 	Version   string `json:"version"`
@@ -21,24 +17,12 @@ type buildInfo struct {
 }
 
 func (b buildInfo) String() string {
-	return fmt.Sprintf("bakewatch %s (%s, %s/%s)", b.Version, b.GoVersion, b.OS, b.Arch)
+	return "bakewatch " + version.Build{Version: b.Version, Revision: b.Revision}.Describe(b.GoVersion, b.OS+"/"+b.Arch)
 }
 
 func readBuildInfo() buildInfo {
-	b := buildInfo{Version: strings.TrimPrefix(version, "v"), Revision: revision, GoVersion: runtime.Version(), OS: runtime.GOOS, Arch: runtime.GOARCH}
-	info, ok := debug.ReadBuildInfo()
-	if !ok {
-		return b
-	}
-	if b.Version == "" {
-		b.Version = strings.TrimPrefix(info.Main.Version, "v")
-	}
-	for _, setting := range info.Settings {
-		if setting.Key == "vcs.revision" {
-			b.Revision = setting.Value
-		}
-	}
-	return b
+	build := version.Current()
+	return buildInfo{Version: build.Version, Revision: build.Revision, GoVersion: runtime.Version(), OS: runtime.GOOS, Arch: runtime.GOARCH}
 }
 
 func newVersionCommand(p *cliProgram) *cobra.Command {

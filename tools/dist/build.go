@@ -43,9 +43,10 @@ func (r release) compilerEnv(goos, arch string) []string {
 
 // compile leaves out Go's own stamp of the commit, which changes with a checkout's tags and untracked files.
 func (r release) compile(goos, arch string) (string, error) {
+	const linked = module + "/internal/version.linked"
 	binary := filepath.Join(r.scratch, goos+"_"+arch)
 	_, err := output(r.compilerEnv(goos, arch), "go", "build", "-buildvcs=false", "-o", binary,
-		"-ldflags=-s -w -X main.version="+r.version+" -X main.revision="+r.revision, "./cmd/bakewatch")
+		"-ldflags=-s -w -X "+linked+"Version="+r.version+" -X "+linked+"Revision="+r.revision, "./cmd/bakewatch")
 	return binary, err
 }
 

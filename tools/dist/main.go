@@ -47,7 +47,7 @@ func main() {
 
 func run() (err error) {
 	r := release{out: "dist"}
-	flag.StringVar(&r.version, "version", "", "such as 0.1.0")
+	flag.StringVar(&r.version, "version", "", "such as 1.2.3")
 	flag.StringVar(&r.image, "image", "", "where the image will be pushed, with its tag")
 	flag.StringVar(&r.helm, "helm", "", "a static helm for the image, instead of compiling the pinned one")
 	env := flag.String("env", "", "variables for the compiler")
@@ -143,6 +143,7 @@ func (r release) writeChart() error {
 	}
 	set("Chart.yaml", "version", r.version)
 	set("Chart.yaml", "appVersion", r.version)
+	set("Chart.yaml", "  revision", r.revision)
 	set("values.yaml", "image", r.image)
 	return r.writeArchive("bakewatch-"+r.version+".tgz", chart.under("bakewatch"))
 }

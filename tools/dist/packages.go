@@ -47,6 +47,7 @@ func (r release) writePackages(b build) error {
 			return err
 		}
 		info.MTime = r.time
+		info.Description += "\nRevision " + r.revision
 		info.Contents = append(info.Contents, listManual(r.manual, variables["FILES"])...)
 		var packaged bytes.Buffer
 		if err := packager.Package(info, &packaged); err != nil {

@@ -16,6 +16,7 @@ url = "<prometheus>"
 
 [http]
 listen = "<listen>"
+<pprof>
 
 [budget]
 all = "none"

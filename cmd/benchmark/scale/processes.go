@@ -119,8 +119,12 @@ func (r *run) startDaemon(ctx context.Context, folder, plan string, planCount in
 	if err := errors.Join(errAddress, errPath); err != nil {
 		return nil, err
 	}
+	profiling := ""
+	if r.profilingAddress != "" {
+		profiling = fmt.Sprintf("pprof_listen = %q", r.profilingAddress)
+	}
 	files := map[string]string{
-		"bakewatch.toml": strings.NewReplacer("<prometheus>", r.queryURL, "<listen>", address.String(), "<services>", r.services.server.URL).Replace(daemonFile),
+		"bakewatch.toml": strings.NewReplacer("<pprof>", profiling, "<prometheus>", r.queryURL, "<listen>", address.String(), "<services>", r.services.server.URL).Replace(daemonFile),
 		"secret":         "whsec_" + strings.Repeat("c2NhbGUh", 6),
 	}
 	judge := ""

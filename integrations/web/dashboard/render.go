@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/bakewatch/bakewatch/internal/printable"
+	"github.com/bakewatch/bakewatch/internal/version"
 )
 
 // contentSecurityPolicy allows nothing inline and nothing from other servers.
@@ -23,6 +24,7 @@ var templateFiles embed.FS
 
 var templates = template.Must(template.New("").Funcs(template.FuncMap{
 	"assetsVersion": func() string { return assetsVersion },
+	"build":         version.Current,
 	"count":         formatCount,
 	"duration":      formatDuration,
 	"lanePath":      lanePath,
@@ -45,6 +47,9 @@ type pageFrame struct {
 	RootPath string // from this page to the first one
 	OwnPath  string // from there back
 }
+
+// ShowsBuild is false for a message, which people see without a login too.
+func (f pageFrame) ShowsBuild() bool { return f.templateName != "message" }
 
 func writePage(w http.ResponseWriter, r pageRequest, status int, p page) error {
 	depth := strings.Count(strings.TrimPrefix(r.URL.EscapedPath(), "/"), "/")

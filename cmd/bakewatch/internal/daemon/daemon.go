@@ -23,6 +23,7 @@ import (
 	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/daemon/notify"
 	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/daemon/oncall"
 	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/daemon/partition"
+	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/daemon/profiling"
 	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/daemon/settings"
 	"github.com/bakewatch/bakewatch/configs"
 	"github.com/bakewatch/bakewatch/integrations/kubernetes"
@@ -45,7 +46,6 @@ type Config struct {
 	ComponentCatalog     configs.ComponentCatalog
 	ReplicaName          string // in the journal; default: host and process ID
 	PodName              string // in Kubernetes; empty elsewhere
-	BakewatchVersion     string
 	Log                  *slog.Logger
 	// LeaseTiming is zero except in tests.
 	LeaseTiming nats.LeaseTiming
@@ -95,7 +95,7 @@ const maxShutdownDelayByRollback = 6 * time.Second
 
 // OpenDaemon connects to NATS, loads the plans and opens all ports. Run does the rest.
 func OpenDaemon(ctx context.Context, cfg Config) (*Daemon, error) {
-	d := &Daemon{cfg: cfg, clock: clock.New(), metrics: metrics.New(cfg.BakewatchVersion), settings: &settings.Current{AtStart: cfg.DaemonConfigAtStart}}
+	d := &Daemon{cfg: cfg, clock: clock.New(), metrics: metrics.New(), settings: &settings.Current{AtStart: cfg.DaemonConfigAtStart}}
 	if err := d.open(ctx); err != nil {
 		d.runCleanups()
 		return nil, err
@@ -104,6 +104,9 @@ func OpenDaemon(ctx context.Context, cfg Config) (*Daemon, error) {
 }
 
 func (d *Daemon) open(ctx context.Context) error {
+	if err := d.startProfiling(ctx); err != nil {
+		return err
+	}
 	if err := d.startOrConnectToNATS(ctx); err != nil {
 		return err
 	}
@@ -115,6 +118,21 @@ func (d *Daemon) open(ctx context.Context) error {
 			return err
 		}
 	}
+	return nil
+}
+
+// startProfiling comes first, so that a slow start can be profiled too.
+func (d *Daemon) startProfiling(ctx context.Context) error {
+	address := d.cfg.DaemonConfigAtStart.HTTP.ProfilingAddress
+	if address == "" {
+		return nil
+	}
+	server, err := profiling.Start(ctx, address)
+	if err != nil {
+		return err
+	}
+	d.cleanups = append(d.cleanups, server.Close)
+	d.cfg.Log.Info("serving profiles", "url", "http://"+server.Address+"/debug/pprof/")
 	return nil
 }
 

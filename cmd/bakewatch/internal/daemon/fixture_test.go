@@ -52,7 +52,7 @@ func writeTestFiles(t *testing.T, folder string, files map[string]string) {
 func newUnloadedTestConfig(folder string, catalog configs.ComponentCatalog) Config {
 	catalog.RuleKinds, catalog.BuildRules = kinds.AllRuleKinds(), kinds.BuildRules
 	return Config{
-		DaemonConfigFilePath: filepath.Join(folder, "bakewatch.toml"), ComponentCatalog: catalog, ReplicaName: "test", BakewatchVersion: "test", Log: slog.New(slog.DiscardHandler),
+		DaemonConfigFilePath: filepath.Join(folder, "bakewatch.toml"), ComponentCatalog: catalog, ReplicaName: "test", Log: slog.New(slog.DiscardHandler),
 		LeaseTiming: nats.LeaseTiming{TTL: 3 * time.Minute, RenewDeadline: 2 * time.Minute},
 	}
 }

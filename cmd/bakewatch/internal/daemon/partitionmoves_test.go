@@ -41,7 +41,7 @@ func startSteppedPartitions(t *testing.T) (a, b *steppedPartition) {
 		cfg.Partition = name
 		conn := must(nats.StartOrConnectAndEnsureStreams(t.Context(), cfg))(t)
 		t.Cleanup(func() { _ = conn.Close(context.WithoutCancel(t.Context())) })
-		p := &steppedPartition{Daemon: &Daemon{natsConn: conn, journal: must(conn.Journal(t.Context()))(t), metrics: metrics.New("test")}, t: t}
+		p := &steppedPartition{Daemon: &Daemon{natsConn: conn, journal: must(conn.Journal(t.Context()))(t), metrics: metrics.New()}, t: t}
 		p.cfg.DaemonConfigAtStart = &configs.DaemonConfig{ClusterName: name}
 		p.cfg.DaemonConfigAtStart.NATS.IsPartitioned = true
 		p.settings = &settings.Current{AtStart: p.cfg.DaemonConfigAtStart}

@@ -27,7 +27,6 @@ type Config struct {
 	ExitAfterBothDeployments bool                 // after both deployments; otherwise add a month of history, and run until the context ends
 	StoryOutput              io.Writer            // what happens, for people
 	ComponentCatalog         configs.ComponentCatalog
-	BakewatchVersion         string
 	Log                      *slog.Logger
 }
 

@@ -57,7 +57,7 @@ func runDemoExpectingSuccess(t *testing.T, cfg demo.Config) (report demo.Report,
 	var story, logged bytes.Buffer
 	ctx, cancel := context.WithTimeout(t.Context(), 4*time.Minute)
 	defer cancel()
-	cfg.ExitAfterBothDeployments, cfg.StoryOutput, cfg.BakewatchVersion, cfg.Log = true, &story, "test", slog.New(slog.NewTextHandler(&logged, nil))
+	cfg.ExitAfterBothDeployments, cfg.StoryOutput, cfg.Log = true, &story, slog.New(slog.NewTextHandler(&logged, nil))
 	cfg.ComponentCatalog = configs.ComponentCatalog{
 		RuleKinds: kinds.AllRuleKinds(), BuildRules: kinds.BuildRules,
 		ExecutorKinds: []rules.ComponentKind{httpapi.NewWebhookExecutorKind()}, ChannelKinds: []rules.ComponentKind{log.NewChannelKind()},

@@ -62,7 +62,7 @@ func writeConfigAndStartDaemon(ctx context.Context, cfg Config, s *shop.Shop, lo
 		return nil, problems
 	}
 	return openDaemon(ctx, daemon.Config{
-		DaemonConfigFilePath: file, DaemonConfigAtStart: loaded, ComponentCatalog: cfg.ComponentCatalog, ReplicaName: "demo", BakewatchVersion: cfg.BakewatchVersion, Log: cfg.Log,
+		DaemonConfigFilePath: file, DaemonConfigAtStart: loaded, ComponentCatalog: cfg.ComponentCatalog, ReplicaName: "demo", Log: cfg.Log,
 		DiscoveryInterval: discoveryInterval,
 	})
 }

@@ -14,7 +14,7 @@ import (
 
 func TestEventsCannotFloodOrBreakTheMetrics(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		m := New("test")
+		m := New()
 		count := func(kind watcher.EntryKind, version string) {
 			m.CountEntry(watcher.Entry{Kind: kind, Deployment: &rules.Deployment{Version: version}})
 		}

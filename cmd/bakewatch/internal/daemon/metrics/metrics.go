@@ -10,6 +10,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promauto"
 
 	"github.com/bakewatch/bakewatch/actions"
+	"github.com/bakewatch/bakewatch/internal/version"
 	"github.com/bakewatch/bakewatch/watcher"
 )
 
@@ -40,7 +41,7 @@ type Metrics struct {
 }
 
 // New registers all metrics in a registry of their own.
-func New(version string) *Metrics {
+func New() *Metrics {
 	r := prometheus.NewRegistry()
 	r.MustRegister(collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	f := promauto.With(r)
@@ -74,7 +75,8 @@ func New(version string) *Metrics {
 		deploymentTimesGauge:              newAnnotationGauge(r, "bakewatch_deployment_timestamp_seconds", "When a watched version was deployed. Exported for an hour."),
 		rollbackTimesGauge:                newAnnotationGauge(r, "bakewatch_rollback_timestamp_seconds", "When the rollback of a version started. Exported for an hour."),
 	}
-	f.NewGaugeVec(prometheus.GaugeOpts{Name: "bakewatch_build_info", Help: "Always 1, with the version as a label."}, []string{"version"}).WithLabelValues(version).Set(1)
+	build := version.Current()
+	f.NewGaugeVec(prometheus.GaugeOpts{Name: "bakewatch_build_info", Help: "Always 1, with the version and revision as labels."}, []string{"version", "revision"}).WithLabelValues(build.Version, build.Revision).Set(1)
 	startCountersAtZero(m.failedAppendsCounter, watcher.AllEntryKinds()...)
 	startCountersAtZero(m.Events, "accepted", "not-trusted", "not-understood", "to-be-retried")
 	startCountersAtZero(m.wrongSecretsCounter, "token", "password")

@@ -34,7 +34,7 @@ type fakeOnCallProvider struct {
 
 func (e *fakeOnCallProvider) newTracker(directory authority.PeopleDirectory) *Tracker {
 	e.directory = directory
-	return New(e, metrics.New("test").FailingSchedules, slog.New(slog.DiscardHandler))
+	return New(e, metrics.New().FailingSchedules, slog.New(slog.DiscardHandler))
 }
 
 func (e *fakeOnCallProvider) FetchOnCall(ctx context.Context, schedule string) ([]pagerduty.OnCallUser, error) {

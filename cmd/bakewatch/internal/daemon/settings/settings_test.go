@@ -28,7 +28,7 @@ func TestConfigurationProblemsAreLogged(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			var log bytes.Buffer
-			d := &Loader{Metrics: metrics.New("test"), Log: slog.New(slog.NewTextHandler(&log, nil))}
+			d := &Loader{Metrics: metrics.New(), Log: slog.New(slog.NewTextHandler(&log, nil))}
 			d.logProblemsAndUpdatePlanMetrics(c.set)
 			for _, want := range c.want {
 				if !strings.Contains(log.String(), want) {

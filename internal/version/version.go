@@ -1,0 +1,90 @@
+// Package version names the builds of Bakewatch itself. Start at Release.
+package version
+
+import (
+	"cmp"
+	"fmt"
+	"strconv"
+	"strings"
+	"time"
+
+	"golang.org/x/mod/semver"
+)
+
+// Release is the latest release, or the one that is being prepared. All else takes its version from here.
+// After you change it, go test ./cmd/bakewatch -run ReleasesVersion -update copies it into the chart and the templates.
+const Release = "0.4.0"
+
+// Tag marks the commit of Release.
+const Tag = "v" + Release
+
+// Unidentified is the version of a build that doesn't know its commit.
+const Unidentified = Release + "-dev"
+
+const shortRevisionLength = 8
+
+// Commit is the source of a build.
+type Commit struct {
+	Revision   string // empty: unknown
+	Time       time.Time
+	IsTagged   bool // it has the Tag
+	FollowsTag bool // it or an ancestor has the Tag
+	IsModified bool // files differ from it
+}
+
+// Version is Release only for the unchanged commit with the Tag. Other commits get names that sort by their time,
+// between the releases around them. All are valid for packages, charts and images.
+func (c Commit) Version() string {
+	if c.IsTagged && !c.IsModified {
+		return Release
+	}
+	if c.Revision == "" {
+		return Unidentified
+	}
+	next := Release
+	if c.FollowsTag {
+		next = raisePatch(Release)
+	}
+	// Without the g, a revision of digits with a leading zero would be an invalid number.
+	name := fmt.Sprintf("%s-dev.%s.g%.*s", next, c.Time.UTC().Format("20060102150405"), shortRevisionLength, c.Revision)
+	if c.IsModified {
+		name += ".dirty"
+	}
+	return name
+}
+
+func raisePatch(release string) string {
+	start := strings.LastIndex(release, ".") + 1
+	patch, _ := strconv.Atoi(release[start:]) // a test checks Release
+	return release[:start] + strconv.Itoa(patch+1)
+}
+
+// Build says which Bakewatch a program is. Daemons before 0.4.0 don't tell, so theirs is the zero value.
+type Build struct {
+	Version  string `json:"version"`
+	Revision string `json:"revision,omitempty"`
+}
+
+// Describe returns a text such as "0.4.0 (revision 78c15f63)". Other details come first in the brackets.
+func (b Build) Describe(details ...string) string {
+	if b.Version == "" {
+		return "0.3.0 or earlier"
+	}
+	details = append(details, fmt.Sprintf("revision %.*s", shortRevisionLength, cmp.Or(b.Revision, "unknown")))
+	if strings.Contains(b.Version, "-dev") {
+		details = append(details, "development build")
+	}
+	return fmt.Sprintf("%s (%s)", b.Version, strings.Join(details, ", "))
+}
+
+// IsOlderThan is false if it can't tell, as for a version that a packager has made up.
+func (b Build) IsOlderThan(other Build) bool {
+	if b.Version == "" {
+		return other.Version != ""
+	}
+	return b.hasOrder() && other.hasOrder() && semver.Compare("v"+b.Version, "v"+other.Version) < 0
+}
+
+func (b Build) hasOrder() bool {
+	return semver.IsValid("v"+b.Version) && !strings.HasSuffix(b.Version, "-dev")
+}
