@@ -35,6 +35,8 @@ func (b *Baselines) Size() int { return b.ofMinutes.size() + b.ofDays.size() }
 // pool has room for some requests at a time.
 type pool struct {
 	seriesByKey map[baselineKey]*pastSeries
+	// finishingQueue has the pictures that hold days. They go first, so that their memory is free before others read days.
+	finishingQueue baselineQueue
 	// urgentQueue has the requests of plain limits, and of rules that hold long results in memory.
 	urgentQueue, otherQueue baselineQueue
 	waitingRules            []*Progress // those that have their series
@@ -57,8 +59,10 @@ const (
 	minInstantsPerBaselineRequest = 50
 	// maxInstantsOfShortRequest tells minutes from days.
 	maxInstantsOfShortRequest = 250
-	// maxReadingGroups limits how many pictures hold their past at once. Each may take a few megabytes.
+	// maxReadingGroups limits how many pictures hold their past at once. Half an hour takes at least 150 kB.
 	maxReadingGroups = 200
+	// maxGroupsWithDays is for those of them that have come to their days, which take megabytes. Fewer would share fewer queries.
+	maxGroupsWithDays = 25
 	// samplesPerInstant take as much memory as an instant with one.
 	samplesPerInstant = 4
 )
@@ -71,15 +75,22 @@ func (f *Progress) weightOfQuery() int {
 	}
 	// The other answers have about as many samples together as the largest.
 	ofSamples := r.InstantCount() * 2 * f.Group.Reader.ExpectedSeries() / samplesPerInstant
-	return max(r.InstantCount()*len(r.Queries)+ofSamples, maxCachedBaselineInstants/maxReadingGroups) / len(r.Queries)
+	atOnce := maxReadingGroups
+	if f.learning.readsDays {
+		atOnce = maxGroupsWithDays
+	}
+	return max(r.InstantCount()*len(r.Queries)+ofSamples, maxCachedBaselineInstants/atOnce) / len(r.Queries)
 }
 
 func (p *pool) addToQueue(f *Progress) {
 	r := f.learning
 	r.isQueued = true
-	if r.holdsLongResults || f.Group == nil && r.Request.IsOptional() && !r.isRequestLong() {
+	switch {
+	case r.holdsDays:
+		p.finishingQueue.add(f)
+	case r.holdsLongResults, f.Group == nil && r.Request.IsOptional() && !r.isRequestLong():
 		p.urgentQueue.add(f)
-	} else {
+	default:
 		p.otherQueue.add(f)
 	}
 }
@@ -146,7 +157,7 @@ func (p *pool) size() (instants int) {
 // reserveSeriesForQueuedRules gives queued rules their entries in the cache while there is room. Unused entries count
 // as room. The only rule always gets its entries, however large.
 func (p *pool) reserveSeriesForQueuedRules(now time.Time) (hasReserved bool) {
-	if len(p.urgentQueue.groups)+len(p.otherQueue.groups) == 0 {
+	if len(p.finishingQueue.groups)+len(p.urgentQueue.groups)+len(p.otherQueue.groups) == 0 {
 		return false
 	}
 	room := maxCachedBaselineInstants
@@ -181,8 +192,11 @@ func (p *pool) reserveSeriesForQueuedRules(now time.Time) (hasReserved bool) {
 	isWorthBeginning := func(instantCount int) bool {
 		return room >= min(instantCount, maxCachedBaselineInstants*3/4) || len(p.waitingRules) == 0
 	}
-	if p.urgentQueue.removeWhile(isWorthBeginning, reserve) {
-		p.otherQueue.removeWhile(isWorthBeginning, reserve)
+	for _, queue := range []*baselineQueue{&p.finishingQueue, &p.urgentQueue, &p.otherQueue} {
+		isEmpty := queue.removeWhile(isWorthBeginning, reserve)
+		if !isEmpty {
+			break
+		}
 	}
 	return hasReserved
 }

@@ -14,11 +14,12 @@ import (
 // deployment. Until it is done, the rule is inconclusive and its evaluations wait.
 type learning struct {
 	*judge.Baseline
-	failureCount        int  // of those at which the server answered other queries
-	holdsLongResults    bool // of earlier requests
-	isQueued            bool
-	requestedSeries     []*pastSeries // one per query of the request; nil: it waits for its turn
-	isProcessingResults bool          // Learn is running in the background
+	failureCount         int  // of those at which the server answered other queries
+	holdsLongResults     bool // of earlier requests
+	readsDays, holdsDays bool // with this request or an earlier one; with an earlier one
+	isQueued             bool
+	requestedSeries      []*pastSeries // one per query of the request; nil: it waits for its turn
+	isProcessingResults  bool          // Learn is running in the background
 }
 
 // Queue queues the rules that have no baseline yet, and their stand-ins. After a failure they retry at the next instant.
@@ -202,6 +203,8 @@ func (b *Baselines) Finish(l *Lesson) (hasChanged bool) {
 	f.Advance(l.learned)
 	f.scheduleNextStep(f.Group != nil || l.learning.holdsLongResults || l.learning.isRequestLong())
 	if f.learning != nil && !f.isNeedless() {
+		f.learning.holdsDays = l.learning.readsDays
+		f.learning.readsDays = f.Group != nil && f.Group.Reader.HasComeToDays()
 		b.poolOf(f).addToQueue(f)
 		return hadFailed
 	}

@@ -1,7 +1,6 @@
 package loop_test
 
 import (
-	"context"
 	"encoding/json"
 	"flag"
 	"fmt"
@@ -47,6 +46,42 @@ func newFleetPlan(d rules.Deployment) *rules.Plan {
 	})
 }
 
+var fleetDeployedAt = time.Date(2026, 1, 1, 12, 0, 0, 0, time.UTC)
+
+func startFleet(tb testing.TB, sampler rules.Sampler) (_ *loop.Owner, runInterval func()) {
+	tb.Helper()
+	var clock atomic.Int64
+	clock.Store(fleetDeployedAt.UnixNano())
+	now := func() time.Time { return time.Unix(0, clock.Load()).UTC() }
+	owner, err := loop.NewOwner(loop.Config{
+		ReplicaName: "a", Journal: &discardingJournal{}, Sampler: sampler, RollbackRunner: actions.RollbackRunner{FindExecutorFactoryByName: func(string) (actions.ExecutorFactory, bool) { return nil, false }},
+		BuildRules: kinds.NewRuleCache().BuildRules, PlanForDeployment: newFleetPlan, Now: now,
+	})
+	if err != nil {
+		tb.Fatal(err)
+	}
+	var running sync.WaitGroup
+	running.Go(func() { _ = owner.Run(tb.Context(), 0) })
+	tb.Cleanup(running.Wait)
+	return owner, func() {
+		clock.Add(int64(fleetInterval))
+		owner.TickUntilAllRulesAreEvaluatedForTest(tb.Context())
+	}
+}
+
+func deployFleet(tb testing.TB, owner *loop.Owner, services int) {
+	tb.Helper()
+	for i := range services {
+		d := rules.Deployment{
+			EventID: fmt.Sprint(i), Service: fmt.Sprint("service", i), Environment: "production", Version: "2", PreviousVersion: "1",
+			Step: rules.DeploymentFinished, Strategy: rules.StrategyRolling, OccurredAt: fleetDeployedAt,
+		}
+		if err := owner.SubmitDeploymentEvent(tb.Context(), d); err != nil {
+			tb.Fatal(err)
+		}
+	}
+}
+
 func cpuTimeOfProcess() time.Duration {
 	var usage syscall.Rusage
 	_ = syscall.Getrusage(syscall.RUSAGE_SELF, &usage) // fails only for other arguments
@@ -56,36 +91,9 @@ func cpuTimeOfProcess() time.Duration {
 // BenchmarkFleet measures the loop with real rules, without Prometheus and NATS. An iteration is one interval. It
 // reports CPU time, so a busy machine changes little.
 func BenchmarkFleet(b *testing.B) {
-	var clock atomic.Int64
-	clock.Store(time.Date(2026, 1, 1, 12, 0, 0, 0, time.UTC).UnixNano())
-	now := func() time.Time { return time.Unix(0, clock.Load()).UTC() }
-	owner, err := loop.NewOwner(loop.Config{
-		ReplicaName: "a", Journal: &discardingJournal{}, Sampler: newHealthyFleetSampler(b, now()), RollbackRunner: actions.RollbackRunner{FindExecutorFactoryByName: func(string) (actions.ExecutorFactory, bool) { return nil, false }},
-		BuildRules: kinds.NewRuleCache().BuildRules, PlanForDeployment: newFleetPlan, Now: now,
-	})
-	if err != nil {
-		b.Fatal(err)
-	}
-	ctx, stop := context.WithCancel(b.Context())
-	var running sync.WaitGroup
-	running.Go(func() { _ = owner.Run(ctx, 0) })
-	defer running.Wait()
-	defer stop()
-	runInterval := func() {
-		clock.Add(int64(fleetInterval))
-		owner.TickUntilAllRulesAreEvaluatedForTest(ctx)
-	}
-
+	owner, runInterval := startFleet(b, newHealthyFleetSampler(b, fleetDeployedAt))
 	watches, began := float64(*fleetWatchCount), cpuTimeOfProcess()
-	for i := range *fleetWatchCount {
-		d := rules.Deployment{
-			EventID: fmt.Sprint(i), Service: fmt.Sprint("service", i), Environment: "production", Version: "2", PreviousVersion: "1",
-			Step: rules.DeploymentFinished, Strategy: rules.StrategyRolling, OccurredAt: now(),
-		}
-		if err := owner.SubmitDeploymentEvent(ctx, d); err != nil {
-			b.Fatal(err)
-		}
-	}
+	deployFleet(b, owner, *fleetWatchCount)
 	runInterval()
 	start := cpuTimeOfProcess() - began
 
@@ -102,7 +110,7 @@ func BenchmarkFleet(b *testing.B) {
 	b.ReportMetric(took.Seconds()*1e6/evaluations, "cpu-µs/evaluation")
 	b.ReportMetric(float64(after.TotalAlloc-before.TotalAlloc)/evaluations, "B/evaluation")
 	b.ReportMetric(float64(after.HeapAlloc)/1e3/watches, "heap-kB/watch")
-	if views, _ := owner.ListLanes(ctx); testing.Verbose() {
+	if views, _ := owner.ListLanes(b.Context()); testing.Verbose() {
 		for _, e := range views[0].OpenWatch.Evaluations {
 			b.Log(e.RuleName, e.Verdict, e.Reason)
 		}

@@ -46,8 +46,8 @@ var healthySeries = map[string]struct{ level, rate float64 }{
 }
 
 // newHealthyFleetSampler has a day of version 1, which goes on beside version 2 for the whole bake.
-func newHealthyFleetSampler(b *testing.B, deployedAt time.Time) *healthyFleetSampler {
-	b.Helper()
+func newHealthyFleetSampler(tb testing.TB, deployedAt time.Time) *healthyFleetSampler {
+	tb.Helper()
 	p := parser.NewParser(parser.Options{})
 	s := &healthyFleetSampler{engine: engine.NewEngine(engine.EngineOpts{MaxSamples: 1 << 24, Timeout: time.Minute, Parser: p})}
 	store := func(version string, from time.Time) {
@@ -58,7 +58,7 @@ func newHealthyFleetSampler(b *testing.B, deployedAt time.Time) *healthyFleetSam
 				err = s.store.FindOrAdd(set).Add(at.UnixMilli(), series.level+series.rate*at.Sub(from).Seconds())
 			}
 			if err != nil {
-				b.Fatal(err)
+				tb.Fatal(err)
 			}
 		}
 	}

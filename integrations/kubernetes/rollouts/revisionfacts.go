@@ -49,7 +49,7 @@ func (r record) withRevisionFacts(s *snapshot, event *rules.Deployment) record {
 		event.FloatingVersions = f.FloatingVersions
 		event.IsAdjustment = f.IsAdjustment && f.Version == event.Version
 		if isCurrent && name == event.Version {
-			event.Image = shortPrintableText.FindString(s.version.Image)
+			event.Image = keepIfShortAndPrintable(s.version.Image)
 		}
 	case !isCurrent:
 	case s.state == workload.RolloutComplete:

@@ -5,6 +5,7 @@ import (
 	"regexp"
 	"strings"
 	"time"
+	"unicode/utf8"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
@@ -72,12 +73,22 @@ func newSnapshot(w workload.Workload, match laneMatch) *snapshot {
 	return s
 }
 
-// shortPrintableText keeps odd names out of the journal. They are no reason to leave a rollout unwatched.
-var shortPrintableText = regexp.MustCompile(`^[^\pC\s]\PC{0,239}$`)
+const maxNameLength = 240
+
+// With the length in it, this pattern would take 7 MB.
+var printableText = regexp.MustCompile(`^[^\pC\s]\PC*$`)
+
+// keepIfShortAndPrintable keeps odd names out of the journal. They are no reason to leave a rollout unwatched.
+func keepIfShortAndPrintable(text string) string {
+	if utf8.RuneCountInString(text) > maxNameLength {
+		return ""
+	}
+	return printableText.FindString(text)
+}
 
 func repairDeployer(annotation string) (string, rules.Repairs) {
 	switch name := strings.TrimSpace(userfile.CleanText(annotation)); {
-	case name != "" && !shortPrintableText.MatchString(name):
+	case name != "" && keepIfShortAndPrintable(name) == "":
 		return "", rules.Repairs{"by": rules.RepairDropped}
 	case name != strings.TrimSpace(annotation):
 		return name, rules.Repairs{"by": rules.RepairCleaned}
@@ -87,10 +98,10 @@ func repairDeployer(annotation string) (string, rules.Repairs) {
 }
 
 func nameDeployer(annotation, manager string) string {
-	if shortPrintableText.MatchString(annotation) && manager != workload.FieldManager {
+	if keepIfShortAndPrintable(annotation) != "" && manager != workload.FieldManager {
 		return strings.TrimSpace(annotation)
 	}
-	return rules.FieldManagerPrefix + cmp.Or(shortPrintableText.FindString(manager), "unknown")
+	return rules.FieldManagerPrefix + cmp.Or(keepIfShortAndPrintable(manager), "unknown")
 }
 
 func (s *snapshot) id() workload.ID {

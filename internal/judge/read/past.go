@@ -17,6 +17,8 @@ const (
 	maxRecentSteps = 5760
 	// searchStep spreads its instants evenly over the minutes of an hour, for services that run hourly.
 	searchStep = 37 * time.Minute
+	// maxShortPast takes about as much memory in rows as the recent steps do.
+	maxShortPast = 6 * time.Hour
 	// maxFailedShare of a pass may be unreadable, as when a store was away for a while, before the past counts as unknown.
 	maxFailedShare = 0.25
 )
@@ -30,11 +32,12 @@ type history struct {
 	passes  []*pass
 
 	// begin is when its data begins at the earliest.
-	begin       time.Time
-	isSearched  bool
-	starts      []time.Time // of instances
-	fleetBefore fleet
-	gaps        Gaps
+	begin         time.Time
+	isSearched    bool
+	hasComeToDays bool
+	starts        []time.Time // of instances
+	fleetBefore   fleet
+	gaps          Gaps
 }
 
 func (s *service) newHistory() *history {
@@ -249,6 +252,7 @@ func (h *history) readDay() {
 		rows.List = appendRow(rows.List, step)
 		h.noteStarts(step)
 	})
+	h.hasComeToDays = p.to.Sub(p.from) > maxShortPast
 	if p.isCut && p.from.After(h.begin) { // older days would leave a gap
 		h.begin, h.isSearched = p.from, true
 	}

@@ -138,6 +138,9 @@ func (r *Reader) ExpectedSeries() int {
 	return 0
 }
 
+// HasComeToDays reports whether NextRequest or an earlier one is about days. A new service has none.
+func (r *Reader) HasComeToDays() bool { return r.history != nil && r.history.hasComeToDays }
+
 // Learn takes the results of NextRequest. The periods are those of the deployed service, so they mark no other.
 func (r *Reader) Learn(results [][]rules.QueryResult, periods picture.Periods) {
 	one, p := r.due()
