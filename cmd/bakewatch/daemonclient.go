@@ -175,7 +175,7 @@ func (p *cliProgram) withDaemonClient(ctx context.Context, do func(*daemonClient
 	}
 	defer daemon.close()
 	p.httpCaller = daemon.httpCaller
-	return do(daemon)
+	return noteOlderDaemon(ctx, daemon.desk, do(daemon))
 }
 
 // hasHTTPAddressForNATS is no error by itself, because the NATS client ignores such a scheme.

@@ -25,6 +25,7 @@ type fakeDesk struct {
 	// beforeShowWatch can change the desk before the n-th ShowWatch, counted from 1.
 	beforeShowWatch func(d *fakeDesk, n int) error
 	injectedErr     error
+	isOlder         bool // than this program
 }
 
 func (d *fakeDesk) ListLanes(context.Context) ([]watcher.LaneView, error) {

@@ -71,5 +71,8 @@ func (p *cliProgram) printErrorAndReturnExitCode(err error) int {
 	if hint := cmp.Or(hintOfHTTPError(err), cmp.Or(e, &exitError{}).hint); hint != "" {
 		fmt.Fprintln(p.stderr, hint)
 	}
+	if refusal, ok := errors.AsType[*olderDaemonError](err); ok {
+		fmt.Fprintln(p.stderr, toPrintableLine(refusal.advise()))
+	}
 	return code
 }

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/bakewatch/bakewatch/internal/version"
 	"github.com/bakewatch/bakewatch/watcher"
 )
 
@@ -40,6 +41,7 @@ func TestCommandsDoTheSameOverHTTPAndNATS(t *testing.T) {
 		text      string
 	}{
 		{"ci", "wait team/shop", 0, "passed"},
+		{"ci", "version --daemon", 0, "daemon " + version.Current().Describe()},
 		{"ci", "ready -s team/shop -v 1.2.0 --timeout 1m", 1, "No: team/shop 1.2.0"},
 		{"ci", "evidence -s team/shop -v 1.2.0 --kind functional --passed", 0, "Evidence for"},
 		{"ana", "answer team/shop approve --version 1.2.0", 0, "1.2.0"},

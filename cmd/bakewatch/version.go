@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"runtime"
 
 	"github.com/spf13/cobra"
@@ -14,6 +15,8 @@ type buildInfo struct {
 	GoVersion string `json:"go"`
 	OS        string `json:"os"`
 	Arch      string `json:"arch"`
+
+	Daemon *version.Build `json:"daemon,omitempty"` // only with --daemon
 }
 
 func (b buildInfo) String() string {
@@ -26,17 +29,41 @@ func readBuildInfo() buildInfo {
 }
 
 func newVersionCommand(p *cliProgram) *cobra.Command {
-	return &cobra.Command{
-		Use:   "version",
-		Short: "Print the version of Bakewatch",
-		Args:  requireExactArguments(),
-		RunE: p.toCobraRunFunc(func(*cobra.Command, []string) error {
-			b := readBuildInfo()
-			if p.outputFormat == outputFormatJSON {
-				return p.printJSON(b)
+	var asksDaemon bool
+	cmd := &cobra.Command{
+		Use:     "version",
+		Short:   "Print the version of Bakewatch",
+		Example: "  bakewatch version --daemon",
+		Args:    requireExactArguments(),
+		RunE: p.toCobraRunFunc(func(cmd *cobra.Command, _ []string) error {
+			if !asksDaemon {
+				return p.printBuildInfo(readBuildInfo())
 			}
-			p.newTerminalPrinter().printLine(noStyle, "%s", b.String())
-			return nil
+			return p.withDaemonClient(cmd.Context(), func(daemon *daemonClient) error { return p.printBothBuilds(cmd.Context(), daemon) })
 		}),
 	}
+	cmd.Flags().BoolVar(&asksDaemon, "daemon", false, "also print that of the running daemon; of several partitions, the oldest")
+	return p.addConnectionFlags(cmd)
+}
+
+func (p *cliProgram) printBothBuilds(ctx context.Context, daemon *daemonClient) error {
+	build, err := fetchDaemonBuild(ctx, daemon.desk)
+	if err != nil {
+		return err
+	}
+	b := readBuildInfo()
+	b.Daemon = &build
+	return p.printBuildInfo(b)
+}
+
+func (p *cliProgram) printBuildInfo(b buildInfo) error {
+	if p.outputFormat == outputFormatJSON {
+		return p.printJSON(b)
+	}
+	printer := p.newTerminalPrinter()
+	printer.printLine(noStyle, "%s", b.String())
+	if b.Daemon != nil {
+		printer.printLine(noStyle, "daemon %s", b.Daemon.Describe())
+	}
+	return nil
 }

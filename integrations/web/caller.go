@@ -7,6 +7,7 @@ import (
 	"net/http"
 
 	"github.com/bakewatch/bakewatch/actions/authority"
+	"github.com/bakewatch/bakewatch/internal/version"
 	"github.com/bakewatch/bakewatch/rules/eventsource"
 )
 
@@ -25,11 +26,13 @@ type Caller struct {
 	Source     string `json:"source,omitempty"`
 	MayRead    bool   `json:"may_read,omitempty"`    // of a source
 	EventsPath string `json:"events_path,omitempty"` // empty for a source that has no path
+	// Build is that of the daemon.
+	Build version.Build `json:"build,omitzero"`
 }
 
 // handleCaller refuses unknown credentials even where reading needs none, so that a wrong token is noticed.
 func (a *apiServer) handleCaller(w http.ResponseWriter, r *http.Request) {
-	caller := Caller{API: APIName, Partition: a.Partition, EventsPath: EventsPath}
+	caller := Caller{API: APIName, Partition: a.Partition, EventsPath: EventsPath, Build: version.Current()}
 	var err error
 	switch secret := senderOf(r).secret; {
 	case !secret.IsZero():

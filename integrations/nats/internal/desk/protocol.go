@@ -9,6 +9,7 @@ import (
 
 	"github.com/bakewatch/bakewatch/actions/authority"
 	"github.com/bakewatch/bakewatch/integrations/nats/internal/wire"
+	"github.com/bakewatch/bakewatch/internal/version"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
 )
@@ -75,9 +76,10 @@ type (
 	}
 	aboutReply struct {
 		ClientSignatureRequirements
-		Partitions          []string `json:"partitions,omitempty"`         // also those that are down
-		PartitionsOfService []string `json:"service_partitions,omitempty"` // those that claim the request's service
-		MissingPlan         string   `json:"no_plan,omitempty"`            // sentences, if the request asks for them
+		Build               version.Build `json:"build,omitzero"`
+		Partitions          []string      `json:"partitions,omitempty"`         // also those that are down
+		PartitionsOfService []string      `json:"service_partitions,omitempty"` // those that claim the request's service
+		MissingPlan         string        `json:"no_plan,omitempty"`            // sentences, if the request asks for them
 	}
 )
 

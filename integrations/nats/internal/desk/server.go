@@ -21,6 +21,7 @@ import (
 	"github.com/bakewatch/bakewatch/integrations/nats/internal/link"
 	"github.com/bakewatch/bakewatch/integrations/nats/internal/service"
 	"github.com/bakewatch/bakewatch/integrations/nats/internal/wire"
+	"github.com/bakewatch/bakewatch/internal/version"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
 )
@@ -161,6 +162,7 @@ func (s *server) describeDaemon(ctx context.Context, _ *nats.Msg, r aboutRequest
 	if s.partition != "" {
 		reply.Partitions, reply.PartitionsOfService = cluster.ListPartitions(s.Claims), cluster.ListOwners(s.Claims, r.Service, r.Environment)
 	}
+	reply.Build = version.Current()
 	reply.MissingPlan = s.describeMissingPlan(r)
 	return reply, nil
 }

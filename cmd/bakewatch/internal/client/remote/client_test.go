@@ -115,6 +115,7 @@ func TestOnlyAnOutageCountsAsUnavailable(t *testing.T) {
 		"the password check":    {respond(401, "text/plain", "Unauthorized"), remote.Misconfigured, "doesn't accept the token"},
 		"an unknown host name":  {respond(421, "text/plain", "add it to allowed_hosts"), remote.Misconfigured, "allowed_hosts"},
 		"an older daemon":       {respondWithProblem(404, "", "this path doesn't exist"), remote.Misconfigured, "older than this command"},
+		"a newer flag":          {respondWithProblem(400, web.CodeInvalid, `json: unknown field "choose"`), remote.Misconfigured, "older than this command"},
 		"another program":       {respondWithJSON(`{"status":"ok"}`), remote.Misconfigured, "JSON of another program"},
 		"broken JSON":           {respondWithJSON(`{"api":`), remote.Misconfigured, "can't read"},
 		"an endless answer":     {endless, remote.Misconfigured, "more than 64 MiB"},

@@ -13,6 +13,7 @@ import (
 	"github.com/bakewatch/bakewatch/actions/authority"
 	"github.com/bakewatch/bakewatch/integrations/web"
 	"github.com/bakewatch/bakewatch/internal/ceiling"
+	"github.com/bakewatch/bakewatch/internal/version"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
 )
@@ -84,6 +85,9 @@ func (l protectionLister) ListLanes(ctx context.Context) (lanes []watcher.LaneVi
 		}
 	}
 }
+
+// FetchBuild returns the build that the daemon named in Connect.
+func (c *Client) FetchBuild(context.Context) (version.Build, error) { return c.Caller.Build, nil }
 
 // ShowWatch implements watcher.Desk.
 func (c *Client) ShowWatch(ctx context.Context, ref watcher.WatchRef) (view watcher.WatchView, err error) {

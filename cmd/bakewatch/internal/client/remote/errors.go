@@ -129,18 +129,18 @@ func (c *Client) readFailure(r request, response *http.Response) *Error {
 }
 
 func (c *Client) newOlderDaemonError() *Error {
-	return &Error{Kind: Misconfigured, text: fmt.Sprintf("the daemon at %s is older than this command, so nothing was done", c.base), Hint: "upgrade the daemon, or reach it with --nats or --store"}
+	return &Error{Kind: Misconfigured, text: fmt.Sprintf("the daemon at %s is older than this command, so nothing was done", c.base), Hint: "upgrade the daemon, or use a bakewatch of its version"}
 }
 
 func (c *Client) explainProblem(r request, p web.Problem) *Error {
 	failure := &Error{Kind: Misconfigured, text: c.cleanDetail(p.Detail), Hint: c.cleanDetail(p.Hint)}
 	switch {
+	case p.Code == web.CodeNoRoute, p.Code == web.CodeInvalid && strings.Contains(p.Detail, "json: unknown field"):
+		return c.newOlderDaemonError()
 	case refusalsByCode[p.Code] != nil:
 		failure.Kind, failure.cause, failure.Hint = Answered, refusalsByCode[p.Code], ""
 	case p.Code == web.CodeUnknownPerson:
 		failure.cause = errors.Join(authority.ErrIdentityNotProven, watcher.ErrRefused)
-	case p.Code == web.CodeNoRoute:
-		return c.newOlderDaemonError()
 	case p.Code == web.CodeNotLoggedIn:
 		return c.newLoginError(r.isAnonymous)
 	case p.Code == web.CodeOtherPartition:

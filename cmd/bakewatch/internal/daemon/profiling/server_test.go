@@ -1,0 +1,32 @@
+package profiling
+
+import (
+	"io"
+	"net/http"
+	"strings"
+	"testing"
+)
+
+func TestProfilesAreOnlyForLocalNames(t *testing.T) {
+	s, err := Start(t.Context(), "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer s.Close()
+	for host, isServed := range map[string]bool{s.Address: true, "localhost:6060": true, "[::1]:6060": true, "rebound.example.com:6060": false} {
+		request, _ := http.NewRequestWithContext(t.Context(), http.MethodGet, "http://"+s.Address+"/debug/pprof/heap?debug=1", nil)
+		request.Host = host
+		response, err := http.DefaultClient.Do(request)
+		if err != nil {
+			t.Fatal(err)
+		}
+		body, _ := io.ReadAll(response.Body)
+		response.Body.Close()
+		if strings.HasPrefix(string(body), "heap profile") != isServed {
+			t.Errorf("%s gets %.60s", host, body)
+		}
+	}
+	if _, err := Start(t.Context(), s.Address); err == nil || !strings.Contains(err.Error(), "pprof_listen") {
+		t.Errorf("with a port that is in use: %v", err)
+	}
+}
