@@ -8,19 +8,16 @@ import (
 	"runtime/debug"
 
 	"github.com/bakewatch/bakewatch/cmd/benchmark/internal/draw"
-	"github.com/bakewatch/bakewatch/cmd/benchmark/internal/harness"
 )
 
-// publishedSeed is the first seed of the figures in the docs.
-const publishedSeed = harness.ReportingSeed + draw.FirstFullSeed
 
 // drawGCPercent is lower than for the other runs, because a large service has a million samples.
 const drawGCPercent = 600
 
 func measureDrawnReleases(pattern *regexp.Regexp) error {
-	releases := draw.Find(*firstSeed, chooseSeedCount(1500), pattern)
+	releases := draw.Find(firstSeed.or(publishedSeed), chooseSeedCount(1500), pattern)
 	if len(releases) == 0 && *isDrawOnly {
-		return fmt.Errorf("-cells matches no release. They are described like this: %s", draw.New(*firstSeed))
+		return fmt.Errorf("-cells matches no release. They are described like this: %s", draw.New(firstSeed.or(publishedSeed)))
 	}
 	results, err := judgeEach(releases, draw.Release.Judge)
 	if err != nil {
@@ -30,7 +27,7 @@ func measureDrawnReleases(pattern *regexp.Regexp) error {
 }
 
 func measureDrawnDays(pattern *regexp.Regexp) error {
-	results, err := judgeMatchingDays(pattern, chooseSeedCount(150), draw.NewDays, draw.Days.Judge)
+	results, err := judgeMatchingDays(pattern, firstSeed.or(publishedDaysSeed), chooseDaysCount(), draw.NewDays, draw.Days.Judge)
 	if err != nil {
 		return err
 	}
@@ -38,22 +35,22 @@ func measureDrawnDays(pattern *regexp.Regexp) error {
 }
 
 func measureAftermaths(pattern *regexp.Regexp) error {
-	results, err := judgeMatchingDays(pattern, chooseSeedCount(420), draw.NewAftermath, draw.Aftermath.Judge)
+	results, err := judgeMatchingDays(pattern, firstSeed.or(publishedAftermathSeed), chooseSeedCount(420), draw.NewAftermath, draw.Aftermath.Judge)
 	if err != nil {
 		return err
 	}
 	return outputReport("aftermath", draw.FormatAftermathReport(results))
 }
 
-func judgeMatchingDays[D fmt.Stringer, R judged](pattern *regexp.Regexp, count int, drawDays func(seed uint64) D, judge func(D, context.Context, string) (R, error)) ([]R, error) {
+func judgeMatchingDays[D fmt.Stringer, R judged](pattern *regexp.Regexp, first uint64, count int, drawDays func(seed uint64) D, judge func(D, context.Context, string) (R, error)) ([]R, error) {
 	var chosen []D
 	for i := range count {
-		if days := drawDays(*firstSeed + uint64(i)); pattern.MatchString(days.String()) {
+		if days := drawDays(first + uint64(i)); pattern.MatchString(days.String()) {
 			chosen = append(chosen, days)
 		}
 	}
 	if len(chosen) == 0 {
-		return nil, fmt.Errorf("-cells matches no days. They are described like this: %s", drawDays(*firstSeed))
+		return nil, fmt.Errorf("-cells matches no days. They are described like this: %s", drawDays(first))
 	}
 	return judgeEach(chosen, judge)
 }
@@ -69,7 +66,7 @@ func measureDrawnWorkers() error {
 		{"workers with select.route_labels", func(r draw.Release) draw.Release { return r.AsWorker("select.route_labels = ['worker']") }},
 	} {
 		var releases []draw.Release
-		for _, r := range draw.FindUndisturbed(*firstSeed, chooseSeedCount(150)) {
+		for _, r := range draw.FindUndisturbed(firstSeed.or(publishedSeed), chooseSeedCount(150)) {
 			releases = append(releases, row.change(r))
 		}
 		fmt.Fprintln(os.Stderr, row.name+":")
@@ -93,7 +90,7 @@ func measureControls(pattern *regexp.Regexp) error {
 			judge := func(r draw.Release, ctx context.Context, lines string) (draw.Result, error) {
 				return r.Judge(ctx, setting.Lines+lines)
 			}
-			results, err := judgeEach(story.Find(*firstSeed, chooseSeedCount(100)), judge)
+			results, err := judgeEach(story.Find(firstSeed.or(publishedControlsSeed), chooseSeedCount(100)), judge)
 			if err != nil {
 				return err
 			}
@@ -104,7 +101,7 @@ func measureControls(pattern *regexp.Regexp) error {
 }
 
 func measureSituations(pattern *regexp.Regexp) error {
-	results, err := judgeEach(draw.FindSituations(*firstSeed, chooseSeedCount(16), pattern), draw.Release.Judge)
+	results, err := judgeEach(draw.FindSituations(firstSeed.or(publishedSeed), chooseSeedCount(16), pattern), draw.Release.Judge)
 	if err != nil {
 		return err
 	}

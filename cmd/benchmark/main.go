@@ -37,7 +37,7 @@ var (
 	areDaysOnly     = flag.Bool("days", false, "measure only drawn runs of releases; it takes the flags of -draw")
 	areWorkers      = flag.Bool("workers", false, "measure only the false alarms of drawn queue workers, beside those of web services")
 	areControls     = flag.Bool("controls", false, "measure only what control = true and the quick pace change; -cells chooses by the names of the rows")
-	firstSeed       = flag.Uint64("seed", publishedSeed, "the first seed of -draw and -series; tune only on those below 1000000")
+	firstSeed       = newSeedFlag("seed", "the `number` of the first seed, instead of that of the published figures; tune only on those below 1000000")
 	planLines       = flag.String("plan", "", "add these lines of TOML to the plans of -draw and -series")
 
 	isScorecard   = flag.Bool("scorecard", false, "record the scorecard anew, and print its totals before and after; -runs and -cells choose among its seeds; with -seed, print those of another million instead")
@@ -71,7 +71,7 @@ func main() {
 }
 
 func runBenchmarkAndOutputReport() error {
-	isCustom := *deploymentsPerServiceOverride > 0 || *serviceProfileFilter != "" || *firstSeed != publishedSeed || *planLines != ""
+	isCustom := *deploymentsPerServiceOverride > 0 || *serviceProfileFilter != "" || firstSeed.isSet || *planLines != ""
 	if *shouldUpdateReport && isCustom {
 		return errors.New("-update writes all figures: leave out -runs, -cells, -seed and -plan")
 	}

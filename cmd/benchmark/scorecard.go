@@ -26,8 +26,8 @@ func recordScorecard() error {
 		return errors.New("-scorecard has its own plans: leave out -plan")
 	}
 	var million uint64
-	if *firstSeed != publishedSeed {
-		million = *firstSeed
+	if seed := firstSeed.or(publishedSeed); seed != publishedSeed {
+		million = seed
 	}
 	if million%harness.ReportingSeed != 0 {
 		return errors.New("with -scorecard, -seed must be a whole million, such as 2000000")

@@ -14,13 +14,13 @@ func measureRecordedSeries(pattern *regexp.Regexp) error {
 		return err
 	}
 	if *followsFirstDays {
-		days, err := judgeEach(moments.FindDays(recordings, *firstSeed, chooseSeedCount(1200), pattern), moments.Moment.JudgeDay)
+		days, err := judgeEach(moments.FindDays(recordings, firstSeed.or(publishedSeed), chooseSeedCount(1200), pattern), moments.Moment.JudgeDay)
 		if err != nil {
 			return err
 		}
 		return outputReport("later", moments.FormatDays(days))
 	}
-	found := moments.Find(recordings, *firstSeed, chooseSeedCount(2500), pattern)
+	found := moments.Find(recordings, firstSeed.or(publishedSeed), chooseSeedCount(2500), pattern)
 	if len(found) == 0 {
 		return errors.New("-cells matches no moment without trouble. Try 'as=traffic', 'as=mean', 'as=tripled' or a file's name")
 	}
