@@ -10,7 +10,6 @@ import (
 	"github.com/bakewatch/bakewatch/cmd/benchmark/internal/draw"
 )
 
-
 // drawGCPercent is lower than for the other runs, because a large service has a million samples.
 const drawGCPercent = 600
 
@@ -78,26 +77,6 @@ func measureDrawnWorkers() error {
 	}
 	_, err := fmt.Print(table)
 	return err
-}
-
-func measureControls(pattern *regexp.Regexp) error {
-	fmt.Print(draw.StoriesHead)
-	for _, story := range draw.Stories {
-		for _, setting := range draw.Settings {
-			if !pattern.MatchString(story.Name + " " + setting.Name) {
-				continue
-			}
-			judge := func(r draw.Release, ctx context.Context, lines string) (draw.Result, error) {
-				return r.Judge(ctx, setting.Lines+lines)
-			}
-			results, err := judgeEach(story.Find(firstSeed.or(publishedControlsSeed), chooseSeedCount(100)), judge)
-			if err != nil {
-				return err
-			}
-			fmt.Print(draw.FormatStory(story, setting, results))
-		}
-	}
-	return nil
 }
 
 func measureSituations(pattern *regexp.Regexp) error {

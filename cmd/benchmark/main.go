@@ -36,7 +36,7 @@ var (
 	isAftermathOnly = flag.Bool("aftermath", false, "measure only drawn days in which the truth changes after a decision; it takes the flags of -draw")
 	areDaysOnly     = flag.Bool("days", false, "measure only drawn runs of releases; it takes the flags of -draw")
 	areWorkers      = flag.Bool("workers", false, "measure only the false alarms of drawn queue workers, beside those of web services")
-	areControls     = flag.Bool("controls", false, "measure only what control = true and the quick pace change; -cells chooses by the names of the rows")
+	areControls     = flag.Bool("controls", false, "compare only the defaults, the quick pace, control = true, other tools and an oracle on the same releases; -cells chooses by the names of the rows")
 	firstSeed       = newSeedFlag("seed", "the `number` of the first seed, instead of that of the published figures; tune only on those below 1000000")
 	planLines       = flag.String("plan", "", "add these lines of TOML to the plans of -draw and -series")
 

@@ -2,6 +2,7 @@ package draw
 
 import (
 	"fmt"
+	"math"
 	"slices"
 	"strings"
 
@@ -20,103 +21,75 @@ const (
 // Settings are compared on the same releases.
 var Settings = []Setting{{"defaults", ""}, {"quick pace", quickLine}, {"quick pace and control", quickLine + controlLine}}
 
-// Story is one kind of release, for any service that could have a control.
-type Story struct {
-	Name   string
-	change func(*Release)
-}
+// These begin the tables of FormatStory and FormatPeer.
+const (
+	BadStoriesHead = `# Bad releases
 
-// Stories are those that a control or the pace can change.
-var Stories = []Story{
-	{"healthy, in an outage that no other service shows", withDistraction("unseen-outage", failingOrSlow...)},
-	{"bad, with late errors that spare the old version", withFault(fault{name: "late-errors", class: badLookalike, symptom: failing, apply: breakLateOn(onNew)})},
-	{"bad, with late errors that harm the old version too", withFault(fault{name: "late-shared-errors", class: badLookalike, symptom: failing, apply: breakLateOn(everywhere)})},
-	{"bad from the start, with errors that harm the old version too", withFault(fault{name: "breaks-both-versions", class: badLookalike, symptom: failing, apply: breakBothVersions})},
-	{"bad, with a steady 20% of errors and no earlier starts", withSteadyErrors},
-	{"healthy, with a cold start that halves every 15 to 90s", withDistraction("fading-start", failing)},
-	{"healthy, with a cold start that falls evenly for 2 to 5m", withEvenFade(2*minute, 5*minute)},
-	{"healthy, with a cold start that falls evenly for 5 to 10m", withEvenFade(5*minute, 10*minute)},
-	{"healthy, with any distraction", withAnyDistraction},
-	{"healthy and undisturbed", func(*Release) {}},
-}
+Times and failed requests count from the onset until the decision. The medians are of all releases.
+A release that stays live counts as the worst. So does a rollback before the onset, which is a false alarm.
 
-// minStoryRate gives one instance of most services enough requests to compare.
-const minStoryRate = 5
-
-// Find returns the story on the first services from a seed on that start processes, have a version label, and are busy enough.
-func (s Story) Find(first uint64, count int) (found []Release) {
-	for seed := first; len(found) < count; seed++ {
-		r := Release{seed: seed, service: New(seed).service, fault: noFault, distraction: noDistraction}
-		s.change(&r)
-		if starts(r.service) && r.service.hasVersions && r.service.rate >= minStoryRate && r.service.has(r.distraction.needs) {
-			found = append(found, r)
-		}
-	}
-	return found
-}
-
-func withFault(f fault) func(*Release) { return func(r *Release) { r.fault = f } }
-
-func withDistraction(name string, symptoms ...symptom) func(*Release) {
-	return func(r *Release) {
-		r.distraction = distractions[slices.IndexFunc(distractions, func(d distraction) bool { return d.name == name })]
-		r.trouble = drawTrouble(newDice(r.seed, "story"), symptoms)
-	}
-}
-
-func withAnyDistraction(r *Release) {
-	d := newDice(r.seed, "story")
-	r.distraction = pick(d, distractions...)
-	r.trouble = drawTrouble(d, r.distraction.symptoms)
-}
-
-func withSteadyErrors(r *Release) {
-	r.service.hasEarlierRelease = false
-	r.fault = fault{name: "steady-errors", class: plainlyBad, symptom: failing, apply: func(w *world, _ dice) {
-		w.harm(watched, always, trouble{failing: 0.2}, onNew)
-	}}
-}
-
-func withEvenFade(shortest, longest int) func(*Release) {
-	return func(r *Release) {
-		withDistraction("fading-start", failing)(r)
-		r.distraction.apply = func(w *world, d dice) {
-			length := d.seconds(shortest, longest)
-			w.notef("%s, gone after %s", w.coldTrouble(), duration(length))
-			w.fadeStart(func(age int) float64 { return max(0, 1-float64(age)/float64(length)) })
-		}
-	}
-}
-
-// StoriesHead begins the table of FormatStory.
-const StoriesHead = `| release | settings | drawn | rolled back | median time from the onset | paged | with a control | longest control |
-|---|---|---|---|---|---|---|---|
+| release | decided by | rolled back | false alarms | median time | median failed requests | paged | with a control | longest control |
+|---|---|---|---|---|---|---|---|---|
 `
+	HealthyStoriesHead = `
+# Healthy releases
 
-// FormatStory returns a row. Its median is of the releases that were rolled back.
+| release | decided by | rolled back | paged | with a control | longest control |
+|---|---|---|---|---|---|
+`
+)
+
+// FormatStory returns a row for Bakewatch.
 func FormatStory(story Story, setting Setting, results []Result) string {
-	var delays []int
+	var exposures []exposure
 	paged, controlled, longest := 0, 0, 0
 	for _, r := range results {
-		if r.isRolledBack() {
-			delays = append(delays, r.outcome.RolledBackAt-r.onsetAt)
-		}
+		exposures = append(exposures, r.exposure)
 		paged += int(oneIf(r.isPaged()))
 		controlled += int(oneIf(len(r.controls) > 0))
 		for _, run := range r.controls {
 			longest = max(longest, r.lengthOf(run))
 		}
 	}
-	slices.Sort(delays)
-	median, length := "", ""
-	if len(delays) > 0 {
-		median = duration(delays[len(delays)/2]).String()
-	}
+	length := ""
 	if controlled > 0 {
 		length = duration(longest).String()
 	}
-	row := fmt.Sprintf("| %s | %s | %d | %d | %s | %d | %d | %s |\n", story.Name, setting.Name, len(results), len(delays), median, paged, controlled, length)
+	row := fmt.Sprintf("| %s | %s | %s | %d | %d | %s |\n", story.Name, setting.Name, story.formatRollbacks(exposures), paged, controlled, length)
 	return strings.ReplaceAll(row, "  ", " ")
+}
+
+// FormatPeer lets the peer decide about each release, and returns its row.
+func FormatPeer(story Story, peer Peer, releases []Scrapes) string {
+	var exposures []exposure
+	for _, s := range releases {
+		exposures = append(exposures, s.world.measureExposure(s.users, peer.findRollback(s)))
+	}
+	return fmt.Sprintf("| %s | %s | %s | | | |\n", story.Name, peer.Name, story.formatRollbacks(exposures))
+}
+
+func (s Story) formatRollbacks(all []exposure) string {
+	var delays, failed []int
+	early := 0
+	for _, e := range all {
+		switch {
+		case e.rolledBackAt <= e.onsetAt:
+			early++
+		case e.rolledBackAt < forever:
+			delays = append(delays, e.rolledBackAt-e.onsetAt)
+			failed = append(failed, int(math.Round(e.failedRequests)))
+		}
+	}
+	if !s.IsBad() {
+		return fmt.Sprintf("%d of %d", early+len(delays), len(all))
+	}
+	slices.Sort(delays)
+	slices.Sort(failed)
+	medians := "never | unbounded"
+	if middle := len(all) / 2; middle < len(delays) {
+		medians = fmt.Sprintf("%s | %d", duration(delays[middle]), failed[middle])
+	}
+	return fmt.Sprintf("%d of %d | %d | %s", len(delays), len(all), early, medians)
 }
 
 // lengthOf counts one that wasn't stopped until the end of the run.

@@ -34,16 +34,15 @@ func (w *world) judgeSamples(ctx context.Context, sampler *harness.Sampler, user
 	s := &stage{Sampler: sampler, release: w.Release, users: users}
 	err := w.watch(ctx, s, planLines, &result)
 	result.controls = s.controls
-	for t := 0; t < min(result.outcome.RolledBackAt, w.endsAt()); t += tick {
-		result.failedRequests += s.users[t].countFailed(w.service.demand(t))
-	}
+	result.failedRequests = w.countFailed(s.users, span{0, result.outcome.RolledBackAt})
+	result.exposure = w.measureExposure(s.users, result.outcome.RolledBackAt)
 	return result, cmp.Or(err, s.Err())
 }
 
 func (w *world) newResult(users map[int]experience) Result {
 	return Result{
 		release: w.Release, notes: w.notes, class: w.classify(), firstWorkAt: w.rollout.firstWorkAt, graveAt: w.findGraveHarm(users),
-		onsetAt: max(w.rollout.firstWorkAt, w.distracted.from, w.lateFaultAt), lastAt: w.endsAt(),
+		lastAt:  w.endsAt(),
 		faultAt: max(w.faultAt, w.rollout.endsAt), beganAt: w.faultAt, outcome: harness.NewOutcome(watched), fingerprint: &fingerprint{},
 	}
 }

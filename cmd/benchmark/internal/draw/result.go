@@ -18,7 +18,8 @@ type Result struct {
 	firstWorkAt, graveAt int
 	faultAt              int // when the fault is on all new instances
 	beganAt              int // 0: with the deployment
-	onsetAt, lastAt      int // of its trouble, and of its world
+	lastAt               int // of its world
+	exposure             exposure
 	controls             control.Runs
 	outcome              harness.Outcome
 	fingerprint          *fingerprint

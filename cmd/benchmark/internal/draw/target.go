@@ -22,6 +22,9 @@ type target struct {
 	handlers      []*handler
 	counters      map[*harness.Series]*counter
 
+	// For peers: all requests but probes, until now and until the last scrape.
+	served, scraped requestCounts
+
 	usageChanges                []func(*usage)
 	memory, handles, maxHandles *harness.Series
 }
@@ -143,12 +146,15 @@ func (p *target) count(f flow) {
 		h.answered.add(float64(requests - failed - refused))
 	}
 	if !f.route.isProbe || !p.service.hasRoutes {
-		h.observe(p.dice, requests, p.service.medianOf(f.route)*f.slowness/p.speed, f.delay)
+		drawn := harness.DrawDurations(p.dice.RandomStream, requests, p.service.medianOf(f.route)*f.slowness/p.speed, f.delay)
+		h.observe(requests, drawn)
+		if !f.route.isProbe {
+			p.served.add(requestCounts{total: float64(requests), failed: float64(failed), buckets: drawn.Buckets})
+		}
 	}
 }
 
-func (h *handler) observe(d dice, requests int, median, delay float64) {
-	drawn := harness.DrawDurations(d.RandomStream, requests, median, delay)
+func (h *handler) observe(requests int, drawn harness.Durations) {
 	h.count.add(float64(requests))
 	h.sum.add(drawn.Seconds)
 	for i, bucket := range h.buckets {
@@ -180,6 +186,9 @@ func (p *target) advance(t int) {
 
 func (p *target) scrape(t int) {
 	isUp := p.runs(t) && !p.unscraped.has(t)
+	if isUp {
+		p.scraped = p.served
+	}
 	p.wasListed = p.listed.has(t)
 	p.up.Write(t, oneIf(isUp), p.wasListed)
 	p.startTime.Write(t, float64(harness.TimeOf(p.startedAt).Unix()), isUp && !p.service.lacksStartTimes)
