@@ -20,9 +20,9 @@ const repositoryRoot = shippedConfigFolder + "/.."
 var correctedResults = map[string]map[string]string{
 	"2793bf27": {
 		"429 and unmatched routes never count":                               "whatever takes their place",
-		"a breach stays when its metric ends":                                "More CPU a request is a remark",
+		"a breach stays when its metric ends":                                "More CPU per request is a remark",
 		"someone who restarts all instances is asked at most":                "an occasional restart that loses nothing",
-		"fresh instances of the old version that fail too clear the new one": "Trouble of both versions since the deployment asks",
+		"fresh instances of the old version that fail too clear the new one": "If both versions have been degraded since the deployment, you are asked",
 	},
 	"78288b18": {"the route recovers after the rollback": "end the bad version's series at its rollback"},
 	"78c15f63": {"the route recovers after the rollback": "end the bad version's series at its rollback"},
