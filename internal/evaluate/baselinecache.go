@@ -60,9 +60,9 @@ const (
 	// maxInstantsOfShortRequest tells minutes from days.
 	maxInstantsOfShortRequest = 250
 	// maxReadingGroups limits how many pictures hold their past at once. Half an hour takes at least 150 kB.
-	maxReadingGroups = 200
+	maxReadingGroups = 100
 	// maxGroupsWithDays is for those of them that have come to their days, which take megabytes. Fewer would share fewer queries.
-	maxGroupsWithDays = 25
+	maxGroupsWithDays = 12
 	// samplesPerInstant take as much memory as an instant with one.
 	samplesPerInstant = 4
 )

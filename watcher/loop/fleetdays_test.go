@@ -48,7 +48,7 @@ func (r *daysRecorder) countReaders() (all, mostAtOnce int) {
 }
 
 func TestBaselineCacheLetsFewServicesHoldDaysAtOnce(t *testing.T) {
-	const services, allowed = 60, 25
+	const services, allowed = 30, 12
 	recorder := &daysRecorder{healthyFleetSampler: newHealthyFleetSampler(t, fleetDeployedAt)}
 	owner, runInterval := startFleet(t, recorder)
 	deployFleet(t, owner, services)
