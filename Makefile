@@ -5,8 +5,9 @@ SHELL     := bash
 GO        ?= go
 TOOL      := $(GO) tool -modfile=tools/go.mod
 # internal/version names each commit. The program that says so must run on this machine.
-VERSION   ?= $(shell GOOS= GOARCH= $(GO) run ./internal/version/describe)
-REVISION  ?= $(shell git rev-parse HEAD 2>/dev/null)
+# Only arguments of make override these: a $VERSION from the last upgrade must not name new code.
+VERSION    = $(shell GOOS= GOARCH= $(GO) run ./internal/version/describe)
+REVISION   = $(shell git rev-parse HEAD 2>/dev/null)
 LINKED     = github.com/bakewatch/bakewatch/internal/version.linked
 LDFLAGS    = -s -w -X $(LINKED)Version=$(VERSION) -X $(LINKED)Revision=$(REVISION)
 # For make dist: its version, the platforms (default: all four), and the image that the packaged chart uses by default.

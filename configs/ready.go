@@ -20,7 +20,7 @@ type ReadyKeys struct {
 	RequiredVotesByGroup  map[string]int       `toml:"approvals" doc:"How many people of each group must approve, once the tests have passed."`
 	WindowCalendars       []string             `toml:"window" doc:"Calendars, of which one must be on at the release."`
 	WorkingHoursCalendars []string             `toml:"working_hours" doc:"Calendars, of which one must be on when the bake ends."`
-	StakeholderNotices    []stakeholderNotice  `toml:"tell_stakeholders" doc:"\"before\" the release, at the \"release\", or both. They always hear of a rollback and of the recovery."`
+	StakeholderNotices    []stakeholderNotice  `toml:"tell_stakeholders" doc:"\"before\" the release, at the \"release\", or both. They are always notified of a rollback and of the recovery."`
 	Elsewhere             []string             `toml:"elsewhere" doc:"Environments whose rollback of the version blocks, if block has elsewhere. Others only warn. Default: all."`
 	Waves                 [][]string           `toml:"waves" doc:"Lists of environments, in the order of a release. A version must have passed in all earlier waves. Environments that aren't listed come last."`
 	SoakDuration          rules.Duration       `toml:"soak" doc:"How long a version must stay live in each earlier wave after it has passed there."`

@@ -57,6 +57,8 @@ func TestScreenshotsShowTheDemosQuestion(t *testing.T) {
 	b := startBrowser(t)
 	b.do(chromedp.EmulateViewport(1280, 900))
 	b.openDemoWithQuestion()
+	// The picture ends with the question, so that it fits on the README's first screen.
+	b.do(chromedp.EmulateViewport(1280, evaluateInBrowser[int64](b, `Math.floor(document.querySelector(".question").getBoundingClientRect().bottom)`)))
 	for scheme, name := range map[string]string{"light": "dashboard.png", "dark": "dashboard-dark.png"} {
 		b.useColorScheme(scheme)
 		if err := os.WriteFile(filepath.Join(repositoryRoot, "docs", name), runInBrowser(b, chromedp.CaptureScreenshot()), 0o644); err != nil {

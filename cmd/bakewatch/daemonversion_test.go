@@ -28,7 +28,8 @@ func TestARefusalSaysThatTheDaemonIsOlder(t *testing.T) {
 	} {
 		b := newCLITest(t)
 		b.fakeDesk.injectedErr, b.fakeDesk.isOlder = c.err, c.isOlder
-		stderr := b.runAndExpectExitCode(exitCodeFailed, "disarm", "--reason", "outage", "--as", "ana").stderr
+		b.runAndExpectExitCode(exitCodeFailed, "disarm", "--reason", "outage", "--as", "ana")
+		stderr := b.stderr.String()
 		saysSo := strings.Contains(stderr, "too old for this command: it is 0.3.0 or earlier, and this is "+version.Current().Version)
 		if saysSo != c.saysSo || !strings.Contains(stderr, c.err.Error()) {
 			t.Errorf("%+v: %s", c, stderr)

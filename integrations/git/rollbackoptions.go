@@ -19,7 +19,7 @@ type rollbackOptions struct {
 	Repository  string    `toml:"repository" json:"repository,omitempty" doc:"One of the executor's repositories. Default: that of Argo CD or Flux, or the only one."`
 	Branch      string    `toml:"branch" json:"branch,omitempty" doc:"Default: that of Argo CD or Flux, or the default branch."`
 	Path        string    `toml:"path" json:"path,omitempty" doc:"File or folder with the version. Default: that of Argo CD or Flux, or the root."`
-	MorePaths   []string  `toml:"more_paths" json:"more_paths,omitempty" doc:"Other files in which the version must go back too."`
+	MorePaths   []string  `toml:"more_paths" json:"more_paths,omitempty" doc:"Other files in which the version must be restored too."`
 	Key         string    `toml:"key" json:"key,omitempty" doc:"Where the version stands in the file, such as image.tag. Default: found by the image."`
 	Image       string    `toml:"image" json:"image,omitempty" doc:"The image whose tag is the version. Default: that of the workload, or the one named like the service."`
 	OnlyVersion bool      `toml:"only_version" json:"only_version,omitempty" doc:"Sets only the version. By default, Bakewatch proposes to revert the whole commit if the release changed more than the version."`
