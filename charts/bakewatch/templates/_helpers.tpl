@@ -6,8 +6,25 @@
 {{ .Values.existingSecret | default (print (include "bakewatch.name" .) "-access") }}
 {{- end }}
 
-{{- define "bakewatch.labels" -}}
+{{- /* An upgrade can't change a Deployment's selector. */}}
+{{- define "bakewatch.selector" -}}
 app.kubernetes.io/name: bakewatch, app.kubernetes.io/instance: {{ quote .Release.Name }}
+{{- end }}
+
+{{- /* It is empty if the image has only a digest. */}}
+{{- define "bakewatch.imageTag" }}
+{{- $image := .Values.image | default "" }}
+{{- splitList "@" $image | first | regexFind ":[^:/]+$" | trimPrefix ":" | default (contains "@" $image | ternary "" "latest") }}
+{{- end }}
+
+{{- /* The version is the image's, because old values can name an old image. */}}
+{{- define "bakewatch.versionLabels" -}}
+app.kubernetes.io/version: {{ include "bakewatch.imageTag" . | default .Chart.AppVersion | replace "+" "_" | trunc 63 | trimAll "-_." | quote }}
+{{- with .Chart.Annotations.revision }}, bakewatch.dev/chart-revision: {{ quote . }}{{ end }}
+{{- end }}
+
+{{- define "bakewatch.labels" -}}
+{{ include "bakewatch.selector" . }}, {{ include "bakewatch.versionLabels" . }}
 {{- end }}
 
 {{- /* Kubernetes takes only text where --set makes true or 1. */}}

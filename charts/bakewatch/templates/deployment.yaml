@@ -1,6 +1,8 @@
 {{- $v := .Values }}
 {{- $name := include "bakewatch.name" . }}
 {{- $labels := include "bakewatch.labels" . }}
+{{- $selector := include "bakewatch.selector" . }}
+{{- $versionLabels := printf "{%s}" (include "bakewatch.versionLabels" .) | fromYaml }}
 {{- $hasStandby := and $v.nats.url $v.nats.standby }}
 {{- $secrets := concat ($v.secrets | default list) (list $v.nats.nkeySecret $v.nats.credsSecret $v.nats.passwordSecret $v.nats.tokenSecret) | compact | uniq }}
 apiVersion: apps/v1
@@ -18,11 +20,11 @@ spec:
   strategy: {type: Recreate}   # only one pod can open the store
   {{- end }}
   selector:
-    matchLabels: { {{- $labels -}} }
+    matchLabels: { {{- $selector -}} }
   template:
     metadata:
-      labels: { {{- $labels }}
-        {{- range $key, $value := $v.podLabels }}
+      labels: { {{- $selector }}
+        {{- range $key, $value := mergeOverwrite $versionLabels ($v.podLabels | default dict) }}
           {{- if has $key (list "app.kubernetes.io/name" "app.kubernetes.io/instance" "bakewatch.dev/active") }}
             {{- fail (printf "podLabels: leave out %s, by which the Services find the pods" $key) }}
           {{- end }}, {{ toJson $key }}: {{ include "bakewatch.text" $value }}
@@ -43,7 +45,7 @@ spec:
           maxSkew: 1
           whenUnsatisfiable: ScheduleAnyway
           labelSelector:
-            matchLabels: { {{- $labels -}} }
+            matchLabels: { {{- $selector -}} }
       {{- end }}
       containers:
         - name: bakewatch
@@ -115,5 +117,5 @@ spec:
   maxUnavailable: 1
   unhealthyPodEvictionPolicy: AlwaysAllow
   selector:
-    matchLabels: { {{- $labels -}} }
+    matchLabels: { {{- $selector -}} }
 {{- end }}

@@ -11,7 +11,7 @@ metadata:
   labels: { {{- include "bakewatch.labels" . -}} }
 spec:
   podSelector:
-    matchLabels: { {{- include "bakewatch.labels" . -}} }
+    matchLabels: { {{- include "bakewatch.selector" . -}} }
   policyTypes: [Ingress]
   {{- /* A rule without peers would let everyone in. */}}
   {{- with $peers }}

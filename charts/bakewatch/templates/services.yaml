@@ -1,5 +1,6 @@
 {{- $name := include "bakewatch.name" . }}
 {{- $labels := include "bakewatch.labels" . }}
+{{- $selector := include "bakewatch.selector" . }}
 # The dashboard and the API, which only the active replica serves.
 apiVersion: v1
 kind: Service
@@ -8,7 +9,7 @@ metadata:
   namespace: {{ quote .Release.Namespace }}
   labels: { {{- $labels -}} }
 spec:
-  selector: { {{- $labels }}{{ if .Values.nats.url }}, bakewatch.dev/active: "true"{{ end -}} }
+  selector: { {{- $selector }}{{ if .Values.nats.url }}, bakewatch.dev/active: "true"{{ end -}} }
   ports:
     - {name: http, port: 9595, targetPort: http}
 ---
@@ -20,7 +21,7 @@ metadata:
   namespace: {{ quote .Release.Namespace }}
   labels: { {{- $labels }}, app.kubernetes.io/component: replicas}
 spec:
-  selector: { {{- $labels -}} }
+  selector: { {{- $selector -}} }
   ports:
     - {name: http, port: 9595, targetPort: http}
 {{- if .Values.serviceMonitor.enabled }}
@@ -33,7 +34,7 @@ metadata:
   labels: {{ toJson .Values.serviceMonitor.labels }}
 spec:
   selector:
-    matchLabels: { {{- $labels }}, app.kubernetes.io/component: replicas}
+    matchLabels: { {{- $selector }}, app.kubernetes.io/component: replicas}
   jobLabel: app.kubernetes.io/name
   endpoints:
     - port: http
