@@ -1,4 +1,4 @@
-# Required: Bakewatch's image in a registry, with its tag or digest.
+# Required: Bakewatch's image in a registry, with its tag or digest. Change it with each new version: see docs/upgrade.md.
 image: ""
 imagePullSecrets: []
 
@@ -49,7 +49,7 @@ serviceAccount:
   annotations: {}   # such as eks.amazonaws.com/role-arn
 
 helm:
-  # Take a failed Helm release back as a whole, with helm rollback. Helm keeps its history in Secrets and applies every
+  # Roll a failed Helm release back as a whole, with helm rollback. Helm keeps its history in Secrets and applies every
   # object again. So Bakewatch may then read and write ALL SECRETS, and create and delete workloads, volume claims and more,
   # in the protected namespaces. With clusterWide, that amounts to cluster-admin.
   rollback: false
