@@ -67,11 +67,24 @@ func (v podVolume) readFiles(t *testing.T, cluster *kubetest.Cluster, namespace 
 
 func startDaemonOfPod(t *testing.T, cluster *kubetest.Cluster, namespace, pod string, env ...string) *podDaemon {
 	t.Helper()
+	self, err := os.Executable()
+	if err != nil {
+		t.Fatal(err)
+	}
+	return startProgramOfPod(t, self, t.TempDir(), cluster, namespace, pod, env...)
+}
+
+// startProgramOfPod keeps the store that an earlier pod has left below root.
+func startProgramOfPod(t *testing.T, program, root string, cluster *kubetest.Cluster, namespace, pod string, env ...string) *podDaemon {
+	t.Helper()
+	if err := os.RemoveAll(filepath.Join(root, "etc", "bakewatch")); err != nil {
+		t.Fatal(err)
+	}
 	address, err := freeport.Reserve(t.Context())
 	if err != nil {
 		t.Fatal(err)
 	}
-	d := &podDaemon{root: t.TempDir(), address: address.String()}
+	d := &podDaemon{root: root, address: address.String()}
 	moved := strings.NewReplacer("/etc/", d.root+"/etc/", "/var/", d.root+"/var/", "0.0.0.0:9595", d.address, `"127.0.0.1:4222"`, `"127.0.0.1:0"`, "$(POD)", pod)
 	spec := readClusterObject[podOfDaemon](t, cluster, namespace, "pod/"+pod).Spec
 	folders := map[string]string{}
@@ -90,7 +103,7 @@ func startDaemonOfPod(t *testing.T, cluster *kubetest.Cluster, namespace, pod st
 		}
 	})
 	args := strings.Fields(moved.Replace(strings.Join(spec.Containers[0].Args, " ")))
-	d.testProcess = startBakewatchTestProcess(t, d.root, log, append(env, "KUBECONFIG="+kubeconfig), args...)
+	d.testProcess = startTestProgram(t, program, d.root, log, append(env, "KUBECONFIG="+kubeconfig), args...)
 	pollUntilTrue(t, time.Second, patience, "the pod's probe passes", func() bool {
 		select {
 		case <-d.exitedCh:
