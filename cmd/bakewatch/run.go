@@ -76,7 +76,7 @@ func (p *cliProgram) runDaemon(ctx context.Context, file, replica, pod string, l
 
 // maxHeapGrowthPercent is how much the heap may grow between two garbage collections. Go's default of 100 doubles the
 // memory of thousands of watches. Less room costs CPU.
-const maxHeapGrowthPercent = 50
+const maxHeapGrowthPercent = 30
 
 func limitHeapGrowthUnlessConfigured() {
 	if os.Getenv("GOGC") == "" && os.Getenv("GOMEMLIMIT") == "" {
