@@ -6,7 +6,7 @@ GO        ?= go
 TOOL      := $(GO) tool -modfile=tools/go.mod
 # internal/version names each commit. The program that says so must run on this machine.
 # Only arguments of make override these: a $VERSION from the last upgrade must not name new code.
-VERSION    = $(shell GOOS= GOARCH= $(GO) run ./internal/version/describe)
+VERSION    = $(shell GOOS= GOARCH= $(GO) run ./cmd/internal/checkoutversion)
 REVISION   = $(shell git rev-parse HEAD 2>/dev/null)
 LINKED     = github.com/bakewatch/bakewatch/internal/version.linked
 LDFLAGS    = -s -w -X $(LINKED)Version=$(VERSION) -X $(LINKED)Revision=$(REVISION)

@@ -1,4 +1,4 @@
-// Command describe prints the version of this checkout, for the Makefile.
+// Command checkoutversion prints the version of this checkout, for the Makefile.
 //
 // It asks Git, because Go's own record counts any untracked file as a change, such as your values.yaml.
 package main
