@@ -58,7 +58,7 @@ func upgradeChart(t *testing.T, previous, next builtRelease) {
 	}
 	c.useRelease(next)
 	c.expectIn(c.follow("See which version runs"), previousBuildRevision)
-	c.expectIn(c.follow("The Helm chart"), "bakewatch "+next.version+" ", "2.0.0")
+	c.expectIn(c.follow("The Helm chart"), "daemon "+next.version+" ", "2.0.0")
 	expectRunning(next)
 	c.run("bakewatch journal verify *.backup")
 	c.expectIn(c.run("kubectl get pods --namespace bakewatch --show-labels"), "app.kubernetes.io/version="+next.version, "chart-revision=")

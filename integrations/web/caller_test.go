@@ -67,7 +67,7 @@ func TestRoutesOfCommandsGiveNoTokenARight(t *testing.T) {
 	}{
 		"a token learns its source":               {closed, token, "caller", http.StatusOK, `"source":"ci","may_read":true,"events_path":"/events/ci"`},
 		"a login learns its person":               {closed, ana, "caller", http.StatusOK, `"person":"ana"`},
-		"a login without a person is valid":       {withoutPeople, ana, "caller", http.StatusOK, `{"api":"bakewatch","events_path":"/events"}`},
+		"a login without a person is valid":       {withoutPeople, ana, "caller", http.StatusOK, `{"api":"bakewatch","events_path":"/events","build":{"version":"`},
 		"a wrong token fails on an open server":   {open, wrongToken, "caller", http.StatusUnauthorized, "not-logged-in"},
 		"a person reads the journal":              {closed, ana, "journal", http.StatusOK, `"seq":7,"hash":"ab"`},
 		"a person exports the journal":            {closed, ana, "journal/export", http.StatusOK, `"intact":true`},
