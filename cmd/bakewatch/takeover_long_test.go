@@ -205,11 +205,12 @@ func testReplicaWithExpiredLeaseChangesNothing(t *testing.T) {
 		after := entries[len(entries)-1].Seq
 		p.initialStandbyDaemon.stopGracefully()
 		expectTrueWithin(t, patience, "a is active again", func() bool { return strings.Count(p.initialActiveLog.String(), "this replica is active") == 2 })
+		entries = p.expectFinalOutcomeAndInvariants(d, c.want) // asks the daemon
 		p.initialActiveDaemon.stopGracefully()
 		if calls := readTestFileLines(t, p.Dir, "calls"); len(calls) != c.calls {
 			t.Errorf("the executor was called %d times, want %d", len(calls), c.calls)
 		}
-		if entries := p.expectFinalOutcomeAndInvariants(d, c.want); entries[len(entries)-1].Seq != after && entries[len(entries)-1].Kind != watcher.EntryNotificationDeliveryEnded {
+		if entries[len(entries)-1].Seq != after && entries[len(entries)-1].Kind != watcher.EntryNotificationDeliveryEnded {
 			t.Errorf("there are entries after the end:\n%s", formatEntriesForTestFailure(entries))
 		}
 	})
