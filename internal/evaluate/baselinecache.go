@@ -65,6 +65,10 @@ const (
 	maxGroupsWithDays = 12
 	// samplesPerInstant take as much memory as an instant with one.
 	samplesPerInstant = 4
+	// instantsPerSeries take as much memory as its labels do, in all their copies between the server and the reader.
+	instantsPerSeries = 30
+	// maxWeightOfLabels keeps a large service from waiting for an empty pool.
+	maxWeightOfLabels = maxCachedBaselineInstants / 4
 )
 
 // weightOfQuery returns the memory that one query of the rule's request takes, in instants.
@@ -74,12 +78,14 @@ func (f *Progress) weightOfQuery() int {
 		return r.InstantCount()
 	}
 	// The other answers have about as many samples together as the largest.
-	ofSamples := r.InstantCount() * 2 * f.Group.Reader.ExpectedSeries() / samplesPerInstant
+	series := 2 * f.Group.Reader.ExpectedSeries()
+	ofSamples := r.InstantCount() * series / samplesPerInstant
+	ofLabels := min(series*instantsPerSeries, maxWeightOfLabels)
 	atOnce := maxReadingGroups
 	if f.learning.readsDays {
 		atOnce = maxGroupsWithDays
 	}
-	return max(r.InstantCount()*len(r.Queries)+ofSamples, maxCachedBaselineInstants/atOnce) / len(r.Queries)
+	return max(r.InstantCount()*len(r.Queries)+ofSamples+ofLabels, maxCachedBaselineInstants/atOnce) / len(r.Queries)
 }
 
 func (p *pool) addToQueue(f *Progress) {

@@ -152,3 +152,22 @@ func TestVersionThatWritesRawPathsIsStillCounted(t *testing.T) {
 		expect(t, "routes are unknown", isTooLarge(last.Split(picture.Errors, picture.ByRoute).Err), true)
 	}
 }
+
+func TestTheLastRequestSaysHowManyCountersItReads(t *testing.T) {
+	t.Parallel()
+	w := steadyWeek()
+	w.source.Depth = NoPast
+	reader := NewReader(w.source, w.deployment, w.deployment.OccurredAt)
+	var expected, largest int
+	for r, ok := reader.NextRequest(); ok; r, ok = reader.NextRequest() {
+		expected, largest = reader.ExpectedSeries(), 0
+		results := w.ask(t, r)
+		for _, ofQuery := range results {
+			largest = max(largest, len(ofQuery[0].Samples))
+		}
+		reader.Learn(results, picture.Periods{})
+	}
+	if expected == 0 || largest > 2*expected || expected > 2*largest {
+		t.Errorf("it expects %d series, and gets %d", expected, largest)
+	}
+}

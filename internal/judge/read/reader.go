@@ -93,13 +93,15 @@ func (r *Reader) startPresent() {
 func (r *Reader) prime() {
 	r.startPresent()
 	p := r.present.newPrimer(0)
-	r.history.passes = append(r.history.passes, newInstantPass(p.queries(), r.start, func(results []rules.QueryResult) {
+	instant := newInstantPass(p.queries(), r.start, func(results []rules.QueryResult) {
 		if r.present.adaptTo(p.start, results) {
 			r.prime()
 		} else {
 			p.read(r.start, results)
 		}
-	}))
+	})
+	instant.returned = p.expectSeries()
+	r.history.passes = append(r.history.passes, instant)
 }
 
 // all yields the reader and its related ones.

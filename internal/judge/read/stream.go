@@ -279,6 +279,20 @@ func (s *stream) newPrimer(later time.Duration) *primer {
 
 func (p *primer) queries() []rules.Query { return expand(slices.Concat(p.start, p.recall)) }
 
+// expectSeries returns about how many its largest answer has. Unlike the rest of the past, it may read each counter.
+func (p *primer) expectSeries() (most int) {
+	for _, t := range p.stream.tables {
+		switch size := p.stream.layout.sizes[t.subject]; t.detail {
+		case bySeries:
+			most = max(most, size.series)
+		case byInstance:
+			most = max(most, size.sums)
+		case summed:
+		}
+	}
+	return most
+}
+
 func (p *primer) read(at time.Time, results []rules.QueryResult) {
 	s, split := p.stream, min(len(results), len(p.start))
 	s.count(at.Add(-maxGap), p.recall, results[split:])
