@@ -30,8 +30,9 @@ func TestARefusalSaysThatTheDaemonIsOlder(t *testing.T) {
 		b.fakeDesk.injectedErr, b.fakeDesk.isOlder = c.err, c.isOlder
 		b.runAndExpectExitCode(exitCodeFailed, "disarm", "--reason", "outage", "--as", "ana")
 		stderr := b.stderr.String()
-		saysSo := strings.Contains(stderr, "too old for this command: it is 0.3.0 or earlier, and this is "+version.Current().Version)
-		if saysSo != c.saysSo || !strings.Contains(stderr, c.err.Error()) {
+		saysSo := strings.Contains(stderr, "too old for this command")
+		namesBoth := strings.Contains(stderr, "it is 0.3.0 or earlier, and this is "+version.Current().Version)
+		if saysSo != c.saysSo || namesBoth != c.saysSo || !strings.Contains(stderr, c.err.Error()) {
 			t.Errorf("%+v: %s", c, stderr)
 		}
 	}
