@@ -35,7 +35,7 @@ func (e *olderDaemonError) advise() string {
 	return fmt.Sprintf("the daemon may be too old for this command: it is %s, and this is %s; if so, upgrade the daemon", e.daemon.Describe(), version.Current().Version)
 }
 
-// noteOlderDaemon marks any refusal by an older daemon. To that, a newer flag or answer is only a mistake, so its own words mislead.
+// noteOlderDaemon marks any refusal by an older daemon. It takes a newer flag or answer for a mistake, so its reason can mislead.
 func noteOlderDaemon(ctx context.Context, desk watcher.Desk, failure error) error {
 	if !errors.Is(failure, watcher.ErrInvalidRequest) && !errors.Is(failure, watcher.ErrRefused) {
 		return failure

@@ -14,12 +14,13 @@ import (
 // deployment. Until it is done, the rule is inconclusive and its evaluations wait.
 type learning struct {
 	*judge.Baseline
-	failureCount         int  // of those at which the server answered other queries
-	holdsLongResults     bool // of earlier requests
-	readsDays, holdsDays bool // with this request or an earlier one; with an earlier one
-	isQueued             bool
-	requestedSeries      []*pastSeries // one per query of the request; nil: it waits for its turn
-	isProcessingResults  bool          // Learn is running in the background
+	failureCount        int  // of those at which the server answered other queries
+	holdsLongResults    bool // of earlier requests
+	readsDays           bool // this request or an earlier one is about days
+	holdsDays           bool // an earlier one was
+	isQueued            bool
+	requestedSeries     []*pastSeries // one per query of the request; nil: it waits for its turn
+	isProcessingResults bool          // Learn is running in the background
 }
 
 // Queue queues the rules that have no baseline yet, and their stand-ins. After a failure they retry at the next instant.
