@@ -41,6 +41,14 @@ func measureAftermaths(pattern *regexp.Regexp) error {
 	return outputReport("aftermath", draw.FormatAftermathReport(results))
 }
 
+func measureRetellings(pattern *regexp.Regexp) error {
+	results, err := judgeMatchingDays(pattern, firstSeed.or(publishedRetellingsSeed), chooseSeedCount(100), draw.NewRetellings, draw.Retellings.Judge)
+	if err != nil {
+		return err
+	}
+	return outputReport("retellings", draw.FormatRetellingsReport(results))
+}
+
 func judgeMatchingDays[D fmt.Stringer, R judged](pattern *regexp.Regexp, first uint64, count int, drawDays func(seed uint64) D, judge func(D, context.Context, string) (R, error)) ([]R, error) {
 	var chosen []D
 	for i := range count {

@@ -10,10 +10,11 @@ import (
 
 // The first seeds of the figures in the docs.
 const (
-	publishedSeed          = harness.ReportingSeed + draw.FirstFullSeed
-	publishedDaysSeed      = 1_400_000
-	publishedAftermathSeed = 1_500_000
-	publishedControlsSeed  = 8_100_000
+	publishedSeed           = harness.ReportingSeed + draw.FirstFullSeed
+	publishedDaysSeed       = 1_400_000
+	publishedAftermathSeed  = 1_500_000
+	publishedRetellingsSeed = 1_600_000
+	publishedControlsSeed   = 8_100_000
 )
 
 // So many services does -days draw, without and with -seed.

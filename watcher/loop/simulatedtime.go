@@ -82,7 +82,11 @@ func (s *Simulation) finishBackgroundTasks(ctx context.Context) {
 	o.tasks.Settle(ctx)
 	o.lanes.Environments.Tell(ctx, o.Now(), o.applyInputAndStartRollback)
 	for len(s.endedRollbacks) < o.runningRollbackCount {
-		end := <-o.endedRollbacksCh
-		s.endedRollbacks[end.lane] = end
+		select {
+		case end := <-o.endedRollbacksCh:
+			s.endedRollbacks[end.lane] = end
+		case report := <-o.tasks.Requests: // of a rollback, which waits for it
+			report(ctx)
+		}
 	}
 }

@@ -1,5 +1,5 @@
 // Package simulation runs the daemon's own loop, rules and authority on a simulated clock. The journal is in memory,
-// rollbacks succeed without touching anything, and messages are sent nowhere.
+// and messages are sent nowhere. By default, rollbacks succeed without touching anything.
 //
 // Start reading at Simulation.AdvanceTo.
 package simulation
@@ -22,8 +22,9 @@ import (
 
 // Config configures a Simulation. Everything after BuildRules is optional.
 type Config struct {
-	Start      time.Time
-	Plans      []rules.Plan
+	Start time.Time
+	Plans []rules.Plan
+	// Sampler may be a loop.RollbackRunner too. Then it stands for the whole platform: it rolls back, and says what is live.
 	Sampler    rules.Sampler
 	BuildRules func(rules.Plan) ([]rules.Rule, error)
 
@@ -85,6 +86,9 @@ func (s *Simulation) startLoop(ctx context.Context) (err error) {
 	var runner loop.RollbackRunner = PretendRollbackRunner{}
 	if c.StartsControls {
 		runner = pretendStarter{}
+	}
+	if platform, isPlatform := c.Sampler.(loop.RollbackRunner); isPlatform {
+		runner = platform
 	}
 	s.loop, err = loop.NewSimulation(ctx, loop.Config{
 		ReplicaName: "simulation", Journal: s.journal, Sampler: c.Sampler, Now: s.Now, BuildRules: c.BuildRules,

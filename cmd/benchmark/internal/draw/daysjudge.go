@@ -98,14 +98,14 @@ func (r *daysRun) live(ctx context.Context, v version) error {
 			return err
 		}
 	}
-	this.couldBeRolledBack = r.canPersonRollBack()
+	this.couldBeRolledBack = canPersonRollBack(r.daemon, r.plan)
 	return nil
 }
 
 // canPersonRollBack gives the order to a copy of the lane. It must lead to a question, or to a call of the executor.
-func (r *daysRun) canPersonRollBack() bool {
-	l, order := r.daemon.Lane(watchedLane), &watcher.PersonRequest{RequestedBy: "ana"}
-	in := watcher.LaneInput{Now: r.daemon.Now(), RollbackRequest: order, PlanToReopen: r.plan}
+func canPersonRollBack(daemon *simulation.Simulation, plan *rules.Plan) bool {
+	l, order := daemon.Lane(watchedLane), &watcher.PersonRequest{RequestedBy: "ana"}
+	in := watcher.LaneInput{Now: daemon.Now(), RollbackRequest: order, PlanToReopen: plan}
 	if l.OpenWatch == nil {
 		past, err := l.FindWatchToReopen()
 		if err != nil || l.LastWatched() == nil {

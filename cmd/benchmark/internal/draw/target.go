@@ -1,6 +1,7 @@
 package draw
 
 import (
+	"cmp"
 	"fmt"
 
 	"github.com/bakewatch/bakewatch/cmd/benchmark/internal/harness"
@@ -10,6 +11,7 @@ import (
 type target struct {
 	*instance
 	service service
+	label   string // of its version
 	store   *harness.Store
 	dice    dice
 	phase   int     // when it is scraped within an interval
@@ -56,6 +58,10 @@ func (w *world) newTarget(i *instance, s service, store *harness.Store) *target 
 		phase: host.seconds(0, scrapeInterval-tick), speed: host.size(0.9, 1.1),
 		startedAt: -forever, counters: map[*harness.Series]*counter{}, usageChanges: w.usageChanges, gap: w.unscraped,
 	}
+	p.label = i.version
+	if i.job == watched {
+		p.label = cmp.Or(w.labels[i.version], i.version)
+	}
 	p.up, p.startTime = p.findSeries("up"), p.findSeries("process_start_time_seconds")
 	p.memory = p.findSeries("process_resident_memory_bytes")
 	p.handles, p.maxHandles = p.findSeries("process_open_fds"), p.findSeries("process_max_fds")
@@ -83,7 +89,7 @@ func (p *target) findCounter(f flow, metric string, labels ...string) *counter {
 	switch {
 	case !p.service.hasVersions:
 	case starts(p.service):
-		labels = append(labels, "version", p.version)
+		labels = append(labels, "version", p.label)
 	case f.isNew:
 		labels = append(labels, "cohort", "on")
 	default:

@@ -73,6 +73,7 @@ type world struct {
 	effects   []effect
 	events    []rules.Deployment
 	notes     []string
+	labels    map[string]string // of the watched service's versions, where they differ from the names here
 
 	usageChanges []func(*usage)
 	faultAt      int // 0: it comes with the version

@@ -127,7 +127,8 @@ func (f *Follower) startLiveQuery(h *lanes.State, queue *liveQueryQueue) {
 			if err != nil && !t.hasLastQueryFailed && !errors.Is(err, actions.ErrLiveVersionNotConfigured) {
 				f.Loop.Log.Warn("the executor can't tell which version is live", "lane", h.ID.String(), "executor", rollback.ExecutorName, "err", err)
 			}
-			if t.recordAnswer(h.AnnouncedNameOfLiveVersion(version), err); err == nil {
+			t.recordAnswer(h.AnnouncedNameOfLiveVersion(version), err, f.Loop.Now())
+			if t.observation.IsFresh {
 				f.recordLiveVersion(h.ID, t.observation.Version, f.Loop.Now())
 			}
 			_ = f.Apply(ctx, h.ID, watcher.LaneInput{LiveVersion: &t.observation, EvaluationRound: round, CurrentVersions: seen})
@@ -144,16 +145,16 @@ func (f *Follower) planOfOpenWatchOrService(h *lanes.State) *rules.Plan {
 	return f.PlanForDeployment(rules.Deployment{Service: h.ID.Service, Environment: h.ID.Environment, FeatureFlag: h.ID.FeatureFlag})
 }
 
-func (t *liveVersionTracker) recordAnswer(version string, err error) {
+func (t *liveVersionTracker) recordAnswer(version string, err error, now time.Time) {
 	seen := &t.observation
 	if seen.IsFresh, t.hasLastQueryFailed = err == nil, err != nil; err != nil {
 		return
 	}
 	seen.WasExpectedLive = seen.WasExpectedLive || version == t.check.ExpectedVersion
 	if version != seen.Version {
-		seen.Version, seen.SameAnswerCount, t.sameAnswerSince = version, 0, time.Now()
+		seen.Version, seen.SameAnswerCount, t.sameAnswerSince = version, 0, now
 	}
-	seen.SameAnswerCount, seen.SameAnswerFor = seen.SameAnswerCount+1, time.Since(t.sameAnswerSince)
+	seen.SameAnswerCount, seen.SameAnswerFor = seen.SameAnswerCount+1, now.Sub(t.sameAnswerSince)
 }
 
 func (t *liveVersionTracker) intervalToNextQuery(h *lanes.State) time.Duration {

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/bakewatch/bakewatch/actions"
-	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/daemon/statuses"
+	"github.com/bakewatch/bakewatch/cmd/internal/statuses"
 	"github.com/bakewatch/bakewatch/integrations/nats"
 	"github.com/bakewatch/bakewatch/internal/commitstatus"
 	"github.com/bakewatch/bakewatch/watcher"
