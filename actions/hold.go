@@ -4,6 +4,8 @@ import (
 	"context"
 	"fmt"
 	"time"
+
+	"github.com/bakewatch/bakewatch/internal/panics"
 )
 
 // Holder is optional for an Executor that pauses what would undo its rollback, such as the auto-sync of Argo CD. Such a
@@ -42,7 +44,7 @@ type HoldStatus struct {
 
 // ReviewHold asks the executor that made a hold to review it.
 func (r RollbackRunner) ReviewHold(ctx context.Context, h Hold) (_ HoldStatus, err error) {
-	defer turnPanicIntoError(&err)
+	defer panics.Into(&err)
 	x, err := r.createExecutor(h.Intent.ExecutorName, h.Intent.ExecutorOptions, h.Intent.Subject)
 	if err != nil {
 		return HoldStatus{}, err

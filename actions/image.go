@@ -3,6 +3,8 @@ package actions
 import (
 	"context"
 	"fmt"
+
+	"github.com/bakewatch/bakewatch/internal/panics"
 )
 
 // Image illustrates a message, which is complete without it. It is drawn only for channels that can show it.
@@ -24,11 +26,7 @@ func (i *Image) PNG(ctx context.Context) ([]byte, error) {
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
-		defer func() {
-			if p := recover(); p != nil {
-				err = fmt.Errorf("drawing panicked: %v", p)
-			}
-		}()
+		defer panics.Into(&err)
 		png, err = i.drawPNG()
 	}()
 	select {

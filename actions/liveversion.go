@@ -3,11 +3,11 @@ package actions
 import (
 	"context"
 	"errors"
-	"fmt"
 	"time"
 
 	"github.com/cenkalti/backoff/v4"
 
+	"github.com/bakewatch/bakewatch/internal/panics"
 	"github.com/bakewatch/bakewatch/rules"
 )
 
@@ -20,7 +20,7 @@ const maxLiveVersionRetryTimeOnResume = time.Minute
 
 // QueryLiveVersion asks the executor of a plan's rollback what is live. It changes nothing, so it needs no grant.
 func (r RollbackRunner) QueryLiveVersion(ctx context.Context, rollback rules.RollbackSpec, subject RollbackSubject) (_ string, err error) {
-	defer turnPanicIntoError(&err)
+	defer panics.Into(&err)
 	if rollback.ExecutorName == "" {
 		return "", ErrLiveVersionNotConfigured
 	}
@@ -31,14 +31,8 @@ func (r RollbackRunner) QueryLiveVersion(ctx context.Context, rollback rules.Rol
 	return queryLiveVersion(ctx, x)
 }
 
-func turnPanicIntoError(err *error) {
-	if p := recover(); p != nil {
-		*err = fmt.Errorf("the executor panicked: %v", p)
-	}
-}
-
 func queryLiveVersion(ctx context.Context, x Executor) (_ string, err error) {
-	defer turnPanicIntoError(&err)
+	defer panics.Into(&err)
 	ctx, cancel := context.WithTimeout(ctx, liveVersionQueryTimeout)
 	defer cancel()
 	return x.LiveVersion(ctx)

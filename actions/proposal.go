@@ -5,12 +5,13 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/bakewatch/bakewatch/internal/panics"
 	"github.com/bakewatch/bakewatch/internal/proposal"
 )
 
 // AdvanceProposal takes the next step in Git for a rollback that has run.
 func (r RollbackRunner) AdvanceProposal(ctx context.Context, g Grant, request proposal.Request) (_ proposal.Status, err error) {
-	defer turnPanicIntoError(&err)
+	defer panics.Into(&err)
 	if g.intentSeq == 0 {
 		return proposal.Status{}, MarkErrorPermanent(ErrNoJournaledIntent)
 	}

@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/bakewatch/bakewatch/internal/panics"
 	"github.com/bakewatch/bakewatch/internal/proposal"
 	"github.com/bakewatch/bakewatch/internal/release"
 	"github.com/bakewatch/bakewatch/rules"
@@ -18,7 +19,7 @@ const (
 // FindSurveyor returns what knows the subject's release and how long to wait for it, or nil. It does no IO.
 func (r RollbackRunner) FindSurveyor(rollback rules.RollbackSpec, subject RollbackSubject) (release.Surveyor, time.Duration) {
 	var err error // the rollback itself reports it
-	defer turnPanicIntoError(&err)
+	defer panics.Into(&err)
 	x, err := r.createExecutor(rollback.ExecutorName, rollback.ExecutorOptions, subject)
 	surveyor, ok := x.(release.Surveyor)
 	if err != nil || !ok {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/bakewatch/bakewatch/internal/panics"
 	"github.com/bakewatch/bakewatch/internal/release"
 )
 
@@ -86,7 +87,7 @@ func (p *rollbackProgress) pollStall(ctx context.Context) {
 
 // findStall returns an error if the call has ended meanwhile, which may have cut the answer short.
 func findStall(ctx context.Context, finder release.StallFinder) (_ release.Stall, err error) {
-	defer turnPanicIntoError(&err)
+	defer panics.Into(&err)
 	reading, cancel := context.WithTimeout(ctx, liveVersionQueryTimeout)
 	defer cancel()
 	stall := finder.FindStall(reading)

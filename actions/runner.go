@@ -10,6 +10,7 @@ import (
 
 	"github.com/cenkalti/backoff/v4"
 
+	"github.com/bakewatch/bakewatch/internal/panics"
 	"github.com/bakewatch/bakewatch/internal/proposal"
 	"github.com/bakewatch/bakewatch/internal/release"
 	"github.com/bakewatch/bakewatch/rules"
@@ -103,11 +104,7 @@ func (r RollbackRunner) runWithTimeout(ctx context.Context, g Grant, resultWitho
 
 // createExecutorAndRun turns a panic into an unknown result.
 func (r RollbackRunner) createExecutorAndRun(ctx context.Context, g Grant, resultWithoutExecutor func(error) RollbackResult, carryOut func(context.Context, Executor) RollbackResult) (result RollbackResult) {
-	defer func() {
-		if p := recover(); p != nil {
-			result = newUnknownResult(fmt.Errorf("the executor panicked: %v", p))
-		}
-	}()
+	defer panics.Recover(func(err error) { result = newUnknownResult(err) })
 	x, err := r.createExecutor(g.intent.ExecutorName, g.intent.ExecutorOptions, g.intent.Subject)
 	if err != nil {
 		return resultWithoutExecutor(err)

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/bakewatch/bakewatch/actions"
+	"github.com/bakewatch/bakewatch/internal/panics"
 )
 
 // fakeExecutor gives the answers of a test.
@@ -57,7 +58,7 @@ func (x *fakeExecutor) LiveVersion(ctx context.Context) (string, error) {
 		<-ctx.Done()
 		return "", ctx.Err()
 	default:
-		panic("no such answer")
+		panic(panics.Deliberate)
 	}
 }
 
@@ -138,8 +139,8 @@ func TestRun(t *testing.T) {
 		"unknown outcome, then permanent":     {fakeExecutor{rollbackErrors: []error{errOutcomeUnknown, errPermanent}, isIdempotent: true}, expectedResult{actions.ResultUnknown, "", 2, "It is unclear whether anything was changed: no such service."}},
 		"unknown outcome, target live":        {fakeExecutor{rollbackErrors: []error{errOutcomeUnknown}, liveVersionAnswers: []any{versionToRollBack, targetVersion}}, newExpectedSuccess(targetVersion, 1)},
 		"unknown outcome, old version live":   {fakeExecutor{rollbackErrors: []error{errOutcomeUnknown}, liveVersionAnswers: []any{versionToRollBack}}, expectedResult{actions.ResultUnknown, "", 1, "It is unclear whether anything was changed: connection reset."}},
-		"panic in the query":                  {fakeExecutor{liveVersionAnswers: []any{7}}, expectedResult{actions.ResultUnknown, "", 0, "It is unclear whether anything was changed: the executor panicked: no such answer."}},
-		"panic in the rollback":               {fakeExecutor{onRollback: func(context.Context) { panic("oh") }}, expectedResult{actions.ResultUnknown, "", 1, "It is unclear whether anything was changed: the executor panicked: oh."}},
+		"panic in the query":                  {fakeExecutor{liveVersionAnswers: []any{7}}, expectedResult{actions.ResultUnknown, "", 0, "It is unclear whether anything was changed: there was an internal error (see Bakewatch's log)."}},
+		"panic in the rollback":               {fakeExecutor{onRollback: func(context.Context) { panic(panics.Deliberate) }}, expectedResult{actions.ResultUnknown, "", 1, "It is unclear whether anything was changed: there was an internal error (see Bakewatch's log)."}},
 		"timeout":                             {fakeExecutor{onRollback: untilTimeout, rollbackErrors: []error{context.DeadlineExceeded}}, expectedResult{actions.ResultUnknown, "", 1, "It is unclear whether anything was changed: context deadline exceeded."}},
 		"timeout, target live":                {fakeExecutor{onRollback: untilTimeout, rollbackErrors: []error{context.DeadlineExceeded}, liveVersionAnswers: []any{versionToRollBack, targetVersion}}, newExpectedSuccess(targetVersion, 1)},
 	} {

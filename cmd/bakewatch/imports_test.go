@@ -56,6 +56,9 @@ func floorOf(folder string) (floor int) {
 // userFilePackage reads people's files for all that may do IO.
 const userFilePackage = "internal/userfile"
 
+// panicsPackage recovers for all others, and logs that.
+const panicsPackage = "internal/panics"
+
 // testHelperPackages serve the tests of several top-level folders.
 var testHelperPackages = []string{"internal/argotest", "internal/gittest", "internal/giteatest", "internal/memseries", "internal/testheap", "internal/testsize"}
 
@@ -131,6 +134,7 @@ func TestImportProblemsAreFound(t *testing.T) {
 		{"watcher/loop/a.go", `var e = evidence.AddQueryResultsAndEvaluate(at, nil)`, "leave that to internal/judge"},
 		{"cmd/benchmark/a.go", `var combine = rules.CombineTestsAndMarkBreaches`, "leave that to internal/judge"},
 		{"internal/judge/a.go", `var combine = rules.CombineTestsAndMarkBreaches`, ""},
+		{"actions/a.go", `func f() { _ = recover() }`, "leave that to internal/panics"},
 		{"internal/evaluate/a.go", `import "os"`, "must not do IO"},
 		{"watcher/a.go", `import "` + modulePathPrefix + `internal/userfile"`, "must not do IO"},
 		{"internal/evaluate/a_test.go", `import "` + modulePathPrefix + `watcher"`, "is above"},
@@ -200,12 +204,20 @@ func findImportAndPurityProblems(t *testing.T, name string, source []byte) (prob
 		report(n, findClientProblem(folder, n))
 		report(n, findEvaluationProblem(folder, n))
 		report(n, findPowerProblem(folder, n))
+		report(n, findRecoveryProblem(folder, n))
 		if isPure {
 			report(n, findPurityProblem(n))
 		}
 		return true
 	})
 	return problems
+}
+
+func findRecoveryProblem(folder string, n ast.Node) string {
+	if name, is := n.(*ast.Ident); is && name.Name == "recover" && folder != panicsPackage {
+		return "recovers by itself: leave that to " + panicsPackage
+	}
+	return ""
 }
 
 func findImportProblem(folder string, spec *ast.ImportSpec, inTest bool) string {
@@ -220,7 +232,7 @@ func findImportProblem(folder string, spec *ast.ImportSpec, inTest bool) string 
 		return "imports " + imported + ", but knows no PromQL: leave that to its reader"
 	}
 	for _, rule := range forbiddenIOImports {
-		if !inTest && folder != userFilePackage && matchesAnyPackagePattern(rule.packages, folder) && matchesAnyPackagePattern(rule.imports, imported) {
+		if !inTest && folder != userFilePackage && folder != panicsPackage && matchesAnyPackagePattern(rule.packages, folder) && matchesAnyPackagePattern(rule.imports, imported) {
 			return "imports " + imported + ", but must not do IO: leave that to the caller"
 		}
 	}

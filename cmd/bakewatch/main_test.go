@@ -13,6 +13,7 @@ import (
 	"github.com/rogpeppe/go-internal/testscript"
 
 	"github.com/bakewatch/bakewatch/integrations/nats"
+	"github.com/bakewatch/bakewatch/internal/panics"
 	_ "github.com/bakewatch/bakewatch/internal/testheap"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
@@ -27,6 +28,7 @@ func TestMain(m *testing.M) {
 			os.Exit(run())
 		}
 	}
+	os.Setenv(panics.FatalEnvVar, "1")
 	testscript.Main(m, map[string]func(){"bakewatch": main})
 }
 

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/bakewatch/bakewatch/actions"
+	"github.com/bakewatch/bakewatch/internal/panics"
 )
 
 func TestMailHasItsPlotInlineOrGoesWithout(t *testing.T) {
@@ -19,7 +20,7 @@ func TestMailHasItsPlotInlineOrGoesWithout(t *testing.T) {
 		for name, draw := range map[string]func() ([]byte, error){
 			"works":  func() ([]byte, error) { return []byte("PNG"), nil },
 			"fails":  func() ([]byte, error) { return nil, errors.New("no font") },
-			"panics": func() ([]byte, error) { panic("no font") },
+			"panics": func() ([]byte, error) { panic(panics.Deliberate) },
 			"hangs":  func() ([]byte, error) { <-t.Context().Done(); return nil, nil },
 		} {
 			start := time.Now()

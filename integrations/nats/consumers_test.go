@@ -19,6 +19,7 @@ import (
 
 	"github.com/bakewatch/bakewatch/actions"
 	"github.com/bakewatch/bakewatch/integrations/nats"
+	"github.com/bakewatch/bakewatch/internal/panics"
 	"github.com/bakewatch/bakewatch/watcher"
 )
 
@@ -166,7 +167,7 @@ func TestInvalidEventsBecomeDeadLetters(t *testing.T) {
 			case "deployments.bad", "deployments.huge":
 				return actions.MarkErrorPermanent(errors.New("line 1:\nno JSON"))
 			case "deployments.panic":
-				panic("oh")
+				panic(panics.Deliberate)
 			}
 			return nil
 		})
@@ -190,7 +191,7 @@ func TestInvalidEventsBecomeDeadLetters(t *testing.T) {
 				attempts++
 			}
 		}
-		if reason := letters["deployments.panic"].Header.Get(nats.DeadLetterHeaderReason); attempts != 3 || !strings.Contains(reason, "oh") {
+		if reason := letters["deployments.panic"].Header.Get(nats.DeadLetterHeaderReason); attempts != 3 || !strings.Contains(reason, "internal error") {
 			t.Errorf("got reason %q after %d attempts", reason, attempts)
 		}
 	})
@@ -282,11 +283,11 @@ func TestBrokenChannelDoesNotBlockOthers(t *testing.T) {
 				panicking.add("x")
 				return actions.MarkErrorPermanent(errors.New("404"))
 			},
-			OnUndelivered: func(context.Context, watcher.Entry, error) { panic("even here") },
+			OnUndelivered: func(context.Context, watcher.Entry, error) { panic(panics.Deliberate) },
 		},
 		nats.EntrySubscriber{Name: "panics", EntryKinds: kinds, DeliverEntry: func(_ context.Context, e watcher.Entry, _ []watcher.Entry, attempt int) error {
 			if attempt == 1 {
-				panic("oh")
+				panic(panics.Deliberate)
 			}
 			panicking.add("recovered")
 			return nil

@@ -13,6 +13,7 @@ import (
 
 	"github.com/bakewatch/bakewatch/actions/authority"
 	"github.com/bakewatch/bakewatch/integrations/nats"
+	"github.com/bakewatch/bakewatch/internal/panics"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
 )
@@ -40,7 +41,7 @@ func (d *fakeDesk) ListLanes(context.Context) ([]watcher.LaneView, error) {
 
 func (d *fakeDesk) ShowWatch(_ context.Context, ref watcher.WatchRef) (watcher.WatchView, error) {
 	if ref.NumberEventIDOrService == "panic" {
-		panic("oh")
+		panic(panics.Deliberate)
 	}
 	return d.recordCallAndReturnWatch("show ", formatWatchRef(ref))
 }

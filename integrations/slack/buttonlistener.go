@@ -12,6 +12,7 @@ import (
 
 	"github.com/bakewatch/bakewatch/actions"
 	"github.com/bakewatch/bakewatch/actions/authority"
+	"github.com/bakewatch/bakewatch/internal/panics"
 )
 
 // VoteRecorder records the votes that people give by button.
@@ -125,12 +126,7 @@ func (b *ButtonListener) recordVoteAndReplyInBackground(ctx context.Context, to 
 // recordVoteAndFormatReply returns the reply to the person who voted.
 func (b *ButtonListener) recordVoteAndFormatReply(ctx context.Context, p buttonPress) (text string) {
 	log := b.log.With("watch", p.WatchID, "question", p.QuestionSeq, "choice", string(p.Choice), "user", p.userID)
-	defer func() {
-		if value := recover(); value != nil {
-			log.Error("slack: a vote caused a panic", "cause", fmt.Sprint(value))
-			text = "Not counted: Bakewatch had an internal error. Its log says more."
-		}
-	}()
+	defer panics.Recover(func(error) { text = "Not counted: Bakewatch had an internal error. Its log says more." })
 	if p.Cluster != "" && b.ClusterName != "" && p.Cluster != b.ClusterName {
 		log.Warn("slack: received a vote for another cluster: give each cluster its own app", "cluster", p.Cluster)
 		return fmt.Sprintf("Not counted: Slack sent this to the cluster %s instead of %s. Answer by command, and give each cluster its own Slack app.", b.ClusterName, p.Cluster)

@@ -19,6 +19,7 @@ import (
 	"github.com/bakewatch/bakewatch/actions/authority"
 	"github.com/bakewatch/bakewatch/integrations/slack"
 	"github.com/bakewatch/bakewatch/integrations/slack/slacktest"
+	"github.com/bakewatch/bakewatch/internal/panics"
 )
 
 // The labels of the buttons under newQuestionMessage.
@@ -55,7 +56,7 @@ func (d *fakeVoteRecorder) RecordVote(ctx context.Context, watch string, vote au
 	case watch != "17" || vote.QuestionSeq != 42:
 		return "", errors.New("refused: the vote is for another question")
 	case vote.Choice == "boom":
-		panic("boom")
+		panic(panics.Deliberate)
 	}
 	return "Counted: " + string(vote.Choice), nil
 }

@@ -14,6 +14,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 	toolkit "github.com/prometheus/exporter-toolkit/web"
+
+	"github.com/bakewatch/bakewatch/internal/panics"
 )
 
 // ServerConfig configures the server.
@@ -57,7 +59,7 @@ func NewListeningServer(ctx context.Context, cfg ServerConfig) (*Server, error) 
 	s := &Server{cfg: cfg}
 	mux := s.newMux()
 	// The timeouts keep slow clients from exhausting connections: some handlers need no password.
-	s.httpServer = &http.Server{Handler: mux, ReadHeaderTimeout: 10 * time.Second, ReadTimeout: cmp.Or(cfg.RequestReadTimeout, time.Minute), IdleTimeout: time.Minute, MaxHeaderBytes: 64 << 10}
+	s.httpServer = &http.Server{Handler: withRecovery(mux), ReadHeaderTimeout: 10 * time.Second, ReadTimeout: cmp.Or(cfg.RequestReadTimeout, time.Minute), IdleTimeout: time.Minute, MaxHeaderBytes: 64 << 10}
 	s.listener = &beforeFirstAcceptListener{Listener: listener, beforeFirstAccept: func() {
 		password := s.withRequiredLogin(mux, newPasswordLimiter(cfg, s.httpServer.Handler))
 		s.httpServer.Handler = s.withHostCheck(mux, s.withTokens(mux, newSecretLimiter(cfg), cfg.MountedHandlers.newPasswordHandlerWithExceptions(mux, password)))
@@ -137,4 +139,12 @@ func writeText(w http.ResponseWriter, status int, text string) {
 	w.Header().Set("X-Content-Type-Options", "nosniff")
 	w.WriteHeader(status)
 	_, _ = fmt.Fprintln(w, text)
+}
+
+// withRecovery comes before that of net/http, which neither counts a panic nor answers.
+func withRecovery(next http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		defer panics.Recover(func(err error) { http.Error(w, err.Error(), http.StatusInternalServerError) })
+		next.ServeHTTP(w, r)
+	})
 }

@@ -2,10 +2,10 @@ package evaluate
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 	"time"
 
+	"github.com/bakewatch/bakewatch/internal/panics"
 	"github.com/bakewatch/bakewatch/rules"
 )
 
@@ -59,11 +59,7 @@ func (f *Progress) AddInstances(at time.Time, results []rules.QueryResult) bool 
 }
 
 func readInstanceEventCounts(locator rules.AffectedInstanceLocator, results []rules.QueryResult) (counts rules.InstanceEventCountsByVersion, err error) {
-	defer func() {
-		if p := recover(); p != nil {
-			err = fmt.Errorf("counting instances panicked: %v", p)
-		}
-	}()
+	defer panics.Into(&err)
 	return locator.ReadInstanceEventCounts(results)
 }
 

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/bakewatch/bakewatch/internal/judge"
+	"github.com/bakewatch/bakewatch/internal/panics"
 	"github.com/bakewatch/bakewatch/rules"
 )
 
@@ -117,7 +118,7 @@ func (f *Progress) maxCatchUp() int {
 // time ran out while the server was answering other rules.
 func (f *Progress) AddBatch(b Batch, results [][]rules.QueryResult, buffer []rules.QueryResult, wasBehindOthers bool) {
 	defer func() { f.waitsForItsTurn = wasBehindOthers && f.hasTimedOut() }()
-	defer f.BlindOnPanic()
+	defer panics.Recover(f.MakeBlind)
 	at, step, revision := b.From, b.Step, f.Revision()
 	f.HasJustCaughtUp = step != 0
 	for j := 0; !at.After(b.To); j++ {

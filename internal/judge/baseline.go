@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/bakewatch/bakewatch/internal/judge/picture"
+	"github.com/bakewatch/bakewatch/internal/panics"
 	"github.com/bakewatch/bakewatch/rules"
 )
 
@@ -59,11 +60,7 @@ func (r *Rule) ReadBaseline(query func(rules.BaselineRequest) [][]rules.QueryRes
 // Learn takes the results of Request: results[i][j] is query i at the j-th instant. It takes a while, and changes only
 // the evidence. So it may run beside Plan.Combine, but not beside Rule.Add or another use of Rule.Evidence.
 func (b *Baseline) Learn(results [][]rules.QueryResult, periods picture.Periods) (l Learned) {
-	defer func() {
-		if p := recover(); p != nil {
-			l.err = fmt.Errorf("learning the baseline panicked: %v", p)
-		}
-	}()
+	defer panics.Into(&l.err)
 	gaps := b.learner.learn(results, periods)
 	next := nextBaseline(b.learner, b.Number+1)
 	if _, isOwn := b.learner.(ownLearner); isOwn && next != nil && next.Number > maxBaselineRequests {
@@ -84,7 +81,7 @@ func (r *Rule) Advance(l Learned) {
 	}
 	switch more, hasMore := r.Evidence.(interface{ FurtherQueries() []rules.Query }); {
 	case l.err != nil:
-		r.makeBlind(l.err)
+		r.MakeBlind(l.err)
 	case l.next != nil:
 	case r.Group != nil:
 		r.Group.updateQueries()

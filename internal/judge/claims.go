@@ -8,6 +8,7 @@ import (
 	"github.com/bakewatch/bakewatch/internal/judge/course"
 	"github.com/bakewatch/bakewatch/internal/judge/guard"
 	"github.com/bakewatch/bakewatch/internal/judge/picture"
+	"github.com/bakewatch/bakewatch/internal/panics"
 	"github.com/bakewatch/bakewatch/rules"
 )
 
@@ -17,7 +18,7 @@ const maxClaims = 32
 // chooseGravestClaim lets the claims of a breach meet the guards, and keeps the one that allows most. So one excuse never
 // clears a whole rule.
 func (s signs) chooseGravestClaim(j judged) {
-	defer j.askOnPanic()
+	defer panics.Recover(j.leaveCauseUnknown)
 	first, breach := j.rule.Case, *j.Evaluation
 	ofFirst := guard.Weigh(first)
 	ofFirst.ApplyTo(j.Evaluation)

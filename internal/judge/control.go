@@ -8,6 +8,7 @@ import (
 	"github.com/bakewatch/bakewatch/internal/judge/course"
 	"github.com/bakewatch/bakewatch/internal/judge/guard"
 	"github.com/bakewatch/bakewatch/internal/judge/picture"
+	"github.com/bakewatch/bakewatch/internal/panics"
 	"github.com/bakewatch/bakewatch/rules"
 )
 
@@ -87,7 +88,7 @@ func (j judged) readControl(release course.Release) (shown course.Control, onset
 	if r.Group == nil || r.Group.controls == nil || !r.JudgesRequests() || r.IsShadow || !j.isMeasured() {
 		return shown, onset
 	}
-	defer j.askOnPanic()
+	defer panics.Recover(j.leaveCauseUnknown)
 	isConfirmed := false
 	if j.hasFirstSign() || len(release.Controls) > 0 {
 		c := r.newCase(release, r.breachOf(*j.Evaluation))

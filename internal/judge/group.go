@@ -15,6 +15,7 @@ import (
 	"github.com/bakewatch/bakewatch/internal/judge/picture"
 	"github.com/bakewatch/bakewatch/internal/judge/read"
 	"github.com/bakewatch/bakewatch/internal/judge/serving"
+	"github.com/bakewatch/bakewatch/internal/panics"
 	"github.com/bakewatch/bakewatch/rules"
 )
 
@@ -197,11 +198,9 @@ func (r *Rule) learnPast(past *picture.Past) {
 
 // AddStep is instead of Add, likewise.
 func (r *Rule) AddStep(step *picture.Step) {
-	defer func() {
-		if p := recover(); p != nil { // the others have counted the step, so it can't be asked again
-			r.setLast(step.At, rules.Evaluation{Verdict: rules.VerdictBlind, MaxPower: rules.PowerAuto, Reason: fmt.Sprintf("The rule can't be evaluated: it panicked: %v.", p)})
-		}
-	}()
+	defer panics.Recover(func(err error) { // the others have counted the step, so it can't be asked again
+		r.setLast(step.At, rules.Evaluation{Verdict: rules.VerdictBlind, MaxPower: rules.PowerAuto, Reason: fmt.Sprintf("The rule can't be evaluated: %v.", err)})
+	})
 	r.Group.harm.Add(r.Group.undiluted(step))
 	if !r.Follows() {
 		r.Group.follow(step)

@@ -9,6 +9,7 @@ import (
 	"github.com/bakewatch/bakewatch/internal/judge/course"
 	"github.com/bakewatch/bakewatch/internal/judge/guard"
 	"github.com/bakewatch/bakewatch/internal/judge/picture"
+	"github.com/bakewatch/bakewatch/internal/panics"
 	"github.com/bakewatch/bakewatch/rules"
 )
 
@@ -39,7 +40,7 @@ func (s signs) weigh(release course.Release) {
 }
 
 func (j judged) openCase(release course.Release) {
-	defer j.askOnPanic()
+	defer panics.Recover(j.leaveCauseUnknown)
 	j.rule.Case = j.rule.newCase(release, j.rule.breachOf(*j.Evaluation))
 }
 
@@ -50,7 +51,7 @@ func (j judged) weighAsBreach(release course.Release, doubts ...guard.Doubt) (cl
 	for _, doubt := range doubts {
 		doubt.Limit(&claim)
 	}
-	defer judged{j.rule, &claim}.askOnPanic()
+	defer panics.Recover(judged{j.rule, &claim}.leaveCauseUnknown)
 	j.rule.Case = j.rule.newCase(release, j.rule.breachOf(claim))
 	guard.Weigh(j.rule.Case).ApplyTo(&claim)
 	return claim
@@ -92,11 +93,9 @@ func (j judged) followEndedTrouble(release course.Release) {
 	}
 }
 
-func (j judged) askOnPanic() {
-	if p := recover(); p != nil {
-		j.rule.Case = nil
-		j.Attribution = rules.BreachAttribution{Cause: rules.CauseUnknown, Reasons: []string{fmt.Sprintf("Finding the cause failed: %v.", p)}}
-	}
+func (j judged) leaveCauseUnknown(err error) {
+	j.rule.Case = nil
+	j.Attribution = rules.BreachAttribution{Cause: rules.CauseUnknown, Reasons: []string{fmt.Sprintf("Finding the cause failed: %v.", err)}}
 }
 
 func (r *Rule) isHeldByControl(e *rules.Evaluation) bool {

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/bakewatch/bakewatch/internal/judge"
+	"github.com/bakewatch/bakewatch/internal/panics"
 	"github.com/bakewatch/bakewatch/rules"
 )
 
@@ -29,7 +30,7 @@ type fakeRule struct {
 
 func (f *fakeRule) note(call string) *fakeRule {
 	if f.calls = append(f.calls, call); call == f.panicsIn {
-		panic(call)
+		panic(panics.Deliberate)
 	}
 	return f
 }
@@ -156,11 +157,11 @@ func TestEvidenceNeverSeesAFailedRequiredQuery(t *testing.T) {
 }
 
 func TestFaultyRuleIsBlindAndOthersGoOn(t *testing.T) {
-	for want, faulty := range map[string]*fakeRule{
-		"panicked: start":         {panicsIn: "start"},
-		"panicked: learn":         {panicsIn: "learn", baselinesLeft: 1},
-		"panicked: add":           {panicsIn: "add"},
-		"more than 120 baselines": {baselinesLeft: 121},
+	for faulty, want := range map[*fakeRule]string{
+		{panicsIn: "start"}:                   "internal error",
+		{panicsIn: "learn", baselinesLeft: 1}: "internal error",
+		{panicsIn: "add"}:                     "internal error",
+		{baselinesLeft: 121}:                  "more than 120 baselines",
 	} {
 		p := judge.Start(newConfig(faulty, &fakeRule{baselinesLeft: 80}))
 		for _, r := range p.Rules {

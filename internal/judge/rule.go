@@ -3,7 +3,6 @@ package judge
 import (
 	"cmp"
 	"errors"
-	"fmt"
 	"time"
 
 	"github.com/bakewatch/bakewatch/internal/ceiling"
@@ -11,6 +10,7 @@ import (
 	"github.com/bakewatch/bakewatch/internal/judge/guard"
 	"github.com/bakewatch/bakewatch/internal/judge/percentile"
 	"github.com/bakewatch/bakewatch/internal/judge/serving"
+	"github.com/bakewatch/bakewatch/internal/panics"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/counting"
 )
@@ -69,11 +69,7 @@ func StartRule(spec rules.RuleSpec, rule rules.Rule, d rules.Deployment) *Rule {
 }
 
 func (c Config) startRule(spec rules.RuleSpec, rule rules.Rule) (r *Rule) {
-	defer func() {
-		if p := recover(); p != nil {
-			r = newBrokenRule(spec, fmt.Errorf("it panicked: %v", p))
-		}
-	}()
+	defer panics.Recover(func(err error) { r = newBrokenRule(spec, err) })
 	if c.VerifiesRollback && spec.Canary.Label != "" && c.Deployment.Strategy == rules.StrategyCanary {
 		c.Deployment.Strategy = rules.StrategyRolling // the target serves the requests without the label
 	}
@@ -140,7 +136,7 @@ func newRule(spec rules.RuleSpec) *Rule {
 func newBrokenRule(spec rules.RuleSpec, err error) *Rule {
 	r := newRule(spec)
 	r.IsBroken = true
-	r.makeBlind(err)
+	r.MakeBlind(err)
 	return r
 }
 
@@ -156,7 +152,7 @@ func (r *Rule) Add(at time.Time, results []rules.QueryResult) {
 	if r.IsBroken || r.Follows() {
 		return
 	}
-	defer r.BlindOnPanic()
+	defer panics.Recover(r.MakeBlind)
 	if r.Group != nil {
 		r.Group.add(at, results)
 		return
@@ -199,14 +195,8 @@ func (r *Rule) MustRetry() bool {
 	return !isKnown || failed.Reason.IsTransient()
 }
 
-// BlindOnPanic ends a panic and makes the rule blind until its next results. Defer it.
-func (r *Rule) BlindOnPanic() {
-	if p := recover(); p != nil {
-		r.makeBlind(fmt.Errorf("it panicked: %v", p))
-	}
-}
-
-func (r *Rule) makeBlind(err error) {
+// MakeBlind lasts until the rule's next results.
+func (r *Rule) MakeBlind(err error) {
 	r.fail(err, rules.Evaluation{Verdict: rules.VerdictBlind, Reason: "The rule can't be evaluated: " + err.Error() + "."})
 }
 

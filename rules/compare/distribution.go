@@ -114,7 +114,7 @@ func (e *judge) withShift(tail guard.Finding) guard.Finding {
 
 // allowForUntimedRoutes leaves a plan's own limit alone, which is about all requests.
 func (e *judge) allowForUntimedRoutes(result *guard.Finding) {
-	if e.shift.untimed == nil || e.atPlanCutoff.isWindowOverLimit() || e.Settings.IsRaised {
+	if e.shift == nil || e.shift.untimed == nil || e.atPlanCutoff.isWindowOverLimit() || e.Settings.IsRaised {
 		return
 	}
 	if doubt := e.shift.untimed.Doubt(e.windowDuration()); doubt != "" {

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/bakewatch/bakewatch/internal/panics"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
 	"github.com/bakewatch/bakewatch/watcher/loop"
@@ -34,7 +35,7 @@ func (instanceLocatingRule) ReadInstanceEventCounts(got []rules.QueryResult) (sp
 		}
 	}
 	if len(space.NewVersion) > 3 {
-		panic("so many")
+		panic(panics.Deliberate)
 	}
 	return space, nil
 }

@@ -2,12 +2,12 @@ package loop_test
 
 import (
 	"context"
-	"errors"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/bakewatch/bakewatch/internal/panics"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
 	"github.com/bakewatch/bakewatch/watcher/loop"
@@ -509,7 +509,7 @@ func (c panickingBaselineRule) NewEvidence(d rules.Deployment) rules.Evidence {
 type panickingBaselineLearner struct{ rules.EvidenceNeedingBaseline }
 
 func (panickingBaselineLearner) LearnBaseline([][]rules.QueryResult, []rules.TimeRange) {
-	panic(errors.New("no such minute"))
+	panic(panics.Deliberate)
 }
 
 func TestBaselineCacheStaysBoundedForManyServices(t *testing.T) {

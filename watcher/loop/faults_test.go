@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/bakewatch/bakewatch/actions/authority"
+	"github.com/bakewatch/bakewatch/internal/panics"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
 	"github.com/bakewatch/bakewatch/watcher/loop"
@@ -38,7 +39,7 @@ func (o *resultCorruptingSampler) QueryRange(ctx context.Context, from, to time.
 
 func TestFaultySamplerOnlyMakesRulesBlind(t *testing.T) {
 	for name, odd := range map[string]func([]rules.QueryResult) []rules.QueryResult{
-		"it panics":                   func([]rules.QueryResult) []rules.QueryResult { panic("oh") },
+		"it panics":                   func([]rules.QueryResult) []rules.QueryResult { panic(panics.Deliberate) },
 		"it returns no results":       func([]rules.QueryResult) []rules.QueryResult { return nil },
 		"it returns too few results":  func(r []rules.QueryResult) []rules.QueryResult { return r[:len(r)-1] },
 		"it returns too many results": func(r []rules.QueryResult) []rules.QueryResult { return append(r, r[0]) },
@@ -77,13 +78,13 @@ type ruleWithPanickingEvidence struct{ panicsOnStart bool }
 func (ruleWithPanickingEvidence) Queries(rules.Deployment) []rules.Query { return nil }
 func (r ruleWithPanickingEvidence) NewEvidence(rules.Deployment) rules.Evidence {
 	if r.panicsOnStart {
-		panic("cannot begin")
+		panic(panics.Deliberate)
 	}
 	return r
 }
 
 func (ruleWithPanickingEvidence) AddQueryResultsAndEvaluate(time.Time, []rules.QueryResult) rules.Evaluation {
-	panic("cannot judge")
+	panic(panics.Deliberate)
 }
 
 func TestPanickingRuleIsBlindAndOtherRulesContinue(t *testing.T) {
@@ -156,7 +157,7 @@ func TestPanickingLaneIsSuspendedAndOtherLanesContinue(t *testing.T) {
 	runHarnessTest(t, &ownerHarness{fakeServiceAndPrometheus: &fakeServiceAndPrometheus{}, plan: watchertest.NewPlan(), modifyConfigOfEveryReplica: func(c *loop.Config) {
 		c.ActiveSafetyGuardsForService = func(service string) watcher.ActiveSafetyGuards {
 			if service == odd.Load() {
-				panic("no guards here")
+				panic(panics.Deliberate)
 			}
 			return watcher.ActiveSafetyGuards{}
 		}
@@ -169,7 +170,7 @@ func TestPanickingLaneIsSuspendedAndOtherLanesContinue(t *testing.T) {
 		odd.Store("")
 		s.expectJournalSince("", "opened opened set-aside")
 		aside := slices.IndexFunc(s.journal.entries, func(e watcher.Entry) bool { return e.NoteTopic == watcher.NoteTopicLaneSuspendedAfterPanics })
-		if got := s.journal.entries[aside].Text; !strings.Contains(got, "It caused 3 panics. The last one: no guards here.") {
+		if got := s.journal.entries[aside].Text; !strings.Contains(got, "There were 3 internal errors") {
 			t.Errorf("text of the note: %s", got)
 		}
 		if err := s.replicas[0].SubmitDeploymentEvent(s.t.Context(), rules.Deployment{EventID: "next", Service: "checkout", Environment: "production", Version: "3"}); err == nil {
@@ -200,7 +201,7 @@ func TestStageOfSuspendedLaneIsHeld(t *testing.T) {
 	runHarnessTest(t, &ownerHarness{fakeServiceAndPrometheus: &fakeServiceAndPrometheus{}, plan: watchertest.NewPlan(withCanaryStage), modifyConfigOfEveryReplica: func(c *loop.Config) {
 		c.ActiveSafetyGuardsForService = func(string) watcher.ActiveSafetyGuards {
 			if odd.Load() {
-				panic("no guards here")
+				panic(panics.Deliberate)
 			}
 			return watcher.ActiveSafetyGuards{}
 		}
@@ -226,14 +227,14 @@ func TestPanickingRequestReturnsErrorAndLoopContinues(t *testing.T) {
 	runHarnessTest(t, &ownerHarness{fakeServiceAndPrometheus: &fakeServiceAndPrometheus{}, plan: watchertest.NewPlan(), modifyConfigOfEveryReplica: func(c *loop.Config) {
 		c.ActiveSafetyGuardsForService = func(string) watcher.ActiveSafetyGuards {
 			if odd.Load() {
-				panic("oh")
+				panic(panics.Deliberate)
 			}
 			return watcher.ActiveSafetyGuards{}
 		}
 	}}, func(s *ownerHarness) {
 		s.deployAndAnnounce("2.4.0")
 		odd.Store(true)
-		if _, err := s.replicas[0].ShowWatch(s.t.Context(), watcher.WatchRef{NumberEventIDOrService: "checkout"}); err == nil || !strings.Contains(err.Error(), "panic") {
+		if _, err := s.replicas[0].ShowWatch(s.t.Context(), watcher.WatchRef{NumberEventIDOrService: "checkout"}); !errors.Is(err, panics.ErrInternal) {
 			t.Errorf("got %v", err)
 		}
 		odd.Store(false)

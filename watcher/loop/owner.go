@@ -72,7 +72,7 @@ func NewOwner(c Config) (*Owner, error) {
 		return nil, err
 	}
 	o := &Owner{
-		Config: c, tasks: tasks.NewLoop(c.Now, c.Logger), lanes: lanes.NewTable(c.Logger), pages: pages.NewBook(c.Logger), loopDoneCh: make(chan struct{}),
+		Config: c, tasks: tasks.NewLoop(c.Now, c.Logger), lanes: lanes.NewTable(), pages: pages.NewBook(), loopDoneCh: make(chan struct{}),
 		announcementsCh: make(chan announcement), slotsWithoutPlan: make(chan struct{}, maxAnnouncementsWithoutPlan),
 		statusEntryLimiter: rate.NewLimiter(maxStatusEntriesPerSecond, maxStatusEntriesAtOnce),
 		grants:             map[string]*grantExecution{}, endedRollbacksCh: make(chan rollbackEnd),

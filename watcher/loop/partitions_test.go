@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/bakewatch/bakewatch/internal/panics"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
 	"github.com/bakewatch/bakewatch/watcher/loop"
@@ -220,7 +221,7 @@ func TestNoteOfSuspensionNamesItsPartition(t *testing.T) {
 		c.Partition, c.PartitionOfLane = "a", func(rules.LaneID) string { return "a" }
 		c.ActiveSafetyGuardsForService = func(string) watcher.ActiveSafetyGuards {
 			if panics.Load() {
-				panic("no guards here")
+				panic(panics.Deliberate)
 			}
 			return watcher.ActiveSafetyGuards{}
 		}

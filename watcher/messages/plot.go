@@ -1,20 +1,17 @@
 package messages
 
 import (
-	"fmt"
-
 	"github.com/bakewatch/bakewatch/actions"
+	"github.com/bakewatch/bakewatch/internal/panics"
 	"github.com/bakewatch/bakewatch/watcher"
 	"github.com/bakewatch/bakewatch/watcher/plot"
 )
 
 // plotOfBreachedRule returns the plot for a new or escalated question and for a decision to roll back, or nil.
 func plotOfBreachedRule(m actions.Message, e messageContext) (image *actions.Image) {
-	defer func() { // the channel logs the error, and sends the message without a plot
-		if p := recover(); p != nil {
-			image = actions.NewImage("", func() ([]byte, error) { return nil, fmt.Errorf("preparing the plot panicked: %v", p) })
-		}
-	}()
+	defer panics.Recover(func(err error) { // the channel logs the error, and sends the message without a plot
+		image = actions.NewImage("", func() ([]byte, error) { return nil, err })
+	})
 	asksNewPeople := m.Question != nil && (e.Kind == watcher.EntryRulingChanged || e.Reminder != nil && e.Reminder.Occasion == watcher.ReminderOnEscalation)
 	if !asksNewPeople && e.Kind != watcher.EntryRollbackDecided {
 		return nil

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/bakewatch/bakewatch/integrations/freeport"
+	"github.com/bakewatch/bakewatch/internal/panics"
 	"github.com/bakewatch/bakewatch/rules"
 )
 
@@ -43,6 +44,7 @@ func startProcess(ctx context.Context, folder string, address net.Addr, files ma
 	defer log.Close() //nolint:errcheck // only the process writes
 	ctx, kill := context.WithCancel(ctx)
 	command := exec.CommandContext(ctx, program, args...)
+	command.Env = append(os.Environ(), panics.FatalEnvVar+"=1")
 	command.Dir, command.Env, command.Stdout, command.Stderr = folder, append(os.Environ(), env...), log, log
 	command.Cancel, command.WaitDelay = func() error { return command.Process.Signal(os.Interrupt) }, 15*time.Second
 	if err := command.Start(); err != nil {

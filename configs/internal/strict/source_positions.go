@@ -8,6 +8,8 @@ import (
 	"strings"
 
 	"github.com/pelletier/go-toml/v2/unstable"
+
+	"github.com/bakewatch/bakewatch/internal/panics"
 )
 
 type byteRange struct {
@@ -85,11 +87,7 @@ var errNestedTooDeeply = errors.New("nested too deeply")
 // indexSourcePositions finds the position of every key and value. On errors, it returns those found so far.
 func indexSourcePositions(data []byte) (root *sourcePositionTree, err error) {
 	root = &sourcePositionTree{}
-	defer func() { // the parser's API is unstable, and a file can be checked without positions
-		if panicked := recover(); panicked != nil {
-			err = fmt.Errorf("positions: %v", panicked)
-		}
-	}()
+	defer panics.Into(&err) // the parser's API is unstable, and a file can be checked without positions
 	table := root
 	parser := &unstable.Parser{}
 	parser.Reset(data)

@@ -34,6 +34,7 @@ import (
 	"github.com/bakewatch/bakewatch/integrations/slack"
 	"github.com/bakewatch/bakewatch/integrations/web"
 	"github.com/bakewatch/bakewatch/integrations/web/dashboard"
+	"github.com/bakewatch/bakewatch/internal/panics"
 	"github.com/bakewatch/bakewatch/internal/week/weekcache"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
@@ -95,6 +96,7 @@ const maxShutdownDelayByRollback = 6 * time.Second
 
 // OpenDaemon connects to NATS, loads the plans and opens all ports. Run does the rest.
 func OpenDaemon(ctx context.Context, cfg Config) (*Daemon, error) {
+	panics.LogTo(cfg.Log)
 	d := &Daemon{cfg: cfg, clock: clock.New(), metrics: metrics.New(), settings: &settings.Current{AtStart: cfg.DaemonConfigAtStart}}
 	if err := d.open(ctx); err != nil {
 		d.runCleanups()

@@ -7,7 +7,6 @@ import (
 	"log/slog"
 	"net/url"
 	"path/filepath"
-	"runtime/debug"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -22,6 +21,7 @@ import (
 	"github.com/bakewatch/bakewatch/configs"
 	"github.com/bakewatch/bakewatch/integrations/nats"
 	"github.com/bakewatch/bakewatch/integrations/web/dashboard"
+	"github.com/bakewatch/bakewatch/internal/panics"
 	"github.com/bakewatch/bakewatch/internal/release"
 	"github.com/bakewatch/bakewatch/internal/week/weekcache"
 	"github.com/bakewatch/bakewatch/rules"
@@ -145,11 +145,9 @@ func (g *pages) buildQueryURL(prometheusName, query string, at time.Time) string
 // followHistory keeps the dashboard's history current, on every replica. Nothing waits for it.
 func (g *pages) followHistory(ctx context.Context) error {
 	return g.journal.FollowAllEntries(ctx, func(e watcher.Entry) {
-		defer func() { // a report is never worth stopping the watches for
-			if p := recover(); p != nil {
-				g.log.Error("reports leave out an entry; please report this bug", "seq", e.Seq, "panic", p, "stack", string(debug.Stack()))
-			}
-		}()
+		defer panics.Recover(func(err error) { // a report is never worth stopping the watches for
+			g.log.Error("reports leave out an entry", "seq", e.Seq, "err", err)
+		})
 		if g.partition.BelongsInHistory(e) {
 			g.history.AddEntry(e)
 		}

@@ -16,6 +16,7 @@ import (
 	"github.com/bakewatch/bakewatch/integrations/nats/internal/link"
 	"github.com/bakewatch/bakewatch/integrations/nats/internal/wire"
 	"github.com/bakewatch/bakewatch/integrations/nats/signing"
+	"github.com/bakewatch/bakewatch/internal/panics"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
 )
@@ -62,11 +63,7 @@ func ServePreparations(ctx context.Context, c *link.Conn, handle PreparationHand
 }
 
 func respondToPreparation(serving context.Context, c *link.Conn, handle PreparationHandler, prefix string, msg *nats.Msg) {
-	defer func() {
-		if p := recover(); p != nil {
-			c.Log.Error("panic while handling request", slog.String("subject", msg.Subject), slog.Any("panic", p))
-		}
-	}()
+	defer panics.Recover(nil)
 	ctx, cancel := context.WithTimeout(serving, requestTimeout)
 	defer cancel()
 	reply, err := handle(ctx, PreparationRequest{

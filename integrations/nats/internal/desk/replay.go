@@ -14,6 +14,7 @@ import (
 	"github.com/bakewatch/bakewatch/integrations/nats/internal/intake"
 	"github.com/bakewatch/bakewatch/integrations/nats/internal/link"
 	"github.com/bakewatch/bakewatch/integrations/nats/internal/wire"
+	"github.com/bakewatch/bakewatch/internal/panics"
 )
 
 // A request with this method is the number of a dead letter. It needs no signature, because the event is checked
@@ -74,11 +75,7 @@ func ServeReplays(ctx context.Context, c *link.Conn, replay ReplayFunc) error {
 }
 
 func replayAndRemoveDeadLetter(ctx context.Context, c *link.Conn, number string, replay ReplayFunc) (result string, err error) {
-	defer func() { // a panic may be why the event is a dead letter
-		if value := recover(); value != nil {
-			err = fmt.Errorf("panic: %v", value)
-		}
-	}()
+	defer panics.Into(&err) // a panic may be why the event is a dead letter
 	seq, err := strconv.ParseUint(number, 10, 64)
 	if err != nil {
 		return "", intake.ErrDeadLetterNotFound

@@ -21,6 +21,7 @@ import (
 	"github.com/bakewatch/bakewatch/integrations/nats/internal/link"
 	"github.com/bakewatch/bakewatch/integrations/nats/internal/service"
 	"github.com/bakewatch/bakewatch/integrations/nats/internal/wire"
+	"github.com/bakewatch/bakewatch/internal/panics"
 	"github.com/bakewatch/bakewatch/internal/version"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
@@ -247,12 +248,7 @@ func (s *server) handleAndRespond(req *nats.Msg, handle requestHandler) error {
 func (s *server) callHandlerAndRecoverPanic(handle requestHandler, req *nats.Msg) (_ []byte, err error) {
 	ctx, cancel := context.WithTimeout(s.ctx, requestTimeout)
 	defer cancel()
-	defer func() {
-		if value := recover(); value != nil {
-			err = fmt.Errorf("panic: %v", value)
-			s.Log.Error("panic while handling request", slog.String("subject", req.Subject), slog.Any("panic", value))
-		}
-	}()
+	defer panics.Into(&err)
 	return handle(ctx, req)
 }
 

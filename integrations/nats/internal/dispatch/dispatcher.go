@@ -18,6 +18,7 @@ import (
 	"github.com/bakewatch/bakewatch/integrations/nats/internal/link"
 	"github.com/bakewatch/bakewatch/integrations/nats/internal/wire"
 	"github.com/bakewatch/bakewatch/integrations/nats/internal/workers"
+	"github.com/bakewatch/bakewatch/internal/panics"
 	"github.com/bakewatch/bakewatch/watcher"
 )
 
@@ -221,7 +222,7 @@ func (d *Dispatcher) deliverOrScheduleRetry(ctx context.Context, log *slog.Logge
 		d.logAckError(log, d.flow.Ack(ctx, d.js.Conn(), msg))
 	case isFinal:
 		log.Error("can't deliver entry, giving up", slog.Any("error", err))
-		callOnUndelivered(ctx, log, channel, entry, err)
+		callOnUndelivered(ctx, channel, entry, err)
 		d.logAckError(log, msg.TermWithReason(wire.HeaderValue(err.Error(), 200)))
 	default:
 		log.Warn("can't deliver entry, trying again", slog.Any("error", err), slog.Duration("after", delay))
@@ -240,11 +241,7 @@ func (d *Dispatcher) tryDelivery(ctx context.Context, channel Subscriber, entry 
 	if err != nil {
 		return err
 	}
-	defer func() {
-		if value := recover(); value != nil {
-			err = fmt.Errorf("panic: %v", value)
-		}
-	}()
+	defer panics.Into(&err)
 	return channel.DeliverEntry(ctx, entry, history, attempt)
 }
 
@@ -254,17 +251,13 @@ func (d *Dispatcher) logAckError(log *slog.Logger, err error) {
 	}
 }
 
-func callOnUndelivered(ctx context.Context, log *slog.Logger, channel Subscriber, entry watcher.Entry, err error) {
+func callOnUndelivered(ctx context.Context, channel Subscriber, entry watcher.Entry, err error) {
 	if channel.OnUndelivered == nil {
 		return
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), workers.AckWait)
 	defer cancel()
-	defer func() {
-		if value := recover(); value != nil {
-			log.Error("panic while reporting an undelivered entry", slog.Any("panic", value))
-		}
-	}()
+	defer panics.Recover(nil)
 	channel.OnUndelivered(ctx, entry, err)
 }
 

@@ -17,6 +17,7 @@ import (
 	"github.com/bakewatch/bakewatch/integrations/nats/internal/link"
 	"github.com/bakewatch/bakewatch/integrations/nats/internal/wire"
 	"github.com/bakewatch/bakewatch/integrations/nats/internal/workers"
+	"github.com/bakewatch/bakewatch/internal/panics"
 )
 
 // ConsumerConfig configures a Consumer. All fields are optional.
@@ -141,11 +142,7 @@ func (c *Consumer) skipEventsHandledBeforePartitioning(ctx context.Context, cfg 
 
 // orderingKey uses the subject if the configured function panics.
 func (c *Consumer) orderingKey(msg jetstream.Msg) (key string) {
-	defer func() {
-		if recover() != nil {
-			key = msg.Subject()
-		}
-	}()
+	defer panics.Recover(func(error) { key = msg.Subject() })
 	return c.cfg.OrderingKeyFunc(wire.FromDelivered(msg))
 }
 
@@ -176,16 +173,13 @@ func (c *Consumer) processAndAckEvent(ctx context.Context, msg jetstream.Msg, ha
 func (c *Consumer) callHandlerAndRecoverPanic(ctx context.Context, in wire.Message, handle func(context.Context, wire.Message) error) (err error) {
 	ctx, cancel := context.WithTimeout(ctx, HandlerTimeout)
 	defer cancel()
-	defer func() {
-		value := recover()
-		if value == nil {
-			return
+	defer panics.Recover(func(internal error) {
+		err = internal
+		n := c.countPanicOfMessage(in.Seq)
+		if n >= maxPanicsPerEvent {
+			err = actions.MarkErrorPermanent(fmt.Errorf("processing the event failed %d times: %w", n, internal))
 		}
-		err = fmt.Errorf("panic: %v", value)
-		if n := c.countPanicOfMessage(in.Seq); n >= maxPanicsPerEvent {
-			err = actions.MarkErrorPermanent(fmt.Errorf("processing the event failed %d times: panic: %v", n, value))
-		}
-	}()
+	})
 	return handle(ctx, in)
 }
 

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/bakewatch/bakewatch/internal/control"
+	"github.com/bakewatch/bakewatch/internal/panics"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher/internal/controlduty"
 )
@@ -44,11 +45,7 @@ func (k *Keeper) callStop(ctx context.Context, duty *controlduty.Duty) error {
 func call(ctx context.Context, timeout time.Duration, do func(context.Context) error) (err error) {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	defer func() {
-		if p := recover(); p != nil {
-			err = fmt.Errorf("the executor panicked: %v", p)
-		}
-	}()
+	defer panics.Into(&err)
 	err = do(ctx)
 	if err != nil && errors.Is(ctx.Err(), context.DeadlineExceeded) {
 		return fmt.Errorf("it took over %s: %w", rules.Duration(timeout), err)

@@ -3,11 +3,11 @@ package controls
 import (
 	"context"
 	"errors"
-	"strings"
 	"testing"
 
 	"github.com/bakewatch/bakewatch/actions"
 	"github.com/bakewatch/bakewatch/internal/control"
+	"github.com/bakewatch/bakewatch/internal/panics"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher/internal/controlduty"
 	"github.com/bakewatch/bakewatch/watcher/loop/internal/jobtest"
@@ -23,11 +23,12 @@ func (p panicking) FindControlStarter(rules.RollbackSpec, actions.RollbackSubjec
 }
 
 func TestAReplicaWithoutItsLeaseOnlyStops(t *testing.T) {
+	t.Setenv(panics.FatalEnvVar, "0")
 	k := &Keeper{Loop: jobtest.New(t.Context()).Loop, Runner: panicking{}, ConfirmLease: func(context.Context) error { return errors.New("lost") }}
 	if err := k.callStart(t.Context(), &controlduty.Duty{}); !errors.Is(err, control.ErrRefused) {
 		t.Errorf("start: %v", err)
 	}
-	if err := k.callStop(t.Context(), &controlduty.Duty{}); err == nil || !strings.Contains(err.Error(), "panicked") {
+	if err := k.callStop(t.Context(), &controlduty.Duty{}); !errors.Is(err, panics.ErrInternal) {
 		t.Errorf("stop: %v", err)
 	}
 }

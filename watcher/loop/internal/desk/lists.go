@@ -4,6 +4,7 @@ import (
 	"context"
 	"slices"
 
+	"github.com/bakewatch/bakewatch/internal/panics"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
 	"github.com/bakewatch/bakewatch/watcher/loop/internal/lanes"
@@ -29,7 +30,7 @@ func (d *Desk) ListLanesInDetail() ([]watcher.LaneView, error) {
 	var views []watcher.LaneView
 	for l := range d.cfg.Lanes.Snapshots {
 		func() {
-			defer d.cfg.Lanes.LogPanicOfView(l.ID)
+			defer panics.Recover(nil) // a view must neither stop a rollback nor hide other lanes
 			// Disarming changes no lane, so the loop can't publish it.
 			view := l.View(d.cfg.ActiveSafetyGuardsForService(l.ID.Service).DisarmedReason)
 			view.Hold = d.cfg.HoldOf(l.ID)

@@ -32,7 +32,7 @@ type Bench struct {
 // New returns a bench whose rounds end in Inputs.
 func New(ctx context.Context) *Bench {
 	b, log := &Bench{Now: time.Unix(1_800_000_000, 0), Answer: Value(0)}, slog.New(slog.DiscardHandler)
-	b.Loop, b.Lanes = tasks.NewLoop(func() time.Time { return b.Now }, log), lanes.NewTable(log)
+	b.Loop, b.Lanes = tasks.NewLoop(func() time.Time { return b.Now }, log), lanes.NewTable()
 	b.Loop.Simulate(ctx)
 	b.Rounds, b.Queries = rounds.NewPipeline(b.Loop, b.Lanes), query.Runner{Loop: b.Loop, Sampler: sampler{b}}
 	b.SetStages()

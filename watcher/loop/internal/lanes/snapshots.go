@@ -1,12 +1,12 @@
 package lanes
 
 import (
-	"fmt"
 	"slices"
 	"time"
 
 	"github.com/bakewatch/bakewatch/internal/evaluate"
 	"github.com/bakewatch/bakewatch/internal/judge"
+	"github.com/bakewatch/bakewatch/internal/panics"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
 )
@@ -32,7 +32,7 @@ func (h *State) Snapshot() *Snapshot {
 
 // Publish shows ListLanes the lane as it is now.
 func (t *Table) Publish(h *State) {
-	defer t.LogPanicOfView(h.ID)
+	defer panics.Recover(nil) // a view must neither stop a rollback nor hide other lanes
 	t.Environments.Put(h.Lane, true)
 	t.snapshots.Store(h.ID, h.Snapshot())
 }
@@ -52,13 +52,6 @@ func (t *Table) Snapshots(yield func(*Snapshot) bool) {
 		if l, _ := published.(*Snapshot); !yield(l) {
 			return
 		}
-	}
-}
-
-// LogPanicOfView is deferred. A panic in a view must neither stop a rollback nor hide other lanes.
-func (t *Table) LogPanicOfView(id rules.LaneID) {
-	if p := recover(); p != nil {
-		t.log.Error("updating the list of watches panicked", "lane", id.String(), "cause", fmt.Sprint(p))
 	}
 }
 

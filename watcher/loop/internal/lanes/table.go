@@ -3,7 +3,6 @@ package lanes
 
 import (
 	"cmp"
-	"log/slog"
 	"sync"
 
 	"github.com/bakewatch/bakewatch/internal/evaluate"
@@ -23,14 +22,13 @@ type Table struct {
 	foreign        map[rules.LaneID]*State
 	foreignPlans   map[rules.LaneID]*rules.Plan // of the last watch that was seen
 	snapshots      sync.Map                     // *Snapshot by rules.LaneID
-	log            *slog.Logger
 }
 
 // NewTable returns a table without lanes.
-func NewTable(log *slog.Logger) *Table {
+func NewTable() *Table {
 	return &Table{
 		byID: map[rules.LaneID]*State{}, flagsByService: map[rules.LaneID][]*State{},
-		foreign: map[rules.LaneID]*State{}, foreignPlans: map[rules.LaneID]*rules.Plan{}, log: log,
+		foreign: map[rules.LaneID]*State{}, foreignPlans: map[rules.LaneID]*rules.Plan{},
 	}
 }
 

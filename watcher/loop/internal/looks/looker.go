@@ -4,7 +4,6 @@ package looks
 
 import (
 	"context"
-	"fmt"
 	"slices"
 	"time"
 
@@ -12,6 +11,7 @@ import (
 	"github.com/bakewatch/bakewatch/internal/judge"
 	"github.com/bakewatch/bakewatch/internal/judge/effect"
 	"github.com/bakewatch/bakewatch/internal/judge/picture"
+	"github.com/bakewatch/bakewatch/internal/panics"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
 	"github.com/bakewatch/bakewatch/watcher/loop/internal/lanes"
@@ -102,11 +102,7 @@ func marksBefore(p picture.Periods, deployedAt time.Time) picture.Periods {
 }
 
 func (k *Looker) look(c judge.Config, look effect.Look, marks picture.Periods) (_ effect.Result, err error) {
-	defer func() {
-		if p := recover(); p != nil {
-			err = fmt.Errorf("panic: %v", p)
-		}
-	}()
+	defer panics.Into(&err)
 	return c.LookLater(look, marks, func(r rules.BaselineRequest) (results [][]rules.QueryResult) {
 		b := evaluate.Batch{Prometheus: c.Plan.PrometheusName, From: r.From, To: r.To, Step: r.Step, Timeout: queryTimeout}
 		for one := range slices.Chunk(r.Queries, 1) {

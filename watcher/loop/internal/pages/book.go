@@ -7,12 +7,11 @@ package pages
 
 import (
 	"cmp"
-	"fmt"
-	"log/slog"
 	"slices"
 	"sync"
 	"time"
 
+	"github.com/bakewatch/bakewatch/internal/panics"
 	"github.com/bakewatch/bakewatch/internal/release"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
@@ -60,7 +59,6 @@ type member struct {
 
 // Book knows who was paged about what. Several lanes may use it at once.
 type Book struct {
-	log       *slog.Logger
 	mu        sync.Mutex
 	members   map[uint64]*member
 	incidents map[recipient][]*incident
@@ -69,15 +67,8 @@ type Book struct {
 }
 
 // NewBook returns an empty book.
-func NewBook(log *slog.Logger) *Book {
-	return &Book{log: log, members: map[uint64]*member{}, incidents: map[recipient][]*incident{}, harms: map[recipient][]*harm{}}
-}
-
-// logPanic is deferred. The book renders messages, and a panic there must not stop a rollback.
-func (b *Book) logPanic() {
-	if p := recover(); p != nil {
-		b.log.Error("joining pages panicked", "cause", fmt.Sprint(p))
-	}
+func NewBook() *Book {
+	return &Book{members: map[uint64]*member{}, incidents: map[recipient][]*incident{}, harms: map[recipient][]*harm{}}
 }
 
 func (b *Book) lock() {
@@ -91,7 +82,7 @@ func (b *Book) lock() {
 
 // Join marks an entry that needs no page of its own. Call Record once it is written, or else Forget.
 func (b *Book) Join(before *watcher.Lane, e *watcher.Entry) {
-	defer b.logPanic()
+	defer panics.Recover(nil) // a message must not stop a rollback
 	w := before.OpenWatch
 	if w == nil {
 		return

@@ -1,7 +1,6 @@
 package pages
 
 import (
-	"log/slog"
 	"strings"
 	"testing"
 	"time"
@@ -64,7 +63,7 @@ func (m *team) see(service string, signs ...func(*rules.Evaluation)) *team {
 }
 
 func (m *team) restart() *team {
-	m.book = NewBook(slog.Default())
+	m.book = NewBook()
 	for id, entries := range m.entries {
 		m.book.Restore(nil, id, entries)
 	}

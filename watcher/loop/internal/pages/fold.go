@@ -1,6 +1,7 @@
 package pages
 
 import (
+	"github.com/bakewatch/bakewatch/internal/panics"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
 )
@@ -10,7 +11,7 @@ func (b *Book) Record(before, after *watcher.Lane, e watcher.Entry) {
 	if e.Kind == watcher.EntryVerdicts {
 		return
 	}
-	defer b.logPanic()
+	defer panics.Recover(nil) // a message must not stop a rollback
 	b.lock()
 	defer b.mu.Unlock()
 	if before.OpenWatch != nil {
@@ -24,7 +25,7 @@ func (b *Book) Record(before, after *watcher.Lane, e watcher.Entry) {
 // Restore adds the entries of a lane that was read from the journal. The pages of watches that have ended aren't among
 // them, so they count as over. known is the lane's open watch until now, or nil.
 func (b *Book) Restore(known *watcher.Watch, id rules.LaneID, entries []watcher.Entry) {
-	defer b.logPanic()
+	defer panics.Recover(nil) // a message must not stop a rollback
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	lane := watcher.Lane{ID: id}

@@ -3,10 +3,10 @@ package query
 
 import (
 	"context"
-	"fmt"
 	"slices"
 
 	"github.com/bakewatch/bakewatch/internal/evaluate"
+	"github.com/bakewatch/bakewatch/internal/panics"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher/loop/internal/tasks"
 )
@@ -20,13 +20,8 @@ type Runner struct {
 // Run returns a result for every query and instant, even if the sampler panics. Range queries wait for a
 // slot: after a restart or an outage, all watches catch up at the same time.
 func (q Runner) Run(b evaluate.Batch, queries []rules.Query, pace chan struct{}) (results [][]rules.QueryResult) {
-	defer func() {
-		if p := recover(); p != nil {
-			q.Loop.Log.Error("the Prometheus sampler panicked", "cause", fmt.Sprint(p))
-			results = nil
-		}
-		results = failAllResultsIfCountIsWrong(results, len(queries), b)
-	}()
+	defer func() { results = failAllResultsIfCountIsWrong(results, len(queries), b) }()
+	defer panics.Recover(nil)
 	if b.Step == 0 {
 		ctx, cancel := context.WithTimeout(q.Loop.Ctx, b.Timeout)
 		defer cancel()

@@ -2,12 +2,12 @@ package query
 
 import (
 	"context"
-	"fmt"
 	"slices"
 	"sync"
 	"time"
 
 	"github.com/bakewatch/bakewatch/internal/evaluate"
+	"github.com/bakewatch/bakewatch/internal/panics"
 	"github.com/bakewatch/bakewatch/rules"
 )
 
@@ -74,11 +74,7 @@ func (q Runner) streamRuleQueries(sampler rules.StreamingSampler, b evaluate.Bat
 
 func (q Runner) runQueryStream(sampler rules.StreamingSampler, stream rules.QueryStream, timeout time.Duration, ended chan<- struct{}) {
 	defer close(ended)
-	defer func() {
-		if p := recover(); p != nil {
-			q.Loop.Log.Error("the Prometheus sampler panicked", "cause", fmt.Sprint(p))
-		}
-	}()
+	defer panics.Recover(nil)
 	ctx, cancel := context.WithTimeout(q.Loop.Ctx, timeout)
 	defer cancel()
 	sampler.StreamResults(ctx, stream)

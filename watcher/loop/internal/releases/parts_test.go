@@ -6,6 +6,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/bakewatch/bakewatch/internal/panics"
 	"github.com/bakewatch/bakewatch/internal/release"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
@@ -50,7 +51,7 @@ func TestSurveyFailsIfTheExecutorHangsOrPanics(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := New(Config{Loop: jobtest.New(t.Context()).Loop})
-		for _, fault := range []faultySurveyor{func() { <-t.Context().Done() }, func() { panic("oh") }} {
+		for _, fault := range []faultySurveyor{func() { <-t.Context().Done() }, func() { panic(panics.Deliberate) }} {
 			if _, err := c.ask(fault, time.Second); err == nil {
 				t.Error("no error")
 			}

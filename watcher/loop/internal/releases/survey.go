@@ -3,10 +3,10 @@ package releases
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"slices"
 	"time"
 
+	"github.com/bakewatch/bakewatch/internal/panics"
 	"github.com/bakewatch/bakewatch/internal/release"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
@@ -127,12 +127,8 @@ func (c *Coordinator) ask(surveyor release.Surveyor, timeout time.Duration) (rel
 	ended := make(chan error, 1)
 	go func() {
 		var err error
-		defer func() {
-			if p := recover(); p != nil {
-				err = fmt.Errorf("the executor panicked: %v", p)
-			}
-			ended <- err
-		}()
+		defer func() { ended <- err }()
+		defer panics.Into(&err)
 		reach, err = surveyor.SurveyRelease(ctx)
 	}()
 	select {

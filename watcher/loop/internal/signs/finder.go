@@ -4,7 +4,6 @@ package signs
 
 import (
 	"context"
-	"fmt"
 	"slices"
 	"time"
 
@@ -12,6 +11,7 @@ import (
 
 	"github.com/bakewatch/bakewatch/internal/evaluate"
 	"github.com/bakewatch/bakewatch/internal/judge/ownsigns"
+	"github.com/bakewatch/bakewatch/internal/panics"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
 	"github.com/bakewatch/bakewatch/watcher/loop/internal/lanes"
@@ -155,11 +155,7 @@ func (f *Finder) start(r rounds.Round, s *search, look lookFunc) {
 
 // run is called outside the loop, and touches only the tracker.
 func (s *search) run(c ownsigns.Config, ask ownsigns.QueryFunc, look lookFunc, at time.Time) (_ []ownsigns.Sign, err error) {
-	defer func() {
-		if p := recover(); p != nil {
-			err = fmt.Errorf("panic: %v", p)
-		}
-	}()
+	defer panics.Into(&err)
 	if s.tracker == nil {
 		s.tracker, err = ownsigns.NewTracker(c, ask)
 	}

@@ -3,12 +3,12 @@ package tasks
 
 import (
 	"context"
-	"fmt"
 	"log/slog"
 	"sync"
 	"sync/atomic"
 	"time"
 
+	"github.com/bakewatch/bakewatch/internal/panics"
 	"github.com/bakewatch/bakewatch/watcher"
 )
 
@@ -78,13 +78,7 @@ func (l *Loop) GoAll(all []func()) {
 func (l *Loop) Call(ctx context.Context, f func(context.Context) error) error {
 	done := make(chan error, 1)
 	in := func(ctx context.Context) {
-		defer func() {
-			if p := recover(); p != nil {
-				l.Log.Error("a request panicked", "cause", fmt.Sprint(p))
-				done <- fmt.Errorf("panic: %v", p)
-			}
-		}()
-		done <- f(ctx)
+		done <- panics.Catch(func() error { return f(ctx) })
 	}
 	select {
 	case l.Requests <- in:

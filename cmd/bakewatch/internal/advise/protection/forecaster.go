@@ -17,6 +17,7 @@ import (
 	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/advise/livecheck"
 	"github.com/bakewatch/bakewatch/configs"
 	"github.com/bakewatch/bakewatch/integrations/exec"
+	"github.com/bakewatch/bakewatch/internal/panics"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
 )
@@ -58,12 +59,10 @@ func (fc *Forecaster) ForecastAll(ctx context.Context, subjects []Subject, maxWa
 	for i, s := range subjects {
 		slots <- struct{}{}
 		all.Go(func() {
-			defer func() {
-				<-slots
-				if p := recover(); p != nil { // no handler would catch it here
-					forecasts[i] = watcher.Protection{Outcome: "has no forecast", Reason: fmt.Sprintf("Please report this bug: %v.", p)}
-				}
-			}()
+			defer func() { <-slots }()
+			defer panics.Recover(func(err error) { // no handler would catch it here
+				forecasts[i] = watcher.Protection{Outcome: "has no forecast", Reason: fmt.Sprintf("Please report this bug: %v.", err)}
+			})
 			forecasts[i] = fc.Forecast(ctx, s)
 		})
 	}

@@ -3,10 +3,11 @@ package protection
 import (
 	"context"
 	"errors"
-	"fmt"
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"github.com/bakewatch/bakewatch/internal/panics"
 )
 
 const (
@@ -97,11 +98,7 @@ func (c *call[T]) run(ctx context.Context, s *server, ask func(context.Context) 
 	if s.isAway.Load() {
 		return
 	}
-	defer func() { // a forecast is never worth stopping the watches for
-		if p := recover(); p != nil {
-			c.err = fmt.Errorf("panic: %v", p)
-		}
-	}()
+	defer panics.Into(&c.err) // a forecast is never worth stopping the watches for
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
 	c.value, c.err = ask(ctx)

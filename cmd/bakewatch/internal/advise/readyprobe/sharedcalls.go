@@ -3,11 +3,12 @@ package readyprobe
 import (
 	"context"
 	"errors"
-	"fmt"
 	"sync"
 	"time"
 
 	"golang.org/x/time/rate"
+
+	"github.com/bakewatch/bakewatch/internal/panics"
 )
 
 const (
@@ -69,11 +70,7 @@ func (s *sharedCalls) startOrJoin(ctx context.Context, key string, isTrusted boo
 
 func (c *sharedCall) run(ctx context.Context, ask func(context.Context) (any, error)) {
 	defer close(c.doneCh)
-	defer func() { // a question is never worth stopping the watches for
-		if p := recover(); p != nil {
-			c.err = fmt.Errorf("panic: %v", p)
-		}
-	}()
+	defer panics.Into(&c.err) // a question is never worth stopping the watches for
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
 	c.value, c.err = ask(ctx)

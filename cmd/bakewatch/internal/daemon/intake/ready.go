@@ -10,6 +10,7 @@ import (
 
 	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/advise/readyprobe"
 	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/daemon/settings"
+	"github.com/bakewatch/bakewatch/internal/panics"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
 	"github.com/bakewatch/bakewatch/watcher/loop"
@@ -65,12 +66,8 @@ func prepareUnlessBusy(ctx context.Context, prepare func(context.Context, watche
 	done := make(chan error, 1)
 	go func() {
 		var err error
-		defer func() { // the caller's recovery doesn't reach this goroutine
-			if p := recover(); p != nil {
-				err = fmt.Errorf("panic: %v", p)
-			}
-			done <- err
-		}()
+		defer func() { done <- err }()
+		defer panics.Into(&err) // the caller's recovery doesn't reach this goroutine
 		candidate, err = prepare(ctx, news)
 	}()
 	select {

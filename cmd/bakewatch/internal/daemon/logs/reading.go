@@ -10,6 +10,7 @@ import (
 	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/daemon/logsource"
 	"github.com/bakewatch/bakewatch/configs"
 	"github.com/bakewatch/bakewatch/internal/logpattern"
+	"github.com/bakewatch/bakewatch/internal/panics"
 )
 
 // maxProblemLength keeps a cause to one line of a message.
@@ -36,15 +37,13 @@ type reading struct {
 }
 
 func (r *reading) run(ctx context.Context, pods logsource.Pods) (err error) {
-	defer func() { // odd lines are never worth stopping the watches for
-		if recover() != nil {
-			err = errors.New("a line caused a panic; please report this bug")
-		}
+	defer func() {
 		r.finding.Version = r.target.Version
 		if err != nil && r.finding.ReadAt.IsZero() {
 			r.finding.Problem = describe(err)
 		}
 	}()
+	defer panics.Into(&err) // odd lines are never worth stopping the watches for
 	if r.source.Kind != configs.LogsOfPods {
 		store, err := logsource.NewStore(r.source)
 		if err != nil {

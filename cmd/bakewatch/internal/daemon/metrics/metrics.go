@@ -10,6 +10,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promauto"
 
 	"github.com/bakewatch/bakewatch/actions"
+	"github.com/bakewatch/bakewatch/internal/panics"
 	"github.com/bakewatch/bakewatch/internal/version"
 	"github.com/bakewatch/bakewatch/watcher"
 )
@@ -75,6 +76,8 @@ func New() *Metrics {
 		deploymentTimesGauge:              newAnnotationGauge(r, "bakewatch_deployment_timestamp_seconds", "When a watched version was deployed. Exported for an hour."),
 		rollbackTimesGauge:                newAnnotationGauge(r, "bakewatch_rollback_timestamp_seconds", "When the rollback of a version started. Exported for an hour."),
 	}
+	f.NewCounterFunc(prometheus.CounterOpts{Name: "bakewatch_panics_total", Help: "Internal errors that the daemon has recovered from. Its log has their stacks."},
+		func() float64 { return float64(panics.Count()) })
 	build := version.Current()
 	f.NewGaugeVec(prometheus.GaugeOpts{Name: "bakewatch_build_info", Help: "Always 1, with the version and revision as labels."}, []string{"version", "revision"}).WithLabelValues(build.Version, build.Revision).Set(1)
 	startCountersAtZero(m.failedAppendsCounter, watcher.AllEntryKinds()...)

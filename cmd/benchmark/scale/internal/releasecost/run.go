@@ -13,6 +13,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"github.com/bakewatch/bakewatch/internal/panics"
 	"github.com/bakewatch/bakewatch/watcher"
 )
 
@@ -121,6 +122,7 @@ func (r Run) readWatch(ctx context.Context, found *result) error {
 func (r Run) runCommand(ctx context.Context, name string, args ...string) ([]byte, error) {
 	var problems strings.Builder
 	command := exec.CommandContext(ctx, r.Binary, append([]string{name, "--config", "bakewatch.toml"}, args...)...)
+	command.Env = append(os.Environ(), panics.FatalEnvVar+"=1")
 	command.Dir, command.Stderr = r.Folder, &problems
 	output, err := command.Output()
 	if err != nil {
