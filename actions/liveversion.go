@@ -3,11 +3,13 @@ package actions
 import (
 	"context"
 	"errors"
+	"fmt"
 	"time"
 
 	"github.com/cenkalti/backoff/v4"
 
 	"github.com/bakewatch/bakewatch/internal/panics"
+	"github.com/bakewatch/bakewatch/internal/versionname"
 	"github.com/bakewatch/bakewatch/rules"
 )
 
@@ -79,11 +81,36 @@ func withAtMostHalfTheTimeLeft(ctx context.Context, timeout time.Duration) (cont
 type executorWithAnnouncedNames struct {
 	Executor
 	announcedName func(string) string
+	subject       RollbackSubject
 }
 
 func (x executorWithAnnouncedNames) LiveVersion(ctx context.Context) (string, error) {
 	version, err := x.Executor.LiveVersion(ctx)
-	return x.announcedName(version), err
+	if err != nil {
+		return "", err
+	}
+	return x.subject.interpretLiveVersion(x.announcedName(version))
+}
+
+// interpretLiveVersion allows for an executor that sees the code, but not its settings.
+func (s RollbackSubject) interpretLiveVersion(live string) (string, error) {
+	mayBeBad := versionname.MayMean(live, s.FromVersion)
+	mayBeTarget := versionname.MayMean(live, s.TargetVersion)
+	switch {
+	case live == s.FromVersion, live == s.TargetVersion:
+	case mayBeBad && mayBeTarget:
+		return "", fmt.Errorf("%w: %s may be %s or %s", ErrLiveVersionUnknowable, live, s.FromVersion, s.TargetVersion)
+	case mayBeBad:
+		return s.FromVersion, nil
+	case mayBeTarget:
+		return s.TargetVersion, nil
+	}
+	return live, nil
+}
+
+// namesNeither is true for a digest that no event has told. It may be the target's.
+func (s RollbackSubject) namesNeither(live string) bool {
+	return live != s.FromVersion && live != s.TargetVersion && !versionname.RulesOut(live, s.TargetVersion)
 }
 
 func unwrapExecutor(x Executor) Executor {

@@ -46,6 +46,10 @@ func (p *rollbackProgress) recordAnswer(version string, err error) error {
 	if err != nil {
 		return err
 	}
+	if p.grant.intent.Subject.namesNeither(version) {
+		p.lastLiveVersion = ""
+		return nil
+	}
 	p.lastLiveVersion, p.lastAnswerAt = version, time.Now()
 	if p.consecutiveBadAnswers == 0 {
 		p.firstBadAnswerAt = p.lastAnswerAt

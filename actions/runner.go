@@ -120,7 +120,7 @@ func (r RollbackRunner) createExecutorAndRun(ctx context.Context, g Grant, resul
 		x = proposingExecutor{x, r, g, &proposed}
 	}
 	if announcedName := g.supervision.AnnouncedName; announcedName != nil {
-		x = executorWithAnnouncedNames{x, announcedName}
+		x = executorWithAnnouncedNames{x, announcedName, g.intent.Subject}
 	}
 	result = carryOut(ctx, x)
 	if g.mustGoAlone(result) && ctx.Err() == nil {

@@ -58,8 +58,17 @@ func (v VersionName) HasSameFormAs(other VersionName) bool {
 }
 
 // IsSameVersion reports whether two names differ only in their spelling, such as v1.4.0 and registry/shop:1.4.0, or a
-// commit and its abbreviation.
+// commit and its abbreviation. Another configuration of the same code is another version.
 func IsSameVersion(a, b string) bool {
+	codeOfA, configurationOfA := SplitConfiguration(strings.Replace(a, separatorInTags, configurationSeparator, 1))
+	codeOfB, configurationOfB := SplitConfiguration(strings.Replace(b, separatorInTags, configurationSeparator, 1))
+	return configurationOfA == configurationOfB && isSpellingOf(codeOfA, codeOfB)
+}
+
+// separatorInTags is configurationSeparator where a plus sign isn't allowed.
+const separatorInTags = "_config."
+
+func isSpellingOf(a, b string) bool {
 	if a == b || a == "" || b == "" {
 		return a != "" && b != ""
 	}

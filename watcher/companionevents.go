@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/bakewatch/bakewatch/internal/versionname"
 	"github.com/bakewatch/bakewatch/rules"
 )
 
@@ -17,7 +18,7 @@ import (
 const maxCompanionDelay = time.Minute
 
 func parseDeployedName(d rules.Deployment) rules.VersionName {
-	name := rules.ParseVersionName(withoutConfiguration(d.Version))
+	name := rules.ParseVersionName(versionname.Code(d.Version))
 	name.Image = cmp.Or(name.Image, rules.ParseVersionName(d.Artifact).Image)
 	return name
 }

@@ -48,7 +48,7 @@ func (l Lane) AnnouncedNameOfLiveVersion(answer string) string {
 			return flagOff
 		}
 	}
-	return l.AnnouncedName(answer)
+	return l.AnnouncedName(l.versionOfDigest(answer))
 }
 
 // planForFlag returns the plan without its selection of versions, because no series has a flag's state as its version.

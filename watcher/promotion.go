@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"strings"
 
+	"github.com/bakewatch/bakewatch/internal/versionname"
 	"github.com/bakewatch/bakewatch/rules"
 )
 
@@ -88,9 +89,7 @@ func (v WatchView) PromotionAdviceFor(version, stage string) PromotionAdvice {
 
 // isCalled accepts a name without its configuration, which callers can't know. In a URL, an unescaped plus sign is a space.
 func (v WatchView) isCalled(name string) bool {
-	name, configuration := rules.SplitConfiguration(strings.ReplaceAll(name, " ", "+"))
-	version, watched := rules.SplitConfiguration(v.Version)
-	return rules.IsSameVersion(name, version) && (configuration == "" || configuration == watched)
+	return versionname.MayMean(strings.ReplaceAll(name, " ", "+"), v.Version)
 }
 
 func (v WatchView) stageName() string {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/bakewatch/bakewatch/internal/judge/guard"
 	"github.com/bakewatch/bakewatch/internal/judge/serving"
+	"github.com/bakewatch/bakewatch/internal/versionname"
 	"github.com/bakewatch/bakewatch/rules"
 )
 
@@ -20,7 +21,7 @@ func (l Lane) nameNewerVersion(label string) string {
 	}
 	name := l.AnnouncedName(label)
 	known := append([]string{w.Deployment.Version, w.Deployment.PreviousVersion, w.RollbackTarget.Version}, l.Ledger.CompanionNames...)
-	if slices.ContainsFunc(known, func(version string) bool { return rules.IsSameVersion(name, withoutConfiguration(version)) }) {
+	if slices.ContainsFunc(known, func(version string) bool { return versionname.MayMean(name, version) }) {
 		return ""
 	}
 	return name
@@ -40,7 +41,7 @@ func (l Lane) findReplacement(in LaneInput) string {
 	case in.Serving.Newer != "": // both serve
 	case found != nil && !w.IsUnannounced && !l.ExplainsDiscovery(*found) && found.hasReplaced(w.CurrentlyJudgedDeployment().Version):
 		return found.Label
-	case live != nil && live.WasExpectedLive && live.isSteadyFor(lateAnnouncementGracePeriod):
+	case live != nil && live.WasExpectedLive && live.isSteadyFor(lateAnnouncementGracePeriod) && versionname.RulesOut(live.Version, w.Deployment.Version):
 		return live.Version
 	}
 	return ""
@@ -89,7 +90,7 @@ func IsReturnFromQuarantine(l *Lane, v rules.SeenVersion, now time.Time) bool {
 	}
 	name := l.AnnouncedName(v.Label)
 	past, _ := l.Ledger.lastWatchOf(name)
-	isKnownToServe := name == withoutConfiguration(l.Ledger.LiveVersion) || past.IsStillServing()
+	isKnownToServe := versionname.MayMean(name, l.Ledger.LiveVersion) || past.IsStillServing()
 	hasAppeared := v.IsNew && v.FirstSeenAt.After(past.ClosedAt) || past.WasSeenGone && v.Instances > 0
 	isNews := hasAppeared && v.FirstSeenAt.After(l.Ledger.LiveSince) && now.Sub(v.FirstSeenAt) >= lateAnnouncementGracePeriod
 	return slices.Contains(l.Ledger.QuarantinedVersions, name) && !isKnownToServe && isNews

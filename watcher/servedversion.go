@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/bakewatch/bakewatch/actions/authority"
+	"github.com/bakewatch/bakewatch/internal/versionname"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher/internal/target"
 )
@@ -62,7 +63,7 @@ func (l Lane) newTargetFoundNote(in LaneInput) (Entry, bool) {
 // no name that the executor can deploy.
 func (l Lane) withAnnouncedName(served ServedVersion) (ServedVersion, bool) {
 	d, name, doubt := l.OpenWatch.Deployment, l.AnnouncedName(served.Name), ""
-	if name == withoutConfiguration(d.PreviousVersion) {
+	if versionname.MayMean(name, d.PreviousVersion) {
 		name = d.PreviousVersion
 	}
 	switch {

@@ -50,7 +50,7 @@ func newControlIntent(l Lane, rule string, now time.Time) Entry {
 func findControlObstacle(l Lane, in LaneInput) string {
 	w := l.OpenWatch
 	old := w.RollbackTarget.Version
-	hasSameSeries := w.Plan.SeriesSelection.PodLabel == "" && w.VersionLabels.labelOf(withoutConfiguration(old)) == w.CurrentlyJudgedDeployment().Version
+	hasSameSeries := w.Plan.SeriesSelection.PodLabel == "" && w.VersionLabels.labelOf(old) == w.CurrentlyJudgedDeployment().Version
 	switch {
 	case w.RollbackDecision != nil:
 		return "The rollback begins."

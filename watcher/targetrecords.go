@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/bakewatch/bakewatch/actions/authority"
+	"github.com/bakewatch/bakewatch/internal/versionname"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher/internal/target"
 )
@@ -180,7 +181,7 @@ func (l Ledger) targetFixedBy(d rules.Deployment) string {
 
 func (l Ledger) isNamedAsFixed(version string, d rules.Deployment) bool {
 	named := d.Labels[target.FixesLabel]
-	return named != "" && version != d.Version && (named == version || l.VersionLabels.isNameOf(named, withoutConfiguration(version)))
+	return named != "" && version != d.Version && (named == version || l.VersionLabels.isNameOf(named, versionname.Code(version)))
 }
 
 func (l Ledger) withoutTargetFixedBy(d rules.Deployment) Ledger {

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/bakewatch/bakewatch/internal/versionname"
 	"github.com/bakewatch/bakewatch/rules"
 )
 
@@ -51,7 +52,7 @@ func (l Lane) newVersionMatchNote(in LaneInput) (Entry, bool) {
 		}
 	}
 	others := slices.DeleteFunc(slices.Clone(seen), func(v rules.SeenVersion) bool { return v.Label == own })
-	for _, version := range slices.Compact([]string{d.PreviousVersion, withoutConfiguration(w.RollbackTarget.Version)}) {
+	for _, version := range slices.Compact([]string{d.PreviousVersion, versionname.Code(w.RollbackTarget.Version)}) {
 		if version == "" || version == d.Version || hasLabel(seen, w.VersionLabels.labelOf(version)) {
 			continue
 		}
@@ -139,7 +140,7 @@ func (l Lane) isEarlierDeploymentUnmatched(seen []rules.SeenVersion) bool {
 
 func (l Lane) isVersionSeen(seen []rules.SeenVersion, version string) bool {
 	return slices.ContainsFunc(seen, func(v rules.SeenVersion) bool {
-		return l.Ledger.VersionLabels.isNameOf(v.Label, withoutConfiguration(version))
+		return l.Ledger.VersionLabels.isNameOf(v.Label, versionname.Code(version))
 	})
 }
 
@@ -148,7 +149,7 @@ func applyVersionMatch(l *Lane, e Entry) {
 	newOpenWatchApplier(func(w *Watch, e Entry) {
 		if e.IsLabelInferred {
 			w.LabelInferredAt = e.At
-		} else if e.VersionLabels[withoutConfiguration(w.Deployment.Version)] != "" {
+		} else if e.VersionLabels[versionname.Code(w.Deployment.Version)] != "" {
 			w.LabelInferredAt = time.Time{}
 		}
 	})(l, e)
@@ -173,7 +174,7 @@ func describeVersionMatch(version, label string, isInferred bool) string {
 // DescribeVersion says how the version was found in the metrics, and what limits a discovered watch. It is empty
 // until it is found.
 func (w *Watch) DescribeVersion() string {
-	switch version := withoutConfiguration(w.Deployment.Version); {
+	switch version := versionname.Code(w.Deployment.Version); {
 	case w.IsUnannounced:
 		return version + " was discovered in Prometheus. Without an announcement, a rollback needs people to agree."
 	case w.VersionLabels[version] != "", w.hasCountedEventsByVersion():

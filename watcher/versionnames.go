@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 
+	"github.com/bakewatch/bakewatch/internal/versionname"
 	"github.com/bakewatch/bakewatch/rules"
 )
 
@@ -12,7 +13,7 @@ import (
 type VersionLabels map[string]string
 
 func (labels VersionLabels) labelOf(version string) string {
-	version = withoutConfiguration(version)
+	version = versionname.Code(version)
 	return cmp.Or(labels[version], version)
 }
 
@@ -38,7 +39,7 @@ func (l Lane) knownVersions() []string {
 		known = append(known, past.Version)
 	}
 	for _, name := range known {
-		if version := withoutConfiguration(name); version != name {
+		if version := versionname.Code(name); version != name {
 			known = append(known, version)
 		}
 	}
@@ -103,4 +104,27 @@ func (l *Lane) addVersionLabels(added VersionLabels) {
 	maps.DeleteFunc(labels, func(version, label string) bool { return version == label || !slices.Contains(known, version) })
 	l.Ledger.VersionLabels = labels
 	newOpenWatchApplier(func(w *Watch, _ Entry) { w.VersionLabels = labels })(l, Entry{})
+}
+
+// versionOfDigest returns the code that was announced with an artifact, for a name that is only its digest. Any other name stays as it is.
+func (l Lane) versionOfDigest(name string) string {
+	if rules.ParseVersionName(name).Tag != "" || len(l.versionsCalled(name)) > 0 {
+		return name
+	}
+	var codes []string
+	add := func(version, artifact string) {
+		if versionname.IsSameCode(name, artifact) {
+			codes = append(codes, versionname.Code(version))
+		}
+	}
+	for _, past := range l.Ledger.PastWatches {
+		add(past.Version, past.Build.Artifact)
+	}
+	if w := l.OpenWatch; w != nil {
+		add(w.Deployment.Version, w.Deployment.Artifact)
+	}
+	if live := versionname.Code(l.Ledger.LiveVersion); slices.Contains(codes, live) { // one image may have several tags
+		return live
+	}
+	return cmp.Or(firstOrEmpty(codes), name)
 }

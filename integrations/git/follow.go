@@ -11,7 +11,7 @@ import (
 	"github.com/bakewatch/bakewatch/integrations/git/internal/change"
 	"github.com/bakewatch/bakewatch/integrations/git/internal/forge"
 	"github.com/bakewatch/bakewatch/internal/proposal"
-	"github.com/bakewatch/bakewatch/rules"
+	"github.com/bakewatch/bakewatch/internal/versionname"
 )
 
 // followPullRequest closes a pull request that is no longer right, and merges it if it may.
@@ -153,6 +153,5 @@ func (x *executor) namesBadVersion(found change.Found) bool {
 }
 
 func isVersion(found change.Found, announced string) bool {
-	version, _ := rules.SplitConfiguration(announced)
-	return rules.IsSameVersion(found.Version, version)
+	return versionname.MayMean(found.Version, announced)
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/bakewatch/bakewatch/actions"
 	"github.com/bakewatch/bakewatch/integrations/outbound"
+	"github.com/bakewatch/bakewatch/internal/versionname"
 	"github.com/bakewatch/bakewatch/rules"
 )
 
@@ -74,7 +75,7 @@ func (e *executor) Rollback(ctx context.Context, key string) error {
 	case answer.state == stateUnknown:
 		return actions.MarkErrorOutcomeUnknown(answer.stateError())
 	case e.subject.TargetVersion == "": // a plan's `otherwise` leaves the version as it is
-	case answer.version != "" && !rules.IsSameVersion(answer.version, e.subject.TargetVersion):
+	case answer.version != "" && !versionname.MayMean(answer.version, e.subject.TargetVersion):
 		live := e.receiver.RedactedExcerpt(answer.source, answer.version)
 		return actions.MarkErrorOutcomeUnknown(fmt.Errorf("%s reported success, but %q is live, not %q", answer.source, live, e.subject.TargetVersion))
 	}

@@ -14,6 +14,7 @@ import (
 
 	"github.com/bakewatch/bakewatch/actions"
 	"github.com/bakewatch/bakewatch/integrations/nats/internal/wire"
+	"github.com/bakewatch/bakewatch/internal/versionname"
 	"github.com/bakewatch/bakewatch/rules"
 )
 
@@ -124,7 +125,7 @@ func (r *requestedRollback) finalStatusError(status rollbackStatus) error {
 	case status.State != "done":
 		return actions.MarkErrorOutcomeUnknown(err)
 	case r.rollback.TargetVersion == "": // a plan's `otherwise` leaves the version as it is
-	case status.LiveVersion != "" && !rules.IsSameVersion(status.LiveVersion, r.rollback.TargetVersion):
+	case status.LiveVersion != "" && !versionname.MayMean(status.LiveVersion, r.rollback.TargetVersion):
 		return actions.MarkErrorOutcomeUnknown(fmt.Errorf("%s, but %q is live", reported, excerptToolText(status.LiveVersion)))
 	}
 	return nil

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"slices"
 
+	"github.com/bakewatch/bakewatch/internal/versionname"
 	"github.com/bakewatch/bakewatch/internal/versionstate"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
@@ -65,8 +66,8 @@ func newVersionRow(lanes []*watcher.Lane, version string) versionRow {
 	row, byState := versionRow{Version: version}, map[versionstate.State][]shownEnvironment{}
 	for _, l := range lanes {
 		s := ready.FindVersionState(l, version)
-		live, _ := rules.SplitConfiguration(l.Ledger.LastKnownLiveVersion())
-		byState[s] = append(byState[s], shownEnvironment{l.ID.Environment, rules.IsSameVersion(live, version)})
+		live := l.Ledger.LastKnownLiveVersion()
+		byState[s] = append(byState[s], shownEnvironment{l.ID.Environment, versionname.IsSameCode(live, version)})
 	}
 	for _, s := range versionstate.WorstFirst {
 		if byState[s] != nil {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/bakewatch/bakewatch/internal/judge/course"
 	"github.com/bakewatch/bakewatch/internal/judge/guard"
+	"github.com/bakewatch/bakewatch/internal/versionname"
 	"github.com/bakewatch/bakewatch/rules"
 )
 
@@ -116,7 +117,7 @@ func (e *evidence) read(got []rules.QueryResult) {
 }
 
 func (e *evidence) addToGroup(p *pod) {
-	switch isOwn := isSameRevision(p.version, e.version); {
+	switch isOwn := versionname.IsSameDeployment(p.version, e.version); {
 	case p.waiting["reason"] == evicted:
 		if isOwn && p.readyChangedAt.After(e.deployedAt) && e.at.Sub(p.readyChangedAt) < maxCrashGap {
 			e.evicted = append(e.evicted, p)
@@ -126,7 +127,7 @@ func (e *evidence) addToGroup(p *pod) {
 		if e.firstStartAt.IsZero() || p.startedAt.Before(e.firstStartAt) {
 			e.firstStartAt = p.startedAt
 		}
-	case e.previous == "" || p.version == "" || isSameRevision(p.version, e.previous):
+	case e.previous == "" || p.version == "" || versionname.IsSameDeployment(p.version, e.previous):
 		e.earlier = append(e.earlier, p)
 		e.learnExits(p)
 	}
@@ -142,13 +143,6 @@ func (e *evidence) learnStart() {
 		}
 	}
 	e.longestStart = course.LearnStart(earlier).MaxDowntime
-}
-
-// isSameRevision allows for a pipeline that spells the version in another way than the image does.
-func isSameRevision(a, b string) bool {
-	a, configurationOfA := rules.SplitConfiguration(a)
-	b, configurationOfB := rules.SplitConfiguration(b)
-	return configurationOfA == configurationOfB && rules.IsSameVersion(a, b)
 }
 
 func (e *evidence) update(p *pod, s *podSeries) {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/bakewatch/bakewatch/internal/judge/guard"
+	"github.com/bakewatch/bakewatch/internal/versionname"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/quantity"
 )
@@ -49,7 +50,7 @@ func (e *evidence) countCrashes() rules.Figure {
 
 func (e *evidence) findProblem(result rules.QueryResult) map[string]string {
 	for _, s := range result.Samples {
-		if s.Value > 0 && isSameRevision(cmp.Or(s.Labels["version"], e.version), e.version) {
+		if s.Value > 0 && versionname.IsSameDeployment(cmp.Or(s.Labels["version"], e.version), e.version) {
 			if e.problem != s.Labels["reason"] {
 				e.problem, e.problemSince = s.Labels["reason"], e.at
 			}

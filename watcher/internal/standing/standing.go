@@ -9,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/bakewatch/bakewatch/internal/versionname"
 	"github.com/bakewatch/bakewatch/internal/versionstate"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
@@ -35,7 +36,7 @@ func Of(l *watcher.Lane, version string) Standing {
 		if state != versionstate.RollbackNeeded && slices.Contains(suspects, p.Version) && !hasWatchOf(past[i+1:], p.Version) {
 			state, target = versionstate.RolledBack, cmp.Or(target, versionAfter(l, i))
 		}
-		if state == versionstate.Passed && isSameCode(p.Version, version) || isAbout(p.Version, target, version) {
+		if state == versionstate.Passed && versionname.IsSameCode(p.Version, version) || isAbout(p.Version, target, version) {
 			s = s.then(state, p.WatchSeq, p.ClosedAt)
 		}
 	}
@@ -103,10 +104,10 @@ func stateDuring(w *watcher.Watch) versionstate.State {
 
 // Soak returns how long a version has been live without a break since it passed, and whether that time still grows.
 func Soak(l *watcher.Lane, version string, passed Standing, now time.Time) (soak time.Duration, isLive bool) {
-	isLive = isSameCode(l.Ledger.LastKnownLiveVersion(), version) && !l.Ledger.IsLiveVersionUnwatched
+	isLive = versionname.IsSameCode(l.Ledger.LastKnownLiveVersion(), version) && !l.Ledger.IsLiveVersionUnwatched
 	replacedAt := l.Ledger.LiveSince
 	if i := slices.IndexFunc(l.Ledger.PastWatches, func(p watcher.PastWatch) bool {
-		return p.WatchSeq > passed.WatchSeq && !isSameCode(p.Version, version)
+		return p.WatchSeq > passed.WatchSeq && !versionname.IsSameCode(p.Version, version)
 	}); i >= 0 {
 		replacedAt = l.Ledger.PastWatches[i].OpenedAt
 	} else if isLive {
@@ -128,7 +129,7 @@ func IsNew(l *watcher.Lane, version string) bool {
 	if past := l.Ledger.PastWatches; len(past) > 0 {
 		known = append(known, past[len(past)-1].AttemptedRollbackTarget)
 	}
-	if w := l.OpenWatch; w != nil && w.IsRollbackDeployment && isSameCode(w.Deployment.Version, version) {
+	if w := l.OpenWatch; w != nil && w.IsRollbackDeployment && versionname.IsSameCode(w.Deployment.Version, version) {
 		return false
 	}
 	return !containsCode(known, version) || Of(l, version).State.IsRollback()
@@ -137,20 +138,15 @@ func IsNew(l *watcher.Lane, version string) bool {
 // isAbout reports whether a watch of name counts for the version. Another configuration doesn't, unless it also
 // differs in its code from the version that would replace it.
 func isAbout(name, replacement, version string) bool {
-	_, watched := rules.SplitConfiguration(name)
-	_, asked := rules.SplitConfiguration(version)
-	return isSameCode(name, version) && (watched == "" || watched == asked || replacement != "" && !isSameCode(name, replacement))
-}
-
-// isSameCode ignores spelling and configuration.
-func isSameCode(a, b string) bool {
-	a, _ = rules.SplitConfiguration(a)
-	b, _ = rules.SplitConfiguration(b)
-	return rules.IsSameVersion(a, b)
+	hasOwnCode := replacement != "" && !versionname.IsSameCode(name, replacement)
+	if hasOwnCode {
+		return versionname.IsSameCode(name, version)
+	}
+	return versionname.MayMean(name, version)
 }
 
 func containsCode(names []string, version string) bool {
-	return slices.ContainsFunc(names, func(name string) bool { return isSameCode(name, version) })
+	return slices.ContainsFunc(names, func(name string) bool { return versionname.IsSameCode(name, version) })
 }
 
 func hasWatchOf(past []watcher.PastWatch, name string) bool {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/bakewatch/bakewatch/internal/proposal"
 	"github.com/bakewatch/bakewatch/internal/release"
+	"github.com/bakewatch/bakewatch/internal/versionname"
 	"github.com/bakewatch/bakewatch/rules"
 )
 
@@ -26,14 +27,7 @@ type Candidate struct {
 
 // IsTogether reports whether two workloads have got the same version in the same namespace.
 func IsTogether(a, b release.Workload) bool {
-	return a.Namespace != "" && a.Namespace == b.Namespace && a.Environment == b.Environment && isSameVersion(a.From, b.From)
-}
-
-func isSameVersion(a, b string) bool { return a != "" && rules.IsSameVersion(bare(a), bare(b)) }
-
-func bare(version string) string {
-	version, _ = rules.SplitConfiguration(version)
-	return version
+	return a.Namespace != "" && a.Namespace == b.Namespace && a.Environment == b.Environment && versionname.IsSameCode(a.From, b.From)
 }
 
 // Join takes the workloads that the repository shows to move, which may include the subject.
@@ -45,7 +39,7 @@ func Join(subject release.Workload, moved []release.Workload, candidates []Candi
 		if isListed[c.Service] {
 			continue
 		}
-		w := release.Workload{From: bare(subject.From), To: bare(subject.To)}
+		w := release.Workload{From: versionname.Code(subject.From), To: versionname.Code(subject.To)}
 		i, isShown := s.find(c.Workload)
 		if isShown {
 			w, isPlanned[i] = s.moved[i], true
@@ -94,7 +88,7 @@ func (c Candidate) newPart(subject, inGit release.Workload) Part {
 	w := c.Workload
 	w.Kind, w.To = cmp.Or(w.Kind, inGit.Kind), inGit.To
 	w.IsIrreversible = w.IsIrreversible || inGit.IsIrreversible
-	if !isSameVersion(w.From, inGit.From) {
+	if !versionname.IsSameCode(w.From, inGit.From) {
 		w.From = inGit.From
 	}
 	return Part{w, c.consentTo(subject, w.To)}
@@ -123,8 +117,8 @@ func newShown(subject release.Workload, moved []release.Workload) shown {
 		if w.Namespace == "" || s.own >= 0 && w.Namespace == moved[s.own].Namespace { // the tool may put both elsewhere
 			w.Namespace = cmp.Or(subject.Namespace, w.Namespace)
 		}
-		if w.From == "" || isSameVersion(w.From, subject.From) && isSameVersion(w.To, subject.To) {
-			w.From, w.To = bare(subject.From), bare(subject.To)
+		if w.From == "" || versionname.IsSameCode(w.From, subject.From) && versionname.IsSameCode(w.To, subject.To) {
+			w.From, w.To = versionname.Code(subject.From), versionname.Code(subject.To)
 		}
 	}
 	return s
@@ -133,7 +127,7 @@ func newShown(subject release.Workload, moved []release.Workload) shown {
 // find returns the index of a neighbor's workload. A similar name only counts if the version fits too.
 func (s shown) find(neighbor release.Workload) (int, bool) {
 	i := findBestName(s.moved, neighbor, func(w release.Workload) bool {
-		isSimilar := neighbor.From == "" || isSameVersion(neighbor.From, w.From)
+		isSimilar := neighbor.From == "" || versionname.IsSameCode(neighbor.From, w.From)
 		if literalName(w) == "" {
 			isSimilar = IsTogether(s.subject, neighbor)
 		}

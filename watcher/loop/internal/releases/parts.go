@@ -8,6 +8,7 @@ import (
 
 	"github.com/bakewatch/bakewatch/actions/authority"
 	"github.com/bakewatch/bakewatch/internal/release"
+	"github.com/bakewatch/bakewatch/internal/versionname"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
 )
@@ -132,7 +133,7 @@ func (c *Coordinator) matchWatch(w release.Workload, released rules.Deployment, 
 
 // namesVersion allows for a tool that leaves out the version, or its configuration.
 func namesVersion(name, version string) bool {
-	return name == "" || name == version || strings.HasPrefix(version, name+"+config.")
+	return name == "" || versionname.MayMean(name, version)
 }
 
 func (c *Coordinator) describePart(p release.Part, reach release.Reach) authority.ReleasePart {

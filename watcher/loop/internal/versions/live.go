@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/bakewatch/bakewatch/actions"
+	"github.com/bakewatch/bakewatch/internal/versionname"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
 	"github.com/bakewatch/bakewatch/watcher/loop/internal/lanes"
@@ -147,7 +148,9 @@ func (f *Follower) planOfOpenWatchOrService(h *lanes.State) *rules.Plan {
 
 func (t *liveVersionTracker) recordAnswer(version string, err error, now time.Time) {
 	seen := &t.observation
-	if seen.IsFresh, t.hasLastQueryFailed = err == nil, err != nil; err != nil {
+	t.hasLastQueryFailed = err != nil
+	seen.IsFresh = err == nil && !t.isTooVague(version)
+	if !seen.IsFresh {
 		return
 	}
 	seen.WasExpectedLive = seen.WasExpectedLive || version == t.check.ExpectedVersion
@@ -155,6 +158,19 @@ func (t *liveVersionTracker) recordAnswer(version string, err error, now time.Ti
 		seen.Version, seen.SameAnswerCount, t.sameAnswerSince = version, 0, now
 	}
 	seen.SameAnswerCount, seen.SameAnswerFor = seen.SameAnswerCount+1, now.Sub(t.sameAnswerSince)
+}
+
+// isTooVague is true for an answer that neither confirms nor denies the expected version, unless the executor has shown that it can.
+// An unknown digest is still told before a rollback, because it would prevent one.
+func (t *liveVersionTracker) isTooVague(answer string) bool {
+	expected := t.check.ExpectedVersion
+	switch {
+	case answer == expected, t.observation.WasExpectedLive:
+		return false
+	case t.check.LooksForUndo && answer != t.check.Subject.FromVersion:
+		return !versionname.RulesOut(answer, expected)
+	}
+	return versionname.MayMean(answer, expected)
 }
 
 func (t *liveVersionTracker) intervalToNextQuery(h *lanes.State) time.Duration {
