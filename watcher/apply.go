@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/bakewatch/bakewatch/actions/authority"
+	"github.com/bakewatch/bakewatch/internal/deployed"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher/internal/controlduty"
 	"github.com/bakewatch/bakewatch/watcher/internal/lapse"
@@ -137,9 +138,14 @@ func (l *Lane) replaceWatchAndClearTransientState(w *Watch) {
 	l.OpenWatch, l.RecentlyNotedEvents, l.recentNotificationDeliveries, l.SuspendedReason = w, nil, nil, ""
 	l.DamageReason, l.WasDamageReported = "", false
 	l.refusedLateOrders = nil
+	l.contradictedFields = nil
 }
 
 func applyNoteToLane(l *Lane, e Entry) {
+	if deployed.IsAmendment(e.NoteTopic) {
+		applyAmendment(l, e)
+		return
+	}
 	if e.Deployment != nil {
 		l.RecentlyNotedEvents = appendAndKeepRecent(l.RecentlyNotedEvents, toSeenDeploymentEvent(*e.Deployment))
 	}

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/bakewatch/bakewatch/internal/deployed"
 	"github.com/bakewatch/bakewatch/rules"
 )
 
@@ -19,7 +20,7 @@ func applyDeploymentStep(l *Lane, e Entry) {
 		e.Deployment.Version = l.OpenWatch.Deployment.Version
 	}
 	applyFixedTarget(l, e)
-	wasIrreversible := l.OpenWatch != nil && isIrreversible(l.OpenWatch.Deployment)
+	wasIrreversible := l.OpenWatch != nil && deployed.IsIrreversible(l.OpenWatch.Deployment)
 	newOpenWatchApplier(func(w *Watch, e Entry) {
 		d := *e.Deployment
 		w.SeenDeploymentEvents = append(slices.Clip(w.SeenDeploymentEvents), toSeenDeploymentEvent(d))
@@ -110,19 +111,11 @@ func (w *Watch) startBakeIfLive(d rules.Deployment, at time.Time) {
 	}
 }
 
-// mergeDeploymentStep adds a later step to the deployment. Everyone whom any step names as deployer or
-// author is kept, because none of them may keep the version.
+// mergeDeploymentStep moves the deployment on to a later step. In every journal, a step's entry brings only these fields.
+// An amendment before it has the others.
 func mergeDeploymentStep(d, step rules.Deployment) rules.Deployment {
 	d.Step, d.StageName, d.Slot = step.Step, cmp.Or(step.StageName, d.StageName), cmp.Or(step.Slot, d.Slot)
-	d.DeployedBy, d.Release = cmp.Or(d.DeployedBy, step.DeployedBy), cmp.Or(d.Release, step.Release)
-	d.Repairs = d.Repairs.With(step.Repairs)
-	for _, person := range append(slices.Clip(step.Authors), step.DeployedBy) {
-		if person != "" && person != d.DeployedBy && !slices.Contains(d.Authors, person) {
-			d.Authors = append(slices.Clip(d.Authors), person)
-		}
-	}
-	if step.IsReversible != nil && !*step.IsReversible {
-		d.IsReversible = step.IsReversible
-	}
-	return d
+	return deployed.Merge(d, rules.Deployment{
+		DeployedBy: step.DeployedBy, Authors: step.Authors, Release: step.Release, Repairs: step.Repairs, IsReversible: step.IsReversible,
+	})
 }

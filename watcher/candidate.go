@@ -2,12 +2,12 @@ package watcher
 
 import (
 	"cmp"
-	"maps"
 	"slices"
 	"time"
 
 	"github.com/bakewatch/bakewatch/actions"
 	"github.com/bakewatch/bakewatch/actions/authority"
+	"github.com/bakewatch/bakewatch/internal/deployed"
 	"github.com/bakewatch/bakewatch/rules"
 )
 
@@ -93,7 +93,7 @@ func (c Candidate) WithPreparation(p Preparation, plan rules.Plan, now time.Time
 		c.TestResults, c.Approvals, c.Override, c.Answers, c.WasReadyRequested = nil, c.listRejectionsForNextBuild(), nil, nil, false
 		c.Deployment.Commit, c.Deployment.Artifact, c.ExactVersion = "", "", ""
 	}
-	c.Deployment, c.WasReadyRequested = mergeReleaseDescription(c.Deployment, d), c.WasReadyRequested || p.IsReadyRequest
+	c.Deployment, c.WasReadyRequested = reviseDescription(c.Deployment, d), c.WasReadyRequested || p.IsReadyRequest
 	if isMoreExactVersion(d.Version, c.exactDeployment().Version) {
 		c.ExactVersion = d.Version
 	}
@@ -115,18 +115,19 @@ func (c Candidate) WithPreparation(p Preparation, plan rules.Plan, now time.Time
 	return c.withoutFindingIDsIfTooLarge().withReplacedReportsOf(before).withVotesCounted(plan, now)
 }
 
-// mergeReleaseDescription takes the fields that are set. Labels stay, because policies may depend on them.
-func mergeReleaseDescription(old, d rules.Deployment) rules.Deployment {
-	return rules.Deployment{
+// reviseDescription lets the newer request count first, because nothing is deployed yet. Labels stay, because policies may depend on them.
+func reviseDescription(old, d rules.Deployment) rules.Deployment {
+	revised := rules.Deployment{
 		Service: d.Service, Environment: d.Environment, Version: cmp.Or(old.Version, d.Version), Strategy: cmp.Or(d.Strategy, old.Strategy),
-		FeatureFlag: cmp.Or(d.FeatureFlag, old.FeatureFlag), Release: cmp.Or(d.Release, old.Release), IsReversible: cmp.Or(d.IsReversible, old.IsReversible),
-		Commit: longerText(old.Commit, d.Commit), Artifact: longerText(old.Artifact, d.Artifact), // the more exact spelling
-		DeployedBy: cmp.Or(d.DeployedBy, old.DeployedBy), Authors: listOr(d.Authors, old.Authors),
-		Labels: mergeMaps(old.Labels, d.Labels), Links: mergeMaps(old.Links, d.Links), InstructionsByAudience: mergeMaps(old.InstructionsByAudience, d.InstructionsByAudience),
-		Notes: cmp.Or(d.Notes, old.Notes), Goal: cmp.Or(d.Goal, old.Goal), ReleaseOwner: cmp.Or(d.ReleaseOwner, old.ReleaseOwner),
-		PlannedAt: cmp.Or(d.PlannedAt, old.PlannedAt).UTC(), CommittedAt: cmp.Or(d.CommittedAt, old.CommittedAt).UTC(),
-		KnownIssues: listOr(d.KnownIssues, old.KnownIssues), Risks: listOr(d.Risks, old.Risks), Changes: listOr(d.Changes, old.Changes),
+		FeatureFlag: cmp.Or(d.FeatureFlag, old.FeatureFlag),
 	}
+	revised = deployed.Merge(deployed.Merge(revised, d), old)
+	revised.IsReversible = cmp.Or(d.IsReversible, old.IsReversible)
+	revised.Authors = listOr(d.Authors, old.Authors) // BarredVoters has all
+	revised.PlannedAt = revised.PlannedAt.UTC()
+	revised.CommittedAt = revised.CommittedAt.UTC()
+	revised.Repairs = nil // they are about one message
+	return revised
 }
 
 func (c Candidate) exactDeployment() rules.Deployment {
@@ -139,28 +140,11 @@ func isMoreExactVersion(a, b string) bool {
 	return cmp.Or(len(x.Digest)-len(y.Digest), len(x.Tag)-len(y.Tag), len(x.Image)-len(y.Image)) > 0
 }
 
-func longerText(a, b string) string {
-	if len(b) > len(a) {
-		return b
-	}
-	return a
-}
-
 func listOr(list, otherwise []string) []string {
 	if len(list) == 0 {
 		return otherwise
 	}
 	return list
-}
-
-func mergeMaps(old, added map[string]string) map[string]string {
-	if len(added) == 0 {
-		return old
-	}
-	merged := map[string]string{}
-	maps.Copy(merged, old)
-	maps.Copy(merged, added)
-	return merged
 }
 
 func isSameTest(a, b rules.TestResult) bool { return a.Kind == b.Kind && a.Name == b.Name }

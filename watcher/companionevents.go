@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/bakewatch/bakewatch/internal/deployed"
 	"github.com/bakewatch/bakewatch/internal/versionname"
 	"github.com/bakewatch/bakewatch/rules"
 )
@@ -60,7 +61,7 @@ func (l Lane) isOfWatchedRollout(d rules.Deployment, now time.Time) bool {
 
 // isCommitOfRollback is for tools that announce both a commit and a version. A fix would come with a version too.
 func (w *Watch) isCommitOfRollback(d rules.Deployment) bool {
-	return w.RollbackIntent != nil && !w.isIntendedRollbackTarget(d.Version) && !isIrreversible(d) &&
+	return w.RollbackIntent != nil && !w.isIntendedRollbackTarget(d.Version) && !deployed.IsIrreversible(d) &&
 		rankDeployedName(d) == rankHash && w.isReleaseAfterCompanion(d)
 }
 

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/bakewatch/bakewatch/internal/deployed"
 	"github.com/bakewatch/bakewatch/rules"
 )
 
@@ -132,7 +133,7 @@ func (l Lane) newFailedRolloutEndEntry(in LaneInput) (Entry, bool) {
 
 func (l Lane) newFailedRolloutClosedEntry(now time.Time, outcome WatchOutcome, text string) Entry {
 	w := l.OpenWatch
-	if text = w.describeRolloutFailure() + " " + text; isIrreversible(w.Deployment) {
+	if text = w.describeRolloutFailure() + " " + text; deployed.IsIrreversible(w.Deployment) {
 		text += mayHaveMigratedText
 	}
 	l.Ledger = l.ledgerWithoutDeployment()

@@ -6,6 +6,7 @@ import (
 
 	"github.com/bakewatch/bakewatch/actions"
 	"github.com/bakewatch/bakewatch/actions/authority"
+	"github.com/bakewatch/bakewatch/internal/deployed"
 	"github.com/bakewatch/bakewatch/internal/judge/ownsigns"
 	"github.com/bakewatch/bakewatch/internal/judge/serving"
 	"github.com/bakewatch/bakewatch/internal/proposal"
@@ -161,7 +162,7 @@ type Entry struct {
 // MissingRequiredField names a field that the entry's kind requires and that isn't set, or returns "".
 func (e Entry) MissingRequiredField() string {
 	kind := e.Kind
-	if e.Kind == EntryNoted && (e.NoteTopic == NoteTopicNewerDeploymentWaits || e.NoteTopic == NoteTopicNoPlan) {
+	if e.Kind == EntryNoted && (e.NoteTopic == NoteTopicNewerDeploymentWaits || e.NoteTopic == NoteTopicNoPlan || deployed.IsAmendment(e.NoteTopic)) {
 		kind = EntryStepReported // these notes are about an event
 	}
 	switch {

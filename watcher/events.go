@@ -9,15 +9,13 @@ import (
 	"strings"
 	"time"
 
+	"github.com/bakewatch/bakewatch/internal/deployed"
 	"github.com/bakewatch/bakewatch/rules"
 )
 
 // newEntryInResponseToDeploymentEvent decides what a deployment event means: a repeat, a step of the
 // watched deployment, a confirmation of a rollback, something to note, or a new deployment to watch.
 func (l Lane) newEntryInResponseToDeploymentEvent(in LaneInput) (Entry, bool) {
-	if in.DeploymentEvent == nil {
-		return Entry{}, false
-	}
 	if l.OpenWatch.onlyAsks() {
 		return l.newEntryForEventWhileReopened(in)
 	}
@@ -170,6 +168,7 @@ func (l Lane) newWatchOpenedEntry(d rules.Deployment, plan *rules.Plan, in LaneI
 		plan = planForFlag(plan)
 	}
 	l.Ledger = l.ledgerBefore(d).withOldWatchesRecorded()
+	d = l.withKnownMark(d)
 	ledger, e := l.Ledger, Entry{Kind: EntryWatchOpened, Deployment: &d, Plan: planForJournal(*plan, d)}
 	if d.PreviousVersion == "" {
 		d.PreviousVersion = ledger.LiveVersion
@@ -215,7 +214,7 @@ func (l Lane) newWatchEndOnDeploymentCancelEntry(in LaneInput) Entry {
 		ledger = l.Ledger.withUnclearLiveVersion()
 	}
 	switch {
-	case !isIrreversible(w.Deployment):
+	case !deployed.IsIrreversible(w.Deployment):
 	case ledger.isAnyRollbackFloorLiftedBy(d):
 		text = "The deployment was cancelled before its irreversible change."
 	case w.BakeStartedAt.IsZero():

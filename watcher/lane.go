@@ -37,6 +37,7 @@ type Lane struct {
 	recentNotificationDeliveries []NotificationDelivery // since the last watch opened or closed, newest last
 	refusedCandidateVotes        []RefusedVote          // since then, or since people were last asked to approve
 	refusedLateOrders            []RefusedVote          // since the last watch closed
+	contradictedFields           []string               // of events; people were told of them since the last watch opened or closed
 }
 
 // Watch observes one deployment. It is the fold of the entries since its `opened` entry.

@@ -7,6 +7,7 @@ import (
 
 	"github.com/bakewatch/bakewatch/actions"
 	"github.com/bakewatch/bakewatch/actions/authority"
+	"github.com/bakewatch/bakewatch/internal/deployed"
 	"github.com/bakewatch/bakewatch/internal/proposal"
 	"github.com/bakewatch/bakewatch/rules"
 )
@@ -50,7 +51,8 @@ var nextEntryFuncs = []func(Lane, LaneInput) (Entry, bool){
 	Lane.newRollbackEndEntry,
 	Lane.newProposalNote,
 	Lane.newAwaitedMergeEndEntry,
-	Lane.newEntryInResponseToDeploymentEvent,
+	Lane.newEntryForEvent,
+	newRulingAfterMark,
 	Lane.newWaitingDeploymentWatchEntry, // deployed during the rollback
 	newReplacedWatchEndEntry,
 	Lane.newWatchCancellationEntry,
@@ -108,7 +110,7 @@ var MustUnderstandEntryKinds = map[EntryKind]bool{
 // mustUnderstandNoteTopics are the topics of notes that change it too.
 var mustUnderstandNoteTopics = map[NoteTopic]bool{
 	NoteTopicNewerDeploymentWaits: true, NoteTopicNewerDeploymentCancelled: true, NoteTopicBakeExtended: true, NoteTopicVersionKeptByVotes: true, NoteTopicQuestionUnanswered: true, NoteTopicQuestionUndelivered: true, NoteTopicFalseAlarm: true, NoteTopicRollbackFloorLifted: true,
-	NoteTopicRollbackWaits: true, NoteTopicAccepted: true, NoteTopicUnaccepted: true,
+	NoteTopicRollbackWaits: true, NoteTopicAccepted: true, NoteTopicUnaccepted: true, deployed.Marked: true, deployed.MarkedTooLate: true,
 }
 
 // UnfinishedRollbackGrant returns the grant for a rollback that was intended and hasn't ended. It is the

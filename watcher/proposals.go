@@ -51,6 +51,8 @@ func (l Lane) NextProposalStep(p Proposal, guards ActiveSafetyGuards) (actions.G
 	switch {
 	case l.Ledger.wasWatchFalseAlarm(p.WatchSeq):
 		r.Withdraw = "the rollback was reported as a false alarm"
+	case newest == p.Intent.Subject.FromVersion && p.Status.State.IsUnderWay() && l.Ledger.isBelowRollbackFloor(target):
+		r.Withdraw = l.describeLateMark()
 	case newest == target, p.Status.State == proposal.Agreed && newest == p.Intent.Subject.FromVersion:
 	case newest == p.Intent.Subject.FromVersion && l.isStillOnlyCure(p):
 	case last.WatchSeq != p.WatchSeq, newest != p.Intent.Subject.FromVersion:

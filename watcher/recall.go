@@ -20,7 +20,9 @@ func (l Lane) MustRecall(past PastWatch) bool {
 // must confirm the target.
 func (l Lane) RecallWatch(past PastWatch, entries []Entry) *EndedWatch {
 	if w := RebuildWatchBeforeEnd(past.ToView(l.ID), entries); w != nil {
-		return w.asEnded()
+		ended := w.asEnded()
+		ended.Deployment = l.withKnownMark(ended.Deployment)
+		return ended
 	}
 	d := rules.Deployment{
 		EventID: past.EventID, Service: l.ID.Service, Environment: l.ID.Environment, FeatureFlag: l.ID.FeatureFlag, Step: rules.DeploymentFinished, OccurredAt: past.OpenedAt,

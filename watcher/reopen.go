@@ -145,7 +145,7 @@ func (l Lane) closeReopenedWatch(now time.Time) Entry {
 }
 
 func mayPageAfterEnd(e Entry) bool {
-	return slices.Contains([]NoteTopic{NoteTopicTrafficHarm, NoteTopicRollbackUndone, NoteTopicRestUnknown, NoteTopicReleaseEnded, NoteTopicGit}, e.NoteTopic)
+	return slices.Contains([]NoteTopic{NoteTopicTrafficHarm, NoteTopicRollbackUndone, NoteTopicRestUnknown, NoteTopicReleaseEnded, NoteTopicGit, deployed.MarkedTooLate}, e.NoteTopic)
 }
 
 // withEndedWatch completes an entry that closes the watch, or comes after its end.

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/bakewatch/bakewatch/actions/authority"
+	"github.com/bakewatch/bakewatch/internal/deployed"
 	"github.com/bakewatch/bakewatch/rules"
 )
 
@@ -20,8 +21,6 @@ type RollbackFloor struct {
 }
 
 const maxRollbackFloors = 20
-
-func isIrreversible(d rules.Deployment) bool { return d.IsReversible != nil && !*d.IsReversible }
 
 // isCancelledBeforeIrreversibleChange reports whether the event says that a deployment was cancelled before it
 // made its irreversible change.
@@ -51,7 +50,7 @@ func (l Ledger) withRollbackFloorsReplaced(all []RollbackFloor) Ledger {
 // withRollbackFloorIfIrreversible makes an irreversible deployment the new floor. If an earlier attempt of the same
 // version finished, the floor counts as finished.
 func (l Ledger) withRollbackFloorIfIrreversible(d rules.Deployment) Ledger {
-	if !isIrreversible(d) {
+	if !deployed.IsIrreversible(d) {
 		return l
 	}
 	floor, all := RollbackFloor{d.Version, d.OccurredAt, !isFullyLiveStep(d.Step)}, l.rollbackFloorHistory()
@@ -98,7 +97,7 @@ func (l Ledger) withoutRollbackFloorsLiftedBy(d rules.Deployment) Ledger {
 // last irreversible deployment.
 func (l Ledger) markTargetIfBelowRollbackFloor(target authority.RollbackTarget, d rules.Deployment) authority.RollbackTarget {
 	target.BelowRollbackFloorReason = ""
-	if target.Version == "" || target.Version == l.RollbackFloorVersion || d.Version == l.RollbackFloorVersion || l.wasDeployedSince(target.Version, l.RollbackFloorDeployedAt) {
+	if d.Version == l.RollbackFloorVersion || !l.isBelowRollbackFloor(target.Version) {
 		return target
 	}
 	target.BelowRollbackFloorReason = fmt.Sprintf("%s is older than %s, which can't be undone.", target.Version, l.RollbackFloorVersion)
@@ -106,6 +105,10 @@ func (l Ledger) markTargetIfBelowRollbackFloor(target authority.RollbackTarget, 
 		target.BelowRollbackFloorReason += fmt.Sprintf(" %s never went live. If it made no irreversible change, announce it as cancelled and reversible.", l.RollbackFloorVersion)
 	}
 	return target
+}
+
+func (l Ledger) isBelowRollbackFloor(version string) bool {
+	return version != "" && version != l.RollbackFloorVersion && !l.wasDeployedSince(version, l.RollbackFloorDeployedAt)
 }
 
 func (l Ledger) wasDeployedSince(version string, since time.Time) bool {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/bakewatch/bakewatch/actions"
+	"github.com/bakewatch/bakewatch/internal/deployed"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher/internal/ownjob"
 )
@@ -56,7 +57,7 @@ func (p PastWatch) matchJob(d rules.Deployment, now time.Time) ownjob.Match {
 		return ownjob.Unrelated
 	}
 	match := ownjob.Rollback{Run: *p.RollbackJob, BadVersion: p.Version, BadCommit: p.Commit}.Match(d, now)
-	if match != ownjob.Certain && (p.IsFalseAlarm || isIrreversible(d) || d.EventID == p.EventID) {
+	if match != ownjob.Certain && (p.IsFalseAlarm || deployed.IsIrreversible(d) || d.EventID == p.EventID) {
 		return ownjob.Unrelated
 	}
 	return match

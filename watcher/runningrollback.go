@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/bakewatch/bakewatch/actions"
+	"github.com/bakewatch/bakewatch/internal/deployed"
 	"github.com/bakewatch/bakewatch/rules"
 )
 
@@ -24,14 +25,17 @@ func (l Lane) CheckRollbackMayBeCalled(key string) error {
 		return errors.New("another replica has ended the rollback")
 	case l.OpenWatch.WaitingDeploymentEntry != nil, l.Ledger.LiveVersion != l.OpenWatch.Deployment.Version && !l.isOnlyRestLeft():
 		return fmt.Errorf("%s was deployed in the meantime", l.newestDeployedVersion())
+	case l.wouldCrossFloor():
+		return errors.New(l.describeLateMark())
 	}
 	return nil
 }
 
-// WouldEventStopRollback reports whether the event, once recorded, is a newer deployment than the one being rolled back.
+// WouldEventStopRollback reports whether the event, once recorded, is a newer deployment than the one being rolled back,
+// or says that there is no way back.
 func (l Lane) WouldEventStopRollback(d rules.Deployment, now time.Time) bool {
-	e, _ := l.newEntryInResponseToDeploymentEvent(LaneInput{Now: now, DeploymentEvent: &DeploymentEventWithPlan{Deployment: d, Plan: &rules.Plan{}}})
-	return e.NoteTopic == NoteTopicNewerDeploymentWaits
+	e, _ := l.newEntryForEvent(LaneInput{Now: now, DeploymentEvent: &DeploymentEventWithPlan{Deployment: d, Plan: &rules.Plan{}}})
+	return e.NoteTopic == NoteTopicNewerDeploymentWaits || e.NoteTopic == deployed.MarkedTooLate
 }
 
 // newRollbackDelayNote tells people once why a rollback hasn't ended. A target that isn't live yet is no news

@@ -16,6 +16,7 @@ import (
 
 	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/client/remote"
 	"github.com/bakewatch/bakewatch/integrations/nats/events"
+	"github.com/bakewatch/bakewatch/internal/deployed"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
 )
@@ -245,12 +246,12 @@ func describeWhyUnwatched(ctx context.Context, daemon *daemonClient, d rules.Dep
 		w := lane.OpenWatch
 		isRepeat := rules.IsSameVersion(w.Version, d.Version) && w.EventID != d.EventID && !w.BakeEndsAt.IsZero() && w.RollbackDecision == nil
 		if isRepeat && !hasFailed && !lane.IsLiveVersionUnannounced {
-			return fmt.Sprintf("%s is already being watched in %s, so this counts as a repeat. %s", d.Version, d.Environment, adviseOnSettings(d))
+			return fmt.Sprintf("%s is already being watched in %s, so this counts as a repeat. %s", d.Version, d.Environment, adviseOnRepeat(d))
 		}
 	case hasFailed:
 		return "A failed rollout is watched only if you announced it first, with --step started."
 	case rules.IsSameVersion(lane.LiveVersion, d.Version) && !lane.IsLiveVersionUnannounced && !lane.IsLiveVersionUnwatched:
-		return fmt.Sprintf("%s is already live in %s, so it isn't watched again. To watch it, add --retry. %s", d.Version, d.Environment, adviseOnSettings(d))
+		return fmt.Sprintf("%s is already live in %s, so it isn't watched again. To watch it, add --retry. %s", d.Version, d.Environment, adviseOnRepeat(d))
 	}
 	return ""
 }
@@ -280,7 +281,10 @@ func (p *cliProgram) printAnnouncedDeployment(d rules.Deployment) error {
 	return nil
 }
 
-func adviseOnSettings(d rules.Deployment) string {
+func adviseOnRepeat(d rules.Deployment) string {
+	if deployed.IsIrreversible(d) {
+		return "It marks that deployment as irreversible."
+	}
 	version, _ := rules.SplitConfiguration(d.Version)
 	return "To have a change of settings watched, announce it as " + rules.NameConfiguration(version, "NAME") + "."
 }

@@ -1,4 +1,4 @@
-// Package deployed says what went out, by whom and when, in one line of bounded length.
+// Package deployed merges what events say about a deployment, and says what went out, by whom and when, in one line of bounded length.
 package deployed
 
 import (
@@ -31,7 +31,7 @@ type Change struct {
 
 // With fills in what earlier events have left out.
 func (c Change) With(event rules.Deployment) Change {
-	c.Commit = cmp.Or(c.Commit, event.Commit)
+	c.Commit = Merge(rules.Deployment{Commit: c.Commit}, event).Commit
 	if c.Title == "" && len(event.Changes) > 0 {
 		c.Title, c.More = event.Changes[0], len(event.Changes)-1
 	}

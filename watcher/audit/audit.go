@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/bakewatch/bakewatch/internal/deployed"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
 )
@@ -122,6 +123,10 @@ func (a *Auditor) AuditNextEntry(e watcher.Entry) {
 		a.countAndCheckVote(w, e)
 		w.entriesAboutOpenQuestion = append(w.entriesAboutOpenQuestion, e)
 	case watcher.EntryNoted:
+		if deployed.IsAmendment(e.NoteTopic) && e.Deployment.Version == w.openedEntry.Deployment.Version {
+			w.openedEntry.Deployment = new(deployed.Merge(*w.openedEntry.Deployment, *e.Deployment))
+			w.deployersAndAuthors = append(w.deployersAndAuthors, deployerAndAuthors(e, w.openedEntry.Plan)...)
+		}
 		w.closeQuestionEndedByNote(e)
 		w.shiftOpenQuestion(e.ClockStep)
 	case watcher.EntryRollbackDecided:

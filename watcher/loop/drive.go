@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/bakewatch/bakewatch/internal/deployed"
 	"github.com/bakewatch/bakewatch/internal/release"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
@@ -194,6 +195,9 @@ func (o *Owner) appendAndApplyEntryOrReloadLane(ctx context.Context, h *laneStat
 	if written.Records != nil && !h.HasSamePeriodsAs(before) {
 		h.DropEvaluator() // it has learned harm as usual
 	}
+	if deployed.IsAmendment(written.NoteTopic) && hasOtherImage(before.OpenWatch, h.OpenWatch) {
+		h.DropEvaluator() // scans are looked up by it
+	}
 	o.versions.OnEntry(h.State, written)
 	o.signs.OnEntry(h.State)
 	if mayRollbackWaitFor(written) {
@@ -205,6 +209,13 @@ func (o *Owner) appendAndApplyEntryOrReloadLane(ctx context.Context, h *laneStat
 	}
 	o.Logger.Info("journal", entryLogFields(written)...)
 	return nil
+}
+
+func hasOtherImage(before, after *watcher.Watch) bool {
+	if before == nil || after == nil {
+		return false
+	}
+	return before.Deployment.Artifact != after.Deployment.Artifact || before.Deployment.Image != after.Deployment.Image
 }
 
 func entryLogFields(e watcher.Entry) []any {

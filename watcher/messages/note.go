@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/bakewatch/bakewatch/actions"
+	"github.com/bakewatch/bakewatch/internal/deployed"
 	"github.com/bakewatch/bakewatch/internal/judge/guard"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
@@ -28,6 +29,9 @@ var levelAndAudiencesByNoteTopic = map[watcher.NoteTopic]struct {
 	watcher.NoteTopicElsewhereLifted:          {actions.LevelInfo, chatAudienceOnly},
 	watcher.NoteTopicDeploymentFailed:         {actions.LevelWarning, chatAudienceOnly},
 	watcher.NoteTopicRollbackFloorLifted:      {actions.LevelInfo, chatAudienceOnly},
+	deployed.Contradicted:                     {actions.LevelWarning, chatAudienceOnly},
+	deployed.Marked:                           {actions.LevelInfo, chatAudienceOnly},
+	deployed.MarkedTooLate:                    {actions.LevelUrgent, pageAndChatAudiences},
 	watcher.NoteTopicMetricsLost:              {actions.LevelUrgent, pageAndChatAudiences},
 	watcher.NoteTopicMetricsBack:              {actions.LevelGood, chatAudienceOnly},
 	watcher.NoteTopicRolloutSlow:              {actions.LevelWarning, chatAudienceOnly},
@@ -151,6 +155,8 @@ func adviseOnNote(m *actions.Message, e watcher.Entry) string {
 		return "To see what is asked and what you can do: bakewatch show " + m.Watch
 	case watcher.NoteTopicTrafficOnOtherVersions, watcher.NoteTopicTrafficStopped:
 		return "Bakewatch keeps watching, and can't judge a version without requests. Check the rollout, and that Prometheus scrapes it. Details: bakewatch show " + m.Watch
+	case deployed.MarkedTooLate:
+		return "Details: bakewatch show " + cmp.Or(m.Watch, m.Service)
 	case watcher.NoteTopicCannotJudge:
 		return "Bakewatch keeps watching. To check the plan against the metrics: bakewatch check --live"
 	case watcher.NoteTopicMetricsLost:

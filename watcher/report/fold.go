@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/bakewatch/bakewatch/actions/authority"
+	"github.com/bakewatch/bakewatch/internal/deployed"
 	"github.com/bakewatch/bakewatch/internal/judge/serving"
 	"github.com/bakewatch/bakewatch/internal/release/describe"
 	"github.com/bakewatch/bakewatch/rules"
@@ -27,6 +28,7 @@ func (l *LaneHistory) addEntry(e watcher.Entry) {
 	if last != nil && before.OpenWatch != nil {
 		if e.RenamedFrom != "" && e.Deployment != nil {
 			last.Version, last.EventID = e.Deployment.Version, e.Deployment.EventID
+			last.Change.Artifact = cmp.Or(e.Deployment.Artifact, last.Change.Artifact) // the first may have been a sidecar's
 		}
 		last.applyEntry(e, before.OpenWatch)
 		if p := before.OpenWatch.Plan; len(p.NotificationChannels.PagingChannels)+len(p.PagingChannelsByGroup) > 0 && messages.IsPage(before, e) {
@@ -40,6 +42,10 @@ func (l *LaneHistory) addEntry(e watcher.Entry) {
 		case e.ServiceRecovered:
 			l.recordRecovery(e.At)
 		}
+	}
+	isAmendment := deployed.IsAmendment(e.NoteTopic) && e.Deployment != nil
+	if isAmendment {
+		l.amendRelease(*e.Deployment)
 	}
 	back := l.returns.AddEntry(e)
 	l.recordReturn(back, e.Deployment)
@@ -57,7 +63,7 @@ func (l *LaneHistory) addEntry(e watcher.Entry) {
 		if last != nil && last.Version == before.Ledger.LiveVersion {
 			l.recordReplacement(last, d)
 		}
-	case e.Kind == watcher.EntryStepReported && w != nil && e.Deployment.Version == w.Deployment.Version && len(l.Releases) > 1:
+	case (e.Kind == watcher.EntryStepReported || isAmendment) && w != nil && e.Deployment.Version == w.Deployment.Version && len(l.Releases) > 1:
 		d := *e.Deployment // only a later step may say that it is a fix
 		d.OccurredAt = last.DeployedAt
 		l.recordReplacement(l.Releases[len(l.Releases)-2], d)
@@ -79,10 +85,17 @@ func (l *LaneHistory) addEntry(e watcher.Entry) {
 	if r, w := l.NewestRelease(), l.OpenWatch; r != nil && w != nil && r.WatchSeq == w.Seq {
 		r.Phase, r.DeployedAt, r.LiveAt, r.IsRollback = w.Phase(), cmp.Or(w.Deployment.OccurredAt, w.OpenedAt), w.BakeStartedAt, r.IsRollback || back.ID == w.Seq
 		r.Change.DeployedBy, r.Change.Authors, r.Change.ReleaseName = w.Deployment.DeployedBy, w.Deployment.Authors, w.Deployment.Release
+		r.Change.Commit = w.Change.Commit // as in its pages
 		r.Change.SentBy = w.Deployment.ProvenSender
 		if c := w.Candidate; c != nil {
 			r.Change.Authors, r.Change.ReleaseName = listOr(r.Change.Authors, c.Deployment.Authors), cmp.Or(r.Change.ReleaseName, c.Deployment.Release)
 		}
+	}
+}
+
+func (l *LaneHistory) amendRelease(d rules.Deployment) {
+	if r := findNewest(l.Releases, func(r *Release) bool { return r.Version == d.Version }); r != nil {
+		r.Change.amend(d)
 	}
 }
 

@@ -46,7 +46,7 @@ func (l *LaneHistory) addCandidateEntry(e watcher.Entry) {
 	switch {
 	case r == nil || !rules.IsSameVersion(r.Version, c.Deployment.Version):
 	case e.Kind == watcher.EntryWatchOpened, e.RenamedFrom != "":
-		r.Change.addEvent(c.Deployment)
+		r.Change.amend(c.Deployment)
 		r.Change.addEvent(*e.Deployment)
 		r.Preparation = newPreparation(*c, l.takePreparationSteps(c.Seq))
 	case e.Kind == watcher.EntryCandidatePrepared && r.Outcome != "": // it may be prepared for another deployment

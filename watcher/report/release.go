@@ -1,10 +1,9 @@
 package report
 
 import (
-	"cmp"
-	"maps"
 	"time"
 
+	"github.com/bakewatch/bakewatch/internal/deployed"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
 )
@@ -89,13 +88,37 @@ type Change struct {
 	InstructionsByAudience map[string]string `json:"instructions,omitempty"`
 }
 
-// addEvent lets any step of a deployment supply a field.
+// maxTexts limits the links and instructions that the steps of one release can pile up.
+const maxTexts = 64
+
+// addEvent lets any step of a deployment supply a field, and reword the texts.
 func (c *Change) addEvent(d rules.Deployment) {
-	c.Commit, c.Artifact, c.Notes = cmp.Or(d.Commit, c.Commit), cmp.Or(d.Artifact, c.Artifact), cmp.Or(d.Notes, c.Notes)
-	c.PlannedAt, c.CommittedAt = cmp.Or(c.PlannedAt, d.PlannedAt), cmp.Or(c.CommittedAt, d.CommittedAt)
-	c.Goal, c.Owner = cmp.Or(d.Goal, c.Goal), cmp.Or(d.ReleaseOwner, c.Owner)
-	c.KnownIssues, c.Risks, c.Changes = listOr(d.KnownIssues, c.KnownIssues), listOr(d.Risks, c.Risks), listOr(d.Changes, c.Changes)
-	c.Links, c.InstructionsByAudience = mergeTexts(c.Links, d.Links), mergeTexts(c.InstructionsByAudience, d.InstructionsByAudience)
+	known := c.asDeployment()
+	if len(known.Links)+len(known.InstructionsByAudience) > maxTexts {
+		known.Links = nil
+		known.InstructionsByAudience = nil
+	}
+	facts := rules.Deployment{Commit: c.Commit, Artifact: c.Artifact, PlannedAt: c.PlannedAt, CommittedAt: c.CommittedAt}
+	c.set(deployed.Merge(deployed.Merge(facts, d), known))
+}
+
+// amend only adds.
+func (c *Change) amend(d rules.Deployment) { c.set(deployed.Merge(c.asDeployment(), d)) }
+
+func (c *Change) asDeployment() rules.Deployment {
+	return rules.Deployment{
+		Release: c.ReleaseName, Commit: c.Commit, Artifact: c.Artifact, DeployedBy: c.DeployedBy, Authors: c.Authors,
+		Notes: c.Notes, Links: c.Links, KnownIssues: c.KnownIssues, PlannedAt: c.PlannedAt, CommittedAt: c.CommittedAt,
+		Goal: c.Goal, ReleaseOwner: c.Owner, Risks: c.Risks, Changes: c.Changes, InstructionsByAudience: c.InstructionsByAudience,
+	}
+}
+
+func (c *Change) set(d rules.Deployment) {
+	*c = Change{
+		ReleaseName: d.Release, Commit: d.Commit, Artifact: d.Artifact, DeployedBy: d.DeployedBy, SentBy: c.SentBy, Authors: d.Authors,
+		Notes: d.Notes, Links: d.Links, KnownIssues: d.KnownIssues, PlannedAt: d.PlannedAt, CommittedAt: d.CommittedAt,
+		Goal: d.Goal, Owner: d.ReleaseOwner, Risks: d.Risks, Changes: d.Changes, InstructionsByAudience: d.InstructionsByAudience,
+	}
 }
 
 func listOr(list, otherwise []string) []string {
@@ -103,20 +126,6 @@ func listOr(list, otherwise []string) []string {
 		return otherwise
 	}
 	return list
-}
-
-// mergeTexts changes neither map. If there would be too many texts, it keeps only the newer ones.
-func mergeTexts(older, newer map[string]string) map[string]string {
-	const maxTexts = 64
-	switch {
-	case len(newer) == 0:
-		return older
-	case len(older) == 0 || len(older)+len(newer) > maxTexts:
-		return newer
-	}
-	merged := maps.Clone(older)
-	maps.Copy(merged, newer)
-	return merged
 }
 
 // Remedy is what was done about a bad release.

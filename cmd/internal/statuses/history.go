@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/bakewatch/bakewatch/internal/commitstatus"
+	"github.com/bakewatch/bakewatch/internal/deployed"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
 )
@@ -73,6 +74,8 @@ func (h *history) apply(e watcher.Entry) []string {
 		return slices.Concat(ended, h.applyOpening(e))
 	case e.Kind == watcher.EntryWatchClosed, e.Ledger != nil:
 		return h.applyEnd(e)
+	case deployed.IsAmendment(e.NoteTopic):
+		return h.applyAmendment(e)
 	case e.Kind == watcher.EntryNoted:
 		return h.applyCorrection(e)
 	case h.openWatch == 0 || e.WatchSeq != h.openWatch:
@@ -141,6 +144,18 @@ func (h *history) applyStep(e watcher.Entry) []string {
 	}
 	isOwn := e.Deployment.Version == d.version || e.IsCompanionEvent && len(d.commits) == 0
 	if !isOwn || d.isRollback || d.isRollbackDecided || d.verdict != watching {
+		return nil
+	}
+	return d.addCommit(e.Deployment.Commit)
+}
+
+// applyAmendment takes only a first commit after the watch. Another would get a verdict that it hasn't earned.
+func (h *history) applyAmendment(e watcher.Entry) []string {
+	d := h.byWatch[cmp.Or(e.NotedEndedWatchSeq, e.WatchSeq)]
+	switch {
+	case d == nil, d.isRollback, d.version != e.Deployment.Version:
+		return nil
+	case len(d.commits) > 0 && (d.verdict != watching || d.isRollbackDecided):
 		return nil
 	}
 	return d.addCommit(e.Deployment.Commit)

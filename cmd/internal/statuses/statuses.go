@@ -11,6 +11,7 @@ import (
 	"strconv"
 
 	"github.com/bakewatch/bakewatch/internal/commitstatus"
+	"github.com/bakewatch/bakewatch/internal/deployed"
 	"github.com/bakewatch/bakewatch/watcher"
 )
 
@@ -63,6 +64,8 @@ func findFirstWatch(e watcher.Entry) uint64 {
 		return cmp.Or(findLastEnded(e).WatchSeq, e.Seq)
 	case e.Kind == watcher.EntryStepReported && e.Deployment != nil && e.Deployment.Commit != "":
 		return e.WatchSeq
+	case deployed.IsAmendment(e.NoteTopic) && e.Deployment != nil && e.Deployment.Commit != "":
+		return cmp.Or(e.NotedEndedWatchSeq, e.WatchSeq)
 	case e.NoteTopic == watcher.NoteTopicFalseAlarm, e.NoteTopic == watcher.NoteTopicRollbackUndone:
 		return e.NotedEndedWatchSeq
 	}

@@ -87,9 +87,14 @@ func (a *announcer) announceChanges(ctx context.Context, r record, s *snapshot) 
 			r.Helm = a.findHelmUpgrade(before, s)
 		}
 		r = r.withRevisionFacts(s, event)
-		if a.reportFollowed(r, s); event != nil {
+		a.reportFollowed(r, s)
+		if event == nil {
+			event = a.repeatIfMarkedSince(r, s)
+		}
+		if event != nil {
 			event.EventSource, event.Release = a.Source.Name, r.Helm.ReleaseID()
 			a.markIrreversible(event, s)
+			r.Unmarked = nameIfUnmarked(*event)
 			if err := a.Announce(ctx, *event); err != nil {
 				return r, err
 			}

@@ -133,6 +133,33 @@ func (a *announcer) markIrreversible(event *rules.Deployment, s *snapshot) {
 	}
 }
 
+// maxAnnotationDelay is how long after a rollout a new annotation is about that one. Later, it prepares the next.
+const maxAnnotationDelay = 24 * time.Hour
+
+// repeatIfMarkedSince returns the last event with the mark, if the annotation has come after it, or nil.
+func (a *announcer) repeatIfMarkedSince(r record, s *snapshot) *rules.Deployment {
+	if r.Unmarked == nil || r.Unmarked.Version != r.Version || a.Now().Sub(r.LastEventAt) > maxAnnotationDelay {
+		return nil
+	}
+	repeat := *r.Unmarked
+	a.markIrreversible(&repeat, s)
+	if repeat.IsReversible == nil {
+		return nil
+	}
+	return &repeat
+}
+
+// nameIfUnmarked keeps what a lane needs to see a repeat.
+func nameIfUnmarked(d rules.Deployment) *rules.Deployment {
+	if d.IsReversible != nil || d.Step == rules.DeploymentRolledBackToVersion {
+		return nil
+	}
+	return &rules.Deployment{
+		EventID: d.EventID, Service: d.Service, Environment: d.Environment, Version: d.Version, Strategy: d.Strategy,
+		Step: d.Step, StageName: d.StageName, FailureStatus: d.FailureStatus, OccurredAt: d.OccurredAt,
+	}
+}
+
 // noteChange has the plans derived again soon, also if the workload has no lane. Nil is a workload that doesn't exist.
 func (a *announcer) noteChange(before, after any) {
 	if a.Deriver != nil && !reflect.DeepEqual(asSnapshot(before).describe(), asSnapshot(after).describe()) {

@@ -21,6 +21,8 @@ type record struct {
 	EventCount          int                          `json:"events,omitempty"`
 	LastEventAt         time.Time                    `json:"last_event_at,omitzero"`
 	Facts               revisionFacts                `json:"facts,omitzero"`
+	// Unmarked names the last event, unless that called the version irreversible.
+	Unmarked *rules.Deployment `json:"unmarked,omitempty"`
 	// These are on the cluster's clock.
 	ChangedAt time.Time `json:"changed_at,omitzero"`
 	FailedAt  time.Time `json:"failed_at,omitzero"`

@@ -14,6 +14,8 @@ import (
 	"github.com/bakewatch/bakewatch/actions"
 	"github.com/bakewatch/bakewatch/integrations/kubernetes/rollouts"
 	"github.com/bakewatch/bakewatch/integrations/kubernetes/workload"
+	"github.com/bakewatch/bakewatch/internal/deployed"
+	"github.com/bakewatch/bakewatch/internal/versionname"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
 )
@@ -87,19 +89,21 @@ func (r *Receiver) submitWithArgo(ctx context.Context, desk watcher.Desk, d rule
 
 // submitGuards adds to the cluster source's watch what that can't see: an irreversible change, and who may not vote.
 func submitGuards(d rules.Deployment, attempt rollouts.Attempt, last watcher.WatchView, submit func(rules.Deployment) error) error {
-	hasGuards := d.IsReversible != nil && !*d.IsReversible || d.DeployedBy != "" || len(d.Authors) > 0
-	switch watched, _ := rules.SplitConfiguration(last.Version); {
+	hasGuards := deployed.IsIrreversible(d) || d.DeployedBy != "" || len(d.Authors) > 0
+	switch {
 	case !hasGuards || d.Step == rules.DeploymentCancelled:
 		return nil
 	case attempt.IsPending:
 		return fmt.Errorf("the last change of %s isn't watched yet", attempt.Workload)
-	case last.Outcome != "" || last.RollbackDecision != nil || !rules.IsSameVersion(watched, d.Version):
+	case !versionname.MayMean(d.Version, last.Version):
 		return nil
 	}
-	d.Version, d.Step, d.StageName, d.ShouldWatchAgain = last.Version, rules.DeploymentStarted, "", true // or it is a repeat
-	if last.Deployment != nil && last.Deployment.Step == rules.DeploymentFinished {
-		d.Step = rules.DeploymentFinished
-	}
+	// As the event that has opened the watch, it can only be a repeat.
+	d.EventID = last.EventID
+	d.Version = last.Version
+	d.Step = rules.DeploymentStarted
+	d.StageName = ""
+	d.ShouldWatchAgain = false
 	return submit(d)
 }
 
