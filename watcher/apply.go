@@ -292,6 +292,7 @@ func applyRulingAndReplaceQuestion(w *Watch, e Entry) {
 	wasBreached := w.isEnforcedRuleBreached()
 	w.pauseQuestionIfDisarmed(*e.Ruling, e.At)
 	w.Ruling, w.LastJournaledEvaluations, w.LastEvaluationsJournaledAt = e.Ruling, rules.PackEvaluations(e.Ruling.Evaluations), e.At
+	w.breachFadedAt = time.Time{}
 	w.HasRecoveredDuringQuestion, w.owesControlRuling = false, false
 	if !e.KeepsQuestion {
 		w.Question, w.OpenQuestionReminders, w.OpenQuestionRefusedVotes, w.LinkedQuestion = nil, nil, nil, e.JoinedQuestion

@@ -54,6 +54,8 @@ func (l Lane) newWatchEndOrBakeExtensionEntry(in LaneInput) (Entry, bool) {
 		return l.newWatchClosedEntry(in.Now, OutcomeUndecided, "Its trouble has ended, but kept coming back or spared the old version: "+w.trouble.symptom), true
 	case unjudged == "" && l.Ledger.isEarlierVersionLiveInstead():
 		return l.newWatchClosedEntry(in.Now, OutcomeUndecided, fmt.Sprintf("It can't pass, because the executor last saw %s live.", l.Ledger.LastKnownLiveVersion())), true
+	case unjudged == "" && w.hasBreachJustFaded(in.Now):
+		return Entry{}, false
 	case unjudged == "":
 		return l.newPassEntry(in, w.withCaveatsOfPass(l.describeQuarantineEnd(), in.EvaluationRound.Evaluations)), true
 	case w.BakeExtensionCount < maxBakeExtensions:

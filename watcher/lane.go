@@ -74,6 +74,7 @@ type Watch struct {
 	LastEvaluationsJournaledAt time.Time
 	Ruling                     *authority.Ruling // never nil; shared, so copy it to change it
 	LastBreachEndedAt          time.Time         // zero: no breach has ended
+	breachFadedAt              time.Time         // since then, the journaled verdicts lack the ruling's breach
 	trouble                    pastTrouble
 	accepted                   watchAcceptances
 	Question                   *authority.Question

@@ -99,6 +99,7 @@ var nextEntryFuncs = []func(Lane, LaneInput) (Entry, bool){
 	Lane.newUnreadyReleaseNote,
 	Lane.newElsewhereNote,
 	Lane.newCandidateEntry,
+	newReturnedBreachEntry,
 	Lane.newVerdictsEntryIfDue,
 }
 
@@ -269,6 +270,15 @@ func (l Lane) newVerdictsEntryIfDue(in LaneInput) (Entry, bool) {
 	age := in.Now.Sub(l.OpenWatch.LastEvaluationsJournaledAt)
 	changed := !l.OpenWatch.LastJournaledEvaluations.HasSameVerdictsAs(in.EvaluationRound.Evaluations) || l.OpenWatch.haveGuardsChanged(in.EvaluationRound.Evaluations)
 	if age < time.Minute || !changed && (age < 5*time.Minute || in.SkipsRepeatedVerdicts) {
+		return Entry{}, false
+	}
+	return Entry{Kind: EntryVerdicts, Evaluations: EvaluationsWithoutQueries(in.EvaluationRound.Evaluations)}, true
+}
+
+// newReturnedBreachEntry journals at once that a faded breach is back, because a pass must wait for it anew.
+func newReturnedBreachEntry(l Lane, in LaneInput) (Entry, bool) {
+	w := l.OpenWatch
+	if !l.inputHasUsableEvaluations(in) || w.breachFadedAt.IsZero() || !w.hasBreachIn(in.EvaluationRound.Evaluations) {
 		return Entry{}, false
 	}
 	return Entry{Kind: EntryVerdicts, Evaluations: EvaluationsWithoutQueries(in.EvaluationRound.Evaluations)}, true

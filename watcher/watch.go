@@ -206,13 +206,34 @@ func (w *Watch) IsBreached() bool {
 
 // isEnforcedRuleBreached reports whether a rule that isn't in shadow mode or held back was breached at the last ruling.
 func (w *Watch) isEnforcedRuleBreached() bool {
-	return slices.ContainsFunc(w.Ruling.Evaluations, func(e rules.Evaluation) bool { return stopsPass(w.Plan, e) })
+	return w.hasBreachIn(w.Ruling.Evaluations)
 }
 
 // hasJustRecovered reports whether the last breach ended too recently for a pass.
 func (w *Watch) hasJustRecovered(now time.Time) bool {
-	needed := min(minHealthyTimeAfterBreach, time.Duration(w.Plan.BakeDuration))
-	return !w.LastBreachEndedAt.IsZero() && now.Sub(w.LastBreachEndedAt) < needed
+	return !w.LastBreachEndedAt.IsZero() && now.Sub(w.LastBreachEndedAt) < w.neededTimeAfterBreach()
+}
+
+func (w *Watch) neededTimeAfterBreach() time.Duration {
+	return min(minHealthyTimeAfterBreach, time.Duration(w.Plan.BakeDuration))
+}
+
+// hasBreachJustFaded is hasJustRecovered for a breach that has only turned inconclusive, so that its ruling still stands.
+func (w *Watch) hasBreachJustFaded(now time.Time) bool {
+	return w.isEnforcedRuleBreached() && now.Sub(cmp.Or(w.breachFadedAt, now)) < w.neededTimeAfterBreach()
+}
+
+func (w *Watch) hasBreachIn(evaluations []rules.Evaluation) bool {
+	return slices.ContainsFunc(evaluations, func(e rules.Evaluation) bool { return stopsPass(w.Plan, e) })
+}
+
+// followFadingBreach takes an entry with verdicts.
+func (w *Watch) followFadingBreach(e Entry) {
+	if w.isEnforcedRuleBreached() && !w.hasBreachIn(e.Evaluations) {
+		w.breachFadedAt = cmp.Or(w.breachFadedAt, e.At)
+	} else {
+		w.breachFadedAt = time.Time{}
+	}
 }
 
 // IsLikelyCauseOfBreach reports whether a rule is breached and this deployment is the likely cause.
