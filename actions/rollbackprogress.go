@@ -145,7 +145,12 @@ func (r RollbackRunner) waitForInterruptedRollback(ctx context.Context, x Execut
 	if mayBeRunning() && canSeeEnd && g.blockingNewerVersion == "" && waiting.Err() == nil {
 		g.supervision.reportDelay(ctx, DelayInterrupted)
 		if !x.IsIdempotent() {
+			alarm := newStartAlarm(g.supervision, true)
+			if !isEarlierCallRunning(waiting, x, g) {
+				alarm.setObstacle("The daemon was interrupted, and nothing shows that the rollback has started. It isn't repeated, because the executor is not idempotent.")
+			}
 			for mayBeRunning() && sleepUnlessCancelled(waiting, progressPollInterval) {
+				alarm.check(ctx)
 				live, err = queryLiveVersion(ctx, x)
 			}
 			return live, err

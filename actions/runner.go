@@ -151,8 +151,10 @@ func (r RollbackRunner) createExecutor(name string, with map[string]any, subject
 func (r RollbackRunner) rollBackWithRetriesAndConfirm(ctx context.Context, x Executor, g Grant, mayHaveActed bool) RollbackResult {
 	var lastErr error
 	progress := &rollbackProgress{executor: x, grant: g}
-	err := backoff.Retry(func() error {
+	alarm := newStartAlarm(g.supervision, mayHaveActed)
+	attempt := func() error {
 		if lastErr = checkCallIsStillRight(ctx, x, g); lastErr == nil {
+			alarm.setObstacle("")
 			if g.supervision.OnCall != nil {
 				g.supervision.OnCall()
 			}
@@ -173,13 +175,19 @@ func (r RollbackRunner) rollBackWithRetriesAndConfirm(ctx context.Context, x Exe
 		}
 		if errors.Is(lastErr, release.ErrHookRuns) {
 			g.supervision.reportDelay(ctx, DelayHookRuns)
+		} else {
+			alarm.recordFailure(ctx, lastErr, mayHaveActed)
 		}
 		if r.Logger != nil {
 			r.Logger.Warn("retrying the rollback", "watch", g.intent.Subject.WatchID, "service", g.intent.Subject.Service, "err", lastErr)
 		}
 		waitRetryAfter(ctx, lastErr)
 		return lastErr
-	}, backoff.WithContext(r.newRetryBackoff(), ctx))
+	}
+	var err error
+	runWithBackgroundPoll(ctx, stallPollInterval, alarm.check, func() {
+		err = backoff.Retry(attempt, backoff.WithContext(r.newRetryBackoff(), ctx))
+	})
 	switch {
 	case err == nil && g.intent.RunsFallbackInsteadOfRollback:
 		return RollbackResult{Status: ResultDone}

@@ -21,7 +21,7 @@ type Supervision struct {
 	OnCall func()
 	// OnDelay tells people why the rollback hasn't ended yet. It may get the same delay again.
 	OnDelay func(context.Context, RollbackDelay)
-	// OnStuck is OnDelay for DelayStuck, with the executor's sentences about it.
+	// OnStuck is OnDelay for DelayStuck, with sentences about its cause.
 	OnStuck func(ctx context.Context, why string)
 }
 
@@ -34,7 +34,7 @@ const (
 	DelayTargetNotLive                           // the executor reported success, but the bad version is live
 	DelayBadVersionBack                          // the executor still runs; the target was live, and the bad version is back
 	DelayHookRuns                                // a hook of the bad release must end first
-	DelayStuck                                   // the target's instances can't start
+	DelayStuck                                   // the rollback, or the target's instances, can't start
 )
 
 // WithSupervision returns the grant with the supervision that the runner reports to.

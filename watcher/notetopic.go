@@ -46,7 +46,7 @@ const (
 	NoteTopicRollbackUndone      NoteTopic = "rollback-undone"  // the bad version is back
 	NoteTopicRollbackInterrupted NoteTopic = "still-running"    // after a restart or takeover
 	NoteTopicRollbackStalled     NoteTopic = "rollback-stalled" // the target should be live by now
-	NoteTopicRollbackStuck       NoteTopic = "rollback-stuck"   // the target's instances can't start
+	NoteTopicRollbackStuck       NoteTopic = "rollback-stuck"   // the rollback, or the target's instances, can't start
 	NoteTopicRollbackWaits       NoteTopic = "rollback-waits"   // for its pull request
 	NoteTopicGit                 NoteTopic = "git"              // news of a Proposal
 	NoteTopicRollbackLate        NoteTopic = "rollback-late"    // a call returned after another replica had ended the rollback

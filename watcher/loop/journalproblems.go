@@ -92,7 +92,7 @@ func mayRollbackWaitFor(e watcher.Entry) bool {
 		watcher.EntryRollbackIntended, watcher.EntryRollbackEnded, watcher.EntryRollbackVerification:
 		return true
 	default:
-		return e.NoteTopic == watcher.NoteTopicRollbackUndone
+		return e.NoteTopic == watcher.NoteTopicRollbackUndone || e.NoteTopic == watcher.NoteTopicRollbackStuck
 	}
 }
 

@@ -2,6 +2,7 @@ package loop
 
 import (
 	"context"
+	"time"
 
 	"github.com/bakewatch/bakewatch/actions"
 	"github.com/bakewatch/bakewatch/rules"
@@ -61,10 +62,18 @@ func (o *Owner) startPendingRollback(ctx context.Context, h *laneState) error {
 	return nil
 }
 
+// maxSilenceOfOtherReplica leaves time to page within a minute. A replica that has lost its lease starts nothing.
+const maxSilenceOfOtherReplica = 45 * time.Second
+
 // takeOverRollbackIfOverdue leaves a rollback to the replica that wrote its intent. If that takes too
 // long, this one resumes it.
 func (o *Owner) takeOverRollbackIfOverdue(ctx context.Context, h *laneState, grant actions.Grant) error {
-	if o.Now().Sub(h.OpenWatch.RollbackIntendedAt) < grant.MaxDuration() {
+	switch age := o.Now().Sub(h.OpenWatch.RollbackIntendedAt); {
+	case age >= grant.MaxDuration():
+	case age >= maxSilenceOfOtherReplica:
+		const why = "Another daemon has decided it, and nothing shows that it has started."
+		return o.appendEntriesForInput(ctx, h, watcher.LaneInput{RollbackDelay: actions.DelayStuck, RollbackStall: why})
+	default:
 		return nil
 	}
 	if err := o.reloadLane(ctx, h); err != nil {
