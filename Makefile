@@ -105,8 +105,8 @@ test-race-core: ## The same for the daemon, its loop, NATS and queries
 test-released: api ## Check the released Go API and plan tests; make test checks the stores and names
 	tools/require-tests TestReleasedPlanTestsKeepTheirResults $(GO_LONG) ./cmd/bakewatch/internal/advise/plantest
 
-test-scorecard: ## Compare 100 seeds of the scorecard with their record, and try the proof of each guard
-	tools/require-tests TestScorecardIsAsRecorded $(GO_LONG) ./cmd/benchmark/internal/draw
+test-scorecard: ## Compare 100 seeds of the scorecard with their record, retell a few stories, and try the proof of each guard
+	tools/require-tests 'TestScorecardIsAsRecorded TestRetellingsEndAsThePlainTelling' $(GO_LONG) ./cmd/benchmark/internal/draw
 	tools/require-tests 'TestEveryGuardIsNeeded TestSituationsThatTheDrawLacks' $(GO_LONG) ./cmd/benchmark/internal/draw ./cmd/bakewatch/internal/advise/plantest
 
 test-stories: ## Run one story each on real Prometheus, VictoriaMetrics, Kubernetes and HAProxy, and in a browser

@@ -136,12 +136,14 @@ func (l Lane) describeQuarantineEnd() string {
 }
 
 // waitsForCatchUp reports whether the end of a bake must wait because rules are still reading
-// what they missed, for example after a restart. It waits at most for the plan's blind_for.
+// what they missed, for example after a restart, or because Prometheus has only just failed. It waits at most for the plan's blind_for.
 func (w *Watch) waitsForCatchUp(in LaneInput, ended time.Time) bool {
 	if late := in.EvaluationRound.Lateness; late > 0 && in.Now.Before(ended.Add(late)) {
 		return true
 	}
-	return in.EvaluationRound.CatchingUp && in.Now.Before(ended.Add(time.Duration(w.Plan.MaxBlindDuration)))
+	patience := time.Duration(w.Plan.MaxBlindDuration)
+	hasJustFailed := !w.AreMetricsLost && in.Now.Before(in.EvaluationRound.MetricsLostSince.Add(patience))
+	return (in.EvaluationRound.CatchingUp || hasJustFailed) && in.Now.Before(ended.Add(patience))
 }
 
 // newEarlyWatchPassEntry passes a version before its bake is over if every statistical test has proved

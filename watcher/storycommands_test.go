@@ -103,9 +103,10 @@ func (s *storyStep) deploy() {
 		if link := s.option("link", ""); link != "" {
 			d.Links = map[string]string{"pipeline": "https://ci.example.com/" + link}
 		}
-		if s.has("reversible", "false") {
-			d.IsReversible = new(false)
+		if reversible := s.option("reversible", ""); reversible != "" {
+			d.IsReversible = new(reversible == "true")
 		}
+		d.PreviousVersion = s.option("previous", "")
 	})
 }
 
@@ -119,6 +120,9 @@ func (s *storyStep) round() {
 		e.Reason, e.EvaluatedInstant = typicalReasonsByVerdict[e.Verdict], s.now
 		if limit := s.number("limit"); limit != 0 {
 			e.MeasuredValue, e.Limit = new(s.number("value")), &limit
+		}
+		if s.has("at-end", "healthy") {
+			e.BakeEndVerdictIfInconclusive = rules.VerdictHealthy
 		}
 		s.addGuardAndHarm(&e)
 		round.Evaluations = append(round.Evaluations, e)
@@ -215,6 +219,13 @@ func (s *storyStep) lastWatch() watcher.PastWatch {
 var storyViews = map[string]func(*storyStep) string{
 	"ledger": func(s *storyStep) string {
 		return fmt.Sprintf("live=%s quarantined=%v", s.Ledger.LiveVersion, s.Ledger.QuarantinedVersions)
+	},
+	"call": func(s *storyStep) string {
+		return fmt.Sprint(s.CheckRollbackMayBeCalled(s.OpenWatch.RollbackIntent.IdempotencyKey))
+	},
+	"content": func(s *storyStep) string {
+		d := s.LastWatched().Deployment
+		return fmt.Sprintf("%s commit=%s by=%s links=%d floor=%s", d.Version, d.Commit, d.DeployedBy, len(d.Links), s.Ledger.RollbackFloorVersion)
 	},
 	"last-reason": func(s *storyStep) string { return s.lastWatch().Reason },
 	"last-watch": func(s *storyStep) string {

@@ -14,6 +14,7 @@ import (
 	"github.com/prometheus/common/model"
 	"github.com/prometheus/prometheus/model/labels"
 
+	"github.com/bakewatch/bakewatch/internal/partial"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/quantity"
 )
@@ -58,7 +59,7 @@ func (s *Source) checkSkewAndWarnings(warnings v1.Warnings) *rules.QueryError {
 		return rules.NewQueryError(rules.QueryResultTooLarge, "the query needs too much data: %s", s.redactAndShortenText(warnings[i]))
 	}
 	if len(warnings) > 0 {
-		return rules.NewQueryError(rules.QueryResultPartial, "partial data: the result may be incomplete: %s", s.redactAndShortenText(strings.Join(warnings, ", ")))
+		return partial.NewError(s.redactAndShortenText(strings.Join(warnings, ", ")))
 	}
 	return nil
 }

@@ -23,15 +23,13 @@ func (q boundQuery) evaluateRange(ctx context.Context, grid timeGrid) []rules.Qu
 }
 
 // queryWithExactTimestamps sends a range query. If the server rounds its timestamps, it sends an instant query
-// for each instead.
+// for each instead. It fills the results, even with an error.
 func (s *splittingRangeQuery) queryWithExactTimestamps(ctx context.Context, grid timeGrid, results []rules.QueryResult) *rules.QueryError {
 	if s.serverRoundsTimestamps {
 		return s.sendInstantQueryForEachTimestamp(ctx, grid, results)
 	}
 	response, failed := s.request(ctx, grid, false, nil)
-	if failed == nil {
-		response.copyTo(results)
-	}
+	s.fillResults(results, response, failed)
 	response.release()
 	if failed != nil && errors.Is(failed, errTimestampsRounded) {
 		s.serverRoundsTimestamps = true

@@ -44,9 +44,7 @@ func (s *splittingRangeQuery) queryAndHalveRangeOnFailure(ctx context.Context, g
 		s.stopAndFillWithError(failed, results)
 	case grid.count == 1:
 		s.failingTimestampCount++
-		fillWithError(results, failed)
 	case s.failingTimestampCount >= maxFailingTimestampsToFind || s.doTestQueriesAllFail(ctx, grid, failed):
-		fillWithError(results, failed)
 	default:
 		half, failingBefore := grid.count/2, s.failingTimestampCount
 		s.queryInChunks(ctx, grid.subGrid(0, half), results[:half])

@@ -12,6 +12,7 @@ import (
 	v1 "github.com/prometheus/client_golang/api/prometheus/v1"
 
 	"github.com/bakewatch/bakewatch/integrations/prometheus/internal/timeshift"
+	"github.com/bakewatch/bakewatch/internal/partial"
 	"github.com/bakewatch/bakewatch/rules"
 )
 
@@ -87,12 +88,25 @@ func (q boundQuery) evaluateAt(ctx context.Context, at time.Time, giveUp giveUpF
 	}
 	response, failed := q.request(ctx, newTimeGrid(at, at, 0), true, giveUp)
 	defer response.release()
-	if failed != nil {
-		return rules.QueryResult{Err: failed}, response.wasSlow
-	}
 	var results [1]rules.QueryResult
-	response.copyTo(results[:])
+	q.fillResults(results[:], response, failed)
 	return results[0], response.wasSlow
+}
+
+// fillResults leaves the samples of a partial answer in its errors.
+func (q boundQuery) fillResults(results []rules.QueryResult, response *queryResponse, failed *rules.QueryError) {
+	clear(results)
+	switch {
+	case failed == nil:
+		response.copyTo(results)
+	case failed.Reason == rules.QueryResultPartial && response.problem == nil && len(response.series) <= q.source.cfg.MaxSeriesPerResponse:
+		response.copyTo(results)
+		for i, r := range results {
+			results[i] = partial.Hide(r.Samples, failed)
+		}
+	default:
+		fillWithError(results, failed)
+	}
 }
 
 // newQueryCall returns a call that fills the response. It doesn't use v1.API, which is slow and leaves much garbage.

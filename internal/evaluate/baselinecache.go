@@ -212,7 +212,7 @@ func (p *pool) findOrCreateSeries(key baselineKey, q rules.Query, over rules.Bas
 	if p.seriesByKey == nil {
 		p.seriesByKey = map[baselineKey]*pastSeries{}
 	}
-	if r == nil {
+	if r == nil || r.hasRefusal { // those who wait for that one keep it
 		r = &pastSeries{key: key, query: q, from: over.From, step: over.Step, requestedInstantCount: over.InstantCount(), nextQueryInstantCount: maxInstantsPerBaselineRequest}
 		p.seriesByKey[key] = r
 	}

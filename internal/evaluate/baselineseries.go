@@ -22,6 +22,7 @@ type pastSeries struct {
 	nextQueryInstantCount int                 // instants in the next request
 	weight                int                 // see weightOfQuery
 	isSingleUse           bool                // it is large, and package pastcache keeps it in less memory
+	hasRefusal            bool                // among its results
 	isQueryRunning        bool
 	lastRequestError      error // of the last request
 	wasServerDown         bool  // right after that error
@@ -37,6 +38,7 @@ func (r *pastSeries) addResultsUntilRetry(results []rules.QueryResult) {
 			r.results = append(r.results, results[:i]...)
 			return
 		}
+		r.hasRefusal = r.hasRefusal || isRefused(got)
 	}
 	if len(results) == r.requestedInstantCount {
 		r.results = slices.Clip(results) // the usual case needs no copy

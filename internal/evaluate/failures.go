@@ -4,6 +4,7 @@ import (
 	"errors"
 	"time"
 
+	"github.com/bakewatch/bakewatch/internal/partial"
 	"github.com/bakewatch/bakewatch/rules"
 )
 
@@ -25,5 +26,8 @@ func (t *SecondTry) Holds(at time.Time, hasFailed bool) bool {
 // IsServerAway is false for a timeout, which has delayed the decision already.
 func IsServerAway(r rules.QueryResult) bool {
 	failed, isKnown := errors.AsType[*rules.QueryError](r.Err)
+	if errors.Is(r.Err, partial.ErrIncomplete) { // a part of it is
+		return true
+	}
 	return isKnown && failed.Reason.IsTransient() && failed.Reason != rules.QueryTimedOut
 }

@@ -200,6 +200,10 @@ func (l *Lesson) Learn() { l.learned = l.learning.Learn(l.results, l.Periods) }
 // Finish queues the rule's next request, or lets its evaluations start. It returns false if the rule just goes on reading.
 func (b *Baselines) Finish(l *Lesson) (hasChanged bool) {
 	f, hadFailed := l.Rule, l.Rule.Err != nil
+	request := l.learning.Request
+	for i, q := range request.Queries {
+		f.refusals.note(q, Batch{From: request.From, Step: request.Step, Timeout: rangeQueryTimeout}, l.results[i])
+	}
 	l.learning.releaseSeries()
 	f.Advance(l.learned)
 	f.scheduleNextStep(f.Group != nil || l.learning.holdsLongResults || l.learning.isRequestLong())

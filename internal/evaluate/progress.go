@@ -34,6 +34,11 @@ type cursor struct {
 	successor            *Progress // nil: this is no stand-in
 	standIn              *Progress // that is getting ready; nil: none
 	needsWholePast       bool      // it skips no optional baseline
+
+	refusals        refusals
+	isAnswerPartial bool // at the last instant, of a query that the rule needs
+	partialCount    *PartialCount
+	countedHarm     map[string]*rules.GraveHarm // by that, for each rule
 }
 
 // Limits of one request that catches up.
@@ -119,6 +124,7 @@ func (f *Progress) maxCatchUp() int {
 func (f *Progress) AddBatch(b Batch, results [][]rules.QueryResult, buffer []rules.QueryResult, wasBehindOthers bool) {
 	defer func() { f.waitsForItsTurn = wasBehindOthers && f.hasTimedOut() }()
 	defer panics.Recover(f.MakeBlind)
+	f.noteRefusals(b, results)
 	at, step, revision := b.From, b.Step, f.Revision()
 	f.HasJustCaughtUp = step != 0
 	for j := 0; !at.After(b.To); j++ {

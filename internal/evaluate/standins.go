@@ -70,7 +70,8 @@ func (f *Progress) addStandInIfLate(last time.Time) {
 // takeOver puts a rule that has learned its past in place, unless it is a stand-in that is no longer needed.
 func (f *Progress) takeOver() {
 	f.standIn = nil
-	if !f.isNeedless() {
+	mayTakeOver := f.refusals.endPast()
+	if mayTakeOver && !f.isNeedless() {
 		f.Watch.replaceRule(f)
 	}
 }

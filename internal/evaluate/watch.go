@@ -82,6 +82,10 @@ func (w *Watch) Combine(now time.Time) (isCatchingUp bool) {
 			w.Evaluations[i] = f.successor.Last
 			w.Evaluations[i].RuleName, w.Evaluations[i].GraveHarm = f.Name, harm
 		}
+		if harm := f.countedHarm[f.Name]; harm != nil && w.Evaluations[i].Verdict == rules.VerdictBlind {
+			w.Evaluations[i].GraveHarm = harm
+		}
+		behind = behind || f.mayStartOver()
 		verdict := w.Evaluations[i].Verdict
 		blind = blind || verdict == rules.VerdictBlind
 		behind = behind || f.IsPastPending() || f.noVerdictYetReason(last) != "" || f.successor != nil && verdict == rules.VerdictBreached

@@ -20,8 +20,36 @@ func (p *Plan) markGraveHarm(evaluations []rules.Evaluation, isBehind func(rule 
 	}
 }
 
-func (p *Plan) findGraveHarm(r *Rule) *rules.GraveHarm {
+// FindCountedHarm is for a plan of rules on errors that was given incomplete answers. It returns their failures by rule,
+// and nothing that series which are missing could explain.
+func (p *Plan) FindCountedHarm(usualRate float64) map[string]*rules.GraveHarm {
+	found := map[string]*rules.GraveHarm{}
+	for _, r := range p.Rules {
+		if r.mayPage && r.Err == nil && !r.seesSeveralProcesses() {
+			found[r.Name] = r.Group.harm.CountedFailures(p.graveTermsOf(r), usualRate)
+		}
+	}
+	return found
+}
+
+// UsualRate returns the service's requests a second while it was well, or 0. The rule must lead a group.
+func (r *Rule) UsualRate() float64 {
+	if r.Baseline != nil {
+		return 0
+	}
+	return r.Group.harm.UsualRate()
+}
+
+func (p *Plan) graveTermsOf(r *Rule) grave.Terms {
 	terms := grave.Terms{DeployedAt: p.release.DeployedAt, Rollout: p.release.Rollout, Interval: p.grid.Interval, Settle: p.grid.Delay, WarmUp: r.warmUp}
+	if r.Kind == "error-rate" && r.Last.Limit != nil {
+		terms.Limit = *r.Last.Limit
+	}
+	return terms
+}
+
+func (p *Plan) findGraveHarm(r *Rule) *rules.GraveHarm {
+	terms := p.graveTermsOf(r)
 	if answers, is := As[grave.Answers](r); is && !slices.ContainsFunc(p.Rules, (*Rule).seesSeveralProcesses) {
 		return grave.OfAnswers(answers, r.Last.EvaluatedInstant, terms)
 	}
@@ -30,9 +58,6 @@ func (p *Plan) findGraveHarm(r *Rule) *rules.GraveHarm {
 		return grave.OfPods(pods, r.Last.EvaluatedInstant, terms)
 	case r.Group == nil:
 	case r.Kind == "error-rate" && !slices.ContainsFunc(p.Rules, (*Rule).seesSeveralProcesses):
-		if r.Last.Limit != nil {
-			terms.Limit = *r.Last.Limit
-		}
 		if !slices.ContainsFunc(p.Rules, (*Rule).judgesInstances) { // no other rule would tell of downtime
 			return cmp.Or(r.Group.harm.Failures(terms), r.Group.harm.Downtime(terms))
 		}

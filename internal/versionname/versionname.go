@@ -18,7 +18,9 @@ func HasSettings(name string) bool { return Code(name) != name }
 func IsSameDeployment(a, b string) bool { return rules.IsSameVersion(a, b) }
 
 // IsSameCode allows for spelling and settings.
-func IsSameCode(a, b string) bool { return IsSameDeployment(Code(a), Code(b)) }
+func IsSameCode(a, b string) bool {
+	return IsSameDeployment(a, b) || IsSameDeployment(Code(a), Code(b))
+}
 
 // MayMean is for a name from a source that needn't know settings, such as a label or a script. If it has any, they must match.
 func MayMean(name, deployment string) bool {

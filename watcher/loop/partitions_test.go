@@ -216,20 +216,20 @@ func TestPartitionNeverTakesAnOpenWatchOfAnother(t *testing.T) {
 
 // No partition notifies people of an entry without its name.
 func TestNoteOfSuspensionNamesItsPartition(t *testing.T) {
-	var panics atomic.Bool
+	var isBroken atomic.Bool
 	runHarnessTest(t, &ownerHarness{fakeServiceAndPrometheus: &fakeServiceAndPrometheus{}, plan: watchertest.NewPlan(), modifyConfigOfEveryReplica: func(c *loop.Config) {
 		c.Partition, c.PartitionOfLane = "a", func(rules.LaneID) string { return "a" }
 		c.ActiveSafetyGuardsForService = func(string) watcher.ActiveSafetyGuards {
-			if panics.Load() {
+			if isBroken.Load() {
 				panic(panics.Deliberate)
 			}
 			return watcher.ActiveSafetyGuards{}
 		}
 	}}, func(s *ownerHarness) {
 		s.deployAndAnnounce("2.4.0")
-		panics.Store(true)
+		isBroken.Store(true)
 		s.advanceFakeTime(10 * time.Minute)
-		panics.Store(false)
+		isBroken.Store(false)
 		s.expectJournalSince("", "opened set-aside")
 		s.journal.Lock()
 		defer s.journal.Unlock()

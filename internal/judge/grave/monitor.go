@@ -20,6 +20,8 @@ type Monitor struct {
 	scrapes  scrapes
 	failures failures
 	downtime downtime
+	// rateBefore is UsualRate at the deployment.
+	rateBefore float64
 }
 
 // NewMonitor takes the time between steps.
@@ -34,6 +36,7 @@ func (m *Monitor) Learn(past *picture.Past) {
 	for _, step := range past.Recent {
 		m.Add(step)
 	}
+	m.rateBefore = m.UsualRate()
 }
 
 // Add takes each step once, however often it is called.
@@ -61,6 +64,24 @@ type Terms struct {
 // Failures returns nil unless a quarter more of the requests fail than usual. That may have begun before the deployment.
 func (m *Monitor) Failures(t Terms) *rules.GraveHarm {
 	return t.schedule(m.failures.find(t, m.scrapeInterval()), m.at, m.scrapeInterval())
+}
+
+// UsualRate returns the requests a second of the last minutes without trouble, or 0.
+func (m *Monitor) UsualRate() float64 { return m.failures.demand.rate() }
+
+// CountedFailures is Failures for steps that may lack series. The requests that are missing from the usual rate count as
+// successful. Without any such rate, failures alone mean nothing.
+func (m *Monitor) CountedFailures(t Terms, usualRate float64) *rules.GraveHarm {
+	usualRate = cmp.Or(usualRate, max(m.rateBefore, m.UsualRate()))
+	seen := m.failures.lastOfRun(window)
+	seen.all = max(seen.all, usualRate*seen.seconds)
+	harm := m.Failures(t)
+	hasNoScale := usualRate == 0 && seen.failed == seen.all
+	if harm == nil || hasNoScale || !m.failures.hasGraveShare(seen) {
+		return nil
+	}
+	harm.Text += " Prometheus calls this data incomplete, so it causes no rollback."
+	return harm
 }
 
 // Downtime returns nil unless no instance serves.

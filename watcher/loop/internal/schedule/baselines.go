@@ -26,7 +26,7 @@ func (s *Scheduler) advanceBaselines(ctx context.Context, now time.Time) {
 
 func (s *Scheduler) startReading(r evaluate.Reading) {
 	queries := r.Queries()
-	pace := s.getOrCreateRangeQuerySlots(rangeQuerySlotsKey{r.Prometheus, true, r.IsUrgent, r.Len() == 1})
+	pace := s.getOrCreateRangeQuerySlots(rangeQuerySlotsKey{prometheusName: r.Prometheus, isForBaselineQueries: true, isForLookBacks: r.IsUrgent, isForOneInstant: r.Len() == 1})
 	s.Loop.Go(func() {
 		request := rules.BaselineRequest{Queries: queries, From: r.From, To: r.To, Step: r.Step}
 		results := s.past.Read(s.Loop.Now(), request, func(missing rules.BaselineRequest) [][]rules.QueryResult {

@@ -56,6 +56,7 @@ type rangeQuerySlotsKey struct {
 	isForBaselineQueries bool
 	isForLookBacks       bool // a plain limit must not wait for those weeks either
 	isForOneInstant      bool // nor a survey for any range
+	isForRefusals        bool
 }
 
 // Concurrent range queries per Prometheus.

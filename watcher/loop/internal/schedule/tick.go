@@ -143,6 +143,7 @@ func (s *Scheduler) batchDueRulesOrSubmitIfNoneDue(ctx context.Context, h *lanes
 	}
 	s.Baselines.Queue(e, last)
 	for _, rule := range e.Rules {
+		s.followRefusals(rule, last)
 		if rule.HasMissedTick(last) {
 			due.missedInstant = last
 		}

@@ -17,6 +17,9 @@ import (
 // maxTargetSearches run at once. Watches with a breach may use as many again.
 const maxTargetSearches = 2
 
+// maxSearchDoublings makes a search that the server refuses for good come about every four minutes.
+const maxSearchDoublings = 3
+
 // targetSearch is the last search for a lane's watch. It is repeated if the version gets another name.
 type targetSearch struct {
 	watchSeq       uint64
@@ -24,6 +27,7 @@ type targetSearch struct {
 	retryAt        time.Time
 	hasFailed      bool // the last one that ended
 	isReading      bool // how earlier versions served last
+	refusals       int  // in a row
 }
 
 func (f *Follower) recordLiveVersion(lane rules.LaneID, version string, at time.Time) {
@@ -38,18 +42,22 @@ func (f *Follower) searchIfDue(h *lanes.State, now time.Time) {
 	if w == nil || f.runningSearches >= 2*maxTargetSearches || f.runningSearches >= maxTargetSearches && !w.IsBreached() {
 		return
 	}
-	this := targetSearch{w.Seq, w.Deployment.Version, w.CurrentlyJudgedDeployment().Version, evaluate.Never, false, false}
+	this := targetSearch{watchSeq: w.Seq, version: w.Deployment.Version, label: w.CurrentlyJudgedDeployment().Version, retryAt: evaluate.Never}
 	last := f.searches.Of(h)
 	if last.watchSeq == this.watchSeq && last.version == this.version && last.label == this.label && now.Before(last.retryAt) {
 		return
 	}
-	hadFailed := last.hasFailed && last.watchSeq == w.Seq
+	before := *last
 	search, isNeeded := served.NewSearch(*h.Lane, f.sightings[h.ID])
 	*last = this
 	if !isNeeded {
 		return
 	}
-	this.hasFailed, this.isReading = hadFailed, len(search.Questions) > 0
+	if before.watchSeq == w.Seq {
+		this.hasFailed = before.hasFailed
+		this.refusals = before.refusals
+	}
+	this.isReading = len(search.Questions) > 0
 	*last = this
 	f.runningSearches++
 	f.Loop.Go(func() {
@@ -60,11 +68,13 @@ func (f *Follower) searchIfDue(h *lanes.State, now time.Time) {
 			}
 			last.isReading = false
 			last.hasFailed = err != nil && !judge.IsRefusal(err)
+			last.refusals = 0
 			if judge.IsRefusal(err) {
+				last.refusals = this.refusals + 1
 				f.Loop.Log.Warn("can't look for a rollback target in the metrics", "lane", h.ID.String(), "err", err)
 			}
-			if f.Apply(ctx, h.ID, watcher.LaneInput{ServedVersions: versions}) != nil || last.hasFailed {
-				last.retryAt = f.Loop.Now().Add(2 * time.Duration(w.Plan.EvaluationInterval))
+			if f.Apply(ctx, h.ID, watcher.LaneInput{ServedVersions: versions}) != nil || err != nil {
+				last.retryAt = f.Loop.Now().Add(2 * time.Duration(w.Plan.EvaluationInterval) << min(this.refusals, maxSearchDoublings))
 			}
 		})
 	})
@@ -77,7 +87,7 @@ func (f *Follower) AwaitTarget(_ context.Context, r rounds.Round) []rounds.Wait 
 	if search.hasFailed || search.isReading { // the target may yet be doubted
 		r.RulesWantingControl = nil
 	}
-	isMissing := (search.hasFailed || search.isReading) && !r.VerifiesRollback && slices.ContainsFunc(r.Evaluations, func(e rules.Evaluation) bool {
+	isMissing := (search.hasFailed || search.isReading || search.refusals > 0) && !r.VerifiesRollback && slices.ContainsFunc(r.Evaluations, func(e rules.Evaluation) bool {
 		spec, _ := r.Lane.OpenWatch.Plan.FindRule(e.RuleName)
 		return e.Verdict == rules.VerdictBreached && spec.Kind != rules.KindPods
 	})

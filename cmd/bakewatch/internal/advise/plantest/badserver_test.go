@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/advise/plantest"
+	"github.com/bakewatch/bakewatch/internal/partial"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
 )
@@ -21,6 +22,8 @@ type badServer struct {
 	reason rules.QueryErrorReason
 	fails  func(query string, from, now time.Duration) bool
 	now    func() time.Time
+	// lacks chooses the series that a partial answer leaves out; nil: a failure has none.
+	lacks func(rules.Sample) bool
 }
 
 func (s *badServer) QueryInstant(ctx context.Context, at time.Time, queries []rules.Query) []rules.QueryResult {
@@ -29,10 +32,17 @@ func (s *badServer) QueryInstant(ctx context.Context, at time.Time, queries []ru
 
 func (s *badServer) QueryRange(ctx context.Context, from, to time.Time, step time.Duration, queries []rules.Query) (all [][]rules.QueryResult) {
 	for _, q := range queries {
-		if s.fails(q.PromQLTemplate, from.Sub(plantest.DefaultStart), s.now().Sub(plantest.DefaultStart)) {
-			all = append(all, slices.Repeat([]rules.QueryResult{{Err: rules.NewQueryError(s.reason, "out of order")}}, int(to.Sub(from)/step)+1))
-		} else {
+		switch {
+		case !s.fails(q.PromQLTemplate, from.Sub(plantest.DefaultStart), s.now().Sub(plantest.DefaultStart)):
 			all = append(all, s.Sampler.QueryRange(ctx, from, to, step, []rules.Query{q})...)
+		case s.lacks == nil:
+			all = append(all, slices.Repeat([]rules.QueryResult{{Err: rules.NewQueryError(s.reason, "out of order")}}, int(to.Sub(from)/step)+1))
+		default:
+			results := slices.Clone(s.Sampler.QueryRange(ctx, from, to, step, []rules.Query{q})[0])
+			for i, r := range results {
+				results[i] = partial.Hide(slices.DeleteFunc(slices.Clone(r.Samples), s.lacks), partial.NewError("a store is down"))
+			}
+			all = append(all, results)
 		}
 	}
 	return all
@@ -139,5 +149,60 @@ func TestTotalFailureWithoutAnyPastAsks(t *testing.T) {
 	server := &badServer{reason: rules.QueryTimedOut, fails: faults["past"]}
 	if got, _ := server.decide(t, replacedInPlace(99, 0), "advance 105s\nexpect ruling ask"); got != "" {
 		t.Errorf("it was %s", got)
+	}
+}
+
+func TestRefusalsThatPassChangeNoOutcome(t *testing.T) {
+	for name, c := range map[string]struct {
+		reason      rules.QueryErrorReason
+		fault       string
+		from, until time.Duration
+		percent     int
+		want        string
+	}{
+		"warnings while the baseline is read": {rules.QueryResultPartial, "everything", 0, 45 * time.Second, 5, "rolled back"},
+		"a limit that only the days meet":     {rules.QueryResultTooLarge, "days", 0, 2 * time.Minute, 0, "passed"},
+		"errors that blame the query":         {rules.QueryInvalid, "past", 0, time.Minute, 5, "rolled back"},
+		"an outage at the end of the bake":    {rules.QueryServerError, "everything", 5 * time.Minute, 7 * time.Minute, 0, "passed"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			fails := func(q string, from, now time.Duration) bool {
+				return now >= c.from && now < c.until && faults[c.fault](q, from, now)
+			}
+			const steps = "advance 8m\nexpect no message \"for another\""
+			if got, _ := (&badServer{reason: c.reason, fails: fails}).decide(t, replacedInPlace(c.percent, 0), steps); got != c.want {
+				t.Errorf("%q, want %q", got, c.want)
+			}
+		})
+	}
+}
+
+func TestPartialAnswersPageOnlyForFailuresThatTheyCount(t *testing.T) {
+	const pages, isSilent = `expect message "of all the service's requests fail"`, `expect no message "requests fail"` + "\n" + `expect no message "No instance"`
+	nothing := func(rules.Sample) bool { return false }
+	everything := func(rules.Sample) bool { return true }
+	successes := func(s rules.Sample) bool { return s.Labels["code"] == "200" }
+	for name, c := range map[string]struct {
+		percent int
+		from    time.Duration
+		lacks   func(rules.Sample) bool
+		expect  string
+	}{
+		"half of the requests fail":          {50, 0, nothing, pages},
+		"they do, and successes are lost":    {50, 30 * time.Second, successes, pages},
+		"all is well":                        {0, 0, nothing, isSilent},
+		"a few fail, and successes are lost": {2, 30 * time.Second, successes, isSilent},
+		"they are lost in the past too":      {2, 0, successes, isSilent},
+		"all series are lost":                {0, time.Minute, everything, isSilent},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			server := &badServer{lacks: c.lacks, fails: func(_ string, _, now time.Duration) bool { return now >= c.from }}
+			steps := "advance 3m30s\n" + c.expect + "\nadvance 5m\n" + `expect message "no usable data"`
+			if got, _ := server.decide(t, replacedInPlace(c.percent, 0), steps); got != "" {
+				t.Errorf("it was %s", got)
+			}
+		})
 	}
 }

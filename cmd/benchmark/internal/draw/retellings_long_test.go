@@ -1,0 +1,37 @@
+//go:build long
+
+package draw
+
+import (
+	"fmt"
+	"testing"
+
+	"github.com/bakewatch/bakewatch/internal/testsize"
+	"github.com/bakewatch/bakewatch/rules"
+)
+
+func expectNoDifference(t *testing.T, r Retellings) {
+	t.Helper()
+	result, err := r.Judge(t.Context(), "")
+	if err != nil {
+		t.Fatal(err)
+	}
+	if result.Mistake() != "" {
+		t.Errorf("%s\n%s", result, result.Story())
+	}
+}
+
+func TestRetellingsEndAsThePlainTelling(t *testing.T) {
+	for seed := range testsize.Choose[uint64](8, 60) {
+		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) { expectNoDifference(t, NewRetellings(seed)) })
+	}
+	t.Run("pairs that a few seeds seldom draw", func(t *testing.T) {
+		r := NewRetellings(2) // a good release, and then a bad one
+		r.tellings = []telling{
+			{naming: onlySettings, live: liveAsAnnounced},
+			{naming: onlySettings, live: liveAsLabel},
+			{restartAt: releaseInterval + minute, outage: serverOutage{span{releaseInterval, releaseInterval + longestOutage}, rules.QueryResultPartial}},
+		}
+		expectNoDifference(t, r)
+	})
+}
