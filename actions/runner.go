@@ -139,6 +139,9 @@ func (r RollbackRunner) createExecutorAndRun(ctx context.Context, g Grant, resul
 }
 
 func (r RollbackRunner) createExecutor(name string, with map[string]any, subject RollbackSubject) (Executor, error) {
+	if r.FindExecutorFactoryByName == nil {
+		return nil, errors.New("the runner has no executors")
+	}
 	factory, ok := r.FindExecutorFactoryByName(name)
 	if !ok {
 		return nil, fmt.Errorf("the config file has no [executor.%s]", name)

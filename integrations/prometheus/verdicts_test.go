@@ -70,7 +70,7 @@ func TestOnePlansEndlessQueryLeavesTheVerdictsOfAThousandOthersUntouched(t *test
 		var log sync.Map
 		plan := watchertest.NewPlan()
 		owner, err := loop.NewOwner(loop.Config{
-			ReplicaName: "a", Journal: &forgetfulJournal{}, Sampler: sampler, RollbackRunner: actions.RollbackRunner{FindExecutorFactoryByName: func(string) (actions.ExecutorFactory, bool) { return nil, false }}, Logger: slog.New(slog.DiscardHandler),
+			ReplicaName: "a", Journal: &forgetfulJournal{}, Sampler: sampler, RollbackRunner: actions.RollbackRunner{}, Logger: slog.New(slog.DiscardHandler),
 			BuildRules:        func(rules.Plan) ([]rules.Rule, error) { return []rules.Rule{recordingRule{log: &log}}, nil },
 			PlanForDeployment: func(rules.Deployment) *rules.Plan { return plan },
 		})

@@ -60,7 +60,7 @@ func newOwnerWithOpenWatches(b *testing.B, watches int, interval time.Duration) 
 		}
 	})
 	owner, err := loop.NewOwner(loop.Config{
-		ReplicaName: "a", Journal: &discardingJournal{}, Sampler: constantSampler{[]rules.Sample{{Value: 0}}}, RollbackRunner: actions.RollbackRunner{FindExecutorFactoryByName: func(string) (actions.ExecutorFactory, bool) { return nil, false }},
+		ReplicaName: "a", Journal: &discardingJournal{}, Sampler: constantSampler{[]rules.Sample{{Value: 0}}}, RollbackRunner: actions.RollbackRunner{},
 		BuildRules: func(p rules.Plan) (built []rules.Rule, err error) {
 			for _, spec := range p.Rules {
 				built = append(built, alwaysHealthyRule{spec.Name})

@@ -112,7 +112,7 @@ func (d *Dispatcher) deliverSummaryOrScheduleRetry(ctx context.Context, log *slo
 	}
 	if err != nil {
 		log.Error("can't deliver summary, giving up", slog.Any("error", err))
-		callOnUndelivered(ctx, log, channel, notes.entries[0], err)
+		callOnUndelivered(ctx, channel, notes.entries[0], err)
 	}
 	notes.replyToEach(jetstream.Msg.Ack)
 	return true
