@@ -36,10 +36,12 @@ type ConfigMapStore interface {
 	Put(ctx context.Context, key string, value []byte, lifetime time.Duration) error
 }
 
-// UseConfigMapStore lets a new factory's rollbacks use the copies. It ignores other kinds of executors.
+// UseConfigMapStore lets a new factory's rollbacks use the copies, and keep copies of their holds beside them.
+// It ignores other kinds of executors.
 func UseConfigMapStore(factory actions.ExecutorFactory, store ConfigMapStore) {
 	if f, ok := factory.(*executorFactory); ok {
 		f.copies = store
+		f.holds.Store = store
 	}
 }
 

@@ -65,3 +65,16 @@ func TestUnderArgoCDTheVersionLabelGoesBackToo(t *testing.T) {
 		t.Errorf("with the label %q, a revert stays OutOfSync", got)
 	}
 }
+
+func TestTheNotesKnowAHoldThatHasLostItsAnnotation(t *testing.T) {
+	w := newTestWorkload(t, workload.Deployment, "1.0", "2.0")
+	applications := schema.GroupVersionResource{Group: "argoproj.io", Version: "v1alpha1", Resource: "applications"}
+	w.cluster.DefineResource(t, applications.Group, applications.Version, "Application")
+	w.apply(applications, "Application", "shop", "spec: {syncPolicy: {automated: {}}}")
+	w.kubectlHere("label", "deployment/checkout", "argocd.argoproj.io/instance="+w.admin.namespace+"_shop")
+	w.hold = "argocd"
+	w.copies = &memoryStore{}
+	w.expectRollback(actions.ResultDone, "Auto-sync", "1.0")
+	w.kubectlHere("annotate", "application/shop", "bakewatch.dev/hold-")
+	w.expectRollback(actions.ResultDone, "Auto-sync", "1.0")
+}

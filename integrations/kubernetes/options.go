@@ -14,6 +14,7 @@ import (
 	"github.com/bakewatch/bakewatch/actions"
 	"github.com/bakewatch/bakewatch/integrations/kubernetes/gitops"
 	"github.com/bakewatch/bakewatch/integrations/kubernetes/internal/helm"
+	"github.com/bakewatch/bakewatch/integrations/kubernetes/internal/holdcopy"
 	"github.com/bakewatch/bakewatch/integrations/kubernetes/workload"
 	"github.com/bakewatch/bakewatch/integrations/outbound"
 	"github.com/bakewatch/bakewatch/rules"
@@ -109,11 +110,12 @@ func (o *Options) BuildExecutorFactory(name string, log *slog.Logger) (actions.E
 	if err != nil {
 		return nil, err
 	}
-	gitOps, err := gitops.NewClient(connection.Client, o.ArgoCDOptions)
+	holds := &holdcopy.Cluster{Interface: connection.Client}
+	gitOps, err := gitops.NewClient(holds, o.ArgoCDOptions)
 	if err != nil {
 		return nil, err
 	}
-	factory := &executorFactory{Connection: connection, gitOps: gitOps, log: log.With("executor", name)}
+	factory := &executorFactory{Connection: connection, gitOps: gitOps, holds: holds, log: log.With("executor", name)}
 	if o.Helm {
 		factory.helm = helm.NewProgram(o.Kubeconfig, o.findContext())
 		factory.helmCaveats = cache.NewExpiring()
@@ -124,6 +126,7 @@ func (o *Options) BuildExecutorFactory(name string, log *slog.Logger) (actions.E
 type executorFactory struct {
 	*Connection
 	gitOps      *gitops.Client
+	holds       *holdcopy.Cluster
 	helm        *helm.Program   // nil without the option helm
 	helmCaveats *cache.Expiring // by release
 	copies      ConfigMapStore  // nil outside the daemon

@@ -12,12 +12,14 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/client-go/dynamic"
 
+	"github.com/bakewatch/bakewatch/integrations/kubernetes/internal/holdcopy"
 	"github.com/bakewatch/bakewatch/integrations/outbound"
 )
 
 // Client holds and resumes owners in one cluster.
 type Client struct {
 	cluster       dynamic.Interface
+	copies        *holdcopy.Cluster // may be nil
 	http          *outbound.Client
 	argoNamespace string
 	argoURL       string
@@ -31,7 +33,8 @@ func NewClient(cluster dynamic.Interface, argo ArgoCDOptions) (*Client, error) {
 		return nil, err
 	}
 	http, err := outbound.NewClient(outbound.Config{TLS: &outbound.TLSOptions{CAFile: argo.CAFile}})
-	return &Client{cluster: cluster, http: http, argoNamespace: cmp.Or(argo.Namespace, "argocd"), argoURL: argo.URL, argoToken: token}, err
+	copies, _ := cluster.(*holdcopy.Cluster)
+	return &Client{cluster: cluster, copies: copies, http: http, argoNamespace: cmp.Or(argo.Namespace, "argocd"), argoURL: argo.URL, argoToken: token}, err
 }
 
 const (

@@ -28,7 +28,7 @@ func (c *Client) renewDryRun(ctx context.Context, ref Ref, key string, current w
 	if ref.Kind != kindApplication || c.argoURL != "" {
 		return nil
 	}
-	app, err := c.get(ctx, ref)
+	app, _, err := c.getOwner(ctx, ref)
 	if err != nil {
 		return err
 	}

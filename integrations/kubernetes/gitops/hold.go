@@ -15,8 +15,11 @@ import (
 	"github.com/bakewatch/bakewatch/integrations/kubernetes/workload"
 )
 
-// HoldAnnotation marks an owner that Bakewatch has paused. Without it, Bakewatch resumes nothing.
+// HoldAnnotation marks an owner that Bakewatch has paused.
 const HoldAnnotation = "bakewatch.dev/hold"
+
+// releasedMark in HoldAnnotation is how a person ends a hold. Removing the annotation would look like its loss.
+const releasedMark = "released"
 
 // hold is the value of HoldAnnotation.
 type hold struct {
@@ -64,7 +67,12 @@ func isPaused(owner *object) bool {
 
 // readHold also reports whether the hold is intact: no one has set the pauseField since.
 func readHold(owner *object) (h hold, isIntact bool) {
-	if json.Unmarshal([]byte(owner.GetAnnotations()[HoldAnnotation]), &h) != nil || len(h.Claims) == 0 {
+	return parseHold(owner, owner.GetAnnotations()[HoldAnnotation])
+}
+
+func parseHold(owner *object, annotation string) (h hold, isIntact bool) {
+	err := json.Unmarshal([]byte(annotation), &h)
+	if err != nil || len(h.Claims) == 0 {
 		return hold{}, false
 	}
 	isSetByOthers := slices.ContainsFunc(fieldManagers(owner, pauseField(owner)...), func(m string) bool { return m != workload.FieldManager })
@@ -90,20 +98,25 @@ func (h hold) toPatch(owner *object) mergePatch {
 	return patch
 }
 
-// update patches the owner as it was read, and starts over if it has changed. A nil patch changes nothing.
+// update patches the owner as it was read, and starts over if it has changed. A nil patch only puts a lost annotation back.
 func (c *Client) update(ctx context.Context, ref Ref, newPatch func(owner *object) mergePatch, dryRun ...string) error {
 	for attemptsLeft := 10; ; attemptsLeft-- {
-		owner, err := c.get(ctx, ref)
+		owner, isLost, err := c.getOwner(ctx, ref)
 		if err != nil {
 			return err
 		}
 		patch := newPatch(owner)
+		if patch == nil && isLost {
+			patch = newAnnotationPatch(owner.GetAnnotations()[HoldAnnotation])
+		}
 		if patch == nil {
 			return nil
 		}
 		_ = unstructured.SetNestedField(patch, owner.GetResourceVersion(), "metadata", "resourceVersion")
 		options := metav1.PatchOptions{FieldManager: workload.FieldManager, DryRun: dryRun}
-		_, err = c.resource(ref, owner.GroupVersionKind().Version).Patch(ctx, ref.Name, types.MergePatchType, []byte(toJSON(patch)), options)
+		_, _, err = c.withCopy(ctx, ref, func() (*object, error) {
+			return c.resource(ref, owner.GroupVersionKind().Version).Patch(ctx, ref.Name, types.MergePatchType, []byte(toJSON(patch)), options)
+		})
 		if !apierrors.IsConflict(err) || attemptsLeft == 0 {
 			return err
 		}

@@ -52,9 +52,14 @@ func TestHolds(t *testing.T) {
 		"a-value-must-change-if-the-image-is-the-same": testConfigurationOnly,
 		"a-restored-configmap-must-be-synced-too":      testRestoredConfigMap,
 		"the-note-names-what-else-stops":               testStopped,
+		"it-outlives-its-annotation":                   testLostAnnotation,
+		"a-later-pause-is-the-persons":                 testPauseAfterHold,
+		"so-is-a-pause-just-before-the-patch":          testPauseBeforePatch,
 	} {
 		t.Run(name, func(t *testing.T) {
-			test(&holdTest{t, cluster, bakewatch, person, Ref{Namespace: namespace, Name: name}})
+			h := &holdTest{t, cluster, bakewatch, person, Ref{Namespace: namespace, Name: name}}
+			h.restart(&memoryStore{})
+			test(h)
 		})
 	}
 }

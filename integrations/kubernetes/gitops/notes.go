@@ -17,7 +17,7 @@ func (c *Client) Notes(ctx context.Context, workload *object, badVersion string,
 		}
 		return nil
 	}
-	owner, err := c.get(ctx, ref)
+	owner, _, err := c.getOwner(ctx, ref)
 	if err != nil {
 		return nil
 	}
@@ -48,6 +48,7 @@ func (h hold) resumeCommand(owner *object) string {
 	case kindApplication:
 		patch := hold{ValueToRestore: h.ValueToRestore}.toPatch(owner)
 		delete(patch, "status") // a sync may run by then
+		maps.Copy(patch, newAnnotationPatch(releasedMark))
 		return fmt.Sprintf("kubectl -n %s patch applications.argoproj.io %s --type merge -p '%s'", ref.Namespace, ref.Name, strings.ReplaceAll(toJSON(patch), "'", `\u0027`))
 	case kindHelmRelease:
 		return command + "; " + forceUpgradeCommand(ref)

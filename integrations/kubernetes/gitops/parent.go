@@ -28,7 +28,7 @@ func (c *Client) checkParentAllowsHold(ctx context.Context, owner *object) error
 	case ref.Kind == kindHelmRelease:
 		return refuse("%s would switch auto-sync of %s on again: remove spec.syncPolicy.automated from the chart, and set it in Argo CD", ref, refOf(owner))
 	}
-	parent, err := c.get(ctx, ref)
+	parent, _, err := c.getOwner(ctx, ref)
 	if apierrors.IsNotFound(err) {
 		return nil
 	} else if err != nil {
@@ -69,7 +69,7 @@ func missingInApplicationSet(set, app *object) (missing []string) {
 		// A hold needs only the first. The second lets a dry run leave labels out.
 		missing = append(missing, "{jsonPointers: [/spec/syncPolicy, /spec/ignoreDifferences]} to its spec.ignoreApplicationDifferences")
 	}
-	// An ApplicationSet removes annotations that aren't in its template.
+	// An ApplicationSet removes annotations that aren't in its template. A review would miss a person's releasedMark.
 	isPreserved := slices.Contains(field[[]any](spec, "preservedFields", "annotations"), any(HoldAnnotation))
 	if !isPreserved && !ignores("/metadata/annotations/"+strings.ReplaceAll(HoldAnnotation, "/", "~1")) {
 		missing = append(missing, HoldAnnotation+" to its spec.preservedFields.annotations")

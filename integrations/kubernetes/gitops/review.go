@@ -39,6 +39,8 @@ func (c *Client) reviewClaim(ctx context.Context, owner *object, key string, cur
 	h, isIntact := readHold(owner)
 	reviewed, isClaimed := h.Claims[key]
 	switch {
+	case owner.GetAnnotations()[HoldAnnotation] == releasedMark:
+		return actions.HoldStatus{}, newAnnotationPatch(nil)
 	case !isClaimed:
 		return actions.HoldStatus{}, nil
 	case !isIntact && isPaused(owner):
