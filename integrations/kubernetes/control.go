@@ -21,17 +21,23 @@ var (
 // CheckControlOptions returns nil: a control needs no option.
 func (o *Options) CheckControlOptions() error { return nil }
 
-// CheckControl implements control.Starter. Without a target, it checks today's template, which is the next release's target.
+// CheckControl implements control.Starter.
 func (x *executor) CheckControl(ctx context.Context) error {
 	s, err := x.readSituation(ctx)
 	if err != nil {
 		return err
 	}
-	if x.subject.TargetVersion == "" {
-		return s.Check(s.Deployment.Template())
+	target := oldpod.Target{DeploymentLabels: s.Deployment.GetLabels()}
+	if x.subject.TargetVersion == "" { // today's template is the next release's target
+		target.Revision = workload.Revision{Unstructured: s.Deployment.Unstructured, Template: s.Deployment.Template()}
+		err = s.Check(target.Template)
+	} else {
+		target.Revision, err = x.findControlTarget(ctx, s)
 	}
-	_, err = x.findControlTarget(ctx, s)
-	return err
+	if err != nil {
+		return err
+	}
+	return classifyReadError(x.controlOf(control.Order{Key: "dry-run"}).DryRun(ctx, target))
 }
 
 // StartControl implements control.Starter.
@@ -54,14 +60,14 @@ func (x *executor) controlOf(o control.Order) oldpod.Control {
 	return oldpod.Control{Client: x.Client, Namespace: x.namespace, Deployment: x.name, Key: o.Key}
 }
 
-func (x *executor) findTargetToStartNow(ctx context.Context) (workload.Revision, error) {
+func (x *executor) findTargetToStartNow(ctx context.Context) (oldpod.Target, error) {
 	s, err := x.readSituation(ctx)
 	if err != nil {
-		return workload.Revision{}, err
+		return oldpod.Target{}, err
 	}
 	target, err := x.findControlTarget(ctx, s)
 	if err == nil && !x.hasVersion(s.Deployment, s.Deployment.Template(), x.subject.FromVersion) {
 		err = fmt.Errorf("the %s no longer has %s", s.Deployment, x.subject.FromVersion)
 	}
-	return target, cmp.Or(err, oldpod.CheckSettled(s.Deployment))
+	return oldpod.Target{Revision: target, DeploymentLabels: s.Deployment.GetLabels()}, cmp.Or(err, oldpod.CheckSettled(s.Deployment))
 }

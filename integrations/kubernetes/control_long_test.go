@@ -36,6 +36,10 @@ func (w *testWorkload) listControls(kinds string) string {
 	return w.kubectlHere("get", kinds, "--selector", controlmark.Label, "--output=name")
 }
 
+func (w *testWorkload) readControlOwners() string {
+	return w.kubectlHere("get", "replicasets", "--selector", controlmark.Label, "--output=jsonpath={..ownerReferences[*].kind}")
+}
+
 func (w *testWorkload) hasNoControl() bool { return w.listControls("jobs,replicasets,pods") == "" }
 
 // startControl and stopControl each act as a new process.
@@ -120,6 +124,10 @@ func TestAControlIsStoppedAfterItHasLostItsTimer(t *testing.T) {
 	w := newServingWorkload(t, "1.0", "2.0")
 	w.must(w.startControl(firstOrder))
 	w.kubectlHere("delete", w.listControls("jobs"), "--cascade=orphan")
+	w.waitUntil(func() bool { return w.readControlOwners() == "Deployment" })
+	if revisions, err := w.admin.listRevisions(t.Context(), w.get()); len(revisions) != 2 {
+		t.Errorf("got %d revisions: %v", len(revisions), err)
+	}
 	w.expectNoControl(nil, nil, "")
 }
 
@@ -172,4 +180,45 @@ func TestTheCheckOfAControlNeedsNoVersions(t *testing.T) {
 	w.expectNoControl(w.newExecutor().CheckControl(t.Context()), nil, "set rbac.control")
 	w.admin.kind = workload.StatefulSet
 	w.expectNoControl(w.newExecutor().CheckControl(t.Context()), nil, "only a Deployment")
+}
+
+// labelPolicy wants team on the object, and app on the object and its template. The Service and the Deployment select by app.
+const labelPolicy = `
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata: {name: %[1]s}
+spec:
+  matchConstraints:
+    namespaceSelector: {matchLabels: {kubernetes.io/metadata.name: %[1]s}}
+    resourceRules: [{apiGroups: ["*"], apiVersions: [v1], operations: [CREATE], resources: [%[2]s]}]
+  validations:
+    - {expression: "'team' in object.metadata.labels", message: name the team}
+    - {expression: "object.metadata.labels.app == object.spec.template.metadata.labels.app"}
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata: {name: %[1]s}
+spec: {policyName: %[1]s, validationActions: [Deny]}`
+
+func TestAControlMeetsAPolicyOrTheCheckNamesIt(t *testing.T) {
+	t.Parallel()
+	for _, resource := range []string{"jobs", "replicasets"} {
+		t.Run(resource, func(t *testing.T) {
+			w := newServingWorkload(t, "1.0", "2.0")
+			w.cluster.Apply(t, w.admin.namespace, fmt.Sprintf(labelPolicy, w.admin.namespace, resource))
+			x := w.newExecutor()
+			w.waitUntil(func() bool { return x.CheckControl(t.Context()) != nil })
+			w.expectNoControl(x.CheckControl(t.Context()), nil, "name the team")
+
+			w.kubectlHere("label", "deployment/checkout", "team=shop")
+			w.must(x.CheckControl(t.Context()))
+			w.must(w.startControl(firstOrder))
+			if owners := w.readControlOwners(); owners != "Job" {
+				t.Errorf("the ReplicaSet belongs to %s", owners)
+			}
+			if pods := w.kubectlHere("get", "pods", "--selector=job-name", "--output=name"); pods != "" {
+				t.Errorf("the timer runs %s", pods)
+			}
+		})
+	}
 }

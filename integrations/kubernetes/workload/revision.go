@@ -8,6 +8,8 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/labels"
+
+	"github.com/bakewatch/bakewatch/internal/controlmark"
 )
 
 // Revision is a ReplicaSet or a ControllerRevision.
@@ -20,7 +22,8 @@ type Revision struct {
 // Revisions returns the workload's own among objects of its RevisionResource, newest first.
 func (w Workload) Revisions(objects []unstructured.Unstructured) (revisions []Revision) {
 	for _, object := range objects {
-		if metav1.IsControlledBy(&object, w) {
+		isControl := object.GetLabels()[controlmark.Label] != "" // the Deployment adopts a control that has lost its Job
+		if metav1.IsControlledBy(&object, w) && !isControl {
 			revisions = append(revisions, readRevision(object.DeepCopy()))
 		}
 	}

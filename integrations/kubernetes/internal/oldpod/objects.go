@@ -10,6 +10,7 @@ import (
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/util/validation"
@@ -39,30 +40,44 @@ type Control struct {
 
 func (c Control) hash() string { return controlmark.Hash(c.Deployment, c.Key) }
 
-// newObject copies no label or annotation: the Deployment would adopt the object, and Argo CD would prune it.
-func (c Control) newObject(kind schema.GroupVersionKind, name string, owner *unstructured.Unstructured, spec map[string]any) *unstructured.Unstructured {
+func (c Control) timerName() string { return "bakewatch-control-" + c.hash() }
+
+// Target is the revision that a control runs.
+type Target struct {
+	workload.Revision
+	DeploymentLabels labels.Set
+}
+
+func newOwnerReference(owner *unstructured.Unstructured) metav1.OwnerReference {
+	return metav1.OwnerReference{APIVersion: owner.GetAPIVersion(), Kind: owner.GetKind(), Name: owner.GetName(), UID: owner.GetUID()}
+}
+
+// newObject copies no annotation, because tools track their objects by those too.
+func (c Control) newObject(kind schema.GroupVersionKind, name string, owner metav1.OwnerReference, ofWorkload labels.Set, spec map[string]any) *unstructured.Unstructured {
 	object := &unstructured.Unstructured{Object: map[string]any{"spec": spec}}
 	object.SetGroupVersionKind(kind)
 	object.SetName(name)
-	object.SetLabels(map[string]string{controlmark.Label: c.hash()})
-	object.SetOwnerReferences([]metav1.OwnerReference{{APIVersion: owner.GetAPIVersion(), Kind: owner.GetKind(), Name: owner.GetName(), UID: owner.GetUID()}})
+	object.SetLabels(c.newObjectLabels(ofWorkload))
+	object.SetOwnerReferences([]metav1.OwnerReference{owner})
 	return object
 }
 
-// newTimer never runs a pod. It has the target's spec because admission policies have accepted that.
-func (c Control) newTimer(target workload.Revision, lifetime time.Duration) *unstructured.Unstructured {
-	pod, _, _ := unstructured.NestedMap(target.Template, "spec")
-	pod["restartPolicy"] = "Never"
-	return c.newObject(Jobs.GroupVersion().WithKind("Job"), "bakewatch-control-"+c.hash(), target.Unstructured, map[string]any{
+// newTimer never runs a pod, so no Service can select one. It has the target's template because admission policies have accepted that.
+func (c Control) newTimer(target Target, lifetime time.Duration) *unstructured.Unstructured {
+	pod := unstructured.Unstructured{Object: runtime.DeepCopyJSON(target.Template)}
+	pod.SetLabels(copyLabels(pod.GetLabels()))
+	_ = unstructured.SetNestedField(pod.Object, "Never", "spec", "restartPolicy") // the API server has checked its shape
+	ofWorkload := labels.Merge(pod.GetLabels(), target.DeploymentLabels)
+	return c.newObject(Jobs.GroupVersion().WithKind("Job"), c.timerName(), newOwnerReference(target.Unstructured), ofWorkload, map[string]any{
 		"parallelism":             int64(0),
 		"completions":             int64(1),
 		"activeDeadlineSeconds":   int64(lifetime.Seconds()),
 		"ttlSecondsAfterFinished": int64(0),
-		"template":                map[string]any{"spec": pod},
+		"template":                pod.Object,
 	})
 }
 
-func (c Control) newReplicaSet(target workload.Revision, timer *unstructured.Unstructured) *unstructured.Unstructured {
+func (c Control) newReplicaSet(target Target, timer *unstructured.Unstructured) *unstructured.Unstructured {
 	template := runtime.DeepCopyJSON(target.Template)
 	own := map[string]any{"pod-template-hash": c.hash(), controlmark.Label: c.hash()}
 	for name, value := range own {
@@ -70,8 +85,11 @@ func (c Control) newReplicaSet(target workload.Revision, timer *unstructured.Uns
 	}
 	shortenShutdown(template)
 
+	owner := newOwnerReference(timer)
+	owner.Controller = new(true) // or the Deployment would adopt it by its labels
+	ofWorkload := labels.Merge(target.DeploymentLabels, decode[podTemplate](template).Metadata.Labels)
 	prefix := c.Deployment[:min(len(c.Deployment), validation.DNS1123SubdomainMaxLength-len(c.hash())-1)]
-	set := c.newObject(ReplicaSets.GroupVersion().WithKind("ReplicaSet"), prefix+"-"+c.hash(), timer, map[string]any{
+	set := c.newObject(ReplicaSets.GroupVersion().WithKind("ReplicaSet"), prefix+"-"+c.hash(), owner, ofWorkload, map[string]any{
 		"replicas": int64(1),
 		"selector": map[string]any{"matchLabels": own},
 		"template": template,

@@ -7,9 +7,7 @@ import (
 	"fmt"
 	"slices"
 
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
-	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/util/intstr"
 
 	"github.com/bakewatch/bakewatch/integrations/kubernetes/internal/argo"
@@ -60,7 +58,6 @@ func (s Situation) checkDriver() error {
 type deployment struct {
 	Spec struct {
 		Replicas int
-		Selector *metav1.LabelSelector
 		Strategy struct {
 			Type          string
 			RollingUpdate struct{ MaxSurge *intstr.IntOrString }
@@ -72,14 +69,11 @@ func (s Situation) checkDeployment() error {
 	w := s.Deployment
 	spec := decode[deployment](w.Object).Spec
 	surge := spec.Strategy.RollingUpdate.MaxSurge.String()
-	selector, err := metav1.LabelSelectorAsSelector(spec.Selector)
 	switch {
 	case spec.Strategy.Type == "Recreate":
 		return fmt.Errorf("the %s has the strategy Recreate, so two versions must not run together", w)
 	case spec.Replicas == 1 && (surge == "0" || surge == "0%"):
 		return fmt.Errorf("the %s has one replica and a maxSurge of 0, so two pods must not run together", w)
-	case err == nil && selector.Matches(labels.Set{}):
-		return fmt.Errorf("the selector of %s requires no label, so it would adopt the control", w)
 	}
 	if err := w.CheckCanRollOut(); err != nil {
 		return fmt.Errorf("the %w", err)

@@ -48,7 +48,7 @@ func TestWhatTheSpecShowsIsRefused(t *testing.T) {
 		"Recreate":              {"rollingUpdate: {maxSurge: 25%}", "type: Recreate", "Recreate"},
 		"a singleton":           {"25%", "0", "one replica"},
 		"no pods":               {"replicas: 1", "replicas: 0", "scaled to 0"},
-		"a selector for all":    {"matchLabels: {app: web}", "matchExpressions: [{key: a, operator: DoesNotExist}]", "adopt"},
+		"a selector for all":    {"matchLabels: {app: web}", "matchExpressions: [{key: a, operator: DoesNotExist}]", allowed},
 		"a claim for one node":  {"ReadWriteMany", "ReadWriteOnce", "[ReadWriteOnce]"},
 		"a claim for one pod":   {"ReadWriteMany", "ReadWriteOncePod", "[ReadWriteOncePod]"},
 		"a deleted claim":       {"claimName: files", "claimName: old", "old is gone"},

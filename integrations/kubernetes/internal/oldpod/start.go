@@ -25,7 +25,7 @@ const startPollInterval = 2 * time.Second
 type Start struct {
 	Lifetime time.Duration
 	// FindTarget returns the revision to run, or why none may start now.
-	FindTarget func(context.Context) (workload.Revision, error)
+	FindTarget func(context.Context) (Target, error)
 	// ListCauses says why the ReplicaSet has no ready pod.
 	ListCauses func(ctx context.Context, sets []workload.Revision, pods []unstructured.Unstructured) []stall.Cause
 }
@@ -61,6 +61,18 @@ func (c Control) Start(ctx context.Context, s Start) error {
 		return err
 	}
 	return c.awaitPod(ctx, s)
+}
+
+// DryRun returns why the API server would refuse the Job or the ReplicaSet. Bakewatch has no right to try the pod.
+func (c Control) DryRun(ctx context.Context, target Target) error {
+	timer, err := c.create(ctx, Jobs, c.newTimer(target, control.Lifetime), metav1.DryRunAll)
+	if err == nil {
+		_, err = c.create(ctx, ReplicaSets, c.newReplicaSet(target, timer), metav1.DryRunAll)
+	}
+	if err != nil {
+		return fmt.Errorf("in a dry run, %w", err)
+	}
+	return nil
 }
 
 // awaitPod gives up when a rollback would count as stuck. It outlasts an API server that is away for a while.
@@ -104,8 +116,8 @@ func hasReadyPod(pods []unstructured.Unstructured) bool {
 	return false
 }
 
-func (c Control) create(ctx context.Context, resource schema.GroupVersionResource, object *unstructured.Unstructured) (*unstructured.Unstructured, error) {
-	created, err := c.Client.Resource(resource).Namespace(c.Namespace).Create(ctx, object, metav1.CreateOptions{FieldManager: workload.FieldManager})
+func (c Control) create(ctx context.Context, resource schema.GroupVersionResource, object *unstructured.Unstructured, dryRun ...string) (*unstructured.Unstructured, error) {
+	created, err := c.Client.Resource(resource).Namespace(c.Namespace).Create(ctx, object, metav1.CreateOptions{FieldManager: workload.FieldManager, DryRun: dryRun})
 	if err != nil {
 		return nil, fmt.Errorf("creating its %s failed: %w", object.GetKind(), err)
 	}

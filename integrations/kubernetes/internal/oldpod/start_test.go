@@ -50,8 +50,8 @@ func TestOnlyCrashesAndGoneImagesAreTheTargetsFault(t *testing.T) {
 			lists := map[schema.GroupVersionResource]string{Jobs: "JobList", ReplicaSets: "ReplicaSetList", Pods: "PodList"}
 			began := time.Now()
 			err := Control{Client: fake.NewSimpleDynamicClientWithCustomListKinds(runtime.NewScheme(), lists)}.Start(ctx, Start{
-				FindTarget: func(context.Context) (workload.Revision, error) {
-					return workload.Revision{Unstructured: parse("kind: ReplicaSet"), Template: parse("spec: {}").Object}, nil
+				FindTarget: func(context.Context) (Target, error) {
+					return Target{Revision: workload.Revision{Unstructured: parse("kind: ReplicaSet"), Template: parse("spec: {}").Object}}, nil
 				},
 				ListCauses: func(context.Context, []workload.Revision, []unstructured.Unstructured) []stall.Cause {
 					return []stall.Cause{stall.OfPod(parse("metadata: {name: a}\nstatus: {" + c.status + "}"))}
