@@ -51,7 +51,7 @@ func TestStories(t *testing.T) {
 			"history": addPastPeriodInStory, "start": startDaemonInStory, "shutdown": stopDaemonInStory, "readme": followReadmeInStory,
 			"deploy": deployInStory, "serve": changeBehaviorInStory, "relabel": relabelServiceInStory,
 			"live": expectLiveVersionInStory, "notified": expectNotificationInStory, "api": printAPIResponseInStory, "logged": expectLogLineInStory,
-			"cluster": startClusterInStory, "kubectl": runKubectlInStory, "unleash": runUnleashCommandInStory, "forge": runForgeCommandInStory,
+			"cluster": startClusterInStory, "relay": relayClusterInStory, "kubectl": runKubectlInStory, "unleash": runUnleashCommandInStory, "forge": runForgeCommandInStory,
 			"gates": expectAnswerOfGatesInStory, "hang": hangDaemonInStory, "prints": expectOutputInStory, "flux": runFluxCommandInStory,
 			"replayed": expectSameRulingsInReplayInStory, "eventually": retryUntilSuccessInTestScript, "exits": runAndExpectExitCodeInTestScript,
 		},

@@ -4,6 +4,10 @@ package main
 
 import (
 	"context"
+	"net/http"
+	"net/http/httptest"
+	"net/http/httputil"
+	"net/url"
 	"os"
 	"path/filepath"
 	"strings"
@@ -16,6 +20,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/util/wait"
 	"k8s.io/client-go/dynamic"
+	"k8s.io/client-go/rest"
 	"k8s.io/client-go/tools/clientcmd"
 
 	"github.com/bakewatch/bakewatch/integrations/kubernetes/kubetest"
@@ -51,6 +56,36 @@ func startClusterInStory(ts *testscript.TestScript, neg bool, files []string) {
 	config.QPS = -1
 	s.cluster.client, err = dynamic.NewForConfig(config)
 	ts.Check(err)
+}
+
+// relayClusterInStory is the command "relay PATH". While the path exists, requests to the API server hang.
+func relayClusterInStory(ts *testscript.TestScript, neg bool, args []string) {
+	if neg || len(args) != 1 {
+		ts.Fatalf("usage: relay PATH")
+	}
+	outage := ts.MkAbs(args[0])
+	config, err := clientcmd.BuildConfigFromFlags("", ts.Getenv("KUBECONFIG"))
+	ts.Check(err)
+	address, err := url.Parse(config.Host)
+	ts.Check(err)
+	proxy := httputil.NewSingleHostReverseProxy(address)
+	proxy.Transport, err = rest.TransportFor(config)
+	ts.Check(err)
+	relay := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		wait.PollUntilContextCancel(r.Context(), 100*time.Millisecond, true, func(context.Context) (bool, error) {
+			_, err := os.Stat(outage)
+			return err != nil, nil
+		})
+		proxy.ServeHTTP(w, r)
+	}))
+	ts.Defer(func() { relay.Config.Close() }) // relay.Close would wait for the daemon's watches
+
+	kubeconfig, err := clientcmd.LoadFromFile(ts.Getenv("KUBECONFIG"))
+	ts.Check(err)
+	for _, cluster := range kubeconfig.Clusters {
+		cluster.Server = relay.URL
+	}
+	ts.Check(clientcmd.WriteToFile(*kubeconfig, ts.Getenv("KUBECONFIG")))
 }
 
 // runKubectlInStory is the command "kubectl ARGUMENT...".

@@ -99,6 +99,10 @@ func (a *announcer) announceChanges(ctx context.Context, r record, s *snapshot) 
 				return r, err
 			}
 		}
+		r.LastAttempt = nil
+		if event == nil {
+			r.LastAttempt = new(storedAttempt(r.attempt(s)))
+		}
 		if err := a.storeRecordIfChanged(ctx, s.lane, r); err != nil || event == nil {
 			return r, err
 		}

@@ -28,13 +28,28 @@ type Attempt struct {
 	Canary    CanaryAttempt
 }
 
+// storedAttempt is an Attempt in a record.
+type storedAttempt struct {
+	Workload  workload.ID   `json:"workload"`
+	IsPending bool          `json:"pending,omitempty"`
+	Version   string        `json:"version,omitempty"`
+	Revision  string        `json:"revision,omitempty"`
+	StartedAt time.Time     `json:"started_at,omitzero"`
+	IsRestart bool          `json:"restart,omitempty"`
+	Canary    CanaryAttempt `json:"canary,omitzero"`
+}
+
 // ReadAttempt compares the lane's value in the Store with its workload. It asks the API server, because a controller may
 // ask the gate before an informer has seen the change. load returns nil for a key without a value.
+// With a nil client, it returns the attempt that was seen last.
 func ReadAttempt(ctx context.Context, client dynamic.Interface, lane rules.LaneID, load func(context.Context, string) ([]byte, error)) (Attempt, error) {
 	var r record
 	value, err := load(ctx, laneKey(lane))
 	if err != nil || json.Unmarshal(value, &r) != nil || r.IsOutOfSight {
 		return Attempt{}, err
+	}
+	if client == nil {
+		return r.recallAttempt(), nil
 	}
 	match := laneMatch{lane: lane, container: r.Container}
 	s, err := readCanarySnapshot(ctx, client, r.Workload, match)
@@ -47,6 +62,13 @@ func ReadAttempt(ctx context.Context, client dynamic.Interface, lane rules.LaneI
 		return Attempt{}, nil
 	}
 	return r.attempt(s), nil
+}
+
+func (r record) recallAttempt() Attempt {
+	if r.LastAttempt == nil {
+		return Attempt{Workload: r.Workload, IsPending: true}
+	}
+	return Attempt(*r.LastAttempt)
 }
 
 func (r record) attempt(s *snapshot) Attempt {

@@ -31,9 +31,10 @@ type record struct {
 	Canary canaryRecord       `json:"canary,omitzero"`
 	Helm   helmupgrade.Member `json:"helm,omitzero"`
 	// These are for ReadAttempt.
-	Container    string    `json:"container,omitempty"`
-	AttemptedAt  time.Time `json:"attempted_at,omitzero"`
-	IsOutOfSight bool      `json:"out_of_sight,omitempty"`
+	Container    string         `json:"container,omitempty"`
+	AttemptedAt  time.Time      `json:"attempted_at,omitzero"`
+	IsOutOfSight bool           `json:"out_of_sight,omitempty"`
+	LastAttempt  *storedAttempt `json:"attempt,omitempty"` // nil until all that was seen is announced
 }
 
 // phase is what was announced last of a version.

@@ -65,7 +65,7 @@ func (r *Receiver) submitWithArgo(ctx context.Context, desk watcher.Desk, d rule
 	if !isArgo {
 		return submit(d)
 	}
-	attempt, attemptErr := r.readAttempt(ctx, d.LaneID())
+	attempt, attemptErr := r.readAttempt(ctx, d.LaneID(), fromCluster)
 	last, err := desk.ShowWatch(ctx, watcher.WatchRef{NumberEventIDOrService: d.Service, Environment: d.Environment, SkipsFeatureFlagLanes: true})
 	switch {
 	case err != nil && !errors.Is(err, watcher.ErrNotFound):
@@ -119,7 +119,7 @@ func (r *Receiver) loadArgoRecord(ctx context.Context, lane rules.LaneID) (recor
 }
 
 // readNotifiedAttempt is readAttempt for a Rollout that is only known from its notifications.
-func (r *Receiver) readNotifiedAttempt(ctx context.Context, lane rules.LaneID) (rollouts.Attempt, error) {
+func (r *Receiver) readNotifiedAttempt(ctx context.Context, lane rules.LaneID, origin attemptOrigin) (rollouts.Attempt, error) {
 	record, err := r.loadArgoRecord(ctx, lane)
 	if record.EventID == "" {
 		return rollouts.Attempt{}, err
@@ -127,12 +127,10 @@ func (r *Receiver) readNotifiedAttempt(ctx context.Context, lane rules.LaneID) (
 	waiting, err := r.ReadUnhandled(ctx, lane)
 	attempt := rollouts.Attempt{IsPending: len(waiting) > 0, Revision: record.Hash}
 	plan := r.Partition.FindPlan(rules.Deployment{Service: lane.Service, Environment: lane.Environment})
-	if err != nil || plan == nil || attempt.IsPending {
+	if err != nil || plan == nil || attempt.IsPending || origin == fromStore {
 		return attempt, err
 	}
 	if executor, ok := newExecutorOf(plan, r.Settings.Load().Executors).(workloadReader); ok { // notifications come late, or never
-		ctx, cancel := context.WithTimeout(ctx, clusterTimeout)
-		defer cancel()
 		w, err := executor.ReadWorkload(ctx)
 		if err != nil && actions.ClassifyError(err) != actions.ErrorClassPermanent {
 			return attempt, err

@@ -25,20 +25,26 @@ func (g Gate) adviseFlagger(ctx context.Context, lane rules.LaneID, attempt roll
 	if err != nil || attempt.Canary.IsFollowed {
 		return adviseOnCanary(view, attempt, about), err
 	}
-	store, key := rolloutStore{g.Receiver.Facts, flaggerRevisionPrefix}, lane.Environment+" "+lane.Service
-	value, err := store.load(ctx, key)
-	var before pairing
-	_ = json.Unmarshal(value, &before) // what can't be read begins anew
+	before, err := g.loadPairing(ctx, lane)
 	advice, after := before.advise(view, about)
 	if attempt.IsPending {
 		return hold(advice, "The last change of %s isn't watched yet.", attempt.Workload), err
 	}
 	if err == nil && after != before {
-		if value, err = json.Marshal(after); err == nil {
-			err = store.Put(ctx, key, value)
-		}
+		value, _ := json.Marshal(after) // strings and numbers always can
+		err = g.pairingStore(lane).Put(ctx, lane.Service, value)
 	}
 	return advice, err
+}
+
+func (g Gate) pairingStore(lane rules.LaneID) rolloutStore {
+	return rolloutStore{g.Receiver.Facts, flaggerRevisionPrefix + lane.Environment + " "}
+}
+
+func (g Gate) loadPairing(ctx context.Context, lane rules.LaneID) (p pairing, _ error) {
+	value, err := g.pairingStore(lane).load(ctx, lane.Service)
+	_ = json.Unmarshal(value, &p) // what can't be read begins anew
+	return p, err
 }
 
 func adviseOnCanary(view watcher.WatchView, attempt rollouts.Attempt, about watcher.PromotionAdviceRequest) watcher.PromotionAdvice {

@@ -18,6 +18,17 @@ import (
 // clusterTimeout leaves time to answer within the 10s that Argo Rollouts and Flagger wait.
 const clusterTimeout = 4 * time.Second
 
+// decidedTimeout is how long a verdict waits for the API server, which could only show that a newer rollout has begun.
+const decidedTimeout = time.Second
+
+// attemptOrigin says where an attempt is read.
+type attemptOrigin int
+
+const (
+	fromCluster attemptOrigin = iota // as it is now
+	fromStore                        // as it was seen last
+)
+
 // Gate is a desk whose verdicts are about what the cluster is rolling out right now.
 type Gate struct {
 	*loop.Owner
@@ -36,11 +47,17 @@ func (g Gate) adviseOnRollout(ctx context.Context, about watcher.PromotionAdvice
 	}
 	last.Service, last.DeployedEnvironment = about.Service, cmp.Or(last.DeployedEnvironment, about.Environment, "production")
 	lane := rules.LaneID{Service: last.Service, Environment: last.DeployedEnvironment}
-	attempt, err := g.Receiver.readAttempt(ctx, lane)
-	if err == nil && attempt == (rollouts.Attempt{}) {
-		attempt, err = g.Receiver.readNotifiedAttempt(ctx, lane)
+	stored, isDecided := g.adviseFromStore(ctx, lane, about)
+	timeout := clusterTimeout
+	if isDecided {
+		timeout = decidedTimeout
 	}
+	reading, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	attempt, err := g.Receiver.findAttempt(reading, lane, fromCluster)
 	switch {
+	case err != nil && isDecided:
+		return stored, nil
 	case err != nil:
 		return hold(last, "Bakewatch can't tell which revision is rolling out: %v.", err), nil
 	case strings.HasPrefix(about.Revision, flaggerRevisionPrefix):
@@ -84,13 +101,25 @@ func hold(advice watcher.PromotionAdvice, format string, args ...any) watcher.Pr
 	return advice
 }
 
+// findAttempt returns the zero Attempt if neither a cluster source nor Argo's notifications tell of the lane.
+func (r *Receiver) findAttempt(ctx context.Context, lane rules.LaneID, origin attemptOrigin) (rollouts.Attempt, error) {
+	attempt, err := r.readAttempt(ctx, lane, origin)
+	if err != nil || attempt != (rollouts.Attempt{}) {
+		return attempt, err
+	}
+	return r.readNotifiedAttempt(ctx, lane, origin)
+}
+
 // readAttempt returns the zero Attempt if no cluster source follows the lane.
-func (r *Receiver) readAttempt(ctx context.Context, lane rules.LaneID) (rollouts.Attempt, error) {
+func (r *Receiver) readAttempt(ctx context.Context, lane rules.LaneID, origin attemptOrigin) (rollouts.Attempt, error) {
 	ctx, cancel := context.WithTimeout(ctx, clusterTimeout)
 	defer cancel()
 	for _, source := range listConnectedSources(r.Settings.Load()) {
 		if !source.MayAnnounce(rules.Deployment{Service: lane.Service, Environment: lane.Environment}) {
 			continue
+		}
+		if origin == fromStore {
+			source.Client = nil
 		}
 		if attempt, err := rollouts.ReadAttempt(ctx, source.Client, lane, rolloutStore{r.Facts, source.Name + " "}.load); err != nil || attempt != (rollouts.Attempt{}) {
 			return attempt, err

@@ -116,3 +116,26 @@ func TestAnalysisTemplatesOutlastAnAbsence(t *testing.T) {
 		}
 	}
 }
+
+func TestWithoutTheClusterOnlyWhatIsNamedIsPromoted(t *testing.T) {
+	type request = watcher.PromotionAdviceRequest
+	passed := watcher.PromotionAdvice{Verdict: watcher.PromotionVerdictPromote, WatchOutcome: watcher.OutcomePassed}
+	atStage := watcher.PromotionAdvice{Verdict: watcher.PromotionVerdictPromote, Stage: "25%"}
+	for name, c := range map[string]struct {
+		advice watcher.PromotionAdvice
+		about  request
+		stands bool
+	}{
+		"a rollback":              {watcher.PromotionAdvice{Verdict: watcher.PromotionVerdictRollBack}, request{}, true},
+		"no verdict":              {watcher.PromotionAdvice{Verdict: watcher.PromotionVerdictHold}, request{Version: "2"}, false},
+		"a passed revision":       {passed, request{Revision: "a"}, true},
+		"whatever is rolling out": {passed, request{}, false},
+		"a passed stage":          {atStage, request{Version: "2", Stage: "25%"}, true},
+		"whatever stage it is":    {atStage, request{Revision: "a"}, false},
+		"Flagger's next weight":   {atStage, request{Revision: "a", Stage: nextStage}, false},
+	} {
+		if standsWithoutCluster(c.advice, c.about) != c.stands {
+			t.Errorf("%s: want %t", name, c.stands)
+		}
+	}
+}
