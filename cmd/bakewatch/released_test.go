@@ -64,6 +64,19 @@ var releasedSums = map[string]string{
 	"78c15f63/store.backup":    "9c0050ea23184b71ff129bc9a680387336951d0bbfd264d7cc9ba350f26b46b2",
 	"78c15f63/store.zip":       "d3ed0c98c9ea52e9f937c48671c88609a4c09853317b4b60f03e8a3735813a30",
 	"78c15f63/stored.txt":      "1f7bb3312e7ec85233594c952cbedd8a808a39c8e54710fa9cb640ee0e2e2375",
+
+	"949e6433/api.txtar.gz":    "b8103382404f72dde40717bed4bb6ce1e8ce8da3c9e0ed98952756590e032c5c",
+	"949e6433/commands.txt":    "4f5860d01ee51e20f205bb3d44968b273a246fb7dd6132b5d4d95598b9ca4308",
+	"949e6433/folded.jsonl.gz": "2a7fb3dc16904c28ceab157728f6298b4f335586f39efe53bf3b5533ab467adf",
+	"949e6433/json.txt":        "feac0776fa18362ff9d4371d7d89c0b35863d30d6faee9096f48034ae617bfd2",
+	"949e6433/keys.txt":        "f99cb93e1a5d4a4a1bcdc9245affc3866807bef7632e3018ad0e36cbd809edcf",
+	"949e6433/metrics.txt":     "9f2806ecdfe09c2a8c2070a84f1fe83b259c0c96dc86445c8ab8ba2aaf063e63",
+	"949e6433/plantests.zip":   "4dd6a838b0059d80eee3987d7e541d295ab90f6f495686d9da68c8d52ffaf66b",
+	"949e6433/quality.csv.gz":  "83205ba3240be2468dcade834cfdb1b066f376e43cb93bb2684c9432816253ed",
+	"949e6433/store.backup":    "7fa65e5096f307b3b557bb2ad95e956f65f26cd6b41b110bf889a573661cd3ae",
+	"949e6433/store.zip":       "e6c4655ae3d2e46c325203b5ef2fb916ca93dee01d7c23991e5d548dc3e2c83f",
+	"949e6433/stored.txt":      "731f156af3a7f3bf46a99f5ec83f05f738b5a0a2802b98463150db6fb9880623",
+	"949e6433/wire.txt":        "489a47bedd8008f5e51534d9d31ed72d91062855afe20879f6f59b948133caea",
 }
 
 func TestReleasedFilesAreAsRecorded(t *testing.T) {

@@ -13,8 +13,11 @@ import (
 	"github.com/bakewatch/bakewatch/watcher"
 )
 
-// previousBuildRevision is the build that people upgrade from. Move it with each release.
-const previousBuildRevision = "78c15f63"
+// The build that people upgrade from. Move it with each release.
+const (
+	previousBuildRevision = "949e6433"
+	previousBuildVersion  = "0.4.0"
+)
 
 // One build asks, the other takes the vote and starts the rollback, and the first one finishes it.
 func TestUpgradeAndDowngradeLoseAndRepeatNothing(t *testing.T) {

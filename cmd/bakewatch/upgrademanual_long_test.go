@@ -45,7 +45,7 @@ func buildPreviousRelease(t *testing.T) builtRelease {
 	folder := filepath.Join(cache, "bakewatch", "releases", previousBuildRevision)
 	if !fileExists(folder) {
 		runBash(t, repositoryRoot, `git clone --quiet --shared --no-checkout . "$SOURCE"; cd "$SOURCE"; git checkout --quiet `+previousBuildRevision+`
-			`+makeTrialRelease+`
+			`+makeTrialRelease+` VERSION=`+previousBuildVersion+`
 			mkdir -p "$OUT.$$"; mv dist/* "$OUT.$$"; mv -T "$OUT.$$" "$OUT"`, "SOURCE="+t.TempDir(), "OUT="+folder)
 	}
 	return builtRelease{folder, runBash(t, folder, "ls *_checksums.txt | cut -d_ -f2")}
