@@ -1,8 +1,6 @@
-# Publishes what make dist builds. First set the version as CONTRIBUTING.md says, then push its tag, such as v1.2.3.
+# Publishes what make dist builds. Start it by hand on the commit of a release; see "Making a release" in CONTRIBUTING.md.
 name: Release
-on:
-  push:
-    tags: ["v[0-9]*"]
+on: workflow_dispatch
 
 permissions: {}
 
@@ -20,19 +18,19 @@ jobs:
 
       - name: Build and check
         run: |
-          version=${GITHUB_REF_NAME#v}
-          [[ $(make -s version) == "$version" ]] || { echo "::error::internal/version must have the tag's version, $version."; exit 1; }
+          version=$(make -s version)
+          [[ $version != *-dev* ]] || { echo "::error::$version is a development build. Set IsReleased in internal/version."; exit 1; }
           make test dist dist-check IMAGE="ghcr.io/${GITHUB_REPOSITORY,,}:$version"
 
       # The release comes last, so that it never names an image that is missing.
       - name: Publish
         env: { GH_TOKEN: "${{ github.token }}" }
         run: |
-          version=${GITHUB_REF_NAME#v}
+          version=$(make -s version)
+          if gh release view "v$version" >/dev/null 2>&1; then echo "::error::$version is already published."; exit 1; fi
           skopeo login ghcr.io --username "$GITHUB_ACTOR" --password-stdin <<<"$GH_TOKEN"
           skopeo copy --all "oci-archive:dist/bakewatch_${version}_image.oci.tar" "docker://ghcr.io/${GITHUB_REPOSITORY,,}:$version"
           helm registry login ghcr.io --username "$GITHUB_ACTOR" --password-stdin <<<"$GH_TOKEN"
           helm push "dist/bakewatch-$version.tgz" "oci://ghcr.io/${GITHUB_REPOSITORY_OWNER,,}/charts"
-          if [[ $version == *-* ]]; then set -- --prerelease; fi
-          gh release create "$GITHUB_REF_NAME" dist/* --verify-tag --title "Bakewatch $version" "$@" \
-            --notes "See the [changelog]($GITHUB_SERVER_URL/$GITHUB_REPOSITORY/blob/$GITHUB_REF_NAME/CHANGELOG.md)."
+          gh release create "v$version" dist/* --target "$GITHUB_SHA" --title "Bakewatch $version" \
+            --notes "See the [changelog]($GITHUB_SERVER_URL/$GITHUB_REPOSITORY/blob/$GITHUB_SHA/CHANGELOG.md)."

@@ -37,3 +37,13 @@ func TestFilesHaveTheReleasesVersion(t *testing.T) {
 		}
 	}
 }
+
+// Otherwise the commits after a release would go on to carry its version.
+func TestChangelogBeginsWithTheReleasesVersion(t *testing.T) {
+	changelog, err := os.ReadFile(filepath.Join(repositoryRoot, "CHANGELOG.md"))
+	stopOn(t, err)
+	newest := regexp.MustCompile(`(?m)^## (.*)\n+(This release is commit)?`).FindStringSubmatch(string(changelog))
+	if newest == nil || newest[1] != version.Release || newest[2] != "" {
+		t.Errorf("the changelog begins with %q, but this source leads to %s; see \"Making a release\" in CONTRIBUTING.md", newest, version.Release)
+	}
+}

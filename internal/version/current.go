@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"golang.org/x/mod/module"
-	"golang.org/x/mod/semver"
 )
 
 // The linker sets these in make build and make dist. Otherwise Go's own record stands in.
@@ -19,16 +18,16 @@ func Current() Build { return current() }
 
 var current = sync.OnceValue(func() Build {
 	info, _ := debug.ReadBuildInfo()
-	recorded := readRecord(cmp.Or(info, &debug.BuildInfo{}))
+	recorded := readRecord(cmp.Or(info, &debug.BuildInfo{}), IsReleased)
 	return Build{
 		Version:  cmp.Or(strings.TrimPrefix(linkedVersion, "v"), recorded.Version),
 		Revision: cmp.Or(linkedRevision, recorded.Revision),
 	}
 })
 
-func readRecord(info *debug.BuildInfo) Build {
+func readRecord(info *debug.BuildInfo, isReleased bool) Build {
 	name, isModified := strings.CutSuffix(info.Main.Version, "+dirty")
-	commit := Commit{IsTagged: name == Tag, FollowsTag: semver.Compare(name, Tag) >= 0, IsModified: isModified}
+	commit := Commit{IsReleased: isReleased, IsModified: isModified}
 	// After go install from a proxy, only the module's version names the commit.
 	commit.Revision, _ = module.PseudoVersionRev(name)
 	commit.Time, _ = module.PseudoVersionTime(name)

@@ -11,14 +11,14 @@ import (
 	"golang.org/x/mod/semver"
 )
 
-// Release is the latest release, or the one that is being prepared. All else takes its version from here.
+// Release is the release that this source is, or leads to. All else takes its version from here.
 // After you change it, go test ./cmd/bakewatch -run ReleasesVersion -update copies it into the chart and the templates.
-const Release = "0.4.0"
+const Release = "0.5.0"
 
-// Tag marks the commit of Release.
-const Tag = "v" + Release
+// IsReleased is true only in the commit of Release. Unlike a Git tag, it reaches every clone.
+const IsReleased = false
 
-// Unidentified is the version of a build that doesn't know its commit.
+// Unidentified is the version of a development build that doesn't know its commit.
 const Unidentified = Release + "-dev"
 
 const shortRevisionLength = 8
@@ -27,22 +27,21 @@ const shortRevisionLength = 8
 type Commit struct {
 	Revision   string // empty: unknown
 	Time       time.Time
-	IsTagged   bool // it has the Tag
-	FollowsTag bool // it or an ancestor has the Tag
+	IsReleased bool // it is the commit of Release
 	IsModified bool // files differ from it
 }
 
-// Version is Release only for the unchanged commit with the Tag. Other commits get names that sort by their time,
+// Version is Release only for the released commit without changes. Other commits get names that sort by their time,
 // between the releases around them. All are valid for packages, charts and images.
 func (c Commit) Version() string {
-	if c.IsTagged && !c.IsModified {
+	if c.IsReleased && !c.IsModified {
 		return Release
 	}
 	if c.Revision == "" {
 		return Unidentified
 	}
 	next := Release
-	if c.FollowsTag {
+	if c.IsReleased {
 		next = raisePatch(Release)
 	}
 	// Without the g, a revision of digits with a leading zero would be an invalid number.
@@ -65,7 +64,7 @@ type Build struct {
 	Revision string `json:"revision,omitempty"`
 }
 
-// Describe returns a text such as "0.4.0 (revision 78c15f63)". Other details come first in the brackets.
+// Describe returns a text such as "0.4.0 (revision 949e6433)". Other details come first in the brackets.
 func (b Build) Describe(details ...string) string {
 	if b.Version == "" {
 		return "0.3.0 or earlier"

@@ -14,13 +14,12 @@ func TestBuildsSortInTheOrderOfTheirCommits(t *testing.T) {
 		t.Fatalf("Release is %q: write it like 1.2.3", Release)
 	}
 	day := func(n int) time.Time { return time.Date(2027, 1, n, 0, 0, 0, 0, time.UTC) }
-	oldestFirst := []string{"", "0.3.0"}
+	oldestFirst := []string{"", "0.3.0", "0.4.0"}
 	for _, commit := range []Commit{
 		{Revision: "ffffffff", Time: day(1)},
 		{Revision: revision, Time: day(2)},
-		{Revision: revision, Time: day(3), IsTagged: true, FollowsTag: true},
-		{Revision: revision, Time: day(3), IsTagged: true, FollowsTag: true, IsModified: true},
-		{Revision: revision, Time: day(10), FollowsTag: true},
+		{Revision: revision, Time: day(3), IsReleased: true},
+		{Revision: revision, Time: day(3), IsReleased: true, IsModified: true},
 	} {
 		if !regexp.MustCompile(`^[0-9a-z.-]{1,63}$`).MatchString(commit.Version()) {
 			t.Errorf("%s can't be an image's tag and a label", commit.Version())
@@ -44,21 +43,24 @@ func TestBuildsSortInTheOrderOfTheirCommits(t *testing.T) {
 
 func TestGosRecordNamesTheBuild(t *testing.T) {
 	const stamp, details = "-dev.20270102120000.g01234567", " (revision 01234567, development build)"
+	const pseudoVersion = "v0.0.0-20270102120000-0123456789ab"
 	next := raisePatch(Release)
 	checkout := []debug.BuildSetting{{Key: "vcs.revision", Value: revision}, {Key: "vcs.time", Value: "2027-01-02T12:00:00Z"}}
 	for name, c := range map[string]struct {
-		module   string
-		settings []debug.BuildSetting
-		want     string
+		isReleased bool
+		module     string
+		settings   []debug.BuildSetting
+		want       string
 	}{
-		"the tag":               {Tag, checkout, Release + " (revision 01234567)"},
-		"the tag with changes":  {Tag + "+dirty", checkout, next + stamp + ".dirty" + details},
-		"before the tag":        {"v0.0.0-20270102120000-0123456789ab", checkout, Release + stamp + details},
-		"a commit from a proxy": {"v" + next + "-0.20270102120000-0123456789ab", nil, next + stamp + details},
-		"the tag from a proxy":  {Tag, nil, Release + " (revision unknown)"},
-		"go run":                {"(devel)", nil, Release + "-dev (revision unknown, development build)"},
+		"the release":              {true, pseudoVersion, checkout, Release + " (revision 01234567)"},
+		"the release with changes": {true, pseudoVersion + "+dirty", checkout, next + stamp + ".dirty" + details},
+		"the release without Git":  {true, "(devel)", nil, Release + " (revision unknown)"},
+		"before the release":       {false, pseudoVersion, checkout, Release + stamp + details},
+		"a tag changes nothing":    {false, "v" + Release, checkout, Release + stamp + details},
+		"a commit from a proxy":    {false, pseudoVersion, nil, Release + stamp + details},
+		"go run":                   {false, "(devel)", nil, Release + "-dev (revision unknown, development build)"},
 	} {
-		got := readRecord(&debug.BuildInfo{Main: debug.Module{Version: c.module}, Settings: c.settings}).Describe()
+		got := readRecord(&debug.BuildInfo{Main: debug.Module{Version: c.module}, Settings: c.settings}, c.isReleased).Describe()
 		if got != c.want {
 			t.Errorf("%s: got %s, want %s", name, got, c.want)
 		}

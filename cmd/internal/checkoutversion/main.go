@@ -30,8 +30,7 @@ func readCommit(ctx context.Context, folder string) version.Commit {
 	return version.Commit{
 		Revision:   revision,
 		Time:       at,
-		IsTagged:   git("tag", "--list", version.Tag, "--points-at", "HEAD") != "",
-		FollowsTag: git("tag", "--list", version.Tag, "--merged", "HEAD") != "",
+		IsReleased: version.IsReleased,
 		IsModified: git("status", "--porcelain", "--untracked-files=no") != "",
 	}
 }

@@ -8,31 +8,33 @@ import (
 	"github.com/bakewatch/bakewatch/internal/version"
 )
 
-func TestOnlyTheUnchangedTaggedCommitIsTheRelease(t *testing.T) {
+func TestOnlyCommitsAndTrackedFilesChangeTheVersion(t *testing.T) {
 	if _, err := exec.LookPath("git"); err != nil {
 		t.Skip("needs git")
 	}
 	t.Setenv("GIT_CONFIG_GLOBAL", "/dev/null")
 	const commit, stamp = "git -c user.name=a -c user.email=a@example.com commit -am change", `-dev\.\d{14}\.g\w{8}`
-	folder, release := t.TempDir(), version.Build{Version: version.Release}
-	for _, step := range []struct {
-		script, want string
-		isLater      bool
-	}{
-		{"git init", version.Unidentified, false},
-		{"touch file && git add file && " + commit, version.Release + stamp, false},
-		{"git tag " + version.Tag, version.Release, false},
-		{"touch values.yaml", version.Release, false},
-		{"echo more >file", `[\d.]+` + stamp + `\.dirty`, true},
-		{commit, `[\d.]+` + stamp, true},
+	folder := t.TempDir()
+	for _, step := range []struct{ script, want string }{
+		{"git init", version.Unidentified},
+		{"touch file && git add file && " + commit, version.Release + stamp},
+		{"git tag v" + version.Release, version.Release + stamp},
+		{"touch values.yaml", version.Release + stamp},
+		{"echo more >file", version.Release + stamp + `\.dirty`},
+		{commit, version.Release + stamp},
 	} {
 		cmd := exec.CommandContext(t.Context(), "sh", "-c", step.script)
 		cmd.Dir = folder
 		if out, err := cmd.CombinedOutput(); err != nil {
 			t.Fatalf("%s: %v: %s", step.script, err, out)
 		}
-		got := readCommit(t.Context(), folder).Version()
-		if !regexp.MustCompile("^"+step.want+"$").MatchString(got) || release.IsOlderThan(version.Build{Version: got}) != step.isLater {
+		source := readCommit(t.Context(), folder)
+		if source.IsReleased != version.IsReleased {
+			t.Errorf("after %s, IsReleased is %t", step.script, source.IsReleased)
+		}
+		source.IsReleased = false // so that the steps also hold in the commit of a release
+		got := source.Version()
+		if !regexp.MustCompile("^" + step.want + "$").MatchString(got) {
 			t.Errorf("after %s, the version is %s", step.script, got)
 		}
 	}
