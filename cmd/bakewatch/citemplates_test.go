@@ -119,6 +119,56 @@ func TestCITemplatesAnnounceWaitAndFailOnARollback(t *testing.T) {
 	}
 }
 
+func TestCITemplatesAnnounceWhetherAVersionIsReversible(t *testing.T) {
+	d := startFakeDaemon(t)
+	stream, err := d.natsConn.JetStream().Stream(t.Context(), "DEPLOYMENTS")
+	stopOn(t, err)
+	for _, file := range []string{"action.yml", "gitlab-ci.yml"} {
+		for _, want := range []string{"false", "true", ""} {
+			inputs := map[string]string{"service": "checkout", "version": "2.4.0"}
+			if want != "" {
+				inputs["reversible"] = want
+			}
+			cmd := newCITemplateCommand(t, file, inputs)
+			cmd.Env = append(cmd.Env, "BAKEWATCH_STORE="+d.storeDir)
+			out, err := cmd.CombinedOutput()
+			if err != nil {
+				t.Fatalf("%s with %q: %v: %s", file, want, err, out)
+			}
+			event, err := stream.GetLastMsgForSubject(t.Context(), "deployments.production.checkout")
+			stopOn(t, err)
+			var fields map[string]json.RawMessage
+			stopOn(t, json.Unmarshal(event.Data, &fields))
+			if string(fields["reversible"]) != want {
+				t.Errorf("%s with %q announced %s", file, want, event.Data)
+			}
+		}
+	}
+}
+
+func TestCITemplatesPassOnlyAValidReversible(t *testing.T) {
+	path := t.TempDir()
+	stopOn(t, os.WriteFile(filepath.Join(path, "bakewatch"), []byte("#!/bin/sh\necho \"$*\" >&2\n"), 0o755))
+	for _, file := range []string{"action.yml", "gitlab-ci.yml", "gitlab-ready.yml"} {
+		run := func(value string) (string, error) {
+			cmd := newCITemplateCommand(t, file, map[string]string{"command": "ready", "reversible": value})
+			cmd.Env = append(cmd.Env, "PATH="+path+":"+os.Getenv("PATH"))
+			out, err := cmd.CombinedOutput()
+			return string(out), err
+		}
+		out, err := run("false")
+		if err != nil || !strings.Contains(out, " --reversible=false ") {
+			t.Errorf("%s: %v: %s", file, err, out)
+		}
+		for _, wrong := range []string{"no", "*", "$(echo false)", "false --retry"} {
+			out, err := run(wrong)
+			if err == nil || out != "reversible must be true, false or empty\n" {
+				t.Errorf("%s with %q: %v: %s", file, wrong, err, out)
+			}
+		}
+	}
+}
+
 func TestCITemplatesFailOpenByDefaultOnlyOverNATS(t *testing.T) {
 	// This stands in for bakewatch, and says where it would connect.
 	path := t.TempDir()

@@ -12,6 +12,7 @@ inputs:
   version:     { description: The version that goes live., default: "${{ github.sha }}" }
   commit:      { description: "What the version was built from. To go back to an old version, name its commit or none.", default: "${{ github.sha }}" }
   environment: { description: Where it goes live., default: production }
+  reversible:  { description: "false if this version can't be rolled back, such as after a migration, or true. Default: what the plan says." }
   notes:       { description: Release notes. }
   known-issues: { description: "What is known not to work, or none." }
   wait:        { description: "With true, announce fails unless the version passes or people keep it, and ready keeps asking after a no.", default: "false" }
@@ -37,6 +38,7 @@ runs:
         VERSION: ${{ inputs.version }}
         COMMIT: ${{ inputs.commit }}
         ENVIRONMENT: ${{ inputs.environment }}
+        REVERSIBLE: ${{ inputs.reversible }}
         NOTES: ${{ inputs.notes }}
         KNOWN_ISSUES: ${{ inputs.known-issues }}
         FAIL_OPEN: ${{ inputs.fail-open }}
@@ -54,6 +56,7 @@ runs:
         if [ -n "${BAKEWATCH_TO:-}" ]; then echo "Skipped: this is Bakewatch's own rollback."; exit 0; fi
         case $COMMAND in ready | announce) ;; *) echo "command must be ready or announce" >&2; exit 2 ;; esac
         case $WAIT in true | false) ;; *) echo "wait must be true or false" >&2; exit 2 ;; esac
+        case $REVERSIBLE in "" | true | false) ;; *) echo "reversible must be true, false or empty" >&2; exit 2 ;; esac
         private=$(mktemp -d)
         trap 'rm -rf "$private"' EXIT
         if ! command -v bakewatch >/dev/null; then
@@ -88,7 +91,7 @@ runs:
         if [ -z "$URL" ] && [ -n "$NATS_URL${BAKEWATCH_STORE:-}" ]; then FAIL_OPEN=${FAIL_OPEN:-true}; else URL=${URL:-${BAKEWATCH_URL:-}}; fi
         if [ -n "$URL" ]; then unset CREDS KEY; fi
 
-        set -- --service "$SERVICE" --version "$VERSION" --environment "$ENVIRONMENT" ${URL:+"--url=$URL"} \
+        set -- --service "$SERVICE" --version "$VERSION" --environment "$ENVIRONMENT" ${REVERSIBLE:+"--reversible=$REVERSIBLE"} ${URL:+"--url=$URL"} \
           --by "${GITHUB_TRIGGERING_ACTOR:-$GITHUB_ACTOR}" --commit "$COMMIT" --link "pipeline=$GITHUB_SERVER_URL/$GITHUB_REPOSITORY/actions/runs/$GITHUB_RUN_ID" \
           --notes "$NOTES" ${KNOWN_ISSUES:+"--known-issue=$KNOWN_ISSUES"} ${CREDS:+"--creds=$private/creds"} ${KEY:+"--key=$private/key"}
         if [ "${GITHUB_TRIGGERING_ACTOR:-$GITHUB_ACTOR}" != "$GITHUB_ACTOR" ]; then set -- "$@" --author "$GITHUB_ACTOR"; fi # a re-run

@@ -8,6 +8,7 @@ spec:
     service:     { description: "The name in the plan. With the chart, it has its namespace: checkout.shop.", default: $CI_PROJECT_NAME }
     version:     { description: The version that went live., default: $CI_COMMIT_SHA }
     environment: { description: Where it went live., default: production }
+    reversible:  { description: "false if this version can't be rolled back, such as after a migration, or true. Write it in quotes. Default: what the plan says.", default: "" }
     wait:        { description: "With true, the job fails unless the version passes or people keep it.", type: boolean, default: false }
     timeout:     { description: How long to wait., default: 2h }
     after:       { description: The job that deploys., default: deploy }
@@ -27,12 +28,14 @@ spec:
     BAKEWATCH_CI_SERVICE: $[[ inputs.service ]]
     BAKEWATCH_CI_VERSION: $[[ inputs.version ]]
     BAKEWATCH_CI_ENVIRONMENT: $[[ inputs.environment ]]
+    BAKEWATCH_CI_REVERSIBLE: $[[ inputs.reversible ]]
     BAKEWATCH_CI_RELEASE: $[[ inputs.release ]]
     BAKEWATCH_CI_RELEASES_URL: $[[ inputs.releases-url ]]
   before_script: [] # not the pipeline's default
   script:
     - |
       if [ -n "${BAKEWATCH_TO:-}" ]; then echo "Skipped: this is Bakewatch's own rollback."; exit 0; fi
+      case $BAKEWATCH_CI_REVERSIBLE in "" | true | false) ;; *) echo "reversible must be true, false or empty" >&2; exit 2 ;; esac
       if ! command -v bakewatch >/dev/null; then
         private=$(mktemp -d)
         trap 'rm -rf "$private"' EXIT
@@ -54,6 +57,7 @@ spec:
         PATH=$private:$PATH
       fi
       id=$(bakewatch announce --service "$BAKEWATCH_CI_SERVICE" --version "$BAKEWATCH_CI_VERSION" --environment "$BAKEWATCH_CI_ENVIRONMENT" \
+        ${BAKEWATCH_CI_REVERSIBLE:+"--reversible=$BAKEWATCH_CI_REVERSIBLE"} \
         --by "$GITLAB_USER_LOGIN" --commit "$CI_COMMIT_SHA" --link "pipeline=$CI_PIPELINE_URL" ${NATS_CREDS:+"--creds=$NATS_CREDS"})
       if [ "$[[ inputs.wait ]]" = true ]; then
         bakewatch wait "$id" --environment "$BAKEWATCH_CI_ENVIRONMENT" ${NATS_CREDS:+"--creds=$NATS_CREDS"} || [ $? = 7 ] # kept by vote

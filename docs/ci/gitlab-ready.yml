@@ -9,6 +9,7 @@ spec:
     version:      { description: The version that should go live., default: $CI_COMMIT_SHA }
     commit:       { description: "What the version was built from. To go back to an old version, name its commit or none.", default: $CI_COMMIT_SHA }
     environment:  { description: Where it should go live., default: production }
+    reversible:   { description: "false if this version can't be rolled back, such as after a migration, or true. Write it in quotes. Default: what the plan says.", default: "" }
     notes:        { description: Release notes., default: "" }
     known-issues: { description: "What is known not to work, or none.", default: "" }
     wait:         { description: "With true, keep asking after a no, such as for approvals.", type: boolean, default: false }
@@ -35,12 +36,14 @@ spec:
     BAKEWATCH_CI_NOTES: $[[ inputs.notes ]]
     BAKEWATCH_CI_KNOWN_ISSUES: $[[ inputs.known-issues ]]
     BAKEWATCH_CI_TIMEOUT: $[[ inputs.timeout ]]
+    BAKEWATCH_CI_REVERSIBLE: $[[ inputs.reversible ]]
     BAKEWATCH_CI_RELEASE: $[[ inputs.release ]]
     BAKEWATCH_CI_RELEASES_URL: $[[ inputs.releases-url ]]
   before_script: [] # not the pipeline's default
   script:
     - |
       if [ -n "${BAKEWATCH_TO:-}" ]; then echo "Skipped: this is Bakewatch's own rollback."; exit 0; fi
+      case $BAKEWATCH_CI_REVERSIBLE in "" | true | false) ;; *) echo "reversible must be true, false or empty" >&2; exit 2 ;; esac
       if ! command -v bakewatch >/dev/null; then
         private=$(mktemp -d)
         trap 'rm -rf "$private"' EXIT
@@ -62,6 +65,7 @@ spec:
         PATH=$private:$PATH
       fi
       set -- --service "$BAKEWATCH_CI_SERVICE" --version "$BAKEWATCH_CI_VERSION" --environment "$BAKEWATCH_CI_ENVIRONMENT" \
+        ${BAKEWATCH_CI_REVERSIBLE:+"--reversible=$BAKEWATCH_CI_REVERSIBLE"} \
         --by "$GITLAB_USER_LOGIN" --commit "$BAKEWATCH_CI_COMMIT" --link "pipeline=$CI_PIPELINE_URL" --notes "$BAKEWATCH_CI_NOTES" \
         ${BAKEWATCH_CI_KNOWN_ISSUES:+"--known-issue=$BAKEWATCH_CI_KNOWN_ISSUES"} ${NATS_CREDS:+"--creds=$NATS_CREDS"}
       if [ "$[[ inputs.wait ]]" = true ]; then set -- "$@" --wait "$BAKEWATCH_CI_TIMEOUT"; fi
