@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/nats-io/nats-server/v2/server"
+	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/bakewatch/bakewatch/integrations/nats"
 	"github.com/bakewatch/bakewatch/watcher"
@@ -54,4 +55,24 @@ func TestMessageThatCannotReadItsThreadIsABlockage(t *testing.T) {
 	appendJournalEntries(t, j, checkoutLaneID, 0, watcher.EntryWatchOpened, watcher.EntryWatchClosed)
 	runLoopUntilTestEnds(t, d.Run)
 	waitForBlockage(t, conn, "can't be read")
+}
+
+func TestLaneThatCannotBeReadIsABlockageUntilItCan(t *testing.T) {
+	t.Parallel()
+	conn := connectUnderLimits(t, server.JSLimitOpts{DefaultMaxConsumers: 1})
+	j := openJournal(t, conn)
+	appendJournalEntries(t, j, checkoutLaneID, 0, watcher.EntryWatchOpened)
+	_, err := conn.JetStream().CreateConsumer(t.Context(), nats.JournalStreamName, jetstream.ConsumerConfig{Durable: "other"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if _, err := j.ReadLaneFromSeq(t.Context(), checkoutLaneID, 1); err == nil {
+		t.Fatal("the limit has no effect")
+	}
+	waitForBlockage(t, conn, "maximum consumers")
+	err = conn.JetStream().DeleteConsumer(t.Context(), nats.JournalStreamName, "other")
+	if err != nil {
+		t.Fatal(err)
+	}
+	waitUntil(t, "the end of the blockage", func() bool { return conn.CheckFlow() == nil })
 }

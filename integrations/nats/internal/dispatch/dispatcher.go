@@ -212,7 +212,7 @@ func (d *Dispatcher) deliverOrScheduleRetry(ctx context.Context, log *slog.Logge
 	log = log.With(slog.Uint64("entry", entry.Seq), slog.String("kind", string(entry.Kind)), slog.Int("attempt", in.DeliveryCount))
 	err = d.tryDelivery(ctx, channel, entry, in.DeliveryCount)
 	if err != nil { // the channel may be at fault, or NATS
-		d.flow.AddUntilPassed("journal", func(ctx context.Context) error { return journal.CheckReadable(ctx, d.journal) })
+		journal.CheckUntilReadable(d.journal)
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), workers.AckTimeout)
 	defer cancel()

@@ -17,6 +17,7 @@ import (
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
 
+	"github.com/bakewatch/bakewatch/integrations/nats/internal/flow"
 	"github.com/bakewatch/bakewatch/integrations/nats/internal/link"
 	"github.com/bakewatch/bakewatch/integrations/nats/internal/store"
 	"github.com/bakewatch/bakewatch/integrations/nats/internal/wire"
@@ -33,6 +34,7 @@ type Journal struct {
 	requestTimeout time.Duration
 	confirmTimeout time.Duration // for finding out whether an unacknowledged write arrived
 	checkStore     func() error
+	flow           *flow.Monitor
 	store          store.Store
 	keeper         atomic.Pointer[store.Keeper] // the latest; nil: there was none
 
@@ -53,7 +55,7 @@ func Open(ctx context.Context, c *link.Conn) (*Journal, error) {
 		return nil, fmt.Errorf("open the journal: %w", err)
 	}
 	return &Journal{
-		js: c.JS, stream: stream, log: c.Log, maxEntrySize: int(c.NATS.MaxPayload()), checkStore: c.Server.Check, store: c.Store(),
+		js: c.JS, stream: stream, log: c.Log, maxEntrySize: int(c.NATS.MaxPayload()), checkStore: c.Server.Check, store: c.Store(), flow: &c.Flow,
 		requestTimeout: c.Timeout * 2 / 5, confirmTimeout: c.Timeout * 3 / 5,
 		lastSeqAndHashByLane: map[string]lastSeqAndHashOfLane{}, firstSeqByUnknownLane: map[string]uint64{},
 	}, nil

@@ -93,6 +93,9 @@ func (j *Journal) readLaneRange(ctx context.Context, token string, from, to uint
 		entries = append(entries, decodeEntryOrPlaceholder(msg))
 		return nil
 	})
+	if err != nil { // a rollback may wait for this read
+		CheckUntilReadable(j)
+	}
 	return entries, err
 }
 
@@ -106,8 +109,13 @@ func trimBeforeLastOpenedOrClosed(entries []watcher.Entry) []watcher.Entry {
 	return entries
 }
 
-// CheckReadable reads the last entry in both ways that a message needs: by a request, and with a consumer.
-func CheckReadable(ctx context.Context, j *Journal) error {
+// CheckUntilReadable is for after a failure. If the journal stays unreadable, that becomes a blockage.
+func CheckUntilReadable(j *Journal) {
+	j.flow.AddUntilPassed("journal", j.checkReadable)
+}
+
+// checkReadable reads the last entry in both ways that a message needs: by a request, and with a consumer.
+func (j *Journal) checkReadable(ctx context.Context) error {
 	last, err := wire.LastSeq(ctx, j.stream, wire.JournalPrefix+">")
 	if err == nil && last > 0 {
 		err = j.scanMessages(ctx, last, last, []string{wire.JournalPrefix + ">"}, func(wire.Message) error { return nil })
