@@ -199,6 +199,37 @@ func TestQuietServiceOutlastsItsEntries(t *testing.T) {
 	}
 }
 
+func TestHistoryThatALimitDropsIsNoDamage(t *testing.T) {
+	past := newStoreWithPast(t, true)
+	for name, notice := range map[string]func(*keptStore) error{
+		"at a takeover": (*keptStore).load,
+		"while it runs": func(s *keptStore) error {
+			_, err := s.keeper.ReadEntriesToRebuildLane(s.Context(), laneOf("shop")) // checks like Run
+			return err
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := past.clone(t)
+			s.start()
+			cfg := s.stream(nats.JournalStreamName).Config
+			cfg.MaxMsgsPerSubject = 1
+			_, err := s.conn.JetStream().UpdateStream(t.Context(), cfg)
+			s.must(err)
+			s.pass("quiet", "2") // drops the journal's first entry
+			s.must(notice(s))
+			s.pass("quiet", "3") // only leaves gaps
+			s.must(notice(s))
+			s.stop()
+			s.start() // removes the limit
+			target := s.deployBad("shop", "4-bad")
+			pages := s.deliver()
+			if target != "3-migration" || pages != "" || len(s.verify()) == 0 {
+				t.Errorf("target %q, pages %q, flaws %v", target, pages, s.verify())
+			}
+		})
+	}
+}
+
 func TestRestartNeverShortensRetention(t *testing.T) {
 	ages := map[string]time.Duration{nats.JournalStreamName: 2555 * 24 * time.Hour, nats.DefaultDeploymentStreamName: 720 * time.Hour, nats.DeadLetterStreamName: 0}
 	s := newKeptStore(t)

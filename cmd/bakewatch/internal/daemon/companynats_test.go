@@ -153,3 +153,39 @@ func TestDaemonFollowsTheLimitsOfNATSWhileTheyAreLowered(t *testing.T) {
 		t.Errorf("the journal must be read whole in small batches; the live version is %q", live)
 	}
 }
+
+func TestDaemonPagesWhileALimitDropsJournalEntries(t *testing.T) {
+	t.Parallel()
+	for name, limit := range map[string]func(*jetstream.StreamConfig){
+		"max_msgs":             func(s *jetstream.StreamConfig) { s.MaxMsgs = 1 },
+		"max_bytes":            func(s *jetstream.StreamConfig) { s.MaxBytes = 2000 },
+		"max_age":              func(s *jetstream.StreamConfig) { s.MaxAge = time.Second },
+		"max_msgs_per_subject": func(s *jetstream.StreamConfig) { s.MaxMsgsPerSubject = 1 },
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			c := startCompanyNATS(t)
+			d, _ := startTestDaemon(t, c.newDaemonConfig())
+			c.announce("1")
+			c.expectMessageAbout("1")
+			c.announce("2")
+			c.expectMessageAbout("2")
+			before := must(c.operator.Stream(t.Context(), nats.JournalStreamName))(t).CachedInfo().Config
+			limited := before
+			limited.Discard = jetstream.DiscardOld
+			limited.MaxBytes = 8 << 20       // far from full
+			limited.Duplicates = time.Second // it can't exceed max_age
+			limit(&limited)
+			must(c.operator.UpdateStream(t.Context(), limited))(t)
+			c.expectLogged("audience=page .*because " + name + " is")
+			if err := d.health.checkReady(); !strings.Contains(fmt.Sprint(err), name) {
+				t.Errorf("ready: %v", err)
+			}
+			must(c.operator.UpdateStream(t.Context(), before))(t)
+			c.expectLogged("Resolved: NATS drops .*audience=page")
+			if pages := strings.Count(c.log.String(), "drops entries, because"); pages != 1 {
+				t.Errorf("%d pages, want 1", pages)
+			}
+		})
+	}
+}

@@ -114,6 +114,7 @@ func (d *Daemon) open(ctx context.Context) error {
 	}
 	d.wire()
 	for _, step := range []func(context.Context) error{
+		d.health.createRetentionMonitor,
 		d.partition.Join, d.createRollbackSwitch, d.loadPlans, d.createSamplerAndStartEmbeddedPrometheus, d.clockFollower.SetIfFarOff, d.identities.createIdentityProvider, d.openWebServer,
 	} {
 		if err := step(ctx); err != nil {
@@ -273,6 +274,7 @@ func (d *Daemon) Run(ctx context.Context) error {
 	beside.startTask("HTTP", d.webServer.Run)
 	beside.startTask("NATS", d.health.watchStore)
 	beside.startTask("flow", func(ctx context.Context) error { d.natsConn.MonitorFlow(ctx); return nil })
+	beside.startTask("retention", func(ctx context.Context) error { return d.health.retention.Run(ctx, d.role.isActive.Load) })
 	beside.startTask("problems", func(ctx context.Context) error { return d.sender.ReportProblems(ctx, d.health.findJournalProblems) })
 	beside.startTask("plans", d.loader.Watcher.Run)
 	beside.startTask("reloads", func(ctx context.Context) error {

@@ -1,6 +1,7 @@
 package daemon
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"sync"
@@ -14,6 +15,7 @@ import (
 	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/daemon/notify"
 	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/daemon/partition"
 	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/daemon/presence"
+	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/daemon/retention"
 	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/daemon/settings"
 	"github.com/bakewatch/bakewatch/configs"
 	"github.com/bakewatch/bakewatch/integrations/nats"
@@ -33,12 +35,18 @@ type health struct {
 	settings       *settings.Current
 	natsConn       *nats.Conn
 	store          *presence.Monitor
+	retention      *retention.Monitor
 	journal        *nats.Journal
 	partition      *partition.Member
 	role           *role
 	failingSources *sync.Map
 	loadErr        atomic.Pointer[error] // nil unless reading the lanes fails
 	isStopping     atomic.Bool
+}
+
+func (h *health) createRetentionMonitor(ctx context.Context) (err error) {
+	h.retention, err = retention.NewMonitor(ctx, h.natsConn.JetStream())
+	return err
 }
 
 func (h *health) listLaneDamages() (damages []error) {
@@ -92,6 +100,10 @@ func (h *health) findJournalProblems() (problems map[notify.ProblemKey]notify.Pr
 		p := h.newBlockageProblem(err)
 		problems[notify.ProblemKey{Topic: p.Message.Topic}] = p
 	}
+	if err := h.retention.Check(); err != nil {
+		p := h.newRetentionProblem(err)
+		problems[notify.ProblemKey{Topic: p.Message.Topic + "-retention"}] = p // it can last for days, and must not hide a blockage
+	}
 	owner := h.role.owner.Load()
 	if owner == nil {
 		return problems, false
@@ -139,6 +151,20 @@ func (h *health) newBlockageProblem(cause error) notify.Problem {
 		},
 	}
 	return notify.Problem{Message: m, Channels: h.chooseOutageChannels(), Delay: externalNATSPageDelay}
+}
+
+// newRetentionProblem has no delay, because dropped entries don't come back.
+func (h *health) newRetentionProblem(cause error) notify.Problem {
+	m := actions.Message{
+		Topic: "nats-blocked", Level: actions.LevelUrgent, Service: "bakewatch",
+		Title: fmt.Sprintf("NATS drops entries from the journal of Bakewatch (%s)", h.role.replicaName),
+		Lines: []string{
+			fmt.Sprintf("Cause: %v.", cause),
+			"A watch that loses entries may neither roll back nor page you, so watch your deployments yourself.",
+			"Change the limit with nats stream edit " + nats.JournalStreamName + ". Then check what is live and watched: bakewatch list",
+		},
+	}
+	return notify.Problem{Message: m, Channels: h.chooseOutageChannels()}
 }
 
 // addFailingClusters is for derived plans, where nothing else would show that a workload is missing.
@@ -207,7 +233,7 @@ func (h *health) checkReady() error {
 	if h.isStopping.Load() {
 		return errors.New("stopping")
 	}
-	if err := errors.Join(append(h.listLaneDamages(), h.store.Check(), h.natsConn.CheckReady(), h.natsConn.CheckFlow(), h.checkEntriesAreWritten())...); err != nil {
+	if err := errors.Join(append(h.listLaneDamages(), h.store.Check(), h.natsConn.CheckReady(), h.natsConn.CheckFlow(), h.retention.Check(), h.checkEntriesAreWritten())...); err != nil {
 		return err
 	}
 	return h.role.checkAPIAnswers(h.partition.Name)

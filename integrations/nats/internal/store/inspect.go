@@ -30,6 +30,13 @@ func (s Store) ReadRecord(ctx context.Context) (r Record, err error) {
 	return r, err
 }
 
+// acceptDropped treats what a limit has dropped like expired entries, and returns the losses that are news. The daemon
+// pages about the limit once. A page about each loss would be an entry that drops the next.
+func (r *Record) acceptDropped(d Damage) Spans {
+	r.Lost = r.Lost.with(d.dropped...)
+	return d.Lost.without(r.Lost)
+}
+
 // Damage is what a store lacks.
 type Damage struct {
 	Lost Spans // entries of the journal
@@ -38,6 +45,7 @@ type Damage struct {
 	Files []string // see storefiles.Unreported
 
 	journal *jetstream.StreamInfo
+	dropped Spans // those of Lost that a limit explains
 }
 
 // Range returns the journal's first and last sequence.
@@ -79,9 +87,14 @@ func (s Store) Inspect(ctx context.Context, r Record, depth uint64) (d Damage, e
 		return d, errors.New("the journal has no leader")
 	}
 	state := d.journal.State
+	var deleted Spans
 	for _, seq := range state.Deleted {
-		lost = append(lost, Span{max(seq, 1), seq}) // an empty stream lists a sequence 0
+		deleted = append(deleted, Span{max(seq, 1), seq}) // an empty stream lists a sequence 0
 	}
+	if d.journal.Config.MaxMsgsPerSubject > 0 { // the only limit that leaves gaps
+		d.dropped = deleted.with()
+	}
+	lost = append(lost, deleted...)
 	lost = append(lost, Span{state.LastSeq + 1, max(r.end, before.LastSeq)})
 	first := max(state.FirstSeq, 1)
 	d.Lost = r.Lost.with(lost...).without(Spans{{1, first - 1}})
@@ -98,8 +111,10 @@ func (s Store) Inspect(ctx context.Context, r Record, depth uint64) (d Damage, e
 
 func mayHaveExpired(journal *jetstream.StreamInfo, storedAt time.Time) bool {
 	limits := journal.Config
-	return limits.MaxAge > 0 && journal.TimeStamp.Sub(storedAt) >= limits.MaxAge ||
-		limits.Discard == jetstream.DiscardOld && (limits.MaxMsgs > 0 || limits.MaxBytes > 0)
+	isTooOld := limits.MaxAge > 0 && journal.TimeStamp.Sub(storedAt) >= limits.MaxAge
+	hasSizeLimit := limits.MaxMsgs > 0 || limits.MaxBytes > 0
+	dropsWhenFull := hasSizeLimit && limits.Discard == jetstream.DiscardOld
+	return isTooOld || dropsWhenFull || limits.MaxMsgsPerSubject > 0
 }
 
 // findUnreadable returns the sequences in the span that have no entry.

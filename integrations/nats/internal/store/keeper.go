@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -162,14 +163,16 @@ func (k *Keeper) check(ctx context.Context, depth uint64) error {
 	if err != nil {
 		return err
 	}
-	if damage.Lost = damage.Lost.without(record.Lost); !damage.isNone() || hasLostFacts || k.isDamaged.Load() {
+	stored := record.checked
+	damage.Lost = record.acceptDropped(damage)
+	if !damage.isNone() || hasLostFacts || k.isDamaged.Load() {
 		k.isDamaged.Store(true)
 		return ErrDamaged
 	}
 	if depth > 0 {
 		k.reconnects.Store(reconnects)
 	}
-	if now := record.after(damage); now.FirstSeq != record.FirstSeq {
+	if now := record.after(damage); now.FirstSeq != stored.FirstSeq || !slices.Equal(now.Lost, stored.Lost) {
 		return writeFact(ctx, k.store, checkedSubject, now)
 	}
 	return nil

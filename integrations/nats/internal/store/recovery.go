@@ -34,7 +34,7 @@ func (r *recovery) inspect(ctx context.Context) (err error) {
 	if r.survey, err = r.store.takeSurvey(ctx, loadDepth); err != nil {
 		return err
 	}
-	r.damage.Lost = r.damage.Lost.without(r.record.Lost)
+	r.damage.Lost = r.record.acceptDropped(r.damage)
 	r.loss = loss{r.damage.Lost, !r.hasLostFacts && r.damage.Lost.last() <= r.record.end}
 	_, err = r.store.JetStream.Stream(ctx, r.store.Facts) // without it, every attempt would page again
 	return err
