@@ -37,7 +37,7 @@ func (w *Watch) mayChangeTarget() bool {
 	d := w.deploymentWithoutConfigurations()
 	_, hasWayBack := w.Plan.RollbackForStrategy(d.Strategy)
 	isRuledByOlderBuild := w.Ruling.DecidingRuleName != "" && w.Ruling.PowerOnRequest == rules.PowerNone // an upgrade must not set off a rollback
-	return hasWayBack && d.Version != d.PreviousVersion && !isRuledByOlderBuild
+	return hasWayBack && !versionname.IsSameCode(d.Version, d.PreviousVersion) && !isRuledByOlderBuild
 }
 
 // newTargetFoundNote offers the first served version that the lane knows nothing against, and records a better target.

@@ -57,6 +57,9 @@ func (l Lane) newVersionMatchNote(in LaneInput) (Entry, bool) {
 			continue
 		}
 		label := findLabelBySpelling(others, version)
+		if label == "" && versionname.IsSameCode(version, d.Version) && hasLabel(seen, own) {
+			label = own
+		}
 		if label == "" && version == d.PreviousVersion && e.IsLabelInferred && len(others) == 1 && l.mayBeLabelOf(others[0].Label, version, seen) {
 			label = others[0].Label
 		}
@@ -75,7 +78,7 @@ func (l Lane) findLabelOfWatchedVersion(seen []rules.SeenVersion, now time.Time)
 		return d.Version, false
 	}
 	candidates := slices.DeleteFunc(slices.Clone(seen), func(v rules.SeenVersion) bool {
-		return d.PreviousVersion != d.Version && w.VersionLabels.isNameOf(v.Label, d.PreviousVersion)
+		return !versionname.IsSameCode(d.PreviousVersion, d.Version) && w.VersionLabels.isNameOf(v.Label, d.PreviousVersion)
 	})
 	if label := findLabelBySpelling(candidates, d.Version); label != "" {
 		return label, false

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/bakewatch/bakewatch/actions"
+	"github.com/bakewatch/bakewatch/internal/versionname"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher/internal/lapse"
 )
@@ -59,7 +60,7 @@ func (w *Watch) CurrentlyJudgedDeployment() rules.Deployment {
 		d, labelOf = w.Deployment, func(name string) string { return name }
 	}
 	d.Revision, d.PreviousRevision = w.Deployment.Version, w.Deployment.PreviousVersion
-	isRedeployment := d.Version == d.PreviousVersion
+	isRedeployment := versionname.IsSameDeployment(d.Version, d.PreviousVersion)
 	d.Version, d.PreviousVersion = labelOf(d.Version), cmp.Or(w.controlLabel, labelOf(d.PreviousVersion))
 	if d.Version == d.PreviousVersion && !isRedeployment {
 		d.PreviousVersion = "" // earlier watches gave both one label, and a version is no control for itself

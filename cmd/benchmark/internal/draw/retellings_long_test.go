@@ -25,11 +25,16 @@ func TestRetellingsEndAsThePlainTelling(t *testing.T) {
 	for seed := range testsize.Choose[uint64](8, 60) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) { expectNoDifference(t, NewRetellings(seed)) })
 	}
+	t.Run("a digest that no event has told, after a rollback", func(t *testing.T) {
+		r := NewRetellings(19) // two bad releases
+		r.tellings = []telling{{live: liveAsDigest}}
+		expectNoDifference(t, r)
+	})
 	t.Run("pairs that a few seeds seldom draw", func(t *testing.T) {
 		r := NewRetellings(2) // a good release, and then a bad one
 		r.tellings = []telling{
 			{naming: onlySettings, live: liveAsAnnounced},
-			{naming: onlySettings, live: liveAsLabel},
+			{naming: onlySettings, live: liveAsLabel, sending: toolFirst},
 			{restartAt: releaseInterval + minute, outage: serverOutage{span{releaseInterval, releaseInterval + longestOutage}, rules.QueryResultPartial}},
 		}
 		expectNoDifference(t, r)

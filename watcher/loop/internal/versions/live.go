@@ -129,7 +129,7 @@ func (f *Follower) startLiveQuery(h *lanes.State, queue *liveQueryQueue) {
 				f.Loop.Log.Warn("the executor can't tell which version is live", "lane", h.ID.String(), "executor", rollback.ExecutorName, "err", err)
 			}
 			t.recordAnswer(h.AnnouncedNameOfLiveVersion(version), err, f.Loop.Now())
-			if t.observation.IsFresh {
+			if t.hasNamedVersion() {
 				f.recordLiveVersion(h.ID, t.observation.Version, f.Loop.Now())
 			}
 			_ = f.Apply(ctx, h.ID, watcher.LaneInput{LiveVersion: &t.observation, EvaluationRound: round, CurrentVersions: seen})
@@ -158,6 +158,12 @@ func (t *liveVersionTracker) recordAnswer(version string, err error, now time.Ti
 		seen.Version, seen.SameAnswerCount, t.sameAnswerSince = version, 0, now
 	}
 	seen.SameAnswerCount, seen.SameAnswerFor = seen.SameAnswerCount+1, now.Sub(t.sameAnswerSince)
+}
+
+// hasNamedVersion is false for an unknown digest. That may be the expected version, and must not become a target beside it.
+func (t *liveVersionTracker) hasNamedVersion() bool {
+	seen := t.observation
+	return seen.IsFresh && (seen.WasExpectedLive || versionname.RulesOut(seen.Version, t.check.ExpectedVersion))
 }
 
 // isTooVague is true for an answer that neither confirms nor denies the expected version, unless the executor has shown that it can.

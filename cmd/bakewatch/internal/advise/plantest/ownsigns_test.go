@@ -49,7 +49,7 @@ func (s signStory) runFailing(t *testing.T, fails func(query string, from, now t
 	t.Helper()
 	runner, script := s.prepare(t)
 	journal, err := runner.RunBehind(t.Context(), script, func(behind rules.Sampler, now func() time.Time) rules.Sampler {
-		return &badServer{behind, rules.QueryTimedOut, fails, now}
+		return &badServer{Sampler: behind, reason: rules.QueryTimedOut, fails: fails, now: now}
 	})
 	if err != nil {
 		t.Fatal(err)
