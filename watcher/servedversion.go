@@ -34,10 +34,10 @@ func (w *Watch) mayChangeTarget() bool {
 	if w == nil || w.RollbackDecision != nil || w.reopens != nil || w.IsRollbackDeployment || w.Deployment.Strategy == rules.StrategyFeatureToggle {
 		return false
 	}
-	d := w.deploymentWithoutConfigurations()
+	d := w.Deployment
 	_, hasWayBack := w.Plan.RollbackForStrategy(d.Strategy)
 	isRuledByOlderBuild := w.Ruling.DecidingRuleName != "" && w.Ruling.PowerOnRequest == rules.PowerNone // an upgrade must not set off a rollback
-	return hasWayBack && !versionname.IsSameCode(d.Version, d.PreviousVersion) && !isRuledByOlderBuild
+	return hasWayBack && !versionname.MayMean(d.Version, d.PreviousVersion) && !isRuledByOlderBuild
 }
 
 // newTargetFoundNote offers the first served version that the lane knows nothing against, and records a better target.

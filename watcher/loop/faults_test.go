@@ -179,7 +179,7 @@ func TestPanickingLaneIsSuspendedAndOtherLanesContinue(t *testing.T) {
 		if _, err := s.replicas[0].CancelWatch(s.t.Context(), watcher.WatchRef{NumberEventIDOrService: "checkout"}, authority.NewClaimedLocalNameProof("ben"), "why"); err == nil {
 			t.Error("a suspended lane accepted a cancellation")
 		}
-		if _, err := s.replicas[0].OpenRollbackQuestion(s.t.Context(), watcher.WatchRef{NumberEventIDOrService: "checkout"}, authority.NewClaimedLocalNameProof("ben"), "why"); err == nil || !strings.Contains(err.Error(), "It caused 3 panics") {
+		if _, err := s.replicas[0].OpenRollbackQuestion(s.t.Context(), watcher.WatchRef{NumberEventIDOrService: "checkout"}, authority.NewClaimedLocalNameProof("ben"), "why"); err == nil || !strings.Contains(err.Error(), "3 internal errors") {
 			t.Errorf("rollback request on a suspended lane: %v", err)
 		}
 		s.advanceFakeTime(20 * time.Minute)
@@ -216,7 +216,7 @@ func TestStageOfSuspendedLaneIsHeld(t *testing.T) {
 		s.advanceFakeTime(10 * time.Minute)
 		odd.Store(false)
 		advice, err := watcher.AdvisePromotion(s.t.Context(), s.replicas[0], about)
-		if err != nil || advice.Verdict != watcher.PromotionVerdictHold || !strings.Contains(advice.Reason, "no guards here") {
+		if err != nil || advice.Verdict != watcher.PromotionVerdictHold || !strings.Contains(advice.Reason, "internal errors") {
 			t.Errorf("advice for a suspended lane: %+v, %v", advice, err)
 		}
 	})
@@ -348,7 +348,11 @@ func TestRollbackOfOtherReplicaIsTakenOverOnlyAfterItsTimeout(t *testing.T) {
 				s.deployAndAnnounce("2.4.0")
 				s.advanceFakeTime(2 * time.Minute)
 				writer := s.replicas[0]
-				if s.journal.lastEntry().ReplicaName == "b" {
+				page := s.journal.lastEntry()
+				if page.NoteTopic != watcher.NoteTopicRollbackStuck {
+					t.Fatalf("the replica that waits hasn't paged: %s", s.journal.summary())
+				}
+				if page.ReplicaName != "b" {
 					writer = other
 				}
 				writer.stopAndWait()

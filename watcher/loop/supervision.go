@@ -40,6 +40,9 @@ func (o *Owner) superviseRollback(lane watcher.Lane, grant actions.Grant, c *gra
 			})
 		},
 		OnStuck: func(ctx context.Context, why string) {
+			if o.hasLostLease(ctx) { // the next replica resumes the rollback
+				return
+			}
 			_ = o.tasks.Call(ctx, func(ctx context.Context) error {
 				return o.applyInputAndStartRollback(ctx, id, watcher.LaneInput{RollbackDelay: actions.DelayStuck, RollbackStall: why})
 			})
@@ -54,6 +57,12 @@ func (o *Owner) superviseRollback(lane watcher.Lane, grant actions.Grant, c *gra
 	// Without the lease, only a success that the next replica can't see for itself is worth an entry.
 	isDone, isLeaseLost := result.Status == actions.ResultDone, errors.Is(leaseErr, ErrAnotherReplicaMayBeActive)
 	return rollbackEnd{id, result, ctx.Err() != nil && !isDone || isLeaseLost && (!isDone || result.LiveVersion != "")}
+}
+
+func (o *Owner) hasLostLease(ctx context.Context) bool {
+	ctx, cancel := context.WithTimeout(ctx, confirmationTimeout)
+	defer cancel()
+	return errors.Is(o.ConfirmLease(ctx), ErrAnotherReplicaMayBeActive)
 }
 
 // confirmRollbackCall returns nil if this replica holds the lease and the server knows no newer deployment. It reads

@@ -11,6 +11,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/bakewatch/bakewatch/internal/versionname"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
 	"github.com/bakewatch/bakewatch/watcher/internal/target"
@@ -80,12 +81,19 @@ func (s Search) LastLive() string {
 	return ""
 }
 
+// isWatched is false for the label of a change of settings. Before the deployment, that was its predecessor's.
 func (s Search) isWatched(version string) bool {
-	return rules.IsSameVersion(version, s.Watch.Deployment.Version) || version == s.Watch.CurrentlyJudgedDeployment().Version
+	d := s.Watch.Deployment
+	if versionname.IsSameDeployment(version, d.Version) {
+		return true
+	}
+	mayHaveSameCode := d.PreviousVersion == "" || versionname.IsSameCode(d.PreviousVersion, d.Version)
+	sharesLabel := versionname.HasSettings(d.Version) && mayHaveSameCode
+	return !sharesLabel && version == s.Watch.CurrentlyJudgedDeployment().Version
 }
 
 func hasVersion(points []point, version string) bool {
-	return slices.ContainsFunc(points, func(p point) bool { return rules.IsSameVersion(p.version, version) })
+	return slices.ContainsFunc(points, func(p point) bool { return versionname.MayMean(p.version, version) })
 }
 
 // rolloutStart is before the event if the version was announced late.
@@ -109,7 +117,7 @@ func (s Search) judge(points []point) (found []watcher.ServedVersion) {
 	for i, history := range histories {
 		last := history[len(history)-1]
 		v, isBrief := watcher.ServedVersion{Name: last.version}, last.at.Sub(history[0].at) < minTime
-		if rules.IsSameVersion(v.Name, live) {
+		if versionname.MayMean(v.Name, live) {
 			v.Name, v.IsNamedByExecutor = live, true
 		}
 		switch {

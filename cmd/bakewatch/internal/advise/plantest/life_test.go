@@ -18,6 +18,8 @@ func TestLostHostsAreToldFromDeadProcesses(t *testing.T) { runLifeScripts(t, "ho
 
 func TestPassesAndLaterLooksSayWhatChanged(t *testing.T) { runLifeScripts(t, "later-looks") }
 
+func TestChangeOfSettingsIsADeployment(t *testing.T) { runLifeScripts(t, "settings") }
+
 func runLifeScripts(t *testing.T, names ...string) {
 	t.Helper()
 	for _, name := range names {

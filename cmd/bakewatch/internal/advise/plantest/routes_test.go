@@ -2,4 +2,4 @@ package plantest_test
 
 import "testing"
 
-func TestBrokenRouteIsRolledBack(t *testing.T) { runLifeScripts(t, "one-route") }
+func TestBrokenRouteIsRolledBack(t *testing.T) { runLifeScripts(t, "one-route", "dead-route") }

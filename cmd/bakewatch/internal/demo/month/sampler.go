@@ -53,3 +53,14 @@ func (m *Month) isSimulated(q rules.Query) bool {
 	environment := q.PlaceholderValues["environment"]
 	return slices.ContainsFunc(m.deployments, func(d deployment) bool { return d.event.Environment == environment })
 }
+
+// emptySampler is a server without any series.
+type emptySampler struct{}
+
+func (emptySampler) QueryInstant(_ context.Context, _ time.Time, queries []rules.Query) []rules.QueryResult {
+	return make([]rules.QueryResult, len(queries))
+}
+
+func (emptySampler) QueryRange(_ context.Context, from, to time.Time, step time.Duration, queries []rules.Query) [][]rules.QueryResult {
+	return slices.Repeat([][]rules.QueryResult{make([]rules.QueryResult, to.Sub(from)/step+1)}, len(queries))
+}

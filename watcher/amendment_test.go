@@ -50,3 +50,23 @@ func TestMarkHoldsWheneverItComes(t *testing.T) {
 		}
 	})
 }
+
+func TestMarkFromReadyHoldsForTheDeployment(t *testing.T) {
+	l := newLaneHarness(t, watchertest.NewPlan()).deployAndPass("2.3.9")
+	l.Candidates = []watcher.Candidate{{Deployment: rules.Deployment{Version: "2.4.0", IsReversible: new(false)}}}
+	l.submitDeploymentEvent("2.4.0", rules.DeploymentFinished)
+	if got := l.advanceClock(time.Minute).submitVerdicts(rules.VerdictBreached); got != "ruled" {
+		t.Errorf("a breach leads to %q", got)
+	}
+}
+
+func TestRepeatAddsItsEvidenceOnce(t *testing.T) {
+	l := newLaneHarness(t, watchertest.NewPlan())
+	l.submitDeploymentEvent("2.4.0", rules.DeploymentFinished)
+	withResult := func(d *rules.Deployment) { d.Evidence = []rules.TestResult{{Kind: "smoke", Name: "login"}} }
+	for _, want := range []string{deployed.Amended, ""} {
+		if got := l.submitDeploymentEvent("2.4.0", rules.DeploymentFinished, withResult); got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}
