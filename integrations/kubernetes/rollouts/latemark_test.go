@@ -15,9 +15,11 @@ func TestLateAnnotationRepeatsTheLastEventWithItsMark(t *testing.T) {
 		after      time.Duration
 		isRepeated bool
 	}{{"false", time.Hour, true}, {"", time.Hour, false}, {"true", time.Hour, false}, {"false", 48 * time.Hour, false}} {
+		s := &snapshot{}
+		s.candidate = &Candidate{Reversible: c.annotation}
 		a := &announcer{}
 		a.Now = func() time.Time { return r.LastEventAt.Add(c.after) }
-		got := a.repeatIfMarkedSince(r, &snapshot{candidate: &Candidate{Reversible: c.annotation}})
+		got := a.repeatIfMarkedSince(r, s)
 		if (got != nil) != c.isRepeated {
 			t.Fatalf("%+v: got %+v", c, got)
 		}
