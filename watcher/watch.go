@@ -60,9 +60,9 @@ func (w *Watch) CurrentlyJudgedDeployment() rules.Deployment {
 		d, labelOf = w.Deployment, func(name string) string { return name }
 	}
 	d.Revision, d.PreviousRevision = w.Deployment.Version, w.Deployment.PreviousVersion
-	isRedeployment := versionname.IsSameDeployment(d.Version, d.PreviousVersion)
+	name, previousName := d.Version, d.PreviousVersion
 	d.Version, d.PreviousVersion = labelOf(d.Version), cmp.Or(w.controlLabel, labelOf(d.PreviousVersion))
-	if d.Version == d.PreviousVersion && !isRedeployment {
+	if d.Version == d.PreviousVersion && !versionname.IsSameDeployment(name, previousName) { // last, because it parses, and every tick comes here
 		d.PreviousVersion = "" // earlier watches gave both one label, and a version is no control for itself
 	}
 	if w.RollbackResult == nil || w.RollbackIntent == nil || w.RollbackIntent.RunsFallbackInsteadOfRollback {
