@@ -13,6 +13,7 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/bakewatch/bakewatch/integrations/nats"
+	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
 )
 
@@ -59,6 +60,21 @@ func TestMessageThatCannotReadItsThreadIsABlockage(t *testing.T) {
 
 func TestLaneThatCannotBeReadIsABlockageUntilItCan(t *testing.T) {
 	t.Parallel()
+	expectBlockageWhileReadFails(t, func(j *nats.Journal) error {
+		_, err := j.ReadLaneFromSeq(t.Context(), checkoutLaneID, 1)
+		return err
+	})
+}
+
+func TestJournalThatCannotBeLoadedIsABlockageUntilItCan(t *testing.T) {
+	t.Parallel()
+	expectBlockageWhileReadFails(t, func(j *nats.Journal) error {
+		return j.LoadEntriesToRebuildEachLane(t.Context(), func(rules.LaneID, []watcher.Entry) error { return nil })
+	})
+}
+
+func expectBlockageWhileReadFails(t *testing.T, read func(*nats.Journal) error) {
+	t.Helper()
 	conn := connectUnderLimits(t, server.JSLimitOpts{DefaultMaxConsumers: 1})
 	j := openJournal(t, conn)
 	appendJournalEntries(t, j, checkoutLaneID, 0, watcher.EntryWatchOpened)
@@ -66,7 +82,7 @@ func TestLaneThatCannotBeReadIsABlockageUntilItCan(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := j.ReadLaneFromSeq(t.Context(), checkoutLaneID, 1); err == nil {
+	if read(j) == nil {
 		t.Fatal("the limit has no effect")
 	}
 	waitForBlockage(t, conn, "maximum consumers")

@@ -30,11 +30,13 @@ type latestWatchSpan struct {
 func (j *Journal) LoadEntriesToRebuildEachLane(ctx context.Context, fold func(rules.LaneID, []watcher.Entry) error) error {
 	spans, err := j.findLatestWatchSpans(ctx)
 	if err != nil {
+		CheckUntilReadable(j)
 		return fmt.Errorf("load the journal: %w", err)
 	}
 	for chunk := range slices.Chunk(spans, maxLanesPerRead) {
 		chunk = slices.Clone(chunk) // so that its entries are freed before the load ends
 		if err := j.fillSpans(ctx, chunk); err != nil {
+			CheckUntilReadable(j)
 			return fmt.Errorf("load the journal: %w", err)
 		}
 		for _, s := range chunk {
