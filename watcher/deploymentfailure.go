@@ -133,7 +133,8 @@ func (l Lane) newFailedRolloutEndEntry(in LaneInput) (Entry, bool) {
 
 func (l Lane) newFailedRolloutClosedEntry(now time.Time, outcome WatchOutcome, text string) Entry {
 	w := l.OpenWatch
-	if text = w.describeRolloutFailure() + " " + text; deployed.IsIrreversible(w.Deployment) {
+	text = w.describeRolloutFailure() + " " + text
+	if deployed.IsIrreversible(w.Deployment) {
 		text += mayHaveMigratedText
 	}
 	l.Ledger = l.ledgerWithoutDeployment()
