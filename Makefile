@@ -107,7 +107,7 @@ test-released: api ## Check the released Go API and plan tests; make test checks
 
 test-scorecard: ## Compare 100 seeds of the scorecard with their record, retell a few stories, and try the proof of each guard
 	tools/require-tests 'TestScorecardIsAsRecorded TestRetellingsEndAsThePlainTelling' $(GO_LONG) ./cmd/benchmark/internal/draw
-	tools/require-tests 'TestEveryGuardIsNeeded TestSituationsThatTheDrawLacks' $(GO_LONG) ./cmd/benchmark/internal/draw ./cmd/bakewatch/internal/advise/plantest
+	tools/require-tests 'TestEveryGuardIsNeeded TestFailuresBetweenAnyTwoQueriesChangeNoOutcome TestSituationsThatTheDrawLacks' $(GO_LONG) ./cmd/benchmark/internal/draw ./cmd/bakewatch/internal/advise/plantest
 
 test-stories: ## Run one story each on real Prometheus, VictoriaMetrics, Kubernetes and HAProxy, and in a browser
 	tools/kubernetes/install '$(KUBERNETES)'

@@ -27,6 +27,7 @@ type Watch struct {
 	NoRuleDueUntil   time.Time // see noRuleDueUntil
 
 	lateness                  lateness
+	blindness                 blindness
 	subject                   Subject
 	plan                      *judge.Plan
 	rollout                   rules.Rollout
@@ -46,6 +47,7 @@ func StartWatch(lane rules.LaneID, subject Subject) *Watch {
 	c := subject.Describe()
 	w := &Watch{Grid: judge.GridOf(c.Plan), Lane: lane, VerifiesRollback: c.VerifiesRollback, subject: subject, plan: judge.Start(c)}
 	w.Rules = w.newProgresses(w.plan, c)
+	w.blindness.limit = time.Duration(c.Plan.MaxBlindDuration)
 	return w
 }
 
@@ -73,6 +75,7 @@ func (w *Watch) Combine(now time.Time) (isCatchingUp bool) {
 	w.Evaluations = w.plan.Combine(func(i int) string { return w.Rules[i].noVerdictYetReason(last) })
 	w.markLateSamples()
 	w.Serving = w.plan.ReadServing(w.Evaluations)
+	awaitsVerdict := false
 	for i, f := range w.Rules {
 		if f.IsShadow {
 			continue
@@ -88,25 +91,22 @@ func (w *Watch) Combine(now time.Time) (isCatchingUp bool) {
 		behind = behind || f.mayStartOver()
 		verdict := w.Evaluations[i].Verdict
 		blind = blind || verdict == rules.VerdictBlind
+		awaitsVerdict = awaitsVerdict || !IsUpToDate(w.Evaluations[i])
 		behind = behind || f.IsPastPending() || f.noVerdictYetReason(last) != "" || f.successor != nil && verdict == rules.VerdictBreached
 		calm = calm && (verdict == rules.VerdictHealthy || verdict == rules.VerdictLowTraffic || w.Evaluations[i].Sign == rules.SignNotJudged)
 	}
-	w.updateHealthyRoundsAndMetricsLoss(now, last, blind, calm)
+	w.updateHealthyRounds(last, calm)
+	w.blindness.follow(now, blind, awaitsVerdict)
+	w.MetricsLostSince = w.blindness.since
 	return behind
 }
 
-func (w *Watch) updateHealthyRoundsAndMetricsLoss(now, last time.Time, blind, calm bool) {
+func (w *Watch) updateHealthyRounds(last time.Time, calm bool) {
 	switch {
 	case !calm:
 		w.HealthyRounds, w.healthyRoundsCountedUntil = 0, last
 	case last.After(w.healthyRoundsCountedUntil) && !w.IsQuerying():
 		w.HealthyRounds, w.healthyRoundsCountedUntil = w.HealthyRounds+1, last
-	}
-	switch {
-	case !blind:
-		w.MetricsLostSince = time.Time{}
-	case w.MetricsLostSince.IsZero():
-		w.MetricsLostSince = now
 	}
 }
 

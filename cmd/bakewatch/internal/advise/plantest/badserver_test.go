@@ -3,6 +3,8 @@ package plantest_test
 import (
 	"context"
 	"fmt"
+	"hash/crc32"
+	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"slices"
@@ -51,8 +53,16 @@ func (s *badServer) QueryRange(ctx context.Context, from, to time.Time, step tim
 // decide returns how the default rules end the watch, if they do, and when.
 func (s *badServer) decide(t *testing.T, series, steps string, planLines ...string) (decision string, after time.Duration) {
 	t.Helper()
+	return findDecision(watchBehind(t, []*badServer{s}, series, steps, append([]string{selectsVersion}, planLines...)...))
+}
+
+const selectsVersion = "select.version = 'version'"
+
+// watchBehind sends each query through all servers.
+func watchBehind(t *testing.T, servers []*badServer, series, steps string, planLines ...string) []watcher.Entry {
+	t.Helper()
 	folder := t.TempDir()
-	const plan = "service = 'shop'\nowner = 'team'\nextends = 'auto'\nbake = '6m'\nselect.version = 'version'\n"
+	const plan = "service = 'shop'\nowner = 'team'\nextends = 'auto'\nbake = '6m'\n"
 	if err := os.WriteFile(filepath.Join(folder, "shop.toml"), []byte(plan+strings.Join(planLines, "\n")), 0o600); err != nil {
 		t.Fatal(err)
 	}
@@ -61,12 +71,19 @@ func (s *badServer) decide(t *testing.T, series, steps string, planLines ...stri
 		t.Fatal(err)
 	}
 	journal, err := newRunner("testdata/life/bakewatch.toml").RunBehind(t.Context(), script, func(behind rules.Sampler, now func() time.Time) rules.Sampler {
-		s.Sampler, s.now = behind, now
-		return s
+		for _, s := range servers {
+			s.Sampler, s.now = behind, now
+			behind = s
+		}
+		return behind
 	})
 	if err != nil {
 		t.Error(err)
 	}
+	return journal
+}
+
+func findDecision(journal []watcher.Entry) (decision string, after time.Duration) {
 	for _, e := range journal {
 		switch after := e.At.Sub(plantest.DefaultStart); {
 		case e.Kind == watcher.EntryRollbackDecided:
@@ -204,5 +221,22 @@ func TestPartialAnswersPageOnlyForFailuresThatTheyCount(t *testing.T) {
 				t.Errorf("it was %s", got)
 			}
 		})
+	}
+}
+
+// failsAtRandom doesn't depend on the order of the queries, which are sent at once.
+func failsAtRandom(seed uint64, share float64) func(query string, from, now time.Duration) bool {
+	return func(query string, from, now time.Duration) bool {
+		key := crc32.ChecksumIEEE(fmt.Append(nil, query, from, now))
+		return rand.New(rand.NewPCG(seed, uint64(key))).Float64() < share
+	}
+}
+
+func TestAnswersThatAllowNoVerdictDoNotPutOffThePageAboutBlindness(t *testing.T) {
+	t.Parallel()
+	const steps = "advance 4m45s\nexpect no message \"no usable data\"\nadvance 1m\nexpect message \"no usable data for 5m\""
+	for seed := range uint64(3) {
+		server := &badServer{reason: rules.QueryTimedOut, fails: failsAtRandom(seed, 0.7)}
+		server.decide(t, replacedInPlace(0, 0), steps)
 	}
 }
