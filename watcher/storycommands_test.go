@@ -243,6 +243,9 @@ var storyViews = map[string]func(*storyStep) string{
 	"attention": func(s *storyStep) string {
 		last := s.lastNoteOfTopic(watcher.NoteTopic(s.word()))
 		m, audiences := messages.BuildMessageAboutLastEntry(entriesOfLastWatch(s.entries[:slices.IndexFunc(s.entries, func(e watcher.Entry) bool { return e.Seq == last.Seq })+1]))
+		if m.Watch == "" && m.ProblemID != "" {
+			return fmt.Sprint(audiences, " ", m.IncidentState, " as an incident of its own")
+		}
 		return fmt.Sprint(audiences, " ", m.IncidentState)
 	},
 	"bake-end": func(s *storyStep) string { return s.fromNow(s.OpenWatch.BakeEndsAt()) },

@@ -61,6 +61,9 @@ func BuildMessageAboutLastEntry(entries []watcher.Entry) (actions.Message, []act
 	audiences = followRoute(&m, audiences, last)
 	m.Plot = plotOfBreachedRule(m, context)
 	m.IncidentState, m.SupersededWatch = attentionStateAfterEntry(m.Level, context), findSupersededWatch(last)
+	if last.NoteTopic == deployed.MarkedTooLate { // the watch's recovery says nothing about the data, so it must not resolve this
+		m.Watch, m.ProblemID = "", fmt.Sprintf("%s-%d", last.NoteTopic, last.Seq)
+	}
 	return m, addOrRemoveStakeholders(audiences, m, context)
 }
 
