@@ -17,12 +17,12 @@ func newStoreDamageMessage(e watcher.Entry) (actions.Message, []actions.Audience
 	}
 	title, rest := SplitFirstSentence(e.Text)
 	effect, details := SplitFirstSentence(strings.Join(rest, " "))
-	next := "Check the disk of NATS. The daemon's log says what is damaged."
+	next := "Check the disk of NATS and the limits of its streams. The daemon's log says what is damaged."
 	switch {
 	case e.NoteTopic == watcher.NoteTopicStoreRestored:
 		next = "To allow automatic rollbacks sooner, announce what bakewatch list lacks, and run: bakewatch arm --after-damage --service NAME"
 	case len(e.DamagedServices) > 0:
-		next = "Check the disk of NATS, and announce what bakewatch list lacks. Then, to allow automatic rollbacks sooner: bakewatch arm --after-damage --service NAME"
+		next = "Check the disk of NATS and the limits of its streams, and announce what bakewatch list lacks. Then, to allow automatic rollbacks sooner: bakewatch arm --after-damage --service NAME"
 	}
 	m.Title, m.Lines = title, append([]string{effect + ".", next}, details...)
 	return m, []actions.Audience{actions.AudiencePage, actions.AudienceChat}
