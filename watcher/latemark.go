@@ -49,8 +49,20 @@ func (l Lane) isLateMark(d rules.Deployment, now time.Time) bool {
 	if past.Outcome == OutcomeRolledBack {
 		return slices.Contains(l.Ledger.QuarantinedVersions, d.Version) && now.Sub(past.RolledBackAt) <= maxMarkDelay
 	}
-	isRecent := d.Version == l.Ledger.ReplacedVersion || past.AttemptedRollbackTarget != ""
+	if slices.Contains(l.lateMarkedVersions, d.Version) {
+		return true
+	}
+	isRecent := l.Ledger.wasReplacedSince(past, now.Add(-maxMarkDelay)) || past.AttemptedRollbackTarget != ""
 	return isRecent && l.addsMark(d)
+}
+
+// wasReplacedSince takes the last watch of a version. The live version must be no older than since.
+func (l Ledger) wasReplacedSince(past PastWatch, since time.Time) bool {
+	next, hasNext := findFirst(l.PastWatches, func(p PastWatch) bool { return p.WatchSeq > past.WatchSeq })
+	if hasNext && !next.OpenedAt.Before(since) {
+		return true
+	}
+	return past.Version == l.ReplacedVersion
 }
 
 // ledgerWithMark dates the floor by the deployment, and not by its mark. What was deployed since stays a rollback target.
