@@ -285,6 +285,9 @@ func adviseOnRepeat(d rules.Deployment) string {
 	if deployed.IsIrreversible(d) {
 		return "It marks that deployment as irreversible."
 	}
-	version, _ := rules.SplitConfiguration(d.Version)
+	version, settings := rules.SplitConfiguration(d.Version)
+	if settings != "" {
+		return "If the settings have changed again, give them a new name."
+	}
 	return "To have a change of settings watched, announce it as " + rules.NameConfiguration(version, "NAME") + "."
 }

@@ -219,6 +219,12 @@ func TestAnnounce(t *testing.T) {
 			}
 		}
 	})
+	t.Run("a repeat of settings", func(t *testing.T) {
+		b := newCLITest(t)
+		b.fakeDesk.lanes = []watcher.LaneView{{Lane: rules.LaneID{Environment: "production", Service: "checkout"}, LiveVersion: "2.4.0+config.a"}}
+		b.runAndExpectExitCode(0, "announce", "--service", "checkout", "--version", "2.4.0+config.a")
+		b.expectStderrContains("If the settings have changed again, give them a new name.")
+	})
 	t.Run("a failed rollout is no plain cancellation", func(t *testing.T) {
 		b := newCLITest(t)
 		b.runAndExpectExitCode(0, "announce", "--service", "checkout", "--version", "2.4.0", "--step", "failed", "--output", "json")
