@@ -198,7 +198,7 @@ func applyAmendment(l *Lane, e Entry) {
 	}
 	if l.isLateMark(d, e.At) { // or its next delivery would be a new deployment
 		l.RecentlyNotedEvents = appendAndKeepRecent(l.RecentlyNotedEvents, toSeenDeploymentEvent(d))
-		l.lateMarkedVersions = appendAndKeepRecent(l.lateMarkedVersions, d.Version)
+		l.lateMarks = appendAndKeepRecent(l.lateMarks, lateMark{d.Version, e.At})
 	}
 	if l.addsMark(d) {
 		l.Ledger = l.ledgerWithMark(d, e.At)

@@ -139,7 +139,7 @@ func (l *Lane) replaceWatchAndClearTransientState(w *Watch) {
 	l.DamageReason, l.WasDamageReported = "", false
 	l.refusedLateOrders = nil
 	l.contradictedFields = nil
-	l.lateMarkedVersions = nil
+	l.lateMarks = nil
 }
 
 func applyNoteToLane(l *Lane, e Entry) {

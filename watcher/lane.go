@@ -38,7 +38,7 @@ type Lane struct {
 	refusedCandidateVotes        []RefusedVote          // since then, or since people were last asked to approve
 	refusedLateOrders            []RefusedVote          // since the last watch closed
 	contradictedFields           []string               // of events; people were told of them since the last watch opened or closed
-	lateMarkedVersions           []string               // since then; another event with the mark only repeats it
+	lateMarks                    []lateMark             // since the last watch opened or closed
 }
 
 // Watch observes one deployment. It is the fold of the entries since its `opened` entry.

@@ -16,6 +16,19 @@ import (
 // maxMarkDelay is how long after a version has left that its pipeline may still be running. Later, its event is a new deployment.
 const maxMarkDelay = time.Hour
 
+// maxMarkRepeatDelay covers a step of a pipeline that runs again. Later, the same event may mean that people have gone back.
+const maxMarkRepeatDelay = 5 * time.Minute
+
+// lateMark is an event that only marked a version, although it looked like a new deployment.
+type lateMark struct {
+	version string
+	at      time.Time
+}
+
+func (l Lane) repeatsLateMark(version string, now time.Time) bool {
+	return slices.ContainsFunc(l.lateMarks, func(m lateMark) bool { return m.version == version && now.Sub(m.at) <= maxMarkRepeatDelay })
+}
+
 func (l Ledger) hasRollbackFloor(version string) bool {
 	return slices.ContainsFunc(l.rollbackFloorHistory(), func(f RollbackFloor) bool { return f.Version == version })
 }
@@ -49,20 +62,13 @@ func (l Lane) isLateMark(d rules.Deployment, now time.Time) bool {
 	if past.Outcome == OutcomeRolledBack {
 		return slices.Contains(l.Ledger.QuarantinedVersions, d.Version) && now.Sub(past.RolledBackAt) <= maxMarkDelay
 	}
-	if slices.Contains(l.lateMarkedVersions, d.Version) {
+	if l.repeatsLateMark(d.Version, now) {
 		return true
 	}
-	isRecent := l.Ledger.wasReplacedSince(past, now.Add(-maxMarkDelay)) || past.AttemptedRollbackTarget != ""
+	next, hasNext := findFirst(l.Ledger.PastWatches, func(p PastWatch) bool { return p.WatchSeq > past.WatchSeq })
+	isNextRecent := hasNext && now.Sub(next.OpenedAt) <= maxMarkDelay
+	isRecent := isNextRecent || d.Version == l.Ledger.ReplacedVersion || past.AttemptedRollbackTarget != ""
 	return isRecent && l.addsMark(d)
-}
-
-// wasReplacedSince takes the last watch of a version. The live version must be no older than since.
-func (l Ledger) wasReplacedSince(past PastWatch, since time.Time) bool {
-	next, hasNext := findFirst(l.PastWatches, func(p PastWatch) bool { return p.WatchSeq > past.WatchSeq })
-	if hasNext && !next.OpenedAt.Before(since) {
-		return true
-	}
-	return past.Version == l.ReplacedVersion
 }
 
 // ledgerWithMark dates the floor by the deployment, and not by its mark. What was deployed since stays a rollback target.
