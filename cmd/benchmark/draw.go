@@ -49,6 +49,14 @@ func measureRetellings(pattern *regexp.Regexp) error {
 	return outputReport("retellings", draw.FormatRetellingsReport(results))
 }
 
+func measureHistories(pattern *regexp.Regexp) error {
+	results, err := judgeMatchingDays(pattern, firstSeed.or(publishedHistoriesSeed), chooseSeedCount(400), draw.NewHistory, draw.History.Judge)
+	if err != nil {
+		return err
+	}
+	return outputReport("histories", draw.FormatHistoriesReport(results))
+}
+
 func judgeMatchingDays[D fmt.Stringer, R judged](pattern *regexp.Regexp, first uint64, count int, drawDays func(seed uint64) D, judge func(D, context.Context, string) (R, error)) ([]R, error) {
 	var chosen []D
 	for i := range count {

@@ -14,6 +14,7 @@ const (
 	publishedDaysSeed       = 1_400_000
 	publishedAftermathSeed  = 1_500_000
 	publishedRetellingsSeed = 1_600_000
+	publishedHistoriesSeed  = 1_700_000
 	publishedControlsSeed   = 8_100_000
 )
 

@@ -63,6 +63,25 @@ func (ts tallies) add(c claim, isWrong bool) {
 	ts[c] = t
 }
 
+func (ts tallies) describeBroken(all []claim) string {
+	var broken []string
+	for _, c := range all {
+		if ts[c].yes > 0 {
+			broken = append(broken, string(c))
+		}
+	}
+	return strings.Join(broken, "; ")
+}
+
+func (ts tallies) format(all []claim) string {
+	var table strings.Builder
+	table.WriteString("| what | measured |\n|---|---|\n")
+	for _, c := range all {
+		fmt.Fprintf(&table, "| %s | %s |\n", c, ts[c])
+	}
+	return table.String()
+}
+
 func (r AftermathResult) String() string {
 	return fmt.Sprintf("%s: story=%s %s [%s]", cmp.Or(r.Mistake(), "right"), r.story, r.days, strings.Join(r.notes, "; "))
 }
@@ -71,13 +90,7 @@ func (r AftermathResult) String() string {
 func (r AftermathResult) Mistake() string {
 	counted := tallies{}
 	r.count(counted)
-	var broken []string
-	for _, c := range claims {
-		if counted[c].yes > 0 {
-			broken = append(broken, string(c))
-		}
-	}
-	return strings.Join(broken, "; ")
+	return counted.describeBroken(claims)
 }
 
 func (r AftermathResult) isHarm(t trouble) bool {
@@ -196,10 +209,5 @@ func FormatAftermathReport(all []AftermathResult) string {
 	for _, r := range all {
 		r.count(counted)
 	}
-	var page strings.Builder
-	fmt.Fprintf(&page, "# After the decision (seeds %d to %d)\n\n| what | measured |\n|---|---|\n", all[0].days.seed, all[len(all)-1].days.seed)
-	for _, c := range claims {
-		fmt.Fprintf(&page, "| %s | %s |\n", c, counted[c])
-	}
-	return page.String()
+	return fmt.Sprintf("# After the decision (seeds %d to %d)\n\n", all[0].days.seed, all[len(all)-1].days.seed) + counted.format(claims)
 }

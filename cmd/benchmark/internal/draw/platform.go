@@ -27,6 +27,17 @@ type platform struct {
 	current  version   // what the tool was told to run last
 	// restored has the version that each rollback brought back, by its key.
 	restored map[string]string
+	mishap   mishap
+}
+
+// mishap is what goes wrong with a rollback. Its executor reports success all the same.
+type mishap struct {
+	// gap is how long no instance serves before those of the target do.
+	gap int
+	// failing is the share of the target's requests that fail, as after a migration.
+	failing float64
+	// hangs is how much longer than the rollout the executor runs.
+	hangs int
 }
 
 func newPlatform(d Days, t telling) *platform {
@@ -42,14 +53,47 @@ func newPlatform(d Days, t telling) *platform {
 	return p
 }
 
-func (p *platform) deploy(v version) {
+// deploy returns the events that a tool would send.
+func (p *platform) deploy(v version) (events []rules.Deployment) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.world.release(v, p.now())
-	p.world.events = nil // the telling has its own
+	events, p.world.events = p.world.events, nil
 	p.released = append(p.released, v)
 	p.current = v
 	clear(p.restored)
+	return events
+}
+
+// revert goes back as a platform does by itself, without an event.
+func (p *platform) revert(to version) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.current = to
+	p.world.rollBack(to, p.now(), twist{})
+}
+
+// addBeside starts one instance of a version, and leaves the others running.
+func (p *platform) addBeside(v version) *instance {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.released = append(p.released, v)
+	p.current = v
+	p.world.announce(watched, rules.DeploymentFinished, p.now())
+	return p.world.addInstance(watched, v.name, p.now()+tick, p.world.service.startTime)
+}
+
+func (m mishap) apply(w *liveWorld, target version, now int) {
+	if m.failing > 0 {
+		w.harm(watched, span{now, forever}, trouble{failing: m.failing}, func(f *flow) bool { return f.version == target.name })
+	}
+	if m.gap == 0 {
+		return
+	}
+	for _, i := range w.rollout.fresh {
+		i.down[0].until += m.gap
+		i.routed.from += m.gap
+	}
 }
 
 // NewExecutor implements actions.ExecutorFactory. The executor learns only what to deploy.
@@ -80,6 +124,7 @@ func (d deployer) Rollback(_ context.Context, key string) error {
 	d.current = d.released[i]
 	d.restored[key] = d.current.name
 	d.world.rollBack(d.current, d.now(), twist{})
+	d.mishap.apply(d.world, d.current, d.now())
 	return nil
 }
 
