@@ -148,7 +148,7 @@ func newAcceptanceEntry(l Lane, in LaneInput) (Entry, bool) {
 		if w == nil {
 			e.Plan = ended.Plan
 		}
-		if a.State == acceptance.Agreed && l.Ledger.LiveVersion != a.Version {
+		if a.State == acceptance.Agreed && l.Ledger.expectedVersion() != a.Version {
 			e.Text += " It can be deployed again."
 		}
 	}
@@ -178,7 +178,7 @@ func applyAcceptanceToLane(l *Lane, e Entry) {
 	case past.Outcome != OutcomeRolledBack || past.BreachedRuleName != a.Rule || past.IsFalseAlarm:
 	case a.State == acceptance.Agreed:
 		l.Ledger = l.Ledger.withoutSuspicion(a.Version)
-	case a.State == acceptance.TakenBack && l.Ledger.LiveVersion != a.Version:
+	case a.State == acceptance.TakenBack && l.Ledger.expectedVersion() != a.Version:
 		l.Ledger = l.Ledger.withQuarantinedVersion(a.Version)
 	}
 	newOpenWatchApplier(func(w *Watch, _ Entry) {

@@ -10,6 +10,7 @@ import (
 	"github.com/bakewatch/bakewatch/internal/deployed"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher/internal/controlduty"
+	"github.com/bakewatch/bakewatch/watcher/internal/history"
 	"github.com/bakewatch/bakewatch/watcher/internal/lapse"
 )
 
@@ -95,7 +96,7 @@ func newOpenWatchApplier(apply func(*Watch, Entry)) func(*Lane, Entry) {
 
 func applyWatchOpened(l *Lane, e Entry) {
 	if e.Ledger != nil {
-		l.Ledger = *e.Ledger
+		l.Ledger = e.Ledger.withRowsDerived()
 	}
 	if image := e.Deployment.Image; image != "" {
 		l.Ledger.Image = image
@@ -127,7 +128,7 @@ func applyWatchOpened(l *Lane, e Entry) {
 
 func applyWatchClosed(l *Lane, e Entry) {
 	if e.Ledger != nil {
-		l.Ledger = *e.Ledger
+		l.Ledger = e.Ledger.withRowsDerived()
 	}
 	l.replaceWatchAndClearTransientState(nil)
 }
@@ -151,7 +152,7 @@ func applyNoteToLane(l *Lane, e Entry) {
 		l.RecentlyNotedEvents = appendAndKeepRecent(l.RecentlyNotedEvents, toSeenDeploymentEvent(*e.Deployment))
 	}
 	if e.NoteTopic == NoteTopicNoPlan {
-		l.Ledger, l.DamageReason = l.Ledger.withUnwatchedDeploymentApplied(*e.Deployment), ""
+		l.Ledger, l.DamageReason = l.Ledger.withDeploymentApplied(*e.Deployment, history.Event).withUnclearLiveVersion(), ""
 	}
 	if e.NoteTopic == NoteTopicFalseAlarm {
 		l.Ledger = l.Ledger.withFalseAlarmAndQuarantineEnded(e.NotedEndedWatchSeq)
@@ -355,13 +356,12 @@ func applyRollbackEnd(l *Lane, e Entry) {
 	applyMissedStepToLane(l, e)
 	applyProposalToLane(l, e)
 	if w := l.OpenWatch; w != nil && w.RollbackIntent != nil && w.HasRollbackOrFallbackSucceeded() && !w.RollbackIntent.RunsFallbackInsteadOfRollback {
-		// The time of the intent counts: what went live after it is newer than the target.
-		l.Ledger = l.Ledger.withRollbackApplied(w.RollbackIntent.Subject, w.RollbackIntendedAt)
+		l.Ledger = l.Ledger.withRollbackApplied(w.RollbackIntent.Subject, w.RollbackIntendedAt, e.At)
 		if w.goesBackHealthy() && !w.WasRolledBackBefore { // the next release may bring it again, as a new version
 			l.Ledger = l.Ledger.withoutSuspicion(w.Deployment.Version).withoutTarget(w.Deployment.Version)
 		}
 		if w.RollbackUndoneText != "" {
-			l.Ledger = l.Ledger.withRollbackUndone(l.newestWatch(e.At), w.RollbackUndoneText)
+			l.Ledger = l.Ledger.withRollbackUndone(l.newestWatch(e.At), w.RollbackUndoneText, e.At)
 		}
 	}
 }

@@ -35,7 +35,7 @@ func applyDeploymentStep(l *Lane, e Entry) {
 		}
 	})(l, e)
 	if w := l.OpenWatch; w != nil && w.RollbackDecision == nil && e.Deployment.Step == rules.DeploymentRolledBackToVersion && w.Deployment.Version == e.Deployment.Version {
-		l.Ledger = l.Ledger.withQuarantinedVersion(l.Ledger.ReplacedVersion)
+		l.Ledger = l.Ledger.withQuarantinedVersion(l.Ledger.predecessor())
 		newOpenWatchApplier(func(w *Watch, _ Entry) { w.RollbackTarget = l.Ledger.rollbackTarget(w.Deployment, *w.Plan) })(l, e)
 	}
 	if w := l.OpenWatch; w != nil && w.Deployment.Version == e.Deployment.Version {

@@ -80,7 +80,7 @@ func (w *Watch) describeMissingSync() string {
 // newUnsyncedWatchClosedEntry counts the bad version as live, as after any unknown result. It stays quarantined.
 func (l Lane) newUnsyncedWatchClosedEntry(now time.Time) Entry {
 	e := l.newWatchClosedEntry(now, OutcomeRollbackResultUnknown, l.OpenWatch.describeMissingSync())
-	e.Ledger.LiveVersion, e.Ledger.IsLiveVersionUnwatched = l.OpenWatch.Deployment.Version, true
+	e.Ledger = new(e.Ledger.withVersionBack(l.OpenWatch.Deployment.Version, l.OpenWatch.RollbackEndedAt).withUnclearLiveVersion())
 	return e
 }
 

@@ -75,9 +75,9 @@ func (l Lane) newPassEntry(in LaneInput, text string) Entry {
 
 // describeWhyNoPass is for a version that no rule objects to. Their past may be all harm, if that has lasted for a day.
 func (l Lane) describeWhyNoPass(in LaneInput) string {
-	before, _ := l.Ledger.recordOf(tenure{version: l.Ledger.ReplacedVersion})
+	before, _ := l.Ledger.recordOf(tenure{version: l.Ledger.predecessor()})
 	if before.IsUnhealthy() && before.Last.GoesOnIn(in.Serving.Version) && len(AcceptedCeilings(l.OpenWatch)) == 0 {
-		return fmt.Sprintf("It still has the trouble of %s: %s", l.Ledger.ReplacedVersion, before.Last)
+		return fmt.Sprintf("It still has the trouble of %s: %s", l.Ledger.predecessor(), before.Last)
 	}
 	return in.EvaluationRound.WhyNoPass
 }

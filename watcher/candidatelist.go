@@ -151,7 +151,7 @@ func (l Lane) withCandidates(e Entry) Entry {
 	}
 	for _, c := range l.Candidates {
 		isInEntry := e.Candidate != nil && e.Candidate.Deployment.Version == c.Deployment.Version
-		isReplaced := e.Kind == EntryWatchOpened && rules.IsSameVersion(c.Deployment.Version, l.Ledger.LiveVersion)
+		isReplaced := e.Kind == EntryWatchOpened && rules.IsSameVersion(c.Deployment.Version, l.Ledger.expectedVersion())
 		isRolledBack := w != nil && w.RollbackDecision != nil && rules.IsSameVersion(c.Deployment.Version, w.Deployment.Version)
 		if !isInEntry && !isReplaced && !isRolledBack && e.At.Sub(c.ChangedAt) < maxCandidateIdleTime {
 			e.OtherCandidates = append(e.OtherCandidates, c)

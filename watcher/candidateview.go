@@ -24,7 +24,7 @@ type PendingApproval struct {
 // without it waits only while it is watched, for a gate between its stages.
 func (l Lane) ListPendingApprovals() (pending []PendingApproval) {
 	for _, c := range l.Candidates {
-		isReleased := l.OpenWatch == nil && rules.IsSameVersion(c.Deployment.Version, l.Ledger.LiveVersion)
+		isReleased := l.OpenWatch == nil && rules.IsSameVersion(c.Deployment.Version, l.Ledger.expectedVersion())
 		if a, ok := c.FindUnapproved(); ok && !isReleased {
 			pending = append(pending, PendingApproval{c.Seq, c.Deployment.Version, a})
 		}

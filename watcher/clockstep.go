@@ -45,6 +45,7 @@ func (l Lane) newUndoCheckClockStepNote(in LaneInput) (Entry, bool) {
 }
 
 func (l Ledger) withClockStep(by time.Duration) Ledger {
+	l = l.withHistory(l.History().WithClockStep(min(by, 0)))
 	shiftTimes(min(by, 0), &l.LiveSince)
 	if i := len(l.PastWatches) - 1; i >= 0 {
 		l.PastWatches = slices.Clone(l.PastWatches)

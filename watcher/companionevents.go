@@ -36,7 +36,7 @@ func (l Ledger) companionsThatOutlast(d rules.Deployment) []string {
 
 // isKnownCompanion is also true for a sidecar's new tag, if the service's own image is beyond doubt.
 func (l Lane) isKnownCompanion(d rules.Deployment) bool {
-	isOtherImage := rankDeployedName(d) == rankOtherImage && l.Ledger.imageOf(l.Ledger.LiveVersion) == d.Service
+	isOtherImage := rankDeployedName(d) == rankOtherImage && l.Ledger.imageOf(l.Ledger.expectedVersion()) == d.Service
 	return !d.ShouldWatchAgain && d.Step != rules.DeploymentRolledBackToVersion && slices.ContainsFunc(l.Ledger.CompanionNames, func(name string) bool {
 		return name == companionName(d) || isOtherImage && strings.HasPrefix(name, parseDeployedName(d).Image+" ")
 	})

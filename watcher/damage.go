@@ -64,7 +64,7 @@ func (l Ledger) withDoubtEndedBy(passed *Watch) Ledger {
 	if l.DamagedEntrySeq == 0 || isFromBackup {
 		return l
 	}
-	l.HealthyVersions = nil // a lost floor or quarantine may apply to them
+	l = l.withHistory(l.History().WithoutTrust())
 	l.TrustedFromSeq = passed.Seq
 	l.DamagedEntrySeq, l.RestoredAt = 0, time.Time{}
 	return l

@@ -76,7 +76,7 @@ func (l Lane) newEntryAfterFailedRollout(d rules.Deployment, now time.Time) (Ent
 	case d.Version == w.Deployment.Version:
 		isNew := !slices.ContainsFunc(w.SeenDeploymentEvents, func(seen SeenDeploymentEvent) bool { return seen.EventID == d.EventID })
 		return l.newFailedRolloutClosedEntry(now, OutcomeCancelled, "It tries again."), isNew && w.hasRecordedEvent(d)
-	case d.Version == cmp.Or(w.Deployment.PreviousVersion, l.Ledger.ReplacedVersion):
+	case d.Version == cmp.Or(w.Deployment.PreviousVersion, l.Ledger.predecessor()):
 		return l.newFailedRolloutClosedEntry(now, OutcomeCancelled, "It goes back to "+d.Version+", so Bakewatch rolls nothing back."), true
 	}
 	return Entry{}, false
@@ -105,7 +105,7 @@ func (l Lane) newFailedRolloutEndEntry(in LaneInput) (Entry, bool) {
 	})
 	if l.isEarlierVersionBack(in) && in.LiveVersion.isSteadyFor(lateRolloutGracePeriod) && !stillServes {
 		e := l.newFailedRolloutClosedEntry(in.Now, OutcomeCancelled, "The executor sees "+in.LiveVersion.Version+" live, so Bakewatch rolls nothing back.")
-		e.Ledger.LiveVersion = in.LiveVersion.Version
+		e.Ledger = new(e.Ledger.withVersionBack(in.LiveVersion.Version, in.Now))
 		return e, true
 	}
 	endsAt := w.failedRolloutEndsAt()

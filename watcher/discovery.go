@@ -7,6 +7,7 @@ import (
 
 	"github.com/bakewatch/bakewatch/internal/judge/serving"
 	"github.com/bakewatch/bakewatch/rules"
+	"github.com/bakewatch/bakewatch/watcher/internal/history"
 )
 
 // Discovery is a release that appeared in Prometheus.
@@ -20,19 +21,19 @@ type Discovery struct {
 
 // ExplainsDiscovery reports whether the lane knows the version, or may know it under another name.
 func (l Lane) ExplainsDiscovery(found Discovery) bool {
-	live := l.Ledger.LiveVersion
+	live := l.Ledger.expectedVersion()
 	return len(l.versionsCalled(found.Label)) > 0 ||
 		live != "" && !l.isVersionSeen(found.AllVersions, live) && l.didAppearWithDeployment(found.SeenVersion)
 }
 
 // IsUnannounced reports whether the version was discovered, and no event has named it since.
 func (l Ledger) IsUnannounced(version string) bool {
-	return slices.Contains(l.UnannouncedVersions, version)
+	return l.History().Has(history.Unannounced, version)
 }
 
 // wasDiscovered reports whether people were told of the version, in any spelling.
 func (l Ledger) wasDiscovered(name string) bool {
-	return slices.ContainsFunc(l.UnannouncedVersions, func(label string) bool { return rules.IsSameVersion(name, label) })
+	return slices.ContainsFunc(l.History().List(history.Unannounced), func(label string) bool { return rules.IsSameVersion(name, label) })
 }
 
 // newDiscoveryEntry watches a version that wasn't announced, or tells of it once.
@@ -57,7 +58,7 @@ func (l Lane) newDiscoveryEntry(in LaneInput) (Entry, bool) {
 	if w == nil {
 		e.Plan = found.Plan
 	}
-	return e, !l.Ledger.wasDiscovered(found.Label) && !rules.IsSameVersion(found.Label, l.Ledger.LiveMismatch.LiveVersion)
+	return e, !l.Ledger.wasDiscovered(found.Label) && !rules.IsSameVersion(found.Label, l.Ledger.History().Disputed().Version)
 }
 
 func (l Lane) newDiscoveredWatchEntry(found Discovery, in LaneInput) Entry {
@@ -65,11 +66,11 @@ func (l Lane) newDiscoveredWatchEntry(found Discovery, in LaneInput) Entry {
 		EventID: fmt.Sprintf("discovered-%s-%d", l.ID.Service, found.FirstSeenAt.Unix()), Service: l.ID.Service, Environment: l.ID.Environment,
 		Version: found.Label, Step: rules.DeploymentFinished, Strategy: rules.StrategyRolling, OccurredAt: found.FirstSeenAt,
 	}
-	if !l.isVersionSeen(found.AllVersions, l.Ledger.LiveVersion) {
+	if !l.isVersionSeen(found.AllVersions, l.Ledger.expectedVersion()) {
 		d.PreviousVersion = l.AnnouncedName(found.busiestOlderLabel())
 	}
-	e := l.newWatchOpenedEntry(d, planWithDiscoveryLimit(*found.Plan, l.ID), in)
-	e.DiscoveredVersion, e.Ledger.UnannouncedVersions = d.Version, withVersionLast(e.Ledger.UnannouncedVersions, d.Version)
+	e := l.newWatchOpenedEntryKnownBy(history.Label, d, planWithDiscoveryLimit(*found.Plan, l.ID), in)
+	e.DiscoveredVersion, e.Ledger = d.Version, new(e.Ledger.withMark(history.Unannounced, d.Version))
 	if l.Ledger.wasDiscovered(d.Version) {
 		e.StepReachedAt = in.Now // it has waited for another watch, and still gets a whole bake
 	}

@@ -11,6 +11,7 @@ import (
 
 	"github.com/bakewatch/bakewatch/internal/deployed"
 	"github.com/bakewatch/bakewatch/rules"
+	"github.com/bakewatch/bakewatch/watcher/internal/history"
 )
 
 // newEntryInResponseToDeploymentEvent decides what a deployment event means: a repeat, a step of the
@@ -108,10 +109,10 @@ func (l Lane) isDuplicateEvent(d rules.Deployment) bool {
 		return true
 	case w != nil && w.hasRecordedEvent(d), l.hasPastWatchOpenedByEvent(d) && (w == nil || !w.isIntendedRollbackTarget(d.Version)):
 		return true
-	case w != nil || d.Step == rules.DeploymentCancelled || d.ShouldWatchAgain || l.Ledger.IsLiveVersionUnwatched || l.Ledger.IsUnannounced(d.Version):
+	case w != nil || d.Step == rules.DeploymentCancelled || d.ShouldWatchAgain || l.Ledger.History().Expected().IsUnwatched || l.Ledger.IsUnannounced(d.Version):
 		return false
 	}
-	return d.Version == l.Ledger.LiveVersion
+	return d.Version == l.Ledger.expectedVersion()
 }
 
 // hasPastWatchOpenedByEvent reports whether this event opened a past watch.
@@ -147,7 +148,7 @@ func (l Lane) isOutdatedEvent(d rules.Deployment, now time.Time) bool {
 	if w := l.OpenWatch; w != nil && w.WaitingDeploymentEntry != nil && d.Version != l.newestDeployedVersion() && d.OccurredAt.Before(w.WaitingDeploymentEntry.Deployment.OccurredAt) {
 		return true
 	}
-	return d.OccurredAt.Before(l.Ledger.LiveSince) && d.Version != l.Ledger.LiveVersion
+	return d.OccurredAt.Before(l.Ledger.LiveSince) && d.Version != l.Ledger.expectedVersion()
 }
 
 // newestDeployedVersion returns the version that was deployed last.
@@ -155,7 +156,7 @@ func (l Lane) newestDeployedVersion() string {
 	if l.OpenWatch != nil && l.OpenWatch.WaitingDeploymentEntry != nil {
 		return l.OpenWatch.WaitingDeploymentEntry.Deployment.Version
 	}
-	return l.Ledger.LiveVersion
+	return l.Ledger.expectedVersion()
 }
 
 func newEventNote(topic NoteTopic, d rules.Deployment, text string) Entry {
@@ -164,6 +165,10 @@ func newEventNote(topic NoteTopic, d rules.Deployment, text string) Entry {
 
 // newWatchOpenedEntry opens a watch. The same entry ends the lane's open watch, if there is one.
 func (l Lane) newWatchOpenedEntry(d rules.Deployment, plan *rules.Plan, in LaneInput) Entry {
+	return l.newWatchOpenedEntryKnownBy(history.Event, d, plan, in)
+}
+
+func (l Lane) newWatchOpenedEntryKnownBy(by history.Witness, d rules.Deployment, plan *rules.Plan, in LaneInput) Entry {
 	if d.Strategy == rules.StrategyFeatureToggle {
 		plan = planForFlag(plan)
 	}
@@ -171,7 +176,7 @@ func (l Lane) newWatchOpenedEntry(d rules.Deployment, plan *rules.Plan, in LaneI
 	d = l.withKnownMark(d)
 	ledger, e := l.Ledger, Entry{Kind: EntryWatchOpened, Deployment: &d, Plan: planForJournal(*plan, d)}
 	if d.PreviousVersion == "" {
-		d.PreviousVersion = ledger.LiveVersion
+		d.PreviousVersion = ledger.findReplacedBy(d)
 	}
 	if d.OccurredAt.IsZero() || d.OccurredAt.After(in.Now) {
 		d.OccurredAt = in.Now // a clock that is ahead must not make later events look old
@@ -184,12 +189,12 @@ func (l Lane) newWatchOpenedEntry(d rules.Deployment, plan *rules.Plan, in LaneI
 		}
 	}
 	e.IsRollbackDeployment = d.Step == rules.DeploymentRolledBackToVersion || ledger.isReturnByPeople(d)
-	if d.Version != ledger.LiveVersion && (d.Step == rules.DeploymentRolledBackToVersion || ledger.isTargetOfLastUnconfirmedRollback(d.Version)) {
-		ledger = ledger.withQuarantinedVersion(ledger.LiveVersion)
+	if d.Version != ledger.expectedVersion() && (d.Step == rules.DeploymentRolledBackToVersion || ledger.isTargetOfLastUnconfirmedRollback(d.Version)) {
+		ledger = ledger.withQuarantinedVersion(ledger.expectedVersion())
 	}
-	ledger = ledger.withDeploymentApplied(d).withoutQuarantinedLabels().withoutTargetFixedBy(d)
+	ledger = ledger.withDeploymentApplied(d, by).withoutQuarantinedLabels().withoutTargetFixedBy(d)
 	if ledger.trustsPreviousVersion(d) {
-		ledger.ServedVersion = d.PreviousVersion
+		ledger = ledger.withServedPredecessor(d.PreviousVersion, history.NextOne)
 	}
 	e.Ledger = &ledger
 	return e
@@ -201,7 +206,7 @@ const mayHaveMigratedText = " It may have made its irreversible change, so Bakew
 func (l Lane) ledgerWithoutDeployment() Ledger {
 	ledger := l.Ledger.withDeploymentCancelled(l.OpenWatch.Deployment)
 	if l.OpenWatch.IsRollbackDeployment { // people stay with the version that they wanted to leave
-		return ledger.withTrustRestored(l.Ledger.ReplacedVersion)
+		return ledger.withTrustRestored(l.Ledger.predecessor())
 	}
 	return ledger
 }

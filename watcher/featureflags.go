@@ -29,7 +29,7 @@ func (l Ledger) flagRollbackTarget(d rules.Deployment, rollback rules.RollbackSp
 		return authority.RollbackTarget{MissingReason: "The flag is off already, and Bakewatch never switches a flag on."}
 	}
 	target := authority.RollbackTarget{Version: flagOff}
-	if len(rollback.DeploymentStrategies) == 0 && !slices.Contains(l.HealthyVersions, flagOff) {
+	if len(rollback.DeploymentStrategies) == 0 && !l.isHealthy(flagOff) {
 		// An executor that knows no flags would deploy a version called "off".
 		target.DoubtReason = `The plan doesn't say that its executor can switch flags ("feature-toggle" in strategies of [[rollback]]).`
 	}

@@ -25,7 +25,7 @@ func FindMatterToFollowUp(l *Lane, now time.Time) followup.Matter {
 	}
 	last := &l.Ledger.PastWatches[len(l.Ledger.PastWatches)-1]
 	age := now.Sub(last.ClosedAt)
-	isBack := last.Outcome == OutcomeRolledBack && last.AttemptedRollbackTarget == l.Ledger.LiveVersion
+	isBack := last.Outcome == OutcomeRolledBack && last.AttemptedRollbackTarget == l.Ledger.expectedVersion()
 	wasUnjudged := last.Outcome == OutcomeUndecided && last.BreachedRuleName == "" && !last.Record.IsUnhealthy()
 	switch {
 	case age > followup.MaxAge:
@@ -48,7 +48,7 @@ func NewFollowUpQuestion(l *Lane, plan *rules.Plan) target.Question {
 		Record:     target.Record{DeployedAt: cmp.Or(last.RolledBackAt, last.ClosedAt), At: last.ClosedAt},
 		From:       last.ClosedAt,
 		UsualUntil: rules.PeriodAroundDeployment(deployedAt).From,
-		Accepted:   l.Ledger.acceptedLevels(rules.Deployment{Version: l.Ledger.LiveVersion, OccurredAt: last.ClosedAt}, plan),
+		Accepted:   l.Ledger.acceptedLevels(rules.Deployment{Version: l.Ledger.expectedVersion(), OccurredAt: last.ClosedAt}, plan),
 	}
 	if restored, _ := l.Ledger.recordOf(tenure{version: last.AttemptedRollbackTarget}); restored.Last.IsOpen() {
 		q.UsualUntil = restored.Last.From

@@ -4,10 +4,10 @@ import (
 	"slices"
 
 	"github.com/bakewatch/bakewatch/rules"
+	"github.com/bakewatch/bakewatch/watcher/internal/history"
 )
 
-// maxRememberedVersions limits each of the ledger's lists of versions. A team that deploys every 20 minutes can go
-// back to any healthy version of the last day.
+// maxRememberedVersions limits each of the ledger's lists of versions.
 const maxRememberedVersions = 100
 
 // withVersionLast moves or appends the version to the end of the list. It ignores an empty one.
@@ -25,48 +25,41 @@ func withoutVersion(list []string, version string) []string {
 
 // isSuspect reports whether the version was rolled back here, or people went back from it, and it hasn't passed since.
 func (l Ledger) isSuspect(version string) bool {
-	return slices.Contains(l.QuarantinedVersions, version) || slices.Contains(l.ManuallyRevertedVersions, version) || l.badVersionCalled(version) != ""
+	return slices.Contains(l.QuarantinedVersions, version) || l.History().Has(history.Left, version) || l.badVersionCalled(version) != ""
 }
 
 // isReturnByPeople reports whether people go back by deploying the version, whatever the event says: it was healthy
 // here before, however long ago, or it undoes the last deployment and isn't known to be bad. A feature flag is switched on and
 // off as a matter of course, so there it is a return only if the live state is neither off nor known to be healthy.
 func (l Ledger) isReturnByPeople(d rules.Deployment) bool {
-	version := d.Version
-	if d.FeatureFlag != "" && (isFlagOff(l.LiveVersion) || slices.Contains(l.HealthyVersions, l.LiveVersion) && !l.isSuspect(l.LiveVersion)) {
+	version, live := d.Version, l.expectedVersion()
+	if d.FeatureFlag != "" && (isFlagOff(live) || l.isHealthy(live) && !l.isSuspect(live)) {
 		return false
 	}
-	wasHealthy := slices.Contains(l.HealthyVersions, version) && !slices.Contains(l.QuarantinedVersions, version)
-	undoesLastDeployment := version == l.ReplacedVersion && !l.isSuspect(version) && !l.DidLastWatchOfVersionEndBadly(version)
+	wasHealthy := l.isHealthy(version) && !slices.Contains(l.QuarantinedVersions, version)
+	undoesLastDeployment := version == l.predecessor() && !l.isSuspect(version) && !l.DidLastWatchOfVersionEndBadly(version)
 	record, hasRecord := l.recordOf(tenure{version: version})
 	wasFit := hasRecord && !record.At.IsZero() && l.describeVersion(tenure{version: version}, d).IsFit()
-	return version != l.LiveVersion && (wasHealthy || wasFit || undoesLastDeployment)
-}
-
-func (l Ledger) withManuallyRevertedVersion(version string) Ledger {
-	l.ManuallyRevertedVersions = withVersionLast(l.ManuallyRevertedVersions, version)
-	return l
+	return version != live && (wasHealthy || wasFit || undoesLastDeployment)
 }
 
 // withTrustRestored is for a version that people chose again. If it was healthy before, it becomes the best rollback
 // target.
 func (l Ledger) withTrustRestored(version string) Ledger {
-	l.ManuallyRevertedVersions = withoutVersion(l.ManuallyRevertedVersions, version)
-	if slices.Contains(l.HealthyVersions, version) {
-		l.HealthyVersions = withVersionLast(l.HealthyVersions, version)
+	l = l.withoutMark(history.Left, version)
+	if l.isHealthy(version) {
+		l = l.withMark(history.Healthy, version)
 	}
 	return l
 }
 
 // withoutSuspicion ends the version's quarantine.
 func (l Ledger) withoutSuspicion(version string) Ledger {
-	l.QuarantinedVersions, l.ManuallyRevertedVersions = withoutVersion(l.QuarantinedVersions, version), withoutVersion(l.ManuallyRevertedVersions, version)
-	return l
+	l.QuarantinedVersions = withoutVersion(l.QuarantinedVersions, version)
+	return l.withoutMark(history.Left, version)
 }
 
 // withPassedVersion makes a version that passed a whole watch the best rollback target. That ends its quarantine.
 func (l Ledger) withPassedVersion(version string) Ledger {
-	l = l.withoutSuspicion(version)
-	l.HealthyVersions = withVersionLast(l.HealthyVersions, version)
-	return l
+	return l.withoutSuspicion(version).withMark(history.Healthy, version)
 }

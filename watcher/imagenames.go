@@ -55,7 +55,7 @@ func (l Ledger) imageOf(version string) string {
 
 // mayNameSidecar reports whether the event's image is neither called like the service nor that of the previous version.
 func (l Lane) mayNameSidecar(d rules.Deployment) bool {
-	return rankDeployedName(d) == rankOtherImage && parseDeployedName(d).Image != l.Ledger.imageOf(l.Ledger.ReplacedVersion)
+	return rankDeployedName(d) == rankOtherImage && parseDeployedName(d).Image != l.Ledger.imageOf(l.Ledger.predecessor())
 }
 
 // doubtTargetOfOtherImage is for a lane that once took a sidecar's version for the service's.

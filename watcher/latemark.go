@@ -9,6 +9,7 @@ import (
 	"github.com/bakewatch/bakewatch/actions/authority"
 	"github.com/bakewatch/bakewatch/internal/deployed"
 	"github.com/bakewatch/bakewatch/rules"
+	"github.com/bakewatch/bakewatch/watcher/internal/history"
 )
 
 // This file has what follows when a deployment is called irreversible after its first event.
@@ -67,7 +68,7 @@ func (l Lane) isLateMark(d rules.Deployment, now time.Time) bool {
 	}
 	next, hasNext := findFirst(l.Ledger.PastWatches, func(p PastWatch) bool { return p.WatchSeq > past.WatchSeq })
 	isNextRecent := hasNext && now.Sub(next.OpenedAt) <= maxMarkDelay
-	isRecent := isNextRecent || d.Version == l.Ledger.ReplacedVersion || past.AttemptedRollbackTarget != ""
+	isRecent := isNextRecent || d.Version == l.Ledger.predecessor() || past.AttemptedRollbackTarget != ""
 	return isRecent && l.addsMark(d)
 }
 
@@ -98,7 +99,7 @@ func (l Lane) newMarkNote(d rules.Deployment, now time.Time) Entry {
 		e.NoteTopic = deployed.MarkedTooLate
 		e.Text = fmt.Sprintf("%s can't be undone, but %s. Bakewatch has only learned that now. Check your data, and which version is live.", d.Version, started)
 	}
-	if l.isLateMark(d, now) && d.Version != l.Ledger.LiveVersion {
+	if l.isLateMark(d, now) && d.Version != l.Ledger.expectedVersion() {
 		e.Text += " If you have deployed it again, announce it with --retry."
 	}
 	return e
@@ -128,7 +129,7 @@ func (l Lane) describeStartOfOlderCode(d rules.Deployment, now time.Time) string
 	if c := l.Ledger.Control; c != nil && isOlder(c.Version) && !c.StartedAt.Before(floor.DeployedAt) {
 		return c.Version + " was started as a control"
 	}
-	if slices.Contains(l.Ledger.ManuallyRevertedVersions, d.Version) {
+	if l.Ledger.History().Has(history.Left, d.Version) {
 		return "people have gone back from it"
 	}
 	return ""

@@ -85,9 +85,9 @@ func DescribeRefusal(err error) string {
 // without an open watch.
 func (l Lane) FindWatchToReopen() (PastWatch, error) {
 	live := l.Ledger.LastKnownLiveVersion()
-	if live != l.Ledger.LiveVersion {
+	if live != l.Ledger.expectedVersion() {
 		return PastWatch{}, fmt.Errorf("%w: %s %s was announced, but the executor last saw %s live. If that is right: %s",
-			ErrRefused, l.ID, l.Ledger.LiveVersion, live, AnnounceCommand(l.ID, live))
+			ErrRefused, l.ID, l.Ledger.expectedVersion(), live, AnnounceCommand(l.ID, live))
 	}
 	if last := l.newestWatch(time.Time{}); last.mayStillServe() && last.AttemptedRollbackTarget == live {
 		return last, nil
@@ -97,11 +97,11 @@ func (l Lane) FindWatchToReopen() (PastWatch, error) {
 			return PastWatch{}, fmt.Errorf("%w: %s %s was already rolled back to %s (watch %d), and a rollback is never itself rolled back",
 				ErrRefused, l.ID, past.Version, live, past.WatchSeq)
 		}
-		isDeployedAgain := l.Ledger.IsLiveVersionUnwatched && l.Ledger.LiveSince.After(past.ClosedAt)
+		isDeployedAgain := l.Ledger.History().Expected().IsUnwatched && l.Ledger.LiveSince.After(past.ClosedAt)
 		if past.Version != live || isDeployedAgain {
 			continue
 		}
-		if past.Outcome == OutcomeCancelled && l.Ledger.IsLiveVersionUnwatched && past.AttemptedRollbackTarget == "" {
+		if past.Outcome == OutcomeCancelled && l.Ledger.History().Expected().IsUnwatched && past.AttemptedRollbackTarget == "" {
 			return PastWatch{}, fmt.Errorf("%w: %s %s may no longer run: %s", ErrRefused, l.ID, live, past.Reason)
 		}
 		return past, nil

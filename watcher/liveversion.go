@@ -1,13 +1,13 @@
 package watcher
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"time"
 
 	"github.com/bakewatch/bakewatch/actions"
 	"github.com/bakewatch/bakewatch/rules"
+	"github.com/bakewatch/bakewatch/watcher/internal/history"
 )
 
 // How long the executor must give the same answer before people are told. A rollout may end a moment after its
@@ -51,13 +51,13 @@ type LiveVersionMismatch struct {
 // flags are switched as a matter of course, so they are checked only after a rollback.
 func (l Lane) LiveVersionCheck(now time.Time) (LiveVersionCheck, bool) {
 	w := l.OpenWatch
-	if l.SuspendedReason != "" || l.Ledger.LiveVersion == "" || w != nil && !w.expectsOneLiveVersion() && !w.HasRolloutFailed() {
+	if l.SuspendedReason != "" || l.Ledger.expectedVersion() == "" || w != nil && !w.expectsOneLiveVersion() && !w.HasRolloutFailed() {
 		return LiveVersionCheck{}, false
 	}
 	last := l.newestWatch(now)
-	check := LiveVersionCheck{ExpectedVersion: l.Ledger.LiveVersion, LooksForUndo: l.looksForUndo(last, now), Subject: actions.RollbackSubject{
+	check := LiveVersionCheck{ExpectedVersion: l.Ledger.expectedVersion(), LooksForUndo: l.looksForUndo(last, now), Subject: actions.RollbackSubject{
 		Service: l.ID.Service, Environment: l.ID.Environment, FeatureFlag: l.ID.FeatureFlag, DeploymentStrategy: string(last.Strategy), Slot: last.Slot,
-		FromVersion: last.Version, TargetVersion: l.Ledger.LiveVersion, WatchID: fmt.Sprint(last.WatchSeq), KnownConfigurations: l.knownConfigurations(),
+		FromVersion: last.Version, TargetVersion: l.Ledger.expectedVersion(), WatchID: fmt.Sprint(last.WatchSeq), KnownConfigurations: l.knownConfigurations(),
 	}}
 	return check, check.LooksForUndo || l.ID.FeatureFlag == ""
 }
@@ -81,15 +81,10 @@ func (l Lane) newestWatch(now time.Time) PastWatch {
 	return PastWatch{}
 }
 
-// LastKnownLiveVersion returns the announced version, unless people were told that another one is live.
-func (l Ledger) LastKnownLiveVersion() string {
-	return cmp.Or(l.LiveMismatch.LiveVersion, l.LiveVersion)
-}
-
 // isEarlierVersionLiveInstead reports whether the rules may be judging the version that should have been replaced.
 func (l Ledger) isEarlierVersionLiveInstead() bool {
-	live := l.LiveMismatch.LiveVersion
-	return live != "" && (live == l.ReplacedVersion || l.hasWatchedVersion(live))
+	live := l.History().Disputed().Version
+	return live != "" && (live == l.predecessor() || l.hasWatchedVersion(live))
 }
 
 // newLiveVersionNote tells people once when the executor's answer has changed for good.
@@ -112,9 +107,9 @@ func (l Lane) newLiveVersionNote(in LaneInput) (Entry, bool) {
 		e.Text = seen.Version + " is live now, as the rollback intended. It isn't watched until you announce it."
 	case l.OpenWatch == nil && l.DamageReason != "":
 		e.Text, gracePeriod = seen.Version+" is live, but isn't watched. Its announcement may be in the damaged journal entry.", lateAnnouncementGracePeriod
-	case seen.Version == l.Ledger.ReplacedVersion, l.OpenWatch != nil && l.Ledger.ReplacedVersion == "" && !check.LooksForUndo:
+	case seen.Version == l.Ledger.predecessor(), l.OpenWatch != nil && l.Ledger.predecessor() == "" && !check.LooksForUndo:
 		e.Text = fmt.Sprintf("%s was announced, but %s is live. Check the rollout.", check.ExpectedVersion, seen.Version)
-		if seen.Version != l.Ledger.ReplacedVersion && !rules.LookLikeDifferentReleases(seen.Version, check.ExpectedVersion) {
+		if seen.Version != l.Ledger.predecessor() && !rules.LookLikeDifferentReleases(seen.Version, check.ExpectedVersion) {
 			gracePeriod = lateAnnouncementGracePeriod // the metrics may still show that they are the same
 		}
 	default:
@@ -154,7 +149,7 @@ func (l Ledger) describeUnannouncedVersion(version string) string {
 func applyLiveVersionNoteToLane(l *Lane, e Entry) {
 	switch e.NoteTopic {
 	case NoteTopicLiveVersionDiffers, NoteTopicLiveVersionMatches:
-		l.Ledger.LiveMismatch = e.LiveMismatch
+		l.Ledger = l.Ledger.withDispute(e.LiveMismatch, history.Executor, e.At)
 	case NoteTopicTargetFound:
 		applyFoundTarget(l, e)
 	case NoteTopicControlFound:
@@ -162,9 +157,9 @@ func applyLiveVersionNoteToLane(l *Lane, e Entry) {
 	case NoteTopicVersionMatched:
 		applyVersionMatch(l, e)
 	case NoteTopicVersionDiscovered:
-		l.Ledger.UnannouncedVersions = withVersionLast(l.Ledger.UnannouncedVersions, e.DiscoveredVersion)
+		l.Ledger = l.Ledger.withDiscovery(e.DiscoveredVersion, e.At)
 	case NoteTopicRollbackUndone:
-		l.Ledger = l.Ledger.withRollbackUndone(l.newestWatch(e.At), e.Text)
+		l.Ledger = l.Ledger.withRollbackUndone(l.newestWatch(e.At), e.Text, e.At)
 	default:
 	}
 }

@@ -66,7 +66,7 @@ func (l Lane) newDamageClearedNote(in LaneInput) (Entry, bool) {
 
 func applyLossNoteToLane(l *Lane, e Entry) {
 	if e.Ledger != nil {
-		l.Ledger, l.Candidates = *e.Ledger, e.OtherCandidates
+		l.Ledger, l.Candidates = e.Ledger.withRowsDerived(), e.OtherCandidates
 		l.replaceWatchAndClearTransientState(nil)
 	}
 	switch e.NoteTopic {

@@ -164,8 +164,8 @@ func findPageToLeave(w *Watch) attention.LeftPage {
 }
 
 func findLeftTrouble(l Ledger, now time.Time) attention.LeftPage {
-	p, _ := l.lastWatchOf(l.ReplacedVersion)
-	if p.Record == nil || p.Record.Harm == "" || !l.DidWatchEndBadly(p) || now.Sub(p.Page.At) > incidentMemory {
+	row, p := l.findLastWord(l.predecessor())
+	if row.Record == nil || row.Record.Harm == "" || !l.DidWatchEndBadly(p) || now.Sub(p.Page.At) > incidentMemory {
 		return attention.LeftPage{}
 	}
 	return p.Page

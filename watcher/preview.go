@@ -52,7 +52,7 @@ func (p WatchPreview) TargetAmong(served []ServedVersion) authority.RollbackTarg
 func (l Lane) PreviewWatch(in LaneInput) WatchPreview {
 	d := l.withAnnouncedNames(in.DeploymentEvent.Deployment)
 	p := WatchPreview{
-		LiveLabel: l.Ledger.VersionLabels.labelOf(l.Ledger.LiveVersion), TroubleText: l.describeTrouble(), SuspendedReason: l.SuspendedReason,
+		LiveLabel: l.Ledger.VersionLabels.labelOf(l.Ledger.expectedVersion()), TroubleText: l.describeTrouble(), SuspendedReason: l.SuspendedReason,
 		DoubtOfBlame:  l.Ledger.describeDoubtOfBlame(d.Version),
 		IsQuarantined: slices.ContainsFunc(l.Ledger.QuarantinedVersions, func(bad string) bool { return l.Ledger.isVersionOf(d, bad) }),
 	}
@@ -69,7 +69,7 @@ func (l Lane) PreviewWatch(in LaneInput) WatchPreview {
 	p.RulingInput = p.Opened.rulingInput(in, nil)
 	p.RollbackSubject = actions.RollbackSubject{
 		Service: l.ID.Service, Environment: l.ID.Environment, FeatureFlag: l.ID.FeatureFlag, DeploymentStrategy: string(d.Strategy), Slot: d.Slot,
-		FromVersion: l.Ledger.LiveVersion, TargetVersion: p.RulingInput.RollbackTarget.Version, KnownConfigurations: l.knownConfigurations(),
+		FromVersion: l.Ledger.expectedVersion(), TargetVersion: p.RulingInput.RollbackTarget.Version, KnownConfigurations: l.knownConfigurations(),
 	}
 	return p
 }

@@ -26,7 +26,7 @@ func (l Lane) RecallWatch(past PastWatch, entries []Entry) *EndedWatch {
 	}
 	d := rules.Deployment{
 		EventID: past.EventID, Service: l.ID.Service, Environment: l.ID.Environment, FeatureFlag: l.ID.FeatureFlag, Step: rules.DeploymentFinished, OccurredAt: past.OpenedAt,
-		Version: past.Version, PreviousVersion: l.Ledger.ReplacedVersion, Strategy: past.Strategy, Slot: past.Slot, Commit: past.Commit,
+		Version: past.Version, PreviousVersion: l.Ledger.predecessor(), Strategy: past.Strategy, Slot: past.Slot, Commit: past.Commit,
 	}
 	if l.Ledger.RollbackFloorVersion == past.Version {
 		d.IsReversible = new(false)

@@ -24,13 +24,13 @@ func (l Lane) LocatePart(p release.Part) release.Part {
 		p.State = release.RollingBack
 	case w != nil && w.awaitsSync():
 		p.State, p.Live = release.RollingBack, p.From
-	case hasFailed && (p.Live == p.From || l.Ledger.LiveMismatch.LiveVersion == ""):
-		p.State, p.Why, p.Live = release.Failed, last.Reason, cmp.Or(l.Ledger.LiveMismatch.LiveVersion, last.LiveAfterFailure)
+	case hasFailed && (p.Live == p.From || l.Ledger.History().Disputed().Version == ""):
+		p.State, p.Why, p.Live = release.Failed, last.Reason, cmp.Or(l.Ledger.History().Disputed().Version, last.LiveAfterFailure)
 	case last.Outcome == OutcomeRolledBack && w != nil && !w.onlyAsks():
 		p.State, p.Why = release.Verifying, ""
 	case last.Outcome == OutcomeRolledBack, p.Live == p.To:
 		p.State, p.Why = release.RolledBack, ""
-	case last.Outcome == OutcomeCancelled && l.Ledger.IsLiveVersionUnwatched && last.AttemptedRollbackTarget == "": // it has stopped
+	case last.Outcome == OutcomeCancelled && l.Ledger.History().Expected().IsUnwatched && last.AttemptedRollbackTarget == "": // it has stopped
 		p.State, p.Live = release.Replaced, ""
 	case p.Live != p.From:
 		p.State = release.Replaced

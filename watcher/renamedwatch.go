@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/bakewatch/bakewatch/rules"
+	"github.com/bakewatch/bakewatch/watcher/internal/history"
 )
 
 // applyRenamingStep continues the open watch as if the step's event had opened it.
@@ -25,8 +26,8 @@ func applyRenamingStep(l *Lane, e Entry) {
 	ledger := l.Ledger.withDeploymentCancelled(before)
 	w.IsRollbackDeployment = w.IsRollbackDeployment || ledger.isReturnByPeople(d)
 	w.WasRolledBackBefore = slices.Contains(ledger.QuarantinedVersions, d.Version)
-	ledger = ledger.withDeploymentApplied(d)
-	ledger.UnannouncedVersions, ledger.CompanionNames = withoutVersion(ledger.UnannouncedVersions, before.Version), withoutVersion(l.Ledger.CompanionNames, companionName(d))
+	ledger = ledger.withDeploymentApplied(d, history.Event).withoutMark(history.Unannounced, before.Version)
+	ledger.CompanionNames = withoutVersion(l.Ledger.CompanionNames, companionName(d))
 	w.Deployment, w.RollbackTarget, w.LabelInferredAt = d, ledger.rollbackTarget(d, *w.Plan), time.Time{}
 	if e.ConfirmsDiscovery {
 		w.Plan = new(w.planWithoutDiscoveryLimit())

@@ -101,7 +101,7 @@ func (l Lane) newReopeningEntry(in LaneInput) (Entry, bool) {
 
 // isOnlyRestLeft is true if the target is live, but a tool's step or some instances have yet to follow.
 func (l Lane) isOnlyRestLeft() bool {
-	return l.OpenWatch.reopens != nil && l.Ledger.LiveVersion == l.OpenWatch.RollbackTarget.Version
+	return l.OpenWatch.reopens != nil && l.Ledger.expectedVersion() == l.OpenWatch.RollbackTarget.Version
 }
 
 // asReopened returns the lane as it would be after that entry, or as it is.

@@ -9,6 +9,7 @@ import (
 	"github.com/bakewatch/bakewatch/internal/judge/serving"
 	"github.com/bakewatch/bakewatch/internal/versionname"
 	"github.com/bakewatch/bakewatch/rules"
+	"github.com/bakewatch/bakewatch/watcher/internal/history"
 )
 
 // This file follows versions that come without an event: over the watched one, or back from quarantine.
@@ -33,18 +34,18 @@ func (l Lane) isBeingReplaced(in LaneInput) bool {
 }
 
 // findReplacement returns the label that serves instead of the watched version, or "".
-func (l Lane) findReplacement(in LaneInput) string {
+func (l Lane) findReplacement(in LaneInput) (string, history.Witness) {
 	w, found, live := l.OpenWatch, in.Discovery, in.LiveVersion
 	switch {
 	case in.Serving.IsReplaced:
-		return in.Serving.Newer
+		return in.Serving.Newer, history.Label
 	case in.Serving.Newer != "": // both serve
 	case found != nil && !w.IsUnannounced && !l.ExplainsDiscovery(*found) && found.hasReplaced(w.CurrentlyJudgedDeployment().Version):
-		return found.Label
+		return found.Label, history.Label
 	case live != nil && live.WasExpectedLive && live.isSteadyFor(lateAnnouncementGracePeriod) && versionname.RulesOut(live.Version, w.Deployment.Version):
-		return live.Version
+		return live.Version, history.Executor
 	}
-	return ""
+	return "", ""
 }
 
 func (found Discovery) hasReplaced(label string) bool {
@@ -58,7 +59,8 @@ func newReplacedWatchEndEntry(l Lane, in LaneInput) (Entry, bool) {
 	if l.OpenWatch == nil || in.ExpectsReply() {
 		return Entry{}, false
 	}
-	w, newer := l.OpenWatch, l.nameNewerVersion(l.findReplacement(in))
+	label, by := l.findReplacement(in)
+	w, newer := l.OpenWatch, l.nameNewerVersion(label)
 	if newer == "" {
 		return Entry{}, false
 	}
@@ -69,9 +71,9 @@ func newReplacedWatchEndEntry(l Lane, in LaneInput) (Entry, bool) {
 		e.Text, e.HarmGoesOn = e.Text+" "+harm, true
 	}
 	ledger := l.ledgerAfterReplacement(in, rules.Deployment{Version: newer, Step: rules.DeploymentFinished}, e.Text).withUnclearLiveVersion()
-	ledger.LiveMismatch = LiveVersionMismatch{LiveVersion: newer, Text: ledger.describeUnannouncedVersion(newer), AnnounceCommand: AnnounceCommand(l.ID, newer)}
+	ledger = ledger.withDispute(LiveVersionMismatch{LiveVersion: newer, Text: ledger.describeUnannouncedVersion(newer), AnnounceCommand: AnnounceCommand(l.ID, newer)}, by, in.Now)
 	if !ledger.hasWatchedVersion(newer) {
-		ledger.UnannouncedVersions = withVersionLast(ledger.UnannouncedVersions, newer)
+		ledger = ledger.withMark(history.Unannounced, newer)
 	}
 	e.Ledger = &ledger
 	return e, true
@@ -90,7 +92,7 @@ func IsReturnFromQuarantine(l *Lane, v rules.SeenVersion, now time.Time) bool {
 	}
 	name := l.AnnouncedName(v.Label)
 	past, _ := l.Ledger.lastWatchOf(name)
-	isKnownToServe := versionname.MayMean(name, l.Ledger.LiveVersion) || past.IsStillServing()
+	isKnownToServe := versionname.MayMean(name, l.Ledger.expectedVersion()) || past.IsStillServing()
 	hasAppeared := v.IsNew && v.FirstSeenAt.After(past.ClosedAt) || past.WasSeenGone && v.Instances > 0
 	isNews := hasAppeared && v.FirstSeenAt.After(l.Ledger.LiveSince) && now.Sub(v.FirstSeenAt) >= lateAnnouncementGracePeriod
 	return slices.Contains(l.Ledger.QuarantinedVersions, name) && !isKnownToServe && isNews

@@ -28,7 +28,7 @@ func (w *Watch) undoCheckEndsAt() time.Time {
 func (l Lane) looksForUndo(newest PastWatch, now time.Time) bool {
 	a, _ := l.Ledger.Accepted.Find(rules.Deployment{Version: newest.Version, Commit: newest.Commit}, newest.BreachedRuleName, acceptance.Agreed)
 	isCleared := newest.IsFalseAlarm || a.At.After(newest.RolledBackAt)
-	return newest.Outcome == OutcomeRolledBack && !isCleared && newest.AttemptedRollbackTarget == l.Ledger.LiveVersion &&
+	return newest.Outcome == OutcomeRolledBack && !isCleared && newest.AttemptedRollbackTarget == l.Ledger.expectedVersion() &&
 		(l.OpenWatch != nil || now.Before(newest.UndoCheckEndsAt))
 }
 
@@ -91,8 +91,8 @@ func describeUndo(p PastWatch, firstSeenAt time.Time) string {
 }
 
 // withRollbackUndone makes the bad version live again. If its watch has ended, it corrects the outcome.
-func (l Ledger) withRollbackUndone(undone PastWatch, reason string) Ledger {
-	l.LiveVersion, l.IsLiveVersionUnwatched, l.LiveMismatch = undone.Version, true, LiveVersionMismatch{}
+func (l Ledger) withRollbackUndone(undone PastWatch, reason string, at time.Time) Ledger {
+	l = l.withVersionBack(undone.Version, at).withUnclearLiveVersion()
 	if i := len(l.PastWatches) - 1; i >= 0 && l.PastWatches[i].WatchSeq == undone.WatchSeq {
 		l.PastWatches = slices.Clone(l.PastWatches)
 		l.PastWatches[i].Outcome, l.PastWatches[i].Reason = OutcomeRollbackFailed, reason

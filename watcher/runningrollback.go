@@ -23,7 +23,7 @@ func (l Lane) CheckRollbackMayBeCalled(key string) error {
 	switch {
 	case !l.IsRollbackUnfinished(key):
 		return errors.New("the journal has lost entries, or another replica has ended the rollback")
-	case l.OpenWatch.WaitingDeploymentEntry != nil, l.Ledger.LiveVersion != l.OpenWatch.Deployment.Version && !l.isOnlyRestLeft():
+	case l.OpenWatch.WaitingDeploymentEntry != nil, l.Ledger.expectedVersion() != l.OpenWatch.Deployment.Version && !l.isOnlyRestLeft():
 		return fmt.Errorf("%s was deployed in the meantime", l.newestDeployedVersion())
 	case l.wouldCrossFloor():
 		return errors.New(l.describeLateMark())

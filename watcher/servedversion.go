@@ -9,6 +9,7 @@ import (
 	"github.com/bakewatch/bakewatch/actions/authority"
 	"github.com/bakewatch/bakewatch/internal/versionname"
 	"github.com/bakewatch/bakewatch/rules"
+	"github.com/bakewatch/bakewatch/watcher/internal/history"
 	"github.com/bakewatch/bakewatch/watcher/internal/target"
 )
 
@@ -27,7 +28,7 @@ type ServedVersion struct {
 func (l Lane) NeedsServedVersions(lastLive string) bool {
 	w := l.OpenWatch
 	return w.mayChangeTarget() && (w.RollbackTarget.Version == "" || w.RollbackTarget.DoubtReason != "" ||
-		w.RollbackTarget.Version != l.AnnouncedName(cmp.Or(lastLive, w.Deployment.PreviousVersion)) || len(l.Ledger.UnannouncedVersions) > 0)
+		w.RollbackTarget.Version != l.AnnouncedName(cmp.Or(lastLive, w.Deployment.PreviousVersion)) || len(l.Ledger.History().List(history.Unannounced)) > 0)
 }
 
 func (w *Watch) mayChangeTarget() bool {
@@ -105,7 +106,7 @@ func applyFoundTarget(l *Lane, e Entry) {
 	w := *l.OpenWatch
 	w.RollbackTarget, l.OpenWatch = l.Ledger.guardTarget(*e.FoundTarget, w.Deployment), &w
 	if e.FoundTarget.DoubtReason == "" && e.Records == nil {
-		l.Ledger.ServedVersion, l.Ledger.ReplacedVersion = e.FoundTarget.Version, e.FoundTarget.Version
+		l.Ledger = l.Ledger.withServedPredecessor(e.FoundTarget.Version, history.Label)
 	}
 }
 

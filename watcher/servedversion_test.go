@@ -52,7 +52,7 @@ func TestServedVersionIsATargetUnlessTheLaneKnowsBetter(t *testing.T) {
 		"another was live instead": {func(l *laneHarness) {
 			l.submitDeploymentEvent("2", rules.DeploymentFinished, withPreviousVersion("1"))
 			l.submitInput(watcher.LaneInput{LiveVersion: &watcher.LiveVersionObservation{Version: "1", IsFresh: true, SameAnswerCount: 9, SameAnswerFor: time.Hour}})
-		}, "notify "},
+		}, "ask 1"},
 	} {
 		l := newLaneHarness(t, watchertest.NewPlan(withAutoRollbackElseVoting))
 		c.past(l)

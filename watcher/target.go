@@ -10,6 +10,7 @@ import (
 	"github.com/bakewatch/bakewatch/actions/authority"
 	"github.com/bakewatch/bakewatch/internal/judge/serving"
 	"github.com/bakewatch/bakewatch/rules"
+	"github.com/bakewatch/bakewatch/watcher/internal/history"
 	"github.com/bakewatch/bakewatch/watcher/internal/target"
 )
 
@@ -60,7 +61,7 @@ func (l Lane) weighTarget(now serving.Now) authority.RollbackTarget {
 		return t
 	}
 	t = l.Ledger.weighLateTrouble(t, w.Deployment.Version, now)
-	if t.Version == l.Ledger.ReplacedVersion && l.Ledger.hasPassed(t.Version) {
+	if t.Version == l.Ledger.predecessor() && l.Ledger.hasPassed(t.Version) {
 		t = target.CompareRoutes(t, w.Deployment.Version, now)
 	}
 	t.NewerVersion = cmp.Or(l.nameNewerVersion(now.Newer), w.newerVersion)
@@ -81,57 +82,27 @@ func (l Ledger) weighLateTrouble(t authority.RollbackTarget, present string, now
 type tenure struct {
 	version     string
 	from, until time.Time
-	wasRestored bool // by a rollback
+	knownBy     history.Witness
 }
 
 // listTenures returns one for each version that was live before d, the latest first. What the lane has seen counts
-// before what d's event says.
+// before what d's event says, unless that is a cluster's word.
 func (l Ledger) listTenures(d rules.Deployment) (all []tenure) {
-	add := func(t tenure) {
-		isOwn := t.version == d.Version || l.IsUnannounced(t.version) && rules.IsSameVersion(t.version, d.Version)
-		if t.version != "" && !isOwn && !slices.ContainsFunc(all, func(later tenure) bool { return later.version == t.version }) {
-			all = append(all, t)
+	for _, r := range l.History().Earlier() {
+		isOwn := r.Version == d.Version || l.IsUnannounced(r.Version) && rules.IsSameVersion(r.Version, d.Version)
+		if !isOwn {
+			all = append(all, tenure{r.Version, r.From, r.Until, r.KnownBy})
 		}
 	}
-	until := d.OccurredAt
-	for _, p := range slices.Backward(l.PastWatches) {
-		record := cmp.Or(p.Record, &target.Record{})
-		from := cmp.Or(record.DeployedAt, p.OpenedAt)
-		switch {
-		case p.Outcome == OutcomeCancelled && (p.Record == nil || record.IsPartial): // the version before stayed live
-			continue
-		case p.Outcome == OutcomeRolledBack:
-			add(tenure{p.AttemptedRollbackTarget, p.RolledBackAt, until, true})
-		}
-		if p.Version != d.Version && l.isForgotten(p) {
-			break
-		}
-		add(tenure{version: p.Version, from: from, until: until})
-		if record.Replaced == l.ServedVersion && !l.hasWatchedVersion(record.Replaced) {
-			add(tenure{version: record.Replaced, until: from})
-		}
-		if from.Before(until) {
-			until = from
-		}
+	isPrevious := func(t tenure) bool { return t.version == d.PreviousVersion }
+	if d.PreviousVersion != "" && d.PreviousVersion != d.Version && !slices.ContainsFunc(all, isPrevious) {
+		all = append(all, tenure{version: d.PreviousVersion})
 	}
-	for _, version := range slices.Backward(l.HealthyVersions) {
-		add(tenure{version: version})
-	}
-	for _, version := range []string{l.ReplacedVersion, l.ServedVersion, d.PreviousVersion} {
-		add(tenure{version: version})
-	}
-	last := l.ReplacedVersion
-	if l.trustsPreviousVersion(d) {
-		last = d.PreviousVersion
-	}
-	if i := slices.IndexFunc(all, func(t tenure) bool { return t.version == last }); i > 0 {
+	if i := slices.IndexFunc(all, isPrevious); i > 0 && l.trustsPreviousVersion(d) {
 		all = slices.Concat(all[i:i+1], all[:i], all[i+1:])
 	}
 	return all
 }
-
-// isForgotten is true for a watch from before a damaged entry. A lost floor or quarantine may apply to its version.
-func (l Ledger) isForgotten(p PastWatch) bool { return p.WatchSeq < l.TrustedFromSeq }
 
 func (l Ledger) listEarlierVersions(d rules.Deployment) (all []target.Version) {
 	for _, t := range l.listTenures(d) {
@@ -143,7 +114,7 @@ func (l Ledger) listEarlierVersions(d rules.Deployment) (all []target.Version) {
 // describeVersion collects what the lane knows against going back from d to a version.
 func (l Ledger) describeVersion(t tenure, d rules.Deployment) target.Version {
 	v := target.Version{Name: t.version, Barred: l.describeSuspicion(t.version)}
-	isHealthy := slices.Contains(l.HealthyVersions, v.Name)
+	isHealthy, hasServedWell := l.isHealthy(v.Name), l.History().Has(history.ServedWell, v.Name)
 	record, hasRecord := l.recordOf(t)
 	switch {
 	case hasRecord && isHealthy && record.HadPassed: // later trouble needn't be its own
@@ -165,12 +136,14 @@ func (l Ledger) describeVersion(t tenure, d rules.Deployment) target.Version {
 		v.Barred = cmp.Or(v.Barred, v.Name+" was announced, but didn't serve its users.")
 	case l.hasWatchedVersion(v.Name):
 		v.Against = v.Name + " never passed here."
-	case v.Name == d.PreviousVersion && d.WasPreviousHealthy, v.Name == l.ServedVersion && (!t.until.IsZero() || v.Name == l.ReplacedVersion):
+	case v.Name == d.PreviousVersion && d.WasPreviousHealthy, hasServedWell && (!t.until.IsZero() || v.Name == l.predecessor()):
 		return v
 	case v.Name == l.RollbackFloorVersion && l.RollbackFloorNeverWentLive:
 		v = target.Record{IsPartial: true}.Describe(v)
-	case v.Name == l.ServedVersion:
+	case hasServedWell:
 		v.Unconfirmed = v.Name + " was healthy here earlier, but wasn't seen to serve right before this rollout."
+	case t.knownBy == history.Executor, t.knownBy == history.Label:
+		v.Unconfirmed = v.Name + " served without an event, and was never watched here."
 	case l.IsUnannounced(d.Version):
 		v.Unconfirmed = v.Name + " never passed here."
 	default:
@@ -186,36 +159,39 @@ func (l Ledger) describeSuspicion(version string) string {
 	switch {
 	case slices.Contains(l.QuarantinedVersions, version):
 		return version + " is quarantined, because it was rolled back here."
-	case slices.Contains(l.ManuallyRevertedVersions, version):
+	case l.History().Has(history.Left, version):
 		return fmt.Sprintf("People went back from %s to an older version.", version)
 	}
 	return l.guardAgainstBadCommit(authority.RollbackTarget{Version: version}).MissingReason
 }
 
-// findWatchThatServed returns the index of the version's last watch, or -1. A cancelled rollout counts only if there is no other.
-func (l Ledger) findWatchThatServed(version string) int {
-	found := -1
-	for i, p := range l.PastWatches {
-		isWithdrawn := p.Outcome == OutcomeCancelled && p.Record != nil && p.Record.IsPartial
-		if p.Version == version && (found < 0 || !isWithdrawn) {
-			found = i
+// findLastWord returns the row that says how a version did, and its watch. A cancelled rollout counts only if there is no other.
+func (l Ledger) findLastWord(version string) (found history.Row, watch PastWatch) {
+	for _, r := range l.History() {
+		if r.Version != version || r.Watch == 0 && r.Record == nil {
+			continue
+		}
+		p, _ := findFirst(l.PastWatches, func(p PastWatch) bool { return p.WatchSeq == r.Watch && p.Version == version })
+		isWithdrawn := p.Outcome == OutcomeCancelled && r.Record != nil && r.Record.IsPartial
+		if found.Version == "" || !isWithdrawn {
+			found, watch = r, p
 		}
 	}
-	return found
+	return found, watch
 }
 
 // recordOf counts harm as kept if people have accepted it, called it a false alarm, or have gone back to it since.
 func (l Ledger) recordOf(t tenure) (target.Record, bool) {
-	i := l.findWatchThatServed(t.version)
-	if i < 0 || l.PastWatches[i].Record == nil || l.isForgotten(l.PastWatches[i]) {
+	row, watch := l.findLastWord(t.version)
+	if row.Record == nil {
 		return target.Record{}, false
 	}
-	record := *l.PastWatches[i].Record
-	if t.wasRestored && record.At.Before(t.from) {
+	record := *row.Record
+	if t.knownBy == history.Rollback && record.At.Before(t.from) {
 		record.IsPartial, record.WasBrief, record.IsFixed = false, false, false
 		return record.Kept(), true
 	}
-	if l.PastWatches[i].IsFalseAlarm || isFindingAccepted(l, l.PastWatches[i], record.Rule) {
+	if watch.IsFalseAlarm || isFindingAccepted(l, watch, record.Rule) {
 		return record.Kept(), true
 	}
 	return record, true
@@ -223,8 +199,8 @@ func (l Ledger) recordOf(t tenure) (target.Record, bool) {
 
 // bestRollbackTarget returns the version that Bakewatch would go back to from the live one without doubt, or "".
 func (l Ledger) bestRollbackTarget() string {
-	t := target.Choose(l.listEarlierVersions(rules.Deployment{Version: l.LiveVersion, OccurredAt: l.LiveSince}))
-	if t.DoubtReason != "" && !slices.Contains(l.HealthyVersions, t.Version) {
+	t := target.Choose(l.listEarlierVersions(rules.Deployment{Version: l.expectedVersion(), OccurredAt: l.LiveSince}))
+	if t.DoubtReason != "" && !l.isHealthy(t.Version) {
 		return ""
 	}
 	return t.Version

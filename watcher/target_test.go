@@ -122,7 +122,7 @@ func TestLaneOfAnOlderJournalGoesBackToWhatPeopleKept(t *testing.T) {
 	l.advanceClock(26 * time.Minute).submitVerdicts(rules.VerdictBreached)
 	dropRecord := func() {
 		last := l.entries[len(l.entries)-1]
-		last.Ledger.PastWatches[1].Record = nil
+		last.Ledger.PastWatches[1].Record, last.Ledger.Rows = nil, nil
 		l.Lane = watcher.RebuildLane(l.ID, l.entries)
 	}
 	dropRecord()

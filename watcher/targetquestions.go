@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/bakewatch/bakewatch/rules"
+	"github.com/bakewatch/bakewatch/watcher/internal/history"
 	"github.com/bakewatch/bakewatch/watcher/internal/target"
 )
 
@@ -34,12 +35,18 @@ func ListTargetQuestions(l Lane) (questions []target.Question) {
 		if !hasRecord && past.Outcome == OutcomePassed && !t.from.IsZero() {
 			q.Record = target.Record{DeployedAt: past.OpenedAt, At: past.ClosedAt, HadPassed: true, IsFixed: ledger.isNamedAsFixed(t.version, w.Deployment)}
 		}
+		if !hasRecord && ledger.wasOnlySeen(t) {
+			q.Record = target.Record{DeployedAt: t.from}
+		}
 		q.NeedsOnlyGlance = q.Record.HadPassed && past.Changes.DescribeLater() == "" && !ledger.isNamedAsFixed(t.version, w.Deployment)
 		q.UsualFrom, q.UsualUntil = ledger.findUsualTime(q.Record.DeployedAt, tenures[i+1:])
 		if i > 0 || isFullyLiveStep(cmp.Or(w.SeenDeploymentEvents...).Step) {
 			q.Until = q.Until.Add(-evaluationsUntilOutdated * time.Duration(w.Plan.EvaluationInterval)) // its successor may have run by then
 		}
 		q.IsAnswered = q.Record == (target.Record{}) || ledger.isSuspect(t.version) || !mayBeOutdated(q, w.Plan)
+		if i > 0 && ledger.wasOnlySeen(tenures[i-1]) && q.Record.Harm != "" { // the good minutes of a fix by hand may lie in its time
+			q.IsAnswered = true
+		}
 		if !q.IsAnswered || hasRecord && !isJournaled {
 			questions = append(questions, q)
 		}
@@ -48,6 +55,12 @@ func ListTargetQuestions(l Lane) (questions []target.Question) {
 		}
 	}
 	return questions
+}
+
+// wasOnlySeen is true for a version that a witness saw serve, and that nothing has measured with a watch or a search.
+func (l Ledger) wasOnlySeen(t tenure) bool {
+	isSighting := t.knownBy == history.Executor || t.knownBy == history.Label
+	return isSighting && !t.from.IsZero() && !l.hasWatchedVersion(t.version) && !l.isHealthy(t.version)
 }
 
 func mayBeOutdated(q target.Question, plan *rules.Plan) bool {
@@ -86,11 +99,11 @@ func newRecordsNote(l Lane, in LaneInput) (Entry, bool) {
 	}
 	ledger, records := l.Ledger, map[string]target.Record{}
 	for _, served := range in.ServedVersions {
-		i := ledger.findWatchThatServed(served.Name)
-		if served.Record == nil || i < 0 {
+		row := ledger.findRowToRecord(served.Name)
+		if served.Record == nil || row.Version == "" {
 			continue
 		}
-		known, record := cmp.Or(ledger.PastWatches[i].Record, &target.Record{}), *served.Record
+		known, record := cmp.Or(row.Record, &target.Record{}), *served.Record
 		record.IsFixed = known.IsFixed || ledger.isNamedAsFixed(served.Name, w.Deployment)
 		if !known.IsSameAs(record) {
 			records[served.Name] = record

@@ -9,6 +9,7 @@ import (
 	"github.com/bakewatch/bakewatch/actions/authority"
 	"github.com/bakewatch/bakewatch/internal/versionname"
 	"github.com/bakewatch/bakewatch/rules"
+	"github.com/bakewatch/bakewatch/watcher/internal/history"
 	"github.com/bakewatch/bakewatch/watcher/internal/target"
 )
 
@@ -27,20 +28,20 @@ func recordEndedWatch(l Lane, ledger Ledger, in LaneInput, newer rules.Deploymen
 	past := &ledger.PastWatches[len(ledger.PastWatches)-1]
 	seen := describeWatch(l, in, newer)
 	seen.HasServed = seen.HasServed || past.Outcome == OutcomePassed
-	record := target.Record{DeployedAt: w.Deployment.OccurredAt, Replaced: l.Ledger.ReplacedVersion}.WithWatch(seen)
+	record := target.Record{DeployedAt: w.Deployment.OccurredAt, Replaced: l.Ledger.predecessor()}.WithWatch(seen)
 	if past.Outcome == OutcomePassed && record.Harm == "" {
 		return ledger
 	}
-	isWithdrawn := ledger.LiveVersion != past.Version
+	isWithdrawn := ledger.expectedVersion() != past.Version
 	record.IsPartial = w.BakeStartedAt.IsZero() || isWithdrawn
 	record.NeverStarted = record.NeverStarted || w.HasRolloutFailed() || l.Ledger.isEarlierVersionLiveInstead() ||
 		w.LastTrafficNoteTopic == NoteTopicTrafficOnOtherVersions
 	if request := w.Ruling.PersonRollbackRequest; request != nil && w.hasOpenOrPausedQuestion() {
 		record.Harm, record.Rule = request.RequestedBy+" requested a rollback.", authority.ManualRequestRuleName
 	}
-	wasHealthy := slices.Contains(l.Ledger.HealthyVersions, past.Version)
+	wasHealthy := l.Ledger.isHealthy(past.Version)
 	record.HadPassed = wasHealthy && (l.Ledger.hasPassed(past.Version) || !l.Ledger.hasWatchedVersion(past.Version))
-	past.Record, past.Kept = &record, w.listKept()
+	past.Kept = w.listKept()
 	if past.Outcome == OutcomeBreachedButLeftLive {
 		past.Page = findPageToLeave(w)
 	}
@@ -51,14 +52,14 @@ func recordEndedWatch(l Lane, ledger Ledger, in LaneInput, newer rules.Deploymen
 	if wasCutShort && !hadFinding && (newer.Version == "" || !l.Ledger.isReturnByPeople(newer)) {
 		past.BreachedRuleName = "" // a rule in shadow mode
 		past.IsUnproven = !wouldPass(w, seen.Evaluations) || record.At.Sub(seen.LiveAt) < target.StartTime
-		ledger.HealthyVersions = withVersionLast(ledger.HealthyVersions, past.Version)
+		ledger = ledger.withMark(history.Healthy, past.Version)
 	}
-	return ledger
+	return ledger.withRecordOfWatch(*past, &record)
 }
 
 func describeWatch(l Lane, in LaneInput, newer rules.Deployment) target.Watch {
 	w := l.OpenWatch
-	before, _ := l.Ledger.lastWatchOf(l.Ledger.ReplacedVersion)
+	before, _ := l.Ledger.findLastWord(l.Ledger.predecessor())
 	seen := target.Watch{
 		Plan: w.Plan, Evaluations: lastMeasurements(l, in), LiveAt: w.BakeStartedAt, EndedAt: cmp.Or(newer.OccurredAt, in.Now),
 		FollowsHarm: before.Record != nil && before.Record.Harm != "",
@@ -118,16 +119,21 @@ func (l Lane) ledgerAfterReplacement(in LaneInput, newer rules.Deployment, reaso
 // withOldWatchesRecorded gives a record to the watches that an older Bakewatch ended without one. The fold never calls it,
 // so that old entries keep their meaning.
 func (l Ledger) withOldWatchesRecorded() Ledger {
-	l.PastWatches = slices.Clone(l.PastWatches)
-	for i, p := range slices.Backward(l.PastWatches) {
-		if p.Outcome == OutcomePassed && !slices.Contains(l.HealthyVersions, p.Version) {
+	for _, p := range slices.Backward(l.PastWatches) {
+		isWithoutWord := l.History().OfWatch(p.WatchSeq, p.Version).Record == nil && !l.isHealthy(p.Version)
+		if isWithoutWord && p.Outcome == OutcomePassed {
 			break // the lane has forgotten this time, as after damage
 		}
-		if p.Record == nil && !slices.Contains(l.HealthyVersions, p.Version) {
-			l.PastWatches[i].Record = guessRecord(p)
+		if guessed := guessRecord(p); isWithoutWord && guessed != nil {
+			l = l.withRecordOfWatch(p, guessed)
 		}
 	}
 	return l
+}
+
+func (l Ledger) withRecordOfWatch(p PastWatch, r *target.Record) Ledger {
+	isOfWatch := func(row history.Row) bool { return row.Watch == p.WatchSeq && row.Version == p.Version }
+	return l.withHistory(l.History().WithRecord(isOfWatch, r))
 }
 
 // guessRecord returns nil unless the watch ran to its end. Of others, it is unknown whether their rollout finished.
@@ -150,16 +156,18 @@ func guessRecord(p PastWatch) *target.Record {
 	return &r
 }
 
-// withRecord replaces the record of the watch that speaks for the version.
-func (l Ledger) withRecord(version string, r target.Record) Ledger {
-	i := l.findWatchThatServed(version)
-	if i < 0 {
-		return l
+// findRowToRecord returns the row that speaks for the version, or else the last in which it served.
+func (l Ledger) findRowToRecord(version string) history.Row {
+	if row, _ := l.findLastWord(version); row.Version != "" {
+		return row
 	}
-	l.PastWatches = slices.Clone(l.PastWatches)
-	l.PastWatches[i].Record = &r
+	return l.History().Last(func(r history.Row) bool { return r.Version == version && r.HasServed() })
+}
+
+func (l Ledger) withRecord(version string, r target.Record) Ledger {
+	l = l.withHistory(l.History().WithRecord(l.findRowToRecord(version).Is, &r))
 	if r.Harm != "" && !l.hasPassed(version) {
-		l.HealthyVersions = withoutVersion(l.HealthyVersions, version)
+		l = l.withoutTarget(version)
 	}
 	return l
 }
@@ -189,18 +197,15 @@ func (l Ledger) withoutTargetFixedBy(d rules.Deployment) Ledger {
 }
 
 func (l Ledger) withFixedVersion(version string) Ledger {
-	if i := l.findWatchThatServed(version); i >= 0 && l.PastWatches[i].Record != nil {
-		fixed := *l.PastWatches[i].Record
+	if row, _ := l.findLastWord(version); row.Record != nil {
+		fixed := *row.Record
 		fixed.IsFixed = true
 		l = l.withRecord(version, fixed)
 	}
 	return l.withoutTarget(version)
 }
 
-func (l Ledger) withoutTarget(version string) Ledger {
-	l.HealthyVersions = withoutVersion(l.HealthyVersions, version)
-	return l
-}
+func (l Ledger) withoutTarget(version string) Ledger { return l.withoutMark(history.Healthy, version) }
 
 // applyFixedTarget is for a later step that is the first to say what the deployment fixes.
 func applyFixedTarget(l *Lane, e Entry) {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/bakewatch/bakewatch/internal/versionname"
 	"github.com/bakewatch/bakewatch/rules"
+	"github.com/bakewatch/bakewatch/watcher/internal/history"
 )
 
 // MaxLabelDelay is how long before or after its rollout a label may appear, and still count as the deployment's.
@@ -117,9 +118,9 @@ func findLabelBySpelling(seen []rules.SeenVersion, names ...string) (label strin
 func (l Lane) mayBeLabelOf(label, version string, seen []rules.SeenVersion) bool {
 	previous := l.OpenWatch.Deployment.PreviousVersion
 	// A previous version that followed a healthy one may only have failed to start.
-	wasNeverLabel := previous != "" && len(l.Ledger.HealthyVersions) == 0 && !slices.ContainsFunc(l.knownVersions(), func(known string) bool { return l.isVersionSeen(seen, known) })
+	wasNeverLabel := previous != "" && len(l.Ledger.History().List(history.Healthy)) == 0 && !slices.ContainsFunc(l.knownVersions(), func(known string) bool { return l.isVersionSeen(seen, known) })
 	return rules.IsValidName(label) && len(l.versionsCalled(label)) == 0 &&
-		(!rules.LookLikeDifferentReleases(label, version) || wasNeverLabel || l.Ledger.VersionLabels.isUnlikeLabel(l.Ledger.ReplacedVersion))
+		(!rules.LookLikeDifferentReleases(label, version) || wasNeverLabel || l.Ledger.VersionLabels.isUnlikeLabel(l.Ledger.predecessor()))
 }
 
 // didAppearWithDeployment is about the lane's last deployment or rollback.

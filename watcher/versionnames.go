@@ -7,6 +7,7 @@ import (
 
 	"github.com/bakewatch/bakewatch/internal/versionname"
 	"github.com/bakewatch/bakewatch/rules"
+	"github.com/bakewatch/bakewatch/watcher/internal/history"
 )
 
 // VersionLabels says what the metrics call a version, by its announced name. Only queries use labels.
@@ -30,8 +31,9 @@ func (labels VersionLabels) isUnlikeLabel(version string) bool {
 
 // knownVersions returns every version that the lane remembers, once.
 func (l Lane) knownVersions() []string {
-	known := slices.Concat([]string{l.newestDeployedVersion(), l.Ledger.LiveVersion, l.Ledger.ReplacedVersion, l.Ledger.ServedVersion},
-		l.Ledger.HealthyVersions, l.Ledger.QuarantinedVersions, l.Ledger.ManuallyRevertedVersions)
+	rows := l.Ledger.History()
+	known := slices.Concat([]string{l.newestDeployedVersion(), rows.Expected().Version, rows.Predecessor().Version},
+		rows.List(history.ServedWell), rows.List(history.Healthy), rows.List(history.Left), l.Ledger.QuarantinedVersions)
 	if w := l.OpenWatch; w != nil {
 		known = append(known, w.Deployment.Version, w.Deployment.PreviousVersion, w.RollbackTarget.Version)
 	}
@@ -68,8 +70,8 @@ func (l Lane) AnnouncedName(name string) string {
 // withAnnouncedNames returns the event with the lane's names for its versions.
 func (l Lane) withAnnouncedNames(d rules.Deployment) rules.Deployment {
 	d.Version, d.PreviousVersion = l.Ledger.targetIfOwnCommit(d.Version), l.Ledger.targetIfOwnCommit(d.PreviousVersion)
-	if l.OpenWatch == nil && l.Ledger.IsUnannounced(l.Ledger.LiveVersion) && rules.IsSameVersion(d.Version, l.Ledger.LiveVersion) {
-		d.PreviousVersion = cmp.Or(d.PreviousVersion, l.Ledger.ReplacedVersion) // this is its first announcement
+	if l.OpenWatch == nil && l.Ledger.IsUnannounced(l.Ledger.expectedVersion()) && rules.IsSameVersion(d.Version, l.Ledger.expectedVersion()) {
+		d.PreviousVersion = cmp.Or(d.PreviousVersion, l.Ledger.predecessor()) // this is its first announcement
 	} else {
 		d.Version = l.AnnouncedName(l.floorName(d.Version))
 	}
@@ -88,9 +90,9 @@ func (l Lane) floorName(name string) string {
 
 // withoutQuarantinedLabels forgets that a discovered version was healthy, once it is rolled back under its announced name.
 func (l Ledger) withoutQuarantinedLabels() Ledger {
-	for _, label := range l.UnannouncedVersions {
+	for _, label := range l.History().List(history.Unannounced) {
 		if slices.ContainsFunc(l.QuarantinedVersions, func(bad string) bool { return bad != label && rules.IsSameVersion(bad, label) }) {
-			l.HealthyVersions = withoutVersion(l.HealthyVersions, label)
+			l = l.withoutTarget(label)
 		}
 	}
 	return l
@@ -123,7 +125,7 @@ func (l Lane) versionOfDigest(name string) string {
 	if w := l.OpenWatch; w != nil {
 		add(w.Deployment.Version, w.Deployment.Artifact)
 	}
-	if live := versionname.Code(l.Ledger.LiveVersion); slices.Contains(codes, live) { // one image may have several tags
+	if live := versionname.Code(l.Ledger.expectedVersion()); slices.Contains(codes, live) { // one image may have several tags
 		return live
 	}
 	return cmp.Or(firstOrEmpty(codes), name)

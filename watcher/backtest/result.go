@@ -138,7 +138,7 @@ func (r *Result) recordEntry(e watcher.Entry) {
 		r.endWatch(watcher.PastWatch{WatchSeq: e.WatchSeq, Outcome: watcher.OutcomeRolledBack, ClosedAt: e.At})
 	case watcher.EntryWatchOpened, watcher.EntryWatchClosed:
 		past := e.Ledger.PastWatches[len(e.Ledger.PastWatches)-1]
-		r.wasHealthy = past.Outcome == watcher.OutcomePassed || past.Outcome == watcher.OutcomeSuperseded && !past.IsUnproven && slices.Contains(e.Ledger.HealthyVersions, past.Version)
+		r.wasHealthy = past.Outcome == watcher.OutcomePassed || past.Outcome == watcher.OutcomeSuperseded && !past.IsUnproven && e.Ledger.History().IsHealthy(past.Version)
 		if r.closeReason = past.Reason; past.Outcome == watcher.OutcomeSuperseded {
 			r.closeReason = fmt.Sprintf("It was replaced after %s.", formatDuration(e.At.Sub(r.DeployedAt)))
 		}

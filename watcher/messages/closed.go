@@ -51,7 +51,7 @@ func renderWatchClosed(m *actions.Message, e messageContext) []actions.Audience 
 	case watcher.OutcomeSuperseded, watcher.OutcomeCancelled:
 		command := ""
 		if e.Outcome == watcher.OutcomeSuperseded && e.Ledger != nil {
-			command = prefixNonEmpty("To watch it: ", e.Ledger.LiveMismatch.AnnounceCommand)
+			command = prefixNonEmpty("To watch it: ", e.Ledger.History().Disputed().Dispute.AnnounceCommand)
 		}
 		if e.HarmGoesOn {
 			m.Level, m.PageLines = actions.LevelUrgent, slices.Clone(m.Lines)

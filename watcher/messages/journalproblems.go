@@ -25,7 +25,7 @@ func BuildDamagedLaneMessage(l watcher.Lane) actions.Message {
 	case l.OpenWatch != nil:
 		m.Lines = []string{l.DamageReason, "The watch goes on without it. To check the other entries: bakewatch journal verify"}
 	default:
-		command := fmt.Sprintf("bakewatch announce --service %s --environment %s --version %s --retry", l.ID.Service, l.ID.Environment, cmp.Or(l.Ledger.LiveVersion, "VERSION"))
+		command := fmt.Sprintf("bakewatch announce --service %s --environment %s --version %s --retry", l.ID.Service, l.ID.Environment, cmp.Or(l.Ledger.History().Expected().Version, "VERSION"))
 		if l.ID.FeatureFlag != "" {
 			command += " --strategy feature-toggle --flag " + l.ID.FeatureFlag
 		}

@@ -34,7 +34,7 @@ func (l *LaneHistory) addEntry(e watcher.Entry) {
 		if p := before.OpenWatch.Plan; len(p.NotificationChannels.PagingChannels)+len(p.PagingChannelsByGroup) > 0 && messages.IsPage(before, e) {
 			last.PageMessages++
 		}
-		wasHealthy := e.Outcome == watcher.OutcomeSuperseded && !last.HadTrouble() && slices.Contains(l.Ledger.HealthyVersions, last.Version) &&
+		wasHealthy := e.Outcome == watcher.OutcomeSuperseded && !last.HadTrouble() && l.Ledger.History().IsHealthy(last.Version) &&
 			!slices.ContainsFunc(l.Ledger.PastWatches, func(p watcher.PastWatch) bool { return p.WatchSeq == before.OpenWatch.Seq && p.IsUnproven })
 		switch {
 		case e.Outcome == watcher.OutcomePassed, wasHealthy:
@@ -57,10 +57,10 @@ func (l *LaneHistory) addEntry(e watcher.Entry) {
 	case w != nil && w.Seq == e.Seq:
 		l.recordReplacement(last, w.Deployment)
 		l.Releases = append(l.Releases, newRelease(w, before))
-	case e.NoteTopic == watcher.NoteTopicNoPlan && e.Deployment != nil && e.Deployment.Version != before.Ledger.LiveVersion:
+	case e.NoteTopic == watcher.NoteTopicNoPlan && e.Deployment != nil && e.Deployment.Version != before.Ledger.History().Expected().Version:
 		d := *e.Deployment
 		d.OccurredAt = e.At
-		if last != nil && last.Version == before.Ledger.LiveVersion {
+		if last != nil && last.Version == before.Ledger.History().Expected().Version {
 			l.recordReplacement(last, d)
 		}
 	case (e.Kind == watcher.EntryStepReported || isAmendment) && w != nil && e.Deployment.Version == w.Deployment.Version && len(l.Releases) > 1:
@@ -115,7 +115,7 @@ func newRelease(w *watcher.Watch, before watcher.Lane) *Release {
 	d := w.Deployment
 	r := &Release{
 		WatchSeq: w.Seq, EventID: d.EventID, Lane: before.ID, Version: d.Version, PreviousVersion: d.PreviousVersion,
-		Owner: w.Plan.Owner, Objective: w.Plan.Objective, IsRepeat: d.Version == before.Ledger.LiveVersion && !before.Ledger.IsLiveVersionUnwatched,
+		Owner: w.Plan.Owner, Objective: w.Plan.Objective, IsRepeat: d.Version == before.Ledger.History().Expected().Version && !before.Ledger.History().Expected().IsUnwatched,
 	}
 	r.Change.addEvent(d)
 	return r

@@ -13,6 +13,7 @@ import (
 	"github.com/bakewatch/bakewatch/internal/versionstate"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
+	"github.com/bakewatch/bakewatch/watcher/internal/history"
 )
 
 // Standing is where a version stands in one lane.
@@ -46,7 +47,7 @@ func Of(l *watcher.Lane, version string) Standing {
 	switch {
 	case !s.State.IsRollback() && (l.SuspendedReason != "" || l.Ledger.DamagedEntrySeq != 0):
 		return Standing{Lane: l.ID, State: versionstate.Unknown}
-	case s.State == versionstate.Absent && containsCode(l.Ledger.HealthyVersions, version):
+	case s.State == versionstate.Absent && containsCode(l.Ledger.History().List(history.Healthy), version):
 		s.State = versionstate.NotPassed // its watch is forgotten, and may have been cut short
 	}
 	return s
@@ -69,7 +70,7 @@ func versionAfter(l *watcher.Lane, pastWatch int) string {
 	if later := l.Ledger.PastWatches[pastWatch+1:]; len(later) > 0 {
 		return later[0].Version
 	}
-	return l.Ledger.LiveVersion
+	return l.Ledger.History().Expected().Version
 }
 
 func stateAfter(p watcher.PastWatch) versionstate.State {
@@ -104,7 +105,7 @@ func stateDuring(w *watcher.Watch) versionstate.State {
 
 // Soak returns how long a version has been live without a break since it passed, and whether that time still grows.
 func Soak(l *watcher.Lane, version string, passed Standing, now time.Time) (soak time.Duration, isLive bool) {
-	isLive = versionname.IsSameCode(l.Ledger.LastKnownLiveVersion(), version) && !l.Ledger.IsLiveVersionUnwatched
+	isLive = versionname.IsSameCode(l.Ledger.LastKnownLiveVersion(), version) && !l.Ledger.History().Expected().IsUnwatched
 	replacedAt := l.Ledger.LiveSince
 	if i := slices.IndexFunc(l.Ledger.PastWatches, func(p watcher.PastWatch) bool {
 		return p.WatchSeq > passed.WatchSeq && !versionname.IsSameCode(p.Version, version)
@@ -122,9 +123,9 @@ func Soak(l *watcher.Lane, version string, passed Standing, now time.Time) (soak
 // IsNew is false if deploying the version is a way back, or brings no code that the lane hasn't run well. Other
 // environments have no say then.
 func IsNew(l *watcher.Lane, version string) bool {
-	known := []string{l.Ledger.ServedVersion}
+	known := l.Ledger.History().List(history.ServedWell)
 	if l.ID.FeatureFlag == "" { // "on" means something else each time
-		known = append(known, l.Ledger.HealthyVersions...)
+		known = append(known, l.Ledger.History().List(history.Healthy)...)
 	}
 	if past := l.Ledger.PastWatches; len(past) > 0 {
 		known = append(known, past[len(past)-1].AttemptedRollbackTarget)
@@ -154,5 +155,5 @@ func hasWatchOf(past []watcher.PastWatch, name string) bool {
 }
 
 func listSuspects(l *watcher.Lane) []string {
-	return slices.Concat(l.Ledger.QuarantinedVersions, l.Ledger.ManuallyRevertedVersions)
+	return slices.Concat(l.Ledger.QuarantinedVersions, l.Ledger.History().List(history.Left))
 }

@@ -38,8 +38,8 @@ func (l *Lane) AddEntry(e watcher.Entry) (r Return) {
 	case e.Kind == watcher.EntryRollbackEnded && e.RollbackResult.Status == actions.ResultDone && l.target != "":
 		r = l.Add(0, rules.Deployment{Version: l.target, OccurredAt: e.At, Step: rules.DeploymentRolledBackToVersion})
 		r.ByBakewatch = true
-	case e.Outcome == watcher.OutcomeCancelled && e.Ledger != nil && e.Ledger.LiveVersion != l.live():
-		r = l.undoAfter(last, 0, rules.Deployment{Version: e.Ledger.LiveVersion, OccurredAt: e.At})
+	case e.Outcome == watcher.OutcomeCancelled && e.Ledger != nil && e.Ledger.History().Expected().Version != l.live():
+		r = l.undoAfter(last, 0, rules.Deployment{Version: e.Ledger.History().Expected().Version, OccurredAt: e.At})
 		if l.past = append(l.past, deployment{version: r.To}); !l.isBreached {
 			return Return{} // rollouts are called off for many reasons
 		}

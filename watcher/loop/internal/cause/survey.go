@@ -82,8 +82,8 @@ func (s *survey) addLane(h *lanes.State) {
 	}
 	w := h.OpenWatch
 	if w == nil {
-		if h.Ledger.IsLiveVersionUnwatched {
-			add(h.Ledger.LiveVersion, h.Ledger.LiveSince, deployment{})
+		if h.Ledger.History().Expected().IsUnwatched {
+			add(h.Ledger.History().Expected().Version, h.Ledger.LiveSince, deployment{})
 		}
 		return
 	}

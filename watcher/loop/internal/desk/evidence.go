@@ -18,7 +18,7 @@ func (d *Desk) DescribeUseOfEvidence(c watcher.Candidate) string {
 		return w.DescribeUseOfEvidence(c)
 	case w != nil:
 		notes = []string{w.DescribeUseOfEvidence(c)}
-	case rules.IsSameVersion(own.Ledger.LiveVersion, version):
+	case rules.IsSameVersion(own.Ledger.History().Expected().Version, version):
 		notes = []string{version + " is not being watched any more, so this causes no rollback."}
 	}
 	for l := range d.cfg.Lanes.Snapshots {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
+	"github.com/bakewatch/bakewatch/watcher/internal/history"
 	"github.com/bakewatch/bakewatch/watcher/loop/internal/lanes"
 )
 
@@ -38,13 +39,13 @@ func (d *Desk) findWatch(ref watcher.WatchRef) (watcher.WatchView, *lanes.State,
 func (d *Desk) watchNotFoundError(ref watcher.WatchRef) error {
 	var elsewhere []string
 	for _, h := range d.cfg.Lanes.All {
-		switch id := h.ID; {
+		switch id, unannounced := h.ID, h.Ledger.History().List(history.Unannounced); {
 		case id.Service != ref.NumberEventIDOrService, ref.SkipsFeatureFlagLanes && id.FeatureFlag != "":
-		case h.Ledger.LiveVersion == "" && len(h.Ledger.UnannouncedVersions) > 0:
-			return fmt.Errorf("%w: %s has no watch, because %s was never announced", watcher.ErrNotFound, id, h.Ledger.UnannouncedVersions[len(h.Ledger.UnannouncedVersions)-1])
-		case h.Ledger.LiveVersion == "" && len(h.Candidates) > 0: // it was only prepared
+		case h.Ledger.History().Expected().Version == "" && len(unannounced) > 0:
+			return fmt.Errorf("%w: %s has no watch, because %s was never announced", watcher.ErrNotFound, id, unannounced[len(unannounced)-1])
+		case h.Ledger.History().Expected().Version == "" && len(h.Candidates) > 0: // it was only prepared
 		case ref.Environment == "" || ref.Environment == id.Environment:
-			return fmt.Errorf("%w: %s has no watch, because %s was deployed without a plan", watcher.ErrNotFound, id, h.Ledger.LiveVersion)
+			return fmt.Errorf("%w: %s has no watch, because %s was deployed without a plan", watcher.ErrNotFound, id, h.Ledger.History().Expected().Version)
 		default:
 			elsewhere = append(elsewhere, id.Environment)
 		}

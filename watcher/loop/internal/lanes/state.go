@@ -84,7 +84,7 @@ func (h *State) follow() {
 	rollout, accepted := h.judged.Rollout(), watcher.AcceptedCeilings(h.judged)
 	if h.Evaluator.VerifiesRollback {
 		rollout = rules.Rollout{EndedAt: h.judged.RollbackEndedAt}
-		accepted = watcher.CeilingsOfVersion(h.Ledger, rules.Deployment{Version: h.Ledger.LiveVersion, OccurredAt: rollout.EndedAt})
+		accepted = watcher.CeilingsOfVersion(h.Ledger, rules.Deployment{Version: h.Ledger.History().Expected().Version, OccurredAt: rollout.EndedAt})
 	}
 	h.Evaluator.FollowRollout(rollout)
 	h.Evaluator.FollowAcceptances(accepted)

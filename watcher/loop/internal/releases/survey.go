@@ -75,14 +75,14 @@ func (c *Coordinator) surveyIfOlder(l *watcher.Lane, maxAge time.Duration) *surv
 	case !s.isAbout(l):
 	case s.endedAt.IsZero():
 		return s
-	case c.Loop.Now().Sub(s.endedAt).Abs() < maxAge && s.live == l.Ledger.LiveVersion:
+	case c.Loop.Now().Sub(s.endedAt).Abs() < maxAge && s.live == l.Ledger.History().Expected().Version:
 		return nil
 	}
 	surveyor, timeout := c.findSurveyor(l)
 	if surveyor == nil {
 		return nil
 	}
-	s := &survey{eventID: l.LastWatched().Deployment.EventID, part: l.LastPart().Workload, live: l.Ledger.LiveVersion, reach: c.reachOf(l), done: make(chan struct{})}
+	s := &survey{eventID: l.LastWatched().Deployment.EventID, part: l.LastPart().Workload, live: l.Ledger.History().Expected().Version, reach: c.reachOf(l), done: make(chan struct{})}
 	var failingSince time.Time
 	if last := c.surveys[l.ID]; last.isAbout(l) {
 		failingSince = last.failingSince

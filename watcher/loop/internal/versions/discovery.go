@@ -82,7 +82,7 @@ func (f *Follower) submitDiscoveries(ctx context.Context, t *discoveryTarget) {
 		return
 	}
 	known := f.Lanes.Own(t.lanes[0])
-	t.history.record(t.seenVersions, known != nil && (known.Ledger.LiveVersion != "" || len(known.Candidates) == 0))
+	t.history.record(t.seenVersions, known != nil && (known.Ledger.History().Expected().Version != "" || len(known.Candidates) == 0))
 	if known != nil && len(t.lanes) == 1 {
 		f.submitReturns(ctx, known, t.history.listReturns(), t.history.versions)
 	}

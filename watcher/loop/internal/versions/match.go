@@ -9,6 +9,7 @@ import (
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/servicehealth"
 	"github.com/bakewatch/bakewatch/watcher"
+	"github.com/bakewatch/bakewatch/watcher/internal/history"
 	"github.com/bakewatch/bakewatch/watcher/loop/internal/lanes"
 	"github.com/bakewatch/bakewatch/watcher/loop/internal/tasks"
 )
@@ -42,7 +43,7 @@ func (f *Follower) MatchIfDue(h *lanes.State, now time.Time) time.Time {
 	if s.Evaluations == nil && now.Sub(w.Deployment.OccurredAt) < servicehealth.FirstTrafficCheckDelay(*w.Plan) {
 		return *next
 	}
-	isPreviousKnown := slices.Contains(h.Ledger.HealthyVersions, w.Deployment.PreviousVersion) && len(h.Ledger.UnannouncedVersions) == 0
+	isPreviousKnown := h.Ledger.History().IsHealthy(w.Deployment.PreviousVersion) && len(h.Ledger.History().List(history.Unannounced)) == 0
 	if doAllRulesFindSeries(s) && !w.MayVersionMatchChange(now) && isPreviousKnown {
 		return *next // the usual deployment costs no query
 	}

@@ -32,7 +32,7 @@ func (f *Follower) pollNewLanesIfDue() {
 
 // askAboutNewLane reports whether an executor was asked. It runs outside the loop.
 func (f *Follower) askAboutNewLane(id rules.LaneID) bool {
-	if lane, _ := f.Lanes.Snapshot(id); lane.Ledger.LiveVersion != "" {
+	if lane, _ := f.Lanes.Snapshot(id); lane.Ledger.History().Expected().Version != "" {
 		return false
 	}
 	plan := f.PlanForDeployment(rules.Deployment{Service: id.Service, Environment: id.Environment})

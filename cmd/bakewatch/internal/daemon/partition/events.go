@@ -79,7 +79,7 @@ func (p *Member) CheckRolloutIsRecorded(ctx context.Context, owner string, event
 		return err
 	}
 	ledger := watcher.RebuildLane(event.LaneID(), entries).Ledger
-	if event.Step == rules.DeploymentCancelled || ledger.LiveVersion == event.Version || ledger.LiveSince.After(event.OccurredAt) {
+	if event.Step == rules.DeploymentCancelled || ledger.History().Expected().Version == event.Version || ledger.LiveSince.After(event.OccurredAt) {
 		return nil
 	}
 	return fmt.Errorf("partition %s owns %s, and hasn't recorded %s yet", owner, event.LaneID(), event.Version)

@@ -23,8 +23,8 @@ func newestDeployment(lane *watcher.Lane) rules.Deployment {
 	if w := lane.OpenWatch; w != nil {
 		return w.Deployment
 	}
-	d := rules.Deployment{Service: lane.ID.Service, Environment: lane.ID.Environment, Version: lane.Ledger.LiveVersion, Strategy: rules.StrategyRolling}
-	if past := lane.Ledger.PastWatches; len(past) > 0 && !lane.Ledger.IsLiveVersionUnwatched {
+	d := rules.Deployment{Service: lane.ID.Service, Environment: lane.ID.Environment, Version: lane.Ledger.History().Expected().Version, Strategy: rules.StrategyRolling}
+	if past := lane.Ledger.PastWatches; len(past) > 0 && !lane.Ledger.History().Expected().IsUnwatched {
 		d.Version = past[len(past)-1].Version
 	}
 	return d
