@@ -8,6 +8,7 @@ import (
 
 	"github.com/bakewatch/bakewatch/actions/authority"
 	"github.com/bakewatch/bakewatch/internal/deployed"
+	"github.com/bakewatch/bakewatch/internal/judge/serving"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher/internal/controlduty"
 	"github.com/bakewatch/bakewatch/watcher/internal/history"
@@ -41,6 +42,8 @@ func (l Lane) WithEntryApplied(e Entry) Lane {
 		before := l.OpenWatch
 		apply(&l, e)
 		applyNews(before, &l, e)
+		applyWorsening(&l, e)
+		applyTotals(&l, e)
 		l.applyCandidatesOfEntry(e)
 		l.applyReportsOfEntry(e)
 	}
@@ -222,6 +225,7 @@ var noteAppliers = map[NoteTopic]func(*Watch, Entry){
 	NoteTopicTrafficArrived:           applyTrafficNote,
 	NoteTopicGraveHarm:                applyGraveHarmNote,
 	NoteTopicGraveHarmOver:            applyGraveHarmNote,
+	serving.TopicCannotYet:            func(w *Watch, _ Entry) { w.wasRangeNoted = true },
 	NoteTopicColdStart:                func(w *Watch, _ Entry) { w.wasColdStartNoted = true },
 	controlduty.Barred:                func(w *Watch, e Entry) { w.ControlObstacle = e.Text },
 	NoteTopicTask:                     applyTaskNote,
@@ -303,6 +307,7 @@ func applyRulingAndReplaceQuestion(w *Watch, e Entry) {
 		w.LastBreachEndedAt, w.lapsed = e.At, lapse.Question{}
 		w.trouble.ends++
 	}
+	w.followHarm(e.Ruling.Evaluations)
 	w.trouble = w.trouble.with(w, e.Ruling.Evaluations)
 	w.trouble.wasRequested = w.trouble.wasRequested || e.Ruling.PersonRollbackRequest != nil
 	if e.KeepsQuestion || e.Ruling.Power != rules.PowerAsk && e.Ruling.Power != rules.PowerVeto {

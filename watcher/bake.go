@@ -65,21 +65,32 @@ func (l Lane) newWatchEndOrBakeExtensionEntry(in LaneInput) (Entry, bool) {
 }
 
 func (l Lane) newPassEntry(in LaneInput, text string) Entry {
+	if e, wouldFail := l.newShadowPassEntry(in); wouldFail {
+		return e
+	}
 	if share := in.Serving.OlderShare; share >= serving.RealShare && l.ID.FeatureFlag == "" {
 		text += fmt.Sprintf(" Older versions still serve %s of the requests.", quantity.Format(share, quantity.UnitRatio))
 	}
 	e := l.newWatchClosedEntry(in.Now, OutcomePassed, strings.TrimSpace(text))
-	e.Ledger = new(e.Ledger.withLastWatch(func(p *PastWatch) { p.WasQuiet = in.Serving.IsQuiet }))
+	e.Ledger = new(e.Ledger.withLastWatch(func(p *PastWatch) { p.WasQuiet = in.Serving.IsQuiet && !serving.IsInShadow(l.OpenWatch.Plan) }))
 	return e
 }
 
-// describeWhyNoPass is for a version that no rule objects to. Their past may be all harm, if that has lasted for a day.
+// describeWhyNoPass is for a version that no rule objects to.
 func (l Lane) describeWhyNoPass(in LaneInput) string {
+	if serving.IsInShadow(l.OpenWatch.Plan) {
+		return in.EvaluationRound.WhyNoPass
+	}
+	return cmp.Or(l.describeInheritedTrouble(in), in.EvaluationRound.WhyNoPass)
+}
+
+// describeInheritedTrouble is needed because the rules' past may be all harm, if that has lasted for a day.
+func (l Lane) describeInheritedTrouble(in LaneInput) string {
 	before, _ := l.Ledger.recordOf(tenure{version: l.Ledger.predecessor()})
 	if before.IsUnhealthy() && before.Last.GoesOnIn(in.Serving.Version) && len(AcceptedCeilings(l.OpenWatch)) == 0 {
 		return fmt.Sprintf("It still has the trouble of %s: %s", l.Ledger.predecessor(), before.Last)
 	}
-	return in.EvaluationRound.WhyNoPass
+	return ""
 }
 
 // withLateTroubleLimited is for a bake that ended while Bakewatch didn't watch. In time, the watch would have been over before such trouble.

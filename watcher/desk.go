@@ -156,6 +156,7 @@ type WatchView struct {
 	RollbackResult       *actions.RollbackResult `json:"done,omitempty"`
 	VerificationText     string                  `json:"verified,omitempty"` // full sentences
 	Recovery             serving.Result          `json:"recovery,omitempty"` // why the service hadn't recovered
+	IsWorse              bool                    `json:"worse,omitempty"`    // than before the rollback
 	Question             *QuestionView           `json:"question,omitempty"`
 	VotesWhenVersionKept []authority.Vote        `json:"kept_by,omitempty"` // of the last question that ended with keep
 	Deployment           *rules.Deployment       `json:"deployment,omitempty"`

@@ -35,7 +35,7 @@ func withChanges(l Ledger, ofLastWatch *effect.Report) Ledger {
 // describeChanges says that nothing has changed only after a pass. Other watches may have seen too little.
 func describeChanges(p PastWatch) string {
 	text := p.Changes.DescribeChanges()
-	if p.Outcome == OutcomePassed {
+	if p.hasPassed() {
 		text = p.Changes.Describe()
 	}
 	return strings.TrimSpace(text + " " + p.Changes.DescribeLater())

@@ -115,10 +115,12 @@ type Entry struct {
 	IsLull          bool `json:"lull,omitempty"`          // noted, with a forecast: the trouble has ended
 	IsRollbackOff   bool `json:"rollback_off,omitempty"`  // noted, with a forecast: none can follow without people
 
-	Recovery       serving.Result `json:"recovery,omitempty"`     // verified: why it hasn't recovered; noted: why it hadn't
-	HarmGoesOn     bool           `json:"harm_goes_on,omitempty"` // closed: under the version that has replaced it
-	WasSeenGone    bool           `json:"seen_gone,omitempty"`    // verification: the bad version has no series left
-	IsNewerVersion bool           `json:"newer,omitempty"`        // noted: DiscoveredVersion came after the watched one
+	Recovery       serving.Result  `json:"recovery,omitempty"`     // verified: why it hasn't recovered; noted: why it hadn't
+	IsWorse        bool            `json:"worse,omitempty"`        // verified, noted: than before the rollback
+	Totals         *serving.Totals `json:"totals,omitempty"`       // decided, done, verified, closed, opened: of the watch so far; noted: of an ended one
+	HarmGoesOn     bool            `json:"harm_goes_on,omitempty"` // closed: under the version that has replaced it
+	WasSeenGone    bool            `json:"seen_gone,omitempty"`    // verification: the bad version has no series left
+	IsNewerVersion bool            `json:"newer,omitempty"`        // noted: DiscoveredVersion came after the watched one
 
 	RollbackJob *actions.Job `json:"job,omitempty"` // noted
 
@@ -147,6 +149,7 @@ type Entry struct {
 	LiveMismatch LiveVersionMismatch       `json:"live_mismatch,omitzero"`  // noted
 	FoundTarget  *authority.RollbackTarget `json:"found_target,omitempty"`  // noted
 	Records      map[string]target.Record  `json:"records,omitempty"`       // noted, by version
+	Predecessor  string                    `json:"predecessor,omitempty"`   // noted: it was found to have served right before the watched version
 	FailsRollout bool                      `json:"fails_rollout,omitempty"` // noted: the tool gave up before the rollout finished
 
 	VersionLabels     VersionLabels `json:"version_labels,omitempty"` // noted, step: those that change

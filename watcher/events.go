@@ -60,7 +60,7 @@ func (l Lane) newEntryInResponseToDeploymentEvent(in LaneInput) (Entry, bool) {
 		return l.newHandoverEntry(d, in)
 	case in.DeploymentEvent.Plan == nil && w != nil && !w.mayExecutorBeRunning():
 		reason := fmt.Sprintf("%s went live without a rollback plan.", d.Version)
-		ledger := l.ledgerAfterReplacement(in, d, reason)
+		ledger := l.ledgerAfterReplacement(in, successor{d, history.Event}, reason)
 		return Entry{Kind: EntryWatchClosed, Outcome: w.outcomeIfSupersededNow(), Text: reason, Ledger: &ledger}, true
 	case in.DeploymentEvent.Plan == nil:
 		return newEventNote(NoteTopicNoPlan, d, strings.TrimSpace(d.Version+" went live without a rollback plan, so it isn't watched. "+in.DeploymentEvent.PlanSuggestion)), true
@@ -90,7 +90,7 @@ func (l Lane) newHandoverEntry(d rules.Deployment, in LaneInput) (Entry, bool) {
 	}
 	l.Ledger = l.ledgerBefore(d)
 	reason := fmt.Sprintf("%s replaces it, and partition %s watches that.", d.Version, d.MovesTo)
-	return Entry{Kind: EntryWatchClosed, Outcome: w.outcomeIfSupersededNow(), Text: reason, Ledger: new(l.ledgerAfterReplacement(in, d, reason))}, true
+	return Entry{Kind: EntryWatchClosed, Outcome: w.outcomeIfSupersededNow(), Text: reason, Ledger: new(l.ledgerAfterReplacement(in, successor{d, history.Event}, reason))}, true
 }
 
 // ledgerBefore leaves out a failed rollout that the deployment replaces.
@@ -183,7 +183,7 @@ func (l Lane) newWatchOpenedEntryKnownBy(by history.Witness, d rules.Deployment,
 	}
 	if w := l.OpenWatch; w != nil {
 		e.Outcome = w.outcomeIfSupersededNow()
-		ledger = l.ledgerAfterReplacement(in, d, l.describeRollbackByHelm(d))
+		ledger = l.ledgerAfterReplacement(in, successor{d, by}, l.describeRollbackByHelm(d))
 		if w.Question != nil {
 			e.Text = fmt.Sprintf("The question about %s is closed, because %s replaces it.", w.Deployment.Version, d.Version)
 		}

@@ -68,7 +68,7 @@ func newFollowUpNote(l Lane, in LaneInput) (Entry, bool) {
 	case matter == followup.Trouble && end != "":
 		e.NoteTopic, e.Text = NoteTopicTroubleOver, "The trouble has ended. "+end
 		if l.Ledger.isSuspect(last.Version) {
-			e.Recovery = last.Recovery
+			e.Recovery = last.Recovery.UnlessWorse(last.IsWorse)
 		}
 	case matter == followup.Traffic && harm != "":
 		in.PlanToReopen = r.Plan

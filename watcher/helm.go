@@ -23,7 +23,7 @@ func (l Ledger) rollbacksSincePass(version string) (rollbacks []PastWatch) {
 	for _, p := range l.PastWatches {
 		switch {
 		case p.Version != version:
-		case p.Outcome == OutcomePassed:
+		case p.hasPassed():
 			rollbacks = nil
 		case p.AttemptedRollbackTarget != "":
 			rollbacks = append(rollbacks, p)

@@ -85,6 +85,19 @@ func (l Ledger) withRollbackApplied(s actions.RollbackSubject, intendedAt, ended
 	return l.withQuarantinedVersion(s.FromVersion)
 }
 
+// withPredecessor is for a version that the metrics show right before the expected one.
+func (l Ledger) withPredecessor(version string) Ledger {
+	return l.withHistory(l.History().WithPredecessor(history.Row{Version: version, KnownBy: history.Label}))
+}
+
+// withPredecessor corrects what the watched deployment has replaced, unless its event knows better than the history did.
+func (l Lane) withPredecessor(d rules.Deployment, version string) rules.Deployment {
+	if d.PreviousVersion == l.Ledger.predecessor() || d.PreviousVersion == "" {
+		d.PreviousVersion = version
+	}
+	return d
+}
+
 // withServedPredecessor is for a version that was found to be healthy right before the expected one.
 func (l Ledger) withServedPredecessor(version string, by history.Witness) Ledger {
 	rows := l.History().WithPredecessor(history.Row{Version: version, KnownBy: by})

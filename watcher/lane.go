@@ -77,6 +77,7 @@ type Watch struct {
 	LastBreachEndedAt          time.Time         // zero: no breach has ended
 	breachFadedAt              time.Time         // since then, the journaled verdicts lack the ruling's breach
 	trouble                    pastTrouble
+	harmSeen                   []rules.Evaluation // at the last ruling that had any
 	accepted                   watchAcceptances
 	Question                   *authority.Question
 	PausedQuestion             *authority.Question // closed by disarming; it is asked again after that
@@ -144,6 +145,7 @@ type Watch struct {
 	hasOpenedPullRequest      bool   // as the rollback itself
 	RollbackDelayTopics       []NoteTopic
 	RollbackUndoneText        string // empty: the bad version isn't back
+	isWorse, wasRangeNoted    bool
 	VerificationEntry         *Entry
 	WaitingDeploymentEntry    *Entry // the note of a newer deployment that is watched after the rollback
 }

@@ -30,11 +30,12 @@ func (l Lane) NextEntry(in LaneInput) (Entry, bool) {
 				e.Evaluations = l.finalEvaluations(in, e.Outcome)
 				ledger := e.Ledger.withStartupsOfLastWatch(e.Evaluations)
 				if e.Kind == EntryWatchClosed && e.Outcome != OutcomeSuperseded { // a replacement has its record already
-					ledger = recordEndedWatch(l, ledger, in, rules.Deployment{})
+					ledger = recordEndedWatch(l, ledger, in, successor{})
 				}
 				ledger = withEffects(ledger, l, in, e)
 				e.Ledger = &ledger
 			}
+			e = l.withTotals(e, in)
 			return l.withCandidates(l.withReportsInLedger(l.withEndedWatch(withRoute(l.OpenWatch, l.withCurrentFigures(e, in))))), true
 		}
 	}
@@ -54,6 +55,7 @@ var nextEntryFuncs = []func(Lane, LaneInput) (Entry, bool){
 	Lane.newEntryForEvent,
 	newRulingAfterMark,
 	Lane.newWaitingDeploymentWatchEntry, // deployed during the rollback
+	newRevertEntry,
 	newReplacedWatchEndEntry,
 	Lane.newWatchCancellationEntry,
 	Lane.newWatchRecalledNote,
@@ -70,9 +72,11 @@ var nextEntryFuncs = []func(Lane, LaneInput) (Entry, bool){
 	Lane.newWatchClosedAfterRollbackEntry, // failed, unknown or verified
 	Lane.newRollbackIntentEntry,
 	Lane.newRollbackDelayNote,
+	newWorseNote,
 	Lane.newFailedRolloutEndEntry,
 	Lane.newLiveVersionNote,
 	Lane.newRollbackVerificationEntry,
+	newCannotTellYetNote,
 	Lane.newQuestionOutcomeOrEscalationEntry, // answered or timed out
 	Lane.newReopenedWatchEndEntry,
 	Lane.newVoterReminderEntryIfDue,
@@ -93,6 +97,7 @@ var nextEntryFuncs = []func(Lane, LaneInput) (Entry, bool){
 	Lane.newSignNote,
 	Lane.newTaskNote,
 	Lane.newOwnSignsNote,
+	newEarlierTotalsNote,
 	newLookNote,
 	newFollowUpNote,
 	newReturnEntry,
@@ -226,7 +231,7 @@ func (w *Watch) isRulingWeakerForMissingData(ruling authority.Ruling) bool {
 // still lead to a decision.
 func (l Lane) inputHasUsableEvaluations(in LaneInput) bool {
 	return l.OpenWatch != nil && in.EvaluationRound != nil && in.EvaluationRound.WatchSeq == l.OpenWatch.Seq && !in.EvaluationRound.VerifiesRollback && l.OpenWatch.RollbackDecision == nil &&
-		!l.mayToolHaveGoneBack(in) && !l.isBeingReplaced(in) && !predatesAcceptance(l.OpenWatch, in.EvaluationRound)
+		!l.mayToolHaveGoneBack(in) && !l.isBeingReplaced(in) && !l.isBeingReverted(in) && !predatesAcceptance(l.OpenWatch, in.EvaluationRound)
 }
 
 // newRollbackIntentEntry records what is about to be done about the decision: a rollback, or the plan's

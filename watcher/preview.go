@@ -2,6 +2,7 @@ package watcher
 
 import (
 	"slices"
+	"time"
 
 	"github.com/bakewatch/bakewatch/actions"
 	"github.com/bakewatch/bakewatch/actions/authority"
@@ -74,10 +75,14 @@ func (l Lane) PreviewWatch(in LaneInput) WatchPreview {
 	return p
 }
 
-// hasNameOfWayBack is true for the target of a rollback that is decided, and for the one healthy version before the live one.
+// hasNameOfWayBack is true for the target of a rollback that is decided, for the one healthy version before the live one, and
+// for a version whose rollback has made things worse.
 // A gate inside a rollout asks after the announcement, so an announced return to a version that passed counts too.
 func (l Lane) hasNameOfWayBack(d rules.Deployment) bool {
 	isVersion := func(known string) bool { return l.Ledger.isVersionOf(d, known) }
+	if last := l.newestWatch(time.Time{}); last.IsWorse && !last.IsFollowedUp && isVersion(last.Version) {
+		return true
+	}
 	if w := l.OpenWatch; w != nil && w.RollbackDecision != nil {
 		return isVersion(w.RollbackTarget.Version) && w.RollbackTarget.BelowRollbackFloorReason == ""
 	}
@@ -85,7 +90,7 @@ func (l Lane) hasNameOfWayBack(d rules.Deployment) bool {
 		return isFlagOff(d.Version)
 	}
 	if w := l.OpenWatch; w != nil && w.IsRollbackDeployment && isVersion(w.Deployment.Version) {
-		return slices.ContainsFunc(l.Ledger.PastWatches, func(p PastWatch) bool { return p.Outcome == OutcomePassed && isVersion(p.Version) }) &&
+		return slices.ContainsFunc(l.Ledger.PastWatches, func(p PastWatch) bool { return p.hasPassed() && isVersion(p.Version) }) &&
 			l.Ledger.markTargetIfBelowRollbackFloor(authority.RollbackTarget{Version: w.Deployment.Version}, d).BelowRollbackFloorReason == ""
 	}
 	target := authority.RollbackTarget{Version: l.Ledger.withOldWatchesRecorded().bestRollbackTarget()}

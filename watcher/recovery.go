@@ -57,7 +57,8 @@ func (l Lane) newRollbackVerificationEntry(in LaneInput) (Entry, bool) {
 	if seen.IsFresh {
 		live = seen.Version
 	}
-	hasTimeLeft := in.Now.Before(w.RollbackEndedAt.Add(time.Duration(rollback.VerifyTimeout)))
+	awaitsQuery := breached == "" && in.Now.Before(w.findEndOfWaitForRanges(in.Serving))
+	hasTimeLeft := in.Now.Before(w.verificationEndsAt()) || awaitsQuery
 	isOtherVersionLive := seen.Version != "" && !w.isIntendedRollbackTarget(seen.Version)
 	hasStoppedAnswering := live == "" && cmp.Or(seen.Version, w.RollbackResult.LiveVersion) != ""
 	found := in.Serving.Rollback
@@ -75,6 +76,7 @@ func (l Lane) newRollbackVerificationEntry(in LaneInput) (Entry, bool) {
 	case isHealthy && !w.awaitsRolloutOfCommit() && (live != "" || w.wasRollbackTargetSeenLive(round.Evaluations)):
 		e.ServiceRecovered = true
 		e.Text = fmt.Sprintf("%s No rule is breached anymore. Recovery took %s.", w.describeRollback(live), formatRecoveryTime(findRecoveryTime(w, round.Evaluations), rollback))
+		e.Text = strings.TrimSpace(e.Text + " " + describeRanges(w.Plan, round.Evaluations))
 	case hasTimeLeft && !isClear:
 		return Entry{}, false
 	case w.awaitsSync():
@@ -93,7 +95,32 @@ func (l Lane) newRollbackVerificationEntry(in LaneInput) (Entry, bool) {
 	default:
 		e.Text = fmt.Sprintf("%s It is unclear whether that helped. %s", w.describeRollback(live), cmp.Or(unjudged, "No rule is breached now, but the plan's verify time was too short to confirm that."))
 	}
-	return e, true
+	return w.markIfWorse(e, found), true
+}
+
+// findEndOfWaitForRanges gives a query that couldn't tell yet the rounds that a recovery needs. It is long ago if there is none.
+func (w *Watch) findEndOfWaitForRanges(now serving.Now) time.Time {
+	return now.RangesEndAt.Add(time.Duration(w.Plan.IngestionDelay + (healthyRoundsToVerify+2)*w.Plan.EvaluationInterval))
+}
+
+// newCannotTellYetNote says once why the check takes longer than the plan's `verify`.
+func newCannotTellYetNote(l Lane, in LaneInput) (Entry, bool) {
+	w, round := l.OpenWatch, in.EvaluationRound
+	if w == nil || round == nil || !round.VerifiesRollback || w.wasRangeNoted || !in.Serving.RangesEndAt.After(w.verificationEndsAt()) {
+		return Entry{}, false
+	}
+	ranges := describeRanges(w.Plan, round.Evaluations)
+	return Entry{Kind: EntryNoted, NoteTopic: serving.TopicCannotYet, Text: ranges + " Bakewatch goes on checking the recovery, also with the other rules."}, ranges != ""
+}
+
+// describeRanges returns the reason of the first query that can't tell yet, or "".
+func describeRanges(plan *rules.Plan, evaluations []rules.Evaluation) string {
+	found, _ := findFirst(evaluations, func(e rules.Evaluation) bool {
+		spec, _ := plan.FindRule(e.RuleName)
+		isLeftOut := e.Sign == rules.SignNotJudged && spec.Kind == "query"
+		return spec.EnforcementMode != rules.ModeShadow && (e.Sign == serving.SignRemembers || isLeftOut)
+	})
+	return found.Reason
 }
 
 func describeProblem(reason string) string {
@@ -145,7 +172,7 @@ func DescribeDoubtOfBlame(result serving.Result, version string) string {
 
 func (l Ledger) describeDoubtOfBlame(version string) string {
 	past, _ := l.lastWatchOf(version)
-	return DescribeDoubtOfBlame(past.Recovery, version)
+	return DescribeDoubtOfBlame(past.Recovery.UnlessWorse(past.IsWorse), version)
 }
 
 // IsStillServing reports whether the watch's rollback has missed a part of its version, which wasn't seen to go since.

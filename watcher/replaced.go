@@ -42,6 +42,7 @@ func (l Lane) findReplacement(in LaneInput) (string, history.Witness) {
 	case in.Serving.Newer != "": // both serve
 	case found != nil && !w.IsUnannounced && !l.ExplainsDiscovery(*found) && found.hasReplaced(w.CurrentlyJudgedDeployment().Version):
 		return found.Label, history.Label
+	case l.doLabelsShowVersion(in.Serving):
 	case live != nil && live.WasExpectedLive && live.isSteadyFor(lateAnnouncementGracePeriod) && versionname.RulesOut(live.Version, w.Deployment.Version):
 		return live.Version, history.Executor
 	}
@@ -70,7 +71,8 @@ func newReplacedWatchEndEntry(l Lane, in LaneInput) (Entry, bool) {
 	} else if in.Serving.Harm.Errors >= guard.GraveShare {
 		e.Text, e.HarmGoesOn = e.Text+" "+harm, true
 	}
-	ledger := l.ledgerAfterReplacement(in, rules.Deployment{Version: newer, Step: rules.DeploymentFinished}, e.Text).withUnclearLiveVersion()
+	e.HarmGoesOn = e.HarmGoesOn && !serving.IsInShadow(w.Plan) // that pages
+	ledger := l.ledgerAfterReplacement(in, successor{rules.Deployment{Version: newer, Step: rules.DeploymentFinished}, by}, e.Text).withUnclearLiveVersion()
 	ledger = ledger.withDispute(LiveVersionMismatch{LiveVersion: newer, Text: ledger.describeUnannouncedVersion(newer), AnnounceCommand: AnnounceCommand(l.ID, newer)}, by, in.Now)
 	if !ledger.hasWatchedVersion(newer) {
 		ledger = ledger.withMark(history.Unannounced, newer)

@@ -32,12 +32,16 @@ func readsReports(p *rules.Plan) bool {
 
 // applyReportsOfEntry is called after the entry's own applier.
 func (l *Lane) applyReportsOfEntry(e Entry) {
-	if l.OpenWatch == nil || e.Candidate == nil && e.Kind != EntryWatchOpened || !readsReports(l.OpenWatch.Plan) {
+	hasNews := e.Candidate != nil || e.Kind == EntryWatchOpened || e.Predecessor != ""
+	if l.OpenWatch == nil || !hasNews || !readsReports(l.OpenWatch.Plan) {
 		return
 	}
 	w, reports := *l.OpenWatch, l.OpenWatch.Reports()
 	if e.Kind == EntryWatchOpened {
 		reports.Previous = l.Ledger.reportsOf(w.Deployment.PreviousVersion)
+	}
+	if e.Predecessor != "" {
+		reports.Previous = l.collectReports(l.Ledger, w.Deployment.PreviousVersion)
 	}
 	if c := e.Candidate; c != nil && w.isAbout(*c) {
 		reports.Own = mergeReports(reports.Own, c.listReports(func(at time.Time) bool {
@@ -149,10 +153,14 @@ func (l Lane) withReportsInLedger(e Entry) Entry {
 	}
 	if e.Kind == EntryWatchOpened && readsReports(e.Plan) {
 		previous := e.Deployment.PreviousVersion
-		c, _ := l.FindCandidate(l.CandidateName(previous))
-		e.Ledger = new(e.Ledger.withReports(previous, mergeReports(e.Ledger.reportsOf(previous), c.listReports(nil))))
+		e.Ledger = new(e.Ledger.withReports(previous, l.collectReports(*e.Ledger, previous)))
 	}
 	return e
+}
+
+func (l Lane) collectReports(ledger Ledger, version string) []rules.Report {
+	c, _ := l.FindCandidate(l.CandidateName(version))
+	return mergeReports(ledger.reportsOf(version), c.listReports(nil))
 }
 
 func (l Ledger) reportsOf(version string) []rules.Report {

@@ -55,7 +55,11 @@ func (l Lane) newTargetFoundNote(in LaneInput) (Entry, bool) {
 		chosen := l.Ledger.chooseRollbackTarget(w.Deployment, *w.Plan, served)
 		guarded := l.Ledger.guardTarget(chosen, w.Deployment)
 		text := "The rollback target is " + chosen.Version + ". " + cmp.Or(guarded.BelowRollbackFloorReason, guarded.DoubtReason, "It was live and healthy right before this rollout.")
-		return Entry{Kind: EntryNoted, NoteTopic: NoteTopicTargetFound, FoundTarget: &chosen, Text: text}, chosen.Version == served.Name && l.isBetterTarget(guarded)
+		e := Entry{Kind: EntryNoted, NoteTopic: NoteTopicTargetFound, FoundTarget: &chosen, Text: text}
+		if chosen.DoubtReason == "" {
+			e.Predecessor = chosen.Version
+		}
+		return e, chosen.Version == served.Name && l.isBetterTarget(guarded)
 	}
 	return Entry{}, false
 }
@@ -104,6 +108,10 @@ func applyFoundTarget(l *Lane, e Entry) {
 		l.Ledger = l.Ledger.withRecord(version, record)
 	}
 	w := *l.OpenWatch
+	if e.Predecessor != "" {
+		w.Deployment = l.withPredecessor(w.Deployment, e.Predecessor)
+		l.Ledger = l.Ledger.withPredecessor(e.Predecessor)
+	}
 	w.RollbackTarget, l.OpenWatch = l.Ledger.guardTarget(*e.FoundTarget, w.Deployment), &w
 	if e.FoundTarget.DoubtReason == "" && e.Records == nil {
 		l.Ledger = l.Ledger.withServedPredecessor(e.FoundTarget.Version, history.Label)

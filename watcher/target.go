@@ -38,9 +38,11 @@ func (l Ledger) chooseRollbackTarget(d rules.Deployment, plan rules.Plan, found 
 	if rollback.TargetChoice == rules.TargetPreviousVersion {
 		versions = slices.DeleteFunc(versions, func(v target.Version) bool { return v.Name != d.PreviousVersion })
 	}
-	if record, _ := l.recordOf(tenure{version: found.Name}); record.Last.HasLostExcuse {
-		found.DoubtReason = record.Last.DescribeLostExcuse(found.Name)
+	record, _ := l.recordOf(tenure{version: found.Name})
+	if record.Harm != "" { // its good minutes may be those of another time
+		found.DoubtReason = cmp.Or(found.DoubtReason, l.describeVersion(tenure{version: found.Name}, d).Unconfirmed)
 	}
+	found.DoubtReason = cmp.Or(record.DescribeDoubtOfRecovery(found.Name), found.DoubtReason)
 	seen := target.Version{Name: found.Name, Unconfirmed: found.DoubtReason}
 	switch {
 	case found.Name != "" && found.DoubtReason == "":
@@ -118,10 +120,9 @@ func (l Ledger) describeVersion(t tenure, d rules.Deployment) target.Version {
 	record, hasRecord := l.recordOf(t)
 	switch {
 	case hasRecord && isHealthy && record.HadPassed: // later trouble needn't be its own
+		v.Unconfirmed = record.DescribeDoubtOfRecovery(v.Name)
 		if record.Harm != "" {
 			v.Unconfirmed = v.Name + " was degraded itself when it was deployed last."
-		} else if record.Last.HasLostExcuse {
-			v.Unconfirmed = record.Last.DescribeLostExcuse(v.Name)
 		}
 	case hasRecord:
 		if !record.IsPartial {

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/bakewatch/bakewatch/internal/versionname"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher/internal/history"
 	"github.com/bakewatch/bakewatch/watcher/internal/target"
@@ -31,6 +32,9 @@ func ListTargetQuestions(l Lane) (questions []target.Question) {
 		record, hasRecord := ledger.recordOf(t)
 		_, isJournaled := l.Ledger.recordOf(t)
 		q := target.Question{Version: t.version, Record: record, From: t.from, Until: t.until, ReplacedAt: t.until, Accepted: ledger.acceptedLevels(w.Deployment, w.Plan)}
+		if !versionname.HasSettings(t.version) {
+			q.Label = ledger.VersionLabels.labelOf(t.version)
+		}
 		past, _ := ledger.lastWatchOf(t.version)
 		if !hasRecord && past.Outcome == OutcomePassed && !t.from.IsZero() {
 			q.Record = target.Record{DeployedAt: past.OpenedAt, At: past.ClosedAt, HadPassed: true, IsFixed: ledger.isNamedAsFixed(t.version, w.Deployment)}
@@ -97,7 +101,7 @@ func newRecordsNote(l Lane, in LaneInput) (Entry, bool) {
 	if len(in.ServedVersions) == 0 || !w.mayChangeTarget() || len(votesOnQuestion(w.Question)) > 0 {
 		return Entry{}, false
 	}
-	ledger, records := l.Ledger, map[string]target.Record{}
+	ledger, records, d := l.Ledger, map[string]target.Record{}, w.Deployment
 	for _, served := range in.ServedVersions {
 		row := ledger.findRowToRecord(served.Name)
 		if served.Record == nil || row.Version == "" {
@@ -110,10 +114,25 @@ func newRecordsNote(l Lane, in LaneInput) (Entry, bool) {
 			ledger = ledger.withRecord(served.Name, record)
 		}
 	}
-	chosen := ledger.chooseRollbackTarget(w.Deployment, *w.Plan, ServedVersion{})
+	successor := l.nameSuccessor(records[ledger.predecessor()])
+	if successor != "" {
+		ledger, d = ledger.withPredecessor(successor), l.withPredecessor(d, successor)
+	}
+	chosen := ledger.chooseRollbackTarget(d, *w.Plan, ServedVersion{})
 	text := cmp.Or(chosen.MissingReason, "The rollback target is "+chosen.Version+".")
 	if record := records[chosen.Version]; record.Last.IsOpen() {
 		text += " It was degraded itself when it served last: " + record.Last.String()
 	}
-	return Entry{Kind: EntryNoted, NoteTopic: NoteTopicTargetFound, FoundTarget: &chosen, Records: records, Text: strings.TrimSpace(text + " " + chosen.Remark)}, len(records) > 0
+	e := Entry{Kind: EntryNoted, NoteTopic: NoteTopicTargetFound, FoundTarget: &chosen, Records: records, Predecessor: successor}
+	e.Text = strings.TrimSpace(text + " " + chosen.Remark)
+	return e, len(records) > 0
+}
+
+// nameSuccessor returns the version that took the place of the record's without an event, or "". It may be the watched one.
+func (l Lane) nameSuccessor(r target.Record) string {
+	name := l.AnnouncedName(r.GaveWayTo)
+	if !rules.IsValidName(name) || versionname.MayMean(name, l.OpenWatch.Deployment.Version) {
+		return ""
+	}
+	return name
 }

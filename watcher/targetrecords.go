@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/bakewatch/bakewatch/actions/authority"
+	"github.com/bakewatch/bakewatch/internal/judge/guard"
+	"github.com/bakewatch/bakewatch/internal/judge/serving"
 	"github.com/bakewatch/bakewatch/internal/versionname"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher/internal/history"
@@ -18,8 +20,15 @@ import (
 // usualAnnouncementDelay is how long before a pipeline's only event its version may have run.
 const usualAnnouncementDelay = 2 * time.Minute
 
-// recordEndedWatch completes the ledger, whose last past watch is the lane's open one. newer is zero unless it ends that watch.
-func recordEndedWatch(l Lane, ledger Ledger, in LaneInput, newer rules.Deployment) Ledger {
+// successor is the deployment that ends a watch. The zero value is none.
+type successor struct {
+	rules.Deployment
+	knownBy history.Witness
+}
+
+// recordEndedWatch completes the ledger, whose last past watch is the lane's open one.
+func recordEndedWatch(l Lane, ledger Ledger, in LaneInput, newer successor) Ledger {
+	l = l.asIfEnforced()
 	w := l.OpenWatch
 	if w.RollbackDecision != nil || w.reopens != nil {
 		return ledger
@@ -27,9 +36,12 @@ func recordEndedWatch(l Lane, ledger Ledger, in LaneInput, newer rules.Deploymen
 	ledger.PastWatches = slices.Clone(ledger.PastWatches)
 	past := &ledger.PastWatches[len(ledger.PastWatches)-1]
 	seen := describeWatch(l, in, newer)
-	seen.HasServed = seen.HasServed || past.Outcome == OutcomePassed
-	record := target.Record{DeployedAt: w.Deployment.OccurredAt, Replaced: l.Ledger.predecessor()}.WithWatch(seen)
-	if past.Outcome == OutcomePassed && record.Harm == "" {
+	seen.HasServed = seen.HasServed || past.hasPassed()
+	record := target.Record{DeployedAt: w.Deployment.OccurredAt, Replaced: l.Ledger.predecessor(), IsOfShadow: past.Record.PassedOnlyInShadow()}.WithWatch(seen)
+	if record.Harm == "" {
+		record.HiddenHarm = w.findHiddenHarm(in.Serving)
+	}
+	if past.hasPassed() && record.Harm == "" && record.HiddenHarm == "" {
 		return ledger
 	}
 	isWithdrawn := ledger.expectedVersion() != past.Version
@@ -47,9 +59,9 @@ func recordEndedWatch(l Lane, ledger Ledger, in LaneInput, newer rules.Deploymen
 	}
 	past.DidNotServe = past.DidNotServe && (record.Harm != "" || record.NeverStarted)
 
-	wasCutShort := past.Outcome == OutcomeSuperseded || past.Outcome == OutcomeUndecided
+	wasCutShort := past.Outcome == OutcomeSuperseded || past.Outcome == OutcomeUndecided || record.IsOfShadow
 	hadFinding := record.Describe(target.Version{}) != target.Version{} || w.isEnforcedRuleBreached() || !w.LastBreachEndedAt.IsZero()
-	if wasCutShort && !hadFinding && (newer.Version == "" || !l.Ledger.isReturnByPeople(newer)) {
+	if wasCutShort && !hadFinding && (newer.Version == "" || !l.Ledger.isReturnByPeople(newer.Deployment)) {
 		past.BreachedRuleName = "" // a rule in shadow mode
 		past.IsUnproven = !wouldPass(w, seen.Evaluations) || record.At.Sub(seen.LiveAt) < target.StartTime
 		ledger = ledger.withMark(history.Healthy, past.Version)
@@ -57,7 +69,30 @@ func recordEndedWatch(l Lane, ledger Ledger, in LaneInput, newer rules.Deploymen
 	return ledger.withRecordOfWatch(*past, &record)
 }
 
-func describeWatch(l Lane, in LaneInput, newer rules.Deployment) target.Watch {
+// findHiddenHarm returns the symptom of trouble that all instances were replaced after, where no label says by what.
+func (w *Watch) findHiddenHarm(now serving.Now) string {
+	if len(w.harmSeen) == 0 || now.LabelsTellVersion {
+		return ""
+	}
+	harm := w.harmSeen[0]
+	if !now.OldestStart.After(harm.EvaluatedInstant) || !now.OldestStart.After(w.BakeStartedAt) {
+		return ""
+	}
+	return target.FirstSentence(harm.Reason)
+}
+
+// followHarm keeps the last breaches that the version may have caused, in any mode.
+func (w *Watch) followHarm(evaluations []rules.Evaluation) {
+	plan := serving.AsIfEnforced(w.Plan)
+	harm := slices.DeleteFunc(slices.Clone(evaluations), func(e rules.Evaluation) bool {
+		return !stopsPass(plan, e) || guard.HasEnded(e.Reasoning) || guard.HasOtherCause(e.Reasoning)
+	})
+	if len(harm) > 0 {
+		w.harmSeen = EvaluationsWithoutCurves(harm)
+	}
+}
+
+func describeWatch(l Lane, in LaneInput, newer successor) target.Watch {
 	w := l.OpenWatch
 	before, _ := l.Ledger.findLastWord(l.Ledger.predecessor())
 	seen := target.Watch{
@@ -67,6 +102,13 @@ func describeWatch(l Lane, in LaneInput, newer rules.Deployment) target.Watch {
 			now := authority.Ruling{DecidingRuleName: e.RuleName, Evaluations: []rules.Evaluation{e}}
 			return evaluationOfRule(e.RuleName, w.EvaluationsWhenVersionKept).Verdict == rules.VerdictBreached && !w.isClearlyWorseThanWhenKept(now)
 		},
+	}
+	if newer.knownBy == history.Executor { // the rules have been measuring its successor for minutes
+		for i, e := range seen.Evaluations {
+			if harm := evaluationOfRule(e.RuleName, w.harmSeen); harm.Verdict == rules.VerdictBreached {
+				seen.Evaluations[i] = harm
+			}
+		}
 	}
 	seen.HasServed = wouldPass(w, seen.Evaluations) || w.hasCountedRequests(seen.Evaluations) || slices.ContainsFunc(seen.Evaluations, func(e rules.Evaluation) bool {
 		spec, _ := w.Plan.FindRule(e.RuleName)
@@ -110,10 +152,10 @@ func wouldPass(w *Watch, last []rules.Evaluation) bool {
 }
 
 // ledgerAfterReplacement returns the ledger after a newer deployment ended the open watch.
-func (l Lane) ledgerAfterReplacement(in LaneInput, newer rules.Deployment, reason string) Ledger {
+func (l Lane) ledgerAfterReplacement(in LaneInput, newer successor, reason string) Ledger {
 	w := l.OpenWatch
 	ledger := l.Ledger.withPastWatch(w.toPastWatch(in.Now, w.outcomeIfSupersededNow(), reason))
-	return recordEndedWatch(l, ledger, in, newer).withoutTargetFixedBy(newer)
+	return recordEndedWatch(l, ledger, in, newer).withoutTargetFixedBy(newer.Deployment)
 }
 
 // withOldWatchesRecorded gives a record to the watches that an older Bakewatch ended without one. The fold never calls it,
@@ -173,7 +215,7 @@ func (l Ledger) withRecord(version string, r target.Record) Ledger {
 }
 
 func (l Ledger) hasPassed(version string) bool {
-	return slices.ContainsFunc(l.PastWatches, func(p PastWatch) bool { return p.Version == version && p.Outcome == OutcomePassed })
+	return slices.ContainsFunc(l.PastWatches, func(p PastWatch) bool { return p.Version == version && p.hasPassed() })
 }
 
 // targetFixedBy returns the version that the deployment says it fixes, or "". A version that has passed stays a target:

@@ -36,6 +36,7 @@ func (w *Watch) ToView(lane rules.LaneID) WatchView {
 		}
 		view.Stage = &RolloutStageView{Name: w.Stage.Name, StartedAt: w.Stage.StartedAt, BakeEndsAt: ends, PromotableSince: w.promotableSince()}
 	}
+	view.IsWorse = w.isWorse
 	if w.VerificationEntry != nil {
 		view.VerificationText, view.Recovery = w.VerificationEntry.Text, w.VerificationEntry.Recovery
 	}
@@ -71,7 +72,7 @@ func (p PastWatch) ToView(lane rules.LaneID) WatchView {
 	view := WatchView{
 		EventID: p.EventID, WatchSeq: p.WatchSeq, Lane: lane, Version: p.Version, RollbackTarget: p.AttemptedRollbackTarget, Phase: PhaseClosed,
 		Outcome: p.Outcome, OpenedAt: p.OpenedAt, ClosedAt: p.ClosedAt, BreachedRuleName: p.BreachedRuleName, Reason: p.Reason, IsFalseAlarm: p.IsFalseAlarm,
-		FallbackExecutorName: p.FallbackExecutorName, Changes: p.Changes, ChangesText: describeChanges(p), Recovery: p.Recovery,
+		FallbackExecutorName: p.FallbackExecutorName, Changes: p.Changes, ChangesText: describeChanges(p), Recovery: p.Recovery, IsWorse: p.IsWorse,
 	}
 	if p.LateControl != nil {
 		view.Controls = view.Controls.With(*p.LateControl)

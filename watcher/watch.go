@@ -139,6 +139,7 @@ func (w *Watch) toPastWatch(at time.Time, outcome WatchOutcome, reason string) P
 		Image: parseDeployedName(w.Deployment).Image, Build: w.build(), Commit: w.Deployment.Commit, RollbackJob: w.jobRun(at), MayBeRollbackJob: w.mayBeRollbackJob,
 		DidNotServe: outcome != OutcomePassed && w.failsToServe(), FallbackExecutorName: w.decidedFallback(),
 	}
+	line.IsWorse = w.isWorse
 	line.Release, line.WasHealthyPart = w.Deployment.Release, w.goesBackHealthy()
 	if result := w.RollbackResult; result != nil && result.Status != actions.ResultDone && w.Ruling.Release != nil {
 		line.LiveAfterFailure = result.LiveVersion
@@ -248,7 +249,7 @@ func (w *Watch) CanChangeWithoutEvaluations() bool {
 	return w.Question != nil || w.onlyAsks() || w.isRollbackDecidedAndUnfinished()
 }
 
-// AreRulesEvaluatedNow reports whether the rules are evaluated now. During a rollback they aren't.
+// AreRulesEvaluatedNow reports whether the rules are evaluated now. During a rollback, only the check for grave harm goes on.
 func (w *Watch) AreRulesEvaluatedNow() bool {
 	return !w.isRollbackDecidedAndUnfinished() && !w.onlyAsks()
 }

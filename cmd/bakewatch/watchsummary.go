@@ -11,6 +11,7 @@ import (
 	"github.com/bakewatch/bakewatch/actions/authority"
 	"github.com/bakewatch/bakewatch/configs"
 	"github.com/bakewatch/bakewatch/internal/control"
+	"github.com/bakewatch/bakewatch/internal/judge/serving"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
 	"github.com/bakewatch/bakewatch/watcher/messages"
@@ -204,6 +205,10 @@ func (s watchSummarizer) summarizeOutcome() watchSummary {
 	case watcher.OutcomeBreachedButLeftLive:
 		summary.details = append(summary.details, s.ExplainWhyVersionStaysLive()...)
 	case watcher.OutcomePassed, watcher.OutcomeSuperseded:
+	}
+	if s.IsWorse {
+		summary.details = append([]string{serving.WorseText}, summary.details...)
+		summary.suggestedCommands = []suggestedCommand{{"To return to " + s.Version + ", deploy it yourself after", announceAgainCommandLine(s.WatchView)}}
 	}
 	if s.BreachedRuleName != "" && s.Outcome != watcher.OutcomePassed {
 		summary.details = append(summary.details, s.DescribeInPlanTerms())

@@ -60,6 +60,9 @@ func (w *Watch) FollowRollout(rollout rules.Rollout) {
 	w.plan.FollowRollout(rollout)
 }
 
+// FollowRollback is that of Plan.
+func (w *Watch) FollowRollback(beganAt time.Time) { w.plan.FollowRollback(beganAt) }
+
 // FollowAcceptances is that of Plan.
 func (w *Watch) FollowAcceptances(accepted map[string]ceiling.List) {
 	w.plan.FollowAcceptances(accepted)

@@ -3,6 +3,7 @@ package judge
 import (
 	"cmp"
 	"slices"
+	"time"
 
 	"github.com/bakewatch/bakewatch/internal/judge/grave"
 	"github.com/bakewatch/bakewatch/rules"
@@ -10,9 +11,10 @@ import (
 
 // markGraveHarm gives it to the rule whose measure it is, whatever that rule's verdict. So the rule's mode and severity hold for it.
 func (p *Plan) markGraveHarm(evaluations []rules.Evaluation, isBehind func(rule int) bool) {
-	if p.verifiesRollback {
+	if p.verifiesRollback && p.rollbackBeganAt.IsZero() { // a fallback has replaced nothing
 		return
 	}
+	p.FollowRollback(p.rollbackBeganAt) // for those that were learning
 	for i, r := range p.Rules {
 		if r.mayPage && r.Err == nil && !isBehind(i) {
 			evaluations[i].GraveHarm = p.findGraveHarm(r)
@@ -42,6 +44,9 @@ func (r *Rule) UsualRate() float64 {
 
 func (p *Plan) graveTermsOf(r *Rule) grave.Terms {
 	terms := grave.Terms{DeployedAt: p.release.DeployedAt, Rollout: p.release.Rollout, Interval: p.grid.Interval, Settle: p.grid.Delay, WarmUp: r.warmUp}
+	if !p.rollbackBeganAt.IsZero() { // its whole time counts as a start
+		terms.DeployedAt, terms.Rollout = p.rollbackBeganAt, rules.Rollout{}
+	}
 	if r.Kind == "error-rate" && r.Last.Limit != nil {
 		terms.Limit = *r.Last.Limit
 	}
@@ -51,11 +56,11 @@ func (p *Plan) graveTermsOf(r *Rule) grave.Terms {
 func (p *Plan) findGraveHarm(r *Rule) *rules.GraveHarm {
 	terms := p.graveTermsOf(r)
 	if answers, is := As[grave.Answers](r); is && !slices.ContainsFunc(p.Rules, (*Rule).seesSeveralProcesses) {
-		return grave.OfAnswers(answers, r.Last.EvaluatedInstant, terms)
+		return p.limitToRollback(grave.OfAnswers(answers, r.Last.EvaluatedInstant, terms), terms)
 	}
 	switch pods, knowsPods := As[grave.Pods](r); {
 	case knowsPods:
-		return grave.OfPods(pods, r.Last.EvaluatedInstant, terms)
+		return p.limitToRollback(grave.OfPods(pods, r.Last.EvaluatedInstant, terms), terms)
 	case r.Group == nil:
 	case r.Kind == "error-rate" && !slices.ContainsFunc(p.Rules, (*Rule).seesSeveralProcesses):
 		if !slices.ContainsFunc(p.Rules, (*Rule).judgesInstances) { // no other rule would tell of downtime
@@ -66,6 +71,24 @@ func (p *Plan) findGraveHarm(r *Rule) *rules.GraveHarm {
 		return r.Group.harm.Downtime(terms)
 	}
 	return nil
+}
+
+func (p *Plan) limitToRollback(harm *rules.GraveHarm, t grave.Terms) *rules.GraveHarm {
+	if p.rollbackBeganAt.IsZero() {
+		return harm
+	}
+	return grave.SinceRollback(harm, t)
+}
+
+// FollowRollback lets the check for grave harm go on while a rollback runs. From then on, it finds only what is worse than before.
+// It may run beside Baseline.Learn.
+func (p *Plan) FollowRollback(beganAt time.Time) {
+	p.rollbackBeganAt = beganAt
+	for _, r := range p.Rules {
+		if r.Group != nil && r.Group.Members[0].Baseline == nil {
+			r.Group.harm.FollowRollback(beganAt, p.verifiesRollback)
+		}
+	}
 }
 
 // seesSeveralProcesses means that the counts of requests are wrong.

@@ -88,6 +88,10 @@ func (c Config) startGroups(all []*Rule, start time.Time) {
 		isCountedByProxy := g.isOfProxy || g.source.CanaryLabel != ""
 		g.book = course.NewBook(course.Config{Deployment: d, Interval: g.source.Interval, Minute: c.release().Minute, IsOfProxy: isCountedByProxy})
 		g.harm = grave.NewMonitor(g.source.Interval)
+		g.harm.FollowRollback(c.RollbackBeganAt, c.VerifiesRollback)
+		for _, r := range g.Members {
+			r.meters = c.newMeters(g.source.Interval)
+		}
 		if !c.VerifiesRollback && c.Plan != nil {
 			g.effects = effect.NewTracker(d.OccurredAt, time.Duration(c.Plan.BakeDuration))
 		}
@@ -194,6 +198,7 @@ func (r *Rule) learnPast(past *picture.Past) {
 		g.incident = past.Incident
 	}
 	r.startTrial(past)
+	r.startMeters(past)
 }
 
 // AddStep is instead of Add, likewise.
@@ -202,6 +207,8 @@ func (r *Rule) AddStep(step *picture.Step) {
 		r.setLast(step.At, rules.Evaluation{Verdict: rules.VerdictBlind, MaxPower: rules.PowerAuto, Reason: fmt.Sprintf("The rule can't be evaluated: %v.", err)})
 	})
 	r.Group.harm.Add(r.Group.undiluted(step))
+	r.meters.own.Add(step)
+	r.meters.ofFixed.Add(step)
 	if !r.Follows() {
 		r.Group.follow(step)
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/bakewatch/bakewatch/internal/ceiling"
 	"github.com/bakewatch/bakewatch/internal/control"
 	"github.com/bakewatch/bakewatch/internal/judge/course"
+	"github.com/bakewatch/bakewatch/internal/judge/serving"
 	"github.com/bakewatch/bakewatch/rules"
 )
 
@@ -25,8 +26,15 @@ type Config struct {
 	Controls func() control.Runs
 	// VerifiesRollback means that Deployment is the target of a rollback.
 	VerifiesRollback bool
-	// RollbackBeganAt is zero if a fallback ran instead.
+	// RollbackBeganAt is also set while one runs. It is zero if a fallback ran instead.
 	RollbackBeganAt time.Time
+	// With that, DeployedAt is of the version that is rolled back, and Totals what it is known to have cost. They may be nil.
+	DeployedAt time.Time
+	Totals     *serving.Totals
+	// EarlierTotals are those of the release before, if its trouble hadn't ended.
+	EarlierTotals *serving.Totals
+	// BadUntil is when a bad version last served. It counts up to the end of the rollout. Zero: none did.
+	BadUntil time.Time
 	// BreachedRules have led to the rollback; none: a person has.
 	BreachedRules []string
 	// SkipsDays lets rules of the picture read less: tests only the last half hour, and plain limits no past.
@@ -38,13 +46,14 @@ type Config struct {
 
 // Plan is the evidence of a plan's rules about one deployment.
 type Plan struct {
-	Rules            []*Rule // in the order of the plan
-	FalseAlarms      rules.Probability
-	release          course.Release
-	grid             Grid
-	accepted         map[string]ceiling.List // by rule
-	verifiesRollback bool
-	controls         func() control.Runs // may be nil
+	Rules                     []*Rule // in the order of the plan
+	FalseAlarms               rules.Probability
+	release                   course.Release
+	grid                      Grid
+	accepted                  map[string]ceiling.List // by rule
+	verifiesRollback          bool
+	rollbackBeganAt, badUntil time.Time
+	controls                  func() control.Runs // may be nil
 }
 
 // Start starts the evidence of every rule. If the rules can't be built, for example because another version of
@@ -68,6 +77,7 @@ func (c Config) StartSome(isWanted func(rules.RuleSpec) bool) *Plan {
 		}
 	}
 	p.grid, p.controls = GridOf(c.Plan), c.Controls
+	p.rollbackBeganAt, p.badUntil = c.RollbackBeganAt, c.BadUntil
 	c.startGroups(p.Rules, p.grid.FirstAfter(c.Deployment.OccurredAt).Add(-p.grid.Interval))
 	return p
 }
@@ -94,6 +104,7 @@ func (p *Plan) Combine(whyBehind func(rule int) string) []rules.Evaluation {
 		r.follow(p.accepted[r.Name])
 		evaluations[i] = r.current(behind)
 	}
+	p.awaitRanges(evaluations)
 	p.forEachGroup(evaluations, func(group []rules.Evaluation) {
 		rules.CombineTestsAndMarkBreaches(group, p.FalseAlarms)
 	})

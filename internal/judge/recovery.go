@@ -87,14 +87,21 @@ func (j judged) isWithinAccepted() bool {
 }
 
 // ReadServing says who serves and how well. It takes what Combine has just returned, and uses only rules that are up to date.
-func (p *Plan) ReadServing(evaluations []rules.Evaluation) (now serving.Now) {
+func (p *Plan) ReadServing(evaluations []rules.Evaluation) serving.Now {
+	now := p.readRequests(evaluations)
+	now.RangesEndAt = p.findEndOfRanges()
+	now.Totals, now.EarlierTotals = p.readTotals(meters.ofDeployment), p.readTotals(meters.ofReleaseBefore)
+	return now
+}
+
+func (p *Plan) readRequests(evaluations []rules.Evaluation) (now serving.Now) {
 	var lead *Group
 	var trials []*serving.Trial
 	var worst serving.Finding
 	for i, r := range p.Rules {
 		e := evaluations[i]
 		isBehind := e.MaxPower == rules.PowerNone && e.Verdict == rules.VerdictInconclusive
-		if r.Group == nil || r.IsShadow || r.Err != nil || isBehind || r.Group.Members[0].Baseline != nil {
+		if r.Group == nil || p.isOnTrial(r) || r.Err != nil || isBehind || r.Group.Members[0].Baseline != nil {
 			continue
 		}
 		if r.JudgesRequests() {
@@ -121,6 +128,10 @@ func (p *Plan) ReadServing(evaluations []rules.Evaluation) (now serving.Now) {
 		now.Rollback.IsClear = now.Rollback.IsClear || now.HasJustCrashed && p.hasCrashLoop(evaluations)
 	}
 	return now
+}
+
+func (p *Plan) isOnTrial(r *Rule) bool {
+	return r.IsShadow && slices.ContainsFunc(p.Rules, func(other *Rule) bool { return !other.IsShadow })
 }
 
 func (p *Plan) hasCrashLoop(evaluations []rules.Evaluation) bool {

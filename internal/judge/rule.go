@@ -38,6 +38,9 @@ type Rule struct {
 	Group          *Group         // nil: it has queries of its own
 	trial          *serving.Trial // nil: it verifies no rollback by the picture
 	terms          serving.Terms
+	meters         meters
+	memory         memory
+	counter        string // a team's own; empty: the service's requests
 	readsDurations bool
 	latency        percentile.Meter // of those
 	CanSkipDays    bool             // its own evidence can, as that of a picture does
@@ -84,6 +87,9 @@ func (c Config) startRule(spec rules.RuleSpec, rule rules.Rule) (r *Rule) {
 		return r
 	}
 	r.Queries = rules.CompactQueries(rule.Queries(c.Deployment))
+	if spec.Kind == "query" && !c.BadUntil.IsZero() {
+		r.memory.span = findLongestRange(rule, c.Deployment)
+	}
 	if drawn, is := rule.(drawnRule); is {
 		r.graph = drawn.ShowGraph(c.Deployment)
 	}

@@ -15,9 +15,8 @@ const maxGraveHarmHold = 5 * time.Second
 
 // noteHeldGraveHarm hands it to the lane by itself if later stages have held its last round back.
 func (o *Owner) noteHeldGraveHarm(ctx context.Context, r rounds.Round) []rounds.Wait {
-	isDue := slices.ContainsFunc(r.Evaluations, func(e rules.Evaluation) bool { return e.GraveHarm.MustPage() })
 	switch h := o.stateOf(r.Lane); {
-	case !isDue || h.OpenWatch.HasGraveHarm():
+	case !isGraveHarmDue(r) || h.OpenWatch.HasGraveHarm() || r.VerifiesRollback:
 		h.graveHarmDueAt = time.Time{}
 	case h.graveHarmDueAt.IsZero():
 		h.graveHarmDueAt = r.Now
@@ -27,6 +26,25 @@ func (o *Owner) noteHeldGraveHarm(ctx context.Context, r rounds.Round) []rounds.
 		if !evaluator.IsCurrent() {
 			return []rounds.Wait{{For: "a round of the lane as it is now"}}
 		}
+	}
+	return nil
+}
+
+func isGraveHarmDue(r rounds.Round) bool {
+	return slices.ContainsFunc(r.Evaluations, func(e rules.Evaluation) bool { return e.GraveHarm.MustPage() })
+}
+
+// noteHarmOfRollback lets no other stage delay that page. While the rollback runs, it is all that a round is for.
+func (o *Owner) noteHarmOfRollback(ctx context.Context, r rounds.Round) []rounds.Wait {
+	evaluator := r.Lane.Evaluator
+	if r.Lane.OpenWatch.RollbackDecision == nil {
+		return nil
+	}
+	if isGraveHarmDue(r) {
+		_ = o.applyInputAndStartRollback(ctx, r.Lane.ID, watcher.LaneInput{HeldEvaluations: r.Evaluations}) // the next round tries again
+	}
+	if !r.VerifiesRollback || !evaluator.IsCurrent() {
+		return []rounds.Wait{{For: "the rollback"}}
 	}
 	return nil
 }

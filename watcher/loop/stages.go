@@ -16,6 +16,7 @@ import (
 // pass, but doesn't hold back the breach of another rule.
 func (o *Owner) stages() []rounds.Stage {
 	return []rounds.Stage{
+		{Name: "rollback", Run: o.noteHarmOfRollback},
 		{Name: "first verdict", Run: o.timeFirstVerdict},
 		{Name: "observer", Run: o.reportRound},
 		{Name: "grave harm", Run: o.noteHeldGraveHarm},

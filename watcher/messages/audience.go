@@ -141,7 +141,7 @@ func textForStakeholders(m actions.Message, e watcher.Entry) (stakeholderTitleAn
 		return text([]string{live, informed[0]}, "it isn't clear yet whether the problem is solved")
 	case e.Kind == watcher.EntryNoted && e.NoteTopic == watcher.NoteTopicRollbackUndone:
 		return text(informed, "the version with the problem is live again in %s", m.Environment)
-	case e.Kind == watcher.EntryWatchClosed && e.Outcome == watcher.OutcomePassed:
+	case e.Kind == watcher.EntryWatchClosed && e.Outcome == watcher.OutcomePassed && !endedWatch(e).Record.PassedOnlyInShadow():
 		return text(nil, "version %s works well in %s", m.Version, m.Environment)
 	}
 	return stakeholderTitleAndLines{}, false

@@ -28,6 +28,9 @@ func renderWatchClosed(m *actions.Message, e messageContext) []actions.Audience 
 	}
 	switch e.Outcome {
 	case watcher.OutcomePassed:
+		if ended := endedWatch(e.Entry); ended.Record.PassedOnlyInShadow() {
+			return renderShadowPass(m, ended)
+		}
 		m.Level = actions.LevelGood
 		addChatLines(m, endedWatch(e.Entry).Changes.Describe())
 		return chatAndStakeholderAudiences
@@ -67,6 +70,17 @@ func renderWatchClosed(m *actions.Message, e messageContext) []actions.Audience 
 		return chatAudienceOnly
 	case watcher.OutcomeRolledBack, watcher.OutcomeRollbackFailed, watcher.OutcomeRollbackResultUnknown, watcher.OutcomeKeptByVotes:
 		return chatAudienceOnly // the others were notified when it happened
+	}
+	return chatAudienceOnly
+}
+
+// renderShadowPass is no good news, and nothing for stakeholders.
+func renderShadowPass(m *actions.Message, ended watcher.PastWatch) []actions.Audience {
+	m.Title += " only because its plan is in shadow mode"
+	addChatLines(m, ended.Changes.DescribeChanges())
+	if ended.Record.Harm != "" {
+		m.Level = actions.LevelWarning
+		addChatLines(m, "It stays live, and Bakewatch won't roll back to it by itself. Details: bakewatch show "+m.Watch)
 	}
 	return chatAudienceOnly
 }

@@ -9,6 +9,7 @@ import (
 	"github.com/bakewatch/bakewatch/actions"
 	"github.com/bakewatch/bakewatch/internal/deployed"
 	"github.com/bakewatch/bakewatch/internal/judge/guard"
+	"github.com/bakewatch/bakewatch/internal/judge/serving"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
 )
@@ -39,6 +40,9 @@ var levelAndAudiencesByNoteTopic = map[watcher.NoteTopic]struct {
 	watcher.NoteTopicTrafficStopped:           {actions.LevelUrgent, pageAndChatAudiences},
 	watcher.NoteTopicTrafficArrived:           {actions.LevelGood, chatAudienceOnly},
 	watcher.NoteTopicGraveHarm:                {actions.LevelUrgent, pageAndChatAudiences},
+	serving.TopicWorse:                        {actions.LevelUrgent, pageAndChatAudiences},
+	serving.TopicCannotYet:                    {actions.LevelInfo, chatAudienceOnly},
+	serving.TopicTotals:                       {actions.LevelGood, chatAudienceOnly},
 	watcher.NoteTopicGraveHarmOver:            {actions.LevelGood, chatAudienceOnly},
 	watcher.NoteTopicTrafficHarm:              {actions.LevelUrgent, pageAndChatAudiences},
 	watcher.NoteTopicTroubleOver:              {actions.LevelGood, chatAudienceOnly},
@@ -119,6 +123,12 @@ func fillPageOfNote(m *actions.Message, e messageContext) {
 	switch e.NoteTopic {
 	case watcher.NoteTopicGraveHarm:
 		addGraveHarm(m, e, rest)
+	case serving.TopicWorse:
+		m.Title = fmt.Sprintf("%s (%s): %s to %s", m.Service, describePlace(m), headline, m.Target)
+		addWholeLine(m, details)
+		addDeployment(m, w)
+		addPageLines(m, explainWorsening(m, e.Lane)...)
+		addPageLines(m, "Details: bakewatch show "+m.Watch)
 	case watcher.NoteTopicQuestionUnanswered, watcher.NoteTopicQuestionUndelivered:
 		addSituation(m, w, w.JournaledEvaluationsToShow(), details)
 		symptom := rules.FirstSentenceWithoutPeriod(findLatestReason(*w.Ruling, w.JournaledEvaluationsToShow()))

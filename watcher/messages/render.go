@@ -204,6 +204,11 @@ func renderWatchOpened(m *actions.Message, e messageContext) []actions.Audience 
 	}
 	m.Lines = []string{d.Repairs.AppendTo(joinSentences(before, by, deployed.DescribeContent(*d, e.watchAfter.Change)))}
 	switch {
+	case isRevertWithoutEvent(e.Entry):
+		m.Level, m.Lines = actions.LevelWarning, []string{
+			fmt.Sprintf("%s is gone, and %s serves again. Someone else has rolled it back, without an event.", d.PreviousVersion, d.Version),
+			"Bakewatch checks that the service recovers, and won't undo this. If a rule is breached, you are notified.",
+		}
 	case e.watchAfter.IsUnannounced && e.watchAfter.WasRolledBackBefore:
 		m.Level, m.Lines = actions.LevelWarning, []string{d.Version + " was rolled back here before, and serves again without an event. If it fails again, people decide."}
 	case e.watchAfter.IsUnannounced:
@@ -224,6 +229,11 @@ func renderWatchOpened(m *actions.Message, e messageContext) []actions.Audience 
 		return allAudiences
 	}
 	return chatAndStakeholderAudiences
+}
+
+func isRevertWithoutEvent(e watcher.Entry) bool {
+	isReturn := e.IsRollbackDeployment && e.DiscoveredVersion == "" && e.ReopensWatchSeq == 0
+	return isReturn && e.Ledger != nil && e.Ledger.History().Expected().IsSighting()
 }
 
 // rollbackCommandHint says how to get a rollback that Bakewatch doesn't start itself.

@@ -7,6 +7,7 @@ import (
 	"github.com/bakewatch/bakewatch/internal/judge/serving"
 	"github.com/bakewatch/bakewatch/internal/proposal"
 	"github.com/bakewatch/bakewatch/internal/release/describe"
+	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
 )
 
@@ -131,10 +132,15 @@ func renderRollbackVerification(m *actions.Message, e messageContext) []actions.
 	if e.Recovery == serving.Partial { // an incomplete rollback says nothing new about the cause
 		addCause(m, *e.watchAfter.Ruling, "")
 	}
-	addPageLines(m, explainResult(m, e.Recovery)...)
+	if e.IsWorse {
+		m.Title += ": It is worse since the rollback"
+		addPageLines(m, explainWorsening(m, e.Lane)...)
+	} else {
+		addPageLines(m, explainResult(m, e.Recovery)...)
+	}
 	addPageLines(m, next+" Evidence: bakewatch explain "+m.Watch)
 	switch {
-	case breached != "", e.Recovery != "":
+	case breached != "", e.Recovery != "", e.IsWorse:
 	case needsPeople:
 		m.Title = state + " needs you: Not all that " + m.Target + " depends on is back"
 	default:
@@ -160,6 +166,17 @@ func explainResult(m *actions.Message, result serving.Result) []string {
 		return nil
 	default:
 		return []string{"It is unclear whether " + m.Version + " is the cause of this."}
+	}
+}
+
+// explainWorsening says how a person can return.
+func explainWorsening(m *actions.Message, lane rules.LaneID) []string {
+	if m.Flag != "" {
+		return []string{"Bakewatch never switches a flag on. To return, switch it on yourself."}
+	}
+	return []string{
+		fmt.Sprintf("%s may have changed something that %s can't work with. Bakewatch never returns by itself.", m.Version, m.Target),
+		fmt.Sprintf("To return to %s, announce it, and deploy it with your own tool: %s --retry", m.Version, watcher.AnnounceCommand(lane, m.Version)),
 	}
 }
 

@@ -4,11 +4,13 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/bakewatch/bakewatch/actions"
 	"github.com/bakewatch/bakewatch/actions/authority"
 	"github.com/bakewatch/bakewatch/internal/control"
+	"github.com/bakewatch/bakewatch/internal/judge/serving"
 	"github.com/bakewatch/bakewatch/internal/release/describe"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
@@ -54,7 +56,7 @@ var decisionFormats = map[string]string{
 func describeDecision(e watcher.Entry, w *watcher.Watch) string {
 	switch {
 	case e.Kind == watcher.EntryRulingChanged:
-		return describeRuling(*e.Ruling)
+		return describeRuling(*e.Ruling, w.Plan)
 	case e.Kind == watcher.EntryVoted:
 		return withReason(e.Vote.Person+" "+voteTexts[e.Vote.Choice], e.Vote.Reason)
 	case e.Kind == watcher.EntryRollbackDecided:
@@ -72,13 +74,15 @@ func describeDecision(e watcher.Entry, w *watcher.Watch) string {
 			return "The fallback " + name + " didn't report success."
 		}
 		return "The executor didn't confirm the rollback."
+	case e.Outcome == watcher.OutcomePassed && strings.Contains(e.Text, serving.WithheldText):
+		return "Bakewatch let " + w.Deployment.Version + " pass, because its plan was in shadow mode."
 	case e.Outcome == watcher.OutcomePassed:
 		return "Bakewatch let " + w.Deployment.Version + " pass."
 	case e.Outcome == watcher.OutcomeUndecided:
 		return "The watch ended undecided. " + e.Text
 	case e.Outcome == watcher.OutcomeBreachedButLeftLive:
 		return "The watch ended with " + w.Deployment.Version + " still live."
-	case e.Kind == watcher.EntryRollbackVerification, e.Outcome == watcher.OutcomeCancelled, e.NoteTopic == watcher.NoteTopicVersionKeptByVotes,
+	case e.Kind == watcher.EntryRollbackVerification, e.NoteTopic == serving.TopicWorse, e.Outcome == watcher.OutcomeCancelled, e.NoteTopic == watcher.NoteTopicVersionKeptByVotes,
 		e.NoteTopic == watcher.NoteTopicQuestionUnanswered, e.NoteTopic == watcher.NoteTopicQuestionUndelivered, e.NoteTopic == watcher.NoteTopicDeployedUnready:
 		return e.Text
 	case e.NoteTopic == controlduty.Starts:
@@ -99,7 +103,7 @@ func describeEndOfControl(run control.Run) string {
 	return run.Text
 }
 
-func describeRuling(r authority.Ruling) string {
+func describeRuling(r authority.Ruling, plan *rules.Plan) string {
 	groups := rules.JoinAnd(slices.Sorted(maps.Keys(r.MatchedAuthority.RequiredVotesByGroup)))
 	found := fmt.Sprintf("Rule %q was breached. ", r.DecidingRuleName)
 	if r.IsForMissingData {
@@ -120,6 +124,8 @@ func describeRuling(r authority.Ruling) string {
 		return found + "Bakewatch started the countdown to a rollback."
 	case r.Power == rules.PowerNotify:
 		return found + "Bakewatch only notified."
+	case r.DecidingRuleName != "" && serving.IsInShadow(plan):
+		return found + describeWithheld(r.PowerIfEnforced())
 	}
 	return ""
 }

@@ -37,7 +37,7 @@ func (l *LaneHistory) addEntry(e watcher.Entry) {
 		wasHealthy := e.Outcome == watcher.OutcomeSuperseded && !last.HadTrouble() && l.Ledger.History().IsHealthy(last.Version) &&
 			!slices.ContainsFunc(l.Ledger.PastWatches, func(p watcher.PastWatch) bool { return p.WatchSeq == before.OpenWatch.Seq && p.IsUnproven })
 		switch {
-		case e.Outcome == watcher.OutcomePassed, wasHealthy:
+		case e.Outcome == watcher.OutcomePassed && !last.hasFailedInShadow(), wasHealthy:
 			l.recordRecovery(last.LiveAt)
 		case e.ServiceRecovered:
 			l.recordRecovery(e.At)
@@ -79,12 +79,14 @@ func (l *LaneHistory) addEntry(e watcher.Entry) {
 			r.addDecision(e.At, e.Text)
 		}
 	}
+	l.applyLaterNote(e)
 	if e.Candidate != nil {
 		l.addCandidateEntry(e)
 	}
 	if r, w := l.NewestRelease(), l.OpenWatch; r != nil && w != nil && r.WatchSeq == w.Seq {
 		r.Phase, r.DeployedAt, r.LiveAt, r.IsRollback = w.Phase(), cmp.Or(w.Deployment.OccurredAt, w.OpenedAt), w.BakeStartedAt, r.IsRollback || back.ID == w.Seq
 		r.Change.DeployedBy, r.Change.Authors, r.Change.ReleaseName = w.Deployment.DeployedBy, w.Deployment.Authors, w.Deployment.Release
+		r.PreviousVersion = w.Deployment.PreviousVersion
 		r.Change.Commit = w.Change.Commit // as in its pages
 		r.Change.SentBy = w.Deployment.ProvenSender
 		if c := w.Candidate; c != nil {
@@ -130,8 +132,9 @@ func (r *Release) applyEntry(e watcher.Entry, w *watcher.Watch) {
 	}
 	r.countDegradedTime(e.At)
 	if w.RollbackDecision == nil { // afterwards, rules evaluate the target
-		r.applyEvaluations(e, *w.Plan)
+		r.applyEvaluations(e, *serving.AsIfEnforced(w.Plan))
 	}
+	r.applyToIncident(e, w)
 	r.addDecision(e.At, describeDecision(e, w))
 	if e.Kind == watcher.EntryRollbackDecided && w.Seq != r.WatchSeq {
 		r.reopen(*e.Ruling)
@@ -149,7 +152,7 @@ func (r *Release) applyEntry(e watcher.Entry, w *watcher.Watch) {
 		r.KeptBy, r.DecidedAt = describeKeepVote(w.LastVote), cmp.Or(r.DecidedAt, e.At)
 	case e.ServiceRecovered:
 		r.endBreach()
-	case e.Recovery == serving.Unchanged:
+	case e.Recovery.UnlessWorse(e.IsWorse) == serving.Unchanged:
 		r.IsBlameInDoubt = true
 	case w.Seq != r.WatchSeq && w.RollbackDecision == nil: // it was reopened in vain, so its outcome stands
 	case e.Kind == watcher.EntryWatchClosed, e.Kind == watcher.EntryWatchOpened:

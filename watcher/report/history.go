@@ -89,7 +89,7 @@ func (r *Release) estimateBytes() int {
 	const ofRelease, ofItem = 900, 64
 	size := ofRelease + len(r.Symptom) + len(r.UncountedBreach) + len(r.KeptBy) + len(r.Change.Notes) + len(r.Change.Artifact)
 	c := r.Change
-	size += len(c.Goal) + len(c.Owner)
+	size += len(c.Goal) + len(c.Owner) + r.incident.estimateBytes()
 	for _, text := range slices.Concat(c.Authors, c.KnownIssues, c.Risks, c.Changes, slices.Collect(maps.Values(c.Links)), slices.Collect(maps.Values(c.InstructionsByAudience))) {
 		size += ofItem + len(text)
 	}

@@ -30,7 +30,12 @@ func (r Report) Markdown() string {
 // Markdown returns the release's report as GitHub Flavored Markdown.
 func (r *Release) Markdown(zone *time.Location) string {
 	var m MarkdownWriter
-	m.WriteLine("# %s\n\nDeployed to %s on %s, owned by %s. %s", r.Headline(), r.Lane.Environment, r.DeployedAt.In(zone).Format("2 January 2006 at 15:04 MST"), r.Owner, r.DescribeProblem())
+	m.WriteLine("# %s\n\nDeployed to %s on %s, owned by %s. %s", r.Headline(), r.Lane.Environment, r.DeployedAt.In(zone).Format("2 January 2006 at 15:04 MST"), r.Owner, r.DescribeProblem()+" "+r.withheld)
+	if impact := r.computeImpact(); impact != nil {
+		m.writeFigures("Impact", impact)
+	}
+	r.writePlot(&m, zone)
+	m.writeSections(r.listIncidentSections(zone))
 	var changes, decisions, measurements []string
 	for _, f := range r.ListChangeFacts() {
 		changes = append(changes, f.Name+": "+f.Text)
@@ -49,9 +54,9 @@ func (r *Release) Markdown(zone *time.Location) string {
 	}
 	m.writeList("What changed", changes)
 	m.writeList("Known issues", r.Change.KnownIssues)
-	m.writeSections(r.ListRecordSections(zone))
+	m.writeSections(r.listRecordOfChange(zone))
 	m.writeList("Who decided what", decisions)
-	m.writeFigures("What it cost", r.ComputeCost())
+	m.writeFigures("What it cost", r.computeTimes())
 	m.writeFigures("Delivery", r.ComputeDelivery())
 	m.writeList("Adoption and feedback", measurements)
 	return m.String()

@@ -22,8 +22,12 @@ type Item struct{ Name, Text, Link string }
 
 const stepTimeLayout = "2 Jan 15:04"
 
-// ListRecordSections returns what the release was meant to do, and what was checked and approved. No section is empty.
+// ListRecordSections returns what the release was meant to do, what was checked and approved, and how its incident went. No section is empty.
 func (r *Release) ListRecordSections(zone *time.Location) []Section {
+	return append(r.listRecordOfChange(zone), r.listIncidentSections(zone)...)
+}
+
+func (r *Release) listRecordOfChange(zone *time.Location) []Section {
 	return withoutEmptyParts(slices.Concat(r.listPlanSections(zone), r.listPreparationSections(zone)))
 }
 

@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/bakewatch/bakewatch/internal/deployed"
+	"github.com/bakewatch/bakewatch/internal/judge/serving"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
 )
@@ -28,6 +29,8 @@ type Release struct {
 	IsFalseAlarm bool                 `json:"wrong,omitempty"`
 	// IsBlameInDoubt means that its rollback didn't help.
 	IsBlameInDoubt bool `json:"blame_in_doubt,omitempty"`
+	// IsWorse means that the service was worse off after its rollback than before.
+	IsWorse bool `json:"worse,omitempty"`
 	// WasMissed means that no rule found a problem, and people rolled it back after its watch had ended.
 	WasMissed bool `json:"missed,omitempty"`
 	// ReopenedAsWatchSeq is the last watch that was opened to roll it back after its own had ended.
@@ -53,12 +56,15 @@ type Release struct {
 	DegradedFor         rules.Duration `json:"degraded,omitempty"`
 	MayBeDegradedLonger bool           `json:"degraded_longer,omitempty"`
 
+	// Totals are nil if they weren't counted.
+	Totals *serving.Totals `json:"totals,omitempty"`
 	// PageMessages went to the plan's page channels, reminders and updates included.
 	PageMessages int `json:"page_messages,omitempty"`
 
 	Decisions    []Decision    `json:"decisions,omitempty"`
 	Measurements []Measurement `json:"measurements,omitempty"`
 
+	incident
 	breachedRule         string // empty while none is
 	repeatsFailure       bool   // an earlier watch of the version was rolled back with it
 	isDegraded           bool
@@ -149,7 +155,13 @@ type Measurement struct {
 
 // HasFailed reports whether the release needed a remedy, or was left live with a breach that people didn't accept.
 func (r *Release) HasFailed() bool {
-	return !r.IsFalseAlarm && (r.Remedy != "" || r.Outcome == watcher.OutcomeBreachedButLeftLive && r.breachedRule != "")
+	wasLeftLive := r.Outcome == watcher.OutcomeBreachedButLeftLive && r.breachedRule != ""
+	return !r.IsFalseAlarm && (r.Remedy != "" || wasLeftLive || r.hasFailedInShadow())
+}
+
+// hasFailedInShadow relies on rules on trial beside enforced ones not counting as a breach.
+func (r *Release) hasFailedInShadow() bool {
+	return r.Outcome == watcher.OutcomePassed && r.withheld != "" && r.breachedRule != ""
 }
 
 // HadTrouble reports whether the release had a breach or a remedy, even by a false alarm.

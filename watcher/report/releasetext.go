@@ -37,6 +37,8 @@ func (r *Release) State() State {
 	switch {
 	case r.IsFalseAlarm:
 		return State{"False alarm", "was blamed by mistake"}
+	case r.IsWorse:
+		return State{"Worse after rollback", "was rolled back, and that made things worse"}
 	case r.IsBlameInDoubt:
 		return State{"Cause in doubt", "was rolled back, but that didn't help, so it may not be the cause"}
 	case r.Remedy == RemedyRevert:
@@ -47,6 +49,8 @@ func (r *Release) State() State {
 		return State{"Fallback failed", "stayed live, and its fallback failed"}
 	case r.Remedy == RemedyFallback && r.Outcome == watcher.OutcomeRollbackResultUnknown:
 		return State{"Fallback unclear", "stayed live, and its fallback may have failed"}
+	case r.hasFailedInShadow():
+		return State{"Failed in shadow", "failed in shadow mode"}
 	case r.WentBackWith != "" && r.Outcome == watcher.OutcomeRolledBack:
 		return State{"Went back too", "went back with " + r.WentBackWith}
 	case r.Outcome != "":
@@ -103,7 +107,7 @@ func (r *Release) DescribeResponse() string {
 	if recovered, known := r.TimeFromDetectionToRecovery(); known {
 		text += ", confirmed healthy " + FormatDuration(recovered) + " later"
 	}
-	return text + "."
+	return strings.TrimSpace(text + ". " + r.withheld)
 }
 
 // Fact is a named text.
@@ -125,7 +129,9 @@ func (r *Release) ListChangeFacts() []Fact {
 }
 
 // ComputeCost returns the figures of what the release cost.
-func (r *Release) ComputeCost() []Figure {
+func (r *Release) ComputeCost() []Figure { return append(r.computeTimes(), r.computeImpact()...) }
+
+func (r *Release) computeTimes() []Figure {
 	only := []*Release{r}
 	figures := []Figure{computeDegradedTime(filterReleases(only, (*Release).isDisruptionKnown)), computeErrorBudget(only, rules.ErrorBudgetPeriod)}
 	if r.HadTrouble() && !r.IsFalseAlarm {

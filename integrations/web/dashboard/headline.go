@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/bakewatch/bakewatch/internal/judge/serving"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/quantity"
 	"github.com/bakewatch/bakewatch/watcher"
@@ -90,7 +91,11 @@ func (w *shownWatch) describeEnd() headline {
 	case w.Outcome == watcher.OutcomePassed: // perhaps despite a breach
 		why = joinSentences(why, joinSentences(w.ExplainPowerLimits()...))
 	}
-	return headline{w.Name() + strings.TrimSuffix(ending, "."), joinSentences(why, watcher.DescribeDoubtOfBlame(w.Recovery, w.Version))}
+	result := watcher.DescribeDoubtOfBlame(w.Recovery, w.Version)
+	if w.IsWorse {
+		result = serving.WorseText
+	}
+	return headline{w.Name() + strings.TrimSuffix(ending, "."), joinSentences(why, result)}
 }
 
 // worstEvaluation returns the rule that the headline is about.

@@ -135,12 +135,16 @@ func (f *failures) find(t Terms, scrape time.Duration) *finding {
 		found.seenAt, found.beganAt = t.Rollout.EndedAt, time.Time{}
 	}
 	found.usual, found.usualAtStart = f.Spike(now.share())
-	found.text = fmt.Sprintf("%s of all the service's requests fail (%s of %s).", quantity.Format(now.share(), quantity.UnitRatio),
-		quantity.FormatNumber(math.Round(now.failed)), quantity.FormatNumber(math.Round(now.all)))
+	found.text = describeFailures(now)
 	if f.demand.all > 0 {
 		found.text += " Usual: " + quantity.Format(f.UsualShare, quantity.UnitRatio) + "."
 	}
 	return found
+}
+
+func describeFailures(f flow) string {
+	return fmt.Sprintf("%s of all the service's requests fail (%s of %s).", quantity.Format(f.share(), quantity.UnitRatio),
+		quantity.FormatNumber(math.Round(f.failed)), quantity.FormatNumber(math.Round(f.all)))
 }
 
 // areExtra reports whether the failures come on top of as many good answers as ever, as a scanner's do.

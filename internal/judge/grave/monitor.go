@@ -1,7 +1,7 @@
 // Package grave finds harm that a person must hear of, whoever is to blame: no instance serves, or a quarter of the users'
 // requests newly fail. It looks at the whole service, and knows neither verdicts nor power.
 //
-// Start reading at Monitor, then failures.go and downtime.go.
+// Start reading at Monitor, then failures.go, downtime.go and rollback.go.
 package grave
 
 import (
@@ -20,6 +20,7 @@ type Monitor struct {
 	scrapes  scrapes
 	failures failures
 	downtime downtime
+	rollback rollback
 	// rateBefore is UsualRate at the deployment.
 	rateBefore float64
 }
@@ -32,6 +33,7 @@ func NewMonitor(interval time.Duration) *Monitor {
 // Learn takes what came before the first step. Without it, all harm is new.
 func (m *Monitor) Learn(past *picture.Past) {
 	m.failures.learn(past)
+	m.rollback.labelsTell = past.Fleet.LabelsTellVersion
 	m.downtime.learn(past, m.failures.UsualStart)
 	for _, step := range past.Recent {
 		m.Add(step)
@@ -48,6 +50,7 @@ func (m *Monitor) Add(step *picture.Step) {
 	m.scrapes.add(step)
 	m.failures.add(step, m.interval)
 	m.downtime.add(step, m.interval)
+	m.addToRollback(step)
 }
 
 // Terms are what the plan and the events tell.
@@ -62,8 +65,15 @@ type Terms struct {
 }
 
 // Failures returns nil unless a quarter more of the requests fail than usual. That may have begun before the deployment.
+// After FollowRollback, it must also be clearly more than before that.
 func (m *Monitor) Failures(t Terms) *rules.GraveHarm {
-	return t.schedule(m.failures.find(t, m.scrapeInterval()), m.at, m.scrapeInterval())
+	if m.rollback.beganAt.IsZero() {
+		return t.schedule(m.failures.find(t, m.scrapeInterval()), m.at, m.scrapeInterval())
+	}
+	ended := t
+	ended.Rollout.EndedAt = t.DeployedAt // find waits for a fix to roll out
+	found := m.rollback.keepIfWorse(m.failures.find(ended, m.scrapeInterval()), m.failures.last(picture.LongestScrape))
+	return m.rollback.schedule(found, t, m.at, m.scrapeInterval())
 }
 
 // UsualRate returns the requests a second of the last minutes without trouble, or 0.
@@ -86,6 +96,9 @@ func (m *Monitor) CountedFailures(t Terms, usualRate float64) *rules.GraveHarm {
 
 // Downtime returns nil unless no instance serves.
 func (m *Monitor) Downtime(t Terms) *rules.GraveHarm {
+	if !m.rollback.beganAt.IsZero() {
+		return m.rollback.schedule(m.downtime.find(t), t, m.at, m.scrapeInterval())
+	}
 	return t.schedule(m.downtime.find(t), m.at, m.scrapeInterval())
 }
 

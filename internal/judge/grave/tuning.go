@@ -8,6 +8,8 @@ const (
 	benefitOfDoubt = 1.5
 	// riseDeviations of the requests are a clear rise.
 	riseDeviations = 2.5
+	// A rollback has made failures worse if they rise by leastWorsening of the requests, and by worseningPart of themselves.
+	leastWorsening, worseningPart = 0.1, 0.25
 	// busyRate is in requests a second. No autoscaler takes the last instance from such a service.
 	busyRate = 0.5
 )

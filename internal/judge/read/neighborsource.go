@@ -112,6 +112,12 @@ func (s *NeighborSource) CountQueries(step time.Duration) (failed, all rules.Que
 	return s.newQuery(addUp(increase, s.Errors, []string{s.GRPC, s.AtCallers})), s.newQuery(addUp(increase, s.Total, s.besideTotal()))
 }
 
+// OldestStartQuery asks when the oldest process started, in Unix seconds. It is for a source of picture.InstancesUp.
+func (s *NeighborSource) OldestStartQuery() rules.Query {
+	startTimes := s.scope.SeriesOfArm(s.selectors[s.Total].WithMetricName(startTimeMetric), promql.WholeServiceArm(s.service))
+	return s.newQuery(startTimes.AggregatedExpr("min"))
+}
+
 func (s *NeighborSource) newQuery(template string) rules.Query {
 	values := s.scope.PlaceholderValues(s.service)
 	if s.bindsLate {

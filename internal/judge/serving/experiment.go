@@ -24,6 +24,27 @@ const (
 	Unhealthy Result = "unhealthy" // in a way that says nothing about the release
 )
 
+// UnlessWorse is for the doubt about the blame. A rollback that made things worse says nothing about that.
+func (r Result) UnlessWorse(isWorse bool) Result {
+	if isWorse {
+		return ""
+	}
+	return r
+}
+
+// The topics of notes about what a rollback has led to, and about what an incident has cost.
+const (
+	TopicWorse     = "worse-since-rollback"
+	TopicCannotYet = "cannot-tell-yet"
+	TopicTotals    = "incident-totals"
+)
+
+// WorseText begins the text of all grave harm that is found after a rollback has begun.
+const WorseText = "It is worse since the rollback."
+
+// SignRemembers is that of a query whose range still covers the minutes of a bad version.
+const SignRemembers rules.Sign = "remembers"
+
 // Finding is what an experiment shows now. The zero value is no trouble.
 type Finding struct {
 	// Result is empty if it is unknown how bad the trouble was before.
@@ -34,6 +55,8 @@ type Finding struct {
 	Remains, Harm string
 	// IsTargetUnseen means that the trouble may still be that of the bad version.
 	IsTargetUnseen bool
+	// IsWorse means that it is clearly more than before the rollback.
+	IsWorse bool
 	// IsClear means that waiting is unlikely to change it.
 	IsClear bool
 }
@@ -61,8 +84,9 @@ type Rollback struct {
 type Experiment struct {
 	Rollback
 	labelsTell, hasStartTimes bool
-	before                    picture.Counts
-	steps                     steps
+	// before is the last minute before it, and justBefore the last step of that with requests.
+	before, justBefore picture.Counts
+	steps              steps
 	// latest is also set by the first step, which has requests from before.
 	latest step
 	// hasStarted has the shares whose process has started since the rollback began.
@@ -108,6 +132,9 @@ func (x *Experiment) Learn(past *picture.Past) {
 	x.labelsTell = past.Fleet.LabelsTellVersion
 	for _, s := range past.Between(x.BeganAt.Add(-x.Minute), x.BeganAt) {
 		x.before.Add(Known(&s.Whole))
+		if s.Whole.Requests() > 0 {
+			x.justBefore = *Known(&s.Whole)
+		}
 	}
 	for _, s := range past.Between(x.BeganAt, x.EndedAt) {
 		x.noteStarts(s)

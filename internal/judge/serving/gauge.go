@@ -134,3 +134,9 @@ func (g *gauge) compare(now picture.Level) Result {
 	}
 	return Unchanged
 }
+
+// isWorse needs a known time before. Little more than the service's drift isn't worth a return to a bad version.
+func (g *gauge) isWorse(now, before picture.Level) bool {
+	isFarMore := now.Mean() >= WorseningFactor*max(before.Mean(), g.most)
+	return before.Count > 0 && isFarMore && isClearlyLess(before, now, g.isMean())
+}

@@ -37,6 +37,11 @@ type Now struct {
 	IsReplaced bool
 	// IsLeaving says that its series have ended, and that the minute which will confirm that hasn't.
 	IsLeaving bool
+	// Return is set if an older version serves instead.
+	Return Return
+	// LabelsTellVersion is false if Version is the whole service. Then OldestStart may show that all its processes were replaced.
+	LabelsTellVersion bool
+	OldestStart       time.Time
 	// OlderShare of the requests go to versions that were there before it.
 	OlderShare float64
 	// IsQuiet says that the service has far less traffic than on the average of the last day.
@@ -51,6 +56,10 @@ type Now struct {
 	HasJustCrashed bool
 	// IsRolledAway says that the series of the version that was rolled back have ended.
 	IsRolledAway bool
+	// RangesEndAt is when the last query that has held a recovery back no longer covers the bad minutes; zero: none has.
+	RangesEndAt time.Time
+	// Totals are what the deployment has cost so far. EarlierTotals go on with the open ones of the release before. Both may be nil.
+	Totals, EarlierTotals *Totals
 }
 
 // Log follows the steps of a watch. It keeps a minute of sums.
@@ -64,19 +73,24 @@ type Log struct {
 	newerSince    map[string]time.Time
 	wasOwnScraped bool
 	isOwnScraped  bool
+	labelsTell    bool
+	oldestStart   time.Time
 	steps         []loggedStep
+	returns       returns
 }
 
 type loggedStep struct {
 	at             time.Time
 	whole, version picture.Counts
 	others         float64
-	down           float64            // as a share of the instances
-	newer          map[string]float64 // requests by label
+	down           float64 // as a share of the instances
+	isOwnDown      bool
+	newer, older   map[string]float64 // requests by label
 }
 
 // Learn comes before Add.
 func (l *Log) Learn(past *picture.Past) {
+	l.labelsTell = past.Fleet.LabelsTellVersion
 	for _, step := range past.HealthySteps() {
 		l.healthy.Add(new(withoutBuckets(&step.Whole)))
 	}
@@ -124,18 +138,52 @@ func (l *Log) Add(step *picture.Step) {
 	l.isOwnScraped = step.Version.IsScraped
 	l.wasOwnScraped = l.wasOwnScraped || l.isOwnScraped
 	s := loggedStep{at: step.At, whole: withoutBuckets(&step.Whole), version: withoutBuckets(&step.Version), others: step.Others.Requests(), down: findShareDown(step)}
+	s.isOwnDown, l.oldestStart = isOwnDown(step), findOldestStart(step)
 	for i := range step.Fleet.Shares {
-		share := &step.Fleet.Shares[i]
-		if l.newerSince[share.Label].IsZero() {
-			continue
+		switch share := &step.Fleet.Shares[i]; {
+		case l.isOlder(share):
+			s.older = addRequests(s.older, share.Label, share.Requests())
+		case !l.newerSince[share.Label].IsZero():
+			s.newer = addRequests(s.newer, share.Label, share.Requests())
 		}
-		if s.newer == nil {
-			s.newer = map[string]float64{}
-		}
-		s.newer[share.Label] += share.Requests()
 	}
 	l.steps = slices.DeleteFunc(l.steps, func(old loggedStep) bool { return step.At.Sub(old.at) >= picture.LongestScrape })
 	l.steps = append(l.steps, s)
+	l.followReturn(step)
+}
+
+// addRequests makes no map for the many steps that have none.
+func addRequests(byLabel map[string]float64, label string, requests float64) map[string]float64 {
+	if byLabel == nil {
+		byLabel = map[string]float64{}
+	}
+	byLabel[label] += requests
+	return byLabel
+}
+
+// sumMinute has the worst share of instances that were down.
+func (l *Log) sumMinute() (sum loggedStep) {
+	for i := range l.steps {
+		s := &l.steps[i]
+		sum.whole.Add(&s.whole)
+		sum.version.Add(&s.version)
+		sum.others += s.others
+		sum.down = max(sum.down, s.down)
+		for label, requests := range s.newer {
+			sum.newer = addRequests(sum.newer, label, requests)
+		}
+		for label, requests := range s.older {
+			sum.older = addRequests(sum.older, label, requests)
+		}
+	}
+	return sum
+}
+
+func (l *Log) idleShare() float64 {
+	if l.Strategy == rules.StrategyBlueGreen {
+		return idleSlotShare
+	}
+	return idleShare
 }
 
 // findShareDown counts those that have just restarted too.
@@ -153,19 +201,13 @@ func findShareDown(step *picture.Step) float64 {
 
 // Now has no shares or levels of requests if there were too few requests to tell.
 func (l *Log) Now() (now Now) {
-	var whole, version picture.Counts
-	older, newer := 0.0, map[string]float64{}
-	for i := range l.steps {
-		s := &l.steps[i]
-		whole.Add(&s.whole)
-		version.Add(&s.version)
-		older += s.others
-		now.Version.Downtime = max(now.Version.Downtime, s.down)
-		for label, requests := range s.newer {
-			newer[label] += requests
-			older -= requests
-		}
+	minute := l.sumMinute()
+	whole, version, older, newer := minute.whole, minute.version, minute.others, minute.newer
+	for _, requests := range newer {
+		older -= requests
 	}
+	now.Version.Downtime = minute.down
+	now.LabelsTellVersion, now.OldestStart = l.labelsTell, l.oldestStart
 	now.IsQuiet = whole.Requests() < quietShare*l.usualRequests
 	if whole.Requests() < course.MinRequests {
 		return now
@@ -184,11 +226,8 @@ func (l *Log) Now() (now Now) {
 		}
 	}
 	hasRealShare := newer[now.Newer] >= RealShare*whole.Requests()
-	idle := idleShare
-	if l.Strategy == rules.StrategyBlueGreen {
-		idle = idleSlotShare
-	}
-	now.IsReplaced = hasRealShare && version.Requests() <= idle*newer[now.Newer]
+	now.IsReplaced = hasRealShare && version.Requests() <= l.idleShare()*newer[now.Newer]
 	now.IsLeaving = hasRealShare && !l.isOwnScraped
+	now.Return = l.findReturn(&minute)
 	return now
 }

@@ -6,12 +6,16 @@
 //	healthy.go     the level before the trouble began
 //	past.go        that level, from the picture of a watch
 //	log.go         the last minutes of a watch
+//	returns.go     whether an older version has taken its place
+//	modes.go       which rules count for that
 //	experiment.go  who serves after a rollback
 //	crashes.go     whether its processes stay up
 //	trial.go       how well, and whether the rollback has helped
 //	refusals.go    the same for answers that are neither good nor errors
 //	gauge.go       one measure of that
 //	pauses.go      trouble that comes and goes
+//	totals.go      what an incident has cost
+//	meter.go       how that is counted
 package serving
 
 import (

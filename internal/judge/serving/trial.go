@@ -127,6 +127,7 @@ func (t *Trial) noteFinding(e rules.Evaluation, worst weighing, isByRoute bool, 
 	if worst.verdict == rules.VerdictBreached {
 		lately := t.x.steps.last(nowMinutes * t.x.Minute).sum()
 		t.Finding.Result = worst.compare(worst.of(&lately.whole))
+		t.Finding.IsWorse = worst.isWorse(worst.of(&lately.whole), worst.before) && worst.isWorse(worst.of(&lately.whole), worst.of(&t.x.justBefore))
 		t.Finding.IsClear = hasLasted && t.isPlainAndSteady(worst.gauge) && t.hasOutlastedStart()
 	} else if isByRoute { // it was broken before, and is too small to show in the sum
 		t.Finding.Result = Unchanged

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/bakewatch/bakewatch/internal/judge/serving"
 	"github.com/bakewatch/bakewatch/watcher/internal/target"
 )
 
@@ -30,6 +31,8 @@ type Row struct {
 	// Record says how it did in this time. It is nil if nothing is known, or if it passed without later trouble.
 	Record *target.Record `json:"record,omitempty"`
 	Marks  []Mark         `json:"marks,omitempty"`
+	// OpenTotals are what it has cost so far, while that is still being counted.
+	OpenTotals *serving.Totals `json:"totals,omitempty"`
 }
 
 // Witness says how a row is known.
@@ -107,6 +110,9 @@ func (rs Rows) expectedIndex() int {
 
 // HasServed is true for the rows that follow each other.
 func (r Row) HasServed() bool { return r.Role == Expected || r.Role == Seen }
+
+// IsSighting is true for a row that no event has told of.
+func (r Row) IsSighting() bool { return r.KnownBy == Label || r.KnownBy == Executor }
 
 func (r Row) isDisputed() bool { return r.Dispute != Dispute{} }
 

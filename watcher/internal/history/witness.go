@@ -84,17 +84,17 @@ func (rs Rows) WithUnwatched() Rows {
 
 // WithWatchEnded ties the watch to the row that it was about. What rollbacks and cancellations bring back has none of its own.
 func (rs Rows) WithWatchEnded(watch uint64, version string, record *target.Record) Rows {
-	i := rs.lastIndex(func(r Row) bool { return r.Version == version && r.isOfDeployment() })
-	if i < 0 {
-		i = rs.lastIndex(func(r Row) bool { return r.Version == version && r.Role != Remembered })
-	}
-	return rs.change(i, func(r *Row) { r.Watch, r.Record = watch, record })
+	return rs.change(rs.indexOfDeployment(version), func(r *Row) { r.Watch, r.Record = watch, record })
 }
 
-func (r Row) isOfDeployment() bool {
-	wasFound := r.KnownBy == Label || r.KnownBy == Executor
-	return r.KnownBy == Event || wasFound && r.Role == Expected
+func (rs Rows) indexOfDeployment(version string) int {
+	if i := rs.lastIndex(func(r Row) bool { return r.Version == version && r.isOfDeployment() }); i >= 0 {
+		return i
+	}
+	return rs.lastIndex(func(r Row) bool { return r.Version == version && r.Role != Remembered })
 }
+
+func (r Row) isOfDeployment() bool { return r.KnownBy == Event || r.IsSighting() && r.Role == Expected }
 
 // WithRecord replaces the record of the last row that matches.
 func (rs Rows) WithRecord(matches func(Row) bool, record *target.Record) Rows {

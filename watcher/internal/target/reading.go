@@ -10,7 +10,9 @@ import (
 // Question asks how a version served after its record was written.
 type Question struct {
 	Version string
-	Record  Record
+	// Label is what the metrics call it; empty: it shares that with other settings.
+	Label  string
+	Record Record
 	// From and Until are when it was live last. UsualFrom and UsualUntil are a time before it without unaccepted harm.
 	From, Until, UsualFrom, UsualUntil time.Time
 	// ReplacedAt is the event of its successor, which may have run since Until.
@@ -141,5 +143,8 @@ func (r Reading) hasResumedWork() bool {
 }
 
 func (r Record) withHarm(at time.Time, harm string, isGrave bool) Record {
-	return Record{DeployedAt: r.DeployedAt, Replaced: r.Replaced, At: at, Harm: harm, IsGrave: isGrave, NeverStarted: r.NeverStarted && harm != ""}
+	return Record{
+		DeployedAt: r.DeployedAt, Replaced: r.Replaced, HiddenHarm: r.HiddenHarm, IsOfShadow: r.IsOfShadow,
+		At: at, Harm: harm, IsGrave: isGrave, NeverStarted: r.NeverStarted && harm != "",
+	}
 }

@@ -24,6 +24,12 @@ type Record struct {
 	NeverStarted bool `json:"never_started,omitempty"`
 	// Last is the harm that a reading has found at its end, whoever is to blame.
 	Last Trouble `json:"last,omitzero"`
+	// HiddenHarm is a Harm that ended when all its processes were replaced. Nothing shows that they still ran this version.
+	HiddenHarm string `json:"hidden_harm,omitempty"`
+	// GaveWayTo is the label that served in its place at last, without an event.
+	GaveWayTo string `json:"gave_way_to,omitempty"`
+	// IsOfShadow means that it passed only because its plan was in shadow mode.
+	IsOfShadow bool `json:"shadow,omitempty"`
 	// IsGuess means that an older Bakewatch has only recorded a breach, which may have done no harm.
 	IsGuess bool `json:"guess,omitempty"`
 
@@ -45,6 +51,20 @@ const FixesLabel = "fixes"
 // IsUnhealthy reports whether its harm is a release's, so that it never becomes usual. A fix says that of any harm. It takes nil.
 func (r *Record) IsUnhealthy() bool {
 	return r != nil && (r.Harm != "" || r.IsFixed && r.Last.IsOpen())
+}
+
+// PassedOnlyInShadow takes nil.
+func (r *Record) PassedOnlyInShadow() bool { return r != nil && r.IsOfShadow }
+
+// DescribeDoubtOfRecovery returns why a person must confirm a version whose harm seems to be over, or "".
+func (r Record) DescribeDoubtOfRecovery(version string) string {
+	switch {
+	case r.HiddenHarm != "":
+		return version + " was degraded until all its instances were replaced, perhaps by another version: " + r.HiddenHarm
+	case r.Last.HasLostExcuse:
+		return r.Last.DescribeLostExcuse(version)
+	}
+	return ""
 }
 
 // HasOtherCause reports whether it had trouble, and none of its own. It takes nil.
@@ -76,8 +96,8 @@ func (r Record) Describe(v Version) Version {
 		v.Against = v.Name + " never passed here, and wasn't seen to start."
 	case r.IsFixed:
 		v.Against = "A later release says that it fixes " + v.Name + "."
-	case r.Last.HasLostExcuse:
-		v.Unconfirmed = r.Last.DescribeLostExcuse(v.Name)
+	case r.DescribeDoubtOfRecovery(v.Name) != "":
+		v.Unconfirmed = r.DescribeDoubtOfRecovery(v.Name)
 	case r.IsKept && r.Doubt != "":
 		v.Doubt = "People kept " + v.Name + " with a finding: " + r.Doubt
 	case r.Doubt != "":

@@ -86,7 +86,7 @@ const (
 func (w Watch) weigh(spec rules.RuleSpec, e rules.Evaluation) finding {
 	isInherited := e.Attribution.Cause == rules.CauseAffectsAllVersions
 	switch {
-	case e.Verdict == rules.VerdictHealthy, e.Verdict == rules.VerdictBlind:
+	case e.Verdict == rules.VerdictHealthy, e.Verdict == rules.VerdictBlind, e.Sign == serving.SignRemembers:
 		return nothing
 	case guard.HasEnded(e.Reasoning) && !e.Reasoning.ComesBack:
 		return nothing

@@ -9,6 +9,7 @@ import (
 	"github.com/bakewatch/bakewatch/internal/judge/picture"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
+	"github.com/bakewatch/bakewatch/watcher/internal/history"
 	"github.com/bakewatch/bakewatch/watcher/internal/target"
 )
 
@@ -36,8 +37,10 @@ func (h *State) Periods() (p picture.Periods) {
 	breached := slices.DeleteFunc(h.BadVersionPeriods(), func(period rules.TimeRange) bool { return slices.Contains(p.Starting, period) })
 	p.Bad = append(p.Bad, breached...)
 	if w := h.OpenWatch; w != nil && w.RollbackResult == nil && len(h.Ledger.PastWatches) > 0 {
-		p.Incident = findIncident(h.Ledger.PastWatches, w.Deployment.OccurredAt)
 		previous := h.Ledger.PastWatches[len(h.Ledger.PastWatches)-1]
+		if h.Ledger.History().Predecessor().Role != history.Seen { // otherwise another version has served since that watch
+			p.Incident = findIncident(h.Ledger.PastWatches, w.Deployment.OccurredAt)
+		}
 		p.PreviousUntil = findEndOfPrevious(previous, w)
 		p.RestoredAt = findRestoration(previous)
 		if previous.Recovery != "" && !previous.IsFollowedUp && w.Deployment.Labels[target.FixesLabel] != "" { // what its rollback has left isn't healthy
@@ -47,6 +50,24 @@ func (h *State) Periods() (p picture.Periods) {
 		p.WasPreviousExcused = previous.Record.HasOtherCause() && rules.PeriodAroundDeployment(previous.OpenedAt).OverlapsAny(h.listReadHarm())
 	}
 	return p
+}
+
+// findEndOfBadVersion is evaluate.Never if the open watch's deployment replaces that version, and zero if the last watch ended well.
+func (h *State) findEndOfBadVersion() time.Time {
+	past := h.Ledger.PastWatches
+	if len(past) == 0 {
+		return time.Time{}
+	}
+	last := past[len(past)-1]
+	switch {
+	case !h.Ledger.DidWatchEndBadly(last):
+		return time.Time{}
+	case last.Outcome == watcher.OutcomeRolledBack:
+		return last.RolledBackAt
+	case last.Version == h.Ledger.History().Predecessor().Version:
+		return evaluate.Never
+	}
+	return h.PeriodsAffectedByOwnDeployments(evaluate.Never)[len(past)-1].To
 }
 
 // HasSamePeriodsAs reports whether the same times are usual as for an earlier state of the lane.
@@ -59,15 +80,15 @@ func (h *State) HasSamePeriodsAs(earlier *watcher.Lane) bool {
 func (h *State) listReadHarm() (all []rules.TimeRange) {
 	isVerifying := h.OpenWatch != nil && h.OpenWatch.RollbackResult != nil
 	var later rules.TimeRange
-	for _, past := range slices.Backward(h.Ledger.PastWatches) {
-		if past.Record == nil || !past.Record.Last.IsOpen() {
+	for _, row := range slices.Backward(h.Ledger.History()) {
+		if row.Record == nil || !row.Record.Last.IsOpen() {
 			continue
 		}
-		last := past.Record.Last
+		last := row.Record.Last
 		harm := rules.TimeRange{From: last.From, To: rules.PeriodAroundDeployment(last.Until).To}
 		if harm.OverlapsAny([]rules.TimeRange{later}) { // the next version has inherited it
 			harm.To = later.To
-		} else if !isVerifying && !past.Record.IsUnhealthy() {
+		} else if !isVerifying && !row.Record.IsUnhealthy() {
 			continue
 		}
 		later = limitHarm(harm)
@@ -95,7 +116,8 @@ func findRestoration(p watcher.PastWatch) time.Time {
 
 // isIncident is true for harm that a rule has tied to its release. Only that takes the next release's excuse that it began earlier.
 func isIncident(p watcher.PastWatch) bool {
-	if p.Record == nil || p.IsFalseAlarm || p.Outcome == watcher.OutcomePassed || p.Outcome == watcher.OutcomeCancelled {
+	hasPassed := p.Outcome == watcher.OutcomePassed && !p.Record.PassedOnlyInShadow()
+	if p.Record == nil || p.IsFalseAlarm || hasPassed || p.Outcome == watcher.OutcomeCancelled {
 		return false
 	}
 	return p.Record.Rule != "" && !p.Record.IsGuess && !p.Record.HadPassed

@@ -45,16 +45,35 @@ func (h *State) Describe() judge.Config {
 	w := h.OpenWatch
 	c := judge.Config{Plan: w.Plan, Deployment: w.CurrentlyJudgedDeployment(), Build: h.build, Startups: h.Ledger.StartupsOfHealthyVersions, VerifiesRollback: w.RollbackResult != nil}
 	if c.VerifiesRollback && c.Deployment.OccurredAt.Equal(w.RollbackEndedAt) { // after a fallback, the same version is evaluated from its start
-		c.RollbackBeganAt = w.RollbackIntendedAt
+		c.BadUntil = w.RollbackEndedAt
 		if w.Ruling.PersonRollbackRequest == nil {
 			c.BreachedRules = w.Ruling.BreachedRuleNames
 		}
 		c.CurveBeforeRollback = func(rule string) *rules.Curve { return watcher.CurveOfRule(rule, w.Ruling.Evaluations) }
 	}
+	switch rows := h.Ledger.History(); {
+	case isRolledBack(w):
+		c.RollbackBeganAt, c.DeployedAt, c.Totals = w.RollbackIntendedAt, w.Deployment.OccurredAt, rows.TotalsOf(w.Deployment.Version)
+		if !c.VerifiesRollback { // only grave harm counts now, so nothing needs the time since the deployment
+			c.Deployment.OccurredAt = w.RollbackIntendedAt
+		}
+	case !c.VerifiesRollback:
+		c.EarlierTotals, c.BadUntil = rows.FindOpenTotals().OpenTotals, h.findEndOfBadVersion()
+	}
 	if !c.VerifiesRollback && permit.IsAskedFor(w.Plan, w.Deployment.Strategy) {
 		c.Controls = h.listControls
 	}
 	return c
+}
+
+func isRolledBack(w *watcher.Watch) bool {
+	return w.RollbackIntent != nil && !w.RollbackIntent.RunsFallbackInsteadOfRollback
+}
+
+// IsRollbackRunning is false while a pull request waits, because nothing changes then.
+func (h *State) IsRollbackRunning() bool {
+	_, isUnfinished := h.UnfinishedRollbackGrant()
+	return isUnfinished && isRolledBack(h.OpenWatch)
 }
 
 func (h *State) listControls() control.Runs {
@@ -85,6 +104,9 @@ func (h *State) follow() {
 	if h.Evaluator.VerifiesRollback {
 		rollout = rules.Rollout{EndedAt: h.judged.RollbackEndedAt}
 		accepted = watcher.CeilingsOfVersion(h.Ledger, rules.Deployment{Version: h.Ledger.History().Expected().Version, OccurredAt: rollout.EndedAt})
+	}
+	if isRolledBack(h.judged) {
+		h.Evaluator.FollowRollback(h.judged.RollbackIntendedAt)
 	}
 	h.Evaluator.FollowRollout(rollout)
 	h.Evaluator.FollowAcceptances(accepted)

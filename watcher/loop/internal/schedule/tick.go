@@ -75,7 +75,7 @@ func (s *Scheduler) collectDueWorkOfLane(ctx context.Context, h *lanes.State, du
 	if h.Evaluator == nil && due.newEvaluatorsDue > tasks.Portion {
 		return // the next tick follows at once
 	}
-	if h.OpenWatch != nil && h.OpenWatch.AreRulesEvaluatedNow() {
+	if h.OpenWatch != nil && (h.OpenWatch.AreRulesEvaluatedNow() || h.IsRollbackRunning()) {
 		_ = s.Guard(ctx, h, func() error {
 			if s.ensureCurrentEvaluator(h, due) && !s.waitsForMoreNewWatches(h.Evaluator) {
 				s.batchDueRulesOrSubmitIfNoneDue(ctx, h, due)

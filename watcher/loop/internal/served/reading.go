@@ -32,10 +32,13 @@ func (s Search) answer(query QueryFunc) (found []watcher.ServedVersion, err erro
 		record := q.Record
 		if !q.IsAnswered && err == nil {
 			r := newReader(query, s.Watch.Plan)
-			reading := r.read(listMeasures(*s.Watch.Plan, s.Watch.Deployment.Environment), q)
+			read := record.WithReading(r.read(listMeasures(*serving.AsIfEnforced(s.Watch.Plan), s.Watch.Deployment.Environment), q))
+			if record.Harm != "" && read.Harm == "" {
+				read = s.checkRecovery(r, q, read)
+			}
 			err = r.err
 			if err == nil {
-				record = record.WithReading(reading)
+				record = read
 			}
 		}
 		if record != q.Record || record.IsGuess {

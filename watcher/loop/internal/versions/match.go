@@ -37,7 +37,7 @@ type versionMatchBatch struct {
 // due next.
 func (f *Follower) MatchIfDue(h *lanes.State, now time.Time) time.Time {
 	w, s, next := h.OpenWatch, h.Evaluator, f.nextMatchAt.OfEvaluator(h)
-	if s == nil || w == nil || now.Before(*next) || h.ID.FeatureFlag != "" {
+	if s == nil || w == nil || !w.AreRulesEvaluatedNow() || now.Before(*next) || h.ID.FeatureFlag != "" {
 		return *next
 	}
 	if s.Evaluations == nil && now.Sub(w.Deployment.OccurredAt) < servicehealth.FirstTrafficCheckDelay(*w.Plan) {

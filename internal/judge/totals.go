@@ -1,0 +1,79 @@
+package judge
+
+import (
+	"cmp"
+	"time"
+
+	"github.com/bakewatch/bakewatch/internal/judge/picture"
+	"github.com/bakewatch/bakewatch/internal/judge/serving"
+)
+
+// lookBeforeRollback is searched for trouble that no watch has counted. The past has steps for that long.
+const lookBeforeRollback = 30 * time.Minute
+
+// meters count what the deployment costs, and the rest of what the one before it did.
+type meters struct {
+	terms        serving.MeterTerms
+	known        *serving.Totals
+	earlier      *serving.Totals
+	own, ofFixed *serving.Meter
+}
+
+func (c Config) newMeters(interval time.Duration) meters {
+	terms := serving.MeterTerms{Interval: interval, Minute: c.release().Minute, From: c.Deployment.OccurredAt}
+	if c.RollbackBeganAt.IsZero() {
+		return meters{terms: terms, earlier: c.EarlierTotals}
+	}
+	terms.From = c.RollbackBeganAt.Add(-lookBeforeRollback)
+	if c.DeployedAt.After(terms.From) {
+		terms.From = c.DeployedAt
+	}
+	return meters{terms: terms, known: c.Totals}
+}
+
+func (r *Rule) startMeters(past *picture.Past) {
+	if !r.JudgesRequests() || r.counter != "" {
+		return
+	}
+	m, own := &r.meters, r.meters.terms
+	own.Focus, own.Known = r.judge.Focus(), r.countIn(m.known)
+	if m.known == nil && past.Before != nil && !past.WasBadVersionLive && past.Before.At.Before(own.From) { // its rollout may have begun before its event
+		own.From = past.Before.At
+	}
+	m.own = serving.NewMeter(own, past)
+	if open := r.countIn(m.earlier); open.HadTrouble() && open.IsOpen {
+		own.Known, own.EndsWithRecovery = open, true
+		m.ofFixed = serving.NewMeter(own, past)
+	}
+}
+
+func (r *Rule) countIn(t *serving.Totals) *serving.Count {
+	switch {
+	case t == nil:
+		return nil
+	case r.readsDurations:
+		return t.Slowed
+	}
+	return t.Failed
+}
+
+// readTotals takes each count from the first rule that has it.
+func (p *Plan) readTotals(of func(meters) *serving.Meter) *serving.Totals {
+	var t serving.Totals
+	for _, r := range p.Rules {
+		switch {
+		case r.Group == nil || r.Group.Members[0].Baseline != nil:
+		case r.readsDurations:
+			t.Slowed = cmp.Or(t.Slowed, of(r.meters).Count())
+		default:
+			t.Failed = cmp.Or(t.Failed, of(r.meters).Count())
+		}
+	}
+	if t == (serving.Totals{}) {
+		return nil
+	}
+	return &t
+}
+
+func (m meters) ofDeployment() *serving.Meter    { return m.own }
+func (m meters) ofReleaseBefore() *serving.Meter { return m.ofFixed }
