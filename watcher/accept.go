@@ -9,6 +9,7 @@ import (
 
 	"github.com/bakewatch/bakewatch/actions/authority"
 	"github.com/bakewatch/bakewatch/internal/ceiling"
+	"github.com/bakewatch/bakewatch/internal/judge/read"
 	"github.com/bakewatch/bakewatch/internal/judge/serving"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/quantity"
@@ -57,11 +58,13 @@ func CeilingsOfVersion(l Ledger, d rules.Deployment) map[string]ceiling.List {
 	return byRule
 }
 
-// CeilingsByKind returns those by the kind of their rules.
+// CeilingsByKind returns those by the kind of their rules. Those of a team's own counter allow nothing of the service's requests.
 func CeilingsByKind(l Ledger, d rules.Deployment, plan *rules.Plan) map[string]ceiling.List {
 	byRule, byKind := CeilingsOfVersion(l, d), map[string]ceiling.List{}
 	for _, spec := range plan.Rules {
-		byKind[spec.Kind] = append(byKind[spec.Kind], byRule[spec.Name]...)
+		if len(byRule[spec.Name]) > 0 && !read.HasOwnCounter(*plan, spec) {
+			byKind[spec.Kind] = append(byKind[spec.Kind], byRule[spec.Name]...)
+		}
 	}
 	return byKind
 }
@@ -160,7 +163,11 @@ func newAcceptLabelNote(l Lane, in LaneInput) (Entry, bool) {
 	if w == nil || w.accepted.wasLabelRead || w.Deployment.Labels[acceptance.Label] == "" || w.reopens != nil || w.RollbackDecision != nil {
 		return Entry{}, false
 	}
-	a, err := l.Ledger.Accepted.ReadLabel(w.Deployment, *w.Plan, in.Now)
+	book := l.Ledger.Accepted
+	if l.Ledger.isSuspect(book.LabelVersion) { // its change didn't stay, so the fix brings it anew
+		book.Label = ""
+	}
+	a, err := book.ReadLabel(w.Deployment, *w.Plan, in.Now)
 	if err != nil {
 		return Entry{Kind: EntryNoted, NoteTopic: NoteTopicAcceptIgnored, Text: fmt.Sprintf("The label accept counts for nothing. Reason: %v.", err)}, true
 	}

@@ -100,9 +100,11 @@ func (l Ledger) withRowOfLiveVersion(rows history.Rows) history.Rows {
 		}
 		live.From = last.From
 	}
-	if l.ReplacedVersion == "" {
+	switch l.ReplacedVersion {
+	case last.Version:
+	case "":
 		live.KnownBy = history.Return
-	} else if last.Version != l.ReplacedVersion {
+	default:
 		earlier := rows.Last(func(r history.Row) bool { return r.Version == l.ReplacedVersion })
 		rows = append(rows, history.Row{Version: l.ReplacedVersion, From: earlier.From, KnownBy: history.NextOne})
 	}

@@ -70,7 +70,7 @@ func (l Ledger) wasOnlySeen(t tenure) bool {
 func mayBeOutdated(q target.Question, plan *rules.Plan) bool {
 	r := q.Record
 	spec, _ := plan.FindRule(r.Rule)
-	if r.IsPartial || r.HadPassed && r.Harm != "" || r.NeverStarted && r.Harm == "" || r.Rule != "" && !target.IsReadable(spec) {
+	if r.IsPartial || r.HadPassed && r.Harm != "" || r.NeverStarted && r.Harm == "" || r.Rule != "" && !target.IsReadable(plan, spec) {
 		return false
 	}
 	followsHarm := q.UsualUntil.Before(r.DeployedAt) && r.Harm == "" && !r.HadPassed // its rules may have taken that for usual

@@ -32,9 +32,6 @@ func (w *Watch) markIfWorse(e Entry, found serving.Finding) Entry {
 	isOutage := slices.ContainsFunc(e.Evaluations, seesGraveHarm)
 	isComplete := e.Recovery != "" && e.Recovery != serving.Partial && !found.IsTargetUnseen
 	e.IsWorse = !e.ServiceRecovered && (w.isWorse && isOutage || isComplete && found.IsWorse)
-	if e.IsWorse && w.isWorse {
-		e.PagedByWatchSeq = w.Seq
-	}
 	return e
 }
 

@@ -120,6 +120,11 @@ func (r *historyReplay) findAndReplayDeployments(ctx context.Context) (*backtest
 	if slices.ContainsFunc(results, backtest.Result.WasOnlyNotified) && !r.options.enforcesRules {
 		r.notes = append(r.notes, "Some plans only notify. To see when they would roll back, add --enforce.")
 	}
+	isBad := func(result backtest.Result) bool { return result.IsBad }
+	if r.options.deploymentSource != fromJournal && slices.ContainsFunc(results, isBad) {
+		r.notes = append(r.notes, "This doesn't know what bakewatch wrong has said, so a release that a false alarm took back counts as bad. "+
+			"bakewatch replay --from journal knows it.")
+	}
 	if err == nil {
 		err = r.measureTroubles(ctx, results)
 	}

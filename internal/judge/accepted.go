@@ -123,7 +123,7 @@ func (j judged) proposeAcceptance() {
 	}
 	figures := j.listFigures()
 	isGrave := func(f ceiling.Figure) bool {
-		return c.Measure == picture.Errors && f.Route == "" && f.Now >= guard.GraveShare
+		return c.Measure == picture.Errors && !c.Counter.IsSet() && f.Route == "" && f.Now >= guard.GraveShare
 	}
 	if !slices.ContainsFunc(figures, isGrave) {
 		j.Acceptable, j.Accepted = figures.Propose(), j.rule.accepted

@@ -148,7 +148,7 @@ func (j judged) addAnswer(run control.Run, shown course.Control) {
 	case book.HasCrashed(run):
 		reading.Result, reading.Text = control.Broken, "The control, one instance of "+run.Version+", has crashed."
 	case shown.Run.Key == run.Key && !shown.MayBeCold:
-		reading.Result, reading.Text = shown.Result, guard.DescribeControl(shown)
+		reading.Result, reading.Text = shown.Result, guard.DescribeControl(shown, j.rule.counter)
 		if shown.IsErrorRate {
 			reading.Errors = control.Errors{Rule: j.RuleName, Share: shown.Level.Mean()}
 		}

@@ -20,17 +20,25 @@ func (r *Rule) tracker() *effect.Tracker {
 // measures are those that the group's rules judge. Its picture may lack the others without saying so.
 func (g *Group) measures() (all []effect.Measure) {
 	for _, r := range g.Members {
-		all = append(all, effect.OfRule(r.Kind)...)
+		all = append(all, r.listEffectMeasures()...)
 	}
 	return all
+}
+
+// listEffectMeasures has none for a team's own counter, which says nothing of the service's error rate.
+func (r *Rule) listEffectMeasures() []effect.Measure {
+	if r.counter.IsSet() {
+		return nil
+	}
+	return effect.OfRule(r.Kind)
 }
 
 // ReportEffects says what the release has changed so far. It is nil if no rule reads the service's picture.
 func (p *Plan) ReportEffects() (report *effect.Report) {
 	for _, r := range p.Rules {
-		if t := r.tracker(); t != nil && len(effect.OfRule(r.Kind)) > 0 {
+		if t := r.tracker(); t != nil && len(r.listEffectMeasures()) > 0 {
 			report = cmp.Or(report, &effect.Report{})
-			t.AddTo(report, effect.OfRule(r.Kind))
+			t.AddTo(report, r.listEffectMeasures())
 		}
 	}
 	return report

@@ -57,6 +57,7 @@ func (r *Rule) joinGroup(groups []*Group, d rules.Deployment) []*Group {
 	}
 	r.Group.Members = append(r.Group.Members, r)
 	r.judge, r.Evidence = own.Judge, nil
+	r.counter, r.terms.Counter = own.Source.Counter, own.Source.Counter
 	r.readsDurations = own.Source.Requests == nil && own.Source.Histogram != nil
 	if r.readsDurations {
 		h := own.Source.Histogram

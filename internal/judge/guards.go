@@ -129,7 +129,7 @@ func (j judged) weighSharedTrouble(release course.Release) {
 // newCase begins with what any rule's evaluation tells. The picture, and the rule itself, may know more.
 func (r *Rule) newCase(release course.Release, f guard.Breach) *guard.Case {
 	c, e := &guard.Case{Account: course.Account{Release: release}}, f.Counts
-	c.IsUnproven = f.IsUnproven
+	c.IsUnproven, c.Counter = f.IsUnproven, r.counter
 	c.IsOfImage = r.Kind == "security-scan"
 	c.At, c.Now = e.EvaluatedInstant, picture.Level{Sum: e.BadEvents, Count: e.TotalEvents}
 	c.Part, c.Since = f.Part, f.Since

@@ -95,7 +95,7 @@ func (p *Plan) ReadServing(evaluations []rules.Evaluation) serving.Now {
 }
 
 func (p *Plan) readRequests(evaluations []rules.Evaluation) (now serving.Now) {
-	var lead *Group
+	var lead, ofOwnCounter *Group
 	var trials []*serving.Trial
 	var worst serving.Finding
 	for i, r := range p.Rules {
@@ -104,7 +104,9 @@ func (p *Plan) readRequests(evaluations []rules.Evaluation) (now serving.Now) {
 		if r.Group == nil || p.isOnTrial(r) || r.Err != nil || isBehind || r.Group.Members[0].Baseline != nil {
 			continue
 		}
-		if r.JudgesRequests() {
+		if r.counter.IsSet() {
+			ofOwnCounter = cmp.Or(ofOwnCounter, r.Group)
+		} else if r.JudgesRequests() {
 			lead = cmp.Or(lead, r.Group)
 		}
 		if !r.hasTrial() || e.Sign == rules.SignNotJudged {
@@ -115,6 +117,7 @@ func (p *Plan) readRequests(evaluations []rules.Evaluation) (now serving.Now) {
 			worst = r.trial.Finding
 		}
 	}
+	lead = cmp.Or(lead, ofOwnCounter)
 	if lead == nil {
 		return serving.Now{}
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/bakewatch/bakewatch/internal/judge/adapter"
 	"github.com/bakewatch/bakewatch/internal/judge/guard"
 	"github.com/bakewatch/bakewatch/internal/judge/percentile"
+	"github.com/bakewatch/bakewatch/internal/judge/picture"
 	"github.com/bakewatch/bakewatch/internal/judge/serving"
 	"github.com/bakewatch/bakewatch/internal/panics"
 	"github.com/bakewatch/bakewatch/rules"
@@ -40,7 +41,7 @@ type Rule struct {
 	terms          serving.Terms
 	meters         meters
 	memory         memory
-	counter        string // a team's own; empty: the service's requests
+	counter        picture.OwnCounter
 	readsDurations bool
 	latency        percentile.Meter // of those
 	CanSkipDays    bool             // its own evidence can, as that of a picture does

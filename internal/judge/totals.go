@@ -32,7 +32,7 @@ func (c Config) newMeters(interval time.Duration) meters {
 }
 
 func (r *Rule) startMeters(past *picture.Past) {
-	if !r.JudgesRequests() || r.counter != "" {
+	if !r.JudgesRequests() || r.counter.IsSet() {
 		return
 	}
 	m, own := &r.meters, r.meters.terms

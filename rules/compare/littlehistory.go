@@ -53,7 +53,7 @@ func (e *evidence) evaluateUncompared(result *guard.Finding, f eprocess.Finding)
 		all = recent
 	}
 	if e.measure() == picture.Errors {
-		result.Reason += fmt.Sprintf(" %s of %s requests failed.", quantity.FormatNumber(all.Bad), quantity.FormatNumber(all.Total))
+		result.Reason += fmt.Sprintf(" %s of %s %s failed.", quantity.FormatNumber(all.Bad), quantity.FormatNumber(all.Total), e.TotalEventsNoun)
 	}
 	if e.measure().IsOfDurations() || seemsToWork(all) && (seemsToWork(recent) || recent.Bad == 0) {
 		result.Sign = rules.SignNotJudged

@@ -60,9 +60,11 @@ func (o *Options) BuildRule(setting rules.RuleSettings) (rules.Rule, error) {
 	failures.Patience = setting.Patience()
 	source := read.NewSource(&setting, scope)
 	source.Requests, source.Failures = all, failures
+	source.Counter = read.FindOwnCounter(setting.RuleSpec, setting.PlanRequests)
+	total, counted := source.Counter.Nouns()
 	return compare.NewTestOrLimitRule(compare.TestOrLimitConfig{
 		Config: compare.Config{
-			Settings: setting, CountedEventsNoun: "errors", TotalEventsNoun: "requests", SymptomVerb: "fail", Limit: compare.OptionalLimit(o.MaxErrorRatio),
+			Settings: setting, CountedEventsNoun: counted, TotalEventsNoun: total, SymptomVerb: source.Counter.Verb(), Limit: compare.OptionalLimit(o.MaxErrorRatio),
 			Scope: scope, Selectors: []*promql.Selector{failures.Errors, all},
 			Source: &source, Observe: observe, Routes: &routes.Source{},
 			ReadLoadTestCounts: newLoadTestCountsFunc(setting.LoadTestSummary),

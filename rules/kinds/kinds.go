@@ -9,6 +9,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/bakewatch/bakewatch/internal/judge/read"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/adoption"
 	"github.com/bakewatch/bakewatch/rules/compare"
@@ -64,6 +65,9 @@ func buildEachRule(plan rules.Plan, build func(rules.RuleSettings) (rules.Rule, 
 		}
 		if spec.Kind == rules.KindWork {
 			settings.PlanErrors, settings.PlanRequests = findErrorCounters(plan, spec.PlanSeriesSelectionUse)
+		}
+		if spec.Kind == "error-rate" {
+			settings.PlanRequests = read.FindServiceRequests(plan)
 		}
 		rule, err := build(settings)
 		if err != nil {

@@ -175,7 +175,7 @@ func explainWorsening(m *actions.Message, lane rules.LaneID) []string {
 		return []string{"Bakewatch never switches a flag on. To return, switch it on yourself."}
 	}
 	return []string{
-		fmt.Sprintf("%s may have changed something that %s can't work with. Bakewatch never returns by itself.", m.Version, m.Target),
+		fmt.Sprintf("The cause may be that %s has changed something that %s can't work with. Bakewatch never returns by itself.", m.Version, m.Target),
 		fmt.Sprintf("To return to %s, announce it, and deploy it with your own tool: %s --retry", m.Version, watcher.AnnounceCommand(lane, m.Version)),
 	}
 }

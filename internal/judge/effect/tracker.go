@@ -47,10 +47,7 @@ func (t *Tracker) Learn(past *picture.Past) {
 	week := toHalfHours(past.Week, past.Fleet.Usage)
 	t.limits, t.busyEnd = learnLimits(week, t.bake), week.findBusyEnd(t.deployedAt)
 	t.routes, t.hourBefore = learnRoutes(past.Splits), keepHourBefore(past, t.deployedAt)
-	steps := past.HealthySteps()
-	if past.Before != nil && past.Before.Mark == picture.Lingering { // to end such harm is a change
-		steps = past.UpToBefore(halfHour)
-	}
+	steps := listStepsOfPredecessor(past)
 	before := make([]block, min(blocksOfBake, len(steps)))
 	for i, step := range steps {
 		before[i*len(before)/len(steps)].addStep(step, &step.Whole, func(*picture.Instance) bool { return true })
@@ -63,6 +60,16 @@ func (t *Tracker) Learn(past *picture.Past) {
 			return step.Mark.IsHealthy() && age >= min(youngFrom, t.bake/3) && age <= min(youngUntil, t.bake)
 		})
 	}
+}
+
+// listStepsOfPredecessor takes a bad one as it was, because to end its harm is a change.
+func listStepsOfPredecessor(past *picture.Past) []*picture.Step {
+	isBad := past.Before != nil && past.Before.Mark == picture.Bad && past.RestoredAt.IsZero()
+	isLingering := past.Before != nil && past.Before.Mark == picture.Lingering
+	if !isBad && !isLingering {
+		return past.HealthySteps()
+	}
+	return slices.DeleteFunc(slices.Clone(past.UpToBefore(halfHour)), func(s *picture.Step) bool { return s.Mark.IsHealthy() })
 }
 
 func learnLimits(week halfHours, bake time.Duration) map[Measure]float64 {
@@ -119,7 +126,9 @@ func (t *Tracker) AddTo(r *Report, wanted []Measure) {
 			continue
 		}
 		f := Figure{Measure: m, After: round(level(&now).Mean())}
-		if before := cmp.Or(level(&beside), t.findBefore(m, level(&now))); before.IsKnown() {
+		before := t.preferUnlessMoved(m, level(&now), level(&t.before), level(&t.replaced))
+		before = cmp.Or(t.preferUnlessMoved(m, level(&now), level(&beside), before), before)
+		if before.IsKnown() {
 			f.Before, f.IsChange = new(round(before.Mean())), t.hasChanged(m, &now, before)
 		}
 		r.Figures = append(r.Figures, f)
@@ -130,14 +139,14 @@ func (t *Tracker) AddTo(r *Report, wanted []Measure) {
 	r.BusyEnd = cmp.Or(r.BusyEnd, t.busyEnd)
 }
 
-// findBefore leaves out a change that the service had made already: by an earlier release, or with the end of an outage.
-func (t *Tracker) findBefore(m Measure, now picture.Level) picture.Level {
-	before, replaced := measures[m].level(&t.before), measures[m].level(&t.replaced)
-	hadMoved := m.exceeds(before, replaced, t.limits[m]) || m.exceeds(replaced, before, t.limits[m])
-	if hadMoved && math.Abs(now.Mean()-replaced.Mean()) < math.Abs(now.Mean()-before.Mean()) {
-		return replaced
+// preferUnlessMoved chooses between two levels of the predecessor. Where they differ, the release didn't cause that: an outage
+// has ended, or an idle slot answers only probes.
+func (t *Tracker) preferUnlessMoved(m Measure, now, preferred, other picture.Level) picture.Level {
+	hadMoved := m.exceeds(preferred, other, t.limits[m]) || m.exceeds(other, preferred, t.limits[m])
+	if hadMoved && math.Abs(now.Mean()-other.Mean()) < math.Abs(now.Mean()-preferred.Mean()) {
+		return other
 	}
-	return before
+	return preferred
 }
 
 // hasChanged wants every known comparison to agree.

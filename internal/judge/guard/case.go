@@ -2,6 +2,7 @@ package guard
 
 import (
 	"github.com/bakewatch/bakewatch/internal/judge/course"
+	"github.com/bakewatch/bakewatch/internal/judge/picture"
 	"github.com/bakewatch/bakewatch/internal/judge/yardstick"
 )
 
@@ -22,6 +23,8 @@ type Case struct {
 	LeastSlowdown float64
 	// IsOfImage is true for a scan. It is about what was built, so nothing that happens around the version explains it.
 	IsOfImage bool
+	// Counter is set if the claim's events aren't the service's requests.
+	Counter picture.OwnCounter
 }
 
 // Witness is the judge or evidence of a rule that takes its own measure in the places of a Case.

@@ -6,6 +6,7 @@ import (
 
 	"github.com/bakewatch/bakewatch/internal/control"
 	"github.com/bakewatch/bakewatch/internal/judge/course"
+	"github.com/bakewatch/bakewatch/internal/judge/picture"
 )
 
 // controlSuffers finds trouble that a rollback would keep, by an old instance that Bakewatch has started.
@@ -14,12 +15,12 @@ func controlSuffers(c *Case) *Limit {
 		return nil
 	}
 	if c.Control.IsOutdated || !c.Course.EndedAt.IsZero() {
-		return limit(Ask, "Earlier: %s", DescribeControl(c.Control))
+		return limit(Ask, "Earlier: %s", DescribeControl(c.Control, c.Counter))
 	}
 	if beganBefore(c) != nil {
-		return limit(Ask, "%s", DescribeControl(c.Control))
+		return limit(Ask, "%s", DescribeControl(c.Control, c.Counter))
 	}
-	return limit(Ask, "%s The release may have broken something shared.", DescribeControl(c.Control))
+	return limit(Ask, "%s The release may have broken something shared.", DescribeControl(c.Control, c.Counter))
 }
 
 // controlMayBeCold waits until that instance has had its usual start.
@@ -27,7 +28,7 @@ func controlMayBeCold(c *Case) *Limit {
 	if !c.Control.MayBeCold {
 		return nil
 	}
-	l := limit(Ask, "%s The control may still be warming up.", DescribeControl(c.Control))
+	l := limit(Ask, "%s The control may still be warming up.", DescribeControl(c.Control, c.Counter))
 	if c.Release.Controls.IsRunning() { // no time can be promised: if this goes on, no rollback comes
 		return l
 	}
@@ -35,10 +36,10 @@ func controlMayBeCold(c *Case) *Limit {
 }
 
 // DescribeControl returns sentences with both figures.
-func DescribeControl(c course.Control) string {
+func DescribeControl(c course.Control, of picture.OwnCounter) string {
 	verdict := map[control.Result]string{control.Fine: "is fine", control.AsBad: "has the trouble too", control.Worse: "does worse"}[c.Result]
 	return fmt.Sprintf("The control, one instance of %s, %s: %s. The new version in the same minutes: %s.",
-		c.Run.Version, verdict, describeLevel(c.Measure, c.Edge, c.Level), formatMean(c.Measure, c.New.Mean()))
+		c.Run.Version, verdict, describeLevel(c.Measure, of, c.Edge, c.Level), formatMean(c.Measure, c.New.Mean()))
 }
 
 // openToControl are the doubts that a control can end. After any other, it would change nothing.

@@ -78,6 +78,8 @@ func (c *Case) describeHarm() string {
 		return "All users: no instance serves."
 	case c.Start.Served == course.AllServed:
 		return "None yet: the old instances serve all users."
+	case c.Counter.IsSet() && c.Load.Now.Failed > 0:
+		return fmt.Sprintf("%s of %s %s %s in %s.", formatCount(c.Load.Now.Failed), formatCount(c.Load.Now.Requests), c.Counter.Metric, c.Counter.Verb(), formatDuration(c.Load.Now.Span))
 	case c.Measure == picture.Errors && c.Load.Now.Failed > 0:
 		return fmt.Sprintf("%s of the service's %s requests failed in %s.", formatCount(c.Load.Now.Failed), formatCount(c.Load.Now.Requests), formatDuration(c.Load.Now.Span))
 	case c.MeanDelay != nil && *c.MeanDelay >= FeltDelay:
@@ -137,13 +139,15 @@ func (c *Case) listSignsOfBlame() (signs []string) {
 }
 
 // describe returns a clause, such as "30% of requests fail (90 of 300)".
-func (c *Case) describe(l picture.Level) string { return describeLevel(c.Measure, c.Edge, l) }
+func (c *Case) describe(l picture.Level) string {
+	return describeLevel(c.Measure, c.Counter, c.Edge, l)
+}
 
-func describeLevel(m picture.Measure, edge float64, l picture.Level) string {
+func describeLevel(m picture.Measure, of picture.OwnCounter, edge float64, l picture.Level) string {
 	mean, counts := formatMean(m, l.Mean()), formatCount(l.Sum)+" of "+formatCount(l.Count)
 	switch m {
 	case picture.Errors:
-		return fmt.Sprintf("%s of requests fail (%s)", mean, counts)
+		return fmt.Sprintf("%s (%s)", of.Describe(mean), counts)
 	case picture.SlowRequests:
 		return fmt.Sprintf("%s of requests take over %s (%s)", mean, FormatEdge(edge), counts)
 	case picture.MeanDuration:

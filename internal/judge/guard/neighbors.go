@@ -168,5 +168,5 @@ func (n Neighbor) describe() string {
 	if n.Level.Count <= 0 {
 		return ""
 	}
-	return ": " + describeLevel(n.Measure, n.Edge, n.Level)
+	return ": " + describeLevel(n.Measure, picture.OwnCounter{}, n.Edge, n.Level)
 }

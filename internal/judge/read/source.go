@@ -24,6 +24,8 @@ type Source struct {
 	Requests, Rejected, Unavailable *promql.Selector
 	Failures                        *Failures
 	Histogram                       *Histogram
+	// Counter says what Requests are, if not the service's. Only texts and the judge's rule need it.
+	Counter picture.OwnCounter
 	// FindsRejected asks to tell them by their status, if Rejected is nil.
 	FindsRejected bool
 	// Divides asks for splits by route, and by each label of By.

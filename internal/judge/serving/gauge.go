@@ -28,6 +28,7 @@ func addDrift(m picture.Measure, healthy float64) float64 {
 // gauge is one measure of a trial.
 type gauge struct {
 	picture.Focus
+	counter         picture.OwnCounter
 	healthy, before picture.Level
 	// most is the worst mean that counts as recovered.
 	most   float64
@@ -107,7 +108,7 @@ func (g *gauge) describe(l picture.Level) string {
 	counts := quantity.FormatNumber(math.Round(l.Sum)) + " of " + quantity.FormatNumber(math.Round(l.Count))
 	text := Slowness.Describe(l.Mean())
 	if g.Measure == picture.Errors {
-		text = fmt.Sprintf("%s of requests fail (%s).", g.format(l), counts)
+		text = fmt.Sprintf("%s (%s).", g.counter.Describe(g.format(l)), counts)
 	}
 	if g.Measure == picture.Rejections {
 		text = fmt.Sprintf("%s of requests are refused or redirected (%s).", g.format(l), counts)

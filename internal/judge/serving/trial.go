@@ -21,8 +21,9 @@ const (
 
 // Terms are those of the rule that a Trial is for.
 type Terms struct {
-	Focus  picture.Focus
-	Margin rules.Margin // zero: the plan sets none
+	Focus   picture.Focus
+	Counter picture.OwnCounter
+	Margin  rules.Margin // zero: the plan sets none
 	// HasOnlyLimit says that the plan's limit alone tells what is healthy.
 	HasOnlyLimit bool
 	// WasBystander says that the rollback was for other rules. Then a level that no release has brought stays usual, short of an outage.
@@ -53,7 +54,7 @@ func (x *Experiment) NewTrial(terms Terms, past *picture.Past) *Trial {
 		symptom = Slowness
 	}
 	healthy := findHealthy(past, symptom, terms)
-	gauges := []gauge{{Focus: picture.Focus{Measure: measures[symptom]}, healthy: healthy.Level}}
+	gauges := []gauge{{Focus: picture.Focus{Measure: measures[symptom]}, counter: terms.Counter, healthy: healthy.Level}}
 	if terms.Focus.Edge > 0 {
 		gauges = append(gauges, gauge{Focus: picture.Focus{Measure: picture.SlowRequests, Edge: terms.Focus.Edge}, healthy: healthy.slow})
 	}
@@ -144,7 +145,7 @@ func isOverLimit(e rules.Evaluation) bool {
 
 // addGaugeWithoutPast goes by the plan's limit or, for errors, by what is harm anywhere.
 func (t *Trial) addGaugeWithoutPast(limit *float64) {
-	g := gauge{Focus: t.Focus, most: limits[Errors].withoutUsual}
+	g := gauge{Focus: t.Focus, counter: t.Counter, most: limits[Errors].withoutUsual}
 	if limit != nil {
 		g.most = *limit
 	}

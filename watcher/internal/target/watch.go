@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/bakewatch/bakewatch/internal/judge/guard"
+	"github.com/bakewatch/bakewatch/internal/judge/read"
 	"github.com/bakewatch/bakewatch/internal/judge/serving"
 	"github.com/bakewatch/bakewatch/rules"
 )
@@ -53,7 +54,7 @@ func (r Record) WithWatch(w Watch) Record {
 		case finding == nothing:
 		case finding != harm, isKept:
 			r.Doubt = cmp.Or(r.Doubt, describe(e))
-		case r.Harm == "" || !IsReadable(spec): // no reading may end the harm of such a rule
+		case r.Harm == "" || !IsReadable(w.Plan, spec): // no reading may end the harm of such a rule
 			r.Harm, r.Rule, r.IsGrave = describe(e), e.RuleName, w.isGrave()
 			r.Since, r.WaitsUntil = e.Attribution.BeganAt, guard.EndOfLateWait(e)
 			r.NeverStarted = spec.WatchesLife() && e.Verdict == rules.VerdictBreached && !w.HasServed && e.Attribution.BeganAt.Before(w.LiveAt.Add(TimeToShow))
@@ -67,7 +68,10 @@ func (r Record) WithWatch(w Watch) Record {
 }
 
 // IsReadable reports whether a Reading can see the harm that such a rule finds.
-func IsReadable(spec rules.RuleSpec) bool { return JudgesRequests(spec) || spec.WatchesLife() }
+func IsReadable(plan *rules.Plan, spec rules.RuleSpec) bool {
+	isOfService := JudgesRequests(spec) && !read.HasOwnCounter(*plan, spec)
+	return isOfService || spec.WatchesLife()
+}
 
 // JudgesRequests is true for errors and latency.
 func JudgesRequests(spec rules.RuleSpec) bool {

@@ -1,0 +1,34 @@
+package picture
+
+import (
+	"fmt"
+	"strconv"
+)
+
+// OwnCounter is what a team's rule counts instead of the service's requests, such as payments. The zero value stands for those requests.
+type OwnCounter struct{ Metric, Rule string }
+
+// IsSet is false for the service's requests.
+func (c OwnCounter) IsSet() bool { return c.Metric != "" }
+
+// Nouns returns what all events are called, and the bad ones.
+func (c OwnCounter) Nouns() (all, bad string) {
+	if !c.IsSet() {
+		return "requests", "errors"
+	}
+	return c.Metric, strconv.Quote(c.Rule)
+}
+
+// Verb says what the bad events do.
+func (c OwnCounter) Verb() string {
+	if !c.IsSet() {
+		return "fail"
+	}
+	return "count as " + strconv.Quote(c.Rule)
+}
+
+// Describe returns a clause, such as `20% of requests fail` or `20% of payments_total count as "declined-cards"`.
+func (c OwnCounter) Describe(part string) string {
+	all, _ := c.Nouns()
+	return fmt.Sprintf("%s of %s %s", part, all, c.Verb())
+}
