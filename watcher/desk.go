@@ -154,9 +154,10 @@ type WatchView struct {
 	Ruling               *authority.Ruling       `json:"ruling,omitempty"`
 	RollbackDecision     *RollbackDecision       `json:"decision,omitempty"`
 	RollbackResult       *actions.RollbackResult `json:"done,omitempty"`
-	VerificationText     string                  `json:"verified,omitempty"` // full sentences
-	Recovery             serving.Result          `json:"recovery,omitempty"` // why the service hadn't recovered
-	IsWorse              bool                    `json:"worse,omitempty"`    // than before the rollback
+	VerificationText     string                  `json:"verified,omitempty"`         // full sentences
+	Recovery             serving.Result          `json:"recovery,omitempty"`         // why the service hadn't recovered
+	IsWorse              bool                    `json:"worse,omitempty"`            // than before the rollback
+	HasFailedInShadow    bool                    `json:"failed_in_shadow,omitempty"` // it passed only because its plan is in shadow mode
 	Question             *QuestionView           `json:"question,omitempty"`
 	VotesWhenVersionKept []authority.Vote        `json:"kept_by,omitempty"` // of the last question that ended with keep
 	Deployment           *rules.Deployment       `json:"deployment,omitempty"`

@@ -129,7 +129,7 @@ func (l Ledger) listHealthyBuilds(d rules.Deployment) (passed []Build) {
 	for _, past := range l.PastWatches {
 		switch {
 		case !l.isVersionOf(d, past.Version):
-		case past.Outcome == OutcomePassed:
+		case past.hasPassed():
 			passed = append(passed, past.Build)
 		case past.Outcome == OutcomeSuperseded && replaced == nil && !l.DidWatchEndBadly(past):
 			replaced = []Build{past.Build}

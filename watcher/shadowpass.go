@@ -48,3 +48,7 @@ func describeWithheldAction(r authority.Ruling) string {
 func (p PastWatch) hasPassed() bool {
 	return p.Outcome == OutcomePassed && !p.Record.PassedOnlyInShadow()
 }
+
+func (p PastWatch) hasFailedInShadow() bool {
+	return p.Outcome == OutcomePassed && p.Record.PassedOnlyInShadow() && p.BreachedRuleName != ""
+}

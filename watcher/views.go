@@ -73,6 +73,7 @@ func (p PastWatch) ToView(lane rules.LaneID) WatchView {
 		EventID: p.EventID, WatchSeq: p.WatchSeq, Lane: lane, Version: p.Version, RollbackTarget: p.AttemptedRollbackTarget, Phase: PhaseClosed,
 		Outcome: p.Outcome, OpenedAt: p.OpenedAt, ClosedAt: p.ClosedAt, BreachedRuleName: p.BreachedRuleName, Reason: p.Reason, IsFalseAlarm: p.IsFalseAlarm,
 		FallbackExecutorName: p.FallbackExecutorName, Changes: p.Changes, ChangesText: describeChanges(p), Recovery: p.Recovery, IsWorse: p.IsWorse,
+		HasFailedInShadow: p.hasFailedInShadow(),
 	}
 	if p.LateControl != nil {
 		view.Controls = view.Controls.With(*p.LateControl)
@@ -97,6 +98,7 @@ func CompleteEndedWatchView(past WatchView, entries []Entry) WatchView {
 	view.Phase, view.Outcome, view.ClosedAt, view.Question = PhaseClosed, past.Outcome, past.ClosedAt, nil
 	view.AutoRollbackExpectedAt, view.LiveMismatch = time.Time{}, past.LiveMismatch
 	view.GitText, view.AwaitedPullRequest = past.GitText, past.AwaitedPullRequest
+	view.HasFailedInShadow = past.HasFailedInShadow
 	view.Acceptances, view.Changes, view.ChangesText = past.Acceptances, past.Changes, past.ChangesText
 	for _, late := range past.Controls {
 		view.Controls = view.Controls.With(late)

@@ -83,8 +83,8 @@ func (p *cliProgram) newLaneTableRow(lane watcher.LaneView) tableRow {
 		}
 		until, color = p.formatPhaseEndTime(*lane.OpenWatch), styleForPhaseOrOutcome(*lane.OpenWatch)
 	case len(lane.PastWatches) > 0:
-		last := lane.PastWatches[len(lane.PastWatches)-1]
-		version, state, color = last.Version, describeWatchState(last.ToView(lane.Lane)), styleForOutcome(last.Outcome)
+		last := lane.PastWatches[len(lane.PastWatches)-1].ToView(lane.Lane)
+		version, state, color = last.Version, describeWatchState(last), styleForPhaseOrOutcome(last)
 	}
 	cells := []string{formatLaneName(lane.Lane), cmp.Or(lane.LiveMismatch.LiveVersion, lane.LiveVersion), version, state, until, strings.Join(formatLaneDetails(lane), " ")}
 	for i := range cells {
@@ -104,6 +104,9 @@ func describeWatchState(w watcher.WatchView) string {
 	}
 	if (messages.WatchStatus{WatchView: w}).IsBreachOutOfSight() {
 		countdown = "waits to see the breach again"
+	}
+	if w.HasFailedInShadow {
+		return "passed only in shadow"
 	}
 	if w.Outcome != "" {
 		return cmp.Or(map[watcher.WatchOutcome]string{
@@ -191,6 +194,9 @@ func styleForPhaseOrOutcome(w watcher.WatchView) terminalStyle {
 	case watcher.PhaseVerifyingRollback:
 		return yellowStyle
 	case watcher.PhaseClosed:
+		if w.HasFailedInShadow {
+			return yellowStyle
+		}
 		return styleForOutcome(w.Outcome)
 	case watcher.PhaseRollingOut, watcher.PhaseBaking:
 	}

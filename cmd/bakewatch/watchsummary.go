@@ -249,7 +249,7 @@ func (s watchSummarizer) addAcceptances(summary *watchSummary) {
 		}
 	}
 	isRollingBack := s.RollbackDecision != nil && s.Outcome == ""
-	isBlameInDoubt := watcher.DescribeDoubtOfBlame(s.Recovery, s.Version) != ""
+	isBlameInDoubt := watcher.DescribeDoubtOfBlame(s.Recovery.UnlessWorse(s.IsWorse), s.Version) != ""
 	if offer != "" && !isRollingBack && !isBlameInDoubt {
 		summary.suggestedCommands = append(summary.suggestedCommands, suggestedCommand{offer, s.formatCommandForWatch("answer", "accept")})
 	}

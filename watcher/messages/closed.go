@@ -21,6 +21,8 @@ var titleEndingByOutcome = map[watcher.WatchOutcome]string{
 	watcher.OutcomeCancelled:             " is no longer being watched",
 }
 
+const shadowPassEnding = " passed only because its plan is in shadow mode"
+
 func renderWatchClosed(m *actions.Message, e messageContext) []actions.Audience {
 	m.Title = formatTitleWithDeployment(m, "%s", cmp.Or(describeFailedFallback(endedWatch(e.Entry).FallbackExecutorName, e.Outcome), titleEndingByOutcome[e.Outcome], ": "+string(e.Outcome)))
 	if e.Text != "" {
@@ -76,7 +78,7 @@ func renderWatchClosed(m *actions.Message, e messageContext) []actions.Audience 
 
 // renderShadowPass is no good news, and nothing for stakeholders.
 func renderShadowPass(m *actions.Message, ended watcher.PastWatch) []actions.Audience {
-	m.Title += " only because its plan is in shadow mode"
+	m.Title = formatTitleWithDeployment(m, shadowPassEnding)
 	addChatLines(m, ended.Changes.DescribeChanges())
 	if ended.Record.Harm != "" {
 		m.Level = actions.LevelWarning

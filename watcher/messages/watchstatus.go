@@ -254,6 +254,9 @@ func (s WatchStatus) DescribeOutcome() (ending, next string) {
 	if failure := describeFailedFallback(s.FallbackExecutorName, s.Outcome); failure != "" {
 		return failure + ".", "Bakewatch does nothing more. " + replaceByHandText(&actions.Message{Flag: s.Lane.FeatureFlag})
 	}
+	if s.HasFailedInShadow {
+		text.headline = shadowPassEnding + "."
+	}
 	if s.Lane.FeatureFlag != "" && text.next != "" {
 		text.next = "Bakewatch does nothing more. Check the flag, and switch it back yourself if needed."
 	}

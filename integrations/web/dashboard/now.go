@@ -124,6 +124,10 @@ type endedWatch struct {
 
 func (e endedWatch) Shown() *shownWatch { return newShownWatch(e.ToView(e.lane.Lane), e.now) }
 
+func (e endedWatch) isGoodNews() bool {
+	return e.Outcome == watcher.OutcomePassed && !e.Record.PassedOnlyInShadow()
+}
+
 // WasYesterday goes by the zone that the page shows.
 func (e endedWatch) WasYesterday() bool { return e.ClosedAt.In(e.now.Location()).Day() != e.now.Day() }
 
@@ -149,8 +153,8 @@ func (d *Dashboard) listRecentlyEndedWatches(lanes []watcher.LaneView, now time.
 		}
 	}
 	slices.SortFunc(ended, func(a, b endedWatch) int {
-		if len(ended) > maxEndedWatches && (a.Outcome == watcher.OutcomePassed) != (b.Outcome == watcher.OutcomePassed) {
-			return compareTrueFirst(a.Outcome != watcher.OutcomePassed, b.Outcome != watcher.OutcomePassed) // trouble must not be cut off
+		if len(ended) > maxEndedWatches && a.isGoodNews() != b.isGoodNews() {
+			return compareTrueFirst(!a.isGoodNews(), !b.isGoodNews()) // trouble must not be cut off
 		}
 		return cmp.Or(b.ClosedAt.Compare(a.ClosedAt), cmp.Compare(b.WatchSeq, a.WatchSeq))
 	})

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/bakewatch/bakewatch/watcher"
 	"github.com/bakewatch/bakewatch/watcher/report"
 )
 
@@ -34,7 +35,7 @@ func chooseReleaseIcon(r *report.Release) string {
 		return "well"
 	case r.Remedy == report.RemedyRevert, r.Remedy == report.RemedyRollback && r.Outcome == "":
 		return "back"
-	case r.Remedy == report.RemedyFix, r.IsBreachedNow():
+	case r.Remedy == report.RemedyFix, r.IsBreachedNow(), r.Outcome == watcher.OutcomePassed: // only in shadow mode
 		return "worse"
 	case r.Outcome == "":
 		return "rolling"

@@ -149,11 +149,11 @@ func (p *servicePage) showLane(l *report.LaneHistory, now time.Time) {
 func listLiveVersions(l *report.LaneHistory, now time.Time) []liveVersion {
 	live := liveVersion{Version: l.Ledger.LastKnownLiveVersion(), Text: "is live", Width: 100}
 	since := " since " + formatDay(l.Ledger.LiveSince, now) + l.Ledger.LiveSince.In(now.Location()).Format(", 15:04")
-	w := l.OpenWatch
+	w, expected := l.OpenWatch, l.Ledger.History().Expected()
 	switch {
 	case live.Version == "":
 		return nil
-	case live.Version != l.Ledger.LiveVersion || l.Ledger.LiveSince.IsZero() || l.Ledger.IsLiveVersionUnwatched:
+	case live.Version != expected.Version || l.Ledger.LiveSince.IsZero() || expected.IsUnwatched:
 		return []liveVersion{live}
 	case w == nil || !w.BakeStartedAt.IsZero() || w.RollbackResult != nil:
 		live.Text = "live" + since
@@ -171,14 +171,15 @@ func listLiveVersions(l *report.LaneHistory, now time.Time) []liveVersion {
 }
 
 func listLiveDoubts(l *report.LaneHistory) (doubts []string) {
-	if seen := l.Ledger.LastKnownLiveVersion(); seen != l.Ledger.LiveVersion {
-		doubts = append(doubts, fmt.Sprintf("%s was announced, but the executor last saw %s live.", l.Ledger.LiveVersion, seen))
+	expected := l.Ledger.History().Expected()
+	if seen := l.Ledger.LastKnownLiveVersion(); seen != expected.Version {
+		doubts = append(doubts, fmt.Sprintf("%s was announced, but the executor last saw %s live.", expected.Version, seen))
 	}
-	if r := l.NewestRelease(); l.Ledger.IsLiveVersionUnwatched {
-		if r != nil && r.Version == l.Ledger.LiveVersion && r.HasFailed() {
+	if r := l.NewestRelease(); expected.IsUnwatched {
+		if r != nil && r.Version == expected.Version && r.HasFailed() {
 			return append(doubts, r.Headline()+". Check what is live.")
 		}
-		doubts = append(doubts, l.Ledger.LiveVersion+" went live without a plan, so it isn't watched.")
+		doubts = append(doubts, expected.Version+" went live without a plan, so it isn't watched.")
 	}
 	return doubts
 }

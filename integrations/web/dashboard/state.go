@@ -89,6 +89,8 @@ func stateOfRule(e rules.Evaluation) state {
 // stateOfWatch returns the outcome or, of an open watch, the worst of its phase and its rules.
 func stateOfWatch(w *watcher.WatchView) state {
 	switch {
+	case w.HasFailedInShadow:
+		return state{"worse", "Failed in shadow"}
 	case w.Outcome != "":
 		return stateOfOutcome(w.Outcome, w.FallbackExecutorName != "")
 	case w.LaneSuspendedReason != "":

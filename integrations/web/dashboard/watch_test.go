@@ -125,8 +125,8 @@ func TestPassDespiteAShadowBreachIsExplained(t *testing.T) {
 	l.expectTextsInOrder(t, "/", "Breached", "shadow")
 	l.wait(time.Hour)
 	l.breach()
-	l.expectTextsInOrder(t, path, "checkout 2.4.0 passed", "4.1%", "shadow")
-	l.expectTextsInOrder(t, "/", "Passed", "4.1%", "shadow")
+	l.expectTextsInOrder(t, path, "checkout 2.4.0 passed only because its plan is in shadow mode", "4.1%")
+	l.expectTextsInOrder(t, "/", "Failed in shadow", "4.1%", "would have rolled it back to 2.3.9")
 }
 
 func TestOldWatchDoesNotClaimToKnowWhatIsLive(t *testing.T) {

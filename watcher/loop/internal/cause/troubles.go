@@ -109,7 +109,7 @@ func hasRecovered(h *lanes.State, since time.Time) bool {
 	switch {
 	case w == nil:
 		return slices.ContainsFunc(h.Ledger.PastWatches, func(p watcher.PastWatch) bool {
-			return p.ClosedAt.After(since) && p.Outcome == watcher.OutcomePassed
+			return p.ClosedAt.After(since) && p.Outcome == watcher.OutcomePassed && !p.Record.PassedOnlyInShadow()
 		})
 	case w.RollbackDecision != nil:
 	case h.IsForeign && !w.IsBreached() && !w.AreMetricsLost:

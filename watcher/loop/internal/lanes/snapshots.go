@@ -59,7 +59,7 @@ func (t *Table) Snapshots(yield func(*Snapshot) bool) {
 func (l *Snapshot) View(disarmedReason string) watcher.LaneView {
 	view := watcher.LaneView{
 		Lane: l.ID, LiveVersion: l.Ledger.LiveVersion, IsLiveVersionUnwatched: l.Ledger.IsLiveVersionUnwatched, QuarantinedVersions: l.Ledger.QuarantinedVersions, PastWatches: l.Ledger.PastWatches,
-		IsLiveVersionUnannounced: l.Ledger.IsUnannounced(l.Ledger.LiveVersion), DisarmedReason: disarmedReason, PendingApprovals: l.ListPendingApprovals(), Candidates: l.Candidates,
+		IsLiveVersionUnannounced: l.Ledger.IsUnannounced(l.Ledger.History().Expected().Version), DisarmedReason: disarmedReason, PendingApprovals: l.ListPendingApprovals(), Candidates: l.Candidates,
 		SuspendedReason: l.SuspendedReason, DamageReason: l.DamageReason, LiveMismatch: l.Ledger.LiveMismatch, LiveSince: l.Ledger.LiveSince, LastEntrySeq: l.LastEntrySeq,
 		Proposals: l.Ledger.Proposals,
 	}

@@ -53,6 +53,9 @@ func classifyEntry(e watcher.Entry) (eventType, reason string) {
 	case e.RollbackResult != nil:
 		return warning, reasonsByResult[e.RollbackResult.Status]
 	case e.Kind == watcher.EntryWatchClosed && e.Outcome == watcher.OutcomePassed:
+		if e.Ledger != nil && e.Ledger.History().Expected().Record.IsUnhealthy() { // in shadow mode
+			return warning, "Passed"
+		}
 		return normal, "Passed"
 	case e.Kind == watcher.EntryWatchClosed:
 		return normal, "WatchEnded"
