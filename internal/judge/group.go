@@ -210,6 +210,7 @@ func (r *Rule) AddStep(step *picture.Step) {
 	r.Group.harm.Add(r.Group.undiluted(step))
 	r.meters.own.Add(step)
 	r.meters.ofFixed.Add(step)
+	r.meters.ofCutover.Add(step)
 	if !r.Follows() {
 		r.Group.follow(step)
 	}

@@ -17,6 +17,11 @@ import (
 // longestWaitForRange is how long a recovery waits for one query, if other rules can tell it.
 const longestWaitForRange = time.Hour
 
+// longestCutover is how long trouble that goes on after a rollout may still be that of the version before.
+const longestCutover = 10 * time.Minute
+
+func isQuery(spec rules.RuleSpec) bool { return spec.Kind == "query" }
+
 // memory is how far back a query reads series that a bad version has written.
 type memory struct {
 	span time.Duration // 0: it doesn't
@@ -58,6 +63,10 @@ func findLongestRange(rule rules.Rule, d rules.Deployment) (longest time.Duratio
 // rangeEndsAt is when the rule's range has left the bad minutes. The last bad instance may go a minute after its rollout.
 func (p *Plan) rangeEndsAt(r *Rule, now time.Time) time.Time {
 	badUntil := slices.MinFunc([]time.Time{p.badUntil, cmp.Or(p.release.Rollout.EndedAt, now)}, time.Time.Compare)
+	trouble := p.readTotals(meters.ofLastBadMinutes).Span()
+	if trouble.From.Before(badUntil.Add(p.release.Minute)) && trouble.To.After(badUntil) {
+		badUntil = badUntil.Add(min(longestCutover, trouble.To.Sub(badUntil)))
+	}
 	return badUntil.Add(r.memory.span + p.release.Minute)
 }
 

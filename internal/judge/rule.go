@@ -88,7 +88,7 @@ func (c Config) startRule(spec rules.RuleSpec, rule rules.Rule) (r *Rule) {
 		return r
 	}
 	r.Queries = rules.CompactQueries(rule.Queries(c.Deployment))
-	if spec.Kind == "query" && !c.BadUntil.IsZero() {
+	if isQuery(spec) && !c.BadUntil.IsZero() {
 		r.memory.span = findLongestRange(rule, c.Deployment)
 	}
 	if drawn, is := rule.(drawnRule); is {

@@ -2,6 +2,7 @@ package judge
 
 import (
 	"cmp"
+	"slices"
 	"time"
 
 	"github.com/bakewatch/bakewatch/internal/judge/picture"
@@ -17,18 +18,23 @@ type meters struct {
 	known        *serving.Totals
 	earlier      *serving.Totals
 	own, ofFixed *serving.Meter
+	// ofCutover counts from badUntil on, for the plan's queries. A bad version may outlast the word that it is gone.
+	badUntil  time.Time
+	ofCutover *serving.Meter
 }
 
 func (c Config) newMeters(interval time.Duration) meters {
-	terms := serving.MeterTerms{Interval: interval, Minute: c.release().Minute, From: c.Deployment.OccurredAt}
+	m := meters{terms: serving.MeterTerms{Interval: interval, Minute: c.release().Minute, From: c.Deployment.OccurredAt}}
+	if c.Plan != nil && slices.ContainsFunc(c.Plan.Rules, isQuery) {
+		m.badUntil = slices.MinFunc([]time.Time{c.BadUntil, c.Deployment.OccurredAt}, time.Time.Compare)
+	}
 	if c.RollbackBeganAt.IsZero() {
-		return meters{terms: terms, earlier: c.EarlierTotals}
+		m.earlier = c.EarlierTotals
+		return m
 	}
-	terms.From = c.RollbackBeganAt.Add(-lookBeforeRollback)
-	if c.DeployedAt.After(terms.From) {
-		terms.From = c.DeployedAt
-	}
-	return meters{terms: terms, known: c.Totals}
+	m.known = c.Totals
+	m.terms.From = slices.MaxFunc([]time.Time{c.RollbackBeganAt.Add(-lookBeforeRollback), c.DeployedAt}, time.Time.Compare)
+	return m
 }
 
 func (r *Rule) startMeters(past *picture.Past) {
@@ -44,6 +50,10 @@ func (r *Rule) startMeters(past *picture.Past) {
 	if open := r.countIn(m.earlier); open.HadTrouble() && open.IsOpen {
 		own.Known, own.EndsWithRecovery = open, true
 		m.ofFixed = serving.NewMeter(own, past)
+	}
+	if !m.badUntil.IsZero() {
+		own.Known, own.EndsWithRecovery, own.From = nil, false, m.badUntil
+		m.ofCutover = serving.NewMeter(own, past)
 	}
 }
 
@@ -75,5 +85,6 @@ func (p *Plan) readTotals(of func(meters) *serving.Meter) *serving.Totals {
 	return &t
 }
 
-func (m meters) ofDeployment() *serving.Meter    { return m.own }
-func (m meters) ofReleaseBefore() *serving.Meter { return m.ofFixed }
+func (m meters) ofDeployment() *serving.Meter     { return m.own }
+func (m meters) ofReleaseBefore() *serving.Meter  { return m.ofFixed }
+func (m meters) ofLastBadMinutes() *serving.Meter { return m.ofCutover }

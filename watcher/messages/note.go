@@ -127,7 +127,7 @@ func fillPageOfNote(m *actions.Message, e messageContext) {
 		m.Title = fmt.Sprintf("%s (%s): %s to %s", m.Service, describePlace(m), headline, m.Target)
 		addWholeLine(m, details)
 		addDeployment(m, w)
-		addPageLines(m, explainWorsening(m, e.Lane)...)
+		addPageLines(m, explainWorsening(m, e.Lane, "Bakewatch keeps watching, and says how the rollback ends.")...)
 		addPageLines(m, "Details: bakewatch show "+m.Watch)
 	case watcher.NoteTopicQuestionUnanswered, watcher.NoteTopicQuestionUndelivered:
 		addSituation(m, w, w.JournaledEvaluationsToShow(), details)

@@ -134,11 +134,12 @@ func renderRollbackVerification(m *actions.Message, e messageContext) []actions.
 	}
 	if e.IsWorse {
 		m.Title += ": It is worse since the rollback"
-		addPageLines(m, explainWorsening(m, e.Lane)...)
+		addPageLines(m, explainWorsening(m, e.Lane, next)...)
+		addPageLines(m, "Evidence: bakewatch explain "+m.Watch)
 	} else {
 		addPageLines(m, explainResult(m, e.Recovery)...)
+		addPageLines(m, next+" Evidence: bakewatch explain "+m.Watch)
 	}
-	addPageLines(m, next+" Evidence: bakewatch explain "+m.Watch)
 	switch {
 	case breached != "", e.Recovery != "", e.IsWorse:
 	case needsPeople:
@@ -170,12 +171,13 @@ func explainResult(m *actions.Message, result serving.Result) []string {
 }
 
 // explainWorsening says how a person can return.
-func explainWorsening(m *actions.Message, lane rules.LaneID) []string {
+func explainWorsening(m *actions.Message, lane rules.LaneID, next string) []string {
 	if m.Flag != "" {
-		return []string{"Bakewatch never switches a flag on. To return, switch it on yourself."}
+		return []string{joinSentences(next, "Bakewatch never switches a flag on. To return, switch it on yourself.")}
 	}
 	return []string{
-		fmt.Sprintf("The cause may be that %s has changed something that %s can't work with. Bakewatch never returns by itself.", m.Version, m.Target),
+		fmt.Sprintf("The cause may be that %s has changed something that %s can't work with.", m.Version, m.Target),
+		joinSentences(next, "Bakewatch never returns by itself."),
 		fmt.Sprintf("To return to %s, announce it, and deploy it with your own tool: %s --retry", m.Version, watcher.AnnounceCommand(lane, m.Version)),
 	}
 }

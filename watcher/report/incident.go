@@ -186,13 +186,15 @@ func (r *Release) listIncidentSections(zone *time.Location) []Section {
 	})
 }
 
+const timelineLayout = "2 Jan 15:04:05"
+
 func (r *Release) listTimeline(zone *time.Location) []Item {
 	span := r.Totals.Span()
 	describe := func(name string, at time.Time, otherwise string) Item {
 		if at.IsZero() {
 			return Item{Name: name, Text: otherwise}
 		}
-		text := at.In(zone).Format("2 Jan 15:04:05")
+		text := at.In(zone).Format(timelineLayout)
 		if !span.From.IsZero() && at.After(span.From) {
 			text += ", " + FormatDuration(at.Sub(span.From)) + " after the onset"
 		}
@@ -200,10 +202,10 @@ func (r *Release) listTimeline(zone *time.Location) []Item {
 	}
 	endedAt, withoutEnd := span.To, "Not known"
 	if r.Totals.IsOpen() {
-		endedAt, withoutEnd = time.Time{}, "Not seen. It went on at "+span.To.In(zone).Format("2 Jan 15:04:05")
+		endedAt, withoutEnd = time.Time{}, "Not seen. It went on at "+span.To.In(zone).Format(timelineLayout)
 	}
 	return []Item{
-		describe("Deployed", r.DeployedAt, ""),
+		{Name: "Deployed", Text: r.DeployedAt.In(zone).Format(timelineLayout)},
 		describe("Onset", span.From, "Not known"),
 		describe("Detected", r.DetectedAt, "By no rule"),
 		describe("Decided", r.DecidedAt, "Nothing"),

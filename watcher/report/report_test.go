@@ -57,7 +57,10 @@ func TestFiguresSayWhatHappened(t *testing.T) {
 		"an outage is not blamed on the release": {
 			notifying().deploy("2").evaluate(5, rules.VerdictBreached, rules.CauseUnknown).evaluate(25, rules.VerdictBreached, rules.CauseDependency), "none failed|degraded: 0 s",
 		},
-		"shadow rules don't count":             {newStory().withPlan(func(p *rules.Plan) { p.Rules[0].EnforcementMode = rules.ModeShadow }).deploy("2").breach(5).deploy("1"), "was in shadow mode|degraded: 0 s"},
+		"a rule on trial doesn't count": {newStory().withPlan(putErrorsOnTrial).deploy("2").breach(5).deploy("1"), "was in shadow mode|degraded: 0 s"},
+		"a plan in shadow mode knows what failed": {
+			newStory().withPlan(putErrorsInShadow).deploy("2").breach(5).breach(30), "1 failed|checkout 2 failed in shadow mode|would have rolled it back to 1",
+		},
 		"an open watch is no success yet":      {rolledBack().deploy("3"), "3 deployments|rate: 50%"},
 		"a repeated watch is no deployment":    {newStory().deploy("1", func(d *rules.Deployment) { d.ShouldWatchAgain = true }), "1 deployment,"},
 		"a cancelled rollout is no deployment": {newStory().deploy("2", withStep(rules.DeploymentStarted)).deploy("2", withStep(rules.DeploymentCancelled)), "1 deployment, none"},

@@ -101,3 +101,12 @@ func (s *story) withPlan(change func(*rules.Plan)) *story {
 func (s *story) report() Report {
 	return s.BuildReport(Scope{From: s.now.Add(-DefaultPeriod), To: s.now})
 }
+
+func putErrorsInShadow(p *rules.Plan) { p.Rules[0].EnforcementMode = rules.ModeShadow }
+
+func putErrorsOnTrial(p *rules.Plan) {
+	enforced := p.Rules[0]
+	enforced.Name = "other"
+	p.Rules = append(p.Rules, enforced)
+	putErrorsInShadow(p)
+}

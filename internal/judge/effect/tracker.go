@@ -47,29 +47,25 @@ func (t *Tracker) Learn(past *picture.Past) {
 	week := toHalfHours(past.Week, past.Fleet.Usage)
 	t.limits, t.busyEnd = learnLimits(week, t.bake), week.findBusyEnd(t.deployedAt)
 	t.routes, t.hourBefore = learnRoutes(past.Splits), keepHourBefore(past, t.deployedAt)
-	steps := listStepsOfPredecessor(past)
+	steps := past.HealthySteps()
+	if past.Before != nil && past.Before.Mark == picture.Lingering { // to end such harm is a change
+		steps = past.UpToBefore(halfHour)
+	}
 	before := make([]block, min(blocksOfBake, len(steps)))
 	for i, step := range steps {
 		before[i*len(before)/len(steps)].addStep(step, &step.Whole, func(*picture.Instance) bool { return true })
 	}
 	t.before = typical(before)
 	t.replaced.addCounts(new(serving.ServedLast(past, t.deployedAt)))
+	if past.WasBadVersionLive && past.RestoredAt.IsZero() { // the healthy steps are of an earlier version
+		t.before.errors, t.before.latency = cmp.Or(t.replaced.errors, t.before.errors), cmp.Or(t.replaced.latency, t.before.latency)
+	}
 	for _, step := range slices.Concat(past.Fleet.Youths...) {
 		t.young.addStep(step, &picture.Traffic{}, func(i *picture.Instance) bool {
 			age := step.At.Sub(i.Process.StartedAt)
 			return step.Mark.IsHealthy() && age >= min(youngFrom, t.bake/3) && age <= min(youngUntil, t.bake)
 		})
 	}
-}
-
-// listStepsOfPredecessor takes a bad one as it was, because to end its harm is a change.
-func listStepsOfPredecessor(past *picture.Past) []*picture.Step {
-	isBad := past.Before != nil && past.Before.Mark == picture.Bad && past.RestoredAt.IsZero()
-	isLingering := past.Before != nil && past.Before.Mark == picture.Lingering
-	if !isBad && !isLingering {
-		return past.HealthySteps()
-	}
-	return slices.DeleteFunc(slices.Clone(past.UpToBefore(halfHour)), func(s *picture.Step) bool { return s.Mark.IsHealthy() })
 }
 
 func learnLimits(week halfHours, bake time.Duration) map[Measure]float64 {

@@ -25,6 +25,7 @@ type mishap struct {
 	route           string
 	failing, slower float64 // a share, and a factor
 	refused, onTop  float64 // shares of 429: instead of good answers, and besides them
+	declined        float64 // a share of the payments
 	isIdle          bool
 }
 
@@ -63,6 +64,9 @@ func (p process) scrape(minute float64) map[string]float64 {
 		gains[fmt.Sprintf(`http_requests_total{path=%q, code="200",`, route)] = requests - failed - math.Round(requests*now.refused)
 		gains[fmt.Sprintf(`http_requests_total{path=%q, code="429",`, route)] = math.Round(requests * (now.refused + now.onTop))
 		gains[fmt.Sprintf(`http_requests_total{path=%q, code="500",`, route)] = failed
+		declined := math.Round(requests / 5 * cmp.Or(now.declined, 0.04))
+		gains[`payments_total{result="declined",`] += declined
+		gains[`payments_total{result="ok",`] += requests/5 - declined
 		gains[histogram+"_count{"] += requests
 		gains[histogram+"_sum{"] += requests * median * 1.2
 		for _, edge := range []float64{0.005, 0.01, 0.05, 0.1, 0.25, 0.5, 1, math.Inf(1)} {
