@@ -43,7 +43,8 @@ func (r *Rule) startMeters(past *picture.Past) {
 	}
 	m, own := &r.meters, r.meters.terms
 	own.Focus, own.Known = r.judge.Focus(), r.countIn(m.known)
-	if m.known == nil && past.Before != nil && !past.WasBadVersionLive && past.Before.At.Before(own.From) { // its rollout may have begun before its event
+	followsHealthyVersion := past.Before != nil && past.Before.Mark.IsHealthy() && !past.WasBadVersionLive
+	if m.known == nil && followsHealthyVersion && past.Before.At.Before(own.From) { // its rollout may have begun before its event
 		own.From = past.Before.At
 	}
 	m.own = serving.NewMeter(own, past)
