@@ -150,6 +150,9 @@ func describeLimitsOfCount(c *serving.Count) (sentences []string) {
 	}
 	if c.Unserved > 0 {
 		sentences = append(sentences, "For "+FormatDuration(time.Duration(c.Unserved))+", no instance was up to count them.")
+		if lost, isKnown := c.EstimateLost(); isKnown {
+			sentences = append(sentences, "At the same rate, about "+formatWhole(lost)+" more got no answer.")
+		}
 	} else if c.HasGaps {
 		sentences = append(sentences, "The metrics have gaps in that time.")
 	}

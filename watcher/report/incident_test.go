@@ -37,7 +37,10 @@ func TestReportOfAReleaseIsItsPostmortem(t *testing.T) {
 				"Decided|8 min after the onset|Recovered|10 min after the onset|## Why it waited|## What people concluded|The pool is too small",
 		},
 		"the metrics have a gap": {&serving.Count{Bad: 500, Requests: 4000, HasGaps: true}, "At least 500|What is usual isn't known|have gaps"},
-		"nothing was counted":    {nil, "Failed requests: Not known|Onset|Not known"},
+		"no instance was up for a while": {
+			&serving.Count{Bad: 500, Requests: 4000, HasGaps: true, Unserved: watchertest.Minutes(2)}, "At least 500|For 2 min, no instance|about 1,000 more got no answer",
+		},
+		"nothing was counted": {nil, "Failed requests: Not known|Onset|Not known"},
 	} {
 		text := votedBack(c.count)
 		rest := text

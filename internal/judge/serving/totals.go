@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"time"
 
+	"github.com/bakewatch/bakewatch/internal/judge/picture"
 	"github.com/bakewatch/bakewatch/rules"
 )
 
@@ -46,6 +47,16 @@ func (c *Count) BeyondUsual() (bad float64, isKnown bool) {
 		return 0, false
 	}
 	return max(0, c.Bad-*c.Usual*c.Requests), true
+}
+
+// EstimateLost returns the requests that came while no instance was up, at the rate of the rest of the incident.
+func (c *Count) EstimateLost() (requests float64, isKnown bool) {
+	unserved := time.Duration(c.Unserved)
+	served := c.Until.Sub(c.From) - unserved
+	if served < picture.LongestScrape || c.Requests < enoughRequests {
+		return 0, false
+	}
+	return c.Requests * unserved.Seconds() / served.Seconds(), true
 }
 
 func (t *Totals) listTroubled() (all []*Count) {

@@ -171,9 +171,9 @@ func (r HistoryResult) countEnd(ts tallies, t *tenure, release *report.Release) 
 	ts.add(endedTooSoon, isCutShort && (next == len(r.tenures) || harness.SecondOf(r.journal[ended].At) < r.tenures[next].from))
 }
 
-var failedInReport = regexp.MustCompile(`Failed requests: (At least )?[\d,]+.* ([\d,]+) more than usual`)
+var failedInReport = regexp.MustCompile(`Failed requests: (At least )?[\d,]+.* ([\d,]+) more than usual(?:.* about ([\d,]+) more got no answer)?`)
 
-// countTotals is for an incident that is over, and in which an instance was there to count each failure.
+// countTotals is for an incident of failures that is over. Requests that no instance answered have failed too.
 func (r HistoryResult) countTotals(ts tallies, t *tenure, text string) {
 	truth, isCountable := 0.0, t.until != forever && t.fault.symptom == failing
 	for at := t.from; at < min(t.until, t.from+day)+tick; at += tick {
@@ -189,6 +189,8 @@ func (r HistoryResult) countTotals(ts tallies, t *tenure, text string) {
 		return
 	}
 	told, _ := strconv.ParseFloat(strings.ReplaceAll(found[2], ",", ""), 64)
+	lost, _ := strconv.ParseFloat(strings.ReplaceAll(found[3], ",", ""), 64)
+	told += lost
 	isOff := math.Abs(told-truth) > totalsTolerance*truth
 	ts.add(inexactTotals, isOff)
 	ts.add(overstatedTotals, isOff && (told > truth || found[1] == ""))
