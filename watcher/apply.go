@@ -297,6 +297,7 @@ func applyNotificationDelivery(l *Lane, e Entry) {
 func applyRulingAndReplaceQuestion(w *Watch, e Entry) {
 	wasBreached := w.isEnforcedRuleBreached()
 	w.pauseQuestionIfDisarmed(*e.Ruling, e.At)
+	w.followWithheldRollback(e.At)
 	w.Ruling, w.LastJournaledEvaluations, w.LastEvaluationsJournaledAt = e.Ruling, rules.PackEvaluations(e.Ruling.Evaluations), e.At
 	w.breachFadedAt = time.Time{}
 	w.HasRecoveredDuringQuestion, w.owesControlRuling = false, false

@@ -111,7 +111,7 @@ const timeToSeeReplacement = time.Minute + lateAnnouncementGracePeriod
 func (l Ledger) withDispute(m LiveVersionMismatch, by history.Witness, now time.Time) Ledger {
 	rows := l.History()
 	if m == (LiveVersionMismatch{}) {
-		return l.withHistory(rows.WithAgreement())
+		return l.withHistory(rows.WithExecutorAgreeing())
 	}
 	from := slices.MaxFunc([]time.Time{now.Add(-timeToSeeReplacement), rows.Current().From}, time.Time.Compare)
 	return l.withHistory(rows.With(newDisputingRow(rows, m, by, from)))

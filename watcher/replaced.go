@@ -89,15 +89,19 @@ func applyNewerVersion(w *Watch, e Entry) {
 
 // IsReturnFromQuarantine reports whether a version serves again that was gone after its rollback, and has had the time for its event.
 func IsReturnFromQuarantine(l *Lane, v rules.SeenVersion, now time.Time) bool {
-	if l.OpenWatch != nil || len(l.Ledger.QuarantinedVersions) == 0 || v.TrafficShare < serving.RealShare || l.DamageReason != "" {
+	if v.TrafficShare < serving.RealShare || l.DamageReason != "" {
 		return false
 	}
 	name := l.AnnouncedName(v.Label)
+	isQuarantined := l.OpenWatch == nil && slices.Contains(l.Ledger.QuarantinedVersions, name)
+	if !isQuarantined && !l.wasRevertedWithoutEvent(name) {
+		return false
+	}
 	past, _ := l.Ledger.lastWatchOf(name)
 	isKnownToServe := versionname.MayMean(name, l.Ledger.expectedVersion()) || past.IsStillServing()
 	hasAppeared := v.IsNew && v.FirstSeenAt.After(past.ClosedAt) || past.WasSeenGone && v.Instances > 0
 	isNews := hasAppeared && v.FirstSeenAt.After(l.Ledger.LiveSince) && now.Sub(v.FirstSeenAt) >= lateAnnouncementGracePeriod
-	return slices.Contains(l.Ledger.QuarantinedVersions, name) && !isKnownToServe && isNews
+	return !isKnownToServe && isNews
 }
 
 // newReturnEntry watches such a version like any that is discovered, so people are asked if it fails again.

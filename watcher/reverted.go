@@ -92,3 +92,10 @@ func newRevertEntry(l Lane, in LaneInput) (Entry, bool) {
 	e.IsRollbackDeployment, e.Ledger = true, new(e.Ledger.withMark(history.Left, w.Deployment.Version))
 	return e, true
 }
+
+// wasRevertedWithoutEvent holds until the next deployment. If the version serves again, the witness may have been wrong.
+func (l Lane) wasRevertedWithoutEvent(version string) bool {
+	rows, w := l.Ledger.History(), l.OpenWatch
+	isUndecided := w == nil || w.RollbackDecision == nil
+	return isUndecided && rows.Expected().IsSighting() && rows.Predecessor().Version == version && rows.Has(history.Left, version)
+}

@@ -1,8 +1,8 @@
 package watcher
 
 import (
-	"cmp"
-	"strings"
+	"slices"
+	"time"
 
 	"github.com/bakewatch/bakewatch/actions/authority"
 	"github.com/bakewatch/bakewatch/internal/judge/serving"
@@ -20,20 +20,53 @@ func (l Lane) asIfEnforced() Lane {
 	return l
 }
 
-// newShadowPassEntry returns false if the version would have passed anyway.
 func (l Lane) newShadowPassEntry(in LaneInput) (Entry, bool) {
 	if !serving.IsInShadow(l.OpenWatch.Plan) {
 		return Entry{}, false
 	}
-	enforced, evaluations := l.asIfEnforced(), in.EvaluationRound.Evaluations
-	breached, unjudged := enforced.OpenWatch.OneBreachedAndOneUnjudgedReason(verdictsForPass(enforced.OpenWatch.Plan, evaluations))
-	if breached != "" {
-		breached += " " + describeWithheldAction(authority.DecideRulingOnBreaches(enforced.rulingInput(in, evaluations)))
-	}
-	text := cmp.Or(breached, l.describeInheritedTrouble(in), unjudged)
+	text := l.describeWhyNoEnforcedPass(in)
 	past := l.OpenWatch.toPastWatch(in.Now, OutcomePassed, text)
 	past.Record = &target.Record{IsOfShadow: true}
-	return Entry{Kind: EntryWatchClosed, Outcome: OutcomePassed, Text: strings.TrimSpace(text), Ledger: new(l.Ledger.withPastWatch(past))}, text != ""
+	return Entry{Kind: EntryWatchClosed, Outcome: OutcomePassed, Text: text, Ledger: new(l.Ledger.withPastWatch(past))}, text != ""
+}
+
+func (l Lane) describeWhyNoEnforcedPass(in LaneInput) string {
+	enforced, evaluations := l.asIfEnforced(), in.EvaluationRound.Evaluations
+	verdicts := verdictsForPass(enforced.OpenWatch.Plan, evaluations)
+	breached, unjudged := enforced.OpenWatch.OneBreachedAndOneUnjudgedReason(verdicts)
+	isBlind := func(e rules.Evaluation) bool {
+		return e.Verdict != rules.VerdictHealthy && e.Verdict != rules.VerdictInconclusive && e.Sign != rules.SignNotJudged
+	}
+	harm := target.Record{}.WithWatch(describeWatch(enforced, in, successor{})).Harm
+	switch inherited := l.describeInheritedTrouble(in); {
+	case breached != "":
+		return breached + " " + describeWithheldAction(authority.DecideRulingOnBreaches(enforced.rulingInput(in, evaluations)))
+	case l.OpenWatch.withheldRollback != "":
+		return l.OpenWatch.withheldRollback
+	case inherited != "":
+		return inherited
+	case unjudged != "" && harm != "":
+		return unjudged + " " + serving.WithheldText + "gone on watching."
+	case slices.ContainsFunc(verdicts, isBlind): // a longer bake would settle what is only inconclusive
+		return unjudged
+	}
+	return ""
+}
+
+// followWithheldRollback is called when a ruling ends. In shadow mode, more evidence doesn't renew it, so its forecast must do.
+func (w *Watch) followWithheldRollback(endedAt time.Time) {
+	r := w.Ruling
+	if !serving.IsInShadow(w.Plan) || r == nil || r.DecidingRuleName == "" {
+		return
+	}
+	dueAt := r.DecidingEvaluation().AutoRollbackExpectedAt
+	spec, _ := w.Plan.FindRule(r.DecidingRuleName)
+	hasOutlastedWait := !dueAt.IsZero() && endedAt.Sub(dueAt) > time.Duration(spec.Window) // a breach ends that long after its trouble
+	wasOnlyWaiting := r.PowerIfEnforced() == rules.PowerAsk && r.MatchedAuthority.Power == rules.PowerAuto && hasOutlastedWait
+	if wasOnlyWaiting || r.PowerIfEnforced() == rules.PowerAuto {
+		action := serving.DescribeWithheld(rules.PowerAuto, r.RollbackTarget.Version)
+		w.withheldRollback = "It was degraded for a while: " + target.FirstSentence(r.DecidingEvaluation().Reason) + " " + serving.WithheldText + action + "."
+	}
 }
 
 func describeWithheldAction(r authority.Ruling) string {
@@ -50,5 +83,5 @@ func (p PastWatch) hasPassed() bool {
 }
 
 func (p PastWatch) hasFailedInShadow() bool {
-	return p.Outcome == OutcomePassed && p.Record.PassedOnlyInShadow() && p.BreachedRuleName != ""
+	return p.Outcome == OutcomePassed && p.Record.HasFailedInShadow(p.BreachedRuleName)
 }

@@ -6,7 +6,9 @@ import (
 	"strings"
 	"time"
 
+	"github.com/bakewatch/bakewatch/internal/judge/serving"
 	"github.com/bakewatch/bakewatch/rules"
+	"github.com/bakewatch/bakewatch/watcher/internal/target"
 )
 
 // Rollout returns how far the deployment has come. A rollout without stages is taken to end when its time is up.
@@ -90,6 +92,8 @@ func isQuiet(plan *rules.Plan, e rules.Evaluation) bool {
 func (w *Watch) withCaveatsOfPass(text string, evaluations []rules.Evaluation) string {
 	if w.trouble.symptom != "" {
 		text += " It was degraded for a while: " + w.trouble.symptom
+	} else if len(w.harmSeen) > 0 && serving.IsInShadow(w.Plan) {
+		text += " It was degraded for a while: " + target.FirstSentence(w.harmSeen[0].Reason)
 	}
 	if witness := w.findSoleWitness(evaluations); witness != "" {
 		text += " Its " + witness + " ran well. Requests weren't judged."

@@ -30,6 +30,9 @@ type successor struct {
 func recordEndedWatch(l Lane, ledger Ledger, in LaneInput, newer successor) Ledger {
 	l = l.asIfEnforced()
 	w := l.OpenWatch
+	if w.RollbackResult != nil && w.VerificationEntry == nil && w.HasRollbackOrFallbackSucceeded() && in.Serving.Rollback.IsWorse { // a fix has cut its check short
+		return ledger.withHarmOfRestored(w, w.newRecordOfWorsening(ledger, in.Now))
+	}
 	if w.RollbackDecision != nil || w.reopens != nil {
 		return ledger
 	}
@@ -38,6 +41,7 @@ func recordEndedWatch(l Lane, ledger Ledger, in LaneInput, newer successor) Ledg
 	seen := describeWatch(l, in, newer)
 	seen.HasServed = seen.HasServed || past.hasPassed()
 	record := target.Record{DeployedAt: w.Deployment.OccurredAt, Replaced: l.Ledger.predecessor(), IsOfShadow: past.Record.PassedOnlyInShadow()}.WithWatch(seen)
+	record.WasRollbackWithheld = w.withheldRollback != ""
 	if record.Harm == "" {
 		record.HiddenHarm = w.findHiddenHarm(in.Serving)
 	}
@@ -60,7 +64,7 @@ func recordEndedWatch(l Lane, ledger Ledger, in LaneInput, newer successor) Ledg
 	past.DidNotServe = past.DidNotServe && (record.Harm != "" || record.NeverStarted)
 
 	wasCutShort := past.Outcome == OutcomeSuperseded || past.Outcome == OutcomeUndecided || record.IsOfShadow
-	hadFinding := record.Describe(target.Version{}) != target.Version{} || w.isEnforcedRuleBreached() || !w.LastBreachEndedAt.IsZero()
+	hadFinding := record.Describe(target.Version{}) != target.Version{} || w.isEnforcedRuleBreached() || !w.LastBreachEndedAt.IsZero() || record.WasRollbackWithheld
 	if wasCutShort && !hadFinding && (newer.Version == "" || !l.Ledger.isReturnByPeople(newer.Deployment)) {
 		past.BreachedRuleName = "" // a rule in shadow mode
 		past.IsUnproven = !wouldPass(w, seen.Evaluations) || record.At.Sub(seen.LiveAt) < target.StartTime

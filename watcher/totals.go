@@ -2,10 +2,13 @@ package watcher
 
 import (
 	"fmt"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/bakewatch/bakewatch/actions/authority"
 	"github.com/bakewatch/bakewatch/internal/judge/serving"
+	"github.com/bakewatch/bakewatch/rules"
 )
 
 // This file journals what an incident has cost, so that it outlasts the metrics. Package serving counts it.
@@ -20,7 +23,8 @@ func (l Lane) withTotals(e Entry, in LaneInput) Entry {
 	if w == nil || !isStep && !e.endsOwnOrSupersededWatch() || w.onlyAsks() {
 		return e
 	}
-	hadTrouble := isStep || w.RollbackDecision != nil || len(w.harmSeen) > 0 || w.trouble.symptom != "" || e.IsRollbackDeployment
+	hadTrouble := isStep || w.RollbackDecision != nil || len(w.harmSeen) > 0 || w.trouble.symptom != "" || e.IsRollbackDeployment ||
+		strings.Contains(e.Text, serving.WithheldText)
 	known := l.Ledger.History().TotalsOf(w.Deployment.Version)
 	switch {
 	case !hadTrouble:
@@ -60,7 +64,11 @@ func newEarlierTotalsNote(l Lane, in LaneInput) (Entry, bool) {
 	isFirstReading := end.Sub(earlier.OpenTotals.Span().To) > timeForFixToShow && earlier.OpenTotals.Span().To.Before(w.Deployment.OccurredAt)
 	isOfThisRelease := !w.BakeStartedAt.IsZero() && end.Sub(w.BakeStartedAt) > timeForFixToShow
 	e := Entry{Kind: EntryNoted, NoteTopic: serving.TopicTotals, NotedEndedWatchSeq: earlier.Watch, Totals: totals}
-	if !totals.IsOpen() && w.IsRollbackDeployment && !w.wasDiscovered && l.Ledger.History().Expected().IsSighting() {
+	isOfRevert := w.IsRollbackDeployment && !w.wasDiscovered && l.Ledger.History().Expected().IsSighting()
+	isBreached := func(e rules.Evaluation) bool {
+		return stopsPass(serving.AsIfEnforced(w.Plan), e) || e.Sign == rules.SignDoubt
+	}
+	if isOfRevert && !totals.IsOpen() && !w.IsBreached() && !slices.ContainsFunc(lastMeasurements(l, in), isBreached) {
 		e.Text = fmt.Sprintf("The service has recovered. The trouble of %s ended at %s.", earlier.Version, authority.FormatTimeInUTC(end))
 	}
 	return e, !isOfThisRelease && (isFirstReading || !totals.IsOpen())

@@ -3,6 +3,7 @@ package watcher
 import (
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/bakewatch/bakewatch/internal/judge/serving"
 	"github.com/bakewatch/bakewatch/rules"
@@ -46,18 +47,28 @@ func applyWorsening(l *Lane, e Entry) {
 		changed.isWorse = e.IsWorse
 	}
 	l.OpenWatch = &changed
-	restored := w.RollbackIntent.Subject.TargetVersion
-	isRestored := func(r history.Row) bool { return r.Version == restored && r.Is(l.Ledger.History().Expected()) }
-	var record *target.Record
-	if changed.isWorse {
-		record = &target.Record{
-			DeployedAt: w.RollbackIntendedAt, At: e.At, Harm: "The rollback to it made things worse.", IsGrave: true, HadPassed: l.Ledger.isHealthy(restored),
-		}
-	}
 	switch hasFailed := w.RollbackResult != nil && !w.HasRollbackOrFallbackSucceeded(); {
 	case changed.isWorse && hasFailed: // the target has no row of its own
-		l.Ledger = l.Ledger.withRecord(restored, *record)
-	case changed.isWorse, w.isWorse:
-		l.Ledger = l.Ledger.withHistory(l.Ledger.History().WithRecord(isRestored, record))
+		l.Ledger = l.Ledger.withRecord(w.RollbackIntent.Subject.TargetVersion, *w.newRecordOfWorsening(l.Ledger, e.At))
+	case changed.isWorse:
+		l.Ledger = l.Ledger.withHarmOfRestored(w, w.newRecordOfWorsening(l.Ledger, e.At))
+	case w.isWorse:
+		l.Ledger = l.Ledger.withHarmOfRestored(w, nil)
 	}
+}
+
+func (w *Watch) newRecordOfWorsening(l Ledger, at time.Time) *target.Record {
+	return &target.Record{
+		DeployedAt: w.RollbackIntendedAt, At: at, Harm: "The rollback to it made things worse.", IsGrave: true,
+		HadPassed: l.isHealthy(w.RollbackIntent.Subject.TargetVersion),
+	}
+}
+
+// withHarmOfRestored does nothing before the watch's target is expected to be live.
+func (l Ledger) withHarmOfRestored(w *Watch, harm *target.Record) Ledger {
+	rows := l.History()
+	isRestored := func(r history.Row) bool {
+		return r.Version == w.RollbackIntent.Subject.TargetVersion && r.Is(rows.Expected())
+	}
+	return l.withHistory(rows.WithRecord(isRestored, harm))
 }

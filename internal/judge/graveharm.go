@@ -27,7 +27,7 @@ func (p *Plan) markGraveHarm(evaluations []rules.Evaluation, isBehind func(rule 
 func (p *Plan) FindCountedHarm(usualRate float64) map[string]*rules.GraveHarm {
 	found := map[string]*rules.GraveHarm{}
 	for _, r := range p.Rules {
-		if r.mayPage && r.Err == nil && !r.seesSeveralProcesses() && !r.counter.IsSet() {
+		if r.mayPage && r.Err == nil && !r.seesSeveralProcesses() && p.countsForService(r) {
 			found[r.Name] = r.Group.harm.CountedFailures(p.graveTermsOf(r), usualRate)
 		}
 	}
@@ -61,7 +61,7 @@ func (p *Plan) findGraveHarm(r *Rule) *rules.GraveHarm {
 	switch pods, knowsPods := As[grave.Pods](r); {
 	case knowsPods:
 		return p.limitToRollback(grave.OfPods(pods, r.Last.EvaluatedInstant, terms), terms)
-	case r.Group == nil, r.counter.IsSet():
+	case r.Group == nil, !p.countsForService(r):
 	case r.Kind == "error-rate" && !slices.ContainsFunc(p.Rules, (*Rule).seesSeveralProcesses):
 		if !slices.ContainsFunc(p.Rules, (*Rule).judgesInstances) { // no other rule would tell of downtime
 			return cmp.Or(r.Group.harm.Failures(terms), r.Group.harm.Downtime(terms))
@@ -71,6 +71,17 @@ func (p *Plan) findGraveHarm(r *Rule) *rules.GraveHarm {
 		return r.Group.harm.Downtime(terms)
 	}
 	return nil
+}
+
+// countsForService is false for a team's own counter, unless that is the only one with the service's failures.
+func (p *Plan) countsForService(r *Rule) bool {
+	seesRequests := func(other *Rule) bool {
+		return other.Kind == "error-rate" && !other.counter.IsSet() && other.Last.TotalEvents > 0
+	}
+	if !r.counter.IsSet() {
+		return true
+	}
+	return r.counter.MayBeRequests && !slices.ContainsFunc(p.Rules, seesRequests)
 }
 
 func (p *Plan) limitToRollback(harm *rules.GraveHarm, t grave.Terms) *rules.GraveHarm {

@@ -3,6 +3,7 @@ package judge
 import (
 	"cmp"
 	"errors"
+	"slices"
 	"time"
 
 	"github.com/bakewatch/bakewatch/internal/ceiling"
@@ -89,7 +90,8 @@ func (c Config) startRule(spec rules.RuleSpec, rule rules.Rule) (r *Rule) {
 	}
 	r.Queries = rules.CompactQueries(rule.Queries(c.Deployment))
 	if isQuery(spec) && !c.BadUntil.IsZero() {
-		r.memory.span = findLongestRange(rule, c.Deployment)
+		r.memory = findMemory(rule, c.Deployment)
+		r.memory.wasBreached = slices.Contains(c.BreachedRules, spec.Name)
 	}
 	if drawn, is := rule.(drawnRule); is {
 		r.graph = drawn.ShowGraph(c.Deployment)

@@ -80,8 +80,10 @@ func renderWatchClosed(m *actions.Message, e messageContext) []actions.Audience 
 func renderShadowPass(m *actions.Message, ended watcher.PastWatch) []actions.Audience {
 	m.Title = formatTitleWithDeployment(m, shadowPassEnding)
 	addChatLines(m, ended.Changes.DescribeChanges())
-	if ended.Record.Harm != "" {
+	if ended.Record.HasFailedInShadow(ended.BreachedRuleName) {
 		m.Level = actions.LevelWarning
+	}
+	if ended.Record.Harm != "" {
 		addChatLines(m, "It stays live, and Bakewatch won't roll back to it by itself. Details: bakewatch show "+m.Watch)
 	}
 	return chatAudienceOnly

@@ -23,6 +23,8 @@ type incident struct {
 	conclusions []Decision
 	// withheld says what Bakewatch would have done, if the plan was in shadow mode.
 	withheld string
+	// wasPassWithheld means that it wouldn't have passed under enforce, although no rule was breached at the end.
+	wasPassWithheld bool
 	// curve is that of the rule which found the symptom.
 	curve *rules.Curve
 	rule  string
@@ -63,10 +65,10 @@ func (r *Release) applyToIncident(e watcher.Entry, w *watcher.Watch) {
 		r.conclusions = withRemark(r.conclusions, e.At, describeDecision(e, w))
 	case e.Kind == watcher.EntryRollbackDecided && e.Order != nil && e.Order.Reason != "":
 		r.conclusions = withRemark(r.conclusions, e.At, describeDecision(e, w))
-	case e.Outcome == watcher.OutcomePassed && r.withheld != "":
-		if at := strings.LastIndex(e.Text, serving.WithheldText); at >= 0 { // it knows the evidence of the whole bake
-			r.withheld = e.Text[at:]
-		}
+	case e.Outcome == watcher.OutcomePassed && strings.Contains(e.Text, serving.WithheldText): // it knows the evidence of the whole bake
+		at := strings.LastIndex(e.Text, serving.WithheldText)
+		r.withheld, r.wasPassWithheld = e.Text[at:], r.breachedRule == ""
+		r.Symptom = cmp.Or(r.Symptom, strings.TrimSpace(e.Text[:at]))
 	}
 }
 

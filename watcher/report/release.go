@@ -161,7 +161,7 @@ func (r *Release) HasFailed() bool {
 
 // hasFailedInShadow relies on rules on trial beside enforced ones not counting as a breach.
 func (r *Release) hasFailedInShadow() bool {
-	return r.Outcome == watcher.OutcomePassed && r.withheld != "" && r.breachedRule != ""
+	return r.Outcome == watcher.OutcomePassed && r.withheld != "" && (r.breachedRule != "" || r.wasPassWithheld)
 }
 
 // HadTrouble reports whether the release had a breach or a remedy, even by a false alarm.

@@ -210,7 +210,7 @@ func (s *Simulation) nextStop(end time.Time) time.Time {
 		w := s.Lane(id).OpenWatch
 		interval := int64(w.Plan.EvaluationInterval)
 		next := time.Unix(0, now.UnixNano()/interval*interval+interval)
-		if w.Phase() == watcher.PhaseRollingBack && s.config.RollbackEndsAt(w).After(now) {
+		if w.Phase() == watcher.PhaseRollingBack && s.config.RollbackEndsAt(w).After(now) && s.config.RollbackEndsAt(w).Before(next) {
 			next = s.config.RollbackEndsAt(w)
 		}
 		if next.Before(end) {

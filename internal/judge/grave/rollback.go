@@ -3,6 +3,7 @@ package grave
 import (
 	"cmp"
 	"math"
+	"slices"
 	"time"
 
 	"github.com/bakewatch/bakewatch/internal/judge/course"
@@ -26,7 +27,10 @@ type rollback struct {
 	isBadPrevious bool
 	// ofBad is the last minute of the version that goes, where labels tell it.
 	ofBad, ofAll flow
-	worseAt      time.Time // the first step of those up to now; zero: it isn't worse
+	// instances were there before it, and hasActed says that a step has come after it.
+	instances []string
+	hasActed  bool
+	worseAt   time.Time // the first step of those up to now; zero: it isn't worse
 }
 
 // FollowRollback is called before the first step after that time. hasEnded says that the steps' version is its target.
@@ -36,8 +40,8 @@ func (m *Monitor) FollowRollback(beganAt time.Time, hasEnded bool) {
 
 func (m *Monitor) addToRollback(step *picture.Step) {
 	r, minute, newest := &m.rollback, m.failures.last(picture.LongestScrape), m.failures.last(m.scrapeInterval())
-	if r.beganAt.IsZero() || !step.At.After(r.beganAt) {
-		r.before, r.isKnown = minute, true
+	if r.isBefore(step) {
+		r.before, r.isKnown, r.instances = minute, true, appendUntouched(r.instances[:0], step)
 		if newest.all >= course.MinRequests && newest.share() > minute.share() {
 			r.before = newest
 		}
@@ -46,6 +50,7 @@ func (m *Monitor) addToRollback(step *picture.Step) {
 		}
 		return
 	}
+	r.hasActed = true
 	bad := &step.Version
 	if r.isBadPrevious {
 		bad = &step.Previous
@@ -57,6 +62,25 @@ func (m *Monitor) addToRollback(step *picture.Step) {
 	} else {
 		r.worseAt = time.Time{}
 	}
+}
+
+// isBefore also holds while a running executor has touched no instance, where no label tells whose failures grow.
+func (r *rollback) isBefore(step *picture.Step) bool {
+	if r.beganAt.IsZero() || !step.At.After(r.beganAt) {
+		return true
+	}
+	mayBeWaiting := !r.labelsTell && !r.isBadPrevious && !r.hasActed && len(r.instances) > 0
+	return mayBeWaiting && slices.Equal(r.instances, appendUntouched(nil, step))
+}
+
+// appendUntouched adds the names of the instances whose process goes on.
+func appendUntouched(names []string, step *picture.Step) []string {
+	for i := range step.Fleet.Instances {
+		if instance := &step.Fleet.Instances[i]; !instance.IsDown && !instance.Process.IsReplaced && len(instance.Process.Restarts) == 0 {
+			names = append(names, instance.Name)
+		}
+	}
+	return names
 }
 
 func (r *rollback) wasDown() bool { return !r.downAt.IsZero() && r.beganAt.Sub(r.downAt) < window }

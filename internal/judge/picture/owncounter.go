@@ -6,7 +6,11 @@ import (
 )
 
 // OwnCounter is what a team's rule counts instead of the service's requests, such as payments. The zero value stands for those requests.
-type OwnCounter struct{ Metric, Rule string }
+type OwnCounter struct {
+	Metric, Rule string
+	// MayBeRequests says that it stands for them if their own counter has no series, as in a worker.
+	MayBeRequests bool
+}
 
 // IsSet is false for the service's requests.
 func (c OwnCounter) IsSet() bool { return c.Metric != "" }

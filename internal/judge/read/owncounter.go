@@ -13,10 +13,11 @@ import (
 const errorRateKind = "error-rate"
 
 var (
-	// ofProtocol matches selectors of HTTP or RPC answers. A service may have several such counters.
-	ofProtocol = regexp.MustCompile(`(?i)http|rpc|=~?\s*["']\W*[45](\d\d|\.|xx|\[|\\)`)
-	// ofFailedWork matches selectors that stand for the service's requests where no default rule does.
-	ofFailedWork = regexp.MustCompile(`(?i)request|response|fail|err|exception`)
+	// ofProtocol matches the names of HTTP and RPC metrics and labels, and statuses that mean a server's failure.
+	ofProtocol = regexp.MustCompile(`(?i)(?:^|[{,])\s*[\w:]*(?:http|rpc)|=~?\s*["']\W*5(?:\d\d|\.|xx|\[|\\)|![=~]\s*["']\W*2`)
+	// ofFailures matches what selects failures, or leaves out successes.
+	ofFailures = regexp.MustCompile(`(?i)fail|err|exception|timeout|unavailable|![=~]\s*["']\W*(?:ok|succe)`)
+	ofRequests = regexp.MustCompile(`(?i)request|response`)
 )
 
 // counters are the options of an error rate that say what it counts.
@@ -30,8 +31,15 @@ func countersOf(spec rules.RuleSpec) (c counters) {
 	return c
 }
 
-func (c counters) match(pattern *regexp.Regexp) bool {
-	return pattern.MatchString(c.Errors) || pattern.MatchString(c.Requests)
+// areSurelyRequests holds beside the default rule too, because a service may have several such counters.
+func (c counters) areSurelyRequests() bool {
+	areFailedRequests := ofRequests.MatchString(c.Requests) && ofFailures.MatchString(c.Errors)
+	return areFailedRequests || ofProtocol.MatchString(c.Errors) || ofProtocol.MatchString(c.Requests)
+}
+
+// mayBeRequests is enough where no other rule counts them.
+func (c counters) mayBeRequests() bool {
+	return c.areSurelyRequests() || ofRequests.MatchString(c.Requests) || ofFailures.MatchString(c.Errors)
 }
 
 func isDefaultErrorRule(spec rules.RuleSpec) bool { return spec.Name == spec.Kind || spec.Origin != "" }
@@ -40,8 +48,8 @@ func isDefaultErrorRule(spec rules.RuleSpec) bool { return spec.Name == spec.Kin
 func FindServiceRequests(plan rules.Plan) string {
 	for _, isOfService := range []func(rules.RuleSpec) bool{
 		isDefaultErrorRule,
-		func(s rules.RuleSpec) bool { return countersOf(s).match(ofProtocol) },
-		func(s rules.RuleSpec) bool { return countersOf(s).match(ofFailedWork) },
+		func(s rules.RuleSpec) bool { return countersOf(s).areSurelyRequests() },
+		func(s rules.RuleSpec) bool { return countersOf(s).mayBeRequests() },
 	} {
 		i := slices.IndexFunc(plan.Rules, func(s rules.RuleSpec) bool { return s.Kind == errorRateKind && isOfService(s) })
 		if i >= 0 {
@@ -58,11 +66,11 @@ func FindOwnCounter(spec rules.RuleSpec, serviceRequests string) picture.OwnCoun
 	}
 	c := countersOf(spec)
 	metric := metricNameOf(c.Requests)
-	mayStandForService := serviceRequests == "" && c.match(ofFailedWork)
-	if mayStandForService || c.match(ofProtocol) || metric == "" || metric == metricNameOf(serviceRequests) {
+	mayStandForService := serviceRequests == "" && c.mayBeRequests()
+	if mayStandForService || c.areSurelyRequests() || metric == "" || metric == metricNameOf(serviceRequests) {
 		return picture.OwnCounter{}
 	}
-	return picture.OwnCounter{Metric: metric, Rule: spec.Name}
+	return picture.OwnCounter{Metric: metric, Rule: spec.Name, MayBeRequests: c.mayBeRequests()}
 }
 
 // HasOwnCounter is FindOwnCounter for a rule of the plan.

@@ -26,6 +26,9 @@ func TestOwnCounterIsToldFromTheServicesRequests(t *testing.T) {
 		"a limit on the same counter":     {rule("pay", `api_calls_total{ok="false", route="/pay"}`, `api_calls_total{route="/pay"}`), byDefault, false},
 		"a second protocol":               {rule("admin", `grpc_server_handled_total{grpc_code="Internal"}`, "grpc_server_handled_total"), byDefault, false},
 		"statuses of HTTP":                {rule("edge", `hits_total{status=~"5.."}`, "hits_total"), byDefault, false},
+		"all but successes":               {rule("api", `calls_total{code!~"2.."}`, "calls_total"), nil, false},
+		"failed requests of another name": {rule("api", `shop_requests_total{result="error"}`, "shop_requests_total"), byDefault, false},
+		"declined requests":               {rule("declined", `payment_requests_total{code="402", via="grpc"}`, `payment_requests_total{via="grpc"}`), byDefault, true},
 		"the default rule":                {rule("error-rate", `payments_total{status="declined"}`, "payments_total"), nil, false},
 		"a broken selector":               {rule("broken", "a{", "b{"), byDefault, false},
 	} {

@@ -70,13 +70,32 @@ func NewMeter(t MeterTerms, past *picture.Past) *Meter {
 }
 
 func (m *Meter) learnUsual(past *picture.Past) {
-	for _, step := range past.HealthySteps() {
-		m.healthy = m.healthy.Plus(m.of(Known(&step.Whole)))
-	}
+	m.healthy = m.sumOrdinaryMinutes(past.HealthySteps())
 	if m.count.Usual == nil && m.healthy.Count >= enoughRequests {
 		m.count.Usual = new(m.healthy.Mean())
 	}
 	m.most = addDrift(m.Measure, *cmp.Or(m.count.Usual, new(0.0)))
+}
+
+// sumOrdinaryMinutes leaves out trouble that no watch has marked, such as an outage or a version without an event.
+func (m *Meter) sumOrdinaryMinutes(steps []*picture.Step) (sum picture.Level) {
+	var minutes []picture.Level
+	for chunk := range slices.Chunk(steps, max(1, int(m.minute/m.interval))) {
+		var minute picture.Level
+		for _, step := range chunk {
+			minute = minute.Plus(m.of(Known(&step.Whole)))
+		}
+		if minute.Count > 0 {
+			minutes = append(minutes, minute)
+		}
+	}
+	slices.SortFunc(minutes, func(a, b picture.Level) int { return cmp.Compare(a.Mean(), b.Mean()) })
+	for _, minute := range minutes {
+		if !m.isAbove(minute, addDrift(m.Measure, minutes[len(minutes)/2].Mean())) {
+			sum = sum.Plus(minute)
+		}
+	}
+	return sum
 }
 
 // addMinutesBeforeRecent is for trouble that has gone on for longer than the past has steps.

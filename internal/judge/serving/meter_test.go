@@ -75,3 +75,10 @@ func TestUsualFailuresAreNoIncident(t *testing.T) {
 		t.Errorf("the count is %+v", got)
 	}
 }
+
+func TestEarlierTroubleIsNotUsual(t *testing.T) {
+	earlier := incident{requests: 1000, share: 0.4, from: -60, until: -40}
+	if got := addSteps(earlier.startMeter(0, nil), earlier, 1, 4); math.Abs(*got.Usual-usualShare) > 1e-6 {
+		t.Errorf("%v is usual", *got.Usual)
+	}
+}

@@ -12,6 +12,9 @@ import (
 // steadyShare of the requests that the service had with the watched version are more than an idle slot's health checks.
 const steadyShare = 0.5
 
+// idleSlack times the health checks that the other slot had are still no users.
+const idleSlack = 2
+
 // Return is an older version that has taken the watched one's place. The zero value is none.
 type Return struct {
 	Label string
@@ -22,12 +25,15 @@ type Return struct {
 }
 
 // returns remembers what tells a revert from a version that has crashed, or isn't scraped, beside the old one. Then the old
-// instances never left, and none had to start.
+// instances never left, and none started in its place.
 type returns struct {
 	servedAt time.Time
 	// mostRequests are those of the busiest minute in which it served.
-	mostRequests                  float64
-	wasOlderAway, hasOlderStarted bool
+	mostRequests float64
+	// probesShare is the least of its requests that the older version had while it was away: the health checks of a slot.
+	probesShare    float64
+	wasOlderAway   bool
+	olderStartedAt time.Time
 }
 
 // followReturn is called after the step was logged.
@@ -35,8 +41,10 @@ func (l *Log) followReturn(step *picture.Step) {
 	r, minute := &l.returns, l.sumMinute()
 	for i := range step.Fleet.Shares {
 		share := &step.Fleet.Shares[i]
-		hasStarted := l.isOlder(share) && (share.IsNew || share.HasRestarted)
-		r.hasOlderStarted = r.hasOlderStarted || hasStarted && !r.servedAt.IsZero()
+		hasStarted := share.IsNew || share.HasRestarted
+		if hasStarted && l.isOlder(share) && !r.servedAt.IsZero() {
+			r.olderStartedAt = step.At
+		}
 	}
 	all := minute.whole.Requests()
 	if all < course.MinRequests || step.Version.Requests() <= l.idleShare()*step.Others.Requests() || minute.version.Requests() < RealShare*all {
@@ -44,7 +52,10 @@ func (l *Log) followReturn(step *picture.Step) {
 	}
 	r.servedAt, r.mostRequests = step.At, max(r.mostRequests, all)
 	if minute.others <= l.idleShare()*minute.version.Requests() {
-		r.wasOlderAway, r.hasOlderStarted = true, false
+		if share := minute.others / minute.version.Requests(); !r.wasOlderAway || share < r.probesShare {
+			r.probesShare = share
+		}
+		r.wasOlderAway = true
 	}
 }
 
@@ -61,12 +72,14 @@ func (l *Log) findReturn(minute *loggedStep) Return {
 		}
 	}
 	last := &l.steps[len(l.steps)-1]
-	wasTakenBack := r.wasOlderAway || r.hasOlderStarted && !l.isOwnScraped
+	hasOlderTakenOver := !l.isOwnScraped && !r.olderStartedAt.IsZero() && r.olderStartedAt.Sub(r.servedAt).Abs() <= picture.LongestScrape
+	wasTakenBack := r.wasOlderAway || hasOlderTakenOver
 	if found.Label == "" || !wasTakenBack || last.isOwnDown {
 		return Return{}
 	}
 	older := minute.older[found.Label]
-	found.IsProven = minute.version.Requests() <= l.idleShare()*older && older >= steadyShare*r.mostRequests
+	idle := older * min(l.idleShare(), max(idleShare, idleSlack*r.probesShare))
+	found.IsProven = minute.version.Requests() <= idle && older >= steadyShare*r.mostRequests
 	isLeaving := !l.isOwnScraped && last.at.Sub(r.servedAt) < arrival
 	if !found.IsProven && !isLeaving {
 		return Return{}

@@ -226,3 +226,24 @@ func TestBystanderKeepsALevelThatNoReleaseBroughtUnlessItIsAnOutage(t *testing.T
 		}
 	}
 }
+
+func TestSlotWithUsersLeftIsNotReverted(t *testing.T) {
+	for ownRequests, want := range map[float64]bool{0: true, 2: true, 20: false} {
+		log := Log{Strategy: rules.StrategyBlueGreen}
+		for n := range 20 {
+			own, older := answering(100, 0.3), answering(2, 0)
+			if n >= 10 {
+				own, older = answering(ownRequests, 0), answering(100-ownRequests, 0)
+			}
+			s := &picture.Step{At: noon.Add(time.Duration(n) * interval), Version: own, Others: older}
+			s.Whole.Add(&own.Counts)
+			s.Whole.Add(&older.Counts)
+			s.Fleet.Shares = []picture.Share{{Label: "1.0", Counts: older.Counts}}
+			log.noteLabels(s)
+			log.Add(s)
+		}
+		if got := log.Now().Return.IsProven; got != want {
+			t.Errorf("with %v requests left, a revert is proven: %v", ownRequests, got)
+		}
+	}
+}

@@ -42,6 +42,15 @@ func (rs Rows) WithAgreement() Rows {
 	return rs.bounded()
 }
 
+// WithExecutorAgreeing is WithAgreement, unless labels have shown a replacement. The executor may never have learned of that.
+func (rs Rows) WithExecutorAgreeing() Rows {
+	disputed := rs.lastIndex(Row.isDisputed)
+	if row := rs.at(disputed); row.Role == Seen && row.KnownBy == Label {
+		return rs.change(disputed, func(r *Row) { r.Dispute = Dispute{} })
+	}
+	return rs.WithAgreement()
+}
+
 // WithReturn makes a version live again that was to be replaced, unless it is expected anyway.
 func (rs Rows) WithReturn(version string, at time.Time) Rows {
 	if rs.Expected().Version == version {

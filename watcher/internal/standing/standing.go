@@ -75,7 +75,7 @@ func versionAfter(l *watcher.Lane, pastWatch int) string {
 
 func stateAfter(p watcher.PastWatch) versionstate.State {
 	switch {
-	case p.Outcome == watcher.OutcomePassed && (!p.Record.PassedOnlyInShadow() || p.BreachedRuleName == ""):
+	case p.Outcome == watcher.OutcomePassed && !p.Record.HasFailedInShadow(p.BreachedRuleName):
 		return versionstate.Passed
 	case p.IsFalseAlarm:
 		return versionstate.FalseAlarm

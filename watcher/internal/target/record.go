@@ -30,6 +30,8 @@ type Record struct {
 	GaveWayTo string `json:"gave_way_to,omitempty"`
 	// IsOfShadow means that it passed only because its plan was in shadow mode.
 	IsOfShadow bool `json:"shadow,omitempty"`
+	// WasRollbackWithheld means that only that mode has prevented one.
+	WasRollbackWithheld bool `json:"withheld,omitempty"`
 	// IsGuess means that an older Bakewatch has only recorded a breach, which may have done no harm.
 	IsGuess bool `json:"guess,omitempty"`
 
@@ -55,6 +57,11 @@ func (r *Record) IsUnhealthy() bool {
 
 // PassedOnlyInShadow takes nil.
 func (r *Record) PassedOnlyInShadow() bool { return r != nil && r.IsOfShadow }
+
+// HasFailedInShadow takes nil, and the rule that was breached at the end of the watch, if any.
+func (r *Record) HasFailedInShadow(breachedRule string) bool {
+	return r.PassedOnlyInShadow() && (breachedRule != "" || r.Harm != "" || r.WasRollbackWithheld)
+}
 
 // DescribeDoubtOfRecovery returns why a person must confirm a version whose harm seems to be over, or "".
 func (r Record) DescribeDoubtOfRecovery(version string) string {

@@ -52,22 +52,21 @@ func (h *State) Periods() (p picture.Periods) {
 	return p
 }
 
-// findEndOfBadVersion is evaluate.Never if the open watch's deployment replaces that version, and zero if the last watch ended well.
+// findEndOfBadVersion is evaluate.Never if the open watch's deployment replaces the last one, and zero if there was none.
 func (h *State) findEndOfBadVersion() time.Time {
 	past := h.Ledger.PastWatches
-	if len(past) == 0 {
-		return time.Time{}
+	for i, p := range slices.Backward(past) {
+		switch {
+		case !h.Ledger.DidWatchEndBadly(p):
+		case p.Outcome == watcher.OutcomeRolledBack:
+			return p.RolledBackAt
+		case i == len(past)-1 && p.Version == h.Ledger.History().Predecessor().Version:
+			return evaluate.Never
+		default:
+			return h.PeriodsAffectedByOwnDeployments(evaluate.Never)[i].To
+		}
 	}
-	last := past[len(past)-1]
-	switch {
-	case !h.Ledger.DidWatchEndBadly(last):
-		return time.Time{}
-	case last.Outcome == watcher.OutcomeRolledBack:
-		return last.RolledBackAt
-	case last.Version == h.Ledger.History().Predecessor().Version:
-		return evaluate.Never
-	}
-	return h.PeriodsAffectedByOwnDeployments(evaluate.Never)[len(past)-1].To
+	return time.Time{}
 }
 
 // HasSamePeriodsAs reports whether the same times are usual as for an earlier state of the lane.

@@ -4,6 +4,8 @@ import "testing"
 
 const asksForLong = "bake = '30m'\nauthority = [{ decide = 'ask', within = '25m' }]\n"
 
+var declines = mishap{from: 0, until: never, declined: 0.6}
+
 func TestTargetIsWhatServed(t *testing.T) {
 	const nextGoesBack = "announce 1.2 by=eve service=shop\nadvance 7m\n"
 	badFrom := func(minute float64) process { return runs("1.2", minute, never, failingBy(0.2)) }
@@ -11,6 +13,14 @@ func TestTargetIsWhatServed(t *testing.T) {
 		"a fix by hand is the target, and clears nothing": {
 			[]process{original, runs("1.1", 0, 2.75, failingBy(0.4)), runs("1.1.1", 2.75, 40), badFrom(40)}, "",
 			"advance 40m\n" + nextGoesBack + "expect message \"Roll back to 1.1.1?\" to=pager\nexpect message \"replacing 1.1.1\" to=pager",
+		},
+		"so is one that the executor never hears of": {
+			[]process{original, runs("1.1", 0, 1, failingBy(0.4)), runs("1.1.1", 1, 25), badFrom(25)}, "",
+			"advance 25m\n" + nextGoesBack + "expect message \"replacing 1.1.1\" to=pager\nexpect no message \"back to 1.1?\"",
+		},
+		"a target that made it worse needs a person, however soon the fix comes": {
+			rollsBackTo(runs("1.0", 6, 8, failingBy(0.9)), runs("1.2", 8, never, failingBy(0.2).during(16, never))), "bake = '30m'",
+			"advance 8m\nannounce 1.2 by=eve service=shop\nadvance 20m\nexpect message \"1.0 was degraded itself\" to=pager\nexpect ruling ask",
 		},
 		"a rule on trial discredits no version": {
 			[]process{original, runs("1.1", 0, 20, slowerBy(3)), badFrom(20)}, "merge_rules = true\nrule = [{ kind = 'latency', mode = 'shadow' }]",
@@ -26,6 +36,10 @@ func TestShadowModeKnowsWhatFailed(t *testing.T) {
 			[]process{original, runs("1.1", 0, never, failingBy(0.4))}, inShadow,
 			"advance 12m\nexpect outcome passed\nexpect pages 0\nexpect no rollback\n" +
 				"expect message \"passed only because its plan is in shadow mode\"\nexpect message \"would have rolled it back to 1.0\"",
+		},
+		"nor is one whose trouble has ended too late": {
+			[]process{original, runs("1.1", 0, never, failingBy(0.4).during(0, 10))}, inShadow + "\nbake = '30m'",
+			"advance 32m\nexpect outcome passed\nexpect message \"would have rolled it back to 1.0\" topic=closed",
 		},
 		"a good one is": {
 			[]process{original, runs("1.1", 0, never)}, inShadow, "advance 12m\nexpect outcome passed\nexpect no message \"only because\"",
@@ -46,8 +60,11 @@ func TestRevertWithoutAnEvent(t *testing.T) {
 			[]process{original, bad(6), runs("1.0", 6, never, failingBy(0.2))}, asksForLong,
 			"advance 20m\nexpect no rollback\nexpect no message \"has recovered\"\nexpect message \"shop 1.0 (production): 20% of requests fail\" to=pager",
 		},
-		"a stalled rollout is none":                    {[]process{runs("1.0", longAgo, never), bad(never)}, asksForLong, goesOn},
-		"an old instance that comes back is none":      {[]process{original, bad(never), runs("1.0", 6, never)}, asksForLong, goesOn},
+		"a stalled rollout is none":               {[]process{runs("1.0", longAgo, never), bad(never)}, asksForLong, goesOn},
+		"an old instance that comes back is none": {[]process{original, bad(never), runs("1.0", 6, never)}, asksForLong, goesOn},
+		"nor are they if an old instance has started earlier": {
+			[]process{runs("1.0", longAgo, never), runs("1.0", 2, never), bad(6)}, asksForLong, "advance 12m\nexpect no message \"rolled it back\"\nexpect outcome open",
+		},
 		"series that end beside the old ones are none": {[]process{runs("1.0", longAgo, never), bad(6)}, asksForLong, "advance 12m\nexpect outcome open"},
 	})
 }
@@ -85,13 +102,22 @@ rule = [{ name = "budget", kind = "query", max = "1%", expr = 'sum(rate(http_req
 			rollsBackTo(runs("1.0", 6, 9), runs("1.2", 9, never)), slowQuery,
 			isBackAtSeven + "advance 2m\nannounce 1.2 by=eve service=shop\nadvance 25m\nexpect outcome passed\nexpect no message \"shop 1.2 (production):\" to=pager",
 		},
+		"nor the release after that": {
+			rollsBackTo(runs("1.0", 6, 9), runs("1.2", 9, 11), runs("1.3", 11, never)), slowQuery,
+			isBackAtSeven + "advance 2m\nannounce 1.2 by=eve service=shop\nadvance 2m\nannounce 1.3 by=eve service=shop\nadvance 25m\nexpect outcome passed",
+		},
+		"it doesn't wait while it gets worse": {
+			[]process{original, runs("1.1", 0, 6, declines), runs("1.0", 6, never, declines)},
+			`merge_rules = true
+rule = [{ name = "declined", kind = "query", max = 2000, expr = 'sum(increase(payments_total{job="shop", result="declined"}[2h]))' }]`,
+			"advance 30m\nexpect message \"hasn't recovered\" to=pager" + hasNotRecovered,
+		},
 	})
 }
 
 func TestOwnRuleSpeaksOfItsOwnCounter(t *testing.T) {
 	const declined = "merge_rules = true\nrule = [{ name = 'declined-cards', kind = 'error-rate', errors = 'payments_total{result=\"declined\"}', requests = 'payments_total' }]"
 	const refused = "merge_rules = true\nrule = [{ name = 'refused', kind = 'error-rate', errors = 'http_requests_total{code=\"429\"}', requests = 'http_requests_total', max = '5%' }]"
-	declines := mishap{from: 0, until: never, declined: 0.6}
 	runTimelines(t, map[string]timeline{
 		"declined cards are no outage": {
 			[]process{original, runs("1.1", 0, never, declines)}, declined,
