@@ -62,7 +62,7 @@ func CeilingsOfVersion(l Ledger, d rules.Deployment) map[string]ceiling.List {
 func CeilingsByKind(l Ledger, d rules.Deployment, plan *rules.Plan) map[string]ceiling.List {
 	byRule, byKind := CeilingsOfVersion(l, d), map[string]ceiling.List{}
 	for _, spec := range plan.Rules {
-		if len(byRule[spec.Name]) > 0 && !read.HasOwnCounter(*plan, spec) {
+		if len(byRule[spec.Name]) > 0 && !read.CountsBesideService(*plan, spec) {
 			byKind[spec.Kind] = append(byKind[spec.Kind], byRule[spec.Name]...)
 		}
 	}

@@ -59,7 +59,7 @@ func selectEvenlySpacedPlans(plans []rules.Plan) (some []rules.Plan) {
 func SourcesOf(plan rules.Plan, environment string) (all []*read.NeighborSource) {
 	seen := map[string]bool{}
 	for _, spec := range plan.WithoutGuesses().Rules {
-		if seen[spec.Kind] || !IsComparedRuleKind(spec.Kind) || read.HasOwnCounter(plan, spec) {
+		if seen[spec.Kind] || !IsComparedRuleKind(spec.Kind) || read.CountsBesideService(plan, spec) {
 			continue
 		}
 		measure, errOptions := measureOf(spec)

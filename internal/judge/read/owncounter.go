@@ -16,8 +16,9 @@ var (
 	// ofProtocol matches the names of HTTP and RPC metrics and labels, and statuses that mean a server's failure.
 	ofProtocol = regexp.MustCompile(`(?i)(?:^|[{,])\s*[\w:]*(?:http|rpc)|=~?\s*["']\W*5(?:\d\d|\.|xx|\[|\\)|![=~]\s*["']\W*2`)
 	// ofFailures matches what selects failures, or leaves out successes.
-	ofFailures = regexp.MustCompile(`(?i)fail|err|exception|timeout|unavailable|![=~]\s*["']\W*(?:ok|succe)`)
+	ofFailures = regexp.MustCompile(`(?i)fail|err|exception|timeout|unavailable|abort|panic|bad|false|![=~]\s*["']\W*(?:ok|succe)`)
 	ofRequests = regexp.MustCompile(`(?i)request|response`)
+	ofRefusals = regexp.MustCompile(`(?i)declin|reject|refus|denied`)
 )
 
 // counters are the options of an error rate that say what it counts.
@@ -39,7 +40,8 @@ func (c counters) areSurelyRequests() bool {
 
 // mayBeRequests is enough where no other rule counts them.
 func (c counters) mayBeRequests() bool {
-	return c.areSurelyRequests() || ofRequests.MatchString(c.Requests) || ofFailures.MatchString(c.Errors)
+	hasCounterOfFailures := metricNameOf(c.Errors) != metricNameOf(c.Requests) && !ofRefusals.MatchString(c.Errors)
+	return c.areSurelyRequests() || hasCounterOfFailures || ofRequests.MatchString(c.Requests) || ofFailures.MatchString(c.Errors)
 }
 
 func isDefaultErrorRule(spec rules.RuleSpec) bool { return spec.Name == spec.Kind || spec.Origin != "" }
@@ -73,9 +75,13 @@ func FindOwnCounter(spec rules.RuleSpec, serviceRequests string) picture.OwnCoun
 	return picture.OwnCounter{Metric: metric, Rule: spec.Name, MayBeRequests: c.mayBeRequests()}
 }
 
-// HasOwnCounter is FindOwnCounter for a rule of the plan.
-func HasOwnCounter(plan rules.Plan, spec rules.RuleSpec) bool {
-	return spec.Kind == errorRateKind && !isDefaultErrorRule(spec) && FindOwnCounter(spec, FindServiceRequests(plan)).IsSet()
+// CountsBesideService is true for a rule with its own counter, if another rule of the plan counts the service's requests.
+func CountsBesideService(plan rules.Plan, spec rules.RuleSpec) bool {
+	if spec.Kind != errorRateKind || isDefaultErrorRule(spec) {
+		return false
+	}
+	requests := FindServiceRequests(plan)
+	return requests != "" && FindOwnCounter(spec, requests).IsSet()
 }
 
 func metricNameOf(text string) string {

@@ -29,10 +29,11 @@ func TestOwnCounterIsToldFromTheServicesRequests(t *testing.T) {
 		"all but successes":               {rule("api", `calls_total{code!~"2.."}`, "calls_total"), nil, false},
 		"failed requests of another name": {rule("api", `shop_requests_total{result="error"}`, "shop_requests_total"), byDefault, false},
 		"declined requests":               {rule("declined", `payment_requests_total{code="402", via="grpc"}`, `payment_requests_total{via="grpc"}`), byDefault, true},
+		"unknown counters alone":          {rule("api", "misses_total", "hits_total"), nil, false},
 		"the default rule":                {rule("error-rate", `payments_total{status="declined"}`, "payments_total"), nil, false},
 		"a broken selector":               {rule("broken", "a{", "b{"), byDefault, false},
 	} {
-		if got := HasOwnCounter(rules.Plan{Rules: append([]rules.RuleSpec{c.rule}, c.others...)}, c.rule); got != c.want {
+		if got := FindOwnCounter(c.rule, FindServiceRequests(rules.Plan{Rules: append([]rules.RuleSpec{c.rule}, c.others...)})).IsSet(); got != c.want {
 			t.Errorf("%s: got %v", name, got)
 		}
 	}

@@ -69,7 +69,7 @@ func (r Record) WithWatch(w Watch) Record {
 
 // IsReadable reports whether a Reading can see the harm that such a rule finds.
 func IsReadable(plan *rules.Plan, spec rules.RuleSpec) bool {
-	isOfService := JudgesRequests(spec) && !read.HasOwnCounter(*plan, spec)
+	isOfService := JudgesRequests(spec) && !read.CountsBesideService(*plan, spec)
 	return isOfService || spec.WatchesLife()
 }
 
