@@ -106,6 +106,11 @@ func IsReturnFromQuarantine(l *Lane, v rules.SeenVersion, now time.Time) bool {
 
 // newReturnEntry watches such a version like any that is discovered, so people are asked if it fails again.
 func newReturnEntry(l Lane, in LaneInput) (Entry, bool) {
+	back := in.Serving.Return
+	if name := l.AnnouncedName(back.Label); back.IsProven && l.OpenWatch != nil && l.wasRevertedWithoutEvent(name) { // before the other is blamed for having no requests
+		found := Discovery{SeenVersion: rules.SeenVersion{Label: name, FirstSeenAt: back.At}, Plan: new(l.OpenWatch.planWithoutDiscoveryLimit())}
+		return l.newDiscoveredWatchEntry(found, in), !in.ExpectsReply()
+	}
 	if in.Discovery == nil || in.Discovery.IsEnvironmentUnclear || !IsReturnFromQuarantine(&l, in.Discovery.SeenVersion, in.Now) {
 		return Entry{}, false
 	}

@@ -50,7 +50,7 @@ func measureRetellings(pattern *regexp.Regexp) error {
 }
 
 func measureHistories(pattern *regexp.Regexp) error {
-	results, err := judgeMatchingDays(pattern, firstSeed.or(publishedHistoriesSeed), chooseSeedCount(400), draw.NewHistory, draw.History.Judge)
+	results, err := judgeMatchingDays(pattern, firstSeed.or(publishedHistoriesSeed), chooseSeedCount(240), draw.NewHistory, draw.History.Judge)
 	if err != nil {
 		return err
 	}

@@ -34,7 +34,7 @@ type stretch struct {
 }
 
 func (s stretch) plus(more stretch) stretch {
-	return stretch{s.Level.Plus(more.Level), s.length + more.length, s.unserved + more.unserved, s.hasGaps || more.hasGaps}
+	return stretch{s.Plus(more.Level), s.length + more.length, s.unserved + more.unserved, s.hasGaps || more.hasGaps}
 }
 
 // MeterTerms say where a Meter begins.

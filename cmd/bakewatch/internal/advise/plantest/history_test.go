@@ -11,11 +11,13 @@ func TestTargetIsWhatServed(t *testing.T) {
 	badFrom := func(minute float64) process { return runs("1.2", minute, never, failingBy(0.2)) }
 	runTimelines(t, map[string]timeline{
 		"a fix by hand is the target, and clears nothing": {
-			[]process{original, runs("1.1", 0, 2.75, failingBy(0.4)), runs("1.1.1", 2.75, 40), badFrom(40)}, "",
+			[]process{original, runs("1.1", 0, 2.75, failingBy(0.4)), runs("1.1.1", 2.75, 40), badFrom(40)},
+			"",
 			"advance 40m\n" + nextGoesBack + "expect message \"Roll back to 1.1.1?\" to=pager\nexpect message \"replacing 1.1.1\" to=pager",
 		},
 		"so is one that the executor never hears of": {
-			[]process{original, runs("1.1", 0, 1, failingBy(0.4)), runs("1.1.1", 1, 25), badFrom(25)}, "",
+			[]process{original, runs("1.1", 0, 1, failingBy(0.4)), runs("1.1.1", 1, 25), badFrom(25)},
+			"",
 			"advance 25m\n" + nextGoesBack + "expect message \"replacing 1.1.1\" to=pager\nexpect no message \"back to 1.1?\"",
 		},
 		"a target that made it worse needs a person, however soon the fix comes": {
@@ -23,7 +25,8 @@ func TestTargetIsWhatServed(t *testing.T) {
 			"advance 8m\nannounce 1.2 by=eve service=shop\nadvance 20m\nexpect message \"1.0 was degraded itself\" to=pager\nexpect ruling ask",
 		},
 		"a rule on trial discredits no version": {
-			[]process{original, runs("1.1", 0, 20, slowerBy(3)), badFrom(20)}, "merge_rules = true\nrule = [{ kind = 'latency', mode = 'shadow' }]",
+			[]process{original, runs("1.1", 0, 20, slowerBy(3)), badFrom(20)},
+			"merge_rules = true\nrule = [{ kind = 'latency', mode = 'shadow' }]",
 			"advance 20m\nexpect no message \"only because\"\n" + nextGoesBack + "expect rollback 1.1",
 		},
 	})
@@ -33,12 +36,14 @@ func TestShadowModeKnowsWhatFailed(t *testing.T) {
 	const inShadow = "mode = 'shadow'"
 	runTimelines(t, map[string]timeline{
 		"a bad release is no good news": {
-			[]process{original, runs("1.1", 0, never, failingBy(0.4))}, inShadow,
+			[]process{original, runs("1.1", 0, never, failingBy(0.4))},
+			inShadow,
 			"advance 12m\nexpect outcome passed\nexpect pages 0\nexpect no rollback\n" +
 				"expect message \"passed only because its plan is in shadow mode\"\nexpect message \"would have rolled it back to 1.0\"",
 		},
 		"nor is one whose trouble has ended too late": {
-			[]process{original, runs("1.1", 0, never, failingBy(0.4).during(0, 10))}, inShadow + "\nbake = '30m'",
+			[]process{original, runs("1.1", 0, never, failingBy(0.4).during(0, 10))},
+			inShadow + "\nbake = '30m'",
 			"advance 32m\nexpect outcome passed\nexpect message \"would have rolled it back to 1.0\" topic=closed",
 		},
 		"a good one is": {
@@ -52,13 +57,20 @@ func TestRevertWithoutAnEvent(t *testing.T) {
 	bad := func(until float64) process { return runs("1.1", 0, until, failingBy(0.2)) }
 	runTimelines(t, map[string]timeline{
 		"it ends the question, and the recovery is checked": {
-			[]process{original, bad(6), runs("1.0", 6, never)}, asksForLong,
+			[]process{original, bad(6), runs("1.0", 6, never)},
+			asksForLong,
 			"advance 5m\nexpect ruling ask\nadvance 3m\nexpect ruling none\nadvance 20m\nexpect no rollback\n" +
 				"expect no message topic=reminded\nexpect message \"The service has recovered\" to=chat",
 		},
 		"one that doesn't help is no recovery": {
-			[]process{original, bad(6), runs("1.0", 6, never, failingBy(0.2))}, asksForLong,
+			[]process{original, bad(6), runs("1.0", 6, never, failingBy(0.2))},
+			asksForLong,
 			"advance 20m\nexpect no rollback\nexpect no message \"has recovered\"\nexpect message \"shop 1.0 (production): 20% of requests fail\" to=pager",
+		},
+		"a version that comes back is watched again": {
+			[]process{original, bad(6), runs("1.0", 6, 12), runs("1.1", 12, never, failingBy(0.2))},
+			asksForLong,
+			"advance 19m\nexpect ruling ask\nexpect no message \"1.0 gets no requests\"\nanswer ana roll-back\nadvance 30s\nexpect rollback 1.0",
 		},
 		"a stalled rollout is none":               {[]process{runs("1.0", longAgo, never), bad(never)}, asksForLong, goesOn},
 		"an old instance that comes back is none": {[]process{original, bad(never), runs("1.0", 6, never)}, asksForLong, goesOn},
@@ -120,7 +132,8 @@ func TestOwnRuleSpeaksOfItsOwnCounter(t *testing.T) {
 	const refused = "merge_rules = true\nrule = [{ name = 'refused', kind = 'error-rate', errors = 'http_requests_total{code=\"429\"}', requests = 'http_requests_total', max = '5%' }]"
 	runTimelines(t, map[string]timeline{
 		"declined cards are no outage": {
-			[]process{original, runs("1.1", 0, never, declines)}, declined,
+			[]process{original, runs("1.1", 0, never, declines)},
+			declined,
 			"advance 7m\nexpect rollback 1.0\nexpect message \"60.4% of payments_total count as\" to=pager\n" +
 				"expect no message \"requests fail\" to=pager\nexpect no message topic=grave-harm",
 		},
@@ -133,11 +146,13 @@ func TestOwnRuleSpeaksOfItsOwnCounter(t *testing.T) {
 func TestPassComparesWithThePredecessor(t *testing.T) {
 	runTimelines(t, map[string]timeline{
 		"a fix has changed the error rate": {
-			[]process{original, runs("1.1", 0, 8, failingBy(0.08)), runs("1.2", 8, never)}, asksForLong,
+			[]process{original, runs("1.1", 0, 8, failingBy(0.08)), runs("1.2", 8, never)},
+			asksForLong,
 			"advance 8m\nannounce 1.2 by=eve service=shop\nadvance 32m\nexpect outcome passed\nexpect message \"error rate down (7.92% to 0.2%)\"",
 		},
 		"an old slot with other requests is no yardstick": {
-			[]process{runs("1.0", longAgo, never, slowerBy(0.05).during(0, never)), runs("1.1", 0, never)}, "merge_rules = true\nrule = [{ kind = 'latency', compare_to = ['before'] }]",
+			[]process{runs("1.0", longAgo, never, slowerBy(0.05).during(0, never)), runs("1.1", 0, never)},
+			"merge_rules = true\nrule = [{ kind = 'latency', compare_to = ['before'] }]",
 			"advance 12m\nexpect outcome passed\nexpect no message \"mean latency +\"",
 		},
 	})
