@@ -92,10 +92,20 @@ func (p *cliProgram) printReleaseReport(history *report.History, id, format stri
 		return p.printJSON(struct {
 			*report.Release
 			Figures []report.Figure `json:"figures"`
-		}{r, append(r.ComputeCost(), r.ComputeDelivery()...)})
+		}{r, listFiguresOfRelease(r)})
 	case format == "html":
 		return dashboard.WriteReleaseFile(p.stdout, r, p.now().Location())
 	}
 	_, err := io.WriteString(p.stdout, r.Markdown(p.now().Location()))
 	return err
+}
+
+// listFiguresOfRelease puts the counts of requests last, because programs may take the other figures by their index.
+func listFiguresOfRelease(r *report.Release) []report.Figure {
+	cost := r.ComputeCost()
+	counts := slices.IndexFunc(cost, func(f report.Figure) bool { return f.Key == "failed_requests" })
+	if counts < 0 {
+		counts = len(cost)
+	}
+	return slices.Concat(cost[:counts], r.ComputeDelivery(), cost[counts:])
 }
