@@ -46,6 +46,8 @@ func explainLimitAndWindow(s rules.RuleSpec, traits rules.EvaluationTraits) (lin
 	switch {
 	case s.Kind == "security-scan":
 		return []string{"The latest scan counts, and no window. If the previous version has the same findings or worse, people must agree."}
+	case s.Kind == guard.KindBlackbox:
+		return []string{"A rollback without people needs a probe that was steadily well and broke with the rollout, and another service's probe that is well."}
 	case s.WatchesLife(), s.IsSideRule(), s.ReadsReports(), s.Origin != "", traits.HasPlainLimitBesidesComparison:
 		return nil
 	case traits.IgnoresWindow:
@@ -70,7 +72,7 @@ func explainGuards(p rules.Plan, s rules.RuleSpec) []string {
 	skip := func(condition string) string { return condition + ", " + withoutGuards + "." }
 	margin := s.RegressionMargin
 	switch {
-	case s.ReadsReports(), s.Kind == "security-scan":
+	case s.ReadsReports(), s.Kind == "security-scan", s.Kind == guard.KindBlackbox:
 		return nil
 	case s.IsRaised:
 		return []string{skip(`With severity = "critical"`)}

@@ -21,6 +21,8 @@ func (d *DaemonConfig) LocatePlanKey(plan rules.Plan, ruleName, key string) Prob
 	candidates := []string{key, "extends", "service"}
 	switch {
 	case key == "alerts":
+	case key == "probes" && root.HasKey(blackboxKey):
+		candidates = []string{blackboxKey}
 	case ruleName != "":
 		candidates = []string{"preset", "extends", "service"}
 	case strings.HasPrefix(key, "select."):

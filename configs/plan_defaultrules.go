@@ -17,7 +17,7 @@ var implicitRuleKinds = []string{rules.KindInstances, rules.KindWork, rules.Kind
 func (l *planLoader) mergePresetRules() (unlisted []string) {
 	kinds, own := l.ownPreset().defaultRuleKinds(l.componentCatalog), l.rootTable.TableArray("rule")
 	for i, t := range own {
-		if name := nameOfRuleTable(t); slices.Contains(kinds, name) || slices.Contains(implicitRuleKinds, name) {
+		if name := nameOfRuleTable(t); slices.Contains(kinds, name) || slices.Contains(implicitRuleKinds, name) || isBlackboxRule(t) && l.rootTable.HasKey(blackboxKey) {
 			own[i] = asDefaultRule(t, name)
 		}
 	}

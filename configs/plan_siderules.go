@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/bakewatch/bakewatch/configs/internal/strict"
+	"github.com/bakewatch/bakewatch/internal/judge/guard"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/promql"
 )
@@ -69,6 +70,8 @@ func describeOwnCondition(p rules.Plan, s rules.RuleSpec) string {
 	switch _ = json.Unmarshal(s.Options, &options); { // the loader has encoded them
 	case s.Kind == rules.KindAlerts:
 		return "once an alert fires that began after the deployment, unless it fired before, flaps, or began for other services too"
+	case s.Kind == guard.KindBlackbox:
+		return "once a probe has failed at least three times and for " + patienceOf(p, s).String() + ", unless it always failed"
 	case s.Kind == rules.KindResources && s.Origin != "":
 		return "once memory is over 4x that of earlier instances, or new growth would double it or use up the file handles within 4h"
 	case s.Kind == rules.KindResources:
@@ -76,11 +79,14 @@ func describeOwnCondition(p rules.Plan, s rules.RuleSpec) string {
 	case options.Worse == "":
 		return ""
 	}
-	patience := rules.Duration(rules.RuleSettings{RuleSpec: s, EvaluationInterval: p.EvaluationInterval, BakeDuration: p.BakeDuration}.Patience())
 	text := "once its value is " + cmp.Or(s.RegressionMargin, rules.DefaultRegressionMargin).String() + " " + options.Worse + " " +
-		rules.JoinAnd(describeComparisonTargets(rules.SeriesSelection{}, s)) + " for " + patience.String()
+		rules.JoinAnd(describeComparisonTargets(rules.SeriesSelection{}, s)) + " for " + patienceOf(p, s).String()
 	if options.Max != nil || options.Min != nil {
 		text += ", or breaks its limit"
 	}
 	return text
+}
+
+func patienceOf(p rules.Plan, s rules.RuleSpec) rules.Duration {
+	return rules.Duration(rules.RuleSettings{RuleSpec: s, EvaluationInterval: p.EvaluationInterval, BakeDuration: p.BakeDuration}.Patience())
 }

@@ -46,7 +46,8 @@ func TestDefaultRulesOfEachPresetAskFewShortQueries(t *testing.T) {
 				if err != nil || len(text) > maxBytes {
 					t.Errorf("%s: %d bytes, %v: %s", preset, len(text), err, text)
 				}
-				if shape, _ := shapes.AppendValues(nil, q.PromQLTemplate, q.PlaceholderValues); shape == nil {
+				isShared := !strings.Contains(q.PromQLTemplate, "$") && preset == "blackbox"
+				if shape, _ := shapes.AppendValues(nil, q.PromQLTemplate, q.PlaceholderValues); shape == nil && !isShared {
 					t.Errorf("%s: it can't be merged: %s", preset, text)
 				}
 			}

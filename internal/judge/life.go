@@ -31,6 +31,7 @@ func (s signs) joinCases(release course.Release) {
 			s.noteDoubtsOfPods(j)
 		}
 	}
+	s.joinProbes()
 }
 
 // casesOfInstances includes those that are down too briefly, or are too few, for a claim of their own.

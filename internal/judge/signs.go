@@ -117,7 +117,7 @@ func (s signs) excuseRulesWithoutData() {
 		return
 	}
 	for _, j := range s {
-		isDefault := j.rule.origin != ""
+		isDefault := j.rule.origin != "" || j.rule.readsProbes() // a probe that has always failed
 		if guard.RuleWithoutData.Applies(isDefault && j.Verdict == rules.VerdictNoData && !seesWork(j)) {
 			j.Sign = rules.SignNotJudged
 		}

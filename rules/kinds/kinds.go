@@ -17,6 +17,7 @@ import (
 	"github.com/bakewatch/bakewatch/rules/errorrate"
 	"github.com/bakewatch/bakewatch/rules/feedback"
 	"github.com/bakewatch/bakewatch/rules/internal/alerts"
+	"github.com/bakewatch/bakewatch/rules/internal/blackbox"
 	"github.com/bakewatch/bakewatch/rules/internal/check"
 	"github.com/bakewatch/bakewatch/rules/internal/instances"
 	"github.com/bakewatch/bakewatch/rules/internal/pods"
@@ -49,6 +50,7 @@ func AllRuleKinds() []rules.ComponentKind {
 		adoption.NewRuleKind(),
 		feedback.NewRuleKind(),
 		query.NewRuleKind(),
+		blackbox.NewRuleKind(),
 	}
 }
 

@@ -90,6 +90,10 @@ func (c *Case) describeHarm() string {
 		return "Requests will fail once the instances run out of memory or handles."
 	case c.Measure == picture.Cost:
 		return "None unless the CPU runs short. The plan limits what a request may cost."
+	case c.Loss.IsSeenByProbe && c.Now.Sum > 0:
+		return fmt.Sprintf("About %s successful responses are lost, and a probe from outside fails too.", formatCount(c.Now.Sum))
+	case c.Loss.IsSeenByProbe:
+		return "Users who ask what the probe asks probably get no good response."
 	case c.IsWritten:
 		return "Not measured. The plan's own limit or severity makes it a breach."
 	case c.Measure == picture.MissingRequests:

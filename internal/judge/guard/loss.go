@@ -29,6 +29,10 @@ type Loss struct {
 	AreOnlyChecks bool
 	// IsOnePod says that a single one of several pods isn't ready, and doesn't crash.
 	IsOnePod bool
+	// IsOfUsers says that the service lacks more good answers than a prober's own requests can be.
+	IsOfUsers bool
+	// IsSeenByProbe says that a probe from outside fails.
+	IsSeenByProbe bool
 }
 
 // Restarts is about a claim of Crashes.

@@ -94,11 +94,16 @@ func othersSuffer(c *Case) *Limit {
 	if name := c.Environment.Reference; name != "" && !c.IsOnlyOfVersion() {
 		return limit(Notify, "%s is affected as well.", name)
 	}
-	if idle := c.selectNeighbors(c.lostRequestsWith); len(idle) >= minWitnesses && 2*len(idle) > c.Environment.Busy {
+	idle := c.selectNeighbors(c.lostRequestsWith)
+	if len(idle) >= minWitnesses && 2*len(idle) > c.Environment.Busy {
 		return limit(Notify, "%d other services lost their requests too, such as %s.", len(idle), idle[0].Name)
 	}
 	sharing := c.selectNeighbors(c.isSharedBy)
-	if !c.isOutage(sharing) {
+	isOutage := c.isOutage(sharing)
+	if !isOutage && len(idle) > 0 && c.Loss.IsSeenByProbe { // the probe comes the same way as the users
+		return limit(Ask, "%s lost its requests too, so a proxy that both share may be the cause.", idle[0].Name)
+	}
+	if !isOutage {
 		return nil
 	}
 	outage := rules.SharedOutage{Since: c.Since, Services: []string{c.Release.Service}}

@@ -15,6 +15,9 @@ import (
 	"github.com/bakewatch/bakewatch/rules/quantity"
 )
 
+// mostProbeRate is in requests a second. A route that loses no more may have had only its probes.
+const mostProbeRate = 1
+
 // mode is the limit that new_rules sets for lost answers.
 func (r *rule) mode() rules.EnforcementMode {
 	return cmp.Or(r.settings.DistributionMode, rules.ModeEnforce)
@@ -98,6 +101,7 @@ func (e *evidence) testifyLoss(c *guard.Case, l *losses.Loss) {
 	c.Course.Clean = course.TimeClean(e.rollout, e.firstServedAt, c.Since)
 	c.Before.Level = l.Before.Level()
 	c.Old.Level, c.Old.New = l.Old.Level(), c.Now
+	c.Loss.IsOfUsers = l.Instance == "" && (l.IsGrave || isWholeRefusal(l) || l.Level().Sum > mostProbeRate*l.Duration.Seconds())
 	if l.IsReplaced {
 		// A route may have been removed on purpose, whatever the rule's severity.
 		c.Loss.AreNoErrors = !e.settings.IsRaised || !isWholeRefusal(l) || e.source.Rejected == nil && l.SparesRoutes

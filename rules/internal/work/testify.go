@@ -50,6 +50,7 @@ func (e *evidence) Testify(c *guard.Case) {
 	}
 	isLost := e.losesItsShare(recent)
 	c.Loss.IsOnlyMissing = !e.isScraped || !isLost && !e.settings.IsRaised
+	c.Loss.IsOfUsers = sign == rules.SignWorkStopped
 
 	switch {
 	case isLost:

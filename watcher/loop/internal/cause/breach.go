@@ -65,6 +65,9 @@ func (b *breach) needsOthers() bool {
 // listSymptoms lets one outage excuse all that follows from it: lost instances fail requests, and failing requests are often slow.
 func (b *breach) listSymptoms() []picture.Measure {
 	own := cmp.Or(b.Measure, measuresOfKinds[b.spec.Kind])
+	if b.spec.Kind == guard.KindBlackbox { // a probe fails with whatever is on its way
+		return []picture.Measure{picture.Errors, picture.MissingRequests, picture.InstancesDown}
+	}
 	if own == picture.Unnamed || b.spec.Kind == rules.KindResources { // a query may be about anything, and any outage piles up work
 		return []picture.Measure{picture.Errors, picture.MeanDuration, picture.InstancesDown}
 	}

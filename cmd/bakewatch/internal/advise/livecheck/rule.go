@@ -13,6 +13,7 @@ import (
 	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/advise/probe"
 	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/advise/survey"
 	"github.com/bakewatch/bakewatch/configs"
+	"github.com/bakewatch/bakewatch/internal/judge/guard"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/promql"
 	"github.com/bakewatch/bakewatch/rules/quantity"
@@ -82,6 +83,10 @@ func (c *ruleCheck) run() {
 	}
 	if c.spec.Kind == rules.KindInstances {
 		c.checkInstances()
+		return
+	}
+	if c.spec.Kind == guard.KindBlackbox {
+		c.checkBlackbox()
 		return
 	}
 	if c.spec.IsSideRule() {

@@ -10,11 +10,8 @@ import (
 	"github.com/bakewatch/bakewatch/rules"
 )
 
-// checkSideRule lets the rule read its past as if a version were deployed now.
-func (c *ruleCheck) checkSideRule() {
-	if c.spec.Origin != "" {
-		return // it is quiet without its metrics
-	}
+// readPast lets the rule do that as if a version were deployed now.
+func (c *ruleCheck) readPast() *judge.Rule {
 	d := c.exampleDeployment()
 	d.Version, d.OccurredAt = "next", c.at
 	for slot := range c.selection.SlotMatchers {
@@ -24,6 +21,14 @@ func (c *ruleCheck) checkSideRule() {
 	config.SkipsDays = true
 	trial := judge.Start(config).Rules[0]
 	trial.ReadBaseline(c.queryPast, nil)
+	return trial
+}
+
+func (c *ruleCheck) checkSideRule() {
+	if c.spec.Origin != "" {
+		return // it is quiet without its metrics
+	}
+	trial := c.readPast()
 	usage, isUsage := judge.As[interface{ HasPast() bool }](trial)
 	switch past, isAlerts := judge.As[alertsPast](trial); {
 	case isAlerts:

@@ -101,23 +101,30 @@ func runTimelines(t *testing.T, timelines map[string]timeline) {
 	t.Helper()
 	runInParallel(t, false)
 	for name, line := range timelines {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			folder, plans, loads := t.TempDir(), "", ""
-			write := func(name, text string) {
-				if err := os.WriteFile(filepath.Join(folder, name), []byte(text), 0o600); err != nil {
-					t.Fatal(err)
-				}
-			}
-			for i, p := range line.processes {
-				loads += p.load(i)
-				if file := p.service + ".toml"; !strings.Contains(plans, file) {
-					plans += "plan " + file + "\n"
-					write(file, fmt.Sprintf("service = %q\nowner = 'team'\nextends = 'auto'\nselect.version = 'version'\n%s", p.service, line.plan))
-				}
-			}
-			write("a.plantest", plans+loads+"test t\npassed 1.0 service=shop\nannounce 1.1 by=eve service=shop\n"+line.script)
-			requireScriptPasses(t, "testdata/life/bakewatch.toml", filepath.Join(folder, "a.plantest"))
-		})
+		t.Run(name, func(t *testing.T) { line.run(t, "") })
 	}
+}
+
+// run takes more series than those of the processes.
+func (line timeline) run(t *testing.T, loads string) {
+	t.Parallel()
+	folder, plans := t.TempDir(), ""
+	write := func(name, text string) {
+		if err := os.WriteFile(filepath.Join(folder, name), []byte(text), 0o600); err != nil {
+			t.Fatal(err)
+		}
+	}
+	addPlan := func(service string) {
+		if file := service + ".toml"; !strings.Contains(plans, " "+file) {
+			plans += "plan " + file + "\n"
+			write(file, fmt.Sprintf("service = %q\nowner = 'team'\nextends = 'auto'\nselect.version = 'version'\n%s", service, line.plan))
+		}
+	}
+	addPlan("shop")
+	for i, p := range line.processes {
+		loads += p.load(i)
+		addPlan(p.service)
+	}
+	write("a.plantest", plans+loads+"test t\npassed 1.0 service=shop\nannounce 1.1 by=eve service=shop\n"+line.script)
+	requireScriptPasses(t, "testdata/life/bakewatch.toml", filepath.Join(folder, "a.plantest"))
 }

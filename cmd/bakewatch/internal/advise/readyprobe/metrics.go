@@ -19,7 +19,7 @@ import (
 const comparedAge = 25 * time.Minute
 
 // kindsAboutNewVersion say nothing about the service before that version runs.
-var kindsAboutNewVersion = []string{"traffic", "adoption", "security-scan", "check", rules.KindPods}
+var kindsAboutNewVersion = []string{"blackbox", "traffic", "adoption", "security-scan", "check", rules.KindPods}
 
 // readMetrics evaluates the plan's rules for all versions together. live has the version for queries that name one.
 func (r Request) readMetrics(ctx context.Context, live rules.Deployment) (m ready.Metrics) {
