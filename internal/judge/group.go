@@ -35,6 +35,8 @@ type Group struct {
 	Depth, WantedDepth read.Depth
 	HasDays            bool // the service is older than an hour
 	isOfProxy          bool
+	deployedAt         time.Time
+	isFix              bool // by its event
 	incident           picture.Incident
 	followsBadVersion  bool
 	followsLastingHarm bool
@@ -85,6 +87,7 @@ func (c Config) startGroups(all []*Rule, start time.Time) {
 		}
 		g.controls, g.source.DividesOthers = c.Controls, c.Controls != nil
 		g.Reader, g.Depth = read.NewReader(*g.source, d, start), g.source.Depth
+		g.deployedAt, g.isFix = d.OccurredAt, d.Labels["fixes"] != ""
 		g.isOfProxy = g.source.Healthy != nil || g.source.Unavailable != nil
 		isCountedByProxy := g.isOfProxy || g.source.CanaryLabel != ""
 		g.book = course.NewBook(course.Config{Deployment: d, Interval: g.source.Interval, Minute: c.release().Minute, IsOfProxy: isCountedByProxy})
@@ -180,6 +183,9 @@ func (r *Rule) LearnPast(past *picture.Past) {
 }
 
 func (r *Rule) learnPast(past *picture.Past) {
+	if g := r.Group; !r.Follows() && g.experiment == nil {
+		course.MarkOutage(past, g.deployedAt, g.isFix)
+	}
 	r.judge.Learn(past)
 	if r.showsLatency() {
 		r.latency.Learn(past)

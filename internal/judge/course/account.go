@@ -82,8 +82,10 @@ type Course struct {
 	FirstStart time.Duration
 	// Latest is its last minute, Earlier the few before that, and First its first third. They are by FadingBy, whose usual mean is FadesTo.
 	Latest, Earlier, First picture.Level
-	FadingBy               picture.Measure
-	FadesTo                float64
+	// Middle and Last are its other thirds, and Opening is the version's first two minutes.
+	Middle, Last, Opening picture.Level
+	FadingBy              picture.Measure
+	FadesTo               float64
 }
 
 // Start is about a version that may only need more time.
@@ -131,6 +133,15 @@ type Before struct {
 	OfTarget picture.Level
 	// IsBadByRule is the word of a rule that has looked by itself, and IsUnreadable says that it couldn't.
 	IsBadByRule, IsUnreadable bool
+	Outage                    Outage
+}
+
+// Outage is the last one before the deployment, beside the trouble of all the version's requests.
+type Outage struct {
+	EndedAt time.Time
+	// Times is the size of that trouble, in that of the outage. BeganWell says that the version's first requests were without it.
+	Times     float64
+	BeganWell bool
 }
 
 // Old is the instances that don't have the version, or another control group.

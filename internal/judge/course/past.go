@@ -27,6 +27,8 @@ type past struct {
 	labelsTell bool
 	peakRate   float64
 	usualGap   time.Duration
+	outage     picture.Outage
+	ofOutage   tally
 }
 
 // Learn takes what came before the first step.
@@ -40,13 +42,14 @@ func (b *Book) Learn(from *picture.Past) {
 	b.learnUsual(from)
 	b.learnLastMinutes(from)
 	b.learnBeforeIncident(from)
+	b.learnOutage(from)
 	b.past.peakRate = findPeakRate(from)
 	b.past.usualGap = LearnStart(EarlierStarts{Past: from}).Gap
 }
 
 func (b *Book) learnUsual(from *picture.Past) {
 	usual := &b.past.usual
-	for _, step := range from.HealthySteps() {
+	for _, step := range from.UsualSteps() {
 		usual.version.add(b.tallyTraffic(&step.Whole))
 	}
 	rows := slices.DeleteFunc(slices.Clone(from.Splits), func(s *picture.Step) bool { return !s.Mark.IsHealthy() })

@@ -79,7 +79,7 @@ func LearnStart(earlier EarlierStarts) (s UsualStart) {
 			s.MaxDowntime = max(s.MaxDowntime, down.Duration)
 		}
 	}
-	s.UsualShare = findUsualShare(past.HealthySteps())
+	s.UsualShare = findUsualShare(past.UsualSteps())
 	s.Gap = findUsualGap(s.findSpikes(past.Minutes.List, past.Minutes.Duration))
 	s.spikes = s.findSpikes(past.Minutes.Last(picture.Day), past.Minutes.Duration)
 	for _, starts := range past.Fleet.Starts {

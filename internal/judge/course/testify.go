@@ -60,7 +60,7 @@ func (b *Book) Testify(c *Account, routeName string) {
 	c.Course = v.describeCourse(episodes[1:], c.Release.Rollout)
 	c.Course.IsClear = isClear
 	c.Start = v.describeStart(c)
-	c.Before.Level = v.findBefore(c.Scale())
+	c.Before.Level, c.Before.Outage = v.findBefore(c.Scale()), v.describeOutage()
 	if c.Incident.IsOpen() {
 		c.Before.OfTarget = v.measure(v.claimed(&b.past.beforeIncident))
 	}
@@ -180,7 +180,10 @@ func (v *view) addFading(c *Course) {
 		c.FadingBy, c.FadesTo = picture.MeanDuration, usual.Mean()
 	}
 	c.Latest, c.Earlier = by(latest.sum(of)), by(earlier.sum(of))
-	c.First = by(since.first(since.span() / 3).sum(of))
+	first, last := since.first(since.span()/3), since.last(since.span()/3)
+	c.First, c.Last = by(first.sum(of)), by(last.sum(of))
+	c.Middle = by(since[len(first):max(len(first), len(since)-len(last))].sum(of))
+	c.Opening = by(v.periods.served(of).first(nowMinutes * v.minute).sum(of))
 }
 
 // describeStart takes it for a start if a proxy has reached no backend since the deployment.
@@ -216,6 +219,9 @@ func (v *view) listStretchesBefore(scale Scale) (all []picture.Level) {
 	end := v.fleet.Rollout.From
 	if v.fleet.isSplit() {
 		end = v.fleet.firstStartAt
+	}
+	if o := v.past.outage; o.HasEnded && end.Before(o.To.Add(time.Minute)) { // whichever version served then, the trouble had stopped
+		end = o.To.Add(time.Minute)
 	}
 	// The last requests of instances that end may fail, and say little.
 	enough := flowOf(v.past.before).Rate() * v.minute.Seconds() / 4

@@ -22,6 +22,8 @@ const (
 	window = 2 * time.Minute
 	// demandMemory is short enough to follow the time of day.
 	demandMemory = 4 * time.Minute
+	// An outage that has lasted for knownOutage is no news while a release rolls out, which may be its fix.
+	knownOutage = 15 * time.Minute
 	// startLag is how much later than a rollout's last event its instances may start.
 	startLag = 3 * time.Minute
 )

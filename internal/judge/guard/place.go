@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"math"
 	"slices"
+	"time"
 
 	"github.com/bakewatch/bakewatch/internal/judge/course"
 	"github.com/bakewatch/bakewatch/internal/judge/picture"
@@ -17,14 +18,65 @@ func beganBefore(c *Case) *Limit {
 		return nil
 	case c.hasWorsenedLastingHarm(): // a fix may start cold into a backlog
 		return limit(Ask, "The version before had a part of this trouble, and the rest may be a start.").until(c.Release.DeployedAt.Add(c.minutes(graveWaitMinutes)))
+	case c.wasAsBadBefore() && c.hasOutlastedEarlierTrouble():
+		return limit(Ask, "There was trouble before the deployment too, but its cause seems to be over. What is left may be this version's.")
 	case c.wasAsBadBefore(): // by the course
 		return limit(Notify, "It began before the deployment. Then: %s.", c.describe(cmp.Or(c.Before.OfTarget, c.Before.Level)))
 	case c.Before.IsBadByRule && !c.Incident.IsOpen(): // after bad releases, the rule has seen those, and not the rollback's target
 		return limit(Notify, BeganBeforeReason)
+	case c.mayBeOutageAgain():
+		return limit(Ask, "An outage ended %s before the deployment, and may have come back.", formatDuration(c.Release.DeployedAt.Sub(c.Before.Outage.EndedAt)))
 	case c.Before.IsUnreadable:
 		return limit(Ask, "It is unknown whether it began before the deployment.")
 	}
 	return nil
+}
+
+// hasOutlastedEarlierTrouble is true once a dependency that explained it is well, or most of it has gone and the rest stays.
+func (c *Case) hasOutlastedEarlierTrouble() bool {
+	if !c.Course.EndedAt.IsZero() || c.followsBadVersion() || fading(c) != nil {
+		return false
+	}
+	var hasRecovered, stillSuffers bool
+	for _, n := range c.Neighbors {
+		if n.Tie.IsDependency && c.canComeFrom(n) {
+			isOver := c.outlasts(n.Since, n.EndedAt)
+			hasRecovered = hasRecovered || isOver && n.Since.Before(c.Release.DeployedAt) && n.EndedAt.After(c.Release.DeployedAt)
+			stillSuffers = stillSuffers || !isOver
+		}
+	}
+	return !stillSuffers && (hasRecovered || c.hasSettledFarLower())
+}
+
+// hasSettledFarLower needs a fall under the version. One that it brought by itself shows that it is the better one.
+func (c *Case) hasSettledFarLower() bool {
+	k := &c.Course
+	if k.FadingBy != c.Measure {
+		return false
+	}
+	before, rest := c.Before.Level.Mean()-c.Usual, k.Earlier.Mean()-c.Usual
+	hasFallen := k.Opening.Mean()-k.Earlier.Mean() >= course.Alike*before && fellClearly(c.Measure, k.Opening, k.Earlier)
+	stays := c.Scale().Suffers(k.Latest) && k.Latest.Mean()-c.Usual > fadingPart*rest
+	return hasFallen && stays && rest <= before/2
+}
+
+// mayBeOutageAgain is for trouble that a recent outage would explain. If it came with the version, it must be of the same size.
+func (c *Case) mayBeOutageAgain() bool {
+	o := c.Before.Outage
+	isFresh := c.Release.DeployedAt.Sub(o.EndedAt) <= freshOutageMinutes*time.Minute && c.Since.Sub(o.EndedAt) <= returnMinutes*time.Minute
+	if !isFresh {
+		return false
+	}
+	isRouteLate := c.Part != "" && o.BeganWell // a small route can't date its trouble
+	if c.CameWithVersion() && !isRouteLate {
+		return o.Times >= 1/LikeHarm && o.Times <= LikeHarm
+	}
+	return o.Times <= 1/course.Alike
+}
+
+// IsExcusedByBefore reports whether only the time before the deployment keeps people from being asked. A dependency may end that.
+func (c *Case) IsExcusedByBefore() bool {
+	return c.HasCourse() && !c.AreOldFine() && c.wasAsBadBefore()
 }
 
 // hasWorsenedLastingHarm is true for a step up that only the version's own instances have made.
@@ -79,6 +131,8 @@ func oldInstances(c *Case) *Limit {
 	case old.IsAlone, wereNewFine && !doNewSufferNow:
 		return limit(Notify, "Only the old instances are affected: %s. A rollback would bring them back.", c.describe(old.Level))
 	case c.AreOldFine(), c.followsBadVersion(), c.hasWorsenedLastingHarm(): // their trouble is far less, or their own
+		return nil
+	case c.wasAsBadBefore() && c.hasOutlastedEarlierTrouble():
 		return nil
 	case c.Loss.IsOnlyMissing && !c.CameWithVersion():
 		return limit(Notify, "%s lost its requests at the same time: %s.", name, c.describe(old.Level))

@@ -1,6 +1,10 @@
 package guard
 
-import "time"
+import (
+	"time"
+
+	"github.com/bakewatch/bakewatch/internal/judge/course"
+)
 
 // Sizes.
 const (
@@ -26,7 +30,7 @@ const (
 	// plainDelay is harm however few requests have it.
 	plainDelay = 100 * time.Millisecond
 	// GraveShare of the requests beyond the usual ones always pages, and must not wait long for a start.
-	GraveShare = 0.25
+	GraveShare = course.GraveShare
 	// LikeHarm times its size is as far as steady trouble drifts.
 	LikeHarm = 1.5
 	// NegligibleShare of the requests rolls nothing back by itself, unless a control confirms it.
@@ -53,12 +57,16 @@ const (
 	cleanMinutes = 5
 	// likeOnsetMinutes allow for scrapes, timeouts and caches between a cause and its effect.
 	likeOnsetMinutes = 2
+	// An outage may be back if it ended within freshOutageMinutes before the deployment, and returnMinutes before the trouble.
+	freshOutageMinutes, returnMinutes = 9, 20
 	// firstSignMinutes are more than one bad scrape.
 	firstSignMinutes = 0.5
 	// returnsOfPattern make three episodes. Two can be a failover and its way back.
 	returnsOfPattern = 2
 	// slightPart of some trouble is next to none of it.
 	slightPart = 0.1
+	// fewFailures in a minute can't show whether they still fall.
+	fewFailures = 20
 	// Fading trouble keeps at most this part of itself over about two minutes, and grave trouble less.
 	fadingPart, graveFadingPart = 0.85, 0.6
 )

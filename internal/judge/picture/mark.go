@@ -14,7 +14,7 @@ type Mark uint8
 const (
 	Usual     Mark = iota
 	Starting       // a good version was being deployed
-	Lingering      // a bad version stayed live after its watch. That isn't usual, but may show that trouble began earlier
+	Lingering      // a bad version stayed live after its watch, or there was an Outage. That isn't usual, but may show that trouble began earlier
 	Missing        // it couldn't be read
 	Bad            // a version was live that failed or was rolled back
 )

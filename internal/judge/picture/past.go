@@ -42,6 +42,9 @@ type Past struct {
 	HasUntoldDoubt     bool
 	WasPreviousExcused bool
 
+	// Outage is set by course.MarkOutage.
+	Outage Outage
+
 	// These say why rows are missing. ComparisonErr is set if the selectors take only the deployment's own series.
 	AnswersErr, DurationsErr, ComparisonErr error
 }

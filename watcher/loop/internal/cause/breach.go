@@ -62,6 +62,11 @@ func (b *breach) needsOthers() bool {
 	return !b.rule.IsShadow && !isSideNote && !b.IsOnlyOfVersion() && b.powerByCause >= rules.PowerAsk
 }
 
+// needsDependencies is for trouble from before the deployment. It stops being an excuse when its cause is over.
+func (b *breach) needsDependencies() bool {
+	return !b.rule.IsShadow && len(b.plan().DependsOn) > 0 && b.IsExcusedByBefore()
+}
+
 // listSymptoms lets one outage excuse all that follows from it: lost instances fail requests, and failing requests are often slow.
 func (b *breach) listSymptoms() []picture.Measure {
 	own := cmp.Or(b.Measure, measuresOfKinds[b.spec.Kind])

@@ -63,7 +63,7 @@ func (f *Finder) Attribute(_ context.Context, r rounds.Round) (waits []rounds.Wa
 		if q.instant == nil {
 			q.instant = f.findInstant(b)
 		}
-		if b.needsOthers() {
+		if b.needsOthers() || b.needsDependencies() {
 			waits = append(waits, f.inquire(b, q)...)
 		}
 		f.addNeighbors(b, q)
@@ -142,7 +142,7 @@ func (f *Finder) findReadings(b *breach, in *instant) (all []*reading) {
 			if m == picture.SlowRequests {
 				t.edge = b.Edge
 			}
-			if hasOthers {
+			if hasOthers && b.needsOthers() {
 				add(t)
 			}
 		}

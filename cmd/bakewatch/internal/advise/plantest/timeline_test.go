@@ -117,7 +117,7 @@ func (line timeline) run(t *testing.T, loads string) {
 	addPlan := func(service string) {
 		if file := service + ".toml"; !strings.Contains(plans, " "+file) {
 			plans += "plan " + file + "\n"
-			write(file, fmt.Sprintf("service = %q\nowner = 'team'\nextends = 'auto'\nselect.version = 'version'\n%s", service, line.plan))
+			write(file, fmt.Sprintf("service = %q\nowner = 'team'\nextends = 'auto'\nselect.version = 'version'\n%s", service, line.planOf(service)))
 		}
 	}
 	addPlan("shop")
@@ -127,4 +127,18 @@ func (line timeline) run(t *testing.T, loads string) {
 	}
 	write("a.plantest", plans+loads+"test t\npassed 1.0 service=shop\nannounce 1.1 by=eve service=shop\n"+line.script)
 	requireScriptPasses(t, "testdata/life/bakewatch.toml", filepath.Join(folder, "a.plantest"))
+}
+
+// planOf returns the lines that are for all services, and those that begin with its name and a colon.
+func (line timeline) planOf(service string) (text string) {
+	for one := range strings.Lines(line.plan) {
+		name, rest, hasName := strings.Cut(one, ": ")
+		switch {
+		case !hasName:
+			text += one
+		case name == service:
+			text += rest
+		}
+	}
+	return text
 }
