@@ -52,4 +52,6 @@ func ScanSeverities() []string { return []string{"critical", "high", "medium", "
 type Findings struct {
 	Count int      `json:"count"`
 	IDs   []string `json:"ids,omitempty"` // one for each finding, or none
+	// Packages has, for each ID, words that stand for its package in its version, and for its layer. See TestResult.Contents.
+	Packages []string `json:"packages,omitempty"`
 }

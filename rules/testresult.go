@@ -32,6 +32,8 @@ type TestResult struct {
 	TestedAt     time.Time        `json:"tested_at,omitzero"` // as the report says
 	LoadTest     *LoadTestSummary `json:"load_test,omitempty"`
 	Findings     *ScanFindings    `json:"findings,omitempty"` // nil: no scanner has counted them
+	// Contents has words for the packages and layers that a scan has seen. A finding with one of them is in the scanned version too.
+	Contents string `json:"contents,omitempty"`
 	// IsIncomplete means that nothing was tested, so the result says nothing about the version.
 	IsIncomplete bool `json:"incomplete,omitempty"`
 }

@@ -166,7 +166,8 @@ func (c Candidate) withTestResult(r RecordedTestResult) Candidate {
 	switch {
 	case i < 0:
 		c.TestResults = append(slices.Clip(c.TestResults), r)
-	case isSameJSON(c.TestResults[i].TestResult, r.TestResult), isSameJSON(c.TestResults[i].TestResult, withoutFindingIDs(r.TestResult)),
+	case isSameJSON(c.TestResults[i].TestResult, r.TestResult), isSameJSON(c.TestResults[i].TestResult, withoutPackages(r.TestResult)),
+		isSameJSON(c.TestResults[i].TestResult, withoutFindingIDs(r.TestResult)),
 		r.HasPassed && !r.TestedAt.IsZero() && r.TestedAt.Before(c.TestResults[i].earliestTime()):
 		return c
 	default:

@@ -120,19 +120,34 @@ func (w *Watch) withRenewedResults(c Candidate, sent []rules.TestResult, now tim
 	return c
 }
 
-// withoutFindingIDsIfTooLarge keeps IDs from being the reason that evidence is refused.
 func (c Candidate) withoutFindingIDsIfTooLarge() Candidate {
-	if !slices.ContainsFunc(c.TestResults, func(r RecordedTestResult) bool { return r.Findings != nil }) || !c.isTooLarge() {
-		return c
-	}
-	c.TestResults = slices.Clone(c.TestResults)
-	for i, r := range c.TestResults {
-		c.TestResults[i].TestResult = withoutFindingIDs(r.TestResult)
+	hasScan := slices.ContainsFunc(c.TestResults, func(r RecordedTestResult) bool { return r.Findings != nil })
+	for _, shorten := range []func(rules.TestResult) rules.TestResult{withoutPackages, withoutFindingIDs} {
+		if !hasScan || !c.isTooLarge() {
+			break
+		}
+		c.TestResults = slices.Clone(c.TestResults)
+		for i, r := range c.TestResults {
+			c.TestResults[i].TestResult = shorten(r.TestResult)
+		}
 	}
 	return c
 }
 
+func withoutPackages(r rules.TestResult) rules.TestResult {
+	r.Contents = ""
+	if r.Findings != nil {
+		named := rules.ScanFindings{}
+		for severity, findings := range *r.Findings {
+			named[severity] = rules.Findings{Count: findings.Count, IDs: findings.IDs}
+		}
+		r.Findings = &named
+	}
+	return r
+}
+
 func withoutFindingIDs(r rules.TestResult) rules.TestResult {
+	r.Contents = ""
 	if r.Findings != nil {
 		counts := rules.ScanFindings{}
 		for severity, findings := range *r.Findings {

@@ -3,6 +3,7 @@ package securityscan
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/bakewatch/bakewatch/rules"
@@ -53,9 +54,10 @@ type scans struct {
 }
 
 type scan struct {
-	counts tally
-	ids    tally // empty if counts has them, or if they are unknown
-	err    error
+	counts   tally
+	ids      tally // empty if counts has them, or if they are unknown
+	affected affected
+	err      error
 	// unscanned are listed images that only the other version has a scan of.
 	unscanned []string
 }
@@ -120,13 +122,14 @@ func (r exportedRule) sortAnswers(d rules.Deployment, got []rules.QueryResult) (
 }
 
 func (o *Options) readScan(got answers, of image, digest, whose string) scan {
-	counts, err := o.readTally(keepBuild(of.filter(got[ofFindings].Samples), digest), whose)
+	findings, named := keepBuild(of.filter(got[ofFindings].Samples), digest), keepBuild(of.filter(got[ofIDs].Samples), digest)
+	counts, err := o.readTally(findings, whose)
 	err = cmp.Or(got[ofFindings].Err, err, o.checkTally(counts, whose))
 	if age, wasAsked := got[ofAge]; wasAsked && err == nil {
 		err = o.rejectOutdatedScan(of.filter(age.Samples), whose)
 	}
-	ids, _ := o.readTally(keepBuild(of.filter(got[ofIDs].Samples), digest), whose) // no verdict needs them
-	return scan{counts: counts, ids: ids, err: err}
+	ids, _ := o.readTally(named, whose) // no verdict needs them
+	return scan{counts: counts, ids: ids, affected: o.readAffected(slices.Concat(findings, named)), err: err}
 }
 
 func (o *Options) rejectOutdatedScan(ages []rules.Sample, whose string) error {
@@ -168,6 +171,7 @@ func (o *Options) describeBreach(e *rules.Evaluation, s scans) {
 			compared = worsened
 		}
 		o.describeNew(e, compared.now.list(), compared.before.list())
+		o.weighExportedPackages(e, s)
 		o.askIfNoBetter(e, now, s.before.counts.list())
 		areOldIDsKnown := len(s.before.ids) > 0 || o.countBeyond(s.before.counts, nil) == 0
 		if areOldIDsKnown {

@@ -27,7 +27,7 @@ var (
 	// buildLabels tell the scans of one repository apart. They are the same image, or it is unknown which of them runs.
 	buildLabels = []string{"image_registry", "image_tag", digestLabel}
 	// trivyPackageLabels say where in an image a finding is. The operator's other labels, and all that users add, say where the image runs.
-	trivyPackageLabels = []string{"resource", "installed_version", "package_type", "pkg_path", "target", "class"}
+	trivyPackageLabels = []string{packageLabel, packageVersionLabel, "package_type", "pkg_path", "target", "class"}
 	// reportLabels say where an image runs, or who tells of it. Any other label of an unknown exporter may tell findings apart.
 	reportLabels = []string{
 		"instance", "pod", "node", "cluster", "namespace", "exported_namespace", "image_namespace",
@@ -36,6 +36,8 @@ var (
 )
 
 const digestLabel, workloadLabel, containerLabel = "image_digest", "resource_name", "container_name"
+
+const packageLabel, packageVersionLabel = "resource", "installed_version"
 
 // idLookback is shorter than the day of the counts, because there are many more series, and they only name what the counts have found.
 const idLookback = rules.Duration(time.Hour)
@@ -92,7 +94,10 @@ func (r exportedRule) writeQuery(q question, d rules.Deployment) string {
 	case ofAge:
 		selector = r.scanned
 	case ofIDs:
-		selector = r.options.filterByCountedSeverities(selector.WithMetricName(trivyIDs))
+		selector = selector.WithMetricName(trivyIDs)
+		if !q.isOfPrevious { // a finding of any severity shows a package of the previous version
+			selector = r.options.filterByCountedSeverities(selector)
+		}
 	case ofWorkloads:
 		selector = selector.WithLabelPresent(workloadLabel)
 	case ofFindings:

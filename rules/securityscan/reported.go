@@ -71,6 +71,7 @@ func (o *Options) judgeFindings(r rules.Report, previous []rules.Report, at time
 	e.Reason += o.describeSeverities(*r.Findings)
 	if i >= 0 {
 		o.describeNew(&e, *r.Findings, *previous[i].Findings)
+		o.weighPackages(&e, r, previous[i])
 		o.askIfNoBetter(&e, *r.Findings, *previous[i].Findings)
 	}
 	return e

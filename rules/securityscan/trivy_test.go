@@ -52,7 +52,7 @@ func judgeReports(t *testing.T, selector string, isNewOnly bool, d rules.Deploym
 
 func TestMoreReportsAndOtherImagesChangeNothing(t *testing.T) {
 	old := report{repository: "acme/shop", tag: "1", findings: "High:CVE-1:a High:CVE-1:b"}
-	now := report{repository: "acme/shop", tag: "2", findings: old.findings + " Critical:CVE-2:a Low:CVE-3:a"}
+	now := report{repository: "acme/shop", tag: "2", findings: old.findings + " Critical:CVE-2:c Low:CVE-3:a"}
 	for seed, workloads := range []int{0, 1, 2, 3, 5, 8, 500} {
 		random, reports := rand.New(rand.NewPCG(uint64(seed), 0)), []report{old, now}
 		for range workloads {
@@ -154,5 +154,22 @@ func TestAnotherExportersPackagesAddUpAndItsWorkloadsDoNot(t *testing.T) {
 	}
 	if got := evaluateVersion2(t, server, newOptions(t), "1", 15); !strings.HasPrefix(got.Reason, "9 findings.") {
 		t.Error(got.Reason)
+	}
+}
+
+func TestAnExportedFindingInAnOldPackageOnlyAsks(t *testing.T) {
+	old := report{repository: "acme/shop", tag: "1", findings: "Low:CVE-1:openssl"}
+	for added, want := range map[string]rules.Power{
+		"Critical:CVE-2:openssl":                 rules.PowerAsk,
+		"Critical:CVE-2:openssl Low:CVE-3:zlib":  rules.PowerAsk,
+		"Critical:CVE-2:openssl High:CVE-3:zlib": rules.PowerAuto,
+	} {
+		now := report{repository: "acme/shop", tag: "2", findings: old.findings + " " + added}
+		for _, selector := range []string{byTag, `trivy_vulnerability_id{image_tag="$version"}`} {
+			got := judgeReports(t, selector, true, rules.Deployment{}, []report{old, now})
+			if got.Verdict != rules.VerdictBreached || got.MaxPower != want || strings.Contains(got.Reason, "Only numbers") {
+				t.Errorf("%s, %s: %s, at most %s: %s", selector, added, got.Verdict, got.MaxPower, got.Reason)
+			}
+		}
 	}
 }

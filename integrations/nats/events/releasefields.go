@@ -102,6 +102,7 @@ func readTestResult(f fieldReader, prefix, version string) rules.TestResult {
 		TestedAt: dropAbsurdTime(f.readTime(prefix + "tested_at")),
 		LoadTest: readLoadTest(f, prefix+"load_test"),
 		Findings: readFindings(f, prefix+"findings"),
+		Contents: readContents(f, prefix+"contents"),
 	}
 	r.Digest = r.Digest[max(0, len(r.Digest)-64):] // without "sha256:", so that digests can be compared
 	if r.Kind == "" {

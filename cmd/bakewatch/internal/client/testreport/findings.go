@@ -1,6 +1,7 @@
 package testreport
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -10,8 +11,12 @@ import (
 // maxIDBytes is for all scans of one command.
 const maxIDBytes = 8 << 10
 
-func (s *scan) addFinding(severity Severity, id string) {
-	s.idsBySeverity[severity] = append(s.idsBySeverity[severity], shortenID(id))
+// finding has the words of its package and its layer, as far as they are known.
+type finding struct{ id, words string }
+
+func (s *scan) addFinding(severity Severity, id string, in place) {
+	s.findings[severity] = append(s.findings[severity], finding{shortenID(id), in.words()})
+	s.contents.addVulnerable(in)
 }
 
 // shortenID keeps long IDs apart by their hash.
@@ -31,16 +36,28 @@ func shortenID(id string) string {
 
 func (s scan) listFindings() *rules.ScanFindings {
 	all := rules.ScanFindings{}
-	for severity, ids := range s.idsBySeverity {
-		found := rules.Findings{Count: len(ids)}
-		if len(ids) <= rules.MaxFindingIDs && !slices.Contains(ids, "") {
-			found.IDs = slices.Sorted(slices.Values(ids))
-		}
-		if found.Count > 0 {
-			all[Severity(severity).String()] = found
+	for severity, findings := range s.findings {
+		if len(findings) > 0 {
+			all[Severity(severity).String()] = nameFindings(findings)
 		}
 	}
 	return &all
+}
+
+func nameFindings(findings []finding) rules.Findings {
+	named := rules.Findings{Count: len(findings)}
+	if len(findings) > rules.MaxFindingIDs || slices.ContainsFunc(findings, func(f finding) bool { return f.id == "" }) {
+		return named
+	}
+	hasPackages := slices.ContainsFunc(findings, func(f finding) bool { return f.words != "" })
+	inOrder := func(a, b finding) int { return cmp.Or(cmp.Compare(a.id, b.id), cmp.Compare(a.words, b.words)) }
+	for _, f := range slices.SortedFunc(slices.Values(findings), inOrder) {
+		named.IDs = append(named.IDs, f.id)
+		if hasPackages {
+			named.Packages = append(named.Packages, f.words)
+		}
+	}
+	return named
 }
 
 // limitFindingIDs keeps the IDs of the worst severities that fit.

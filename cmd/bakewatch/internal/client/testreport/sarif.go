@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"encoding/json"
 	"fmt"
+	"regexp"
 	"slices"
 	"strconv"
 
@@ -63,7 +64,7 @@ func (s *scan) addSARIFRun(run sarif.Run) {
 			rule = driver.Rules[r.RuleIndex]
 		}
 		if isFinding(r) {
-			s.addFinding(rateSARIFResult(r, valueOf(rule)), cmp.Or(id, valueOf(valueOf(rule).ID)))
+			s.addFinding(rateSARIFResult(r, valueOf(rule)), cmp.Or(id, valueOf(valueOf(rule).ID)), findPlaceInMessage(valueOf(valueOf(r.Message).Text)))
 		}
 	}
 }
@@ -83,6 +84,17 @@ func (s *scan) addScannedOfSARIFRun(run sarif.Run) {
 			s.commits = append(s.commits, commit)
 		}
 	}
+}
+
+// trivyMessage is the only place where SARIF names a package.
+var trivyMessage = regexp.MustCompile(`^Package: (.+)\nInstalled Version: (.+)\n`)
+
+func findPlaceInMessage(text string) place {
+	match := trivyMessage.FindStringSubmatch(text)
+	if match == nil {
+		return place{}
+	}
+	return place{name: match[1], version: match[2]}
 }
 
 func isFinding(r sarif.Result) bool {

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/bakewatch/bakewatch/rules"
@@ -47,7 +48,8 @@ func parseSeverity(name string) Severity {
 type scan struct {
 	toolName, finishedAt string
 	images, commits      []string // what was scanned
-	idsBySeverity        [SeverityCritical + 1][]string
+	findings             [SeverityCritical + 1][]finding
+	contents             contents
 	incompleteReason     string // why finding nothing proves nothing
 }
 
@@ -59,9 +61,10 @@ func (s scan) toResult(o Options) (rules.TestResult, error) {
 	r := rules.TestResult{Kind: rules.TestSecurity, Name: s.toolName, TestedAt: parseTime(s.finishedAt), HasPassed: s.incompleteReason == ""}
 	r.IsRepeatable = s.finishedAt == "" && image == "" && len(s.commits) == 0
 	r.Findings, r.IsIncomplete = s.listFindings(), s.incompleteReason != ""
+	r.Contents = s.contents.words()
 	var counts []string
-	for severity, ids := range slices.Backward(s.idsBySeverity[:]) {
-		if count := len(ids); count > 0 {
+	for severity, findings := range slices.Backward(s.findings[:]) {
+		if count := len(findings); count > 0 {
 			counts = append(counts, quantity.FormatNumber(float64(count))+" "+Severity(severity).String())
 			r.HasPassed = r.HasPassed && Severity(severity) < o.FailingSeverity
 		}
@@ -78,7 +81,28 @@ func (s scan) toResult(o Options) (rules.TestResult, error) {
 	return r, checkCommits(s.commits, o.Release)
 }
 
-type trivyFinding struct{ Severity, Status, VulnerabilityID, ID, RuleID, Name string }
+type trivyFinding struct {
+	Severity, Status, VulnerabilityID, ID, RuleID, Name string
+	PkgName, InstalledVersion                           string
+	Layer                                               struct{ DiffID string }
+}
+
+type trivyPackage struct {
+	Name, Version, Release string
+	Epoch                  int
+}
+
+// place has the version as a finding's InstalledVersion.
+func (p trivyPackage) place() place {
+	version := p.Version
+	if p.Release != "" {
+		version += "-" + p.Release
+	}
+	if p.Epoch != 0 {
+		version = strconv.Itoa(p.Epoch) + ":" + version
+	}
+	return place{name: p.Name, version: version}
+}
 
 // summarizeTrivy declares the few fields that it needs, because the module with Trivy's types is the whole scanner.
 // The same goes for Grype.
@@ -86,10 +110,13 @@ func summarizeTrivy(text []byte, o Options) (rules.TestResult, error) {
 	var report struct {
 		CreatedAt, ArtifactName, ArtifactType string
 		Metadata                              struct {
-			RepoTags, RepoDigests []string
-			Commit                string
+			RepoTags, RepoDigests, DiffIDs []string
+			Commit                         string
 		}
-		Results []*struct{ Vulnerabilities, Misconfigurations, Secrets, Licenses []trivyFinding }
+		Results []*struct {
+			Vulnerabilities, Misconfigurations, Secrets, Licenses []trivyFinding
+			Packages                                              []trivyPackage
+		}
 	}
 	if err := json.Unmarshal(text, &report); err != nil {
 		return rules.TestResult{}, fmt.Errorf("not a report of Trivy: %w", err)
@@ -105,19 +132,40 @@ func summarizeTrivy(text []byte, o Options) (rules.TestResult, error) {
 		s.incompleteReason = "Trivy found nothing to scan"
 		return s.toResult(o)
 	}
+	s.contents.layers = report.Metadata.DiffIDs
 	for _, r := range report.Results {
-		for _, finding := range slices.Concat(r.Vulnerabilities, r.Misconfigurations, r.Secrets, r.Licenses) {
-			if finding.Status != "PASS" && finding.Status != "EXCEPTION" {
-				s.addFinding(parseSeverity(finding.Severity), cmp.Or(finding.VulnerabilityID, finding.ID, finding.RuleID, finding.Name))
+		for _, p := range r.Packages {
+			s.contents.addListed(p.place())
+		}
+		for _, f := range slices.Concat(r.Vulnerabilities, r.Misconfigurations, r.Secrets, r.Licenses) {
+			if f.Status != "PASS" && f.Status != "EXCEPTION" {
+				s.addFinding(parseSeverity(f.Severity), cmp.Or(f.VulnerabilityID, f.ID, f.RuleID, f.Name), place{f.PkgName, f.InstalledVersion, f.Layer.DiffID})
 			}
 		}
 	}
 	return s.toResult(o)
 }
 
+type grypeArtifact struct {
+	Name, Version string
+	Locations     []struct{ LayerID string }
+}
+
+// place has the layer of the first location, which is the file that names the package.
+func (a grypeArtifact) place() place {
+	in := place{name: a.Name, version: a.Version}
+	if len(a.Locations) > 0 {
+		in.layer = a.Locations[0].LayerID
+	}
+	return in
+}
+
 func summarizeGrype(text []byte, o Options) (rules.TestResult, error) {
 	var report struct {
-		Matches    []struct{ Vulnerability struct{ ID, Severity string } }
+		Matches []struct {
+			Vulnerability struct{ ID, Severity string }
+			Artifact      grypeArtifact
+		}
 		Source     struct{ Target json.RawMessage }
 		Descriptor struct{ Timestamp string }
 	}
@@ -127,6 +175,7 @@ func summarizeGrype(text []byte, o Options) (rules.TestResult, error) {
 	var image struct {
 		UserInput         string
 		Tags, RepoDigests []string
+		Layers            []struct{ Digest string }
 	}
 	_ = json.Unmarshal(report.Source.Target, &image) // for a folder, it is a string
 	s := scan{toolName: "Grype", finishedAt: report.Descriptor.Timestamp, images: slices.Concat(image.Tags, image.RepoDigests)}
@@ -136,8 +185,11 @@ func summarizeGrype(text []byte, o Options) (rules.TestResult, error) {
 	if report.Matches == nil || report.Source.Target == nil {
 		s.incompleteReason = "the report doesn't show what Grype scanned"
 	}
+	for _, layer := range image.Layers {
+		s.contents.layers = append(s.contents.layers, layer.Digest)
+	}
 	for _, match := range report.Matches {
-		s.addFinding(parseSeverity(match.Vulnerability.Severity), match.Vulnerability.ID)
+		s.addFinding(parseSeverity(match.Vulnerability.Severity), match.Vulnerability.ID, match.Artifact.place())
 	}
 	return s.toResult(o)
 }

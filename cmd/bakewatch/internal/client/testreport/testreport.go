@@ -68,6 +68,7 @@ func Summarize(files []File, o Options) (results []rules.TestResult, err error) 
 		results[i].Name, results[i].Summary = toShortLine(r.Name, 120), toShortLine(r.Summary, 512)
 	}
 	limitFindingIDs(results)
+	limitContents(results)
 	return results, nil
 }
 

@@ -207,7 +207,10 @@ func TestScanKeepsTheIDsOfItsWorstFindings(t *testing.T) {
 }
 
 func TestFindingsThatDoNotAddUpAreRefused(t *testing.T) {
-	for _, f := range []rules.ScanFindings{{"grave": {}}, {"high": {Count: -1}}, {"high": {IDs: []string{"a"}}}, {"high": {Count: 1, IDs: []string{"a\n"}}}} {
+	for _, f := range []rules.ScanFindings{
+		{"grave": {}}, {"high": {Count: -1}}, {"high": {IDs: []string{"a"}}}, {"high": {Count: 1, IDs: []string{"a\n"}}},
+		{"high": {Count: 1, Packages: []string{"a"}}}, {"high": {Count: 1, IDs: []string{"a"}, Packages: []string{"a\n"}}},
+	} {
 		d := testOptions.Release
 		d.Evidence = []rules.TestResult{{Kind: rules.TestSecurity, Findings: &f}}
 		if _, err := events.EncodeRequest(events.Request{Deployment: d}); err == nil || !strings.Contains(err.Error(), "evidence.0.findings") {
