@@ -64,6 +64,8 @@ type Traffic struct {
 	// IsScraped says that it has recent samples, if only of probes.
 	IsScraped              bool
 	AnswersBy, DurationsBy map[Division]*Split
+	// Rejections divide those of Answers, also where there are no routes. They are nil if the server adds the series up.
+	Rejections map[Status]float64
 
 	// These are *rules.QueryErrors. With FailuresErr, only the share of failed requests is unknown.
 	AnswersErr, FailuresErr, BucketsErr, MeanErr error

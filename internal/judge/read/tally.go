@@ -63,6 +63,9 @@ func (s *stream) tallyTrack(t *table, tr *track, in groups) {
 			continue
 		case !t.isSplit:
 			traffic.Add(counts)
+			if t.detail == bySeries {
+				traffic.Rejections = addStatus(traffic.Rejections, tr.class.status, counts.Answers.Rejected)
+			}
 		}
 		if s.divided.has(g) {
 			addToParts(splitsOf(g.in(s.now), t.subject), tr.class, counts)

@@ -66,7 +66,7 @@ type Finder struct {
 func NewFinder(c *Config, d rules.Deployment) *Finder {
 	f := &Finder{bake: bake{Config: c, deployedAt: d.OccurredAt, forecast: Forecast{Depth: CollapsedShare}}}
 	f.total = total{bake: &f.bake}
-	f.refusals = refusals{bake: &f.bake, total: &f.total}
+	f.refusals = refusals{bake: &f.bake, total: &f.total, routes: &f.routes}
 	f.routes = routes{bake: &f.bake, total: &f.total, division: picture.ByRoute}
 	if c.TaskLabel != "" {
 		f.tasks = &routes{bake: &f.bake, total: &f.total, division: picture.Division(c.TaskLabel)}

@@ -17,7 +17,8 @@ const minReplacedShare = 0.7
 // refusals finds other answers that take the place of the version's good ones. Those of a greedy client come on top of them.
 type refusals struct {
 	*bake
-	total *total
+	total  *total
+	routes *routes
 	// goodShare is the usual one, and usualRate that of the other answers.
 	goodShare, usualRate float64
 	spell                time.Duration
@@ -29,6 +30,7 @@ type refusals struct {
 	before       answers // of the last minutes without the version
 	ofBake       answers
 	mostFrequent picture.Status
+	names        refusalNames // of the shortfall
 
 	bursts bursts
 }
@@ -64,7 +66,7 @@ func (r *refusals) tallyOf(a answers) Tally {
 func (r *refusals) add(step *picture.Step, now onset) {
 	if r.Duration == 0 {
 		r.onset, r.own, r.old = now, answers{}, answers{}
-		r.lately = lately{}
+		r.lately, r.names = lately{}, refusalNames{}
 	}
 	own, whole := r.count(&step.Version.Counts), r.count(&step.Whole.Counts)
 	r.own, r.old = r.own.plus(own), r.old.plus(whole.minus(own))
@@ -75,6 +77,7 @@ func (r *refusals) add(step *picture.Step, now onset) {
 	r.Add(t, 1-graveShare)
 	if r.Duration > 0 && own.good < own.all {
 		r.mostFrequent = findMostFrequent(step.Version.Split(r.Measure, picture.ByRoute).Parts)
+		r.names.add(r.Config, &step.Version)
 	}
 
 	symptom := r.symptomOf(&r.Shortfall)
@@ -143,7 +146,7 @@ func (b *bursts) add(now *Loss, at time.Time, pause time.Duration) *Loss {
 func (r *refusals) findCurrent() *Loss {
 	// If the service was idle, these may be a scanner's. But they are no reason to pass.
 	if r.onset.rate == 0 && r.ofBake.good == 0 && r.tallyOf(r.ofBake).lost() >= MinExpectedToBreach {
-		return &Loss{IsReplaced: true, Reason: describeRefusals(r.ofBake, r.mostFrequent, r.goodShare)}
+		return &Loss{IsReplaced: true, Reason: r.describe(r.ofBake)}
 	}
 	if !r.isSuspect() || !r.replaceGoodAnswers() {
 		return nil
@@ -151,8 +154,16 @@ func (r *refusals) findCurrent() *Loss {
 	return &Loss{
 		Shortfall: r.Shortfall, IsReplaced: true, Status: r.mostFrequent.Name, IsGrave: r.lostOfAll() >= graveShare*r.onset.rate,
 		Before: r.tallyOf(r.before), Old: r.tallyOf(r.old), lately: r.tallyOf(r.lately.sum()),
-		Reason: describeRefusals(r.lately.sum(), r.mostFrequent, r.goodShare),
+		Reason: r.describe(r.lately.sum()),
 	}
+}
+
+func (r *refusals) describe(a answers) string {
+	text := describeRefusals(a, r.mostFrequent, r.goodShare)
+	if r.mostFrequent.Name == "" {
+		text += r.names.describeStatuses()
+	}
+	return text + r.names.describeRoutes(r.routes.listLacking())
 }
 
 // findMostFrequent returns the status of most refusals, if one has more than half of them.

@@ -182,6 +182,15 @@ func (r *route) isLacking() bool {
 	return r.own != nil && (r.own.missing.isSuspect() || r.own.refused.isSuspect())
 }
 
+func (rs *routes) listLacking() (names []string) {
+	for _, r := range rs.known {
+		if rs.isSuspect(r) {
+			names = append(names, r.name)
+		}
+	}
+	return names
+}
+
 // sumRecent returns the answers of the last minutes, and the usual ones of a second.
 func (rs *routes) sumRecent() (lacking, rest Tally) {
 	for _, r := range rs.known {
