@@ -6,12 +6,13 @@ import (
 	"slices"
 
 	"github.com/bakewatch/bakewatch/configs/internal/strict"
+	"github.com/bakewatch/bakewatch/internal/judge/callers"
 	"github.com/bakewatch/bakewatch/internal/judge/guard"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/promql"
 )
 
-var defaultSeverityByKind = map[string]rules.Severity{rules.KindResources: rules.SeverityInfo, rules.KindAlerts: rules.SeverityWarning}
+var defaultSeverityByKind = map[string]rules.Severity{rules.KindResources: rules.SeverityInfo, rules.KindAlerts: rules.SeverityWarning, callers.Kind: rules.SeverityWarning}
 
 // addAlertsRule adds the rule that the key alerts stands for. It leaves the plan its preset's rules.
 func (l *planLoader) addAlertsRule() {
@@ -70,6 +71,8 @@ func describeOwnCondition(p rules.Plan, s rules.RuleSpec) string {
 	switch _ = json.Unmarshal(s.Options, &options); { // the loader has encoded them
 	case s.Kind == rules.KindAlerts:
 		return "once an alert fires that began after the deployment, unless it fired before, flaps, or began for other services too"
+	case s.Kind == callers.Kind:
+		return "once a service that depends on this one has been worse for 4m since the rollout"
 	case s.Kind == guard.KindBlackbox:
 		return "once a probe has failed at least three times and for " + patienceOf(p, s).String() + ", unless it always failed"
 	case s.Kind == rules.KindResources && s.Origin != "":

@@ -51,6 +51,9 @@ type Plan struct {
 	Release   ReleaseChoice `json:"release,omitempty"`
 	// OwnSigns is a selector with the labels of the service's own counters of failures; empty: they aren't read.
 	OwnSigns string `json:"own_signs,omitempty"`
+	// IgnoresCallers means that services which depend on this one aren't read during its watches.
+	IgnoresCallers bool `json:"ignores_callers,omitempty"`
+
 	// LaterLooks are when a live version is looked at again; nil: the default.
 	LaterLooks []string `json:"later_looks,omitzero"`
 	// MergesRules means that a further [[rule]] would take no other away.

@@ -15,8 +15,10 @@ const (
 	KindAlerts    = "alerts"
 )
 
-// IsSideRule reports whether the rule is of KindResources or KindAlerts.
-func (s RuleSpec) IsSideRule() bool { return s.Kind == KindResources || s.Kind == KindAlerts }
+// IsSideRule reports whether the rule is of KindResources or KindAlerts, or is about callers.
+func (s RuleSpec) IsSideRule() bool {
+	return s.Kind == KindResources || s.Kind == KindAlerts || s.Kind == "callers"
+}
 
 // RuleOrigin says why a plan has a rule that it doesn't list; empty: it lists the rule.
 type RuleOrigin string

@@ -8,6 +8,7 @@ import (
 
 	"github.com/bakewatch/bakewatch/actions/authority"
 	"github.com/bakewatch/bakewatch/internal/deployed"
+	"github.com/bakewatch/bakewatch/internal/judge/callers"
 	"github.com/bakewatch/bakewatch/internal/judge/serving"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher/internal/controlduty"
@@ -230,6 +231,7 @@ var noteAppliers = map[NoteTopic]func(*Watch, Entry){
 	controlduty.Barred:                func(w *Watch, e Entry) { w.ControlObstacle = e.Text },
 	NoteTopicTask:                     applyTaskNote,
 	NoteTopicOwnSigns:                 applyOwnSignsNote,
+	callers.Topic:                     applyCallersNote,
 	NoteTopicCannotJudge:              applyCannotJudgeNote,
 	NoteTopicClockStepped:             applyClockStep,
 	NoteTopicBakeExtended:             applyBakeExtension,

@@ -204,6 +204,8 @@ type WatchView struct {
 	Controls control.Runs `json:"controls,omitempty"`
 	// OwnSignsText names the service's own counters of failures that have risen.
 	OwnSignsText string `json:"own_signs,omitempty"`
+	// CallersText names the callers that got worse with the release.
+	CallersText string `json:"callers,omitempty"`
 	// RollbackOffer is about the lane's live version. It is set if this is its ended watch, or if the service was named.
 	RollbackOffer *RollbackOffer `json:"rollback_offer,omitempty"`
 	// ReopenedAsWatchSeq is the later watch in which a rollback of this ended one's version was decided.

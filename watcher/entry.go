@@ -7,6 +7,7 @@ import (
 	"github.com/bakewatch/bakewatch/actions"
 	"github.com/bakewatch/bakewatch/actions/authority"
 	"github.com/bakewatch/bakewatch/internal/deployed"
+	"github.com/bakewatch/bakewatch/internal/judge/callers"
 	"github.com/bakewatch/bakewatch/internal/judge/ownsigns"
 	"github.com/bakewatch/bakewatch/internal/judge/serving"
 	"github.com/bakewatch/bakewatch/internal/proposal"
@@ -126,10 +127,11 @@ type Entry struct {
 
 	DamagedServices []string `json:"damaged_services,omitempty"` // noted: see NoteTopicStoreDamaged
 
-	Elsewhere *ElsewhereNews  `json:"elsewhere,omitempty"` // noted
-	Offer     *RollbackOffer  `json:"offer,omitempty"`     // noted, by a follow-up: it names the version
-	OwnSigns  []ownsigns.Sign `json:"own_signs,omitempty"` // noted
-	Look      *LookReport     `json:"look,omitempty"`      // noted
+	Elsewhere *ElsewhereNews    `json:"elsewhere,omitempty"` // noted
+	Offer     *RollbackOffer    `json:"offer,omitempty"`     // noted, by a follow-up: it names the version
+	OwnSigns  []ownsigns.Sign   `json:"own_signs,omitempty"` // noted
+	Callers   []callers.Finding `json:"callers,omitempty"`   // noted
+	Look      *LookReport       `json:"look,omitempty"`      // noted
 
 	Release         *release.Whole `json:"release,omitempty"`      // noted: see NoteTopicReleaseEnded; opened: a part that has failed already
 	ReopensWatchSeq uint64         `json:"reopens,omitempty"`      // opened, closed: nothing was deployed, this watch only takes that ended one's version back

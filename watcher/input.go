@@ -5,6 +5,7 @@ import (
 
 	"github.com/bakewatch/bakewatch/actions"
 	"github.com/bakewatch/bakewatch/actions/authority"
+	"github.com/bakewatch/bakewatch/internal/judge/callers"
 	"github.com/bakewatch/bakewatch/internal/judge/effect"
 	"github.com/bakewatch/bakewatch/internal/judge/ownsigns"
 	"github.com/bakewatch/bakewatch/internal/judge/serving"
@@ -38,6 +39,7 @@ type LaneInput struct {
 	Discovery            *Discovery
 	Elsewhere            *ElsewhereNews
 	OwnSigns             *ownsigns.Report
+	Callers              *callers.Report
 	Look                 *LookReport
 	FollowUp             *followup.Report
 	Candidate            *CandidateInput

@@ -7,6 +7,7 @@ import (
 	"github.com/bakewatch/bakewatch/actions/authority"
 	"github.com/bakewatch/bakewatch/internal/control"
 	"github.com/bakewatch/bakewatch/internal/deployed"
+	"github.com/bakewatch/bakewatch/internal/judge/callers"
 	"github.com/bakewatch/bakewatch/internal/judge/ownsigns"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher/internal/attention"
@@ -128,7 +129,8 @@ type Watch struct {
 	ElsewhereText     string   // says so
 	wasElsewhereNoted bool
 
-	OwnSigns []ownsigns.Sign // those that were noted
+	OwnSigns []ownsigns.Sign   // those that were noted
+	Callers  []callers.Finding // likewise
 
 	Controls          control.Runs // that Bakewatch has started
 	ControlObstacle   string       // why the next hasn't, in sentences

@@ -97,6 +97,7 @@ var nextEntryFuncs = []func(Lane, LaneInput) (Entry, bool){
 	Lane.newSignNote,
 	Lane.newTaskNote,
 	Lane.newOwnSignsNote,
+	newCallersNote,
 	newEarlierTotalsNote,
 	newLookNote,
 	newFollowUpNote,

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/bakewatch/bakewatch/actions/authority"
+	"github.com/bakewatch/bakewatch/internal/judge/callers"
 	"github.com/bakewatch/bakewatch/internal/judge/ownsigns"
 	"github.com/bakewatch/bakewatch/rules"
 )
@@ -21,6 +22,7 @@ func (w *Watch) ToView(lane rules.LaneID) WatchView {
 	}
 	view.LastAskedAt, view.RollbackStartedAt, view.FallbackExecutorName = w.LastAskedAt, w.RollbackIntendedAt, w.decidedFallback()
 	view.OwnSignsText = ownsigns.Summarize(w.OwnSigns)
+	view.CallersText = callers.Describe(w.Callers)
 	view.Controls, view.Change = w.Controls, w.Change
 	view.Acceptances = w.accepted.Of(w.Deployment)
 	if w.RollbackDecision == nil {

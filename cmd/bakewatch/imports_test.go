@@ -28,7 +28,7 @@ var floors = []struct {
 	{"the reader", []string{"internal/judge/read", "internal/picture/..."}},
 	{"the yardstick", []string{"internal/judge/yardstick", "internal/judge/percentile"}},
 	{"the course", []string{"internal/judge/course"}},
-	{"the guards", []string{"internal/judge/guard", "internal/judge/grave", "internal/judge/serving", "internal/judge/effect", "internal/judge/adapter"}},
+	{"the guards", []string{"internal/judge/guard", "internal/judge/grave", "internal/judge/serving", "internal/judge/effect", "internal/judge/adapter", "internal/judge/callers"}},
 	{"a service's own signs", []string{"internal/judge/ownsigns/...", "internal/ownsigns"}},
 	{"kinds of rules", []string{"rules/..."}},
 	{"the judge", []string{"internal/judge/..."}},

@@ -46,7 +46,7 @@ func (s watchSummarizer) summarizeWatch() watchSummary {
 	s.addRelease(&summary)
 	s.addAcceptances(&summary)
 	summary.details = append(summary.details, s.describeAgeOfFigures())
-	summary.details = append(summary.details, s.RulingOrEmpty().RollbackTarget.Remark, s.OwnSignsText, s.GitText, s.Hold.String())
+	summary.details = append(summary.details, s.RulingOrEmpty().RollbackTarget.Remark, s.OwnSignsText, s.CallersText, s.GitText, s.Hold.String())
 	if s.Stage == nil || s.Stage.HoldReason == "" { // which says so too
 		summary.details = append(summary.details, s.ElsewhereText)
 	}

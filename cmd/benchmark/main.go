@@ -48,6 +48,7 @@ var (
 
 	followsFirstDays = flag.Bool("later", false, "with -series, measure what passes and later looks say")
 	seriesFolders    = flag.String("series", "", "measure only pretended deployments in the CSV files of these folders, separated by commas (see docs/reference/measurements.md)")
+	callerFolders    = flag.String("callers", "", "measure only how often the recordings in these folders, separated by commas, are named as a caller that got worse")
 	recordingsFolder = flag.String("incidents", "", "compare with other tools on the recordings in this folder (see docs/reference/replay.md)")
 )
 
@@ -63,6 +64,8 @@ func main() {
 		run = tuneToolsAndWriteSettings
 	case *isScorecard:
 		run = recordScorecard
+	case *callerFolders != "":
+		run = measureCallers
 	case *recordingsFolder != "":
 		run = func() error { return compareToolsOnRecordedDeployments(*recordingsFolder, os.Stdout) }
 	}

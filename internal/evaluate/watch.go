@@ -6,6 +6,7 @@ import (
 
 	"github.com/bakewatch/bakewatch/internal/ceiling"
 	"github.com/bakewatch/bakewatch/internal/judge"
+	"github.com/bakewatch/bakewatch/internal/judge/callers"
 	"github.com/bakewatch/bakewatch/internal/judge/effect"
 	"github.com/bakewatch/bakewatch/internal/judge/serving"
 	"github.com/bakewatch/bakewatch/rules"
@@ -67,6 +68,12 @@ func (w *Watch) FollowRollback(beganAt time.Time) { w.plan.FollowRollback(beganA
 func (w *Watch) FollowAcceptances(accepted map[string]ceiling.List) {
 	w.plan.FollowAcceptances(accepted)
 }
+
+// FollowCallers is that of Plan.
+func (w *Watch) FollowCallers(noted []callers.Finding) { w.plan.FollowCallers(noted) }
+
+// FindFirstStart is that of Plan.
+func (w *Watch) FindFirstStart() time.Time { return w.plan.FindFirstStart() }
 
 // Combine renews Evaluations and what follows from them. An enforced rule is catching up while it reads its baseline, or
 // instants that it has missed. So is a breached stand-in, whose past may yet allow a rollback.

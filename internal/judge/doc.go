@@ -32,6 +32,7 @@
 //	serving    who serves and how well, and the result of a rollback
 //	effect     what a release has changed, at its pass and in later looks
 //	adapter    what a rule of the picture does
+//	callers    a caller that gets worse with the release
 //	ownsigns   a service's own counters of failures
 //
 // Start reading at plan.go.

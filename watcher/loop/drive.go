@@ -200,6 +200,7 @@ func (o *Owner) appendAndApplyEntryOrReloadLane(ctx context.Context, h *laneStat
 	}
 	o.versions.OnEntry(h.State, written)
 	o.signs.OnEntry(h.State)
+	o.causes.OnEntry(h.State)
 	if mayRollbackWaitFor(written) {
 		h.blockedEntry = nil
 	}

@@ -83,7 +83,7 @@ func NewOwner(c Config) (*Owner, error) {
 		Limit: c.CurrentOverallBudgetLimit, CountEntry: c.MetricsRecorder.CountEntry, Now: c.Now, Log: c.Logger,
 	})
 	o.rounds = rounds.NewPipeline(o.tasks, o.lanes)
-	o.causes = cause.New(cause.Config{Loop: o.tasks, Lanes: o.lanes, Queries: queries, Rounds: o.rounds, PlansInEnvironment: c.PlansInEnvironment})
+	o.causes = cause.New(cause.Config{Loop: o.tasks, Lanes: o.lanes, Queries: queries, Rounds: o.rounds, Apply: apply, PlansInEnvironment: c.PlansInEnvironment})
 	o.signs = &signs.Finder{Loop: o.tasks, Queries: queries, Rounds: o.rounds, Apply: apply}
 	o.looks = &looks.Looker{Loop: o.tasks, Queries: queries, Apply: apply, BuildRules: c.BuildRules, PlanForDeployment: c.PlanForDeployment}
 	o.versions = versions.New(versions.Config{

@@ -23,6 +23,7 @@ func (o *Owner) stages() []rounds.Stage {
 		{Name: "instances", Run: o.causes.CountInstances},
 		{Name: "cause", Run: o.causes.Attribute, Overlaps: true},
 		{Name: "own signs", Run: o.signs.Look, Overlaps: true},
+		{Name: "callers", Run: o.causes.LookAtCallers, Overlaps: true},
 		{Name: "control", Run: o.controls.Offer},
 		{Name: "rollback target", Run: o.versions.AwaitTarget},
 		{Name: "added part", Run: o.releases.BarAddedPart},

@@ -8,6 +8,7 @@ import (
 
 	"github.com/bakewatch/bakewatch/actions"
 	"github.com/bakewatch/bakewatch/internal/deployed"
+	"github.com/bakewatch/bakewatch/internal/judge/callers"
 	"github.com/bakewatch/bakewatch/internal/judge/guard"
 	"github.com/bakewatch/bakewatch/internal/judge/serving"
 	"github.com/bakewatch/bakewatch/rules"
@@ -48,6 +49,7 @@ var levelAndAudiencesByNoteTopic = map[watcher.NoteTopic]struct {
 	watcher.NoteTopicTroubleOver:              {actions.LevelGood, chatAudienceOnly},
 	watcher.NoteTopicColdStart:                {actions.LevelWarning, chatAudienceOnly},
 	watcher.NoteTopicTask:                     {actions.LevelWarning, chatAudienceOnly},
+	callers.Topic:                             {actions.LevelWarning, chatAudienceOnly},
 	watcher.NoteTopicCannotJudge:              {actions.LevelWarning, chatAudienceOnly},
 	watcher.NoteTopicTargetFound:              {actions.LevelInfo, chatAudienceOnly},
 	watcher.NoteTopicVersionMatched:           {actions.LevelInfo, chatAudienceOnly},
@@ -167,6 +169,8 @@ func adviseOnNote(m *actions.Message, e watcher.Entry) string {
 		return "Bakewatch keeps watching, and can't judge a version without requests. Check the rollout, and that Prometheus scrapes it. Details: bakewatch show " + m.Watch
 	case deployed.MarkedTooLate:
 		return "Details: bakewatch show " + cmp.Or(m.Watch, m.Service)
+	case callers.Topic:
+		return "Bakewatch doesn't roll back by itself for a caller. To roll back: bakewatch rollback " + m.Watch + " --reason …"
 	case watcher.NoteTopicCannotJudge:
 		return "Bakewatch keeps watching. To check the plan against the metrics: bakewatch check --live"
 	case watcher.NoteTopicMetricsLost:

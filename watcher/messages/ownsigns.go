@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/bakewatch/bakewatch/actions"
+	"github.com/bakewatch/bakewatch/internal/judge/callers"
 	"github.com/bakewatch/bakewatch/internal/judge/ownsigns"
 	"github.com/bakewatch/bakewatch/watcher"
 )
@@ -20,9 +21,9 @@ func renderOwnSigns(m *actions.Message, e messageContext) []actions.Audience {
 	return chatAudienceOnly
 }
 
-// addOwnSigns names them with a pass, which doesn't rest on them. Beside a breach, they are part of the harm.
+// addOwnSigns names them and the callers with a pass, which doesn't rest on them. Beside a breach, they are part of the harm.
 func addOwnSigns(m *actions.Message, e messageContext) {
 	if w := e.watchAfter; w != nil && e.Kind == watcher.EntryWatchClosed && e.Outcome == watcher.OutcomePassed {
-		addChatLines(m, ownsigns.Summarize(w.OwnSigns))
+		addChatLines(m, ownsigns.Summarize(w.OwnSigns), callers.Describe(w.Callers))
 	}
 }

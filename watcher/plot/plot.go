@@ -35,7 +35,7 @@ type Plot struct {
 }
 
 var titlesByKind = map[string]string{
-	"adoption": "Adoption", "blackbox": "Failing probes", "check": "Check", "crash": "Restarts", "error-rate": "Failed requests", "feedback": "Feedback", "latency": "Slow requests",
+	"adoption": "Adoption", "blackbox": "Failing probes", "callers": "Callers that are worse", "check": "Check", "crash": "Restarts", "error-rate": "Failed requests", "feedback": "Feedback", "latency": "Slow requests",
 	"query": "Query", "saturation": "Capacity used", "security-scan": "Security findings", "traffic": "Share of traffic", "up": "Instances up",
 	rules.KindInstances: "Instances up", rules.KindPods: "Pods ready", rules.KindWork: "Requests", rules.KindResources: "CPU and memory, of the allowed", rules.KindAlerts: "New alerts",
 }

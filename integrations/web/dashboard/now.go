@@ -102,7 +102,7 @@ func listOpenWatchesMostUrgentFirst(lanes []watcher.LaneView, r pageRequest) (qu
 
 // isUntroubled reports whether one line says all about an open watch. A stage may wait to be promoted.
 func (w *shownWatch) isUntroubled() bool {
-	return compareWorstFirst(w.State, stateRollingOut) >= 0 && w.ElsewhereText == "" && w.OwnSignsText == "" && w.RolloutFailureText == "" && w.Stage == nil
+	return compareWorstFirst(w.State, stateRollingOut) >= 0 && w.ElsewhereText == "" && w.OwnSignsText == "" && w.CallersText == "" && w.RolloutFailureText == "" && w.Stage == nil
 }
 
 func countQuestions(lanes []watcher.LaneView) (count int) {

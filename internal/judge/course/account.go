@@ -82,7 +82,7 @@ type Course struct {
 	FirstStart time.Duration
 	// Latest is its last minute, Earlier the few before that, and First its first third. They are by FadingBy, whose usual mean is FadesTo.
 	Latest, Earlier, First picture.Level
-	// Middle and Last are its other thirds, and Opening is the version's first two minutes.
+	// Opening is the version's first two minutes, or its first half. Middle and Last are the later thirds of all its time.
 	Middle, Last, Opening picture.Level
 	FadingBy              picture.Measure
 	FadesTo               float64

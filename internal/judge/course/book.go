@@ -127,3 +127,6 @@ func (b *Book) joinShortest(among int) {
 	b.periods[shortest].join(b.periods[shortest+1])
 	b.periods = slices.Delete(b.periods, shortest+1, shortest+2)
 }
+
+// FirstStartAt is that of its Rollout.
+func (b *Book) FirstStartAt() time.Time { return b.fleet.Rollout.FirstStartAt }

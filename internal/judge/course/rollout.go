@@ -19,6 +19,8 @@ const (
 // Rollout says which instances can have a version if no label tells: those that have started since it began.
 type Rollout struct {
 	From time.Time
+	// FirstStartAt is zero unless an instance started between From and the event.
+	FirstStartAt time.Time
 	// ofPrevious names the instances of a deployment just before. Their first requests may come later.
 	ofPrevious []string
 }
@@ -45,6 +47,7 @@ func (r *Rollout) Learn(past *picture.Past) {
 		r.From = next.Add(-time.Nanosecond)
 	}
 	if past.Previous == nil {
+		r.FirstStartAt = next
 		return
 	}
 	if past.Previous.At.After(r.From) {

@@ -180,10 +180,11 @@ func (v *view) addFading(c *Course) {
 		c.FadingBy, c.FadesTo = picture.MeanDuration, usual.Mean()
 	}
 	c.Latest, c.Earlier = by(latest.sum(of)), by(earlier.sum(of))
-	first, last := since.first(since.span()/3), since.last(since.span()/3)
-	c.First, c.Last = by(first.sum(of)), by(last.sum(of))
-	c.Middle = by(since[len(first):max(len(first), len(since)-len(last))].sum(of))
-	c.Opening = by(v.periods.served(of).first(nowMinutes * v.minute).sum(of))
+	c.First = by(since.first(since.span() / 3).sum(of))
+	life := v.periods.served(of)
+	last := life.last(life.span() / 3)
+	c.Opening = by(life.first(min(nowMinutes*v.minute, life.span()/2)).sum(of))
+	c.Middle, c.Last = by(life[:len(life)-len(last)].last(life.span()/3).sum(of)), by(last.sum(of))
 }
 
 // describeStart takes it for a start if a proxy has reached no backend since the deployment.

@@ -114,3 +114,9 @@ func (s Series) measureEnd(e episode) (l picture.Level, blur time.Duration) {
 	}
 	return sum.Level, time.Duration(min(float64(nowMinutes*s.Minute), (MinBadEvents+1)*float64(sum.Span)/events))
 }
+
+// Ends returns the last minutes, and the mean of the first ones.
+func (t *Track) Ends() (now picture.Level, usual float64) {
+	first := t.points[:min(len(t.points), 2*searchMinutes*StepsPerMinute)]
+	return t.points.last(nowMinutes * StepsPerMinute * t.Step).Sum().Level, first.Sum().Mean()
+}

@@ -90,6 +90,8 @@ func (c *Case) describeHarm() string {
 		return "Requests will fail once the instances run out of memory or handles."
 	case c.Measure == picture.Cost:
 		return "None unless the CPU runs short. The plan limits what a request may cost."
+	case c.Loss.IsOfCallers:
+		return "The users of its callers are affected."
 	case c.Loss.IsSeenByProbe && c.Now.Sum > 0:
 		return fmt.Sprintf("About %s successful responses are lost, and a probe from outside fails too.", formatCount(c.Now.Sum))
 	case c.Loss.IsSeenByProbe:

@@ -33,6 +33,8 @@ type Loss struct {
 	IsOfUsers bool
 	// IsSeenByProbe says that a probe from outside fails.
 	IsSeenByProbe bool
+	// IsOfCallers says that the trouble is that of services which call this one.
+	IsOfCallers bool
 }
 
 // Restarts is about a claim of Crashes.

@@ -175,3 +175,17 @@ func (n Neighbor) describe() string {
 	}
 	return ": " + describeLevel(n.Measure, picture.OwnCounter{}, n.Edge, n.Level)
 }
+
+// DescribeRise returns a clause, such as "30% of requests fail (90 of 300), usually 0.2%".
+func (n Neighbor) DescribeRise() string {
+	return describeLevel(n.Measure, picture.OwnCounter{}, n.Edge, n.Level) + ", usually " + formatMean(n.Measure, n.Usual)
+}
+
+// CausesElsewhere has sentences about those that fit a claim. Each may be empty.
+type CausesElsewhere struct{ Dependency, Deployment, Outage string }
+
+// FindCausesElsewhere asks only the guards about other services. It is for trouble that no rule of its own service has claimed.
+func (c *Case) FindCausesElsewhere() CausesElsewhere {
+	reasonOf := func(l *Limit) string { return cmp.Or(l, &Limit{}).Reason }
+	return CausesElsewhere{reasonOf(dependencySuffers(c)), reasonOf(deployedAtOnset(c)), reasonOf(othersSuffer(c))}
+}

@@ -37,44 +37,6 @@ func stillStarting(c *Case) *Limit {
 	return limit(Ask, "It isn't up yet, and its rollout is still open. It has %s to start.", formatDuration(wait)).until(since.Add(wait))
 }
 
-// fading waits for a start that gets better by itself, such as one with cold caches.
-func fading(c *Case) *Limit {
-	k := &c.Course
-	by, usual := k.FadingBy, k.FadesTo
-	goesOn := k.EndedAt.IsZero() && k.Latest.Count > 0
-	if !goesOn || !c.CameWithVersion() {
-		return nil
-	}
-	mostLeft, wait, reach := fadingPart, c.Release.Wait, Ask
-	switch {
-	case c.Measure != picture.Errors:
-	case k.Latest.Mean() >= GraveShare:
-		mostLeft, wait = graveFadingPart, min(wait, c.minutes(graveWaitMinutes))
-	case c.Release.Pace == pace.Quick:
-		reach = Watch
-	}
-	falls := func(from, to picture.Level) bool {
-		return from.Mean() > usual && to.Mean()-usual <= mostLeft*(from.Mean()-usual)
-	}
-	hasFaded := k.Latest.Mean()-usual <= slightPart*(k.First.Mean()-usual)
-	from, to := k.Earlier, k.Latest
-	if by == picture.Errors && !falls(from, to) {
-		switch {
-		case hasFaded && to.Sum < course.MinBadEvents: // so few can't show whether they still fall
-			from = k.First
-		case to.Sum < fewFailures:
-			from, to = k.Middle, k.Last
-		}
-	}
-	if !falls(from, to) || !fellClearly(by, k.First, to) {
-		return nil
-	}
-	if hasFaded {
-		wait *= 2
-	}
-	return limit(reach, "It is fading, like a cold start: from %s to %s.", formatMean(by, from.Mean()), formatMean(by, to.Mean())).until(c.Since.Add(wait))
-}
-
 // repeatedStart expects the next stage of a rollout to start as cold as its canary did.
 func repeatedStart(c *Case) *Limit {
 	r, first := c.Release, c.Course.FirstStart

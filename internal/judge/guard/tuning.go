@@ -65,8 +65,6 @@ const (
 	returnsOfPattern = 2
 	// slightPart of some trouble is next to none of it.
 	slightPart = 0.1
-	// fewFailures in a minute can't show whether they still fall.
-	fewFailures = 20
 	// Fading trouble keeps at most this part of itself over about two minutes, and grave trouble less.
 	fadingPart, graveFadingPart = 0.85, 0.6
 )

@@ -106,25 +106,31 @@ func (e *evidence) learnCertificates(_ time.Time, got []rules.QueryResult) {
 	}
 }
 
-// DescribeProbes has a clause for each probe of the last minutes, by what it could prove about a deployment now.
-func (e *evidence) DescribeProbes() (sure, weak []string) {
+// DescribeProbes has a clause for each probe of the last minutes, on what it could prove about a deployment now.
+func (e *evidence) DescribeProbes() (useful, useless []string) {
 	for _, p := range e.sorted {
-		name := "the probe of " + p.target
-		switch {
+		switch name := "the probe of " + p.target; {
 		case !e.isCurrent(p):
 		case p.hasAlwaysFailed():
-			weak = append(weak, name+" always fails, so it says nothing about a version")
-		case p.failure != nil:
-			weak = append(weak, name+" fails now")
-		case p.pause > likeOnset:
-			weak = append(weak, name+" runs less than every 2m, so it can only lead to a question")
-		case !p.isSteady():
-			weak = append(weak, name+" hasn't been steadily well, so it can only lead to a question")
-		case e.others.wellAt.IsZero():
-			weak = append(weak, name+" is well, but it can only lead to a question, because no other service has a probe that is")
+			useless = append(useless, name+" always fails, so it says nothing about a version")
 		default:
-			sure = append(sure, name+" is steadily well")
+			useful = append(useful, name+" "+e.describeWorth(p))
 		}
 	}
-	return sure, weak
+	return useful, useless
+}
+
+func (e *evidence) describeWorth(p *probe) string {
+	const onlyAsks = ", so it can only lead to a question"
+	switch {
+	case p.failure != nil:
+		return "fails now"
+	case p.pause > likeOnset:
+		return "runs less than every 2m" + onlyAsks
+	case !p.isSteady():
+		return "hasn't been steadily well lately" + onlyAsks
+	case e.others.wellAt.IsZero():
+		return "is the only one that is well" + onlyAsks
+	}
+	return "is steadily well"
 }

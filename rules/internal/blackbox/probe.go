@@ -177,5 +177,8 @@ func nameTarget(labels map[string]string) string {
 	if login, address, hasLogin := strings.Cut(rest, "@"); hasLogin && !strings.Contains(login, "/") {
 		name = scheme + "://" + address
 	}
+	if module := labels["module"]; module != "" { // it says what is asked there
+		return fmt.Sprintf("%.100q (module %.40q)", name, module)
+	}
 	return fmt.Sprintf("%.100q", name)
 }

@@ -1,6 +1,6 @@
 // Package cause gathers the facts around a breach from Prometheus and other lanes. It excuses nothing: the guards weigh them.
 //
-// Start reading at its stages, Finder.CountInstances and Finder.Attribute.
+// Start reading at its stages, Finder.CountInstances, Finder.Attribute and Finder.LookAtCallers.
 package cause
 
 import (
@@ -24,6 +24,7 @@ type Config struct {
 	Lanes              *lanes.Table
 	Queries            query.Runner
 	Rounds             *rounds.Pipeline
+	Apply              lanes.ApplyFunc
 	PlansInEnvironment func(environment string) []rules.Plan
 }
 
@@ -37,6 +38,11 @@ type Finder struct {
 	inquiries    lanes.Slots[[]inquiry] // by rule
 
 	samples, dependencies map[topic]*reading
+
+	callerSearches lanes.Slots[*callerSearch]
+	callerSlot     chan struct{}
+	directories    map[string]datedDirectory // by environment
+	toldCallers    []toldCaller
 }
 
 // New returns a finder that has nothing under way.
@@ -44,6 +50,7 @@ func New(c Config) *Finder {
 	return &Finder{
 		Config: c, dueInstances: map[evaluate.Batch]*query.Request{}, limiters: map[string]*rate.Limiter{},
 		surveys: map[string]*survey{}, samples: map[topic]*reading{}, dependencies: map[topic]*reading{},
+		callerSlot: make(chan struct{}, 1), directories: map[string]datedDirectory{},
 	}
 }
 
@@ -51,6 +58,7 @@ func New(c Config) *Finder {
 func (f *Finder) DropOldFacts(now time.Time) {
 	lifetime := tasks.TickInterval * time.Duration(1+f.Lanes.Len()/1000)
 	maps.DeleteFunc(f.surveys, func(_ string, s *survey) bool { return now.Sub(s.takenAt).Abs() >= lifetime })
+	maps.DeleteFunc(f.directories, func(_ string, d datedDirectory) bool { return now.Sub(d.takenAt).Abs() >= directoryLifetime })
 	isOld := func(s schedule, at time.Time) bool { return now.Sub(at.Add(s.delay)).Abs() > keptIntervals*s.interval }
 	f.instants = slices.DeleteFunc(f.instants, func(in *instant) bool { return isOld(in.schedule, in.at) })
 	for _, readings := range []map[topic]*reading{f.samples, f.dependencies} {

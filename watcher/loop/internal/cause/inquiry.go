@@ -112,14 +112,18 @@ func (f *Finder) findInstant(b *breach) *instant {
 	if i := slices.IndexFunc(f.instants, func(in *instant) bool { return in.schedule == s && in.at.Equal(b.At) }); i >= 0 {
 		return f.instants[i]
 	}
-	own := f.PlansInEnvironment(s.environment)
-	watchedElsewhere, unwatchedElsewhere := f.Lanes.ForeignPlans(s.environment, own)
 	in := &instant{
-		schedule: s, at: b.At, directory: newDirectory(s.environment, own, watchedElsewhere, unwatchedElsewhere),
+		schedule: s, at: b.At, directory: f.listPlans(s.environment),
 		otherWatches: f.newOtherWatchesWait(b.lane, b.rule, b.At.Add(s.delay)),
 	}
 	f.instants = append(f.instants, in)
 	return in
+}
+
+func (f *Finder) listPlans(environment string) *directory {
+	own := f.PlansInEnvironment(environment)
+	watchedElsewhere, unwatchedElsewhere := f.Lanes.ForeignPlans(environment, own)
+	return newDirectory(environment, own, watchedElsewhere, unwatchedElsewhere)
 }
 
 // findReadings returns those of the breach's dependencies, and of other services by its own symptom.

@@ -111,6 +111,7 @@ func (h *State) follow() {
 	h.Evaluator.FollowRollout(rollout)
 	h.Evaluator.FollowAcceptances(accepted)
 	h.Evaluator.FollowReports(h.judged.Reports())
+	h.Evaluator.FollowCallers(h.judged.Callers)
 }
 
 // HasBegun reports whether the first evaluation of the open watch is due.

@@ -3,7 +3,7 @@ package livecheck
 import "github.com/bakewatch/bakewatch/internal/judge"
 
 type probesPast interface {
-	DescribeProbes() (sure, weak []string)
+	DescribeProbes() (useful, useless []string)
 }
 
 // checkBlackbox says what each probe could prove.
@@ -12,15 +12,15 @@ func (c *ruleCheck) checkBlackbox() {
 	if !hasStarted || c.err != nil {
 		return
 	}
-	sure, weak := past.DescribeProbes()
-	if len(sure)+len(weak) == 0 {
+	useful, useless := past.DescribeProbes()
+	if len(useful)+len(useless) == 0 {
 		c.report(newFinding(LevelError, "query", "probes", "it selects no probe that ran in the last minutes, so no version can pass").
 			withHint("compare its labels with those of probe_success in Prometheus"))
 	}
-	for _, text := range weak {
+	for _, text := range useless {
 		c.report(newFinding(LevelWarning, "sensitivity", "probes", "%s", text))
 	}
-	for _, text := range sure {
+	for _, text := range useful {
 		c.report(newFinding(LevelNote, "sensitivity", "probes", "%s", text))
 	}
 }

@@ -7,6 +7,7 @@ import (
 
 	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/advise/probe"
 	"github.com/bakewatch/bakewatch/internal/judge"
+	"github.com/bakewatch/bakewatch/internal/judge/callers"
 	"github.com/bakewatch/bakewatch/rules"
 )
 
@@ -25,7 +26,7 @@ func (c *ruleCheck) readPast() *judge.Rule {
 }
 
 func (c *ruleCheck) checkSideRule() {
-	if c.spec.Origin != "" {
+	if c.spec.Origin != "" || c.spec.Kind == callers.Kind {
 		return // it is quiet without its metrics
 	}
 	trial := c.readPast()

@@ -1,0 +1,42 @@
+package configs
+
+import (
+	"slices"
+
+	"github.com/bakewatch/bakewatch/configs/internal/strict"
+	"github.com/bakewatch/bakewatch/internal/judge/callers"
+	"github.com/bakewatch/bakewatch/rules"
+)
+
+// callersMode says what follows if a caller gets worse with a release; empty: chat is told.
+type callersMode string
+
+const callersOff, callersNotify, callersAsk callersMode = "off", "notify", "ask"
+
+// ValidValues lists them as they are written in a plan.
+func (callersMode) ValidValues() []string {
+	return []string{string(callersOff), string(callersNotify), string(callersAsk)}
+}
+
+func isCallersRule(t strict.Table) bool { return t.StringOrEmpty("kind") == callers.Kind }
+
+// addCallersRule adds the rule that callers = "ask" stands for. It leaves the plan its other rules.
+func (l *planLoader) addCallersRule() {
+	kind, exists := findKind(l.componentCatalog.RuleKinds, callers.Kind)
+	if !exists || l.decodedPlanFile.Callers != callersAsk || slices.ContainsFunc(l.rootTable.TableArray("rule"), isCallersRule) {
+		return
+	}
+	t := l.newRuleTable(map[string]any{"kind": kind.Name}, "callers")
+	l.loadRuleIntoPlan(l.daemonConfig.applyOverrides(t, kind.Name), kind, kind.Name, "")
+}
+
+// resolveCallers keeps a plan quiet that is to say nothing, unless it has the rule.
+func (l *planLoader) resolveCallers() {
+	f := l.decodedPlanFile
+	hasRule := slices.ContainsFunc(l.resolvedPlan.Rules, func(s rules.RuleSpec) bool { return s.Kind == callers.Kind })
+	if hasRule && f.Callers == callersOff {
+		l.rootTable.AddError("callers", `callers is "off", so the rule of kind callers can find nothing`, "remove one of them")
+	}
+	isHeldBack := l.newRulesLimit() == rules.ModeShadow && f.Callers == ""
+	l.resolvedPlan.IgnoresCallers = !hasRule && (f.Callers == callersOff || isHeldBack)
+}

@@ -1,0 +1,30 @@
+package callerrule
+
+import (
+	"testing"
+	"time"
+
+	"github.com/bakewatch/bakewatch/internal/judge/callers"
+	"github.com/bakewatch/bakewatch/rules"
+)
+
+func TestOnlyTroubleThatGoesOnAndIsNoOutageAsks(t *testing.T) {
+	at := time.Date(2026, 1, 12, 12, 0, 0, 0, time.UTC)
+	for name, c := range map[string]struct {
+		noted []callers.Finding
+		want  rules.Verdict
+	}{
+		"none":       {nil, rules.VerdictHealthy},
+		"it goes on": {[]callers.Finding{{Caller: "web", Since: at}}, rules.VerdictBreached},
+		"it ended":   {[]callers.Finding{{Caller: "web", Since: at, EndedAt: at.Add(time.Minute)}}, rules.VerdictHealthy},
+		"an outage":  {[]callers.Finding{{Caller: "web", Since: at, Outage: "Others fail too."}}, rules.VerdictHealthy},
+	} {
+		e := &evidence{}
+		e.FollowCallers(c.noted)
+		got := e.AddQueryResultsAndEvaluate(at, nil)
+		mayRollBack := got.Verdict == rules.VerdictBreached && got.MaxPower != rules.PowerAsk
+		if got.Verdict != c.want || mayRollBack {
+			t.Errorf("%s: %s, at most %s", name, got.Verdict, got.MaxPower)
+		}
+	}
+}
