@@ -18,6 +18,7 @@ type presetErrors struct {
 	GRPC         string   `toml:"grpc" doc:"Counter of failed gRPC calls whose HTTP status is no error."`
 	Callers      string   `toml:"callers" doc:"Counter of requests that failed in the callers' proxies."`
 	CalleeLabels []string `toml:"callee_labels" doc:"Labels that name the called service. Callers count only for rules that select by one of them."`
+	Retries      string   `toml:"retries" doc:"Counter of attempts that failed and are tried again. Plans get the rule retries, which compares their share with the usual one."`
 
 	ExceptionsPreset string `toml:"exceptions" doc:"Preset whose counter also has the requests that throw. Plans judge it too if the service has it, and init prefers it."`
 }

@@ -7,13 +7,23 @@ import (
 	"github.com/bakewatch/bakewatch/rules"
 )
 
-const exceptionsRuleName = "exceptions"
+const exceptionsRuleName, retriesRuleName = "exceptions", "retries"
 
-// addExceptionsRule repeats the preset's error-rate on a second counter. Adding them up would count other errors twice.
-// It has no max, because a service may always have thrown more than that.
-func (l *planLoader) addExceptionsRule() {
-	other, exists := l.instrumentationPresets[l.ownPreset().Errors.ExceptionsPreset]
-	if !exists || !l.decodedPlanFile.HasImplicitRules || l.rootTable.FileErrorCount() > 0 || l.fileHasRuleEvenIfInvalid(exceptionsRuleName) {
+// addSecondErrorRules judges the failures that the preset's counter of errors misses.
+func (l *planLoader) addSecondErrorRules() {
+	own := l.ownPreset()
+	if other, exists := l.instrumentationPresets[own.Errors.ExceptionsPreset]; exists {
+		l.repeatErrorRule(exceptionsRuleName, other.errorRateKey("errors"), other.errorRateKey("requests"))
+	}
+	if own.Errors.Retries != "" {
+		l.repeatErrorRule(retriesRuleName, own.Errors.Retries, own.errorRateKey("requests"))
+	}
+}
+
+// repeatErrorRule repeats the preset's error-rate on a second counter. Adding them up would count other errors twice, or break a limit.
+// It has no max, because a service may always have had more than that.
+func (l *planLoader) repeatErrorRule(name, errors, requests string) {
+	if !l.decodedPlanFile.HasImplicitRules || l.rootTable.FileErrorCount() > 0 || l.fileHasRuleEvenIfInvalid(name) {
 		return
 	}
 	tables := l.rootTable.TableArray("rule")
@@ -27,11 +37,11 @@ func (l *planLoader) addExceptionsRule() {
 	if !isOn {
 		return
 	}
-	keys := map[string]any{"errors": other.errorRateKey("errors"), "requests": other.errorRateKey("requests"), "mode": min(first.EnforcementMode, l.newRulesLimit()).String()}
+	keys := map[string]any{"errors": errors, "requests": requests, "mode": min(first.EnforcementMode, l.newRulesLimit()).String()}
 	for _, key := range []string{"kind", "severity", "warm_up", "worse_by", "select"} {
 		if value, isSet := tables[i].Values()[key]; isSet {
 			keys[key] = value
 		}
 	}
-	l.addRuleIfItFits(l.daemonConfig.applyOverrides(newScratchRule(keys), exceptionsRuleName, first.Kind), exceptionsRuleName, rules.OriginExceptions)
+	l.addRuleIfItFits(l.daemonConfig.applyOverrides(newScratchRule(keys), name, first.Kind), name, rules.OriginExceptions)
 }

@@ -24,7 +24,7 @@ func TestPlansGetLifeRulesAfterTheirOwn(t *testing.T) {
 		"the name is taken":  {"", enforced + "rule = [{ kind = 'up', name = 'work' }]", "work:enforce: instances:enforce:added default-work:enforce:added resources:enforce:added error-rate:enforce:added"},
 		"alerts in one line": {"", enforced + "implicit_rules = false\nalerts = ['A']", "error-rate:enforce:preset latency:enforce:preset alerts:enforce:"},
 		"no requests":        {"", planHeaderTOML + "rule = [{ kind = 'up' }]", "up:notify:"},
-		"a queue's exporter": {"", planHeaderTOML + "preset = 'celery'", "error-rate:notify:preset latency:notify:preset work:notify:preset"},
+		"a queue's exporter": {"", planHeaderTOML + "preset = 'celery'", "error-rate:notify:preset latency:notify:preset work:notify:preset retries:notify:exceptions"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			var got []string
