@@ -126,7 +126,9 @@ func renderRemarks(service survey.Service) string {
 	} else if c.HasOnlyMean {
 		fmt.Fprintf(&text, "# Only the mean latency is judged: %q has no buckets.\n", cmp.Or(c.Guess.Histogram, c.Preset.HistogramSelector))
 	}
-	if c.HasOnlyProbes {
+	if c.HasOnlyProbes && c.RequestsPerSecond > 0 {
+		text.WriteString("# So far it has answered only scrapes and health checks. To leave them out, list their routes in select.probes.\n")
+	} else if c.HasOnlyProbes {
 		text.WriteString("# So far it has answered only probes, which no rule counts. If they are its work, set select.usual_probes = []\n")
 	}
 	others := listCandidatesLeftOut(service)

@@ -36,23 +36,25 @@ type labelConventions struct {
 
 // shapeConventions is shapes.toml, which explains the fields.
 type shapeConventions struct {
-	Counters          string             `toml:"counters"`
-	Durations         anchoredPattern    `toml:"durations"`
-	HasUnit           anchoredPattern    `toml:"has_unit"`
-	Foreign           anchoredPattern    `toml:"foreign"`
-	ProbesOf          string             `toml:"probes_of"`
-	RouteLabels       []string           `toml:"route_labels"`
-	OtherRouteLabels  []string           `toml:"other_route_labels"`
-	Exporter          anchoredPattern    `toml:"exporter"`
-	ProgramUp         anchoredPattern    `toml:"program_up"`
-	MonitoringJobs    anchoredPattern    `toml:"monitoring_jobs"`
-	MonitoringMetrics anchoredPattern    `toml:"monitoring_metrics"`
-	Words             wordConventions    `toml:"words"`
-	Statuses          []statusConvention `toml:"status"`
+	Counters          string                     `toml:"counters"`
+	Durations         anchoredPattern            `toml:"durations"`
+	HasUnit           anchoredPattern            `toml:"has_unit"`
+	Foreign           anchoredPattern            `toml:"foreign"`
+	ProbesOf          string                     `toml:"probes_of"`
+	RouteLabels       []string                   `toml:"route_labels"`
+	OtherRouteLabels  []string                   `toml:"other_route_labels"`
+	ProbePaths        anchoredPattern            `toml:"probe_paths"`
+	ProbeNames        map[string]anchoredPattern `toml:"probe_names"`
+	Exporter          anchoredPattern            `toml:"exporter"`
+	ProgramUp         anchoredPattern            `toml:"program_up"`
+	MonitoringJobs    anchoredPattern            `toml:"monitoring_jobs"`
+	MonitoringMetrics anchoredPattern            `toml:"monitoring_metrics"`
+	Words             wordConventions            `toml:"words"`
+	Statuses          []statusConvention         `toml:"status"`
 }
 
 type wordConventions struct {
-	Requests, Work, Failures, Successes, Fillers, Outgoing, Serving, Internals anchoredPattern
+	Requests, Work, Failures, Successes, Fillers, Outgoing, Serving, Internals, Admin anchoredPattern
 
 	NoWork        anchoredPattern `toml:"no_work"`
 	OtherVersions anchoredPattern `toml:"other_versions"`

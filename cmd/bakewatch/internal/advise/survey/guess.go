@@ -9,8 +9,14 @@ import (
 	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/advise/probe"
 )
 
-// minBusyRate is in events a second. Fewer may be a timer's, and would leave versions unjudged.
-const minBusyRate = 0.1
+const (
+	// minBusyRate is in events a second. Fewer may be a timer's, and would leave versions unjudged.
+	minBusyRate = 0.1
+	// maxProbeRate is a little more than what two scrapers and three health checks ask of an instance in a second.
+	maxProbeRate = 0.5
+	// farBusier is a factor that two counters of the same requests don't differ by.
+	farBusier = 10
+)
 
 // Guess is what was recognized by its shape. Any part may be empty.
 type Guess struct {
@@ -73,8 +79,27 @@ func (v *inventory) rankCounters() (options []option) {
 			options = append(options, o)
 		}
 	}
+	v.demoteProbes(options)
 	rankOptions(options)
 	return options
+}
+
+// demoteProbes is for counters without routes. One that probes alone could explain gives way to far busier work.
+func (v *inventory) demoteProbes(options []option) {
+	var busiest float64
+	for _, o := range options {
+		w := wordsAfter(v.service, o.name)
+		hasResults := o.errors != "" && w.namesWork()
+		if hasResults && !w.has(shapes.Words.Admin) {
+			busiest = max(busiest, v.counters[o.name].growth())
+		}
+	}
+	for i, o := range options {
+		c := v.counters[o.name]
+		mayBeProbes := !v.exceedsProbes(c) && busiest > farBusier*c.growth()
+		isAdmin := wordsAfter(v.service, o.name).has(shapes.Words.Admin)
+		options[i].merits = append(toMerits(!isAdmin, !mayBeProbes), o.merits...)
+	}
 }
 
 // rateCounter takes a counter with both a status and a name for work, however quiet. With less, it must be busy.
@@ -89,6 +114,9 @@ func (v *inventory) rateCounter(name string, failuresBySubject map[string]string
 	if !isCounter || c.total == 0 || !v.isOwnWork(name, status.Protocol) {
 		return option{}, false
 	}
+	if wordsAfter(v.service, name).has(shapes.Words.Admin) && !v.exceedsProbes(c) {
+		return option{}, false
+	}
 	isSure := status.Protocol || hasErrors && w.namesWork()
 	isPossible := hasErrors || hasDurations || w.namesWork()
 	countsAll := !Guess{Requests: name, Errors: errors}.RequestsExcludeErrors()
@@ -99,6 +127,11 @@ func (v *inventory) rateCounter(name string, failuresBySubject map[string]string
 
 // isBusy gives instances in their first minute the benefit of the doubt.
 func (v *inventory) isBusy(c *counter) bool { return c.growth() > minBusyRate*v.span.Seconds() }
+
+// exceedsProbes gives the same benefit.
+func (v *inventory) exceedsProbes(c *counter) bool {
+	return c.growth() > maxProbeRate*float64(v.instances)*v.span.Seconds()
+}
 
 // countsEvents is false for a counter of seconds.
 func countsEvents(name string) bool {
@@ -130,7 +163,7 @@ func (v *inventory) guessHistogram(requests string) string {
 		name := strings.TrimSuffix(listed, "_sum")
 		w, count := splitWords(name), v.counters[name+"_count"] // a native histogram has none
 		isSame := w.subject() == counted.subject()
-		isOtherWork := count != nil && v.isBusy(count) && w.namesWork() && v.isOwnWork(name, false)
+		isOtherWork := count != nil && v.isBusy(count) && w.namesWork() && v.isOwnWork(name, false) && !wordsAfter(v.service, name).has(shapes.Words.Admin)
 		if shapes.Durations.MatchString(name) && (isSame && !w.has(shapes.Words.Failures) || isOtherWork) {
 			merits := toMerits(name+"_count" == requests, count != nil, isSame, w.has(shapes.Words.Requests))
 			options = append(options, option{name: name, merits: append(merits, float64(w.countShared(counted)))})

@@ -12,6 +12,11 @@ import (
 // HasPreset is false if all metrics are guessed, or if there are only instances.
 func (c *Candidate) HasPreset() bool { return c.Preset.Name != "" }
 
+func (c *Candidate) requestsMetric() string {
+	requests, _ := probe.ParseSelector(c.Preset.RequestsSelector) // parseInstrumentation has checked it
+	return requests.Metric
+}
+
 // presetFor returns a preset without a name, so that a guess is examined like any instrumentation.
 func (s Survey) presetFor(g Guess) configs.Preset {
 	p := configs.Preset{RequestsSelector: g.Requests, ErrorsSelector: g.Errors, HistogramSelector: g.Histogram}
@@ -57,7 +62,7 @@ func (s Survey) examineGuesses(ctx context.Context, targets []*Candidate) {
 func (s Survey) replaceGuessedProbes(ctx context.Context, targets []*Candidate) {
 	var again []*Candidate
 	for _, c := range filter(targets, func(c *Candidate) bool { return c.HasOnlyProbes && c.err == nil }) {
-		c.inventory.dropRequests()
+		c.inventory.dropProbes(c.Guess.Requests)
 		if c.inventory.guess().Errors != "" {
 			*c = Candidate{Labels: c.Labels, ServiceLabel: c.ServiceLabel, Match: c.Match, serviceName: c.serviceName, inventory: c.inventory}
 			again = append(again, c)

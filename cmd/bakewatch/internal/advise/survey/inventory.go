@@ -29,8 +29,10 @@ var growthSpans = []time.Duration{time.Duration(TrafficWindow), 5 * time.Minute,
 
 // inventory is what a few instances of a service export.
 type inventory struct {
-	service  string
-	counters map[string]*counter
+	service string
+	// instances is how many were read.
+	instances int
+	counters  map[string]*counter
 	// others are the names of durations, and of the metrics that tell what kind of program it is.
 	others map[string]bool
 	// span is the age of the earlier totals; 0: there are none yet.
@@ -39,20 +41,27 @@ type inventory struct {
 
 // counter is a metric whose name says that it counts.
 type counter struct {
-	statuses       []rules.Sample
-	total, earlier float64
+	statuses []rules.Sample
+	total    float64
+	// work and earlierWork are totals without the routes of probes.
+	work, earlierWork float64
 }
 
 func (c *counter) growth() float64 {
-	if c.total < c.earlier { // a restart
-		return c.total
+	if c.work < c.earlierWork { // a restart
+		return c.work
 	}
-	return c.total - c.earlier
+	return c.work - c.earlierWork
 }
 
-// dropRequests is for a service whose HTTP port answers only probes. Its work is in another metric, if in any.
-func (v *inventory) dropRequests() {
-	maps.DeleteFunc(v.counters, func(name string, _ *counter) bool { return wordsAfter(v.service, name).has(shapes.Words.Requests) })
+// dropProbes takes a counter that has only probes. Other counters of requests may have the same ones without their
+// routes, so only those remain that are far busier.
+func (v *inventory) dropProbes(metric string) {
+	probes := v.counters[metric]
+	maps.DeleteFunc(v.counters, func(name string, c *counter) bool {
+		hasUsers := probes != nil && c.work > farBusier*probes.total
+		return !hasUsers && wordsAfter(v.service, name).has(shapes.Words.Requests)
+	})
 }
 
 func (v *inventory) findOthers(pattern anchoredPattern) []string {
@@ -62,7 +71,7 @@ func (v *inventory) findOthers(pattern anchoredPattern) []string {
 // readInventories reads the instances of the candidates' examples. A failed query is the candidate's error.
 func (s Survey) readInventories(ctx context.Context, candidates []*Candidate) {
 	for _, c := range candidates {
-		c.inventory = inventory{service: c.serviceName, counters: map[string]*counter{}, others: map[string]bool{}}
+		c.inventory = inventory{service: c.serviceName, instances: max(1, len(c.examples[0])), counters: map[string]*counter{}, others: map[string]bool{}}
 		c.seriesCount = max(c.seriesCount, usualInventorySeries)
 	}
 	ask := func(candidates []*Candidate, at time.Time, operator string, metrics probe.Selector, by []string, add func(*inventory, string, rules.Sample)) {
@@ -81,11 +90,12 @@ func (s Survey) readInventories(ctx context.Context, candidates []*Candidate) {
 	others := strings.Join([]string{"(" + shapes.Durations.text + ")(_sum)?", shapes.Exporter.text, shapes.ProgramUp.text, shapes.MonitoringMetrics.text}, "|")
 	ask(candidates, s.Now, "count", probe.MetricsLike(others, ""), nil, (*inventory).addOther)
 	ask(candidates, s.Now, "sum", counters, statusLabels(guessedStatuses), (*inventory).addStatus)
+	ask(filter(candidates, func(c *Candidate) bool { return len(c.inventory.counters) > 0 }), s.Now, "sum", withoutProbes(counters), nil, (*inventory).addWork)
 	for _, span := range growthSpans {
 		young := filter(candidates, func(c *Candidate) bool { return c.inventory.span == 0 && len(c.inventory.counters) > 0 })
-		ask(young, s.Now.Add(-span), "sum", counters, nil, func(v *inventory, name string, row rules.Sample) {
+		ask(young, s.Now.Add(-span), "sum", withoutProbes(counters), nil, func(v *inventory, name string, row rules.Sample) {
 			if c := v.counters[name]; c != nil {
-				c.earlier, v.span = row.Value, span
+				c.earlierWork, v.span = row.Value, span
 			}
 		})
 	}
@@ -94,6 +104,7 @@ func (s Survey) readInventories(ctx context.Context, candidates []*Candidate) {
 		count := probe.Selector{Metric: histogram + "_count"} // the sampler finds it in the histogram, but only by its full name
 		ask(byNative[histogram], s.Now, "sum", count, statusLabels(guessedStatuses), func(v *inventory, _ string, row rules.Sample) {
 			v.addStatus(count.Metric, row)
+			v.addWork(count.Metric, row)
 			v.addOther(histogram+"_sum", row)
 		})
 	}
@@ -114,6 +125,12 @@ func groupByNativeHistogram(candidates []*Candidate) map[string][]*Candidate {
 }
 
 func (v *inventory) addOther(name string, _ rules.Sample) { v.others[name] = true }
+
+func (v *inventory) addWork(name string, row rules.Sample) {
+	if c := v.counters[name]; c != nil {
+		c.work += row.Value
+	}
+}
 
 func (v *inventory) addStatus(name string, row rules.Sample) {
 	if v.counters[name] == nil {

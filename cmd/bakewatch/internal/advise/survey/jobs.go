@@ -44,7 +44,7 @@ func (s Survey) addScrapedServices(ctx context.Context, services map[string]Serv
 	for _, c := range targets {
 		known, isKnown := services[c.serviceName]
 		if known.hasOnlyProbes() {
-			c.inventory.dropRequests()
+			c.inventory.dropProbes(known.Candidates[0].requestsMetric())
 		}
 		if reason := s.explainNoPlan(c, uses.of(c)); reason == "" {
 			planned = append(planned, c)

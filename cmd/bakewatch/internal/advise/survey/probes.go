@@ -3,8 +3,11 @@ package survey
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
+
+	"github.com/prometheus/prometheus/model/labels"
 
 	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/advise/probe"
 	"github.com/bakewatch/bakewatch/rules"
@@ -16,6 +19,17 @@ const (
 	// Together they fit into select.probes.
 	maxLikelyProbes, maxRouteBytes = 5, 80
 )
+
+// withoutProbes leaves out the routes that scrapes and health checks have in any instrumentation.
+func withoutProbes(s probe.Selector) probe.Selector {
+	for _, label := range slices.Concat(shapes.RouteLabels, shapes.OtherRouteLabels) {
+		s = s.With(probe.NewMatcher(labels.MatchNotRegexp, label, shapes.ProbePaths.text))
+	}
+	for _, label := range slices.Sorted(maps.Keys(shapes.ProbeNames)) {
+		s = s.With(probe.NewMatcher(labels.MatchNotRegexp, label, shapes.ProbeNames[label].text))
+	}
+	return s
+}
 
 // routesExpr returns the busiest routes: 1 if requests come like clockwork, -1 if not, and 0 if that is unknown.
 // Users arrive at random, so the variance of their count is at least its mean. No probe comes more than twice a second.
@@ -64,12 +78,12 @@ func chooseLikelyProbes(routes []rules.Sample, routeLabels []string) (found []st
 
 // findUsers tells a service's work from a port for health checks, such as the HTTP server of a queue's consumer.
 func (p presetSurvey) findUsers(ctx context.Context, candidates []*Candidate) {
-	asked := filter(candidates, func(c *Candidate) bool { return c.RequestsPerSecond == 0 && c.hasRoutes })
+	asked := filter(candidates, func(c *Candidate) bool { return c.RequestsPerSecond <= maxProbeRate && c.hasRoutes })
 	for _, c := range asked {
 		c.HasOnlyProbes = true
 	}
 	p.queryEachCandidate(ctx, p.Now, asked, func(b batch) string {
-		return fmt.Sprintf("count by (%s) (%s)", b.groupingWith(), b.narrow(p.usersRequests))
+		return fmt.Sprintf("count by (%s) (%s)", b.groupingWith(), b.narrow(withoutProbes(p.usersRequests)))
 	}, func(c *Candidate, _ []rules.Sample) { c.HasOnlyProbes = false })
 }
 
