@@ -76,3 +76,35 @@ func TestTheCounterOfUsersWinsOverThatOfScrapers(t *testing.T) {
 		},
 	}.run(t)
 }
+
+func TestCountersOfFailuresAreJudgedBesideTheirWork(t *testing.T) {
+	t.Parallel()
+	f := jobCases{
+		"two-kinds": {
+			`
+			kv_commands_total 90
+			kv_commands_rejected_calls_total 0
+			kv_commands_failed_calls_total 0
+			kv_errors_total 0
+			kv_rejected_connections_total 0`,
+			[]string{
+				`errors = "kv_commands_failed_calls_total" [[rule]]`, `errors = "kv_commands_rejected_calls_total" requests_exclude_errors = true`,
+				"!kv_errors_total", "!connections",
+			},
+		},
+		"says-less":  {"mail_messages_total 90\nmail_errors_total 0", []string{`errors = "mail_errors_total"`}},
+		"two-words":  {"mail_jobs_total 90\nmail_jobs_timed_out_total 0", []string{`errors = "mail_jobs_timed_out_total"`}},
+		"other-work": {"mail_requests_total 90\nmail_jobs_failed_total 0\nmail_config_errors_total 0", []string{"Errors aren't judged"}},
+		"no-failure": {"mail_jobs_total 90\nmail_jobs_without_errors_total 90", []string{"Errors aren't judged"}},
+		"by-class": {
+			`
+			s3_requests_total 90
+			s3_requests_errors_total 9
+			s3_requests_4xx_errors_total 9
+			s3_requests_5xx_errors_total 0`,
+			[]string{`errors = "s3_requests_5xx_errors_total"`, "!s3_requests_errors_total", "!4xx"},
+		},
+		"any-text": {`mail_jobs_total{exception="none"} 90`, []string{`errors = 'mail_jobs_total{exception!~"(?i)|none|`}},
+	}.run(t)
+	f.checkLive()
+}

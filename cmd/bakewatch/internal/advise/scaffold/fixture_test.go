@@ -74,6 +74,17 @@ func (f *initFixture) readFile(name string) string {
 	return string(text)
 }
 
+// uncommentAfter does what a comment with this text asks for: it uncomments the rest of its paragraph.
+func (f *initFixture) uncommentAfter(name, text string) {
+	f.t.Helper()
+	before, after, isFound := strings.Cut(f.readFile(name), text)
+	if !isFound {
+		f.t.Fatalf("no %q in:\n%s", text, before)
+	}
+	paragraph, rest, _ := strings.Cut(after, "\n\n")
+	f.writeFile(name, before+text+strings.ReplaceAll(paragraph, "\n# ", "\n")+"\n\n"+rest)
+}
+
 func (f *initFixture) parseSeries(text string) labels.Labels {
 	f.t.Helper()
 	series, err := parser.NewParser(parser.Options{}).ParseMetric(text)

@@ -14,10 +14,12 @@ func renderGuessedRules(c *survey.Candidate) (text string) {
 	requests := setting{"requests", quoteTOML(g.Requests), describeTraffic(c)}
 	switch {
 	case c.HasPreset():
-	case g.RequestsExcludeErrors():
-		text += renderRule(errorRateKind, requests, setting{key: "errors", value: quoteTOML(g.Errors)}, setting{"requests_exclude_errors", "true", "the two are added up"})
 	case g.Errors != "":
-		text += renderRule(errorRateKind, requests, setting{key: "errors", value: quoteTOML(g.Errors)})
+		text += renderErrorRate(g, requests)
+		for i, errors := range g.MoreErrors {
+			name := setting{key: "name", value: quoteTOML(fmt.Sprintf("%s-%d", errorRateKind, i+2))}
+			text += renderErrorRate(survey.Guess{Requests: g.Requests, Errors: errors}, name, setting{key: requests.key, value: requests.value})
+		}
 	case g.Requests != "":
 		text += renderRule(rules.KindWork, requests)
 	default:
@@ -34,6 +36,14 @@ func renderGuessedRules(c *survey.Candidate) (text string) {
 		text += renderRule(rules.KindInstances, setting{key: "name", value: quoteTOML("program")}, setting{"targets", quoteTOML(g.ProgramUp), "up is only its exporter's"})
 	}
 	return text
+}
+
+func renderErrorRate(g survey.Guess, first ...setting) string {
+	settings := slices.Concat(first, []setting{{key: "errors", value: quoteTOML(g.Errors)}})
+	if g.RequestsExcludeErrors() {
+		settings = append(settings, setting{"requests_exclude_errors", "true", "the two are added up"})
+	}
+	return renderRule(errorRateKind, settings...)
 }
 
 // remarkOnGuess returns comments on what the team should confirm, and on what the plan can't see.

@@ -17,7 +17,7 @@ func TestNewPlans(t *testing.T) {
 			http_server_request_duration_seconds_count{job="shop",instance="a",http_response_status_code="200",team="web"}
 			http_server_request_duration_seconds_bucket{job="shop",instance="a",le="+Inf"}
 			target_info{job="shop",instance="a",service_version="2"}`,
-			[]string{`owner = "web"`, `preset = "otel-http"`, "!select.", "![[rule]]", "!interval", "!\nmode", "Only version 2 was seen"},
+			[]string{`owner = "web"`, `preset = "otel-http"`, "!select.", "![[rule]] kind", "!interval", "!\nmode", "Only version 2 was seen"},
 		},
 		"versions of runtimes and libraries are not the service's": {
 			"", `
@@ -28,7 +28,7 @@ func TestNewPlans(t *testing.T) {
 			python_info{job="shop",instance="a",version="3.12"}
 			jmx_exporter_build_info{job="shop",instance="a",version="1.0"}
 			other_build_info{job="other",instance="a",version="1.0"}`,
-			[]string{"No label tells versions apart", `select.version = ""`, "!select.join", "Latency isn't judged", "![[rule]]"},
+			[]string{"No label tells versions apart", `select.version = ""`, "!select.join", "Latency isn't judged", "![[rule]] kind"},
 		},
 		"the version of an API is not the service's": {
 			"", `
@@ -149,7 +149,7 @@ func TestNewPlans(t *testing.T) {
 			rule.error-rate = { errors = 'calls_total{ok="no"}', requests = 'calls_total' }`, `
 			calls_total{unit="svc-shop",stage="production",ok="yes",build="7"}
 			http_requests_total{job="shop",code="200",version="7"}`,
-			[]string{`preset = "house"`, "!select.", "![[rule]]", "versions in the label build"},
+			[]string{`preset = "house"`, "!select.", "![[rule]] kind", "versions in the label build"},
 		},
 		"a preset with placeholders in its selectors": {
 			`

@@ -42,7 +42,7 @@ func TestEveryPresetIsRecognizedAndGivesVerdicts(t *testing.T) {
 	const limits = "[[rule]]\nkind = %[1]q\nname = 'kept %[1]s'\njudge = 'threshold'\nmax = %[2]q\n[[rule]]\nkind = %[1]q\nname = 'broken %[1]s'\njudge = 'threshold'\nmin_requests = 20\nmax = %[3]q\n"
 	for _, preset := range f.loadDaemonFile().PresetsWithErrorRate(testCatalog) {
 		i := slices.IndexFunc(results, func(r scaffold.Result) bool {
-			return strings.HasPrefix(r.Details[0], preset.Name+",") && !strings.Contains(r.Details[0], " 0.") && !strings.Contains(f.readFile("plans/"+r.Service+".toml"), "[[rule]]")
+			return strings.HasPrefix(r.Details[0], preset.Name+",") && !strings.Contains(r.Details[0], " 0.") && !strings.Contains(f.readFile("plans/"+r.Service+".toml"), "\n[[rule]]")
 		})
 		if i < 0 {
 			t.Errorf("no busy service of fleet.toml fits the preset %s as it is", preset.Name)

@@ -59,7 +59,7 @@ func (f Folder) renderPlan(service survey.Service) string {
 	if task := c.Preset.TaskLabel; namesTypeOfTask(c.ExampleValue(task)) && defaults.SeriesSelection.RouteLabels == nil {
 		settings = append(settings, setting{"select.route_labels", formatList([]string{task}), "without it, a single type of task only tells chat"})
 	}
-	return "# From bakewatch init. It only notifies. For what it does: bakewatch check --explain\n" + formatSettings(settings) + renderRemarks(service) + f.renderRollback() + renderRules(c) + offerScan(service.Scans)
+	return "# From bakewatch init. It only notifies. For what it does: bakewatch check --explain\n" + formatSettings(settings) + renderRemarks(service) + f.renderRollback() + renderRules(c) + offerRefusals(c) + offerScan(service.Scans)
 }
 
 // numberedName is that of a thread or a shard, such as orders-0. After a release, it may stand for other work.

@@ -3,7 +3,6 @@ package scaffold
 import (
 	"fmt"
 	"slices"
-	"strings"
 
 	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/advise/survey"
 	"github.com/bakewatch/bakewatch/rules"
@@ -18,10 +17,7 @@ func offerScan(scans survey.Scans) string {
 		return ""
 	}
 	text := "\n# trivy-operator scans your images. To find new critical and high vulnerabilities, uncomment this rule. Versions must be the image's tags.\n"
-	for line := range strings.Lines(strings.TrimPrefix(renderRule(scanKind, newScanSettings(scans)...), "\n")) {
-		text += "# " + line
-	}
-	return text
+	return text + commentOut(renderRule(scanKind, newScanSettings(scans)...))
 }
 
 func newScanSettings(scans survey.Scans) []setting {

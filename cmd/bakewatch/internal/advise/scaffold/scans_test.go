@@ -1,9 +1,6 @@
 package scaffold_test
 
-import (
-	"strings"
-	"testing"
-)
+import "testing"
 
 func TestScanIsOfferedWhereTheOperatorRuns(t *testing.T) {
 	t.Parallel()
@@ -23,8 +20,7 @@ func TestScanIsOfferedWhereTheOperatorRuns(t *testing.T) {
 	expectText(t, f.readFile("plans/web.toml"), `image_repository="acme/store"`)
 	expectText(t, f.readFile("plans/mail.toml"), "name its repository")
 
-	plan, rule, _ := strings.Cut(f.readFile("plans/shop.toml"), "# [[rule]]")
-	f.writeFile("plans/shop.toml", plan+"[[rule]]"+strings.ReplaceAll(rule, "\n# ", "\n"))
+	f.uncommentAfter("plans/shop.toml", "trivy-operator scans")
 	f.checkLive()
 	expectText(t, formatResults(f.runInit("shop")), "up to date", "!security-scan")
 }

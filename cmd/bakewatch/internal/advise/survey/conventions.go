@@ -54,7 +54,7 @@ type shapeConventions struct {
 }
 
 type wordConventions struct {
-	Requests, Work, Failures, Successes, Fillers, Outgoing, Serving, Internals, Admin anchoredPattern
+	Requests, Work, Failures, Refusals, Successes, Fillers, Outgoing, Serving, Internals, Admin anchoredPattern
 
 	NoWork        anchoredPattern `toml:"no_work"`
 	OtherVersions anchoredPattern `toml:"other_versions"`
@@ -70,6 +70,8 @@ type statusConvention struct {
 	Labels []string
 	Values anchoredPattern
 	Errors string
+	// Successes is instead of Errors: all other values are errors.
+	Successes string
 	// Protocol means that the values are those of answers to requests.
 	Protocol bool
 }
@@ -90,6 +92,7 @@ func (p *anchoredPattern) UnmarshalText(text []byte) (err error) {
 var (
 	conventions = mustParse[labelConventions](conventionsTOML)
 	shapes      = mustParse[shapeConventions](shapesTOML)
+	httpStatus  = conventions.Statuses[0]
 	// guessedStatuses are more than a preset's, because a guess has no power until a person has seen it.
 	guessedStatuses = slices.Concat(filter(conventions.Statuses, func(s statusConvention) bool { return s.Protocol }), shapes.Statuses)
 )

@@ -21,6 +21,8 @@ const (
 // Guess is what was recognized by its shape. Any part may be empty.
 type Guess struct {
 	Requests, Errors, Histogram string
+	// MoreErrors are further counters of failures beside Errors.
+	MoreErrors []string
 	// ProgramUp is an exporter's gauge of whether the program behind it runs.
 	ProgramUp string
 	// OtherRequests also look like the service's work, the best first.
@@ -30,15 +32,17 @@ type Guess struct {
 // HasUnit reports whether the name of the histogram tells its unit.
 func (g Guess) HasUnit() bool { return shapes.HasUnit.MatchString(g.Histogram) }
 
-// RequestsExcludeErrors is true for a counter of completed jobs beside one of failed jobs.
+// RequestsExcludeErrors is true for a counter of completed jobs beside one of failed jobs, and beside one of refusals.
 func (g Guess) RequestsExcludeErrors() bool {
 	isOtherMetric := g.Errors != "" && !strings.HasPrefix(g.Errors, g.Requests+"{")
-	return isOtherMetric && splitWords(g.Requests).has(shapes.Words.Successes)
+	isLeftOut := splitWords(g.Requests).has(shapes.Words.Successes) || countsRefusals(g.Errors)
+	return isOtherMetric && isLeftOut
 }
 
 // option is a metric that a guess may choose.
 type option struct {
 	name, errors string
+	moreErrors   []string
 	merits       []float64
 }
 
@@ -55,7 +59,7 @@ func (v *inventory) guess() (g Guess) {
 	if len(options) == 0 {
 		return g
 	}
-	g.Requests, g.Errors = options[0].name, options[0].errors
+	g.Requests, g.Errors, g.MoreErrors = options[0].name, options[0].errors, options[0].moreErrors
 	g.Histogram = v.guessHistogram(g.Requests)
 	for _, o := range options[1:] {
 		isCountOfDurations := v.countsDurations(o.name) && (o.errors == "" && g.Errors != "" || o.name == g.Histogram+"_count")
@@ -68,14 +72,9 @@ func (v *inventory) guess() (g Guess) {
 
 // rankCounters returns those that may count the service's work.
 func (v *inventory) rankCounters() (options []option) {
-	names, failuresBySubject := slices.Sorted(maps.Keys(v.counters)), map[string]string{}
-	for _, name := range slices.Backward(names) {
-		if w := splitWords(name); w.has(shapes.Words.Failures) && countsEvents(name) {
-			failuresBySubject[w.subject()] = name
-		}
-	}
-	for _, name := range names {
-		if o, fits := v.rateCounter(name, failuresBySubject); fits {
+	failures := v.listFailureCounters()
+	for _, name := range slices.Sorted(maps.Keys(v.counters)) {
+		if o, fits := v.rateCounter(name, failures); fits {
 			options = append(options, o)
 		}
 	}
@@ -103,11 +102,12 @@ func (v *inventory) demoteProbes(options []option) {
 }
 
 // rateCounter takes a counter with both a status and a name for work, however quiet. With less, it must be busy.
-func (v *inventory) rateCounter(name string, failuresBySubject map[string]string) (_ option, fits bool) {
+func (v *inventory) rateCounter(name string, failures failureCounters) (_ option, fits bool) {
 	c, w := v.counters[name], splitWords(name)
 	errors, status := selectErrors(probe.Selector{Metric: name}, c.statuses, guessedStatuses)
-	if errors == "" {
-		errors = failuresBySubject[w.subject()]
+	var moreErrors []string
+	if found := failures.of(name); errors == "" && len(found) > 0 {
+		errors, moreErrors = found[0], found[1:]
 	}
 	hasErrors, hasDurations := errors != "", v.countsDurations(name)
 	isCounter := countsEvents(name) || hasDurations || status.Protocol
@@ -119,10 +119,10 @@ func (v *inventory) rateCounter(name string, failuresBySubject map[string]string
 	}
 	isSure := status.Protocol || hasErrors && w.namesWork()
 	isPossible := hasErrors || hasDurations || w.namesWork()
-	countsAll := !Guess{Requests: name, Errors: errors}.RequestsExcludeErrors()
+	countsAll := !w.has(shapes.Words.Successes)
 	merits := toMerits(c.growth() > 0, status.Protocol, v.isBusy(c), hasErrors, w.has(shapes.Words.Requests), w.namesWork(), !hasDurations, countsAll)
 	size := math.Round(math.Log2(1 + c.growth())) // coarse, so that chance doesn't choose between two that count the same
-	return option{name, errors, append(merits, size)}, isSure || isPossible && v.isBusy(c)
+	return option{name, errors, moreErrors, append(merits, size)}, isSure || isPossible && v.isBusy(c)
 }
 
 // isBusy gives instances in their first minute the benefit of the doubt.

@@ -8,8 +8,12 @@ import (
 // words are the parts of a name, in lower case.
 type words []string
 
+// phrases makes one word of those that mean something else apart.
+var phrases = strings.NewReplacer("timed_out", "timeout", "deadline_exceeded", "timeout", "dead_letter", "deadletter",
+	"_no_errors", "_ok", "_no_error", "_ok", "_without_errors", "_ok", "_without_error", "_ok", "_not_failed", "_ok")
+
 func splitWords(name string) words {
-	return strings.FieldsFunc(strings.ToLower(name), func(r rune) bool { return strings.ContainsRune("_-.", r) })
+	return strings.FieldsFunc(phrases.Replace(strings.ToLower(name)), func(r rune) bool { return strings.ContainsRune("_-.", r) })
 }
 
 // wordsAfter leaves out a prefix that is the service's name. A service may be called "cache" or "client-api".
@@ -35,6 +39,17 @@ func (w words) subject() string {
 		}
 	}
 	return strings.Join(kept, "_")
+}
+
+// stem is the subject without the words for work, so it is the same for all counters of one part of a program.
+func (w words) stem() string {
+	return words(filter(w, func(word string) bool { return !words{word}.namesWork() })).subject()
+}
+
+// coversSubject reports whether the subject has each word of the other's.
+func (w words) coversSubject(other words) bool {
+	wanted := splitWords(other.subject())
+	return wanted.countShared(splitWords(w.subject())) == len(wanted)
 }
 
 func (w words) namesWork() bool { return w.has(shapes.Words.Requests) || w.has(shapes.Words.Work) }

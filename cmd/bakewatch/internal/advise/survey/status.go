@@ -58,11 +58,18 @@ func selectErrors(requests probe.Selector, statuses []rules.Sample, known []stat
 	for _, status := range known {
 		for _, name := range status.Labels {
 			if slices.ContainsFunc(statuses, func(s rules.Sample) bool { return status.Values.MatchString(s.Labels[name]) }) {
-				return formatForPlan(requests.With(probe.NewMatcher(labels.MatchRegexp, name, status.Errors))), status
+				return formatForPlan(requests.With(status.matchErrors(name))), status
 			}
 		}
 	}
 	return "", statusConvention{}
+}
+
+func (s statusConvention) matchErrors(label string) probe.Matcher {
+	if s.Successes != "" {
+		return probe.NewMatcher(labels.MatchNotRegexp, label, s.Successes)
+	}
+	return probe.NewMatcher(labels.MatchRegexp, label, s.Errors)
 }
 
 // formatForPlan puts the metric first, as people do, and writes only ASCII.

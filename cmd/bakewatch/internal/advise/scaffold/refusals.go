@@ -1,0 +1,29 @@
+package scaffold
+
+import (
+	"strings"
+
+	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/advise/survey"
+	"github.com/bakewatch/bakewatch/rules"
+)
+
+// offerRefusals returns comments that follow the plan's rules. Only the team knows if its clients can cause refusals.
+func offerRefusals(c *survey.Candidate) string {
+	rejected, areCounted := c.FindRefusals()
+	if !areCounted {
+		return ""
+	}
+	settings := []setting{{key: "severity", value: quoteTOML(rules.SeverityCritical.String())}}
+	if rejected != "" {
+		settings = append(settings, setting{key: "rejected", value: quoteTOML(rejected)})
+	}
+	const offer = "# If refusals such as 403, 404 or 429 replace successes, you are only asked. To roll back without a question, uncomment:\n"
+	return "\n" + offer + commentOut(renderRule(rules.KindWork, settings...))
+}
+
+func commentOut(lines string) (text string) {
+	for line := range strings.Lines(strings.TrimPrefix(lines, "\n")) {
+		text += "# " + line
+	}
+	return text
+}
