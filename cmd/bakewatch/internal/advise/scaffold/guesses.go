@@ -35,6 +35,9 @@ func renderGuessedRules(c *survey.Candidate) (text string) {
 	if g.ProgramUp != "" {
 		text += renderRule(rules.KindInstances, setting{key: "name", value: quoteTOML("program")}, setting{"targets", quoteTOML(g.ProgramUp), "up is only its exporter's"})
 	}
+	if c.Proxy != "" {
+		text += renderProxyRules(c)
+	}
 	return text
 }
 
@@ -69,10 +72,7 @@ func remarkOnGuess(c *survey.Candidate) (text string) {
 func describeChoices(c *survey.Candidate) (choices []string) {
 	g := c.Guess
 	if others := g.OtherRequests; len(others) > 0 {
-		if more := len(others) - maxOtherCandidatesNamed; more > 0 {
-			others = append(slices.Clone(others[:maxOtherCandidatesNamed]), fmt.Sprintf("%d more", more))
-		}
-		choices = append(choices, fmt.Sprintf("had to choose what counts requests, and chose %s over %s", g.Requests, rules.JoinAnd(others)))
+		choices = append(choices, fmt.Sprintf("had to choose what counts requests, and chose %s over %s", g.Requests, joinFirst(others)))
 	}
 	if c.HasPreset() && g.Histogram != "" {
 		choices = append(choices, "chose "+g.Histogram+" for latency by its shape")
@@ -85,6 +85,8 @@ func summarize(c *survey.Candidate) string {
 	switch versions := describeVersionSource(c); {
 	case c.HasPreset():
 		return c.Preset.Name + ", " + versions + ", " + describeTraffic(c)
+	case c.Proxy != "":
+		return "behind " + c.Proxy + ", " + c.Guess.Requests + " by its shape, " + describeTraffic(c)
 	case c.Guess.Requests != "":
 		return c.Guess.Requests + " by its shape, " + versions + ", " + describeTraffic(c)
 	default:

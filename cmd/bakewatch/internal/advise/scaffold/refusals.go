@@ -18,6 +18,9 @@ func offerRefusals(c *survey.Candidate) string {
 		settings = append(settings, setting{key: "rejected", value: quoteTOML(rejected)})
 	}
 	const offer = "# If refusals such as 403, 404 or 429 replace successes, you are only asked. To roll back without a question, uncomment:\n"
+	if c.Proxy != "" { // its plan ends in that rule
+		return offer + commentOut(formatSettings(settings))
+	}
 	return "\n" + offer + commentOut(renderRule(rules.KindWork, settings...))
 }
 

@@ -31,6 +31,8 @@ func (f Folder) renderPlan(service survey.Service) string {
 	settings = append(settings, setting{"environments", formatList([]string{f.chooseEnvironment(service)}), "where these series come from"})
 	if c.HasPreset() {
 		settings = append(settings, setting{"preset", quoteTOML(c.Preset.Name), describeTraffic(c)}, setting{"merge_rules", "true", "rules that you add keep the preset's"})
+	} else if c.Proxy != "" {
+		settings = append(settings, setting{"implicit_rules", "false", "they would watch the process of " + c.Proxy})
 	} else {
 		settings = append(settings, setting{"merge_rules", "true", "the rules below keep the default ones"})
 	}
@@ -147,7 +149,10 @@ func renderRemarks(service survey.Service) string {
 
 // listCandidatesLeftOut returns other series of the same instrumentation, such as those of other namespaces.
 func listCandidatesLeftOut(service survey.Service) []*survey.Candidate {
-	return slices.DeleteFunc(slices.Clone(service.Candidates[1:]), func(c *survey.Candidate) bool { return c.Preset.Name != service.Candidates[0].Preset.Name })
+	best := service.Candidates[0]
+	return slices.DeleteFunc(slices.Clone(service.Candidates[1:]), func(c *survey.Candidate) bool {
+		return c.Preset.Name != best.Preset.Name || c.Preset.IsShared != best.Preset.IsShared
+	})
 }
 
 // wayBackAdvice is for a service whose metrics don't say which version ran before.

@@ -36,9 +36,18 @@ func (f Folder) reviewPlan(p existingPlan, service survey.Service) Result {
 	}
 	if i := slices.IndexFunc(measured, p.selects); i >= 0 && result.Status != StatusNotCompared {
 		result.Details = append(result.Details, adviseProbes(p.SeriesSelection, measured[i])...)
+		result.Details = append(result.Details, adviseErrors(p, measured[i])...)
 	}
 	result.Details = append(result.Details, adviseScan(p.Plan, service.Scans)...)
 	return result
+}
+
+// adviseErrors proposes no change, because the team may have removed the rule.
+func adviseErrors(p existingPlan, c *survey.Candidate) []string {
+	if p.errorRate.ErrorsSelector != "" || c.Guess.Errors == "" {
+		return nil
+	}
+	return []string{"the plan judges no errors, but " + c.Guess.Errors + " may count them. For a plan that does, move this one away and run init again"}
 }
 
 func (f Folder) isMetricOfAnyPreset(metric string) bool {

@@ -102,7 +102,7 @@ func (f Folder) createPlan(service survey.Service) Result {
 	if best.HasStandInName() {
 		summary += "; put the service's name in the plan"
 	}
-	details := slices.Concat([]string{summary}, describeChoices(best), adviseProbes(f.Daemon.PlanDefaults.SeriesSelection, best))
+	details := slices.Concat([]string{summary}, describeChoices(best), adviseProbes(f.Daemon.PlanDefaults.SeriesSelection, best), adviseApplications(best))
 	if len(service.Scans.Repositories) > 0 {
 		details = append(details, "trivy-operator scans its image: to judge that, uncomment the rule security-scan in the plan")
 	}

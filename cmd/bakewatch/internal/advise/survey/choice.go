@@ -71,8 +71,10 @@ func (i instrumentation) selectsByName(c *Candidate) bool {
 }
 
 // HasStandInName reports whether the name is a proxy's word for the service, which people will replace.
-func (c *Candidate) HasStandInName() bool {
-	return slices.Contains(conventions.StandInLabels, c.ServiceLabel)
+func (c *Candidate) HasStandInName() bool { return isStandInLabel(c.ServiceLabel) }
+
+func isStandInLabel(name string) bool {
+	return slices.Contains(conventions.StandInLabels, strings.TrimPrefix(name, exportedPrefix))
 }
 
 // buildMatch returns the preset's match, changed as far as the candidate needs it.

@@ -49,6 +49,7 @@ type shapeConventions struct {
 	ProgramUp         anchoredPattern            `toml:"program_up"`
 	MonitoringJobs    anchoredPattern            `toml:"monitoring_jobs"`
 	MonitoringMetrics anchoredPattern            `toml:"monitoring_metrics"`
+	Proxies           proxyConventions           `toml:"proxies"`
 	Words             wordConventions            `toml:"words"`
 	Statuses          []statusConvention         `toml:"status"`
 }
@@ -58,6 +59,16 @@ type wordConventions struct {
 
 	NoWork        anchoredPattern `toml:"no_work"`
 	OtherVersions anchoredPattern `toml:"other_versions"`
+}
+
+type proxyConventions struct {
+	Labels            []string
+	Names, Forwarding anchoredPattern
+	Unavailable       string
+
+	OtherNames     anchoredPattern `toml:"other_names"`
+	ProcessMetrics anchoredPattern `toml:"process_metrics"`
+	NoApplication  anchoredPattern `toml:"no_application"`
 }
 
 type joinConvention struct {

@@ -27,16 +27,22 @@ func (s Survey) presetFor(g Guess) configs.Preset {
 	return p
 }
 
-// examineGuesses lets targets with the same metrics share their queries.
 func (s Survey) examineGuesses(ctx context.Context, targets []*Candidate) {
-	alike := map[[2]string][]*Candidate{}
 	for _, c := range targets {
-		c.Guess = c.inventory.guess()
-		c.Preset, c.ErrorsSelector = s.presetFor(c.Guess), c.Guess.Errors
-		c.examples = seriesHistory{}
+		c.Guess, c.examples = c.inventory.guess(), seriesHistory{}
 		if requests := c.inventory.counters[c.Guess.Requests]; requests != nil {
 			c.statuses = requests.statuses
 		}
+	}
+	s.examineAlike(ctx, targets)
+}
+
+// examineAlike lets guesses with the same metrics share their queries. Either all are behind proxies, or none.
+func (s Survey) examineAlike(ctx context.Context, targets []*Candidate) {
+	alike := map[[2]string][]*Candidate{}
+	for _, c := range targets {
+		c.Preset, c.ErrorsSelector = s.presetFor(c.Guess), c.Guess.Errors
+		c.Preset.IsShared = c.Proxy != ""
 		key := [2]string{c.Guess.Requests, c.Guess.Histogram}
 		alike[key] = append(alike[key], c)
 	}

@@ -14,12 +14,12 @@ func (s Survey) surveyOfTargets() presetSurvey {
 	return presetSurvey{s, instrumentation{requests: probe.Selector{Metric: "up"}, serviceLabel: jobLabel, servicePattern: servicePlaceholder}}
 }
 
-// findSharedJobs returns the label that names the service, for each job whose targets are several services.
-func findSharedJobs(targets []*Candidate) map[string]string {
+// findServiceLabels has another label than job for a job whose targets are several services.
+func findServiceLabels(targets []*Candidate) map[string]string {
 	byJob := map[string]string{}
 	for _, c := range targets {
-		if c.ServiceLabel != jobLabel {
-			byJob[c.Labels[jobLabel]] = c.ServiceLabel
+		if job := c.Labels[jobLabel]; c.ServiceLabel != jobLabel || byJob[job] == "" {
+			byJob[job] = c.ServiceLabel
 		}
 	}
 	return byJob

@@ -82,13 +82,16 @@ func (p presetSurvey) splitGroup(group *Candidate, rows []rules.Sample) []*Candi
 }
 
 func (p presetSurvey) chooseServiceLabel(group *Candidate, rows []rules.Sample) string {
+	job := group.Labels[group.ServiceLabel]
+	if p.serviceLabelByJob[job] == jobLabel && namesProxy(job) { // addApplications divides it, and leaves its process out
+		return group.ServiceLabel
+	}
 	for _, label := range p.nameLabels() {
 		values := map[string]bool{}
 		for _, row := range rows {
 			values[row.Labels[label]] = true
 		}
 		delete(values, "")
-		job := group.Labels[group.ServiceLabel]
 		isShared := conventions.SharedJobs.MatchString(job) || p.serviceLabelByJob[job] == label
 		switch {
 		case len(values) > 1, len(values) == 1 && isShared:

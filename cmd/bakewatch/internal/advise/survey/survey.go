@@ -27,6 +27,7 @@ type Survey struct {
 	// OnlyServices limits the survey; empty: all.
 	OnlyServices []string
 
+	// serviceLabelByJob has the label that names the services of each scraped job.
 	serviceLabelByJob map[string]string
 }
 
@@ -69,6 +70,9 @@ type Candidate struct {
 	HasOnlyProbes     bool
 	// LikelyProbes are routes that behave like probes, but that the preset counts.
 	LikelyProbes []string
+	// Proxy is the job that counts for the service, if no preset knows it.
+	Proxy        string
+	Applications Applications
 
 	serviceName string
 	seriesCount float64
@@ -84,40 +88,58 @@ type Candidate struct {
 // FindServices returns the services that have series now, by name. Parts that can't be read are services with an
 // error. It fails if the server doesn't answer at all.
 func (s Survey) FindServices(ctx context.Context) ([]Service, error) {
-	targets, errTargets := s.surveyOfTargets().listCandidates(ctx)
-	s.serviceLabelByJob = findSharedJobs(targets)
-	var unreadable []Service
-	var all []*Candidate
-	for _, preset := range s.Presets {
-		candidates, err := s.findCandidates(ctx, preset)
-		if failed, ok := errors.AsType[*rules.QueryError](err); ok && failed.Reason != rules.QueryResultTooLarge {
-			return nil, failed.Err
-		}
+	byName, unreadable, err := s.findByName(ctx, s.OnlyServices)
+	if err != nil {
+		return nil, err
+	}
+	if weak := filter(s.OnlyServices, func(name string) bool { return byName[name].needsProxy() }); len(weak) > 0 {
+		wide := s
+		wide.OnlyServices = nil // any job may be their proxy
+		all, _, err := wide.findByName(ctx, weak)
 		if err != nil {
-			unreadable = append(unreadable, Service{Name: "preset " + preset.Name, Err: err})
+			return nil, err
 		}
-		all = append(all, candidates...)
-	}
-	byName := map[string]Service{}
-	for name, candidates := range groupByService(all) {
-		byName[name] = rankCandidates(name, candidates)
-	}
-	if len(unreadable) == 0 { // or a guess would stand in for a preset that fits
-		s.addScrapedServices(ctx, byName, targets)
-	}
-	if errTargets != nil {
-		byName["other jobs"] = Service{Name: "other jobs", NoPlanReason: "they couldn't be listed: " + errTargets.Error()}
-	}
-	for _, name := range s.OnlyServices {
-		if _, isFound := byName[name]; !isFound {
-			byName[name] = Service{Name: name, Err: errors.New("no target and no preset's requests have this name now; run init without names to see all")}
+		for _, name := range filter(weak, func(name string) bool { return all[name].isBehindProxy() }) {
+			byName[name] = all[name]
 		}
+	}
+	for _, name := range filter(s.OnlyServices, func(name string) bool { return byName[name].Name == "" }) {
+		byName[name] = Service{Name: name, Err: errors.New("no target and no preset's requests have this name now; run init without names to see all")}
 	}
 	services := slices.SortedFunc(maps.Values(byName), func(a, b Service) int {
 		return cmp.Or(cmp.Compare(a.NoPlanReason, b.NoPlanReason), cmp.Compare(a.Name, b.Name))
 	})
 	s.findScans(ctx, services)
 	return append(services, unreadable...), ctx.Err()
+}
+
+// findByName takes the applications to look for behind proxies; none: all that are sure.
+func (s Survey) findByName(ctx context.Context, applications []string) (byName map[string]Service, unreadable []Service, _ error) {
+	targets, errTargets := s.surveyOfTargets().listCandidates(ctx)
+	s.serviceLabelByJob = findServiceLabels(targets)
+	var all []*Candidate
+	for _, preset := range s.Presets {
+		candidates, err := s.findCandidates(ctx, preset)
+		if failed, ok := errors.AsType[*rules.QueryError](err); ok && failed.Reason != rules.QueryResultTooLarge {
+			return nil, nil, failed.Err
+		}
+		if err != nil {
+			unreadable = append(unreadable, Service{Name: "preset " + preset.Name, Err: err})
+		}
+		all = append(all, candidates...)
+	}
+	byName = map[string]Service{}
+	for name, candidates := range groupByService(all) {
+		byName[name] = rankCandidates(name, candidates)
+	}
+	if len(unreadable) == 0 { // or a guess would stand in for a preset that fits
+		s.addScrapedServices(ctx, byName, targets)
+		s.addApplications(ctx, byName, applications)
+	}
+	if errTargets != nil {
+		byName["other jobs"] = Service{Name: "other jobs", NoPlanReason: "they couldn't be listed: " + errTargets.Error()}
+	}
+	return byName, unreadable, nil
 }
 
 func groupByService(candidates []*Candidate) map[string][]*Candidate {
