@@ -30,9 +30,10 @@ func newInitPlansCommand(p *cliProgram) *cobra.Command {
 		Short: "Write a plan for each service that Prometheus has",
 		Long: `Ask Prometheus which services there are, how they are instrumented and how their versions differ.
 Write a plan for each, and a bakewatch.toml if there is none. The plans only notify. Where no preset
-fits, metrics are chosen by their shape, or the plan watches the instances. The monitoring's own jobs
-get a plan only if you name them. Editors complete keys from the files in schemas/. After an upgrade,
-delete those files and run init again.
+fits, metrics are chosen by their shape, or the plan watches the instances. Applications behind a
+proxy get a plan each, and probes of the blackbox exporter go into the plan of their service. The
+monitoring's own jobs get a plan only if you name them. Editors complete keys from the files in
+schemas/. After an upgrade, delete those files and run init again.
 
 No file is ever overwritten: for a service that has a plan, changes are proposed. Exits 1 if a
 service was skipped, or none was found.`,

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"maps"
 	"slices"
-	"strings"
 
 	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/advise/survey"
 	"github.com/bakewatch/bakewatch/rules"
@@ -22,7 +21,7 @@ func (f Folder) chooseEnvironment(service survey.Service) string {
 			return value
 		}
 	}
-	values, testWord := slices.Sorted(maps.Values(c.Labels)), findTestWord(service)
+	values, testWord := slices.Sorted(maps.Values(c.Labels)), c.FindTestWord()
 	guess := cmp.Or(testWord, defaultEnvironment)
 	known := slices.DeleteFunc(slices.Concat(defaults.CoveredEnvironments, f.Daemon.KnownEnvironments), func(name string) bool {
 		return eventsource.FindTestEnvironment(name) != testWord
@@ -42,22 +41,4 @@ func (f Folder) chooseEnvironment(service survey.Service) string {
 		return defaults.CoveredEnvironments[0]
 	}
 	return guess
-}
-
-// findTestWord returns a word such as "staging" from the labels, or "". A label for the environment wins over others,
-// and the name of a service such as test-runner doesn't count.
-func findTestWord(service survey.Service) (word string) {
-	labels := service.Candidates[0].Labels
-	for _, name := range slices.Sorted(maps.Keys(labels)) {
-		value := labels[name]
-		if eventsource.FindTestEnvironment(service.Name) != "" {
-			value = strings.ReplaceAll(value, service.Name, "")
-		}
-		found := eventsource.FindTestEnvironment(value)
-		if strings.Contains(name, "env") && (found != "" || eventsource.IsProduction(value)) {
-			return found
-		}
-		word = cmp.Or(word, found)
-	}
-	return word
 }

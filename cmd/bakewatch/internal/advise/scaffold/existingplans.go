@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/prometheus/prometheus/model/labels"
+
 	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/advise/survey"
 	"github.com/bakewatch/bakewatch/configs"
 	"github.com/bakewatch/bakewatch/internal/userfile"
@@ -26,13 +28,14 @@ type existingPlan struct {
 	errorRate      errorrate.Options
 	latency        latency.Options
 	requestsMetric string
+	probes         [][]*labels.Matcher
 }
 
 func (f Folder) loadExistingPlans() existingPlans {
 	plans, problems := configs.LoadConfiguredPlans(f.Daemon, f.Catalog)
 	existing := existingPlans{brokenFileByService: map[string]string{}}
 	for _, plan := range plans {
-		p := existingPlan{Plan: plan}
+		p := existingPlan{Plan: plan, probes: parseProbeMatchers(plan)}
 		var work struct{ Requests string }
 		for kind, options := range map[string]any{errorRateKind: &p.errorRate, latencyKind: &p.latency, rules.KindWork: &work} {
 			if i := slices.IndexFunc(plan.Rules, func(r rules.RuleSpec) bool { return r.Kind == kind && isOwnRule(r) }); i >= 0 {
@@ -60,7 +63,7 @@ func isOwnRule(r rules.RuleSpec) bool {
 // seesOnlyInstances is true of the plan that init writes for a service without requests.
 func (p existingPlan) seesOnlyInstances() bool {
 	return !slices.ContainsFunc(p.Rules, func(r rules.RuleSpec) bool {
-		return r.Kind != rules.KindInstances && r.Kind != rules.KindPods && !r.IsSideRule()
+		return r.Kind != rules.KindInstances && r.Kind != rules.KindPods && !r.IsSideRule() && !isBlackboxRule(r)
 	})
 }
 
@@ -76,6 +79,9 @@ func metricNameOf(selector string) string {
 func (e existingPlans) findPlansOf(service survey.Service) (found []existingPlan) {
 	for _, p := range e.plans {
 		if p.Service == service.Name || slices.ContainsFunc(service.Candidates, func(c *survey.Candidate) bool {
+			if c.IsOnlyProbed() {
+				return slices.ContainsFunc(service.Blackbox.Own, p.readsProbe)
+			}
 			value, isSelected := p.SeriesSelection.LabelMatchers[c.ServiceLabel]
 			return isSelected && bindService(value, p.Service) == c.Labels[c.ServiceLabel] && (p.measuresRequestsOf(c) || !c.HasPreset()) && p.selects(c)
 		}) {

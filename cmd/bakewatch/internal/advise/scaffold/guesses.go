@@ -52,6 +52,8 @@ func renderErrorRate(g survey.Guess, first ...setting) string {
 // remarkOnGuess returns comments on what the team should confirm, and on what the plan can't see.
 func remarkOnGuess(c *survey.Candidate) (text string) {
 	switch g := c.Guess; {
+	case c.IsOnlyProbed():
+		text = "# It has no metrics of its own, so a version passes if its probes succeed.\n"
 	case c.Preset.ExceptionsPreset != "":
 		text = fmt.Sprintf("# An unhandled exception may count as a success, until the service also has the metrics of preset %q.\n", c.Preset.ExceptionsPreset)
 	case c.HasPreset():
@@ -83,6 +85,8 @@ func describeChoices(c *survey.Candidate) (choices []string) {
 // summarize says in a few words how a new plan measures its service.
 func summarize(c *survey.Candidate) string {
 	switch versions := describeVersionSource(c); {
+	case c.IsOnlyProbed():
+		return "only its probes"
 	case c.HasPreset():
 		return c.Preset.Name + ", " + versions + ", " + describeTraffic(c)
 	case c.Proxy != "":

@@ -36,6 +36,9 @@ func (f Folder) renderPlan(service survey.Service) string {
 	} else {
 		settings = append(settings, setting{"merge_rules", "true", "the rules below keep the default ones"})
 	}
+	if service.Blackbox.Selector != "" {
+		settings = append(settings, newBlackboxSetting(service.Blackbox.Selector))
+	}
 	if defaults.EnforcementMode == rules.ModeEnforce {
 		settings = append(settings, setting{"mode", quoteTOML("notify"), "remove it once you trust the plan"})
 	}
@@ -61,7 +64,8 @@ func (f Folder) renderPlan(service survey.Service) string {
 	if task := c.Preset.TaskLabel; namesTypeOfTask(c.ExampleValue(task)) && defaults.SeriesSelection.RouteLabels == nil {
 		settings = append(settings, setting{"select.route_labels", formatList([]string{task}), "without it, a single type of task only tells chat"})
 	}
-	return "# From bakewatch init. It only notifies. For what it does: bakewatch check --explain\n" + formatSettings(settings) + renderRemarks(service) + f.renderRollback() + renderRules(c) + offerRefusals(c) + offerScan(service.Scans)
+	return "# From bakewatch init. It only notifies. For what it does: bakewatch check --explain\n" + formatSettings(settings) + renderRemarks(service) +
+		offerProbes(service.Blackbox) + f.renderRollback() + renderRules(c) + offerRefusals(c) + offerScan(service.Scans)
 }
 
 // numberedName is that of a thread or a shard, such as orders-0. After a release, it may stand for other work.
@@ -117,8 +121,10 @@ func renderRemarks(service survey.Service) string {
 	var text strings.Builder
 	c := service.Candidates[0]
 	text.WriteString(remarkOnGuess(c))
-	if len(c.VersionSources) == 0 {
+	if len(c.VersionSources) == 0 && !c.IsOnlyProbed() {
 		text.WriteString("# No label tells versions apart, so a deployment is compared with the time before it.\n")
+	}
+	if len(c.VersionSources) == 0 {
 		text.WriteString("# For a first rollback, " + wayBackAdvice + ".\n")
 	} else if !c.VersionSources[0].HasChanged {
 		fmt.Fprintf(&text, "# Only version %s was seen. Make sure that %s changes with each deployment.\n", c.VersionSources[0].LiveVersions[0], c.VersionSources[0].Label)
@@ -179,6 +185,8 @@ func newErrorRateSettings(c *survey.Candidate) []setting {
 
 func describeTraffic(c *survey.Candidate) string {
 	switch rate := c.RequestsPerSecond; {
+	case c.IsOnlyProbed():
+		return "nothing counts its requests"
 	case rate == 0:
 		return fmt.Sprintf("no requests in the last %s", survey.TrafficWindow)
 	case rate < 10:

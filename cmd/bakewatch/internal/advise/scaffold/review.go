@@ -20,6 +20,11 @@ func (f Folder) reviewPlan(p existingPlan, service survey.Service) Result {
 	switch best := service.Candidates[0]; {
 	case p.PrometheusName != f.PrometheusName:
 		result.Status, result.Details = StatusNotCompared, []string{"it uses [prometheus." + p.PrometheusName + "]"}
+	case best.IsOnlyProbed() && len(p.probes) > 0:
+	case p.seesOnlyProbes():
+		result.Details = []string{"move the plan away and run init again: it sees only probes, but the service is scraped too"}
+	case best.IsOnlyProbed():
+		result.Status, result.Details = StatusNotCompared, []string{"only probes have its name now"}
 	case len(measured) == 0 && p.seesOnlyInstances():
 		result.Details = []string{"move the plan away and run init again: it sees only instances, but the service has " + metricNameOf(best.Preset.RequestsSelector)}
 	case len(measured) == 0 && !best.HasPreset():
@@ -37,6 +42,9 @@ func (f Folder) reviewPlan(p existingPlan, service survey.Service) Result {
 	if i := slices.IndexFunc(measured, p.selects); i >= 0 && result.Status != StatusNotCompared {
 		result.Details = append(result.Details, adviseProbes(p.SeriesSelection, measured[i])...)
 		result.Details = append(result.Details, adviseErrors(p, measured[i])...)
+	}
+	if p.PrometheusName == f.PrometheusName && p.selects(service.Candidates[0]) {
+		result.Details = append(result.Details, adviseBlackbox(p, service)...)
 	}
 	result.Details = append(result.Details, adviseScan(p.Plan, service.Scans)...)
 	return result

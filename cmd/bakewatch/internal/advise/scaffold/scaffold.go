@@ -50,11 +50,23 @@ type Result struct {
 // WritePlans creates the missing plans, and compares the others with what was found.
 func (f Folder) WritePlans(services []survey.Service) (results []Result) {
 	existing := f.loadExistingPlans()
+	var unread []survey.Probe
 	for _, service := range services {
+		if unread == nil { // all services have the same
+			unread = existing.listUnreadProbes(service.Blackbox.Unmatched)
+		}
+		service.Blackbox.Unmatched = unread
 		plans := existing.findPlansOf(service)
 		switch file, isBroken := existing.brokenFileByService[service.Name]; {
+		case errors.Is(service.Err, survey.ErrUnknownName):
+			details := append([]string{service.Err.Error()}, adviseUnmatchedProbes(unread)...)
+			results = append(results, Result{Service: service.Name, Status: StatusSkipped, Details: details})
 		case service.Err != nil:
 			results = append(results, newSkippedResult(service.Name, service.Err))
+		case service.Name == survey.OtherProbesName:
+			if len(unread) > 0 {
+				results = append(results, Result{Service: service.Name, Status: StatusNoPlan, Details: adviseUnmatchedProbes(unread)})
+			}
 		case isBroken:
 			results = append(results, newSkippedResult(service.Name, fmt.Errorf("%s has errors; see them with bakewatch check", file)))
 		case service.NoPlanReason != "":
@@ -62,7 +74,7 @@ func (f Folder) WritePlans(services []survey.Service) (results []Result) {
 				results = append(results, Result{Service: service.Name, Status: StatusNoPlan, Details: []string{service.NoPlanReason}})
 			}
 		case len(plans) == 0:
-			results = append(results, f.createPlan(service))
+			results = append(results, f.createPlan(f.withSureProbes(service)))
 		default:
 			for _, plan := range plans {
 				results = append(results, f.reviewPlan(plan, service))
@@ -98,6 +110,9 @@ func (f Folder) createPlan(service survey.Service) Result {
 	}
 	if len(listCandidatesLeftOut(service)) > 0 {
 		summary += "; only the series with " + best.String()
+	}
+	if own := service.Blackbox.Own; len(own) > 0 {
+		summary += "; probed at " + joinTargets(own)
 	}
 	if best.HasStandInName() {
 		summary += "; put the service's name in the plan"

@@ -23,7 +23,7 @@ type Applications struct {
 	LeftOut []string
 }
 
-// addApplications adds the services behind proxies that have no preset. With names, it adds those, however unsure.
+// addApplications adds the services behind proxies that have no preset. It adds those with these names however unsure they are.
 func (s Survey) addApplications(ctx context.Context, services map[string]Service, names []string) {
 	proxies := map[*Candidate]proxy{}
 	for _, service := range services {
@@ -44,6 +44,7 @@ func (s Survey) addApplications(ctx context.Context, services map[string]Service
 			services[c.serviceName] = Service{Name: c.serviceName, Err: c.err}
 		}
 	}
+	all = filter(all, func(c *Candidate) bool { return s.isWanted(c.serviceName) })
 	slices.SortFunc(all, func(a, b *Candidate) int { return cmp.Compare(a.String(), b.String()) })
 	s.examineAlike(ctx, all)
 	for name, candidates := range groupByService(all) {
@@ -61,8 +62,8 @@ func (d division) chooseApplications(proxy *Candidate, names []string) []*Candid
 	}
 	ranked := slices.Sorted(maps.Keys(totalByName))
 	slices.SortStableFunc(ranked, func(a, b string) int { return cmp.Compare(totalByName[b], totalByName[a]) })
-	if len(names) == 0 && d.isSure {
-		names = ranked[:min(len(ranked), maxApplications)]
+	if d.isSure {
+		names = slices.Concat(names, ranked[:min(len(ranked), maxApplications)])
 	}
 	leftOut := filter(ranked, func(name string) bool { return !slices.Contains(names, name) })
 	proxy.Applications = Applications{Label: d.label, Planned: len(ranked) - len(leftOut), LeftOut: leftOut}

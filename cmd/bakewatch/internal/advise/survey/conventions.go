@@ -50,6 +50,7 @@ type shapeConventions struct {
 	MonitoringJobs    anchoredPattern            `toml:"monitoring_jobs"`
 	MonitoringMetrics anchoredPattern            `toml:"monitoring_metrics"`
 	Proxies           proxyConventions           `toml:"proxies"`
+	Blackbox          blackboxConventions        `toml:"blackbox"`
 	Words             wordConventions            `toml:"words"`
 	Statuses          []statusConvention         `toml:"status"`
 }
@@ -69,6 +70,14 @@ type proxyConventions struct {
 	OtherNames     anchoredPattern `toml:"other_names"`
 	ProcessMetrics anchoredPattern `toml:"process_metrics"`
 	NoApplication  anchoredPattern `toml:"no_application"`
+}
+
+type blackboxConventions struct {
+	Words, Loopback anchoredPattern
+
+	TargetLabel    string          `toml:"target_label"`
+	CommonNames    anchoredPattern `toml:"common_names"`
+	PrivateDomains anchoredPattern `toml:"private_domains"`
 }
 
 type joinConvention struct {

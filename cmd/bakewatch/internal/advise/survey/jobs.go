@@ -38,6 +38,7 @@ func (s Survey) addScrapedServices(ctx context.Context, services map[string]Serv
 		dropAbsentLabels(scopes)
 	}
 	s.surveyOfTargets().findLiveInstances(ctx, targets)
+	targets = filter(targets, func(c *Candidate) bool { return c.hasExamples() || !s.isProbed(c) })
 	s.readInventories(ctx, filter(targets, (*Candidate).hasExamples))
 
 	var planned []*Candidate
@@ -133,6 +134,6 @@ func dropAbsentLabels(scopes []*Candidate) {
 // findLiveInstances makes a few of them the targets' examples.
 func (p presetSurvey) findLiveInstances(ctx context.Context, targets []*Candidate) {
 	p.queryEachCandidate(ctx, p.Now, targets, func(b batch) string {
-		return fmt.Sprintf("topk by (%s) (%d, %s > 0)", b.groupingWith(), maxInstancesRead, b.narrow(p.requests))
+		return fmt.Sprintf("topk by (%s) (%d, %s > 0 %s)", b.groupingWith(), maxInstancesRead, b.narrow(p.requests), unlessProbed)
 	}, addExamples(0))
 }

@@ -33,9 +33,11 @@ func (p presetSurvey) listCandidates(ctx context.Context) ([]*Candidate, error) 
 	})
 	candidates = append(candidates, filter(groups, func(c *Candidate) bool { return c.err != nil })...)
 	slices.SortFunc(candidates, func(a, b *Candidate) int { return cmp.Compare(a.String(), b.String()) })
-	return filter(candidates, func(c *Candidate) bool {
-		return len(p.OnlyServices) == 0 || slices.Contains(p.OnlyServices, c.serviceName)
-	}), nil
+	return filter(candidates, func(c *Candidate) bool { return p.isWanted(c.serviceName) }), nil
+}
+
+func (s Survey) isWanted(service string) bool {
+	return len(s.OnlyServices) == 0 || slices.Contains(s.OnlyServices, service)
 }
 
 // groupByServiceLabel prefers the exported label. Where there is one, the plain label names the proxy or collector.

@@ -18,6 +18,9 @@ import (
 	"github.com/bakewatch/bakewatch/rules"
 )
 
+// ErrUnknownName is that of a service in OnlyServices that wasn't found.
+var ErrUnknownName = errors.New("no target and no preset's requests have this name now; run init without names to see all")
+
 // Survey says what to ask, and where.
 type Survey struct {
 	QueryInstant   func(ctx context.Context, at time.Time, queries []rules.Query) []rules.QueryResult
@@ -29,6 +32,7 @@ type Survey struct {
 
 	// serviceLabelByJob has the label that names the services of each scraped job.
 	serviceLabelByJob map[string]string
+	probes            []Probe
 }
 
 // Service is a name with the ways to measure it, the best first.
@@ -40,6 +44,7 @@ type Service struct {
 	// NoPlanReason is set for a scraped job that is only listed, such as one of the monitoring. That is no error.
 	NoPlanReason string
 	Scans        Scans
+	Blackbox     Blackbox
 
 	hasNoStatus bool
 }
@@ -88,23 +93,24 @@ type Candidate struct {
 // FindServices returns the services that have series now, by name. Parts that can't be read are services with an
 // error. It fails if the server doesn't answer at all.
 func (s Survey) FindServices(ctx context.Context) ([]Service, error) {
+	var errProbes error
+	s.probes, errProbes = s.listProbes(ctx)
 	byName, unreadable, err := s.findByName(ctx, s.OnlyServices)
 	if err != nil {
 		return nil, err
 	}
-	if weak := filter(s.OnlyServices, func(name string) bool { return byName[name].needsProxy() }); len(weak) > 0 {
-		wide := s
-		wide.OnlyServices = nil // any job may be their proxy
-		all, _, err := wide.findByName(ctx, weak)
-		if err != nil {
-			return nil, err
-		}
-		for _, name := range filter(weak, func(name string) bool { return all[name].isBehindProxy() }) {
-			byName[name] = all[name]
-		}
+	all, err := s.widen(ctx, byName)
+	if err != nil {
+		return nil, err
 	}
 	for _, name := range filter(s.OnlyServices, func(name string) bool { return byName[name].Name == "" }) {
-		byName[name] = Service{Name: name, Err: errors.New("no target and no preset's requests have this name now; run init without names to see all")}
+		byName[name] = Service{Name: name, Err: ErrUnknownName}
+	}
+	if len(s.probes) > 0 && len(unreadable) == 0 { // or a probe would stand in for a preset that fits
+		s.addProbes(ctx, byName, all)
+	}
+	if errProbes != nil {
+		byName["all probes"] = Service{Name: "all probes", NoPlanReason: "they couldn't be listed: " + errProbes.Error()}
 	}
 	services := slices.SortedFunc(maps.Values(byName), func(a, b Service) int {
 		return cmp.Or(cmp.Compare(a.NoPlanReason, b.NoPlanReason), cmp.Compare(a.Name, b.Name))
@@ -113,7 +119,27 @@ func (s Survey) FindServices(ctx context.Context) ([]Service, error) {
 	return append(services, unreadable...), ctx.Err()
 }
 
-// findByName takes the applications to look for behind proxies; none: all that are sure.
+// widen returns the services that weren't asked for too, if one of them may be the proxy or the owner of a probe.
+// It gives the named services what their proxies count.
+func (s Survey) widen(ctx context.Context, named map[string]Service) (map[string]Service, error) {
+	weak := filter(s.OnlyServices, func(name string) bool { return named[name].needsProxy() })
+	if len(s.OnlyServices) == 0 || len(weak)+len(s.probes) == 0 {
+		return maps.Clone(named), nil
+	}
+	wide := s
+	wide.OnlyServices = nil
+	all, _, err := wide.findByName(ctx, s.OnlyServices)
+	if err != nil {
+		return nil, err
+	}
+	for _, name := range filter(weak, func(name string) bool { return all[name].isBehindProxy() }) {
+		named[name] = all[name]
+	}
+	maps.Copy(all, named)
+	return all, nil
+}
+
+// findByName takes the names of applications to look for behind proxies, besides those that are sure.
 func (s Survey) findByName(ctx context.Context, applications []string) (byName map[string]Service, unreadable []Service, _ error) {
 	targets, errTargets := s.surveyOfTargets().listCandidates(ctx)
 	s.serviceLabelByJob = findServiceLabels(targets)
