@@ -58,6 +58,7 @@ func TestAProbeGoesIntoAPlanOnlyIfItSurelyIsTheServices(t *testing.T) {
 		{"a ping", `job="S",instance="vm4:80"`, `instance="vm4"`, ""},
 		{"loopback", `job="S",instance="localhost:80"`, `instance="http://localhost:81"`, ""},
 		{"two names", `job="S",instance="S:1"` + "\n" + `job="S-peer",instance="S-peer:1"`, `instance="https://S-peer.example.com/S"`, ""},
+		{"a job for several", `job="S",instance="S:1"` + "\n" + `job="S-peer",instance="S-peer:1"`, `instance="https://S-peer.example.com/",job="S-probes"`, ""},
 		{"another's label", "", `instance="https://S.example.com/",service="S-front"`, ""},
 		{"a part of a name", "", `instance="https://S-old.example.com/docs/S"`, ""},
 		{"only staging", "", `instance="https://staging.example.com/S"`, ""},

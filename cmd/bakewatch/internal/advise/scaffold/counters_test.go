@@ -108,3 +108,16 @@ func TestCountersOfFailuresAreJudgedBesideTheirWork(t *testing.T) {
 	}.run(t)
 	f.checkLive()
 }
+
+func TestTheClientsMistakesAreNoErrorsBeforeTheFirstServerError(t *testing.T) {
+	t.Parallel()
+	jobCases{
+		"blobs": {
+			`
+			blob_requests_total 90
+			blob_requests_errors_total 9
+			blob_requests_4xx_errors_total 9`,
+			[]string{`errors = "blob_requests_5xx_errors_total"`},
+		},
+	}.run(t)
+}

@@ -35,6 +35,7 @@ func TestOnlyALabelThatNamesApplicationsDividesAJob(t *testing.T) {
 
 		"methods-proxy":   {`a_requests_total{method="MA",route="/A",handler="hA",tenant="tA",code="200"}`, ""},
 		"grpc-gateway":    {`b_requests_total{service="acme.vA.Cart",code="200"}`, ""},
+		"grpc-server":     {`grpc_server_handled_total{service="acme.vA.Cart",grpc_code="OK"}`, ""},
 		"rpc-proxy":       {`c_requests_total{service="cartA",code="OK"}`, ""},
 		"client-router":   {`d_requests_total{service="dA",code="200"}`, ""},
 		"calling-gateway": {`http_client_requests_total{service="eA",code="200"}`, ""},

@@ -81,13 +81,10 @@ func (o probeOwners) find(p Probe) string {
 		return o.findLabeledOwner(p)
 	}
 	names := filter(p.listHintedNames(), func(name string) bool { return o.isKnown[name] })
-	if len(names) == 0 {
-		names = o.listNamesInAddress(p)
-		for _, c := range o.listScrapedAt(p) {
-			names = append(names, c.serviceName)
-		}
+	for _, c := range o.listScrapedAt(p) {
+		names = append(names, c.serviceName)
 	}
-	return onlyValue(names)
+	return onlyValue(append(names, o.listNamesInAddress(p)...))
 }
 
 // findLabeledOwner prefers a service with metrics, because app may name a whole product and service its part.

@@ -3,6 +3,7 @@ package survey
 import (
 	"maps"
 	"slices"
+	"strings"
 )
 
 // maxFailureCounters keeps a plan short, because each needs a rule.
@@ -22,6 +23,7 @@ type failureCounters map[string][]string
 func (v *inventory) listFailureCounters() failureCounters {
 	all := failureCounters{}
 	for _, name := range filter(slices.Sorted(maps.Keys(v.counters)), countsFailures) {
+		name = strings.Replace(name, "_4xx_", "_5xx_", 1) // that counter may appear only with the first server error
 		stem := splitWords(name).stem()
 		all[stem] = append(all[stem], name)
 	}

@@ -93,7 +93,11 @@ func (p presetSurvey) chooseServiceLabel(group *Candidate, rows []rules.Sample) 
 		for _, row := range rows {
 			values[row.Labels[label]] = true
 		}
-		delete(values, "")
+		isOneService := p.serviceLabelByJob[job] == jobLabel
+		maps.DeleteFunc(values, func(value string, _ bool) bool {
+			isPart := isOneService && shapes.Proxies.NoApplication.MatchString(value)
+			return value == "" || isPart
+		})
 		isShared := conventions.SharedJobs.MatchString(job) || p.serviceLabelByJob[job] == label
 		switch {
 		case len(values) > 1, len(values) == 1 && isShared:
