@@ -109,9 +109,14 @@ func withValuesOf(s probe.Selector, sets []map[string]string, names []string) pr
 			values[promql.EscapeDollars(regexp.QuoteMeta(set[name]))] = true
 		}
 		list := strings.Join(slices.Sorted(maps.Keys(values)), "|")
-		s = s.With(probe.Matcher{Matcher: &labels.Matcher{Type: labels.MatchRegexp, Name: name, Value: list}}) // only the server compiles it
+		s = s.With(newServerMatcher(labels.MatchRegexp, name, list))
 	}
 	return s
+}
+
+// newServerMatcher can only be printed. Compiling a pattern takes longer than many a query.
+func newServerMatcher(kind labels.MatchType, label, value string) probe.Matcher {
+	return probe.Matcher{Matcher: &labels.Matcher{Type: kind, Name: label, Value: value}}
 }
 
 // keyOfLabels is equal for label sets that agree in the named labels.

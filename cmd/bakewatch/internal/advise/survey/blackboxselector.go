@@ -38,7 +38,7 @@ func selectProbes(service string, own, all []Probe) string {
 		left := filter(others, func(p Probe) bool { return m.Matches(p.Labels[label]) })
 		isScope := slices.Contains(conventions.ScopeLabels, label) && label != jobLabel && isOnAll(label)
 		if len(selector.Matchers) == 0 || isScope || len(left) < len(others) {
-			selector, others = selector.With(probe.Matcher{Matcher: &labels.Matcher{Type: m.Type, Name: label, Value: promql.EscapeDollars(m.Value)}}), left
+			selector, others = selector.With(newServerMatcher(m.Type, label, promql.EscapeDollars(m.Value))), left
 		}
 	}
 	if len(others) > 0 {

@@ -70,6 +70,9 @@ func (v *inventory) findOthers(pattern anchoredPattern) []string {
 
 // readInventories reads the instances of the candidates' examples. A failed query is the candidate's error.
 func (s Survey) readInventories(ctx context.Context, candidates []*Candidate) {
+	if len(candidates) == 0 { // spares compiling the patterns for each preset
+		return
+	}
 	for _, c := range candidates {
 		c.inventory = inventory{service: c.serviceName, instances: max(1, len(c.examples[0])), counters: map[string]*counter{}, others: map[string]bool{}}
 		c.seriesCount = max(c.seriesCount, usualInventorySeries)

@@ -23,10 +23,10 @@ const (
 // withoutProbes leaves out the routes that scrapes and health checks have in any instrumentation.
 func withoutProbes(s probe.Selector) probe.Selector {
 	for _, label := range slices.Concat(shapes.RouteLabels, shapes.OtherRouteLabels) {
-		s = s.With(probe.NewMatcher(labels.MatchNotRegexp, label, shapes.ProbePaths.text))
+		s = s.With(newServerMatcher(labels.MatchNotRegexp, label, shapes.ProbePaths.text))
 	}
 	for _, label := range slices.Sorted(maps.Keys(shapes.ProbeNames)) {
-		s = s.With(probe.NewMatcher(labels.MatchNotRegexp, label, shapes.ProbeNames[label].text))
+		s = s.With(newServerMatcher(labels.MatchNotRegexp, label, shapes.ProbeNames[label].text))
 	}
 	return s
 }
