@@ -18,7 +18,7 @@ import (
 	"github.com/bakewatch/bakewatch/rules/feedback"
 	"github.com/bakewatch/bakewatch/rules/internal/alerts"
 	"github.com/bakewatch/bakewatch/rules/internal/blackbox"
-	"github.com/bakewatch/bakewatch/rules/internal/callerrule"
+	"github.com/bakewatch/bakewatch/rules/internal/callers"
 	"github.com/bakewatch/bakewatch/rules/internal/check"
 	"github.com/bakewatch/bakewatch/rules/internal/instances"
 	"github.com/bakewatch/bakewatch/rules/internal/pods"
@@ -52,7 +52,7 @@ func AllRuleKinds() []rules.ComponentKind {
 		feedback.NewRuleKind(),
 		query.NewRuleKind(),
 		blackbox.NewRuleKind(),
-		callerrule.NewRuleKind(),
+		callers.NewRuleKind(),
 	}
 }
 

@@ -12,6 +12,7 @@ import (
 	"github.com/prometheus/prometheus/model/labels"
 
 	"github.com/bakewatch/bakewatch/internal/judge/guard"
+	"github.com/bakewatch/bakewatch/internal/judge/read"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/promql"
 )
@@ -60,16 +61,10 @@ func (o *Options) BuildRule(settings rules.RuleSettings) (rules.Rule, error) {
 	if err != nil {
 		return nil, err
 	}
-	var selection rules.SeriesSelection
-	if len(selector.Matchers()) == 0 { // otherwise the plan's labels are those of the service's own series
-		selection.LabelMatchers = settings.SeriesSelection.LabelMatchers
-	}
-	scope, err := promql.NewSeriesScope(selection)
+	selector, err = read.SelectBlackboxProbes(selector, settings.SeriesSelection)
 	if err != nil {
 		return nil, err
 	}
-	series, _ := scope.SeriesOfAllVersions(selector)
-	selector, _ = series.Parts()
 	if !slices.ContainsFunc(selector.Matchers(), func(m *labels.Matcher) bool { return !m.Matches("") }) {
 		return nil, &rules.ConfigKeyError{Key: "probes", Hint: selectorHint, Err: errors.New("would select the probes of all services")}
 	}

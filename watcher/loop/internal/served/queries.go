@@ -3,10 +3,15 @@ package served
 import (
 	"cmp"
 	"encoding/json"
+	"fmt"
 	"maps"
 	"slices"
 	"time"
 
+	"github.com/prometheus/common/model"
+
+	"github.com/bakewatch/bakewatch/internal/judge/guard"
+	"github.com/bakewatch/bakewatch/internal/judge/read"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/errorrate"
 	"github.com/bakewatch/bakewatch/rules/promql"
@@ -56,18 +61,54 @@ func (s Search) buildQuery(counter string, window time.Duration) (query rules.Qu
 	return scope.BuildQueriesFromTemplates(plan.PrometheusName, service, expr)[0], "", true
 }
 
+// buildProbeQueries count the results of the plan's probes, and their failures. They stand in for an error rate.
+func (s Search) buildProbeQueries(window time.Duration) (queries []rules.Query) {
+	plan, d := s.Watch.Plan, s.Watch.Deployment
+	i := slices.IndexFunc(plan.Rules, func(spec rules.RuleSpec) bool {
+		return spec.Kind == guard.KindBlackbox && spec.EnforcementMode != rules.ModeShadow
+	})
+	if i < 0 {
+		return nil
+	}
+	var options struct{ Probes string }
+	_ = json.Unmarshal(plan.Rules[i].Options, &options) // the loader has encoded them
+	selector, err := promql.ParseSelector(options.Probes)
+	if err != nil {
+		return nil
+	}
+	probes, err := read.SelectBlackboxProbes(selector, plan.SeriesSelection)
+	if err != nil {
+		return nil
+	}
+	results := fmt.Sprintf("sum(count_over_time(%s[%s]))", probes, model.Duration(window))
+	failures := fmt.Sprintf("%s - sum(sum_over_time(%s[%s]))", results, probes, model.Duration(window))
+	return promql.SeriesScope{}.BuildQueriesFromTemplates(plan.PrometheusName, rules.Deployment{Service: d.Service, Environment: d.Environment}, results, failures)
+}
+
+// buildQueries returns those of the requests and the failures, or none.
+func (s Search) buildQueries(rule errorrate.Options, window time.Duration) (queries []rules.Query, label string) {
+	if rule.RequestsSelector == "" {
+		return s.buildProbeQueries(window), ""
+	}
+	requests, label, hasRequests := s.buildQuery(rule.RequestsSelector, window)
+	failures, failureLabel, hasFailures := s.buildQuery(rule.ErrorsSelector, window)
+	if !hasRequests || !hasFailures || label != failureLabel {
+		return nil, ""
+	}
+	return []rules.Query{requests, failures}, label
+}
+
 // readPoints returns those with requests, oldest first. If one query fails there are none, so that it can't pass for an
 // absence of errors.
 func (s Search) readPoints(query QueryFunc, step time.Duration) (points []point, err error) {
 	rule, window := findErrorRule(s.Watch.Plan), max(step, 4*time.Duration(s.Watch.Plan.EvaluationInterval))
-	requests, label, hasRequests := s.buildQuery(rule.RequestsSelector, window)
-	failures, failureLabel, hasFailures := s.buildQuery(rule.ErrorsSelector, window)
-	if !hasRequests || !hasFailures || label != failureLabel {
+	queries, label := s.buildQueries(rule, window)
+	if queries == nil {
 		return nil, nil
 	}
 	to := s.Watch.Deployment.OccurredAt.Truncate(time.Second)
 	from := to.Add(-steps * step)
-	results := query(from, to, step, []rules.Query{requests, failures})
+	results := query(from, to, step, queries)
 	for i, all := range results[0] {
 		if err := cmp.Or(all.Err, results[1][i].Err); err != nil {
 			return nil, err

@@ -97,7 +97,8 @@ func (o probeOwners) findLabeledOwner(p Probe) string {
 }
 
 func onlyValue(values []string) string {
-	if values = slices.Compact(slices.Sorted(slices.Values(values))); len(values) != 1 {
+	values = slices.Compact(slices.Sorted(slices.Values(values)))
+	if len(values) != 1 {
 		return ""
 	}
 	return values[0]
@@ -138,12 +139,14 @@ func (o probeOwners) listNamesInAddress(p Probe) []string {
 		names = append(names, first)
 	}
 	for segment := range strings.SplitSeq(p.address.Path, "/") {
-		if names = append(names, segment); !shapes.Blackbox.CommonNames.MatchString(segment) {
+		names = append(names, segment)
+		if !shapes.Blackbox.CommonNames.MatchString(segment) {
 			break
 		}
 	}
 	return filter(names, func(name string) bool {
-		return o.isRequested[name] || o.isKnown[name] && !shapes.Blackbox.CommonNames.MatchString(name)
+		isTelling := o.isKnown[name] && !shapes.Blackbox.CommonNames.MatchString(name)
+		return o.isRequested[name] || isTelling
 	})
 }
 
@@ -183,7 +186,8 @@ func (o probeOwners) divide(service Service, probes []Probe) (own, unsure []Prob
 	for _, p := range filter(own, isGuessed) {
 		domains[p.findPublicDomain()] = true
 	}
-	if delete(domains, ""); len(domains) > 1 { // one of them is likely another company's
+	delete(domains, "")
+	if len(domains) > 1 { // one of them is likely another company's
 		return filter(own, func(p Probe) bool { return !isGuessed(p) }), append(unsure, filter(own, isGuessed)...)
 	}
 	return own, unsure

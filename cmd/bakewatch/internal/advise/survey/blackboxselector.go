@@ -59,7 +59,8 @@ func matchValues(label string, probes []Probe) probe.Matcher {
 		if parts[2] != "" {
 			pattern += "[^/]*@"
 		}
-		if pattern += regexp.QuoteMeta(parts[3]); parts[4] != "" {
+		pattern += regexp.QuoteMeta(parts[3])
+		if parts[4] != "" {
 			pattern += "[?].*"
 		}
 		patterns = append(patterns, pattern)

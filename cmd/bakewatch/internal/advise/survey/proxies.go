@@ -138,7 +138,9 @@ func (p proxy) chooseDivision(rows []rules.Sample) (_ division, isFound bool) {
 			hasSeveral := !hasOneValueEach(listLabelSets(d.rows), label, []string{model.InstanceLabel})
 			isHost := isStandInLabel(label)
 			isOnlyApplication := len(d.rows) > 0 && p.isNamed && !isHost
-			if d.isSure = p.isNamed || !isHost && p.onlyForwards(g); !isOfProcess && (hasSeveral || isOnlyApplication) {
+			isOnlyProxy := !isHost && p.onlyForwards(g)
+			d.isSure = p.isNamed || isOnlyProxy
+			if !isOfProcess && (hasSeveral || isOnlyApplication) {
 				all = append(all, d)
 			}
 		}

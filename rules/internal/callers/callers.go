@@ -1,12 +1,12 @@
-// Package callerrule is the rule kind callers: no service that depends on this one may get worse with its release.
+// Package callers is the rule kind callers: no service that depends on this one may get worse with its release.
 // It has no queries. The daemon reads the callers beside the rules, and this rule only turns what was noted into a question.
-package callerrule
+package callers
 
 import (
 	"slices"
 	"time"
 
-	"github.com/bakewatch/bakewatch/internal/judge/callers"
+	judged "github.com/bakewatch/bakewatch/internal/judge/callers"
 	"github.com/bakewatch/bakewatch/internal/judge/guard"
 	"github.com/bakewatch/bakewatch/rules"
 )
@@ -16,7 +16,7 @@ type Options struct{}
 
 // NewRuleKind returns the kind of rule "callers".
 func NewRuleKind() rules.ComponentKind {
-	return rules.ComponentKind{Name: callers.Kind, NewDefaultOptions: func() rules.ComponentOptions { return &Options{} }}
+	return rules.ComponentKind{Name: judged.Kind, NewDefaultOptions: func() rules.ComponentOptions { return &Options{} }}
 }
 
 // Check implements rules.ComponentOptions.
@@ -40,15 +40,15 @@ func (rule) NewVerificationEvidence(rules.Deployment) rules.Evidence {
 
 type evidence struct {
 	verifiesRollback bool
-	open             []callers.Finding
+	open             []judged.Finding
 }
 
 // FollowReports makes it a judge.ReportReader, which Prometheus can't hold up.
 func (*evidence) FollowReports(rules.Reports) {}
 
 // FollowCallers takes all that the watch has noted.
-func (e *evidence) FollowCallers(all []callers.Finding) {
-	e.open = slices.DeleteFunc(slices.Clone(all), func(f callers.Finding) bool { return !f.EndedAt.IsZero() || f.Outage != "" })
+func (e *evidence) FollowCallers(all []judged.Finding) {
+	e.open = slices.DeleteFunc(slices.Clone(all), func(f judged.Finding) bool { return !f.EndedAt.IsZero() || f.Outage != "" })
 }
 
 // Onset implements rules.OnsetDetector.
@@ -71,7 +71,7 @@ func (e *evidence) AddQueryResultsAndEvaluate(time.Time, []rules.QueryResult) ru
 		MeasuredValue: new(float64(len(e.open))), Limit: new(0.0),
 	})
 	if len(e.open) > 0 {
-		result.Verdict, result.Reason = rules.VerdictBreached, callers.Describe(e.open)
+		result.Verdict, result.Reason = rules.VerdictBreached, judged.Describe(e.open)
 		result.Note(guard.WeakSign, "A caller's trouble alone rolls nothing back.")
 	}
 	return result.Limited()
