@@ -3,65 +3,38 @@
 package main
 
 import (
-	"encoding/json"
 	"fmt"
 	"net/http"
-	"net/http/httptest"
 	"os"
 	"os/exec"
 	"path/filepath"
-	"slices"
 	"strings"
 	"sync"
 	"testing"
 	"text/template"
 	"time"
-
-	"github.com/bakewatch/bakewatch/actions"
-	"github.com/bakewatch/bakewatch/integrations/freeport"
 )
 
 const realServicesDir = "../../tools/services"
 
 // realFleet is services, proxies, a Prometheus and a daemon, each a process. testdata/programs has their configuration.
 type realFleet struct {
-	operatorFixture
+	realSite
 	Services []*realService
 	Jobs     map[string]int // the ports to scrape
-	URL      string         // of the deployment tool and the channels
-
-	messages map[string][]actions.Message // by channel; needs mu
 }
 
 func newRealFleet(t *testing.T) *realFleet {
 	t.Helper()
 	_, err := os.Stat(realServicesDir + "/node_modules")
-	for _, program := range []string{"prometheus", "caddy", "haproxy", "node", "curl"} {
-		if err == nil {
-			_, err = exec.LookPath(program)
-		}
-	}
-	switch {
-	case err != nil && os.Getenv("CI") != "":
-		t.Fatal(err)
-	case err != nil:
-		t.Skipf("%v: see CONTRIBUTING.md", err)
-	}
-	f := &realFleet{Jobs: map[string]int{}, messages: map[string][]actions.Message{}}
-	f.daemonFixture = &daemonFixture{T: t, Dir: t.TempDir(), daemonOutput: &testProcessOutput{}}
+	skipIfMissing(t, err)
+	skipWithoutPrograms(t, "prometheus", "caddy", "haproxy", "node", "curl")
+	f := &realFleet{realSite: newRealSite(t), Jobs: map[string]int{}}
 	if out, err := exec.Command("go", "build", "-C", realServicesDir, "-buildvcs=false", "-o", f.Dir, ".").CombinedOutput(); err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}
 	f.Jobs["caddy"], f.Jobs["haproxy"] = f.reservePort(), f.reservePort()
 	return f
-}
-
-func (f *realFleet) reservePort() int {
-	address, err := freeport.Reserve(f.Context())
-	if err != nil {
-		f.Fatal(err)
-	}
-	return address.Port
 }
 
 // addService starts version 1.0.0. Behind a proxy, the service itself isn't scraped.
@@ -132,25 +105,6 @@ func (f *realFleet) configureDaemon() {
 		})
 		mux.HandleFunc("PUT /live/"+s.Name+"/1.0.0", func(http.ResponseWriter, *http.Request) { s.deploy(f.Context(), "1.0.0", "good") })
 	}
-	mux.HandleFunc("POST /{channel}", func(_ http.ResponseWriter, r *http.Request) {
-		var m actions.Message
-		if channel := r.PathValue("channel"); json.NewDecoder(r.Body).Decode(&m) == nil {
-			f.mu.Lock()
-			defer f.mu.Unlock()
-			f.messages[channel] = append(f.messages[channel], m)
-		}
-	})
-	server := httptest.NewServer(mux)
-	f.Cleanup(server.Close)
-	f.URL = server.URL
-	f.createOrReplaceDaemonFile("secret", newTestWebhookSecret())
-	f.createOrReplaceDaemonFile("pager.url", f.URL+"/pager")
-	f.createOrReplaceDaemonFile("chat.url", f.URL+"/chat")
+	f.serveToolAndChannels(mux)
 	f.createOrReplaceDaemonFile("bakewatch.toml", f.render("bakewatch.toml"))
-}
-
-func (f *realFleet) messagesTo(channel string, s *realService) []actions.Message {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	return slices.DeleteFunc(slices.Clone(f.messages[channel]), func(m actions.Message) bool { return m.Service != s.Name })
 }

@@ -76,7 +76,7 @@ func TestRealProgramsPassOnlyIfTheyAreGood(t *testing.T) {
 	}
 	runOverlappingSubtests(t, byName, func(t *testing.T, s *realService) {
 		defer func() {
-			t.Logf("chat:\n%spager:\n%s", joinMessages(f.messagesTo("chat", s)), joinMessages(f.messagesTo("pager", s)))
+			t.Logf("chat:\n%spager:\n%s", joinMessages(f.messagesTo("chat", s.Name)), joinMessages(f.messagesTo("pager", s.Name)))
 		}()
 		f.release(t, s)
 		f.expectMessages(t, s)
@@ -135,14 +135,14 @@ func (f *realFleet) expectMessages(t *testing.T, s *realService) {
 	deadline := time.Now().Add(3 * time.Minute)
 	waitFor := func(channel string, kind watcher.EntryKind) (m actions.Message) {
 		pollUntilTrue(t, time.Second, time.Until(deadline), fmt.Sprintf("%s hears %q", channel, kind), func() bool {
-			return slices.ContainsFunc(f.messagesTo(channel, s), func(got actions.Message) bool { m = got; return m.Topic == string(kind) })
+			return slices.ContainsFunc(f.messagesTo(channel, s.Name), func(got actions.Message) bool { m = got; return m.Topic == string(kind) })
 		})
 		return m
 	}
 	var told actions.Message
 	switch s.want.outcome {
 	case watcher.OutcomePassed:
-		if told = waitFor("chat", watcher.EntryWatchClosed); len(f.messagesTo("pager", s)) > 0 {
+		if told = waitFor("chat", watcher.EntryWatchClosed); len(f.messagesTo("pager", s.Name)) > 0 {
 			t.Error("a good version paged")
 		}
 	case watcher.OutcomeRolledBack:
@@ -151,7 +151,7 @@ func (f *realFleet) expectMessages(t *testing.T, s *realService) {
 		waitFor("chat", watcher.EntryWatchClosed)
 	case watcher.OutcomeBreachedButLeftLive:
 		told = waitFor("chat", watcher.EntryRulingChanged)
-		if waitFor("chat", watcher.EntryWatchClosed); len(f.messagesTo("pager", s)) > 0 {
+		if waitFor("chat", watcher.EntryWatchClosed); len(f.messagesTo("pager", s.Name)) > 0 {
 			t.Error("a rule that only notifies paged")
 		}
 	default:
