@@ -1,0 +1,147 @@
+//go:build long
+
+package main
+
+import (
+	"maps"
+	"path"
+	"slices"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/bakewatch/bakewatch/actions"
+	"github.com/bakewatch/bakewatch/watcher"
+)
+
+const (
+	// A probe counts after 10 steady minutes, and baselines end some minutes before a release.
+	historyBeforeRelease = 15 * time.Minute
+	// longestWatch outlasts the bake, and the 10 minutes for which a doubt may delay a rollback.
+	longestWatch = 12 * time.Minute
+	// timeToStart is longer than any of the programs needs. Until then, even a healthy one may fail.
+	timeToStart = 10 * time.Second
+)
+
+// It runs alone, because its services are timed. testdata/thirdparty describes the trials.
+func TestThirdPartyProgramsGoBackOnlyForMistakes(t *testing.T) {
+	programs := loadThirdPartyPrograms(t)
+	var results releaseResults
+	var turn sync.Mutex // for steps that compute, which would slow all services down if the trials took them at once
+	inTurn := func(step func()) {
+		turn.Lock()
+		defer turn.Unlock()
+		step()
+	}
+	runOverlappingSubtests(t, listThirdPartyTrials(t, programs), func(t *testing.T, trial thirdPartyTrial) {
+		var f *thirdPartySite
+		inTurn(func() {
+			f = startThirdPartySite(t, programs, trial)
+			f.startUsersAndPrometheus()
+		})
+		waitUnlessDone(t.Context(), historyBeforeRelease)
+		var releases map[string]*thirdPartyRelease
+		inTurn(func() { releases = f.startDaemonAndRelease(trial) })
+		runOverlappingSubtests(t, releases, func(t *testing.T, r *thirdPartyRelease) {
+			result := f.followRelease(t, r)
+			results.add(result)
+			if !result.isAsWanted() {
+				t.Errorf("want %q, but paged: %t, went back: %t. %s", result.want, result.paged(), result.wentBack(), r.change.Story)
+			}
+		})
+	})
+	t.Logf("\n%s\n%s", results.formatTable(), results.formatTotals())
+}
+
+// Without Bakewatch, it shows in a minute whether the trials still do what their stories say.
+func TestThirdPartyProgramsBreakOnlyByMistakes(t *testing.T) {
+	programs := loadThirdPartyPrograms(t)
+	trials := listThirdPartyTrials(t, programs)
+	maps.DeleteFunc(trials, func(_ string, trial thirdPartyTrial) bool { return trial.Fault == proberStops })
+	runOverlappingSubtests(t, trials, func(t *testing.T, trial thirdPartyTrial) {
+		f := startThirdPartySite(t, programs, trial)
+		s := f.released[0]
+		if failing := f.listFailingProbes(s); len(failing) > 0 {
+			t.Fatalf("before the release, these probes fail: %v", failing)
+		}
+		f.causeFault(trial.Fault)
+		s.deploy(s.newVersion(), trial.changeOf(s.program).Settings)
+		waitUnlessDone(t.Context(), timeToStart)
+		hurtsUsers := trial.mistake != "" || trial.Fault.needsProxy()
+		if !hurtsUsers {
+			s.waitUntilItServes()
+		}
+		failures, failingProbes := s.users.askEachOnce(t.Context()), f.listFailingProbes(s)
+		t.Logf("%s: %d of %d requests fail: %v. Failing probes: %v", s.programVersion, len(failures), len(s.program.Requests), failures, failingProbes)
+		if hurtsUsers && len(failures) == 0 {
+			t.Error("all requests succeed")
+		}
+		if trial.mistake == "" && (len(failingProbes) > 0) != (trial.Fault != "") {
+			t.Error("the probes must fail in an outage, and succeed otherwise")
+		}
+	})
+}
+
+type thirdPartyRelease struct {
+	service     *thirdPartyService
+	change      settingsChange
+	addedToPlan string
+	at          time.Time
+}
+
+func (f *thirdPartySite) startDaemonAndRelease(trial thirdPartyTrial) map[string]*thirdPartyRelease {
+	f.configureDaemon()
+	additions := f.writePlansWithInit()
+	f.startDaemon("")
+	f.waitUntilActive()
+	// No version has passed yet, so only the executor can name the target.
+	for _, s := range f.released {
+		expectTrueWithin(f.T, patience, s.Name+" is asked what is live", s.wasAsked.Load)
+	}
+	f.causeFault(trial.Fault)
+	releases := map[string]*thirdPartyRelease{}
+	for _, s := range f.released {
+		r := &thirdPartyRelease{service: s, change: trial.changeOf(s.program), addedToPlan: additions[s.Name], at: time.Now()}
+		f.Logf("%s has failed %d of %d requests before its release", s.Name, s.users.failed.Swap(0), s.users.sent.Swap(0))
+		s.deploy(s.newVersion(), r.change.Settings)
+		f.announce(s)
+		releases[s.Name] = r
+	}
+	return releases
+}
+
+// followRelease returns when the watch has ended, or after longestWatch.
+func (f *thirdPartySite) followRelease(t *testing.T, r *thirdPartyRelease) releaseResult {
+	s := r.service
+	result := releaseResult{trial: path.Base(f.Name()), program: s.Name, version: s.programVersion, want: r.change.Want, addedToPlan: r.addedToPlan}
+	for time.Since(r.at) < longestWatch && !f.hasToldOfEnd(s) {
+		waitUnlessDone(t.Context(), time.Second)
+		if _, rolledBackAt := s.readState(); rolledBackAt.IsZero() {
+			result.failedShare = float64(s.users.failed.Load()) / float64(s.users.sent.Load())
+		}
+	}
+	entries := f.awaitJournal()
+	if !slices.ContainsFunc(entries, func(e watcher.Entry) bool { return e.Kind == watcher.EntryWatchOpened && e.Lane.Service == s.Name }) {
+		t.Error("the release wasn't watched")
+	}
+	for _, e := range entries {
+		if e.Kind == watcher.EntryWatchClosed && e.Lane.Service == s.Name {
+			result.outcome = e.Outcome
+		}
+	}
+	pages := f.messagesTo("pager", s.Name)
+	if len(pages) > 0 {
+		result.pagedAfter = pages[0].At.Sub(r.at)
+	}
+	if _, rolledBackAt := s.readState(); !rolledBackAt.IsZero() {
+		result.backAfter = rolledBackAt.Sub(r.at)
+	}
+	explanation, _ := f.runCommand("explain", s.Name)
+	t.Logf("released at %s\nchat:\n%spager:\n%sexplain:\n%s", r.at.Format(time.TimeOnly), joinMessages(f.messagesTo("chat", s.Name)), joinMessages(pages), explanation)
+	return result
+}
+
+func (f *thirdPartySite) hasToldOfEnd(s *thirdPartyService) bool {
+	messages := slices.Concat(f.messagesTo("chat", s.Name), f.messagesTo("pager", s.Name))
+	return slices.ContainsFunc(messages, func(m actions.Message) bool { return m.Topic == string(watcher.EntryWatchClosed) })
+}
