@@ -113,7 +113,7 @@ func (f *thirdPartySite) startDaemonAndRelease(trial thirdPartyTrial) map[string
 // followRelease returns when the watch has ended, or after longestWatch.
 func (f *thirdPartySite) followRelease(t *testing.T, r *thirdPartyRelease) releaseResult {
 	s := r.service
-	result := releaseResult{trial: path.Base(f.Name()), program: s.Name, version: s.programVersion, want: r.change.Want, addedToPlan: r.addedToPlan}
+	result := releaseResult{trial: path.Base(f.Name()), program: s.Job, version: s.programVersion, want: r.change.Want, addedToPlan: r.addedToPlan}
 	for time.Since(r.at) < longestWatch && !f.hasToldOfEnd(s) {
 		waitUnlessDone(t.Context(), time.Second)
 		if _, rolledBackAt := s.readState(); rolledBackAt.IsZero() {

@@ -15,6 +15,7 @@ import (
 const thirdPartyDir = "testdata/thirdparty"
 
 type thirdPartyProgram struct {
+	Service                     string
 	Needs                       []string
 	Version, Run, Prepare, Fill string
 	Sidecars                    []string

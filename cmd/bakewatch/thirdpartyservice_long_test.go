@@ -3,6 +3,7 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"net/http"
@@ -22,7 +23,7 @@ const stopGrace = 10 * time.Second
 
 // thirdPartyService is one installation of a program, with its users.
 type thirdPartyService struct {
-	Name       string
+	Name, Job  string
 	Ports      map[string]int
 	MetricsURL *url.URL // nil: it has only probes
 	Probes     []blackboxProbe
@@ -44,7 +45,7 @@ type thirdPartyService struct {
 // startThirdPartyService returns when the program listens with its first settings, and has its data.
 func startThirdPartyService(t *testing.T, name string, p thirdPartyProgram, ports map[string]int) *thirdPartyService {
 	t.Helper()
-	s := &thirdPartyService{Name: name, Ports: ports, t: t, program: p, folder: t.TempDir()}
+	s := &thirdPartyService{Name: cmp.Or(p.Service, name), Job: name, Ports: ports, t: t, program: p, folder: t.TempDir()}
 	s.users.address, s.users.requests = fmt.Sprint("127.0.0.1:", ports["front"]), p.Requests
 	s.users.client.Transport = &http.Transport{}
 	t.Cleanup(func() {
