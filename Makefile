@@ -70,6 +70,7 @@ EXPRESS   := $(if $(shell command -v npm),tools/services/node_modules/.package-l
 # Kept between runs and checkouts. Delete it after you change the version.
 KUBERNETES ?= $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/bakewatch/kubernetes
 GITEA      ?= $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/bakewatch/gitea
+THIRDPARTY ?= $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/bakewatch/thirdparty
 SERVERS    ?= $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/bakewatch/servers
 
 .DEFAULT_GOAL := help
@@ -126,7 +127,7 @@ test-simulated: ## Run the long tests on a simulated clock
 
 # They mostly wait, so more of them run at once than there are cores.
 test-real: test-tools ## Run the long tests in real time: faults, kills, clusters, a browser
-	@PATH="$(KUBERNETES)/bin:$$PATH:$(GITEA)/bin" $(TEST_LONG) -parallel 5 $(SLOWEST) $(filter-out $(SIMULATED) $(ALONE),$(LONG))
+	@PATH="$(KUBERNETES)/bin:$$PATH:$(GITEA)/bin:$(THIRDPARTY)/bin" $(TEST_LONG) -parallel 5 $(SLOWEST) $(filter-out $(SIMULATED) $(ALONE),$(LONG))
 	@$(TEST_LONG) $(ALONE)
 
 test-full: ## Run what CI runs, all long tests with all their seeds and services, test-race and vuln
@@ -136,9 +137,10 @@ test-servers: ## Compare the answers of real Prometheus and VictoriaMetrics serv
 	tools/servers/install '$(SERVERS)'
 	PATH="$(SERVERS)/bin:$$PATH" $(GO) test -vet=off -tags servers -count 1 -timeout 25m -v ./cmd/internal/servertest
 
-test-tools: $(AXE) $(UNLEASH) $(EXPRESS) ## Get what the longer tests need: Kubernetes, Argo CD, Gitea, Unleash, Express, axe-core
+test-tools: $(AXE) $(UNLEASH) $(EXPRESS) ## Get what the longer tests need: Kubernetes, Argo CD, Gitea, Unleash, Express, axe-core, Traefik, MinIO, CoreDNS
 	tools/kubernetes/install '$(KUBERNETES)' full
 	tools/gitea/install '$(GITEA)'
+	tools/thirdparty/install '$(THIRDPARTY)'
 
 $(AXE): tools/package-lock.json
 	cd tools && npm ci --ignore-scripts --no-audit --no-fund
