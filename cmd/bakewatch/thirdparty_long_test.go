@@ -17,6 +17,10 @@ import (
 const (
 	// A probe counts after 10 steady minutes, and baselines end some minutes before a release.
 	historyBeforeRelease = 15 * time.Minute
+	// The daemons start early, so that their load is part of the baselines.
+	historyBeforeInit = 2 * time.Minute
+	// releaseSpacing lets one program start before the next is released.
+	releaseSpacing = 3 * time.Second
 	// longestWatch outlasts the bake, and the 10 minutes for which a doubt may delay a rollback.
 	longestWatch = 12 * time.Minute
 	// timeToStart is longer than any of the programs needs. Until then, even a healthy one may fail.
@@ -26,6 +30,7 @@ const (
 // It runs alone, because its services are timed. testdata/thirdparty describes the trials.
 func TestThirdPartyProgramsGoBackOnlyForMistakes(t *testing.T) {
 	programs := loadThirdPartyPrograms(t)
+	t.Setenv("GOMAXPROCS", "1") // for over a hundred Go programs that mostly wait
 	var results releaseResults
 	var turn sync.Mutex // for steps that compute, which would slow all services down if the trials took them at once
 	inTurn := func(step func()) {
@@ -39,9 +44,15 @@ func TestThirdPartyProgramsGoBackOnlyForMistakes(t *testing.T) {
 			f = startThirdPartySite(t, programs, trial)
 			f.startUsersAndPrometheus()
 		})
-		waitUnlessDone(t.Context(), historyBeforeRelease)
+		releaseAt := time.Now().Add(historyBeforeRelease)
+		waitUnlessDone(t.Context(), historyBeforeInit)
+		inTurn(f.startDaemonWithPlansOfInit)
+		waitUnlessDone(t.Context(), time.Until(releaseAt))
 		var releases map[string]*thirdPartyRelease
-		inTurn(func() { releases = f.startDaemonAndRelease(trial) })
+		inTurn(func() {
+			releases = f.release(trial)
+			waitUnlessDone(t.Context(), releaseSpacing)
+		})
 		runOverlappingSubtests(t, releases, func(t *testing.T, r *thirdPartyRelease) {
 			result := f.followRelease(t, r)
 			results.add(result)
@@ -83,26 +94,29 @@ func TestThirdPartyProgramsBreakOnlyByMistakes(t *testing.T) {
 }
 
 type thirdPartyRelease struct {
-	service     *thirdPartyService
-	change      settingsChange
-	addedToPlan string
-	at          time.Time
+	service      *thirdPartyService
+	change       settingsChange
+	failedBefore float64
+	at           time.Time
 }
 
-func (f *thirdPartySite) startDaemonAndRelease(trial thirdPartyTrial) map[string]*thirdPartyRelease {
+func (f *thirdPartySite) startDaemonWithPlansOfInit() {
 	f.configureDaemon()
-	additions := f.writePlansWithInit()
+	f.writePlansWithInit()
 	f.startDaemon("")
 	f.waitUntilActive()
 	// No version has passed yet, so only the executor can name the target.
 	for _, s := range f.released {
 		expectTrueWithin(f.T, patience, s.Name+" is asked what is live", s.wasAsked.Load)
 	}
+}
+
+func (f *thirdPartySite) release(trial thirdPartyTrial) map[string]*thirdPartyRelease {
 	f.causeFault(trial.Fault)
 	releases := map[string]*thirdPartyRelease{}
 	for _, s := range f.released {
-		r := &thirdPartyRelease{service: s, change: trial.changeOf(s.program), addedToPlan: additions[s.Name], at: time.Now()}
-		f.Logf("%s has failed %d of %d requests before its release", s.Name, s.users.failed.Swap(0), s.users.sent.Swap(0))
+		r := &thirdPartyRelease{service: s, change: trial.changeOf(s.program), failedBefore: s.users.shareOfFailures(), at: time.Now()}
+		s.users.resetCounts()
 		s.deploy(s.newVersion(), r.change.Settings)
 		f.announce(s)
 		releases[s.Name] = r
@@ -113,11 +127,11 @@ func (f *thirdPartySite) startDaemonAndRelease(trial thirdPartyTrial) map[string
 // followRelease returns when the watch has ended, or after longestWatch.
 func (f *thirdPartySite) followRelease(t *testing.T, r *thirdPartyRelease) releaseResult {
 	s := r.service
-	result := releaseResult{trial: path.Base(f.Name()), program: s.Job, version: s.programVersion, want: r.change.Want, addedToPlan: r.addedToPlan}
+	result := releaseResult{trial: path.Base(f.Name()), program: s.Job, version: s.programVersion, want: r.change.Want, addedToPlan: s.addedToPlan, failedBefore: r.failedBefore}
 	for time.Since(r.at) < longestWatch && !f.hasToldOfEnd(s) {
 		waitUnlessDone(t.Context(), time.Second)
 		if _, rolledBackAt := s.readState(); rolledBackAt.IsZero() {
-			result.failedShare = float64(s.users.failed.Load()) / float64(s.users.sent.Load())
+			result.failedShare = s.users.shareOfFailures()
 		}
 	}
 	entries := f.awaitJournal()

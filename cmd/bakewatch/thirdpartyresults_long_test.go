@@ -19,6 +19,7 @@ type releaseResult struct {
 	trial, program, version string
 	want                    expectation
 	addedToPlan             string
+	failedBefore            float64              // more than a trace means that the machine was too busy
 	failedShare             float64              // of the users' requests, until the watch ended or rolled back
 	pagedAfter, backAfter   time.Duration        // 0: it didn't
 	outcome                 watcher.WatchOutcome // empty: the watch is open
@@ -58,9 +59,9 @@ func (all *releaseResults) formatTable() string {
 	})
 	var text strings.Builder
 	table := tabwriter.NewWriter(&text, 0, 0, 2, ' ', 0)
-	fmt.Fprintln(table, "trial\tprogram\twant\tfailed\tpaged\tback\toutcome\tas wanted\tadded to init's")
+	fmt.Fprintln(table, "trial\tprogram\twant\tfailed before\tfailed\tpaged\tback\toutcome\tas wanted\tadded to init's")
 	for _, r := range all.list {
-		fmt.Fprintf(table, "%s\t%s %s\t%s\t%.0f%%\t%s\t%s\t%s\t%t\t%s\n", r.trial, r.program, r.version, r.want, 100*r.failedShare,
+		fmt.Fprintf(table, "%s\t%s %s\t%s\t%.1f%%\t%.0f%%\t%s\t%s\t%s\t%t\t%s\n", r.trial, r.program, r.version, r.want, 100*r.failedBefore, 100*r.failedShare,
 			formatDelay(r.pagedAfter), formatDelay(r.backAfter), cmp.Or(r.outcome, "open"), r.isAsWanted(), r.addedToPlan)
 	}
 	table.Flush()

@@ -31,6 +31,7 @@ type thirdPartyService struct {
 	t              *testing.T
 	program        thirdPartyProgram
 	programVersion string
+	addedToPlan    string // because init missed its probes
 	folder         string
 	output         testProcessOutput
 	users          thirdPartyUsers

@@ -143,8 +143,8 @@ func (f *thirdPartySite) configureDaemon() {
 	f.createOrReplaceDaemonFile("bakewatch.toml", f.render("bakewatch.toml"))
 }
 
-// writePlansWithInit adds only the template. Where init has missed a service's probes, it adds them too, and returns what it added.
-func (f *thirdPartySite) writePlansWithInit() (additions map[string]string) {
+// writePlansWithInit adds only the template. Where init has missed a service's probes, it adds them too.
+func (f *thirdPartySite) writePlansWithInit() {
 	// On a busy machine a scrape times out now and then. Init then skips that service, and says to run it again.
 	pollUntilTrue(f.T, time.Second, patience, "init finds every service up", func() bool {
 		out, _ := f.runCommand("init")
@@ -152,16 +152,15 @@ func (f *thirdPartySite) writePlansWithInit() (additions map[string]string) {
 		return !strings.Contains(out, "all its targets are down")
 	})
 	os.MkdirAll(filepath.Join(f.Dir, "plans"), 0o700)
-	additions = map[string]string{}
 	for _, s := range f.released {
 		file := "plans/" + s.Name + ".toml"
 		plan := strings.Join(readTestFileLines(f.T, f.Dir, file), "\n")
 		switch {
 		case plan == "":
-			additions[s.Name] = "the plan"
+			s.addedToPlan = "the plan"
 			plan = fmt.Sprintf("service = %q\nowner = 'oncall'\npreset = 'blackbox'", s.Name)
 		case !probesOfPlanPattern.MatchString(plan):
-			additions[s.Name] = "the line blackbox"
+			s.addedToPlan = "the line blackbox"
 			plan = fmt.Sprintf("blackbox = 'probe_success{service=%q}'\n%s", s.Name, plan)
 		}
 		plan = "extends = 'enforced'\n" + plan + "\n"
@@ -172,7 +171,6 @@ func (f *thirdPartySite) writePlansWithInit() (additions map[string]string) {
 	if code != 0 {
 		f.Fatalf("check: exit %d\n%s", code, out)
 	}
-	return additions
 }
 
 var probesOfPlanPattern = regexp.MustCompile(`(?m)^(blackbox *=|preset *= *.blackbox)`)

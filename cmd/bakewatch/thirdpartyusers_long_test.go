@@ -55,6 +55,15 @@ func (u *thirdPartyUsers) keepAsking(ctx context.Context) {
 	}
 }
 
+func (u *thirdPartyUsers) shareOfFailures() float64 {
+	return float64(u.failed.Load()) / float64(u.sent.Load())
+}
+
+func (u *thirdPartyUsers) resetCounts() {
+	u.sent.Store(0)
+	u.failed.Store(0)
+}
+
 // askEachOnce returns the failures.
 func (u *thirdPartyUsers) askEachOnce(ctx context.Context) (failures []error) {
 	for _, r := range u.requests {
