@@ -59,11 +59,14 @@ func (f *realSite) reservePort() int {
 func (f *realSite) serveToolAndChannels(tool *http.ServeMux) {
 	tool.HandleFunc("POST /{channel}", func(_ http.ResponseWriter, r *http.Request) {
 		var m actions.Message
-		if channel := r.PathValue("channel"); json.NewDecoder(r.Body).Decode(&m) == nil {
-			f.mu.Lock()
-			defer f.mu.Unlock()
-			f.messages[channel] = append(f.messages[channel], m)
+		err := json.NewDecoder(r.Body).Decode(&m)
+		if err != nil {
+			return
 		}
+		f.mu.Lock()
+		defer f.mu.Unlock()
+		channel := r.PathValue("channel")
+		f.messages[channel] = append(f.messages[channel], m)
 	})
 	server := httptest.NewServer(tool)
 	f.Cleanup(server.Close)
