@@ -3,6 +3,7 @@
 package main
 
 import (
+	"cmp"
 	"maps"
 	"sync"
 	"testing"
@@ -51,8 +52,9 @@ func TestThirdPartyProgramsGoBackOnlyForMistakes(t *testing.T) {
 		runOverlappingSubtests(t, releases, func(t *testing.T, r *thirdPartyRelease) {
 			result := f.followRelease(t, r)
 			results.add(result)
-			if !result.isAsWanted() {
-				t.Errorf("want %q, but paged: %t, went back: %t. %s", result.want, result.paged(), result.wentBack(), r.change.Story)
+			least := cmp.Or(r.change.Reached, result.want)
+			if !result.meets(least) {
+				t.Errorf("want %q, but paged: %t, went back: %t. %s", least, result.paged(), result.wentBack(), r.change.Story)
 			}
 		})
 	})

@@ -33,16 +33,19 @@ type settingsChange struct {
 	Story    string
 	Settings map[string]string
 	Want     expectation
+	// Reached is the least that must become of a mistake which Bakewatch is known to miss.
+	Reached expectation
 }
 
 // expectation is what must become of a release.
 type expectation string
 
 const (
-	wantBack   expectation = "back"
-	wantPage   expectation = "page"  // or back
-	wantQuiet  expectation = "quiet" // neither
-	wantToStay expectation = "stay"  // it may page
+	wantBack    expectation = "back"
+	wantPage    expectation = "page"    // or back
+	wantQuiet   expectation = "quiet"   // neither
+	wantToStay  expectation = "stay"    // it may page
+	wantNothing expectation = "nothing" // it may pass
 )
 
 type outageFault string

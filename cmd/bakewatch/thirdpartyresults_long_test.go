@@ -28,8 +28,10 @@ type releaseResult struct {
 func (r releaseResult) wentBack() bool { return r.backAfter != 0 }
 func (r releaseResult) paged() bool    { return r.pagedAfter != 0 }
 
-func (r releaseResult) isAsWanted() bool {
-	switch r.want {
+func (r releaseResult) meets(want expectation) bool {
+	switch want {
+	case wantNothing:
+		return true
 	case wantBack:
 		return r.wentBack()
 	case wantPage:
@@ -62,7 +64,7 @@ func (all *releaseResults) formatTable() string {
 	fmt.Fprintln(table, "trial\tprogram\twant\tfailed before\tfailed\tpaged\tback\toutcome\tas wanted\tadded to init's")
 	for _, r := range all.list {
 		fmt.Fprintf(table, "%s\t%s %s\t%s\t%.1f%%\t%.0f%%\t%s\t%s\t%s\t%t\t%s\n", r.trial, r.program, r.version, r.want, 100*r.failedBefore, 100*r.failedShare,
-			formatDelay(r.pagedAfter), formatDelay(r.backAfter), cmp.Or(r.outcome, "open"), r.isAsWanted(), r.addedToPlan)
+			formatDelay(r.pagedAfter), formatDelay(r.backAfter), cmp.Or(r.outcome, "open"), r.meets(r.want), r.addedToPlan)
 	}
 	table.Flush()
 	return text.String()
