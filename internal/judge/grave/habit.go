@@ -14,7 +14,8 @@ type habit struct {
 
 func (h *habit) learn(past *picture.Past) {
 	h.UsualStart, h.wasBadVersionLive = course.LearnStart(course.EarlierStarts{Past: past}), past.WasBadVersionLive
-	h.wasBadVersionLive = h.wasBadVersionLive || !past.Outage.HasEnded && past.Outage.Length() >= knownOutage
+	isOutageKnown := !past.Outage.HasEnded && past.Outage.Length() >= knownOutage
+	h.wasBadVersionLive = h.wasBadVersionLive || isOutageKnown
 	h.knownRoutes = map[string]bool{}
 	for _, step := range past.Splits {
 		for name, part := range step.Whole.Split(picture.Errors, picture.ByRoute).Parts {

@@ -41,7 +41,8 @@ func (c *Case) hasOutlastedEarlierTrouble() bool {
 	for _, n := range c.Neighbors {
 		if n.Tie.IsDependency && c.canComeFrom(n) {
 			isOver := c.outlasts(n.Since, n.EndedAt)
-			hasRecovered = hasRecovered || isOver && n.Since.Before(c.Release.DeployedAt) && n.EndedAt.After(c.Release.DeployedAt)
+			hasExplainedIt := isOver && n.Since.Before(c.Release.DeployedAt) && n.EndedAt.After(c.Release.DeployedAt)
+			hasRecovered = hasRecovered || hasExplainedIt
 			stillSuffers = stillSuffers || !isOver
 		}
 	}

@@ -13,7 +13,8 @@ type Prober interface {
 // It reports whether the claim was of that kind.
 func (c *Case) ConfirmByProbe() bool {
 	l := &c.Loss
-	if !l.IsOfUsers || !l.AreNoErrors && !l.IsOnlyMissing {
+	needsSecondSignal := l.AreNoErrors || l.IsOnlyMissing
+	if !l.IsOfUsers || !needsSecondSignal {
 		return false
 	}
 	l.AreNoErrors, l.IsOnlyMissing, l.IsSeenByProbe = false, false, true

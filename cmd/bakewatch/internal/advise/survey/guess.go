@@ -122,7 +122,8 @@ func (v *inventory) rateCounter(name string, failures failureCounters) (_ option
 	countsAll := !w.has(shapes.Words.Successes)
 	merits := toMerits(c.growth() > 0, status.Protocol, v.isBusy(c), hasErrors, w.has(shapes.Words.Requests), w.namesWork(), !hasDurations, countsAll)
 	size := math.Round(math.Log2(1 + c.growth())) // coarse, so that chance doesn't choose between two that count the same
-	return option{name, errors, moreErrors, append(merits, size)}, isSure || isPossible && v.isBusy(c)
+	isLikely := isPossible && v.isBusy(c)
+	return option{name, errors, moreErrors, append(merits, size)}, isSure || isLikely
 }
 
 // isBusy gives instances in their first minute the benefit of the doubt.
