@@ -208,8 +208,12 @@ func TestScanKeepsTheIDsOfItsWorstFindings(t *testing.T) {
 
 func TestFindingsThatDoNotAddUpAreRefused(t *testing.T) {
 	for _, f := range []rules.ScanFindings{
-		{"grave": {}}, {"high": {Count: -1}}, {"high": {IDs: []string{"a"}}}, {"high": {Count: 1, IDs: []string{"a\n"}}},
-		{"high": {Count: 1, Packages: []string{"a"}}}, {"high": {Count: 1, IDs: []string{"a"}, Packages: []string{"a\n"}}},
+		{"grave": {}},
+		{"high": {Count: -1}},
+		{"high": {IDs: []string{"a"}}},
+		{"high": {Count: 1, IDs: []string{"a\n"}}},
+		{"high": {Count: 1, Packages: []string{"a"}}},
+		{"high": {Count: 1, IDs: []string{"a"}, Packages: []string{"a\n"}}},
 	} {
 		d := testOptions.Release
 		d.Evidence = []rules.TestResult{{Kind: rules.TestSecurity, Findings: &f}}
