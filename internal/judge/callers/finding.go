@@ -12,8 +12,11 @@ import (
 	"github.com/bakewatch/bakewatch/rules"
 )
 
-// Topic is that of the note. Kind is the rule that the plan gets with callers = "ask".
-const Topic, Kind = "callers", "callers"
+// Topic is that of the note.
+const Topic = "callers"
+
+// Kind is the rule that the plan gets with callers = "ask".
+const Kind = "callers"
 
 // maxNamed callers fit into a message.
 const maxNamed = 5
