@@ -11,10 +11,8 @@ import (
 // maxGuardWait is for how long the guards' waits, one after the other, can put off the end of a watch or a question.
 const maxGuardWait = 2 * time.Hour
 
-// waitsQuietly is true for a claim that a guard holds back, such as a usual start. A breach is none, even if a route is in doubt.
-func waitsQuietly(e rules.Evaluation) bool {
-	return e.Reasoning != nil && e.Sign == rules.SignDoubt && e.Verdict != rules.VerdictBreached
-}
+// waitsQuietly is true for a claim that a guard holds back, such as a usual start.
+func waitsQuietly(e rules.Evaluation) bool { return e.Reasoning != nil && e.Sign == rules.SignDoubt }
 
 // waitsToRollBack is true for a breach that a guard limits until a known time.
 func waitsToRollBack(e rules.Evaluation) bool {
