@@ -145,7 +145,8 @@ func (p proxy) chooseDivision(rows []rules.Sample) (_ division, isFound bool) {
 			}
 		}
 	}
-	if all = slices.Concat(filter(all, func(d division) bool { return d.isSure }), all); len(all) == 0 {
+	all = slices.Concat(filter(all, func(d division) bool { return d.isSure }), all)
+	if len(all) == 0 {
 		return division{}, false
 	}
 	return all[0], true
