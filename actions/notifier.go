@@ -102,6 +102,7 @@ type Message struct {
 type SupersededWatch struct {
 	WatchID string `json:"watch"`
 	Version string `json:"version"`
+	Owner   string `json:"-"` // empty: the message's
 }
 
 // MessageQuestion is the question in a message.

@@ -30,6 +30,8 @@ type ComponentCatalog struct {
 	UnsupportedRuleKindNames, UnsupportedExecutorKindNames, UnsupportedChannelKindNames []string
 	// ExecutorHintsByTool say what to write for a tool, such as helm, that an executor with another name covers.
 	ExecutorHintsByTool map[string]string
+	// KeepsSources makes each plan say where its values come from. That doesn't survive JSON.
+	KeepsSources bool
 	// BuildRules builds the rules of a plan, to find errors that Options.Check can't find.
 	BuildRules func(rules.Plan) ([]rules.Rule, error)
 	// DryRunRollback asks an executor's tool whether a rollback could work. A *rules.ConfigKeyError is an error in the

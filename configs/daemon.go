@@ -46,6 +46,8 @@ type DaemonConfig struct {
 	PresetSectionDecodedElsewhere   decodedElsewhere `toml:"preset" doc:"Your own presets, by name."`
 	TemplateSectionDecodedElsewhere decodedElsewhere `toml:"template" doc:"What plans can extend, by name."`
 
+	TeamSectionDecodedElsewhere decodedElsewhere `toml:"team" doc:"Channels, people and a template for the plans of each owner, by name."`
+
 	WorkloadsSectionDecodedElsewhere decodedElsewhere `toml:"workloads" doc:"Workloads in Kubernetes that get a plan without a file, by name."`
 
 	LogsSectionDecodedElsewhere decodedElsewhere `toml:"logs" doc:"Whose logs are read at a breach, from where, and who gets them, by name. Default: none."`
@@ -70,6 +72,9 @@ type DaemonConfig struct {
 	assignments            []tierAndLabelAssignment
 	assignmentSelectors    []planSelector // of each assignment
 	reserved               reservations
+	teams                  map[string]*team
+	reservedForTeams       reservations              // by their names instead of files
+	channelsOfTeams        map[string][]string       // the teams that list each, unless the company does
 	workloadFinders        map[string]workloadFinder // by executor
 	workloadBlocks         []workloadBlock
 	namesByPerson          map[string][]string

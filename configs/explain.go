@@ -40,6 +40,9 @@ func (c ComponentCatalog) ExplainPlanInParts(p rules.Plan) (parts PlanExplanatio
 	e.writeLine("%s %s, owned by %s", p.Service, describeEnvironmentsTierAndLabels(p), p.Owner)
 	parts.Title = e.takeLines()
 	e.explainAuthoritiesAndCalendars(p)
+	if mistake := p.Origin.DescribeMistake(); mistake != "" {
+		e.writeLine("%s", mistake)
+	}
 	e.explainGuess(p)
 	parts.Authorities = e.takeLines()
 	for _, spec := range p.Rules {
@@ -61,6 +64,9 @@ func (c ComponentCatalog) ExplainPlanInParts(p rules.Plan) (parts PlanExplanatio
 	}
 	if p.TemplateName != "" {
 		e.writeLine("This includes what the plan takes from template %q.", p.TemplateName)
+	}
+	for _, line := range p.Origin.Explain() {
+		e.writeLine("%s", line)
 	}
 	e.writeLine("(plan %s, version %s)", p.File, p.Hash)
 	parts.Rest = e.takeLines()

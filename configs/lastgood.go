@@ -1,6 +1,7 @@
 package configs
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -31,6 +32,9 @@ type LoadedConfig struct {
 	hashedLoadTestFiles   []hashedLoadTestFile
 	inheritedProblems     inheritedProblems
 	componentCatalog      ComponentCatalog
+	// textsWithPods are the files with select.pods, by Plan.File. They load again once their workload's metrics are found.
+	textsWithPods map[string]string
+	brokenFiles   []brokenPlanFile
 }
 
 // PlanForServiceAndEnvironment returns the plan for a service in an environment, with its reference services.
@@ -92,6 +96,7 @@ func LoadPlansOrLastGoodAndStoreNew(ctx context.Context, d *DaemonConfig, c Comp
 		previous.PlansInForce = previous.plansBeforeShadowMode // shadow mode may have ended
 	}
 	config := LoadedConfig{DaemonConfig: d, PlansInForce: plans, Problems: append(problems, d.MissingLocalRequirementWarnings()...), hashedLoadTestFiles: w.hashedLoadTestFiles, inheritedProblems: w.inheritedProblems, componentCatalog: c}
+	config.textsWithPods = w.textsWithPods
 	useLastGood := func(file string) {
 		p, ok, err := findLastGoodPlanByFile(ctx, file, previous, store)
 		switch {
@@ -100,6 +105,8 @@ func LoadPlansOrLastGoodAndStoreNew(ctx context.Context, d *DaemonConfig, c Comp
 		case !ok || p.Service == "":
 			config.addPlanFileWarning(d, file, "there is no earlier good version, so the service is not watched")
 		default:
+			setMapEntry(&config.textsWithPods, file, cmp.Or(p.Origin.Text, previous.textsWithPods[file]))
+			p.Origin.Text = ""
 			config.addLastGoodPlan(d, c, p)
 		}
 	}
@@ -116,7 +123,23 @@ func LoadPlansOrLastGoodAndStoreNew(ctx context.Context, d *DaemonConfig, c Comp
 	config.Problems = append(config.Problems, c.referenceServiceWarnings(w, config.PlansInForce)...).SortedWithoutDuplicates()
 	config.plansBeforeShadowMode, config.PlansInForce = config.PlansInForce, d.plansWithShadowModeIfSet(config.PlansInForce)
 	config.indexPlans()
+	config.readBrokenFiles()
 	return config
+}
+
+// readBrokenFiles is for the workloads that a template protects in their place.
+func (s *LoadedConfig) readBrokenFiles() {
+	d := s.DaemonConfig
+	if !d.DerivesPlans("") {
+		return
+	}
+	files, _ := d.findPlanFiles()
+	inForce := mapFilesToPlanHashes(s.PlansInForce)
+	for _, path := range files {
+		if file := d.makePathRelativeToDaemonConfig(path); inForce[file] == "" {
+			s.brokenFiles = append(s.brokenFiles, d.readBrokenPlanFile(file, s.ProblemsInPlanFile(file).WithoutWarnings()))
+		}
+	}
 }
 
 func (s *LoadedConfig) indexPlans() {
@@ -150,6 +173,9 @@ const lastGoodStaysText = "the last good version stays active"
 func (s *LoadedConfig) replaceRefusedPlans(earlier earlierPlans, useLastGood func(file string)) (outdated []rules.Plan) {
 	for d := s.DaemonConfig; ; {
 		refused, problems := d.settleClaims(s.PlansInForce, earlier)
+		for file, swap := range d.refuseSwappedNames(s.PlansInForce, earlier) {
+			refused[file], problems[file] = true, swap
+		}
 		for _, ofFile := range problems {
 			s.Problems = append(s.Problems, ofFile...)
 		}
@@ -248,10 +274,15 @@ func unusableLastGoodPlanReason(d *DaemonConfig, c ComponentCatalog, p rules.Pla
 	if _, reason := d.findReservedUse(p); reason != "" {
 		return reason
 	}
+	for _, problem := range d.findTeamProblems(p) {
+		if !problem.isWarning {
+			return problem.message
+		}
+	}
 	if missing := d.firstMissingGroupOrCalendar(p); missing != "" {
 		return "there is no " + missing
 	}
-	for _, channel := range slices.Concat(p.NotificationChannels.PagingChannels, p.NotificationChannels.ChatChannels, p.NotificationChannels.StakeholderChannels) {
+	for _, channel := range listChannels(p.NotificationChannels) {
 		if _, known := d.Channels[channel]; !known && channel != LogChannelName {
 			return fmt.Sprintf("there is no [channel.%s]", channel)
 		}
@@ -309,6 +340,7 @@ func (s *LoadedConfig) storeChangedPlans(ctx context.Context, d *DaemonConfig, p
 			continue
 		}
 		p.NamesByPerson = nil // they come from the daemon's file
+		p.Origin.Text = s.textsWithPods[p.File]
 		if err := store.Put(ctx, p); err != nil {
 			s.addPlanFileWarning(d, p.File, fmt.Sprintf("cannot store this version for later: %v", err))
 		}

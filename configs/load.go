@@ -91,6 +91,7 @@ func (d *DaemonConfig) loadSections(root strict.Table, c ComponentCatalog) {
 	d.addLogChannelIfMissing(c)
 	d.Executors = loadIntegrationSections(root, "executor", c.ExecutorKinds, c.ExecutorHintsByTool, func() rules.ComponentOptions { return &emptyOptions{} })
 	d.loadOnCallProviderSections(root, c)
+	d.loadTeamSections(root)
 	d.checkGroupsAndPeople(root)
 	d.checkChannelsWithSignedLinks(root.TablesByName("channel"))
 	d.checkStatusChannels(root.TablesByName("channel"))
@@ -111,6 +112,7 @@ func (d *DaemonConfig) loadSections(root strict.Table, c ComponentCatalog) {
 	}
 	d.checkChannelsExist(root.Subtable("notify").WithSectionName("notify"), d.ChannelsForMessagesWithoutPlan)
 	d.checkChannelsExist(root.Subtable("defaults").Subtable("notify").WithSectionName("defaults"), d.PlanDefaults.NotificationChannels)
+	d.reserveForTeams()
 }
 
 // loadIntegrationSections reads every [channel.NAME] or [executor.NAME]. newCommonOptions returns the
@@ -143,6 +145,9 @@ func loadIntegrationSections(root strict.Table, key string, kinds []rules.Compon
 		}
 		t.AddJoinedErrors(options.Check())
 		t.AddJoinedErrors(common.Check())
+		if kind.Name == "alertmanager" {
+			warnOfLiteralPlaceholders(t.Subtable("labels"))
+		}
 		for _, command := range []string{"command", "live", "start_control", "stop_control"} {
 			t.RecordRequiredProgram(command)
 		}

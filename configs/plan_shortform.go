@@ -54,6 +54,10 @@ func (l *planLoader) chooseDefaultVoterGroup() string {
 // their groups. A new channel could confirm a delivery there, and so start a countdown to a rollback.
 func (l *planLoader) useDaemonChannelsIfNone() {
 	p := &l.resolvedPlan
+	if l.team != nil {
+		p.NotificationChannels = fillMissingAudiences(p.NotificationChannels, l.daemonConfig.ChannelsForMessagesWithoutPlan)
+		return
+	}
 	reachesGroups := asksPeople(*p) || len(p.PagingChannelsByGroup) > 0
 	if l.rootTable.HasKey("notify") || !hasNoNotificationChannels(p.NotificationChannels) || reachesGroups && !l.usesShortForm {
 		return

@@ -41,6 +41,7 @@ func (r *referencePageWriter) writeDaemonConfigPart(c ComponentCatalog) {
 		r.writeSection(fmt.Sprintf("### `[schedule.%s]`", kind.Name), fmt.Sprintf("For groups with `schedule = \"%s:ID\"`.", kind.Name), kind.NewDefaultOptions())
 	}
 	r.writeSection("### `[events.NAME]`", "A source of [events](events.md).", &eventsource.Source{})
+	r.writeSection("### `[team.NAME]`", "A plan whose `owner` is NAME gets these settings. See [Roll out to several teams](../teams.md).", &team{})
 	r.writeSection("### `[workloads.NAME]`", "Plans for [many workloads](../kubernetes.md#plans-for-many-workloads).", new(workloadBlockDefaults()))
 	r.writeSection("### `[calendar.NAME]`", "A calendar is on if every key that is set has a matching value.", new(calendarSectionDefaults()))
 	r.writeSection("### `[[policy]]`", "All policies that match apply. Matchers that aren't set match everything.", &policyTOMLSection{})

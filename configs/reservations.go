@@ -22,9 +22,12 @@ type reservedNames map[string][]string
 
 type reservations struct{ services, executors, namespaces reservedNames }
 
+func newReservations() reservations {
+	return reservations{reservedNames{}, reservedNames{}, reservedNames{}}
+}
+
 func (d *DaemonConfig) loadReserveSections(root strict.Table) {
-	d.reserved = reservations{reservedNames{}, reservedNames{}, reservedNames{}}
-	executors := slices.Sorted(maps.Keys(d.Executors))
+	d.reserved = newReservations()
 	for _, t := range root.TableArray("reserve") {
 		var r reservation
 		t.Decode(&r)
@@ -33,14 +36,19 @@ func (d *DaemonConfig) loadReserveSections(root strict.Table) {
 		}
 		files := d.newPlanSelector(t, r.PlanGlobs, r.Services).planGlobs
 		checkNameGlobs(t, "namespaces", r.Namespaces)
-		for i, glob := range r.Executors {
-			if !slices.ContainsFunc(executors, func(name string) bool { return isEmptyOrAnyGlobMatches([]string{glob}, name) }) {
-				t.AddError(fmt.Sprint("executors.", i), fmt.Sprintf("executors: there is no [executor.%s]", strict.ShortenText(glob)), strict.DidYouMeanHint(glob, executors))
-			}
-		}
+		d.checkExecutorGlobs(t, r.Executors)
 		d.reserved.services.add(r.Services, files)
 		d.reserved.executors.add(r.Executors, files)
 		d.reserved.namespaces.add(r.Namespaces, files)
+	}
+}
+
+func (d *DaemonConfig) checkExecutorGlobs(t strict.Table, globs []string) {
+	executors := slices.Sorted(maps.Keys(d.Executors))
+	for i, glob := range globs {
+		if !slices.ContainsFunc(executors, func(name string) bool { return isEmptyOrAnyGlobMatches([]string{glob}, name) }) {
+			t.AddError(fmt.Sprint("executors.", i), fmt.Sprintf("executors: there is no [executor.%s]", strict.ShortenText(glob)), strict.DidYouMeanHint(glob, executors))
+		}
 	}
 }
 
@@ -62,20 +70,25 @@ func (r reservedNames) allows(name, file string) bool {
 
 // findReservedUse looks at the resolved plan, so it doesn't matter where a key came from. The reason is "" if all is allowed.
 func (d *DaemonConfig) findReservedUse(p rules.Plan) (key, reason string) {
-	const text = "%s %q is reserved for other plans"
-	if !d.reserved.services.allows(p.Service, p.File) {
+	return d.findUseOf(d.reserved, p, p.File, "other plans")
+}
+
+// findUseOf takes what the reservations are held by: the plan's file, or its team.
+func (d *DaemonConfig) findUseOf(reserved reservations, p rules.Plan, holder, others string) (key, reason string) {
+	text := "%s %q is reserved for " + others
+	if !reserved.services.allows(p.Service, holder) {
 		return "service", fmt.Sprintf(text, "the service", p.Service)
 	}
-	for _, name := range listAliasedServices(p, slices.Sorted(maps.Keys(d.reserved.services))) {
-		if !d.reserved.services.allows(name, p.File) {
-			return "aliases", fmt.Sprintf("an alias matches %q, which is reserved for other plans", strict.ShortenText(name))
+	for _, name := range listAliasedServices(p, slices.Sorted(maps.Keys(reserved.services))) {
+		if !reserved.services.allows(name, holder) {
+			return "aliases", fmt.Sprintf("an alias matches %q, which is reserved for %s", strict.ShortenText(name), others)
 		}
 	}
 	for _, use := range d.listExecutorUses(p) {
-		if !d.reserved.executors.allows(use.executor, p.File) {
+		if !reserved.executors.allows(use.executor, holder) {
 			return use.key, fmt.Sprintf(text, "the executor", use.executor)
 		}
-		if use.workload != "" && !d.reserved.namespaces.allows(use.namespace, p.File) {
+		if use.workload != "" && !reserved.namespaces.allows(use.namespace, holder) {
 			return use.key, fmt.Sprintf(text, "the namespace", use.namespace)
 		}
 	}

@@ -48,6 +48,7 @@ func DaemonConfigJSONSchema(c ComponentCatalog) ([]byte, error) {
 	template := strict.GenerateSchema(&templateSection{})
 	addPlanSectionSchemas(template, c)
 	properties["template"] = namedTablesSchema(properties["template"], template)
+	properties["team"] = namedTablesSchema(properties["team"], strict.GenerateSchema(&team{}))
 	properties["workloads"] = namedTablesSchema(properties["workloads"], strict.GenerateSchema(new(workloadBlockDefaults())))
 	properties["logs"] = namedTablesSchema(properties["logs"], schemaWithRequiredKeys(strict.GenerateSchema(new(logSourceDefaults())), "use"))
 	properties["events"] = namedTablesSchema(properties["events"], strict.GenerateSchema(&eventsource.Source{}))

@@ -97,6 +97,7 @@ func (l *planLoader) applyTemplate() (ok bool) {
 			strict.DidYouMeanHint(name, slices.Sorted(maps.Keys(l.daemonConfig.templates))))
 		return false
 	}
+	l.addLayer("[template."+name+"]", template)
 	l.rootTable, l.usesShortForm = mergePlanWithTemplate(l.rootTable, template), true
 	return true
 }

@@ -11,12 +11,15 @@ import (
 // versionSelectionKeys are the keys of [select] that exclude each other.
 var versionSelectionKeys = []string{"version", "join", "slots", "pods"}
 
+// tablesMergedByKey keep those keys of the template that the plan doesn't set.
+var tablesMergedByKey = []string{"labels", "links", "select", "notify", "ready"}
+
 // mergePlanWithTemplate returns the plan as if its author had copied the template into it. A plan's own
 // rollbacks and authorities replace all of the template's: the first match wins, so a mix could
 // grant what neither author meant.
 func mergePlanWithTemplate(plan, template strict.Table) strict.Table {
 	merged := plan.Extending(template)
-	for _, key := range []string{"labels", "links", "select", "notify", "ready"} {
+	for _, key := range tablesMergedByKey {
 		if _, isTable := plan.Values()[key].(map[string]any); !isTable {
 			continue
 		}

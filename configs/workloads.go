@@ -18,10 +18,12 @@ type workloadBlock struct {
 	Labels     map[string]string `toml:"labels" doc:"Labels that a workload must have."`
 	Template   string            `toml:"template" doc:"The [template.NAME] of their plans. Without one, they only notify."`
 	Templates  []string          `toml:"templates" doc:"Other templates that the annotation bakewatch.dev/template may choose."`
-	OwnerLabel string            `toml:"owner_label" doc:"Label with the owner. If a workload lacks it, the owner is its namespace."`
+	OwnerLabel string            `toml:"owner_label" doc:"Label with the owner. If a workload lacks it, the owner is its namespace. In a team's namespace, the owner is that team."`
 	Source     string            `toml:"source" doc:"An [events.NAME] with use = \"kubernetes\". Default: the only one."`
 	Executor   string            `toml:"executor" doc:"The [executor.NAME] for that cluster. It replaces the templates' kubernetes executor. Default: the only one."`
+	KeysToSet  []string          `toml:"may_set" doc:"Keys that a workload may set in its annotation bakewatch.dev/plan, such as \"bake\", \"rule.latency.max\" or \"rule.*.max\". A name includes all keys below it. Default: none."`
 
+	name   string
 	source *eventsource.Source
 }
 
@@ -33,11 +35,16 @@ func (d *DaemonConfig) loadWorkloadSections(root strict.Table, c ComponentCatalo
 	for _, name := range slices.Sorted(maps.Keys(tables)) {
 		t, b := tables[name], workloadBlockDefaults()
 		t.Decode(&b)
+		b.name = name
+		checkKeysToSet(t, b.KeysToSet)
 		d.findClusterOfBlock(t, &b)
 		for i, template := range b.Templates {
 			d.tryTemplate(t, fmt.Sprint("templates.", i), template, b, c)
 		}
 		d.tryTemplate(t, "template", b.Template, b, c)
+		for _, owner := range d.listTeams(func(t *team) bool { return t.Template != "" && len(t.Namespaces) > 0 }) {
+			d.tryTemplate(d.teams[owner].section, "template", d.teams[owner].Template, b, c)
+		}
 		d.workloadBlocks = append(d.workloadBlocks, b)
 	}
 	slices.SortStableFunc(d.workloadBlocks, func(a, b workloadBlock) int {
@@ -91,6 +98,7 @@ func (d *DaemonConfig) tryTemplate(t strict.Table, key, name string, b workloadB
 	}
 	trial, w := *d, Workload{Kind: "Deployment", Namespace: "default", Name: "example", Template: name}
 	trial.reserved, trial.Events.ClusterSources = reservations{}, []*eventsource.Source{{}} // these may not allow its name
+	trial.teams, b.Templates = nil, []string{name}
 	var problems Problems
 	for _, owner := range append(slices.Sorted(maps.Keys(d.VoterGroups)), "") { // it may be the group that is asked
 		w.Labels = map[string]string{b.OwnerLabel: owner}
@@ -118,7 +126,7 @@ func (d *DaemonConfig) SelectWorkload(w Workload) (lane rules.LaneID, prometheus
 	for name := range d.PrometheusServers {
 		prometheus = name // with several, the loader requires a source
 	}
-	return d.laneOfWorkload(b, w), cmp.Or(d.templates[b.templateOf(w)].StringOrEmpty("source"), d.PlanDefaults.PrometheusName, prometheus)
+	return d.laneOfWorkload(b, w), cmp.Or(d.templates[d.templateOfWorkload(b, w)].StringOrEmpty("source"), d.PlanDefaults.PrometheusName, prometheus)
 }
 
 func (d *DaemonConfig) findBlock(w Workload) (workloadBlock, bool) {
@@ -135,9 +143,17 @@ func (d *DaemonConfig) findBlock(w Workload) (workloadBlock, bool) {
 	return workloadBlock{}, false
 }
 
-func (b workloadBlock) templateOf(w Workload) string {
+func (d *DaemonConfig) templateOfWorkload(b workloadBlock, w Workload) string {
 	if w.Template != "" && slices.Contains(b.Templates, w.Template) {
 		return w.Template
+	}
+	return d.usualTemplateOfWorkload(b, w)
+}
+
+func (d *DaemonConfig) usualTemplateOfWorkload(b workloadBlock, w Workload) string {
+	owner, _ := d.chooseOwnerOfWorkload(b, w)
+	if t := d.teams[owner]; t != nil {
+		return cmp.Or(t.Template, b.Template)
 	}
 	return b.Template
 }
@@ -179,10 +195,12 @@ func WorkloadNameOf(p rules.Plan) string {
 	return ""
 }
 
-// WithDerivedPlans returns a copy that has these plans too.
+// WithDerivedPlans returns a copy that has these plans too. One that was fitted to its workload replaces that of its file.
 func (s LoadedConfig) WithDerivedPlans(plans []rules.Plan) LoadedConfig {
 	if len(plans) > 0 {
-		s.PlansInForce = slices.Concat(s.PlansInForce, plans)
+		replaced := mapFilesToPlanHashes(plans)
+		kept := slices.DeleteFunc(slices.Clone(s.PlansInForce), func(p rules.Plan) bool { return replaced[p.File] != "" })
+		s.PlansInForce = append(kept, plans...)
 		s.indexPlans()
 	}
 	return s

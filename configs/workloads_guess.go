@@ -1,9 +1,6 @@
 package configs
 
 import (
-	"slices"
-
-	"github.com/bakewatch/bakewatch/configs/internal/strict"
 	"github.com/bakewatch/bakewatch/rules"
 )
 
@@ -12,8 +9,7 @@ var keysNamingMetrics = []string{"requests", "histogram", "targets", "expr", "re
 
 // dropUnwantedGuess leaves a template alone that names its metrics, because the guess would change its [select].
 func (l *workloadLoader) dropUnwantedGuess() {
-	namesMetrics := slices.ContainsFunc(l.rootTable.TableArray("rule"), func(t strict.Table) bool { return slices.ContainsFunc(keysNamingMetrics, t.HasKey) })
-	if l.Metrics.Preset == "" && (namesMetrics || l.rootTable.StringOrEmpty("preset") != "") {
+	if l.Metrics.Preset == "" && (l.namesOwnMetrics() || l.rootTable.StringOrEmpty("preset") != "") {
 		l.Metrics = WorkloadMetrics{}
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"github.com/bakewatch/bakewatch/configs/internal/strict"
+	"github.com/bakewatch/bakewatch/internal/planorigin"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/promql"
 )
@@ -18,6 +19,7 @@ type Workload struct {
 	Labels                        map[string]string
 	// These are the annotations bakewatch.dev/…, as they are written.
 	Watch, Template, Reversible, Release string
+	Annotations                          planorigin.Annotations
 	Metrics                              WorkloadMetrics
 	// AbsenceQuery is set while it is unknown whether there are metrics. It returns 1 if there are none, and else nothing.
 	AbsenceQuery string
@@ -60,25 +62,56 @@ type workloadLoader struct {
 	block workloadBlock
 }
 
-func (d *DaemonConfig) loadWorkloadPlan(b workloadBlock, w Workload, c ComponentCatalog) (rules.Plan, Problems) {
+func (d *DaemonConfig) newWorkloadLoader(b workloadBlock, w Workload, c ComponentCatalog) *workloadLoader {
 	c.DryRunRollback = nil
-	l := workloadLoader{planLoader{daemonConfig: d, componentCatalog: c, instrumentationPresets: d.instrumentationPresets, planFolders: d.planFolders(), usesShortForm: true}, w, b}
+	return &workloadLoader{planLoader{daemonConfig: d, componentCatalog: c, instrumentationPresets: d.instrumentationPresets, planFolders: d.planFolders(), usesShortForm: true}, w, b}
+}
+
+// loadWorkloadPlan leaves out an annotation that has a mistake, so that the workload is still watched.
+func (d *DaemonConfig) loadWorkloadPlan(b workloadBlock, w Workload, c ComponentCatalog) (rules.Plan, Problems) {
 	path := derivedFolder + w.Source + "/" + w.Namespace + "/" + w.Name
-	file, _ := strict.ParseTOMLFileContent(path, nil)
+	l := d.newWorkloadLoader(b, w, c)
+	errs := l.load(path, w.Annotations.Plan)
+	var mistakes Problems
+	if len(errs) > 0 && w.Annotations.Plan != "" {
+		mistakes, l = blameAnnotation(path, errs), d.newWorkloadLoader(b, w, c)
+		errs = l.load(path, "")
+	}
+	if len(errs) > 0 {
+		return l.resolvedPlan, errs
+	}
+	mistakes = slices.Concat(mistakes, l.checkAnnotations(), listUnknownAnnotations(w))
+	if _, mistake := d.chooseOwnerOfWorkload(b, w); mistake.Message != "" {
+		mistakes = append(mistakes, mistake)
+	}
+	plan, warnings := withMistakes(l.resolvedPlan, mistakes)
+	return d.plansWithShadowModeIfSet([]rules.Plan{plan})[0], warnings
+}
+
+// load returns only errors.
+func (l *workloadLoader) load(path, annotation string) Problems {
+	file, ok := parseAnnotation(path, annotation)
+	if !ok {
+		return file.Problems
+	}
 	l.rootTable = file.RootTable()
+	l.changes = l.checkAnnotationKeys(l.rootTable, l.daemonConfig.templates[l.daemonConfig.templateOfWorkload(l.block, l.Workload)])
+	if file.Problems.HasErrors() {
+		return file.Problems.WithoutWarnings()
+	}
+	l.addLayer("the annotation "+planorigin.Annotation, l.rootTable)
 	l.extendTemplate()
 	l.dropUnwantedGuess()
 	l.selectSeries()
 	l.dropRulesWithoutMetrics()
 	l.aimRollbacks()
 	l.chooseRelease()
-	l.decodeAndBuildPlan(d.resolvePath(path))
+	l.decodeAndBuildPlan(l.daemonConfig.resolvePath(path))
 	l.awaitMetrics()
 	l.addGuessedRules()
 	l.addQuestion()
-	warnings := l.checkAnnotations()
 	l.normalizeAndHashPlanWithinLimit(file)
-	return d.plansWithShadowModeIfSet([]rules.Plan{l.resolvedPlan})[0], append(file.Problems.WithoutWarnings(), warnings...)
+	return file.Problems.WithoutWarnings()
 }
 
 func (l *workloadLoader) set(key string, value any) {
@@ -90,22 +123,34 @@ func (l *workloadLoader) extendTemplate() {
 	lane := d.laneOfWorkload(l.block, l.Workload)
 	l.set("service", lane.Service)
 	l.set("environments", []any{lane.Environment})
-	l.set("owner", cmp.Or(l.Labels[l.block.OwnerLabel], l.Namespace))
+	owner, _ := d.chooseOwnerOfWorkload(l.block, l.Workload)
+	l.set("owner", owner)
+	l.addLayer("the workload", l.rootTable)
 	for _, key := range []string{"tier", "labels"} { // policies match them, so another template must not change them
 		if value, isSet := d.templates[l.block.Template].Values()[key]; isSet {
 			l.set(key, value)
 		}
 	}
-	if name := l.block.templateOf(l.Workload); name != "" {
-		l.set("extends", name)
-		l.applyTemplate()
+	name := d.templateOfWorkload(l.block, l.Workload)
+	template := d.templates[name]
+	if l.rootTable.HasKey("rule") && !template.HasKey("rule") { // or the annotation's rules would replace the preset's
+		l.set("merge_rules", true)
 	}
+	if name != "" {
+		l.set("extends", name)
+	}
+	l.applyTeam()
+	l.applyTemplate()
 }
 
 // selectSeries replaces the matchers that name the service, such as job = "$service", by the namespace and the pods.
 func (l *workloadLoader) selectSeries() {
 	m, defaults, selection := l.Metrics, l.daemonConfig.PlanDefaults, l.rootTable.Subtable("select")
 	name := cmp.Or(l.rootTable.StringOrEmpty("preset"), m.Preset)
+	found := strict.Table{}
+	if !l.rootTable.HasKey("preset") && m.Preset != "" {
+		found = found.WithDefaultAtKey("preset", name, "")
+	}
 	l.set("preset", name)
 	preset, match := l.instrumentationPresets[name], map[string]any{}
 	if m.Errors != "" && name == m.Preset && name != "" {
@@ -128,6 +173,8 @@ func (l *workloadLoader) selectSeries() {
 	match[cmp.Or(m.NamespaceLabel, usual)] = l.Namespace
 	selection = selection.WithoutKeys(versionSelectionKeys...).WithDefaultAtKey("match", match, "match").WithDefaultAtKey("pods", pods, "pods")
 	l.rootTable = l.rootTable.WithSubtable("select", selection).WithoutKeys("discover")
+	found = found.WithDefaultAtKey("select", map[string]any{"match": match, "pods": pods}, "")
+	l.layers = slices.Insert(l.layers, 0, planLayer{"the workload's series", found})
 	if m.ScrapeInterval > defaults.EvaluationInterval && !l.rootTable.HasKey("interval") && !l.rootTable.HasKey("window") {
 		l.set("interval", min(m.ScrapeInterval, defaults.QueryWindow).String())
 	}
@@ -140,7 +187,7 @@ func (l *workloadLoader) dropRulesWithoutMetrics() {
 	l.optionalRules = slices.Collect(maps.Keys(needs))
 	kept := slices.DeleteFunc(l.rootTable.TableArray("rule"), func(t strict.Table) bool {
 		l.optionalRules = append(l.optionalRules, nameOfRuleTable(t))
-		needed := needs[t.StringOrEmpty("kind")]
+		needed := needs[cmp.Or(t.StringOrEmpty("kind"), nameOfRuleTable(t))]
 		return needed != "" && selectors[needed] == nil && !slices.ContainsFunc([]string{"requests", "histogram", "targets"}, t.HasKey)
 	})
 	if l.rootTable = l.rootTable.WithTableArray("rule", kept); len(kept) == 0 {
@@ -198,7 +245,7 @@ func (l *workloadLoader) addQuestion() {
 }
 
 // checkAnnotations lets the plan only notify if it isn't clear what the workload's authors want.
-func (l *workloadLoader) checkAnnotations() (warnings Problems) {
+func (l *workloadLoader) checkAnnotations() (mistakes Problems) {
 	check := func(name, value string, allowed ...string) {
 		if value == "" || slices.Contains(allowed, value) {
 			return
@@ -207,10 +254,11 @@ func (l *workloadLoader) checkAnnotations() (warnings Problems) {
 		if allowed = slices.DeleteFunc(allowed, func(word string) bool { return word == "" }); len(allowed) > 0 {
 			hint = "use " + strict.QuoteAndJoinWords(allowed)
 		}
-		warnings = append(warnings, Problem{
-			File: l.resolvedPlan.File, IsWarning: true, Hint: hint,
+		mistakes = append(mistakes, Problem{
+			Hint:    hint,
 			Message: fmt.Sprintf("the annotation bakewatch.dev/%s can't be %q, so Bakewatch only notifies", name, strict.ShortenText(value)),
 		})
+		l.resolvedPlan.Rules = slices.Clone(l.resolvedPlan.Rules) // other plans share them
 		for i, r := range l.resolvedPlan.Rules {
 			l.resolvedPlan.Rules[i].EnforcementMode = min(r.EnforcementMode, rules.ModeNotify)
 		}
@@ -218,6 +266,6 @@ func (l *workloadLoader) checkAnnotations() (warnings Problems) {
 	check("watch", l.Watch, "true", "false")
 	check("reversible", l.Reversible, "true", "false")
 	check("release", l.Release, rules.ReleaseWhole.ValidValues()...)
-	check("template", l.Template, append([]string{l.block.Template}, l.block.Templates...)...)
-	return warnings
+	check("template", l.Template, append([]string{l.daemonConfig.usualTemplateOfWorkload(l.block, l.Workload)}, l.block.Templates...)...)
+	return mistakes
 }

@@ -6,6 +6,7 @@ import (
 	"github.com/prometheus/common/model"
 
 	"github.com/bakewatch/bakewatch/internal/pace"
+	"github.com/bakewatch/bakewatch/internal/planorigin"
 )
 
 // Duration is written as "30m", "1d" or "90s".
@@ -88,6 +89,8 @@ type Plan struct {
 	NotificationChannels NotificationChannels `json:"notify"`
 	// Ready is nil if the plan has only the defaults.
 	Ready *ReadySpec `json:"ready,omitempty"`
+	// Origin says where its values come from, and whether a mistake keeps it from acting without people.
+	Origin planorigin.Origin `json:"origin,omitzero"`
 }
 
 // FindRule returns the rule with this name.

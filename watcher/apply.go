@@ -10,6 +10,7 @@ import (
 	"github.com/bakewatch/bakewatch/internal/deployed"
 	"github.com/bakewatch/bakewatch/internal/judge/callers"
 	"github.com/bakewatch/bakewatch/internal/judge/serving"
+	"github.com/bakewatch/bakewatch/internal/rename"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher/internal/controlduty"
 	"github.com/bakewatch/bakewatch/watcher/internal/history"
@@ -165,6 +166,7 @@ func applyNoteToLane(l *Lane, e Entry) {
 		l.Ledger = l.Ledger.withClockStep(e.ClockStep)
 	}
 	applyLossNoteToLane(l, e)
+	applyHeritage(l, e)
 	applyAcceptanceToLane(l, e)
 	applyReleaseNoteToLane(l, e)
 	applyRecalledWatch(l, e)
@@ -202,6 +204,7 @@ func applyRollbackFloorNoteToLane(l *Lane, e Entry) {
 // because a critical note with an unknown topic suspends the lane.
 var noteAppliers = map[NoteTopic]func(*Watch, Entry){
 	NoteTopicNoPlan:                   func(*Watch, Entry) {},
+	rename.Topic:                      func(*Watch, Entry) {},
 	NoteTopicEntriesLost:              func(*Watch, Entry) {},
 	NoteTopicOutdatedEvent:            func(*Watch, Entry) {},
 	NoteTopicLaneSuspendedAfterPanics: func(*Watch, Entry) {},

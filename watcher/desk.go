@@ -94,6 +94,7 @@ type WatchRef struct {
 // LaneView is a lane as people see it.
 type LaneView struct {
 	Lane                     rules.LaneID      `json:"lane"`
+	Owner                    string            `json:"owner,omitempty"` // of its plan; empty: it has none
 	LiveVersion              string            `json:"live,omitempty"`
 	IsLiveVersionUnwatched   bool              `json:"unwatched,omitempty"`   // see Ledger.IsLiveVersionUnwatched
 	IsLiveVersionUnannounced bool              `json:"unannounced,omitempty"` // it was discovered

@@ -139,6 +139,7 @@ type Entry struct {
 	SameImage       []string       `json:"same_image,omitempty"`   // ruled, decided: services that got the image too; verified: those without a breach
 
 	Acceptance    *acceptance.Acceptance `json:"acceptance,omitempty"` // noted
+	Heritage      *heritage              `json:"heritage,omitempty"`   // noted
 	RecalledWatch *EndedWatch            `json:"recalled,omitempty"`   // noted
 
 	FallbackExecutorName string `json:"otherwise,omitempty"` // done: it ran instead of a rollback

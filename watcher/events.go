@@ -56,7 +56,7 @@ func (l Lane) newEntryInResponseToDeploymentEvent(in LaneInput) (Entry, bool) {
 		return Entry{}, false // its deployment isn't watched
 	case l.isOutdatedEvent(d, in.Now):
 		return newEventNote(NoteTopicOutdatedEvent, d, fmt.Sprintf("Ignored an old event. %s was deployed before %s.", d.Version, l.newestDeployedVersion())), true
-	case d.MovesTo != "":
+	case d.MovesTo != "", in.DeploymentEvent.NewName != "":
 		return l.newHandoverEntry(d, in)
 	case in.DeploymentEvent.Plan == nil && w != nil && !w.mayExecutorBeRunning():
 		reason := fmt.Sprintf("%s went live without a rollback plan.", d.Version)
@@ -78,7 +78,7 @@ func (w *Watch) newWaitingNote(d rules.Deployment, plan *rules.Plan) Entry {
 	return e
 }
 
-// newHandoverEntry ends the open watch, and leaves the event to the next partition. A running rollback must know of
+// newHandoverEntry ends the open watch, and leaves the event to the next partition or name. A running rollback must know of
 // the deployment at once, so that stays here, with the rollback's plan.
 func (l Lane) newHandoverEntry(d rules.Deployment, in LaneInput) (Entry, bool) {
 	w := l.OpenWatch
@@ -90,6 +90,9 @@ func (l Lane) newHandoverEntry(d rules.Deployment, in LaneInput) (Entry, bool) {
 	}
 	l.Ledger = l.ledgerBefore(d)
 	reason := fmt.Sprintf("%s replaces it, and partition %s watches that.", d.Version, d.MovesTo)
+	if name := in.DeploymentEvent.NewName; name != "" {
+		reason = fmt.Sprintf("%s replaces it, under the new name %s.", d.Version, name)
+	}
 	return Entry{Kind: EntryWatchClosed, Outcome: w.outcomeIfSupersededNow(), Text: reason, Ledger: new(l.ledgerAfterReplacement(in, successor{d, history.Event}, reason))}, true
 }
 

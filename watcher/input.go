@@ -70,6 +70,7 @@ type LaneInput struct {
 	ReleaseEnd *release.End
 	// PlanToReopen lets RollbackRequest or Follow take back the version of a watch that has ended.
 	PlanToReopen *rules.Plan
+	FormerName   *FormerName
 	// RecalledWatch is put back into the ledger: see NoteTopicWatchRecalled.
 	RecalledWatch *EndedWatch
 }
@@ -86,6 +87,8 @@ type DeploymentEventWithPlan struct {
 	Plan       *rules.Plan
 	// PlanSuggestion says, without a plan, which one may be meant.
 	PlanSuggestion string
+	// NewName is set if the event goes to a former name of its service, where a watch is still open.
+	NewName string
 }
 
 // EvaluationRound is the current evaluation of every rule of the open watch.

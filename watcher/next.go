@@ -9,6 +9,7 @@ import (
 	"github.com/bakewatch/bakewatch/actions/authority"
 	"github.com/bakewatch/bakewatch/internal/deployed"
 	"github.com/bakewatch/bakewatch/internal/proposal"
+	"github.com/bakewatch/bakewatch/internal/rename"
 	"github.com/bakewatch/bakewatch/rules"
 )
 
@@ -45,6 +46,7 @@ func (l Lane) NextEntry(in LaneInput) (Entry, bool) {
 // nextEntryFuncs are tried in this order. What happened outside is recorded first, then what
 // follows from it, then what the rules say, then information for people.
 var nextEntryFuncs = []func(Lane, LaneInput) (Entry, bool){
+	newHeritageNote,
 	Lane.newClockStepNote,
 	Lane.newUndoCheckClockStepNote,
 	Lane.newNotificationDeliveryEntry,
@@ -117,7 +119,7 @@ var MustUnderstandEntryKinds = map[EntryKind]bool{
 // mustUnderstandNoteTopics are the topics of notes that change it too.
 var mustUnderstandNoteTopics = map[NoteTopic]bool{
 	NoteTopicNewerDeploymentWaits: true, NoteTopicNewerDeploymentCancelled: true, NoteTopicBakeExtended: true, NoteTopicVersionKeptByVotes: true, NoteTopicQuestionUnanswered: true, NoteTopicQuestionUndelivered: true, NoteTopicFalseAlarm: true, NoteTopicRollbackFloorLifted: true,
-	NoteTopicRollbackWaits: true, NoteTopicAccepted: true, NoteTopicUnaccepted: true, deployed.Marked: true, deployed.MarkedTooLate: true,
+	NoteTopicRollbackWaits: true, NoteTopicAccepted: true, NoteTopicUnaccepted: true, deployed.Marked: true, deployed.MarkedTooLate: true, rename.Topic: true,
 }
 
 // UnfinishedRollbackGrant returns the grant for a rollback that was intended and hasn't ended. It is the

@@ -24,7 +24,18 @@ func (l Lane) newRollbackRequestRulingEntry(in LaneInput) (Entry, bool) {
 		order := in.RollbackRequest.toOrder(authority.OrderRequestRollback, in.Now)
 		return Entry{Kind: EntryRollbackDecided, Ruling: &ruling, RollbackDecision: &RollbackDecision{DecisionMethod: DecidedByOrder}, Order: order}, true
 	}
-	return Entry{Kind: EntryRulingChanged, Ruling: &ruling}, err == nil
+	return Entry{Kind: EntryRulingChanged, Ruling: &ruling, IsOnlyForChat: err == nil && isDecidedByRequest(l.OpenWatch, ruling, in)}, err == nil
+}
+
+// isDecidedByRequest reports whether the person's own vote, which follows at once, is all that the question needs.
+func isDecidedByRequest(w *Watch, ruling authority.Ruling, in LaneInput) bool {
+	q := w.newQuestion(ruling, 0, in.Now)
+	vote := authority.Vote{Person: in.RollbackRequest.RequestedBy, Choice: authority.ChoiceRollBack, At: in.Now}
+	if in.RollbackRequest.IsByBakewatch || q.CheckVote(vote) != nil {
+		return false
+	}
+	_, isAgreed := q.WithVoteApplied(vote).AgreedChoice()
+	return isAgreed
 }
 
 // CheckRollbackRequest returns why a rollback can't be requested now, or nil.

@@ -112,6 +112,9 @@ func (l Ledger) isBelowRollbackFloor(version string) bool {
 }
 
 func (l Ledger) wasDeployedSince(version string, since time.Time) bool {
+	if at, isInherited := l.Inherited.DeployedAt[version]; isInherited && !at.Before(since) {
+		return true
+	}
 	return since.IsZero() || slices.ContainsFunc(l.PastWatches, func(p PastWatch) bool { return p.Version == version && !p.OpenedAt.Before(since) })
 }
 

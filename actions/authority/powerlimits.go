@@ -117,6 +117,7 @@ func findSafetyPowerLimits(c RulingInput) (limits []PowerLimit) {
 	if c.RollbacksDisarmedReason != "" {
 		limit(DisarmedPowerLimitName, rules.PowerNotify, "Rollbacks are disarmed: "+strings.TrimSuffix(c.RollbacksDisarmedReason, ".")+".")
 	}
+	limit("a mistake", rules.PowerAsk, c.Plan.Origin.DescribeMistake())
 	limit("blind or skewed", rules.PowerAsk, c.ClockSkewReason)
 	limit(BudgetPowerLimitName, rules.PowerAsk, c.BudgetSpentReason)
 	limit(UndeliveredPowerLimitName, rules.PowerAsk, c.NotificationUndeliveredReason)

@@ -16,8 +16,12 @@ externalURL: http://localhost:9595
 
 # Any TOML of the config file. Its keys win over the chart's. Set merge_rules = true in a template that lists rules.
 config: ""
+# More of it, in parts with names of your choice. They are merged in the order of their names, and then config.
+configs: {}
 # Plans as TOML, by name. They win over derived plans.
 plans: {}
+# The same for each team, as teamPlans.TEAM.NAME. Each team gets a folder, and only plans in it may name that team as their owner.
+teamPlans: {}
 # Your Secrets to mount. In config, their files are ../secrets/NAME/KEY.
 secrets: []
 # Replaces the generated Secret. Set it if you render the chart with helm template or Argo CD.

@@ -2,6 +2,7 @@ package main
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"io/fs"
 	"os"
@@ -25,20 +26,23 @@ type configCheckOptions struct {
 	daemonConfigFile             string
 	explainPlans, failOnWarnings bool
 	isOffline, isLive            bool
-	format                       string
+	format, namespace            string
 	event                        eventCheckOptions
 }
 
 func newCheckConfigCommand(p *cliProgram) *cobra.Command {
 	var c configCheckOptions
 	cmd := &cobra.Command{
-		Use:   "check [PLAN or FOLDER…]",
+		Use:   "check [PLAN, MANIFEST or FOLDER…]",
 		Short: "Check plans and the config file, and show all errors with their lines",
 		Long: `Check plans, or all plans in a folder. Without arguments, check bakewatch.toml and the plans that it
 names. Exits 1 if there are errors.
 
 Each plan is checked against the bakewatch.toml in its own folder or the nearest one above, unless
 you name a file with --config.
+
+A file that ends in .yaml or .yml, or - for standard input, is read as Kubernetes manifests. That checks the
+annotations of their workloads, and needs no cluster.
 
 Without errors, say what would happen to a release that fails every request, what that depends on,
 and which line takes the next step. "list" also knows the past, the budget and whether rollbacks are armed.
@@ -48,6 +52,7 @@ act. This changes nothing and sends no message. Exits 3 if an answer is missing.
 		Example: `  bakewatch check plans/ --strict
   bakewatch check --live --format github
   bakewatch check checkout.toml --explain
+  helm template ./chart | bakewatch check - --namespace shop
   bakewatch check --event payload.json --source github
   bakewatch check --config /etc/bakewatch/bakewatch.toml`,
 		RunE: p.toCobraRunFunc(func(cmd *cobra.Command, args []string) error {
@@ -63,7 +68,7 @@ act. This changes nothing and sends no message. Exits 3 if an answer is missing.
 			if c.event.file != "" {
 				return p.checkEvent(cmd, c)
 			}
-			found, err := c.checkPlanFilesOrDaemonConfig(args)
+			found, err := p.checkFiles(cmd.Context(), args, c)
 			if err != nil {
 				return err
 			}
@@ -90,6 +95,7 @@ act. This changes nothing and sends no message. Exits 3 if an answer is missing.
 	cmd.Flags().BoolVar(&c.isOffline, "offline", false, "don't ask executors and channels whether they would work")
 	cmd.Flags().BoolVar(&c.isLive, "live", false, "also ask Prometheus, executors and channels")
 	cmd.Flags().StringVar(&c.format, "format", "text", "text, json, sarif or github (annotations)")
+	cmd.Flags().StringVarP(&c.namespace, "namespace", "n", "", "of the workloads in manifests that name none")
 	c.event.addFlags(cmd)
 	return cmd
 }
@@ -103,6 +109,22 @@ type configCheckResult struct {
 	obstacles           map[rules.LaneID]string // see derive.Result
 	unprotected         []derive.Unprotected
 	protection          []watcher.LaneView
+}
+
+func (p *cliProgram) checkFiles(ctx context.Context, args []string, c configCheckOptions) (found configCheckResult, err error) {
+	plans, manifests := expandManifestFolders(args)
+	if len(manifests) == 0 {
+		return c.checkPlanFilesOrDaemonConfig(args)
+	}
+	found.plansByDaemonConfig = map[*configs.DaemonConfig][]rules.Plan{}
+	if len(plans) > 0 {
+		found, err = c.checkPlanFilesOrDaemonConfig(plans)
+	}
+	if err == nil {
+		err = p.addManifests(ctx, &found, manifests, c)
+	}
+	found.problems = found.problems.SortedWithoutDuplicates()
+	return found, err
 }
 
 func (c configCheckOptions) checkPlanFilesOrDaemonConfig(args []string) (configCheckResult, error) {

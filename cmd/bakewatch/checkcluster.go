@@ -16,10 +16,16 @@ import (
 
 const clusterCheckTimeout = 10 * time.Second
 
+func (c configCheckOptions) newCatalog() configs.ComponentCatalog {
+	catalog := newComponentCatalog()
+	catalog.KeepsSources = c.explainPlans
+	return catalog
+}
+
 // newCatalogWithClusterCheck returns a catalog that tries each rollback on Kubernetes as a dry run: only the cluster knows
 // whether GitOps would undo it.
 func (c configCheckOptions) newCatalogWithClusterCheck() configs.ComponentCatalog {
-	catalog := newComponentCatalog()
+	catalog := c.newCatalog()
 	if c.isOffline || c.isLive { // --live tries all executors itself
 		return catalog
 	}

@@ -9,6 +9,7 @@ import (
 	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/advise/livecheck"
 	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/daemon/cluster/derive"
 	"github.com/bakewatch/bakewatch/configs"
+	"github.com/bakewatch/bakewatch/internal/planorigin"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
 )
@@ -112,11 +113,12 @@ type configCheckJSONReport struct {
 }
 
 type checkedPlanJSONReport struct {
-	Service              string      `json:"service"`
-	File                 string      `json:"file"`
-	QuorumsForCI         []string    `json:"ci_quorums,omitempty"`
-	ResolvedPlan         *rules.Plan `json:"plan,omitempty"`  // with --explain: with all defaults applied
-	AuthorityExplanation []string    `json:"calls,omitempty"` // with --explain
+	Service              string              `json:"service"`
+	File                 string              `json:"file"`
+	QuorumsForCI         []string            `json:"ci_quorums,omitempty"`
+	ResolvedPlan         *rules.Plan         `json:"plan,omitempty"`    // with --explain: with all defaults applied
+	AuthorityExplanation []string            `json:"calls,omitempty"`   // with --explain
+	Sources              []planorigin.Source `json:"sources,omitempty"` // with --explain
 }
 
 type configProblemJSONReport struct {
@@ -142,6 +144,7 @@ func (f configCheckResult) toJSONReport(c configCheckOptions) configCheckJSONRep
 		one := checkedPlanJSONReport{Service: plan.Service, File: plan.File, QuorumsForCI: configs.ExplainQuorumsForCI(plan)}
 		if c.explainPlans {
 			one.ResolvedPlan, one.AuthorityExplanation = &plan, configs.ExplainPlanAuthorities(plan)
+			one.Sources = plan.Origin.Sources
 		}
 		report.ValidPlans = append(report.ValidPlans, one)
 	}
@@ -162,7 +165,11 @@ func toProblemJSONReports(findings []livecheck.LocatedFinding) []configProblemJS
 func (f configCheckResult) noteSurprises() (notes []livecheck.LocatedFinding) {
 	for daemon, plans := range f.plansByDaemonConfig {
 		for _, plan := range plans {
-			for _, note := range livecheck.NoteSurprises(plan) {
+			found := livecheck.NoteSurprises(plan)
+			if daemon != nil {
+				found = append(found, livecheck.NoteRouting(daemon, plan)...)
+			}
+			for _, note := range found {
 				notes = append(notes, note.Locate(cmp.Or(daemon, &configs.DaemonConfig{}), plan))
 			}
 		}

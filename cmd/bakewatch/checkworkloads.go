@@ -29,7 +29,7 @@ func (p *cliProgram) addDerivedPlans(ctx context.Context, found *configCheckResu
 	defer sampler.Close()
 	var result derive.Result
 	files := configs.LoadedConfig{DaemonConfig: d, PlansInForce: found.validPlans}
-	deriver := &derive.Deriver{Catalog: newComponentCatalog(), Query: sampler.QueryInstant, Now: p.now, Log: slog.New(slog.DiscardHandler)}
+	deriver := &derive.Deriver{Catalog: c.newCatalog(), Query: sampler.QueryInstant, Now: p.now, Log: slog.New(slog.DiscardHandler)}
 	deriver.Configure(files, func(latest derive.Result) { result = latest })
 	for _, source := range d.Events.ClusterSources {
 		if err := readWorkloads(ctx, files, source, deriver.ForSource(d, source.Name)); err != nil {
@@ -39,31 +39,35 @@ func (p *cliProgram) addDerivedPlans(ctx context.Context, found *configCheckResu
 		}
 	}
 	deriver.SurveyAll(ctx)
-	found.validPlans, found.problems, found.unprotected = append(found.validPlans, result.Plans...), append(found.problems, result.Warnings...), result.Unprotected
+	found.validPlans, found.problems, found.unprotected = files.WithDerivedPlans(result.Plans).PlansInForce, append(found.problems, result.Warnings...), result.Unprotected
 	found.obstacles = result.Obstacles
 	found.plansByDaemonConfig[d] = found.validPlans
 	return nil
 }
 
 func readWorkloads(ctx context.Context, files configs.LoadedConfig, source *eventsource.Source, deriver rollouts.Deriver) error {
-	if deriver == nil {
+	if !files.DaemonConfig.DerivesPlans(source.Name) {
 		return nil
 	}
 	connection, err := (&kubernetes.ConnectionOptions{Kubeconfig: source.Kubeconfig, Context: source.Context}).Connect()
 	if err != nil {
 		return err
 	}
+	ctx, cancel := context.WithTimeout(ctx, time.Minute)
+	defer cancel()
+	all, err := rollouts.ListCandidates(ctx, rollouts.Config{
+		Source: source, Client: connection.Client, Plans: listKubernetesPlans(files), ResolveAliases: files.ResolveAliases, Deriver: deriver,
+	})
+	deriver.Update(all, func(workload.ID) bool { return true })
+	return err
+}
+
+func listKubernetesPlans(files configs.LoadedConfig) []rollouts.Plan {
 	executors, find := map[string]actions.ExecutorFactory{}, newExecutorFactoryFinder(files.DaemonConfig)
 	for name, executor := range files.DaemonConfig.Executors {
 		if _, isCluster := executor.Options.(*kubernetes.Options); isCluster {
 			executors[name], _ = find(name) // the dry run of its plans reports it
 		}
 	}
-	ctx, cancel := context.WithTimeout(ctx, time.Minute)
-	defer cancel()
-	all, err := rollouts.ListCandidates(ctx, rollouts.Config{
-		Source: source, Client: connection.Client, Plans: intake.ListPlansWithWorkloads(files.PlansInForce, executors), ResolveAliases: files.ResolveAliases, Deriver: deriver,
-	})
-	deriver.Update(all, func(workload.ID) bool { return true })
-	return err
+	return intake.ListPlansWithWorkloads(files.PlansInForce, executors)
 }

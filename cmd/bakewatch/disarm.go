@@ -19,19 +19,20 @@ import (
 
 // rollbackArmingOptions are the flags of disarm and arm.
 type rollbackArmingOptions struct {
-	service, personName, disarmedReason     string
-	useLocalDisarmFile, allowUnknownService bool
-	clearsDamage                            bool
-	disarmFile                              string
-	disarmDuration                          rules.Duration
+	service, owner, personName, disarmedReason string
+	useLocalDisarmFile, allowUnknownService    bool
+	clearsDamage                               bool
+	disarmFile                                 string
+	disarmDuration                             rules.Duration
 }
 
 func newDisarmRollbacksCommand(p *cliProgram) *cobra.Command {
 	a := rollbackArmingOptions{disarmDuration: rules.Duration(authority.EmergencyDisarmDuration)}
 	cmd := &cobra.Command{
 		Use:   "disarm",
-		Short: "Forbid rollbacks, for all services or one; Bakewatch only notifies you",
+		Short: "Forbid rollbacks, for all services, a team's or one; Bakewatch only notifies you",
 		Long: `Forbid rollbacks, for all services or one. Bakewatch continues to watch, but only notifies you.
+--owner disarms each service that the team has now.
 Every affected team is notified. This expires after 4 hours. Only people in the config file's
 arm_groups may disarm for longer, or arm again. If anyone else disarms all services, they are paged.
 
@@ -43,6 +44,9 @@ exists, and it doesn't expire.`,
   bakewatch disarm --local --reason "NATS is down"`,
 		Args: requireExactArguments(),
 		RunE: p.toCobraRunFunc(func(cmd *cobra.Command, _ []string) error {
+			if cmd.Flags().Changed("owner") && a.owner == "" {
+				return errEmptyOwner
+			}
 			if a.useLocalDisarmFile || a.disarmFile != "" {
 				return p.writeDisarmFileAndPrintReport(a)
 			}
@@ -66,14 +70,17 @@ func newArmRollbacksCommand(p *cliProgram) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "arm",
 		Short: "Allow rollbacks again",
-		Long: `Allow rollbacks again. You must be in one of the daemon's arm_groups. Use the same --service or
---local as for "bakewatch disarm".
+		Long: `Allow rollbacks again. You must be in one of the daemon's arm_groups. Use the same --service,
+--owner or --local as for "bakewatch disarm".
 
 After lost entries or a restore, Bakewatch asks before a rollback until a version has passed.
 --after-damage ends that too. First check that "bakewatch list" knows what is live, and announce
 every missing deployment that can't be undone.`,
 		Args: requireExactArguments(),
 		RunE: p.toCobraRunFunc(func(cmd *cobra.Command, _ []string) error {
+			if cmd.Flags().Changed("owner") && a.owner == "" {
+				return errEmptyOwner
+			}
 			if a.useLocalDisarmFile || a.disarmFile != "" {
 				return p.removeDisarmFileAndPrintReport(a)
 			}
@@ -93,45 +100,62 @@ func (a *rollbackArmingOptions) addFlags(p *cliProgram, cmd *cobra.Command) {
 	cmd.Flags().BoolVar(&a.allowUnknownService, "force", false, "accept a service that has no deployment and no plan")
 	p.addPersonIdentityFlags(cmd, &a.personName)
 	cmd.MarkFlagsMutuallyExclusive("local", "file")
-	cmd.MarkFlagsMutuallyExclusive("service", "local")
-	cmd.MarkFlagsMutuallyExclusive("service", "file")
+	addOwnerFlag(cmd, &a.owner)
+	cmd.MarkFlagsMutuallyExclusive("service", "owner", "local")
+	cmd.MarkFlagsMutuallyExclusive("service", "owner", "file")
+}
+
+// give returns the services of the owner that have obeyed, or none without --owner.
+func (a rollbackArmingOptions) give(ctx context.Context, desk watcher.Desk, order watcher.RollbackArmingOrder, send func(context.Context, watcher.RollbackArmingOrder) error) ([]string, error) {
+	sendFor := func(ctx context.Context, service string) error {
+		ctx, cancel := withDaemonRequestTimeout(ctx)
+		defer cancel()
+		order.Service, order.AllowsUnknownService = service, a.allowUnknownService
+		return send(ctx, order)
+	}
+	if a.owner == "" {
+		return nil, sendFor(ctx, a.service)
+	}
+	done, err := orderForServicesOf(ctx, desk, a.owner, sendFor)
+	if err != nil && len(done) > 0 { // not wrapped, because a refusal would mean that nothing has changed
+		err = fmt.Errorf("the command is in force only for %s: %s", rules.JoinAnd(done), err.Error())
+	}
+	return done, err
 }
 
 func (p *cliProgram) disarmRollbacks(ctx context.Context, daemon *daemonClient, a rollbackArmingOptions) error {
-	ctx, cancel := withDaemonRequestTimeout(ctx)
-	defer cancel()
 	by, err := p.resolveIdentityProof(a.personName)
 	if err != nil {
 		return err
 	}
-	err = daemon.desk.DisarmRollbacks(ctx, watcher.RollbackArmingOrder{Service: a.service, RequesterProof: by, DisarmedReason: a.disarmedReason, DisarmDuration: a.disarmDuration, AllowsUnknownService: a.allowUnknownService})
+	services, err := a.give(ctx, daemon.desk, watcher.RollbackArmingOrder{RequesterProof: by, DisarmedReason: a.disarmedReason, DisarmDuration: a.disarmDuration}, daemon.desk.DisarmRollbacks)
 	switch {
-	case errors.Is(err, watcher.ErrRefused):
+	case errors.Is(err, watcher.ErrRefused), errors.Is(err, errUnknownOwner):
 		return p.withArmingHint(err)
 	case err != nil:
 		return withErrorHint(err, "if NATS is down, run this on the daemon's machine: bakewatch disarm --local --reason …")
 	}
 	p.noteOnlyPartition()
 	return p.printRollbackArmingReport(rollbackArmingReport{
-		Service: a.service, DisarmedReason: a.disarmedReason, DisarmDuration: a.disarmDuration, ChangedBy: by.Subject, ArmGroups: findArmGroups(ctx, daemon.desk, a.service),
+		Service: a.service, Owner: a.owner, Services: services, DisarmedReason: a.disarmedReason, DisarmDuration: a.disarmDuration, ChangedBy: by.Subject,
+		ArmGroups: findArmGroups(ctx, daemon.desk, a.service),
 	})
 }
 
 func (p *cliProgram) armRollbacks(ctx context.Context, daemon *daemonClient, a rollbackArmingOptions) error {
-	ctx, cancel := withDaemonRequestTimeout(ctx)
-	defer cancel()
 	by, err := p.resolveIdentityProof(a.personName)
 	if err != nil {
 		return err
 	}
-	if err := daemon.desk.ArmRollbacks(ctx, watcher.RollbackArmingOrder{Service: a.service, RequesterProof: by, AllowsUnknownService: a.allowUnknownService, ClearsDamage: a.clearsDamage}); err != nil {
+	services, err := a.give(ctx, daemon.desk, watcher.RollbackArmingOrder{RequesterProof: by, ClearsDamage: a.clearsDamage}, daemon.desk.ArmRollbacks)
+	if err != nil {
 		return p.withArmingHint(err)
 	}
 	if file, err := p.rollbackDisarmFilePath(a); err == nil && p.httpCaller.API == "" && fileExists(file) {
 		fmt.Fprintf(p.stderr, "Rollbacks are still disarmed by the file %s. To remove it: bakewatch arm --file %s\n", file, file)
 	}
 	p.noteOnlyPartition()
-	return p.printRollbackArmingReport(rollbackArmingReport{IsArmed: true, Service: a.service, ChangedBy: by.Subject})
+	return p.printRollbackArmingReport(rollbackArmingReport{IsArmed: true, Service: a.service, Owner: a.owner, Services: services, ChangedBy: by.Subject})
 }
 
 func (p *cliProgram) withArmingHint(err error) error {
@@ -146,7 +170,7 @@ func (p *cliProgram) withArmingHint(err error) error {
 
 // findArmGroups returns none if anyone may arm, or if the daemon doesn't say.
 func findArmGroups(ctx context.Context, desk watcher.Desk, service string) (groups []string) {
-	lanes, _ := desk.ListLanes(ctx) // the disarm is in force even if this fails
+	lanes, _ := listLanesInTime(ctx, desk) // the disarm is in force even if this fails
 	for _, l := range lanes {
 		if service == "" || l.Lane.Service == service {
 			groups = append(groups, l.ArmGroups...)
@@ -209,6 +233,8 @@ type rollbackArmingReport struct {
 	ChangedBy      string         `json:"by,omitempty"`
 	DisarmFile     string         `json:"file,omitempty"`
 	ArmGroups      []string       `json:"arm_groups,omitempty"`
+	Owner          string         `json:"owner,omitempty"`
+	Services       []string       `json:"services,omitempty"` // of that owner
 }
 
 func (p *cliProgram) printRollbackArmingReport(state rollbackArmingReport) error {
@@ -219,12 +245,14 @@ func (p *cliProgram) printRollbackArmingReport(state rollbackArmingReport) error
 	switch {
 	case state.Service != "":
 		of, arm = state.Service, arm+" --service "+state.Service
+	case state.Owner != "":
+		of, arm = rules.JoinAnd(state.Services), arm+" --owner "+state.Owner
 	case state.DisarmFile != "":
 		arm += " --file " + state.DisarmFile
 	}
 	out := p.newTerminalPrinter()
 	if state.IsArmed {
-		if state.Service == "" {
+		if state.Service+state.Owner == "" {
 			of += `, except those that were disarmed in another way, such as by name. "bakewatch list" shows them`
 		}
 		out.printLine(greenStyle, "Rollbacks are allowed again for %s.", of)

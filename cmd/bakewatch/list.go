@@ -14,6 +14,7 @@ import (
 
 func newListLanesCommand(p *cliProgram) *cobra.Command {
 	var open, withQueries, onlyProtection bool
+	var owner string
 	cmd := &cobra.Command{
 		Use:   "list",
 		Short: "List all services: what is live, and what is being watched",
@@ -27,19 +28,22 @@ towards a rollback. Scripts get that with --protection.`,
 			defer cancel()
 			p.noteOnlyPartition()
 			if onlyProtection {
-				return p.listProtection(ctx, daemon.desk)
+				return p.listProtection(ctx, daemon.desk, owner)
 			}
 			lanes, err := watcher.ListLanes(listCtx, daemon.desk, withQueries)
 			if err != nil {
 				return err
 			}
+			if err := checkOwnerHasPlan(ctx, daemon.desk, owner, lanes); err != nil {
+				return err
+			}
 			out := p.newTerminalPrinter()
-			if err := p.printLanes(lanes, open); err != nil || open || !out.isTerminal || p.outputFormat == outputFormatJSON {
+			if err := p.printLanes(keepLanesOf(owner, lanes), open); err != nil || open || !out.isTerminal || p.outputFormat == outputFormatJSON {
 				return err
 			}
 			if planned, err := fetchProtection(ctx, daemon.desk); err == nil { // an older daemon's list is still of use
 				out.printLine(noStyle, "")
-				printProtection(out, planned)
+				printProtection(out, keepLanesOf(owner, planned))
 			}
 			return nil
 		}),
@@ -47,6 +51,7 @@ towards a rollback. Scripts get that with --protection.`,
 	cmd.Flags().BoolVar(&open, "open", false, "list only services that are being watched now, or wait for an approval")
 	cmd.Flags().BoolVar(&withQueries, "query", false, "with --output json, include the PromQL of the latest evaluations")
 	cmd.Flags().BoolVar(&onlyProtection, "protection", false, "list what would happen to a bad release, and the next step, also for services without a deployment")
+	addOwnerFlag(cmd, &owner)
 	return p.addConnectionFlags(cmd)
 }
 

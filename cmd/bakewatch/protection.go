@@ -61,11 +61,17 @@ func fetchProtection(ctx context.Context, desk watcher.Desk) ([]watcher.LaneView
 	return append([]watcher.LaneView{}, lanes...), err
 }
 
-func (p *cliProgram) listProtection(ctx context.Context, desk watcher.Desk) error {
+func (p *cliProgram) listProtection(ctx context.Context, desk watcher.Desk, owner string) error {
 	lanes, err := fetchProtection(ctx, desk)
 	if err != nil {
 		return err
 	}
+	owners := laneOwners{}
+	owners.addLanes(lanes)
+	if err := owners.check(owner, "no plan has"); err != nil {
+		return err
+	}
+	lanes = keepLanesOf(owner, lanes)
 	if p.outputFormat == outputFormatJSON {
 		return p.printJSON(lanes)
 	}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/bakewatch/bakewatch/integrations/web/dashboard"
 	"github.com/bakewatch/bakewatch/rules"
+	"github.com/bakewatch/bakewatch/watcher"
 	"github.com/bakewatch/bakewatch/watcher/report"
 )
 
@@ -43,7 +44,12 @@ error budget. Reports reach back 400 days, and about 70,000 releases.`,
 		},
 		RunE: p.toCobraRunFuncWithDaemon(func(ctx context.Context, daemon *daemonClient, args []string) error {
 			var history report.History
-			found, err := daemon.readAndVerifyJournal(ctx, history.AddEntry)
+			hasOwner, owners := scope.Owner == "", laneOwners{}
+			found, err := daemon.readAndVerifyJournal(ctx, func(e watcher.Entry) {
+				history.AddEntry(e)
+				owners.addEntry(e)
+				hasOwner = hasOwner || owners[e.Lane] == scope.Owner
+			})
 			if err != nil {
 				return err
 			}
@@ -56,6 +62,9 @@ error budget. Reports reach back 400 days, and about 70,000 releases.`,
 			if len(args) > 0 {
 				return p.printReleaseReport(&history, args[0], format)
 			}
+			if !hasOwner {
+				return owners.check(scope.Owner, "the journal has no deployment of")
+			}
 			scope.To = p.now()
 			scope.From = scope.To.Add(-time.Duration(since))
 			return p.printPeriodReport(history.BuildReport(scope), format)
@@ -64,6 +73,7 @@ error budget. Reports reach back 400 days, and about 70,000 releases.`,
 	cmd.Flags().Var(&since, "since", "only deployments of this period, such as 90d")
 	cmd.Flags().StringVarP(&scope.Service, "service", "s", "", "only this service")
 	cmd.Flags().StringVarP(&scope.Environment, "environment", "e", "", "environment (default: production, or the one most like it)")
+	addOwnerFlag(cmd, &scope.Owner)
 	cmd.Flags().StringVar(&format, "format", "md", "html, md or json")
 	return p.addConnectionFlags(cmd)
 }

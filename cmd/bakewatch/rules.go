@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/prometheus/common/model"
@@ -15,7 +16,7 @@ import (
 
 func newRuleRecordsCommand(p *cliProgram) *cobra.Command {
 	since := model.Duration(record.DefaultPeriod)
-	environment := ""
+	environment, owner := "", ""
 	cmd := &cobra.Command{
 		Use:   "rules [SERVICE]",
 		Short: "Show how often people agreed with each rule, and suggest its next mode",
@@ -35,7 +36,9 @@ for auto. If you change what a rule asks, its record starts again.`,
 		RunE: p.toCobraRunFuncWithDaemon(func(ctx context.Context, daemon *daemonClient, args []string) error {
 			now := p.now()
 			keeper := record.NewRuleRecordBuilder(now.Add(-time.Duration(since)))
+			owners := laneOwners{}
 			found, err := daemon.readAndVerifyJournal(ctx, func(e watcher.Entry) {
+				owners.addEntry(e)
 				if isLaneOfRequestedService(e.Lane, args) && (environment == "" || e.Lane.Environment == environment) {
 					keeper.AddEntry(e)
 				}
@@ -46,11 +49,18 @@ for auto. If you change what a rule asks, its record starts again.`,
 			if len(found.Violations) > 0 {
 				fmt.Fprintln(p.stderr, "The journal was changed after it was written. For details: bakewatch journal verify")
 			}
-			return p.printRuleRecords(keeper.BuildRecords(now), args)
+			if err := owners.check(owner, "the journal has no deployment of"); err != nil {
+				return err
+			}
+			records := slices.DeleteFunc(keeper.BuildRecords(now), func(r record.RuleTrackRecord) bool {
+				return owner != "" && owners[rules.LaneID{Service: r.Service, Environment: r.Environment}] != owner
+			})
+			return p.printRuleRecords(records, args)
 		}),
 	}
 	cmd.Flags().Var(&since, "since", "only deployments of this period, such as 30d")
 	cmd.Flags().StringVarP(&environment, "environment", "e", "", "only this environment")
+	addOwnerFlag(cmd, &owner)
 	return p.addConnectionFlags(cmd)
 }
 

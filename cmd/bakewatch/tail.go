@@ -15,7 +15,7 @@ import (
 
 func newTailJournalCommand(p *cliProgram) *cobra.Command {
 	var since time.Duration
-	var service, environment string
+	var service, environment, owner string
 	cmd := &cobra.Command{
 		Use:   "tail",
 		Short: "Follow what happens in all services, one line each",
@@ -30,7 +30,15 @@ is a JSON object.`,
 			if since > 0 {
 				from = p.now().Add(-since)
 			}
-			err := daemon.followJournalSince(ctx, from, func(e watcher.Entry) error {
+			owners, err := fetchOwners(ctx, daemon.desk, owner)
+			if err != nil {
+				return err
+			}
+			err = daemon.followJournalSince(ctx, from, func(e watcher.Entry) error {
+				owners.addEntry(e)
+				if !owners.concerns(owner, e) {
+					return nil
+				}
 				if service != "" && e.Lane.Service != service || environment != "" && e.Lane.Environment != environment {
 					return nil
 				}
@@ -45,6 +53,7 @@ is a JSON object.`,
 	cmd.Flags().DurationVar(&since, "since", 0, "also print what happened before, such as in the last 15m")
 	cmd.Flags().StringVarP(&service, "service", "s", "", "only this service")
 	cmd.Flags().StringVarP(&environment, "environment", "e", "", "only this environment")
+	addOwnerFlag(cmd, &owner)
 	return p.addConnectionFlags(cmd)
 }
 

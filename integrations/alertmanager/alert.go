@@ -51,6 +51,11 @@ func alertSeverity(m actions.Message) string {
 	return "warning"
 }
 
+// onlyEndsQuestion is true for a decision that was meant for chat, and that a pager only gets because of its question.
+func onlyEndsQuestion(m actions.Message) bool {
+	return m.IncidentState == actions.AttentionNotNeeded && m.Audience == actions.AudiencePage && m.Level != actions.LevelUrgent
+}
+
 // buildAlerts returns one firing alert, or resolves the watch's alerts of all severities. Resolving an alert that never
 // fired has no effect.
 func (c *channel) buildAlerts(key string, m actions.Message, now time.Time) []alert {
@@ -61,12 +66,19 @@ func (c *channel) buildAlerts(key string, m actions.Message, now time.Time) []al
 	over := m
 	switch {
 	case m.SupersededWatch != nil:
-		over.Watch, over.Version = m.SupersededWatch.WatchID, m.SupersededWatch.Version
+		over.Watch, over.Version, over.Owner = m.SupersededWatch.WatchID, m.SupersededWatch.Version, cmp.Or(m.SupersededWatch.Owner, m.Owner)
 	case m.IncidentState != actions.AttentionResolved:
-		return []alert{{
-			Labels: c.buildLabels(m, alertSeverity(m)), Annotations: buildAnnotations(key, m),
-			StartsAt: at, EndsAt: at.Add(c.autoResolveAfter), GeneratorURL: firstNonRunbookURL(m),
-		}}
+		var alerts []alert
+		if !onlyEndsQuestion(m) {
+			alerts = append(alerts, alert{
+				Labels: c.buildLabels(m, alertSeverity(m)), Annotations: buildAnnotations(key, m),
+				StartsAt: at, EndsAt: at.Add(c.autoResolveAfter), GeneratorURL: firstNonRunbookURL(m),
+			})
+		}
+		if m.IncidentState == actions.AttentionNotNeeded { // the question is decided
+			alerts = append(alerts, alert{Labels: c.buildLabels(m, "critical"), Annotations: buildAnnotations(key, m), EndsAt: at})
+		}
+		return alerts
 	}
 	var alerts []alert
 	for _, over.WatchesAlerts = range []bool{false, true} { // the watch that ended may have had another plan
@@ -81,7 +93,9 @@ func (c *channel) buildAlerts(key string, m actions.Message, now time.Time) []al
 func (c *channel) buildLabels(m actions.Message, severity string) model.LabelSet {
 	labels := model.LabelSet{model.AlertNameLabel: "BakewatchRollback", "severity": model.LabelValue(severity)}
 	for name, value := range c.extraLabels {
-		labels[model.LabelName(name)] = model.LabelValue(value)
+		if value = fillPlaceholders(value, m); value != "" {
+			labels[model.LabelName(name)] = model.LabelValue(value)
+		}
 	}
 	own := map[model.LabelName]string{
 		"bakewatch": m.Cluster, "service": m.Service, "environment": m.Environment, "version": m.Version, "watch": m.Watch,
@@ -98,6 +112,22 @@ func (c *channel) buildLabels(m actions.Message, severity string) model.LabelSet
 		}
 	}
 	return labels
+}
+
+var placeholderPattern = regexp.MustCompile(`\$(owner|service|environment)\b`)
+
+// fillPlaceholders returns "" if the message lacks one of their values, so that Alertmanager takes its default route.
+func fillPlaceholders(text string, m actions.Message) string {
+	values := map[string]string{"$owner": m.Owner, "$service": m.Service, "$environment": m.Environment}
+	isComplete := true
+	text = placeholderPattern.ReplaceAllStringFunc(text, func(placeholder string) string {
+		isComplete = isComplete && values[placeholder] != ""
+		return actions.TruncateText(actions.ToPrintableSingleLine(values[placeholder]), maxLabelLength)
+	})
+	if !isComplete {
+		return ""
+	}
+	return text
 }
 
 // toUnderscores makes the label of a plan's link the name of an annotation.

@@ -27,6 +27,10 @@ func (c *channel) Describe() string { return fmt.Sprintf("sends alerts to %s", c
 
 // WantsMessageForOtherAudience reports whether the message resolves alerts.
 func (c *channel) WantsMessageForOtherAudience(m actions.Message) bool {
+	return resolvesAll(m) || m.IncidentState == actions.AttentionNotNeeded
+}
+
+func resolvesAll(m actions.Message) bool {
 	return m.IncidentState == actions.AttentionResolved || m.SupersededWatch != nil
 }
 
@@ -53,7 +57,7 @@ func (c *channel) Notify(ctx context.Context, key string, m actions.Message) (st
 	case reply.StatusCode != http.StatusOK || len(reply.Body) > 0: // Alertmanager's response is empty
 		return "", actions.MarkErrorSafeToRetry(fmt.Errorf("%s: the response is not from Alertmanager: status %d %s", c.endpoint, reply.StatusCode, c.httpClient.RedactedExcerpt(c.endpoint, string(reply.Body))))
 	}
-	if c.WantsMessageForOtherAudience(m) {
+	if resolvesAll(m) || onlyEndsQuestion(m) {
 		return "resolved", nil
 	}
 	return "firing " + alerts[0].Labels.Fingerprint().String(), nil

@@ -26,7 +26,7 @@ func NewChannelKind() rules.ComponentKind {
 // Options are those of a [channel.NAME] with use = "alertmanager".
 type Options struct {
 	URL              string               `toml:"url" json:"url,omitempty" doc:"Address of Alertmanager, such as http://alertmanager:9093, with its path prefix but without /api."`
-	ExtraLabels      map[string]string    `toml:"labels" json:"labels,omitempty" doc:"Labels to add to every alert, for routing."`
+	ExtraLabels      map[string]string    `toml:"labels" json:"labels,omitempty" doc:"Labels to add to every alert, for routing. A value can contain $owner, $service and $environment. An alert that has no such value lacks the label."`
 	AutoResolveAfter rules.Duration       `toml:"ends_after" json:"ends_after,omitempty" doc:"Time after which alerts end by themselves."`
 	Username         string               `toml:"username" json:"username,omitempty" doc:"User name for basic auth."`
 	PasswordFile     string               `toml:"password_file" json:"password_file,omitempty" doc:"Password for basic auth."`

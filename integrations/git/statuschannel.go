@@ -2,6 +2,7 @@ package git
 
 import (
 	"context"
+	"slices"
 
 	"github.com/bakewatch/bakewatch/integrations/git/internal/forge"
 	"github.com/bakewatch/bakewatch/integrations/outbound"
@@ -11,12 +12,13 @@ import (
 // statusChannel implements commitstatus.Channel.
 type statusChannel struct {
 	repositories map[string]string // by service
+	finalIn      []string          // empty: it sets every status
 	login        *factory          // its own, so that its pause for a rate limit never holds a rollback
 }
 
 // NewChannel implements commitstatus.Options.
 func (o *statusOptions) NewChannel() (commitstatus.Channel, error) {
-	c := &statusChannel{repositories: o.Services, login: &factory{options: o.toExecutorOptions()}}
+	c := &statusChannel{repositories: o.Services, finalIn: o.FinalIn, login: &factory{options: o.toExecutorOptions()}}
 	token, err := c.login.readTokenOffline()
 	if err != nil {
 		return nil, err
@@ -30,6 +32,14 @@ func (o *statusOptions) NewChannel() (commitstatus.Channel, error) {
 }
 
 func (c *statusChannel) HasRepository(service string) bool { return c.repositories[service] != "" }
+
+func (c *statusChannel) Choose(s commitstatus.Status) (commitstatus.Status, bool) {
+	if len(c.finalIn) == 0 {
+		return s, true
+	}
+	s, isFinal := s.IfFinal()
+	return s, isFinal && slices.Contains(c.finalIn, s.Environment)
+}
 
 func (c *statusChannel) SetStatus(ctx context.Context, service string, s commitstatus.Status) error {
 	f, err := c.connect(ctx, service)

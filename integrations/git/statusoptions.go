@@ -20,6 +20,7 @@ func NewStatusChannelKind() rules.ComponentKind {
 // statusOptions are those of a [channel.NAME] with use = "commit-status".
 type statusOptions struct {
 	Services  map[string]string    `toml:"services" json:"services" doc:"The URL of each service's repository, by the name of the service. All on one host. Required."`
+	FinalIn   []string             `toml:"final_in" json:"final_in,omitempty" doc:"Set only a final pass or failure, only for these environments, and nothing in shadow mode. Default: every state, in every environment."`
 	Forge     forgeKind            `toml:"forge" json:"forge,omitempty" doc:"Where statuses are set. Default: known for github.com, gitlab.com and codeberg.org."`
 	APIURL    string               `toml:"api_url" json:"api_url,omitempty" doc:"Address of the forge's API. Default: follows from the repository."`
 	TokenFile string               `toml:"token_file" json:"token_file,omitempty" doc:"Token for the forge's API. Read again for every use."`
@@ -47,7 +48,7 @@ func (o *statusOptions) Check() error {
 	if o.GitHubApp != nil {
 		loginErr = login.checkLogin()
 	}
-	return errors.Join(o.checkServices(login), loginErr, login.checkURLThatGetsToken("api_url", o.APIURL), o.TLS.Check(), outbound.CheckProxyURL(o.ProxyURL))
+	return errors.Join(o.checkServices(login), o.checkEnvironments(), loginErr, login.checkURLThatGetsToken("api_url", o.APIURL), o.TLS.Check(), outbound.CheckProxyURL(o.ProxyURL))
 }
 
 func (o *statusOptions) checkServices(login *options) error {
@@ -77,4 +78,13 @@ func (o *statusOptions) checkServices(login *options) error {
 		errs = append(errs, newKeyError("forge", `write "github", "gitlab" or "gitea"`, "is required for %s", firstHost))
 	}
 	return errors.Join(errs...)
+}
+
+func (o *statusOptions) checkEnvironments() error {
+	isInvalid := func(name string) bool { return !rules.IsValidName(name) }
+	isEmpty := o.FinalIn != nil && len(o.FinalIn) == 0
+	if isEmpty || slices.ContainsFunc(o.FinalIn, isInvalid) {
+		return newKeyError("final_in", `write it like ["production"]`, "must name environments, without wildcards")
+	}
+	return nil
 }

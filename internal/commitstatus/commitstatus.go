@@ -25,6 +25,18 @@ type Status struct {
 	State       State
 	Description string
 	URL         string // may be empty
+
+	Environment  string
+	IsShadow     bool // it says nothing about the version
+	LiftsFailure bool // people have called that a false alarm
+}
+
+// IfFinal returns what a channel sets that only wants a final pass or failure. A failure that was wrong must not block for good.
+func (s Status) IfFinal() (_ Status, isFinal bool) {
+	if s.LiftsFailure {
+		s.State = Success
+	}
+	return s, !s.IsShadow && (s.State == Success || s.State == Failure)
 }
 
 // Options are those of a [channel.NAME] that sets statuses.
@@ -38,6 +50,8 @@ type Options interface {
 // Channel sets statuses in the repositories that the config file names. It is safe for concurrent use.
 type Channel interface {
 	HasRepository(service string) bool
+	// Choose returns the status as the channel sets it, or false if it sets none.
+	Choose(Status) (Status, bool)
 	// SetStatus is safe to repeat.
 	SetStatus(ctx context.Context, service string, s Status) error
 	// CheckAccess writes nothing.

@@ -21,8 +21,11 @@ const maxAnnouncementsWithoutPlan = 8
 // SubmitDeploymentEvent passes a deployment event to its lane. It returns when the event is in the
 // journal or needs no entry. After an error, send the event again.
 func (o *Owner) SubmitDeploymentEvent(ctx context.Context, d rules.Deployment) error {
-	e := announcement{lanes.Input{Lane: d.LaneID(), LaneInput: watcher.LaneInput{DeploymentEvent: &watcher.DeploymentEventWithPlan{Deployment: d, Plan: o.PlanForDeployment(d)}}}, make(chan error, 1)}
-	if e.LaneInput.DeploymentEvent.Plan == nil {
+	if isTaken, err := o.offerToFormerLanes(ctx, d); isTaken || err != nil {
+		return err
+	}
+	event := &watcher.DeploymentEventWithPlan{Deployment: d, Plan: o.PlanForDeployment(d)}
+	if event.Plan == nil {
 		select {
 		case o.slotsWithoutPlan <- struct{}{}:
 			defer func() { <-o.slotsWithoutPlan }()
@@ -30,9 +33,14 @@ func (o *Owner) SubmitDeploymentEvent(ctx context.Context, d rules.Deployment) e
 			return ctx.Err()
 		}
 		if o.SuggestPlan != nil {
-			e.LaneInput.DeploymentEvent.PlanSuggestion = o.SuggestPlan(d)
+			event.PlanSuggestion = o.SuggestPlan(d)
 		}
 	}
+	return o.submit(ctx, event)
+}
+
+func (o *Owner) submit(ctx context.Context, event *watcher.DeploymentEventWithPlan) error {
+	e := announcement{lanes.Input{Lane: event.Deployment.LaneID(), LaneInput: watcher.LaneInput{DeploymentEvent: event}}, make(chan error, 1)}
 	select {
 	case o.announcementsCh <- e:
 		return <-e.recordingResultCh

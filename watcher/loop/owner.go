@@ -8,6 +8,7 @@ import (
 
 	"golang.org/x/time/rate"
 
+	"github.com/bakewatch/bakewatch/internal/rename"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
 	"github.com/bakewatch/bakewatch/watcher/loop/internal/budget"
@@ -53,6 +54,7 @@ type Owner struct {
 	announcementsCh         chan announcement
 	slotsWithoutPlan        chan struct{} // see maxAnnouncementsWithoutPlan
 	lastFullBatchOfEventsAt time.Time
+	renames                 atomic.Pointer[map[rules.LaneID][]rename.Rename] // by the new lane
 
 	states             lanes.Slots[laneState]
 	changeCount        atomic.Uint64

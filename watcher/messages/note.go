@@ -11,6 +11,7 @@ import (
 	"github.com/bakewatch/bakewatch/internal/judge/callers"
 	"github.com/bakewatch/bakewatch/internal/judge/guard"
 	"github.com/bakewatch/bakewatch/internal/judge/serving"
+	"github.com/bakewatch/bakewatch/internal/rename"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
 )
@@ -31,6 +32,7 @@ var levelAndAudiencesByNoteTopic = map[watcher.NoteTopic]struct {
 	watcher.NoteTopicElsewhereLifted:          {actions.LevelInfo, chatAudienceOnly},
 	watcher.NoteTopicDeploymentFailed:         {actions.LevelWarning, chatAudienceOnly},
 	watcher.NoteTopicRollbackFloorLifted:      {actions.LevelInfo, chatAudienceOnly},
+	rename.Topic:                              {actions.LevelInfo, chatAudienceOnly},
 	deployed.Contradicted:                     {actions.LevelWarning, chatAudienceOnly},
 	deployed.Marked:                           {actions.LevelInfo, chatAudienceOnly},
 	deployed.MarkedTooLate:                    {actions.LevelUrgent, pageAndChatAudiences},

@@ -55,6 +55,7 @@ func BuildMessageAboutLastEntry(entries []watcher.Entry) (actions.Message, []act
 	offerAcceptance(&m, context)
 	addRelease(&m, context)
 	addSameImage(&m, context)
+	addOriginOfPlan(&m, context)
 	if last.IsToldByLead || isBookkeeping(context) {
 		return m, nil
 	}

@@ -21,6 +21,7 @@ type Scope struct {
 	From    time.Time `json:"from"`
 	To      time.Time `json:"to"`                // its time zone is that of the report
 	Service string    `json:"service,omitempty"` // empty: all
+	Owner   string    `json:"owner,omitempty"`   // of the plan at the time; empty: all
 	// Environment is always a single one, because a change would otherwise count once in each. Empty: production, or
 	// what is most like it.
 	Environment string `json:"environment"`
@@ -43,7 +44,9 @@ type Report struct {
 func (h *History) BuildReport(scope Scope) Report {
 	environments := map[string]bool{}
 	for _, l := range h.ListLanes(scope.Service) {
-		environments[l.ID.Environment] = true
+		if scope.Owner == "" || slices.ContainsFunc(l.Releases, scope.hasOwnerOf) {
+			environments[l.ID.Environment] = true
+		}
 	}
 	r := Report{Scope: scope, Environments: slices.SortedFunc(maps.Keys(environments), compareEnvironments), Releases: []*Release{}}
 	if len(r.Environments) > 0 {
@@ -101,12 +104,17 @@ func (r *Report) addCountNote(text string, count int) {
 
 // contains has no upper limit, because the reader's clock may be behind the daemon's.
 func (s Scope) contains(r *Release) bool {
-	return r.Lane.Environment == s.Environment && (s.Service == "" || r.Lane.Service == s.Service) && !r.DeployedAt.Before(s.From)
+	return r.Lane.Environment == s.Environment && (s.Service == "" || r.Lane.Service == s.Service) && s.hasOwnerOf(r) && !r.DeployedAt.Before(s.From)
 }
+
+func (s Scope) hasOwnerOf(r *Release) bool { return s.Owner == "" || r.Owner == s.Owner }
 
 // Describe returns text such as "checkout in production, 1 May 2026 to 31 May 2026".
 func (s Scope) Describe() string {
 	what := cmp.Or(s.Service, "All services")
+	if s.Owner != "" {
+		what += " of " + s.Owner
+	}
 	if s.Environment != "" {
 		what += " in " + s.Environment
 	}

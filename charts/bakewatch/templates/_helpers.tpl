@@ -85,11 +85,25 @@ app.kubernetes.io/version: {{ include "bakewatch.imageTag" . | default .Chart.Ap
   {{- $_ = set $c "nats" (dict "store" (include "bakewatch.store" .) "listen" "127.0.0.1:4222") }}
 {{- end }}
 {{- $own := dict }}
-{{- include "bakewatch.parse" (dict "root" . "name" "config" "text" $v.config "into" $own) }}
+{{- range $name, $text := $v.configs }}
+  {{- $part := dict }}
+  {{- include "bakewatch.parse" (dict "root" $ "name" (print "configs." $name) "text" $text "into" $part) }}
+  {{- $own = mustMergeOverwrite $own $part }}
+{{- end }}
+{{- $last := dict }}
+{{- include "bakewatch.parse" (dict "root" . "name" "config" "text" $v.config "into" $last) }}
+{{- $own = mustMergeOverwrite $own $last }}
 {{- if dig "nats" "url" "" $own }}{{ fail "config: set the value nats.url instead of url in [nats]" }}{{ end }}
 {{- /* A group has either people or a schedule, so yours replaces the chart's. */}}
 {{- if dig "group" "oncall" "schedule" "" $own }}{{ $_ = unset $c.group "oncall" }}{{ end }}
 {{- $c = mustMergeOverwrite $c $own }}
+{{- range $name, $_ := $v.teamPlans }}
+  {{- $folder := print "../team-" $name }}
+  {{- $team := dig "team" $name dict $c }}
+  {{- $_ = set $team "folders" (append ($team.folders | default list) $folder) }}
+  {{- $_ = set $c "team" (set ($c.team | default dict) $name $team) }}
+  {{- $_ = set $c "plans" (append $c.plans (print $folder "/*.toml")) }}
+{{- end }}
 {{- if and $v.nats.url (not (or $c.nats.nkey_file $c.nats.creds_file $c.nats.user $c.nats.token_file $c.nats.token_env (dig "tls" "cert_file" "" $c.nats))) }}
   {{- fail "nats.url needs nats.nkeySecret, credsSecret, tokenSecret, or user and passwordSecret: on a NATS without users, every pod can rewrite the journal" }}
 {{- end }}

@@ -84,6 +84,9 @@ spec:
           volumeMounts:
             - {name: daemon, mountPath: /etc/bakewatch/daemon}
             - {name: plans, mountPath: /etc/bakewatch/plans}
+            {{- range $team, $_ := $v.teamPlans }}
+            - {name: team-{{ $team }}, mountPath: /etc/bakewatch/team-{{ $team }}}
+            {{- end }}
             - {name: access, mountPath: /etc/bakewatch/access}
             {{- range $i, $secret := $secrets }}
             - {name: secret-{{ $i }}, mountPath: /etc/bakewatch/secrets/{{ $secret }}}
@@ -96,6 +99,9 @@ spec:
       volumes:
         - {name: daemon, configMap: {name: {{ $name }}}}
         - {name: plans, configMap: {name: {{ $name }}-plans}}
+        {{- range $team, $_ := $v.teamPlans }}
+        - {name: team-{{ $team }}, configMap: {name: {{ $name }}-team-{{ $team }}}}
+        {{- end }}
         - {name: access, secret: {secretName: {{ include "bakewatch.secret" . | quote }}}}
         {{- range $i, $secret := $secrets }}
         - {name: secret-{{ $i }}, secret: {secretName: {{ quote $secret }}}}

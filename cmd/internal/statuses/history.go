@@ -7,6 +7,7 @@ import (
 
 	"github.com/bakewatch/bakewatch/internal/commitstatus"
 	"github.com/bakewatch/bakewatch/internal/deployed"
+	"github.com/bakewatch/bakewatch/internal/judge/serving"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
 )
@@ -14,14 +15,19 @@ import (
 // maxCommits limits the calls for one deployment. Its tools may name different commits, such as the manifests' and the code's.
 const maxCommits = 3
 
+// pipelineEventPrefix begins the IDs that the reading "gitlab" gives to the events of pipelines.
+const pipelineEventPrefix = "gitlab-pipeline-"
+
 // deployment is a watch, together with those that reopen it.
 type deployment struct {
-	watch             uint64 // that the verdict comes from
-	version           string
-	commits           []string
-	verdict           verdict
-	isRollback        bool
-	isRollbackDecided bool // in its latest watch
+	watch               uint64 // that the verdict comes from
+	version             string
+	commits             []string
+	verdict             verdict
+	isRollback          bool
+	isRollbackDecided   bool // in its latest watch
+	isInShadow          bool
+	isFromPipelineEvent bool // of GitLab
 }
 
 func (d *deployment) addCommit(commit string) (added []string) {
@@ -106,6 +112,7 @@ func (h *history) applyOpening(e watcher.Entry) []string {
 	before, d := h.last, h.byWatch[e.ReopensWatchSeq]
 	if d == nil {
 		d = &deployment{version: e.Deployment.Version, isRollback: e.IsRollbackDeployment}
+		d.isInShadow, d.isFromPipelineEvent = serving.IsInShadow(e.Plan), strings.HasPrefix(e.Deployment.EventID, pipelineEventPrefix)
 		d.addCommit(findDeployedCommit(e))
 	}
 	d.isRollbackDecided = false

@@ -47,9 +47,17 @@ func Derive(e watcher.Entry, read ReadFunc, linkToWatch func(id string) string) 
 		if d.verdict == watching && d.isRollbackDecided {
 			continue // on GitLab it could join the rollback's own pipeline, and keep that from ending
 		}
+		shown := d.verdict
+		switch {
+		case d.isInShadow:
+			shown = notEnforced
+		case shown == watching && d.isFromPipelineEvent:
+			continue // its pipeline wouldn't end, and so wouldn't tell of its next deployment
+		}
 		statuses = append(statuses, commitstatus.Status{
+			Environment: e.Lane.Environment, IsShadow: d.isInShadow, LiftsFailure: shown == falseAlarm,
 			Commit: commit, Context: fmt.Sprintf("bakewatch/%s (%s)", e.Lane.Service, e.Lane.Environment),
-			State: d.verdict.state, Description: d.verdict.description, URL: linkToWatch(strconv.FormatUint(d.watch, 10)),
+			State: shown.state, Description: shown.description, URL: linkToWatch(strconv.FormatUint(d.watch, 10)),
 		})
 	}
 	return statuses, nil

@@ -12,9 +12,10 @@ type verdict struct {
 }
 
 var (
-	watching   = verdict{commitstatus.Pending, "Watching the deployment."}
-	falseAlarm = verdict{commitstatus.NoVerdict, "No verdict: the failure was reported as a false alarm."}
-	undecided  = verdict{commitstatus.NoVerdict, "No verdict: Bakewatch can't tell whether it is healthy."}
+	watching    = verdict{commitstatus.Pending, "Watching the deployment."}
+	falseAlarm  = verdict{commitstatus.NoVerdict, "No verdict: the failure was reported as a false alarm."}
+	notEnforced = verdict{commitstatus.Success, "Not enforced: the plan is in shadow mode."}
+	undecided   = verdict{commitstatus.NoVerdict, "No verdict: Bakewatch can't tell whether it is healthy."}
 )
 
 var verdictsByOutcome = map[watcher.WatchOutcome]verdict{

@@ -22,10 +22,20 @@ func (a *announcer) updateLane(ctx context.Context, lane rules.LaneID) error {
 	switch {
 	case err != nil || s == nil && !isKnown:
 		return err
+	case s == nil && a.awaitsTakeOver(r):
+		return nil
 	case s == nil:
 		r.IsOutOfSight = true
 		return a.storeRecordIfChanged(ctx, lane, r)
-	case s.argo != nil:
+	}
+	if s.candidate != nil { // it still exists
+		r, err = a.takeOver(ctx, r, s)
+		if err != nil {
+			return err
+		}
+		r.PlanChange = r.PlanChange.after(s, r.Workload != s.id(), a.Now())
+	}
+	if s.argo != nil {
 		return a.updateArgoLane(ctx, r, s)
 	}
 	if isCanary, err := a.updateCanaryLane(ctx, r, s); isCanary || err != nil {
@@ -38,11 +48,13 @@ func (a *announcer) updateRollingLane(ctx context.Context, r record, s *snapshot
 	if r.Workload != s.id() && !a.isNewlyCreated(s) || r.predatesNameOf(s) {
 		r = r.withExistingWorkload(s)
 	}
+	change := r.PlanChange
 	for _, missed := range a.findMissedRollouts(ctx, r, s) {
 		if r, err = a.announceChanges(ctx, r, missed); err != nil {
 			return err
 		}
 		r.LastLiveVersion = r.Version // probably; the history doesn't say
+		r.PlanChange = change         // the newest rollout is the one that is judged by it
 	}
 	if _, err := a.announceChanges(ctx, r, s); err != nil {
 		return err
@@ -52,24 +64,28 @@ func (a *announcer) updateRollingLane(ctx context.Context, r record, s *snapshot
 
 // findWorkloadOfLane returns nil if the lane has none.
 func (a *announcer) findWorkloadOfLane(lane rules.LaneID) (*snapshot, error) {
-	var found []any
-	for _, in := range a.informers {
-		ofKind, _ := in.snapshots.ByIndex(laneIndex, laneKey(lane)) // the index exists
-		found = append(found, ofKind...)
-	}
-	found = a.keepPlanned(found)
-	found = withoutWorkloadRefs(found)
+	found := a.listWorkloadsOfLane(lane)
 	switch last := a.records[lane].Workload; {
 	case len(found) > 1:
 		return nil, fmt.Errorf("both %s and %s could be this service: give each the label \"environment\", or set the source's namespaces", asSnapshot(found[0]).id(), asSnapshot(found[1]).id())
 	case len(found) == 1:
 		return asSnapshot(found[0]), nil
+	case a.records[lane].HasMoved, a.awaitsTakeOver(a.records[lane]): // its watch goes on
 	case a.hasLostPlan(lane, last), slices.ContainsFunc(a.informers, func(in *informer) bool { return in.knowsAsDeleted(last) }):
 		deleted := &snapshot{laneMatch: laneMatch{lane: lane, hasLostPlan: a.hasLostPlan(lane, last)}}
 		deleted.Kind, deleted.Namespace, deleted.Name, deleted.DeletionTimestamp = last.Kind, last.Namespace, last.Name, &metav1.Time{}
 		return deleted, nil
 	}
 	return nil, nil
+}
+
+func (a *announcer) listWorkloadsOfLane(lane rules.LaneID) []any {
+	var found []any
+	for _, in := range a.informers {
+		ofKind, _ := in.snapshots.ByIndex(laneIndex, laneKey(lane)) // the index exists
+		found = append(found, ofKind...)
+	}
+	return withoutWorkloadRefs(a.keepPlanned(found))
 }
 
 // isNewlyCreated tells a first deployment from an old workload that a start, a plan or a right has brought into view.
@@ -85,8 +101,10 @@ func (a *announcer) announceChanges(ctx context.Context, r record, s *snapshot) 
 		event, r = r.nextEvent(s, a.Now())
 		if r.Version != before.Version {
 			r.Helm = a.findHelmUpgrade(before, s)
+			r.PlanChange = r.PlanChange.withRelease(r.Version, a.Now())
 		}
 		r = r.withRevisionFacts(s, event)
+		r.IsOutOfSight = r.IsOutOfSight || s.hasLostPlan
 		a.reportFollowed(r, s)
 		if event == nil {
 			event = a.repeatIfMarkedSince(r, s)
@@ -94,6 +112,7 @@ func (a *announcer) announceChanges(ctx context.Context, r record, s *snapshot) 
 		if event != nil {
 			event.EventSource, event.Release = a.Source.Name, r.Helm.ReleaseID()
 			a.markIrreversible(event, s)
+			r.PlanChange.mark(event)
 			r.Unmarked = nameIfUnmarked(*event)
 			if err := a.Announce(ctx, *event); err != nil {
 				return r, err
@@ -121,7 +140,7 @@ func (a *announcer) loadRecords(ctx context.Context) error {
 		if key == firstStartKey {
 			_ = json.Unmarshal(value, &a.firstStartAt)
 		} else if json.Unmarshal(value, &r) == nil && a.Source.MayAnnounce(rules.Deployment{Environment: environment, Service: service}) {
-			a.records[lane] = r
+			a.setRecord(lane, r)
 			a.changedLanes.Add(lane) // its workload may be gone
 		}
 	}
@@ -134,7 +153,7 @@ func (a *announcer) storeRecordIfChanged(ctx context.Context, lane rules.LaneID,
 	}
 	err := a.storeAsJSON(ctx, laneKey(lane), r)
 	if err == nil {
-		a.records[lane] = r
+		a.setRecord(lane, r)
 	}
 	return err
 }

@@ -18,6 +18,7 @@ import (
 
 	"github.com/bakewatch/bakewatch/integrations/kubernetes/internal/argo"
 	"github.com/bakewatch/bakewatch/integrations/kubernetes/workload"
+	"github.com/bakewatch/bakewatch/internal/planorigin"
 	"github.com/bakewatch/bakewatch/rules"
 )
 
@@ -31,6 +32,8 @@ type Candidate struct {
 	Template   string `json:"template,omitempty"`
 	Reversible string `json:"reversible,omitempty"`
 	Release    string `json:"release,omitempty"`
+	// Annotations has the rest of them.
+	Annotations planorigin.Annotations `json:"annotations,omitzero"`
 
 	WorkloadRef workload.ID  `json:"workload_ref,omitzero"`
 	IsPrimary   bool         `json:"primary,omitempty"`  // Flagger's copy of another workload
@@ -54,15 +57,12 @@ func deniesReversal(annotation string) bool { return annotation != "" && annotat
 var ownImage = regexp.MustCompile(`(^|/)bakewatch([:@][^/]*)?$`)
 
 func newCandidate(w workload.Workload) *Candidate {
-	annotation := func(name string) string {
-		own, _, _ := unstructured.NestedString(w.Object, "metadata", "annotations", name)
-		ofPods, _, _ := unstructured.NestedString(w.Template(), "metadata", "annotations", name)
-		return fmt.Sprintf("%.128s", cmp.Or(own, ofPods))
-	}
+	annotations := readAnnotations(w)
+	annotation := func(name string) string { return fmt.Sprintf("%.128s", annotations[name]) }
 	return &Candidate{
 		ID: w.ID(), CreatedAt: w.GetCreationTimestamp().Unix(), Labels: w.GetLabels(), WorkloadRef: argo.WorkloadRef(w),
 		Watch: annotation("bakewatch.dev/watch"), Template: annotation("bakewatch.dev/template"), Reversible: annotation(workload.ReversibleAnnotation),
-		Release:   annotation("bakewatch.dev/release"),
+		Release: annotation("bakewatch.dev/release"), Annotations: toPlanAnnotations(annotations),
 		IsPrimary: slices.ContainsFunc(w.GetOwnerReferences(), func(o metav1.OwnerReference) bool { return o.Kind == "Canary" }),
 	}
 }
@@ -90,6 +90,7 @@ func (c Config) matchLane(w workload.Workload) laneMatch {
 	})
 	switch {
 	case lane == rules.LaneID{}:
+		own.Labels = nil
 	case i >= 0 && c.Plans[i].Service == lane.Service && c.Plans[i].Workload.Name == "":
 		m.lane, own.FileLane = lane, lane
 	case i >= 0: // a label must not swap the file for a template

@@ -52,11 +52,12 @@ const requestTimeout = 30 * time.Second
 
 type announcer struct {
 	Config
-	informers    []*informer
-	changedLanes workqueue.TypedRateLimitingInterface[rules.LaneID]
-	problems     problemLog
-	records      map[rules.LaneID]record
-	firstStartAt time.Time // zero during the source's first start
+	informers       []*informer
+	changedLanes    workqueue.TypedRateLimitingInterface[rules.LaneID]
+	problems        problemLog
+	records         map[rules.LaneID]record
+	lanesByWorkload map[workload.ID][]rules.LaneID // those whose record names it, or once did
+	firstStartAt    time.Time                      // zero during the source's first start
 
 	arePlansCurrent atomic.Bool
 	candidates      map[workload.ID]Candidate // as the Deriver knows them
@@ -66,7 +67,7 @@ type announcer struct {
 // Follow announces rollouts until ctx ends. It retries whatever fails. Only one replica may run it at a time.
 func Follow(ctx context.Context, c Config) {
 	a := &announcer{
-		Config: c, records: map[rules.LaneID]record{},
+		Config: c, records: map[rules.LaneID]record{}, lanesByWorkload: map[workload.ID][]rules.LaneID{},
 		problems:     problemLog{log: c.Log, setCount: c.SetProblemCount, loggedAtBySubject: map[string]time.Time{}},
 		changedLanes: workqueue.NewTypedRateLimitingQueue(workqueue.NewTypedItemExponentialFailureRateLimiter[rules.LaneID](time.Second, 30*time.Second)),
 	}

@@ -22,6 +22,8 @@ type Followed struct {
 	ProgressDeadline time.Duration
 	// PodOwners are the workloads whose pods do the service's work.
 	PodOwners []workload.ID
+	// FormerLanes had the workload before, the latest first.
+	FormerLanes []rules.LaneID
 	// NameRevision returns the version as it was announced, or "" for a revision that is forgotten.
 	NameRevision func(workload.RevisionID) string
 }
@@ -34,7 +36,7 @@ func (a *announcer) reportFollowed(r record, s *snapshot) {
 		Lane: s.lane, Workload: s.id(), UID: s.UID, Container: s.container, Version: r.Version, ProgressDeadline: s.deadline,
 		PodOwners: []workload.ID{s.id()}, NameRevision: r.nameRevision, IsHealthy: r.Version != "" && r.Facts.HealthyVersion == r.Version,
 	}
-	f.Image = s.version.Image
+	f.Image, f.FormerLanes = s.version.Image, r.FormerLanes
 	if s.canary != nil {
 		f.PodOwners, f.NameRevision = append(f.PodOwners, primaryOf(s.id())), r.Canary.nameRevision
 	}

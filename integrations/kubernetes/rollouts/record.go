@@ -27,6 +27,11 @@ type record struct {
 	ChangedAt time.Time `json:"changed_at,omitzero"`
 	FailedAt  time.Time `json:"failed_at,omitzero"`
 
+	PlanChange planChange `json:"plan_change,omitzero"`
+	// FormerLanes had the workload before, the latest first. HasMoved means that another lane goes on with this record.
+	FormerLanes []rules.LaneID `json:"former_lanes,omitempty"`
+	HasMoved    bool           `json:"moved,omitempty"`
+
 	Argo   argoRecord         `json:"argo,omitzero"`
 	Canary canaryRecord       `json:"canary,omitzero"`
 	Helm   helmupgrade.Member `json:"helm,omitzero"`

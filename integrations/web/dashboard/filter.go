@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/bakewatch/bakewatch/rules"
+	"github.com/bakewatch/bakewatch/internal/rename"
 	"github.com/bakewatch/bakewatch/watcher"
 )
 
@@ -23,7 +23,7 @@ func (d *Dashboard) filterLanes(lanes []watcher.LaneView, query url.Values) (f l
 	f = laneFilter{Search: strings.TrimSpace(query.Get("q")), Owner: query.Get("owner"), Environment: query.Get("environment")}
 	owners, environments := map[string]bool{f.Owner: true}, map[string]bool{f.Environment: true}
 	matching = make([]watcher.LaneView, 0, len(lanes))
-	findOwner := newOwnerFinder(d.ListPlans().Plans)
+	findOwner := rename.IndexPlans(d.ListPlans().Plans).FindOwner
 	for _, lane := range lanes {
 		owner := findOwner(lane.Lane)
 		owners[owner], environments[lane.Lane.Environment] = true, true
@@ -42,19 +42,4 @@ func laneContainsText(lane watcher.LaneView, text string) bool {
 		version = lane.OpenWatch.Version
 	}
 	return containsAllWords(text, lane.Lane.Service, version, lane.Lane.FeatureFlag)
-}
-
-func newOwnerFinder(plans []rules.Plan) func(rules.LaneID) string {
-	plansByService := make(map[string][]*rules.Plan, len(plans))
-	for i := range plans {
-		plansByService[plans[i].Service] = append(plansByService[plans[i].Service], &plans[i])
-	}
-	return func(lane rules.LaneID) string {
-		for _, plan := range plansByService[lane.Service] {
-			if plan.CoversEnvironment(lane.Environment) {
-				return plan.Owner
-			}
-		}
-		return ""
-	}
 }

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/bakewatch/bakewatch/internal/rename"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
 	"github.com/bakewatch/bakewatch/watcher/report"
@@ -21,6 +22,8 @@ type servicesPage struct {
 	Search string
 	Rows   []serviceRow
 	Pager  pager
+	// RetiredCount is how many lanes only a search shows.
+	RetiredCount int
 }
 
 // serviceRow is a lane, or a service that has only a plan.
@@ -71,8 +74,12 @@ func (d *Dashboard) forecast(ctx context.Context, ids []rules.LaneID) map[rules.
 
 func newServicesPage(h *report.History, plans []rules.Plan, query url.Values, now time.Time) servicesPage {
 	p := servicesPage{Search: query.Get("q")}
-	isListed := map[string]bool{}
+	isListed, inForce := map[string]bool{}, rename.IndexPlans(plans)
 	for _, l := range h.ListLanes("") {
+		if isRetired(l, inForce) && p.Search == "" {
+			p.RetiredCount++
+			continue
+		}
 		row := serviceRow{LaneID: l.ID, LiveVersion: l.Ledger.LastKnownLiveVersion(), releases: lastOf(l.Releases, releasesPerServiceRow)}
 		if r := l.NewestRelease(); r != nil {
 			row.Owner, row.urgency = r.Owner, slices.Index([]string{"worse", "no", "asked"}, chooseReleaseIcon(r))+1
@@ -105,6 +112,19 @@ func newServicesPage(h *report.History, plans []rules.Plan, query url.Values, no
 		}
 	}
 	return p
+}
+
+// isRetired is false for a service that is still deployed without a plan, because people must see that.
+func isRetired(l *report.LaneHistory, plans rename.Plans) bool {
+	if l.OpenWatch != nil || plans.Find(l.ID) != nil {
+		return false
+	}
+	if plans.FindSuccessor(l.ID) != nil {
+		return true
+	}
+	live := l.Ledger.History().Expected()
+	isDeployedSince := live.IsUnwatched && live.Watch == 0 && live.IsAnnounced()
+	return l.NewestRelease() != nil && !isDeployedSince
 }
 
 // lanePath returns the address of a lane's page, relative to the dashboard.

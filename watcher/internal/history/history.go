@@ -111,6 +111,9 @@ func (rs Rows) expectedIndex() int {
 // HasServed is true for the rows that follow each other.
 func (r Row) HasServed() bool { return r.Role == Expected || r.Role == Seen }
 
+// IsAnnounced is true for a row that its own event has told of.
+func (r Row) IsAnnounced() bool { return r.KnownBy == Event }
+
 // IsSighting is true for a row that no event has told of.
 func (r Row) IsSighting() bool { return r.KnownBy == Label || r.KnownBy == Executor }
 

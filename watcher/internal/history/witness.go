@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/bakewatch/bakewatch/internal/versionname"
+	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher/internal/target"
 )
 
@@ -165,4 +166,27 @@ func (rs Rows) change(i int, change func(*Row)) Rows {
 // Is reports whether both are the same time of the same version.
 func (r Row) Is(other Row) bool {
 	return r.Version == other.Version && r.Watch == other.Watch && r.KnownBy == other.KnownBy && r.Role == other.Role && r.From.Equal(other.From)
+}
+
+// WithLater adds what has served since under another name of the service. The watches stay with that name.
+func (rs Rows) WithLater(other Rows) Rows {
+	since := rs.Current().From
+	for _, r := range other {
+		r.Watch, r.OpenTotals, r.Dispute = 0, nil, Dispute{}
+		switch {
+		case since.IsZero():
+			rs = append(slices.Clip(rs), r)
+		case r.HasServed() && r.From.After(since):
+			for _, m := range r.Marks {
+				rs = rs.WithoutMark(m, r.Version)
+			}
+			rs = rs.With(r)
+		}
+	}
+	return slices.Clone(rs).bounded()
+}
+
+// WithBadTime keeps baselines from a time whose watch the lane doesn't have.
+func (rs Rows) WithBadTime(version string, bad rules.TimeRange) Rows {
+	return slices.Insert(slices.Clone(rs), 0, Row{Version: version, From: bad.From, Until: bad.To, Role: Remembered, Marks: []Mark{Bad}}).bounded()
 }

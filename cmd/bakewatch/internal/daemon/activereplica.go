@@ -15,6 +15,7 @@ import (
 	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/daemon/cluster/marks"
 	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/daemon/cluster/podselect"
 	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/daemon/intake"
+	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/daemon/renames"
 	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/daemon/settings"
 	"github.com/bakewatch/bakewatch/integrations/nats"
 	"github.com/bakewatch/bakewatch/integrations/web/dashboard"
@@ -87,7 +88,13 @@ func (d *Daemon) runAsActiveReplica(ctx context.Context, epoch uint64) error {
 	messages := newTaskGroup(owned.ctx)
 	messages.startTask("notifications", func(ctx context.Context) error { return d.sender.Run(ctx, owner, channels) })
 	messages.startTask("commit statuses", func(ctx context.Context) error { return d.sender.RunStatuses(ctx, statuses) })
+	renamed := d.newRenameKeeper(owner)
+	d.renames.Store(renamed)
+	defer d.renames.Store(nil)
+	_ = renamed.Update(ctx) // before any event; its task tries again, and logs an error
 	feeding := newTaskGroup(ctx)
+	feeding.startTask("renames", renamed.Run)
+	feeding.startTask("mistakes", func(ctx context.Context) error { return d.sender.ReportMistakes(ctx, marker.RecordMistake) })
 	feeding.startTask("store", keeper.Run)
 	feeding.startTask("desk", func(ctx context.Context) error { return d.serveDeskOverNATSAndHTTP(ctx, owner) })
 	feeding.startTask("disarm orders", func(ctx context.Context) error { return d.rollbackSwitch.RunExpiry(ctx, owner.RecordArmingChanges) })
@@ -100,7 +107,7 @@ func (d *Daemon) runAsActiveReplica(ctx context.Context, epoch uint64) error {
 	feeding.startTask("buttons", func(ctx context.Context) error { return d.callbacks.listenForSlackButtons(ctx, owner) })
 	feeding.startTask("acknowledgements", func(ctx context.Context) error { return d.callbacks.listenForPagerDutyAcknowledgements(ctx, owner) })
 	feeding.startTask("events", func(ctx context.Context) error { return d.intake.Consume(ctx, owner) })
-	feeding.startTask("clusters", func(ctx context.Context) error { return d.intake.FollowClusters(ctx, owner) })
+	feeding.startTask("clusters", func(ctx context.Context) error { return d.intake.FollowClusters(ctx, owner, renamed.Update) })
 	if d.partition.Claims != nil {
 		feeding.startTask("claims", func(ctx context.Context) error { return d.partition.KeepClaimsCurrent(ctx, owner) })
 		feeding.startTask("other partitions", func(ctx context.Context) error {
@@ -126,6 +133,12 @@ func (d *Daemon) runAsActiveReplica(ctx context.Context, epoch uint64) error {
 	defer cancel()
 	_ = keeper.Flush(flushing) // or the next active replica does
 	return err
+}
+
+func (d *Daemon) newRenameKeeper(owner *loop.Owner) *renames.Keeper {
+	return &renames.Keeper{
+		Settings: d.settings, Owner: owner, Switch: d.rollbackSwitch, ListMoves: d.intake.Inventory.ListMoves, ReadPlanOfWatch: d.sender.ReadPlanOfWatch, Log: d.cfg.Log,
+	}
 }
 
 func (d *Daemon) newLiveChecks() *liveChecks {

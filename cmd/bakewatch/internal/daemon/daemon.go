@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net/http"
+	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -24,6 +25,7 @@ import (
 	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/daemon/oncall"
 	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/daemon/partition"
 	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/daemon/profiling"
+	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/daemon/renames"
 	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/daemon/settings"
 	"github.com/bakewatch/bakewatch/configs"
 	"github.com/bakewatch/bakewatch/integrations/kubernetes"
@@ -89,6 +91,7 @@ type Daemon struct {
 	identities     *identities
 	callbacks      *callbacks
 	pages          *pages
+	renames        atomic.Pointer[renames.Keeper] // nil on a standby
 }
 
 // maxShutdownDelayByRollback is how long a running rollback may delay the shutdown.
@@ -204,6 +207,9 @@ func (d *Daemon) loadPlans(ctx context.Context) error {
 		Settings: d.settings, File: d.cfg.DaemonConfigFilePath, Catalog: d.cfg.ComponentCatalog, Conn: d.natsConn, Facts: d.factStore, Claims: d.partition.Claims, Metrics: d.metrics, Log: d.cfg.Log,
 		Deriver: d.intake.Deriver, OpenWatches: d.listOpenWatches,
 		OnReload: func(ctx context.Context, before, now configs.LoadedConfig) {
+			if renamed := d.renames.Load(); renamed != nil {
+				_ = renamed.Update(ctx) // before the reload is answered; its task tries again, and logs an error
+			}
 			d.onCallTracker.PollAll()
 			d.sender.ReportBrokenPlans(ctx, before, now)
 		},

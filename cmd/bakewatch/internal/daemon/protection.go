@@ -14,6 +14,7 @@ import (
 	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/daemon/partition"
 	"github.com/bakewatch/bakewatch/configs"
 	"github.com/bakewatch/bakewatch/integrations/web"
+	"github.com/bakewatch/bakewatch/internal/rename"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
 	"github.com/bakewatch/bakewatch/watcher/loop"
@@ -32,7 +33,7 @@ type protectionDesk struct {
 	forecaster *protection.Forecaster
 }
 
-// ListPlannedLanes returns only the IDs: of all lanes, and of those that a plan is still waiting for.
+// ListPlannedLanes returns only the IDs and owners: of all lanes, and of those that a plan is still waiting for.
 func (d *protectionDesk) ListPlannedLanes() (views []watcher.LaneView) {
 	loaded, ids, isDeployed := d.member.Settings.Load(), map[rules.LaneID]bool{}, map[string]bool{}
 	for l := range d.AllLanes {
@@ -43,9 +44,10 @@ func (d *protectionDesk) ListPlannedLanes() (views []watcher.LaneView) {
 			ids[id] = ids[id] || len(plan.CoveredEnvironments) > 0 || !isDeployed[id.Service]
 		}
 	}
+	plans := rename.IndexPlans(loaded.PlansInForce)
 	for id, isListed := range ids {
 		if isListed && !d.member.IsForeign(id) {
-			views = append(views, watcher.LaneView{Lane: id})
+			views = append(views, watcher.LaneView{Lane: id, Owner: plans.FindOwner(id)})
 		}
 	}
 	return views
@@ -76,8 +78,9 @@ func (g *pages) listProtection(ctx context.Context, offset uint64) (web.Protecti
 		return web.ProtectionPage{}, watcher.ErrNotActive
 	}
 	var ids []rules.LaneID
+	owners := map[rules.LaneID]string{}
 	for _, l := range desk.ListPlannedLanes() {
-		ids = append(ids, l.Lane)
+		ids, owners[l.Lane] = append(ids, l.Lane), l.Owner
 	}
 	slices.SortFunc(ids, func(a, b rules.LaneID) int {
 		return cmp.Or(cmp.Compare(a.Environment, b.Environment), cmp.Compare(a.Service, b.Service), cmp.Compare(a.FeatureFlag, b.FeatureFlag))
@@ -87,7 +90,7 @@ func (g *pages) listProtection(ctx context.Context, offset uint64) (web.Protecti
 	ids = ids[:min(len(ids), maxForecastsPerPage)]
 	forecasts := desk.ForecastLanes(ctx, ids)
 	for _, id := range ids {
-		page.Lanes = append(page.Lanes, watcher.LaneView{Lane: id, Protection: forecasts[id]})
+		page.Lanes = append(page.Lanes, watcher.LaneView{Lane: id, Owner: owners[id], Protection: forecasts[id]})
 	}
 	return page, nil
 }

@@ -264,7 +264,9 @@ const maxForecastsPerPage = 50
 // forecastPage returns the next lanes with their forecasts.
 func forecastPage(ctx context.Context, plans protectionDesk, after *rules.LaneID) (page []watcher.LaneView, hasMore bool) {
 	var ids []rules.LaneID
+	owners := map[rules.LaneID]string{}
 	for _, l := range plans.ListPlannedLanes() {
+		owners[l.Lane] = l.Owner
 		if after == nil || compareLaneIDs(l.Lane, *after) > 0 {
 			ids = append(ids, l.Lane)
 		}
@@ -273,7 +275,7 @@ func forecastPage(ctx context.Context, plans protectionDesk, after *rules.LaneID
 	next := ids[:min(len(ids), maxForecastsPerPage)]
 	forecasts := plans.ForecastLanes(ctx, next)
 	for _, id := range next {
-		page = append(page, watcher.LaneView{Lane: id, Protection: forecasts[id]})
+		page = append(page, watcher.LaneView{Lane: id, Owner: owners[id], Protection: forecasts[id]})
 	}
 	return page, len(next) < len(ids)
 }

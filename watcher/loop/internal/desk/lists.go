@@ -33,7 +33,7 @@ func (d *Desk) ListLanesInDetail() ([]watcher.LaneView, error) {
 			defer panics.Recover(nil) // a view must neither stop a rollback nor hide other lanes
 			// Disarming changes no lane, so the loop can't publish it.
 			view := l.View(d.cfg.ActiveSafetyGuardsForService(l.ID.Service).DisarmedReason)
-			view.Hold = d.cfg.HoldOf(l.ID)
+			view.Hold, view.Owner = d.cfg.HoldOf(l.ID), d.findOwner(l.Lane)
 			views = append(views, view)
 		}()
 	}
@@ -41,6 +41,17 @@ func (d *Desk) ListLanesInDetail() ([]watcher.LaneView, error) {
 	d.addArmGroups(views)
 	slices.SortFunc(views, func(a, b watcher.LaneView) int { return lanes.CompareIDs(a.Lane, b.Lane) })
 	return views, nil
+}
+
+// findOwner asks the open watch if the lane has lost its plan.
+func (d *Desk) findOwner(l *watcher.Lane) string {
+	if plan := d.cfg.PlanForDeployment(rules.Deployment{Service: l.ID.Service, Environment: l.ID.Environment, FeatureFlag: l.ID.FeatureFlag}); plan != nil {
+		return plan.Owner
+	}
+	if l.OpenWatch != nil {
+		return l.OpenWatch.Plan.Owner
+	}
+	return ""
 }
 
 // AllLanes yields the lanes without waiting for the loop. They never change.

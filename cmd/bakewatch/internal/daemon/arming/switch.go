@@ -29,6 +29,7 @@ type Switch struct {
 	storedDisarmReasonsByService atomic.Pointer[map[string]string] // from NATS; also for watcher.AllServicesWildcard
 
 	services func() []string
+	newNames atomic.Pointer[map[string]string] // see ShareOrders
 
 	refreshMu sync.Mutex // one refresh at a time, so that an older state can't replace a newer one
 	expiryMu  sync.Mutex // so that a new order isn't deleted in place of an expired one
@@ -129,7 +130,7 @@ func (s *Switch) DisarmReason(service string) string {
 	if why, ok := state[watcher.AllServicesWildcard]; ok {
 		return why
 	}
-	return state[service]
+	return cmp.Or(state[service], state[s.findNewName(service)])
 }
 
 // DisarmReasonsByService implements watcher.ArmableServiceLister.

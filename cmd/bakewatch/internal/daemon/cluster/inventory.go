@@ -2,6 +2,7 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"log/slog"
 	"maps"
@@ -81,13 +82,33 @@ func (inv *Inventory) dropAllBut(sources []Source) {
 	}
 }
 
-// SetFollowed records where a lane of the source runs.
+// SetFollowed records where a lane of the source runs. Its former lanes run there too, so that their watches can finish.
 func (inv *Inventory) SetFollowed(source string, f rollouts.Followed) {
 	inv.mu.Lock()
 	defer inv.mu.Unlock()
-	if m := inv.mirrors[source]; m != nil {
-		inv.lanes[f.Lane] = lane{f, m}
+	m := inv.mirrors[source]
+	if m == nil {
+		return
 	}
+	inv.lanes[f.Lane] = lane{f, m}
+	for _, id := range f.FormerLanes {
+		if known, isKnown := inv.lanes[id]; !isKnown || known.Workload == f.Workload {
+			inv.lanes[id] = lane{f, m}
+		}
+	}
+}
+
+// ListMoves returns the lane of each workload that has had others, by those.
+func (inv *Inventory) ListMoves() map[rules.LaneID]rules.LaneID {
+	inv.mu.Lock()
+	defer inv.mu.Unlock()
+	moves := map[rules.LaneID]rules.LaneID{}
+	for id, l := range inv.lanes {
+		if id != l.Lane {
+			moves[id] = l.Lane
+		}
+	}
+	return moves
 }
 
 // SetListed records that the source has told of all its lanes.
@@ -132,7 +153,7 @@ func (inv *Inventory) nameServices(beside rules.LaneID, samples []rules.Sample) 
 			continue
 		}
 		for _, owner := range l.PodOwners {
-			services[podstate.NameWorkload(owner.Namespace, owner.Name)] = id.Service
+			services[podstate.NameWorkload(owner.Namespace, owner.Name)] = cmp.Or(l.Lane.Service, id.Service)
 		}
 	}
 	for _, s := range samples {

@@ -17,7 +17,8 @@ import (
 )
 
 // FollowClusters starts again after each reload, because the plans say which workloads count.
-func (r *Receiver) FollowClusters(ctx context.Context, owner *loop.Owner) error {
+// copyRenamed is called before a workload that has had another name is announced.
+func (r *Receiver) FollowClusters(ctx context.Context, owner *loop.Owner, copyRenamed func(context.Context) error) error {
 	defer r.Inventory.Stop()
 	defer r.Deriver.StandBy()
 	keeper := kubernetes.NewConfigMapKeeper(settings.ConfigMapStore{Facts: r.Facts}, r.Log)
@@ -27,7 +28,7 @@ func (r *Receiver) FollowClusters(ctx context.Context, owner *loop.Owner) error 
 	for ctx.Err() == nil {
 		config := r.Settings.Load()
 		r.Inventory.Track(ctx, listConnectedSources(config))
-		r.followClustersUntilReload(ctx, owner, keeper, config)
+		r.followClustersUntilReload(ctx, owner, keeper, config, copyRenamed)
 	}
 	return nil
 }
@@ -41,7 +42,9 @@ func listConnectedSources(config *settings.Snapshot) (sources []cluster.Source) 
 	return sources
 }
 
-func (r *Receiver) followClustersUntilReload(ctx context.Context, owner *loop.Owner, keeper *kubernetes.ConfigMapKeeper, config *settings.Snapshot) {
+func (r *Receiver) followClustersUntilReload(ctx context.Context, owner *loop.Owner, keeper *kubernetes.ConfigMapKeeper, config *settings.Snapshot,
+	copyRenamed func(context.Context) error,
+) {
 	ctx, cancel := config.UntilReplaced(ctx)
 	defer cancel()
 	// These events don't pass through NATS, so they can't be forged there and need no signature.
@@ -52,6 +55,11 @@ func (r *Receiver) followClustersUntilReload(ctx context.Context, owner *loop.Ow
 		}
 		if owning != r.Partition.Name {
 			return r.Partition.CheckRolloutIsRecorded(ctx, owning, event)
+		}
+		if followed, _ := r.Inventory.Followed(event.LaneID()); len(followed.FormerLanes) > 0 {
+			if err := copyRenamed(ctx); err != nil {
+				r.Log.Error("copying what protects a renamed service failed; it is watched all the same", "lane", event.LaneID().String(), "err", err)
+			}
 		}
 		if event.Step != rules.DeploymentCancelled {
 			r.Deriver.Prepare(ctx, event.LaneID())

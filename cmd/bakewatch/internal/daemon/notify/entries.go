@@ -131,6 +131,7 @@ func (s *Sender) Deliver(ctx context.Context, owner *loop.Owner, now *settings.S
 	message, audiences := messages.BuildMessageAboutLastEntry(history)
 	notifier := now.Notifiers[channel]
 	if follower, keeps := notifier.(actions.IncidentNotifier); keeps && len(audiences) > 0 && follower.WantsMessageForOtherAudience(message) {
+		s.followIncident(ctx, &n, message, history)
 		audiences = actions.AllAudiences() // it keeps incidents up to date, regardless of the audience
 	}
 	audience, heard := messages.AudienceForChannel(channel, n.notificationChannelsOfWatch, audiences)

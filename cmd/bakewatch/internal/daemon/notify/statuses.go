@@ -63,6 +63,10 @@ func (s *Sender) deliverStatuses(ctx context.Context, name string, channel commi
 	}
 	var errs []error
 	for _, status := range due {
+		status, isWanted := channel.Choose(status)
+		if !isWanted {
+			continue
+		}
 		err := channel.SetStatus(ctx, e.Lane.Service, status)
 		s.Metrics.CountCommitStatus(name, err)
 		if err != nil {

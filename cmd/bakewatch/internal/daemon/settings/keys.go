@@ -24,7 +24,7 @@ func keyOf(s clients.Section) key { return key{string(s.Kind), s.Name} }
 // is named as needing a restart. Only those may be read from Current.AtStart.
 var reloadedKeys = strings.Fields(`
 	plans shadow new_rules environments bots arm_groups defaults notify trust budget group person schedule calendar
-	policy assign reserve events channel executor preset template workloads logs http.guard_ready prometheus.*.settle`)
+	policy assign reserve events channel executor preset template team workloads logs http.guard_ready prometheus.*.settle`)
 
 func (k key) isReloaded() bool {
 	return slices.ContainsFunc(reloadedKeys, func(pattern string) bool {

@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"log/slog"
 	"maps"
-	"reflect"
 	"slices"
 	"sync"
 	"time"
@@ -34,6 +33,7 @@ type Deriver struct {
 	publish    func(Result)
 	entries    map[key]*entry
 	holders    map[rules.LaneID]*entry
+	fitted     map[rules.LaneID]*entry // those with a plan file that selects their series
 	stored     map[key]record
 	isActive   bool             // the entries are newer than the store
 	surveyErrs map[string]error // by Prometheus
@@ -42,7 +42,7 @@ type Deriver struct {
 
 // Result is what follows from the workloads.
 type Result struct {
-	Plans       []rules.Plan
+	Plans       []rules.Plan // the derived ones, and the plan files that change with their workload
 	Unprotected []Unprotected
 	// Obstacles say why the rollbacks of some lanes would fail. Their workloads are in Unprotected.
 	Obstacles map[rules.LaneID]string
@@ -83,13 +83,19 @@ type entry struct {
 	prometheus  string
 	rolledOutAt time.Time
 	input       configs.Workload // of plan and problems
+	inputLane   rules.LaneID     // likewise
 	plan        rules.Plan
 	problems    configs.Problems
 	reason      string // why it is not protected
 }
 
 func (r record) toWorkload() configs.Workload {
-	return configs.Workload{Source: r.Source, Kind: r.Kind, Namespace: r.Namespace, Name: r.Name, Labels: r.Labels, Watch: r.Watch, Template: r.Template, Reversible: r.Reversible, Release: r.Release}
+	return configs.Workload{Source: r.Source, Kind: r.Kind, Namespace: r.Namespace, Name: r.Name, Labels: r.Labels, Watch: r.Watch, Template: r.Template, Reversible: r.Reversible, Release: r.Release, Annotations: r.Annotations}
+}
+
+// ToWorkload returns what a plan is derived from, without its metrics.
+func ToWorkload(source string, c rollouts.Candidate) configs.Workload {
+	return record{Source: source, Candidate: c}.toWorkload()
 }
 
 // Configure derives all plans from other files. It calls publish now and after each change, one call at a time.
@@ -107,11 +113,8 @@ func (d *Deriver) Configure(files configs.LoadedConfig, publish func(Result)) {
 	d.derive()
 }
 
-// ForSource returns nil if no block of the file is about the source of events.
+// ForSource takes the name of a source of events. If no block of the file is about it, it derives no plans, and only fits plan files.
 func (d *Deriver) ForSource(file *configs.DaemonConfig, name string) rollouts.Deriver {
-	if !file.DerivesPlans(name) {
-		return nil
-	}
 	return source{d, file, name}
 }
 
@@ -122,7 +125,7 @@ type source struct {
 }
 
 func (s source) LaneOf(c rollouts.Candidate) rules.LaneID {
-	lane, _ := s.file.SelectWorkload(record{Source: s.name, Candidate: c}.toWorkload())
+	lane, _ := s.file.SelectWorkload(ToWorkload(s.name, c))
 	return lane
 }
 
@@ -131,7 +134,11 @@ func (s source) Update(all []rollouts.Candidate, isGone func(workload.ID) bool) 
 	defer s.mu.Unlock()
 	s.isActive = true
 	isListed := map[workload.ID]bool{}
+	derives := s.file.DerivesPlans(s.name)
 	for _, c := range all {
+		if mayFit := c.FileLane.Service != "" && !c.Annotations.IsZero(); !derives && !mayFit {
+			continue
+		}
 		k := key{s.name, c.ID}
 		e := cmp.Or(s.entries[k], &entry{})
 		e.Source, e.Candidate, s.entries[k], isListed[c.ID] = s.name, c, e, true
@@ -171,6 +178,7 @@ func (d *Deriver) derive() {
 		}
 		e.reason = reason
 	}
+	d.addFittedFiles(&result, absence)
 	d.addFloatingImages(&result)
 	slices.SortFunc(result.Unprotected, func(a, b Unprotected) int {
 		return cmp.Or(cmp.Compare(a.Reason, b.Reason), cmp.Compare(a.Workload, b.Workload))
@@ -178,30 +186,34 @@ func (d *Deriver) derive() {
 	d.publish(result)
 }
 
-// listServices leaves out what another plan covers. The oldest come first, so a namesake of another kind takes no lane.
-func (d *Deriver) listServices() []*entry {
+// listUnreferenced leaves out the workloads that only serve another.
+func (d *Deriver) listUnreferenced() map[key]*entry {
 	services := maps.Clone(d.entries)
 	for k, e := range d.entries {
-		if delete(services, key{e.Source, e.WorkloadRef}); e.IsPrimary {
+		delete(services, key{e.Source, e.WorkloadRef})
+		if e.IsPrimary {
 			delete(services, k)
 		}
 	}
-	claims := map[rules.LaneID]int{}
-	for _, e := range services {
-		claims[e.FileLane]++
-	}
-	maps.DeleteFunc(services, func(_ key, e *entry) bool { return e.FileLane.Service != "" && claims[e.FileLane] == 1 })
-	return slices.SortedFunc(maps.Values(services), func(a, b *entry) int {
+	return services
+}
+
+// listServices leaves out what another plan covers. The oldest come first, so a namesake of another kind takes no lane.
+func (d *Deriver) listServices() []*entry {
+	services, claims := d.listUnreferenced(), d.countFileClaims()
+	maps.DeleteFunc(services, func(_ key, e *entry) bool { return claims[e.FileLane] == 1 })
+	return sortEntries(services)
+}
+
+func sortEntries(entries map[key]*entry) []*entry {
+	return slices.SortedFunc(maps.Values(entries), func(a, b *entry) int {
 		return cmp.Or(cmp.Compare(a.Namespace, b.Namespace), cmp.Compare(a.Name, b.Name), cmp.Compare(a.CreatedAt, b.CreatedAt), cmp.Compare(a.Kind, b.Kind), cmp.Compare(a.Source, b.Source))
 	})
 }
 
 // loadPlan returns why the workload gets none, or "".
 func (d *Deriver) loadPlan(e *entry, w configs.Workload, lane rules.LaneID) string {
-	if !reflect.DeepEqual(w, e.input) {
-		e.input = w
-		e.plan, e.problems = d.files.DaemonConfig.DerivePlan(w, d.Catalog)
-	}
+	d.fit(e, w)
 	switch holder := d.holders[lane]; {
 	case e.FileLane.Service != "":
 		return "the plan file of " + e.FileLane.String() + " fits several workloads"

@@ -70,7 +70,7 @@ func (d *Deriver) Prepare(ctx context.Context, lane rules.LaneID) {
 func (d *Deriver) markRollout(lane rules.LaneID) (needsSurvey bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	e := d.holders[lane]
+	e := cmp.Or(d.holders[lane], d.fitted[lane])
 	if e == nil || e.prometheus == "" || e.input.Metrics.Preset != "" {
 		return false
 	}

@@ -28,7 +28,7 @@ const (
 
 var eventResource = schema.GroupVersionResource{Version: "v1", Resource: "events"}
 
-// Writer writes the Events. It only hears of entries when they are appended, so a restart repeats none.
+// Writer writes the Events. It only hears of entries when they are appended, so a restart repeats none of theirs.
 type Writer struct {
 	Followed func(rules.LaneID) (rollouts.Followed, dynamic.Interface)
 	WatchURL string // a watch's number is appended; empty: there is no link
@@ -49,6 +49,13 @@ func (w *Writer) RecordEntry(lane *watcher.Lane, e watcher.Entry) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.waiting = keepNewest(append(w.waiting, mark{e.Lane, e.Seq, e.At, eventType, reason, text}))
+}
+
+// RecordMistake shows why a workload isn't rolled back by itself. It does no IO.
+func (w *Writer) RecordMistake(lane rules.LaneID, text string) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.waiting = keepNewest(append(w.waiting, mark{lane: lane, at: w.Now(), eventType: warning, reason: "PlanMistake", text: text}))
 }
 
 func keepNewest(marks []mark) []mark { return marks[max(0, len(marks)-maxWaiting):] }

@@ -1,0 +1,46 @@
+package arming
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/bakewatch/bakewatch/integrations/nats"
+)
+
+// copiedFactKind has the order that was copied last, by the former and the new name.
+const copiedFactKind = "copied-disarm"
+
+// CopyOrder disarms a service's new name as its former one is. It copies each order once, so people can arm the new name.
+func (s *Switch) CopyOrder(ctx context.Context, from, to string) error {
+	s.refreshMu.Lock()
+	order, isDisarmed := s.orders[from]
+	s.refreshMu.Unlock()
+	if !isDisarmed || order.isExpiredAt(s.clock.Now()) {
+		return nil
+	}
+	key, text := from+" "+to, order.String()
+	copied, err := s.factStore.Get(ctx, copiedFactKind, key)
+	if err != nil && !errors.Is(err, nats.ErrFactNotFound) {
+		return err
+	}
+	if string(copied.Value) == text {
+		return nil
+	}
+	order.Reason = fmt.Sprintf("%s; copied from its former name %s", strings.TrimSuffix(order.Reason, "."), from)
+	if err := s.storeUnlessShorter(ctx, to, order); err != nil {
+		return err
+	}
+	return s.factStore.Put(ctx, copiedFactKind, key, []byte(text))
+}
+
+// ShareOrders makes the orders for new names hold for the watches that finish under former ones. It takes the new names by the former.
+func (s *Switch) ShareOrders(newNames map[string]string) { s.newNames.Store(&newNames) }
+
+func (s *Switch) findNewName(service string) string {
+	if newNames := s.newNames.Load(); newNames != nil {
+		return (*newNames)[service]
+	}
+	return ""
+}

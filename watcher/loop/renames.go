@@ -1,0 +1,76 @@
+package loop
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+
+	"github.com/bakewatch/bakewatch/internal/rename"
+	"github.com/bakewatch/bakewatch/rules"
+	"github.com/bakewatch/bakewatch/watcher"
+)
+
+// FollowRenames takes all that are in force, and copies what their former lanes know. Call it regularly, because a
+// watch that is still open there may yet quarantine its version.
+func (o *Owner) FollowRenames(ctx context.Context, renames []rename.Rename) error {
+	byNewLane := map[rules.LaneID][]rename.Rename{}
+	for _, r := range renames {
+		byNewLane[r.To] = append(byNewLane[r.To], r)
+	}
+	o.renames.Store(&byNewLane)
+	var errs []error
+	for _, ofLane := range byNewLane {
+		errs = append(errs, o.copyFormerLanes(ctx, ofLane))
+	}
+	return errors.Join(errs...)
+}
+
+// copyFormerLanes begins with the one that was used last, which knows what people have lifted since the others.
+func (o *Owner) copyFormerLanes(ctx context.Context, renames []rename.Rename) error {
+	id := renames[0].To
+	plan := o.PlanForDeployment(rules.Deployment{Service: id.Service, Environment: id.Environment, FeatureFlag: id.FeatureFlag})
+	var formers []*watcher.FormerName
+	for _, r := range renames {
+		if former, isKnown := o.lanes.Snapshot(r.From); isKnown && plan != nil {
+			formers = append(formers, &watcher.FormerName{Lane: former.Lane, KeepsTargets: r.KeepsTargets, Plan: plan})
+		}
+	}
+	slices.SortFunc(formers, func(a, b *watcher.FormerName) int { return cmp.Compare(b.Lane.LastEntrySeq, a.Lane.LastEntrySeq) })
+	for _, former := range formers {
+		in := watcher.LaneInput{Now: o.Now(), FormerName: former}
+		lane, _ := o.lanes.Snapshot(id)
+		if e, _ := lane.NextEntry(in); e.Heritage == nil { // nearly always, so the loop isn't disturbed
+			continue
+		}
+		if err := o.tasks.Call(ctx, func(ctx context.Context) error { return o.applyInputAndStartRollback(ctx, id, in) }); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// offerToFormerLanes lets a watch finish that began under a former name. It takes the events about its version and its
+// rollback, and ends at any other, which is then for the new lane.
+func (o *Owner) offerToFormerLanes(ctx context.Context, d rules.Deployment) (isTaken bool, err error) {
+	all := o.renames.Load()
+	if all == nil || len((*all)[d.LaneID()]) == 0 {
+		return false, nil
+	}
+	renames := (*all)[d.LaneID()]
+	for _, r := range renames {
+		before, _ := o.lanes.Snapshot(r.From)
+		if before.OpenWatch == nil {
+			continue
+		}
+		event := watcher.DeploymentEventWithPlan{Deployment: d, Plan: before.OpenWatch.Plan, NewName: d.Service}
+		event.Deployment.Service, event.Deployment.Environment = r.From.Service, r.From.Environment
+		if err := o.submit(ctx, &event); err != nil {
+			return false, err
+		}
+		if after, _ := o.lanes.Snapshot(r.From); after.OpenWatch != nil {
+			return true, nil
+		}
+	}
+	return false, o.copyFormerLanes(ctx, renames)
+}
