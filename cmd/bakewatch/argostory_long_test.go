@@ -14,11 +14,12 @@ import (
 	"github.com/bakewatch/bakewatch/internal/argotest"
 )
 
-// The guide's values come in between, and end with its config.
+// The guide's values come in between.
 const argoStoryValues = `image: registry.example.com/bakewatch:1.0
 namespaces: [%s]
 mode: enforce
 %s
+config: |
   defaults = { bake = "2m", interval = "5s" }
   notify = { chat = ["chat"], page = ["chat"] }
   channel.chat = { use = "webhook", url = %q }`

@@ -97,6 +97,9 @@ app.kubernetes.io/version: {{ include "bakewatch.imageTag" . | default .Chart.Ap
 {{- /* A group has either people or a schedule, so yours replaces the chart's. */}}
 {{- if dig "group" "oncall" "schedule" "" $own }}{{ $_ = unset $c.group "oncall" }}{{ end }}
 {{- $c = mustMergeOverwrite $c $own }}
+{{- range $c.template.default.rollback }}
+  {{- if and $v.control (eq (toString .use) "cluster") (not (hasKey . "control")) }}{{ $_ = set . "control" true }}{{ end }}
+{{- end }}
 {{- range $name, $_ := $v.teamPlans }}
   {{- $folder := print "../team-" $name }}
   {{- $team := dig "team" $name dict $c }}
