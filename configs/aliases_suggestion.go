@@ -5,7 +5,7 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/bakewatch/bakewatch/configs/internal/strict"
+	"github.com/bakewatch/bakewatch/internal/userfile"
 	"github.com/bakewatch/bakewatch/rules"
 )
 
@@ -57,7 +57,7 @@ func (s LoadedConfig) findClosestPlan(d rules.Deployment) (closest *rules.Plan) 
 		}
 	}
 	if service == "" {
-		service = strict.FindSimilarWord(name[strings.LastIndex(name, "/")+1:], services)
+		service = userfile.FindSimilarWord(name[strings.LastIndex(name, "/")+1:], services)
 	}
 	for i := range s.PlansInForce {
 		p := &s.PlansInForce[i]

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/bakewatch/bakewatch/configs/internal/strict"
+	"github.com/bakewatch/bakewatch/internal/userfile"
 	"github.com/bakewatch/bakewatch/rules"
 )
 
@@ -50,5 +51,5 @@ func positionOfKey(t strict.Table, key string) Problem {
 
 // FindSimilarWord returns the known word that was probably meant, or "".
 func FindSimilarWord(wrong string, known []string) string {
-	return strict.FindSimilarWord(wrong, known)
+	return userfile.FindSimilarWord(wrong, known)
 }

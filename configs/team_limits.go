@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"github.com/bakewatch/bakewatch/configs/internal/strict"
+	"github.com/bakewatch/bakewatch/internal/userfile"
 	"github.com/bakewatch/bakewatch/rules"
 )
 
@@ -78,7 +79,7 @@ func (d *DaemonConfig) findTeamProblems(p rules.Plan) (problems []teamProblem) {
 
 func (d *DaemonConfig) checkOwnerOfFile(p rules.Plan, author string) []teamProblem {
 	t, problem := d.teams[p.Owner], teamProblem{key: "owner", isWarning: true}
-	similar := strict.FindSimilarWord(p.Owner, slices.Sorted(maps.Keys(d.teams)))
+	similar := userfile.FindSimilarWord(p.Owner, slices.Sorted(maps.Keys(d.teams)))
 	switch {
 	case t != nil && !d.mayBeNamedBy(t, p):
 		problem.message, problem.isWarning = fmt.Sprintf("owner: %s can't be named in this file", t), false

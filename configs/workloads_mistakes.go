@@ -8,9 +8,9 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/bakewatch/bakewatch/configs/internal/strict"
 	"github.com/bakewatch/bakewatch/internal/planorigin"
 	"github.com/bakewatch/bakewatch/internal/printable"
+	"github.com/bakewatch/bakewatch/internal/userfile"
 	"github.com/bakewatch/bakewatch/rules"
 )
 
@@ -100,7 +100,7 @@ func (d *DaemonConfig) readBrokenPlanFile(file string, errs Problems) brokenPlan
 			owner = word
 		case key == "namespace":
 			broken.namespaces = append(broken.namespaces, word)
-		case key != "rollback" && strict.FindSimilarWord(key, keysThatNameWorkloads) != "":
+		case key != "rollback" && userfile.FindSimilarWord(key, keysThatNameWorkloads) != "":
 			broken.names = append(broken.names, word)
 		}
 	}

@@ -3,9 +3,11 @@
 package main
 
 import (
+	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"reflect"
 	"slices"
 	"strings"
 	"testing"
@@ -186,7 +188,8 @@ func loadConfigOfChart(t *testing.T, values string) *configs.DaemonConfig {
 	catalog.DryRunRollback = nil
 	daemon, problems := configs.LoadDaemonConfig(filepath.Join(root, "bakewatch", "bakewatch.toml"), catalog)
 	if len(problems) == 0 {
-		plans, _ := filepath.Glob(filepath.Join(root, "plans", "*.toml"))
+		plans, _ := filepath.Glob(filepath.Join(root, "*", "*.toml"))
+		plans = slices.DeleteFunc(plans, func(file string) bool { return filepath.Base(file) == defaultDaemonConfigFile })
 		_, problems = configs.LoadAndCheckPlanFiles(plans, daemon, catalog)
 	}
 	if len(problems) > 0 {
@@ -208,6 +211,63 @@ func TestChartValuesInTheDocsAreValid(t *testing.T) {
 	}
 	if checked < 4 {
 		t.Errorf("found only %d blocks", checked)
+	}
+}
+
+// addValues merges as Helm does with several files, but refuses to lose a value.
+func addValues(t *testing.T, all, added map[string]any) {
+	t.Helper()
+	for key, value := range added {
+		old, wasTable := all[key].(map[string]any)
+		table, isTable := value.(map[string]any)
+		switch {
+		case wasTable && isTable:
+			addValues(t, old, table)
+		case all[key] != nil:
+			t.Errorf("two snippets set %s", key)
+		default:
+			all[key] = value
+		}
+	}
+}
+
+func TestChartSnippetsOfTheGuideAddUpToTheExample(t *testing.T) {
+	t.Parallel()
+	parse := func(text string) (values map[string]any) {
+		if err := yaml.Unmarshal([]byte(text), &values); err != nil {
+			t.Fatal(err)
+		}
+		return values
+	}
+	sum, example := map[string]any{}, readTestFile(t, repositoryRoot+"/docs/example/values.yaml")
+	for _, page := range readMarkdownPages(t) {
+		isGuide := slices.Contains([]string{repositoryRoot + "/docs/kubernetes.md", repositoryRoot + "/docs/teams.md"}, page.filePath)
+		for _, block := range page.codeBlocks {
+			if isGuide && block.infoString == "yaml values" && !strings.Contains(block.blockText, "flux:") {
+				addValues(t, sum, parse(block.blockText))
+			}
+		}
+	}
+	if !reflect.DeepEqual(sum, parse(example)) {
+		t.Errorf("the snippets add up to %v", sum)
+	}
+	w := configs.Workload{Source: "cluster", Kind: "Deployment", Namespace: "shop", Name: "cart", Metrics: configs.WorkloadMetrics{Preset: "prometheus-http"}}
+	p, problems := loadConfigOfChart(t, example+"image: a").DerivePlan(w, newComponentCatalog())
+	if len(problems) > 0 {
+		t.Fatal(problems)
+	}
+	if got := fmt.Sprintln(p.Owner, p.BakeDuration, p.Rollbacks[0].StartsControl, p.Rollbacks[0].ExecutorOptions["through"]); got != "payments 15m true argocd\n" {
+		t.Errorf("got %s", got)
+	}
+}
+
+func TestChartBindsATeamToItsFolder(t *testing.T) {
+	t.Parallel()
+	d := loadConfigOfChart(t, leastValues+"teamPlans: {payments: {}, search: {}}")
+	file := filepath.Join(filepath.Dir(d.FilePath), "..", "team-search", "a.toml")
+	writeTestFile(t, file, "service = 'a'\nowner = 'payments'")
+	if _, problems := configs.LoadConfiguredPlans(d, newComponentCatalog()); !strings.Contains(problems.String(), "[team.payments] can't be named in this file") {
+		t.Errorf("got %v", problems)
 	}
 }
 

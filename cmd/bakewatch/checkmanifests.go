@@ -20,16 +20,9 @@ func isManifest(arg string) bool {
 	return arg == standardInput || slices.Contains([]string{".yaml", ".yml"}, filepath.Ext(arg))
 }
 
-// expandManifestFolders takes a folder for one of manifests only if it has no plan, because such a folder was an error before.
 func expandManifestFolders(args []string) (plans, files []string) {
 	for _, arg := range args {
-		var found []string
-		if own, _ := findFilesBelowFolder(arg, ".toml"); len(own) == 0 && isFolder(arg) {
-			long, _ := findFilesBelowFolder(arg, ".yaml")
-			short, _ := findFilesBelowFolder(arg, ".yml")
-			found = slices.Concat(long, short)
-		}
-		switch {
+		switch found := findManifestsInFolder(arg); {
 		case len(found) > 0:
 			files = append(files, found...)
 		case isManifest(arg):
@@ -39,6 +32,20 @@ func expandManifestFolders(args []string) (plans, files []string) {
 		}
 	}
 	return plans, files
+}
+
+// findManifestsInFolder finds none in a folder that has plans, or can't be read. That is checked as a folder of plans.
+func findManifestsInFolder(path string) []string {
+	if !isFolder(path) {
+		return nil
+	}
+	plans, err := findFilesBelowFolder(path, ".toml")
+	if err != nil || len(plans) > 0 {
+		return nil
+	}
+	long, _ := findFilesBelowFolder(path, ".yaml")
+	short, _ := findFilesBelowFolder(path, ".yml")
+	return slices.Concat(long, short)
 }
 
 func isFolder(path string) bool {

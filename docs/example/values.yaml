@@ -33,4 +33,4 @@ teamPlans:
       select.pods = "pod"   # finds the series that the template has found
       mode        = "enforce"
       rollback    = [{ use = "cluster", reversible = true, with = { namespace = "shop" } }]
-      authority   = [{ decide = "ask" }]
+      authority   = [{ decide = "auto" }]

@@ -89,6 +89,9 @@ func TestAlertsFireUntilTheWatchResolvesThem(t *testing.T) {
 		"an acknowledgement resolves nothing": {
 			[]actions.Message{newMessage(actions.LevelUrgent, actions.AttentionNeeded, 9), newMessage(actions.LevelInfo, actions.AttentionAcknowledged, 2)}, []string{"12 critical", "12 info"},
 		},
+		"a decision ends the question": {
+			[]actions.Message{newMessage(actions.LevelUrgent, actions.AttentionNeeded, 9), newMessage(actions.LevelUrgent, actions.AttentionNotNeeded, 1)}, []string{"12 warning"},
+		},
 		"another watch keeps firing": {
 			[]actions.Message{newMessage(actions.LevelUrgent, actions.AttentionNeeded, 9), other, newMessage(actions.LevelGood, actions.AttentionResolved, 0)}, []string{"13 critical"},
 		},
@@ -102,7 +105,7 @@ func TestAlertsFireUntilTheWatchResolvesThem(t *testing.T) {
 			channel, real := newTestChannelAndAlertmanager(t, nil)
 			for _, m := range c.sent {
 				receipt, err := channel.Notify(t.Context(), "k", m)
-				if fires := !channel.WantsMessageForOtherAudience(m); err != nil || strings.HasPrefix(receipt, "firing ") != fires || !fires && receipt != "resolved" {
+				if fires := m.IncidentState != actions.AttentionResolved && m.SupersededWatch == nil; err != nil || strings.HasPrefix(receipt, "firing ") != fires || !fires && receipt != "resolved" {
 					t.Fatalf("%q, %v", receipt, err)
 				}
 			}

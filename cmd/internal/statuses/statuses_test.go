@@ -144,3 +144,40 @@ func (j *journal) deliverInRandomOrder(random *rand.Rand) {
 		}
 	}
 }
+
+func TestShadowModeAndFinalStatusesHoldNoPipeline(t *testing.T) {
+	deploy := func(change func(*watcher.Entry)) *journal {
+		j := newJournal(t).deploy("1", commitA)
+		change(&j.entries[0])
+		return j
+	}
+	asUsual := func(*watcher.Entry) {}
+	inShadow := func(e *watcher.Entry) { e.Plan.Rules[0].EnforcementMode = rules.ModeShadow }
+	byPipeline := func(e *watcher.Entry) { e.Deployment.EventID = "gitlab-pipeline-7" }
+	for name, c := range map[string]struct {
+		*journal
+		want, wantFinal string
+	}{
+		"a pass":           {deploy(asUsual).pass(), "[pending success]", "[success]"},
+		"no verdict":       {deploy(asUsual).end(watcher.OutcomeUndecided), "[pending no-verdict]", "[]"},
+		"a false alarm":    {deploy(asUsual).rollBack().note(watcher.NoteTopicFalseAlarm, 1), "[pending failure no-verdict]", "[failure success]"},
+		"shadow mode":      {deploy(inShadow).end(watcher.OutcomeUndecided), "[success success]", "[]"},
+		"a pipeline event": {deploy(byPipeline).pass(), "[success]", "[success]"},
+	} {
+		var all, final []commitstatus.State
+		for i, e := range c.entries {
+			for _, s := range c.deliver(e, i+1) {
+				all = append(all, s.State)
+				if chosen, isFinal := s.IfFinal(); isFinal {
+					final = append(final, chosen.State)
+				}
+				if strings.HasPrefix(s.Description, "Not enforced") != (name == "shadow mode") {
+					t.Errorf("%s says %q", name, s.Description)
+				}
+			}
+		}
+		if fmt.Sprint(all) != c.want || fmt.Sprint(final) != c.wantFinal {
+			t.Errorf("%s: got %v, and as final %v", name, all, final)
+		}
+	}
+}

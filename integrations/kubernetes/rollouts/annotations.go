@@ -9,9 +9,9 @@ import (
 
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
-	"github.com/bakewatch/bakewatch/configs"
 	"github.com/bakewatch/bakewatch/integrations/kubernetes/workload"
 	"github.com/bakewatch/bakewatch/internal/planorigin"
+	"github.com/bakewatch/bakewatch/internal/userfile"
 )
 
 const (
@@ -62,10 +62,10 @@ func resembleOwnAnnotation(key string) (meant string, resembles bool) {
 	}
 	words := strings.Split(strings.ToLower(domain), ".")
 	hasOwnName := strings.ReplaceAll(words[0], "-", "") == "bakewatch"
-	if !hasOwnName && configs.FindSimilarWord(domain, []string{ownDomain}) == "" {
+	if !hasOwnName && userfile.FindSimilarWord(domain, []string{ownDomain}) == "" {
 		return "", false
 	}
-	if similar := configs.FindSimilarWord(name, annotationsOfUsers); similar != "" {
+	if similar := userfile.FindSimilarWord(name, annotationsOfUsers); similar != "" {
 		return ownDomain + "/" + similar, true
 	}
 	return "", hasOwnName && hasDomain && len(words) <= 2 // bakewatch.example.com is a company's own

@@ -91,6 +91,9 @@ func TestSourceReadsWithItsOwnKeys(t *testing.T) {
 		{"use = 'argocd'\nservice = 'query.env'", `{"id": "u", "version": "2"}`, "production/eu 2 finished"},
 		{"use = 'argocd'", `{"id": "u", "version": "2"}`, "give the source an expression"},
 		{"use = 'gitlab'", `{"id": "u", "version": "2", "object_kind": "release"}`, "nothing to watch"},
+		{"use = 'gitlab'", newGitLabPipeline("canceled", "success"), "production/shop 4fd1b0a finished"},
+		{"use = 'gitlab'", newGitLabPipeline("failed", "success"), "production/shop 4fd1b0a finished"},
+		{"use = 'gitlab'", newGitLabPipeline("failed", "failed"), "nothing to watch"},
 		{"", newGitHubPayload("success"), "live/shop 4fd1b0a finished"},
 	} {
 		source := &eventsource.Source{Name: "cd", Subject: "cd.>"}
@@ -121,4 +124,11 @@ func TestAliasesSeeNamesAsTheToolWroteThem(t *testing.T) {
 	if err != nil || e.Deployment.Environment != "production" {
 		t.Errorf("got %q, %v", e.Deployment.Environment, err)
 	}
+}
+
+// newGitLabPipeline has deployed. A commit status is not among its builds.
+func newGitLabPipeline(status, ofTests string) string {
+	return fmt.Sprintf(`{"object_kind": "pipeline", "object_attributes": {"id": 7, "sha": "4fd1b0a", "status": %q}, "project": {"name": "shop"}, "builds": [
+		{"status": %q}, {"status": "failed", "allow_failure": true},
+		{"status": "success", "finished_at": %q, "environment": {"name": "production", "action": "start"}}]}`, status, ofTests, testNow.UTC().Format("2006-01-02 15:04:05 UTC"))
 }

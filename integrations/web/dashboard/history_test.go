@@ -157,3 +157,23 @@ func TestServicePageShowsWhereEachVersionStands(t *testing.T) {
 	const in = "</p></dt>\n          <dd><span>"
 	h.expectPage("/services/checkout", "Rolled back"+in+"tokyo</span>", "Being watched"+in+"ohio <small>live", "Not watched"+in+"ohio</span>")
 }
+
+func TestServicesPageHidesRetiredServicesUntilTheyAreDeployedAgain(t *testing.T) {
+	h := newHistoryTest(t)
+	h.deploy("cart", "production", "1", rules.DeploymentStarted)
+	h.expectPage("/services", "<strong>cart")
+	apply := func(in watcher.LaneInput) {
+		h.seq, in.Now = h.seq+1, h.now
+		lane := h.lanes[rules.LaneID{Service: "cart", Environment: "production"}]
+		e, _ := lane.NextEntry(in)
+		e.Seq = h.seq
+		h.lanes[lane.ID] = lane.WithEntryApplied(e)
+		h.History.AddEntry(e)
+	}
+	apply(watcher.LaneInput{CancelRequest: &watcher.PersonRequest{RequestedBy: "ana"}})
+	h.expectPage("/services", "Retired services are hidden (1)")
+	h.expectPage("/services?q=cart", "<strong>cart")
+	h.expectPage("/services/cart", "cart")
+	apply(watcher.LaneInput{DeploymentEvent: &watcher.DeploymentEventWithPlan{Deployment: rules.Deployment{EventID: "2", Service: "cart", Version: "2", Step: rules.DeploymentFinished}}})
+	h.expectPage("/services", "<strong>cart")
+}

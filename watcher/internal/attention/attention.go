@@ -159,6 +159,8 @@ func (t Told) After(n News, route Route) Told {
 		return Told{}
 	case route == Page:
 		t = t.afterPage(n)
+	case route == Chat && n.Kind == Ruling && n.NeedsPerson && !n.IsOver && !n.isImminent(): // it waits for the vote of whoever has asked
+		t.HeldUntil = n.At.Add(decisionDelay)
 	case route == Chat && n.Kind == Ruling && n.NeedsPerson && !n.IsOver:
 		t.HeldUntil = cmp.Or(t.HeldUntil, n.RollbackAt.Add(decisionDelay))
 	case n.Kind == Ruling, n.Kind == Reminder:

@@ -28,8 +28,9 @@ type standIn struct {
 	bypass    string
 	intercept http.HandlerFunc
 
-	statuses       []storedStatus
-	newestPipeline int
+	statuses            []storedStatus
+	newestPipeline      int
+	variablesByPipeline map[int][]object // of those that the API has started
 
 	isProtected, isArchived, hasConflict, isReader, mayNotMerge bool
 }

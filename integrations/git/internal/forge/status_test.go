@@ -80,6 +80,28 @@ func TestGitLabResolvesTheStatusInItsOwnPipeline(t *testing.T) {
 	}
 }
 
+func TestNoStatusJoinsTheRollbacksPipelineOnGitLab(t *testing.T) {
+	ofRollback := []object{{"key": "BAKEWATCH_TO", "value": "1.0"}}
+	for name, c := range map[string]struct {
+		variables map[int][]object
+		want      int // 0: it waits
+	}{
+		"a rollback with variables": {map[int][]object{2: ofRollback}, 1},
+		"a rollback with inputs":    {map[int][]object{2: {}}, 1},
+		"another program's":         {map[int][]object{2: {{"key": "DEPLOY", "value": "1"}}}, 2},
+		"only rollbacks":            {map[int][]object{1: ofRollback, 2: ofRollback}, 0},
+	} {
+		s := newStandIn(t, "gitlab")
+		s.newestPipeline, s.variablesByPipeline = 2, c.variables
+		err := connect(t, s.cfg).SetStatus(t.Context(), newStatus(standInCommit, commitstatus.Failure))
+		if c.want == 0 {
+			wantError(t, err, actions.ErrorClassSafeToRetry, "waits until it ends")
+		} else if err != nil || s.statuses[0].pipeline != c.want {
+			t.Errorf("%s: got %+v, %v", name, s.statuses, err)
+		}
+	}
+}
+
 func TestErrorsOfStatusesHideTheToken(t *testing.T) {
 	for _, kind := range []string{"github", "gitlab"} {
 		cfg := newStandIn(t, kind).cfg

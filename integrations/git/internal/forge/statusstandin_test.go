@@ -68,6 +68,21 @@ func (s *standIn) serveGitLabStatuses(project string) {
 		}
 		return 200, found
 	})
+	s.route("GET"+project+"/pipelines", "sha per_page", func(standInCall) (int, any) {
+		newestFirst := []object{}
+		for id := s.newestPipeline; id > 0; id-- {
+			source := "push"
+			if _, isFromAPI := s.variablesByPipeline[id]; isFromAPI {
+				source = "api"
+			}
+			newestFirst = append(newestFirst, object{"id": id, "ref": "main", "source": source, "status": "running"})
+		}
+		return 200, newestFirst
+	})
+	s.route("GET"+project+"/pipelines/{id}/variables", "", func(c standInCall) (int, any) {
+		id, _ := strconv.Atoi(c.PathValue("id"))
+		return 200, s.variablesByPipeline[id]
+	})
 	s.route("POST"+project+"/statuses/{sha}", "state name description target_url pipeline_id ref", s.addGitLabStatus)
 }
 

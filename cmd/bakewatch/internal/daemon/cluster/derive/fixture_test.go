@@ -22,6 +22,7 @@ import (
 	"github.com/bakewatch/bakewatch/integrations/kubernetes/rollouts"
 	"github.com/bakewatch/bakewatch/integrations/kubernetes/workload"
 	"github.com/bakewatch/bakewatch/integrations/nats"
+	"github.com/bakewatch/bakewatch/internal/planorigin"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/rules/kinds"
 )
@@ -112,6 +113,10 @@ type follower struct {
 	t      *testing.T
 	client *fake.FakeDynamicClient
 	events chan string
+
+	records     records
+	formerLanes map[string][]rules.LaneID // by service
+	stop        func()
 }
 
 func follow(t *testing.T, files []rollouts.Plan, test func(*follower)) {
@@ -120,23 +125,39 @@ func follow(t *testing.T, files []rollouts.Plan, test func(*follower)) {
 		for _, kind := range []workload.Kind{workload.Deployment, workload.StatefulSet, workload.DaemonSet, workload.ArgoRollout} {
 			lists[kind.Resource], lists[kind.RevisionResource] = kind.Name+"List", "RevisionList"
 		}
-		f := &follower{newReplica(t, daemonFile, facts{}), t, fake.NewSimpleDynamicClientWithCustomListKinds(runtime.NewScheme(), lists), make(chan string, 100)}
-		var running sync.WaitGroup
-		t.Cleanup(running.Wait)
-		running.Go(func() {
-			rollouts.Follow(t.Context(), rollouts.Config{
-				Source: f.files.DaemonConfig.Events.ClusterSources[0], Client: f.client, Plans: files, ResolveAliases: f.files.ResolveAliases, Deriver: f.cluster,
-				Store: records{}, Announce: f.announce, SetProblemCount: func(int) {}, Now: time.Now, Log: f.Log,
-			})
-		})
+		f := &follower{
+			replica: newReplica(t, daemonFile, facts{}), t: t, client: fake.NewSimpleDynamicClientWithCustomListKinds(runtime.NewScheme(), lists), events: make(chan string, 100),
+			records: records{}, formerLanes: map[string][]rules.LaneID{}, stop: func() {},
+		}
+		t.Cleanup(func() { f.stop() })
+		f.restart(files)
 		f.expect()
 		test(f)
 	})
 }
 
+// restart follows the cluster with other plan files.
+func (f *follower) restart(files []rollouts.Plan) {
+	f.stop()
+	ctx, cancel := context.WithCancel(f.t.Context())
+	var running sync.WaitGroup
+	f.stop = func() { cancel(); running.Wait() }
+	running.Go(func() {
+		rollouts.Follow(ctx, rollouts.Config{
+			Source: f.files.DaemonConfig.Events.ClusterSources[0], Client: f.client, Plans: files, ResolveAliases: f.files.ResolveAliases, Deriver: f.cluster,
+			Store: f.records, Announce: f.announce, SetProblemCount: func(int) {}, Now: time.Now, Log: f.Log,
+			OnFollowed: func(followed rollouts.Followed) { f.formerLanes[followed.Lane.Service] = followed.FormerLanes },
+		})
+	})
+}
+
 func (f *follower) announce(_ context.Context, e rules.Deployment) error {
 	if rollback, _ := f.planOf(e.Service).RollbackForStrategy(e.Strategy); e.Step == rules.DeploymentStarted {
-		f.events <- fmt.Sprintf("%s %s, plan %s, event %s", e.Service, e.Version, describeReversible(rollback.IsDeploymentReversible), describeReversible(e.IsReversible))
+		text := fmt.Sprintf("%s %s, plan %s, event %s", e.Service, e.Version, describeReversible(rollback.IsDeploymentReversible), describeReversible(e.IsReversible))
+		if e.Labels[planorigin.ChangeLabel] != "" {
+			text += ", with another plan"
+		}
+		f.events <- text
 	} else if e.StoppedReason != "" {
 		f.events <- e.StoppedReason
 	}

@@ -1,0 +1,140 @@
+package loop_test
+
+import (
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/bakewatch/bakewatch/actions/authority"
+	"github.com/bakewatch/bakewatch/internal/rename"
+	"github.com/bakewatch/bakewatch/rules"
+	"github.com/bakewatch/bakewatch/watcher"
+	"github.com/bakewatch/bakewatch/watcher/audit"
+	"github.com/bakewatch/bakewatch/watcher/watchertest"
+)
+
+var tillLaneID = rules.LaneID{Service: "till", Environment: "production"}
+
+// renameTest renames checkout to till, after 1 has passed. The version "bad" is.
+type renameTest struct{ *ownerHarness }
+
+func runRenameTest(t *testing.T, play func(s renameTest)) {
+	t.Helper()
+	s := &ownerHarness{fakeServiceAndPrometheus: &fakeServiceAndPrometheus{badVersions: []string{"bad", "worse"}}, plan: watchertest.NewPlan()}
+	runHarnessTest(t, s, func(s *ownerHarness) {
+		s.deployAndPass("1")
+		play(renameTest{s})
+	})
+	for _, f := range audit.CheckEntries(s.journal.entries).Findings {
+		t.Error(f)
+	}
+}
+
+func (s renameTest) follow(keepsTargets bool) {
+	s.t.Helper()
+	renames := []rename.Rename{{From: watchertest.CheckoutLaneID, To: tillLaneID, KeepsTargets: keepsTargets}}
+	if err := s.replicas[len(s.replicas)-1].FollowRenames(s.t.Context(), renames); err != nil {
+		s.t.Fatal(err)
+	}
+}
+
+func (s renameTest) till() watcher.Lane {
+	entries, _ := s.journal.ReadEntriesToRebuildLane(s.t.Context(), tillLaneID)
+	return watcher.RebuildLane(tillLaneID, entries)
+}
+
+func asTill(d *rules.Deployment) { d.Service = "till" }
+
+func irreversibly(d *rules.Deployment) { d.IsReversible = new(false) }
+
+func TestTargetsFollowOnlyTheSameOwnerAndQuarantinesAnyone(t *testing.T) {
+	for keepsTargets, want := range map[bool]string{true: "1", false: ""} {
+		runRenameTest(t, func(s renameTest) {
+			s.deployAndAnnounce("bad")
+			s.advanceFakeTime(time.Hour)
+			s.follow(keepsTargets)
+			if text := s.journal.lastEntry().Text; !strings.Contains(text, "renamed from checkout") || strings.Contains(text, "stay behind") == keepsTargets {
+				t.Errorf("the note says %q", text)
+			}
+			s.deployAndAnnounce("worse", asTill)
+			till := s.till()
+			if target := till.OpenWatch.RollbackTarget; target.Version != want || target.DoubtReason != "" || !slices.Contains(till.Ledger.QuarantinedVersions, "bad") {
+				t.Errorf("got the target %+v and the quarantines %v", target, till.Ledger.QuarantinedVersions)
+			}
+		})
+	}
+}
+
+func TestAFloorFollowsWithWhatCameAfterIt(t *testing.T) {
+	for _, c := range []struct {
+		passesLater bool
+		want        string
+	}{{false, "older than migration"}, {true, ""}} {
+		runRenameTest(t, func(s renameTest) {
+			s.deployAndAnnounce("migration", irreversibly)
+			previous := "1"
+			if c.passesLater {
+				previous = "2"
+				s.deployAndPass(previous)
+			}
+			s.follow(false)
+			s.deployAndAnnounce("next", asTill, func(d *rules.Deployment) { d.PreviousVersion = previous })
+			target := s.till().OpenWatch.RollbackTarget
+			if got := target.BelowRollbackFloorReason; target.Version != previous || !strings.Contains(got, c.want) || (got == "") != (c.want == "") {
+				t.Errorf("got %+v", target)
+			}
+		})
+	}
+}
+
+func TestAWatchFinishesUnderItsFormerNameAndPassesItsQuarantineOn(t *testing.T) {
+	runRenameTest(t, func(s renameTest) {
+		s.deployAndAnnounce("bad", func(d *rules.Deployment) { d.Step = rules.DeploymentStarted })
+		s.follow(true)
+		s.deployAndAnnounce("bad", asTill)
+		if s.till().OpenWatch != nil {
+			t.Fatal("it is watched twice")
+		}
+		s.advanceFakeTime(time.Hour)
+		s.follow(true)
+		if till := s.till().Ledger; s.lastOutcomeOfCheckout() != watcher.OutcomeRolledBack || till.LiveVersion != "1" || !slices.Equal(till.QuarantinedVersions, []string{"bad"}) {
+			t.Errorf("till runs %q with the quarantines %v: %s", till.LiveVersion, till.QuarantinedVersions, s.journal.summary())
+		}
+		_, err := s.replicas[0].ReportFalseAlarm(s.t.Context(), watcher.WatchRef{NumberEventIDOrService: "checkout"}, authority.NewClaimedLocalNameProof("ben"), "an outage")
+		s.follow(true)
+		if got := s.till().Ledger.QuarantinedVersions; err != nil || len(got) > 0 {
+			t.Errorf("after a false alarm: %v, %v", got, err)
+		}
+	})
+}
+
+func TestTheNextReleaseEndsTheWatchOfTheFormerName(t *testing.T) {
+	runRenameTest(t, func(s renameTest) {
+		s.deployAndAnnounce("bad")
+		s.follow(true)
+		s.deployAndAnnounce("2", asTill)
+		s.advanceFakeTime(time.Hour)
+		if len(s.rollbackIdempotencyKeys) > 0 || s.lastOutcomeOfCheckout() != watcher.OutcomeSuperseded || s.till().Ledger.LiveVersion != "2" {
+			t.Errorf("journal: %s", s.journal.summary())
+		}
+	})
+}
+
+func TestWhatPeopleLiftIsNotCopiedAgainAfterARestart(t *testing.T) {
+	runRenameTest(t, func(s renameTest) {
+		s.deployAndAnnounce("bad")
+		s.advanceFakeTime(time.Hour)
+		s.follow(true)
+		s.setBadVersions()
+		s.deployAndAnnounce("bad", asTill, func(d *rules.Deployment) { d.EventID = "again" })
+		s.advanceFakeTime(time.Hour)
+		s.replicas[0].stopAndWait()
+		s.startReplica("b")
+		before := s.journal.entryCount()
+		s.follow(true)
+		if got := s.till().Ledger.QuarantinedVersions; len(got) > 0 || s.journal.entryCount() != before {
+			t.Errorf("got the quarantines %v: %s", got, s.journal.summary())
+		}
+	})
+}
