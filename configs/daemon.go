@@ -24,7 +24,7 @@ type DaemonConfig struct {
 	Bots              []string `toml:"bots" doc:"Names under which pipelines deploy. For these, the release's authors count as its deployers."`
 	ArmGroupNames     []string `toml:"arm_groups" doc:"Groups that may arm rollbacks, or disarm them for more than 4h. Default: all groups."`
 
-	PlanDefaults                      DefaultablePlanSettings    `toml:"defaults" doc:"Defaults for all plans."`
+	PlanDefaults                      DefaultablePlanSettings    `toml:"defaults" doc:"Defaults for all plans. Rules, rollback and authority belong in a template."`
 	NATS                              NATSConfig                 `toml:"nats" doc:"Event bus and journal. Embedded unless url is set."`
 	PrometheusSectionDecodedElsewhere decodedElsewhere           `toml:"prometheus" doc:"Prometheus servers, by name. Required, unless an event source follows a cluster."`
 	HTTP                              HTTPServerConfig           `toml:"http" doc:"The HTTP API."`

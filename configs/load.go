@@ -48,7 +48,7 @@ func decodeDaemonConfig(file *strict.TOMLFile, c ComponentCatalog) (*DaemonConfi
 	d := daemonConfigDefaults(file.FilePath)
 	d.source = file
 	root := file.RootTable()
-	root.Decode(d)
+	withoutKeysOfTemplates(root).Decode(d)
 	d.UnattendedRollbackBudgets.PerLane, d.UnattendedRollbackBudgets.AllLanes = nilIfUnlimitedBudget(d.UnattendedRollbackBudgets.PerLane), nilIfUnlimitedBudget(d.UnattendedRollbackBudgets.AllLanes)
 	d.loadSections(root, c)
 	presets, problems := loadBuiltinPresets(c)
@@ -61,6 +61,19 @@ func decodeDaemonConfig(file *strict.TOMLFile, c ComponentCatalog) (*DaemonConfi
 		return nil, problems
 	}
 	return d, problems
+}
+
+// withoutKeysOfTemplates reports those in [defaults], and says where they belong.
+func withoutKeysOfTemplates(root strict.Table) strict.Table {
+	defaults := root.Subtable("defaults").WithSectionName("defaults")
+	misplaced := slices.DeleteFunc([]string{"authority", "rollback", "rule"}, func(key string) bool { return !defaults.HasKey(key) })
+	if len(misplaced) == 0 {
+		return root
+	}
+	for _, key := range misplaced {
+		defaults.AddError(key, key+" can't be a default", "put it in a [template.NAME], and name that in a plan's extends or a team's template")
+	}
+	return root.WithSubtable("defaults", defaults.WithoutKeys(misplaced...))
 }
 
 func daemonConfigDefaults(path string) *DaemonConfig {

@@ -90,6 +90,7 @@ func TestLoadDaemonConfigProblems(t *testing.T) {
 		"key without _file":                  {minimalDaemonTOML + "[nats]\nurl = 'nats://x'\ncreds = 'hunter2'", `unknown key "creds"; use creds_file`},
 		"key without its prefix":             {minimalDaemonTOML + "headers = { X-A = { values = ['a'] } }", `did you mean "http_headers"?`},
 		"command as a string":                {minimalDaemonTOML + "[executor.e]\nuse = 'exec'\ncommand = 'rollback.sh  now'", `write ["rollback.sh", "now"]`},
+		"default that a template has":        {minimalDaemonTOML + "[defaults]\nauthority = [{ decide = 'ask' }]", `authority can't be a default; put it in a [template.NAME]`},
 		"unknown default":                    {minimalDaemonTOML + "[defaults]\nfoo = 1", `defaults: unknown key "foo"`},
 		"basic_auth and authorization":       {minimalDaemonTOML + "basic_auth = { username = 'u', password_env = 'P' }\nauthorization = { credentials_env = 'A' }", "only one of basic_auth, authorization, oauth2, sigv4, google_iam and azuread is allowed"},
 		"password_env and password_file":     {minimalDaemonTOML + "basic_auth = { username = 'u', password_env = 'P', password_file = 'p' }", "set either password_file or password_env"},

@@ -47,6 +47,8 @@ func (d *DaemonConfig) teamOfFile(file, owner string) string {
 type teamProblem struct {
 	key, message, hint string
 	isWarning          bool
+	// losesProtection is for a warning that people must hear of, although the plan is valid.
+	losesProtection bool
 }
 
 func (p teamProblem) addTo(t strict.Table) {
@@ -92,6 +94,7 @@ func (d *DaemonConfig) checkOwnerOfFile(p rules.Plan, author string) []teamProbl
 	case author != "":
 		problem.message = fmt.Sprintf("owner: there is no [team.%s], so the plan gets no team's channels, people or template", strict.ShortenText(p.Owner))
 		problem.hint = fmt.Sprintf("this folder belongs to %q", author)
+		problem.losesProtection = similar == author && len(p.Rollbacks) == 0
 	case similar != "" && len(p.Owner) >= minOwnerLengthForGuess:
 		problem.message = fmt.Sprintf("owner: there is no [team.%s], so the plan gets no team's channels, people or template", strict.ShortenText(p.Owner))
 		problem.hint = fmt.Sprintf("did you mean %q?", similar)

@@ -144,3 +144,16 @@ func TestTwoServicesCannotSwapTheirNames(t *testing.T) {
 		}
 	}
 }
+
+func TestPeopleHearOfAnOwnersTypoThatCostsTheRollback(t *testing.T) {
+	const withoutRollback = "preset = 'prometheus-http'\nselect.version = 'version'"
+	for _, c := range []struct {
+		owner, more string
+		isTold      bool
+	}{{"serach", withoutRollback, true}, {"serach", "extends = 'standard'", false}, {"squad", withoutRollback, false}} {
+		plans, problems := loadPlans(t, companyTOML, map[string]string{"search/a.toml": ownedPlan("a", c.owner, c.more)})
+		if len(plans) != 1 || strings.Contains(plans[0].Origin.Mistake, "there is no [team.") != c.isTold {
+			t.Errorf("%+v: got %d plans, %v", c, len(plans), problems)
+		}
+	}
+}

@@ -67,19 +67,24 @@ func (p *cliProgram) addManifests(ctx context.Context, found *configCheckResult,
 	}
 	checker := manifests.NewChecker(ctx, d, catalog, listKubernetesPlans)
 	checker.Namespace = c.namespace
-	count := 0
+	count, unprotected := 0, 0
 	for _, file := range files {
 		text, err := p.readManifest(file)
 		if err != nil {
 			return newUsageError("%w", err)
 		}
 		result := checker.Check(ctx, file, text)
-		count += result.WorkloadCount
+		count, unprotected = count+result.WorkloadCount, unprotected+len(result.Unprotected)
 		found.problems, found.unprotected = append(found.problems, result.Problems...), append(found.unprotected, result.Unprotected...)
 		found.validPlans = append(found.validPlans, result.Plans...)
 		found.plansByDaemonConfig[d] = append(found.plansByDaemonConfig[d], result.Plans...)
 	}
-	if count == 0 && !found.problems.HasErrors() {
+	switch {
+	case count > 0 && unprotected == count:
+		found.problems = append(found.problems, configs.Problem{
+			File: files[0], IsWarning: true, Message: "none of its workloads would be watched, so nothing was checked", Hint: "check the namespace",
+		})
+	case count == 0 && !found.problems.HasErrors():
 		found.problems = append(found.problems, configs.Problem{
 			File: files[0], Message: "there is no Deployment, StatefulSet, DaemonSet or Rollout", Hint: "for a chart, run: helm template CHART | bakewatch check -",
 		})

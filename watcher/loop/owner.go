@@ -85,12 +85,12 @@ func NewOwner(c Config) (*Owner, error) {
 		Limit: c.CurrentOverallBudgetLimit, CountEntry: c.MetricsRecorder.CountEntry, Now: c.Now, Log: c.Logger,
 	})
 	o.rounds = rounds.NewPipeline(o.tasks, o.lanes)
-	o.causes = cause.New(cause.Config{Loop: o.tasks, Lanes: o.lanes, Queries: queries, Rounds: o.rounds, Apply: apply, PlansInEnvironment: c.PlansInEnvironment})
+	o.causes = cause.New(cause.Config{Loop: o.tasks, Lanes: o.lanes, Queries: queries, Rounds: o.rounds, Apply: apply, PlansInEnvironment: o.listPlansOfNeighbors})
 	o.signs = &signs.Finder{Loop: o.tasks, Queries: queries, Rounds: o.rounds, Apply: apply}
 	o.looks = &looks.Looker{Loop: o.tasks, Queries: queries, Apply: apply, BuildRules: c.BuildRules, PlanForDeployment: c.PlanForDeployment}
 	o.versions = versions.New(versions.Config{
 		Loop: o.tasks, Lanes: o.lanes, Queries: queries, Apply: apply, QueryLiveVersion: c.RollbackRunner.QueryLiveVersion,
-		PlanForDeployment: c.PlanForDeployment, PlansAndEnvironments: c.PlansAndEnvironments, DiscoveryInterval: c.DiscoveryInterval,
+		PlanForDeployment: c.PlanForDeployment, PlansAndEnvironments: o.newDiscoverablePlansFunc(), DiscoveryInterval: c.DiscoveryInterval,
 	})
 	advancer, _ := c.RollbackRunner.(proposals.Advancer)
 	o.proposals = &proposals.Follower{
@@ -117,7 +117,7 @@ func NewOwner(c Config) (*Owner, error) {
 	})
 	o.frontDesk = desk.New(desk.Config{
 		Loop: o.tasks, Lanes: o.lanes, Budget: o.budget, Apply: apply, ApplyAll: o.applyInputsAndStartRollbacks,
-		Complete: complete, Releases: o.releases, HoldOf: c.HoldOf,
+		Complete: complete, Releases: o.releases, HoldOf: c.HoldOf, WatchedFormerLane: o.findWatchedFormerLane,
 		Journal: c.Journal, Partition: c.Partition, PartitionOfLane: c.PartitionOfLane, PlanForDeployment: c.PlanForDeployment,
 		ActiveSafetyGuardsForService: c.ActiveSafetyGuardsForService, RollbackSwitch: c.RollbackSwitch, OnCallPeopleForPlan: c.OnCallPeopleForPlan,
 		CurrentArmingPermissions: c.CurrentArmingPermissions, CurrentPeopleDirectory: c.CurrentPeopleDirectory,

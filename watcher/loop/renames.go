@@ -53,11 +53,10 @@ func (o *Owner) copyFormerLanes(ctx context.Context, renames []rename.Rename) er
 // offerToFormerLanes lets a watch finish that began under a former name. It takes the events about its version and its
 // rollback, and ends at any other, which is then for the new lane.
 func (o *Owner) offerToFormerLanes(ctx context.Context, d rules.Deployment) (isTaken bool, err error) {
-	all := o.renames.Load()
-	if all == nil || len((*all)[d.LaneID()]) == 0 {
+	renames := o.listRenames()[d.LaneID()]
+	if len(renames) == 0 {
 		return false, nil
 	}
-	renames := (*all)[d.LaneID()]
 	for _, r := range renames {
 		before, _ := o.lanes.Snapshot(r.From)
 		if before.OpenWatch == nil {
@@ -73,4 +72,47 @@ func (o *Owner) offerToFormerLanes(ctx context.Context, d rules.Deployment) (isT
 		}
 	}
 	return false, o.copyFormerLanes(ctx, renames)
+}
+
+// listRenames returns them by their new lane.
+func (o *Owner) listRenames() map[rules.LaneID][]rename.Rename {
+	if all := o.renames.Load(); all != nil {
+		return *all
+	}
+	return nil
+}
+
+// findWatchedFormerLane returns the lane that still watches a service under its former name.
+func (o *Owner) findWatchedFormerLane(id rules.LaneID) (rules.LaneID, bool) {
+	for _, r := range o.listRenames()[id] {
+		if former, _ := o.lanes.Snapshot(r.From); former.OpenWatch != nil {
+			return r.From, true
+		}
+	}
+	return rules.LaneID{}, false
+}
+
+// withoutFormerlyWatched keeps such a service from being its own neighbor, and its version from being discovered.
+func (o *Owner) withoutFormerlyWatched(plans []rules.Plan) []rules.Plan {
+	for id := range o.listRenames() {
+		if _, isWatched := o.findWatchedFormerLane(id); isWatched {
+			plans = slices.DeleteFunc(slices.Clone(plans), func(p rules.Plan) bool { return p.Service == id.Service })
+		}
+	}
+	return plans
+}
+
+func (o *Owner) listPlansOfNeighbors(environment string) []rules.Plan {
+	return o.withoutFormerlyWatched(o.PlansInEnvironment(environment))
+}
+
+// newDiscoverablePlansFunc returns nil if nothing is discovered.
+func (o *Owner) newDiscoverablePlansFunc() func() ([]rules.Plan, []string) {
+	if o.PlansAndEnvironments == nil {
+		return nil
+	}
+	return func() ([]rules.Plan, []string) {
+		plans, environments := o.PlansAndEnvironments()
+		return o.withoutFormerlyWatched(plans), environments
+	}
 }

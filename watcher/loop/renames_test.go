@@ -3,6 +3,7 @@ package loop_test
 import (
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -11,6 +12,7 @@ import (
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
 	"github.com/bakewatch/bakewatch/watcher/audit"
+	"github.com/bakewatch/bakewatch/watcher/loop"
 	"github.com/bakewatch/bakewatch/watcher/watchertest"
 )
 
@@ -135,6 +137,54 @@ func TestWhatPeopleLiftIsNotCopiedAgainAfterARestart(t *testing.T) {
 		s.follow(true)
 		if got := s.till().Ledger.QuarantinedVersions; len(got) > 0 || s.journal.entryCount() != before {
 			t.Errorf("got the quarantines %v: %s", got, s.journal.summary())
+		}
+	})
+}
+
+func TestTheNewNameFindsTheWatchOfTheFormerOne(t *testing.T) {
+	runRenameTest(t, func(s renameTest) {
+		s.deployAndAnnounce("2")
+		s.follow(true)
+		_, err := s.replicas[0].CancelWatch(s.t.Context(), watcher.WatchRef{NumberEventIDOrService: "till"}, authority.NewClaimedLocalNameProof("ben"), "not needed")
+		if err != nil || s.lastOutcomeOfCheckout() != watcher.OutcomeCancelled {
+			t.Errorf("%v: %s", err, s.journal.summary())
+		}
+	})
+}
+
+func TestAWatchedVersionIsNotDiscoveredUnderTheNewName(t *testing.T) {
+	plan := watchertest.NewPlan(func(p *rules.Plan) { p.SeriesSelection.VersionLabel = "v" })
+	renamed := *plan
+	renamed.Service, renamed.Discovery, renamed.SeriesSelection.VersionLabel = tillLaneID.Service, rules.DiscoverAndWatch, "till_version"
+	var isRenamed, wasLookedFor atomic.Bool
+	s := &ownerHarness{fakeServiceAndPrometheus: &fakeServiceAndPrometheus{}, plan: plan}
+	s.modifyConfigOfEveryReplica = func(c *loop.Config) {
+		c.PlansAndEnvironments = func() ([]rules.Plan, []string) {
+			if isRenamed.Load() {
+				return []rules.Plan{renamed}, nil
+			}
+			return nil, nil
+		}
+		c.Sampler = &scriptedSampler{fakeServiceAndPrometheus: s.fakeServiceAndPrometheus, resultAt: func(_ time.Time, q rules.Query) (result rules.QueryResult) {
+			if strings.Contains(q.PromQLTemplate, "till_version") {
+				wasLookedFor.Store(true)
+			}
+			return result
+		}}
+	}
+	runHarnessTest(t, s, func(s *ownerHarness) {
+		s.deployAndAnnounce("2")
+		renameTest{s}.follow(true)
+		s.advanceFakeTime(2 * time.Minute)
+		isRenamed.Store(true)
+		s.advanceFakeTime(3 * time.Minute)
+		if wasLookedFor.Load() {
+			t.Error("its versions were looked for during the watch")
+		}
+		_, err := s.replicas[0].CancelWatch(s.t.Context(), watcher.WatchRef{NumberEventIDOrService: "checkout"}, authority.NewClaimedLocalNameProof("ben"), "not needed")
+		s.advanceFakeTime(3 * time.Minute)
+		if err != nil || !wasLookedFor.Load() {
+			t.Errorf("its versions weren't looked for after the watch: %v", err)
 		}
 	})
 }

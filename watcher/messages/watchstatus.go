@@ -128,8 +128,12 @@ func MayBecomeBreach(e rules.Evaluation) bool {
 
 // ExplainPowerLimits says why Bakewatch does less than the plan allows, in one line at most.
 func (s WatchStatus) ExplainPowerLimits() []string {
-	if limit, isLimited := s.RulingOrEmpty().BindingLimit(); isLimited && s.Outcome != "" && s.RollbackDecision == nil {
+	limit, isLimited := s.RulingOrEmpty().BindingLimit()
+	switch {
+	case isLimited && s.Outcome != "" && s.RollbackDecision == nil:
 		return []string{"It wasn't rolled back: " + limit.Reason}
+	case limit.Name == authority.BudgetPowerLimitName && s.Question != nil:
+		return []string{joinSentences(explainWaiting(s.RulingOrEmpty()), "That was so when people were asked. They decide even if it has room again.")}
 	}
 	return withoutEmpty([]string{explainWaiting(s.RulingOrEmpty())})
 }

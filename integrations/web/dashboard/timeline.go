@@ -21,7 +21,7 @@ type timelineItem struct {
 // buildTimeline tells what happened and, while the watch is open, what comes next.
 func (w *shownWatch) buildTimeline(entries []watcher.Entry) (items []timelineItem) {
 	for _, e := range entries {
-		if text := w.describeEntry(e); text != "" {
+		if text := w.describeEntry(e, entries); text != "" {
 			items = append(items, timelineItem{Clock: e.At.In(w.Now.Location()).Format("15:04"), Text: shortenHashes(text), Authority: w.describeAuthority(e)})
 		}
 	}
@@ -35,7 +35,7 @@ func (w *shownWatch) buildTimeline(entries []watcher.Entry) (items []timelineIte
 }
 
 // describeEntry returns "" for routine, and for what belongs to other watches.
-func (w *shownWatch) describeEntry(e watcher.Entry) string {
+func (w *shownWatch) describeEntry(e watcher.Entry, entries []watcher.Entry) string {
 	switch delivery := e.NotificationDelivery; {
 	case e.Seq == w.WatchSeq && e.ReopensWatchSeq != 0:
 	case e.Seq == w.WatchSeq && e.Deployment != nil:
@@ -45,7 +45,7 @@ func (w *shownWatch) describeEntry(e watcher.Entry) string {
 	case delivery != nil && delivery.FailureReason != "":
 		return "A notification to " + delivery.Channel + " failed."
 	case delivery != nil && delivery.Audience == actions.AudiencePage:
-		return "People were paged through " + delivery.Channel + "."
+		return describeDeliveryToPager(*delivery, entries)
 	case delivery != nil, e.NoteTopic == watcher.NoteTopicAutoRollbackRescheduled && e.Text == "":
 		return ""
 	case e.Control != nil && e.Text == e.Control.Text:
@@ -56,6 +56,21 @@ func (w *shownWatch) describeEntry(e watcher.Entry) string {
 		return "The votes were enough to " + w.DescribeProposedAction() + "." // they are listed above it
 	}
 	return messages.DescribeEntry(e)
+}
+
+// describeDeliveryToPager doesn't call it a page if the message only ends what a pager may have open.
+func describeDeliveryToPager(d watcher.NotificationDelivery, entries []watcher.Entry) string {
+	i, isKnown := slices.BinarySearchFunc(entries, d.NotifiedEntrySeq, func(e watcher.Entry, seq uint64) int { return cmp.Compare(e.Seq, seq) })
+	if isKnown && isAllClear(entries[i]) {
+		return "An all-clear went to " + d.Channel + "."
+	}
+	return "People were paged through " + d.Channel + "."
+}
+
+func isAllClear(e watcher.Entry) bool {
+	isOver := e.Kind == watcher.EntryRulingChanged && e.Ruling.DecidingRuleName == ""
+	isSettled := slices.Contains([]watcher.WatchOutcome{watcher.OutcomePassed, watcher.OutcomeKeptByVotes, watcher.OutcomeSuperseded, watcher.OutcomeCancelled}, e.Outcome)
+	return !e.HarmGoesOn && (isOver || isSettled || e.ServiceRecovered)
 }
 
 var identityTextsByMethod = map[authority.AuthMethod]string{

@@ -195,3 +195,12 @@ func TestSlowdownIsShownInMillisecondsWithItsRelease(t *testing.T) {
 		t.Error(page)
 	}
 }
+
+func TestAnAllClearIsNoPage(t *testing.T) {
+	l := newFixture().addService("checkout", askOnCall)
+	l.deploy("2.4.1")
+	l.apply(watcher.LaneInput{NotificationDelivery: &watcher.NotificationDelivery{
+		Channel: "pager", Audience: actions.AudiencePage, NotifiedEntrySeq: l.OpenWatch.Seq, Receipt: "1",
+	}})
+	l.expectTextsInOrder(t, l.watchPath(), "deployed 2.4.1", "An all-clear went to pager.")
+}

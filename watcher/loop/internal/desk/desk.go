@@ -28,6 +28,8 @@ type Config struct {
 	ApplyAll func(context.Context, []lanes.Input) []error
 	// Complete returns an input as Apply would pass it to the lane.
 	Complete func(*lanes.State, watcher.LaneInput) watcher.LaneInput
+	// WatchedFormerLane returns the lane whose open watch began under a former name of this one.
+	WatchedFormerLane func(rules.LaneID) (rules.LaneID, bool)
 
 	// These are those of loop.Config.
 	Journal                      watcher.Journal

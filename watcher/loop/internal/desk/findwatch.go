@@ -14,6 +14,7 @@ import (
 // findWatch finds a watch by its number, its event's ID or its service, in this order. Of a service
 // it returns the open watch or the last one. If several lanes match, it asks for the environment.
 func (d *Desk) findWatch(ref watcher.WatchRef) (watcher.WatchView, *lanes.State, error) {
+	ref = d.followFormerName(ref)
 	for _, is := range []watchMatcher{newWatchMatcherByNumber(ref.NumberEventIDOrService), newWatchMatcherByEventID(ref.NumberEventIDOrService), newWatchMatcherByServiceName(ref.NumberEventIDOrService)} {
 		var best watcher.WatchView
 		var in *lanes.State
@@ -34,6 +35,24 @@ func (d *Desk) findWatch(ref watcher.WatchRef) (watcher.WatchView, *lanes.State,
 		}
 	}
 	return watcher.WatchView{}, nil, d.watchNotFoundError(ref)
+}
+
+// followFormerName lets a service's new name stand for its watch that began under the former one.
+func (d *Desk) followFormerName(ref watcher.WatchRef) watcher.WatchRef {
+	var named []rules.LaneID
+	for _, h := range d.cfg.Lanes.All {
+		isInEnvironment := ref.Environment == "" || ref.Environment == h.ID.Environment
+		if isInEnvironment && h.ID.Service == ref.NumberEventIDOrService && h.ID.FeatureFlag == "" {
+			named = append(named, h.ID)
+		}
+	}
+	if len(named) != 1 {
+		return ref
+	}
+	if former, isWatched := d.cfg.WatchedFormerLane(named[0]); isWatched {
+		ref.NumberEventIDOrService, ref.Environment = former.Service, former.Environment
+	}
+	return ref
 }
 
 func (d *Desk) watchNotFoundError(ref watcher.WatchRef) error {
