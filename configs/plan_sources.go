@@ -91,7 +91,8 @@ func (l *planLoader) listSources(merged strict.Table) (sources []planorigin.Sour
 		source := planorigin.Source{Name: layer.name}
 		for _, v := range listPlanValues(layer.table) {
 			key, isFallback := v.String(), i >= len(l.layers)
-			if !isTaken[key] && (isOpen[key] || isFallback && l.usesFallback(v, merged)) {
+			isFallbackInForce := isFallback && l.usesFallback(v, merged)
+			if !isTaken[key] && (isOpen[key] || isFallbackInForce) {
 				source.Keys, isTaken[key] = append(source.Keys, key), true
 			}
 		}

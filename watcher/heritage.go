@@ -89,8 +89,8 @@ func newHeritageNote(l Lane, in LaneInput) (Entry, bool) {
 	former := in.FormerName.Lane
 	before, wasCopied := l.Ledger.Inherited.find(former.ID)
 	now := former.Ledger.toCopiedName(former.ID)
-	isNews := !now.equals(before) || !wasCopied && former.OpenWatch != nil
-	if !isNews {
+	isFirstWordOfWatch := !wasCopied && former.OpenWatch != nil
+	if now.equals(before) && !isFirstWordOfWatch {
 		return Entry{}, false
 	}
 	ledger, copied := l.Ledger.withLimitsOf(former.Ledger, before, now)

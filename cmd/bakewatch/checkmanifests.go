@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 
 	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/advise/manifests"
 	"github.com/bakewatch/bakewatch/configs"
@@ -17,7 +18,7 @@ import (
 const standardInput = "-"
 
 func isManifest(arg string) bool {
-	return arg == standardInput || slices.Contains([]string{".yaml", ".yml"}, filepath.Ext(arg))
+	return arg == standardInput || slices.Contains([]string{".yaml", ".yml"}, strings.ToLower(filepath.Ext(arg)))
 }
 
 func expandManifestFolders(args []string) (plans, files []string) {

@@ -93,8 +93,8 @@ func (c *channel) buildAlerts(key string, m actions.Message, now time.Time) []al
 func (c *channel) buildLabels(m actions.Message, severity string) model.LabelSet {
 	labels := model.LabelSet{model.AlertNameLabel: "BakewatchRollback", "severity": model.LabelValue(severity)}
 	for name, value := range c.extraLabels {
-		if value = fillPlaceholders(value, m); value != "" {
-			labels[model.LabelName(name)] = model.LabelValue(value)
+		if filled := fillPlaceholders(value, m); filled != "" {
+			labels[model.LabelName(name)] = model.LabelValue(filled)
 		}
 	}
 	own := map[model.LabelName]string{

@@ -57,7 +57,8 @@ func resembleOwnAnnotation(key string) (meant string, resembles bool) {
 		domain, name = splitAfterOwnName(key)
 	}
 	isKnown := slices.Contains(annotationsOfUsers, name) || slices.Contains(annotationsOfBakewatch, name)
-	if isKnown && key == ownDomain+"/"+name || domain == "" {
+	meansSomething := isKnown && key == ownDomain+"/"+name
+	if meansSomething || domain == "" {
 		return "", false
 	}
 	words := strings.Split(strings.ToLower(domain), ".")

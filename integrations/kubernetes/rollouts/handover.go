@@ -28,7 +28,8 @@ func (a *announcer) takeOver(ctx context.Context, own record, s *snapshot) (reco
 	}
 	old := a.records[from]
 	r := old
-	if old.IsOutOfSight || old.Container != s.container && old.startsNewVersion(s) { // its version may be stale, or of another container
+	isOfOtherContainer := old.Container != s.container && old.startsNewVersion(s)
+	if old.IsOutOfSight || isOfOtherContainer { // its version may be stale, or not the one that is followed now
 		r = record{EventCount: old.EventCount}
 	}
 	r.FormerLanes = slices.DeleteFunc(append([]rules.LaneID{from}, old.FormerLanes...), func(id rules.LaneID) bool { return id == s.lane })
