@@ -239,6 +239,7 @@ func TestQuestionFromPageToRollback(t *testing.T) {
 		return strings.Contains(chat.BlocksJSONLinePerMessage(), "Question closed") && !strings.Contains(chat.BlocksJSONLinePerMessage(), `"button"`)
 	})
 	expectTrueEventually(ctx, t, "Slack gets plots of question and decision", func() bool { return len(chat.SharedFiles()) >= 2 })
+	t.Cleanup(func() { t.Logf("PagerDuty got %s\n%s", pagerDuty.describeTriggeredIncident(), &log) })
 	expectTrueEventually(ctx, t, "the PagerDuty incident is opened and resolved", func() bool {
 		key, done, _ := strings.Cut(pagerDuty.describeTriggeredIncident(), ": ")
 		return strings.HasPrefix(key, "bakewatch/bakewatch/") && strings.HasPrefix(done, "trigger") && strings.HasSuffix(done, "resolve resolve resolve")
