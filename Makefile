@@ -74,7 +74,7 @@ THIRDPARTY ?= $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/bakewatch/thirdparty
 SERVERS    ?= $(or $(XDG_CACHE_HOME),$(HOME)/.cache)/bakewatch/servers
 
 .DEFAULT_GOAL := help
-.PHONY: help version build dist dist-check test test-race test-race-core test-released test-scorecard test-stories test-archive test-long test-real test-simulated test-full test-servers test-tools screenshots bench intake scale scale-full quality quality-full quality-tune fuzz lint api vuln fmt
+.PHONY: help version build dist dist-check test test-race test-race-core test-released test-scorecard test-stories test-archive test-long test-real test-simulated test-full test-servers test-tools screenshots bench intake scale scale-full year quality quality-full quality-tune fuzz lint api vuln fmt
 
 help: ## Show this list
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-14s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -164,6 +164,9 @@ scale: build ## Measure 1,000 open watches beside a real Prometheus from PATH, a
 
 scale-full: build ## The same with 10,000 watches for 10 minutes, and the time to roll back; 15 minutes and 6 GB of memory
 	@$(GO) run ./cmd/benchmark/scale -watches=10000 -duration=10m -break=100 $(SCALE)
+
+year: build ## Measure starts, reports and lists with 20,000 deployments and with 2,000; about 15 minutes
+	@$(GO) run ./cmd/bakewatch/internal/year/measure $(YEAR) bin/bakewatch
 
 quality: ## Measure how well deployments are decided, beside other tools (QUALITY=-update writes docs/measurements.csv)
 	@$(GO) run ./cmd/benchmark $(QUALITY)

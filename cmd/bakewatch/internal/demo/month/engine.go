@@ -10,7 +10,7 @@ import (
 )
 
 // parse returns nil for a query that isn't valid.
-func (m *Month) parse(query string) parser.Expr {
+func (m *Metrics) parse(query string) parser.Expr {
 	if known, isKnown := m.parsed.Load(query); isKnown {
 		return known.(parser.Expr)
 	}

@@ -5,6 +5,7 @@ import (
 	"maps"
 	"math"
 	"slices"
+	"strconv"
 	"time"
 )
 
@@ -28,25 +29,47 @@ type fleet struct {
 	watched      versionMetrics
 	placeholders map[string]string
 	deployedAt   time.Time
+	isRolledBack bool // then all run the target
 }
 
 func (f fleet) export(metric string) []series {
 	version, old := f.placeholders["version"], versionMetrics{name: f.watched.name, usual: f.watched.usual}
+	oldVersion := cmp.Or(f.placeholders["previous"], "old")
+	if f.isRolledBack {
+		oldVersion = version
+	}
 	return slices.Concat(
 		instance{metrics: f.watched, name: "a", version: version, share: 0.5}.export(metric),
 		instance{metrics: f.watched, name: "b", version: version, share: 0.5}.export(metric),
-		instance{metrics: old, name: "c", version: cmp.Or(f.placeholders["previous"], "old"), share: 1, since: -retention}.export(metric),
+		instance{metrics: old, name: "c", version: oldVersion, share: 1, since: -retention}.export(metric),
 	)
 }
 
 type instance struct {
 	metrics       versionMetrics
 	name, version string
+	route         string
 	share         float64 // of its version's requests
 	since         time.Duration
 }
 
-func (i instance) export(metric string) []series {
+// export divides the requests evenly among the routes, if the service has any.
+func (i instance) export(metric string) (all []series) {
+	routes := int(i.metrics.level("routes"))
+	if routes == 0 || metric == "up" {
+		return i.exportRoute(metric)
+	}
+	i.share /= float64(routes)
+	for n := range routes {
+		i.route = "/route-" + strconv.Itoa(n)
+		for _, s := range i.exportRoute(metric) {
+			all = append(all, s.with("route", i.route))
+		}
+	}
+	return all
+}
+
+func (i instance) exportRoute(metric string) []series {
 	all := series{labels: map[string]string{"instance": i.name, "version": i.version}, since: i.since, value: alwaysOne}
 	divide := func(kind string) (good, bad series) {
 		good, bad = all, all
@@ -72,7 +95,7 @@ const scrapeInterval = 30 * time.Second
 // newCounter counts a share of the instance's requests.
 func (i instance) newCounter(kind string, share float64) func(time.Duration) float64 {
 	mean := scrapeInterval.Minutes() * i.metrics.level("requests") * i.share * share
-	noise, sums := i.metrics.newNoise(i.name+kind), []float64{0}
+	noise, sums := i.metrics.newNoise(i.name+i.route+kind), []float64{0}
 	return func(age time.Duration) float64 {
 		scrapes := int((age - i.since + scrapeInterval - 1) / scrapeInterval)
 		for n := len(sums); n <= scrapes; n++ {

@@ -25,7 +25,7 @@ func (m *Month) WriteJournal(ctx context.Context, journal watcher.Journal, confi
 	defer fail(nil)
 	lastSeq := map[rules.LaneID]uint64{}
 	var s *simulation.Simulation
-	metrics := sampler{month: m, others: emptySampler{}, now: func() time.Time { return s.Now() }}
+	metrics := m.newSampler(emptySampler{}, func() time.Time { return s.Now() })
 	s, err := simulation.New(ctx, simulation.Config{
 		Start: m.deployments[0].event.OccurredAt, Plans: plans, Sampler: metrics, BuildRules: catalog.BuildRules,
 		OverallBudget: config.UnattendedRollbackBudgets.AllLanes, LogChannels: config.LogChannelNames(),

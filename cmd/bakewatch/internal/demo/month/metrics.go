@@ -2,39 +2,74 @@ package month
 
 import (
 	"cmp"
+	"context"
 	"hash/crc32"
 	"math"
 	"math/rand/v2"
+	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/prometheus/common/model"
 
+	"github.com/bakewatch/bakewatch/internal/pastcache"
 	"github.com/bakewatch/bakewatch/rules"
 )
 
 // retention is that of the simulated Prometheus. With more, each deployment would read a whole day, and delay the demo's start.
 const retention = 30 * time.Minute
 
+// Metrics is a rules.Sampler for services that don't exist.
+type Metrics struct {
+	FindLatest func(rules.LaneID) (Deployed, bool)
+
+	parsed sync.Map // a parser.Expr for each query
+}
+
+// Deployed is a lane's latest deployment. Its levels have the names of month.toml, and "routes" is their number.
+type Deployed struct {
+	Version        string
+	At             time.Time
+	Usual, Changed map[string]float64
+}
+
+// PastCache implements pastcache.Owner. It keeps nothing, because each deployment has a past of its own.
+func (*Metrics) PastCache() *pastcache.Cache { return pastcache.New(0, 0) }
+
+// QueryInstant implements rules.Sampler.
+func (m *Metrics) QueryInstant(ctx context.Context, at time.Time, queries []rules.Query) []rules.QueryResult {
+	return slices.Concat(m.QueryRange(ctx, at, at, time.Second, queries)...)
+}
+
+// QueryRange implements rules.Sampler.
+func (m *Metrics) QueryRange(_ context.Context, from, to time.Time, step time.Duration, queries []rules.Query) [][]rules.QueryResult {
+	results := make([][]rules.QueryResult, len(queries))
+	for i, q := range queries {
+		results[i] = m.simulateQuery(q, from, to, step)
+	}
+	return results
+}
+
 // simulateQuery returns the results at from, from+step, … up to to. Time counts from the lane's latest deployment, so that
 // the figures are the same whenever the demo runs.
-func (s sampler) simulateQuery(q rules.Query, from, to time.Time, step time.Duration) []rules.QueryResult {
+func (m *Metrics) simulateQuery(q rules.Query, from, to time.Time, step time.Duration) []rules.QueryResult {
 	values := q.PlaceholderValues
 	results := make([]rules.QueryResult, to.Sub(from)/step+1)
-	d := s.month.findLatest(rules.LaneID{Service: values["service"], Environment: values["environment"]}, s.now())
-	if d == nil {
+	d, isDeployed := m.FindLatest(rules.LaneID{Service: values["service"], Environment: values["environment"]})
+	if !isDeployed {
 		return results
 	}
-	v := versionMetrics{usual: s.month.usual[values["service"]], name: values["service"] + " " + values["version"]}
-	if v.name == d.What {
-		v.changed = d.Metrics
+	v := versionMetrics{usual: d.Usual, name: values["service"] + " " + values["version"]}
+	if values["version"] == d.Version {
+		v.changed = d.Changed
 	}
 	all, isOwn := v.interpretOwnQuery(q.PromQLTemplate)
 	if !isOwn {
-		all = fleet{v, values, d.event.OccurredAt}.answer(s.month.parse(q.PromQLTemplate))
+		all = fleet{v, values, d.At, values["version"] != d.Version}.answer(m.parse(q.PromQLTemplate))
 	}
 	for i := range results {
-		age := from.Sub(d.event.OccurredAt) + time.Duration(i)*step
+		age := from.Sub(d.At) + time.Duration(i)*step
 		for _, one := range all {
 			if age > one.since {
 				results[i].Samples = append(results[i].Samples, rules.Sample{Labels: one.labels, Value: one.value(age)})

@@ -6,7 +6,6 @@ import (
 	"embed"
 	"fmt"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/pelletier/go-toml/v2"
@@ -28,7 +27,6 @@ type Month struct {
 	endsAt      time.Time
 	usual       map[string]levels // by service
 	deployments []deployment      // oldest first
-	parsed      sync.Map          // a parser.Expr for each query
 
 	rollbacks map[rules.LaneID][]time.Time // when they ended; WriteJournal finds them
 }

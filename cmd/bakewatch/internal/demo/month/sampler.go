@@ -11,28 +11,41 @@ import (
 
 // WrapSampler returns a sampler that simulates the metrics of the month's lanes, also after its end. It passes
 // other queries on.
-func (m *Month) WrapSampler(others rules.Sampler) rules.Sampler { return sampler{m, others, time.Now} }
-
-type sampler struct {
-	month  *Month
-	others rules.Sampler
-	now    func() time.Time
+func (m *Month) WrapSampler(others rules.Sampler) rules.Sampler {
+	return m.newSampler(others, time.Now)
 }
 
-// PastCache implements pastcache.Owner. It keeps nothing, because each deployment has a past of its own.
-func (sampler) PastCache() *pastcache.Cache { return pastcache.New(0, 0) }
+func (m *Month) newSampler(others rules.Sampler, now func() time.Time) sampler {
+	findLatest := func(lane rules.LaneID) (Deployed, bool) {
+		d := m.findLatest(lane, now())
+		if d == nil {
+			return Deployed{}, false
+		}
+		return Deployed{Version: d.event.Version, At: d.event.OccurredAt, Usual: m.usual[lane.Service], Changed: d.Metrics}, true
+	}
+	return sampler{m, others, &Metrics{FindLatest: findLatest}}
+}
+
+type sampler struct {
+	month   *Month
+	others  rules.Sampler
+	metrics *Metrics
+}
+
+// PastCache implements pastcache.Owner.
+func (s sampler) PastCache() *pastcache.Cache { return s.metrics.PastCache() }
 
 // QueryInstant implements rules.Sampler.
 func (s sampler) QueryInstant(ctx context.Context, at time.Time, queries []rules.Query) []rules.QueryResult {
 	return routeQueries(s.month, queries,
-		func(q rules.Query) rules.QueryResult { return s.simulateQuery(q, at, at, time.Second)[0] },
+		func(q rules.Query) rules.QueryResult { return s.metrics.simulateQuery(q, at, at, time.Second)[0] },
 		func(rest []rules.Query) []rules.QueryResult { return s.others.QueryInstant(ctx, at, rest) })
 }
 
 // QueryRange implements rules.Sampler.
 func (s sampler) QueryRange(ctx context.Context, from, to time.Time, step time.Duration, queries []rules.Query) [][]rules.QueryResult {
 	return routeQueries(s.month, queries,
-		func(q rules.Query) []rules.QueryResult { return s.simulateQuery(q, from, to, step) },
+		func(q rules.Query) []rules.QueryResult { return s.metrics.simulateQuery(q, from, to, step) },
 		func(rest []rules.Query) [][]rules.QueryResult { return s.others.QueryRange(ctx, from, to, step, rest) })
 }
 
