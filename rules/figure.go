@@ -16,6 +16,8 @@ type Figure struct {
 	Comparisons []ComparisonResult
 	// IsSubject means that the evaluation's reason begins with it.
 	IsSubject bool
+	// IsShownByDefault means that it says more than MeasuredValue, and is plotted while no figure is the subject.
+	IsShownByDefault bool
 }
 
 // AddSubject adds the figure that the reason now begins with.
@@ -56,8 +58,12 @@ func (c *figureCurves) shown() *Curve {
 // record keeps its subject through an evaluation that has measured nothing.
 func (c *figureCurves) record(e Evaluation) {
 	figures := slices.Clone(e.Figures)
-	if i := slices.IndexFunc(figures, func(f Figure) bool { return f.IsSubject }); i >= 0 {
-		figures[0], figures[i] = figures[i], figures[0]
+	shown := slices.IndexFunc(figures, func(f Figure) bool { return f.IsSubject })
+	if shown < 0 {
+		shown = slices.IndexFunc(figures, func(f Figure) bool { return f.IsShownByDefault })
+	}
+	if shown >= 0 {
+		figures[0], figures[shown] = figures[shown], figures[0]
 		c.subject = figures[0].Title
 	} else if e.MeasuredValue != nil {
 		c.subject = ""

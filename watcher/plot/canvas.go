@@ -13,27 +13,37 @@ import (
 // is no inline style, so a strict CSP holds.
 type canvas struct {
 	strings.Builder
-	height        float64
-	lines, levels line  // labels avoid them
-	takenBoxes    []box // labels never touch them
+	class, role, description string
+	height                   float64
+	extraHeight              float64 // for labels that had no room
+	lines                    line    // labels never cover them
+	faintLines               line    // labels avoid them where they can
+	takenBoxes               []box   // labels never touch them
 }
 
 func newCanvas(class string, height float64, description string) *canvas {
-	c := &canvas{height: height}
-	c.printf(`<svg class="%s" width="100%%" height="%g" role="img" aria-label="%s">`, class, height, html.EscapeString(description))
-	return c
+	return &canvas{class: class, role: "img", description: description, height: height}
 }
 
 func (c *canvas) printf(format string, args ...any) { fmt.Fprintf(&c.Builder, format, args...) }
 
-func (c *canvas) finish() template.HTML { return template.HTML(c.String() + "</svg>") }
+func (c *canvas) finish() template.HTML {
+	const layout = `<svg class="%s" width="100%%" height="%g" role="%s" aria-label="%s">%s</svg>`
+	return template.HTML(fmt.Sprintf(layout, c.class, c.height+c.extraHeight, c.role, html.EscapeString(c.description), c.String()))
+}
 
 func (c *canvas) drawHorizontal(class string, y float64) {
 	c.printf(`<line class="%s" x2="100%%" y1="%s" y2="%[2]s"/>`, class, pixels(y))
-	c.levels = append(c.levels, []point{{0, y}, {1, y}})
+	c.lines = append(c.lines, []point{{0, y}, {1, y}})
 }
 
 func (c *canvas) drawVertical(class string, x, top, bottom float64) {
+	c.writeVertical(class, x, top, bottom)
+	c.lines = append(c.lines, []point{{x, top}, {x, bottom}})
+}
+
+// writeVertical is for a line that labels may cover.
+func (c *canvas) writeVertical(class string, x, top, bottom float64) {
 	c.printf(`<line class="%s" x1="%s" x2="%[2]s" y1="%s" y2="%g"/>`, class, percent(x), pixels(top), bottom)
 }
 
@@ -49,7 +59,7 @@ type path struct {
 }
 
 func (c *canvas) drawPaths(toY func(float64) float64, paths ...path) {
-	c.printf(`<svg viewBox="0 0 1000 %g" preserveAspectRatio="none">`, c.height)
+	c.printf(`<svg viewBox="0 0 1000 %g" height="%[1]g" preserveAspectRatio="none">`, c.height)
 	for _, p := range paths {
 		if len(p.line) == 0 {
 			continue

@@ -30,7 +30,7 @@ func (p Plot) EvidenceSVG() template.HTML {
 	c.drawDot("now", point{end.x, toY(end.y)}, 2.5)
 	if y := toY(p.requiredEValue); p.requiredEValue > 0 {
 		c.drawHorizontal("limit", y)
-		c.placeFirstThatFits(label{class: "limit-text", text: rules.FormatEValue(p.requiredEValue) + " is enough", point: point{0, y - 5}})
+		c.placeAlong(label{class: "limit-text", text: rules.FormatEValue(p.requiredEValue) + " is enough", point: point{0, y - 5}}, 0, floor)
 	}
 	c.placeNear(label{class: "value", text: odds, point: point{end.x, toY(end.y) + 5}, dx: 10}, 1, floor)
 	return c.finish()

@@ -12,6 +12,7 @@ import (
 const (
 	minWidth, maxWidth   = 328, 2560
 	textSize, figureSize = 14, 20
+	extraRowHeight       = 26
 )
 
 // anchor is the share of a label that lies left of its x.
@@ -94,7 +95,8 @@ func (l label) movedInside() label {
 }
 
 func (c *canvas) hasRoomFor(b box) bool {
-	return b.x*minWidth+b.left >= 0 && b.x*minWidth+b.right <= minWidth && !slices.ContainsFunc(c.takenBoxes, b.touches)
+	isInside := b.x*minWidth+b.left >= 0 && b.x*minWidth+b.right <= minWidth
+	return isInside && !slices.ContainsFunc(c.takenBoxes, b.touches) && !slices.ContainsFunc(c.lines, b.isCrossedBy)
 }
 
 // placeFirstThatFits writes the first of the labels that there is room for at every width, if any.
@@ -108,30 +110,78 @@ func (c *canvas) placeFirstThatFits(labels ...label) {
 	}
 }
 
-// placeNear writes a label as near to its place as there is room between top and bottom, clear of lines if possible.
+// These are as bad as so many pixels of distance up or down.
+const (
+	costOfOtherSide = 30
+	costOfFaintLine = 15
+	// costOfSliding is that of the whole width. A label that has left its point must be the last choice.
+	costOfSliding = 200
+)
+
+// slideSteps divide the width. At the narrowest, one is as wide as two letters.
+const slideSteps = 20
+
+// place is a label that may still move up or down.
+type place struct {
+	label
+	cost float64
+}
+
+// placeNear writes a label as near to its place as there is room between top and bottom, or else into a new row below the plot.
 func (c *canvas) placeNear(wanted label, top, bottom float64) {
-	const costOfOtherSide, costOfCrossing = 30, 50 // as bad as so many pixels of distance
-	left, right := wanted, wanted
+	placed := len(c.takenBoxes)
+	c.placeAtLowestCost(append(wanted.listPlacesAround(), wanted.listSlidPlaces(2*costOfOtherSide, costOfSliding)...), top, bottom)
+	if len(c.takenBoxes) > placed {
+		return
+	}
+	const belowBaseline = 7
+	wanted.y = c.height + c.extraHeight + extraRowHeight - belowBaseline
+	c.placeFirstThatFits(wanted, wanted.movedInside())
+	if len(c.takenBoxes) > placed {
+		c.extraHeight += extraRowHeight
+	}
+}
+
+// placeAlong is placeNear for the label of a level, which may stand anywhere along it.
+func (c *canvas) placeAlong(wanted label, top, bottom float64) {
+	c.placeAtLowestCost(append([]place{{wanted, 0}}, wanted.listSlidPlaces(1, textSize)...), top, bottom)
+}
+
+func (l label) listPlacesAround() []place {
+	left, right := l, l
 	left.anchor, left.dx, right.anchor, right.dx = anchorEnd, -6, anchorStart, 6
+	return []place{{l, 0}, {left, costOfOtherSide}, {right, costOfOtherSide}}
+}
+
+func (l label) listSlidPlaces(baseCost, costOfWidth float64) (places []place) {
+	for step := range slideSteps + 1 {
+		for _, side := range []anchor{anchorStart, anchorEnd} {
+			slid := l
+			slid.x, slid.dx, slid.anchor = float64(step)/slideSteps, 0, side
+			places = append(places, place{slid, baseCost + costOfWidth*math.Abs(slid.x-l.x)})
+		}
+	}
+	return places
+}
+
+func (c *canvas) placeAtLowestCost(places []place, top, bottom float64) {
 	var best []label
 	lowestCost := math.Inf(1)
-	for side, l := range []label{wanted, left, right, wanted.movedInside()} {
+	for _, p := range places {
 		for step := range int(c.height) {
 			shift := float64(step - step%2*(2*step+1)) // 0, -2, 2, -4, …
-			cost := math.Abs(shift) + float64(min(side, 1)*costOfOtherSide+side/3*costOfCrossing)
+			cost := p.cost + math.Abs(shift)
 			if cost >= lowestCost {
 				break
 			}
-			l.y = wanted.y + shift
+			l := p.label
+			l.y += shift
 			b := l.box()
 			if b.top < top || b.bottom > bottom || !c.hasRoomFor(b) {
 				continue
 			}
-			if slices.ContainsFunc(c.lines, b.isCrossedBy) {
-				cost += costOfCrossing
-			}
-			if slices.ContainsFunc(c.levels, b.isCrossedBy) {
-				cost += costOfCrossing / 2
+			if slices.ContainsFunc(c.faintLines, b.isCrossedBy) {
+				cost += costOfFaintLine
 			}
 			if cost < lowestCost {
 				best, lowestCost = []label{l}, cost

@@ -47,7 +47,7 @@ func (p Past) SVG() template.HTML {
 	// The right edge is after the trouble, so there is room for figures.
 	c.placeNear(label{class: "value", text: "worst " + plot.format(worst.y), point: point{1, toY(worst.y) - 8}, anchor: anchorEnd}, markLineTop, floor)
 	if level := p.Curve.UsualLevel; level != nil {
-		c.placeNear(label{class: "limit-text", text: "usual " + plot.format(*level), point: point{1, toY(*level) - 8}, anchor: anchorEnd}, rowHeight, floor)
+		c.placeAlong(label{class: "limit-text", text: "usual " + plot.format(*level), point: point{1, toY(*level) - 8}, anchor: anchorEnd}, rowHeight, floor)
 	}
 	acted := point{x: axis.x(p.ActedAt)}
 	acted.y = toY(values.yAt(acted.x))

@@ -2,9 +2,11 @@ package plot
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/xml"
 	"image/png"
 	"math"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -129,6 +131,52 @@ func TestAnyPlotIsEscapedAndItsLabelsStayApartAndInside(t *testing.T) {
 					t.Fatalf("%+v touches %+v", l, other)
 				}
 			}
+		}
+	})
+}
+
+var (
+	pathInSVG = regexp.MustCompile(`<path class="(?:new|old|unmeasured|span-level)" d="M([^"]+)"`)
+	lineInSVG = regexp.MustCompile(`<line class="(?:limit|deployed|rollback|deadline)"(?: x1="([\d.]+)%")? x2="([\d.]+)%" y1="([\d.]+)" y2="([\d.]+)"`)
+)
+
+// readSegments returns the lines as they were written, so that a test doesn't rely on what the canvas remembers.
+func readSegments(svg string) (segments [][2]point) {
+	number := func(text string) float64 { n, _ := strconv.ParseFloat(text, 64); return n }
+	for _, m := range lineInSVG.FindAllStringSubmatch(svg, -1) {
+		segments = append(segments, [2]point{{number(m[1]) / 100, number(m[3])}, {number(m[2]) / 100, number(m[4])}})
+	}
+	for _, m := range pathInSVG.FindAllStringSubmatch(svg, -1) {
+		for run := range strings.SplitSeq(m[1], "M") {
+			for f := strings.Fields(run); len(f) >= 4; f = f[2:] {
+				segments = append(segments, [2]point{{number(f[0]) / 1000, number(f[1])}, {number(f[2]) / 1000, number(f[3])}})
+			}
+		}
+	}
+	return segments
+}
+
+func TestNoLabelCoversALine(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		p, width := drawAnyPlot(t), rapid.Float64Range(minWidth, maxWidth).Draw(t, "width")
+		rounding := 1 + width/1000 // of what is written
+		for _, svg := range []string{string(p.SVG(Medium)), string(p.SVG(Large)), string(cmp.Or(p.EvidenceSVG(), "<svg/>"))} {
+			segments := readSegments(svg)
+			for _, l := range readLabels(t, svg) {
+				b := l.box()
+				for _, s := range segments {
+					for share := 0.0; share <= 1; share += 0.02 {
+						x, y := (s[0].x+share*(s[1].x-s[0].x)-b.x)*width, s[0].y+share*(s[1].y-s[0].y)
+						if x > b.left+rounding && x < b.right-rounding && y > b.top+1 && y < b.bottom-1 {
+							t.Fatalf("%+v covers %v", l, s)
+						}
+					}
+				}
+			}
+		}
+		isNarrowerThanAPhone := len(p.format(p.curve.LastValue)) <= len("3.6 per pod-hour")
+		if svg := string(p.SVG(Medium)); p.HasCurve() && isNarrowerThanAPhone && !strings.Contains(svg, `<text class="value"`) {
+			t.Fatalf("the value has no label: %s", svg)
 		}
 	})
 }

@@ -1,6 +1,7 @@
 package plot
 
 import (
+	"math"
 	"strings"
 	"time"
 
@@ -11,6 +12,7 @@ import (
 const (
 	pngWidth, pngHeight                 = 1040, 480
 	pngLeft, pngRight, pngTop, pngFloor = 120, 790, 130, 424
+	pngLimitLabelHeight                 = 50
 	pngRowHeight, pngMargin             = 30, 24
 )
 
@@ -44,7 +46,9 @@ func (p Plot) PNG() ([]byte, error) {
 	}
 	for _, l := range p.scaleLines(toY) {
 		c.stroke(line{{{0, l.y}, {1, l.y}}}, wash, 2)
-		c.write(l.text, pngLeft-10, int(l.y)+8, anchorEnd, 17, paleInk)
+		if p.curve.Limit == nil || math.Abs(toY(*p.curve.Limit)-l.y) > pngLimitLabelHeight {
+			c.write(l.text, pngLeft-10, int(l.y)+8, anchorEnd, 17, paleInk)
+		}
 	}
 	p.paintControls(c)
 	p.paintTimeAxis(c)
@@ -52,7 +56,7 @@ func (p Plot) PNG() ([]byte, error) {
 	if p.curve.Limit != nil {
 		y := toY(*p.curve.Limit)
 		c.DashedLineStroke(toPixels(point{0, y}, point{1, y}), paleInk, 2, []float64{4, 8})
-		c.write(p.LimitText, pngLeft, int(y)-10, anchorStart, 19, paleInk)
+		p.paintLimitLabel(c, y)
 	}
 	if p.HasCurve() {
 		p.paintCurves(c, toY)
@@ -60,10 +64,19 @@ func (p Plot) PNG() ([]byte, error) {
 	return c.Bytes()
 }
 
+// paintLimitLabel writes it into the left margin, where it covers no curve. The curve's label has the rest of the unit.
+func (p Plot) paintLimitLabel(c picture, y float64) {
+	word, _ := strings.CutSuffix(p.LimitText, " "+p.format(*p.curve.Limit))
+	figure, _, _ := strings.Cut(p.format(*p.curve.Limit), " ")
+	c.write(word, pngLeft-10, int(y)-18, anchorEnd, 17, paleInk)
+	c.write(figure, pngLeft-10, int(y)+8, anchorEnd, 17, paleInk)
+}
+
 func (p Plot) paintTimeAxis(c picture) {
 	x := p.axis.x(p.axis.deployedAt)
 	c.stroke(line{{{0, pngFloor}, {1, pngFloor}}}, hairline, 2)
-	c.stroke(line{{{x, pngTop - 30}, {x, pngFloor}}}, paleInk, 2)
+	top := float64(pngTop + (len(p.controlSpans())-1)*pngRowHeight) // below the labels of controls
+	c.stroke(line{{{x, top}, {x, pngFloor}}}, paleInk, 2)
 	c.write(p.version+" deployed", toPixelX(x), pngTop-40, anchorMiddle, 19, ink)
 	if p.lineBefore() != nil {
 		c.write(hourBeforeText, pngLeft, pngFloor+36, anchorStart, 17, paleInk)

@@ -19,7 +19,7 @@ func (p Plot) drawReadings(c *canvas, floor float64) {
 		}
 		right = math.Round(right*1000) / 1000 // as it is written, so that no slit is left
 		c.printf(`<g class="at"><rect x="%s" width="%s" height="%g"/>`, percent(left), percent(max(0, right-left)), floor)
-		c.drawVertical("", x, markLineTop, floor)
+		c.writeVertical("", x, markLineTop, floor)
 		text := p.describePoint(at) // it slides along its line, and so reaches an edge only when the line does
 		c.writeLabel(label{text: text, point: point{x, markBaseline}, dx: math.Round((0.5 - x) * estimateWidth(text, textSize)), anchor: anchorMiddle})
 		c.printf("</g>")

@@ -76,15 +76,20 @@ func (p Plot) scaleLines(toY func(float64) float64) (lines []scaleLine) {
 func (c *canvas) drawScaleLines(lines []scaleLine) {
 	for _, l := range lines {
 		c.printf(`<line class="scale" x2="100%%" y1="%s" y2="%[1]s"/>`, pixels(l.y))
+		c.faintLines = append(c.faintLines, []point{{0, l.y}, {1, l.y}})
 	}
 }
 
-// drawScaleLabels writes each figure on its line, at whichever edge is free.
+// drawScaleLabels writes each figure on its line: at an edge, or else wherever it is free.
 func (c *canvas) drawScaleLabels(lines []scaleLine) {
 	for _, l := range lines {
-		left := label{class: "scale-text", text: l.text, point: point{0, l.y - 4}}
+		left := label{class: "scale-text", text: l.text, point: point{0, l.y - 5}}
 		right := left
 		right.x, right.anchor = 1, anchorEnd
-		c.placeFirstThatFits(left, right)
+		labels := []label{left, right}
+		for _, p := range left.listSlidPlaces(0, 0) {
+			labels = append(labels, p.label)
+		}
+		c.placeFirstThatFits(labels...)
 	}
 }

@@ -40,7 +40,7 @@ func (p Plot) SVG(size Size) template.HTML {
 	p.drawCurves(c, toY, markLineTop, floor)
 	p.drawTimeLabels(c, floor)
 	if p.curve.Limit != nil {
-		c.placeNear(label{class: "limit-text", text: p.LimitText, point: point{0, toY(*p.curve.Limit) - 5}}, rowHeight, floor)
+		c.placeAlong(label{class: "limit-text", text: p.LimitText, point: point{0, toY(*p.curve.Limit) - 5}}, rowHeight, floor)
 	}
 	if !p.HasCurve() {
 		c.placeNear(label{class: "empty", text: "no data", point: point{0.6, floor - 20}, anchor: anchorMiddle}, rowHeight, floor)
@@ -159,6 +159,7 @@ func (p Plot) drawCurveLabels(c *canvas, toY func(float64) float64, floor float6
 	if x := min(p.axis.x(p.axis.askedAt), end.x); !p.axis.askedAt.IsZero() {
 		y := values.yAt(x)
 		c.drawDot("event", point{x, y}, 4)
-		c.placeNear(label{class: "event-text", text: "asked", point: point{x, y - 10}, anchor: anchorMiddle}, max(rowHeight, y-36), min(floor, y+30))
+		asked := label{class: "event-text", text: "asked", point: point{x, y - 10}, anchor: anchorMiddle}
+		c.placeAtLowestCost(asked.listPlacesAround(), max(rowHeight, y-36), min(floor, y+30)) // elsewhere it would name another time
 	}
 }

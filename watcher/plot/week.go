@@ -28,8 +28,7 @@ func WeekSVG(chart week.Chart, in *time.Location) template.HTML {
 	if chart.HasOnlyReleases {
 		floor = iconsBottom + rowHeight
 	}
-	c := &canvas{height: floor + rowHeight}
-	c.printf(`<svg class="plot week" width="100%%" height="%g" role="group" aria-label="%s">`, c.height, html.EscapeString(p.describeWeek()))
+	c := &canvas{class: "plot week", role: "group", description: p.describeWeek(), height: floor + rowHeight}
 	low, high := p.valueRange()
 	toY := newScale(low, high, floor, iconsBottom+headroom)
 	scale := p.scaleLines(toY)
@@ -42,7 +41,7 @@ func WeekSVG(chart week.Chart, in *time.Location) template.HTML {
 	c.drawPaths(toY, path{"over", p.areasBeyondLimit()}, path{"new", p.valueLine()})
 	if limit := chart.Limit; limit != nil {
 		c.drawHorizontal("limit", toY(*limit))
-		c.placeNear(label{class: "limit-text", text: "limit " + p.format(*limit), point: point{0, toY(*limit) - 5}}, iconsBottom, floor)
+		c.placeAlong(label{class: "limit-text", text: "limit " + p.format(*limit), point: point{0, toY(*limit) - 5}}, iconsBottom, floor)
 	}
 	c.drawScaleLabels(scale)
 	if p.HasCurve() {
@@ -117,7 +116,8 @@ func (m releaseMark) draw(c *canvas, axis timeAxis, floor float64) {
 	name := fmt.Sprintf("%s: %s, deployed %s", m.Version, m.Outcome, axis.formatTime(m.At))
 	icon := html.EscapeString(m.Icon)
 	c.printf(`<a class="release-mark %s" href="%s"><title>%s</title>`, icon, html.EscapeString(m.URL), html.EscapeString(name))
-	c.drawVertical("", m.icon.x, m.icon.bottom, floor)
+	c.writeVertical("", m.icon.x, m.icon.bottom, floor)
+	c.faintLines = append(c.faintLines, []point{{m.icon.x, m.icon.bottom}, {m.icon.x, floor}})
 	if m.hasIcon {
 		place := fmt.Sprintf(`x="%s" y="%g" width="%d" height="%[3]d" transform="translate(%g 2)"`, percent(m.icon.x), m.icon.top, iconSize, m.icon.left)
 		c.printf(`<rect %s/><use href="#%s" %[1]s/>`, place, icon)

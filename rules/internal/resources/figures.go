@@ -6,21 +6,22 @@ import (
 	"github.com/bakewatch/bakewatch/rules/quantity"
 )
 
-// addFigures lets a plot show the gauge that the reason speaks of, in its own unit. Memory is always there, so that a leak is
-// seen from its start.
+// addFigures lets a plot show the gauge that the reason speaks of, in its own unit, and otherwise memory. CPU and memory are
+// always there, so that a rise is seen from its start.
 func (e *evidence) addFigures(result *guard.Finding, worst finding, own []*instance) {
 	used := usageOf(own)
-	if used[memory].count > 0 {
-		result.Figures = append(result.Figures, e.newPeakFigure(memory, "Memory of the largest instance", quantity.UnitBytes, used))
+	add := func(g gauge, f rules.Figure) {
+		f.IsSubject, f.IsShownByDefault = worst.gauge == g && worst.grade >= dearer, true
+		result.Figures = append(result.Figures, f)
 	}
-	switch {
-	case worst.grade < dearer, used[worst.gauge].count == 0:
-	case worst.gauge == memory:
-		result.Figures[0].IsSubject = true
-	case worst.gauge == handles:
-		result.AddSubject(e.newPeakFigure(handles, "File handles of the instance with the most", quantity.UnitNone, used))
-	case used[load].mean() > 0:
-		result.AddSubject(rules.Figure{Title: "CPU time of a request", Value: used[cpu].mean() / used[load].mean(), Unit: string(quantity.UnitSeconds)})
+	if used[memory].count > 0 {
+		add(memory, e.newPeakFigure(memory, "Memory of the largest instance", quantity.UnitBytes, used))
+	}
+	if used[cpu].count > 0 && used[load].mean() > 0 {
+		add(cpu, rules.Figure{Title: "CPU time of a request", Value: used[cpu].mean() / used[load].mean(), Unit: string(quantity.UnitSeconds)})
+	}
+	if used[handles].count > 0 && worst.gauge == handles {
+		add(handles, e.newPeakFigure(handles, "File handles of the instance with the most", quantity.UnitNone, used))
 	}
 }
 

@@ -204,6 +204,14 @@ func TestLeakIsPlottedInBytes(t *testing.T) {
 	}
 }
 
+func TestHealthyVersionIsPlottedInBytesToo(t *testing.T) {
+	t.Parallel()
+	_, last := service{version: swinging(1, 1, 1)}.bake(t, asIs)
+	if last.Verdict != rules.VerdictHealthy || picturetest.Plotted(last) != "Memory of the largest instance" {
+		t.Errorf("got %s with %+v", last.Verdict, last.Figures)
+	}
+}
+
 func TestLeakSaysWhoWillSuffer(t *testing.T) {
 	t.Parallel()
 	if _, last := shapes["a slow leak"].bake(t, asIs); last.Reasoning == nil || !strings.Contains(last.Reasoning.Harm, "once the instances") {
