@@ -101,8 +101,9 @@ type NATSConfig struct {
 	ListenAddress        string   `toml:"listen" doc:"Address of the embedded server, for local tools. Port 0 picks a free port."`
 
 	login.NATSLogin
-	JetStreamDomain string `toml:"domain" doc:"JetStream domain, such as the hub's if url is a leaf node."`
-	MaxStreamBytes  int    `toml:"max_bytes" doc:"Size of each of the four streams, for accounts that require one. A full journal refuses entries, so nothing is rolled back. With create_streams, a larger value raises existing limits. Default: no limit."`
+	JetStreamDomain string         `toml:"domain" doc:"JetStream domain, such as the hub's if url is a leaf node."`
+	Retention       rules.Duration `toml:"retention" doc:"How long the journal keeps its entries, and so how far reports reach back. At least 30d. Without it, 400d, or the longer max_age that the stream has. A shorter time deletes older entries for good, right after the next start."`
+	MaxStreamBytes  int            `toml:"max_bytes" doc:"Size of each of the four streams, for accounts that require one. A full journal refuses entries, so nothing is rolled back. With create_streams, a larger value raises existing limits. Default: no limit."`
 }
 
 // IsEmbedded reports whether the server runs in this process.

@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/bakewatch/bakewatch/configs/internal/strict"
 	"github.com/bakewatch/bakewatch/internal/login"
@@ -193,6 +194,9 @@ func (d *DaemonConfig) checkNATSSectionAndSetDefaults(t strict.Table) {
 	if strings.ContainsAny(n.JetStreamDomain, ".*> \t\r\n") {
 		t.AddError("domain", "domain must be one word, without dots or wildcards", "copy it from the server's jetstream block")
 	}
+	if t.HasKey("retention") && n.Retention < minRetention {
+		t.AddError("retention", "retention must be at least "+minRetention.String(), `write it like "90d", or remove it for 400 days`)
+	}
 	if t.HasKey("max_bytes") && n.MaxStreamBytes < 1<<20 {
 		t.AddError("max_bytes", "max_bytes must be at least 1048576", "write 1073741824 for 1 GiB, or remove it for no limit")
 	}
@@ -265,3 +269,7 @@ func (d *DaemonConfig) checkChannelsExist(t strict.Table, n rules.NotificationCh
 		}
 	}
 }
+
+// minRetention covers an error budget and the events that could arrive again, and keeps a typo such as "90m" from
+// deleting the journal.
+const minRetention = rules.Duration(30 * 24 * time.Hour)

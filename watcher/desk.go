@@ -89,6 +89,8 @@ type WatchRef struct {
 	WithServices string `json:"with,omitempty"`
 	// CandidateVersion, or AnyCandidate, asks for a candidate of the service instead. A candidate's number needs neither.
 	CandidateVersion string `json:"candidate,omitempty"`
+	// SearchesJournal also shows a watch that is no longer among its lane's last ones. Never set it to wait for a new watch.
+	SearchesJournal bool `json:"old,omitempty"`
 }
 
 // LaneView is a lane as people see it.

@@ -10,6 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/client/past"
 	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/client/remote"
 	"github.com/bakewatch/bakewatch/integrations/nats"
 	"github.com/bakewatch/bakewatch/integrations/nats/signing"
@@ -28,6 +29,7 @@ type daemonClient struct {
 	reportEvidence                   func(context.Context, rules.Deployment) (watcher.EvidenceReceipt, error)
 	followJournalSince               followJournalSinceFunc
 	readAndVerifyJournal             readAndVerifyJournalFunc
+	listReleaseRows                  past.ListFunc // nil in a partition
 	fetchClientSignatureRequirements func(context.Context) (nats.ClientSignatureRequirements, error)
 	httpCaller                       web.Caller // zero over NATS
 	close                            func()

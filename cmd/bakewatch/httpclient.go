@@ -8,6 +8,7 @@ import (
 
 	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/client/remote"
 	"github.com/bakewatch/bakewatch/integrations/nats"
+	"github.com/bakewatch/bakewatch/internal/releaserow"
 	"github.com/bakewatch/bakewatch/watcher"
 )
 
@@ -31,6 +32,9 @@ func connectOverHTTP(ctx context.Context, to connectionOptions) (*daemonClient, 
 				found.Violations = []nats.IntegrityViolation{{Description: "the daemon has found changed or missing entries"}}
 			}
 			return found, err
+		},
+		listReleaseRows: func(ctx context.Context, q releaserow.Query) (releaserow.Page, error) {
+			return client.ListReleaseRows(ctx, q, remote.Reader{ClaimedName: localName})
 		},
 		fetchClientSignatureRequirements: func(context.Context) (nats.ClientSignatureRequirements, error) {
 			return nats.ClientSignatureRequirements{}, nil // the daemon signs for a token

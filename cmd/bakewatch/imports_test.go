@@ -35,7 +35,7 @@ var floors = []struct {
 	{"evaluating", []string{"internal/evaluate", "internal/week/weekcache"}},
 	{"configuration", []string{"configs/..."}},
 	{"actions", []string{"actions/...", "internal/deployed"}},
-	{"the watcher", []string{"watcher/...", "internal/control/permit"}},
+	{"the watcher", []string{"watcher/...", "internal/control/permit", "internal/releasetable"}},
 	{"integrations", []string{"integrations/..."}},
 	{"programs", []string{"cmd/...", "tools/...", "docs/..."}},
 }
@@ -72,7 +72,7 @@ var purePackages = []string{
 	"actions/authority", "internal/control/...", "internal/pace", "watcher/internal/controlduty",
 	"internal/partial", "internal/versionname", "internal/deployed", "internal/commitstatus", "cmd/internal/statuses",
 	"internal/ceiling", "internal/logpattern", "internal/logselector", "watcher/internal/acceptance", "watcher/internal/attention",
-	"internal/evaluate", "internal/judge/...", "internal/login", "internal/planlinks", "internal/planorigin", "internal/rename", "internal/printable", "internal/proposal", "internal/release/...", "internal/versionstate", "internal/pastcache", "internal/week",
+	"internal/evaluate", "internal/judge/...", "internal/login", "internal/planlinks", "internal/planorigin", "internal/rename", "internal/printable", "internal/proposal", "internal/release/...", "internal/versionstate", "internal/pastcache", "internal/week", "internal/releasetable",
 	"watcher", "watcher/messages", "watcher/plot", "watcher/audit", "watcher/ready", "watcher/record", "watcher/replay", "watcher/report", "watcher/internal/standing", "watcher/internal/undo", "watcher/internal/target", "watcher/internal/history",
 	"cmd/benchmark/bakewatch", "cmd/benchmark/oracle", "cmd/benchmark/peers", "cmd/benchmark/simulator",
 }

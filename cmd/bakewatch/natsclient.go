@@ -11,8 +11,10 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/client/journalfeed"
+	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/client/past"
 	"github.com/bakewatch/bakewatch/integrations/nats"
 	"github.com/bakewatch/bakewatch/integrations/nats/signing"
+	"github.com/bakewatch/bakewatch/internal/releaserow"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
 )
@@ -57,8 +59,14 @@ func connectToDaemon(ctx context.Context, to connectionOptions) (*daemonClient, 
 	if err != nil {
 		return nil, err
 	}
+	desk := conn.NewDeskRouter(to.signingKey, to.signedClusterName)
+	var listReleaseRows past.ListFunc
+	if lister, hasRows := desk.(releaserow.Lister); hasRows {
+		listReleaseRows = lister.ListReleaseRows
+	}
 	return &daemonClient{
-		desk:                 conn.NewDeskRouter(to.signingKey, to.signedClusterName),
+		desk:                 desk,
+		listReleaseRows:      listReleaseRows,
 		deadLetters:          conn,
 		publishEvent:         newPublishEventFunc(conn, to.signingKey),
 		followJournalSince:   newFollowJournalSinceFunc(conn),

@@ -11,14 +11,16 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/bakewatch/bakewatch/integrations/web/dashboard"
+	"github.com/bakewatch/bakewatch/internal/releaserow"
+	"github.com/bakewatch/bakewatch/internal/releasetable"
 	"github.com/bakewatch/bakewatch/rules"
-	"github.com/bakewatch/bakewatch/watcher"
 	"github.com/bakewatch/bakewatch/watcher/report"
 )
 
 func newReleaseReportCommand(p *cliProgram) *cobra.Command {
 	since, format := model.Duration(report.DefaultPeriod), ""
 	var scope report.Scope
+	var fromJournal bool
 	cmd := &cobra.Command{
 		Use:   "report [ID]",
 		Short: "Report how releases went: DORA figures, disruption and recovery",
@@ -29,52 +31,52 @@ The HTML is a single file that you can print or mail.
 A deployment is a watch of a new version. Going back, retries and rollouts that were cancelled without
 a problem don't count, and feature flags aren't in the DORA figures. A service is restored when its rollback
 is verified, or else when the next healthy version is live. A degraded minute counts fully against the
-error budget. Reports reach back 400 days, and about 70,000 releases.`,
+error budget. Reports reach back as far as the journal, and about 60,000 releases.`,
 		Example: `  bakewatch report
   bakewatch report --since 90d --service checkout --format html
+  bakewatch report --since 365d --owner pay --format csv
   bakewatch report 4711`,
 		Args: func(cmd *cobra.Command, args []string) error {
 			switch {
-			case !slices.Contains([]string{"html", "md", "json"}, format):
-				return fmt.Errorf("unknown --format %q: use html, md or json", format)
+			case !slices.Contains([]string{"html", "md", "json", "csv"}, format):
+				return fmt.Errorf("unknown --format %q: use html, md, json or csv", format)
 			case since <= 0:
 				return fmt.Errorf("--since %s is no period: use one such as 30d", since)
 			}
 			return requireAtMostOneService(cmd, args)
 		},
 		RunE: p.toCobraRunFuncWithDaemon(func(ctx context.Context, daemon *daemonClient, args []string) error {
-			var history report.History
-			hasOwner, owners := scope.Owner == "", laneOwners{}
-			found, err := daemon.readAndVerifyJournal(ctx, func(e watcher.Entry) {
-				history.AddEntry(e)
-				owners.addEntry(e)
-				hasOwner = hasOwner || owners[e.Lane] == scope.Owner
-			})
+			scope.To = p.now()
+			scope.From = scope.To.Add(-time.Duration(since))
+			query := releaserow.Query{Since: scope.From}
+			if scope.Owner == "" { // otherwise all services say whether there is such a team
+				query.Service = scope.Service
+			}
+			if len(args) > 0 {
+				query = releaserow.Query{Release: args[0]}
+			}
+			read, err := p.readPast(ctx, daemon, query, fromJournal)
 			if err != nil {
 				return err
-			}
-			if len(found.Violations) > 0 {
-				fmt.Fprintln(p.stderr, "The journal was changed after it was written. For details: bakewatch journal verify")
 			}
 			if p.outputFormat == outputFormatJSON {
 				format = "json"
 			}
 			if len(args) > 0 {
-				return p.printReleaseReport(&history, args[0], format)
+				return p.printReleaseReport(&read.Releases, args[0], format)
 			}
-			if !hasOwner {
+			if owners, hasOwner := listOwnersOfPast(read, scope.Owner); !hasOwner {
 				return owners.check(scope.Owner, "the journal has no deployment of")
 			}
-			scope.To = p.now()
-			scope.From = scope.To.Add(-time.Duration(since))
-			return p.printPeriodReport(history.BuildReport(scope), format)
+			return p.printPeriodReport(read.Releases.BuildReport(scope), format)
 		}),
 	}
 	cmd.Flags().Var(&since, "since", "only deployments of this period, such as 90d")
 	cmd.Flags().StringVarP(&scope.Service, "service", "s", "", "only this service")
 	cmd.Flags().StringVarP(&scope.Environment, "environment", "e", "", "environment (default: production, or the one most like it)")
 	addOwnerFlag(cmd, &scope.Owner)
-	cmd.Flags().StringVar(&format, "format", "md", "html, md or json")
+	cmd.Flags().StringVar(&format, "format", "md", "html, md, json, or csv for a row for each release")
+	addFromJournalFlag(cmd, &fromJournal)
 	return p.addConnectionFlags(cmd)
 }
 
@@ -88,6 +90,8 @@ func (p *cliProgram) printPeriodReport(r report.Report, format string) error {
 		return p.printJSON(r)
 	case format == "html":
 		return dashboard.WriteReportFile(p.stdout, r)
+	case format == "csv":
+		return releasetable.WriteCSV(p.stdout, r.Releases, r.To.Location())
 	}
 	_, err := io.WriteString(p.stdout, r.Markdown())
 	return err
@@ -105,6 +109,8 @@ func (p *cliProgram) printReleaseReport(history *report.History, id, format stri
 		}{r, listFiguresOfRelease(r)})
 	case format == "html":
 		return dashboard.WriteReleaseFile(p.stdout, r, p.now().Location())
+	case format == "csv":
+		return releasetable.WriteCSV(p.stdout, []*report.Release{r}, p.now().Location())
 	}
 	_, err := io.WriteString(p.stdout, r.Markdown(p.now().Location()))
 	return err

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -9,14 +10,15 @@ import (
 	"github.com/prometheus/common/model"
 	"github.com/spf13/cobra"
 
+	"github.com/bakewatch/bakewatch/internal/releaserow"
 	"github.com/bakewatch/bakewatch/rules"
-	"github.com/bakewatch/bakewatch/watcher"
 	"github.com/bakewatch/bakewatch/watcher/record"
 )
 
 func newRuleRecordsCommand(p *cliProgram) *cobra.Command {
 	since := model.Duration(record.DefaultPeriod)
 	environment, owner := "", ""
+	var fromJournal bool
 	cmd := &cobra.Command{
 		Use:   "rules [SERVICE]",
 		Short: "Show how often people agreed with each rule, and suggest its next mode",
@@ -35,25 +37,22 @@ for auto. If you change what a rule asks, its record starts again.`,
 		Args: requireAtMostOneService,
 		RunE: p.toCobraRunFuncWithDaemon(func(ctx context.Context, daemon *daemonClient, args []string) error {
 			now := p.now()
-			keeper := record.NewRuleRecordBuilder(now.Add(-time.Duration(since)))
-			owners := laneOwners{}
-			found, err := daemon.readAndVerifyJournal(ctx, func(e watcher.Entry) {
-				owners.addEntry(e)
-				if isLaneOfRequestedService(e.Lane, args) && (environment == "" || e.Lane.Environment == environment) {
-					keeper.AddEntry(e)
-				}
-			})
+			query := releaserow.Query{Since: now.Add(-time.Duration(since)), OfRules: true}
+			if len(args) > 0 && owner == "" { // otherwise all services say whether there is such a team
+				query.Service = args[0]
+			}
+			read, err := p.readPast(ctx, daemon, query, fromJournal)
 			if err != nil {
 				return err
 			}
-			if len(found.Violations) > 0 {
-				fmt.Fprintln(p.stderr, "The journal was changed after it was written. For details: bakewatch journal verify")
-			}
+			owners, _ := listOwnersOfPast(read, owner)
 			if err := owners.check(owner, "the journal has no deployment of"); err != nil {
 				return err
 			}
-			records := slices.DeleteFunc(keeper.BuildRecords(now), func(r record.RuleTrackRecord) bool {
-				return owner != "" && owners[rules.LaneID{Service: r.Service, Environment: r.Environment}] != owner
+			records := slices.DeleteFunc(read.Records.BuildRecords(now), func(r record.RuleTrackRecord) bool {
+				lane := rules.LaneID{Service: r.Service, Environment: r.Environment}
+				isRequested := isLaneOfRequestedService(lane, args) && cmp.Or(environment, r.Environment) == r.Environment
+				return !isRequested || cmp.Or(owner, owners[lane]) != owners[lane]
 			})
 			return p.printRuleRecords(records, args)
 		}),
@@ -61,6 +60,7 @@ for auto. If you change what a rule asks, its record starts again.`,
 	cmd.Flags().Var(&since, "since", "only deployments of this period, such as 30d")
 	cmd.Flags().StringVarP(&environment, "environment", "e", "", "only this environment")
 	addOwnerFlag(cmd, &owner)
+	addFromJournalFlag(cmd, &fromJournal)
 	return p.addConnectionFlags(cmd)
 }
 

@@ -29,7 +29,7 @@ func (p *cliProgram) setUpWatchPrintingCommand(cmd *cobra.Command, print func(w 
 	cmd.RunE = p.toCobraRunFuncWithDaemon(func(ctx context.Context, daemon *daemonClient, args []string) error {
 		ctx, cancel := withDaemonRequestTimeout(ctx)
 		defer cancel()
-		ref.NumberEventIDOrService = args[0]
+		ref.NumberEventIDOrService, ref.SearchesJournal = args[0], true
 		w, err := daemon.desk.ShowWatch(ctx, ref)
 		if err != nil {
 			return withErrorHint(err, "to see all services: bakewatch list")

@@ -199,6 +199,25 @@ func TestQuietServiceOutlastsItsEntries(t *testing.T) {
 	}
 }
 
+func TestEntriesThatExpiredBeforeALongerRetentionAreNoDamage(t *testing.T) {
+	s := newStoreWithPast(t, true)
+	s.start()
+	s.pass("baking", "3")
+	s.must(s.keeper.Flush(t.Context()))
+	s.setMaxAge(nats.JournalStreamName, 2*time.Second)
+	_, err := s.keeper.ReadEntriesToRebuildLane(t.Context(), laneOf("unknown")) // checks like Run
+	s.must(err)
+	waitUntil(t, "all entries to expire", func() bool { return s.stream(nats.JournalStreamName).State.Msgs == 0 })
+	if entries, err := s.journal.ReadWatch(t.Context(), laneOf("shop"), 1, s.lastSeq); len(entries) > 0 || err != nil {
+		t.Errorf("an expired watch has %d entries: %v", len(entries), err)
+	}
+	s.stop()
+	s.start() // raises max_age
+	if target, pages := s.deployBad("search", "4-bad"), s.deliver(); target != "1" || pages != "" || len(s.verify()) > 0 {
+		t.Errorf("target %q, pages %q, flaws %v", target, pages, s.verify())
+	}
+}
+
 func TestHistoryThatALimitDropsIsNoDamage(t *testing.T) {
 	past := newStoreWithPast(t, true)
 	for name, notice := range map[string]func(*keptStore) error{

@@ -102,7 +102,7 @@ func NewAPIAndPageHandlers(cfg APIAndPagesConfig) MountedHandlers {
 			mounts.LoginMiddlewares[pattern] = a.newLoginRedirectMiddleware
 		}
 	}
-	for _, pattern := range []string{callerPattern, protectionPattern, journalPagePattern, journalExportPattern} {
+	for _, pattern := range []string{callerPattern, protectionPattern, journalPagePattern, journalExportPattern, releaseRowsPattern} {
 		mounts.PasswordProtectedHandlers[pattern] = api
 		if cfg.LoginService != nil {
 			mounts.LoginMiddlewares[pattern] = a.newPasswordUnlessLoggedInMiddleware
@@ -154,6 +154,7 @@ func (a *apiServer) newAPIMux() http.Handler {
 	if a.JournalReader != nil {
 		mux.Handle(journalPagePattern, a.requirePerson(a.serveJournalPage))
 		mux.Handle(journalExportPattern, a.requirePerson(a.serveJournalExport))
+		mux.Handle(releaseRowsPattern, a.requirePerson(a.serveReleaseRows))
 	}
 	mux.HandleFunc(APIPathPrefix, func(w http.ResponseWriter, _ *http.Request) { writeProblem(w, errPathNotFound) })
 	return mux

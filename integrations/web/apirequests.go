@@ -68,7 +68,9 @@ func listLanesForAPI(ctx context.Context, desk watcher.Desk, r *http.Request) (a
 }
 
 func fetchWatchForAPI(ctx context.Context, desk watcher.Desk, r *http.Request) (any, error) {
-	return scopeDesk(desk, r).ShowWatch(ctx, watchRefFromRequest(r))
+	ref := watchRefFromRequest(r)
+	ref.SearchesJournal = r.URL.Query().Get("old") == "true"
+	return scopeDesk(desk, r).ShowWatch(ctx, ref)
 }
 
 func recordAPIVote(ctx context.Context, desk watcher.Desk, r *http.Request, q voteRequest, by authority.IdentityProof) (any, error) {

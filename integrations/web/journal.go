@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/bakewatch/bakewatch/internal/printable"
+	"github.com/bakewatch/bakewatch/internal/releaserow"
 	"github.com/bakewatch/bakewatch/watcher"
 )
 
@@ -15,6 +16,7 @@ import (
 const (
 	journalPagePattern   = "GET " + APIPathPrefix + "journal"
 	journalExportPattern = "GET " + APIPathPrefix + "journal/export"
+	releaseRowsPattern   = "GET " + APIPathPrefix + "journal/rows"
 )
 
 const (
@@ -117,5 +119,25 @@ func (a *apiServer) serveJournalExport(w http.ResponseWriter, r *http.Request) e
 		end = JournalEnd{Failure: err.Error()}
 	}
 	write(JournalLine{End: &end})
+	return nil
+}
+
+// serveReleaseRows is for the commands of this very build, so the query is theirs and not part of the API.
+func (a *apiServer) serveReleaseRows(w http.ResponseWriter, r *http.Request) error {
+	lister, hasRows := a.JournalReader.(releaserow.Lister)
+	if !hasRows {
+		return errPathNotFound
+	}
+	var query releaserow.Query
+	if err := json.Unmarshal([]byte(r.URL.Query().Get("query")), &query); err != nil {
+		return fmt.Errorf("%w: this route is for the commands report and rules", errInvalidRequest)
+	}
+	ctx, cancel := context.WithTimeout(r.Context(), apiRequestTimeout)
+	defer cancel()
+	page, err := lister.ListReleaseRows(ctx, query)
+	if err != nil {
+		return err
+	}
+	writeJSON(w, http.StatusOK, page)
 	return nil
 }

@@ -2,10 +2,8 @@ package record
 
 import (
 	"cmp"
-	"encoding/json"
 	"slices"
 	"time"
-	"unique"
 
 	"github.com/bakewatch/bakewatch/actions"
 	"github.com/bakewatch/bakewatch/actions/authority"
@@ -16,45 +14,41 @@ import (
 
 // RuleRecordBuilder builds the records of all rules from a journal's entries.
 type RuleRecordBuilder struct {
-	countedSince           time.Time
-	lanesByID              map[rules.LaneID]*laneHistory
-	newestOpeningByService map[rules.LaneID]*watchOpening // the keys are lanes without their feature flag
+	countedSince time.Time
+	lanesByID    map[rules.LaneID]*laneHistory
 }
 
 // NewRuleRecordBuilder returns a builder that counts watches opened since then.
 func NewRuleRecordBuilder(since time.Time) *RuleRecordBuilder {
-	return &RuleRecordBuilder{countedSince: since, lanesByID: map[rules.LaneID]*laneHistory{}, newestOpeningByService: map[rules.LaneID]*watchOpening{}}
+	return &RuleRecordBuilder{countedSince: since, lanesByID: map[rules.LaneID]*laneHistory{}}
 }
 
 type laneHistory struct {
-	returns                   undo.Lane
-	openWatch                 *watchHistory
-	reopenedWatch             *watchHistory   // the last one; nil: it isn't counted
-	countedPastAndOpenWatches []*watchHistory // oldest first, including the open one
+	returns       undo.Lane
+	newestPlan    *watchedPlan // nil: no watch has opened
+	openWatch     *watchHistory
+	reopenedWatch *watchHistory   // the last one; nil: it isn't known
+	watches       []*watchHistory // oldest first, including the open one
 }
 
-// watchOpening is what records need of an `opened` entry.
+// watchOpening is what records need of a watch while it is open.
 type watchOpening struct {
-	at                   time.Time
 	deployment           *rules.Deployment
 	plan                 *rules.Plan
-	ruleDefinitions      []ruleDefinition
 	isRollbackDeployment bool
 	wasRolledBackBefore  bool
+	rollbackTarget       authority.RollbackTarget // of the current ruling
 }
-
-// ruleDefinition is a rule's name and what it measures, as text. Equal ones are stored once.
-type ruleDefinition = unique.Handle[string]
 
 type watchHistory struct {
 	laneHistory     *laneHistory
 	watchSeq        uint64
 	version         string
 	deployedAt      time.Time
+	openedAt        time.Time
 	ruleDefinitions []ruleDefinition
 
-	opening                 *watchOpening            // nil once the watch has ended, to save memory
-	rollbackTarget          authority.RollbackTarget // of the current ruling
+	opening                 *watchOpening // nil once the watch has ended, to save memory
 	breachesByRule          map[string]*ruleBreach
 	rollbackDecisionMethod  string // as in watcher.RollbackDecision; empty if nothing was decided
 	wasRolledBack           bool
@@ -90,7 +84,7 @@ func (b *RuleRecordBuilder) AddEntry(e watcher.Entry) {
 	l.applyFeedback(e)
 	l.applyLateRollback(e)
 	if e.Kind == watcher.EntryWatchOpened {
-		b.applyWatchOpenedEntry(l, e)
+		l.applyWatchOpenedEntry(e)
 		return
 	}
 	if l.openWatch != nil {
@@ -102,24 +96,25 @@ func (b *RuleRecordBuilder) AddEntry(e watcher.Entry) {
 }
 
 // applyWatchOpenedEntry also ends the open watch.
-func (b *RuleRecordBuilder) applyWatchOpenedEntry(l *laneHistory, e watcher.Entry) {
+func (l *laneHistory) applyWatchOpenedEntry(e watcher.Entry) {
 	if e.Deployment == nil || e.Plan == nil || e.ReopensWatchSeq != 0 {
 		return
 	}
 	if l.openWatch != nil {
 		l.openWatch.endWatch(e.At, e.Outcome)
 	}
-	opening := &watchOpening{
-		at: e.At, deployment: e.Deployment, plan: e.Plan, ruleDefinitions: b.cachedOrNewRuleDefinitions(e), isRollbackDeployment: e.IsRollbackDeployment,
-		wasRolledBackBefore: e.Ledger != nil && slices.Contains(e.Ledger.QuarantinedVersions, e.Deployment.Version) && !e.Ledger.MayGoBackOnceMore(*e.Deployment),
-	}
+	l.newestPlan = newWatchedPlan(e, l.newestPlan)
 	l.openWatch = &watchHistory{
-		laneHistory: l, watchSeq: e.Seq, version: e.Deployment.Version, deployedAt: e.Deployment.OccurredAt, ruleDefinitions: opening.ruleDefinitions,
-		opening: opening, breachesByRule: map[string]*ruleBreach{},
+		laneHistory: l, watchSeq: e.Seq, version: e.Deployment.Version, deployedAt: e.Deployment.OccurredAt, openedAt: e.At, ruleDefinitions: l.newestPlan.Definitions,
+		opening: newWatchOpening(e), breachesByRule: map[string]*ruleBreach{},
 	}
-	b.newestOpeningByService[e.Lane.WithoutFeatureFlag()] = opening
-	if !e.At.Before(b.countedSince) {
-		l.countedPastAndOpenWatches = append(l.countedPastAndOpenWatches, l.openWatch)
+	l.watches = append(l.watches, l.openWatch)
+}
+
+func newWatchOpening(e watcher.Entry) *watchOpening {
+	return &watchOpening{
+		deployment: e.Deployment, plan: e.Plan, isRollbackDeployment: e.IsRollbackDeployment,
+		wasRolledBackBefore: e.Ledger != nil && slices.Contains(e.Ledger.QuarantinedVersions, e.Deployment.Version) && !e.Ledger.MayGoBackOnceMore(*e.Deployment),
 	}
 }
 
@@ -127,7 +122,7 @@ func (b *RuleRecordBuilder) applyWatchOpenedEntry(l *laneHistory, e watcher.Entr
 func (l *laneHistory) applyFeedback(e watcher.Entry) {
 	back, isFalseAlarm := l.returns.AddEntry(e), e.NoteTopic == watcher.NoteTopicFalseAlarm
 	if isFalseAlarm || len(back.RolledBack) > 0 && !back.ByBakewatch {
-		for _, w := range l.countedPastAndOpenWatches {
+		for _, w := range l.watches {
 			w.wasReportedAsFalseAlarm = w.wasReportedAsFalseAlarm || isFalseAlarm && w.hasNumber(e.NotedEndedWatchSeq)
 			w.wasRolledBackByPeople = w.wasRolledBackByPeople || !w.wasRolledBack && slices.Contains(back.RolledBack, w.watchSeq)
 		}
@@ -138,8 +133,8 @@ func (l *laneHistory) applyFeedback(e watcher.Entry) {
 func (l *laneHistory) applyLateRollback(e watcher.Entry) {
 	if e.Kind == watcher.EntryWatchOpened && e.ReopensWatchSeq != 0 {
 		l.reopenedWatch = nil
-		if i := slices.IndexFunc(l.countedPastAndOpenWatches, func(w *watchHistory) bool { return w.hasNumber(e.ReopensWatchSeq) }); i >= 0 {
-			l.reopenedWatch = l.countedPastAndOpenWatches[i]
+		if i := slices.IndexFunc(l.watches, func(w *watchHistory) bool { return w.hasNumber(e.ReopensWatchSeq) }); i >= 0 {
+			l.reopenedWatch = l.watches[i]
 			l.reopenedWatch.reopenedAsWatchSeq = e.Seq
 		}
 	}
@@ -162,7 +157,7 @@ func (w *watchHistory) applyEntry(e watcher.Entry) {
 		if e.Ruling == nil {
 			return
 		}
-		w.rollbackTarget = e.Ruling.RollbackTarget
+		w.opening.rollbackTarget = e.Ruling.RollbackTarget
 		if e.RollbackDecision != nil {
 			w.rollbackDecisionMethod = e.RollbackDecision.DecisionMethod
 		}
@@ -208,23 +203,36 @@ func (w *watchHistory) updateBreaches(e watcher.Entry, evaluations []rules.Evalu
 func (w *watchHistory) rulingInput(now time.Time) authority.RulingInput {
 	o := w.opening
 	return authority.RulingInput{
-		Deployment: *o.deployment, Plan: *o.plan, RollbackTarget: w.rollbackTarget, Now: now, BarredVoters: o.plan.ListBarredVoters(*o.deployment),
+		Deployment: *o.deployment, Plan: *o.plan, RollbackTarget: o.rollbackTarget, Now: now, BarredVoters: o.plan.ListBarredVoters(*o.deployment),
 		IsRollbackDeployment: o.isRollbackDeployment, WasRolledBackBefore: o.wasRolledBackBefore,
 	}
 }
 
 // BuildRecords returns the records of the newest plans' rules, sorted by service and environment.
 func (b *RuleRecordBuilder) BuildRecords(now time.Time) []RuleTrackRecord {
-	records, watchesByService := []RuleTrackRecord{}, map[rules.LaneID][]*watchHistory{}
+	return b.BuildRecordsSince(b.countedSince, now)
+}
+
+// BuildRecordsSince is BuildRecords for the watches that were opened since another time.
+func (b *RuleRecordBuilder) BuildRecordsSince(since, now time.Time) []RuleTrackRecord {
+	watchesByService, plansByService := map[rules.LaneID][]*watchHistory{}, map[rules.LaneID]*watchedPlan{}
 	for lane, l := range b.lanesByID {
 		id := lane.WithoutFeatureFlag()
-		watchesByService[id] = append(watchesByService[id], l.countedPastAndOpenWatches...)
+		for _, w := range l.watches {
+			if !w.openedAt.Before(since) {
+				watchesByService[id] = append(watchesByService[id], w)
+			}
+		}
+		if l.newestPlan.isNewerThan(plansByService[id]) {
+			plansByService[id] = l.newestPlan
+		}
 	}
-	for id, newest := range b.newestOpeningByService {
+	records := []RuleTrackRecord{}
+	for id, newest := range plansByService {
 		watches := watchesByService[id]
 		slices.SortFunc(watches, func(a, b *watchHistory) int { return cmp.Compare(a.watchSeq, b.watchSeq) })
-		for _, spec := range newest.plan.Rules {
-			records = append(records, newRuleRecord(id, newest, spec, watches, now))
+		for i, rule := range newest.Rules {
+			records = append(records, newRuleRecord(id, rule, listWatchesSinceRuleChange(watches, newest.Definitions[i]), now))
 		}
 	}
 	slices.SortStableFunc(records, func(a, b RuleTrackRecord) int {
@@ -233,13 +241,13 @@ func (b *RuleRecordBuilder) BuildRecords(now time.Time) []RuleTrackRecord {
 	return records
 }
 
-func newRuleRecord(lane rules.LaneID, newest *watchOpening, spec rules.RuleSpec, watches []*watchHistory, now time.Time) RuleTrackRecord {
+func newRuleRecord(lane rules.LaneID, spec watchedRule, watches []*watchHistory, now time.Time) RuleTrackRecord {
 	r := RuleTrackRecord{
 		Service: lane.Service, Environment: lane.Environment, RuleName: spec.Name,
-		EnforcementMode: spec.EnforcementMode, Severity: cmp.Or(spec.Severity, rules.SeverityCritical), GrantedPower: powerGrantedToRuleByPlan(newest, spec),
+		EnforcementMode: spec.Mode, Severity: spec.Severity, GrantedPower: spec.GrantedPower,
 	}
 	var found []time.Duration
-	for _, w := range listWatchesSinceRuleChange(watches, spec) {
+	for _, w := range watches {
 		r.WatchCount++
 		if w.wasRolledBackLater && len(w.breachesByRule) == 0 && !w.wasReportedAsFalseAlarm {
 			r.MissedCount++
@@ -276,48 +284,13 @@ func (r *RuleTrackRecord) countBreach(w *watchHistory, b *ruleBreach, now time.T
 }
 
 // listWatchesSinceRuleChange returns those of the watches, oldest first, since the rule's definition last changed.
-func listWatchesSinceRuleChange(watches []*watchHistory, spec rules.RuleSpec) []*watchHistory {
-	definition := newRuleDefinition(spec)
+func listWatchesSinceRuleChange(watches []*watchHistory, definition ruleDefinition) []*watchHistory {
 	for i, w := range slices.Backward(watches) {
 		if !slices.Contains(w.ruleDefinitions, definition) {
 			return watches[i+1:]
 		}
 	}
 	return watches
-}
-
-// cachedOrNewRuleDefinitions reuses the definitions of the watch before if the plan is the same.
-func (b *RuleRecordBuilder) cachedOrNewRuleDefinitions(e watcher.Entry) []ruleDefinition {
-	if before := b.newestOpeningByService[e.Lane.WithoutFeatureFlag()]; before != nil && e.Plan.Hash != "" && before.plan.Hash == e.Plan.Hash {
-		return before.ruleDefinitions
-	}
-	definitions := make([]ruleDefinition, len(e.Plan.Rules))
-	for i, spec := range e.Plan.Rules {
-		definitions[i] = newRuleDefinition(spec)
-	}
-	return definitions
-}
-
-// newRuleDefinition leaves out the rule's mode and severity, so that it keeps its record when they change.
-func newRuleDefinition(spec rules.RuleSpec) ruleDefinition {
-	spec.EnforcementMode, spec.Severity, spec.OnNoData, spec.ReferenceServices, spec.LoadTestSummary = 0, 0, 0, nil, nil
-	spec.Origin, spec.IsRaised, spec.DistributionMode = "", false, 0
-	spec.IsLimitOverWindow = false
-	spec.IsHeldBack = false
-	spec.TaskLabel, spec.ForeignPlaceholder = "", ""
-	spec.JudgesRoutes, spec.WarmUpSource = false, ""
-	text, err := json.Marshal(spec)
-	if err != nil {
-		return unique.Make(spec.Name + ": " + err.Error())
-	}
-	return unique.Make(string(text))
-}
-
-// powerGrantedToRuleByPlan returns the power that the plan's authority grants to a breach of the rule.
-func powerGrantedToRuleByPlan(newest *watchOpening, spec rules.RuleSpec) rules.Power {
-	c := authority.RulingInput{Deployment: *newest.deployment, Plan: *newest.plan, Now: newest.at}
-	breach := rules.Evaluation{RuleName: spec.Name, Verdict: rules.VerdictBreached, Attribution: rules.BreachAttribution{Cause: rules.CauseThisDeployment}}
-	return authority.FindAuthorityForBreach(c, breach).Power
 }
 
 // medianDuration returns 0 without durations.

@@ -15,8 +15,7 @@ const DefaultPeriod = 90 * 24 * time.Hour
 func (b *RuleRecordBuilder) ForgetBefore(t time.Time) {
 	b.countedSince = t
 	maps.DeleteFunc(b.lanesByID, func(_ rules.LaneID, l *laneHistory) bool {
-		l.countedPastAndOpenWatches = slices.DeleteFunc(l.countedPastAndOpenWatches, func(w *watchHistory) bool { return w.deployedAt.Before(t) })
-		return len(l.countedPastAndOpenWatches) == 0
+		l.watches = slices.DeleteFunc(l.watches, func(w *watchHistory) bool { return w.openedAt.Before(t) })
+		return len(l.watches) == 0
 	})
-	maps.DeleteFunc(b.newestOpeningByService, func(_ rules.LaneID, o *watchOpening) bool { return o.at.Before(t) })
 }

@@ -17,10 +17,9 @@ import (
 )
 
 func (l *LaneHistory) addEntry(e watcher.Entry) {
-	before, applied := *l.Lane, e
-	before.Candidates, applied.Evaluations = nil, nil // reports read both from the entries
-	l.Lane, l.lastEntryAt = new(before.WithEntryApplied(applied)), e.At
-	l.Candidates = nil
+	before := *l.Lane
+	l.applyToLane(e)
+	l.lastEntryAt = e.At
 	last := l.NewestRelease()
 	if w := before.OpenWatch; w != nil && last != nil && last.WatchSeq != w.Seq {
 		last = cmp.Or(l.findReopenedAs(w.Seq), last)
@@ -93,6 +92,13 @@ func (l *LaneHistory) addEntry(e watcher.Entry) {
 			r.Change.Authors, r.Change.ReleaseName = listOr(r.Change.Authors, c.Deployment.Authors), cmp.Or(r.Change.ReleaseName, c.Deployment.Release)
 		}
 	}
+}
+
+// applyToLane keeps neither candidates nor evaluations, because reports read both from the entries.
+func (l *LaneHistory) applyToLane(e watcher.Entry) {
+	e.Evaluations = nil
+	l.Lane = new(l.WithEntryApplied(e))
+	l.Candidates = nil
 }
 
 func (l *LaneHistory) amendRelease(d rules.Deployment) {

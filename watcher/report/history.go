@@ -5,6 +5,7 @@ import (
 	"iter"
 	"maps"
 	"slices"
+	"sort"
 	"strconv"
 	"time"
 
@@ -22,6 +23,8 @@ type History struct {
 	releases []*Release // oldest first
 	beginsAt time.Time  // nothing is known about the time before
 	bytes    int
+	// overflowedAt is when the last release was deployed that maxHistoryBytes has dropped.
+	overflowedAt time.Time
 }
 
 // LaneHistory is a lane with its releases.
@@ -35,7 +38,7 @@ type LaneHistory struct {
 
 // AddEntry adds the journal's next entry. It skips watches whose `opened` entry the journal has dropped.
 func (h *History) AddEntry(e watcher.Entry) {
-	if e.UnreadableReason != "" || e.MissingRequiredField() != "" {
+	if !isUsable(e) {
 		return
 	}
 	if h.lanes == nil {
@@ -55,12 +58,31 @@ func (h *History) AddEntry(e watcher.Entry) {
 		return
 	}
 	if r.WatchSeq == e.Seq {
-		h.releases = append(h.releases, r)
+		h.insertRelease(r)
 	}
+	h.countBytes(r)
+	h.limitBytes()
+}
+
+func isUsable(e watcher.Entry) bool {
+	return e.UnreadableReason == "" && e.MissingRequiredField() == ""
+}
+
+// insertRelease keeps the order, although one lane may be read after another.
+func (h *History) insertRelease(r *Release) {
+	i := sort.Search(len(h.releases), func(i int) bool { return h.releases[i].WatchSeq > r.WatchSeq })
+	h.releases = slices.Insert(h.releases, i, r)
+}
+
+func (h *History) countBytes(r *Release) {
 	size := r.estimateBytes()
 	h.bytes, r.countedBytes = h.bytes+size-r.countedBytes, size
+}
+
+func (h *History) limitBytes() {
 	for h.bytes > maxHistoryBytes {
 		h.forgetOldestRelease()
+		h.overflowedAt = h.beginsAt
 	}
 }
 

@@ -33,7 +33,7 @@ const (
 // preparationStep is about a version that isn't deployed yet.
 type preparationStep struct {
 	Decision
-	candidateSeq uint64
+	CandidateSeq uint64 `json:"candidate"`
 }
 
 // addCandidateEntry takes an entry that has a candidate, after a release that it opens was added.
@@ -58,7 +58,7 @@ func (l *LaneHistory) addCandidateEntry(e watcher.Entry) {
 func (l *LaneHistory) takePreparationSteps(candidateSeq uint64) (taken []Decision) {
 	var others []preparationStep
 	for _, step := range l.preparationSteps {
-		if step.candidateSeq == candidateSeq {
+		if step.CandidateSeq == candidateSeq {
 			taken = append(taken, step.Decision)
 		} else {
 			others = append(others, step)

@@ -33,6 +33,8 @@ var pageBuildersByPattern = map[string]pageBuilder{
 	"GET /services/{service...}": (*Dashboard).buildServicePage,
 	"GET /plans":                 (*Dashboard).buildPlansPage,
 	"GET /report":                (*Dashboard).buildReportPage,
+	"GET /releases":              (*Dashboard).buildReleasesPage,
+	"GET /releases.csv":          (*Dashboard).buildReleasesCSV,
 	"GET /releases/{release...}": (*Dashboard).buildReleasePage,
 }
 
@@ -58,6 +60,8 @@ type Sources struct {
 	AssessProtection func(rules.LaneID) *watcher.Protection
 	// ForecastLanes is used instead, if it is set. It gets all lanes of a page at once, and may wait for other servers.
 	ForecastLanes func(context.Context, []rules.LaneID) map[rules.LaneID]*watcher.Protection
+	// GlanceAtLanes is used for a list instead, if it is set. It asks no other server.
+	GlanceAtLanes func(context.Context, []rules.LaneID) map[rules.LaneID]*watcher.Protection
 	// FindLogErrors returns what a watch's logs say, with whole lines only if the person may read them. It is optional.
 	FindLogErrors func(watch uint64, loggedInPerson string) (f logpattern.Finding, hasWholeLines bool)
 	// ShowWeek returns what is known of a lane's last week. It may start a read only if a person has opened the page. It is optional.

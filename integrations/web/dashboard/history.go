@@ -1,9 +1,11 @@
 package dashboard
 
 import (
+	"cmp"
 	"iter"
 	"strconv"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/bakewatch/bakewatch/rules"
@@ -18,6 +20,7 @@ type History struct {
 	releases   report.History
 	records    *record.RuleRecordBuilder
 	isCaughtUp bool
+	readShare  atomic.Pointer[float64] // nil: it isn't known
 }
 
 // NewHistory returns a history that waits for the journal's entries.
@@ -32,6 +35,16 @@ func (h *History) AddEntry(e watcher.Entry) {
 	h.releases.AddEntry(e)
 	h.records.AddEntry(e)
 }
+
+// Edit is for Bakewatch's own store of rows. It calls edit while no page reads.
+func (h *History) Edit(edit func(*report.History, *record.RuleRecordBuilder)) {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	edit(&h.releases, h.records)
+}
+
+// SetProgress says which share of the old entries has been added.
+func (h *History) SetProgress(share float64) { h.readShare.Store(&share) }
 
 // MarkCaughtUp says that the old entries have been added. Until then, pages show no figures.
 func (h *History) MarkCaughtUp() {
@@ -72,7 +85,9 @@ func (h *History) Read(read func(*report.History)) {
 
 // BuildRecords returns how well each rule has done.
 func (h *History) BuildRecords(now time.Time) (records []record.RuleTrackRecord, isCaughtUp bool) {
-	h.Read(func(*report.History) { records, isCaughtUp = h.records.BuildRecords(now), true })
+	h.Read(func(*report.History) {
+		records, isCaughtUp = h.records.BuildRecordsSince(now.Add(-record.DefaultPeriod), now), true
+	})
 	return records, isCaughtUp
 }
 
@@ -84,4 +99,9 @@ func (h *History) FindRelease(watch uint64) (found report.Release) {
 		}
 	})
 	return found
+}
+
+// readPercent is 0 while that isn't known.
+func (h *History) readPercent() int {
+	return int(100 * *cmp.Or(h.readShare.Load(), new(0.0)))
 }

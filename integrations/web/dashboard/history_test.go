@@ -48,23 +48,31 @@ func (h *historyTest) deploy(service, environment, version string, step rules.De
 		Notes: hostile, KnownIssues: []string{hostile}, Commit: hostile, Goal: hostile, InstructionsByAudience: map[string]string{rules.AudienceUsers: hostile},
 		Evidence: []rules.TestResult{{Kind: rules.TestSecurity, Summary: hostile, Link: "javascript:alert(1)"}, {Kind: rules.TestFunctional, Link: "https://ci.example/1"}},
 	}
+	h.announce(d, watchertest.NewPlan())
+}
+
+func (h *historyTest) announce(d rules.Deployment, plan *rules.Plan) {
 	lane := h.lanes[d.LaneID()]
 	lane.ID = d.LaneID()
-	e, _ := lane.NextEntry(watcher.LaneInput{Now: h.now, DeploymentEvent: &watcher.DeploymentEventWithPlan{Deployment: d, Plan: watchertest.NewPlan()}})
+	e, _ := lane.NextEntry(watcher.LaneInput{Now: h.now, DeploymentEvent: &watcher.DeploymentEventWithPlan{Deployment: d, Plan: plan}})
 	e.Seq = h.seq
 	h.lanes[lane.ID] = lane.WithEntryApplied(e)
 	h.History.AddEntry(e)
 }
 
-// expectPage also finds the texts in an error.
-func (h *historyTest) expectPage(path string, texts ...string) {
-	h.t.Helper()
+func (h *historyTest) get(path string) string {
 	mux, response := http.NewServeMux(), httptest.NewRecorder()
 	for _, pattern := range PagePatterns() {
 		mux.HandleFunc(pattern, func(w http.ResponseWriter, r *http.Request) { fmt.Fprint(w, h.ServePage(w, r, Viewer{})) })
 	}
 	mux.ServeHTTP(response, httptest.NewRequest(http.MethodGet, path, nil))
-	body := response.Body.String()
+	return response.Body.String()
+}
+
+// expectPage also finds the texts in an error.
+func (h *historyTest) expectPage(path string, texts ...string) {
+	h.t.Helper()
+	body := h.get(path)
 	for _, text := range texts {
 		if !strings.Contains(body, text) {
 			h.t.Errorf("%s lacks %q:\n%s", path, text, body)
@@ -79,9 +87,12 @@ func TestPagesShowNoFiguresWhileTheJournalIsBeingRead(t *testing.T) {
 	h := newHistoryTest(t)
 	h.History, h.plans.Plans = NewHistory(h.now), []rules.Plan{*watchertest.NewPlan()}
 	h.deploy("checkout", "production", "1", rules.DeploymentFinished)
-	for _, path := range []string{"/services", "/services/checkout", "/plans", "/report", "/releases/1"} {
+	for _, path := range []string{"/services", "/services/checkout", "/plans", "/report", "/releases", "/releases/1"} {
 		h.expectPage(path, "still reading the journal")
 	}
+	h.History.SetProgress(0.42)
+	h.expectPage("/releases", "42% are read")
+	h.expectPage("/releases.csv", "try again")
 	h.History.MarkCaughtUp()
 	h.expectPage("/plans", "It is breached above 1%.", "0 of 1")
 	h.History.ForgetBefore(h.now.Add(time.Hour), h.now.Add(time.Hour))
@@ -94,6 +105,7 @@ func TestPagesWithoutHistorySayWhatToDo(t *testing.T) {
 	for path, text := range map[string]string{
 		"/services?page=9": "bakewatch announce", "/report": "bakewatch announce", "/plans": "No plan is in force",
 		"/services/x": "not found", "/releases/7": "not found", "/report?since=soon": "such as 30d",
+		"/releases": "bakewatch announce", "/releases?from=Tuesday": "not a day such as",
 	} {
 		h.expectPage(path, text)
 	}
@@ -120,7 +132,8 @@ func TestThousandsOfServicesAndPlansAreSearchedAndPaged(t *testing.T) {
 		h.deploy(name, "production", "1", rules.DeploymentFinished)
 	}
 	h.plans.StaleFiles = []string{"s1999.toml"}
-	h.expectPage("/services?q=S1&page=2", "51 to 100 of 1,000", "s1050", `href="services?page=3&amp;q=S1"`)
+	h.expectPage("/services?q=S1&page=2", "101 to 200 of 1,000", "s1150", `href="services?page=3&amp;q=S1"`)
+	h.expectPage("/releases?sort=name&page=20", "1,901 to 2,000 of 2,000", "s1999")
 	h.expectPage("/plans", "2,000 mistakes", "s1999", "The file is broken")
 	h.expectPage("/plans?service=s1234", "1 mistake ", "s1234.toml:3:1")
 	h.plans.Unprotected = []Mistake{{Place: "Deployment shop/web", Message: "<b>"}, {Place: "Deployment eu/web"}}
@@ -161,7 +174,7 @@ func TestServicePageShowsWhereEachVersionStands(t *testing.T) {
 func TestServicesPageHidesRetiredServicesUntilTheyAreDeployedAgain(t *testing.T) {
 	h := newHistoryTest(t)
 	h.deploy("cart", "production", "1", rules.DeploymentStarted)
-	h.expectPage("/services", "<strong>cart")
+	h.expectPage("/services", ">cart</a>")
 	apply := func(in watcher.LaneInput) {
 		h.seq, in.Now = h.seq+1, h.now
 		lane := h.lanes[rules.LaneID{Service: "cart", Environment: "production"}]
@@ -172,8 +185,8 @@ func TestServicesPageHidesRetiredServicesUntilTheyAreDeployedAgain(t *testing.T)
 	}
 	apply(watcher.LaneInput{CancelRequest: &watcher.PersonRequest{RequestedBy: "ana"}})
 	h.expectPage("/services", "Retired services are hidden (1)")
-	h.expectPage("/services?q=cart", "<strong>cart")
+	h.expectPage("/services?q=cart", ">cart</a>")
 	h.expectPage("/services/cart", "cart")
 	apply(watcher.LaneInput{DeploymentEvent: &watcher.DeploymentEventWithPlan{Deployment: rules.Deployment{EventID: "2", Service: "cart", Version: "2", Step: rules.DeploymentFinished}}})
-	h.expectPage("/services", "<strong>cart")
+	h.expectPage("/services", ">cart</a>")
 }

@@ -14,7 +14,8 @@ import (
 )
 
 const (
-	plansPerPage     = 15
+	plansPerPage     = 15 // that are explained
+	planLinesPerPage = 100
 	maxMistakesShown = 50
 )
 
@@ -49,6 +50,9 @@ type plansPage struct {
 	Search           string
 	Errors, Warnings mistakeList
 	Unprotected      mistakeList
+	View             view
+	Choices          []choice
+	Lines            []planLine // unless the plans are explained
 	Plans            []explainedPlan
 	Pager            pager
 	HasRecords       bool // false while the journal is being read
@@ -83,7 +87,7 @@ func (d *Dashboard) buildPlansPage(r pageRequest) (page, error) {
 
 func newPlansPage(set PlanSet, h *History, query url.Values, now time.Time) plansPage {
 	service := query.Get("service")
-	p := plansPage{Search: cmp.Or(query.Get("q"), service)}
+	p := plansPage{Search: cmp.Or(query.Get("q"), service), View: view{"plans", query}}
 	var records []record.RuleTrackRecord
 	records, p.HasRecords = h.BuildRecords(now)
 	urgency := map[string]int{}
@@ -93,9 +97,11 @@ func newPlansPage(set PlanSet, h *History, query url.Values, now time.Time) plan
 		}
 	}
 	var plans []*rules.Plan
-	isListedFile := map[string]bool{}
+	isListedFile, isTeam := map[string]bool{}, map[string]bool{}
 	for i, plan := range set.Plans {
-		if cmp.Or(service, plan.Service) == plan.Service && containsAllWords(p.Search, plan.Service, plan.Owner, plan.File) {
+		isTeam[plan.Owner] = true
+		isChosen := p.View.allows("service", plan.Service) && p.View.allows("owner", plan.Owner)
+		if isChosen && containsAllWords(p.Search, plan.Service, plan.Owner, plan.File) {
 			plans, isListedFile[plan.File] = append(plans, &set.Plans[i]), true
 		}
 		if slices.Contains(set.StaleFiles, plan.File) {
@@ -105,9 +111,14 @@ func newPlansPage(set PlanSet, h *History, query url.Values, now time.Time) plan
 	slices.SortStableFunc(plans, func(a, b *rules.Plan) int {
 		return cmp.Or(cmp.Compare(urgency[b.Service], urgency[a.Service]), cmp.Compare(a.Service, b.Service))
 	})
-	plans, p.Pager = cutToPage(plans, plansPerPage, "plans", query)
-	for _, plan := range plans {
-		p.Plans = append(p.Plans, explainPlan(set, *plan, records))
+	p.Choices = []choice{p.View.newTeamChoice(isTeam)}
+	if lines := listPlanLines(plans, set.StaleFiles, records); len(lines) > 1 && p.View.Get("details") == "" {
+		p.Lines, p.Pager = cutToPage(lines, planLinesPerPage, "plans", query)
+	} else {
+		plans, p.Pager = cutToPage(plans, plansPerPage, "plans", query)
+		for _, plan := range plans {
+			p.Plans = append(p.Plans, explainPlan(set, *plan, records))
+		}
 	}
 	for _, m := range set.Unprotected {
 		if containsAllWords(p.Search, m.Place, m.Message) {

@@ -30,7 +30,7 @@ func TestNoPageShowsControlCharactersOfTheJournal(t *testing.T) {
 	d.MovesTo, d.Revision, d.PreviousRevision = "", "", ""
 	l.apply(watcher.LaneInput{DeploymentEvent: &watcher.DeploymentEventWithPlan{Plan: l.plan, Deployment: d}})
 	l.breach()
-	for _, path := range []string{"/", l.watchPath(), "/services", "/services/checkout", "/report", fmt.Sprint("/releases/", l.OpenWatch.Seq)} {
+	for _, path := range []string{"/", l.watchPath(), "/services", "/services/checkout", "/report", "/releases", "/releases.csv", fmt.Sprint("/releases/", l.OpenWatch.Seq)} {
 		if page := f.fetchHTML(path, "ben"); strings.ContainsAny(page, unsafe) || path == l.watchPath() && !strings.Contains(page, "marker") {
 			t.Errorf("%s has a control character, or lacks the text", path)
 		}

@@ -14,7 +14,7 @@ func TestServicesSayWhatHappensToABadRelease(t *testing.T) {
 	f.AssessProtection = func(id rules.LaneID) *watcher.Protection {
 		return &watcher.Protection{Outcome: "would only be reported", DependsOn: "a target", NextStep: "Add to " + id.Service, Line: "reversible = true"}
 	}
-	f.expectTextsInOrder(t, "/services", "mail", "A bad release would only be reported", "That depends on a target.")
+	f.expectTextsInOrder(t, "/services", "mail", "May stay live")
 	f.expectTextsInOrder(t, "/services/mail", "A bad release would only be reported", "That depends on a target.", "Add to mail", "reversible = true")
 }
 

@@ -17,7 +17,10 @@ type releasePage struct {
 }
 
 func (d *Dashboard) buildReleasePage(r pageRequest) (page, error) {
-	return d.buildHistoryPage("Report", func(h *report.History) (page, error) {
+	if r.PathValue("release") == "" {
+		return d.buildReleasesPage(r)
+	}
+	return d.buildHistoryPage("Releases", func(h *report.History) (page, error) {
 		release := h.FindRelease(r.PathValue("release"))
 		if release == nil {
 			return page{}, fmt.Errorf("%w: the history has no watch or event %q", watcher.ErrNotFound, r.PathValue("release"))

@@ -13,6 +13,7 @@ import (
 
 	"github.com/bakewatch/bakewatch/internal/printable"
 	"github.com/bakewatch/bakewatch/internal/version"
+	"github.com/bakewatch/bakewatch/watcher/report"
 )
 
 // contentSecurityPolicy allows nothing inline and nothing from other servers.
@@ -27,6 +28,8 @@ var templates = template.Must(template.New("").Funcs(template.FuncMap{
 	"build":         version.Current,
 	"count":         formatCount,
 	"duration":      formatDuration,
+	"precise":       report.FormatDuration,
+	"join":          strings.Join,
 	"lanePath":      lanePath,
 	"version":       shortenVersion,
 }).ParseFS(templateFiles, "templates/*.html"))
@@ -37,6 +40,7 @@ type page struct {
 	UpdatesItself bool
 	templateName  string // defines <main id="main">
 	content       any    // the template's data
+	csv           []byte // is sent instead, if it is set
 }
 
 // pageFrame is the data of the templates "top" and "bottom".
@@ -52,6 +56,10 @@ type pageFrame struct {
 func (f pageFrame) ShowsBuild() bool { return f.templateName != "message" }
 
 func writePage(w http.ResponseWriter, r pageRequest, status int, p page) error {
+	if p.csv != nil {
+		writeCSV(w, p.csv)
+		return nil
+	}
 	depth := strings.Count(strings.TrimPrefix(r.URL.EscapedPath(), "/"), "/")
 	frame := pageFrame{p, r.viewer, r.now, "./" + strings.Repeat("../", depth), "." + r.URL.RequestURI()}
 	var html bytes.Buffer
@@ -68,8 +76,15 @@ func writePage(w http.ResponseWriter, r pageRequest, status int, p page) error {
 	h.Set("Referrer-Policy", "same-origin") // with no-referrer, browsers send "Origin: null" with the page's own form
 	h.Set("X-Robots-Tag", "noindex")
 	w.WriteHeader(status)
-	_, _ = io.WriteString(w, printable.Text(html.String()))
+	_, _ = io.WriteString(w, printable.Text(keepTeam(html.String(), r.URL.Query().Get("owner"))))
 	return nil
+}
+
+func writeCSV(w http.ResponseWriter, table []byte) {
+	w.Header().Set("Content-Type", "text/csv; charset=utf-8")
+	w.Header().Set("Content-Disposition", `attachment; filename="releases.csv"`)
+	w.Header().Set("X-Content-Type-Options", "nosniff")
+	_, _ = w.Write(table)
 }
 
 // Message is a page with a few sentences, such as an error.

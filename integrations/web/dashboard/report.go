@@ -3,19 +3,21 @@ package dashboard
 import (
 	"cmp"
 	"fmt"
-	"math"
 	"net/url"
 	"slices"
+	"strings"
 	"time"
 
+	"github.com/bakewatch/bakewatch/internal/releasetable"
 	"github.com/bakewatch/bakewatch/rules"
+	"github.com/bakewatch/bakewatch/rules/quantity"
 	"github.com/bakewatch/bakewatch/watcher"
 	"github.com/bakewatch/bakewatch/watcher/report"
 )
 
 const (
 	releasesPerReportPage = 100
-	reportChartPixels     = 96
+	costliestCount        = 10
 )
 
 type reportPage struct {
@@ -24,31 +26,63 @@ type reportPage struct {
 	HasReleases   bool
 	Since         string
 	Periods       []string
-	Chart         deploymentChart
-	ListsAll      bool // and not only what went wrong
-	Rows          []releaseRow
-	Pager         pager
+	Choices       []choice
+	// Listed leads to the same releases as a table, and CSV to them as a file.
+	Listed, CSV view
+
+	Opening   headline
+	Charts    []barChart
+	Bars      []periodTally
+	Teams     []teamTally
+	Costliest []releaseLine
+	// Figures are the known ones beside the DORA figures.
+	Figures, Unknown []report.Figure
+
+	ListsAll bool // and not only what went wrong
+	Rows     []releaseRow
+	Pager    pager
+}
+
+type teamTally struct {
+	releasetable.Tally
+	Owner string
 }
 
 func (d *Dashboard) buildReportPage(r pageRequest) (page, error) {
 	query, period := r.URL.Query(), rules.Duration(report.DefaultPeriod)
-	if since := query.Get("since"); since != "" && (period.Set(since) != nil || period <= 0) {
-		return page{}, fmt.Errorf("%w: %q is not a period such as 30d", watcher.ErrNotFound, since)
+	if since := query.Get("since"); since != "" {
+		if err := period.Set(since); err != nil || period <= 0 {
+			return page{}, fmt.Errorf("%w: %q is not a period such as 30d", watcher.ErrNotFound, since)
+		}
 	}
-	scope := report.Scope{From: r.now.Add(-time.Duration(period)), To: r.now, Service: query.Get("service"), Environment: query.Get("environment")}
+	scope := report.Scope{From: r.now.Add(-time.Duration(period)), To: r.now, Service: query.Get("service"), Environment: query.Get("environment"), Owner: query.Get("owner")}
 	return d.buildHistoryPage("Report", func(h *report.History) (page, error) {
-		return page{Title: "Report", templateName: "report", content: newReportPage(h.BuildReport(scope), query, releasesPerReportPage)}, nil
+		p := newReportPage(h.BuildReport(scope), query, releasesPerReportPage)
+		p.Choices = []choice{view{"report", query}.newTeamChoice(listTeams(h))}
+		return page{Title: "Report", templateName: "report", content: p}, nil
 	})
 }
 
+func listTeams(h *report.History) map[string]bool {
+	isTeam := map[string]bool{}
+	for _, l := range h.ListLanes("") {
+		for _, r := range l.Releases {
+			isTeam[r.Owner] = true
+		}
+	}
+	return isTeam
+}
+
 func newReportPage(r report.Report, query url.Values, pageSize int) reportPage {
+	deployments := r.ListDeployments()
+	same := url.Values{"service": {r.Service}, "environment": {r.Environment}, "owner": {r.Owner}, "from": {r.From.Format(time.DateOnly)}}
 	p := reportPage{
-		Report: r, Chart: newDeploymentChart(r), ListsAll: query.Has("all"),
+		Report: r, ListsAll: query.Has("all"), Listed: view{"releases", same}, CSV: view{"releases.csv", same},
 		Since: cmp.Or(query.Get("since"), rules.Duration(report.DefaultPeriod).String()), Periods: []string{"7d", "30d", "90d", "365d"},
+		Opening: describePayoff(deployments), Bars: tallyPeriods(deployments, r.From, r.To), Teams: tallyTeams(deployments), Costliest: listCostliest(deployments, r.To),
 	}
-	if !slices.Contains(p.Periods, p.Since) {
-		p.Periods = append(p.Periods, p.Since)
-	}
+	p.Periods, p.Charts = appendNew(p.Periods, p.Since), drawReportCharts(p.Bars)
+	p.sortOutFigures()
 	listed := r.Releases
 	if !p.ListsAll {
 		listed = r.ListTroubledReleases()
@@ -61,48 +95,88 @@ func newReportPage(r report.Report, query url.Values, pageSize int) reportPage {
 	return p
 }
 
-// deploymentChart has a bar for each day, or for each week of a long period.
-type deploymentChart struct {
-	Step, From, To string
-	MaxCount       int
-	Bars           []deploymentBar
+func (p *reportPage) sortOutFigures() {
+	isUnknown := func(f report.Figure) bool { return f.Value == nil }
+	p.Unknown = slices.DeleteFunc(slices.Concat(p.DORA, p.Success, p.Response), func(f report.Figure) bool { return !isUnknown(f) })
+	p.Figures = slices.DeleteFunc(slices.Concat(p.Response, p.Success), isUnknown)
+	p.DORA = slices.DeleteFunc(slices.Clone(p.DORA), isUnknown)
 }
 
-type deploymentBar struct {
-	Date                       string
-	Count, FailedCount, Height int
+// describePayoff says how many releases were bad, and what became of them.
+func describePayoff(deployments []*report.Release) headline {
+	all := releasetable.Count(deployments)
+	if all.Releases == 0 {
+		return headline{Sentence: "No deployments in this period"}
+	}
+	h := headline{Sentence: quantity.FormatCountWithNoun(float64(all.Releases), "releases") + ", " + formatCountWas(all.Bad) + " bad."}
+	if all.Bad > 0 {
+		back := releasetable.Count(slices.DeleteFunc(slices.Clone(deployments), func(r *report.Release) bool { return !releasetable.WasRolledBack(r) }))
+		h.Support = strings.Replace(formatCountWas(back.Releases), "none", "None", 1) + " rolled back" + describeRestore(back) + "."
+	}
+	alarms := "No false alarm was reported."
+	if all.FalseAlarms > 0 {
+		alarms = quantity.FormatCountWithNoun(float64(all.FalseAlarms), "false alarms") + "."
+	}
+	h.Support = joinSentences(h.Support, alarms)
+	return h
 }
 
-func newDeploymentChart(r report.Report) deploymentChart {
-	midnight := func(t time.Time) time.Time {
-		year, month, day := t.In(r.To.Location()).Date()
-		return time.Date(year, month, day, 0, 0, 0, 0, r.To.Location())
+func describeRestore(t releasetable.Tally) string {
+	switch after := " healthy again after " + report.FormatDuration(t.Restore); t.RestoredCount {
+	case 0:
+		return ""
+	case t.Releases:
+		return ", and" + after + describeMedian(t.RestoredCount)
+	default:
+		return ", and " + formatCount(t.RestoredCount) + " of them" + after + describeMedian(t.RestoredCount)
 	}
-	dayNumber := func(t time.Time) int { return int(math.Round(midnight(t).Sub(midnight(r.From)).Hours() / 24)) }
-	c, daysPerBar, deployments := deploymentChart{Step: "day", From: formatDay(r.From, r.To), To: formatDay(r.To, r.To)}, 1, r.ListDeployments()
-	switch days := dayNumber(r.To); {
-	case days < 3 || len(deployments) == 0:
-		return c
-	case days > 45:
-		c.Step, daysPerBar = "week", 7
+}
+
+func describeMedian(count int) string {
+	if count == 1 {
+		return ""
 	}
-	c.Bars = make([]deploymentBar, dayNumber(r.To)/daysPerBar+1)
-	for _, d := range deployments {
-		bar := &c.Bars[min(max(0, dayNumber(d.DeployedAt))/daysPerBar, len(c.Bars)-1)]
-		if bar.Count++; d.HasFailed() {
-			bar.FailedCount++
-		}
-		c.MaxCount = max(c.MaxCount, bar.Count)
+	return " at the median"
+}
+
+func formatCountWas(count int) string {
+	switch count {
+	case 0:
+		return "none was"
+	case 1:
+		return "1 was"
 	}
-	for i := range c.Bars {
-		c.Bars[i].Date, c.Bars[i].Height = formatDay(r.From.AddDate(0, 0, i*daysPerBar), r.To), max(1, reportChartPixels*c.Bars[i].Count/c.MaxCount)
+	return formatCount(count) + " were"
+}
+
+// tallyTeams puts the team with most bad releases first.
+func tallyTeams(deployments []*report.Release) (teams []teamTally) {
+	byOwner := map[string][]*report.Release{}
+	for _, r := range deployments {
+		byOwner[r.Owner] = append(byOwner[r.Owner], r)
 	}
-	return c
+	for owner, releases := range byOwner {
+		teams = append(teams, teamTally{releasetable.Count(releases), owner})
+	}
+	slices.SortFunc(teams, func(a, b teamTally) int { return cmp.Or(cmp.Compare(b.Bad, a.Bad), cmp.Compare(a.Owner, b.Owner)) })
+	return teams
+}
+
+// listCostliest goes by failed requests, and then by the time degraded.
+func listCostliest(deployments []*report.Release, now time.Time) (lines []releaseLine) {
+	bad := slices.DeleteFunc(slices.Clone(deployments), func(r *report.Release) bool { return !r.HasFailed() })
+	slices.SortStableFunc(bad, func(a, b *report.Release) int {
+		return cmp.Or(compareFailedRequests(b, a), cmp.Compare(b.DegradedFor, a.DegradedFor))
+	})
+	for _, r := range newShortList(bad, costliestCount).Shown {
+		lines = append(lines, newReleaseLine(r, now))
+	}
+	return lines
 }
 
 // buildHistoryPage calls build, which must copy what it keeps. The page is written afterwards, so that a slow browser holds no lock.
 func (d *Dashboard) buildHistoryPage(section string, build func(*report.History) (page, error)) (p page, err error) {
-	p = page{Title: "Reading the journal", UpdatesItself: true, templateName: "reading history"}
+	p = page{Title: "Reading the journal", UpdatesItself: true, templateName: "reading history", content: d.History.readPercent()}
 	d.History.Read(func(h *report.History) { p, err = build(h) })
 	p.Section = section
 	return p, err

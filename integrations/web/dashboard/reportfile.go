@@ -19,6 +19,9 @@ func WriteReportFile(w io.Writer, r report.Report) error {
 	for i := range p.Rows {
 		p.Rows[i].WatchSeq = 0
 	}
+	for i := range p.Costliest {
+		p.Costliest[i].WatchSeq = 0
+	}
 	return writeFile(w, page{Title: r.Describe(), templateName: "report", content: p})
 }
 

@@ -25,7 +25,7 @@ const maxForecastDelay = 300 * time.Millisecond
 type servicePage struct {
 	rules.LaneID
 	Owner            string
-	OtherLanes       []serviceRow
+	OtherLanes       []otherLane
 	HasMoreLanes     bool
 	Questions        []watchBanner // of all lanes
 	Week             *weekSection
@@ -38,6 +38,11 @@ type servicePage struct {
 	QuarantinedCount int
 	Protection       *watcher.Protection
 	RollbackOffer    *watcher.RollbackOffer
+}
+
+type otherLane struct {
+	rules.LaneID
+	LiveVersion string
 }
 
 type liveVersion struct {
@@ -97,7 +102,7 @@ func newServicePage(h *report.History, id rules.LaneID, now time.Time) servicePa
 		case p.Environment == "" && cmp.Or(id.Environment, l.ID.Environment) == l.ID.Environment && cmp.Or(id.FeatureFlag, l.ID.FeatureFlag) == l.ID.FeatureFlag:
 			p.showLane(l, now)
 		case len(p.OtherLanes) < maxOtherLanesShown:
-			p.OtherLanes = append(p.OtherLanes, serviceRow{LaneID: l.ID, LiveVersion: l.Ledger.LastKnownLiveVersion()})
+			p.OtherLanes = append(p.OtherLanes, otherLane{l.ID, l.Ledger.LastKnownLiveVersion()})
 		default:
 			p.HasMoreLanes = true
 		}

@@ -14,8 +14,8 @@ import (
 	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/daemon/cluster"
 	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/daemon/cluster/marks"
 	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/daemon/cluster/podselect"
-	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/daemon/intake"
 	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/daemon/renames"
+	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/daemon/retention"
 	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/daemon/settings"
 	"github.com/bakewatch/bakewatch/integrations/nats"
 	"github.com/bakewatch/bakewatch/integrations/web/dashboard"
@@ -73,6 +73,10 @@ func (d *Daemon) runAsActiveReplica(ctx context.Context, epoch uint64) error {
 	log.Info("this replica is active", "replica", d.cfg.ReplicaName)
 	d.role.isActive.Store(true)
 	defer d.role.isActive.Store(false)
+	select {
+	case d.hasBeenActive <- struct{}{}:
+	default:
+	}
 	defer d.metrics.SetOpenWatches(0) // the next active replica counts them
 
 	// Watches stop last, so that running rollbacks can finish. But once the lease is lost, another
@@ -96,6 +100,11 @@ func (d *Daemon) runAsActiveReplica(ctx context.Context, epoch uint64) error {
 	feeding.startTask("renames", renamed.Run)
 	feeding.startTask("mistakes", func(ctx context.Context) error { return d.sender.ReportMistakes(ctx, marker.RecordMistake) })
 	feeding.startTask("store", keeper.Run)
+	if n := d.cfg.DaemonConfigAtStart.NATS; n.IsEmbedded() || n.CreateStreams {
+		feeding.startTask("expiry", retention.Expiry{
+			Streams: d.natsConn.JetStream(), Setting: time.Duration(n.Retention), Lanes: owner.AllLanes, SaveSummaries: keeper.Flush, Now: d.clock.Now, Log: log,
+		}.Run)
+	}
 	feeding.startTask("desk", func(ctx context.Context) error { return d.serveDeskOverNATSAndHTTP(ctx, owner) })
 	feeding.startTask("disarm orders", func(ctx context.Context) error { return d.rollbackSwitch.RunExpiry(ctx, owner.RecordArmingChanges) })
 	feeding.startTask("holds", d.holds.Run)
@@ -242,7 +251,7 @@ func (d *Daemon) serveDeskOverNATSAndHTTP(ctx context.Context, owner *loop.Owner
 	}); err != nil {
 		return err
 	}
-	desk := &protectionDesk{Gate: intake.Gate{Owner: owner, Receiver: d.intake}, member: d.partition, checker: d.newLiveChecks().newChecker()}
+	desk := &protectionDesk{historyDesk: d.newHistoryDesk(owner), checker: d.newLiveChecks().newChecker()}
 	if d.cfg.WrapSampler != nil { // the demo's simulated services are in no Prometheus
 		desk.checker.Prometheus = nil
 	}

@@ -25,6 +25,7 @@ import (
 	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/daemon/oncall"
 	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/daemon/partition"
 	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/daemon/profiling"
+	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/daemon/releaserows"
 	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/daemon/renames"
 	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/daemon/settings"
 	"github.com/bakewatch/bakewatch/configs"
@@ -91,7 +92,9 @@ type Daemon struct {
 	identities     *identities
 	callbacks      *callbacks
 	pages          *pages
+	rows           *releaserows.Keeper
 	renames        atomic.Pointer[renames.Keeper] // nil on a standby
+	hasBeenActive  chan struct{}                  // gets a value then, if it has room
 }
 
 // maxShutdownDelayByRollback is how long a running rollback may delay the shutdown.
@@ -100,7 +103,7 @@ const maxShutdownDelayByRollback = 6 * time.Second
 // OpenDaemon connects to NATS, loads the plans and opens all ports. Run does the rest.
 func OpenDaemon(ctx context.Context, cfg Config) (*Daemon, error) {
 	panics.LogTo(cfg.Log)
-	d := &Daemon{cfg: cfg, clock: clock.New(), metrics: metrics.New(), settings: &settings.Current{AtStart: cfg.DaemonConfigAtStart}}
+	d := &Daemon{cfg: cfg, clock: clock.New(), metrics: metrics.New(), settings: &settings.Current{AtStart: cfg.DaemonConfigAtStart}, hasBeenActive: make(chan struct{}, 1)}
 	if err := d.open(ctx); err != nil {
 		d.runCleanups()
 		return nil, err
@@ -169,7 +172,7 @@ func (d *Daemon) startOrConnectToNATS(ctx context.Context) error {
 		ReplicaName: d.cfg.ReplicaName, Partition: d.cfg.DaemonConfigAtStart.PartitionName(), ExistingEventStream: n.DeploymentStreamName, CreateStreams: n.CreateStreams, ReplicasOfNewStreams: n.ReplicasOfNewStreams, Log: d.cfg.Log,
 		EventSubjects:      append(nats.DefaultEventSubjects(), d.cfg.DaemonConfigAtStart.Events.Subjects()...),
 		ExternalServerURLs: n.ExternalServerURLs, CredsFile: n.CredsFile, NKeyFile: n.NKeyFile, Login: n.NATSLogin,
-		JetStreamDomain: n.JetStreamDomain, MaxStreamBytes: int64(n.MaxStreamBytes),
+		JetStreamDomain: n.JetStreamDomain, MaxStreamBytes: int64(n.MaxStreamBytes), Retention: time.Duration(n.Retention),
 		TLS: nats.TLSFiles{CAFile: n.TLS.CAFile, CertFile: n.TLS.CertFile, KeyFile: n.TLS.KeyFile},
 	}
 	if n.IsEmbedded() {
@@ -236,10 +239,13 @@ func (d *Daemon) ReloadConfig(ctx context.Context) error { return d.loader.Reloa
 func (d *Daemon) openWebServer(ctx context.Context) (err error) {
 	d.pages = &pages{
 		settings: d.settings, configFile: d.cfg.DaemonConfigFilePath, catalog: d.cfg.ComponentCatalog, embeddedCount: len(d.embeddedPrometheusServers),
-		journal: d.journal, history: dashboard.NewHistory(d.clock.Now()), partition: d.partition, role: d.role, clock: d.clock, logs: d.sender.Logs, log: d.cfg.Log,
+		journal: d.journal, history: dashboard.NewHistory(d.clock.Now()), partition: d.partition, role: d.role, clock: d.clock, logs: d.sender.Logs,
 		weeks: d.newWeekCache(),
 	}
-	d.preparations = &intake.Preparations{Receiver: d.intake, OnCall: d.onCallTracker, SumDegradedTime: d.pages.history.SumDegradedTime, ActiveOwner: d.role.ownerIfActiveReplica}
+	d.rows = &releaserows.Keeper{
+		Conn: d.natsConn, Journal: d.journal, Facts: d.factStore, History: d.pages.history, Belongs: d.partition.BelongsInHistory, IsActive: d.role.isActive.Load, Log: d.cfg.Log,
+	}
+	d.preparations = &intake.Preparations{Receiver: d.intake, OnCall: d.onCallTracker, ActiveOwner: d.role.ownerIfActiveReplica}
 	d.webServer, err = web.NewListeningServer(ctx, web.ServerConfig{
 		AllowedHosts: d.cfg.DaemonConfigAtStart.HTTP.HostNames(), TrustedProxies: d.cfg.DaemonConfigAtStart.HTTP.TrustedProxyNetworks(),
 		ListenAddress: d.cfg.DaemonConfigAtStart.HTTP.ListenAddress, WebConfigFile: d.cfg.DaemonConfigAtStart.HTTP.WebConfigFile,
@@ -290,8 +296,7 @@ func (d *Daemon) Run(ctx context.Context) error {
 	beside.startTask("switches", d.rollbackSwitch.Run)
 	beside.startTask("clock", d.clockFollower.Run)
 	beside.startTask("schedules", d.onCallTracker.Run)
-	beside.startTask("history", d.pages.followHistory)
-	beside.startTask("old history", d.pages.shrinkHistoryPeriodically)
+	beside.startTask("history", d.keepHistory)
 	beside.startTask("weeks", d.pages.weeks.Run)
 	beside.startTask("logins", d.identities.waitForIdentityProvider)
 	for _, s := range d.embeddedPrometheusServers {
@@ -327,16 +332,30 @@ func (d *Daemon) Run(ctx context.Context) error {
 	return errors.Join(err, beside.Wait())
 }
 
+// maxHistoryDelay is how long a standby's pages wait. An active replica has usually loaded its lanes by then.
+const maxHistoryDelay = 5 * time.Second
+
+// keepHistory lets the lanes load first, because protection must not wait for the past.
+func (d *Daemon) keepHistory(ctx context.Context) error {
+	select {
+	case <-ctx.Done():
+		return nil
+	case <-d.hasBeenActive:
+	case <-time.After(maxHistoryDelay):
+	}
+	return d.rows.Run(ctx)
+}
+
 // newHTTPHandlers returns the API, events, the embedded Prometheus, and the callbacks of Slack and
 // PagerDuty. Callbacks are authenticated by their signature. Every replica serves the API, but only the leader can answer.
 func (d *Daemon) newHTTPHandlers() web.MountedHandlers {
 	options := d.cfg.DaemonConfigAtStart.HTTP
 	cfg := web.APIAndPagesConfig{
 		Dashboard: d.pages.newDashboard(), PreparationReceiver: d.preparations, ListProtection: d.pages.listProtection, Partition: d.partition.Name,
-		JournalReader: journalfeed.Feed{Conn: d.natsConn, Journal: d.journal, IsShown: d.partition.BelongsInHistory},
+		JournalReader: journalfeed.Feed{Conn: d.natsConn, Journal: d.journal, IsShown: d.partition.BelongsInHistory, Lister: d.rows},
 		LocalDeskIfActiveReplica: func(ctx context.Context) (watcher.Desk, error) {
 			owner, err := d.role.ownerIfActiveReplica(ctx)
-			return intake.Gate{Owner: owner, Receiver: d.intake}, err
+			return d.newHistoryDesk(owner), err
 		},
 		WebConfigFile: options.WebConfigFile, TrustNamesFromLocalhost: options.TrustLocalRequests && !options.RequiresLogin,
 		IdentifyPersonByProof: d.settings.Identify, OnUnauthenticatedRequest: d.metrics.CountRefused, RecordUnprovenVote: d.role.recordUnprovenVote, LoginService: d.identities.newLoginService(), Log: d.cfg.Log,

@@ -45,7 +45,7 @@ type health struct {
 }
 
 func (h *health) createRetentionMonitor(ctx context.Context) (err error) {
-	h.retention, err = retention.NewMonitor(ctx, h.natsConn.JetStream())
+	h.retention, err = retention.NewMonitor(ctx, h.natsConn.JetStream(), time.Duration(h.settings.AtStart.NATS.Retention))
 	return err
 }
 

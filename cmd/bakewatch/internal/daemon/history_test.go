@@ -1,9 +1,14 @@
 package daemon
 
 import (
+	"cmp"
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
+
+	"github.com/bakewatch/bakewatch/integrations/nats"
+	"github.com/bakewatch/bakewatch/rules"
 )
 
 func TestReportHasDeploymentsFromBeforeAndAfterARestart(t *testing.T) {
@@ -15,7 +20,7 @@ func TestReportHasDeploymentsFromBeforeAndAfterARestart(t *testing.T) {
 	deployTestVersionAndAwaitWatch(t, d, "3.0")
 	expectTrueEventually(t, "the report has both", func() bool {
 		_, text := sendTestHTTPRequestToDaemon(t, d, "GET", "/report", "", withReaderTestPassword)
-		return strings.Contains(text, "2 deployments, none failed")
+		return strings.Contains(text, "2 releases, none was bad")
 	})
 }
 
@@ -33,5 +38,20 @@ func TestPlansPageShowsWhereAMistakeIsButNoSecret(t *testing.T) {
 		if !strings.Contains(text, ">"+c.file+c.place) || strings.Contains(text, "hunter2") {
 			t.Errorf("%s: %s", c.file, text)
 		}
+	}
+}
+
+func TestRetentionReachesTheStreamWithoutAnAlarm(t *testing.T) {
+	t.Parallel()
+	cfg := newMinimalTestConfig(t, "127.0.0.1:0")
+	for _, retention := range []time.Duration{0, 30 * 24 * time.Hour, 2555 * 24 * time.Hour} {
+		cfg.DaemonConfigAtStart.NATS.Retention = rules.Duration(retention)
+		d, stop := startTestDaemon(t, cfg)
+		expectTrueEventually(t, "the stream has the retention", func() bool {
+			journal := must(d.natsConn.JetStream().Stream(t.Context(), nats.JournalStreamName))(t)
+			return journal.CachedInfo().Config.MaxAge == cmp.Or(retention, nats.JournalMaxAge)
+		})
+		expectNoErrors(t, d.health.retention.Check())
+		stop()
 	}
 }

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"log/slog"
 	"net/url"
 	"path/filepath"
 	"slices"
@@ -21,12 +20,10 @@ import (
 	"github.com/bakewatch/bakewatch/configs"
 	"github.com/bakewatch/bakewatch/integrations/nats"
 	"github.com/bakewatch/bakewatch/integrations/web/dashboard"
-	"github.com/bakewatch/bakewatch/internal/panics"
 	"github.com/bakewatch/bakewatch/internal/release"
 	"github.com/bakewatch/bakewatch/internal/week/weekcache"
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
-	"github.com/bakewatch/bakewatch/watcher/record"
 )
 
 // pages feeds the dashboard.
@@ -36,13 +33,12 @@ type pages struct {
 	catalog       configs.ComponentCatalog
 	embeddedCount int // of Prometheus servers
 	journal       *nats.Journal
+	partition     *partition.Member
 	history       *dashboard.History
 	weeks         *weekcache.Cache
-	partition     *partition.Member
 	role          *role
 	clock         *clock.Steady
 	logs          *logs.Job
-	log           *slog.Logger
 	desk          atomic.Pointer[protectionDesk] // nil on a standby
 }
 
@@ -57,6 +53,7 @@ func (g *pages) newDashboard() *dashboard.Dashboard {
 		QueryURL:         g.buildQueryURL,
 		ListPlans:        g.listPlansForDashboard,
 		ForecastLanes:    g.forecastLanes,
+		GlanceAtLanes:    g.glanceAtLanes,
 		FindLogErrors:    g.logs.FindErrors,
 		ShowWeek:         g.showWeek,
 		History:          g.history,
@@ -86,6 +83,16 @@ func withDefaultEnvironment(id rules.LaneID, loaded *settings.Snapshot) rules.La
 }
 
 func (g *pages) forecastLanes(ctx context.Context, ids []rules.LaneID) map[rules.LaneID]*watcher.Protection {
+	return g.forecastWith(ctx, ids, (*protectionDesk).ForecastLanes)
+}
+
+func (g *pages) glanceAtLanes(ctx context.Context, ids []rules.LaneID) map[rules.LaneID]*watcher.Protection {
+	return g.forecastWith(ctx, ids, (*protectionDesk).glanceAtLanes)
+}
+
+type forecasts = map[rules.LaneID]*watcher.Protection
+
+func (g *pages) forecastWith(ctx context.Context, ids []rules.LaneID, forecast func(*protectionDesk, context.Context, []rules.LaneID) forecasts) forecasts {
 	desk, loaded := g.desk.Load(), g.settings.Load()
 	if desk == nil {
 		return nil
@@ -94,7 +101,7 @@ func (g *pages) forecastLanes(ctx context.Context, ids []rules.LaneID) map[rules
 	for i, id := range ids {
 		lanes[i] = withDefaultEnvironment(id, loaded)
 	}
-	forecasts := desk.ForecastLanes(ctx, lanes)
+	forecasts := forecast(desk, ctx, lanes)
 	for i, lane := range lanes {
 		if p := forecasts[lane]; p != nil && lane != ids[i] {
 			p.Outcome = "in " + lane.Environment + " " + p.Outcome
@@ -140,30 +147,6 @@ func (g *pages) buildQueryURL(prometheusName, query string, at time.Time) string
 	parameters := url.Values{"g0.expr": {query}, "g0.tab": {"0"}, "g0.end_input": {at.UTC().Format(time.DateTime)}}
 	graph.RawQuery = strings.ReplaceAll(parameters.Encode(), "+", "%20")
 	return graph.String()
-}
-
-// followHistory keeps the dashboard's history current, on every replica. Nothing waits for it.
-func (g *pages) followHistory(ctx context.Context) error {
-	return g.journal.FollowAllEntries(ctx, func(e watcher.Entry) {
-		defer panics.Recover(func(err error) { // a report is never worth stopping the watches for
-			g.log.Error("reports leave out an entry", "seq", e.Seq, "err", err)
-		})
-		if g.partition.BelongsInHistory(e) {
-			g.history.AddEntry(e)
-		}
-	}, g.history.MarkCaughtUp)
-}
-
-func (g *pages) shrinkHistoryPeriodically(ctx context.Context) error {
-	for ticks := time.Tick(time.Hour); ; {
-		select {
-		case <-ctx.Done():
-			return nil
-		case <-ticks:
-			now := g.clock.Now()
-			g.history.ForgetBefore(now.Add(-nats.JournalMaxAge), now.Add(-record.DefaultPeriod))
-		}
-	}
 }
 
 // listPlansForDashboard leaves out what may hold a secret: lines of files, and the options of executors.

@@ -3,6 +3,7 @@ package daemon
 import (
 	"cmp"
 	"context"
+	"errors"
 	"slices"
 	"sync"
 	"time"
@@ -10,8 +11,6 @@ import (
 	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/advise/livecheck"
 	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/advise/protection"
 	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/daemon/cluster"
-	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/daemon/intake"
-	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/daemon/partition"
 	"github.com/bakewatch/bakewatch/configs"
 	"github.com/bakewatch/bakewatch/integrations/web"
 	"github.com/bakewatch/bakewatch/internal/rename"
@@ -25,8 +24,7 @@ const maxForecastWait = 4 * time.Second
 
 // protectionDesk adds to the desk what would happen to a bad release.
 type protectionDesk struct {
-	intake.Gate
-	member  *partition.Member
+	historyDesk
 	checker *livecheck.Checker
 
 	mu         sync.Mutex
@@ -55,6 +53,24 @@ func (d *protectionDesk) ListPlannedLanes() (views []watcher.LaneView) {
 
 // ForecastLanes leaves out the lanes of other partitions.
 func (d *protectionDesk) ForecastLanes(ctx context.Context, ids []rules.LaneID) map[rules.LaneID]*watcher.Protection {
+	return d.forecastLanes(ctx, d.forecasterOf(d.member.Settings.Load().DaemonConfig), ids)
+}
+
+// glanceAtLanes asks neither Prometheus nor an executor, so that a long list costs them nothing. The daily check stands in.
+func (d *protectionDesk) glanceAtLanes(ctx context.Context, ids []rules.LaneID) forecasts {
+	lanes := unsearchedLanes{followedLanes{d.Owner, d.Receiver.Inventory}}
+	found := d.forecastLanes(ctx, &protection.Forecaster{Daemon: d.member.Settings.Load().DaemonConfig, Checker: &livecheck.Checker{}, Lanes: lanes}, ids)
+	checked, _ := liveCheckRecordStore{d.Receiver.Facts}.LoadRecords(ctx) // without them, no plan is doubted
+	for id, p := range found {
+		plan := d.member.FindPlan(rules.Deployment{Service: id.Service, Environment: id.Environment})
+		if plan != nil && p.Power >= rules.PowerAsk && livecheck.HasFoundError(checked, *plan) {
+			p.Power, p.Outcome, p.DependsOn = rules.PowerNone, "may stay live, because bakewatch check --live finds an error in its plan", ""
+		}
+	}
+	return found
+}
+
+func (d *protectionDesk) forecastLanes(ctx context.Context, forecaster *protection.Forecaster, ids []rules.LaneID) forecasts {
 	var subjects []protection.Subject
 	for _, id := range ids {
 		if !d.member.IsForeign(id) {
@@ -62,7 +78,7 @@ func (d *protectionDesk) ForecastLanes(ctx context.Context, ids []rules.LaneID) 
 		}
 	}
 	forecasts := map[rules.LaneID]*watcher.Protection{}
-	for i, p := range d.forecasterOf(d.member.Settings.Load().DaemonConfig).ForecastAll(ctx, subjects, maxForecastWait) {
+	for i, p := range forecaster.ForecastAll(ctx, subjects, maxForecastWait) {
 		forecasts[subjects[i].Lane] = &p
 	}
 	return forecasts
@@ -115,4 +131,11 @@ func (l followedLanes) PreviewWatch(d rules.Deployment, plan *rules.Plan) watche
 	running, _ := l.inventory.Followed(d.LaneID())
 	d.PreviousVersion, d.WasPreviousHealthy = running.Version, running.IsHealthy
 	return l.Owner.PreviewWatch(d, plan)
+}
+
+// unsearchedLanes leave open whether Prometheus would name a target.
+type unsearchedLanes struct{ followedLanes }
+
+func (unsearchedLanes) PreviewTargetSearch(context.Context, watcher.WatchPreview) ([]watcher.ServedVersion, error) {
+	return nil, errors.ErrUnsupported
 }

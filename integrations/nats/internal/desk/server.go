@@ -136,6 +136,9 @@ func (s *server) listEndpoints() []service.Endpoint {
 		})),
 		{Name: "verdict", Subject: wire.VerdictPrefix + "*.*", QueueGroup: wire.AppendPartition(micro.DefaultQueueGroup, "-", s.partition), Handle: s.respondWithPromotionAdvice},
 	}
+	if s.servesReleaseRows() {
+		endpoints = append(endpoints, s.newEndpoint(methodListReleaseRows, newJSONHandler(s.listReleaseRows)))
+	}
 	if s.partition != "" { // any partition tells a client which partitions there are
 		shared := s.newEndpoint("partitions", newJSONHandler(s.describeDaemon))
 		shared.Subject = apiSubject("", methodClientSignatureRequirements)

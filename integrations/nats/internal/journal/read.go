@@ -65,7 +65,14 @@ func (j *Journal) ReadWatch(ctx context.Context, lane rules.LaneID, watch, upTo 
 	if watch == 0 {
 		watch = upTo
 	}
-	entries, err := j.readLaneRange(ctx, laneSubjectToken(lane), watch, upTo)
+	var entries []watcher.Entry
+	token := laneSubjectToken(lane)
+	end, err := wire.LastSeq(ctx, j.stream, laneSubjectFilter(token))
+	if err != nil {
+		CheckUntilReadable(j)
+	} else if end > 0 { // otherwise all have expired
+		entries, err = j.readLaneRange(ctx, token, watch, upTo)
+	}
 	if err != nil {
 		return nil, fmt.Errorf("read watch %d of lane %s from the journal: %w", watch, lane, err)
 	}

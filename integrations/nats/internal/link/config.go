@@ -59,6 +59,8 @@ type Config struct {
 	ReplicasOfNewStreams int
 	// MaxStreamBytes limits each new stream, and raises lower limits of existing ones; default: no limit.
 	MaxStreamBytes int64
+	// Retention is how long the journal keeps an entry at least; default: JournalMaxAge. Connecting never shortens that.
+	Retention time.Duration
 
 	// Timeout limits connecting and each request; default 10s.
 	Timeout time.Duration

@@ -13,6 +13,7 @@ import (
 	"github.com/cenkalti/backoff/v4"
 	"github.com/nats-io/nats.go"
 	"github.com/nats-io/nats.go/jetstream"
+	"github.com/prometheus/common/model"
 
 	"github.com/bakewatch/bakewatch/integrations/nats/internal/store"
 	"github.com/bakewatch/bakewatch/integrations/nats/internal/wire"
@@ -20,7 +21,7 @@ import (
 
 const oneDay = 24 * time.Hour
 
-// JournalMaxAge is how long the journal keeps an entry.
+// JournalMaxAge is how long the journal keeps an entry by default.
 const JournalMaxAge = 400 * oneDay
 
 // DefaultEventSubjects returns the subjects of native events and of CDEvents about services.
@@ -49,7 +50,7 @@ func (c *Conn) requiredStreams() []requiredStream {
 			Name:        wire.JournalStream,
 			Description: "Bakewatch's journal: observations, decisions and actions",
 			Subjects:    []string{wire.JournalPrefix + ">"},
-			MaxAge:      JournalMaxAge,
+			MaxAge:      cmp.Or(c.Retention, JournalMaxAge),
 			DenyDelete:  true,
 			DenyPurge:   true,
 			Replicas:    c.ReplicasOfNewStreams,
@@ -122,6 +123,9 @@ func (c *Conn) ensureStreamOrOnlyCheck(ctx context.Context, want requiredStream)
 		}
 	}
 	found := checkStream(want, have, c.listInputs(ctx, have.Config, maxSourceDepth), !c.IsEmbedded())
+	if want.Name == wire.JournalStream && !mayCreate && c.Retention > 0 && have.Config.MaxAge != c.Retention {
+		found.addWarning("retention in [nats] has no effect without create_streams; set max_age of the stream to %s", model.Duration(c.Retention))
+	}
 	if want.isOperatorOwned {
 		c.lackedSubjects = found.lackedSubjects
 	}

@@ -100,7 +100,7 @@ func (s Store) Inspect(ctx context.Context, r Record, depth uint64) (d Damage, e
 	d.Lost = r.Lost.with(lost...).without(Spans{{1, first - 1}})
 	// Without a record, only the stream's age tells, and not if it may have been purged or was restored.
 	canTell := !r.FirstAt.IsZero() || d.journal.Config.DenyPurge && (state.Msgs == 0 || state.FirstTime.After(d.journal.Created))
-	if canTell && !mayHaveExpired(d.journal, cmp.Or(r.FirstAt, d.journal.Created)) {
+	if canTell && !mayHaveExpired(d.journal, cmp.Or(r.FirstAt, d.journal.Created), r.MaxAge) {
 		d.Early = d.Early.with(Span{max(r.FirstSeq, d.journal.Config.FirstSeq, 1), first - 1})
 	}
 	if len(d.Early) > 0 && (d.hasBlockOf(s.Journal) || r.end == 0 && state.Msgs == 0) {
@@ -109,9 +109,10 @@ func (s Store) Inspect(ctx context.Context, r Record, depth uint64) (d Damage, e
 	return d, nil
 }
 
-func mayHaveExpired(journal *jetstream.StreamInfo, storedAt time.Time) bool {
+func mayHaveExpired(journal *jetstream.StreamInfo, storedAt time.Time, earlierMaxAge time.Duration) bool {
 	limits := journal.Config
-	isTooOld := limits.MaxAge > 0 && journal.TimeStamp.Sub(storedAt) >= limits.MaxAge
+	exceeds := func(maxAge time.Duration) bool { return maxAge > 0 && journal.TimeStamp.Sub(storedAt) >= maxAge }
+	isTooOld := exceeds(limits.MaxAge) || exceeds(earlierMaxAge)
 	hasSizeLimit := limits.MaxMsgs > 0 || limits.MaxBytes > 0
 	dropsWhenFull := hasSizeLimit && limits.Discard == jetstream.DiscardOld
 	return isTooOld || dropsWhenFull || limits.MaxMsgsPerSubject > 0
@@ -210,5 +211,8 @@ func (c checked) after(d Damage) checked {
 		state.FirstTime = d.journal.TimeStamp
 	}
 	first := max(state.FirstSeq, 1)
-	return checked{FirstSeq: first, FirstAt: cmp.Or(state.FirstTime, c.FirstAt, d.journal.Created), Lost: c.Lost.with(d.Lost...).without(Spans{{1, first - 1}})}
+	return checked{
+		FirstSeq: first, FirstAt: cmp.Or(state.FirstTime, c.FirstAt, d.journal.Created), MaxAge: d.journal.Config.MaxAge,
+		Lost: c.Lost.with(d.Lost...).without(Spans{{1, first - 1}}),
+	}
 }

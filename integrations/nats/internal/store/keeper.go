@@ -172,7 +172,7 @@ func (k *Keeper) check(ctx context.Context, depth uint64) error {
 	if depth > 0 {
 		k.reconnects.Store(reconnects)
 	}
-	if now := record.after(damage); now.FirstSeq != stored.FirstSeq || !slices.Equal(now.Lost, stored.Lost) {
+	if now := record.after(damage); now.FirstSeq != stored.FirstSeq || now.MaxAge != stored.MaxAge || !slices.Equal(now.Lost, stored.Lost) {
 		return writeFact(ctx, k.store, checkedSubject, now)
 	}
 	return nil

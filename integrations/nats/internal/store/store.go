@@ -43,6 +43,8 @@ type checked struct {
 	FirstSeq uint64    `json:"first"`
 	FirstAt  time.Time `json:"first_at"` // no entry is older
 	Lost     Spans     `json:"lost,omitempty"`
+	// MaxAge may have expired entries since, although the stream has a longer one by now.
+	MaxAge time.Duration `json:"max_age,omitempty"`
 }
 
 // readFact returns the zero value if there is no such fact, or if it is damaged.

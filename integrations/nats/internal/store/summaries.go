@@ -38,8 +38,11 @@ func matters(e watcher.Entry) bool {
 
 // needsSummary leaves out what never had a plan, because any event can make up such a lane.
 func needsSummary(l *watcher.Lane) bool {
-	return l.SuspendedReason == "" && (l.OpenWatch != nil || len(l.Ledger.PastWatches)+len(l.Candidates) > 0 ||
-		l.Ledger.RollbackFloorVersion != "" || l.Ledger.DamagedEntrySeq != 0)
+	wasPlanned := l.OpenWatch != nil || len(l.Ledger.PastWatches)+len(l.Candidates) > 0
+	hasJudgedVersions := len(l.Ledger.QuarantinedVersions)+len(l.Ledger.HealthyVersions) > 0 // a renamed service inherits them
+	hasLimits := l.Ledger.RollbackFloorVersion != "" || l.Ledger.DamagedEntrySeq != 0
+	hasMemory := wasPlanned || hasJudgedVersions || hasLimits
+	return hasMemory && l.SuspendedReason == ""
 }
 
 func summarySubject(id rules.LaneID) string {

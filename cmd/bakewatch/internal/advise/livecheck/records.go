@@ -3,6 +3,8 @@ package livecheck
 import (
 	"context"
 	"encoding/json"
+	"slices"
+	"strings"
 
 	"github.com/bakewatch/bakewatch/rules"
 )
@@ -59,4 +61,13 @@ func (m *Monitor) forgetRemovedPlans(ctx context.Context, plans []rules.Plan) er
 		delete(m.records, key)
 	}
 	return nil
+}
+
+// HasFoundError reports whether the last check of this very plan found an error. It takes all records of a RecordStore.
+func HasFoundError(stored map[string][]byte, plan rules.Plan) bool {
+	var r record
+	if json.Unmarshal(stored[planKey(plan)], &r) != nil || r.PlanHash != plan.Hash {
+		return false
+	}
+	return slices.ContainsFunc(r.Mistakes, func(m storedMistake) bool { return strings.HasPrefix(m.ID, string(LevelError)+" ") })
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/bakewatch/bakewatch/integrations/nats"
 	"github.com/bakewatch/bakewatch/integrations/web"
+	"github.com/bakewatch/bakewatch/internal/releaserow"
 	"github.com/bakewatch/bakewatch/watcher"
 )
 
@@ -30,6 +31,7 @@ type Feed struct {
 	Conn    *nats.Conn
 	Journal *nats.Journal
 	IsShown func(watcher.Entry) bool // false for the entries of other partitions
+	releaserow.Lister
 }
 
 // ReadPage implements web.JournalReader.

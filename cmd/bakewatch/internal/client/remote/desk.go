@@ -110,6 +110,9 @@ func newWatchRequest(method string, ref watcher.WatchRef, suffix string) request
 	if ref.CandidateVersion != "" {
 		query.Set("candidate", ref.CandidateVersion)
 	}
+	if ref.SearchesJournal {
+		query.Set("old", "true")
+	}
 	return request{method: method, path: apiPath("watches/" + url.PathEscape(name) + suffix), query: query}
 }
 

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/bakewatch/bakewatch/integrations/web"
+	"github.com/bakewatch/bakewatch/internal/releaserow"
 	"github.com/bakewatch/bakewatch/watcher"
 )
 
@@ -124,4 +125,21 @@ func (r Reader) read(line web.JournalLine) error {
 	}
 	line.Entry.Seq, line.Entry.Hash = line.Seq, line.Hash
 	return r.OnEntry(*line.Entry)
+}
+
+// ListReleaseRows asks once, because the journal can answer instead.
+func (c *Client) ListReleaseRows(ctx context.Context, q releaserow.Query, reader Reader) (page releaserow.Page, _ error) {
+	r, err := c.newJournalRequest("journal/rows", reader)
+	if err != nil {
+		return page, err
+	}
+	query, err := json.Marshal(q)
+	if err != nil {
+		return page, err
+	}
+	r.query = url.Values{"query": {string(query)}}
+	if failure := c.callOnce(ctx, r, &page); failure != nil {
+		return releaserow.Page{}, failure
+	}
+	return page, nil
 }

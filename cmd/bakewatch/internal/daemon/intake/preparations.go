@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"sync"
 	"time"
 
 	"github.com/bakewatch/bakewatch/cmd/bakewatch/internal/daemon/oncall"
@@ -22,9 +23,11 @@ import (
 // Preparations answers `ready` and `evidence` requests. It trusts the senders whose events are trusted.
 type Preparations struct {
 	*Receiver
-	OnCall          *oncall.Tracker
-	SumDegradedTime func(lane rules.LaneID, since time.Time) (sum time.Duration, isKnown bool)
-	ActiveOwner     func(context.Context) (*loop.Owner, error) // fails on a standby
+	OnCall      *oncall.Tracker
+	ActiveOwner func(context.Context) (*loop.Owner, error) // fails on a standby
+
+	foldedMu    sync.Mutex
+	foldedLanes map[rules.LaneID]*foldedLane
 }
 
 // preparationRequest is a `ready` or an `evidence` request that was read and authenticated.

@@ -101,8 +101,10 @@ func (p *Preparations) addFactsOfLaneAndServers(ctx context.Context, owner *loop
 	plan, lane := f.Plan, f.Deployment.LaneID()
 	f.Preview = p.previewWatch(owner, f.Deployment, &plan)
 	f.GroupsWithUnreadSchedule = p.OnCall.UnreadGroups(plan, time.Now())
-	if sum, isKnown := p.SumDegradedTime(lane.WithoutFeatureFlag(), f.Now.Add(-rules.ErrorBudgetPeriod)); isKnown {
-		f.DegradedTime = &sum
+	if plan.Objective != 0 {
+		if sum, isKnown := p.sumDegradedTime(ctx, lane.WithoutFeatureFlag(), f.Now.Add(-rules.ErrorBudgetPeriod)); isKnown {
+			f.DegradedTime = &sum
+		}
 	}
 	// A stranger must not choose the values with which a script runs, or where an executor looks.
 	isKnownLane := f.Preview.LiveLabel != "" || lane.FeatureFlag == "" &&

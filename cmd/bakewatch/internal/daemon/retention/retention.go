@@ -1,10 +1,11 @@
-// Package retention notices that a limit of NATS drops the journal's entries. No write fails then, and the journal's
-// keeper takes them as expired, so nothing else shows it. The package changes nothing.
+// Package retention sets how long the journal keeps its entries, and notices that a limit of NATS drops them earlier.
+// No write fails then, and the journal's keeper takes them as expired, so nothing else shows it.
 //
-// Start reading at Monitor.Run.
+// Start reading at Monitor.Run and Expiry.Run.
 package retention
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"sync/atomic"
@@ -31,13 +32,13 @@ type Monitor struct {
 	problem     atomic.Pointer[error]
 }
 
-// NewMonitor takes the journal's present max_age as intended.
-func NewMonitor(ctx context.Context, streams jetstream.StreamManager) (*Monitor, error) {
+// NewMonitor takes the journal's present max_age as intended, or the setting if that is shorter. The setting may be 0.
+func NewMonitor(ctx context.Context, streams jetstream.StreamManager, setting time.Duration) (*Monitor, error) {
 	journal, err := streams.Stream(ctx, nats.JournalStreamName)
 	if err != nil {
 		return nil, fmt.Errorf("read the journal's limits: %w", err)
 	}
-	m := &Monitor{streams: streams, intendedAge: nats.JournalMaxAge}
+	m := &Monitor{streams: streams, intendedAge: cmp.Or(setting, nats.JournalMaxAge)}
 	if age := journal.CachedInfo().Config.MaxAge; age > 0 {
 		m.intendedAge = min(m.intendedAge, age)
 	}

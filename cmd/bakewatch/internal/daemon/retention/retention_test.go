@@ -35,7 +35,7 @@ func newTestMonitor(t *testing.T, ageAtStart time.Duration) (*Monitor, *fakeServ
 	server := &fakeServer{}
 	server.journal.Config.MaxAge = ageAtStart
 	server.journal.State = jetstream.StreamState{Msgs: 100, Bytes: 5_000_000, LastSeq: 150}
-	m, err := NewMonitor(t.Context(), server)
+	m, err := NewMonitor(t.Context(), server, 0)
 	if err != nil {
 		t.Fatal(err)
 	}
