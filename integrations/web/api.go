@@ -88,6 +88,7 @@ func NewAPIAndPageHandlers(cfg APIAndPagesConfig) MountedHandlers {
 		SelfAuthenticatingHandlers: map[string]http.Handler{dashboard.AssetsPattern: http.HandlerFunc(dashboard.ServeAsset)},
 	}
 	mounts.PasswordProtectedHandlers[rollbackPattern] = a.newPageHandler("rollback", a.handlePageRollback)
+	mounts.PasswordProtectedHandlers[falseAlarmPattern] = a.newPageHandler("wrong", a.handlePageFalseAlarm)
 	for _, pattern := range dashboard.PagePatterns() {
 		mounts.PasswordProtectedHandlers[pattern] = a.newPageHandler("read", a.handleDashboardPage)
 	}
@@ -98,7 +99,7 @@ func NewAPIAndPageHandlers(cfg APIAndPagesConfig) MountedHandlers {
 	if cfg.LoginService != nil {
 		maps.Copy(mounts.SelfAuthenticatingHandlers, a.loginPageHandlers())
 		mounts.LoginMiddlewares = map[string]LoginMiddleware{APIPathPrefix: a.newPasswordUnlessLoggedInMiddleware}
-		for _, pattern := range append(dashboard.PagePatterns(), votePattern, rollbackPattern) {
+		for _, pattern := range append(dashboard.PagePatterns(), votePattern, rollbackPattern, falseAlarmPattern) {
 			mounts.LoginMiddlewares[pattern] = a.newLoginRedirectMiddleware
 		}
 	}

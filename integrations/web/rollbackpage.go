@@ -1,13 +1,9 @@
 package web
 
 import (
-	"context"
-	"errors"
 	"fmt"
 	"net/http"
-	"strings"
 
-	"github.com/bakewatch/bakewatch/actions/authority"
 	"github.com/bakewatch/bakewatch/integrations/web/dashboard"
 	"github.com/bakewatch/bakewatch/watcher"
 )
@@ -24,26 +20,5 @@ func (a *apiServer) handlePageRollback(w http.ResponseWriter, r *http.Request) e
 	if ref.FromVersion == "" || ref.ToVersion == "" {
 		return fmt.Errorf("%w: the form doesn't name both versions", errInvalidRequest)
 	}
-	order := watchActionRequest{Reason: strings.TrimSpace(r.PostFormValue("reason"))}
-	if err := order.check(); err != nil {
-		return err
-	}
-	ctx, cancel := context.WithTimeout(r.Context(), apiRequestTimeout)
-	defer cancel()
-	desk, err := a.LocalDeskIfActiveReplica(ctx)
-	if err != nil {
-		return err
-	}
-	view, err := desk.OpenRollbackQuestion(ctx, ref, by, order.Reason)
-	if errors.Is(err, watcher.ErrRefused) && !errors.Is(err, authority.ErrIdentityNotProven) {
-		viewer := a.identifyViewer(r)
-		viewer.VoteRefusal = "Your command changed nothing: " + watcher.DescribeRefusal(err)
-		return a.Dashboard.ServeRollbackPage(w, r, viewer)
-	}
-	if err != nil {
-		return err
-	}
-	w.Header().Set("Location", fmt.Sprint("../", view.WatchSeq)) // relative, because a proxy may add a prefix
-	w.WriteHeader(http.StatusSeeOther)
-	return nil
+	return a.sendPageOrder(w, r, pageOrder{ref: ref, by: by, send: watcher.Desk.OpenRollbackQuestion, serveForm: a.Dashboard.ServeRollbackPage})
 }

@@ -28,6 +28,7 @@ var pageBuildersByPattern = map[string]pageBuilder{
 	"GET /watches/{watch}": (*Dashboard).buildWatchPage,
 
 	"GET /watches/{watch}/rollback": (*Dashboard).buildRollbackPage,
+	"GET /watches/{watch}/wrong":    (*Dashboard).buildFalseAlarmPage,
 
 	"GET /services":              (*Dashboard).buildServicesPage,
 	"GET /services/{service...}": (*Dashboard).buildServicePage,

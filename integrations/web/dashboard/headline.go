@@ -23,14 +23,18 @@ type shownWatch struct {
 	hasSuccessor bool
 	// Continuation is the watch that has reopened this one, or nil.
 	Continuation *watcher.WatchView
+	// fullVersion and fullTarget aren't shortened, so that an order can name them.
+	fullVersion, fullTarget string
 }
 
 func newShownWatch(view watcher.WatchView, now time.Time) *shownWatch {
+	w := &shownWatch{State: stateOfWatch(&view), fullVersion: view.Version, fullTarget: view.RollbackTarget}
 	if version, target := shortenVersion(view.Version), shortenVersion(view.RollbackTarget); version != target {
 		view.Version, view.RollbackTarget = version, target
 	}
 	formatDeadline := func(t time.Time) string { return formatClock(t, now) }
-	return &shownWatch{WatchStatus: messages.WatchStatus{WatchView: view, Now: now, FormatDeadline: formatDeadline}, State: stateOfWatch(&view)}
+	w.WatchStatus = messages.WatchStatus{WatchView: view, Now: now, FormatDeadline: formatDeadline}
+	return w
 }
 
 // Name returns "checkout 2.4.0" or, of a feature flag, "checkout dark-mode on".

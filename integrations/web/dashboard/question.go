@@ -21,6 +21,8 @@ type watchBanner struct {
 	VotePath  string
 	Buttons   []voteButton
 	VoteNotes []string
+
+	HasFalseAlarmButton bool
 }
 
 type voteButton struct {

@@ -14,18 +14,22 @@ type releasePage struct {
 	IsFile          bool // then it has no links
 	Icon            string
 	RecordSections  []report.Section
+	WatchToReport   uint64 // as a false alarm; 0: none
 }
 
 func (d *Dashboard) buildReleasePage(r pageRequest) (page, error) {
 	if r.PathValue("release") == "" {
 		return d.buildReleasesPage(r)
 	}
+	lanes, _ := d.ListLanes(r.Context()) // without them, the page only lacks a link
 	return d.buildHistoryPage("Releases", func(h *report.History) (page, error) {
 		release := h.FindRelease(r.PathValue("release"))
 		if release == nil {
 			return page{}, fmt.Errorf("%w: the history has no watch or event %q", watcher.ErrNotFound, r.PathValue("release"))
 		}
-		return page{Title: release.Headline(), templateName: "release", content: newReleasePage(*release, r.now.Location())}, nil
+		content := newReleasePage(*release, r.now.Location())
+		content.WatchToReport = findWatchToReport(lanes, *release)
+		return page{Title: release.Headline(), templateName: "release", content: content}, nil
 	})
 }
 

@@ -2,22 +2,20 @@ package dashboard
 
 import (
 	"context"
-	"fmt"
 	"net/http"
 	"slices"
-	"strconv"
 
 	"github.com/bakewatch/bakewatch/rules"
 	"github.com/bakewatch/bakewatch/watcher"
 )
 
-// rollbackPage confirms an order to roll back a version whose watch has ended.
+// rollbackPage confirms an order to roll back a version that is breached, or whose watch has ended.
 type rollbackPage struct {
 	Lane     rules.LaneID
 	Place    string
 	Name     string // "checkout 2.4.0"
 	WatchSeq uint64
-	Offer    *watcher.RollbackOffer // nil: no order would be taken
+	Offer    *rollbackOrder // nil: no order would be taken
 	Lines    []string
 	Viewer   Viewer
 	// NewestWatchSeq shows where the lane stands now.
@@ -32,24 +30,22 @@ func (d *Dashboard) ServeRollbackPage(w http.ResponseWriter, r *http.Request, vi
 
 // buildRollbackPage makes a page that never updates itself, because people must confirm what they have read.
 func (d *Dashboard) buildRollbackPage(r pageRequest) (page, error) {
-	lanes, err := d.ListLanes(r.Context())
+	view, lane, err := d.findRecentWatch(r)
 	if err != nil {
 		return page{}, err
 	}
-	seq, _ := strconv.ParseUint(r.PathValue("watch"), 10, 64) // no watch has the number 0
-	view, lane := findWatchInLanes(lanes, seq)
-	if view == nil {
-		return page{}, fmt.Errorf("%w: %q is not the number of a recent watch", watcher.ErrNotFound, r.PathValue("watch"))
-	}
-	w, newest := newShownWatch(*view, r.now), findNewestWatch(lane)
+	w, newest := newShownWatch(view, r.now), findNewestWatch(lane)
 	p := rollbackPage{
-		Lane: lane.Lane, Place: w.Place(), Name: w.Name(), WatchSeq: seq, Viewer: r.viewer,
+		Lane: lane.Lane, Place: w.Place(), Name: w.Name(), WatchSeq: view.WatchSeq, Viewer: r.viewer, Offer: w.findOrderDuringBreach(),
 		NewestWatchSeq: newest.WatchSeq, MaxReasonLength: watcher.MaxPersonReasonLength,
 	}
-	switch offer := d.findOfferForWatch(r.Context(), *view, lane); {
+	switch offer := d.findOfferForWatch(r.Context(), view, lane); {
+	case p.Offer != nil:
+		p.Lines = w.describeOrderDuringBreach(p.Offer)
 	case offer.IsOpen():
 		deployed := formatDay(offer.DeployedAt, r.now) + offer.DeployedAt.In(r.now.Location()).Format(", 15:04")
-		p.Offer, p.Lines = offer, append([]string{w.Version + " is live since " + deployed + "."}, offer.DescribeEffects()...)
+		p.Offer = &rollbackOrder{RollbackOffer: *offer, NeedsVotes: len(offer.RequiredVotesByGroup) > 0}
+		p.Lines = append([]string{w.Version + " is live since " + deployed + "."}, offer.DescribeEffects()...)
 	case offer != nil:
 		p.Lines = []string{offer.Refusal}
 	default:

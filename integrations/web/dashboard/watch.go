@@ -48,6 +48,7 @@ func (d *Dashboard) buildWatchPage(r pageRequest) (page, error) {
 	w.Continuation = findContinuation(view, lane)
 	w.hasSuccessor = view.Outcome != "" && !slices.ContainsFunc(lanes, func(l watcher.LaneView) bool { return isLastWatchOfIdleLane(l, view.WatchSeq) })
 	content := watchPage{Banner: newWatchBanner(w, r, lanes), Rules: w.Rules(), Timeline: w.buildTimeline(entries), Reasoning: w.listReasoning()}
+	content.Banner.HasFalseAlarmButton = r.viewer.OnlyQuestion == 0 && offersFalseAlarmReport(lanes, view.WatchSeq, d.History.FindRelease(view.WatchSeq))
 	content.ReportSeq = view.WatchSeq
 	content.LogErrors = d.buildLogErrors(r, view.WatchSeq)
 	if len(entries) > 0 && entries[0].ReopensWatchSeq != 0 {
@@ -90,6 +91,20 @@ func (d *Dashboard) loadWatch(ctx context.Context, lanes []watcher.LaneView, num
 	ended := watcher.CompleteEndedWatchView(*view, entries)
 	ended.Evaluations = watcher.EvaluationsWithJournaledCurves(ended.Evaluations, seq, entries)
 	return ended, entries, nil
+}
+
+// findRecentWatch returns the watch that the path names, if its lane still knows it. Only such a watch takes orders.
+func (d *Dashboard) findRecentWatch(r pageRequest) (watcher.WatchView, watcher.LaneView, error) {
+	lanes, err := d.ListLanes(r.Context())
+	if err != nil {
+		return watcher.WatchView{}, watcher.LaneView{}, err
+	}
+	seq, _ := strconv.ParseUint(r.PathValue("watch"), 10, 64) // no watch has the number 0
+	view, lane := findWatchInLanes(lanes, seq)
+	if view == nil {
+		return watcher.WatchView{}, watcher.LaneView{}, fmt.Errorf("%w: %q is not the number of a recent watch", watcher.ErrNotFound, r.PathValue("watch"))
+	}
+	return *view, lane, nil
 }
 
 func findWatchInLanes(lanes []watcher.LaneView, seq uint64) (*watcher.WatchView, watcher.LaneView) {
