@@ -26,6 +26,7 @@ type configCheckOptions struct {
 	daemonConfigFile             string
 	explainPlans, failOnWarnings bool
 	isOffline, isLive            bool
+	showsAllNotes                bool
 	format, namespace            string
 	event                        eventCheckOptions
 }
@@ -48,9 +49,11 @@ Without errors, say what would happen to a release that fails every request, wha
 and which line takes the next step. "list" also knows the past, the budget and whether rollbacks are armed.
 
 With --live, also ask Prometheus about every selector, and executors and channels whether they could
-act. This changes nothing and sends no message. Exits 3 if an answer is missing.`,
+act. This changes nothing and sends no message. Exits 3 if an answer is missing. Each service gets
+one line, and warnings and errors are shown in full. To see all that was found out, add --notes.`,
 		Example: `  bakewatch check plans/ --strict
   bakewatch check --live --format github
+  bakewatch check checkout.toml --live --notes
   bakewatch check checkout.toml --explain
   helm template ./chart | bakewatch check - --namespace shop
   bakewatch check --event payload.json --source github
@@ -94,6 +97,7 @@ act. This changes nothing and sends no message. Exits 3 if an answer is missing.
 	cmd.Flags().BoolVar(&c.failOnWarnings, "strict", false, "treat warnings as errors")
 	cmd.Flags().BoolVar(&c.isOffline, "offline", false, "don't ask executors and channels whether they would work")
 	cmd.Flags().BoolVar(&c.isLive, "live", false, "also ask Prometheus, executors and channels")
+	cmd.Flags().BoolVar(&c.showsAllNotes, "notes", false, "with --live, print every note instead of one line for each service")
 	cmd.Flags().StringVar(&c.format, "format", "text", "text, json, sarif or github (annotations)")
 	cmd.Flags().StringVarP(&c.namespace, "namespace", "n", "", "of the workloads in manifests that name none")
 	c.event.addFlags(cmd)

@@ -44,14 +44,15 @@ gone = { use = "webhook", url = "http://127.0.0.1:9/secret" }
 		executor, channel, flags, want string
 		code                           int
 	}{
-		{"script", "log", "", "shop.plan:5:21: note: executor script was not tried: its program exists, but it has no dry run. It says that 1.2 is live", 3},
+		{"script", "log", "--notes", "shop.plan:5:21: note: executor script was not tried: its program exists, but it has no dry run. It says that 1.2 is live", 3},
+		{"script", "log", "", "Executor script was not tried.", 3},
 		{"missing", "log", "--strict", "warning: couldn't confirm that executor missing would work: this machine can't start its program", 1},
-		{"bus", "log", "--strict", "note: executor bus was not tried: it has no dry run outside the daemon", 3},
-		{"api", "log", "", "note: executor api: its dry run passed", 3},
-		{"plain", "log", "", "note: executor plain was not tried: it has no dry run", 3},
+		{"bus", "log", "--strict --notes", "note: executor bus was not tried: it has no dry run outside the daemon", 3},
+		{"api", "log", "--notes", "note: executor api: its dry run passed", 3},
+		{"plain", "log", "--notes", "note: executor plain was not tried: it has no dry run", 3},
 		{"locked", "log", "", "shop.plan:5:21: executor locked would fail:", 1},
 		{"locked", "log", "--offline", "bakewatch.toml:2:23: can't tell: the rules that use [prometheus.main] were not checked", 3},
-		{"api", "hook", "", "shop.plan:6:16: note: channel hook: http://127.0.0.1", 3},
+		{"api", "hook", "--notes", "shop.plan:6:16: note: channel hook: http://127.0.0.1", 3},
 		{"api", "gone", "", "warning: couldn't confirm that channel gone would work", 3},
 		{"locked", "log", "--format github", "shop.plan,line=5,col=21,title=bakewatch executor::executor locked would fail", 1},
 		{"locked", "log", "--format sarif", `"ruleId": "executor"`, 1},

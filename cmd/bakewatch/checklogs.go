@@ -12,6 +12,8 @@ import (
 	"github.com/bakewatch/bakewatch/rules"
 )
 
+const logsCheckName = "logs"
+
 // checkLogStores asks for one line of each lane, and shows none. It leaves a store alone after its first failure.
 func checkLogStores(ctx context.Context, d *configs.DaemonConfig, plans []rules.Plan, now time.Time) (findings []livecheck.LocatedFinding) {
 	hasFailed := map[*configs.LogSource]bool{}
@@ -26,7 +28,7 @@ func checkLogStores(ctx context.Context, d *configs.DaemonConfig, plans []rules.
 				continue
 			}
 			hasFailed[source] = f.Level == livecheck.LevelUnknown
-			located := livecheck.LocatedFinding{Problem: d.LocateKey(f.Key), Level: f.Level, CheckName: "logs", Service: plan.Service}
+			located := livecheck.LocatedFinding{Problem: d.LocateKey(f.Key), Level: f.Level, CheckName: logsCheckName, Service: plan.Service}
 			located.SectionName, located.Message, located.Hint = "logs."+source.Name, f.Message, f.Hint
 			located.IsWarning = f.Level == livecheck.LevelWarning
 			findings = append(findings, located)

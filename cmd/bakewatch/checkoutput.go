@@ -74,8 +74,15 @@ func (p *cliProgram) printConfigCheckResultAndReturnFailure(found configCheckRes
 func (p *cliProgram) printConfigCheckResultAsText(found configCheckResult, c configCheckOptions) {
 	out := p.newTerminalPrinter()
 	notes, problems := found.notesAndProblems()
+	shown := foldedNotes{unfolded: notes}
+	if c.isLive && !c.showsAllNotes {
+		shown = found.foldNotesByService(notes, problems)
+	}
+	for _, line := range shown.serviceLines {
+		out.printLine(noStyle, "%s", line)
+	}
 	styles := map[livecheck.Level]terminalStyle{livecheck.LevelError: redStyle, livecheck.LevelWarning: yellowStyle, livecheck.LevelUnknown: yellowStyle}
-	for _, finding := range slices.Concat(notes, problems) { // what matters stays on the screen
+	for _, finding := range slices.Concat(shown.unfolded, problems) { // what matters stays on the screen
 		first, source, _ := strings.Cut(finding.String(), "\n")
 		out.printLine(styles[finding.Level], "%s", first)
 		for line := range strings.Lines(source) {
@@ -93,6 +100,9 @@ func (p *cliProgram) printConfigCheckResultAsText(found configCheckResult, c con
 	counts := countByLevel(problems)
 	if counts[livecheck.LevelError] == 0 {
 		printProtection(out, found.protection)
+	}
+	if leftOut := len(notes) - len(shown.unfolded); leftOut > 0 {
+		fmt.Fprintf(p.stderr, "notes left out: %d (to see them, add --notes)\n", leftOut)
 	}
 	if c.isLive { // a plan that loads may still not be good
 		fmt.Fprintf(p.stderr, "plans: %d, errors: %d, warnings: %d, can't tell: %d\n", len(found.validPlans), counts[livecheck.LevelError], counts[livecheck.LevelWarning], counts[livecheck.LevelUnknown])

@@ -22,7 +22,7 @@ func (c *Checker) checkControl(ctx context.Context, key string, plan rules.Plan,
 		Deployment: rules.Deployment{Service: plan.Service, Environment: subject.Environment, Strategy: strategy, Version: "new", PreviousVersion: target},
 	})
 	if obstacle != "" { // a freeze or a mode may be meant, so it is no mistake
-		return newFinding(LevelNote, "control", key, "%s would get no control now. %s", plan.Service, obstacle)
+		return newFinding(LevelNote, "control", key, "%s would get no control now. %s", plan.Service, obstacle).withGist("It would get no control now")
 	}
 	if err := c.dryRunControl(ctx, rollback, subject); err != nil {
 		return newFinding(LevelWarning, "control", key, "%s would get no control: %v", plan.Service, err)

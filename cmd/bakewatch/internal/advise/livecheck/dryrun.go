@@ -17,6 +17,8 @@ import (
 
 const dryRunTimeout = 15 * time.Second
 
+const dryRunPassedText = "its dry run passed"
+
 func (c *Checker) checkExecutors(ctx context.Context, plan rules.Plan) (findings []Finding) {
 	if c.FindExecutorFactory == nil {
 		return nil
@@ -50,7 +52,7 @@ func (c *Checker) checkExecutor(ctx context.Context, key, name string, with map[
 		ctx, cancel := context.WithTimeout(ctx, dryRunTimeout)
 		defer cancel()
 		if confirmed, err := c.dryRunExecutor(ctx, name, with, subject, sources); ctx.Err() == nil {
-			return describeDryRun("executor", key, name, confirmed, err)
+			return describeExecutorDryRun(key, name, confirmed, err)
 		}
 		c.mu.Lock()
 		defer c.mu.Unlock()
@@ -90,7 +92,7 @@ func (c *Checker) dryRunExecutor(ctx context.Context, name string, with map[stri
 		return dryRunProposer(ctx, proposer, sources)
 	}
 	if err = probe.TryRollback(ctx, executor); !errors.Is(err, actions.ErrNoDryRun) {
-		return "its dry run passed", err
+		return dryRunPassedText, err
 	}
 	if subject.DeploymentStrategy == string(rules.StrategyFeatureToggle) {
 		return "", err // only an event names the flag
@@ -145,6 +147,18 @@ func (c *Checker) dryRunChannel(ctx context.Context, name string) (confirmed str
 	ctx, cancel := context.WithTimeout(ctx, dryRunTimeout)
 	defer cancel()
 	return checker.CheckChannel(ctx)
+}
+
+// describeExecutorDryRun gives a gist to all but a plain pass. Through Git, for example, a rollback may wait for people.
+func describeExecutorDryRun(key, name, confirmed string, err error) Finding {
+	f := describeDryRun("executor", key, name, confirmed, err)
+	switch {
+	case errors.Is(err, actions.ErrNoDryRun):
+		return f.withGist("Executor %s was not tried", name)
+	case err == nil && confirmed != dryRunPassedText:
+		return f.withGist("Executor %s: %s", name, confirmed)
+	}
+	return f
 }
 
 // describeDryRun has an error only for a refusal. Other failures may pass, or be due to this machine.

@@ -28,6 +28,8 @@ type Finding struct {
 	Key     string
 	Message string
 	Hint    string // what to do; may be empty
+	// Gist is what the service's one line says in place of this note. Most notes have none.
+	Gist string
 }
 
 func newFinding(level Level, checkName, key, format string, args ...any) Finding {
@@ -36,6 +38,11 @@ func newFinding(level Level, checkName, key, format string, args ...any) Finding
 
 func (f Finding) withHint(format string, args ...any) Finding {
 	f.Hint = fmt.Sprintf(format, args...)
+	return f
+}
+
+func (f Finding) withGist(format string, args ...any) Finding {
+	f.Gist = fmt.Sprintf(format, args...)
 	return f
 }
 

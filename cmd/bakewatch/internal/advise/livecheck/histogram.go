@@ -53,7 +53,8 @@ func (c *ruleCheck) findHistogram(key string, s probe.Selector) (h histogram, is
 		h.isSummary = true
 		return h, c.findSeries(key, h.totalSeries())
 	case !hasBuckets && c.spec.Origin == rules.OriginPreset:
-		c.report(newFinding(LevelNote, "buckets", key, "%s has no buckets, so latency isn't judged", s.Metric).withHint(exportBucketsHint))
+		c.report(newFinding(LevelNote, "buckets", key, "%s has no buckets, so latency isn't judged", s.Metric).withHint(exportBucketsHint).
+			withGist("Latency isn't judged"))
 		return h, false
 	case !hasBuckets && c.hadSeries(s.WithMetric(s.Metric+"_count")):
 		c.report(newFinding(LevelError, "buckets", key, "%s has no buckets: it is a summary, or a timer without a histogram", s.Metric).

@@ -13,6 +13,7 @@ type LocatedFinding struct {
 	Level     Level
 	CheckName string
 	Service   string // empty: it is about no single plan
+	Gist      string // see Finding
 }
 
 // LocateProblem returns a problem that was found in a file itself.
@@ -25,7 +26,7 @@ func LocateProblem(p configs.Problem) LocatedFinding {
 
 // Locate reads the file of the plan, or that of the daemon.
 func (f Finding) Locate(daemon *configs.DaemonConfig, plan rules.Plan) LocatedFinding {
-	l := LocatedFinding{Level: f.Level, CheckName: f.CheckName}
+	l := LocatedFinding{Level: f.Level, CheckName: f.CheckName, Gist: f.Gist}
 	if f.isAboutDaemonFile() {
 		l.Problem = daemon.LocateKey(f.Key)
 	} else {

@@ -197,6 +197,9 @@ func (c *ruleCheck) report(f Finding) {
 	}
 	if environment := c.placeholderValues["environment"]; environment != "" && !f.isAboutDaemonFile() {
 		f.Message = "in " + environment + ", " + f.Message
+		if f.Gist != "" {
+			f.Gist += " (" + environment + ")"
+		}
 	}
 	c.findings = append(c.findings, f)
 }

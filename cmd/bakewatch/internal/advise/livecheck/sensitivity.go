@@ -101,7 +101,8 @@ func (c *ruleCheck) checkSensitivity(events countedEvents, series float64) {
 	case !isKnown:
 		c.report(note("%s, there is too little history to tell which regressions the rule can see", traffic))
 	case !s.CanSeeRegression:
-		c.report(note("%s, the rule can prove no regression within the bake of %s", traffic, c.plan.BakeDuration).withHint("set a longer bake"))
+		c.report(note("%s, the rule can prove no regression within the bake of %s", traffic, c.plan.BakeDuration).withHint("set a longer bake").
+			withGist("Rule %q can prove no regression", c.spec.Name))
 	case events.totalNoun == "":
 		restarts := math.Round(s.VisibleShare * perSecond * time.Duration(c.plan.BakeDuration).Seconds())
 		c.report(note("%s, the rule sees %s in %s, not fewer", traffic, quantity.FormatCountWithNoun(restarts, "restarts"), c.plan.BakeDuration))

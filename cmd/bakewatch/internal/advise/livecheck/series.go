@@ -39,6 +39,7 @@ func (c *ruleCheck) findSeries(key string, s probe.Selector) bool {
 		return false
 	}
 	c.report(newFinding(LevelNote, "series-ended", key, "%s has had no series for about %s, so the checks are about the time before", s, rules.Duration(age)).
+		withGist("Some of its series have ended").
 		withHint("if the service runs and has traffic, check that it is scraped"))
 	c.at, c.isLookingAtPast = c.at.Add(-age), true
 	return true

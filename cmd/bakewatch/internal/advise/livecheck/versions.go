@@ -40,7 +40,7 @@ func (c *ruleCheck) checkVersions(key string, s probe.Selector) {
 		c.checkSlots(key, s)
 	case c.spec.PlanSeriesSelectionUse != rules.IgnorePlanSeriesSelection && !strings.Contains(c.option(key), "$version"):
 		c.report(newFinding(LevelNote, checkVersionsName, "select.version", "versions can't be told apart, so rules compare only with the time before").
-			withHint("%s", c.suggestVersionSelection(s, "")))
+			withHint("%s", c.suggestVersionSelection(s, "")).withGist("Versions can't be told apart"))
 	}
 }
 
@@ -89,7 +89,8 @@ func (c *ruleCheck) reportLiveVersions(key, label string, expr any) {
 			withHint("use a label with the version that you announce, or a join"))
 		return
 	}
-	c.report(newFinding(LevelNote, checkVersionsName, key, "%s tells versions apart. Live now: %s", formatWord(label), formatWords(versions)))
+	c.report(newFinding(LevelNote, checkVersionsName, key, "%s tells versions apart. Live now: %s", formatWord(label), formatWords(versions)).
+		withGist("Live now: %s", formatWords(versions)))
 }
 
 func (c *ruleCheck) warnOfSeriesWithoutVersion(key string, s probe.Selector, versionedExpr string) {
