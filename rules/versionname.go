@@ -23,7 +23,14 @@ var (
 const minHashLength, fullCommitLength = 7, 40
 
 // ParseVersionName reads a version, an image reference, a package URL, a digest or a Git revision.
-func ParseVersionName(name string) (v VersionName) {
+func ParseVersionName(name string) VersionName {
+	if name != "" && strings.Trim(name, "0123456789abcdef.") == "" { // most are, and each release compares thousands
+		return VersionName{Tag: name}
+	}
+	return parseAnyVersionName(name)
+}
+
+func parseAnyVersionName(name string) (v VersionName) {
 	if commit := commitPattern.FindStringSubmatch(name); commit != nil {
 		return VersionName{Tag: strings.ToLower(commit[1])}
 	}

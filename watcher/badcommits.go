@@ -14,15 +14,32 @@ import (
 // the commit itself: releases share a commit if it is that of a repository of deployment scripts.
 func (l Ledger) badVersionCalled(version string) string {
 	own, _ := l.lastWatchOf(version)
-	bad, _ := findFirst(l.PastWatches, func(p PastWatch) bool {
-		isSameCommit := rules.IsSameVersion(version, p.Commit) || rules.IsSameVersion(own.Commit, p.Version) && !rules.ParseVersionName(version).IsHash()
-		if !isSameCommit || version == p.Version || version == p.AttemptedRollbackTarget {
-			return false
+	bad := l.listBadVersions()
+	for i := range l.PastWatches {
+		p := &l.PastWatches[i]
+		if !slices.Contains(bad, p.Version) || version == p.Version || version == p.AttemptedRollbackTarget {
+			continue
 		}
-		last, _ := l.lastWatchOf(p.Version) // an unknown result quarantines nothing
-		return slices.Contains(l.QuarantinedVersions, p.Version) || last.AttemptedRollbackTarget != "" && !last.IsFalseAlarm
-	})
-	return bad.Version
+		wasDeployedByCommit := rules.IsSameVersion(own.Commit, p.Version) && !rules.ParseVersionName(version).IsHash()
+		if wasDeployedByCommit || rules.IsSameVersion(version, p.Commit) {
+			return p.Version
+		}
+	}
+	return ""
+}
+
+// listBadVersions adds those whose rollback had an unknown result, which quarantines nothing.
+func (l Ledger) listBadVersions() []string {
+	bad := slices.Clip(l.QuarantinedVersions)
+	for i := range l.PastWatches {
+		if l.PastWatches[i].AttemptedRollbackTarget == "" {
+			continue
+		}
+		if last, _ := l.lastWatchOf(l.PastWatches[i].Version); last.AttemptedRollbackTarget != "" && !last.IsFalseAlarm {
+			bad = append(bad, last.Version)
+		}
+	}
+	return bad
 }
 
 func (l Ledger) mayBeRollbackJob(d rules.Deployment, now time.Time) bool {

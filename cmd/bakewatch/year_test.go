@@ -56,8 +56,6 @@ func TestCommandsSayTheSameFromRowsAsFromTheJournal(t *testing.T) {
 	}
 }
 
-type connectFunc = func(context.Context, connectionOptions) (*daemonClient, error)
-
 func countJournalReads(connect connectFunc, count *int) connectFunc {
 	return func(ctx context.Context, to connectionOptions) (*daemonClient, error) {
 		client, err := connect(ctx, to)

@@ -59,7 +59,7 @@ func (d *Dashboard) buildReportPage(r pageRequest) (page, error) {
 	return d.buildHistoryPage("Report", func(h *report.History) (page, error) {
 		p := newReportPage(h.BuildReport(scope), query, releasesPerReportPage)
 		p.Choices = []choice{view{"report", query}.newTeamChoice(listTeams(h))}
-		return page{Title: "Report", templateName: "report", content: p}, nil
+		return page{Title: "Report: " + p.Headline, templateName: "report", content: p}, nil
 	})
 }
 

@@ -22,7 +22,7 @@ func WriteReportFile(w io.Writer, r report.Report) error {
 	for i := range p.Costliest {
 		p.Costliest[i].WatchSeq = 0
 	}
-	return writeFile(w, page{Title: r.Describe(), templateName: "report", content: p})
+	return writeFile(w, page{Title: r.Headline + " · " + r.Describe(), templateName: "report", content: p})
 }
 
 // WriteReleaseFile is WriteReportFile for one release.

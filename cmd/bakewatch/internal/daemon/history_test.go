@@ -9,6 +9,7 @@ import (
 
 	"github.com/bakewatch/bakewatch/integrations/nats"
 	"github.com/bakewatch/bakewatch/rules"
+	"github.com/bakewatch/bakewatch/watcher"
 )
 
 func TestReportHasDeploymentsFromBeforeAndAfterARestart(t *testing.T) {
@@ -53,5 +54,19 @@ func TestRetentionReachesTheStreamWithoutAnAlarm(t *testing.T) {
 		})
 		expectNoErrors(t, d.health.retention.Check())
 		stop()
+	}
+}
+
+func TestListOfServicesAsksPrometheusNothingAndSeesADisarmAtOnce(t *testing.T) {
+	t.Parallel()
+	d, _ := startTestDaemon(t, writeAndLoadTestConfig(t, t.TempDir(), ""))
+	desk, lane := d.pages.desk.Load(), rules.LaneID{Service: "checkout", Environment: "production"}
+	glance := func() watcher.Protection { return *desk.glanceAtLanes(t.Context(), []rules.LaneID{lane})[lane] }
+	if p := glance(); p.Power < rules.PowerAsk || strings.Contains(p.DependsOn, "Prometheus") {
+		t.Errorf("at first: %+v", p)
+	}
+	expectNoErrors(t, d.rollbackSwitch.DisarmServiceOrAll(t.Context(), "checkout", "ana", "a migration", time.Hour))
+	if p := glance(); !strings.Contains(p.Reason, "a migration") {
+		t.Errorf("after a disarm: %+v", p)
 	}
 }

@@ -3,7 +3,6 @@ package daemon
 import (
 	"cmp"
 	"context"
-	"errors"
 	"slices"
 	"sync"
 	"time"
@@ -29,6 +28,8 @@ type protectionDesk struct {
 
 	mu         sync.Mutex
 	forecaster *protection.Forecaster
+
+	glances glances
 }
 
 // ListPlannedLanes returns only the IDs and owners: of all lanes, and of those that a plan is still waiting for.
@@ -54,20 +55,6 @@ func (d *protectionDesk) ListPlannedLanes() (views []watcher.LaneView) {
 // ForecastLanes leaves out the lanes of other partitions.
 func (d *protectionDesk) ForecastLanes(ctx context.Context, ids []rules.LaneID) map[rules.LaneID]*watcher.Protection {
 	return d.forecastLanes(ctx, d.forecasterOf(d.member.Settings.Load().DaemonConfig), ids)
-}
-
-// glanceAtLanes asks neither Prometheus nor an executor, so that a long list costs them nothing. The daily check stands in.
-func (d *protectionDesk) glanceAtLanes(ctx context.Context, ids []rules.LaneID) forecasts {
-	lanes := unsearchedLanes{followedLanes{d.Owner, d.Receiver.Inventory}}
-	found := d.forecastLanes(ctx, &protection.Forecaster{Daemon: d.member.Settings.Load().DaemonConfig, Checker: &livecheck.Checker{}, Lanes: lanes}, ids)
-	checked, _ := liveCheckRecordStore{d.Receiver.Facts}.LoadRecords(ctx) // without them, no plan is doubted
-	for id, p := range found {
-		plan := d.member.FindPlan(rules.Deployment{Service: id.Service, Environment: id.Environment})
-		if plan != nil && p.Power >= rules.PowerAsk && livecheck.HasFoundError(checked, *plan) {
-			p.Power, p.Outcome, p.DependsOn = rules.PowerNone, "may stay live, because bakewatch check --live finds an error in its plan", ""
-		}
-	}
-	return found
 }
 
 func (d *protectionDesk) forecastLanes(ctx context.Context, forecaster *protection.Forecaster, ids []rules.LaneID) forecasts {
@@ -131,11 +118,4 @@ func (l followedLanes) PreviewWatch(d rules.Deployment, plan *rules.Plan) watche
 	running, _ := l.inventory.Followed(d.LaneID())
 	d.PreviousVersion, d.WasPreviousHealthy = running.Version, running.IsHealthy
 	return l.Owner.PreviewWatch(d, plan)
-}
-
-// unsearchedLanes leave open whether Prometheus would name a target.
-type unsearchedLanes struct{ followedLanes }
-
-func (unsearchedLanes) PreviewTargetSearch(context.Context, watcher.WatchPreview) ([]watcher.ServedVersion, error) {
-	return nil, errors.ErrUnsupported
 }

@@ -222,7 +222,7 @@ func (j *Journal) rememberLastEntry(token string, e watcher.Entry) {
 
 // NewKeeper returns a keeper of this journal.
 func (j *Journal) NewKeeper(cfg store.KeeperConfig) *store.Keeper {
-	k := store.NewKeeper(j.store, j, cfg)
+	k := store.NewKeeper(j.store, j, j.copyBudgetLane, cfg)
 	j.keeper.Store(k)
 	return k
 }

@@ -10,6 +10,9 @@ import (
 	"github.com/bakewatch/bakewatch/watcher"
 )
 
+// maxFiltersPerRead is where a filter begins to cost the server more than sending every entry.
+const maxFiltersPerRead = 16
+
 // ReadLanes calls each for the entries of some lanes, in order: of each from its own sequence to its present end. It
 // reads the journal once, and decodes nothing else. Entries that can't be decoded have an UnreadableReason.
 func (j *Journal) ReadLanes(ctx context.Context, from map[rules.LaneID]uint64, each func(watcher.Entry) error) error {
@@ -29,7 +32,7 @@ func (j *Journal) ReadLanes(ctx context.Context, from map[rules.LaneID]uint64, e
 	if len(lanes) == 0 {
 		return nil
 	}
-	if len(subjects) > maxLanesPerRead {
+	if len(subjects) > maxFiltersPerRead {
 		subjects = []string{wire.JournalPrefix + ">"}
 	}
 	return j.scanMessages(ctx, first, end, subjects, func(msg wire.Message) error {

@@ -23,6 +23,13 @@ func (j *Journal) ReadEntriesToRebuildLane(ctx context.Context, lane rules.LaneI
 }
 
 func (j *Journal) readLatestWatchEntries(ctx context.Context, token string) ([]watcher.Entry, error) {
+	if token == budgetToken {
+		entries, err := j.readBudgetLane(ctx)
+		if err != nil {
+			return nil, err
+		}
+		return j.completeEntriesToRebuildLane(ctx, token, entries)
+	}
 	end, err := wire.LastSeq(ctx, j.stream, laneSubjectFilter(token))
 	if end == 0 || err != nil {
 		return nil, err

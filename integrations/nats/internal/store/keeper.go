@@ -50,14 +50,17 @@ type Keeper struct {
 	journal   watcher.Journal
 	recorder  *recorder
 	isDamaged atomic.Bool
+
+	copyBudgetLane func(context.Context) error
+	isBudgetCopied atomic.Bool
 	// reconnects is their number at the last check. A server that restarts may come back with less.
 	reconnects atomic.Uint64
 }
 
 // NewKeeper returns a keeper for one term as the active replica. Load the lanes, then call Run.
-func NewKeeper(s Store, journal Journal, cfg KeeperConfig) *Keeper {
+func NewKeeper(s Store, journal Journal, copyBudgetLane func(context.Context) error, cfg KeeperConfig) *Keeper {
 	return &Keeper{
-		WatchHistoryReader: journal, cfg: cfg, store: s, journal: journal,
+		WatchHistoryReader: journal, cfg: cfg, store: s, journal: journal, copyBudgetLane: copyBudgetLane,
 		recorder: &recorder{store: s, changed: make(chan struct{}, 1), unwritten: map[rules.LaneID]laneChange{}},
 	}
 }
@@ -75,6 +78,7 @@ func (k *Keeper) AppendIfLaneUnchanged(ctx context.Context, e watcher.Entry) (wa
 	written, err := k.journal.AppendIfLaneUnchanged(ctx, e)
 	if err == nil && e.Lane == watcher.BudgetJournalLaneID {
 		k.recorder.add(nil, written)
+		k.isBudgetCopied.Store(false)
 	}
 	return written, err
 }
@@ -145,7 +149,12 @@ func (k *Keeper) Run(ctx context.Context) error {
 
 // Flush brings the record up to date. Call it after the last entry.
 func (k *Keeper) Flush(ctx context.Context) error {
-	return errors.Join(k.recorder.flush(ctx), k.store.advanceEnds(ctx))
+	err := errors.Join(k.recorder.flush(ctx), k.store.advanceEnds(ctx))
+	wasCopied := k.isBudgetCopied.Swap(true)
+	if !wasCopied {
+		_ = k.copyBudgetLane(ctx) // an old copy only makes the next start read more
+	}
+	return err
 }
 
 func (k *Keeper) countReconnects() uint64 { return k.store.JetStream.Conn().Stats().Reconnects }

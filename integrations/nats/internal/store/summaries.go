@@ -39,7 +39,7 @@ func matters(e watcher.Entry) bool {
 // needsSummary leaves out what never had a plan, because any event can make up such a lane.
 func needsSummary(l *watcher.Lane) bool {
 	wasPlanned := l.OpenWatch != nil || len(l.Ledger.PastWatches)+len(l.Candidates) > 0
-	hasJudgedVersions := len(l.Ledger.QuarantinedVersions)+len(l.Ledger.HealthyVersions) > 0 // a renamed service inherits them
+	hasJudgedVersions := len(l.Ledger.QuarantinedVersions)+len(l.Ledger.History()) > 0 // a renamed service inherits them
 	hasLimits := l.Ledger.RollbackFloorVersion != "" || l.Ledger.DamagedEntrySeq != 0
 	hasMemory := wasPlanned || hasJudgedVersions || hasLimits
 	return hasMemory && l.SuspendedReason == ""

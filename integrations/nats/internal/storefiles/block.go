@@ -34,7 +34,11 @@ func newBlockChecksum(stream string, number int) hash.Hash64 {
 // intactRecords returns the block without the bytes that are no record. Each record has a checksum, so those
 // behind a damaged one can be found again.
 func intactRecords(block []byte, sum hash.Hash64) []byte {
-	intact := make([]byte, 0, len(block))
+	whole := 0
+	for size := recordSize(block, sum); size > 0; size = recordSize(block[whole:], sum) {
+		whole += size
+	}
+	intact, block := block[:whole:whole], block[whole:] // nothing is copied unless there is damage
 	for len(block) > 0 {
 		size := recordSize(block, sum)
 		intact, block = append(intact, block[:size]...), block[max(size, 1):]

@@ -9,6 +9,7 @@
 package storefiles
 
 import (
+	"bytes"
 	"encoding/hex"
 	"errors"
 	"fmt"
@@ -69,8 +70,9 @@ type mender struct {
 }
 
 func (m *mender) mendBlocks(stream string, blocks []string) {
+	var buffer bytes.Buffer // one for all, because a year has a hundred blocks of 8 MB
 	for _, name := range blocks {
-		block := m.read(name)
+		block := m.readInto(&buffer, name)
 		if isCompressed(block) {
 			continue
 		}
@@ -140,6 +142,20 @@ func (m *mender) read(name string) []byte {
 		m.err = errors.Join(m.err, err)
 	}
 	return content
+}
+
+// readInto is read, with a result that lasts until the buffer is used again.
+func (m *mender) readInto(buffer *bytes.Buffer, name string) []byte {
+	buffer.Reset()
+	file, err := m.files.Open(name)
+	if err == nil {
+		_, err = buffer.ReadFrom(file)
+		err = errors.Join(err, file.Close())
+	}
+	if !errors.Is(err, fs.ErrNotExist) {
+		m.err = errors.Join(m.err, err)
+	}
+	return buffer.Bytes()
 }
 
 func (m *mender) write(folder, name string, content []byte) {

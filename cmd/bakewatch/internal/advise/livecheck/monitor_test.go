@@ -172,3 +172,19 @@ func TestManyPlansMakeOneShortDigestAndLeaveNoRecords(t *testing.T) {
 		t.Errorf("%d records are left", len(f.stored))
 	}
 }
+
+func TestOnlyAnErrorInThePlanAsItIsNowCountsAgainstIt(t *testing.T) {
+	f := newMonitorFixture(t, "a/broken", "a/warned", "a/changed")
+	f.findingsByPlan = map[string][]Finding{"a/broken": {{Level: LevelError}}, "a/warned": {{Level: LevelWarning}}, "a/changed": {{Level: LevelError}}}
+	for range f.plans {
+		if _, err := f.monitor.Step(t.Context(), f.plans); err != nil {
+			t.Fatal(err)
+		}
+	}
+	f.plans[2].Hash = "2"
+	for _, plan := range f.plans {
+		if got := HasFoundError(f.stored, plan); got != (plan.File == "a/broken") {
+			t.Errorf("%s: %t", plan.File, got)
+		}
+	}
+}

@@ -59,6 +59,9 @@ func (k *Keeper) storeHold(ctx context.Context, h trackedHold) error {
 
 // Run decides nothing from memory, so the next active replica simply goes on.
 func (k *Keeper) Run(ctx context.Context) error {
+	if facts, err := k.Facts.ListFactsOfKind(ctx, nats.FactKindHold); err == nil { // the search for lost ones grows with the journal
+		k.heldLanes.Store(new(findHeldLanes(facts)))
+	}
 	var restoreErr error
 	for isFirst := true; ; isFirst = false {
 		if isFirst || restoreErr != nil {

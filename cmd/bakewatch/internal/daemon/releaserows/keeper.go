@@ -12,6 +12,7 @@ import (
 	"encoding/json"
 	"errors"
 	"log/slog"
+	"runtime/debug"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -92,6 +93,7 @@ func (k *Keeper) follow(ctx context.Context) error {
 	}
 	k.History.MarkCaughtUp()
 	k.followedSeq.Store(next)
+	debug.FreeOSMemory() // loading takes twice the memory that stays
 	return k.Journal.FollowEntries(ctx, next, func(e watcher.Entry) error {
 		k.addEntry(e)
 		k.followedSeq.Store(e.Seq + 1)

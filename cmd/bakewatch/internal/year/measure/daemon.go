@@ -119,3 +119,12 @@ func readStat(pid int) (stat procfs.ProcStat) {
 	}
 	return stat
 }
+
+func (d *daemon) readPeakMemory() int64 {
+	process, err := procfs.NewProc(d.process.Process.Pid)
+	if err != nil {
+		return 0
+	}
+	status, _ := process.NewStatus()
+	return int64(status.VmHWM)
+}

@@ -95,13 +95,16 @@ func (t *trial) startAgain(ctx context.Context) error {
 	}
 	t.addCPU("start, until idle", d.readCPU())
 	t.addBytes("resident memory then", int64(readStat(d.process.Process.Pid).ResidentMemory()))
-	return errors.Join(
+	err = errors.Join(
 		t.measureCommand(ctx, d, "one release's report", "report", someRelease),
 		t.measureCommand(ctx, d, "a year's report", "report", "--since", "365d"),
 		t.measurePage(ctx, d, "/services"),
 		t.measurePage(ctx, d, "/releases"),
 		t.measurePage(ctx, d, "/report?since=365d"),
 	)
+	t.addBytes("resident memory after those", int64(readStat(d.process.Process.Pid).ResidentMemory()))
+	t.addBytes("at its peak", d.readPeakMemory())
+	return err
 }
 
 func (t *trial) startAfterKill(ctx context.Context) error {
@@ -125,13 +128,18 @@ func (t *trial) measureCommand(ctx context.Context, d *daemon, name string, args
 
 func (t *trial) measurePage(ctx context.Context, d *daemon, path string) error {
 	before := d.readCPU()
+	if exists, err := d.get(ctx, path); !exists {
+		t.add(path+", first and again", "none")
+		return err
+	}
+	first := d.readCPU() - before
 	for range pageRepeats {
-		if exists, err := d.get(ctx, path); !exists {
-			t.add(path, "none")
+		if _, err := d.get(ctx, path); err != nil {
 			return err
 		}
 	}
-	t.addCPU(path, (d.readCPU()-before)/pageRepeats)
+	again := (d.readCPU() - before - first) / pageRepeats
+	t.add(path+", first and again", fmt.Sprint(first.Round(time.Millisecond), ", ", again.Round(time.Millisecond)))
 	return nil
 }
 
