@@ -165,7 +165,7 @@ scale: build ## Measure 1,000 open watches beside a real Prometheus from PATH, a
 scale-full: build ## The same with 10,000 watches for 10 minutes, and the time to roll back; 15 minutes and 6 GB of memory
 	@$(GO) run ./cmd/benchmark/scale -watches=10000 -duration=10m -break=100 $(SCALE)
 
-year: build ## Measure starts, reports and lists with 20,000 deployments and with 2,000; about 15 minutes
+year: build ## Measure starts, reports and lists with 20,000 deployments and with 2,000; about 40 minutes
 	@$(GO) run ./cmd/bakewatch/internal/year/measure $(YEAR) bin/bakewatch
 
 quality: ## Measure how well deployments are decided, beside other tools (QUALITY=-update writes docs/measurements.csv)

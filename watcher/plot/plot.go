@@ -37,7 +37,7 @@ type Plot struct {
 var titlesByKind = map[string]string{
 	"adoption": "Adoption", "blackbox": "Failing probes", "callers": "Callers that are worse", "check": "Check", "crash": "Restarts", "error-rate": "Failed requests", "feedback": "Feedback", "latency": "Slow requests",
 	"query": "Query", "saturation": "Capacity used", "security-scan": "Security findings", "traffic": "Share of traffic", "up": "Instances up",
-	rules.KindInstances: "Instances up", rules.KindPods: "Pods ready", rules.KindWork: "Requests", rules.KindResources: "CPU and memory, of the allowed", rules.KindAlerts: "New alerts",
+	rules.KindInstances: "Instances up", rules.KindPods: "Pods ready", rules.KindWork: "Requests", rules.KindResources: "CPU and memory", rules.KindAlerts: "New alerts",
 }
 
 // OfWatch returns a plot for each of the watch's evaluations. They share one time axis, in the location of now.
@@ -89,6 +89,9 @@ func TitleOf(e rules.Evaluation) string {
 	curve, title := cmp.Or(e.Curve, &rules.Curve{Unit: e.Unit}), cmp.Or(titlesByKind[e.RuleName], e.RuleName)
 	if e.RuleName == "latency" && curve.Unit == string(quantity.UnitSeconds) {
 		title = percentile.MeanTitle
+	}
+	if e.RuleName == rules.KindResources && curve.Unit == string(quantity.UnitRatio) { // from an older journal
+		title += ", as a share of what is allowed"
 	}
 	if e.Breakdown != nil && slices.ContainsFunc(e.Breakdown.Parts, func(p rules.Part) bool { return p.IsWorse }) {
 		title += ", all together"

@@ -163,8 +163,8 @@ func (c *barChart) toY(value float64) int {
 // roundUpToScale returns a round number whose half is whole.
 func roundUpToScale(value float64) float64 {
 	for power := 1.0; ; power *= 10 {
-		for _, factor := range []float64{2, 4, 6, 8, 10} {
-			if factor*power >= value {
+		for _, factor := range []float64{2, 3, 4, 6, 8, 10} {
+			if factor*power >= value && math.Mod(factor*power, 2) == 0 {
 				return factor * power
 			}
 		}

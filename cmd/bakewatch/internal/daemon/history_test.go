@@ -59,7 +59,18 @@ func TestRetentionReachesTheStreamWithoutAnAlarm(t *testing.T) {
 
 func TestListOfServicesAsksPrometheusNothingAndSeesADisarmAtOnce(t *testing.T) {
 	t.Parallel()
-	d, _ := startTestDaemon(t, writeAndLoadTestConfig(t, t.TempDir(), ""))
+	folder := t.TempDir()
+	cfg := writeTestConfigFiles(t, folder, "")
+	writeTestFiles(t, folder, map[string]string{"plans/checkout.toml": `service = "checkout"
+owner = "pay"
+mode = "enforce"
+preset = "prometheus-http"
+select.version = "version"
+rollback = [{ use = "deployer", reversible = true }]
+authority = [{ decide = "auto" }]
+notify = { page = ["log"], chat = ["log"] }
+`})
+	d, _ := startTestDaemon(t, loadTestDaemonConfigFile(t, cfg))
 	desk, lane := d.pages.desk.Load(), rules.LaneID{Service: "checkout", Environment: "production"}
 	glance := func() watcher.Protection { return *desk.glanceAtLanes(t.Context(), []rules.LaneID{lane})[lane] }
 	if p := glance(); p.Power < rules.PowerAsk || strings.Contains(p.DependsOn, "Prometheus") {

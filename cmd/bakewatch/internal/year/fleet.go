@@ -53,11 +53,14 @@ func (s service) usualLevels() map[string]float64 {
 	return levels
 }
 
+// EmbeddedNATS is what the config file says in [nats].
+const EmbeddedNATS = "store = \"nats\"\nlisten = \"127.0.0.1:0\""
+
 // configText names a Prometheus that isn't there, because nothing about the past may depend on it.
 const configText = `plans = ["plans/*.toml"]
 
 [nats]
-store = "nats"
+` + EmbeddedNATS + `
 
 [prometheus.main]
 url = "http://127.0.0.1:1"

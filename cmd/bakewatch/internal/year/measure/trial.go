@@ -159,7 +159,7 @@ func (t *trial) takeOver(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	config = bytes.Replace(config, []byte(`store = "nats"`), fmt.Appendf(nil, "url = %q", nats.ClientURL()), 1)
+	config = bytes.Replace(config, []byte(year.EmbeddedNATS), fmt.Appendf(nil, "url = %q", nats.ClientURL()), 1)
 	if err := os.WriteFile(t.config(), config, 0o600); err != nil {
 		return err
 	}
