@@ -77,7 +77,7 @@ func describeOpenWatch(w *shownWatch, newest *report.Release) laneStatus {
 		}
 	case compareWorstFirst(w.State, stateWorse) < 0:
 		s.urgency = urgencyBroken
-	case w.IsBreachOutOfSight():
+	case w.MayStillBreach():
 		s.state = state{"worse", strings.TrimSuffix(cmp.Or(shortenReason(w.Finding()), "Breached"), ".")}
 		s.Detail, s.urgency = ", when last measured", urgencyBroken
 	case w.State == stateBlind:

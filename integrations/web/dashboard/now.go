@@ -95,7 +95,7 @@ func listOpenWatchesMostUrgentFirst(lanes []watcher.LaneView, r pageRequest) (qu
 		return cmp.Or(compareTrueFirst(a.canBeAnsweredBy(r.viewer.Person), b.canBeAnsweredBy(r.viewer.Person)), cmp.Compare(timeLeft[a], timeLeft[b]))
 	})
 	slices.SortStableFunc(running, func(a, b *shownWatch) int {
-		return cmp.Or(compareWorstFirst(a.State, b.State), compareTrueFirst(a.ElsewhereText != "", b.ElsewhereText != ""), cmp.Compare(timeLeft[a], timeLeft[b]))
+		return cmp.Or(compareWorstFirst(a.State, b.State), compareTrueFirst(a.MayStillBreach(), b.MayStillBreach()), compareTrueFirst(a.ElsewhereText != "", b.ElsewhereText != ""), cmp.Compare(timeLeft[a], timeLeft[b]))
 	})
 	return questions, running
 }

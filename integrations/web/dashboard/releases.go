@@ -54,6 +54,9 @@ func newReleaseLine(r *report.Release, now time.Time) releaseLine {
 		Owner: r.Owner, Version: r.Version, Commit: fmt.Sprintf("%.*s", shortCommitLength, r.Change.Commit), Title: fmt.Sprintf("%.200s", releasetable.Title(r)),
 		By: r.Change.DeployedBy, FailedRequests: releasetable.CountFailedRequests(r).String(), Why: r.DescribeProblem(),
 	}
+	if r.IsBreachedNow() && line.FailedRequests == "" {
+		line.FailedRequests = "ongoing"
+	}
 	if r.DegradedFor > 0 {
 		line.Lasted = report.FormatDuration(time.Duration(r.DegradedFor))
 	}
@@ -78,8 +81,9 @@ var releaseColumns = []column[*report.Release]{
 	{key: "failed", title: "Failed requests", isDescending: true, compare: compareFailedRequests},
 }
 
+// compareFailedRequests takes a breach that goes on as the worst, because it is counted only at its end.
 func compareFailedRequests(a, b *report.Release) int {
-	return releasetable.CountFailedRequests(a).Compare(releasetable.CountFailedRequests(b))
+	return cmp.Or(compareTrueFirst(b.IsBreachedNow(), a.IsBreachedNow()), releasetable.CountFailedRequests(a).Compare(releasetable.CountFailedRequests(b)))
 }
 
 func (d *Dashboard) buildReleasesPage(r pageRequest) (page, error) {

@@ -112,3 +112,8 @@ var pastStatesOfRules = map[state]state{
 }
 
 func (s state) inPastTense() state { return cmp.Or(pastStatesOfRules[s], s) }
+
+// MayStillBreach reports whether the metrics went missing during a breach.
+func (w *shownWatch) MayStillBreach() bool {
+	return w.IsBreachOutOfSight() && slices.Contains([]state{stateBlind, stateNoData, stateLowTraffic}, w.State)
+}

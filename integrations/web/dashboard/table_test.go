@@ -171,3 +171,14 @@ func TestServicesBeginWithWhatIsBroken(t *testing.T) {
 		t.Errorf("%d rows are red", got)
 	}
 }
+
+func TestBreachStaysOnTopWhilePrometheusIsDown(t *testing.T) {
+	f := newFixture()
+	f.addService("accounts").measure(rules.VerdictBlind, 0)
+	broken := f.addService("promotions", func(p *rules.Plan) { p.Authorities = []rules.AuthorityClause{{Power: rules.PowerNotify}} })
+	broken.breach()
+	broken.measure(rules.VerdictBlind, 0)
+	f.expectTextsInOrder(t, "/services", "promotions", "4.1% of requests fail, when last measured", "accounts")
+	f.expectTextsInOrder(t, "/", "promotions", "When last measured: 4.1% of requests fail.", "accounts")
+	f.expectTextsInOrder(t, "/releases?sort=failed", "promotions", "ongoing", "accounts")
+}
