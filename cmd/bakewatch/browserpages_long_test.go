@@ -37,6 +37,9 @@ func TestBrowserFindsEveryPageAccessible(t *testing.T) {
 			continue
 		}
 		countsByPattern[pattern]++
+		if strings.HasSuffix(pattern, ".csv") {
+			continue
+		}
 		b.expectAccessiblePage(axe, links[i])
 		links = append(links, evaluateInBrowser[[]string](b, "[...document.links].filter((a) => a.host === location.host).map((a) => a.origin + a.pathname)")...)
 	}

@@ -100,7 +100,7 @@ func TestChartProtectsEveryWorkloadOfANamespace(t *testing.T) {
 		if _, answer := s.daemon.request(t, "read-token in the URL", "/api/v1/verdict?service=catalog."+s.namespace, "{}"); !strings.Contains(answer, `"promote"`) {
 			t.Errorf("the gate of the good release answers %s", answer)
 		}
-		if _, plans := s.daemon.request(t, "password", "/plans", ""); strings.Count(plans, "(error-rate,") != len(releases) {
+		if _, plans := s.daemon.request(t, "password", "/plans?details=all", ""); strings.Count(plans, "(error-rate,") != len(releases) {
 			t.Errorf("not every workload is judged by its requests:\n%s", plans)
 		}
 		if log := s.daemon.output.String(); strings.Contains(log, "forbidden") {
