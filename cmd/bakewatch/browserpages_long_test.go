@@ -30,7 +30,7 @@ func TestBrowserFindsEveryPageAccessible(t *testing.T) {
 	for _, pattern := range dashboard.PagePatterns() {
 		pages.Handle(pattern, http.NotFoundHandler())
 	}
-	links := []string{home}
+	links := []string{home, home + "releases?outcome=Rolled+back"} // only those lead to a false alarm
 	for i := 0; i < len(links); i++ {
 		_, pattern := pages.Handler(httptest.NewRequest(http.MethodGet, links[i], nil))
 		if pattern == "" || countsByPattern[pattern] == maxPagesPerPattern || slices.Contains(links[:i], links[i]) {
